@@ -25,7 +25,7 @@ func (c *Client) stored(key string) string {
 	if c.database == 0 && !c.route.whole.Load() || key == "" {
 		return key
 	}
-	return string(ring.Whole.Stored(nil, int(c.database), []byte(key)))
+	return string(ring.Whole.AppendStoredKey(nil, int(c.database), []byte(key)))
 }
 
 // about sets a request's database to the client's, and returns the request.

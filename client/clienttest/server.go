@@ -41,7 +41,7 @@ const (
 )
 
 // timing lets the node elect itself immediately, because it has no peers to wait for.
-var timing = replica.Timing{Tick: 5 * time.Millisecond, HeartbeatTicks: 1, ElectionTicks: 2, PromiseTicks: 2}
+var timing = replica.Timing{Tick: 5 * time.Millisecond, HeartbeatTicks: 1, ElectionTicks: 2, LeaseTicks: 2}
 
 // NewServer starts a server that stops when the test ends.
 func NewServer(t testing.TB) *Server {

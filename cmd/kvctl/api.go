@@ -17,10 +17,10 @@ import (
 )
 
 // apiRetryTimeout is how long a request is retried across nodes.
-const apiPatience = 15 * time.Second
+const apiRetryTimeout = 15 * time.Second
 
 // apiClient sends HTTP API requests to any node that responds. It is safe for concurrent use.
-type api struct {
+type apiClient struct {
 	session *session
 	target  target.Target
 	// database is the database that requests apply to.
@@ -29,49 +29,49 @@ type api struct {
 
 	mu      sync.Mutex // also guards the session's login
 	address string     // current node; "" means pick one
-	asked   int
+	attempt int
 }
 
 // pooledHTTPClient is like noRedirectClient, but keeps enough idle connections for a restore.
-var manyAtOnce = &http.Client{
-	Transport:     &http.Transport{MaxIdleConnsPerHost: restorers, IdleConnTimeout: time.Minute},
-	CheckRedirect: oneNode.CheckRedirect,
+var pooledHTTPClient = &http.Client{
+	Transport:     &http.Transport{MaxIdleConnsPerHost: maxConcurrentRequests, IdleConnTimeout: time.Minute},
+	CheckRedirect: noRedirectClient.CheckRedirect,
 }
 
 // apiError is an error response from a node.
-type apiRefusal struct {
+type apiError struct {
 	Status  int    `json:"-"`
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
 }
 
 // Error implements error.
-func (r *apiRefusal) Error() string { return r.Message }
+func (r *apiError) Error() string { return r.Message }
 
 // isRetryable reports whether the request may succeed later or on another node.
-func (r *apiRefusal) passes() bool {
+func (r *apiError) isRetryable() bool {
 	return r.Reason == "NOT_EXECUTED" || r.Reason == "OUTCOME_UNKNOWN" || r.Reason == "" && r.Status >= 500
 }
 
 // do sends a request, retrying on other nodes as needed. The caller must close the response body. Writes carry an
 // idempotency key, so they execute once even if several nodes receive them.
-func (a *api) do(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
-	key, began, uncertain := rand.Text(), time.Now(), false
+func (a *apiClient) do(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
+	key, start, uncertain := rand.Text(), time.Now(), false
 	for {
 		response, sent, err := a.try(ctx, method, path, body, key)
 		if err == nil {
 			return response, nil
 		}
-		r, refused := err.(*apiRefusal) //nolint:errorlint // try does not wrap it
-		if refused && !r.passes() || !refused && !passes(err) {
+		r, refused := err.(*apiError) //nolint:errorlint // try does not wrap it
+		if refused && !r.isRetryable() || !refused && !isRetryable(err) {
 			return nil, err
 		}
 		uncertain = uncertain || method != http.MethodGet && (refused && r.Reason == "OUTCOME_UNKNOWN" || !refused && sent)
-		a.forget()
-		if ctx.Err() == nil && time.Since(began) < apiPatience {
+		a.resetNode()
+		if ctx.Err() == nil && time.Since(start) < apiRetryTimeout {
 			select {
 			case <-ctx.Done():
-			case <-time.After(watchRetry):
+			case <-time.After(retryInterval):
 				continue
 			}
 		}
@@ -83,7 +83,7 @@ func (a *api) do(ctx context.Context, method, path string, body []byte) (*http.R
 }
 
 // write is like do, but discards the response. It drains the body so that the connection can be reused.
-func (a *api) write(ctx context.Context, method, path string, body []byte) error {
+func (a *apiClient) write(ctx context.Context, method, path string, body []byte) error {
 	response, err := a.do(ctx, method, path, body)
 	if err != nil {
 		return err
@@ -93,22 +93,22 @@ func (a *api) write(ctx context.Context, method, path string, body []byte) error
 }
 
 // try sends the request to one node. sent reports whether it may have arrived.
-func (a *api) try(ctx context.Context, method, path string, body []byte, key string) (_ *http.Response, sent bool, _ error) {
+func (a *apiClient) try(ctx context.Context, method, path string, body []byte, key string) (_ *http.Response, sent bool, _ error) {
 	address, l, err := a.node(ctx)
 	if err != nil {
 		return nil, false, err
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+a.then(path), bytes.NewReader(body))
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+a.scopedPath(path), bytes.NewReader(body))
 	if err != nil {
 		return nil, false, err
 	}
-	if l.Given() {
+	if l.IsSet() {
 		request.SetBasicAuth(l.String(), l.Password)
 	}
 	if method != http.MethodGet {
 		request.Header.Set("Idempotency-Key", key)
 	}
-	response, err := manyAtOnce.Do(request)
+	response, err := pooledHTTPClient.Do(request)
 	if err != nil {
 		return nil, true, err
 	}
@@ -116,7 +116,7 @@ func (a *api) try(ctx context.Context, method, path string, body []byte, key str
 		return response, true, nil
 	}
 	defer response.Body.Close()
-	answer := &apiRefusal{Status: response.StatusCode}
+	answer := &apiError{Status: response.StatusCode}
 	if text, err := io.ReadAll(io.LimitReader(response.Body, 1<<20)); err != nil || json.Unmarshal(text, answer) != nil {
 		answer.Message = response.Status
 	}
@@ -127,23 +127,23 @@ func (a *api) try(ctx context.Context, method, path string, body []byte, key str
 }
 
 // node returns the address and credentials for the next request.
-func (a *api) node(ctx context.Context) (string, respclient.Login, error) {
+func (a *apiClient) node(ctx context.Context) (string, respclient.Login, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.address == "" {
-		address, err := httpAddress(ctx, a.target, a.asked)
+		address, err := httpAddress(ctx, a.target, a.attempt)
 		if err != nil {
 			return "", respclient.Login{}, err
 		}
 		a.address = address
-		a.asked++
+		a.attempt++
 	}
 	l, err := a.session.login(ctx, a.target)
 	return a.address, l, err
 }
 
 // resetNode makes the next request go to another node.
-func (a *api) forget() {
+func (a *apiClient) resetNode() {
 	a.mu.Lock()
 	a.address = ""
 	a.mu.Unlock()

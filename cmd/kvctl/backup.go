@@ -30,7 +30,7 @@ The nodes store backups in the location set by "kvctl local --backup" or by spec
 }
 
 // backupRun is the state of one backup subcommand.
-type backups struct {
+type backupRun struct {
 	cluster.BackupAdmin
 	cmd     *cobra.Command
 	program string // see session.program
@@ -41,31 +41,31 @@ type backups struct {
 
 // withBackups returns a RunE that loads the backup status and calls run. It fails if the cluster has no backup
 // location.
-func (s *session) onBackups(out *output, run func(b *backups, args []string) error) func(*cobra.Command, []string) error {
-	return s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+func (s *session) withBackups(out *output, run func(b *backupRun, args []string) error) func(*cobra.Command, []string) error {
+	return s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if err := out.check(); err != nil {
 			return err
 		}
-		b := &backups{BackupAdmin: t.Backups(), cmd: cmd, program: s.program(cmd)}
-		looked := showProgress(cmd.ErrOrStderr(), func() string { return "contacting " + t.String() })
+		b := &backupRun{BackupAdmin: t.Backups(), cmd: cmd, program: s.program(cmd)}
+		stopProgress := showProgress(cmd.ErrOrStderr(), func() string { return "contacting " + t.String() })
 		o, err := t.Observe(cmd.Context())
 		if err == nil {
 			b.id, b.now = o.ClusterID(), o.At
 			b.status, err = b.BackupsStatus(cmd.Context())
 		}
-		looked()
+		stopProgress()
 		if err != nil {
 			return err
 		}
 		if b.status.Settings.Place.URL == "" {
-			return fmt.Errorf("%w: %s has no backup location: %s", target.ErrRefused, t, switchOn(o, b.program))
+			return fmt.Errorf("%w: %s has no backup location: %s", target.ErrRefused, t, enableBackupsHint(o, b.program))
 		}
 		return run(b, args)
 	})
 }
 
 // enableBackupsHint explains how to enable backups for the cluster.
-func switchOn(o *target.Observation, program string) string {
+func enableBackupsHint(o *target.Observation, program string) string {
 	if o.Object != "" {
 		return fmt.Sprintf("set spec.backup.url: kubectl -n %s edit %s", o.Namespace, o.Object)
 	}
@@ -90,29 +90,29 @@ The retention policy applies to on-demand backups as it does to scheduled ones.`
 	name := cmd.Flags().String("name", "", "name of the backup: letters, digits, '-', '_' and '.' (default: the current time in UTC)")
 	wait := waitFlag(cmd)
 	out := outputFlag(cmd, "json", "yaml")
-	cmd.RunE = s.onBackups(out, func(b *backups, _ []string) error {
+	cmd.RunE = s.withBackups(out, func(b *backupRun, _ []string) error {
 		p, err := b.StartBackup(cmd.Context(), cluster.StartBackup{ClusterID: b.id, Name: *name})
 		if err != nil {
 			return err
 		}
-		w := forPeople(cmd.OutOrStdout())
+		w := wrapOutput(cmd.OutOrStdout())
 		if !*wait {
-			if done, err := out.data(w, p); done {
+			if done, err := out.writeStructured(w, p); done {
 				return err
 			}
 			_, err := fmt.Fprintf(w, "backup %s started; check its progress with %sbackup ls\n", p.Name, b.program)
 			return err
 		}
-		began := time.Now()
+		start := time.Now()
 		made, err := b.await(p, "backup "+p.Name, func(made *cluster.Backup) bool { return !made.Incomplete })
 		if err != nil {
 			return err
 		}
-		if done, err := out.data(w, made); done {
+		if done, err := out.writeStructured(w, made); done {
 			return err
 		}
 		_, err = fmt.Fprintf(w, "backup %s completed: %s, %s, as of %s, after %s\n", made.Name, units.Plural(made.Keys, "key"),
-			units.Bytes(made.Bytes), utc(made.Taken), units.Duration(time.Since(began)))
+			units.Bytes(made.Bytes), utc(made.Taken), units.Duration(time.Since(start)))
 		return err
 	})
 	return cmd
@@ -127,11 +127,11 @@ func newBackupVerifyCommand(s *session) *cobra.Command {
 One node reads the backup, a part at a time, and keeps serving clients.`,
 		Example:           "  kvctl backup verify\n  kvctl backup verify before-release",
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: only(s.backupNames),
+		ValidArgsFunction: firstArgOnly(s.backupNames),
 	}
 	wait := waitFlag(cmd)
 	out := outputFlag(cmd, "json", "yaml")
-	cmd.RunE = s.onBackups(out, func(b *backups, args []string) error {
+	cmd.RunE = s.withBackups(out, func(b *backupRun, args []string) error {
 		name := latest
 		if len(args) > 0 {
 			name = args[0]
@@ -144,9 +144,9 @@ One node reads the backup, a part at a time, and keeps serving clients.`,
 		if err != nil {
 			return err
 		}
-		w := forPeople(cmd.OutOrStdout())
+		w := wrapOutput(cmd.OutOrStdout())
 		if !*wait {
-			if done, err := out.data(w, p); done {
+			if done, err := out.writeStructured(w, p); done {
 				return err
 			}
 			_, err := fmt.Fprintf(w, "verification of backup %s started; check its progress with %sbackup ls\n", p.Name, b.program)
@@ -158,12 +158,12 @@ One node reads the backup, a part at a time, and keeps serving clients.`,
 		if err != nil {
 			return err
 		}
-		done, err := out.data(w, seen)
+		done, err := out.writeStructured(w, seen)
 		switch {
 		case err != nil:
 			return err
 		case seen.Damage != "" && !done:
-			return fmt.Errorf("backup %s is damaged: %s%s", seen.Name, seen.Damage, b.instead())
+			return fmt.Errorf("backup %s is damaged: %s%s", seen.Name, seen.Damage, b.suggestAlternative())
 		case seen.Damage != "":
 			return errReported
 		case !done:
@@ -178,53 +178,53 @@ One node reads the backup, a part at a time, and keeps serving clients.`,
 const latest = "latest"
 
 // suggestAlternative returns a message suffix that names the newest backup not known to be damaged.
-func (b *backups) instead() string {
-	if good := target.Newest(b.status); good != nil {
+func (b *backupRun) suggestAlternative() string {
+	if good := target.NewestBackup(b.status); good != nil {
 		return fmt.Sprintf("; the newest good backup is %s, taken %s", good.Name, utc(good.Taken))
 	}
 	return fmt.Sprintf("; there is no other backup: create one with %sbackup now", b.program)
 }
 
 // backupStallTimeout is how long a started operation may be missing from the status before it is considered lost.
-const lostAfter = 90 * time.Second
+const backupStallTimeout = 90 * time.Second
 
 // await shows the progress of a backup operation, and returns the backup once done reports true for it.
-func (b *backups) await(p *cluster.BackupProgress, what string, done func(*cluster.Backup) bool) (*cluster.Backup, error) {
+func (b *backupRun) await(p *cluster.BackupProgress, what string, done func(*cluster.Backup) bool) (*cluster.Backup, error) {
 	ctx := b.cmd.Context()
-	tell := newTeller(b.cmd.ErrOrStderr(), what)
-	defer tell.clear()
-	alive := time.Now() // when the operation was last seen running
+	reporter := newProgressReporter(b.cmd.ErrOrStderr(), what)
+	defer reporter.clear()
+	lastActive := time.Now() // when the operation was last seen running
 	for {
 		s, err := b.BackupsStatus(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return nil, fmt.Errorf("stopped waiting, but the operation continues: check its progress with %sbackup ls", b.program)
-		case err != nil && time.Since(alive) > lostAfter:
+		case err != nil && time.Since(lastActive) > backupStallTimeout:
 			return nil, err
 		case err != nil:
-			tell.note(what + ": cannot get the status right now: " + err.Error())
+			reporter.setStatus(what + ": cannot get the status right now: " + err.Error())
 		default:
 			b.status = s
-			if one := find(s, p.Name); one != nil && done(one) {
+			if one := findBackup(s, p.Name); one != nil && done(one) {
 				return one, nil
 			}
 			if r := s.Running; r != nil && r.Name == p.Name && r.Verifying == p.Verifying {
-				alive = time.Now()
-				tell.say(what, r.Done, r.Total)
+				lastActive = time.Now()
+				reporter.update(what, r.Done, r.Total)
 			} else if s.Problem != nil {
 				return nil, s.Problem
-			} else if time.Since(alive) > lostAfter {
+			} else if time.Since(lastActive) > backupStallTimeout {
 				return nil, fmt.Errorf("%s: interrupted, probably because the node running it stopped: start it again", what)
 			}
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(awaitEvery):
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
-func find(s *cluster.BackupsStatus, name string) *cluster.Backup {
+func findBackup(s *cluster.BackupsStatus, name string) *cluster.Backup {
 	for i := range s.Backups {
 		if s.Backups[i].Name == name {
 			return &s.Backups[i]
@@ -239,21 +239,21 @@ func newBackupRemoveCommand(s *session) *cobra.Command {
 		Short:             "Delete a backup",
 		Example:           "  kvctl backup rm before-release",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: only(s.backupNames),
+		ValidArgsFunction: firstArgOnly(s.backupNames),
 	}
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
-	out := &output{form: "text", forms: []string{"text"}}
-	cmd.RunE = s.onBackups(out, func(b *backups, args []string) error {
-		one := find(b.status, args[0])
+	out := &output{format: "text", formats: []string{"text"}}
+	cmd.RunE = s.withBackups(out, func(b *backupRun, args []string) error {
+		one := findBackup(b.status, args[0])
 		if one == nil {
 			return fmt.Errorf("backup %s not found; list backups with %sbackup ls --all", printable(args[0]), b.program)
 		}
 		if !*yes {
 			what := fmt.Sprintf("Deleting backup %s, taken %s", one.Name, utc(one.Taken))
-			if good := target.Newest(b.status); good != nil && good.Name == one.Name {
+			if good := target.NewestBackup(b.status); good != nil && good.Name == one.Name {
 				what += " (the newest backup)"
 			}
-			fmt.Fprintln(forPeople(cmd.ErrOrStderr()), what+".")
+			fmt.Fprintln(wrapOutput(cmd.ErrOrStderr()), what+".")
 			if err := s.confirm(cmd); err != nil {
 				return err
 			}
@@ -261,7 +261,7 @@ func newBackupRemoveCommand(s *session) *cobra.Command {
 		if err := b.DeleteBackup(cmd.Context(), cluster.NamedBackup{ClusterID: b.id, Name: one.Name}); err != nil {
 			return err
 		}
-		_, err := fmt.Fprintf(forPeople(cmd.OutOrStdout()), "backup %s deleted\n", one.Name)
+		_, err := fmt.Fprintf(wrapOutput(cmd.OutOrStdout()), "backup %s deleted\n", one.Name)
 		return err
 	})
 	return cmd
@@ -286,15 +286,15 @@ With --from, no cluster is needed: the command reads the location directly and l
 	out := outputFlag(cmd, "wide", "json", "yaml")
 	location := new(locationFlags)
 	location.register(cmd)
-	cmd.RunE = location.orElse(out, all, s.onBackups(out, func(b *backups, _ []string) error {
-		w := forPeople(cmd.OutOrStdout())
-		if done, err := out.data(w, b.status); done {
+	cmd.RunE = location.listOr(out, all, s.withBackups(out, func(b *backupRun, _ []string) error {
+		w := wrapOutput(cmd.OutOrStdout())
+		if done, err := out.writeStructured(w, b.status); done {
 			return err
 		}
 		if err := printBackupTable(w, b.status.Backups, b.now, *all, out.wide()); err != nil {
 			return err
 		}
-		return printOutlook(w, b)
+		return printBackupSummary(w, b)
 	}))
 	return cmd
 }
@@ -342,30 +342,30 @@ func printBackupTable(w io.Writer, backups []cluster.Backup, now time.Time, all,
 
 // printBackupSummary prints the running operation, the latest restore point, the next scheduled backup and any
 // problems.
-func printOutlook(w io.Writer, b *backups) error {
+func printBackupSummary(w io.Writer, b *backupRun) error {
 	s, now := b.status, b.now
 	if r := s.Running; r != nil {
-		p, what := pace{began: time.UnixMilli(int64(r.Started))}, "being created: "
+		p, what := etaEstimator{start: time.UnixMilli(int64(r.Started))}, "being created: "
 		if r.Verifying {
 			what = "being verified: "
 		}
 		fmt.Fprintln(w, r.Name+" is "+what+p.text(r.Done, r.Total, now))
 	}
-	line := target.Restorable(s, now)
+	line := target.DescribeRestorable(s, now)
 	if s.Looked == 0 && len(s.Backups) == 0 {
 		line = "the backup location has not been read yet"
-	} else if target.Newest(s) == nil && s.Running == nil {
+	} else if target.NewestBackup(s) == nil && s.Running == nil {
 		line += ": create one with " + b.program + "backup now"
 	}
 	if s.Next != 0 {
-		line += "; next backup at " + target.Moment(s.Next, now)
+		line += "; next backup at " + target.FormatTime(s.Next, now)
 	}
 	fmt.Fprintln(w, line)
 	if warning := s.EarlierBackups(); warning != "" {
 		fmt.Fprintln(w, "warning: "+warning)
 	} else if len(s.Others) > 0 {
 		fmt.Fprintf(w, "the location also has backups of %s: %sbackup ls --from '%s'\n",
-			units.Plural(len(s.Others), "other cluster"), b.program, &backupPlace{s.Settings.Place})
+			units.Plural(len(s.Others), "other cluster"), b.program, &locationValue{s.Settings.Place})
 	}
 	if s.Problem != nil {
 		_, err := fmt.Fprintf(w, "%s: %s\n", s.Problem.Reason, s.Problem.Message)

@@ -18,21 +18,21 @@ import (
 
 // locationFlags make "backup ls" read a location directly, without a cluster.
 type locationFlags struct {
-	from        backupPlace
+	from        locationValue
 	of          string
 	credentials string
 }
 
 func (f *locationFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var(&f.from, "from", "read this backup location directly, without a cluster, and list the clusters in it: "+placeForms)
+	flags.Var(&f.from, "from", "read this backup location directly, without a cluster, and list the clusters in it: "+locationFormsHelp)
 	flags.StringVar(&f.of, "of", "", "with --from: list the backups of this cluster, given as ID, NAME or NAMESPACE/NAME")
 	flags.StringVar(&f.credentials, "credentials", "",
 		"with --from: directory with the files accessKeyID, secretAccessKey and, if needed, ca.crt (default: the standard AWS credential chain)")
 }
 
 // listOr returns a RunE that lists the location if one is given, and calls onCluster otherwise.
-func (f *locationFlags) orElse(
+func (f *locationFlags) listOr(
 	out *output, all *bool, onCluster func(*cobra.Command, []string) error,
 ) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
@@ -60,8 +60,8 @@ func (f *locationFlags) list(cmd *cobra.Command, out *output, all bool) error {
 	if err != nil {
 		return backup.ProblemOf(err)
 	}
-	w, now := forPeople(cmd.OutOrStdout()), time.Now()
-	if done, err := out.data(w, l); done {
+	w, now := wrapOutput(cmd.OutOrStdout()), time.Now()
+	if done, err := out.writeStructured(w, l); done {
 		return err
 	}
 	if len(l.Clusters) == 0 {
@@ -81,7 +81,7 @@ func (f *locationFlags) list(cmd *cobra.Command, out *output, all bool) error {
 // read returns the selected clusters and, if there is exactly one, its backups.
 func (f *locationFlags) read(cmd *cobra.Command) (l listedLocation, err error) {
 	defer showProgress(cmd.ErrOrStderr(), func() string { return "reading " + f.from.URL })()
-	place, err := backup.OpenPlace(f.from.BackupPlace, f.credentials)
+	place, err := backup.OpenLocation(f.from.BackupDestination, f.credentials)
 	if err != nil {
 		return l, err
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestALocationIsListedWithoutACluster(t *testing.T) {
+func TestListBackupLocationWithoutCluster(t *testing.T) {
 	dir := t.TempDir()
 	list := func(args ...string) (string, error) {
 		var out bytes.Buffer
@@ -25,14 +25,14 @@ func TestALocationIsListedWithoutACluster(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, out, "has no complete backup")
 
-	place, err := backup.OpenPlace(cluster.BackupPlace{URL: "file://" + dir}, "")
+	place, err := backup.OpenLocation(cluster.BackupDestination{URL: "file://" + dir}, "")
 	require.NoError(t, err)
 	for id, name := range map[string]string{"id-1": "shop", "id-2": "trial"} {
 		m := &backup.Manifest{
 			Format: 1, Name: "nightly-" + name, ClusterID: id, Identity: cluster.Identity{Namespace: "web", Name: name},
 			Attempt: "a", Taken: 1000, Partitions: []backup.Partition{{Keys: 42}},
 		}
-		require.NoError(t, place.Create(t.Context(), backup.StateName(id, m.Name, "a", 0), nil))
+		require.NoError(t, place.Create(t.Context(), backup.SnapshotObjectName(id, m.Name, "a", 0), nil))
 		require.NoError(t, m.Save(t.Context(), place))
 	}
 	out, err = list()

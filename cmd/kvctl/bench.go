@@ -32,8 +32,8 @@ type benchFlags struct {
 	json         string // output file, like svg and png
 	svg, png     string
 
-	title string // names the server under test
-	here  bool   // the server runs on this machine
+	title   string // names the server under test
+	isLocal bool   // the server runs on this machine
 }
 
 func newBenchCommand(s *session) *cobra.Command {
@@ -107,7 +107,7 @@ func (f *benchFlags) run(cmd *cobra.Command, s *session, args []string) (err err
 		o.Seed = rand.Uint64()
 	}
 	f.chooseKeys()
-	f.title, f.here = strings.Join(args, ", "), onThisMachine(args)
+	f.title, f.isLocal = strings.Join(args, ", "), allLoopback(args)
 	var cluster target.Target // nil for an arbitrary Redis server
 	if o.Addresses = args; len(args) == 0 {
 		if err := f.findNodes(cmd.Context(), s); err != nil {
@@ -141,7 +141,7 @@ func (f *benchFlags) run(cmd *cobra.Command, s *session, args []string) (err err
 	}
 	result, err := bench.Run(cmd.Context(), *o, func(second bench.Second) {
 		fmt.Fprintf(w, "%4.0fs  %9s/s  p50 %-8s p99 %-8s max %s\n", second.At-o.Warmup.Seconds(), units.Count(int64(second.PerSecond)),
-			millis(second.Latency.P50), millis(second.Latency.P99), millis(second.Latency.Max))
+			formatMillis(second.Latency.P50), formatMillis(second.Latency.P99), formatMillis(second.Latency.Max))
 	})
 	if err != nil {
 		return err
@@ -199,7 +199,7 @@ func (f *benchFlags) findNodes(ctx context.Context, s *session) error {
 		port = target.ClusterRESP
 	}
 	for i := range o.Nodes {
-		f.here = f.here || o.Nodes[i].Up() && o.Nodes[i].PID != 0 // started by kvctl local
+		f.isLocal = f.isLocal || o.Nodes[i].Up() && o.Nodes[i].PID != 0 // started by kvctl local
 	}
 	f.options.Addresses, f.options.Reach, err = s.addresses(ctx, o, port)
 	return err
@@ -247,6 +247,6 @@ func parseRange(text string) (low, high int, err error) {
 	return low, high, nil
 }
 
-func millis(m float64) string {
+func formatMillis(m float64) string {
 	return units.Duration(time.Duration(m * float64(time.Millisecond)))
 }

@@ -21,7 +21,7 @@ const (
 	// benchExpiry is how long keys outlive a benchmark that could not delete them.
 	benchExpiry = time.Hour
 	// cleanupTimeout bounds the deletion of keys, so that Ctrl-C does not lead to a long wait.
-	cleanTime = time.Minute
+	cleanupTimeout = time.Minute
 )
 
 // chooseKeys picks the key prefix. Unless the keys are kept, it also sets a TTL so that they expire if the cleanup
@@ -43,15 +43,15 @@ func (f *benchFlags) chooseKeys() {
 // announce prints what will be written, and asks for confirmation if the server is remote.
 func (f *benchFlags) announce(cmd *cobra.Command, s *session) error {
 	o := &f.options
-	if !f.quiet || !f.here {
+	if !f.quiet || !f.isLocal {
 		end := "will be deleted at the end"
 		if f.keep || f.noFill {
 			end = "will be kept"
 		}
-		fmt.Fprintf(forPeople(cmd.ErrOrStderr()), "Writing %s (%s) to %s.\nThey have the prefix %q and %s.\n", units.Plural(o.Keys, "key"),
+		fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "Writing %s (%s) to %s.\nThey have the prefix %q and %s.\n", units.Plural(o.Keys, "key"),
 			units.Bytes(uint64(o.Keys)*uint64(o.MinValueBytes+o.MaxValueBytes)/2), f.title, o.Prefix, end)
 	}
-	if f.here || f.yes {
+	if f.isLocal || f.yes {
 		return nil
 	}
 	return s.confirm(cmd)
@@ -60,7 +60,7 @@ func (f *benchFlags) announce(cmd *cobra.Command, s *session) error {
 // fill writes all keys once.
 func (f *benchFlags) fill(cmd *cobra.Command) error {
 	written := new(atomic.Int64)
-	err := f.onEveryKey(cmd.Context(), cmd, bench.Fill, "writing keys", written)
+	err := f.forAllKeys(cmd.Context(), cmd, bench.Fill, "writing keys", written)
 	if errors.Is(err, context.Canceled) {
 		o := &f.options
 		left := "are being deleted"
@@ -76,16 +76,16 @@ func (f *benchFlags) fill(cmd *cobra.Command) error {
 
 // clean deletes the keys, even after Ctrl-C. A second Ctrl-C aborts it.
 func (f *benchFlags) clean(cmd *cobra.Command) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), cleanTime)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), cleanupTimeout)
 	defer cancel()
-	if err := f.onEveryKey(ctx, cmd, bench.Clean, "deleting keys", new(atomic.Int64)); err != nil {
+	if err := f.forAllKeys(ctx, cmd, bench.Clean, "deleting keys", new(atomic.Int64)); err != nil {
 		expiry := durationValue(f.options.TTL.Round(time.Minute))
-		fmt.Fprintf(forPeople(cmd.ErrOrStderr()), "Some keys with the prefix %q could not be deleted. They expire within %s.\n%v\n", f.options.Prefix, &expiry, err)
+		fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "Some keys with the prefix %q could not be deleted. They expire within %s.\n%v\n", f.options.Prefix, &expiry, err)
 	}
 }
 
 // forAllKeys runs work over all keys and shows its progress.
-func (f *benchFlags) onEveryKey(ctx context.Context, cmd *cobra.Command, work func(context.Context, bench.Options) error, what string, done *atomic.Int64) error {
+func (f *benchFlags) forAllKeys(ctx context.Context, cmd *cobra.Command, work func(context.Context, bench.Options) error, what string, done *atomic.Int64) error {
 	o := f.options
 	o.Progress = func(keys int) { done.Store(int64(keys)) }
 	defer showProgress(cmd.ErrOrStderr(), func() string {
@@ -95,7 +95,7 @@ func (f *benchFlags) onEveryKey(ctx context.Context, cmd *cobra.Command, work fu
 }
 
 // allLoopback reports whether addresses is not empty and contains only loopback addresses.
-func onThisMachine(addresses []string) bool {
+func allLoopback(addresses []string) bool {
 	for _, a := range addresses {
 		if !strings.HasPrefix(a, "127.") && !strings.HasPrefix(a, "localhost:") && !strings.HasPrefix(a, "[::1]:") {
 			return false

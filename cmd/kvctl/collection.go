@@ -38,7 +38,7 @@ func isWrongType(err error) bool {
 func elementsPath(key string) string { return "/v1/elements/" + url.PathEscape(key) }
 
 // readPage reads one page of a key's elements, starting at token.
-func (a *api) page(ctx context.Context, key, token string) (*collection, error) {
+func (a *apiClient) readPage(ctx context.Context, key, token string) (*collection, error) {
 	path := elementsPath(key)
 	if token != "" {
 		path += "?page=" + url.QueryEscape(token)
@@ -57,7 +57,7 @@ func (a *api) page(ctx context.Context, key, token string) (*collection, error) 
 
 // writeCollection writes a whole collection as one JSON object, with one element per line. c is the first page; the
 // others are fetched as needed.
-func (a *api) writeAll(ctx context.Context, w io.Writer, key string, c *collection) error {
+func (a *apiClient) writeCollection(ctx context.Context, w io.Writer, key string, c *collection) error {
 	kind, err := json.Marshal(c.Type)
 	if err != nil {
 		return err
@@ -76,17 +76,17 @@ func (a *api) writeAll(ctx context.Context, w io.Writer, key string, c *collecti
 			_, err := io.WriteString(w, "\n]}\n")
 			return err
 		}
-		if c, err = a.page(ctx, key, c.Page); err != nil {
+		if c, err = a.readPage(ctx, key, c.Page); err != nil {
 			return err
 		}
 	}
 }
 
-const mostPut = 5000
+const maxElementsPerRequest = 5000
 
 // putElements stores the JSON collection in text under key. A large collection is not written atomically: the first
 // request replaces the old value, and later requests append the remaining elements.
-func (a *api) putAll(ctx context.Context, key, text string, ttl time.Duration) (*collection, error) {
+func (a *apiClient) putElements(ctx context.Context, key, text string, ttl time.Duration) (*collection, error) {
 	c := new(collection)
 	in := json.NewDecoder(strings.NewReader(text))
 	in.DisallowUnknownFields()
@@ -101,7 +101,7 @@ func (a *api) putAll(ctx context.Context, key, text string, ttl time.Duration) (
 		path += "?ttl=" + url.QueryEscape(ttl.String())
 	}
 	for rest := c.Elements; method == http.MethodPut || len(rest) > 0; method, path = http.MethodPost, elementsPath(key) {
-		part := collection{Type: c.Type, Elements: rest[:min(len(rest), mostPut)]}
+		part := collection{Type: c.Type, Elements: rest[:min(len(rest), maxElementsPerRequest)]}
 		rest = rest[len(part.Elements):]
 		body, err := json.Marshal(part)
 		if err != nil {
@@ -116,7 +116,7 @@ func (a *api) putAll(ctx context.Context, key, text string, ttl time.Duration) (
 
 // putCollection calls putElements and returns a short description of the stored value.
 func (s *session) putCollection(ctx context.Context, tr *keytrace.Trace, text string, ttl time.Duration) (string, error) {
-	c, err := (&api{session: s, target: s.open, database: tr.Database}).putAll(ctx, tr.Key, text, ttl)
+	c, err := (&apiClient{session: s, target: s.open, database: tr.Database}).putElements(ctx, tr.Key, text, ttl)
 	if err != nil {
 		return "", err
 	}

@@ -9,34 +9,34 @@ import (
 )
 
 // completionTimeout bounds the cluster requests for one completion.
-const completionTime = 2 * time.Second
+const completionTimeout = 2 * time.Second
 
 // queryForCompletion runs ask against the cluster without prompting for a password. Errors are ignored and only result
 // in fewer candidates.
-func (s *session) completing(cmd *cobra.Command, ask func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(cmd.Context(), completionTime)
+func (s *session) queryForCompletion(cmd *cobra.Command, ask func(context.Context) error) {
+	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
 	defer cancel()
 	if _, err := s.target(ctx); err != nil {
 		return
 	}
-	s.mute = true
-	defer func() { s.mute = false }()
+	s.noPrompt = true
+	defer func() { s.noPrompt = false }()
 	_ = ask(ctx) // best effort
 }
 
 // firstArgOnly restricts a completion function to the first argument.
-func only(complete cobra.CompletionFunc) cobra.CompletionFunc {
-	return func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+func firstArgOnly(complete cobra.CompletionFunc) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 		if len(args) > 0 {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		return complete(cmd, args, begun)
+		return complete(cmd, args, toComplete)
 	}
 }
 
 // nodeNames completes the names of nodes.
 func (s *session) nodeNames(cmd *cobra.Command, _ []string, _ string) (names []string, _ cobra.ShellCompDirective) {
-	s.completing(cmd, func(ctx context.Context) error {
+	s.queryForCompletion(cmd, func(ctx context.Context) error {
 		o, err := s.open.Observe(ctx)
 		if err != nil {
 			return err
@@ -51,7 +51,7 @@ func (s *session) nodeNames(cmd *cobra.Command, _ []string, _ string) (names []s
 
 // backupNames completes the names of backups.
 func (s *session) backupNames(cmd *cobra.Command, _ []string, _ string) (names []string, _ cobra.ShellCompDirective) {
-	s.completing(cmd, func(ctx context.Context) error {
+	s.queryForCompletion(cmd, func(ctx context.Context) error {
 		status, err := s.open.Backups().BackupsStatus(ctx)
 		if err != nil {
 			return err
@@ -66,7 +66,7 @@ func (s *session) backupNames(cmd *cobra.Command, _ []string, _ string) (names [
 
 // userNames completes the names of users.
 func (s *session) userNames(cmd *cobra.Command, _ []string, _ string) (names []string, _ cobra.ShellCompDirective) {
-	s.completing(cmd, func(ctx context.Context) error {
+	s.queryForCompletion(cmd, func(ctx context.Context) error {
 		reply, err := s.acl(ctx, s.open, "ACL", "USERS")
 		if err != nil {
 			return err
@@ -79,39 +79,39 @@ func (s *session) userNames(cmd *cobra.Command, _ []string, _ string) (names []s
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-const mostKeys = 50
+const maxKeyCompletions = 50
 
 // keyNames completes existing keys. It scans only briefly, so it may miss matches in a large database.
-func (s *session) keyNames(cmd *cobra.Command, _ []string, begun string) (names []string, _ cobra.ShellCompDirective) {
-	s.completing(cmd, func(ctx context.Context) error {
-		names = s.findKeys(ctx, s.open, s.databaseOf(cmd), begun, mostKeys)
+func (s *session) keyNames(cmd *cobra.Command, _ []string, toComplete string) (names []string, _ cobra.ShellCompDirective) {
+	s.queryForCompletion(cmd, func(ctx context.Context) error {
+		names = s.findKeys(ctx, s.open, s.databaseOf(cmd), toComplete, maxKeyCompletions)
 		return nil
 	})
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
 // prefixNames completes key prefixes up to the next colon, slash or dot.
-func (s *session) prefixNames(cmd *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
+func (s *session) prefixNames(cmd *cobra.Command, _ []string, toComplete string) ([]string, cobra.ShellCompDirective) {
 	var keys []string
-	s.completing(cmd, func(ctx context.Context) error {
-		keys = s.findKeys(ctx, s.open, s.databaseOf(cmd), begun, mostKeys*mostKeys)
+	s.queryForCompletion(cmd, func(ctx context.Context) error {
+		keys = s.findKeys(ctx, s.open, s.databaseOf(cmd), toComplete, maxKeyCompletions*maxKeyCompletions)
 		return nil
 	})
-	return prefixesOf(keys, begun), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+	return prefixesOf(keys, toComplete), cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }
 
 // prefixesOf returns the distinct prefixes that extend toComplete to the next separator. keys must be sorted and start
 // with toComplete.
-func prefixesOf(keys []string, begun string) (prefixes []string) {
+func prefixesOf(keys []string, toComplete string) (prefixes []string) {
 	for _, key := range keys {
-		end := strings.IndexAny(key[len(begun):], ":/.")
+		end := strings.IndexAny(key[len(toComplete):], ":/.")
 		if end < 0 {
 			continue
 		}
-		prefix := key[:len(begun)+end+1]
+		prefix := key[:len(toComplete)+end+1]
 		if n := len(prefixes); n == 0 || prefixes[n-1] != prefix {
 			prefixes = append(prefixes, prefix)
 		}
 	}
-	return prefixes[:min(len(prefixes), mostKeys)]
+	return prefixes[:min(len(prefixes), maxKeyCompletions)]
 }

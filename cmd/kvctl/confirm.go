@@ -16,7 +16,7 @@ var errDeclined = errors.New("canceled, nothing was changed")
 // confirm asks the user whether to proceed. Without a terminal, it proceeds without asking. In the interactive shell,
 // it fails and asks for --yes.
 func (s *session) confirm(cmd *cobra.Command) error {
-	if s.talking {
+	if s.interactive {
 		return usageError{errors.New("nothing was changed: pass --yes to confirm")}
 	}
 	in, ok := cmd.InOrStdin().(*os.File)

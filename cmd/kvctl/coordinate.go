@@ -23,7 +23,7 @@ func newCoordinateCommand(s *session) *cobra.Command {
 		peers   peerFlags
 		backups backupFlags
 		restore restoreFlags
-		out     *choice
+		out     *enumFlag
 	)
 	cmd := &cobra.Command{
 		Use:   "coordinate --seeds NAME=HOST:PORT[,...]",

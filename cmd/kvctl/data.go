@@ -40,8 +40,8 @@ func (r *keyResult) fail(err error) {
 
 // withKey returns a RunE that locates the key in the first argument and calls run. If announce is true, it first prints
 // the key's replicas.
-func (s *session) onKey(out *output, announce bool, run func(*cobra.Command, *keytrace.Trace, []string) error) func(*cobra.Command, []string) error {
-	return s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+func (s *session) withKey(out *output, announce bool, run func(*cobra.Command, *keytrace.Trace, []string) error) func(*cobra.Command, []string) error {
+	return s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if err := out.check(); err != nil {
 			return err
 		}
@@ -50,7 +50,7 @@ func (s *session) onKey(out *output, announce bool, run func(*cobra.Command, *ke
 			return err
 		}
 		tr.Dial = s.dialer(t, tr.Database)
-		if announce && out.form == "text" {
+		if announce && out.format == "text" {
 			tr.PrintReplicas(cmd.OutOrStdout())
 		}
 		return run(cmd, tr, args)
@@ -75,7 +75,7 @@ The write succeeds once a majority of replicas have it on disk. The command then
   kvctl put tags --json '{"type":"set","elements":[{"name":"new"}]}'
   kvctl put dash -- -`,
 		Args:              cobra.RangeArgs(1, 2),
-		ValidArgsFunction: only(s.keyNames),
+		ValidArgsFunction: firstArgOnly(s.keyNames),
 	}
 	ttl := durationFlag(cmd.Flags(), "ttl", 0, "time to live, such as 30s; a plain number is in seconds, and 0 means no expiry")
 	file := cmd.Flags().StringP("file", "f", "", "read the value from this file; - means standard input")
@@ -89,19 +89,19 @@ The write succeeds once a majority of replicas have it on disk. The command then
 		value, err = readValue(cmd, args, *file)
 		return err
 	}
-	cmd.RunE = s.onKey(out, true, func(cmd *cobra.Command, tr *keytrace.Trace, _ []string) error {
+	cmd.RunE = s.withKey(out, true, func(cmd *cobra.Command, tr *keytrace.Trace, _ []string) error {
 		w := cmd.OutOrStdout()
 		shown, putErr := "", error(nil)
 		if *asJSON {
 			shown, putErr = s.putCollection(cmd.Context(), tr, value, *ttl)
 		} else {
-			shown, putErr = brief(value, roomFor(w, tr.Key)), tr.Put(cmd.Context(), value, *ttl)
+			shown, putErr = abbreviate(value, valueWidth(w, tr.Key)), tr.Put(cmd.Context(), value, *ttl)
 		}
 		result := keyResult{Trace: tr, Status: "ok"}
 		if putErr != nil {
 			result.fail(putErr)
 		}
-		if done, err := out.data(w, result); done {
+		if done, err := out.writeStructured(w, result); done {
 			return errors.Join(putErr, err)
 		}
 		tr.PrintFallback(w)
@@ -122,18 +122,18 @@ func newGetCommand(s *session) *cobra.Command {
 Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,000 elements unless you pass --raw.`,
 		Example:           "  kvctl get apple\n  kvctl get photo --raw >photo.jpg",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: only(s.keyNames),
+		ValidArgsFunction: firstArgOnly(s.keyNames),
 	}
 	raw := cmd.Flags().Bool("raw", false, "print only the value, byte for byte and without truncation")
-	when := cmd.Flags().String("at", "", "read the key from the backups as of this point: "+pastForms)
+	when := cmd.Flags().String("at", "", "read the key from the backups as of this point: "+restorePointHelp)
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("at", s.backupNames))
 	out := outputFlag(cmd, "json", "yaml")
-	cmd.RunE = s.onKey(out, false, func(cmd *cobra.Command, tr *keytrace.Trace, args []string) error {
-		a := &api{session: s, target: s.open, database: tr.Database}
+	cmd.RunE = s.withKey(out, false, func(cmd *cobra.Command, tr *keytrace.Trace, args []string) error {
+		a := &apiClient{session: s, target: s.open, database: tr.Database}
 		get := tr.Get
 		if *when != "" {
 			var err error
-			if a.at, err = pastMoment(cmd.Context(), s.open, *when); err != nil {
+			if a.at, err = resolveRestorePoint(cmd.Context(), s.open, *when); err != nil {
 				return err
 			}
 			get = func(ctx context.Context) ([]byte, bool, error) {
@@ -144,8 +144,8 @@ Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,
 		value, found, getErr := get(cmd.Context())
 		result := keyResult{Trace: tr, Status: "ok"}
 		if isWrongType(getErr) {
-			if result.Collection, getErr = a.page(cmd.Context(), args[0], ""); getErr == nil && *raw && out.form == "text" {
-				return a.writeAll(cmd.Context(), cmd.OutOrStdout(), args[0], result.Collection)
+			if result.Collection, getErr = a.readPage(cmd.Context(), args[0], ""); getErr == nil && *raw && out.format == "text" {
+				return a.writeCollection(cmd.Context(), cmd.OutOrStdout(), args[0], result.Collection)
 			}
 			if getErr == nil {
 				value, getErr = json.Marshal(result.Collection)
@@ -161,7 +161,7 @@ Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,
 			result.Value, result.ValueBase64 = textOrBase64(value)
 		}
 		w := cmd.OutOrStdout()
-		if done, err := out.data(w, result); done {
+		if done, err := out.writeStructured(w, result); done {
 			return errors.Join(getErr, err)
 		}
 		tr.PrintFallback(cmd.ErrOrStderr())
@@ -172,7 +172,7 @@ Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,
 			_, err := w.Write(value)
 			return err
 		case getErr == nil:
-			fmt.Fprintf(w, "%s -> %s\n", printable(args[0]), forScreen(w, value))
+			fmt.Fprintf(w, "%s -> %s\n", printable(args[0]), displayValue(w, value))
 		}
 		return getErr
 	})
@@ -186,10 +186,10 @@ func newDelCommand(s *session) *cobra.Command {
 		Long:              `Delete a key and show the result on each replica. The exit code is 1 if the key did not exist.`,
 		Example:           "  kvctl del apple",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: only(s.keyNames),
+		ValidArgsFunction: firstArgOnly(s.keyNames),
 	}
 	out := outputFlag(cmd, "json", "yaml")
-	cmd.RunE = s.onKey(out, true, func(cmd *cobra.Command, tr *keytrace.Trace, args []string) error {
+	cmd.RunE = s.withKey(out, true, func(cmd *cobra.Command, tr *keytrace.Trace, args []string) error {
 		w := cmd.OutOrStdout()
 		found, delErr := tr.Del(cmd.Context())
 		result := keyResult{Trace: tr, Status: "ok"}
@@ -199,7 +199,7 @@ func newDelCommand(s *session) *cobra.Command {
 		case !found:
 			result.Status, delErr = "missing", errReported
 		}
-		if done, err := out.data(w, result); done {
+		if done, err := out.writeStructured(w, result); done {
 			return errors.Join(delErr, err)
 		}
 		tr.PrintFallback(w)
@@ -229,7 +229,7 @@ func newRedisCommand(s *session) *cobra.Command {
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("node", s.nodeNames))
 	timeout := durationFlag(flags, "timeout", redisTimeout, "how long to wait for the reply; does not apply to blocking commands such as BLPOP")
 	stdin := flags.BoolP("stdin", "x", false, "read the last argument from standard input, byte for byte")
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if *stdin {
 			last, err := readInput(cmd)
 			if err != nil {
@@ -237,18 +237,18 @@ func newRedisCommand(s *session) *cobra.Command {
 			}
 			args = append(args, last)
 		}
-		if isEndless(args) {
+		if isStreaming(args) {
 			return s.listen(cmd.Context(), t, *node, args, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		}
 		if !flags.Changed("timeout") {
-			*timeout = patience(args)
+			*timeout = replyTimeout(args)
 		}
 		reply, err := s.sendRedis(cmd.Context(), t, *node, *timeout, args)
 		if reply == nil {
 			return err
 		}
 		printReply(cmd.OutOrStdout(), args, reply)
-		if _, answered := errors.AsType[respclient.ServerError](err); answered {
+		if _, isServerError := errors.AsType[respclient.ServerError](err); isServerError {
 			return errReported
 		}
 		return err

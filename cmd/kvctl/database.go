@@ -69,7 +69,7 @@ func selectDatabase(ctx context.Context, conn *respclient.Conn, database int) er
 
 // trackSelect records the effect of a successful SELECT or RESET in the shell, so that other commands and later
 // connections use the same database.
-func (s *session) selected(words []string) {
+func (s *session) trackSelect(words []string) {
 	switch {
 	case strings.EqualFold(words[0], "RESET"):
 		s.database = 0
@@ -81,8 +81,8 @@ func (s *session) selected(words []string) {
 // databaseNames completes the databases that have keys.
 func (s *session) databaseNames(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	var names []string
-	s.completing(cmd, func(ctx context.Context) error {
-		reply, err := s.sendRedis(ctx, s.open, "", completionTime, []string{"INFO", "keyspace"})
+	s.queryForCompletion(cmd, func(ctx context.Context) error {
+		reply, err := s.sendRedis(ctx, s.open, "", completionTimeout, []string{"INFO", "keyspace"})
 		if err != nil {
 			return err
 		}

@@ -16,13 +16,13 @@ import (
 )
 
 type demoFlags struct {
-	binary   string
-	keys     int
-	rate     float64
-	port     int
-	keep     bool
-	secure   bool
-	patience time.Duration
+	binary       string
+	keys         int
+	rate         float64
+	port         int
+	keep         bool
+	secure       bool
+	stageTimeout time.Duration
 }
 
 func newDemoCommand() *cobra.Command {
@@ -43,7 +43,7 @@ The demo starts three nodes on this machine, in a new directory, and writes keys
 	flags.StringVar(&f.binary, "kvnode", "", "path of the kvnode binary (default: next to kvctl, then in PATH, then kvctl itself)")
 	flags.BoolVar(&f.secure, "secure", false, "enable password authentication and TLS between nodes")
 	flags.BoolVar(&f.keep, "keep", false, "keep the directory with data and logs")
-	durationVar(flags, &f.patience, "patience", time.Minute, "timeout for each stage")
+	durationVar(flags, &f.stageTimeout, "patience", time.Minute, "timeout for each stage")
 	return cmd
 }
 
@@ -51,12 +51,12 @@ The demo starts three nodes on this machine, in a new directory, and writes keys
 const (
 	demoNodes    = 3
 	demoNewNodes = 2
-	demoCopies   = 3
+	demoReplicas = 3
 )
 
 func (f *demoFlags) run(cmd *cobra.Command) (err error) {
 	options := localcluster.Options{
-		Nodes: demoNodes, ReplicationFactor: demoCopies, Port: f.port, Secure: f.secure,
+		Nodes: demoNodes, ReplicationFactor: demoReplicas, Port: f.port, Secure: f.secure,
 		Logger: slog.New(slog.DiscardHandler), // the stages print their own output
 	}
 	if options.Binary, err = localcluster.FindBinary(f.binary); err != nil {
@@ -93,19 +93,19 @@ func (f *demoFlags) run(cmd *cobra.Command) (err error) {
 		cancel()
 		err = errors.Join(err, <-ended)
 	}()
-	return newDemo(f, c, target.NewLocal(options.Dir), cmd.OutOrStdout(), cmd.ErrOrStderr()).play(ctx)
+	return newDemo(f, c, target.NewLocal(options.Dir), cmd.OutOrStdout(), cmd.ErrOrStderr()).runStages(ctx)
 }
 
 // demoReport is the summary printed at the end of the demo.
-type account struct {
-	began  time.Time
-	moved  moved
-	final  load.Account
+type demoReport struct {
+	start  time.Time
+	moved  moveStats
+	final  load.Report
 	phases []string // names of the stages run under load
 }
 
 // runStages runs the stages in order against the running cluster.
-func (d *demo) play(ctx context.Context) error {
+func (d *demo) runStages(ctx context.Context) error {
 	if err := d.stage(ctx, "starting the nodes", d.start); err != nil {
 		return err
 	}
@@ -126,11 +126,11 @@ func (d *demo) play(ctx context.Context) error {
 	if err = errors.Join(err, <-loadEnded); err != nil {
 		return err
 	}
-	if err := d.stage(ctx, "verifying all keys", d.readBack); err != nil {
+	if err := d.stage(ctx, "verifying all keys", d.verify); err != nil {
 		return err
 	}
-	fmt.Fprint(d.out, d.account.String())
-	if !d.account.final.OK {
+	fmt.Fprint(d.out, d.report.String())
+	if !d.report.final.OK {
 		return errReported
 	}
 	return nil

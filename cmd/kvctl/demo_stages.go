@@ -21,34 +21,34 @@ import (
 type demo struct {
 	flags   *demoFlags
 	cluster *localcluster.Cluster
-	folder  target.Target // the same cluster, for its stored password
+	target  target.Target // the same cluster, for its stored password
 	out     io.Writer
 	errOut  io.Writer
 	clear   func()              // erases the progress line
 	load    *load.Load          // set by fill
 	status  localcluster.Status // as of the last stage
-	account account
+	report  demoReport
 }
 
 func newDemo(f *demoFlags, c *localcluster.Cluster, folder target.Target, out, errOut io.Writer) *demo {
-	return &demo{flags: f, cluster: c, folder: folder, out: out, errOut: errOut, account: account{began: time.Now()}}
+	return &demo{flags: f, cluster: c, target: folder, out: out, errOut: errOut, report: demoReport{start: time.Now()}}
 }
 
 // stage runs one stage with a timeout.
 func (d *demo) stage(ctx context.Context, doing string, stage func(context.Context) error) error {
 	d.clear = showProgress(d.errOut, func() string { return doing })
 	defer d.clear()
-	ctx, cancel := context.WithTimeoutCause(ctx, d.flags.patience, fmt.Errorf("timed out after %s", d.flags.patience))
+	ctx, cancel := context.WithTimeoutCause(ctx, d.flags.stageTimeout, fmt.Errorf("timed out after %s", d.flags.stageTimeout))
 	defer cancel()
 	err := stage(ctx)
 	if err != nil && ctx.Err() != nil {
-		err = errors.Join(append([]error{context.Cause(ctx)}, d.troubles()...)...)
+		err = errors.Join(append([]error{context.Cause(ctx)}, d.diagnostics()...)...)
 	}
 	return err
 }
 
 // diagnostics returns the known problems of the cluster and the load generator.
-func (d *demo) troubles() (errs []error) {
+func (d *demo) diagnostics() (errs []error) {
 	for _, b := range d.status.Blocked {
 		errs = append(errs, errors.New(b))
 	}
@@ -66,9 +66,9 @@ func (d *demo) troubles() (errs []error) {
 }
 
 // logf prints a line prefixed with the elapsed time.
-func (d *demo) say(format string, args ...any) {
+func (d *demo) logf(format string, args ...any) {
 	d.clear()
-	fmt.Fprintf(d.out, "%5.1fs  %s\n", time.Since(d.account.began).Seconds(), fmt.Sprintf(format, args...))
+	fmt.Fprintf(d.out, "%5.1fs  %s\n", time.Since(d.report.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
 // wait blocks until a status observed after the call is ready and satisfies condition.
@@ -83,19 +83,19 @@ func (d *demo) wait(ctx context.Context, condition func(*localcluster.Status) bo
 }
 
 // noCondition makes wait require only that the cluster is ready.
-func asWanted(*localcluster.Status) bool { return true }
+func noCondition(*localcluster.Status) bool { return true }
 
 func (d *demo) start(ctx context.Context) error {
-	began := time.Now()
-	if err := d.wait(ctx, asWanted); err != nil {
+	start := time.Now()
+	if err := d.wait(ctx, noCondition); err != nil {
 		return err
 	}
 	var where []string
 	for _, n := range d.status.Nodes {
 		where = append(where, n.Name+" on "+n.RESP)
 	}
-	d.say("%s ready after %s: %s, %d replicas each", strings.Join(where, ", "),
-		since(began), units.Plural(d.status.Partitions, "partition"), d.status.ReplicationFactor)
+	d.logf("%s ready after %s: %s, %d replicas each", strings.Join(where, ", "),
+		since(start), units.Plural(d.status.Partitions, "partition"), d.status.ReplicationFactor)
 	return nil
 }
 
@@ -108,12 +108,12 @@ func (d *demo) addresses() []string {
 }
 
 func (d *demo) fill(ctx context.Context) error {
-	own, err := d.folder.Login(ctx)
+	stored, err := d.target.Login(ctx)
 	if err != nil {
 		return err
 	}
 	d.load, err = load.New(load.Options{
-		Login:        own,
+		Login:        stored,
 		Addresses:    d.addresses(),
 		Keys:         d.flags.keys,
 		Rate:         d.flags.rate,
@@ -123,12 +123,12 @@ func (d *demo) fill(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	began := time.Now()
+	start := time.Now()
 	if err := d.load.Fill(ctx); err != nil {
 		return err
 	}
-	took := time.Since(began)
-	d.say("%d keys written and acknowledged in %s (%.0f per second)", d.load.Stats().Written, since(began),
+	took := time.Since(start)
+	d.logf("%d keys written and acknowledged in %s (%.0f per second)", d.load.Stats().Written, since(start),
 		float64(d.flags.keys)/took.Seconds())
 	return nil
 }
@@ -136,16 +136,16 @@ func (d *demo) fill(ctx context.Context) error {
 // underLoad runs stage as a named phase of the load statistics and returns its longest pause, formatted for display.
 func (d *demo) underLoad(name string, stage func() error) (pause string, err error) {
 	d.load.Phase(name)
-	d.account.phases = append(d.account.phases, name)
+	d.report.phases = append(d.report.phases, name)
 	if err := stage(); err != nil {
 		return "", err
 	}
 	stats := d.load.Stats()
-	return short(stats.Phase(name).LongestPause().Millis), nil
+	return formatLatency(stats.Phase(name).LongestPause().Millis), nil
 }
 
 func (d *demo) grow(ctx context.Context) error {
-	before, began := d.status, time.Now()
+	before, start := d.status, time.Now()
 	var names []string
 	for i := range demoNewNodes {
 		names = append(names, fmt.Sprintf("n%d", demoNodes+i+1))
@@ -156,20 +156,20 @@ func (d *demo) grow(ctx context.Context) error {
 				return err
 			}
 		}
-		return d.wait(ctx, asWanted)
+		return d.wait(ctx, noCondition)
 	})
 	if err != nil {
 		return err
 	}
 	d.load.SetAddresses(d.addresses())
-	m := d.noteMoves(&before)
-	d.say("%s added: %s in %s; longest pause %s", strings.Join(names, " and "), m, since(began), pause)
+	m := d.recordMoves(&before)
+	d.logf("%s added: %s in %s; longest pause %s", strings.Join(names, " and "), m, since(start), pause)
 	return nil
 }
 
 func (d *demo) kill(ctx context.Context) error {
 	victim := slices.MaxFunc(d.status.Nodes, func(a, b localcluster.Node) int { return cmp.Compare(a.Leaders, b.Leaders) })
-	began := time.Now()
+	start := time.Now()
 	pause, err := d.underLoad("while a node was down", func() error {
 		if err := d.cluster.Kill(victim.Name); err != nil {
 			return err
@@ -182,18 +182,18 @@ func (d *demo) kill(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return d.wait(ctx, asWanted)
+		return d.wait(ctx, noCondition)
 	})
 	if err != nil {
 		return err
 	}
-	d.say("%s, leader of %s, killed with -9: restarted and fully recovered after %s; longest pause %s",
-		victim.Name, units.Plural(victim.Leaders, "partition"), since(began), pause)
+	d.logf("%s, leader of %s, killed with -9: restarted and fully recovered after %s; longest pause %s",
+		victim.Name, units.Plural(victim.Leaders, "partition"), since(start), pause)
 	return nil
 }
 
 func (d *demo) shrink(ctx context.Context) error {
-	before, began := d.status, time.Now()
+	before, start := d.status, time.Now()
 	name := d.status.Nodes[0].Name
 	pause, err := d.underLoad("while a node was leaving", func() error {
 		if err := d.cluster.RemoveNode(name); err != nil {
@@ -205,39 +205,39 @@ func (d *demo) shrink(ctx context.Context) error {
 		return err
 	}
 	d.load.SetAddresses(d.addresses())
-	m := d.noteMoves(&before)
-	d.say("%s removed: %s in %s; longest pause %s", name, m, since(began), pause)
+	m := d.recordMoves(&before)
+	d.logf("%s removed: %s in %s; longest pause %s", name, m, since(start), pause)
 	return nil
 }
 
-func (d *demo) readBack(ctx context.Context) error {
-	began := time.Now()
+func (d *demo) verify(ctx context.Context) error {
+	start := time.Now()
 	v := d.load.Verify(ctx)
-	d.account.final = load.NewAccount(d.load.Stats(), v)
+	d.report.final = load.NewReport(d.load.Stats(), v)
 	if v.Read < v.Keys && ctx.Err() != nil {
 		return errors.New(v.LastError)
 	}
-	d.say("all keys verified in %s", since(began))
+	d.logf("all keys verified in %s", since(start))
 	return nil
 }
 
 // moveStats counts moved replicas and their keys.
-type moved struct {
+type moveStats struct {
 	partitions int
 	keys       uint64
 }
 
-func (m moved) String() string {
+func (m moveStats) String() string {
 	return fmt.Sprintf("%d replicas with %d keys moved", m.partitions, m.keys)
 }
 
 // recordMoves counts the replicas that have moved since before and adds them to the report.
-func (d *demo) noteMoves(before *localcluster.Status) moved {
+func (d *demo) recordMoves(before *localcluster.Status) moveStats {
 	held := make(map[cluster.NodeID]map[uint32]uint64)
 	for _, n := range before.Nodes {
 		held[n.ID] = n.Copies
 	}
-	var m moved
+	var m moveStats
 	for _, n := range d.status.Nodes {
 		for partition, keys := range n.Copies {
 			if _, had := held[n.ID][partition]; !had {
@@ -246,15 +246,15 @@ func (d *demo) noteMoves(before *localcluster.Status) moved {
 			}
 		}
 	}
-	d.account.moved.partitions += m.partitions
-	d.account.moved.keys += m.keys
+	d.report.moved.partitions += m.partitions
+	d.report.moved.keys += m.keys
 	return m
 }
 
-func since(t time.Time) string { return short(load.MillisOf(time.Since(t))) }
+func since(t time.Time) string { return formatLatency(load.MillisOf(time.Since(t))) }
 
 // String formats the report for display.
-func (a *account) String() string {
+func (a *demoReport) String() string {
 	var b strings.Builder
 	stats, v := a.final.Stats, a.final.Verification
 	var longest load.Pause
@@ -269,8 +269,8 @@ func (a *account) String() string {
 	fmt.Fprintf(&b, "replies checked %d reads and %d writes; %d wrong\n",
 		stats.Total.Reads.Succeeded+uint64(v.Read), stats.Total.Writes.Succeeded, stats.Violations.Total()+uint64(v.Lost+v.Wrong))
 	fmt.Fprintf(&b, "moved           %d replicas with %d keys\n", a.moved.partitions, a.moved.keys)
-	fmt.Fprintf(&b, "longest pause   %s, %s\n", short(longest.Millis), when)
-	fmt.Fprintf(&b, "took            %s\n", since(a.began))
+	fmt.Fprintf(&b, "longest pause   %s, %s\n", formatLatency(longest.Millis), when)
+	fmt.Fprintf(&b, "took            %s\n", since(a.start))
 	for _, sample := range append(stats.Violations.Samples, v.Samples...) {
 		fmt.Fprintf(&b, "  %s\n", sample)
 	}

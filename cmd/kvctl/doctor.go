@@ -21,16 +21,16 @@ The exit code is 1 if a problem is found. Notes point out risks and operations i
 		Args: cobra.NoArgs,
 	}
 	out := outputFlag(cmd, "json", "yaml")
-	cmd.RunE = s.look(out, func(w io.Writer, o *target.Observation) error {
+	cmd.RunE = s.withObservation(out, func(w io.Writer, o *target.Observation) error {
 		if o.Users == nil {
 			o.Users = target.Users(cmd.Context(), s.open, o)
 		}
-		s.seeBackups(cmd.Context(), o)
+		s.loadBackupStatus(cmd.Context(), o)
 		findings := doctor.Examine(o, s.program(cmd))
 		if findings == nil {
 			findings = []doctor.Finding{} // encode as [] rather than null
 		}
-		done, err := out.data(w, map[string]any{"healthy": doctor.Healthy(findings), "findings": findings})
+		done, err := out.writeStructured(w, map[string]any{"healthy": doctor.Healthy(findings), "findings": findings})
 		if !done {
 			printFindings(w, o, findings)
 		}
@@ -58,7 +58,7 @@ func printFindings(w io.Writer, o *target.Observation, findings []doctor.Finding
 		fmt.Fprintf(w, "%s is healthy: %s, %s with a leader and %s each\n",
 			o.Name, units.Plural(len(s.Nodes), "node"), units.Plural(s.Partitions, "partition"), units.Plural(s.ReplicationFactor, "replica"))
 		if b := o.Backups; b != nil && b.Settings.Place.URL != "" {
-			fmt.Fprintln(w, target.Restorable(b, o.At))
+			fmt.Fprintln(w, target.DescribeRestorable(b, o.At))
 		}
 	}
 }

@@ -40,7 +40,7 @@ A dump is not a point-in-time snapshot. It contains every key that exists for th
 	}
 	prefix := cmd.Flags().String("prefix", "", "dump only keys with this prefix")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		d, done := s.newDumper(cmd, t, *prefix, time.Time{}), func() {}
 		if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
 			done = showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(d.lines.Load(), "line") + " printed" })
@@ -51,7 +51,7 @@ A dump is not a point-in-time snapshot. It contains every key that exists for th
 		}
 		if d.isWholeCluster() {
 			if conn, err := s.connectRedis(cmd.Context(), t, ""); err == nil { // optional: the dump does not need this port
-				fmt.Fprint(cmd.ErrOrStderr(), notKeys(cmd.Context(), conn))
+				fmt.Fprint(cmd.ErrOrStderr(), omittedConfigNote(cmd.Context(), conn))
 				_ = conn.Close() // all replies were read
 			}
 		}
@@ -62,20 +62,20 @@ A dump is not a point-in-time snapshot. It contains every key that exists for th
 
 // dumper writes a dump of the present or of an earlier time.
 type dumper struct {
-	api          *api
+	api          *apiClient
 	prefix       string
 	allDatabases bool
 
 	out   *bufio.Writer
 	lines atomic.Int64
 	// stateless counts the streams dumped without their state, and statelessNames lists the first few.
-	stateless    int
-	named        []string
-	librariesErr error
+	stateless      int
+	statelessNames []string
+	librariesErr   error
 }
 
 func (s *session) newDumper(cmd *cobra.Command, t target.Target, prefix string, at time.Time) *dumper {
-	return &dumper{api: &api{session: s, target: t, database: s.databaseOf(cmd), at: at}, prefix: prefix, allDatabases: !s.hasDatabase(cmd)}
+	return &dumper{api: &apiClient{session: s, target: t, database: s.databaseOf(cmd), at: at}, prefix: prefix, allDatabases: !s.hasDatabase(cmd)}
 }
 
 func (d *dumper) isWholeCluster() bool { return d.allDatabases && d.prefix == "" }
@@ -109,7 +109,7 @@ func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {
 
 // hasOneDatabase reports whether err means that the nodes are too old to support multiple databases.
 func hasOneDatabase(err error) bool {
-	r, refused := errors.AsType[*apiRefusal](err)
+	r, refused := errors.AsType[*apiError](err)
 	return refused && (strings.HasPrefix(r.Message, "databases above 0") || strings.Contains(r.Message, `no parameter "db"`))
 }
 
@@ -119,7 +119,7 @@ func (d *dumper) incomplete() error {
 	if d.stateless > 0 {
 		missing = append(missing, fmt.Errorf("the consumer groups and state of %s are missing (%s): "+
 			"the user needs +xinfo and +xpending, and the nodes must run the same version as kvctl",
-			units.Plural(d.stateless, "stream"), strings.Join(d.named, ", ")))
+			units.Plural(d.stateless, "stream"), strings.Join(d.statelessNames, ", ")))
 	}
 	if d.librariesErr != nil {
 		missing = append(missing, fmt.Errorf("the function libraries are missing: %w", d.librariesErr))
@@ -128,13 +128,13 @@ func (d *dumper) incomplete() error {
 }
 
 // dumpPageSize is the number of keys per dump request.
-const dumpKeys = 1000
+const dumpPageSize = 1000
 
 // writeKeys writes a database page by page, so that another node can take over when one fails.
 func (d *dumper) writeKeys(ctx context.Context) error {
 	page := ""
 	for failures := 0; ; {
-		query := url.Values{"values": {"true"}, "prefix": {d.prefix}, "limit": {fmt.Sprint(dumpKeys)}, "page": {page}}
+		query := url.Values{"values": {"true"}, "prefix": {d.prefix}, "limit": {fmt.Sprint(dumpPageSize)}, "page": {page}}
 		response, err := d.api.do(ctx, http.MethodGet, "/v1/keys?"+query.Encode(), nil)
 		if err != nil {
 			return err
@@ -142,9 +142,9 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 		next, err := d.copyLines(response.Body)
 		_ = response.Body.Close() // fully read or already failed
 		switch {
-		case errors.Is(err, errBrokenAnswer) && failures < 5 && ctx.Err() == nil:
+		case errors.Is(err, errTruncatedResponse) && failures < 5 && ctx.Err() == nil:
 			failures++
-			d.api.forget()
+			d.api.resetNode()
 			continue
 		case err != nil || next == "":
 			return err
@@ -153,7 +153,7 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 	}
 }
 
-var errBrokenAnswer = errors.New("the node's response was cut off")
+var errTruncatedResponse = errors.New("the node's response was cut off")
 
 // copyLines copies complete lines to the output. If the last line holds the next page token, it returns the token
 // instead of copying that line.
@@ -164,7 +164,7 @@ func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 			return "", nil
 		}
 		if err != nil {
-			return "", fmt.Errorf("%w: %w", errBrokenAnswer, err)
+			return "", fmt.Errorf("%w: %w", errTruncatedResponse, err)
 		}
 		if bytes.HasPrefix(line, []byte(`{"page":`)) {
 			var last struct{ Page string }
@@ -192,14 +192,14 @@ func (d *dumper) noteStateless(line []byte) {
 	const mostNamed = 10
 	if d.stateless++; d.stateless <= mostNamed {
 		_ = dumpfile.Each(bytes.NewReader(line), func(r *dumpfile.Record) error { // counted even if parsing fails
-			d.named = append(d.named, r.Name.String())
+			d.statelessNames = append(d.statelessNames, r.Name.String())
 			return nil
 		})
 	}
 }
 
 // libraries returns the cluster's function libraries.
-func (a *api) libraries(ctx context.Context) ([]rpc.LibraryJSON, error) {
+func (a *apiClient) libraries(ctx context.Context) ([]rpc.LibraryJSON, error) {
 	response, err := a.do(ctx, http.MethodGet, "/v1/functions", nil)
 	if isUnknownRoute(err) && a.at.IsZero() {
 		return a.librariesOfOldNode(ctx)
@@ -215,11 +215,11 @@ func (a *api) libraries(ctx context.Context) ([]rpc.LibraryJSON, error) {
 
 // isUnknownRoute reports whether a node is too old for a request.
 func isUnknownRoute(err error) bool {
-	r, refused := errors.AsType[*apiRefusal](err)
+	r, refused := errors.AsType[*apiError](err)
 	return refused && r.Status == http.StatusNotFound && r.Reason != "KEY_NOT_FOUND"
 }
 
-func (a *api) librariesOfOldNode(ctx context.Context) (libraries []rpc.LibraryJSON, _ error) {
+func (a *apiClient) librariesOfOldNode(ctx context.Context) (libraries []rpc.LibraryJSON, _ error) {
 	conn, err := a.session.connectRedis(ctx, a.target, "")
 	if err != nil {
 		return nil, err
@@ -233,7 +233,7 @@ func (a *api) librariesOfOldNode(ctx context.Context) (libraries []rpc.LibraryJS
 		return nil, err
 	}
 	var codes [][]byte
-	sound := rdb.IsSound(reply.Text)
+	sound := rdb.VerifyChecksum(reply.Text)
 	if sound {
 		codes, sound = rdb.ReadLibraries(reply.Text)
 	}

@@ -15,8 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// notKeys returns a line that names the users and settings that a dump or export does not carry, or "" if the cluster has none.
-func notKeys(ctx context.Context, conn *respclient.Conn) string {
+// omittedConfigNote returns a line that names the users and settings that a dump or export does not carry, or "" if the cluster has none.
+func omittedConfigNote(ctx context.Context, conn *respclient.Conn) string {
 	ctx, cancel := context.WithTimeout(ctx, redisTimeout)
 	defer cancel()
 	var found []string
@@ -57,7 +57,7 @@ func configuredUsers(ctx context.Context, conn *respclient.Conn) (names []string
 // changedSettings returns the names of the cluster-wide settings that differ from their defaults.
 func changedSettings(ctx context.Context, conn *respclient.Conn) (names []string, _ error) {
 	defaults, command := map[string]string{notify.Setting: ""}, []string{"CONFIG", "GET", notify.Setting}
-	for name, value := range keyspace.Packing {
+	for name, value := range keyspace.EncodingDefaults {
 		defaults[name], command = strconv.Itoa(value), append(command, name)
 	}
 	reply, err := conn.Do(ctx, command...)

@@ -22,14 +22,14 @@ The machine stays cordoned. Other workloads are not moved: run kubectl drain for
 		Args:    cobra.ExactArgs(1),
 	}
 	all := cmd.Flags().Bool("all-clusters", false, "move the pods of all KVClusters in all namespaces")
-	s.keep(cmd, "all nodes run on one machine", func(k *keeping, args []string) error {
+	s.maintenanceCommand(cmd, "all nodes run on one machine", func(k *maintenance, args []string) error {
 		if k.noWait {
 			return usageError{errors.New("--no-wait is not supported: this command moves the nodes one at a time and must wait for each")}
 		}
-		clusters := []target.Keeper{k.Keeper}
+		clusters := []target.Maintainer{k.Maintainer}
 		if *all {
 			var err error
-			if clusters, err = k.Everywhere(k.cmd.Context()); err != nil {
+			if clusters, err = k.AllClusters(k.cmd.Context()); err != nil {
 				return err
 			}
 		}
@@ -41,48 +41,48 @@ The machine stays cordoned. Other workloads are not moved: run kubectl drain for
 
 // emptyMachine cordons a machine and moves the nodes of all given clusters off it. It checks every cluster before it
 // changes anything.
-func (k *keeping) emptyMachine(clusters []target.Keeper, machine string) error {
-	var each []*keeping
+func (k *maintenance) emptyMachine(clusters []target.Maintainer, machine string) error {
+	var affected []*maintenance
 	for _, c := range clusters {
 		one := *k
-		one.Keeper = c
-		o, leaving, err := one.placedOn(machine)
+		one.Maintainer = c
+		o, leaving, err := one.nodesOn(machine)
 		if err != nil {
 			return err
 		}
 		if len(leaving) == 0 {
 			continue
 		}
-		may := one.spare
+		check := one.checkNodeRemovable
 		if v := leaving[0].Volume; v != nil && v.Machine == machine {
-			may = one.spareVolume
+			check = one.checkVolumeRemovable
 		}
-		if err := may(o, leaving[0].Name); err != nil {
+		if err := check(o, leaving[0].Name); err != nil {
 			return err
 		}
-		each = append(each, &one)
+		affected = append(affected, &one)
 	}
-	if err := k.CloseMachine(k.cmd.Context(), machine); err != nil {
+	if err := k.Cordon(k.cmd.Context(), machine); err != nil {
 		return err
 	}
-	k.say("machine %s cordoned", machine)
-	for _, one := range each {
-		if err := one.leave(machine); err != nil {
+	k.printf("machine %s cordoned", machine)
+	for _, one := range affected {
+		if err := one.drain(machine); err != nil {
 			return err
 		}
 	}
-	k.say("no nodes remain on machine %s, and every partition is fully replicated. The machine stays cordoned; move its other pods with kubectl drain %[1]s", machine)
+	k.printf("no nodes remain on machine %s, and every partition is fully replicated. The machine stays cordoned; move its other pods with kubectl drain %[1]s", machine)
 	return nil
 }
 
 // nodesOn returns the nodes that run on the machine or have a volume local to it. Nodes that are down come first,
 // because no other node can be moved until they have recovered.
-func (k *keeping) placedOn(machine string) (*target.Observation, []*target.Node, error) {
-	o, err := k.look()
+func (k *maintenance) nodesOn(machine string) (*target.Observation, []*target.Node, error) {
+	o, err := k.observe()
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := k.Volumes(k.cmd.Context(), o); err != nil {
+	if err := k.LoadVolumes(k.cmd.Context(), o); err != nil {
 		return nil, nil, err
 	}
 	var down, up []*target.Node
@@ -100,14 +100,14 @@ func (k *keeping) placedOn(machine string) (*target.Observation, []*target.Node,
 }
 
 // drain moves the cluster's nodes off the machine, one at a time.
-func (k *keeping) leave(machine string) error {
+func (k *maintenance) drain(machine string) error {
 	for {
-		o, nodes, err := k.placedOn(machine)
+		o, nodes, err := k.nodesOn(machine)
 		if err != nil || len(nodes) == 0 {
 			return err
 		}
 		n := nodes[0]
-		k.say("%s: moving %s, %d to go", k, n.Name, len(nodes))
+		k.printf("%s: moving %s, %d to go", k, n.Name, len(nodes))
 		if n.Volume != nil && n.Volume.Machine == machine {
 			err = k.replaceVolume(o, n.Name)
 		} else {
@@ -120,20 +120,20 @@ func (k *keeping) leave(machine string) error {
 }
 
 // evict moves a node whose volume can be attached to another machine.
-func (k *keeping) evict(o *target.Observation, node string) error {
-	if err := k.spare(o, node); err != nil {
+func (k *maintenance) evict(o *target.Observation, node string) error {
+	if err := k.checkNodeRemovable(o, node); err != nil {
 		return err
 	}
-	life, asked := o.Node(node).Life, false
+	podUID, asked := o.Node(node).PodUID, false
 	var refused error
 	err := k.wait(node+" is still being moved, but the remaining nodes are not", func(o *target.Observation) string {
-		if n := o.Node(node); n == nil || n.Life != life {
-			return unfilled(o)
+		if n := o.Node(node); n == nil || n.PodUID != podUID {
+			return pendingWork(o)
 		}
 		if !asked {
 			err := k.Evict(k.cmd.Context(), node)
 			switch {
-			case errors.Is(err, target.ErrNotNow):
+			case errors.Is(err, target.ErrTryLater):
 				return err.Error()
 			case err != nil:
 				refused = err

@@ -27,7 +27,7 @@ var errReported = errors.New("already reported")
 
 // simplifyCanceled replaces an error caused by Ctrl-C with a plain "stopped", since the interrupted request is of no
 // interest. It keeps errors that mean a write may have been executed.
-func stopped(ctx context.Context, err error) error {
+func simplifyCanceled(ctx context.Context, err error) error {
 	if ctx.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, keytrace.ErrUnknown) {
 		return err
 	}
@@ -64,7 +64,7 @@ func isCobraUsage(err error) bool {
 }
 
 // explainUnknownCommand rewrites cobra's unknown command error as one line with a suggestion.
-func clearer(err error) error {
+func explainUnknownCommand(err error) error {
 	if err == nil || !strings.HasPrefix(err.Error(), "unknown command ") {
 		return err
 	}
@@ -78,13 +78,13 @@ func clearer(err error) error {
 
 // finalizeCommands configures cmd and its descendants: invalid flags and arguments become usageErrors, help text is
 // wrapped to helpColumns, and file completion is off unless a command enables it.
-func markUsageErrors(cmd *cobra.Command) {
+func finalizeCommands(cmd *cobra.Command) {
 	cmd.SetUsageTemplate(strings.ReplaceAll(cmd.UsageTemplate(), ".FlagUsages |", fmt.Sprintf(".FlagUsagesWrapped %d |", helpColumns)))
-	markCommand(cmd)
+	finalizeCommand(cmd)
 }
 
-func markCommand(cmd *cobra.Command) {
-	cmd.Long = fill(cmd.Long, helpColumns)
+func finalizeCommand(cmd *cobra.Command) {
+	cmd.Long = reflow(cmd.Long, helpColumns)
 	if cmd.ValidArgsFunction == nil {
 		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}
@@ -102,7 +102,7 @@ func markCommand(cmd *cobra.Command) {
 		}
 	}
 	for _, c := range cmd.Commands() {
-		markCommand(c)
+		finalizeCommand(c)
 	}
 }
 
@@ -110,7 +110,7 @@ func markCommand(cmd *cobra.Command) {
 const helpColumns = 80
 
 // reflow rewraps the paragraphs of text to at most columns characters per line. Indented lines are left unchanged.
-func fill(text string, columns int) string {
+func reflow(text string, columns int) string {
 	var out []string
 	room := 0 // columns left in the current line; 0 between paragraphs
 	for line := range strings.SplitSeq(text, "\n") {

@@ -11,26 +11,26 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 )
 
-func TestWhoStopsACommandHearsWhatMatters(t *testing.T) {
+func TestSimplifyCanceled(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	broken := fmt.Errorf("%w: GET /v1/keys: %w", keytrace.ErrNoNode, context.Canceled)
-	require.Equal(t, broken, stopped(ctx, broken), "nobody stopped it")
+	require.Equal(t, broken, simplifyCanceled(ctx, broken), "nobody stopped it")
 	stop()
-	require.EqualError(t, stopped(ctx, broken), "stopped")
+	require.EqualError(t, simplifyCanceled(ctx, broken), "stopped")
 	unknown := fmt.Errorf("%w (%w)", keytrace.ErrUnknown, context.Canceled)
-	require.Equal(t, unknown, stopped(ctx, unknown))
+	require.Equal(t, unknown, simplifyCanceled(ctx, unknown))
 	refused := errors.New("refused")
-	require.Equal(t, refused, stopped(ctx, refused))
-	require.NoError(t, stopped(ctx, nil))
+	require.Equal(t, refused, simplifyCanceled(ctx, refused))
+	require.NoError(t, simplifyCanceled(ctx, nil))
 }
 
-func TestAnUnknownCommandSaysWhatToDo(t *testing.T) {
+func TestExplainUnknownCommand(t *testing.T) {
 	for word, want := range map[string]string{
 		"staus": `unknown command "staus": did you mean start or stats or status?`,
 		"bogus": `unknown command "bogus": see kvctl --help`,
 	} {
 		_, err := runKvctl(t, word)
-		require.EqualError(t, clearer(err), want)
-		require.Equal(t, exitUsage, exitCode(clearer(err)))
+		require.EqualError(t, explainUnknownCommand(err), want)
+		require.Equal(t, exitUsage, exitCode(explainUnknownCommand(err)))
 	}
 }

@@ -35,7 +35,7 @@ Redis 7.0 or later and Valkey load the file from their data directory at startup
 		},
 	}
 	valkey := cmd.Flags().Bool("valkey", false, "write the Valkey 9 format, which Redis and earlier Valkey versions cannot load")
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if args[0] == "-" {
 			return s.export(cmd, t, cmd.OutOrStdout(), "", *valkey)
 		}
@@ -60,10 +60,10 @@ Redis 7.0 or later and Valkey load the file from their data directory at startup
 }
 
 // exportStats counts the contents of an exported file.
-type exported struct {
+type exportStats struct {
 	keys, bytes atomic.Int64
 	libraries   atomic.Int64
-	timed       atomic.Int64 // hashes with fields that expire
+	fieldTTLs   atomic.Int64 // hashes with fields that expire
 }
 
 // export copies a node's RDB stream to a writer, and parses it concurrently to verify that it is complete.
@@ -79,15 +79,15 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 	if size, err := conn.Do(cmd.Context(), "DBSIZE"); err == nil {
 		all, _ = strconv.ParseInt(string(size.Text), 10, 64)
 	}
-	note := notKeys(cmd.Context(), conn)
+	note := omittedConfigNote(cmd.Context(), conn)
 	if _, err := conn.Do(cmd.Context(), "REPLCONF", "capa", "eof", "rdb-only", "1"); err != nil {
 		return err
 	}
-	var seen exported
-	began := time.Now()
+	var seen exportStats
+	start := time.Now()
 	done := showProgress(cmd.ErrOrStderr(), func() string {
 		keys := seen.keys.Load()
-		return units.Plural(keys, "key") + ": " + timeLeft(keys, max(all, keys), time.Since(began))
+		return units.Plural(keys, "key") + ": " + timeLeft(keys, max(all, keys), time.Since(start))
 	})
 	defer done()
 	if err := conn.Write(respclient.AppendCommand(nil, "SYNC")); err != nil {
@@ -112,7 +112,7 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		contents := keysAndLibraries(seen.keys.Load(), seen.libraries.Load())
 		fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s: %s, %s.\n", name, contents, units.Bytes(uint64(seen.bytes.Load())))
 	}
-	if n := seen.timed.Load(); n > 0 && !valkey {
+	if n := seen.fieldTTLs.Load(); n > 0 && !valkey {
 		fmt.Fprintf(cmd.ErrOrStderr(), "%s hashes have fields with a TTL, so only Redis 7.4 and later can load the file. For Valkey 9, use --valkey.\n",
 			units.Count(n))
 	}
@@ -131,16 +131,16 @@ func receiveFile(conn *respclient.Conn, to io.Writer, valkey bool) error {
 	return rdb.ConvertForValkey(to, in)
 }
 
-func (x *exported) read(in io.Reader) error {
+func (x *exportStats) read(in io.Reader) error {
 	file, err := rdb.NewFile(in)
 	for err == nil {
 		var e *rdb.Entry
-		if e, err = file.Next(); err == nil && e.Foreign == rdb.Function {
+		if e, err = file.Next(); err == nil && e.Unsupported == rdb.Function {
 			x.libraries.Add(1)
 		} else if err == nil && !e.More {
 			x.keys.Add(1)
-			if e.HasTimes() {
-				x.timed.Add(1)
+			if e.HasFieldTTLs() {
+				x.fieldTTLs.Add(1)
 			}
 		}
 		x.bytes.Store(file.Offset())

@@ -61,28 +61,28 @@ func (d *durationValue) String() string {
 func (d *durationValue) Type() string { return "duration" }
 
 // enumFlag is a flag value restricted to a fixed set of strings.
-type choice struct {
-	value string
-	of    []string
+type enumFlag struct {
+	value   string
+	allowed []string
 }
 
 // Set implements pflag.Value.
-func (c *choice) Set(text string) error {
-	if !slices.Contains(c.of, text) {
-		return fmt.Errorf("must be one of %s", strings.Join(c.of, ", "))
+func (c *enumFlag) Set(text string) error {
+	if !slices.Contains(c.allowed, text) {
+		return fmt.Errorf("must be one of %s", strings.Join(c.allowed, ", "))
 	}
 	c.value = text
 	return nil
 }
 
 // String implements pflag.Value.
-func (c *choice) String() string { return c.value }
+func (c *enumFlag) String() string { return c.value }
 
 // Type implements pflag.Value.
-func (c *choice) Type() string { return "string" }
+func (c *enumFlag) Type() string { return "string" }
 
 // flagTypeDescriptions describes the valid values of pflag's built-in types.
-var wantedOf = map[string]string{
+var flagTypeDescriptions = map[string]string{
 	"int": "an integer", "int64": "an integer", "uint64": "a non-negative integer",
 	"float64": "a number", "bool": "true or false",
 }
@@ -91,7 +91,7 @@ var wantedOf = map[string]string{
 func explainFlag(cmd *cobra.Command, err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		name, value := invalid.GetFlag().Name, invalid.GetValue()
-		if wanted := wantedOf[invalid.GetFlag().Value.Type()]; wanted != "" {
+		if wanted := flagTypeDescriptions[invalid.GetFlag().Value.Type()]; wanted != "" {
 			return fmt.Errorf("--%s %q: must be %s", name, value, wanted)
 		}
 		return fmt.Errorf("--%s %q: %w", name, value, invalid.Unwrap())

@@ -17,15 +17,15 @@ import (
 )
 
 // followInterval is the time between observations while following a cluster.
-const followEvery = 200 * time.Millisecond
+const followInterval = 200 * time.Millisecond
 
 // errStoppedFollowing is returned when the user interrupts the wait.
 var errStoppedFollowing = errors.New("stopped waiting, but the change was accepted and continues; check its progress with the status command")
 
 // follow prints the progress of a rebalance until the cluster reaches its desired state.
 func follow(ctx context.Context, t target.Target, before *target.Observation, w io.Writer) error {
-	began := time.Now()
-	var said, seen string
+	start := time.Now()
+	var printedKey, currentKey string
 	var since time.Time // when currentKey last changed
 	for {
 		o, err := t.Observe(ctx)
@@ -35,38 +35,38 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 		if err != nil {
 			return errStoppedFollowing
 		}
-		if away := unattended(o); away != nil {
-			return errRecorded(away)
+		if staleErr := staleError(o); staleErr != nil {
+			return errRecorded(staleErr)
 		}
 		printMoves(w, target.Changes(before, o))
 		before = o
 		if o.Ready() {
 			s := o.Summarize()
 			fmt.Fprintf(w, "[Coordinator] Rebalance complete: %s, %s, replication factor %d, after %s\n", units.Plural(len(s.Nodes), "node"),
-				units.Plural(s.Keys, "key"), s.ReplicationFactor, units.Duration(time.Since(began)))
+				units.Plural(s.Keys, "key"), s.ReplicationFactor, units.Duration(time.Since(start)))
 			return nil
 		}
-		key, line := underWay(o)
-		if key != seen {
-			seen, since = key, time.Now()
+		key, line := activityLine(o)
+		if key != currentKey {
+			currentKey, since = key, time.Now()
 		}
 		// Delay notes briefly, so that a node that is just starting is not reported as unresponsive.
-		passes := len(o.Notes) > 0 && line == o.Notes[0] && time.Since(since) < sayEvery
-		if line != "" && key != said && !passes {
+		transient := len(o.Notes) > 0 && line == o.Notes[0] && time.Since(since) < printInterval
+		if line != "" && key != printedKey && !transient {
 			fmt.Fprintln(w, "[Coordinator] "+line)
-			said = key
+			printedKey = key
 		}
 		select {
 		case <-ctx.Done():
 			return errStoppedFollowing
-		case <-time.After(followEvery):
+		case <-time.After(followInterval):
 		}
 	}
 }
 
 // activityLine describes the cluster's current activity. key changes only when the line is worth printing again, which
 // for a progress bar is every 10%.
-func underWay(o *target.Observation) (key, line string) {
+func activityLine(o *target.Observation) (key, line string) {
 	p := o.Progress
 	switch {
 	case len(o.Blocked) > 0:
@@ -88,7 +88,7 @@ func printMoves(w io.Writer, changes []target.Change) {
 	copies := map[group][]target.Change{}
 	for _, c := range changes {
 		switch c.Kind {
-		case target.CopyMade, target.CopyRemoved:
+		case target.ReplicaAdded, target.ReplicaRemoved:
 			g := group{c.Kind, c.Node}
 			copies[g] = append(copies[g], c)
 		case target.NodeChanged:
@@ -100,7 +100,7 @@ func printMoves(w io.Writer, changes []target.Change) {
 	})
 	for _, g := range groups {
 		verb, way := "Copied", "to"
-		if g.kind == target.CopyRemoved {
+		if g.kind == target.ReplicaRemoved {
 			verb, way = "Removed", "from"
 		}
 		fmt.Fprintf(w, "[Rebalance] %s %s %s %s\n", verb, partitionList(copies[g]), way, g.node)
@@ -109,12 +109,12 @@ func printMoves(w io.Writer, changes []target.Change) {
 
 // partitionList formats partitions and their total key count: "partitions 3, 7 and 12 more (938 keys)".
 func partitionList(changes []target.Change) string {
-	const most = 8
+	const limit = 8
 	var names []string
 	var keys uint64
 	for i, c := range changes {
 		keys += c.Keys
-		if i < most {
+		if i < limit {
 			names = append(names, strconv.Itoa(int(c.Partition)))
 		}
 	}
@@ -123,7 +123,7 @@ func partitionList(changes []target.Change) string {
 		text = "partitions "
 	}
 	text += strings.Join(names, ", ")
-	if more := len(changes) - most; more > 0 {
+	if more := len(changes) - limit; more > 0 {
 		text += fmt.Sprintf(" and %d more", more)
 	}
 	return fmt.Sprintf("%s (%s)", text, units.Plural(keys, "key"))

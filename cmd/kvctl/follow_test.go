@@ -9,13 +9,13 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-func TestMovesAreToldALineForEachNode(t *testing.T) {
+func TestPrintMovesGroupsByNode(t *testing.T) {
 	var b strings.Builder
 	changes := []target.Change{{Kind: target.NodeChanged, Text: "node n4 is new: UP"}, {Kind: target.LeaderChanged, Text: "not told"}}
 	for p := range uint32(10) {
 		changes = append(changes,
-			target.Change{Kind: target.CopyMade, Node: "n4", Partition: p, Keys: 200},
-			target.Change{Kind: target.CopyRemoved, Node: []string{"n2", "n1"}[p%2], Partition: p, Keys: 200})
+			target.Change{Kind: target.ReplicaAdded, Node: "n4", Partition: p, Keys: 200},
+			target.Change{Kind: target.ReplicaRemoved, Node: []string{"n2", "n1"}[p%2], Partition: p, Keys: 200})
 	}
 	printMoves(&b, changes)
 	require.Equal(t, `[Rebalance] node n4 is new: UP

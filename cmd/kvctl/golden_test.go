@@ -16,17 +16,17 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-var took = regexp.MustCompile(`after [0-9a-zµ.]+\n`)
+var elapsedPattern = regexp.MustCompile(`after [0-9a-zµ.]+\n`)
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
 // degradedCluster returns a cluster with one node down, another leaving, and moves in progress.
-func trouble() *target.Observation {
+func degradedCluster() *target.Observation {
 	o := targettest.Observe(4, 16, 3)
-	targettest.Down(o, "n2")
-	targettest.Lead(o)
+	targettest.SetDown(o, "n2")
+	targettest.ElectLeaders(o)
 	o.Nodes[3].Leaving = true
-	o.Wanted.Nodes = 3
+	o.Desired.Nodes = 3
 	o.Settled, o.Available = false, true
 	o.Progress = target.Progress{MovesDone: 3, MovesTotal: 12, BytesDone: 19_392, BytesTotal: 77_568, ETA: 9e9}
 	o.Notes = []string{"n4 leaves: its copies move to the other nodes"}
@@ -34,14 +34,14 @@ func trouble() *target.Observation {
 	return o
 }
 
-func backedUp() *target.Observation {
+func clusterWithBackups() *target.Observation {
 	o := targettest.Observe(3, 16, 3)
 	o.Backups = &targettest.NewBackups().Status
 	return o
 }
 
-func lateBackups() *target.Observation {
-	o := backedUp()
+func clusterWithMissingBucket() *target.Observation {
+	o := clusterWithBackups()
 	o.Backups.Problem = &cluster.BackupProblem{Reason: cluster.BackupBucketNotFound, Message: "no bucket acme-backups at s3.example"}
 	return o
 }
@@ -55,30 +55,30 @@ func TestOutputs(t *testing.T) {
 		code int
 	}{
 		{"show", targettest.Observe(3, 16, 3), []string{"show"}, 0},
-		{"show-wide", trouble(), []string{"show", "-o", "wide"}, 0},
+		{"show-wide", degradedCluster(), []string{"show", "-o", "wide"}, 0},
 		{"show-json", targettest.Observe(1, 1, 1), []string{"show", "-o", "json"}, 0},
 		{"show-yaml", targettest.Observe(1, 1, 1), []string{"show", "-o", "yaml"}, 0},
-		{"stats", trouble(), []string{"stats"}, 0},
+		{"stats", degradedCluster(), []string{"stats"}, 0},
 		{"status", targettest.Observe(3, 16, 3), []string{"status"}, 0},
-		{"status-trouble", trouble(), []string{"status"}, 0},
+		{"status-trouble", degradedCluster(), []string{"status"}, 0},
 		{"doctor", targettest.Observe(3, 16, 3), []string{"doctor"}, 0},
-		{"doctor-trouble", trouble(), []string{"doctor"}, exitFailed},
-		{"doctor-json", trouble(), []string{"doctor", "-o", "json"}, exitFailed},
+		{"doctor-trouble", degradedCluster(), []string{"doctor"}, exitFailed},
+		{"doctor-json", degradedCluster(), []string{"doctor", "-o", "json"}, exitFailed},
 		{"plan-shrink", targettest.Observe(5, 16, 3), []string{"plan", "--nodes", "4", "-o", "wide"}, 0},
 		{"plan-copies", targettest.Observe(5, 16, 3), []string{"plan", "--replication-factor", "2"}, 0},
 		{"plan-refused", targettest.Observe(3, 16, 3), []string{"plan", "--nodes", "2"}, exitFailed},
-		{"ring", trouble(), []string{"ring"}, 0},
+		{"ring", degradedCluster(), []string{"ring"}, 0},
 		{"addnode", targettest.Observe(3, 16, 3), []string{"addnode"}, 0},
-		{"status-backups", backedUp(), []string{"status"}, 0},
-		{"doctor-backups", lateBackups(), []string{"doctor"}, exitFailed},
-		{"backup-ls", backedUp(), []string{"backup", "ls"}, 0},
-		{"backup-ls-all", backedUp(), []string{"backup", "ls", "--all", "-o", "wide"}, 0},
-		{"backup-now", backedUp(), []string{"backup", "now", "--name", "n"}, 0},
-		{"backup-verify", backedUp(), []string{"backup", "verify"}, 0},
-		{"backup-rm", backedUp(), []string{"backup", "rm", "nightly"}, 0},
+		{"status-backups", clusterWithBackups(), []string{"status"}, 0},
+		{"doctor-backups", clusterWithMissingBucket(), []string{"doctor"}, exitFailed},
+		{"backup-ls", clusterWithBackups(), []string{"backup", "ls"}, 0},
+		{"backup-ls-all", clusterWithBackups(), []string{"backup", "ls", "--all", "-o", "wide"}, 0},
+		{"backup-now", clusterWithBackups(), []string{"backup", "now", "--name", "n"}, 0},
+		{"backup-verify", clusterWithBackups(), []string{"backup", "verify"}, 0},
+		{"backup-rm", clusterWithBackups(), []string{"backup", "rm", "nightly"}, 0},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			s := &session{open: &targettest.Target{Seen: test.seen, Kept: targettest.NewBackups()}}
+			s := &session{open: &targettest.Target{Observation: test.seen, BackupAdmin: targettest.NewBackups()}}
 			var out bytes.Buffer
 			cmd := newCommand(s)
 			cmd.SetOut(&out)
@@ -87,7 +87,7 @@ func TestOutputs(t *testing.T) {
 			require.Equal(t, test.code, exitCode(cmd.ExecuteContext(t.Context())), "%s", &out)
 			file := filepath.Join("testdata", test.name+".txt")
 			// Mask elapsed times, which vary between runs.
-			got := strings.ReplaceAll(took.ReplaceAllString(out.String(), "after TIME\n"), " \n", "\n")
+			got := strings.ReplaceAll(elapsedPattern.ReplaceAllString(out.String(), "after TIME\n"), " \n", "\n")
 			if *update {
 				require.NoError(t, os.MkdirAll("testdata", 0o755))
 				require.NoError(t, os.WriteFile(file, []byte(got), 0o644))
@@ -99,7 +99,7 @@ func TestOutputs(t *testing.T) {
 	}
 }
 
-func TestTheArgumentsOfAddnodeBecomeAWish(t *testing.T) {
+func TestAddNodeArguments(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                     "add {Name:n4 Zone: Port:0 Address:}",
 		"n9 --zone b":          "add {Name:n9 Zone:b Port:0 Address:}",
@@ -110,23 +110,23 @@ func TestTheArgumentsOfAddnodeBecomeAWish(t *testing.T) {
 		"n4 fifty":             "",
 		"n4 -o json --no-wait": "",
 	} {
-		fake := &targettest.Target{Seen: targettest.Observe(3, 16, 3)}
+		fake := &targettest.Target{Observation: targettest.Observe(3, 16, 3)}
 		cmd := newCommand(&session{open: fake})
 		cmd.SetOut(new(bytes.Buffer))
 		cmd.SetArgs(append([]string{"addnode"}, strings.Fields(args)...))
 		err := cmd.ExecuteContext(t.Context())
 		if want == "" {
 			require.Equal(t, exitUsage, exitCode(err), args)
-			require.Empty(t, fake.Wishes)
+			require.Empty(t, fake.Requests)
 			continue
 		}
 		require.NoError(t, err, args)
-		require.Equal(t, []string{want}, fake.Wishes, args)
+		require.Equal(t, []string{want}, fake.Requests, args)
 	}
 }
 
-func TestARefusedWishFailsWithoutWaiting(t *testing.T) {
-	fake := &targettest.Target{Seen: targettest.Observe(3, 16, 3), Err: target.ErrRefused}
+func TestRejectedChangeFailsWithoutWaiting(t *testing.T) {
+	fake := &targettest.Target{Observation: targettest.Observe(3, 16, 3), Err: target.ErrRefused}
 	for _, args := range [][]string{{"removenode", "n1"}, {"setreplica", "9"}, {"addnode", "n4"}, {"rebalance"}} {
 		var out bytes.Buffer
 		cmd := newCommand(&session{open: fake})
@@ -144,7 +144,7 @@ func TestLocalAndKubernetesFlagsExcludeEachOther(t *testing.T) {
 	require.Equal(t, exitUnreachable, exitCode(err))
 }
 
-func TestABenchmarkOfNobodySaysThatNobodyIsThere(t *testing.T) {
+func TestBenchUnreachableServer(t *testing.T) {
 	_, err := runKvctl(t, "bench", "127.0.0.1:1", "--quiet")
 	require.Equal(t, exitUnreachable, exitCode(err), "%v", err)
 	require.ErrorContains(t, err, "127.0.0.1:1")

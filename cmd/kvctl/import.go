@@ -35,8 +35,8 @@ type importFlags struct {
 	// Flags for importing from a running server.
 	follow, cutOver, scan bool
 	onlyNode              bool
-	hold                  time.Duration
-	authorities           string
+	writePause            time.Duration
+	caFile                string
 }
 
 // typesToSkip lists the type names that redisimport.TypeOf returns.
@@ -84,10 +84,10 @@ Existing keys in the cluster are not overwritten. If they differ from the source
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
 	flags.BoolVar(&f.cutOver, "cutover", false, "from a server: replicate until caught up, then pause its writes so that you can switch clients")
-	durationVar(flags, &f.hold, "hold", 30*time.Second, "how long --cutover pauses writes on the source")
+	durationVar(flags, &f.writePause, "hold", 30*time.Second, "how long --cutover pauses writes on the source")
 	flags.BoolVar(&f.scan, "scan", false, "from a server that does not allow replication: read key by key, which is not a consistent snapshot")
 	flags.BoolVar(&f.onlyNode, "only-node", false, "from a Redis Cluster: import only this node's slots")
-	flags.StringVar(&f.authorities, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")
+	flags.StringVar(&f.caFile, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")
 	cmd.MarkFlagsMutuallyExclusive("scan", "follow")
 	cmd.MarkFlagsMutuallyExclusive("scan", "cutover")
 	for _, other := range []string{"replace", "follow", "cutover"} {
@@ -116,7 +116,7 @@ func (f *importFlags) parse() error {
 		}
 		f.rules.SkipTypes[name] = true
 	}
-	if f.cutOver && f.hold < time.Millisecond {
+	if f.cutOver && f.writePause < time.Millisecond {
 		return usageError{errors.New("--hold: must be a positive duration, long enough to switch your clients, such as 30s")}
 	}
 	return nil
@@ -141,7 +141,7 @@ func (f *importFlags) open(cmd *cobra.Command, s *session, from string) error {
 	if f.follow || f.cutOver || f.scan || f.onlyNode {
 		return usageError{errors.New("--follow, --cutover, --scan and --only-node require a server as the source: redis://HOST:PORT")}
 	}
-	var size received
+	var size byteCounter
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "reading " + from + ": " + units.Bytes(uint64(size.Load())) })
 	source, err := redisimport.Open(from, io.TeeReader(cmd.InOrStdin(), &size))
 	if done(); err != nil {
@@ -157,7 +157,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err != nil {
 		return err
 	}
-	if f.dryRun || found.Taken+found.Libraries == 0 {
+	if f.dryRun || found.Importable+found.Libraries == 0 {
 		if found.Unreadable.Count > 0 {
 			return errReported
 		}
@@ -167,7 +167,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err != nil {
 		return err
 	}
-	if err := s.mayNumber(cmd.Context(), found); err != nil {
+	if err := s.checkMultipleDatabases(cmd.Context(), found); err != nil {
 		return err
 	}
 	loader := &redisimport.Loader{Rules: f.rules, Replace: f.replace, KeepExisting: f.keep}
@@ -179,15 +179,15 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 
 // check prints the contents of a source. It returns an error if any of them cannot be imported.
 func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.Source) (*redisimport.Findings, error) {
-	out := forPeople(cmd.OutOrStdout())
+	out := wrapOutput(cmd.OutOrStdout())
 	done := showProgress(cmd.ErrOrStderr(), byteProgress("checking "+from, source))
 	found, err := redisimport.Check(cmd.Context(), source, &f.rules)
 	done()
 	if err != nil {
 		return nil, err
 	}
-	tellFindings(out, source, found)
-	if misfits := found.Misfits(); len(misfits) > 0 {
+	printImportFindings(out, source, found)
+	if misfits := found.Blockers(); len(misfits) > 0 {
 		fmt.Fprintf(out, "\nCannot be imported:\n")
 		for _, m := range misfits {
 			fmt.Fprintf(out, "  %s.\n", m)
@@ -199,8 +199,8 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.
 
 // checkMultipleDatabases returns an error if the source uses databases other than 0 and the cluster does not support
 // them.
-func (s *session) mayNumber(ctx context.Context, found *redisimport.Findings) error {
-	if !found.Numbered {
+func (s *session) checkMultipleDatabases(ctx context.Context, found *redisimport.Findings) error {
+	if !found.UsesOtherDatabases {
 		return nil
 	}
 	for _, database := range []string{"1", strconv.Itoa(s.database)} { // switch back, because the shell reuses the connection
@@ -213,27 +213,27 @@ func (s *session) mayNumber(ctx context.Context, found *redisimport.Findings) er
 
 // load writes the source to the cluster and prints the result.
 func (f *importFlags) load(cmd *cobra.Command, loader *redisimport.Loader, source redisimport.Source, found *redisimport.Findings) error {
-	began := time.Now()
-	done := showProgress(cmd.ErrOrStderr(), countProgress(loader, found.Taken))
+	start := time.Now()
+	done := showProgress(cmd.ErrOrStderr(), countProgress(loader, found.Importable))
 	err := loader.Load(source)
 	done()
-	tellLoaded(forPeople(cmd.OutOrStdout()), loader, time.Since(began))
-	if err == nil && (loader.Refused().Count > 0 || loader.KeptKeys().Count > 0 && !loader.KeepExisting) {
+	printLoadResult(wrapOutput(cmd.OutOrStdout()), loader, time.Since(start))
+	if err == nil && (loader.Failed().Count > 0 || loader.KeptKeys().Count > 0 && !loader.KeepExisting) {
 		err = errReported
 	}
 	return err
 }
 
 // printImportFindings prints a summary of a source's contents.
-func tellFindings(out io.Writer, source redisimport.Source, f *redisimport.Findings) {
-	fmt.Fprintf(out, "Written by %s:\n", source.Writer())
-	t := &table{right: true}
+func printImportFindings(out io.Writer, source redisimport.Source, f *redisimport.Findings) {
+	fmt.Fprintf(out, "Written by %s:\n", source.Producer())
+	t := &table{alignRight: true}
 	t.add("TYPE", "KEYS")
 	for _, name := range slices.Sorted(maps.Keys(f.Types)) {
 		t.add(name, units.Count(f.Types[name]))
 	}
 	_ = t.print(out, columnsOf(out)) // later writes would fail too
-	fmt.Fprintf(out, "%s, %s, can be imported", units.Plural(f.Taken, "key"), units.Bytes(uint64(f.Bytes)))
+	fmt.Fprintf(out, "%s, %s, can be imported", units.Plural(f.Importable, "key"), units.Bytes(uint64(f.Bytes)))
 	if f.Libraries > 0 {
 		fmt.Fprintf(out, ", and %s", countLibraries(f.Libraries))
 	}
@@ -244,7 +244,7 @@ func tellFindings(out io.Writer, source redisimport.Source, f *redisimport.Findi
 		fmt.Fprintf(out, "; %s skipped as requested", units.Count(f.Skipped))
 	}
 	fmt.Fprintln(out, ".")
-	for _, remark := range source.Remarks() {
+	for _, remark := range source.Warnings() {
 		fmt.Fprintln(out, remark)
 	}
 	if f.Empty.Count > 0 {
@@ -262,8 +262,8 @@ func countLibraries(n int64) string {
 	return units.Count(n) + " function libraries"
 }
 
-func tellLoaded(out io.Writer, l *redisimport.Loader, took time.Duration) {
-	written, kept, refused := l.Written.Load(), l.Kept.Load(), l.Refused()
+func printLoadResult(out io.Writer, l *redisimport.Loader, took time.Duration) {
+	written, kept, refused := l.Written.Load(), l.Kept.Load(), l.Failed()
 	fmt.Fprintf(out, "%s written in %s (%s per second).\n", units.Plural(written, "key"), units.Duration(took),
 		units.Count(int64(float64(written+kept)/max(took.Seconds(), 0.001))))
 	if n := len(l.Libraries()); n > 0 {
@@ -286,25 +286,25 @@ func tellLoaded(out io.Writer, l *redisimport.Loader, took time.Duration) {
 
 // byteProgress returns a function that formats the progress of reading s.
 func byteProgress(what string, s redisimport.Source) func() string {
-	began := time.Now()
+	start := time.Now()
 	return func() string {
 		done, total := s.Progress()
-		return what + ": " + timeLeft(done, total, time.Since(began))
+		return what + ": " + timeLeft(done, total, time.Since(start))
 	}
 }
 
 func countProgress(l *redisimport.Loader, total int64) func() string {
-	began := time.Now()
+	start := time.Now()
 	return func() string {
 		done := l.Written.Load() + l.Kept.Load()
-		return fmt.Sprintf("%s of %s: %s", units.Count(done), units.Plural(total, "key"), timeLeft(done, total, time.Since(began)))
+		return fmt.Sprintf("%s of %s: %s", units.Count(done), units.Plural(total, "key"), timeLeft(done, total, time.Since(start)))
 	}
 }
 
 // timeLeft formats the completed percentage and, once it can be estimated, the remaining time.
 func timeLeft(done, total int64, took time.Duration) string {
 	text := percent(done, total)
-	if done > 0 && total > done && took > patientFor {
+	if done > 0 && total > done && took > progressDelay {
 		left := time.Duration(float64(took) * float64(total-done) / float64(done))
 		text += ", " + units.Duration(left.Round(time.Second)) + " left"
 	}

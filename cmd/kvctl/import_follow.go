@@ -17,28 +17,28 @@ import (
 
 const (
 	// replicationInterval is how long changes accumulate on the source between rounds.
-	followPause = 100 * time.Millisecond
+	replicationInterval = 100 * time.Millisecond
 	// replicationLogInterval is the time between status lines when there is no terminal.
-	followSay = 10 * time.Second
+	replicationLogInterval = 10 * time.Second
 	// maxCutoverLag is the lag below which a cutover pauses writes on the source.
-	nearEnough = time.Second
+	maxCutoverLag = time.Second
 	// catchUpRounds is the number of rounds after which any lag well within the write pause is accepted. A large key
 	// that keeps changing can prevent the lag from ever reaching maxCutoverLag.
 	catchUpRounds = 5
 )
 
 // byteCounter counts the bytes written to it.
-type received struct{ atomic.Int64 }
+type byteCounter struct{ atomic.Int64 }
 
 // Write implements io.Writer.
-func (r *received) Write(b []byte) (int, error) {
+func (r *byteCounter) Write(b []byte) (int, error) {
 	r.Add(int64(len(b)))
 	return len(b), nil
 }
 
 // runServer imports from a running server.
 func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) error {
-	origin, err := redisimport.ParseOrigin(from, f.authorities)
+	origin, err := redisimport.ParseOrigin(from, f.caFile)
 	if err != nil {
 		return usageError{err}
 	}
@@ -54,7 +54,7 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	if f.scan {
 		return f.transfer(cmd, s, origin.String(), redisimport.Scan(ctx, origin))
 	}
-	var size received
+	var size byteCounter
 	done := showProgress(cmd.ErrOrStderr(), func() string {
 		return "receiving keys from " + origin.String() + ": " + units.Bytes(uint64(size.Load()))
 	})
@@ -72,7 +72,7 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 		return err
 	}
 	loader := &redisimport.Loader{Rules: f.rules, Replace: true}
-	mayBegin := func() error { return f.mayBegin(cmd, s, origin.String()) }
+	mayBegin := func() error { return f.checkOverwrite(cmd, s, origin.String()) }
 	follower, source, err := redisimport.Follow(ctx, origin, loader, options, mayBegin, &size)
 	if done(); err != nil {
 		return err
@@ -83,7 +83,7 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	} else if err := cmp.Or(f.loadSnapshot(cmd, s, origin.String(), loader, source), source.Close()); err != nil {
 		return err
 	}
-	if err := f.keepUp(cmd, origin.String(), follower); err != nil || !f.cutOver {
+	if err := f.replicate(cmd, origin.String(), follower); err != nil || !f.cutOver {
 		return err
 	}
 	return f.switchClients(cmd, origin.String(), follower, options)
@@ -95,7 +95,7 @@ func (f *importFlags) loadSnapshot(cmd *cobra.Command, s *session, from string, 
 	if err != nil {
 		return err
 	}
-	if err := s.mayNumber(cmd.Context(), found); err != nil {
+	if err := s.checkMultipleDatabases(cmd.Context(), found); err != nil {
 		return err
 	}
 	return f.load(cmd, loader, source, found)
@@ -103,12 +103,12 @@ func (f *importFlags) loadSnapshot(cmd *cobra.Command, s *session, from string, 
 
 // switchClients performs the cutover and prints the result.
 func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *redisimport.Follower, options respcluster.Options) error {
-	began := time.Now()
-	compared, err := follower.CutOver(cmd.Context(), f.hold, options)
+	start := time.Now()
+	compared, err := follower.CutOver(cmd.Context(), f.writePause, options)
 	if err != nil {
 		return fmt.Errorf("%w. Do not switch your clients: %s accepts writes again, and no data was lost", err, from)
 	}
-	left := max(f.hold-time.Since(began), 0)
+	left := max(f.writePause-time.Since(start), 0)
 	if left > time.Second {
 		left = left.Truncate(time.Second)
 	}
@@ -124,7 +124,7 @@ func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *r
 }
 
 // checkOverwrite returns an error if the cluster has keys that a full sync could overwrite, unless --replace is set.
-func (f *importFlags) mayBegin(cmd *cobra.Command, s *session, from string) error {
+func (f *importFlags) checkOverwrite(cmd *cobra.Command, s *session, from string) error {
 	if f.replace {
 		return nil
 	}
@@ -146,7 +146,7 @@ func (f *importFlags) mayBegin(cmd *cobra.Command, s *session, from string) erro
 }
 
 // replicate copies changes until the command is interrupted or, for a cutover, the lag is small enough.
-func (f *importFlags) keepUp(cmd *cobra.Command, from string, follower *redisimport.Follower) error {
+func (f *importFlags) replicate(cmd *cobra.Command, from string, follower *redisimport.Follower) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	fmt.Fprintf(out, "Following %s. Press Ctrl-C to stop; run the same command to resume.\n", from)
 	var behind, copied atomic.Int64
@@ -162,18 +162,18 @@ func (f *importFlags) keepUp(cmd *cobra.Command, from string, follower *redisimp
 			return errors.New("interrupted: run the command again to resume")
 		case err != nil:
 			return err
-		case f.cutOver && (lag < nearEnough || round >= catchUpRounds && lag < f.hold/3):
+		case f.cutOver && (lag < maxCutoverLag || round >= catchUpRounds && lag < f.writePause/3):
 			return nil
 		}
 		behind.Store(int64(lag))
 		copied.Add(int64(keys))
-		if !canDraw(cmd.ErrOrStderr()) && time.Since(said) > followSay {
+		if !canDraw(cmd.ErrOrStderr()) && time.Since(said) > replicationLogInterval {
 			said = time.Now()
 			fmt.Fprintln(out, status())
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(followPause):
+		case <-time.After(replicationInterval):
 		}
 	}
 }

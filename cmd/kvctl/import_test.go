@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const fileOfRedis = "../../internal/kv/rdb/testdata/redis74.rdb"
+const redisDumpFile = "../../internal/kv/rdb/testdata/redis74.rdb"
 
-func TestAnImportTellsWhatIsWrongBeforeItLooksForACluster(t *testing.T) {
+func TestImportValidatesSourceBeforeConnecting(t *testing.T) {
 	dir := t.TempDir()
 	empty := filepath.Join(dir, "empty")
 	require.NoError(t, os.WriteFile(empty, nil, 0o600))
@@ -24,22 +24,22 @@ func TestAnImportTellsWhatIsWrongBeforeItLooksForACluster(t *testing.T) {
 	}{
 		{[]string{module}, exitFailed, "some data cannot be imported"},
 		{[]string{damaged, "--dry-run"}, exitFailed, errReported.Error()},
-		{[]string{fileOfRedis, "--db", "one=x"}, exitUsage, "must be a database number and a prefix"},
-		{[]string{fileOfRedis, "--skip-types", "streams"}, exitUsage, "must be one of string, hash"},
-		{[]string{fileOfRedis, "--follow"}, exitUsage, "require a server as the source: redis://HOST:PORT"},
+		{[]string{redisDumpFile, "--db", "one=x"}, exitUsage, "must be a database number and a prefix"},
+		{[]string{redisDumpFile, "--skip-types", "streams"}, exitUsage, "must be one of string, hash"},
+		{[]string{redisDumpFile, "--follow"}, exitUsage, "require a server as the source: redis://HOST:PORT"},
 		{[]string{"redis://"}, exitUsage, "expected redis://HOST:PORT"},
 		{[]string{"redis://h:1/3"}, exitUsage, "expected redis://HOST:PORT"},
-		{[]string{"redis://h:1", "--cacert", fileOfRedis}, exitUsage, "use rediss:// instead"},
+		{[]string{"redis://h:1", "--cacert", redisDumpFile}, exitUsage, "use rediss:// instead"},
 		{[]string{"redis://127.0.0.1:1"}, exitFailed, "connection refused"},
 		{[]string{empty}, exitFailed, "not a Redis or Valkey file"},
 		{[]string{dir}, exitFailed, "specify the directory of one append-only file"},
-		{[]string{fileOfRedis, "--db", "3=", "--skip-types", "stream,function"}, exitUnreachable, "no cluster is running in"},
+		{[]string{redisDumpFile, "--db", "3=", "--skip-types", "stream,function"}, exitUnreachable, "no cluster is running in"},
 	} {
 		_, err := runKvctl(t, append([]string{"--dir", filepath.Join(dir, "none"), "import"}, test.args...)...)
 		require.ErrorContains(t, err, test.want, "%v", test.args)
 		require.Equal(t, test.code, exitCode(err), "%v: %v", test.args, err)
 	}
-	out, err := runKvctl(t, "import", fileOfRedis, "--dry-run", "--db", "3=", "--skip-types", "stream,function")
+	out, err := runKvctl(t, "import", redisDumpFile, "--dry-run", "--db", "3=", "--skip-types", "stream,function")
 	require.NoError(t, err)
 	require.Contains(t, out, "24 keys, 45.2 KiB, can be imported; 2 skipped as requested.")
 }

@@ -14,60 +14,60 @@ import (
 )
 
 // newMaintenanceCommands returns the Kubernetes-only maintenance commands.
-func newKeepCommands(s *session) []*cobra.Command {
+func newMaintenanceCommands(s *session) []*cobra.Command {
 	return []*cobra.Command{newReplaceVolumeCommand(s), newEmptyMachineCommand(s), newStopCommand(s), newStartCommand(s)}
 }
 
 // maintenanceCommand sets up cmd to call run on a target.Maintainer. For a local cluster, the command fails and
 // suggests localHint instead.
-func (s *session) keep(cmd *cobra.Command, instead string, run func(*keeping, []string) error) *cobra.Command {
+func (s *session) maintenanceCommand(cmd *cobra.Command, localHint string, run func(*maintenance, []string) error) *cobra.Command {
 	noWait := cmd.Flags().Bool("no-wait", false, "return once the request is accepted, without waiting for completion")
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
-		k, ok := t.(target.Keeper)
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
+		k, ok := t.(target.Maintainer)
 		if !ok {
-			return fmt.Errorf("%w: %s works only in Kubernetes; for %s, %s", target.ErrRefused, cmd.Name(), t, strings.ReplaceAll(instead, "PROGRAM ", s.program(cmd)))
+			return fmt.Errorf("%w: %s works only in Kubernetes; for %s, %s", target.ErrRefused, cmd.Name(), t, strings.ReplaceAll(localHint, "PROGRAM ", s.program(cmd)))
 		}
-		return run(&keeping{Keeper: k, cmd: cmd, out: forPeople(cmd.OutOrStdout()), program: s.program(cmd), noWait: *noWait}, args)
+		return run(&maintenance{Maintainer: k, cmd: cmd, out: wrapOutput(cmd.OutOrStdout()), program: s.program(cmd), noWait: *noWait}, args)
 	})
 	return cmd
 }
 
 // maintenance is the state of one maintenance command.
-type keeping struct {
-	target.Keeper
+type maintenance struct {
+	target.Maintainer
 	cmd     *cobra.Command
 	out     io.Writer
 	program string // see session.program
 	noWait  bool
 }
 
-func (k *keeping) say(format string, args ...any) { fmt.Fprintf(k.out, format+"\n", args...) }
+func (k *maintenance) printf(format string, args ...any) { fmt.Fprintf(k.out, format+"\n", args...) }
 
 // refuse returns an ErrRefused error that states that nothing was changed.
-func (k *keeping) refuse(format string, args ...any) error {
+func (k *maintenance) refuse(format string, args ...any) error {
 	return fmt.Errorf("%w, nothing was changed: %s", target.ErrRefused, fmt.Sprintf(format, args...))
 }
 
 // observe returns the cluster's state, waiting briefly for elections in progress. It fails if no operator would apply a
 // change.
-func (k *keeping) look() (*target.Observation, error) {
-	o, err := target.Steady(k.cmd.Context(), k.Observe, func(o *target.Observation) bool {
+func (k *maintenance) observe() (*target.Observation, error) {
+	o, err := target.ObserveStable(k.cmd.Context(), k.Observe, func(o *target.Observation) bool {
 		up := !slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return !n.Up() })
-		return up && o.Lacking("") != "" && o.Progress.MovesDone == o.Progress.MovesTotal
+		return up && o.DegradedReason("") != "" && o.Progress.MovesDone == o.Progress.MovesTotal
 	})
 	if err != nil {
 		return nil, err
 	}
-	if err := unattended(o); err != nil {
+	if err := staleError(o); err != nil {
 		return nil, k.refuse("%v", err)
 	}
 	return o, nil
 }
 
 // wait blocks until pending returns ""; see waiter.
-func (k *keeping) wait(goesOn string, left func(*target.Observation) string) error {
-	a := waiting{target: k.Keeper, out: k.out, goesOn: goesOn + "; " + k.program + "status shows the progress"}
-	_, err := a.until(k.cmd.Context(), left)
+func (k *maintenance) wait(cancelNote string, pending func(*target.Observation) string) error {
+	a := waiter{target: k.Maintainer, out: k.out, cancelNote: cancelNote + "; " + k.program + "status shows the progress"}
+	_, err := a.until(k.cmd.Context(), pending)
 	return err
 }
 
@@ -80,10 +80,10 @@ func newReplaceVolumeCommand(s *session) *cobra.Command {
 The operator deletes the old volume only after confirming that all other replicas of every partition are in sync. If another replica is missing, the command fails and changes nothing.`,
 		Example:           "  kubectl kv replacevolume demo-1",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: only(s.nodeNames),
+		ValidArgsFunction: firstArgOnly(s.nodeNames),
 	}
-	return s.keep(cmd, "add a node and remove this one: PROGRAM addnode, then PROGRAM removenode NODE", func(k *keeping, args []string) error {
-		o, err := k.look()
+	return s.maintenanceCommand(cmd, "add a node and remove this one: PROGRAM addnode, then PROGRAM removenode NODE", func(k *maintenance, args []string) error {
+		o, err := k.observe()
 		if err != nil {
 			return err
 		}
@@ -92,15 +92,15 @@ The operator deletes the old volume only after confirming that all other replica
 }
 
 // replaceVolume requests a new volume for node if o shows that this is safe, and waits for the rebuild.
-func (k *keeping) replaceVolume(o *target.Observation, node string) error {
-	if err := k.spareVolume(o, node); err != nil {
+func (k *maintenance) replaceVolume(o *target.Observation, node string) error {
+	if err := k.checkVolumeRemovable(o, node); err != nil {
 		return err
 	}
-	began, life, was := time.Now(), o.Node(node).Life, o.IDOf(node)
+	start, podUID, was := time.Now(), o.Node(node).PodUID, o.IDOf(node)
 	if err := k.ReplaceVolume(k.cmd.Context(), node); err != nil {
 		return err
 	}
-	k.say("Replacing the volume of %s. The operator deletes the old volume after confirming that all other replicas are in sync", node)
+	k.printf("Replacing the volume of %s. The operator deletes the old volume after confirming that all other replicas are in sync", node)
 	if k.noWait {
 		return nil
 	}
@@ -108,15 +108,15 @@ func (k *keeping) replaceVolume(o *target.Observation, node string) error {
 	err := k.wait(node+" still gets a new volume", func(o *target.Observation) string {
 		n := o.Node(node)
 		switch {
-		case n == nil || n.Life == life:
-			return "waiting for the old volume to be deleted" + answer(o, began)
+		case n == nil || n.PodUID == podUID:
+			return "waiting for the old volume to be deleted" + operatorStatusSince(o, start)
 		case !n.Up():
 			return fmt.Sprintf("%s is starting: %v", node, n.Err)
 		case was != "" && n.Status.Node == was:
 			kept = true
 			return ""
 		}
-		return unfilled(o)
+		return pendingWork(o)
 	})
 	switch {
 	case err != nil:
@@ -124,23 +124,23 @@ func (k *keeping) replaceVolume(o *target.Observation, node string) error {
 	case kept:
 		return fmt.Errorf("%s restarted with its old volume because its pod was replaced at the same time; run the command again", node)
 	}
-	k.say("%s rebuilt: every partition is fully replicated again after %s", node, units.Duration(time.Since(began)))
+	k.printf("%s rebuilt: every partition is fully replicated again after %s", node, units.Duration(time.Since(start)))
 	return nil
 }
 
 // checkVolumeRemovable returns an error if the cluster currently needs the node's volume.
-func (k *keeping) spareVolume(o *target.Observation, node string) error {
-	if err := k.spare(o, node); err != nil {
+func (k *maintenance) checkVolumeRemovable(o *target.Observation, node string) error {
+	if err := k.checkNodeRemovable(o, node); err != nil {
 		return err
 	}
-	if o.Beside(node) == 0 {
+	if o.MinOtherReplicas(node) == 0 {
 		return k.refuse("%s has the only replica of some partitions; raise the replication factor first: %ssetreplica 3", node, k.program)
 	}
 	return nil
 }
 
 // checkNodeRemovable returns an error if the cluster currently needs the node.
-func (k *keeping) spare(o *target.Observation, node string) error {
+func (k *maintenance) checkNodeRemovable(o *target.Observation, node string) error {
 	if o.Node(node) == nil {
 		var names []string
 		for i := range o.Nodes {
@@ -151,28 +151,28 @@ func (k *keeping) spare(o *target.Observation, node string) error {
 	if o.Stopped {
 		return k.refuse("%s is stopped, and rebuilding a volume requires running nodes: %sstart", o.Name, k.program)
 	}
-	if lacking := o.Lacking(node); lacking != "" {
-		return k.refuse("%s is still needed because %s; see %sdoctor", node, lacking, k.program)
+	if degraded := o.DegradedReason(node); degraded != "" {
+		return k.refuse("%s is still needed because %s; see %sdoctor", node, degraded, k.program)
 	}
 	return nil
 }
 
 // pendingWork describes what remains until the cluster is fully replicated and in its desired state, or returns "" if
 // nothing does.
-func unfilled(o *target.Observation) string {
-	switch lacking := o.Lacking(""); {
+func pendingWork(o *target.Observation) string {
+	switch degraded := o.DegradedReason(""); {
 	case o.Progress.MovesDone < o.Progress.MovesTotal:
 		return progressLine(o.Summarize())
-	case lacking != "":
-		return lacking
+	case degraded != "":
+		return degraded
 	case !o.Ready():
-		return "the cluster has not reached its desired state yet" + reason(o)
+		return "the cluster has not reached its desired state yet" + operatorStatus(o)
 	}
 	return ""
 }
 
 // operatorStatus returns what the operator is waiting for as a message suffix, or "".
-func reason(o *target.Observation) string {
+func operatorStatus(o *target.Observation) string {
 	for _, said := range [][]string{o.Notes, o.Blocked} {
 		if len(said) > 0 {
 			return ": " + said[0]
@@ -182,12 +182,12 @@ func reason(o *target.Observation) string {
 }
 
 // operatorResponseTimeout is how long the operator may take to react to a request.
-const silence = 30 * time.Second
+const operatorResponseTimeout = 30 * time.Second
 
 // operatorStatusSince is like operatorStatus, but suggests an upgrade if the operator has not reacted to a request made
 // at then. An older operator ignores unknown requests, so the wait would never end.
-func answer(o *target.Observation, then time.Time) string {
-	if why := reason(o); why != "" || time.Since(then) < silence {
+func operatorStatusSince(o *target.Observation, then time.Time) string {
+	if why := operatorStatus(o); why != "" || time.Since(then) < operatorResponseTimeout {
 		return why
 	}
 	return ": the operator has not responded and may be older than this kvctl: upgrade the operator"
@@ -200,39 +200,39 @@ func newStopCommand(s *session) *cobra.Command {
 		Long:  `Stop all nodes by setting spec.stopped. The volumes and the cluster record are kept. Clients cannot connect until you run kubectl kv start.`,
 		Args:  cobra.NoArgs,
 	}
-	return s.keep(cmd, "stop its kvctl local or kvctl coordinate with Ctrl-C, which keeps the data", func(k *keeping, _ []string) error {
-		o, err := k.look()
+	return s.maintenanceCommand(cmd, "stop its kvctl local or kvctl coordinate with Ctrl-C, which keeps the data", func(k *maintenance, _ []string) error {
+		o, err := k.observe()
 		if err != nil {
 			return err
 		}
-		if lacking := o.Lacking(""); !o.Stopped && lacking != "" && o.Progress.MovesDone == o.Progress.MovesTotal {
-			return k.refuse("stopped nodes cannot rebuild missing replicas, and %s; see %sdoctor", lacking, k.program)
+		if degraded := o.DegradedReason(""); !o.Stopped && degraded != "" && o.Progress.MovesDone == o.Progress.MovesTotal {
+			return k.refuse("stopped nodes cannot rebuild missing replicas, and %s; see %sdoctor", degraded, k.program)
 		}
-		began := time.Now()
+		start := time.Now()
 		if err := k.SetStopped(k.cmd.Context(), true); err != nil {
 			return err
 		}
-		k.say("Stopping %s. Its data is kept on the volumes", k)
+		k.printf("Stopping %s. Its data is kept on the volumes", k)
 		if k.noWait {
 			return nil
 		}
 		err = k.wait("the nodes are still being stopped", func(o *target.Observation) string {
-			if pods := running(o); len(pods) > 0 {
-				return "waiting for pods to stop: " + strings.Join(pods, ", ") + answer(o, began)
+			if pods := nodesWithPods(o); len(pods) > 0 {
+				return "waiting for pods to stop: " + strings.Join(pods, ", ") + operatorStatusSince(o, start)
 			}
 			return ""
 		})
 		if err == nil {
-			k.say("%s is stopped, and all data is kept on the volumes. To start it again: %sstart", k, k.program)
+			k.printf("%s is stopped, and all data is kept on the volumes. To start it again: %sstart", k, k.program)
 		}
 		return err
 	})
 }
 
 // nodesWithPods returns the names of the nodes that have a pod.
-func running(o *target.Observation) (names []string) {
+func nodesWithPods(o *target.Observation) (names []string) {
 	for i := range o.Nodes {
-		if o.Nodes[i].Life != "" {
+		if o.Nodes[i].PodUID != "" {
 			names = append(names, o.Nodes[i].Name)
 		}
 	}
@@ -245,15 +245,15 @@ func newStartCommand(s *session) *cobra.Command {
 		Short: "Start a stopped cluster with its existing data",
 		Args:  cobra.NoArgs,
 	}
-	return s.keep(cmd, "run kvctl local or kvctl coordinate on its directory again", func(k *keeping, _ []string) error {
-		if _, err := k.look(); err != nil {
+	return s.maintenanceCommand(cmd, "run kvctl local or kvctl coordinate on its directory again", func(k *maintenance, _ []string) error {
+		if _, err := k.observe(); err != nil {
 			return err
 		}
-		began := time.Now()
+		start := time.Now()
 		if err := k.SetStopped(k.cmd.Context(), false); err != nil {
 			return err
 		}
-		k.say("Starting %s with the data on its volumes", k)
+		k.printf("Starting %s with the data on its volumes", k)
 		if k.noWait {
 			return nil
 		}
@@ -263,10 +263,10 @@ func newStartCommand(s *session) *cobra.Command {
 					return fmt.Sprintf("%s is not responding yet: %v", n.Name, n.Err)
 				}
 			}
-			return unfilled(o)
+			return pendingWork(o)
 		})
 		if err == nil {
-			k.say("%s is running again with all its data, after %s", k, units.Duration(time.Since(began)))
+			k.printf("%s is running again with all its data, after %s", k, units.Duration(time.Since(start)))
 		}
 		return err
 	})

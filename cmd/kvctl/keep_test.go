@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-func TestVolumesAndMachinesAreGivenUpOnlyWhileAllElseIsWhole(t *testing.T) {
+func TestMaintenanceRequiresHealthyReplicas(t *testing.T) {
 	for name, test := range map[string]struct {
 		copies int // 0 means 3
 		harm   func(o *target.Observation)
@@ -54,9 +54,9 @@ func TestVolumesAndMachinesAreGivenUpOnlyWhileAllElseIsWhole(t *testing.T) {
 			if copies == 0 {
 				copies = 3
 			}
-			k := targettest.NewKeeper(targettest.Observe(4, 16, copies), 3, true)
+			k := targettest.NewMaintainer(targettest.Observe(4, 16, copies), 3, true)
 			if test.harm != nil {
-				test.harm(k.Seen)
+				test.harm(k.Observation)
 			}
 			var out bytes.Buffer
 			cmd := newCommand(&session{plugin: true, open: k})
@@ -65,7 +65,7 @@ func TestVolumesAndMachinesAreGivenUpOnlyWhileAllElseIsWhole(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			err := cmd.ExecuteContext(ctx)
-			require.Equal(t, test.wishes, k.Wishes, "%v", err)
+			require.Equal(t, test.wishes, k.Requests, "%v", err)
 			if test.wishes == nil {
 				require.ErrorIs(t, err, target.ErrRefused)
 				require.ErrorContains(t, err, test.says)
@@ -80,17 +80,17 @@ func TestVolumesAndMachinesAreGivenUpOnlyWhileAllElseIsWhole(t *testing.T) {
 // down returns a function that takes a node down and elects new leaders.
 func down(node string) func(*target.Observation) {
 	return func(o *target.Observation) {
-		targettest.Down(o, node)
-		targettest.Lead(o)
+		targettest.SetDown(o, node)
+		targettest.ElectLeaders(o)
 	}
 }
 
-func TestAChangeThatNobodyCarriesOutIsRecordedAndNotAwaited(t *testing.T) {
+func TestChangeDoesNotWaitForUnavailableOperator(t *testing.T) {
 	seen := targettest.Observe(3, 16, 3)
 	seen.Stale, seen.Remedy = "the operator has not answered for 2 minutes", "look at deployment ringkv in namespace ringkv-system"
 	seen.Settled = false
 	for args, code := range map[string]int{"setreplica 2": exitFailed, "setreplica 2 --no-wait": 0} {
-		fake := &targettest.Target{Seen: seen}
+		fake := &targettest.Target{Observation: seen}
 		var said bytes.Buffer
 		cmd := newCommand(&session{open: fake})
 		cmd.SetOut(new(bytes.Buffer))
@@ -98,7 +98,7 @@ func TestAChangeThatNobodyCarriesOutIsRecordedAndNotAwaited(t *testing.T) {
 		cmd.SetArgs(strings.Fields(args))
 		err := cmd.ExecuteContext(t.Context())
 		require.Equal(t, code, exitCode(err))
-		require.Equal(t, []string{"copies 2"}, fake.Wishes)
+		require.Equal(t, []string{"copies 2"}, fake.Requests)
 		if err != nil {
 			said.WriteString(err.Error())
 		}

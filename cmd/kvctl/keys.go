@@ -18,11 +18,11 @@ import (
 )
 
 // scanTimeout bounds the scan in findKeys, not counting the time to connect.
-const scanTime = 300 * time.Millisecond
+const scanTimeout = 300 * time.Millisecond
 
 // findKeys returns up to limit sorted keys with the given prefix. It scans for at most scanTimeout and skips keys that
 // would need quoting.
-func (s *session) findKeys(ctx context.Context, t target.Target, database int, begun string, most int) (keys []string) {
+func (s *session) findKeys(ctx context.Context, t target.Target, database int, prefix string, limit int) (keys []string) {
 	conn, err := s.connectRedis(ctx, t, "")
 	if err != nil {
 		return nil
@@ -31,10 +31,10 @@ func (s *session) findKeys(ctx context.Context, t target.Target, database int, b
 	if selectDatabase(ctx, conn, database) != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, scanTime)
+	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	pattern := strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(begun) + "*"
-	for cursor := "0"; len(keys) < most; {
+	pattern := strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(prefix) + "*"
+	for cursor := "0"; len(keys) < limit; {
 		reply, err := conn.Do(ctx, "SCAN", cursor, "MATCH", pattern, "COUNT", "1000")
 		if err != nil || len(reply.Elements) != 2 {
 			break
@@ -50,7 +50,7 @@ func (s *session) findKeys(ctx context.Context, t target.Target, database int, b
 	}
 	slices.Sort(keys)
 	keys = slices.Compact(keys) // SCAN may return a key twice
-	return keys[:min(len(keys), most)]
+	return keys[:min(len(keys), limit)]
 }
 
 // readValue returns the value for put, from the last argument, a file or standard input. An argument after -- is always
@@ -112,29 +112,29 @@ func readAll(in io.Reader) (string, error) {
 }
 
 // valueWidth returns the number of columns available for the value in a replica's result line.
-func roomFor(w io.Writer, key string) int {
-	const most, others = 64, 45
+func valueWidth(w io.Writer, key string) int {
+	const limit, others = 64, 45
 	if columns := columnsOf(w); columns > 0 {
-		return min(max(columns-others-len(key), 10), most)
+		return min(max(columns-others-len(key), 10), limit)
 	}
-	return most
+	return limit
 }
 
 // abbreviate returns value in printable form, or only its size if it is longer than limit.
-func brief(value string, most int) string {
-	if len(value) > most {
+func abbreviate(value string, limit int) string {
+	if len(value) > limit {
 		return "(" + units.Bytes(uint64(len(value))) + ")"
 	}
 	return printable(value)
 }
 
 // maxDisplayBytes is how much of a value is printed to a terminal without --raw.
-const mostShown = 4 << 10
+const maxDisplayBytes = 4 << 10
 
 // displayValue formats a value for get, truncating long values on a terminal.
-func forScreen(w io.Writer, value []byte) string {
-	if len(value) > mostShown && isTerminal(w) {
-		return fmt.Sprintf("%s... (%s in total; use --raw to print everything)", printable(string(value[:mostShown])), units.Bytes(uint64(len(value))))
+func displayValue(w io.Writer, value []byte) string {
+	if len(value) > maxDisplayBytes && isTerminal(w) {
+		return fmt.Sprintf("%s... (%s in total; use --raw to print everything)", printable(string(value[:maxDisplayBytes])), units.Bytes(uint64(len(value))))
 	}
 	return printable(string(value))
 }

@@ -80,7 +80,7 @@ func TestBadInputGetsAClearError(t *testing.T) {
 }
 
 // TestReadValue checks that values are read byte for byte, and that a dash means standard input unless it follows --.
-func TestValuesComeFromWhereTheCommandLineSays(t *testing.T) {
+func TestReadValue(t *testing.T) {
 	const input = "\xff\x00 in\n"
 	file := filepath.Join(t.TempDir(), "photo")
 	require.NoError(t, os.WriteFile(file, []byte("\xff\x00 file\n"), 0o600))
@@ -107,7 +107,7 @@ func TestValuesComeFromWhereTheCommandLineSays(t *testing.T) {
 	}
 	_, err := readAll(io.LimitReader(zeros{}, command.MaxValueBytes+1))
 	require.ErrorContains(t, err, "exceeds the maximum size of 64.0 MiB")
-	_, err = readAll(commandsFollow{})
+	_, err = readAll(unavailableStdin{})
 	require.ErrorContains(t, err, "the shell is reading commands")
 }
 
@@ -115,7 +115,7 @@ type zeros struct{}
 
 func (zeros) Read(b []byte) (int, error) { return len(b), nil }
 
-func TestANumberAloneIsSeconds(t *testing.T) {
+func TestDurationDefaultsToSeconds(t *testing.T) {
 	for text, want := range map[string]time.Duration{"30": 30 * time.Second, "0.5": time.Second / 2, "5m": 5 * time.Minute, "0": 0} {
 		var d durationValue
 		require.NoError(t, d.Set(text))
@@ -144,8 +144,8 @@ func TestHelpFitsIntoATerminal(t *testing.T) {
 	}
 }
 
-func TestATableThatIsTooWideIsCutIntoTwo(t *testing.T) {
-	table := &table{right: true}
+func TestWideTableIsSplit(t *testing.T) {
+	table := &table{alignRight: true}
 	table.add("NODE", "READS", "WRITES", "DATA")
 	table.add("n1", "1,234", "5", "1.5 MiB")
 	for columns, want := range map[int]string{
@@ -160,7 +160,7 @@ func TestATableThatIsTooWideIsCutIntoTwo(t *testing.T) {
 	}
 }
 
-func TestAFirstStartTellsPeopleWhatToDoAndProgramsWhereItIs(t *testing.T) {
+func TestPrintReady(t *testing.T) {
 	s := &localcluster.Status{ClusterID: "c1", ReplicationFactor: 1, Nodes: []localcluster.Node{{Name: "n1", Addresses: localcluster.AddressesOf(7000, 0)}}}
 	var b strings.Builder
 	require.NoError(t, printReady(&b, "text", "data", s))
@@ -196,8 +196,8 @@ func TestPasswordsAreNotKeptInTheHistory(t *testing.T) {
 	}
 }
 
-func TestTheShellCompletesRedisCommandsAndShowsTheirArguments(t *testing.T) {
-	s := &session{open: &targettest.Target{Seen: targettest.Observe(1, 1, 1)}}
+func TestShellCompletesRedisCommands(t *testing.T) {
+	s := &session{open: &targettest.Target{Observation: targettest.Observe(1, 1, 1)}}
 	for line, want := range map[string][]string{
 		"ST":             {"STRLEN "},
 		"pl":             {"plan "},
@@ -213,27 +213,27 @@ func TestTheShellCompletesRedisCommandsAndShowsTheirArguments(t *testing.T) {
 	require.Contains(t, out.String(), "doctor", "help is a command of the shell")
 }
 
-func TestCompletionKnowsTheCommands(t *testing.T) {
+func TestCommandCompletion(t *testing.T) {
 	out, err := runKvctl(t, "__complete", "add")
 	require.NoError(t, err)
 	require.Contains(t, out, "addnode\tAdd a node")
 }
 
-func TestAccountSaysWhatIsWrong(t *testing.T) {
+func TestLoadReportDescribesFailures(t *testing.T) {
 	stats := load.Stats{Keys: 10}
 	stats.Total.Writes = load.OperationStats{Succeeded: 50, Unknown: 2, Pause: load.Pause{Millis: 1234, At: time.Unix(0, 0).UTC(), Setbacks: "after 1s: h:1: EOF"}}
 	lost := load.Violation{Fault: load.FaultOlder, Key: "k1", Address: "h:1", Expected: []uint64{4, 5}, Found: "(none)"}
 	v := &load.Verification{Acknowledged: 10, Read: 10, Keys: 10, Lost: 1, Samples: []load.Violation{lost}}
-	text := describeAccount(load.NewAccount(stats, v))
+	text := describeAccount(load.NewReport(stats, v))
 	require.Contains(t, text, "lost          1\n")
 	require.Contains(t, text, "longest pause 1.23s, from 00:00:00.000\n  failures: after 1s: h:1: EOF\n")
 	require.Contains(t, text, "k1 at h:1: expected write 4 or write 5, found (none) (older)")
 	require.Contains(t, text, "VERIFICATION FAILED")
 
 	v.Lost, v.Samples = 0, nil
-	require.Contains(t, describeAccount(load.NewAccount(stats, v)), "no acknowledged write was lost")
+	require.Contains(t, describeAccount(load.NewReport(stats, v)), "no acknowledged write was lost")
 	v.Read, v.LastError = 9, "h:1: CLUSTERDOWN"
-	text = describeAccount(load.NewAccount(stats, v))
+	text = describeAccount(load.NewReport(stats, v))
 	require.Contains(t, text, "some keys could not be read: h:1: CLUSTERDOWN")
 	require.Contains(t, text, "VERIFICATION FAILED")
 }

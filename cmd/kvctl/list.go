@@ -22,9 +22,9 @@ func newKeysCommand(s *session) *cobra.Command {
 Every key that exists for the entire run is listed exactly once. Keys with unprintable characters are quoted. To print values too, use "dump".`,
 		Example:           "  kvctl keys 'cart:*'\n  kvctl keys | wc -l",
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: only(s.prefixNames),
+		ValidArgsFunction: firstArgOnly(s.prefixNames),
 	}
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		conn, err := s.connectRedis(cmd.Context(), t, "")
 		if err != nil {
 			return err

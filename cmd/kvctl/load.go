@@ -90,7 +90,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "writing %s with the prefix %q to %s\n",
 			units.Plural(f.options.Keys, "key"), prefix, strings.Join(f.options.Addresses, ", "))
 	}
-	if !f.yes && !onThisMachine(f.options.Addresses) {
+	if !f.yes && !allLoopback(f.options.Addresses) {
 		if err := s.confirm(cmd); err != nil {
 			return err
 		}
@@ -106,7 +106,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 		defer stop()
 	}
 	if !f.json {
-		go progress(ctx, l, cmd.ErrOrStderr())
+		go printLoadProgress(ctx, l, cmd.ErrOrStderr())
 	}
 	if err := l.Fill(ctx); err == nil {
 		l.Phase("run")
@@ -127,7 +127,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 	// Verify the keys even if a signal ended the load.
 	verifyCtx, done := context.WithTimeout(context.WithoutCancel(cmd.Context()), f.verifyTimeout)
 	defer done()
-	account := load.NewAccount(l.Stats(), l.Verify(verifyCtx))
+	account := load.NewReport(l.Stats(), l.Verify(verifyCtx))
 	if f.json {
 		err = json.NewEncoder(cmd.OutOrStdout()).Encode(account)
 	} else {
@@ -137,7 +137,7 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 		err = errReported
 	}
 	if account.OK && !f.keep {
-		cleanCtx, done := context.WithTimeout(context.WithoutCancel(cmd.Context()), cleanTime)
+		cleanCtx, done := context.WithTimeout(context.WithoutCancel(cmd.Context()), cleanupTimeout)
 		defer done()
 		if err := l.Clean(cleanCtx); err != nil {
 			f.options.Logger.Warn("some keys could not be deleted", "prefix", prefix, "error", err)
@@ -166,7 +166,7 @@ func serveControl(l *load.Load, address string, logger *slog.Logger) (func(), er
 	}, nil
 }
 
-func describeAccount(a load.Account) string {
+func describeAccount(a load.Report) string {
 	var b strings.Builder
 	v, s := a.Verification, a.Stats
 	fmt.Fprintf(&b, "keys          %d acknowledged, %d of %d read back\n", v.Acknowledged, v.Read, v.Keys)
@@ -185,8 +185,8 @@ func describeAccount(a load.Account) string {
 			continue
 		}
 		fmt.Fprintf(&b, "%-13s %d, %d attempts rejected, %d with an unknown outcome; p50 %s, p99 %s, p99.9 %s\n",
-			kind.name, o.Succeeded, o.Refused, o.Unknown, short(o.Latency.P50), short(o.Latency.P99), short(o.Latency.P999))
-		fmt.Fprintf(&b, "longest pause %s, from %s\n", short(o.Pause.Millis), o.Pause.At.Format("15:04:05.000"))
+			kind.name, o.Succeeded, o.Refused, o.Unknown, formatLatency(o.Latency.P50), formatLatency(o.Latency.P99), formatLatency(o.Latency.P999))
+		fmt.Fprintf(&b, "longest pause %s, from %s\n", formatLatency(o.Pause.Millis), o.Pause.At.Format("15:04:05.000"))
 		if o.Pause.Setbacks != "" {
 			fmt.Fprintf(&b, "  failures: %s\n", o.Pause.Setbacks)
 		}
@@ -209,7 +209,7 @@ func describeAccount(a load.Account) string {
 }
 
 // formatLatency formats a duration, rounded according to its magnitude.
-func short(m load.Millis) string {
+func formatLatency(m load.Millis) string {
 	d := m.Duration()
 	switch {
 	case d >= time.Second:

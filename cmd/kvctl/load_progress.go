@@ -10,7 +10,7 @@ import (
 )
 
 // printLoadProgress prints a status line every few seconds until ctx is done.
-func progress(ctx context.Context, l *load.Load, out io.Writer) {
+func printLoadProgress(ctx context.Context, l *load.Load, out io.Writer) {
 	const interval = 5 * time.Second
 	var before uint64
 	for ticker := time.NewTicker(interval); ; {
@@ -24,7 +24,7 @@ func progress(ctx context.Context, l *load.Load, out io.Writer) {
 		operations := s.Total.Reads.Succeeded + s.Total.Writes.Succeeded
 		fmt.Fprintf(out, "%d of %d keys written, %d operations/s, longest pause %s, %d wrong replies",
 			s.Written, s.Keys, (operations-before)/uint64(interval/time.Second),
-			short(s.Total.LongestPause().Millis), s.Violations.Total())
+			formatLatency(s.Total.LongestPause().Millis), s.Violations.Total())
 		if operations == before && s.LastError != "" {
 			fmt.Fprintf(out, "; all requests are failing: %s", s.LastError)
 		}

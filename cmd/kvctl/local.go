@@ -20,7 +20,7 @@ func newLocalCommand(dir *string) *cobra.Command {
 		verbose bool
 		backups backupFlags
 		restore restoreFlags
-		out     *choice
+		out     *enumFlag
 	)
 	cmd := &cobra.Command{
 		Use:   "local",
@@ -86,7 +86,7 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 		return err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	tellDifferences(cmd, c)
+	warnIgnoredFlags(cmd, c)
 
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
@@ -95,16 +95,16 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 		defer cancel() // unblock WaitFor
 		ended <- c.Run(ctx)
 	}()
-	tell := newTeller(cmd.ErrOrStderr(), "starting "+units.Plural(c.Shape().Nodes, "node"))
+	reporter := newProgressReporter(cmd.ErrOrStderr(), "starting "+units.Plural(c.Shape().Nodes, "node"))
 	status, err := c.WaitFor(ctx, func(s *localcluster.Status) bool {
-		tell.restoring(s.Restore)
+		reporter.updateRestore(s.Restore)
 		return s.Ready()
 	})
-	tell.clear()
+	reporter.clear()
 	if err == nil {
 		err = printReady(cmd.OutOrStdout(), form, options.Dir, &status)
 		if warning := c.EarlierBackups(ctx); warning != "" {
-			fmt.Fprintf(forPeople(cmd.ErrOrStderr()), "warning: %s. To restore it, use another --dir with --restore and --restore-cluster ID\n", warning)
+			fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "warning: %s. To restore it, use another --dir with --restore and --restore-cluster ID\n", warning)
 		}
 	} else {
 		err = nil // stopped before it was ready; report Run's error
@@ -113,7 +113,7 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 }
 
 // warnIgnoredFlags warns about flags that have no effect because the cluster already exists.
-func tellDifferences(cmd *cobra.Command, c *localcluster.Cluster) {
+func warnIgnoredFlags(cmd *cobra.Command, c *localcluster.Cluster) {
 	shape := c.Shape()
 	has := map[string]any{
 		"nodes":              shape.Nodes,

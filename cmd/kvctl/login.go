@@ -18,22 +18,22 @@ import (
 )
 
 // credentials determine how a session logs in to clusters that require authentication.
-type identity struct {
+type credentials struct {
 	user, passwordFile string // flag values
 	// resolved is nil until the first connection, which shows whether a login is required.
-	found *respclient.Login
+	resolved *respclient.Login
 	// noPrompt suppresses the password prompt while the user is typing a command.
-	mute bool
+	noPrompt bool
 }
 
-func (i *identity) register(flags *pflag.FlagSet) {
+func (i *credentials) register(flags *pflag.FlagSet) {
 	flags.StringVar(&i.user, "user", "", "user to authenticate as for key and user commands (default: RINGKV_USER, or else the cluster's default user)")
 	flags.StringVar(&i.passwordFile, "password-file", "", "file with the user's password (default: RINGKV_PASSWORD, the cluster's stored password, or a prompt)")
 }
 
 // noteUnusedUser prints a note if --user was given but the command never logged in.
 func (s *session) noteUnusedUser(cmd *cobra.Command, _ []string) {
-	if s.user == "" || s.found != nil || s.open == nil || s.inShell || strings.HasPrefix(cmd.Name(), "__") {
+	if s.user == "" || s.resolved != nil || s.open == nil || s.inShell || strings.HasPrefix(cmd.Name(), "__") {
 		return
 	}
 	name, access := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().DisplayName()+" "), "your access to the cluster's directory"
@@ -44,7 +44,7 @@ func (s *session) noteUnusedUser(cmd *cobra.Command, _ []string) {
 }
 
 // explicitLogin returns the credentials from flags and environment variables.
-func (i *identity) given() (respclient.Login, error) {
+func (i *credentials) explicitLogin() (respclient.Login, error) {
 	l := respclient.Login{User: cmp.Or(i.user, os.Getenv("RINGKV_USER")), Password: os.Getenv("RINGKV_PASSWORD")}
 	if i.passwordFile == "" {
 		return l, nil
@@ -61,42 +61,42 @@ func (i *identity) given() (respclient.Login, error) {
 
 // configuredLogin returns the explicit credentials, or else those stored for the cluster. It neither prompts nor
 // contacts a node.
-func (s *session) known(ctx context.Context, t target.Target) (respclient.Login, error) {
-	if l, err := s.given(); err != nil || l.Given() {
+func (s *session) configuredLogin(ctx context.Context, t target.Target) (respclient.Login, error) {
+	if l, err := s.explicitLogin(); err != nil || l.IsSet() {
 		return l, err
 	}
 	return t.Login(ctx)
 }
 
 // authenticate logs in on a new connection if necessary. t is the server's cluster, or nil for an arbitrary server.
-func (s *session) logIn(ctx context.Context, t target.Target, conn *respclient.Conn) error {
-	if s.found != nil {
-		if !s.found.Given() {
+func (s *session) authenticate(ctx context.Context, t target.Target, conn *respclient.Conn) error {
+	if s.resolved != nil {
+		if !s.resolved.IsSet() {
 			return nil
 		}
-		return conn.LogIn(ctx, *s.found)
+		return conn.LogIn(ctx, *s.resolved)
 	}
-	l, err := s.identify(ctx, t, conn)
-	if err == nil && l.Given() {
+	l, err := s.resolveLogin(ctx, t, conn)
+	if err == nil && l.IsSet() {
 		err = conn.LogIn(ctx, l)
 	}
 	if err == nil {
-		s.found = &l
+		s.resolved = &l
 	}
 	return err
 }
 
 // resolveLogin determines the credentials to use. Explicit credentials take precedence. Otherwise, if a user is named
 // or the server requires a login, it uses the cluster's stored password or prompts for one.
-func (s *session) identify(ctx context.Context, t target.Target, conn *respclient.Conn) (respclient.Login, error) {
-	l, err := s.given()
-	if err != nil || l.Given() {
+func (s *session) resolveLogin(ctx context.Context, t target.Target, conn *respclient.Conn) (respclient.Login, error) {
+	l, err := s.explicitLogin()
+	if err != nil || l.IsSet() {
 		return l, err
 	}
 	if l.User == "" {
 		_, err := conn.Do(ctx, "PING")
-		answer, answered := errors.AsType[respclient.ServerError](err)
-		if err != nil && !answered {
+		answer, isServerError := errors.AsType[respclient.ServerError](err)
+		if err != nil && !isServerError {
 			return l, err
 		}
 		if answer.Prefix() != "NOAUTH" {
@@ -104,12 +104,12 @@ func (s *session) identify(ctx context.Context, t target.Target, conn *respclien
 		}
 	}
 	if t != nil {
-		own, err := t.Login(ctx)
+		stored, err := t.Login(ctx)
 		if err != nil {
 			return l, err
 		}
-		if own.Given() && (l.User == "" || l.User == own.String()) {
-			return own, nil
+		if stored.IsSet() && (l.User == "" || l.User == stored.String()) {
+			return stored, nil
 		}
 	}
 	l.Password, err = s.askPassword(ctx, l.String())
@@ -117,21 +117,21 @@ func (s *session) identify(ctx context.Context, t target.Target, conn *respclien
 }
 
 // errNoLogin is returned when a password is required and none can be obtained from a prompt.
-var errNoLogin error = noLogin{}
+var errNoLogin error = noLoginError{}
 
-type noLogin struct{}
+type noLoginError struct{}
 
-func (noLogin) Error() string {
+func (noLoginError) Error() string {
 	return "the cluster requires a login: pass --user and --password-file, or set RINGKV_USER and RINGKV_PASSWORD"
 }
 
 // Unwrap returns a NOAUTH server error, so that callers do not retry on another node.
-func (noLogin) Unwrap() error { return respclient.ServerError("NOAUTH") }
+func (noLoginError) Unwrap() error { return respclient.ServerError("NOAUTH") }
 
 // askPassword prompts for a password on the terminal.
 func (s *session) askPassword(ctx context.Context, user string) (string, error) {
 	in := int(os.Stdin.Fd())
-	if s.mute || !term.IsTerminal(in) || !isTerminal(os.Stderr) {
+	if s.noPrompt || !term.IsTerminal(in) || !isTerminal(os.Stderr) {
 		return "", errNoLogin
 	}
 	before, err := term.GetState(in)
@@ -164,7 +164,7 @@ func (s *session) dialer(t target.Target, database int) keytrace.Dial {
 		if err != nil {
 			return nil, err
 		}
-		if err = s.logIn(ctx, t, conn); err == nil {
+		if err = s.authenticate(ctx, t, conn); err == nil {
 			err = selectDatabase(ctx, conn, database)
 		}
 		if err != nil {
@@ -183,24 +183,24 @@ func (s *session) loginAt(ctx context.Context, t target.Target, addresses []stri
 		if err != nil {
 			continue
 		}
-		err = s.logIn(ctx, t, conn)
+		err = s.authenticate(ctx, t, conn)
 		_ = conn.Close() // only a probe
 		if err != nil {
 			return respclient.Login{}, err
 		}
-		return *s.found, nil
+		return *s.resolved, nil
 	}
-	return s.given()
+	return s.explicitLogin()
 }
 
 // login is like loginAt, but uses the nodes of t.
 func (s *session) login(ctx context.Context, t target.Target) (respclient.Login, error) {
-	if s.found == nil {
+	if s.resolved == nil {
 		conn, err := s.connectRedis(ctx, t, "")
 		if err != nil {
 			return respclient.Login{}, err
 		}
 		_ = conn.Close() // only a probe
 	}
-	return *s.found, nil
+	return *s.resolved, nil
 }

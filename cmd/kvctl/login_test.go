@@ -19,13 +19,13 @@ import (
 )
 
 // authServer is a fake node that requires authentication. Each user's password is the user name followed by "!".
-type closedServer struct {
-	mu     sync.Mutex
-	logins []string // user names of all login attempts
-	said   [][]string
+type authServer struct {
+	mu       sync.Mutex
+	logins   []string // user names of all login attempts
+	commands [][]string
 }
 
-func (s *closedServer) start(t *testing.T) (address string) {
+func (s *authServer) start(t *testing.T) (address string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { l.Close() })
@@ -41,7 +41,7 @@ func (s *closedServer) start(t *testing.T) (address string) {
 	return l.Addr().String()
 }
 
-func (s *closedServer) serve(conn net.Conn) {
+func (s *authServer) serve(conn net.Conn) {
 	defer conn.Close()
 	in, user := bufio.NewReader(conn), ""
 	var command respclient.Reply
@@ -63,7 +63,7 @@ func (s *closedServer) serve(conn net.Conn) {
 			answer = "-NOAUTH Authentication required."
 		default:
 			s.mu.Lock()
-			s.said = append(s.said, words)
+			s.commands = append(s.commands, words)
 			s.mu.Unlock()
 			if strings.Join(words, " ") == "ACL LIST" {
 				answer = "*1\r\n+user joe on sanitize-payload #" + strings.Repeat("ab", 32) + " ~joe:* resetchannels -@all +get"
@@ -73,24 +73,24 @@ func (s *closedServer) serve(conn net.Conn) {
 	}
 }
 
-func TestKvctlLogsInAsItIsToldOrAsItFinds(t *testing.T) {
+func TestLoginPrecedence(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "password")
 	require.NoError(t, os.WriteFile(file, []byte("joe!\n"), 0o600))
-	own := respclient.Login{Password: "default!"}
+	stored := respclient.Login{Password: "default!"}
 	for _, test := range []struct {
 		args, env []string
 		own       respclient.Login
 		logins    string // expected user of login attempts
 		want      string // expected error, if any
 	}{
-		{nil, nil, own, "default", ""},
-		{[]string{"--user", "joe", "--password-file", file}, nil, own, "joe", ""},
-		{nil, []string{"joe", "joe!"}, own, "joe", ""},
-		{[]string{"--user", "default"}, nil, own, "default", ""},
-		{[]string{"--user", "joe"}, nil, own, "", "pass --user and --password-file"},
+		{nil, nil, stored, "default", ""},
+		{[]string{"--user", "joe", "--password-file", file}, nil, stored, "joe", ""},
+		{nil, []string{"joe", "joe!"}, stored, "joe", ""},
+		{[]string{"--user", "default"}, nil, stored, "default", ""},
+		{[]string{"--user", "joe"}, nil, stored, "", "pass --user and --password-file"},
 		{nil, nil, respclient.Login{}, "", "pass --user and --password-file"},
-		{nil, []string{"joe", "secret"}, own, "joe", "log in as joe: WRONGPASS"},
-		{[]string{"--password-file", "/no/such/file"}, nil, own, "", "--password-file: open /no/such/file"},
+		{nil, []string{"joe", "secret"}, stored, "joe", "log in as joe: WRONGPASS"},
+		{[]string{"--password-file", "/no/such/file"}, nil, stored, "", "--password-file: open /no/such/file"},
 	} {
 		for _, command := range [][]string{{"redis", "SET", "k", "v"}, {"put", "k", "v"}, {"bench", "--count", "10", "--keys", "10", "--keep", "-q"}} {
 			t.Run(strings.Join(append(test.args, command[0]), " "), func(t *testing.T) {
@@ -100,11 +100,11 @@ func TestKvctlLogsInAsItIsToldOrAsItFinds(t *testing.T) {
 					t.Setenv("RINGKV_USER", test.env[0])
 					t.Setenv("RINGKV_PASSWORD", test.env[1])
 				}
-				server := new(closedServer)
+				server := new(authServer)
 				o := targettest.Observe(1, 1, 1)
 				o.Nodes[0].Addresses[target.RESP], o.Nodes[0].Addresses[target.Peer] = server.start(t), "127.0.0.1:1"
 				var out bytes.Buffer
-				cmd := newCommand(&session{open: &targettest.Target{Seen: o, Own: test.own}})
+				cmd := newCommand(&session{open: &targettest.Target{Observation: o, StoredLogin: test.own}})
 				cmd.SetOut(&out)
 				cmd.SetErr(&out)
 				cmd.SetArgs(append(test.args, command...))
@@ -126,13 +126,13 @@ func TestKvctlLogsInAsItIsToldOrAsItFinds(t *testing.T) {
 	}
 }
 
-func TestPasswordsOfUsersAreNeitherTypedNorListed(t *testing.T) {
-	server := new(closedServer)
+func TestUserCommandsDoNotExposePasswords(t *testing.T) {
+	server := new(authServer)
 	o := targettest.Observe(1, 1, 1)
 	o.Nodes[0].Addresses[target.RESP] = server.start(t)
 	run := func(args ...string) (string, error) {
 		var out bytes.Buffer
-		cmd := newCommand(&session{open: &targettest.Target{Seen: o, Own: respclient.Login{Password: "default!"}}})
+		cmd := newCommand(&session{open: &targettest.Target{Observation: o, StoredLogin: respclient.Login{Password: "default!"}}})
 		cmd.SetOut(&out)
 		cmd.SetErr(&out)
 		cmd.SetArgs(args)
@@ -145,11 +145,11 @@ func TestPasswordsOfUsersAreNeitherTypedNorListed(t *testing.T) {
 			require.Equal(t, exitUsage, exitCode(err))
 		}
 	}
-	require.Empty(t, server.said)
+	require.Empty(t, server.commands)
 	out, err := run("user", "list")
 	require.NoError(t, err)
 	require.Equal(t, "USER  STATE  PASSWORDS  RULES\njoe   on     1          ~joe:* -@all +get\n", out)
 	_, err = run("user", "set", "joe", "~x:*", "off")
 	require.NoError(t, err)
-	require.Contains(t, server.said, []string{"ACL", "SETUSER", "joe", "~x:*", "off"})
+	require.Contains(t, server.commands, []string{"ACL", "SETUSER", "joe", "~x:*", "off"})
 }

@@ -26,21 +26,21 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// Restore default signal handling after the first signal, so that a second one terminates the process immediately.
 	context.AfterFunc(ctx, stop)
-	plugin, arguments := calledAs(os.Args)
+	plugin, arguments := parseInvocation(os.Args)
 	s := &session{plugin: plugin}
 	cmd := newCommand(s)
 	cmd.SetArgs(arguments)
-	err := clearer(stopped(ctx, cmd.ExecuteContext(ctx)))
+	err := explainUnknownCommand(simplifyCanceled(ctx, cmd.ExecuteContext(ctx)))
 	s.close()
 	if err != nil && !errors.Is(err, errReported) {
-		fmt.Fprintf(escape.TextWriter(forPeople(os.Stderr)), "%s: %v\n", s.name(), err)
+		fmt.Fprintf(escape.TextWriter(wrapOutput(os.Stderr)), "%s: %v\n", s.name(), err)
 	}
 	os.Exit(exitCode(err))
 }
 
 // parseInvocation reports whether kubectl started this process, as a plugin or for plugin completion, and returns the
 // arguments to execute.
-func calledAs(words []string) (plugin bool, arguments []string) {
+func parseInvocation(words []string) (plugin bool, arguments []string) {
 	switch name := filepath.Base(words[0]); {
 	case strings.HasPrefix(name, "kubectl_complete-"):
 		return true, append([]string{cobra.ShellCompRequestCmd}, words[1:]...)

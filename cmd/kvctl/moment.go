@@ -9,30 +9,30 @@ import (
 )
 
 // timeFlag is a flag value for a time in the past. A time without a zone is in local time.
-type moment struct {
+type timeFlag struct {
 	at    time.Time
 	typed string
 	now   func() time.Time // nil means time.Now
 }
 
 // timeLayouts are the accepted layouts that include a date. Seconds are optional.
-var momentLayouts = []string{
+var timeLayouts = []string{
 	time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04Z07:00",
 	"2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04",
 }
 
-const momentForms = "14:03, 14:03:20, \"2026-12-21 14:03\" (local time), 2026-12-21T13:03:00Z, or 10m for ten minutes ago"
+const timeFormsHelp = "14:03, 14:03:20, \"2026-12-21 14:03\" (local time), 2026-12-21T13:03:00Z, or 10m for ten minutes ago"
 
 // Set implements pflag.Value.
-func (m *moment) Set(text string) error {
+func (m *timeFlag) Set(text string) error {
 	now := time.Now()
 	if m.now != nil {
 		now = m.now()
 	}
-	at, ok := parseMoment(strings.TrimSpace(text), now)
+	at, ok := parseTime(strings.TrimSpace(text), now)
 	switch {
 	case !ok:
-		return fmt.Errorf("expected a time such as %s", momentForms)
+		return fmt.Errorf("expected a time such as %s", timeFormsHelp)
 	case at.After(now):
 		return fmt.Errorf("%s is in the future", at.Format(time.RFC3339))
 	}
@@ -40,8 +40,8 @@ func (m *moment) Set(text string) error {
 	return nil
 }
 
-func parseMoment(text string, now time.Time) (time.Time, bool) {
-	for _, layout := range momentLayouts {
+func parseTime(text string, now time.Time) (time.Time, bool) {
+	for _, layout := range timeLayouts {
 		if at, err := time.ParseInLocation(layout, text, now.Location()); err == nil {
 			return at, true
 		}
@@ -66,13 +66,13 @@ func parseMoment(text string, now time.Time) (time.Time, bool) {
 }
 
 // String implements pflag.Value.
-func (m *moment) String() string { return m.typed }
+func (m *timeFlag) String() string { return m.typed }
 
 // Type implements pflag.Value.
-func (m *moment) Type() string { return "time" }
+func (m *timeFlag) Type() string { return "time" }
 
 // millis returns the time in Unix milliseconds, or 0 if the flag was not set.
-func (m *moment) millis() cluster.Millis {
+func (m *timeFlag) millis() cluster.Millis {
 	if m.at.IsZero() {
 		return 0
 	}

@@ -9,7 +9,7 @@ import (
 
 // TestTimeFlagUsesLocalTime checks that a time without a zone is local, and that a time without a date means its most
 // recent occurrence.
-func TestAMomentIsOfTheClockThatPeopleSee(t *testing.T) {
+func TestTimeFlagUsesLocalTime(t *testing.T) {
 	zone := time.FixedZone("CET", 3600)
 	now := func() time.Time { return time.Date(2026, 12, 21, 14, 30, 0, 0, zone) }
 	for text, want := range map[string]string{
@@ -30,12 +30,12 @@ func TestAMomentIsOfTheClockThatPeopleSee(t *testing.T) {
 		"yesterday":                 "",
 		"":                          "",
 	} {
-		m := moment{now: now}
+		m := timeFlag{now: now}
 		if err := m.Set(text); want == "" {
 			require.Error(t, err, text)
 			continue
 		}
 		require.Equal(t, want, m.at.UTC().Format(time.RFC3339), text)
 	}
-	require.Zero(t, (&moment{}).millis())
+	require.Zero(t, (&timeFlag{}).millis())
 }

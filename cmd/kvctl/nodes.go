@@ -29,7 +29,7 @@ In Kubernetes, this increases spec.nodes by one. NAME defaults to the name of th
 		Args:    cobra.MaximumNArgs(2),
 	}
 	zone := cmd.Flags().String("zone", "", "zone of the node; replicas are spread across zones")
-	return s.change(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
+	return s.changeCommand(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
 		node, err := newNode(cmd, t, args)
 		if err != nil {
 			return "", err
@@ -75,9 +75,9 @@ func newRemoveNodeCommand(s *session) *cobra.Command {
 In a local cluster, the process is stopped and its directory is deleted after the coordinator confirms that all its data is on other nodes. In Kubernetes, this decreases spec.nodes by one. A StatefulSet removes its last pod first, so NAME must be that pod.`,
 		Example:           "  kvctl removenode n4",
 		Args:              cobra.ExactArgs(1),
-		ValidArgsFunction: only(s.nodeNames),
+		ValidArgsFunction: firstArgOnly(s.nodeNames),
 	}
-	return s.change(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
+	return s.changeCommand(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
 		return fmt.Sprintf("Rebalancing before removing node %s...", args[0]), t.RemoveNode(cmd.Context(), args[0])
 	})
 }
@@ -93,7 +93,7 @@ This does not change the number of nodes. For that, use kvctl addnode and remove
 		Example: "  kvctl setreplica 3",
 		Args:    cobra.ExactArgs(1),
 	}
-	return s.change(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
+	return s.changeCommand(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
 		n, err := strconv.Atoi(args[0])
 		if err != nil {
 			return "", usageError{fmt.Errorf("%q is not a valid replication factor", args[0])}
@@ -103,7 +103,7 @@ This does not change the number of nodes. For that, use kvctl addnode and remove
 			if err != nil {
 				return "", err
 			}
-			fmt.Fprint(forPeople(cmd.OutOrStdout()), priceOfCopies(o.Summarize(), n, s.inKubernetes()))
+			fmt.Fprint(wrapOutput(cmd.OutOrStdout()), describeReplicationCost(o.Summarize(), n, s.inKubernetes()))
 		}
 		return fmt.Sprintf("Rebalancing to %s per partition...", units.Plural(n, "replica")), t.SetReplicationFactor(cmd.Context(), n)
 	})
@@ -111,7 +111,7 @@ This does not change the number of nodes. For that, use kvctl addnode and remove
 
 // describeReplicationCost explains the storage cost of raising the replication factor to n, in case the user meant to
 // add nodes. It returns "" if n is not an increase.
-func priceOfCopies(s *target.Summary, n int, kubernetes bool) string {
+func describeReplicationCost(s *target.Summary, n int, kubernetes bool) string {
 	if n <= s.CopiesWanted || n > len(s.Nodes) { // more replicas than nodes is rejected anyway
 		return ""
 	}
@@ -132,26 +132,26 @@ func newRebalanceCommand(s *session) *cobra.Command {
 The coordinator rebalances automatically, so this command is mainly a way to watch it.`,
 		Args: cobra.NoArgs,
 	}
-	return s.change(cmd, func(cmd *cobra.Command, t target.Target, _ []string) (string, error) {
+	return s.changeCommand(cmd, func(cmd *cobra.Command, t target.Target, _ []string) (string, error) {
 		return "[Coordinator] Starting rebalance...", t.Rebalance(cmd.Context())
 	})
 }
 
 // changeCommand sets up cmd to request a change and follow its progress. request returns the message to print once the
 // change is accepted.
-func (s *session) change(cmd *cobra.Command, wish func(*cobra.Command, target.Target, []string) (string, error)) *cobra.Command {
+func (s *session) changeCommand(cmd *cobra.Command, request func(*cobra.Command, target.Target, []string) (string, error)) *cobra.Command {
 	noWait := cmd.Flags().Bool("no-wait", false, "return immediately, without waiting for the rebalance")
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		before, err := t.Observe(cmd.Context())
 		if err != nil {
 			return err
 		}
-		said, err := wish(cmd, t, args)
+		message, err := request(cmd, t, args)
 		if err != nil {
 			return err
 		}
-		w := forPeople(cmd.OutOrStdout())
-		fmt.Fprintln(w, said)
+		w := wrapOutput(cmd.OutOrStdout())
+		fmt.Fprintln(w, message)
 		if *noWait {
 			return nil
 		}

@@ -15,32 +15,32 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-const pastForms = "a time such as " + momentForms + `, or the name of a backup`
+const restorePointHelp = "a time such as " + timeFormsHelp + `, or the name of a backup`
 
 // resolveRestorePoint converts a time or a backup name to a point in time. Without log archiving, only the times of
 // backups can be read.
-func pastMoment(ctx context.Context, t target.Target, typed string) (time.Time, error) {
-	var at moment
-	wrong := at.Set(typed)
-	if wrong == nil {
+func resolveRestorePoint(ctx context.Context, t target.Target, typed string) (time.Time, error) {
+	var at timeFlag
+	parseErr := at.Set(typed)
+	if parseErr == nil {
 		return at.at, nil
 	}
 	s, err := t.Backups().BackupsStatus(ctx)
 	if err != nil {
 		return time.Time{}, err
 	}
-	one := find(s, typed)
+	one := findBackup(s, typed)
 	if typed == latest {
-		one = target.Newest(s)
+		one = target.NewestBackup(s)
 	}
 	if one == nil {
-		return time.Time{}, usageError{fmt.Errorf("--at %q: no backup has this name, and it is not a valid time: %w", typed, wrong)}
+		return time.Time{}, usageError{fmt.Errorf("--at %q: no backup has this name, and it is not a valid time: %w", typed, parseErr)}
 	}
 	return time.UnixMilli(int64(one.Taken)), nil
 }
 
 // scopedPath adds the client's database and point in time to an API path.
-func (a *api) then(path string) string {
+func (a *apiClient) scopedPath(path string) string {
 	if a.database != 0 {
 		separator := "?"
 		if strings.Contains(path, "?") {
@@ -55,9 +55,9 @@ func (a *api) then(path string) string {
 }
 
 // get reads a string value. For other types, the error satisfies isWrongType, as it does for Redis commands.
-func (a *api) get(ctx context.Context, key string) (value []byte, found bool, err error) {
+func (a *apiClient) get(ctx context.Context, key string) (value []byte, found bool, err error) {
 	response, err := a.do(ctx, http.MethodGet, "/v1/keys/"+url.PathEscape(key), nil)
-	refusal, refused := errors.AsType[*apiRefusal](err)
+	refusal, refused := errors.AsType[*apiError](err)
 	switch {
 	case refused && refusal.Reason == "KEY_NOT_FOUND":
 		return nil, false, nil

@@ -15,26 +15,26 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-const placeForms = "s3://BUCKET/PREFIX (add ?endpoint=https://HOST for stores other than AWS, and region=NAME if it is not detected) " +
+const locationFormsHelp = "s3://BUCKET/PREFIX (add ?endpoint=https://HOST for stores other than AWS, and region=NAME if it is not detected) " +
 	"or a directory such as file:///var/backups"
 
 // locationValue is a flag value for a backup location.
-type backupPlace struct{ cluster.BackupPlace }
+type locationValue struct{ cluster.BackupDestination }
 
 // Set implements pflag.Value. Text that is not a URL is a local directory.
-func (p *backupPlace) Set(text string) error {
+func (p *locationValue) Set(text string) error {
 	if text == "" {
-		return errors.New("expected " + placeForms)
+		return errors.New("expected " + locationFormsHelp)
 	}
 	if !strings.Contains(text, "://") {
 		folder, err := filepath.Abs(text)
-		p.BackupPlace = cluster.BackupPlace{URL: (&url.URL{Scheme: "file", Path: folder}).String()}
+		p.BackupDestination = cluster.BackupDestination{URL: (&url.URL{Scheme: "file", Path: folder}).String()}
 		return err
 	}
 	u, err := url.Parse(text)
 	switch {
 	case err != nil, u.Fragment != "", !slices.Contains([]string{"s3", "file"}, u.Scheme), u.Scheme == "s3" && u.Host == "":
-		return errors.New("expected " + placeForms)
+		return errors.New("expected " + locationFormsHelp)
 	case u.User != nil:
 		return errors.New("credentials in a URL are visible to other users: remove them from the URL")
 	case u.Scheme == "file" && (u.Host != "" || u.Path == ""):
@@ -42,12 +42,12 @@ func (p *backupPlace) Set(text string) error {
 	}
 	parts, err := url.ParseQuery(u.RawQuery)
 	if err != nil {
-		return errors.New("expected " + placeForms)
+		return errors.New("expected " + locationFormsHelp)
 	}
-	p.BackupPlace = cluster.BackupPlace{Endpoint: parts.Get("endpoint"), Region: parts.Get("region"), KMSKey: parts.Get("kmsKey")}
+	p.BackupDestination = cluster.BackupDestination{Endpoint: parts.Get("endpoint"), Region: parts.Get("region"), KMSKey: parts.Get("kmsKey")}
 	for name := range parts {
 		if u.Scheme == "file" || !slices.Contains([]string{"endpoint", "region", "kmsKey"}, name) {
-			return fmt.Errorf("unknown parameter %s=: expected %s", name, placeForms)
+			return fmt.Errorf("unknown parameter %s=: expected %s", name, locationFormsHelp)
 		}
 	}
 	u.RawQuery = ""
@@ -56,7 +56,7 @@ func (p *backupPlace) Set(text string) error {
 }
 
 // String implements pflag.Value.
-func (p *backupPlace) String() string {
+func (p *locationValue) String() string {
 	parts := url.Values{}
 	for name, value := range map[string]string{"endpoint": p.Endpoint, "region": p.Region, "kmsKey": p.KMSKey} {
 		if value != "" {
@@ -70,31 +70,31 @@ func (p *backupPlace) String() string {
 }
 
 // Type implements pflag.Value.
-func (p *backupPlace) Type() string { return "URL" }
+func (p *locationValue) Type() string { return "URL" }
 
 // noBackups is the value of --backup that disables backups.
 const noBackups = "none"
 
 // backupFlags are the backup flags shared by local and coordinate.
 type backupFlags struct {
-	where       string
-	name        string
-	schedule    string
-	days, least int
-	log         time.Duration
-	verify      choice
-	credentials string
+	location              string
+	name                  string
+	schedule              string
+	keepDays, keepAtLeast int
+	log                   time.Duration
+	verify                enumFlag
+	credentials           string
 }
 
 func (f *backupFlags) register(flags *pflag.FlagSet, ownNodes bool) {
-	flags.StringVar(&f.where, "backup", "", "backup location: "+placeForms+`. It is saved in the cluster's directory with the other --backup flags; "none" disables backups`)
+	flags.StringVar(&f.location, "backup", "", "backup location: "+locationFormsHelp+`. It is saved in the cluster's directory with the other --backup flags; "none" disables backups`)
 	flags.StringVar(&f.name, "backup-cluster-name", "", "cluster name recorded in backups (default: the last element of --dir)")
 	flags.StringVar(&f.schedule, "backup-schedule", "", `backup schedule in cron format, in UTC, such as "0 3 * * *" (default: only on demand, with kvctl backup now)`)
-	flags.IntVar(&f.days, "backup-keep-days", 0, "delete backups older than this many days; 0 keeps all")
-	flags.IntVar(&f.least, "backup-keep-at-least", 3, "minimum number of complete backups to keep, regardless of age")
+	flags.IntVar(&f.keepDays, "backup-keep-days", 0, "delete backups older than this many days; 0 keeps all")
+	flags.IntVar(&f.keepAtLeast, "backup-keep-at-least", 3, "minimum number of complete backups to keep, regardless of age")
 	durationVar(flags, &f.log, "backup-log", 0, "log archiving interval for point-in-time recovery; 0 disables archiving")
-	f.verify = choice{"Never", []string{"Never", string(cluster.VerifyDaily), string(cluster.VerifyWeekly), string(cluster.VerifyMonthly)}}
-	flags.Var(&f.verify, "backup-verify", "how often to verify the newest backup: "+strings.Join(f.verify.of, ", "))
+	f.verify = enumFlag{"Never", []string{"Never", string(cluster.VerifyDaily), string(cluster.VerifyWeekly), string(cluster.VerifyMonthly)}}
+	flags.Var(&f.verify, "backup-verify", "how often to verify the newest backup: "+strings.Join(f.verify.allowed, ", "))
 	if ownNodes {
 		flags.StringVar(&f.credentials, "backup-credentials", "", "directory with the object store credentials, in the files accessKeyID and secretAccessKey (default: the standard AWS credential chain)")
 	}
@@ -103,22 +103,22 @@ func (f *backupFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 // backups returns the backup settings, or nil if no backup flag is set.
 func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, error) {
 	if !flags.Changed("backup") {
-		var lonely error
+		var orphanErr error
 		flags.Visit(func(given *pflag.Flag) {
 			if strings.HasPrefix(given.Name, "backup-") {
-				lonely = fmt.Errorf("--%s requires --backup: specify all backup flags together", given.Name)
+				orphanErr = fmt.Errorf("--%s requires --backup: specify all backup flags together", given.Name)
 			}
 		})
-		return nil, lonely
+		return nil, orphanErr
 	}
-	if f.where == noBackups {
+	if f.location == noBackups {
 		return &localcluster.Backups{}, nil
 	}
-	var p backupPlace
-	if err := p.Set(f.where); err != nil {
-		return nil, fmt.Errorf("--backup %q: %w", f.where, err)
+	var p locationValue
+	if err := p.Set(f.location); err != nil {
+		return nil, fmt.Errorf("--backup %q: %w", f.location, err)
 	}
-	if f.days < 0 || f.least < 0 || f.log < 0 || f.log%time.Second != 0 {
+	if f.keepDays < 0 || f.keepAtLeast < 0 || f.log < 0 || f.log%time.Second != 0 {
 		return nil, errors.New("--backup-keep-days, --backup-keep-at-least and --backup-log must not be negative, and --backup-log must be in whole seconds")
 	}
 	if f.schedule != "" {
@@ -128,7 +128,7 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 	}
 	b := &localcluster.Backups{Backups: cluster.Backups{
 		Identity: cluster.Identity{Name: f.name},
-		Place:    p.BackupPlace, Schedule: f.schedule, KeepDays: f.days, KeepAtLeast: f.least, LogSeconds: int(f.log / time.Second),
+		Place:    p.BackupDestination, Schedule: f.schedule, KeepDays: f.keepDays, KeepAtLeast: f.keepAtLeast, LogSeconds: int(f.log / time.Second),
 	}}
 	if f.verify.value != "Never" {
 		b.Verify = cluster.VerifyInterval(f.verify.value)

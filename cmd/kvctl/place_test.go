@@ -10,10 +10,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestAPlaceForBackupsIsGivenAsPeopleWriteIt(t *testing.T) {
+func TestParseBackupLocation(t *testing.T) {
 	here, err := filepath.Abs("b c")
 	require.NoError(t, err)
-	for text, want := range map[string]cluster.BackupPlace{
+	for text, want := range map[string]cluster.BackupDestination{
 		"s3://acme/shop":         {URL: "s3://acme/shop"},
 		"file:///var/backups":    {URL: "file:///var/backups"},
 		"/var/backups/":          {URL: "file:///var/backups"},
@@ -22,9 +22,9 @@ func TestAPlaceForBackupsIsGivenAsPeopleWriteIt(t *testing.T) {
 		"s3://a?endpoint=h:9000": {URL: "s3://a", Endpoint: "h:9000"},
 		"s3://a/b?endpoint=https://s3.example&kmsKey=alias/shop": {URL: "s3://a/b", Endpoint: "https://s3.example", KMSKey: "alias/shop"},
 	} {
-		var p, again backupPlace
+		var p, again locationValue
 		require.NoError(t, p.Set(text), text)
-		require.Equal(t, want, p.BackupPlace)
+		require.Equal(t, want, p.BackupDestination)
 		require.NoError(t, again.Set(p.String()))
 		require.Equal(t, p, again)
 	}
@@ -37,11 +37,11 @@ func TestAPlaceForBackupsIsGivenAsPeopleWriteIt(t *testing.T) {
 		"s3://acme?secret=x":     "secret=: expected",
 		"file:///b?endpoint=h:1": "endpoint=: expected",
 	} {
-		require.ErrorContains(t, new(backupPlace).Set(text), says, text)
+		require.ErrorContains(t, new(locationValue).Set(text), says, text)
 	}
 }
 
-func TestBackupFlagsAreGivenTogether(t *testing.T) {
+func TestBackupFlagValidation(t *testing.T) {
 	for _, test := range []struct {
 		args  []string
 		wrong string
@@ -54,7 +54,7 @@ func TestBackupFlagsAreGivenTogether(t *testing.T) {
 		{args: []string{"--backup", "/b", "--backup-log", "0.5"}, wrong: "whole seconds"},
 		{args: []string{"--backup", "/b", "--backup-schedule", "0 0 3 * * *"}, wrong: "6 fields instead of five"},
 		{args: []string{"--backup", "/b", "--backup-log", "10", "--backup-verify", "Weekly", "--backup-keep-days", "7"}, want: &cluster.Backups{
-			Place: cluster.BackupPlace{URL: "file:///b"}, KeepDays: 7, KeepAtLeast: 3, LogSeconds: 10, Verify: cluster.VerifyWeekly,
+			Place: cluster.BackupDestination{URL: "file:///b"}, KeepDays: 7, KeepAtLeast: 3, LogSeconds: 10, Verify: cluster.VerifyWeekly,
 		}},
 	} {
 		var f backupFlags

@@ -17,7 +17,7 @@ import (
 )
 
 func newPlanCommand(s *session) *cobra.Command {
-	var wish forecast.Wish
+	var wish forecast.Change
 	cmd := &cobra.Command{
 		Use:   "plan",
 		Short: "Preview the data moves that a change would cause",
@@ -51,12 +51,12 @@ The plan is the one that the coordinator would make for the current state of the
 		if err != nil {
 			return err
 		}
-		f, err := forecast.Make(t, o, wish)
+		f, err := forecast.Compute(t, o, wish)
 		if err != nil {
 			return err
 		}
-		w := forPeople(cmd.OutOrStdout())
-		done, err := out.data(w, f)
+		w := wrapOutput(cmd.OutOrStdout())
+		done, err := out.writeStructured(w, f)
 		if !done {
 			err = printForecast(w, f, out.wide())
 		}
@@ -69,7 +69,7 @@ The plan is the one that the coordinator would make for the current state of the
 }
 
 // causeDescriptions maps the cause of a move to its display text.
-var causeWords = map[string]string{
+var causeDescriptions = map[string]string{
 	string(coordinator.CauseRepair):      "for repair",
 	string(coordinator.CauseReplication): "for a higher replication factor",
 	string(coordinator.CauseScaleIn):     "for node removal",
@@ -86,7 +86,7 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 	}
 	var causes []string
 	for _, cause := range slices.Sorted(maps.Keys(f.ByCause)) {
-		causes = append(causes, fmt.Sprintf("%d %s", f.ByCause[cause], causeWords[cause]))
+		causes = append(causes, fmt.Sprintf("%d %s", f.ByCause[cause], causeDescriptions[cause]))
 	}
 	why := ""
 	if len(causes) > 0 {

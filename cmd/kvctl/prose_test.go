@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestLongSentencesEndBetweenWordsAndCommandsStayWhole(t *testing.T) {
+func TestWrapLines(t *testing.T) {
 	for text, want := range map[string]string{
 		"short enough\n":                       "short enough\n",
 		"\x1b[31mAAA BBB\x1b[0m AAA BBB\n":     "\x1b[31mAAA BBB\x1b[0m AAA BBB\n",
@@ -19,6 +19,6 @@ func TestLongSentencesEndBetweenWordsAndCommandsStayWhole(t *testing.T) {
 		"äöü äöü äöü äöü äöü\n":                "äöü äöü äöü äöü äöü\n",
 		"one two three four f\n\nsix\n":        "one two three four f\n\nsix\n",
 	} {
-		require.Equal(t, want, hang(text, 20), text)
+		require.Equal(t, want, wrapLines(text, 20), text)
 	}
 }

@@ -18,10 +18,10 @@ import (
 )
 
 // addressesFlag adds the -o flag that selects how a ready cluster prints its addresses.
-func addressesFlag(cmd *cobra.Command) *choice {
-	out := &choice{of: []string{"text", "json"}}
+func addressesFlag(cmd *cobra.Command) *enumFlag {
+	out := &enumFlag{allowed: []string{"text", "json"}}
 	cmd.Flags().VarP(out, "output", "o", "output format for the addresses: text or json (default: text on a terminal, otherwise json)")
-	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(out.of, cobra.ShellCompDirectiveNoFileComp)))
+	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(out.allowed, cobra.ShellCompDirectiveNoFileComp)))
 	return out
 }
 
@@ -37,8 +37,8 @@ type readyLine struct {
 
 // passwordFile returns the path of the cluster's password file, or "" if it has none.
 func passwordFile(dir string) string {
-	own, err := target.NewLocal(dir).Login(context.Background())
-	if err != nil || !own.Given() {
+	stored, err := target.NewLocal(dir).Login(context.Background())
+	if err != nil || !stored.IsSet() {
 		return ""
 	}
 	return filepath.Join(dir, "secure", "password")
@@ -54,7 +54,7 @@ type readyNode struct {
 // a terminal and JSON otherwise.
 func printReady(w io.Writer, form, dir string, s *localcluster.Status) error {
 	if form == "text" || form == "" && isTerminal(w) {
-		return welcome(w, dir, s)
+		return printWelcome(w, dir, s)
 	}
 	line := readyLine{Ready: true, Dir: dir, ClusterID: s.ClusterID, PasswordFile: passwordFile(dir)}
 	for _, n := range s.Nodes {
@@ -64,7 +64,7 @@ func printReady(w io.Writer, form, dir string, s *localcluster.Status) error {
 }
 
 // printWelcome prints the node addresses and suggests commands to try.
-func welcome(w io.Writer, dir string, s *localcluster.Status) error {
+func printWelcome(w io.Writer, dir string, s *localcluster.Status) error {
 	fmt.Fprintf(w, "The cluster in %s is ready: %s, %s per partition.\n\n",
 		dir, units.Plural(len(s.Nodes), "node"), units.Plural(s.ReplicationFactor, "replica"))
 	t := new(table)

@@ -33,8 +33,8 @@ func (s *session) sendRedis(ctx context.Context, t target.Target, node string, t
 		defer cancel()
 	}
 	reply, err := conn.Do(ctx, words...)
-	_, answered := errors.AsType[respclient.ServerError](err)
-	if err != nil && !answered {
+	_, isServerError := errors.AsType[respclient.ServerError](err)
+	if err != nil && !isServerError {
 		_ = conn.Close() // the connection is broken
 		return nil, fmt.Errorf("%w (%w)", keytrace.ErrUnknown, err)
 	}
@@ -90,7 +90,7 @@ func (s *session) connectRedis(ctx context.Context, t target.Target, node string
 		}
 		conn, dialErr := respclient.Dial(ctx, address)
 		if dialErr == nil {
-			err := s.logIn(ctx, t, conn)
+			err := s.authenticate(ctx, t, conn)
 			if err == nil {
 				err = selectDatabase(ctx, conn, s.database)
 			}

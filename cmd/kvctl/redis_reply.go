@@ -16,7 +16,7 @@ import (
 )
 
 // plainTextCommands reply with multi-line text that is printed without quotes.
-var texts = []string{
+var plainTextCommands = []string{
 	"INFO", "LOLWUT", "CLIENT LIST", "CLIENT INFO", "CLUSTER INFO", "CLUSTER NODES", "LATENCY DOCTOR", "LATENCY GRAPH", "MEMORY DOCTOR", "MEMORY MALLOC-STATS",
 }
 
@@ -24,7 +24,7 @@ var texts = []string{
 func printReply(w io.Writer, words []string, reply *respclient.Reply) {
 	w = escape.TextWriter(w)
 	name := strings.ToUpper(strings.Join(words[:min(len(words), 2)], " "))
-	isText := slices.ContainsFunc(texts, func(text string) bool { return name == text || strings.HasPrefix(name, text+" ") })
+	isText := slices.ContainsFunc(plainTextCommands, func(text string) bool { return name == text || strings.HasPrefix(name, text+" ") })
 	if !isText || reply.Kind != respclient.Bulk || reply.Null {
 		reply.Format(w)
 		return
@@ -33,7 +33,7 @@ func printReply(w io.Writer, words []string, reply *respclient.Reply) {
 }
 
 // replyTimeout returns the timeout for a command's reply. It is 0, meaning none, for blocking commands.
-func patience(words []string) time.Duration {
+func replyTimeout(words []string) time.Duration {
 	if spec := catalog.Commands.Lookup([]byte(words[0])); spec != nil && spec.Flags&command.Blocking != 0 {
 		return 0
 	}
@@ -41,7 +41,7 @@ func patience(words []string) time.Duration {
 }
 
 // isStreaming reports whether the server keeps sending messages after it replies to the command.
-func isEndless(words []string) bool {
+func isStreaming(words []string) bool {
 	return slices.Contains([]string{"SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRIBE", "MONITOR"}, strings.ToUpper(words[0]))
 }
 

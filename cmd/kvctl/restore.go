@@ -50,7 +50,7 @@ With FILE, load keys into an existing cluster from the output of "dump" or of "G
 				return usageError{fmt.Errorf("--%s is for restoring a backup, but %s is a dump file: specify only one of them", name, args[0])}
 			}
 		}
-		return s.on(restoreFile(s))(cmd, args)
+		return s.withTarget(restoreFile(s))(cmd, args)
 	}
 	return cmd
 }
@@ -59,24 +59,24 @@ With FILE, load keys into an existing cluster from the output of "dump" or of "G
 type clusterRestore struct {
 	names       []string
 	to          string
-	from        backupPlace
-	at          moment
+	from        locationValue
+	at          timeFlag
 	shift       bool
 	dryRun      bool
 	makeBackups bool
 	wait        *bool
-	target.Restore
+	target.RestoreOptions
 }
 
 func (f *clusterRestore) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var(&f.from, "from", "backup location: "+placeForms)
+	flags.Var(&f.from, "from", "backup location: "+locationFormsHelp)
 	flags.StringVar(&f.Cluster, "from-cluster", "", "source cluster, if the location has backups of several: NAME, NAMESPACE/NAME or a cluster ID")
 	flags.BoolVar(&f.makeBackups, "make-backups", false, "Kubernetes: enable backups for the new cluster (default: only if it has the original's name)")
 	flags.StringVar(&f.to, "to", "", "name of the new cluster")
 	flags.StringVar(&f.Backup, "backup", "", "name of the backup to restore, without later writes unless a time is given "+
 		"(default: the newest backup and the archived log after it)")
-	flags.Var(&f.at, "time", "restore to this point in time: "+momentForms)
+	flags.Var(&f.at, "time", "restore to this point in time: "+timeFormsHelp)
 	flags.BoolVar(&f.shift, "shift-expiry", false, "give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
 	flags.IntVar(&f.Nodes, "nodes", 0, "number of nodes (default: as recorded in the backup, or 3)")
 	flags.StringVar(&f.Secret, "secret", "", "Kubernetes: Secret with the object store credentials (default: the pods' workload identity)")
@@ -95,12 +95,12 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 	if f.Nodes < 0 {
 		return usageError{fmt.Errorf("--nodes %d: must be at least 1", f.Nodes)}
 	}
-	f.RestoreWish = cluster.RestoreWish{Place: f.from.BackupPlace, Cluster: f.Cluster, Backup: f.Backup, At: f.at.millis(), ShiftExpiry: f.shift}
+	f.RestoreRequest = cluster.RestoreRequest{Place: f.from.BackupDestination, Cluster: f.Cluster, Backup: f.Backup, At: f.at.millis(), ShiftExpiry: f.shift}
 	if cmd.Flags().Changed("make-backups") {
 		f.MakeBackups = &f.makeBackups
 	}
 	if !s.inKubernetes() {
-		return fmt.Errorf("%w: to restore a local cluster, start it with --restore:\n  %s", target.ErrRefused, f.locally())
+		return fmt.Errorf("%w: to restore a local cluster, start it with --restore:\n  %s", target.ErrRefused, f.localCommand())
 	}
 	if s.inShell {
 		return usageError{errors.New("the shell works on a single cluster: run restore outside the shell")}
@@ -116,7 +116,7 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 	if !ok {
 		return fmt.Errorf("%w: %s cannot be created from a backup", target.ErrRefused, t)
 	}
-	manifest, err := k.Manifest(cmd.Context(), f.Restore)
+	manifest, err := k.Manifest(cmd.Context(), f.RestoreOptions)
 	if err != nil {
 		return err
 	}
@@ -128,13 +128,13 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 		}
 		return err
 	}
-	if err := k.Make(cmd.Context(), manifest); err != nil {
+	if err := k.Create(cmd.Context(), manifest); err != nil {
 		return err
 	}
-	fmt.Fprintf(forPeople(w), "Creating %s from %s\n", t, f.what())
+	fmt.Fprintf(wrapOutput(w), "Creating %s from %s\n", t, f.describeSource())
 	if !*f.wait {
 		if f.MakeBackups == nil {
-			fmt.Fprintln(forPeople(w), "Backups are enabled only if the backup records the same namespace and name; otherwise, set spec.backup.")
+			fmt.Fprintln(wrapOutput(w), "Backups are enabled only if the backup records the same namespace and name; otherwise, set spec.backup.")
 		}
 		return nil
 	}
@@ -142,7 +142,7 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 }
 
 // describeSource describes the selected backup for display.
-func (f *clusterRestore) what() string {
+func (f *clusterRestore) describeSource() string {
 	text := "the newest backup"
 	if f.Backup != "" {
 		text = "backup " + f.Backup
@@ -151,7 +151,7 @@ func (f *clusterRestore) what() string {
 		text += " of " + f.Cluster
 	}
 	text += " in " + f.from.URL
-	if at := f.RestoreWish.At; at != 0 {
+	if at := f.RestoreRequest.At; at != 0 {
 		text += ", as of " + utc(at)
 	} else if f.Backup == "" {
 		text += ", and any archived log after it"
@@ -160,7 +160,7 @@ func (f *clusterRestore) what() string {
 }
 
 // localCommand returns the equivalent kvctl local command.
-func (f *clusterRestore) locally() string {
+func (f *clusterRestore) localCommand() string {
 	words := []string{"kvctl", "local", "--dir", f.to, "--restore", f.from.String()}
 	if f.Nodes != 0 {
 		words = append(words, "--nodes", strconv.Itoa(f.Nodes))
@@ -187,34 +187,34 @@ func (f *clusterRestore) locally() string {
 
 // permanentRestoreFailures are the reasons that waiting cannot resolve. The cluster must be recreated with different
 // options.
-var hopeless = []string{
+var permanentRestoreFailures = []string{
 	string(cluster.BackupNotFound), string(cluster.BackupDamaged), string(cluster.BackupTooNew),
-	string(cluster.BackupNotCovered), string(cluster.BackupNotEnoughRoom), string(cluster.BackupAmbiguous),
+	string(cluster.BackupNotCovered), string(cluster.BackupInsufficientCapacity), string(cluster.BackupAmbiguous),
 }
 
 // awaitRestore waits until the new cluster serves the restored data.
 func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
-	began, why, p := time.Now(), "", new(pace)
-	a := waiting{target: t, out: forPeople(cmd.OutOrStdout()), goesOn: "the restore continues; " + s.program(cmd) + "status shows the progress"}
+	start, why, p := time.Now(), "", new(etaEstimator)
+	a := waiter{target: t, out: wrapOutput(cmd.OutOrStdout()), cancelNote: "the restore continues; " + s.program(cmd) + "status shows the progress"}
 	o, err := a.until(cmd.Context(), func(o *target.Observation) string {
 		for _, blocked := range o.Blocked {
-			if reason, _, _ := strings.Cut(blocked, ": "); slices.Contains(hopeless, reason) {
+			if reason, _, _ := strings.Cut(blocked, ": "); slices.Contains(permanentRestoreFailures, reason) {
 				why = blocked
 				return ""
 			}
 		}
-		switch r := o.Restoring(); {
+		switch r := o.RestoreProgress(); {
 		case r != nil && r.Problem != nil:
 			return fmt.Sprintf("restore is blocked: %s: %s", r.Problem.Reason, r.Problem.Message)
 		case r != nil:
 			return "restoring: " + p.text(r.Done, r.Total, o.At)
 		}
-		return unfilled(o)
+		return pendingWork(o)
 	})
 	if err != nil {
 		return err
 	}
-	restored, err := t.Restored(cmd.Context())
+	restored, err := t.RestoreResult(cmd.Context())
 	if err != nil {
 		return err
 	}
@@ -222,8 +222,8 @@ func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 		return fmt.Errorf("restore failed: %s\nDelete the new KVCluster before you try again: kubectl -n %s delete %s",
 			withCandidates(why, restored.Candidates), o.Namespace, o.Object)
 	}
-	fmt.Fprint(forPeople(cmd.OutOrStdout()), describeRestored(restored))
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is ready with %s, after %s\n", t, units.Plural(o.Summarize().Keys, "key"), units.Duration(time.Since(began)))
+	fmt.Fprint(wrapOutput(cmd.OutOrStdout()), describeRestored(restored))
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is ready with %s, after %s\n", t, units.Plural(o.Summarize().Keys, "key"), units.Duration(time.Since(start)))
 	return err
 }
 
@@ -239,7 +239,7 @@ func withCandidates(why string, candidates []string) string {
 }
 
 // describeRestored describes the source of a restored cluster and how its settings differ from the original's.
-func describeRestored(r *target.Restored) string {
+func describeRestored(r *target.RestoreResult) string {
 	var b strings.Builder
 	if r.Cluster != "" {
 		fmt.Fprintf(&b, "The data is from backup %s of %s.\n", r.Backup, r.Cluster)

@@ -26,8 +26,8 @@ import (
 const (
 	// restoreWorkers is the number of batches in flight. maxConcurrentRequests limits single-key requests, as used for
 	// nodes that do not support batches.
-	restoreWorkers = 8
-	restorers      = 128
+	restoreWorkers        = 8
+	maxConcurrentRequests = 128
 	// batchElements and batchBytes limit a batch of more than one record.
 	batchElements = 5000
 	batchBytes    = 1 << 20
@@ -41,7 +41,7 @@ func restoreFile(s *session) func(*cobra.Command, target.Target, []string) error
 			return err
 		}
 		defer cleanUp()
-		r := s.newRestoring(cmd, t)
+		r := s.newDumpRestorer(cmd, t)
 		if err := r.run(cmd, file); err != nil {
 			return err
 		}
@@ -81,8 +81,8 @@ func temporaryFile() (_ *os.File, cleanUp func(), _ error) {
 
 // dumpRestorer writes a dump to a cluster. Strings and collections go through the HTTP API, where they need only the
 // permissions for their types' commands. Streams and libraries go through the importer's loader.
-type restoring struct {
-	api *api
+type dumpRestorer struct {
+	api *apiClient
 	// database is the destination database, or -1 to use the databases in the file.
 	database int
 	only     dumpfile.Digests // keys to restore; nil means all
@@ -93,18 +93,18 @@ type restoring struct {
 	expired         int
 }
 
-func (s *session) newRestoring(cmd *cobra.Command, t target.Target) *restoring {
-	r := &restoring{api: &api{session: s, target: t}, database: -1, inLoader: map[dumpfile.Name]bool{}}
+func (s *session) newDumpRestorer(cmd *cobra.Command, t target.Target) *dumpRestorer {
+	r := &dumpRestorer{api: &apiClient{session: s, target: t}, database: -1, inLoader: map[dumpfile.Name]bool{}}
 	if s.hasDatabase(cmd) {
 		r.database = s.databaseOf(cmd)
 	}
 	return r
 }
 
-func (r *restoring) written() string { return keysAndLibraries(r.keys.Load(), r.libraries.Load()) }
+func (r *dumpRestorer) written() string { return keysAndLibraries(r.keys.Load(), r.libraries.Load()) }
 
 // run checks the whole file and then writes it.
-func (r *restoring) run(cmd *cobra.Command, file io.ReadSeeker) error {
+func (r *dumpRestorer) run(cmd *cobra.Command, file io.ReadSeeker) error {
 	ctx := cmd.Context()
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "checking the dump" })
 	needsLoader, err := r.check(ctx, file)
@@ -131,7 +131,7 @@ func (r *restoring) run(cmd *cobra.Command, file io.ReadSeeker) error {
 }
 
 // each calls f for every selected record, after setting its destination database.
-func (r *restoring) each(ctx context.Context, file io.ReadSeeker, f func(*dumpfile.Record) error) error {
+func (r *dumpRestorer) each(ctx context.Context, file io.ReadSeeker, f func(*dumpfile.Record) error) error {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (r *restoring) each(ctx context.Context, file io.ReadSeeker, f func(*dumpfi
 		}
 		if r.database >= 0 && !record.Name.IsLibrary {
 			if record.Name.DB != 0 {
-				return record.Fail(errors.New("the file specifies the database of each key: restore it without --db"))
+				return record.WrapError(errors.New("the file specifies the database of each key: restore it without --db"))
 			}
 			record.Name.DB = r.database
 		}
@@ -153,7 +153,7 @@ func isForLoader(r *dumpfile.Record) bool {
 	return r.Type == dumpfile.Stream || r.Type == dumpfile.Library
 }
 
-func (r *restoring) check(ctx context.Context, file io.ReadSeeker) (needsLoader bool, _ error) {
+func (r *dumpRestorer) check(ctx context.Context, file io.ReadSeeker) (needsLoader bool, _ error) {
 	err := r.each(ctx, file, func(record *dumpfile.Record) (err error) {
 		if isForLoader(record) {
 			needsLoader = true
@@ -165,7 +165,7 @@ func (r *restoring) check(ctx context.Context, file io.ReadSeeker) (needsLoader 
 }
 
 // write distributes the records to workers by key.
-func (r *restoring) write(ctx context.Context, file io.ReadSeeker) error {
+func (r *dumpRestorer) write(ctx context.Context, file io.ReadSeeker) error {
 	workers, ctx := errgroup.WithContext(ctx)
 	var queues [restoreWorkers]chan *dumpfile.Record
 	for i := range queues {
@@ -204,7 +204,7 @@ func (r *restoring) write(ctx context.Context, file io.ReadSeeker) error {
 
 // writeBatches writes the records from queue in batches. A batch never contains a key twice, because its writes are
 // unordered.
-func (r *restoring) writeBatches(ctx context.Context, queue <-chan *dumpfile.Record) error {
+func (r *dumpRestorer) writeBatches(ctx context.Context, queue <-chan *dumpfile.Record) error {
 	var batch []*dumpfile.Record
 	names, elements, size := map[dumpfile.Name]bool{}, 0, 0
 	for record := range queue {
@@ -221,7 +221,7 @@ func (r *restoring) writeBatches(ctx context.Context, queue <-chan *dumpfile.Rec
 	return r.writeBatch(ctx, batch)
 }
 
-func (r *restoring) writeBatch(ctx context.Context, batch []*dumpfile.Record) error {
+func (r *dumpRestorer) writeBatch(ctx context.Context, batch []*dumpfile.Record) error {
 	if len(batch) == 0 || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -242,7 +242,7 @@ func (r *restoring) writeBatch(ctx context.Context, batch []*dumpfile.Record) er
 	}
 	if isUnknownRoute(err) {
 		var requests errgroup.Group
-		requests.SetLimit(restorers / restoreWorkers)
+		requests.SetLimit(maxConcurrentRequests / restoreWorkers)
 		for _, record := range batch {
 			requests.Go(func() error { return r.writeToOldNode(ctx, record) })
 		}
@@ -255,7 +255,7 @@ func (r *restoring) writeBatch(ctx context.Context, batch []*dumpfile.Record) er
 }
 
 // writeToOldNode writes one record in its own request, for nodes that do not support batches.
-func (r *restoring) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err error) {
+func (r *dumpRestorer) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err error) {
 	method, path, body, query := http.MethodPut, "/v1/keys/"+url.PathEscape(k.Name.Key), k.Value, url.Values{}
 	if k.Type != "" {
 		path = elementsPath(k.Name.Key)
@@ -276,12 +276,12 @@ func (r *restoring) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err
 		query.Set("ttl", max(time.Until(k.Expires).Truncate(time.Millisecond), time.Millisecond).String())
 	}
 	if err := r.api.write(ctx, method, path+"?"+query.Encode(), body); err != nil {
-		return k.Fail(err)
+		return k.WrapError(err)
 	}
 	return nil
 }
 
-func (r *restoring) openLoader(ctx context.Context) error {
+func (r *dumpRestorer) openLoader(ctx context.Context) error {
 	options, err := r.api.session.clusterOptions(ctx)
 	if err == nil {
 		r.loader = &redisimport.Loader{Replace: true}
@@ -294,7 +294,7 @@ func (r *restoring) openLoader(ctx context.Context) error {
 }
 
 // load writes a stream or a library.
-func (r *restoring) load(record *dumpfile.Record) error {
+func (r *dumpRestorer) load(record *dumpfile.Record) error {
 	e, err := record.Entry()
 	if err != nil {
 		return err
@@ -304,22 +304,22 @@ func (r *restoring) load(record *dumpfile.Record) error {
 		clear(r.inLoader)
 	}
 	if r.inLoader[record.Name] = true; err == nil {
-		err = r.loader.Take(e)
+		err = r.loader.Import(e)
 	}
 	if err != nil {
-		return record.Fail(err)
+		return record.WrapError(err)
 	}
 	return nil
 }
 
-func (r *restoring) closeLoader() error {
+func (r *dumpRestorer) closeLoader() error {
 	err := r.loader.Close()
 	r.keys.Add(r.loader.Written.Load())
 	r.libraries.Add(int64(len(r.loader.Libraries())))
 	if err != nil {
 		return fmt.Errorf("restore streams: %w", err)
 	}
-	if refused := r.loader.Refused(); refused.Count > 0 {
+	if refused := r.loader.Failed(); refused.Count > 0 {
 		return fmt.Errorf("the cluster rejected %s", &refused)
 	}
 	return nil

@@ -13,11 +13,11 @@ import (
 
 // restoreFlags are the restore flags shared by local and coordinate.
 type restoreFlags struct {
-	from        backupPlace
+	from        locationValue
 	cluster     string
 	ifExists    bool
 	backup      string
-	at          moment
+	at          timeFlag
 	shift       bool
 	credentials string
 }
@@ -28,7 +28,7 @@ func (f *restoreFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 	flags.BoolVar(&f.ifExists, "restore-if-exists", false, "start empty if the location has no backup yet (default: fail)")
 	flags.StringVar(&f.backup, "restore-backup", "", "name of the backup to restore, without later writes unless a time is given "+
 		"(default: the newest backup and the archived log after it)")
-	flags.Var(&f.at, "restore-time", "restore to this point in time: "+momentForms)
+	flags.Var(&f.at, "restore-time", "restore to this point in time: "+timeFormsHelp)
 	flags.BoolVar(&f.shift, "restore-shift-expiry", false, "give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
 	if ownNodes {
 		flags.StringVar(&f.credentials, "restore-credentials", "", "like --backup-credentials, for the --restore location")
@@ -38,16 +38,16 @@ func (f *restoreFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 // restore returns the restore settings, or nil if no restore flag is set.
 func (f *restoreFlags) restore(flags *pflag.FlagSet) (_ *localcluster.Restore, err error) {
 	if f.from.URL == "" {
-		var lonely error
+		var orphanErr error
 		flags.Visit(func(given *pflag.Flag) {
 			if strings.HasPrefix(given.Name, "restore-") {
-				lonely = fmt.Errorf("--%s requires --restore, which sets the backup location", given.Name)
+				orphanErr = fmt.Errorf("--%s requires --restore, which sets the backup location", given.Name)
 			}
 		})
-		return nil, lonely
+		return nil, orphanErr
 	}
-	r := &localcluster.Restore{RestoreWish: cluster.RestoreWish{
-		Place: f.from.BackupPlace, Cluster: f.cluster, IfExists: f.ifExists, Backup: f.backup, At: f.at.millis(), ShiftExpiry: f.shift,
+	r := &localcluster.Restore{RestoreRequest: cluster.RestoreRequest{
+		Place: f.from.BackupDestination, Cluster: f.cluster, IfExists: f.ifExists, Backup: f.backup, At: f.at.millis(), ShiftExpiry: f.shift,
 	}}
 	if f.credentials != "" {
 		r.Credentials, err = filepath.Abs(f.credentials)

@@ -37,22 +37,22 @@ With --dry-run, it only lists the keys that it would restore.`,
   kvctl restore-keys --prefix cart: --at 14:03`,
 		Args: cobra.NoArgs,
 	}
-	r := &pastKeys{session: s}
+	r := &keyRestorer{session: s}
 	flags := cmd.Flags()
 	flags.StringVar(&r.prefix, "prefix", "", `restore only keys with this prefix; "" means all keys`)
-	flags.StringVar(&r.when, "at", "", "point to restore to: "+pastForms)
+	flags.StringVar(&r.when, "at", "", "point to restore to: "+restorePointHelp)
 	flags.BoolVar(&r.dryRun, "dry-run", false, "list the keys that would be restored, without changing anything")
 	flags.StringVar(&r.onExpired, "expired", "", "what to do with existing keys whose earlier value would have expired by now: delete or keep")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("at", s.backupNames))
 	cobra.CheckErr(cmd.MarkFlagRequired("prefix"))
 	cobra.CheckErr(cmd.MarkFlagRequired("at"))
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) (err error) {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) (err error) {
 		if !slices.Contains([]string{"", "delete", "keep"}, r.onExpired) {
 			return usageError{fmt.Errorf("--expired %q: must be delete or keep", r.onExpired)}
 		}
-		r.out = forPeople(cmd.OutOrStdout())
-		if r.at, err = pastMoment(cmd.Context(), t, r.when); err != nil {
+		r.out = wrapOutput(cmd.OutOrStdout())
+		if r.at, err = resolveRestorePoint(cmd.Context(), t, r.when); err != nil {
 			return err
 		}
 		return r.run(cmd, t)
@@ -60,8 +60,8 @@ With --dry-run, it only lists the keys that it would restore.`,
 	return cmd
 }
 
-// pastKeys restores keys from the cluster's backups.
-type pastKeys struct {
+// keyRestorer restores keys from the cluster's backups.
+type keyRestorer struct {
 	session   *session
 	prefix    string
 	when      string // value of --at
@@ -71,50 +71,50 @@ type pastKeys struct {
 	out       io.Writer
 }
 
-func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
+func (r *keyRestorer) run(cmd *cobra.Command, t target.Target) error {
 	// Reading a backup is slow, so it is read once, into a file.
-	kept, cleanUp, err := temporaryFile()
+	dumpFile, cleanUp, err := temporaryFile()
 	if err != nil {
 		return err
 	}
 	defer cleanUp()
-	then := r.session.newDumper(cmd, t, r.prefix, r.at)
+	pastDumper := r.session.newDumper(cmd, t, r.prefix, r.at)
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "reading the backup" })
-	was, expired, err := digest(cmd.Context(), then, kept)
+	past, expired, err := digest(cmd.Context(), pastDumper, dumpFile)
 	if done(); err != nil {
 		return err
 	}
 	done = showProgress(cmd.ErrOrStderr(), func() string { return "comparing with the current data" })
-	is, _, err := digest(cmd.Context(), r.session.newDumper(cmd, t, r.prefix, time.Time{}), io.Discard)
+	current, _, err := digest(cmd.Context(), r.session.newDumper(cmd, t, r.prefix, time.Time{}), io.Discard)
 	if done(); err != nil {
 		return err
 	}
 	maps.DeleteFunc(expired, func(name dumpfile.Name, _ bool) bool {
-		_, exists := is[name]
+		_, exists := current[name]
 		return !exists
 	})
-	gone, changed := r.keepDifferent(was, is)
+	deleted, changed := r.keepDifferent(past, current)
 	at := utc(cluster.MillisOf(r.at))
-	if r.dryRun || len(was) == 0 {
+	if r.dryRun || len(past) == 0 {
 		outcome := "nothing was restored"
 		if r.dryRun {
 			outcome = "dry run: " + outcome
 		}
-		fmt.Fprintf(r.out, "since %s, %s deleted and %d changed; %s\n", at, units.Plural(gone, "key"), changed, outcome)
+		fmt.Fprintf(r.out, "since %s, %s deleted and %d changed; %s\n", at, units.Plural(deleted, "key"), changed, outcome)
 	} else {
-		back := r.session.newRestoring(cmd, t)
-		back.only = was
-		if err := back.run(cmd, kept); err != nil {
+		restorer := r.session.newDumpRestorer(cmd, t)
+		restorer.only = past
+		if err := restorer.run(cmd, dumpFile); err != nil {
 			return err
 		}
-		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", back.written(), at, gone, changed)
+		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", restorer.written(), at, deleted, changed)
 	}
-	deleter := &api{session: r.session, target: t}
+	deleter := &apiClient{session: r.session, target: t}
 	if r.session.hasDatabase(cmd) { // in that case, the names carry no database
 		deleter.database = r.session.databaseOf(cmd)
 	}
 	err = r.handleExpired(cmd.Context(), deleter, expired)
-	if incomplete := then.incomplete(); incomplete != nil {
+	if incomplete := pastDumper.incomplete(); incomplete != nil {
 		return errors.Join(fmt.Errorf("some keys were not restored: %w", incomplete), err)
 	}
 	return err
@@ -122,7 +122,7 @@ func (r *pastKeys) run(cmd *cobra.Command, t target.Target) error {
 
 // handleExpired deals with the keys that exist now, and whose earlier values would have expired. Such a key may have been
 // overwritten by mistake or recreated legitimately, so only the user can decide.
-func (r *pastKeys) handleExpired(ctx context.Context, a *api, expired map[dumpfile.Name]bool) error {
+func (r *keyRestorer) handleExpired(ctx context.Context, a *apiClient, expired map[dumpfile.Name]bool) error {
 	if len(expired) == 0 || r.onExpired == "keep" {
 		return nil
 	}
@@ -137,7 +137,7 @@ func (r *pastKeys) handleExpired(ctx context.Context, a *api, expired map[dumpfi
 		return fmt.Errorf("%s not restored, because the earlier value would have expired by now: pass --expired delete or --expired keep", count)
 	}
 	deletes, ctx := errgroup.WithContext(ctx)
-	deletes.SetLimit(restorers)
+	deletes.SetLimit(maxConcurrentRequests)
 	for _, name := range names {
 		query := url.Values{}
 		if name.Key == "" {
@@ -161,7 +161,7 @@ func byName(a, b dumpfile.Name) int {
 	return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Key, b.Key))
 }
 
-func (r *pastKeys) list(what string, name dumpfile.Name) {
+func (r *keyRestorer) list(what string, name dumpfile.Name) {
 	switch {
 	case name.IsLibrary:
 		fmt.Fprintln(r.out, what, name)
@@ -173,25 +173,25 @@ func (r *pastKeys) list(what string, name dumpfile.Name) {
 }
 
 // keepDifferent removes unchanged keys from past, and counts the deleted and changed keys that remain.
-func (r *pastKeys) keepDifferent(was, is dumpfile.Digests) (gone, changed int) {
-	for _, name := range slices.SortedFunc(maps.Keys(was), byName) {
-		has, there := is[name]
+func (r *keyRestorer) keepDifferent(past, current dumpfile.Digests) (deleted, changed int) {
+	for _, name := range slices.SortedFunc(maps.Keys(past), byName) {
+		has, there := current[name]
 		what := "changed"
 		switch {
 		case !there:
-			gone++
+			deleted++
 			what = "deleted"
-		case has != was[name]:
+		case has != past[name]:
 			changed++
 		default:
-			delete(was, name)
+			delete(past, name)
 			continue
 		}
 		if r.dryRun {
 			r.list(what, name)
 		}
 	}
-	return gone, changed
+	return deleted, changed
 }
 
 // digest copies a dump to a writer, and returns the digests of its keys and the names of the expired ones. It leaves out streams that

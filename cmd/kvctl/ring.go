@@ -21,12 +21,12 @@ func newRingCommand(s *session) *cobra.Command {
 	}
 	file := cmd.Flags().String("svg", "", "write an SVG image to this file instead; - means standard output")
 	out := outputFlag(cmd, "json", "yaml")
-	cmd.RunE = s.look(out, func(w io.Writer, o *target.Observation) error {
-		v := ringview.Of(o)
+	cmd.RunE = s.withObservation(out, func(w io.Writer, o *target.Observation) error {
+		v := ringview.New(o)
 		switch *file {
 		case "":
 		case "-":
-			_, err := io.WriteString(asIs(w), v.SVG())
+			_, err := io.WriteString(rawOutput(w), v.SVG())
 			return err
 		default:
 			if err := os.WriteFile(*file, []byte(v.SVG()), 0o644); err != nil {
@@ -35,10 +35,10 @@ func newRingCommand(s *session) *cobra.Command {
 			_, err := fmt.Fprintln(w, "wrote", *file)
 			return err
 		}
-		if done, err := out.data(w, v); done {
+		if done, err := out.writeStructured(w, v); done {
 			return err
 		}
-		return v.Terminal(w, s.colorful(w))
+		return v.Terminal(w, s.useColor(w))
 	})
 	return cmd
 }

@@ -10,14 +10,14 @@ import (
 
 // Command groups in the help output.
 const (
-	groupData   = "data"
-	groupLook   = "look"
-	groupChange = "change"
-	groupUsers  = "users"
-	groupKeep   = "keep"
-	groupBackup = "backup"
-	groupRun    = "run"
-	groupLoad   = "load"
+	groupData        = "data"
+	groupInspect     = "look"
+	groupChange      = "change"
+	groupUsers       = "users"
+	groupMaintenance = "keep"
+	groupBackup      = "backup"
+	groupRun         = "run"
+	groupLoad        = "load"
 )
 
 // newCommand returns the root command. Its subcommands operate on the session's cluster.
@@ -39,18 +39,18 @@ func newCommand(s *session) *cobra.Command {
 	addGroup(root, groupRun, "Run clusters:",
 		newLocalCommand(&s.dir), newCoordinateCommand(s), newPKICommand(), newDemoCommand(), newLoadCommand(s), newShellCommand(s))
 	root.AddCommand(newVersionCommand())
-	markUsageErrors(root)
+	finalizeCommands(root)
 	return root
 }
 
 // addClusterCommands adds the commands that are also available in the shell.
 func addClusterCommands(root *cobra.Command, s *session) {
 	addGroup(root, groupData, "Keys:", newDataCommands(s)...)
-	addGroup(root, groupLook, "Inspect a cluster:", append(newLookCommands(s), newStatusCommand(s), newTopCommand(s), newWatchCommand(s), newPlanCommand(s), newRingCommand(s), newDoctorCommand(s), newUICommand(s))...)
-	addGroup(root, groupChange, "Scale a cluster:", s.attended(newChangeCommands(s))...)
+	addGroup(root, groupInspect, "Inspect a cluster:", append(newInspectCommands(s), newStatusCommand(s), newTopCommand(s), newWatchCommand(s), newPlanCommand(s), newRingCommand(s), newDoctorCommand(s), newUICommand(s))...)
+	addGroup(root, groupChange, "Scale a cluster:", s.withOperatorCheck(newChangeCommands(s))...)
 	addGroup(root, groupBackup, "Backups:", newBackupCommand(s))
 	addGroup(root, groupUsers, "Users:", newUserCommand(s), newACLCommand(s))
-	addGroup(root, groupKeep, "Maintenance (Kubernetes only):", newKeepCommands(s)...)
+	addGroup(root, groupMaintenance, "Maintenance (Kubernetes only):", newMaintenanceCommands(s)...)
 	addGroup(root, groupLoad, "Benchmarking and debugging:", newBenchCommand(s), newWALCommand())
 }
 

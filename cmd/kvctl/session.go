@@ -17,19 +17,19 @@ import (
 // session holds the state shared by the commands of one process: the selected cluster and the connections to it. In the
 // shell, it spans many commands.
 type session struct {
-	identity
+	credentials
 	dir  string
 	kube kube.Options
 	// plugin is true when running as kubectl kv, which defaults to Kubernetes.
 	plugin bool
 	flags  *pflag.FlagSet // the flags that select the cluster
-	color  choice
+	color  enumFlag
 
 	open target.Target // nil until first use
 	// inShell is true in the shell, and interactive is true if the shell reads from a terminal.
-	inShell, talking bool
-	database         int              // selected database
-	redis            *respclient.Conn // the shell's cached connection, or nil
+	inShell, interactive bool
+	database             int              // selected database
+	redis                *respclient.Conn // the shell's cached connection, or nil
 }
 
 // defaultDir is the default directory of a local cluster.
@@ -43,8 +43,8 @@ func (s *session) register(flags *pflag.FlagSet) {
 	flags.StringVar(&s.kube.Name, "cluster", "", "Kubernetes: name of the KVCluster (default: the only one in the namespace)")
 	flags.StringVar(&s.kube.Kubeconfig, "kubeconfig", "", "Kubernetes: kubeconfig file (default: the same as kubectl)")
 	flags.StringVar(&s.kube.Context, "context", "", "Kubernetes: kubeconfig context (default: the current context)")
-	s.identity.register(flags)
-	s.color = choice{"auto", []string{"auto", "always", "never"}}
+	s.credentials.register(flags)
+	s.color = enumFlag{"auto", []string{"auto", "always", "never"}}
 	flags.Var(&s.color, "color", "when to use color: always, never or auto (on terminals, unless NO_COLOR or CLICOLOR=0 is set)")
 }
 
@@ -98,7 +98,7 @@ func (s *session) close() {
 }
 
 // withTarget returns a RunE that opens the cluster and calls run.
-func (s *session) on(run func(cmd *cobra.Command, t target.Target, args []string) error) func(*cobra.Command, []string) error {
+func (s *session) withTarget(run func(cmd *cobra.Command, t target.Target, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		t, err := s.target(cmd.Context())
 		if err != nil {
@@ -109,7 +109,7 @@ func (s *session) on(run func(cmd *cobra.Command, t target.Target, args []string
 }
 
 // withObservation returns a RunE that observes the cluster and calls show.
-func (s *session) look(out *output, show func(w io.Writer, o *target.Observation) error) func(*cobra.Command, []string) error {
+func (s *session) withObservation(out *output, show func(w io.Writer, o *target.Observation) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, _ []string) error {
 		if err := out.check(); err != nil {
 			return err
@@ -118,7 +118,7 @@ func (s *session) look(out *output, show func(w io.Writer, o *target.Observation
 		if err != nil {
 			return err
 		}
-		return show(forPeople(cmd.OutOrStdout()), o)
+		return show(wrapOutput(cmd.OutOrStdout()), o)
 	}
 }
 
@@ -132,7 +132,7 @@ func (s *session) observe(ctx context.Context) (*target.Observation, error) {
 }
 
 // loadBackupStatus fills in o.Backups if it is not set.
-func (s *session) seeBackups(ctx context.Context, o *target.Observation) {
+func (s *session) loadBackupStatus(ctx context.Context, o *target.Observation) {
 	if o.Backups == nil {
 		o.Backups = target.Backups(ctx, s.open, o)
 	}

@@ -59,12 +59,12 @@ func runShell(cmd *cobra.Command, s *session) error {
 		Prompt:  "ringkv> ",
 		History: historyFile(),
 		Secret:  hasPassword,
-		Err:     escape.TextWriter(forPeople(errOut)),
+		Err:     escape.TextWriter(wrapOutput(errOut)),
 	}
 	if f, ok := in.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		s.talking = true
-		fmt.Fprintf(forPeople(out), "%s; help lists the commands\n", t)
-		ctx, stop := outlivingInterrupts(cmd.Context())
+		s.interactive = true
+		fmt.Fprintf(wrapOutput(out), "%s; help lists the commands\n", t)
+		ctx, stop := interactiveContext(cmd.Context())
 		defer stop()
 		sh.Complete = func(line string) []string { return s.completeLine(ctx, line) }
 		return sh.Interact(ctx, func(ctx context.Context) (context.Context, context.CancelFunc) {
@@ -81,7 +81,7 @@ func runShell(cmd *cobra.Command, s *session) error {
 // interactiveContext returns a context for the interactive shell that is canceled by SIGTERM but not by Ctrl-C, which
 // should stop only the running command. The process's context is unsuitable, because the first signal of either kind
 // cancels it permanently.
-func outlivingInterrupts(ctx context.Context) (context.Context, context.CancelFunc) {
+func interactiveContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	dropped := make(chan os.Signal, 1) // ignore Ctrl-C between commands
 	signal.Notify(dropped, os.Interrupt)
 	ctx, stop := signal.NotifyContext(context.WithoutCancel(ctx), syscall.SIGTERM)
@@ -114,19 +114,19 @@ func (s *session) lineCommand(out, errOut io.Writer) *cobra.Command {
 		RunE:    func(*cobra.Command, []string) error { return shell.ErrExit },
 	})
 	root.InitDefaultHelpCmd() // add it now, or help is treated as a Redis command
-	markUsageErrors(root)
+	finalizeCommands(root)
 	root.SetOut(out)
 	root.SetErr(errOut)
-	root.SetIn(commandsFollow{})
+	root.SetIn(unavailableStdin{})
 	return root
 }
 
 // unavailableStdin is the standard input of commands in the shell. Reads fail, because the shell itself consumes the
 // real input.
-type commandsFollow struct{}
+type unavailableStdin struct{}
 
 // Read implements io.Reader.
-func (commandsFollow) Read([]byte) (int, error) {
+func (unavailableStdin) Read([]byte) (int, error) {
 	return 0, errors.New("the shell is reading commands from standard input: use --file, or put -- before a dash that is the value")
 }
 
@@ -152,7 +152,7 @@ func (s *session) runLine(ctx context.Context, words []string, out, errOut io.Wr
 		return s.runRedisLine(ctx, root, words, out, errOut)
 	}
 	root.SetArgs(words)
-	err := stopped(ctx, root.ExecuteContext(ctx))
+	err := simplifyCanceled(ctx, root.ExecuteContext(ctx))
 	if errors.Is(err, errReported) {
 		return shell.ErrFailed
 	}
@@ -165,15 +165,15 @@ func (s *session) runRedisLine(ctx context.Context, root *cobra.Command, words [
 	if err != nil {
 		return err
 	}
-	if isEndless(words) {
+	if isStreaming(words) {
 		return s.listen(ctx, t, "", words, out, errOut)
 	}
-	reply, err := s.sendRedis(ctx, t, "", patience(words), words)
+	reply, err := s.sendRedis(ctx, t, "", replyTimeout(words), words)
 	if reply == nil {
 		return err
 	}
-	answer, answered := errors.AsType[respclient.ServerError](err)
-	if answered && strings.HasPrefix(string(answer), "ERR unknown command") {
+	answer, isServerError := errors.AsType[respclient.ServerError](err)
+	if isServerError && strings.HasPrefix(string(answer), "ERR unknown command") {
 		root.SuggestionsMinimumDistance = 2
 		if similar := root.SuggestionsFor(words[0]); len(similar) > 0 {
 			return fmt.Errorf("unknown command %q: did you mean %s?", words[0], strings.Join(similar, " or "))
@@ -181,10 +181,10 @@ func (s *session) runRedisLine(ctx context.Context, root *cobra.Command, words [
 		return fmt.Errorf("unknown command %q: it is neither a shell command nor a Redis command; help lists the shell commands", words[0])
 	}
 	printReply(out, words, reply)
-	if answered {
+	if isServerError {
 		return shell.ErrFailed
 	}
-	s.selected(words)
+	s.trackSelect(words)
 	return err
 }
 

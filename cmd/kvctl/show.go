@@ -14,7 +14,7 @@ import (
 )
 
 // newInspectCommands returns the show and stats commands.
-func newLookCommands(s *session) []*cobra.Command {
+func newInspectCommands(s *session) []*cobra.Command {
 	show := &cobra.Command{
 		Use:     "show",
 		Aliases: []string{"nodes"},
@@ -23,9 +23,9 @@ func newLookCommands(s *session) []*cobra.Command {
 		Args:    cobra.NoArgs,
 	}
 	showOutput := outputFlag(show, "wide", "json", "yaml")
-	show.RunE = s.look(showOutput, func(w io.Writer, o *target.Observation) error {
+	show.RunE = s.withObservation(showOutput, func(w io.Writer, o *target.Observation) error {
 		summary := o.Summarize()
-		if done, err := showOutput.data(w, summary); done {
+		if done, err := showOutput.writeStructured(w, summary); done {
 			return err
 		}
 		return printNodes(w, summary, showOutput.wide())
@@ -36,9 +36,9 @@ func newLookCommands(s *session) []*cobra.Command {
 		Args:  cobra.NoArgs,
 	}
 	statsOutput := outputFlag(stats, "json", "yaml")
-	stats.RunE = s.look(statsOutput, func(w io.Writer, o *target.Observation) error {
+	stats.RunE = s.withObservation(statsOutput, func(w io.Writer, o *target.Observation) error {
 		summary := o.Summarize()
-		if done, err := statsOutput.data(w, summary); done {
+		if done, err := statsOutput.writeStructured(w, summary); done {
 			return err
 		}
 		return printStats(w, summary)

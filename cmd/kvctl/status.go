@@ -27,10 +27,10 @@ With -o json or -o yaml, the output is the same as that of show.`,
 		Args: cobra.NoArgs,
 	}
 	out := outputFlag(cmd, "json", "yaml")
-	cmd.RunE = s.look(out, func(w io.Writer, o *target.Observation) error {
-		s.seeBackups(cmd.Context(), o)
+	cmd.RunE = s.withObservation(out, func(w io.Writer, o *target.Observation) error {
+		s.loadBackupStatus(cmd.Context(), o)
 		summary := o.Summarize()
-		if done, err := out.data(w, summary); done {
+		if done, err := out.writeStructured(w, summary); done {
 			return err
 		}
 		return printStatus(w, summary)
@@ -95,22 +95,22 @@ func nodeColumns(s *target.Summary, gap, barWidth int) string {
 	for _, n := range s.Nodes {
 		share := float64(n.Bytes) / float64(max(all, 1))
 		fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%s\t%s\t%s%3.0f%%\t%s\t%s\t%s\n", n.Name, n.State, n.Leaders, n.Replicas, units.Count(n.Keys),
-			dense(n.Bytes), bar(share, barWidth), 100*share, dense(n.LogBytes), dense(n.DiskFree), units.Count(n.Lag))
+			compactBytes(n.Bytes), bar(share, barWidth), 100*share, compactBytes(n.LogBytes), compactBytes(n.DiskFree), units.Count(n.Lag))
 	}
 	_ = t.Flush() // writes to a Builder cannot fail
 	return b.String()
 }
 
 // width returns the width of the longest line in text.
-func width(text string) (most int) {
+func width(text string) (limit int) {
 	for line := range strings.Lines(text) {
-		most = max(most, utf8.RuneCountInString(strings.TrimRight(line, " \n")))
+		limit = max(limit, utf8.RuneCountInString(strings.TrimRight(line, " \n")))
 	}
-	return most
+	return limit
 }
 
 // compactBytes formats a size like df -h: 1.5G.
-func dense(n uint64) string {
+func compactBytes(n uint64) string {
 	return strings.Replace(strings.TrimSuffix(units.Bytes(n), "iB"), " ", "", 1)
 }
 
@@ -118,7 +118,7 @@ func dense(n uint64) string {
 func stateLines(s *target.Summary) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if r := s.Restore; r != nil {
-		add("restoring: %s; clients are served once the restore completes", new(pace).text(r.Done, r.Total, s.ObservedAt))
+		add("restoring: %s; clients are served once the restore completes", new(etaEstimator).text(r.Done, r.Total, s.ObservedAt))
 		if r.Problem != nil {
 			add("restore is blocked: %s: %s", r.Problem.Reason, r.Problem.Message)
 		}
@@ -131,7 +131,7 @@ func stateLines(s *target.Summary) (lines []string) {
 	case s.ClusterID == "":
 		add("starting: waiting for all nodes of the new cluster to respond")
 	case s.Leaderless > 0:
-		add("%s no leader right now", have(s.Leaderless))
+		add("%s no leader right now", partitionsHave(s.Leaderless))
 	case !s.Available:
 		add("some nodes cannot serve all keys right now")
 	case s.Settled && slices.ContainsFunc(s.Nodes, func(n target.NodeSummary) bool { return n.Problem != "" }):
@@ -140,7 +140,7 @@ func stateLines(s *target.Summary) (lines []string) {
 		add("healthy and balanced")
 	}
 	if s.Incomplete > 0 && !s.Stopped && s.ClusterID != "" {
-		add("%s fewer than %d healthy replicas", have(s.Incomplete), s.ReplicationFactor)
+		add("%s fewer than %d healthy replicas", partitionsHave(s.Incomplete), s.ReplicationFactor)
 	}
 	switch {
 	case s.MovesDone < s.MovesTotal:
@@ -157,7 +157,7 @@ func stateLines(s *target.Summary) (lines []string) {
 		add("blocked: %s", b)
 	}
 	if b := s.Backups; b != nil && b.Settings.Place.URL != "" {
-		add("%s", target.Restorable(b, s.ObservedAt))
+		add("%s", target.DescribeRestorable(b, s.ObservedAt))
 		if b.Problem != nil {
 			add("backups: %s: %s", b.Problem.Reason, b.Problem.Message)
 		}
@@ -169,7 +169,7 @@ func stateLines(s *target.Summary) (lines []string) {
 }
 
 // partitionsHave returns "1 partition has" or "N partitions have".
-func have(partitions int) string {
+func partitionsHave(partitions int) string {
 	if partitions == 1 {
 		return "1 partition has"
 	}

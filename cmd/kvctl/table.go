@@ -9,8 +9,8 @@ import (
 // table formats text in columns. Columns that do not fit the terminal continue in another table below, which repeats
 // the first column.
 type table struct {
-	rows  [][]string // the first row is the header
-	right bool       // right-align all columns but the first
+	rows       [][]string // the first row is the header
+	alignRight bool       // right-align all columns but the first
 }
 
 const columnGap = "  "
@@ -59,7 +59,7 @@ func (t *table) write(b *strings.Builder, widths []int, from, to int) {
 		line.WriteString(strings.Repeat(" ", widths[0]-utf8.RuneCountInString(row[0])))
 		for i := from; i < to; i++ {
 			pad := strings.Repeat(" ", widths[i]-utf8.RuneCountInString(row[i]))
-			if t.right {
+			if t.alignRight {
 				line.WriteString(columnGap + pad + row[i])
 			} else {
 				line.WriteString(columnGap + row[i] + pad)

@@ -14,7 +14,7 @@ import (
 
 // isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
-	f, ok := asIs(w).(*os.File)
+	f, ok := rawOutput(w).(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
@@ -26,7 +26,7 @@ func columnsOf(w io.Writer) int {
 	if !isTerminal(w) {
 		return 0
 	}
-	columns, _, err := term.GetSize(int(asIs(w).(*os.File).Fd()))
+	columns, _, err := term.GetSize(int(rawOutput(w).(*os.File).Fd()))
 	if err != nil {
 		return 0
 	}
@@ -35,7 +35,7 @@ func columnsOf(w io.Writer) int {
 
 // useColor reports whether to write color to w. --color takes precedence, followed by the environment
 // (https://no-color.org, https://bixense.com/clicolors) and the terminal's capabilities.
-func (s *session) colorful(w io.Writer) bool {
+func (s *session) useColor(w io.Writer) bool {
 	switch s.color.value {
 	case "always":
 		return true
@@ -53,9 +53,9 @@ func (s *session) colorful(w io.Writer) bool {
 
 const (
 	// progressDelay is how long an operation runs before its progress is shown.
-	patientFor = 2 * time.Second
+	progressDelay = 2 * time.Second
 	// redrawInterval is the time between redraws of the progress line.
-	redrawEvery = 200 * time.Millisecond
+	redrawInterval = 200 * time.Millisecond
 )
 
 // showProgress periodically draws the result of now on a single terminal line, starting after progressDelay. The
@@ -64,21 +64,21 @@ func showProgress(w io.Writer, now func() string) (done func()) {
 	if !canDraw(w) {
 		return func() {}
 	}
-	began, stop := time.Now(), make(chan struct{})
+	start, stop := time.Now(), make(chan struct{})
 	var drawing sync.WaitGroup
 	drawing.Go(func() {
-		for wait := patientFor; ; wait = redrawEvery {
+		for wait := progressDelay; ; wait = redrawInterval {
 			select {
 			case <-stop:
-				if wait == redrawEvery {
+				if wait == redrawInterval {
 					fmt.Fprint(w, "\r\x1b[K")
 				}
 				return
 			case <-time.After(wait):
 			}
-			line := fmt.Sprintf("%s (%s)", now(), units.Duration(time.Since(began).Truncate(time.Second)))
-			if most := columnsOf(w) - 1; most > 0 {
-				line = cut(line, most)
+			line := fmt.Sprintf("%s (%s)", now(), units.Duration(time.Since(start).Truncate(time.Second)))
+			if limit := columnsOf(w) - 1; limit > 0 {
+				line = truncate(line, limit)
 			}
 			fmt.Fprintf(w, "\r%s\x1b[K", line)
 		}
@@ -90,9 +90,9 @@ func showProgress(w io.Writer, now func() string) (done func()) {
 }
 
 // truncate returns at most the first limit runes of text.
-func cut(text string, most int) string {
-	if runes := []rune(text); len(runes) > most {
-		return string(runes[:most])
+func truncate(text string, limit int) string {
+	if runes := []rune(text); len(runes) > limit {
+		return string(runes[:limit])
 	}
 	return text
 }

@@ -36,7 +36,7 @@ With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands ov
 	count := cmd.Flags().Int("count", 0, "number of updates; 0 means until Ctrl-C")
 	keys := cmd.Flags().Bool("keys", false, "show the most frequently accessed keys")
 	out := outputFlag(cmd, "json")
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		if err := out.check(); err != nil {
 			return err
 		}
@@ -49,7 +49,7 @@ With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands ov
 			}
 			return topKeys(cmd.Context(), cmd.OutOrStdout(), t, out, *interval, *count)
 		}
-		own, err := s.known(cmd.Context(), t)
+		stored, err := s.configuredLogin(cmd.Context(), t)
 		if err != nil {
 			return err
 		}
@@ -57,8 +57,8 @@ With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands ov
 		if *count == 0 && !isTerminal(cmd.OutOrStdout()) {
 			*count = 1
 		}
-		v := &topView{target: t, login: own, samples: map[string]*nodemetrics.Sample{}}
-		if _, err := v.look(cmd.Context()); err != nil { // baseline for the first rates
+		v := &topView{target: t, login: stored, samples: map[string]*nodemetrics.Sample{}}
+		if _, err := v.sample(cmd.Context()); err != nil { // baseline for the first rates
 			return err
 		}
 		for shown := 0; *count == 0 || shown < *count; shown++ {
@@ -67,14 +67,14 @@ With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands ov
 				return nil
 			case <-time.After(*interval):
 			}
-			o, err := v.look(cmd.Context())
+			o, err := v.sample(cmd.Context())
 			if err != nil {
 				if cmd.Context().Err() != nil {
 					return nil
 				}
 				return err
 			}
-			if done, err := out.data(cmd.OutOrStdout(), v.rows(o)); err != nil || done {
+			if done, err := out.writeStructured(cmd.OutOrStdout(), v.rows(o)); err != nil || done {
 				if err != nil {
 					return err
 				}
@@ -98,7 +98,7 @@ type topView struct {
 }
 
 // sample reads the metrics of all nodes that are up and updates the rates.
-func (v *topView) look(ctx context.Context) (*target.Observation, error) {
+func (v *topView) sample(ctx context.Context) (*target.Observation, error) {
 	o, err := v.target.Observe(ctx)
 	if err != nil {
 		return nil, err
@@ -171,7 +171,7 @@ func (v *topView) show(w io.Writer, o *target.Observation, live bool) error {
 		fmt.Fprintln(&b, line)
 	}
 	fmt.Fprintln(&b)
-	t := &table{right: true}
+	t := &table{alignRight: true}
 	t.add("NODE", "STATE", "LEADERS", "CLIENTS", "READS/s", "WRITES/s", "ERRORS/s", "P50", "P99", "SYNCS/s", "SYNC", "LOG/s", "IN/s", "OUT/s", "DATA", "LAG")
 	var total nodemetrics.Rates
 	for _, n := range s.Nodes {
@@ -194,7 +194,7 @@ func (v *topView) show(w io.Writer, o *target.Observation, live bool) error {
 // redraw writes a screen of output. If live is true, it overwrites the previous screen.
 func redraw(w io.Writer, screen string, live bool) error {
 	if columns := columnsOf(w); columns > 0 {
-		screen = hang(screen, columns)
+		screen = wrapLines(screen, columns)
 	}
 	if live { // move the cursor home and erase leftovers of the previous screen
 		screen = "\x1b[H" + strings.ReplaceAll(screen, "\n", "\x1b[K\n") + "\x1b[J"
@@ -209,7 +209,7 @@ func rateColumns(r *nodemetrics.Rates) []string {
 		if m == 0 {
 			return "-"
 		}
-		return millis(m)
+		return formatMillis(m)
 	}
 	size := func(v float64) string { return units.Bytes(uint64(v)) }
 	return []string{

@@ -17,7 +17,7 @@ import (
 )
 
 // maxHotKeys is the number of keys that fit on a screen.
-const hotShown = 20
+const maxHotKeys = 20
 
 // hotRow is the JSON output for one key.
 type hotRow struct {
@@ -31,16 +31,16 @@ type hotRow struct {
 // topKeys shows the hottest keys count times, or until ctx is done if count is 0.
 func topKeys(ctx context.Context, w io.Writer, t target.Target, out *output, interval time.Duration, count int) error {
 	for shown := 1; ; shown++ {
-		keys, silent, err := hotKeys(ctx, t)
+		keys, unresponsive, err := hotKeys(ctx, t)
 		if ctx.Err() != nil {
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		done, err := out.data(w, keys)
+		done, err := out.writeStructured(w, keys)
 		if !done {
-			err = showHotKeys(w, keys, silent)
+			err = showHotKeys(w, keys, unresponsive)
 		}
 		if err != nil || shown == count {
 			return err
@@ -55,7 +55,7 @@ func topKeys(ctx context.Context, w io.Writer, t target.Target, out *output, int
 
 // hotKeys queries all nodes, because each samples only its own clients. It also returns the names of the nodes that did
 // not respond.
-func hotKeys(ctx context.Context, t target.Target) (_ []hotRow, silent []string, _ error) {
+func hotKeys(ctx context.Context, t target.Target) (_ []hotRow, unresponsive []string, _ error) {
 	o, err := t.Observe(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -66,9 +66,9 @@ func hotKeys(ctx context.Context, t target.Target) (_ []hotRow, silent []string,
 		all.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()
-			admin, free, err := target.AdminOf(ctx, t, o.Nodes[i].Name)
+			admin, release, err := target.AdminOf(ctx, t, o.Nodes[i].Name)
 			if err == nil {
-				defer free()
+				defer release()
 				answers[i], err = admin.HotKeys(ctx)
 			}
 			problems[i] = err
@@ -77,26 +77,26 @@ func hotKeys(ctx context.Context, t target.Target) (_ []hotRow, silent []string,
 	all.Wait()
 	for i, err := range problems {
 		if err != nil {
-			silent = append(silent, o.Nodes[i].Name)
+			unresponsive = append(unresponsive, o.Nodes[i].Name)
 		}
 	}
-	return mergeHotKeys(answers), silent, nil
+	return mergeHotKeys(answers), unresponsive, nil
 }
 
 // mergeHotKeys sums the nodes' results and returns the hottest keys first.
 func mergeHotKeys(answers [][]cluster.HotKey) []hotRow {
 	rows := []hotRow{}
-	for _, k := range cluster.Hottest(answers...) {
+	for _, k := range cluster.MergeHotKeys(answers...) {
 		row := hotRow{Database: k.Database, Reads: k.Reads, Writes: k.Writes}
 		row.Key, row.KeyBase64 = textOrBase64(k.Key)
 		rows = append(rows, row)
 	}
-	return rows[:min(len(rows), hotShown)]
+	return rows[:min(len(rows), maxHotKeys)]
 }
 
-func showHotKeys(w io.Writer, keys []hotRow, silent []string) error {
+func showHotKeys(w io.Writer, keys []hotRow, unresponsive []string) error {
 	var b strings.Builder
-	t := &table{right: true}
+	t := &table{alignRight: true}
 	t.add("DB", "READS/s", "WRITES/s")
 	names := []string{"KEY"}
 	for _, k := range keys {
@@ -110,7 +110,7 @@ func showHotKeys(w io.Writer, keys []hotRow, silent []string) error {
 	for i, line := range strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n") {
 		line += columnGap + names[i]
 		if columns := columnsOf(w); columns > 0 {
-			line = cut(line, columns)
+			line = truncate(line, columns)
 		}
 		fmt.Fprintln(&screen, line)
 	}
@@ -118,8 +118,8 @@ func showHotKeys(w io.Writer, keys []hotRow, silent []string) error {
 		screen.Reset()
 		fmt.Fprintln(&screen, "no hot keys in the last few seconds")
 	}
-	if len(silent) > 0 {
-		fmt.Fprintf(&screen, "clients of %s are not included: no response, or an older version\n", strings.Join(silent, ", "))
+	if len(unresponsive) > 0 {
+		fmt.Fprintf(&screen, "clients of %s are not included: no response, or an older version\n", strings.Join(unresponsive, ", "))
 	}
 	return redraw(w, screen.String(), canDraw(w))
 }

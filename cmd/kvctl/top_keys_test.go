@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestHotKeysOfAllNodesAreAddedUp(t *testing.T) {
+func TestMergeHotKeys(t *testing.T) {
 	rows := mergeHotKeys([][]cluster.HotKey{
 		{{Key: []byte("a"), Reads: 50}, {Key: []byte("b"), Reads: 1, Writes: 30}},
 		nil,

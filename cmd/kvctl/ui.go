@@ -32,7 +32,7 @@ In Kubernetes, the command forwards a local port to the nodes until you press Ct
 	}
 	noBrowser := cmd.Flags().Bool("no-browser", false, "print the URL without opening a browser")
 	port := cmd.Flags().Uint16("port", 0, "Kubernetes: local port (default: any free port)")
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		address, err := httpAddress(cmd.Context(), t, 0)
 		if err != nil {
 			return err
@@ -44,16 +44,16 @@ In Kubernetes, the command forwards a local port to the nodes until you press Ct
 				return fmt.Errorf("%w: choose another port with --port", err)
 			}
 			address = listener.Addr().String()
-			wait = func() error { return (&way{target: t}).serve(cmd.Context(), listener) }
+			wait = func() error { return (&consoleProxy{target: t}).serve(cmd.Context(), listener) }
 		}
 		url := "http://" + address + "/"
 		if _, err := fmt.Fprintln(cmd.OutOrStdout(), url); err != nil {
 			return err
 		}
-		if !*noBrowser && browse(url) != nil {
+		if !*noBrowser && openBrowser(url) != nil {
 			fmt.Fprintln(cmd.ErrOrStderr(), "Could not start a browser. Open the URL manually.")
 		}
-		if keeper, ok := t.(target.PasswordKeeper); ok {
+		if keeper, ok := t.(target.PasswordLocator); ok {
 			if show := keeper.PasswordCommand(cmd.Context()); show != "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), "The console requires a login. To print the password of the default user, run:\n  "+show)
 			}
@@ -68,16 +68,16 @@ In Kubernetes, the command forwards a local port to the nodes until you press Ct
 
 // consoleProxy forwards browser connections to a node. It sticks to one node until that node fails, because a console
 // login is valid on only one node.
-type way struct {
+type consoleProxy struct {
 	target target.Target
 
 	mu      sync.Mutex // also held while picking a node
 	address string
-	asked   int
+	attempt int
 }
 
 // serve accepts connections until ctx is done.
-func (w *way) serve(ctx context.Context, from net.Listener) error {
+func (w *consoleProxy) serve(ctx context.Context, from net.Listener) error {
 	defer context.AfterFunc(ctx, func() { _ = from.Close() })()
 	for {
 		browser, err := from.Accept()
@@ -105,16 +105,16 @@ func (w *way) serve(ctx context.Context, from net.Listener) error {
 }
 
 // dial connects to the current node, failing over to another if necessary.
-func (w *way) dial(ctx context.Context) (conn net.Conn, err error) {
+func (w *consoleProxy) dial(ctx context.Context) (conn net.Conn, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	dialer := net.Dialer{Timeout: time.Second}
 	for range 5 {
 		if w.address == "" {
-			if w.address, err = httpAddress(ctx, w.target, w.asked); err != nil {
+			if w.address, err = httpAddress(ctx, w.target, w.attempt); err != nil {
 				return nil, err
 			}
-			w.asked++
+			w.attempt++
 		}
 		if conn, err = dialer.DialContext(ctx, "tcp", w.address); err == nil {
 			return conn, nil
@@ -125,7 +125,7 @@ func (w *way) dial(ctx context.Context) (conn net.Conn, err error) {
 }
 
 // openBrowser opens url in the user's browser.
-func browse(url string) error {
+func openBrowser(url string) error {
 	program := os.Getenv("BROWSER")
 	switch runtime.GOOS {
 	case "darwin":

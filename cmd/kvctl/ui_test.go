@@ -16,7 +16,7 @@ import (
 )
 
 // TestConsoleProxyFailsOver checks that the proxy sticks to one node until that node stops responding.
-func TestTheWayToTheConsoleOutlivesANode(t *testing.T) {
+func TestConsoleProxyFailsOver(t *testing.T) {
 	seen := targettest.Observe(2, 1, 1)
 	var nodes []*httptest.Server
 	for i := range seen.Nodes {
@@ -30,7 +30,7 @@ func TestTheWayToTheConsoleOutlivesANode(t *testing.T) {
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- (&way{target: &targettest.Target{Seen: seen}}).serve(ctx, listener) }()
+	go func() { ended <- (&consoleProxy{target: &targettest.Target{Observation: seen}}).serve(ctx, listener) }()
 	browser := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	ask := func() string {
 		response, err := browser.Get("http://" + listener.Addr().String())

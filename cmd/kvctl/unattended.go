@@ -9,7 +9,7 @@ import (
 )
 
 // staleError returns an error if no operator is available to apply changes.
-func unattended(o *target.Observation) error {
+func staleError(o *target.Observation) error {
 	if o.Stale == "" {
 		return nil
 	}
@@ -17,21 +17,21 @@ func unattended(o *target.Observation) error {
 }
 
 // errRecorded extends an error from staleError to say that the change is recorded but not applied.
-func errRecorded(away error) error {
-	return fmt.Errorf("%w: the change is recorded, but will not be applied until this is fixed", away)
+func errRecorded(staleErr error) error {
+	return fmt.Errorf("%w: the change is recorded, but will not be applied until this is fixed", staleErr)
 }
 
 // withOperatorCheck makes the commands report an unavailable operator instead of waiting for it.
-func (s *session) attended(commands []*cobra.Command) []*cobra.Command {
+func (s *session) withOperatorCheck(commands []*cobra.Command) []*cobra.Command {
 	for _, c := range commands {
-		var away error
+		var staleErr error
 		var waits bool
 		c.PreRunE = func(cmd *cobra.Command, _ []string) error {
 			o, err := s.observe(cmd.Context())
 			if err != nil {
 				return err
 			}
-			if away = unattended(o); away == nil {
+			if staleErr = staleError(o); staleErr == nil {
 				return nil
 			}
 			waits = !cmd.Flags().Changed("no-wait")
@@ -39,11 +39,11 @@ func (s *session) attended(commands []*cobra.Command) []*cobra.Command {
 		}
 		c.PostRunE = func(cmd *cobra.Command, _ []string) error {
 			switch {
-			case away == nil:
+			case staleErr == nil:
 			case waits:
-				return errRecorded(away)
+				return errRecorded(staleErr)
 			default:
-				fmt.Fprintln(cmd.ErrOrStderr(), errRecorded(away))
+				fmt.Fprintln(cmd.ErrOrStderr(), errRecorded(staleErr))
 			}
 			return nil
 		}

@@ -21,7 +21,7 @@ import (
 )
 
 // defaultRules apply to a user added without rules. They suit an application that has the cluster to itself.
-var ordinaryRules = []string{"~*", "&*", "+@all", "-@admin"}
+var defaultRules = []string{"~*", "&*", "+@all", "-@admin"}
 
 func newUserCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
@@ -46,7 +46,7 @@ func (s *session) acl(ctx context.Context, t target.Target, words ...string) (*r
 	if reply == nil {
 		return nil, err
 	}
-	if answer, answered := errors.AsType[respclient.ServerError](err); answered {
+	if answer, isServerError := errors.AsType[respclient.ServerError](err); isServerError {
 		return nil, errors.New(strings.TrimPrefix(string(answer), "ERR "))
 	}
 	return reply, err
@@ -83,7 +83,7 @@ func parseUser(line string) (userInfo, bool) {
 func newUserListCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List users and their rules", Args: cobra.NoArgs}
 	out := outputFlag(cmd, "json", "yaml")
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, _ []string) error {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		if err := out.check(); err != nil {
 			return err
 		}
@@ -97,8 +97,8 @@ func newUserListCommand(s *session) *cobra.Command {
 				users = append(users, u)
 			}
 		}
-		w := forPeople(cmd.OutOrStdout())
-		if done, err := out.data(w, users); done {
+		w := wrapOutput(cmd.OutOrStdout())
+		if done, err := out.writeStructured(w, users); done {
 			return err
 		}
 		table := new(table)
@@ -116,13 +116,13 @@ func newUserListCommand(s *session) *cobra.Command {
 		if !slices.ContainsFunc(users, func(u userInfo) bool { return u.Passwords > 1 }) {
 			return nil
 		}
-		return s.tellOldLogins(cmd.Context(), w, t, "")
+		return s.printOldLogins(cmd.Context(), w, t, "")
 	})
 	return cmd
 }
 
 // rejectPasswordRules returns an error if any rule contains a password or hash.
-func noPasswords(rules []string) error {
+func rejectPasswordRules(rules []string) error {
 	if slices.ContainsFunc(rules, func(r string) bool { return r != "" && strings.ContainsRune("<>#!", rune(r[0])) }) {
 		return usageError{errors.New("passwords on the command line are visible to other users, so kvctl generates one; to set your own, run ACL SETUSER in kvctl shell")}
 	}
@@ -130,7 +130,7 @@ func noPasswords(rules []string) error {
 }
 
 // printSecret prints a new secret to standard output and its label to standard error.
-func handOut(cmd *cobra.Command, what, secret string) {
+func printSecret(cmd *cobra.Command, what, secret string) {
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s (shown only once):\n", what)
 	fmt.Fprintln(cmd.OutOrStdout(), secret)
 }
@@ -139,19 +139,19 @@ func newUserAddCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "add NAME [RULE...]",
 		Short: "Add a user and print its password",
-		Long: `Add a user and print its randomly generated password. Without rules, the user can run all commands except administrative ones: ` + strings.Join(ordinaryRules, " ") + `.
+		Long: `Add a user and print its randomly generated password. Without rules, the user can run all commands except administrative ones: ` + strings.Join(defaultRules, " ") + `.
 
 Only the password is written to standard output, so a script can capture it: kvctl user add shop >password`,
 		Example: `  kvctl user add shop
   kvctl user add reports '%R~*' +@read +@connection -@admin`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 			name, rules := args[0], args[1:]
-			if err := noPasswords(rules); err != nil {
+			if err := rejectPasswordRules(rules); err != nil {
 				return err
 			}
 			if len(rules) == 0 {
-				rules = ordinaryRules
+				rules = defaultRules
 			}
 			if there, err := s.acl(cmd.Context(), t, "ACL", "GETUSER", name); err != nil {
 				return err
@@ -162,8 +162,8 @@ Only the password is written to standard output, so a script can capture it: kvc
 			if _, err := s.acl(cmd.Context(), t, slices.Concat([]string{"ACL", "SETUSER", name, "reset", "on", ">" + password}, rules)...); err != nil {
 				return err
 			}
-			warnOfAdminRights(cmd.ErrOrStderr(), s.program(cmd), name, rules)
-			handOut(cmd, "Password for "+printable(name), password)
+			warnOfAdminPermissions(cmd.ErrOrStderr(), s.program(cmd), name, rules)
+			printSecret(cmd, "Password for "+printable(name), password)
 			return nil
 		}),
 	}
@@ -172,19 +172,19 @@ Only the password is written to standard output, so a script can capture it: kvc
 func newUserSetCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "set NAME RULE...",
-		ValidArgsFunction: only(s.userNames),
+		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Change a user's rules",
 		Long:              `Change a user's rules. Each rule is added to the existing ones. "resetkeys" clears the key patterns, "-@all" revokes all commands, and "off" disables the user.`,
 		Example: `  kvctl user set shop '~stock:*'
   kvctl user set shop off`,
 		Args: cobra.MinimumNArgs(2),
-		RunE: s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
-			if err := noPasswords(args[1:]); err != nil {
+		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
+			if err := rejectPasswordRules(args[1:]); err != nil {
 				return err
 			}
 			_, err := s.acl(cmd.Context(), t, append([]string{"ACL", "SETUSER"}, args...)...)
 			if err == nil {
-				warnOfAdminRights(cmd.ErrOrStderr(), s.program(cmd), args[0], args[1:])
+				warnOfAdminPermissions(cmd.ErrOrStderr(), s.program(cmd), args[0], args[1:])
 			}
 			return err
 		}),
@@ -194,10 +194,10 @@ func newUserSetCommand(s *session) *cobra.Command {
 func newUserDeleteCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "delete NAME",
-		ValidArgsFunction: only(s.userNames),
+		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Delete a user and close its connections",
 		Args:              cobra.ExactArgs(1),
-		RunE: s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 			reply, err := s.acl(cmd.Context(), t, "ACL", "DELUSER", args[0])
 			if err == nil && string(reply.Text) == "0" {
 				err = fmt.Errorf("user %s not found", printable(args[0]))
@@ -210,7 +210,7 @@ func newUserDeleteCommand(s *session) *cobra.Command {
 func newUserRotateCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "rotate NAME",
-		ValidArgsFunction: only(s.userNames),
+		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Rotate a user's password",
 		Long: `Add a new password for a user and print it. The old password stays valid, so applications can switch one at a time.
 
@@ -222,8 +222,8 @@ In Kubernetes, the passwords of the default user and of KVUsers are stored in Se
 		Args: cobra.ExactArgs(1),
 	}
 	finish := cmd.Flags().Bool("finish", false, "revoke all passwords except the one on standard input")
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
-		if done, err := s.rotateThere(cmd, t, args[0], *finish); done || err != nil {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
+		if done, err := s.rotateInSecret(cmd, t, args[0], *finish); done || err != nil {
 			return err
 		}
 		had, err := s.passwordsOf(cmd.Context(), t, args[0])
@@ -237,24 +237,24 @@ In Kubernetes, the passwords of the default user and of KVUsers are stored in Se
 		if _, err := s.acl(cmd.Context(), t, "ACL", "SETUSER", args[0], ">"+password); err != nil {
 			return err
 		}
-		if own, ok := t.(*target.Local); ok && args[0] == access.DefaultName {
-			if err := own.KeepPassword(password); err != nil {
+		if stored, ok := t.(*target.Local); ok && args[0] == access.DefaultName {
+			if err := stored.SavePassword(password); err != nil {
 				return fmt.Errorf("the password was changed, but could not be saved in the cluster's directory: %w", err)
 			}
 		}
-		s.found = nil // the session's own password may have changed
+		s.resolved = nil // the session's own password may have changed
 		what := "New password for " + printable(args[0]) + ", in addition to the old one"
 		if len(had) == 0 {
 			what = "First password for " + printable(args[0]) + ", which needed none until now"
 		}
-		handOut(cmd, what, password)
+		printSecret(cmd, what, password)
 		return nil
 	})
 	return cmd
 }
 
 // rotateInSecret rotates a password stored in a Kubernetes Secret. It returns false if the user has no such Secret.
-func (s *session) rotateThere(cmd *cobra.Command, t target.Target, name string, finish bool) (done bool, err error) {
+func (s *session) rotateInSecret(cmd *cobra.Command, t target.Target, name string, finish bool) (done bool, err error) {
 	keeper, ok := t.(target.Rotator)
 	if !ok {
 		return false, nil
@@ -267,10 +267,10 @@ func (s *session) rotateThere(cmd *cobra.Command, t target.Target, name string, 
 	if err != nil || where == "" {
 		return false, err
 	}
-	w := forPeople(cmd.OutOrStdout())
+	w := wrapOutput(cmd.OutOrStdout())
 	if finish {
 		fmt.Fprintf(w, "%s now has only the new password. The old one is revoked within a minute\n", where)
-		return true, s.tellOldLogins(cmd.Context(), w, t, name)
+		return true, s.printOldLogins(cmd.Context(), w, t, name)
 	}
 	fmt.Fprintf(w, "%s has a new password, which takes effect within a minute. The old one remains valid.\n", where)
 	fmt.Fprintf(w, "When all applications have reloaded it, run: %suser rotate %s --finish\n", s.program(cmd), name)
@@ -284,22 +284,22 @@ func (s *session) finishRotation(cmd *cobra.Command, t target.Target, name strin
 		return err
 	}
 	sum := sha256.Sum256([]byte(strings.TrimRight(text, "\r\n")))
-	stays := hex.EncodeToString(sum[:])
-	if !slices.Contains(had, stays) {
+	keptHash := hex.EncodeToString(sum[:])
+	if !slices.Contains(had, keptHash) {
 		return fmt.Errorf("standard input does not contain a valid password for %s: nothing was changed", printable(name))
 	}
 	words := []string{"ACL", "SETUSER", name}
 	for _, hash := range had {
-		if hash != stays {
+		if hash != keptHash {
 			words = append(words, "!"+hash)
 		}
 	}
 	if _, err := s.acl(cmd.Context(), t, words...); err != nil {
 		return err
 	}
-	w := forPeople(cmd.OutOrStdout())
+	w := wrapOutput(cmd.OutOrStdout())
 	fmt.Fprintf(w, "%s revoked\n", units.Plural(len(had)-1, "password"))
-	return s.tellOldLogins(cmd.Context(), w, t, name)
+	return s.printOldLogins(cmd.Context(), w, t, name)
 }
 
 // passwordsOf returns the hashes of a user's passwords.
@@ -324,11 +324,11 @@ func (s *session) passwordsOf(ctx context.Context, t target.Target, name string)
 func newUserTokenCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "token NAME",
-		ValidArgsFunction: only(s.userNames),
+		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Create a token for HTTP and gRPC clients",
 		Long:              `Create and print a token for clients that send "Authorization: Bearer TOKEN". The token is an additional password that identifies the user and has the user's permissions.`,
 		Args:              cobra.ExactArgs(1),
-		RunE: s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 			if _, err := s.passwordsOf(cmd.Context(), t, args[0]); err != nil {
 				return err
 			}
@@ -336,7 +336,7 @@ func newUserTokenCommand(s *session) *cobra.Command {
 			if _, err := s.acl(cmd.Context(), t, "ACL", "SETUSER", args[0], ">"+token); err != nil {
 				return err
 			}
-			handOut(cmd, "Token for "+printable(args[0]), token)
+			printSecret(cmd, "Token for "+printable(args[0]), token)
 			return nil
 		}),
 	}
@@ -345,11 +345,11 @@ func newUserTokenCommand(s *session) *cobra.Command {
 func newUserKickCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:               "kick NAME",
-		ValidArgsFunction: only(s.userNames),
+		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Close a user's connections on all nodes",
 		Long:              `Close all of a user's Redis connections on all nodes. Clients with a valid password can reconnect.`,
 		Args:              cobra.ExactArgs(1),
-		RunE: s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 			o, err := t.Observe(cmd.Context())
 			if err != nil {
 				return err
@@ -390,7 +390,7 @@ Other subcommands are sent to the cluster as the Redis ACL command, for example:
 		},
 	}
 	cmd.Flags().SetInterspersed(false) // later arguments belong to the Redis command
-	cmd.RunE = s.on(func(cmd *cobra.Command, t target.Target, args []string) error {
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		reply, err := s.acl(cmd.Context(), t, append([]string{"ACL"}, args...)...)
 		if err != nil {
 			return err

@@ -20,7 +20,7 @@ type oldLogins struct {
 }
 
 // findOldLogins collects oldLogins by user from all nodes that are up.
-func (s *session) withOldPasswords(ctx context.Context, t target.Target) (map[string]oldLogins, error) {
+func (s *session) findOldLogins(ctx context.Context, t target.Target) (map[string]oldLogins, error) {
 	o, err := t.Observe(ctx)
 	if err != nil {
 		return nil, err
@@ -65,8 +65,8 @@ func noteOldLogin(found map[string]oldLogins, line string) {
 }
 
 // printOldLogins prints the connections that use an old password of the named user, or of any user if name is empty.
-func (s *session) tellOldLogins(ctx context.Context, w io.Writer, t target.Target, name string) error {
-	found, err := s.withOldPasswords(ctx, t)
+func (s *session) printOldLogins(ctx context.Context, w io.Writer, t target.Target, name string) error {
+	found, err := s.findOldLogins(ctx, t)
 	if err != nil {
 		return err
 	}

@@ -17,8 +17,8 @@ import (
 // disruptiveCommands let a user stop or spy on other users' clients, whatever its key patterns are.
 var disruptiveCommands = []string{"CLIENT KILL", "CLIENT PAUSE", "CLIENT LIST", "CONFIG SET", "ACL SETUSER"}
 
-// warnOfAdminRights warns if rules allow administrative commands without asking for them by name, as +@connection does.
-func warnOfAdminRights(w io.Writer, program, name string, rules []string) {
+// warnOfAdminPermissions warns if rules allow administrative commands without asking for them by name, as +@connection does.
+func warnOfAdminPermissions(w io.Writer, program, name string, rules []string) {
 	named := func(rule string) bool {
 		return slices.ContainsFunc(rules, func(r string) bool { return strings.EqualFold(r, rule) })
 	}

@@ -13,11 +13,11 @@ import (
 )
 
 // runAsDefault runs kvctl against a server that accepts every command, and returns the standard error.
-func runAsDefault(t *testing.T, server *closedServer, line string) string {
+func runAsDefault(t *testing.T, server *authServer, line string) string {
 	o := targettest.Observe(1, 1, 1)
 	o.Nodes[0].Addresses[target.RESP] = server.start(t)
 	var out, errOut bytes.Buffer
-	cmd := newCommand(&session{open: &targettest.Target{Seen: o, Own: respclient.Login{Password: "default!"}}})
+	cmd := newCommand(&session{open: &targettest.Target{Observation: o, StoredLogin: respclient.Login{Password: "default!"}}})
 	cmd.SetOut(&out)
 	cmd.SetErr(&errOut)
 	cmd.SetArgs(strings.Fields(line))
@@ -25,8 +25,8 @@ func runAsDefault(t *testing.T, server *closedServer, line string) string {
 	return errOut.String()
 }
 
-func TestRulesThatLetAUserDisruptOthersGetAWarning(t *testing.T) {
-	server := new(closedServer)
+func TestDisruptiveRulesPrintWarning(t *testing.T) {
+	server := new(authServer)
 	require.Contains(t, runAsDefault(t, server, "user set joe ~cart:* +@read +@connection"), "joe can run CLIENT KILL, CLIENT PAUSE, CLIENT LIST,")
 	require.Contains(t, runAsDefault(t, server, "user set joe +@all"), "ACL SETUSER")
 	for _, rules := range []string{
@@ -34,14 +34,14 @@ func TestRulesThatLetAUserDisruptOthersGetAWarning(t *testing.T) {
 	} {
 		require.Empty(t, runAsDefault(t, server, "user set joe "+rules), rules)
 	}
-	require.Contains(t, server.said, []string{"ACL", "SETUSER", "joe", "+@all", "-@dangerous"})
-	require.Contains(t, server.said, []string{"ACL", "SETUSER", "joe", "-@all", "+@read", "-@slow", "+get"})
+	require.Contains(t, server.commands, []string{"ACL", "SETUSER", "joe", "+@all", "-@dangerous"})
+	require.Contains(t, server.commands, []string{"ACL", "SETUSER", "joe", "-@all", "+@read", "-@slow", "+get"})
 }
 
-func TestACommandThatDoesNotLogInSaysSo(t *testing.T) {
-	require.Contains(t, runAsDefault(t, new(closedServer), "--user joe show"), "the ACL rules of user joe do not apply to show")
-	require.Empty(t, runAsDefault(t, new(closedServer), "show"))
-	require.Empty(t, runAsDefault(t, new(closedServer), "--user default redis PING"))
+func TestUnusedUserFlagPrintsNote(t *testing.T) {
+	require.Contains(t, runAsDefault(t, new(authServer), "--user joe show"), "the ACL rules of user joe do not apply to show")
+	require.Empty(t, runAsDefault(t, new(authServer), "show"))
+	require.Empty(t, runAsDefault(t, new(authServer), "--user default redis PING"))
 }
 
 func TestRepliesCannotSendEscapeSequencesToTheTerminal(t *testing.T) {

@@ -29,14 +29,14 @@ DIR is the node's data directory (its --dir) or the log directory inside it. The
 		Long: `Print the commands in a log, one per line and in log order, as PUT key value and DEL key. Other commands are printed by name. Keys and values with special characters are quoted.
 
 Lines that start with # describe the log itself. Older changes are in the snapshot files and no longer in the log. The last entries may not be committed.`,
-		ValidArgsFunction: folders,
+		ValidArgsFunction: completeDirs,
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			l, err := findLog(args[0])
 			if err != nil {
 				return err
 			}
-			out, at := bufio.NewWriter(cmd.OutOrStdout()), newReading(l)
+			out, at := bufio.NewWriter(cmd.OutOrStdout()), newReadProgress(l)
 			if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
 				defer showProgress(cmd.ErrOrStderr(), at.String)()
 			}
@@ -54,25 +54,25 @@ Lines that start with # describe the log itself. Older changes are in the snapsh
 }
 
 // logDirs are a node's log and snapshot directories.
-type logFolders struct{ log, snapshots string }
+type logDirs struct{ log, snapshots string }
 
 // findLog locates the log, given a node's directory, its data directory or the log directory itself.
-func findLog(dir string) (logFolders, error) {
+func findLog(dir string) (logDirs, error) {
 	if info, err := os.Stat(dir); err != nil {
-		return logFolders{}, err
+		return logDirs{}, err
 	} else if !info.IsDir() {
-		return logFolders{}, fmt.Errorf("%s is not a directory", dir)
+		return logDirs{}, fmt.Errorf("%s is not a directory", dir)
 	}
 	for _, log := range []string{filepath.Join(dir, "log"), filepath.Join(dir, "data", "log"), dir} {
 		if segments, err := filepath.Glob(filepath.Join(log, "*.wal")); err == nil && len(segments) > 0 {
-			return logFolders{log: log, snapshots: filepath.Join(filepath.Dir(log), "snapshots")}, nil
+			return logDirs{log: log, snapshots: filepath.Join(filepath.Dir(log), "snapshots")}, nil
 		}
 	}
-	return logFolders{}, fmt.Errorf("no write-ahead log found in %s", dir)
+	return logDirs{}, fmt.Errorf("no write-ahead log found in %s", dir)
 }
 
 // dumpLog prints the contents of the log. It returns errReported if any of it is corrupt.
-func dumpLog(out io.Writer, l logFolders, at *reading, places, all bool) error {
+func dumpLog(out io.Writer, l logDirs, at *readProgress, places, all bool) error {
 	var damaged bool
 	for item, err := range wal.Dump(vfs.OS{}, l.log) {
 		if err != nil {
@@ -87,12 +87,12 @@ func dumpLog(out io.Writer, l logFolders, at *reading, places, all bool) error {
 		at.reached(r.Segment)
 		prefix := ""
 		if places {
-			prefix = placeOf(r) + " "
+			prefix = recordPosition(r) + " "
 		}
 		lines, err := commandLines(r)
 		if err != nil {
 			damaged = true
-			fmt.Fprintf(out, "# %s: %v\n", placeOf(r), err)
+			fmt.Fprintf(out, "# %s: %v\n", recordPosition(r), err)
 			continue
 		}
 		if lines == nil && all {
@@ -109,32 +109,32 @@ func dumpLog(out io.Writer, l logFolders, at *reading, places, all bool) error {
 }
 
 // completeDirs completes directory names.
-func folders(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+func completeDirs(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return nil, cobra.ShellCompDirectiveFilterDirs
 }
 
 // readProgress tracks how much of a log has been read. One goroutine updates it, and others may call String
 // concurrently.
-type reading struct {
+type readProgress struct {
 	segments int // total number of segments
 	last     uint64
-	begun    atomic.Int64 // segments reached so far
+	started  atomic.Int64 // segments reached so far
 }
 
-func newReading(l logFolders) *reading {
+func newReadProgress(l logDirs) *readProgress {
 	segments, _ := filepath.Glob(filepath.Join(l.log, "*.wal")) // the pattern is valid
-	return &reading{segments: len(segments)}
+	return &readProgress{segments: len(segments)}
 }
 
 // reached notes that a record was read from segment.
-func (r *reading) reached(segment uint64) {
+func (r *readProgress) reached(segment uint64) {
 	if segment != r.last {
 		r.last = segment
-		r.begun.Add(1)
+		r.started.Add(1)
 	}
 }
 
 // String formats the progress for display.
-func (r *reading) String() string {
-	return fmt.Sprintf("reading the log: segment %d of %d", max(r.begun.Load(), 1), r.segments)
+func (r *readProgress) String() string {
+	return fmt.Sprintf("reading the log: segment %d of %d", max(r.started.Load(), 1), r.segments)
 }

@@ -59,7 +59,7 @@ func line(name string, args [][]byte) string {
 	b.WriteString(name)
 	for _, a := range args {
 		b.WriteByte(' ')
-		database, word := ring.Named(a)
+		database, word := ring.ParseStoredKey(a)
 		b.WriteString(quoted(word))
 		if database > 0 {
 			fmt.Fprintf(&b, " (database %d)", database)
@@ -81,7 +81,7 @@ func quoted(word []byte) string {
 	return string(word)
 }
 
-func placeOf(r *wal.Record) string {
+func recordPosition(r *wal.Record) string {
 	place := fmt.Sprintf("segment %d offset %d", r.Segment, r.Offset)
 	if r.Partition != wal.NodePartition {
 		place += fmt.Sprintf(" partition %d", r.Partition)
@@ -94,7 +94,7 @@ func placeOf(r *wal.Record) string {
 
 // describeRecord describes a record that has no commands.
 func describeRecord(r *wal.Record) string {
-	text := placeOf(r) + ": " + r.Type.String()
+	text := recordPosition(r) + ": " + r.Type.String()
 	if r.Type == wal.TypeEntry && r.Kind != entryNormal {
 		text += " that changes the membership"
 	}

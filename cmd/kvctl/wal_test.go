@@ -70,7 +70,7 @@ func TestDumpPrintsPutAndDel(t *testing.T) {
 }
 
 // corruptLog flips a bit in the first segment, at the first occurrence of text.
-func spoil(t *testing.T, dir, text string) {
+func corruptLog(t *testing.T, dir, text string) {
 	t.Helper()
 	segments, err := filepath.Glob(filepath.Join(dir, "log", "*.wal"))
 	require.NoError(t, err)
@@ -82,9 +82,9 @@ func spoil(t *testing.T, dir, text string) {
 	require.NoError(t, os.WriteFile(segments[0], content, 0o644))
 }
 
-func TestVerifyNamesDamageAndThePartitionsThatItCosts(t *testing.T) {
+func TestVerifyReportsCorruptionAndAffectedPartitions(t *testing.T) {
 	dir := writeLog(t, []string{"SET", "apple", "123"})
-	spoil(t, dir, "first configuration")
+	corruptLog(t, dir, "first configuration")
 	out, err := runKvctl(t, "wal", "verify", dir)
 	require.ErrorIs(t, err, errReported, "%s", out)
 	require.Regexp(t, `segment \d+ offset \d+, \d+ bytes: damaged`, out)
@@ -92,7 +92,7 @@ func TestVerifyNamesDamageAndThePartitionsThatItCosts(t *testing.T) {
 	require.Contains(t, out, "DAMAGED: ")
 	out, err = runKvctl(t, "wal", "verify", "-o", "json", dir)
 	require.ErrorIs(t, err, errReported)
-	var v logVerdict
+	var v verifyResult
 	require.NoError(t, json.Unmarshal([]byte(out), &v))
 	require.False(t, v.OK)
 	require.EqualValues(t, 3, v.Refused[0].Partition)
@@ -105,7 +105,7 @@ func TestVerifyNamesDamageAndThePartitionsThatItCosts(t *testing.T) {
 
 func TestVerifyChangesNothing(t *testing.T) {
 	dir := writeLog(t, []string{"SET", "apple", "123"}, []string{"DEL", "apple"})
-	spoil(t, dir, "apple")
+	corruptLog(t, dir, "apple")
 	read := func() map[string]string {
 		files := map[string]string{}
 		require.NoError(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
@@ -161,7 +161,7 @@ func TestVerifyReadsSnapshotsToo(t *testing.T) {
 	require.Regexp(t, `partition 3 cannot be loaded: .*snapshot p3-5`, out)
 }
 
-func TestALogInUseIsNotVerified(t *testing.T) {
+func TestVerifyRejectsLogInUse(t *testing.T) {
 	dir := t.TempDir()
 	log, _, err := wal.Open(wal.Options{
 		FS: vfs.OS{}, Dir: filepath.Join(dir, "log"), SnapshotDir: filepath.Join(dir, "snapshots"), NodeID: "test", SegmentBytes: 1 << 20,
@@ -174,7 +174,7 @@ func TestALogInUseIsNotVerified(t *testing.T) {
 	require.NoError(t, log.Close())
 }
 
-func TestNoLogIsAClearError(t *testing.T) {
+func TestMissingLogError(t *testing.T) {
 	dir := t.TempDir()
 	_, err := runKvctl(t, "wal", "verify", dir)
 	require.ErrorContains(t, err, "no write-ahead log found in "+dir)

@@ -22,7 +22,7 @@ func newWALVerifyCommand() *cobra.Command {
 		Long: `Check a log and its snapshots for corruption. The command reports each damaged location and the partitions that the node would refuse to load as a result. It is read-only. DIR is the data directory of a stopped node.
 
 The exit code is 1 if anything is damaged. An incomplete write at the end of the log is normal after a crash and does not count as damage.`,
-		ValidArgsFunction: folders,
+		ValidArgsFunction: completeDirs,
 		Example:           "  kvctl wal verify ringkv-data/n1",
 		Args:              cobra.ExactArgs(1),
 	}
@@ -35,14 +35,14 @@ The exit code is 1 if anything is damaged. An incomplete write at the end of the
 		if err != nil {
 			return err
 		}
-		at := newReading(l)
+		at := newReadProgress(l)
 		done := showProgress(cmd.ErrOrStderr(), at.String)
 		v, err := verifyLog(l, at)
 		done()
 		if err != nil {
 			return err
 		}
-		asData, err := out.data(cmd.OutOrStdout(), v)
+		asData, err := out.writeStructured(cmd.OutOrStdout(), v)
 		if !asData {
 			v.print(cmd.OutOrStdout())
 		}
@@ -55,7 +55,7 @@ The exit code is 1 if anything is damaged. An incomplete write at the end of the
 }
 
 // verifyResult is the result of verifying a log.
-type logVerdict struct {
+type verifyResult struct {
 	OK        bool   `json:"ok"`
 	NodeID    string `json:"nodeID"`
 	Segments  int    `json:"segments"`
@@ -65,10 +65,10 @@ type logVerdict struct {
 	Replicas  int    `json:"replicas"` // recoverable replicas
 	Snapshots int    `json:"snapshots"`
 	// Clean is true if the log was closed cleanly.
-	Clean   bool      `json:"clean"`
-	Torn    *place    `json:"torn,omitempty"` // an incomplete write at the end
-	Damage  []place   `json:"damage,omitempty"`
-	Refused []refusal `json:"refused,omitempty"`
+	Clean   bool                   `json:"clean"`
+	Torn    *logRegion             `json:"torn,omitempty"` // an incomplete write at the end
+	Damage  []logRegion            `json:"damage,omitempty"`
+	Refused []quarantinedPartition `json:"refused,omitempty"`
 	// Undecodable lists the entries that have a valid checksum but cannot be decoded.
 	Undecodable []string `json:"undecodable,omitempty"`
 	// Unaccounted is the number of lost records whose partition is unknown; see wal.Recovery.
@@ -77,7 +77,7 @@ type logVerdict struct {
 }
 
 // logRegion is a byte range in the log.
-type place struct {
+type logRegion struct {
 	Segment uint64 `json:"segment"`
 	Offset  int64  `json:"offset"`
 	Bytes   int64  `json:"bytes,omitempty"` // 0 if unknown
@@ -85,7 +85,7 @@ type place struct {
 }
 
 // quarantinedPartition is a partition that the node would not load because it may have lost data.
-type refusal struct {
+type quarantinedPartition struct {
 	Partition uint32 `json:"partition"`
 	Segment   uint64 `json:"segment"`
 	Offset    int64  `json:"offset"`
@@ -93,7 +93,7 @@ type refusal struct {
 }
 
 // verifyLog runs the same recovery as a starting node, without modifying the log, and counts the log's contents.
-func verifyLog(l logFolders, at *reading) (*logVerdict, error) {
+func verifyLog(l logDirs, at *readProgress) (*verifyResult, error) {
 	recovery, err := wal.Verify(wal.Options{FS: vfs.OS{}, Dir: l.log, SnapshotDir: l.snapshots})
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil, fmt.Errorf("%s is in use: stop the node first", l.log)
@@ -101,14 +101,14 @@ func verifyLog(l logFolders, at *reading) (*logVerdict, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &logVerdict{
+	v := &verifyResult{
 		NodeID: recovery.NodeID, Clean: recovery.Clean, Unaccounted: recovery.Unaccounted, Replicas: len(recovery.Replicas),
 	}
-	if c := recovery.Cut; c != nil {
-		v.Torn = &place{c.Segment, c.Offset, c.Bytes, "an incomplete write, or what is left of one"}
+	if c := recovery.TornTail; c != nil {
+		v.Torn = &logRegion{c.Segment, c.Offset, c.Bytes, "an incomplete write, or what is left of one"}
 	}
 	for _, d := range recovery.Damage {
-		v.Damage = append(v.Damage, place{d.Segment, d.Offset, d.Bytes, d.Reason})
+		v.Damage = append(v.Damage, logRegion{d.Segment, d.Offset, d.Bytes, d.Reason})
 	}
 	if err := v.count(l, at); err != nil {
 		return nil, err
@@ -118,9 +118,9 @@ func verifyLog(l logFolders, at *reading) (*logVerdict, error) {
 			v.Snapshots++
 		}
 	}
-	for _, p := range slices.Sorted(maps.Keys(recovery.Refused)) {
-		r := recovery.Refused[p]
-		v.Refused = append(v.Refused, refusal{p, r.Segment, r.Offset, r.Reason})
+	for _, p := range slices.Sorted(maps.Keys(recovery.Quarantined)) {
+		r := recovery.Quarantined[p]
+		v.Refused = append(v.Refused, quarantinedPartition{p, r.Segment, r.Offset, r.Reason})
 	}
 	if recovery.MetaStale != nil {
 		v.NodeState = fmt.Sprintf("segment %d offset %d: %s", recovery.MetaStale.Segment, recovery.MetaStale.Offset, recovery.MetaStale.Reason)
@@ -130,7 +130,7 @@ func verifyLog(l logFolders, at *reading) (*logVerdict, error) {
 }
 
 // count scans all records and fills in the totals.
-func (v *logVerdict) count(l logFolders, at *reading) error {
+func (v *verifyResult) count(l logDirs, at *readProgress) error {
 	segments := map[uint64]bool{}
 	for item, err := range wal.Dump(vfs.OS{}, l.log) {
 		switch {
@@ -148,7 +148,7 @@ func (v *logVerdict) count(l logFolders, at *reading) error {
 		}
 		lines, err := commandLines(r)
 		if err != nil {
-			v.Undecodable = append(v.Undecodable, fmt.Sprintf("%s: %v", placeOf(r), err))
+			v.Undecodable = append(v.Undecodable, fmt.Sprintf("%s: %v", recordPosition(r), err))
 		}
 		v.Commands += len(lines)
 	}
@@ -156,7 +156,7 @@ func (v *logVerdict) count(l logFolders, at *reading) error {
 	return nil
 }
 
-func (v *logVerdict) print(w io.Writer) {
+func (v *verifyResult) print(w io.Writer) {
 	fmt.Fprintf(w, "node %s: %s, %s, %s with %s, %s, %s\n", v.NodeID, units.Plural(v.Segments, "segment"), units.Plural(v.Records, "record"),
 		units.Plural(v.Entries, "entry"), units.Plural(v.Commands, "command"), units.Plural(v.Replicas, "replica"), units.Plural(v.Snapshots, "snapshot"))
 	if v.Torn != nil {

@@ -28,7 +28,7 @@ With KEY or --prefix, watch keys. Each change is printed once, and changes to th
   kvctl watch apple --after-version 7
   kvctl watch --prefix session: -o json`,
 		Args:              cobra.MaximumNArgs(1),
-		ValidArgsFunction: only(s.keyNames),
+		ValidArgsFunction: firstArgOnly(s.keyNames),
 	}
 	length := durationFlag(cmd.Flags(), "for", 0, "how long to watch; 0 means until Ctrl-C")
 	keys := new(keyWatchFlags)
@@ -44,7 +44,7 @@ With KEY or --prefix, watch keys. Each change is printed once, and changes to th
 			return usageError{fmt.Errorf("--for %s: must be a positive duration", *length)}
 		}
 		var request *kvv1.WatchRequest
-		if keys.keys(args) {
+		if keys.watchesKeys(args) {
 			var err error
 			if request, err = keys.request(args); err != nil {
 				return err
@@ -62,12 +62,12 @@ With KEY or --prefix, watch keys. Each change is printed once, and changes to th
 		case err != nil:
 			return err
 		case request != nil:
-			return watchKeys(ctx, cmd, s, t, request, out.form)
+			return watchKeys(ctx, cmd, s, t, request, out.format)
 		}
 		if isTerminal(cmd.OutOrStdout()) { // otherwise the command appears to hang
 			fmt.Fprintln(cmd.ErrOrStderr(), "watching; press Ctrl-C to stop")
 		}
-		return watchCluster(ctx, forPeople(cmd.OutOrStdout()), t, out.form)
+		return watchCluster(ctx, wrapOutput(cmd.OutOrStdout()), t, out.format)
 	}
 	return cmd
 }
@@ -78,12 +78,12 @@ func watchCluster(ctx context.Context, w io.Writer, t target.Target, form string
 	if err != nil {
 		return err
 	}
-	encoder := json.NewEncoder(escape.JSONWriter(asIs(w)))
+	encoder := json.NewEncoder(escape.JSONWriter(rawOutput(w)))
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(followEvery):
+		case <-time.After(followInterval):
 		}
 		o, err := t.Observe(ctx)
 		if ctx.Err() != nil {

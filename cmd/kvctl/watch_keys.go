@@ -26,9 +26,9 @@ import (
 const (
 	// watchIdleTimeout is how long a stream may be idle before the watch moves to another node. It equals three
 	// heartbeat intervals.
-	watchSilence = 15 * time.Second
+	watchIdleTimeout = 15 * time.Second
 	// retryInterval is the delay before trying another node.
-	watchRetry = 200 * time.Millisecond
+	retryInterval = 200 * time.Millisecond
 )
 
 // keyWatchFlags select the keys to watch and the starting position.
@@ -48,7 +48,7 @@ func (f *keyWatchFlags) register(cmd *cobra.Command) {
 }
 
 // watchesKeys reports whether the command watches keys rather than the cluster.
-func (f *keyWatchFlags) keys(args []string) bool {
+func (f *keyWatchFlags) watchesKeys(args []string) bool {
 	return len(args) > 0 || f.given("prefix") || f.given("after-version") || f.given("resume") || f.given("db")
 }
 
@@ -82,7 +82,7 @@ func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Tar
 	out, errOut, begun := cmd.OutOrStdout(), cmd.ErrOrStderr(), false
 	encoder := json.NewEncoder(escape.JSONWriter(out))
 	w := &keyWatch{target: t, request: r, login: func(ctx context.Context) (respclient.Login, error) { return s.login(ctx, t) }}
-	w.trouble = func(err error) { fmt.Fprintf(errOut, "connection lost (%v): trying another node\n", err) }
+	w.onRetry = func(err error) { fmt.Fprintf(errOut, "connection lost (%v): trying another node\n", err) }
 	w.print = func(m *kvv1.WatchResponse) error {
 		now, first := time.Now(), !begun
 		begun = true
@@ -118,36 +118,36 @@ type keyWatch struct {
 	request *kvv1.WatchRequest
 	login   func(context.Context) (respclient.Login, error)
 	print   func(*kvv1.WatchResponse) error
-	trouble func(error) // called before a retry, at most once between messages
+	onRetry func(error) // called before a retry, at most once between messages
 }
 
 // run watches until a permanent error occurs, or returns nil when ctx is done.
 func (w *keyWatch) run(ctx context.Context) error {
-	told := false
+	reported := false
 	for attempt := 0; ; attempt++ {
 		address, err := httpAddress(ctx, w.target, attempt)
 		if err == nil {
-			err = w.stream(ctx, address, func() { told = false })
+			err = w.stream(ctx, address, func() { reported = false })
 		}
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case !passes(err):
+		case !isRetryable(err):
 			return err
-		case !told:
-			w.trouble(err)
-			told = true
+		case !reported:
+			w.onRetry(err)
+			reported = true
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(watchRetry):
+		case <-time.After(retryInterval):
 		}
 	}
 }
 
 // errNoNodeResponds is retryable, because nodes may recover.
-var errNoNodeAnswers = errors.New("no node responds")
+var errNoNodeResponds = errors.New("no node responds")
 
 // httpAddress returns the HTTP address of a node that is up. Successive attempts start at different nodes.
 func httpAddress(ctx context.Context, t target.Target, attempt int) (string, error) {
@@ -165,38 +165,38 @@ func httpAddress(ctx context.Context, t target.Target, attempt int) (string, err
 			return address, nil
 		}
 	}
-	return "", errNoNodeAnswers
+	return "", errNoNodeResponds
 }
 
 // stream reads from one node, advancing the request's resume token after each message.
-func (w *keyWatch) stream(ctx context.Context, address string, came func()) error {
+func (w *keyWatch) stream(ctx context.Context, address string, onMessage func()) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	// Cancel an idle stream. The resulting error is retryable.
-	silence := time.AfterFunc(watchSilence, cancel)
-	defer silence.Stop()
+	idleTimer := time.AfterFunc(watchIdleTimeout, cancel)
+	defer idleTimer.Stop()
 	l, err := w.login(ctx)
 	if err != nil {
 		return err
 	}
 	ctx, info := connect.NewClientContext(ctx)
-	if l.Given() {
+	if l.IsSet() {
 		info.RequestHeader().Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(l.String()+":"+l.Password)))
 	}
-	stream, err := kvv1connect.NewKVClient(oneNode, "http://"+address).Watch(ctx, w.request)
+	stream, err := kvv1connect.NewKVClient(noRedirectClient, "http://"+address).Watch(ctx, w.request)
 	if err != nil {
 		return err
 	}
 	defer stream.Close()
 	for stream.Receive() {
-		silence.Reset(watchSilence)
-		came()
+		idleTimer.Reset(watchIdleTimeout)
+		onMessage()
 		m := stream.Msg()
 		if err := w.print(m); err != nil {
-			return finalError{err}
+			return permanentError{err}
 		}
 		w.request.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: m.GetResumeToken()}
-		silence.Reset(watchSilence) // printing may have blocked
+		idleTimer.Reset(watchIdleTimeout) // printing may have blocked
 	}
 	if stream.Err() != nil {
 		return stream.Err()
@@ -205,14 +205,14 @@ func (w *keyWatch) stream(ctx context.Context, address string, came func()) erro
 }
 
 // noRedirectClient does not follow redirects, so credentials are sent only to the intended node.
-var oneNode = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+var noRedirectClient = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
 // permanentError marks an error that retrying on another node cannot fix.
-type finalError struct{ error }
+type permanentError struct{ error }
 
 // isRetryable reports whether a request may succeed later or on another node.
-func passes(err error) bool {
-	if _, final := errors.AsType[finalError](err); final || errors.Is(err, target.ErrUnreachable) || errors.Is(err, errNoLogin) {
+func isRetryable(err error) bool {
+	if _, final := errors.AsType[permanentError](err); final || errors.Is(err, target.ErrUnreachable) || errors.Is(err, errNoLogin) {
 		return false
 	}
 	if _, refused := errors.AsType[respclient.ServerError](err); refused {

@@ -13,7 +13,7 @@ import (
 )
 
 // statusCollector exports the conditions and node counts of KVClusters as metrics for alerting.
-type conditions struct{ clusters client.Reader }
+type statusCollector struct{ clusters client.Reader }
 
 // The label is kvcluster_namespace because Prometheus sets "namespace" to that of the operator's pod.
 var (
@@ -26,14 +26,14 @@ var (
 )
 
 // Describe implements prometheus.Collector.
-func (c conditions) Describe(ch chan<- *prometheus.Desc) {
+func (c statusCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- condition
 	ch <- wantedNodes
 	ch <- readyNodes
 }
 
 // Collect implements prometheus.Collector.
-func (c conditions) Collect(ch chan<- prometheus.Metric) {
+func (c statusCollector) Collect(ch chan<- prometheus.Metric) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second) // List blocks until the cache has synced
 	defer cancel()
 	var all v1alpha1.KVClusterList

@@ -14,18 +14,18 @@ import (
 )
 
 // fakeClusterCache is a client.Reader that lists a fixed set of KVClusters.
-type clusters []v1alpha1.KVCluster
+type fakeClusterCache []v1alpha1.KVCluster
 
-func (c clusters) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
+func (c fakeClusterCache) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
 	panic("nobody asks for one")
 }
 
-func (c clusters) List(_ context.Context, list client.ObjectList, _ ...client.ListOption) error {
+func (c fakeClusterCache) List(_ context.Context, list client.ObjectList, _ ...client.ListOption) error {
 	list.(*v1alpha1.KVClusterList).Items = c
 	return nil
 }
 
-func TestTheStatusOfKVClustersIsInTheMetrics(t *testing.T) {
+func TestStatusCollector(t *testing.T) {
 	shop := v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "web", Name: "shop"}}
 	shop.Status.Conditions = []metav1.Condition{
 		{Type: "Available", Status: metav1.ConditionTrue}, {Type: "BackedUp", Status: metav1.ConditionFalse}, {Type: "Degraded", Status: metav1.ConditionUnknown},
@@ -34,7 +34,7 @@ func TestTheStatusOfKVClustersIsInTheMetrics(t *testing.T) {
 	shop.Status.Members = []v1alpha1.MemberStatus{{Name: "shop-0", Ready: true}, {Name: "shop-1"}, {Name: "shop-2", Ready: true}}
 	old := v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "web", Name: "old"}, Spec: v1alpha1.KVClusterSpec{Nodes: 3, Stopped: true}}
 	registry := prometheus.NewRegistry()
-	require.NoError(t, registry.Register(conditions{clusters{shop, old}}))
+	require.NoError(t, registry.Register(statusCollector{fakeClusterCache{shop, old}}))
 	found, err := registry.Gather()
 	require.NoError(t, err)
 	values := map[string]float64{}

@@ -19,16 +19,16 @@ import (
 )
 
 // fakeNode implements only Status, which reports the given address.
-type node struct {
-	nobody
+type fakeNode struct {
+	unreachableNode
 	address string
 }
 
-func (n node) Status(context.Context) (*cluster.NodeStatus, error) {
+func (n fakeNode) Status(context.Context) (*cluster.NodeStatus, error) {
 	return &cluster.NodeStatus{Node: "n", PeerAddress: n.address}, nil
 }
 
-func serve(t *testing.T, n node) (address string) {
+func serve(t *testing.T, n fakeNode) (address string) {
 	t.Helper()
 	server := httptest.NewServer(rpc.NewHandler(n))
 	t.Cleanup(server.Close)
@@ -36,11 +36,11 @@ func serve(t *testing.T, n node) (address string) {
 }
 
 var (
-	owner = types.NamespacedName{Namespace: "shop", Name: "demo"}
-	open  = &controller.Peers{Plain: true} // a cluster without peer TLS
+	owner          = types.NamespacedName{Namespace: "shop", Name: "demo"}
+	plaintextPeers = &controller.Peers{Plain: true} // a cluster without peer TLS
 )
 
-func TestANodeIsBelievedOnlyUnderItsPodsName(t *testing.T) {
+func TestDialVerifiesNodeHostname(t *testing.T) {
 	for name, c := range map[string]struct {
 		says string
 		want string // part of the error; empty for none
@@ -52,8 +52,8 @@ func TestANodeIsBelievedOnlyUnderItsPodsName(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDialer()
-			address := serve(t, node{address: c.says})
-			status, err := d.dial(owner, open, coordinator.Seat{Name: "demo-1", PeerAddress: address}).Status(t.Context())
+			address := serve(t, fakeNode{address: c.says})
+			status, err := d.dial(owner, plaintextPeers, coordinator.MemberSlot{Name: "demo-1", PeerAddress: address}).Status(t.Context())
 			if c.want == "" {
 				require.NoError(t, err)
 				require.Equal(t, cluster.NodeID("n"), status.Node)
@@ -64,8 +64,8 @@ func TestANodeIsBelievedOnlyUnderItsPodsName(t *testing.T) {
 	}
 }
 
-func TestASeatWithoutAnAddressAnswersNothing(t *testing.T) {
-	a := newDialer().dial(owner, open, coordinator.Seat{Name: "demo-1"})
+func TestDialWithoutAddressFailsAllCalls(t *testing.T) {
+	a := newDialer().dial(owner, plaintextPeers, coordinator.MemberSlot{Name: "demo-1"})
 	for _, err := range []error{
 		func() error { _, err := a.Status(t.Context()); return err }(),
 		a.PublishMap(t.Context(), nil),
@@ -76,26 +76,26 @@ func TestASeatWithoutAnAddressAnswersNothing(t *testing.T) {
 		a.ForceSoleVoter(t.Context(), cluster.SoleVoter{}),
 		a.Drain(t.Context()),
 	} {
-		require.ErrorIs(t, err, errNobody)
+		require.ErrorIs(t, err, errNoAddress)
 	}
 }
 
-func TestConnectionsAreReusedAndDroppedWhenNobodyAsks(t *testing.T) {
+func TestDialerReusesAndClosesIdleClients(t *testing.T) {
 	d := newDialer()
-	seat := coordinator.Seat{Name: "demo-1", PeerAddress: net.JoinHostPort("127.0.0.1", "1")}
-	d.dial(owner, open, seat)
-	of := line{owner: owner, address: seat.PeerAddress, plain: true}
-	first := d.clients[of]
-	d.dial(owner, open, seat)
-	require.Same(t, first, d.clients[of])
-	d.drop(first.used)
+	seat := coordinator.MemberSlot{Name: "demo-1", PeerAddress: net.JoinHostPort("127.0.0.1", "1")}
+	d.dial(owner, plaintextPeers, seat)
+	key := poolKey{owner: owner, address: seat.PeerAddress, plain: true}
+	first := d.clients[key]
+	d.dial(owner, plaintextPeers, seat)
+	require.Same(t, first, d.clients[key])
+	d.closeIdle(first.used)
 	require.Len(t, d.clients, 1, "it was just used")
-	d.drop(first.used.Add(time.Nanosecond))
+	d.closeIdle(first.used.Add(time.Nanosecond))
 	require.Empty(t, d.clients)
 }
 
 // newIdentity issues an identity for a cluster in namespace "shop".
-func member(t *testing.T, a *pki.Authority, role pki.Role, name string) *pki.Identity {
+func newIdentity(t *testing.T, a *pki.Authority, role pki.Role, name string) *pki.Identity {
 	t.Helper()
 	ca, _, err := a.PEM()
 	require.NoError(t, err)
@@ -106,19 +106,19 @@ func member(t *testing.T, a *pki.Authority, role pki.Role, name string) *pki.Ide
 	return i
 }
 
-func TestTheOperatorTalksToNodesOfTheClusterOnly(t *testing.T) {
+func TestDialAuthenticatesNodes(t *testing.T) {
 	authority, err := pki.NewAuthority("test", time.Now())
 	require.NoError(t, err)
-	says := node{address: "demo-1.demo-nodes.shop.svc:7000"}
+	fake := fakeNode{address: "demo-1.demo-nodes.shop.svc:7000"}
 	serveAs := func(name string) string {
-		server := httptest.NewUnstartedServer(rpc.NewHandler(says))
-		server.TLS = pki.ServerConfig(member(t, authority, pki.RoleNode, name))
+		server := httptest.NewUnstartedServer(rpc.NewHandler(fake))
+		server.TLS = pki.ServerConfig(newIdentity(t, authority, pki.RoleNode, name))
 		server.StartTLS()
 		t.Cleanup(server.Close)
 		return strings.TrimPrefix(server.URL, "https://")
 	}
-	operator := member(t, authority, pki.RoleOperator, "demo")
-	own, other, plain := serveAs("demo"), serveAs("other"), serve(t, says)
+	operator := newIdentity(t, authority, pki.RoleOperator, "demo")
+	own, other, plain := serveAs("demo"), serveAs("other"), serve(t, fake)
 	for name, c := range map[string]struct {
 		peers   controller.Peers
 		address string
@@ -133,7 +133,7 @@ func TestTheOperatorTalksToNodesOfTheClusterOnly(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.peers.Name = pki.Name{Cluster: "demo", Namespace: "shop"}
-			_, err := newDialer().dial(owner, &c.peers, coordinator.Seat{Name: "demo-1", PeerAddress: c.address}).Status(t.Context())
+			_, err := newDialer().dial(owner, &c.peers, coordinator.MemberSlot{Name: "demo-1", PeerAddress: c.address}).Status(t.Context())
 			if c.want == "" {
 				require.NoError(t, err)
 			} else {

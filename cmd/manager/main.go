@@ -34,7 +34,7 @@ import (
 )
 
 // shutdownTimeout is how long the manager waits for reconcile passes in flight when it stops. Interrupting one is safe.
-const stopWithin = 15 * time.Second
+const shutdownTimeout = 15 * time.Second
 
 func main() {
 	if err := command().Execute(); err != nil {
@@ -79,7 +79,7 @@ func run(config *rest.Config, f *flags) error {
 	if err != nil {
 		return err
 	}
-	if err := metrics.Registry.Register(conditions{mgr.GetClient()}); err != nil {
+	if err := metrics.Registry.Register(statusCollector{mgr.GetClient()}); err != nil {
 		return fmt.Errorf("register the condition metrics: %w", err)
 	}
 	nodes := newDialer()
@@ -123,14 +123,14 @@ func newManager(config *rest.Config, f *flags) (manager.Manager, error) {
 	}
 	serving := metricsserver.Options{BindAddress: f.metricsAddress}
 	if f.metricsSecure {
-		serving.SecureServing, serving.FilterProvider = true, forReaders
+		serving.SecureServing, serving.FilterProvider = true, newAuthFilter
 	}
-	within := stopWithin
+	timeout := shutdownTimeout
 	mgr, err := ctrl.NewManager(config, ctrl.Options{
 		Scheme:                  scheme,
 		Metrics:                 serving,
 		HealthProbeBindAddress:  f.healthAddress,
-		GracefulShutdownTimeout: &within,
+		GracefulShutdownTimeout: &timeout,
 
 		LeaderElection:          f.leaderElect,
 		LeaderElectionID:        "ringkv-operator.ringkv.dev",

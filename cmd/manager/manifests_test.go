@@ -12,7 +12,7 @@ import (
 )
 
 // readManifest decodes a YAML file, given its path from the repository root.
-func manifest[T any](t *testing.T, path string) (out T) {
+func readManifest[T any](t *testing.T, path string) (out T) {
 	t.Helper()
 	raw, err := os.ReadFile(filepath.Join("../..", path))
 	require.NoError(t, err)
@@ -20,15 +20,15 @@ func manifest[T any](t *testing.T, path string) (out T) {
 	return out
 }
 
-func TestEveryWayToInstallNamesTheSameImage(t *testing.T) {
-	chart := manifest[struct{ Version, AppVersion string }](t, "charts/ringkv/Chart.yaml")
-	values := manifest[struct {
+func TestInstallMethodsUseSameImage(t *testing.T) {
+	chart := readManifest[struct{ Version, AppVersion string }](t, "charts/ringkv/Chart.yaml")
+	values := readManifest[struct {
 		Image struct{ Repository, Tag string }
 	}](t, "charts/ringkv/values.yaml")
 	require.Equal(t, chart.Version, chart.AppVersion)
 	require.Empty(t, values.Image.Tag, "it follows the appVersion")
 
-	kustomization := manifest[struct {
+	kustomization := readManifest[struct {
 		Images []struct{ NewName, NewTag string }
 	}](t, "config/default/kustomization.yaml")
 	require.Len(t, kustomization.Images, 1)
@@ -40,16 +40,16 @@ func TestEveryWayToInstallNamesTheSameImage(t *testing.T) {
 	require.Equal(t, values.Image.Repository+":"+chart.AppVersion, f.defaultImage)
 }
 
-func TestTheChartGuardsStatefulSetsAsConfigDoes(t *testing.T) {
-	config := manifest[map[string]any](t, "config/policy/statefulsets.yaml")
-	require.Equal(t, config, manifest[map[string]any](t, "charts/ringkv/files/policy.yaml"),
+func TestChartPolicyMatchesConfig(t *testing.T) {
+	config := readManifest[map[string]any](t, "config/policy/statefulsets.yaml")
+	require.Equal(t, config, readManifest[map[string]any](t, "charts/ringkv/files/policy.yaml"),
 		"cp config/policy/statefulsets.yaml charts/ringkv/files/policy.yaml")
 }
 
-func TestTheChartsReadmeHasEveryValue(t *testing.T) {
+func TestChartReadmeDocumentsAllValues(t *testing.T) {
 	readme, err := os.ReadFile("../../charts/ringkv/README.md")
 	require.NoError(t, err)
-	for name := range manifest[map[string]any](t, "charts/ringkv/values.yaml") {
+	for name := range readManifest[map[string]any](t, "charts/ringkv/values.yaml") {
 		require.Regexp(t, regexp.MustCompile("(?m)^\\|.*`"+name+"[`.]"), string(readme))
 	}
 }
@@ -74,9 +74,9 @@ func (s schema) undescribed(path string) (out []string) {
 	return out
 }
 
-func TestKubectlExplainKnowsEveryField(t *testing.T) {
+func TestAllCRDFieldsHaveDescriptions(t *testing.T) {
 	for _, kind := range []string{"kvclusters", "kvusers", "kvbackups"} {
-		crd := manifest[struct {
+		crd := readManifest[struct {
 			Spec struct {
 				Versions []struct {
 					Schema struct{ OpenAPIV3Schema schema }

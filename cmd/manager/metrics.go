@@ -23,12 +23,12 @@ const reviewTimeout = 8 * time.Second
 // newAuthFilter returns a filter that serves metrics only to clients that Kubernetes RBAC allows to get the path.
 // controller-runtime's equivalent filter depends on the API server library, which adds 20 modules and 20 MB to the
 // image.
-func forReaders(config *rest.Config, client *http.Client) (metricsserver.Filter, error) {
-	who, err := authentication.NewForConfigAndClient(config, client)
+func newAuthFilter(config *rest.Config, client *http.Client) (metricsserver.Filter, error) {
+	authn, err := authentication.NewForConfigAndClient(config, client)
 	if err != nil {
 		return nil, fmt.Errorf("set up authentication for metrics: %w", err)
 	}
-	may, err := authorization.NewForConfigAndClient(config, client)
+	authz, err := authorization.NewForConfigAndClient(config, client)
 	if err != nil {
 		return nil, fmt.Errorf("set up authorization for metrics: %w", err)
 	}
@@ -36,7 +36,7 @@ func forReaders(config *rest.Config, client *http.Client) (metricsserver.Filter,
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			ctx, cancel := context.WithTimeout(r.Context(), reviewTimeout)
 			defer cancel()
-			status, err := review(ctx, who, may, r)
+			status, err := authorize(ctx, authn, authz, r)
 			switch {
 			case err != nil:
 				log.Error(err, "cannot authenticate a metrics request")
@@ -51,12 +51,12 @@ func forReaders(config *rest.Config, client *http.Client) (metricsserver.Filter,
 }
 
 // authorize authenticates and authorizes a request. It returns the HTTP status, which is 200 if access is allowed.
-func review(ctx context.Context, who authentication.TokenReviewsGetter, may authorization.SubjectAccessReviewsGetter, r *http.Request) (status int, err error) {
+func authorize(ctx context.Context, authn authentication.TokenReviewsGetter, authz authorization.SubjectAccessReviewsGetter, r *http.Request) (status int, err error) {
 	kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if token = strings.TrimSpace(token); !strings.EqualFold(kind, "Bearer") || token == "" {
 		return http.StatusUnauthorized, nil
 	}
-	sender, err := who.TokenReviews().Create(ctx, &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}, metav1.CreateOptions{})
+	sender, err := authn.TokenReviews().Create(ctx, &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}, metav1.CreateOptions{})
 	if err != nil {
 		return 0, err
 	}
@@ -68,7 +68,7 @@ func review(ctx context.Context, who authentication.TokenReviewsGetter, may auth
 	for name, values := range user.Extra {
 		extra[name] = authorizationv1.ExtraValue(values)
 	}
-	access, err := may.SubjectAccessReviews().Create(ctx, &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
+	access, err := authz.SubjectAccessReviews().Create(ctx, &authorizationv1.SubjectAccessReview{Spec: authorizationv1.SubjectAccessReviewSpec{
 		User: user.Username, UID: user.UID, Groups: user.Groups, Extra: extra,
 		NonResourceAttributes: &authorizationv1.NonResourceAttributes{Path: r.URL.Path, Verb: strings.ToLower(r.Method)},
 	}}, metav1.CreateOptions{})

@@ -14,7 +14,7 @@ import (
 )
 
 // fakeAuthAPI serves token and access reviews for two users: prometheus, who may get /metrics, and joe, who may not.
-func kubernetes(w http.ResponseWriter, r *http.Request) {
+func fakeAuthAPI(w http.ResponseWriter, r *http.Request) {
 	var answer any
 	switch r.URL.Path {
 	case "/apis/authentication.k8s.io/v1/tokenreviews":
@@ -37,10 +37,10 @@ func kubernetes(w http.ResponseWriter, r *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer) // fails only if the client disconnected
 }
 
-func TestMetricsAreForWhoMayGetThem(t *testing.T) {
-	api := httptest.NewServer(http.HandlerFunc(kubernetes))
+func TestMetricsAuthFilter(t *testing.T) {
+	api := httptest.NewServer(http.HandlerFunc(fakeAuthAPI))
 	defer api.Close()
-	filter, err := forReaders(&rest.Config{Host: api.URL, ContentConfig: rest.ContentConfig{ContentType: "application/json"}}, api.Client())
+	filter, err := newAuthFilter(&rest.Config{Host: api.URL, ContentConfig: rest.ContentConfig{ContentType: "application/json"}}, api.Client())
 	require.NoError(t, err)
 	metrics, err := filter(logr.Discard(), http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }))
 	require.NoError(t, err)

@@ -32,7 +32,7 @@ type chart struct {
 }
 
 // ownedCRD is a CRD, as listed in the chart's Artifact Hub annotation.
-type owned struct {
+type ownedCRD struct {
 	Kind        string `json:"kind"`
 	Version     string `json:"version"`
 	Name        string `json:"name"`
@@ -62,18 +62,18 @@ func main() {
 
 // write replaces the contents of dir with the bundle.
 func write(dir, version, image string) error {
-	about, err := read[chart]("charts/ringkv/Chart.yaml", 0)
+	meta, err := read[chart]("charts/ringkv/Chart.yaml", 0)
 	values, valuesErr := read[struct{ Image struct{ Repository string } }]("charts/ringkv/values.yaml", 0)
 	if err := errors.Join(err, valuesErr); err != nil {
 		return err
 	}
 	if version != "" {
-		about.Version = version
+		meta.Version = version
 	}
 	if image == "" {
-		image = values.Image.Repository + ":" + about.Version
+		image = values.Image.Repository + ":" + meta.Version
 	}
-	operator, err := clusterServiceVersion(about, image)
+	operator, err := clusterServiceVersion(meta, image)
 	if err != nil {
 		return err
 	}
@@ -149,7 +149,7 @@ func dockerfile() []byte {
 }
 
 // clusterServiceVersion describes the operator's deployment and permissions.
-func clusterServiceVersion(about chart, image string) (object, error) {
+func clusterServiceVersion(meta chart, image string) (object, error) {
 	deployment, err := read[appsv1.Deployment]("config/manager/manager.yaml", 1)
 	role, roleErr := read[rbacv1.ClusterRole]("config/rbac/role.yaml", 0)
 	lease, leaseErr := read[rbacv1.Role]("config/rbac/leader_election_role.yaml", 0)
@@ -157,8 +157,8 @@ func clusterServiceVersion(about chart, image string) (object, error) {
 	if err := errors.Join(err, roleErr, leaseErr, iconErr); err != nil {
 		return nil, err
 	}
-	var definitions []owned
-	if err := yaml.Unmarshal([]byte(about.Annotations["artifacthub.io/crds"]), &definitions); err != nil {
+	var definitions []ownedCRD
+	if err := yaml.Unmarshal([]byte(meta.Annotations["artifacthub.io/crds"]), &definitions); err != nil {
 		return nil, fmt.Errorf("the chart's annotation artifacthub.io/crds: %w", err)
 	}
 	var examples []object
@@ -185,26 +185,26 @@ func clusterServiceVersion(about chart, image string) (object, error) {
 		"apiVersion": "operators.coreos.com/v1alpha1",
 		"kind":       "ClusterServiceVersion",
 		"metadata": object{
-			"name": "ringkv.v" + about.Version,
+			"name": "ringkv.v" + meta.Version,
 			"annotations": object{
 				"alm-examples":   string(shown),
 				"capabilities":   "Deep Insights",
 				"categories":     "Database",
 				"containerImage": image,
-				"description":    about.Description,
-				"repository":     about.Home,
+				"description":    meta.Description,
+				"repository":     meta.Home,
 				"support":        "ringkv",
 			},
 		},
 		"spec": object{
 			"displayName":    "ringkv",
 			"description":    description,
-			"version":        about.Version,
+			"version":        meta.Version,
 			"maturity":       "alpha",
 			"minKubeVersion": "1.29.0",
-			"keywords":       about.Keywords,
-			"provider":       object{"name": "ringkv", "url": about.Home},
-			"links":          []object{{"name": "Manual", "url": about.Home + "#the-manual"}},
+			"keywords":       meta.Keywords,
+			"provider":       object{"name": "ringkv", "url": meta.Home},
+			"links":          []object{{"name": "Manual", "url": meta.Home + "#the-manual"}},
 			"icon":           []object{{"base64data": base64.StdEncoding.EncodeToString(icon), "mediatype": "image/svg+xml"}},
 			"relatedImages":  []object{{"name": "ringkv", "image": image}},
 			"installModes": []object{

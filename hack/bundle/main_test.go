@@ -9,14 +9,14 @@ import (
 )
 
 // TestBundleMatchesManifests checks the bundle's contents. `make bundle` also runs the Operator Framework's validators.
-func TestTheBundleHasWhatTheManifestsHave(t *testing.T) {
+func TestBundleMatchesManifests(t *testing.T) {
 	t.Chdir("../..")
 	dir := t.TempDir()
 	require.NoError(t, write(dir, "1.2.3", "registry.example.com/ringkv:v1.2.3"))
 	type operator struct {
 		Metadata struct{ Name string }
 		Spec     struct {
-			CustomResourceDefinitions struct{ Owned []owned }
+			CustomResourceDefinitions struct{ Owned []ownedCRD }
 			Install                   struct {
 				Spec struct {
 					Deployments []struct {

@@ -20,8 +20,8 @@ func main() {
 		writeGroup(write, g)
 	}
 	write("", "## Not supported", "", "| Commands | Why |", "|---|---|")
-	for _, m := range missing {
-		writeMissing(write, m)
+	for _, m := range unsupported {
+		writeUnsupported(write, m)
 	}
 	if err := out.Flush(); err != nil {
 		fmt.Fprintln(os.Stderr, "commands: write the page:", err)
@@ -63,16 +63,16 @@ func row(name string, s *command.Spec) []string {
 	}
 	full := strings.ToUpper(name)
 	if s.Syntax != "" {
-		full += " `" + cell(s.Syntax) + "`"
+		full += " `" + escapeCell(s.Syntax) + "`"
 	}
-	return []string{full, s.Since, cell(s.Summary), cell(difference)}
+	return []string{full, s.Since, escapeCell(s.Summary), escapeCell(difference)}
 }
 
 // escapeCell escapes text for a Markdown table cell.
-func cell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
+func escapeCell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
 
 // writeUnsupported writes a row with those of m's commands that are not in the command table.
-func writeMissing(write func(...string), m struct{ commands, why string }) {
+func writeUnsupported(write func(...string), m struct{ commands, why string }) {
 	var names []string
 	for _, name := range strings.Fields(m.commands) {
 		if catalog.Commands.Lookup([]byte(name)) == nil {

@@ -18,7 +18,7 @@ These rules apply to all commands:
 This page is generated from the server's command table. The test suite compares replies to random commands with a real Redis server.`
 
 // unsupported lists the Redis 7.2 commands that may be absent from the command table, with the reason.
-var missing = []struct{ commands, why string }{
+var unsupported = []struct{ commands, why string }{
 	{"EVAL EVALSHA EVALSHA_RO EVAL_RO FCALL FCALL_RO", "There is no Lua. Conditional writes: SET IFEQ, DELIFEQ, MSETEX NX, and transactions with WATCH."},
 	{"MULTI EXEC DISCARD WATCH UNWATCH WAIT WAITAOF", "Every acknowledged write is on stable storage on a majority of its replicas already."},
 	{"BGREWRITEAOF BGSAVE LASTSAVE SAVE", "Every write is durable when it is acknowledged; there is nothing to save."},

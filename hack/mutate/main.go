@@ -42,28 +42,28 @@ func run(ctx context.Context, only string) error {
 		return fmt.Errorf("-run: %w", err)
 	}
 	var results []result
-	alive, start := 0, time.Now()
+	survivors, start := 0, time.Now()
 	for _, m := range mutants {
 		if !pattern.MatchString(m.name) {
 			continue
 		}
-		began := time.Now()
+		mutantStart := time.Now()
 		r, err := m.try(ctx, ".")
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.name, err)
 		}
 		results = append(results, r)
-		fmt.Printf("%-40s %4.0f s  %s\n", m.name, time.Since(began).Seconds(), r)
+		fmt.Printf("%-40s %4.0f s  %s\n", m.name, time.Since(mutantStart).Seconds(), r)
 		if r.killer == "" {
-			alive++
+			survivors++
 		}
 	}
-	fmt.Printf("%d mutants in %.0f s, %d live\n", len(results), time.Since(start).Seconds(), alive)
+	fmt.Printf("%d mutants in %.0f s, %d live\n", len(results), time.Since(start).Seconds(), survivors)
 	switch {
 	case len(results) == 0:
 		return fmt.Errorf("no mutant's name matches %q", only)
-	case alive > 0:
-		return fmt.Errorf("%d mutants live: the tests that should notice them are missing", alive)
+	case survivors > 0:
+		return fmt.Errorf("%d mutants live: the tests that should notice them are missing", survivors)
 	}
 	return nil
 }

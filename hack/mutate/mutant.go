@@ -26,7 +26,7 @@ type killer struct {
 }
 
 // locate returns the byte range of the text to replace in content.
-func (m *mutant) place(content string) (from, to int, err error) {
+func (m *mutant) locate(content string) (from, to int, err error) {
 	part, start := content, 0
 	if m.in != "" {
 		if strings.Count(content, "\n"+m.in) != 1 {
@@ -53,7 +53,7 @@ func (m *mutant) apply(root string) (string, error) {
 		return "", err
 	}
 	content := string(b)
-	from, to, err := m.place(content)
+	from, to, err := m.locate(content)
 	if err != nil {
 		return "", err
 	}

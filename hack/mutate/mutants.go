@@ -3,7 +3,7 @@ package main
 import "slices"
 
 // mutants lists all mutants in table order.
-var mutants = slices.Concat(logMutants, replicaMutants, splitMutants, typesMutants, doubtMutants, nodeMutants, clusterMutants, usersMutants, accessMutants, operatorMutants, togetherMutants, httpMutants, backupMutants, trackingMutants)
+var mutants = slices.Concat(logMutants, replicaMutants, splitMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants, usersMutants, accessMutants, operatorMutants, txnMutants, httpMutants, backupMutants, trackingMutants)
 
 // The test packages that detect most mutants.
 const (
@@ -15,4 +15,4 @@ const (
 )
 
 // fixedSeedSimulation selects the simulation tests that use fixed seeds.
-var simulated = killer{simTests, "TestOldFailuresStayAway|TestALeaderThatWasStopped|TestASeedRepeats"}
+var fixedSeedSimulation = killer{simTests, "TestLeaderPausedDuringReadServesNoStaleData|TestSeedIsDeterministic|TestOldFailuresDoNotRecur"}

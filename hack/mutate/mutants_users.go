@@ -5,32 +5,32 @@ package main
 var usersMutants = []mutant{
 	{
 		name: "acknowledge a user change too early", breaks: "a user change is applied on all connected nodes before it is acknowledged",
-		file: "internal/kv/node/users_spread.go", in: "func (n *Node) withoutUsers(",
+		file: "internal/kv/node/users_sync.go", in: "func (n *Node) nodesBehindUsers(",
 		old: "if !confirmed {", new: "if !confirmed && false {",
-		killers: []killer{{simTests, "TestWhoWasThrownOut"}},
+		killers: []killer{{simTests, "TestDeletedUsersCannotLogIn"}},
 	},
 	{
 		name: "lose the users in a restart", breaks: "a restarted node knows the users without contacting a peer",
 		file: "internal/kv/node/users.go", in: "func (n *Node) saveUsers(",
 		old: "if !n.users.unsaved {", new: "if true {",
-		killers: []killer{{nodeTests, "TestANodeKnowsTheUsers"}},
+		killers: []killer{{nodeTests, "TestUsersSurviveRestartWithoutPeers"}},
 	},
 	{
 		name: "accept logins on a new node too early", breaks: "a joining node rejects logins until it has the user list",
 		file: "internal/kv/node/users.go", in: "func (n *Node) expectUsers(",
 		old: "if m.HasUsers &&", new: "if false &&",
-		killers: []killer{{nodeTests, "TestANewNodeLetsNobodyIn"}},
+		killers: []killer{{nodeTests, "TestNewNodeRejectsLoginsUntilUsersArrive"}},
 	},
 	{
 		name: "omit the users from a snapshot", breaks: "a replica that starts from a snapshot has the users",
 		file: "internal/kv/store/restore.go", in: "func (s *Store) Restore(",
-		old: "fresh.answers, fresh.users", new: "fresh.answers, s.users",
+		old: "fresh.idempotency, fresh.users", new: "fresh.idempotency, s.users",
 		killers: []killer{{storeTests, "TestUsersAreState"}},
 	},
 	{
 		name: "write a format that old members cannot read", breaks: "a new format is used only when all members can read it",
-		file: "internal/kv/coordinator/builds.go", in: "func (p *planner) commonFormat(",
+		file: "internal/kv/coordinator/format.go", in: "func (p *planner) commonFormat(",
 		old: "if n == nil || n.status.BatchFormat <= 1 {", new: "if n != nil && n.status.BatchFormat <= 1 { continue }; if n == nil {",
-		killers: []killer{{"./internal/kv/coordinator", "TestTheFormatRises"}, {simTests, "TestNothingIsWritten"}},
+		killers: []killer{{"./internal/kv/coordinator", "TestFormatRaisedWhenAllMembersSupportIt"}, {simTests, "TestRollingUpgradeWritesNoUnsupportedFormat"}},
 	},
 }

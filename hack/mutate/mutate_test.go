@@ -15,7 +15,7 @@ const root = "../.."
 
 // TestMutantsApplyAndCompile keeps the mutants in sync with the code. To save time, it compiles mutants together unless
 // they overlap. The slower `make mutate` checks that the tests detect them.
-func TestEveryMutantFitsTheCodeAndCompiles(t *testing.T) {
+func TestMutantsApplyAndCompile(t *testing.T) {
 	type edit struct {
 		from, to int
 		text     string
@@ -29,7 +29,7 @@ func TestEveryMutantFitsTheCodeAndCompiles(t *testing.T) {
 		require.NotEqual(t, m.old, m.new, m.name)
 		b, err := os.ReadFile(filepath.Join(root, m.file))
 		require.NoError(t, err, m.name)
-		from, to, err := m.place(string(b))
+		from, to, err := m.locate(string(b))
 		require.NoError(t, err, m.name)
 		round := slices.IndexFunc(rounds, func(files map[string][]edit) bool {
 			return !slices.ContainsFunc(files[m.file], func(e edit) bool { return from < e.to && e.from < to })
@@ -66,12 +66,12 @@ func TestEveryMutantFitsTheCodeAndCompiles(t *testing.T) {
 	}
 }
 
-func TestTheFailingTestIsNamed(t *testing.T) {
+func TestFailingTestName(t *testing.T) {
 	for out, want := range map[string]string{
 		"=== RUN   TestA\n--- PASS: TestA\n=== RUN   TestB\n    --- FAIL: TestB/case (0.01s)\n": "TestB",
 		"=== RUN   TestA\n=== RUN   TestA/x\npanic: boom\n\ngoroutine 1":                        "TestA",
 		"# pkg\n./x.go:3: undefined: y\nFAIL\tpkg [build failed]\n":                             "",
 	} {
-		require.Equal(t, want, failing(out))
+		require.Equal(t, want, failingTest(out))
 	}
 }

@@ -61,7 +61,7 @@ func (m *mutant) try(ctx context.Context, root string) (result, error) {
 		case !errors.As(err, &failed):
 			return r, fmt.Errorf("run go test: %w", err)
 		}
-		if r.killer = failing(string(out)); r.killer == "" {
+		if r.killer = failingTest(string(out)); r.killer == "" {
 			return r, fmt.Errorf("no test failed, but go test did:\n%s", out)
 		}
 		r.dir = strings.TrimPrefix(k.dir, "./")
@@ -78,7 +78,7 @@ var (
 
 // failingTest returns the test that failed or was running when the process died. It returns "" if the output names
 // none, as after a compile error.
-func failing(out string) string {
+func failingTest(out string) string {
 	if f := failure.FindStringSubmatch(out); f != nil {
 		test, _, _ := strings.Cut(f[1], "/")
 		return test

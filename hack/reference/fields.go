@@ -34,18 +34,18 @@ A KVBackup represents a [backup](backup.md) of a KVCluster in the same namespace
 Deleting a KVBackup [deletes its backup](restore.md#deleting-kvbackups).
 `
 
-// ofKubernetes lists the fields that have a Kubernetes type. The Kubernetes documentation describes their subfields.
-var ofKubernetes = []string{"resources", "affinity", "tolerations", "topologySpreadConstraints", "imagePullSecrets", "conditions", "clients", "metrics"}
+// kubernetesFields lists the fields that have a Kubernetes type. The Kubernetes documentation describes their subfields.
+var kubernetesFields = []string{"resources", "affinity", "tolerations", "topologySpreadConstraints", "imagePullSecrets", "conditions", "clients", "metrics"}
 
 // fieldsPage renders the API reference from the CRDs in a directory.
 func fieldsPage(definitions string) (string, error) {
-	clusters, err := fieldsOf(definitions+"/ringkv.dev_kvclusters.yaml", "##")
-	users, usersErr := fieldsOf(definitions+"/ringkv.dev_kvusers.yaml", "###")
-	backups, backupsErr := fieldsOf(definitions+"/ringkv.dev_kvbackups.yaml", "###")
+	clusters, err := renderFields(definitions+"/ringkv.dev_kvclusters.yaml", "##")
+	users, usersErr := renderFields(definitions+"/ringkv.dev_kvusers.yaml", "###")
+	backups, backupsErr := renderFields(definitions+"/ringkv.dev_kvbackups.yaml", "###")
 	return fieldsHead + clusters + usersHead + users + backupsHead + backups, errors.Join(err, usersErr, backupsErr)
 }
 
-func fieldsOf(definition, level string) (string, error) {
+func renderFields(definition, level string) (string, error) {
 	b, err := os.ReadFile(definition)
 	if err != nil {
 		return "", err
@@ -65,10 +65,10 @@ func fieldsOf(definition, level string) (string, error) {
 
 // writeFields writes a row for each property, including nested ones.
 func writeFields(out *strings.Builder, prefix string, s apiextensions.JSONSchemaProps) {
-	for _, name := range order(s) {
+	for _, name := range sortedProperties(s) {
 		p := s.Properties[name]
-		fmt.Fprintf(out, "| `%s%s` | %s | %s | %s |\n", prefix, name, kind(p), defaultOf(p), cell(p.Description))
-		if slices.Contains(ofKubernetes, name) {
+		fmt.Fprintf(out, "| `%s%s` | %s | %s | %s |\n", prefix, name, typeName(p), defaultValue(p), cell(p.Description))
+		if slices.Contains(kubernetesFields, name) {
 			continue
 		}
 		writeFields(out, prefix+name+".", p)
@@ -79,7 +79,7 @@ func writeFields(out *strings.Builder, prefix string, s apiextensions.JSONSchema
 }
 
 // sortedProperties returns the sorted property names, with nested objects last.
-func order(s apiextensions.JSONSchemaProps) []string {
+func sortedProperties(s apiextensions.JSONSchemaProps) []string {
 	var names []string
 	for name := range s.Properties {
 		names = append(names, name)
@@ -96,7 +96,7 @@ func order(s apiextensions.JSONSchemaProps) []string {
 	return names
 }
 
-func kind(p apiextensions.JSONSchemaProps) string {
+func typeName(p apiextensions.JSONSchemaProps) string {
 	switch {
 	case len(p.Enum) > 0:
 		var values []string
@@ -107,7 +107,7 @@ func kind(p apiextensions.JSONSchemaProps) string {
 	case p.XIntOrString:
 		return "quantity"
 	case p.Type == "array" && p.Items != nil && p.Items.Schema != nil:
-		return "list of " + kind(*p.Items.Schema)
+		return "list of " + typeName(*p.Items.Schema)
 	case p.Minimum != nil && p.Maximum != nil:
 		return fmt.Sprintf("%g to %g", *p.Minimum, *p.Maximum)
 	case p.Format == "date-time":
@@ -117,7 +117,7 @@ func kind(p apiextensions.JSONSchemaProps) string {
 	}
 }
 
-func defaultOf(p apiextensions.JSONSchemaProps) string {
+func defaultValue(p apiextensions.JSONSchemaProps) string {
 	if p.Default == nil || string(p.Default.Raw) == "{}" {
 		return ""
 	}

@@ -40,7 +40,7 @@ func serve(t *testing.T, source *certificate.Source) (address string) {
 }
 
 // servedCommonName returns the common name of the server's certificate.
-func served(address string, config *tls.Config) (name string, err error) {
+func servedCommonName(address string, config *tls.Config) (name string, err error) {
 	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: 30 * time.Second}, "tcp", address, config)
 	if err != nil {
 		return "", err
@@ -52,7 +52,7 @@ func served(address string, config *tls.Config) (name string, err error) {
 	return conn.ConnectionState().PeerCertificates[0].Subject.CommonName, nil
 }
 
-func TestANewCertificateIsServedWithoutARestart(t *testing.T) {
+func TestCertificateReload(t *testing.T) {
 	authority, err := certtest.NewAuthority()
 	require.NoError(t, err)
 	dir := t.TempDir()
@@ -66,7 +66,7 @@ func TestANewCertificateIsServedWithoutARestart(t *testing.T) {
 	trusting := &tls.Config{RootCAs: authority.Pool()}
 	requireServed := func(want string) {
 		t.Helper()
-		name, err := served(address, trusting)
+		name, err := servedCommonName(address, trusting)
 		require.NoError(t, err)
 		require.Equal(t, want, name)
 	}
@@ -92,10 +92,10 @@ func TestANewCertificateIsServedWithoutARestart(t *testing.T) {
 	requireServed("third")
 }
 
-func TestClientsMustShowACertificateOfTheAuthority(t *testing.T) {
+func TestClientCertificateRequired(t *testing.T) {
 	authority, err := certtest.NewAuthority()
 	require.NoError(t, err)
-	stranger, err := certtest.NewAuthority()
+	otherCA, err := certtest.NewAuthority()
 	require.NoError(t, err)
 	files, err := authority.Write(t.TempDir(), "server", "127.0.0.1")
 	require.NoError(t, err)
@@ -103,19 +103,19 @@ func TestClientsMustShowACertificateOfTheAuthority(t *testing.T) {
 	require.NoError(t, err)
 	address := serve(t, source)
 
-	_, err = served(address, &tls.Config{RootCAs: authority.Pool()})
+	_, err = servedCommonName(address, &tls.Config{RootCAs: authority.Pool()})
 	require.ErrorContains(t, err, "certificate required")
-	wrong, err := stranger.Issue("client")
+	wrong, err := otherCA.Issue("client")
 	require.NoError(t, err)
-	_, err = served(address, &tls.Config{RootCAs: authority.Pool(), Certificates: []tls.Certificate{wrong}})
+	_, err = servedCommonName(address, &tls.Config{RootCAs: authority.Pool(), Certificates: []tls.Certificate{wrong}})
 	require.Error(t, err)
 	right, err := authority.Issue("client")
 	require.NoError(t, err)
-	_, err = served(address, &tls.Config{RootCAs: authority.Pool(), Certificates: []tls.Certificate{right}})
+	_, err = servedCommonName(address, &tls.Config{RootCAs: authority.Pool(), Certificates: []tls.Certificate{right}})
 	require.NoError(t, err)
 }
 
-func TestFilesThatCannotBeUsedAreNamed(t *testing.T) {
+func TestOpenErrorNamesInvalidFile(t *testing.T) {
 	authority, err := certtest.NewAuthority()
 	require.NoError(t, err)
 	dir := t.TempDir()

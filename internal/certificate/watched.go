@@ -20,10 +20,10 @@ type Watched[T any] struct {
 	parse  func(contents [][]byte) (T, error)
 	logger *slog.Logger
 
-	mu      sync.Mutex
-	value   T           // last value loaded successfully; guarded by mu
-	read    fingerprint // of the files that value came from; guarded by mu
-	refused fingerprint // of the files last logged as invalid; guarded by mu
+	mu       sync.Mutex
+	value    T           // last value loaded successfully; guarded by mu
+	loaded   fingerprint // of the files that value came from; guarded by mu
+	rejected fingerprint // of the files last logged as invalid; guarded by mu
 }
 
 // fingerprint identifies a version of the files.
@@ -36,14 +36,14 @@ type fingerprint [maxFiles]struct {
 // invalid later, the error is logged and the previous value stays in use.
 func Watch[T any](names []string, parse func(contents [][]byte) (T, error), logger *slog.Logger) (*Watched[T], error) {
 	w := &Watched[T]{names: names, parse: parse, logger: logger}
-	state, err := w.look()
+	state, err := w.stat()
 	if err != nil {
 		return nil, err
 	}
 	if w.value, err = w.load(); err != nil {
 		return nil, err
 	}
-	w.read = state
+	w.loaded = state
 	return w, nil
 }
 
@@ -51,8 +51,8 @@ func Watch[T any](names []string, parse func(contents [][]byte) (T, error), logg
 func (w *Watched[T]) Current() T {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	state, err := w.look()
-	if err == nil && state == w.read {
+	state, err := w.stat()
+	if err == nil && state == w.loaded {
 		return w.value
 	}
 	var value T
@@ -62,17 +62,17 @@ func (w *Watched[T]) Current() T {
 	switch {
 	case err == nil:
 		w.logger.Info("loaded a new certificate", "file", w.names[0])
-		w.value, w.read = value, state
-	case state != w.refused:
+		w.value, w.loaded = value, state
+	case state != w.rejected:
 		// The files may be being replaced one at a time. The next call tries again.
 		w.logger.Warn("cannot use the new certificate, keeping the old one", "error", err)
-		w.refused = state
+		w.rejected = state
 	}
 	return w.value
 }
 
 // stat returns the fingerprint of the files. Entries for missing files are zero.
-func (w *Watched[T]) look() (state fingerprint, err error) {
+func (w *Watched[T]) stat() (state fingerprint, err error) {
 	for i, name := range w.names {
 		info, e := os.Stat(name)
 		if e != nil {

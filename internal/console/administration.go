@@ -19,7 +19,7 @@ type Login struct {
 }
 
 // commandPrefix returns the command line with which users invoke kvctl for this cluster.
-func (c *Console) program() string {
+func (c *Console) commandPrefix() string {
 	if c.options.Object != "" {
 		return "kubectl kv -n " + c.options.Namespace + " "
 	}
@@ -33,26 +33,26 @@ func (c *Console) users(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
-	reports, silent := c.look.answers(r.Context(), url.Values{"part": {partLogins}})
+	reports, silent := c.collector.gather(r.Context(), url.Values{"part": {partLogins}})
 	logins := []Login{}
 	for _, report := range reports {
 		logins = append(logins, report.Logins...)
 	}
-	send(w, struct {
+	writeJSON(w, struct {
 		*cluster.UsersStatus
 		Logins    []Login  `json:"logins"`
 		Silent    []string `json:"silent"`
 		Program   string   `json:"program"`
 		MayChange bool     `json:"mayChange"`
-	}{status, logins, silent, c.program(), c.options.May(r.Context(), "acl", "setuser")})
+	}{status, logins, silent, c.commandPrefix(), c.options.Allowed(r.Context(), "acl", "setuser")})
 }
 
 // backupListTimeout bounds a request to the backup location.
-const placeWithin = 10 * time.Second
+const backupListTimeout = 10 * time.Second
 
 // backups serves the list of backups and the latest restorable time.
 func (c *Console) backups(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), placeWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), backupListTimeout)
 	defer cancel()
 	status, err := c.options.Backups(ctx)
 	if err != nil {
@@ -60,15 +60,15 @@ func (c *Console) backups(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	newest := ""
-	if b := target.Newest(status); b != nil {
+	if b := target.NewestBackup(status); b != nil {
 		newest = b.Name
 	}
-	send(w, struct {
+	writeJSON(w, struct {
 		*cluster.BackupsStatus
 		Newest    string `json:"newest,omitempty"` // newest restorable backup
 		MayMake   bool   `json:"mayMake"`
 		Program   string `json:"program"`
 		Namespace string `json:"namespace,omitempty"`
 		Object    string `json:"object,omitempty"`
-	}{status, newest, c.options.May(r.Context(), "bgsave"), c.program(), c.options.Namespace, c.options.Object})
+	}{status, newest, c.options.Allowed(r.Context(), "bgsave"), c.commandPrefix(), c.options.Namespace, c.options.Object})
 }

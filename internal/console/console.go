@@ -51,8 +51,8 @@ type Options struct {
 	// Slow returns the slow log, newest first.
 	Slow func() []SlowCommand
 	// Logins returns the node's client connections by user.
-	Logins func() []Login
-	Copied func() Copied
+	Logins        func() []Login
+	TransferStats func() TransferStats
 	// Backups returns the cluster's backup status.
 	Backups func(ctx context.Context) (*cluster.BackupsStatus, error)
 	// Namespace and Object identify the KVCluster for kubectl, as in target.Observation.
@@ -62,23 +62,23 @@ type Options struct {
 
 	// Session handles login, logout and queries for the current user. Authorize wraps next to admit only users who may
 	// run the given Redis command, or any authenticated user if no command is given.
-	Session http.Handler
-	Guard   func(next http.Handler, command ...string) http.Handler
+	Session   http.Handler
+	Authorize func(next http.Handler, command ...string) http.Handler
 	// Allowed reports whether the user of a request admitted by Authorize may run another command.
-	May func(ctx context.Context, command ...string) bool
+	Allowed func(ctx context.Context, command ...string) bool
 	// API is the node's HTTP API.
 	API http.Handler
 }
 
 // Console serves the console's pages and their API.
 type Console struct {
-	options Options
-	history *history
-	warmth  *heatLog
-	look    *lookout
-	routes  *http.ServeMux
-	api     http.Handler
-	ended   chan struct{} // closed when Run returns, so that watches do not delay shutdown
+	options   Options
+	history   *history
+	heatLog   *heatLog
+	collector *collector
+	routes    *http.ServeMux
+	api       http.Handler
+	done      chan struct{} // closed when Run returns, so that watches do not delay shutdown
 }
 
 //go:embed static
@@ -89,8 +89,8 @@ const Path = "/console/"
 
 // New returns a Console. It records history only while Run is running.
 func New(o Options) *Console {
-	c := &Console{options: o, history: &history{metrics: o.Metrics, kind: o.Kind}, warmth: &heatLog{count: o.Node.SlotHeat}, routes: http.NewServeMux(), ended: make(chan struct{})}
-	c.look = newLookout(c)
+	c := &Console{options: o, history: &history{metrics: o.Metrics, kind: o.Kind}, heatLog: &heatLog{count: o.Node.SlotHeat}, routes: http.NewServeMux(), done: make(chan struct{})}
+	c.collector = newCollector(c)
 	static, err := fs.Sub(embedded, "static")
 	if err != nil {
 		panic(err) // the directory is embedded
@@ -99,7 +99,7 @@ func New(o Options) *Console {
 	c.routes.Handle(Path, http.StripPrefix(Path, files))
 	c.routes.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, static, "page.html") })
 	c.routes.Handle(Path+"api/session", o.Session)
-	c.api = o.Guard(http.StripPrefix(Path+"api", o.API))
+	c.api = o.Authorize(http.StripPrefix(Path+"api", o.API))
 	for _, part := range []struct {
 		name  string
 		serve http.HandlerFunc
@@ -115,20 +115,20 @@ func New(o Options) *Console {
 		{"users", c.users, []string{"acl", "list"}},
 		{"backups", c.backups, []string{"lastsave"}},
 	} {
-		c.routes.Handle("GET "+Path+"api/"+part.name, o.Guard(part.serve, part.right...))
+		c.routes.Handle("GET "+Path+"api/"+part.name, o.Authorize(part.serve, part.right...))
 	}
 	return c
 }
 
 // Run records history until ctx is canceled. It must be called only once.
 func (c *Console) Run(ctx context.Context) {
-	defer close(c.ended)
-	go atEach(ctx, heatTime, c.warmth.sample)
-	atEach(ctx, slotTime, c.history.sample)
+	defer close(c.done)
+	go runAligned(ctx, heatInterval, c.heatLog.sample)
+	runAligned(ctx, slotDuration, c.history.sample)
 }
 
 // contentSecurityPolicy allows only resources served by the node, and no inline scripts or styles.
-const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 
 // Handler serves the console to browsers and passes all other requests to next.
@@ -141,7 +141,7 @@ func (c *Console) Handler(next http.Handler) http.Handler {
 			return
 		}
 		h := w.Header()
-		h.Set("Content-Security-Policy", policy)
+		h.Set("Content-Security-Policy", contentSecurityPolicy)
 		h.Set("X-Content-Type-Options", "nosniff")
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cross-Origin-Opener-Policy", "same-origin")
@@ -156,7 +156,7 @@ func (c *Console) Handler(next http.Handler) http.Handler {
 }
 
 // writeJSON writes body as a JSON response.
-func send(w http.ResponseWriter, body any) {
+func writeJSON(w http.ResponseWriter, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	_ = json.NewEncoder(w).Encode(body) // fails only if the client disconnected
@@ -169,16 +169,16 @@ func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	control := http.NewResponseController(w)
 	since, partitions := int64(0), []Partition(nil)
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	// End the stream periodically, so that the browser reconnects and its permissions are checked again.
-	end := time.After(watchTime)
+	end := time.After(maxWatchDuration)
 	for {
-		overview := c.look.overview(r.Context(), since)
+		overview := c.collector.overview(r.Context(), since)
 		if n := len(overview.History); n > 0 {
 			since = overview.History[n-1].At
 		}
-		partitions = overview.without(partitions)
+		partitions = overview.omitUnchanged(partitions)
 		b, err := json.Marshal(overview)
 		if err != nil {
 			return // an Overview always encodes
@@ -191,7 +191,7 @@ func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 			return
 		case <-end:
 			return
-		case <-c.ended:
+		case <-c.done:
 			return
 		case <-tick.C:
 		}
@@ -199,6 +199,6 @@ func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 }
 
 const (
-	lookEvery = time.Second
-	watchTime = time.Minute
+	pollInterval     = time.Second
+	maxWatchDuration = time.Minute
 )

@@ -21,38 +21,38 @@ import (
 )
 
 // fakeNode is the local node, "a". It leads the only partition of the cluster in m.
-type host struct {
-	m     *cluster.Map
-	ready error
+type fakeNode struct {
+	m        *cluster.Map
+	notReady error
 }
 
-func (h *host) ID() cluster.NodeID { return "a" }
+func (h *fakeNode) ID() cluster.NodeID { return "a" }
 
-func (h *host) Status(context.Context) (*cluster.NodeStatus, error) {
-	return status("a", 1, "a", "b"), nil
+func (h *fakeNode) Status(context.Context) (*cluster.NodeStatus, error) {
+	return nodeStatus("a", 1, "a", "b"), nil
 }
 
-func (h *host) Ready() (bool, string) {
-	if h.ready != nil {
-		return false, h.ready.Error()
+func (h *fakeNode) Ready() (bool, string) {
+	if h.notReady != nil {
+		return false, h.notReady.Error()
 	}
 	return true, ""
 }
 
-func (h *host) Cluster() (*cluster.Map, cluster.NodeID) { return h.m, "" }
+func (h *fakeNode) Cluster() (*cluster.Map, cluster.NodeID) { return h.m, "" }
 
-func (h *host) SlotHeat() cluster.SlotHeat { return cluster.SlotHeat{} }
+func (h *fakeNode) SlotHeat() cluster.SlotHeat { return cluster.SlotHeat{} }
 
-func (h *host) HotKeys(context.Context) ([]cluster.HotKey, error) {
+func (h *fakeNode) HotKeys(context.Context) ([]cluster.HotKey, error) {
 	return []cluster.HotKey{{Key: []byte("cart"), Reads: 5, Writes: 2}, {Key: []byte("stock"), Reads: 6}}, nil
 }
 
-func (h *host) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
+func (h *fakeNode) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
 	return &cluster.UsersStatus{Mode: cluster.AccessRequired, Users: []cluster.UserStatus{{Name: "default", Enabled: true, Passwords: 1, Rules: "~* +@all"}}}, nil
 }
 
 // nodeStatus returns the status of a node with a replica of the only partition, which node "a" leads.
-func status(id cluster.NodeID, replica uint64, members ...cluster.NodeID) *cluster.NodeStatus {
+func nodeStatus(id cluster.NodeID, replica uint64, members ...cluster.NodeID) *cluster.NodeStatus {
 	r := cluster.ReplicaStatus{Partition: 0, ID: replica, State: cluster.ReplicaRunning, Role: cluster.RoleFollower, Term: 1, Keys: 7, Config: cluster.Config{Index: 1}}
 	for i, m := range members {
 		r.Config.Voters = append(r.Config.Voters, cluster.Replica{ID: uint64(i + 1), Node: m})
@@ -65,33 +65,33 @@ func status(id cluster.NodeID, replica uint64, members ...cluster.NodeID) *clust
 }
 
 // fakePeer is a remote node. It responds unless down is set.
-type neighbour struct{ down error }
+type fakePeer struct{ down error }
 
-func (n *neighbour) Close() {}
+func (n *fakePeer) Close() {}
 
-func (n *neighbour) Report(_ context.Context, _ url.Values, into any) error {
+func (n *fakePeer) Report(_ context.Context, _ url.Values, into any) error {
 	if n.down != nil {
 		return n.down
 	}
 	*into.(*Report) = Report{
-		Status: status("b", 2, "a", "b"), HotKeys: []cluster.HotKey{{Key: []byte("stock"), Writes: 9}},
+		Status: nodeStatus("b", 2, "a", "b"), HotKeys: []cluster.HotKey{{Key: []byte("stock"), Writes: 9}},
 		Logins: []Login{{User: "default", Clients: 2, OldHosts: []string{"10.0.0.9"}}},
 	}
 	return nil
 }
 
-func open(t *testing.T, h *host, n *neighbour) http.Handler {
+func newTestHandler(t *testing.T, h *fakeNode, n *fakePeer) http.Handler {
 	t.Helper()
-	nobody := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
+	teapot := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
 	c := New(Options{
 		Node: h, Dial: func(string, *cluster.Member) Peer { return n }, Metrics: prometheus.NewRegistry(), Kind: func(string) string { return "" },
-		Slow: func() []SlowCommand { return nil }, Logins: func() []Login { return nil }, Copied: func() Copied { return Copied{} }, Session: nobody, API: nobody, Guard: func(next http.Handler, _ ...string) http.Handler { return next },
-		May: func(context.Context, ...string) bool { return true },
+		Slow: func() []SlowCommand { return nil }, Logins: func() []Login { return nil }, TransferStats: func() TransferStats { return TransferStats{} }, Session: teapot, API: teapot, Authorize: func(next http.Handler, _ ...string) http.Handler { return next },
+		Allowed: func(context.Context, ...string) bool { return true },
 	})
-	return c.Handler(nobody)
+	return c.Handler(teapot)
 }
 
-func two() *cluster.Map {
+func twoNodeMap() *cluster.Map {
 	return &cluster.Map{
 		ClusterID: "c", Revision: 1, Epoch: 1, Partitions: 1, VirtualNodes: 16, ReplicationFactor: 2,
 		Members: []cluster.Member{{ID: "a", Name: "n-a", State: cluster.MemberActive}, {ID: "b", Name: "n-b", State: cluster.MemberActive}},
@@ -105,8 +105,8 @@ func get(h http.Handler, path, accept string) *httptest.ResponseRecorder {
 	return w
 }
 
-func TestABrowserSeesTheConsoleAndAProgramTheAPI(t *testing.T) {
-	h := open(t, &host{m: two()}, &neighbour{})
+func TestHandlerServesConsoleOnlyToBrowsers(t *testing.T) {
+	h := newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{})
 	for _, accept := range []string{"", "*/*", "application/json"} {
 		require.Equal(t, http.StatusTeapot, get(h, "/", accept).Code, accept)
 	}
@@ -123,7 +123,7 @@ func TestABrowserSeesTheConsoleAndAProgramTheAPI(t *testing.T) {
 	}
 }
 
-func TestNothingIsFetchedFromElsewhere(t *testing.T) {
+func TestStaticFilesUseNoExternalResources(t *testing.T) {
 	require.NoError(t, fs.WalkDir(embedded, "static", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -136,7 +136,7 @@ func TestNothingIsFetchedFromElsewhere(t *testing.T) {
 }
 
 // firstOverview returns the first event of a watch.
-func overview(t *testing.T, h http.Handler) (o Overview) {
+func firstOverview(t *testing.T, h http.Handler) (o Overview) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // the first event is sent even if the request is canceled
@@ -148,41 +148,41 @@ func overview(t *testing.T, h http.Handler) (o Overview) {
 	return o
 }
 
-func TestOneSentenceSaysHowTheClusterIs(t *testing.T) {
-	o := overview(t, open(t, &host{m: two()}, &neighbour{}))
+func TestHealthSummary(t *testing.T) {
+	o := firstOverview(t, newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{}))
 	require.Equal(t, "good", o.Mood)
 	require.Equal(t, "All 2 nodes are up, and every partition has 2 replicas.", o.Sentence)
 	require.Equal(t, "n-a", o.Node)
 	require.Equal(t, []int{0, 1}, o.Partitions[0].Copies)
 
-	o = overview(t, open(t, &host{m: two()}, &neighbour{down: errors.New("connection refused")}))
+	o = firstOverview(t, newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{down: errors.New("connection refused")}))
 	require.Equal(t, "bad", o.Mood)
 	require.Equal(t, "Node n-b is down. All keys are still available.", o.Sentence)
 	require.Contains(t, o.Findings[0].What, "n-b is down: connection refused")
 
-	o = overview(t, open(t, &host{ready: errors.New("waiting")}, nil))
+	o = firstOverview(t, newTestHandler(t, &fakeNode{notReady: errors.New("waiting")}, nil))
 	require.Equal(t, "busy", o.Mood)
 	require.Equal(t, "This node is waiting to join a cluster.", o.Sentence)
 }
 
-func TestOnlyPartitionsThatChangedAreSentAgain(t *testing.T) {
+func TestOverviewOmitsUnchangedPartitions(t *testing.T) {
 	before := []Partition{{ID: 0, To: 99, Copies: []int{0}}, {ID: 1, From: 100, To: 199, Copies: []int{1}}}
 	o := &Overview{Partitions: before}
-	require.Equal(t, before, o.without(nil))
+	require.Equal(t, before, o.omitUnchanged(nil))
 	require.Equal(t, before, o.Partitions, "all at first")
 	moved := []Partition{before[0], {ID: 1, From: 100, To: 199, Copies: []int{2}}}
 	o = &Overview{Partitions: moved}
-	require.Equal(t, moved, o.without(before))
+	require.Equal(t, moved, o.omitUnchanged(before))
 	require.Nil(t, o.Partitions)
 	require.Equal(t, map[int]Partition{1: moved[1]}, o.Changed)
 	split := []Partition{before[0], {ID: 1, From: 100, To: 149, Copies: []int{1}}, {ID: 2, From: 150, To: 199, Copies: []int{1}}}
 	o = &Overview{Partitions: split}
-	o.without(before)
+	o.omitUnchanged(before)
 	require.Equal(t, split, o.Partitions, "all when there are others")
 }
 
-func TestHeatOfAllNodesIsAddedUp(t *testing.T) {
-	h := open(t, &host{m: two()}, &neighbour{})
+func TestHotKeysAndHeatMap(t *testing.T) {
+	h := newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{})
 	var hot struct{ Keys []cluster.HotKey }
 	require.NoError(t, json.Unmarshal(get(h, "/console/api/hot-keys", "*/*").Body.Bytes(), &hot))
 	require.Equal(t, []cluster.HotKey{{Key: []byte("stock"), Reads: 6, Writes: 9}, {Key: []byte("cart"), Reads: 5, Writes: 2}}, hot.Keys)
@@ -194,7 +194,7 @@ func TestHeatOfAllNodesIsAddedUp(t *testing.T) {
 	log.sample(start)
 	require.Empty(t, log.after(0), "what was before is in no column")
 	counted.Reads[7], counted.Writes[255] = 8, 1
-	log.sample(start.Add(heatTime))
+	log.sample(start.Add(heatInterval))
 	column := log.after(0)[0]
 	require.Equal(t, []any{int64(1000), uint64(3), uint64(1)}, []any{column.At, column.Reads[7], column.Writes[255]})
 	require.Empty(t, log.after(1000))
@@ -202,55 +202,55 @@ func TestHeatOfAllNodesIsAddedUp(t *testing.T) {
 	require.Equal(t, http.StatusOK, get(h, "/console/api/heat?since=0", "*/*").Code)
 }
 
-func TestUsersAreShownWithWhoIsConnected(t *testing.T) {
-	w := get(open(t, &host{m: two()}, &neighbour{}), "/console/api/users", "*/*")
+func TestUsersIncludeLogins(t *testing.T) {
+	w := get(newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{}), "/console/api/users", "*/*")
 	require.Equal(t, http.StatusOK, w.Code, w.Body.String())
 	require.JSONEq(t, `{"revision": 0, "mode": "Required", "users": [{"name": "default", "enabled": true, "passwords": 1, "rules": "~* +@all"}],
 		"logins": [{"user": "default", "clients": 2, "oldHosts": ["10.0.0.9"]}], "silent": [], "mayChange": true, "program": "kvctl "}`, w.Body.String())
 }
 
-func TestAPlanNamesTheCommands(t *testing.T) {
-	h := open(t, &host{m: two()}, &neighbour{})
+func TestPlanListsCommands(t *testing.T) {
+	h := newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{})
 	w := get(h, "/console/api/plan?nodes=3&copies=3", "*/*")
 	require.Equal(t, http.StatusOK, w.Code, w.Body.String())
 	var p struct {
 		NodesAfter int
 		Commands   []string
-		Partitions []placed
+		Partitions []partitionPlacement
 		Seconds    float64
 	}
 	require.NoError(t, json.Unmarshal(w.Body.Bytes(), &p))
 	require.Equal(t, 3, p.NodesAfter)
 	require.Equal(t, []string{"kvctl addnode", "kvctl setreplica 3"}, p.Commands)
-	require.Equal(t, []placed{{To: 16383, Before: []int{0, 1}, After: []int{0, 1, 2}}}, p.Partitions)
-	require.InDelta(t, stepTime.Seconds(), p.Seconds, 1e-9)
+	require.Equal(t, []partitionPlacement{{To: 16383, Before: []int{0, 1}, After: []int{0, 1, 2}}}, p.Partitions)
+	require.InDelta(t, moveOverhead.Seconds(), p.Seconds, 1e-9)
 	require.Contains(t, get(h, "/console/api/plan?nodes=9&copies=2", "*/*").Body.String(), `["for i in $(seq 7); do kvctl addnode; done"]`)
 	require.Equal(t, http.StatusBadRequest, get(h, "/console/api/plan?nodes=0&copies=3", "*/*").Code)
 }
 
-func TestHowLongDataTakesFollowsFromWhatWasCopied(t *testing.T) {
+func TestEstimateDuration(t *testing.T) {
 	const big = 10 << 30
-	copied := Copied{}
+	copied := TransferStats{}
 	c := New(Options{
-		Node: &host{m: two()}, Dial: func(string, *cluster.Member) Peer { return &neighbour{} }, Metrics: prometheus.NewRegistry(), Kind: func(string) string { return "" },
-		Copied: func() Copied { return copied }, Guard: func(next http.Handler, _ ...string) http.Handler { return next },
-		May:     func(context.Context, ...string) bool { return true },
+		Node: &fakeNode{m: twoNodeMap()}, Dial: func(string, *cluster.Member) Peer { return &fakePeer{} }, Metrics: prometheus.NewRegistry(), Kind: func(string) string { return "" },
+		TransferStats: func() TransferStats { return copied }, Authorize: func(next http.Handler, _ ...string) http.Handler { return next },
+		Allowed: func(context.Context, ...string) bool { return true },
 		Session: http.NotFoundHandler(), API: http.NotFoundHandler(),
 	})
-	o, f := c.look.now(t.Context()).observation, &forecast.Forecast{Moves: 8, Bytes: big}
-	seconds, plusData := c.howLong(t.Context(), o, f)
+	o, f := c.collector.current(t.Context()).observation, &forecast.Forecast{Moves: 8, Bytes: big}
+	seconds, plusData := c.estimateDuration(t.Context(), o, f)
 	require.InDelta(t, 2, seconds, 1e-9)
 	require.True(t, plusData)
-	copied = Copied{Bytes: 1 << 30, Seconds: 10} // per move; four run concurrently
-	seconds, plusData = c.howLong(t.Context(), o, f)
+	copied = TransferStats{Bytes: 1 << 30, Seconds: 10} // per move; four run concurrently
+	seconds, plusData = c.estimateDuration(t.Context(), o, f)
 	require.InDelta(t, 25, seconds, 1e-9)
 	require.False(t, plusData)
 	o.Record.Map.Settings.SnapshotBytesPerSecond = 64 << 20 // for each of two nodes
-	seconds, _ = c.howLong(t.Context(), o, f)
+	seconds, _ = c.estimateDuration(t.Context(), o, f)
 	require.InDelta(t, 80, seconds, 1e-9)
 }
 
-func TestTheHistoryHasWhatHappenedInEachSlot(t *testing.T) {
+func TestHistorySample(t *testing.T) {
 	r := prometheus.NewRegistry()
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ringkv_resp_command_seconds", Buckets: []float64{1e-6, 2e-6, 4e-6}}, []string{"command"})
 	r.MustRegister(seconds)
@@ -267,17 +267,17 @@ func TestTheHistoryHasWhatHappenedInEachSlot(t *testing.T) {
 	call("get", 99, 1.5e-6)
 	call("set", 1, 1)
 	call("ping", 8, 1)
-	h.sample(start.Add(slotTime))
-	require.Equal(t, []Slot{{At: 1000, Reads: 99, Writes: 1, Times: Times{0, 99, 0, 1}}}, h.since(0))
+	h.sample(start.Add(slotDuration))
+	require.Equal(t, []Slot{{At: 1000, Reads: 99, Writes: 1, Times: Histogram{0, 99, 0, 1}}}, h.since(0))
 	require.InDelta(t, 0.002, h.since(0)[0].Times.quantile(0.99), 1e-9)
 
 	calls := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ringkv_api_call_seconds", Buckets: []float64{.0005, .001}}, []string{"protocol", "call"})
 	r.MustRegister(calls)
 	calls.WithLabelValues("grpc", "Put").Observe(.0004)
-	require.Contains(t, h.commands(), CommandTimes{Name: "grpc Put", Calls: 1, Times: Times{0, 0, 0, 0, 0, 0, 0, 0, 0, 1}})
-	for i := range kept + 5 {
-		h.sample(start.Add(time.Duration(i+2) * slotTime))
+	require.Contains(t, h.commands(), CommandTimes{Name: "grpc Put", Calls: 1, Times: Histogram{0, 0, 0, 0, 0, 0, 0, 0, 0, 1}})
+	for i := range maxSlots + 5 {
+		h.sample(start.Add(time.Duration(i+2) * slotDuration))
 	}
-	require.Len(t, h.since(0), kept)
-	require.Len(t, h.since(h.since(0)[kept-3].At), 2)
+	require.Len(t, h.since(0), maxSlots)
+	require.Len(t, h.since(h.since(0)[maxSlots-3].At), 2)
 }

@@ -15,11 +15,11 @@ import (
 
 const (
 	// heatInterval is the duration of one column of the heat map.
-	heatTime = 10 * time.Second
+	heatInterval = 10 * time.Second
 	// maxHeatColumns is the number of columns that a node keeps: 15 minutes' worth.
-	heatKept = int(15 * time.Minute / heatTime)
+	maxHeatColumns = int(15 * time.Minute / heatInterval)
 	// maxHotKeys is the number of hot keys shown.
-	mostHot = 50
+	maxHotKeys = 50
 )
 
 // HeatColumn counts the key accesses of a node's clients during one interval, by range of hash slots.
@@ -35,7 +35,7 @@ type heatLog struct {
 
 	mu      sync.Mutex
 	columns []HeatColumn      // oldest first; guarded by mu
-	before  *cluster.SlotHeat // guarded by mu
+	prev    *cluster.SlotHeat // guarded by mu
 }
 
 // sample appends the column that has just ended. The first call only sets the baseline.
@@ -43,13 +43,13 @@ func (h *heatLog) sample(now time.Time) {
 	counted := h.count()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.before != nil {
+	if h.prev != nil {
 		h.columns = append(h.columns, HeatColumn{
-			At: now.Add(-heatTime / 2).Truncate(heatTime).Unix(), Reads: difference(&counted.Reads, &h.before.Reads), Writes: difference(&counted.Writes, &h.before.Writes),
+			At: now.Add(-heatInterval / 2).Truncate(heatInterval).Unix(), Reads: difference(&counted.Reads, &h.prev.Reads), Writes: difference(&counted.Writes, &h.prev.Writes),
 		})
-		h.columns = h.columns[max(0, len(h.columns)-heatKept):]
+		h.columns = h.columns[max(0, len(h.columns)-maxHeatColumns):]
 	}
-	h.before = &counted
+	h.prev = &counted
 }
 
 func difference(now, before *[cluster.HeatRanges]uint64) []uint64 {
@@ -72,7 +72,7 @@ func (h *heatLog) after(at int64) []HeatColumn {
 }
 
 // partitionLeader describes a partition's slot range and leader.
-type lead struct {
+type partitionLeader struct {
 	ID        int    `json:"id"`
 	FirstSlot int    `json:"firstSlot"`
 	LastSlot  int    `json:"lastSlot"`
@@ -86,7 +86,7 @@ func (c *Console) heat(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "since must be a time in Unix seconds, or 0", http.StatusBadRequest)
 		return
 	}
-	reports, silent := c.look.answers(r.Context(), url.Values{"part": {partHeat}, "since": {strconv.FormatInt(after, 10)}})
+	reports, silent := c.collector.gather(r.Context(), url.Values{"part": {partHeat}, "since": {strconv.FormatInt(after, 10)}})
 	columns := map[int64]HeatColumn{}
 	for _, report := range reports {
 		for _, one := range report.Heat {
@@ -102,20 +102,20 @@ func (c *Console) heat(w http.ResponseWriter, r *http.Request) {
 	all := []HeatColumn{}
 	for at, column := range columns {
 		// Withhold the newest column until all nodes have had time to record it.
-		if time.Since(time.Unix(at, 0)) > heatTime+lookEvery {
+		if time.Since(time.Unix(at, 0)) > heatInterval+pollInterval {
 			all = append(all, column)
 		}
 	}
 	slices.SortFunc(all, func(a, b HeatColumn) int { return int(a.At - b.At) })
-	view := ringview.Of(c.look.now(r.Context()).observation)
-	partitions, nodes := []lead{}, []string{}
+	view := ringview.New(c.collector.current(r.Context()).observation)
+	partitions, nodes := []partitionLeader{}, []string{}
 	for _, n := range view.Nodes {
 		nodes = append(nodes, n.Name)
 	}
 	for _, p := range view.Partitions {
-		partitions = append(partitions, lead{ID: p.ID, FirstSlot: p.FirstSlot, LastSlot: p.LastSlot, Leader: p.Leader})
+		partitions = append(partitions, partitionLeader{ID: p.ID, FirstSlot: p.FirstSlot, LastSlot: p.LastSlot, Leader: p.Leader})
 	}
-	send(w, map[string]any{"seconds": heatTime.Seconds(), "columns": all, "partitions": partitions, "nodes": nodes, "silent": silent})
+	writeJSON(w, map[string]any{"seconds": heatInterval.Seconds(), "columns": all, "partitions": partitions, "nodes": nodes, "silent": silent})
 }
 
 func addTo(sum, more []uint64) {
@@ -126,18 +126,18 @@ func addTo(sum, more []uint64) {
 
 // hotKeys serves the most frequently accessed keys across all nodes.
 func (c *Console) hotKeys(w http.ResponseWriter, r *http.Request) {
-	reports, silent := c.look.answers(r.Context(), url.Values{"part": {partHotKeys}})
+	reports, silent := c.collector.gather(r.Context(), url.Values{"part": {partHotKeys}})
 	var answers [][]cluster.HotKey
 	for _, report := range reports {
 		answers = append(answers, report.HotKeys)
 	}
-	keys := cluster.Hottest(answers...)
-	send(w, map[string]any{"keys": keys[:min(len(keys), mostHot)], "silent": silent})
+	keys := cluster.MergeHotKeys(answers...)
+	writeJSON(w, map[string]any{"keys": keys[:min(len(keys), maxHotKeys)], "silent": silent})
 }
 
 // runAligned calls f immediately and then at every multiple of length until ctx is canceled. The alignment allows
 // samples from different nodes to be summed.
-func atEach(ctx context.Context, length time.Duration, f func(now time.Time)) {
+func runAligned(ctx context.Context, length time.Duration, f func(now time.Time)) {
 	f(time.Now())
 	for {
 		now := time.Now()

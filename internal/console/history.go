@@ -12,32 +12,32 @@ import (
 const (
 	// slotDuration is the length of one history slot. Slots start at multiples of it, so that the slots of different
 	// nodes can be summed.
-	slotTime = 5 * time.Second
+	slotDuration = 5 * time.Second
 	// maxSlots is the number of slots that a node keeps: 15 minutes' worth.
-	kept = int(15 * time.Minute / slotTime)
+	maxSlots = int(15 * time.Minute / slotDuration)
 )
 
 // Slot summarizes the client requests that a node served during one interval.
 type Slot struct {
-	At     int64  `json:"at"` // start, in Unix seconds
-	Reads  uint64 `json:"reads,omitempty"`
-	Writes uint64 `json:"writes,omitempty"`
-	Failed uint64 `json:"failed,omitempty"`
-	Times  Times  `json:"times,omitempty"`
+	At     int64     `json:"at"` // start, in Unix seconds
+	Reads  uint64    `json:"reads,omitempty"`
+	Writes uint64    `json:"writes,omitempty"`
+	Failed uint64    `json:"failed,omitempty"`
+	Times  Histogram `json:"times,omitempty"`
 }
 
 // Histogram counts commands by latency. Bucket i counts those that took less than 2^i microseconds and are not in a
 // lower bucket.
-type Times []uint64
+type Histogram []uint64
 
-func (t *Times) add(bucket int, n uint64) {
+func (t *Histogram) add(bucket int, n uint64) {
 	for len(*t) <= bucket {
 		*t = append(*t, 0)
 	}
 	(*t)[bucket] += n
 }
 
-func (t *Times) addAll(other Times) {
+func (t *Histogram) addAll(other Histogram) {
 	for i, n := range other {
 		if n > 0 {
 			t.add(i, n)
@@ -46,7 +46,7 @@ func (t *Times) addAll(other Times) {
 }
 
 // quantile returns an upper bound for the q-quantile in milliseconds, or 0 if the histogram is empty.
-func (t Times) quantile(q float64) float64 {
+func (t Histogram) quantile(q float64) float64 {
 	total := uint64(0)
 	for _, n := range t {
 		total += n
@@ -62,10 +62,10 @@ func (t Times) quantile(q float64) float64 {
 
 // CommandTimes holds a node's counters since startup for one Redis command or one HTTP or gRPC call.
 type CommandTimes struct {
-	Name   string `json:"name"`
-	Calls  uint64 `json:"calls"`
-	Failed uint64 `json:"failed,omitempty"`
-	Times  Times  `json:"times,omitempty"`
+	Name   string    `json:"name"`
+	Calls  uint64    `json:"calls"`
+	Failed uint64    `json:"failed,omitempty"`
+	Times  Histogram `json:"times,omitempty"`
 }
 
 // history holds one node's request statistics for the last 15 minutes.
@@ -73,9 +73,9 @@ type history struct {
 	metrics prometheus.Gatherer
 	kind    func(command string) string
 
-	mu     sync.Mutex
-	slots  []Slot                  // oldest first; guarded by mu
-	before map[string]CommandTimes // guarded by mu
+	mu    sync.Mutex
+	slots []Slot                  // oldest first; guarded by mu
+	prev  map[string]CommandTimes // guarded by mu
 }
 
 // sample appends the slot that has just ended. The first call only sets the baseline.
@@ -83,11 +83,11 @@ func (h *history) sample(now time.Time) {
 	commands := h.commands()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	slot := Slot{At: now.Add(-slotTime / 2).Truncate(slotTime).Unix()}
+	slot := Slot{At: now.Add(-slotDuration / 2).Truncate(slotDuration).Unix()}
 	next := make(map[string]CommandTimes, len(commands))
 	for _, c := range commands {
 		next[c.Name] = c
-		was := h.before[c.Name]
+		was := h.prev[c.Name]
 		if c.Calls < was.Calls { // the counters were reset
 			was = CommandTimes{}
 		}
@@ -109,11 +109,11 @@ func (h *history) sample(now time.Time) {
 			}
 		}
 	}
-	if h.before != nil {
+	if h.prev != nil {
 		h.slots = append(h.slots, slot)
-		h.slots = h.slots[max(0, len(h.slots)-kept):]
+		h.slots = h.slots[max(0, len(h.slots)-maxSlots):]
 	}
-	h.before = next
+	h.prev = next
 }
 
 // since returns the slots that started after the given Unix time.
@@ -137,7 +137,7 @@ func (h *history) commands() []CommandTimes {
 	failed := map[string]uint64{}
 	var out []CommandTimes
 	add := func(name string, h *dto.Histogram) {
-		out = append(out, CommandTimes{Name: name, Calls: h.GetSampleCount(), Times: timesOf(h)})
+		out = append(out, CommandTimes{Name: name, Calls: h.GetSampleCount(), Times: histogramOf(h)})
 	}
 	for _, f := range families {
 		switch f.GetName() {
@@ -181,7 +181,7 @@ func labelOf(m *dto.Metric, name string) string {
 }
 
 // histogramOf converts cumulative Prometheus buckets to a Histogram.
-func timesOf(h *dto.Histogram) (t Times) {
+func histogramOf(h *dto.Histogram) (t Histogram) {
 	below, last := uint64(0), 0
 	for _, b := range h.GetBucket() {
 		if micros := b.GetUpperBound() * 1e6; micros < 1<<40 { // skip the +Inf bucket

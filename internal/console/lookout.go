@@ -26,7 +26,7 @@ type Report struct {
 	Heat     []HeatColumn        `json:"heat,omitempty"`
 	HotKeys  []cluster.HotKey    `json:"hotKeys,omitempty"`
 	Logins   []Login             `json:"logins,omitempty"`
-	Copied   *Copied             `json:"copied,omitempty"`
+	Copied   *TransferStats      `json:"copied,omitempty"`
 }
 
 // SlowCommand is an entry of a node's slow log.
@@ -68,7 +68,7 @@ func (c *Console) Report(ctx context.Context, query url.Values) (*Report, error)
 	case partSlow:
 		r.Slow = c.options.Slow()
 	case partHeat:
-		r.Heat = c.warmth.after(since)
+		r.Heat = c.heatLog.after(since)
 	case partHotKeys:
 		keys, err := c.options.Node.HotKeys(ctx)
 		if err != nil {
@@ -78,59 +78,59 @@ func (c *Console) Report(ctx context.Context, query url.Values) (*Report, error)
 	case partLogins:
 		r.Logins = c.options.Logins()
 	case partCopied:
-		r.Copied = new(c.options.Copied())
+		r.Copied = new(c.options.TransferStats())
 	}
 	return r, nil
 }
 
 // reportTimeout is how long a healthy node may take to respond. It is short enough for a failed node to show within
 // three seconds.
-const answerWithin = 1500 * time.Millisecond
+const reportTimeout = 1500 * time.Millisecond
 
 // collector polls all nodes and shares the result among all viewers.
-type lookout struct {
+type collector struct {
 	console *Console
 
 	mu     sync.Mutex
-	peers  map[cluster.NodeID]*dialled // guarded by mu
-	latest *state                      // guarded by mu
+	peers  map[cluster.NodeID]*peerConn // guarded by mu
+	latest *snapshot                    // guarded by mu
 }
 
-type dialled struct {
+type peerConn struct {
 	Peer
 	address string
 	slots   []Slot
 }
 
 // snapshot is the result of one poll.
-type state struct {
+type snapshot struct {
 	at          time.Time
 	observation *target.Observation
 	slots       map[string][]Slot // by node
-	before      *state            // the previous snapshot, for rates; its own prev is nil
+	prev        *snapshot         // the previous snapshot, for rates; its own prev is nil
 }
 
-func newLookout(c *Console) *lookout {
-	return &lookout{console: c, peers: map[cluster.NodeID]*dialled{}}
+func newCollector(c *Console) *collector {
+	return &collector{console: c, peers: map[cluster.NodeID]*peerConn{}}
 }
 
 // current returns a snapshot that is no older than pollInterval.
-func (l *lookout) now(ctx context.Context) *state {
+func (l *collector) current(ctx context.Context) *snapshot {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.latest != nil && time.Since(l.latest.at) < lookEvery*9/10 {
+	if l.latest != nil && time.Since(l.latest.at) < pollInterval*9/10 {
 		return l.latest
 	}
-	next := l.ask(context.WithoutCancel(ctx)) // other viewers share the result
-	if next.before = l.latest; next.before != nil {
-		next.before.before = nil
+	next := l.collect(context.WithoutCancel(ctx)) // other viewers share the result
+	if next.prev = l.latest; next.prev != nil {
+		next.prev.prev = nil
 	}
 	l.latest = next
 	return next
 }
 
 // members returns the cluster map and its members. Before there is a map, it returns nil and only this node.
-func (l *lookout) members() (*cluster.Map, []cluster.Member) {
+func (l *collector) members() (*cluster.Map, []cluster.Member) {
 	m, _ := l.console.options.Node.Cluster()
 	if m == nil {
 		return nil, []cluster.Member{{ID: l.console.options.Node.ID(), State: cluster.MemberActive}}
@@ -144,8 +144,8 @@ func (l *lookout) members() (*cluster.Map, []cluster.Member) {
 func byName(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
 // queryAll queries the nodes in parallel and calls handle for each response, concurrently.
-func (l *lookout) everybody(ctx context.Context, nodes []*dialled, query func(*dialled) url.Values, handle func(i int, r *Report, err error)) {
-	ctx, cancel := context.WithTimeout(ctx, answerWithin)
+func (l *collector) queryAll(ctx context.Context, nodes []*peerConn, query func(*peerConn) url.Values, handle func(i int, r *Report, err error)) {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	for i, node := range nodes {
@@ -160,16 +160,16 @@ func (l *lookout) everybody(ctx context.Context, nodes []*dialled, query func(*d
 			if errors.Is(err, context.DeadlineExceeded) {
 				err = errors.New("the request timed out")
 			}
-			handle(i, r, target.Plain(err))
+			handle(i, r, target.UnwrapURLError(err))
 		})
 	}
 	all.Wait()
 }
 
 // dial returns connections to the members and closes those to former members. l.mu must be held.
-func (l *lookout) dial(m *cluster.Map, members []cluster.Member) []*dialled {
-	nodes := make([]*dialled, len(members))
-	next := make(map[cluster.NodeID]*dialled, len(members))
+func (l *collector) dial(m *cluster.Map, members []cluster.Member) []*peerConn {
+	nodes := make([]*peerConn, len(members))
+	next := make(map[cluster.NodeID]*peerConn, len(members))
 	for i := range members {
 		nodes[i] = l.peer(m, &members[i])
 		next[members[i].ID] = nodes[i]
@@ -184,7 +184,7 @@ func (l *lookout) dial(m *cluster.Map, members []cluster.Member) []*dialled {
 }
 
 // peer returns the connection to a member. Its Peer is nil for the local node. l.mu must be held.
-func (l *lookout) peer(m *cluster.Map, member *cluster.Member) *dialled {
+func (l *collector) peer(m *cluster.Map, member *cluster.Member) *peerConn {
 	known := l.peers[member.ID]
 	if known != nil && known.address == member.PeerAddress {
 		return known
@@ -192,7 +192,7 @@ func (l *lookout) peer(m *cluster.Map, member *cluster.Member) *dialled {
 	if known != nil && known.Peer != nil {
 		known.Close()
 	}
-	next := &dialled{address: member.PeerAddress}
+	next := &peerConn{address: member.PeerAddress}
 	if member.ID != l.console.options.Node.ID() {
 		next.Peer = l.console.options.Dial(m.ClusterID, member)
 	}
@@ -200,24 +200,24 @@ func (l *lookout) peer(m *cluster.Map, member *cluster.Member) *dialled {
 }
 
 // collect polls the nodes and returns a new snapshot. l.mu must be held.
-func (l *lookout) ask(ctx context.Context) *state {
+func (l *collector) collect(ctx context.Context) *snapshot {
 	m, members := l.members()
-	s := &state{at: time.Now(), slots: map[string][]Slot{}}
+	s := &snapshot{at: time.Now(), slots: map[string][]Slot{}}
 	o := &target.Observation{
 		Name: l.console.options.Object, Namespace: l.console.options.Namespace, Object: l.console.options.Object, At: s.at,
-		Wanted: target.Wanted{Nodes: len(members)}, Nodes: make([]target.Node, len(members)),
+		Desired: target.DesiredState{Nodes: len(members)}, Nodes: make([]target.Node, len(members)),
 	}
 	if m != nil {
-		o.Wanted.ReplicationFactor, o.Wanted.Partitions, o.Wanted.VirtualNodes = m.ReplicationFactor, m.Partitions, m.VirtualNodes
+		o.Desired.ReplicationFactor, o.Desired.Partitions, o.Desired.VirtualNodes = m.ReplicationFactor, m.Partitions, m.VirtualNodes
 		o.Record = &coordinator.Record{ClusterID: m.ClusterID, Initialized: true, Map: m}
 	}
 	for i := range members {
 		o.Nodes[i] = target.Node{
-			Name: members[i].Name, Zone: members[i].Zone, Leaving: members[i].State == cluster.MemberLeaving, Asked: s.at, Life: "unknown",
+			Name: members[i].Name, Zone: members[i].Zone, Leaving: members[i].State == cluster.MemberLeaving, PolledAt: s.at, PodUID: "unknown",
 			Addresses: map[target.Port]string{target.RESP: members[i].RESPAddress, target.HTTP: members[i].HTTPAddress, target.Peer: members[i].PeerAddress},
 		}
 	}
-	query := func(d *dialled) url.Values {
+	query := func(d *peerConn) url.Values {
 		since := int64(0)
 		if n := len(d.slots); n > 0 {
 			since = d.slots[n-1].At
@@ -225,7 +225,7 @@ func (l *lookout) ask(ctx context.Context) *state {
 		return url.Values{"part": {partState}, "since": {strconv.FormatInt(since, 10)}}
 	}
 	nodes := l.dial(m, members)
-	l.everybody(ctx, nodes, query, func(i int, r *Report, err error) {
+	l.queryAll(ctx, nodes, query, func(i int, r *Report, err error) {
 		n := &o.Nodes[i]
 		if err != nil || r == nil || r.Status == nil {
 			n.Err = cmp.Or(err, errNoStatus)
@@ -235,13 +235,13 @@ func (l *lookout) ask(ctx context.Context) *state {
 		n.Name = cmp.Or(n.Name, r.Status.Name)
 		d := nodes[i]
 		d.slots = append(d.slots, r.Slots...)
-		d.slots = slices.Clip(d.slots[max(0, len(d.slots)-kept):])
+		d.slots = slices.Clip(d.slots[max(0, len(d.slots)-maxSlots):])
 	})
 	for i := range members {
 		s.slots[o.Nodes[i].Name] = nodes[i].slots
 	}
 	o.Available = !slices.ContainsFunc(o.Partitions(), func(p target.Partition) bool { return p.Leader == nil })
-	o.Settled = o.Available && o.Lacking("") == ""
+	o.Settled = o.Available && o.DegradedReason("") == ""
 	s.observation = o
 	return s
 }

@@ -29,17 +29,17 @@ type Overview struct {
 	Copies   int              `json:"copies"`
 	Keys     uint64           `json:"keys"`  // not counting replicas
 	Bytes    uint64           `json:"bytes"` // of keys and values
-	Nodes    []Row            `json:"nodes"`
+	Nodes    []NodeRow        `json:"nodes"`
 	// Partitions is sorted by slot. A watch sends the full list once and then only Changed, keyed by index in that
 	// list, until the set of partitions changes.
 	Partitions []Partition       `json:"partitions,omitempty"`
 	Changed    map[int]Partition `json:"changed,omitempty"`
 	// History is the combined load of all nodes, oldest first.
-	History []Moment `json:"history"`
+	History []HistoryPoint `json:"history"`
 }
 
 // NodeRow is a row of the node table.
-type Row struct {
+type NodeRow struct {
 	Name    string `json:"name"`
 	State   string `json:"state"`
 	Zone    string `json:"zone,omitempty"`
@@ -76,7 +76,7 @@ type Partition struct {
 }
 
 // HistoryPoint is one slot summed over all nodes. Rates are per second and latencies in milliseconds.
-type Moment struct {
+type HistoryPoint struct {
 	At     int64   `json:"at"`
 	Reads  float64 `json:"reads"`
 	Writes float64 `json:"writes"`
@@ -85,23 +85,23 @@ type Moment struct {
 	P99    float64 `json:"p99"`
 }
 
-func (l *lookout) overview(ctx context.Context, since int64) *Overview {
-	s := l.now(ctx)
+func (l *collector) overview(ctx context.Context, since int64) *Overview {
+	s := l.current(ctx)
 	o, options := s.observation, &l.console.options
-	view := ringview.Of(o)
+	view := ringview.New(o)
 	out := &Overview{
 		Cluster: options.Object, RESPPort: options.RESPPort, At: s.at.UnixMilli(), Copies: view.Copies, Keys: view.Keys, Bytes: view.Bytes,
-		Nodes: []Row{}, Partitions: []Partition{}, History: together(s.slots, since),
+		Nodes: []NodeRow{}, Partitions: []Partition{}, History: mergeHistory(s.slots, since),
 	}
 	partitions := o.Partitions()
 	for i, n := range o.Summarize().Nodes {
-		row := Row{
+		row := NodeRow{
 			Name: n.Name, State: n.State, Zone: n.Zone, HTTP: n.HTTP, Problem: n.Problem, Version: n.Version, Leads: n.Leaders, Copies: n.Replicas,
 			Keys: n.Keys, Bytes: n.Bytes, MemoryUsed: n.MemoryUsed, MemoryLimit: n.MemoryLimit, DiskFree: n.DiskFree, DiskTotal: n.DiskTotal, Lag: n.Lag,
 		}
 		if slots := s.slots[n.Name]; n.Up && len(slots) > 0 {
 			last := slots[len(slots)-1]
-			row.Rate, row.P99 = float64(last.Reads+last.Writes)/slotTime.Seconds(), last.Times.quantile(0.99)
+			row.Rate, row.P99 = float64(last.Reads+last.Writes)/slotDuration.Seconds(), last.Times.quantile(0.99)
 		}
 		if o.Nodes[i].Status != nil && o.Nodes[i].Status.Node == options.Node.ID() {
 			out.Node, out.Version = n.Name, n.Version
@@ -109,7 +109,9 @@ func (l *lookout) overview(ctx context.Context, since int64) *Overview {
 		out.Nodes = append(out.Nodes, row)
 	}
 	rates := writeRates(s)
-	place := func(name string) int { return slices.IndexFunc(out.Nodes, func(n Row) bool { return n.Name == name }) }
+	place := func(name string) int {
+		return slices.IndexFunc(out.Nodes, func(n NodeRow) bool { return n.Name == name })
+	}
 	for i, p := range view.Partitions {
 		if p.LastSlot < p.FirstSlot {
 			continue // it has no slots yet
@@ -118,14 +120,14 @@ func (l *lookout) overview(ctx context.Context, since int64) *Overview {
 		for _, name := range p.Copies {
 			arc.Copies = append(arc.Copies, place(name))
 		}
-		for _, c := range partitions[i].Copies {
-			arc.Lag = max(arc.Lag, c.Behind)
+		for _, c := range partitions[i].Replicas {
+			arc.Lag = max(arc.Lag, c.Lag)
 		}
 		out.Partitions = append(out.Partitions, arc)
 	}
 	slices.SortFunc(out.Partitions, func(a, b Partition) int { return a.From - b.From })
-	out.Findings = append([]doctor.Finding{}, doctor.Examine(o, l.console.program())...)
-	out.Mood, out.Sentence = say(o, partitions)
+	out.Findings = append([]doctor.Finding{}, doctor.Examine(o, l.console.commandPrefix())...)
+	out.Mood, out.Sentence = summarizeHealth(o, partitions)
 	if out.Mood == "good" && !doctor.Healthy(out.Findings) {
 		out.Mood, out.Sentence = "bad", "The cluster is available, but needs attention."
 	}
@@ -134,7 +136,7 @@ func (l *lookout) overview(ctx context.Context, since int64) *Overview {
 
 // omitUnchanged replaces Partitions with Changed if the set of partitions is the same as in before. It returns the full
 // list.
-func (o *Overview) without(before []Partition) []Partition {
+func (o *Overview) omitUnchanged(before []Partition) []Partition {
 	all := o.Partitions
 	same := func(a, b Partition) bool { return a.ID == b.ID && a.From == b.From && a.To == b.To }
 	if len(all) == 0 || !slices.EqualFunc(all, before, same) {
@@ -150,7 +152,7 @@ func (o *Overview) without(before []Partition) []Partition {
 }
 
 // summarizeHealth describes the cluster's state in a sentence, giving priority to what clients notice.
-func say(o *target.Observation, partitions []target.Partition) (mood, sentence string) {
+func summarizeHealth(o *target.Observation, partitions []target.Partition) (mood, sentence string) {
 	down, leaderless, electing := []string{}, 0, 0
 	for i := range o.Nodes {
 		if !o.Nodes[i].Up() {
@@ -160,32 +162,32 @@ func say(o *target.Observation, partitions []target.Partition) (mood, sentence s
 	for _, p := range partitions {
 		if p.Leader == nil {
 			leaderless++
-			if p.Majority() {
+			if p.HasQuorum() {
 				electing++
 			}
 		}
 	}
-	away := ""
+	downPrefix := ""
 	switch len(down) {
 	case 0:
 	case 1:
-		away = "Node " + down[0] + " is down. "
+		downPrefix = "Node " + down[0] + " is down. "
 	default:
-		away = fmt.Sprintf("%d of %d nodes are down. ", len(down), len(o.Nodes))
+		downPrefix = fmt.Sprintf("%d of %d nodes are down. ", len(down), len(o.Nodes))
 	}
 	switch {
 	case o.Record == nil:
 		return "busy", "This node is waiting to join a cluster."
 	case leaderless > 0 && electing == leaderless:
-		return "bad", fmt.Sprintf("%sFailover is in progress for %.0f%% of partitions. It usually takes about a second.", away, 100*float64(leaderless)/float64(len(partitions)))
+		return "bad", fmt.Sprintf("%sFailover is in progress for %.0f%% of partitions. It usually takes about a second.", downPrefix, 100*float64(leaderless)/float64(len(partitions)))
 	case leaderless == len(partitions):
-		return "bad", away + "All partitions are unavailable."
+		return "bad", downPrefix + "All partitions are unavailable."
 	case leaderless > 0:
-		return "bad", fmt.Sprintf("%s%.0f%% of partitions are unavailable.", away, 100*float64(leaderless)/float64(len(partitions)))
-	case away != "":
-		return "bad", away + "All keys are still available."
+		return "bad", fmt.Sprintf("%s%.0f%% of partitions are unavailable.", downPrefix, 100*float64(leaderless)/float64(len(partitions)))
+	case downPrefix != "":
+		return "bad", downPrefix + "All keys are still available."
 	}
-	if lacking := o.Lacking(""); lacking != "" {
+	if lacking := o.DegradedReason(""); lacking != "" {
 		return "busy", "All keys are available, but replication is incomplete. " + lacking + "."
 	}
 	nodes := "All " + units.Count(len(o.Nodes)) + " nodes are up"
@@ -196,8 +198,8 @@ func say(o *target.Observation, partitions []target.Partition) (mood, sentence s
 }
 
 // writeRates returns each partition's writes per second between s and the previous snapshot.
-func writeRates(s *state) map[int]float64 {
-	revisions := func(s *state) map[int]uint64 {
+func writeRates(s *snapshot) map[int]float64 {
+	revisions := func(s *snapshot) map[int]uint64 {
 		out := map[int]uint64{}
 		for i := range s.observation.Nodes {
 			if status := s.observation.Nodes[i].Status; status != nil {
@@ -209,20 +211,20 @@ func writeRates(s *state) map[int]float64 {
 		return out
 	}
 	rates := map[int]float64{}
-	if s.before == nil {
+	if s.prev == nil {
 		return rates
 	}
 	now := revisions(s)
-	for p, was := range revisions(s.before) {
+	for p, was := range revisions(s.prev) {
 		if was > 0 && now[p] > was {
-			rates[p] = float64(now[p]-was) / s.at.Sub(s.before.at).Seconds()
+			rates[p] = float64(now[p]-was) / s.at.Sub(s.prev.at).Seconds()
 		}
 	}
 	return rates
 }
 
 // mergeHistory sums the slots of all nodes that started after since.
-func together(nodes map[string][]Slot, since int64) []Moment {
+func mergeHistory(nodes map[string][]Slot, since int64) []HistoryPoint {
 	sums := map[int64]*Slot{}
 	for _, slots := range nodes {
 		for _, s := range slots {
@@ -238,16 +240,16 @@ func together(nodes map[string][]Slot, since int64) []Moment {
 			sum.Times.addAll(s.Times)
 		}
 	}
-	out := make([]Moment, 0, len(sums))
+	out := make([]HistoryPoint, 0, len(sums))
 	for _, s := range sums {
-		out = append(out, Moment{
-			At: s.At, Reads: float64(s.Reads) / slotTime.Seconds(), Writes: float64(s.Writes) / slotTime.Seconds(), Failed: float64(s.Failed) / slotTime.Seconds(),
+		out = append(out, HistoryPoint{
+			At: s.At, Reads: float64(s.Reads) / slotDuration.Seconds(), Writes: float64(s.Writes) / slotDuration.Seconds(), Failed: float64(s.Failed) / slotDuration.Seconds(),
 			P50: s.Times.quantile(0.5), P99: s.Times.quantile(0.99),
 		})
 	}
-	slices.SortFunc(out, func(a, b Moment) int { return cmp.Compare(a.At, b.At) })
+	slices.SortFunc(out, func(a, b HistoryPoint) int { return cmp.Compare(a.At, b.At) })
 	// Withhold the newest slots until they have had time to arrive from all nodes.
-	for len(out) > 0 && time.Since(time.Unix(out[len(out)-1].At, 0)) < slotTime+2*lookEvery {
+	for len(out) > 0 && time.Since(time.Unix(out[len(out)-1].At, 0)) < slotDuration+2*pollInterval {
 		out = out[:len(out)-1]
 	}
 	return out

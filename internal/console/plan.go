@@ -12,19 +12,19 @@ import (
 )
 
 // maxPlanNodes is the largest node count for which a plan can be requested.
-const mostNodes = 200
+const maxPlanNodes = 200
 
 // planResponse is the forecast for a proposed change, with its duration and the commands that apply it.
-type planned struct {
+type planResponse struct {
 	*forecast.Forecast
-	Partitions []placed `json:"partitions"`
-	Commands   []string `json:"commands"`
-	Seconds    float64  `json:"seconds"`
-	PlusData   bool     `json:"plusData,omitempty"` // see estimateDuration
+	Partitions []partitionPlacement `json:"partitions"`
+	Commands   []string             `json:"commands"`
+	Seconds    float64              `json:"seconds"`
+	PlusData   bool                 `json:"plusData,omitempty"` // see estimateDuration
 }
 
 // partitionPlacement is a partition's nodes before and after a change, as indexes in Forecast.Nodes.
-type placed struct {
+type partitionPlacement struct {
 	From   int   `json:"from"`
 	To     int   `json:"to"`
 	Before []int `json:"before"`
@@ -33,8 +33,8 @@ type placed struct {
 
 // size serves the node count and the replication factor.
 func (c *Console) size(w http.ResponseWriter, r *http.Request) {
-	o := c.look.now(r.Context()).observation
-	send(w, map[string]int{"nodes": len(o.Nodes), "copies": o.ReplicationFactor()})
+	o := c.collector.current(r.Context()).observation
+	writeJSON(w, map[string]int{"nodes": len(o.Nodes), "copies": o.ReplicationFactor()})
 }
 
 // plan serves the forecast for ?nodes= and ?copies=. It changes nothing.
@@ -43,27 +43,27 @@ func (c *Console) plan(w http.ResponseWriter, r *http.Request) {
 		n, err := strconv.Atoi(r.URL.Query().Get(name))
 		return n, err == nil && n >= 1 && n <= most
 	}
-	nodes, ok := number("nodes", mostNodes)
+	nodes, ok := number("nodes", maxPlanNodes)
 	copies, ok2 := number("copies", 7)
 	if !ok || !ok2 {
-		http.Error(w, fmt.Sprintf("the node count must be from 1 to %d, and the replication factor from 1 to 7", mostNodes), http.StatusBadRequest)
+		http.Error(w, fmt.Sprintf("the node count must be from 1 to %d, and the replication factor from 1 to 7", maxPlanNodes), http.StatusBadRequest)
 		return
 	}
-	o := c.look.now(r.Context()).observation
-	f, err := forecast.Make(seats{}, o, forecast.Wish{Nodes: nodes, ReplicationFactor: copies})
+	o := c.collector.current(r.Context()).observation
+	f, err := forecast.Compute(sequentialNames{}, o, forecast.Change{Nodes: nodes, ReplicationFactor: copies})
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
 	}
-	p := planned{Forecast: f, Partitions: placesOf(f), Commands: commandsFor(c.program(), o, f)}
-	p.Seconds, p.PlusData = c.howLong(r.Context(), o, f)
-	send(w, p)
+	p := planResponse{Forecast: f, Partitions: placementsOf(f), Commands: commandsFor(c.commandPrefix(), o, f)}
+	p.Seconds, p.PlusData = c.estimateDuration(r.Context(), o, f)
+	writeJSON(w, p)
 }
 
-func placesOf(f *forecast.Forecast) []placed {
-	out := []placed{}
-	for _, p := range f.Placed {
-		out = append(out, placed{From: p.Slots.First, To: p.Slots.End - 1, Before: p.Before, After: p.After})
+func placementsOf(f *forecast.Forecast) []partitionPlacement {
+	out := []partitionPlacement{}
+	for _, p := range f.Placements {
+		out = append(out, partitionPlacement{From: p.Slots.First, To: p.Slots.End - 1, Before: p.Before, After: p.After})
 	}
 	return out
 }
@@ -79,7 +79,7 @@ func commandsFor(program string, o *target.Observation, f *forecast.Forecast) (c
 		commands = append(commands, fmt.Sprintf("kubectl -n %s scale %s --replicas=%d", o.Namespace, o.Object, f.NodesAfter))
 	}
 	if o.Object == "" {
-		commands = append(commands, nodeByNode(program, f)...)
+		commands = append(commands, nodeCommands(program, f)...)
 	}
 	if f.CopiesAfter > f.CopiesBefore {
 		commands = append(commands, copies)
@@ -88,7 +88,7 @@ func commandsFor(program string, o *target.Observation, f *forecast.Forecast) (c
 }
 
 // nodeCommands returns the commands that add and remove nodes: one per node, or a shell loop if there are many.
-func nodeByNode(program string, f *forecast.Forecast) (commands []string) {
+func nodeCommands(program string, f *forecast.Forecast) (commands []string) {
 	const many = 4
 	added, gone := 0, []string{}
 	for _, n := range f.Nodes {
@@ -114,9 +114,9 @@ func nodeByNode(program string, f *forecast.Forecast) (commands []string) {
 
 // sequentialNames predicts node names without access to the deployment: a new node gets the next number, and the last
 // node is removed first.
-type seats struct{ target.Target }
+type sequentialNames struct{ target.Target }
 
-func (seats) NextName(o *target.Observation) string {
+func (sequentialNames) NextName(o *target.Observation) string {
 	stem, n := "n", 0
 	for i := range o.Nodes {
 		name := o.Nodes[i].Name
@@ -131,7 +131,7 @@ func (seats) NextName(o *target.Observation) string {
 	return stem + strconv.Itoa(n+1)
 }
 
-func (seats) LastToGo(o *target.Observation) string {
+func (sequentialNames) NextToRemove(o *target.Observation) string {
 	for i := len(o.Nodes) - 1; i >= 0; i-- {
 		if !o.Nodes[i].Leaving {
 			return o.Nodes[i].Name

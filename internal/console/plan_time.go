@@ -12,28 +12,28 @@ import (
 
 // TransferStats is the amount of partition data that a node has received, and the sum of the durations of those
 // transfers.
-type Copied struct {
+type TransferStats struct {
 	Bytes   uint64  `json:"bytes"`
 	Seconds float64 `json:"seconds"`
 }
 
 const (
 	// moveOverhead is the duration of a move without data, which takes several rounds of consensus.
-	stepTime = 250 * time.Millisecond
+	moveOverhead = 250 * time.Millisecond
 	// minSampleBytes is the least amount of data that gives a meaningful transfer rate. Less than that is copied within
 	// moveOverhead.
-	enoughToTell = 64 << 20
+	minSampleBytes = 64 << 20
 )
 
 // estimateDuration estimates how long the moves of a plan take. plusData is true if the estimate excludes copying the
 // data, because the nodes have not transferred enough yet to know the rate.
-func (c *Console) howLong(ctx context.Context, o *target.Observation, f *forecast.Forecast) (seconds float64, plusData bool) {
-	seconds = float64(f.Moves) * stepTime.Seconds()
-	if f.Bytes < enoughToTell {
+func (c *Console) estimateDuration(ctx context.Context, o *target.Observation, f *forecast.Forecast) (seconds float64, plusData bool) {
+	seconds = float64(f.Moves) * moveOverhead.Seconds()
+	if f.Bytes < minSampleBytes {
 		return seconds, false
 	}
-	sum := Copied{}
-	reports, _ := c.look.answers(ctx, url.Values{"part": {partCopied}})
+	sum := TransferStats{}
+	reports, _ := c.collector.gather(ctx, url.Values{"part": {partCopied}})
 	for _, r := range reports {
 		if r.Copied != nil {
 			sum.Bytes, sum.Seconds = sum.Bytes+r.Copied.Bytes, sum.Seconds+r.Copied.Seconds
@@ -43,15 +43,15 @@ func (c *Console) howLong(ctx context.Context, o *target.Observation, f *forecas
 	if o.Record != nil && o.Record.Map != nil {
 		limit = float64(o.Record.Map.Settings.SnapshotBytesPerSecond) * float64(len(reports))
 	}
-	pace := 0.0
-	if sum.Bytes >= enoughToTell && sum.Seconds > 0 {
-		pace = float64(sum.Bytes) / sum.Seconds * float64(min(f.Moves, coordinator.DefaultMaxConcurrentMoves))
+	rate := 0.0
+	if sum.Bytes >= minSampleBytes && sum.Seconds > 0 {
+		rate = float64(sum.Bytes) / sum.Seconds * float64(min(f.Moves, coordinator.DefaultMaxConcurrentMoves))
 	}
 	switch {
-	case pace == 0 && limit == 0:
+	case rate == 0 && limit == 0:
 		return seconds, true
-	case pace == 0 || limit > 0 && limit < pace:
-		pace = limit
+	case rate == 0 || limit > 0 && limit < rate:
+		rate = limit
 	}
-	return max(seconds, float64(f.Bytes)/pace), false
+	return max(seconds, float64(f.Bytes)/rate), false
 }

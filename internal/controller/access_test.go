@@ -15,8 +15,8 @@ import (
 )
 
 var _ = Describe("Access to a KVCluster", func() {
-	var b *bench
-	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
+	var b *testEnv
+	BeforeEach(func(ctx context.Context) { b = newTestEnv(ctx) })
 
 	mode := func(ctx context.Context) func() v1alpha1.AccessMode {
 		return func() v1alpha1.AccessMode { return b.get(ctx).Status.Access.Mode }
@@ -35,12 +35,12 @@ var _ = Describe("Access to a KVCluster", func() {
 			s.Data, s.StringData = nil, content
 			return api.Update(ctx, s)
 		}).Should(Succeed())
-		b.later(ctx, secretTrust)
+		b.advanceClock(ctx, secretCacheTTL)
 	}
 
 	It("needs the password that the operator made, from the first moment", func(ctx context.Context) {
 		b.create(ctx, `{access: {}}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Expect(mode(ctx)()).To(Equal(v1alpha1.AccessRequired), "who waited for Available can log in")
 		Expect(b.pod(ctx, 0).Spec.Containers[0].Args).To(ContainElement("--require-login"))
 		made := secret(ctx, "demo-access").Data
@@ -55,7 +55,7 @@ var _ = Describe("Access to a KVCluster", func() {
 		changed(ctx, "demo-access", map[string]string{"password": next + "\n", "previousPassword": string(made["password"])})
 		Eventually(func() bool { return b.kube.login("default", next) }).Should(BeTrue())
 		Expect(b.kube.login("default", string(made["password"]))).To(BeTrue())
-		Expect(b.seen.all()).To(ContainElement("LineBreakIgnored"))
+		Expect(b.events.allReasons()).To(ContainElement("LineBreakIgnored"))
 		Eventually(func() string { return string(secret(ctx, "demo-access").Data["uri"]) }).Should(ContainSubstring(":" + next + "@"))
 		changed(ctx, "demo-access", map[string]string{"password": next})
 		Eventually(func() bool { return b.kube.login("default", string(made["password"])) }).Should(BeFalse())
@@ -63,20 +63,20 @@ var _ = Describe("Access to a KVCluster", func() {
 
 		By("one that is too short")
 		changed(ctx, "demo-access", map[string]string{"password": "secret"})
-		message := b.says(ctx, v1alpha1.ConditionDegraded, "True CredentialsUnusable")
+		message := b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CredentialsUnusable")
 		Expect(message).To(ContainSubstring("password in Secret demo-access has 6 characters: it must have at least 16"))
 		Expect(b.kube.login("default", next)).To(BeTrue(), "what was in force stays so")
 		changed(ctx, "demo-access", map[string]string{"password": next})
 
 		By("and back, without a word to the pods")
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access.Mode = v1alpha1.AccessOptional })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access.Mode = v1alpha1.AccessOptional })
 		Eventually(mode(ctx)).Should(Equal(v1alpha1.AccessOptional))
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = nil })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = nil })
 		Eventually(mode(ctx)).Should(Equal(v1alpha1.AccessOpen))
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Expect(b.pods(ctx)).To(Equal(before))
-		Expect(b.seen.alarms()).To(HaveEach(ContainSubstring("CredentialsUnusable")))
-		for _, text := range b.seen.notes {
+		Expect(b.events.allWarnings()).To(HaveEach(ContainSubstring("CredentialsUnusable")))
+		for _, text := range b.events.notes {
 			Expect(text).NotTo(Or(ContainSubstring(next), ContainSubstring(string(made["password"]))), "events are for everybody")
 		}
 	})
@@ -96,7 +96,7 @@ var _ = Describe("Access to a KVCluster", func() {
 		}
 		Eventually(ready).Should(Equal("False NoSuchCluster: KVCluster demo not found in namespace " + b.ns))
 		b.create(ctx, `{access: {}}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Eventually(ready).Should(HavePrefix("True InForce"))
 		Expect(checkout.Status.Revision).To(BeNumerically(">", 0))
 		password := string(secret(ctx, "checkout-kv").Data["password"])
@@ -129,7 +129,7 @@ var _ = Describe("Access to a KVCluster", func() {
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
 		Expect(api.Delete(ctx, last)).To(Succeed())
 		Eventually(func() error { return api.Get(ctx, client.ObjectKeyFromObject(last), last) }).ShouldNot(Succeed())
-		b.gone(ctx)
+		b.waitDeleted(ctx)
 	})
 
 	It("comes to a running cluster step by step", func(ctx context.Context) {
@@ -137,18 +137,21 @@ var _ = Describe("Access to a KVCluster", func() {
 		b.stopOperator()
 		b.startOperator()
 		b.create(ctx, "")
-		b.settles(ctx)
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessOptional} })
-		Eventually(func() string { b.later(ctx, podGrace); return verdictOf(b.get(ctx), v1alpha1.ConditionDegraded) }).
+		b.waitConverged(ctx)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessOptional} })
+		Eventually(func() string {
+			b.advanceClock(ctx, podGrace)
+			return conditionSummary(b.get(ctx), v1alpha1.ConditionDegraded)
+		}).
 			WithPolling(200 * time.Millisecond).Should(Equal("True ImageTooOld"))
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True ImageTooOld")).To(ContainSubstring("all clients are still served: set spec.image to a newer image"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True ImageTooOld")).To(ContainSubstring("all clients are still served: set spec.image to a newer image"))
 		Expect(mode(ctx)()).To(Equal(v1alpha1.AccessOpen))
 
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })
 		Eventually(mode(ctx)).Should(Equal(v1alpha1.AccessOptional))
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		pods := b.pods(ctx)
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access.Mode = v1alpha1.AccessRequired })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access.Mode = v1alpha1.AccessRequired })
 		Eventually(mode(ctx)).Should(Equal(v1alpha1.AccessRequired))
 		Consistently(func() any { return b.pods(ctx) }, time.Second, 100*time.Millisecond).Should(Equal(pods), "the nodes know their users")
 		Expect(b.kube.login("default", string(secret(ctx, "demo-access").Data["password"]))).To(BeTrue())

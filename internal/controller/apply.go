@@ -41,9 +41,9 @@ func newApplier(c client.Client, reader client.Reader) *applier {
 }
 
 // notOwnedError reports that an object with the required name exists but has another owner.
-type errNotOurs struct{ kind, name, owner string }
+type notOwnedError struct{ kind, name, owner string }
 
-func (e *errNotOurs) Error() string {
+func (e *notOwnedError) Error() string {
 	return fmt.Sprintf("%s %s already exists and belongs to %s: delete or rename it, or give the KVCluster another name", e.kind, e.name, e.owner)
 }
 
@@ -62,7 +62,7 @@ func (a *applier) apply(ctx context.Context, owner types.UID, live client.Object
 	if err := json.Unmarshal(raw, &u.Object); err != nil {
 		return false, fmt.Errorf("decode %T: %w", config, err)
 	}
-	before, err := a.refuseForeign(ctx, owner, u)
+	before, err := a.checkOwnership(ctx, owner, u)
 	if err != nil {
 		return false, err
 	}
@@ -85,7 +85,7 @@ func (a *applier) upToDate(live client.Object, wanted [sha256.Size]byte) bool {
 
 // checkOwnership returns the object's resource version, or "" if it does not exist, and fails if it has another owner.
 // It bypasses the cache, which holds only the operator's own objects.
-func (a *applier) refuseForeign(ctx context.Context, owner types.UID, wanted *unstructured.Unstructured) (string, error) {
+func (a *applier) checkOwnership(ctx context.Context, owner types.UID, wanted *unstructured.Unstructured) (string, error) {
 	live := &metav1.PartialObjectMetadata{}
 	live.SetGroupVersionKind(wanted.GroupVersionKind())
 	err := a.reader.Get(ctx, client.ObjectKeyFromObject(wanted), live)
@@ -97,9 +97,9 @@ func (a *applier) refuseForeign(ctx context.Context, owner types.UID, wanted *un
 	}
 	name := wanted.GetKind() + " " + wanted.GetName()
 	if ref := metav1.GetControllerOf(live); ref != nil && ref.UID != owner {
-		return "", &errNotOurs{wanted.GetKind(), wanted.GetName(), ref.Kind + " " + ref.Name}
+		return "", &notOwnedError{wanted.GetKind(), wanted.GetName(), ref.Kind + " " + ref.Name}
 	} else if ref == nil && !hasLabels(live, wanted.GetLabels()) {
-		return "", &errNotOurs{wanted.GetKind(), wanted.GetName(), "another owner"}
+		return "", &notOwnedError{wanted.GetKind(), wanted.GetName(), "another owner"}
 	}
 	if live.GetDeletionTimestamp() != nil {
 		return "", fmt.Errorf("%s is being deleted and will be recreated afterwards", name)

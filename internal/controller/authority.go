@@ -21,23 +21,23 @@ import (
 // Certificate lifetimes, and how long before expiry certificates are renewed. A cluster tolerates an operator outage as
 // long as the remaining lifetime of its node certificate.
 const (
-	nodeLife, nodeRenewal         = 365 * day, 120 * day
-	operatorLife, operatorRenewal = day, day / 2
-	authorityRenewal              = 2 * 365 * day
-	expiryWarning                 = 30 * day
+	nodeCertLifetime, nodeCertRenewBefore         = 365 * day, 120 * day
+	operatorCertLifetime, operatorCertRenewBefore = day, day / 2
+	caRenewBefore                                 = 2 * 365 * day
+	expiryWarning                                 = 30 * day
 
 	day = 24 * time.Hour
 )
 
 // certBundle is the data of a TLS Secret: a certificate, its key and the trusted CAs.
-type sealed map[string][]byte
+type certBundle map[string][]byte
 
-func (s sealed) identity() (*pki.Identity, error) {
+func (s certBundle) identity() (*pki.Identity, error) {
 	return pki.ReadIdentity(s[corev1.TLSCertKey], s[corev1.TLSPrivateKeyKey], s[objects.ClientCAKey])
 }
 
 // trusts reports whether the CAs of s accept the certificate of other as a node certificate, ignoring expiry.
-func (s sealed) trusts(other sealed, name pki.Name) bool {
+func (s certBundle) trusts(other certBundle, name pki.Name) bool {
 	mixed := maps.Clone(other)
 	mixed[objects.ClientCAKey] = s[objects.ClientCAKey]
 	i, err := mixed.identity()
@@ -45,16 +45,16 @@ func (s sealed) trusts(other sealed, name pki.Name) bool {
 		return false
 	}
 	err = i.Check(name, pki.RoleNode, time.Now())
-	return err == nil || errors.As(err, new(*pki.OutOfTime))
+	return err == nil || errors.As(err, new(*pki.ValidityError))
 }
 
 // signer issues the certificates of one KVCluster.
 type signer struct {
-	authority *pki.Authority
-	cert      []byte // CA certificate, PEM-encoded
-	print     string // of the CA, as nodes report it
-	name      pki.Name
-	now       time.Time
+	authority   *pki.Authority
+	cert        []byte // CA certificate, PEM-encoded
+	fingerprint string // of the CA, as nodes report it
+	name        pki.Name
+	now         time.Time
 }
 
 func newSigner(certPEM, keyPEM []byte, name pki.Name, now time.Time) (*signer, error) {
@@ -66,7 +66,7 @@ func newSigner(certPEM, keyPEM []byte, name pki.Name, now time.Time) (*signer, e
 	if err != nil {
 		return nil, err
 	}
-	return &signer{authority: a, cert: cert, print: fingerprint(cert), name: name, now: now}, nil
+	return &signer{authority: a, cert: cert, fingerprint: fingerprint(cert), name: name, now: now}, nil
 }
 
 // fingerprint returns the SHA-256 fingerprint of the first certificate in certPEM.
@@ -80,14 +80,14 @@ func fingerprint(certPEM []byte) string {
 }
 
 // issue issues a certificate and combines it with the trusted CAs in bundle.
-func (s *signer) issue(role pki.Role, life time.Duration, bundle []byte) (sealed, error) {
+func (s *signer) issue(role pki.Role, life time.Duration, bundle []byte) (certBundle, error) {
 	cert, key, err := s.authority.Issue(role, s.name, life, s.now)
-	return sealed{corev1.TLSCertKey: cert, corev1.TLSPrivateKeyKey: key, objects.ClientCAKey: bundle}, err
+	return certBundle{corev1.TLSCertKey: cert, corev1.TLSPrivateKeyKey: key, objects.ClientCAKey: bundle}, err
 }
 
 // issued parses a certificate and reports whether this CA issued it for role. The certificate may have expired.
-func (s *signer) made(has sealed, role pki.Role) (i *pki.Identity, ours bool) {
-	only := maps.Clone(has)
+func (s *signer) issued(current certBundle, role pki.Role) (i *pki.Identity, ours bool) {
+	only := maps.Clone(current)
 	if only == nil {
 		return nil, false
 	}
@@ -97,12 +97,12 @@ func (s *signer) made(has sealed, role pki.Role) (i *pki.Identity, ours bool) {
 		return nil, false
 	}
 	err = i.Check(s.name, role, s.now)
-	return i, err == nil || errors.As(err, new(*pki.OutOfTime))
+	return i, err == nil || errors.As(err, new(*pki.ValidityError))
 }
 
 // needsRenewal reports whether a certificate is close enough to expiry to be renewed. If the CA's own expiry caps its
 // lifetime, it is not renewed to gain only a few hours.
-func (s *signer) worn(i *pki.Identity, life, renewal time.Duration) bool {
+func (s *signer) needsRenewal(i *pki.Identity, life, renewal time.Duration) bool {
 	next := s.now.Add(life)
 	if next.After(s.authority.Expires()) {
 		next = s.authority.Expires()
@@ -116,74 +116,74 @@ func (s *signer) worn(i *pki.Identity, life, renewal time.Duration) bool {
 //	trust both CAs -> use a certificate from the new CA -> drop the old CA
 //
 // The kubelet updates the mounted files, so no restart is needed.
-func (s *signer) forNodes(has sealed, all shown) (sealed, error) {
-	i, ours := s.made(has, pki.RoleNode)
+func (s *signer) nextNodeCert(current certBundle, reports tlsReports) (certBundle, error) {
+	i, ours := s.issued(current, pki.RoleNode)
 	if i == nil {
-		return s.issue(pki.RoleNode, nodeLife, s.cert)
+		return s.issue(pki.RoleNode, nodeCertLifetime, s.cert)
 	}
-	bundle := has[objects.ClientCAKey]
-	with := func(bundle []byte) sealed {
-		next := maps.Clone(has)
+	bundle := current[objects.ClientCAKey]
+	with := func(bundle []byte) certBundle {
+		next := maps.Clone(current)
 		next[objects.ClientCAKey] = bundle
 		return next
 	}
 	switch {
 	case !bytes.Contains(bundle, s.cert):
 		return with(append(bytes.Clone(s.cert), bundle...)), nil
-	case !ours && s.now.Before(i.Expires()) && !all.trust(s.print):
-		return has, nil
-	case !ours || s.worn(i, nodeLife, nodeRenewal):
-		return s.issue(pki.RoleNode, nodeLife, bundle)
-	case !bytes.Equal(bundle, s.cert) && all.show(i):
+	case !ours && s.now.Before(i.Expires()) && !reports.allTrust(s.fingerprint):
+		return current, nil
+	case !ours || s.needsRenewal(i, nodeCertLifetime, nodeCertRenewBefore):
+		return s.issue(pki.RoleNode, nodeCertLifetime, bundle)
+	case !bytes.Equal(bundle, s.cert) && reports.allUse(i):
 		return with(s.cert), nil
 	}
-	return has, nil
+	return current, nil
 }
 
 // nextClientCert returns the next certificate bundle for a client of the peer port that is not a node: the operator or
 // a viewer.
-func (s *signer) forLooking(has sealed, role pki.Role, life, renewal time.Duration, bundle []byte, all shown) (sealed, error) {
-	i, ours := s.made(has, role)
-	if i == nil || ours && s.worn(i, life, renewal) || !ours && (all.trust(s.print) || !s.now.Before(i.Expires())) {
+func (s *signer) nextClientCert(current certBundle, role pki.Role, life, renewal time.Duration, bundle []byte, reports tlsReports) (certBundle, error) {
+	i, ours := s.issued(current, role)
+	if i == nil || ours && s.needsRenewal(i, life, renewal) || !ours && (reports.allTrust(s.fingerprint) || !s.now.Before(i.Expires())) {
 		return s.issue(role, life, bundle)
 	}
-	if !bytes.Equal(has[objects.ClientCAKey], bundle) {
-		has = maps.Clone(has)
-		has[objects.ClientCAKey] = bundle
+	if !bytes.Equal(current[objects.ClientCAKey], bundle) {
+		current = maps.Clone(current)
+		current[objects.ClientCAKey] = bundle
 	}
-	return has, nil
+	return current, nil
 }
 
 // tlsReports holds the TLS state reported by the nodes.
-type shown struct {
+type tlsReports struct {
 	pods  int // number of reports expected
 	nodes []cluster.PeerTLSStatus
 }
 
 // allTrust reports whether every node trusts the CA with the given fingerprint.
-func (s shown) trust(print string) bool {
-	return len(s.nodes) >= s.pods && !slices.ContainsFunc(s.nodes, func(n cluster.PeerTLSStatus) bool { return !slices.Contains(n.Authorities, print) })
+func (s tlsReports) allTrust(caFingerprint string) bool {
+	return len(s.nodes) >= s.pods && !slices.ContainsFunc(s.nodes, func(n cluster.PeerTLSStatus) bool { return !slices.Contains(n.Authorities, caFingerprint) })
 }
 
 // allUse reports whether every node uses the given certificate.
-func (s shown) show(i *pki.Identity) bool {
+func (s tlsReports) allUse(i *pki.Identity) bool {
 	ends := cluster.MillisOf(i.Expires())
 	return len(s.nodes) >= s.pods && !slices.ContainsFunc(s.nodes, func(n cluster.PeerTLSStatus) bool { return n.Expires != ends })
 }
 
 // parseUserCert parses and validates a user-provided Secret. It returns a finding if the certificate is unusable.
-func readSealed(secret string, has sealed, name pki.Name, role pki.Role, now time.Time) (*pki.Identity, error) {
+func parseUserCert(secret string, data certBundle, name pki.Name, role pki.Role, now time.Time) (*pki.Identity, error) {
 	for _, key := range []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey, objects.ClientCAKey} {
-		if len(has[key]) == 0 {
-			return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("Secret %s has no %s: spec.peerTLS requires tls.crt, tls.key and ca.crt", secret, key)}
+		if len(data[key]) == 0 {
+			return nil, finding{reasonCertificateUnusable, fmt.Sprintf("Secret %s has no %s: spec.peerTLS requires tls.crt, tls.key and ca.crt", secret, key)}
 		}
 	}
-	i, err := has.identity()
+	i, err := data.identity()
 	if err == nil {
 		err = i.Check(name, role, now)
 	}
 	if err != nil {
-		return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("Secret %s cannot be used: %v", secret, err)}
+		return nil, finding{reasonCertificateUnusable, fmt.Sprintf("Secret %s cannot be used: %v", secret, err)}
 	}
 	return i, nil
 }

@@ -27,10 +27,10 @@ func newTestSigner(t *testing.T, now time.Time) *signer {
 }
 
 // reportsFor returns the reports of three nodes: two that have loaded current, and one that has loaded lagging.
-func show(t *testing.T, has, late sealed) shown {
+func reportsFor(t *testing.T, current, lagging certBundle) tlsReports {
 	t.Helper()
-	out := shown{pods: 3}
-	for _, files := range []sealed{has, has, late} {
+	out := tlsReports{pods: 3}
+	for _, files := range []certBundle{current, current, lagging} {
 		i, err := files.identity()
 		require.NoError(t, err)
 		out.nodes = append(out.nodes, cluster.PeerTLSStatus{Expires: cluster.MillisOf(i.Expires()), Authorities: i.Authorities()})
@@ -38,15 +38,15 @@ func show(t *testing.T, has, late sealed) shown {
 	return out
 }
 
-func TestANewAuthorityTakesItsPlaceWhenAllNodesTrustIt(t *testing.T) {
+func TestCARotationWaitsForAllNodes(t *testing.T) {
 	now := time.Now()
 	old, next := newTestSigner(t, now), newTestSigner(t, now)
 	next.now = now.Add(time.Hour)
-	first, err := old.forNodes(nil, shown{pods: 3})
+	first, err := old.nextNodeCert(nil, tlsReports{pods: 3})
 	require.NoError(t, err)
-	step := func(has, late sealed) sealed {
+	step := func(has, late certBundle) certBundle {
 		t.Helper()
-		out, err := next.forNodes(has, show(t, has, late))
+		out, err := next.nextNodeCert(has, reportsFor(t, has, late))
 		require.NoError(t, err)
 		return out
 	}
@@ -64,37 +64,37 @@ func TestANewAuthorityTakesItsPlaceWhenAllNodesTrustIt(t *testing.T) {
 	require.Equal(t, alone, step(alone, alone), "then there is nothing to do")
 }
 
-func TestCertificatesAreRenewedInTimeAndNotAllTheTime(t *testing.T) {
+func TestNodeCertRenewalSchedule(t *testing.T) {
 	s := newTestSigner(t, time.Now())
-	has, err := s.forNodes(nil, shown{})
+	has, err := s.nextNodeCert(nil, tlsReports{})
 	require.NoError(t, err)
-	renewals, looks := 0, 0
+	renewals, checks := 0, 0
 	for end := s.authority.Expires(); s.now.Before(end); s.now = s.now.Add(3 * day) {
-		next, err := s.forNodes(has, shown{pods: 3}) // renewal needs no reports from the nodes
+		next, err := s.nextNodeCert(has, tlsReports{pods: 3}) // renewal needs no reports from the nodes
 		require.NoError(t, err)
 		if string(next[corev1.TLSCertKey]) != string(has[corev1.TLSCertKey]) {
 			renewals++
 		}
 		i, err := next.identity()
 		require.NoError(t, err)
-		require.True(t, i.Expires().Sub(s.now) > nodeRenewal || i.Expires().Sub(s.now) > s.authority.Expires().Sub(s.now)-day/2, "at %s", s.now)
+		require.True(t, i.Expires().Sub(s.now) > nodeCertRenewBefore || i.Expires().Sub(s.now) > s.authority.Expires().Sub(s.now)-day/2, "at %s", s.now)
 		has = next
-		looks++
+		checks++
 	}
-	require.Greater(t, looks, 1000)
+	require.Greater(t, checks, 1000)
 	require.Less(t, renewals, 30)
 
 	late := newTestSigner(t, time.Now())
-	has, err = late.forNodes(nil, shown{})
+	has, err = late.nextNodeCert(nil, tlsReports{})
 	require.NoError(t, err)
-	late.now = late.now.Add(2 * nodeLife)
-	next, err := late.forNodes(has, shown{pods: 3})
+	late.now = late.now.Add(2 * nodeCertLifetime)
+	next, err := late.nextNodeCert(has, tlsReports{pods: 3})
 	require.NoError(t, err)
 	require.NotEqual(t, has, next, "the operator was away for too long, and reaches no node: it heals all the same")
 }
 
-func TestPasswordsBecomeHashes(t *testing.T) {
-	long := strings.Repeat("p", leastPassword)
+func TestPasswordRules(t *testing.T) {
+	long := strings.Repeat("p", minPasswordLength)
 	for name, c := range map[string]struct {
 		data      map[string]string
 		rules     int
@@ -115,7 +115,7 @@ func TestPasswordsBecomeHashes(t *testing.T) {
 			for k, v := range c.data {
 				secret.Data[k] = []byte(v)
 			}
-			rules, lineBreak, err := hashes(secret)
+			rules, trailingNewline, err := passwordRules(secret)
 			if c.problem != "" {
 				require.ErrorContains(t, err, c.problem)
 				require.NotContains(t, err.Error(), "geheim")
@@ -123,7 +123,7 @@ func TestPasswordsBecomeHashes(t *testing.T) {
 			}
 			require.NoError(t, err)
 			require.Len(t, rules, c.rules)
-			require.Equal(t, c.lineBreak, lineBreak)
+			require.Equal(t, c.lineBreak, trailingNewline)
 			for _, r := range rules {
 				require.Len(t, r, 65)
 				require.True(t, strings.HasPrefix(r, "#"))

@@ -19,8 +19,8 @@ import (
 )
 
 var _ = Describe("Backups of a KVCluster", func() {
-	var b *bench
-	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
+	var b *testEnv
+	BeforeEach(func(ctx context.Context) { b = newTestEnv(ctx) })
 
 	// kvbackups polls the Ready condition of each KVBackup in the namespace.
 	kvbackups := func(ctx context.Context) func() map[string]string {
@@ -46,22 +46,22 @@ var _ = Describe("Backups of a KVCluster", func() {
 		Expect(api.Create(ctx, asked("early"))).To(Succeed())
 		Eventually(kvbackups(ctx)).Should(Equal(map[string]string{"early": "False NoSuchCluster"}))
 		b.create(ctx, spec)
-		Expect(b.says(ctx, v1alpha1.ConditionBackedUp, "False CredentialsUnusable")).To(ContainSubstring("Secret bucket not found"))
-		id := b.settles(ctx).Status.ClusterID
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionBackedUp, "False CredentialsUnusable")).To(ContainSubstring("Secret bucket not found"))
+		id := b.waitConverged(ctx).Status.ClusterID
 		pods := b.pods(ctx)
 		Expect(environment(b.pod(ctx, 0))).To(HaveKeyWithValue("RINGKV_BACKUP_CREDENTIALS", "/backup-credentials"))
 		Expect(api.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "bucket"}})).To(Succeed())
 		Eventually(kvbackups(ctx)).Should(Equal(map[string]string{"early": "False Running"}))
-		b.kube.inside(func(k *fakeKube) {
+		b.kube.withNodeState(func(k *fakeKube) {
 			Expect(k.maps["demo-0"].Backups).To(Equal(cluster.Backups{
-				Place: cluster.BackupPlace{URL: "s3://acme/shop"}, Schedule: "0 3 * * *", KeepDays: 14, KeepAtLeast: 3, Verify: cluster.VerifyWeekly, LogSeconds: 10,
+				Place: cluster.BackupDestination{URL: "s3://acme/shop"}, Schedule: "0 3 * * *", KeepDays: 14, KeepAtLeast: 3, Verify: cluster.VerifyWeekly, LogSeconds: 10,
 				Identity: cluster.Identity{Namespace: b.ns, Name: "demo"}, Spec: objects.RecordedSettings(&b.get(ctx).Spec),
 			}))
 		})
-		b.kube.place(func(p *fakeBackups) { p.whole(id, "early") })
+		b.kube.withBackups(func(p *fakeBackups) { p.addComplete(id, "early") })
 		Eventually(kvbackups(ctx)).Should(Equal(map[string]string{"early": "True Restorable"}))
-		b.later(ctx, secretTrust)
-		b.says(ctx, v1alpha1.ConditionBackedUp, "True Restorable")
+		b.advanceClock(ctx, secretCacheTTL)
+		b.waitCondition(ctx, v1alpha1.ConditionBackedUp, "True Restorable")
 		Expect(b.get(ctx).Status.Backup.Last).NotTo(BeNil())
 		Expect(b.pods(ctx)).To(Equal(pods), "a Secret that comes late restarts nothing")
 
@@ -75,11 +75,11 @@ var _ = Describe("Backups of a KVCluster", func() {
 		}).Should(Succeed())
 
 		By("one that the schedule made, and one that somebody deletes in the place")
-		b.kube.place(func(p *fakeBackups) { p.whole(id, "Night_1") })
-		b.later(ctx, time.Minute)
+		b.kube.withBackups(func(p *fakeBackups) { p.addComplete(id, "Night_1") })
+		b.advanceClock(ctx, time.Minute)
 		Eventually(kvbackups(ctx)).Should(And(HaveLen(2), HaveKeyWithValue(HavePrefix("demo.night-1-"), "True Restorable")))
-		b.kube.place(func(p *fakeBackups) { p.made = p.made[1:] })
-		b.later(ctx, time.Minute)
+		b.kube.withBackups(func(p *fakeBackups) { p.backups = p.backups[1:] })
+		b.advanceClock(ctx, time.Minute)
 		Eventually(kvbackups(ctx)).Should(And(HaveLen(1), HaveKey(HavePrefix("demo.night"))))
 
 		// deleteAll forces the deletion, because the last backup would otherwise be kept.
@@ -92,38 +92,38 @@ var _ = Describe("Backups of a KVCluster", func() {
 		}
 
 		By("a place that cannot be reached")
-		b.kube.place(func(p *fakeBackups) {
+		b.kube.withBackups(func(p *fakeBackups) {
 			p.problem = &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "s3.example does not answer"}
 		})
-		b.later(ctx, time.Minute)
-		Expect(b.says(ctx, v1alpha1.ConditionBackedUp, "False BucketUnreachable")).To(HavePrefix("s3.example does not answer"))
-		Expect(verdictOf(b.get(ctx), v1alpha1.ConditionDegraded)).To(Equal("False AsExpected"), "the cluster serves")
+		b.advanceClock(ctx, time.Minute)
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionBackedUp, "False BucketUnreachable")).To(HavePrefix("s3.example does not answer"))
+		Expect(conditionSummary(b.get(ctx), v1alpha1.ConditionDegraded)).To(Equal("False AsExpected"), "the cluster serves")
 		deleteAll()
-		Eventually(func() any { b.later(ctx, time.Minute); return kvbackups(ctx)() }).Should(BeEmpty(), "it does not hang")
-		Expect(b.seen.all()).To(ContainElement("BackupKept"))
-		Consistently(func() any { b.later(ctx, time.Minute); return kvbackups(ctx)() }, "1s", "100ms").Should(BeEmpty(), "nobody knows that it is still there")
+		Eventually(func() any { b.advanceClock(ctx, time.Minute); return kvbackups(ctx)() }).Should(BeEmpty(), "it does not hang")
+		Expect(b.events.allReasons()).To(ContainElement("BackupKept"))
+		Consistently(func() any { b.advanceClock(ctx, time.Minute); return kvbackups(ctx)() }, "1s", "100ms").Should(BeEmpty(), "nobody knows that it is still there")
 
 		By("the place is back")
-		b.kube.place(func(p *fakeBackups) { p.problem = nil })
-		b.later(ctx, time.Minute)
+		b.kube.withBackups(func(p *fakeBackups) { p.problem = nil })
+		b.advanceClock(ctx, time.Minute)
 		Eventually(kvbackups(ctx)).Should(HaveLen(1), "what could not be deleted shows again")
 		deleteAll()
 		Eventually(kvbackups(ctx)).Should(BeEmpty())
-		b.kube.place(func(p *fakeBackups) { Expect(p.made).To(BeEmpty()) })
+		b.kube.withBackups(func(p *fakeBackups) { Expect(p.backups).To(BeEmpty()) })
 	})
 
 	It("outlive their KVCluster and their namespace, with one more before the volumes go", func(ctx context.Context) {
-		b.loses = true
+		b.allowDataLoss = true
 		b.create(ctx, `{backup: {url: "s3://acme/shop", final: true}, storage: {whenDeleted: Delete}}`)
-		id := b.settles(ctx).Status.ClusterID
-		b.kube.place(func(p *fakeBackups) { p.whole(id, "night") })
-		b.later(ctx, time.Minute)
+		id := b.waitConverged(ctx).Status.ClusterID
+		b.kube.withBackups(func(p *fakeBackups) { p.addComplete(id, "night") })
+		b.advanceClock(ctx, time.Minute)
 		Eventually(kvbackups(ctx)).Should(HaveKeyWithValue("demo.night", "True Restorable"))
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
 		Eventually(time.Now).Should(BeTemporally(">", b.get(ctx).DeletionTimestamp.Add(time.Second)))
 		var last string
 		Eventually(func() string {
-			b.kube.place(func(p *fakeBackups) {
+			b.kube.withBackups(func(p *fakeBackups) {
 				if p.running != nil {
 					last = p.running.Name
 				}
@@ -131,8 +131,8 @@ var _ = Describe("Backups of a KVCluster", func() {
 			return last
 		}).ShouldNot(BeEmpty())
 		Expect(b.pods(ctx)).To(HaveLen(3))
-		b.kube.place(func(p *fakeBackups) { p.whole(id, last) })
-		b.gone(ctx)
+		b.kube.withBackups(func(p *fakeBackups) { p.addComplete(id, last) })
+		b.waitDeleted(ctx)
 		Eventually(func() []string { return b.claims(ctx) }).Should(BeEmpty())
 		Expect(kvbackups(ctx)()).To(Equal(map[string]string{"demo.night": "True Restorable", "demo." + last: "True Restorable"}))
 		var left v1alpha1.KVBackupList
@@ -144,33 +144,33 @@ var _ = Describe("Backups of a KVCluster", func() {
 			}).Should(BeEmpty(), "without its KVCluster it holds nothing up")
 			Expect(api.Delete(ctx, &i)).To(Succeed())
 		}
-		b.kube.place(func(p *fakeBackups) { Expect(p.names()).To(Equal([]string{"night", last})) })
+		b.kube.withBackups(func(p *fakeBackups) { Expect(p.names()).To(Equal([]string{"night", last})) })
 
 		By("a cluster that goes with its namespace")
 		b.collectGarbage(ctx)
 		b.create(ctx, `{backup: {url: "s3://acme/shop", final: true}, storage: {whenDeleted: Delete}}`)
-		id = b.settles(ctx).Status.ClusterID
-		b.kube.place(func(p *fakeBackups) { p.whole(id, "night") })
-		b.later(ctx, time.Minute)
+		id = b.waitConverged(ctx).Status.ClusterID
+		b.kube.withBackups(func(p *fakeBackups) { p.addComplete(id, "night") })
+		b.advanceClock(ctx, time.Minute)
 		Eventually(kvbackups(ctx)).Should(HaveKeyWithValue("demo.night", "True Restorable"))
 		Expect(api.Delete(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: b.ns}})).To(Succeed())
 		Expect(api.Delete(ctx, &v1alpha1.KVBackup{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo.night"}})).To(Succeed())
 		Eventually(kvbackups(ctx)).Should(BeEmpty())
-		b.kube.place(func(p *fakeBackups) { Expect(p.names()).To(HaveLen(3)) })
+		b.kube.withBackups(func(p *fakeBackups) { Expect(p.names()).To(HaveLen(3)) })
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
-		b.gone(ctx)
-		Expect(b.seen.all()).To(ContainElement("LastBackupFailed"), "its pods go at once")
+		b.waitDeleted(ctx)
+		Expect(b.events.allReasons()).To(ContainElement("LastBackupFailed"), "its pods go at once")
 	})
 
 	It("are what a new cluster begins with, and it never begins without", func(ctx context.Context) {
 		b.create(ctx, `{restore: {url: "s3://acme/shop", backup: night}}`)
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True BackupNotFound")).To(Equal("there is no backup night"))
-		b.kube.inside(func(k *fakeKube) { Expect(k.maps).To(BeEmpty(), "there is no first map") })
-		b.kube.place(func(p *fakeBackups) { p.whole("other", "night") })
-		b.later(ctx, findAgain)
-		c := b.settles(ctx)
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True BackupNotFound")).To(Equal("there is no backup night"))
+		b.kube.withNodeState(func(k *fakeKube) { Expect(k.maps).To(BeEmpty(), "there is no first map") })
+		b.kube.withBackups(func(p *fakeBackups) { p.addComplete("other", "night") })
+		b.advanceClock(ctx, backupRetryInterval)
+		c := b.waitConverged(ctx)
 		Expect(c.Status.Restore.Backup).To(Equal("other/night"))
-		Expect(b.seen.all()).To(ContainElement("RestoreBegins"))
+		Expect(b.events.allReasons()).To(ContainElement("RestoreBegins"))
 
 		By("another wish for a cluster that runs")
 		c.Spec.Restore.Backup = "later"
@@ -180,12 +180,12 @@ var _ = Describe("Backups of a KVCluster", func() {
 
 		By("another wish for the data that it left")
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
-		b.gone(ctx)
+		b.waitDeleted(ctx)
 		b.collectGarbage(ctx)
 		b.create(ctx, `{restore: {url: "s3://acme/shop", backup: later}}`)
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True DataFound")).To(ContainSubstring("a restore does not overwrite it"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True DataFound")).To(ContainSubstring("a restore does not overwrite it"))
 		Expect(b.pods(ctx)).To(BeEmpty())
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Restore = nil })
-		Expect(b.settles(ctx).Status.ClusterID).To(Equal(c.Status.ClusterID))
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Restore = nil })
+		Expect(b.waitConverged(ctx).Status.ClusterID).To(Equal(c.Status.ClusterID))
 	})
 })

@@ -35,7 +35,7 @@ func (r *Reconciler) checkCertificate(ctx context.Context, s *scope) error {
 	case err != nil:
 		return fmt.Errorf("read Secret %s: %w", s.tls.SecretName, err)
 	default:
-		s.noCertificate = unusable(secret, s.tls.ClientAuth)
+		s.noCertificate = validateTLSSecret(secret, s.tls.ClientAuth)
 	}
 	if s.noCertificate == "" {
 		return nil
@@ -48,7 +48,7 @@ func (r *Reconciler) checkCertificate(ctx context.Context, s *scope) error {
 }
 
 // validateTLSSecret returns why nodes cannot serve TLS with the Secret, or "" if they can.
-func unusable(secret *corev1.Secret, auth v1alpha1.ClientAuth) string {
+func validateTLSSecret(secret *corev1.Secret, auth v1alpha1.ClientAuth) string {
 	needed := []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey}
 	pem := certificate.PEM{Cert: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]}
 	if auth == v1alpha1.ClientAuthRequire {

@@ -17,7 +17,7 @@ import (
 )
 
 // newTLSSecret returns a Secret with a certificate, its key and the CA.
-func certified(namespace, name string) *corev1.Secret {
+func newTLSSecret(namespace, name string) *corev1.Secret {
 	GinkgoHelper()
 	authority, err := certtest.NewAuthority()
 	Expect(err).NotTo(HaveOccurred())
@@ -35,11 +35,11 @@ func certified(namespace, name string) *corev1.Secret {
 }
 
 var _ = Describe("TLS of a KVCluster", func() {
-	var b *bench
-	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
+	var b *testEnv
+	BeforeEach(func(ctx context.Context) { b = newTestEnv(ctx) })
 
 	// liveTLS returns the TLS settings in the StatefulSet's template.
-	serves := func(ctx context.Context) *v1alpha1.TLSSpec {
+	liveTLS := func(ctx context.Context) *v1alpha1.TLSSpec {
 		GinkgoHelper()
 		var set appsv1.StatefulSet
 		Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo"}, &set)).To(Succeed())
@@ -57,61 +57,61 @@ var _ = Describe("TLS of a KVCluster", func() {
 
 	It("waits for a Secret that can be used, and then comes pod by pod", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		before := b.pods(ctx)
 		b.kube.set(func(k *fakeKube) { k.watching, k.restarts = true, nil })
 
 		tls := &v1alpha1.TLSSpec{SecretName: "demo-tls", ClientAuth: v1alpha1.ClientAuthRequire, Plain: v1alpha1.PlainAllowed}
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.TLS = tls })
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(ContainSubstring("Secret demo-tls not found: create it with kubectl create secret tls"))
-		Expect(b.says(ctx, v1alpha1.ConditionAvailable, "True AllPartitionsAvailable")).NotTo(BeEmpty())
-		secret := certified(b.ns, "demo-tls")
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.TLS = tls })
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(ContainSubstring("Secret demo-tls not found: create it with kubectl create secret tls"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionAvailable, "True AllPartitionsAvailable")).NotTo(BeEmpty())
+		secret := newTLSSecret(b.ns, "demo-tls")
 		authority := secret.Data[objects.ClientCAKey]
 		delete(secret.Data, objects.ClientCAKey)
 		Expect(api.Create(ctx, secret)).To(Succeed())
-		says := func() string { return b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable") }
+		says := func() string { return b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable") }
 		Eventually(says).Should(ContainSubstring("has no ca.crt"))
-		Expect(serves(ctx)).To(BeNil())
+		Expect(liveTLS(ctx)).To(BeNil())
 		Expect(b.pods(ctx)).To(Equal(before), "nothing is restarted for what could not start")
 
 		secret.Data[objects.ClientCAKey] = authority
 		Expect(api.Update(ctx, secret)).To(Succeed())
-		b.replaced(ctx, before)
-		b.settles(ctx)
-		Expect(serves(ctx)).To(Equal(tls))
+		b.waitPodsReplaced(ctx, before)
+		b.waitConverged(ctx)
+		Expect(liveTLS(ctx)).To(Equal(tls))
 		Expect(ports(ctx)).To(ConsistOf(int32(6379), int32(6380), int32(8080), int32(6389), int32(6390), int32(8443)))
-		b.kube.set(func(k *fakeKube) { Expect(k.mostStopped).To(Equal(1), "never two at a time") })
+		b.kube.set(func(k *fakeKube) { Expect(k.maxNotReady).To(Equal(1), "never two at a time") })
 	})
 
 	It("stays as it is while its Secret is gone, and nothing is restarted", func(ctx context.Context) {
-		secret := certified(b.ns, "demo-tls")
+		secret := newTLSSecret(b.ns, "demo-tls")
 		Expect(api.Create(ctx, secret)).To(Succeed())
 		b.create(ctx, `{tls: {secretName: demo-tls}}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		before := b.pods(ctx)
 		Expect(api.Delete(ctx, secret)).To(Succeed())
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:three" })
-		b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:three" })
+		b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")
 		Consistently(func() any { return b.pods(ctx) }, "2s", "200ms").Should(Equal(before))
-		Expect(serves(ctx)).To(Equal(&v1alpha1.TLSSpec{SecretName: "demo-tls", ClientAuth: v1alpha1.ClientAuthNone, Plain: v1alpha1.PlainAllowed}))
+		Expect(liveTLS(ctx)).To(Equal(&v1alpha1.TLSSpec{SecretName: "demo-tls", ClientAuth: v1alpha1.ClientAuthNone, Plain: v1alpha1.PlainAllowed}))
 
-		Expect(api.Create(ctx, certified(b.ns, "demo-tls"))).To(Succeed())
-		Expect(b.settles(ctx).Status.Image).To(Equal("ringkv:three"))
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.TLS = nil })
-		Eventually(func() any { return serves(ctx) }).Should(BeNil())
-		b.settles(ctx)
+		Expect(api.Create(ctx, newTLSSecret(b.ns, "demo-tls"))).To(Succeed())
+		Expect(b.waitConverged(ctx).Status.Image).To(Equal("ringkv:three"))
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.TLS = nil })
+		Eventually(func() any { return liveTLS(ctx) }).Should(BeNil())
+		b.waitConverged(ctx)
 		Expect(ports(ctx)).To(ConsistOf(int32(6379), int32(6380), int32(8080)))
 	})
 
 	DescribeTable("names what is wrong with a Secret", func(change func(*corev1.Secret), says string) {
-		secret := certified("shop", "demo-tls")
+		secret := newTLSSecret("shop", "demo-tls")
 		change(secret)
-		Expect(unusable(secret, v1alpha1.ClientAuthRequire)).To(ContainSubstring(says))
+		Expect(validateTLSSecret(secret, v1alpha1.ClientAuthRequire)).To(ContainSubstring(says))
 	},
 		Entry("no certificate", func(s *corev1.Secret) { delete(s.Data, "tls.crt") }, "Secret demo-tls has no tls.crt: spec.tls requires tls.crt, tls.key, ca.crt"),
 		Entry("no key", func(s *corev1.Secret) { s.Data["tls.key"] = nil }, "has no tls.key"),
 		Entry("a certificate that is none", func(s *corev1.Secret) { s.Data["tls.crt"] = []byte("x") }, "cannot be used: load the certificate and key"),
-		Entry("the key of another", func(s *corev1.Secret) { s.Data["tls.key"] = certified("shop", "other").Data["tls.key"] }, "does not match"),
+		Entry("the key of another", func(s *corev1.Secret) { s.Data["tls.key"] = newTLSSecret("shop", "other").Data["tls.key"] }, "does not match"),
 		Entry("authorities that are none", func(s *corev1.Secret) { s.Data["ca.crt"] = []byte("x") }, "the client CA certificates"),
 	)
 })

@@ -20,12 +20,12 @@ import (
 
 // reconcileDepartedClaims marks the claims of departing nodes before the StatefulSet is scaled down, and deletes marked
 // claims whose pods are gone. See decideClaim.
-func (r *Reconciler) settleClaims(ctx context.Context, s *scope) error {
-	if s.plane == nil {
+func (r *Reconciler) reconcileDepartedClaims(ctx context.Context, s *scope) error {
+	if s.result == nil {
 		return nil // the state of the nodes is unknown
 	}
 	members := map[int]bool{}
-	for _, n := range memberOrdinals(s.kvc.Name, s.plane.Members) {
+	for _, n := range memberOrdinals(s.kvc.Name, s.result.Members) {
 		members[n] = true
 	}
 	for ordinal, claim := range s.claims {
@@ -45,7 +45,7 @@ func (r *Reconciler) settleClaims(ctx context.Context, s *scope) error {
 		var err error
 		switch decideClaim(state) {
 		case claimMark:
-			proof := fmt.Sprintf("epoch %d: %s", s.plane.Epoch, state.leaves.why)
+			proof := fmt.Sprintf("epoch %d: %s", s.result.Epoch, state.leaves.why)
 			err = r.annotateClaim(ctx, claim, &proof)
 		case claimUnmark:
 			err = r.annotateClaim(ctx, claim, nil)
@@ -98,31 +98,31 @@ func (r *Reconciler) deleteClaim(ctx context.Context, s *scope, ordinal int, cla
 
 // growVolumes resizes the volumes to storage.size and reports those that cannot be provisioned or resized.
 func (r *Reconciler) growVolumes(ctx context.Context, s *scope) error {
-	if s.before.ClusterID == "" && s.volumesTooSmall() {
+	if s.oldStatus.ClusterID == "" && s.volumesTooSmall() {
 		return nil // recreateClaims replaces them
 	}
 	wanted := s.kvc.Spec.Storage.Size
 	classes := map[string]*storagev1.StorageClass{}
-	faults := map[string][]string{} // claim names by problem
+	problems := map[string][]string{} // claim names by problem
 	for ordinal := range int(s.kvc.Spec.Nodes) {
 		claim := s.claims[ordinal]
 		if claim == nil || claim.DeletionTimestamp != nil {
 			continue
 		}
 		name := ptr.Deref(claim.Spec.StorageClassName, "")
-		if _, known := classes[name]; !known && !settled(claim, wanted) {
+		if _, known := classes[name]; !known && !hasCapacity(claim, wanted) {
 			var err error
 			if classes[name], err = r.storageClass(ctx, name); err != nil {
 				return err
 			}
 		}
-		if why := waitsForVolume(claim, classes[name], r.Clock()); why != "" {
-			faults[why] = append(faults[why], claim.Name)
+		if why := provisioningProblem(claim, classes[name], r.Clock()); why != "" {
+			problems[why] = append(problems[why], claim.Name)
 			continue
 		}
 		change := decideResize(claim, wanted, classes[name])
 		if change.refused != "" {
-			faults[change.refused] = append(faults[change.refused], claim.Name)
+			problems[change.refused] = append(problems[change.refused], claim.Name)
 			continue
 		}
 		if change.request != nil {
@@ -136,15 +136,15 @@ func (r *Reconciler) growVolumes(ctx context.Context, s *scope) error {
 			s.growing = append(s.growing, change.waiting)
 		}
 	}
-	for _, fault := range slices.Sorted(maps.Keys(faults)) {
-		s.refuse(reasonStorageRefused, list(faults[fault])+": "+fault)
+	for _, fault := range slices.Sorted(maps.Keys(problems)) {
+		s.refuse(reasonStorageRefused, joinLimited(problems[fault])+": "+fault)
 	}
 	return nil
 }
 
 // hasCapacity reports whether a claim is bound to a large enough volume. In this common case its StorageClass need not
 // be read.
-func settled(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity) bool {
+func hasCapacity(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity) bool {
 	has := claim.Status.Capacity[corev1.ResourceStorage]
 	return claim.Spec.VolumeName != "" && has.Cmp(wanted) >= 0
 }
@@ -193,12 +193,12 @@ func (r *Reconciler) storageClass(ctx context.Context, name string) (*storagev1.
 //
 // The third row also cleans up after a deleted KVCluster. recreateClaims returns true if the StatefulSet must not be
 // written in this pass.
-func (r *Reconciler) renewClaims(ctx context.Context, s *scope) (bool, error) {
+func (r *Reconciler) recreateClaims(ctx context.Context, s *scope) (bool, error) {
 	if set := s.statefulSet; set != nil {
 		switch {
-		case s.plane == nil || s.plane.ClusterID != "" || s.before.ClusterID != "":
+		case s.result == nil || s.result.ClusterID != "" || s.oldStatus.ClusterID != "":
 			return false, nil
-		case s.volumesTooSmall() && !s.undecided:
+		case s.volumesTooSmall() && !s.restoreConflict:
 			if discarded, err := r.discardEmptyVolumes(ctx, s); !discarded {
 				return false, err
 			}

@@ -23,49 +23,49 @@ import (
 
 // coordinate gives the coordinator the desired state and the pod addresses, and runs one tick.
 func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
-	one := r.planes.of(s.kvc)
-	record, err := one.store.Load(ctx)
+	runner := r.runners.getOrStart(s.kvc)
+	record, err := runner.store.Load(ctx)
 	if err != nil {
 		if ctx.Err() != nil {
 			s.skipStatus = true
 			return err
 		}
-		s.planeErr = err.Error()
+		s.coordinatorErr = err.Error()
 		ctrl.LoggerFrom(ctx).Error(err, "cannot read the cluster record")
 		return nil
 	}
-	if !s.atRest() { // a stopped cluster has no nodes to query
-		s.seats = r.seats(ctx, s, record.Map)
+	if !s.isStopped() { // a stopped cluster has no nodes to query
+		s.slots = r.memberSlots(ctx, s, record.Map)
 	}
-	spec := coordinatorSpec(s.kvc, s.seats)
+	spec := coordinatorSpec(s.kvc, s.slots)
 	spec.Settings.RequirePeerTLS = s.peerTLS // takes effect once all nodes support it
 	backups, err := backupSettings(s.kvc.Spec.Backup)
 	if s.kvc.Spec.Backup != nil {
 		backups.Identity, backups.Spec = identityOf(s.kvc), objects.RecordedSettings(&s.kvc.Spec)
 	}
-	if record.Map != nil && (err != nil || !s.podsReachBackups()) { // observeBackups reports the problem
+	if record.Map != nil && (err != nil || !s.podsHaveBackupMounts()) { // observeBackups reports the problem
 		backups = record.Map.Settings.Backups
 	}
 	spec.Settings.Backups = backups
 	if s.kvc.Spec.Stopped {
-		spec = hold(spec, record.Map)
+		spec = freezeSpec(spec, record.Map)
 	}
-	restore, early := r.decideRestore(ctx, s, one, record)
+	restore, early := r.decideRestore(ctx, s, runner, record)
 	spec.Restore = restore
-	one.coordinator.SetSpec(spec)
+	runner.coordinator.SetSpec(spec)
 	if early != nil {
-		return r.preview(ctx, s, one, *early)
+		return r.observeOnly(ctx, s, runner, *early)
 	}
 
-	if !r.tenants.enter(s.kvc.Namespace) {
+	if !r.limiter.tryAcquire(s.kvc.Namespace) {
 		s.skipStatus = true
 		return errBusy
 	}
-	defer r.tenants.leave(s.kvc.Namespace)
+	defer r.limiter.release(s.kvc.Namespace)
 	tick, cancel := context.WithTimeout(ctx, tickTimeout)
 	defer cancel()
-	result, err := one.coordinator.Tick(tick)
-	s.heard = one.heard.all()
+	result, err := runner.coordinator.Tick(tick)
+	s.nodeStatuses = runner.nodeStatuses.all()
 	switch {
 	case err == nil:
 	case errors.Is(err, context.DeadlineExceeded) && len(result.Members) > 0:
@@ -74,25 +74,25 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 		s.skipStatus = true
 		return fmt.Errorf("coordinate: %w", err)
 	default:
-		s.planeErr = err.Error()
+		s.coordinatorErr = err.Error()
 		ctrl.LoggerFrom(ctx).Error(err, "coordinator pass failed")
 		return nil
 	}
-	s.plane = &result
-	one.last = &result
-	s.judge(one, &result, r.Clock())
-	r.tellStory(s, &result)
-	one.store.remember(result.ClusterID)
-	if record, err := one.store.Load(ctx); err == nil && record.Map != nil { // served from the store's cache
+	s.result = &result
+	runner.last = &result
+	s.applyGracePeriods(runner, &result, r.Clock())
+	r.recordCoordinatorEvents(s, &result)
+	runner.store.setClusterID(result.ClusterID)
+	if record, err := runner.store.Load(ctx); err == nil && record.Map != nil { // served from the store's cache
 		s.mapRequiresTLS = record.Map.Settings.RequirePeerTLS
-		s.watchRestore(one, record.Map, r.Clock())
+		s.updateRestoreProgress(runner, record.Map, r.Clock())
 	}
 	return nil
 }
 
 // memberSlots returns a slot for every ordinal that the spec, the StatefulSet or the cluster map uses. All slots are
 // queried; those at or above spec.nodes should leave.
-func (r *Reconciler) seats(ctx context.Context, s *scope, m *cluster.Map) []coordinator.Seat {
+func (r *Reconciler) memberSlots(ctx context.Context, s *scope, m *cluster.Map) []coordinator.MemberSlot {
 	n := max(s.wanted(), s.liveReplicas())
 	if m != nil {
 		for _, member := range m.Members {
@@ -102,24 +102,24 @@ func (r *Reconciler) seats(ctx context.Context, s *scope, m *cluster.Map) []coor
 		}
 	}
 	replace := s.toReplace()
-	seats := make([]coordinator.Seat, n)
-	for i := range seats {
+	slots := make([]coordinator.MemberSlot, n)
+	for i := range slots {
 		name := objects.PodName(s.kvc.Name, i)
-		seats[i] = coordinator.Seat{Name: name, Wanted: i < s.wanted(), Zone: zoneOf(m, name)}
+		slots[i] = coordinator.MemberSlot{Name: name, Wanted: i < s.wanted(), Zone: zoneOf(m, name)}
 		pod := s.pods[i]
 		if pod == nil {
 			continue
 		}
-		seats[i].Replace = pod == replace
+		slots[i].Replace = pod == replace
 		// Use the pod's IP, because DNS may still return its previous address.
 		if ip := pod.Status.PodIP; ip != "" {
-			seats[i].PeerAddress = net.JoinHostPort(ip, strconv.Itoa(objects.PortPeer))
+			slots[i].PeerAddress = net.JoinHostPort(ip, strconv.Itoa(objects.PortPeer))
 		}
 		if zone, ok := r.zone(ctx, pod); ok {
-			seats[i].Zone = zone
+			slots[i].Zone = zone
 		}
 	}
-	return seats
+	return slots
 }
 
 // zone returns the zone of the Kubernetes node that a pod runs on. It returns false if the pod is unscheduled or the
@@ -150,7 +150,7 @@ func layoutOf(databases v1alpha1.DatabaseLayout) ring.Layout {
 
 // coordinatorSpec converts the KVCluster's spec. Unset values get the schema's defaults, although the API server
 // normally fills them in.
-func coordinatorSpec(kvc *v1alpha1.KVCluster, seats []coordinator.Seat) coordinator.Spec {
+func coordinatorSpec(kvc *v1alpha1.KVCluster, slots []coordinator.MemberSlot) coordinator.Spec {
 	spec := kvc.Spec
 	settings := cluster.DefaultSettings()
 	settings.Reads = cmp.Or(cluster.Reads(spec.Reads), settings.Reads)
@@ -161,7 +161,7 @@ func coordinatorSpec(kvc *v1alpha1.KVCluster, seats []coordinator.Seat) coordina
 		settings.SnapshotBytesPerSecond = spec.Rebalance.BytesPerSecond.Value()
 	}
 	return coordinator.Spec{
-		Seats:              seats,
+		MemberSlots:        slots,
 		ReplicationFactor:  int(cmp.Or(spec.ReplicationFactor, coordinator.DefaultReplicationFactor)),
 		Partitions:         int(spec.Partitions),
 		Databases:          layoutOf(spec.Databases),

@@ -21,27 +21,27 @@ import (
 
 // minPasswordLength is the minimum length of a password in characters. Nodes store unsalted SHA-256 hashes, which
 // protect only passwords that are hard to guess.
-const leastPassword = 16
+const minPasswordLength = 16
 
-// passwordRules converts the passwords of a Secret to ACL rules, newest last as nodes expect (see access.User.IsOld). A
+// passwordRules converts the passwords of a Secret to ACL rules, newest last as nodes expect (see access.User.IsOutdated). A
 // trailing newline, which echo adds unnoticed, is stripped and reported in trailingNewline.
-func hashes(secret *corev1.Secret) (rules []string, lineBreak bool, err error) {
+func passwordRules(secret *corev1.Secret) (rules []string, trailingNewline bool, err error) {
 	for _, key := range []string{objects.PreviousPasswordKey, objects.PasswordKey} {
 		content := string(secret.Data[key])
 		password := strings.TrimRight(content, "\r\n")
-		lineBreak = lineBreak || password != content
+		trailingNewline = trailingNewline || password != content
 		switch n := utf8.RuneCountInString(password); {
 		case n == 0 && key == objects.PasswordKey:
-			return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("Secret %s has a missing or empty %s: it must have at least %d characters", secret.Name, key, leastPassword)}
+			return nil, false, finding{reasonCredentialsUnusable, fmt.Sprintf("Secret %s has a missing or empty %s: it must have at least %d characters", secret.Name, key, minPasswordLength)}
 		case n == 0:
 			continue
-		case n < leastPassword:
-			return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("%s in Secret %s has %d characters: it must have at least %d", key, secret.Name, n, leastPassword)}
+		case n < minPasswordLength:
+			return nil, false, finding{reasonCredentialsUnusable, fmt.Sprintf("%s in Secret %s has %d characters: it must have at least %d", key, secret.Name, n, minPasswordLength)}
 		}
 		sum := sha256.Sum256([]byte(password))
 		rules = append(rules, "#"+hex.EncodeToString(sum[:]))
 	}
-	return rules, lineBreak, nil
+	return rules, trailingNewline, nil
 }
 
 // credentials returns the Secret data that an application needs to log in as user.
@@ -61,7 +61,7 @@ func (r *Reconciler) credentials(ctx context.Context, kvc *v1alpha1.KVCluster, u
 
 // syncDerivedCredentials updates the other keys of an operator-created Secret, such as the URI, after a user has
 // changed the password in it.
-func (r *Reconciler) followPassword(ctx context.Context, owner client.Object, kvc *v1alpha1.KVCluster, user string, secret *corev1.Secret) error {
+func (r *Reconciler) syncDerivedCredentials(ctx context.Context, owner client.Object, kvc *v1alpha1.KVCluster, user string, secret *corev1.Secret) error {
 	if !r.ManageSecrets || secret.Labels[objects.LabelManagedBy] != objects.Manager || !metav1.IsControlledBy(secret, owner) {
 		return nil
 	}
@@ -76,6 +76,6 @@ func (r *Reconciler) followPassword(ctx context.Context, owner client.Object, kv
 	if maps.EqualFunc(next, secret.Data, bytes.Equal) {
 		return nil
 	}
-	_, err = r.secrets.change(ctx, owner, secret, next)
+	_, err = r.secrets.update(ctx, owner, secret, next)
 	return err
 }

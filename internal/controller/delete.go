@@ -30,7 +30,7 @@ import (
 // and other dependents are garbage collected.
 func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 	if !controllerutil.ContainsFinalizer(s.kvc, finalizer) {
-		r.planes.stop(s.key())
+		r.runners.stop(s.key())
 		s.skipStatus = true
 		return nil
 	}
@@ -41,11 +41,11 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 	if err != nil {
 		return err
 	}
-	if done, err := r.backUpLast(ctx, s, record); err != nil || !done {
-		s.requeueAfter = backupWatch
+	if done, err := r.ensureFinalBackup(ctx, s, record); err != nil || !done {
+		s.requeueAfter = backupFastPollInterval
 		return err
 	}
-	r.planes.stop(s.key())
+	r.runners.stop(s.key())
 	for _, o := range []client.Object{orNil(s.account), orNil(s.headless), orNil(s.service), orNil(s.budget), orNil(s.policy), orNil(s.statefulSet)} {
 		if o != nil {
 			r.applier.forget(o.GetUID())
@@ -120,7 +120,7 @@ func (r *Reconciler) keepRecord(ctx context.Context, s *scope, record *corev1.Co
 	if err := r.preventPruning(ctx, record); err != nil {
 		return err
 	}
-	if err := r.retainPassword(ctx, s, record); err != nil && refused(err) == nil { // refused in a namespace that is being deleted
+	if err := r.retainPassword(ctx, s, record); err != nil && asFinding(err) == nil { // refused in a namespace that is being deleted
 		return err
 	}
 	r.event(s, corev1.EventTypeNormal, "DataRetained", "Delete", "retained %d volumes and the cluster record: a new KVCluster with this name will reuse them", len(s.claims))

@@ -25,7 +25,7 @@ import (
 
 // deleteInForeground deletes the KVCluster and simulates a garbage collector that runs before the operator: dependents
 // with another owner lose their reference to the KVCluster, and the others are deleted.
-func (b *bench) deleteInForeground(ctx context.Context) {
+func (b *testEnv) deleteInForeground(ctx context.Context) {
 	GinkgoHelper()
 	b.stopOperator()
 	uid := b.get(ctx).UID
@@ -56,14 +56,14 @@ func (b *bench) deleteInForeground(ctx context.Context) {
 	b.startOperator()
 }
 
-func (b *bench) stored() (names []string) {
-	b.kube.place(func(p *fakeBackups) { names = p.names() })
+func (b *testEnv) storedBackups() (names []string) {
+	b.kube.withBackups(func(p *fakeBackups) { names = p.names() })
 	return names
 }
 
 var _ = Describe("Deletion", func() {
-	var b *bench
-	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
+	var b *testEnv
+	BeforeEach(func(ctx context.Context) { b = newTestEnv(ctx) })
 	key := func(name string) client.ObjectKey { return client.ObjectKey{Namespace: b.ns, Name: name} }
 	const final = `{nodes: 1, replicationFactor: 1, peerTLS: {mode: Disabled},
 		backup: {url: "s3://acme/shop", final: true}, storage: {whenDeleted: Delete}}`
@@ -76,42 +76,42 @@ var _ = Describe("Deletion", func() {
 			return string(secret.Data[objects.PasswordKey])
 		}
 		b.create(ctx, spec)
-		id, first := b.settles(ctx).Status.ClusterID, password("demo-access")
+		id, first := b.waitConverged(ctx).Status.ClusterID, password("demo-access")
 		b.deleteInForeground(ctx)
-		b.gone(ctx)
+		b.waitDeleted(ctx)
 		for name, o := range map[string]client.Object{"demo-map": &corev1.ConfigMap{}, "data-demo-0": &corev1.PersistentVolumeClaim{}} {
 			Expect(api.Get(ctx, key(name), o)).To(Succeed())
 			Expect(o.GetAnnotations()).To(HaveKeyWithValue("argocd.argoproj.io/sync-options", "Prune=false,Delete=false"))
 		}
 		b.create(ctx, spec)
-		Expect(b.settles(ctx).Status.ClusterID).To(Equal(id))
+		Expect(b.waitConverged(ctx).Status.ClusterID).To(Equal(id))
 		Expect(password("demo-access")).To(Equal(first))
 		Expect(b.kube.login("default", first)).To(BeTrue())
 
 		By("deleting the Secret of the running cluster, which still generates a new password")
 		Expect(api.Delete(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo-access"}})).To(Succeed())
-		b.later(ctx, secretLook)
+		b.advanceClock(ctx, secretPollInterval)
 		second := password("demo-access")
 		Expect(second).NotTo(Equal(first))
 		Eventually(func() string { return password("demo-retained-password") }).Should(Equal(second))
 	})
 
 	It("in the foreground makes the final backup before it deletes the volumes", func(ctx context.Context) {
-		b.loses = true
+		b.allowDataLoss = true
 		b.create(ctx, final)
-		id := b.settles(ctx).Status.ClusterID
+		id := b.waitConverged(ctx).Status.ClusterID
 		pods := b.pods(ctx)
 		b.deleteInForeground(ctx)
 		Eventually(func() (running *cluster.BackupProgress) {
-			b.kube.place(func(p *fakeBackups) { running = p.running })
+			b.kube.withBackups(func(p *fakeBackups) { running = p.running })
 			return running
 		}).ShouldNot(BeNil())
 		Expect(b.pods(ctx)).To(Equal(pods))
 		Expect(b.claims(ctx)).To(HaveLen(1))
-		b.kube.place(func(p *fakeBackups) { p.whole(id, "final") })
-		b.gone(ctx)
+		b.kube.withBackups(func(p *fakeBackups) { p.addComplete(id, "final") })
+		b.waitDeleted(ctx)
 		Eventually(func() []string { return b.claims(ctx) }).Should(BeEmpty())
-		Expect(b.seen.all()).To(ContainElement("LastBackupMade"))
+		Expect(b.events.allReasons()).To(ContainElement("LastBackupMade"))
 	})
 
 	It("keeps the volumes whenever the final backup cannot be made", func(ctx context.Context) {
@@ -119,8 +119,8 @@ var _ = Describe("Deletion", func() {
 			GinkgoHelper()
 			Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
 			b.startOperator()
-			b.gone(ctx)
-			Expect(b.seen.alarms()).To(ContainElement(And(HavePrefix("LastBackupFailed"), ContainSubstring(why))))
+			b.waitDeleted(ctx)
+			Expect(b.events.allWarnings()).To(ContainElement(And(HavePrefix("LastBackupFailed"), ContainSubstring(why))))
 			var claim corev1.PersistentVolumeClaim
 			Expect(api.Get(ctx, key("data-demo-0"), &claim)).To(Succeed())
 			Expect(claim.DeletionTimestamp).To(BeNil())
@@ -128,25 +128,25 @@ var _ = Describe("Deletion", func() {
 			b.collectGarbage(ctx)
 		}
 		b.create(ctx, final)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.stopOperator()
 		Expect(api.Delete(ctx, &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo"}})).To(Succeed())
 		kept("the StatefulSet was deleted first")
 
 		By("a successor that is deleted before it has started on those volumes")
 		b.create(ctx, `{restore: {url: "s3://acme/shop"}, `+final[1:])
-		b.says(ctx, v1alpha1.ConditionDegraded, "True DataFound")
+		b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True DataFound")
 		b.stopOperator()
 		kept("has not started")
 	})
 
 	It("of all KVBackups deletes no backup, but deleting an old one does", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 1, replicationFactor: 1, backup: {url: "s3://acme/shop", keep: {atLeast: 1}}}`)
-		id := b.settles(ctx).Status.ClusterID
-		b.kube.place(func(p *fakeBackups) {
+		id := b.waitConverged(ctx).Status.ClusterID
+		b.kube.withBackups(func(p *fakeBackups) {
 			for i, name := range []string{"monday", "tuesday", "wednesday"} {
-				p.whole(id, name)
-				p.made[i].Taken += cluster.Millis(i)
+				p.addComplete(id, name)
+				p.backups[i].Taken += cluster.Millis(i)
 			}
 		})
 		live := func() (names []string) {
@@ -164,18 +164,18 @@ var _ = Describe("Deletion", func() {
 		Eventually(live).Should(HaveLen(3))
 		Expect(api.DeleteAllOf(ctx, &v1alpha1.KVBackup{}, client.InNamespace(b.ns))).To(Succeed())
 		Eventually(live).Should(HaveLen(3), "they come back")
-		Expect(b.stored()).To(HaveLen(3))
-		Expect(b.seen.alarms()).To(ContainElement(ContainSubstring("the deletion includes the newest backup, wednesday")))
+		Expect(b.storedBackups()).To(HaveLen(3))
+		Expect(b.events.allWarnings()).To(ContainElement(ContainSubstring("the deletion includes the newest backup, wednesday")))
 
-		b.ahead.Add(int64(pruneWindow))
+		b.clockOffset.Add(int64(pruneWindow))
 		Expect(api.Delete(ctx, &v1alpha1.KVBackup{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo.monday"}})).To(Succeed())
-		Eventually(b.stored).Should(Equal([]string{"tuesday", "wednesday"}))
+		Eventually(b.storedBackups).Should(Equal([]string{"tuesday", "wednesday"}))
 	})
 })
 
-func TestPruningSparesTheLastBackups(t *testing.T) {
+func TestPruningKeepsLastBackups(t *testing.T) {
 	kvc := &v1alpha1.KVCluster{Spec: v1alpha1.KVClusterSpec{Backup: &v1alpha1.BackupSpec{Keep: v1alpha1.BackupKeepSpec{AtLeast: 2}}}}
-	f := backupFacts{kvc: kvc, status: &cluster.BackupsStatus{Looked: 1, Backups: []cluster.Backup{
+	f := backupState{kvc: kvc, status: &cluster.BackupsStatus{Looked: 1, Backups: []cluster.Backup{
 		{Name: "damaged", Taken: 9, Damage: "an object is missing"}, {Name: "incomplete", Taken: 8, Incomplete: true},
 		{Name: "d", Taken: 4}, {Name: "c", Taken: 3}, {Name: "b", Taken: 2}, {Name: "a", Taken: 1},
 	}}}
@@ -191,9 +191,9 @@ func TestPruningSparesTheLastBackups(t *testing.T) {
 			}
 			all = append(all, b)
 		}
-		p := judgePruning(all, f, noon.Add(time.Second))
-		require.Equal(t, want == "", p.spare == "", deleted)
-		require.Contains(t, p.spare, want, deleted)
+		p := decidePruning(all, f, noon.Add(time.Second))
+		require.Equal(t, want == "", p.keepReason == "", deleted)
+		require.Contains(t, p.keepReason, want, deleted)
 		require.Equal(t, pruneWindow-time.Second, p.wait, deleted)
 	}
 }

@@ -15,92 +15,92 @@ import (
 
 // nodeClient sends admin requests, such as user changes and backups, to the nodes that a KVCluster had in its last
 // pass. It is immutable.
-type door struct {
+type nodeClient struct {
 	clusterID string
-	guarded   bool // connections are authenticated and encrypted with peer TLS
-	seats     []coordinator.Seat
-	dial      func(coordinator.Seat) cluster.Admin
-	patience  time.Duration // per node; 0 means nodeCallTimeout
+	secure    bool // connections are authenticated and encrypted with peer TLS
+	slots     []coordinator.MemberSlot
+	dial      func(coordinator.MemberSlot) cluster.Admin
+	timeout   time.Duration // per node; 0 means nodeCallTimeout
 }
 
 // backupTimeout is the per-node timeout of requests that access a bucket.
 const backupTimeout = 10 * time.Second
 
 // withBackupTimeout returns a copy of the client for requests that access a bucket.
-func (d *door) toBucket() *door {
+func (d *nodeClient) withBackupTimeout() *nodeClient {
 	if d == nil {
 		return nil
 	}
 	far := *d
-	far.patience = backupTimeout
+	far.timeout = backupTimeout
 	return &far
 }
 
 // newNodeClient returns a client for the nodes that are up, or nil if the cluster is not known to be initialized.
-func (s *scope) openDoor(one *plane) *door {
-	if s.plane == nil || !s.plane.Initialized {
+func (s *scope) newNodeClient(runner *coordinatorRunner) *nodeClient {
+	if s.result == nil || !s.result.Initialized {
 		return nil
 	}
-	d := &door{
-		clusterID: s.plane.ClusterID, dial: one.dial,
-		guarded: s.peerTLSMode() == v1alpha1.PeerTLSRequired,
+	d := &nodeClient{
+		clusterID: s.result.ClusterID, dial: runner.dial,
+		secure: s.peerTLSMode() == v1alpha1.PeerTLSRequired,
 	}
-	for _, seat := range s.seats {
-		if answers(s.plane, seat.Name) {
-			d.seats = append(d.seats, seat)
+	for _, slot := range s.slots {
+		if isNodeUp(s.result, slot.Name) {
+			d.slots = append(d.slots, slot)
 		}
 	}
 	return d
 }
 
 // nodeClient returns the node client of a KVCluster, or nil if it has none yet.
-func (p *planes) door(key types.NamespacedName) *door {
-	if one := p.get(key); one != nil {
-		return one.door.Load()
+func (p *runnerSet) nodeClient(key types.NamespacedName) *nodeClient {
+	if runner := p.get(key); runner != nil {
+		return runner.nodeClient.Load()
 	}
 	return nil
 }
 
 // get returns the runner of a KVCluster, or nil.
-func (p *planes) get(key types.NamespacedName) *plane {
+func (p *runnerSet) get(key types.NamespacedName) *coordinatorRunner {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.byName[key]
 }
 
 // nodeCallTimeout bounds a request to one node, including a change that must be applied cluster-wide.
-const doorTimeout = 4 * time.Second
+const nodeCallTimeout = 4 * time.Second
 
 var (
-	errNoDoor    = errors.New("the nodes are not responding, or have not started")
-	errUnguarded = errors.New("TLS between nodes is not enabled yet")
+	errNoNodes   = errors.New("the nodes are not responding, or have not started")
+	errNoPeerTLS = errors.New("TLS between nodes is not enabled yet")
 )
 
 // callAnyNode calls do on each node in turn until it succeeds or fails permanently. A sensitive request, one that
 // contains password hashes, is only sent over peer TLS.
-func ask[Node, Answer any](ctx context.Context, r *Reconciler, namespace string, d *door, secret bool, do func(context.Context, Node) (Answer, error)) (answer Answer, err error) {
+func callAnyNode[Node, Answer any](ctx context.Context, r *Reconciler, namespace string, nc *nodeClient, sensitive bool, do func(context.Context, Node) (Answer, error)) (answer Answer, err error) {
 	switch {
-	case d == nil || len(d.seats) == 0:
-		return answer, errNoDoor
-	case secret && !d.guarded:
-		return answer, errUnguarded
-	case !r.tenants.enter(namespace):
+	case nc == nil || len(nc.slots) == 0:
+		return answer, errNoNodes
+	case sensitive && !nc.secure:
+		return answer, errNoPeerTLS
+	case !r.limiter.tryAcquire(namespace):
 		return answer, errBusy
 	}
-	defer r.tenants.leave(namespace)
-	patience := cmp.Or(d.patience, doorTimeout)
-	ctx, cancel := context.WithTimeout(ctx, 2*patience)
+	defer r.limiter.release(namespace)
+	timeout := cmp.Or(nc.timeout, nodeCallTimeout)
+	ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 	defer cancel()
-	err = errNoDoor
-	for _, seat := range d.seats {
-		node, ok := any(d.dial(seat)).(Node)
+	err = errNoNodes
+	for _, slot := range nc.slots {
+		node, ok := any(nc.dial(slot)).(Node)
 		if !ok {
 			continue
 		}
-		one, cancel := context.WithTimeout(ctx, patience)
-		answer, err = do(one, node)
+		callCtx, cancel := context.WithTimeout(ctx, timeout)
+		answer, err = do(callCtx, node)
 		cancel()
-		if err == nil || final(err) || ctx.Err() != nil {
+		if err == nil || isPermanent(err) || ctx.Err() != nil {
 			return answer, err
 		}
 	}
@@ -108,7 +108,7 @@ func ask[Node, Answer any](ctx context.Context, r *Reconciler, namespace string,
 }
 
 // isPermanent reports whether any other node would return the same error.
-func final(err error) bool {
+func isPermanent(err error) bool {
 	_, ofBackups := errors.AsType[*cluster.BackupProblem](err)
 	return ofBackups || errors.Is(err, cluster.ErrInvalid) || errors.Is(err, cluster.ErrConflict)
 }

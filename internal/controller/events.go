@@ -12,8 +12,8 @@ import (
 )
 
 // recordCoordinatorEvents emits the coordinator's events as Kubernetes events.
-func (r *Reconciler) tellStory(s *scope, plane *coordinator.Result) {
-	for _, e := range plane.Events {
+func (r *Reconciler) recordCoordinatorEvents(s *scope, result *coordinator.Result) {
+	for _, e := range result.Events {
 		eventType := corev1.EventTypeNormal
 		if e.Reason == "MemberLost" && len(s.situation().unexpectedlyLost()) > 0 {
 			eventType = corev1.EventTypeWarning
@@ -23,7 +23,7 @@ func (r *Reconciler) tellStory(s *scope, plane *coordinator.Result) {
 }
 
 // recordTransitions emits an event for each condition that changed.
-func (r *Reconciler) tellTransitions(s *scope, before, after []metav1.Condition) {
+func (r *Reconciler) recordTransitions(s *scope, before, after []metav1.Condition) {
 	good := map[string]metav1.ConditionStatus{
 		v1alpha1.ConditionAvailable: metav1.ConditionTrue, v1alpha1.ConditionRebalanced: metav1.ConditionTrue,
 		v1alpha1.ConditionDegraded: metav1.ConditionFalse, v1alpha1.ConditionBackedUp: metav1.ConditionTrue,
@@ -50,5 +50,5 @@ func (r *Reconciler) tellTransitions(s *scope, before, after []metav1.Condition)
 // event emits an event on the KVCluster.
 func (r *Reconciler) event(s *scope, eventType, reason, action, format string, args ...any) {
 	// The API limits the message to 1024 bytes.
-	r.Events.Eventf(s.kvc, nil, eventType, reason, action, "%s", cut(fmt.Sprintf(format, args...), 1024))
+	r.Events.Eventf(s.kvc, nil, eventType, reason, action, "%s", truncate(fmt.Sprintf(format, args...), 1024))
 }

@@ -11,65 +11,65 @@ import (
 
 // fakeBackups simulates a backup location and the nodes' backup manager.
 type fakeBackups struct {
-	made     []cluster.Backup
-	running  *cluster.BackupProgress    // runs until the test calls addComplete
-	problem  *cluster.BackupProblem     // fails every access to the location
-	looked   cluster.Millis             // last successful scan; still reported after a failure
-	settings map[string]cluster.Backups // the settings that backups record, by cluster ID
-	slow     int                        // number of searches that time out
+	backups   []cluster.Backup
+	running   *cluster.BackupProgress    // runs until the test calls addComplete
+	problem   *cluster.BackupProblem     // fails every access to the location
+	scannedAt cluster.Millis             // last successful scan; still reported after a failure
+	settings  map[string]cluster.Backups // the settings that backups record, by cluster ID
+	slow      int                        // number of searches that time out
 }
 
 // addComplete adds a complete backup and ends any running one.
-func (p *fakeBackups) whole(clusterID, name string) {
+func (p *fakeBackups) addComplete(clusterID, name string) {
 	p.running = nil
-	p.made = append(p.made, cluster.Backup{
+	p.backups = append(p.backups, cluster.Backup{
 		Name: name, ClusterID: clusterID, Taken: cluster.MillisOf(time.Now()), Keys: 1234, Bytes: 3 << 20, Stored: 1 << 20, Version: "simulated",
 		Identity: p.settings[clusterID].Identity,
 	})
 }
 
 func (p *fakeBackups) names() (out []string) {
-	for _, b := range p.made {
+	for _, b := range p.backups {
 		out = append(out, b.Name)
 	}
 	return out
 }
 
 // withBackups calls change with the backup state locked.
-func (k *fakeKube) place(change func(p *fakeBackups)) {
-	k.inside(func(k *fakeKube) { change(&k.backups) })
+func (k *fakeKube) withBackups(change func(p *fakeBackups)) {
+	k.withNodeState(func(k *fakeKube) { change(&k.backups) })
 }
 
-var _ cluster.BackupAdmin = (*guardedNode)(nil)
+var _ cluster.BackupAdmin = (*fakeNode)(nil)
 
 // backupCall checks that the node is reachable and accepts the operator, then calls do with the backup state locked.
-func (n *guardedNode) visit(ctx context.Context, do func(p *fakeBackups, clusterID string) error) error {
+func (n *fakeNode) backupCall(ctx context.Context, do func(p *fakeBackups, clusterID string) error) error {
 	status, err := n.Admin.Status(ctx)
 	if err != nil { // the node is stopped or partitioned
 		return err
 	}
-	if _, err := n.guard(ctx); err != nil {
+	if _, err := n.checkPeerTLS(ctx); err != nil {
 		return err
 	}
-	n.kube.inside(func(k *fakeKube) { err = do(&k.backups, status.ClusterID) })
+	n.kube.withNodeState(func(k *fakeKube) { err = do(&k.backups, status.ClusterID) })
 	return err
 }
 
 // BackupsStatus implements cluster.BackupAdmin.
-func (n *guardedNode) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
+func (n *fakeNode) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
 	s := &cluster.BackupsStatus{}
-	n.kube.inside(func(k *fakeKube) { s.Settings = k.maps[n.pod].Backups })
-	return s, n.visit(ctx, func(p *fakeBackups, clusterID string) error {
+	n.kube.withNodeState(func(k *fakeKube) { s.Settings = k.maps[n.pod].Backups })
+	return s, n.backupCall(ctx, func(p *fakeBackups, clusterID string) error {
 		if p.problem == nil {
-			p.looked = cluster.MillisOf(time.Now())
+			p.scannedAt = cluster.MillisOf(time.Now())
 		}
-		s.Problem, s.Running, s.Looked = p.problem, p.running, p.looked
+		s.Problem, s.Running, s.Looked = p.problem, p.running, p.scannedAt
 		for _, other := range p.sources() {
 			if other.Earlier = other.Identity == s.Settings.Identity; other.ClusterID != clusterID {
 				s.Others = append(s.Others, other)
 			}
 		}
-		for _, b := range p.made {
+		for _, b := range p.backups {
 			if b.ClusterID == clusterID {
 				s.Backups = append(s.Backups, b)
 			}
@@ -79,9 +79,9 @@ func (n *guardedNode) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus
 }
 
 // StartBackup implements cluster.BackupAdmin.
-func (n *guardedNode) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
+func (n *fakeNode) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
 	progress := &cluster.BackupProgress{Started: cluster.MillisOf(time.Now()), Done: 1, Total: 2}
-	return progress, n.visit(ctx, func(p *fakeBackups, _ string) error {
+	return progress, n.backupCall(ctx, func(p *fakeBackups, _ string) error {
 		switch {
 		case p.problem != nil:
 			return p.problem
@@ -97,11 +97,11 @@ func (n *guardedNode) StartBackup(ctx context.Context, r cluster.StartBackup) (*
 }
 
 // VerifyBackup implements cluster.BackupAdmin.
-func (n *guardedNode) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
-	return &cluster.BackupProgress{Name: r.Name, Verifying: true}, n.visit(ctx, func(p *fakeBackups, _ string) error {
-		for i := range p.made {
-			if p.made[i].Name == r.Name {
-				p.made[i].Verified = cluster.MillisOf(time.Now())
+func (n *fakeNode) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
+	return &cluster.BackupProgress{Name: r.Name, Verifying: true}, n.backupCall(ctx, func(p *fakeBackups, _ string) error {
+		for i := range p.backups {
+			if p.backups[i].Name == r.Name {
+				p.backups[i].Verified = cluster.MillisOf(time.Now())
 			}
 		}
 		return nil
@@ -109,20 +109,20 @@ func (n *guardedNode) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (
 }
 
 // DeleteBackup implements cluster.BackupAdmin.
-func (n *guardedNode) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
-	return n.visit(ctx, func(p *fakeBackups, _ string) error {
+func (n *fakeNode) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
+	return n.backupCall(ctx, func(p *fakeBackups, _ string) error {
 		if p.problem != nil {
 			return p.problem
 		}
-		p.made = slices.DeleteFunc(p.made, func(b cluster.Backup) bool { return b.Name == r.Name && b.ClusterID == r.ClusterID })
+		p.backups = slices.DeleteFunc(p.backups, func(b cluster.Backup) bool { return b.Name == r.Name && b.ClusterID == r.ClusterID })
 		return nil
 	})
 }
 
 // FindBackup implements cluster.BackupAdmin.
-func (n *guardedNode) FindBackup(ctx context.Context, wish cluster.RestoreWish) (*cluster.FoundBackup, error) {
+func (n *fakeNode) FindBackup(ctx context.Context, desired cluster.RestoreRequest) (*cluster.FoundBackup, error) {
 	found := &cluster.FoundBackup{}
-	return found, n.visit(ctx, func(p *fakeBackups, _ string) error {
+	return found, n.backupCall(ctx, func(p *fakeBackups, _ string) error {
 		if p.problem != nil {
 			return p.problem
 		}
@@ -130,31 +130,31 @@ func (n *guardedNode) FindBackup(ctx context.Context, wish cluster.RestoreWish) 
 			p.slow--
 			return context.DeadlineExceeded
 		}
-		sources := slices.DeleteFunc(p.sources(), func(s cluster.BackupSource) bool { return wish.Cluster != "" && !s.Matches(wish.Cluster) })
+		sources := slices.DeleteFunc(p.sources(), func(s cluster.BackupSource) bool { return desired.Cluster != "" && !s.Matches(desired.Cluster) })
 		switch {
-		case len(sources) == 0 && wish.IfExists:
+		case len(sources) == 0 && desired.IfExists:
 			found.None = true
 			return nil
 		case len(sources) > 1:
 			return &cluster.BackupProblem{Reason: cluster.BackupAmbiguous, Message: "there are several"}
 		}
-		for _, b := range p.made {
-			if len(sources) == 1 && b.ClusterID == sources[0].ClusterID && (wish.Backup == "" || wish.Backup == b.Name) {
+		for _, b := range p.backups {
+			if len(sources) == 1 && b.ClusterID == sources[0].ClusterID && (desired.Backup == "" || desired.Backup == b.Name) {
 				found.Backup, found.Spec = b, p.settings[b.ClusterID].Spec
-				found.Restore = cluster.Restore{Place: wish.Place, Backup: b.ClusterID + "/" + b.Name}
+				found.Restore = cluster.Restore{Place: desired.Place, Backup: b.ClusterID + "/" + b.Name}
 			}
 		}
 		if found.Backup.Name == "" {
-			return &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no backup " + wish.Backup}
+			return &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no backup " + desired.Backup}
 		}
 		return nil
 	})
 }
 
 // ListLocation implements cluster.BackupLister.
-func (n *guardedNode) ListLocation(ctx context.Context, _ cluster.ListLocation) (*cluster.BackupLocation, error) {
+func (n *fakeNode) ListLocation(ctx context.Context, _ cluster.ListLocation) (*cluster.BackupLocation, error) {
 	location := &cluster.BackupLocation{}
-	return location, n.visit(ctx, func(p *fakeBackups, _ string) error {
+	return location, n.backupCall(ctx, func(p *fakeBackups, _ string) error {
 		location.Clusters = p.sources()
 		return nil
 	})
@@ -162,7 +162,7 @@ func (n *guardedNode) ListLocation(ctx context.Context, _ cluster.ListLocation) 
 
 // sources returns the clusters that have backups, most recent first.
 func (p *fakeBackups) sources() (out []cluster.BackupSource) {
-	for _, b := range slices.Backward(p.made) {
+	for _, b := range slices.Backward(p.backups) {
 		if !slices.ContainsFunc(out, func(s cluster.BackupSource) bool { return s.ClusterID == b.ClusterID }) {
 			out = append(out, cluster.BackupSource{ClusterID: b.ClusterID, Identity: b.Identity, Newest: b, Backups: 1})
 		}

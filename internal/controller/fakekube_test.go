@@ -41,7 +41,7 @@ type fakeKube struct {
 	badImages     map[string]bool // images that cannot be pulled
 	quota         string          // if set, pod creation fails with this message
 	restarts      []string        // pods that were stopped, in order
-	mostStopped   int             // peak number of unready pods while watching is set
+	maxNotReady   int             // peak number of unready pods while watching is set
 	watching      bool
 
 	nodesMu     sync.Mutex                // guards the fields below
@@ -105,7 +105,7 @@ func (k *fakeKube) step(ctx context.Context) error {
 		}
 	}
 	if k.watching {
-		k.mostStopped = max(k.mostStopped, len(pods.Items)-ready)
+		k.maxNotReady = max(k.maxNotReady, len(pods.Items)-ready)
 	}
 	for i := range sets.Items {
 		if err := k.statefulSet(ctx, &sets.Items[i], pods.Items, claims.Items, ready); err != nil {
@@ -133,7 +133,7 @@ func (k *fakeKube) statefulSet(ctx context.Context, sts *appsv1.StatefulSet, pod
 	}
 	for i := range int(*sts.Spec.Replicas) {
 		if name := objects.PodName(sts.Name, i); !have[name] {
-			if err := k.makePod(ctx, sts, i, claims); err != nil {
+			if err := k.createPod(ctx, sts, i, claims); err != nil {
 				return err
 			}
 		}
@@ -156,7 +156,7 @@ func revision(sts *appsv1.StatefulSet) string {
 	return sts.Name + "-" + hex.EncodeToString(sum[:5])
 }
 
-func (k *fakeKube) makePod(ctx context.Context, sts *appsv1.StatefulSet, ordinal int, claims []corev1.PersistentVolumeClaim) error {
+func (k *fakeKube) createPod(ctx context.Context, sts *appsv1.StatefulSet, ordinal int, claims []corev1.PersistentVolumeClaim) error {
 	template := sts.Spec.VolumeClaimTemplates[0]
 	claimName := objects.ClaimName(sts.Name, ordinal)
 	i := slices.IndexFunc(claims, func(c corev1.PersistentVolumeClaim) bool { return c.Name == claimName })
@@ -173,7 +173,7 @@ func (k *fakeKube) makePod(ctx context.Context, sts *appsv1.StatefulSet, ordinal
 		}
 	}
 	if k.quota != "" {
-		return k.refuse(ctx, sts, ordinal)
+		return k.recordFailedCreate(ctx, sts, ordinal)
 	}
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{
@@ -190,7 +190,7 @@ func (k *fakeKube) makePod(ctx context.Context, sts *appsv1.StatefulSet, ordinal
 }
 
 // recordFailedCreate emits the StatefulSet controller's event for a rejected pod.
-func (k *fakeKube) refuse(ctx context.Context, sts *appsv1.StatefulSet, ordinal int) error {
+func (k *fakeKube) recordFailedCreate(ctx context.Context, sts *appsv1.StatefulSet, ordinal int) error {
 	pod, now := objects.PodName(sts.Name, ordinal), metav1.Now()
 	return client.IgnoreAlreadyExists(api.Create(ctx, &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Namespace: k.ns, Name: pod + ".refused"},
@@ -225,9 +225,9 @@ func (k *fakeKube) kubelet(ctx context.Context, pod *corev1.Pod, sets []appsv1.S
 	}
 	if pod.Status.Phase != corev1.PodRunning {
 		k.data.AddNode(pod.Name, "")
-		k.inside(func(k *fakeKube) { k.nodes[pod.Name] = pod.Spec })
+		k.withNodeState(func(k *fakeKube) { k.nodes[pod.Name] = pod.Spec })
 	}
-	status, err := k.data.Dial(coordinator.Seat{Name: pod.Name}).Status(ctx)
+	status, err := k.data.Dial(coordinator.MemberSlot{Name: pod.Name}).Status(ctx)
 	ready := err == nil && status.ClusterID != ""
 	if errors.Is(err, context.DeadlineExceeded) {
 		ready = podReady(pod) // only the operator is partitioned, not the kubelet

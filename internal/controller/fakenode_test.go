@@ -18,7 +18,7 @@ import (
 const oldImage = "ringkv:old"
 
 // fakeNode adds peer TLS and user management to a simulated node, according to the settings of its pod.
-type guardedNode struct {
+type fakeNode struct {
 	cluster.Admin
 	kube  *fakeKube
 	pod   string
@@ -28,10 +28,10 @@ type guardedNode struct {
 var errRefused = errors.New("this port needs a certificate of the cluster")
 
 // checkPeerTLS returns the node's peer TLS status, or an error if the operator could not connect.
-func (n *guardedNode) guard(ctx context.Context) (cluster.PeerTLSStatus, error) {
+func (n *fakeNode) checkPeerTLS(ctx context.Context) (cluster.PeerTLSStatus, error) {
 	var spec corev1.PodSpec
 	var settings cluster.Settings
-	n.kube.inside(func(k *fakeKube) { spec, settings = k.nodes[n.pod], k.maps[n.pod] })
+	n.kube.withNodeState(func(k *fakeKube) { spec, settings = k.nodes[n.pod], k.maps[n.pod] })
 	var out cluster.PeerTLSStatus
 	if len(spec.Containers) == 0 || spec.Containers[0].Image == oldImage {
 		return out, nil
@@ -45,7 +45,7 @@ func (n *guardedNode) guard(ctx context.Context) (cluster.PeerTLSStatus, error) 
 		if err := api.Get(ctx, client.ObjectKey{Namespace: n.kube.ns, Name: spec.Volumes[i].Secret.SecretName}, secret); err != nil {
 			return out, err
 		}
-		mine, err := sealed(secret.Data).identity()
+		mine, err := certBundle(secret.Data).identity()
 		if err != nil {
 			return out, err
 		}
@@ -65,15 +65,15 @@ func (n *guardedNode) guard(ctx context.Context) (cluster.PeerTLSStatus, error) 
 }
 
 // Status implements cluster.Admin.
-func (n *guardedNode) Status(ctx context.Context) (*cluster.NodeStatus, error) {
+func (n *fakeNode) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 	s, err := n.Admin.Status(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if s.PeerTLS, err = n.guard(ctx); err != nil {
+	if s.PeerTLS, err = n.checkPeerTLS(ctx); err != nil {
 		return nil, err
 	}
-	n.kube.inside(func(k *fakeKube) {
+	n.kube.withNodeState(func(k *fakeKube) {
 		s.UsersRevision = k.users.Revision()
 		if spec := k.nodes[n.pod]; len(spec.Containers) > 0 && spec.Containers[0].Image != oldImage {
 			s.BackupFormat, s.BatchFormat = 1, max(s.BatchFormat, k.batchFormat)
@@ -83,27 +83,27 @@ func (n *guardedNode) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 }
 
 // PublishMap implements cluster.Admin.
-func (n *guardedNode) PublishMap(ctx context.Context, m *cluster.Map) error {
-	if _, err := n.guard(ctx); err != nil {
+func (n *fakeNode) PublishMap(ctx context.Context, m *cluster.Map) error {
+	if _, err := n.checkPeerTLS(ctx); err != nil {
 		return err
 	}
-	n.kube.inside(func(k *fakeKube) { k.maps[n.pod] = m.Settings })
+	n.kube.withNodeState(func(k *fakeKube) { k.maps[n.pod] = m.Settings })
 	return n.Admin.PublishMap(ctx, m)
 }
 
 // UsersStatus implements cluster.UserAdmin.
-func (n *guardedNode) UsersStatus(ctx context.Context) (status *cluster.UsersStatus, err error) {
-	_, err = n.guard(ctx)
-	n.kube.inside(func(k *fakeKube) { status = k.users.Status() })
+func (n *fakeNode) UsersStatus(ctx context.Context) (status *cluster.UsersStatus, err error) {
+	_, err = n.checkPeerTLS(ctx)
+	n.kube.withNodeState(func(k *fakeKube) { status = k.users.Status() })
 	return status, err
 }
 
 // ChangeUsers implements cluster.UserAdmin.
-func (n *guardedNode) ChangeUsers(ctx context.Context, c cluster.ChangeUsers) (status *cluster.UsersStatus, err error) {
-	if _, err := n.guard(ctx); err != nil {
+func (n *fakeNode) ChangeUsers(ctx context.Context, c cluster.ChangeUsers) (status *cluster.UsersStatus, err error) {
+	if _, err := n.checkPeerTLS(ctx); err != nil {
 		return nil, err
 	}
-	n.kube.inside(func(k *fakeKube) {
+	n.kube.withNodeState(func(k *fakeKube) {
 		var next *access.Users
 		if next, err = k.users.Apply(c); err == nil {
 			k.users, status = next, next.Status()
@@ -113,7 +113,7 @@ func (n *guardedNode) ChangeUsers(ctx context.Context, c cluster.ChangeUsers) (s
 }
 
 // withNodeState calls change with k.nodesMu held.
-func (k *fakeKube) inside(change func(k *fakeKube)) {
+func (k *fakeKube) withNodeState(change func(k *fakeKube)) {
 	k.nodesMu.Lock()
 	defer k.nodesMu.Unlock()
 	change(k)
@@ -121,11 +121,11 @@ func (k *fakeKube) inside(change func(k *fakeKube)) {
 
 // login reports whether the nodes accept the credentials.
 func (k *fakeKube) login(name, password string) (ok bool) {
-	k.inside(func(k *fakeKube) { _, ok = k.users.Login(name, password) })
+	k.withNodeState(func(k *fakeKube) { _, ok = k.users.Login(name, password) })
 	return ok
 }
 
-var _ cluster.UserAdmin = (*guardedNode)(nil)
+var _ cluster.UserAdmin = (*fakeNode)(nil)
 
 // environment returns the environment variables of a pod's kvnode container.
 func environment(pod *corev1.Pod) map[string]string {

@@ -13,9 +13,9 @@ import (
 
 // finding describes a problem: a fault, or a part of the spec that cannot be honored. As an error, it marks a failure
 // that the user can fix.
-type refusal struct{ reason, message string }
+type finding struct{ reason, message string }
 
-func (r refusal) Error() string { return r.message }
+func (r finding) Error() string { return r.message }
 
 // severity lists reasons from most to least severe. Reasons not listed describe a part of the spec that cannot be
 // honored; they cause no harm and sort last.
@@ -42,127 +42,127 @@ var severity = []string{
 	reasonApplyFailed,
 }
 
-func worstFirst(findings []refusal) []refusal {
-	rank := func(r refusal) int {
+func sortBySeverity(findings []finding) []finding {
+	rank := func(r finding) int {
 		if i := slices.Index(severity, r.reason); i >= 0 {
 			return i
 		}
 		return len(severity)
 	}
-	slices.SortStableFunc(findings, func(a, b refusal) int { return cmp.Compare(rank(a), rank(b)) })
+	slices.SortStableFunc(findings, func(a, b finding) int { return cmp.Compare(rank(a), rank(b)) })
 	return findings
 }
 
 // summarizeFindings returns the message of the first finding followed by shortened messages of the rest, so that none
 // is hidden.
-func inWords(findings []refusal) string {
+func summarizeFindings(findings []finding) string {
 	if len(findings) == 1 {
 		return findings[0].message
 	}
 	var b strings.Builder
-	b.WriteString(cut(findings[0].message, 500))
+	b.WriteString(truncate(findings[0].message, 500))
 	for i, f := range findings[1:] {
 		if i == 0 {
 			b.WriteString(". Besides: ")
 		} else {
 			b.WriteString("; ")
 		}
-		b.WriteString(f.reason + ": " + cut(f.message, 150))
+		b.WriteString(f.reason + ": " + truncate(f.message, 150))
 	}
 	return b.String()
 }
 
 // truncate shortens a message to at most maxLen bytes.
-func cut(message string, longest int) string {
-	if len(message) <= longest {
+func truncate(message string, maxLen int) string {
+	if len(message) <= maxLen {
 		return message
 	}
-	return strings.ToValidUTF8(message[:longest-3], "") + "..."
+	return strings.ToValidUTF8(message[:maxLen-3], "") + "..."
 }
 
 // degraded computes the Degraded condition: there is a problem that the work in progress will not resolve.
-func (s situation) degraded() verdict {
+func (s conditionInput) degraded() conditionValue {
 	switch {
 	case s.deleting:
-		return no(reasonDeleting, "the cluster is being deleted")
-	case s.restart.stopped:
-		return no(reasonStopped, "the cluster is stopped because spec.stopped is set")
+		return conditionFalse(reasonDeleting, "the cluster is being deleted")
+	case s.maintenance.stopped:
+		return conditionFalse(reasonStopped, "the cluster is stopped because spec.stopped is set")
 	}
 	if findings := s.findings(); len(findings) > 0 {
-		return yes(findings[0].reason, "%s", inWords(findings))
+		return conditionTrue(findings[0].reason, "%s", summarizeFindings(findings))
 	}
 	switch {
-	case s.plane == nil:
+	case s.result == nil:
 		return s.notObserved()
 	case s.restoring != nil:
-		return no(string(coordinator.ReasonRestoring), "%s", s.restoringMessage())
-	case !s.plane.Initialized || s.restart.starting:
-		return no(reasonStarting, "%s", s.startingMessage())
+		return conditionFalse(string(coordinator.ReasonRestoring), "%s", s.restoringMessage())
+	case !s.result.Initialized || s.maintenance.starting:
+		return conditionFalse(reasonStarting, "%s", s.startingMessage())
 	}
 	if available := s.available(); available.status == metav1.ConditionUnknown {
 		return available
 	}
-	return no(reasonAsExpected, "no problems found")
+	return conditionFalse(reasonAsExpected, "no problems found")
 }
 
 // findings returns all problems, most severe first.
-func (s situation) findings() []refusal {
+func (s conditionInput) findings() []finding {
 	found := append(s.obstacles(), s.warnings...)
-	add := func(reason, message string) { found = append(found, refusal{reason, message}) }
-	if s.plane == nil {
-		if s.planeErr != "" {
-			add(string(coordinator.ReasonRecordUnreadable), s.planeErr)
+	add := func(reason, message string) { found = append(found, finding{reason, message}) }
+	if s.result == nil {
+		if s.coordinatorErr != "" {
+			add(string(coordinator.ReasonRecordUnreadable), s.coordinatorErr)
 		}
-		return worstFirst(found)
+		return sortBySeverity(found)
 	}
 	available := s.available()
 	if available.reason == reasonPartitionsUnavailable {
 		add(available.reason, available.message)
 	}
 	if lost := s.unexpectedlyLost(); len(lost) > 0 {
-		add(reasonVolumeLost, "the volume of "+list(lost)+" is lost; its replicas are being rebuilt from the other nodes")
+		add(reasonVolumeLost, "the volume of "+joinLimited(lost)+" is lost; its replicas are being rebuilt from the other nodes")
 	}
 	down := s.down(available.status == metav1.ConditionUnknown)
 	if len(down) > 0 {
-		add(reasonNodesDown, list(down))
+		add(reasonNodesDown, joinLimited(down))
 	}
-	if missing := s.missingCopies(); missing != "" && len(down) == 0 && s.restart.missingLong && !s.plane.Progress.Active {
+	if missing := s.missingReplicas(); missing != "" && len(down) == 0 && s.maintenance.missingLong && !s.result.Progress.Active {
 		add(reasonCopiesMissing, missing)
 	}
 	if problems := s.problems(); len(problems) > 0 {
-		add(reasonNodeProblems, list(problems))
+		add(reasonNodeProblems, joinLimited(problems))
 	}
-	return worstFirst(found)
+	return sortBySeverity(found)
 }
 
 // obstacles returns the problems that keep the operator from converging on the spec, most severe first.
-func (s situation) obstacles() []refusal {
-	return worstFirst(append(slices.Clone(s.refusals), s.stuck()...))
+func (s conditionInput) obstacles() []finding {
+	return sortBySeverity(append(slices.Clone(s.refusals), s.coordinatorBlockers()...))
 }
 
 // coordinatorBlockers returns the problems that block the coordinator and do not resolve by waiting, most severe first.
-func (s situation) stuck() (out []refusal) {
-	if s.plane == nil {
+func (s conditionInput) coordinatorBlockers() (out []finding) {
+	if s.result == nil {
 		return nil
 	}
-	for _, b := range s.plane.Blocked {
+	for _, b := range s.result.Blocked {
 		switch b.Reason {
 		case coordinator.ReasonWaitingForNodes, coordinator.ReasonUnavailable, coordinator.ReasonNodeUnknown, coordinator.ReasonPaused, coordinator.ReasonRestoring:
 			continue
 		case coordinator.ReasonWaiting:
-			if !s.restart.waitsLong {
+			if !s.maintenance.waitsLong {
 				continue
 			}
 		}
-		out = append(out, refusal{string(b.Reason), b.Message})
+		out = append(out, finding{string(b.Reason), b.Message})
 	}
-	return worstFirst(out)
+	return sortBySeverity(out)
 }
 
 // unexpectedlyLost returns the members whose volume is lost, except those that the operator replaced on purpose.
-func (s situation) unexpectedlyLost() (out []string) {
-	for _, m := range s.plane.Members {
-		if m.State == cluster.MemberLost && !s.restart.replaced[m.Node] {
+func (s conditionInput) unexpectedlyLost() (out []string) {
+	for _, m := range s.result.Members {
+		if m.State == cluster.MemberLost && !s.maintenance.replaced[m.Node] {
 			out = append(out, m.Name)
 		}
 	}

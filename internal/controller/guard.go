@@ -12,49 +12,49 @@ import (
 )
 
 // decideSecurity chooses the security settings of the pods. See peertls.go.
-func (r *Reconciler) decideGuard(_ context.Context, s *scope) error {
-	live := s.liveGuard()
-	if s.statefulSet != nil && s.before.PeerTLS.Default == "" {
-		s.guard = live // record the current state in the status before changing it
-		s.unsettled = true
+func (r *Reconciler) decideSecurity(_ context.Context, s *scope) error {
+	live := s.liveSecurity()
+	if s.statefulSet != nil && s.oldStatus.PeerTLS.Default == "" {
+		s.security = live // record the current state in the status before changing it
+		s.securityPending = true
 		return nil
 	}
-	s.guard = r.nextGuard(s, live)
-	s.unsettled = s.unsettled || s.peerTLSMode() == v1alpha1.PeerTLSSwitching
-	if s.guard != nil && live == nil && s.statefulSet != nil {
+	s.security = r.nextSecurity(s, live)
+	s.securityPending = s.securityPending || s.peerTLSMode() == v1alpha1.PeerTLSSwitching
+	if s.security != nil && live == nil && s.statefulSet != nil {
 		why := "spec.peerTLS is set"
 		if s.kvc.Spec.PeerTLS == nil {
 			why = "spec.access is set, so traffic between nodes must be encrypted to protect passwords"
 		}
 		r.event(s, corev1.EventTypeNormal, "PeerTLSBegins", "Guard", "enabling TLS between nodes, one pod at a time: %s", why)
 	}
-	if s.guard != nil && s.guard.AllowPlain && !live.AllowPlain || s.guard == nil && live != nil && !live.AllowPlain {
+	if s.security != nil && s.security.AllowPlain && !live.AllowPlain || s.security == nil && live != nil && !live.AllowPlain {
 		r.event(s, corev1.EventTypeNormal, "PeerTLSEnds", "Guard", "disabling TLS between nodes, one pod at a time: spec.peerTLS no longer requires it")
 	}
-	r.tellOldImage(s, live)
+	r.reportOldImage(s, live)
 	return nil
 }
 
-func (r *Reconciler) nextGuard(s *scope, live *objects.Guard) *objects.Guard {
+func (r *Reconciler) nextSecurity(s *scope, live *objects.Security) *objects.Security {
 	switch {
 	case s.noPeerCertificate != "" && s.statefulSet != nil:
 		return live
 	case !s.peerTLS && live == nil:
 		return nil
 	case !s.peerTLS:
-		closed := live.RequirePeerTLS || s.mapRequiresTLS || len(s.heard) < len(s.pods)
-		for _, n := range s.heard {
+		closed := live.RequirePeerTLS || s.mapRequiresTLS || len(s.nodeStatuses) < len(s.pods)
+		for _, n := range s.nodeStatuses {
 			closed = closed || n.PeerTLS.Required
 		}
 		if closed {
-			return &objects.Guard{PeerSecret: live.PeerSecret, AllowPlain: true}
+			return &objects.Security{PeerSecret: live.PeerSecret, AllowPlain: true}
 		}
 		return nil
 	}
-	next := &objects.Guard{PeerSecret: s.peerSecret}
+	next := &objects.Security{PeerSecret: s.peerSecret}
 	image := r.image(s)
 	switch {
-	case s.before.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
+	case s.oldStatus.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
 		next.RequirePeerTLS = true
 	case s.statefulSet == nil:
 		// Another image may not support TLS. If it does, the map requires TLS as soon as all nodes have responded.
@@ -74,11 +74,11 @@ func (r *Reconciler) nextGuard(s *scope, live *objects.Guard) *objects.Guard {
 // peerTLSMode returns the TLS mode currently in effect on the peer port.
 func (s *scope) peerTLSMode() v1alpha1.PeerTLSMode {
 	switch {
-	case !s.peerTLS && s.liveGuard() == nil:
+	case !s.peerTLS && s.liveSecurity() == nil:
 		return v1alpha1.PeerTLSDisabled
 	case !s.peerTLS:
 		return v1alpha1.PeerTLSSwitching
-	case s.before.PeerTLS.Mode == v1alpha1.PeerTLSRequired, s.mapRequiresTLS && s.allRequireTLS():
+	case s.oldStatus.PeerTLS.Mode == v1alpha1.PeerTLSRequired, s.mapRequiresTLS && s.allRequireTLS():
 		return v1alpha1.PeerTLSRequired
 	}
 	return v1alpha1.PeerTLSSwitching
@@ -87,7 +87,7 @@ func (s *scope) peerTLSMode() v1alpha1.PeerTLSMode {
 // allRequireTLS reports whether the node of every pod rejects peers without a certificate.
 func (s *scope) allRequireTLS() bool {
 	for _, pod := range s.pods {
-		if n, ok := s.heard[pod.Name]; !ok || !n.PeerTLS.Required {
+		if n, ok := s.nodeStatuses[pod.Name]; !ok || !n.PeerTLS.Required {
 			return false
 		}
 	}
@@ -96,12 +96,12 @@ func (s *scope) allRequireTLS() bool {
 
 // peerTLSStatus builds status.peerTLS.
 func (r *Reconciler) peerTLSStatus(s *scope) v1alpha1.PeerTLSStatus {
-	if s.heard == nil { // the pass ended before observing the nodes
-		return s.before.PeerTLS
+	if s.nodeStatuses == nil { // the pass ended before observing the nodes
+		return s.oldStatus.PeerTLS
 	}
 	out := v1alpha1.PeerTLSStatus{Default: r.defaultPeerTLS(s), Mode: s.peerTLSMode()}
 	if out.Mode != v1alpha1.PeerTLSDisabled {
-		out.Expires = s.before.PeerTLS.Expires
+		out.Expires = s.oldStatus.PeerTLS.Expires
 		if s.peerExpires != nil {
 			out.Expires = s.peerExpires
 		}
@@ -119,29 +119,29 @@ func (s *scope) podNames() (out []string) {
 
 // reportOldImage records a finding if the image does not support spec.access or spec.peerTLS. It reports nothing if
 // neither is set.
-func (r *Reconciler) tellOldImage(s *scope, live *objects.Guard) {
+func (r *Reconciler) reportOldImage(s *scope, live *objects.Security) {
 	problem := ""
 	if live != nil && s.noPeerCertificate == "" && (s.kvc.Spec.Access != nil || s.kvc.Spec.PeerTLS != nil) {
-		problem = s.oldImage()
+		problem = s.oldImageProblem()
 	}
 	// A node's cached status may briefly outlive the replacement of its pod.
-	if r.planes.of(s.kvc).lasting.since("old image", problem != "", r.Clock()) >= podGrace {
+	if r.runners.getOrStart(s.kvc).timers.since("old image", problem != "", r.Clock()) >= podGrace {
 		s.refuse(reasonImageTooOld, problem)
 	}
 }
 
 // oldImageProblem describes the security features that the image lacks, or returns "" if it lacks none.
-func (s *scope) oldImage() string {
+func (s *scope) oldImageProblem() string {
 	image := templateImage(s.statefulSet)
 	for _, name := range s.podNames() {
 		pod := s.podNamed(name)
-		if !objects.Current(s.statefulSet, pod) {
+		if !objects.IsPodCurrent(s.statefulSet, pod) {
 			continue
 		}
-		if n, ok := s.heard[name]; ok && len(n.PeerTLS.Authorities) == 0 {
+		if n, ok := s.nodeStatuses[name]; ok && len(n.PeerTLS.Authorities) == 0 {
 			return fmt.Sprintf("image %s supports neither TLS between nodes nor authentication, so all clients are still served: set spec.image to a newer image", image)
 		}
-		if objects.StoppedAtLogin(pod) {
+		if objects.RejectedLoginFlag(pod) {
 			return fmt.Sprintf("image %s does not support authentication, so its nodes are not started: "+
 				"set spec.image to a newer image, or set spec.access.mode to Open", image)
 		}

@@ -27,13 +27,13 @@ func (r *Reconciler) fallbackImage(s *scope) string {
 	if proven := s.provenImage(); proven != "" {
 		return proven
 	}
-	switch remembered := s.before.FallbackImage; {
+	switch remembered := s.oldStatus.FallbackImage; {
 	case remembered != "":
 		return remembered
 	case s.pods == nil: // the pass ended before observing the pods
 		return ""
 	case s.statefulSet == nil:
-		return cmp.Or(s.before.Image, r.DefaultImage)
+		return cmp.Or(s.oldStatus.Image, r.DefaultImage)
 	case s.kvc.Spec.Image == "":
 		return templateImage(s.statefulSet)
 	}
@@ -45,11 +45,11 @@ func (r *Reconciler) fallbackImage(s *scope) string {
 func (s *scope) provenImage() string {
 	set := s.statefulSet
 	if set == nil || set.Status.ObservedGeneration < set.Generation || set.Status.UpdateRevision == "" ||
-		s.plane == nil || !s.plane.Health.AllFull() || len(s.pods) < max(1, s.liveReplicas()) {
+		s.result == nil || !s.result.Health.AllFull() || len(s.pods) < max(1, s.liveReplicas()) {
 		return ""
 	}
 	for _, pod := range s.pods {
-		if !objects.Current(set, pod) || !podReady(pod) || pod.DeletionTimestamp != nil {
+		if !objects.IsPodCurrent(set, pod) || !podReady(pod) || pod.DeletionTimestamp != nil {
 			return ""
 		}
 	}

@@ -38,8 +38,8 @@ import (
 type backupReconciler struct {
 	*Reconciler
 
-	mu    sync.Mutex
-	tried map[types.UID]time.Time // time of the last backup request, by KVBackup
+	mu          sync.Mutex
+	lastAttempt map[types.UID]time.Time // time of the last backup request, by KVBackup
 }
 
 // Reconcile reconciles all KVBackups of one KVCluster.
@@ -52,7 +52,7 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 	if err := r.List(ctx, &all, client.InNamespace(req.Namespace)); err != nil {
 		return ctrl.Result{}, fmt.Errorf("list KVBackups: %w", err)
 	}
-	facts, err := r.facts(ctx, kvc)
+	facts, err := r.observeState(ctx, kvc)
 	if errors.Is(err, errBusy) {
 		return ctrl.Result{RequeueAfter: time.Second}, nil
 	}
@@ -65,10 +65,10 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 			mine = append(mine, b)
 		}
 	}
-	facts.pruning = judgePruning(mine, facts, r.Clock())
+	facts.pruning = decidePruning(mine, facts, r.Clock())
 	for _, b := range mine {
 		shown[backupOf(b)] = true
-		again, err := r.bring(ctx, b, facts)
+		again, err := r.reconcileBackup(ctx, b, facts)
 		if err == nil && b.Labels[objects.LabelManagedBy] == objects.Manager {
 			err = r.preventPruning(ctx, b) // earlier releases did not set the annotations
 		}
@@ -76,11 +76,11 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 		result.RequeueAfter = sooner(result.RequeueAfter, again)
 	}
 	if facts.kvc != nil {
-		result.RequeueAfter = sooner(result.RequeueAfter, idleLook)
+		result.RequeueAfter = sooner(result.RequeueAfter, idleRequeueInterval)
 		if facts.status == nil {
-			result.RequeueAfter = sooner(result.RequeueAfter, backupLook)
+			result.RequeueAfter = sooner(result.RequeueAfter, backupPollInterval)
 		}
-		failures = append(failures, r.showOthers(ctx, facts, shown))
+		failures = append(failures, r.createMissingKVBackups(ctx, facts, shown))
 	}
 	if err := errors.Join(failures...); err != nil {
 		return ctrl.Result{}, err
@@ -89,8 +89,8 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 }
 
 // createMissingKVBackups creates a KVBackup for every complete backup that has none.
-func (r *backupReconciler) showOthers(ctx context.Context, f backupFacts, shown map[string]bool) error {
-	if one := r.planes.get(client.ObjectKeyFromObject(f.kvc)); one == nil || f.status == nil || one.backups.doubts(f.status.Looked) {
+func (r *backupReconciler) createMissingKVBackups(ctx context.Context, f backupState, shown map[string]bool) error {
+	if runner := r.runners.get(client.ObjectKeyFromObject(f.kvc)); runner == nil || f.status == nil || runner.backups.isScanStale(f.status.Looked) {
 		return nil
 	}
 	var failures []error
@@ -112,41 +112,41 @@ func (r *backupReconciler) showOthers(ctx context.Context, f backupFacts, shown 
 func backupOf(b *v1alpha1.KVBackup) string { return cmp.Or(b.Spec.Backup, b.Name) }
 
 // backupState is the input to decisions about the KVBackups of one KVCluster.
-type backupFacts struct {
+type backupState struct {
 	kvc *v1alpha1.KVCluster // nil if the cluster is gone or has no spec.backup; see why
-	why refusal
+	why finding
 	// status is the nodes' view of the location in spec.backup. If it is nil, why gives the reason.
 	status  *cluster.BackupsStatus
-	pruning pruning
+	pruning pruneDecision
 }
 
 // observeState fetches the backup status from the nodes of kvc, which may be nil. A failure is both returned and
 // described in the state.
-func (r *backupReconciler) facts(ctx context.Context, kvc *v1alpha1.KVCluster) (backupFacts, error) {
+func (r *backupReconciler) observeState(ctx context.Context, kvc *v1alpha1.KVCluster) (backupState, error) {
 	switch {
 	case kvc == nil || !kvc.DeletionTimestamp.IsZero():
-		return backupFacts{why: refusal{userNoSuchCluster, "the KVCluster does not exist in this namespace"}}, nil
+		return backupState{why: finding{userNoSuchCluster, "the KVCluster does not exist in this namespace"}}, nil
 	case kvc.Spec.Backup == nil:
-		return backupFacts{why: refusal{reasonNoPlace, fmt.Sprintf("KVCluster %s has no backup location: set spec.backup", kvc.Name)}}, nil
+		return backupState{why: finding{reasonNoPlace, fmt.Sprintf("KVCluster %s has no backup location: set spec.backup", kvc.Name)}}, nil
 	}
-	f := backupFacts{kvc: kvc}
-	status, err := r.backupsOf(ctx, client.ObjectKeyFromObject(kvc), backupWatch)
-	place := placeOf(&kvc.Spec.Backup.BackupPlace, kvc.Spec.Backup.Encryption, objects.BackupURL)
+	f := backupState{kvc: kvc}
+	status, err := r.fetchBackupStatus(ctx, client.ObjectKeyFromObject(kvc), backupFastPollInterval)
+	place := toBackupLocation(&kvc.Spec.Backup.BackupPlace, kvc.Spec.Backup.Encryption, objects.BackupURL)
 	switch {
 	case err != nil:
-		f.why = refusal{reasonNodesUnreachable, fmt.Sprintf("cannot get the list of backups from the nodes of KVCluster %s: %v", kvc.Name, err)}
+		f.why = finding{reasonNodesUnreachable, fmt.Sprintf("cannot get the list of backups from the nodes of KVCluster %s: %v", kvc.Name, err)}
 		if c := meta.FindStatusCondition(kvc.Status.Conditions, v1alpha1.ConditionBackedUp); c != nil && c.Status == metav1.ConditionFalse {
-			f.why = refusal{c.Reason, c.Message} // for example, the image is too old
+			f.why = finding{c.Reason, c.Message} // for example, the image is too old
 		}
 	case status.Settings.Place != place:
-		f.why = refusal{reasonNotObserved, fmt.Sprintf("the nodes have not read %s yet", kvc.Spec.Backup.URL)}
+		f.why = finding{reasonNotObserved, fmt.Sprintf("the nodes have not read %s yet", kvc.Spec.Backup.URL)}
 	default:
 		f.status = status
 	}
 	return f, err
 }
 
-func (f backupFacts) find(name string) *cluster.Backup {
+func (f backupState) find(name string) *cluster.Backup {
 	if f.status == nil {
 		return nil
 	}
@@ -159,27 +159,27 @@ func (f backupFacts) find(name string) *cluster.Backup {
 }
 
 // running reports whether the named backup is being taken.
-func (f backupFacts) running(name string) bool {
+func (f backupState) running(name string) bool {
 	return f.status != nil && f.status.Running != nil && f.status.Running.Name == name && !f.status.Running.Verifying
 }
 
 // isForeign reports whether a KVBackup represents a backup of an earlier KVCluster with this name, or one in a previous
 // location. Such KVBackups are left unchanged.
-func (f backupFacts) elsewhere(b *v1alpha1.KVBackup) bool {
+func (f backupState) isForeign(b *v1alpha1.KVBackup) bool {
 	return b.Status.Taken != nil && (b.Status.Backup != f.kvc.Status.ClusterID+"/"+backupOf(b) || b.Status.URL != f.kvc.Spec.Backup.URL)
 }
 
 // backupAction is the action to take for one KVBackup.
-type backupDeed string
+type backupAction string
 
 const (
-	deedNone   backupDeed = ""
-	deedShow   backupDeed = "show"   // describe the backup in the status
-	deedWait   backupDeed = "wait"   // report the reason for waiting
-	deedStart  backupDeed = "start"  // request the backup
-	deedForget backupDeed = "forget" // the backup is gone: delete the KVBackup
-	deedDelete backupDeed = "delete" // the KVBackup is being deleted: delete the backup
-	deedLetGo  backupDeed = "let go" // remove the finalizer and keep any backup
+	backupActionNone         backupAction = ""
+	backupActionUpdateStatus backupAction = "show"   // describe the backup in the status
+	backupActionWait         backupAction = "wait"   // report the reason for waiting
+	backupActionStart        backupAction = "start"  // request the backup
+	backupActionDeleteObject backupAction = "forget" // the backup is gone: delete the KVBackup
+	backupActionDeleteBackup backupAction = "delete" // the KVBackup is being deleted: delete the backup
+	backupActionRelease      backupAction = "let go" // remove the finalizer and keep any backup
 )
 
 // decideBackup chooses the action for a KVBackup. The first matching row applies:
@@ -195,63 +195,63 @@ const (
 //	had a backup    not scanned yet               none
 //	had a backup    the backup is absent          delete the object
 //	-               -                             start
-func decideBackup(b *v1alpha1.KVBackup, f backupFacts) backupDeed {
+func decideBackup(b *v1alpha1.KVBackup, f backupState) backupAction {
 	name, had, deleted := backupOf(b), b.Status.Taken != nil, !b.DeletionTimestamp.IsZero()
 	found := f.find(name)
 	switch {
-	case deleted && (f.kvc == nil || f.elsewhere(b)):
-		return deedLetGo
+	case deleted && (f.kvc == nil || f.isForeign(b)):
+		return backupActionRelease
 	case deleted && f.status != nil && f.status.Looked > 0 && found == nil && !f.running(name):
-		return deedLetGo
+		return backupActionRelease
 	case deleted:
-		return deedDelete
-	case had && (f.kvc == nil || f.status == nil || f.elsewhere(b)):
-		return deedNone
+		return backupActionDeleteBackup
+	case had && (f.kvc == nil || f.status == nil || f.isForeign(b)):
+		return backupActionNone
 	case f.status == nil:
-		return deedWait
+		return backupActionWait
 	case found != nil && !found.Incomplete:
-		return deedShow
+		return backupActionUpdateStatus
 	case f.running(name):
-		return deedWait
+		return backupActionWait
 	case had && f.status.Looked == 0:
-		return deedNone
+		return backupActionNone
 	case had:
-		return deedForget
+		return backupActionDeleteObject
 	}
-	return deedStart
+	return backupActionStart
 }
 
 // reconcileBackup performs the action chosen by decideBackup. It returns the requeue delay, or 0 for none.
-func (r *backupReconciler) bring(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
-	deed := decideBackup(b, f)
+func (r *backupReconciler) reconcileBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupState) (time.Duration, error) {
+	action := decideBackup(b, f)
 	if b.DeletionTimestamp.IsZero() { // without its KVCluster, the backup cannot be deleted
-		if err := r.hold(ctx, b, f.kvc != nil && deed != deedForget); err != nil {
+		if err := r.setFinalizer(ctx, b, f.kvc != nil && action != backupActionDeleteObject); err != nil {
 			return 0, err
 		}
 	}
-	switch deed {
-	case deedShow:
+	switch action {
+	case backupActionUpdateStatus:
 		found := f.find(backupOf(b))
-		if err := r.writeBackup(ctx, b, shownBackup(f.kvc, found), wholeBackup(found)); err != nil {
+		if err := r.writeBackupStatus(ctx, b, kvBackupStatus(f.kvc, found), backupReadyCondition(found)); err != nil {
 			return 0, err
 		}
-		return r.readBackup(ctx, b, f)
-	case deedWait:
-		why, again := no(f.why.reason, "%s", f.why.message), backupWatch
+		return r.verifyIfRequested(ctx, b, f)
+	case backupActionWait:
+		why, again := conditionFalse(f.why.reason, "%s", f.why.message), backupFastPollInterval
 		if f.status != nil {
-			why = no(reasonRunning, "%s", progressOf(f.status.Running, r.Clock()))
+			why = conditionFalse(reasonRunning, "%s", progressOf(f.status.Running, r.Clock()))
 		} else if f.kvc == nil {
 			again = 0 // a KVCluster event triggers the next pass
 		}
-		return again, r.writeBackup(ctx, b, b.Status, why)
-	case deedStart:
+		return again, r.writeBackupStatus(ctx, b, b.Status, why)
+	case backupActionStart:
 		return r.startBackup(ctx, b, f)
-	case deedForget:
+	case backupActionDeleteObject:
 		return 0, client.IgnoreNotFound(r.Delete(ctx, b, client.Preconditions{UID: &b.UID}))
-	case deedDelete:
+	case backupActionDeleteBackup:
 		return r.deleteBackup(ctx, b, f)
-	case deedLetGo:
-		return 0, r.hold(ctx, b, false)
+	case backupActionRelease:
+		return 0, r.setFinalizer(ctx, b, false)
 	}
 	return 0, nil
 }
@@ -264,29 +264,29 @@ const verifyRefused = "refused: "
 
 // verifyIfRequested starts verification of a backup if annotationVerify is set. The result appears in the KVBackup's
 // status.
-func (r *backupReconciler) readBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
-	wish := b.Annotations[annotationVerify]
-	if wish == "" || strings.HasPrefix(wish, verifyRefused) {
+func (r *backupReconciler) verifyIfRequested(ctx context.Context, b *v1alpha1.KVBackup, f backupState) (time.Duration, error) {
+	desired := b.Annotations[annotationVerify]
+	if desired == "" || strings.HasPrefix(desired, verifyRefused) {
 		return 0, nil
 	}
 	key := client.ObjectKeyFromObject(f.kvc)
-	_, err := ask(ctx, r.Reconciler, b.Namespace, r.planes.door(key).toBucket(), false, func(ctx context.Context, n cluster.BackupAdmin) (*cluster.BackupProgress, error) {
+	_, err := callAnyNode(ctx, r.Reconciler, b.Namespace, r.runners.nodeClient(key).withBackupTimeout(), false, func(ctx context.Context, n cluster.BackupAdmin) (*cluster.BackupProgress, error) {
 		return n.VerifyBackup(ctx, cluster.NamedBackup{ClusterID: f.kvc.Status.ClusterID, Name: backupOf(b)})
 	})
 	before := b.DeepCopy()
 	switch {
 	case errors.Is(err, errBusy), errors.Is(err, cluster.ErrConflict):
-		return backupWatch, nil // another backup or verification is running
+		return backupFastPollInterval, nil // another backup or verification is running
 	case err != nil:
 		b.Annotations[annotationVerify] = verifyRefused + err.Error()
 	default:
 		delete(b.Annotations, annotationVerify)
-		r.outdateBackups(key)
+		r.invalidateBackupStatus(key)
 	}
 	if err := r.Patch(ctx, b, client.MergeFrom(before)); err != nil {
 		return 0, client.IgnoreNotFound(fmt.Errorf("record the response to the verification request of KVBackup %s: %w", b.Name, err))
 	}
-	return backupWatch, nil
+	return backupFastPollInterval, nil
 }
 
 // progressOf describes the progress of a backup.
@@ -302,108 +302,108 @@ func progressOf(p *cluster.BackupProgress, now time.Time) string {
 }
 
 // startBackup requests a backup, at most once per backupRetryInterval.
-func (r *backupReconciler) startBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
+func (r *backupReconciler) startBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupState) (time.Duration, error) {
 	r.mu.Lock()
-	wait := findAgain - r.Clock().Sub(r.tried[b.UID])
+	wait := backupRetryInterval - r.Clock().Sub(r.lastAttempt[b.UID])
 	if wait <= 0 {
-		maps.DeleteFunc(r.tried, func(_ types.UID, at time.Time) bool { return r.Clock().Sub(at) >= findAgain })
-		r.tried[b.UID] = r.Clock()
+		maps.DeleteFunc(r.lastAttempt, func(_ types.UID, at time.Time) bool { return r.Clock().Sub(at) >= backupRetryInterval })
+		r.lastAttempt[b.UID] = r.Clock()
 	}
 	r.mu.Unlock()
 	if wait > 0 {
 		return wait, nil
 	}
 	key := client.ObjectKeyFromObject(f.kvc)
-	_, err := ask(ctx, r.Reconciler, b.Namespace, r.planes.door(key).toBucket(), false, func(ctx context.Context, n cluster.BackupAdmin) (*cluster.BackupProgress, error) {
+	_, err := callAnyNode(ctx, r.Reconciler, b.Namespace, r.runners.nodeClient(key).withBackupTimeout(), false, func(ctx context.Context, n cluster.BackupAdmin) (*cluster.BackupProgress, error) {
 		return n.StartBackup(ctx, cluster.StartBackup{ClusterID: f.kvc.Status.ClusterID, Name: backupOf(b)})
 	})
-	r.outdateBackups(key)
+	r.invalidateBackupStatus(key)
 	problem, known := errors.AsType[*cluster.BackupProblem](err)
-	again := findAgain
-	var why verdict
+	again := backupRetryInterval
+	var why conditionValue
 	switch {
 	case err == nil:
-		why, again = no(reasonRunning, "the backup is in progress"), backupWatch
+		why, again = conditionFalse(reasonRunning, "the backup is in progress"), backupFastPollInterval
 	case errors.Is(err, errBusy), errors.Is(err, cluster.ErrConflict):
 		r.mu.Lock()
-		delete(r.tried, b.UID)
+		delete(r.lastAttempt, b.UID)
 		r.mu.Unlock()
-		why, again = no(string(coordinator.ReasonWaiting), "waiting for another backup to finish"), backupWatch
+		why, again = conditionFalse(string(coordinator.ReasonWaiting), "waiting for another backup to finish"), backupFastPollInterval
 	case known:
-		why = no(string(problem.Reason), "%s. Retrying every %s", problem.Message, findAgain)
+		why = conditionFalse(string(problem.Reason), "%s. Retrying every %s", problem.Message, backupRetryInterval)
 	default:
-		why = no(reasonNodesUnreachable, "cannot request a backup from the nodes of KVCluster %s right now: %v", f.kvc.Name, err)
+		why = conditionFalse(reasonNodesUnreachable, "cannot request a backup from the nodes of KVCluster %s right now: %v", f.kvc.Name, err)
 	}
-	return again, r.writeBackup(ctx, b, b.Status, why)
+	return again, r.writeBackupStatus(ctx, b, b.Status, why)
 }
 
-func (r *Reconciler) outdateBackups(key types.NamespacedName) {
-	if one := r.planes.get(key); one != nil {
-		one.backups.outdate(r.Clock())
+func (r *Reconciler) invalidateBackupStatus(key types.NamespacedName) {
+	if runner := r.runners.get(key); runner != nil {
+		runner.backups.invalidate(r.Clock())
 	}
 }
 
 // backupDeleteTimeout is how long a KVBackup waits for its backup to be deleted.
-const deletePatience = time.Minute
+const backupDeleteTimeout = time.Minute
 
 // deleteBackup deletes the backup of a deleted KVBackup, unless the namespace or CRD is being deleted or the backup is
 // protected (see pruneDecision). If the location stays unreachable, the KVBackup is released anyway; a new one is
 // created for the backup once the location is reachable.
-func (r *backupReconciler) deleteBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupFacts) (time.Duration, error) {
-	larger, err := r.goesWith(ctx, b.Namespace)
-	if err == nil && larger != "" {
-		r.Events.Eventf(b, nil, corev1.EventTypeNormal, "BackupKept", "Delete", "backup %s is kept in %s: deleting %s does not delete backups", backupOf(b), f.kvc.Spec.Backup.URL, larger)
-		return 0, r.hold(ctx, b, false)
+func (r *backupReconciler) deleteBackup(ctx context.Context, b *v1alpha1.KVBackup, f backupState) (time.Duration, error) {
+	deletedParent, err := r.deletedParent(ctx, b.Namespace)
+	if err == nil && deletedParent != "" {
+		r.Events.Eventf(b, nil, corev1.EventTypeNormal, "BackupKept", "Delete", "backup %s is kept in %s: deleting %s does not delete backups", backupOf(b), f.kvc.Spec.Backup.URL, deletedParent)
+		return 0, r.setFinalizer(ctx, b, false)
 	}
 	if found := f.find(backupOf(b)); err == nil && !forcedDeletion(b) {
 		switch {
 		case f.status == nil || f.status.Looked == 0:
 			err = errors.New("it may be one of the last backups, and the nodes have not listed them")
-		case found == nil || !good(found):
+		case found == nil || !isRestorable(found):
 		case f.pruning.wait > 0:
 			return f.pruning.wait, nil
-		case f.pruning.spare != "":
+		case f.pruning.keepReason != "":
 			const message = "backup %s is kept in %s because %s. To delete it anyway: kubectl kv backup rm %s"
 			for _, about := range []client.Object{b, f.kvc} {
 				r.Events.Eventf(about, nil, corev1.EventTypeWarning, "BackupKept", "Delete", message,
-					found.Name, f.kvc.Spec.Backup.URL, f.pruning.spare, found.Name)
+					found.Name, f.kvc.Spec.Backup.URL, f.pruning.keepReason, found.Name)
 			}
-			return 0, r.hold(ctx, b, false)
+			return 0, r.setFinalizer(ctx, b, false)
 		}
 	}
 	if err == nil {
 		key := client.ObjectKeyFromObject(f.kvc)
-		_, err = ask(ctx, r.Reconciler, b.Namespace, r.planes.door(key).toBucket(), false, func(ctx context.Context, n cluster.BackupAdmin) (struct{}, error) {
+		_, err = callAnyNode(ctx, r.Reconciler, b.Namespace, r.runners.nodeClient(key).withBackupTimeout(), false, func(ctx context.Context, n cluster.BackupAdmin) (struct{}, error) {
 			return struct{}{}, n.DeleteBackup(ctx, cluster.NamedBackup{ClusterID: f.kvc.Status.ClusterID, Name: backupOf(b)})
 		})
-		r.outdateBackups(key)
+		r.invalidateBackupStatus(key)
 	}
 	problem, known := errors.AsType[*cluster.BackupProblem](err)
 	switch {
 	case err == nil, known && problem.Reason == cluster.BackupNotFound:
-		return 0, r.hold(ctx, b, false)
-	case errors.Is(err, errBusy), r.Clock().Sub(b.DeletionTimestamp.Time) < deletePatience, errors.Is(err, cluster.ErrConflict) && f.running(backupOf(b)):
-		return backupWatch, r.writeBackup(ctx, b, b.Status, no(reasonDeleting, "the backup cannot be deleted yet: %v", err))
+		return 0, r.setFinalizer(ctx, b, false)
+	case errors.Is(err, errBusy), r.Clock().Sub(b.DeletionTimestamp.Time) < backupDeleteTimeout, errors.Is(err, cluster.ErrConflict) && f.running(backupOf(b)):
+		return backupFastPollInterval, r.writeBackupStatus(ctx, b, b.Status, conditionFalse(reasonDeleting, "the backup cannot be deleted yet: %v", err))
 	}
-	if one := r.planes.get(client.ObjectKeyFromObject(f.kvc)); one != nil && f.status != nil {
-		one.backups.doubt(f.status.Looked)
+	if runner := r.runners.get(client.ObjectKeyFromObject(f.kvc)); runner != nil && f.status != nil {
+		runner.backups.markScanStale(f.status.Looked)
 	}
 	r.Events.Eventf(b, nil, corev1.EventTypeWarning, "BackupKept", "Delete", "backup %s is kept in %s because it cannot be deleted right now: %v", backupOf(b), f.kvc.Spec.Backup.URL, err)
-	return 0, r.hold(ctx, b, false)
+	return 0, r.setFinalizer(ctx, b, false)
 }
 
 // deletedParent returns the kind and name of the namespace or the KVBackup CRD if it is being deleted, and ""
 // otherwise. Either deletion removes all KVBackups, and the backups must survive it.
-func (r *Reconciler) goesWith(ctx context.Context, namespace string) (string, error) {
-	larger, err := r.leaving(ctx, "v1", "Namespace", namespace)
-	if larger != "" || err != nil {
-		return larger, err
+func (r *Reconciler) deletedParent(ctx context.Context, namespace string) (string, error) {
+	deletedParent, err := r.describeIfDeleted(ctx, "v1", "Namespace", namespace)
+	if deletedParent != "" || err != nil {
+		return deletedParent, err
 	}
-	return r.leaving(ctx, "apiextensions.k8s.io/v1", "CustomResourceDefinition", "kvbackups."+v1alpha1.GroupVersion.Group)
+	return r.describeIfDeleted(ctx, "apiextensions.k8s.io/v1", "CustomResourceDefinition", "kvbackups."+v1alpha1.GroupVersion.Group)
 }
 
 // describeIfDeleted returns the kind and name of an object if it is being deleted or does not exist, and "" otherwise.
-func (r *Reconciler) leaving(ctx context.Context, version, kind, name string) (string, error) {
+func (r *Reconciler) describeIfDeleted(ctx context.Context, version, kind, name string) (string, error) {
 	o := &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: version, Kind: kind}}
 	err := r.Reader.Get(ctx, client.ObjectKey{Name: name}, o)
 	switch {
@@ -416,26 +416,26 @@ func (r *Reconciler) leaving(ctx context.Context, version, kind, name string) (s
 }
 
 // kvBackupStatus builds the status of a KVBackup whose backup exists.
-func shownBackup(kvc *v1alpha1.KVCluster, found *cluster.Backup) v1alpha1.KVBackupStatus {
+func kvBackupStatus(kvc *v1alpha1.KVCluster, found *cluster.Backup) v1alpha1.KVBackupStatus {
 	return v1alpha1.KVBackupStatus{
 		Backup: found.ClusterID + "/" + found.Name, URL: kvc.Spec.Backup.URL, Taken: apiTime(found.Taken), Verified: apiTime(found.Verified),
 		Keys: int64(found.Keys), Size: units.Bytes(found.Bytes), StoredBytes: int64(found.Stored),
 	}
 }
 
-func wholeBackup(found *cluster.Backup) verdict {
+func backupReadyCondition(found *cluster.Backup) conditionValue {
 	if found.Damage != "" {
-		return no(string(cluster.BackupDamaged), "the backup cannot be restored: %s", found.Damage)
+		return conditionFalse(string(cluster.BackupDamaged), "the backup cannot be restored: %s", found.Damage)
 	}
-	return yes(reasonRestorable, "the backup is complete")
+	return conditionTrue(reasonRestorable, "the backup is complete")
 }
 
 // writeBackupStatus updates the status of a KVBackup, unless it has changed since it was read. The KVCluster finalizer
 // also writes the status of the final backup, and has newer information.
-func (r *Reconciler) writeBackup(ctx context.Context, b *v1alpha1.KVBackup, next v1alpha1.KVBackupStatus, ready verdict) error {
+func (r *Reconciler) writeBackupStatus(ctx context.Context, b *v1alpha1.KVBackup, next v1alpha1.KVBackupStatus, ready conditionValue) error {
 	before := b.DeepCopy()
 	next.ObservedGeneration, next.Conditions = b.Generation, before.DeepCopy().Status.Conditions
-	c := ready.as(v1alpha1.ConditionReady)
+	c := ready.withType(v1alpha1.ConditionReady)
 	c.ObservedGeneration, c.LastTransitionTime = b.Generation, metav1.NewTime(r.Clock().Truncate(time.Second))
 	meta.SetStatusCondition(&next.Conditions, c)
 	if equality.Semantic.DeepEqual(before.Status, next) {
@@ -456,7 +456,7 @@ func (r *backupReconciler) setup(mgr manager.Manager, concurrency int) error {
 	ofBackup := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
 		return request(o.GetNamespace(), o.(*v1alpha1.KVBackup).Spec.Cluster)
 	})
-	turns := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+	relevantChange := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, after := e.ObjectOld.(*v1alpha1.KVCluster), e.ObjectNew.(*v1alpha1.KVCluster)
 		return before.Status.ClusterID != after.Status.ClusterID || before.DeletionTimestamp.IsZero() != after.DeletionTimestamp.IsZero() ||
 			!equality.Semantic.DeepEqual(before.Spec.Backup, after.Spec.Backup) || !equality.Semantic.DeepEqual(before.Status.Backup, after.Status.Backup) ||
@@ -464,7 +464,7 @@ func (r *backupReconciler) setup(mgr manager.Manager, concurrency int) error {
 	}}
 	err := ctrl.NewControllerManagedBy(mgr).Named("kvbackup").
 		Watches(&v1alpha1.KVBackup{}, ofBackup, builder.WithPredicates(predicate.Or(predicate.GenerationChangedPredicate{}, predicate.AnnotationChangedPredicate{}))).
-		Watches(&v1alpha1.KVCluster{}, &handler.EnqueueRequestForObject{}, builder.WithPredicates(turns)).
+		Watches(&v1alpha1.KVCluster{}, &handler.EnqueueRequestForObject{}, builder.WithPredicates(relevantChange)).
 		WithOptions(controller.Options{MaxConcurrentReconciles: concurrency}).
 		Complete(r)
 	if err != nil {

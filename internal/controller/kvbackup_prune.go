@@ -16,19 +16,19 @@ const pruneWindow = 3 * time.Second
 // pruneDecision covers all KVBackups of a cluster that are being deleted. If together they include the newest
 // restorable backup, or would leave fewer than keep.atLeast, the deletion is probably a mistake and no restorable
 // backup is deleted.
-type pruning struct {
-	wait  time.Duration // time left for further deletions to arrive
-	spare string        // why restorable backups are kept; empty if they may be deleted
+type pruneDecision struct {
+	wait       time.Duration // time left for further deletions to arrive
+	keepReason string        // why restorable backups are kept; empty if they may be deleted
 }
 
 // decidePruning decides whether the deleted KVBackups of one cluster may delete their backups.
-func judgePruning(all []*v1alpha1.KVBackup, f backupFacts, now time.Time) (p pruning) {
+func decidePruning(all []*v1alpha1.KVBackup, f backupState, now time.Time) (p pruneDecision) {
 	if f.status == nil {
 		return p
 	}
 	deleted, forced := map[string]bool{}, map[string]bool{}
 	for _, b := range all {
-		if b.DeletionTimestamp == nil || f.elsewhere(b) {
+		if b.DeletionTimestamp == nil || f.isForeign(b) {
 			continue
 		}
 		deleted[backupOf(b)], forced[backupOf(b)] = true, forcedDeletion(b)
@@ -37,7 +37,7 @@ func judgePruning(all []*v1alpha1.KVBackup, f backupFacts, now time.Time) (p pru
 	var newest *cluster.Backup
 	left := 0
 	for i, b := range f.status.Backups {
-		if !good(&b) || forced[b.Name] {
+		if !isRestorable(&b) || forced[b.Name] {
 			continue
 		}
 		if newest == nil || b.Taken > newest.Taken {
@@ -49,14 +49,14 @@ func judgePruning(all []*v1alpha1.KVBackup, f backupFacts, now time.Time) (p pru
 	}
 	switch atLeast := int(f.kvc.Spec.Backup.Keep.AtLeast); {
 	case newest != nil && deleted[newest.Name]:
-		p.spare = "the deletion includes the newest backup, " + newest.Name
+		p.keepReason = "the deletion includes the newest backup, " + newest.Name
 	case left < atLeast:
-		p.spare = fmt.Sprintf("the deletion would leave %d good backups, and spec.backup.keep.atLeast is %d", left, atLeast)
+		p.keepReason = fmt.Sprintf("the deletion would leave %d good backups, and spec.backup.keep.atLeast is %d", left, atLeast)
 	}
 	return p
 }
 
-func good(b *cluster.Backup) bool { return !b.Incomplete && b.Damage == "" }
+func isRestorable(b *cluster.Backup) bool { return !b.Incomplete && b.Damage == "" }
 
 func forcedDeletion(b *v1alpha1.KVBackup) bool {
 	return b.Annotations[objects.AnnotationDeleteBackup] == "true"

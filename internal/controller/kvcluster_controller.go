@@ -64,7 +64,7 @@ import (
 const tickTimeout = 8 * time.Second
 
 // idleRequeueInterval is how often a converged cluster is reconciled in the absence of events.
-const idleLook = time.Minute
+const idleRequeueInterval = time.Minute
 
 // Reconciler reconciles KVClusters. All fields except Clock are required.
 type Reconciler struct {
@@ -73,7 +73,7 @@ type Reconciler struct {
 	Reader client.Reader
 	Events events.EventRecorder
 	// Dial returns a client for a node's admin service. It is called for every request and must not connect by itself.
-	Dial func(owner types.NamespacedName, peers *Peers, seat coordinator.Seat) cluster.Admin
+	Dial func(owner types.NamespacedName, peers *Peers, seat coordinator.MemberSlot) cluster.Admin
 	// DefaultImage is the image of a new cluster that does not set spec.image.
 	DefaultImage string
 	// ManageSecrets allows the operator to create Secrets and to update those it created.
@@ -84,9 +84,9 @@ type Reconciler struct {
 	Clock func() time.Time
 
 	applier *applier
-	planes  *planes
-	tenants *tenants
-	secrets *secrets
+	runners *runnerSet
+	limiter *namespaceLimiter
+	secrets *secretStore
 }
 
 // phase is one step of a reconcile pass.
@@ -100,7 +100,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 	kvc := &v1alpha1.KVCluster{}
 	if err := r.Get(ctx, req.NamespacedName, kvc); err != nil {
 		if apierrors.IsNotFound(err) {
-			r.planes.stop(req.NamespacedName)
+			r.runners.stop(req.NamespacedName)
 		}
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
@@ -122,12 +122,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 	// written.
 	for _, p := range []phase{
 		r.addFinalizer,
-		r.observe,    // Kubernetes objects
-		r.warnEarly,  // pods or volumes that are being deleted
-		r.provePeers, // certificates of the nodes and the operator
-		r.coordinate, // node status and the next data moves
-		r.decideSize, // number of pods
-		r.decideStop, // no pods if spec.stopped is set
+		r.observe,          // Kubernetes objects
+		r.reportDisruption, // pods or volumes that are being deleted
+		r.reconcilePeerTLS, // certificates of the nodes and the operator
+		r.coordinate,       // node status and the next data moves
+		r.decideSize,       // number of pods
+		r.decideStop,       // no pods if spec.stopped is set
 	} {
 		if err := p(ctx, s); err != nil {
 			return ctrl.Result{}, err
@@ -137,17 +137,17 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 	var failures []error
 	for _, p := range []phase{
 		r.explainMissingPods,
-		r.markBeforeShrinking, // volumes of departed nodes
-		r.keepCertificate,     // TLS for clients
-		r.keepAccess,          // default user and access mode
-		r.lookAtBackups,       // backup status and mounts
-		r.decideGuard,         // security settings of the pods
-		r.applyObjects,        // StatefulSet, Services and the rest
-		r.growVolumes,         // if storage.size was raised
-		r.restartPods,         // at most one, if the template changed
-		r.replaceVolume,       // at most one, if a pod is annotated
-		r.prepareForDeletion,  // objects that must outlive the KVCluster
-		r.chooseNextVisit,     // time of the next pass
+		r.markBeforeShrinking,  // volumes of departed nodes
+		r.reconcileCertificate, // TLS for clients
+		r.reconcileAccess,      // default user and access mode
+		r.observeBackups,       // backup status and mounts
+		r.decideSecurity,       // security settings of the pods
+		r.applyObjects,         // StatefulSet, Services and the rest
+		r.growVolumes,          // if storage.size was raised
+		r.restartPods,          // at most one, if the template changed
+		r.replaceVolume,        // at most one, if a pod is annotated
+		r.prepareForDeletion,   // objects that must outlive the KVCluster
+		r.chooseRequeue,        // time of the next pass
 	} {
 		failures = append(failures, p(ctx, s))
 	}
@@ -157,10 +157,10 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 // markBeforeShrinking marks or deletes the claims of departed nodes. If that fails, no pod is removed, because the
 // proof that its volume is empty would be lost.
 func (r *Reconciler) markBeforeShrinking(ctx context.Context, s *scope) error {
-	if s.restart.stopped {
+	if s.maintenance.stopped {
 		return nil // no node leaves a stopped cluster
 	}
-	err := r.settleClaims(ctx, s)
+	err := r.reconcileDepartedClaims(ctx, s)
 	if err != nil {
 		s.replicas = max(s.replicas, s.liveReplicas())
 	}
@@ -169,7 +169,7 @@ func (r *Reconciler) markBeforeShrinking(ctx context.Context, s *scope) error {
 
 // reconcileCertificate checks the certificate of spec.tls. If the check fails, pods keep their current certificate and
 // none is restarted.
-func (r *Reconciler) keepCertificate(ctx context.Context, s *scope) error {
+func (r *Reconciler) reconcileCertificate(ctx context.Context, s *scope) error {
 	err := r.checkCertificate(ctx, s)
 	if err != nil {
 		s.noCertificate = "cannot read the certificate right now"
@@ -182,44 +182,44 @@ func (r *Reconciler) keepCertificate(ctx context.Context, s *scope) error {
 
 // chooseRequeue sets the requeue delay. It follows the coordinator while work is pending. Otherwise it polls rarely,
 // because changes trigger a pass anyway.
-func (r *Reconciler) chooseNextVisit(_ context.Context, s *scope) error {
+func (r *Reconciler) chooseRequeue(_ context.Context, s *scope) error {
 	switch {
-	case s.restart.stopped:
-		s.requeueAfter = idleLook
+	case s.maintenance.stopped:
+		s.requeueAfter = idleRequeueInterval
 	case s.locked:
 		s.requeueAfter = time.Second / 2
-	case s.plane == nil:
+	case s.result == nil:
 		s.requeueAfter = 2 * time.Second
-	case s.plane.RequeueAfter > 0:
-		s.requeueAfter = s.plane.RequeueAfter
-	case len(s.refusals) > 0 || len(s.restart.pending) > 0 || len(s.growing) > 0 || s.unsettled || s.replicas != s.wanted():
+	case s.result.RequeueAfter > 0:
+		s.requeueAfter = s.result.RequeueAfter
+	case len(s.refusals) > 0 || len(s.maintenance.pending) > 0 || len(s.growing) > 0 || s.securityPending || s.replicas != s.wanted():
 		s.requeueAfter = 5 * time.Second
 	case s.backups != nil && s.backups.status != nil && s.backups.status.Running != nil:
-		s.requeueAfter = backupWatch
+		s.requeueAfter = backupFastPollInterval
 	case s.kvc.Spec.Access != nil, s.kvc.Spec.Backup != nil:
-		s.requeueAfter = secretLook
+		s.requeueAfter = secretPollInterval
 	default:
-		s.requeueAfter = idleLook
+		s.requeueAfter = idleRequeueInterval
 	}
 	return nil
 }
 
 // setupWhenCRDExists sets up a controller once the API server serves its kind. Helm does not upgrade CRDs, and
 // KVClusters must be reconciled even if newer CRDs are missing.
-func whenDefined(ctx context.Context, mgr manager.Manager, name string, concurrency int, setup func(manager.Manager, int) error) error {
+func setupWhenCRDExists(ctx context.Context, mgr manager.Manager, name string, concurrency int, setup func(manager.Manager, int) error) error {
 	kind := v1alpha1.GroupVersion.WithKind(name)
-	for told := false; ; told = true {
+	for logged := false; ; logged = true {
 		_, err := mgr.GetRESTMapper().RESTMapping(kind.GroupKind(), kind.Version)
 		if err == nil {
 			return setup(mgr, concurrency)
 		}
-		if !told {
+		if !logged {
 			ctrl.Log.Info("a CRD is not installed; apply it as described in docs/operate/install.md", "kind", name, "error", err.Error())
 		}
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(idleLook):
+		case <-time.After(idleRequeueInterval):
 		}
 	}
 }
@@ -237,10 +237,10 @@ func (r *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) erro
 		r.Clock = time.Now
 	}
 	r.applier = newApplier(r.Client, r.Reader)
-	r.planes = newPlanes(r)
-	r.tenants = newTenants(concurrency)
-	r.secrets = newSecrets(r)
-	if err := mgr.Add(r.planes); err != nil {
+	r.runners = newRunnerSet(r)
+	r.limiter = newNamespaceLimiter(concurrency)
+	r.secrets = newSecretStore(r)
+	if err := mgr.Add(r.runners); err != nil {
 		return fmt.Errorf("add the coordinators: %w", err)
 	}
 	ofLabel := handler.EnqueueRequestsFromMapFunc(func(_ context.Context, o client.Object) []reconcile.Request {
@@ -259,16 +259,16 @@ func (r *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) erro
 		Owns(&networkingv1.NetworkPolicy{}).
 		Watches(&corev1.Pod{}, ofLabel).
 		Watches(&corev1.PersistentVolumeClaim{}, ofLabel).
-		WatchesRawSource(source.Channel(r.planes.wake, &handler.TypedEnqueueRequestForObject[client.Object]{})).
+		WatchesRawSource(source.Channel(r.runners.wake, &handler.TypedEnqueueRequestForObject[client.Object]{})).
 		WithOptions(controller.Options{MaxConcurrentReconciles: concurrency}).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("set up the controller: %w", err)
 	}
-	users := &userReconciler{Reconciler: r, told: map[types.UID]said{}}
-	backups := &backupReconciler{Reconciler: r, tried: map[types.UID]time.Time{}}
+	users := &userReconciler{Reconciler: r, synced: map[types.UID]userSync{}}
+	backups := &backupReconciler{Reconciler: r, lastAttempt: map[types.UID]time.Time{}}
 	for kind, setup := range map[string]func(manager.Manager, int) error{"KVUser": users.setup, "KVBackup": backups.setup} {
-		if err := mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return whenDefined(ctx, mgr, kind, concurrency, setup) })); err != nil {
+		if err := mgr.Add(manager.RunnableFunc(func(ctx context.Context) error { return setupWhenCRDExists(ctx, mgr, kind, concurrency, setup) })); err != nil {
 			return fmt.Errorf("add the %s controller: %w", kind, err)
 		}
 	}

@@ -34,11 +34,11 @@ import (
 
 // Reasons of a KVUser's Ready condition, in addition to reasonCredentialsUnusable.
 const (
-	userInForce       = "InForce"
+	userApplied       = "InForce"
 	userRulesInvalid  = "RulesInvalid"
 	userNoSuchCluster = "NoSuchCluster"
 	userNameTaken     = "NameTaken"
-	userNotInForce    = "NotInForce"
+	userNotApplied    = "NotInForce"
 	userNoPeerTLS     = "NoPeerTLS"
 )
 
@@ -47,22 +47,22 @@ const (
 type userReconciler struct {
 	*Reconciler
 
-	mu   sync.Mutex
-	told map[types.UID]said // last change sent, by KVUser
+	mu     sync.Mutex
+	synced map[types.UID]userSync // last change sent, by KVUser
 }
 
 // recentlySynced reports whether the same change was sent to the nodes within userResyncInterval.
-func (r *userReconciler) knows(u *v1alpha1.KVUser, what [sha256.Size]byte) bool {
+func (r *userReconciler) recentlySynced(u *v1alpha1.KVUser, digest [sha256.Size]byte) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	last := r.told[u.UID]
-	return last.what == what && r.Clock().Sub(last.at) < sayAgain
+	last := r.synced[u.UID]
+	return last.digest == digest && r.Clock().Sub(last.at) < userResyncInterval
 }
 
-func (r *userReconciler) remember(u *v1alpha1.KVUser, what [sha256.Size]byte) {
+func (r *userReconciler) markSynced(u *v1alpha1.KVUser, digest [sha256.Size]byte) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.told[u.UID] = said{what: what, at: r.Clock()}
+	r.synced[u.UID] = userSync{digest: digest, at: r.Clock()}
 }
 
 // Reconcile reconciles one KVUser.
@@ -82,22 +82,22 @@ func (r *userReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.
 	if !u.DeletionTimestamp.IsZero() {
 		return r.remove(ctx, u, kvc)
 	}
-	if err := r.hold(ctx, u, true); err != nil {
+	if err := r.setFinalizer(ctx, u, true); err != nil {
 		return ctrl.Result{}, err
 	}
-	revision, err := r.bringIntoForce(ctx, u, kvc)
-	var refused refusal
+	revision, err := r.applyUser(ctx, u, kvc)
+	var refused finding
 	switch {
 	case err == nil:
-		ready := yes(userInForce, "the user can log in on all nodes")
+		ready := conditionTrue(userApplied, "the user can log in on all nodes")
 		if kvc.Spec.Access == nil {
 			ready.message += fmt.Sprintf(", but unauthenticated clients have full access: KVCluster %s has no spec.access", kvc.Name)
 		}
-		return ctrl.Result{RequeueAfter: secretLook}, r.writeStatus(ctx, u, ready, revision)
+		return ctrl.Result{RequeueAfter: secretPollInterval}, r.writeStatus(ctx, u, ready, revision)
 	case errors.Is(err, errBusy):
 		return ctrl.Result{RequeueAfter: time.Second}, nil
 	case errors.As(err, &refused):
-		return ctrl.Result{RequeueAfter: 5 * time.Second}, r.writeStatus(ctx, u, no(refused.reason, "%s", refused.message), 0)
+		return ctrl.Result{RequeueAfter: 5 * time.Second}, r.writeStatus(ctx, u, conditionFalse(refused.reason, "%s", refused.message), 0)
 	}
 	return ctrl.Result{}, err
 }
@@ -106,52 +106,52 @@ func ownerName(u *v1alpha1.KVUser) string { return "KVUser " + u.Namespace + "/"
 
 // applyUser sends the user to the nodes. It returns the new revision of the user list, or 0 if nothing changed.
 // Problems that can be fixed or waited out are returned as findings.
-func (r *userReconciler) bringIntoForce(ctx context.Context, u *v1alpha1.KVUser, kvc *v1alpha1.KVCluster) (uint64, error) {
+func (r *userReconciler) applyUser(ctx context.Context, u *v1alpha1.KVUser, kvc *v1alpha1.KVCluster) (uint64, error) {
 	switch {
 	case u.Name == access.DefaultName:
-		return 0, refusal{userNameTaken, "the default user is managed by the KVCluster, whose spec.access sets its password. Choose another name"}
+		return 0, finding{userNameTaken, "the default user is managed by the KVCluster, whose spec.access sets its password. Choose another name"}
 	case kvc == nil || !kvc.DeletionTimestamp.IsZero():
-		return 0, refusal{userNoSuchCluster, fmt.Sprintf("KVCluster %s not found in namespace %s", u.Spec.Cluster, u.Namespace)}
+		return 0, finding{userNoSuchCluster, fmt.Sprintf("KVCluster %s not found in namespace %s", u.Spec.Cluster, u.Namespace)}
 	}
-	rules, err := access.Rights(u.Spec.Rules)
+	rules, err := access.ParsePermissions(u.Spec.Rules)
 	if err != nil {
-		return 0, refusal{userRulesInvalid, err.Error()}
+		return 0, finding{userRulesInvalid, err.Error()}
 	}
 	secret, _, err := r.secrets.ensure(ctx, u, secretOf(u), func() (*corev1.Secret, error) {
 		data, err := r.credentials(ctx, kvc, u.Name, rand.Text())
 		return objects.UserSecret(u, data), err
 	})
-	var foreign *errNotOurs
+	var foreign *notOwnedError
 	switch {
 	case errors.Is(err, errNoSecret):
-		return 0, refusal{reasonCredentialsUnusable, fmt.Sprintf("Secret %s not found: create it with a password", secretOf(u))}
+		return 0, finding{reasonCredentialsUnusable, fmt.Sprintf("Secret %s not found: create it with a password", secretOf(u))}
 	case errors.As(err, &foreign):
-		return 0, refusal{reasonCredentialsUnusable, foreign.Error()}
+		return 0, finding{reasonCredentialsUnusable, foreign.Error()}
 	case err != nil:
 		return 0, err
 	}
-	passwords, lineBreak, err := hashes(secret)
+	passwords, trailingNewline, err := passwordRules(secret)
 	if err == nil {
-		err = r.followPassword(ctx, u, kvc, u.Name, secret)
+		err = r.syncDerivedCredentials(ctx, u, kvc, u.Name, secret)
 	}
 	if err != nil {
 		return 0, err
 	}
-	way := r.planes.door(client.ObjectKeyFromObject(kvc))
-	if way != nil && !way.guarded && kvc.Status.PeerTLS.Mode == v1alpha1.PeerTLSDisabled {
-		return 0, refusal{userNoPeerTLS, fmt.Sprintf("KVCluster %s has no TLS between nodes, which is required to protect passwords: set spec.access or spec.peerTLS", kvc.Name)}
+	nodeConn := r.runners.nodeClient(client.ObjectKeyFromObject(kvc))
+	if nodeConn != nil && !nodeConn.secure && kvc.Status.PeerTLS.Mode == v1alpha1.PeerTLSDisabled {
+		return 0, finding{userNoPeerTLS, fmt.Sprintf("KVCluster %s has no TLS between nodes, which is required to protect passwords: set spec.access or spec.peerTLS", kvc.Name)}
 	}
-	if way == nil {
-		return 0, refusal{userNotInForce, fmt.Sprintf("the nodes of KVCluster %s are not responding yet", kvc.Name)}
+	if nodeConn == nil {
+		return 0, finding{userNotApplied, fmt.Sprintf("the nodes of KVCluster %s are not responding yet", kvc.Name)}
 	}
-	change := cluster.ChangeUsers{ClusterID: way.clusterID, By: ownerName(u), Set: []cluster.SetUser{
+	change := cluster.ChangeUsers{ClusterID: nodeConn.clusterID, By: ownerName(u), Set: []cluster.SetUser{
 		{Name: u.Name, Owner: ownerName(u), Rules: slices.Concat([]string{"reset", "on"}, passwords, rules)},
 	}}
-	if r.knows(u, digestOf(&change)) {
+	if r.recentlySynced(u, digestOf(&change)) {
 		return 0, nil
 	}
 	var revision uint64
-	_, err = ask(ctx, r.Reconciler, u.Namespace, way, true, func(ctx context.Context, nodes cluster.UserAdmin) (*cluster.UsersStatus, error) {
+	_, err = callAnyNode(ctx, r.Reconciler, u.Namespace, nodeConn, true, func(ctx context.Context, nodes cluster.UserAdmin) (*cluster.UsersStatus, error) {
 		before, err := nodes.UsersStatus(ctx)
 		if err != nil {
 			return nil, err
@@ -159,27 +159,27 @@ func (r *userReconciler) bringIntoForce(ctx context.Context, u *v1alpha1.KVUser,
 		after, err := nodes.ChangeUsers(ctx, change)
 		if err == nil && after.Revision != before.Revision {
 			revision = after.Revision
-			if known(before, u.Name) && ownerOf(before, u.Name) == "" {
-				r.tell(u, "TakenOver", "user %s was created manually and is now managed by this KVUser", u.Name)
+			if hasUser(before, u.Name) && ownerOf(before, u.Name) == "" {
+				r.recordEvent(u, "TakenOver", "user %s was created manually and is now managed by this KVUser", u.Name)
 			}
-			if lineBreak {
-				r.tell(u, "LineBreakIgnored", "a password in Secret %s ends with a newline, which is ignored: write it with echo -n", secret.Name)
+			if trailingNewline {
+				r.recordEvent(u, "LineBreakIgnored", "a password in Secret %s ends with a newline, which is ignored: write it with echo -n", secret.Name)
 			}
 		}
 		return after, err
 	})
 	switch {
 	case err == nil:
-		r.remember(u, digestOf(&change))
+		r.markSynced(u, digestOf(&change))
 		return revision, nil
 	case errors.Is(err, errBusy):
 		return 0, err
 	case errors.Is(err, cluster.ErrConflict):
-		return 0, refusal{userNameTaken, err.Error()}
+		return 0, finding{userNameTaken, err.Error()}
 	case errors.Is(err, cluster.ErrInvalid):
-		return 0, refusal{userRulesInvalid, err.Error()}
+		return 0, finding{userRulesInvalid, err.Error()}
 	}
-	return 0, refusal{userNotInForce, fmt.Sprintf("cannot update the nodes of KVCluster %s right now: %v", kvc.Name, err)}
+	return 0, finding{userNotApplied, fmt.Sprintf("cannot update the nodes of KVCluster %s right now: %v", kvc.Name, err)}
 }
 
 func secretOf(u *v1alpha1.KVUser) string {
@@ -189,7 +189,7 @@ func secretOf(u *v1alpha1.KVUser) string {
 	return objects.UserSecretName(u.Name)
 }
 
-func known(status *cluster.UsersStatus, name string) bool {
+func hasUser(status *cluster.UsersStatus, name string) bool {
 	for _, u := range status.Users {
 		if u.Name == name {
 			return true
@@ -203,33 +203,33 @@ func known(status *cluster.UsersStatus, name string) bool {
 func (r *userReconciler) remove(ctx context.Context, u *v1alpha1.KVUser, kvc *v1alpha1.KVCluster) (ctrl.Result, error) {
 	gone := kvc == nil || !kvc.DeletionTimestamp.IsZero() || u.Name == access.DefaultName || meta.FindStatusCondition(u.Status.Conditions, v1alpha1.ConditionReady) == nil
 	if !gone {
-		way := r.planes.door(client.ObjectKeyFromObject(kvc))
-		_, err := ask(ctx, r.Reconciler, u.Namespace, way, false, func(ctx context.Context, nodes cluster.UserAdmin) (*cluster.UsersStatus, error) {
-			return nodes.ChangeUsers(ctx, cluster.ChangeUsers{ClusterID: way.clusterID, By: ownerName(u), Delete: []string{u.Name}})
+		nodeConn := r.runners.nodeClient(client.ObjectKeyFromObject(kvc))
+		_, err := callAnyNode(ctx, r.Reconciler, u.Namespace, nodeConn, false, func(ctx context.Context, nodes cluster.UserAdmin) (*cluster.UsersStatus, error) {
+			return nodes.ChangeUsers(ctx, cluster.ChangeUsers{ClusterID: nodeConn.clusterID, By: ownerName(u), Delete: []string{u.Name}})
 		})
 		switch {
 		case err == nil, errors.Is(err, cluster.ErrConflict): // the user now has another owner
 		case errors.Is(err, errBusy):
 			return ctrl.Result{RequeueAfter: time.Second}, nil
 		default:
-			return ctrl.Result{RequeueAfter: 5 * time.Second}, r.writeStatus(ctx, u, no(userNotInForce, "the user can still log in: cannot update the nodes of KVCluster %s right now: %v", kvc.Name, err), 0)
+			return ctrl.Result{RequeueAfter: 5 * time.Second}, r.writeStatus(ctx, u, conditionFalse(userNotApplied, "the user can still log in: cannot update the nodes of KVCluster %s right now: %v", kvc.Name, err), 0)
 		}
 	}
 	r.mu.Lock()
-	delete(r.told, u.UID)
+	delete(r.synced, u.UID)
 	r.mu.Unlock()
-	return ctrl.Result{}, r.hold(ctx, u, false)
+	return ctrl.Result{}, r.setFinalizer(ctx, u, false)
 }
 
 // writeStatus updates the status of a KVUser. revision is the revision of the change that was applied, or 0 if there
 // was none.
-func (r *userReconciler) writeStatus(ctx context.Context, u *v1alpha1.KVUser, ready verdict, revision uint64) error {
+func (r *userReconciler) writeStatus(ctx context.Context, u *v1alpha1.KVUser, ready conditionValue, revision uint64) error {
 	before := u.DeepCopy()
 	u.Status.ObservedGeneration, u.Status.SecretName = u.Generation, secretOf(u)
 	if revision > 0 {
 		u.Status.Revision = int64(revision)
 	}
-	c := ready.as(v1alpha1.ConditionReady)
+	c := ready.withType(v1alpha1.ConditionReady)
 	c.ObservedGeneration, c.LastTransitionTime = u.Generation, metav1.NewTime(r.Clock().Truncate(time.Second))
 	meta.SetStatusCondition(&u.Status.Conditions, c)
 	if equality.Semantic.DeepEqual(before.Status, u.Status) {
@@ -241,7 +241,7 @@ func (r *userReconciler) writeStatus(ctx context.Context, u *v1alpha1.KVUser, re
 	return nil
 }
 
-func (r *userReconciler) tell(u *v1alpha1.KVUser, reason, format string, args ...any) {
+func (r *userReconciler) recordEvent(u *v1alpha1.KVUser, reason, format string, args ...any) {
 	r.Events.Eventf(u, nil, corev1.EventTypeNormal, reason, "Access", format, args...)
 }
 
@@ -259,14 +259,14 @@ func (r *userReconciler) setup(mgr manager.Manager, concurrency int) error {
 		}
 		return out
 	})
-	turns := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+	relevantChange := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, after := e.ObjectOld.(*v1alpha1.KVCluster), e.ObjectNew.(*v1alpha1.KVCluster)
 		return before.Status.ClusterID != after.Status.ClusterID || before.Status.PeerTLS.Mode != after.Status.PeerTLS.Mode ||
 			before.DeletionTimestamp.IsZero() != after.DeletionTimestamp.IsZero()
 	}}
 	err := ctrl.NewControllerManagedBy(mgr).
 		For(&v1alpha1.KVUser{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).
-		Watches(&v1alpha1.KVCluster{}, ofCluster, builder.WithPredicates(turns)).
+		Watches(&v1alpha1.KVCluster{}, ofCluster, builder.WithPredicates(relevantChange)).
 		WithOptions(controller.Options{MaxConcurrentReconciles: concurrency}).
 		Complete(r)
 	if err != nil {

@@ -28,41 +28,41 @@ const (
 
 // How long a deletion waits for the final backup to start, and to finish.
 const (
-	lastBackupBegins = 10 * time.Minute
-	lastBackupEnds   = 6 * time.Hour
+	finalBackupStartTimeout = 10 * time.Minute
+	finalBackupTimeout      = 6 * time.Hour
 )
 
 // ensureFinalBackup takes a backup before the volumes are deleted, if spec.backup.final is set. It returns true once
 // the pods may be deleted, because the backup has completed or has been abandoned.
-func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.ConfigMap) (done bool, err error) {
+func (r *Reconciler) ensureFinalBackup(ctx context.Context, s *scope, record *corev1.ConfigMap) (done bool, err error) {
 	if !wantsFinalBackup(s.kvc) || s.kvc.Annotations[annotationLastBackup] != "" || !s.mayHaveData(record) {
 		return true, nil
 	}
-	larger, err := r.leaving(ctx, "v1", "Namespace", s.kvc.Namespace)
+	deletedParent, err := r.describeIfDeleted(ctx, "v1", "Namespace", s.kvc.Namespace)
 	if err != nil && !apierrors.IsForbidden(err) { // an outdated RBAC role must not block deletion
 		return false, err
 	}
 	var made *cluster.Backup
-	var giveUp string
+	var failure string
 	switch {
-	case larger != "":
-		giveUp = larger + " is being deleted, along with the pods"
+	case deletedParent != "":
+		failure = deletedParent + " is being deleted, along with the pods"
 	case s.statefulSet == nil || s.statefulSet.DeletionTimestamp != nil:
-		giveUp = "the StatefulSet was deleted first"
-	case s.before.ClusterID == "":
-		giveUp = "the cluster has not started on its volumes"
+		failure = "the StatefulSet was deleted first"
+	case s.oldStatus.ClusterID == "":
+		failure = "the cluster has not started on its volumes"
 	case s.liveReplicas() == 0:
-		giveUp = "the cluster is stopped"
+		failure = "the cluster is stopped"
 	}
-	if giveUp == "" {
-		if made, giveUp, err = r.lastBackup(ctx, s); err != nil || made == nil && giveUp == "" {
+	if failure == "" {
+		if made, failure, err = r.pollFinalBackup(ctx, s); err != nil || made == nil && failure == "" {
 			return false, err
 		}
 	}
 	outcome := noLastBackup
 	if made != nil {
 		outcome = made.Name
-		if err := r.keepBackup(ctx, s.kvc, made); err != nil {
+		if err := r.createFinalKVBackup(ctx, s.kvc, made); err != nil {
 			return false, err
 		}
 	}
@@ -75,14 +75,14 @@ func (r *Reconciler) backUpLast(ctx context.Context, s *scope, record *corev1.Co
 	switch {
 	case made != nil:
 		r.event(s, corev1.EventTypeNormal, "LastBackupMade", "Delete", "backup %s in %s contains all writes acknowledged before %s",
-			made.Name, s.kvc.Spec.Backup.URL, clockTime(made.Taken))
-	case larger != "":
+			made.Name, s.kvc.Spec.Backup.URL, formatTime(made.Taken))
+	case deletedParent != "":
 		// A terminating namespace accepts no new events, so only the operator's log can report this.
 		ctrl.LoggerFrom(ctx).Info("no final backup was taken: Kubernetes deletes the pods and volume claims together with the namespace",
 			"backups", s.kvc.Spec.Backup.URL)
 	default:
 		r.event(s, corev1.EventTypeWarning, "LastBackupFailed", "Delete",
-			"the volumes are retained because no final backup was taken: %s. A new KVCluster with this name will reuse them", giveUp)
+			"the volumes are retained because no final backup was taken: %s. A new KVCluster with this name will reuse them", failure)
 	}
 	return true, nil
 }
@@ -102,7 +102,7 @@ func (s *scope) mayHaveData(record *corev1.ConfigMap) bool {
 			return true
 		}
 	}
-	return s.before.ClusterID != "" || s.inheritedVolumes()
+	return s.oldStatus.ClusterID != "" || s.inheritedVolumes()
 }
 
 // inheritedVolumes reports whether any volume claim is older than the KVCluster.
@@ -117,37 +117,37 @@ func (s *scope) inheritedVolumes() bool {
 
 // pollFinalBackup returns a complete backup taken after the KVCluster was deleted, and requests one if there is none. A
 // non-empty failure explains why the backup was abandoned.
-func (r *Reconciler) lastBackup(ctx context.Context, s *scope) (made *cluster.Backup, giveUp string, err error) {
+func (r *Reconciler) pollFinalBackup(ctx context.Context, s *scope) (made *cluster.Backup, failure string, err error) {
 	// The certificates in use are kept: their Secrets may be gone, and the nodes would not trust new ones.
-	if peers := r.planes.of(s.kvc).peers.Load(); peers == nil || peers.Identity == nil {
-		if err := r.provePeers(ctx, s); err != nil {
+	if peers := r.runners.getOrStart(s.kvc).peers.Load(); peers == nil || peers.Identity == nil {
+		if err := r.reconcilePeerTLS(ctx, s); err != nil {
 			return nil, "", err
 		}
 	}
 	// The deletion timestamp is truncated to seconds. Round up to include writes from that second.
-	one, key, deleted := r.planes.of(s.kvc), s.key(), s.kvc.DeletionTimestamp.Add(time.Second)
+	runner, key, deleted := r.runners.getOrStart(s.kvc), s.key(), s.kvc.DeletionTimestamp.Add(time.Second)
 	if r.Clock().Before(deleted) {
 		return nil, "", nil
 	}
-	one.door.Store(&door{clusterID: s.before.ClusterID, dial: one.dial, seats: r.seats(ctx, s, nil)})
-	status, err := r.backupsOf(ctx, key, backupWatch)
+	runner.nodeClient.Store(&nodeClient{clusterID: s.oldStatus.ClusterID, dial: runner.dial, slots: r.memberSlots(ctx, s, nil)})
+	status, err := r.fetchBackupStatus(ctx, key, backupFastPollInterval)
 	if err == nil {
-		if last := newestWhole(status); last != nil && good(last) && last.Taken >= cluster.MillisOf(deleted) {
+		if last := newestComplete(status); last != nil && isRestorable(last) && last.Taken >= cluster.MillisOf(deleted) {
 			return last, "", nil
 		}
 	}
 	waited := r.Clock().Sub(deleted)
-	if err == nil && status.Running != nil && waited < lastBackupEnds {
+	if err == nil && status.Running != nil && waited < finalBackupTimeout {
 		return nil, "", nil
 	}
 	if err == nil {
-		_, err = ask(ctx, r, s.kvc.Namespace, one.door.Load().toBucket(), false, func(ctx context.Context, n cluster.BackupAdmin) (*cluster.BackupProgress, error) {
-			return n.StartBackup(ctx, cluster.StartBackup{ClusterID: s.before.ClusterID})
+		_, err = callAnyNode(ctx, r, s.kvc.Namespace, runner.nodeClient.Load().withBackupTimeout(), false, func(ctx context.Context, n cluster.BackupAdmin) (*cluster.BackupProgress, error) {
+			return n.StartBackup(ctx, cluster.StartBackup{ClusterID: s.oldStatus.ClusterID})
 		})
-		one.backups.outdate(r.Clock())
+		runner.backups.invalidate(r.Clock())
 	}
 	switch {
-	case errors.Is(err, errBusy), waited < lastBackupBegins:
+	case errors.Is(err, errBusy), waited < finalBackupStartTimeout:
 		return nil, "", nil
 	case err == nil:
 		return nil, "all backup attempts failed", nil
@@ -156,7 +156,7 @@ func (r *Reconciler) lastBackup(ctx context.Context, s *scope) (made *cluster.Ba
 }
 
 // createFinalKVBackup creates a KVBackup that outlives its KVCluster.
-func (r *Reconciler) keepBackup(ctx context.Context, kvc *v1alpha1.KVCluster, made *cluster.Backup) error {
+func (r *Reconciler) createFinalKVBackup(ctx context.Context, kvc *v1alpha1.KVCluster, made *cluster.Backup) error {
 	b := objects.Backup(kvc, made.Name)
 	err := r.Create(ctx, b, client.FieldOwner(fieldOwner))
 	switch {
@@ -170,7 +170,7 @@ func (r *Reconciler) keepBackup(ctx context.Context, kvc *v1alpha1.KVCluster, ma
 			return client.IgnoreNotFound(err)
 		}
 	}
-	return r.writeBackup(ctx, b, shownBackup(kvc, made), wholeBackup(made))
+	return r.writeBackupStatus(ctx, b, kvBackupStatus(kvc, made), backupReadyCondition(made))
 }
 
 // releaseBackups removes the finalizers from a KVCluster's KVBackups. Without the cluster their backups cannot be
@@ -187,7 +187,7 @@ func (r *Reconciler) releaseBackups(ctx context.Context, s *scope) error {
 	var failures []error
 	for i := range all.Items {
 		if all.Items[i].Spec.Cluster == s.kvc.Name {
-			failures = append(failures, r.hold(ctx, &all.Items[i], false))
+			failures = append(failures, r.setFinalizer(ctx, &all.Items[i], false))
 		}
 	}
 	return errors.Join(failures...)

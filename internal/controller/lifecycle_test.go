@@ -17,12 +17,12 @@ import (
 )
 
 var _ = Describe("A KVCluster", func() {
-	var b *bench
-	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
+	var b *testEnv
+	BeforeEach(func(ctx context.Context) { b = newTestEnv(ctx) })
 
 	It("becomes available, spread over zones, with all its objects", func(ctx context.Context) {
 		b.create(ctx, "")
-		c := b.settles(ctx)
+		c := b.waitConverged(ctx)
 		Expect(c.Status.ClusterID).NotTo(BeEmpty())
 		Expect(c.Status.Selector).To(Equal("app.kubernetes.io/component=node,app.kubernetes.io/instance=demo,app.kubernetes.io/name=ringkv"))
 		Expect(c.Status.Image).To(Equal("ringkv:one"))
@@ -40,15 +40,15 @@ var _ = Describe("A KVCluster", func() {
 		Expect(api.Get(ctx, key("demo-nodes"), &corev1.ServiceAccount{})).To(Succeed())
 		Expect(api.Get(ctx, key("demo-nodes"), &policyv1.PodDisruptionBudget{})).To(Succeed())
 		Expect(api.Get(ctx, key("demo-map"), &corev1.ConfigMap{})).To(Succeed())
-		Expect(b.seen.all()).To(ContainElements("ClusterCreated", "ClusterInitialized", "AllPartitionsAvailable", "Balanced"))
-		Expect(b.seen.alarms()).To(BeEmpty())
+		Expect(b.events.allReasons()).To(ContainElements("ClusterCreated", "ClusterInitialized", "AllPartitionsAvailable", "Balanced"))
+		Expect(b.events.allWarnings()).To(BeEmpty())
 	})
 
 	It("causes no writes while it is at rest, whatever wakes the operator", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		// Wait for any last status write with the members' statistics.
-		Eventually(func() int64 { n := b.writes.Load(); sleepUnless(ctx); return b.writes.Load() - n }).WithPolling(0).Should(BeZero())
+		Eventually(func() int64 { n := b.writes.Load(); sleepOneSecond(ctx); return b.writes.Load() - n }).WithPolling(0).Should(BeZero())
 		before, version := b.writes.Load(), b.get(ctx).ResourceVersion
 		Consistently(func(g Gomega) {
 			// Trigger a reconcile pass with an irrelevant change.
@@ -64,7 +64,7 @@ var _ = Describe("A KVCluster", func() {
 
 	It("causes no more than no-op writes when a new operator takes over", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.stopOperator()
 		version := b.get(ctx).ResourceVersion
 		var sts appsv1.StatefulSet
@@ -85,7 +85,7 @@ var _ = Describe("A KVCluster", func() {
 
 	It("has its objects restored when somebody changes them", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		svc := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo"}}
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(svc), svc)).To(Succeed())
 		svc.Spec.Selector = map[string]string{"nobody": "here"}
@@ -108,33 +108,33 @@ var _ = Describe("A KVCluster", func() {
 		Expect(api.Create(ctx, theirs)).To(Succeed())
 		version := theirs.ResourceVersion
 		b.create(ctx, "")
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True NotOurs")).To(ContainSubstring("Service demo already exists and belongs to another owner"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True NotOurs")).To(ContainSubstring("Service demo already exists and belongs to another owner"))
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(theirs), theirs)).To(Succeed())
 		Expect(theirs.ResourceVersion).To(Equal(version))
 		Expect(api.Delete(ctx, theirs)).To(Succeed())
-		b.settles(ctx)
+		b.waitConverged(ctx)
 	})
 
 	It("takes up its data again after it was deleted and made anew (Retain)", func(ctx context.Context) {
 		b.create(ctx, "")
-		id := b.settles(ctx).Status.ClusterID
+		id := b.waitConverged(ctx).Status.ClusterID
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
-		b.gone(ctx)
+		b.waitDeleted(ctx)
 		Expect(b.claims(ctx)).To(HaveLen(3))
 		var record corev1.ConfigMap
 		Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo-map"}, &record)).To(Succeed())
 		Expect(record.OwnerReferences).To(BeEmpty(), "else it would go with the KVCluster")
 		b.collectGarbage(ctx)
 		b.create(ctx, "")
-		Expect(b.settles(ctx).Status.ClusterID).To(Equal(id))
+		Expect(b.waitConverged(ctx).Status.ClusterID).To(Equal(id))
 	})
 
 	It("leaves nothing behind when it is deleted and should not (Delete)", func(ctx context.Context) {
-		b.loses = true
+		b.allowDataLoss = true
 		b.create(ctx, `{storage: {whenDeleted: Delete}}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
-		b.gone(ctx)
+		b.waitDeleted(ctx)
 		Eventually(func() []string { return b.claims(ctx) }).Should(BeEmpty())
 		err := api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo-map"}, &corev1.ConfigMap{})
 		Expect(apierrors.IsNotFound(err)).To(BeTrue(), "got %v", err)
@@ -142,46 +142,46 @@ var _ = Describe("A KVCluster", func() {
 
 	It("restarts its pods one at a time when their template changes", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		before := b.pods(ctx)
 		b.kube.set(func(k *fakeKube) { k.watching, k.restarts = true, nil })
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:three" })
-		b.replaced(ctx, before)
-		Expect(b.settles(ctx).Status.Image).To(Equal("ringkv:three"))
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:three" })
+		b.waitPodsReplaced(ctx, before)
+		Expect(b.waitConverged(ctx).Status.Image).To(Equal("ringkv:three"))
 		b.kube.set(func(k *fakeKube) {
-			Expect(k.mostStopped).To(Equal(1), "never two at a time")
+			Expect(k.maxNotReady).To(Equal(1), "never two at a time")
 			Expect(k.restarts).To(Equal([]string{"demo-2", "demo-1", "demo-0"}))
 		})
-		Expect(b.seen.all()).To(ContainElements("PodRestarted", "CopiesMissing"), "whoever waits for Rebalanced waits for restarts, too")
-		Expect(b.seen.alarms()).To(BeEmpty())
+		Expect(b.events.allReasons()).To(ContainElements("PodRestarted", "CopiesMissing"), "whoever waits for Rebalanced waits for restarts, too")
+		Expect(b.events.allWarnings()).To(BeEmpty())
 	})
 
 	It("says why Kubernetes makes no pods", func(ctx context.Context) {
 		b.kube.set(func(k *fakeKube) { k.quota = "exceeded quota: team, requested: cpu=1" })
 		b.create(ctx, "")
 		Eventually(func() string {
-			b.ahead.Add(int64(podGrace))
-			return verdictOf(b.get(ctx), v1alpha1.ConditionDegraded)
+			b.clockOffset.Add(int64(podGrace))
+			return conditionSummary(b.get(ctx), v1alpha1.ConditionDegraded)
 		}).WithPolling(time.Second).Should(Equal("True PodsRefused"))
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True PodsRefused")).To(ContainSubstring(`Kubernetes has not created demo-0; demo-1; demo-2: pods "demo-`))
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True PodsRefused")).To(ContainSubstring("is forbidden: exceeded quota: team, requested: cpu=1"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True PodsRefused")).To(ContainSubstring(`Kubernetes has not created demo-0; demo-1; demo-2: pods "demo-`))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True PodsRefused")).To(ContainSubstring("is forbidden: exceeded quota: team, requested: cpu=1"))
 		b.kube.set(func(k *fakeKube) { k.quota = "" })
-		b.settles(ctx)
+		b.waitConverged(ctx)
 	})
 
 	It("stops and keeps its data, and takes changes up when it starts", func(ctx context.Context) {
 		b.create(ctx, `{failover: {onQuorumLoss: PromoteSurvivor}, replicationFactor: 2}`)
-		id := b.settles(ctx).Status.ClusterID
+		id := b.waitConverged(ctx).Status.ClusterID
 		stop := func(stopped bool) {
-			b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Stopped = stopped })
+			b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Stopped = stopped })
 		}
 		stop(true)
 		for _, condition := range []string{v1alpha1.ConditionAvailable, v1alpha1.ConditionProgressing, v1alpha1.ConditionRebalanced, v1alpha1.ConditionDegraded} {
-			b.says(ctx, condition, "False Stopped")
+			b.waitCondition(ctx, condition, "False Stopped")
 		}
 		Expect(b.pods(ctx)).To(BeEmpty())
 		b.scale(ctx, 2)
-		b.ahead.Add(int64(time.Hour))
+		b.clockOffset.Add(int64(time.Hour))
 		Consistently(func(g Gomega) {
 			g.Expect(b.pods(ctx)).To(BeEmpty())
 			g.Expect(b.claims(ctx)).To(HaveLen(3))
@@ -190,37 +190,37 @@ var _ = Describe("A KVCluster", func() {
 			Expect(m.Up).To(BeFalse())
 		}
 		stop(false)
-		Expect(b.settles(ctx).Status.ClusterID).To(Equal(id))
+		Expect(b.waitConverged(ctx).Status.ClusterID).To(Equal(id))
 		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(2), "now it was made smaller, by proof")
-		Expect(b.seen.alarms()).To(BeEmpty())
+		Expect(b.events.allWarnings()).To(BeEmpty())
 
 		stop(true)
-		b.says(ctx, v1alpha1.ConditionAvailable, "False Stopped")
+		b.waitCondition(ctx, v1alpha1.ConditionAvailable, "False Stopped")
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
-		b.gone(ctx)
+		b.waitDeleted(ctx)
 		Expect(b.claims(ctx)).To(HaveLen(2))
 	})
 
 	It("does not stop while a copy is missing", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.kube.data.Damage("demo-1", 3)
 		b.kube.data.Write(30_000, 1<<20) // enough data to make the rebuild slow
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Stopped = true })
-		Expect(b.says(ctx, v1alpha1.ConditionProgressing, "True Stopping")).To(ContainSubstring("the pods will stop once all replicas are in sync"))
-		b.says(ctx, v1alpha1.ConditionAvailable, "False Stopped")
-		Expect(b.kube.data.Unsettled(b.get(ctx).Status.ClusterID, []string{"demo-0", "demo-1", "demo-2"}, 3)).NotTo(ContainElement(ContainSubstring("configuration")))
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Stopped = true })
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionProgressing, "True Stopping")).To(ContainSubstring("the pods will stop once all replicas are in sync"))
+		b.waitCondition(ctx, v1alpha1.ConditionAvailable, "False Stopped")
+		Expect(b.kube.data.ConvergenceProblems(b.get(ctx).Status.ClusterID, []string{"demo-0", "demo-1", "demo-2"}, 3)).NotTo(ContainElement(ContainSubstring("configuration")))
 	})
 
 	It("goes back from an image that does not run without touching the pods that do", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		before := b.pods(ctx)
 		b.kube.set(func(k *fakeKube) { k.badImages["ringkv:broken"] = true })
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:broken" })
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True NodesDown")).To(ContainSubstring("ImagePullBackOff"))
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })
-		b.settles(ctx)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:broken" })
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True NodesDown")).To(ContainSubstring("ImagePullBackOff"))
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })
+		b.waitConverged(ctx)
 		after := b.pods(ctx)
 		Expect(after["demo-0"]).To(Equal(before["demo-0"]))
 		Expect(after["demo-1"]).To(Equal(before["demo-1"]))
@@ -228,14 +228,14 @@ var _ = Describe("A KVCluster", func() {
 
 	It("has no disruption budget with one node, and one with two", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 1, replicationFactor: 1}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		budget := &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo-nodes"}}
 		Expect(apierrors.IsNotFound(api.Get(ctx, client.ObjectKeyFromObject(budget), budget))).To(BeTrue())
 		b.scale(ctx, 2)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(budget), budget)).To(Succeed())
 		b.scale(ctx, 1)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Eventually(func() bool { return apierrors.IsNotFound(api.Get(ctx, client.ObjectKeyFromObject(budget), budget)) }).Should(BeTrue())
 	})
 })

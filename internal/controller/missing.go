@@ -21,32 +21,32 @@ type podEvent struct {
 // explainMissingPods reports why pods are not being created. Kubernetes rejects pods because of a quota, a LimitRange
 // or a missing priority class, and reports this only in events on the StatefulSet.
 func (r *Reconciler) explainMissingPods(ctx context.Context, s *scope) error {
-	one, now := r.planes.of(s.kvc), r.Clock()
+	runner, now := r.runners.getOrStart(s.kvc), r.Clock()
 	var missing []string
 	for n := range s.liveReplicas() {
 		if s.pods[n] == nil {
 			missing = append(missing, objects.PodName(s.kvc.Name, n))
 		}
 	}
-	if one.lasting.since("pods missing", len(missing) > 0, now) < podGrace {
+	if runner.timers.since("pods missing", len(missing) > 0, now) < podGrace {
 		return nil
 	}
 	var err error
-	if now.Sub(one.noPod.at) >= podGrace {
-		one.noPod.at = now
-		one.noPod.text, err = r.whyNoPod(ctx, s, missing)
+	if now.Sub(runner.podFailure.at) >= podGrace {
+		runner.podFailure.at = now
+		runner.podFailure.text, err = r.podCreateFailure(ctx, s, missing)
 	}
-	why := one.noPod.text
+	why := runner.podFailure.text
 	if why == "" {
 		why = "no event gives a reason, see kubectl describe statefulset " + objects.StatefulSetName(s.kvc.Name)
 	}
-	s.refuse(reasonPodsRefused, fmt.Sprintf("Kubernetes has not created %s: %s", list(missing), why))
+	s.refuse(reasonPodsRefused, fmt.Sprintf("Kubernetes has not created %s: %s", joinLimited(missing), why))
 	return err
 }
 
 // podCreateFailure returns the error from the newest FailedCreate event for any of the pods. It bypasses the cache,
 // which would otherwise have to hold all events.
-func (r *Reconciler) whyNoPod(ctx context.Context, s *scope, pods []string) (string, error) {
+func (r *Reconciler) podCreateFailure(ctx context.Context, s *scope, pods []string) (string, error) {
 	var found corev1.EventList
 	err := r.Reader.List(ctx, &found, client.InNamespace(s.kvc.Namespace), client.MatchingFields{
 		"involvedObject.uid": string(s.statefulSet.UID), "reason": "FailedCreate",

@@ -36,7 +36,7 @@ func (r *Reconciler) addFinalizer(ctx context.Context, s *scope) error {
 }
 
 // setFinalizer adds the finalizer to o if wanted is true, and removes it otherwise.
-func (r *Reconciler) hold(ctx context.Context, o client.Object, wanted bool) error {
+func (r *Reconciler) setFinalizer(ctx context.Context, o client.Object, wanted bool) error {
 	if controllerutil.ContainsFinalizer(o, finalizer) == wanted {
 		return nil
 	}
@@ -102,10 +102,10 @@ func (r *Reconciler) observePods(ctx context.Context, reader client.Reader, s *s
 		return fmt.Errorf("list volume claims: %w", err)
 	}
 	s.claims = claimsByOrdinal(s.kvc.Name, claims.Items)
-	s.restart.doomed = nil
+	s.maintenance.losingVolume = nil
 	for n, claim := range s.claims {
 		if pod := s.pods[n]; pod != nil && claim.DeletionTimestamp != nil {
-			s.restart.doomed = append(s.restart.doomed, pod.Name)
+			s.maintenance.losingVolume = append(s.maintenance.losingVolume, pod.Name)
 		}
 	}
 	return nil

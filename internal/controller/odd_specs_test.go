@@ -22,10 +22,10 @@ import (
 
 // specGenerator generates random specs, some with the mistakes that users and tools make: values that are of the wrong
 // type, out of range, too long or missing.
-type oddSpecs struct{ *rand.Rand }
+type specGenerator struct{ *rand.Rand }
 
 // validValues maps the path of each spec field to valid values.
-var goodFields = map[string][]any{
+var validValues = map[string][]any{
 	"nodes": {1, 3, 5}, "replicationFactor": {1, 2, 3}, "partitions": {1, 16, 64}, "databases": {"Spread", "Whole"}, "virtualNodes": {1, 128}, "reads": {"Lease", "ReadIndex", "Any"},
 	"sync": {"Always", "Interval"}, "compaction.operations": {100, 100000}, "compaction.bytes": {"64Ki", 1 << 20}, "storage.size": {"1Gi", "64Mi"},
 	"storage.storageClassName": {"fast", ""}, "storage.whenScaled": {"Retain", "Delete"}, "storage.whenDeleted": {"Retain", "Delete"},
@@ -42,23 +42,23 @@ var goodFields = map[string][]any{
 }
 
 // invalidValue returns a value that is invalid for most fields.
-func (o oddSpecs) odd() any {
+func (o specGenerator) invalidValue() any {
 	return []any{
 		nil, -1, 0, 1 << 31, int64(1) << 62, 1.5, "", "x", "-1", "1e400", "999999999999999999999Ei", "0.0000001n", true, []any{}, []any{nil},
 		map[string]any{}, map[string]any{"": ""}, map[string]any{"not a label!": "\x00"}, "\u202e", fmt.Sprintf("%0600d", 1), "$(POD_NAME)", []any{map[string]any{"name": 1}},
 	}[o.IntN(22)]
 }
 
-func (o oddSpecs) draw() map[string]any {
+func (o specGenerator) generate() map[string]any {
 	spec := map[string]any{}
-	for _, path := range slices.Sorted(maps.Keys(goodFields)) {
-		good := goodFields[path]
+	for _, path := range slices.Sorted(maps.Keys(validValues)) {
+		good := validValues[path]
 		switch o.IntN(10) {
 		case 0, 1, 2:
-			set(spec, path, good[o.IntN(len(good))])
+			setPath(spec, path, good[o.IntN(len(good))])
 		case 3:
 			if o.IntN(4) == 0 {
-				set(spec, path, o.odd())
+				setPath(spec, path, o.invalidValue())
 			}
 		}
 	}
@@ -66,7 +66,7 @@ func (o oddSpecs) draw() map[string]any {
 }
 
 // setPath sets the value at a dot-separated field path.
-func set(object map[string]any, path string, value any) {
+func setPath(object map[string]any, path string, value any) {
 	name, rest, nested := strings.Cut(path, ".")
 	if !nested {
 		object[name] = value
@@ -77,25 +77,25 @@ func set(object map[string]any, path string, value any) {
 		below = map[string]any{}
 		object[name] = below
 	}
-	set(below, rest, value)
+	setPath(below, rest, value)
 }
 
 var _ = Describe("An odd spec", func() {
 	// Every KVCluster must either be rejected by the API server or be reconciled and given conditions. Set RINGKV_SEED
 	// to generate different specs.
 	It("is refused clearly or taken up, and harms no other", func(ctx context.Context) {
-		b := &bench{ns: newNamespace(ctx), image: "ringkv:one"}
+		b := &testEnv{ns: newNamespace(ctx), image: "ringkv:one"}
 		b.kube = newFakeKube(b.ns) // never started, so no pods are created
 		b.startOperator()
 		DeferCleanup(b.stopOperator)
 		seed, _ := strconv.ParseUint(os.Getenv("RINGKV_SEED"), 10, 64) // 0 if unset
-		odd := oddSpecs{rand.New(rand.NewPCG(seed, 7))}
+		odd := specGenerator{rand.New(rand.NewPCG(seed, 7))}
 		admitted := map[string]string{}
 		for i := range 60 {
-			spec, err := json.Marshal(odd.draw())
+			spec, err := json.Marshal(odd.generate())
 			Expect(err).NotTo(HaveOccurred())
 			name := fmt.Sprintf("odd-%d", i)
-			if err = api.Create(ctx, parse(b.ns, name, string(spec))); err == nil {
+			if err = api.Create(ctx, parseCluster(b.ns, name, string(spec))); err == nil {
 				admitted[name] = string(spec)
 				continue
 			}
@@ -104,7 +104,7 @@ var _ = Describe("An odd spec", func() {
 		}
 		Expect(admitted).NotTo(BeEmpty())
 		Expect(len(admitted)).To(BeNumerically("<", 60), "some are refused")
-		Expect(api.Create(ctx, parse(b.ns, "plain", ""))).To(Succeed())
+		Expect(api.Create(ctx, parseCluster(b.ns, "plain", ""))).To(Succeed())
 		admitted["plain"] = ""
 		for name, spec := range admitted {
 			Eventually(func(g Gomega) {

@@ -36,25 +36,25 @@ import (
 )
 
 // testEnv is a namespace with its own fake Kubernetes and operator.
-type bench struct {
-	ns     string
-	kube   *fakeKube
-	image  string       // the operator's default
-	writes atomic.Int64 // the operator's API writes, excluding events
-	cut    atomic.Bool  // if true, the operator cannot reach any node
-	seen   eventLog
-	bare   bool               // the operator may not create Secrets
-	loses  bool               // the spec loses data on purpose
-	ahead  atomic.Int64       // added to the operator's clock, in nanoseconds
-	stop   context.CancelFunc // stops the operator
-	done   chan struct{}
+type testEnv struct {
+	ns            string
+	kube          *fakeKube
+	image         string       // the operator's default
+	writes        atomic.Int64 // the operator's API writes, excluding events
+	partitioned   atomic.Bool  // if true, the operator cannot reach any node
+	events        eventLog
+	noSecrets     bool               // the operator may not create Secrets
+	allowDataLoss bool               // the spec loses data on purpose
+	clockOffset   atomic.Int64       // added to the operator's clock, in nanoseconds
+	stop          context.CancelFunc // stops the operator
+	done          chan struct{}
 }
 
-func newBench(ctx context.Context) *bench {
-	b := &bench{ns: newNamespace(ctx), image: "ringkv:one"}
+func newTestEnv(ctx context.Context) *testEnv {
+	b := &testEnv{ns: newNamespace(ctx), image: "ringkv:one"}
 	b.kube = newFakeKube(b.ns)
 	b.kube.data.Faults = func(string, string) coordtest.Fault {
-		if b.cut.Load() {
+		if b.partitioned.Load() {
 			return coordtest.FaultLost
 		}
 		return coordtest.FaultNone
@@ -68,7 +68,7 @@ func newBench(ctx context.Context) *bench {
 		b.stopOperator()
 		stop()
 		running.Wait()
-		if !b.loses {
+		if !b.allowDataLoss {
 			Expect(b.kube.data.Violations()).To(BeEmpty(), "nothing that must never be done was done")
 		}
 	})
@@ -76,7 +76,7 @@ func newBench(ctx context.Context) *bench {
 }
 
 // startOperator starts a manager that watches only the test's namespace.
-func (b *bench) startOperator() {
+func (b *testEnv) startOperator() {
 	GinkgoHelper()
 	mgr, err := ctrl.NewManager(operatorConfig, ctrl.Options{
 		Scheme:     scheme,
@@ -88,17 +88,17 @@ func (b *bench) startOperator() {
 			if err != nil {
 				return nil, err
 			}
-			return b.counting(inner), nil
+			return b.countingClient(inner), nil
 		},
 	})
 	Expect(err).NotTo(HaveOccurred())
 	r := &Reconciler{
-		Client: mgr.GetClient(), Reader: mgr.GetAPIReader(), Events: &b.seen, DefaultImage: b.image,
-		Clock: func() time.Time { return time.Now().Add(time.Duration(b.ahead.Load())) },
-		Dial: func(_ types.NamespacedName, peers *Peers, seat coordinator.Seat) cluster.Admin {
-			return &guardedNode{Admin: b.kube.data.Dial(seat), kube: b.kube, pod: seat.Name, peers: peers}
+		Client: mgr.GetClient(), Reader: mgr.GetAPIReader(), Events: &b.events, DefaultImage: b.image,
+		Clock: func() time.Time { return time.Now().Add(time.Duration(b.clockOffset.Load())) },
+		Dial: func(_ types.NamespacedName, peers *Peers, slot coordinator.MemberSlot) cluster.Admin {
+			return &fakeNode{Admin: b.kube.data.Dial(slot), kube: b.kube, pod: slot.Name, peers: peers}
 		},
-		ManageSecrets: !b.bare,
+		ManageSecrets: !b.noSecrets,
 	}
 	Expect(r.SetupWithManager(mgr, 2)).To(Succeed())
 	ctx, stop := context.WithCancel(context.Background())
@@ -110,13 +110,13 @@ func (b *bench) startOperator() {
 	}()
 }
 
-func (b *bench) stopOperator() {
+func (b *testEnv) stopOperator() {
 	b.stop()
 	Eventually(b.done).Should(BeClosed())
 }
 
 // countingClient wraps a client to count its writes in b.writes.
-func (b *bench) counting(inner client.WithWatch) client.Client {
+func (b *testEnv) countingClient(inner client.WithWatch) client.Client {
 	count := func(err error) error { b.writes.Add(1); return err }
 	return interceptor.NewClient(inner, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
@@ -147,15 +147,15 @@ func (b *bench) counting(inner client.WithWatch) client.Client {
 const partitions = 16
 
 // create creates the KVCluster "demo".
-func (b *bench) create(ctx context.Context, spec string) {
+func (b *testEnv) create(ctx context.Context, spec string) {
 	GinkgoHelper()
-	c := parse(b.ns, "demo", cmp.Or(spec, "{}"))
+	c := parseCluster(b.ns, "demo", cmp.Or(spec, "{}"))
 	Expect(unstructured.SetNestedField(c.Object, int64(partitions), "spec", "partitions")).To(Succeed())
 	Expect(api.Create(ctx, c)).To(Succeed())
 }
 
 // get returns the KVCluster "demo".
-func (b *bench) get(ctx context.Context) *v1alpha1.KVCluster {
+func (b *testEnv) get(ctx context.Context) *v1alpha1.KVCluster {
 	GinkgoHelper()
 	c := &v1alpha1.KVCluster{}
 	Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo"}, c)).To(Succeed())
@@ -163,7 +163,7 @@ func (b *bench) get(ctx context.Context) *v1alpha1.KVCluster {
 }
 
 // updateSpec edits the spec, retrying on conflicts.
-func (b *bench) change(ctx context.Context, edit func(spec *v1alpha1.KVClusterSpec)) {
+func (b *testEnv) updateSpec(ctx context.Context, edit func(spec *v1alpha1.KVClusterSpec)) {
 	GinkgoHelper()
 	Eventually(func() error {
 		c := b.get(ctx)
@@ -172,22 +172,22 @@ func (b *bench) change(ctx context.Context, edit func(spec *v1alpha1.KVClusterSp
 	}).Should(Succeed())
 }
 
-func (b *bench) scale(ctx context.Context, nodes int32) {
+func (b *testEnv) scale(ctx context.Context, nodes int32) {
 	GinkgoHelper()
-	b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Nodes = nodes })
+	b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Nodes = nodes })
 }
 
 // waitConverged waits until the cluster matches its spec and no work is in progress.
-func (b *bench) settles(ctx context.Context) *v1alpha1.KVCluster {
+func (b *testEnv) waitConverged(ctx context.Context) *v1alpha1.KVCluster {
 	GinkgoHelper()
 	var c *v1alpha1.KVCluster
 	Eventually(func(g Gomega) {
 		c = b.get(ctx)
 		g.Expect(c.Status.ObservedGeneration).To(Equal(c.Generation))
-		g.Expect(verdictOf(c, v1alpha1.ConditionAvailable)).To(Equal("True AllPartitionsAvailable"))
-		g.Expect(verdictOf(c, v1alpha1.ConditionProgressing)).To(Equal("False Complete"))
-		g.Expect(verdictOf(c, v1alpha1.ConditionRebalanced)).To(Equal("True Balanced"))
-		g.Expect(verdictOf(c, v1alpha1.ConditionDegraded)).To(Equal("False AsExpected"))
+		g.Expect(conditionSummary(c, v1alpha1.ConditionAvailable)).To(Equal("True AllPartitionsAvailable"))
+		g.Expect(conditionSummary(c, v1alpha1.ConditionProgressing)).To(Equal("False Complete"))
+		g.Expect(conditionSummary(c, v1alpha1.ConditionRebalanced)).To(Equal("True Balanced"))
+		g.Expect(conditionSummary(c, v1alpha1.ConditionDegraded)).To(Equal("False AsExpected"))
 		g.Expect(c.Status.Nodes).To(Equal(c.Spec.Nodes))
 		g.Expect(c.Status.ReadyNodes).To(Equal(c.Spec.Nodes))
 		g.Expect(c.Status.Members).To(HaveLen(int(c.Spec.Nodes)))
@@ -198,7 +198,7 @@ func (b *bench) settles(ctx context.Context) *v1alpha1.KVCluster {
 }
 
 // conditionSummary returns a condition's status and reason, such as "False Blocked".
-func verdictOf(c *v1alpha1.KVCluster, conditionType string) string {
+func conditionSummary(c *v1alpha1.KVCluster, conditionType string) string {
 	found := meta.FindStatusCondition(c.Status.Conditions, conditionType)
 	if found == nil {
 		return "missing"
@@ -207,14 +207,14 @@ func verdictOf(c *v1alpha1.KVCluster, conditionType string) string {
 }
 
 // waitCondition waits for a condition's status and reason, and returns its message.
-func (b *bench) says(ctx context.Context, conditionType, verdict string) string {
+func (b *testEnv) waitCondition(ctx context.Context, conditionType, want string) string {
 	GinkgoHelper()
-	Eventually(func() string { return verdictOf(b.get(ctx), conditionType) }).Should(Equal(verdict))
+	Eventually(func() string { return conditionSummary(b.get(ctx), conditionType) }).Should(Equal(want))
 	return meta.FindStatusCondition(b.get(ctx).Status.Conditions, conditionType).Message
 }
 
 // claims lists the names of the volume claims.
-func (b *bench) claims(ctx context.Context) []string {
+func (b *testEnv) claims(ctx context.Context) []string {
 	GinkgoHelper()
 	var list corev1.PersistentVolumeClaimList
 	Expect(api.List(ctx, &list, client.InNamespace(b.ns))).To(Succeed())
@@ -226,14 +226,14 @@ func (b *bench) claims(ctx context.Context) []string {
 }
 
 // pod returns the pod with that ordinal.
-func (b *bench) pod(ctx context.Context, ordinal int) *corev1.Pod {
+func (b *testEnv) pod(ctx context.Context, ordinal int) *corev1.Pod {
 	GinkgoHelper()
 	pod := &corev1.Pod{}
 	Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: objects.PodName("demo", ordinal)}, pod)).To(Succeed())
 	return pod
 }
 
-func (b *bench) pods(ctx context.Context) map[string]types.UID {
+func (b *testEnv) pods(ctx context.Context) map[string]types.UID {
 	GinkgoHelper()
 	var list corev1.PodList
 	Expect(api.List(ctx, &list, client.InNamespace(b.ns))).To(Succeed())
@@ -245,7 +245,7 @@ func (b *bench) pods(ctx context.Context) map[string]types.UID {
 }
 
 // waitPodsReplaced waits until there are three pods, none of which is in before.
-func (b *bench) replaced(ctx context.Context, before map[string]types.UID) {
+func (b *testEnv) waitPodsReplaced(ctx context.Context, before map[string]types.UID) {
 	GinkgoHelper()
 	Eventually(func(g Gomega) {
 		after := b.pods(ctx)
@@ -276,20 +276,20 @@ func (l *eventLog) Eventf(_, _ runtime.Object, eventType, reason, _, note string
 }
 
 // allWarnings returns the warning events so far.
-func (l *eventLog) alarms() []string {
+func (l *eventLog) allWarnings() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Clone(l.warnings)
 }
 
-func (l *eventLog) all() []string {
+func (l *eventLog) allReasons() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return append([]string(nil), l.reasons...)
 }
 
 // waitDeleted waits until the KVCluster is deleted.
-func (b *bench) gone(ctx context.Context) {
+func (b *testEnv) waitDeleted(ctx context.Context) {
 	GinkgoHelper()
 	Eventually(func() bool {
 		err := api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo"}, &v1alpha1.KVCluster{})
@@ -298,7 +298,7 @@ func (b *bench) gone(ctx context.Context) {
 }
 
 // collectGarbage deletes the dependents of a deleted KVCluster, because envtest has no garbage collector.
-func (b *bench) collectGarbage(ctx context.Context) {
+func (b *testEnv) collectGarbage(ctx context.Context) {
 	GinkgoHelper()
 	for _, o := range []client.Object{&corev1.Service{}, &corev1.ServiceAccount{}, &corev1.Secret{}, &policyv1.PodDisruptionBudget{}} {
 		Expect(api.DeleteAllOf(ctx, o, client.InNamespace(b.ns), client.MatchingLabels{"app.kubernetes.io/instance": "demo"})).To(Succeed())
@@ -306,17 +306,17 @@ func (b *bench) collectGarbage(ctx context.Context) {
 }
 
 // advanceClock advances the operator's clock and triggers a reconcile pass.
-func (b *bench) later(ctx context.Context, d time.Duration) {
+func (b *testEnv) advanceClock(ctx context.Context, d time.Duration) {
 	GinkgoHelper()
-	b.ahead.Add(int64(d))
+	b.clockOffset.Add(int64(d))
 	pod := b.pod(ctx, 0)
 	was := pod.DeepCopy()
-	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, "test/wake", fmt.Sprint(b.ahead.Load()))
+	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, "test/wake", fmt.Sprint(b.clockOffset.Load()))
 	Expect(client.IgnoreNotFound(api.Patch(ctx, pod, client.MergeFrom(was)))).To(Succeed())
 }
 
 // sleepOneSecond sleeps for a second, or until ctx is canceled.
-func sleepUnless(ctx context.Context) {
+func sleepOneSecond(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(time.Second):

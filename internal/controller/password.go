@@ -29,9 +29,9 @@ func (r *Reconciler) newAccessSecret(ctx context.Context, s *scope) (*corev1.Sec
 	if err != nil {
 		return nil, err
 	}
-	record := r.planes.of(s.kvc).store.object()
-	if retained != nil && record == nil && s.planeErr != "" {
-		return nil, fmt.Errorf("cannot tell whether Secret %s belongs to this cluster: %s", retained.Name, s.planeErr)
+	record := r.runners.getOrStart(s.kvc).store.object()
+	if retained != nil && record == nil && s.coordinatorErr != "" {
+		return nil, fmt.Errorf("cannot tell whether Secret %s belongs to this cluster: %s", retained.Name, s.coordinatorErr)
 	}
 	password, previous := rand.Text(), []byte(nil)
 	if retained != nil && record != nil && metav1.IsControlledBy(retained, record) &&
@@ -84,7 +84,7 @@ func (r *Reconciler) retainPassword(ctx context.Context, s *scope, record *corev
 	if maps.EqualFunc(retained.Data, data, bytes.Equal) {
 		return nil
 	}
-	_, err = r.secrets.change(ctx, record, retained, data)
+	_, err = r.secrets.update(ctx, record, retained, data)
 	return err
 }
 

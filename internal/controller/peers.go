@@ -20,13 +20,13 @@ type Peers struct {
 }
 
 // nodeStatusCache holds the last status of each node, by pod name. Nodes whose last request failed are absent.
-type hearsay struct {
+type nodeStatusCache struct {
 	mu    sync.Mutex
 	nodes map[string]cluster.NodeStatus // without replicas
 }
 
 // all returns a copy of the cached statuses.
-func (h *hearsay) all() map[string]cluster.NodeStatus {
+func (h *nodeStatusCache) all() map[string]cluster.NodeStatus {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	out := make(map[string]cluster.NodeStatus, len(h.nodes))
@@ -37,27 +37,27 @@ func (h *hearsay) all() map[string]cluster.NodeStatus {
 }
 
 // wrap returns an Admin that caches the status responses of the pod's node.
-func (h *hearsay) listen(pod string, a cluster.Admin) cluster.Admin {
-	return &listener{Admin: a, pod: pod, to: h}
+func (h *nodeStatusCache) wrap(pod string, a cluster.Admin) cluster.Admin {
+	return &recordingAdmin{Admin: a, pod: pod, cache: h}
 }
 
-type listener struct {
+type recordingAdmin struct {
 	cluster.Admin
-	pod string
-	to  *hearsay
+	pod   string
+	cache *nodeStatusCache
 }
 
 // Status implements cluster.Admin.
-func (l *listener) Status(ctx context.Context) (*cluster.NodeStatus, error) {
+func (l *recordingAdmin) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 	s, err := l.Admin.Status(ctx)
-	l.to.mu.Lock()
-	defer l.to.mu.Unlock()
+	l.cache.mu.Lock()
+	defer l.cache.mu.Unlock()
 	if err != nil {
-		delete(l.to.nodes, l.pod)
+		delete(l.cache.nodes, l.pod)
 		return nil, err
 	}
 	n := *s
 	n.Replicas = nil
-	l.to.nodes[l.pod] = n
+	l.cache.nodes[l.pod] = n
 	return s, nil
 }

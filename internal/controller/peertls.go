@@ -33,8 +33,8 @@ import (
 
 // wantsPeerTLS reports whether traffic between the nodes should use TLS.
 func (r *Reconciler) wantsPeerTLS(s *scope) bool {
-	if wish := s.kvc.Spec.PeerTLS; wish != nil {
-		return wish.Mode != v1alpha1.PeerTLSDisabled
+	if desired := s.kvc.Spec.PeerTLS; desired != nil {
+		return desired.Mode != v1alpha1.PeerTLSDisabled
 	}
 	return s.kvc.Spec.Access != nil || r.defaultPeerTLS(s) == v1alpha1.PeerTLSRequired
 }
@@ -43,43 +43,43 @@ func (r *Reconciler) wantsPeerTLS(s *scope) bool {
 // and is then kept in the status, so that an operator upgrade never restarts pods.
 func (r *Reconciler) defaultPeerTLS(s *scope) v1alpha1.PeerTLSMode {
 	switch {
-	case s.kvc.Spec.Access != nil && s.kvc.Spec.PeerTLS == nil && s.before.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
+	case s.kvc.Spec.Access != nil && s.kvc.Spec.PeerTLS == nil && s.oldStatus.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
 		return v1alpha1.PeerTLSRequired // removing spec.access later must not restart pods
-	case s.before.PeerTLS.Default != "":
-		return s.before.PeerTLS.Default
-	case s.liveGuard() != nil, s.statefulSet == nil && s.before.ClusterID == "" && r.ManageSecrets:
+	case s.oldStatus.PeerTLS.Default != "":
+		return s.oldStatus.PeerTLS.Default
+	case s.liveSecurity() != nil, s.statefulSet == nil && s.oldStatus.ClusterID == "" && r.ManageSecrets:
 		return v1alpha1.PeerTLSRequired
 	}
 	return v1alpha1.PeerTLSDisabled
 }
 
 // liveSecurity returns the security settings of the live StatefulSet, or nil if there are none.
-func (s *scope) liveGuard() *objects.Guard {
+func (s *scope) liveSecurity() *objects.Security {
 	if s.statefulSet == nil {
 		return nil
 	}
-	return objects.GuardOf(s.statefulSet)
+	return objects.SecurityOf(s.statefulSet)
 }
 
 // reconcilePeerTLS ensures that the nodes and the operator have certificates. If the operator has none, it does not
 // fall back to plaintext for nodes that had TLS.
-func (r *Reconciler) provePeers(ctx context.Context, s *scope) error {
-	one := r.planes.of(s.kvc)
-	s.heard, s.peerTLS = one.heard.all(), r.wantsPeerTLS(s)
+func (r *Reconciler) reconcilePeerTLS(ctx context.Context, s *scope) error {
+	runner := r.runners.getOrStart(s.kvc)
+	s.nodeStatuses, s.peerTLS = runner.nodeStatuses.all(), r.wantsPeerTLS(s)
 	next := Peers{
 		Name:  pki.Name{Cluster: s.kvc.Name, Namespace: s.kvc.Namespace},
-		Plain: !s.peerTLS || s.before.PeerTLS.Mode != v1alpha1.PeerTLSRequired,
+		Plain: !s.peerTLS || s.oldStatus.PeerTLS.Mode != v1alpha1.PeerTLSRequired,
 	}
-	last := one.peers.Load()
+	last := runner.peers.Load()
 	if last != nil {
 		next.Identity = last.Identity
 	}
-	if s.peerTLS || s.liveGuard() != nil {
-		identity, err := r.certify(ctx, s, one)
+	if s.peerTLS || s.liveSecurity() != nil {
+		identity, err := r.reconcilePeerCerts(ctx, s, runner)
 		switch {
 		case err == nil:
 			next.Identity = identity
-		case !s.refuseCredentials(err):
+		case !s.reportCredentialError(err):
 			ctrl.LoggerFrom(ctx).Error(err, "cannot check the node certificates")
 			fallthrough
 		default:
@@ -87,15 +87,15 @@ func (r *Reconciler) provePeers(ctx context.Context, s *scope) error {
 		}
 	}
 	if last == nil || *last != next {
-		one.peers.Store(&next)
+		runner.peers.Store(&next)
 	}
 	return nil
 }
 
 // reportCredentialError records err as a finding if the user can fix it, and reports whether it did.
-func (s *scope) refuseCredentials(err error) bool {
-	var refused refusal
-	var foreign *errNotOurs
+func (s *scope) reportCredentialError(err error) bool {
+	var refused finding
+	var foreign *notOwnedError
 	switch {
 	case errors.As(err, &refused):
 		s.refuse(refused.reason, refused.message)
@@ -109,49 +109,49 @@ func (s *scope) refuseCredentials(err error) bool {
 
 // reconcilePeerCerts maintains the certificate Secrets and returns the operator's identity. It sets s.peerSecret to the
 // name of the nodes' Secret.
-func (r *Reconciler) certify(ctx context.Context, s *scope, one *plane) (*pki.Identity, error) {
-	wish := s.kvc.Spec.PeerTLS
-	if wish == nil {
-		wish = &v1alpha1.PeerTLSSpec{}
+func (r *Reconciler) reconcilePeerCerts(ctx context.Context, s *scope, runner *coordinatorRunner) (*pki.Identity, error) {
+	desired := s.kvc.Spec.PeerTLS
+	if desired == nil {
+		desired = &v1alpha1.PeerTLSSpec{}
 	}
 	name := pki.Name{Cluster: s.kvc.Name, Namespace: s.kvc.Namespace}
-	if wish.SecretName != "" {
-		s.peerSecret = wish.SecretName
-		nodes, _, err := r.readIdentity(ctx, s, wish.SecretName, name, pki.RoleNode)
+	if desired.SecretName != "" {
+		s.peerSecret = desired.SecretName
+		nodes, _, err := r.readIdentity(ctx, s, desired.SecretName, name, pki.RoleNode)
 		if err != nil {
 			return nil, err
 		}
-		s.certificateEnds(nodes, wish.SecretName)
-		if err := r.bridge(ctx, s, name, s.shown()); err != nil {
+		s.recordCertExpiry(nodes, desired.SecretName)
+		if err := r.ensureMutualTrust(ctx, s, name, s.tlsReports()); err != nil {
 			return nil, err
 		}
-		operator, has, err := r.readIdentity(ctx, s, wish.OperatorSecretName, name, pki.RoleOperator)
+		operator, has, err := r.readIdentity(ctx, s, desired.OperatorSecretName, name, pki.RoleOperator)
 		if err != nil {
 			return nil, err
 		}
-		return one.identity(operator, has), nil
+		return runner.identity(operator, has), nil
 	}
 	s.peerSecret = objects.PeerSecretName(s.kvc.Name)
-	if live := s.liveGuard(); !s.peerTLS && live.PeerSecret != s.peerSecret {
+	if live := s.liveSecurity(); !s.peerTLS && live.PeerSecret != s.peerSecret {
 		// TLS is being disabled, and spec.peerTLS no longer names the certificates in use.
-		if last := one.peers.Load(); last != nil && last.Identity != nil {
+		if last := runner.peers.Load(); last != nil && last.Identity != nil {
 			return last.Identity, nil
 		}
-		return nil, refusal{reasonCertificateUnusable, "the operator's certificate is no longer available: restore the previous spec.peerTLS, and remove it again after the operator has reconciled it"}
+		return nil, finding{reasonCertificateUnusable, "the operator's certificate is no longer available: restore the previous spec.peerTLS, and remove it again after the operator has reconciled it"}
 	}
-	sign, err := r.signer(ctx, s, wish.IssuerSecretName, name)
+	sign, err := r.signer(ctx, s, desired.IssuerSecretName, name)
 	if err != nil {
 		return nil, err
 	}
-	said := s.shown()
-	bundle, err := r.keepNodeCertificate(ctx, s, sign, said)
+	reports := s.tlsReports()
+	bundle, err := r.ensureNodeCert(ctx, s, sign, reports)
 	if err != nil {
 		return nil, err
 	}
-	if err := r.keepViewer(ctx, s, sign, said, bundle); err != nil && !s.refuseCredentials(err) {
+	if err := r.ensureViewerCert(ctx, s, sign, reports, bundle); err != nil && !s.reportCredentialError(err) {
 		return nil, err
 	}
-	has, err := sign.forLooking(one.shows, pki.RoleOperator, operatorLife, operatorRenewal, bundle, said)
+	has, err := sign.nextClientCert(runner.operatorCert, pki.RoleOperator, operatorCertLifetime, operatorCertRenewBefore, bundle, reports)
 	if err != nil {
 		return nil, err
 	}
@@ -159,30 +159,30 @@ func (r *Reconciler) certify(ctx context.Context, s *scope, one *plane) (*pki.Id
 	if err != nil {
 		return nil, err
 	}
-	return one.identity(operator, has), nil
+	return runner.identity(operator, has), nil
 }
 
 // identity returns the previous Identity if the certificate data is unchanged, so that connections are kept. Otherwise
 // it returns next.
-func (one *plane) identity(next *pki.Identity, has sealed) *pki.Identity {
-	if last := one.peers.Load(); last != nil && last.Identity != nil && maps.EqualFunc(one.shows, has, bytes.Equal) {
+func (runner *coordinatorRunner) identity(next *pki.Identity, has certBundle) *pki.Identity {
+	if last := runner.peers.Load(); last != nil && last.Identity != nil && maps.EqualFunc(runner.operatorCert, has, bytes.Equal) {
 		return last.Identity
 	}
-	one.shows = has
+	runner.operatorCert = has
 	return next
 }
 
 // readIdentity reads a user-provided certificate.
-func (r *Reconciler) readIdentity(ctx context.Context, s *scope, secret string, name pki.Name, role pki.Role) (*pki.Identity, sealed, error) {
+func (r *Reconciler) readIdentity(ctx context.Context, s *scope, secret string, name pki.Name, role pki.Role) (*pki.Identity, certBundle, error) {
 	found, err := r.secrets.get(ctx, types.NamespacedName{Namespace: s.kvc.Namespace, Name: secret})
 	if err != nil {
 		return nil, nil, err
 	}
 	if found == nil {
-		return nil, nil, refusal{reasonCertificateUnusable, fmt.Sprintf("Secret %s not found: create it with a certificate for %s, or omit spec.peerTLS.secretName", secret, name.DNS(role))}
+		return nil, nil, finding{reasonCertificateUnusable, fmt.Sprintf("Secret %s not found: create it with a certificate for %s, or omit spec.peerTLS.secretName", secret, name.DNS(role))}
 	}
-	i, err := readSealed(secret, found.Data, name, role, r.Clock())
-	return i, sealed(found.Data), err
+	i, err := parseUserCert(secret, found.Data, name, role, r.Clock())
+	return i, certBundle(found.Data), err
 }
 
 // signer returns the cluster's CA: the one in the Secret named issuer or, if issuer is empty, one that the operator
@@ -195,7 +195,7 @@ func (r *Reconciler) signer(ctx context.Context, s *scope, issuer string, name p
 			return nil, err
 		}
 		if found == nil {
-			return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("CA Secret %s not found: create it, or omit spec.peerTLS.issuerSecretName", issuer)}
+			return nil, finding{reasonCertificateUnusable, fmt.Sprintf("CA Secret %s not found: create it, or omit spec.peerTLS.issuerSecretName", issuer)}
 		}
 		return readSigner(found, name, now)
 	}
@@ -209,17 +209,17 @@ func (r *Reconciler) signer(ctx context.Context, s *scope, issuer string, name p
 	}
 	secret, _, err := r.secrets.ensure(ctx, s.kvc, objects.AuthorityName(s.kvc.Name), fresh)
 	if err != nil {
-		return nil, namedInstead(err, reasonCertificateUnusable, "spec.peerTLS.secretName and operatorSecretName")
+		return nil, suggestOwnSecret(err, reasonCertificateUnusable, "spec.peerTLS.secretName and operatorSecretName")
 	}
 	sign, err := readSigner(secret, name, now)
-	if err != nil || sign.authority.Expires().Sub(now) > authorityRenewal {
+	if err != nil || sign.authority.Expires().Sub(now) > caRenewBefore {
 		return sign, err
 	}
 	next, err := fresh()
 	if err != nil {
 		return nil, err
 	}
-	if secret, err = r.secrets.change(ctx, s.kvc, secret, next.Data); err != nil {
+	if secret, err = r.secrets.update(ctx, s.kvc, secret, next.Data); err != nil {
 		return nil, err
 	}
 	return readSigner(secret, name, now)
@@ -228,52 +228,52 @@ func (r *Reconciler) signer(ctx context.Context, s *scope, issuer string, name p
 func readSigner(secret *corev1.Secret, name pki.Name, now time.Time) (*signer, error) {
 	sign, err := newSigner(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey], name, now)
 	if err != nil {
-		return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("Secret %s cannot be used: %v", secret.Name, err)}
+		return nil, finding{reasonCertificateUnusable, fmt.Sprintf("Secret %s cannot be used: %v", secret.Name, err)}
 	}
 	if !now.Before(sign.authority.Expires()) {
-		return nil, refusal{reasonCertificateUnusable, fmt.Sprintf("the CA in Secret %s expired at %s: renew it", secret.Name, sign.authority.Expires().UTC().Format(time.RFC3339))}
+		return nil, finding{reasonCertificateUnusable, fmt.Sprintf("the CA in Secret %s expired at %s: renew it", secret.Name, sign.authority.Expires().UTC().Format(time.RFC3339))}
 	}
 	return sign, nil
 }
 
 // suggestOwnSecret turns errNoSecret into a finding that tells the user to provide the Secret.
-func namedInstead(err error, reason, fields string) error {
+func suggestOwnSecret(err error, reason, fields string) error {
 	if errors.Is(err, errNoSecret) {
-		return refusal{reason, fmt.Sprintf("%v: create the Secret yourself and reference it in %s", err, fields)}
+		return finding{reason, fmt.Sprintf("%v: create the Secret yourself and reference it in %s", err, fields)}
 	}
 	return err
 }
 
 // ensureNodeCert creates or renews the nodes' Secret and returns the CA bundle that they trust.
-func (r *Reconciler) keepNodeCertificate(ctx context.Context, s *scope, sign *signer, said shown) ([]byte, error) {
+func (r *Reconciler) ensureNodeCert(ctx context.Context, s *scope, sign *signer, reports tlsReports) ([]byte, error) {
 	secret, _, err := r.secrets.ensure(ctx, s.kvc, s.peerSecret, func() (*corev1.Secret, error) {
-		has, err := sign.forNodes(nil, said)
+		has, err := sign.nextNodeCert(nil, reports)
 		return objects.Secret(s.kvc, corev1.SecretTypeTLS, has), err
 	})
 	if err != nil {
-		return nil, namedInstead(err, reasonCertificateUnusable, "spec.peerTLS.secretName and operatorSecretName")
+		return nil, suggestOwnSecret(err, reasonCertificateUnusable, "spec.peerTLS.secretName and operatorSecretName")
 	}
-	has, err := sign.forNodes(secret.Data, said)
+	has, err := sign.nextNodeCert(secret.Data, reports)
 	if err != nil {
 		return nil, err
 	}
 	if !maps.EqualFunc(secret.Data, has, bytes.Equal) {
-		if secret, err = r.secrets.change(ctx, s.kvc, secret, has); err != nil {
+		if secret, err = r.secrets.update(ctx, s.kvc, secret, has); err != nil {
 			return nil, err
 		}
 		r.event(s, corev1.EventTypeNormal, "CertificateRenewed", "Certify", "the nodes are reloading certificates or CAs from Secret %s, without a restart", secret.Name)
 	}
-	nodes, err := sealed(secret.Data).identity()
+	nodes, err := certBundle(secret.Data).identity()
 	if err != nil {
 		return nil, err
 	}
-	s.certificateEnds(nodes, secret.Name)
-	return secret.Data[objects.ClientCAKey], r.bridge(ctx, s, sign.name, said)
+	s.recordCertExpiry(nodes, secret.Name)
+	return secret.Data[objects.ClientCAKey], r.ensureMutualTrust(ctx, s, sign.name, reports)
 }
 
 // ensureMutualTrust makes pods with the old and the new peer Secret trust each other during the rollout.
-func (r *Reconciler) bridge(ctx context.Context, s *scope, name pki.Name, said shown) error {
-	live := s.liveGuard()
+func (r *Reconciler) ensureMutualTrust(ctx context.Context, s *scope, name pki.Name, reports tlsReports) error {
+	live := s.liveSecurity()
 	if !s.peerTLS || live == nil || live.PeerSecret == s.peerSecret || len(s.pods) == 0 {
 		return nil
 	}
@@ -287,34 +287,34 @@ func (r *Reconciler) bridge(ctx context.Context, s *scope, name pki.Name, said s
 	}
 	for _, side := range [][2]*corev1.Secret{{before, next}, {next, before}} {
 		truster, other := side[0], side[1]
-		if sealed(truster.Data).trusts(other.Data, name) {
+		if certBundle(truster.Data).trusts(other.Data, name) {
 			continue
 		}
 		if truster.Labels[objects.LabelManagedBy] != objects.Manager {
-			return refusal{reasonCertificateUnusable, fmt.Sprintf("ca.crt in Secret %s lacks the CA that signed the certificate in Secret %s: add that CA and keep it until all pods are replaced", truster.Name, other.Name)}
+			return finding{reasonCertificateUnusable, fmt.Sprintf("ca.crt in Secret %s lacks the CA that signed the certificate in Secret %s: add that CA and keep it until all pods are replaced", truster.Name, other.Name)}
 		}
 		data := maps.Clone(truster.Data)
 		data[objects.ClientCAKey] = slices.Concat(data[objects.ClientCAKey], []byte("\n"), other.Data[objects.ClientCAKey])
-		if _, err := r.secrets.change(ctx, s.kvc, truster, data); err != nil {
+		if _, err := r.secrets.update(ctx, s.kvc, truster, data); err != nil {
 			return err
 		}
 	}
-	authorities, err := sealed(next.Data).identity()
+	authorities, err := certBundle(next.Data).identity()
 	if err != nil {
 		return err
 	}
 	for _, print := range authorities.Authorities() {
-		if !said.trust(print) {
-			return refusal{reasonCertificateUnusable, fmt.Sprintf("the nodes have not loaded all CAs from Secret %s yet: Kubernetes updates mounted files within two minutes", next.Name)}
+		if !reports.allTrust(print) {
+			return finding{reasonCertificateUnusable, fmt.Sprintf("the nodes have not loaded all CAs from Secret %s yet: Kubernetes updates mounted files within two minutes", next.Name)}
 		}
 	}
 	return nil
 }
 
 // ensureViewerCert creates or renews the Secret that kubectl kv uses.
-func (r *Reconciler) keepViewer(ctx context.Context, s *scope, sign *signer, said shown, bundle []byte) error {
-	next := func(has sealed) (sealed, error) {
-		return sign.forLooking(has, pki.RoleViewer, nodeLife, nodeRenewal, bundle, said)
+func (r *Reconciler) ensureViewerCert(ctx context.Context, s *scope, sign *signer, reports tlsReports, bundle []byte) error {
+	next := func(has certBundle) (certBundle, error) {
+		return sign.nextClientCert(has, pki.RoleViewer, nodeCertLifetime, nodeCertRenewBefore, bundle, reports)
 	}
 	secret, _, err := r.secrets.ensure(ctx, s.kvc, objects.ViewerSecretName(s.kvc.Name), func() (*corev1.Secret, error) {
 		has, err := next(nil)
@@ -325,26 +325,26 @@ func (r *Reconciler) keepViewer(ctx context.Context, s *scope, sign *signer, sai
 	}
 	has, err := next(secret.Data)
 	if err == nil && !maps.EqualFunc(secret.Data, has, bytes.Equal) {
-		_, err = r.secrets.change(ctx, s.kvc, secret, has)
+		_, err = r.secrets.update(ctx, s.kvc, secret, has)
 	}
 	return err
 }
 
 // recordCertExpiry records when the node certificate expires, and adds a warning if that is soon.
-func (s *scope) certificateEnds(nodes *pki.Identity, secret string) {
+func (s *scope) recordCertExpiry(nodes *pki.Identity, secret string) {
 	ends := metav1.NewTime(nodes.Expires())
 	s.peerExpires = &ends
-	if nodes.Expires().Sub(s.restart.now) < expiryWarning {
-		s.warnings = append(s.warnings, refusal{reasonCertificateExpires, fmt.Sprintf(
+	if nodes.Expires().Sub(s.maintenance.now) < expiryWarning {
+		s.warnings = append(s.warnings, finding{reasonCertificateExpires, fmt.Sprintf(
 			"the node certificate in Secret %s expires at %s: renew it or its CA. After that, nodes cannot open new connections to each other", secret, ends.UTC().Format(time.RFC3339))})
 	}
 }
 
 // tlsReports returns the TLS state last reported by the node of each pod.
-func (s *scope) shown() shown {
-	out := shown{pods: len(s.pods)}
+func (s *scope) tlsReports() tlsReports {
+	out := tlsReports{pods: len(s.pods)}
 	for _, pod := range s.pods {
-		if n, ok := s.heard[pod.Name]; ok {
+		if n, ok := s.nodeStatuses[pod.Name]; ok {
 			out.nodes = append(out.nodes, n.PeerTLS)
 		}
 	}

@@ -17,10 +17,10 @@ import (
 )
 
 var _ = Describe("TLS between the nodes of a KVCluster", func() {
-	var b *bench
-	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
+	var b *testEnv
+	BeforeEach(func(ctx context.Context) { b = newTestEnv(ctx) })
 
-	becomes := func(ctx context.Context, mode v1alpha1.PeerTLSMode) {
+	waitMode := func(ctx context.Context, mode v1alpha1.PeerTLSMode) {
 		GinkgoHelper()
 		Eventually(func() v1alpha1.PeerTLSMode { return b.get(ctx).Status.PeerTLS.Mode }).Should(Equal(mode))
 	}
@@ -32,15 +32,15 @@ var _ = Describe("TLS between the nodes of a KVCluster", func() {
 	}
 	ends := func(ctx context.Context, name string) time.Time {
 		GinkgoHelper()
-		i, err := sealed(secret(ctx, name).Data).identity()
+		i, err := certBundle(secret(ctx, name).Data).identity()
 		Expect(err).NotTo(HaveOccurred())
 		return i.Expires()
 	}
 
 	It("is there from the start, and its certificates are renewed without a restart", func(ctx context.Context) {
 		b.create(ctx, "")
-		c := b.settles(ctx)
-		becomes(ctx, v1alpha1.PeerTLSRequired)
+		c := b.waitConverged(ctx)
+		waitMode(ctx, v1alpha1.PeerTLSRequired)
 		Expect(c.Status.Access.Mode).To(Equal(v1alpha1.AccessOpen), "a manifest that says nothing keeps nobody out")
 		before := b.pods(ctx)
 		Expect(environment(b.pod(ctx, 0))).To(HaveKeyWithValue("RINGKV_REQUIRE_PEER_TLS", "true"), "a new pod belongs to nobody who comes without a certificate")
@@ -52,83 +52,83 @@ var _ = Describe("TLS between the nodes of a KVCluster", func() {
 		secret(ctx, "demo-viewer")
 
 		first := ends(ctx, "demo-peer")
-		b.later(ctx, nodeLife-nodeRenewal+day)
+		b.advanceClock(ctx, nodeCertLifetime-nodeCertRenewBefore+day)
 		Eventually(func() time.Time { return ends(ctx, "demo-peer") }).Should(BeTemporally(">", first))
 
 		By("a new authority, whose Secret somebody deletes")
 		old := string(secret(ctx, "demo-ca").Data[corev1.TLSCertKey])
 		Expect(api.Delete(ctx, secret(ctx, "demo-ca"))).To(Succeed())
 		Eventually(func(g Gomega) {
-			b.later(ctx, time.Minute)
+			b.advanceClock(ctx, time.Minute)
 			now := &corev1.Secret{}
 			g.Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo-ca"}, now)).To(Succeed())
 			authority := string(now.Data[corev1.TLSCertKey])
 			g.Expect(authority).NotTo(Equal(old))
 			g.Expect(string(secret(ctx, "demo-peer").Data[objects.ClientCAKey])).To(Equal(authority), "the old one is forgotten")
 		}).WithPolling(200 * time.Millisecond).Should(Succeed())
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Expect(b.pods(ctx)).To(Equal(before), "nothing of this restarts a pod")
-		Expect(b.seen.alarms()).To(Or(BeEmpty(), HaveEach(ContainSubstring("too long ago to count"))), "but for a pass in whose middle the clock jumped")
+		Expect(b.events.allWarnings()).To(Or(BeEmpty(), HaveEach(ContainSubstring("too long ago to count"))), "but for a pass in whose middle the clock jumped")
 	})
 
 	It("comes to a running cluster when the spec asks for it, and goes when it does not any more", func(ctx context.Context) {
 		b.stopOperator()
-		b.bare = true // the operator issues no certificates
+		b.noSecrets = true // the operator issues no certificates
 		b.startOperator()
 		b.create(ctx, "")
-		b.settles(ctx)
-		becomes(ctx, v1alpha1.PeerTLSDisabled)
+		b.waitConverged(ctx)
+		waitMode(ctx, v1alpha1.PeerTLSDisabled)
 		before := b.pods(ctx)
 		b.stopOperator()
 		c := b.get(ctx)
 		c.Status.PeerTLS, c.Status.Access = v1alpha1.PeerTLSStatus{}, v1alpha1.AccessStatus{} // as written by early operator versions
 		Expect(api.Status().Update(ctx, c)).To(Succeed())
-		b.bare = false
+		b.noSecrets = false
 		b.startOperator()
 		Consistently(func() any { return b.pods(ctx) }, "2s", "200ms").Should(Equal(before), "a newer operator restarts nothing")
 
 		b.kube.set(func(k *fakeKube) { k.watching, k.restarts = true, nil })
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = &v1alpha1.PeerTLSSpec{} })
-		becomes(ctx, v1alpha1.PeerTLSRequired)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = &v1alpha1.PeerTLSSpec{} })
+		waitMode(ctx, v1alpha1.PeerTLSRequired)
 		after := b.pods(ctx)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Expect(environment(b.pod(ctx, 0))).NotTo(HaveKey("RINGKV_REQUIRE_PEER_TLS"), "it would have kept out those without")
 		var set appsv1.StatefulSet
 		Eventually(func(g Gomega) {
 			g.Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo"}, &set)).To(Succeed())
-			g.Expect(objects.GuardOf(&set).RequirePeerTLS).To(BeTrue(), "new pods begin closed")
+			g.Expect(objects.SecurityOf(&set).RequirePeerTLS).To(BeTrue(), "new pods begin closed")
 		}).Should(Succeed())
 		b.scale(ctx, 4)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		for name, uid := range after {
 			Expect(b.pods(ctx)).To(HaveKeyWithValue(name, uid), "that is no reason to restart the others")
 		}
 
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = nil }) // mode: Disabled would do the same
-		becomes(ctx, v1alpha1.PeerTLSDisabled)
-		b.settles(ctx)
-		b.kube.set(func(k *fakeKube) { Expect(k.mostStopped).To(Equal(1), "never two at a time") })
-		Expect(b.seen.all()).To(ContainElements("PeerTLSBegins", "PeerTLSEnds"))
-		Expect(b.seen.alarms()).To(BeEmpty())
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = nil }) // mode: Disabled would do the same
+		waitMode(ctx, v1alpha1.PeerTLSDisabled)
+		b.waitConverged(ctx)
+		b.kube.set(func(k *fakeKube) { Expect(k.maxNotReady).To(Equal(1), "never two at a time") })
+		Expect(b.events.allReasons()).To(ContainElements("PeerTLSBegins", "PeerTLSEnds"))
+		Expect(b.events.allWarnings()).To(BeEmpty())
 	})
 
 	It("is taken from other Secrets, with names that are checked", func(ctx context.Context) {
 		b.create(ctx, `{peerTLS: {issuerSecretName: company}}`)
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(ContainSubstring("CA Secret company not found"))
-		Expect(api.Create(ctx, certified(b.ns, "company"))).To(Succeed())
-		Eventually(func() string { return b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable") }).
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(ContainSubstring("CA Secret company not found"))
+		Expect(api.Create(ctx, newTLSSecret(b.ns, "company"))).To(Succeed())
+		Eventually(func() string { return b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable") }).
 			Should(ContainSubstring("cannot sign other certificates"))
 		theirs := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo-ca"}}
 		Expect(apierrors.IsNotFound(api.Get(ctx, client.ObjectKeyFromObject(theirs), theirs))).To(BeTrue(), "no authority is made beside theirs")
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = nil })
-		b.settles(ctx)
-		becomes(ctx, v1alpha1.PeerTLSRequired)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = nil })
+		b.waitConverged(ctx)
+		waitMode(ctx, v1alpha1.PeerTLSRequired)
 
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) {
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
 			s.PeerTLS = &v1alpha1.PeerTLSSpec{SecretName: "company", OperatorSecretName: "company"}
 		})
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")).To(
 			ContainSubstring("must have the DNS name node.demo." + b.ns + ".ringkv.internal"))
-		b.says(ctx, v1alpha1.ConditionAvailable, "True AllPartitionsAvailable")
+		b.waitCondition(ctx, v1alpha1.ConditionAvailable, "True AllPartitionsAvailable")
 	})
 })

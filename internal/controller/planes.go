@@ -21,36 +21,36 @@ import (
 
 // coordinatorRunner runs the coordinator of one KVCluster, with its background heartbeats, and holds the state kept
 // between reconcile passes.
-type plane struct {
+type coordinatorRunner struct {
 	uid         types.UID
 	coordinator *coordinator.Coordinator
 	store       *recordStore
 	stop        context.CancelFunc
 
 	// These fields are safe for concurrent use. The KVUser and KVBackup reconcilers reach the nodes through nodeClient.
-	peers atomic.Pointer[Peers]
-	heard hearsay
-	door  atomic.Pointer[door]
-	dial  func(coordinator.Seat) cluster.Admin
+	peers        atomic.Pointer[Peers]
+	nodeStatuses nodeStatusCache
+	nodeClient   atomic.Pointer[nodeClient]
+	dial         func(coordinator.MemberSlot) cluster.Admin
 	// backups is also safe for concurrent use.
-	backups backupNews
+	backups backupStatusCache
 	// The remaining fields are accessed only by reconcile passes for this KVCluster, which run one at a time.
 	//
 	// operatorCert is the certificate data behind peers. accessSync is the last user change sent.
-	shows sealed
-	said  said
+	operatorCert certBundle
+	accessSync   userSync
 
 	// status is the last status written.
 	status writtenStatus
 	// last is the coordinator's last result, or nil. restarted is the pod last removed for a restart. replaced holds
 	// the nodes whose volumes were replaced on purpose. podFailure is why Kubernetes does not create pods.
-	last      *coordinator.Result
-	lasting   lasting
-	restarted types.UID
-	replaced  map[cluster.NodeID]bool
-	noPod     podEvent
+	last       *coordinator.Result
+	timers     conditionTimers
+	restarted  types.UID
+	replaced   map[cluster.NodeID]bool
+	podFailure podEvent
 	// backupSearch is the last search for the backup to restore, or nil.
-	sought *sought
+	backupSearch *backupSearch
 	// ownersFixed holds the objects whose owner references the operator may not change.
 	ownersFixed map[types.UID]bool
 }
@@ -62,7 +62,7 @@ type writtenStatus struct {
 }
 
 // current returns the up-to-date status, given a cached one that may predate the last write.
-func (w *writtenStatus) seen(cached v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
+func (w *writtenStatus) current(cached v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
 	if !w.at.IsZero() && equality.Semantic.DeepEqual(cached, w.from) {
 		return *w.to.DeepCopy()
 	}
@@ -71,28 +71,28 @@ func (w *writtenStatus) seen(cached v1alpha1.KVClusterStatus) v1alpha1.KVCluster
 
 // runnerSet holds one runner per KVCluster. It is a manager.Runnable that stops all runners and waits for them when the
 // manager shuts down.
-type planes struct {
+type runnerSet struct {
 	reconciler *Reconciler
 	// wake receives the KVClusters for which a heartbeat detected a change.
 	wake chan event.GenericEvent
 
 	mu      sync.Mutex
-	byName  map[types.NamespacedName]*plane
+	byName  map[types.NamespacedName]*coordinatorRunner
 	stopped bool
 	running sync.WaitGroup
 }
 
-func newPlanes(r *Reconciler) *planes {
-	return &planes{reconciler: r, wake: make(chan event.GenericEvent), byName: map[types.NamespacedName]*plane{}}
+func newRunnerSet(r *Reconciler) *runnerSet {
+	return &runnerSet{reconciler: r, wake: make(chan event.GenericEvent), byName: map[types.NamespacedName]*coordinatorRunner{}}
 }
 
 // Start implements manager.Runnable.
-func (p *planes) Start(ctx context.Context) error {
+func (p *runnerSet) Start(ctx context.Context) error {
 	<-ctx.Done()
 	p.mu.Lock()
 	p.stopped = true
-	for _, one := range p.byName {
-		one.stop()
+	for _, runner := range p.byName {
+		runner.stop()
 	}
 	p.mu.Unlock()
 	p.running.Wait()
@@ -101,61 +101,63 @@ func (p *planes) Start(ctx context.Context) error {
 
 // getOrStart returns the runner of a KVCluster, starting it if necessary. A KVCluster that was recreated under the same
 // name gets a new runner.
-func (p *planes) of(kvc *v1alpha1.KVCluster) *plane {
+func (p *runnerSet) getOrStart(kvc *v1alpha1.KVCluster) *coordinatorRunner {
 	key := client.ObjectKeyFromObject(kvc)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if one := p.byName[key]; one != nil {
-		if one.uid == kvc.UID {
-			one.store.remember(kvc.Status.ClusterID)
-			return one
+	if runner := p.byName[key]; runner != nil {
+		if runner.uid == kvc.UID {
+			runner.store.setClusterID(kvc.Status.ClusterID)
+			return runner
 		}
-		one.stop()
+		runner.stop()
 	}
-	one := p.start(key, kvc)
-	p.byName[key] = one
-	return one
+	runner := p.start(key, kvc)
+	p.byName[key] = runner
+	return runner
 }
 
 // status returns the record of a KVCluster's last status write, or a throwaway value if it has no runner.
-func (p *planes) status(key types.NamespacedName) *writtenStatus {
+func (p *runnerSet) status(key types.NamespacedName) *writtenStatus {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if one := p.byName[key]; one != nil {
-		return &one.status
+	if runner := p.byName[key]; runner != nil {
+		return &runner.status
 	}
 	return &writtenStatus{}
 }
 
 // start creates a runner and starts its goroutines. p.mu must be held.
-func (p *planes) start(key types.NamespacedName, kvc *v1alpha1.KVCluster) *plane {
+func (p *runnerSet) start(key types.NamespacedName, kvc *v1alpha1.KVCluster) *coordinatorRunner {
 	r := p.reconciler
 	log := ctrl.Log.WithName("coordinator").WithValues("namespace", key.Namespace, "kvcluster", key.Name)
 	store := newRecordStore(r.Client, r.Reader, kvc, r.Clock)
 	ctx, stop := context.WithCancel(context.Background())
-	one := &plane{uid: kvc.UID, store: store, stop: stop, lasting: lasting{}, replaced: map[cluster.NodeID]bool{}}
-	one.ownersFixed = map[types.UID]bool{}
-	one.heard.nodes = map[string]cluster.NodeStatus{}
-	one.dial = func(seat coordinator.Seat) cluster.Admin { return r.Dial(key, one.peers.Load(), seat) }
-	one.coordinator = coordinator.New(coordinator.Config{
-		Store:  store,
-		Clock:  r.Clock,
-		Dial:   func(seat coordinator.Seat) cluster.Admin { return one.heard.listen(seat.Name, one.dial(seat)) },
+	runner := &coordinatorRunner{uid: kvc.UID, store: store, stop: stop, timers: conditionTimers{}, replaced: map[cluster.NodeID]bool{}}
+	runner.ownersFixed = map[types.UID]bool{}
+	runner.nodeStatuses.nodes = map[string]cluster.NodeStatus{}
+	runner.dial = func(slot coordinator.MemberSlot) cluster.Admin { return r.Dial(key, runner.peers.Load(), slot) }
+	runner.coordinator = coordinator.New(coordinator.Config{
+		Store: store,
+		Clock: r.Clock,
+		Dial: func(slot coordinator.MemberSlot) cluster.Admin {
+			return runner.nodeStatuses.wrap(slot.Name, runner.dial(slot))
+		},
 		Logger: slog.New(logr.ToSlogHandler(log)),
 	})
 	if p.stopped {
 		stop()
-		return one
+		return runner
 	}
 	about := &v1alpha1.KVCluster{}
 	about.Namespace, about.Name = key.Namespace, key.Name
-	p.running.Go(func() { one.coordinator.Run(ctx) })
+	p.running.Go(func() { runner.coordinator.Run(ctx) })
 	p.running.Go(func() {
 		for {
 			select {
 			case <-ctx.Done():
 				return
-			case <-one.coordinator.Changed():
+			case <-runner.coordinator.Changed():
 			}
 			select {
 			case <-ctx.Done():
@@ -164,15 +166,15 @@ func (p *planes) start(key types.NamespacedName, kvc *v1alpha1.KVCluster) *plane
 			}
 		}
 	})
-	return one
+	return runner
 }
 
 // stop stops the runner of a deleted KVCluster.
-func (p *planes) stop(key types.NamespacedName) {
+func (p *runnerSet) stop(key types.NamespacedName) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if one := p.byName[key]; one != nil {
-		one.stop()
+	if runner := p.byName[key]; runner != nil {
+		runner.stop()
 		delete(p.byName, key)
 	}
 }

@@ -22,7 +22,7 @@ import (
 )
 
 // clientAs returns a client that impersonates user.
-func as(user string, groups ...string) client.Client {
+func clientAs(user string, groups ...string) client.Client {
 	GinkgoHelper()
 	config := rest.CopyConfig(apiConfig)
 	config.Impersonate = rest.ImpersonationConfig{UserName: user, Groups: append(groups, "system:masters")}
@@ -57,7 +57,7 @@ var _ = Describe("The policy for StatefulSets of KVClusters", func() {
 		DeferCleanup(api.Delete, binding)
 
 		kvc := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Name: "demo", Namespace: ns, UID: "1"}, Spec: v1alpha1.KVClusterSpec{Nodes: 3}}
-		operator := as("system:serviceaccount:ringkv-system:ringkv-manager")
+		operator := clientAs("system:serviceaccount:ringkv-system:ringkv-manager")
 		in := objects.StatefulSetInput{Replicas: 3, Image: "image", VolumeSize: resource.MustParse("1Gi")}
 		Expect(operator.Apply(ctx, objects.StatefulSet(kvc, in), client.FieldOwner(fieldOwner))).To(Succeed())
 		set := &appsv1.StatefulSet{}
@@ -65,10 +65,10 @@ var _ = Describe("The policy for StatefulSets of KVClusters", func() {
 
 		// The API server takes a moment to load a policy. Use a dry run, because a request admitted before then would
 		// turn the next attempt into a no-op.
-		admin := as("admin")
+		admin := clientAs("admin")
 		scaled := func() error { return scaleTo(ctx, admin, set, 1, client.DryRunAll) }
 		Eventually(scaled).Should(MatchError(ContainSubstring("To scale it, run: kubectl scale kvcluster/demo --namespace " + ns + " --replicas=1")))
-		autoscaler := as("system:serviceaccount:kube-system:horizontal-pod-autoscaler", "system:serviceaccounts:kube-system")
+		autoscaler := clientAs("system:serviceaccount:kube-system:horizontal-pod-autoscaler", "system:serviceaccounts:kube-system")
 		Expect(scaleTo(ctx, autoscaler, set, 9)).To(MatchError(ContainSubstring("kubectl scale kvcluster/demo")))
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(set), set)).To(Succeed())
 
@@ -94,7 +94,7 @@ var _ = Describe("The policy for StatefulSets of KVClusters", func() {
 		restart := map[string]string{"kubectl.kubernetes.io/restartedAt": "now"}
 		Expect(change(admin, func(s *appsv1.StatefulSet) { s.Spec.Template.Annotations = restart })).To(Succeed(), "kubectl rollout restart")
 		Expect(change(admin, func(s *appsv1.StatefulSet) { s.Annotations = restart })).To(Succeed())
-		collector := as("system:serviceaccount:kube-system:generic-garbage-collector", "system:serviceaccounts:kube-system")
+		collector := clientAs("system:serviceaccount:kube-system:generic-garbage-collector", "system:serviceaccounts:kube-system")
 		Expect(change(collector, func(s *appsv1.StatefulSet) { s.Finalizers = []string{"orphan"} })).To(Succeed())
 		Expect(change(collector, func(s *appsv1.StatefulSet) { s.OwnerReferences = nil })).To(Succeed())
 		other := set.DeepCopy()
@@ -109,7 +109,7 @@ var _ = Describe("The policy for StatefulSets of KVClusters", func() {
 		dryRun := client.DryRunAll
 		Expect(operator.Delete(ctx, set, dryRun)).To(Succeed())
 		Expect(collector.Delete(ctx, set, dryRun)).To(Succeed())
-		Expect(as("system:kube-controller-manager").Delete(ctx, set, dryRun)).To(Succeed())
+		Expect(clientAs("system:kube-controller-manager").Delete(ctx, set, dryRun)).To(Succeed())
 		Expect(api.Delete(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: ns}})).To(Succeed())
 		Eventually(func() error { return admin.Delete(ctx, set) }).Should(Succeed(), "the namespace is being deleted")
 	})

@@ -40,15 +40,15 @@ type recordStore struct {
 	// cached is the record as last loaded or saved, or nil. Heartbeats load the record every second and this process is
 	// its only writer, so it is reread only after recordCacheTTL. If the copy is stale, Save fails with a conflict and
 	// drops it.
-	known     *coordinator.Record
-	knownFrom time.Time
-	orphan    bool      // left by a deleted KVCluster and not written since
-	uid       types.UID // of the ConfigMap; empty if there is none, or it is not this cluster's
-	owned     bool      // an earlier release made the KVCluster its owner
+	cached   *coordinator.Record
+	cachedAt time.Time
+	orphan   bool      // left by a deleted KVCluster and not written since
+	uid      types.UID // of the ConfigMap; empty if there is none, or it is not this cluster's
+	owned    bool      // an earlier release made the KVCluster its owner
 }
 
 // recordCacheTTL is how long a cached record is used.
-const recordTrust = 30 * time.Second
+const recordCacheTTL = 30 * time.Second
 
 var _ coordinator.Store = (*recordStore)(nil)
 
@@ -60,12 +60,12 @@ func newRecordStore(c client.Client, reader client.Reader, kvc *v1alpha1.KVClust
 		annotations: objects.RecordAnnotations(kvc),
 		labels:      objects.Labels(kvc),
 	}
-	s.remember(kvc.Status.ClusterID)
+	s.setClusterID(kvc.Status.ClusterID)
 	return s
 }
 
 // setClusterID records the ID under which the cluster was initialized. An empty ID is ignored.
-func (s *recordStore) remember(clusterID string) {
+func (s *recordStore) setClusterID(clusterID string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if clusterID != "" {
@@ -77,15 +77,15 @@ func (s *recordStore) remember(clusterID string) {
 func (s *recordStore) Load(ctx context.Context) (*coordinator.Record, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.known != nil && s.clock().Sub(s.knownFrom) < recordTrust {
-		return s.known.Clone(), nil
+	if s.cached != nil && s.clock().Sub(s.cachedAt) < recordCacheTTL {
+		return s.cached.Clone(), nil
 	}
-	s.known = nil
+	s.cached = nil
 	r, err := s.read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s.known, s.knownFrom = r.Clone(), s.clock()
+	s.cached, s.cachedAt = r.Clone(), s.clock()
 	return r, nil
 }
 
@@ -135,7 +135,7 @@ func (s *recordStore) Save(ctx context.Context, r *coordinator.Record) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.known = nil // until the write is known to have succeeded
+	s.cached = nil // until the write is known to have succeeded
 	if r.Version == "" {
 		err = s.client.Create(ctx, cm, client.FieldOwner(fieldOwner))
 	} else {
@@ -148,7 +148,7 @@ func (s *recordStore) Save(ctx context.Context, r *coordinator.Record) error {
 		return fmt.Errorf("save ConfigMap %s: %w", s.key.Name, err)
 	}
 	r.Version = cm.ResourceVersion
-	s.known, s.knownFrom, s.orphan = r.Clone(), s.clock(), false
+	s.cached, s.cachedAt, s.orphan = r.Clone(), s.clock(), false
 	s.uid, s.owned = cm.UID, false
 	return nil
 }
@@ -194,9 +194,9 @@ func (s *recordStore) checkOwner(cm *corev1.ConfigMap) error {
 	case cm.DeletionTimestamp != nil:
 		return fmt.Errorf("ConfigMap %s is being deleted", s.key.Name)
 	case ref != nil && ref.UID != s.owner:
-		return &errNotOurs{"ConfigMap", s.key.Name, ref.Kind + " " + ref.Name + " with UID " + string(ref.UID)}
+		return &notOwnedError{"ConfigMap", s.key.Name, ref.Kind + " " + ref.Name + " with UID " + string(ref.UID)}
 	case ref == nil && !hasLabels(cm, s.labels):
-		return &errNotOurs{"ConfigMap", s.key.Name, "another owner"}
+		return &notOwnedError{"ConfigMap", s.key.Name, "another owner"}
 	}
 	return nil
 }

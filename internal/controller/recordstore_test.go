@@ -53,17 +53,17 @@ var _ = Describe("The record of a cluster", func() {
 	})
 
 	It("is saved by compare and swap", func(ctx context.Context) {
-		one, two := open(), open()
-		a, err := one.Load(ctx)
+		runner, two := open(), open()
+		a, err := runner.Load(ctx)
 		Expect(err).NotTo(HaveOccurred())
 		b, err := two.Load(ctx)
 		Expect(err).NotTo(HaveOccurred())
-		Expect(one.Save(ctx, a)).To(Succeed())
+		Expect(runner.Save(ctx, a)).To(Succeed())
 		Expect(two.Save(ctx, b)).To(MatchError(cluster.ErrConflict), "both made the first")
 		b, err = two.Load(ctx)
 		Expect(err).NotTo(HaveOccurred(), "a conflict makes it read again")
 		a.ClusterID = "c1"
-		Expect(one.Save(ctx, a)).To(Succeed())
+		Expect(runner.Save(ctx, a)).To(Succeed())
 		Expect(two.Save(ctx, b)).To(MatchError(cluster.ErrConflict))
 	})
 
@@ -77,7 +77,7 @@ var _ = Describe("The record of a cluster", func() {
 		again, err := s.Load(ctx)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(again.Map.Revision).To(BeEquivalentTo(1))
-		now = now.Add(recordTrust)
+		now = now.Add(recordCacheTTL)
 		again, err = s.Load(ctx)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(again).To(Equal(&coordinator.Record{}))

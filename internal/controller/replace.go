@@ -43,27 +43,27 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 		return nil
 	}
 	if pod.DeletionTimestamp != nil {
-		s.restart.replacing = pod.Name + " is stopping and will restart with an empty volume"
+		s.maintenance.replacing = pod.Name + " is stopping and will restart with an empty volume"
 		return nil
 	}
 	proof := coordinator.Removal{Proof: []coordinator.Check{{Message: "the status of the nodes is unavailable"}}}
-	if s.plane != nil {
-		for _, p := range s.plane.Replacements {
-			if p.Seat == pod.Name {
+	if s.result != nil {
+		for _, p := range s.result.Replacements {
+			if p.MemberSlot == pod.Name {
 				proof = p
 			}
 		}
 	}
-	waits := coordinator.Why(proof.Proof)
-	if waits == "" {
+	waitReason := coordinator.DescribeFailures(proof.Proof)
+	if waitReason == "" {
 		// The cache may be stale, and another pod may have been deleted in the meantime.
 		if err := r.observePods(ctx, r.Reader, s); err != nil {
 			return err
 		}
-		waits = s.othersMissing(pod.Name)
+		waitReason = s.othersMissing(pod.Name)
 	}
-	if waits != "" {
-		s.restart.replacing = fmt.Sprintf("the volume of %s will be replaced once all other replicas are in sync: %s", pod.Name, waits)
+	if waitReason != "" {
+		s.maintenance.replacing = fmt.Sprintf("the volume of %s will be replaced once all other replicas are in sync: %s", pod.Name, waitReason)
 		return nil
 	}
 	ordinal, _ := objects.Ordinal(s.kvc.Name, pod.Name)
@@ -72,14 +72,14 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 			return fmt.Errorf("delete volume claim %s: %w", claim.Name, err)
 		}
 	}
-	one := r.planes.of(s.kvc)
-	one.replaced[proof.Node] = true
-	waits, err := r.takeAway(ctx, pod, !podReady(pod))
-	if err != nil || waits != "" {
-		s.restart.replacing = fmt.Sprintf("replacing the volume of %s: %s", pod.Name, waits)
+	runner := r.runners.getOrStart(s.kvc)
+	runner.replaced[proof.Node] = true
+	waitReason, err := r.removePod(ctx, pod, !podReady(pod))
+	if err != nil || waitReason != "" {
+		s.maintenance.replacing = fmt.Sprintf("replacing the volume of %s: %s", pod.Name, waitReason)
 		return err
 	}
-	s.restart.replacing = pod.Name + " is stopping and will restart with an empty volume"
+	s.maintenance.replacing = pod.Name + " is stopping and will restart with an empty volume"
 	r.event(s, corev1.EventTypeNormal, "VolumeReplaced", "Replace", "replacing the volume of %s and rebuilding its replicas from the other nodes: %s", pod.Name, coordinator.Describe(proof.Proof))
 	return nil
 }
@@ -104,7 +104,7 @@ func (s *scope) othersMissing(pod string) string {
 
 // removePod removes a pod so that the StatefulSet recreates it. A broken pod is deleted. Any other is evicted, so that
 // the disruption budget protects against a concurrent drain. If the pod cannot be removed yet, waitReason says why.
-func (r *Reconciler) takeAway(ctx context.Context, pod *corev1.Pod, broken bool) (waits string, err error) {
+func (r *Reconciler) removePod(ctx context.Context, pod *corev1.Pod, broken bool) (waitReason string, err error) {
 	if broken {
 		err = r.Delete(ctx, pod, client.Preconditions{UID: &pod.UID})
 	} else {

@@ -13,7 +13,7 @@ import (
 )
 
 // restartPlan is the next step in updating the pods to the StatefulSet's template.
-type restart struct {
+type restartPlan struct {
 	pod *corev1.Pod // the pod to replace now, or nil
 	// broken is true if pod serves nothing and can be deleted. Otherwise it is evicted, so that the disruption budget
 	// protects against a concurrent drain. Either way, the node transfers its leaderships before it stops.
@@ -37,8 +37,8 @@ type restart struct {
 //
 // A pod is broken if the kubelet reports it not ready and it does not respond to the operator either. A single observer
 // could be the one that is partitioned.
-func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, plane *coordinator.Result) restart {
-	var out restart
+func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, result *coordinator.Result) restartPlan {
+	var out restartPlan
 	if sts == nil || sts.Status.ObservedGeneration < sts.Generation || sts.Status.UpdateRevision == "" {
 		return out // the StatefulSet controller has not observed the template yet
 	}
@@ -48,7 +48,7 @@ func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, plane *coord
 	var unfit string
 	for _, n := range ordinals {
 		pod := pods[n]
-		outdated := !objects.Current(sts, pod)
+		outdated := !objects.IsPodCurrent(sts, pod)
 		if outdated {
 			out.pending = append(out.pending, pod.Name)
 		}
@@ -57,7 +57,7 @@ func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, plane *coord
 			unfit = pod.Name + " is stopping"
 		case !podReady(pod):
 			unfit = pod.Name + " is not ready"
-			if outdated && out.pod == nil && (!answers(plane, pod.Name) || plane.ClusterID == "" && !plane.Initialized) {
+			if outdated && out.pod == nil && (!isNodeUp(result, pod.Name) || result.ClusterID == "" && !result.Initialized) {
 				out.pod, out.broken = pod, true
 			}
 		case outdated:
@@ -71,7 +71,7 @@ func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, plane *coord
 		out.waiting = unfit
 	case sts.Spec.Replicas != nil && len(pods) < int(*sts.Spec.Replicas):
 		out.waiting = fmt.Sprintf("%d of %d pods exist", len(pods), *sts.Spec.Replicas)
-	case plane == nil || !plane.Health.AllFull():
+	case result == nil || !result.Health.AllFull():
 		out.waiting = "not every partition has its full set of caught-up replicas"
 	default:
 		out.pod = old[0]
@@ -80,8 +80,8 @@ func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, plane *coord
 }
 
 // isNodeUp reports whether the pod's node responds to the coordinator.
-func answers(plane *coordinator.Result, pod string) bool {
-	return plane != nil && slices.ContainsFunc(plane.Members, func(m coordinator.MemberStatus) bool { return m.Name == pod && m.Up })
+func isNodeUp(result *coordinator.Result, pod string) bool {
+	return result != nil && slices.ContainsFunc(result.Members, func(m coordinator.MemberStatus) bool { return m.Name == pod && m.Up })
 }
 
 // podReady reports whether the pod's Ready condition is True.

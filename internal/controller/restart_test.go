@@ -12,24 +12,24 @@ import (
 )
 
 // newRollout returns a cluster of three pods, in which those named in old run an older template.
-func rolling(old ...string) (*appsv1.StatefulSet, map[int]*corev1.Pod, *coordinator.Result) {
+func newRollout(old ...string) (*appsv1.StatefulSet, map[int]*corev1.Pod, *coordinator.Result) {
 	sts := &appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Replicas: ptr.To[int32](3)}, Status: appsv1.StatefulSetStatus{UpdateRevision: "new"}}
-	plane := &coordinator.Result{Initialized: true, ClusterID: "c", Health: coordinator.Health{Partitions: 64, Available: 64, Full: 64}}
+	result := &coordinator.Result{Initialized: true, ClusterID: "c", Health: coordinator.Health{Partitions: 64, Available: 64, Full: 64}}
 	pods := map[int]*corev1.Pod{}
 	for i, name := range []string{"demo-0", "demo-1", "demo-2"} {
-		pods[i] = pod(name)
+		pods[i] = newTestPod(name)
 		pods[i].Labels = map[string]string{appsv1.ControllerRevisionHashLabelKey: "new"}
 		for _, o := range old {
 			if o == name {
 				pods[i].Labels[appsv1.ControllerRevisionHashLabelKey] = "old"
 			}
 		}
-		plane.Members = append(plane.Members, coordinator.MemberStatus{Name: name, Up: true})
+		result.Members = append(result.Members, coordinator.MemberStatus{Name: name, Up: true})
 	}
-	return sts, pods, plane
+	return sts, pods, result
 }
 
-func TestPodsAreReplacedOneAtATimeWhenEverythingIsWell(t *testing.T) {
+func TestPlanRestart(t *testing.T) {
 	all := []string{"demo-0", "demo-1", "demo-2"}
 	for name, c := range map[string]struct {
 		old     []string
@@ -70,11 +70,11 @@ func TestPodsAreReplacedOneAtATimeWhenEverythingIsWell(t *testing.T) {
 		}, "", false, "not every partition has its full set of caught-up replicas"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			sts, pods, plane := rolling(c.old...)
+			sts, pods, result := newRollout(c.old...)
 			if c.change != nil {
-				c.change(sts, pods, plane)
+				c.change(sts, pods, result)
 			}
-			got := planRestart(sts, pods, plane)
+			got := planRestart(sts, pods, result)
 			if c.replace == "" {
 				require.Nil(t, got.pod)
 			} else {
@@ -86,7 +86,7 @@ func TestPodsAreReplacedOneAtATimeWhenEverythingIsWell(t *testing.T) {
 		})
 	}
 	t.Run("nobody looked at the nodes", func(t *testing.T) {
-		sts, pods, _ := rolling(all...)
+		sts, pods, _ := newRollout(all...)
 		require.Nil(t, planRestart(sts, pods, nil).pod)
 	})
 }

@@ -31,12 +31,12 @@ import (
 
 // decideRestore returns the restore to record in the first cluster map. If that map must not be created yet, blocked
 // gives the reason.
-func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, record *coordinator.Record) (restore *cluster.Restore, blocked *coordinator.Blocked) {
+func (r *Reconciler) decideRestore(ctx context.Context, s *scope, runner *coordinatorRunner, record *coordinator.Record) (restore *cluster.Restore, blocked *coordinator.Blocked) {
 	spec := s.kvc.Spec.Restore
 	if m := record.Map; m != nil {
-		if spec != nil && spec.IfNoBackup != v1alpha1.IfNoBackupStartEmpty && s.before.ClusterID == "" && one.store.inherited() &&
-			!begunWith(m, restoreWish(s.kvc)) {
-			s.undecided = true
+		if spec != nil && spec.IfNoBackup != v1alpha1.IfNoBackupStartEmpty && s.oldStatus.ClusterID == "" && runner.store.inherited() &&
+			!restoredFrom(m, restoreRequest(s.kvc)) {
+			s.restoreConflict = true
 			return nil, &coordinator.Blocked{Reason: reasonDataFound, Message: fmt.Sprintf(
 				"data from an earlier KVCluster %s still exists, and a restore does not overwrite it. To use that data, remove spec.restore. "+
 					"To restore, choose another name, or delete the old data: set storage.whenDeleted to Delete without backup.final, "+
@@ -45,7 +45,7 @@ func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, re
 		}
 		return m.Restore, nil
 	}
-	if spec == nil || s.atRest() { // without nodes, no map is created
+	if spec == nil || s.isStopped() { // without nodes, no map is created
 		return nil, nil
 	}
 	if spec.SecretName != "" {
@@ -57,23 +57,23 @@ func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, re
 			return nil, &coordinator.Blocked{Reason: reasonCredentialsUnusable, Message: err.Error()}
 		}
 	}
-	if old := s.withoutBackups(); old != "" {
+	if old := s.imageWithoutBackups(); old != "" {
 		return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf("image %s does not support restoring from a backup: set spec.image to a newer image", old)}
 	}
-	wish := restoreWish(s.kvc)
+	desired := restoreRequest(s.kvc)
 	for _, name := range s.podNames() {
-		if node, ok := s.heard[name]; ok && !honors(node, wish) {
+		if node, ok := s.nodeStatuses[name]; ok && !supportsRequest(node, desired) {
 			return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf(
 				"image %s ignores spec.restore.cluster and ifNoBackup: set spec.image to a newer image", s.podNamed(name).Spec.Containers[0].Image)}
 		}
 	}
-	if last := one.sought; last == nil || last.wish != wish || last.found == nil && r.Clock().Sub(last.at) >= findAgain {
-		one.sought = r.find(ctx, s, one, wish)
+	if last := runner.backupSearch; last == nil || last.request != desired || last.found == nil && r.Clock().Sub(last.at) >= backupRetryInterval {
+		runner.backupSearch = r.searchBackup(ctx, s, runner, desired)
 	}
-	found := one.sought.found
+	found := runner.backupSearch.found
 	switch {
 	case found == nil:
-		return nil, &one.sought.why
+		return nil, &runner.backupSearch.why
 	case found.None:
 		return nil, nil
 	}
@@ -84,48 +84,48 @@ func (r *Reconciler) decideRestore(ctx context.Context, s *scope, one *plane, re
 }
 
 // restoredFrom reports whether the cluster was initialized from the requested backup.
-func begunWith(m *cluster.Map, wish cluster.RestoreWish) bool {
+func restoredFrom(m *cluster.Map, desired cluster.RestoreRequest) bool {
 	began := m.Restore
 	// The map does not have the source's name, so a selection by name cannot be confirmed.
-	return began != nil && began.Place.URL == wish.Place.URL &&
-		(wish.Cluster == "" || strings.HasPrefix(began.Backup, wish.Cluster+"/")) &&
-		(wish.Backup == "" || wish.Backup == began.Backup || strings.HasSuffix(began.Backup, "/"+wish.Backup)) &&
-		(wish.At == 0 || began.Until == 0 || wish.At == began.Until)
+	return began != nil && began.Place.URL == desired.Place.URL &&
+		(desired.Cluster == "" || strings.HasPrefix(began.Backup, desired.Cluster+"/")) &&
+		(desired.Backup == "" || desired.Backup == began.Backup || strings.HasSuffix(began.Backup, "/"+desired.Backup)) &&
+		(desired.At == 0 || began.Until == 0 || desired.At == began.Until)
 }
 
 // restoreMounts returns the mounts that pods need to read the backup until the restore has finished.
-func (s *scope) restorePlace() objects.Place {
-	switch wish := s.kvc.Spec.Restore; {
-	case s.plane == nil && s.statefulSet != nil:
-		return objects.RestoreOf(s.statefulSet) // the state is unknown, so change nothing
-	case wish == nil, s.plane != nil && s.plane.ClusterID != "" && s.restoring == nil:
-		return objects.Place{}
+func (s *scope) restoreMounts() objects.BackupMounts {
+	switch desired := s.kvc.Spec.Restore; {
+	case s.result == nil && s.statefulSet != nil:
+		return objects.RestoreMountsOf(s.statefulSet) // the state is unknown, so change nothing
+	case desired == nil, s.result != nil && s.result.ClusterID != "" && s.restoring == nil:
+		return objects.BackupMounts{}
 	default:
-		place := objects.PlaceOf(&wish.BackupPlace)
-		place.Awaited = s.statefulSet == nil || objects.RestoreOf(s.statefulSet).Awaited // not worth restarting existing pods for
+		place := objects.MountsFor(&desired.BackupPlace)
+		place.AwaitRestore = s.statefulSet == nil || objects.RestoreMountsOf(s.statefulSet).AwaitRestore // not worth restarting existing pods for
 		return place
 	}
 }
 
 // observeOnly observes the nodes without acting. It replaces the coordinator's tick while the first map must not be
 // created.
-func (r *Reconciler) preview(ctx context.Context, s *scope, one *plane, why coordinator.Blocked) error {
-	seen, err := one.coordinator.Plan(ctx)
-	s.heard = one.heard.all()
+func (r *Reconciler) observeOnly(ctx context.Context, s *scope, runner *coordinatorRunner, why coordinator.Blocked) error {
+	seen, err := runner.coordinator.Plan(ctx)
+	s.nodeStatuses = runner.nodeStatuses.all()
 	if err != nil {
 		s.skipStatus = true
 		return fmt.Errorf("get the status of the nodes: %w", err)
 	}
-	s.plane = &coordinator.Result{
+	s.result = &coordinator.Result{
 		At: r.Clock(), Members: seen.Members, Health: seen.Health, RequeueAfter: time.Second,
 		Blocked: append([]coordinator.Blocked{why}, seen.Blocked...),
 	}
-	one.last = s.plane
+	runner.last = s.result
 	return nil
 }
 
 // restoreProgress is the progress of the initial restore across all nodes.
-type restoring struct {
+type restoreProgress struct {
 	backup  string
 	percent int
 	left    time.Duration // 0 if unknown
@@ -133,17 +133,17 @@ type restoring struct {
 }
 
 // updateRestoreProgress computes the progress of a running restore.
-func (s *scope) watchRestore(one *plane, m *cluster.Map, now time.Time) {
+func (s *scope) updateRestoreProgress(runner *coordinatorRunner, m *cluster.Map, now time.Time) {
 	s.mapRestore = m.Restore
-	under := m.Restore != nil && !m.Restore.Finished
-	since := one.lasting.since("restoring", under, now)
-	if !under {
+	inProgress := m.Restore != nil && !m.Restore.Finished
+	since := runner.timers.since("restoring", inProgress, now)
+	if !inProgress {
 		return
 	}
-	out := &restoring{backup: m.Restore.Backup}
+	out := &restoreProgress{backup: m.Restore.Backup}
 	var done, total uint64
 	for _, name := range s.podNames() {
-		p := s.heard[name].Restore
+		p := s.nodeStatuses[name].Restore
 		if p == nil {
 			continue
 		}
@@ -162,13 +162,13 @@ func (s *scope) watchRestore(one *plane, m *cluster.Map, now time.Time) {
 }
 
 // restoreStatus builds status.restore. It returns nil for a cluster that started empty.
-func (s *scope) restoreStatus(one *plane, now time.Time) *v1alpha1.RestoreStatus {
-	var search sought
-	if one != nil && one.sought != nil {
-		search = *one.sought
+func (s *scope) restoreStatus(runner *coordinatorRunner, now time.Time) *v1alpha1.RestoreStatus {
+	var search backupSearch
+	if runner != nil && runner.backupSearch != nil {
+		search = *runner.backupSearch
 	}
 	if s.mapRestore == nil {
-		switch before := s.before.Restore; {
+		switch before := s.oldStatus.Restore; {
 		case before != nil && before.Backup != "": // this pass has not seen the map
 			return before
 		case s.kvc.Spec.Restore == nil || len(search.candidates) == 0:
@@ -177,7 +177,7 @@ func (s *scope) restoreStatus(one *plane, now time.Time) *v1alpha1.RestoreStatus
 		return &v1alpha1.RestoreStatus{Candidates: search.candidates}
 	}
 	out := &v1alpha1.RestoreStatus{Backup: s.mapRestore.Backup, Time: apiTime(s.mapRestore.Until), Percent: 100}
-	if before := s.before.Restore; before != nil && before.Backup != "" {
+	if before := s.oldStatus.Restore; before != nil && before.Backup != "" {
 		out.Time, out.Cluster, out.ChangedSettings = cmp.Or(out.Time, before.Time), before.Cluster, before.ChangedSettings
 	} else if found := search.found; found != nil {
 		out.Time, out.Cluster = cmp.Or(out.Time, apiTime(found.Backup.Taken)), found.Backup.Identity.String()
@@ -195,7 +195,7 @@ func (s *scope) restoreStatus(one *plane, now time.Time) *v1alpha1.RestoreStatus
 }
 
 // restoringMessage describes the progress of a restore.
-func (s situation) restoringMessage() string {
+func (s conditionInput) restoringMessage() string {
 	p := s.restoring
 	message := fmt.Sprintf("%d of %d nodes have restored backup %s, %d%% read", p.nodes, len(s.pods), p.backup, p.percent)
 	if p.left > 0 {

@@ -17,14 +17,14 @@ import (
 )
 
 // backupRetryInterval is the delay before retrying a failed backup search or request.
-const findAgain = 30 * time.Second
+const backupRetryInterval = 30 * time.Second
 
-// mostCandidates bounds status.restore.candidates.
-const mostCandidates = 50
+// maxCandidates bounds status.restore.candidates.
+const maxCandidates = 50
 
 // backupSearch is the result of a search for the backup to restore.
-type sought struct {
-	wish       cluster.RestoreWish
+type backupSearch struct {
+	request    cluster.RestoreRequest
 	found      *cluster.FoundBackup
 	why        coordinator.Blocked // why found is nil
 	candidates []v1alpha1.BackupSource
@@ -32,60 +32,60 @@ type sought struct {
 }
 
 // restoreRequest converts spec.restore.
-func restoreWish(kvc *v1alpha1.KVCluster) cluster.RestoreWish {
+func restoreRequest(kvc *v1alpha1.KVCluster) cluster.RestoreRequest {
 	spec := kvc.Spec.Restore
-	wish := cluster.RestoreWish{
-		Place:   placeOf(&spec.BackupPlace, v1alpha1.BackupEncryptionSpec{}, objects.RestoreURL),
+	desired := cluster.RestoreRequest{
+		Place:   toBackupLocation(&spec.BackupPlace, v1alpha1.BackupEncryptionSpec{}, objects.RestoreURL),
 		Cluster: spec.Cluster, Backup: spec.Backup, ShiftExpiry: spec.Expiry == v1alpha1.ExpiryShift,
 	}
 	if spec.Time != nil {
-		wish.At = cluster.MillisOf(spec.Time.Time)
+		desired.At = cluster.MillisOf(spec.Time.Time)
 	}
 	if spec.IfNoBackup == v1alpha1.IfNoBackupStartEmpty {
-		wish.IfExists, wish.Cluster = true, cmp.Or(spec.Cluster, identityOf(kvc).String())
+		desired.IfExists, desired.Cluster = true, cmp.Or(spec.Cluster, identityOf(kvc).String())
 	}
-	return wish
+	return desired
 }
 
 // supportsRequest reports whether a node's version supports all options of a restore request.
-func honors(node cluster.NodeStatus, wish cluster.RestoreWish) bool {
-	return wish.Cluster == "" || node.BatchFormat >= formats.RestoreSelection
+func supportsRequest(node cluster.NodeStatus, desired cluster.RestoreRequest) bool {
+	return desired.Cluster == "" || node.BatchFormat >= formats.RestoreSelection
 }
 
 // searchBackup asks one of the empty nodes to find the backup. A search that outlasts the call continues on the node,
 // and the next call gets its result.
-func (r *Reconciler) find(ctx context.Context, s *scope, one *plane, wish cluster.RestoreWish) *sought {
-	out := &sought{wish: wish, at: r.Clock()}
-	way := &door{dial: one.dial, patience: backupTimeout}
-	for _, seat := range s.seats {
-		if seat.PeerAddress != "" && honors(s.heard[seat.Name], wish) {
-			way.seats = append(way.seats, seat)
+func (r *Reconciler) searchBackup(ctx context.Context, s *scope, runner *coordinatorRunner, desired cluster.RestoreRequest) *backupSearch {
+	out := &backupSearch{request: desired, at: r.Clock()}
+	nodeConn := &nodeClient{dial: runner.dial, timeout: backupTimeout}
+	for _, slot := range s.slots {
+		if slot.PeerAddress != "" && supportsRequest(s.nodeStatuses[slot.Name], desired) {
+			nodeConn.slots = append(nodeConn.slots, slot)
 		}
 	}
-	found, err := ask(ctx, r, s.kvc.Namespace, way, false, func(ctx context.Context, n cluster.BackupAdmin) (*cluster.FoundBackup, error) {
-		return n.FindBackup(ctx, wish)
+	found, err := callAnyNode(ctx, r, s.kvc.Namespace, nodeConn, false, func(ctx context.Context, n cluster.BackupAdmin) (*cluster.FoundBackup, error) {
+		return n.FindBackup(ctx, desired)
 	})
 	problem, known := errors.AsType[*cluster.BackupProblem](err)
 	switch {
 	case err == nil && found.None:
 		out.found = found
 		r.event(s, corev1.EventTypeNormal, "NothingToRestore", "Restore", "%s has no backup of %s, so the cluster starts empty",
-			s.kvc.Spec.Restore.URL, wish.Cluster)
+			s.kvc.Spec.Restore.URL, desired.Cluster)
 	case err == nil:
 		out.found = found
 		r.event(s, corev1.EventTypeNormal, "RestoreBegins", "Restore", "restoring backup %s%s: %s (%s), as of %s",
 			found.Restore.Backup, ofCluster(found.Backup.Identity), units.Plural(found.Backup.Keys, "key"), units.Bytes(found.Backup.Bytes),
-			clockTime(cmp.Or(found.Restore.Until, found.Backup.Taken)))
+			formatTime(cmp.Or(found.Restore.Until, found.Backup.Taken)))
 	case known:
 		out.why = coordinator.Blocked{Reason: coordinator.Reason(problem.Reason), Message: problem.Message}
 		if problem.Reason == cluster.BackupAmbiguous {
 			out.why.Message = "set spec.restore.cluster to one of status.restore.candidates: " + problem.Message
 		}
 		if problem.Reason == cluster.BackupAmbiguous || problem.Reason == cluster.BackupNotFound {
-			out.candidates = r.candidates(ctx, s, way, wish.Place)
+			out.candidates = r.candidates(ctx, s, nodeConn, desired.Place)
 		}
 	default:
-		out.at = out.at.Add(2*time.Second - findAgain) // retry soon: the nodes are starting or still searching
+		out.at = out.at.Add(2*time.Second - backupRetryInterval) // retry soon: the nodes are starting or still searching
 		out.why = coordinator.Blocked{Reason: coordinator.ReasonWaitingForNodes, Message: "no node has found the backup yet: " + err.Error()}
 	}
 	return out
@@ -100,18 +100,18 @@ func ofCluster(i cluster.Identity) string {
 
 // candidates lists the clusters in a backup location. On failure it returns the list already in the status; the
 // condition also names them.
-func (r *Reconciler) candidates(ctx context.Context, s *scope, way *door, place cluster.BackupPlace) (out []v1alpha1.BackupSource) {
+func (r *Reconciler) candidates(ctx context.Context, s *scope, nodeConn *nodeClient, place cluster.BackupDestination) (out []v1alpha1.BackupSource) {
 	list := func(ctx context.Context, n cluster.BackupLister) (*cluster.BackupLocation, error) {
 		return n.ListLocation(ctx, cluster.ListLocation{Place: place, ForRestore: true})
 	}
-	location, err := ask(ctx, r, s.kvc.Namespace, way, false, list)
+	location, err := callAnyNode(ctx, r, s.kvc.Namespace, nodeConn, false, list)
 	if err != nil {
-		if s.before.Restore != nil {
-			return s.before.Restore.Candidates
+		if s.oldStatus.Restore != nil {
+			return s.oldStatus.Restore.Candidates
 		}
 		return nil
 	}
-	for _, c := range location.Clusters[:min(len(location.Clusters), mostCandidates)] {
+	for _, c := range location.Clusters[:min(len(location.Clusters), maxCandidates)] {
 		out = append(out, v1alpha1.BackupSource{
 			ClusterID: c.ClusterID, Name: c.Identity.String(), RestoredFrom: c.RestoredFrom, Backups: int32(c.Backups),
 			Keys: int64(c.Newest.Keys), RestorableUntil: apiTime(max(c.Newest.Taken, c.Newest.RestorableTo)),

@@ -69,16 +69,16 @@ func (r *Reconciler) restoreSettings(ctx context.Context, s *scope, found *clust
 // podsMatchSpec reports whether the pods and volumes match the spec in all settings that a backup can change.
 func (s *scope) podsMatchSpec() bool {
 	set := s.statefulSet
-	if set == nil || set.Status.ObservedGeneration < set.Generation || s.volumesTooSmall() || !s.podsReachBackups() ||
+	if set == nil || set.Status.ObservedGeneration < set.Generation || s.volumesTooSmall() || !s.podsHaveBackupMounts() ||
 		!equality.Semantic.DeepEqual(set.Spec.Template.Spec.Containers[0].Resources, s.kvc.Spec.Resources) {
 		return false
 	}
 	for _, pod := range s.pods {
-		if pod.DeletionTimestamp != nil || !metav1.IsControlledBy(pod, set) || !objects.Current(set, pod) {
+		if pod.DeletionTimestamp != nil || !metav1.IsControlledBy(pod, set) || !objects.IsPodCurrent(set, pod) {
 			return false
 		}
 	}
-	return len(s.restart.doomed) == 0
+	return len(s.maintenance.losingVolume) == 0
 }
 
 // volumesTooSmall reports whether the volumes created for a restore are smaller than the restored storage.size.
@@ -95,7 +95,7 @@ func (s *scope) volumesTooSmall() bool {
 // no cluster. Not every storage class can expand volumes.
 func (r *Reconciler) discardEmptyVolumes(ctx context.Context, s *scope) (discarded bool, err error) {
 	for ordinal, claim := range s.claims {
-		node, heard := s.heard[objects.PodName(s.kvc.Name, ordinal)]
+		node, heard := s.nodeStatuses[objects.PodName(s.kvc.Name, ordinal)]
 		if claim.DeletionTimestamp == nil && !neverUsed(claim) && (!heard || node.ClusterID != "" || node.Restore != nil) {
 			return false, nil
 		}

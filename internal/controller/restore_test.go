@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-func (b *bench) statefulSet(ctx context.Context) *appsv1.StatefulSet {
+func (b *testEnv) statefulSet(ctx context.Context) *appsv1.StatefulSet {
 	GinkgoHelper()
 	set := &appsv1.StatefulSet{}
 	Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo"}, set)).To(Succeed())
@@ -26,10 +26,10 @@ func (b *bench) statefulSet(ctx context.Context) *appsv1.StatefulSet {
 }
 
 var _ = Describe("A restore", func() {
-	var b *bench
+	var b *testEnv
 	BeforeEach(func(ctx context.Context) {
-		b = newBench(ctx)
-		b.kube.inside(func(k *fakeKube) {
+		b = newTestEnv(ctx)
+		b.kube.withNodeState(func(k *fakeKube) {
 			k.batchFormat, k.backups.settings = formats.RestoreSelection, map[string]cluster.Backups{}
 		})
 		Expect(api.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "bucket"}})).To(Succeed())
@@ -44,13 +44,13 @@ var _ = Describe("A restore", func() {
 			Resources: corev1.ResourceRequirements{Limits: corev1.ResourceList{corev1.ResourceMemory: resource.MustParse("3Gi")}},
 			Backup:    &v1alpha1.BackupSpec{BackupPlace: v1alpha1.BackupPlace{URL: "s3://moved"}, Log: &v1alpha1.BackupLogSpec{}},
 		}
-		b.kube.place(func(p *fakeBackups) {
+		b.kube.withBackups(func(p *fakeBackups) {
 			p.settings[id] = cluster.Backups{Identity: cluster.Identity{Namespace: b.ns, Name: name}, Spec: objects.RecordedSettings(spec)}
-			p.whole(id, "night")
+			p.addComplete(id, "night")
 		})
 	}
 	withSettings := func(ctx context.Context, spec, settings string) {
-		c := parse(b.ns, "demo", spec)
+		c := parseCluster(b.ns, "demo", spec)
 		c.SetAnnotations(map[string]string{objects.AnnotationRestoreSettings: settings})
 		Expect(api.Create(ctx, c)).To(Succeed())
 	}
@@ -58,11 +58,11 @@ var _ = Describe("A restore", func() {
 	restartsAfterStart := func(ctx context.Context) (n int) {
 		Eventually(func() string { return b.get(ctx).Status.ClusterID }).ShouldNot(BeEmpty())
 		pods := b.pods(ctx)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		// Force a pass that sees the finished restore and applies the template.
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.MaxConcurrentMoves++ })
-		b.settles(ctx)
-		Expect(objects.RestoreOf(b.statefulSet(ctx))).To(Equal(objects.Place{SecretName: "bucket", Awaited: true}), "the template is unchanged")
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.MaxConcurrentMoves++ })
+		b.waitConverged(ctx)
+		Expect(objects.RestoreMountsOf(b.statefulSet(ctx))).To(Equal(objects.BackupMounts{SecretName: "bucket", AwaitRestore: true}), "the template is unchanged")
 		for name, uid := range b.pods(ctx) {
 			if pods[name] != uid {
 				n++
@@ -74,15 +74,15 @@ var _ = Describe("A restore", func() {
 	It("lists the clusters of a location and chooses none; a trial makes no backups", func(ctx context.Context) {
 		backedUp("first", "shop")
 		backedUp("second", "other")
-		b.kube.place(func(p *fakeBackups) { p.slow = 1 })
+		b.kube.withBackups(func(p *fakeBackups) { p.slow = 1 })
 		withSettings(ctx, `{nodes: 1, replicationFactor: 1, partitions: 4, peerTLS: {mode: Disabled}, restore: {`+place+`}}`, "backup")
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True SeveralClusters")).To(ContainSubstring("set spec.restore.cluster"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True SeveralClusters")).To(ContainSubstring("set spec.restore.cluster"))
 		Expect(b.get(ctx).Status.Restore.Candidates).To(HaveExactElements(
 			And(HaveField("ClusterID", "second"), HaveField("Name", b.ns+"/other"), HaveField("Keys", int64(1234))),
 			And(HaveField("ClusterID", "first"), HaveField("RestorableUntil", Not(BeNil())))))
-		b.kube.inside(func(k *fakeKube) { Expect(k.maps).To(BeEmpty(), "there is no first map") })
+		b.kube.withNodeState(func(k *fakeKube) { Expect(k.maps).To(BeEmpty(), "there is no first map") })
 
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Restore.Cluster = "shop" })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Restore.Cluster = "shop" })
 		Expect(restartsAfterStart(ctx)).To(BeZero())
 		c := b.get(ctx)
 		Expect(*c.Status.Restore).To(And(HaveField("Backup", "first/night"), HaveField("Cluster", b.ns+"/shop"), HaveField("Candidates", BeEmpty())))
@@ -90,7 +90,7 @@ var _ = Describe("A restore", func() {
 	})
 
 	It("gives a replacement the settings of the original before it loads data", func(ctx context.Context) {
-		b.loses = true // empty volumes are replaced
+		b.allowDataLoss = true // empty volumes are replaced
 		backedUp("first", "demo")
 		withSettings(ctx, `{partitions: 4, restore: {`+place+`}}`, "nodes,replicationFactor,databases,resources,storage.size,backup")
 		Expect(restartsAfterStart(ctx)).To(BeZero())
@@ -101,32 +101,32 @@ var _ = Describe("A restore", func() {
 		Expect(b.pod(ctx, 0).Spec.Containers[0].Resources.Limits.Memory().String()).To(Equal("3Gi"))
 		size, _ := claimTemplate(b.statefulSet(ctx))
 		Expect(size.String()).To(Equal("20Gi"))
-		Expect(b.seen.all()).NotTo(ContainElement("VolumeGrows"), "not every storage class can do that")
+		Expect(b.events.allReasons()).NotTo(ContainElement("VolumeGrows"), "not every storage class can do that")
 	})
 
 	It("with StartEmpty starts empty only without a backup, and prefers retained volumes", func(ctx context.Context) {
-		b.loses = true
+		b.allowDataLoss = true
 		const spec = `{nodes: 1, replicationFactor: 1, backup: {` + place + `}, restore: {` + place + `, ifNoBackup: StartEmpty}}`
 		recreate := func(policy v1alpha1.RetentionPolicy) *v1alpha1.KVCluster {
-			b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.WhenDeleted = policy })
+			b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.WhenDeleted = policy })
 			Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
-			b.gone(ctx)
+			b.waitDeleted(ctx)
 			b.collectGarbage(ctx)
 			Eventually(func() any { return b.pods(ctx) }).Should(BeEmpty())
 			b.create(ctx, spec)
-			return b.settles(ctx)
+			return b.waitConverged(ctx)
 		}
 		backedUp("unrelated", "other")
-		b.kube.place(func(p *fakeBackups) {
+		b.kube.withBackups(func(p *fakeBackups) {
 			p.problem = &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "no answer"}
 		})
 		b.create(ctx, spec)
-		b.says(ctx, v1alpha1.ConditionDegraded, "True BucketUnreachable")
-		b.kube.place(func(p *fakeBackups) { p.problem = nil })
-		b.later(ctx, findAgain)
-		first := b.settles(ctx)
+		b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True BucketUnreachable")
+		b.kube.withBackups(func(p *fakeBackups) { p.problem = nil })
+		b.advanceClock(ctx, backupRetryInterval)
+		first := b.waitConverged(ctx)
 		Expect(first.Status.Restore).To(BeNil())
-		Expect(b.seen.all()).To(ContainElement("NothingToRestore"))
+		Expect(b.events.allReasons()).To(ContainElement("NothingToRestore"))
 
 		backedUp(first.Status.ClusterID, "demo")
 		Expect(recreate(v1alpha1.Retain).Status.ClusterID).To(Equal(first.Status.ClusterID))
@@ -136,26 +136,26 @@ var _ = Describe("A restore", func() {
 	It("is suggested to a cluster that started empty beside earlier backups", func(ctx context.Context) {
 		backedUp("first", "demo")
 		b.create(ctx, `{nodes: 1, replicationFactor: 1, backup: {`+place+`}}`)
-		b.settles(ctx)
-		b.later(ctx, backupLook)
-		Expect(b.says(ctx, v1alpha1.ConditionEarlierBackups, "True EarlierBackupsFound")).To(ContainSubstring("first (" + b.ns + "/demo, 1234 keys"))
-		Eventually(b.seen.alarms).Should(ContainElement(HavePrefix("EarlierBackupsFound")))
+		b.waitConverged(ctx)
+		b.advanceClock(ctx, backupPollInterval)
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionEarlierBackups, "True EarlierBackupsFound")).To(ContainSubstring("first (" + b.ns + "/demo, 1234 keys"))
+		Eventually(b.events.allWarnings).Should(ContainElement(HavePrefix("EarlierBackupsFound")))
 
 		By("dismissing it, and preparing the manifest for the next time")
 		pods := b.pods(ctx)
 		Expect(api.Patch(ctx, b.get(ctx), client.RawPatch(types.MergePatchType, []byte(`{
 			"metadata": {"annotations": {"ringkv.dev/ignore-earlier-backups": "true"}},
 			"spec": {"restore": {"url": "s3://acme/shop", "secretName": "bucket", "ifNoBackup": "StartEmpty"}}}`)))).To(Succeed())
-		Expect(verdictOf(b.settles(ctx), v1alpha1.ConditionEarlierBackups)).To(Equal("missing"))
-		Expect(objects.RestoreOf(b.statefulSet(ctx))).To(BeZero())
+		Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionEarlierBackups)).To(Equal("missing"))
+		Expect(objects.RestoreMountsOf(b.statefulSet(ctx))).To(BeZero())
 		Expect(b.pods(ctx)).To(Equal(pods))
 	})
 
 	It("does not ask nodes that would ignore the selected cluster", func(ctx context.Context) {
-		b.kube.inside(func(k *fakeKube) { k.batchFormat = 0 })
+		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = 0 })
 		backedUp("first", "shop")
 		b.create(ctx, `{nodes: 1, replicationFactor: 1, restore: {`+place+`, cluster: shop}}`)
-		b.says(ctx, v1alpha1.ConditionDegraded, "True ImageTooOld")
-		Expect(b.seen.all()).NotTo(ContainElement("RestoreBegins"))
+		b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True ImageTooOld")
+		Expect(b.events.allReasons()).NotTo(ContainElement("RestoreBegins"))
 	})
 })

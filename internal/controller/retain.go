@@ -34,14 +34,14 @@ func (r *Reconciler) prepareForDeletion(ctx context.Context, s *scope) error {
 	for _, claim := range s.claims {
 		failures = append(failures, r.preventPruning(ctx, claim))
 	}
-	one := r.planes.of(s.kvc)
-	record := one.store.object()
-	if record == nil || s.planeErr != "" {
+	runner := r.runners.getOrStart(s.kvc)
+	record := runner.store.object()
+	if record == nil || s.coordinatorErr != "" {
 		return errors.Join(failures...)
 	}
-	failures = append(failures, one.store.disown(ctx), r.retainPassword(ctx, s, record))
+	failures = append(failures, runner.store.disown(ctx), r.retainPassword(ctx, s, record))
 	for _, o := range r.neededForFinalBackup(s) {
-		if one.ownersFixed[o.GetUID()] {
+		if runner.ownersFixed[o.GetUID()] {
 			continue
 		}
 		err := r.shareOwnership(ctx, s, o, record, wantsFinalBackup(s.kvc))
@@ -49,7 +49,7 @@ func (r *Reconciler) prepareForDeletion(ctx context.Context, s *scope) error {
 			// The API server enforces permissions on owner references. Without this object the final backup may fail, and then
 			// the volumes stay.
 			ctrl.LoggerFrom(ctx).Info("cannot protect an object from foreground deletion", "error", err.Error())
-			one.ownersFixed[o.GetUID()], err = true, nil
+			runner.ownersFixed[o.GetUID()], err = true, nil
 		}
 		failures = append(failures, err)
 	}
@@ -81,7 +81,7 @@ func (r *Reconciler) releaseDependents(ctx context.Context, s *scope, record *co
 	}
 	for _, key := range peerSecrets(s) {
 		r.secrets.forget(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}})
-		if _, err := r.secrets.get(ctx, key); err != nil && refused(err) == nil {
+		if _, err := r.secrets.get(ctx, key); err != nil && asFinding(err) == nil {
 			return err
 		}
 	}

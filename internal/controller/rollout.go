@@ -12,28 +12,28 @@ import (
 // restartPods replaces at most one pod that runs an older template; see planRestart. A node transfers its leaderships
 // before it stops.
 func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
-	if s.restart.stopped {
+	if s.maintenance.stopped {
 		return nil
 	}
-	s.restart.restart = planRestart(s.statefulSet, s.pods, s.plane)
-	if why := cmp.Or(s.noCertificate, s.noPeerCertificate); why != "" && s.restart.pod != nil && !s.restart.broken {
-		s.restart.pod, s.restart.waiting = nil, why
+	s.maintenance.restartPlan = planRestart(s.statefulSet, s.pods, s.result)
+	if why := cmp.Or(s.noCertificate, s.noPeerCertificate); why != "" && s.maintenance.pod != nil && !s.maintenance.broken {
+		s.maintenance.pod, s.maintenance.waiting = nil, why
 	}
-	pod, one := s.restart.pod, r.planes.of(s.kvc)
-	if pod == nil || pod.UID == one.restarted {
+	pod, runner := s.maintenance.pod, r.runners.getOrStart(s.kvc)
+	if pod == nil || pod.UID == runner.restarted {
 		return nil // nothing to do, or already removed and the cache is stale
 	}
 	if pod == s.toReplace() {
-		s.restart.waiting = pod.Name + " must get its new volume first"
+		s.maintenance.waiting = pod.Name + " must get its new volume first"
 		return nil
 	}
-	waits, err := r.takeAway(ctx, pod, s.restart.broken)
-	if err != nil || waits != "" {
-		s.restart.waiting = waits
+	waitReason, err := r.removePod(ctx, pod, s.maintenance.broken)
+	if err != nil || waitReason != "" {
+		s.maintenance.waiting = waitReason
 		return err
 	}
-	one.restarted = pod.UID
-	r.event(s, corev1.EventTypeNormal, "PodRestarted", "Restart", "replacing %s because the pod template changed (%d left)", pod.Name, len(s.restart.pending)-1)
+	runner.restarted = pod.UID
+	r.event(s, corev1.EventTypeNormal, "PodRestarted", "Restart", "replacing %s because the pod template changed (%d left)", pod.Name, len(s.maintenance.pending)-1)
 	return nil
 }
 

@@ -50,29 +50,29 @@ func replicas(wanted, live int, members []int, departures []departure) int {
 //   - non-members whose containers never started, provided that every partition
 //     is fully replicated without them. This covers pods that cannot be scheduled
 //     or cannot pull their image, and so never report a status.
-func departures(name string, seats []coordinator.Seat, plane *coordinator.Result, pods map[int]*corev1.Pod, claims map[int]*corev1.PersistentVolumeClaim) []departure {
-	if plane == nil {
+func departures(name string, slots []coordinator.MemberSlot, result *coordinator.Result, pods map[int]*corev1.Pod, claims map[int]*corev1.PersistentVolumeClaim) []departure {
+	if result == nil {
 		return nil
 	}
-	members := memberOrdinals(name, plane.Members)
+	members := memberOrdinals(name, result.Members)
 	var out []departure
-	for _, seat := range seats {
-		ordinal, ok := objects.Ordinal(name, seat.Name)
-		if !ok || seat.Wanted || slices.Contains(members, ordinal) {
+	for _, slot := range slots {
+		ordinal, ok := objects.Ordinal(name, slot.Name)
+		if !ok || slot.Wanted || slices.Contains(members, ordinal) {
 			continue
 		}
-		if i := slices.IndexFunc(plane.Removable, func(r coordinator.Removal) bool { return r.Seat == seat.Name }); i >= 0 {
+		if i := slices.IndexFunc(result.Removable, func(r coordinator.Removal) bool { return r.MemberSlot == slot.Name }); i >= 0 {
 			out = append(out, departure{
-				ordinal: ordinal, empty: true, node: plane.Removable[i].Node,
-				why: fmt.Sprintf("%s (node %s) holds no data, and every partition is fully replicated without it", seat.Name, plane.Removable[i].Node.Short()),
+				ordinal: ordinal, empty: true, node: result.Removable[i].Node,
+				why: fmt.Sprintf("%s (node %s) holds no data, and every partition is fully replicated without it", slot.Name, result.Removable[i].Node.Short()),
 			})
 			continue
 		}
-		if pod := pods[ordinal]; plane.Health.AllFull() && neverRan(pod) {
+		if pod := pods[ordinal]; result.Health.AllFull() && neverRan(pod) {
 			claim := claims[ordinal]
 			out = append(out, departure{
 				ordinal: ordinal, empty: claim == nil || claim.Spec.VolumeName == "",
-				why: fmt.Sprintf("%s never started and is not a member, and every partition is fully replicated without it", seat.Name),
+				why: fmt.Sprintf("%s never started and is not a member, and every partition is fully replicated without it", slot.Name),
 			})
 		}
 	}

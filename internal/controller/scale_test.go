@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-func TestReplicasGoDownOnlyOverTheHighestOrdinalsThatMayGo(t *testing.T) {
+func TestReplicasShrinkOnlyPastRemovableOrdinals(t *testing.T) {
 	may := func(ordinals ...int) (out []departure) {
 		for _, n := range ordinals {
 			out = append(out, departure{ordinal: n})
@@ -43,83 +43,83 @@ func TestReplicasGoDownOnlyOverTheHighestOrdinalsThatMayGo(t *testing.T) {
 }
 
 // scaleInFixture is the observed state when demo-3 should leave a cluster that is scaling in to three nodes.
-type leaving struct {
-	seats  []coordinator.Seat
-	plane  *coordinator.Result
+type scaleInFixture struct {
+	slots  []coordinator.MemberSlot
+	result *coordinator.Result
 	pods   map[int]*corev1.Pod
 	claims map[int]*corev1.PersistentVolumeClaim
 }
 
-func demo3Leaves() leaving {
+func newScaleInFixture() scaleInFixture {
 	bound := &corev1.PersistentVolumeClaim{Spec: corev1.PersistentVolumeClaimSpec{VolumeName: "pv"}}
-	l := leaving{
-		plane: &coordinator.Result{
+	l := scaleInFixture{
+		result: &coordinator.Result{
 			Health:    coordinator.Health{Partitions: 64, Available: 64, Full: 64},
-			Removable: []coordinator.Removal{{Seat: "demo-3", Node: "abc"}},
+			Removable: []coordinator.Removal{{MemberSlot: "demo-3", Node: "abc"}},
 		},
-		pods:   map[int]*corev1.Pod{3: pod("demo-3")},
+		pods:   map[int]*corev1.Pod{3: newTestPod("demo-3")},
 		claims: map[int]*corev1.PersistentVolumeClaim{3: bound},
 	}
 	for i, name := range []string{"demo-0", "demo-1", "demo-2", "demo-3"} {
-		l.seats = append(l.seats, coordinator.Seat{Name: name, Wanted: i < 3})
+		l.slots = append(l.slots, coordinator.MemberSlot{Name: name, Wanted: i < 3})
 		state := cluster.MemberActive
 		if i == 3 {
 			state = "" // no longer a member
 		}
-		l.plane.Members = append(l.plane.Members, coordinator.MemberStatus{Name: name, State: state, Up: true})
+		l.result.Members = append(l.result.Members, coordinator.MemberStatus{Name: name, State: state, Up: true})
 	}
 	return l
 }
 
-func TestAPodGoesOnlyForAPositiveReason(t *testing.T) {
+func TestDeparturesRequireProof(t *testing.T) {
 	type want struct{ goes, empty bool }
-	neverRan := func(l *leaving) {
-		l.plane.Removable = nil
-		l.pods[3] = pod("demo-3", starting)
+	neverRan := func(l *scaleInFixture) {
+		l.result.Removable = nil
+		l.pods[3] = newTestPod("demo-3", starting)
 	}
 	for name, c := range map[string]struct {
-		change func(*leaving)
+		change func(*scaleInFixture)
 		want   want
 	}{
-		"proven by the coordinator":              {func(*leaving) {}, want{true, true}},
-		"nobody looked":                          {func(l *leaving) { l.plane = nil }, want{}},
-		"no proof":                               {func(l *leaving) { l.plane.Removable = nil }, want{}},
-		"the proof is about another seat":        {func(l *leaving) { l.plane.Removable[0].Seat = "demo-2" }, want{}},
-		"wanted after all":                       {func(l *leaving) { l.seats[3].Wanted = true }, want{}},
-		"still a member":                         {func(l *leaving) { l.plane.Members[3].State = cluster.MemberLeaving }, want{}},
-		"a lost identity of the seat is one too": {func(l *leaving) { l.plane.Members[3].State = cluster.MemberLost }, want{}},
+		"proven by the coordinator":              {func(*scaleInFixture) {}, want{true, true}},
+		"nobody looked":                          {func(l *scaleInFixture) { l.result = nil }, want{}},
+		"no proof":                               {func(l *scaleInFixture) { l.result.Removable = nil }, want{}},
+		"the proof is about another seat":        {func(l *scaleInFixture) { l.result.Removable[0].MemberSlot = "demo-2" }, want{}},
+		"wanted after all":                       {func(l *scaleInFixture) { l.slots[3].Wanted = true }, want{}},
+		"still a member":                         {func(l *scaleInFixture) { l.result.Members[3].State = cluster.MemberLeaving }, want{}},
+		"a lost identity of the seat is one too": {func(l *scaleInFixture) { l.result.Members[3].State = cluster.MemberLost }, want{}},
 		"never ran, has a volume":                {neverRan, want{true, false}},
-		"never ran, never had a volume": {func(l *leaving) {
+		"never ran, never had a volume": {func(l *scaleInFixture) {
 			neverRan(l)
 			l.claims[3].Spec.VolumeName = ""
 		}, want{true, true}},
-		"never ran, and a partition is not full": {func(l *leaving) {
+		"never ran, and a partition is not full": {func(l *scaleInFixture) {
 			neverRan(l)
-			l.plane.Health.Full = 63
+			l.result.Health.Full = 63
 		}, want{}},
-		"never ran, and nothing is known of any partition": {func(l *leaving) {
+		"never ran, and nothing is known of any partition": {func(l *scaleInFixture) {
 			neverRan(l)
-			l.plane.Health = coordinator.Health{}
+			l.result.Health = coordinator.Health{}
 		}, want{}},
-		"crashed before": {func(l *leaving) {
-			l.plane.Removable = nil
-			l.pods[3] = pod("demo-3", starting, func(p *corev1.Pod) { p.Status.ContainerStatuses[0].RestartCount = 1 })
+		"crashed before": {func(l *scaleInFixture) {
+			l.result.Removable = nil
+			l.pods[3] = newTestPod("demo-3", starting, func(p *corev1.Pod) { p.Status.ContainerStatuses[0].RestartCount = 1 })
 		}, want{}},
-		"ended before": {func(l *leaving) {
-			l.plane.Removable = nil
-			l.pods[3] = pod("demo-3", starting, func(p *corev1.Pod) {
+		"ended before": {func(l *scaleInFixture) {
+			l.result.Removable = nil
+			l.pods[3] = newTestPod("demo-3", starting, func(p *corev1.Pod) {
 				p.Status.ContainerStatuses[0].LastTerminationState.Terminated = &corev1.ContainerStateTerminated{}
 			})
 		}, want{}},
-		"the pod is not there": {func(l *leaving) {
-			l.plane.Removable = nil
+		"the pod is not there": {func(l *scaleInFixture) {
+			l.result.Removable = nil
 			delete(l.pods, 3)
 		}, want{}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := demo3Leaves()
+			l := newScaleInFixture()
 			c.change(&l)
-			got := departures("demo", l.seats, l.plane, l.pods, l.claims)
+			got := departures("demo", l.slots, l.result, l.pods, l.claims)
 			require.Equal(t, c.want.goes, len(got) == 1, "%v", got)
 			if c.want.goes {
 				require.Equal(t, 3, got[0].ordinal)

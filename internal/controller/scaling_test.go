@@ -21,7 +21,7 @@ import (
 )
 
 // scaleStatefulSet sets the StatefulSet's replicas directly, bypassing the operator.
-func (b *bench) scaleSet(ctx context.Context, n int32) {
+func (b *testEnv) scaleStatefulSet(ctx context.Context, n int32) {
 	GinkgoHelper()
 	Eventually(func() error {
 		var sts appsv1.StatefulSet
@@ -34,37 +34,37 @@ func (b *bench) scaleSet(ctx context.Context, n int32) {
 }
 
 var _ = Describe("Scaling a KVCluster", func() {
-	var b *bench
-	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
+	var b *testEnv
+	BeforeEach(func(ctx context.Context) { b = newTestEnv(ctx) })
 
 	It("grows and shrinks, and volumes go only with their proof", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.kube.data.Write(2000, 1<<20)
 		b.scale(ctx, 6)
-		c := b.settles(ctx)
+		c := b.waitConverged(ctx)
 		Expect(b.claims(ctx)).To(HaveLen(6))
 		for _, m := range c.Status.Members {
 			Expect(m.Replicas).To(BeNumerically("~", partitions*3/6, 2), "%s of three zones with two nodes each", m.Name)
 		}
 		b.scale(ctx, 3)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Eventually(func() []string { return b.claims(ctx) }).Should(ConsistOf("data-demo-0", "data-demo-1", "data-demo-2"))
-		Expect(b.seen.all()).To(ContainElements("PodsAdded", "MemberJoined", "MemberLeaving", "MemberRemoved", "NodeRemoved", "VolumeDeleted"))
-		Expect(b.seen.alarms()).To(BeEmpty())
+		Expect(b.events.allReasons()).To(ContainElements("PodsAdded", "MemberJoined", "MemberLeaving", "MemberRemoved", "NodeRemoved", "VolumeDeleted"))
+		Expect(b.events.allWarnings()).To(BeEmpty())
 	})
 
 	It("keeps the volumes of nodes that left when asked to, and takes them up again", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 4, storage: {whenScaled: Retain}}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		node := b.kube.data.NodeID("demo-3")
 		b.scale(ctx, 3)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Consistently(func() []string { return b.claims(ctx) }, "1s", "100ms").Should(HaveLen(4))
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.WhenScaled = v1alpha1.Delete })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.WhenScaled = v1alpha1.Delete })
 		Consistently(func() []string { return b.claims(ctx) }, "1s", "100ms").Should(HaveLen(4), "what was kept on purpose stays")
 		b.scale(ctx, 4)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Expect(b.kube.data.NodeID("demo-3")).To(Equal(node))
 	})
 
@@ -72,7 +72,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		seed := GinkgoRandomSeed()
 		random := rand.New(rand.NewPCG(uint64(seed), 0))
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.kube.data.Write(20_000, 1<<20) // enough data to make moves slow
 		for _, n := range []int32{5, 4, 3, 6, 3} {
 			b.scale(ctx, n)
@@ -80,16 +80,16 @@ var _ = Describe("Scaling a KVCluster", func() {
 			By(fmt.Sprintf("%d nodes for %s (seed %d)", n, wait, seed))
 			Eventually(time.After(wait)).WithTimeout(5 * time.Second).Should(Receive())
 		}
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(3))
 	})
 
 	It("changes the number of copies while it runs", func(ctx context.Context) {
 		b.create(ctx, `{replicationFactor: 1}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		for _, rf := range []int32{3, 2} {
-			b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = rf })
-			c := b.settles(ctx)
+			b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = rf })
+			c := b.waitConverged(ctx)
 			total := int32(0)
 			for _, m := range c.Status.Members {
 				total += m.Replicas
@@ -100,7 +100,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 
 	It("goes on where the last operator stopped", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 5}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.kube.data.Write(20_000, 1<<20)
 		b.scale(ctx, 3)
 		for range 4 {
@@ -108,32 +108,32 @@ var _ = Describe("Scaling a KVCluster", func() {
 			b.stopOperator()
 			b.startOperator()
 		}
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(3))
 	})
 
 	It("brings a StatefulSet that was scaled by hand back without harm", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		nodes := []any{b.kube.data.NodeID("demo-0"), b.kube.data.NodeID("demo-1"), b.kube.data.NodeID("demo-2")}
 		replicas := func() int32 {
 			var sts appsv1.StatefulSet
 			Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo"}, &sts)).To(Succeed())
 			return *sts.Spec.Replicas
 		}
-		b.scaleSet(ctx, 1)
+		b.scaleStatefulSet(ctx, 1)
 		Eventually(replicas).Should(BeEquivalentTo(3))
-		b.settles(ctx)
-		b.scaleSet(ctx, 5)
+		b.waitConverged(ctx)
+		b.scaleStatefulSet(ctx, 5)
 		Eventually(replicas).Should(BeEquivalentTo(3))
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(3))
 		Expect([]any{b.kube.data.NodeID("demo-0"), b.kube.data.NodeID("demo-1"), b.kube.data.NodeID("demo-2")}).To(Equal(nodes))
 	})
 
 	It("gets its StatefulSet back when somebody deletes it, with all data", func(ctx context.Context) {
 		b.create(ctx, "")
-		id := b.settles(ctx).Status.ClusterID
+		id := b.waitConverged(ctx).Status.ClusterID
 		node := b.kube.data.NodeID("demo-1")
 		sts := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo"}}
 		Expect(api.Delete(ctx, sts)).To(Succeed())
@@ -141,59 +141,59 @@ var _ = Describe("Scaling a KVCluster", func() {
 			_ = api.Get(ctx, client.ObjectKeyFromObject(sts), sts) // briefly not found
 			return sts.UID
 		}).ShouldNot(BeEmpty())
-		Expect(b.settles(ctx).Status.ClusterID).To(Equal(id))
+		Expect(b.waitConverged(ctx).Status.ClusterID).To(Equal(id))
 		Expect(b.kube.data.NodeID("demo-1")).To(Equal(node))
 	})
 
 	It("starts no moves while it is paused", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.kube.data.Write(20_000, 1<<20)
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.Paused, s.Nodes = true, 4 })
-		Expect(b.says(ctx, v1alpha1.ConditionRebalanced, "False Paused")).To(ContainSubstring("spec.rebalance.paused"))
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.Paused, s.Nodes = true, 4 })
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionRebalanced, "False Paused")).To(ContainSubstring("spec.rebalance.paused"))
 		made := b.kube.data.Created()
 		Consistently(b.kube.data.Created, "1s", "100ms").Should(Equal(made))
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.Paused = false })
-		b.settles(ctx)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.Paused = false })
+		b.waitConverged(ctx)
 		Expect(b.kube.data.Created()).To(BeNumerically(">", made))
 	})
 
 	It("refuses to shrink onto disks without room, and says so", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 4}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.kube.data.Write(1000, 1<<30)
 		for i := range 4 {
-			b.kube.data.SetRoom(fmt.Sprintf("demo-%d", i), 100<<30, 1<<30, 0)
+			b.kube.data.SetCapacity(fmt.Sprintf("demo-%d", i), 100<<30, 1<<30, 0)
 		}
 		b.scale(ctx, 3)
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True NotEnoughRoom")).To(ContainSubstring("disk"))
-		Expect(verdictOf(b.get(ctx), v1alpha1.ConditionProgressing)).To(Equal("False NotEnoughRoom"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True NotEnoughRoom")).To(ContainSubstring("disk"))
+		Expect(conditionSummary(b.get(ctx), v1alpha1.ConditionProgressing)).To(Equal("False NotEnoughRoom"))
 		Consistently(func() int { return len(b.pods(ctx)) }, "1s", "100ms").Should(Equal(4))
 		Expect(b.get(ctx).Spec.Nodes).To(BeEquivalentTo(3), "the wish is not rewritten")
 		b.scale(ctx, 4)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 	})
 
 	It("gives up a pod that never found a place", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.kube.set(func(k *fakeKube) { k.unschedulable["demo-3"] = true })
 		b.scale(ctx, 4)
-		Expect(b.says(ctx, v1alpha1.ConditionProgressing, "True ScalingOut")).To(ContainSubstring("demo-3"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionProgressing, "True ScalingOut")).To(ContainSubstring("demo-3"))
 		b.scale(ctx, 3)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(3))
 	})
 
 	It("fills a node whose volume was lost again", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.kube.data.Write(20_000, 1<<20) // enough data to make the rebuild slow
 		old := b.kube.data.NodeID("demo-1")
 		b.kube.data.LoseVolume("demo-1")
-		b.says(ctx, v1alpha1.ConditionDegraded, "True VolumeLost")
-		c := b.settles(ctx)
-		Expect(b.seen.all()).To(ContainElement("MemberLost"))
+		b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True VolumeLost")
+		c := b.waitConverged(ctx)
+		Expect(b.events.allReasons()).To(ContainElement("MemberLost"))
 		Expect(c.Status.Members[1].NodeID).To(Equal(string(b.kube.data.NodeID("demo-1"))))
 		Expect(c.Status.Members[1].NodeID).NotTo(Equal(string(old)))
 		Expect(c.Status.Members[1].Replicas).To(BeEquivalentTo(partitions))
@@ -201,10 +201,10 @@ var _ = Describe("Scaling a KVCluster", func() {
 
 	It("replaces a volume when a pod asks for it, and tells at once when one goes by hand", func(ctx context.Context) {
 		b.create(ctx, `{replicationFactor: 1}`)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		ask := func(ordinal int) {
 			pod := b.pod(ctx, ordinal)
-			b.kube.data.GiveUp(pod.Name)
+			b.kube.data.ExpectReplacement(pod.Name)
 			before := pod.DeepCopy()
 			metav1.SetMetaDataAnnotation(&pod.ObjectMeta, annotationReplace, "true")
 			Expect(api.Patch(ctx, pod, client.MergeFrom(before))).To(Succeed())
@@ -212,21 +212,21 @@ var _ = Describe("Scaling a KVCluster", func() {
 		replaced := func(ordinal int, old types.UID) {
 			GinkgoHelper()
 			Eventually(func() types.UID { return b.pods(ctx)[fmt.Sprintf("demo-%d", ordinal)] }).ShouldNot(Or(Equal(old), BeEmpty()))
-			b.settles(ctx)
+			b.waitConverged(ctx)
 		}
-		one := b.pod(ctx, 1).UID
+		runner := b.pod(ctx, 1).UID
 		ask(1)
-		Expect(b.says(ctx, v1alpha1.ConditionProgressing, "True ReplacingVolume")).To(ContainSubstring("raise replicationFactor first"))
-		Expect(b.pod(ctx, 1).UID).To(Equal(one))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionProgressing, "True ReplacingVolume")).To(ContainSubstring("raise replicationFactor first"))
+		Expect(b.pod(ctx, 1).UID).To(Equal(runner))
 		old := b.kube.data.NodeID("demo-1")
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = 2 })
-		replaced(1, one)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = 2 })
+		replaced(1, runner)
 		Expect(b.kube.data.NodeID("demo-1")).NotTo(Equal(old))
-		Expect(b.seen.all()).To(ContainElement("VolumeReplaced"))
-		Expect(b.seen.alarms()).To(BeEmpty())
+		Expect(b.events.allReasons()).To(ContainElement("VolumeReplaced"))
+		Expect(b.events.allWarnings()).To(BeEmpty())
 
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = 3 })
-		b.settles(ctx)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = 3 })
+		b.waitConverged(ctx)
 		By("an operator that died after it had deleted the claim")
 		b.stopOperator()
 		two := b.pod(ctx, 2).UID
@@ -239,9 +239,9 @@ var _ = Describe("Scaling a KVCluster", func() {
 		replaced(2, two)
 
 		By("a claim that is deleted by hand")
-		b.kube.data.GiveUp("demo-0")
+		b.kube.data.ExpectReplacement("demo-0")
 		Expect(api.Delete(ctx, claim(0))).To(Succeed())
-		Expect(b.says(ctx, v1alpha1.ConditionRebalanced, "False CopiesMissing")).To(ContainSubstring("demo-0 is losing its volume"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionRebalanced, "False CopiesMissing")).To(ContainSubstring("demo-0 is losing its volume"))
 		zero := b.pod(ctx, 0)
 		Expect(api.Delete(ctx, zero)).To(Succeed())
 		replaced(0, zero.UID)
@@ -249,14 +249,14 @@ var _ = Describe("Scaling a KVCluster", func() {
 
 	It("knows nothing and removes nothing while no node answers", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 5}`)
-		b.settles(ctx)
-		b.cut.Store(true)
+		b.waitConverged(ctx)
+		b.partitioned.Store(true)
 		b.scale(ctx, 3)
-		Expect(b.says(ctx, v1alpha1.ConditionAvailable, "Unknown NodesUnreachable")).To(ContainSubstring("ready, but unreachable from the operator"))
-		b.says(ctx, v1alpha1.ConditionProgressing, "Unknown NodesUnreachable")
-		b.says(ctx, v1alpha1.ConditionDegraded, "Unknown NodesUnreachable")
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionAvailable, "Unknown NodesUnreachable")).To(ContainSubstring("ready, but unreachable from the operator"))
+		b.waitCondition(ctx, v1alpha1.ConditionProgressing, "Unknown NodesUnreachable")
+		b.waitCondition(ctx, v1alpha1.ConditionDegraded, "Unknown NodesUnreachable")
 		c := b.get(ctx)
-		Expect(verdictOf(c, v1alpha1.ConditionRebalanced)).NotTo(HavePrefix("True"))
+		Expect(conditionSummary(c, v1alpha1.ConditionRebalanced)).NotTo(HavePrefix("True"))
 		for _, m := range c.Status.Members {
 			Expect(m.Up).To(BeFalse())
 			Expect(m.LastSeen).NotTo(BeNil())
@@ -264,26 +264,26 @@ var _ = Describe("Scaling a KVCluster", func() {
 		}
 		Consistently(func() int { return len(b.pods(ctx)) }, "2s", "100ms").Should(Equal(5))
 		Expect(b.claims(ctx)).To(HaveLen(5))
-		b.cut.Store(false)
-		b.settles(ctx)
+		b.partitioned.Store(false)
+		b.waitConverged(ctx)
 	})
 
 	It("starts nothing anew when its record is gone, and goes on when it is back", func(ctx context.Context) {
 		b.create(ctx, "")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 		b.stopOperator()
 		record := &corev1.ConfigMap{}
 		Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo-map"}, record)).To(Succeed())
 		Expect(api.Delete(ctx, record)).To(Succeed())
 		b.startOperator()
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True RecordUnreadable")).To(ContainSubstring("restore it"))
-		Expect(verdictOf(b.get(ctx), v1alpha1.ConditionAvailable)).To(Equal("Unknown RecordUnreadable"))
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True RecordUnreadable")).To(ContainSubstring("restore it"))
+		Expect(conditionSummary(b.get(ctx), v1alpha1.ConditionAvailable)).To(Equal("Unknown RecordUnreadable"))
 		b.scale(ctx, 5)
 		b.scale(ctx, 3)
 		Consistently(func() int { return len(b.pods(ctx)) }, "1s", "100ms").Should(BeNumerically(">=", 3))
 		record.ObjectMeta = metav1.ObjectMeta{Namespace: b.ns, Name: "demo-map", Labels: record.Labels}
 		Expect(api.Create(ctx, record)).To(Succeed())
-		b.settles(ctx)
+		b.waitConverged(ctx)
 	})
 
 	It("makes volumes larger where their class allows it", func(ctx context.Context) {
@@ -293,8 +293,8 @@ var _ = Describe("Scaling a KVCluster", func() {
 			})).To(Succeed())
 		}
 		b.create(ctx, fmt.Sprintf(`{storage: {storageClassName: grows-%s}}`, b.ns))
-		b.settles(ctx)
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) {
+		b.waitConverged(ctx)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
 			s.Storage.Size = resource.MustParse("2Gi")
 			s.Placement.NodeSelector = map[string]string{"not a label!": ""} // the StatefulSet is rejected, but volumes still grow
 		})
@@ -305,19 +305,19 @@ var _ = Describe("Scaling a KVCluster", func() {
 				g.Expect(c.Status.Capacity.Storage().String()).To(Equal("2Gi"))
 			}
 		}).Should(Succeed())
-		b.says(ctx, v1alpha1.ConditionDegraded, "True ApplyFailed")
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Placement.NodeSelector = nil })
-		b.settles(ctx)
+		b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True ApplyFailed")
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Placement.NodeSelector = nil })
+		b.waitConverged(ctx)
 		b.scale(ctx, 4)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 	})
 
 	It("says when volumes cannot become larger", func(ctx context.Context) {
 		Expect(api.Create(ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "never-" + b.ns}, Provisioner: "test"})).To(Succeed())
 		b.create(ctx, fmt.Sprintf(`{storage: {storageClassName: never-%s}}`, b.ns))
-		b.settles(ctx)
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse("2Gi") })
-		Expect(b.says(ctx, v1alpha1.ConditionDegraded, "True StorageRefused")).To(ContainSubstring("does not allow volume expansion"))
-		Expect(verdictOf(b.get(ctx), v1alpha1.ConditionAvailable)).To(Equal("True AllPartitionsAvailable"))
+		b.waitConverged(ctx)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse("2Gi") })
+		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True StorageRefused")).To(ContainSubstring("does not allow volume expansion"))
+		Expect(conditionSummary(b.get(ctx), v1alpha1.ConditionAvailable)).To(Equal("True AllPartitionsAvailable"))
 	})
 })

@@ -19,7 +19,7 @@ import (
 )
 
 // parseCluster builds a KVCluster from a YAML spec. It is unstructured, so that omitted fields are not sent.
-func parse(namespace, name, spec string) *unstructured.Unstructured {
+func parseCluster(namespace, name, spec string) *unstructured.Unstructured {
 	u := &unstructured.Unstructured{Object: map[string]any{}}
 	if spec != "" {
 		m := map[string]any{}
@@ -45,7 +45,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 	BeforeEach(func(ctx context.Context) { ns = newNamespace(ctx) })
 
 	It("completes an empty spec", func(ctx context.Context) {
-		Expect(api.Create(ctx, parse(ns, "demo", ""))).To(Succeed())
+		Expect(api.Create(ctx, parseCluster(ns, "demo", ""))).To(Succeed())
 		var c v1alpha1.KVCluster
 		Expect(api.Get(ctx, client.ObjectKey{Namespace: ns, Name: "demo"}, &c)).To(Succeed())
 		Expect(c.Spec.Nodes).To(BeEquivalentTo(3))
@@ -66,7 +66,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 	})
 
 	DescribeTable("accepts", func(ctx context.Context, spec string) {
-		Expect(api.Create(ctx, parse(ns, "demo", spec))).To(Succeed())
+		Expect(api.Create(ctx, parseCluster(ns, "demo", spec))).To(Succeed())
 	},
 		Entry("one node", `{nodes: 1, replicationFactor: 1}`),
 		Entry("as many replicas as nodes", `{nodes: 7, replicationFactor: 7}`),
@@ -91,7 +91,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 	)
 
 	DescribeTable("refuses", func(ctx context.Context, spec, message string) {
-		err := api.Create(ctx, parse(ns, "demo", spec))
+		err := api.Create(ctx, parseCluster(ns, "demo", spec))
 		Expect(apierrors.IsInvalid(err)).To(BeTrue(), "got %v", err)
 		Expect(err.Error()).To(ContainSubstring(message))
 	},
@@ -139,7 +139,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 	)
 
 	DescribeTable("refuses the name", func(ctx context.Context, name string) {
-		err := api.Create(ctx, parse(ns, name, ""))
+		err := api.Create(ctx, parseCluster(ns, name, ""))
 		Expect(apierrors.IsInvalid(err)).To(BeTrue(), "got %v", err)
 		Expect(err.Error()).To(ContainSubstring("becomes part of DNS names"))
 	},
@@ -149,10 +149,10 @@ var _ = Describe("The schema of a KVCluster", func() {
 	)
 
 	DescribeTable("refuses to change", func(ctx context.Context, before, after, message string) {
-		Expect(api.Create(ctx, parse(ns, "demo", before))).To(Succeed())
-		live := parse(ns, "demo", "")
+		Expect(api.Create(ctx, parseCluster(ns, "demo", before))).To(Succeed())
+		live := parseCluster(ns, "demo", "")
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(live), live)).To(Succeed())
-		next := parse(ns, "demo", after)
+		next := parseCluster(ns, "demo", after)
 		next.SetResourceVersion(live.GetResourceVersion())
 		err := api.Update(ctx, next)
 		Expect(apierrors.IsInvalid(err)).To(BeTrue(), "got %v", err)
@@ -167,7 +167,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 	)
 
 	It("lets the volumes change until there are any", func(ctx context.Context) {
-		Expect(api.Create(ctx, parse(ns, "demo", `{storage: {size: 2Gi, storageClassName: a}}`))).To(Succeed())
+		Expect(api.Create(ctx, parseCluster(ns, "demo", `{storage: {size: 2Gi, storageClassName: a}}`))).To(Succeed())
 		c := &v1alpha1.KVCluster{}
 		change := func(size string, class *string) error {
 			Expect(api.Get(ctx, client.ObjectKey{Namespace: ns, Name: "demo"}, c)).To(Succeed())
@@ -188,10 +188,10 @@ var _ = Describe("The schema of a KVCluster", func() {
 	})
 
 	It("lets everything else change", func(ctx context.Context) {
-		Expect(api.Create(ctx, parse(ns, "demo", `{storage: {size: 1Gi}}`))).To(Succeed())
-		live := parse(ns, "demo", "")
+		Expect(api.Create(ctx, parseCluster(ns, "demo", `{storage: {size: 1Gi}}`))).To(Succeed())
+		live := parseCluster(ns, "demo", "")
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(live), live)).To(Succeed())
-		next := parse(ns, "demo", `{nodes: 6, replicationFactor: 5, virtualNodes: 64, reads: Any, sync: Interval, compaction: {operations: 500},
+		next := parseCluster(ns, "demo", `{nodes: 6, replicationFactor: 5, virtualNodes: 64, reads: Any, sync: Interval, compaction: {operations: 500},
 			storage: {size: 2Gi, whenScaled: Retain, whenDeleted: Delete}, failover: {onQuorumLoss: PromoteSurvivor}, rebalance: {paused: true},
 			image: x, service: {type: NodePort}}`)
 		next.SetResourceVersion(live.GetResourceVersion())
@@ -199,7 +199,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 	})
 
 	It("holds for kubectl scale, with a message that says what to do", func(ctx context.Context) {
-		Expect(api.Create(ctx, parse(ns, "demo", `{nodes: 5}`))).To(Succeed())
+		Expect(api.Create(ctx, parseCluster(ns, "demo", `{nodes: 5}`))).To(Succeed())
 		c := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "demo"}}
 		scale := func(n int32) error {
 			s := &autoscalingv1.Scale{Spec: autoscalingv1.ScaleSpec{Replicas: n}}
@@ -214,7 +214,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 	})
 
 	It("keeps every figure of the status", func(ctx context.Context) {
-		Expect(api.Create(ctx, parse(ns, "demo", ""))).To(Succeed())
+		Expect(api.Create(ctx, parseCluster(ns, "demo", ""))).To(Succeed())
 		c := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "demo"}}
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(c), c)).To(Succeed())
 		c.Status.Rebalance = v1alpha1.RebalanceStatus{Progress: "50%", Percent: 50, MovesTotal: 4, BytesTotal: resource.NewQuantity(1<<40, resource.BinarySI).Value()}

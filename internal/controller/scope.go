@@ -19,8 +19,8 @@ import (
 
 // scope is the state of one reconcile pass for one KVCluster. Each phase fills in the fields that later phases need.
 type scope struct {
-	kvc    *v1alpha1.KVCluster      // as fetched; the status is updated last
-	before v1alpha1.KVClusterStatus // as fetched
+	kvc       *v1alpha1.KVCluster      // as fetched; the status is updated last
+	oldStatus v1alpha1.KVClusterStatus // as fetched
 
 	// Set by observe: the live objects, or nil if they do not exist.
 	statefulSet *appsv1.StatefulSet
@@ -36,23 +36,23 @@ type scope struct {
 	peerTLS     bool         // whether peer TLS is desired
 	peerSecret  string       // name of the Secret with the node certificate
 	peerExpires *metav1.Time // expiry of that certificate
-	warnings    []refusal    // problems that will occur without intervention
+	warnings    []finding    // problems that will occur without intervention
 	// noPeerCertificate is why a pod started now could not authenticate to its peers, or empty if it could.
 	noPeerCertificate string
-	heard             map[string]cluster.NodeStatus // last reported status, by pod name
+	nodeStatuses      map[string]cluster.NodeStatus // last reported status, by pod name
 
 	// Set by coordinate. result is nil if the nodes could not be observed.
-	seats    []coordinator.Seat
-	plane    *coordinator.Result
-	planeErr string
-	electing bool // partitions are leaderless, but within electionGrace
+	slots          []coordinator.MemberSlot
+	result         *coordinator.Result
+	coordinatorErr string
+	electing       bool // partitions are leaderless, but within electionGrace
 	// mapRequiresTLS is true if the cluster map makes nodes reject peers without a certificate.
 	mapRequiresTLS bool
 	// mapRestore is the initial restore recorded in the map, or nil. restoring is its progress while it runs.
 	mapRestore *cluster.Restore
-	restoring  *restoring
+	restoring  *restoreProgress
 	// restoreConflict is true while the user has not chosen between spec.restore and retained data.
-	undecided bool
+	restoreConflict bool
 
 	// Set by decideSize.
 	departures []departure
@@ -64,26 +64,26 @@ type scope struct {
 	noCertificate string
 
 	// Set by observeBackups. backups is nil without spec.backup.
-	backups     *backupSight
-	backupPlace objects.Place // desired for the pods
+	backups      *backupObservation
+	backupMounts objects.BackupMounts // desired for the pods
 
-	guard  *objects.Guard // desired for the pods; nil for none
-	access v1alpha1.AccessStatus
+	security *objects.Security // desired for the pods; nil for none
+	access   v1alpha1.AccessStatus
 	// securityPending is true while the nodes are converging on spec.peerTLS and spec.access. locked is true if no
 	// client can log in until they have.
-	unsettled, locked bool
+	securityPending, locked bool
 
-	restart upkeep
-	growing []string // descriptions of volume expansions in progress
+	maintenance maintenanceState
+	growing     []string // descriptions of volume expansions in progress
 
-	refusals     []refusal
+	refusals     []finding
 	requeueAfter time.Duration
 	// skipStatus leaves the status unchanged, because a transient error ended the pass before it observed anything.
 	skipStatus bool
 }
 
 func newScope(kvc *v1alpha1.KVCluster, now time.Time) *scope {
-	return &scope{kvc: kvc, before: *kvc.Status.DeepCopy(), restart: upkeep{now: now}}
+	return &scope{kvc: kvc, oldStatus: *kvc.Status.DeepCopy(), maintenance: maintenanceState{now: now}}
 }
 
 func (s *scope) key() types.NamespacedName { return client.ObjectKeyFromObject(s.kvc) }
@@ -103,10 +103,10 @@ func (s *scope) liveReplicas() int {
 }
 
 // isStopped reports whether spec.stopped has taken effect. The cluster stays stopped until the field is cleared.
-func (s *scope) atRest() bool { return s.kvc.Spec.Stopped && s.liveReplicas() == 0 }
+func (s *scope) isStopped() bool { return s.kvc.Spec.Stopped && s.liveReplicas() == 0 }
 
 func (s *scope) refuse(reason, message string) {
-	s.refusals = append(s.refusals, refusal{reason, message})
+	s.refusals = append(s.refusals, finding{reason, message})
 }
 
 // podNamed returns the cluster's pod with the given name, or nil.
@@ -120,12 +120,12 @@ func (s *scope) podNamed(name string) *corev1.Pod {
 }
 
 // zoneOf returns the zone that the map records for the named member, or "".
-func zoneOf(m *cluster.Map, seat string) string {
+func zoneOf(m *cluster.Map, slot string) string {
 	if m == nil {
 		return ""
 	}
 	for _, member := range m.Members {
-		if member.Name == seat && member.State != cluster.MemberLost {
+		if member.Name == slot && member.State != cluster.MemberLost {
 			return member.Zone
 		}
 	}

@@ -19,52 +19,52 @@ import (
 )
 
 // secretCacheTTL is how long a Secret is cached. The operator may not watch Secrets, so it is not notified of changes.
-const secretTrust = 30 * time.Second
+const secretCacheTTL = 30 * time.Second
 
 // secretPollInterval is how often user-editable Secrets are reread: just after their cache entry expires.
-const secretLook = secretTrust + time.Second
+const secretPollInterval = secretCacheTTL + time.Second
 
 // secretStore reads Secrets by name, creates missing ones, and updates those it created. It has no permission to list,
 // watch or delete Secrets.
-type secrets struct {
+type secretStore struct {
 	client client.Client
 	reader client.Reader // uncached
 	clock  func() time.Time
 	// mayWrite is the value of --manage-secrets.
 	mayWrite bool
-	pace     *rate.Limiter // limits reads
+	limiter  *rate.Limiter // limits reads
 
 	mu    sync.Mutex
-	known map[types.NamespacedName]knownSecret
+	cache map[types.NamespacedName]cachedSecret
 }
 
-type knownSecret struct {
+type cachedSecret struct {
 	secret *corev1.Secret
-	from   time.Time
+	readAt time.Time
 }
 
-func newSecrets(r *Reconciler) *secrets {
-	return &secrets{
+func newSecretStore(r *Reconciler) *secretStore {
+	return &secretStore{
 		client: r.Client, reader: r.Reader, clock: r.Clock, mayWrite: r.ManageSecrets,
-		pace: rate.NewLimiter(10, 50), known: map[types.NamespacedName]knownSecret{},
+		limiter: rate.NewLimiter(10, 50), cache: map[types.NamespacedName]cachedSecret{},
 	}
 }
 
 // get returns a Secret, or nil if it does not exist. The caller must not modify it.
-func (s *secrets) get(ctx context.Context, key types.NamespacedName) (*corev1.Secret, error) {
+func (s *secretStore) get(ctx context.Context, key types.NamespacedName) (*corev1.Secret, error) {
 	now := s.clock()
 	s.mu.Lock()
-	for k, v := range s.known {
-		if now.Sub(v.from) >= secretTrust {
-			delete(s.known, k)
+	for k, v := range s.cache {
+		if now.Sub(v.readAt) >= secretCacheTTL {
+			delete(s.cache, k)
 		}
 	}
-	found, ok := s.known[key]
+	found, ok := s.cache[key]
 	s.mu.Unlock()
 	if ok {
 		return found.secret, nil
 	}
-	if err := s.pace.Wait(ctx); err != nil {
+	if err := s.limiter.Wait(ctx); err != nil {
 		return nil, fmt.Errorf("read Secret %s: %w", key.Name, err)
 	}
 	secret := &corev1.Secret{}
@@ -73,7 +73,7 @@ func (s *secrets) get(ctx context.Context, key types.NamespacedName) (*corev1.Se
 	case apierrors.IsNotFound(err):
 		return nil, nil
 	case apierrors.IsForbidden(err):
-		return nil, refusal{reasonCredentialsUnusable, fmt.Sprintf("the operator is not allowed to read Secret %s: update its RBAC role", key.Name)}
+		return nil, finding{reasonCredentialsUnusable, fmt.Sprintf("the operator is not allowed to read Secret %s: update its RBAC role", key.Name)}
 	case err != nil:
 		return nil, fmt.Errorf("read Secret %s: %w", key.Name, err)
 	}
@@ -82,29 +82,29 @@ func (s *secrets) get(ctx context.Context, key types.NamespacedName) (*corev1.Se
 }
 
 // cached returns a Secret if it was read recently, else nil. It must not be changed.
-func (s *secrets) cached(key types.NamespacedName) *corev1.Secret {
+func (s *secretStore) cached(key types.NamespacedName) *corev1.Secret {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.known[key].secret
+	return s.cache[key].secret
 }
 
-func (s *secrets) remember(secret *corev1.Secret) {
+func (s *secretStore) remember(secret *corev1.Secret) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.known[client.ObjectKeyFromObject(secret)] = knownSecret{secret, s.clock()}
+	s.cache[client.ObjectKeyFromObject(secret)] = cachedSecret{secret, s.clock()}
 }
 
-func (s *secrets) forget(secret *corev1.Secret) {
+func (s *secretStore) forget(secret *corev1.Secret) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.known, client.ObjectKeyFromObject(secret))
+	delete(s.cache, client.ObjectKeyFromObject(secret))
 }
 
 // errNoSecret is returned when a Secret must be written but the operator is not allowed to manage Secrets.
 var errNoSecret = errors.New("the operator is not allowed to create Secrets (--manage-secrets)")
 
 // ensure returns the named Secret, creating it from content if it does not exist. created reports whether it did so.
-func (s *secrets) ensure(ctx context.Context, owner client.Object, name string, content func() (*corev1.Secret, error)) (secret *corev1.Secret, made bool, err error) {
+func (s *secretStore) ensure(ctx context.Context, owner client.Object, name string, content func() (*corev1.Secret, error)) (secret *corev1.Secret, created bool, err error) {
 	key := types.NamespacedName{Namespace: owner.GetNamespace(), Name: name}
 	if secret, err = s.get(ctx, key); err != nil {
 		return nil, false, err
@@ -113,7 +113,7 @@ func (s *secrets) ensure(ctx context.Context, owner client.Object, name string, 
 		if ref := metav1.GetControllerOf(secret); ref != nil && ref.Name == owner.GetName() && ref.UID != owner.GetUID() &&
 			ref.APIVersion == v1alpha1.GroupVersion.String() {
 			s.forget(secret) // Kubernetes is about to delete it
-			return nil, false, &errNotOurs{"Secret", name, "an earlier " + ref.Kind + " " + ref.Name}
+			return nil, false, &notOwnedError{"Secret", name, "an earlier " + ref.Kind + " " + ref.Name}
 		}
 		return secret, false, nil
 	}
@@ -127,7 +127,7 @@ func (s *secrets) ensure(ctx context.Context, owner client.Object, name string, 
 	err = s.client.Create(ctx, secret, client.FieldOwner(fieldOwner))
 	switch {
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err):
-		return nil, false, refusal{reasonCredentialsUnusable, fmt.Sprintf("cannot create Secret %s: %v", name, err)}
+		return nil, false, finding{reasonCredentialsUnusable, fmt.Sprintf("cannot create Secret %s: %v", name, err)}
 	case err != nil: // including AlreadyExists: the next pass reads it
 		return nil, false, fmt.Errorf("create Secret %s: %w", name, err)
 	}
@@ -136,13 +136,13 @@ func (s *secrets) ensure(ctx context.Context, owner client.Object, name string, 
 }
 
 // update replaces the data of a Secret. It fails if the Secret does not belong to owner.
-func (s *secrets) change(ctx context.Context, owner client.Object, secret *corev1.Secret, data map[string][]byte) (*corev1.Secret, error) {
+func (s *secretStore) update(ctx context.Context, owner client.Object, secret *corev1.Secret, data map[string][]byte) (*corev1.Secret, error) {
 	if ref := metav1.GetControllerOf(secret); ref == nil || ref.UID != owner.GetUID() || secret.Labels[objects.LabelManagedBy] != objects.Manager {
 		whose := "another owner"
 		if ref != nil {
 			whose = ref.Kind + " " + ref.Name
 		}
-		return nil, &errNotOurs{"Secret", secret.Name, whose}
+		return nil, &notOwnedError{"Secret", secret.Name, whose}
 	}
 	if !s.mayWrite {
 		return nil, errNoSecret

@@ -18,9 +18,9 @@ import (
 
 // unreachableReadyPods describes the members whose pods are ready but do not respond to the operator, or returns "". In
 // that case the operator itself may be partitioned.
-func (s situation) cutOff() string {
+func (s conditionInput) unreachableReadyPods() string {
 	var names []string
-	for _, m := range s.plane.Members {
+	for _, m := range s.result.Members {
 		if m.State == "" || m.Up {
 			continue
 		}
@@ -31,17 +31,17 @@ func (s situation) cutOff() string {
 	if len(names) == 0 {
 		return ""
 	}
-	return "ready, but unreachable from the operator: " + list(names)
+	return "ready, but unreachable from the operator: " + joinLimited(names)
 }
 
 // doNotRemoveWarning is appended to messages about missing replicas.
-const touchNothing = ". Do not remove another pod or volume until Rebalanced is True"
+const doNotRemoveWarning = ". Do not remove another pod or volume until Rebalanced is True"
 
 // missingReplicas describes the replicas that cannot be relied on, either according to the nodes or because a pod or
 // volume is being deleted. It returns "" if there are none.
-func (s situation) missingCopies() string {
+func (s conditionInput) missingReplicas() string {
 	lacking, why := map[string]int{}, map[string]string{}
-	for _, m := range s.plane.Members {
+	for _, m := range s.result.Members {
 		if m.State != cluster.MemberActive && m.State != cluster.MemberLeaving {
 			continue
 		}
@@ -51,86 +51,86 @@ func (s situation) missingCopies() string {
 			why[m.Name] = "has no pod"
 		case pod.DeletionTimestamp != nil:
 			why[m.Name] = "is stopping"
-		case slices.Contains(s.restart.doomed, m.Name):
+		case slices.Contains(s.maintenance.losingVolume, m.Name):
 			why[m.Name] = "is losing its volume: the claim is being deleted"
 		default:
 			continue
 		}
 		lacking[m.Name] = m.Replicas
 	}
-	for seat, n := range s.plane.Health.Lacking {
-		lacking[seat] = max(lacking[seat], n)
+	for slot, n := range s.result.Health.Lacking {
+		lacking[slot] = max(lacking[slot], n)
 	}
 	var out []string
-	for _, seat := range slices.Sorted(maps.Keys(lacking)) {
-		out = append(out, fmt.Sprintf("%s %s", seat, cmp.Or(why[seat], "is not responding, or its replicas are not in sync")))
-		if n := lacking[seat]; n > 0 {
+	for _, slot := range slices.Sorted(maps.Keys(lacking)) {
+		out = append(out, fmt.Sprintf("%s %s", slot, cmp.Or(why[slot], "is not responding, or its replicas are not in sync")))
+		if n := lacking[slot]; n > 0 {
 			out[len(out)-1] += fmt.Sprintf(" (partitions: %d)", n)
 		}
 	}
 	if len(out) == 0 {
 		return ""
 	}
-	return "partitions are missing a replica: " + list(out) + touchNothing
+	return "partitions are missing a replica: " + joinLimited(out) + doNotRemoveWarning
 }
 
-func (s situation) podOf(seat string) *corev1.Pod {
+func (s conditionInput) podOf(slot string) *corev1.Pod {
 	for _, pod := range s.pods {
-		if pod.Name == seat {
+		if pod.Name == slot {
 			return pod
 		}
 	}
 	return nil
 }
 
-func (s situation) anyUp() bool {
-	return slices.ContainsFunc(s.plane.Members, func(m coordinator.MemberStatus) bool { return m.Up })
+func (s conditionInput) anyUp() bool {
+	return slices.ContainsFunc(s.result.Members, func(m coordinator.MemberStatus) bool { return m.Up })
 }
 
 // blockedSuffix returns the coordinator's first reason for being blocked, as a message suffix.
-func (s situation) because() string {
-	if len(s.plane.Blocked) == 0 {
+func (s conditionInput) blockedSuffix() string {
+	if len(s.result.Blocked) == 0 {
 		return ""
 	}
-	return ": " + s.plane.Blocked[0].Message
+	return ": " + s.result.Blocked[0].Message
 }
 
-func (s situation) startingMessage() string {
-	if len(s.plane.Blocked) > 0 {
-		return s.plane.Blocked[0].Message
+func (s conditionInput) startingMessage() string {
+	if len(s.result.Blocked) > 0 {
+		return s.result.Blocked[0].Message
 	}
 	return fmt.Sprintf("the cluster is starting: %d of %d pods exist", len(s.pods), s.replicas)
 }
 
-func (s situation) movingMessage() string {
-	p := s.plane.Progress
+func (s conditionInput) movingMessage() string {
+	p := s.result.Progress
 	if !p.Active {
 		return fmt.Sprintf("%d old replicas are waiting to be deleted", p.Cleanups)
 	}
-	return fmt.Sprintf("%d of %d moves are done%s%s", p.MovesDone, p.MovesTotal, causes(p.ByCause), s.because())
+	return fmt.Sprintf("%d of %d moves are done%s%s", p.MovesDone, p.MovesTotal, causes(p.ByCause), s.blockedSuffix())
 }
 
 // keptMessage returns why the highest pod cannot be removed yet, as a message suffix.
-func (s situation) keptMessage() string {
-	for _, r := range s.plane.Kept {
-		if why := coordinator.Why(r.Proof); why != "" {
-			return "; " + r.Seat + " is kept until it is confirmed empty: " + why
+func (s conditionInput) keptMessage() string {
+	for _, r := range s.result.Kept {
+		if why := coordinator.DescribeFailures(r.Proof); why != "" {
+			return "; " + r.MemberSlot + " is kept until it is confirmed empty: " + why
 		}
 	}
 	return ""
 }
 
-func (s situation) restartMessage() string {
-	message := "pending restart: " + list(s.restart.pending)
-	if s.restart.waiting != "" {
-		message += "; waiting because " + s.restart.waiting
+func (s conditionInput) restartMessage() string {
+	message := "pending restart: " + joinLimited(s.maintenance.pending)
+	if s.maintenance.waiting != "" {
+		message += "; waiting because " + s.maintenance.waiting
 	}
 	return message
 }
 
 // names returns the names of the members in the given state.
-func (s situation) names(state cluster.MemberState) (out []string) {
-	for _, m := range s.plane.Members {
+func (s conditionInput) names(state cluster.MemberState) (out []string) {
+	for _, m := range s.result.Members {
 		if m.State == state {
 			out = append(out, m.Name)
 		}
@@ -138,12 +138,12 @@ func (s situation) names(state cluster.MemberState) (out []string) {
 	return out
 }
 
-func (s situation) has(state cluster.MemberState) bool { return len(s.names(state)) > 0 }
+func (s conditionInput) has(state cluster.MemberState) bool { return len(s.names(state)) > 0 }
 
 // joining returns the desired pods that are not yet active members.
-func (s situation) joining() (out []string) {
+func (s conditionInput) joining() (out []string) {
 	active := s.names(cluster.MemberActive)
-	for _, m := range s.plane.Members {
+	for _, m := range s.result.Members {
 		if m.State == "" && !slices.Contains(active, m.Name) && ordinalBelow(m.Name, s.wanted) {
 			out = append(out, m.Name)
 		}
@@ -158,7 +158,7 @@ func ordinalBelow(pod string, n int) bool {
 	return ok && ordinal < n
 }
 
-func (s situation) notReady() (out []string) {
+func (s conditionInput) notReady() (out []string) {
 	for _, pod := range s.pods {
 		if !podReady(pod) || pod.DeletionTimestamp != nil {
 			out = append(out, pod.Name)
@@ -179,15 +179,15 @@ const (
 
 // down describes the nodes that do not respond and whose pods are not just starting or being replaced. If cutOff is
 // true, the operator itself may be partitioned, and ready pods are excluded.
-func (s situation) down(cutOff bool) (out []string) {
-	for _, m := range s.plane.Members {
+func (s conditionInput) down(cutOff bool) (out []string) {
+	for _, m := range s.result.Members {
 		pod := s.podOf(m.Name)
 		switch {
 		case m.State == cluster.MemberLost || m.Up || pod == nil || cutOff && podReady(pod):
-		case s.restart.now.Sub(m.Since) < electionGrace || s.restart.now.Sub(pod.CreationTimestamp.Time) < podGrace:
-		case !onItsWay(pod):
-			out = append(out, m.Name+": "+m.Problem+podTrouble(pod))
-		case !m.Since.IsZero() && s.restart.now.Sub(m.Since) > startGrace:
+		case s.maintenance.now.Sub(m.Since) < electionGrace || s.maintenance.now.Sub(pod.CreationTimestamp.Time) < podGrace:
+		case !isStartingOrStopping(pod):
+			out = append(out, m.Name+": "+m.Problem+podProblem(pod))
+		case !m.Since.IsZero() && s.maintenance.now.Sub(m.Since) > startGrace:
 			out = append(out, fmt.Sprintf("%s: not responding since %s, see kubectl describe pod %s", m.Name, m.Since.UTC().Format("15:04:05 MST"), m.Name))
 		}
 	}
@@ -195,12 +195,12 @@ func (s situation) down(cutOff bool) (out []string) {
 }
 
 // isStartingOrStopping reports whether a pod is terminating, or is starting with no known problem.
-func onItsWay(pod *corev1.Pod) bool {
-	return pod.DeletionTimestamp != nil || !podReady(pod) && podTrouble(pod) == ""
+func isStartingOrStopping(pod *corev1.Pod) bool {
+	return pod.DeletionTimestamp != nil || !podReady(pod) && podProblem(pod) == ""
 }
 
 // podProblem returns why a pod is not running as a message suffix, or "" if no cause is known.
-func podTrouble(pod *corev1.Pod) string {
+func podProblem(pod *corev1.Pod) string {
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse && c.Reason == corev1.PodReasonUnschedulable {
 			return "; the pod cannot be scheduled: " + c.Message
@@ -218,8 +218,8 @@ func podTrouble(pod *corev1.Pod) string {
 }
 
 // problems returns the problems that the nodes report.
-func (s situation) problems() (out []string) {
-	for _, m := range s.plane.Members {
+func (s conditionInput) problems() (out []string) {
+	for _, m := range s.result.Members {
 		for _, p := range m.Problems {
 			out = append(out, m.Name+": "+p)
 		}
@@ -242,4 +242,4 @@ func causes(by map[coordinator.Cause]int) string {
 }
 
 // joinLimited joins the first few items for a message and counts the rest.
-func list(items []string) string { return units.List(items, "; ") }
+func joinLimited(items []string) string { return units.List(items, "; ") }

@@ -20,9 +20,9 @@ import (
 
 // Minimum intervals between status writes that contain no state transition.
 const (
-	movingPace  = time.Second      // progress of a rebalance or restore
-	wordingPace = 10 * time.Second // changed messages
-	figuresPace = 5 * time.Minute  // changed member statistics only
+	progressWriteInterval = time.Second      // progress of a rebalance or restore
+	messageWriteInterval  = 10 * time.Second // changed messages
+	statsWriteInterval    = 5 * time.Minute  // changed member statistics only
 )
 
 // writeStatus updates the status with at most one patch. If the write was throttled, it returns the delay after which
@@ -31,13 +31,13 @@ func (r *Reconciler) writeStatus(ctx context.Context, s *scope) (time.Duration, 
 	if s.skipStatus {
 		return 0, nil
 	}
-	written := r.planes.status(s.key())
-	s.before = written.seen(s.before)
+	written := r.runners.status(s.key())
+	s.oldStatus = written.current(s.oldStatus)
 	next := r.makeStatus(s)
-	if equality.Semantic.DeepEqual(s.before, next) {
+	if equality.Semantic.DeepEqual(s.oldStatus, next) {
 		return 0, nil
 	}
-	pace, worth := paceOf(s.before, next)
+	pace, worth := statusWriteInterval(s.oldStatus, next)
 	if !worth {
 		return 0, nil
 	}
@@ -45,20 +45,20 @@ func (r *Reconciler) writeStatus(ctx context.Context, s *scope) (time.Duration, 
 		return pace - since, nil
 	}
 	before := s.kvc.DeepCopy()
-	before.Status = s.before
+	before.Status = s.oldStatus
 	s.kvc.Status = next
 	if err := r.Status().Patch(ctx, s.kvc, client.MergeFrom(before)); err != nil {
 		return 0, client.IgnoreNotFound(fmt.Errorf("write the status: %w", err))
 	}
-	*written = writtenStatus{at: r.Clock(), from: s.before, to: *next.DeepCopy()}
-	r.tellTransitions(s, s.before.Conditions, next.Conditions)
+	*written = writtenStatus{at: r.Clock(), from: s.oldStatus, to: *next.DeepCopy()}
+	r.recordTransitions(s, s.oldStatus.Conditions, next.Conditions)
 	return 0, nil
 }
 
 // makeStatus computes the new status. Fields that this pass could not observe keep their values, and the conditions
 // report them as unknown.
 func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
-	next := *s.before.DeepCopy()
+	next := *s.oldStatus.DeepCopy()
 	next.ObservedGeneration = s.kvc.Generation
 	next.Selector = objects.Selector(s.kvc.Name).String()
 	next.Nodes = int32(len(s.pods))
@@ -87,64 +87,64 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 		next.Backup = backupStatus(s.backups.status)
 	}
 	s.reportEarlierBackups(&next.Conditions, now)
-	next.Restore = s.restoreStatus(r.planes.get(s.key()), now.Time)
-	if p := s.plane; p != nil {
+	next.Restore = s.restoreStatus(r.runners.get(s.key()), now.Time)
+	if p := s.result; p != nil {
 		next.ClusterID = cmp.Or(p.ClusterID, next.ClusterID)
 		next.Epoch = int64(p.Epoch)
 		next.ReplicationFactor = cmp.Or(int32(p.ReplicationFactor), s.kvc.Spec.ReplicationFactor)
-		next.Members = members(s, s.before.Members)
+		next.Members = members(s, s.oldStatus.Members)
 		next.Rebalance = rebalance(p, now.Time)
 	}
-	next.Rebalance.Progress = progress(next.Conditions, s.plane)
+	next.Rebalance.Progress = progress(next.Conditions, s.result)
 	if next.Rebalance.Progress == "Pending" {
 		next.Rebalance.Percent = 0
 	}
 	return next
 }
 
-func (s *scope) situation() situation {
-	return situation{
+func (s *scope) situation() conditionInput {
+	return conditionInput{
 		generation: s.kvc.Generation, deleting: !s.kvc.DeletionTimestamp.IsZero(),
 		wanted: s.wanted(), replicas: s.replicas, refusals: s.refusals, warnings: s.warnings, locked: s.locked, pods: s.pods,
-		restart: s.restart, growing: s.growing, paused: s.kvc.Spec.Rebalance.Paused,
-		plane: s.plane, planeErr: s.planeErr,
+		maintenance: s.maintenance, growing: s.growing, paused: s.kvc.Spec.Rebalance.Paused,
+		result: s.result, coordinatorErr: s.coordinatorErr,
 		backups: s.backups, restoring: s.restoring,
-		electing: s.electing && meta.IsStatusConditionTrue(s.before.Conditions, v1alpha1.ConditionAvailable),
+		electing: s.electing && meta.IsStatusConditionTrue(s.oldStatus.Conditions, v1alpha1.ConditionAvailable),
 	}
 }
 
 // members converts the coordinator's view of each node to status.members.
 func members(s *scope, before []v1alpha1.MemberStatus) []v1alpha1.MemberStatus {
 	var out []v1alpha1.MemberStatus
-	for _, m := range s.plane.Members {
+	for _, m := range s.result.Members {
 		ordinal, _ := objects.Ordinal(s.kvc.Name, m.Name)
-		one := v1alpha1.MemberStatus{
+		member := v1alpha1.MemberStatus{
 			Name: m.Name, NodeID: string(m.Node), State: v1alpha1.MemberState(m.State), Zone: m.Zone,
 			Up: m.Up, Leaders: int32(m.Leaders), Replicas: int32(m.Replicas), Keys: int64(m.Keys), Bytes: int64(m.Bytes),
 		}
-		if one.State == "" {
-			one.State = v1alpha1.MemberJoining
+		if member.State == "" {
+			member.State = v1alpha1.MemberJoining
 			if ordinal >= s.wanted() {
-				one.State = v1alpha1.MemberLeaving
+				member.State = v1alpha1.MemberLeaving
 			}
 		}
-		if pod := s.pods[ordinal]; pod != nil && one.State != v1alpha1.MemberLost {
-			one.Ready = podReady(pod) && pod.DeletionTimestamp == nil
+		if pod := s.pods[ordinal]; pod != nil && member.State != v1alpha1.MemberLost {
+			member.Ready = podReady(pod) && pod.DeletionTimestamp == nil
 		}
 		if !m.Up {
 			i := slices.IndexFunc(before, func(b v1alpha1.MemberStatus) bool {
-				return b.Name == one.Name && (b.NodeID == one.NodeID || one.NodeID == "")
+				return b.Name == member.Name && (b.NodeID == member.NodeID || member.NodeID == "")
 			})
 			if i >= 0 {
 				// A node that is down keeps its last statistics.
-				one.Leaders = 0
-				one.Replicas, one.Keys, one.Bytes, one.LastSeen = before[i].Replicas, before[i].Keys, before[i].Bytes, before[i].LastSeen
+				member.Leaders = 0
+				member.Replicas, member.Keys, member.Bytes, member.LastSeen = before[i].Replicas, before[i].Keys, before[i].Bytes, before[i].LastSeen
 			}
-			if one.LastSeen == nil && one.NodeID != "" && !m.Since.IsZero() {
-				one.LastSeen = &metav1.Time{Time: m.Since.Truncate(time.Second)}
+			if member.LastSeen == nil && member.NodeID != "" && !m.Since.IsZero() {
+				member.LastSeen = &metav1.Time{Time: m.Since.Truncate(time.Second)}
 			}
 		}
-		out = append(out, one)
+		out = append(out, member)
 	}
 	return out
 }
@@ -207,25 +207,25 @@ func progress(conditions []metav1.Condition, p *coordinator.Result) string {
 // statusWriteInterval reports whether next is worth writing over before, and returns the minimum interval since the
 // last write. A converged cluster must cause no writes under any load, so data growth is written rarely, and only once
 // the status is far off.
-func paceOf(before, next v1alpha1.KVClusterStatus) (time.Duration, bool) {
+func statusWriteInterval(before, next v1alpha1.KVClusterStatus) (time.Duration, bool) {
 	switch {
-	case !equality.Semantic.DeepEqual(outline(before), outline(next)):
+	case !equality.Semantic.DeepEqual(essentialStatus(before), essentialStatus(next)):
 		return 0, true
-	case !equality.Semantic.DeepEqual(withoutFigures(before), withoutFigures(next)):
+	case !equality.Semantic.DeepEqual(withoutStats(before), withoutStats(next)):
 		if next.Rebalance.Percent < 100 || next.Restore != nil && next.Restore.Percent < 100 {
-			return movingPace, true
+			return progressWriteInterval, true
 		}
-		return wordingPace, true
+		return messageWriteInterval, true
 	}
-	return figuresPace, slices.ContainsFunc(next.Members, func(m v1alpha1.MemberStatus) bool {
+	return statsWriteInterval, slices.ContainsFunc(next.Members, func(m v1alpha1.MemberStatus) bool {
 		i := slices.IndexFunc(before.Members, func(b v1alpha1.MemberStatus) bool { return b.Name == m.Name && b.NodeID == m.NodeID })
-		return i < 0 || farOff(before.Members[i], m)
+		return i < 0 || statsDiverged(before.Members[i], m)
 	})
 }
 
 // essentialStatus returns s without messages, progress and statistics. The remainder changes only on state transitions.
-func outline(s v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
-	s = withoutFigures(s)
+func essentialStatus(s v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
+	s = withoutStats(s)
 	for i := range s.Conditions {
 		s.Conditions[i].Message = ""
 	}
@@ -236,7 +236,7 @@ func outline(s v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
 	return s
 }
 
-func withoutFigures(s v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
+func withoutStats(s v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
 	s = *s.DeepCopy()
 	for i := range s.Members {
 		m := &s.Members[i]
@@ -250,7 +250,7 @@ func withoutFigures(s v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
 
 // statsDiverged reports whether a member's published statistics are misleading: its leader or replica count changed, or
 // its data changed by more than a factor of two.
-func farOff(before, next v1alpha1.MemberStatus) bool {
+func statsDiverged(before, next v1alpha1.MemberStatus) bool {
 	near := func(a, b int64) bool { return 2*min(a, b) >= max(a, b) }
 	return before.Leaders != next.Leaders || before.Replicas != next.Replicas ||
 		!near(before.Keys, next.Keys) || !near(before.Bytes, next.Bytes)

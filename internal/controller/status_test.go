@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 )
 
-func TestAStatusIsWrittenAtAPaceThatFitsItsNews(t *testing.T) {
+func TestStatusWriteInterval(t *testing.T) {
 	base := func() v1alpha1.KVClusterStatus {
 		return v1alpha1.KVClusterStatus{
 			Nodes: 3, ReadyNodes: 3, Epoch: 1, Rebalance: v1alpha1.RebalanceStatus{Percent: 100, Progress: "100%"},
@@ -37,18 +37,18 @@ func TestAStatusIsWrittenAtAPaceThatFitsItsNews(t *testing.T) {
 		"another identity": {func(s *v1alpha1.KVClusterStatus) { s.Members[0].NodeID = "b" }, 0},
 		"progress": {func(s *v1alpha1.KVClusterStatus) {
 			s.Rebalance = v1alpha1.RebalanceStatus{Percent: 40, Progress: "40%"}
-		}, movingPace},
-		"wording":                {func(s *v1alpha1.KVClusterStatus) { s.Conditions[0].Message = "still fine" }, wordingPace},
+		}, progressWriteInterval},
+		"wording":                {func(s *v1alpha1.KVClusterStatus) { s.Conditions[0].Message = "still fine" }, messageWriteInterval},
 		"data grows a little":    {func(s *v1alpha1.KVClusterStatus) { s.Members[0].Keys, s.Members[0].Bytes = 1900, 190_000 }, never},
-		"data grows by far":      {func(s *v1alpha1.KVClusterStatus) { s.Members[0].Keys = 2001 }, figuresPace},
-		"data comes to be":       {func(s *v1alpha1.KVClusterStatus) { s.Members[0].Keys, s.Members[0].Bytes = 1_000_000, 1<<30 }, figuresPace},
-		"leaders go elsewhere":   {func(s *v1alpha1.KVClusterStatus) { s.Members[0].Leaders = 11 }, figuresPace},
-		"figures and a new word": {func(s *v1alpha1.KVClusterStatus) { s.Members[0].Keys = 9000; s.Conditions[0].Message = "x" }, wordingPace},
+		"data grows by far":      {func(s *v1alpha1.KVClusterStatus) { s.Members[0].Keys = 2001 }, statsWriteInterval},
+		"data comes to be":       {func(s *v1alpha1.KVClusterStatus) { s.Members[0].Keys, s.Members[0].Bytes = 1_000_000, 1<<30 }, statsWriteInterval},
+		"leaders go elsewhere":   {func(s *v1alpha1.KVClusterStatus) { s.Members[0].Leaders = 11 }, statsWriteInterval},
+		"figures and a new word": {func(s *v1alpha1.KVClusterStatus) { s.Members[0].Keys = 9000; s.Conditions[0].Message = "x" }, messageWriteInterval},
 	} {
 		t.Run(name, func(t *testing.T) {
 			next := base()
 			c.change(&next)
-			pace, worth := paceOf(base(), next)
+			pace, worth := statusWriteInterval(base(), next)
 			if c.pace == never {
 				require.False(t, worth)
 				return
@@ -59,12 +59,12 @@ func TestAStatusIsWrittenAtAPaceThatFitsItsNews(t *testing.T) {
 	}
 }
 
-func TestANodeThatIsAwayKeepsItsFiguresAndWhenItWasSeen(t *testing.T) {
+func TestDownMemberKeepsStatsAndLastSeen(t *testing.T) {
 	first := time.Date(2026, 1, 1, 12, 0, 0, 500, time.UTC)
 	s := &scope{
 		kvc:  &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Name: "demo"}, Spec: v1alpha1.KVClusterSpec{Nodes: 1}},
-		pods: map[int]*corev1.Pod{0: pod("demo-0")},
-		plane: &coordinator.Result{Members: []coordinator.MemberStatus{
+		pods: map[int]*corev1.Pod{0: newTestPod("demo-0")},
+		result: &coordinator.Result{Members: []coordinator.MemberStatus{
 			{Name: "demo-0", Node: "a", State: cluster.MemberActive, Up: true, Leaders: 5, Replicas: 64, Keys: 10, Bytes: 100, Since: first.Add(-time.Hour)},
 			{Name: "demo-1"},
 		}},
@@ -75,36 +75,36 @@ func TestANodeThatIsAwayKeepsItsFiguresAndWhenItWasSeen(t *testing.T) {
 	require.Equal(t, v1alpha1.MemberActive, up[0].State)
 	require.Equal(t, v1alpha1.MemberLeaving, up[1].State, "a seat beyond what is wanted")
 
-	m := &s.plane.Members[0]
+	m := &s.result.Members[0]
 	m.Up, m.Leaders, m.Replicas, m.Keys, m.Bytes, m.Since = false, 0, 0, 0, 0, first
-	away := members(s, up)
-	require.Equal(t, first.Truncate(time.Second), away[0].LastSeen.Time)
-	require.EqualValues(t, 64, away[0].Replicas, "unknown is not empty")
-	require.EqualValues(t, 10, away[0].Keys)
-	require.Zero(t, away[0].Leaders)
+	down := members(s, up)
+	require.Equal(t, first.Truncate(time.Second), down[0].LastSeen.Time)
+	require.EqualValues(t, 64, down[0].Replicas, "unknown is not empty")
+	require.EqualValues(t, 10, down[0].Keys)
+	require.Zero(t, down[0].Leaders)
 
 	m.Since = first.Add(time.Hour) // a restarted operator resets Since
-	require.Equal(t, away, members(s, away))
+	require.Equal(t, down, members(s, down))
 }
 
-func TestTheProgressColumnSaysWhatIsKnown(t *testing.T) {
-	column := func(s situation) string {
-		return progress(conditions(s), s.plane)
+func TestProgressColumn(t *testing.T) {
+	column := func(s conditionInput) string {
+		return progress(conditions(s), s.result)
 	}
-	require.Equal(t, "100%", column(calm()))
-	require.Equal(t, "40%", column(calm().moving()))
-	require.Equal(t, "Pending", column(calm().blocked(coordinator.ReasonNotEnoughRoom, "full")))
-	blind := calm()
-	blind.plane = nil
+	require.Equal(t, "100%", column(healthyCluster()))
+	require.Equal(t, "40%", column(healthyCluster().moving()))
+	require.Equal(t, "Pending", column(healthyCluster().blocked(coordinator.ReasonNotEnoughRoom, "full")))
+	blind := healthyCluster()
+	blind.result = nil
 	require.Equal(t, "Unknown", column(blind))
 }
 
-func TestAWriteThatTheCacheHasNotSeenIsNotMadeAgain(t *testing.T) {
-	one, two, three := v1alpha1.KVClusterStatus{Epoch: 1}, v1alpha1.KVClusterStatus{Epoch: 2}, v1alpha1.KVClusterStatus{Epoch: 3}
+func TestWrittenStatusOverridesStaleCache(t *testing.T) {
+	runner, two, three := v1alpha1.KVClusterStatus{Epoch: 1}, v1alpha1.KVClusterStatus{Epoch: 2}, v1alpha1.KVClusterStatus{Epoch: 3}
 	w := writtenStatus{}
-	require.Equal(t, one, w.seen(one), "nothing was written yet")
-	w = writtenStatus{at: time.Now(), from: one, to: two}
-	require.Equal(t, two, w.seen(one), "the cache is behind")
-	require.Equal(t, two, w.seen(two))
-	require.Equal(t, three, w.seen(three), "somebody else wrote")
+	require.Equal(t, runner, w.current(runner), "nothing was written yet")
+	w = writtenStatus{at: time.Now(), from: runner, to: two}
+	require.Equal(t, two, w.current(runner), "the cache is behind")
+	require.Equal(t, two, w.current(two))
+	require.Equal(t, three, w.current(three), "somebody else wrote")
 }

@@ -23,26 +23,26 @@ import (
 // decideStop removes all pods if spec.stopped is set and every replica is in sync. It runs after decideSize and
 // overrides it.
 func (r *Reconciler) decideStop(_ context.Context, s *scope) error {
-	if s.undecided {
+	if s.restoreConflict {
 		s.replicas, s.departures = 0, nil // pods would serve the retained data
 	}
 	if !s.kvc.Spec.Stopped {
 		return nil
 	}
-	if !s.atRest() {
-		if s.restart.stopWaits = s.mustRun(); s.restart.stopWaits != "" {
+	if !s.isStopped() {
+		if s.maintenance.stopBlocker = s.stopBlocker(); s.maintenance.stopBlocker != "" {
 			// Do not add pods for a larger spec.nodes: they would be stopped right away.
 			s.replicas = min(s.replicas, max(s.liveReplicas(), s.members()))
 			return nil
 		}
 	}
-	s.restart.stopped, s.replicas, s.departures = true, 0, nil
+	s.maintenance.stopped, s.replicas, s.departures = true, 0, nil
 	return nil
 }
 
 // stopBlocker returns why the pods cannot be stopped yet, or "" if they can.
-func (s *scope) mustRun() string {
-	switch p := s.plane; {
+func (s *scope) stopBlocker() string {
+	switch p := s.result; {
 	case p == nil:
 		return "the status of the nodes is unavailable"
 	case !p.Initialized:
@@ -52,10 +52,10 @@ func (s *scope) mustRun() string {
 			}
 		}
 		return "" // no data has been written yet
-	case p.Health.Whole():
+	case p.Health.FullyRedundant():
 		return ""
 	default:
-		if missing := s.situation().missingCopies(); missing != "" {
+		if missing := s.situation().missingReplicas(); missing != "" {
 			return missing
 		}
 		return fmt.Sprintf("%d of %d partitions are fully replicated", p.Health.Full, p.Health.Partitions)
@@ -64,8 +64,8 @@ func (s *scope) mustRun() string {
 
 // members returns the number of pods needed to cover all members of the map.
 func (s *scope) members() (n int) {
-	if s.plane != nil {
-		for _, ordinal := range memberOrdinals(s.kvc.Name, s.plane.Members) {
+	if s.result != nil {
+		for _, ordinal := range memberOrdinals(s.kvc.Name, s.result.Members) {
 			n = max(n, ordinal+1)
 		}
 	}
@@ -74,15 +74,15 @@ func (s *scope) members() (n int) {
 
 // freezeSpec returns a spec that starts no new changes in a cluster that is about to stop. Moves in flight finish and
 // lost replicas are rebuilt; all other changes wait for the next start.
-func hold(spec coordinator.Spec, m *cluster.Map) coordinator.Spec {
+func freezeSpec(spec coordinator.Spec, m *cluster.Map) coordinator.Spec {
 	spec.Paused, spec.OnQuorumLoss = true, coordinator.QuorumLossWait
 	if m == nil {
 		return spec
 	}
 	spec.ReplicationFactor, spec.VirtualNodes, spec.Settings = m.ReplicationFactor, m.VirtualNodes, m.Settings
-	for i := range spec.Seats {
-		spec.Seats[i].Wanted = slices.ContainsFunc(m.Members, func(member cluster.Member) bool {
-			return member.Name == spec.Seats[i].Name && member.State == cluster.MemberActive
+	for i := range spec.MemberSlots {
+		spec.MemberSlots[i].Wanted = slices.ContainsFunc(m.Members, func(member cluster.Member) bool {
+			return member.Name == spec.MemberSlots[i].Name && member.State == cluster.MemberActive
 		})
 	}
 	return spec

@@ -15,11 +15,11 @@ import (
 )
 
 var _ = Describe("A mistake in a KVCluster", func() {
-	var b *bench
-	BeforeEach(func(ctx context.Context) { b = newBench(ctx) })
+	var b *testEnv
+	BeforeEach(func(ctx context.Context) { b = newTestEnv(ctx) })
 
 	// waitDegraded waits until Degraded is True with the given text in its message.
-	tells := func(ctx context.Context, what string) {
+	waitDegraded := func(ctx context.Context, what string) {
 		GinkgoHelper()
 		Eventually(func(g Gomega) {
 			degraded := meta.FindStatusCondition(b.get(ctx).Status.Conditions, v1alpha1.ConditionDegraded)
@@ -32,38 +32,38 @@ var _ = Describe("A mistake in a KVCluster", func() {
 		b.kube.set(func(k *fakeKube) { k.badImages["ringkv:broken"] = true })
 		setImage := func(image string) {
 			GinkgoHelper()
-			b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = image })
+			b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = image })
 		}
 		b.create(ctx, `{image: "ringkv:broken"}`)
-		tells(ctx, "ImagePullBackOff")
+		waitDegraded(ctx, "ImagePullBackOff")
 		setImage("")
-		Expect(b.settles(ctx).Status.Image).To(Equal("ringkv:one"), "the operator's default")
+		Expect(b.waitConverged(ctx).Status.Image).To(Equal("ringkv:one"), "the operator's default")
 
 		setImage("ringkv:two")
 		Eventually(func() string { return b.get(ctx).Status.FallbackImage }).Should(Equal("ringkv:two"))
 		before := b.pods(ctx)
 		setImage("ringkv:broken")
-		tells(ctx, "ImagePullBackOff")
+		waitDegraded(ctx, "ImagePullBackOff")
 		setImage("")
-		Expect(b.settles(ctx).Status.Image).To(Equal("ringkv:two"), "the last one that worked")
+		Expect(b.waitConverged(ctx).Status.Image).To(Equal("ringkv:two"), "the last one that worked")
 		after := b.pods(ctx)
 		Expect(after["demo-0"]).To(Equal(before["demo-0"]))
 		Expect(after["demo-1"]).To(Equal(before["demo-1"]))
 	})
 
 	It("in the class of the volumes can be mended until there are volumes", func(ctx context.Context) {
-		b.loses = true // a node that never ran has no data to lose
-		wait := func(waits bool) {
+		b.allowDataLoss = true // a node that never ran has no data to lose
+		wait := func(waitReason bool) {
 			b.kube.set(func(k *fakeKube) {
 				for _, pod := range []string{"demo-0", "demo-1", "demo-2"} {
-					k.unschedulable[pod] = waits
+					k.unschedulable[pod] = waitReason
 				}
 			})
 		}
 		wait(true)
 		b.create(ctx, `{storage: {storageClassName: gold, size: 10Ti}}`)
-		tells(ctx, "data-demo-0; data-demo-1; data-demo-2: no volume yet, because StorageClass gold does not exist")
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) {
+		waitDegraded(ctx, "data-demo-0; data-demo-1; data-demo-2: no volume yet, because StorageClass gold does not exist")
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
 			s.Storage.StorageClassName, s.Storage.Size = nil, resource.MustParse("1Gi")
 		})
 		// asks checks the size and class that every claim requests.
@@ -82,28 +82,28 @@ var _ = Describe("A mistake in a KVCluster", func() {
 
 		By("deleting the KVCluster and making it again")
 		gold := "gold"
-		b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.StorageClassName = &gold })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.StorageClassName = &gold })
 		Eventually(func(g Gomega) { asks(g, "1Gi", &gold) }).Should(Succeed())
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
-		b.gone(ctx)
+		b.waitDeleted(ctx)
 		Expect(b.claims(ctx)).To(HaveLen(3))
 		b.collectGarbage(ctx)
 		b.create(ctx, "")
 		Eventually(func(g Gomega) { asks(g, "1Gi", nil) }).Should(Succeed())
 		wait(false)
-		b.settles(ctx)
+		b.waitConverged(ctx)
 	})
 
 	It("in the size of the volumes can be taken back if they did not get it", func(ctx context.Context) {
 		b.create(ctx, "")
-		Expect(b.settles(ctx).Status.StorageSize.String()).To(Equal("1Gi"))
+		Expect(b.waitConverged(ctx).Status.StorageSize.String()).To(Equal("1Gi"))
 		resize := func(size string) {
 			GinkgoHelper()
-			b.change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse(size) })
+			b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse(size) })
 		}
 		resize("10Ti")
-		tells(ctx, "data-demo-0; data-demo-1; data-demo-2: cannot expand from 1Gi to 10Ti")
+		waitDegraded(ctx, "data-demo-0; data-demo-1; data-demo-2: cannot expand from 1Gi to 10Ti")
 		resize("1Gi")
-		b.settles(ctx)
+		b.waitConverged(ctx)
 	})
 })

@@ -16,15 +16,15 @@ import (
 
 // maintenanceState describes operations on pods and volumes other than scaling, and conditions that depend on elapsed
 // time.
-type upkeep struct {
-	restart
+type maintenanceState struct {
+	restartPlan
 	now time.Time
 
-	stopped   bool   // spec.stopped is in effect: the pods are gone or stopping
-	stopWaits string // why the pods still run although spec.stopped is set
-	replacing string // progress of a volume replacement, or why it is waiting
-	replaced  map[cluster.NodeID]bool
-	doomed    []string // pods whose volume claim is being deleted
+	stopped      bool   // spec.stopped is in effect: the pods are gone or stopping
+	stopBlocker  string // why the pods still run although spec.stopped is set
+	replacing    string // progress of a volume replacement, or why it is waiting
+	replaced     map[cluster.NodeID]bool
+	losingVolume []string // pods whose volume claim is being deleted
 
 	// starting is true while a new or resumed cluster elects its first leaders. settling is true for a short time after
 	// replicas that were in sync can no longer be confirmed.
@@ -34,18 +34,18 @@ type upkeep struct {
 }
 
 // conditionTimers records when each named condition last became true.
-type lasting map[string]time.Time
+type conditionTimers map[string]time.Time
 
 // since records whether the named condition is active and returns how long it has been so continuously, or 0.
-func (l lasting) since(what string, so bool, now time.Time) time.Duration {
-	if !so {
-		delete(l, what)
+func (l conditionTimers) since(name string, active bool, now time.Time) time.Duration {
+	if !active {
+		delete(l, name)
 		return 0
 	}
-	if _, known := l[what]; !known {
-		l[what] = now
+	if _, known := l[name]; !known {
+		l[name] = now
 	}
-	return now.Sub(l[what])
+	return now.Sub(l[name])
 }
 
 // electionGrace is how long partitions may be leaderless before the cluster is reported unavailable. An election or
@@ -53,50 +53,50 @@ func (l lasting) since(what string, so bool, now time.Time) time.Duration {
 const electionGrace = 3 * time.Second
 
 // applyGracePeriods derives the time-dependent state from the coordinator's result.
-func (s *scope) judge(one *plane, seen *coordinator.Result, now time.Time) {
-	if s.atRest() {
-		clear(one.lasting) // no node is expected to be up
+func (s *scope) applyGracePeriods(runner *coordinatorRunner, seen *coordinator.Result, now time.Time) {
+	if s.isStopped() {
+		clear(runner.timers) // no node is expected to be up
 		return
 	}
 	h := seen.Health
-	leaderless := one.lasting.since("leaderless", seen.Initialized && !h.AllAvailable(), now)
+	leaderless := runner.timers.since("leaderless", seen.Initialized && !h.AllAvailable(), now)
 	s.electing = !h.AllAvailable() && leaderless < electionGrace
-	waits := slices.ContainsFunc(seen.Blocked, func(b coordinator.Blocked) bool { return b.Reason == coordinator.ReasonWaiting })
+	waitReason := slices.ContainsFunc(seen.Blocked, func(b coordinator.Blocked) bool { return b.Reason == coordinator.ReasonWaiting })
 
-	u := &s.restart
-	if c := meta.FindStatusCondition(s.before.Conditions, v1alpha1.ConditionAvailable); c == nil || c.Reason == reasonStarting || c.Reason == reasonStopped {
+	u := &s.maintenance
+	if c := meta.FindStatusCondition(s.oldStatus.Conditions, v1alpha1.ConditionAvailable); c == nil || c.Reason == reasonStarting || c.Reason == reasonStopped {
 		u.starting = !h.AllAvailable() && leaderless < startGrace
 	}
-	notWhole := one.lasting.since("not whole", seen.Initialized && !h.AllFull(), now)
-	u.settling = notWhole < electionGrace && meta.IsStatusConditionTrue(s.before.Conditions, v1alpha1.ConditionRebalanced)
+	notWhole := runner.timers.since("not whole", seen.Initialized && !h.AllFull(), now)
+	u.settling = notWhole < electionGrace && meta.IsStatusConditionTrue(s.oldStatus.Conditions, v1alpha1.ConditionRebalanced)
 	u.missingLong = notWhole > startGrace
-	u.waitsLong = one.lasting.since("moves wait", waits, now) > startGrace
-	u.replaced = one.replaced
+	u.waitsLong = runner.timers.since("moves wait", waitReason, now) > startGrace
+	u.replaced = runner.replaced
 }
 
 // reportDisruption sets Rebalanced to False as soon as Kubernetes shows a pod or volume being deleted. It runs before
 // the nodes are queried, which is slow when one is gone, so that a user who deletes a pod and then waits for Rebalanced
 // does not see a stale True.
-func (r *Reconciler) warnEarly(ctx context.Context, s *scope) error {
-	one := r.planes.of(s.kvc)
-	s.before = one.status.seen(s.before)
-	if one.last == nil || !meta.IsStatusConditionTrue(s.before.Conditions, v1alpha1.ConditionRebalanced) {
+func (r *Reconciler) reportDisruption(ctx context.Context, s *scope) error {
+	runner := r.runners.getOrStart(s.kvc)
+	s.oldStatus = runner.status.current(s.oldStatus)
+	if runner.last == nil || !meta.IsStatusConditionTrue(s.oldStatus.Conditions, v1alpha1.ConditionRebalanced) {
 		return nil
 	}
-	missing := situation{pods: s.pods, restart: s.restart, plane: one.last}.missingCopies()
+	missing := conditionInput{pods: s.pods, maintenance: s.maintenance, result: runner.last}.missingReplicas()
 	if missing == "" {
 		return nil
 	}
-	before, next := s.kvc.DeepCopy(), *s.before.DeepCopy()
-	c := no(reasonCopiesMissing, "%s", missing).as(v1alpha1.ConditionRebalanced)
+	before, next := s.kvc.DeepCopy(), *s.oldStatus.DeepCopy()
+	c := conditionFalse(reasonCopiesMissing, "%s", missing).withType(v1alpha1.ConditionRebalanced)
 	c.ObservedGeneration = s.kvc.Generation
 	meta.SetStatusCondition(&next.Conditions, c)
-	before.Status, s.kvc.Status = s.before, next
+	before.Status, s.kvc.Status = s.oldStatus, next
 	if err := r.Status().Patch(ctx, s.kvc, client.MergeFrom(before)); err != nil {
 		return fmt.Errorf("write the status: %w", err)
 	}
-	one.status = writtenStatus{at: r.Clock(), from: s.before, to: *next.DeepCopy()}
-	r.tellTransitions(s, s.before.Conditions, next.Conditions)
-	s.before = next
+	runner.status = writtenStatus{at: r.Clock(), from: s.oldStatus, to: *next.DeepCopy()}
+	r.recordTransitions(s, s.oldStatus.Conditions, next.Conditions)
+	s.oldStatus = next
 	return nil
 }

@@ -73,7 +73,7 @@ func decideClaim(s claimState) claimAction {
 
 // minRequestIncrement is the amount by which a lowered storage request exceeds the current capacity. Kubernetes allows
 // lowering a request only to a value above the capacity.
-var leastMore = resource.MustParse("1Mi")
+var minRequestIncrement = resource.MustParse("1Mi")
 
 // resize is a decision about the size of one volume.
 type resize struct {
@@ -100,7 +100,7 @@ func decideResize(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity,
 	}
 	if has.Cmp(wanted) >= 0 {
 		least := has.DeepCopy()
-		least.Add(leastMore)
+		least.Add(minRequestIncrement)
 		if asked.Cmp(least) > 0 {
 			return resize{request: &least}
 		}
@@ -119,12 +119,12 @@ func decideResize(claim *corev1.PersistentVolumeClaim, wanted resource.Quantity,
 }
 
 // provisioningTimeout is how long a claim may remain unbound before that is reported.
-const patience = 2 * time.Minute
+const provisioningTimeout = 2 * time.Minute
 
 // provisioningProblem describes why a claim is unbound, without naming it. It returns "" if the claim is bound or may
 // still become so without intervention. class may be nil. With WaitForFirstConsumer binding, nothing is reported until
 // the pod is scheduled, because the scheduler reports its own failures.
-func waitsForVolume(claim *corev1.PersistentVolumeClaim, class *storagev1.StorageClass, now time.Time) string {
+func provisioningProblem(claim *corev1.PersistentVolumeClaim, class *storagev1.StorageClass, now time.Time) string {
 	scheduled := class == nil || ptr.Deref(class.VolumeBindingMode, storagev1.VolumeBindingImmediate) == storagev1.VolumeBindingImmediate ||
 		claim.Annotations[annotationSelectedNode] != ""
 	switch {
@@ -132,8 +132,8 @@ func waitsForVolume(claim *corev1.PersistentVolumeClaim, class *storagev1.Storag
 		return ""
 	case class == nil && ptr.Deref(claim.Spec.StorageClassName, "") != "":
 		return fmt.Sprintf("no volume yet, because %s does not exist. Create it, or set storage.storageClassName to an existing class (possible until the cluster has started)", className(claim))
-	case scheduled && now.Sub(claim.CreationTimestamp.Time) > patience:
-		return fmt.Sprintf("no volume from %s after %d minutes. `kubectl describe pvc --namespace %s` shows why", className(claim), int(patience.Minutes()), claim.Namespace)
+	case scheduled && now.Sub(claim.CreationTimestamp.Time) > provisioningTimeout:
+		return fmt.Sprintf("no volume from %s after %d minutes. `kubectl describe pvc --namespace %s` shows why", className(claim), int(provisioningTimeout.Minutes()), claim.Namespace)
 	}
 	return ""
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-func TestAVolumeGoesOnlyAfterItsMarkAndItsPod(t *testing.T) {
+func TestDecideClaim(t *testing.T) {
 	empty, full := &departure{ordinal: 3, empty: true}, &departure{ordinal: 3}
 	for name, c := range map[string]struct {
 		in   claimState
@@ -41,18 +41,18 @@ func TestAVolumeGoesOnlyAfterItsMarkAndItsPod(t *testing.T) {
 
 // newTestClaim returns a claim of class "fast" with the given request and capacity. An empty capacity leaves it
 // unbound.
-func claimOf(asks, has string) *corev1.PersistentVolumeClaim {
+func newTestClaim(request, capacity string) *corev1.PersistentVolumeClaim {
 	c := &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: "data-demo-0", Namespace: "shop"}}
 	c.Spec.StorageClassName = ptr.To("fast")
-	c.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(asks)}
-	if has != "" {
+	c.Spec.Resources.Requests = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(request)}
+	if capacity != "" {
 		c.Spec.VolumeName = "pv"
-		c.Status.Capacity = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(has)}
+		c.Status.Capacity = corev1.ResourceList{corev1.ResourceStorage: resource.MustParse(capacity)}
 	}
 	return c
 }
 
-func TestAVolumeGrowsOrIsGivenUpAndNeverShrinks(t *testing.T) {
+func TestDecideResize(t *testing.T) {
 	grows := &storagev1.StorageClass{AllowVolumeExpansion: ptr.To(true)}
 	for name, c := range map[string]struct {
 		asks, has, wanted string
@@ -75,7 +75,7 @@ func TestAVolumeGrowsOrIsGivenUpAndNeverShrinks(t *testing.T) {
 		"not granted, set below its own": {asks: "10Ti", has: "2Gi", wanted: "1Gi", request: "2049Mi"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := decideResize(claimOf(c.asks, c.has), resource.MustParse(c.wanted), c.class)
+			got := decideResize(newTestClaim(c.asks, c.has), resource.MustParse(c.wanted), c.class)
 			request := ""
 			if got.request != nil {
 				request = got.request.String()
@@ -88,10 +88,10 @@ func TestAVolumeGrowsOrIsGivenUpAndNeverShrinks(t *testing.T) {
 	}
 }
 
-func TestAClaimThatWaitsForItsVolumeNamesItsClass(t *testing.T) {
+func TestProvisioningProblemNamesStorageClass(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	made := func(ago time.Duration, edit func(*corev1.PersistentVolumeClaim)) *corev1.PersistentVolumeClaim {
-		c := claimOf("1Gi", "")
+		c := newTestClaim("1Gi", "")
 		c.CreationTimestamp = metav1.NewTime(now.Add(-ago))
 		edit(c)
 		return c
@@ -102,24 +102,24 @@ func TestAClaimThatWaitsForItsVolumeNamesItsClass(t *testing.T) {
 	}
 	atOnce := &storagev1.StorageClass{}
 	forPod := &storagev1.StorageClass{VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)}
-	require.Contains(t, waitsForVolume(made(0, asIs), nil, now), "no volume yet, because StorageClass fast does not exist")
-	require.Empty(t, waitsForVolume(made(time.Second, asIs), atOnce, now), "it may still come")
-	require.Contains(t, waitsForVolume(made(time.Hour, asIs), atOnce, now), "no volume from StorageClass fast after 2 minutes. `kubectl describe pvc --namespace shop`")
-	require.Empty(t, waitsForVolume(made(time.Hour, asIs), forPod, now), "it is the pod that waits")
-	require.Contains(t, waitsForVolume(made(time.Hour, scheduled), forPod, now), "from StorageClass fast")
+	require.Contains(t, provisioningProblem(made(0, asIs), nil, now), "no volume yet, because StorageClass fast does not exist")
+	require.Empty(t, provisioningProblem(made(time.Second, asIs), atOnce, now), "it may still come")
+	require.Contains(t, provisioningProblem(made(time.Hour, asIs), atOnce, now), "no volume from StorageClass fast after 2 minutes. `kubectl describe pvc --namespace shop`")
+	require.Empty(t, provisioningProblem(made(time.Hour, asIs), forPod, now), "it is the pod that waits")
+	require.Contains(t, provisioningProblem(made(time.Hour, scheduled), forPod, now), "from StorageClass fast")
 	none := func(c *corev1.PersistentVolumeClaim) { c.Spec.StorageClassName = nil }
-	require.Empty(t, waitsForVolume(made(0, none), nil, now))
-	require.Contains(t, waitsForVolume(made(time.Hour, none), nil, now), "the default StorageClass (there is none)")
-	require.Empty(t, waitsForVolume(claimOf("1Gi", "1Gi"), nil, now), "a volume outlives its class")
+	require.Empty(t, provisioningProblem(made(0, none), nil, now))
+	require.Contains(t, provisioningProblem(made(time.Hour, none), nil, now), "the default StorageClass (there is none)")
+	require.Empty(t, provisioningProblem(newTestClaim("1Gi", "1Gi"), nil, now), "a volume outlives its class")
 }
 
-func TestASizeThatAllVolumesHaveIsRemembered(t *testing.T) {
+func TestSmallestGranted(t *testing.T) {
 	spec := &v1alpha1.KVClusterSpec{Nodes: 2, Storage: v1alpha1.StorageSpec{Size: resource.MustParse("2Gi")}}
-	claims := map[int]*corev1.PersistentVolumeClaim{0: claimOf("2Gi", "2Gi")}
+	claims := map[int]*corev1.PersistentVolumeClaim{0: newTestClaim("2Gi", "2Gi")}
 	before := resource.MustParse("1Gi")
 	require.Equal(t, before, smallestGranted(before, spec, claims), "one is missing")
-	claims[1] = claimOf("2Gi", "1Gi")
+	claims[1] = newTestClaim("2Gi", "1Gi")
 	require.Equal(t, before, smallestGranted(before, spec, claims), "one is too small")
-	claims[1] = claimOf("2Gi", "3Gi")
+	claims[1] = newTestClaim("2Gi", "3Gi")
 	require.Equal(t, spec.Storage.Size, smallestGranted(before, spec, claims))
 }

@@ -15,15 +15,15 @@ import (
 // decideSize sets the desired number of pods. It never scales down if the nodes could not be observed.
 func (r *Reconciler) decideSize(_ context.Context, s *scope) error {
 	var members []int
-	for _, seat := range s.seats {
+	for _, slot := range s.slots {
 		// If the nodes could not be observed, any slot may hold a member.
-		if n, ok := objects.Ordinal(s.kvc.Name, seat.Name); ok && s.plane == nil {
+		if n, ok := objects.Ordinal(s.kvc.Name, slot.Name); ok && s.result == nil {
 			members = append(members, n)
 		}
 	}
-	if s.plane != nil {
-		members = memberOrdinals(s.kvc.Name, s.plane.Members)
-		s.departures = departures(s.kvc.Name, s.seats, s.plane, s.pods, s.claims)
+	if s.result != nil {
+		members = memberOrdinals(s.kvc.Name, s.result.Members)
+		s.departures = departures(s.kvc.Name, s.slots, s.result, s.pods, s.claims)
 	}
 	s.replicas = replicas(s.wanted(), s.liveReplicas(), members, s.departures)
 	return nil
@@ -35,7 +35,7 @@ func (r *Reconciler) applyObjects(ctx context.Context, s *scope) error {
 	c := s.kvc
 	var failures []error
 	apply := func(live client.Object, config any) {
-		if _, err := r.applier.apply(ctx, c.UID, live, config); err != nil && !r.explain(s, err) {
+		if _, err := r.applier.apply(ctx, c.UID, live, config); err != nil && !r.reportWriteError(s, err) {
 			failures = append(failures, err)
 		}
 	}
@@ -64,19 +64,19 @@ func (r *Reconciler) applyObjects(ctx context.Context, s *scope) error {
 // applyStatefulSet applies the StatefulSet. Unlike for the other objects, every failure is returned as an error,
 // because pod restarts depend on its template.
 func (r *Reconciler) applyStatefulSet(ctx context.Context, s *scope) error {
-	if later, err := r.renewClaims(ctx, s); err != nil || later {
+	if later, err := r.recreateClaims(ctx, s); err != nil || later {
 		return err
 	}
 	in := objects.StatefulSetInput{
-		Replicas: int32(s.replicas), Image: r.image(s), TLS: s.tls, Guard: s.guard, Live: s.statefulSet,
-		Backup: s.backupPlace, Restore: s.restorePlace(),
+		Replicas: int32(s.replicas), Image: r.image(s), TLS: s.tls, Security: s.security, Live: s.statefulSet,
+		Backup: s.backupMounts, Restore: s.restoreMounts(),
 		VolumeSize: s.kvc.Spec.Storage.Size, VolumeClass: s.kvc.Spec.Storage.StorageClassName,
 	}
 	if s.statefulSet != nil { // its claim template is immutable
 		in.VolumeSize, in.VolumeClass = claimTemplate(s.statefulSet)
 	}
 	if _, err := r.applier.apply(ctx, s.kvc.UID, orNil(s.statefulSet), objects.StatefulSet(s.kvc, in)); err != nil {
-		r.explain(s, err)
+		r.reportWriteError(s, err)
 		return err
 	}
 	if s.statefulSet != nil && s.replicas < s.liveReplicas() {
@@ -93,8 +93,8 @@ func (r *Reconciler) applyStatefulSet(ctx context.Context, s *scope) error {
 
 // reportWriteError records a failed write as a finding if the user can fix it, and reports whether it did. Transient
 // errors are only retried.
-func (r *Reconciler) explain(s *scope, err error) bool {
-	var foreign *errNotOurs
+func (r *Reconciler) reportWriteError(s *scope, err error) bool {
+	var foreign *notOwnedError
 	switch {
 	case errors.As(err, &foreign):
 		s.refuse(reasonNotOurs, foreign.Error())

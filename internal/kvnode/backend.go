@@ -78,7 +78,7 @@ func (b backend) Info() []resp.InfoSection {
 }
 
 // humanBytes formats a size like the _human fields of INFO.
-func human(n uint64) string {
+func humanBytes(n uint64) string {
 	if n < 1024 {
 		return strconv.FormatUint(n, 10) + "B"
 	}
@@ -107,14 +107,14 @@ func (b backend) Settings() []resp.Setting {
 	}
 }
 
-// OnlyReads implements resp.Backend.
-func (b backend) OnlyReads(function string) (onlyReads bool) {
-	b.Look(func(st *store.Store) { onlyReads = scripts.OnlyReads(st, function) })
+// IsReadOnlyFunction implements resp.Backend.
+func (b backend) IsReadOnlyFunction(function string) (onlyReads bool) {
+	b.ViewStore(func(st *store.Store) { onlyReads = scripts.IsReadOnlyFunction(st, function) })
 	return onlyReads
 }
 
-// Copies implements resp.Backend.
-func (b backend) Copies() (held, synced int) {
+// AckedReplicas implements resp.Backend.
+func (b backend) AckedReplicas() (held, synced int) {
 	held = b.SmallestMajority()
 	if b.ClusterSettings().Sync == cluster.SyncInterval {
 		return held, 0

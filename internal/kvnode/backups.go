@@ -13,13 +13,13 @@ import (
 )
 
 // locationOpener returns a function that opens backup locations using the credentials in a directory.
-func placesWith(credentials string) func(cluster.BackupPlace) (bucket.Bucket, error) {
-	return func(p cluster.BackupPlace) (bucket.Bucket, error) { return backup.OpenPlace(p, credentials) }
+func locationOpener(credentials string) func(cluster.BackupDestination) (bucket.Bucket, error) {
+	return func(p cluster.BackupDestination) (bucket.Bucket, error) { return backup.OpenLocation(p, credentials) }
 }
 
 // newBackupManager returns the node's backup manager, which is active only while this node is responsible for backups.
-func newKeeper(n *node.Node, o *node.Options, logger *slog.Logger) *backup.Keeper {
-	return backup.NewKeeper(backup.Options{
+func newBackupManager(n *node.Node, o *node.Options, logger *slog.Logger) *backup.Manager {
+	return backup.NewManager(backup.Options{
 		Host: n, OpenBackups: o.OpenBackups, OpenRestore: o.OpenRestore, Logger: logger, Version: o.Version,
 		Dial: func(clusterID string, m *cluster.Member) backup.Remote {
 			return rpc.NewPeer(clusterID, m, o.DialTLS, func() bool { return !n.RequiresPeerTLS() })
@@ -28,25 +28,25 @@ func newKeeper(n *node.Node, o *node.Options, logger *slog.Logger) *backup.Keepe
 }
 
 // startBackupManager runs the backup manager until ctx ends or stop is called.
-func keepBackups(ctx context.Context, k *backup.Keeper) (stop func()) {
+func startBackupManager(ctx context.Context, k *backup.Manager) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
-	ended := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		defer close(ended)
+		defer close(done)
 		k.Run(ctx)
 	}()
 	return func() {
 		cancel()
-		<-ended
+		<-done
 	}
 }
 
 // serveBackups registers the backup endpoints for the coordinator, tools and other nodes.
-func serveBackups(mux *http.ServeMux, n *node.Node, k *backup.Keeper) {
+func serveBackups(mux *http.ServeMux, n *node.Node, k *backup.Manager) {
 	admin := rpc.NewBackupHandler(k)
 	mux.Handle("/admin/backups", admin)
 	mux.Handle("/admin/backups/", admin)
-	peers := rpc.NewCutHandler(n, backup.InOffice{Keeper: k})
+	peers := rpc.NewSnapshotHandler(n, backup.LocalAdmin{Manager: k})
 	mux.Handle("/peer/backups", peers)
 	mux.Handle("/peer/backups/", peers)
 	mux.Handle("/peer/cuts/", peers)

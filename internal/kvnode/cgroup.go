@@ -35,7 +35,7 @@ func cgroupMemory(root fs.FS) (uint64, error) {
 			hierarchies[1].own = fields[2]
 		}
 	}
-	least := uint64(unlimited)
+	lowest := uint64(unlimited)
 	for _, h := range hierarchies {
 		// A path that does not exist belongs to another namespace, but one of its ancestors may be ours.
 		for group := path.Join("/", h.own); ; group = path.Dir(group) {
@@ -43,16 +43,16 @@ func cgroupMemory(root fs.FS) (uint64, error) {
 			if err != nil {
 				return 0, err
 			}
-			least = min(least, limit)
+			lowest = min(lowest, limit)
 			if group == "/" {
 				break
 			}
 		}
 	}
-	if least == unlimited {
+	if lowest == unlimited {
 		return 0, nil
 	}
-	return least, nil
+	return lowest, nil
 }
 
 // readLimit returns the limit stored in a file, or unlimited if there is none.

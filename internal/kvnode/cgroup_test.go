@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheSmallestMemoryLimitOnTheWayUpCounts(t *testing.T) {
+func TestCgroupMemoryUsesLowestAncestorLimit(t *testing.T) {
 	const v1, v2 = "sys/fs/cgroup/memory/", "sys/fs/cgroup/"
 	for name, c := range map[string]struct {
 		files map[string]string

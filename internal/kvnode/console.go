@@ -19,7 +19,7 @@ import (
 )
 
 // newConsole creates the web console and registers the endpoint from which other nodes fetch this node's report.
-func (f *flags) newConsole(n *node.Node, o *node.Options, redis *resp.Server, calls *rpc.Metrics, keeper cluster.BackupAdmin, respPort int, audit *access.Audit, api http.Handler, peers *http.ServeMux) *console.Console {
+func (f *flags) newConsole(n *node.Node, o *node.Options, redis *resp.Server, calls *rpc.Metrics, backups cluster.BackupAdmin, respPort int, audit *access.Audit, api http.Handler, peers *http.ServeMux) *console.Console {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(redis.Collector(), calls)
 	sessions := rpc.NewSessions(n.ID(), n, audit)
@@ -29,27 +29,27 @@ func (f *flags) newConsole(n *node.Node, o *node.Options, redis *resp.Server, ca
 		Dial: func(clusterID string, m *cluster.Member) console.Peer {
 			return rpc.NewPeer(clusterID, m, o.DialTLS, func() bool { return !n.RequiresPeerTLS() })
 		},
-		Slow:   func() []console.SlowCommand { return slowOf(redis) },
-		Logins: func() []console.Login { return loginsOf(redis) },
-		Copied: func() console.Copied {
+		Slow:   func() []console.SlowCommand { return slowCommands(redis) },
+		Logins: func() []console.Login { return consoleLogins(redis) },
+		TransferStats: func() console.TransferStats {
 			stats := n.Transport().Stats()
-			return console.Copied{Bytes: stats.SnapshotBytesReceived, Seconds: stats.SnapshotsReceivedIn.Seconds()}
+			return console.TransferStats{Bytes: stats.SnapshotBytesReceived, Seconds: stats.SnapshotReceiveTime.Seconds()}
 		},
-		Backups: keeper.BackupsStatus,
-		Session: sessions, Guard: sessions.Guard, May: sessions.May, API: api,
+		Backups: backups.BackupsStatus,
+		Session: sessions, Authorize: sessions.Guard, Allowed: sessions.CanRun, API: api,
 	})
 	peers.Handle("/peer/console", rpc.NewReportHandler(n, c.Report))
 	return c
 }
 
-func slowOf(redis *resp.Server) (out []console.SlowCommand) {
+func slowCommands(redis *resp.Server) (out []console.SlowCommand) {
 	for _, s := range redis.SlowCommands() {
 		out = append(out, console.SlowCommand{At: s.At.Unix(), Micros: s.Took.Microseconds(), Words: s.Words, Address: s.Address})
 	}
 	return out
 }
 
-func loginsOf(redis *resp.Server) (out []console.Login) {
+func consoleLogins(redis *resp.Server) (out []console.Login) {
 	for _, l := range redis.Logins() {
 		out = append(out, console.Login(l))
 	}

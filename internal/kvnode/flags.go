@@ -35,7 +35,7 @@ type flags struct {
 	respTLSPort         int
 	clusterTLSPort      int
 	httpsPort           int
-	httpsGiven          func() bool // whether --https-port was set
+	httpsPortSet        func() bool // whether --https-port was set
 	tls                 certificate.Files
 	peers               peerFlags
 	backupCredentials   string
@@ -57,22 +57,22 @@ type flags struct {
 	drainTimeout        time.Duration
 	logFormat, logLevel string
 
-	databases   ring.Layout // layout of a newly bootstrapped cluster
-	single      bool        // bootstrap a cluster; validate sets the default
-	singleGiven func() bool // whether --single-node was set explicitly
+	databases ring.Layout // layout of a newly bootstrapped cluster
+	single    bool        // bootstrap a cluster; validate sets the default
+	singleSet func() bool // whether --single-node was set explicitly
 }
 
 const (
 	// defaultDir is the default data directory.
 	defaultDir = "kvnode-data"
 	// minMaxValueBytes is the smallest allowed --max-value-bytes. The largest is command.MaxValueBytes.
-	leastMaxValue = 1 << 20
+	minMaxValueBytes = 1 << 20
 )
 
 func (f *flags) register(s *pflag.FlagSet) {
 	s.StringVar(&f.dir, "dir", "", "data directory; an empty directory creates a new node (default \""+defaultDir+"\")")
 	s.BoolVar(&f.single, "single-node", false, "start a new node as a single-node cluster, which can be expanded later (default: true unless --dir, --name, --advertise-host or --zone is set)")
-	f.singleGiven = func() bool { return s.Changed("single-node") }
+	f.singleSet = func() bool { return s.Changed("single-node") }
 	s.Var(&f.databases, "databases", "database layout of a new single-node cluster: Spread (database 0 is sharded across all partitions; 1 to 15 use one each) "+
 		"or Whole (database 0 also uses one partition, for applications written for standalone Redis); cannot be changed later")
 	s.StringVar(&f.name, "name", "", "name of this node in the cluster, such as the pod name (default: the host name, or n1 for a standalone node)")
@@ -91,7 +91,7 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.IntVar(&f.respTLSPort, "resp-tls-port", 6389, "port for Redis clients with TLS")
 	s.IntVar(&f.clusterTLSPort, "cluster-tls-port", 6390, "port for Redis Cluster clients with TLS")
 	s.IntVar(&f.httpsPort, "https-port", 8443, "port for HTTP and gRPC clients with TLS")
-	f.httpsGiven = func() bool { return s.Changed("https-port") }
+	f.httpsPortSet = func() bool { return s.Changed("https-port") }
 	s.IntVar(&f.httpPort, "http-port", 8080, "port for HTTP and gRPC clients; every node serves every key")
 	s.IntVar(&f.peerPort, "peer-port", 7000, "port for other nodes and the coordinator")
 	f.peers.register(s)
@@ -132,7 +132,7 @@ func fromEnvironment(s *pflag.FlagSet) error {
 }
 
 // typeDescriptions describes the values that flags accept, by pflag type name.
-var wantedOf = map[string]string{
+var typeDescriptions = map[string]string{
 	"int": "an integer", "int64": "an integer", "bool": "true or false", "duration": "a duration such as 500ms, 30s or 5m",
 }
 
@@ -140,10 +140,10 @@ var wantedOf = map[string]string{
 func explainFlag(err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		f := invalid.GetFlag()
-		if wantedOf[f.Value.Type()] == "" {
+		if typeDescriptions[f.Value.Type()] == "" {
 			return fmt.Errorf("--%s %q: %w", f.Name, invalid.GetValue(), invalid.Unwrap())
 		}
-		return fmt.Errorf("--%s %q: must be %s", f.Name, invalid.GetValue(), wantedOf[f.Value.Type()])
+		return fmt.Errorf("--%s %q: must be %s", f.Name, invalid.GetValue(), typeDescriptions[f.Value.Type()])
 	}
 	if _, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		return fmt.Errorf("%w; see kvnode --help", err)
@@ -152,13 +152,13 @@ func explainFlag(err error) error {
 }
 
 // validate applies defaults and rejects invalid flags.
-func (f *flags) check() error {
-	f.place()
+func (f *flags) validate() error {
+	f.applyDefaults()
 	if f.maxConnections < 1 {
 		return fmt.Errorf("--max-connections is %d: use 1 or more", f.maxConnections)
 	}
-	if f.maxValueBytes < leastMaxValue || f.maxValueBytes > command.MaxValueBytes {
-		return fmt.Errorf("--max-value-bytes is %d: use %d to %d", f.maxValueBytes, leastMaxValue, command.MaxValueBytes)
+	if f.maxValueBytes < minMaxValueBytes || f.maxValueBytes > command.MaxValueBytes {
+		return fmt.Errorf("--max-value-bytes is %d: use %d to %d", f.maxValueBytes, minMaxValueBytes, command.MaxValueBytes)
 	}
 	if f.idleTimeout < 0 {
 		return fmt.Errorf("--idle-timeout is %s: use 0 or more", f.idleTimeout)
@@ -188,10 +188,10 @@ func (f *flags) check() error {
 	if (f.tls.Cert == "") != (f.tls.Key == "") || f.tls.ClientCA != "" && f.tls.Cert == "" {
 		return errors.New("TLS requires both --tls-cert-file and --tls-key-file")
 	}
-	if err := f.peers.check(); err != nil {
+	if err := f.peers.validate(); err != nil {
 		return err
 	}
-	if _, err := collectorOf(f.otlpEndpoint, nil); err != nil {
+	if _, err := newCollector(f.otlpEndpoint, nil); err != nil {
 		return err
 	}
 	for name, port := range map[string]int{"resp": f.respPort, "cluster": f.clusterPort, "http": f.httpPort, "peer": f.peerPort, "metrics": f.metricsPort,
@@ -206,19 +206,19 @@ func (f *flags) check() error {
 // applyDefaults sets the node's directory, addresses and name, and decides whether it bootstraps a cluster. By default
 // only a node without --dir, --name, --advertise-host and --zone does. Those flags indicate a node that is meant to
 // join a cluster, which it could no longer do after bootstrapping its own.
-func (f *flags) place() {
-	alone := f.dir == "" && f.name == "" && f.advertiseHost == "" && f.zone == ""
-	if !f.singleGiven() {
-		f.single = alone
+func (f *flags) applyDefaults() {
+	standalone := f.dir == "" && f.name == "" && f.advertiseHost == "" && f.zone == ""
+	if !f.singleSet() {
+		f.single = standalone
 	}
-	if alone && f.single {
+	if standalone && f.single {
 		f.bind = cmp.Or(f.bind, "127.0.0.1")
 	}
 	f.dir = cmp.Or(f.dir, defaultDir)
 	f.bind = cmp.Or(f.bind, "0.0.0.0")
 	f.plainBind = cmp.Or(f.plainBind, f.bind)
 	f.advertiseHost = cmp.Or(f.advertiseHost, f.bind)
-	if founder := singleIn(f.dir).founder(); founder != nil {
+	if founder := newSingleNodeCluster(f.dir).founder(); founder != nil {
 		f.name = cmp.Or(f.name, founder.Name) // a container's host name changes on every start
 	}
 	if f.name == "" && !f.single {
@@ -268,9 +268,9 @@ func (f *flags) level() (slog.Level, error) {
 }
 
 // logger returns a logger whose level is the higher of minLevel and --log-level.
-func (f *flags) logger(least slog.Level) *slog.Logger {
+func (f *flags) logger(minLevel slog.Level) *slog.Logger {
 	level, _ := f.level() // already validated
-	o := &slog.HandlerOptions{Level: max(level, least)}
+	o := &slog.HandlerOptions{Level: max(level, minLevel)}
 	if f.logFormat == "json" {
 		return slog.New(slog.NewJSONHandler(os.Stderr, o))
 	}
@@ -279,7 +279,7 @@ func (f *flags) logger(least slog.Level) *slog.Logger {
 
 // loggers returns the loggers for the program and for the node. The node logs per-partition events, which are noise to
 // a standalone user, so there it logs only warnings by default.
-func (f *flags) loggers() (program, ofNode *slog.Logger) {
+func (f *flags) loggers() (program, nodeLogger *slog.Logger) {
 	program = f.logger(slog.LevelDebug)
 	if f.single && f.logLevel == "" {
 		return program, f.logger(slog.LevelWarn)
@@ -288,7 +288,7 @@ func (f *flags) loggers() (program, ofNode *slog.Logger) {
 }
 
 // configureMemory returns the memory limit for data, and sets the garbage collector's limit from the container's.
-func (f *flags) memory() (uint64, error) {
+func (f *flags) configureMemory() (uint64, error) {
 	container, err := cgroupMemory(os.DirFS("/"))
 	if err != nil {
 		return 0, fmt.Errorf("read the cgroup memory limit (or set --memory-limit): %w", err)

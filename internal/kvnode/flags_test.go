@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlyAddressesThatClientsCanUseAreAnnounced(t *testing.T) {
+func TestCheckAnnouncedRejectsUnusableAddresses(t *testing.T) {
 	for _, good := range []string{"kv-0.example.com:6380", "127.0.0.1:1", "[::1]:65535"} {
 		require.NoError(t, checkAnnounced("announce-cluster", good), good)
 	}
@@ -17,7 +17,7 @@ func TestOnlyAddressesThatClientsCanUseAreAnnounced(t *testing.T) {
 	}
 }
 
-func TestTheOutsideAddressTakesThePortThatIsOpenUnlessItNamesOne(t *testing.T) {
+func TestOutsideAddressDefaultsToListenerPort(t *testing.T) {
 	for given, want := range map[string]string{
 		"kv-0.example.com": "kv-0.example.com:6381", "kv-0.example.com:443": "kv-0.example.com:443", "10.0.0.1": "10.0.0.1:6381",
 		"::1": "[::1]:6381", "[::1]": "[::1]:6381", "[::1]:443": "[::1]:443",
@@ -27,7 +27,7 @@ func TestTheOutsideAddressTakesThePortThatIsOpenUnlessItNamesOne(t *testing.T) {
 	}
 }
 
-func TestACertificateComesWithItsKey(t *testing.T) {
+func TestTLSFlagValidation(t *testing.T) {
 	for given, message := range map[string]string{
 		"":                                   "",
 		"--tls-cert-file=a --tls-key-file=b": "",
@@ -47,7 +47,7 @@ func TestACertificateComesWithItsKey(t *testing.T) {
 		f.register(s)
 		err := s.Parse(append([]string{"--dir=d"}, strings.Fields(given)...))
 		if err == nil {
-			err = f.check()
+			err = f.validate()
 		}
 		if message == "" {
 			require.NoError(t, err, given)
@@ -57,7 +57,7 @@ func TestACertificateComesWithItsKey(t *testing.T) {
 	}
 }
 
-func TestAWrongFlagSaysWhatItTakes(t *testing.T) {
+func TestInvalidFlagErrorsDescribeExpectedValue(t *testing.T) {
 	for given, message := range map[string]string{
 		"--memory-limit=2X":  `--memory-limit "2X": must be a size such as 512Mi or 2Gi, or a number of bytes`,
 		"--resp-port=x":      `--resp-port "x": must be an integer`,
@@ -76,7 +76,7 @@ func TestAWrongFlagSaysWhatItTakes(t *testing.T) {
 	require.EqualError(t, cmd.Execute(), `environment variable RINGKV_MEMORY_LIMIT: --memory-limit "all": must be a size such as 512Mi or 2Gi, or a number of bytes`)
 }
 
-func TestSizesAreWrittenAsPeopleDo(t *testing.T) {
+func TestSizeFlagAcceptsUnits(t *testing.T) {
 	for given, want := range map[string]int64{
 		"2147483648": 2 << 30, "2Gi": 2 << 30, "2GiB": 2 << 30, "512mi": 512 << 20, "1.5G": 1_500_000_000, "1 GB": 1e9, "0": 0, "-1": -1, "0x40000000": 1 << 30, "1_000_000": 1e6,
 	} {

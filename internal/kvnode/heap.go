@@ -20,9 +20,9 @@ import (
 // milliseconds with a large heap, so while any writes continue it is left to the runtime, which releases memory
 // gradually.
 const (
-	leastGarbage   = 16 << 20
-	garbageShare   = 8
-	garbageLook    = time.Second
+	minGarbage     = 16 << 20
+	garbageDivisor = 8
+	gcTuneInterval = time.Second
 	quietBytes     = 4 << 20 // allocated per interval by a node that only writes snapshots
 	quietWrites    = 50      // log writes per interval
 	liveHeapBytes  = "/gc/heap/live:bytes"
@@ -30,20 +30,20 @@ const (
 )
 
 // gcPercent returns the argument for debug.SetGCPercent, given the size of the live heap.
-func garbagePercent(live uint64) int {
-	garbage := max(leastGarbage, live/garbageShare)
-	return int(garbage * 100 / max(live, leastGarbage/4))
+func gcPercent(live uint64) int {
+	garbage := max(minGarbage, live/garbageDivisor)
+	return int(garbage * 100 / max(live, minGarbage/4))
 }
 
 // idleDetector detects the end of a load.
-type leftovers struct{ seen, released, writes uint64 }
+type idleDetector struct{ seen, released, writes uint64 }
 
 // shouldRelease reports whether much was allocated since it last returned true, and the node has been quiet since the
 // previous call. Its arguments are the cumulative bytes allocated and log writes.
-func (l *leftovers) due(allocated, writes uint64) bool {
+func (l *idleDetector) shouldRelease(allocated, writes uint64) bool {
 	quiet := allocated-l.seen < quietBytes && writes-l.writes < quietWrites
 	l.seen, l.writes = allocated, writes
-	if !quiet || allocated-l.released < leastGarbage {
+	if !quiet || allocated-l.released < minGarbage {
 		return false
 	}
 	l.released = allocated
@@ -52,22 +52,22 @@ func (l *leftovers) due(allocated, writes uint64) bool {
 
 // tuneGC adapts the garbage collector to the size of the live heap until ctx ends, and releases memory after a load. It
 // does nothing if GOGC is set.
-func boundGarbage(ctx context.Context, running *atomic.Pointer[node.Node]) {
+func tuneGC(ctx context.Context, running *atomic.Pointer[node.Node]) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	ticker := time.NewTicker(garbageLook)
+	ticker := time.NewTicker(gcTuneInterval)
 	defer ticker.Stop()
 	sample := []metrics.Sample{{Name: liveHeapBytes}, {Name: allocatedBytes}}
-	var load leftovers
+	var load idleDetector
 	for set := 0; ; {
 		metrics.Read(sample)
-		if n := running.Load(); n != nil && load.due(sample[1].Value.Uint64(), n.Log().Stats().Writes) {
-			n.Log().Rest()
+		if n := running.Load(); n != nil && load.shouldRelease(sample[1].Value.Uint64(), n.Log().Stats().Writes) {
+			n.Log().EvictCache()
 			debug.FreeOSMemory()
 		}
 		// SetGCPercent briefly stops the world, so skip small changes.
-		if want := garbagePercent(sample[0].Value.Uint64()); 10*max(want-set, set-want) > set {
+		if want := gcPercent(sample[0].Value.Uint64()); 10*max(want-set, set-want) > set {
 			debug.SetGCPercent(want)
 			set = want
 		}

@@ -44,7 +44,7 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 			return nil, err
 		}
 	}
-	var problems []error
+	var errs []error
 	for _, x := range []struct {
 		to     *net.Listener
 		port   int
@@ -62,7 +62,7 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 			bind = f.plainBind
 		}
 		listener, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(x.port)))
-		if errors.Is(err, syscall.EADDRINUSE) && x.to == &l.https && !f.httpsGiven() {
+		if errors.Is(err, syscall.EADDRINUSE) && x.to == &l.https && !f.httpsPortSet() {
 			// Earlier versions did not use this port, so a conflict must not stop an upgraded node from starting.
 			logger.Warn("HTTPS is disabled because its port is in use: choose another with --https-port", "port", x.port)
 			continue
@@ -71,14 +71,14 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 			err = fmt.Errorf("port %d is in use: choose another with --%s-port", x.port, x.name)
 		}
 		if err != nil {
-			problems = append(problems, err)
+			errs = append(errs, err)
 			continue
 		}
 		*x.to = listener
 	}
-	if len(problems) > 0 {
+	if len(errs) > 0 {
 		l.close()
-		return nil, errors.Join(problems...)
+		return nil, errors.Join(errs...)
 	}
 	return l, nil
 }

@@ -77,7 +77,7 @@ instead of dashes: RINGKV_RESP_PORT=7777.`,
 			if err := fromEnvironment(cmd.Flags()); err != nil {
 				return usageError{err}
 			}
-			if err := f.check(); err != nil {
+			if err := f.validate(); err != nil {
 				return usageError{err}
 			}
 			_ = relaxTimers(syscall.Exec) // best effort; it only saves CPU time
@@ -95,7 +95,7 @@ instead of dashes: RINGKV_RESP_PORT=7777.`,
 // run serves until ctx ends, then stops gracefully. Leadership is transferred first, so that clients see only a leader
 // change.
 func run(ctx context.Context, f *flags) error {
-	logger, ofNode := f.loggers()
+	logger, nodeLogger := f.loggers()
 	secure, err := f.peers.open(logger)
 	if err != nil {
 		return err
@@ -105,12 +105,12 @@ func run(ctx context.Context, f *flags) error {
 		return err
 	}
 	defer listeners.close()
-	limit, err := f.memory()
+	limit, err := f.configureMemory()
 	if err != nil {
 		return err
 	}
 	var running atomic.Pointer[node.Node]
-	go boundGarbage(ctx, &running)
+	go tuneGC(ctx, &running)
 	isReclaiming := func() bool {
 		n := running.Load()
 		return n != nil && n.IsReclaiming()
@@ -125,26 +125,26 @@ func run(ctx context.Context, f *flags) error {
 	}
 
 	listeners.pause()
-	watch := &watchPort{}
-	metrics := f.server(watch)
+	health := &monitoringPort{}
+	metrics := f.server(health)
 	go func() { serve("metrics", metrics.Serve(listeners.metrics)) }()
 	options := node.Options{
-		FS: vfs.OS{IsWanted: func() bool { return isOnlyProcessorWanted(running.Load()) }}, Dir: f.dir, Name: f.name, Zone: f.zone,
+		FS: vfs.OS{IsCPUBusy: func() bool { return needsSingleCPUForPeers(running.Load()) }}, Dir: f.dir, Name: f.name, Zone: f.zone,
 		PeerAddress: f.advertised(listeners.peer), RESPAddress: f.advertised(listeners.resp),
 		ClusterAddress: f.announced(listeners.cluster), HTTPAddress: f.advertised(listeners.http),
 		ClusterTLSAddress: f.advertised(listeners.clusterTLS), OutsideAddress: f.announcedOutside(listeners.outside),
 		MetricsAddress: f.advertised(listeners.metrics),
-		MemoryLimit:    limit, HistoryBytes: f.watchHistory, CallTimeout: f.commandTimeout, Logger: ofNode, Version: version.OfProgram(),
+		MemoryLimit:    limit, HistoryBytes: f.watchHistory, CallTimeout: f.commandTimeout, Logger: nodeLogger, Version: version.OfProgram(),
 		Fatal: func(err error) {
 			// The log can no longer be trusted and nothing more may be acknowledged, so exit immediately.
 			logger.Error("write-ahead log failed, exiting", "error", err)
 			os.Exit(1)
 		},
 		RequirePeerTLS: f.peers.require, RequireLogin: f.requireLogin,
-		OpenBackups: placesWith(f.backupCredentials), OpenRestore: placesWith(f.restoreCredentials),
+		OpenBackups: locationOpener(f.backupCredentials), OpenRestore: locationOpener(f.restoreCredentials),
 	}
-	secure.tell(&options)
-	n, err := openNode(ctx, options, f.patience(), logger)
+	secure.configure(&options)
+	n, err := openNode(ctx, options, f.volumeLockTimeout(), logger)
 	if errors.Is(err, errStoppedEarly) {
 		logger.Info(err.Error())
 		return nil
@@ -152,7 +152,7 @@ func run(ctx context.Context, f *flags) error {
 	if err != nil {
 		return err
 	}
-	if err = f.settle(ctx, n, logger); err == nil {
+	if err = f.initCluster(ctx, n, logger); err == nil {
 		err = listeners.resume()
 	}
 	if ctx.Err() != nil {
@@ -167,58 +167,60 @@ func run(ctx context.Context, f *flags) error {
 		"peer", listeners.peer.Addr(), "memoryLimit", limit)
 	f.warnIfOpen(n, listeners, logger)
 	if f.logFormat == "text" {
-		f.greet(os.Stdout, n, listeners)
+		f.printBanner(os.Stdout, n, listeners)
 	}
 
 	mux := http.NewServeMux()
 	mux.Handle("/peer/", n.Transport().Handler())
 	mux.Handle("/admin/", rpc.NewHandler(n))
-	keeper := newKeeper(n, &options, logger)
-	serveBackups(mux, n, keeper)
+	backups := newBackupManager(n, &options, logger)
+	serveBackups(mux, n, backups)
 	peerPort, peers, err := secure.serve(n, listeners.peer, mux, logger)
 	if err != nil {
 		return errors.Join(err, n.Close())
 	}
 	audit := access.NewAudit(logger)
-	audit.Logins = f.auditLogins
+	audit.LogLogins = f.auditLogins
 	redis := resp.New(resp.Options{
-		Backend: backend{n}, Cluster: n, Messages: n, Access: n, Audit: audit, Logger: logger, Version: version.OfProgram(),
+		Backend: backend{n}, Cluster: n, PubSub: n, Access: n, Audit: audit, Logger: logger, Version: version.OfProgram(),
 		MaxConnections: f.maxConnections, MaxBulkBytes: f.maxValueBytes, IdleTimeout: f.idleTimeout, EnableDebug: f.enableDebug,
-		WriteFile: redisFile(keeper), Budget: n.Budget(), Room: n.Room,
+		WriteRDB: rdbWriter(backups), Budget: n.Budget(), DataHeadroom: n.Room,
 	})
-	api := rpc.NewAPIServer(&withPast{Node: n, BackupAdmin: keeper, open: options.OpenBackups, dir: f.dir}, audit)
+	api := rpc.NewAPIServer(&historyNode{Node: n, BackupAdmin: backups, open: options.OpenBackups, dir: f.dir}, audit)
 	calls := rpc.NewMetrics()
 	traced, endTraces := f.traced(api.Handler, logger)
 	measured := calls.Measure(traced)
-	console := f.newConsole(n, &options, redis, calls, keeper, listeners.resp.Addr().(*net.TCPAddr).Port, audit, measured, mux)
+	console := f.newConsole(n, &options, redis, calls, backups, listeners.resp.Addr().(*net.TCPAddr).Port, audit, measured, mux)
 	api.Handler = rpc.GuardBrowsers(console.Handler(measured), f.advertiseHost)
 	go console.Run(ctx)
 	peer := f.server(peers)
-	watch.serve(f.watched(n, audit, metricsHandler(n, redis, calls, keeper, listeners.certificate, secure)))
-	stopKeeping := keepBackups(ctx, keeper)
+	health.serve(f.monitoringHandler(n, audit, metricsHandler(n, redis, calls, backups, listeners.certificate, secure)))
+	stopBackups := startBackupManager(ctx, backups)
 	go func() { serve("peers", peer.Serve(peerPort)) }()
 	go func() { serve("HTTP clients", api.Serve(listeners.http)) }()
 	if l := listeners.https; l != nil {
 		go func() { serve("HTTP clients with TLS", api.Serve(l)) }()
 	}
 	go func() { serve("redis clients", redis.Serve(listeners.resp)) }()
-	go func() { serve("redis cluster clients", redis.ServeCluster(listeners.cluster, command.Inside)) }()
+	go func() {
+		serve("redis cluster clients", redis.ServeCluster(listeners.cluster, command.ListenerInternal))
+	}()
 	if l := listeners.outside; l != nil {
-		go func() { serve("external redis cluster clients", redis.ServeCluster(l, command.Outside)) }()
+		go func() { serve("external redis cluster clients", redis.ServeCluster(l, command.ListenerExternal)) }()
 	}
 	if l := listeners.respTLS; l != nil {
 		go func() { serve("redis clients with TLS", redis.Serve(l)) }()
 	}
 	if l := listeners.clusterTLS; l != nil {
-		go func() { serve("redis cluster clients with TLS", redis.ServeCluster(l, command.InsideTLS)) }()
+		go func() { serve("redis cluster clients with TLS", redis.ServeCluster(l, command.ListenerInternalTLS)) }()
 	}
 
 	select {
 	case err = <-fatal:
 	case <-ctx.Done():
-		stopGracefully(n, redis, api, logger, f.drainTimeout, f.farewell())
+		stopGracefully(n, redis, api, logger, f.drainTimeout, f.acceptGracePeriod())
 	}
-	stopKeeping()
+	stopBackups()
 	closeCtx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	return errors.Join(err, n.Close(), shutdown(closeCtx, api), endTraces(closeCtx), shutdown(closeCtx, metrics), shutdown(closeCtx, peer))
@@ -239,6 +241,6 @@ func shutdown(ctx context.Context, s *http.Server) error {
 // needsSingleCPUForPeers reports whether blocking on the disk would stall other nodes, because this node's only CPU
 // could not read their messages meanwhile. A node without peers loses nothing by blocking, as its clients wait for the
 // disk anyway.
-func isOnlyProcessorWanted(n *node.Node) bool {
+func needsSingleCPUForPeers(n *node.Node) bool {
 	return n != nil && n.HasPeers() && runtime.GOMAXPROCS(0) == 1
 }

@@ -17,7 +17,7 @@ import (
 )
 
 // metricsHandler serves the process's Prometheus metrics.
-func metricsHandler(n *node.Node, redis *resp.Server, api *rpc.Metrics, keeper *backup.Keeper, clients *certificate.Source, peers *peerTLS) http.Handler {
+func metricsHandler(n *node.Node, redis *resp.Server, api *rpc.Metrics, backups *backup.Manager, clients *certificate.Source, peers *peerTLS) http.Handler {
 	r := prometheus.NewRegistry()
 	r.MustRegister(
 		collectors.NewGoCollector(),
@@ -25,29 +25,29 @@ func metricsHandler(n *node.Node, redis *resp.Server, api *rpc.Metrics, keeper *
 		n.Collector(),
 		redis.Collector(),
 		api,
-		keeper.Collector(),
+		backups.Collector(),
 	)
 	if clients != nil {
-		r.MustRegister(expiry("clients", clients.Expires))
+		r.MustRegister(certificateExpiry("clients", clients.Expires))
 	}
 	if peers != nil {
-		r.MustRegister(expiry("peers", func() time.Time { return peers.source.Identity().Expires() }))
+		r.MustRegister(certificateExpiry("peers", func() time.Time { return peers.source.Identity().Expires() }))
 	}
 	return promhttp.HandlerFor(r, promhttp.HandlerOpts{})
 }
 
 // certificateExpiry returns a gauge of the time until a certificate expires.
-func expiry(use string, ends func() time.Time) prometheus.Collector {
+func certificateExpiry(use string, expires func() time.Time) prometheus.Collector {
 	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "ringkv_certificate_expiry_seconds", Help: "Seconds until the certificate expires, by use. Negative if it has expired.",
 		ConstLabels: prometheus.Labels{"use": use},
-	}, func() float64 { return time.Until(ends()).Seconds() })
+	}, func() float64 { return time.Until(expires()).Seconds() })
 }
 
 // monitoringHandler serves health checks without authentication, and metrics and profiles as the flags configure.
-func (f *flags) watched(n *node.Node, audit *access.Audit, metrics http.Handler) http.Handler {
+func (f *flags) monitoringHandler(n *node.Node, audit *access.Audit, metrics http.Handler) http.Handler {
 	if f.metricsLogin {
-		metrics = rpc.NeedRight(metrics, n, audit, "INFO")
+		metrics = rpc.RequirePermission(metrics, n, audit, "INFO")
 	}
 	health := rpc.NewHealthHandler(n, metrics)
 	if !f.pprof {
@@ -55,6 +55,6 @@ func (f *flags) watched(n *node.Node, audit *access.Audit, metrics http.Handler)
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/", health)
-	mux.Handle("/debug/pprof/", rpc.NeedRight(profileHandler(), n, audit, "DEBUG"))
+	mux.Handle("/debug/pprof/", rpc.RequirePermission(profileHandler(), n, audit, "DEBUG"))
 	return mux
 }

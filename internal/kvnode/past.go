@@ -21,22 +21,22 @@ import (
 
 // historyNode adds historical reads to a node, using the cluster's backups. It keeps one historical partition in memory
 // at a time, for historyCacheTTL after its last use.
-type withPast struct {
+type historyNode struct {
 	*node.Node
 	cluster.BackupAdmin
-	open func(cluster.BackupPlace) (bucket.Bucket, error)
+	open func(cluster.BackupDestination) (bucket.Bucket, error)
 	dir  string // scratch space for the archived log
 
-	mu   sync.Mutex
-	last *past // nil if there was no recent read; guarded by mu
+	mu     sync.Mutex
+	cached *historicalState // nil if there was no recent read; guarded by mu
 }
 
 // historyCacheTTL is how long a historical state stays cached.
-const pastKept = time.Minute
+const historyCacheTTL = time.Minute
 
 // historicalState is the cluster's state at a point in time. It is guarded by historyNode.mu.
-type past struct {
-	*backup.Past
+type historicalState struct {
+	*backup.PointInTime
 	at        cluster.Millis
 	partition uint32       // the partition loaded into store
 	store     *store.Store // nil until a partition is loaded
@@ -44,50 +44,50 @@ type past struct {
 }
 
 // historyView refers to a historicalState, which is reopened if it has been evicted.
-type pastAt struct {
-	node     *withPast
+type historyView struct {
+	node     *historyNode
 	at       cluster.Millis
-	division *ring.Division
+	division *ring.SlotMap
 	layout   ring.Layout
 }
 
-// At implements rpc.PastKeeper.
-func (w *withPast) At(ctx context.Context, at cluster.Millis) (rpc.Past, error) {
+// At implements rpc.HistoryBackend.
+func (w *historyNode) At(ctx context.Context, at cluster.Millis) (rpc.HistoricalView, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	p, err := w.pastAt(ctx, at)
+	p, err := w.openState(ctx, at)
 	if err != nil {
 		return nil, err
 	}
-	return pastAt{w, at, p.Manifest.Division(), p.Manifest.Databases}, nil
+	return historyView{w, at, p.Manifest.Division(), p.Manifest.Databases}, nil
 }
 
 // Division implements rpc.Past.
-func (p pastAt) Division() *ring.Division { return p.division }
+func (p historyView) Division() *ring.SlotMap { return p.division }
 
 // Layout implements rpc.Past.
-func (p pastAt) Layout() ring.Layout { return p.layout }
+func (p historyView) Layout() ring.Layout { return p.layout }
 
-// Look implements rpc.Past.
-func (p pastAt) Look(ctx context.Context, partition uint32, look func(*store.Store)) error {
+// WithStore implements rpc.Past.
+func (p historyView) WithStore(ctx context.Context, partition uint32, fn func(*store.Store)) error {
 	p.node.mu.Lock()
 	defer p.node.mu.Unlock()
-	then, err := p.node.pastAt(ctx, p.at)
-	if err == nil && (then.store == nil || then.partition != partition) {
-		err = p.node.load(ctx, then, partition)
+	state, err := p.node.openState(ctx, p.at)
+	if err == nil && (state.store == nil || state.partition != partition) {
+		err = p.node.load(ctx, state, partition)
 	}
 	if err != nil {
 		return err
 	}
-	look(then.store)
+	fn(state.store)
 	return nil
 }
 
 // openState returns the state at a point in time, from the cache if possible. The caller holds mu.
-func (w *withPast) pastAt(ctx context.Context, at cluster.Millis) (*past, error) {
-	if w.last != nil && w.last.at == at {
-		w.last.expire.Reset(pastKept)
-		return w.last, nil
+func (w *historyNode) openState(ctx context.Context, at cluster.Millis) (*historicalState, error) {
+	if w.cached != nil && w.cached.at == at {
+		w.cached.expire.Reset(historyCacheTTL)
+		return w.cached, nil
 	}
 	p, ok := w.Placement()
 	if !ok || p.Map.Settings.Backups.Place.URL == "" {
@@ -107,30 +107,30 @@ func (w *withPast) pastAt(ctx context.Context, at cluster.Millis) (*past, error)
 	if err != nil {
 		return nil, backup.ProblemOf(err)
 	}
-	w.forget()
-	next := &past{Past: opened, at: at}
-	next.expire = time.AfterFunc(pastKept, func() {
+	w.dropCached()
+	next := &historicalState{PointInTime: opened, at: at}
+	next.expire = time.AfterFunc(historyCacheTTL, func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if w.last == next {
-			w.forget()
+		if w.cached == next {
+			w.dropCached()
 		}
 	})
-	w.last = next
+	w.cached = next
 	return next, nil
 }
 
 // dropCached releases the cached state. The caller holds mu.
-func (w *withPast) forget() {
-	if w.last != nil {
-		w.last.expire.Stop()
-		_ = w.last.Close() // read-only
-		w.last = nil
+func (w *historyNode) dropCached() {
+	if w.cached != nil {
+		w.cached.expire.Stop()
+		_ = w.cached.Close() // read-only
+		w.cached = nil
 	}
 }
 
 // load reads a partition. The caller holds mu.
-func (w *withPast) load(ctx context.Context, p *past, partition uint32) error {
+func (w *historyNode) load(ctx context.Context, p *historicalState, partition uint32) error {
 	if p.store != nil { // several partitions are needed, so fetch the log once for all
 		p.store = nil
 		all := make([]int, p.Partitions())
@@ -141,7 +141,7 @@ func (w *withPast) load(ctx context.Context, p *past, partition uint32) error {
 			return backup.ProblemOf(err)
 		}
 	}
-	if err := w.room(ctx, p.Manifest.Partitions[partition].Bytes); err != nil {
+	if err := w.checkMemory(ctx, p.Manifest.Partitions[partition].Bytes); err != nil {
 		return err
 	}
 	s, err := p.Store(ctx, int(partition))
@@ -154,7 +154,7 @@ func (w *withPast) load(ctx context.Context, p *past, partition uint32) error {
 }
 
 // checkMemory returns an error if loading data bytes would exceed the node's memory limit.
-func (w *withPast) room(ctx context.Context, data uint64) error {
+func (w *historyNode) checkMemory(ctx context.Context, data uint64) error {
 	s, err := w.Status(ctx)
 	if err != nil || s.MemoryLimit == 0 {
 		return err

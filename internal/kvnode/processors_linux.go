@@ -17,21 +17,21 @@ import (
 // that need those CPUs. A busy node therefore uses only as many CPUs as it saturates. A nearly idle node uses all of
 // them, which minimizes latency.
 const (
-	processorsLook = 250 * time.Millisecond
-	littleToDo     = 0.25 // fraction of one CPU
-	quietLooks     = 8    // consecutive low samples after which a load has ended rather than paused
+	cpuSampleInterval = 250 * time.Millisecond
+	lowCPUUsage       = 0.25 // fraction of one CPU
+	quietSamples      = 8    // consecutive low samples after which a load has ended rather than paused
 )
 
 // targetProcs returns the desired GOMAXPROCS, given its current and maximum values. used and idle are the CPUs that the
 // process used and that were idle on the machine since the last sample.
-func processors(now, most int, used, idle float64) int {
+func targetProcs(current, maxProcs int, used, idle float64) int {
 	switch {
-	case used < littleToDo:
-		return most
-	case used > float64(now)-0.05: // saturated: add the idle CPUs
-		return min(now+int(math.Round(idle)), most)
+	case used < lowCPUUsage:
+		return maxProcs
+	case used > float64(current)-0.05: // saturated: add the idle CPUs
+		return min(current+int(math.Round(idle)), maxProcs)
 	default: // using one CPU fewer also reduces the CPU time needed
-		return max(min(int(math.Ceil(used-0.2)), now), 1)
+		return max(min(int(math.Ceil(used-0.2)), current), 1)
 	}
 }
 
@@ -42,38 +42,38 @@ func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func()
 	if os.Getenv("GOMAXPROCS") != "" {
 		return
 	}
-	ticker := time.NewTicker(processorsLook)
+	ticker := time.NewTicker(cpuSampleInterval)
 	defer ticker.Stop()
-	var last ownTime
-	var machine machineTime
+	var last processCPU
+	var machine machineCPU
 	quiet := 0
-	for most := runtime.GOMAXPROCS(0); ; {
-		t, err := readOwnTime()
+	for maxProcs := runtime.GOMAXPROCS(0); ; {
+		t, err := readProcessCPU()
 		now := runtime.GOMAXPROCS(0)
-		most = max(most, now) // the container's limit was raised
+		maxProcs = max(maxProcs, now) // the container's limit was raised
 		used, idle := (t.used-last.used)/t.at.Sub(last.at).Seconds(), 0.0
 		if makesGarbage() {
-			used, quiet = 0, quietLooks
+			used, quiet = 0, quietSamples
 		}
-		if quiet++; used >= littleToDo {
+		if quiet++; used >= lowCPUUsage {
 			quiet = 0
 			if err == nil {
 				idle, err = machine.idle()
 			}
 		} else {
-			machine = machineTime{} // sampling it would add a fourteenth to an idle node's CPU use
+			machine = machineCPU{} // sampling it would add a fourteenth to an idle node's CPU use
 		}
 		if err != nil {
 			logger.Warn("cannot read the machine's CPU usage, using all available CPUs", "error", err)
 			runtime.SetDefaultGOMAXPROCS()
 			return
 		}
-		if !last.at.IsZero() && (quiet == 0 || quiet >= quietLooks) {
-			switch want := processors(now, most, used, idle); want {
+		if !last.at.IsZero() && (quiet == 0 || quiet >= quietSamples) {
+			switch want := targetProcs(now, maxProcs, used, idle); want {
 			case now:
-			case most:
+			case maxProcs:
 				runtime.SetDefaultGOMAXPROCS() // follows the container's limit
-				most = runtime.GOMAXPROCS(0)
+				maxProcs = runtime.GOMAXPROCS(0)
 			default:
 				runtime.GOMAXPROCS(want)
 			}
@@ -88,25 +88,25 @@ func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func()
 }
 
 // processCPU is the process's cumulative CPU time, in seconds, at a point in time.
-type ownTime struct {
+type processCPU struct {
 	at   time.Time
 	used float64
 }
 
-func readOwnTime() (ownTime, error) {
+func readProcessCPU() (processCPU, error) {
 	var own unix.Rusage
 	err := unix.Getrusage(unix.RUSAGE_SELF, &own)
-	return ownTime{at: time.Now(), used: time.Duration(own.Utime.Nano() + own.Stime.Nano()).Seconds()}, err
+	return processCPU{at: time.Now(), used: time.Duration(own.Utime.Nano() + own.Stime.Nano()).Seconds()}, err
 }
 
 // machineCPU is the cumulative idle time of all CPUs, in seconds, at a point in time. The zero value has no sample yet.
-type machineTime struct {
-	at     time.Time
-	nobody float64
+type machineCPU struct {
+	at          time.Time
+	idleSeconds float64
 }
 
 // idle returns the average number of idle CPUs since the previous call, or 0 on the first call.
-func (m *machineTime) idle() (float64, error) {
+func (m *machineCPU) idle() (float64, error) {
 	fs, err := procfs.NewDefaultFS()
 	if err != nil {
 		return 0, err
@@ -116,9 +116,9 @@ func (m *machineTime) idle() (float64, error) {
 		return 0, err
 	}
 	last := *m
-	*m = machineTime{at: time.Now(), nobody: machine.CPUTotal.Idle + machine.CPUTotal.Iowait}
+	*m = machineCPU{at: time.Now(), idleSeconds: machine.CPUTotal.Idle + machine.CPUTotal.Iowait}
 	if last.at.IsZero() {
 		return 0, nil
 	}
-	return (m.nobody - last.nobody) / m.at.Sub(last.at).Seconds(), nil
+	return (m.idleSeconds - last.idleSeconds) / m.at.Sub(last.at).Seconds(), nil
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestANodeUsesAsManyProcessorsAsItFills(t *testing.T) {
+func TestTargetProcs(t *testing.T) {
 	for name, c := range map[string]struct {
 		now, most  int
 		used, idle float64
@@ -26,21 +26,21 @@ func TestANodeUsesAsManyProcessorsAsItFills(t *testing.T) {
 		"a large machine, less to do":      {now: 16, most: 16, used: 5.1, idle: 10, want: 5},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, c.want, processors(c.now, c.most, c.used, c.idle))
+			require.Equal(t, c.want, targetProcs(c.now, c.most, c.used, c.idle))
 		})
 	}
 }
 
-func TestProcessorTimeIsCounted(t *testing.T) {
-	var machine machineTime
+func TestCPUTimeIsMeasured(t *testing.T) {
+	var machine machineCPU
 	idle, err := machine.idle()
 	require.NoError(t, err)
 	require.Zero(t, idle, "since when?")
-	first, err := readOwnTime()
+	first, err := readProcessCPU()
 	require.NoError(t, err)
-	var last ownTime
+	var last processCPU
 	for last.used < first.used+0.05 { // this loop consumes the CPU time
-		last, err = readOwnTime()
+		last, err = readProcessCPU()
 		require.NoError(t, err)
 		require.Less(t, last.at.Sub(first.at), time.Minute)
 	}
@@ -50,5 +50,5 @@ func TestProcessorTimeIsCounted(t *testing.T) {
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, idle, 0.0)
 	require.LessOrEqual(t, idle, all*1.1+0.05/seconds)
-	require.Positive(t, machine.nobody)
+	require.Positive(t, machine.idleSeconds)
 }

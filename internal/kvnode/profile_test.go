@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestProfilesAreAsGoToolsReadThem(t *testing.T) {
+func TestProfilesAreServedInPprofFormat(t *testing.T) {
 	h := profileHandler()
 	get := func(path string) *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()

@@ -16,17 +16,17 @@ import (
 
 // rdbWriter returns a function that writes a consistent snapshot of the cluster's keys and function libraries as an RDB
 // file.
-func redisFile(k *backup.Keeper) func(ctx context.Context, w io.Writer) error {
+func rdbWriter(k *backup.Manager) func(ctx context.Context, w io.Writer) error {
 	return func(ctx context.Context, w io.Writer) error {
-		cut, err := k.Cut(ctx)
+		snapshot, err := k.Snapshot(ctx)
 		if err != nil {
 			return err
 		}
-		defer cut.Close()
+		defer snapshot.Close()
 		file := rdb.NewWriter(w, "redis-ver", resp.RedisVersion, "redis-bits", "64",
-			"ctime", strconv.FormatInt(int64(cut.Taken)/1000, 10), "ringkv-ver", version.OfProgram())
-		for n := range cut.Partitions {
-			if err := addPartition(ctx, cut, n, file); err != nil {
+			"ctime", strconv.FormatInt(int64(snapshot.Taken)/1000, 10), "ringkv-ver", version.OfProgram())
+		for n := range snapshot.Partitions {
+			if err := addPartition(ctx, snapshot, n, file); err != nil {
 				return fmt.Errorf("partition %d: %w", n, err)
 			}
 		}
@@ -34,18 +34,18 @@ func redisFile(k *backup.Keeper) func(ctx context.Context, w io.Writer) error {
 	}
 }
 
-func addPartition(ctx context.Context, cut *backup.Cut, n int, file *rdb.Writer) error {
-	state, err := cut.Open(ctx, n)
+func addPartition(ctx context.Context, snapshot *backup.SnapshotSet, n int, file *rdb.Writer) error {
+	state, err := snapshot.Open(ctx, n)
 	if err != nil {
 		return err
 	}
 	defer state.Close()
-	beside, err := store.ReadRecords(state, file.Add)
+	metadata, err := store.ReadRecords(state, file.Add)
 	if err != nil || n > 0 { // libraries are changed in partition 0 and copied to the others
 		return err
 	}
 	documents := store.New(0)
-	beside.Share(documents)
+	metadata.CopySharedTo(documents)
 	for _, code := range scripts.LibraryCodes(documents) {
 		if err := file.AddLibrary(code); err != nil {
 			return err

@@ -34,7 +34,7 @@ func (f *peerFlags) register(s *pflag.FlagSet) {
 	s.BoolVar(&f.require, "require-peer-tls", false, "require a certificate from all nodes and coordinators (default: required once the coordinator has confirmed that all have one)")
 }
 
-func (f *peerFlags) check() error {
+func (f *peerFlags) validate() error {
 	if *f == (peerFlags{}) {
 		return nil
 	}
@@ -74,7 +74,7 @@ func (f *peerFlags) open(logger *slog.Logger) (*peerTLS, error) {
 }
 
 // configure sets the node's peer TLS options.
-func (p *peerTLS) tell(o *node.Options) {
+func (p *peerTLS) configure(o *node.Options) {
 	if p == nil {
 		return
 	}

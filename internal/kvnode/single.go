@@ -25,23 +25,23 @@ const (
 	singleName = "n1" // default name of a node that bootstraps a cluster
 
 	// bootstrapTimeout bounds the creation of a cluster, allowing for a slow disk.
-	foundTimeout = time.Minute
+	bootstrapTimeout = time.Minute
 )
 
 // singleNodeCluster manages the coordinator record of a cluster that a node bootstrapped itself. The record is in the
 // node's coordinator subdirectory, where kvctl coordinate --dir can take it over to add nodes.
-type single struct {
+type singleNodeCluster struct {
 	dir   string
 	store coordinator.Store
 }
 
-func singleIn(dir string) single {
+func newSingleNodeCluster(dir string) singleNodeCluster {
 	dir = filepath.Join(dir, "coordinator")
-	return single{dir, coordinator.NewFileStore(filepath.Join(dir, "coordinator.json"))}
+	return singleNodeCluster{dir, coordinator.NewFileStore(filepath.Join(dir, "coordinator.json"))}
 }
 
 // founder returns the member that bootstrapped the cluster, or nil if the record is missing or unreadable.
-func (s single) founder() *cluster.Member {
+func (s singleNodeCluster) founder() *cluster.Member {
 	record, err := s.store.Load(context.Background())
 	if err != nil || record.Map == nil || len(record.Map.Initial) == 0 || len(record.Map.Initial[0]) == 0 {
 		return nil
@@ -50,11 +50,11 @@ func (s single) founder() *cluster.Member {
 }
 
 // bootstrap creates a single-node cluster from a new node.
-func (s single) found(ctx context.Context, n *node.Node, name string, databases ring.Layout) error {
+func (s singleNodeCluster) bootstrap(ctx context.Context, n *node.Node, name string, databases ring.Layout) error {
 	if err := os.MkdirAll(s.dir, 0o755); err != nil {
 		return fmt.Errorf("create the directory for the cluster record: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, foundTimeout)
+	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
 	if err := s.coordinate(ctx, n, name, databases); err != nil {
 		return fmt.Errorf("create a single-node cluster: %w", err)
@@ -64,12 +64,12 @@ func (s single) found(ctx context.Context, n *node.Node, name string, databases 
 
 // update records the node's current addresses if the cluster still has only this node. In a larger cluster the
 // coordinator does that.
-func (s single) update(ctx context.Context, n *node.Node, name string, logger *slog.Logger) {
+func (s singleNodeCluster) update(ctx context.Context, n *node.Node, name string, logger *slog.Logger) {
 	record, err := s.store.Load(ctx)
 	if err == nil && (record.Map == nil || len(record.Map.Members) != 1 || record.Map.Members[0].ID != n.ID()) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, foundTimeout)
+	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
 	if err == nil {
 		err = s.coordinate(ctx, n, name, record.Map.Databases)
@@ -81,19 +81,19 @@ func (s single) update(ctx context.Context, n *node.Node, name string, logger *s
 
 // initCluster bootstraps a cluster if the node is new and standalone. Any other new node waits for a coordinator. A
 // node that has belonged to a cluster never bootstraps another.
-func (f *flags) settle(ctx context.Context, n *node.Node, logger *slog.Logger) error {
+func (f *flags) initCluster(ctx context.Context, n *node.Node, logger *slog.Logger) error {
 	if f.awaitRestore {
 		n.AwaitRestore()
 	}
-	own := singleIn(f.dir)
-	switch t, taken := n.Placement(); {
-	case taken:
+	own := newSingleNodeCluster(f.dir)
+	switch t, joined := n.Placement(); {
+	case joined:
 		if f.databases != ring.Spread && f.databases != t.Map.Databases {
 			logger.Warn("--databases is ignored: it applies only to a new cluster", "databases", t.Map.Databases)
 		}
 		go own.update(ctx, n, f.name, logger)
 	case f.single:
-		return own.found(ctx, n, f.name, f.databases)
+		return own.bootstrap(ctx, n, f.name, f.databases)
 	case f.databases != ring.Spread:
 		return errors.New("--databases applies only to a single-node cluster: add --single-node, or pass it to kvctl coordinate")
 	default:
@@ -103,21 +103,21 @@ func (f *flags) settle(ctx context.Context, n *node.Node, logger *slog.Logger) e
 }
 
 // printBanner prints a standalone node's data directory, an example command, how to add nodes, and the console's URL.
-func (f *flags) greet(w io.Writer, n *node.Node, l *listeners) {
-	own := singleIn(f.dir)
-	if t, taken := n.Placement(); !taken || len(t.Map.Members) != 1 || own.founder() == nil {
+func (f *flags) printBanner(w io.Writer, n *node.Node, l *listeners) {
+	own := newSingleNodeCluster(f.dir)
+	if t, joined := n.Placement(); !joined || len(t.Map.Members) != 1 || own.founder() == nil {
 		return
 	}
 	port := func(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 	fmt.Fprintf(w, "Data:      %s\n", absolute(f.dir))
 	fmt.Fprintf(w, "Try it:    redis-cli -p %d set apple 1\n", port(l.resp))
 	fmt.Fprintf(w, "Add nodes: kvctl coordinate --dir %[1]s --seeds %s=%s, then kvctl --dir %[1]s addnode\n",
-		absolute(own.dir), f.name, net.JoinHostPort(f.nearHost(), strconv.Itoa(port(l.peer))))
+		absolute(own.dir), f.name, net.JoinHostPort(f.localHost(), strconv.Itoa(port(l.peer))))
 	fmt.Fprintf(w, "Console:   http://localhost:%d\n", port(l.http))
 }
 
 // localHost returns the host at which this machine reaches the node.
-func (f *flags) nearHost() string {
+func (f *flags) localHost() string {
 	if ip, err := netip.ParseAddr(f.bind); err == nil && !ip.IsUnspecified() {
 		return f.bind
 	}
@@ -135,7 +135,7 @@ func absolute(dir string) string {
 var errCoordinated = errors.New("another process is coordinating the cluster")
 
 // coordinate runs an in-process coordinator until the cluster has converged.
-func (s single) coordinate(ctx context.Context, n *node.Node, name string, databases ring.Layout) error {
+func (s singleNodeCluster) coordinate(ctx context.Context, n *node.Node, name string, databases ring.Layout) error {
 	lock, err := vfs.OS{}.Lock(filepath.Join(s.dir, "lock"))
 	if err != nil {
 		return fmt.Errorf("%w: %w", errCoordinated, err)
@@ -146,15 +146,15 @@ func (s single) coordinate(ctx context.Context, n *node.Node, name string, datab
 		return err
 	}
 	spec := coordinator.Spec{
-		Seats:             []coordinator.Seat{{Name: name, Wanted: true}},
+		MemberSlots:       []coordinator.MemberSlot{{Name: name, Wanted: true}},
 		ReplicationFactor: 1, Partitions: coordinator.EvenPartitions(1, 1), Databases: databases, VirtualNodes: coordinator.DefaultVirtualNodes, Settings: cluster.DefaultSettings(),
 	}
 	if m := record.Map; m != nil {
 		spec.Partitions, spec.VirtualNodes, spec.Settings = m.Partitions, m.VirtualNodes, m.Settings
 	}
 	c := coordinator.New(coordinator.Config{
-		Store: s.store, Dial: func(coordinator.Seat) cluster.Admin { return n },
-		HeartbeatInterval: 20 * time.Millisecond, Pace: 20 * time.Millisecond,
+		Store: s.store, Dial: func(coordinator.MemberSlot) cluster.Admin { return n },
+		HeartbeatInterval: 20 * time.Millisecond, PassInterval: 20 * time.Millisecond,
 	})
 	c.SetSpec(spec)
 	for {

@@ -18,16 +18,16 @@ import (
 
 // Log replay reports progress after firstProgressDelay, and then every progressInterval.
 const (
-	firstTold = 2 * time.Second
-	nextTold  = 10 * time.Second
+	firstProgressDelay = 2 * time.Second
+	progressInterval   = 10 * time.Second
 )
 
 // errStoppedEarly means that the process was asked to stop during log replay.
 var errStoppedEarly = errors.New("stopped while replaying the log")
 
 // retryWhileLocked calls open, retrying for up to lockTimeout while another process holds the volume's lock.
-func whenFree[T any](ctx context.Context, patience time.Duration, open func() (T, error)) (T, error) {
-	ctx, end := context.WithTimeout(ctx, patience)
+func retryWhileLocked[T any](ctx context.Context, lockTimeout time.Duration, open func() (T, error)) (T, error) {
+	ctx, end := context.WithTimeout(ctx, lockTimeout)
 	defer end()
 	for {
 		opened, err := open()
@@ -44,26 +44,26 @@ func whenFree[T any](ctx context.Context, patience time.Duration, open func() (T
 
 // openNode opens the node and replays its log, which can take minutes. If ctx ends first, it returns and abandons the
 // replay to process exit, which is safe because the node tolerates a crash at any point.
-func openNode(ctx context.Context, o node.Options, patience time.Duration, logger *slog.Logger) (*node.Node, error) {
+func openNode(ctx context.Context, o node.Options, lockTimeout time.Duration, logger *slog.Logger) (*node.Node, error) {
 	type outcome struct {
 		n   *node.Node
 		err error
 	}
 	opened := make(chan outcome, 1)
 	go func() {
-		n, err := whenFree(ctx, patience, func() (*node.Node, error) { return node.Open(o) })
+		n, err := retryWhileLocked(ctx, lockTimeout, func() (*node.Node, error) { return node.Open(o) })
 		opened <- outcome{n, err}
 	}()
-	total := sizeBelow(o.Dir)
-	for tell := time.After(firstTold); ; tell = time.After(nextTold) {
+	total := dirSize(o.Dir)
+	for progress := time.After(firstProgressDelay); ; progress = time.After(progressInterval) {
 		select {
 		case x := <-opened:
 			if errors.Is(x.err, fs.ErrPermission) {
 				return nil, fmt.Errorf("%w: set --dir to a directory that user %d can write to", x.err, os.Getuid())
 			}
 			return x.n, x.err
-		case <-tell:
-			logger.Info("replaying the log", "read", human(bytesRead()), "ofAbout", human(total))
+		case <-progress:
+			logger.Info("replaying the log", "read", humanBytes(bytesRead()), "ofAbout", humanBytes(total))
 		case <-ctx.Done():
 			return nil, errStoppedEarly
 		}
@@ -71,7 +71,7 @@ func openNode(ctx context.Context, o node.Options, patience time.Duration, logge
 }
 
 // dirSize returns the total size of the files under dir.
-func sizeBelow(dir string) (size uint64) {
+func dirSize(dir string) (size uint64) {
 	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {
 			if info, err := entry.Info(); err == nil {
@@ -92,12 +92,12 @@ func bytesRead() (n uint64) {
 }
 
 // monitoringPort serves health checks and metrics. Until the node is open, it responds that the node is starting.
-type watchPort struct{ serving atomic.Pointer[http.Handler] }
+type monitoringPort struct{ serving atomic.Pointer[http.Handler] }
 
-func (p *watchPort) serve(h http.Handler) { p.serving.Store(&h) }
+func (p *monitoringPort) serve(h http.Handler) { p.serving.Store(&h) }
 
 // ServeHTTP implements http.Handler.
-func (p *watchPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (p *monitoringPort) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if h := p.serving.Load(); h != nil {
 		(*h).ServeHTTP(w, r)
 		return

@@ -14,7 +14,7 @@ import (
 )
 
 // Connections are refused so that clients try another node, and the health endpoint gives the reason.
-func TestNobodyIsLetInBeforeTheLogWasRead(t *testing.T) {
+func TestPortsRefuseConnectionsDuringLogReplay(t *testing.T) {
 	var f flags
 	s := pflag.NewFlagSet("kvnode", pflag.ContinueOnError)
 	f.register(s)
@@ -39,7 +39,7 @@ func TestNobodyIsLetInBeforeTheLogWasRead(t *testing.T) {
 	require.Equal(t, before, l.resp.Addr().String())
 	require.NoError(t, dial(l.resp))
 
-	port := &watchPort{}
+	port := &monitoringPort{}
 	health := func() *httptest.ResponseRecorder {
 		w := httptest.NewRecorder()
 		port.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/healthz", nil))
@@ -52,7 +52,7 @@ func TestNobodyIsLetInBeforeTheLogWasRead(t *testing.T) {
 }
 
 // Nodes started by the operator, kvctl or compose.yaml must not bootstrap a cluster.
-func TestOnlyANodeThatNobodyPlansWithFoundsACluster(t *testing.T) {
+func TestOnlyStandaloneNodeBootstrapsCluster(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for _, c := range []struct {
 		args   string
@@ -73,19 +73,19 @@ func TestOnlyANodeThatNobodyPlansWithFoundsACluster(t *testing.T) {
 		s := pflag.NewFlagSet("kvnode", pflag.ContinueOnError)
 		f.register(s)
 		require.NoError(t, s.Parse(strings.Fields(c.args)))
-		require.NoError(t, f.check())
+		require.NoError(t, f.validate())
 		require.Equal(t, c.founds, f.single, "%v", c.args)
 		require.Equal(t, c.bind, f.bind, "%v", c.args)
 		require.NotEmpty(t, f.name, "%v", c.args)
 	}
 }
 
-func TestPortsWithoutTLSCanBeKeptFromTheNetwork(t *testing.T) {
+func TestPlainBindRestrictsPlaintextPorts(t *testing.T) {
 	var f flags
 	s := pflag.NewFlagSet("kvnode", pflag.ContinueOnError)
 	f.register(s)
 	require.NoError(t, s.Parse([]string{"--dir=x", "--plain-bind=localhost", "--resp-port=0", "--cluster-port=0", "--http-port=0", "--peer-port=0", "--metrics-port=0"}))
-	require.NoError(t, f.check())
+	require.NoError(t, f.validate())
 	l, err := f.listen(slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	defer l.close()

@@ -16,8 +16,8 @@ import (
 // acceptGracePeriod returns how long to keep accepting clients after leadership has been transferred. Kubernetes
 // briefly keeps routing new connections to a terminating pod. If the pod were gone, they would hang until they time out
 // instead of being refused.
-func (f *flags) farewell() time.Duration {
-	if _, inside := os.LookupEnv("KUBERNETES_SERVICE_HOST"); inside && !onlyHere(f.bind) {
+func (f *flags) acceptGracePeriod() time.Duration {
+	if _, inside := os.LookupEnv("KUBERNETES_SERVICE_HOST"); inside && !isLoopback(f.bind) {
 		return 3 * time.Second
 	}
 	return 0
@@ -25,15 +25,15 @@ func (f *flags) farewell() time.Duration {
 
 // volumeLockTimeout returns how long to wait for the previous process to release the volume. Kubernetes starts the
 // replacement for a force-deleted pod while the old one is still shutting down.
-func (f *flags) patience() time.Duration {
-	if f.farewell() == 0 {
+func (f *flags) volumeLockTimeout() time.Duration {
+	if f.acceptGracePeriod() == 0 {
 		return 0
 	}
 	return 30 * time.Second
 }
 
 // isLoopback reports whether host is reachable only from this machine.
-func onlyHere(host string) bool {
+func isLoopback(host string) bool {
 	ip := net.ParseIP(host)
 	return host == "localhost" || ip != nil && ip.IsLoopback()
 }
@@ -53,7 +53,7 @@ func archive(n *node.Node, logger *slog.Logger) bool {
 }
 
 // stopGracefully transfers leadership of all partitions and lets clients finish.
-func stopGracefully(n *node.Node, redis *resp.Server, api *http.Server, logger *slog.Logger, timeout, farewell time.Duration) {
+func stopGracefully(n *node.Node, redis *resp.Server, api *http.Server, logger *slog.Logger, timeout, acceptGrace time.Duration) {
 	// If all nodes are stopping, as when a namespace is deleted, this is the last moment at which every partition has a quorum.
 	archived := archive(n, logger)
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
@@ -63,14 +63,14 @@ func stopGracefully(n *node.Node, redis *resp.Server, api *http.Server, logger *
 		logger.Warn("stopping before leadership of all partitions was transferred", "error", err)
 	}
 	select {
-	case <-time.After(farewell):
+	case <-time.After(acceptGrace):
 	case <-ctx.Done():
 	}
 	if err := errors.Join(redis.Shutdown(ctx), api.Shutdown(ctx)); err != nil {
 		logger.Warn("client connections were closed forcibly", "error", err)
 	}
 	// No other node will archive the partitions that could not be handed over.
-	if led, _ := n.Led(context.Background()); archived && len(led) > 0 {
+	if led, _ := n.LedPartitions(context.Background()); archived && len(led) > 0 {
 		archive(n, logger)
 	}
 	logger.Info("stopped")

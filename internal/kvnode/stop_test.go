@@ -12,25 +12,25 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-func TestClientsAreWelcomeForAMomentLongerWhereKubernetesSendsThem(t *testing.T) {
+func TestAcceptGracePeriodAppliesOnlyInKubernetes(t *testing.T) {
 	t.Setenv("KUBERNETES_SERVICE_HOST", "10.96.0.1")
-	require.Positive(t, (&flags{bind: "0.0.0.0"}).farewell())
-	require.Positive(t, (&flags{bind: "10.244.1.7"}).farewell())
+	require.Positive(t, (&flags{bind: "0.0.0.0"}).acceptGracePeriod())
+	require.Positive(t, (&flags{bind: "10.244.1.7"}).acceptGracePeriod())
 	for _, bind := range []string{"127.0.0.1", "::1", "localhost"} {
-		require.Zero(t, (&flags{bind: bind}).farewell(), "a local cluster, whose Ctrl-C is to be quick")
+		require.Zero(t, (&flags{bind: bind}).acceptGracePeriod(), "a local cluster, whose Ctrl-C is to be quick")
 	}
 	require.NoError(t, os.Unsetenv("KUBERNETES_SERVICE_HOST"))
-	require.Zero(t, (&flags{bind: "0.0.0.0"}).farewell())
+	require.Zero(t, (&flags{bind: "0.0.0.0"}).acceptGracePeriod())
 }
 
-func TestANodeWaitsForTheOneBeforeItToLeaveTheVolume(t *testing.T) {
+func TestNodeWaitsForVolumeLock(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "LOCK")
 	open := func() (io.Closer, error) { return vfs.OS{}.Lock(name) }
 	before, err := open()
 	require.NoError(t, err)
-	_, err = whenFree(t.Context(), 0, open)
+	_, err = retryWhileLocked(t.Context(), 0, open)
 	require.ErrorContains(t, err, "another process is using")
-	after, err := whenFree(t.Context(), 10*time.Second, func() (io.Closer, error) {
+	after, err := retryWhileLocked(t.Context(), 10*time.Second, func() (io.Closer, error) {
 		lock, err := open()
 		if err != nil {
 			require.NoError(t, before.Close()) // the previous process exits after the first attempt

@@ -15,14 +15,14 @@ import (
 const timerSlack = 4 * time.Millisecond
 
 // reexecEnv is the environment variable that marks the re-executed process.
-const startedAgain = "RINGKV_STARTED_AGAIN"
+const reexecEnv = "RINGKV_STARTED_AGAIN"
 
 // relaxTimers sets timerSlack for all threads of the process. Threads inherit the slack from their creator and sysmon
 // starts before main, so the program must re-execute itself. It does so at most once, whatever the result: for threads
 // with a real-time policy, for example, Linux accepts the value but keeps 0 (PR_SET_TIMERSLACK(2const)).
 func relaxTimers(start func(program string, arguments, environment []string) error) error {
-	if os.Getenv(startedAgain) != "" {
-		return os.Unsetenv(startedAgain)
+	if os.Getenv(reexecEnv) != "" {
+		return os.Unsetenv(reexecEnv)
 	}
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -39,7 +39,7 @@ func relaxTimers(start func(program string, arguments, environment []string) err
 	if err != nil {
 		return err
 	}
-	return start(self, os.Args, append(os.Environ(), startedAgain+"=1"))
+	return start(self, os.Args, append(os.Environ(), reexecEnv+"=1"))
 }
 
 func timerSlackNow() (time.Duration, error) {

@@ -7,16 +7,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestTheProgramStartsItselfOnceAtMost(t *testing.T) {
+func TestRelaxTimersReexecsAtMostOnce(t *testing.T) {
 	starts := 0
 	start := func(_ string, _, environment []string) error {
 		starts++
-		require.True(t, slices.Contains(environment, startedAgain+"=1"))
+		require.True(t, slices.Contains(environment, reexecEnv+"=1"))
 		return nil
 	}
 	require.NoError(t, relaxTimers(start))
 	require.LessOrEqual(t, starts, 1, "none under a real-time policy")
-	t.Setenv(startedAgain, "1") // as in the re-executed process, whatever its slack
+	t.Setenv(reexecEnv, "1") // as in the re-executed process, whatever its slack
 	before := starts
 	require.NoError(t, relaxTimers(start))
 	require.Equal(t, before, starts)

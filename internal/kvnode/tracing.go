@@ -25,19 +25,19 @@ import (
 
 // collector exports spans with OTLP over HTTP. OpenTelemetry's own client would link all of gRPC into the binary.
 type collector struct {
-	url     string // may contain a password
-	shown   string
-	headers http.Header
-	client  *http.Client
-	logger  *slog.Logger
-	failing atomic.Bool
+	url         string // may contain a password
+	redactedURL string
+	headers     http.Header
+	client      *http.Client
+	logger      *slog.Logger
+	failing     atomic.Bool
 }
 
 var _ otlptrace.Client = (*collector)(nil)
 
 // newCollector returns a client for endpoint or, if that is empty, for the standard OpenTelemetry environment
 // variables. It returns nil if tracing is off.
-func collectorOf(endpoint string, logger *slog.Logger) (*collector, error) {
+func newCollector(endpoint string, logger *slog.Logger) (*collector, error) {
 	from, complete := "--otlp-endpoint", false
 	if endpoint == "" {
 		from = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"
@@ -58,7 +58,7 @@ func collectorOf(endpoint string, logger *slog.Logger) (*collector, error) {
 	if !complete {
 		u = u.JoinPath("v1/traces")
 	}
-	c := &collector{url: u.String(), shown: u.Redacted(), headers: http.Header{"Content-Type": {"application/x-protobuf"}}, client: &http.Client{Timeout: 10 * time.Second}, logger: logger}
+	c := &collector{url: u.String(), redactedURL: u.Redacted(), headers: http.Header{"Content-Type": {"application/x-protobuf"}}, client: &http.Client{Timeout: 10 * time.Second}, logger: logger}
 	for _, name := range []string{"OTEL_EXPORTER_OTLP_HEADERS", "OTEL_EXPORTER_OTLP_TRACES_HEADERS"} {
 		for header := range strings.SplitSeq(os.Getenv(name), ",") {
 			key, value, ok := strings.Cut(header, "=")
@@ -72,18 +72,18 @@ func collectorOf(endpoint string, logger *slog.Logger) (*collector, error) {
 
 // traced wraps api with tracing if a collector is configured. end flushes the remaining spans.
 func (f *flags) traced(api http.Handler, logger *slog.Logger) (traced http.Handler, end func(context.Context) error) {
-	c, _ := collectorOf(f.otlpEndpoint, logger) // already validated
+	c, _ := newCollector(f.otlpEndpoint, logger) // already validated
 	if c == nil {
 		return api, func(context.Context) error { return nil }
 	}
 	// OTEL_TRACES_SAMPLER sets the sampling rate, and OTEL_RESOURCE_ATTRIBUTES adds attributes.
-	about, err := resource.New(context.Background(), resource.WithAttributes(
+	res, err := resource.New(context.Background(), resource.WithAttributes(
 		attribute.String("service.name", "ringkv"), attribute.String("service.instance.id", f.name), attribute.String("service.version", version.OfProgram()),
 	), resource.WithFromEnv())
 	if err != nil {
 		logger.Warn("ignoring an invalid part of OTEL_RESOURCE_ATTRIBUTES", "error", err)
 	}
-	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(otlptrace.NewUnstarted(c)), sdktrace.WithResource(about))
+	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(otlptrace.NewUnstarted(c)), sdktrace.WithResource(res))
 	return rpc.Trace(provider.Tracer("ringkv"), api), provider.Shutdown
 }
 
@@ -98,9 +98,9 @@ func (c *collector) UploadTraces(ctx context.Context, spans []*tracepb.ResourceS
 	err := c.upload(ctx, spans)
 	if failing := err != nil; c.failing.Swap(failing) != failing {
 		if failing {
-			c.logger.Warn("dropping traces: export to the collector failed", "collector", c.shown, "error", err)
+			c.logger.Warn("dropping traces: export to the collector failed", "collector", c.redactedURL, "error", err)
 		} else {
-			c.logger.Info("trace export to the collector has recovered", "collector", c.shown)
+			c.logger.Info("trace export to the collector has recovered", "collector", c.redactedURL)
 		}
 	}
 	return nil
@@ -116,13 +116,13 @@ func (c *collector) upload(ctx context.Context, spans []*tracepb.ResourceSpans) 
 		return err
 	}
 	r.Header = c.headers
-	answer, err := c.client.Do(r)
+	response, err := c.client.Do(r)
 	if err != nil {
 		return err
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode >= 300 {
-		return fmt.Errorf("the collector returned %s", answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode >= 300 {
+		return fmt.Errorf("the collector returned %s", response.Status)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
-func TestTracesGoToTheCollectorThatTheEnvironmentNames(t *testing.T) {
+func TestTracesGoToCollectorFromEnvironment(t *testing.T) {
 	arrived := make(chan *http.Request, 1)
 	var sent tracepb.TracesData
 	collector := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -36,14 +36,14 @@ func TestTracesGoToTheCollectorThatTheEnvironmentNames(t *testing.T) {
 	require.Equal(t, "Size", sent.ResourceSpans[0].ScopeSpans[0].Spans[0].Name)
 }
 
-func TestACollectorThatCannotBeIsRefusedAtOnce(t *testing.T) {
+func TestInvalidCollectorEndpointIsRejected(t *testing.T) {
 	for _, endpoint := range []string{"collector:4318", "grpc://collector:4317", "http://"} {
-		_, err := collectorOf(endpoint, nil)
+		_, err := newCollector(endpoint, nil)
 		require.ErrorContains(t, err, "--otlp-endpoint is ", endpoint)
 	}
 	t.Setenv("OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector:4318")
 	t.Setenv("OTEL_SDK_DISABLED", "true")
-	c, err := collectorOf("", nil)
+	c, err := newCollector("", nil)
 	require.NoError(t, err)
 	require.Nil(t, c)
 }

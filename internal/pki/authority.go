@@ -15,10 +15,10 @@ import (
 )
 
 // AuthorityLifetime is the lifetime of a CA created by NewAuthority.
-const AuthorityLife = 10 * 365 * 24 * time.Hour
+const AuthorityLifetime = 10 * 365 * 24 * time.Hour
 
 // clockSkewAllowance is how far new certificates are backdated, for machines whose clocks are behind.
-const early = time.Hour
+const clockSkewAllowance = time.Hour
 
 // Authority is a certificate authority (CA).
 type Authority struct {
@@ -34,7 +34,7 @@ func NewAuthority(name string, now time.Time) (*Authority, error) {
 	}
 	template := &x509.Certificate{
 		Subject:   pkix.Name{CommonName: name},
-		NotBefore: now.Add(-early), NotAfter: now.Add(AuthorityLife),
+		NotBefore: now.Add(-clockSkewAllowance), NotAfter: now.Add(AuthorityLifetime),
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
 		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
@@ -73,7 +73,7 @@ func (a *Authority) Expires() time.Time { return a.certificate.NotAfter }
 
 // Issue returns a PEM-encoded certificate and key for a role in cluster n. The certificate expires after lifetime, or
 // with the CA if that is sooner.
-func (a *Authority) Issue(role Role, n Name, life time.Duration, now time.Time) (certPEM, keyPEM []byte, err error) {
+func (a *Authority) Issue(role Role, n Name, lifetime time.Duration, now time.Time) (certPEM, keyPEM []byte, err error) {
 	if !now.Before(a.certificate.NotAfter) {
 		return nil, nil, fmt.Errorf("the CA expired at %s: create a new one", a.certificate.NotAfter.UTC().Format(time.RFC3339))
 	}
@@ -81,13 +81,13 @@ func (a *Authority) Issue(role Role, n Name, life time.Duration, now time.Time) 
 	if err != nil {
 		return nil, nil, fmt.Errorf("generate a key: %w", err)
 	}
-	ends := now.Add(life)
-	if ends.After(a.certificate.NotAfter) {
-		ends = a.certificate.NotAfter
+	notAfter := now.Add(lifetime)
+	if notAfter.After(a.certificate.NotAfter) {
+		notAfter = a.certificate.NotAfter
 	}
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "ringkv " + string(role)}, DNSNames: []string{n.DNS(role)},
-		NotBefore: now.Add(-early), NotAfter: ends, BasicConstraintsValid: true,
+		NotBefore: now.Add(-clockSkewAllowance), NotAfter: notAfter, BasicConstraintsValid: true,
 		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	if role == RoleNode { // nodes are also servers

@@ -14,7 +14,7 @@ import (
 //
 // Dial does not remember which servers used TLS before. A node restarted without a certificate must remain reachable,
 // and an attacker who could impersonate one can talk to the nodes in plaintext anyway until TLS is required.
-func Dial(ctx context.Context, connect func(context.Context) (net.Conn, error), config *tls.Config, plain bool) (net.Conn, error) {
+func Dial(ctx context.Context, connect func(context.Context) (net.Conn, error), config *tls.Config, allowPlain bool) (net.Conn, error) {
 	conn, err := connect(ctx)
 	if err != nil {
 		return nil, err
@@ -24,7 +24,7 @@ func Dial(ctx context.Context, connect func(context.Context) (net.Conn, error), 
 		return secure, nil
 	}
 	conn.Close()
-	if plain && speaksNoTLS(err) {
+	if allowPlain && isPlaintextServer(err) {
 		return connect(ctx)
 	}
 	return nil, fmt.Errorf("TLS with %s: %w", conn.RemoteAddr(), err)
@@ -33,6 +33,6 @@ func Dial(ctx context.Context, connect func(context.Context) (net.Conn, error), 
 // isPlaintextServer reports whether a handshake error indicates a plain HTTP server. Such a server responds with status
 // 400, but the response can be lost to a connection reset if it closes the connection before reading the whole
 // ClientHello.
-func speaksNoTLS(err error) bool {
+func isPlaintextServer(err error) bool {
 	return errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, syscall.ECONNRESET)
 }

@@ -14,15 +14,15 @@ import (
 const defaultName = "ringkv.local"
 
 // FilesIn returns the files of a role in a directory created by Init.
-func In(dir string, role Role) Files {
+func FilesIn(dir string, role Role) Files {
 	return Files{Cert: filepath.Join(dir, string(role)+".crt"), Key: filepath.Join(dir, string(role)+".key"), CA: filepath.Join(dir, "ca.crt")}
 }
 
 // Init creates a CA and a certificate for each role in dir: ca.crt, ca.key, node.crt, node.key and so on, readable only
 // by their owner. An existing CA is kept and the certificates are reissued. An empty name defaults to that of the
 // existing CA.
-func Init(dir, name string, life time.Duration, now time.Time) (Name, error) {
-	authority, err := authorityIn(dir)
+func Init(dir, name string, lifetime time.Duration, now time.Time) (Name, error) {
+	authority, err := loadAuthority(dir)
 	if err != nil {
 		return Name{}, err
 	}
@@ -52,7 +52,7 @@ func Init(dir, name string, life time.Duration, now time.Time) (Name, error) {
 		}
 	}
 	for _, role := range roles {
-		certPEM, keyPEM, err := authority.Issue(role, n, life, now)
+		certPEM, keyPEM, err := authority.Issue(role, n, lifetime, now)
 		if err != nil {
 			return Name{}, err
 		}
@@ -64,7 +64,7 @@ func Init(dir, name string, life time.Duration, now time.Time) (Name, error) {
 }
 
 // loadAuthority loads the CA in dir. It returns nil if there is none.
-func authorityIn(dir string) (*Authority, error) {
+func loadAuthority(dir string) (*Authority, error) {
 	certPEM, err := os.ReadFile(filepath.Join(dir, "ca.crt"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil

@@ -60,13 +60,13 @@ func (i *Identity) Expires() time.Time { return i.certificate.Leaf.NotAfter }
 
 // Authorities returns the sorted, hex-encoded SHA-256 fingerprints of the trusted CAs.
 func (i *Identity) Authorities() []string {
-	prints := make([]string, 0, len(i.authorities))
+	fingerprints := make([]string, 0, len(i.authorities))
 	for _, a := range i.authorities {
 		sum := sha256.Sum256(a.Raw)
-		prints = append(prints, hex.EncodeToString(sum[:]))
+		fingerprints = append(fingerprints, hex.EncodeToString(sum[:]))
 	}
-	slices.Sort(prints)
-	return slices.Compact(prints)
+	slices.Sort(fingerprints)
+	return slices.Compact(fingerprints)
 }
 
 // Check returns an error if peers would not accept the identity for role in cluster n. It returns a *ValidityError only
@@ -103,20 +103,20 @@ func (i *Identity) Check(n Name, role Role, now time.Time) error {
 		}
 	}
 	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return &OutOfTime{Begins: leaf.NotBefore, Ends: leaf.NotAfter, Now: now}
+		return &ValidityError{NotBefore: leaf.NotBefore, NotAfter: leaf.NotAfter, Now: now}
 	}
 	return nil
 }
 
 // ValidityError reports that a certificate is expired or not yet valid.
-type OutOfTime struct{ Begins, Ends, Now time.Time }
+type ValidityError struct{ NotBefore, NotAfter, Now time.Time }
 
-func (e *OutOfTime) Error() string {
+func (e *ValidityError) Error() string {
 	now := e.Now.UTC().Format(time.RFC3339)
-	if e.Now.Before(e.Begins) {
-		return fmt.Sprintf("the certificate is not valid until %s, and the current time is %s: check the clock", e.Begins.UTC().Format(time.RFC3339), now)
+	if e.Now.Before(e.NotBefore) {
+		return fmt.Sprintf("the certificate is not valid until %s, and the current time is %s: check the clock", e.NotBefore.UTC().Format(time.RFC3339), now)
 	}
-	return fmt.Sprintf("the certificate expired at %s, and the current time is %s: renew it, or check the clock", e.Ends.UTC().Format(time.RFC3339), now)
+	return fmt.Sprintf("the certificate expired at %s, and the current time is %s: renew it, or check the clock", e.NotAfter.UTC().Format(time.RFC3339), now)
 }
 
 // Files names the PEM files of an identity.
@@ -151,7 +151,7 @@ func (f Files) Open(n Name, role Role, logger *slog.Logger) (*Watched, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := i.Check(n, role, time.Now()); errors.As(err, new(*OutOfTime)) {
+		if err := i.Check(n, role, time.Now()); errors.As(err, new(*ValidityError)) {
 			logger.Warn("peers will reject this certificate", "file", f.Cert, "reason", err)
 		} else if err != nil {
 			return nil, err

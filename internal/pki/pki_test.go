@@ -30,7 +30,7 @@ func newAuthority(t *testing.T) *pki.Authority {
 }
 
 // newIdentity issues a certificate that is valid for a day from start. The identity trusts the given CAs.
-func identity(t *testing.T, a *pki.Authority, role pki.Role, n pki.Name, start time.Time, trusted ...*pki.Authority) *pki.Identity {
+func newIdentity(t *testing.T, a *pki.Authority, role pki.Role, n pki.Name, start time.Time, trusted ...*pki.Authority) *pki.Identity {
 	cert, key, err := a.Issue(role, n, 24*time.Hour, start)
 	require.NoError(t, err)
 	var bundle []byte
@@ -46,7 +46,7 @@ func identity(t *testing.T, a *pki.Authority, role pki.Role, n pki.Name, start t
 
 // handshake connects a client to a server. It returns the client's role as the server sees it ("" for none), or an
 // error if either side rejected the other.
-func meet(t *testing.T, client, server *pki.Identity) (role pki.Role, err error) {
+func handshake(t *testing.T, client, server *pki.Identity) (role pki.Role, err error) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer listener.Close()
@@ -72,29 +72,29 @@ func meet(t *testing.T, client, server *pki.Identity) (role pki.Role, err error)
 	return role, errors.Join(err, <-served)
 }
 
-func TestWhoSomebodyIsDependsOnAuthorityNameAndTime(t *testing.T) {
+func TestHandshakeVerifiesCANameAndValidity(t *testing.T) {
 	ours, strange, next := newAuthority(t), newAuthority(t), newAuthority(t)
 	now, lastWeek := time.Now(), time.Now().Add(-7*24*time.Hour)
 	bank := pki.Name{Cluster: "demo", Namespace: "bank"}
-	node := identity(t, ours, pki.RoleNode, demo, now, ours, next)
+	node := newIdentity(t, ours, pki.RoleNode, demo, now, ours, next)
 	for name, c := range map[string]struct {
 		client, server *pki.Identity
 		role           pki.Role
 		err            string
 	}{
 		"a node":                    {node, node, pki.RoleNode, ""},
-		"an operator":               {identity(t, ours, pki.RoleOperator, demo, now, ours), node, pki.RoleOperator, ""},
-		"a viewer":                  {identity(t, ours, pki.RoleViewer, demo, now, ours), node, pki.RoleViewer, ""},
-		"a node of another cluster": {identity(t, ours, pki.RoleNode, bank, now, ours), node, "", ""},
-		"a node of a new authority": {identity(t, next, pki.RoleNode, demo, now, ours, next), node, pki.RoleNode, ""},
-		"a client of strangers":     {identity(t, strange, pki.RoleNode, demo, now, ours), node, "", "unknown authority"},
-		"a client that has ended":   {identity(t, ours, pki.RoleNode, demo, lastWeek, ours), node, "", "expired"},
-		"the server is another's":   {node, identity(t, ours, pki.RoleNode, bank, now, ours), "", "not node.demo.shop.ringkv.internal"},
-		"the server is an operator": {node, identity(t, ours, pki.RoleOperator, demo, now, ours), "", "not node.demo.shop.ringkv.internal"},
-		"the server is a stranger":  {node, identity(t, strange, pki.RoleNode, demo, now, ours), "", "unknown authority"},
-		"the server has ended":      {node, identity(t, ours, pki.RoleNode, demo, lastWeek, ours), "", "expired"},
+		"an operator":               {newIdentity(t, ours, pki.RoleOperator, demo, now, ours), node, pki.RoleOperator, ""},
+		"a viewer":                  {newIdentity(t, ours, pki.RoleViewer, demo, now, ours), node, pki.RoleViewer, ""},
+		"a node of another cluster": {newIdentity(t, ours, pki.RoleNode, bank, now, ours), node, "", ""},
+		"a node of a new authority": {newIdentity(t, next, pki.RoleNode, demo, now, ours, next), node, pki.RoleNode, ""},
+		"a client of strangers":     {newIdentity(t, strange, pki.RoleNode, demo, now, ours), node, "", "unknown authority"},
+		"a client that has ended":   {newIdentity(t, ours, pki.RoleNode, demo, lastWeek, ours), node, "", "expired"},
+		"the server is another's":   {node, newIdentity(t, ours, pki.RoleNode, bank, now, ours), "", "not node.demo.shop.ringkv.internal"},
+		"the server is an operator": {node, newIdentity(t, ours, pki.RoleOperator, demo, now, ours), "", "not node.demo.shop.ringkv.internal"},
+		"the server is a stranger":  {node, newIdentity(t, strange, pki.RoleNode, demo, now, ours), "", "unknown authority"},
+		"the server has ended":      {node, newIdentity(t, ours, pki.RoleNode, demo, lastWeek, ours), "", "expired"},
 	} {
-		role, err := meet(t, c.client, c.server)
+		role, err := handshake(t, c.client, c.server)
 		if c.err == "" {
 			require.NoError(t, err, name)
 		} else {
@@ -109,20 +109,20 @@ func TestWhoSomebodyIsDependsOnAuthorityNameAndTime(t *testing.T) {
 // Certificates from an external CA may have a wildcard or several names.
 func TestNamesAreLiteral(t *testing.T) {
 	ours := newAuthority(t)
-	node := identity(t, ours, pki.RoleNode, demo, time.Now(), ours)
+	node := newIdentity(t, ours, pki.RoleNode, demo, time.Now(), ours)
 	for _, names := range [][]string{{"*.demo.shop.ringkv.internal"}, {demo.DNS(pki.RoleNode), demo.DNS(pki.RoleOperator)}} {
-		wrong := identityNamed(t, ours, names)
+		wrong := newIdentityWithNames(t, ours, names)
 		require.ErrorContains(t, wrong.Check(demo, pki.RoleNode, time.Now()), "it has: "+strings.Join(names, ", "))
-		_, err := meet(t, node, wrong)
+		_, err := handshake(t, node, wrong)
 		require.ErrorContains(t, err, "not node.demo.shop.ringkv.internal")
-		role, err := meet(t, wrong, node)
+		role, err := handshake(t, wrong, node)
 		require.NoError(t, err)
 		require.Empty(t, role)
 	}
 }
 
 // newIdentityWithNames issues a certificate with arbitrary DNS names, as external tools can.
-func identityNamed(t *testing.T, a *pki.Authority, names []string) *pki.Identity {
+func newIdentityWithNames(t *testing.T, a *pki.Authority, names []string) *pki.Identity {
 	caPEM, caKey, err := a.PEM()
 	require.NoError(t, err)
 	signer, err := tls.X509KeyPair(caPEM, caKey)
@@ -141,15 +141,15 @@ func identityNamed(t *testing.T, a *pki.Authority, names []string) *pki.Identity
 	return i
 }
 
-func TestACertificateSaysWhyItWillNotDo(t *testing.T) {
+func TestIdentityCheckErrors(t *testing.T) {
 	ours, strange := newAuthority(t), newAuthority(t)
 	now := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
-	i := identity(t, ours, pki.RoleNode, demo, now, ours)
+	i := newIdentity(t, ours, pki.RoleNode, demo, now, ours)
 	require.NoError(t, i.Check(demo, pki.RoleNode, now))
 	require.ErrorContains(t, i.Check(demo, pki.RoleViewer, now), "must have the DNS name viewer.demo.shop.ringkv.internal and no name of another role; it has: node.demo.shop.ringkv.internal")
-	require.ErrorContains(t, identity(t, ours, pki.RoleNode, demo, now, strange).Check(demo, pki.RoleNode, now), "not signed by a trusted CA")
+	require.ErrorContains(t, newIdentity(t, ours, pki.RoleNode, demo, now, strange).Check(demo, pki.RoleNode, now), "not signed by a trusted CA")
 	err := i.Check(demo, pki.RoleNode, now.Add(48*time.Hour))
-	require.ErrorAs(t, err, new(*pki.OutOfTime))
+	require.ErrorAs(t, err, new(*pki.ValidityError))
 	require.ErrorContains(t, err, "expired at 2030-01-03T03:04:05Z, and the current time is 2030-01-04T03:04:05Z")
 	require.ErrorContains(t, i.Check(demo, pki.RoleNode, now.Add(-48*time.Hour)), "not valid until 2030-01-02T02:04:05Z, and the current time is 2029-12-31")
 
@@ -161,12 +161,12 @@ func TestACertificateSaysWhyItWillNotDo(t *testing.T) {
 	require.ErrorContains(t, err, "is not a CA")
 }
 
-func TestReplacedFilesAreUsedForTheNextConnection(t *testing.T) {
+func TestWatchedReloadsFiles(t *testing.T) {
 	ours := newAuthority(t)
 	dir := t.TempDir()
 	files := pki.Files{Cert: filepath.Join(dir, "node.crt"), Key: filepath.Join(dir, "node.key"), CA: filepath.Join(dir, "ca.crt")}
-	write := func(n pki.Name, life time.Duration) {
-		cert, key, err := ours.Issue(pki.RoleNode, n, life, time.Now())
+	write := func(n pki.Name, lifetime time.Duration) {
+		cert, key, err := ours.Issue(pki.RoleNode, n, lifetime, time.Now())
 		require.NoError(t, err)
 		ca, _, err := ours.PEM()
 		require.NoError(t, err)
@@ -183,10 +183,10 @@ func TestReplacedFilesAreUsedForTheNextConnection(t *testing.T) {
 	write(demo, -time.Minute) // a node may start with an expired certificate that is renewed later
 	source, err := files.Open(demo, pki.RoleNode, logger)
 	require.NoError(t, err)
-	_, err = meet(t, source.Identity(), source.Identity())
+	_, err = handshake(t, source.Identity(), source.Identity())
 	require.ErrorContains(t, err, "expired")
 	write(demo, time.Hour)
-	role, err := meet(t, source.Identity(), source.Identity())
+	role, err := handshake(t, source.Identity(), source.Identity())
 	require.NoError(t, err)
 	require.Equal(t, pki.RoleNode, role)
 	ends := source.Identity().Expires()
@@ -194,7 +194,7 @@ func TestReplacedFilesAreUsedForTheNextConnection(t *testing.T) {
 	require.Equal(t, ends, source.Identity().Expires(), "what nobody would take is not taken")
 }
 
-func TestNamesOfClusters(t *testing.T) {
+func TestParseName(t *testing.T) {
 	n, err := pki.ParseName("demo.shop")
 	require.NoError(t, err)
 	require.Equal(t, demo, n)

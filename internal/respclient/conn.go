@@ -44,16 +44,16 @@ func (c *Conn) Do(ctx context.Context, words ...string) (*Reply, error) {
 	defer stop()
 	c.out = AppendCommand(c.out[:0], words...)
 	if err := c.Write(c.out); err != nil {
-		return nil, c.explain(ctx, err)
+		return nil, c.wrapError(ctx, err)
 	}
 	if err := c.Read(&c.reply); err != nil {
-		return nil, c.explain(ctx, err)
+		return nil, c.wrapError(ctx, err)
 	}
 	return &c.reply, c.reply.Err()
 }
 
 // wrapError adds the server's address to err, and substitutes the context's error if ctx has ended.
-func (c *Conn) explain(ctx context.Context, err error) error {
+func (c *Conn) wrapError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}

@@ -20,7 +20,7 @@ func (l Login) String() string { return cmp.Or(l.User, "default") }
 func (l Login) GoString() string { return l.String() }
 
 // IsSet reports whether l has credentials.
-func (l Login) Given() bool { return l.Password != "" }
+func (l Login) IsSet() bool { return l.Password != "" }
 
 // Command returns the AUTH command for l.
 func (l Login) Command() []string { return []string{"AUTH", l.String(), l.Password} }
@@ -28,7 +28,7 @@ func (l Login) Command() []string { return []string{"AUTH", l.String(), l.Passwo
 // DialAs is like Dial, and also logs in if l has credentials.
 func DialAs(ctx context.Context, address string, l Login) (*Conn, error) {
 	c, err := Dial(ctx, address)
-	if err != nil || !l.Given() {
+	if err != nil || !l.IsSet() {
 		return c, err
 	}
 	if err := c.LogIn(ctx, l); err != nil {

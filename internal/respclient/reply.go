@@ -30,7 +30,7 @@ const (
 	maxElements  = 1 << 20
 	maxDepth     = 32 // of nested arrays
 	// initialBulkBytes is the most that is allocated for a bulk string before any of it has arrived.
-	firstBytes = 1 << 20
+	initialBulkBytes = 1 << 20
 )
 
 // Reply is a RESP2 reply.
@@ -81,13 +81,13 @@ func (r *Reply) read(in *bufio.Reader, depth int) error {
 		r.Text = append(r.Text, line[1:]...)
 		return nil
 	case Bulk:
-		n, err := length(line[1:], maxBulkBytes)
+		n, err := parseLength(line[1:], maxBulkBytes)
 		if r.Null = n < 0; err != nil || r.Null {
 			return err
 		}
 		return r.readBulk(in, n)
 	case Array:
-		n, err := length(line[1:], maxElements)
+		n, err := parseLength(line[1:], maxElements)
 		if r.Null = n < 0; err != nil || r.Null {
 			return err
 		}
@@ -112,7 +112,7 @@ func (r *Reply) read(in *bufio.Reader, depth int) error {
 func (r *Reply) readBulk(in *bufio.Reader, n int) error {
 	for size := n + 2; len(r.Text) < size; {
 		have := len(r.Text)
-		r.Text = slices.Grow(r.Text, min(size-have, max(have, firstBytes)))
+		r.Text = slices.Grow(r.Text, min(size-have, max(have, initialBulkBytes)))
 		r.Text = r.Text[:min(size, cap(r.Text))]
 		if _, err := io.ReadFull(in, r.Text[have:]); err != nil {
 			return err
@@ -126,9 +126,9 @@ func (r *Reply) readBulk(in *bufio.Reader, n int) error {
 }
 
 // parseLength parses a length; -1 means null.
-func length(digits []byte, most int) (int, error) {
+func parseLength(digits []byte, limit int) (int, error) {
 	n, err := strconv.Atoi(string(digits))
-	if err != nil || n < -1 || n > most {
+	if err != nil || n < -1 || n > limit {
 		return 0, fmt.Errorf("%w: length %q", ErrProtocol, digits)
 	}
 	return n, nil

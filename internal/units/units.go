@@ -37,15 +37,15 @@ func Count[T int | int64 | uint64](n T) string {
 }
 
 // Plural formats a count followed by a noun in the matching form: "1 partition", "12 copies".
-func Plural[T int | int64 | uint64](n T, one string) string {
-	many := one + "s"
-	if stem, ok := strings.CutSuffix(one, "y"); ok && !strings.HasSuffix(stem, "e") {
-		many = stem + "ies"
+func Plural[T int | int64 | uint64](n T, singular string) string {
+	noun := singular + "s"
+	if stem, ok := strings.CutSuffix(singular, "y"); ok && !strings.HasSuffix(stem, "e") {
+		noun = stem + "ies"
 	}
 	if n == 1 {
-		many = one
+		noun = singular
 	}
-	return Count(n) + " " + many
+	return Count(n) + " " + noun
 }
 
 // Duration formats d with about three significant digits.

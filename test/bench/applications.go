@@ -15,53 +15,55 @@ import (
 const applications = "applications"
 
 // applicationWorkload is a workload of the applications group.
-type applicationWork struct {
-	name    string
-	command typedCommand
-	heard   bool // the load needs pub/sub subscribers
-	single  bool // each command needs several log entries
+type applicationWorkload struct {
+	name             string
+	command          typedCommand
+	needsSubscribers bool // the load needs pub/sub subscribers
+	unpipelined      bool // each command needs several log entries
 }
 
-var applicationWorks = []applicationWork{
+var applicationWorkloads = []applicationWorkload{
 	{name: "EVAL of a counter", command: typedCommand{"EVAL", "return redis.call('INCR', KEYS[1])", "1", elementWord}},
 	{name: "XADD", command: typedCommand{"XADD", collectionWord, "*", "field", newWord}},
-	{name: "MSET of two keys", command: typedCommand{"MSET", elementWord, newWord, partnerWord, newWord}, single: true},
-	{name: "PUBLISH to 100 subscribers", command: typedCommand{"PUBLISH", channel, newWord}, heard: true},
+	{name: "MSET of two keys", command: typedCommand{"MSET", elementWord, newWord, partnerWord, newWord}, unpipelined: true},
+	{name: "PUBLISH to 100 subscribers", command: typedCommand{"PUBLISH", channel, newWord}, needsSubscribers: true},
 }
 
-func (w *applicationWork) title(pipeline int, copies string) string {
+func (w *applicationWorkload) title(pipeline int, copies string) string {
 	return fmt.Sprintf("%s, pipeline %d%s", w.name, pipeline, copies)
 }
 
 // measureApplications compares one node, and three nodes with three replicas, with one redis-server.
 func measureApplications(ctx context.Context, r *run) error {
-	c := newContest(applications)
-	if err := r.inThreeShapes(ctx, func(system string, s server, copies string) error { return r.onApplications(ctx, c, system, s, copies) }); err != nil {
+	c := newSampleSet(applications)
+	if err := r.forEachDeployment(ctx, func(system string, s server, copies string) error {
+		return r.runApplicationWorkloads(ctx, c, system, s, copies)
+	}); err != nil {
 		return err
 	}
-	addShapes(r, c, applicationWorks)
+	addDeploymentRows(r, c, applicationWorkloads)
 	return nil
 }
 
 // runApplicationWorkloads measures all applicationWorkloads and stops the server.
-func (r *run) onApplications(ctx context.Context, c *contest, system string, s server, copies string) error {
+func (r *run) runApplicationWorkloads(ctx context.Context, c *sampleSet, system string, s server, copies string) error {
 	defer s.stop()
 	for _, pipeline := range typePipelines {
-		for _, w := range applicationWorks {
-			if w.single && pipeline > 1 {
+		for _, w := range applicationWorkloads {
+			if w.unpipelined && pipeline > 1 {
 				continue
 			}
-			o := order(s.addresses(), 50)
+			o := loadOptions(s.addresses(), 50)
 			o.Prefix, o.Pipeline, o.Duration, o.Warmup = fmt.Sprintf("%.4s", w.command[0]), pipeline, r.time/2, r.time/8
-			measure := r.goLoad
-			if w.heard {
-				measure = r.heardLoad
+			measure := r.runLoad
+			if w.needsSubscribers {
+				measure = r.runLoadWithSubscribers
 			}
 			result, err := measure(ctx, s, o, false, w.command...)
-			if err := noneFailed(result, err); err != nil {
+			if err := checkLoad(result, err); err != nil {
 				return fmt.Errorf("%s, %s: %w", system, w.title(pipeline, copies), err)
 			}
-			c.note(system, w.title(pipeline, copies), "/s", result.PerSecond)
+			c.record(system, w.title(pipeline, copies), "/s", result.PerSecond)
 		}
 	}
 	return nil
@@ -74,9 +76,9 @@ const (
 )
 
 // runLoadWithSubscribers is like runLoad, but with subscribers attached. A lost message is an error.
-func (r *run) heardLoad(ctx context.Context, s server, o bench.Options, fill bool, command ...string) (*bench.Result, error) {
-	heard := make([]atomic.Uint64, subscribers)
-	for i := range heard {
+func (r *run) runLoadWithSubscribers(ctx context.Context, s server, o bench.Options, fill bool, command ...string) (*bench.Result, error) {
+	received := make([]atomic.Uint64, subscribers)
+	for i := range received {
 		conn, err := respclient.Dial(ctx, s.addresses()[i%len(s.addresses())])
 		if err != nil {
 			return nil, err
@@ -90,17 +92,17 @@ func (r *run) heardLoad(ctx context.Context, s server, o bench.Options, fill boo
 		}
 		go func() {
 			for message := new(respclient.Reply); conn.Read(message) == nil; {
-				heard[i].Add(1)
+				received[i].Add(1)
 			}
 		}()
 	}
-	result, err := r.goLoad(ctx, s, o, fill, command...)
+	result, err := r.runLoad(ctx, s, o, fill, command...)
 	if err != nil {
 		return nil, err
 	}
 	return result, await(ctx, func(context.Context) error {
-		for i := range heard {
-			if n := heard[i].Load(); n < result.Operations || n != heard[0].Load() {
+		for i := range received {
+			if n := received[i].Load(); n < result.Operations || n != received[0].Load() {
 				return errors.New("messages are missing")
 			}
 		}

@@ -32,19 +32,19 @@ type bareServer struct {
 }
 
 // startBare starts one process per replica and waits until they accept connections.
-func (r *run) startBare(ctx context.Context, copies int) (*bareServer, error) {
+func (r *run) startBare(ctx context.Context, replicas int) (*bareServer, error) {
 	dir, err := r.emptyDir("bare")
 	if err != nil {
 		return nil, err
 	}
 	s := &bareServer{}
 	var others []string
-	for i := range copies {
+	for i := range replicas {
 		if s.address, err = freeAddress(); err != nil {
 			break
 		}
 		args := []string{bareCommand, s.address, filepath.Join(dir, strconv.Itoa(i))}
-		if i == copies-1 {
+		if i == replicas-1 {
 			args = append(args, others...)
 		}
 		others = append(others, s.address)
@@ -127,7 +127,7 @@ func (l *bareLoop) accept(listener net.Listener) error {
 		if err != nil {
 			return err
 		}
-		socket, err := socketOf(conn)
+		socket, err := detachSocket(conn)
 		if err != nil {
 			return err
 		}
@@ -141,7 +141,7 @@ func (l *bareLoop) accept(listener net.Listener) error {
 }
 
 // detachSocket detaches a connection from Go's poller and returns its blocking socket.
-func socketOf(conn net.Conn) (int, error) {
+func detachSocket(conn net.Conn) (int, error) {
 	defer conn.Close()
 	file, err := conn.(*net.TCPConn).File()
 	if err != nil {
@@ -177,22 +177,22 @@ func (l *bareLoop) run() error {
 			if len(batch) > before {
 				waiting = append(waiting, c)
 			} else {
-				c.answer()
+				c.flush()
 			}
 		}
 		if len(batch) > 0 {
-			if err := l.log.keep(batch); err != nil {
+			if err := l.log.commit(batch); err != nil {
 				return err
 			}
 		}
 		for _, c := range waiting {
-			c.answer()
+			c.flush()
 		}
 	}
 }
 
 // flush sends the pending replies. It does not block, because clients are waiting to read them.
-func (c *bareConn) answer() {
+func (c *bareConn) flush() {
 	if len(c.out) > 0 {
 		_, _ = unix.Write(c.socket, c.out) // the next read detects a closed connection
 		c.out = c.out[:0]
@@ -200,7 +200,7 @@ func (c *bareConn) answer() {
 }
 
 // batchMarker starts a batch from the leader. The length (4 bytes) and the content follow.
-const fromLeader = '.'
+const batchMarker = '.'
 
 var bareValue = append(append([]byte("$"+strconv.Itoa(valueBytes)+"\r\n"), make([]byte, valueBytes)...), "\r\n"...)
 
@@ -216,7 +216,7 @@ func (c *bareConn) read(batch []byte) ([]byte, error) {
 	c.in = c.in[:len(c.in)+n]
 	rest := c.in
 	for len(rest) > 0 {
-		size, kept := commandSize(rest)
+		size, isWrite := commandSize(rest)
 		if size > len(rest) {
 			if need := size + 1; need > cap(c.in) {
 				c.in = append(make([]byte, 0, 2*need), rest...)
@@ -225,14 +225,14 @@ func (c *bareConn) read(batch []byte) ([]byte, error) {
 			break
 		}
 		switch {
-		case rest[0] == fromLeader:
-			c.out = append(c.out, fromLeader)
-		case kept:
+		case rest[0] == batchMarker:
+			c.out = append(c.out, batchMarker)
+		case isWrite:
 			c.out = append(c.out, "+OK\r\n"...)
 		default:
 			c.out = append(c.out, bareValue...)
 		}
-		if kept {
+		if isWrite {
 			batch = append(batch, rest[:size]...)
 		}
 		rest = rest[size:]
@@ -243,8 +243,8 @@ func (c *bareConn) read(batch []byte) ([]byte, error) {
 
 // commandSize returns the length of the first command in b, or more than len(b) if it is incomplete, and whether it
 // must be logged. All commands except GET must be.
-func commandSize(b []byte) (size int, kept bool) {
-	if b[0] == fromLeader {
+func commandSize(b []byte) (size int, isWrite bool) {
+	if b[0] == batchMarker {
 		if len(b) < 5 {
 			return 5, true
 		}
@@ -266,33 +266,33 @@ func commandSize(b []byte) (size int, kept bool) {
 			break
 		}
 		if i == 0 {
-			kept = b[min(size, len(b)-1)] != 'G'
+			isWrite = b[min(size, len(b)-1)] != 'G'
 		}
 		size += length + 2
 	}
-	return size, kept
+	return size, isWrite
 }
 
 // bareLog is the log of one process.
 type bareLog struct {
-	file   *os.File
-	offset int64
-	others []net.Conn
-	number int // sequence number of the current batch
-	heard  int // the latest batch that a follower has synced; guarded by mu
-	mu     sync.Mutex
-	news   *sync.Cond // signaled when ackedSeq advances; uses mu
+	file      *os.File
+	offset    int64
+	followers []net.Conn
+	batchSeq  int // sequence number of the current batch
+	ackedSeq  int // the latest batch that a follower has synced; guarded by mu
+	mu        sync.Mutex
+	ackCond   *sync.Cond // signaled when ackedSeq advances; uses mu
 }
 
 // bareLogBytes is the size at which the file wraps around, so that no sync has to allocate blocks.
-const bareBytes = 64 << 20
+const bareLogBytes = 64 << 20
 
 func (l *bareLog) open(dir string, others []string) (err error) {
-	l.news = sync.NewCond(&l.mu)
+	l.ackCond = sync.NewCond(&l.mu)
 	if l.file, err = os.Create(filepath.Join(dir, "log")); err != nil {
 		return err
 	}
-	for zeros := make([]byte, 1<<20); l.offset < bareBytes; l.offset += int64(len(zeros)) {
+	for zeros := make([]byte, 1<<20); l.offset < bareLogBytes; l.offset += int64(len(zeros)) {
 		if _, err := l.file.WriteAt(zeros, l.offset); err != nil {
 			return err
 		}
@@ -302,40 +302,40 @@ func (l *bareLog) open(dir string, others []string) (err error) {
 		if err != nil {
 			return err
 		}
-		l.others = append(l.others, conn)
-		go l.hear(conn)
+		l.followers = append(l.followers, conn)
+		go l.readAcks(conn)
 	}
 	return l.file.Sync()
 }
 
 // readAcks reads a follower's acknowledgments: one byte per batch.
-func (l *bareLog) hear(conn net.Conn) {
+func (l *bareLog) readAcks(conn net.Conn) {
 	b := make([]byte, 1<<10)
-	for kept := 0; ; {
+	for acked := 0; ; {
 		n, err := conn.Read(b)
 		if err != nil {
 			return
 		}
-		kept += n
+		acked += n
 		l.mu.Lock()
-		l.heard = max(l.heard, kept)
+		l.ackedSeq = max(l.ackedSeq, acked)
 		l.mu.Unlock()
-		l.news.Signal()
+		l.ackCond.Signal()
 	}
 }
 
 // commit returns when a batch is on disk locally and on one follower, if there are any.
-func (l *bareLog) keep(batch []byte) error {
-	l.number++
-	if len(l.others) > 0 {
-		message := append(binary.LittleEndian.AppendUint32([]byte{fromLeader}, uint32(len(batch))), batch...)
-		for _, other := range l.others {
+func (l *bareLog) commit(batch []byte) error {
+	l.batchSeq++
+	if len(l.followers) > 0 {
+		message := append(binary.LittleEndian.AppendUint32([]byte{batchMarker}, uint32(len(batch))), batch...)
+		for _, other := range l.followers {
 			if _, err := other.Write(message); err != nil {
 				return err
 			}
 		}
 	}
-	if l.offset+int64(len(batch)) > bareBytes {
+	if l.offset+int64(len(batch)) > bareLogBytes {
 		l.offset = 0
 	}
 	if _, err := l.file.WriteAt(batch, l.offset); err != nil {
@@ -347,8 +347,8 @@ func (l *bareLog) keep(batch []byte) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for len(l.others) > 0 && l.heard < l.number {
-		l.news.Wait()
+	for len(l.followers) > 0 && l.ackedSeq < l.batchSeq {
+		l.ackCond.Wait()
 	}
 	return nil
 }

@@ -93,12 +93,12 @@ func growthChart(title string, lines []series) string {
 			xs, ys = append(xs, p.X), append(ys, max(p.Y, 1e-3))
 		}
 	}
-	x, y := scaleOf(xs, 2, growthLeft, growthRight), scaleOf(ys, 10, growthBottom, growthTop)
+	x, y := newLogScale(xs, 2, growthLeft, growthRight), newLogScale(ys, 10, growthBottom, growthTop)
 	d := svg.New(growthWidth, growthHeight)
 	d.Text(20, 28, 15, "start", svg.Ink, title)
 	for v := y.low; v <= y.high*1.001; v *= 10 {
 		d.Line(growthLeft, y.at(v), growthRight, y.at(v), svg.Grid)
-		d.Text(growthLeft-8, y.at(v)+4, 12, "end", svg.Faint, quantity(v, lines[0].Unit))
+		d.Text(growthLeft-8, y.at(v)+4, 12, "end", svg.Faint, formatQuantity(v, lines[0].Unit))
 	}
 	for _, p := range lines[0].At {
 		d.Line(x.at(p.X), growthTop, x.at(p.X), growthBottom, svg.Grid)
@@ -110,7 +110,7 @@ func growthChart(title string, lines []series) string {
 		for _, p := range s.At {
 			at := svg.Point{X: x.at(p.X), Y: y.at(max(p.Y, 1e-3))}
 			points = append(points, at)
-			d.Text(at.X, at.Y-8, 11, "middle", lineColors[i%len(lineColors)], quantity(p.Y, s.Unit))
+			d.Text(at.X, at.Y-8, 11, "middle", lineColors[i%len(lineColors)], formatQuantity(p.Y, s.Unit))
 		}
 		d.Curve(points, lineColors[i%len(lineColors)])
 		d.Text(growthLeft+float64(120*i), growthTop-10, 13, "start", lineColors[i%len(lineColors)], s.Line)
@@ -122,7 +122,7 @@ func growthChart(title string, lines []series) string {
 type logScale struct{ low, high, from, to float64 }
 
 // newLogScale returns a scale that covers values, extended to whole powers of base.
-func scaleOf(values []float64, base, from, to float64) logScale {
+func newLogScale(values []float64, base, from, to float64) logScale {
 	low, high := slices.Min(values), slices.Max(values)
 	s := logScale{low: math.Pow(base, math.Floor(math.Log(low)/math.Log(base))), high: math.Pow(base, math.Ceil(math.Log(high)/math.Log(base))), from: from, to: to}
 	if s.high <= s.low {

@@ -9,39 +9,39 @@ import (
 
 // The names of the peers in the report.
 const (
-	redisAlways   = "Redis, appendfsync always"
-	valkeyThree   = "Valkey, two replicas, WAITAOF 1 1"
-	redisEverySec = "Redis, appendfsync everysec"
-	etcdThree     = "etcd, three members"
+	redisAlways      = "Redis, appendfsync always"
+	valkeyReplicated = "Valkey, two replicas, WAITAOF 1 1"
+	redisEverySec    = "Redis, appendfsync everysec"
+	etcdCluster      = "etcd, three members"
 )
 
 // sampleSet collects the results of several systems for the same workloads.
-type contest struct {
+type sampleSet struct {
 	group string
 	// subject is the system that is compared with the others.
 	subject string
-	began   time.Time
+	start   time.Time
 	values  map[string]map[string][]float64 // by system and workload; one value per round
 }
 
-func newContest(group string) *contest {
-	return &contest{group: group, subject: ringkv, began: time.Now(), values: map[string]map[string][]float64{}}
+func newSampleSet(group string) *sampleSet {
+	return &sampleSet{group: group, subject: ringkv, start: time.Now(), values: map[string]map[string][]float64{}}
 }
 
 // record stores and prints one round's value.
-func (c *contest) note(system, work, unit string, value float64) {
+func (c *sampleSet) record(system, work, unit string, value float64) {
 	if c.values[system] == nil {
 		c.values[system] = map[string][]float64{}
 	}
 	c.values[system][work] = append(c.values[system][work], value)
-	fmt.Printf("%5.0fs  %-28s %-52s %s\n", time.Since(c.began).Seconds(), system, work, quantity(value, unit))
+	fmt.Printf("%5.0fs  %-28s %-52s %s\n", time.Since(c.start).Seconds(), system, work, formatQuantity(value, unit))
 }
 
 // ringkv is the default subject.
 const ringkv = "ringkv"
 
 // addRow creates a row from the subject's values for a workload and the peer's values for theirWork.
-func (c *contest) add(to *results, row comparison, theirWork string) {
+func (c *sampleSet) addRow(to *results, row comparison, theirWork string) {
 	row.Group, row.Ours = cmp.Or(row.Group, c.group), c.values[c.subject][row.Work]
 	if row.Peer != "" {
 		row.Theirs = c.values[row.Peer][theirWork]
@@ -52,7 +52,7 @@ func (c *contest) add(to *results, row comparison, theirWork string) {
 }
 
 // runRotated calls all parts, starting with a different one in each round.
-func inTurn(round int, parts ...func() error) error {
+func runRotated(round int, parts ...func() error) error {
 	for i := range parts {
 		if err := parts[(round+i)%len(parts)](); err != nil {
 			return err
@@ -62,44 +62,44 @@ func inTurn(round int, parts ...func() error) error {
 }
 
 // workload is a throughput measurement that uses the Go load generator.
-type rate struct {
-	work        string
+type workload struct {
+	name        string
 	connections int
 	pipeline    int
 	reads       bool
-	asks        asked
+	routing     routing
 }
 
 // measure runs the load and records its throughput, p50 and p99. A failed command is an error, because it would make
 // the throughput meaningless.
-func (r *run) measure(ctx context.Context, c *contest, system string, s server, w rate) error {
-	o := order(s.addresses(), w.connections)
-	if ours, ok := s.(*ringkvServer); ok && w.asks != anyNode {
-		ours.direct(&o, w.asks)
+func (r *run) measure(ctx context.Context, c *sampleSet, system string, s server, w workload) error {
+	o := loadOptions(s.addresses(), w.connections)
+	if ours, ok := s.(*ringkvServer); ok && w.routing != anyNode {
+		ours.route(&o, w.routing)
 	}
 	o.Pipeline, o.Duration, o.Warmup = max(w.pipeline, 1), r.time, r.time/4
 	if w.reads {
 		o.ReadFraction = 1
 	}
-	result, err := r.goLoad(ctx, s, o, false)
+	result, err := r.runLoad(ctx, s, o, false)
 	if err != nil {
 		return err
 	}
 	if result.Failed > 0 || result.Missing > 0 {
-		return fmt.Errorf("%s, %s: %d failed, such as %v; %d keys missing", system, w.work, result.Failed, result.ErrorSamples, result.Missing)
+		return fmt.Errorf("%s, %s: %d failed, such as %v; %d keys missing", system, w.name, result.Failed, result.ErrorSamples, result.Missing)
 	}
 	latency := result.Writes.Latency
 	if w.reads {
 		latency = result.Reads.Latency
 	}
-	c.note(system, w.work, "/s", result.PerSecond)
-	c.note(system, w.work+medianTime, "ms", latency.P50)
-	c.note(system, w.work+slowest, "ms", latency.P99)
+	c.record(system, w.name, "/s", result.PerSecond)
+	c.record(system, w.name+p50Suffix, "ms", latency.P50)
+	c.record(system, w.name+p99Suffix, "ms", latency.P99)
 	return nil
 }
 
 // Suffixes of the workload names for latencies.
 const (
-	medianTime = ", p50"
-	slowest    = ", p99"
+	p50Suffix = ", p50"
+	p99Suffix = ", p99"
 )

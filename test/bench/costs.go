@@ -22,19 +22,19 @@ const costs = "costs"
 
 // costWorkloads each write a fixed number of commands. A single client is the most expensive case, because nothing is
 // batched.
-var costWorks = []struct {
-	rate
+var costWorkloads = []struct {
+	workload
 	commands uint64
 }{
-	{rate{work: "SET, 1 connection", connections: 1}, 4_000},
-	{rate{work: "SET, 50 connections", connections: 50}, 40_000},
-	{rate{work: "SET, 50 connections, pipeline 16", connections: 50, pipeline: 16}, 200_000},
+	{workload{name: "SET, 1 connection", connections: 1}, 4_000},
+	{workload{name: "SET, 50 connections", connections: 50}, 40_000},
+	{workload{name: "SET, 50 connections, pipeline 16", connections: 50, pipeline: 16}, 200_000},
 }
 
 // Suffixes of the workload names for the counts per command.
 const (
-	calls    = ", system calls per command"
-	switches = ", context switches per command"
+	syscallsSuffix = ", system calls per command"
+	switchesSuffix = ", context switches per command"
 )
 
 // otherBuild is the name of the kvnode given with -beside.
@@ -43,7 +43,7 @@ const otherBuild = "the other build"
 // measureCosts compares the cost of a write on three nodes with three replicas and on the minimal server. All servers
 // run throughout, and are measured in turn.
 func measureCosts(ctx context.Context, r *run) error {
-	c := newContest(costs)
+	c := newSampleSet(costs)
 	type contestant struct {
 		name string
 		server
@@ -53,8 +53,8 @@ func measureCosts(ctx context.Context, r *run) error {
 		return err
 	}
 	defer bare.stop()
-	all := []contestant{{systemCalls, bare}}
-	for _, build := range []struct{ name, program string }{{ringkv, r.kvnode}, {otherBuild, r.beside}} {
+	all := []contestant{{minimalServer, bare}}
+	for _, build := range []struct{ name, program string }{{ringkv, r.kvnode}, {otherBuild, r.otherKvnode}} {
 		if build.program == "" {
 			continue
 		}
@@ -70,51 +70,51 @@ func measureCosts(ctx context.Context, r *run) error {
 		}
 		all = append(all, contestant{build.name, s})
 	}
-	for _, w := range costWorks {
+	for _, w := range costWorkloads {
 		for round := range r.rounds {
 			for i := range all {
 				who := all[(round+i)%len(all)]
-				if err := r.countCosts(ctx, c, who.name, who.server, w.rate, w.commands); err != nil {
-					return fmt.Errorf("%s, %s: %w", who.name, w.work, err)
+				if err := r.countCosts(ctx, c, who.name, who.server, w.workload, w.commands); err != nil {
+					return fmt.Errorf("%s, %s: %w", who.name, w.name, err)
 				}
 			}
 		}
-		c.add(r.results, comparison{Work: w.work + cost, Unit: microseconds, Peer: systemCalls}, w.work+cost)
-		for _, what := range []string{calls, switches} {
-			c.add(r.results, comparison{Work: w.work + what, Peer: systemCalls}, w.work+what)
+		c.addRow(r.results, comparison{Work: w.name + cpuSuffix, Unit: microseconds, Peer: minimalServer}, w.name+cpuSuffix)
+		for _, what := range []string{syscallsSuffix, switchesSuffix} {
+			c.addRow(r.results, comparison{Work: w.name + what, Peer: minimalServer}, w.name+what)
 		}
 	}
 	return nil
 }
 
 // countCosts runs the commands twice, because counting system calls would distort the other costs.
-func (r *run) countCosts(ctx context.Context, c *contest, system string, s server, w rate, commands uint64) error {
-	o := order(s.addresses(), w.connections)
+func (r *run) countCosts(ctx context.Context, c *sampleSet, system string, s server, w workload, commands uint64) error {
+	o := loadOptions(s.addresses(), w.connections)
 	o.Pipeline, o.Count = max(w.pipeline, 1), commands
 	pids, err := s.pids()
 	if err != nil {
 		return err
 	}
 	each := func(n float64) float64 { return n / float64(commands) }
-	used, err1 := usedBy(s)
+	used, err1 := totalCPUTime(s)
 	switched, err2 := contextSwitches(pids)
-	if err := errors.Join(err1, err2, noneFailed(r.goLoad(ctx, s, o, false))); err != nil {
+	if err := errors.Join(err1, err2, checkLoad(r.runLoad(ctx, s, o, false))); err != nil {
 		return err
 	}
-	usedThen, err1 := usedBy(s)
+	usedThen, err1 := totalCPUTime(s)
 	switchedThen, err2 := contextSwitches(pids)
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	c.note(system, w.work+cost, microseconds, each(float64((usedThen - used).Microseconds())))
-	c.note(system, w.work+switches, "", each(float64(switchedThen-switched)))
-	n, err := countSystemCalls(ctx, pids, func() error { return noneFailed(r.goLoad(ctx, s, o, false)) })
+	c.record(system, w.name+cpuSuffix, microseconds, each(float64((usedThen - used).Microseconds())))
+	c.record(system, w.name+switchesSuffix, "", each(float64(switchedThen-switched)))
+	n, err := countSystemCalls(ctx, pids, func() error { return checkLoad(r.runLoad(ctx, s, o, false)) })
 	if errors.Is(err, errNotCounted) {
 		fmt.Println(err) // the other counts are still useful
 		return nil
 	}
 	if err == nil {
-		c.note(system, w.work+calls, "", each(n))
+		c.record(system, w.name+syscallsSuffix, "", each(n))
 	}
 	return err
 }

@@ -20,11 +20,11 @@ func TestContextSwitchesAreCounted(t *testing.T) {
 	require.NoError(t, err, "a process that has ended has no threads")
 }
 
-func TestQuantitiesCanBeRead(t *testing.T) {
+func TestFormatQuantity(t *testing.T) {
 	for want, c := range map[string]struct {
 		value float64
 		unit  string
 	}{"5,421 ms": {5421.4, "ms"}, "1,000 ms": {999.7, "ms"}, "98.8 ms": {98.76, "ms"}, "1.28": {1.2799, ""}, "0.05 µs": {0.05, "µs"}} {
-		require.Equal(t, want, quantity(c.value, c.unit))
+		require.Equal(t, want, formatQuantity(c.value, c.unit))
 	}
 }

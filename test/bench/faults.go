@@ -15,7 +15,7 @@ import (
 // The closed-loop load during faults. It has few clients, so that they do not delay each other.
 const (
 	faultConnections = 24
-	faultBefore      = 700 * time.Millisecond // from the start of the load to the fault
+	faultDelay       = 700 * time.Millisecond // from the start of the load to the fault
 	faultTime        = 3 * time.Second
 	stopTime         = 1200 * time.Millisecond // ends before the stopped node restarts
 	gracefulStops    = 9                       // a third of them with clients of the stopped node
@@ -24,10 +24,10 @@ const (
 
 // underFault runs the load against addresses for d, and calls fault while it is running.
 func (r *run) underFault(ctx context.Context, s server, addresses []string, d time.Duration, fault func() error) (*bench.Result, error) {
-	o := order(addresses, faultConnections)
+	o := loadOptions(addresses, faultConnections)
 	o.ReadFraction, o.Duration = 0.5, d
-	done := r.inBackground(ctx, s, o)
-	time.Sleep(faultBefore)
+	done := r.startLoad(ctx, s, o)
+	time.Sleep(faultDelay)
 	err := fault()
 	out := <-done
 	return out.result, cmp.Or(err, out.err)
@@ -41,9 +41,9 @@ func (s *ringkvServer) busiest() localcluster.Node {
 // measureKills kills ringkv's busiest node and etcd's leader with SIGKILL under load, and records the longest time that
 // any client waited for a reply.
 func measureKills(ctx context.Context, r *run) error {
-	c := newContest("kills")
+	c := newSampleSet("kills")
 	work := fmt.Sprintf("Longest pause seen by any of %d clients", faultConnections)
-	kill := func(system string, s server, fault, mend func() error) error {
+	kill := func(system string, s server, fault, awaitRecovery func() error) error {
 		defer s.stop()
 		if err := r.fill(ctx, s); err != nil {
 			return err
@@ -53,8 +53,8 @@ func measureKills(ctx context.Context, r *run) error {
 			if err != nil {
 				return err
 			}
-			c.note(system, work, "ms", result.LongestGap)
-			if err := mend(); err != nil {
+			c.record(system, work, "ms", result.LongestGap)
+			if err := awaitRecovery(); err != nil {
 				return err
 			}
 		}
@@ -64,23 +64,23 @@ func measureKills(ctx context.Context, r *run) error {
 	if err != nil {
 		return err
 	}
-	err = kill(ringkv, s, func() error { return s.Kill(s.busiest().Name) }, func() error { return s.ready(ctx) })
+	err = kill(ringkv, s, func() error { return s.Kill(s.busiest().Name) }, func() error { return s.awaitReady(ctx) })
 	if err != nil {
 		return err
 	}
 	row := comparison{Work: work, Unit: "ms", Worst: true}
 	if r.etcd != "" {
-		row.Peer = etcdThree
+		row.Peer = etcdCluster
 		s, err := r.startEmptyEtcd(ctx)
 		if err != nil {
 			return err
 		}
-		err = kill(etcdThree, s, func() error { return s.killLeader(ctx) }, func() error { return s.whole(ctx) })
+		err = kill(etcdCluster, s, func() error { return s.killLeader(ctx) }, func() error { return s.awaitHealthy(ctx) })
 		if err != nil {
 			return err
 		}
 	}
-	c.add(r.results, row, work)
+	c.addRow(r.results, row, work)
 	return nil
 }
 
@@ -96,7 +96,7 @@ func (s *etcdServer) killLeader(ctx context.Context) error {
 }
 
 // awaitHealthy waits until every member is healthy.
-func (s *etcdServer) whole(ctx context.Context) error {
+func (s *etcdServer) awaitHealthy(ctx context.Context) error {
 	for i := range s.members {
 		if err := await(ctx, func(ctx context.Context) error { return s.healthy(ctx, i) }); err != nil {
 			return err
@@ -109,7 +109,7 @@ func (s *etcdServer) whole(ctx context.Context) error {
 // switch to another node; in Kubernetes, the Service would already route new connections elsewhere. Other clients
 // should be unaffected.
 func measureDrain(ctx context.Context, r *run) error {
-	c := newContest("drain")
+	c := newSampleSet("drain")
 	s, err := r.startRingkv(ctx, 3, 3, 0)
 	if err != nil {
 		return err
@@ -121,48 +121,48 @@ func measureDrain(ctx context.Context, r *run) error {
 	for i := range gracefulStops {
 		victim := s.busiest()
 		others := slices.DeleteFunc(s.addresses(), func(a string) bool { return a == victim.RESP })
-		work, addresses := ofOthers, others
+		work, addresses := shutdownOtherClients, others
 		if i%3 == 2 {
-			work, addresses = ofAll, s.addresses()
+			work, addresses = shutdownAllClients, s.addresses()
 		}
 		result, err := r.underFault(ctx, s, addresses, stopTime, func() error { return syscall.Kill(victim.PID, syscall.SIGTERM) })
 		if err != nil {
 			return err
 		}
-		back, err := r.underFault(ctx, s, others, faultTime, func() error { return s.ready(ctx) })
+		back, err := r.underFault(ctx, s, others, faultTime, func() error { return s.awaitReady(ctx) })
 		if err != nil {
 			return err
 		}
-		calm, err := r.underFault(ctx, s, others, stopTime, func() error { return nil })
+		baseline, err := r.underFault(ctx, s, others, stopTime, func() error { return nil })
 		if err != nil {
 			return err
 		}
-		c.note(ringkv, undisturbed+longestGap, "ms", calm.LongestGap)
-		c.note(ringkv, comesBack+longestGap, "ms", back.LongestGap)
-		c.note(ringkv, comesBack+failedCommands, failures, float64(back.Failed))
-		c.note(ringkv, work+longestGap, "ms", result.LongestGap)
-		c.note(ringkv, work+failedCommands, failures, float64(result.Failed))
+		c.record(ringkv, noRestart+longestGap, "ms", baseline.LongestGap)
+		c.record(ringkv, rejoin+longestGap, "ms", back.LongestGap)
+		c.record(ringkv, rejoin+failedCommands, countUnit, float64(back.Failed))
+		c.record(ringkv, work+longestGap, "ms", result.LongestGap)
+		c.record(ringkv, work+failedCommands, countUnit, float64(result.Failed))
 		for word, n := range result.Errors {
 			fmt.Printf("  %d %s: %s\n", n, word, result.ErrorSamples[word])
 		}
 	}
-	c.add(r.results, comparison{Work: ofOthers + longestGap, Unit: "ms", Worst: true}, "")
-	c.add(r.results, comparison{Work: ofOthers + failedCommands, Unit: failures, Worst: true}, "")
-	for _, w := range []string{undisturbed, comesBack, ofAll} {
-		c.add(r.results, comparison{Work: w + longestGap, Unit: "ms", Worst: true}, "")
+	c.addRow(r.results, comparison{Work: shutdownOtherClients + longestGap, Unit: "ms", Worst: true}, "")
+	c.addRow(r.results, comparison{Work: shutdownOtherClients + failedCommands, Unit: countUnit, Worst: true}, "")
+	for _, w := range []string{noRestart, rejoin, shutdownAllClients} {
+		c.addRow(r.results, comparison{Work: w + longestGap, Unit: "ms", Worst: true}, "")
 	}
-	c.add(r.results, comparison{Work: comesBack + failedCommands, Unit: failures, Worst: true}, "")
-	c.add(r.results, comparison{Work: ofAll + failedCommands, Unit: failures, Worst: true, Note: "on connections that the node closed"}, "")
+	c.addRow(r.results, comparison{Work: rejoin + failedCommands, Unit: countUnit, Worst: true}, "")
+	c.addRow(r.results, comparison{Work: shutdownAllClients + failedCommands, Unit: countUnit, Worst: true, Note: "on connections that the node closed"}, "")
 	return nil
 }
 
 // The workloads of graceful restarts.
 const (
-	ofOthers       = "Shutdown, clients of the other nodes"
-	ofAll          = "Shutdown, clients of all nodes"
-	comesBack      = "Rejoin"
-	undisturbed    = "No restart"
-	longestGap     = ": longest pause"
-	failedCommands = ": failed commands"
-	failures       = "" // a plain count
+	shutdownOtherClients = "Shutdown, clients of the other nodes"
+	shutdownAllClients   = "Shutdown, clients of all nodes"
+	rejoin               = "Rejoin"
+	noRestart            = "No restart"
+	longestGap           = ": longest pause"
+	failedCommands       = ": failed commands"
+	countUnit            = "" // a plain count
 )

@@ -24,8 +24,8 @@ type point struct {
 }
 
 // recordPoint adds a point to a line. The first point of a run replaces the line.
-func (r *run) noteSeries(chart, line, x, unit string, at point) {
-	fmt.Printf("       %-12s %-20s %12.0f %-14s %s\n", chart, line, at.X, x, quantity(at.Y, unit))
+func (r *run) recordPoint(chart, line, x, unit string, at point) {
+	fmt.Printf("       %-12s %-20s %12.0f %-14s %s\n", chart, line, at.X, x, formatQuantity(at.Y, unit))
 	all := &r.results.Series
 	i := slices.IndexFunc(*all, func(s series) bool { return s.Chart == chart && s.Line == line })
 	if i < 0 {
@@ -33,8 +33,8 @@ func (r *run) noteSeries(chart, line, x, unit string, at point) {
 		*all = append(*all, series{Chart: chart, Line: line})
 	}
 	s := &(*all)[i]
-	if !r.begun[chart+line] {
-		r.begun[chart+line] = true
+	if !r.startedSeries[chart+line] {
+		r.startedSeries[chart+line] = true
 		*s = series{Chart: chart, Line: line, X: x, Unit: unit, Commit: r.results.Machine.Commit}
 	}
 	s.At = append(s.At, at)
@@ -42,8 +42,8 @@ func (r *run) noteSeries(chart, line, x, unit string, at point) {
 
 // measureGrowth measures throughput while varying one parameter at a time.
 func measureGrowth(ctx context.Context, r *run) error {
-	r.begun = map[string]bool{}
-	for _, grow := range []func(context.Context) error{r.growKeys, r.growValues, r.growPartitions, r.growConnections, r.growNodes} {
+	r.startedSeries = map[string]bool{}
+	for _, grow := range []func(context.Context) error{r.varyKeys, r.varyValueSize, r.varyPartitions, r.varyConnections, r.varyNodes} {
 		if err := grow(ctx); err != nil {
 			return err
 		}
@@ -52,14 +52,14 @@ func measureGrowth(ctx context.Context, r *run) error {
 }
 
 // growthLoad describes the load for one point.
-type growing struct {
+type growthLoad struct {
 	connections, pipeline, keys, valueBytes int
 }
 
 // measurePoint writes all keys and adds one point each to the SET and GET lines of a chart. The warm-up is long enough
 // to open all connections.
-func (r *run) rates(ctx context.Context, s server, chart, x string, at float64, g growing) error {
-	o := order(s.addresses(), g.connections)
+func (r *run) measurePoint(ctx context.Context, s server, chart, x string, at float64, g growthLoad) error {
+	o := loadOptions(s.addresses(), g.connections)
 	o.Keys, o.Pipeline, o.Timeout = g.keys, g.pipeline, 30*time.Second
 	o.MinValueBytes, o.MaxValueBytes = g.valueBytes, g.valueBytes
 	all := o
@@ -72,47 +72,47 @@ func (r *run) rates(ctx context.Context, s server, chart, x string, at float64, 
 		if line == "GET" {
 			o.ReadFraction = 1
 		}
-		result, err := r.goLoad(ctx, s, o, false)
-		if err := noneFailed(result, err); err != nil {
+		result, err := r.runLoad(ctx, s, o, false)
+		if err := checkLoad(result, err); err != nil {
 			return fmt.Errorf("%s, %g %s, %s: %w", chart, at, x, line, err)
 		}
-		r.noteSeries(chart, line, x, "/s", point{at, result.PerSecond})
+		r.recordPoint(chart, line, x, "/s", point{at, result.PerSecond})
 	}
 	return nil
 }
 
-func (r *run) growKeys(ctx context.Context) error {
+func (r *run) varyKeys(ctx context.Context) error {
 	s, err := r.startRingkv(ctx, 1, 1, 0)
 	if err != nil {
 		return err
 	}
 	defer s.stop()
 	for _, n := range []int{100_000, 300_000, 1_000_000, 3_000_000, 10_000_000} {
-		if n > r.most {
+		if n > r.maxKeys {
 			break
 		}
-		if err := r.rates(ctx, s, "keys", "keys", float64(n), growing{50, 16, n, smallValue}); err != nil {
+		if err := r.measurePoint(ctx, s, "keys", "keys", float64(n), growthLoad{50, 16, n, smallValue}); err != nil {
 			return err
 		}
 		bytes, err := bytesPerKey(s, n)
 		if err != nil {
 			return err
 		}
-		r.noteSeries("memory", "one node", "keys", perKey, point{float64(n), bytes})
+		r.recordPoint("memory", "one node", "keys", perKey, point{float64(n), bytes})
 	}
 	return nil
 }
 
 // maxValueMemory bounds the memory that large values take in each replica.
-const mostValues = 256 << 20
+const maxValueMemory = 256 << 20
 
-func (r *run) growValues(ctx context.Context) error {
+func (r *run) varyValueSize(ctx context.Context) error {
 	for _, size := range []int{16, 256, 4 << 10, 64 << 10, 1 << 20} {
 		s, err := r.startRingkv(ctx, 3, 3, 0)
 		if err != nil {
 			return err
 		}
-		err = r.rates(ctx, s, "values", "bytes a value", float64(size), growing{50, 1, min(keys, mostValues/size), size})
+		err = r.measurePoint(ctx, s, "values", "bytes a value", float64(size), growthLoad{50, 1, min(keys, maxValueMemory/size), size})
 		s.stop()
 		if err != nil {
 			return err
@@ -121,15 +121,15 @@ func (r *run) growValues(ctx context.Context) error {
 	return nil
 }
 
-func (r *run) growPartitions(ctx context.Context) error {
+func (r *run) varyPartitions(ctx context.Context) error {
 	for _, n := range []int{1, 4, 16, 64, 256, 1024} {
 		s, err := r.startRingkv(ctx, 3, 3, n)
 		if err != nil {
 			return err
 		}
-		err = r.rates(ctx, s, "partitions", "partitions", float64(n), growing{50, 16, keys, valueBytes})
+		err = r.measurePoint(ctx, s, "partitions", "partitions", float64(n), growthLoad{50, 16, keys, valueBytes})
 		if err == nil {
-			err = r.idleOf(s, n)
+			err = r.recordIdleCPU(s, n)
 		}
 		s.stop()
 		if err != nil {
@@ -140,36 +140,36 @@ func (r *run) growPartitions(ctx context.Context) error {
 }
 
 // recordIdleCPU records the CPU usage of the busiest node without load.
-func (r *run) idleOf(s *ringkvServer, partitions int) error {
-	used, err := idle(s)
+func (r *run) recordIdleCPU(s *ringkvServer, partitions int) error {
+	used, err := idleCPU(s)
 	if err != nil {
 		return err
 	}
-	r.noteSeries("idle", "the busiest of three nodes", "partitions", ofACore, point{float64(partitions), slices.Max(used)})
+	r.recordPoint("idle", "the busiest of three nodes", "partitions", percentCPU, point{float64(partitions), slices.Max(used)})
 	return nil
 }
 
-func (r *run) growConnections(ctx context.Context) error {
+func (r *run) varyConnections(ctx context.Context) error {
 	s, err := r.startRingkv(ctx, 3, 3, 0)
 	if err != nil {
 		return err
 	}
 	defer s.stop()
 	for _, n := range []int{10, 30, 100, 300, 1000, 3000, 10_000} {
-		if err := r.rates(ctx, s, "connections", "connections", float64(n), growing{n, 1, keys, valueBytes}); err != nil {
+		if err := r.measurePoint(ctx, s, "connections", "connections", float64(n), growthLoad{n, 1, keys, valueBytes}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *run) growNodes(ctx context.Context) error {
+func (r *run) varyNodes(ctx context.Context) error {
 	for _, n := range []int{3, 6, 12, 30} {
 		s, err := r.startRingkv(ctx, n, 3, 0)
 		if err != nil {
 			return err
 		}
-		err = r.rates(ctx, s, "nodes", "nodes", float64(n), growing{50, 1, keys, valueBytes})
+		err = r.measurePoint(ctx, s, "nodes", "nodes", float64(n), growthLoad{50, 1, keys, valueBytes})
 		s.stop()
 		if err != nil {
 			return err

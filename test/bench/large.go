@@ -28,8 +28,8 @@ const (
 	nearWord  = "NEAR"  // a score close to the others of its command, which fills a sorted set faster
 )
 
-// largeWord expands a placeholder for element i of n. Elements are 16 bytes long.
-func largeWord(word, key string, i, n int) string {
+// expandLargeWord expands a placeholder for element i of n. Elements are 16 bytes long.
+func expandLargeWord(word, key string, i, n int) string {
 	switch word {
 	case keyWord:
 		return key
@@ -42,8 +42,8 @@ func largeWord(word, key string, i, n int) string {
 	case scoreWord:
 		return strconv.Itoa(100_000 + rand.IntN(900_000))
 	case nearWord:
-		groups := n/inOne + 1
-		return strconv.Itoa(100_000 + (i/inOne*7919%groups*900_000+rand.IntN(900_000))/groups)
+		groups := n/elementsPerCommand + 1
+		return strconv.Itoa(100_000 + (i/elementsPerCommand*7919%groups*900_000+rand.IntN(900_000))/groups)
 	case indexWord:
 		return strconv.Itoa(min(i, n-10))
 	case endWord:
@@ -54,11 +54,11 @@ func largeWord(word, key string, i, n int) string {
 
 // largeKind is a data type. It is measured with one large collection and one of smallSize elements.
 type largeKind struct {
-	name string
-	add  string   // the command that adds elements
-	each []string // the arguments for one element
+	name         string
+	add          string   // the command that adds elements
+	elementWords []string // the arguments for one element
 	// workloads are command sequences that leave the collection's size unchanged.
-	works []string
+	workloads []string
 }
 
 const smallSize = 10_000
@@ -71,7 +71,7 @@ var largeKinds = []largeKind{
 }
 
 // workloadTitle returns the name of a workload in the report.
-func titleOf(work string) string {
+func workloadTitle(work string) string {
 	var names []string
 	for command := range strings.SplitSeq(work, "; ") {
 		name, _, _ := strings.Cut(command, " ")
@@ -92,7 +92,7 @@ func appendLine(dst []byte, line, key string, i, n int) []byte {
 	for command := range strings.SplitSeq(line, "; ") {
 		words := strings.Fields(command)
 		for at := range words {
-			words[at] = largeWord(words[at], key, i, n)
+			words[at] = expandLargeWord(words[at], key, i, n)
 		}
 		dst = respclient.AppendCommand(dst, words...)
 	}
@@ -102,7 +102,7 @@ func appendLine(dst []byte, line, key string, i, n int) []byte {
 // measureLarge measures the CPU time of commands on a collection of ten million elements, compared with one of ten
 // thousand and with Redis, and the memory of such a collection.
 func measureLarge(ctx context.Context, r *run) error {
-	c := newContest(large)
+	c := newSampleSet(large)
 	for _, k := range largeKinds {
 		if r.collection != "" && r.collection != k.name {
 			continue
@@ -115,13 +115,13 @@ func measureLarge(ctx context.Context, r *run) error {
 }
 
 // measureLargeKind runs both systems throughout, and measures them in turn.
-func (r *run) measureLargeKind(ctx context.Context, c *contest, k *largeKind) error {
+func (r *run) measureLargeKind(ctx context.Context, c *sampleSet, k *largeKind) error {
 	ours, err := r.startRingkv(ctx, 1, 1, 0)
 	if err != nil {
 		return err
 	}
 	defer ours.stop()
-	redis, err := r.startRedisThatKeepsItsLog(ctx)
+	redis, err := r.startRedisWithoutRewrite(ctx)
 	if err != nil {
 		return err
 	}
@@ -130,7 +130,7 @@ func (r *run) measureLargeKind(ctx context.Context, c *contest, k *largeKind) er
 	var filling errgroup.Group // concurrently, since nothing is measured yet
 	for _, s := range systems {
 		filling.Go(func() error {
-			if err := k.make(ctx, s, large, r.most); err != nil {
+			if err := k.fill(ctx, s, large, r.maxKeys); err != nil {
 				return fmt.Errorf("%s: %w", s.name, err)
 			}
 			fmt.Printf("%7s%s is full\n", "", s.name)
@@ -150,52 +150,52 @@ type largeSystem struct {
 }
 
 // compareLarge measures the memory of the systems, and then the CPU time of each workload.
-func (r *run) compareLarge(ctx context.Context, c *contest, k *largeKind, systems []largeSystem) error {
-	memory := fmt.Sprintf("memory of a process with one %s of %s", k.name, millions(r.most))
+func (r *run) compareLarge(ctx context.Context, c *sampleSet, k *largeKind, systems []largeSystem) error {
+	memory := fmt.Sprintf("memory of a process with one %s of %s", k.name, millions(r.maxKeys))
 	for _, s := range systems {
-		if err := calm(ctx, s); err != nil {
+		if err := awaitQuiescence(ctx, s); err != nil {
 			return err
 		}
 		bytes, err := bytesPerKey(s, 1)
 		if err != nil {
 			return err
 		}
-		c.note(s.name, memory, megabytes, bytes/1e6)
-		if err := k.make(ctx, s, "small", smallSize); err != nil {
+		c.record(s.name, memory, megabytes, bytes/1e6)
+		if err := k.fill(ctx, s, "small", smallSize); err != nil {
 			return fmt.Errorf("%s: %w", s.name, err)
 		}
 	}
-	for _, work := range k.works {
-		title := fmt.Sprintf("%s, %s of %s", titleOf(work), k.name, millions(r.most))
+	for _, work := range k.workloads {
+		title := fmt.Sprintf("%s, %s of %s", workloadTitle(work), k.name, millions(r.maxKeys))
 		growth := title + ", beside one of " + units.Count(smallSize)
-		title += cost
+		title += cpuSuffix
 		for round := range r.rounds {
 			for _, s := range systems { // exclude snapshots that earlier writes triggered
-				if err := calm(ctx, s); err != nil {
+				if err := awaitQuiescence(ctx, s); err != nil {
 					return err
 				}
 			}
 			var parts []func() error
 			for _, s := range systems {
 				parts = append(parts, func() error {
-					few, err1 := r.timeOf(ctx, s, work, "small", smallSize)
-					many, err2 := r.timeOf(ctx, s, work, large, r.most)
+					few, err1 := r.cpuPerCommand(ctx, s, work, "small", smallSize)
+					many, err2 := r.cpuPerCommand(ctx, s, work, large, r.maxKeys)
 					if err := errors.Join(err1, err2); err != nil {
 						return fmt.Errorf("%s, %s: %w", s.name, work, err)
 					}
-					c.note(s.name, title, microseconds, many)
-					c.note(s.name, growth, times, many/few)
+					c.record(s.name, title, microseconds, many)
+					c.record(s.name, growth, times, many/few)
 					return nil
 				})
 			}
-			if err := inTurn(round, parts...); err != nil {
+			if err := runRotated(round, parts...); err != nil {
 				return err
 			}
 		}
-		c.add(r.results, comparison{Work: title, Unit: microseconds, Peer: redisAlways}, title)
-		c.add(r.results, comparison{Work: growth, Unit: times, Peer: redisAlways}, growth)
+		c.addRow(r.results, comparison{Work: title, Unit: microseconds, Peer: redisAlways}, title)
+		c.addRow(r.results, comparison{Work: growth, Unit: times, Peer: redisAlways}, growth)
 	}
-	c.add(r.results, comparison{Work: memory, Unit: megabytes, Peer: redisAlways}, memory)
+	c.addRow(r.results, comparison{Work: memory, Unit: megabytes, Peer: redisAlways}, memory)
 	return nil
 }
 
@@ -207,7 +207,7 @@ const (
 func millions(n int) string { return fmt.Sprintf("%g M", float64(n)/1e6) }
 
 // startRedisWithoutRewrite starts a server without AOF rewrites, whose forked process would distort the results.
-func (r *run) startRedisThatKeepsItsLog(ctx context.Context) (*redisServer, error) {
+func (r *run) startRedisWithoutRewrite(ctx context.Context) (*redisServer, error) {
 	s, err := r.startEmptyRedis(ctx, "always")
 	if err != nil {
 		return nil, err
@@ -225,17 +225,17 @@ func (r *run) startRedisThatKeepsItsLog(ctx context.Context) (*redisServer, erro
 }
 
 // awaitQuiescence waits up to a minute for a store to finish background work, such as snapshots.
-func calm(ctx context.Context, s server) error {
+func awaitQuiescence(ctx context.Context, s server) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
-		before, err1 := usedBy(s)
+		before, err1 := totalCPUTime(s)
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-time.After(time.Second):
 		}
-		after, err2 := usedBy(s)
+		after, err2 := totalCPUTime(s)
 		if err := errors.Join(err1, err2); err != nil || after-before < 50*time.Millisecond {
 			return err
 		}
@@ -244,95 +244,95 @@ func calm(ctx context.Context, s server) error {
 
 // Parameters for filling a collection.
 const (
-	fillers    = 2
-	inOne      = 1000
-	atOnce     = 8 // commands per round trip
-	fillNews   = 5 * time.Second
-	mostSilent = time.Minute
+	largeFillConnections = 2
+	elementsPerCommand   = 1000
+	fillPipeline         = 8 // commands per round trip
+	progressInterval     = 5 * time.Second
+	replyTimeout         = time.Minute
 )
 
 // fill adds n elements to a collection, and prints its progress.
-func (k *largeKind) make(ctx context.Context, s server, key string, n int) error {
+func (k *largeKind) fill(ctx context.Context, s server, key string, n int) error {
 	var added atomic.Int64
-	news := time.NewTicker(fillNews)
-	defer news.Stop()
-	done, told := make(chan struct{}), make(chan struct{})
+	progress := time.NewTicker(progressInterval)
+	defer progress.Stop()
+	done, reporterDone := make(chan struct{}), make(chan struct{})
 	go func() {
-		defer close(told)
+		defer close(reporterDone)
 		for {
 			select {
-			case <-news.C:
+			case <-progress.C:
 				fmt.Printf("%7s%s of %s in the %s\n", "", units.Count(added.Load()), units.Count(n), k.name)
 			case <-done:
 				return
 			}
 		}
 	}()
-	err := together(ctx, s, fillers, func(part int, conn *respclient.Conn) error {
+	err := runConcurrently(ctx, s, largeFillConnections, func(part int, conn *respclient.Conn) error {
 		out, commands := []byte(nil), 0
-		for from, end := n*part/fillers, n*(part+1)/fillers; from < end; from += inOne {
-			to := min(from+inOne, end)
+		for from, end := n*part/largeFillConnections, n*(part+1)/largeFillConnections; from < end; from += elementsPerCommand {
+			to := min(from+elementsPerCommand, end)
 			words := []string{k.add, key}
 			for i := from; i < to; i++ {
-				for _, word := range k.each {
-					words = append(words, largeWord(word, key, i, n))
+				for _, word := range k.elementWords {
+					words = append(words, expandLargeWord(word, key, i, n))
 				}
 			}
 			out, commands = respclient.AppendCommand(out, words...), commands+1
-			if commands < atOnce && to < end {
+			if commands < fillPipeline && to < end {
 				continue
 			}
 			if err := exchange(conn, out, commands); err != nil {
 				return err
 			}
-			added.Add(int64(commands * inOne))
+			added.Add(int64(commands * elementsPerCommand))
 			out, commands = out[:0], 0
 		}
 		return ctx.Err()
 	})
 	close(done)
-	<-told
+	<-reporterDone
 	return err
 }
 
 // Commands are timed in pipelines that are built in advance.
 const (
-	askers     = 50
-	inPipeline = 16
-	pipelines  = 80
+	timingConnections      = 50
+	timingPipeline         = 16
+	pipelinesPerConnection = 80
 )
 
 // cpuPerCommand returns the process's CPU time per command, in microseconds, for random elements. Other load on the
 // machine affects CPU time less than throughput.
-func (r *run) timeOf(ctx context.Context, s server, line, key string, n int) (float64, error) {
+func (r *run) cpuPerCommand(ctx context.Context, s server, line, key string, n int) (float64, error) {
 	commands := 1 + strings.Count(line, ";")
-	prepared := make([][]byte, askers*pipelines)
+	prepared := make([][]byte, timingConnections*pipelinesPerConnection)
 	for i := range prepared {
-		for range inPipeline / commands {
+		for range timingPipeline / commands {
 			prepared[i] = appendLine(prepared[i], line, key, rand.IntN(n), n)
 		}
 	}
 	var answered atomic.Int64
-	before, err := usedBy(s)
+	before, err := totalCPUTime(s)
 	if err != nil {
 		return 0, err
 	}
-	began := time.Now()
-	err = together(ctx, s, askers, func(part int, conn *respclient.Conn) error {
-		for i := 0; time.Since(began) < r.time/2; i++ {
-			if err := exchange(conn, prepared[part*pipelines+i%pipelines], inPipeline); err != nil {
+	startTime := time.Now()
+	err = runConcurrently(ctx, s, timingConnections, func(part int, conn *respclient.Conn) error {
+		for i := 0; time.Since(startTime) < r.time/2; i++ {
+			if err := exchange(conn, prepared[part*pipelinesPerConnection+i%pipelinesPerConnection], timingPipeline); err != nil {
 				return err
 			}
-			answered.Add(inPipeline)
+			answered.Add(timingPipeline)
 		}
 		return ctx.Err()
 	})
-	after, err2 := usedBy(s)
+	after, err2 := totalCPUTime(s)
 	return float64((after - before).Microseconds()) / float64(answered.Load()), errors.Join(err, err2)
 }
 
 // runConcurrently calls f concurrently on several connections, and returns the first error.
-func together(ctx context.Context, s server, connections int, f func(part int, conn *respclient.Conn) error) error {
+func runConcurrently(ctx context.Context, s server, connections int, f func(part int, conn *respclient.Conn) error) error {
 	var all errgroup.Group
 	for part := range connections {
 		all.Go(func() error {
@@ -349,7 +349,7 @@ func together(ctx context.Context, s server, connections int, f func(part int, c
 
 // exchange sends commands and reads their replies. It fails on an error reply or an empty result.
 func exchange(conn *respclient.Conn, commands []byte, answers int) error {
-	if err := conn.SetDeadline(time.Now().Add(mostSilent)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(replyTimeout)); err != nil {
 		return err
 	}
 	if err := conn.Write(commands); err != nil {

@@ -8,25 +8,25 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestALineIsAboutOneElement(t *testing.T) {
-	spoken := func(line string, i int) string {
+func TestAppendLineExpandsPlaceholders(t *testing.T) {
+	expand := func(line string, i int) string {
 		return strings.Join(strings.Fields(string(appendLine(nil, line, "k", i, 100))), " ")
 	}
-	require.Equal(t, "*3 $4 HGET $1 k $16 0000000000000042", spoken("HGET KEY ELEMENT", 42))
-	require.Equal(t, "*4 $6 LRANGE $1 k $2 90 $2 99", spoken("LRANGE KEY INDEX END", 97), "ten are left")
-	require.Equal(t, "*3 $4 SADD $1 k $16 0000000000000142 *3 $4 SREM $1 k $16 0000000000000142", spoken("SADD KEY OTHER; SREM KEY OTHER", 42),
+	require.Equal(t, "*3 $4 HGET $1 k $16 0000000000000042", expand("HGET KEY ELEMENT", 42))
+	require.Equal(t, "*4 $6 LRANGE $1 k $2 90 $2 99", expand("LRANGE KEY INDEX END", 97), "ten are left")
+	require.Equal(t, "*3 $4 SADD $1 k $16 0000000000000142 *3 $4 SREM $1 k $16 0000000000000142", expand("SADD KEY OTHER; SREM KEY OTHER", 42),
 		"what was not there goes again")
-	require.Equal(t, "SADD and SREM", titleOf("SADD KEY OTHER; SREM KEY OTHER"))
-	require.Equal(t, "LRANGE of 10", titleOf("LRANGE KEY INDEX END"))
+	require.Equal(t, "SADD and SREM", workloadTitle("SADD KEY OTHER; SREM KEY OTHER"))
+	require.Equal(t, "LRANGE of 10", workloadTitle("LRANGE KEY INDEX END"))
 }
 
-func TestElementsAddedTogetherHaveScoresNearEachOther(t *testing.T) {
-	const n = 100 * inOne
+func TestScoresInOneBatchAreClose(t *testing.T) {
+	const n = 100 * elementsPerCommand
 	lowest, highest := 1_000_000, 0
 	for i := range n {
-		score, err := strconv.Atoi(largeWord(nearWord, "", i, n))
+		score, err := strconv.Atoi(expandLargeWord(nearWord, "", i, n))
 		require.NoError(t, err)
-		first, err := strconv.Atoi(largeWord(nearWord, "", i/inOne*inOne, n))
+		first, err := strconv.Atoi(expandLargeWord(nearWord, "", i/elementsPerCommand*elementsPerCommand, n))
 		require.NoError(t, err)
 		require.InDelta(t, first, score, 900_000/100)
 		lowest, highest = min(lowest, score), max(highest, score)

@@ -24,5 +24,5 @@ func measureLayouts(ctx context.Context, r *run) error {
 		return err
 	}
 	defer one.stop()
-	return r.compareClusters(ctx, newContest(layouts), many, one, onePartition)
+	return r.compareClusters(ctx, newSampleSet(layouts), many, one, onePartition)
 }

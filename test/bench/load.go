@@ -41,16 +41,16 @@ func serveLoad(command typedCommand) error {
 }
 
 // loadOptions returns the options that all loads share.
-func order(addresses []string, connections int) bench.Options {
+func loadOptions(addresses []string, connections int) bench.Options {
 	return bench.Options{
 		Addresses: addresses, Connections: connections, Pipeline: 1, Keys: keys, Prefix: "key:", Distribution: bench.Uniform,
 		MinValueBytes: valueBytes, MaxValueBytes: valueBytes, Timeout: clientTimeout, Seed: 1,
 	}
 }
 
-// goLoad runs the load in a separate process: test/bench/etcd for etcd, and otherwise this program, which can send a
+// runLoad runs the load in a separate process: test/bench/etcd for etcd, and otherwise this program, which can send a
 // typedCommand.
-func (r *run) goLoad(ctx context.Context, s server, o bench.Options, fill bool, command ...string) (*bench.Result, error) {
+func (r *run) runLoad(ctx context.Context, s server, o bench.Options, fill bool, command ...string) (*bench.Result, error) {
 	program, args := "", append([]string{loadCommand}, command...)
 	if _, ok := s.(*etcdServer); ok {
 		program, args = r.etcdLoad, nil
@@ -80,17 +80,17 @@ func (r *run) goLoad(ctx context.Context, s server, o bench.Options, fill bool, 
 }
 
 // loadResult is the outcome of a background load.
-type loaded struct {
+type loadResult struct {
 	result *bench.Result
 	err    error
 }
 
 // startLoad starts the load in the background and returns a channel for its result.
-func (r *run) inBackground(ctx context.Context, s server, o bench.Options) <-chan loaded {
-	done := make(chan loaded, 1)
+func (r *run) startLoad(ctx context.Context, s server, o bench.Options) <-chan loadResult {
+	done := make(chan loadResult, 1)
 	go func() {
-		result, err := r.goLoad(ctx, s, o, false)
-		done <- loaded{result, err}
+		result, err := r.runLoad(ctx, s, o, false)
+		done <- loadResult{result, err}
 	}()
 	return done
 }
@@ -101,14 +101,14 @@ const fillConnections = 200
 
 // fill writes the default key set.
 func (r *run) fill(ctx context.Context, s server) error {
-	return r.write(ctx, s, order(s.addresses(), fillConnections))
+	return r.write(ctx, s, loadOptions(s.addresses(), fillConnections))
 }
 
 // write writes every key of a load once.
 func (r *run) write(ctx context.Context, s server, o bench.Options) error {
 	o.Distribution, o.ReadFraction, o.Count, o.Duration, o.Warmup = bench.Sequential, 0, uint64(o.Keys), 0, 0
 	o.Timeout = 30 * time.Second
-	return noneFailed(r.goLoad(ctx, s, o, false))
+	return checkLoad(r.runLoad(ctx, s, o, false))
 }
 
 // redisLoad holds the parameters of a redis-benchmark run.
@@ -121,15 +121,15 @@ type redisLoad struct {
 }
 
 // calibrationCommands is the number of commands in the calibration run.
-const probe = 20_000
+const calibrationCommands = 20_000
 
 // benchmark runs redis-benchmark for about the given time, and returns the throughput and the p99 in milliseconds.
 // redis-benchmark takes a number of commands, not a duration, so a short run calibrates that number.
 func (l redisLoad) benchmark(ctx context.Context, address string, about time.Duration) (rate, p99 float64, err error) {
-	if rate, _, err = l.count(ctx, address, probe); err != nil {
+	if rate, _, err = l.count(ctx, address, calibrationCommands); err != nil {
 		return 0, 0, err
 	}
-	return l.count(ctx, address, max(int(rate*about.Seconds()), probe))
+	return l.count(ctx, address, max(int(rate*about.Seconds()), calibrationCommands))
 }
 
 // count runs redis-benchmark for n commands.

@@ -125,14 +125,14 @@ func syncLatency(dir string) (p50, p99 time.Duration, err error) {
 	}
 	block, took := make([]byte, size), make([]time.Duration, times)
 	for i := range took {
-		began := time.Now()
+		startTime := time.Now()
 		if _, err := f.WriteAt(block, int64(i*size)); err != nil {
 			return 0, 0, err
 		}
 		if err := unix.Fdatasync(int(f.Fd())); err != nil {
 			return 0, 0, err
 		}
-		took[i] = time.Since(began)
+		took[i] = time.Since(startTime)
 	}
 	slices.Sort(took)
 	return took[times/2], took[times*99/100], nil

@@ -18,12 +18,12 @@ import (
 
 // settings are the command-line flags.
 type settings struct {
-	only   string
-	rounds int
-	time   time.Duration
-	kills  int
-	keys   int
-	most   int
+	only        string
+	rounds      int
+	time        time.Duration
+	kills       int
+	restartKeys int
+	maxKeys     int
 	// scaleKeys is the number of keys in the splits and scale groups.
 	scaleKeys int
 	// collection limits the large group to one type; empty means all.
@@ -31,7 +31,7 @@ type settings struct {
 
 	kvnode, etcd, etcdLoad string // binaries
 	redis, valkey          string // binaries
-	beside                 string // a second kvnode binary
+	otherKvnode            string // a second kvnode binary
 	partitions             int    // 0 means the default
 	dir                    string // data and logs; on the disk that is to be measured
 	docs                   string // the manual's directory
@@ -39,25 +39,25 @@ type settings struct {
 
 func main() {
 	if len(os.Args) > 1 && os.Args[1] == loadCommand {
-		os.Exit(status(serveLoad(os.Args[2:])))
+		os.Exit(exitStatus(serveLoad(os.Args[2:])))
 	}
 	if len(os.Args) > 3 && os.Args[1] == bareCommand {
-		os.Exit(status(serveBare(os.Args[2], os.Args[3], os.Args[4:])))
+		os.Exit(exitStatus(serveBare(os.Args[2], os.Args[3], os.Args[4:])))
 	}
-	if len(os.Args) == 4 && os.Args[1] == throughCommand {
-		os.Exit(status(serveThrough(os.Args[2], os.Args[3])))
+	if len(os.Args) == 4 && os.Args[1] == proxyCommand {
+		os.Exit(exitStatus(serveProxy(os.Args[2], os.Args[3])))
 	}
 	var s settings
-	flag.StringVar(&s.only, "only", "", "comma-separated groups to measure: "+strings.Join(groupNames(), " ")+" (default: all but "+strings.Join(onRequest(), " ")+")")
+	flag.StringVar(&s.only, "only", "", "comma-separated groups to measure: "+strings.Join(groupNames(), " ")+" (default: all but "+strings.Join(optionalGroupNames(), " ")+")")
 	flag.IntVar(&s.rounds, "rounds", 3, "number of times to start and measure each system")
 	flag.DurationVar(&s.time, "time", 2*time.Second, "duration of each throughput measurement")
 	flag.IntVar(&s.kills, "kills", 20, "number of leaders to kill in each system")
-	flag.IntVar(&s.keys, "restart-keys", 5_000_000, "number of keys in the restart group")
-	flag.IntVar(&s.most, "memory-keys", 10_000_000, "largest number of keys in the memory group")
+	flag.IntVar(&s.restartKeys, "restart-keys", 5_000_000, "number of keys in the restart group")
+	flag.IntVar(&s.maxKeys, "memory-keys", 10_000_000, "largest number of keys in the memory group")
 	flag.IntVar(&s.scaleKeys, "scale-keys", 1_000_000, "number of keys in the splits and scale groups")
 	flag.StringVar(&s.collection, "collection", "", "limit the large group to one type: hash, list, set or 'sorted set'")
 	flag.StringVar(&s.kvnode, "kvnode", "bin/kvnode", "path of kvnode")
-	flag.StringVar(&s.beside, "beside", "", "path of a second kvnode to compare with in the costs group")
+	flag.StringVar(&s.otherKvnode, "beside", "", "path of a second kvnode to compare with in the costs group")
 	flag.IntVar(&s.partitions, "partitions", 0, "number of partitions in the costs group; 0 means the default")
 	flag.StringVar(&s.etcd, "etcd", "", "path of etcd; if empty, etcd is not measured")
 	flag.StringVar(&s.etcdLoad, "etcd-load", "", "path of the load generator in test/bench/etcd")
@@ -72,14 +72,14 @@ func main() {
 		if err == nil {
 			err = r.publish(s.docs)
 		}
-		os.Exit(status(err))
+		os.Exit(exitStatus(err))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	os.Exit(status(s.run(ctx)))
+	os.Exit(exitStatus(s.run(ctx)))
 }
 
-func status(err error) int {
+func exitStatus(err error) int {
 	if err == nil {
 		return 0
 	}
@@ -89,9 +89,9 @@ func status(err error) int {
 
 // group is a set of measurements that -only can select.
 type group struct {
-	name      string
-	onRequest bool // measured only if -only names it
-	measure   func(context.Context, *run) error
+	name     string
+	optional bool // measured only if -only names it
+	measure  func(context.Context, *run) error
 }
 
 // groups lists all groups in execution order.
@@ -103,19 +103,19 @@ var groups = []group{
 	{name: applications, measure: measureApplications},
 	{name: "secure", measure: measureSecure},
 	{name: "backups", measure: measureBackups},
-	{name: limits, measure: measureLimits, onRequest: true},
-	{name: costs, measure: measureCosts, onRequest: true},
-	{name: "forward", measure: measureForwarding, onRequest: true},
+	{name: limits, measure: measureLimits, optional: true},
+	{name: costs, measure: measureCosts, optional: true},
+	{name: "forward", measure: measureForwarding, optional: true},
 	{name: "memory", measure: measureMemory},
 	{name: "restart", measure: measureRestart},
-	{name: "pauses", measure: measurePauses, onRequest: true},
+	{name: "pauses", measure: measurePauses, optional: true},
 	{name: "kills", measure: measureKills},
 	{name: "drain", measure: measureDrain},
 	{name: "idle", measure: measureIdle},
-	{name: splits, measure: measureSplits, onRequest: true},
-	{name: scale, measure: measureScale, onRequest: true},
-	{name: "growth", measure: measureGrowth, onRequest: true},
-	{name: large, measure: measureLarge, onRequest: true},
+	{name: splits, measure: measureSplits, optional: true},
+	{name: scale, measure: measureScale, optional: true},
+	{name: "growth", measure: measureGrowth, optional: true},
+	{name: large, measure: measureLarge, optional: true},
 }
 
 func groupNames() (names []string) {
@@ -125,9 +125,9 @@ func groupNames() (names []string) {
 	return names
 }
 
-func onRequest() (names []string) {
+func optionalGroupNames() (names []string) {
 	for _, g := range groups {
-		if g.onRequest {
+		if g.optional {
 			names = append(names, g.name)
 		}
 	}
@@ -135,11 +135,11 @@ func onRequest() (names []string) {
 }
 
 // selectedGroups returns the groups to measure.
-func (s *settings) chosen() ([]group, error) {
+func (s *settings) selectedGroups() ([]group, error) {
 	var out []group
 	if s.only == "" {
 		for _, g := range groups {
-			if !g.onRequest {
+			if !g.optional {
 				out = append(out, g)
 			}
 		}
@@ -158,16 +158,16 @@ func (s *settings) chosen() ([]group, error) {
 // run is the state of a run in progress.
 type run struct {
 	settings
-	results *results
-	begun   map[string]bool // series that have points from this run
+	results       *results
+	startedSeries map[string]bool // series that have points from this run
 }
 
 func (s *settings) run(ctx context.Context) (err error) {
-	chosen, err := s.chosen()
+	chosen, err := s.selectedGroups()
 	if err != nil {
 		return err
 	}
-	if s.rounds < 1 || s.time <= 0 || s.kills < 1 || s.keys < 1 || s.most < 1 || s.scaleKeys < 1 {
+	if s.rounds < 1 || s.time <= 0 || s.kills < 1 || s.restartKeys < 1 || s.maxKeys < 1 || s.scaleKeys < 1 {
 		return errors.New("rounds, time, kills and keys must be positive")
 	}
 	if s.collection != "" && !slices.ContainsFunc(largeKinds, func(k largeKind) bool { return k.name == s.collection }) {
@@ -191,14 +191,14 @@ func (s *settings) run(ctx context.Context) (err error) {
 	fmt.Println(machine)
 	var errs []error
 	for _, g := range chosen {
-		began := time.Now()
+		startTime := time.Now()
 		fmt.Printf("== %s\n", g.name)
 		// Results are saved after each group, so a later failure does not lose them.
 		if err := g.measure(ctx, r); err != nil {
 			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", g.name, err)
 			errs = append(errs, fmt.Errorf("%s: %w", g.name, err))
 		} else {
-			r.results.dropOlder(g.name, began)
+			r.results.dropOlder(g.name, startTime)
 		}
 		if err := errors.Join(r.results.publish(s.docs), r.results.writeReport(s.dir)); err != nil {
 			return err
@@ -206,7 +206,7 @@ func (s *settings) run(ctx context.Context) (err error) {
 		if ctx.Err() != nil {
 			break
 		}
-		fmt.Printf("== %s took %s\n", g.name, time.Since(began).Round(time.Second))
+		fmt.Printf("== %s took %s\n", g.name, time.Since(startTime).Round(time.Second))
 	}
 	return errors.Join(errs...)
 }

@@ -10,20 +10,20 @@ import (
 const smallValue = 64
 
 // writeSmallKeys writes n keys, using SET or the given typedCommand.
-func (r *run) smallKeys(ctx context.Context, s server, n int, command ...string) error {
-	o := order(s.addresses(), 16)
+func (r *run) writeSmallKeys(ctx context.Context, s server, n int, command ...string) error {
+	o := loadOptions(s.addresses(), 16)
 	o.Keys, o.Pipeline, o.Timeout = n, 64, time.Minute
 	o.MinValueBytes, o.MaxValueBytes = smallValue, smallValue
-	_, err := r.goLoad(ctx, s, o, true, command...)
+	_, err := r.runLoad(ctx, s, o, true, command...)
 	return err
 }
 
 // settleTime is the time allowed for background work before memory is measured.
-const settle = 5 * time.Second
+const settleTime = 5 * time.Second
 
 // bytesPerKey returns the resident memory of a single-process server, divided by the number of keys.
 func bytesPerKey(s server, keys int) (float64, error) {
-	time.Sleep(settle)
+	time.Sleep(settleTime)
 	pids, err := s.pids()
 	if err != nil {
 		return 0, err
@@ -43,12 +43,12 @@ func (r *run) starters(ctx context.Context) map[string]func() (server, error) {
 
 // measureMemory measures resident memory per key.
 func measureMemory(ctx context.Context, r *run) error {
-	c := newContest("memory")
-	works := map[int]string{}
+	c := newSampleSet("memory")
+	workloads := map[int]string{}
 	var sizes []int
-	for _, n := range []int{1_000_000, r.most} {
-		if n <= r.most && works[n] == "" {
-			works[n], sizes = fmt.Sprintf("%g million keys, %d-byte values", float64(n)/1e6, smallValue), append(sizes, n)
+	for _, n := range []int{1_000_000, r.maxKeys} {
+		if n <= r.maxKeys && workloads[n] == "" {
+			workloads[n], sizes = fmt.Sprintf("%g million keys, %d-byte values", float64(n)/1e6, smallValue), append(sizes, n)
 		}
 	}
 	for system, start := range r.starters(ctx) {
@@ -59,14 +59,14 @@ func measureMemory(ctx context.Context, r *run) error {
 			}
 			defer s.stop()
 			for _, n := range sizes {
-				if err := r.smallKeys(ctx, s, n); err != nil {
+				if err := r.writeSmallKeys(ctx, s, n); err != nil {
 					return err
 				}
 				bytes, err := bytesPerKey(s, n)
 				if err != nil {
 					return err
 				}
-				c.note(system, works[n], perKey, bytes)
+				c.record(system, workloads[n], perKey, bytes)
 			}
 			return nil
 		}()
@@ -75,7 +75,7 @@ func measureMemory(ctx context.Context, r *run) error {
 		}
 	}
 	for _, n := range sizes {
-		c.add(r.results, comparison{Work: works[n], Unit: perKey, Peer: redisEverySec}, works[n])
+		c.addRow(r.results, comparison{Work: workloads[n], Unit: perKey, Peer: redisEverySec}, workloads[n])
 	}
 	return nil
 }
@@ -84,9 +84,9 @@ const perKey = "bytes/key"
 
 // measureRestart measures the time from the start of the process until it returns the last key that was written.
 func measureRestart(ctx context.Context, r *run) error {
-	c := newContest("restart")
-	work := fmt.Sprintf("%g million keys, %d-byte values", float64(r.keys)/1e6, smallValue)
-	last := fmt.Sprintf("key:%012d", r.keys-1)
+	c := newSampleSet("restart")
+	work := fmt.Sprintf("%g million keys, %d-byte values", float64(r.restartKeys)/1e6, smallValue)
+	last := fmt.Sprintf("key:%012d", r.restartKeys-1)
 	for system, start := range r.starters(ctx) {
 		err := func() error {
 			s, err := start()
@@ -94,20 +94,20 @@ func measureRestart(ctx context.Context, r *run) error {
 				return err
 			}
 			defer func() { s.stop() }()
-			if err := r.smallKeys(ctx, s, r.keys); err != nil {
+			if err := r.writeSmallKeys(ctx, s, r.restartKeys); err != nil {
 				return err
 			}
 			for range r.rounds {
 				s.stop()
-				began := time.Now()
-				if s, err = r.startAgain(s); err != nil {
+				startTime := time.Now()
+				if s, err = r.restart(s); err != nil {
 					return err
 				}
 				address := s.addresses()[0]
-				if err := await(ctx, func(ctx context.Context) error { return answers(ctx, address, last) }); err != nil {
+				if err := await(ctx, func(ctx context.Context) error { return checkHasKey(ctx, address, last) }); err != nil {
 					return err
 				}
-				c.note(system, work, "s", time.Since(began).Seconds())
+				c.record(system, work, "s", time.Since(startTime).Seconds())
 			}
 			return nil
 		}()
@@ -115,12 +115,12 @@ func measureRestart(ctx context.Context, r *run) error {
 			return err
 		}
 	}
-	c.add(r.results, comparison{Work: work, Unit: "s", Peer: redisEverySec}, work)
+	c.addRow(r.results, comparison{Work: work, Unit: "s", Peer: redisEverySec}, work)
 	return nil
 }
 
 // restart starts a stopped store with its existing data.
-func (r *run) startAgain(s server) (server, error) {
+func (r *run) restart(s server) (server, error) {
 	if ours, ok := s.(*ringkvServer); ok {
 		return ours, ours.start()
 	}
@@ -129,13 +129,13 @@ func (r *run) startAgain(s server) (server, error) {
 
 // measureIdle measures the CPU usage of a cluster without load.
 func measureIdle(ctx context.Context, r *run) error {
-	c := newContest("idle")
+	c := newSampleSet("idle")
 	const work = "Busiest of three nodes, 64 partitions"
 	watch := func(system string, s server) error {
 		defer s.stop()
-		used, err := idle(s)
+		used, err := idleCPU(s)
 		for _, percent := range used {
-			c.note(system, work, ofACore, percent)
+			c.record(system, work, percentCPU, percent)
 		}
 		return err
 	}
@@ -146,32 +146,32 @@ func measureIdle(ctx context.Context, r *run) error {
 	if err := watch(ringkv, s); err != nil {
 		return err
 	}
-	row := comparison{Work: work, Unit: ofACore, Worst: true}
+	row := comparison{Work: work, Unit: percentCPU, Worst: true}
 	if r.etcd != "" {
-		row.Peer = etcdThree
+		row.Peer = etcdCluster
 		s, err := r.startEmptyEtcd(ctx)
 		if err != nil {
 			return err
 		}
-		if err := watch(etcdThree, s); err != nil {
+		if err := watch(etcdCluster, s); err != nil {
 			return err
 		}
 	}
-	c.add(r.results, row, work)
+	c.addRow(r.results, row, work)
 	return nil
 }
 
-const ofACore = "% of a CPU"
+const percentCPU = "% of a CPU"
 
 // The delay before a store counts as idle, and the duration of the measurement.
 const (
-	calmDown  = 5 * time.Second
-	watchIdle = 10 * time.Second
+	idleDelay  = 5 * time.Second
+	idleWindow = 10 * time.Second
 )
 
 // idleCPU returns the usage of each process of an idle store, in percent of a CPU.
-func idle(s server) ([]float64, error) {
-	time.Sleep(calmDown)
+func idleCPU(s server) ([]float64, error) {
+	time.Sleep(idleDelay)
 	pids, err := s.pids()
 	if err != nil {
 		return nil, err
@@ -182,13 +182,13 @@ func idle(s server) ([]float64, error) {
 			return nil, err
 		}
 	}
-	time.Sleep(watchIdle)
+	time.Sleep(idleWindow)
 	for i, pid := range pids {
 		after, err := cpuTime(pid)
 		if err != nil {
 			return nil, err
 		}
-		out[i] = 100 * (after - before[i]).Seconds() / watchIdle.Seconds()
+		out[i] = 100 * (after - before[i]).Seconds() / idleWindow.Seconds()
 	}
 	return out, nil
 }

@@ -12,8 +12,8 @@ import (
 // The open-loop load for tail latency.
 const (
 	pauseConnections = 200
-	mostRate         = 50_000           // commands per second
-	ofMaximum        = 0.6              // of the store's maximum, capped by maxRate
+	maxRate          = 50_000           // commands per second
+	loadFraction     = 0.6              // of the store's maximum, capped by maxRate
 	pauseTime        = 10 * time.Second // duration of each measurement
 	scaleTime        = 25 * time.Second // duration of the scale-out measurement
 	// pauseKeys is large enough to make ringkv's snapshots significant. etcd gets fewer keys, because filling it would
@@ -24,8 +24,8 @@ const (
 )
 
 // mixedOptions returns options for a load of half reads and half writes.
-func mixed(s server, connections int) bench.Options {
-	o := order(s.addresses(), connections)
+func mixedOptions(s server, connections int) bench.Options {
+	o := loadOptions(s.addresses(), connections)
 	o.ReadFraction, o.Timeout = 0.5, 10*time.Second
 	if _, ok := s.(*ringkvServer); ok {
 		o.Keys = pauseKeys
@@ -34,34 +34,34 @@ func mixed(s server, connections int) bench.Options {
 }
 
 // targetRate fills the store and returns the request rate to use: a fraction of its maximum.
-func (r *run) share(ctx context.Context, s server) (float64, error) {
-	o := mixed(s, pauseConnections)
+func (r *run) targetRate(ctx context.Context, s server) (float64, error) {
+	o := mixedOptions(s, pauseConnections)
 	if err := r.write(ctx, s, o); err != nil {
 		return 0, err
 	}
 	o.Duration, o.Warmup = r.time, r.time/4
-	result, err := r.goLoad(ctx, s, o, false)
-	if err := noneFailed(result, err); err != nil {
+	result, err := r.runLoad(ctx, s, o, false)
+	if err := checkLoad(result, err); err != nil {
 		return 0, err
 	}
-	return ofMaximum * result.PerSecond, nil
+	return loadFraction * result.PerSecond, nil
 }
 
 // openLoopOptions returns options for a mixed load at a fixed rate.
-func openLoop(s server, rate float64, long time.Duration) bench.Options {
-	o := mixed(s, pauseConnections)
-	o.Rate, o.Duration, o.Warmup, o.Pipeline = rate, long, time.Second, 64
+func openLoopOptions(s server, rate float64, duration time.Duration) bench.Options {
+	o := mixedOptions(s, pauseConnections)
+	o.Rate, o.Duration, o.Warmup, o.Pipeline = rate, duration, time.Second, 64
 	return o
 }
 
 // runOpenLoop runs a mixed load at a fixed rate.
-func (r *run) open(ctx context.Context, s server, rate float64, long time.Duration) (*bench.Result, error) {
-	result, err := r.goLoad(ctx, s, openLoop(s, rate, long), false)
-	return result, noneFailed(result, err)
+func (r *run) runOpenLoop(ctx context.Context, s server, rate float64, duration time.Duration) (*bench.Result, error) {
+	result, err := r.runLoad(ctx, s, openLoopOptions(s, rate, duration), false)
+	return result, checkLoad(result, err)
 }
 
 // checkLoad returns err if it is not nil, and otherwise an error if any command failed.
-func noneFailed(result *bench.Result, err error) error {
+func checkLoad(result *bench.Result, err error) error {
 	if err == nil && result.Failed > 0 {
 		err = fmt.Errorf("%d commands failed: %v", result.Failed, result.ErrorSamples)
 	}
@@ -69,10 +69,10 @@ func noneFailed(result *bench.Result, err error) error {
 }
 
 // maxLatency returns the highest latency, measured from the scheduled send time.
-func longest(r *bench.Result) float64 { return max(r.Reads.Latency.Max, r.Writes.Latency.Max) }
+func maxLatency(r *bench.Result) float64 { return max(r.Reads.Latency.Max, r.Writes.Latency.Max) }
 
 // worstSecond returns the throughput of the worst second, in percent of the requested rate.
-func leastSecond(r *bench.Result) float64 {
+func worstSecond(r *bench.Result) float64 {
 	least, first := 100.0, r.Options.Warmup.Seconds()+0.9      // skip the partial first second
 	for _, s := range r.Timeline[:max(len(r.Timeline)-1, 0)] { // and the partial last one
 		if s.At >= first {
@@ -83,71 +83,71 @@ func leastSecond(r *bench.Result) float64 {
 }
 
 // pauseWorkload names a tail latency measurement.
-type pauseWork struct{ work string }
+type pauseWorkload struct{ work string }
 
 var (
-	steadyPause  = pauseWork{"steady"}
-	compactPause = pauseWork{"during snapshots and compaction"}
-	scalePause   = pauseWork{"while 3 nodes become 5"}
+	steadyPause  = pauseWorkload{"steady"}
+	compactPause = pauseWorkload{"during snapshots and compaction"}
+	scalePause   = pauseWorkload{"while 3 nodes become 5"}
 	// fivePause is the baseline of five nodes without scaling.
-	fivePause = pauseWork{"steady, five nodes"}
+	fivePause = pauseWorkload{"steady, five nodes"}
 )
 
 // Suffixes of the workload names.
 const (
-	answered  = ": completed in the worst second"
-	highTimes = ": p99.9"
+	worstSecondSuffix = ": completed in the worst second"
+	p999Suffix        = ": p99.9"
 )
 
 // measurePauses sends commands on a fixed schedule, and measures latency from their scheduled send time.
 func measurePauses(ctx context.Context, r *run) error {
-	c := newContest("pauses")
-	note := func(system string, w pauseWork, result *bench.Result) {
-		c.note(system, w.work+": longest", "ms", longest(result))
-		c.note(system, w.work+highTimes, "ms", max(result.Reads.Latency.P999, result.Writes.Latency.P999))
-		c.note(system, w.work+answered, "%", leastSecond(result))
+	c := newSampleSet("pauses")
+	note := func(system string, w pauseWorkload, result *bench.Result) {
+		c.record(system, w.work+": longest", "ms", maxLatency(result))
+		c.record(system, w.work+p999Suffix, "ms", max(result.Reads.Latency.P999, result.Writes.Latency.P999))
+		c.record(system, w.work+worstSecondSuffix, "%", worstSecond(result))
 	}
 	rate, err := r.ringkvPauses(ctx, note)
 	if err == nil {
 		err = r.barePauses(ctx, rate, note)
 	}
-	low := pauseWork{"steady, at 60 % of etcd's maximum"}
+	low := pauseWorkload{"steady, at 60 % of etcd's maximum"}
 	if err == nil && r.etcd != "" {
 		err = r.etcdPauses(ctx, rate, low, note)
 	}
-	at := fmt.Sprintf("at %s", quantity(rate, "/s"))
-	for _, w := range []pauseWork{steadyPause, compactPause, scalePause, fivePause} {
+	at := fmt.Sprintf("at %s", formatQuantity(rate, "/s"))
+	for _, w := range []pauseWorkload{steadyPause, compactPause, scalePause, fivePause} {
 		row := comparison{Work: w.work + ": longest", Unit: "ms", Worst: true, Note: at}
 		theirs := ""
 		if w == steadyPause {
-			row.Peer, theirs = etcdThree, steadyPause.work+highTimes
+			row.Peer, theirs = etcdCluster, steadyPause.work+p999Suffix
 		}
-		c.add(r.results, row, theirs)
-		c.add(r.results, comparison{Work: w.work + highTimes, Unit: "ms", Note: at}, "")
-		row = comparison{Work: w.work + answered, Unit: "%", Note: at}
+		c.addRow(r.results, row, theirs)
+		c.addRow(r.results, comparison{Work: w.work + p999Suffix, Unit: "ms", Note: at}, "")
+		row = comparison{Work: w.work + worstSecondSuffix, Unit: "%", Note: at}
 		if w == steadyPause {
-			row.Peer = etcdThree
+			row.Peer = etcdCluster
 		}
-		c.add(r.results, row, row.Work)
+		c.addRow(r.results, row, row.Work)
 	}
-	for _, what := range []string{": longest", highTimes} {
-		c.add(r.results, comparison{Work: steadyPause.work + what, Unit: "ms", Worst: true, Peer: systemCalls, Note: at}, steadyPause.work+what)
+	for _, what := range []string{": longest", p999Suffix} {
+		c.addRow(r.results, comparison{Work: steadyPause.work + what, Unit: "ms", Worst: true, Peer: minimalServer, Note: at}, steadyPause.work+what)
 	}
-	for _, what := range []string{": longest", highTimes} {
-		c.add(r.results, comparison{Work: low.work + what, Unit: "ms", Peer: etcdThree}, low.work+what)
+	for _, what := range []string{": longest", p999Suffix} {
+		c.addRow(r.results, comparison{Work: low.work + what, Unit: "ms", Peer: etcdCluster}, low.work+what)
 	}
 	return err
 }
 
 // ringkvPauses returns the request rate, even if a later part fails.
-func (r *run) ringkvPauses(ctx context.Context, note func(string, pauseWork, *bench.Result)) (float64, error) {
+func (r *run) ringkvPauses(ctx context.Context, note func(string, pauseWorkload, *bench.Result)) (float64, error) {
 	s, err := r.startRingkv(ctx, 3, 3, 0)
 	if err != nil {
 		return 0, err
 	}
-	rate, err := r.share(ctx, s)
+	rate, err := r.targetRate(ctx, s)
 	if err == nil {
-		rate = min(rate, mostRate)
+		rate = min(rate, maxRate)
 		err = r.steadyAndGrowing(ctx, s, rate, note)
 	}
 	s.stop()
@@ -158,10 +158,10 @@ func (r *run) ringkvPauses(ctx context.Context, note func(string, pauseWork, *be
 		return rate, err
 	}
 	defer s.stop()
-	if _, err := r.share(ctx, s); err != nil { // fills the store and triggers compactions
+	if _, err := r.targetRate(ctx, s); err != nil { // fills the store and triggers compactions
 		return rate, err
 	}
-	result, err := r.open(ctx, s, rate, pauseTime)
+	result, err := r.runOpenLoop(ctx, s, rate, pauseTime)
 	if err != nil {
 		return rate, err
 	}
@@ -170,34 +170,34 @@ func (r *run) ringkvPauses(ctx context.Context, note func(string, pauseWork, *be
 }
 
 // steadyAndGrowing measures three nodes, the addition of two, and all five.
-func (r *run) steadyAndGrowing(ctx context.Context, s *ringkvServer, rate float64, note func(string, pauseWork, *bench.Result)) error {
-	result, err := r.open(ctx, s, rate, pauseTime)
+func (r *run) steadyAndGrowing(ctx context.Context, s *ringkvServer, rate float64, note func(string, pauseWorkload, *bench.Result)) error {
+	result, err := r.runOpenLoop(ctx, s, rate, pauseTime)
 	if err != nil {
 		return err
 	}
 	note(ringkv, steadyPause, result)
-	done := r.inBackground(ctx, s, openLoop(s, rate, scaleTime))
+	done := r.startLoad(ctx, s, openLoopOptions(s, rate, scaleTime))
 	time.Sleep(3 * time.Second) // warm-up, then a baseline
-	began := time.Now()
+	startTime := time.Now()
 	for _, name := range []string{"n4", "n5"} {
 		if err := s.AddNode(localcluster.NewNode{Name: name}); err != nil {
 			return err
 		}
 	}
-	if err := s.ready(ctx); err != nil {
+	if err := s.awaitReady(ctx); err != nil {
 		return err
 	}
-	took := time.Since(began)
+	took := time.Since(startTime)
 	fmt.Printf("  two nodes have their share after %s\n", took.Round(100*time.Millisecond))
 	o := <-done
-	if err := noneFailed(o.result, o.err); err != nil {
+	if err := checkLoad(o.result, o.err); err != nil {
 		return err
 	}
 	if took > scaleTime-3*time.Second {
 		return fmt.Errorf("rebalancing took %s, but the load ran for only %s", took, scaleTime)
 	}
 	note(ringkv, scalePause, o.result)
-	if result, err = r.open(ctx, s, rate, pauseTime); err != nil {
+	if result, err = r.runOpenLoop(ctx, s, rate, pauseTime); err != nil {
 		return err
 	}
 	note(ringkv, fivePause, result)
@@ -205,37 +205,37 @@ func (r *run) steadyAndGrowing(ctx context.Context, s *ringkvServer, rate float6
 }
 
 // barePauses measures the latency that the machine itself causes.
-func (r *run) barePauses(ctx context.Context, rate float64, note func(string, pauseWork, *bench.Result)) error {
+func (r *run) barePauses(ctx context.Context, rate float64, note func(string, pauseWorkload, *bench.Result)) error {
 	s, err := r.startBare(ctx, 3)
 	if err != nil {
 		return err
 	}
 	defer s.stop()
-	result, err := r.open(ctx, s, rate, pauseTime)
+	result, err := r.runOpenLoop(ctx, s, rate, pauseTime)
 	if err == nil {
-		note(systemCalls, steadyPause, result)
+		note(minimalServer, steadyPause, result)
 	}
 	return err
 }
 
 // etcdPauses measures etcd at ringkv's rate, which may overload it, and then both stores at a fraction of etcd's
 // maximum.
-func (r *run) etcdPauses(ctx context.Context, rate float64, low pauseWork, note func(string, pauseWork, *bench.Result)) error {
+func (r *run) etcdPauses(ctx context.Context, rate float64, low pauseWorkload, note func(string, pauseWorkload, *bench.Result)) error {
 	etcd, err := r.startEmptyEtcd(ctx)
 	if err != nil {
 		return err
 	}
-	own, err := r.share(ctx, etcd)
+	own, err := r.targetRate(ctx, etcd)
 	for _, w := range []struct {
-		work pauseWork
+		work pauseWorkload
 		rate float64
 	}{{low, own}, {steadyPause, rate}} {
 		if err != nil {
 			break
 		}
 		var result *bench.Result
-		if result, err = r.open(ctx, etcd, w.rate, pauseTime); err == nil {
-			note(etcdThree, w.work, result)
+		if result, err = r.runOpenLoop(ctx, etcd, w.rate, pauseTime); err == nil {
+			note(etcdCluster, w.work, result)
 		}
 	}
 	etcd.stop()
@@ -247,10 +247,10 @@ func (r *run) etcdPauses(ctx context.Context, rate float64, low pauseWork, note 
 		return err
 	}
 	defer s.stop()
-	if _, err := r.share(ctx, s); err != nil {
+	if _, err := r.targetRate(ctx, s); err != nil {
 		return err
 	}
-	result, err := r.open(ctx, s, own, pauseTime)
+	result, err := r.runOpenLoop(ctx, s, own, pauseTime)
 	if err != nil {
 		return err
 	}

@@ -8,15 +8,15 @@ import (
 )
 
 // oneNodeWorkload is a workload measured with redis-benchmark.
-type oneNodeWork struct{ load redisLoad }
+type oneNodeWorkload struct{ load redisLoad }
 
-func (w oneNodeWork) String() string {
+func (w oneNodeWorkload) String() string {
 	name := map[string]string{"set": "SET", "get": "GET"}[w.load.test]
 	return fmt.Sprintf("%s, %d connections, pipeline %d", name, w.load.connections, w.load.pipeline)
 }
 
 // oneNodeWorkloads lists SETs first, so that the GETs find their keys.
-var oneNodeWorks = []oneNodeWork{
+var oneNodeWorkloads = []oneNodeWorkload{
 	{redisLoad{"set", 50, 1, manyKeys, valueBytes}},
 	{redisLoad{"set", 200, 1, manyKeys, valueBytes}},
 	{redisLoad{"set", 50, 16, manyKeys, valueBytes}},
@@ -26,26 +26,26 @@ var oneNodeWorks = []oneNodeWork{
 }
 
 // runOneNodeWorkloads measures all oneNodeWorkloads and stops the server.
-func (r *run) onOneNode(ctx context.Context, c *contest, system string, s server) error {
+func (r *run) runOneNodeWorkloads(ctx context.Context, c *sampleSet, system string, s server) error {
 	defer s.stop()
-	for _, w := range oneNodeWorks {
+	for _, w := range oneNodeWorkloads {
 		rate, p99, err := w.load.benchmark(ctx, s.addresses()[0], r.time)
 		if err != nil {
 			return fmt.Errorf("%s, %s: %w", system, w, err)
 		}
-		c.note(system, w.String(), "/s", rate)
-		c.note(system, w.String()+slowest, "ms", p99)
+		c.record(system, w.String(), "/s", rate)
+		c.record(system, w.String()+p99Suffix, "ms", p99)
 	}
 	return nil
 }
 
 // fillAndMeasure fills the server, measures the workloads and stops it.
-func (r *run) onFilled(ctx context.Context, c *contest, system string, s server, works ...[]rate) error {
+func (r *run) fillAndMeasure(ctx context.Context, c *sampleSet, system string, s server, workloads ...[]workload) error {
 	defer s.stop()
 	if err := r.fill(ctx, s); err != nil {
 		return err
 	}
-	for _, some := range works {
+	for _, some := range workloads {
 		for _, w := range some {
 			if err := r.measure(ctx, c, system, s, w); err != nil {
 				return err
@@ -57,37 +57,37 @@ func (r *run) onFilled(ctx context.Context, c *contest, system string, s server,
 
 // measureOneNode compares one node with one redis-server, using redis-benchmark for both.
 func measureOneNode(ctx context.Context, r *run) error {
-	c := newContest("rf1")
+	c := newSampleSet("rf1")
 	redis := func(system, appendfsync string) func() error {
 		return func() error {
 			s, err := r.startEmptyRedis(ctx, appendfsync)
 			if err != nil {
 				return err
 			}
-			return r.onOneNode(ctx, c, system, s)
+			return r.runOneNodeWorkloads(ctx, c, system, s)
 		}
 	}
 	for round := range r.rounds {
-		err := inTurn(round, func() error {
+		err := runRotated(round, func() error {
 			s, err := r.startRingkv(ctx, 1, 1, 0)
 			if err != nil {
 				return err
 			}
-			return r.onOneNode(ctx, c, ringkv, s)
+			return r.runOneNodeWorkloads(ctx, c, ringkv, s)
 		}, redis(redisAlways, "always"), redis(redisEverySec, "everysec"))
 		if err != nil {
 			return err
 		}
 	}
-	for _, w := range oneNodeWorks {
-		c.add(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisAlways}, w.String())
+	for _, w := range oneNodeWorkloads {
+		c.addRow(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisAlways}, w.String())
 	}
-	for _, w := range oneNodeWorks {
-		c.add(r.results, comparison{Work: w.String() + slowest, Unit: "ms", Peer: redisAlways}, w.String()+slowest)
+	for _, w := range oneNodeWorkloads {
+		c.addRow(r.results, comparison{Work: w.String() + p99Suffix, Unit: "ms", Peer: redisAlways}, w.String()+p99Suffix)
 	}
-	for _, w := range oneNodeWorks {
+	for _, w := range oneNodeWorkloads {
 		if w.load.test == "set" {
-			c.add(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisEverySec, Note: "Redis can lose 1 s of writes"}, w.String())
+			c.addRow(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisEverySec, Note: "Redis can lose 1 s of writes"}, w.String())
 		}
 	}
 	return nil
@@ -95,42 +95,42 @@ func measureOneNode(ctx context.Context, r *run) error {
 
 // The workloads for three nodes with three replicas.
 var (
-	threeSets = []rate{
-		{work: "SET, 50 connections", connections: 50},
-		{work: "SET, 200 connections", connections: 200},
+	threeSets = []workload{
+		{name: "SET, 50 connections", connections: 50},
+		{name: "SET, 200 connections", connections: 200},
 	}
-	threeLeaderSets = []rate{
-		{work: "SET, 50 connections, cluster port", connections: 50, asks: clusterPort},
-		{work: "SET, 200 connections, cluster port", connections: 200, asks: clusterPort},
+	threeLeaderSets = []workload{
+		{name: "SET, 50 connections, cluster port", connections: 50, routing: clusterPort},
+		{name: "SET, 200 connections, cluster port", connections: 200, routing: clusterPort},
 	}
-	threeGets = []rate{
-		{work: "GET, 50 connections", connections: 50, reads: true},
-		{work: "GET, 200 connections", connections: 200, reads: true},
+	threeGets = []workload{
+		{name: "GET, 50 connections", connections: 50, reads: true},
+		{name: "GET, 200 connections", connections: 200, reads: true},
 	}
-	threeLeaderGets = []rate{
-		{work: "GET, 50 connections, cluster port", connections: 50, reads: true, asks: clusterPort},
-		{work: "GET, 200 connections, cluster port", connections: 200, reads: true, asks: clusterPort},
+	threeLeaderGets = []workload{
+		{name: "GET, 50 connections, cluster port", connections: 50, reads: true, routing: clusterPort},
+		{name: "GET, 200 connections, cluster port", connections: 200, reads: true, routing: clusterPort},
 	}
-	deepSet       = rate{work: "SET, 50 connections, pipeline 16", connections: 50, pipeline: 16}
-	deepLeaderSet = rate{work: "SET, 50 connections, pipeline 16, cluster port", connections: 50, pipeline: 16, asks: clusterPort}
+	pipelinedSet       = workload{name: "SET, 50 connections, pipeline 16", connections: 50, pipeline: 16}
+	pipelinedLeaderSet = workload{name: "SET, 50 connections, pipeline 16, cluster port", connections: 50, pipeline: 16, routing: clusterPort}
 
 	// Corresponding workloads have the same index in both lists.
-	toAnyNode = slices.Concat(threeSets, []rate{deepSet}, threeGets)
-	toLeaders = slices.Concat(threeLeaderSets, []rate{deepLeaderSet}, threeLeaderGets)
+	toAnyNode = slices.Concat(threeSets, []workload{pipelinedSet}, threeGets)
+	toLeaders = slices.Concat(threeLeaderSets, []workload{pipelinedLeaderSet}, threeLeaderGets)
 )
 
 // measureThreeNodes compares three nodes with three-process clusters of etcd and Valkey, using the same Go load
 // generator. Reads are linearizable.
 func measureThreeNodes(ctx context.Context, r *run) error {
-	c, round := newContest("rf3"), 0
+	c, round := newSampleSet("rf3"), 0
 	parts := []func() error{
-		func() error { return r.besideBare(ctx, c, round) },
+		func() error { return r.compareWithBare(ctx, c, round) },
 		func() error {
 			s, err := r.startEmptyRedis(ctx, "always")
 			if err != nil {
 				return err
 			}
-			return r.onFilled(ctx, c, redisAlways, s, []rate{deepSet})
+			return r.fillAndMeasure(ctx, c, redisAlways, s, []workload{pipelinedSet})
 		},
 	}
 	if r.etcd != "" {
@@ -139,7 +139,7 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 			if err != nil {
 				return err
 			}
-			return r.onFilled(ctx, c, etcdThree, s, threeSets, threeGets)
+			return r.fillAndMeasure(ctx, c, etcdCluster, s, threeSets, threeGets)
 		})
 	}
 	if r.valkey != "" {
@@ -148,33 +148,33 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 			if err != nil {
 				return err
 			}
-			return r.onFilled(ctx, c, valkeyThree, s, threeSets)
+			return r.fillAndMeasure(ctx, c, valkeyReplicated, s, threeSets)
 		})
 	}
 	for round = range r.rounds {
-		if err := inTurn(round, parts...); err != nil {
+		if err := runRotated(round, parts...); err != nil {
 			return err
 		}
 	}
 	for i, w := range threeSets {
-		for _, ours := range []string{w.work, threeLeaderSets[i].work} {
+		for _, ours := range []string{w.name, threeLeaderSets[i].name} {
 			if r.valkey != "" {
-				c.add(r.results, comparison{Work: ours, Unit: "/s", Peer: valkeyThree}, w.work)
+				c.addRow(r.results, comparison{Work: ours, Unit: "/s", Peer: valkeyReplicated}, w.name)
 			}
-			c.add(r.results, comparison{Work: ours, Unit: "/s", Peer: etcdThree}, w.work)
+			c.addRow(r.results, comparison{Work: ours, Unit: "/s", Peer: etcdCluster}, w.name)
 		}
-		c.add(r.results, comparison{Work: w.work + slowest, Unit: "ms", Peer: etcdThree}, w.work+slowest)
+		c.addRow(r.results, comparison{Work: w.name + p99Suffix, Unit: "ms", Peer: etcdCluster}, w.name+p99Suffix)
 	}
 	for i, w := range threeGets {
-		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: etcdThree}, w.work)
-		c.add(r.results, comparison{Work: threeLeaderGets[i].work, Unit: "/s", Peer: etcdThree}, w.work)
+		c.addRow(r.results, comparison{Work: w.name, Unit: "/s", Peer: etcdCluster}, w.name)
+		c.addRow(r.results, comparison{Work: threeLeaderGets[i].name, Unit: "/s", Peer: etcdCluster}, w.name)
 	}
-	for _, w := range []rate{deepSet, deepLeaderSet} {
-		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: redisAlways, Note: "Redis is not replicated"}, deepSet.work)
+	for _, w := range []workload{pipelinedSet, pipelinedLeaderSet} {
+		c.addRow(r.results, comparison{Work: w.name, Unit: "/s", Peer: redisAlways, Note: "Redis is not replicated"}, pipelinedSet.name)
 	}
 	for i, w := range toAnyNode {
-		for _, ours := range []string{w.work, toLeaders[i].work} {
-			c.add(r.results, comparison{Group: nearLimit, Work: ours, Unit: "/s", Peer: systemCalls}, w.work)
+		for _, ours := range []string{w.name, toLeaders[i].name} {
+			c.addRow(r.results, comparison{Group: nearLimit, Work: ours, Unit: "/s", Peer: minimalServer}, w.name)
 		}
 	}
 	return nil
@@ -182,7 +182,7 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 
 // compareWithBare measures each workload on ringkv directly before and after the minimal server, because the speed of a
 // shared machine varies by more than the two differ. Both run throughout, and one is idle.
-func (r *run) besideBare(ctx context.Context, c *contest, round int) error {
+func (r *run) compareWithBare(ctx context.Context, c *sampleSet, round int) error {
 	nodes, err := r.startRingkv(ctx, 3, 3, 0)
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func (r *run) besideBare(ctx context.Context, c *contest, round int) error {
 		if err := r.measure(ctx, c, ringkv, nodes, first); err != nil {
 			return err
 		}
-		if err := r.measure(ctx, c, systemCalls, bare, w); err != nil {
+		if err := r.measure(ctx, c, minimalServer, bare, w); err != nil {
 			return err
 		}
 		if err := r.measure(ctx, c, ringkv, nodes, last); err != nil {
@@ -219,41 +219,41 @@ const nearLimit = "limit3"
 
 // The group that measures the machine's upper bound, and the name of the minimal server: see bareCommand.
 const (
-	limits      = "limits"
-	systemCalls = "minimal server"
+	limits        = "limits"
+	minimalServer = "minimal server"
 )
 
 // measureLimits compares the minimal server with the other stores.
 func measureLimits(ctx context.Context, r *run) error {
-	c := newContest(limits)
-	c.subject = systemCalls
-	deep := deepSet
-	deep.work += ", three replicas" // oneNodeWorks has the same workload for one replica
+	c := newSampleSet(limits)
+	c.subject = minimalServer
+	deep := pipelinedSet
+	deep.name += ", three replicas" // oneNodeWorkloads has the same workload for one replica
 	for round := range r.rounds {
-		err := inTurn(round, func() error {
+		err := runRotated(round, func() error {
 			s, err := r.startBare(ctx, 1)
 			if err != nil {
 				return err
 			}
-			return r.onOneNode(ctx, c, systemCalls, s)
+			return r.runOneNodeWorkloads(ctx, c, minimalServer, s)
 		}, func() error {
 			s, err := r.startEmptyRedis(ctx, "always")
 			if err != nil {
 				return err
 			}
-			return r.onOneNode(ctx, c, redisAlways, s)
+			return r.runOneNodeWorkloads(ctx, c, redisAlways, s)
 		}, func() error {
 			s, err := r.startBare(ctx, 3)
 			if err != nil {
 				return err
 			}
-			return r.onFilled(ctx, c, systemCalls, s, threeSets, threeGets, []rate{deep})
+			return r.fillAndMeasure(ctx, c, minimalServer, s, threeSets, threeGets, []workload{deep})
 		}, func() error {
 			s, err := r.startEmptyRedis(ctx, "always")
 			if err != nil {
 				return err
 			}
-			return r.onFilled(ctx, c, redisAlways, s, []rate{deep})
+			return r.fillAndMeasure(ctx, c, redisAlways, s, []workload{deep})
 		}, func() error {
 			if r.etcd == "" {
 				return nil
@@ -262,43 +262,43 @@ func measureLimits(ctx context.Context, r *run) error {
 			if err != nil {
 				return err
 			}
-			return r.onFilled(ctx, c, etcdThree, s, threeSets, threeGets)
+			return r.fillAndMeasure(ctx, c, etcdCluster, s, threeSets, threeGets)
 		}, func() error {
 			s, err := r.startBare(ctx, 1)
 			if err != nil {
 				return err
 			}
-			t, err := r.startThrough(ctx, s)
+			t, err := r.startProxy(ctx, s)
 			if err != nil {
 				return err
 			}
 			defer t.stop()
-			return r.compareForwarding(ctx, c, systemCalls, round, forwardedGets, t, s)
+			return r.compareForwarding(ctx, c, minimalServer, round, forwardedGets, t, s)
 		})
 		if err != nil {
 			return err
 		}
 	}
-	for _, w := range oneNodeWorks {
-		c.add(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisAlways}, w.String())
+	for _, w := range oneNodeWorkloads {
+		c.addRow(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisAlways}, w.String())
 	}
 	for _, w := range append(slices.Clone(threeSets), threeGets...) {
-		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: etcdThree, Note: "three replicas"}, w.work)
+		c.addRow(r.results, comparison{Work: w.name, Unit: "/s", Peer: etcdCluster, Note: "three replicas"}, w.name)
 	}
-	c.add(r.results, comparison{Work: deep.work, Unit: "/s", Peer: redisAlways, Note: "Redis is not replicated"}, deep.work)
+	c.addRow(r.results, comparison{Work: deep.name, Unit: "/s", Peer: redisAlways, Note: "Redis is not replicated"}, deep.name)
 	c.addForwarding(r.results, forwardedGets, "through another process")
 	return nil
 }
 
 // The workloads that are sent to followers.
 var (
-	forwardedGets = []rate{
-		{work: "GET, 1 connection", connections: 1, reads: true, asks: wrongNode},
-		{work: "GET, 16 connections", connections: 16, reads: true, asks: wrongNode},
+	forwardedGets = []workload{
+		{name: "GET, 1 connection", connections: 1, reads: true, routing: follower},
+		{name: "GET, 16 connections", connections: 16, reads: true, routing: follower},
 	}
-	forwardedSets = []rate{
-		{work: "SET, 1 connection", connections: 1, asks: wrongNode},
-		{work: "SET, 16 connections", connections: 16, asks: wrongNode},
+	forwardedSets = []workload{
+		{name: "SET, 1 connection", connections: 1, routing: follower},
+		{name: "SET, 16 connections", connections: 16, routing: follower},
 	}
 )
 
@@ -307,8 +307,8 @@ const atLeader = "sent to the leader"
 
 // measureForwarding compares commands that are sent to a follower with commands that are sent to the leader.
 func measureForwarding(ctx context.Context, r *run) error {
-	c := newContest("forward")
-	works := slices.Concat(forwardedGets, forwardedSets)
+	c := newSampleSet("forward")
+	workloads := slices.Concat(forwardedGets, forwardedSets)
 	s, err := r.startRingkv(ctx, 3, 3, 0)
 	if err != nil {
 		return err
@@ -318,20 +318,20 @@ func measureForwarding(ctx context.Context, r *run) error {
 		return err
 	}
 	for round := range r.rounds {
-		if err := r.compareForwarding(ctx, c, ringkv, round, works, s, s); err != nil {
+		if err := r.compareForwarding(ctx, c, ringkv, round, workloads, s, s); err != nil {
 			return err
 		}
 	}
-	c.addForwarding(r.results, works, "")
+	c.addForwarding(r.results, workloads, "")
 	return nil
 }
 
 // compareForwarding measures workloads at a server that forwards them, and at the leader.
-func (r *run) compareForwarding(ctx context.Context, c *contest, system string, round int, works []rate, wrong, right server) error {
-	for _, w := range works {
+func (r *run) compareForwarding(ctx context.Context, c *sampleSet, system string, round int, workloads []workload, wrong, right server) error {
+	for _, w := range workloads {
 		direct := w
-		direct.asks = leader
-		err := inTurn(round,
+		direct.routing = leader
+		err := runRotated(round,
 			func() error { return r.measure(ctx, c, system, wrong, w) },
 			func() error { return r.measure(ctx, c, atLeader, right, direct) })
 		if err != nil {
@@ -341,8 +341,8 @@ func (r *run) compareForwarding(ctx context.Context, c *contest, system string, 
 	return nil
 }
 
-func (c *contest) addForwarding(to *results, works []rate, note string) {
-	for _, w := range works {
-		c.add(to, comparison{Work: w.work + medianTime, Unit: "ms", Peer: atLeader, Note: note}, w.work+medianTime)
+func (c *sampleSet) addForwarding(to *results, workloads []workload, note string) {
+	for _, w := range workloads {
+		c.addRow(to, comparison{Work: w.name + p50Suffix, Unit: "ms", Peer: atLeader, Note: note}, w.name+p50Suffix)
 	}
 }

@@ -133,7 +133,7 @@ func (r *results) markdown() string {
 		}
 		subject := ringkv
 		if t.group == limits {
-			subject = systemCalls
+			subject = minimalServer
 		}
 		fmt.Fprintf(&b, "\n## %s\n\n", t.title)
 		writeTable(&b, subject, rows)
@@ -191,7 +191,7 @@ func (c *comparison) cells() []string {
 	}
 	var theirs, ratio, spread string
 	if len(c.Theirs) > 0 {
-		theirs = quantity(c.value(c.Theirs), c.Unit)
+		theirs = formatQuantity(c.value(c.Theirs), c.Unit)
 	}
 	if middle, least, most := c.ratios(); middle != 0 {
 		ratio = fmt.Sprintf("%.2f", middle)
@@ -199,7 +199,7 @@ func (c *comparison) cells() []string {
 			spread = fmt.Sprintf("%.2f–%.2f", least, most)
 		}
 	}
-	return []string{work, c.Peer, quantity(c.value(c.Ours), c.Unit), theirs, ratio, spread}
+	return []string{work, c.Peer, formatQuantity(c.value(c.Ours), c.Unit), theirs, ratio, spread}
 }
 
 // rounded returns a value as it is printed: with three significant digits, or as an integer if that has more.
@@ -212,7 +212,7 @@ func rounded(v float64) float64 {
 }
 
 // formatQuantity formats a value with its unit.
-func quantity(v float64, unit string) string {
+func formatQuantity(v float64, unit string) string {
 	v = rounded(v)
 	number := strconv.FormatFloat(v, 'f', -1, 64)
 	if v >= 1000 {

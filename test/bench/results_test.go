@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
-func TestTheRatioIsTheQuotientOfThePrintedValues(t *testing.T) {
+func TestRatioMatchesPrintedValues(t *testing.T) {
 	// The median of the per-round ratios is 1.5, which would not match the two medians beside it.
 	c := comparison{Work: "GET", Unit: "/s", Peer: "other", Ours: []float64{1500, 2000, 4500}, Theirs: []float64{1000, 4000, 2500}}
 	require.Equal(t, []string{"GET", "other", "2,000/s", "2,500/s", "0.80", "0.50–1.80"}, c.cells())
@@ -28,7 +28,7 @@ func TestTheRatioIsTheQuotientOfThePrintedValues(t *testing.T) {
 	require.Equal(t, []string{"pause", "other", "9 ms", "30 ms", "0.30", ""}, c.cells(), "maximum divided by maximum")
 }
 
-func TestAMissingOrZeroBaselineHasNoRatio(t *testing.T) {
+func TestNoRatioWithoutBaseline(t *testing.T) {
 	c := comparison{Work: "completed", Unit: "%", Peer: "other", Ours: []float64{99}, Theirs: []float64{0}}
 	require.Equal(t, []string{"completed", "other", "99 %", "0 %", "", ""}, c.cells())
 
@@ -78,25 +78,25 @@ func TestEveryGroupHasATable(t *testing.T) {
 }
 
 func TestMeasuringAGroupDropsItsOlderRows(t *testing.T) {
-	began := time.Now()
+	startTime := time.Now()
 	r := &results{Comparisons: []comparison{
-		{Group: "rf1", Work: "renamed", At: began.Add(-time.Hour)},
-		{Group: "rf3", Work: "other group", At: began.Add(-time.Hour)},
+		{Group: "rf1", Work: "renamed", At: startTime.Add(-time.Hour)},
+		{Group: "rf3", Work: "other group", At: startTime.Add(-time.Hour)},
 	}}
 	r.add(comparison{Group: "rf1", Work: "new"})
-	r.dropOlder("rf1", began)
+	r.dropOlder("rf1", startTime)
 	require.Len(t, r.Comparisons, 2)
 	require.Equal(t, []string{"other group", "new"}, []string{r.Comparisons[0].Work, r.Comparisons[1].Work})
 }
 
-func TestTheManualShowsTheStoredResults(t *testing.T) {
+func TestManualMatchesStoredResults(t *testing.T) {
 	const docs = "../../docs"
 	r, err := loadResults(docs)
 	require.NoError(t, err)
 	require.Contains(t, readText(t, filepath.Join(docs, pageFile)), r.markdown(), "run: go run ./test/bench -render")
 }
 
-func TestARunReplacesItsRowsAndKeepsTheSurroundingText(t *testing.T) {
+func TestPublishReplacesOnlyGeneratedText(t *testing.T) {
 	docs, page := newManual(t)
 	r := &results{Machine: machine{CPU: "a <fast> one", Cores: 2, Commit: "abc", Redis: "8.8.0"}}
 	const work = "SET, 50 connections"
@@ -135,7 +135,7 @@ func TestARunReplacesItsRowsAndKeepsTheSurroundingText(t *testing.T) {
 	require.ErrorContains(t, r.publish(docs), beginMark)
 }
 
-func TestWhatRedisBenchmarkPrintsIsUnderstoodOrRefused(t *testing.T) {
+func TestParseBenchmark(t *testing.T) {
 	const head = `"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms"` + "\n"
 	rate, p99, err := parseBenchmark([]byte(head + `"SET","11494.25","3.869","0.048","0.391","13.031","35.231","35.423"` + "\n"))
 	require.NoError(t, err)
@@ -146,27 +146,27 @@ func TestWhatRedisBenchmarkPrintsIsUnderstoodOrRefused(t *testing.T) {
 	}
 }
 
-func TestOnlyWholeSecondsAreJudged(t *testing.T) {
+func TestWorstSecondIgnoresPartialSeconds(t *testing.T) {
 	r := &bench.Result{Options: bench.Options{Rate: 100, Warmup: time.Second}}
 	for i, n := range []float64{1, 100, 80, 120, 5} {
 		r.Timeline = append(r.Timeline, bench.Second{At: float64(i + 1), PerSecond: n})
 	}
-	require.InDelta(t, 80, leastSecond(r), 1e-9, "neither the warm-up nor what is left at the end")
+	require.InDelta(t, 80, worstSecond(r), 1e-9, "neither the warm-up nor what is left at the end")
 }
 
-func TestNoSystemIsAlwaysTheFirst(t *testing.T) {
+func TestRunOrderRotates(t *testing.T) {
 	var firsts []string
 	for round := range 3 {
 		var order []string
 		part := func(name string) func() error { return func() error { order = append(order, name); return nil } }
-		require.NoError(t, inTurn(round, part("a"), part("b"), part("c")))
+		require.NoError(t, runRotated(round, part("a"), part("b"), part("c")))
 		require.ElementsMatch(t, []string{"a", "b", "c"}, order)
 		firsts = append(firsts, order[0])
 	}
 	require.ElementsMatch(t, []string{"a", "b", "c"}, firsts)
 }
 
-func TestATableNamesItsCommitsAndAnyOtherMachine(t *testing.T) {
+func TestProvenance(t *testing.T) {
 	rows := []comparison{{Commit: "a", Processors: "old CPUs"}, {Commit: "b", Processors: "new CPUs"}, {Commit: "b", Processors: "new CPUs"}}
 	require.Equal(t, "Measured at commit a and b, on old CPUs and new CPUs.", provenance(rows, "new CPUs"))
 	require.Equal(t, "Measured at commit a, on old CPUs.", provenance(rows[:1], "new CPUs"))

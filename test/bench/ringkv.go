@@ -20,14 +20,14 @@ type ringkvServer struct {
 }
 
 // startRingkv starts a new cluster and waits until it is ready. 0 partitions means the default.
-func (r *run) startRingkv(ctx context.Context, nodes, copies, partitions int) (*ringkvServer, error) {
-	return r.startCluster(ctx, "ringkv", localcluster.Options{Nodes: nodes, ReplicationFactor: copies, Partitions: partitions})
+func (r *run) startRingkv(ctx context.Context, nodes, replicas, partitions int) (*ringkvServer, error) {
+	return r.startCluster(ctx, "ringkv", localcluster.Options{Nodes: nodes, ReplicationFactor: replicas, Partitions: partitions})
 }
 
 // startCluster starts a new cluster in the named directory, which it empties first.
-func (r *run) startCluster(ctx context.Context, folder string, o localcluster.Options) (*ringkvServer, error) {
+func (r *run) startCluster(ctx context.Context, dirName string, o localcluster.Options) (*ringkvServer, error) {
 	var err error
-	if o.Dir, err = r.emptyDir(folder); err != nil {
+	if o.Dir, err = r.emptyDir(dirName); err != nil {
 		return nil, err
 	}
 	if o.Port, err = localcluster.FreePort(max(o.Nodes, scaledNodes)); err != nil {
@@ -38,7 +38,7 @@ func (r *run) startCluster(ctx context.Context, folder string, o localcluster.Op
 	if err := s.start(); err != nil {
 		return nil, err
 	}
-	if err := s.ready(ctx); err != nil {
+	if err := s.awaitReady(ctx); err != nil {
 		s.stop()
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func (s *ringkvServer) start() error {
 }
 
 // awaitReady waits until the cluster has reached its desired state.
-func (s *ringkvServer) ready(ctx context.Context) error {
+func (s *ringkvServer) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	since := time.Now()
@@ -98,25 +98,25 @@ func (s *ringkvServer) clusterAddresses() (out []string) {
 }
 
 // routing selects the ringkv node that receives a command.
-type asked int
+type routing int
 
 const (
-	anyNode     asked = iota // on the standard port
-	clusterPort              // the key's leader, on the cluster port
-	leader                   // the key's leader, on the standard port
-	wrongNode                // a follower, on the standard port
+	anyNode     routing = iota // on the standard port
+	clusterPort                // the key's leader, on the cluster port
+	leader                     // the key's leader, on the standard port
+	follower                   // a follower, on the standard port
 )
 
 // route directs a load to the selected nodes. Clients find the leaders with CLUSTER SLOTS, and remapping those
 // addresses sends them to another port or node.
-func (s *ringkvServer) direct(o *bench.Options, who asked) {
+func (s *ringkvServer) route(o *bench.Options, target routing) {
 	o.ClusterMode, o.Addresses, o.Reach = true, s.clusterAddresses(), map[string]string{}
 	nodes := s.nodes()
 	for i, n := range nodes {
-		switch who {
+		switch target {
 		case leader:
 			o.Reach[n.Cluster] = n.RESP
-		case wrongNode:
+		case follower:
 			o.Reach[n.Cluster] = nodes[(i+1)%len(nodes)].RESP
 		}
 	}

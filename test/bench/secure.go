@@ -31,25 +31,25 @@ func measureSecure(ctx context.Context, r *run) error {
 		return err
 	}
 	defer open.stop()
-	return r.compareClusters(ctx, newContest("secure"), secure, open, withoutTLS)
+	return r.compareClusters(ctx, newSampleSet("secure"), secure, open, withoutTLS)
 }
 
 // compareClusters measures the throughput and CPU time of two running clusters, alternating between them.
-func (r *run) compareClusters(ctx context.Context, c *contest, subject, baseline server, baselineName string) error {
+func (r *run) compareClusters(ctx context.Context, c *sampleSet, subject, baseline server, baselineName string) error {
 	if err := errors.Join(r.fill(ctx, subject), r.fill(ctx, baseline)); err != nil {
 		return err
 	}
-	for _, w := range slices.Concat(threeSets, []rate{deepSet}, threeGets[:1]) {
+	for _, w := range slices.Concat(threeSets, []workload{pipelinedSet}, threeGets[:1]) {
 		for round := range r.rounds {
-			err := inTurn(round,
+			err := runRotated(round,
 				func() error { return r.measureCost(ctx, c, ringkv, subject, w) },
 				func() error { return r.measureCost(ctx, c, baselineName, baseline, w) })
 			if err != nil {
 				return err
 			}
 		}
-		c.add(r.results, comparison{Work: w.work, Unit: "/s", Peer: baselineName}, w.work)
-		c.add(r.results, comparison{Work: w.work + cost, Unit: microseconds, Peer: baselineName}, w.work+cost)
+		c.addRow(r.results, comparison{Work: w.name, Unit: "/s", Peer: baselineName}, w.name)
+		c.addRow(r.results, comparison{Work: w.name + cpuSuffix, Unit: microseconds, Peer: baselineName}, w.name+cpuSuffix)
 	}
 	return nil
 }
@@ -57,31 +57,31 @@ func (r *run) compareClusters(ctx context.Context, c *contest, subject, baseline
 // cpuSuffix is the suffix for the CPU time per command, summed over all nodes. On a shared machine it is more reliable
 // than throughput.
 const (
-	cost         = ", CPU time per command"
+	cpuSuffix    = ", CPU time per command"
 	microseconds = "µs"
 )
 
 // measureCost is like measure, but also records the CPU time per command.
-func (r *run) measureCost(ctx context.Context, c *contest, system string, s server, w rate) error {
-	before, err := usedBy(s)
+func (r *run) measureCost(ctx context.Context, c *sampleSet, system string, s server, w workload) error {
+	before, err := totalCPUTime(s)
 	if err != nil {
 		return err
 	}
 	if err := r.measure(ctx, c, system, s, w); err != nil {
 		return err
 	}
-	after, err := usedBy(s)
+	after, err := totalCPUTime(s)
 	if err != nil {
 		return err
 	}
-	rates := c.values[system][w.work]
+	rates := c.values[system][w.name]
 	commands := rates[len(rates)-1] * (r.time + r.time/4).Seconds() // includes the warm-up
-	c.note(system, w.work+cost, microseconds, float64((after-before).Microseconds())/commands)
+	c.record(system, w.name+cpuSuffix, microseconds, float64((after-before).Microseconds())/commands)
 	return nil
 }
 
-// usedBy returns the total CPU time of a store's processes.
-func usedBy(s server) (sum time.Duration, err error) {
+// totalCPUTime returns the total CPU time of a store's processes.
+func totalCPUTime(s server) (sum time.Duration, err error) {
 	pids, err := s.pids()
 	if err != nil {
 		return 0, err
@@ -102,7 +102,7 @@ func (r *run) startSecure(ctx context.Context) (*ringkvServer, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.letIn(ctx); err != nil {
+	if err := s.disableAuth(ctx); err != nil {
 		s.stop()
 		return nil, fmt.Errorf("remove the password: %w", err)
 	}
@@ -110,7 +110,7 @@ func (r *run) startSecure(ctx context.Context) (*ringkvServer, error) {
 }
 
 // disableAuth removes the cluster's password.
-func (s *ringkvServer) letIn(ctx context.Context) error {
+func (s *ringkvServer) disableAuth(ctx context.Context) error {
 	password, err := os.ReadFile(filepath.Join(s.options.Dir, "secure", "password"))
 	if err != nil {
 		return err

@@ -43,7 +43,7 @@ func await(ctx context.Context, ready func(context.Context) error) error {
 }
 
 // checkHasKey returns nil if the Redis server at address has the key.
-func answers(ctx context.Context, address, key string) error {
+func checkHasKey(ctx context.Context, address, key string) error {
 	conn, err := respclient.Dial(ctx, address)
 	if err != nil {
 		return err

@@ -16,12 +16,12 @@ const splitInto = 16
 // unsplit is the baseline: the same cluster before the splits.
 const unsplit = "before the splits"
 
-// calmPieces is the number of load intervals that are measured before the first split and after the last.
-const calmPieces = 4
+// baselineIntervals is the number of load intervals that are measured before the first split and after the last.
+const baselineIntervals = 4
 
 // measureSplits splits the partition of three nodes with few keys, and with many.
 func measureSplits(ctx context.Context, r *run) error {
-	c := newContest(splits)
+	c := newSampleSet(splits)
 	for _, keys := range []int{keys, r.scaleKeys} {
 		work := fmt.Sprintf("%g million keys", float64(keys)/1e6)
 		for range r.rounds {
@@ -29,14 +29,14 @@ func measureSplits(ctx context.Context, r *run) error {
 				return err
 			}
 		}
-		for _, what := range []string{waitP99, waitMost} {
-			c.add(r.results, comparison{Work: work + what, Unit: "ms", Peer: unsplit}, work+what)
+		for _, what := range []string{worstP99Suffix, maxLatencySuffix} {
+			c.addRow(r.results, comparison{Work: work + what, Unit: "ms", Peer: unsplit}, work+what)
 		}
 	}
 	return nil
 }
 
-func (r *run) splitOnce(ctx context.Context, c *contest, work string, keys int) error {
+func (r *run) splitOnce(ctx context.Context, c *sampleSet, work string, keys int) error {
 	s, err := r.startRingkv(ctx, 3, 3, 0)
 	if err != nil {
 		return err
@@ -45,12 +45,12 @@ func (r *run) splitOnce(ctx context.Context, c *contest, work string, keys int) 
 	if err := r.fillSmall(ctx, s, work, keys); err != nil {
 		return err
 	}
-	addresses, pieces := s.addresses(), 0
-	before, err := r.waits(ctx, s, addresses, keys, func() bool { pieces++; return pieces == calmPieces })
+	addresses, intervals := s.addresses(), 0
+	before, err := r.worstLatencies(ctx, s, addresses, keys, func() bool { intervals++; return intervals == baselineIntervals })
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, scaleLimit)
+	ctx, cancel := context.WithTimeout(ctx, scaleTimeout)
 	defer cancel()
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -59,9 +59,9 @@ func (r *run) splitOnce(ctx context.Context, c *contest, work string, keys int) 
 			fail(err)
 		}
 	})
-	left := calmPieces // covers the first snapshots of the new partitions
-	during, err := r.waits(ctx, s, addresses, keys, func() bool {
-		if status := s.Status(ctx); partitionsOf(&status) >= splitInto {
+	left := baselineIntervals // covers the first snapshots of the new partitions
+	during, err := r.worstLatencies(ctx, s, addresses, keys, func() bool {
+		if status := s.Status(ctx); partitionCount(&status) >= splitInto {
 			left--
 		}
 		return left == 0
@@ -69,9 +69,9 @@ func (r *run) splitOnce(ctx context.Context, c *contest, work string, keys int) 
 	if err != nil {
 		return fmt.Errorf("while partitions split: %w", errors.Join(context.Cause(ctx), err))
 	}
-	for _, what := range []string{waitP99, waitMost} {
-		c.note(ringkv, work+what, "ms", during[what])
-		c.note(unsplit, work+what, "ms", before[what])
+	for _, what := range []string{worstP99Suffix, maxLatencySuffix} {
+		c.record(ringkv, work+what, "ms", during[what])
+		c.record(unsplit, work+what, "ms", before[what])
 	}
 	return nil
 }

@@ -10,26 +10,26 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// throughCommand makes this program a minimal proxy, which is a lower bound for the cost of forwarding. The listen
+// proxyCommand makes this program a minimal proxy, which is a lower bound for the cost of forwarding. The listen
 // address and the server's address follow.
-const throughCommand = "through"
+const proxyCommand = "through"
 
 // proxy is a minimal proxy in front of a server.
-type through struct {
+type proxy struct {
 	server
 	process *process
 	address string
 }
 
 // startProxy starts a proxy in front of s. On error, it stops s.
-func (r *run) startThrough(ctx context.Context, s server) (*through, error) {
-	t := &through{server: s}
-	dir, err := r.emptyDir(throughCommand)
+func (r *run) startProxy(ctx context.Context, s server) (*proxy, error) {
+	t := &proxy{server: s}
+	dir, err := r.emptyDir(proxyCommand)
 	if err == nil {
 		t.address, err = freeAddress()
 	}
 	if err == nil {
-		t.process, err = startSelf(ctx, dir, t.address, throughCommand, t.address, s.addresses()[0])
+		t.process, err = startSelf(ctx, dir, t.address, proxyCommand, t.address, s.addresses()[0])
 	}
 	if err != nil {
 		t.stop()
@@ -38,17 +38,17 @@ func (r *run) startThrough(ctx context.Context, s server) (*through, error) {
 	return t, nil
 }
 
-func (t *through) addresses() []string { return []string{t.address} }
+func (t *proxy) addresses() []string { return []string{t.address} }
 
-func (t *through) stop() {
+func (t *proxy) stop() {
 	if t.process != nil {
 		t.process.kill()
 	}
 	t.server.stop()
 }
 
-// serveThrough runs the proxy. It returns only on an error.
-func serveThrough(address, to string) error {
+// serveProxy runs the proxy. It returns only on an error.
+func serveProxy(address, to string) error {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return err
@@ -59,12 +59,12 @@ func serveThrough(address, to string) error {
 	}
 	var others sync.Map // maps each socket to its counterpart
 	failed := make(chan error, 2)
-	go func() { failed <- passOn(epoll, &others) }()
+	go func() { failed <- relay(epoll, &others) }()
 	go func() {
 		for {
 			client, err := listener.Accept()
 			if err == nil {
-				err = join(epoll, &others, client, to)
+				err = connectUpstream(epoll, &others, client, to)
 			}
 			if err != nil {
 				failed <- err
@@ -75,16 +75,16 @@ func serveThrough(address, to string) error {
 }
 
 // connectUpstream opens a server connection for client and registers both sockets with epoll.
-func join(epoll int, others *sync.Map, client net.Conn, to string) error {
+func connectUpstream(epoll int, others *sync.Map, client net.Conn, to string) error {
 	server, err := net.Dial("tcp", to)
 	if err != nil {
 		return err
 	}
-	a, err := socketOf(client)
+	a, err := detachSocket(client)
 	if err != nil {
 		return err
 	}
-	b, err := socketOf(server)
+	b, err := detachSocket(server)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func join(epoll int, others *sync.Map, client net.Conn, to string) error {
 }
 
 // relay is the event loop that copies data between paired sockets.
-func passOn(epoll int, others *sync.Map) error {
+func relay(epoll int, others *sync.Map) error {
 	events, b := make([]unix.EpollEvent, 256), make([]byte, 64<<10)
 	for {
 		n, err := unix.EpollWait(epoll, events, -1)

@@ -97,7 +97,7 @@ func (c *typedConnection) Exchange(deadline time.Time, commands []bench.Command,
 			if err := c.Read(&c.reply); err != nil {
 				return err
 			}
-			if err := stored(&c.reply, 1); err != nil {
+			if err := checkWaitAOF(&c.reply, 1); err != nil {
 				return err
 			}
 		}

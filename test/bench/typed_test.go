@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-func TestATypedCommandIsAboutTheKeysOfTheLoad(t *testing.T) {
+func TestTypedCommandExpandsPlaceholders(t *testing.T) {
 	key := []byte("zset000000012345")
 	sent := string(typedCommand{"ZADD", collectionWord, scoreWord, elementWord}.appendTo(nil, key, nil))
 	require.Regexp(t, `^\*4\r\n\$4\r\nZADD\r\n\$14\r\nzset0000000123\r\n\$6\r\n\d{6}\r\n\$16\r\nzset000000012345\r\n$`, sent)
@@ -24,7 +24,7 @@ func TestATypedCommandIsAboutTheKeysOfTheLoad(t *testing.T) {
 	require.NotEqual(t, first, second)
 }
 
-func TestATypedConnectionTellsWhatFoundNothingAndEndsAtAnError(t *testing.T) {
+func TestTypedConnectionReportsMissesAndStopsOnError(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer listener.Close()

@@ -12,23 +12,23 @@ import (
 const types = "types"
 
 // typeWorkload is a command to measure on collections of one type.
-type typeWork struct {
+type typeWorkload struct {
 	prefix  string // key prefix; keys are 16 bytes including it
 	command typedCommand
 	reads   bool // reads data written by earlier workloads
-	takes   bool // also removes that data
+	removes bool // also removes that data
 }
 
-// typeWorks start with 200 collections of 100 elements each. Hashes and sorted sets keep their size, because their
+// typeWorkloads start with 200 collections of 100 elements each. Hashes and sorted sets keep their size, because their
 // elements are overwritten; lists and sets grow. Strings are included for comparison.
-var typeWorks = []typeWork{
+var typeWorkloads = []typeWorkload{
 	{prefix: "text", command: typedCommand{"SET", elementWord, newWord}},
 	{prefix: "text", command: typedCommand{"GET", elementWord}, reads: true},
 	{prefix: "hash", command: typedCommand{"HSET", collectionWord, elementWord, newWord}},
 	{prefix: "hash", command: typedCommand{"HGET", collectionWord, elementWord}, reads: true},
 	{prefix: "list", command: typedCommand{"LPUSH", collectionWord, newWord}},
 	{prefix: "list", command: typedCommand{"LRANGE", collectionWord, "0", "9"}, reads: true},
-	{prefix: "list", command: typedCommand{"LPOP", collectionWord}, reads: true, takes: true},
+	{prefix: "list", command: typedCommand{"LPOP", collectionWord}, reads: true, removes: true},
 	{prefix: "set:", command: typedCommand{"SADD", collectionWord, newWord}},
 	{prefix: "zset", command: typedCommand{"ZADD", collectionWord, scoreWord, elementWord}},
 	{prefix: "zset", command: typedCommand{"ZRANGE", collectionWord, "0", "9"}, reads: true},
@@ -37,7 +37,7 @@ var typeWorks = []typeWork{
 var typePipelines = []int{1, 16}
 
 // title returns the name of the workload in the report.
-func (w *typeWork) title(pipeline int, copies string) string {
+func (w *typeWorkload) title(pipeline int, copies string) string {
 	name := w.command[0]
 	if slices.Contains(w.command, "9") {
 		name += " of 10"
@@ -45,12 +45,12 @@ func (w *typeWork) title(pipeline int, copies string) string {
 	return fmt.Sprintf("%s, pipeline %d%s", name, pipeline, copies)
 }
 
-// threeCopies is the suffix of workloads on three nodes.
-const threeCopies = ", three replicas"
+// threeReplicasSuffix is the suffix of workloads on three nodes.
+const threeReplicasSuffix = ", three replicas"
 
 // forEachDeployment measures one node, three nodes with three replicas, and a redis-server in each round. measure must
 // stop the server.
-func (r *run) inThreeShapes(ctx context.Context, measure func(system string, s server, copies string) error) error {
+func (r *run) forEachDeployment(ctx context.Context, measure func(system string, s server, copies string) error) error {
 	ours := func(nodes int, copies string) func() error {
 		return func() error {
 			s, err := r.startRingkv(ctx, nodes, nodes, 0)
@@ -61,7 +61,7 @@ func (r *run) inThreeShapes(ctx context.Context, measure func(system string, s s
 		}
 	}
 	for round := range r.rounds {
-		err := inTurn(round, ours(1, ""), ours(3, threeCopies), func() error {
+		err := runRotated(round, ours(1, ""), ours(3, threeReplicasSuffix), func() error {
 			s, err := r.startEmptyRedis(ctx, "always")
 			if err != nil {
 				return err
@@ -76,19 +76,19 @@ func (r *run) inThreeShapes(ctx context.Context, measure func(system string, s s
 }
 
 // addDeploymentRows adds the results of forEachDeployment to the report.
-func addShapes[W any, P interface {
+func addDeploymentRows[W any, P interface {
 	*W
 	title(pipeline int, copies string) string
-}](r *run, c *contest, works []W) {
-	for _, copies := range []string{"", threeCopies} {
+}](r *run, c *sampleSet, workloads []W) {
+	for _, copies := range []string{"", threeReplicasSuffix} {
 		note := ""
 		if copies != "" {
 			note = "Redis is not replicated"
 		}
 		for _, pipeline := range typePipelines {
-			for i := range works {
-				w := P(&works[i])
-				c.add(r.results, comparison{Work: w.title(pipeline, copies), Unit: "/s", Peer: redisAlways, Note: note}, w.title(pipeline, ""))
+			for i := range workloads {
+				w := P(&workloads[i])
+				c.addRow(r.results, comparison{Work: w.title(pipeline, copies), Unit: "/s", Peer: redisAlways, Note: note}, w.title(pipeline, ""))
 			}
 		}
 	}
@@ -96,31 +96,33 @@ func addShapes[W any, P interface {
 
 // measureTypes compares the throughput of collection commands with Redis, and then the memory of small collections.
 func measureTypes(ctx context.Context, r *run) error {
-	c := newContest(types)
-	if err := r.inThreeShapes(ctx, func(system string, s server, copies string) error { return r.onTypes(ctx, c, system, s, copies) }); err != nil {
+	c := newSampleSet(types)
+	if err := r.forEachDeployment(ctx, func(system string, s server, copies string) error {
+		return r.runTypeWorkloads(ctx, c, system, s, copies)
+	}); err != nil {
 		return err
 	}
-	addShapes(r, c, typeWorks)
+	addDeploymentRows(r, c, typeWorkloads)
 	return r.measureSmallCollections(ctx, c)
 }
 
 // runTypeWorkloads measures all typeWorkloads and stops the server.
-func (r *run) onTypes(ctx context.Context, c *contest, system string, s server, copies string) error {
+func (r *run) runTypeWorkloads(ctx context.Context, c *sampleSet, system string, s server, copies string) error {
 	defer s.stop()
 	for _, pipeline := range typePipelines {
 		var before *bench.Result // result of the last write workload
-		for _, w := range typeWorks {
-			o := order(s.addresses(), 50)
+		for _, w := range typeWorkloads {
+			o := loadOptions(s.addresses(), 50)
 			// There are many workloads, so each gets half the time.
 			o.Prefix, o.Pipeline, o.Duration, o.Warmup = w.prefix, pipeline, r.time/2, r.time/8
 			if w.reads {
 				o.ReadFraction = 1
 			}
-			if w.takes { // remove at most what was written; a warm-up would exceed that
+			if w.removes { // remove at most what was written; a warm-up would exceed that
 				o.Count, o.Warmup = before.Operations, 0
 			}
-			result, err := r.goLoad(ctx, s, o, !w.reads, w.command...)
-			if err := noneFailed(result, err); err != nil {
+			result, err := r.runLoad(ctx, s, o, !w.reads, w.command...)
+			if err := checkLoad(result, err); err != nil {
 				return fmt.Errorf("%s, %s: %w", system, w.title(pipeline, copies), err)
 			}
 			if result.Missing > 0 {
@@ -129,7 +131,7 @@ func (r *run) onTypes(ctx context.Context, c *contest, system string, s server, 
 			if !w.reads {
 				before = result
 			}
-			c.note(system, w.title(pipeline, copies), "/s", result.PerSecond)
+			c.record(system, w.title(pipeline, copies), "/s", result.PerSecond)
 		}
 	}
 	return nil
@@ -143,20 +145,20 @@ var smallCollections = []struct {
 	name    string
 	command typedCommand
 }{
-	{"hashes of 10 fields and values", filled("HSET", newWord, newWord)},
-	{"lists of 10 elements", filled("RPUSH", newWord)},
-	{"sets of 10 elements", filled("SADD", newWord)},
-	{"sorted sets of 10 elements", filled("ZADD", scoreWord, newWord)},
+	{"hashes of 10 fields and values", fillCommand("HSET", newWord, newWord)},
+	{"lists of 10 elements", fillCommand("RPUSH", newWord)},
+	{"sets of 10 elements", fillCommand("SADD", newWord)},
+	{"sorted sets of 10 elements", fillCommand("ZADD", scoreWord, newWord)},
 }
 
 // fillCommand returns a command that creates a small collection, repeating the given arguments for each element.
-func filled(name string, element ...string) typedCommand {
+func fillCommand(name string, element ...string) typedCommand {
 	return append(typedCommand{name, elementWord}, slices.Repeat(element, smallCollection)...)
 }
 
 // measureSmallCollections measures resident memory per collection.
-func (r *run) measureSmallCollections(ctx context.Context, c *contest) error {
-	n := min(1_000_000, r.most)
+func (r *run) measureSmallCollections(ctx context.Context, c *sampleSet) error {
+	n := min(1_000_000, r.maxKeys)
 	for _, kind := range smallCollections {
 		work := fmt.Sprintf("%g million %s of 16 bytes", float64(n)/1e6, kind.name)
 		for system, start := range r.starters(ctx) {
@@ -164,21 +166,21 @@ func (r *run) measureSmallCollections(ctx context.Context, c *contest) error {
 			if err != nil {
 				return err
 			}
-			bytes, err := r.memoryOf(ctx, s, n, kind.command)
+			bytes, err := r.bytesPerCollection(ctx, s, n, kind.command)
 			s.stop()
 			if err != nil {
 				return fmt.Errorf("%s, %s: %w", system, work, err)
 			}
-			c.note(system, work, perKey, bytes)
+			c.record(system, work, perKey, bytes)
 		}
-		c.add(r.results, comparison{Work: work, Unit: perKey, Peer: redisEverySec}, work)
+		c.addRow(r.results, comparison{Work: work, Unit: perKey, Peer: redisEverySec}, work)
 	}
 	return nil
 }
 
 // bytesPerCollection creates n collections and returns the server's resident memory per collection.
-func (r *run) memoryOf(ctx context.Context, s server, n int, command typedCommand) (float64, error) {
-	if err := r.smallKeys(ctx, s, n, command...); err != nil {
+func (r *run) bytesPerCollection(ctx context.Context, s server, n int, command typedCommand) (float64, error) {
+	if err := r.writeSmallKeys(ctx, s, n, command...); err != nil {
 		return 0, err
 	}
 	return bytesPerKey(s, n)

@@ -41,7 +41,7 @@ func (r *run) startEmptyValkey(ctx context.Context) (*valkeyServer, error) {
 		}
 	}
 	if err == nil {
-		err = await(ctx, v.confirms)
+		err = await(ctx, v.checkReplication)
 	}
 	if err != nil {
 		v.stop()
@@ -51,7 +51,7 @@ func (r *run) startEmptyValkey(ctx context.Context) (*valkeyServer, error) {
 }
 
 // checkReplication returns nil if a write reaches the disks of both replicas.
-func (v *valkeyServer) confirms(ctx context.Context) error {
+func (v *valkeyServer) checkReplication(ctx context.Context) error {
 	conn, err := respclient.Dial(ctx, v.primary.address)
 	if err != nil {
 		return err
@@ -64,11 +64,11 @@ func (v *valkeyServer) confirms(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return stored(reply, 2)
+	return checkWaitAOF(reply, 2)
 }
 
 // checkWaitAOF returns nil if a WAITAOF reply confirms the local disk and at least the given number of replicas.
-func stored(reply *respclient.Reply, replicas int) error {
+func checkWaitAOF(reply *respclient.Reply, replicas int) error {
 	if err := reply.Err(); err != nil {
 		return err
 	}

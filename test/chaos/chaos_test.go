@@ -30,10 +30,10 @@ var (
 )
 
 // outputDir holds a run's report, logs and volumes.
-const folder = "../../build/chaos"
+const outputDir = "../../build/chaos"
 
 // binaries returns the directory of the binaries under test.
-func binaries() string { return cmp.Or(*prebuilt, filepath.Join(folder, "bin")) }
+func binaries() string { return cmp.Or(*prebuilt, filepath.Join(outputDir, "bin")) }
 
 // sandboxError is the reason why the sandbox is unavailable, if it is.
 var sandboxError error
@@ -43,12 +43,12 @@ func TestMain(m *testing.M) {
 	if *budget == 0 {
 		os.Exit(m.Run())
 	}
-	if !inside() {
+	if !inSandbox() {
 		if err := prepare(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
-		code, err := runInside()
+		code, err := runInSandbox()
 		if err == nil {
 			os.Exit(code)
 		}
@@ -62,14 +62,14 @@ func TestMain(m *testing.M) {
 
 // prepare removes the output of an earlier run and builds the binaries under test.
 func prepare() error {
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	if err := os.MkdirAll(outputDir, 0o755); err != nil {
 		return err
 	}
 	// The lock is held until this process exits, because concurrent runs would delete each other's volumes.
-	if _, err := (vfs.OS{}).Lock(folder + ".lock"); err != nil {
+	if _, err := (vfs.OS{}).Lock(outputDir + ".lock"); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(folder); err != nil || *prebuilt != "" {
+	if err := os.RemoveAll(outputDir); err != nil || *prebuilt != "" {
 		return err
 	}
 	cmd := exec.Command("go", "build", "-o", "build/chaos/bin/", "./cmd/kvnode", "./cmd/kvctl")
@@ -80,12 +80,12 @@ func prepare() error {
 	return nil
 }
 
-func TestPromisesHoldWhateverFails(t *testing.T) {
+func TestPromisesHoldUnderFaults(t *testing.T) {
 	if *budget == 0 {
 		t.Skip("takes long: run make chaos")
 	}
 	c := newChaos(t)
-	c.rounds(t)
+	c.runRounds(t)
 	c.finish(t, "")
 }
 
@@ -94,10 +94,10 @@ func TestNothingGrowsForever(t *testing.T) {
 		t.Skip("takes long: run make soak")
 	}
 	c := newChaos(t)
-	c.gentle = true
-	c.rounds(t)
+	c.soak = true
+	c.runRounds(t)
 	require.NotEmpty(t, c.usage)
-	table, problems := grown(c.usage)
+	table, problems := checkGrowth(c.usage)
 	for _, p := range problems {
 		c.problem("%s", p)
 	}
@@ -105,7 +105,7 @@ func TestNothingGrowsForever(t *testing.T) {
 }
 
 // runRounds starts the cluster and the load, and runs rounds of faults until the time budget is spent.
-func (c *chaos) rounds(t *testing.T) {
+func (c *chaos) runRounds(t *testing.T) {
 	ctx := t.Context()
 	require.NoError(t, c.start(ctx))
 	c.logf("the cluster serves")
@@ -117,11 +117,11 @@ func (c *chaos) rounds(t *testing.T) {
 	loaded.Go(func() { c.load.Run(loadCtx) })
 	loaded.Go(func() { c.mixed.Run(loadCtx) })
 	require.NoError(t, c.scaleUp())
-	for number := 1; c.goesOn() && c.round(ctx, number); number++ {
+	for number := 1; c.wantsAnotherRound() && c.round(ctx, number); number++ {
 	}
 	stopLoad()
 	loaded.Wait()
-	for _, k := range c.owed() {
+	for _, k := range c.pendingKinds() {
 		if *complete {
 			c.problem("the fault %q never came", k.name)
 		}
@@ -129,32 +129,32 @@ func (c *chaos) rounds(t *testing.T) {
 }
 
 // wantsAnotherRound reports whether the run should continue.
-func (c *chaos) goesOn() bool {
+func (c *chaos) wantsAnotherRound() bool {
 	now := c.now()
-	return now < *budget || *complete && now < 2**budget && len(c.owed()) > 0
+	return now < *budget || *complete && now < 2**budget && len(c.pendingKinds()) > 0
 }
 
 func newChaos(t *testing.T) *chaos {
-	dir, err := filepath.Abs(folder)
+	dir, err := filepath.Abs(outputDir)
 	require.NoError(t, err)
 	programs, err := filepath.Abs(binaries())
 	require.NoError(t, err)
 	c := &chaos{
 		seed: *seedFlag, dir: dir, binaries: programs, counts: map[string]int{}, numbers: map[int]bool{}, states: map[stateKey]string{},
-		began: time.Now(), print: func(line string) { fmt.Println(line) },
+		startTime: time.Now(), print: func(line string) { fmt.Println(line) },
 	}
 	if c.seed == 0 {
 		c.seed = rand.Uint64()
 	}
-	c.means = findMeans(sandboxError, filepath.Join(dir, "try"))
+	c.caps = probeCapabilities(sandboxError, filepath.Join(dir, "try"))
 	c.logf("seed %d: again with -seed %d", c.seed, c.seed)
-	for _, line := range c.means.missing() {
+	for _, line := range c.caps.missing() {
 		c.logf("%s", line)
 	}
 	if *complete {
-		require.Empty(t, c.means.needed(), "with -complete the test must be root, and have iproute2 and iptables")
+		require.Empty(t, c.caps.missingRequired(), "with -complete the test must be root, and have iproute2 and iptables")
 	}
-	if c.means.noSandbox == "" {
+	if c.caps.noSandbox == "" {
 		c.network, err = newNetwork(func(err error) { c.problem("the network: %v", err) })
 	} else {
 		c.basePort, err = localcluster.FreePort(2 * nodes)
@@ -177,12 +177,12 @@ func (c *chaos) finish(t *testing.T, usage string) {
 		if missing := c.mixed.Summary.Missing(); *complete && len(missing) > 0 {
 			c.problem("the mixed workload never succeeded with %q", missing)
 		}
-		if err := c.awaitEqual(ctx); err != nil {
+		if err := c.awaitConvergence(ctx); err != nil {
 			c.problem("%v", err)
 		}
 	}
 	c.logf("judging the histories")
-	report := c.report(c.load.Judge(), usage)
+	report := c.report(c.load.Check(), usage)
 	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "report.md"), []byte(report), 0o644))
 	fmt.Println(report)
 	require.Empty(t, c.problems, "seed %d; logs and report are in %s", c.seed, c.dir)

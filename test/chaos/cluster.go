@@ -31,30 +31,30 @@ const (
 
 // chaos is the state of one run.
 type chaos struct {
-	seed     uint64
-	dir      string // holds all files of the run
-	binaries string
-	means    *means
-	network  *network // nil without a sandbox
-	basePort int      // used only without a sandbox
-	began    time.Time
-	print    func(string)
+	seed      uint64
+	dir       string // holds all files of the run
+	binaries  string
+	caps      *capabilities
+	network   *network // nil without a sandbox
+	basePort  int      // used only without a sandbox
+	startTime time.Time
+	print     func(string)
 
-	coordinator program
+	coordinator process
 	load        *clients.Load
 	mixed       *clients.Mixed
 	usage       []usage // in a soak test, one sample per round
-	gentle      bool    // soak test: the initial nodes are never restarted or removed
+	soak        bool    // soak test: the initial nodes are never restarted or removed
 
-	mu       sync.Mutex
-	machines []*machine          // guarded by mu
-	coming   int                 // machines being created; guarded by mu
-	numbers  map[int]bool        // machine numbers in use; guarded by mu
-	problems []string            // invariant violations; guarded by mu
-	counts   map[string]int      // event counts for the report; guarded by mu
-	states   map[stateKey]string // state hashes; guarded by mu
-	compared int                 // state comparisons made; guarded by mu
-	split    int                 // partitions created by splits; guarded by mu
+	mu              sync.Mutex
+	machines        []*machine          // guarded by mu
+	starting        int                 // machines being created; guarded by mu
+	numbers         map[int]bool        // machine numbers in use; guarded by mu
+	problems        []string            // invariant violations; guarded by mu
+	counts          map[string]int      // event counts for the report; guarded by mu
+	states          map[stateKey]string // state hashes; guarded by mu
+	compared        int                 // state comparisons made; guarded by mu
+	addedPartitions int                 // partitions created by splits; guarded by mu
 }
 
 type stateKey struct {
@@ -63,7 +63,7 @@ type stateKey struct {
 	metadata  string
 }
 
-func (c *chaos) now() time.Duration { return time.Since(c.began) }
+func (c *chaos) now() time.Duration { return time.Since(c.startTime) }
 
 func (c *chaos) logf(format string, args ...any) {
 	c.print(fmt.Sprintf("%8.2fs  %s", c.now().Seconds(), fmt.Sprintf(format, args...)))
@@ -85,7 +85,7 @@ func (c *chaos) count(what string) {
 }
 
 // currentMachines returns a copy of the machine list.
-func (c *chaos) list() []*machine {
+func (c *chaos) currentMachines() []*machine {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return append([]*machine(nil), c.machines...)
@@ -93,15 +93,15 @@ func (c *chaos) list() []*machine {
 
 // addresses returns the addresses of the current machines.
 func (c *chaos) addresses() (all []localcluster.Addresses) {
-	for _, m := range c.list() {
-		all = append(all, m.at)
+	for _, m := range c.currentMachines() {
+		all = append(all, m.addrs)
 	}
 	return all
 }
 
 // addMachine starts a new machine without adding it to the cluster.
 func (c *chaos) addMachine() (*machine, error) {
-	number := c.takeNumber()
+	number := c.allocateNumber()
 	m, err := c.newMachine(number)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func (c *chaos) addMachine() (*machine, error) {
 }
 
 // allocateNumber returns the smallest unused machine number. A new machine reuses the network link of a removed one.
-func (c *chaos) takeNumber() int {
+func (c *chaos) allocateNumber() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	number := 1
@@ -132,26 +132,26 @@ func (c *chaos) start(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		seeds = append(seeds, m.name+"="+m.at.Peer)
+		seeds = append(seeds, m.name+"="+m.addrs.Peer)
 	}
 	dir := filepath.Join(c.dir, "coordinator")
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	c.coordinator = program{
+	c.coordinator = process{
 		name: "coordinator", logFile: filepath.Join(dir, "output.log"), launch: func(start func() error) error { return start() },
 		args: []string{
 			filepath.Join(c.binaries, "kvctl"), "coordinate", "--dir", dir, "--seeds", strings.Join(seeds, ","),
 			"--replication-factor", fmt.Sprint(replicas), "--partitions", fmt.Sprint(partitions), "--compaction-operations", fmt.Sprint(compaction),
 		},
 	}
-	c.coordinator.died = func(how string) {
+	c.coordinator.onUnexpectedExit = func(how string) {
 		c.problem("the coordinator ended by itself (%s): %s", how, lastLines(c.coordinator.logFile, 3))
 	}
 	if err := c.coordinator.run(); err != nil {
 		return err
 	}
-	return c.awaitWhole(ctx)
+	return c.awaitHealthy(ctx)
 }
 
 // control returns a client for the coordinator.
@@ -160,7 +160,7 @@ func (c *chaos) control() (*localcluster.Client, error) {
 }
 
 // callCoordinator calls ask with a client for the coordinator. It returns an error if the coordinator is down.
-func (c *chaos) change(ask func(context.Context, *localcluster.Client) error) error {
+func (c *chaos) callCoordinator(ask func(context.Context, *localcluster.Client) error) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	control, err := c.control()
@@ -172,32 +172,32 @@ func (c *chaos) change(ask func(context.Context, *localcluster.Client) error) er
 
 // recoveryTimeout is how long the cluster may take to recover after the faults end. It allows for replicas to be
 // rebuilt one at a time.
-const wholeLimit = 3 * time.Minute
+const recoveryTimeout = 3 * time.Minute
 
 // awaitHealthy waits until the cluster is in its desired state. On a timeout, the error says what is missing.
-func (c *chaos) awaitWhole(ctx context.Context) error {
+func (c *chaos) awaitHealthy(ctx context.Context) error {
 	since := time.Now()
-	ctx, cancel := context.WithTimeout(ctx, wholeLimit)
+	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
 	for {
-		why := c.unsettled(ctx, since)
+		why := c.unhealthyReason(ctx, since)
 		if why == "" {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("not whole %v after the faults ended: %s", wholeLimit, why)
+			return fmt.Errorf("not whole %v after the faults ended: %s", recoveryTimeout, why)
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }
 
 // maxLag is the number of entries that a replica may lag under load and still count as caught up.
-const near = 50
+const maxLag = 50
 
 // unhealthyReason returns why the cluster is not in its desired state, or "" if it is. It ignores a coordinator status
 // observed before since.
-func (c *chaos) unsettled(ctx context.Context, since time.Time) string {
+func (c *chaos) unhealthyReason(ctx context.Context, since time.Time) string {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	control, err := c.control()
@@ -215,11 +215,11 @@ func (c *chaos) unsettled(ctx context.Context, since time.Time) string {
 		return fmt.Sprintf("the coordinator: available %v, settled %v; %s", status.Available, status.Settled,
 			strings.Join(append(status.Blocked, status.Notes...), "; "))
 	}
-	if err := c.takeAway(&status); err != nil {
+	if err := c.removeDecommissioned(&status); err != nil {
 		c.problem("%v", err)
 	}
 	leaders, applied := map[uint32]*cluster.ReplicaStatus{}, map[cluster.Replica]map[uint32]uint64{}
-	for _, m := range c.list() {
+	for _, m := range c.currentMachines() {
 		s, err := m.admin.Status(ctx)
 		if err != nil {
 			return m.name + ": " + err.Error()
@@ -240,7 +240,7 @@ func (c *chaos) unsettled(ctx context.Context, since time.Time) string {
 	}
 	c.mu.Lock()
 	for p := range leaders {
-		c.split = max(c.split, int(p)+1-partitions)
+		c.addedPartitions = max(c.addedPartitions, int(p)+1-partitions)
 	}
 	c.mu.Unlock()
 	for p := range c.partitions() {
@@ -252,7 +252,7 @@ func (c *chaos) unsettled(ctx context.Context, since time.Time) string {
 			return fmt.Sprintf("partition %d has the configuration %+v", p, l.Config)
 		}
 		for _, v := range l.Config.Voters {
-			if applied[v][p]+near < l.AppliedIndex {
+			if applied[v][p]+maxLag < l.AppliedIndex {
 				return fmt.Sprintf("replica %d of partition %d is behind", v.ID, p)
 			}
 		}
@@ -264,16 +264,16 @@ func (c *chaos) unsettled(ctx context.Context, since time.Time) string {
 func (c *chaos) partitions() uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return uint32(partitions + c.split)
+	return uint32(partitions + c.addedPartitions)
 }
 
 // compareReplicas fetches every replica's state hash and compares it with all hashes seen so far for the same revision.
 // It describes a partition whose replicas are at different revisions, or returns "" if there is none.
-func (c *chaos) compare(ctx context.Context) string {
-	apart := ""
+func (c *chaos) compareReplicas(ctx context.Context) string {
+	divergence := ""
 	for p := range c.partitions() {
 		seen := map[stateKey]int{}
-		for _, m := range c.list() {
+		for _, m := range c.currentMachines() {
 			s, err := m.admin.PartitionState(ctx, p)
 			if err != nil {
 				return m.name + ": " + err.Error()
@@ -295,18 +295,18 @@ func (c *chaos) compare(ctx context.Context) string {
 			}
 		}
 		if len(seen) != 1 {
-			apart = fmt.Sprintf("partition %d has the revisions and metadata hashes %v (count of replicas)", p, seen)
+			divergence = fmt.Sprintf("partition %d has the revisions and metadata hashes %v (count of replicas)", p, seen)
 		}
 	}
-	return apart
+	return divergence
 }
 
 // awaitConvergence waits until all replicas of each partition are identical. The load must have stopped.
-func (c *chaos) awaitEqual(ctx context.Context) error {
+func (c *chaos) awaitConvergence(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	for {
-		why := c.compare(ctx)
+		why := c.compareReplicas(ctx)
 		if why == "" {
 			return nil
 		}
@@ -321,7 +321,7 @@ func (c *chaos) awaitEqual(ctx context.Context) error {
 // close kills all processes.
 func (c *chaos) close() {
 	var all sync.WaitGroup
-	for _, m := range c.list() {
+	for _, m := range c.currentMachines() {
 		all.Go(func() {
 			_ = m.close(9) // best effort: the run is over
 			m.admin.Close()

@@ -16,14 +16,14 @@ import (
 // dataLossKinds permanently destroy data that a node has acknowledged. No replicated system survives that on several
 // nodes at once, so they are injected one at a time and only while all replicas are healthy. Other faults may overlap
 // with them.
-var losingKinds = []*kind{
-	{name: "damaged log", weight: 3, inject: func(c *chaos, f fault, m *machine, over func()) error {
-		return c.damage(m, f, "log", ".wal", over)
+var dataLossKinds = []*faultKind{
+	{name: "damaged log", weight: 3, inject: func(c *chaos, f fault, m *machine, wait func()) error {
+		return c.damage(m, f, "log", ".wal", wait)
 	}},
-	{name: "damaged snapshot", weight: 2, inject: func(c *chaos, f fault, m *machine, over func()) error {
-		return c.damage(m, f, "snapshots", ".snap", over)
+	{name: "damaged snapshot", weight: 2, inject: func(c *chaos, f fault, m *machine, wait func()) error {
+		return c.damage(m, f, "snapshots", ".snap", wait)
 	}},
-	{name: "lost volume", weight: 2, inject: func(_ *chaos, _ fault, m *machine, over func()) error {
+	{name: "lost volume", weight: 2, inject: func(_ *chaos, _ fault, m *machine, wait func()) error {
 		release, err := m.hold(syscall.SIGKILL)
 		if err != nil {
 			return err
@@ -31,32 +31,32 @@ var losingKinds = []*kind{
 		if err := m.wipe(); err != nil {
 			return err
 		}
-		over()
+		wait()
 		return release()
 	}},
 }
 
 // damage kills a machine's process, corrupts a synced file and restarts the process.
-func (c *chaos) damage(m *machine, f fault, folder, suffix string, over func()) error {
+func (c *chaos) damage(m *machine, f fault, dir, suffix string, wait func()) error {
 	release, err := m.hold(syscall.SIGKILL)
 	if err != nil {
 		return err
 	}
-	where, err := m.spoil(folder, suffix, f.n)
+	where, err := m.corruptFile(dir, suffix, f.n)
 	if where != "" {
-		m.spoilt.Store(true)
+		m.corrupted.Store(true)
 		c.logf("%s: %s", m.name, where)
 	}
 	if err != nil {
 		_ = release() // the run has already failed
 		return err
 	}
-	over()
+	wait()
 	if err := release(); err != nil {
 		return err
 	}
 	if where == "" {
-		return errNotNow
+		return errNotApplicable
 	}
 	return nil
 }
@@ -71,12 +71,12 @@ func (m *machine) files() (fs vfs.FS, data string) {
 
 // corruptFile flips a bit or zeroes a sector in one file of dir with the given suffix. It returns a description of the
 // damage, or "" if there is no such file.
-func (m *machine) spoil(folder, suffix string, n int) (where string, err error) {
+func (m *machine) corruptFile(dir, suffix string, n int) (where string, err error) {
 	m.volumeMu.Lock()
 	defer m.volumeMu.Unlock()
 	fs, data := m.files()
-	names, err := fs.List(path.Join(data, folder))
-	if m.gone || errors.Is(err, os.ErrNotExist) {
+	names, err := fs.List(path.Join(data, dir))
+	if m.removed || errors.Is(err, os.ErrNotExist) {
 		return "", nil
 	}
 	if err != nil {
@@ -85,14 +85,14 @@ func (m *machine) spoil(folder, suffix string, n int) (where string, err error) 
 	var candidates []string
 	for _, name := range names {
 		if strings.HasSuffix(name, suffix) {
-			candidates = append(candidates, path.Join(data, folder, name))
+			candidates = append(candidates, path.Join(data, dir, name))
 		}
 	}
 	if len(candidates) == 0 {
 		return "", nil
 	}
 	name := candidates[n%len(candidates)]
-	end, err := used(fs, name)
+	end, err := dataLength(fs, name)
 	if err != nil || end == 0 {
 		return "", err
 	}
@@ -111,7 +111,7 @@ func (m *machine) spoil(folder, suffix string, n int) (where string, err error) 
 const sectorBytes = 512
 
 // dataLength returns the length of a file without its trailing zeros.
-func used(fs vfs.FS, name string) (int64, error) {
+func dataLength(fs vfs.FS, name string) (int64, error) {
 	f, err := fs.Open(name)
 	if err != nil {
 		return 0, err

@@ -15,32 +15,32 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
-func powered(m *means) bool { return m.noSandbox == "" && m.noFUSE == "" }
+func supportsPowerLoss(m *capabilities) bool { return m.noSandbox == "" && m.noFUSE == "" }
 
 // diskKinds are the disk faults that preserve all synced data.
-var diskKinds = []*kind{
-	{name: "full disk", weight: 3, possible: func(m *means) bool { return m.noSandbox == "" && m.noTmpfs == "" },
-		inject: func(c *chaos, f fault, _ *machine, over func()) error {
-			m := c.pick(f, on(onTmpfs))
+var diskKinds = []*faultKind{
+	{name: "full disk", weight: 3, supported: func(m *capabilities) bool { return m.noSandbox == "" && m.noTmpfs == "" },
+		inject: func(c *chaos, f fault, _ *machine, wait func()) error {
+			m := c.pick(f, hasVolumeKind(volumeTmpfs))
 			if m == nil {
-				return errNotNow
+				return errNotApplicable
 			}
-			return m.fill(over)
+			return m.fill(wait)
 		}},
-	{name: "power loss", weight: 6, possible: powered, inject: func(c *chaos, f fault, _ *machine, over func()) error {
-		m := c.pick(f, on(onPower))
+	{name: "power loss", weight: 6, supported: supportsPowerLoss, inject: func(c *chaos, f fault, _ *machine, wait func()) error {
+		m := c.pick(f, hasVolumeKind(volumeCrashFS))
 		if m == nil {
-			return errNotNow
+			return errNotApplicable
 		}
-		return powerLoss([]*machine{m}, f, over)
+		return powerLoss([]*machine{m}, f, wait)
 	}},
-	{name: "power loss everywhere", weight: 2, possible: powered, inject: func(c *chaos, f fault, _ *machine, over func()) error {
-		return powerLoss(c.list(), f, over)
+	{name: "power loss everywhere", weight: 2, supported: supportsPowerLoss, inject: func(c *chaos, f fault, _ *machine, wait func()) error {
+		return powerLoss(c.currentMachines(), f, wait)
 	}},
-	{name: "power loss at a disk operation", weight: 4, possible: powered, inject: func(c *chaos, f fault, _ *machine, over func()) error {
-		m := c.pick(f, on(onPower))
+	{name: "power loss at a disk operation", weight: 4, supported: supportsPowerLoss, inject: func(c *chaos, f fault, _ *machine, wait func()) error {
+		m := c.pick(f, hasVolumeKind(volumeCrashFS))
 		if m == nil {
-			return errNotNow
+			return errNotApplicable
 		}
 		m.failing.Store(true)
 		files := m.disk.fs()
@@ -49,36 +49,36 @@ var diskKinds = []*kind{
 			time.Sleep(10 * time.Millisecond)
 		}
 		stopped := files.Stopped()
-		if err := powerLoss([]*machine{m}, f, over); err != nil {
+		if err := powerLoss([]*machine{m}, f, wait); err != nil {
 			return err
 		}
 		if !stopped {
-			return errNotNow // the node was idle, so the power failed between operations
+			return errNotApplicable // the node was idle, so the power failed between operations
 		}
 		return nil
 	}},
-	{name: "failing sync", weight: 2, possible: powered, inject: func(c *chaos, f fault, _ *machine, over func()) error {
-		m := c.pick(f, on(onPower))
+	{name: "failing sync", weight: 2, supported: supportsPowerLoss, inject: func(c *chaos, f fault, _ *machine, wait func()) error {
+		m := c.pick(f, hasVolumeKind(volumeCrashFS))
 		if m == nil {
-			return errNotNow
+			return errNotApplicable
 		}
 		m.failing.Store(true)
 		files := m.disk.fs()
 		files.Fail(crashfs.OpSync, "/log/", 1+f.n%10, syscall.EIO)
-		over()
+		wait()
 		if files.Heal() > 0 {
-			return errNotNow // there was nothing to sync
+			return errNotApplicable // there was nothing to sync
 		}
 		return nil
 	}},
 }
 
 // errNotApplicable means that a fault currently has no suitable target.
-var errNotNow = errors.New("not possible now")
+var errNotApplicable = errors.New("not possible now")
 
 // pick returns the first machine that satisfies fit, starting at the one that f selects, or nil.
 func (c *chaos) pick(f fault, fit func(*machine) bool) *machine {
-	machines := c.list()
+	machines := c.currentMachines()
 	for i := range machines {
 		if m := machines[(f.machine+i)%len(machines)]; fit(m) {
 			c.logf("%s: on %s", f.kind.name, m.name)
@@ -89,21 +89,21 @@ func (c *chaos) pick(f fault, fit func(*machine) bool) *machine {
 }
 
 // hasVolumeKind returns a predicate that matches machines with the given kind of volume.
-func on(kind volumeKind) func(*machine) bool {
+func hasVolumeKind(kind volumeKind) func(*machine) bool {
 	return func(m *machine) bool { return m.kind == kind }
 }
 
 // fill occupies all free space on the machine's volume until wait returns, as another user of the disk might.
-func (m *machine) fill(over func()) error {
+func (m *machine) fill(wait func()) error {
 	name := filepath.Join(m.volume, "filler")
 	m.volumeMu.Lock()
 	err := func() error {
-		if m.gone {
-			return errNotNow
+		if m.removed {
+			return errNotApplicable
 		}
 		f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		if err != nil {
-			return errNotNow // another fault has filled it
+			return errNotApplicable // another fault has filled it
 		}
 		defer f.Close()
 		var s unix.Statfs_t
@@ -122,10 +122,10 @@ func (m *machine) fill(over func()) error {
 	if err != nil {
 		return err
 	}
-	over()
+	wait()
 	m.volumeMu.Lock()
 	defer m.volumeMu.Unlock()
-	if m.gone {
+	if m.removed {
 		return nil
 	}
 	return os.Remove(name)
@@ -133,7 +133,7 @@ func (m *machine) fill(over func()) error {
 
 // powerLoss kills the machines' processes at the same time and discards all, half or none of the unsynced writes on the
 // volumes that support it.
-func powerLoss(machines []*machine, f fault, over func()) error {
+func powerLoss(machines []*machine, f fault, wait func()) error {
 	var all sync.WaitGroup
 	failures := make([]error, len(machines))
 	releases := make([]func() error, len(machines))
@@ -144,7 +144,7 @@ func powerLoss(machines []*machine, f fault, over func()) error {
 	for i, m := range machines {
 		failures[i] = errors.Join(failures[i], m.losePower(float64(f.n%3)/2, uint64(f.n)))
 	}
-	over()
+	wait()
 	for _, release := range releases {
 		failures = append(failures, release())
 	}
@@ -155,7 +155,7 @@ func powerLoss(machines []*machine, f fault, over func()) error {
 func (m *machine) losePower(keep float64, seed uint64) error {
 	m.volumeMu.Lock()
 	defer m.volumeMu.Unlock()
-	if m.disk == nil || m.gone {
+	if m.disk == nil || m.removed {
 		return nil
 	}
 	return m.disk.losePower(keep, seed)

@@ -16,47 +16,47 @@ import (
 )
 
 // maxMachines is the maximum number of machines at any one time.
-const most = nodes + 2
+const maxMachines = nodes + 2
 
 // scaleKinds change the desired state of the cluster.
-var scaleKinds = []*kind{
-	{name: "scale up", weight: 3, gentle: true, inject: func(c *chaos, _ fault, _ *machine, _ func()) error {
+var scaleKinds = []*faultKind{
+	{name: "scale up", weight: 3, soakSafe: true, inject: func(c *chaos, _ fault, _ *machine, _ func()) error {
 		c.mu.Lock()
-		room := len(c.machines)+c.coming < most
+		room := len(c.machines)+c.starting < maxMachines
 		if room {
-			c.coming++
+			c.starting++
 		}
 		c.mu.Unlock()
 		if !room {
-			return errNotNow
+			return errNotApplicable
 		}
 		defer func() {
 			c.mu.Lock()
-			c.coming--
+			c.starting--
 			c.mu.Unlock()
 		}()
 		return c.scaleUp()
 	}},
-	{name: "scale down", weight: 3, gentle: true, inject: func(c *chaos, f fault, _ *machine, _ func()) error {
+	{name: "scale down", weight: 3, soakSafe: true, inject: func(c *chaos, f fault, _ *machine, _ func()) error {
 		m := c.pick(f, func(m *machine) bool {
 			// Keep the initial nodes, which a soak test measures, and the one whose disk can fill up.
-			return !m.leaving.Load() && m.kind != onTmpfs && !(c.gentle && m.number <= nodes)
+			return !m.leaving.Load() && m.kind != volumeTmpfs && !(c.soak && m.number <= nodes)
 		})
 		if m == nil {
-			return errNotNow
+			return errNotApplicable
 		}
-		err := c.change(func(ctx context.Context, control *localcluster.Client) error { return control.RemoveNode(ctx, m.name) })
+		err := c.callCoordinator(func(ctx context.Context, control *localcluster.Client) error { return control.RemoveNode(ctx, m.name) })
 		if err != nil {
 			c.logf("%s stays: %v", m.name, err) // too few nodes, or the coordinator is down
-			return errNotNow
+			return errNotApplicable
 		}
 		m.leaving.Store(true)
 		return nil
 	}},
-	{name: "another replication factor", weight: 2, gentle: true, inject: func(c *chaos, f fault, _ *machine, _ func()) error {
+	{name: "another replication factor", weight: 2, soakSafe: true, inject: func(c *chaos, f fault, _ *machine, _ func()) error {
 		// Choose a different factor from 3 to 5. With 2, any node failure would lose the quorum.
 		factor := 0
-		err := c.change(func(ctx context.Context, control *localcluster.Client) error {
+		err := c.callCoordinator(func(ctx context.Context, control *localcluster.Client) error {
 			status, err := control.Status(ctx)
 			if err != nil {
 				return err
@@ -66,7 +66,7 @@ var scaleKinds = []*kind{
 		})
 		if err != nil {
 			c.logf("the replication factor stays: %v", err)
-			return errNotNow
+			return errNotApplicable
 		}
 		c.logf("the replication factor is to be %d", factor)
 		return nil
@@ -81,10 +81,10 @@ func (c *chaos) scaleUp() error {
 	}
 	// Retry, because a fault may keep the coordinator down for up to a round.
 	for limit := time.Now().Add(roundLength); ; time.Sleep(200 * time.Millisecond) {
-		err = c.change(func(ctx context.Context, control *localcluster.Client) error {
-			return control.AddNode(ctx, localcluster.NewNode{Name: m.name, Address: m.at.Peer})
+		err = c.callCoordinator(func(ctx context.Context, control *localcluster.Client) error {
+			return control.AddNode(ctx, localcluster.NewNode{Name: m.name, Address: m.addrs.Peer})
 		})
-		if err == nil || c.known(m) { // the reply may have been lost
+		if err == nil || c.isMember(m) { // the reply may have been lost
 			return nil
 		}
 		if time.Now().After(limit) {
@@ -94,9 +94,9 @@ func (c *chaos) scaleUp() error {
 }
 
 // isMember reports whether the coordinator lists m as a node.
-func (c *chaos) known(m *machine) bool {
+func (c *chaos) isMember(m *machine) bool {
 	found := false
-	_ = c.change(func(ctx context.Context, control *localcluster.Client) error { // an error counts as "no"
+	_ = c.callCoordinator(func(ctx context.Context, control *localcluster.Client) error { // an error counts as "no"
 		status, err := control.Status(ctx)
 		found = err == nil && status.Node(m.name) != nil
 		return err
@@ -105,8 +105,8 @@ func (c *chaos) known(m *machine) bool {
 }
 
 // removeDecommissioned removes the machines that the coordinator has finished emptying.
-func (c *chaos) takeAway(status *localcluster.Status) error {
-	for _, m := range c.list() {
+func (c *chaos) removeDecommissioned(status *localcluster.Status) error {
+	for _, m := range c.currentMachines() {
 		if !m.leaving.Load() || status.Node(m.name) != nil {
 			continue
 		}
@@ -140,11 +140,11 @@ func (m *machine) remove() error {
 	m.admin.Close()
 	m.volumeMu.Lock()
 	defer m.volumeMu.Unlock()
-	m.gone = true
+	m.removed = true
 	switch m.kind {
-	case onPower:
+	case volumeCrashFS:
 		err = errors.Join(err, m.disk.unmount())
-	case onTmpfs:
+	case volumeTmpfs:
 		err = errors.Join(err, unix.Unmount(m.volume, unix.MNT_DETACH))
 	}
 	return errors.Join(err, os.RemoveAll(m.volume))

@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/test/pressure"
 )
 
-const mebi = 1 << 20
+const mib = 1 << 20
 
 // TestLimitsHoldUnderPressure fills clusters of differently sized nodes and keeps them near their limits. It fails if a
 // request is wrongly rejected or resident memory exceeds a pod's limit.
@@ -25,8 +25,8 @@ func TestLimitsHoldUnderPressure(t *testing.T) {
 		t.Skip("takes long: run make limits")
 	}
 	// 1 GiB is the smallest volume that the manual allows. It is meant for 341 MiB of data.
-	memoryFirst := []podSize{{1024 * mebi, 2048 * mebi}, {512 * mebi, 1024 * mebi}, {384 * mebi, 1536 * mebi}}
-	diskFirst := []podSize{{2048 * mebi, 2048 * mebi}, {1280 * mebi, 1536 * mebi}, {1536 * mebi, 1024 * mebi}}
+	memoryFirst := []podSize{{1024 * mib, 2048 * mib}, {512 * mib, 1024 * mib}, {384 * mib, 1536 * mib}}
+	diskFirst := []podSize{{2048 * mib, 2048 * mib}, {1280 * mib, 1536 * mib}, {1536 * mib, 1024 * mib}}
 	shapes := []struct {
 		name       string
 		sizes      []podSize
@@ -45,7 +45,7 @@ func TestLimitsHoldUnderPressure(t *testing.T) {
 func pressurize(t *testing.T, pods []*pod, d time.Duration) {
 	c := pressure.Cluster{MemoryLimit: pods[0].memoryLimit(), Volume: pods[0].disk, Problem: t.Errorf}
 	for _, p := range pods {
-		c.Addresses = append(c.Addresses, p.at.RESP)
+		c.Addresses = append(c.Addresses, p.addrs.RESP)
 		c.MemoryLimit, c.Volume = min(c.MemoryLimit, p.memoryLimit()), min(c.Volume, p.disk)
 	}
 	ctx, load := t.Context(), pressure.New(c)
@@ -54,9 +54,9 @@ func pressurize(t *testing.T, pods []*pod, d time.Duration) {
 		for _, p := range pods {
 			peak, err := p.takePeak()
 			require.NoError(t, err)
-			line += fmt.Sprintf(" %s %d of %d MiB;", p.name, peak/mebi, p.memory/mebi)
+			line += fmt.Sprintf(" %s %d of %d MiB;", p.name, peak/mib, p.memory/mib)
 			if peak > p.memory {
-				t.Errorf("%s: %s had %d MiB resident in a pod of %d MiB", phase, p.name, peak/mebi, p.memory/mebi)
+				t.Errorf("%s: %s had %d MiB resident in a pod of %d MiB", phase, p.name, peak/mib, p.memory/mib)
 			}
 		}
 		t.Logf("%s: peaks:%s %v", phase, line, load)
@@ -71,7 +71,7 @@ func pressurize(t *testing.T, pods []*pod, d time.Duration) {
 		after("overwrites")
 		load.Strain(ctx, d/cycles/2)
 		after("overwrites, expiry and large replies")
-		load.Overreach(ctx)
+		load.RequestHugeReplies(ctx)
 		after("huge requests")
 		if t.Failed() {
 			return
@@ -81,9 +81,9 @@ func pressurize(t *testing.T, pods []*pod, d time.Duration) {
 
 // startPods starts a cluster in which every node has every key.
 func startPods(t *testing.T, name string, sizes []podSize, partitions int) (pods []*pod) {
-	dir, err := filepath.Abs(filepath.Join(folder, name))
+	dir, err := filepath.Abs(filepath.Join(outputDir, name))
 	require.NoError(t, err)
-	if m := findMeans(sandboxError, filepath.Join(dir, "try")); m.noSandbox+m.noTmpfs != "" {
+	if m := probeCapabilities(sandboxError, filepath.Join(dir, "try")); m.noSandbox+m.noTmpfs != "" {
 		require.False(t, *complete, "with -complete the test must be able to mount a tmpfs: %s", m.noSandbox+m.noTmpfs)
 		t.Skipf("needs root or user namespaces, to mount a small volume: %s", m.noSandbox+m.noTmpfs)
 	}
@@ -105,7 +105,7 @@ func startPods(t *testing.T, name string, sizes []podSize, partitions int) (pods
 		assert.NoError(t, <-stopped)
 		assert.NoError(t, cluster.Close())
 	})
-	ctx, cancel := context.WithTimeout(t.Context(), wholeLimit)
+	ctx, cancel := context.WithTimeout(t.Context(), recoveryTimeout)
 	defer cancel()
 	_, err = cluster.WaitFor(ctx, (*localcluster.Status).Ready)
 	require.NoError(t, err)

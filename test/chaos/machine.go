@@ -21,42 +21,42 @@ import (
 
 // machine is a node and its environment: a process, a volume and a network link.
 type machine struct {
-	program
-	number  int
-	dir     string // contains the log file and the volume
-	volume  string // path of the volume
-	kind    volumeKind
-	disk    *powerDisk // nil unless the volume can simulate a power loss
-	at      localcluster.Addresses
-	admin   *rpc.Client
-	leaving atomic.Bool // the coordinator was asked to decommission it
-	spoilt  atomic.Bool // its volume was corrupted in this round, so it may fail to start
-	failing atomic.Bool // disk errors were injected in this round, so it is expected to exit
+	process
+	number    int
+	dir       string // contains the log file and the volume
+	volume    string // path of the volume
+	kind      volumeKind
+	disk      *crashDisk // nil unless the volume can simulate a power loss
+	addrs     localcluster.Addresses
+	admin     *rpc.Client
+	leaving   atomic.Bool // the coordinator was asked to decommission it
+	corrupted atomic.Bool // its volume was corrupted in this round, so it may fail to start
+	failing   atomic.Bool // disk errors were injected in this round, so it is expected to exit
 
 	volumeMu sync.Mutex // held while the volume is modified
-	gone     bool       // it was taken away; guarded by volumeMu
+	removed  bool       // it was taken away; guarded by volumeMu
 }
 
 // volumeKind is the type of storage behind a node's volume.
 type volumeKind string
 
 const (
-	onFolder volumeKind = "folder"
-	onTmpfs  volumeKind = "tmpfs"
-	onPower  volumeKind = "power"
+	volumeDir     volumeKind = "folder"
+	volumeTmpfs   volumeKind = "tmpfs"
+	volumeCrashFS volumeKind = "power"
 )
 
 // kindOf assigns volume kinds in rotation. Of every five machines, three can lose power, enough for all replicas of a
 // partition; one can fill up; and one uses a plain directory.
-func kindOf(number int, m *means) volumeKind {
+func kindOf(number int, m *capabilities) volumeKind {
 	switch {
 	case m.noSandbox != "":
 	case number%5 < 3 && m.noFUSE == "":
-		return onPower
+		return volumeCrashFS
 	case number%5 == 3 && m.noTmpfs == "":
-		return onTmpfs
+		return volumeTmpfs
 	}
-	return onFolder
+	return volumeDir
 }
 
 // tmpfsBytes fits a node's log segments and ballast file with little to spare.
@@ -66,50 +66,50 @@ func mountTmpfs(at string) error { return unix.Mount("tmpfs", at, "tmpfs", 0, "s
 
 // newMachine creates and starts a machine with an empty volume.
 func (c *chaos) newMachine(number int) (*machine, error) {
-	m := &machine{number: number, kind: kindOf(number, c.means), dir: filepath.Join(c.dir, namespace(number))}
+	m := &machine{number: number, kind: kindOf(number, c.caps), dir: filepath.Join(c.dir, namespace(number))}
 	m.volume = filepath.Join(m.dir, "volume")
 	if err := os.MkdirAll(m.volume, 0o755); err != nil {
 		return nil, err
 	}
 	bind := "127.0.0.1"
-	m.at = localcluster.AddressesOf(c.basePort, number-1)
+	m.addrs = localcluster.AddressesOf(c.basePort, number-1)
 	m.launch = func(start func() error) error { return start() }
 	if c.network != nil {
 		bind = address(number)
 		port := func(n int) string { return net.JoinHostPort(bind, strconv.Itoa(n)) }
-		m.at = localcluster.Addresses{RESP: port(6379), Cluster: port(6380), HTTP: port(8080), Peer: port(7000), Metrics: port(9090)}
+		m.addrs = localcluster.Addresses{RESP: port(6379), Cluster: port(6380), HTTP: port(8080), Peer: port(7000), Metrics: port(9090)}
 		m.launch = func(start func() error) error { return inNamespace(number, start) }
-		if err := c.network.plugIn(number); err != nil {
+		if err := c.network.attach(number); err != nil {
 			return nil, err
 		}
 	}
 	var err error
 	switch m.kind {
-	case onTmpfs:
+	case volumeTmpfs:
 		err = mountTmpfs(m.volume)
-	case onPower:
-		m.disk, err = mountPowerDisk(m.volume)
+	case volumeCrashFS:
+		m.disk, err = mountCrashDisk(m.volume)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("volume of %s: %w", namespace(number), err)
 	}
-	m.admin = rpc.NewClient(m.at.Peer)
-	m.program.name = namespace(number)
+	m.admin = rpc.NewClient(m.addrs.Peer)
+	m.process.name = namespace(number)
 	m.logFile = filepath.Join(m.dir, "node.log")
 	port := func(at string) string { _, port, _ := net.SplitHostPort(at); return port }
 	m.args = []string{
 		filepath.Join(c.binaries, "kvnode"), "--name", m.name, "--dir", filepath.Join(m.volume, "data"), "--bind", bind,
-		"--resp-port", port(m.at.RESP), "--cluster-port", port(m.at.Cluster), "--http-port", port(m.at.HTTP),
-		"--peer-port", port(m.at.Peer), "--metrics-port", port(m.at.Metrics), "--drain-timeout", "5s",
+		"--resp-port", port(m.addrs.RESP), "--cluster-port", port(m.addrs.Cluster), "--http-port", port(m.addrs.HTTP),
+		"--peer-port", port(m.addrs.Peer), "--metrics-port", port(m.addrs.Metrics), "--drain-timeout", "5s",
 	}
-	m.died = func(how string) { c.nodeDied(m, how) }
+	m.onUnexpectedExit = func(how string) { c.nodeDied(m, how) }
 	return m, m.run()
 }
 
 // Expected consequences of faults, which the report counts.
 const (
-	gaveUpVolume = "nodes that refused a damaged volume and got an empty one"
-	endedByDisk  = "nodes that ended because their disk failed"
+	countVolumeReplaced  = "nodes that refused a damaged volume and got an empty one"
+	countDiskFailureExit = "nodes that ended because their disk failed"
 )
 
 // nodeDied handles an unexpected exit, and reports a problem unless an injected fault explains it.
@@ -121,12 +121,12 @@ func (c *chaos) nodeDied(m *machine, how string) {
 	case m.failing.Load() && strings.Contains(recent, syscall.EIO.Error()):
 		// The exit may come long after the fault: the node may have been paused, or restarted on the failing disk.
 		c.logf("%s ended, as it has to (%s): %s", m.name, how, last)
-		c.count(endedByDisk)
-	case m.spoilt.Load():
+		c.count(countDiskFailureExit)
+	case m.corrupted.Load():
 		// The node reports that its log is beyond repair. The other replicas have the data, so replace the volume as an
 		// administrator would.
 		c.logf("%s does not start from its damaged volume (%s), and gets an empty one: %s", m.name, how, last)
-		c.count(gaveUpVolume)
+		c.count(countVolumeReplaced)
 		if err := m.wipe(); err != nil && !m.failing.Load() { // on a failing disk, the next exit retries
 			c.problem("%s: %v", m.name, err)
 		}
@@ -139,7 +139,7 @@ func (c *chaos) nodeDied(m *machine, how string) {
 func (m *machine) wipe() error {
 	m.volumeMu.Lock()
 	defer m.volumeMu.Unlock()
-	if m.gone {
+	if m.removed {
 		return nil
 	}
 	return os.RemoveAll(filepath.Join(m.volume, "data"))

@@ -20,9 +20,9 @@ import (
 // pod is a node configured as it would be in a container with a memory limit. No cgroup enforces the limit; the test
 // compares it with the peak resident memory.
 type pod struct {
-	program
+	process
 	podSize
-	at     localcluster.Addresses
+	addrs  localcluster.Addresses
 	volume string
 }
 
@@ -33,7 +33,7 @@ func (s podSize) memoryLimit() int64 { return s.memory / 4 * 3 }
 
 // startPod starts a node in a new directory. died is called if the process exits unexpectedly.
 func startPod(binary, dir string, at localcluster.Addresses, size podSize, died func(string)) (*pod, error) {
-	p := &pod{podSize: size, at: at, volume: filepath.Join(dir, "volume")}
+	p := &pod{podSize: size, addrs: at, volume: filepath.Join(dir, "volume")}
 	if err := os.MkdirAll(p.volume, 0o755); err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func startPod(binary, dir string, at localcluster.Addresses, size podSize, died 
 	port := func(at string) string { _, port, _ := net.SplitHostPort(at); return port }
 	p.name, p.logFile = filepath.Base(dir), filepath.Join(dir, "node.log")
 	p.launch = func(start func() error) error { return start() }
-	p.died = func(how string) {
+	p.onUnexpectedExit = func(how string) {
 		died(fmt.Sprintf("%s ended by itself (%s): %s", p.name, how, lastLines(p.logFile, 5)))
 	}
 	p.args = []string{

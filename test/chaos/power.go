@@ -24,28 +24,28 @@ import (
 
 // crashDisk is a FUSE mount of a crashfs, which tracks what was synced and can simulate a power loss. Kernel caching is
 // disabled, so an unsynced write survives the death of its process but not a power loss.
-type powerDisk struct {
-	at     string
-	server *fuse.Server
+type crashDisk struct {
+	mountPoint string
+	server     *fuse.Server
 
 	mu    sync.Mutex
 	files *crashfs.FS // replaced by a power loss; guarded by mu
 }
 
 // mountCrashDisk mounts a new, empty crashDisk on the directory at.
-func mountPowerDisk(at string) (*powerDisk, error) {
-	d := &powerDisk{at: at, files: crashfs.New()}
+func mountCrashDisk(at string) (*crashDisk, error) {
+	d := &crashDisk{mountPoint: at, files: crashfs.New()}
 	return d, d.mount()
 }
 
-func (d *powerDisk) mount() error {
+func (d *crashDisk) mount() error {
 	// Disable entry and attribute caching, so that changes made directly to the crashfs are visible immediately.
 	never := time.Duration(0)
 	// The library would let nodes inherit the FUSE descriptor. If this process were then killed, nodes waiting for a
 	// FUSE reply could never exit.
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
-	server, err := fs.Mount(d.at, &inode{disk: d}, &fs.Options{
+	server, err := fs.Mount(d.mountPoint, &inode{disk: d}, &fs.Options{
 		EntryTimeout: &never, AttrTimeout: &never, NegativeTimeout: &never,
 		MountOptions: fuse.MountOptions{
 			FsName: "power", Name: "chaos", DirectMountStrict: true, DisableXAttrs: true, DisableReadDirPlus: true,
@@ -61,8 +61,8 @@ func (d *powerDisk) mount() error {
 }
 
 // unmount detaches the file system. No process may still be using it.
-func (d *powerDisk) unmount() error {
-	if err := unix.Unmount(d.at, unix.MNT_DETACH); err != nil {
+func (d *crashDisk) unmount() error {
+	if err := unix.Unmount(d.mountPoint, unix.MNT_DETACH); err != nil {
 		return err
 	}
 	ended := make(chan struct{})
@@ -71,13 +71,13 @@ func (d *powerDisk) unmount() error {
 	case <-ended:
 		return nil
 	case <-time.After(20 * time.Second):
-		return errors.New("a process still uses " + d.at)
+		return errors.New("a process still uses " + d.mountPoint)
 	}
 }
 
 // losePower keeps synced data, and each unsynced sector with probability keep. The processes that used the disk must
 // have exited.
-func (d *powerDisk) losePower(keep float64, seed uint64) error {
+func (d *crashDisk) losePower(keep float64, seed uint64) error {
 	if err := d.unmount(); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func (d *powerDisk) losePower(keep float64, seed uint64) error {
 	return d.mount()
 }
 
-func (d *powerDisk) fs() *crashfs.FS {
+func (d *crashDisk) fs() *crashfs.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.files
@@ -96,7 +96,7 @@ func (d *powerDisk) fs() *crashfs.FS {
 // inode is a file or directory, identified by its path.
 type inode struct {
 	fs.Inode
-	disk *powerDisk
+	disk *crashDisk
 }
 
 // handle is an open file.
@@ -142,7 +142,7 @@ func errno(err error) syscall.Errno {
 }
 
 // stat returns the type and size of the named file.
-func (n *inode) stat(name string) (folder bool, size int64, err error) {
+func (n *inode) stat(name string) (isDir bool, size int64, err error) {
 	files := n.disk.fs()
 	if name == "/" {
 		return true, 0, nil
@@ -170,9 +170,9 @@ func (n *inode) stat(name string) (folder bool, size int64, err error) {
 	return false, size, err
 }
 
-func describe(out *fuse.Attr, folder bool, size int64) {
+func fillAttr(out *fuse.Attr, isDir bool, size int64) {
 	out.Mode = fuse.S_IFREG | 0o600
-	if folder {
+	if isDir {
 		out.Mode = fuse.S_IFDIR | 0o700
 	}
 	out.Size, out.Blocks, out.Blksize, out.Nlink = uint64(size), uint64(size+511)/512, 4096, 1
@@ -180,20 +180,20 @@ func describe(out *fuse.Attr, folder bool, size int64) {
 
 // Lookup implements fs.NodeLookuper.
 func (n *inode) Lookup(ctx context.Context, name string, out *fuse.EntryOut) (*fs.Inode, syscall.Errno) {
-	folder, size, err := n.stat(n.child(name))
+	isDir, size, err := n.stat(n.child(name))
 	if err != nil {
 		return nil, errno(err)
 	}
-	describe(&out.Attr, folder, size)
+	fillAttr(&out.Attr, isDir, size)
 	if known := n.GetChild(name); known != nil {
 		return known, 0
 	}
-	return n.add(ctx, folder), 0
+	return n.add(ctx, isDir), 0
 }
 
-func (n *inode) add(ctx context.Context, folder bool) *fs.Inode {
+func (n *inode) add(ctx context.Context, isDir bool) *fs.Inode {
 	mode := uint32(fuse.S_IFREG)
-	if folder {
+	if isDir {
 		mode = fuse.S_IFDIR
 	}
 	return n.NewInode(ctx, &inode{disk: n.disk}, fs.StableAttr{Mode: mode})
@@ -201,11 +201,11 @@ func (n *inode) add(ctx context.Context, folder bool) *fs.Inode {
 
 // Getattr implements fs.NodeGetattrer.
 func (n *inode) Getattr(_ context.Context, f fs.FileHandle, out *fuse.AttrOut) syscall.Errno {
-	folder, size, err := n.stat(n.path())
+	isDir, size, err := n.stat(n.path())
 	if h, open := f.(*handle); open && errors.Is(err, os.ErrNotExist) {
 		size, err = h.Size() // the file was unlinked while open
 	}
-	describe(&out.Attr, folder, size)
+	fillAttr(&out.Attr, isDir, size)
 	return errno(err)
 }
 
@@ -225,12 +225,12 @@ func (n *inode) Readdir(context.Context) (fs.DirStream, syscall.Errno) {
 	}
 	var entries []fuse.DirEntry
 	for _, name := range names {
-		folder, _, err := n.stat(n.child(name))
+		isDir, _, err := n.stat(n.child(name))
 		if err != nil {
 			return nil, errno(err)
 		}
 		mode := uint32(fuse.S_IFREG)
-		if folder {
+		if isDir {
 			mode = fuse.S_IFDIR
 		}
 		entries = append(entries, fuse.DirEntry{Name: name, Mode: mode})
@@ -243,7 +243,7 @@ func (n *inode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.Entr
 	if err := n.disk.fs().MkdirAll(n.child(name)); err != nil {
 		return nil, errno(err)
 	}
-	describe(&out.Attr, true, 0)
+	fillAttr(&out.Attr, true, 0)
 	return n.add(ctx, true), 0
 }
 
@@ -253,7 +253,7 @@ func (n *inode) Create(ctx context.Context, name string, _, _ uint32, out *fuse.
 	if err != nil {
 		return nil, nil, 0, errno(err)
 	}
-	describe(&out.Attr, false, 0)
+	fillAttr(&out.Attr, false, 0)
 	return n.add(ctx, false), &handle{file}, fuse.FOPEN_DIRECT_IO, 0
 }
 

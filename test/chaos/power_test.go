@@ -15,9 +15,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
-func newPowerDisk(t *testing.T) *powerDisk {
+func newCrashDisk(t *testing.T) *crashDisk {
 	t.Helper()
-	d, err := mountPowerDisk(t.TempDir())
+	d, err := mountCrashDisk(t.TempDir())
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.EPERM) || errors.Is(err, syscall.EACCES) || errors.Is(err, syscall.ENODEV) {
 		t.Skipf("FUSE cannot be used here: %v", err)
 	}
@@ -27,9 +27,9 @@ func newPowerDisk(t *testing.T) *powerDisk {
 }
 
 // TestPowerLossDiscardsUnsyncedWrites accesses the disk through the operating system, as a node does.
-func TestAPowerLossTakesWhatWasNotSynced(t *testing.T) {
-	d := newPowerDisk(t)
-	dir := filepath.Join(d.at, "data", "log")
+func TestPowerLossDiscardsUnsyncedWrites(t *testing.T) {
+	d := newCrashDisk(t)
+	dir := filepath.Join(d.mountPoint, "data", "log")
 	files := vfs.OS{}
 	require.NoError(t, files.MkdirAll(dir))
 	name := filepath.Join(dir, "1.wal")
@@ -76,9 +76,9 @@ func TestAPowerLossTakesWhatWasNotSynced(t *testing.T) {
 	require.NoError(t, again.Close())
 }
 
-func TestAPowerDiskFailsAndRunsFullWhenItIsTold(t *testing.T) {
-	d := newPowerDisk(t)
-	f, err := vfs.OS{}.Create(filepath.Join(d.at, "f"))
+func TestCrashDiskInjectsErrorsAndFillsUp(t *testing.T) {
+	d := newCrashDisk(t)
+	f, err := vfs.OS{}.Create(filepath.Join(d.mountPoint, "f"))
 	require.NoError(t, err)
 	defer f.Close()
 	d.fs().Fail(crashfs.OpSync, "", 1, syscall.EIO)
@@ -86,8 +86,8 @@ func TestAPowerDiskFailsAndRunsFullWhenItIsTold(t *testing.T) {
 	require.NoError(t, f.SyncData())
 	d.fs().SetSize(1 << 20)
 	require.ErrorIs(t, f.Preallocate(2<<20), syscall.ENOSPC)
-	u, err := vfs.OS{}.Usage(d.at)
+	u, err := vfs.OS{}.Usage(d.mountPoint)
 	require.NoError(t, err)
 	require.EqualValues(t, 1<<20, u.Total)
-	require.ErrorIs(t, os.WriteFile(filepath.Join(d.at, "big"), make([]byte, 2<<20), 0o600), syscall.ENOSPC)
+	require.ErrorIs(t, os.WriteFile(filepath.Join(d.mountPoint, "big"), make([]byte, 2<<20), 0o600), syscall.ENOSPC)
 }

@@ -12,18 +12,18 @@ import (
 )
 
 // process is a supervised child process. It is kept running unless a fault holds it down or pauses it.
-type program struct {
+type process struct {
 	name    string
 	args    []string // args[0] is the binary
 	logFile string   // stdout and stderr are appended to it
 	// launch calls start in the network namespace that the process should inherit.
 	launch func(start func() error) error
 	// onUnexpectedExit is called when the process exits on its own, before it is restarted.
-	died func(how string)
+	onUnexpectedExit func(how string)
 
 	mu     sync.Mutex
 	cmd    *exec.Cmd     // nil while not running; guarded by mu
-	ended  chan struct{} // closed when cmd has exited; guarded by mu
+	exited chan struct{} // closed when cmd has exited; guarded by mu
 	holds  int           // number of faults holding it down; guarded by mu
 	pauses int           // number of faults pausing it; guarded by mu
 	closed bool          // it is never restarted; guarded by mu
@@ -33,7 +33,7 @@ type program struct {
 const startDelay = 500 * time.Millisecond
 
 // start starts the process unless it is running, held down or closed. The caller must hold mu.
-func (p *program) start() error {
+func (p *process) start() error {
 	if p.cmd != nil || p.holds > 0 || p.closed {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (p *program) start() error {
 		return fmt.Errorf("start %s: %w", p.name, err)
 	}
 	ended := make(chan struct{})
-	p.cmd, p.ended = cmd, ended
+	p.cmd, p.exited = cmd, ended
 	if p.pauses > 0 {
 		_ = cmd.Process.Signal(syscall.SIGSTOP)
 	}
@@ -58,48 +58,48 @@ func (p *program) start() error {
 }
 
 // run starts the process for the first time.
-func (p *program) run() error {
+func (p *process) run() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.start()
 }
 
 // wait waits for cmd to exit, and restarts the process if the exit was unexpected.
-func (p *program) wait(cmd *exec.Cmd, ended chan struct{}) {
+func (p *process) wait(cmd *exec.Cmd, ended chan struct{}) {
 	err := cmd.Wait()
 	close(ended)
 	p.mu.Lock()
-	unasked := p.cmd == cmd
-	if unasked {
+	unexpected := p.cmd == cmd
+	if unexpected {
 		p.cmd = nil
 	}
 	p.mu.Unlock()
-	if !unasked {
+	if !unexpected {
 		return
 	}
 	how := "exit status 0"
 	if err != nil {
 		how = err.Error()
 	}
-	p.died(how)
+	p.onUnexpectedExit(how)
 	time.Sleep(startDelay)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := p.start(); err != nil {
-		p.died(err.Error())
+		p.onUnexpectedExit(err.Error())
 	}
 }
 
 // stopTimeout is how long a process may take to exit after SIGTERM.
-const stopLimit = time.Minute
+const stopTimeout = time.Minute
 
 // hold stops the process with a signal and keeps it down until release is called. It returns an error if the process
 // did not exit in time and had to be killed.
-func (p *program) hold(signal syscall.Signal) (release func() error, err error) {
+func (p *process) hold(signal syscall.Signal) (release func() error, err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.holds++
-	err = p.end(signal)
+	err = p.terminate(signal)
 	return func() error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -109,8 +109,8 @@ func (p *program) hold(signal syscall.Signal) (release func() error, err error) 
 }
 
 // terminate signals the process, if it is running, and waits for it to exit. The caller must hold mu.
-func (p *program) end(signal syscall.Signal) error {
-	cmd, ended := p.cmd, p.ended
+func (p *process) terminate(signal syscall.Signal) error {
+	cmd, ended := p.cmd, p.exited
 	if cmd == nil {
 		return nil
 	}
@@ -121,7 +121,7 @@ func (p *program) end(signal syscall.Signal) error {
 		select {
 		case <-ended:
 			return nil
-		case <-time.After(stopLimit):
+		case <-time.After(stopTimeout):
 		}
 		_ = cmd.Process.Signal(syscall.SIGABRT) // makes the Go runtime dump all stacks
 		select {
@@ -130,14 +130,14 @@ func (p *program) end(signal syscall.Signal) error {
 			_ = cmd.Process.Kill()
 			<-ended
 		}
-		return fmt.Errorf("%s had not ended %v after signal %d", p.name, stopLimit, signal)
+		return fmt.Errorf("%s had not ended %v after signal %d", p.name, stopTimeout, signal)
 	}
 	<-ended
 	return nil
 }
 
 // pause stops the process with SIGSTOP until the returned function is called.
-func (p *program) pause() (resume func()) {
+func (p *process) pause() (resume func()) {
 	signal := func(by int) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -156,9 +156,9 @@ func (p *program) pause() (resume func()) {
 }
 
 // close stops the process permanently.
-func (p *program) close(signal syscall.Signal) error {
+func (p *process) close(signal syscall.Signal) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
-	return p.end(signal)
+	return p.terminate(signal)
 }

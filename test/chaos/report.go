@@ -11,12 +11,12 @@ import (
 )
 
 // report returns a Markdown summary of the run. usage is the resource table of a soak test, or "".
-func (c *chaos) report(judged clients.Judged, usage string) string {
+func (c *chaos) report(judged clients.CheckStats, usage string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	line("# A run of the chaos test\n")
 	line("Seed %d, %v: %d nodes, replication factor %d, %d partitions, which became %d.\n", c.seed, c.now().Round(time.Second), nodes, replicas, partitions, c.partitions())
-	for _, m := range c.means.missing() {
+	for _, m := range c.caps.missing() {
 		line("- %s", m)
 	}
 	c.mu.Lock()
@@ -33,13 +33,13 @@ func (c *chaos) report(judged clients.Judged, usage string) string {
 	line("Mixed workload: %v.\n", c.mixed.Summary)
 	var faults []string
 	for _, fault := range allKinds {
-		if fault.mayCome(c.means, c.gentle) {
+		if fault.enabled(c.caps, c.soak) {
 			faults = append(faults, fault.name)
 		}
 	}
 	b.WriteString(c.load.Report(faults))
 	line("")
-	for _, followed := range []string{endedByDisk, gaveUpVolume} {
+	for _, followed := range []string{countDiskFailureExit, countVolumeReplaced} {
 		line("- %s: %d", followed, c.counts[followed])
 	}
 	if usage != "" {

@@ -18,32 +18,32 @@ const roundLength = 40 * time.Second
 // measures resource usage. It reports whether the run can continue.
 func (c *chaos) round(ctx context.Context, number int) bool {
 	c.logf("ROUND %d", number)
-	began := time.Now()
-	end := began.Add(roundLength)
+	start := time.Now()
+	end := start.Add(roundLength)
 	var all sync.WaitGroup
-	for _, f := range schedule(c.seed, number, roundLength, c.means, c.gentle, c.owed()) {
-		time.Sleep(time.Until(began.Add(f.at)))
-		machines := c.list()
+	for _, f := range schedule(c.seed, number, roundLength, c.caps, c.soak, c.pendingKinds()) {
+		time.Sleep(time.Until(start.Add(f.at)))
+		machines := c.currentMachines()
 		m := machines[f.machine%len(machines)]
 		all.Go(func() { c.inject(f, m, end) })
 	}
 	all.Wait()
 	healed := time.Now()
-	if err := c.awaitWhole(ctx); err != nil {
+	if err := c.awaitHealthy(ctx); err != nil {
 		c.problem("%v", err)
 		return false
 	}
-	for _, m := range c.list() {
-		m.spoilt.Store(false)
+	for _, m := range c.currentMachines() {
+		m.corrupted.Store(false)
 		m.failing.Store(false)
 	}
 	if err := c.mixed.Check(ctx); err != nil {
 		c.problem("%v", err)
 		return false
 	}
-	c.compare(ctx)
-	if c.gentle {
-		if err := c.load.Forget(ctx); err != nil {
+	c.compareReplicas(ctx)
+	if c.soak {
+		if err := c.load.PruneRetired(ctx); err != nil {
 			c.problem("%v", err)
 			return false
 		}
@@ -61,21 +61,21 @@ func (c *chaos) round(ctx context.Context, number int) bool {
 // inject injects a fault and undoes it after its duration or at end, whichever comes first.
 func (c *chaos) inject(f fault, m *machine, end time.Time) {
 	from := c.now()
-	c.logf("FAULT %s, %s, for %v", f.kind.name, m.name, f.lasts)
-	until := time.Now().Add(f.lasts)
+	c.logf("FAULT %s, %s, for %v", f.kind.name, m.name, f.duration)
+	until := time.Now().Add(f.duration)
 	if end.Before(until) {
 		until = end
 	}
 	err := f.kind.inject(c, f, m, func() { time.Sleep(time.Until(until)) })
 	switch {
-	case errors.Is(err, errNotNow):
+	case errors.Is(err, errNotApplicable):
 		c.logf("%s, %s: it had nothing to work on", f.kind.name, m.name)
 		return
 	case err != nil:
 		c.problem("%s, %s: %v", f.kind.name, m.name, err)
 	}
 	c.count(f.kind.name)
-	c.load.Outages.Fault(f.kind.name, from, c.now())
+	c.load.Outages.RecordFault(f.kind.name, from, c.now())
 }
 
 // status fetches the node's status, with a timeout short enough not to delay a fault.

@@ -16,17 +16,17 @@ import (
 )
 
 // sandboxEnvVar is set in the environment of the sandboxed process.
-const insideVariable = "RINGKV_CHAOS_INSIDE"
+const sandboxEnvVar = "RINGKV_CHAOS_INSIDE"
 
-func inside() bool { return os.Getenv(insideVariable) != "" }
+func inSandbox() bool { return os.Getenv(sandboxEnvVar) != "" }
 
 // runInSandbox re-executes this binary with the same arguments as the init process of new namespaces. It returns the
 // exit code, or an error if the kernel does not allow namespaces. Nothing in the sandbox can outlive this process.
-func runInside() (int, error) {
+func runInSandbox() (int, error) {
 	// Pdeathsig fires when the parent thread exits, so keep this thread alive.
 	runtime.LockOSThread()
 	cmd := exec.Command("/proc/self/exe", os.Args[1:]...)
-	cmd.Env = append(os.Environ(), insideVariable+"=1")
+	cmd.Env = append(os.Environ(), sandboxEnvVar+"=1")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	attributes := &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWPID,
@@ -67,7 +67,7 @@ func enterSandbox() error {
 
 // capabilities describes which faults the host supports. Each field is the reason why a feature is unavailable, or ""
 // if it is available.
-type means struct {
+type capabilities struct {
 	noSandbox string // without namespaces there are no network faults or mounts
 	noFilter  string // without a packet filter there are no partitions or packet loss
 	noShaping string // without a queueing discipline there are no slow links
@@ -76,7 +76,7 @@ type means struct {
 }
 
 // missing describes which faults are skipped, and why.
-func (m *means) missing() []string {
+func (m *capabilities) missing() []string {
 	var lines []string
 	add := func(what, why string) {
 		if why != "" {
@@ -96,13 +96,13 @@ func (m *means) missing() []string {
 
 // missingRequired returns the reasons for the missing features that -complete requires, which are those available to
 // root on any Linux. FUSE and queueing disciplines are optional because some kernels lack them.
-func (m *means) needed() []string {
+func (m *capabilities) missingRequired() []string {
 	return slices.DeleteFunc([]string{m.noSandbox, m.noFilter, m.noTmpfs}, func(why string) bool { return why == "" })
 }
 
 // probeCapabilities tries each feature once. dir is a scratch directory for mounts.
-func findMeans(sandbox error, dir string) *means {
-	m := &means{}
+func probeCapabilities(sandbox error, dir string) *capabilities {
+	m := &capabilities{}
 	if sandbox != nil {
 		m.noSandbox = sandbox.Error()
 		return m
@@ -121,7 +121,7 @@ func findMeans(sandbox error, dir string) *means {
 		command("tc", "qdisc", "del", "dev", "lo", "root")))
 	m.noTmpfs = why(tryMount(filepath.Join(dir, "tmpfs"), mountTmpfs))
 	m.noFUSE = why(tryMount(filepath.Join(dir, "fuse"), func(at string) error {
-		d, err := mountPowerDisk(at)
+		d, err := mountCrashDisk(at)
 		if err != nil {
 			return err
 		}

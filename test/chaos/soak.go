@@ -27,7 +27,7 @@ type usage struct {
 
 // growthLimit is how much a resource may grow between the warm-up and the end without counting as a leak: a fraction
 // plus a fixed amount.
-type growth struct {
+type growthLimit struct {
 	name   string
 	of     func(usage) float64
 	share  float64
@@ -38,7 +38,7 @@ type growth struct {
 
 // growthLimits are the pass criteria of a soak test: about twice the growth of a healthy run (see measured in
 // soak_test.go). A real leak grows with every operation, fault or move, and exceeds these limits within half an hour.
-var growths = []growth{
+var growthLimits = []growthLimit{
 	// Memory is still warming up in a short run, and the runtime is slow to release it.
 	{"resident memory", func(u usage) float64 { return u.resident }, 0.25, 64 << 20, 1 << 20, "MiB"},
 	// The amount of data is constant after the warm-up, but each move changes the number of replicas on a node.
@@ -53,11 +53,11 @@ var growths = []growth{
 // measure sums the resource usage of the initial nodes. The cluster must be healthy.
 func (c *chaos) measure(ctx context.Context) (usage, error) {
 	u := usage{at: c.now()}
-	for _, m := range c.list() {
+	for _, m := range c.currentMachines() {
 		if m.number > nodes {
 			continue
 		}
-		s, err := nodemetrics.Read(ctx, m.at.Metrics)
+		s, err := nodemetrics.Read(ctx, m.addrs.Metrics)
 		if err != nil {
 			return u, err
 		}
@@ -102,12 +102,12 @@ func (m *machine) diskUsed() (int64, error) {
 
 // checkGrowth compares the average of the second fifth of the samples, which follows the warm-up, with that of the last
 // fifth. It returns a Markdown table and a problem for each exceeded limit.
-func grown(samples []usage) (table string, problems []string) {
+func checkGrowth(samples []usage) (table string, problems []string) {
 	var b strings.Builder
 	fifth := max(1, len(samples)/5)
 	early, late := samples[min(fifth, len(samples)-1):min(2*fifth, len(samples))], samples[len(samples)-fifth:]
 	fmt.Fprintf(&b, "| of %d nodes together | after the warm-up | at the end | allowed |\n|---|---|---|---|\n", nodes)
-	for _, g := range growths {
+	for _, g := range growthLimits {
 		before, after := average(early, g.of), average(late, g.of)
 		allowed := before*(1+g.share) + g.amount
 		fmt.Fprintf(&b, "| %s | %.0f %s | %.0f %s | %.0f %s |\n", g.name, before/g.unit, g.suffix, after/g.unit, g.suffix, allowed/g.unit, g.suffix)
@@ -116,13 +116,13 @@ func grown(samples []usage) (table string, problems []string) {
 		}
 	}
 	b.WriteString("\nAfter each round:\n\n| at |")
-	for _, g := range growths {
+	for _, g := range growthLimits {
 		b.WriteString(" " + strings.TrimSpace(g.name+" "+g.suffix) + " |")
 	}
-	b.WriteString("\n|---|" + strings.Repeat("---|", len(growths)) + "\n")
+	b.WriteString("\n|---|" + strings.Repeat("---|", len(growthLimits)) + "\n")
 	for _, u := range samples {
 		fmt.Fprintf(&b, "| %v |", u.at.Round(time.Second))
-		for _, g := range growths {
+		for _, g := range growthLimits {
 			fmt.Fprintf(&b, " %.0f |", g.of(u)/g.unit)
 		}
 		b.WriteString("\n")

@@ -18,12 +18,12 @@ func samplesOf(heap func(round int) float64) []usage {
 	return samples
 }
 
-func TestALeakIsToldFromWarmingUp(t *testing.T) {
-	_, problems := grown(samplesOf(func(round int) float64 { return float64(min(round, 8)) * (30 << 20) }))
+func TestLeakCheckIgnoresWarmUp(t *testing.T) {
+	_, problems := checkGrowth(samplesOf(func(round int) float64 { return float64(min(round, 8)) * (30 << 20) }))
 	require.Empty(t, problems, "it grows at first, and then no more")
-	_, problems = grown(samplesOf(func(round int) float64 { return 100<<20 + float64(round%2)*(40<<20) }))
+	_, problems = checkGrowth(samplesOf(func(round int) float64 { return 100<<20 + float64(round%2)*(40<<20) }))
 	require.Empty(t, problems, "it goes up and down")
-	table, problems := grown(samplesOf(func(round int) float64 { return 100<<20 + float64(round)*(4<<20) }))
+	table, problems := checkGrowth(samplesOf(func(round int) float64 { return 100<<20 + float64(round)*(4<<20) }))
 	require.Equal(t, []string{"heap goal grew from 146 to 242 MiB"}, problems)
 	require.Contains(t, table, "| heap goal | 146 MiB | 242 MiB | 206 MiB |")
 }
@@ -59,10 +59,10 @@ func halfAnHour(leak func(u *usage, round float64)) []usage {
 	return samples
 }
 
-func TestALeakIsSeenInHalfAnHour(t *testing.T) {
-	_, problems := grown(measured)
+func TestLeakIsDetectedWithinHalfAnHour(t *testing.T) {
+	_, problems := checkGrowth(measured)
 	require.Empty(t, problems, "a healthy run, though a short one")
-	_, problems = grown(halfAnHour(func(*usage, float64) {}))
+	_, problems = checkGrowth(halfAnHour(func(*usage, float64) {}))
 	require.Empty(t, problems, "a healthy run")
 	for what, leak := range map[string]func(u *usage, round float64){
 		"resident memory": func(u *usage, round float64) { u.resident += round * nodes * 1.6 * (1 << 20) },
@@ -72,7 +72,7 @@ func TestALeakIsSeenInHalfAnHour(t *testing.T) {
 		"goroutines": func(u *usage, round float64) { u.goroutines += round * nodes },
 		"disk":       func(u *usage, round float64) { u.disk += round * nodes * (4 << 20) },
 	} {
-		table, problems := grown(halfAnHour(leak))
+		table, problems := checkGrowth(halfAnHour(leak))
 		require.Len(t, problems, 1, "%s\n%s", what, table)
 		require.Contains(t, problems[0], what+" grew from")
 	}

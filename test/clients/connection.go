@@ -52,7 +52,7 @@ func (c *connections) drop(address string) {
 }
 
 // replyBatch holds the replies to one pipeline.
-type answers struct {
+type replyBatch struct {
 	replies []respclient.Reply
 	// sent is false if it is certain that no command was sent.
 	sent bool
@@ -60,11 +60,11 @@ type answers struct {
 }
 
 // exchange sends commands as a pipeline and waits for the replies. It drops the connection on failure.
-func (c *connections) exchange(ctx context.Context, address string, commands ...[]string) answers {
-	var a answers
+func (c *connections) exchange(ctx context.Context, address string, commands ...[]string) replyBatch {
+	var a replyBatch
 	conn, err := c.dial(ctx, address)
 	if err != nil {
-		return answers{err: err}
+		return replyBatch{err: err}
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	var out []byte
@@ -87,7 +87,7 @@ func (c *connections) exchange(ctx context.Context, address string, commands ...
 }
 
 // encodeRESP returns the RESP2 encoding of a reply.
-func wire(r *respclient.Reply) string {
+func encodeRESP(r *respclient.Reply) string {
 	switch {
 	case r.Null:
 		return string(r.Kind) + "-1\r\n"
@@ -97,7 +97,7 @@ func wire(r *respclient.Reply) string {
 		var b strings.Builder
 		fmt.Fprintf(&b, "*%d\r\n", len(r.Elements))
 		for i := range r.Elements {
-			b.WriteString(wire(&r.Elements[i]))
+			b.WriteString(encodeRESP(&r.Elements[i]))
 		}
 		return b.String()
 	}
@@ -106,7 +106,7 @@ func wire(r *respclient.Reply) string {
 
 // recordOutcome sets o's outcome from the last reply in a, which is the reply to the command that executes o. The
 // server guarantees that after any error other than UNKNOWNRESULT the operation has not taken effect and never will.
-func settle(o *history.Operation, a answers) {
+func recordOutcome(o *history.Operation, a replyBatch) {
 	switch {
 	case !a.sent:
 		o.Outcome, o.Reply = history.Refused, "cannot connect"
@@ -116,7 +116,7 @@ func settle(o *history.Operation, a answers) {
 		return
 	}
 	r := &a.replies[len(a.replies)-1]
-	o.Reply = wire(r)
+	o.Reply = encodeRESP(r)
 	switch {
 	case r.Kind == respclient.Failure && strings.HasPrefix(string(r.Text), "UNKNOWNRESULT"):
 		o.Outcome = history.Unknown
@@ -126,7 +126,7 @@ func settle(o *history.Operation, a answers) {
 }
 
 // movedTo returns the address in a MOVED redirect, or "".
-func movedTo(a answers) string {
+func movedTo(a replyBatch) string {
 	for i := range a.replies {
 		if words := strings.Fields(string(a.replies[i].Text)); len(words) == 3 && a.replies[i].Kind == respclient.Failure && words[0] == "MOVED" {
 			return words[2]

@@ -14,15 +14,15 @@ import (
 func (l *Load) ReadBack(ctx context.Context) error { return l.readBack(ctx, l.groups) }
 
 // Check checks every history and reports violations to Cluster.Problem. Run must have returned.
-func (l *Load) Judge() Judged {
-	l.judge(l.groups)
-	return l.judged
+func (l *Load) Check() CheckStats {
+	l.checkGroups(l.groups)
+	return l.stats
 }
 
 // readBack reads every key of groups and adds the reads to their histories.
 func (l *Load) readBack(ctx context.Context, groups []*group) error {
 	for i, g := range groups {
-		if err := l.ask(ctx, g, i, append([]string{"MGET"}, g.keys()...)); err != nil {
+		if err := l.retryCommand(ctx, g, i, append([]string{"MGET"}, g.keys()...)); err != nil {
 			return err
 		}
 	}
@@ -30,28 +30,28 @@ func (l *Load) readBack(ctx context.Context, groups []*group) error {
 }
 
 // searchTimeout limits the linearizability check of one history.
-const searchLimit = 2 * time.Minute
+const searchTimeout = 2 * time.Minute
 
 // checkGroups checks the histories of groups in parallel and reports violations.
-func (l *Load) judge(groups []*group) {
+func (l *Load) checkGroups(groups []*group) {
 	var all sync.WaitGroup
 	work := make(chan *group)
 	for range runtime.GOMAXPROCS(0) {
 		all.Go(func() {
 			for g := range work {
 				problem := ""
-				switch history.Check(g.operations, searchLimit) {
+				switch history.Check(g.operations, searchTimeout) {
 				case history.Illegal:
 					problem = fmt.Sprintf("the history of the keys {%s} is not linearizable:\n%s", g.tag, history.Explain(g.operations, 10*time.Second))
 				case history.Undecided:
-					problem = fmt.Sprintf("the history of the keys {%s} (%d operations, %d unknown) could not be judged in %v", g.tag, len(g.operations), g.unknowns, searchLimit)
+					problem = fmt.Sprintf("the history of the keys {%s} (%d operations, %d unknown) could not be judged in %v", g.tag, len(g.operations), g.unknowns, searchTimeout)
 				}
 				if problem != "" {
 					l.cluster.Problem("%s", problem)
 				}
 				l.mu.Lock()
-				l.judged.Histories++
-				l.judged.Operations += len(g.operations)
+				l.stats.Histories++
+				l.stats.Operations += len(g.operations)
 				l.mu.Unlock()
 			}
 		})
@@ -65,8 +65,8 @@ func (l *Load) judge(groups []*group) {
 
 // PruneRetired checks and deletes the retired groups, so that the number of keys stays constant over a run. The clients
 // are paused meanwhile.
-func (l *Load) Forget(ctx context.Context) error {
-	defer l.rest()()
+func (l *Load) PruneRetired(ctx context.Context) error {
+	defer l.pause()()
 	var out, in []*group
 	for _, g := range l.groups {
 		if l.inUse(g) {
@@ -80,12 +80,12 @@ func (l *Load) Forget(ctx context.Context) error {
 	}
 	for _, g := range out {
 		for _, key := range g.keys() {
-			if err := l.ask(ctx, g, int(g.partition), []string{"DEL", key}); err != nil {
+			if err := l.retryCommand(ctx, g, int(g.partition), []string{"DEL", key}); err != nil {
 				return err
 			}
 		}
 	}
-	l.judge(out)
+	l.checkGroups(out)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.groups = in
@@ -102,7 +102,7 @@ func (l *Load) inUse(g *group) bool {
 }
 
 // retryCommand retries a command on successive nodes until it succeeds, and records every attempt in g's history.
-func (l *Load) ask(ctx context.Context, g *group, start int, command []string) error {
+func (l *Load) retryCommand(ctx context.Context, g *group, start int, command []string) error {
 	connections := newConnections()
 	defer connections.close()
 	for attempt := 0; ; attempt++ {
@@ -110,7 +110,7 @@ func (l *Load) ask(ctx context.Context, g *group, start int, command []string) e
 		to := nodes[(start+attempt)%len(nodes)]
 		o := &history.Operation{Client: clientCount, Commands: [][]string{command}, Call: l.cluster.Now().Nanoseconds()}
 		try, cancel := context.WithTimeout(ctx, 10*time.Second)
-		settle(o, connections.exchange(try, to.RESP, command))
+		recordOutcome(o, connections.exchange(try, to.RESP, command))
 		cancel()
 		o.Return = l.cluster.Now().Nanoseconds()
 		g.add(o)

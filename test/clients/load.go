@@ -19,7 +19,7 @@ import (
 const (
 	clientCount = 12
 	// meanThinkTime is the mean pause between a client's operations.
-	operationsEvery = 30 * time.Millisecond
+	meanThinkTime = 30 * time.Millisecond
 	// activeGroups is the number of groups under load at a time. A group is retired after groupOperations operations or
 	// groupUnknowns unknown outcomes. This keeps its history checkable, since every unknown outcome lengthens the
 	// search.
@@ -35,7 +35,7 @@ type Cluster struct {
 	Addresses func() []localcluster.Addresses
 	// MapAddress translates the address in a MOVED redirect to one that the client can reach. If nil, the address is
 	// used as it is.
-	Reach func(address string) string
+	MapAddress func(address string) string
 	// Now returns the time since the start of the run.
 	Now func() time.Duration
 	// Problem is called for every invariant violation.
@@ -53,21 +53,21 @@ type Load struct {
 
 	gate sync.RWMutex // held for writing while the clients are paused
 
-	mu      sync.Mutex
-	groups  []*group       // groups not yet checked; guarded by mu
-	active  []*group       // guarded by mu
-	counts  map[tally]int  // guarded by mu
-	refused map[string]int // rejections by reason; guarded by mu
-	made    int            // groups created so far; guarded by mu
+	mu         sync.Mutex
+	groups     []*group         // groups not yet checked; guarded by mu
+	active     []*group         // guarded by mu
+	counts     map[countKey]int // guarded by mu
+	refused    map[string]int   // rejections by reason; guarded by mu
+	groupCount int              // groups created so far; guarded by mu
 
-	judged Judged // guarded by mu
+	stats CheckStats // guarded by mu
 }
 
 // CheckStats counts the histories and operations that were checked.
-type Judged struct{ Histories, Operations int }
+type CheckStats struct{ Histories, Operations int }
 
 // countKey is the key by which operations are counted.
-type tally struct {
+type countKey struct {
 	kind    string
 	outcome history.Outcome
 }
@@ -100,7 +100,7 @@ func (g *group) add(o *history.Operation) (done bool) {
 
 // New returns a Load whose random choices are determined by seed.
 func New(cluster Cluster, seed uint64) *Load {
-	l := &Load{cluster: cluster, seed: seed, counts: map[tally]int{}, refused: map[string]int{}}
+	l := &Load{cluster: cluster, seed: seed, counts: map[countKey]int{}, refused: map[string]int{}}
 	for range activeGroups {
 		l.active = append(l.active, l.newGroup())
 	}
@@ -109,8 +109,8 @@ func New(cluster Cluster, seed uint64) *Load {
 
 // newGroup creates a group. The caller must hold mu.
 func (l *Load) newGroup() *group {
-	tag := "g" + strconv.Itoa(l.made)
-	l.made++
+	tag := "g" + strconv.Itoa(l.groupCount)
+	l.groupCount++
 	g := &group{tag: tag, partition: ring.Partition(ring.Slot([]byte("{"+tag+"}")), l.cluster.Partitions)}
 	l.groups = append(l.groups, g)
 	return g
@@ -146,7 +146,7 @@ func (l *Load) Run(ctx context.Context) {
 				l.gate.RUnlock()
 				select {
 				case <-ctx.Done():
-				case <-time.After(time.Duration(w.random.ExpFloat64() * float64(operationsEvery))):
+				case <-time.After(time.Duration(w.random.ExpFloat64() * float64(meanThinkTime))):
 				}
 			}
 		})
@@ -155,20 +155,20 @@ func (l *Load) Run(ctx context.Context) {
 }
 
 // pause waits for in-flight operations and blocks all clients until the returned function is called.
-func (l *Load) rest() (goOn func()) {
+func (l *Load) pause() (resume func()) {
 	l.gate.Lock()
 	return l.gate.Unlock
 }
 
 // record counts an operation and adds it to its group's history.
-func (l *Load) note(kind string, g *group, o *history.Operation) {
+func (l *Load) record(kind string, g *group, o *history.Operation) {
 	if len(o.Commands) > 0 && g.add(o) {
 		l.retire(g)
 	}
-	l.Outages.note(kind, g.partition, time.Duration(o.Call), time.Duration(o.Return), o.Outcome == history.Answered)
+	l.Outages.record(kind, g.partition, time.Duration(o.Call), time.Duration(o.Return), o.Outcome == history.Answered)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.counts[tally{kind, o.Outcome}]++
+	l.counts[countKey{kind, o.Outcome}]++
 	if o.Outcome == history.Refused {
 		l.refused[reason(o.Reply)]++
 	}

@@ -42,7 +42,7 @@ type outage struct {
 
 func (o outage) length() time.Duration { return o.to - o.from }
 
-func (o *Outages) note(kind string, partition uint32, call, ret time.Duration, ok bool) {
+func (o *Outages) record(kind string, partition uint32, call, ret time.Duration, ok bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.samples == nil {
@@ -53,14 +53,14 @@ func (o *Outages) note(kind string, partition uint32, call, ret time.Duration, o
 }
 
 // RecordFault records the period during which a fault was active.
-func (o *Outages) Fault(kind string, from, to time.Duration) {
+func (o *Outages) RecordFault(kind string, from, to time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.faults = append(o.faults, interval{kind, from, to})
 }
 
 // FaultCount returns the number of recorded faults of a kind.
-func (o *Outages) Times(kind string) int {
+func (o *Outages) FaultCount(kind string) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	n := 0
@@ -85,40 +85,40 @@ func (o *Outages) find() []outage {
 
 // idleGap is the time without calls after which an outage counts as over, because availability after the last failure
 // is unknown.
-const unasked = 3 * time.Second
+const idleGap = 3 * time.Second
 
 func outagesOf(k outageKey, samples []sample) []outage {
 	slices.SortFunc(samples, func(a, b sample) int { return cmp.Compare(a.ret, b.ret) })
 	// For each sample, the earliest call time among it and all samples that returned later.
-	asked := make([]time.Duration, len(samples))
+	earliestCall := make([]time.Duration, len(samples))
 	for i := len(samples) - 1; i >= 0; i-- {
-		asked[i] = samples[i].call
+		earliestCall[i] = samples[i].call
 		if i+1 < len(samples) {
-			asked[i] = min(asked[i], asked[i+1])
+			earliestCall[i] = min(earliestCall[i], earliestCall[i+1])
 		}
 	}
 	var found []outage
-	const nobody = time.Duration(math.MaxInt64)
-	succeeded, waiting := time.Duration(0), nobody // the last success; the first call since then
+	const none = time.Duration(math.MaxInt64)
+	succeeded, waiting := time.Duration(0), none // the last success; the first call since then
 	for i, s := range samples {
-		if waiting != nobody && asked[i] > samples[i-1].ret+unasked {
+		if waiting != none && earliestCall[i] > samples[i-1].ret+idleGap {
 			found = append(found, outage{k.kind, k.partition, max(succeeded, waiting), samples[i-1].ret})
-			waiting = nobody
+			waiting = none
 		}
 		waiting = min(waiting, s.call)
 		if s.ok {
 			found = append(found, outage{k.kind, k.partition, max(succeeded, waiting), s.ret})
-			succeeded, waiting = s.ret, nobody
+			succeeded, waiting = s.ret, none
 		}
 	}
-	if waiting != nobody {
+	if waiting != none {
 		found = append(found, outage{k.kind, k.partition, max(succeeded, waiting), samples[len(samples)-1].ret})
 	}
 	return found
 }
 
 // faultGracePeriod is how long after its end a fault still counts as the cause of an outage.
-const aftermath = 5 * time.Second
+const faultGracePeriod = 5 * time.Second
 
 // longest returns the longest outage by fault kind and operation kind, counting outages during or shortly after the
 // fault. The fault kind "" covers all outages.
@@ -135,7 +135,7 @@ func (o *Outages) longest() map[string]map[string]outage {
 		}
 		note("")
 		for _, f := range o.faults {
-			if f.from <= found.to && found.from <= f.to+aftermath {
+			if f.from <= found.to && found.from <= f.to+faultGracePeriod {
 				note(f.kind)
 			}
 		}

@@ -22,7 +22,7 @@ func (l *Load) Report(faults []string) string {
 	longest := l.Outages.longest()
 	operations := []string{kindRead, kindWrite, kindCAS, kindTxn}
 	for _, kind := range operations {
-		n := func(o history.Outcome) int { return l.counts[tally{kind, o}] }
+		n := func(o history.Outcome) int { return l.counts[countKey{kind, o}] }
 		line("| %s | %d | %d | %d | %s |", kind, n(history.Answered), n(history.Refused), n(history.Unknown), longest[""][kind])
 	}
 	line("\nRefused because:\n")
@@ -37,7 +37,7 @@ func (l *Load) Report(faults []string) string {
 		for _, kind := range operations {
 			cells = append(cells, seconds(longest[fault][kind]))
 		}
-		line("| %s | %d | %s |", fault, l.Outages.Times(fault), strings.Join(cells, " | "))
+		line("| %s | %d | %s |", fault, l.Outages.FaultCount(fault), strings.Join(cells, " | "))
 	}
 	return b.String()
 }

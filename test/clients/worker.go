@@ -28,7 +28,7 @@ const (
 )
 
 // timeout returns a random client timeout. The server's own deadline is 5 s.
-func (w *worker) patience() time.Duration {
+func (w *worker) timeout() time.Duration {
 	return 500*time.Millisecond + time.Duration(w.random.Int64N(int64(6500*time.Millisecond)))
 }
 
@@ -37,7 +37,7 @@ func (w *worker) next() {
 	nodes := w.load.cluster.Addresses()
 	to := nodes[w.random.IntN(len(nodes))]
 	g := w.load.pick(w.random.IntN(activeGroups))
-	ctx, cancel := context.WithTimeout(context.Background(), w.patience())
+	ctx, cancel := context.WithTimeout(context.Background(), w.timeout())
 	defer cancel()
 	o := &history.Operation{Client: w.number, Call: w.load.cluster.Now().Nanoseconds()}
 	var kind string
@@ -56,7 +56,7 @@ func (w *worker) next() {
 		w.transact(ctx, to, g, o)
 	}
 	o.Return = w.load.cluster.Now().Nanoseconds()
-	w.load.note(kind, g, o)
+	w.load.record(kind, g, o)
 }
 
 // address returns the node address that this client uses: the plain port or the Redis Cluster port.
@@ -85,7 +85,7 @@ func (w *worker) execute(ctx context.Context, to localcluster.Addresses, o *hist
 		a := w.connections.exchange(ctx, at, commands...)
 		next := w.movedTo(a)
 		if next == "" || hops == 3 {
-			settle(o, a)
+			recordOutcome(o, a)
 			return
 		}
 		at = next
@@ -93,12 +93,12 @@ func (w *worker) execute(ctx context.Context, to localcluster.Addresses, o *hist
 }
 
 // movedTo returns the reachable address of a MOVED redirect, or "".
-func (w *worker) movedTo(a answers) string {
+func (w *worker) movedTo(a replyBatch) string {
 	address := movedTo(a)
-	if address == "" || w.load.cluster.Reach == nil {
+	if address == "" || w.load.cluster.MapAddress == nil {
 		return address
 	}
-	return w.load.cluster.Reach(address)
+	return w.load.cluster.MapAddress(address)
 }
 
 func (w *worker) read(ctx context.Context, to localcluster.Addresses, g *group, o *history.Operation) {
@@ -163,7 +163,7 @@ func (w *worker) watchAndSet(ctx context.Context, to localcluster.Addresses, key
 		a = w.connections.exchange(ctx, at, []string{"WATCH", key}, []string{"GET", key})
 	}
 	var read history.Operation
-	settle(&read, a)
+	recordOutcome(&read, a)
 	if read.Outcome != history.Answered || a.replies[0].Err() != nil {
 		o.Outcome, o.Reply = history.Refused, "nothing to compare with"
 		w.connections.drop(at) // discards any WATCH
@@ -181,7 +181,7 @@ func (w *worker) exec(ctx context.Context, at string, o *history.Operation, comm
 	if next := w.movedTo(a); next != "" && o.GuardKey == "" {
 		a = w.connections.exchange(ctx, next, append(all, []string{"EXEC"})...)
 	}
-	settle(o, a)
+	recordOutcome(o, a)
 	if o.Outcome != history.Answered {
 		return
 	}
@@ -193,7 +193,7 @@ func (w *worker) exec(ctx context.Context, at string, o *history.Operation, comm
 	}
 	o.Reply = ""
 	for i := range last.Elements {
-		o.Reply += wire(&last.Elements[i])
+		o.Reply += encodeRESP(&last.Elements[i])
 	}
 }
 

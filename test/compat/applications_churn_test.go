@@ -14,15 +14,15 @@ func TestApplicationsLoseNothingWhenLeadersDie(t *testing.T) {
 	if nodes == nil || !*killLeaders {
 		t.Skip("runs with -args -kill-leaders, for a minute")
 	}
-	c := newCrew(t, plain.addresses()[0])
+	c := startApplications(t, plain.addresses()[0])
 	dead := make(chan struct{})
 	var atWork sync.WaitGroup
-	atWork.Go(func() { c.work(dead) })
+	atWork.Go(func() { c.runRounds(dead) })
 	restart(t, 1, syscall.SIGKILL)
 	restart(t, 2, syscall.SIGKILL)
 	close(dead)
 	atWork.Wait()
-	c.work(once)
-	c.dismiss(t)
+	c.runRounds(singleRound)
+	c.closeAndCheck(t)
 	awaitLeaders(t)
 }

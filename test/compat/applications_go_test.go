@@ -20,32 +20,32 @@ import (
 )
 
 // goApplication is an application that runs in the test process.
-type routine struct {
-	do  func(name string) error
-	end func()
+type goApplication struct {
+	do   func(name string) error
+	stop func()
 }
 
-func (r routine) round(name string) error { return r.do(name) }
-func (r routine) close()                  { r.end() }
+func (r goApplication) round(name string) error { return r.do(name) }
+func (r goApplication) close()                  { r.stop() }
 
 // goRedisApplication returns an application that uses a go-redis client.
-func onClient(t *testing.T, url string, do func(c *redis.Client, name string) error) running {
+func goRedisApplication(t *testing.T, url string, do func(c *redis.Client, name string) error) runningApplication {
 	o, err := redis.ParseURL(url)
 	require.NoError(t, err)
 	c := redis.NewClient(o)
-	return routine{func(name string) error { return do(c, name) }, func() { _ = c.Close() }}
+	return goApplication{func(name string) error { return do(c, name) }, func() { _ = c.Close() }}
 }
 
 // retry repeats attempt until it succeeds or times out, as a real application would.
-func again(attempt func() error) error {
-	for end := time.Now().Add(budget / 2); ; time.Sleep(20 * time.Millisecond) {
+func retry(attempt func() error) error {
+	for end := time.Now().Add(waitTimeout / 2); ; time.Sleep(20 * time.Millisecond) {
 		if err := attempt(); err == nil || time.Now().After(end) {
 			return err
 		}
 	}
 }
 
-func openAsynq(t *testing.T, url string) running {
+func openAsynq(t *testing.T, url string) runningApplication {
 	o, err := asynq.ParseRedisURI(url)
 	require.NoError(t, err)
 	var done sync.Map
@@ -58,17 +58,17 @@ func openAsynq(t *testing.T, url string) running {
 		return nil
 	})))
 	producer := asynq.NewClient(o)
-	return routine{func(round string) error {
+	return goApplication{func(round string) error {
 		var waiting []string
 		for i := range 20 {
 			name := fmt.Sprint(round, "-", i)
 			task := asynq.NewTask("mail", []byte(name))
-			if err := again(func() error { _, err := producer.Enqueue(task); return err }); err != nil {
+			if err := retry(func() error { _, err := producer.Enqueue(task); return err }); err != nil {
 				return err
 			}
 			waiting = append(waiting, name)
 		}
-		return again(func() error {
+		return retry(func() error {
 			waiting = slices.DeleteFunc(waiting, func(name string) bool { _, did := done.Load(name); return did })
 			if len(waiting) > 0 {
 				return fmt.Errorf("never ran: %v", waiting)
@@ -81,13 +81,13 @@ func openAsynq(t *testing.T, url string) running {
 	}}
 }
 
-func openGoCache(t *testing.T, url string) running {
-	return onClient(t, url, func(c *redis.Client, name string) error {
+func openGoCache(t *testing.T, url string) runningApplication {
+	return goRedisApplication(t, url, func(c *redis.Client, name string) error {
 		pages := cache.New(&cache.Options{Redis: c})
 		for range 10 {
 			var page string
 			item := &cache.Item{Key: name, Value: &page, TTL: time.Minute, Do: func(*cache.Item) (any, error) { return "page " + name, nil }}
-			if err := again(func() error { return pages.Once(item) }); err != nil {
+			if err := retry(func() error { return pages.Once(item) }); err != nil {
 				return err
 			}
 			if page != "page "+name {
@@ -98,12 +98,12 @@ func openGoCache(t *testing.T, url string) running {
 	})
 }
 
-func openRedisRate(t *testing.T, url string) running {
-	return onClient(t, url, func(c *redis.Client, name string) error {
+func openRedisRate(t *testing.T, url string) runningApplication {
+	return goRedisApplication(t, url, func(c *redis.Client, name string) error {
 		limiter := redis_rate.NewLimiter(c)
 		allowed := 0
 		for range 20 {
-			err := again(func() error {
+			err := retry(func() error {
 				r, err := limiter.Allow(context.Background(), name, redis_rate.PerHour(5))
 				if err == nil {
 					allowed += r.Allowed
@@ -122,27 +122,27 @@ func openRedisRate(t *testing.T, url string) running {
 	})
 }
 
-func openRedsync(t *testing.T, url string) running {
-	return onClient(t, url, func(c *redis.Client, name string) error {
+func openRedsync(t *testing.T, url string) runningApplication {
+	return goRedisApplication(t, url, func(c *redis.Client, name string) error {
 		locks := redsync.New(goredis.NewPool(c))
-		var inside atomic.Int32
-		var visitors sync.WaitGroup
+		var holders atomic.Int32
+		var wg sync.WaitGroup
 		errs := make([]error, 5)
 		for i := range errs {
-			visitors.Go(func() {
+			wg.Go(func() {
 				lock := locks.NewMutex("lock:"+name, redsync.WithRetryDelay(10*time.Millisecond))
-				if errs[i] = again(lock.Lock); errs[i] != nil {
+				if errs[i] = retry(lock.Lock); errs[i] != nil {
 					return
 				}
-				if n := inside.Add(1); n != 1 {
+				if n := holders.Add(1); n != 1 {
 					errs[i] = fmt.Errorf("%d have the lock", n)
 				}
 				time.Sleep(time.Millisecond) // the critical section
-				inside.Add(-1)
+				holders.Add(-1)
 				_, _ = lock.Unlock() // on error the lock was released or will expire
 			})
 		}
-		visitors.Wait()
+		wg.Wait()
 		return errors.Join(errs...)
 	})
 }

@@ -17,13 +17,13 @@ type application struct {
 	// database is 1 for job queues, which should use a single-partition database, and 0 otherwise.
 	database int
 	// open starts the application. The URL includes the database, as in redis://HOST:PORT/1.
-	open func(t *testing.T, url string) running
+	open func(t *testing.T, url string) runningApplication
 }
 
 // runningApplication is a started application. Each round has a unique name and checks the library's guarantees: every
 // accepted job runs, a lock has one holder at a time, a session can be read back. Failed operations are retried, as a
 // real application would.
-type running interface {
+type runningApplication interface {
 	round(name string) error
 	close()
 }
@@ -49,54 +49,54 @@ var applications = []application{
 
 // scriptedApplication is an application in another language. It takes the address from REDIS_URL, reads the name of
 // each round from standard input, and prints "ok" or "error TEXT" after the round.
-type scripted struct{ *program }
+type scriptedApplication struct{ *program }
 
-func (s scripted) round(name string) error {
-	_, err := s.ask(name)
+func (s scriptedApplication) round(name string) error {
+	_, err := s.call(name)
 	return err
 }
 
 // debian runs a file from the applications directory that needs the given Debian packages.
-func debian(file string, packages ...string) func(*testing.T, string) running {
+func debian(file string, packages ...string) func(*testing.T, string) runningApplication {
 	interpreter := map[string]string{".py": "/usr/bin/python3", ".rb": "ruby", ".php": "php"}[filepath.Ext(file)]
-	return func(t *testing.T, url string) running {
+	return func(t *testing.T, url string) runningApplication {
 		for _, p := range packages {
 			if exec.Command("dpkg", "--status", p).Run() != nil {
-				missing(t, "the Debian package %s is not installed", p)
+				skipMissing(t, "the Debian package %s is not installed", p)
 			}
 		}
-		return run(t, url, "applications", interpreter, file)
+		return startScripted(t, url, "applications", interpreter, file)
 	}
 }
 
 // npm runs a file from the applications directory with the packages in js/package-lock.json.
-func npm(file string) func(*testing.T, string) running {
-	return func(t *testing.T, url string) running {
+func npm(file string) func(*testing.T, string) runningApplication {
+	return func(t *testing.T, url string) runningApplication {
 		// Imports resolve relative to the file. Each application gets its own copy of the directory, because others may
 		// be reading theirs during startup.
-		dir := filepath.Join(packages(t), "applications", file)
+		dir := filepath.Join(npmRoot(t), "applications", file)
 		require.NoError(t, os.RemoveAll(dir))
 		require.NoError(t, os.CopyFS(dir, os.DirFS("applications")))
-		return run(t, url, dir, "node", file)
+		return startScripted(t, url, dir, "node", file)
 	}
 }
 
-func run(t *testing.T, url, dir, interpreter, file string) running {
+func startScripted(t *testing.T, url, dir, interpreter, file string) runningApplication {
 	cmd := exec.Command(interpreter, file)
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "REDIS_URL="+url, "PYTHONDONTWRITEBYTECODE=1")
-	return scripted{startProgram(t, cmd)}
+	return scriptedApplication{startProgram(t, cmd)}
 }
 
 // applicationGroup runs all applications concurrently against one server.
-type crew struct {
-	workers map[string]running
+type applicationGroup struct {
+	workers map[string]runningApplication
 	failed  map[string]error
 	rounds  int
 }
 
-func newCrew(t *testing.T, address string) *crew {
-	c := &crew{workers: map[string]running{}, failed: map[string]error{}}
+func startApplications(t *testing.T, address string) *applicationGroup {
+	c := &applicationGroup{workers: map[string]runningApplication{}, failed: map[string]error{}}
 	for _, a := range applications {
 		t.Run("open "+a.name, func(t *testing.T) {
 			c.workers[a.name] = a.open(t, fmt.Sprintf("redis://%s/%d", address, a.database))
@@ -106,7 +106,7 @@ func newCrew(t *testing.T, address string) *crew {
 }
 
 // runRounds makes every application run rounds until stop is closed. Each runs at least one.
-func (c *crew) work(enough <-chan struct{}) {
+func (c *applicationGroup) runRounds(stop <-chan struct{}) {
 	var all sync.WaitGroup
 	var mu sync.Mutex
 	for name, w := range c.workers {
@@ -123,7 +123,7 @@ func (c *crew) work(enough <-chan struct{}) {
 					return
 				}
 				select {
-				case <-enough:
+				case <-stop:
 					done = true
 				default:
 				}
@@ -134,7 +134,7 @@ func (c *crew) work(enough <-chan struct{}) {
 }
 
 // closeAndCheck closes the applications and reports each result as a subtest.
-func (c *crew) dismiss(t *testing.T) {
+func (c *applicationGroup) closeAndCheck(t *testing.T) {
 	t.Logf("%d rounds", c.rounds)
 	for _, a := range applications {
 		if w := c.workers[a.name]; w != nil {
@@ -147,23 +147,23 @@ func (c *crew) dismiss(t *testing.T) {
 }
 
 // singleRound is a closed channel, which makes runRounds stop after one round.
-var once = func() <-chan struct{} {
+var singleRound = func() <-chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
 }()
 
-func TestApplicationsDoTheSameOnRedis(t *testing.T) {
-	c := newCrew(t, startRedis(t))
-	c.work(once)
-	c.dismiss(t)
+func TestApplicationsRunOnRedis(t *testing.T) {
+	c := startApplications(t, startRedis(t))
+	c.runRounds(singleRound)
+	c.closeAndCheck(t)
 }
 
-func TestApplicationsOfRedisRunUnchanged(t *testing.T) {
+func TestRedisApplicationsRunUnchanged(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
-	c := newCrew(t, plain.addresses()[0])
-	c.work(once)
-	c.dismiss(t)
+	c := startApplications(t, plain.addresses()[0])
+	c.runRounds(singleRound)
+	c.closeAndCheck(t)
 }

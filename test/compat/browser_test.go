@@ -25,8 +25,8 @@ type browser struct {
 	ctx  context.Context
 	base string // URL of the only server the page may contact
 
-	mu    sync.Mutex
-	wrong []string // errors and external requests; guarded by mu
+	mu       sync.Mutex
+	problems []string // errors and external requests; guarded by mu
 }
 
 // openBrowser starts a dedicated Chromium that should contact only base.
@@ -34,9 +34,9 @@ func openBrowser(t *testing.T, base string) *browser {
 	t.Helper()
 	path, err := exec.LookPath("chromium")
 	if err != nil {
-		missing(t, "there is no browser (Debian package chromium)")
+		skipMissing(t, "there is no browser (Debian package chromium)")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 8*budget) // allow for a busy machine
+	ctx, cancel := context.WithTimeout(t.Context(), 8*waitTimeout) // allow for a busy machine
 	t.Cleanup(cancel)
 	ctx, stop := chromedp.NewExecAllocator(ctx, chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun,
 		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true),
@@ -45,7 +45,7 @@ func openBrowser(t *testing.T, base string) *browser {
 	ctx, end := chromedp.NewContext(ctx)
 	t.Cleanup(end)
 	b := &browser{t: t, ctx: ctx, base: base}
-	require.NoError(t, chromedp.Listen(ctx, b.notice))
+	require.NoError(t, chromedp.Listen(ctx, b.handleEvent))
 	_, err = chromedp.Call(ctx, network.Enable, network.EnableParams{})
 	require.NoError(t, err)
 	_, err = chromedp.Call(ctx, runtime.Enable, cdp.Empty{})
@@ -56,7 +56,7 @@ func openBrowser(t *testing.T, base string) *browser {
 }
 
 // handleEvent records exceptions, log entries and requests to other servers as problems.
-func (b *browser) notice(event any) {
+func (b *browser) handleEvent(event any) {
 	wrong := ""
 	switch e := event.(type) {
 	case *network.EventRequestWillBeSent:
@@ -76,12 +76,12 @@ func (b *browser) notice(event any) {
 	if wrong != "" {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.wrong = append(b.wrong, wrong)
+		b.problems = append(b.problems, wrong)
 	}
 }
 
 // evaluate runs JavaScript and returns its result, awaiting it if it is a promise.
-func do[T any](b *browser, script string) T {
+func evaluate[T any](b *browser, script string) T {
 	b.t.Helper()
 	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](script, func(p *runtime.EvaluateParams) { p.AwaitPromise = new(true) }))
 	require.NoError(b.t, err, "%.300s", script)
@@ -92,9 +92,9 @@ func do[T any](b *browser, script string) T {
 func (b *browser) await(within time.Duration, expression string) {
 	b.t.Helper()
 	end := time.Now().Add(within)
-	for !do[bool](b, "Boolean("+expression+")") {
+	for !evaluate[bool](b, "Boolean("+expression+")") {
 		if time.Now().After(end) {
-			require.Fail(b.t, "the page does not get there", "%s\nafter %s: %s\n%s", expression, within, do[string](b, "document.body.innerText"), b.wrong)
+			require.Fail(b.t, "the page does not get there", "%s\nafter %s: %s\n%s", expression, within, evaluate[string](b, "document.body.innerText"), b.problems)
 		}
 		time.Sleep(20 * time.Millisecond) // poll interval
 	}
@@ -111,25 +111,25 @@ func (b *browser) open(page string, width int64, scheme string) {
 // click clicks the first element that matches selector.
 func (b *browser) click(selector string) {
 	b.t.Helper()
-	b.await(budget, "document.querySelector(`"+selector+"`)")
+	b.await(waitTimeout, "document.querySelector(`"+selector+"`)")
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.Click(chromedp.CSS(selector))))
 }
 
 // enter replaces the contents of a field by typing text.
 func (b *browser) enter(selector, text string) {
 	b.t.Helper()
-	b.await(budget, "document.querySelector(`"+selector+"`)")
-	do[any](b, "document.querySelector(`"+selector+"`).select()")
+	b.await(waitTimeout, "document.querySelector(`"+selector+"`)")
+	evaluate[any](b, "document.querySelector(`"+selector+"`).select()")
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.SendKeys(chromedp.CSS(selector), text)))
 }
 
 // checkAccessibility runs the automated WCAG AA checks and verifies that the page fits the viewport.
-func (b *browser) checkAccess(axe, page string) {
+func (b *browser) checkAccessibility(axe, page string) {
 	b.t.Helper()
-	if !do[bool](b, "Boolean(window.axe)") {
-		do[any](b, axe+"\n;undefined")
+	if !evaluate[bool](b, "Boolean(window.axe)") {
+		evaluate[any](b, axe+"\n;undefined")
 	}
-	found := do[string](b, `axe.run(document).then((r) => r.violations.map((v) => v.id + ": " + v.help + "\n" + v.nodes.map((n) => "  " + n.html.slice(0, 200) + " " + n.failureSummary).join("\n")).join("\n"))`)
+	found := evaluate[string](b, `axe.run(document).then((r) => r.violations.map((v) => v.id + ": " + v.help + "\n" + v.nodes.map((n) => "  " + n.html.slice(0, 200) + " " + n.failureSummary).join("\n")).join("\n"))`)
 	assert.Empty(b.t, found, page)
-	assert.LessOrEqual(b.t, do[int](b, "document.documentElement.scrollWidth - innerWidth"), 0, "%s is wider than the screen", page)
+	assert.LessOrEqual(b.t, evaluate[int](b, "document.documentElement.scrollWidth - innerWidth"), 0, "%s is wider than the screen", page)
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // monotonicKey is a counter key with a record of each acknowledged value and its time.
-type risingKey struct {
+type monotonicKey struct {
 	key string
 
 	mu    sync.Mutex
@@ -30,7 +30,7 @@ type ackedCount struct {
 
 // minVisible returns the lowest value that a read starting at the given time may see: the last one acknowledged more
 // than tracking.Bound earlier.
-func (c *risingKey) atLeast(read time.Time) (value int64) {
+func (c *monotonicKey) minVisible(read time.Time) (value int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for i := len(c.acked) - 1; i >= 0; i-- {
@@ -41,7 +41,7 @@ func (c *risingKey) atLeast(read time.Time) (value int64) {
 	return 0
 }
 
-func (c *risingKey) raise(ctx context.Context, writer rueidis.Client) {
+func (c *monotonicKey) incrementLoop(ctx context.Context, writer rueidis.Client) {
 	for ctx.Err() == nil {
 		value, err := writer.Do(ctx, writer.B().Incr().Key(c.key).Build()).AsInt64()
 		if err == nil {
@@ -54,30 +54,30 @@ func (c *risingKey) raise(ctx context.Context, writer rueidis.Client) {
 }
 
 // cachingReader reads through the client-side cache of a client connected to one node.
-type cacher struct {
+type cachingReader struct {
 	client      rueidis.Client
 	hits, reads int
-	tooOld      []string
+	staleReads  []string
 
 	mu sync.Mutex
 	// frozen is set while the node is suspended and shortly afterwards, when invalidations may be delayed.
 	frozen bool // guarded by mu
 }
 
-func (c *cacher) setFrozen(is bool) {
+func (c *cachingReader) setFrozen(frozen bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.frozen = is
+	c.frozen = frozen
 }
 
-func (c *cacher) run(ctx context.Context, counters []*risingKey) {
+func (c *cachingReader) run(ctx context.Context, counters []*monotonicKey) {
 	for ctx.Err() == nil {
-		of := counters[rand.IntN(len(counters))]
+		counter := counters[rand.IntN(len(counters))]
 		c.mu.Lock()
 		frozen := c.frozen
-		begun := time.Now()
+		start := time.Now()
 		c.mu.Unlock()
-		reply := c.client.DoCache(ctx, c.client.B().Get().Key(of.key).Cache(), time.Minute)
+		reply := c.client.DoCache(ctx, c.client.B().Get().Key(counter.key).Cache(), time.Minute)
 		value, err := reply.AsInt64()
 		if err != nil && !rueidis.IsRedisNil(err) {
 			time.Sleep(10 * time.Millisecond)
@@ -87,14 +87,14 @@ func (c *cacher) run(ctx context.Context, counters []*risingKey) {
 		if reply.IsCacheHit() {
 			c.hits++
 		}
-		if least := of.atLeast(begun); value < least && !frozen {
-			c.tooOld = append(c.tooOld, fmt.Sprintf("%s is %d, %d was acknowledged more than %v before", of.key, value, least, tracking.Bound))
+		if least := counter.minVisible(start); value < least && !frozen {
+			c.staleReads = append(c.staleReads, fmt.Sprintf("%s is %d, %d was acknowledged more than %v before", counter.key, value, least, tracking.Bound))
 		}
 		time.Sleep(100 * time.Microsecond)
 	}
 }
 
-func TestNoCachedValueIsOlderThanTheBoundWhileLeadersDie(t *testing.T) {
+func TestCacheStalenessIsBoundedDuringFailover(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
@@ -108,18 +108,18 @@ func TestNoCachedValueIsOlderThanTheBoundWhileLeadersDie(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var all sync.WaitGroup
-	var counters []*risingKey
-	var cachers []*cacher
+	var counters []*monotonicKey
+	var cachers []*cachingReader
 	prefix := newPrefix()
 	for i := range 60 {
-		counters = append(counters, &risingKey{key: fmt.Sprint(prefix, i)})
+		counters = append(counters, &monotonicKey{key: fmt.Sprint(prefix, i)})
 	}
 	for i, address := range plain.addresses() {
 		writer := connect(address, rueidis.ClientOption{DisableCache: true})
 		for n := i; n < len(counters); n += 3 {
-			all.Go(func() { counters[n].raise(ctx, writer) })
+			all.Go(func() { counters[n].incrementLoop(ctx, writer) })
 		}
-		c := &cacher{client: connect(address, rueidis.ClientOption{})}
+		c := &cachingReader{client: connect(address, rueidis.ClientOption{})}
 		cachers = append(cachers, c)
 		all.Go(func() { c.run(ctx, counters) })
 	}
@@ -131,13 +131,13 @@ func TestNoCachedValueIsOlderThanTheBoundWhileLeadersDie(t *testing.T) {
 		time.Sleep(tracking.Bound)
 		cachers[i].setFrozen(false)
 	}
-	endNodes(t, syscall.SIGKILL)
+	restartAllNodes(t, syscall.SIGKILL)
 	stop()
 	all.Wait()
 	awaitLeaders(t)
 	for i, c := range cachers {
 		t.Logf("client of node %d: %d reads, %d from its cache", i+1, c.reads, c.hits)
-		require.Empty(t, c.tooOld)
+		require.Empty(t, c.staleReads)
 		require.Greater(t, c.hits, c.reads/2)
 	}
 }

@@ -17,7 +17,7 @@ import (
 // allowedErrors matches the errors that a client may report while nodes die: connection failures, timeouts, and replies
 // saying that the command was not executed or has an unknown outcome. Redirect loops and protocol errors are not
 // allowed.
-var allowed = regexp.MustCompile(`(?i)connect|closed|reset|refused|EOF|broken pipe|time[d ]*out|CLUSTERDOWN|UNKNOWNRESULT|max retries per request`)
+var allowedErrors = regexp.MustCompile(`(?i)connect|closed|reset|refused|EOF|broken pipe|time[d ]*out|CLUSTERDOWN|UNKNOWNRESULT|max retries per request`)
 
 // worker writes a new key with every operation while nodes die.
 type worker struct {
@@ -26,8 +26,8 @@ type worker struct {
 	prefix       string
 	acknowledged []int
 	attempts     int
-	refused      map[string]int
-	bad          []string
+	errorCounts  map[string]int
+	unexpected   []string
 }
 
 func (w *worker) key(i int) string { return fmt.Sprintf("%s%d", w.prefix, i) }
@@ -41,9 +41,9 @@ func (w *worker) step() error {
 		return nil
 	}
 	text := err.Error()
-	w.refused[text[:min(len(text), 60)]]++
-	if !allowed.MatchString(text) && (w.own == nil || !w.own.MatchString(text)) {
-		w.bad = append(w.bad, text)
+	w.errorCounts[text[:min(len(text), 60)]]++
+	if !allowedErrors.MatchString(text) && (w.knownErrors == nil || !w.knownErrors.MatchString(text)) {
+		w.unexpected = append(w.unexpected, text)
 	}
 	return err
 }
@@ -61,10 +61,10 @@ func (w *worker) run(ctx context.Context) {
 
 // verify reads back every acknowledged write using the same client, which must have reconnected.
 func (w *worker) verify(t *testing.T) {
-	t.Logf("%d of %d writes acknowledged; refused: %v", len(w.acknowledged), w.attempts, w.refused)
-	require.Empty(t, w.bad, "errors that do not come from a node's end")
+	t.Logf("%d of %d writes acknowledged; refused: %v", len(w.acknowledged), w.attempts, w.errorCounts)
+	require.Empty(t, w.unexpected, "errors that do not come from a node's end")
 	before := len(w.acknowledged)
-	require.Eventually(t, func() bool { return w.step() == nil }, budget, 10*time.Millisecond, "the client does not come back")
+	require.Eventually(t, func() bool { return w.step() == nil }, waitTimeout, 10*time.Millisecond, "the client does not come back")
 	require.Greater(t, before, 20)
 	for _, i := range w.acknowledged {
 		value, err := w.get(w.key(i))
@@ -75,7 +75,7 @@ func (w *worker) verify(t *testing.T) {
 
 // restartAllNodes signals each node in turn, and waits for it to recover before continuing. This forces a failover of
 // every partition.
-func endNodes(t *testing.T, signal syscall.Signal) {
+func restartAllNodes(t *testing.T, signal syscall.Signal) {
 	for i := range nodes.Status(t.Context()).Nodes {
 		restart(t, i, signal)
 	}
@@ -85,7 +85,7 @@ func endNodes(t *testing.T, signal syscall.Signal) {
 func awaitLeaders(t *testing.T) {
 	require.Eventually(t, func() bool {
 		return !slices.ContainsFunc(nodes.Status(t.Context()).Nodes, func(n localcluster.Node) bool { return n.Leaders == 0 })
-	}, budget, 100*time.Millisecond)
+	}, waitTimeout, 100*time.Millisecond)
 }
 
 // restart signals a node and waits until it has restarted and the cluster is ready.
@@ -95,18 +95,18 @@ func restart(t *testing.T, i int, signal syscall.Signal) {
 	require.Eventually(t, func() bool {
 		s := nodes.Status(t.Context())
 		return s.Nodes[i].Restarts > before.Restarts && s.Ready()
-	}, budget, 20*time.Millisecond, "%s after %s", before.Name, signal)
+	}, waitTimeout, 20*time.Millisecond, "%s after %s", before.Name, signal)
 }
 
-func TestClientsSurviveTheEndOfNodesWithoutLosingAWrite(t *testing.T) {
+func TestClientsLoseNoWritesDuringNodeRestarts(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
 	var workers []*worker
-	for _, k := range kinds {
+	for _, k := range clientKinds {
 		t.Run("open "+k.String(), func(t *testing.T) {
 			prefix := newPrefix()
-			workers = append(workers, &worker{kind: k, client: k.open(t, k.port.addresses(), prefix), prefix: prefix, refused: map[string]int{}})
+			workers = append(workers, &worker{kind: k, client: k.open(t, k.port.addresses(), prefix), prefix: prefix, errorCounts: map[string]int{}})
 		})
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -118,8 +118,8 @@ func TestClientsSurviveTheEndOfNodesWithoutLosingAWrite(t *testing.T) {
 			ended <- struct{}{}
 		}()
 	}
-	endNodes(t, syscall.SIGKILL)
-	endNodes(t, syscall.SIGTERM)
+	restartAllNodes(t, syscall.SIGKILL)
+	restartAllNodes(t, syscall.SIGTERM)
 	stop()
 	for range workers {
 		<-ended

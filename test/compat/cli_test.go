@@ -24,7 +24,7 @@ type redisCLI struct {
 func redisTool(t *testing.T, name string) string {
 	path, err := exec.LookPath(name)
 	if err != nil {
-		missing(t, "%s is not installed (Debian package redis-tools)", name)
+		skipMissing(t, "%s is not installed (Debian package redis-tools)", name)
 	}
 	return path
 }
@@ -78,7 +78,7 @@ func (c *redisCLI) run(args ...string) (string, error) {
 		return "", err
 	}
 	c.next++
-	ctx, cancel := context.WithTimeout(context.Background(), budget)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	all := append([]string{"-h", host, "-p", port, "-e"}, append(c.flags, args...)...)
 	out, err := exec.CommandContext(ctx, c.path, all...).CombinedOutput()
@@ -109,7 +109,7 @@ func TestRedisCLIFindsBigKeysAndLoadsData(t *testing.T) {
 	}
 	host, port, err := net.SplitHostPort(plain.addresses()[0])
 	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(t.Context(), budget)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	run := func(stdin string, args ...string) string {
 		cmd := exec.CommandContext(ctx, redisTool(t, "redis-cli"), append([]string{"-h", host, "-p", port}, args...)...)
@@ -143,7 +143,7 @@ func TestRedisCLIFindsBigKeysAndLoadsData(t *testing.T) {
 			found += strings.Count(string(out), "big:")
 		}
 		require.Equal(t, 1000, found, "every key once")
-	}, budget, time.Second)
+	}, waitTimeout, time.Second)
 }
 
 func TestRedisBenchmark(t *testing.T) {
@@ -159,16 +159,16 @@ func TestRedisBenchmark(t *testing.T) {
 			if p == clustered {
 				args = append(args, "--cluster")
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), budget)
+			ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 			defer cancel()
-			began := time.Now()
+			start := time.Now()
 			out, err := exec.CommandContext(ctx, bench, args...).CombinedOutput()
 			require.NoError(t, err, "%s", out)
 			for _, name := range []string{"SET", "GET", "INCR"} {
 				require.Contains(t, string(out), `"`+name+`","`)
 			}
 			require.NotContains(t, strings.ToLower(string(out)), "error")
-			t.Logf("%s\n%s", time.Since(began), out)
+			t.Logf("%s\n%s", time.Since(start), out)
 		})
 	}
 }

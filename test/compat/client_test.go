@@ -27,23 +27,23 @@ type kind struct {
 	// open connects, runs the client's scenario on keys that start with prefix, and returns the client.
 	open func(t *testing.T, addresses []string, prefix string) client
 	// knownErrors matches errors caused by the client's own limitations. It may be nil.
-	own *regexp.Regexp
+	knownErrors *regexp.Regexp
 }
 
 func (k kind) String() string { return k.name + "/" + string(k.port) }
 
 // clientKinds lists the clients under test.
-var kinds = []kind{
+var clientKinds = []kind{
 	{name: "go-redis", port: plain, open: openGoRedis},
 	// go-redis counts failed connection attempts toward its limit of three redirects, and then returns the last error.
-	{name: "go-redis", port: clustered, open: openGoRedisCluster, own: regexp.MustCompile(`^MOVED `)},
+	{name: "go-redis", port: clustered, open: openGoRedisCluster, knownErrors: regexp.MustCompile(`^MOVED `)},
 	{name: "rueidis", port: plain, open: openRueidisPlain},
 	{name: "rueidis", port: clustered, open: openRueidis},
 	{name: "redis-cli", port: plain, open: openRedisCLI},
 	{name: "redis-cli", port: clustered, open: openRedisCLICluster},
 	{name: "redis-py", port: plain, open: python("plain")},
 	// Up to version 4.3, redis-py cannot reuse a seed node after losing its connection.
-	{name: "redis-py", port: clustered, open: python("cluster"), own: regexp.MustCompile(`cannot pickle '_thread.lock' object`)},
+	{name: "redis-py", port: clustered, open: python("cluster"), knownErrors: regexp.MustCompile(`cannot pickle '_thread.lock' object`)},
 	{name: "ioredis", port: plain, open: node("ioredis.js", "plain")},
 	{name: "ioredis", port: clustered, open: node("ioredis.js", "cluster")},
 	{name: "node-redis", port: plain, open: node("node-redis.js", "plain")},
@@ -56,11 +56,11 @@ var prefixes atomic.Int64
 // newPrefix returns a key prefix that no test in this process has used.
 func newPrefix() string { return fmt.Sprintf("compat:%d:", prefixes.Add(1)) }
 
-func TestClientsFindWhatTheyExpect(t *testing.T) {
+func TestClientScenarios(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
-	for _, k := range kinds {
+	for _, k := range clientKinds {
 		t.Run(k.String(), func(t *testing.T) {
 			prefix := newPrefix()
 			c := k.open(t, k.port.addresses(), prefix)
@@ -74,7 +74,7 @@ func TestClientsFindWhatTheyExpect(t *testing.T) {
 }
 
 // skipMissing skips a test whose dependency is not installed, or fails it in CI.
-func missing(t *testing.T, format string, args ...any) {
+func skipMissing(t *testing.T, format string, args ...any) {
 	t.Helper()
 	need.Missing(t, format, args...)
 }

@@ -32,24 +32,24 @@ func browseKeys(t *testing.T, b *browser, axe, address, user string) {
 		t.Helper()
 		text, err := json.Marshal(strings.Join(want, "|"))
 		require.NoError(t, err)
-		b.await(budget, `[...document.querySelectorAll(".keys .name")].map((e) => e.textContent.slice(0, 20)).join("|") === `+string(text))
+		b.await(waitTimeout, `[...document.querySelectorAll(".keys .name")].map((e) => e.textContent.slice(0, 20)).join("|") === `+string(text))
 	}
 	has := func(selector, text string) {
 		t.Helper()
-		b.await(budget, fmt.Sprintf(`document.querySelector(%q)?.textContent.includes(%q)`, selector, text))
+		b.await(waitTimeout, fmt.Sprintf(`document.querySelector(%q)?.textContent.includes(%q)`, selector, text))
 	}
 	value := func(text string) {
 		t.Helper()
-		b.await(budget, fmt.Sprintf(`document.querySelector("textarea")?.value === %q`, text))
+		b.await(waitTimeout, fmt.Sprintf(`document.querySelector("textarea")?.value === %q`, text))
 	}
 	choose := func(selector, option string) {
 		const script = `void Object.assign(document.querySelector(%q), {value: %q}).dispatchEvent(new Event("change"))`
-		do[any](b, fmt.Sprintf(script, selector, option))
+		evaluate[any](b, fmt.Sprintf(script, selector, option))
 	}
 	filter := func(pattern string) {
 		t.Helper()
 		b.enter("#pattern", pattern)
-		b.await(budget, fmt.Sprintf(`new URLSearchParams(location.hash).get("match") === %q`, pattern)) // the scan has restarted
+		b.await(waitTimeout, fmt.Sprintf(`new URLSearchParams(location.hash).get("match") === %q`, pattern)) // the scan has restarted
 	}
 	press := func(keys ...string) {
 		t.Helper()
@@ -61,7 +61,7 @@ func browseKeys(t *testing.T, b *browser, axe, address, user string) {
 	rows("deep:", "odd:", "user:", "(empty)", "plain")
 	has(".keys .folder:nth-child(3)", "4 keys")
 	has("#database option:checked", "13 (10 keys)")
-	do[any](b, `document.querySelector("#new-key").focus()`)
+	evaluate[any](b, `document.querySelector("#new-key").focus()`)
 	press(kb.Tab, kb.ArrowDown, kb.ArrowDown, kb.ArrowRight)
 	rows("deep:", "odd:", "user:", "9:", "(empty)", "9", "10", "(empty)", "plain")
 	has(".keys tbody tr:nth-child(6)", "KiB")
@@ -70,7 +70,7 @@ func browseKeys(t *testing.T, b *browser, axe, address, user string) {
 	press(kb.ArrowUp, kb.Enter)
 	value("ten")
 	has(".keys [aria-selected=true]", "2 h")
-	b.checkAccess(axe, "key tree")
+	b.checkAccessibility(axe, "key tree")
 	b.click(".detail .danger")
 	b.click(".detail .danger")
 	rows("deep:", "odd:", "user:", "9:", "(empty)", "9", "(empty)", "plain")
@@ -81,18 +81,18 @@ func browseKeys(t *testing.T, b *browser, axe, address, user string) {
 	// Any name is displayed as text, and can be opened and used as a filter.
 	filter("odd:")
 	rows("odd:", markup+":", `\xff\x00*:`, `\xfe\xfe\xfe\xfe\xfe`)
-	require.Zero(t, do[int](b, `document.querySelectorAll("main img").length`))
+	require.Zero(t, evaluate[int](b, `document.querySelectorAll("main img").length`))
 	b.click(".keys .leaf")
 	value("long")
-	b.checkAccess(axe, "unusual key names")
+	b.checkAccessibility(axe, "unusual key names")
 	b.click(".keys .folder:nth-child(3) td")
 	press(kb.Tab, kb.Enter)
 	rows("odd:", `\xff\x00*:`, `\xe2\x80\xae`)
-	require.Equal(t, `odd:\xff\x00\*:*`, do[string](b, `document.querySelector("#pattern").value`))
+	require.Equal(t, `odd:\xff\x00\*:*`, evaluate[string](b, `document.querySelector("#pattern").value`))
 	b.click(".keys .leaf")
 	value("binary")
 	filter("deep")
-	b.await(budget, `document.querySelectorAll(".keys .name").length === 13`)
+	b.await(waitTimeout, `document.querySelectorAll(".keys .name").length === 13`)
 
 	filter("*:9*")
 	rows("user:", "9:", "9")
@@ -117,7 +117,7 @@ func browseKeys(t *testing.T, b *browser, axe, address, user string) {
 	has(".keys .folder", "10,500 keys")
 	has(".keys .more", "10,400 hidden")
 	b.click(".keys .more")
-	b.await(budget, `document.activeElement.querySelector(".name")?.textContent === "100"`)
+	b.await(waitTimeout, `document.activeElement.querySelector(".name")?.textContent === "100"`)
 
 	// Each missing permission removes only the feature that needs it.
 	require.NoError(t, client.Do(ctx, "ACL", "SETUSER", user, "resetkeys", "~user:*", "-memory", "-dbsize").Err())
@@ -125,7 +125,7 @@ func browseKeys(t *testing.T, b *browser, axe, address, user string) {
 	b.open("#/data?db=13&match=*", 360, "light")
 	rows("user:", "9:", "(empty)", "9")
 	has("#loaded", "+memory|usage")
-	b.checkAccess(axe, "limited permissions")
+	b.checkAccessibility(axe, "limited permissions")
 	require.NoError(t, client.Do(ctx, "ACL", "SETUSER", user, "-scan").Err())
 	filter("user:9:cart")
 	has("#loaded", "with the rule +scan")
@@ -159,5 +159,5 @@ func showSampleKeys(t *testing.T, b *browser, address string) {
 	require.NoError(t, chromedp.Do(b.ctx, chromedp.EmulateViewport(1100, 720)))
 	b.click(".keys .folder td")
 	b.click(".keys .leaf:nth-child(3)")
-	b.await(budget, `document.querySelector(".elements td") && !document.querySelector(".keys").textContent.includes("–")`)
+	b.await(waitTimeout, `document.querySelector(".elements td") && !document.querySelector(".keys").textContent.includes("–")`)
 }

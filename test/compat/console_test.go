@@ -17,21 +17,21 @@ import (
 )
 
 // screenshotDir is the output directory for the manual's screenshots. If empty, none are taken.
-var pictures = flag.String("pictures", "", "write pictures of the console into this folder")
+var screenshotDir = flag.String("pictures", "", "write pictures of the console into this folder")
 
 // TestConsoleInBrowser drives the web console of the shared cluster in a real browser.
-func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
+func TestConsoleInBrowser(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
 	awaitLeaders(t)
 	axe, err := os.ReadFile("../../build/console/node_modules/axe-core/axe.min.js")
 	if err != nil {
-		missing(t, "the npm packages are not installed: run `make console-packages`")
+		skipMissing(t, "the npm packages are not installed: run `make console-packages`")
 	}
 	server := nodes.Status(t.Context()).Nodes[0]
-	if *pictures != "" {
-		draw(t, *pictures, server.RESP, "http://"+server.HTTP)
+	if *screenshotDir != "" {
+		takeScreenshots(t, *screenshotDir, server.RESP, "http://"+server.HTTP)
 		return
 	}
 	const user, password = "eve", "p@ss:w/rd"
@@ -48,45 +48,45 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	defer client.Del(t.Context(), key, "console/cart", "console/raw", "console/new", "..")
 
 	b := openBrowser(t, "http://"+server.HTTP)
-	const well = `document.querySelector("#sentence")?.textContent.startsWith("All 3 nodes are up")`
+	const healthy = `document.querySelector("#sentence")?.textContent.startsWith("All 3 nodes are up")`
 	b.open("", 1200, "light")
-	b.await(budget, well)
+	b.await(waitTimeout, healthy)
 
 	b.click("#who button")
-	b.checkAccess(string(axe), "login")
+	b.checkAccessibility(string(axe), "login")
 	b.enter("#user", user)
 	b.enter("#password", "wrong")
 	b.click("form.login button.main")
-	b.await(budget, `document.querySelector("form.login .problem").textContent.includes("invalid username-password")`)
+	b.await(waitTimeout, `document.querySelector("form.login .problem").textContent.includes("invalid username-password")`)
 	b.enter("#password", password)
 	b.click("form.login button.main")
-	b.await(budget, `document.querySelector("#who").textContent.startsWith("`+user+`")`)
+	b.await(waitTimeout, `document.querySelector("#who").textContent.startsWith("`+user+`")`)
 
 	// A user who may not view the cluster status is told which permission is missing, and gets a link to the Data page.
 	require.NoError(t, client.Do(t.Context(), "ACL", "SETUSER", user, "-info").Err())
 	b.open("", 1200, "light")
-	b.await(budget, `document.querySelector("#sentence")?.textContent.includes("with the rule +info") && document.querySelector("main a[href='#/data']")`)
+	b.await(waitTimeout, `document.querySelector("#sentence")?.textContent.includes("with the rule +info") && document.querySelector("main a[href='#/data']")`)
 	require.NoError(t, client.Do(t.Context(), "ACL", "SETUSER", user, "+info").Err())
 
 	b.open("#/data?prefix=console:", 360, "dark")
 	b.click(".keys .leaf")
-	b.await(budget, `document.querySelector("textarea")`)
-	require.Equal(t, markup, do[string](b, `document.querySelector("textarea").value`))
-	require.Equal(t, key, do[string](b, `document.querySelector(".key").textContent`))
-	require.Zero(t, do[int](b, `document.querySelectorAll("main img").length`))
-	b.checkAccess(string(axe), "data")
+	b.await(waitTimeout, `document.querySelector("textarea")`)
+	require.Equal(t, markup, evaluate[string](b, `document.querySelector("textarea").value`))
+	require.Equal(t, key, evaluate[string](b, `document.querySelector(".key").textContent`))
+	require.Zero(t, evaluate[int](b, `document.querySelectorAll("main img").length`))
+	b.checkAccessibility(string(axe), "data")
 
 	require.NoError(t, client.Set(t.Context(), key, "theirs", 0).Err())
 	b.enter("textarea", "mine")
 	b.click(".editor button.main")
-	b.await(budget, `document.querySelector(".detail .problem")?.textContent.includes("another client modified this key")`)
+	b.await(waitTimeout, `document.querySelector(".detail .problem")?.textContent.includes("another client modified this key")`)
 	require.Equal(t, "theirs", client.Get(t.Context(), key).Val())
-	require.Equal(t, "mine", do[string](b, `document.querySelector("textarea").value`), "what was typed stays")
+	require.Equal(t, "mine", evaluate[string](b, `document.querySelector("textarea").value`), "what was typed stays")
 	b.click(".detail .problem button")
-	b.await(budget, `document.querySelector("textarea")?.value === "theirs"`)
+	b.await(waitTimeout, `document.querySelector("textarea")?.value === "theirs"`)
 	b.enter("textarea", "mine")
 	b.click(".editor button.main")
-	require.Eventually(t, func() bool { return client.Get(t.Context(), key).Val() == "mine" }, budget, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return client.Get(t.Context(), key).Val() == "mine" }, waitTimeout, 10*time.Millisecond)
 
 	use := func() {
 		_, err := client.Pipelined(t.Context(), func(p redis.Pipeliner) error {
@@ -99,29 +99,29 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	}
 	use()
 	b.open("#/heat", 1200, "light")
-	for end := time.Now().Add(budget); !do[bool](b, `Boolean(document.querySelector("tbody")?.textContent.includes("console/cart"))`); use() {
+	for end := time.Now().Add(waitTimeout); !evaluate[bool](b, `Boolean(document.querySelector("tbody")?.textContent.includes("console/cart"))`); use() {
 		require.True(t, time.Now().Before(end), "a key that many use is not shown as hot")
 	}
 	for _, page := range []struct{ name, ready string }{
 		{"heat", `document.querySelector(".heat .leader")`},
 		{"plan", `document.querySelectorAll(".rings .copy").length === 6`}, {"latency", `document.querySelector("tbody th")`},
 		{"users", `document.querySelector("tbody")?.textContent.includes("` + user + `")`},
-		{"backups", `document.querySelector("h2")?.textContent.includes("not configured")`}, {"", well},
+		{"backups", `document.querySelector("h2")?.textContent.includes("not configured")`}, {"", healthy},
 	} {
 		b.open("#/"+page.name, 360, "light")
-		b.await(budget, page.ready)
-		b.checkAccess(string(axe), "light "+page.name)
+		b.await(waitTimeout, page.ready)
+		b.checkAccessibility(string(axe), "light "+page.name)
 		b.open("#/"+page.name, 1200, "dark")
-		b.await(budget, page.ready)
-		b.checkAccess(string(axe), "dark "+page.name)
+		b.await(waitTimeout, page.ready)
+		b.checkAccessibility(string(axe), "dark "+page.name)
 	}
 	b.open("#/users", 1200, "light")
-	b.await(budget, `document.querySelector("form:not([hidden])")`)
+	b.await(waitTimeout, `document.querySelector("form:not([hidden])")`)
 	b.enter("#name", "shop")
 	b.click("form button.main")
-	b.await(budget, `document.querySelector("dialog .secret")`)
-	b.checkAccess(string(axe), "a new password")
-	shop := redis.NewClient(&redis.Options{Addr: server.RESP, Username: "shop", Password: do[string](b, `document.querySelector("dialog .secret").textContent`)})
+	b.await(waitTimeout, `document.querySelector("dialog .secret")`)
+	b.checkAccessibility(string(axe), "a new password")
+	shop := redis.NewClient(&redis.Options{Addr: server.RESP, Username: "shop", Password: evaluate[string](b, `document.querySelector("dialog .secret").textContent`)})
 	defer shop.Close()
 	require.ErrorIs(t, shop.Get(t.Context(), "console/none").Err(), redis.Nil)
 	require.ErrorContains(t, shop.Do(t.Context(), "ACL", "LIST").Err(), "NOPERM")
@@ -129,45 +129,45 @@ func TestPeopleLookAfterAClusterInABrowser(t *testing.T) {
 	b.click(`[aria-label="New password: shop"] ~ .danger`)
 	require.NotNil(t, client.Do(t.Context(), "ACL", "GETUSER", "shop").Val(), "it asks first")
 	b.click(`[aria-label="New password: shop"] ~ .danger`)
-	b.await(budget, `!document.querySelector("tbody").textContent.includes("shop")`)
+	b.await(waitTimeout, `!document.querySelector("tbody").textContent.includes("shop")`)
 	require.ErrorIs(t, client.Do(t.Context(), "ACL", "GETUSER", "shop").Err(), redis.Nil)
 	b.open("#/data", 360, "light")
 	b.click("#new-key")
 	b.enter("#name", "console/new")
-	do[any](b, `document.querySelector("#type").value = "hash"; document.querySelector("#type").dispatchEvent(new Event("change"))`)
+	evaluate[any](b, `document.querySelector("#type").value = "hash"; document.querySelector("#type").dispatchEvent(new Event("change"))`)
 	b.enter(".detail input[name=name]", "colour")
 	b.enter(".detail input[name=value]", "red")
-	b.checkAccess(string(axe), "a new key")
+	b.checkAccessibility(string(axe), "a new key")
 	b.click(".detail button.main")
-	b.await(budget, `document.querySelector(".elements")?.textContent.includes("colour")`)
+	b.await(waitTimeout, `document.querySelector(".elements")?.textContent.includes("colour")`)
 	require.Equal(t, "red", client.HGet(t.Context(), "console/new", "colour").Val())
 	b.enter("#ttl", "2h")
 	b.click(".detail form button")
-	b.await(budget, `document.querySelector(".facts")?.textContent.includes("expires in 2 h")`)
+	b.await(waitTimeout, `document.querySelector(".facts")?.textContent.includes("expires in 2 h")`)
 	require.Positive(t, client.TTL(t.Context(), "console/new").Val())
 	b.open("#/data?prefix=console/raw", 1200, "light")
 	b.click(".keys .leaf")
 	b.click(".elements button")
-	b.await(budget, `document.querySelector(".detail").textContent.includes("does not exist")`)
+	b.await(waitTimeout, `document.querySelector(".detail").textContent.includes("does not exist")`)
 	require.Zero(t, client.Exists(t.Context(), "console/raw").Val(), "its only element is deleted")
 	b.open("#/data?prefix=..", 1200, "light")
 	b.click(".keys .leaf")
-	b.await(budget, `document.querySelector("textarea")?.value === "dots"`)
+	b.await(waitTimeout, `document.querySelector("textarea")?.value === "dots"`)
 
 	browseKeys(t, b, string(axe), server.RESP, user)
 
 	b.open("#/", 1200, "light")
-	b.await(budget, well)
+	b.await(waitTimeout, healthy)
 	last := nodes.Status(t.Context()).Nodes[2]
 	require.NoError(t, syscall.Kill(last.PID, syscall.SIGKILL))
 	b.await(3*time.Second, `document.querySelector("#sentence").textContent.startsWith("Node `+last.Name+` is down.")`)
-	b.await(budget, well)
+	b.await(waitTimeout, healthy)
 	awaitLeaders(t)
-	require.Empty(t, b.wrong)
+	require.Empty(t, b.problems)
 }
 
 // takeScreenshots runs a load for a few minutes and then takes the manual's screenshots. It runs instead of the test.
-func draw(t *testing.T, folder, address, console string) {
+func takeScreenshots(t *testing.T, dir, address, console string) {
 	t.Helper()
 	b := openBrowser(t, console) // first, so that the screenshot follows the load without a gap
 	for _, rate := range []float64{900, 1400, 2000, 1700, 1200} {
@@ -182,14 +182,14 @@ func draw(t *testing.T, folder, address, console string) {
 	save := func(name string) {
 		picture, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(filepath.Join(folder, name+".png"), picture, 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name+".png"), picture, 0o644))
 	}
 	for _, p := range []struct {
 		name, page, scheme string
 		width              int64
 	}{{"overview", "#/", "light", 1100}, {"dark", "#/", "dark", 1100}, {"phone", "#/", "dark", 360}, {"plan", "#/plan?nodes=5", "light", 1100}, {"heat", "#/heat", "light", 1100}} {
 		b.open(p.page, p.width, p.scheme)
-		b.await(budget, `document.querySelector("table tbody th")`)
+		b.await(waitTimeout, `document.querySelector("table tbody th")`)
 		save(p.name)
 	}
 	showSampleKeys(t, b, address)

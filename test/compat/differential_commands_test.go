@@ -10,7 +10,7 @@ import (
 // commandGenerator generates random commands on the keys of one slot. It avoids commands whose replies may legitimately
 // differ between Redis and ringkv, and prefers those whose loss or duplication is visible later. internal/kv/resp
 // compares all commands and their options.
-type commands struct {
+type commandGenerator struct {
 	*rand.Rand
 	tag string // hash tag of all keys
 }
@@ -19,30 +19,30 @@ type commands struct {
 const expiryBase = 4_000_000_000
 
 // keyNames lists four string keys, followed by two keys of each other type.
-var names = []string{"a", "b", "c", "d", "hash1", "hash2", "list1", "list2", "set1", "set2", "scores1", "scores2"}
+var keyNames = []string{"a", "b", "c", "d", "hash1", "hash2", "list1", "list2", "set1", "set2", "scores1", "scores2"}
 
-func (c *commands) keys() (all []string) {
-	for _, name := range names {
+func (c *commandGenerator) keys() (all []string) {
+	for _, name := range keyNames {
 		all = append(all, c.named(name))
 	}
 	return all
 }
 
-func (c *commands) named(name string) string { return name + "{" + c.tag + "}" }
+func (c *commandGenerator) named(name string) string { return name + "{" + c.tag + "}" }
 
 // key returns a key that usually holds a string.
-func (c *commands) key() string { return c.named(names[c.IntN(4)]) }
+func (c *commandGenerator) key() string { return c.named(keyNames[c.IntN(4)]) }
 
-func (c *commands) of(kind string) string {
+func (c *commandGenerator) collectionKey(kind string) string {
 	if c.IntN(16) == 0 {
 		return pick(c, c.keys()...)
 	}
 	return c.named(kind + pick(c, "1", "2"))
 }
 
-func pick[T any](c *commands, from ...T) T { return from[c.IntN(len(from))] }
+func pick[T any](c *commandGenerator, from ...T) T { return from[c.IntN(len(from))] }
 
-func (c *commands) value() string {
+func (c *commandGenerator) value() string {
 	switch c.IntN(4) {
 	case 0:
 		b := make([]byte, c.IntN(30))
@@ -56,30 +56,30 @@ func (c *commands) value() string {
 	return c.number()
 }
 
-func (c *commands) number() string { return strconv.Itoa(c.IntN(2000) - 1000) }
+func (c *commandGenerator) number() string { return strconv.Itoa(c.IntN(2000) - 1000) }
 
-func (c *commands) small() string { return strconv.Itoa(c.IntN(60) - 20) }
+func (c *commandGenerator) small() string { return strconv.Itoa(c.IntN(60) - 20) }
 
 // element returns a member of a small set, so that elements recur.
-func (c *commands) element() string { return strconv.Itoa(c.IntN(elementCount)) }
+func (c *commandGenerator) element() string { return strconv.Itoa(c.IntN(elementCount)) }
 
 const elementCount = 8
 
 // next returns a single command or a transaction.
-func (c *commands) next() [][]string {
+func (c *commandGenerator) next() [][]string {
 	if c.IntN(12) > 0 {
-		return [][]string{c.one()}
+		return [][]string{c.command()}
 	}
 	all := [][]string{{"MULTI"}}
 	for range 1 + c.IntN(4) {
-		all = append(all, c.one())
+		all = append(all, c.command())
 	}
 	return append(all, []string{"EXEC"})
 }
 
-func (c *commands) one() []string {
+func (c *commandGenerator) command() []string {
 	if c.IntN(2) == 0 {
-		return c.onCollection()
+		return c.collectionCommand()
 	}
 	k, other := c.key(), c.key()
 	expireAt := strconv.Itoa(expiryBase + c.IntN(1000))
@@ -115,9 +115,9 @@ func (c *commands) one() []string {
 }
 
 // collectionCommand returns a hash, list, set or sorted set command. It avoids commands with unordered replies.
-func (c *commands) onCollection() []string {
-	hash, list, set, scores, e := c.of("hash"), c.of("list"), c.of("set"), c.of("scores"), c.element()
-	list2, set2, scores2, side := c.of("list"), c.of("set"), c.of("scores"), pick(c, "LEFT", "RIGHT")
+func (c *commandGenerator) collectionCommand() []string {
+	hash, list, set, scores, e := c.collectionKey("hash"), c.collectionKey("list"), c.collectionKey("set"), c.collectionKey("scores"), c.element()
+	list2, set2, scores2, side := c.collectionKey("list"), c.collectionKey("set"), c.collectionKey("scores"), pick(c, "LEFT", "RIGHT")
 	return pick(c,
 		func() []string { return []string{"HSET", hash, e, c.value(), c.element(), c.value()} },
 		func() []string { return []string{"HINCRBY", hash, e, c.number()} },
@@ -132,7 +132,7 @@ func (c *commands) onCollection() []string {
 		func() []string { return []string{pick(c, "SADD", "SADD", "SREM", "SMISMEMBER"), set, e, c.element()} },
 		func() []string { return []string{"SMOVE", set, set2, e} },
 		func() []string {
-			return []string{pick(c, "SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE"), set, set2, c.of("set")}
+			return []string{pick(c, "SINTERSTORE", "SUNIONSTORE", "SDIFFSTORE"), set, set2, c.collectionKey("set")}
 		},
 		func() []string { return []string{"ZADD", scores, c.number(), e, c.number(), c.element()} },
 		func() []string { return []string{"ZADD", scores, pick(c, "NX", "XX", "GT", "LT"), c.number(), e} },
@@ -143,7 +143,9 @@ func (c *commands) onCollection() []string {
 		func() []string { return []string{"ZRANGESTORE", scores, scores2, "0", "3", "REV"} },
 		func() []string { return []string{pick(c, "ZUNIONSTORE", "ZINTERSTORE"), scores, "2", scores2, set} },
 		func() []string { return []string{"SORT", set, "ALPHA", pick(c, "ASC", "DESC"), "STORE", list} },
-		func() []string { return []string{pick(c, "RENAME", "RENAMENX", "COPY", "DEL"), hash, c.of("hash")} },
+		func() []string {
+			return []string{pick(c, "RENAME", "RENAMENX", "COPY", "DEL"), hash, c.collectionKey("hash")}
+		},
 		// Blocking commands return immediately if an element is available.
 		func() []string { return []string{pick(c, "BLPOP", "BRPOP"), list, list2, "0.001"} },
 		func() []string { return []string{"BLMOVE", list, list2, side, "LEFT", "0.001"} },
@@ -153,7 +155,7 @@ func (c *commands) onCollection() []string {
 }
 
 // stateQuery returns a transaction that reads everything the generated commands can change.
-func (c *commands) state() [][]string {
+func (c *commandGenerator) stateQuery() [][]string {
 	all := [][]string{{"MULTI"}, append([]string{"MGET"}, c.keys()...)}
 	fields := make([]string, elementCount)
 	for i := range fields {

@@ -11,13 +11,13 @@ import (
 )
 
 // replyTimeout bounds the wait for a reply. It is longer than a node's wait for a leader.
-const patience = 20 * time.Second
+const replyTimeout = 20 * time.Second
 
 // conversation sends commands to a server or to any node of a cluster, and follows MOVED like a Redis Cluster client.
 // Each batch of commands must address a single slot.
 type conversation struct {
 	addresses []string
-	at        string // address that executed the last command
+	current   string // address that executed the last command
 	next      int
 	conn      *respclient.Conn
 	replies   int // total replies received
@@ -37,13 +37,13 @@ func (c *conversation) do(ctx context.Context, commands [][]string) (string, err
 		text, err := c.exchange(commands)
 		switch to, moved := movedTo(text); {
 		case err != nil:
-			c.leave("")
+			c.disconnect("")
 			return "", fmt.Errorf("%w: %w", errUnknownOutcome, err)
 		case strings.Contains(text, "(error) UNKNOWNRESULT"):
 			return "", fmt.Errorf("%w: %s", errUnknownOutcome, text)
 		case moved:
 			c.moved++
-			c.leave(to)
+			c.disconnect(to)
 		case strings.Contains(text, "(error) CLUSTERDOWN"), strings.Contains(text, "(error) LOADING CLUSTERDOWN"):
 		default:
 			c.replies += len(commands)
@@ -66,13 +66,13 @@ func movedTo(text string) (address string, moved bool) {
 
 // connect connects to the current address, or to the next node if there is none, and reports whether it succeeded.
 func (c *conversation) connect(ctx context.Context) bool {
-	if c.at == "" {
-		c.at = c.addresses[c.next%len(c.addresses)]
+	if c.current == "" {
+		c.current = c.addresses[c.next%len(c.addresses)]
 		c.next++
 	}
-	conn, err := respclient.Dial(ctx, c.at)
+	conn, err := respclient.Dial(ctx, c.current)
 	if err != nil {
-		c.at = ""
+		c.current = ""
 		select {
 		case <-ctx.Done():
 		case <-time.After(10 * time.Millisecond): // the node is down: back off, then try the next
@@ -84,16 +84,16 @@ func (c *conversation) connect(ctx context.Context) bool {
 }
 
 // disconnect closes the connection. The next one goes to the given address, or to any node if it is empty.
-func (c *conversation) leave(to string) {
+func (c *conversation) disconnect(to string) {
 	if c.conn != nil {
 		_ = c.conn.Close()
 	}
-	c.conn, c.at = nil, to
+	c.conn, c.current = nil, to
 }
 
 // exchange pipelines the commands and returns their replies.
 func (c *conversation) exchange(commands [][]string) (string, error) {
-	if err := c.conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.conn.SetDeadline(time.Now().Add(replyTimeout)); err != nil {
 		return "", err
 	}
 	var out []byte

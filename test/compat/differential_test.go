@@ -22,7 +22,7 @@ var differentialSeed = flag.Uint64("differential-seed", 0, "seed of the commands
 func startRedis(t *testing.T) (address string) {
 	path, err := exec.LookPath("redis-server")
 	if err != nil {
-		missing(t, "redis-server is not installed (Debian package redis-server)")
+		skipMissing(t, "redis-server is not installed (Debian package redis-server)")
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -47,28 +47,28 @@ func startRedis(t *testing.T) (address string) {
 type comparison struct {
 	name         string
 	ours, theirs *conversation
-	commands     commands
-	group        int       // number of the current key group
-	abandoned    []outcome // key groups with an unknown outcome
+	commands     commandGenerator
+	group        int              // number of the current key group
+	abandoned    []unknownOutcome // key groups with an unknown outcome
 }
 
 // unknownOutcome is a key group whose last command may or may not have executed.
-type outcome struct {
-	commands      commands
+type unknownOutcome struct {
+	commands      commandGenerator
 	command       [][]string
 	before, after string // the two valid states
 }
 
 func newComparison(name string, ours []string, theirs string, random *rand.Rand) *comparison {
 	c := &comparison{
-		name: name, ours: &conversation{addresses: ours}, theirs: &conversation{addresses: []string{theirs}}, commands: commands{Rand: random},
+		name: name, ours: &conversation{addresses: ours}, theirs: &conversation{addresses: []string{theirs}}, commands: commandGenerator{Rand: random},
 	}
-	c.begin()
+	c.newKeyGroup()
 	return c
 }
 
 // newKeyGroup switches to a fresh set of keys.
-func (c *comparison) begin() {
+func (c *comparison) newKeyGroup() {
 	c.group++
 	c.commands.tag = fmt.Sprintf("%s-%d", c.name, c.group)
 }
@@ -76,12 +76,12 @@ func (c *comparison) begin() {
 // step compares one command.
 func (c *comparison) step(ctx context.Context) error {
 	if c.commands.IntN(500) == 0 {
-		c.begin()
+		c.newKeyGroup()
 	}
 	command := c.commands.next()
 	ours, err := c.ours.do(ctx, command)
 	if errors.Is(err, errUnknownOutcome) {
-		return c.settle(ctx, command)
+		return c.resolve(ctx, command)
 	}
 	if err != nil {
 		return err
@@ -94,28 +94,28 @@ func (c *comparison) step(ctx context.Context) error {
 }
 
 // resolve handles a command with an unknown outcome: it records both valid states, abandons the keys and checks them.
-func (c *comparison) settle(ctx context.Context, command [][]string) error {
-	before, err := c.theirs.do(ctx, c.commands.state())
+func (c *comparison) resolve(ctx context.Context, command [][]string) error {
+	before, err := c.theirs.do(ctx, c.commands.stateQuery())
 	if err != nil {
 		return err
 	}
 	if _, err := c.theirs.do(ctx, command); err != nil {
 		return err
 	}
-	after, err := c.theirs.do(ctx, c.commands.state())
+	after, err := c.theirs.do(ctx, c.commands.stateQuery())
 	if err != nil {
 		return err
 	}
-	o := outcome{c.commands, command, before, after}
+	o := unknownOutcome{c.commands, command, before, after}
 	c.abandoned = append(c.abandoned, o)
-	c.begin()
+	c.newKeyGroup()
 	return c.check(ctx, &o)
 }
 
 // check verifies that the keys of o are in one of the two valid states.
-func (c *comparison) check(ctx context.Context, o *outcome) error {
+func (c *comparison) check(ctx context.Context, o *unknownOutcome) error {
 	for {
-		now, err := c.ours.do(ctx, o.commands.state())
+		now, err := c.ours.do(ctx, o.commands.stateQuery())
 		switch {
 		case errors.Is(err, errUnknownOutcome): // reads are safe to retry
 		case err != nil:
@@ -129,20 +129,20 @@ func (c *comparison) check(ctx context.Context, o *outcome) error {
 }
 
 // finish rechecks all unknown outcomes and closes the connections.
-func (c *comparison) end(ctx context.Context) error {
+func (c *comparison) finish(ctx context.Context) error {
 	for i := range c.abandoned {
 		if err := c.check(ctx, &c.abandoned[i]); err != nil {
 			return err
 		}
 	}
-	c.ours.leave("")
-	c.theirs.leave("")
+	c.ours.disconnect("")
+	c.theirs.disconnect("")
 	return nil
 }
 
 // compare runs comparisons on both ports until disturb has returned and each comparison has seen at least minReplies
 // replies.
-func compare(t *testing.T, least int, disturb func(ctx context.Context) error) {
+func compare(t *testing.T, minReplies int, disturb func(ctx context.Context) error) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
@@ -153,7 +153,7 @@ func compare(t *testing.T, least int, disturb func(ctx context.Context) error) {
 	t.Logf("seed %d: again with -differential-seed", seed)
 	redis := startRedis(t)
 	run := rand.Uint32() // the cluster may hold keys from an earlier run
-	ctx, cancel := context.WithTimeout(t.Context(), 4*budget)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*waitTimeout)
 	defer cancel()
 	disturbed := make(chan struct{})
 	var all sync.WaitGroup
@@ -165,7 +165,7 @@ func compare(t *testing.T, least int, disturb func(ctx context.Context) error) {
 			comparisons = append(comparisons, c)
 			all.Go(func() {
 				var err error
-				for over := false; err == nil && (!over || c.ours.replies < least); {
+				for over := false; err == nil && (!over || c.ours.replies < minReplies); {
 					select {
 					case <-disturbed:
 						over = true
@@ -174,7 +174,7 @@ func compare(t *testing.T, least int, disturb func(ctx context.Context) error) {
 					err = c.step(ctx)
 				}
 				if err == nil {
-					err = c.end(ctx)
+					err = c.finish(ctx)
 				}
 				if err != nil {
 					t.Errorf("%s, after %d replies: %v", c.name, c.ours.replies, err)
@@ -191,15 +191,15 @@ func compare(t *testing.T, least int, disturb func(ctx context.Context) error) {
 	}
 }
 
-func TestAClusterAnswersAsRedis(t *testing.T) {
+func TestRepliesMatchRedis(t *testing.T) {
 	compare(t, 5000, func(context.Context) error { return nil })
 }
 
-func TestAClusterAnswersAsRedisWhileLeadersChange(t *testing.T) {
+func TestRepliesMatchRedisDuringFailover(t *testing.T) {
 	compare(t, 500, func(ctx context.Context) error {
 		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 			for i := range nodes.Status(ctx).Nodes {
-				if err := endNode(ctx, i, signal); err != nil {
+				if err := restartNode(ctx, i, signal); err != nil {
 					return err
 				}
 			}
@@ -209,18 +209,18 @@ func TestAClusterAnswersAsRedisWhileLeadersChange(t *testing.T) {
 }
 
 // restartNode signals a node and waits until it has restarted and the cluster is ready.
-func endNode(ctx context.Context, i int, signal syscall.Signal) error {
+func restartNode(ctx context.Context, i int, signal syscall.Signal) error {
 	before := nodes.Status(ctx).Nodes[i]
 	if err := syscall.Kill(before.PID, signal); err != nil {
 		return err
 	}
-	for end := time.Now().Add(budget); ; {
+	for end := time.Now().Add(waitTimeout); ; {
 		s := nodes.Status(ctx)
 		switch {
 		case s.Nodes[i].Restarts > before.Restarts && s.Ready():
 			return nil
 		case time.Now().After(end):
-			return fmt.Errorf("%s is not back %s after %s", before.Name, budget, signal)
+			return fmt.Errorf("%s is not back %s after %s", before.Name, waitTimeout, signal)
 		}
 		time.Sleep(20 * time.Millisecond) // poll interval
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // TestRDBExportAndImport checks that redis-cli --rdb exports the cluster, and that the file can be imported again.
-func TestFilesOfRedisGoOutAndIn(t *testing.T) {
+func TestRDBExportAndImport(t *testing.T) {
 	ctx, prefix := t.Context(), newPrefix()
 	c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: clustered.addresses()})
 	defer c.Close()
@@ -39,7 +39,7 @@ func TestFilesOfRedisGoOutAndIn(t *testing.T) {
 	source, err := redisimport.Open(file, nil)
 	require.NoError(t, err)
 	l := new(redisimport.Loader)
-	require.NoError(t, l.Open(ctx, respcluster.Options{Addresses: clustered.addresses(), Timeout: budget}))
+	require.NoError(t, l.Open(ctx, respcluster.Options{Addresses: clustered.addresses(), Timeout: waitTimeout}))
 	require.NoError(t, l.Load(source))
 	require.NoError(t, l.Close())
 	require.GreaterOrEqual(t, l.Written.Load(), int64(27))
@@ -47,5 +47,5 @@ func TestFilesOfRedisGoOutAndIn(t *testing.T) {
 	require.Greater(t, c.TTL(ctx, prefix+"24").Val(), 50*time.Minute)
 	require.Equal(t, map[string]string{"f": "v"}, c.HGetAll(ctx, prefix+"hash").Val())
 	require.Equal(t, 1.5, c.ZScore(ctx, prefix+"zset", "m").Val())
-	require.True(t, strings.HasPrefix(source.Writer(), "Redis"))
+	require.True(t, strings.HasPrefix(source.Producer(), "Redis"))
 }

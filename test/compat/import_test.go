@@ -37,30 +37,30 @@ func fillSource(t *testing.T, kind serverKind, s *realServer, prefix string) {
 }
 
 // followProcess is a running kvctl import --follow that has loaded its snapshot.
-type following struct {
+type followProcess struct {
 	cmd *exec.Cmd
 	out *bufio.Reader
 }
 
-func startFollowing(t *testing.T, c *ownCluster, args ...string) *following {
+func startFollowing(t *testing.T, c *dedicatedCluster, args ...string) *followProcess {
 	t.Helper()
 	cmd := c.kvctlCommand(t, append([]string{"import", "--follow"}, args...)...)
 	pipe, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	cmd.Stderr = cmd.Stdout
 	require.NoError(t, cmd.Start())
-	f := &following{cmd, bufio.NewReader(pipe)}
-	for said := ""; !strings.Contains(said, "Following "); {
+	f := &followProcess{cmd, bufio.NewReader(pipe)}
+	for output := ""; !strings.Contains(output, "Following "); {
 		line, err := f.out.ReadString('\n')
-		said += line
-		require.NoError(t, err, said)
+		output += line
+		require.NoError(t, err, output)
 	}
-	require.Eventually(t, func() bool { return len(c.Keys(t.Context(), "ringkv.import:*").Val()) > 0 }, budget, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return len(c.Keys(t.Context(), "ringkv.import:*").Val()) > 0 }, waitTimeout, 10*time.Millisecond)
 	return f
 }
 
 // wait requires the process to exit with an error, and returns its remaining output.
-func (f *following) wait(t *testing.T) string {
+func (f *followProcess) wait(t *testing.T) string {
 	t.Helper()
 	rest, err := io.ReadAll(f.out)
 	require.NoError(t, err)
@@ -68,20 +68,20 @@ func (f *following) wait(t *testing.T) string {
 	return strings.Join(strings.Fields(string(rest)), " ")
 }
 
-func (f *following) interrupt(t *testing.T) {
+func (f *followProcess) interrupt(t *testing.T) {
 	t.Helper()
 	require.NoError(t, f.cmd.Process.Signal(os.Interrupt))
 	require.Contains(t, f.wait(t), "interrupted: run the command again")
 }
 
-func (c *ownCluster) awaitKey(t *testing.T, key string) {
+func (c *dedicatedCluster) awaitKey(t *testing.T, key string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return c.Exists(t.Context(), key).Val() == 1 }, budget, 10*time.Millisecond, key)
+	require.Eventually(t, func() bool { return c.Exists(t.Context(), key).Val() == 1 }, waitTimeout, 10*time.Millisecond, key)
 }
 
 func awaitInfo(t *testing.T, s *realServer, field string) {
 	t.Helper()
-	require.Eventually(t, func() bool { return strings.Contains(s.Info(t.Context()).Val(), field) }, budget, 10*time.Millisecond, field)
+	require.Eventually(t, func() bool { return strings.Contains(s.Info(t.Context()).Val(), field) }, waitTimeout, 10*time.Millisecond, field)
 }
 
 // requireWritable fails if the server is paused. The pauses in these tests outlast the client's timeout.
@@ -90,8 +90,8 @@ func requireWritable(t *testing.T, s *realServer) {
 	require.NoError(t, s.Del(t.Context(), "no such key").Err())
 }
 
-func TestImportBringsEverything(t *testing.T) {
-	c := startOwnCluster(t)
+func TestImportCopiesAllData(t *testing.T) {
+	c := startDedicatedCluster(t)
 	eachServer(t, func(t *testing.T, kind serverKind) {
 		s := kind.start(t, "--appendonly", "yes", "--appendfsync", "always", "--appendfilename", "my file.aof")
 		fillSource(t, kind, s, "a")
@@ -108,8 +108,8 @@ func TestImportBringsEverything(t *testing.T) {
 	})
 }
 
-func TestCutoverBringsEveryChange(t *testing.T) {
-	c := startOwnCluster(t)
+func TestCutoverAppliesEveryChange(t *testing.T) {
+	c := startDedicatedCluster(t)
 	eachServer(t, func(t *testing.T, kind serverKind) {
 		c.wipe(t)
 		s := kind.start(t)
@@ -148,8 +148,8 @@ func TestCutoverBringsEveryChange(t *testing.T) {
 	})
 }
 
-func TestAReplicaIsFollowedAndItsPrimaryIsCutOver(t *testing.T) {
-	c, primary := startOwnCluster(t), redis70.start(t)
+func TestFollowReplicaThenCutOverPrimary(t *testing.T) {
+	c, primary := startDedicatedCluster(t), redis70.start(t)
 	replica := redis70.start(t, "--replicaof", "127.0.0.1", primary.port)
 	awaitInfo(t, replica, "master_link_status:up")
 	conn := primary.Conn()
@@ -163,15 +163,15 @@ func TestAReplicaIsFollowedAndItsPrimaryIsCutOver(t *testing.T) {
 	sendLines(t, primary.Client, "SET last 1")
 	c.awaitKey(t, "last")
 	require.Equal(t, dataOf(t, primary.address), dataOf(t, c.address))
-	require.Eventually(t, func() bool { return len(c.Keys(t.Context(), "ringkv.import:*").Val()) == 2 }, budget, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return len(c.Keys(t.Context(), "ringkv.import:*").Val()) == 2 }, waitTimeout, 10*time.Millisecond)
 	f.interrupt(t)
 	require.NoError(t, conn.Del(t.Context(), "deleted").Err())
 	c.kvctl(t, "import", primary.url(), "--cutover")
 	require.Equal(t, dataOf(t, primary.address), dataOf(t, c.address))
 }
 
-func TestWhatOnlyRedis8HasIsNamed(t *testing.T) {
-	c, s := startOwnCluster(t), redis88.start(t, "--appendonly", "yes", "--appendfsync", "always")
+func TestImportReportsUnsupportedRedis8Features(t *testing.T) {
+	c, s := startDedicatedCluster(t), redis88.start(t, "--appendonly", "yes", "--appendfsync", "always")
 	sendLines(t, s.Client, "XADD s 1-1 a b", "XADD s 2-1 a b", "XADD s 3-1 a b", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >")
 	f := startFollowing(t, c, s.url())
 	sendLines(t, s.Client, "XNACK s g FAIL IDS 1 1-1", "XACKDEL s g IDS 1 2-1", "SET a 1", "BITOP DIFF b a a", "SET last 1")
@@ -196,7 +196,7 @@ func TestWhatOnlyRedis8HasIsNamed(t *testing.T) {
 }
 
 func TestImportFailsUnlessEverythingArrives(t *testing.T) {
-	c, s := startOwnCluster(t), redis88.start(t)
+	c, s := startDedicatedCluster(t), redis88.start(t)
 	sendLines(t, s.Client, "XADD s IDMP producer 1 * a b", "SET k source", "SAVE")
 	for _, from := range [][]string{{filepath.Join(s.dir, "dump.rdb")}, {s.url(), "--scan"}, {s.url(), "--cutover"}} {
 		require.Contains(t, c.kvctlFails(t, append([]string{"import"}, from...)...), `XADD IDMP in 1 key: "s"`)
@@ -217,7 +217,7 @@ func TestImportFailsUnlessEverythingArrives(t *testing.T) {
 }
 
 func TestLargeStreamsAreImportedInParts(t *testing.T) {
-	c, s := startOwnCluster(t), redis70.start(t)
+	c, s := startDedicatedCluster(t), redis70.start(t)
 	const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('XADD', KEYS[1], i .. '-1', 'f', string.rep('x', ARGV[2]) .. i) end return 1`
 	require.NoError(t, s.Eval(t.Context(), fill, []string{"long"}, 700, 100_000).Err())
 	require.NoError(t, s.Eval(t.Context(), fill, []string{"pending"}, 20_000, 1).Err())
@@ -227,8 +227,8 @@ func TestLargeStreamsAreImportedInParts(t *testing.T) {
 	require.Equal(t, dataOf(t, s.address), dataOf(t, c.address))
 }
 
-func TestAServerWithoutReplicationSuggestsScan(t *testing.T) {
-	c, s := startOwnCluster(t), redis70.start(t, "--rename-command", "PSYNC", "")
+func TestImportSuggestsScanWithoutReplication(t *testing.T) {
+	c, s := startDedicatedCluster(t), redis70.start(t, "--rename-command", "PSYNC", "")
 	require.Contains(t, c.kvctlFails(t, "import", s.url()), "use --scan")
 }
 
@@ -243,13 +243,13 @@ func startRedisCluster(t *testing.T, kind serverKind) (a, b *realServer) {
 	for _, s := range []*realServer{a, b} {
 		require.Eventually(t, func() bool {
 			return strings.Contains(s.ClusterInfo(t.Context()).Val(), "cluster_state:ok")
-		}, budget, 10*time.Millisecond)
+		}, waitTimeout, 10*time.Millisecond)
 	}
 	return a, b
 }
 
-func TestARedisClusterIsImportedWithOneCommand(t *testing.T) {
-	c := startOwnCluster(t)
+func TestImportRedisCluster(t *testing.T) {
+	c := startDedicatedCluster(t)
 	eachServer(t, func(t *testing.T, kind serverKind) {
 		a, b := startRedisCluster(t, kind)
 		sendLines(t, a.Client, "SET {b}1 1", "RPUSH {b}2 x", "SET c 1") // {b} is slot 3300
@@ -271,7 +271,7 @@ func TestARedisClusterIsImportedWithOneCommand(t *testing.T) {
 		sendLines(t, b.Client, fmt.Sprint("CLUSTER SETSLOT 3300 IMPORTING ", idA))
 		sendLines(t, a.Client, fmt.Sprint("CLUSTER SETSLOT 3300 MIGRATING ", idB), "MIGRATE 127.0.0.1 "+b.port+" {b}1 0 60000")
 		sendLines(t, b.Client, "ASKING", "INCR {b}1")
-		require.Eventually(t, func() bool { return c.Get(t.Context(), "{b}1").Val() == "2" }, budget, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return c.Get(t.Context(), "{b}1").Val() == "2" }, waitTimeout, 10*time.Millisecond)
 		require.Contains(t, c.kvctlFails(t, "import", a.url(), "--scan"), "slots are moving")
 		sendLines(t, a.Client, "MIGRATE 127.0.0.1 "+b.port+" {b}2 0 60000")
 		for _, s := range []*realServer{b, a} {

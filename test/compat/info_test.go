@@ -12,17 +12,17 @@ import (
 )
 
 // omittedInfoFields maps the Redis 7.0 INFO fields that ringkv omits to the reason.
-var notInInfo = map[string]string{
+var omittedInfoFields = map[string]string{
 	"atomicvar_api": "is about C",
 	"gcc_version":   "is about C; see go_version",
 }
 
 // Dashboards and exporters read INFO fields by name, and some fail if one is missing.
-func TestInfoHasTheFieldsOfRedis(t *testing.T) {
+func TestInfoHasRedisFields(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), budget)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	// fields returns the set of field names, each prefixed with its section.
 	fields := func(address string) map[string]bool {
@@ -31,7 +31,7 @@ func TestInfoHasTheFieldsOfRedis(t *testing.T) {
 			var err error
 			c, err = respclient.Dial(ctx, address)
 			return err == nil
-		}, budget, 10*time.Millisecond)
+		}, waitTimeout, 10*time.Millisecond)
 		defer c.Close()
 		_, err := c.Do(ctx, "SET", "info{1}", "v", "EX", "100")
 		require.NoError(t, err)
@@ -53,6 +53,6 @@ func TestInfoHasTheFieldsOfRedis(t *testing.T) {
 	ours := fields(plain.addresses()[0])
 	for name := range fields(startRedis(t)) {
 		_, field, _ := strings.Cut(name, " ")
-		require.Equal(t, notInInfo[field] == "", ours[name], name)
+		require.Equal(t, omittedInfoFields[field] == "", ours[name], name)
 	}
 }

@@ -19,7 +19,7 @@ import (
 
 // buildKvctl builds kvctl once, in the same directory as kvnode.
 var buildKvctl = sync.OnceValues(func() (string, error) {
-	path := filepath.Join(filepath.Dir(thisBuild), "kvctl")
+	path := filepath.Join(filepath.Dir(kvnodePath), "kvctl")
 	if out, err := exec.Command("go", "build", "-o", path, "github.com/ringkv/ringkv/cmd/kvctl").CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build kvctl: %w\n%s", err, out)
 	}
@@ -27,20 +27,20 @@ var buildKvctl = sync.OnceValues(func() (string, error) {
 })
 
 // dedicatedCluster is a cluster for a single test, with a client for database 0.
-type ownCluster struct {
+type dedicatedCluster struct {
 	*redis.Client
 	address, dir, program string
 }
 
-// startOwnCluster runs a cluster of one node and four partitions until the test ends.
-func startOwnCluster(t *testing.T, change ...func(*localcluster.Options)) *ownCluster {
+// startDedicatedCluster runs a cluster of one node and four partitions until the test ends.
+func startDedicatedCluster(t *testing.T, change ...func(*localcluster.Options)) *dedicatedCluster {
 	t.Helper()
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
 	program, err := buildKvctl()
 	require.NoError(t, err)
-	o := localcluster.Options{Dir: filepath.Join(t.TempDir(), "cluster"), Binary: thisBuild, Nodes: 1, Partitions: 4}
+	o := localcluster.Options{Dir: filepath.Join(t.TempDir(), "cluster"), Binary: kvnodePath, Nodes: 1, Partitions: 4}
 	for _, f := range change {
 		f(&o)
 	}
@@ -56,24 +56,24 @@ func startOwnCluster(t *testing.T, change ...func(*localcluster.Options)) *ownCl
 		require.NoError(t, <-ended)
 		require.NoError(t, local.Close())
 	})
-	starting, cancel := context.WithTimeout(ctx, budget)
+	starting, cancel := context.WithTimeout(ctx, waitTimeout)
 	defer cancel()
 	status, err := local.WaitFor(starting, (*localcluster.Status).Ready)
 	require.NoError(t, err)
-	c := &ownCluster{address: status.Nodes[0].RESP, dir: o.Dir, program: program}
-	c.Client = redis.NewClient(&redis.Options{Addr: c.address, Protocol: 2, ReadTimeout: budget})
+	c := &dedicatedCluster{address: status.Nodes[0].RESP, dir: o.Dir, program: program}
+	c.Client = redis.NewClient(&redis.Options{Addr: c.address, Protocol: 2, ReadTimeout: waitTimeout})
 	t.Cleanup(func() { _ = c.Close() })
 	return c
 }
 
-func (c *ownCluster) kvctlCommand(t *testing.T, args ...string) *exec.Cmd {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*budget)
+func (c *dedicatedCluster) kvctlCommand(t *testing.T, args ...string) *exec.Cmd {
+	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
 	t.Cleanup(cancel)
 	return exec.CommandContext(ctx, c.program, append([]string{"--dir", c.dir}, args...)...)
 }
 
 // kvctl requires a command to succeed, and returns its output with single spaces between the words.
-func (c *ownCluster) kvctl(t *testing.T, args ...string) string {
+func (c *dedicatedCluster) kvctl(t *testing.T, args ...string) string {
 	t.Helper()
 	out, err := c.kvctlCommand(t, args...).CombinedOutput()
 	require.NoError(t, err, "kvctl %v:\n%s", args, out)
@@ -81,7 +81,7 @@ func (c *ownCluster) kvctl(t *testing.T, args ...string) string {
 }
 
 // kvctlFails is like kvctl, but requires exit status 1.
-func (c *ownCluster) kvctlFails(t *testing.T, args ...string) string {
+func (c *dedicatedCluster) kvctlFails(t *testing.T, args ...string) string {
 	t.Helper()
 	cmd := c.kvctlCommand(t, args...)
 	out, _ := cmd.CombinedOutput()
@@ -90,7 +90,7 @@ func (c *ownCluster) kvctlFails(t *testing.T, args ...string) string {
 }
 
 // wipe deletes all keys and function libraries.
-func (c *ownCluster) wipe(t *testing.T) {
+func (c *dedicatedCluster) wipe(t *testing.T) {
 	t.Helper()
 	sendLines(t, c.Client, "FLUSHALL", "FUNCTION FLUSH")
 }
@@ -117,7 +117,7 @@ func dataOf(t *testing.T, addresses ...string) map[string]string {
 	t.Helper()
 	ctx, data := t.Context(), map[string]string{}
 	for _, address := range addresses {
-		client := redis.NewClient(&redis.Options{Addr: address, Protocol: 2, ReadTimeout: budget})
+		client := redis.NewClient(&redis.Options{Addr: address, Protocol: 2, ReadTimeout: waitTimeout})
 		conn := client.Conn()
 		libraries, err := conn.FunctionList(ctx, redis.FunctionListQuery{WithCode: true}).Result()
 		require.NoError(t, err)

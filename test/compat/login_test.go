@@ -19,7 +19,7 @@ func TestClientsLogInWithURLsAndOptions(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), budget)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	const user, password = "compat", "p@ss:w/rd %#1"
 	at := map[port]string{plain: plain.addresses()[0], clustered: clustered.addresses()[0]}
@@ -84,7 +84,7 @@ func TestClientsLogInWithURLsAndOptions(t *testing.T) {
 	t.Run("redis-py", func(t *testing.T) {
 		const interpreter = "/usr/bin/python3"
 		if exec.Command(interpreter, "-c", "import redis").Run() != nil {
-			missing(t, "redis-py is not installed (Debian package python3-redis)")
+			skipMissing(t, "redis-py is not installed (Debian package python3-redis)")
 		}
 		out, err := exec.CommandContext(ctx, interpreter, "clients/login.py", urls[plain], urls[clustered]).CombinedOutput()
 		require.NoError(t, err, "%s", out)
@@ -93,7 +93,7 @@ func TestClientsLogInWithURLsAndOptions(t *testing.T) {
 		root, err := filepath.Abs("../../build/compat")
 		require.NoError(t, err)
 		if _, err := os.Stat(filepath.Join(root, "node_modules")); err != nil {
-			missing(t, "the npm packages are not installed: run `make compat-packages`")
+			skipMissing(t, "the npm packages are not installed: run `make compat-packages`")
 		}
 		source, err := os.ReadFile("js/login.js")
 		require.NoError(t, err)

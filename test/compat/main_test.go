@@ -15,7 +15,7 @@ import (
 )
 
 // waitTimeout bounds any single wait.
-const budget = time.Minute
+const waitTimeout = time.Minute
 
 // downtime is how long a stopped node stays down. It exceeds an election, so clients must fail over.
 const downtime = 2 * time.Second
@@ -24,7 +24,7 @@ const downtime = 2 * time.Second
 var nodes *localcluster.Cluster
 
 // kvnodePath is the kvnode binary under test.
-var thisBuild string
+var kvnodePath string
 
 // authority is the CA that signed the nodes' certificate, and files holds that certificate's paths.
 var (
@@ -54,7 +54,7 @@ func (p port) addresses() (out []string) {
 
 func TestMain(m *testing.M) {
 	localtest.Main(m, func(dir string) (o localcluster.Options, err error) {
-		thisBuild = filepath.Join(dir, "kvnode")
+		kvnodePath = filepath.Join(dir, "kvnode")
 		if authority, err = certtest.NewAuthority(); err != nil {
 			return o, err
 		}

@@ -16,7 +16,7 @@ import (
 
 // TestOwnWritesInvalidateAsInRedis checks that a client's write invalidates a key that it read earlier, even in the
 // same script or transaction.
-func TestAClientHearsOfItsOwnChangesAsWithRedis(t *testing.T) {
+func TestOwnWritesInvalidateAsInRedis(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes")
 	}
@@ -24,7 +24,7 @@ func TestAClientHearsOfItsOwnChangesAsWithRedis(t *testing.T) {
 	require.Eventually(t, func() bool {
 		conn, err := net.Dial("tcp", redis)
 		return err == nil && conn.Close() == nil
-	}, patience, 10*time.Millisecond)
+	}, replyTimeout, 10*time.Millisecond)
 	tag := fmt.Sprintf("{own%x}", rand.Uint32())
 	key, last := tag+"key", tag+"last"
 	for _, commands := range [][][]string{
@@ -36,17 +36,17 @@ func TestAClientHearsOfItsOwnChangesAsWithRedis(t *testing.T) {
 		{{"GET", key}, {"SET", key, "b"}},
 		{{"GETSET", key, "b"}},
 	} {
-		theirs := timesTold(t, redis, key, last, commands)
+		theirs := countInvalidations(t, redis, key, last, commands)
 		for _, address := range plain.addresses() { // covers the leader and the nodes that forward to it
-			require.Equal(t, theirs, timesTold(t, address, key, last, commands), "%q at %s", commands, address)
+			require.Equal(t, theirs, countInvalidations(t, address, key, last, commands), "%q at %s", commands, address)
 		}
 	}
 }
 
 // countInvalidations returns the number of invalidations of key that a client receives while executing commands.
 // Another client finally changes last, a key in the same partition, whose invalidation marks the end.
-func timesTold(t *testing.T, address, key, last string, commands [][]string) int {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+func countInvalidations(t *testing.T, address, key, last string, commands [][]string) int {
+	ctx, cancel := context.WithTimeout(t.Context(), replyTimeout)
 	defer cancel()
 	other, err := respclient.Dial(ctx, address)
 	require.NoError(t, err)
@@ -62,13 +62,13 @@ func timesTold(t *testing.T, address, key, last string, commands [][]string) int
 	conn, err := net.Dial("tcp", address)
 	require.NoError(t, err)
 	defer conn.Close()
-	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
-	var heard strings.Builder
-	hear := func(what string) {
-		for b := make([]byte, 4<<10); !strings.Contains(heard.String(), what); {
+	require.NoError(t, conn.SetDeadline(time.Now().Add(replyTimeout)))
+	var received strings.Builder
+	readUntil := func(what string) {
+		for b := make([]byte, 4<<10); !strings.Contains(received.String(), what); {
 			n, err := conn.Read(b)
-			require.NoError(t, err, "waiting for %q after %q", what, heard.String())
-			heard.Write(b[:n])
+			require.NoError(t, err, "waiting for %q after %q", what, received.String())
+			received.Write(b[:n])
 		}
 	}
 	out := respclient.AppendCommand(nil, "HELLO", "3")
@@ -77,9 +77,9 @@ func timesTold(t *testing.T, address, key, last string, commands [][]string) int
 	}
 	_, err = conn.Write(out)
 	require.NoError(t, err)
-	hear("all was done")
-	forget := func(key string) string { return fmt.Sprintf("invalidate\r\n*1\r\n$%d\r\n%s\r\n", len(key), key) }
+	readUntil("all was done")
+	invalidation := func(key string) string { return fmt.Sprintf("invalidate\r\n*1\r\n$%d\r\n%s\r\n", len(key), key) }
 	change(last)
-	hear(forget(last))
-	return strings.Count(heard.String(), forget(key))
+	readUntil(invalidation(last))
+	return strings.Count(received.String(), invalidation(key))
 }

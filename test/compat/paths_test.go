@@ -23,7 +23,7 @@ const (
 
 // fillCluster writes keys of every type, keys in every database and multi-page values, and adds a function library, a
 // user and a setting.
-func fillCluster(t *testing.T, c *ownCluster) {
+func fillCluster(t *testing.T, c *dedicatedCluster) {
 	t.Helper()
 	fillSource(t, redis70, &realServer{Client: c.Client}, "a")
 	const large = `for i = 1, 2500 do redis.call('XADD', KEYS[1], i .. '-1', 'f', i) redis.call('RPUSH', KEYS[2], i) end
@@ -45,7 +45,7 @@ func fillCluster(t *testing.T, c *ownCluster) {
 // contentsOf is like dataOf, but includes the counters and consumers of the stream "events".
 func contentsOf(t *testing.T, address string) map[string]string {
 	t.Helper()
-	data, client := dataOf(t, address), redis.NewClient(&redis.Options{Addr: address, Protocol: 2, ReadTimeout: budget})
+	data, client := dataOf(t, address), redis.NewClient(&redis.Options{Addr: address, Protocol: 2, ReadTimeout: waitTimeout})
 	defer client.Close()
 	info, err := client.Do(t.Context(), "XINFO", "STREAM", "events").Slice()
 	require.NoError(t, err)
@@ -58,7 +58,7 @@ func contentsOf(t *testing.T, address string) map[string]string {
 	return data
 }
 
-func (c *ownCluster) dumpTo(t *testing.T, args ...string) (file, contents, warnings string) {
+func (c *dedicatedCluster) dumpTo(t *testing.T, args ...string) (file, contents, warnings string) {
 	t.Helper()
 	var stderr strings.Builder
 	cmd := c.kvctlCommand(t, append([]string{"dump"}, args...)...)
@@ -76,24 +76,24 @@ func writeDump(t *testing.T, contents string) string {
 }
 
 // TestEveryExportPathPreservesAllData sends one cluster's data through every export and import path.
-func TestEveryPathCarriesEverything(t *testing.T) {
-	place := cluster.BackupPlace{URL: "file://" + t.TempDir()}
-	source, other := startOwnCluster(t, func(o *localcluster.Options) {
-		o.Backups = &localcluster.Backups{Backups: cluster.Backups{Place: place, LogSeconds: 1}}
-	}), startOwnCluster(t)
+func TestEveryExportPathPreservesAllData(t *testing.T) {
+	location := cluster.BackupDestination{URL: "file://" + t.TempDir()}
+	source, other := startDedicatedCluster(t, func(o *localcluster.Options) {
+		o.Backups = &localcluster.Backups{Backups: cluster.Backups{Place: location, LogSeconds: 1}}
+	}), startDedicatedCluster(t)
 	source.kvctl(t, "backup", "now", "--name", "empty")
 	fillCluster(t, source)
 	want, filled := contentsOf(t, source.address), time.Now()
 	source.kvctl(t, "backup", "now", "--name", "full")
 	at := filled.UTC().Format(time.RFC3339Nano)
 	archived := func() bool { return source.kvctlCommand(t, "get", "number", "--at", at).Run() == nil }
-	require.Eventually(t, archived, budget, 200*time.Millisecond)
+	require.Eventually(t, archived, waitTimeout, 200*time.Millisecond)
 
-	restored := func(wish cluster.RestoreWish) func(*testing.T) string {
+	restored := func(restore cluster.RestoreRequest) func(*testing.T) string {
 		return func(t *testing.T) string {
-			wish.Place = place
-			c := startOwnCluster(t, func(o *localcluster.Options) { o.Restore = &localcluster.Restore{RestoreWish: wish} })
-			require.Eventually(t, func() bool { return c.Ping(t.Context()).Err() == nil }, budget, 10*time.Millisecond)
+			restore.Place = location
+			c := startDedicatedCluster(t, func(o *localcluster.Options) { o.Restore = &localcluster.Restore{RestoreRequest: restore} })
+			require.Eventually(t, func() bool { return c.Ping(t.Context()).Err() == nil }, waitTimeout, 10*time.Millisecond)
 			require.Equal(t, source.ACLList(t.Context()).Val(), c.ACLList(t.Context()).Val())
 			require.Equal(t, source.ConfigGet(t.Context(), "notify-*").Val(), c.ConfigGet(t.Context(), "notify-*").Val())
 			return c.address
@@ -120,8 +120,8 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 		}
 	}
 	compare(t, want,
-		path{"backup", restored(cluster.RestoreWish{Backup: "full"})},
-		path{"point in time", restored(cluster.RestoreWish{At: cluster.MillisOf(filled)})},
+		path{"backup", restored(cluster.RestoreRequest{Backup: "full"})},
+		path{"point in time", restored(cluster.RestoreRequest{At: cluster.MillisOf(filled)})},
 		path{"restore-keys", func(t *testing.T) string {
 			sendLines(t, source.Client, "XACK events g 500-1")
 			require.Contains(t, source.kvctl(t, "restore-keys", "--prefix", "", "--at", at), "0 had been deleted, 1 changed")
@@ -167,8 +167,8 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 	})
 }
 
-func TestDumpAndRestoreNameWhatTheyCannotDo(t *testing.T) {
-	c := startOwnCluster(t)
+func TestDumpAndRestoreReportFailures(t *testing.T) {
+	c := startDedicatedCluster(t)
 	sendLines(t, c.Client, "SET s 1 EX 5000", "HSET h f v", "EXPIRE h 5000", "RPUSH l a", "SELECT 2", "SADD set a", "ZADD z 1 a")
 	want := dataOf(t, c.address)
 	file, contents, warnings := c.dumpTo(t)

@@ -11,7 +11,7 @@ import (
 )
 
 // TestPipelinedScriptsRunInOrder uses scripts that access an undeclared key in another partition, as job queues do.
-func TestScriptsOfAPipelineRunInOrder(t *testing.T) {
+func TestPipelinedScriptsRunInOrder(t *testing.T) {
 	c := redis.NewClient(&redis.Options{Addr: plain.addresses()[0]})
 	defer c.Close()
 	queue, want := fmt.Sprintf("queue%x:", rand.Uint32()), []string(nil)

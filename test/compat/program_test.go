@@ -25,15 +25,15 @@ import (
 //
 // It exits at the end of its input.
 type program struct {
-	cmd        *exec.Cmd
-	in         io.WriteCloser
-	out        *bufio.Scanner
-	complaints bytes.Buffer // read only after the process exits
+	cmd    *exec.Cmd
+	in     io.WriteCloser
+	out    *bufio.Scanner
+	stderr bytes.Buffer // read only after the process exits
 }
 
 func startProgram(t *testing.T, cmd *exec.Cmd) *program {
 	c := &program{cmd: cmd}
-	cmd.Stderr = &c.complaints
+	cmd.Stderr = &c.stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that kill reaches its children
 	var err error
 	c.in, err = cmd.StdinPipe()
@@ -47,18 +47,18 @@ func startProgram(t *testing.T, cmd *exec.Cmd) *program {
 
 func openProgram(t *testing.T, cmd *exec.Cmd) client {
 	c := startProgram(t, cmd)
-	stuck := time.AfterFunc(budget, c.kill)
-	defer stuck.Stop()
+	watchdog := time.AfterFunc(waitTimeout, c.kill)
+	defer watchdog.Stop()
 	if !c.out.Scan() || c.out.Text() != "ready" {
 		c.close()
-		require.Fail(t, "the scenario failed", "%s\n%s", c.out.Text(), &c.complaints)
+		require.Fail(t, "the scenario failed", "%s\n%s", c.out.Text(), &c.stderr)
 	}
 	return c
 }
 
-func (c *program) ask(line string) (string, error) {
-	stuck := time.AfterFunc(budget, c.kill)
-	defer stuck.Stop()
+func (c *program) call(line string) (string, error) {
+	watchdog := time.AfterFunc(waitTimeout, c.kill)
+	defer watchdog.Stop()
 	if _, err := io.WriteString(c.in, line+"\n"); err != nil {
 		return "", fmt.Errorf("the program has ended: %w", err)
 	}
@@ -73,19 +73,19 @@ func (c *program) ask(line string) (string, error) {
 }
 
 func (c *program) set(key, value string) error {
-	_, err := c.ask("set " + key + " " + value)
+	_, err := c.call("set " + key + " " + value)
 	return err
 }
 
-func (c *program) get(key string) (string, error) { return c.ask("get " + key) }
+func (c *program) get(key string) (string, error) { return c.call("get " + key) }
 
 // kill kills the program and its children.
 func (c *program) kill() { _ = syscall.Kill(-c.cmd.Process.Pid, syscall.SIGKILL) }
 
 func (c *program) close() {
 	_ = c.in.Close()
-	stuck := time.AfterFunc(5*time.Second, c.kill)
-	defer stuck.Stop()
+	watchdog := time.AfterFunc(5*time.Second, c.kill)
+	defer watchdog.Stop()
 	_ = c.cmd.Wait()
 }
 
@@ -94,18 +94,18 @@ func python(mode string) func(*testing.T, []string, string) client {
 	return func(t *testing.T, addresses []string, prefix string) client {
 		const interpreter = "/usr/bin/python3"
 		if exec.Command(interpreter, "-c", "import redis").Run() != nil {
-			missing(t, "redis-py is not installed (Debian package python3-redis)")
+			skipMissing(t, "redis-py is not installed (Debian package python3-redis)")
 		}
 		return openProgram(t, exec.Command(interpreter, "clients/redis-py.py", mode, strings.Join(addresses, ","), prefix))
 	}
 }
 
 // npmRoot returns the directory in which the packages in js/package-lock.json are installed.
-func packages(t *testing.T) string {
+func npmRoot(t *testing.T) string {
 	root, err := filepath.Abs("../../build/compat")
 	require.NoError(t, err)
 	if _, err := os.Stat(filepath.Join(root, "node_modules")); err != nil {
-		missing(t, "the npm packages are not installed: run `make compat-packages`")
+		skipMissing(t, "the npm packages are not installed: run `make compat-packages`")
 	}
 	return root
 }
@@ -113,10 +113,10 @@ func packages(t *testing.T) string {
 // node runs a script with the packages of js/package-lock.json.
 func node(script, mode string) func(*testing.T, []string, string) client {
 	return func(t *testing.T, addresses []string, prefix string) client {
-		root := packages(t)
+		root := npmRoot(t)
 		interpreter, err := exec.LookPath("node")
 		if err != nil {
-			missing(t, "node is not installed (Debian package nodejs)")
+			skipMissing(t, "node is not installed (Debian package nodejs)")
 		}
 		source, err := os.ReadFile(filepath.Join("js", script))
 		require.NoError(t, err)
@@ -134,11 +134,11 @@ func node(script, mode string) func(*testing.T, []string, string) client {
 func openHiredis(t *testing.T, addresses []string, prefix string) client {
 	compiler, err := exec.LookPath("gcc")
 	if err != nil {
-		missing(t, "gcc is not installed")
+		skipMissing(t, "gcc is not installed")
 	}
 	binary := filepath.Join(t.TempDir(), "hiredis")
 	if _, err := os.Stat("/usr/include/hiredis/hiredis.h"); err != nil {
-		missing(t, "hiredis is not installed (Debian package libhiredis-dev)")
+		skipMissing(t, "hiredis is not installed (Debian package libhiredis-dev)")
 	}
 	out, err := exec.Command(compiler, "-Wall", "-Werror", "-o", binary, "clients/hiredis.c", "-lhiredis").CombinedOutput()
 	require.NoError(t, err, "%s", out)

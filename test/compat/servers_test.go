@@ -42,7 +42,7 @@ func (k serverKind) path(t *testing.T) string {
 	if k.version == "" {
 		path, err := exec.LookPath(k.program)
 		if err != nil {
-			missing(t, "%s is not installed (Debian package redis-server)", k.program)
+			skipMissing(t, "%s is not installed (Debian package redis-server)", k.program)
 		}
 		return path
 	}
@@ -50,7 +50,7 @@ func (k serverKind) path(t *testing.T) string {
 	cache := cmp.Or(os.Getenv("RINGKV_CACHE"), filepath.Join(userCache, "ringkv"))
 	path := filepath.Join(cache, "conda", k.program+"-"+k.version, "bin", k.program)
 	if _, err := os.Stat(path); err != nil {
-		missing(t, "%s is not installed: install micromamba and run hack/redis-servers", k.name)
+		skipMissing(t, "%s is not installed: install micromamba and run hack/redis-servers", k.name)
 	}
 	return path
 }
@@ -78,7 +78,7 @@ func (k serverKind) startIn(t *testing.T, dir string, flags ...string) *realServ
 		"--port", s.port, "--bind", "127.0.0.1", "--dir", dir, "--logfile", "server.log", "--save", "", "--repl-diskless-sync-delay", "0",
 	}, flags...)...)
 	require.NoError(t, cmd.Start())
-	s.Client = redis.NewClient(&redis.Options{Addr: s.address, Protocol: 2, ReadTimeout: budget, WriteTimeout: budget})
+	s.Client = redis.NewClient(&redis.Options{Addr: s.address, Protocol: 2, ReadTimeout: waitTimeout, WriteTimeout: waitTimeout})
 	t.Cleanup(func() {
 		_ = s.Close()
 		_ = cmd.Process.Kill()
@@ -90,7 +90,7 @@ func (k serverKind) startIn(t *testing.T, dir string, flags ...string) *realServ
 	require.Eventually(t, func() bool {
 		conn, err := net.Dial("tcp", s.address) // the client would log each failed attempt
 		return err == nil && conn.Close() == nil && s.Ping(t.Context()).Err() == nil
-	}, budget, 10*time.Millisecond, "%s does not start", k.name)
+	}, waitTimeout, 10*time.Millisecond, "%s does not start", k.name)
 	return s
 }
 

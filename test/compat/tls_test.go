@@ -39,11 +39,11 @@ func waitAnnounced(t *testing.T, config *tls.Config, addresses []string) {
 				n := s.Nodes[0]
 				return !slices.Contains(addresses, net.JoinHostPort(n.Endpoint, fmt.Sprint(n.TLSPort)))
 			})
-		}, budget, 20*time.Millisecond, "what %s says", address)
+		}, waitTimeout, 20*time.Millisecond, "what %s says", address)
 	}
 }
 
-func TestClusterClientsWithTLSStayOnThePortsThatTheyCameTo(t *testing.T) {
+func TestTLSClusterClientsAreRedirectedToSameListener(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes and some seconds")
 	}
@@ -53,7 +53,7 @@ func TestClusterClientsWithTLSStayOnThePortsThatTheyCameTo(t *testing.T) {
 		"outside": addressesOf(t, func(n localcluster.Node) string { return n.Outside }),
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx, cancel := context.WithTimeout(t.Context(), budget)
+			ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 			defer cancel()
 			waitAnnounced(t, trusting, addresses)
 			c := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses[:1], TLSConfig: trusting})

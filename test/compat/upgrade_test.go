@@ -30,11 +30,11 @@ type upgrade struct {
 	program string       // symlink to the binary that nodes run
 	old     atomic.Int32 // nodes still on the released version
 
-	copies map[copyKey]string // state hashes; used only by compare
-	equal  int                // number of successful hash comparisons
+	hashes  map[revisionKey]string // state hashes; used only by compare
+	matches int                    // number of successful hash comparisons
 }
 
-type copyKey struct {
+type revisionKey struct {
 	partition uint32
 	revision  uint64
 }
@@ -53,7 +53,7 @@ func startReleased(t *testing.T, commit string) *upgrade {
 		t.Skip("needs real processes and some seconds")
 	}
 	dir := t.TempDir()
-	u := &upgrade{program: filepath.Join(dir, "kvnode"), copies: map[copyKey]string{}}
+	u := &upgrade{program: filepath.Join(dir, "kvnode"), hashes: map[revisionKey]string{}}
 	released := filepath.Join(dir, "released")
 	out, err := exec.Command("../../hack/previous", released, commit).CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 {
@@ -75,7 +75,7 @@ func startReleased(t *testing.T, commit string) *upgrade {
 		require.NoError(t, <-ended)
 		require.NoError(t, u.cluster.Close())
 	})
-	require.Eventually(t, func() bool { return u.cluster.Status(ctx).Ready() }, budget, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return u.cluster.Status(ctx).Ready() }, waitTimeout, 20*time.Millisecond)
 	u.nodes = u.cluster.Status(ctx).Nodes
 	u.old.Store(int32(len(u.nodes)))
 	return u
@@ -84,7 +84,7 @@ func startReleased(t *testing.T, commit string) *upgrade {
 // roll restarts the nodes one at a time with the current binary.
 func (u *upgrade) roll(t *testing.T) {
 	next := u.program + ".next"
-	require.NoError(t, os.Symlink(thisBuild, next))
+	require.NoError(t, os.Symlink(kvnodePath, next))
 	require.NoError(t, os.Rename(next, u.program))
 	for i := range u.nodes {
 		before := u.cluster.Status(t.Context()).Nodes[i]
@@ -93,7 +93,7 @@ func (u *upgrade) roll(t *testing.T) {
 		require.Eventually(t, func() bool {
 			s := u.cluster.Status(t.Context())
 			return s.Nodes[i].Restarts > before.Restarts && s.Ready()
-		}, budget, 20*time.Millisecond, "%s does not come back", before.Name)
+		}, waitTimeout, 20*time.Millisecond, "%s does not come back", before.Name)
 	}
 }
 
@@ -103,10 +103,10 @@ type counter struct {
 	command, read  []string
 	added, unknown int
 	refused        map[string]int
-	longest        time.Duration // between two successful increments
+	longestPause   time.Duration // between two successful increments
 }
 
-var number = regexp.MustCompile(`^\(integer\) (\d+)\n$`)
+var integerReply = regexp.MustCompile(`^\(integer\) (\d+)\n$`)
 
 func (c *counter) run(ctx context.Context, done func()) {
 	c.refused = map[string]int{}
@@ -116,16 +116,16 @@ func (c *counter) run(ctx context.Context, done func()) {
 		case errors.Is(err, errUnknownOutcome):
 			c.unknown++
 		case err != nil:
-		case number.MatchString(text):
+		case integerReply.MatchString(text):
 			c.added++
-			c.longest, last = max(c.longest, time.Since(last)), time.Now()
+			c.longestPause, last = max(c.longestPause, time.Since(last)), time.Now()
 			done()
 		default:
 			c.refused[text]++
 			time.Sleep(10 * time.Millisecond) // back off
 		}
 	}
-	c.leave("")
+	c.disconnect("")
 }
 
 // check reads the counter and verifies that no acknowledged increment was lost and none was applied twice.
@@ -136,33 +136,33 @@ func (c *counter) check(t *testing.T) {
 	require.NoError(t, err, text)
 	require.GreaterOrEqual(t, n, c.added, "%q", c.command)
 	require.LessOrEqual(t, n, c.added+c.unknown, "%q", c.command)
-	t.Logf("%q: %d added, %d unknown, longest pause %v, refused: %v", c.command, c.added, c.unknown, c.longest, c.refused)
-	c.leave("")
+	t.Logf("%q: %d added, %d unknown, longest pause %v, refused: %v", c.command, c.added, c.unknown, c.longestPause, c.refused)
+	c.disconnect("")
 }
 
 // compare asserts that replicas at the same revision have the same hash, and reports whether all replicas of each
 // partition are at the same revision.
 func (u *upgrade) compare(ctx context.Context, t *testing.T, admins []*rpc.Client) bool {
-	together := true
+	converged := true
 	for p := range uint32(upgradePartitions) {
 		newest := uint64(0)
 		for i, a := range admins {
 			s, err := a.PartitionState(ctx, p)
 			if err != nil {
-				together = false
+				converged = false
 				continue // the node is down
 			}
-			together = together && (newest == 0 || newest == s.Revision)
+			converged = converged && (newest == 0 || newest == s.Revision)
 			newest = s.Revision
-			k := copyKey{p, s.Revision}
-			if was, known := u.copies[k]; known {
-				u.equal++
+			k := revisionKey{p, s.Revision}
+			if was, known := u.hashes[k]; known {
+				u.matches++
 				assert.Equal(t, was, s.Hash, "partition %d at revision %d on node %d", p, s.Revision, i+1)
 			}
-			u.copies[k] = s.Hash
+			u.hashes[k] = s.Hash
 		}
 	}
-	return together
+	return converged
 }
 
 // keepComparing compares the replicas until the returned function is called, which then waits until all have the same state.
@@ -183,19 +183,19 @@ func (u *upgrade) keepComparing(t *testing.T) (stop func()) {
 	return func() {
 		cancel()
 		comparing.Wait()
-		require.Eventually(t, func() bool { return u.compare(t.Context(), t, admins) }, budget, 50*time.Millisecond)
-		require.Positive(t, u.equal)
+		require.Eventually(t, func() bool { return u.compare(t.Context(), t, admins) }, waitTimeout, 50*time.Millisecond)
+		require.Positive(t, u.matches)
 	}
 }
 
 // unsupportedCommand matches the rejection of a command that is newer than the released version, by that version or by
 // the current one in a mixed cluster.
-var waitsForAll = regexp.MustCompile(`^\(error\) ERR (unknown command|'\w+' can be used when all nodes run a build that knows it|` +
+var unsupportedCommand = regexp.MustCompile(`^\(error\) ERR (unknown command|'\w+' can be used when all nodes run a build that knows it|` +
 	`'\w+' is unavailable until every node runs a version that supports it)`)
 
 // TestRollingUpgradeUnderLoad checks that clients see no errors or long pauses, that replicas never diverge, and that
 // new commands are rejected until the last node is upgraded.
-func TestARollingUpgradeUnderLoad(t *testing.T) {
+func TestRollingUpgradeUnderLoad(t *testing.T) {
 	u := startReleased(t, releaseOfFormat1)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -223,7 +223,7 @@ func TestARollingUpgradeUnderLoad(t *testing.T) {
 	}
 	stopComparing := u.keepComparing(t)
 	u.roll(t)
-	require.Eventually(t, func() bool { return taken.Load() > 100 }, budget, 10*time.Millisecond, "new commands are still refused")
+	require.Eventually(t, func() bool { return taken.Load() > 100 }, waitTimeout, 10*time.Millisecond, "new commands are still refused")
 	stop()
 	all.Wait()
 	stopComparing()
@@ -233,19 +233,19 @@ func TestARollingUpgradeUnderLoad(t *testing.T) {
 		c.check(t)
 		require.Positive(t, c.added)
 		if i < len(counters) {
-			require.Less(t, c.longest, 5*time.Second)
+			require.Less(t, c.longestPause, 5*time.Second)
 			require.Empty(t, c.refused)
 			continue
 		}
 		require.NotEmpty(t, c.refused)
 		for text := range c.refused {
-			require.Regexp(t, waitsForAll, text)
+			require.Regexp(t, unsupportedCommand, text)
 		}
 	}
 }
 
 // The release of format 4 miscompiles "x = a and b". Replicas must agree on its result before, during and after the upgrade.
-func TestARollingUpgradeChangesLuaOnAllReplicasAtOnce(t *testing.T) {
+func TestRollingUpgradeSwitchesLuaCompilerAtomically(t *testing.T) {
 	const script = `local x = 'stale' x = ARGV[2] and 'b' redis.call('SET', KEYS[2], tostring(x)) return redis.call('INCRBY', KEYS[1], ARGV[1])`
 	u := startReleased(t, releaseOfFormat4)
 	ctx, stop := context.WithCancel(t.Context())
@@ -265,12 +265,12 @@ func TestARollingUpgradeChangesLuaOnAllReplicasAtOnce(t *testing.T) {
 	}
 	reader := &counter{}
 	reader.addresses = addresses
-	defer reader.leave("")
+	defer reader.disconnect("")
 	awaitResult := func(want string) {
 		require.Eventually(t, func() bool {
 			text, err := reader.do(ctx, [][]string{{"GET", "{0}x"}})
 			return err == nil && strings.Contains(text, want)
-		}, budget, 10*time.Millisecond)
+		}, waitTimeout, 10*time.Millisecond)
 	}
 	awaitResult("stale")
 	stopComparing := u.keepComparing(t)

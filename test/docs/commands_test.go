@@ -12,10 +12,10 @@ import (
 
 var (
 	// commandPattern matches a command line that runs a ringkv binary, and captures its arguments.
-	ours = regexp.MustCompile(`^(?:\$ )?(?:bin/)?(kvnode|kvctl|kubectl kv)((?: .*)?)$`)
-	flag = regexp.MustCompile(`(?:^| )(--[a-z][a-z-]*)`)
+	commandPattern = regexp.MustCompile(`^(?:\$ )?(?:bin/)?(kvnode|kvctl|kubectl kv)((?: .*)?)$`)
+	flag           = regexp.MustCompile(`(?:^| )(--[a-z][a-z-]*)`)
 	// trailerPattern matches an explanation, comment or shell operator after a command.
-	explained = regexp.MustCompile(`\s{2,}\S.*$|\s#.*$|\s[|&;>].*$`)
+	trailerPattern = regexp.MustCompile(`\s{2,}\S.*$|\s#.*$|\s[|&;>].*$`)
 )
 
 // TestCommandsAndFlagsInPagesExist checks every documented ringkv command line against the binary's help.
@@ -27,15 +27,15 @@ func TestCommandsAndFlagsInPagesExist(t *testing.T) {
 			continue // generated from the help text
 		}
 		for _, b := range p.blocks() {
-			for _, line := range joined(b.lines) {
-				m := ours.FindStringSubmatch(strings.TrimSpace(line))
+			for _, line := range joinContinuations(b.lines) {
+				m := commandPattern.FindStringSubmatch(strings.TrimSpace(line))
 				if m == nil {
 					continue
 				}
-				program, rest := strings.Fields(strings.Replace(m[1], "kubectl kv", "kvctl", 1))[0], explained.ReplaceAllString(m[2], "")
+				program, rest := strings.Fields(strings.Replace(m[1], "kubectl kv", "kvctl", 1))[0], trailerPattern.ReplaceAllString(m[2], "")
 				name := program + " " + subcommand(program, rest)
 				if _, asked := help[name]; !asked {
-					out, err := exec.Command(filepath.Join(programs, program), append(strings.Fields(subcommand(program, rest)), "--help")...).CombinedOutput()
+					out, err := exec.Command(filepath.Join(binDir, program), append(strings.Fields(subcommand(program, rest)), "--help")...).CombinedOutput()
 					assert.NoError(t, err, "%s shows %q: %s", p.name, line, out)
 					help[name] = string(out)
 				}
@@ -50,7 +50,7 @@ func TestCommandsAndFlagsInPagesExist(t *testing.T) {
 }
 
 // commandGroups are the commands that have subcommands.
-var groups = map[string]bool{"backup": true, "user": true, "pki": true, "wal": true}
+var commandGroups = map[string]bool{"backup": true, "user": true, "pki": true, "wal": true}
 
 // subcommand returns the first kvctl argument that is neither a flag nor a flag's value. For a command group it
 // includes the next argument.
@@ -61,7 +61,7 @@ func subcommand(program, rest string) string {
 	words := strings.Fields(rest)
 	for i := 0; i < len(words); i++ {
 		if !strings.HasPrefix(words[i], "-") {
-			if groups[words[i]] && i+1 < len(words) {
+			if commandGroups[words[i]] && i+1 < len(words) {
 				return words[i] + " " + words[i+1]
 			}
 			return words[i]
@@ -74,6 +74,6 @@ func subcommand(program, rest string) string {
 }
 
 // joinContinuations joins lines that end with a backslash.
-func joined(lines []string) []string {
+func joinContinuations(lines []string) []string {
 	return strings.Split(strings.ReplaceAll(strings.Join(lines, "\n"), "\\\n", " "), "\n")
 }

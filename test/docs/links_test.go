@@ -15,11 +15,11 @@ import (
 var (
 	link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	// manualURL matches links to the manual in messages. git grep uses it too, so it must be a valid POSIX expression.
-	published = regexp.MustCompile(`https://github\.com/ringkv/ringkv/blob/main/([[:alnum:]_./-]+\.md)(#[[:alnum:]_-]+)?`)
+	manualURL = regexp.MustCompile(`https://github\.com/ringkv/ringkv/blob/main/([[:alnum:]_./-]+\.md)(#[[:alnum:]_-]+)?`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
-func TestLinksLeadSomewhere(t *testing.T) {
+func TestLinksResolve(t *testing.T) {
 	for _, p := range pages(t) {
 		for _, m := range link.FindAllStringSubmatch(p.text, -1) {
 			if !strings.Contains(m[1], "://") && !strings.HasPrefix(m[1], "mailto:") {
@@ -33,10 +33,10 @@ func TestLinksLeadSomewhere(t *testing.T) {
 	}
 }
 
-func TestLinksInMessagesLeadSomewhere(t *testing.T) {
-	found, err := exec.Command("git", "-C", root, "grep", "--untracked", "-hoE", published.String(), "--", "*.go", "*.yaml", "*.txt", "*.tpl").Output()
+func TestLinksInMessagesResolve(t *testing.T) {
+	found, err := exec.Command("git", "-C", root, "grep", "--untracked", "-hoE", manualURL.String(), "--", "*.go", "*.yaml", "*.txt", "*.tpl").Output()
 	require.NoError(t, err, "git grep fails if it finds no link")
-	for _, m := range published.FindAllStringSubmatch(string(found), -1) {
+	for _, m := range manualURL.FindAllStringSubmatch(string(found), -1) {
 		requireTarget(t, "a message", m[1], strings.TrimPrefix(m[2], "#"))
 	}
 }

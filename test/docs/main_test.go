@@ -14,15 +14,15 @@ import (
 )
 
 // root is the repository root, and binDir the directory of the binaries built from it.
-var root, programs string
+var root, binDir string
 
 func TestMain(m *testing.M) {
 	var err error
 	if root, err = filepath.Abs(filepath.Join("..", "..")); err == nil {
-		programs, err = os.MkdirTemp("", "ringkv-test-docs-")
+		binDir, err = os.MkdirTemp("", "ringkv-test-docs-")
 	}
 	if err == nil {
-		build := exec.Command("go", "build", "-o", programs, "./cmd/kvnode", "./cmd/kvctl")
+		build := exec.Command("go", "build", "-o", binDir, "./cmd/kvnode", "./cmd/kvctl")
 		build.Dir, build.Stdout, build.Stderr = root, os.Stderr, os.Stderr
 		err = build.Run()
 	}
@@ -31,7 +31,7 @@ func TestMain(m *testing.M) {
 		os.Exit(1)
 	}
 	code := m.Run()
-	os.RemoveAll(programs)
+	os.RemoveAll(binDir)
 	os.Exit(code)
 }
 

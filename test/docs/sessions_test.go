@@ -21,11 +21,11 @@ import (
 )
 
 // commandTimeout bounds the wait for a documented command and its output.
-const patience = time.Minute
+const commandTimeout = time.Minute
 
 // TestConsoleSessions replays the console blocks of each page in a separate terminal and directory. Only the lines
 // shown are compared, and "…" matches any text.
-func TestSessionsHappen(t *testing.T) {
+func TestConsoleSessions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts clusters")
 	}
@@ -41,7 +41,7 @@ func TestSessionsHappen(t *testing.T) {
 		}
 		t.Run(p.name, func(t *testing.T) {
 			path := needPrograms(t, lines)
-			s := open(t, filepath.Join(root, filepath.Dir(p.name)), path)
+			s := startSession(t, filepath.Join(root, filepath.Dir(p.name)), path)
 			for i := 0; i < len(lines); {
 				command, ok := strings.CutPrefix(lines[i], "$ ")
 				require.True(t, ok, "%q follows no command", lines[i])
@@ -74,24 +74,24 @@ func needPrograms(t *testing.T, lines []string) (path string) {
 	if runs("python3") {
 		path = filepath.Dir(need.Python(t, "redis", "python3-redis")) + ":" + path
 	}
-	return programs + ":" + path
+	return binDir + ":" + path
 }
 
 // session is a shell on a terminal.
 type session struct {
-	t     *testing.T
-	input io.Writer
-	mu    sync.Mutex
-	seen  strings.Builder // all terminal output; guarded by mu
-	count int
+	t      *testing.T
+	input  io.Writer
+	mu     sync.Mutex
+	output strings.Builder // all terminal output; guarded by mu
+	count  int
 }
 
 // startSession starts a shell in a temporary directory with a copy of the Python files in pageDir. The shell and its
 // children are stopped when the test ends.
-func open(t *testing.T, beside, path string) *session {
+func startSession(t *testing.T, pageDir, path string) *session {
 	t.Helper()
 	dir := t.TempDir()
-	files, err := filepath.Glob(filepath.Join(beside, "*.py"))
+	files, err := filepath.Glob(filepath.Join(pageDir, "*.py"))
 	require.NoError(t, err)
 	for _, name := range files {
 		b, err := os.ReadFile(name)
@@ -120,7 +120,7 @@ func open(t *testing.T, beside, path string) *session {
 		for {
 			n, err := screen.Read(buffer)
 			s.mu.Lock()
-			s.seen.Write(buffer[:n])
+			s.output.Write(buffer[:n])
 			s.mu.Unlock()
 			if err != nil {
 				return
@@ -133,8 +133,8 @@ func open(t *testing.T, beside, path string) *session {
 		// A background cluster outlives the shell and holds ports that the next page needs.
 		select {
 		case <-closed:
-		case <-time.After(patience):
-			t.Errorf("programs of this page still run %s after they were told to stop", patience)
+		case <-time.After(commandTimeout):
+			t.Errorf("programs of this page still run %s after they were told to stop", commandTimeout)
 		}
 		_ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL)
 		_ = shell.Wait()
@@ -149,24 +149,24 @@ func open(t *testing.T, beside, path string) *session {
 func (s *session) since(at int) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return strings.ReplaceAll(s.seen.String()[at:], "\r\n", "\n")
+	return strings.ReplaceAll(s.output.String()[at:], "\r\n", "\n")
 }
 
 func (s *session) length() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.seen.Len()
+	return s.output.Len()
 }
 
 // run enters a command and waits until it has succeeded and printed the expected lines in order.
 func (s *session) run(command string, shown []string) {
 	s.t.Helper()
-	began := s.length()
+	offset := s.length()
 	s.count++
 	_, err := fmt.Fprintf(s.input, "%s\nprintf '<%%s>\\n' %d-$?\n", command, s.count)
 	require.NoError(s.t, err)
-	s.wait(began, regexp.MustCompile(fmt.Sprintf(`<%d-\d+>`, s.count)), command)
-	require.Contains(s.t, s.since(began), fmt.Sprintf("<%d-0>", s.count), "%q failed", command)
+	s.wait(offset, regexp.MustCompile(fmt.Sprintf(`<%d-\d+>`, s.count)), command)
+	require.Contains(s.t, s.since(offset), fmt.Sprintf("<%d-0>", s.count), "%q failed", command)
 	var pattern []string
 	for _, line := range shown {
 		if line = strings.TrimSpace(line); line != "" && line != "…" {
@@ -174,12 +174,12 @@ func (s *session) run(command string, shown []string) {
 		}
 	}
 	if len(pattern) > 0 {
-		s.wait(began, regexp.MustCompile(`(?s)`+strings.Join(pattern, `.*\n\s*`)), command)
+		s.wait(offset, regexp.MustCompile(`(?s)`+strings.Join(pattern, `.*\n\s*`)), command)
 	}
 }
 
-func (s *session) wait(began int, pattern *regexp.Regexp, command string) {
+func (s *session) wait(offset int, pattern *regexp.Regexp, command string) {
 	s.t.Helper()
-	require.Eventually(s.t, func() bool { return pattern.MatchString(s.since(began)) }, patience, 20*time.Millisecond,
+	require.Eventually(s.t, func() bool { return pattern.MatchString(s.since(offset)) }, commandTimeout, 20*time.Millisecond,
 		"%q did not show what the page says", command)
 }

@@ -23,9 +23,9 @@ import (
 )
 
 // accessSpecs tests authentication and authorization on the sample cluster, which starts with a single password.
-func guarding() {
+func accessSpecs() {
 	It("lets nobody in without a password, and a user no further than his rules", Label("access"), func(ctx SpecContext) {
-		stage.Ready(ctx)
+		fixture.Ready(ctx)
 		sample := []string{"--namespace", framework.Namespace, "--filename", "config/samples/single.yaml"}
 		_, err := env.Kubectl(ctx, append([]string{"apply"}, sample...)...)
 		Expect(err).NotTo(HaveOccurred())
@@ -33,16 +33,16 @@ func guarding() {
 			_, err := env.Kubectl(ctx, append([]string{"delete", "--wait"}, sample...)...)
 			Expect(err).NotTo(HaveOccurred())
 		}, NodeTimeout(2*time.Minute))
-		framework.NewDemo(env, "single").WaitAvailable(ctx, framework.FirstAvailable)
+		framework.NewCluster(env, "single").WaitAvailable(ctx, framework.FirstAvailable)
 		first := string(secret(ctx, "single-access").Data["password"])
 
-		framework.Say("another password beside the first one")
+		framework.Step("another password beside the first one")
 		next := "a-password-of-our-own"
 		_, err = env.Kubectl(ctx, "--namespace", framework.Namespace, "patch", "secret", "single-access",
 			"--patch", `{"stringData":{"password":"`+next+`","previousPassword":"`+first+`"}}`)
 		Expect(err).NotTo(HaveOccurred())
 
-		framework.Say("a pod of another namespace")
+		framework.Step("a pod of another namespace")
 		_, err = env.Kubectl(ctx, "--namespace", "default", "run", "stranger", "--image", env.Image, "--image-pull-policy=Never",
 			"--restart=Never", "--command", "--", "/kvctl", "bench", "--quiet", "--count", "1", "single."+framework.Namespace+".svc:6379")
 		Expect(err).NotTo(HaveOccurred())
@@ -56,11 +56,11 @@ func guarding() {
 		Expect(err).NotTo(HaveOccurred())
 		Expect(out).To(Or(ContainSubstring("NOAUTH"), ContainSubstring("login")))
 
-		framework.Say("whoever reaches the port between the nodes")
+		framework.Step("whoever reaches the port between the nodes")
 		address, stop, err := env.PortForward(ctx, "pod/single-0", 7000)
 		Expect(err).NotTo(HaveOccurred())
 		defer stop()
-		status, _ := call(ctx, http.MethodGet, "http://"+address+"/admin/status", "")
+		status, _ := httpCall(ctx, http.MethodGet, "http://"+address+"/admin/status", "")
 		Expect(status).To(Equal(http.StatusBadRequest))
 		stranger := tls.Dialer{Config: &tls.Config{InsecureSkipVerify: true}} // only the server's check of the client is under test
 		if conn, err := stranger.DialContext(ctx, "tcp", address); err == nil {
@@ -69,14 +69,14 @@ func guarding() {
 			conn.Close()
 		}
 
-		framework.Say("a KVUser")
+		framework.Step("a KVUser")
 		user := &v1alpha1.KVUser{
 			ObjectMeta: metav1.ObjectMeta{Namespace: framework.Namespace, Name: "checkout"},
 			Spec:       v1alpha1.KVUserSpec{Cluster: "single", Rules: "~cart:* +@read +@write +@connection"},
 		}
 		Expect(env.Client.Create(ctx, user)).To(Succeed())
 		DeferCleanup(func(ctx SpecContext) { Expect(env.Client.Delete(ctx, user)).To(Succeed()) }, NodeTimeout(time.Minute))
-		framework.Within(ctx, framework.InForce, func(g Gomega) {
+		framework.Within(ctx, framework.ConfigApplied, func(g Gomega) {
 			g.Expect(env.Client.Get(ctx, client.ObjectKeyFromObject(user), user)).To(Succeed())
 			g.Expect(meta.IsStatusConditionTrue(user.Status.Conditions, v1alpha1.ConditionReady)).To(BeTrue(), "%v", user.Status.Conditions)
 		})
@@ -92,19 +92,19 @@ func guarding() {
 		Expect(checkout.Set(ctx, "cart:1", "x", 0).Err()).To(Succeed())
 		Expect(checkout.Set(ctx, "price:1", "x", 0).Err()).To(MatchError(HavePrefix("NOPERM")))
 		Expect(as("", "").Get(ctx, "cart:1").Err()).To(MatchError(HavePrefix("NOAUTH")))
-		framework.Within(ctx, framework.InForce, func(g Gomega) {
+		framework.Within(ctx, framework.ConfigApplied, func(g Gomega) {
 			g.Expect(as("default", next).Get(ctx, "cart:1").Err()).To(Succeed())
 		})
 		Expect(as("default", first).Get(ctx, "cart:1").Err()).To(Succeed(), "applications have time")
-		noneShown(ctx, first, next, string(secret(ctx, "checkout-kv").Data["password"]))
+		expectNoPasswordLeak(ctx, first, next, string(secret(ctx, "checkout-kv").Data["password"]))
 	}, SpecTimeout(6*time.Minute))
 }
 
 // expectNoPasswordLeak searches logs and API objects for the passwords in plain text, in base64, and as the hashes that
 // nodes store.
-func noneShown(ctx context.Context, passwords ...string) {
+func expectNoPasswordLeak(ctx context.Context, passwords ...string) {
 	GinkgoHelper()
-	framework.Say("a search for the passwords")
+	framework.Step("a search for the passwords")
 	for _, where := range [][]string{
 		{"--namespace", framework.Namespace, "logs", "single-0", "--tail=-1"},
 		{"--namespace", framework.OperatorNamespace, "logs", "--selector=app.kubernetes.io/name=ringkv", "--tail=-1"},
@@ -130,12 +130,12 @@ func secret(ctx context.Context, name string) *corev1.Secret {
 }
 
 // setAccess sets spec.access.mode and waits until all nodes have applied it.
-func setAccess(ctx context.Context, demo *framework.Demo, mode v1alpha1.AccessMode) {
+func setAccess(ctx context.Context, cluster *framework.Cluster, mode v1alpha1.AccessMode) {
 	GinkgoHelper()
-	framework.Say("spec.access.mode: %s", mode)
-	Expect(demo.Change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: mode} })).To(Succeed())
-	framework.Within(ctx, framework.InForce, func(g Gomega) {
-		c, err := demo.Get(ctx)
+	framework.Step("spec.access.mode: %s", mode)
+	Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: mode} })).To(Succeed())
+	framework.Within(ctx, framework.ConfigApplied, func(g Gomega) {
+		c, err := cluster.Get(ctx)
 		g.Expect(err).NotTo(HaveOccurred())
 		g.Expect(c.Status.PeerTLS.Mode).To(Equal(v1alpha1.PeerTLSRequired), "TLS between the nodes")
 		g.Expect(c.Status.Access.Mode).To(Equal(mode))

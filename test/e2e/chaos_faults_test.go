@@ -17,14 +17,14 @@ import (
 
 // fault is one scheduled fault in a round.
 type fault struct {
-	kind  *kind
-	at    time.Duration // offset from the start of the round
-	lasts time.Duration
-	n     int // selects the target, modulo the number of candidates
+	kind     *faultKind
+	at       time.Duration // offset from the start of the round
+	duration time.Duration
+	n        int // selects the target, modulo the number of candidates
 }
 
 // faultKind describes how to inject one kind of fault.
-type kind struct {
+type faultKind struct {
 	name string
 	// begin injects the fault. The returned end function undoes it, and is nil if the fault is instantaneous or heals
 	// by itself.
@@ -32,10 +32,10 @@ type kind struct {
 }
 
 // volumeLoss destroys data, so it comes first in a round, while the cluster is healthy.
-var losing = &kind{"volume lost", onPod(func(ctx context.Context, c *chaos, p *corev1.Pod) error { return loseVolume(ctx, c.demo, p) })}
+var volumeLoss = &faultKind{"volume lost", onPod(func(ctx context.Context, c *chaos, p *corev1.Pod) error { return loseVolume(ctx, c.demo, p) })}
 
-var kinds = []*kind{
-	losing,
+var faultKinds = []*faultKind{
+	volumeLoss,
 	{"kvnode killed (-9)", onPod(func(ctx context.Context, _ *chaos, p *corev1.Pod) error { return env.Signal(ctx, p, "SIGKILL") })},
 	{"kvnode stopped for longer than its lease", func(ctx context.Context, c *chaos, f fault) (func(context.Context) error, error) {
 		p, err := c.pod(ctx, f)
@@ -55,14 +55,14 @@ var kinds = []*kind{
 		return env.StopKubelet(ctx, w[0])
 	})},
 	{"pods of one worker do not hear those of another", onWorkers(func(ctx context.Context, w []string) (func(context.Context) error, error) {
-		return env.Deafen(ctx, w[0], w[1])
+		return env.DropTraffic(ctx, w[0], w[1])
 	})},
 	{"no network between the pods of two workers", onWorkers(func(ctx context.Context, w []string) (func(context.Context) error, error) {
-		one, err := env.Deafen(ctx, w[0], w[1])
+		one, err := env.DropTraffic(ctx, w[0], w[1])
 		if err != nil {
 			return nil, err
 		}
-		other, err := env.Deafen(ctx, w[1], w[0])
+		other, err := env.DropTraffic(ctx, w[1], w[0])
 		if err != nil {
 			return nil, errors.Join(err, one(ctx))
 		}
@@ -75,10 +75,10 @@ var kinds = []*kind{
 		}
 		return nil, err
 	}},
-	{"kubectl scale up and back", scaled(mostNodes)},
-	{"kubectl scale down and back", scaled(chaosNodes - 1)},
+	{"kubectl scale up and back", scaleTo(maxChaosNodes)},
+	{"kubectl scale down and back", scaleTo(chaosNodes - 1)},
 	{"rolling restart", func(ctx context.Context, c *chaos, f fault) (func(context.Context) error, error) {
-		return nil, c.demo.Change(ctx, func(s *v1alpha1.KVClusterSpec) {
+		return nil, c.demo.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
 			s.PodAnnotations = map[string]string{"restart": strconv.Itoa(f.n)}
 		})
 	}},
@@ -107,7 +107,7 @@ func onWorkers(begin func(ctx context.Context, workers []string) (func(context.C
 	}
 }
 
-func scaled(nodes int) func(context.Context, *chaos, fault) (func(context.Context) error, error) {
+func scaleTo(nodes int) func(context.Context, *chaos, fault) (func(context.Context) error, error) {
 	return func(ctx context.Context, c *chaos, _ fault) (func(context.Context) error, error) {
 		_, err := c.demo.Scale(ctx, nodes)
 		return func(ctx context.Context) error {
@@ -137,13 +137,13 @@ func (c *chaos) pod(ctx context.Context, f fault) (*corev1.Pod, error) {
 func schedule(seed uint64, round int) []fault {
 	random := rand.New(rand.NewPCG(seed, uint64(round)))
 	between := func(from, to time.Duration) time.Duration { return from + time.Duration(random.Int64N(int64(to-from))) }
-	order := slices.Clone(kinds)
+	order := slices.Clone(faultKinds)
 	random.Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
-	slices.SortStableFunc(order, func(a, b *kind) int {
-		if a == losing {
+	slices.SortStableFunc(order, func(a, b *faultKind) int {
+		if a == volumeLoss {
 			return -1
 		}
-		if b == losing {
+		if b == volumeLoss {
 			return 1
 		}
 		return 0
@@ -151,7 +151,7 @@ func schedule(seed uint64, round int) []fault {
 	var faults []fault
 	at := time.Second
 	for _, k := range order {
-		faults = append(faults, fault{kind: k, at: at, lasts: between(2*time.Second, 15*time.Second), n: random.IntN(1 << 20)})
+		faults = append(faults, fault{kind: k, at: at, duration: between(2*time.Second, 15*time.Second), n: random.IntN(1 << 20)})
 		at += between(time.Second, 10*time.Second)
 	}
 	return faults
@@ -159,12 +159,12 @@ func schedule(seed uint64, round int) []fault {
 
 // faultTimeout bounds the retries to inject or undo a fault, whose target pod may be gone or whose Kubernetes node may
 // be paused.
-const faultLimit = time.Minute
+const faultTimeout = time.Minute
 
 // inject injects a fault and undoes it after its duration.
 func (c *chaos) inject(ctx context.Context, f fault) {
 	var end func(context.Context) error
-	if err := insist(ctx, func(ctx context.Context) (err error) {
+	if err := retry(ctx, func(ctx context.Context) (err error) {
 		end, err = f.kind.begin(ctx, c, f)
 		return err
 	}); err != nil {
@@ -172,20 +172,20 @@ func (c *chaos) inject(ctx context.Context, f fault) {
 		return
 	}
 	from := c.now()
-	c.logf("FAULT %s, for %v", f.kind.name, f.lasts.Round(time.Millisecond))
+	c.logf("FAULT %s, for %v", f.kind.name, f.duration.Round(time.Millisecond))
 	if end != nil {
-		framework.Wait(ctx, f.lasts)
+		framework.Wait(ctx, f.duration)
 		// Undo the fault even if the run is canceled, so that the cluster can be inspected.
-		if err := insist(context.WithoutCancel(ctx), end); err != nil {
+		if err := retry(context.WithoutCancel(ctx), end); err != nil {
 			c.problem("the fault %q could not be ended: %v", f.kind.name, err)
 		}
 	}
-	c.load.Outages.Fault(f.kind.name, from, c.now())
+	c.load.Outages.RecordFault(f.kind.name, from, c.now())
 }
 
 // retry calls try until it succeeds or faultTimeout expires.
-func insist(ctx context.Context, try func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, faultLimit)
+func retry(ctx context.Context, try func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, faultTimeout)
 	defer cancel()
 	for {
 		err := try(ctx)

@@ -26,28 +26,28 @@ var chaosTime = flag.Duration("chaos.time", 90*time.Second, "how long rounds of 
 const (
 	chaosNodes = 5
 	// maxChaosNodes is the size during a scale-up fault.
-	mostNodes = chaosNodes + 1
+	maxChaosNodes = chaosNodes + 1
 )
 
 // chaosSpecs runs the clients and history checks of test/chaos against Kubernetes-specific faults.
-func breakingEverything() {
+func chaosSpecs() {
 	It("keeps its promises whatever fails", Label("chaos"), func(ctx SpecContext) {
-		demo := stage.Renew(ctx, partitions, func(s *v1alpha1.KVClusterSpec) {
+		cluster := fixture.Recreate(ctx, partitions, func(s *v1alpha1.KVClusterSpec) {
 			s.Nodes, s.Service.Type = chaosNodes, corev1.ServiceTypeNodePort
 		})
 		seed := uint64(GinkgoRandomSeed())
 		AddReportEntry("seed", fmt.Sprintf("%d (take it back with -ginkgo.seed=%d)", seed, seed))
-		c := &chaos{demo: demo, seed: seed, began: time.Now()}
-		entrances := demo.Open(ctx, mostNodes)
+		c := &chaos{demo: cluster, seed: seed, start: time.Now()}
+		nodePorts := cluster.ExposeNodePorts(ctx, maxChaosNodes)
 		c.load = clients.New(clients.Cluster{
-			Partitions: partitions, Reach: entrances.Reach, Now: c.now, Problem: c.problem,
-			Addresses: func() []localcluster.Addresses { return entrances.Addresses(chaosNodes) },
+			Partitions: partitions, MapAddress: nodePorts.Resolve, Now: c.now, Problem: c.problem,
+			Addresses: func() []localcluster.Addresses { return nodePorts.Addresses(chaosNodes) },
 		}, seed)
 
 		loadCtx, stopLoad := context.WithCancel(ctx)
 		var loaded sync.WaitGroup
 		loaded.Go(func() { c.load.Run(loadCtx) })
-		for round := 1; round == 1 || c.now() < *chaosTime && c.sound(); round++ {
+		for round := 1; round == 1 || c.now() < *chaosTime && c.ok(); round++ {
 			c.round(ctx, round)
 		}
 		stopLoad()
@@ -58,17 +58,17 @@ func breakingEverything() {
 
 // chaos holds the state of one chaos run.
 type chaos struct {
-	demo  *framework.Demo
-	load  *clients.Load
-	seed  uint64
-	began time.Time
-	whole []time.Duration // one per round
+	demo          *framework.Cluster
+	load          *clients.Load
+	seed          uint64
+	start         time.Time
+	recoveryTimes []time.Duration // one per round
 
 	mu       sync.Mutex
 	problems []string // violated guarantees; guarded by mu
 }
 
-func (c *chaos) now() time.Duration { return time.Since(c.began) }
+func (c *chaos) now() time.Duration { return time.Since(c.start) }
 
 func (c *chaos) logf(format string, args ...any) {
 	GinkgoWriter.Printf("%8.2fs  %s\n", c.now().Seconds(), fmt.Sprintf(format, args...))
@@ -84,7 +84,7 @@ func (c *chaos) problem(format string, args ...any) {
 }
 
 // ok reports whether no problem has been recorded.
-func (c *chaos) sound() bool {
+func (c *chaos) ok() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return len(c.problems) == 0
@@ -99,25 +99,25 @@ func (c *chaos) expect(check func()) {
 
 // round injects each kind of fault once and waits for the cluster to recover.
 func (c *chaos) round(ctx context.Context, number int) {
-	framework.Say("round %d of faults", number)
-	began := time.Now()
+	framework.Step("round %d of faults", number)
+	start := time.Now()
 	var all sync.WaitGroup
 	for _, f := range schedule(c.seed, number) {
-		framework.Wait(ctx, time.Until(began.Add(f.at)))
+		framework.Wait(ctx, time.Until(start.Add(f.at)))
 		all.Go(func() { c.inject(ctx, f) })
 	}
 	all.Wait()
 	healed := time.Now()
 	c.expect(func() {
-		c.demo.WaitRebalanced(ctx, framework.WholeAgain)
-		c.demo.ExpectShape(ctx)
+		c.demo.WaitRebalanced(ctx, framework.Recovered)
+		c.demo.ExpectTopology(ctx)
 	})
 	c.expectNoCrash(ctx)
-	c.whole = append(c.whole, time.Since(healed).Round(time.Second))
+	c.recoveryTimes = append(c.recoveryTimes, time.Since(healed).Round(time.Second))
 }
 
 // exitCodeKilled is the exit code of a container killed by SIGKILL.
-const killed = 128 + 9
+const exitCodeKilled = 128 + 9
 
 // expectNoCrash checks that restarted containers were terminated by injected faults and did not crash.
 func (c *chaos) expectNoCrash(ctx context.Context) {
@@ -127,7 +127,7 @@ func (c *chaos) expectNoCrash(ctx context.Context) {
 	}
 	for _, p := range pods {
 		for _, s := range p.Status.ContainerStatuses {
-			if end := s.LastTerminationState.Terminated; end != nil && end.ExitCode != 0 && (end.ExitCode != killed || end.Reason == "OOMKilled") {
+			if end := s.LastTerminationState.Terminated; end != nil && end.ExitCode != 0 && (end.ExitCode != exitCodeKilled || end.Reason == "OOMKilled") {
 				c.problem("%s ended by itself at %v: status %d, %s", p.Name, end.FinishedAt, end.ExitCode, end.Reason)
 			}
 		}
@@ -136,25 +136,25 @@ func (c *chaos) expectNoCrash(ctx context.Context) {
 
 // finish checks the histories and the final state, and writes the report.
 func (c *chaos) finish(ctx context.Context) {
-	framework.Say("judge the histories")
-	if c.sound() {
+	framework.Step("judge the histories")
+	if c.ok() {
 		if err := c.load.ReadBack(ctx); err != nil {
 			c.problem("%v", err)
 		}
-		c.expect(func() { c.demo.ExpectEqualCopies(ctx) })
+		c.expect(func() { c.demo.ExpectEqualReplicas(ctx) })
 	}
-	judged := c.load.Judge()
+	judged := c.load.Check()
 	report := c.report(judged)
 	AddReportEntry("chaos", report)
 	Expect(os.WriteFile(filepath.Join(env.Artifacts, "chaos.md"), []byte(report), 0o644)).To(Succeed())
 	Expect(c.problems).To(BeEmpty(), "promises that were broken, with -ginkgo.seed=%d", c.seed)
 }
 
-func (c *chaos) report(judged clients.Judged) string {
+func (c *chaos) report(judged clients.CheckStats) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# A run of the chaos test on Kubernetes\n\nSeed %d, %v: %d nodes, replication factor 3, %d partitions.\n",
 		c.seed, c.now().Round(time.Second), chaosNodes, partitions)
-	fmt.Fprintf(&b, "The cluster was whole again after each round of faults: %v.\n\n", c.whole)
+	fmt.Fprintf(&b, "The cluster was whole again after each round of faults: %v.\n\n", c.recoveryTimes)
 	if len(c.problems) == 0 {
 		fmt.Fprintf(&b, "**No promise was broken.** %d histories with %d operations are linearizable, every key was read back, and all copies are equal.\n\n",
 			judged.Histories, judged.Operations)
@@ -163,7 +163,7 @@ func (c *chaos) report(judged clients.Judged) string {
 		fmt.Fprintf(&b, "**Broken:**\n```\n%s\n```\n\n", p)
 	}
 	var names []string
-	for _, k := range kinds {
+	for _, k := range faultKinds {
 		names = append(names, k.name)
 	}
 	return b.String() + c.load.Report(names)

@@ -17,17 +17,17 @@ import (
 )
 
 // clientSpecs tests access through Redis Cluster clients, HTTP and kvctl.
-func connecting() {
+func clientSpecs() {
 	It("serves cluster clients, HTTP and kubectl kv", Label("clients"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
+		cluster := fixture.Ready(ctx)
 
-		framework.Say("a client of Redis Cluster, by the names that the nodes announce")
+		framework.Step("a client of Redis Cluster, by the names that the nodes announce")
 		addresses := map[string]string{}
 		for i := range 3 {
-			address, stop, err := env.PortForward(ctx, "pod/"+demo.PodName(i), 6380)
+			address, stop, err := env.PortForward(ctx, "pod/"+cluster.PodName(i), 6380)
 			Expect(err).NotTo(HaveOccurred())
 			defer stop()
-			addresses[fmt.Sprintf("%s.%s-nodes.%s.svc:6380", demo.PodName(i), demo.Name, framework.Namespace)] = address
+			addresses[fmt.Sprintf("%s.%s-nodes.%s.svc:6380", cluster.PodName(i), cluster.Name, framework.Namespace)] = address
 		}
 		var names []string
 		for name := range addresses {
@@ -50,32 +50,32 @@ func connecting() {
 			Expect(client.Del(ctx, fmt.Sprintf("cluster:%d", i)).Result()).To(BeEquivalentTo(1))
 		}
 
-		framework.Say("the same from inside of Kubernetes, through the Service's name")
-		out, err := env.Kubectl(ctx, "--namespace", framework.Namespace, "exec", demo.PodName(0), "--",
+		framework.Step("the same from inside of Kubernetes, through the Service's name")
+		out, err := env.Kubectl(ctx, "--namespace", framework.Namespace, "exec", cluster.PodName(0), "--",
 			"kvctl", "bench", "--quiet", "--count", "500", "--keys", "100", "--connections", "4", "--prefix", "bench:",
-			fmt.Sprintf("%s.%s.svc:6379", demo.Name, framework.Namespace))
+			fmt.Sprintf("%s.%s.svc:6379", cluster.Name, framework.Namespace))
 		Expect(err).NotTo(HaveOccurred(), out)
 
-		framework.Say("curl")
-		address, stop, err := env.PortForward(ctx, "service/"+demo.Name, 8080)
+		framework.Step("curl")
+		address, stop, err := env.PortForward(ctx, "service/"+cluster.Name, 8080)
 		Expect(err).NotTo(HaveOccurred())
 		defer stop()
 		url := "http://" + address + "/v1/keys/from/http"
-		status, _ := call(ctx, http.MethodPut, url, "hello")
+		status, _ := httpCall(ctx, http.MethodPut, url, "hello")
 		Expect(status).To(Equal(http.StatusCreated))
-		status, body := call(ctx, http.MethodGet, url, "")
+		status, body := httpCall(ctx, http.MethodGet, url, "")
 		Expect(status).To(Equal(http.StatusOK))
 		Expect(body).To(Equal("hello"))
-		status, _ = call(ctx, http.MethodDelete, url, "")
+		status, _ = httpCall(ctx, http.MethodDelete, url, "")
 		Expect(status).To(Equal(http.StatusOK))
 
-		framework.Say("kubectl kv put, get, plan, doctor")
-		Expect(kvctl(ctx, demo, "put", "from:kvctl", "123")).To(ContainSubstring(demo.PodName(0)), "who holds the key")
-		Expect(kvctl(ctx, demo, "get", "from:kvctl")).To(ContainSubstring("123"))
-		Expect(kvctl(ctx, demo, "del", "from:kvctl")).NotTo(BeEmpty())
-		Expect(kvctl(ctx, demo, "plan", "--nodes", "5")).To(ContainSubstring("move"))
-		Expect(demo.Current(ctx).Spec.Nodes).To(BeEquivalentTo(3), "a plan changes nothing")
-		found, _ := env.Kvctl(ctx, "--namespace", framework.Namespace, "--cluster", demo.Name, "doctor")
+		framework.Step("kubectl kv put, get, plan, doctor")
+		Expect(kvctl(ctx, cluster, "put", "from:kvctl", "123")).To(ContainSubstring(cluster.PodName(0)), "who holds the key")
+		Expect(kvctl(ctx, cluster, "get", "from:kvctl")).To(ContainSubstring("123"))
+		Expect(kvctl(ctx, cluster, "del", "from:kvctl")).NotTo(BeEmpty())
+		Expect(kvctl(ctx, cluster, "plan", "--nodes", "5")).To(ContainSubstring("move"))
+		Expect(cluster.MustGet(ctx).Spec.Nodes).To(BeEquivalentTo(3), "a plan changes nothing")
+		found, _ := env.Kvctl(ctx, "--namespace", framework.Namespace, "--cluster", cluster.Name, "doctor")
 		Expect(found).To(ContainSubstring("what to do"), "notes at least")
 		for line := range strings.Lines(found) {
 			if strings.HasPrefix(line, "PROBLEM") { // the host's disk may be almost full
@@ -86,14 +86,14 @@ func connecting() {
 }
 
 // kvctl runs kvctl against the cluster and returns its output.
-func kvctl(ctx context.Context, demo *framework.Demo, args ...string) string {
+func kvctl(ctx context.Context, cluster *framework.Cluster, args ...string) string {
 	GinkgoHelper()
-	out, err := env.Kvctl(ctx, append([]string{"--namespace", framework.Namespace, "--cluster", demo.Name}, args...)...)
+	out, err := env.Kvctl(ctx, append([]string{"--namespace", framework.Namespace, "--cluster", cluster.Name}, args...)...)
 	Expect(err).NotTo(HaveOccurred(), out)
 	return out
 }
 
-func call(ctx context.Context, method, url, body string) (status int, answer string) {
+func httpCall(ctx context.Context, method, url, body string) (status int, answer string) {
 	GinkgoHelper()
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	Expect(err).NotTo(HaveOccurred())

@@ -15,37 +15,37 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-func crashing() {
+func crashSpecs() {
 	It("goes on when a leader's pod is deleted", Label("crash"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		ledger.UnderLoad(ctx, demo, "5 leader's pod deleted", framework.Pause, func() {
-			victim := busiest(ctx, demo)
-			framework.Say("delete the pod %s", victim.Name)
+		cluster := fixture.Ready(ctx)
+		recorder.UnderLoad(ctx, cluster, "5 leader's pod deleted", framework.MaxPause, func() {
+			victim := busiestPod(ctx, cluster)
+			framework.Step("delete the pod %s", victim.Name)
 			Expect(env.Client.Delete(ctx, victim)).To(Succeed())
-			demo.WaitReplaced(ctx, framework.PodBack, victim)
-			demo.WaitRebalanced(ctx, framework.PodBack)
-			demo.ExpectShape(ctx)
+			cluster.WaitReplaced(ctx, framework.PodReady, victim)
+			cluster.WaitRebalanced(ctx, framework.PodReady)
+			cluster.ExpectTopology(ctx)
 		})
 	}, SpecTimeout(6*time.Minute))
 
 	It("goes on when a leader's process is killed", Label("crash"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		ledger.UnderLoad(ctx, demo, "5 leader's kvnode killed (-9)", framework.Pause, func() {
-			victim := busiest(ctx, demo)
-			framework.Say("kill -9 the kvnode of %s", victim.Name)
+		cluster := fixture.Ready(ctx)
+		recorder.UnderLoad(ctx, cluster, "5 leader's kvnode killed (-9)", framework.MaxPause, func() {
+			victim := busiestPod(ctx, cluster)
+			framework.Step("kill -9 the kvnode of %s", victim.Name)
 			Expect(env.Signal(ctx, victim, "SIGKILL")).To(Succeed())
-			demo.WaitRestarted(ctx, framework.NodeKilled, victim)
-			demo.WaitRebalanced(ctx, framework.PodBack)
-			demo.ExpectShape(ctx)
+			cluster.WaitRestarted(ctx, framework.ContainerRestarted, victim)
+			cluster.WaitRebalanced(ctx, framework.PodReady)
+			cluster.ExpectTopology(ctx)
 		})
 	}, SpecTimeout(6*time.Minute))
 
 	It("has everything that was acknowledged when all its processes are killed at once", Label("crash", "all"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		ledger.UnderLoad(ctx, demo, "5 all kvnodes killed (-9)", framework.NoLimit, func() {
-			pods, err := demo.Pods(ctx)
+		cluster := fixture.Ready(ctx)
+		recorder.UnderLoad(ctx, cluster, "5 all kvnodes killed (-9)", framework.NoLimit, func() {
+			pods, err := cluster.Pods(ctx)
 			Expect(err).NotTo(HaveOccurred())
-			framework.Say("kill -9 all %d kvnodes", len(pods))
+			framework.Step("kill -9 all %d kvnodes", len(pods))
 			var all sync.WaitGroup
 			errs := make([]error, len(pods))
 			for i := range pods {
@@ -54,63 +54,63 @@ func crashing() {
 			all.Wait()
 			Expect(errs).To(HaveEach(BeNil()))
 			for i := range pods {
-				demo.WaitRestarted(ctx, framework.AllPodsBack, &pods[i])
+				cluster.WaitRestarted(ctx, framework.AllPodsReady, &pods[i])
 			}
-			demo.WaitRebalanced(ctx, framework.AllPodsBack)
-			demo.ExpectShape(ctx)
+			cluster.WaitRebalanced(ctx, framework.AllPodsReady)
+			cluster.ExpectTopology(ctx)
 		})
 	}, SpecTimeout(6*time.Minute))
 
 	It("has everything that was acknowledged when it is stopped and started", Label("crash", "all"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		ledger.UnderLoad(ctx, demo, "5 stopped and started", framework.NoLimit, func() {
-			keep(ctx, demo, "stop")
-			Expect(demo.Pods(ctx)).To(BeEmpty(), "pods of a stopped cluster")
-			keep(ctx, demo, "start")
-			demo.WaitRebalanced(ctx, framework.AllPodsBack)
-			demo.ExpectShape(ctx)
+		cluster := fixture.Ready(ctx)
+		recorder.UnderLoad(ctx, cluster, "5 stopped and started", framework.NoLimit, func() {
+			runMaintenance(ctx, cluster, "stop")
+			Expect(cluster.Pods(ctx)).To(BeEmpty(), "pods of a stopped cluster")
+			runMaintenance(ctx, cluster, "start")
+			cluster.WaitRebalanced(ctx, framework.AllPodsReady)
+			cluster.ExpectTopology(ctx)
 		})
 	}, SpecTimeout(8*time.Minute))
 }
 
 // runMaintenance runs a kubectl kv maintenance command, which blocks until the operation completes.
-func keep(ctx context.Context, demo *framework.Demo, args ...string) {
-	framework.Say("kubectl kv %s", strings.Join(args, " "))
-	out, err := env.Kvctl(ctx, append([]string{"--namespace", framework.Namespace, "--cluster", demo.Name}, args...)...)
+func runMaintenance(ctx context.Context, cluster *framework.Cluster, args ...string) {
+	framework.Step("kubectl kv %s", strings.Join(args, " "))
+	out, err := env.Kvctl(ctx, append([]string{"--namespace", framework.Namespace, "--cluster", cluster.Name}, args...)...)
 	Expect(err).NotTo(HaveOccurred())
 	AddReportEntry("kubectl kv "+args[0], out)
 }
 
-func losingVolumes() {
+func volumeLossSpecs() {
 	It("fills a node again whose volume is replaced", Label("volume"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		ledger.UnderLoad(ctx, demo, "6 volume replaced", framework.Pause, func() {
-			victim := busiest(ctx, demo)
-			before := demo.MustLook(ctx)
+		cluster := fixture.Ready(ctx)
+		recorder.UnderLoad(ctx, cluster, "6 volume replaced", framework.MaxPause, func() {
+			victim := busiestPod(ctx, cluster)
+			before := cluster.MustView(ctx)
 			lost := before.Statuses[victim.Name].Node
-			claims, err := demo.Claims(ctx)
+			claims, err := cluster.Claims(ctx)
 			Expect(err).NotTo(HaveOccurred())
 			claim := claims[victim.Name]
 
-			keep(ctx, demo, "replacevolume", victim.Name)
-			demo.WaitRebalanced(ctx, framework.VolumeReplaced)
-			demo.ExpectShape(ctx)
+			runMaintenance(ctx, cluster, "replacevolume", victim.Name)
+			cluster.WaitRebalanced(ctx, framework.VolumeReplaced)
+			cluster.ExpectTopology(ctx)
 
-			claims, err = demo.Claims(ctx)
+			claims, err = cluster.Claims(ctx)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(claims).To(HaveKey(victim.Name))
 			Expect(claims[victim.Name].UID).NotTo(Equal(claim.UID), "the claim is a new one")
-			after := demo.MustLook(ctx)
+			after := cluster.MustView(ctx)
 			Expect(after.Statuses[victim.Name].Node).NotTo(Equal(lost), "the node is a new member")
 			Expect(after.PodOf(lost)).To(BeEmpty())
-			Expect(after.Copies(victim.Name)).To(Equal(after.Partitions()), "with as many nodes as replicas every node holds all")
+			Expect(after.VoterCount(victim.Name)).To(Equal(after.Partitions()), "with as many nodes as replicas every node holds all")
 		})
 	}, SpecTimeout(8*time.Minute))
 }
 
 // loseVolume deletes a pod with its volume claim.
-func loseVolume(ctx context.Context, demo *framework.Demo, pod *corev1.Pod) error {
-	claims, err := demo.Claims(ctx)
+func loseVolume(ctx context.Context, cluster *framework.Cluster, pod *corev1.Pod) error {
+	claims, err := cluster.Claims(ctx)
 	if err != nil {
 		return err
 	}
@@ -125,10 +125,10 @@ func loseVolume(ctx context.Context, demo *framework.Demo, pod *corev1.Pod) erro
 }
 
 // busiestPod returns the pod whose node leads the most partitions.
-func busiest(ctx context.Context, demo *framework.Demo) *corev1.Pod {
-	name := demo.MustLook(ctx).BusiestPod()
+func busiestPod(ctx context.Context, cluster *framework.Cluster) *corev1.Pod {
+	name := cluster.MustView(ctx).BusiestPod()
 	Expect(name).NotTo(BeEmpty(), "a node that leads")
-	pod, err := demo.Pod(ctx, name)
+	pod, err := cluster.Pod(ctx, name)
 	Expect(err).NotTo(HaveOccurred())
 	return pod
 }

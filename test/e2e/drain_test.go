@@ -10,36 +10,36 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-func draining() {
+func drainSpecs() {
 	It("serves while a worker is drained, and lets no second one be drained", Label("drain"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		first, second := workersWithOnePod(ctx, demo)
+		cluster := fixture.Ready(ctx)
+		first, second := workersWithOnePod(ctx, cluster)
 		DeferCleanup(func(ctx SpecContext) { env.Uncordon(ctx) }, NodeTimeout(time.Minute))
-		ledger.UnderLoad(ctx, demo, "7 worker drained", framework.Pause, func() {
-			framework.Say("kubectl drain %s", first)
+		recorder.UnderLoad(ctx, cluster, "7 worker drained", framework.MaxPause, func() {
+			framework.Step("kubectl drain %s", first)
 			_, err := env.Kubectl(ctx, "drain", first, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout="+framework.Drained.Limit.String())
 			Expect(err).NotTo(HaveOccurred())
 
 			// The volume is on the drained worker, so its node stays down until the worker returns. No other node may
 			// be evicted in the meantime.
-			framework.Say("kubectl drain %s is refused", second)
+			framework.Step("kubectl drain %s is refused", second)
 			out, err := env.Kubectl(ctx, "drain", second, "--ignore-daemonsets", "--delete-emptydir-data",
-				"--pod-selector=app.kubernetes.io/instance="+demo.Name, "--timeout=10s")
+				"--pod-selector=app.kubernetes.io/instance="+cluster.Name, "--timeout=10s")
 			Expect(err).To(HaveOccurred(), "draining a second worker")
 			Expect(out).To(ContainSubstring("disruption budget"))
-			demo.WaitAvailable(ctx, framework.PodBack)
+			cluster.WaitAvailable(ctx, framework.PodReady)
 
-			framework.Say("uncordon both")
+			framework.Step("uncordon both")
 			env.Uncordon(ctx)
-			demo.WaitRebalanced(ctx, framework.PodBack)
-			demo.ExpectShape(ctx)
+			cluster.WaitRebalanced(ctx, framework.PodReady)
+			cluster.ExpectTopology(ctx)
 		})
 	}, SpecTimeout(8*time.Minute))
 }
 
 // workersWithOnePod returns two workers that run exactly one node each.
-func workersWithOnePod(ctx context.Context, demo *framework.Demo) (string, string) {
-	pods, err := demo.Pods(ctx)
+func workersWithOnePod(ctx context.Context, cluster *framework.Cluster) (string, string) {
+	pods, err := cluster.Pods(ctx)
 	Expect(err).NotTo(HaveOccurred())
 	count := map[string]int{}
 	for _, p := range pods {

@@ -12,7 +12,7 @@ import (
 )
 
 // fenceSpecs checks hack/kind/fence without sending anything beyond the cluster's own Docker network.
-func fencing() {
+func fenceSpecs() {
 	It("runs in a Kubernetes cluster that rejects traffic to the outside", Label("fence"), func(ctx SpecContext) {
 		if os.Getenv("RINGKV_KIND_FENCE") == "off" {
 			Skip("RINGKV_KIND_FENCE is off")

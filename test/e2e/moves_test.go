@@ -9,12 +9,12 @@ import (
 )
 
 // waitForMoves waits until another replica has been created, so that the caller's next step happens mid-rebalance.
-func waitForMoves(ctx context.Context, demo *framework.Demo) {
-	before, err := demo.Look(ctx)
+func waitForMoves(ctx context.Context, cluster *framework.Cluster) {
+	before, err := cluster.View(ctx)
 	Expect(err).NotTo(HaveOccurred())
 	framework.Within(ctx, framework.MovesBegin, func(g Gomega) {
-		now, err := demo.Look(ctx)
+		now, err := cluster.View(ctx)
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(now.CopiesMade()).To(BeNumerically(">", before.CopiesMade()), "copies made")
+		g.Expect(now.ReplicasCreated()).To(BeNumerically(">", before.ReplicasCreated()), "copies made")
 	})
 }

@@ -17,24 +17,24 @@ import (
 )
 
 // invalidChange is a spec change that must be rejected with an error containing reason.
-type wish struct {
-	what   string
-	make   func(ctx context.Context, demo *framework.Demo) error
+type invalidChange struct {
+	name   string
+	apply  func(ctx context.Context, demo *framework.Cluster) error
 	reason string
 }
 
-func change(edit func(*v1alpha1.KVClusterSpec)) func(context.Context, *framework.Demo) error {
-	return func(ctx context.Context, demo *framework.Demo) error { return demo.Change(ctx, edit) }
+func change(edit func(*v1alpha1.KVClusterSpec)) func(context.Context, *framework.Cluster) error {
+	return func(ctx context.Context, cluster *framework.Cluster) error { return cluster.UpdateSpec(ctx, edit) }
 }
 
-var badWishes = []wish{
+var invalidChanges = []invalidChange{
 	{"more replicas than nodes", change(func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = 5 }), "replicationFactor must not be larger than nodes"},
-	{"kubectl scale below the replication factor", func(ctx context.Context, demo *framework.Demo) error {
-		_, err := demo.Scale(ctx, 2)
+	{"kubectl scale below the replication factor", func(ctx context.Context, cluster *framework.Cluster) error {
+		_, err := cluster.Scale(ctx, 2)
 		return err
 	}, "lower replicationFactor first"},
-	{"kubectl scale to nothing", func(ctx context.Context, demo *framework.Demo) error {
-		_, err := demo.Scale(ctx, 0)
+	{"kubectl scale to nothing", func(ctx context.Context, cluster *framework.Cluster) error {
+		_, err := cluster.Scale(ctx, 0)
 		return err
 	}, "greater than or equal to 1"},
 	{"smaller volumes", change(func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse("512Mi") }), "may only grow"},
@@ -43,51 +43,51 @@ var badWishes = []wish{
 	{"an unknown read mode", change(func(s *v1alpha1.KVClusterSpec) { s.Reads = "Dirty" }), "spec.reads"},
 }
 
-func refusing() {
+func validationSpecs() {
 	It("refuses what it cannot do, with a reason, and leaves the data alone", Label("refuse"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		ledger.UnderLoad(ctx, demo, "9 bad wishes", framework.Pause, func() {
-			before := demo.Placement(ctx)
-			generation := demo.Current(ctx).Generation
-			for _, w := range badWishes {
-				framework.Say("%s", w.what)
-				err := w.make(ctx, demo)
-				Expect(err).To(HaveOccurred(), w.what)
-				Expect(err.Error()).To(ContainSubstring(w.reason), w.what)
+		cluster := fixture.Ready(ctx)
+		recorder.UnderLoad(ctx, cluster, "9 bad wishes", framework.MaxPause, func() {
+			before := cluster.Placement(ctx)
+			generation := cluster.MustGet(ctx).Generation
+			for _, w := range invalidChanges {
+				framework.Step("%s", w.name)
+				err := w.apply(ctx, cluster)
+				Expect(err).To(HaveOccurred(), w.name)
+				Expect(err.Error()).To(ContainSubstring(w.reason), w.name)
 			}
-			Expect(demo.Current(ctx).Generation).To(Equal(generation), "the spec is as it was")
-			demo.WaitRebalanced(ctx, framework.Refusal)
-			Expect(demo.Placement(ctx)).To(Equal(before), "placement")
+			Expect(cluster.MustGet(ctx).Generation).To(Equal(generation), "the spec is as it was")
+			cluster.WaitRebalanced(ctx, framework.SpecRejected)
+			Expect(cluster.Placement(ctx)).To(Equal(before), "placement")
 		})
 	}, SpecTimeout(5*time.Minute))
 
 	It("brings the StatefulSet back when somebody scales it", Label("refuse", "statefulset"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		members := nodeIDs(ctx, demo)
+		cluster := fixture.Ready(ctx)
+		members := nodeIDs(ctx, cluster)
 		for _, step := range []struct{ name, replicas string }{
 			{"9 kubectl scale sts to 2", "2"},
 			{"9 kubectl scale sts to 5", "5"},
 		} {
-			ledger.UnderLoad(ctx, demo, step.name, framework.Pause, func() {
-				before := demo.Placement(ctx)
-				scale := []string{"--namespace", framework.Namespace, "scale", "statefulset/" + demo.Name, "--replicas=" + step.replicas}
+			recorder.UnderLoad(ctx, cluster, step.name, framework.MaxPause, func() {
+				before := cluster.Placement(ctx)
+				scale := []string{"--namespace", framework.Namespace, "scale", "statefulset/" + cluster.Name, "--replicas=" + step.replicas}
 				_, err := env.Kubectl(ctx, scale...)
-				Expect(err).To(MatchError(ContainSubstring("kubectl scale kvcluster/" + demo.Name)))
+				Expect(err).To(MatchError(ContainSubstring("kubectl scale kvcluster/" + cluster.Name)))
 				// Without the admission policy, the request succeeds. Simulate that by impersonating the operator.
 				_, err = env.Kubectl(ctx, append(scale, "--as=system:serviceaccount:"+framework.OperatorNamespace+":ringkv", "--as-group=system:masters")...)
 				Expect(err).NotTo(HaveOccurred())
-				framework.Within(ctx, framework.StatefulSetMended, func(g Gomega) {
-					sts, err := demo.StatefulSet(ctx)
+				framework.Within(ctx, framework.StatefulSetRepaired, func(g Gomega) {
+					sts, err := cluster.StatefulSet(ctx)
 					g.Expect(err).NotTo(HaveOccurred())
 					g.Expect(*sts.Spec.Replicas).To(BeEquivalentTo(3), "replicas of the StatefulSet")
 				})
 				// A pod may already be terminating, so wait for its replacement too.
-				framework.Within(ctx, framework.PodBack, func(g Gomega) {
-					sts, err := demo.StatefulSet(ctx)
+				framework.Within(ctx, framework.PodReady, func(g Gomega) {
+					sts, err := cluster.StatefulSet(ctx)
 					g.Expect(err).NotTo(HaveOccurred())
 					g.Expect(sts.Status.ObservedGeneration).To(Equal(sts.Generation), "the StatefulSet's controller has seen it")
 					g.Expect(sts.Status.ReadyReplicas).To(BeEquivalentTo(3), "ready pods")
-					view, err := demo.Look(ctx)
+					view, err := cluster.View(ctx)
 					g.Expect(err).NotTo(HaveOccurred())
 					g.Expect(view.Pods).To(HaveLen(3))
 					for _, p := range view.Pods {
@@ -95,9 +95,9 @@ func refusing() {
 					}
 					g.Expect(view.Errors).To(BeEmpty(), "nodes that do not answer")
 				})
-				demo.WaitRebalanced(ctx, framework.PodBack)
-				Expect(demo.Placement(ctx)).To(Equal(before), "placement")
-				Expect(nodeIDs(ctx, demo)).To(Equal(members), "the same nodes on the same volumes")
+				cluster.WaitRebalanced(ctx, framework.PodReady)
+				Expect(cluster.Placement(ctx)).To(Equal(before), "placement")
+				Expect(nodeIDs(ctx, cluster)).To(Equal(members), "the same nodes on the same volumes")
 			})
 		}
 	}, SpecTimeout(8*time.Minute))
@@ -105,10 +105,10 @@ func refusing() {
 
 // volumeExpansionSpecs must run after all scenarios that need a healthy KVCluster. Volume sizes can only grow, so its
 // unsatisfiable change cannot be reverted.
-func refusingLater() {
+func volumeExpansionSpecs() {
 	It("says why volumes cannot grow where their class does not allow it, and goes on", Label("refuse", "grow"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		claims, err := demo.Claims(ctx)
+		cluster := fixture.Ready(ctx)
+		claims, err := cluster.Claims(ctx)
 		Expect(err).NotTo(HaveOccurred())
 		for _, claim := range claims {
 			class := &storagev1.StorageClass{}
@@ -117,25 +117,25 @@ func refusingLater() {
 				Skip("the default storage class of this Kubernetes allows volumes to grow")
 			}
 		}
-		ledger.UnderLoad(ctx, demo, "9 volumes that cannot grow", framework.Pause, func() {
-			Expect(demo.Change(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse("2Gi") })).To(Succeed())
-			framework.Within(ctx, framework.Refusal, func(g Gomega) {
-				c, err := demo.Get(ctx)
+		recorder.UnderLoad(ctx, cluster, "9 volumes that cannot grow", framework.MaxPause, func() {
+			Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse("2Gi") })).To(Succeed())
+			framework.Within(ctx, framework.SpecRejected, func(g Gomega) {
+				c, err := cluster.Get(ctx)
 				g.Expect(err).NotTo(HaveOccurred())
 				degraded := meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionDegraded)
 				g.Expect(degraded).NotTo(BeNil())
 				g.Expect(degraded.Status).To(Equal(metav1.ConditionTrue))
 				g.Expect(degraded.Message).To(ContainSubstring("class"), "the reason in words")
 			})
-			demo.WaitAvailable(ctx, framework.Refusal)
+			cluster.WaitAvailable(ctx, framework.SpecRejected)
 		})
 	}, SpecTimeout(5*time.Minute))
 }
 
 // nodeIDs returns the members' node IDs, keyed by pod name.
-func nodeIDs(ctx context.Context, demo *framework.Demo) map[string]string {
+func nodeIDs(ctx context.Context, cluster *framework.Cluster) map[string]string {
 	ids := map[string]string{}
-	for pod, s := range demo.MustLook(ctx).Statuses {
+	for pod, s := range cluster.MustView(ctx).Statuses {
 		ids[pod] = string(s.Node)
 	}
 	return ids

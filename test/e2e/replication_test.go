@@ -11,18 +11,18 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-func changingReplication() {
+func replicationSpecs() {
 	It("changes its replication factor while it serves", Label("replication"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
+		cluster := fixture.Ready(ctx)
 		from := 3
 		for _, to := range []int{1, 3, 2, 3} {
-			ledger.UnderLoad(ctx, demo, fmt.Sprintf("4 replicationFactor %d -> %d", from, to), framework.Pause, func() {
-				witness := demo.StartWitness(ctx, min(from, to))
-				framework.Say("replicationFactor: %d", to)
-				Expect(demo.Change(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = int32(to) })).To(Succeed())
-				demo.WaitRebalanced(ctx, framework.Rebalanced)
-				Expect(witness.Stop()).To(BeEmpty(), "pods that had to go")
-				demo.ExpectShape(ctx)
+			recorder.UnderLoad(ctx, cluster, fmt.Sprintf("4 replicationFactor %d -> %d", from, to), framework.MaxPause, func() {
+				monitor := cluster.StartMonitor(ctx, min(from, to))
+				framework.Step("replicationFactor: %d", to)
+				Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = int32(to) })).To(Succeed())
+				cluster.WaitRebalanced(ctx, framework.Rebalanced)
+				Expect(monitor.Stop()).To(BeEmpty(), "pods that had to go")
+				cluster.ExpectTopology(ctx)
 			})
 			from = to
 		}

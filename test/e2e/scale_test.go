@@ -10,57 +10,57 @@ import (
 )
 
 // maxMoveRatio bounds the replicas moved by a scale event, relative to the minimum (invariant I5).
-const movement = 1.05
+const maxMoveRatio = 1.05
 
-func scaling() {
+func scaleSpecs() {
 	It("grows from 3 to 5 nodes and shrinks back, moving no more than it must", Label("scale"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		ledger.UnderLoad(ctx, demo, "2 scale 3 -> 5", framework.Pause, func() {
-			before := demo.MustLook(ctx)
-			witness := demo.StartWitness(ctx, 3)
-			demo.MustScale(ctx, 5)
-			demo.WaitRebalanced(ctx, framework.Rebalanced)
-			Expect(witness.Stop()).To(BeEmpty(), "pods that had to go")
-			demo.ExpectShape(ctx)
+		cluster := fixture.Ready(ctx)
+		recorder.UnderLoad(ctx, cluster, "2 scale 3 -> 5", framework.MaxPause, func() {
+			before := cluster.MustView(ctx)
+			monitor := cluster.StartMonitor(ctx, 3)
+			cluster.MustScale(ctx, 5)
+			cluster.WaitRebalanced(ctx, framework.Rebalanced)
+			Expect(monitor.Stop()).To(BeEmpty(), "pods that had to go")
+			cluster.ExpectTopology(ctx)
 
-			after := demo.MustLook(ctx)
-			needed := after.Copies(demo.PodName(3)) + after.Copies(demo.PodName(4))
+			after := cluster.MustView(ctx)
+			needed := after.VoterCount(cluster.PodName(3)) + after.VoterCount(cluster.PodName(4))
 			Expect(needed).NotTo(BeZero())
-			Expect(float64(after.CopiesMade()-before.CopiesMade())).To(BeNumerically("<=", movement*float64(needed)),
+			Expect(float64(after.ReplicasCreated()-before.ReplicasCreated())).To(BeNumerically("<=", maxMoveRatio*float64(needed)),
 				"copies that were moved, when the new nodes hold %d", needed)
 		})
-		ledger.UnderLoad(ctx, demo, "2 scale 5 -> 3", framework.Pause, func() {
-			before := demo.MustLook(ctx)
-			needed := before.Copies(demo.PodName(3)) + before.Copies(demo.PodName(4))
-			witness := demo.StartWitness(ctx, 3)
-			demo.MustScale(ctx, 3)
-			demo.WaitRebalanced(ctx, framework.Rebalanced)
-			Expect(witness.Stop()).To(HaveLen(2), "pods that had to go")
-			demo.ExpectShape(ctx)
+		recorder.UnderLoad(ctx, cluster, "2 scale 5 -> 3", framework.MaxPause, func() {
+			before := cluster.MustView(ctx)
+			needed := before.VoterCount(cluster.PodName(3)) + before.VoterCount(cluster.PodName(4))
+			monitor := cluster.StartMonitor(ctx, 3)
+			cluster.MustScale(ctx, 3)
+			cluster.WaitRebalanced(ctx, framework.Rebalanced)
+			Expect(monitor.Stop()).To(HaveLen(2), "pods that had to go")
+			cluster.ExpectTopology(ctx)
 
-			after := demo.MustLook(ctx)
-			Expect(float64(after.CopiesMade()-before.CopiesMade())).To(BeNumerically("<=", movement*float64(needed)),
+			after := cluster.MustView(ctx)
+			Expect(float64(after.ReplicasCreated()-before.ReplicasCreated())).To(BeNumerically("<=", maxMoveRatio*float64(needed)),
 				"copies that were moved, when the nodes that left held %d", needed)
 			framework.Within(ctx, framework.Deleted, func(g Gomega) {
-				claims, err := demo.Claims(ctx)
+				claims, err := cluster.Claims(ctx)
 				g.Expect(err).NotTo(HaveOccurred())
-				g.Expect(claims).To(And(HaveLen(3), HaveKey(demo.PodName(0)), HaveKey(demo.PodName(1)), HaveKey(demo.PodName(2))))
+				g.Expect(claims).To(And(HaveLen(3), HaveKey(cluster.PodName(0)), HaveKey(cluster.PodName(1)), HaveKey(cluster.PodName(2))))
 			})
 		})
 	}, SpecTimeout(10*time.Minute))
 
 	It("follows a change of mind while moves run", Label("scale", "mind"), func(ctx SpecContext) {
-		demo := stage.Ready(ctx)
-		ledger.UnderLoad(ctx, demo, "3 scale 3 -> 5 -> 4 -> 3", framework.Pause, func() {
-			witness := demo.StartWitness(ctx, 3)
-			demo.MustScale(ctx, 5)
-			waitForMoves(ctx, demo)
-			demo.MustScale(ctx, 4)
-			waitForMoves(ctx, demo)
-			demo.MustScale(ctx, 3)
-			demo.WaitRebalanced(ctx, framework.Rebalanced)
-			witness.Stop()
-			demo.ExpectShape(ctx)
+		cluster := fixture.Ready(ctx)
+		recorder.UnderLoad(ctx, cluster, "3 scale 3 -> 5 -> 4 -> 3", framework.MaxPause, func() {
+			monitor := cluster.StartMonitor(ctx, 3)
+			cluster.MustScale(ctx, 5)
+			waitForMoves(ctx, cluster)
+			cluster.MustScale(ctx, 4)
+			waitForMoves(ctx, cluster)
+			cluster.MustScale(ctx, 3)
+			cluster.WaitRebalanced(ctx, framework.Rebalanced)
+			monitor.Stop()
+			cluster.ExpectTopology(ctx)
 		})
 	}, SpecTimeout(8*time.Minute))
 }

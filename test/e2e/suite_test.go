@@ -26,9 +26,9 @@ import (
 )
 
 var (
-	env    *framework.Environment
-	stage  *framework.Stage
-	ledger = &framework.Ledger{}
+	env      *framework.Environment
+	fixture  *framework.Fixture
+	recorder = &framework.Recorder{}
 )
 
 func TestEndToEnd(t *testing.T) {
@@ -47,7 +47,7 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 		var err error
 		env, err = framework.NewEnvironment()
 		Expect(err).NotTo(HaveOccurred())
-		stage = framework.NewStage(env)
+		fixture = framework.NewFixture(env)
 		Expect(os.RemoveAll(env.Artifacts)).To(Succeed())
 		Expect(os.MkdirAll(env.Artifacts, 0o755)).To(Succeed())
 		removeAll(ctx) // clean up after an interrupted run
@@ -55,45 +55,45 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 
 	// After a failure, leave everything in place for debugging. The next run removes it.
 	AfterAll(func(ctx SpecContext) {
-		if stage != nil && !CurrentSpecReport().Failed() {
+		if fixture != nil && !CurrentSpecReport().Failed() {
 			removeAll(ctx)
 		}
 	}, NodeTimeout(5*time.Minute))
 
 	AfterEach(func(ctx SpecContext) {
-		if !CurrentSpecReport().Failed() || stage == nil {
+		if !CurrentSpecReport().Failed() || fixture == nil {
 			return
 		}
-		folder, err := env.Collect(ctx, CurrentSpecReport().LeafNodeText, stage.Demo())
-		AddReportEntry("collected", fmt.Sprintf("%s (error: %v)", folder, err))
-		stage.Spoil()
+		dir, err := env.Collect(ctx, CurrentSpecReport().LeafNodeText, fixture.Cluster())
+		AddReportEntry("collected", fmt.Sprintf("%s (error: %v)", dir, err))
+		fixture.MarkDirty()
 	}, NodeTimeout(2*time.Minute))
 
-	fencing()
-	installing()
-	connecting()
-	guarding()
-	scaling()
-	changingReplication()
-	crashing()
-	losingVolumes()
-	draining()
-	losingTheOperator()
-	refusing()
-	resting()
-	upgrading()
-	refusingLater()
-	deleting()
-	restoring()
-	breakingEverything()
-	upgradingNodes()
+	fenceSpecs()
+	installSpecs()
+	clientSpecs()
+	accessSpecs()
+	scaleSpecs()
+	replicationSpecs()
+	crashSpecs()
+	volumeLossSpecs()
+	drainSpecs()
+	operatorFailureSpecs()
+	validationSpecs()
+	idleSpecs()
+	operatorUpgradeSpecs()
+	volumeExpansionSpecs()
+	deletionSpecs()
+	backupSpecs()
+	chaosSpecs()
+	nodeUpgradeSpecs()
 })
 
 // removeAll removes everything that the suite creates.
 func removeAll(ctx context.Context) {
-	Expect(env.Mend(ctx)).To(Succeed())
+	Expect(env.ClearFaults(ctx)).To(Succeed())
 	env.Uncordon(ctx)
-	stage.Clear(ctx)
+	fixture.Clear(ctx)
 	if env.OperatorInstalled(ctx) {
 		_, err := env.Helm(ctx, "uninstall", "ringkv", "--namespace", framework.OperatorNamespace, "--wait")
 		Expect(err).NotTo(HaveOccurred())
@@ -102,7 +102,7 @@ func removeAll(ctx context.Context) {
 
 var _ = ReportAfterSuite("accounts", func(_ Report) {
 	var table bytes.Buffer
-	Expect(ledger.Print(&table)).To(Succeed())
+	Expect(recorder.Print(&table)).To(Succeed())
 	fmt.Printf("\n%s\n", table.String())
 	if env == nil {
 		return

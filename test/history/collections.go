@@ -13,9 +13,9 @@ var reads = []string{"GET", "MGET", "LRANGE", "SCARD", "SISMEMBER", "HGET"}
 // case of a set.
 var collections = map[string]func(s State, command []string) (reply string, next State){
 	"LPUSH": func(s State, c []string) (string, State) {
-		return s.keep(c[1], append([]string{c[2]}, s.elements(c[1])...))
+		return s.setElements(c[1], append([]string{c[2]}, s.elements(c[1])...))
 	},
-	"RPUSH": func(s State, c []string) (string, State) { return s.keep(c[1], append(s.elements(c[1]), c[2])) },
+	"RPUSH": func(s State, c []string) (string, State) { return s.setElements(c[1], append(s.elements(c[1]), c[2])) },
 	"LPOP":  func(s State, c []string) (string, State) { return s.pop(c[1], 0) },
 	"RPOP":  func(s State, c []string) (string, State) { return s.pop(c[1], len(s.elements(c[1]))-1) },
 	"LRANGE": func(s State, c []string) (string, State) { // always the whole list
@@ -32,7 +32,7 @@ var collections = map[string]func(s State, command []string) (reply string, next
 		if has {
 			return ":0\r\n", s
 		}
-		_, next := s.keep(c[1], slices.Insert(all, at, c[2]))
+		_, next := s.setElements(c[1], slices.Insert(all, at, c[2]))
 		return ":1\r\n", next
 	},
 	"SREM": func(s State, c []string) (string, State) {
@@ -41,7 +41,7 @@ var collections = map[string]func(s State, command []string) (reply string, next
 		if !has {
 			return ":0\r\n", s
 		}
-		_, next := s.keep(c[1], slices.Delete(all, at, at+1))
+		_, next := s.setElements(c[1], slices.Delete(all, at, at+1))
 		return ":1\r\n", next
 	},
 	"SCARD": func(s State, c []string) (string, State) { return fmt.Sprintf(":%d\r\n", len(s.elements(c[1]))), s },
@@ -59,7 +59,7 @@ func (s State) elements(key string) []string {
 }
 
 // setElements replaces the elements of a list or set and returns their number as a reply.
-func (s State) keep(key string, elements []string) (reply string, next State) {
+func (s State) setElements(key string, elements []string) (reply string, next State) {
 	return fmt.Sprintf(":%d\r\n", len(elements)), s.Set(key, strings.Join(elements, ","))
 }
 
@@ -70,6 +70,6 @@ func (s State) pop(key string, i int) (reply string, next State) {
 		return Bulk(""), s
 	}
 	reply = Bulk(all[i])
-	_, next = s.keep(key, slices.Delete(all, i, i+1))
+	_, next = s.setElements(key, slices.Delete(all, i, i+1))
 	return reply, next
 }

@@ -41,7 +41,7 @@ type Operation struct {
 	Call, Return int64 // nanoseconds; Return is ignored if the outcome is unknown
 	// AppliedBy is the time by which an operation with an unknown outcome is known to have taken effect. If 0, it may
 	// take effect at any time or never.
-	Settled int64
+	AppliedBy int64
 	// Step, if set, replaces the built-in model. It reports whether the reply is valid in state and returns the next
 	// state. The initial state is State(""). It must be set for all operations of a history or for none.
 	Step func(state any) (fits bool, next any)
@@ -135,8 +135,8 @@ func search(operations []*Operation, timeout time.Duration) Verdict {
 			p.Return = o.Return
 		case o.Outcome == Refused || !o.Writes():
 			continue
-		case o.Settled > 0:
-			p.Return = o.Settled
+		case o.AppliedBy > 0:
+			p.Return = o.AppliedBy
 		}
 		history = append(history, p)
 	}

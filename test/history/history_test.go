@@ -8,10 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const patience = time.Minute
+const checkTimeout = time.Minute
 
 // newOp returns a single-command operation with the given call and return times.
-func at(call, ret int64, reply string, command ...string) *Operation {
+func newOp(call, ret int64, reply string, command ...string) *Operation {
 	return &Operation{Commands: [][]string{command}, Reply: reply, Call: call, Return: ret}
 }
 
@@ -20,8 +20,8 @@ func unknown(o *Operation) *Operation {
 	return o
 }
 
-func settled(by int64, o *Operation) *Operation {
-	o.Settled = by
+func appliedBy(by int64, o *Operation) *Operation {
+	o.AppliedBy = by
 	return unknown(o)
 }
 
@@ -30,100 +30,100 @@ func refused(o *Operation) *Operation {
 	return o
 }
 
-func TestWhatOneCopyCouldNotAnswerIsIllegal(t *testing.T) {
+func TestCheckDetectsNonLinearizableHistories(t *testing.T) {
 	for name, c := range map[string]struct {
 		want       Verdict
 		operations []*Operation
 	}{
 		"a read of the last write": {Linearizable, []*Operation{
-			at(1, 2, "+OK\r\n", "SET", "a", "1"), at(3, 4, "$1\r\n1\r\n", "GET", "a"),
+			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 4, "$1\r\n1\r\n", "GET", "a"),
 		}},
 		"a lost write": {Illegal, []*Operation{
-			at(1, 2, "+OK\r\n", "SET", "a", "1"), at(3, 4, "$-1\r\n", "GET", "a"),
+			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 4, "$-1\r\n", "GET", "a"),
 		}},
 		"a stale read": {Illegal, []*Operation{
-			at(1, 2, "+OK\r\n", "SET", "a", "1"), at(3, 4, "+OK\r\n", "SET", "a", "2"), at(5, 6, "$1\r\n1\r\n", "GET", "a"),
+			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 4, "+OK\r\n", "SET", "a", "2"), newOp(5, 6, "$1\r\n1\r\n", "GET", "a"),
 		}},
 		"a read beside a write": {Linearizable, []*Operation{
-			at(1, 2, "+OK\r\n", "SET", "a", "1"), at(3, 9, "+OK\r\n", "SET", "a", "2"), at(5, 6, "$1\r\n1\r\n", "GET", "a"),
+			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 9, "+OK\r\n", "SET", "a", "2"), newOp(5, 6, "$1\r\n1\r\n", "GET", "a"),
 		}},
 		"an unknown write that comes late": {Linearizable, []*Operation{
-			unknown(at(1, 2, "", "SET", "a", "1")), at(3, 4, "+OK\r\n", "SET", "a", "2"), at(5, 6, "$1\r\n1\r\n", "GET", "a"),
+			unknown(newOp(1, 2, "", "SET", "a", "1")), newOp(3, 4, "+OK\r\n", "SET", "a", "2"), newOp(5, 6, "$1\r\n1\r\n", "GET", "a"),
 		}},
 		"an unknown write that comes twice": {Illegal, []*Operation{
-			unknown(at(1, 2, "", "INCRBY", "a", "5")), at(3, 4, "$2\r\n10\r\n", "GET", "a"),
+			unknown(newOp(1, 2, "", "INCRBY", "a", "5")), newOp(3, 4, "$2\r\n10\r\n", "GET", "a"),
 		}},
 		"an unknown write that is known to have come, and is not seen": {Illegal, []*Operation{
-			settled(2, at(1, 0, "", "SET", "a", "1")), at(3, 4, "$-1\r\n", "GET", "a"),
+			appliedBy(2, newOp(1, 0, "", "SET", "a", "1")), newOp(3, 4, "$-1\r\n", "GET", "a"),
 		}},
 		"a refused write that was done": {Illegal, []*Operation{
-			refused(at(1, 2, "", "SET", "a", "1")), at(3, 4, "$1\r\n1\r\n", "GET", "a"),
+			refused(newOp(1, 2, "", "SET", "a", "1")), newOp(3, 4, "$1\r\n1\r\n", "GET", "a"),
 		}},
 		"a comparison that held": {Linearizable, []*Operation{
-			at(1, 2, "+OK\r\n", "SET", "a", "1"), at(3, 4, "+OK\r\n", "SET", "a", "2", "IFEQ", "1"), at(5, 6, "$-1\r\n", "SET", "a", "3", "IFEQ", "1"),
+			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 4, "+OK\r\n", "SET", "a", "2", "IFEQ", "1"), newOp(5, 6, "$-1\r\n", "SET", "a", "3", "IFEQ", "1"),
 		}},
 		"a comparison that two won": {Illegal, []*Operation{
-			at(1, 2, "+OK\r\n", "SET", "a", "1"), at(3, 9, "+OK\r\n", "SET", "a", "2", "IFEQ", "1"), at(3, 9, "+OK\r\n", "SET", "a", "3", "IFEQ", "1"),
+			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 9, "+OK\r\n", "SET", "a", "2", "IFEQ", "1"), newOp(3, 9, "+OK\r\n", "SET", "a", "3", "IFEQ", "1"),
 		}},
 	} {
-		require.Equal(t, c.want, Check(c.operations, patience), name)
+		require.Equal(t, c.want, Check(c.operations, checkTimeout), name)
 	}
 }
 
-func TestATransactionIsSeenWholeOrNotAtAll(t *testing.T) {
+func TestTransactionsMustBeAtomic(t *testing.T) {
 	transfer := &Operation{Commands: [][]string{{"INCRBY", "a", "5"}, {"INCRBY", "b", "-5"}}, Reply: ":5\r\n:-5\r\n", Call: 1, Return: 9}
-	require.Equal(t, Linearizable, Check([]*Operation{transfer, at(3, 4, "*2\r\n$1\r\n5\r\n$2\r\n-5\r\n", "MGET", "a", "b")}, patience))
-	require.Equal(t, Linearizable, Check([]*Operation{transfer, at(3, 4, "*2\r\n$-1\r\n$-1\r\n", "MGET", "a", "b")}, patience))
-	require.Equal(t, Illegal, Check([]*Operation{transfer, at(3, 4, "*2\r\n$1\r\n5\r\n$-1\r\n", "MGET", "a", "b")}, patience))
+	require.Equal(t, Linearizable, Check([]*Operation{transfer, newOp(3, 4, "*2\r\n$1\r\n5\r\n$2\r\n-5\r\n", "MGET", "a", "b")}, checkTimeout))
+	require.Equal(t, Linearizable, Check([]*Operation{transfer, newOp(3, 4, "*2\r\n$-1\r\n$-1\r\n", "MGET", "a", "b")}, checkTimeout))
+	require.Equal(t, Illegal, Check([]*Operation{transfer, newOp(3, 4, "*2\r\n$1\r\n5\r\n$-1\r\n", "MGET", "a", "b")}, checkTimeout))
 }
 
-func TestAGuardHoldsAtTheMomentOfTheWrite(t *testing.T) {
+func TestGuardIsEvaluatedAtWriteTime(t *testing.T) {
 	guarded := func(reply string) *Operation {
 		return &Operation{Commands: [][]string{{"SET", "a", "3"}}, GuardKey: "a", Guard: "1", Reply: reply, Call: 5, Return: 6}
 	}
-	first := at(1, 2, "+OK\r\n", "SET", "a", "1")
-	require.Equal(t, Linearizable, Check([]*Operation{first, guarded("+OK\r\n")}, patience))
-	require.Equal(t, Illegal, Check([]*Operation{first, guarded(NotMet)}, patience))
-	between := at(3, 4, "+OK\r\n", "SET", "a", "2")
-	require.Equal(t, Illegal, Check([]*Operation{first, between, guarded("+OK\r\n")}, patience), "a lost update")
-	require.Equal(t, Linearizable, Check([]*Operation{first, between, guarded(NotMet)}, patience))
+	first := newOp(1, 2, "+OK\r\n", "SET", "a", "1")
+	require.Equal(t, Linearizable, Check([]*Operation{first, guarded("+OK\r\n")}, checkTimeout))
+	require.Equal(t, Illegal, Check([]*Operation{first, guarded(NotMet)}, checkTimeout))
+	between := newOp(3, 4, "+OK\r\n", "SET", "a", "2")
+	require.Equal(t, Illegal, Check([]*Operation{first, between, guarded("+OK\r\n")}, checkTimeout), "a lost update")
+	require.Equal(t, Linearizable, Check([]*Operation{first, between, guarded(NotMet)}, checkTimeout))
 }
 
 // TestOneSpuriousAbortOnAbsentKeyIsAllowed checks that Check tolerates one spurious EXEC abort, but not two.
-func TestAnAbsentKeyIsTakenForChangedOnceAtMost(t *testing.T) {
+func TestOneSpuriousAbortOnAbsentKeyIsAllowed(t *testing.T) {
 	refused := func(at int64) *Operation {
 		return &Operation{Commands: [][]string{{"SET", "a", "1"}}, GuardKey: "a", Reply: NotMet, Call: at, Return: at + 1}
 	}
-	require.Equal(t, Linearizable, Check([]*Operation{refused(1), at(3, 4, "+OK\r\n", "SET", "a", "2"), refused(5)}, patience))
-	require.Equal(t, Illegal, Check([]*Operation{refused(1), refused(3)}, patience))
-	require.Equal(t, Illegal, Check([]*Operation{refused(1), at(3, 4, "$1\r\n1\r\n", "GET", "a")}, patience), "it was executed")
+	require.Equal(t, Linearizable, Check([]*Operation{refused(1), newOp(3, 4, "+OK\r\n", "SET", "a", "2"), refused(5)}, checkTimeout))
+	require.Equal(t, Illegal, Check([]*Operation{refused(1), refused(3)}, checkTimeout))
+	require.Equal(t, Illegal, Check([]*Operation{refused(1), newOp(3, 4, "$1\r\n1\r\n", "GET", "a")}, checkTimeout), "it was executed")
 }
 
-func TestTheExplanationEndsWithWhatCannotBe(t *testing.T) {
+func TestExplainEndsWithIllegalOperation(t *testing.T) {
 	history := []*Operation{
-		at(1, 2, "+OK\r\n", "SET", "a", "1"), at(3, 4, "$-1\r\n", "GET", "a"), at(5, 6, "$1\r\n1\r\n", "GET", "a"),
+		newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 4, "$-1\r\n", "GET", "a"), newOp(5, 6, "$1\r\n1\r\n", "GET", "a"),
 	}
-	require.Regexp(t, `GET a -> ok "\$-1.*\n$`, Explain(history, patience))
+	require.Regexp(t, `GET a -> ok "\$-1.*\n$`, Explain(history, checkTimeout))
 }
 
-func TestAnElementIsTakenFromAQueueOnce(t *testing.T) {
-	first, second := at(1, 2, ":1\r\n", "RPUSH", "q", "a"), at(3, 4, ":2\r\n", "RPUSH", "q", "b")
-	read := func(reply string) *Operation { return at(9, 10, reply, "LRANGE", "q", "0", "-1") }
+func TestElementIsPoppedOnlyOnce(t *testing.T) {
+	first, second := newOp(1, 2, ":1\r\n", "RPUSH", "q", "a"), newOp(3, 4, ":2\r\n", "RPUSH", "q", "b")
+	read := func(reply string) *Operation { return newOp(9, 10, reply, "LRANGE", "q", "0", "-1") }
 	for _, c := range []struct {
 		want       Verdict
 		operations []*Operation
 	}{
-		{Linearizable, []*Operation{at(5, 8, "$1\r\na\r\n", "LPOP", "q"), at(5, 8, "$1\r\nb\r\n", "LPOP", "q"), read("*0\r\n")}},
-		{Illegal, []*Operation{at(5, 8, "$1\r\na\r\n", "LPOP", "q"), at(5, 8, "$1\r\na\r\n", "LPOP", "q")}},
-		{Illegal, []*Operation{at(5, 8, "$1\r\na\r\n", "RPOP", "q")}},
-		{Linearizable, []*Operation{unknown(at(5, 8, "", "LPOP", "q")), read("*1\r\n$1\r\nb\r\n")}},
-		{Illegal, []*Operation{unknown(at(5, 8, "", "LPOP", "q")), read("*0\r\n")}},
+		{Linearizable, []*Operation{newOp(5, 8, "$1\r\na\r\n", "LPOP", "q"), newOp(5, 8, "$1\r\nb\r\n", "LPOP", "q"), read("*0\r\n")}},
+		{Illegal, []*Operation{newOp(5, 8, "$1\r\na\r\n", "LPOP", "q"), newOp(5, 8, "$1\r\na\r\n", "LPOP", "q")}},
+		{Illegal, []*Operation{newOp(5, 8, "$1\r\na\r\n", "RPOP", "q")}},
+		{Linearizable, []*Operation{unknown(newOp(5, 8, "", "LPOP", "q")), read("*1\r\n$1\r\nb\r\n")}},
+		{Illegal, []*Operation{unknown(newOp(5, 8, "", "LPOP", "q")), read("*0\r\n")}},
 	} {
-		require.Equal(t, c.want, Check(append(c.operations, first, second), patience), "%v", c.operations)
+		require.Equal(t, c.want, Check(append(c.operations, first, second), checkTimeout), "%v", c.operations)
 	}
 }
 
-func TestSetsAndCountersInHashesAreWhatOneCopyWouldHave(t *testing.T) {
+func TestExecuteCollectionCommands(t *testing.T) {
 	s := State("")
 	for _, c := range []struct{ command, reply string }{
 		{"SADD s b", ":1\r\n"}, {"SADD s a", ":1\r\n"}, {"SADD s b", ":0\r\n"}, {"SCARD s", ":2\r\n"}, {"SISMEMBER s a", ":1\r\n"},
@@ -138,7 +138,7 @@ func TestSetsAndCountersInHashesAreWhatOneCopyWouldHave(t *testing.T) {
 	require.Equal(t, State("h.f=3\nh.g=1\ns=b\n"), s)
 }
 
-func TestTheStateKeepsItsKeysInOrder(t *testing.T) {
+func TestStateKeepsKeysSorted(t *testing.T) {
 	s := State("").Set("b", "2").Set("a", "1").Set("c", "3").Set("b", "4").Set("c", "")
 	require.Equal(t, State("a=1\nb=4\n"), s)
 	require.Equal(t, "4", s.Get("b"))
@@ -153,7 +153,7 @@ func TestTheStateKeepsItsKeysInOrder(t *testing.T) {
 	require.Equal(t, State("b=4x\n"), s)
 }
 
-func TestAValueIsReadFromItsAnswer(t *testing.T) {
+func TestValueDecodesBulkReply(t *testing.T) {
 	for _, value := range []string{"", "1", "two words"} {
 		require.Equal(t, value, Value(Bulk(value)))
 	}

@@ -21,8 +21,8 @@ func TestGarbageOnEveryPort(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 1))
-	before := memory(t)
-	whileOthersAreServed(t, func() {
+	before := residentMemory(t)
+	withHealthyClient(t, func() {
 		for name, address := range ports() {
 			for _, begin := range []string{
 				"", "*3\r\n$3\r\nSET\r\n", "GET / HTTP/1.1\r\nHost: x\r\n\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
@@ -53,16 +53,16 @@ func TestGarbageOnEveryPort(t *testing.T) {
 // TestHugeLengths announces huge payloads on many connections at once and never sends them.
 func TestHugeLengths(t *testing.T) {
 	needNode(t)
-	before := memory(t)
-	whileOthersAreServed(t, func() {
+	before := residentMemory(t)
+	withHealthyClient(t, func() {
 		for _, c := range []struct{ address, text string }{
-			{victim.RESP, "*2147483647\r\n"}, {victim.RESP, "*1048576\r\n$1\r\nx\r\n"}, {victim.RESP, "*2\r\n$3\r\nGET\r\n$67108864\r\nx"},
-			{victim.RESP, "*9223372036854775807\r\n$"}, {victim.RESP, "*1\r\n$99999999999999999999\r\n"}, {victim.Cluster, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$67108864\r\n"},
-			{victim.HTTP, "POST /kv.v1.KV/Put HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 1099511627776\r\n\r\n{"},
-			{victim.HTTP, "PUT /v1/keys/k HTTP/1.1\r\nHost: x\r\nContent-Length: 1099511627776\r\n\r\nvalue"},
-			{victim.HTTP, "POST /kv.v1.KV/Scan HTTP/1.1\r\nHost: x\r\nContent-Type: application/grpc\r\nContent-Length: 5\r\n\r\n\x00\xff\xff\xff\xff"},
-			{victim.Peer, "POST /admin/map HTTP/1.1\r\nHost: x\r\nContent-Length: 1099511627776\r\n\r\n{"},
-			{victim.Peer, "POST /peer/snapshot HTTP/1.1\r\nHost: x\r\nContent-Length: 1099511627776\r\n\r\n\xff\xff\xff\xff"},
+			{target.RESP, "*2147483647\r\n"}, {target.RESP, "*1048576\r\n$1\r\nx\r\n"}, {target.RESP, "*2\r\n$3\r\nGET\r\n$67108864\r\nx"},
+			{target.RESP, "*9223372036854775807\r\n$"}, {target.RESP, "*1\r\n$99999999999999999999\r\n"}, {target.Cluster, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$67108864\r\n"},
+			{target.HTTP, "POST /kv.v1.KV/Put HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 1099511627776\r\n\r\n{"},
+			{target.HTTP, "PUT /v1/keys/k HTTP/1.1\r\nHost: x\r\nContent-Length: 1099511627776\r\n\r\nvalue"},
+			{target.HTTP, "POST /kv.v1.KV/Scan HTTP/1.1\r\nHost: x\r\nContent-Type: application/grpc\r\nContent-Length: 5\r\n\r\n\x00\xff\xff\xff\xff"},
+			{target.Peer, "POST /admin/map HTTP/1.1\r\nHost: x\r\nContent-Length: 1099511627776\r\n\r\n{"},
+			{target.Peer, "POST /peer/snapshot HTTP/1.1\r\nHost: x\r\nContent-Length: 1099511627776\r\n\r\n\xff\xff\xff\xff"},
 		} {
 			for range 50 {
 				_, err := io.WriteString(dial(t, c.address), c.text)
@@ -74,11 +74,11 @@ func TestHugeLengths(t *testing.T) {
 }
 
 // TestPartialRequestsAndSlowWriters leaves requests unfinished on every port and sends others one byte at a time.
-func TestHalvesAndSlowWriters(t *testing.T) {
+func TestPartialRequestsAndSlowWriters(t *testing.T) {
 	needNode(t)
-	before := memory(t)
+	before := residentMemory(t)
 	request := "*3\r\n$3\r\nSET\r\n$4\r\nslow\r\n$5\r\nvalue\r\n"
-	whileOthersAreServed(t, func() {
+	withHealthyClient(t, func() {
 		for _, address := range ports() {
 			for i := range 100 {
 				_, err := io.WriteString(dial(t, address), request[:1+i%(len(request)-1)])
@@ -89,7 +89,7 @@ func TestHalvesAndSlowWriters(t *testing.T) {
 		}
 		slow := make([]net.Conn, 50)
 		for i := range slow {
-			slow[i] = dial(t, victim.RESP)
+			slow[i] = dial(t, target.RESP)
 		}
 		for i := range request {
 			for _, conn := range slow {
@@ -110,18 +110,18 @@ func TestHalvesAndSlowWriters(t *testing.T) {
 // TestSlowReaders requests 8 GB of replies and never reads them.
 func TestSlowReaders(t *testing.T) {
 	needNode(t)
-	setter := dial(t, victim.RESP)
+	setter := dial(t, target.RESP)
 	value := bytes.Repeat([]byte("v"), 1<<20)
 	_, err := fmt.Fprintf(setter, "*3\r\n$3\r\nSET\r\n$5\r\nlarge\r\n$%d\r\n%s\r\n", len(value), value)
 	require.NoError(t, err)
 	_, err = io.ReadFull(setter, make([]byte, len("+OK\r\n")))
 	require.NoError(t, err)
-	before := memory(t)
-	whileOthersAreServed(t, func() {
+	before := residentMemory(t)
+	withHealthyClient(t, func() {
 		for range 10 {
-			_, err := io.WriteString(dial(t, victim.RESP), strings.Repeat("*2\r\n$3\r\nGET\r\n$5\r\nlarge\r\n", 400))
+			_, err := io.WriteString(dial(t, target.RESP), strings.Repeat("*2\r\n$3\r\nGET\r\n$5\r\nlarge\r\n", 400))
 			require.NoError(t, err)
-			_, err = io.WriteString(dial(t, victim.HTTP), strings.Repeat("GET /v1/keys/large HTTP/1.1\r\nHost: x\r\n\r\n", 400))
+			_, err = io.WriteString(dial(t, target.HTTP), strings.Repeat("GET /v1/keys/large HTTP/1.1\r\nHost: x\r\n\r\n", 400))
 			require.NoError(t, err)
 		}
 		// Serve another client for a while, to give memory time to grow.
@@ -143,23 +143,23 @@ func TestTenThousandIdleConnections(t *testing.T) {
 	if limit.Cur < connections+1000 {
 		t.Skipf("the system lets a process have %d open files: raise the limit (ulimit -Hn) to %d", limit.Cur, connections+1000)
 	}
-	before := memory(t)
+	before := residentMemory(t)
 	idle := make([]net.Conn, 0, connections)
 	defer func() {
 		for _, conn := range idle {
 			conn.Close()
 		}
 	}()
-	whileOthersAreServed(t, func() {
+	withHealthyClient(t, func() {
 		for len(idle) < connections {
-			conn, err := net.DialTimeout("tcp", victim.RESP, budget)
+			conn, err := net.DialTimeout("tcp", target.RESP, waitTimeout)
 			require.NoError(t, err, "connection %d", len(idle))
 			idle = append(idle, conn)
 		}
 	})
 	// The idle connections must still work.
 	for i, conn := range idle {
-		require.NoError(t, conn.SetDeadline(time.Now().Add(budget)))
+		require.NoError(t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 		if i%10 == 0 {
 			_, err := io.WriteString(conn, "PING\r\n")
 			require.NoError(t, err)

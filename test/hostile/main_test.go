@@ -22,16 +22,16 @@ import (
 )
 
 // waitTimeout limits any single wait.
-const budget = time.Minute
+const waitTimeout = time.Minute
 
 // connections is the maximum number of connections that a test opens.
 const connections = 10_000
 
 // target is the node under test, a single-node cluster. It is nil with -short.
-var victim *localcluster.Node
+var target *localcluster.Node
 
 // tlsAddrs are the target's TLS addresses.
-var secure localcluster.Addresses
+var tlsAddrs localcluster.Addresses
 
 func TestMain(m *testing.M) {
 	localtest.Main(m, func(dir string) (localcluster.Options, error) {
@@ -40,7 +40,7 @@ func TestMain(m *testing.M) {
 			Nodes: 1, Partitions: 4, NoRestart: true,
 			NodeFlags: append(flags, "--max-connections="+strconv.Itoa(connections+1000)),
 		}, err
-	}, func(c *localcluster.Cluster) { victim = &c.Status(context.Background()).Nodes[0] })
+	}, func(c *localcluster.Cluster) { target = &c.Status(context.Background()).Nodes[0] })
 }
 
 // withTLS returns the flags that enable TLS, on the ports that a second node would use.
@@ -57,9 +57,9 @@ func withTLS(dir string) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	secure = localcluster.AddressesOf(base, 1)
+	tlsAddrs = localcluster.AddressesOf(base, 1)
 	flags := []string{"--tls-cert-file=" + files.Cert, "--tls-key-file=" + files.Key}
-	for flag, address := range map[string]string{"--resp-tls-port=": secure.RESP, "--cluster-tls-port=": secure.Cluster, "--https-port=": secure.HTTP} {
+	for flag, address := range map[string]string{"--resp-tls-port=": tlsAddrs.RESP, "--cluster-tls-port=": tlsAddrs.Cluster, "--https-port=": tlsAddrs.HTTP} {
 		_, port, err := net.SplitHostPort(address)
 		if err != nil {
 			return nil, err
@@ -71,22 +71,22 @@ func withTLS(dir string) ([]string, error) {
 
 // needNode skips the test with -short.
 func needNode(t *testing.T) {
-	if victim == nil {
+	if target == nil {
 		t.Skip("needs a kvnode process; -short")
 	}
 }
 
 // withHealthyClient runs fn while a well-behaved client sets and gets a key. It fails the test if that client sees an
 // error or a wrong value, or completes no operation.
-func whileOthersAreServed(t *testing.T, fn func()) {
+func withHealthyClient(t *testing.T, fn func()) {
 	t.Helper()
 	stop, served := make(chan struct{}), make(chan error, 1)
 	operations := 0
 	go func() {
 		served <- func() error {
-			ctx, cancel := context.WithTimeout(context.Background(), 2*budget)
+			ctx, cancel := context.WithTimeout(context.Background(), 2*waitTimeout)
 			defer cancel()
-			c, err := respclient.Dial(ctx, victim.RESP)
+			c, err := respclient.Dial(ctx, target.RESP)
 			if err != nil {
 				return err
 			}
@@ -118,8 +118,8 @@ func whileOthersAreServed(t *testing.T, fn func()) {
 }
 
 // residentMemory returns the node's resident memory in bytes.
-func memory(t *testing.T) uint64 {
-	resp, err := http.Get("http://" + victim.Metrics + "/metrics")
+func residentMemory(t *testing.T) uint64 {
+	resp, err := http.Get("http://" + target.Metrics + "/metrics")
 	require.NoError(t, err)
 	defer resp.Body.Close()
 	for lines := bufio.NewScanner(resp.Body); lines.Scan(); {
@@ -136,7 +136,7 @@ func memory(t *testing.T) uint64 {
 // requireMemoryBelow fails unless the node's resident memory is below before+more.
 func requireMemoryBelow(t *testing.T, before, more uint64) {
 	t.Helper()
-	now := memory(t)
+	now := residentMemory(t)
 	t.Logf("%d MiB of memory, %d MiB before", now>>20, before>>20)
 	require.Less(t, now, before+more)
 }
@@ -144,17 +144,17 @@ func requireMemoryBelow(t *testing.T, before, more uint64) {
 // dial opens a connection that is closed when the test ends.
 func dial(t *testing.T, address string) net.Conn {
 	t.Helper()
-	conn, err := net.DialTimeout("tcp", address, budget)
+	conn, err := net.DialTimeout("tcp", address, waitTimeout)
 	require.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
-	require.NoError(t, conn.SetDeadline(time.Now().Add(2*budget)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(2*waitTimeout)))
 	return conn
 }
 
 // ports returns every address that the node listens on, by name.
 func ports() map[string]string {
 	return map[string]string{
-		"RESP": victim.RESP, "cluster": victim.Cluster, "peer": victim.Peer, "HTTP": victim.HTTP, "metrics": victim.Metrics,
-		"RESP with TLS": secure.RESP, "cluster with TLS": secure.Cluster, "HTTPS": secure.HTTP,
+		"RESP": target.RESP, "cluster": target.Cluster, "peer": target.Peer, "HTTP": target.HTTP, "metrics": target.Metrics,
+		"RESP with TLS": tlsAddrs.RESP, "cluster with TLS": tlsAddrs.Cluster, "HTTPS": tlsAddrs.HTTP,
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // With one replica, a moved partition's last entries are only on the node that it leaves. The archive interval is longer than the
 // test, so they are archived at the move and at shutdown, or not at all.
-func TestTheArchiveSurvivesAMoveAndAShutdown(t *testing.T) {
+func TestArchiveSurvivesMoveAndShutdown(t *testing.T) {
 	backups := t.TempDir()
 	c := start(t, "--nodes", "1", "--partitions", "4", "--backup", backups, "--backup-log", "60s")
 	client := c.redis(fmt.Sprintf("127.0.0.1:%d", c.port))
@@ -19,9 +19,9 @@ func TestTheArchiveSurvivesAMoveAndAShutdown(t *testing.T) {
 			require.NoError(t, client.Set(t.Context(), fmt.Sprint(round, i), "v", 0).Err())
 		}
 	}
-	require.Eventually(t, func() bool { _, err := c.kvctl("backup", "now"); return err == nil }, budget, 50*time.Millisecond)
+	require.Eventually(t, func() bool { _, err := c.kvctl("backup", "now"); return err == nil }, waitTimeout, 50*time.Millisecond)
 	write("before")
-	c.must("addnode", "n2")
+	c.mustKvctl("addnode", "n2")
 	write("after")
 	c.stop()
 
@@ -35,18 +35,18 @@ func TestRestoreKeysNamesKeysWhoseEarlierValueHasExpired(t *testing.T) {
 	var name string
 	for try, ttl := 0, 300*time.Millisecond; name == ""; try, ttl = try+1, 2*ttl { // until a backup contains the key
 		require.NoError(t, client.Set(t.Context(), "session", "old", ttl).Err())
-		c.must("backup", "now", "--name", fmt.Sprint("try", try))
+		c.mustKvctl("backup", "now", "--name", fmt.Sprint("try", try))
 		if client.Exists(t.Context(), "session").Val() == 1 {
 			name = fmt.Sprint("try", try)
 		}
 	}
-	require.Eventually(t, func() bool { return client.SetNX(t.Context(), "session", "new", 0).Val() }, budget, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return client.SetNX(t.Context(), "session", "new", 0).Val() }, waitTimeout, 20*time.Millisecond)
 	args := []string{"restore-keys", "--prefix", "", "--at", name}
 	out, err := c.kvctl(args...)
 	require.Error(t, err)
 	require.Contains(t, out, "expired session")
-	c.must(append(args, "--expired", "keep")...)
+	c.mustKvctl(append(args, "--expired", "keep")...)
 	require.Equal(t, "new", client.Get(t.Context(), "session").Val())
-	c.must(append(args, "--expired", "delete")...)
+	c.mustKvctl(append(args, "--expired", "delete")...)
 	require.Zero(t, client.Exists(t.Context(), "session").Val())
 }

@@ -92,7 +92,7 @@ func (c *cluster) start() {
 	select {
 	case line := <-lines:
 		require.NoError(c.t, json.Unmarshal([]byte(line), &ready), "%q\n%s", line, &errors)
-	case <-time.After(budget):
+	case <-time.After(waitTimeout):
 		status, _ := exec.Command(kvctl(), "show", "--dir", c.dir).CombinedOutput()
 		require.Fail(c.t, "not ready", "%s\n%s", &errors, status)
 	}
@@ -122,13 +122,13 @@ func (c *cluster) pids() (pids []int) {
 }
 
 func (c *cluster) kvctl(args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(c.t.Context(), budget)
+	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, kvctl(), append([]string{"--dir", c.dir}, args...)...).CombinedOutput()
 	return string(out), err
 }
 
-func (c *cluster) must(args ...string) string {
+func (c *cluster) mustKvctl(args ...string) string {
 	c.t.Helper()
 	out, err := c.kvctl(args...)
 	require.NoError(c.t, err, "kvctl %s: %s", strings.Join(args, " "), out)
@@ -138,7 +138,7 @@ func (c *cluster) must(args ...string) string {
 func (c *cluster) status() localcluster.Status {
 	c.t.Helper()
 	var s localcluster.Status
-	require.NoError(c.t, json.Unmarshal([]byte(c.must("show", "-o", "json")), &s))
+	require.NoError(c.t, json.Unmarshal([]byte(c.mustKvctl("show", "-o", "json")), &s))
 	return s
 }
 
@@ -149,13 +149,13 @@ func (c *cluster) await(what string, condition func(localcluster.Status) bool) l
 	require.Eventually(c.t, func() bool {
 		s = c.status()
 		return condition(s)
-	}, budget, 50*time.Millisecond, what)
+	}, waitTimeout, 50*time.Millisecond, what)
 	return s
 }
 
 // awaitReady waits for a ready status and returns it. Leaders are rebalanced after a change, and a partition is briefly
 // leaderless during a transfer.
-func (c *cluster) settled() localcluster.Status {
+func (c *cluster) awaitReady() localcluster.Status {
 	c.t.Helper()
 	return c.await("all is as wanted", localcluster.Status.Ready)
 }
@@ -181,7 +181,7 @@ func (c *cluster) withLoad() (l *load.Load, end func() load.Stats) {
 	l, err := load.New(load.Options{Addresses: c.addresses(), Keys: 2000, Rate: 1000, ReadFraction: 0.5})
 	require.NoError(c.t, err)
 	ctx, cancel := context.WithCancel(c.t.Context())
-	filling, done := context.WithTimeout(ctx, budget)
+	filling, done := context.WithTimeout(ctx, waitTimeout)
 	defer done()
 	require.NoError(c.t, l.Fill(filling), "%s", l.Stats().LastError)
 	ended := make(chan error, 1)
@@ -194,17 +194,17 @@ func (c *cluster) withLoad() (l *load.Load, end func() load.Stats) {
 	return l, func() load.Stats {
 		c.t.Helper()
 		join()
-		c.check(l)
+		c.verify(l)
 		return l.Stats()
 	}
 }
 
 // verify reads back every key of the load.
-func (c *cluster) check(l *load.Load) {
+func (c *cluster) verify(l *load.Load) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), budget)
+	ctx, cancel := context.WithTimeout(c.t.Context(), waitTimeout)
 	defer cancel()
-	account := load.NewAccount(l.Stats(), l.Verify(ctx))
+	account := load.NewReport(l.Stats(), l.Verify(ctx))
 	require.True(c.t, account.OK, "%+v %+v", account.Verification, account.Stats.Violations)
 	// Late writes are legal, because a forwarded write can overtake one whose sender died. They are rare enough to be
 	// worth logging.

@@ -21,7 +21,7 @@ import (
 )
 
 // process is an unsupervised child process.
-type program struct {
+type process struct {
 	t    *testing.T
 	name string
 	args []string
@@ -30,7 +30,7 @@ type program struct {
 	log  bytes.Buffer
 }
 
-func (p *program) start() {
+func (p *process) start() {
 	p.t.Helper()
 	p.cmd = exec.Command(filepath.Join(binaries, p.name), p.args...)
 	p.cmd.Stderr = &p.log
@@ -48,7 +48,7 @@ func (p *program) start() {
 }
 
 // stop sends SIGTERM, as Docker does, and waits for a clean exit.
-func (p *program) stop() {
+func (p *process) stop() {
 	p.t.Helper()
 	require.NoError(p.t, p.cmd.Process.Signal(syscall.SIGTERM))
 	require.NoError(p.t, p.cmd.Wait(), "%s", &p.log)
@@ -56,25 +56,25 @@ func (p *program) stop() {
 
 // composeCluster mirrors compose.yaml with processes instead of containers: three nodes and a coordinator that does not
 // manage their processes.
-type composed struct {
+type composeCluster struct {
 	*cluster
-	nodes       []*program
-	coordinator *program
+	nodes       []*process
+	coordinator *process
 }
 
-func newComposed(t *testing.T, nodes int) *composed {
+func newComposeCluster(t *testing.T, nodes int) *composeCluster {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("needs real processes and some seconds")
 	}
 	base, err := localcluster.FreePort(nodes)
 	require.NoError(t, err)
-	c := &composed{cluster: &cluster{t: t, dir: filepath.Join(t.TempDir(), "coordinator"), port: base}}
+	c := &composeCluster{cluster: &cluster{t: t, dir: filepath.Join(t.TempDir(), "coordinator"), port: base}}
 	var seeds []string
 	for i := range nodes {
 		name, at := fmt.Sprintf("n%d", i+1), base+10*i
 		port := func(offset int) string { return strconv.Itoa(at + offset) }
-		c.nodes = append(c.nodes, &program{t: t, name: "kvnode", args: []string{
+		c.nodes = append(c.nodes, &process{t: t, name: "kvnode", args: []string{
 			"--name", name, "--dir", filepath.Join(t.TempDir(), name), "--bind", "127.0.0.1", "--drain-timeout", "1s",
 			"--resp-port", port(0), "--peer-port", port(1), "--metrics-port", port(2), "--http-port", port(3), "--cluster-port", port(4),
 		}})
@@ -82,12 +82,12 @@ func newComposed(t *testing.T, nodes int) *composed {
 			seeds = append(seeds, name+"=127.0.0.1:"+port(1))
 		}
 	}
-	c.coordinator = &program{t: t, name: "kvctl", args: []string{"coordinate", "--dir", c.dir, "--seeds", strings.Join(seeds, ",")}}
+	c.coordinator = &process{t: t, name: "kvctl", args: []string{"coordinate", "--dir", c.dir, "--seeds", strings.Join(seeds, ",")}}
 	return c
 }
 
 // awaitCoordinator waits for the coordinator to print its ready line.
-func (c *composed) ready() {
+func (c *composeCluster) awaitCoordinator() {
 	c.t.Helper()
 	lines := make(chan string, 1)
 	go func() {
@@ -99,22 +99,22 @@ func (c *composed) ready() {
 		var ready struct{ Ready bool }
 		require.NoError(c.t, json.Unmarshal([]byte(line), &ready), "%q", line)
 		require.True(c.t, ready.Ready)
-	case <-time.After(budget):
+	case <-time.After(waitTimeout):
 		require.Fail(c.t, "not ready")
 	}
 }
 
-func TestNodesThatSomebodyElseRunsAreCoordinated(t *testing.T) {
-	c := newComposed(t, 4)
+func TestCoordinateExternallyManagedNodes(t *testing.T) {
+	c := newComposeCluster(t, 4)
 	c.coordinator.start() // start order does not matter
 	for _, n := range c.nodes[:3] {
 		n.start()
 	}
-	c.ready()
-	require.Contains(t, c.must("put", "apple", "123"), "-> ok, version 1 (leader)")
-	require.Contains(t, c.must("status"), "3 of 3 nodes up")
-	c.must("doctor")
-	require.Contains(t, c.must("top", "--interval", "1ms", "-o", "json"), `"rates": {`, "the nodes say where their metrics are")
+	c.awaitCoordinator()
+	require.Contains(t, c.mustKvctl("put", "apple", "123"), "-> ok, version 1 (leader)")
+	require.Contains(t, c.mustKvctl("status"), "3 of 3 nodes up")
+	c.mustKvctl("doctor")
+	require.Contains(t, c.mustKvctl("top", "--interval", "1ms", "-o", "json"), `"rates": {`, "the nodes say where their metrics are")
 
 	// Nodes serve without the coordinator, which resumes from its saved state.
 	c.coordinator.stop()
@@ -127,20 +127,20 @@ func TestNodesThatSomebodyElseRunsAreCoordinated(t *testing.T) {
 		n.start()
 	}
 	c.coordinator.start()
-	c.ready()
-	require.Equal(t, "apple -> 123\n", c.must("get", "apple"))
-	require.Equal(t, "pear -> 4\n", c.must("get", "pear"))
+	c.awaitCoordinator()
+	require.Equal(t, "apple -> 123\n", c.mustKvctl("get", "apple"))
+	require.Equal(t, "pear -> 4\n", c.mustKvctl("get", "pear"))
 
 	c.nodes[3].start()
 	out, err := c.kvctl("addnode", "n4")
 	require.Error(t, err)
 	require.Contains(t, out, "specify its peer address")
-	c.must("addnode", "n4", fmt.Sprintf("127.0.0.1:%d", c.port+31))
+	c.mustKvctl("addnode", "n4", fmt.Sprintf("127.0.0.1:%d", c.port+31))
 	require.NotZero(t, c.status().Node("n4").Replicas)
-	c.must("removenode", "n1")
+	c.mustKvctl("removenode", "n1")
 	require.Nil(t, c.status().Node("n1"))
 	require.NoError(t, c.nodes[0].cmd.Process.Signal(syscall.Signal(0)), "the process is not the coordinator's to stop")
-	require.Equal(t, "apple -> 123\n", c.must("get", "apple"))
+	require.Equal(t, "apple -> 123\n", c.mustKvctl("get", "apple"))
 
 	_, err = c.kvctl("local")
 	require.Error(t, err, "a coordinator has the folder")
@@ -155,7 +155,7 @@ func TestNodesThatSomebodyElseRunsAreCoordinated(t *testing.T) {
 
 // TestComposeFileIsValid checks that the services in compose.yaml are consistent and that the binaries accept their
 // flags.
-func TestComposeStartsWhatItSays(t *testing.T) {
+func TestComposeFileIsValid(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the programs")
 	}

@@ -13,7 +13,7 @@ func TestDemoLosesNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs real processes and some seconds")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*budget)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, kvctl(), "demo", "--keys", "5000").CombinedOutput()
 	require.NoError(t, err, "%s", out)

@@ -14,7 +14,7 @@ import (
 )
 
 // TestDumpRestoreRoundTrip covers keys of several types, and the dump format of versions that supported only strings.
-func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
+func TestDumpRestoreRoundTrip(t *testing.T) {
 	c := start(t, "--nodes", "1", "--backup", t.TempDir())
 	older := `{"key":"a/b ?","value":"text","version":7,"etag":"\"7\""}
 {"keyBase64":"AP8=","valueBase64":"/w==","version":1,"expires":"2100-01-01T00:00:30Z"}
@@ -32,30 +32,30 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 	out, code = c.exitCode(list, "put", "jobs", "--json", "-")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "PUT jobs = (list, 2,500 elements) -> ok")
-	c.must("redis", "HSET", "cart", "apple", "3")
-	c.must("redis", "ZADD", "board", "2.5", "ann", "-inf", "bob")
-	require.Regexp(t, `^cart -> \{"key":"cart","type":"hash","length":1,.*"elements":\[\{"name":"apple","value":"3"\}\]\}\n$`, c.must("get", "cart"))
+	c.mustKvctl("redis", "HSET", "cart", "apple", "3")
+	c.mustKvctl("redis", "ZADD", "board", "2.5", "ann", "-inf", "bob")
+	require.Regexp(t, `^cart -> \{"key":"cart","type":"hash","length":1,.*"elements":\[\{"name":"apple","value":"3"\}\]\}\n$`, c.mustKvctl("get", "cart"))
 
 	// Restored keys get new versions.
-	passing := regexp.MustCompile(`,"version":\d+,"etag":"\\"\d+\\""`)
+	versionFields := regexp.MustCompile(`,"version":\d+,"etag":"\\"\d+\\""`)
 	dump := func() []string {
-		lines := strings.Split(passing.ReplaceAllString(c.must("dump"), ""), "\n")
+		lines := strings.Split(versionFields.ReplaceAllString(c.mustKvctl("dump"), ""), "\n")
 		slices.Sort(lines)
 		return lines
 	}
 	before := dump()
 	require.Equal(t, 1+5+2, len(before), "the list has three pages")
 	file := filepath.Join(t.TempDir(), "all.json")
-	require.NoError(t, os.WriteFile(file, []byte(c.must("dump")), 0o600))
-	c.must("redis", "FLUSHALL")
-	c.must("restore", file)
+	require.NoError(t, os.WriteFile(file, []byte(c.mustKvctl("dump")), 0o600))
+	c.mustKvctl("redis", "FLUSHALL")
+	c.mustKvctl("restore", file)
 	require.True(t, slices.Equal(before, dump()))
 	var whole struct{ Elements []struct{ Value string } }
-	require.NoError(t, json.Unmarshal([]byte(c.must("get", "jobs", "--raw")), &whole))
+	require.NoError(t, json.Unmarshal([]byte(c.mustKvctl("get", "jobs", "--raw")), &whole))
 	require.Len(t, whole.Elements, 2500)
 	require.Equal(t, "job 2499", whole.Elements[2499].Value)
 
-	for line, says := range map[string]string{
+	for line, wantMessage := range map[string]string{
 		`{"key":"k","version":1}`:   "line 1 is not a dump record: it has no value",
 		"\n{\"page\":\"AQ\"}":       "line 2 indicates more pages",
 		`{"page":"AQ"}`:             "line 1 indicates more pages",
@@ -64,24 +64,24 @@ func TestWhatIsDumpedIsRestoredWhole(t *testing.T) {
 	} {
 		out, code = c.exitCode(line, "restore", "-")
 		require.Equal(t, 1, code, out)
-		require.Contains(t, out, says)
+		require.Contains(t, out, wantMessage)
 	}
 
 	// Individual keys can also be restored from the cluster's own backups.
-	c.must("redis", "DEL", "new")
+	c.mustKvctl("redis", "DEL", "new")
 	before = dump()
-	c.must("backup", "now", "--name", "good")
-	c.must("redis", "DEL", "jobs")
-	c.must("redis", "HSET", "cart", "apple", "4")
-	c.must("redis", "SET", "new", "1")
-	require.Contains(t, c.must("get", "cart", "--at", "good"), `{"name":"apple","value":"3"}`)
+	c.mustKvctl("backup", "now", "--name", "good")
+	c.mustKvctl("redis", "DEL", "jobs")
+	c.mustKvctl("redis", "HSET", "cart", "apple", "4")
+	c.mustKvctl("redis", "SET", "new", "1")
+	require.Contains(t, c.mustKvctl("get", "cart", "--at", "good"), `{"name":"apple","value":"3"}`)
 	out, code = c.exitCode("", "get", "new", "--at", "good")
 	require.Equal(t, 1, code, out)
-	changes := c.must("restore-keys", "--prefix", "", "--at", "good", "--dry-run")
+	changes := c.mustKvctl("restore-keys", "--prefix", "", "--at", "good", "--dry-run")
 	require.Regexp(t, `^changed cart\ndeleted jobs\nsince .* UTC, 1 key deleted and 1 changed; dry run: nothing was restored\n$`, changes)
-	require.Contains(t, c.must("restore-keys", "--prefix", "", "--at", "latest"), "2 keys restored as of")
-	require.Equal(t, "new -> 1\n", c.must("get", "new"), "what came later stays")
-	c.must("redis", "DEL", "new")
+	require.Contains(t, c.mustKvctl("restore-keys", "--prefix", "", "--at", "latest"), "2 keys restored as of")
+	require.Equal(t, "new -> 1\n", c.mustKvctl("get", "new"), "what came later stays")
+	c.mustKvctl("redis", "DEL", "new")
 	require.True(t, slices.Equal(before, dump()))
 	c.stop()
 }

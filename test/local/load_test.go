@@ -17,7 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-func TestLoadCommandPrintsItsAccountWhenItIsStopped(t *testing.T) {
+func TestLoadCommandPrintsReportOnStop(t *testing.T) {
 	c := start(t)
 	control, err := localcluster.FreePort(1)
 	require.NoError(t, err)
@@ -38,15 +38,15 @@ func TestLoadCommandPrintsItsAccountWhenItIsStopped(t *testing.T) {
 		}
 		defer response.Body.Close()
 		return json.NewDecoder(response.Body).Decode(&stats) == nil && stats.Written == 200 && stats.Total.Reads.Succeeded > 100
-	}, budget, 10*time.Millisecond)
+	}, waitTimeout, 10*time.Millisecond)
 	require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 	select {
 	case err := <-ended:
 		require.NoError(t, err, "%s%s", &errors, &out)
-	case <-time.After(budget):
+	case <-time.After(waitTimeout):
 		require.Fail(t, "the load does not stop")
 	}
-	var account load.Account
+	var account load.Report
 	require.NoError(t, json.Unmarshal(out.Bytes(), &account), "%s", &out)
 	require.True(t, account.OK)
 	require.Equal(t, 200, account.Verification.Read)

@@ -42,11 +42,11 @@ func TestEveryNodeServesEveryKey(t *testing.T) {
 	c.await("three copies of every key are counted on three nodes", func(s localcluster.Status) bool {
 		return s.Keys == 100 && !slices.ContainsFunc(s.Nodes, func(n localcluster.Node) bool { return n.Keys != 100 })
 	})
-	require.Contains(t, c.must("stats"), "replication factor  3")
+	require.Contains(t, c.mustKvctl("stats"), "replication factor  3")
 	c.stop()
 }
 
-func TestKilledNodeIsStartedAgainAndNothingIsLost(t *testing.T) {
+func TestKilledNodeRestartsWithoutDataLoss(t *testing.T) {
 	c := start(t)
 	l, end := c.withLoad()
 	for i, n := range c.status().Nodes {
@@ -69,14 +69,14 @@ func TestNoRestartLeavesANodeDownAndTheOthersServe(t *testing.T) {
 	require.NoError(t, syscall.Kill(victim.PID, syscall.SIGKILL))
 	c.await("the node is down", func(s localcluster.Status) bool { return s.Nodes[0].PID == 0 && !s.Nodes[0].Up })
 	before := l.Stats().Total.Writes.Succeeded
-	require.Eventually(t, func() bool { return l.Stats().Total.Writes.Succeeded > before+500 }, budget, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return l.Stats().Total.Writes.Succeeded > before+500 }, waitTimeout, 10*time.Millisecond)
 	end()
 	require.Zero(t, c.status().Nodes[0].Restarts)
-	require.Contains(t, c.must("show"), "DOWN")
+	require.Contains(t, c.mustKvctl("show"), "DOWN")
 	c.stop()
 }
 
-func TestStoppedClusterComesBackWithItsData(t *testing.T) {
+func TestRestartedClusterKeepsData(t *testing.T) {
 	c := start(t)
 	l, end := c.withLoad()
 	end()
@@ -84,7 +84,7 @@ func TestStoppedClusterComesBackWithItsData(t *testing.T) {
 	_, err := c.kvctl("show")
 	require.Error(t, err, "nothing runs")
 	c.start()
-	c.check(l)
+	c.verify(l)
 	c.stop()
 }
 
@@ -92,14 +92,14 @@ func TestAllProcessesKilledAtOnceLoseNothing(t *testing.T) {
 	c := start(t)
 	l, end := c.withLoad()
 	before := l.Stats().Total.Writes.Succeeded
-	require.Eventually(t, func() bool { return l.Stats().Total.Writes.Succeeded > before+500 }, budget, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return l.Stats().Total.Writes.Succeeded > before+500 }, waitTimeout, 10*time.Millisecond)
 	// Kill the supervisor first so that it restarts nothing. Its nodes die with it, under load.
 	pids := c.pids()
 	require.NoError(t, c.cmd.Process.Kill())
 	require.Error(t, c.cmd.Wait())
 	for _, pid := range pids {
 		_ = syscall.Kill(pid, syscall.SIGKILL) // on Linux the kernel has already killed it
-		require.Eventually(t, func() bool { return syscall.Kill(pid, 0) != nil }, budget, time.Millisecond)
+		require.Eventually(t, func() bool { return syscall.Kill(pid, 0) != nil }, waitTimeout, time.Millisecond)
 	}
 	c.start()
 	end()
@@ -111,14 +111,14 @@ func TestClusterGrowsAndShrinksUnderLoad(t *testing.T) {
 	l, end := c.withLoad()
 
 	l.Phase("addnode")
-	c.must("addnode", "n4")
-	s := c.settled()
+	c.mustKvctl("addnode", "n4")
+	s := c.awaitReady()
 	require.Len(t, s.Nodes, 4)
 	require.NotZero(t, s.Node("n4").Replicas)
 
 	l.Phase("setreplica")
-	c.must("setreplica", "2")
-	s = c.settled()
+	c.mustKvctl("setreplica", "2")
+	s = c.awaitReady()
 	replicas := 0
 	for _, n := range s.Nodes {
 		replicas += n.Replicas
@@ -127,8 +127,8 @@ func TestClusterGrowsAndShrinksUnderLoad(t *testing.T) {
 
 	l.Phase("removenode")
 	gone := *s.Node("n1")
-	require.Contains(t, c.must("removenode", "n1"), "3 nodes")
-	s = c.settled()
+	require.Contains(t, c.mustKvctl("removenode", "n1"), "3 nodes")
+	s = c.awaitReady()
 	require.Nil(t, s.Node("n1"))
 	require.ErrorIs(t, syscall.Kill(gone.PID, 0), syscall.ESRCH)
 	require.NoDirExists(t, c.dir+"/n1")
@@ -151,6 +151,6 @@ func TestClusterGrowsAndShrinksUnderLoad(t *testing.T) {
 	s = c.status()
 	require.Equal(t, 2, s.ReplicationFactor)
 	require.Len(t, s.Nodes, 3)
-	c.check(l)
+	c.verify(l)
 	c.stop()
 }

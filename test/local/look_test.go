@@ -17,7 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-func TestWatchTellsWhatHappensWhileItHappens(t *testing.T) {
+func TestWatchStreamsClusterEvents(t *testing.T) {
 	c := start(t)
 	cmd := exec.Command(kvctl(), "--dir", c.dir, "watch")
 	shown := new(screen)
@@ -26,7 +26,7 @@ func TestWatchTellsWhatHappensWhileItHappens(t *testing.T) {
 	t.Cleanup(func() { _ = cmd.Process.Kill() })
 	await := func(want string) {
 		t.Helper()
-		require.Eventually(t, func() bool { return strings.Contains(shown.String(), want) }, budget, 20*time.Millisecond, "%s: %s", want, shown)
+		require.Eventually(t, func() bool { return strings.Contains(shown.String(), want) }, waitTimeout, 20*time.Millisecond, "%s: %s", want, shown)
 	}
 	// Events before the watch's first poll are not reported, so kill the node until one is.
 	for done := false; !done; {
@@ -36,17 +36,17 @@ func TestWatchTellsWhatHappensWhileItHappens(t *testing.T) {
 			done = strings.Contains(shown.String(), "node n1 is DOWN, was UP")
 			now := c.status().Nodes[0]
 			return done || now.Up && now.PID != victim.PID
-		}, budget, 20*time.Millisecond)
+		}, waitTimeout, 20*time.Millisecond)
 	}
 	await("node n1 is ")
-	c.must("setreplica", "2")
+	c.mustKvctl("setreplica", "2")
 	await("Removed partition ")
 	require.NoError(t, cmd.Process.Signal(os.Interrupt))
 	require.NoError(t, cmd.Wait(), "Ctrl-C is how it ends")
 	c.stop()
 }
 
-func TestTopShowsWhatTheNodesDo(t *testing.T) {
+func TestTopShowsNodeRates(t *testing.T) {
 	c := start(t)
 	_, end := c.withLoad()
 	var rows []struct {
@@ -54,10 +54,10 @@ func TestTopShowsWhatTheNodesDo(t *testing.T) {
 		Rates *struct{ Reads, Writes, P99Millis, Syncs float64 }
 	}
 	require.Eventually(t, func() bool {
-		require.NoError(t, json.Unmarshal([]byte(c.must("top", "-o", "json")), &rows))
+		require.NoError(t, json.Unmarshal([]byte(c.mustKvctl("top", "-o", "json")), &rows))
 		return len(rows) == 3 && rows[0].Rates != nil && rows[0].Rates.Reads > 10 && rows[0].Rates.Writes > 10 && rows[0].Rates.Syncs > 0 && rows[0].Rates.P99Millis > 0
-	}, budget, 10*time.Millisecond, "%+v", rows)
-	require.Contains(t, c.must("top"), "WRITES/s")
+	}, waitTimeout, 10*time.Millisecond, "%+v", rows)
+	require.Contains(t, c.mustKvctl("top"), "WRITES/s")
 	end()
 	c.stop()
 }
@@ -70,7 +70,7 @@ func TestPlanRingAndBenchWorkOnARunningCluster(t *testing.T) {
 		Nodes           []struct{ CopiesAfter int }
 		Refused         []string
 	}
-	require.NoError(t, json.Unmarshal([]byte(c.must("plan", "--nodes", "5", "-o", "json")), &forecast))
+	require.NoError(t, json.Unmarshal([]byte(c.mustKvctl("plan", "--nodes", "5", "-o", "json")), &forecast))
 	require.Len(t, forecast.Nodes, 5)
 	require.Equal(t, 32, forecast.PartitionsAfter)
 	require.InDelta(t, 2*3*32/5, forecast.Moves, 8)
@@ -79,14 +79,14 @@ func TestPlanRingAndBenchWorkOnARunningCluster(t *testing.T) {
 	require.Contains(t, out, "refused: TooFewNodes")
 
 	picture := filepath.Join(t.TempDir(), "ring.svg")
-	c.must("ring", "--svg", picture)
+	c.mustKvctl("ring", "--svg", picture)
 	svg, err := os.ReadFile(picture)
 	require.NoError(t, err)
 	require.Equal(t, 3*16, bytes.Count(svg, []byte("<title>partition ")))
-	require.Contains(t, c.must("ring"), "128")
+	require.Contains(t, c.mustKvctl("ring"), "128")
 
 	file := filepath.Join(t.TempDir(), "bench.json")
-	out = c.must("bench", "--keep", "--count", "5000", "--keys", "1000", "--warmup", "0s", "-P", "8", "--json", file)
+	out = c.mustKvctl("bench", "--keep", "--count", "5000", "--keys", "1000", "--warmup", "0s", "-P", "8", "--json", file)
 	require.Contains(t, out, "5,000 operations in ")
 	var result struct{ Operations, Failed, Missing int }
 	content, err := os.ReadFile(file)
@@ -94,12 +94,12 @@ func TestPlanRingAndBenchWorkOnARunningCluster(t *testing.T) {
 	require.NoError(t, json.Unmarshal(content, &result))
 	require.Equal(t, 5000, result.Operations)
 	require.Zero(t, result.Failed+result.Missing)
-	out = c.must("bench", "--cluster-mode", "--count", "5000", "--keys", "1000", "--warmup", "0s", "-P", "8", "--png", file)
+	out = c.mustKvctl("bench", "--cluster-mode", "--count", "5000", "--keys", "1000", "--warmup", "0s", "-P", "8", "--png", file)
 	require.Contains(t, out, "5,000 operations in ")
 	content, err = os.ReadFile(file)
 	require.NoError(t, err)
 	require.Equal(t, "image/png", http.DetectContentType(content))
 	c.await("the keys that were to stay are counted, and the others are gone", func(s localcluster.Status) bool { return s.Keys == 1000 })
-	require.Contains(t, c.must("stats"), "keys                1000")
+	require.Contains(t, c.mustKvctl("stats"), "keys                1000")
 	c.stop()
 }

@@ -42,6 +42,6 @@ func build(dir string) error {
 }
 
 // waitTimeout bounds any single wait.
-const budget = time.Minute
+const waitTimeout = time.Minute
 
 func kvctl() string { return filepath.Join(binaries, "kvctl") }

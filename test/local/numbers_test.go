@@ -20,7 +20,7 @@ import (
 )
 
 // numberAfter returns the number that follows prefix in text, or -1.
-func number(text, prefix string) int {
+func numberAfter(text, prefix string) int {
 	found := regexp.MustCompile(regexp.QuoteMeta(prefix) + `\s*"?(\d+)`).FindStringSubmatch(text)
 	if found == nil {
 		return -1
@@ -30,7 +30,7 @@ func number(text, prefix string) int {
 }
 
 // keyCounts returns the total key count reported by each tool, keyed by tool.
-func (c *cluster) totals() map[string]int {
+func (c *cluster) keyCounts() map[string]int {
 	c.t.Helper()
 	all := map[string]int{}
 	ask := func(address string, args ...any) string {
@@ -44,31 +44,31 @@ func (c *cluster) totals() map[string]int {
 		if !n.Up {
 			continue
 		}
-		all["DBSIZE at "+n.Name] = number(ask(n.RESP, "DBSIZE"), "")
+		all["DBSIZE at "+n.Name] = numberAfter(ask(n.RESP, "DBSIZE"), "")
 		info := ask(n.RESP, "INFO", "keyspace")
-		all["INFO at "+n.Name] = number(info, "db0:keys=")
-		all["expires at "+n.Name] = 2 * number(info, ",expires=") // every second key has a TTL
-		all["DBSIZE on the cluster ports"] += number(ask(n.Cluster, "DBSIZE"), "")
-		all["INFO on the cluster ports"] += max(number(ask(n.Cluster, "INFO"), "db0:keys="), 0)
+		all["INFO at "+n.Name] = numberAfter(info, "db0:keys=")
+		all["expires at "+n.Name] = 2 * numberAfter(info, ",expires=") // every second key has a TTL
+		all["DBSIZE on the cluster ports"] += numberAfter(ask(n.Cluster, "DBSIZE"), "")
+		all["INFO on the cluster ports"] += max(numberAfter(ask(n.Cluster, "INFO"), "db0:keys="), 0)
 		if response, err := http.Get("http://" + n.HTTP + "/v1/size"); err == nil {
 			body, _ := io.ReadAll(response.Body)
 			response.Body.Close()
-			all["HTTP at "+n.Name] = number(string(body), `"keys":`)
+			all["HTTP at "+n.Name] = numberAfter(string(body), `"keys":`)
 		}
 		if sample, err := nodemetrics.Read(c.t.Context(), n.Metrics); err == nil {
 			all["metrics"] += int(sample.Sum("ringkv_leader_keys"))
 		}
 	}
-	all["kvctl redis"] = number(c.must("redis", "DBSIZE"), "")
-	all["kvctl show"] = number(c.must("show", "-o", "json"), "\n  \"keys\":")
-	all["kvctl stats"] = number(c.must("stats"), "\nkeys")
-	status := c.must("status")
+	all["kvctl redis"] = numberAfter(c.mustKvctl("redis", "DBSIZE"), "")
+	all["kvctl show"] = numberAfter(c.mustKvctl("show", "-o", "json"), "\n  \"keys\":")
+	all["kvctl stats"] = numberAfter(c.mustKvctl("stats"), "\nkeys")
+	status := c.mustKvctl("status")
 	line := status[strings.LastIndex(strings.TrimSpace(status), "\n")+1:]
-	all["kvctl status"] = number(strings.ReplaceAll(line, ",", ""), "")
+	all["kvctl status"] = numberAfter(strings.ReplaceAll(line, ",", ""), "")
 	return all
 }
 
-func TestAllToolsTellTheSameNumberOfKeys(t *testing.T) {
+func TestAllToolsReportSameKeyCount(t *testing.T) {
 	c := start(t, "--no-restart")
 	const keys = 1200
 	pipe := c.redis(c.nodes[0].RESP).Pipeline()
@@ -80,19 +80,19 @@ func TestAllToolsTellTheSameNumberOfKeys(t *testing.T) {
 	agree := func(when string) {
 		t.Helper()
 		// Followers and polled statistics lag slightly.
-		for began := time.Now(); ; {
-			wrong := c.totals()
+		for startTime := time.Now(); ; {
+			wrong := c.keyCounts()
 			maps.DeleteFunc(wrong, func(_ string, n int) bool { return n == keys })
 			if len(wrong) == 0 {
 				return
 			}
-			require.Less(t, time.Since(began), budget/2, "%s: %d keys, and not %v", when, keys, wrong)
+			require.Less(t, time.Since(startTime), waitTimeout/2, "%s: %d keys, and not %v", when, keys, wrong)
 		}
 	}
 	agree("with all nodes")
 
 	var rows []struct{ Keys int }
-	require.NoError(t, json.Unmarshal([]byte(c.must("top", "-o", "json")), &rows))
+	require.NoError(t, json.Unmarshal([]byte(c.mustKvctl("top", "-o", "json")), &rows))
 	require.Equal(t, []struct{ Keys int }{{keys}, {keys}, {keys}}, rows, "every node has a copy of every key")
 
 	require.NoError(t, syscall.Kill(c.status().Nodes[1].PID, syscall.SIGKILL))

@@ -14,8 +14,8 @@ import (
 
 // TestEnableAndDisablePeerTLSOnline restarts the nodes one by one. The coordinator must require TLS automatically once
 // all nodes support it, and clients must notice only the restarts.
-func TestARunningClusterGoesToTLSAndBack(t *testing.T) {
-	c := newComposed(t, 3)
+func TestEnableAndDisablePeerTLSOnline(t *testing.T) {
+	c := newComposeCluster(t, 3)
 	var plain [][]string
 	for i, n := range c.nodes {
 		plain = append(plain, n.args)
@@ -24,14 +24,14 @@ func TestARunningClusterGoesToTLSAndBack(t *testing.T) {
 	}
 	coordinate := c.coordinator.args
 	c.coordinator.start()
-	c.ready()
+	c.awaitCoordinator()
 	_, end := c.withLoad()
 
 	dir := t.TempDir()
 	_, err := pki.Init(dir, "demo.shop", 365*24*time.Hour, time.Now())
 	require.NoError(t, err)
 	with := func(role pki.Role) []string {
-		f := pki.In(dir, role)
+		f := pki.FilesIn(dir, role)
 		return []string{"--peer-cert-file", f.Cert, "--peer-key-file", f.Key, "--peer-ca-file", f.CA, "--peer-name", "demo.shop"}
 	}
 	restartNodes := func(flags ...string) {
@@ -39,14 +39,14 @@ func TestARunningClusterGoesToTLSAndBack(t *testing.T) {
 			n.stop()
 			n.args = slices.Concat(plain[i], flags)
 			n.start()
-			c.settled()
+			c.awaitReady()
 		}
 	}
 	restartCoordinator := func(flags ...string) {
 		c.coordinator.stop()
 		c.coordinator.args = slices.Concat(coordinate, flags)
 		c.coordinator.start()
-		c.ready()
+		c.awaitCoordinator()
 	}
 	awaitPlain := func(status int) { // expected status for a client without a certificate
 		for i := range c.nodes {
@@ -57,13 +57,13 @@ func TestARunningClusterGoesToTLSAndBack(t *testing.T) {
 				}
 				resp.Body.Close()
 				return resp.StatusCode == status
-			}, budget, 20*time.Millisecond)
+			}, waitTimeout, 20*time.Millisecond)
 		}
 	}
 	restartNodes(with(pki.RoleNode)...)
 	restartCoordinator(with(pki.RoleOperator)...)
 	awaitPlain(http.StatusBadRequest)
-	c.must("doctor")
+	c.mustKvctl("doctor")
 	restartCoordinator(append(with(pki.RoleOperator), "--require-peer-tls=false")...)
 	awaitPlain(http.StatusOK)
 	restartNodes()

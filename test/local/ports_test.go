@@ -27,7 +27,7 @@ import (
 // read-only user, the correct password, and the certificates of another cluster, a node, a viewer and the operator. PUT
 // and SET are writes. The body posted to /admin is invalid, so an authorized caller gets 400. A "-" is skipped, because
 // certificates apply only to the peer port.
-const closedPorts = `
+const securedPorts = `
 +0 redis            NOAUTH WRONGPASS NOPERM OK   -   -   -   -
 +4 redis            NOAUTH WRONGPASS NOPERM OK   -   -   -   -
 +5 rediss           NOAUTH WRONGPASS NOPERM OK   -   -   -   -
@@ -68,8 +68,8 @@ type caller struct {
 	identity       *pki.Identity
 }
 
-func TestEveryPortOfAClosedNodeAsksWhoIsThere(t *testing.T) {
-	port, flags := everyPort(t)
+func TestSecuredNodePortsRequireAuthentication(t *testing.T) {
+	port, flags := allPortFlags(t)
 	c := startAt(t, port, append(flags, "--secure", "--node-flag=--metrics-login")...)
 	secure := filepath.Join(c.dir, "secure")
 	read := func(name string) []byte {
@@ -78,7 +78,7 @@ func TestEveryPortOfAClosedNodeAsksWhoIsThere(t *testing.T) {
 		return b
 	}
 	with := func(role pki.Role) caller {
-		i, err := pki.In(secure, role).Read()
+		i, err := pki.FilesIn(secure, role).Read()
 		require.NoError(t, err)
 		return caller{identity: i}
 	}
@@ -89,22 +89,22 @@ func TestEveryPortOfAClosedNodeAsksWhoIsThere(t *testing.T) {
 	stranger, err := pki.ReadIdentity(cert, key, read("ca.crt"))
 	require.NoError(t, err)
 
-	c.must("redis", "ACL", "SETUSER", "reader", "on", ">reader-password", "~*", "+@read", "+@connection")
-	c.requirePorts(closedPorts, caller{}, caller{user: "default", password: "wrong"}, caller{user: "reader", password: "reader-password"},
+	c.mustKvctl("redis", "ACL", "SETUSER", "reader", "on", ">reader-password", "~*", "+@read", "+@connection")
+	c.requirePorts(securedPorts, caller{}, caller{user: "default", password: "wrong"}, caller{user: "reader", password: "reader-password"},
 		caller{user: "default", password: strings.TrimSpace(string(read("password")))},
 		caller{identity: stranger}, with(pki.RoleNode), with(pki.RoleViewer), with(pki.RoleOperator))
 	c.stop()
 }
 
-func TestEveryPortOfAnOpenNodeAnswersEverybody(t *testing.T) {
-	port, flags := everyPort(t)
+func TestOpenNodePortsAcceptAllClients(t *testing.T) {
+	port, flags := allPortFlags(t)
 	c := startAt(t, port, flags...)
 	c.requirePorts(openPorts, caller{}, caller{user: "default", password: "whatever"})
 	c.stop()
 }
 
 // allPortFlags returns flags that make a single node listen on every supported port, numbered consecutively from first.
-func everyPort(t *testing.T) (first int, flags []string) {
+func allPortFlags(t *testing.T) (first int, flags []string) {
 	first, err := localcluster.FreePort(1)
 	require.NoError(t, err)
 	dir := t.TempDir()
@@ -122,13 +122,13 @@ func everyPort(t *testing.T) (first int, flags []string) {
 // process listens on exactly the table's ports.
 func (c *cluster) requirePorts(table string, callers ...caller) {
 	c.t.Helper()
-	node := c.settled().Nodes[0]
-	greeting := http.Header{}
+	node := c.awaitReady().Nodes[0]
+	handshake := http.Header{}
 	for name, value := range map[string]string{
 		"Connection": "Upgrade", "Upgrade": "ringkv-peer", "Ringkv-Protocol": "1", "Ringkv-Cluster": c.status().ClusterID,
 		"Ringkv-From": string(kv.NewNodeID()), "Ringkv-To": string(node.ID), "Ringkv-Session": "0123456789abcdef", "Ringkv-Attempt": "1",
 	} {
-		greeting.Set(name, value)
+		handshake.Set(name, value)
 	}
 	var ports []int
 	for _, line := range strings.Split(strings.TrimSpace(table), "\n") {
@@ -139,7 +139,7 @@ func (c *cluster) requirePorts(table string, callers ...caller) {
 		got := slices.Clone(want)
 		for i, who := range callers {
 			if want[i] != "-" {
-				got[i] = who.ask(c.t, words[1:len(words)-len(callers)], net.JoinHostPort("127.0.0.1", strconv.Itoa(c.port+offset)), greeting)
+				got[i] = who.probe(c.t, words[1:len(words)-len(callers)], net.JoinHostPort("127.0.0.1", strconv.Itoa(c.port+offset)), handshake)
 			}
 		}
 		require.Equal(c.t, want, got, line)
@@ -147,13 +147,13 @@ func (c *cluster) requirePorts(table string, callers ...caller) {
 	}
 	if runtime.GOOS == "linux" {
 		slices.Sort(ports)
-		require.Equal(c.t, slices.Compact(ports), listening(c.t, node.PID), "the ports of the process are those of the table")
+		require.Equal(c.t, slices.Compact(ports), listeningPorts(c.t, node.PID), "the ports of the process are those of the table")
 	}
 }
 
 // probe sends a row's request, such as redis or GET /metrics, and returns the status code or the first word of the
 // reply.
-func (c caller) ask(t *testing.T, what []string, address string, greeting http.Header) string {
+func (c caller) probe(t *testing.T, what []string, address string, handshake http.Header) string {
 	anyServer := &tls.Config{InsecureSkipVerify: true} // the server's identity is not under test
 	if len(what) == 1 {
 		return c.redis(t, address, what[0] == "rediss", anyServer)
@@ -166,11 +166,11 @@ func (c caller) ask(t *testing.T, what []string, address string, greeting http.H
 	if c.identity != nil {
 		anyServer = pki.ClientConfig(c.identity, pki.Name{Cluster: "ringkv", Namespace: "local"})
 	}
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: anyServer, DisableKeepAlives: true}, Timeout: budget}
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: anyServer, DisableKeepAlives: true}, Timeout: waitTimeout}
 	r, err := http.NewRequestWithContext(t.Context(), method, scheme+"://"+address+what[1], strings.NewReader("1"))
 	require.NoError(t, err)
 	if strings.HasPrefix(what[1], "/peer/") {
-		r.Header = greeting.Clone()
+		r.Header = handshake.Clone()
 	}
 	if c.password != "" {
 		r.SetBasicAuth(c.user, c.password)
@@ -183,13 +183,13 @@ func (c caller) ask(t *testing.T, what []string, address string, greeting http.H
 
 // redis authenticates, if the caller has a password, and writes a key. It returns "OK" or the error code.
 func (c caller) redis(t *testing.T, address string, secure bool, config *tls.Config) string {
-	conn, err := net.DialTimeout("tcp", address, budget)
+	conn, err := net.DialTimeout("tcp", address, waitTimeout)
 	require.NoError(t, err)
 	defer conn.Close()
 	if secure {
 		conn = tls.Client(conn, config)
 	}
-	require.NoError(t, conn.SetDeadline(time.Now().Add(budget)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	commands := []string{"SET apple 1"}
 	if c.password != "" {
 		commands = []string{"AUTH " + c.user + " " + c.password, "SET apple 1"}
@@ -208,7 +208,7 @@ func (c caller) redis(t *testing.T, address string, secure bool, config *tls.Con
 }
 
 // listeningPorts returns the sorted TCP ports on which a process listens.
-func listening(t *testing.T, pid int) (ports []int) {
+func listeningPorts(t *testing.T, pid int) (ports []int) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid))
 	require.NoError(t, err)
 	own := map[string]bool{}

@@ -13,21 +13,21 @@ import (
 )
 
 // respConn is a RESP2 connection.
-type wire struct {
+type respConn struct {
 	t    *testing.T
 	conn *respclient.Conn
 }
 
-func dialWire(t *testing.T, address string) wire {
+func dialRESP(t *testing.T, address string) respConn {
 	conn, err := respclient.Dial(t.Context(), address)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	require.NoError(t, conn.SetDeadline(time.Now().Add(budget)))
-	return wire{t, conn}
+	require.NoError(t, conn.SetDeadline(time.Now().Add(waitTimeout)))
+	return respConn{t, conn}
 }
 
 // do sends commands as one pipeline, and returns the last reply.
-func (w wire) do(commands ...[]string) (last *respclient.Reply) {
+func (w respConn) do(commands ...[]string) (last *respclient.Reply) {
 	w.t.Helper()
 	var pipeline []byte
 	for _, words := range commands {
@@ -41,9 +41,9 @@ func (w wire) do(commands ...[]string) (last *respclient.Reply) {
 	return last
 }
 
-func (w wire) line(line string) *respclient.Reply { return w.do(strings.Fields(line)) }
+func (w respConn) line(line string) *respclient.Reply { return w.do(strings.Fields(line)) }
 
-func (w wire) read() *respclient.Reply {
+func (w respConn) read() *respclient.Reply {
 	w.t.Helper()
 	reply := new(respclient.Reply)
 	require.NoError(w.t, w.conn.Read(reply))
@@ -51,7 +51,7 @@ func (w wire) read() *respclient.Reply {
 }
 
 // message returns the text of the next message, or the first key of an invalidation.
-func (w wire) message() string {
+func (w respConn) message() string {
 	w.t.Helper()
 	payload := w.read().Elements[2]
 	if len(payload.Elements) > 0 {
@@ -64,7 +64,7 @@ func TestConnectionsBehaveAlikeAtEveryNode(t *testing.T) {
 	for _, partitions := range []string{"1", "16"} {
 		t.Run(partitions+" partitions", func(t *testing.T) {
 			c := start(t, "--partitions", partitions)
-			c.settled()
+			c.awaitReady()
 			t.Run("messages arrive in order", func(t *testing.T) { testMessageOrder(t, c.addresses()) })
 			t.Run("undeclared keys are tracked", func(t *testing.T) { testUndeclaredTracking(t, c.addresses()) })
 			t.Run("client IDs are unique", func(t *testing.T) { testClientIDs(t, c.addresses()) })
@@ -75,9 +75,9 @@ func TestConnectionsBehaveAlikeAtEveryNode(t *testing.T) {
 
 func testMessageOrder(t *testing.T, addresses []string) {
 	const messages, script = 60, "redis.call('incr', KEYS[1]) redis.call('publish', 'c', ARGV[#ARGV])"
-	var subscribers []wire
+	var subscribers []respConn
 	for _, address := range addresses {
-		subscribers = append(subscribers, dialWire(t, address))
+		subscribers = append(subscribers, dialRESP(t, address))
 		subscribers[len(subscribers)-1].line("SUBSCRIBE c")
 	}
 	// publish returns the commands that publish the number i, or i and i+1.
@@ -99,7 +99,7 @@ func testMessageOrder(t *testing.T, addresses []string) {
 	}
 	for n, address := range addresses {
 		for _, pipelined := range []bool{false, true} {
-			publisher := dialWire(t, address)
+			publisher := dialRESP(t, address)
 			var pipeline [][]string
 			for i := range messages {
 				if pipelined {
@@ -116,18 +116,18 @@ func testMessageOrder(t *testing.T, addresses []string) {
 			}
 		}
 	}
-	counts := dialWire(t, addresses[0]).do(publish(8)...)
+	counts := dialRESP(t, addresses[0]).do(publish(8)...)
 	require.Len(t, counts.Elements, 2)
 	require.Equal(t, "3", string(counts.Elements[0].Text), "PUBLISH before a script counts the subscribers of all nodes")
 }
 
 func testUndeclaredTracking(t *testing.T, addresses []string) {
 	const get = "return redis.call('get', ARGV[1])"
-	writer := dialWire(t, addresses[0])
+	writer := dialRESP(t, addresses[0])
 	writer.do([]string{"FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function(_, a) return redis.call('get', a[1]) end)"})
 	for n, address := range addresses {
 		for _, database := range []string{"0", "1"} {
-			subscriber, reader := dialWire(t, address), dialWire(t, address)
+			subscriber, reader := dialRESP(t, address), dialRESP(t, address)
 			id := string(subscriber.line("CLIENT ID").Text)
 			subscriber.line("SUBSCRIBE __redis__:invalidate own" + id)
 			subscriber.read()
@@ -165,9 +165,9 @@ func testUndeclaredTracking(t *testing.T, addresses []string) {
 }
 
 func testClientIDs(t *testing.T, addresses []string) {
-	here, there := dialWire(t, addresses[0]), dialWire(t, addresses[1])
+	here, there := dialRESP(t, addresses[0]), dialRESP(t, addresses[1])
 	for range 100 { // more than the tests before this one have opened
-		dialWire(t, addresses[0]).line("PING")
+		dialRESP(t, addresses[0]).line("PING")
 	}
 	first, _ := strconv.Atoi(string(here.line("CLIENT ID").Text))
 	id := string(there.line("CLIENT ID").Text)
@@ -181,11 +181,11 @@ func testClientIDs(t *testing.T, addresses []string) {
 func testSharedSettings(t *testing.T, addresses []string) {
 	set := func(value string) []string { return []string{"CONFIG", "SET", "notify-keyspace-events", value} }
 	for _, address := range addresses {
-		w := dialWire(t, address)
+		w := dialRESP(t, address)
 		for _, values := range [][2]string{{"AKE", ""}, {"", "AKE"}, {"", "AKE"}} {
 			w.do(set(values[0]), set(values[1]))
 			for _, at := range addresses {
-				require.Equal(t, values[1], string(dialWire(t, at).line("CONFIG GET notify-keyspace-events").Elements[1].Text))
+				require.Equal(t, values[1], string(dialRESP(t, at).line("CONFIG GET notify-keyspace-events").Elements[1].Text))
 			}
 		}
 	}

@@ -32,7 +32,7 @@ func (c *cluster) exitCode(stdin string, args ...string) (string, int) {
 	return string(out), 0
 }
 
-func TestPutGetAndDelSayWhatBecameOfEveryCopy(t *testing.T) {
+func TestPutGetDelReportEveryReplica(t *testing.T) {
 	c := start(t)
 	out, code := c.exitCode("", "put", "apple", "123")
 	require.Zero(t, code, out)
@@ -58,7 +58,7 @@ func TestPutGetAndDelSayWhatBecameOfEveryCopy(t *testing.T) {
 	out, code = c.exitCode("", "__complete", "get", "ap")
 	require.Zero(t, code)
 	require.Contains(t, out, "apple\n:4\n", "keys, and no files")
-	require.Regexp(t, `^\(integer\) 3[56]\d\d\n$`, c.must("redis", "TTL", "bin"))
+	require.Regexp(t, `^\(integer\) 3[56]\d\d\n$`, c.mustKvctl("redis", "TTL", "bin"))
 
 	var result struct {
 		Status string
@@ -67,7 +67,7 @@ func TestPutGetAndDelSayWhatBecameOfEveryCopy(t *testing.T) {
 			Status struct{ Found bool }
 		}
 	}
-	require.NoError(t, json.Unmarshal([]byte(c.must("del", "apple", "-o", "json")), &result))
+	require.NoError(t, json.Unmarshal([]byte(c.mustKvctl("del", "apple", "-o", "json")), &result))
 	require.Equal(t, "ok", result.Status)
 	require.Len(t, result.Copies, 3)
 	for _, replica := range result.Copies {
@@ -78,11 +78,11 @@ func TestPutGetAndDelSayWhatBecameOfEveryCopy(t *testing.T) {
 	c.stop()
 }
 
-func TestANodeThatIsDownIsPassedOver(t *testing.T) {
+func TestCommandsSkipDownNode(t *testing.T) {
 	c := start(t, "--no-restart")
-	c.must("put", "apple", "123")
+	c.mustKvctl("put", "apple", "123")
 	var traced struct{ Asked string }
-	require.NoError(t, json.Unmarshal([]byte(c.must("get", "apple", "-o", "json")), &traced))
+	require.NoError(t, json.Unmarshal([]byte(c.mustKvctl("get", "apple", "-o", "json")), &traced))
 	require.NoError(t, syscall.Kill(c.status().Node(traced.Asked).PID, syscall.SIGKILL))
 	c.await("the node is down", func(s localcluster.Status) bool { return !s.Node(traced.Asked).Up })
 
@@ -98,7 +98,7 @@ func TestANodeThatIsDownIsPassedOver(t *testing.T) {
 	out, code = c.exitCode("", "doctor")
 	require.Equal(t, 1, code)
 	require.Contains(t, out, "PROBLEM  node "+traced.Asked+" is down")
-	require.Contains(t, c.must("status"), "2 of 3 nodes up")
+	require.Contains(t, c.mustKvctl("status"), "2 of 3 nodes up")
 	c.stop()
 	_, code = c.exitCode("", "status")
 	require.Equal(t, 3, code, "it does not run")
@@ -106,7 +106,7 @@ func TestANodeThatIsDownIsPassedOver(t *testing.T) {
 	require.Equal(t, 2, code)
 }
 
-func TestTheShellRunsWhatComesFromAPipe(t *testing.T) {
+func TestShellRunsPipedInput(t *testing.T) {
 	c := start(t)
 	out, code := c.exitCode(`
 # the examples of the manual
@@ -165,7 +165,7 @@ func (s *screen) String() string {
 	return s.text.String()
 }
 
-func TestTheShellTalksToAPersonAtATerminal(t *testing.T) {
+func TestShellInteractive(t *testing.T) {
 	c := start(t)
 	cmd := exec.Command(kvctl(), "--dir", c.dir, "shell")
 	cmd.Env = append(cmd.Environ(), "TERM=xterm", "XDG_CACHE_HOME="+t.TempDir())
@@ -184,7 +184,7 @@ func TestTheShellTalksToAPersonAtATerminal(t *testing.T) {
 		before := len(shown.String())
 		_, err := io.WriteString(terminal, keys)
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return strings.Contains(shown.String()[before:], want) }, budget, 10*time.Millisecond,
+		require.Eventually(t, func() bool { return strings.Contains(shown.String()[before:], want) }, waitTimeout, 10*time.Millisecond,
 			"%q: %s", want, shown)
 	}
 	say("", "ringkv> ")
@@ -205,7 +205,7 @@ func TestTheShellTalksToAPersonAtATerminal(t *testing.T) {
 	select {
 	case err := <-ended:
 		require.NoError(t, err)
-	case <-time.After(budget):
+	case <-time.After(waitTimeout):
 		t.Fatal("exit does not end the shell")
 	}
 	c.stop()

@@ -17,60 +17,60 @@ import (
 )
 
 // newNode returns a kvnode process with ports starting at base and the extra flags in more.
-func newNode(t *testing.T, base int, more ...string) *program {
+func newNode(t *testing.T, base int, more ...string) *process {
 	if testing.Short() {
 		t.Skip("needs real processes and some seconds")
 	}
 	port := func(offset int) string { return strconv.Itoa(base + offset) }
-	return &program{t: t, name: "kvnode", args: append([]string{"--drain-timeout", "1s",
+	return &process{t: t, name: "kvnode", args: append([]string{"--drain-timeout", "1s",
 		"--resp-port", port(0), "--peer-port", port(1), "--metrics-port", port(2), "--http-port", port(3), "--cluster-port", port(4)}, more...)}
 }
 
 // TestStandaloneNodeGrowsIntoCluster checks that kvnode accepts writes without --dir or a coordinator, and that kvctl
 // coordinate can then adopt its state and add a node without losing data.
-func TestANodeAloneIsAStoreThatGrows(t *testing.T) {
+func TestStandaloneNodeGrowsIntoCluster(t *testing.T) {
 	base, err := localcluster.FreePort(2)
 	require.NoError(t, err)
 	t.Chdir(t.TempDir())
 	alone := newNode(t, base)
 	alone.start()
-	said := make([]string, 4)
-	for i := range said {
-		said[i], err = alone.out.ReadString('\n')
+	output := make([]string, 4)
+	for i := range output {
+		output[i], err = alone.out.ReadString('\n')
 		require.NoError(t, err, "%s", &alone.log)
 	}
 	dir, err := os.Getwd()
 	require.NoError(t, err)
 	record := filepath.Join(dir, "kvnode-data", "coordinator")
-	require.Contains(t, said[0], filepath.Join(dir, "kvnode-data"))
-	require.Contains(t, said[1], fmt.Sprintf("redis-cli -p %d", base))
+	require.Contains(t, output[0], filepath.Join(dir, "kvnode-data"))
+	require.Contains(t, output[1], fmt.Sprintf("redis-cli -p %d", base))
 	coordinate := fmt.Sprintf("kvctl coordinate --dir %s --seeds n1=127.0.0.1:%d", record, base+1)
-	require.Contains(t, said[2], coordinate)
-	require.Contains(t, said[3], fmt.Sprintf("http://localhost:%d", base+3))
+	require.Contains(t, output[2], coordinate)
+	require.Contains(t, output[3], fmt.Sprintf("http://localhost:%d", base+3))
 	c := &cluster{t: t, dir: record, port: base}
 	require.NoError(t, c.redis(fmt.Sprintf("127.0.0.1:%d", base)).Set(t.Context(), "apple", "123", 0).Err(), "ready when it says so")
 
-	coordinator := &program{t: t, name: "kvctl", args: strings.Fields(coordinate)[1:]}
-	grown := &composed{cluster: c, coordinator: coordinator}
+	coordinator := &process{t: t, name: "kvctl", args: strings.Fields(coordinate)[1:]}
+	grown := &composeCluster{cluster: c, coordinator: coordinator}
 	coordinator.start()
-	grown.ready()
+	grown.awaitCoordinator()
 	second := newNode(t, base+10, "--dir", "n2", "--name", "n2", "--bind", "127.0.0.1")
 	second.start()
-	c.must("addnode", "n2", fmt.Sprintf("127.0.0.1:%d", base+11))
-	c.must("setreplica", "2")
-	require.Equal(t, "apple -> 123\n", c.must("get", "apple"))
+	c.mustKvctl("addnode", "n2", fmt.Sprintf("127.0.0.1:%d", base+11))
+	c.mustKvctl("setreplica", "2")
+	require.Equal(t, "apple -> 123\n", c.mustKvctl("get", "apple"))
 
 	alone.stop()
 	alone.start() // it must rejoin with its old identity, not bootstrap a new cluster
 	c.await("both are there", localcluster.Status.Ready)
-	require.Equal(t, "apple -> 123\n", c.must("get", "apple"))
+	require.Equal(t, "apple -> 123\n", c.mustKvctl("get", "apple"))
 	coordinator.stop()
-	for _, n := range []*program{alone, second} {
+	for _, n := range []*process{alone, second} {
 		n.stop()
 	}
 }
 
-func TestWhatKeepsANodeFromStartingIsSaidClearly(t *testing.T) {
+func TestNodeStartupErrors(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the programs")
 	}
@@ -92,10 +92,10 @@ func TestWhatKeepsANodeFromStartingIsSaidClearly(t *testing.T) {
 	} {
 		cmd := exec.Command(filepath.Join(binaries, "kvnode"), c.args...)
 		cmd.Dir = t.TempDir()
-		var said bytes.Buffer
-		cmd.Stderr = &said
+		var output bytes.Buffer
+		cmd.Stderr = &output
 		require.Error(t, cmd.Run(), "%v", c.args)
-		require.Equal(t, c.code, cmd.ProcessState.ExitCode(), "%v: %s", c.args, &said)
-		require.Contains(t, said.String(), c.says)
+		require.Equal(t, c.code, cmd.ProcessState.ExitCode(), "%v: %s", c.args, &output)
+		require.Contains(t, output.String(), c.says)
 	}
 }

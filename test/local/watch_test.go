@@ -42,13 +42,13 @@ func (w *keyWatcher) next() (change keyChange) {
 }
 
 // stop interrupts the process, like Ctrl-C, and waits for it to exit.
-func (w *keyWatcher) end() {
+func (w *keyWatcher) stop() {
 	require.NoError(w.t, w.cmd.Process.Signal(os.Interrupt))
 	require.NoError(w.t, w.cmd.Wait())
 }
 
 // TestKeyWatchSurvivesNodeCrashes writes increasing values to one key while each node is killed in turn.
-func TestAWatchOfKeysMissesNothingWhileNodesEnd(t *testing.T) {
+func TestKeyWatchSurvivesNodeCrashes(t *testing.T) {
 	const prefix, key, end = "{w}", "{w}counter", "{w}end" // same partition, so events are ordered
 	c := start(t)
 	watcher := c.watchKeys("--prefix", prefix)
@@ -69,10 +69,10 @@ func TestAWatchOfKeysMissesNothingWhileNodesEnd(t *testing.T) {
 			}
 			s := c.status()
 			return s.Nodes[i].Up && s.Nodes[i].PID != before.PID && s.Ready()
-		}, budget, 10*time.Millisecond)
+		}, waitTimeout, 10*time.Millisecond)
 	}
 	require.NotEmpty(t, acknowledged)
-	c.must("put", end, "")
+	c.mustKvctl("put", end, "")
 
 	var changes []keyChange
 	var seen []string
@@ -84,14 +84,14 @@ func TestAWatchOfKeysMissesNothingWhileNodesEnd(t *testing.T) {
 		}
 	}
 	require.Equal(t, acknowledged, seen, "each once, and in order")
-	watcher.end()
+	watcher.stop()
 
 	at := slices.IndexFunc(changes, func(c keyChange) bool { return c.ResumeToken != "" })
 	again := c.watchKeys("--prefix", prefix, "--resume", changes[at].ResumeToken)
 	for _, change := range changes[at+1:] {
 		require.Equal(t, change.Value, again.next().Value, "it goes on where the other one ended")
 	}
-	again.end()
+	again.stop()
 
 	out, code := c.exitCode("", "watch", key, "--prefix", prefix)
 	require.Equal(t, 2, code)

@@ -13,10 +13,10 @@ import (
 
 // TestSinglePartitionDatabaseBehavesLikeStandaloneRedis runs multi-key commands on unrelated keys, through every node
 // and through a Redis Cluster client.
-func TestWhatIsMadeForOneRedisRunsInDatabase0(t *testing.T) {
+func TestSinglePartitionDatabaseBehavesLikeStandaloneRedis(t *testing.T) {
 	c := start(t, "--databases", "Whole", "--partitions", "8")
 	ctx := t.Context()
-	cluster := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.cluster(2)}, MaxRedirects: 2})
+	cluster := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.clusterAddress(2)}, MaxRedirects: 2})
 	t.Cleanup(func() { _ = cluster.Close() })
 	clients := map[string]redis.UniversalClient{"cluster": cluster}
 	for i, address := range c.addresses() {
@@ -27,16 +27,16 @@ func TestWhatIsMadeForOneRedisRunsInDatabase0(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, client.FlushDB(ctx).Err())
 			require.NoError(t, client.MSet(ctx, "a", "1", "b", "2", "c", "3").Err())
-			made := "local n = 0 for _, k in ipairs(redis.call('KEYS', '*')) do n = n + redis.call('GET', k) end redis.call('SET', 'sum:' .. n, n) return n"
-			sum, err := client.Eval(ctx, made, []string{"a"}).Int()
+			script := "local n = 0 for _, k in ipairs(redis.call('KEYS', '*')) do n = n + redis.call('GET', k) end redis.call('SET', 'sum:' .. n, n) return n"
+			sum, err := client.Eval(ctx, script, []string{"a"}).Int()
 			require.NoError(t, err)
 			require.Equal(t, 6, sum)
 			require.NoError(t, client.Rename(ctx, "sum:6", "sum").Err())
-			together := client.TxPipelined
+			pipelined := client.TxPipelined
 			if client == cluster { // go-redis rejects cross-slot transactions client-side
-				together = client.Pipelined
+				pipelined = client.Pipelined
 			}
-			replies, err := together(ctx, func(p redis.Pipeliner) error {
+			replies, err := pipelined(ctx, func(p redis.Pipeliner) error {
 				p.Incr(ctx, "a")
 				p.RPush(ctx, "queue:2", "job")
 				p.Get(ctx, "sum")
@@ -58,17 +58,17 @@ func TestWhatIsMadeForOneRedisRunsInDatabase0(t *testing.T) {
 			require.ElementsMatch(t, []string{"a", "b", "c", "sum", "more"}, keys)
 		})
 	}
-	require.Contains(t, c.must("get", "a"), "a -> 2")
+	require.Contains(t, c.mustKvctl("get", "a"), "a -> 2")
 	out, err := c.kvctl("get", "a", "--db", "1")
 	require.Error(t, err)
 	require.Contains(t, out, "(nil)")
 	require.NoError(t, one.Do(ctx, "SWAPDB", 0, 1).Err())
-	require.Contains(t, c.must("get", "a", "--db", "1"), "a -> 2")
+	require.Contains(t, c.mustKvctl("get", "a", "--db", "1"), "a -> 2")
 	require.Zero(t, one.DBSize(ctx).Val())
 }
 
 // clusterAddress returns a node's address for Redis Cluster clients.
-func (c *cluster) cluster(node int) string {
+func (c *cluster) clusterAddress(node int) string {
 	host, port, err := net.SplitHostPort(c.addresses()[node])
 	require.NoError(c.t, err)
 	n, err := strconv.Atoi(port)

@@ -22,7 +22,7 @@ func op(client int, sent, answered time.Duration, commands, reply string) *opera
 
 func pipeline(operations ...*operation) []*operation {
 	for i, o := range operations {
-		o.after = operations[:i]
+		o.predecessors = operations[:i]
 	}
 	return operations
 }
@@ -32,7 +32,7 @@ func with(outcome history.Outcome, o *operation) *operation {
 	return o
 }
 
-func TestCheckTellsValidHistoriesFromBrokenOnes(t *testing.T) {
+func TestCheckClassifiesHistories(t *testing.T) {
 	flags := func(a, b string) []*operation {
 		return append(
 			pipeline(op(0, 1, 2, "SET "+a+" v", "OK"), op(0, 1, 2, "GET "+b, "nil")),

@@ -37,7 +37,7 @@ func (s *search) explain() string {
 	for _, st := range stuck {
 		why := ""
 		if id := p.waitsFor(st); id >= 0 {
-			why = fmt.Sprintf("it must follow #%d", len(s.steps[id].op.after)+1)
+			why = fmt.Sprintf("it must follow #%d", len(s.steps[id].op.predecessors)+1)
 		} else {
 			st.results(&p.states[0], s.rules, func(reply string, _ *state) { why = "the model answers " + reply })
 		}
@@ -62,7 +62,7 @@ func (s *search) explainOrder() string {
 			continue
 		}
 		seen[b] = true
-		for _, a := range b.after {
+		for _, a := range b.predecessors {
 			if !ordered(a, b) || tried > 10*searchBudget {
 				continue
 			}

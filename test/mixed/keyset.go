@@ -96,10 +96,10 @@ const Clients = 5
 // Workload generates requests on its current key set. The zero value is ready to use, and it is safe for concurrent
 // use.
 type Workload struct {
-	mu     sync.Mutex
-	sets   []*KeySet // the last one is current
-	made   int       // key sets created so far
-	serial int       // makes written values unique
+	mu       sync.Mutex
+	sets     []*KeySet // the last one is current
+	setCount int       // key sets created so far
+	serial   int       // makes written values unique
 }
 
 // Next generates a client's next request.
@@ -107,8 +107,8 @@ func (w *Workload) Next(client int, random *rand.Rand) *Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if len(w.sets) == 0 || w.sets[len(w.sets)-1].full() {
-		w.made++
-		w.sets = append(w.sets, newKeySet(fmt.Sprintf("m%d", w.made), random))
+		w.setCount++
+		w.sets = append(w.sets, newKeySet(fmt.Sprintf("m%d", w.setCount), random))
 	}
 	set := w.sets[len(w.sets)-1]
 	g := generator{set: set, client: client, random: random, serial: &w.serial}

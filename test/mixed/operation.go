@@ -13,11 +13,11 @@ import (
 
 // operation is a unit that takes effect atomically: a command, a script, or a MULTI of commands and scripts.
 type operation struct {
-	client int
-	calls  []*call
-	multi  bool
-	watch  *operation   // the WATCH that guards this MULTI, if any
-	after  []*operation // earlier operations in its pipeline
+	client       int
+	calls        []*call
+	multi        bool
+	watch        *operation   // the WATCH that guards this MULTI, if any
+	predecessors []*operation // earlier operations in its pipeline
 
 	outcome        history.Outcome
 	reply          string   // as formatted by render; the full text of an unmodeled error
@@ -156,7 +156,7 @@ func blocks(command []string) bool {
 
 // complete records the reply. Any error other than UNKNOWNRESULT and modelErrors guarantees that the operation had no
 // effect.
-func (o *operation) settle(now time.Duration, r *respclient.Reply) {
+func (o *operation) complete(now time.Duration, r *respclient.Reply) {
 	o.answered, o.reply, o.outcome = now, render(r), history.Answered
 	for i := range r.Elements {
 		o.elements = append(o.elements, render(&r.Elements[i]))
@@ -212,5 +212,5 @@ func (o *operation) String() string {
 	if o.outcome == history.Unknown {
 		end, reply = "?", "unknown"
 	}
-	return fmt.Sprintf("client %d #%d, %.4f to %s: %s -> %s", o.client, len(o.after)+1, o.sent.Seconds(), end, text, reply)
+	return fmt.Sprintf("client %d #%d, %.4f to %s: %s -> %s", o.client, len(o.predecessors)+1, o.sent.Seconds(), end, text, reply)
 }

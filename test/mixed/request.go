@@ -23,7 +23,7 @@ func (r *Request) Send(now time.Duration) (pipeline []byte) {
 	operations := r.pipelines[0]
 	r.pipelines = r.pipelines[1:]
 	for i, o := range operations {
-		o.sent, o.outcome, o.after = now, history.Unknown, operations[:i]
+		o.sent, o.outcome, o.predecessors = now, history.Unknown, operations[:i]
 		for _, command := range o.wire() {
 			pipeline = respclient.AppendCommand(pipeline, command...)
 			r.awaited = append(r.awaited, nil)
@@ -37,7 +37,7 @@ func (r *Request) Send(now time.Duration) (pipeline []byte) {
 // Receive records the next reply and reports whether the pipeline has more to come.
 func (r *Request) Receive(now time.Duration, reply *respclient.Reply) (more bool) {
 	if o := r.awaited[0]; o != nil {
-		o.settle(now, reply)
+		o.complete(now, reply)
 	}
 	r.awaited = r.awaited[1:]
 	return len(r.awaited) > 0

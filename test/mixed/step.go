@@ -31,7 +31,7 @@ func stepsOf(operations []*operation, ordered func(a, b *operation) bool) []*ste
 	parts := map[*operation][]int{}
 	for _, o := range operations {
 		var after []int
-		for _, earlier := range o.after {
+		for _, earlier := range o.predecessors {
 			if earlier.outcome == history.Answered && ordered(earlier, o) { // an unknown one may still be in flight
 				after = append(after, parts[earlier]...)
 			}

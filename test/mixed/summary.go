@@ -22,7 +22,7 @@ var features = [...]struct {
 	name string
 	used func(o *operation) bool
 }{
-	{"pipeline", func(o *operation) bool { return len(o.after) > 0 }},
+	{"pipeline", func(o *operation) bool { return len(o.predecessors) > 0 }},
 	{"multi-key command", func(o *operation) bool { return o.plain() != nil && o.writes() && len(o.keys()) > 1 }},
 	{"MULTI", func(o *operation) bool { return o.multi && o.writes() }},
 	{"commit after WATCH", func(o *operation) bool { return o.watch != nil && o.reply != replyNil }},

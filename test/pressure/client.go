@@ -66,10 +66,10 @@ func (c *client) do(ctx context.Context, commands [][]string) (r result, err err
 		}
 		if c.reply.Kind == respclient.Array {
 			for i := range c.reply.Elements {
-				c.take(&r, &c.reply.Elements[i], keys[i:])
+				c.recordReply(&r, &c.reply.Elements[i], keys[i:])
 			}
 		} else {
-			c.take(&r, &c.reply, keys)
+			c.recordReply(&r, &c.reply, keys)
 		}
 		keys = keys[:0]
 	}
@@ -77,7 +77,7 @@ func (c *client) do(ctx context.Context, commands [][]string) (r result, err err
 }
 
 // recordReply counts a reply. If keys is not empty, the reply must be the value of keys[0].
-func (c *client) take(r *result, reply *respclient.Reply, keys []string) {
+func (c *client) recordReply(r *result, reply *respclient.Reply, keys []string) {
 	if reply.Kind == respclient.Failure {
 		text := strings.TrimPrefix(string(reply.Text), "EXECABORT Transaction discarded because of: ")
 		if code, _, _ := strings.Cut(text, " "); slices.Contains([]string{"CLUSTERDOWN", "LOADING", "TRYAGAIN", "UNKNOWNRESULT"}, code) {

@@ -64,16 +64,18 @@ func (l *Load) reads(random *rand.Rand, way, n int) (commands [][]string) {
 
 // Overwrite overwrites keys for d. On a slow machine it continues until it has produced garbage equal to half the live
 // data.
-func (l *Load) Overwrite(ctx context.Context, d time.Duration) { l.hold(ctx, d, l.live/2, overwrites) }
+func (l *Load) Overwrite(ctx context.Context, d time.Duration) {
+	l.sustain(ctx, d, l.live/2, overwrites)
+}
 
 // Strain adds expiring keys and large replies to the overwrites, for d.
 func (l *Load) Strain(ctx context.Context, d time.Duration) {
-	l.hold(ctx, d, 0, overwrites, expiry, largeReplies)
+	l.sustain(ctx, d, 0, overwrites, expiry, largeReplies)
 }
 
 // sustain runs one client per activity and node until d has elapsed and the given number of bytes is written. No
 // request may be rejected.
-func (l *Load) hold(ctx context.Context, d time.Duration, bytes int64, activities ...activity) {
+func (l *Load) sustain(ctx context.Context, d time.Duration, bytes int64, activities ...activity) {
 	succeeded, transient := l.succeeded.Load(), l.transient.Load()
 	var all sync.WaitGroup
 	end, enough := time.Now().Add(d), l.written.Load()+bytes
@@ -105,7 +107,7 @@ func (l *Load) hold(ctx context.Context, d time.Duration, bytes int64, activitie
 // RequestHugeReplies reads as much data as the smallest node's memory limit from each node, by MGET, MULTI and
 // pipeline. A single reply of that size may be rejected with an error. The pipeline must succeed, because its replies
 // can be streamed.
-func (l *Load) Overreach(ctx context.Context) {
+func (l *Load) RequestHugeReplies(ctx context.Context) {
 	random := rand.New(rand.NewPCG(rand.Uint64(), 0))
 	for way, name := range []string{byMGET: "a huge MGET", byMULTI: "a huge MULTI", byPipeline: "a huge pipeline"} {
 		for _, address := range l.cluster.Addresses {

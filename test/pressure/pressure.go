@@ -31,9 +31,9 @@ const (
 
 // Percentages of the memory limit. The sizing rule for memory is an estimate, so writes may be rejected a little early.
 const (
-	mayRefuseFrom = 88
-	mustRefuseBy  = 108
-	heldAt        = 80
+	minRejectPercent   = 88
+	maxAcceptPercent   = 108
+	steadyStatePercent = 80
 )
 
 // valueSizes are the value sizes, assigned to keys in rotation. The largest is used for the large replies.
@@ -84,7 +84,7 @@ func (l *Load) Fill(ctx context.Context) error {
 		for i := l.keys; i < l.keys+batchKeys; i++ {
 			batch = append(batch, set(i, valueSize(i)))
 		}
-		refusal, err := l.spread(ctx, batch)
+		refusal, err := l.fanOut(ctx, batch)
 		if err != nil {
 			return fmt.Errorf("fill at %d MiB: %w", l.live>>20, err)
 		}
@@ -93,13 +93,13 @@ func (l *Load) Fill(ctx context.Context) error {
 			l.keys++
 		}
 		switch {
-		case strings.HasPrefix(refusal, "OOM") && 100*l.live >= mayRefuseFrom*l.cluster.MemoryLimit,
+		case strings.HasPrefix(refusal, "OOM") && 100*l.live >= minRejectPercent*l.cluster.MemoryLimit,
 			strings.HasPrefix(refusal, "DISKFULL") && volumeFactor*l.live >= l.cluster.Volume:
 			return nil
 		case refusal != "":
 			l.problem("a new key was refused", refusal)
 			return nil
-		case 100*l.live > mustRefuseBy*l.cluster.MemoryLimit, l.live > l.cluster.Volume:
+		case 100*l.live > maxAcceptPercent*l.cluster.MemoryLimit, l.live > l.cluster.Volume:
 			l.problem("writes are accepted beyond the limits of the smallest node", "no refusal")
 			return nil
 		}
@@ -108,12 +108,12 @@ func (l *Load) Fill(ctx context.Context) error {
 
 // recoveryTimeout is how long a full volume may take to accept writes after deletes, which free space only after a
 // snapshot.
-const recoveryLimit = time.Minute
+const recoveryTimeout = time.Minute
 
 // Shrink deletes keys until the data fits the manual's sizing rules. Deletes must succeed on a full cluster and free
 // space.
 func (l *Load) Shrink(ctx context.Context) error {
-	target := min(l.cluster.MemoryLimit*heldAt/100, l.cluster.Volume/volumeFactor*95/100)
+	target := min(l.cluster.MemoryLimit*steadyStatePercent/100, l.cluster.Volume/volumeFactor*95/100)
 	for first := true; first || l.live > target; first = false {
 		var batch [][]string
 		for range batchKeys {
@@ -121,31 +121,31 @@ func (l *Load) Shrink(ctx context.Context) error {
 			l.live -= footprint(l.keys)
 			batch = append(batch, []string{"DEL", key(l.keys)})
 		}
-		if refusal, err := l.spread(ctx, batch); err != nil {
+		if refusal, err := l.fanOut(ctx, batch); err != nil {
 			return fmt.Errorf("delete at %d MiB: %w", l.live>>20, err)
 		} else if refusal != "" {
 			return fmt.Errorf("a delete was refused: %s", refusal)
 		}
 	}
-	for began := time.Now(); ; time.Sleep(100 * time.Millisecond) {
-		refusal, err := l.insist(ctx, 0, [][]string{set(0, valueSize(0))})
+	for start := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		refusal, err := l.sendWithRetry(ctx, 0, [][]string{set(0, valueSize(0))})
 		if err != nil || refusal == "" {
 			return err
 		}
-		if time.Since(began) > recoveryLimit {
-			return fmt.Errorf("%v after deleting down to %d MiB, writes are still refused: %s", recoveryLimit, l.live>>20, refusal)
+		if time.Since(start) > recoveryTimeout {
+			return fmt.Errorf("%v after deleting down to %d MiB, writes are still refused: %s", recoveryTimeout, l.live>>20, refusal)
 		}
 	}
 }
 
 // fanOut divides the commands among the nodes and sends them concurrently.
-func (l *Load) spread(ctx context.Context, commands [][]string) (refusal string, err error) {
+func (l *Load) fanOut(ctx context.Context, commands [][]string) (refusal string, err error) {
 	nodes := len(l.cluster.Addresses)
 	refusals, failures := make([]string, nodes), make([]error, nodes)
 	var all sync.WaitGroup
 	for i := range nodes {
 		all.Go(func() {
-			refusals[i], failures[i] = l.insist(ctx, i, commands[i*len(commands)/nodes:(i+1)*len(commands)/nodes])
+			refusals[i], failures[i] = l.sendWithRetry(ctx, i, commands[i*len(commands)/nodes:(i+1)*len(commands)/nodes])
 		})
 	}
 	all.Wait()
@@ -154,8 +154,8 @@ func (l *Load) spread(ctx context.Context, commands [][]string) (refusal string,
 
 // sendWithRetry resends idempotent commands until none fails transiently, and returns the first rejection among the
 // replies.
-func (l *Load) insist(ctx context.Context, turn int, commands [][]string) (refusal string, err error) {
-	for began := time.Now(); ctx.Err() == nil && time.Since(began) < requestTimeout; turn++ {
+func (l *Load) sendWithRetry(ctx context.Context, turn int, commands [][]string) (refusal string, err error) {
+	for start := time.Now(); ctx.Err() == nil && time.Since(start) < requestTimeout; turn++ {
 		c := client{load: l, address: l.cluster.Addresses[turn%len(l.cluster.Addresses)]}
 		var r result
 		r, err = c.do(ctx, commands)

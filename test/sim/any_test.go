@@ -12,10 +12,10 @@ import (
 
 // TestStaleReadsSeeLogPrefix runs stale reads while some replicas stay down long enough to need a snapshot and others
 // lose their volume and are rebuilt.
-func TestAnyReplicaShowsSomeBeginningOfTheLog(t *testing.T) {
+func TestStaleReadsSeeLogPrefix(t *testing.T) {
 	for seed := range uint64(6) { // some seeds read a replica both before and after the snapshot
 		c := Config{Seed: seed, Machines: 3, Partitions: 1, Replicas: 3, Duration: 100 * time.Second, Loads: []string{"any"}}
-		for i, at := 0, calm; at < c.Duration; i, at = i+1, at+12*time.Second {
+		for i, at := 0, warmUp; at < c.Duration; i, at = i+1, at+12*time.Second {
 			c.Faults = append(c.Faults, Fault{At: at, Kind: []string{"kill", "kill", "lost volume"}[i%3], Machine: i, For: 8 * time.Second})
 		}
 		r := Run(c)
@@ -24,28 +24,28 @@ func TestAnyReplicaShowsSomeBeginningOfTheLog(t *testing.T) {
 	}
 }
 
-func TestWhatAnyReplicaShowsIsJudged(t *testing.T) {
+func TestCheckStaleReads(t *testing.T) {
 	a, b := new(replica.Replica), new(replica.Replica)
-	read := func(from *replica.Replica, pair, x, y int) *anyRead {
+	read := func(from *replica.Replica, pair, x, y int) *staleRead {
 		reply := fmt.Sprintf("*2\r\n$1\r\n%d\r\n$%d\r\n%d\r\n", x, len(fmt.Sprint(y)), y)
-		return &anyRead{tag: pairTag(pair), at: 100, from: from, reply: reply}
+		return &staleRead{tag: pairTag(pair), repliedAt: 100, from: from, reply: reply}
 	}
 	last, early := read(a, 0, 1, -1), read(a, 0, 4, -4)
-	last.last, early.at = true, 20
-	for want, reads := range map[string][]*anyRead{
+	last.final, early.repliedAt = true, 20
+	for want, reads := range map[string][]*staleRead{
 		"":                    {read(a, 0, 1, -1), read(a, 0, 4, -4), read(b, 0, 1, -1), read(nil, 1, 2, -2), read(nil, 0, 1, -1)},
 		"not in between":      {read(a, 0, 1, 0)},
 		"never there":         {read(a, 0, 3, -3)},
 		"asked for later":     {early},
-		"goes back":           {read(a, 1, 2, -2), {tag: pairTag(0), at: 100, from: a, reply: "*2\r\n$-1\r\n$-1\r\n"}},
+		"goes back":           {read(a, 1, 2, -2), {tag: pairTag(0), repliedAt: 100, from: a, reply: "*2\r\n$-1\r\n$-1\r\n"}},
 		"nothing to wait for": {last},
 	} {
-		w := &world{oracle: &oracle{whole: true}}
-		c := &clients{w: w, anyReads: reads}
+		w := &world{oracle: &oracle{sawAllEntries: true}}
+		c := &clients{w: w, staleReads: reads}
 		for i, pair := range []int{0, 1, 0} { // the third transfer is the second on its pair
-			c.ops = append(c.ops, &operation{id: i + 1, key: pairTag(pair), args: []string{"TRANSFER"}, call: int64(i+1) * 10, landed: 1, index: uint64(i + 1)})
+			c.ops = append(c.ops, &operation{id: i + 1, key: pairTag(pair), args: []string{"TRANSFER"}, call: int64(i+1) * 10, timesLogged: 1, index: uint64(i + 1)})
 		}
-		c.checkAny()
+		c.checkStaleReads()
 		if want == "" {
 			require.Nil(t, w.failure)
 			continue

@@ -14,27 +14,27 @@ import (
 //
 // The process is shut down cleanly first, because a sole replica cannot always detect that the last batch before a
 // crash is missing (see docs/inside/log-format.md).
-func irreplaceable(t *testing.T, copies int, f Fault) []coordinator.Blocked {
+func runUnrecoverableFault(t *testing.T, replicas int, f Fault) []coordinator.Blocked {
 	f.At, f.For = 9*time.Second, time.Second
 	r := Run(Config{
-		Seed: uint64(copies), Machines: 3, Partitions: 4, Replicas: copies, Duration: 12 * time.Second, Beyond: true,
+		Seed: uint64(replicas), Machines: 3, Partitions: 4, Replicas: replicas, Duration: 12 * time.Second, Beyond: true,
 		Faults: []Fault{{At: 8 * time.Second, Kind: "graceful restart", Machine: f.Machine, For: time.Second}, f},
 	})
-	require.Nil(t, r.Failure, "%d copies, %v: %+v", copies, f, r.Failure)
+	require.Nil(t, r.Failure, "%d copies, %v: %+v", replicas, f, r.Failure)
 	require.Equal(t, 2, r.Faults)
 	for _, b := range r.Blocked {
-		require.Equal(t, map[int]coordinator.Reason{1: coordinator.ReasonDataLost, 2: coordinator.ReasonQuorumLost}[copies], b.Reason)
+		require.Equal(t, map[int]coordinator.Reason{1: coordinator.ReasonDataLost, 2: coordinator.ReasonQuorumLost}[replicas], b.Reason)
 		require.Contains(t, b.Message, "reattach one of the volumes")
 	}
 	return r.Blocked
 }
 
-func TestWhatCannotBeReplacedIsCalledLostAndNeverServedEmpty(t *testing.T) {
+func TestUnrecoverableLossIsReportedAndNotServedEmpty(t *testing.T) {
 	for copies := 1; copies <= 2; copies++ {
-		require.Len(t, irreplaceable(t, copies, Fault{Kind: "lost volume"}), 1)
+		require.Len(t, runUnrecoverableFault(t, copies, Fault{Kind: "lost volume"}), 1)
 		lost := 0
 		for n := range 8 { // covers corruption of snapshots and of the log
-			lost += len(irreplaceable(t, copies, Fault{Kind: "rot", Machine: n / 4, N: 64*(14000+200*n) + n}))
+			lost += len(runUnrecoverableFault(t, copies, Fault{Kind: "rot", Machine: n / 4, N: 64*(14000+200*n) + n}))
 		}
 		require.Positive(t, lost, "%d copies: all of the rot was where it does no harm", copies)
 	}

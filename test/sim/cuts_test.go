@@ -8,7 +8,7 @@ import (
 )
 
 // TestClusterSnapshotsAreConsistent takes snapshots under leader changes, process pauses and clock skew.
-func TestCutsAreOfOneMoment(t *testing.T) {
+func TestClusterSnapshotsAreConsistent(t *testing.T) {
 	cuts := 0
 	for seed := uint64(1); seed <= 4; seed++ {
 		c := Config{
@@ -17,7 +17,7 @@ func TestCutsAreOfOneMoment(t *testing.T) {
 		}
 		r := Run(c)
 		require.Nil(t, r.Failure, "seed %d: %+v", seed, r.Failure)
-		cuts += r.Cuts
+		cuts += r.Snapshots
 	}
 	require.Greater(t, cuts, 10)
 	t.Logf("%d cuts", cuts)

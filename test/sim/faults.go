@@ -29,21 +29,21 @@ func (f Fault) String() string {
 }
 
 // faultKind describes a type of fault: its relative frequency and how to inject it.
-type kind struct {
+type faultKind struct {
 	name   string
 	weight int
 	inject func(w *world, f Fault, m *machine)
 	// losesData is set if the fault permanently destroys acknowledged data. Such faults are injected one at a time and
 	// only while all replicas are healthy, because a majority must keep what it acknowledged.
-	loses bool
+	losesData bool
 	// dropsUnsynced is set if the fault may discard unsynced writes.
-	power bool
+	dropsUnsynced bool
 }
 
-var kinds = []kind{
+var faultKinds = []faultKind{
 	{"crash", 8, func(w *world, f Fault, m *machine) {
 		if m.process != nil {
-			m.process.end(float64(f.N%3) / 2)
+			m.process.crash(float64(f.N%3) / 2)
 		}
 		w.restart(m, f.For)
 	}, false, true},
@@ -51,7 +51,7 @@ var kinds = []kind{
 		m.fs.StopAfter(f.N % 40)
 		w.after(f.For, nil, func() {
 			if m.process != nil && m.fs.Stopped() {
-				m.process.end(0.5)
+				m.process.crash(0.5)
 			}
 			m.fs.StopAfter(1 << 40)
 			m.start()
@@ -68,7 +68,7 @@ var kinds = []kind{
 	// Random schedules omit it because they could lose those replicas too.
 	{"power loss of one", 0, func(w *world, f Fault, m *machine) {
 		if m.process != nil {
-			m.process.end(float64(f.N%3) / 2)
+			m.process.crash(float64(f.N%3) / 2)
 		}
 		w.restart(m, f.For)
 	}, true, false},
@@ -84,45 +84,45 @@ var kinds = []kind{
 	}, false, true},
 	{"full disk", 2, func(w *world, f Fault, m *machine) {
 		m.fs.SetSize(int64(4+f.N%8) * w.config.Segment)
-		w.after(f.For, nil, func() { m.fs.SetSize(roomy) })
+		w.after(f.For, nil, func() { m.fs.SetSize(unlimitedDisk) })
 	}, false, false},
 	{"slow disk", 3, func(w *world, f Fault, m *machine) {
-		m.slow = int64(10 + f.N%200)
-		w.after(f.For, nil, func() { m.slow = 1 })
+		m.diskSlowdown = int64(10 + f.N%200)
+		w.after(f.For, nil, func() { m.diskSlowdown = 1 })
 	}, false, false},
-	{"one-way cut", 4, func(w *world, f Fault, m *machine) { w.cut(m.name, w.peerOf(f).name, f.For) }, false, false},
+	{"one-way cut", 4, func(w *world, f Fault, m *machine) { w.blockLink(m.name, w.peerOf(f).name, f.For) }, false, false},
 	{"cut", 4, func(w *world, f Fault, m *machine) {
-		w.cut(m.name, w.peerOf(f).name, f.For)
-		w.cut(w.peerOf(f).name, m.name, f.For)
+		w.blockLink(m.name, w.peerOf(f).name, f.For)
+		w.blockLink(w.peerOf(f).name, m.name, f.For)
 	}, false, false},
 	{"isolation", 5, func(w *world, f Fault, m *machine) {
 		for _, o := range w.machines {
 			if f.N%3 != 0 {
-				w.cut(m.name, o.name, f.For)
+				w.blockLink(m.name, o.name, f.For)
 			}
 			if f.N%3 != 1 {
-				w.cut(o.name, m.name, f.For)
+				w.blockLink(o.name, m.name, f.For)
 			}
 		}
 	}, false, false},
 	{"loss", 3, func(w *world, f Fault, m *machine) {
-		w.network.loss = float64(f.N%40) / 100
-		w.after(f.For, nil, func() { w.network.loss = 0 })
+		w.network.dropRate = float64(f.N%40) / 100
+		w.after(f.For, nil, func() { w.network.dropRate = 0 })
 	}, false, false},
 	{"disorder", 3, func(w *world, f Fault, m *machine) {
-		w.network.chaos = float64(f.N%40) / 100
-		w.after(f.For, nil, func() { w.network.chaos = 0 })
+		w.network.reorderRate = float64(f.N%40) / 100
+		w.after(f.For, nil, func() { w.network.reorderRate = 0 })
 	}, false, false},
 	{"stop", 8, func(w *world, f Fault, m *machine) {
 		if m.process != nil {
-			m.process.stopIn, m.process.stopFor, m.process.stopAfter = 1+f.N%50, f.For, f.N%2 == 0
+			m.process.pauseCountdown, m.process.pauseFor, m.process.pauseAfterClockRead = 1+f.N%50, f.For, f.N%2 == 0
 		}
 	}, false, false},
-	{"stop in a read", 4, func(w *world, f Fault, _ *machine) { w.stopInRead(f, false) }, false, false},
-	{"sleep in a read", 2, func(w *world, f Fault, _ *machine) { w.stopInRead(f, true) }, false, false},
+	{"stop in a read", 4, func(w *world, f Fault, _ *machine) { w.pauseInRead(f, false) }, false, false},
+	{"sleep in a read", 2, func(w *world, f Fault, _ *machine) { w.pauseInRead(f, true) }, false, false},
 	{"wall clock jump", 2, func(w *world, f Fault, m *machine) {
-		m.wall += int64(f.N%7200-3600) * 1000
-		w.noteClock(m)
+		m.clockOffset += int64(f.N%7200-3600) * 1000
+		w.recordClockOffset(m)
 	}, false, false},
 	{"hand-over", 5, func(w *world, f Fault, m *machine) {
 		if m.process == nil || m.running() == nil {
@@ -142,7 +142,7 @@ var kinds = []kind{
 		if m.process != nil {
 			m.process.kill()
 		}
-		m.old = false
+		m.oldVersion = false
 		w.restart(m, f.For)
 	}, false, false},
 	{"graceful restart", 3, func(w *world, f Fault, m *machine) {
@@ -165,16 +165,16 @@ var kinds = []kind{
 	}, false, false},
 	{"lost volume", 1, func(w *world, f Fault, m *machine) {
 		if m.process != nil {
-			m.process.end(0)
+			m.process.crash(0)
 		}
 		m.fs = crashfs.New()
 		w.restart(m, f.For)
 	}, true, true},
 	{"rot", 2, func(w *world, f Fault, m *machine) {
 		if m.process != nil {
-			m.process.end(1)
+			m.process.crash(1)
 		}
-		w.rot(m, f)
+		w.corruptFile(m, f)
 		w.restart(m, f.For)
 	}, true, true},
 	{"scale up", 1, func(w *world, f Fault, _ *machine) {
@@ -200,25 +200,25 @@ var kinds = []kind{
 				stay++
 			}
 		}
-		if wanted := 1 + f.N%5; wanted <= stay && w.oracle.unsettled() == "" {
+		if wanted := 1 + f.N%5; wanted <= stay && w.oracle.unhealthyReason() == "" {
 			w.replicas = wanted
 		}
 	}, false, false},
 	{"coordinator crash", 3, func(w *world, f Fault, _ *machine) {
-		for _, o := range slices.Clone(w.operator) {
+		for _, o := range slices.Clone(w.operators) {
 			o.crash()
 		}
 		w.after(f.For, nil, func() {
-			if len(w.operator) == 0 {
+			if len(w.operators) == 0 {
 				w.startOperator(fmt.Sprintf("operator-%d", w.ordinal))
 			}
 		})
 	}, false, false},
 	{"second coordinator", 1, func(w *world, f Fault, _ *machine) {
-		if len(w.operator) < 2 {
+		if len(w.operators) < 2 {
 			o := w.startOperator(fmt.Sprintf("operator-%d", w.ordinal))
 			w.after(f.For, nil, func() {
-				if len(w.operator) > 1 {
+				if len(w.operators) > 1 {
 					o.crash()
 				}
 			})
@@ -227,20 +227,20 @@ var kinds = []kind{
 }
 
 // generateSchedule derives a fault schedule from c.Seed.
-func schedule(c Config) []Fault {
+func generateSchedule(c Config) []Fault {
 	random := rand.New(rand.NewPCG(c.Seed, 0x5c4ed))
 	total := 0
-	for _, k := range kinds {
+	for _, k := range faultKinds {
 		total += k.weight
 	}
 	var out []Fault
-	for at := calm; at < c.Duration; at += between(random, 50*time.Millisecond, 2*c.FaultEvery) {
+	for at := warmUp; at < c.Duration; at += between(random, 50*time.Millisecond, 2*c.FaultEvery) {
 		n := random.IntN(total)
 		i := 0
-		for ; n >= kinds[i].weight; i++ {
-			n -= kinds[i].weight
+		for ; n >= faultKinds[i].weight; i++ {
+			n -= faultKinds[i].weight
 		}
-		f := Fault{At: at, Kind: kinds[i].name, Machine: random.IntN(16), Peer: random.IntN(16), N: random.IntN(1 << 20)}
+		f := Fault{At: at, Kind: faultKinds[i].name, Machine: random.IntN(16), Peer: random.IntN(16), N: random.IntN(1 << 20)}
 		f.For = between(random, 50*time.Millisecond, 4*time.Second)
 		if random.IntN(8) == 0 {
 			f.For *= 4
@@ -251,29 +251,29 @@ func schedule(c Config) []Fault {
 }
 
 // warmUp is the fault-free period at the start of a run.
-const calm = 3 * time.Second
+const warmUp = 3 * time.Second
 
 func (w *world) inject(f Fault) {
 	m := w.machines[f.Machine%len(w.machines)]
-	for _, k := range kinds {
+	for _, k := range faultKinds {
 		if k.name != f.Kind {
 			continue
 		}
-		if m.gone || k.power && w.config.Interval || k.loses && w.replicas < 3 && !w.config.Beyond {
+		if m.removed || k.dropsUnsynced && w.config.Interval || k.losesData && w.replicas < 3 && !w.config.Beyond {
 			return
 		}
-		if k.loses && !w.config.Beyond {
-			if why := w.oracle.unsettled(); why != "" || w.losing(m) {
+		if k.losesData && !w.config.Beyond {
+			if why := w.oracle.unhealthyReason(); why != "" || w.otherVolumeLost(m) {
 				return
 			}
 		}
 		w.faults++
 		w.logf("FAULT %v (%s)", f, m.name)
-		if k.loses {
-			w.oracle.rotten, w.oracle.damaged = true, true
+		if k.losesData {
+			w.oracle.allowQuarantine, w.oracle.damaged = true, true
 			if w.config.Beyond {
 				// An acknowledged write may now be in a log that no replica can apply, and never reach a watcher.
-				w.oracle.whole, w.watchers.missed = false, true
+				w.oracle.sawAllEntries, w.watchers.missed = false, true
 			}
 		}
 		k.inject(w, f, m)
@@ -283,7 +283,7 @@ func (w *world) inject(f Fault) {
 }
 
 // otherVolumeLost reports whether a machine other than m is waiting for its volume to be replaced.
-func (w *world) losing(m *machine) bool {
+func (w *world) otherVolumeLost(m *machine) bool {
 	for _, o := range w.machines {
 		if o != m && o.wipe {
 			return true
@@ -293,10 +293,10 @@ func (w *world) losing(m *machine) bool {
 }
 
 // pauseInRead pauses a leader during its next read. If sleeps is set, the whole machine is suspended.
-func (w *world) stopInRead(f Fault, sleeps bool) {
+func (w *world) pauseInRead(f Fault, sleeps bool) {
 	for _, m := range w.machines {
 		if p := m.process; p != nil && p.node != nil && len(w.leaderships(p)) > 0 {
-			p.stopInRead, p.stopFor, p.stopSleeps = true, 2*time.Second+f.For, sleeps
+			p.pauseInRead, p.pauseFor, p.pauseSuspends = true, 2*time.Second+f.For, sleeps
 			return
 		}
 	}
@@ -305,7 +305,7 @@ func (w *world) stopInRead(f Fault, sleeps bool) {
 // losePower cuts the power to all machines at once. They restart at different times.
 func (w *world) losePower(f Fault) {
 	w.membersChanged = nil
-	if w.config.Interval && !w.oracle.expectLoss() {
+	if w.config.Interval && !w.oracle.preparePowerLoss() {
 		return
 	}
 	random := w.random("power")
@@ -315,10 +315,10 @@ func (w *world) losePower(f Fault) {
 			keep = 0 // every disk reverts to its last sync, with no torn writes
 		}
 		switch {
-		case m.gone:
+		case m.removed:
 			continue
 		case m.process != nil:
-			m.process.end(keep)
+			m.process.crash(keep)
 		default: // a killed process may have left unsynced writes
 			m.fs = m.fs.Crash(keep, random.Uint64())
 		}
@@ -335,9 +335,9 @@ func (w *world) restart(m *machine, d time.Duration) {
 	})
 }
 
-func (w *world) cut(from, to string, d time.Duration) {
+func (w *world) blockLink(from, to string, d time.Duration) {
 	k := [2]string{from, to}
-	w.network.cut[k] = max(w.network.cut[k], w.now+int64(d))
+	w.network.blockedUntil[k] = max(w.network.blockedUntil[k], w.now+int64(d))
 }
 
 func (w *world) peerOf(f Fault) *machine { return w.machines[f.Peer%len(w.machines)] }
@@ -354,7 +354,7 @@ func (w *world) leaderships(p *process) []cluster.ReplicaStatus {
 }
 
 // corruptFile damages synced data on m: a random part of a log segment, the tail of the log, or a snapshot.
-func (w *world) rot(m *machine, f Fault) {
+func (w *world) corruptFile(m *machine, f Fault) {
 	dir := dataDir + "/log"
 	if f.N%4 == 0 {
 		dir = dataDir + "/snapshots"

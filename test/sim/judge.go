@@ -10,7 +10,7 @@ import (
 )
 
 // toHistory converts o for the linearizability checker.
-func (o *operation) judged() *history.Operation {
+func (o *operation) toHistory() *history.Operation {
 	h := &history.Operation{
 		Client: o.client, Commands: o.commands, GuardKey: o.guardKey, Guard: o.guard,
 		Outcome: history.Unknown, Reply: o.reply, Call: o.call, Return: o.ret,
@@ -18,7 +18,7 @@ func (o *operation) judged() *history.Operation {
 	switch o.outcome {
 	case answered:
 		h.Outcome = history.Answered
-	case refused:
+	case rejected:
 		h.Outcome = history.Refused
 	}
 	if h.Commands == nil {
@@ -32,40 +32,40 @@ func (o *operation) judged() *history.Operation {
 
 // loggedAfter reports whether o follows other, either in the same partition's log or in the log of a child partition,
 // which has a higher number.
-func (o *operation) isBehind(other *operation) bool {
-	return o.log > other.log || o.log == other.log && o.index > other.index
+func (o *operation) loggedAfter(other *operation) bool {
+	return o.partition > other.partition || o.partition == other.partition && o.index > other.index
 }
 
 // check verifies the clients' operations against the log and checks each key's history for linearizability.
 func (c *clients) check() {
-	if c.w.oracle.loss.at > 0 && !c.w.oracle.whole {
+	if c.w.oracle.powerLoss.at > 0 && !c.w.oracle.sawAllEntries {
 		return // the state after the power loss can only be derived from a complete log
 	}
-	c.restore()
+	c.recordPowerLoss()
 	byKey := map[string][]*history.Operation{}
 	for _, o := range c.ops {
 		switch {
-		case o.landed > 1 && !o.repeated:
-			c.w.fail("a write was executed %d times: %v", o.landed, o)
-		case o.write && o.outcome == answered && o.reply != history.NotMet && o.landed == 0 && c.w.oracle.whole && !c.w.oracle.loss.excuses(o):
+		case o.timesLogged > 1 && !o.idempotent:
+			c.w.fail("a write was executed %d times: %v", o.timesLogged, o)
+		case o.write && o.outcome == answered && o.reply != history.NotMet && o.timesLogged == 0 && c.w.oracle.sawAllEntries && !c.w.oracle.powerLoss.mayHaveLost(o):
 			c.w.fail("an acknowledged write is in no log: %v", o)
-		case o.write && o.outcome == refused && o.landed > 0:
+		case o.write && o.outcome == rejected && o.timesLogged > 0:
 			c.w.fail("a write that was refused was executed: %v", o)
 		}
-		if o.low > 0 && !c.w.oracle.whole {
+		if o.low > 0 && !c.w.oracle.sawAllEntries {
 			continue // expiry can only be checked with the timestamps of all entries
 		}
-		if o.before != nil && o.landed > 0 && o.before.landed > 0 && o.before.isBehind(o) {
-			c.w.fail("a pipelined write overtook the one before it:\n  %v\n  %v", o.before, o)
+		if o.prev != nil && o.timesLogged > 0 && o.prev.timesLogged > 0 && o.prev.loggedAfter(o) {
+			c.w.fail("a pipelined write overtook the one before it:\n  %v\n  %v", o.prev, o)
 		}
-		h := o.judged()
+		h := o.toHistory()
 		switch {
 		case o.outcome == answered:
-		case o.lost || o.landed > 0 && o.call < c.w.oracle.loss.at:
-			h.Settled = c.w.oracle.loss.at - 1 // no in-flight write outlived the power loss
-		case o.write && o.landed > 0:
-			h.Settled = c.settledBy(o)
-		case o.write && !c.w.oracle.whole && o.outcome != refused:
+		case o.lost || o.timesLogged > 0 && o.call < c.w.oracle.powerLoss.at:
+			h.AppliedBy = c.w.oracle.powerLoss.at - 1 // no in-flight write outlived the power loss
+		case o.write && o.timesLogged > 0:
+			h.AppliedBy = c.latestEffectTime(o)
+		case o.write && !c.w.oracle.sawAllEntries && o.outcome != rejected:
 		default:
 			continue
 		}
@@ -80,10 +80,10 @@ func (c *clients) check() {
 
 // latestEffectTime returns the time by which o, a logged write with an unknown outcome, must have taken effect: the
 // earliest reply to a later write of the same key.
-func (c *clients) settledBy(o *operation) int64 {
+func (c *clients) latestEffectTime(o *operation) int64 {
 	at := int64(math.MaxInt64)
 	for _, x := range c.ops[o.id:] {
-		if x.key == o.key && x.place == o.place && x.outcome == answered && x.landed > 0 && x.isBehind(o) {
+		if x.key == o.key && x.routingKey == o.routingKey && x.outcome == answered && x.timesLogged > 0 && x.loggedAfter(o) {
 			at = min(at, x.ret)
 		}
 	}
@@ -91,21 +91,21 @@ func (c *clients) settledBy(o *operation) int64 {
 }
 
 // expiringValue is the model state of an expiring key. present is false if the key does not exist.
-type state struct {
+type expiringValue struct {
 	present bool
 	value   string
 	expire  int64 // Unix milliseconds
 }
 
 // bulk returns the reply to GET.
-func (s state) bulk() string { return history.Bulk(s.value) }
+func (s expiringValue) bulk() string { return history.Bulk(s.value) }
 
 // timedStep is the model's step function for an operation on an expiring key.
 func (o *operation) timedStep(before any) (fits bool, next any) {
-	s, _ := before.(state) // the initial state has another type and means "absent"
+	s, _ := before.(expiringValue) // the initial state has another type and means "absent"
 	if !o.write {
-		return mayShow(s, o), s
+		return isValidExpiringRead(s, o), s
 	}
-	reply, next := lendStep(s, o)
+	reply, next := expiringSetStep(s, o)
 	return o.outcome != answered || o.reply == reply, next
 }

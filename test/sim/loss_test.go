@@ -11,7 +11,7 @@ import (
 // TestPowerLossOfAllNodesWithSyncIntervalLosesOnlyLogTail kills processes one by one, so that nodes sync at different
 // times, and then cuts the power to all of them. The first nodes to restart continue from their own logs, and the last
 // one may have a longer log.
-func TestAPowerLossOfAllWithSyncIntervalTakesTheEndOfLogsAndNothingElse(t *testing.T) {
+func TestPowerLossOfAllNodesWithSyncIntervalLosesOnlyLogTail(t *testing.T) {
 	cuts := 0
 	for seed := range uint64(8) {
 		r := Run(Config{Seed: seed, Machines: 3, Partitions: 4, Replicas: 3, Interval: true, Segment: largeSegment, Duration: 12 * time.Second, Faults: []Fault{
@@ -27,11 +27,11 @@ func TestAPowerLossOfAllWithSyncIntervalTakesTheEndOfLogsAndNothingElse(t *testi
 
 // TestSingleNodePowerLossWithSyncIntervalLosesNothing checks that no write is lost while the other nodes stay up.
 // Replicas that lost acknowledged entries are rebuilt.
-func TestAPowerLossOfOneWithSyncIntervalTakesNothing(t *testing.T) {
+func TestSingleNodePowerLossWithSyncIntervalLosesNothing(t *testing.T) {
 	for seed := range uint64(3) {
 		random := rand.New(rand.NewPCG(seed, 2))
 		c := Config{Seed: seed, Machines: 3, Partitions: 4, Replicas: 3, Interval: true, Duration: time.Minute}
-		for at := calm; at < c.Duration; at += 15 * time.Second {
+		for at := warmUp; at < c.Duration; at += 15 * time.Second {
 			c.Faults = append(c.Faults, Fault{
 				At: at + between(random, 0, time.Second), Kind: "power loss of one", Machine: random.IntN(3), N: random.IntN(3), For: 3 * time.Second,
 			})

@@ -20,18 +20,18 @@ import (
 
 // machine is a simulated host: a disk, a clock and at most one process.
 type machine struct {
-	w       *world
-	name    string
-	fs      *crashfs.FS
-	process *process
-	gone    bool             // it has left the cluster permanently
-	leaving bool             // it is being decommissioned
-	wipe    bool             // replace the volume before the next start
-	rate    float64          // speed of the monotonic clock
-	wall    int64            // wall clock offset in milliseconds
-	slow    int64            // disk latency multiplier
-	old     bool             // it runs an earlier version
-	ids     []cluster.NodeID // every node that has run here, oldest first
+	w            *world
+	name         string
+	fs           *crashfs.FS
+	process      *process
+	removed      bool             // it has left the cluster permanently
+	leaving      bool             // it is being decommissioned
+	wipe         bool             // replace the volume before the next start
+	clockRate    float64          // speed of the monotonic clock
+	clockOffset  int64            // wall clock offset in milliseconds
+	diskSlowdown int64            // disk latency multiplier
+	oldVersion   bool             // it runs an earlier version
+	ids          []cluster.NodeID // every node that has run here, oldest first
 }
 
 // process is one run of a node, from start to exit. It implements node.Driver.
@@ -42,49 +42,49 @@ type process struct {
 	dead    bool
 	started int64 // simulated time
 
-	loops   []*loop
-	tasks   []*task
-	work    func() time.Duration // performs the log's pending I/O
-	pending bool                 // the log has asked for a call to work
-	workID  int                  // invalidates previously scheduled calls to work
-	wire    *wire
+	loops     []*loop
+	tasks     []*task
+	work      func() time.Duration // performs the log's pending I/O
+	pending   bool                 // the log has asked for a call to work
+	workID    int                  // invalidates previously scheduled calls to work
+	transport *simTransport
 
-	stoppedUntil int64 // the process does not run until after this simulated time
-	stopIn       int   // clock reads until the next pause; 0 means never
-	stopFor      time.Duration
-	stopAfter    bool     // pause after reading the clock instead of before
-	stopSleeps   bool     // suspend the machine, which stops the monotonic clock
-	sleep        [2]int64 // start and end of the last suspension, in simulated time
-	slept        int64    // total duration of earlier suspensions
-	stopInRead   bool     // pause during the next read that this process may serve
-	stopped      func()   // called when the pause ends; may be nil
+	pausedUntil         int64 // the process does not run until after this simulated time
+	pauseCountdown      int   // clock reads until the next pause; 0 means never
+	pauseFor            time.Duration
+	pauseAfterClockRead bool     // pause after reading the clock instead of before
+	pauseSuspends       bool     // suspend the machine, which stops the monotonic clock
+	sleep               [2]int64 // start and end of the last suspension, in simulated time
+	slept               int64    // total duration of earlier suspensions
+	pauseInRead         bool     // pause during the next read that this process may serve
+	onResume            func()   // called when the pause ends; may be nil
 }
 
 var (
-	_ node.Driver        = (*process)(nil)
-	_ replica.BothClocks = (*process)(nil)
+	_ node.Driver       = (*process)(nil)
+	_ replica.DualClock = (*process)(nil)
 )
 
 // processExit is the panic value that unwinds a process when its machine goes down.
-type ended struct{ p *process }
+type processExit struct{ p *process }
 
 const dataDir = "/data"
 
 // start starts a process on m. A node that cannot open its volume stays down.
 func (m *machine) start() {
-	if m.process != nil || m.gone {
+	if m.process != nil || m.removed {
 		return
 	}
 	if m.wipe {
 		m.fs, m.wipe = crashfs.New(), false
 	}
-	p := &process{m: m, w: m.w, started: m.w.now, stoppedUntil: -1}
+	p := &process{m: m, w: m.w, started: m.w.now, pausedUntil: -1}
 	m.process = p
 	m.fs.StopAfter(1 << 40)
 	p.run(func() {
 		n, err := node.Open(node.Options{
 			FS: m.fs, Dir: dataDir, Name: m.name, PeerAddress: m.name, RESPAddress: m.name,
-			Shards: 2, Driver: p, OpenRestore: m.w.openKept, Logger: m.w.logger(m.name), Fatal: p.fatal,
+			Shards: 2, Driver: p, OpenRestore: m.w.openBackup, Logger: m.w.logger(m.name), Fatal: p.fatal,
 			Log: wal.Options{
 				SegmentBytes: m.w.config.Segment, TailBytes: 16 << 10, ReserveBytes: 2 * m.w.config.Segment,
 				Clock: p.clockTime, Manual: p.logHasWork,
@@ -93,23 +93,23 @@ func (m *machine) start() {
 		if err != nil {
 			if !m.fs.Stopped() {
 				m.w.logf("%s cannot start: %v", m.name, err)
-				m.w.oracle.cannotStart(m, err)
+				m.w.oracle.checkStartError(m, err)
 			}
-			panic(ended{p})
+			panic(processExit{p})
 		}
 		p.node = n
 		if len(m.ids) == 0 || m.ids[len(m.ids)-1] != n.ID() {
 			m.ids = append(m.ids, n.ID())
 		}
 		m.w.logf("%s started as %s", m.name, n.ID().Short())
-		m.w.oracle.lookAt(p)
+		m.w.oracle.inspectProcess(p)
 	})
 }
 
 // fatal is called by the node when its log can no longer be written.
 func (p *process) fatal(err error) {
 	p.w.logf("%s: the log has failed: %v", p.m.name, err)
-	panic(ended{p})
+	panic(processExit{p})
 }
 
 // run runs fn as this process, and crashes the process if its machine went down in the meantime.
@@ -119,10 +119,10 @@ func (p *process) run(fn func()) {
 	}
 	defer func() {
 		if v := recover(); v != nil {
-			e, ok := v.(ended)
+			e, ok := v.(processExit)
 			switch {
 			case ok && e.p == p:
-				p.end(0.5)
+				p.crash(0.5)
 			case ok:
 				panic(v)
 			default:
@@ -130,14 +130,14 @@ func (p *process) run(fn func()) {
 				p.kill()
 			}
 		} else if !p.dead && p.m.fs.Stopped() {
-			p.end(0.5)
+			p.crash(0.5)
 		}
 	}()
 	fn()
 }
 
 // crash ends the process and discards unsynced writes. keep is the probability that an unsynced sector survives anyway.
-func (p *process) end(keep float64) {
+func (p *process) crash(keep float64) {
 	if p.dead {
 		return
 	}
@@ -160,7 +160,7 @@ func (p *process) finish(fs *crashfs.FS) {
 	for _, t := range p.tasks {
 		t.abandon()
 	}
-	p.w.network.ended(p)
+	p.w.network.disconnect(p)
 }
 
 // Monotonic implements replica.Clock. Clock reads are the points at which a process can be paused in the middle of an
@@ -170,13 +170,13 @@ func (p *process) Monotonic() int64 {
 	return now
 }
 
-// Both implements replica.BothClocks.
+// Both implements replica.DualClock.
 func (p *process) Both() (monotonic, wall int64) {
 	monotonic, wall = p.monotonic(), p.wall()
-	if p.stopIn > 0 {
-		if p.stopIn--; p.stopIn == 0 {
-			p.stopHere()
-			if !p.stopAfter {
+	if p.pauseCountdown > 0 {
+		if p.pauseCountdown--; p.pauseCountdown == 0 {
+			p.pause()
+			if !p.pauseAfterClockRead {
 				monotonic, wall = p.monotonic(), p.wall()
 			}
 		}
@@ -186,37 +186,37 @@ func (p *process) Both() (monotonic, wall int64) {
 
 func (p *process) monotonic() int64 {
 	slept := p.slept + min(p.w.now, p.sleep[1]) - p.sleep[0]
-	return int64(float64(p.w.now-p.started-slept)*p.m.rate) + 1
+	return int64(float64(p.w.now-p.started-slept)*p.m.clockRate) + 1
 }
 
-func (p *process) wall() int64 { return epoch*1e6 + p.w.now + p.m.wall*1e6 }
+func (p *process) wall() int64 { return epoch*1e6 + p.w.now + p.m.clockOffset*1e6 }
 
 // pause stops the process in the middle of an event, like SIGSTOP, while the rest of the simulation continues.
-func (p *process) stopHere() {
+func (p *process) pause() {
 	w := p.w
-	until := w.now + int64(p.stopFor)
-	p.stoppedUntil = until
-	if p.stopSleeps {
-		p.stopSleeps = false
+	until := w.now + int64(p.pauseFor)
+	p.pausedUntil = until
+	if p.pauseSuspends {
+		p.pauseSuspends = false
 		p.slept += p.sleep[1] - p.sleep[0]
 		p.sleep = [2]int64{w.now, until}
 	}
-	resumed := p.stopped
-	p.stopped = nil
-	if w.inStop {
+	resumed := p.onResume
+	p.onResume = nil
+	if w.inPause {
 		return // another process is paused mid-event, so this one pauses after its event
 	}
 	task := w.task
-	w.logf("%s is stopped for %v", p.m.name, p.stopFor)
-	w.inStop = true
-	w.stops++
+	w.logf("%s is stopped for %v", p.m.name, p.pauseFor)
+	w.inPause = true
+	w.pauses++
 	w.runUntil(until)
-	w.task, w.inStop = task, false
+	w.task, w.inPause = task, false
 	if resumed != nil {
 		resumed()
 	}
 	if p.dead {
-		panic(ended{p})
+		panic(processExit{p})
 	}
 }
 
@@ -231,11 +231,13 @@ func (p *process) clockTime() time.Time {
 }
 
 // toSimDuration converts a duration on the process's clock to simulated time.
-func (p *process) local(d time.Duration) time.Duration { return time.Duration(float64(d) / p.m.rate) }
+func (p *process) toSimDuration(d time.Duration) time.Duration {
+	return time.Duration(float64(d) / p.m.clockRate)
+}
 
 // AfterFunc implements node.Driver.
 func (p *process) AfterFunc(d time.Duration, fn func()) {
-	p.w.after(p.local(d)+time.Microsecond, p, fn)
+	p.w.after(p.toSimDuration(d)+time.Microsecond, p, fn)
 }
 
 // loop is one of a node's event loops.
@@ -252,29 +254,29 @@ func (p *process) Loop(period time.Duration, round func()) func() {
 	random := p.w.random("schedule " + p.m.name)
 	var tick func()
 	tick = func() {
-		l.now()
-		p.w.after(p.local(period)+between(random, time.Microsecond, 2*time.Millisecond), p, tick)
+		l.runOnce()
+		p.w.after(p.toSimDuration(period)+between(random, time.Microsecond, 2*time.Millisecond), p, tick)
 	}
-	p.w.after(between(random, 0, p.local(period)), p, tick)
+	p.w.after(between(random, 0, p.toSimDuration(period)), p, tick)
 	return func() {
 		if !l.queued {
 			l.queued = true
 			p.w.after(between(random, time.Microsecond, 50*time.Microsecond), p, func() {
 				if l.queued {
-					l.now()
+					l.runOnce()
 				}
 			})
 		}
 	}
 }
 
-func (l *loop) now() {
+func (l *loop) runOnce() {
 	l.queued = false
 	l.round()
 }
 
 // unlimitedDisk is the size of a volume that never fills up.
-const roomy = 1 << 40
+const unlimitedDisk = 1 << 40
 
 // Await implements node.Driver. It runs pending work immediately until done is closed, and grows the volume if the node
 // is waiting for disk space.
@@ -287,11 +289,11 @@ func (p *process) Await(done <-chan struct{}) {
 		}
 		for _, l := range p.loops {
 			if l.queued {
-				l.now()
+				l.runOnce()
 			}
 		}
 		if i >= 100 && p.node != nil && p.node.Log().Full() {
-			p.m.fs.SetSize(roomy)
+			p.m.fs.SetSize(unlimitedDisk)
 			p.pending = true
 		}
 		if p.pending {
@@ -313,7 +315,7 @@ func (p *process) logHasWork(work func() time.Duration) {
 	if random.IntN(50) == 0 {
 		d *= 10
 	}
-	p.workIn(d * time.Duration(max(1, p.m.slow)))
+	p.workIn(d * time.Duration(max(1, p.m.diskSlowdown)))
 }
 
 func (p *process) workIn(d time.Duration) {
@@ -330,26 +332,26 @@ func (p *process) workNow() {
 	p.pending = false
 	p.workID++
 	if d := p.work(); d > 0 && !p.pending {
-		p.workIn(p.local(d) + time.Microsecond)
+		p.workIn(p.toSimDuration(d) + time.Microsecond)
 	}
 }
 
 // task is a coroutine that lets a process run blocking code.
 type task struct {
-	p     *process
-	next  func() (struct{}, bool)
-	stop  func()
-	yield func(struct{}) bool
-	runs  bool // between next and yield
+	p       *process
+	next    func() (struct{}, bool)
+	stop    func()
+	yield   func(struct{}) bool
+	running bool // between next and yield
 }
 
 // Background implements node.Driver.
 func (p *process) Background(fn func()) {
 	d := between(p.w.random("schedule "+p.m.name), 10*time.Microsecond, 5*time.Millisecond)
-	p.w.after(d*time.Duration(max(1, p.m.slow)), p, func() { p.begin(fn) })
+	p.w.after(d*time.Duration(max(1, p.m.diskSlowdown)), p, func() { p.startTask(fn) })
 }
 
-func (p *process) begin(fn func()) {
+func (p *process) startTask(fn func()) {
 	t := &task{p: p}
 	t.next, t.stop = iter.Pull(func(yield func(struct{}) bool) {
 		t.yield = yield
@@ -362,8 +364,8 @@ func (p *process) begin(fn func()) {
 // resume runs the task until it parks or returns.
 func (t *task) resume() {
 	was := t.p.w.task
-	t.p.w.task, t.runs = t, true
-	defer func() { t.p.w.task, t.runs = was, false }()
+	t.p.w.task, t.running = t, true
+	defer func() { t.p.w.task, t.running = was, false }()
 	if _, more := t.next(); !more {
 		t.p.tasks = slices.DeleteFunc(t.p.tasks, func(o *task) bool { return o == t })
 	}
@@ -372,18 +374,18 @@ func (t *task) resume() {
 // park suspends the running task until resume is called.
 func (t *task) park() {
 	if !t.yield(struct{}{}) {
-		panic(ended{t.p})
+		panic(processExit{t.p})
 	}
 }
 
 // abandon unwinds a task whose process has exited. The task that caused the exit unwinds by itself.
 func (t *task) abandon() {
-	if t.runs {
+	if t.running {
 		return
 	}
 	defer func() {
 		if v := recover(); v != nil {
-			if e, ok := v.(ended); !ok || e.p != t.p {
+			if e, ok := v.(processExit); !ok || e.p != t.p {
 				panic(v)
 			}
 		}
@@ -396,7 +398,7 @@ func (p *process) Transport(c transport.Config) node.Transport { return p.w.netw
 
 // running returns the machine's node, or nil if it is down, starting or paused.
 func (m *machine) running() *node.Node {
-	if p := m.process; p != nil && !p.dead && p.node != nil && p.stoppedUntil < m.w.now {
+	if p := m.process; p != nil && !p.dead && p.node != nil && p.pausedUntil < m.w.now {
 		return p.node
 	}
 	return nil
@@ -407,37 +409,37 @@ func (w *world) logger(name string) *slog.Logger {
 	if w.log == nil {
 		return slog.New(slog.DiscardHandler)
 	}
-	return slog.New(lines{w: w, name: name})
+	return slog.New(logHandler{w: w, name: name})
 }
 
-type lines struct {
-	w    *world
-	name string
-	with string
+type logHandler struct {
+	w     *world
+	name  string
+	attrs string
 }
 
 // Enabled implements slog.Handler.
-func (lines) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
+func (logHandler) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelInfo }
 
 // Handle implements slog.Handler.
-func (l lines) Handle(_ context.Context, r slog.Record) error {
-	s := l.name + ": " + r.Message + l.with
+func (l logHandler) Handle(_ context.Context, r slog.Record) error {
+	s := l.name + ": " + r.Message + l.attrs
 	r.Attrs(func(a slog.Attr) bool { s += " " + a.String(); return true })
 	l.w.logf("%s", s)
 	return nil
 }
 
 // WithAttrs implements slog.Handler.
-func (l lines) WithAttrs(as []slog.Attr) slog.Handler {
+func (l logHandler) WithAttrs(as []slog.Attr) slog.Handler {
 	for _, a := range as {
 		if a.Key != "node" {
-			l.with += " " + a.String()
+			l.attrs += " " + a.String()
 		}
 	}
 	return l
 }
 
 // WithGroup implements slog.Handler.
-func (l lines) WithGroup(string) slog.Handler { return l }
+func (l logHandler) WithGroup(string) slog.Handler { return l }
 
 var errDown = errors.New("connection refused")

@@ -41,7 +41,7 @@ func (m *mixedLoad) next(client int) {
 	random := w.random("mixed client " + strconv.Itoa(client))
 	w.after(mixedPeriod-time.Duration(w.now)%mixedPeriod+between(random, 0, mixedJitter), nil, func() {
 		switch p := w.machines[random.IntN(len(w.machines))].process; {
-		case w.clients.resting:
+		case w.clients.stopped:
 		case p == nil || p.node == nil:
 			m.next(client)
 		default:
@@ -125,7 +125,7 @@ func (c *connection) Write(replies []byte) (int, error) {
 	if c.request == nil || c.p.dead || c.p.m.fs.Stopped() {
 		return len(replies), nil
 	}
-	w.note(uint64(w.now), uint64(len(replies)))
+	w.addToTrace(uint64(w.now), uint64(len(replies)))
 	in, more := bufio.NewReaderSize(bytes.NewReader(replies), len(replies)), true
 	for _, err := in.Peek(1); err == nil; _, err = in.Peek(1) {
 		var reply respclient.Reply
@@ -171,8 +171,8 @@ func (backend) Info() []resp.InfoSection { return nil }
 // Settings implements resp.Backend.
 func (backend) Settings() []resp.Setting { return nil }
 
-// OnlyReads implements resp.Backend.
-func (backend) OnlyReads(string) bool { return false }
+// IsReadOnlyFunction implements resp.Backend.
+func (backend) IsReadOnlyFunction(string) bool { return false }
 
-// Copies implements resp.Backend.
-func (backend) Copies() (held, synced int) { return 1, 1 }
+// AckedReplicas implements resp.Backend.
+func (backend) AckedReplicas() (held, synced int) { return 1, 1 }

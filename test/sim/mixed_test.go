@@ -48,7 +48,7 @@ func TestMixedWorkloadIsStrictlySerializable(t *testing.T) {
 
 // TestMixedWorkloadIsDeterministic fails if the Redis server uses a goroutine, timer or random source that the
 // simulation does not control.
-func TestMixedWorkloadRepeats(t *testing.T) {
+func TestMixedWorkloadIsDeterministic(t *testing.T) {
 	c := Config{Seed: 1, Machines: 4, Partitions: 4, Replicas: 3, Duration: 20 * time.Second, FaultEvery: time.Second, Mixed: true}
 	a, b := Run(c), Run(c)
 	require.Nil(t, a.Failure, "%+v", a.Failure)

@@ -19,19 +19,19 @@ import (
 // network carries frames between processes. A connection behaves like TCP: frames arrive in order or the connection
 // breaks. Raft messages may also be dropped, duplicated and reordered, which Raft tolerates.
 type network struct {
-	w     *world
-	cut   map[[2]string]int64 // by sender and receiver: when the link is restored
-	loss  float64             // probability that a Raft frame is dropped
-	chaos float64             // probability that a Raft frame is duplicated or delayed
+	w            *world
+	blockedUntil map[[2]string]int64 // by sender and receiver: when the link is restored
+	dropRate     float64             // probability that a Raft frame is dropped
+	reorderRate  float64             // probability that a Raft frame is duplicated or delayed
 }
 
 const (
-	deadAfter    = 2 * time.Second // a connection that is silent for this long is closed
-	keepInterval = 50 * time.Millisecond
+	idleTimeout      = 2 * time.Second // a connection that is silent for this long is closed
+	maintainInterval = 50 * time.Millisecond
 )
 
 // simTransport is a node's transport on the simulated network.
-type wire struct {
+type simTransport struct {
 	p      *process
 	config transport.Config
 	peers  map[cluster.NodeID]*peer
@@ -40,50 +40,50 @@ type wire struct {
 
 // peer is a node's connection state for one other node.
 type peer struct {
-	id      cluster.NodeID
-	address string  // "" if SetPeers did not list the peer
-	out, in *stream // nil if not connected
-	told    bool    // the node was told that requests may be lost
-	retryAt int64
+	id           cluster.NodeID
+	address      string  // "" if SetPeers did not list the peer
+	out, in      *stream // nil if not connected
+	lossReported bool    // the node was told that requests may be lost
+	retryAt      int64
 }
 
 // stream is a one-way connection.
 type stream struct {
-	from, to *process
-	dead     bool
-	healthy  int64 // last time both ends were reachable
-	last     int64 // arrival time of the last frame
-	queue    [][]byte
+	from, to    *process
+	dead        bool
+	lastHealthy int64 // last time both ends were reachable
+	last        int64 // arrival time of the last frame
+	queue       [][]byte
 }
 
-func (n *network) join(p *process, c transport.Config) *wire {
-	p.wire = &wire{p: p, config: c, peers: map[cluster.NodeID]*peer{}}
+func (n *network) join(p *process, c transport.Config) *simTransport {
+	p.transport = &simTransport{p: p, config: c, peers: map[cluster.NodeID]*peer{}}
 	var keep func()
 	keep = func() {
-		p.wire.keep()
-		n.w.after(keepInterval, p, keep)
+		p.transport.maintainConns()
+		n.w.after(maintainInterval, p, keep)
 	}
-	n.w.after(keepInterval, p, keep)
-	return p.wire
+	n.w.after(maintainInterval, p, keep)
+	return p.transport
 }
 
-func (n *network) blocked(from, to string) bool { return n.cut[[2]string{from, to}] > n.w.now }
+func (n *network) blocked(from, to string) bool { return n.blockedUntil[[2]string{from, to}] > n.w.now }
 
 // reachable reports whether a and b are both running and packets pass in both directions.
-func (n *network) passes(a, b *process) bool {
-	return !a.dead && !b.dead && a.stoppedUntil < n.w.now && b.stoppedUntil < n.w.now &&
+func (n *network) reachable(a, b *process) bool {
+	return !a.dead && !b.dead && a.pausedUntil < n.w.now && b.pausedUntil < n.w.now &&
 		!n.blocked(a.m.name, b.m.name) && !n.blocked(b.m.name, a.m.name)
 }
 
 func (p *peer) linked() bool { return p.out != nil && p.in != nil }
 
 // SetPeers implements node.Transport.
-func (t *wire) SetPeers(addresses map[cluster.NodeID]string) {
+func (t *simTransport) SetPeers(addresses map[cluster.NodeID]string) {
 	for _, id := range slices.Sorted(maps.Keys(t.peers)) {
 		if addresses[id] == "" {
 			t.peers[id].address = ""
 			if s := t.peers[id].out; s != nil {
-				t.p.w.after(0, nil, s.tear)
+				t.p.w.after(0, nil, s.close)
 			}
 		}
 	}
@@ -94,7 +94,7 @@ func (t *wire) SetPeers(addresses map[cluster.NodeID]string) {
 	}
 }
 
-func (t *wire) peer(id cluster.NodeID) *peer {
+func (t *simTransport) peer(id cluster.NodeID) *peer {
 	if t.peers[id] == nil {
 		t.peers[id] = &peer{id: id}
 	}
@@ -102,15 +102,15 @@ func (t *wire) peer(id cluster.NodeID) *peer {
 }
 
 // maintainConns dials disconnected peers and closes silent connections.
-func (t *wire) keep() {
+func (t *simTransport) maintainConns() {
 	w := t.p.w
 	for _, id := range slices.Sorted(maps.Keys(t.peers)) {
 		p := t.peers[id]
 		if s := p.out; s != nil {
-			if w.network.passes(s.from, s.to) {
-				s.healthy = w.now
-			} else if w.now-s.healthy > int64(deadAfter) {
-				s.tear()
+			if w.network.reachable(s.from, s.to) {
+				s.lastHealthy = w.now
+			} else if w.now-s.lastHealthy > int64(idleTimeout) {
+				s.close()
 			}
 			continue
 		}
@@ -123,25 +123,25 @@ func (t *wire) keep() {
 }
 
 // dial connects to p if it is reachable and belongs to the same cluster.
-func (t *wire) dial(p *peer) {
+func (t *simTransport) dial(p *peer) {
 	w := t.p.w
 	m := w.machine(p.address)
-	if m == nil || m.process == nil || m.process.node == nil || m.process.node.ID() != p.id || m.process.wire.closed {
+	if m == nil || m.process == nil || m.process.node == nil || m.process.node.ID() != p.id || m.process.transport.closed {
 		return
 	}
 	q := m.process
-	if mine := t.config.ClusterID(); mine == "" || mine != q.wire.config.ClusterID() || !w.network.passes(t.p, q) {
+	if mine := t.config.ClusterID(); mine == "" || mine != q.transport.config.ClusterID() || !w.network.reachable(t.p, q) {
 		return
 	}
-	back := q.wire.peer(t.config.Self)
+	back := q.transport.peer(t.config.Self)
 	if back.in != nil {
-		back.in.tear()
+		back.in.close()
 	}
-	s := &stream{from: t.p, to: q, healthy: w.now}
+	s := &stream{from: t.p, to: q, lastHealthy: w.now}
 	p.out, back.in = s, s
 	for _, end := range []*peer{p, back} {
 		if end.linked() {
-			end.told = false
+			end.lossReported = false
 		}
 	}
 	back.retryAt = 0
@@ -149,45 +149,45 @@ func (t *wire) dial(p *peer) {
 }
 
 // close breaks the connection at both ends.
-func (s *stream) tear() {
+func (s *stream) close() {
 	if s.dead {
 		return
 	}
 	s.dead = true
 	s.queue = nil
 	w := s.from.w
-	w.users.separated(s.from, s.to)
-	if p := s.from.wire.peers[s.to.wire.config.Self]; p != nil && p.out == s {
+	w.users.recordDisconnect(s.from, s.to)
+	if p := s.from.transport.peers[s.to.transport.config.Self]; p != nil && p.out == s {
 		linked := p.linked()
 		p.out = nil
-		p.lost(w, s.from, linked)
+		p.reportLoss(w, s.from, linked)
 	}
-	if p := s.to.wire.peers[s.from.wire.config.Self]; p != nil && p.in == s {
+	if p := s.to.transport.peers[s.from.transport.config.Self]; p != nil && p.in == s {
 		linked := p.linked()
 		p.in = nil
-		p.lost(w, s.to, linked)
+		p.reportLoss(w, s.to, linked)
 	}
 }
 
 // reportLoss tells the node, once per disconnection, that in-flight requests may be lost.
-func (p *peer) lost(w *world, owner *process, linked bool) {
-	if linked && !p.told {
-		p.told = true
+func (p *peer) reportLoss(w *world, owner *process, linked bool) {
+	if linked && !p.lossReported {
+		p.lossReported = true
 		id := p.id
-		w.after(between(w.random("dial"), 0, 20*time.Millisecond), owner, func() { owner.wire.config.Handler.Unreachable(id) })
+		w.after(between(w.random("dial"), 0, 20*time.Millisecond), owner, func() { owner.transport.config.Handler.Unreachable(id) })
 	}
 }
 
 // disconnect closes the connections of a process that has exited.
-func (n *network) ended(p *process) {
-	if p.wire == nil {
+func (n *network) disconnect(p *process) {
+	if p.transport == nil {
 		return
 	}
-	p.wire.closed = true
-	for _, id := range slices.Sorted(maps.Keys(p.wire.peers)) {
-		for _, s := range []*stream{p.wire.peers[id].out, p.wire.peers[id].in} {
+	p.transport.closed = true
+	for _, id := range slices.Sorted(maps.Keys(p.transport.peers)) {
+		for _, s := range []*stream{p.transport.peers[id].out, p.transport.peers[id].in} {
 			if s != nil {
-				n.w.after(between(n.w.random("dial"), time.Millisecond, 20*time.Millisecond), nil, s.tear)
+				n.w.after(between(n.w.random("dial"), time.Millisecond, 20*time.Millisecond), nil, s.close)
 			}
 		}
 	}
@@ -202,11 +202,11 @@ func (s *stream) send(frame []byte, raft bool) {
 		delay *= 10
 	}
 	if raft {
-		if random.Float64() < n.loss {
+		if random.Float64() < n.dropRate {
 			return
 		}
-		if random.Float64() < n.chaos {
-			n.w.after(between(random, 0, 300*time.Millisecond), s.to, func() { s.arrive(bytes.Clone(frame)) })
+		if random.Float64() < n.reorderRate {
+			n.w.after(between(random, 0, 300*time.Millisecond), s.to, func() { s.deliver(bytes.Clone(frame)) })
 			if random.IntN(2) == 0 {
 				return
 			}
@@ -214,37 +214,37 @@ func (s *stream) send(frame []byte, raft bool) {
 	}
 	s.last = max(s.last+1, n.w.now+int64(delay))
 	s.queue = append(s.queue, frame)
-	n.w.at(s.last, s.to, s.pump)
+	n.w.at(s.last, s.to, s.deliverNext)
 }
 
 // deliverNext delivers the first queued frame, or retries later if the link is blocked.
-func (s *stream) pump() {
+func (s *stream) deliverNext() {
 	n := s.from.w.network
 	if s.dead || len(s.queue) == 0 {
 		return
 	}
 	if n.blocked(s.from.m.name, s.to.m.name) {
-		n.w.after(keepInterval, s.to, s.pump)
+		n.w.after(maintainInterval, s.to, s.deliverNext)
 		return
 	}
 	frame := s.queue[0]
 	s.queue = s.queue[1:]
-	s.arrive(frame)
+	s.deliver(frame)
 }
 
-func (s *stream) arrive(frame []byte) {
+func (s *stream) deliver(frame []byte) {
 	n := s.from.w.network
-	if s.dead || s.to.wire.closed || n.blocked(s.from.m.name, s.to.m.name) {
+	if s.dead || s.to.transport.closed || n.blocked(s.from.m.name, s.to.m.name) {
 		return
 	}
 	n.w.trace.Write(frame)
-	if err := transport.Deliver(s.to.wire.config.Handler, s.from.wire.config.Self, frame); err != nil {
+	if err := transport.Deliver(s.to.transport.config.Handler, s.from.transport.config.Self, frame); err != nil {
 		n.w.fail("a frame from %s to %s cannot be read: %v", s.from.m.name, s.to.m.name, err)
 	}
 }
 
 // open returns the outgoing stream to a node, or nil. A machine that has just gone down cannot send.
-func (t *wire) open(to cluster.NodeID) *stream {
+func (t *simTransport) open(to cluster.NodeID) *stream {
 	if p := t.peers[to]; p != nil && !t.closed && !t.p.m.fs.Stopped() {
 		return p.out
 	}
@@ -252,11 +252,11 @@ func (t *wire) open(to cluster.NodeID) *stream {
 }
 
 // Send implements node.Transport.
-func (t *wire) Send(to cluster.NodeID, msgs []transport.Message) {
+func (t *simTransport) Send(to cluster.NodeID, msgs []transport.Message) {
 	for i := range msgs {
 		switch msgs[i].Raft.GetType() {
 		case raftpb.MsgHeartbeat, raftpb.MsgApp:
-			t.p.w.oracle.leads(t.p, msgs[i].Partition, msgs[i].Raft.GetTerm(), msgs[i].Raft.GetFrom())
+			t.p.w.oracle.recordLeader(t.p, msgs[i].Partition, msgs[i].Raft.GetTerm(), msgs[i].Raft.GetFrom())
 		}
 	}
 	if s := t.open(to); s != nil {
@@ -267,7 +267,7 @@ func (t *wire) Send(to cluster.NodeID, msgs []transport.Message) {
 }
 
 // SendForward implements node.Transport.
-func (t *wire) SendForward(to cluster.NodeID, req *transport.ForwardRequest) error {
+func (t *simTransport) SendForward(to cluster.NodeID, req *transport.ForwardRequest) error {
 	s := t.open(to)
 	if !t.Linked(to) {
 		return transport.ErrNotConnected
@@ -280,21 +280,21 @@ func (t *wire) SendForward(to cluster.NodeID, req *transport.ForwardRequest) err
 }
 
 // SendForwardReply implements node.Transport.
-func (t *wire) SendForwardReply(to cluster.NodeID, reply *transport.ForwardReply) {
+func (t *simTransport) SendForwardReply(to cluster.NodeID, reply *transport.ForwardReply) {
 	if s := t.open(to); s != nil {
 		s.send(transport.EncodeForwardReply(reply), false)
 	}
 }
 
-// SendLeading implements node.Transport.
-func (t *wire) SendLeading(to cluster.NodeID, news []cluster.Leadership) {
+// SendLeaderships implements node.Transport.
+func (t *simTransport) SendLeaderships(to cluster.NodeID, news []cluster.Leadership) {
 	ids := []cluster.NodeID{to}
 	if to == "" {
 		ids = slices.Sorted(maps.Keys(t.peers))
 	}
 	for _, id := range ids {
 		if s := t.open(id); s != nil {
-			for _, f := range transport.EncodeLeading(news) {
+			for _, f := range transport.EncodeLeaderships(news) {
 				s.send(f, false)
 			}
 		}
@@ -302,7 +302,7 @@ func (t *wire) SendLeading(to cluster.NodeID, news []cluster.Leadership) {
 }
 
 // SendSnapshot implements node.Transport. It must be called from a task.
-func (t *wire) SendSnapshot(ctx context.Context, to cluster.NodeID, header transport.SnapshotHeader, body io.Reader) error {
+func (t *simTransport) SendSnapshot(ctx context.Context, to cluster.NodeID, header transport.SnapshotHeader, body io.Reader) error {
 	w := t.p.w
 	encoded, err := transport.EncodeSnapshot(&header, body)
 	if err != nil {
@@ -329,15 +329,15 @@ func (t *wire) SendSnapshot(ctx context.Context, to cluster.NodeID, header trans
 			return
 		}
 		q := w.machine(p.address).process
-		if q == nil || q.node == nil || q.node.ID() != to || !w.network.passes(self, q) {
+		if q == nil || q.node == nil || q.node.ID() != to || !w.network.reachable(self, q) {
 			w.after(0, self, func() { settle(errDown) })
 			return
 		}
 		w.after(0, q, func() {
-			q.begin(func() {
+			q.startTask(func() {
 				h, in, err := transport.DecodeSnapshot(bytes.NewReader(content))
 				if err == nil {
-					err = q.wire.config.Handler.Snapshot(ctx, t.config.Self, h, in)
+					err = q.transport.config.Handler.Snapshot(ctx, t.config.Self, h, in)
 				}
 				w.after(time.Millisecond, self, func() { settle(err) })
 			})
@@ -348,19 +348,21 @@ func (t *wire) SendSnapshot(ctx context.Context, to cluster.NodeID, header trans
 }
 
 // Linked implements node.Transport.
-func (t *wire) Linked(to cluster.NodeID) bool { return t.open(to) != nil && t.peers[to].linked() }
+func (t *simTransport) Linked(to cluster.NodeID) bool {
+	return t.open(to) != nil && t.peers[to].linked()
+}
 
 // SetSnapshotRate implements node.Transport.
-func (t *wire) SetSnapshotRate(int64) {}
+func (t *simTransport) SetSnapshotRate(int64) {}
 
 // Stats implements node.Transport.
-func (t *wire) Stats() transport.Stats { return transport.Stats{} }
+func (t *simTransport) Stats() transport.Stats { return transport.Stats{} }
 
 // Handler implements node.Transport.
-func (t *wire) Handler() http.Handler { return http.NotFoundHandler() }
+func (t *simTransport) Handler() http.Handler { return http.NotFoundHandler() }
 
 // Close implements node.Transport.
-func (t *wire) Close() { t.p.w.network.ended(t.p) }
+func (t *simTransport) Close() { t.p.w.network.disconnect(t.p) }
 
 func (w *world) machine(name string) *machine {
 	for _, m := range w.machines {

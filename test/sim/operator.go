@@ -15,40 +15,40 @@ import (
 // operator runs a coordinator. The coordinator makes blocking calls, so it runs on its own goroutine, but never
 // concurrently with the simulation: each waits until the other hands back control.
 type operator struct {
-	w     *world
-	name  string
-	c     *coordinator.Coordinator
-	calls chan *adminCall
-	ends  chan passEnd
-	dead  bool
-	busy  bool
-	last  coordinator.Result
+	w       *world
+	name    string
+	c       *coordinator.Coordinator
+	calls   chan *adminCall
+	results chan passResult
+	dead    bool
+	busy    bool
+	last    coordinator.Result
 }
 
-type passEnd struct {
+type passResult struct {
 	result coordinator.Result
 	err    error
 }
 
 // adminCall is an in-flight call to a node.
 type adminCall struct {
-	seat  string
-	do    func(ctx context.Context, a cluster.Admin) error
-	reply chan error
+	machine string
+	do      func(ctx context.Context, a cluster.Admin) error
+	reply   chan error
 }
 
 var errOperatorGone = errors.New("the coordinator has crashed")
 
 func (w *world) startOperator(name string) *operator {
-	o := &operator{w: w, name: name, calls: make(chan *adminCall), ends: make(chan passEnd)}
+	o := &operator{w: w, name: name, calls: make(chan *adminCall), results: make(chan passResult)}
 	ids := w.random("cluster IDs")
 	o.c = coordinator.New(coordinator.Config{
-		Store: operatorStore{o}, Dial: func(s coordinator.Seat) cluster.Admin { return remote{o: o, seat: s.Name} },
+		Store: operatorStore{o}, Dial: func(s coordinator.MemberSlot) cluster.Admin { return adminClient{o: o, machine: s.Name} },
 		Clock: func() time.Time { return time.UnixMilli(epoch + w.now/1e6) }, Sequential: true, CallTimeout: time.Hour,
 		NewClusterID: func() string { return fmt.Sprintf("%016x", ids.Uint64()) }, Logger: w.logger(name),
-		Limits: coordinator.Limits{Undivided: !w.config.Splits}, // some checks take their order from a single log
+		Limits: coordinator.Limits{DisableSplits: !w.config.Splits}, // some checks take their order from a single log
 	})
-	w.operator = append(w.operator, o)
+	w.operators = append(w.operators, o)
 	w.after(between(w.random(name), 0, 500*time.Millisecond), nil, o.pass)
 	return o
 }
@@ -62,7 +62,7 @@ func (o *operator) pass() {
 	o.busy = true
 	go func() {
 		r, err := o.c.Tick(context.Background())
-		o.ends <- passEnd{r, err}
+		o.results <- passResult{r, err}
 	}()
 	o.proceed()
 }
@@ -71,8 +71,8 @@ func (o *operator) pass() {
 func (o *operator) proceed() {
 	select {
 	case c := <-o.calls:
-		o.carry(c)
-	case end := <-o.ends:
+		o.deliver(c)
+	case end := <-o.results:
 		o.busy = false
 		if end.err == nil {
 			o.last = end.result
@@ -87,12 +87,12 @@ func (o *operator) proceed() {
 // crash stops the coordinator at once. An in-flight call may still take effect.
 func (o *operator) crash() {
 	o.dead = true
-	o.w.operator = slices.DeleteFunc(o.w.operator, func(x *operator) bool { return x == o })
+	o.w.operators = slices.DeleteFunc(o.w.operators, func(x *operator) bool { return x == o })
 	o.w.logf("%s crashed", o.name)
 }
 
 // deliver sends a call and its reply over the simulated network.
-func (o *operator) carry(c *adminCall) {
+func (o *operator) deliver(c *adminCall) {
 	w := o.w
 	random := w.random(o.name)
 	answered := false
@@ -108,22 +108,22 @@ func (o *operator) carry(c *adminCall) {
 		return
 	}
 	delay := func() time.Duration { return between(random, 200*time.Microsecond, 10*time.Millisecond) }
-	there, back := delay(), delay()
+	requestDelay, replyDelay := delay(), delay()
 	w.after(2*time.Second, nil, func() { answer(context.DeadlineExceeded) })
-	w.after(there, nil, func() {
-		m := w.machine(c.seat)
+	w.after(requestDelay, nil, func() {
+		m := w.machine(c.machine)
 		if m == nil || m.process == nil || m.process.node == nil {
 			answer(errDown)
 			return
 		}
 		p := m.process
-		if w.network.blocked(o.name, c.seat) {
+		if w.network.blocked(o.name, c.machine) {
 			return
 		}
 		w.after(0, p, func() {
 			err := c.do(context.Background(), p.node)
-			w.after(back, nil, func() {
-				if !w.network.blocked(c.seat, o.name) {
+			w.after(replyDelay, nil, func() {
+				if !w.network.blocked(c.machine, o.name) {
 					answer(err)
 				}
 			})
@@ -132,68 +132,68 @@ func (o *operator) carry(c *adminCall) {
 }
 
 // adminClient is the coordinator's client for one node.
-type remote struct {
-	o    *operator
-	seat string
+type adminClient struct {
+	o       *operator
+	machine string
 }
 
-var _ cluster.Admin = remote{}
+var _ cluster.Admin = adminClient{}
 
-func (r remote) call(do func(ctx context.Context, a cluster.Admin) error) error {
+func (r adminClient) call(do func(ctx context.Context, a cluster.Admin) error) error {
 	if r.o.dead {
 		return errOperatorGone
 	}
-	c := &adminCall{seat: r.seat, do: do, reply: make(chan error)}
+	c := &adminCall{machine: r.machine, do: do, reply: make(chan error)}
 	r.o.calls <- c
 	return <-c.reply
 }
 
 // Status implements cluster.Admin.
-func (r remote) Status(context.Context) (*cluster.NodeStatus, error) {
+func (r adminClient) Status(context.Context) (*cluster.NodeStatus, error) {
 	var s *cluster.NodeStatus
 	err := r.call(func(ctx context.Context, a cluster.Admin) (err error) { s, err = a.Status(ctx); return err })
 	if err != nil {
 		return nil, err
 	}
-	if r.o.w.machine(r.seat).old {
+	if r.o.w.machine(r.machine).oldVersion {
 		s.BatchFormat = 0
 	}
 	return s, nil
 }
 
 // PublishMap implements cluster.Admin.
-func (r remote) PublishMap(_ context.Context, m *cluster.Map) error {
+func (r adminClient) PublishMap(_ context.Context, m *cluster.Map) error {
 	m = m.Clone()
 	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.PublishMap(ctx, m) })
 }
 
 // CreateReplica implements cluster.Admin.
-func (r remote) CreateReplica(_ context.Context, q cluster.CreateReplica) error {
+func (r adminClient) CreateReplica(_ context.Context, q cluster.CreateReplica) error {
 	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.CreateReplica(ctx, q) })
 }
 
 // ChangeConfig implements cluster.Admin.
-func (r remote) ChangeConfig(_ context.Context, q cluster.ChangeConfig) error {
+func (r adminClient) ChangeConfig(_ context.Context, q cluster.ChangeConfig) error {
 	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.ChangeConfig(ctx, q) })
 }
 
 // TransferLeader implements cluster.Admin.
-func (r remote) TransferLeader(_ context.Context, q cluster.TransferLeader) error {
+func (r adminClient) TransferLeader(_ context.Context, q cluster.TransferLeader) error {
 	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.TransferLeader(ctx, q) })
 }
 
 // SplitPartition implements cluster.Admin.
-func (r remote) SplitPartition(_ context.Context, q cluster.SplitPartition) error {
+func (r adminClient) SplitPartition(_ context.Context, q cluster.SplitPartition) error {
 	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.SplitPartition(ctx, q) })
 }
 
 // RemoveReplica implements cluster.Admin.
-func (r remote) RemoveReplica(_ context.Context, q cluster.RemoveReplica) error {
+func (r adminClient) RemoveReplica(_ context.Context, q cluster.RemoveReplica) error {
 	o := r.o.w.oracle
 	return r.call(func(ctx context.Context, a cluster.Admin) error {
 		err := a.RemoveReplica(ctx, q)
-		if n := r.o.w.machine(r.seat).running(); err == nil && n != nil {
-			k := heldKey{n.ID(), q.Partition}
+		if n := r.o.w.machine(r.machine).running(); err == nil && n != nil {
+			k := nodePartitionKey{n.ID(), q.Partition}
 			o.removed[k] = max(o.removed[k], q.ID)
 		}
 		return err
@@ -201,12 +201,12 @@ func (r remote) RemoveReplica(_ context.Context, q cluster.RemoveReplica) error 
 }
 
 // ForceSoleVoter implements cluster.Admin.
-func (r remote) ForceSoleVoter(_ context.Context, q cluster.SoleVoter) error {
+func (r adminClient) ForceSoleVoter(_ context.Context, q cluster.SoleVoter) error {
 	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.ForceSoleVoter(ctx, q) })
 }
 
 // Drain implements cluster.Admin.
-func (r remote) Drain(context.Context) error { return errors.New("nobody drains from here") }
+func (r adminClient) Drain(context.Context) error { return errors.New("nobody drains from here") }
 
 // recordStore holds the record that all coordinators share. It never loses a write.
 type recordStore struct {
@@ -246,7 +246,7 @@ func (s operatorStore) Save(_ context.Context, r *coordinator.Record) error {
 func (w *world) spec() coordinator.Spec {
 	s := coordinator.Spec{
 		ReplicationFactor: w.replicas, Partitions: w.config.Partitions, VirtualNodes: 32,
-		Settings: cluster.DefaultSettings(), Restore: w.kept.wish(),
+		Settings: cluster.DefaultSettings(), Restore: w.backup.restoreSpec(),
 	}
 	s.Settings.CompactionOperations = 300
 	s.Settings.CompactionBytes = w.config.Segment
@@ -260,8 +260,8 @@ func (w *world) spec() coordinator.Spec {
 		s.Settings.Reads = cluster.ReadsIndex
 	}
 	for _, m := range w.machines {
-		if !m.gone {
-			s.Seats = append(s.Seats, coordinator.Seat{Name: m.name, PeerAddress: m.name, Wanted: !m.leaving})
+		if !m.removed {
+			s.MemberSlots = append(s.MemberSlots, coordinator.MemberSlot{Name: m.name, PeerAddress: m.name, Wanted: !m.leaving})
 		}
 	}
 	return s
@@ -270,9 +270,9 @@ func (w *world) spec() coordinator.Spec {
 // afterPass removes the machines that the coordinator reports as removable.
 func (w *world) afterPass(o *operator) {
 	for _, r := range o.last.Removable {
-		if m := w.machine(r.Seat); m != nil && m.leaving && !m.gone {
+		if m := w.machine(r.MemberSlot); m != nil && m.leaving && !m.removed {
 			w.logf("%s leaves the cluster for good", m.name)
-			m.gone = true
+			m.removed = true
 			if m.process != nil {
 				m.process.kill()
 			}

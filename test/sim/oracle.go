@@ -20,22 +20,22 @@ import (
 
 // oracle inspects the internal state of all nodes and fails the run when an invariant is violated.
 type oracle struct {
-	w       *world
-	leaders map[termKey]uint64            // the leader of each term
-	homes   map[replicaKey]cluster.NodeID // the node of each replica ID, which must never change
-	removed map[heldKey]uint64            // the highest replica ID whose removal a node confirmed
-	logs    map[uint32]map[uint64]entry   // the entry applied at each index
-	last    map[uint32]uint64             // the highest applied index
-	members map[uint32]uint64             // index of the newest configuration seen
-	states  map[stateKey]uint64           // state hash by revision
-	times   map[uint32]int64              // timestamp of the newest applied batch, in Unix milliseconds
-	seen    map[*replica.Replica]*view
-	turns   turns
-	loss    loss
-	whole   bool // no applied entry was missed
-	rotten  bool // a replica may legitimately be quarantined
-	damaged bool // a fault has destroyed synced data
-	checks  int
+	w               *world
+	leaders         map[termKey]uint64            // the leader of each term
+	replicaNodes    map[replicaKey]cluster.NodeID // the node of each replica ID, which must never change
+	removed         map[nodePartitionKey]uint64   // the highest replica ID whose removal a node confirmed
+	logs            map[uint32]map[uint64]entry   // the entry applied at each index
+	last            map[uint32]uint64             // the highest applied index
+	configIndexes   map[uint32]uint64             // index of the newest configuration seen
+	states          map[stateKey]uint64           // state hash by revision
+	times           map[uint32]int64              // timestamp of the newest applied batch, in Unix milliseconds
+	seen            map[*replica.Replica]*replicaCursor
+	txns            txnTracker
+	powerLoss       powerLoss
+	sawAllEntries   bool // no applied entry was missed
+	allowQuarantine bool // a replica may legitimately be quarantined
+	damaged         bool // a fault has destroyed synced data
+	checks          int
 }
 
 type termKey struct {
@@ -48,7 +48,7 @@ type replicaKey struct {
 	id        uint64
 }
 
-type heldKey struct {
+type nodePartitionKey struct {
 	node      cluster.NodeID
 	partition uint32
 }
@@ -70,55 +70,55 @@ type entry struct {
 func (e entry) same(as entry) bool { return e.term == as.term && e.sum == as.sum }
 
 // replicaCursor records how far the oracle has checked a replica.
-type view struct{ applied, revision uint64 }
+type replicaCursor struct{ applied, revision uint64 }
 
 func newOracle(w *world) *oracle {
 	return &oracle{
-		w: w, whole: true, leaders: map[termKey]uint64{}, homes: map[replicaKey]cluster.NodeID{}, removed: map[heldKey]uint64{},
-		logs: map[uint32]map[uint64]entry{}, last: map[uint32]uint64{}, members: map[uint32]uint64{}, states: map[stateKey]uint64{}, times: map[uint32]int64{}, seen: map[*replica.Replica]*view{},
-		turns: turns{locked: map[string]bool{}, ended: map[string]bool{}},
+		w: w, sawAllEntries: true, leaders: map[termKey]uint64{}, replicaNodes: map[replicaKey]cluster.NodeID{}, removed: map[nodePartitionKey]uint64{},
+		logs: map[uint32]map[uint64]entry{}, last: map[uint32]uint64{}, configIndexes: map[uint32]uint64{}, states: map[stateKey]uint64{}, times: map[uint32]int64{}, seen: map[*replica.Replica]*replicaCursor{},
+		txns: txnTracker{locked: map[string]bool{}, ended: map[string]bool{}},
 	}
 }
 
-const lookInterval = 10 * time.Millisecond
+const inspectInterval = 10 * time.Millisecond
 
 func (o *oracle) watch() {
-	o.look()
-	o.w.after(lookInterval, nil, o.watch)
+	o.inspect()
+	o.w.after(inspectInterval, nil, o.watch)
 }
 
 // recordLeader records the sender of a leader-only message and checks that the term has no other leader.
-func (o *oracle) leads(p *process, partition uint32, term, from uint64) {
+func (o *oracle) recordLeader(p *process, partition uint32, term, from uint64) {
 	k := termKey{partition, term}
 	if was := o.leaders[k]; was != 0 && was != from {
 		o.w.fail("partition %d has two leaders in term %d: replicas %d and %d", partition, term, was, from)
 	}
 	o.leaders[k] = from
-	o.lives(p, partition, from)
+	o.checkPlacement(p, partition, from)
 }
 
 // checkPlacement verifies that a replica ID has not moved to another node or reappeared after its removal.
-func (o *oracle) lives(p *process, partition uint32, id uint64) {
+func (o *oracle) checkPlacement(p *process, partition uint32, id uint64) {
 	if p.node == nil {
 		return
 	}
 	k := replicaKey{partition, id}
-	if home := o.homes[k]; home != "" && home != p.node.ID() {
+	if home := o.replicaNodes[k]; home != "" && home != p.node.ID() {
 		o.w.fail("replica %d of partition %d was used twice: on %s and on %s", id, partition, home.Short(), p.node.ID().Short())
 	}
-	o.homes[k] = p.node.ID()
-	if gone := o.removed[heldKey{p.node.ID(), partition}]; id <= gone {
+	o.replicaNodes[k] = p.node.ID()
+	if gone := o.removed[nodePartitionKey{p.node.ID(), partition}]; id <= gone {
 		o.w.fail("replica %d of partition %d is back on %s, which had removed %d", id, partition, p.m.name, gone)
 	}
 }
 
 // checkStartError fails the run unless an injected fault explains why the node did not start.
-func (o *oracle) cannotStart(m *machine, err error) {
+func (o *oracle) checkStartError(m *machine, err error) {
 	switch {
 	case errors.Is(err, syscall.EIO) || errors.Is(err, syscall.ENOSPC):
 		o.w.restart(m, time.Second) // the disk may have recovered by then
 		return
-	case !o.rotten:
+	case !o.allowQuarantine:
 		o.w.fail("%s cannot start: %v", m.name, err)
 		return
 	}
@@ -126,35 +126,35 @@ func (o *oracle) cannotStart(m *machine, err error) {
 	m.wipe = true
 }
 
-func (o *oracle) look() {
+func (o *oracle) inspect() {
 	for _, m := range o.w.machines {
 		if m.running() != nil {
-			o.lookAt(m.process)
+			o.inspectProcess(m.process)
 		}
 	}
-	o.lookAtConfirmed()
-	o.w.users.look()
+	o.checkMatchIndexes()
+	o.w.users.updateConnectivity()
 }
 
 // checkMatchIndexes verifies that each follower has the entry that its leader counts as acknowledged. A follower that
 // acknowledges one entry but stores another would create a false majority.
-func (o *oracle) lookAtConfirmed() {
+func (o *oracle) checkMatchIndexes() {
 	if o.damaged {
 		return
 	}
-	type copied struct {
+	type replicaInfo struct {
 		status cluster.ReplicaStatus
 		log    *wal.Group
 	}
-	copies := map[replicaKey]copied{}
-	var leaders []copied
+	replicas := map[replicaKey]replicaInfo{}
+	var leaders []replicaInfo
 	for _, m := range o.w.machines {
 		if m.running() == nil {
 			continue
 		}
 		for _, r := range m.process.node.Replicas() {
-			c := copied{r.Status(), m.process.node.Log().Group(r.Partition())}
-			copies[replicaKey{r.Partition(), r.ID()}] = c
+			c := replicaInfo{r.Status(), m.process.node.Log().Group(r.Partition())}
+			replicas[replicaKey{r.Partition(), r.ID()}] = c
 			if len(c.status.Progress) > 0 {
 				leaders = append(leaders, c)
 			}
@@ -162,8 +162,8 @@ func (o *oracle) lookAtConfirmed() {
 	}
 	for _, l := range leaders {
 		for _, p := range l.status.Progress {
-			c, here := copies[replicaKey{l.status.Partition, p.ID}]
-			if !here || c.status.State == cluster.ReplicaRefused || c.status.Term != l.status.Term {
+			c, here := replicas[replicaKey{l.status.Partition, p.ID}]
+			if !here || c.status.State == cluster.ReplicaQuarantined || c.status.Term != l.status.Term {
 				continue
 			}
 			wanted, err := l.log.Term(p.Match)
@@ -178,11 +178,11 @@ func (o *oracle) lookAtConfirmed() {
 }
 
 // inspectProcess checks a node's replicas against everything observed so far.
-func (o *oracle) lookAt(p *process) {
+func (o *oracle) inspectProcess(p *process) {
 	for _, r := range p.node.Replicas() {
 		s := r.Status()
-		if s.State == cluster.ReplicaRefused {
-			if !o.rotten {
+		if s.State == cluster.ReplicaQuarantined {
+			if !o.allowQuarantine {
 				o.w.fail("%s refuses replica %d of partition %d: %s", p.m.name, r.ID(), r.Partition(), s.Reason)
 			}
 			continue
@@ -190,32 +190,32 @@ func (o *oracle) lookAt(p *process) {
 		// A replica that never became a member does not own its ID yet: the coordinator may give the ID to another node
 		// if its plan changes.
 		if s.State != cluster.ReplicaEmpty {
-			o.lives(p, r.Partition(), r.ID())
+			o.checkPlacement(p, r.Partition(), r.ID())
 		}
 		if n := r.Dropped(); n > 0 && !o.damaged {
 			o.w.fail("%s dropped %d messages for partition %d that no working replica sends", p.m.name, n, r.Partition())
 		}
-		o.lookAtMembers(&s)
+		o.observeConfig(&s)
 		v := o.seen[r]
 		if v == nil {
-			v = &view{}
+			v = &replicaCursor{}
 			o.seen[r] = v
 		}
-		o.lookAtEntries(p, r, v, s.AppliedIndex)
-		o.lookAtState(p, r, v)
+		o.checkEntries(p, r, v, s.AppliedIndex)
+		o.checkState(p, r, v)
 	}
 }
 
 // observeConfig triggers world.membersChanged when a new configuration first appears.
-func (o *oracle) lookAtMembers(s *cluster.ReplicaStatus) {
-	was := o.members[s.Partition]
-	o.members[s.Partition] = max(was, s.Config.Index)
+func (o *oracle) observeConfig(s *cluster.ReplicaStatus) {
+	was := o.configIndexes[s.Partition]
+	o.configIndexes[s.Partition] = max(was, s.Config.Index)
 	if fn := o.w.membersChanged; fn != nil && was > 0 && s.Config.Index > was {
 		o.w.after(0, nil, fn)
 	}
 }
 
-func (o *oracle) lookAtEntries(p *process, r *replica.Replica, v *view, applied uint64) {
+func (o *oracle) checkEntries(p *process, r *replica.Replica, v *replicaCursor, applied uint64) {
 	g := p.node.Log().Group(r.Partition())
 	first := max(v.applied+1, g.FirstIndex())
 	if applied <= v.applied || g.Replica() != r.ID() {
@@ -237,26 +237,26 @@ func (o *oracle) lookAtEntries(p *process, r *replica.Replica, v *view, applied 
 		}
 		for _, e := range es {
 			now := entry{term: e.Term, sum: crc32.ChecksumIEEE(e.Data), seen: o.w.now}
-			if o.loss.took(r.Partition(), e.Index, now) {
+			if o.powerLoss.lostEntry(r.Partition(), e.Index, now) {
 				continue
 			}
 			was, known := log[e.Index]
-			if o.loss.shows(r.Partition(), e.Index, now, known, was) {
-				o.forget(r.Partition(), e.Index)
+			if o.powerLoss.revealsTruncation(r.Partition(), e.Index, now, known, was) {
+				o.truncate(r.Partition(), e.Index)
 				known = false
 			}
 			if known && !was.same(now) {
 				o.w.fail("%s applied another entry %d of partition %d (term %d) than others (term %d)", p.m.name, e.Index, r.Partition(), now.term, was.term)
 			}
 			if !known {
-				now.ops = o.landed(r.Partition(), e)
+				now.ops = o.recordOps(r.Partition(), e)
 				log[e.Index] = now
 			}
 		}
 	}
 	for i := o.last[r.Partition()] + 1; i <= applied; i++ {
 		if _, known := log[i]; !known && i > 1 {
-			o.whole = false // applied and compacted between two inspections
+			o.sawAllEntries = false // applied and compacted between two inspections
 		}
 	}
 	o.last[r.Partition()] = max(o.last[r.Partition()], applied)
@@ -265,7 +265,7 @@ func (o *oracle) lookAtEntries(p *process, r *replica.Replica, v *view, applied 
 }
 
 // recordOps records the log position of the client operations in e and returns them.
-func (o *oracle) landed(partition uint32, e wal.Entry) (ops []*operation) {
+func (o *oracle) recordOps(partition uint32, e wal.Entry) (ops []*operation) {
 	if raftpb.EntryType(e.Kind) != raftpb.EntryNormal || len(e.Data) == 0 {
 		return nil
 	}
@@ -274,11 +274,11 @@ func (o *oracle) landed(partition uint32, e wal.Entry) (ops []*operation) {
 		o.w.fail("entry %d of partition %d: %v", e.Index, partition, err)
 		return nil
 	}
-	if e.Data[0] > 1 && slices.ContainsFunc(o.w.machines, func(m *machine) bool { return m.old && !m.gone }) {
+	if e.Data[0] > 1 && slices.ContainsFunc(o.w.machines, func(m *machine) bool { return m.oldVersion && !m.removed }) {
 		o.w.fail("entry %d of partition %d has format %d, which not all nodes can read", e.Index, partition, e.Data[0])
 	}
-	if batch.Now > o.w.latest() {
-		o.w.fail("entry %d of partition %d is of %d, but no clock shows more than %d", e.Index, partition, batch.Now, o.w.latest())
+	if batch.Now > o.w.maxWallMillis() {
+		o.w.fail("entry %d of partition %d is of %d, but no clock shows more than %d", e.Index, partition, batch.Now, o.w.maxWallMillis())
 	}
 	if batch.Now < o.times[partition] && e.Index > o.last[partition] {
 		o.w.fail("entry %d of partition %d is of %d, but one before it of %d", e.Index, partition, batch.Now, o.times[partition])
@@ -289,18 +289,18 @@ func (o *oracle) landed(partition uint32, e wal.Entry) (ops []*operation) {
 		if !ok {
 			return ops
 		}
-		o.w.waits.queues.execute(args)
-		if op := o.w.clients.byToken[cmp.Or(o.turns.execute(partition, args), token(args))]; op != nil {
+		o.w.blocking.queues.execute(args)
+		if op := o.w.clients.byToken[cmp.Or(o.txns.execute(partition, args), token(args))]; op != nil {
 			ops = append(ops, op)
-			if op.landed++; op.landed == 1 {
-				op.log, op.index, op.stamp = partition, e.Index<<20+n, batch.Now
+			if op.timesLogged++; op.timesLogged == 1 {
+				op.partition, op.index, op.entryTime = partition, e.Index<<20+n, batch.Now
 			}
 		}
 	}
 }
 
-func (o *oracle) lookAtState(p *process, r *replica.Replica, v *view) {
-	if o.loss.at > 0 {
+func (o *oracle) checkState(p *process, r *replica.Replica, v *replicaCursor) {
+	if o.powerLoss.at > 0 {
 		return // a replica that kept entries the others lost is not detected immediately
 	}
 	st := r.Store()
@@ -311,7 +311,7 @@ func (o *oracle) lookAtState(p *process, r *replica.Replica, v *view) {
 	}
 	v.revision = st.Revision()
 	users, _ := st.Users()
-	k, hash := stateKey{r.Partition(), v.revision, users, st.DocumentsHash()}, st.Hash()
+	k, hash := stateKey{r.Partition(), v.revision, users, st.MetadataHash()}, st.Hash()
 	if was, known := o.states[k]; known && was != hash {
 		o.w.fail("%s has another state of partition %d at revision %d than others", p.m.name, r.Partition(), v.revision)
 	}
@@ -319,7 +319,7 @@ func (o *oracle) lookAtState(p *process, r *replica.Replica, v *view) {
 }
 
 // divergence describes a difference between the replicas of a partition, or returns "" if there is none.
-func (o *oracle) atRest() string {
+func (o *oracle) divergence() string {
 	type content struct{ revision, hash uint64 }
 	contents := map[uint32]content{}
 	for _, m := range o.w.machines {
@@ -344,7 +344,7 @@ func (o *oracle) atRest() string {
 }
 
 // runningReplicas returns the number of running replicas of each partition.
-func (o *oracle) copies() map[uint32]int {
+func (o *oracle) runningReplicas() map[uint32]int {
 	copies := map[uint32]int{}
 	for _, m := range o.w.machines {
 		if m.running() == nil {
@@ -360,14 +360,14 @@ func (o *oracle) copies() map[uint32]int {
 }
 
 // maxLag is the number of entries that a replica may lag under load and still count as caught up.
-const near = 20
+const maxLag = 20
 
 // unhealthyReason returns why the cluster is not stable and fully replicated, or "" if it is.
-func (o *oracle) unsettled() string {
+func (o *oracle) unhealthyReason() string {
 	leaders := map[uint32]*cluster.ReplicaStatus{}
 	applied := map[replicaKey]uint64{}
 	for _, m := range o.w.machines {
-		if m.gone {
+		if m.removed {
 			continue
 		}
 		if m.running() == nil {
@@ -396,7 +396,7 @@ func (o *oracle) unsettled() string {
 			return fmt.Sprintf("partition %d has the configuration %+v", p, l.Config)
 		}
 		for _, v := range l.Config.Voters {
-			if applied[replicaKey{p, v.ID}]+near < l.AppliedIndex {
+			if applied[replicaKey{p, v.ID}]+maxLag < l.AppliedIndex {
 				return fmt.Sprintf("replica %d of partition %d is behind", v.ID, p)
 			}
 		}

@@ -12,14 +12,14 @@ import (
 
 // queueModel is the state of the lists and sorted sets according to the log. An element's name is its score and a
 // number, such as 7-120, so a sorted set is ordered by name.
-type queues struct {
-	of     map[string][]string // elements by key
-	pushed map[string]int      // number of times each element was pushed in the log
-	took   map[string][]string // replies of successful pops, by the call's unique timeout
+type queueModel struct {
+	elements   map[string][]string // elements by key
+	pushed     map[string]int      // number of times each element was pushed in the log
+	popReplies map[string][]string // replies of successful pops, by the call's unique timeout
 }
 
-func newQueues() queues {
-	return queues{of: map[string][]string{}, pushed: map[string]int{}, took: map[string][]string{}}
+func newQueues() queueModel {
+	return queueModel{elements: map[string][]string{}, pushed: map[string]int{}, popReplies: map[string][]string{}}
 }
 
 func scoreOf(element string) string { return element[:1] }
@@ -37,7 +37,7 @@ func elementsIn(reply string) []string {
 }
 
 // execute applies a logged command to the model.
-func (q *queues) execute(args [][]byte) {
+func (q *queueModel) execute(args [][]byte) {
 	switch name := strings.ToUpper(string(args[0])); name {
 	case "LPUSH", "RPUSH":
 		if element := string(args[2]); isElement(element) {
@@ -48,7 +48,7 @@ func (q *queues) execute(args [][]byte) {
 		key, element := string(args[1]), string(args[3])
 		q.pushed[element]++
 		q.add(key, element, true)
-		slices.Sort(q.of[key])
+		slices.Sort(q.elements[key])
 	case "RINGKV.TAKE":
 		program, _ := catalog.Commands.Lookup(args[0]).Program(args)
 		inner, _ := program.Next(nil)
@@ -58,25 +58,25 @@ func (q *queues) execute(args [][]byte) {
 		}
 		if reply := q.take(words); reply != "" {
 			id := timeoutOf(words)
-			q.took[id] = append(q.took[id], reply)
+			q.popReplies[id] = append(q.popReplies[id], reply)
 		}
 	}
 }
 
-func (q *queues) add(key, element string, left bool) {
+func (q *queueModel) add(key, element string, left bool) {
 	if left {
-		q.of[key] = slices.Insert(q.of[key], 0, element)
+		q.elements[key] = slices.Insert(q.elements[key], 0, element)
 	} else {
-		q.of[key] = append(q.of[key], element)
+		q.elements[key] = append(q.elements[key], element)
 	}
 }
 
 // take executes a blocking pop and returns its reply, or "" if the queues are empty.
-func (q *queues) take(args []string) string {
+func (q *queueModel) take(args []string) string {
 	keys, count, right := args[1:len(args)-1], 1, args[0] == "BRPOP"
 	switch args[0] {
 	case "BLMOVE":
-		if keys = args[1:2]; len(q.of[keys[0]]) == 0 {
+		if keys = args[1:2]; len(q.elements[keys[0]]) == 0 {
 			return ""
 		}
 		element := q.pop(keys[0], 1, args[3] == "RIGHT")[0]
@@ -87,7 +87,7 @@ func (q *queues) take(args []string) string {
 		keys, right, count = args[3:3+n], args[3+n] == "RIGHT", 2
 	}
 	for _, key := range keys {
-		if len(q.of[key]) == 0 {
+		if len(q.elements[key]) == 0 {
 			continue
 		}
 		elements := q.pop(key, count, right)
@@ -107,15 +107,15 @@ func (q *queues) take(args []string) string {
 }
 
 // pop removes up to n elements from one end of a queue.
-func (q *queues) pop(key string, n int, right bool) []string {
-	all := q.of[key]
+func (q *queueModel) pop(key string, n int, right bool) []string {
+	all := q.elements[key]
 	n = min(n, len(all))
 	if !right {
-		q.of[key] = all[n:]
+		q.elements[key] = all[n:]
 		return all[:n:n]
 	}
 	popped := slices.Clone(all[len(all)-n:])
 	slices.Reverse(popped)
-	q.of[key] = all[:len(all)-n]
+	q.elements[key] = all[:len(all)-n]
 	return popped
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // memBackup is an unreliable in-memory bucket that holds the backup from which the cluster is restored.
-type kept struct {
+type memBackup struct {
 	bucket.Bucket // nil; the remaining methods are never called
 	w             *world
 	random        *rand.Rand
@@ -25,12 +25,12 @@ type kept struct {
 	revision      uint64 // the highest revision of the source cluster
 }
 
-const keptName = "first"
+const backupName = "first"
 
 // createBackup creates a backup of another cluster with a random number of partitions.
-func (w *world) keep() {
-	k := &kept{w: w, random: w.random("backup"), objects: map[string][]byte{}, values: map[string]string{}}
-	w.kept = k
+func (w *world) createBackup() {
+	k := &memBackup{w: w, random: w.random("backup"), objects: map[string][]byte{}, values: map[string]string{}}
+	w.backup = k
 	stores := make([]*store.Store, 1<<k.random.IntN(5))
 	for i := range stores {
 		stores[i] = store.New(k.random.Uint64())
@@ -40,12 +40,12 @@ func (w *world) keep() {
 		k.values[key] = value
 		stores[ring.Partition(ring.Slot([]byte(key)), len(stores))].Set([]byte(key), []byte(value), 0)
 	}
-	m := &backup.Manifest{Format: backup.Format, Name: keptName, ClusterID: "old", Attempt: "a", BatchFormat: 1}
+	m := &backup.Manifest{Format: backup.Format, Name: backupName, ClusterID: "old", Attempt: "a", BatchFormat: 1}
 	for i, s := range stores {
 		p := backup.Partition{Revision: s.Revision(), Keys: uint64(s.Len()), Bytes: uint64(s.Bytes())}
 		snapshot := s.Snapshot()
 		var err error
-		p.Size, p.CRC, err = backup.PutState(context.Background(), k, backup.StateName("old", keptName, "a", i), func(to io.Writer) error {
+		p.Size, p.CRC, err = backup.PutSnapshot(context.Background(), k, backup.SnapshotObjectName("old", backupName, "a", i), func(to io.Writer) error {
 			_, err := snapshot.WriteTo(to)
 			return err
 		})
@@ -62,19 +62,19 @@ func (w *world) keep() {
 }
 
 // Put implements bucket.Bucket.
-func (k *kept) Put(_ context.Context, name string, body io.Reader) (err error) {
+func (k *memBackup) Put(_ context.Context, name string, body io.Reader) (err error) {
 	k.objects[name], err = io.ReadAll(body)
 	return err
 }
 
 // Create implements bucket.Bucket.
-func (k *kept) Create(_ context.Context, name string, body []byte) error {
+func (k *memBackup) Create(_ context.Context, name string, body []byte) error {
 	k.objects[name] = body
 	return nil
 }
 
 // Get implements bucket.Bucket.
-func (k *kept) Get(_ context.Context, name string) (io.ReadCloser, error) {
+func (k *memBackup) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	if k.random.IntN(10) == 0 {
 		return nil, errors.New("the bucket is away")
 	}
@@ -82,22 +82,22 @@ func (k *kept) Get(_ context.Context, name string) (io.ReadCloser, error) {
 }
 
 // String implements bucket.Bucket.
-func (k *kept) String() string { return "memory" }
+func (k *memBackup) String() string { return "memory" }
 
 // openBackup gives a node access to the bucket.
-func (w *world) openKept(cluster.BackupPlace) (bucket.Bucket, error) { return w.kept, nil }
+func (w *world) openBackup(cluster.BackupDestination) (bucket.Bucket, error) { return w.backup, nil }
 
 // restoreSpec returns the restore request for the coordinator, or nil if there is no backup.
-func (k *kept) wish() *cluster.Restore {
+func (k *memBackup) restoreSpec() *cluster.Restore {
 	if k == nil {
 		return nil
 	}
-	return &cluster.Restore{Backup: "old/" + keptName}
+	return &cluster.Restore{Backup: "old/" + backupName}
 }
 
 // check verifies that every replica has its keys from the backup, and that no new write reused a version of the source
 // cluster.
-func (k *kept) check() {
+func (k *memBackup) check() {
 	if k == nil {
 		return
 	}

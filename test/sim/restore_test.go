@@ -8,7 +8,7 @@ import (
 
 // TestRestoreFromBackupUnderFaults restores a cluster while machines, coordinators and the bucket fail from the very
 // start.
-func TestAClusterBeginsWithABackupWhateverFails(t *testing.T) {
+func TestRestoreFromBackupUnderFaults(t *testing.T) {
 	first := uint64(time.Now().UnixNano()) % 1e12
 	if *seed != 0 {
 		first = *seed
@@ -18,9 +18,9 @@ func TestAClusterBeginsWithABackupWhateverFails(t *testing.T) {
 		c := Random(first + n)
 		// Snapshots are off because they need a cluster that is already serving.
 		c.Duration, c.Restored, c.Cuts = 15*time.Second, true, false
-		c.Faults = schedule(c)
+		c.Faults = generateSchedule(c)
 		random := rand.New(rand.NewPCG(c.Seed, 7))
-		for at := time.Duration(0); at < calm; at += between(random, time.Millisecond, time.Second) {
+		for at := time.Duration(0); at < warmUp; at += between(random, time.Millisecond, time.Second) {
 			kind := []string{"crash", "crash at a disk operation", "kill", "coordinator crash", "second coordinator", "power loss of all"}[random.IntN(6)]
 			c.Faults = append(c.Faults, Fault{
 				At: at, Kind: kind, Machine: random.IntN(16), N: random.IntN(1 << 20), For: between(random, time.Millisecond, time.Second),
@@ -29,6 +29,6 @@ func TestAClusterBeginsWithABackupWhateverFails(t *testing.T) {
 		if *seed != 0 {
 			c.Log = t.Output()
 		}
-		judge(t, Run(c))
+		requireNoFailure(t, Run(c))
 	}
 }

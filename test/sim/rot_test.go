@@ -10,11 +10,11 @@ import (
 
 // TestReplicaWithLostLogTailDoesNotElectStaleLeader briefly isolates one replica, corrupts the log tail of one of the
 // two that have the newest writes, and then isolates the other.
-func TestACopyThatForgotItsLastWritesElectsNobodyWhoLacksThem(t *testing.T) {
+func TestReplicaWithLostLogTailDoesNotElectStaleLeader(t *testing.T) {
 	for seed := range uint64(2) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		c := Config{Seed: seed, Machines: 3, Partitions: 1, Replicas: 3, Duration: 3 * time.Minute}
-		for at := calm; at < c.Duration; at += 12 * time.Second {
+		for at := warmUp; at < c.Duration; at += 12 * time.Second {
 			order := random.Perm(3)
 			rot := at + between(random, 20*time.Millisecond, 250*time.Millisecond)
 			c.Faults = append(c.Faults,

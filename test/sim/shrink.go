@@ -6,7 +6,7 @@ import "time"
 // budget at most.
 func Shrink(c Config, budget time.Duration) Config {
 	if c.Faults == nil {
-		c.Faults = schedule(c)
+		c.Faults = generateSchedule(c)
 	}
 	c.Log = nil
 	deadline := time.Now().Add(budget)

@@ -61,26 +61,26 @@ type Failure struct {
 
 // Result is the outcome of a run.
 type Result struct {
-	Config     Config // includes the fault schedule
-	Failure    *Failure
-	Trace      uint64 // hash of all events; equal for identical runs
-	Simulated  time.Duration
-	Events     int
-	Faults     int // faults that took effect
-	Stops      int // process pauses in the middle of an event
-	Operations int
-	Answered   int
-	Lost       int // acknowledged writes legitimately lost in a power loss
-	Checks     int // applied indexes that were compared
-	Cuts       int // completed snapshots
-	LetIn      int
-	Refused    int
-	HandedOut  int                   // blocking calls that returned elements
-	Blocked    []coordinator.Blocked // the coordinator's final blockers
-	Recovery   time.Duration         // time from the last fault to full health
-	Mixed      mixed.Summary
+	Config         Config // includes the fault schedule
+	Failure        *Failure
+	Trace          uint64 // hash of all events; equal for identical runs
+	Simulated      time.Duration
+	Events         int
+	Faults         int // faults that took effect
+	Pauses         int // process pauses in the middle of an event
+	Operations     int
+	Answered       int
+	Lost           int // acknowledged writes legitimately lost in a power loss
+	Checks         int // applied indexes that were compared
+	Snapshots      int // completed snapshots
+	LoginsAccepted int
+	LoginsRejected int
+	BlockingPops   int                   // blocking calls that returned elements
+	Blocked        []coordinator.Blocked // the coordinator's final blockers
+	Recovery       time.Duration         // time from the last fault to full health
+	Mixed          mixed.Summary
 	// ReplyGaps is the longest interval between successful replies for each kind of operation.
-	Silence map[string]time.Duration
+	ReplyGaps map[string]time.Duration
 }
 
 // Random derives a configuration from seed.
@@ -97,7 +97,7 @@ func Random(seed uint64) Config {
 		FaultEvery: time.Duration(300+random.IntN(2000)) * time.Millisecond,
 		ReadIndex:  random.IntN(4) == 0,
 	}
-	for _, l := range loads {
+	for _, l := range workloads {
 		if random.IntN(2) == 0 {
 			c.Loads = append(c.Loads, l.name)
 		}
@@ -123,35 +123,35 @@ const (
 // Run runs a cluster under load and faults, lets it recover, and checks the results.
 func Run(c Config) Result {
 	if c.Faults == nil {
-		c.Faults = schedule(c)
+		c.Faults = generateSchedule(c)
 	}
 	c.Segment = cmp.Or(c.Segment, smallSegment)
 	w := &world{config: c, replicas: c.Replicas, trace: fnv.New64a(), streams: map[string]*rand.Rand{}, log: c.Log}
-	defer w.seedSecrets()()
-	w.network = &network{w: w, cut: map[[2]string]int64{}}
+	defer w.seedCryptoRand()()
+	w.network = &network{w: w, blockedUntil: map[[2]string]int64{}}
 	w.clients = &clients{w: w, byToken: map[string]*operation{}, versions: map[version]string{}}
 	w.oracle = newOracle(w)
-	w.users = &users{w: w, gone: map[string]int64{}, whole: map[string]int64{}}
-	w.waits = &waits{w: w, queues: newQueues()}
+	w.users = &users{w: w, deletedAt: map[string]int64{}, connectedSince: map[string]int64{}}
+	w.blocking = &blockingLoad{w: w, queues: newQueues()}
 	w.mixed = &mixedLoad{w: w}
 	w.store = &recordStore{record: &coordinator.Record{}}
 	if c.Restored {
-		w.keep()
+		w.createBackup()
 	}
 	for range c.Machines {
 		m := w.addMachine()
-		m.old = c.Old
+		m.oldVersion = c.Old
 		m.start()
 	}
 	w.startOperator("operator")
 	w.oracle.watch()
 	w.clients.start()
 	w.clients.startTransactors()
-	w.clients.startLoads()
-	w.watchers = &watchers{w: w, told: map[stateKey]string{}}
+	w.clients.startWorkloads()
+	w.watchers = &watchers{w: w, changes: map[stateKey]string{}}
 	w.watchers.start()
 	if c.Cuts {
-		w.startCuts()
+		w.startSnapshotter()
 	}
 	if c.Mixed {
 		w.mixed.start()
@@ -161,26 +161,26 @@ func Run(c Config) Result {
 	}
 	w.runUntil(int64(c.Duration))
 	recovery := w.heal()
-	w.clients.resting = true
+	w.clients.stopped = true
 	w.runUntil(w.now + int64(25*time.Second)) // longer than any call's timeout
 	w.mixed.readBack()
-	w.oracle.look()
-	w.rest()
-	w.clients.lookAtLast()
+	w.oracle.inspect()
+	w.awaitConvergence()
+	w.clients.submitFinalStaleReads()
 	if w.failure == nil {
 		w.clients.check()
-		w.clients.checkAny()
+		w.clients.checkStaleReads()
 		w.watchers.check(w.clients.ops)
-		w.cuts.check()
-		w.waits.check()
-		w.kept.check()
+		w.snapshotter.check()
+		w.blocking.check()
+		w.backup.check()
 		w.mixed.check()
 	}
 	failure, blocked := w.failure, w.blocked()
 	w.drain()
 	r := Result{
-		Config: c, Failure: failure, Trace: w.trace.Sum64(), Simulated: time.Duration(w.now), Events: w.count, Faults: w.faults, Stops: w.stops,
-		Operations: len(w.clients.ops), Checks: w.oracle.checks, LetIn: w.users.in, Refused: w.users.out, Cuts: w.cuts.made(), HandedOut: w.waits.handedOut(), Recovery: recovery, Blocked: blocked, Silence: w.clients.silence(),
+		Config: c, Failure: failure, Trace: w.trace.Sum64(), Simulated: time.Duration(w.now), Events: w.count, Faults: w.faults, Pauses: w.pauses,
+		Operations: len(w.clients.ops), Checks: w.oracle.checks, LoginsAccepted: w.users.accepted, LoginsRejected: w.users.rejected, Snapshots: w.snapshotter.count(), BlockingPops: w.blocking.successfulPops(), Recovery: recovery, Blocked: blocked, ReplyGaps: w.clients.longestReplyGaps(),
 		Mixed: w.mixed.summary,
 	}
 	for _, o := range w.clients.ops {
@@ -217,26 +217,26 @@ func (w *world) partitions() int {
 
 // recoveryTimeout is how long the cluster may take to recover after the last fault is injected. It allows for long
 // faults to end and for replicas to be rebuilt one at a time.
-const patience = 3 * time.Minute
+const recoveryTimeout = 3 * time.Minute
 
 // heal ends all faults, waits until the cluster is healthy and serving, and returns how long that took.
 func (w *world) heal() time.Duration {
 	from := w.now
-	clear(w.network.cut)
-	w.network.loss, w.network.chaos = 0, 0
+	clear(w.network.blockedUntil)
+	w.network.dropRate, w.network.reorderRate = 0, 0
 	for _, m := range w.machines {
-		m.fs.SetSize(roomy)
+		m.fs.SetSize(unlimitedDisk)
 		m.fs.Heal()
-		m.slow = 1
+		m.diskSlowdown = 1
 		if p := m.process; p != nil {
-			p.stopIn = 0
+			p.pauseCountdown = 0
 		}
 	}
-	if len(w.operator) == 0 {
+	if len(w.operators) == 0 {
 		w.startOperator("operator-at-last")
 	}
 	why := ""
-	for w.failure == nil && w.now-from < int64(patience) {
+	for w.failure == nil && w.now-from < int64(recoveryTimeout) {
 		for _, m := range w.machines {
 			if m.process != nil && m.process.dead {
 				m.process = nil
@@ -246,9 +246,9 @@ func (w *world) heal() time.Duration {
 			}
 		}
 		w.runUntil(w.now + int64(500*time.Millisecond))
-		if why = w.oracle.unsettled(); why != "" {
-			if w.config.Beyond && w.gaveUp() {
-				w.serveTheRest()
+		if why = w.oracle.unhealthyReason(); why != "" {
+			if w.config.Beyond && w.reportsDataLoss() {
+				w.checkIntactPartitions()
 				return time.Duration(w.now - from)
 			}
 			continue
@@ -256,37 +256,37 @@ func (w *world) heal() time.Duration {
 		before := len(w.clients.ops)
 		w.runUntil(w.now + int64(time.Second))
 		for _, o := range w.clients.ops[before:] {
-			if o.outcome == answered && w.oracle.unsettled() == "" {
+			if o.outcome == answered && w.oracle.unhealthyReason() == "" {
 				return time.Duration(w.now - from)
 			}
 		}
 		why = "no call is answered"
 	}
-	if len(w.operator) > 0 {
-		last := &w.operator[len(w.operator)-1].last
+	if len(w.operators) > 0 {
+		last := &w.operators[len(w.operators)-1].last
 		why += fmt.Sprintf("; the coordinator's map has revision %d, and it says: %s %q", last.Revision, last.Progress.Splitting, last.Notes)
 	}
-	w.fail("not whole again %v after the last fault: %s", patience, why)
+	w.fail("not whole again %v after the last fault: %s", recoveryTimeout, why)
 	return time.Duration(w.now - from)
 }
 
 // blocked returns the blockers reported by the newest coordinator.
 func (w *world) blocked() []coordinator.Blocked {
-	if len(w.operator) == 0 {
+	if len(w.operators) == 0 {
 		return nil
 	}
-	return w.operator[len(w.operator)-1].last.Blocked
+	return w.operators[len(w.operators)-1].last.Blocked
 }
 
 // reportsDataLoss reports whether the coordinator has declared data or a quorum lost.
-func (w *world) gaveUp() bool {
+func (w *world) reportsDataLoss() bool {
 	return slices.ContainsFunc(w.blocked(), func(b coordinator.Blocked) bool {
 		return b.Reason == coordinator.ReasonDataLost || b.Reason == coordinator.ReasonQuorumLost
 	})
 }
 
 // checkIntactPartitions verifies that partitions with all their replicas still accept writes.
-func (w *world) serveTheRest() {
+func (w *world) checkIntactPartitions() {
 	before := len(w.clients.ops)
 	w.runUntil(w.now + int64(20*time.Second))
 	served := map[uint32]bool{}
@@ -295,7 +295,7 @@ func (w *world) serveTheRest() {
 			served[w.partitionOf(o.key)] = true
 		}
 	}
-	for p, copies := range w.oracle.copies() {
+	for p, copies := range w.oracle.runningReplicas() {
 		if copies == w.replicas && !served[p] {
 			w.fail("partition %d has all its copies and takes no writes", p)
 		}
@@ -303,10 +303,10 @@ func (w *world) serveTheRest() {
 }
 
 // awaitConvergence waits until all replicas are identical, which must happen soon after the load stops.
-func (w *world) rest() {
+func (w *world) awaitConvergence() {
 	why := ""
 	for range 50 {
-		if why = cmp.Or(w.oracle.atRest(), w.users.atRest()); why == "" || w.failure != nil {
+		if why = cmp.Or(w.oracle.divergence(), w.users.divergence()); why == "" || w.failure != nil {
 			return
 		}
 		w.runUntil(w.now + int64(100*time.Millisecond))
@@ -316,7 +316,7 @@ func (w *world) rest() {
 
 // drain lets the coordinators' goroutines and the processes' coroutines exit.
 func (w *world) drain() {
-	for _, o := range slices.Clone(w.operator) {
+	for _, o := range slices.Clone(w.operators) {
 		o.crash()
 	}
 	for _, m := range w.machines {
@@ -332,11 +332,11 @@ func (w *world) drain() {
 func (w *world) addMachine() *machine {
 	random := w.random("machines")
 	m := &machine{
-		w: w, name: fmt.Sprintf("n%d", len(w.machines)), fs: crashfs.New(), slow: 1,
+		w: w, name: fmt.Sprintf("n%d", len(w.machines)), fs: crashfs.New(), diskSlowdown: 1,
 		// Any two clocks drift apart by at most 10%, the most that leases tolerate.
-		rate: 0.955 + 0.09*random.Float64(), wall: random.Int64N(2000) - 1000,
+		clockRate: 0.955 + 0.09*random.Float64(), clockOffset: random.Int64N(2000) - 1000,
 	}
 	w.machines = append(w.machines, m)
-	w.noteClock(m)
+	w.recordClockOffset(m)
 	return m
 }

@@ -23,11 +23,11 @@ var (
 )
 
 // TestClustersKeepInvariantsUnderRandomFaults runs new seeds until the time budget is spent.
-func TestClustersKeepTheirPromisesWhateverFails(t *testing.T) {
+func TestClustersKeepInvariantsUnderRandomFaults(t *testing.T) {
 	if *seed != 0 {
 		c := withMixed(Random(*seed))
 		c.Log = t.Output()
-		judge(t, Run(c))
+		requireNoFailure(t, Run(c))
 		return
 	}
 	limit := *budget
@@ -42,11 +42,11 @@ func TestClustersKeepTheirPromisesWhateverFails(t *testing.T) {
 	start := time.Now()
 	for ; runs == 0 || time.Since(start) < limit; runs++ {
 		r := Run(withMixed(Random(first + uint64(runs))))
-		judge(t, r)
+		requireNoFailure(t, r)
 		mixture.Add(r.Mixed)
 		faults, operations, checks = faults+r.Faults, operations+r.Operations, checks+r.Checks
 		simulated, recovery = simulated+r.Simulated, max(recovery, r.Recovery)
-		for kind, d := range r.Silence {
+		for kind, d := range r.ReplyGaps {
 			silence[kind] = max(silence[kind], d)
 		}
 	}
@@ -56,7 +56,7 @@ func TestClustersKeepTheirPromisesWhateverFails(t *testing.T) {
 }
 
 // requireNoFailure fails the test if the run failed, and prints a shrunk schedule and the command that reproduces it.
-func judge(t *testing.T, r Result) {
+func requireNoFailure(t *testing.T, r Result) {
 	t.Helper()
 	if r.Failure == nil {
 		return
@@ -70,7 +70,7 @@ func judge(t *testing.T, r Result) {
 }
 
 // TestOldFailuresDoNotRecur replays the schedules of past failures.
-func TestOldFailuresStayAway(t *testing.T) {
+func TestOldFailuresDoNotRecur(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.json")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
@@ -95,7 +95,7 @@ func TestOldFailuresStayAway(t *testing.T) {
 }
 
 // TestSeedIsDeterministic runs each seed twice and expects identical traces.
-func TestASeedRepeats(t *testing.T) {
+func TestSeedIsDeterministic(t *testing.T) {
 	for s := uint64(1); s <= 4; s++ {
 		a, b := Run(Random(s)), Run(Random(s))
 		require.Nil(t, a.Failure, "%+v", a.Failure)
@@ -108,7 +108,7 @@ func TestASeedRepeats(t *testing.T) {
 
 // TestClusterServesWithoutFaults checks that nearly all calls succeed when there are no faults, so that the other tests
 // cannot pass vacuously.
-func TestACalmClusterServes(t *testing.T) {
+func TestClusterServesWithoutFaults(t *testing.T) {
 	r := Run(Config{Seed: 1, Machines: 4, Partitions: 4, Replicas: 3, Duration: 20 * time.Second, Faults: []Fault{}})
 	require.Nil(t, r.Failure, "%+v", r.Failure)
 	require.Greater(t, r.Operations, 1000)

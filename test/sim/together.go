@@ -11,9 +11,9 @@ import (
 
 // crossPartitionKeys is the number of keys that cross-partition transactions use. Every writing transaction also sets
 // lastKey, so the last partition is always the primary and its log orders the transactions.
-const wideKeys = 4
+const crossPartitionKeys = 4
 
-func wideKey(i int) string { return "wide" + strconv.Itoa(i) }
+func crossPartitionKey(i int) string { return "wide" + strconv.Itoa(i) }
 
 // lastKey returns a key in the last of the initial partitions.
 func (w *world) lastKey() string {
@@ -26,7 +26,7 @@ func (w *world) lastKey() string {
 }
 
 // spansPartitions reports whether keys belong to more than one partition.
-func (w *world) areApart(keys ...string) bool {
+func (w *world) spansPartitions(keys ...string) bool {
 	seen := map[uint32]bool{}
 	for _, key := range keys {
 		seen[w.partitionOf(key)] = true
@@ -35,7 +35,7 @@ func (w *world) areApart(keys ...string) bool {
 }
 
 // batchScript runs the length-prefixed commands in ARGV and returns their replies.
-const executor = `local replies, i = {}, 1
+const batchScript = `local replies, i = {}, 1
 	while i <= #ARGV do
 		local last = i + tonumber(ARGV[i])
 		replies[#replies + 1] = redis.call(unpack(ARGV, i + 1, last))
@@ -45,12 +45,12 @@ const executor = `local replies, i = {}, 1
 
 // wrapInScript makes o run its commands in a script. The script declares no keys, so the server discovers them during
 // execution.
-func (o *operation) byScript() {
+func (o *operation) wrapInScript() {
 	run := "ringkv.runread"
 	if o.write {
 		run = "ringkv.run"
 	}
-	words := []string{run, "eval", "", "", "", executor, "0"}
+	words := []string{run, "eval", "", "", "", batchScript, "0"}
 	for _, line := range o.commands {
 		words = append(append(words, strconv.Itoa(len(line))), line...)
 	}
@@ -61,57 +61,57 @@ func (o *operation) byScript() {
 
 // nextCrossPartition runs a random operation on the cross-partition keys: a transfer (by transaction, script or
 // compare-and-set), a copy, a read of all keys, or a single-key read or write. All of them are checked as one history.
-func (c *clients) nextWide(client int, random *rand.Rand, p *process, again func()) {
-	from, last := random.IntN(wideKeys), c.w.lastKey()
-	to := (from + 1 + random.IntN(wideKeys-1)) % wideKeys
+func (c *clients) nextCrossPartition(client int, random *rand.Rand, p *process, scheduleNext func()) {
+	from, last := random.IntN(crossPartitionKeys), c.w.lastKey()
+	to := (from + 1 + random.IntN(crossPartitionKeys-1)) % crossPartitionKeys
 	var o *operation
 	move := func(id string) [][]string {
-		return [][]string{{"INCRBY", wideKey(from), id}, {"DECRBY", wideKey(to), id}}
+		return [][]string{{"INCRBY", crossPartitionKey(from), id}, {"DECRBY", crossPartitionKey(to), id}}
 	}
 	switch scripted := random.IntN(2) == 0; random.IntN(9) {
 	case 0, 1:
-		o = c.add(client, last, "MOVE", true)
+		o = c.newOp(client, last, "MOVE", true)
 		id := o.args[2]
-		o.execute(nil, append(move(id), []string{"SET", last, mark(id)})...)
-		if scripted && c.w.areApart(wideKey(from), wideKey(to), last) { // a single-partition script is logged differently
-			o.byScript()
+		o.setTransaction(nil, append(move(id), []string{"SET", last, mark(id)})...)
+		if scripted && c.w.spansPartitions(crossPartitionKey(from), crossPartitionKey(to), last) { // a single-partition script is logged differently
+			o.wrapInScript()
 		}
 	case 8:
-		c.compareAndSet(client, p, last, move, again)
+		c.compareAndSet(client, p, last, move, scheduleNext)
 		return
 	case 2:
-		o = c.add(client, last, "COPY", true)
-		o.execute(nil, []string{"COPY", wideKey(from), wideKey(to), "REPLACE"}, []string{"SET", last, mark(o.args[2])})
+		o = c.newOp(client, last, "COPY", true)
+		o.setTransaction(nil, []string{"COPY", crossPartitionKey(from), crossPartitionKey(to), "REPLACE"}, []string{"SET", last, mark(o.args[2])})
 	case 3:
-		o = c.add(client, last, "GET", false)
-		o.args = []string{"GET", wideKey(from)}
+		o = c.newOp(client, last, "GET", false)
+		o.args = []string{"GET", crossPartitionKey(from)}
 	case 4, 5:
-		o = c.add(client, last, "INCRBY", true)
-		o.place, o.args = wideKey(from), []string{"INCRBY", wideKey(from), o.args[2]}
+		o = c.newOp(client, last, "INCRBY", true)
+		o.routingKey, o.args = crossPartitionKey(from), []string{"INCRBY", crossPartitionKey(from), o.args[2]}
 	default:
-		o = c.add(client, last, "VIEW", false)
+		o = c.newOp(client, last, "VIEW", false)
 		lines := [][]string{{"GET", last}}
-		for i := range wideKeys {
-			lines = append(lines, []string{"GET", wideKey(i)})
+		for i := range crossPartitionKeys {
+			lines = append(lines, []string{"GET", crossPartitionKey(i)})
 		}
-		o.execute(nil, lines...)
+		o.setTransaction(nil, lines...)
 		if scripted {
-			o.byScript()
+			o.wrapInScript()
 		}
 	}
-	c.submit(p, []*operation{o}, again)
+	c.submit(p, []*operation{o}, scheduleNext)
 }
 
 // txnTracker follows cross-partition transactions through the logs to determine which steps take effect.
-type turns struct {
+type txnTracker struct {
 	locked map[string]bool // by partition and ID
 	ended  map[string]bool // committed or aborted, by ID
 }
 
-var marked = regexp.MustCompile(`#(\d+)#`)
+var markPattern = regexp.MustCompile(`#(\d+)#`)
 
 // execute processes a logged command. It returns the transaction's mark if the command takes effect, or "".
-func (t *turns) execute(partition uint32, args [][]byte) string {
+func (t *txnTracker) execute(partition uint32, args [][]byte) string {
 	if len(args) < 2 {
 		return ""
 	}
@@ -128,7 +128,7 @@ func (t *turns) execute(partition uint32, args [][]byte) string {
 	case "ringkv.finish":
 		effect, t.locked[here] = t.locked[here], false
 	}
-	if m := marked.FindSubmatch(args[min(3, len(args)-1)]); effect && m != nil {
+	if m := markPattern.FindSubmatch(args[min(3, len(args)-1)]); effect && m != nil {
 		return string(m[1])
 	}
 	return ""

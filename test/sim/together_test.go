@@ -10,13 +10,13 @@ import (
 
 // TestCrossPartitionTransactionsAreAtomic runs cross-partition transactions while partition leaders and transaction
 // coordinators fail at arbitrary points.
-func TestTransactionsOverPartitionsAreOfOneMoment(t *testing.T) {
+func TestCrossPartitionTransactionsAreAtomic(t *testing.T) {
 	answered := map[string]time.Duration{}
 	for seed := range uint64(4) {
 		c := Config{Seed: seed, Machines: 4, Partitions: 4, Replicas: 3, Duration: 15 * time.Second, FaultEvery: 400 * time.Millisecond, Loads: []string{"wide"}, Cuts: seed%2 == 0}
 		r := Run(c)
 		require.Nil(t, r.Failure, "seed %d: %+v", seed, r.Failure)
-		maps.Copy(answered, r.Silence)
+		maps.Copy(answered, r.ReplyGaps)
 	}
 	for _, kind := range []string{"MOVE", "MOVE by script", "VIEW", "VIEW by script", "COPY", "CAS"} {
 		require.Contains(t, answered, kind)

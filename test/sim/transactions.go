@@ -31,38 +31,38 @@ func (c *clients) startTransactors() {
 
 // nextTransaction executes a client's next transaction.
 func (c *clients) nextTransaction(client int) {
-	if c.resting {
+	if c.stopped {
 		return
 	}
 	random := c.w.clientRandom(client)
-	again := func() {
+	scheduleNext := func() {
 		c.w.after(between(random, time.Millisecond, 100*time.Millisecond), nil, func() { c.nextTransaction(client) })
 	}
 	tag, kind := pairTag(random.IntN(pairCount)), random.IntN(3)
 	p := c.w.machines[random.IntN(len(c.w.machines))].process
 	if p == nil || p.node == nil {
-		again()
+		scheduleNext()
 		return
 	}
 	switch kind {
 	case 0:
-		o := c.add(client, tag, "TRANSFER", true)
+		o := c.newOp(client, tag, "TRANSFER", true)
 		id := o.args[2]
-		o.execute(nil, []string{"INCRBY", tag + "a", id}, []string{"DECRBY", tag + "b", id}, []string{"SET", tag + "last", mark(id)})
-		c.submit(p, []*operation{o}, again)
+		o.setTransaction(nil, []string{"INCRBY", tag + "a", id}, []string{"DECRBY", tag + "b", id}, []string{"SET", tag + "last", mark(id)})
+		c.submit(p, []*operation{o}, scheduleNext)
 	case 1:
-		o := c.add(client, tag, "LOOK", false)
-		o.execute(nil, []string{"GET", tag + "a"}, []string{"GET", tag + "b"})
-		c.submit(p, []*operation{o}, again)
+		o := c.newOp(client, tag, "LOOK", false)
+		o.setTransaction(nil, []string{"GET", tag + "a"}, []string{"GET", tag + "b"})
+		c.submit(p, []*operation{o}, scheduleNext)
 	default:
-		c.compareAndSet(client, p, tag+"c", nil, again)
+		c.compareAndSet(client, p, tag+"c", nil, scheduleNext)
 	}
 }
 
 func pairTag(i int) string { return fmt.Sprintf("{pair%d}", i) }
 
 // newOp registers an operation whose name is a label that need not be a Redis command.
-func (c *clients) add(client int, key, name string, write bool) *operation {
+func (c *clients) newOp(client int, key, name string, write bool) *operation {
 	o := &operation{id: len(c.ops) + 1, client: client, key: key, write: write}
 	id := strconv.Itoa(o.id)
 	o.args = []string{name, key, id}
@@ -74,7 +74,7 @@ func (c *clients) add(client int, key, name string, write bool) *operation {
 }
 
 // setTransaction makes o run the given commands as one transaction.
-func (o *operation) execute(watched []command.Watched, lines ...[]string) {
+func (o *operation) setTransaction(watched []command.Watched, lines ...[]string) {
 	tx := new(command.Transaction)
 	for _, line := range lines {
 		args := bytesOf(line)
@@ -111,54 +111,54 @@ func markIn(program []byte) string {
 // compareAndSet reads key before and after WATCH. No value is written twice, so if the reads agree, WATCH saw the same
 // value, and the transaction takes effect if and only if the key still has it. If more is not nil, it returns
 // additional commands for the operation's ID.
-func (c *clients) compareAndSet(client int, p *process, key string, more func(id string) [][]string, again func()) {
-	c.ask(p, []string{"GET", key}, again, func(before string) {
-		c.ask(p, []string{"ringkv.watch", key}, again, func(reply string) {
+func (c *clients) compareAndSet(client int, p *process, key string, more func(id string) [][]string, scheduleNext func()) {
+	c.query(p, []string{"GET", key}, scheduleNext, func(before string) {
+		c.query(p, []string{"ringkv.watch", key}, scheduleNext, func(reply string) {
 			seen, ok := command.Integers([]byte(reply))
 			if !ok {
-				again()
+				scheduleNext()
 				return
 			}
-			c.ask(p, []string{"GET", key}, again, func(after string) {
+			c.query(p, []string{"GET", key}, scheduleNext, func(after string) {
 				if before != after || strings.HasPrefix(after, "-") {
-					again()
+					scheduleNext()
 					return
 				}
-				o := c.add(client, key, "CAS", true)
+				o := c.newOp(client, key, "CAS", true)
 				o.guardKey, o.guard = key, history.Value(after)
 				var lines [][]string
 				if more != nil {
 					lines = more(o.args[2])
 				}
 				lines = append(lines, []string{"SET", key, mark(o.args[2])})
-				o.execute([]command.Watched{{Key: []byte(key), Token: uint64(seen[0])<<1 | uint64(seen[1])}}, lines...)
-				c.submit(p, []*operation{o}, again)
+				o.setTransaction([]command.Watched{{Key: []byte(key), Token: uint64(seen[0])<<1 | uint64(seen[1])}}, lines...)
+				c.submit(p, []*operation{o}, scheduleNext)
 			})
 		})
 	})
 }
 
 // query runs a command that is not recorded in any history. It calls either onReply or onTimeout.
-func (c *clients) ask(p *process, words []string, otherwise func(), then func(reply string)) {
+func (c *clients) query(p *process, words []string, onTimeout func(), onReply func(reply string)) {
 	args := bytesOf(words)
-	c.request(p, catalog.Commands.Lookup(args[0]), args, otherwise, then)
+	c.request(p, catalog.Commands.Lookup(args[0]), args, onTimeout, onReply)
 }
 
-func (c *clients) request(p *process, spec *command.Spec, args [][]byte, otherwise func(), then func(reply string)) {
-	over := false
+func (c *clients) request(p *process, spec *command.Spec, args [][]byte, onTimeout func(), onReply func(reply string)) {
+	finished := false
 	call := command.NewCall(spec, args, 2)
 	call.OnComplete = func(call *command.Call) {
-		if !over && !p.dead && !p.m.fs.Stopped() {
-			over = true
+		if !finished && !p.dead && !p.m.fs.Stopped() {
+			finished = true
 			reply := string(call.Out.Buf)
-			c.w.after(0, nil, func() { then(reply) })
+			c.w.after(0, nil, func() { onReply(reply) })
 		}
 	}
 	c.w.after(0, p, func() { p.node.Submit([]*command.Call{call}) })
 	c.w.after(8*time.Second, nil, func() {
-		if !over {
-			over = true
-			otherwise()
+		if !finished {
+			finished = true
+			onTimeout()
 		}
 	})
 }

@@ -8,14 +8,14 @@ import (
 )
 
 // TestDeletedUsersCannotLogIn creates and deletes users under faults; see users.
-func TestWhoWasThrownOutStaysOut(t *testing.T) {
+func TestDeletedUsersCannotLogIn(t *testing.T) {
 	in, out := 0, 0
 	for seed := range uint64(6) {
 		c := Random(seed + 1)
 		c.Loads, c.Interval, c.Duration = []string{"users"}, false, 40*time.Second
 		r := Run(c)
 		require.Nil(t, r.Failure, "seed %d: %+v", seed+1, r.Failure)
-		in, out = in+r.LetIn, out+r.Refused
+		in, out = in+r.LoginsAccepted, out+r.LoginsRejected
 	}
 	require.Greater(t, in, 100)
 	require.Greater(t, out, 100)
@@ -23,19 +23,19 @@ func TestWhoWasThrownOutStaysOut(t *testing.T) {
 
 // TestRollingUpgradeWritesNoUnsupportedFormat checks that, during a rolling upgrade with faults, users and collections
 // are not written until the last member is upgraded, and work afterwards.
-func TestNothingIsWrittenThatAnOldMemberCannotRead(t *testing.T) {
+func TestRollingUpgradeWritesNoUnsupportedFormat(t *testing.T) {
 	letIn := 0
 	for seed := range uint64(3) {
 		c := Random(seed + 1)
 		c.Machines, c.Replicas, c.Interval, c.Old, c.Loads, c.Duration = 4, 3, false, true, []string{"users", "collections"}, 50*time.Second
-		c.Faults = schedule(c)
+		c.Faults = generateSchedule(c)
 		for i := range c.Machines {
 			c.Faults = append(c.Faults, Fault{At: time.Duration(10+5*i) * time.Second, Kind: "upgrade", Machine: i, For: time.Second})
 		}
 		r := Run(c)
 		require.Nil(t, r.Failure, "seed %d: %+v", seed+1, r.Failure)
-		require.Positive(t, r.Silence["HINCRBY"], "seed %d: two were answered", seed+1)
-		letIn += r.LetIn
+		require.Positive(t, r.ReplyGaps["HINCRBY"], "seed %d: two were answered", seed+1)
+		letIn += r.LoginsAccepted
 	}
 	require.Positive(t, letIn, "in a run with many faults nobody may get in")
 }

@@ -16,24 +16,24 @@ import (
 // blockingLoad is the workload of blocking pops and the pushes that feed them. Every element is pushed once and every
 // call has a unique timeout, so the log, as replayed by queueModel, shows which call popped which element. Each
 // client's reply must match.
-type waits struct {
+type blockingLoad struct {
 	w      *world
-	queues queues
-	calls  []*wait
+	queues queueModel
+	calls  []*blockingCall
 	pushes []*push
 }
 
 // blockingCall is one blocking command.
-type wait struct {
-	args    []string
-	process *process
-	sent    int64
-	reply   string // "" until the reply arrives
-	ends    bool   // it has a timeout or was unblocked
-	left    bool   // the client disconnected before the reply
+type blockingCall struct {
+	args      []string
+	process   *process
+	sent      int64
+	reply     string // "" until the reply arrives
+	mustEnd   bool   // it has a timeout or was unblocked
+	abandoned bool   // the client disconnected before the reply
 }
 
-func (x *wait) String() string {
+func (x *blockingCall) String() string {
 	return fmt.Sprintf("%.4f: %s on %s -> %q", time.Duration(x.sent).Seconds(), strings.Join(x.args, " "), x.process.m.name, x.reply)
 }
 
@@ -55,36 +55,36 @@ func isSet(queue string) bool { return strings.HasPrefix(queue, "ranking") }
 func ownQueue(client int) string { return "own" + strconv.Itoa(client) }
 
 // nextBlocking runs a push or a blocking pop, depending on the client.
-func (c *clients) nextWaiting(client int, random *rand.Rand, p *process, again func()) {
+func (c *clients) nextBlocking(client int, random *rand.Rand, p *process, scheduleNext func()) {
 	if client%3 == 0 {
-		c.w.waits.push(client, random, p, again)
+		c.w.blocking.push(client, random, p, scheduleNext)
 	} else {
-		c.w.waits.wait(client, random, p, again)
+		c.w.blocking.wait(client, random, p, scheduleNext)
 	}
 }
 
 // push pushes an element to a shared queue or to a client's own queue if that is empty.
-func (s *waits) push(client int, random *rand.Rand, p *process, again func()) {
+func (s *blockingLoad) push(client int, random *rand.Rand, p *process, scheduleNext func()) {
 	if random.IntN(2) == 0 {
-		s.pushOwn(ownQueue(client+1+random.IntN(2)), p, again)
+		s.pushOwn(ownQueue(client+1+random.IntN(2)), p, scheduleNext)
 		return
 	}
 	queue := sharedList(random.IntN(sharedQueues))
 	if random.IntN(3) == 0 {
 		queue = sharedSet(random.IntN(sharedQueues))
 	}
-	s.pushTo(queue, random.IntN(2) == 0, p, again)
+	s.pushTo(queue, random.IntN(2) == 0, p, scheduleNext)
 }
 
-func (s *waits) pushOwn(queue string, p *process, done func()) {
-	if p.node == nil || len(s.queues.of[queue]) > 0 {
+func (s *blockingLoad) pushOwn(queue string, p *process, done func()) {
+	if p.node == nil || len(s.queues.elements[queue]) > 0 {
 		done()
 		return
 	}
 	s.pushTo(queue, false, p, done)
 }
 
-func (s *waits) pushTo(queue string, left bool, p *process, done func()) {
+func (s *blockingLoad) pushTo(queue string, left bool, p *process, done func()) {
 	x := &push{element: fmt.Sprintf("%d-%d", len(s.pushes)%10, len(s.pushes))}
 	s.pushes = append(s.pushes, x)
 	args := []string{"RPUSH", queue, x.element}
@@ -100,13 +100,13 @@ func (s *waits) pushTo(queue string, left bool, p *process, done func()) {
 	})
 }
 
-func (s *waits) wait(client int, random *rand.Rand, p *process, again func()) {
-	x := &wait{process: p, sent: s.w.now}
+func (s *blockingLoad) wait(client int, random *rand.Rand, p *process, scheduleNext func()) {
+	x := &blockingCall{process: p, sent: s.w.now}
 	timeout := fmt.Sprintf("0e%d", len(s.calls)) // zero, so it blocks forever
 	if random.IntN(4) == 0 {
-		x.ends, timeout = true, fmt.Sprintf("%d.%03d%06d", random.IntN(3), random.IntN(1000), len(s.calls))
+		x.mustEnd, timeout = true, fmt.Sprintf("%d.%03d%06d", random.IntN(3), random.IntN(1000), len(s.calls))
 	}
-	x.args = waitArgs(client, random, timeout)
+	x.args = blockingArgs(client, random, timeout)
 	s.calls = append(s.calls, x)
 
 	call := command.NewCall(catalog.Commands.Lookup([]byte(x.args[0])), bytesOf(x.args), 2)
@@ -114,7 +114,7 @@ func (s *waits) wait(client int, random *rand.Rand, p *process, again func()) {
 	call.OnComplete = func(call *command.Call) {
 		if !p.dead && !p.m.fs.Stopped() {
 			x.reply = string(call.Out.Buf)
-			s.w.note(uint64(s.w.now), uint64(len(x.reply)))
+			s.w.addToTrace(uint64(s.w.now), uint64(len(x.reply)))
 		}
 	}
 	s.w.after(0, p, func() { p.node.Submit([]*command.Call{call}) })
@@ -125,27 +125,27 @@ func (s *waits) wait(client int, random *rand.Rand, p *process, again func()) {
 	if end := between(random, 10*time.Millisecond, 4*time.Second); random.IntN(8) == 0 {
 		leaves := random.IntN(2) == 0
 		s.w.after(end, p, func() {
-			if x.left = leaves && x.reply == ""; x.left {
-				call.Client.Leave()
+			if x.abandoned = leaves && x.reply == ""; x.abandoned {
+				call.Client.Disconnect()
 			} else if call.Client.Unblock() {
-				x.ends = true
+				x.mustEnd = true
 			}
 		})
 	}
-	s.goOn(x, again)
+	s.continueAfter(x, scheduleNext)
 }
 
 // continueAfter calls scheduleNext once x has ended or its node has gone down.
-func (s *waits) goOn(x *wait, again func()) {
-	if x.reply != "" || x.left || x.process.dead {
-		again()
+func (s *blockingLoad) continueAfter(x *blockingCall, scheduleNext func()) {
+	if x.reply != "" || x.abandoned || x.process.dead {
+		scheduleNext()
 		return
 	}
-	s.w.after(5*time.Millisecond, nil, func() { s.goOn(x, again) })
+	s.w.after(5*time.Millisecond, nil, func() { s.continueAfter(x, scheduleNext) })
 }
 
 // blockingArgs returns a random blocking command on one or more queues, which may be in different partitions.
-func waitArgs(client int, random *rand.Rand, timeout string) []string {
+func blockingArgs(client int, random *rand.Rand, timeout string) []string {
 	i, side := random.IntN(sharedQueues), []string{"LEFT", "RIGHT"}[random.IntN(2)]
 	switch random.IntN(8) {
 	case 0:
@@ -171,11 +171,11 @@ func timeoutOf(args []string) string {
 }
 
 // check accounts for every element once the cluster has recovered and the load has stopped.
-func (s *waits) check() {
-	got := map[string]*wait{}
+func (s *blockingLoad) check() {
+	got := map[string]*blockingCall{}
 	for _, x := range s.calls {
 		s.checkReply(x)
-		if x.reply == "" && !x.left && !x.process.dead {
+		if x.reply == "" && !x.abandoned && !x.process.dead {
 			s.checkWaiting(x)
 		}
 		for _, e := range elementsIn(x.reply) {
@@ -185,7 +185,7 @@ func (s *waits) check() {
 			got[e] = x
 		}
 	}
-	if !s.w.oracle.whole {
+	if !s.w.oracle.sawAllEntries {
 		return
 	}
 	for _, x := range s.pushes {
@@ -193,7 +193,7 @@ func (s *waits) check() {
 			s.w.fail("the element %s, whose push was answered %q, is in the log %d times", x.element, x.reply, times)
 		}
 	}
-	for key, elements := range s.queues.of {
+	for key, elements := range s.queues.elements {
 		if n := s.length(key); n != len(elements) {
 			s.w.fail("%s has %d elements, and the log says %d: %q", key, n, len(elements), elements)
 		}
@@ -201,20 +201,20 @@ func (s *waits) check() {
 }
 
 // loggedReplies returns the replies that the log implies for x, or nil if the oracle missed entries.
-func (s *waits) took(x *wait) []string {
-	if !s.w.oracle.whole {
+func (s *blockingLoad) loggedReplies(x *blockingCall) []string {
+	if !s.w.oracle.sawAllEntries {
 		return nil
 	}
-	return s.queues.took[timeoutOf(x.args)]
+	return s.queues.popReplies[timeoutOf(x.args)]
 }
 
 // checkReply compares a call's reply with the log.
-func (s *waits) checkReply(x *wait) {
-	took := s.took(x)
+func (s *blockingLoad) checkReply(x *blockingCall) {
+	took := s.loggedReplies(x)
 	switch {
 	case len(took) > 1:
 		s.w.fail("a call took elements %d times, %q: %v", len(took), took, x)
-	case !s.w.oracle.whole || x.reply == "" || x.left || strings.HasPrefix(x.reply, "-UNKNOWNRESULT"):
+	case !s.w.oracle.sawAllEntries || x.reply == "" || x.abandoned || strings.HasPrefix(x.reply, "-UNKNOWNRESULT"):
 		// There is nothing to compare: the log is incomplete or the client does not know the outcome.
 	case len(elementsIn(x.reply)) == 0 && len(took) == 1:
 		s.w.fail("an element is lost: a call took %q: %v", took, x)
@@ -224,11 +224,11 @@ func (s *waits) checkReply(x *wait) {
 }
 
 // checkWaiting verifies that a call that is still blocked has reason to be.
-func (s *waits) checkWaiting(x *wait) {
+func (s *blockingLoad) checkWaiting(x *blockingCall) {
 	switch {
-	case x.ends:
+	case x.mustEnd:
 		s.w.fail("a call waits on after its time: %v", x)
-	case len(s.took(x)) > 0:
+	case len(s.loggedReplies(x)) > 0:
 		s.w.fail("a call took an element, and its client waits on: %v", x)
 	}
 	spec := catalog.Commands.Lookup([]byte(x.args[0]))
@@ -240,7 +240,7 @@ func (s *waits) checkWaiting(x *wait) {
 }
 
 // length returns the length of a queue on the first running replica of its partition.
-func (s *waits) length(key string) int {
+func (s *blockingLoad) length(key string) int {
 	partition, name := s.w.partitionOf(key), "LLEN"
 	if isSet(key) {
 		name = "ZCARD"
@@ -253,7 +253,7 @@ func (s *waits) length(key string) int {
 	call := command.NewCall(catalog.Commands.Lookup([]byte(name)), bytesOf([]string{name, key}), 2)
 	st := s.w.machines[i].process.replicaOf(partition).Store()
 	call.Splits = st.Splits()
-	new(command.Contexts).Read(call, st, 0, partition, uint32(s.w.config.Partitions), ring.Spread)
+	new(command.ContextPool).Read(call, st, 0, partition, uint32(s.w.config.Partitions), ring.Spread)
 	n, err := strconv.Atoi(strings.Trim(string(call.Out.Buf), ":\r\n"))
 	if err != nil {
 		s.w.fail("%s %s is answered %q", name, key, call.Out.Buf)
@@ -262,7 +262,7 @@ func (s *waits) length(key string) int {
 }
 
 // successfulPops returns the number of calls that returned elements.
-func (s *waits) handedOut() (n int) {
+func (s *blockingLoad) successfulPops() (n int) {
 	for _, x := range s.calls {
 		if len(elementsIn(x.reply)) > 0 {
 			n++

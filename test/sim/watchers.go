@@ -15,10 +15,10 @@ import (
 type watchers struct {
 	w *world
 	// changes is the change that a watcher received for each revision.
-	told map[stateKey]string
+	changes map[stateKey]string
 	// missed is set if some changes were no longer available.
-	missed bool
-	asked  int
+	missed   bool
+	requests int
 }
 
 const watcherCount = 2
@@ -43,13 +43,13 @@ func (ws *watchers) next(watcher int, partition uint32, after uint64) {
 		return
 	}
 	size := 1 << random.IntN(14)
-	if ws.w.clients.resting {
+	if ws.w.clients.stopped {
 		size = 1 << 20 // let every watcher catch up at the end
 	}
 	spec, args := operations.ChangesArgs(&operations.ChangesRequest{
 		Partition: partition, After: after, Wait: between(random, 0, 3*time.Second), Bytes: size,
 	})
-	ws.asked++
+	ws.requests++
 	ws.w.clients.request(p, spec, args, func() { later(after) }, func(reply string) {
 		switch {
 		case strings.HasPrefix(reply, "-COMPACTED"):
@@ -60,20 +60,20 @@ func (ws *watchers) next(watcher int, partition uint32, after uint64) {
 				ws.w.fail("a watcher of partition %d that has revision %d is told %q", partition, after, reply)
 			}
 			later(oldest - 1) // the oldest revision may not have been written yet
-		case strings.HasPrefix(reply, "-AHEAD") && ws.w.oracle.loss.at > 0:
+		case strings.HasPrefix(reply, "-AHEAD") && ws.w.oracle.powerLoss.at > 0:
 			later(0)
 		case strings.HasPrefix(reply, "-AHEAD"):
 			ws.w.fail("a watcher of partition %d was told of revision %d, and now: %q", partition, after, reply)
 		case strings.HasPrefix(reply, "-"):
 			later(after)
 		default:
-			later(ws.take(watcher, partition, after, reply))
+			later(ws.checkReply(watcher, partition, after, reply))
 		}
 	})
 }
 
 // checkReply checks a batch of changes and returns the revision to resume from.
-func (ws *watchers) take(watcher int, partition uint32, after uint64, reply string) uint64 {
+func (ws *watchers) checkReply(watcher int, partition uint32, after uint64, reply string) uint64 {
 	c, err := operations.DecodeChanges([]byte(reply))
 	if err != nil {
 		ws.w.fail("a watcher of partition %d is told %q: %v", partition, reply, err)
@@ -91,10 +91,10 @@ func (ws *watchers) take(watcher int, partition uint32, after uint64, reply stri
 			ws.w.after(0, nil, func() { ws.next(watcher, ch.Into, ch.Revision) })
 		}
 		k, now := stateKey{partition: partition, revision: ch.Revision}, changeText(ch)
-		if was, known := ws.told[k]; known && was != now {
+		if was, known := ws.changes[k]; known && was != now {
 			ws.w.fail("watchers of partition %d are told of two revisions %d: %s and %s", partition, ch.Revision, was, now)
 		}
-		ws.told[k] = now
+		ws.changes[k] = now
 	}
 	return c.Revision
 }
@@ -114,7 +114,7 @@ func (ws *watchers) check(ops []*operation) {
 		return
 	}
 	times := map[string]int{}
-	for _, text := range ws.told {
+	for _, text := range ws.changes {
 		times[text]++
 	}
 	for _, o := range ops {

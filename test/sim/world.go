@@ -18,37 +18,37 @@ import (
 
 // world is the state of a simulation, driven by a queue of events in order of simulated time.
 type world struct {
-	config   Config
-	replicas int   // the desired replication factor
-	now      int64 // simulated nanoseconds since the start
-	events   events
-	ordinal  uint64
-	trace    hash.Hash64
-	count    int // events executed
-	moment   int // value of count when time last advanced
-	streams  map[string]*mrand.Rand
+	config     Config
+	replicas   int   // the desired replication factor
+	now        int64 // simulated nanoseconds since the start
+	events     events
+	ordinal    uint64
+	trace      hash.Hash64
+	count      int // events executed
+	countAtNow int // value of count when time last advanced
+	streams    map[string]*mrand.Rand
 
-	machines []*machine
-	network  *network
-	clients  *clients
-	watchers *watchers
-	users    *users
-	cuts     *cuts // nil unless Config.Cuts is set
-	waits    *waits
-	mixed    *mixedLoad
-	oracle   *oracle
-	operator []*operator
-	store    *recordStore
-	kept     *kept // nil unless Config.Restored is set
-	faults   int   // faults that took effect
-	stops    int   // process pauses in the middle of an event
+	machines    []*machine
+	network     *network
+	clients     *clients
+	watchers    *watchers
+	users       *users
+	snapshotter *snapshotter // nil unless Config.Cuts is set
+	blocking    *blockingLoad
+	mixed       *mixedLoad
+	oracle      *oracle
+	operators   []*operator
+	store       *recordStore
+	backup      *memBackup // nil unless Config.Restored is set
+	faults      int        // faults that took effect
+	pauses      int        // process pauses in the middle of an event
 	// membersChanged, if not nil, runs once when a membership change has been applied.
 	membersChanged func()
 	// The range of wall clock offsets that any machine has had, in milliseconds.
-	slowest, fastest int64
+	minClockOffset, maxClockOffset int64
 
 	task    *task // the running coroutine, if any
-	inStop  bool  // a process is paused in the middle of an event
+	inPause bool  // a process is paused in the middle of an event
 	failure *Failure
 	log     io.Writer // human-readable event log; may be nil
 }
@@ -97,10 +97,10 @@ func (w *world) clientRandom(client int) *mrand.Rand {
 }
 
 // seededReader replaces crypto/rand.Reader, the source of node IDs, salts and election timeouts.
-type secrets struct{ random *mrand.Rand }
+type seededReader struct{ random *mrand.Rand }
 
 // Read implements io.Reader.
-func (s secrets) Read(p []byte) (int, error) {
+func (s seededReader) Read(p []byte) (int, error) {
 	for i := range p {
 		p[i] = byte(s.random.Uint32())
 	}
@@ -108,9 +108,9 @@ func (s secrets) Read(p []byte) (int, error) {
 }
 
 // seedCryptoRand makes crypto/rand deterministic and returns a function that restores it.
-func (w *world) seedSecrets() (restore func()) {
+func (w *world) seedCryptoRand() (restore func()) {
 	was := rand.Reader
-	rand.Reader = secrets{w.random("secrets")}
+	rand.Reader = seededReader{w.random("secrets")}
 	return func() { rand.Reader = was }
 }
 
@@ -136,8 +136,8 @@ func (w *world) runUntil(t int64) {
 		case p == nil:
 			w.step(e)
 		case p.dead:
-		case p.stoppedUntil >= e.at:
-			w.at(p.stoppedUntil+1, p, e.fn)
+		case p.pausedUntil >= e.at:
+			w.at(p.pausedUntil+1, p, e.fn)
 		default:
 			w.step(e)
 		}
@@ -146,18 +146,18 @@ func (w *world) runUntil(t int64) {
 }
 
 // maxEventsPerInstant detects loops that never advance time. It is far above what a correct run reaches.
-const atOnce = 1_000_000
+const maxEventsPerInstant = 1_000_000
 
 func (w *world) step(e *event) {
 	if e.at > w.now {
-		w.now, w.moment = e.at, w.count
+		w.now, w.countAtNow = e.at, w.count
 	}
 	w.count++
-	if w.count-w.moment > atOnce {
-		w.fail("time stands still: %d events at once", atOnce)
+	if w.count-w.countAtNow > maxEventsPerInstant {
+		w.fail("time stands still: %d events at once", maxEventsPerInstant)
 		return
 	}
-	w.note(uint64(w.now), e.ordinal)
+	w.addToTrace(uint64(w.now), e.ordinal)
 	if e.process != nil {
 		e.process.run(e.fn)
 	} else {
@@ -166,7 +166,7 @@ func (w *world) step(e *event) {
 }
 
 // addToTrace mixes numbers into the trace hash, which is used to check that two runs are identical.
-func (w *world) note(numbers ...uint64) {
+func (w *world) addToTrace(numbers ...uint64) {
 	var b [8]byte
 	for _, n := range numbers {
 		binary.LittleEndian.PutUint64(b[:], n)

@@ -21,37 +21,37 @@ const AnnotationIgnoreEarlierBackups = "ringkv.dev/ignore-earlier-backups"
 
 // BackupMounts is what pods mount to reach a backup location. It is empty if they need nothing, as with workload
 // identity.
-type Place struct {
+type BackupMounts struct {
 	SecretName string // Secret with the bucket's credentials
 	ClaimName  string // claim of a volume shared by all pods
 	// AwaitRestore makes the nodes reply LOADING until they have a cluster map. It applies only to the location of a
 	// restore.
-	Awaited bool
+	AwaitRestore bool
 }
 
 const awaitRestoreVariable = "RINGKV_AWAIT_RESTORE"
 
 // MountsFor returns the mounts needed for a backup location.
-func PlaceOf(p *v1alpha1.BackupPlace) Place {
-	return Place{SecretName: p.SecretName, ClaimName: p.VolumeClaimName}
+func MountsFor(p *v1alpha1.BackupPlace) BackupMounts {
+	return BackupMounts{SecretName: p.SecretName, ClaimName: p.VolumeClaimName}
 }
 
 // mountPoints describes where a pod mounts its BackupMounts. The path is passed in an environment variable, which older
 // node versions ignore.
-type door struct {
+type mountPoints struct {
 	credentials, volume string // volume names, also used as directory names
 	variable            string
 	readOnly            bool
 }
 
 var (
-	backupDoor  = door{"backup-credentials", "backups", "RINGKV_BACKUP_CREDENTIALS", false}
-	restoreDoor = door{"restore-credentials", "restore", "RINGKV_RESTORE_CREDENTIALS", true}
+	backupMountPoints  = mountPoints{"backup-credentials", "backups", "RINGKV_BACKUP_CREDENTIALS", false}
+	restoreMountPoints = mountPoints{"restore-credentials", "restore", "RINGKV_RESTORE_CREDENTIALS", true}
 )
 
 // mount adds the mounts to a pod. The Secret is optional, so the pod starts without it; the kubelet adds the files once
 // it exists and keeps them up to date.
-func (p Place) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, d door) {
+func (p BackupMounts) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, d mountPoints) {
 	if p.SecretName != "" {
 		spec.WithVolumes(corev1ac.Volume().WithName(d.credentials).
 			WithSecret(corev1ac.SecretVolumeSource().WithSecretName(p.SecretName).WithDefaultMode(0o440).WithOptional(true)))
@@ -63,27 +63,29 @@ func (p Place) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.Con
 			WithPersistentVolumeClaim(corev1ac.PersistentVolumeClaimVolumeSource().WithClaimName(p.ClaimName)))
 		ctr.WithVolumeMounts(corev1ac.VolumeMount().WithName(d.volume).WithMountPath("/" + d.volume).WithReadOnly(d.readOnly))
 	}
-	if p.Awaited {
+	if p.AwaitRestore {
 		ctr.WithEnv(env(awaitRestoreVariable, "true"))
 	}
 }
 
 // BackupMountsOf returns the backup mounts in a StatefulSet's pod template.
-func BackupOf(set *appsv1.StatefulSet) Place { return placeIn(&set.Spec.Template.Spec, backupDoor) }
+func BackupMountsOf(set *appsv1.StatefulSet) BackupMounts {
+	return mountsIn(&set.Spec.Template.Spec, backupMountPoints)
+}
 
 // BackupMountsOfPod returns the backup mounts of a pod.
-func BackupOfPod(pod *corev1.Pod) Place { return placeIn(&pod.Spec, backupDoor) }
+func BackupMountsOfPod(pod *corev1.Pod) BackupMounts { return mountsIn(&pod.Spec, backupMountPoints) }
 
 // RestoreMountsOf returns the restore mounts in a StatefulSet's pod template.
-func RestoreOf(set *appsv1.StatefulSet) Place {
-	p := placeIn(&set.Spec.Template.Spec, restoreDoor)
-	p.Awaited = slices.ContainsFunc(set.Spec.Template.Spec.Containers, func(c corev1.Container) bool {
+func RestoreMountsOf(set *appsv1.StatefulSet) BackupMounts {
+	p := mountsIn(&set.Spec.Template.Spec, restoreMountPoints)
+	p.AwaitRestore = slices.ContainsFunc(set.Spec.Template.Spec.Containers, func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Env, func(v corev1.EnvVar) bool { return v.Name == awaitRestoreVariable })
 	})
 	return p
 }
 
-func placeIn(spec *corev1.PodSpec, d door) (p Place) {
+func mountsIn(spec *corev1.PodSpec, d mountPoints) (p BackupMounts) {
 	for _, v := range spec.Volumes {
 		switch {
 		case v.Name == d.credentials && v.Secret != nil:
@@ -97,12 +99,12 @@ func placeIn(spec *corev1.PodSpec, d door) (p Place) {
 
 // BackupURL returns the URL of a backup location as the nodes see it: a file URL is made relative to the mounted
 // volume.
-func BackupURL(url string) string { return onVolume(url, backupDoor) }
+func BackupURL(url string) string { return onVolume(url, backupMountPoints) }
 
 // RestoreURL is like BackupURL, for the location of a restore.
-func RestoreURL(url string) string { return onVolume(url, restoreDoor) }
+func RestoreURL(url string) string { return onVolume(url, restoreMountPoints) }
 
-func onVolume(url string, d door) string {
+func onVolume(url string, d mountPoints) string {
 	folder, ok := strings.CutPrefix(url, "file://")
 	if !ok {
 		return url

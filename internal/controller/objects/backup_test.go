@@ -9,28 +9,28 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-func TestPodsGetWhatTheyNeedForBackups(t *testing.T) {
-	backup, restore := Place{SecretName: "bucket"}, Place{ClaimName: "shared"}
-	live := convert[appsv1.StatefulSet](StatefulSet(plain(), StatefulSetInput{Image: "one", Backup: backup, Restore: restore}))
+func TestBackupMounts(t *testing.T) {
+	backup, restore := BackupMounts{SecretName: "bucket"}, BackupMounts{ClaimName: "shared"}
+	live := convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), StatefulSetInput{Image: "one", Backup: backup, Restore: restore}))
 	golden(t, "backup-pod", live.Spec.Template)
-	require.Equal(t, backup, BackupOf(live))
-	require.Equal(t, restore, RestoreOf(live))
+	require.Equal(t, backup, BackupMountsOf(live))
+	require.Equal(t, restore, RestoreMountsOf(live))
 
 	after := StatefulSetInput{Image: "one", Backup: backup, Live: live}
-	require.Equal(t, live.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(plain(), after)).Spec.Template, "a restore that is done restarts nothing")
+	require.Equal(t, live.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after)).Spec.Template, "a restore that is done restarts nothing")
 	after.Image = "two"
-	require.Equal(t, Place{}, RestoreOf(convert[appsv1.StatefulSet](StatefulSet(plain(), after))), "pods that are replaced anyway do without")
+	require.Equal(t, BackupMounts{}, RestoreMountsOf(convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after))), "pods that are replaced anyway do without")
 }
 
-func TestPodsAwaitARestoreAndAreNotRestartedAfterIt(t *testing.T) {
-	restore := Place{Awaited: true} // with workload identity, nothing is mounted
-	live := convert[appsv1.StatefulSet](StatefulSet(plain(), StatefulSetInput{Image: "one", Restore: restore}))
+func TestFinishedRestoreDoesNotRestartPods(t *testing.T) {
+	restore := BackupMounts{AwaitRestore: true} // with workload identity, nothing is mounted
+	live := convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), StatefulSetInput{Image: "one", Restore: restore}))
 	require.Contains(t, live.Spec.Template.Spec.Containers[0].Env, corev1.EnvVar{Name: "RINGKV_AWAIT_RESTORE", Value: "true"})
-	after := convert[appsv1.StatefulSet](StatefulSet(plain(), StatefulSetInput{Image: "one", Live: live}))
+	after := convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), StatefulSetInput{Image: "one", Live: live}))
 	require.Equal(t, live.Spec.Template, after.Spec.Template)
 }
 
-func TestAFolderStaysOnItsVolume(t *testing.T) {
+func TestFileURLCannotEscapeVolume(t *testing.T) {
 	for url, want := range map[string]string{
 		"s3://acme/shop": "s3://acme/shop", "file:///": "file:///backups", "file:///a/b/": "file:///backups/a/b", "file:///../data": "file:///backups/data",
 	} {
@@ -39,7 +39,7 @@ func TestAFolderStaysOnItsVolume(t *testing.T) {
 	require.Equal(t, "file:///restore/a", RestoreURL("file:///a"))
 }
 
-func TestEveryBackupHasANameOfItsOwn(t *testing.T) {
+func TestBackupNamesAreValidAndUnique(t *testing.T) {
 	seen := map[string]string{}
 	for _, name := range []string{"night", "Night", "night_1", "night.1", "night-1", "20261223T030000Z", "_", "-"} {
 		object := BackupName("shop", name)

@@ -16,7 +16,7 @@ import (
 // Security describes how nodes authenticate each other, the operator and their clients. Older node versions do not
 // support these settings. Those that they may ignore are passed in the environment; those that they must not ignore are
 // passed as flags, which makes them exit.
-type Guard struct {
+type Security struct {
 	// PeerSecret names the Secret with the node certificate (tls.crt, tls.key, ca.crt).
 	PeerSecret string
 	// RequirePeerTLS makes a node without a cluster map, such as a new one, reject peers without a certificate. Other
@@ -50,7 +50,7 @@ func PeerName(namespace, cluster string) string { return cluster + "." + namespa
 
 // mount mounts the node certificate. The kubelet keeps the files up to date, and the node checks them for every new
 // connection.
-func (g *Guard) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, name string) {
+func (g *Security) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, name string) {
 	secret := corev1ac.SecretVolumeSource().WithSecretName(g.PeerSecret).WithDefaultMode(0o440)
 	for _, key := range []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey, ClientCAKey} {
 		secret.WithItems(corev1ac.KeyToPath().WithKey(key).WithPath(key))
@@ -73,7 +73,7 @@ func (g *Guard) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.Co
 }
 
 // applyStartupRestrictions makes a node reject peers and clients until it has learned which ones to accept.
-func (g *Guard) close(ctr *corev1ac.ContainerApplyConfiguration) {
+func (g *Security) applyStartupRestrictions(ctr *corev1ac.ContainerApplyConfiguration) {
 	if g.RequirePeerTLS {
 		ctr.WithEnv(env(envRequirePeerTLS, "true"))
 	}
@@ -97,13 +97,13 @@ func digest(template *corev1ac.PodTemplateSpecApplyConfiguration, ctr *corev1ac.
 }
 
 // SecurityOf returns the security settings in a StatefulSet's pod template, or nil if there are none.
-func GuardOf(set *appsv1.StatefulSet) *Guard {
+func SecurityOf(set *appsv1.StatefulSet) *Security {
 	pod := set.Spec.Template.Spec
 	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == peerVolume && v.Secret != nil })
 	if i < 0 {
 		return nil
 	}
-	g := &Guard{PeerSecret: pod.Volumes[i].Secret.SecretName}
+	g := &Security{PeerSecret: pod.Volumes[i].Secret.SecretName}
 	for _, ctr := range pod.Containers {
 		if ctr.Name != ContainerName {
 			continue
@@ -121,7 +121,7 @@ func GuardOf(set *appsv1.StatefulSet) *Guard {
 
 // IsPodCurrent reports whether a pod runs the StatefulSet's template, ignoring settings that affect only nodes with new
 // volumes.
-func Current(set *appsv1.StatefulSet, pod *corev1.Pod) bool {
+func IsPodCurrent(set *appsv1.StatefulSet, pod *corev1.Pod) bool {
 	if pod.Labels[appsv1.ControllerRevisionHashLabelKey] == set.Status.UpdateRevision {
 		return true
 	}
@@ -132,7 +132,7 @@ func Current(set *appsv1.StatefulSet, pod *corev1.Pod) bool {
 }
 
 // RejectedLoginFlag reports whether a pod exited because its version does not support --require-login.
-func StoppedAtLogin(pod *corev1.Pod) bool {
+func RejectedLoginFlag(pod *corev1.Pod) bool {
 	for _, c := range pod.Status.ContainerStatuses {
 		for _, ended := range []*corev1.ContainerStateTerminated{c.State.Terminated, c.LastTerminationState.Terminated} {
 			if ended != nil && strings.Contains(ended.Message, "unknown flag: "+argumentNeedsLogin) {

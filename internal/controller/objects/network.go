@@ -17,8 +17,8 @@ func NetworkPolicyName(cluster string) string { return cluster + "-nodes" }
 // pods and the operator to the peer port. operator is the operator's namespace, or "" if unknown. It returns nil if
 // spec.networkPolicy is unset.
 func NetworkPolicy(c *v1alpha1.KVCluster, operator string) *networkingv1ac.NetworkPolicyApplyConfiguration {
-	wish := c.Spec.NetworkPolicy
-	if wish == nil {
+	desired := c.Spec.NetworkPolicy
+	if desired == nil {
 		return nil
 	}
 	ofOperator := metav1ac.LabelSelector()
@@ -37,9 +37,9 @@ func NetworkPolicy(c *v1alpha1.KVCluster, operator string) *networkingv1ac.Netwo
 	spec := networkingv1ac.NetworkPolicySpec().
 		WithPodSelector(metav1ac.LabelSelector().WithMatchLabels(SelectorLabels(c.Name))).
 		WithPolicyTypes(networkingv1.PolicyTypeIngress).
-		WithIngress(nodes, from(clients, wish.Clients))
-	if len(wish.Metrics) > 0 { // a rule without sources would allow all traffic
-		spec.WithIngress(from(ingress(PortMetrics), wish.Metrics))
+		WithIngress(nodes, from(clients, desired.Clients))
+	if len(desired.Metrics) > 0 { // a rule without sources would allow all traffic
+		spec.WithIngress(from(ingress(PortMetrics), desired.Metrics))
 	}
 	return networkingv1ac.NetworkPolicy(NetworkPolicyName(c.Name), c.Namespace).
 		WithLabels(Labels(c)).

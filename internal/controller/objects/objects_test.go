@@ -36,7 +36,7 @@ func golden(t *testing.T, name string, obj any) {
 }
 
 // defaultCluster returns a KVCluster with an empty spec, as defaulted by the API server.
-func plain() *v1alpha1.KVCluster {
+func defaultCluster() *v1alpha1.KVCluster {
 	return &v1alpha1.KVCluster{
 		ObjectMeta: metav1.ObjectMeta{Name: "demo", Namespace: "shop", UID: "11111111-2222-3333-4444-555555555555"},
 		Spec: v1alpha1.KVClusterSpec{
@@ -48,8 +48,8 @@ func plain() *v1alpha1.KVCluster {
 }
 
 // fullCluster returns a KVCluster that sets every field that affects the generated objects.
-func rich() *v1alpha1.KVCluster {
-	c := plain()
+func fullCluster() *v1alpha1.KVCluster {
+	c := defaultCluster()
 	c.Spec.Nodes = 5
 	c.Spec.ImagePullSecrets = []corev1.LocalObjectReference{{Name: "pull"}}
 	c.Spec.Storage.StorageClassName = ptr.To("fast")
@@ -92,8 +92,8 @@ func rich() *v1alpha1.KVCluster {
 	return c
 }
 
-func TestObjectsAreExactlyTheGoldenOnes(t *testing.T) {
-	for name, c := range map[string]*v1alpha1.KVCluster{"plain": plain(), "rich": rich()} {
+func TestObjectsMatchGoldenFiles(t *testing.T) {
+	for name, c := range map[string]*v1alpha1.KVCluster{"plain": defaultCluster(), "rich": fullCluster()} {
 		t.Run(name, func(t *testing.T) {
 			in := StatefulSetInput{Replicas: c.Spec.Nodes, Image: "ghcr.io/ringkv/ringkv:v1", TLS: c.Spec.TLS, VolumeSize: resource.MustParse("1Gi"), VolumeClass: c.Spec.Storage.StorageClassName}
 			golden(t, name+"-statefulset", StatefulSet(c, in))
@@ -110,16 +110,16 @@ func TestObjectsAreExactlyTheGoldenOnes(t *testing.T) {
 	}
 }
 
-func TestNodesAreToldOfTheCollector(t *testing.T) {
-	c := plain()
+func TestOTLPEndpointIsPassedToNodes(t *testing.T) {
+	c := defaultCluster()
 	c.Spec.OTLPEndpoint = "http://collector:4318"
 	set := StatefulSet(c, StatefulSetInput{Replicas: 3, Image: "x", VolumeSize: resource.MustParse("1Gi")})
-	told := corev1ac.EnvVar().WithName("RINGKV_OTLP_ENDPOINT").WithValue("http://collector:4318")
-	require.Contains(t, set.Spec.Template.Spec.Containers[0].Env, *told)
+	want := corev1ac.EnvVar().WithName("RINGKV_OTLP_ENDPOINT").WithValue("http://collector:4318")
+	require.Contains(t, set.Spec.Template.Spec.Containers[0].Env, *want)
 }
 
 // The golden files of older template versions are the output of earlier operators and must never be regenerated.
-func TestAnUpgradeOfTheOperatorRestartsNoPod(t *testing.T) {
+func TestOperatorUpgradeKeepsPodTemplate(t *testing.T) {
 	raw, err := os.ReadFile("testdata/rich-statefulset-whole-secret.golden.yaml")
 	require.NoError(t, err)
 	live := &appsv1.StatefulSet{}
@@ -127,7 +127,7 @@ func TestAnUpgradeOfTheOperatorRestartsNoPod(t *testing.T) {
 	before := live.Spec.Template
 	live.Spec.Template.Spec.DNSPolicy = corev1.DNSClusterFirst // defaulted by the API server
 
-	c := rich()
+	c := fullCluster()
 	in := StatefulSetInput{Image: "ghcr.io/ringkv/ringkv:v1", TLS: c.Spec.TLS, Live: live}
 	require.Equal(t, before, convert[appsv1.StatefulSet](StatefulSet(c, in)).Spec.Template)
 
@@ -142,8 +142,8 @@ func TestAnUpgradeOfTheOperatorRestartsNoPod(t *testing.T) {
 	require.Equal(t, after.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(c, in)).Spec.Template, "and keep it")
 }
 
-func TestALoadBalancerChangesItsClassByWayOfAnotherType(t *testing.T) {
-	c := rich()
+func TestLoadBalancerClassChangesViaClusterIP(t *testing.T) {
+	c := fullCluster()
 	live := convert[corev1.Service](ClientService(c, nil))
 	require.Equal(t, live, convert[corev1.Service](ClientService(c, live)))
 	c.Spec.Service.LoadBalancerClass = ptr.To("example.com/other")
@@ -153,10 +153,10 @@ func TestALoadBalancerChangesItsClassByWayOfAnotherType(t *testing.T) {
 	require.Equal(t, "example.com/other", *ClientService(c, between).Spec.LoadBalancerClass)
 }
 
-func TestSettingsOfARunningClusterDoNotRestartPods(t *testing.T) {
+func TestRuntimeSettingsDoNotRestartPods(t *testing.T) {
 	in := StatefulSetInput{Replicas: 3, Image: "image", VolumeSize: resource.MustParse("1Gi")}
-	before := StatefulSet(plain(), in).Spec.Template
-	c := plain()
+	before := StatefulSet(defaultCluster(), in).Spec.Template
+	c := defaultCluster()
 	c.Generation = 7
 	c.Spec.Nodes, c.Spec.ReplicationFactor, c.Spec.VirtualNodes = 9, 5, 64
 	c.Spec.Reads, c.Spec.Sync = v1alpha1.ReadAny, v1alpha1.SyncInterval
@@ -170,35 +170,35 @@ func TestSettingsOfARunningClusterDoNotRestartPods(t *testing.T) {
 	require.Equal(t, before, StatefulSet(c, in).Spec.Template)
 }
 
-func TestWhatAStatefulSetServesTLSWithIsReadBack(t *testing.T) {
+func TestTLSRoundTrip(t *testing.T) {
 	for _, tls := range []*v1alpha1.TLSSpec{
 		nil,
 		{SecretName: "demo-tls", ClientAuth: v1alpha1.ClientAuthNone, Plain: v1alpha1.PlainAllowed},
 		{SecretName: "demo.tls", ClientAuth: v1alpha1.ClientAuthRequire, Plain: v1alpha1.PlainRefused},
 	} {
-		live := convert[appsv1.StatefulSet](StatefulSet(rich(), StatefulSetInput{TLS: tls}))
+		live := convert[appsv1.StatefulSet](StatefulSet(fullCluster(), StatefulSetInput{TLS: tls}))
 		require.Equal(t, tls, TLSOf(live))
 	}
 }
 
 func TestStatefulSetNeverDeletesVolumes(t *testing.T) {
-	c := rich()
+	c := fullCluster()
 	c.Spec.Storage.WhenScaled, c.Spec.Storage.WhenDeleted = v1alpha1.Delete, v1alpha1.Delete
 	p := StatefulSet(c, StatefulSetInput{}).Spec.PersistentVolumeClaimRetentionPolicy
 	require.EqualValues(t, "Retain", *p.WhenScaled)
 	require.EqualValues(t, "Retain", *p.WhenDeleted)
 }
 
-func TestASingleNodeHasNoBudgetThatBlocksItsDrain(t *testing.T) {
-	c := plain()
+func TestSingleNodeHasNoDisruptionBudget(t *testing.T) {
+	c := defaultCluster()
 	c.Spec.Nodes, c.Spec.ReplicationFactor = 1, 1
 	require.Nil(t, DisruptionBudget(c))
 	c.Spec.Nodes = 2
 	require.NotNil(t, DisruptionBudget(c), "several nodes must not be drained at once even without copies")
 }
 
-func TestTheOperatorsLabelsWinOverTheUsers(t *testing.T) {
-	c := plain()
+func TestOperatorLabelsOverridePodLabels(t *testing.T) {
+	c := defaultCluster()
 	c.Spec.PodLabels = map[string]string{LabelInstance: "other", "mine": "yes"} // the schema rejects this, but an old object may have it
 	template := StatefulSet(c, StatefulSetInput{}).Spec.Template
 	require.Equal(t, "demo", template.Labels[LabelInstance])
@@ -206,7 +206,7 @@ func TestTheOperatorsLabelsWinOverTheUsers(t *testing.T) {
 	require.Equal(t, map[string]string{LabelInstance: "other", "mine": "yes"}, c.Spec.PodLabels, "the input is not changed")
 }
 
-func TestOrdinalsAreReadFromExactNamesOnly(t *testing.T) {
+func TestOrdinalRequiresExactName(t *testing.T) {
 	for _, bad := range []string{"demo", "demo-", "demo-x", "demo--1", "demo-01", "demo-1-2", "other-1", "demo-1 ", "demo-+1", "demos-1"} {
 		_, ok := Ordinal("demo", bad)
 		require.False(t, ok, bad)

@@ -13,7 +13,7 @@ import (
 )
 
 // nonRootID is the user and group ID that nodes run as.
-const nobody = 65532
+const nonRootID = 65532
 
 // A stopping node first transfers its leaderships, within drainSeconds. The rest of graceSeconds is for closing its
 // log.
@@ -23,7 +23,7 @@ const (
 )
 
 // podTemplate builds the given version of the pod template.
-func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f form) *corev1ac.PodTemplateSpecApplyConfiguration {
+func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f templateVersion) *corev1ac.PodTemplateSpecApplyConfiguration {
 	labels := maps.Clone(c.Spec.PodLabels)
 	if labels == nil {
 		labels = map[string]string{}
@@ -38,30 +38,30 @@ func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f form) *corev1ac.P
 		WithTerminationGracePeriodSeconds(graceSeconds).
 		WithSecurityContext(corev1ac.PodSecurityContext().
 			WithRunAsNonRoot(true).
-			WithRunAsUser(nobody).
-			WithRunAsGroup(nobody).
-			WithFSGroup(nobody).
+			WithRunAsUser(nonRootID).
+			WithRunAsGroup(nonRootID).
+			WithFSGroup(nonRootID).
 			WithFSGroupChangePolicy(corev1.FSGroupChangeOnRootMismatch).
 			WithSeccompProfile(corev1ac.SeccompProfile().WithType(corev1.SeccompProfileTypeRuntimeDefault)))
 	if in.TLS != nil {
 		serveTLS(spec, ctr, in.TLS, f)
 	}
-	in.Backup.mount(spec, ctr, backupDoor)
-	in.Restore.mount(spec, ctr, restoreDoor)
-	if in.Guard != nil {
-		in.Guard.mount(spec, ctr, PeerName(c.Namespace, c.Name))
+	in.Backup.mount(spec, ctr, backupMountPoints)
+	in.Restore.mount(spec, ctr, restoreMountPoints)
+	if in.Security != nil {
+		in.Security.mount(spec, ctr, PeerName(c.Namespace, c.Name))
 	}
 	for _, s := range c.Spec.ImagePullSecrets {
 		spec.WithImagePullSecrets(corev1ac.LocalObjectReference().WithName(s.Name))
 	}
-	place(spec, c)
+	applyPlacement(spec, c)
 	template := corev1ac.PodTemplateSpec().
 		WithLabels(labels).
 		WithAnnotations(c.Spec.PodAnnotations).
 		WithSpec(spec)
-	if in.Guard != nil {
+	if in.Security != nil {
 		template.WithAnnotations(map[string]string{annotationTemplate: digest(template, ctr)})
-		in.Guard.close(ctr)
+		in.Security.applyStartupRestrictions(ctr)
 	}
 	spec.WithContainers(ctr)
 	return template
@@ -136,7 +136,7 @@ func probe(path string) *corev1ac.ProbeApplyConfiguration {
 
 // applyPlacement sets the pod's scheduling constraints from spec.placement. By default, spreading is only preferred, so
 // that all pods fit into a small Kubernetes cluster.
-func place(spec *corev1ac.PodSpecApplyConfiguration, c *v1alpha1.KVCluster) {
+func applyPlacement(spec *corev1ac.PodSpecApplyConfiguration, c *v1alpha1.KVCluster) {
 	p := c.Spec.Placement
 	spec.WithNodeSelector(p.NodeSelector)
 	for _, t := range p.Tolerations {

@@ -31,9 +31,9 @@ const (
 	packedKey    = "record.json.gz"
 
 	// maxUncompressedSize leaves some of a ConfigMap's 1,048,576 bytes for other writers.
-	longestPlain = 1_000_000
+	maxUncompressedSize = 1_000_000
 	// maxRecordSize bounds the size of a record after decompression.
-	longestRecord = 64 << 20
+	maxRecordSize = 64 << 20
 )
 
 // RecordData encodes a record as ConfigMap data.
@@ -42,7 +42,7 @@ func RecordData(r *coordinator.Record) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode the record: %w", err)
 	}
-	if len(plain) <= longestPlain {
+	if len(plain) <= maxUncompressedSize {
 		return map[string]string{recordFormat: formatOne, recordKey: string(plain)}, nil
 	}
 	var packed bytes.Buffer
@@ -80,9 +80,9 @@ func unpack(packed string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	plain, err := io.ReadAll(io.LimitReader(r, longestRecord+1))
-	if err == nil && len(plain) > longestRecord {
-		err = fmt.Errorf("the record is longer than %d bytes", longestRecord)
+	plain, err := io.ReadAll(io.LimitReader(r, maxRecordSize+1))
+	if err == nil && len(plain) > maxRecordSize {
+		err = fmt.Errorf("the record is longer than %d bytes", maxRecordSize)
 	}
 	return plain, err
 }

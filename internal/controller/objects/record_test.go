@@ -13,7 +13,7 @@ import (
 )
 
 // newLargeRecord returns the record of a cluster with the longest possible names.
-func record(nodes, partitions, copies int) *coordinator.Record {
+func newLargeRecord(nodes, partitions, replicationFactor int) *coordinator.Record {
 	name, namespace := strings.Repeat("n", 52), strings.Repeat("s", 63)
 	r := &coordinator.Record{ClusterID: cluster.NewClusterID(), Initialized: true, Map: &cluster.Map{Partitions: partitions, Settings: cluster.DefaultSettings()}}
 	for i := range nodes {
@@ -27,7 +27,7 @@ func record(nodes, partitions, copies int) *coordinator.Record {
 	}
 	for p := range partitions {
 		var replicas []cluster.Replica
-		for c := range copies {
+		for c := range replicationFactor {
 			replicas = append(replicas, cluster.Replica{ID: uint64(c + 1), Node: r.Map.Members[(p*31+c*67)%nodes].ID})
 		}
 		r.Map.Initial = append(r.Map.Initial, replicas)
@@ -35,13 +35,13 @@ func record(nodes, partitions, copies int) *coordinator.Record {
 	return r
 }
 
-func TestTheLargestRecordFitsIntoAConfigMap(t *testing.T) {
+func TestLargestRecordFitsInConfigMap(t *testing.T) {
 	for name, c := range map[string]struct {
 		record *coordinator.Record
 		format string
 	}{
-		"as always":   {record(100, 256, 3), "1"},
-		"the largest": {record(500, 1024, 7), "2"},
+		"as always":   {newLargeRecord(100, 256, 3), "1"},
+		"the largest": {newLargeRecord(500, 1024, 7), "2"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			data, err := RecordData(c.record)

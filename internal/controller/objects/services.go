@@ -35,27 +35,27 @@ func HeadlessService(c *v1alpha1.KVCluster) *corev1ac.ServiceApplyConfiguration 
 // live is the existing Service, or nil. The class of a load balancer can only be changed by switching to another
 // Service type first, so in that case the result is a ClusterIP Service for one pass.
 func ClientService(c *v1alpha1.KVCluster, live *corev1.Service) *corev1ac.ServiceApplyConfiguration {
-	wish := c.Spec.Service
-	if live != nil && live.Spec.Type == corev1.ServiceTypeLoadBalancer && wish.LoadBalancerClass != nil && !ptr.Equal(live.Spec.LoadBalancerClass, wish.LoadBalancerClass) {
-		wish.Type, wish.LoadBalancerClass, wish.LoadBalancerSourceRanges = corev1.ServiceTypeClusterIP, nil, nil
+	desired := c.Spec.Service
+	if live != nil && live.Spec.Type == corev1.ServiceTypeLoadBalancer && desired.LoadBalancerClass != nil && !ptr.Equal(live.Spec.LoadBalancerClass, desired.LoadBalancerClass) {
+		desired.Type, desired.LoadBalancerClass, desired.LoadBalancerSourceRanges = corev1.ServiceTypeClusterIP, nil, nil
 	}
 	spec := corev1ac.ServiceSpec().
-		WithType(serviceType(wish)).
+		WithType(serviceType(desired)).
 		WithSelector(SelectorLabels(c.Name)).
 		WithPorts(clientPorts(c)...)
-	if wish.LoadBalancerClass != nil {
-		spec.WithLoadBalancerClass(*wish.LoadBalancerClass)
+	if desired.LoadBalancerClass != nil {
+		spec.WithLoadBalancerClass(*desired.LoadBalancerClass)
 	}
-	spec.WithLoadBalancerSourceRanges(wish.LoadBalancerSourceRanges...)
+	spec.WithLoadBalancerSourceRanges(desired.LoadBalancerSourceRanges...)
 
-	labels := maps.Clone(wish.Labels)
+	labels := maps.Clone(desired.Labels)
 	if labels == nil {
 		labels = map[string]string{}
 	}
 	maps.Copy(labels, Labels(c))
 	return corev1ac.Service(ServiceName(c.Name), c.Namespace).
 		WithLabels(labels).
-		WithAnnotations(wish.Annotations).
+		WithAnnotations(desired.Annotations).
 		WithOwnerReferences(Owner(c)).
 		WithSpec(spec)
 }
@@ -76,11 +76,11 @@ func clientPorts(c *v1alpha1.KVCluster) []*corev1ac.ServicePortApplyConfiguratio
 	return ports
 }
 
-func serviceType(wish v1alpha1.ServiceSpec) corev1.ServiceType {
-	if wish.Type == "" {
+func serviceType(desired v1alpha1.ServiceSpec) corev1.ServiceType {
+	if desired.Type == "" {
 		return corev1.ServiceTypeClusterIP
 	}
-	return wish.Type
+	return desired.Type
 }
 
 // servicePort returns a port that targets the same number on the pods. Targeting by number rather than name lets a

@@ -66,23 +66,23 @@ func RestorableSettings() []string { return slices.Sorted(maps.Keys(restorable))
 func RestoreSettings(to, from *v1alpha1.KVClusterSpec, names []string) error {
 	from = from.DeepCopy()
 	for _, name := range names {
-		take, ok := restorable[name]
+		copySetting, ok := restorable[name]
 		if !ok {
 			return fmt.Errorf("%q is not one of %v", name, RestorableSettings())
 		}
-		take(to, from)
+		copySetting(to, from)
 	}
 	to.ReplicationFactor = min(to.ReplicationFactor, to.Nodes)
 	return nil
 }
 
 // maxSettingsSize bounds the recorded spec, which is distributed in the cluster map.
-const longestSettings = 32 << 10
+const maxSettingsSize = 32 << 10
 
 // RecordedSettings encodes the spec for recording in backups. It returns "" if the spec is too large.
 func RecordedSettings(s *v1alpha1.KVClusterSpec) string {
 	b, err := json.Marshal(withoutState(s))
-	if err != nil || len(b) > longestSettings {
+	if err != nil || len(b) > maxSettingsSize {
 		return ""
 	}
 	return string(b)

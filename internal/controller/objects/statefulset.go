@@ -21,10 +21,10 @@ type StatefulSetInput struct {
 	// TLS is spec.tls, or the pods' current settings while its Secret is unusable. Nil disables TLS.
 	TLS *v1alpha1.TLSSpec
 	// Security holds the authentication settings, or nil for none.
-	Guard *Guard
+	Security *Security
 	// Backup and Restore are the mounts for the backup location and for the initial restore. Pods keep the restore
 	// mounts until their template changes for another reason.
-	Backup, Restore Place
+	Backup, Restore BackupMounts
 	// VolumeSize and VolumeClass go into the immutable claim template, so they are the values of spec.storage when the
 	// StatefulSet was created. A nil class selects the default.
 	VolumeSize  resource.Quantity

@@ -11,35 +11,35 @@ import (
 // templateVersion selects how the pod template is built from a KVCluster. Changing the template replaces every pod, so
 // a new version applies only to new clusters, and to existing ones once their template changes anyway. Add a version
 // for every change to podTemplate that alters the template of an unchanged KVCluster.
-type form int
+type templateVersion int
 
 // Template versions, oldest first.
 const (
-	wholeSecret form = iota // mounts the whole TLS Secret
-	neededKeys              // mounts only the keys that the node reads
+	versionWholeSecret templateVersion = iota // mounts the whole TLS Secret
+	versionNeededKeys                         // mounts only the keys that the node reads
 
-	latest = neededKeys
+	latestVersion = versionNeededKeys
 )
 
 // template returns the latest version of the pod template. If nothing else has changed, it keeps the live StatefulSet's
 // older version and any mounts left over from a restore.
 func template(c *v1alpha1.KVCluster, in StatefulSetInput) *corev1ac.PodTemplateSpecApplyConfiguration {
-	next := podTemplate(c, in, latest)
+	next := podTemplate(c, in, latestVersion)
 	if in.Live == nil {
 		return next
 	}
-	if left := RestoreOf(in.Live); in.Restore == (Place{}) && left != in.Restore {
+	if liveRestore := RestoreMountsOf(in.Live); in.Restore == (BackupMounts{}) && liveRestore != in.Restore {
 		with := in
-		with.Restore = left
-		if same := podTemplate(c, with, latest); restartsNothing(in.Live.Spec.Template, same) {
+		with.Restore = liveRestore
+		if same := podTemplate(c, with, latestVersion); restartsNothing(in.Live.Spec.Template, same) {
 			return same
 		}
 	}
-	if has(in.Live.Spec.Template, next) {
+	if templateMatches(in.Live.Spec.Template, next) {
 		return next
 	}
-	for f := latest - 1; f >= 0; f-- {
-		if older := podTemplate(c, in, f); has(in.Live.Spec.Template, older) {
+	for f := latestVersion - 1; f >= 0; f-- {
+		if older := podTemplate(c, in, f); templateMatches(in.Live.Spec.Template, older) {
 			return older
 		}
 	}
@@ -52,13 +52,13 @@ func restartsNothing(live corev1.PodTemplateSpec, config *corev1ac.PodTemplateSp
 	if digest := config.Annotations[annotationTemplate]; digest != "" {
 		return digest == live.Annotations[annotationTemplate]
 	}
-	return has(live, config)
+	return templateMatches(live, config)
 }
 
 // templateMatches reports whether the live template has every value that config sets. Unset fields may have any value,
 // because the API server fills in defaults. A change that only removes fields therefore goes undetected and is applied
 // in the older version.
-func has(live corev1.PodTemplateSpec, config *corev1ac.PodTemplateSpecApplyConfiguration) bool {
+func templateMatches(live corev1.PodTemplateSpec, config *corev1ac.PodTemplateSpecApplyConfiguration) bool {
 	wanted := convert[corev1.PodTemplateSpec](config)
 	// DeepDerivative compares numbers even if they are not set, so the one that the API server defaults is ignored here.
 	live = *live.DeepCopy()

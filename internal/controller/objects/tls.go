@@ -27,10 +27,10 @@ const (
 // directory, because the kubelet does not update subPath mounts; the node checks the files for every new connection.
 // Other keys of the Secret are not mounted. The private key is readable only by the node's group, which is the pod's
 // fsGroup.
-func serveTLS(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, tls *v1alpha1.TLSSpec, f form) {
+func serveTLS(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, tls *v1alpha1.TLSSpec, f templateVersion) {
 	secret := corev1ac.SecretVolumeSource().WithSecretName(tls.SecretName).WithDefaultMode(0o440)
-	if f >= neededKeys {
-		for _, key := range neededOf(tls.ClientAuth) {
+	if f >= versionNeededKeys {
+		for _, key := range requiredTLSKeys(tls.ClientAuth) {
 			secret.WithItems(corev1ac.KeyToPath().WithKey(key).WithPath(key))
 		}
 	}
@@ -55,7 +55,7 @@ func serveTLS(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerA
 }
 
 // requiredTLSKeys returns the keys of the Secret that a node reads. A pod does not start if a mounted key is missing.
-func neededOf(auth v1alpha1.ClientAuth) []string {
+func requiredTLSKeys(auth v1alpha1.ClientAuth) []string {
 	keys := []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey}
 	if auth == v1alpha1.ClientAuthRequire {
 		keys = append(keys, ClientCAKey)

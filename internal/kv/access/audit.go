@@ -15,20 +15,20 @@ import (
 // Audit records logins and denied requests on all ports of a node, for the log, ACL LOG and metrics. It also throttles
 // password guessing. It is safe for concurrent use.
 type Audit struct {
-	// Logins enables logging of successful logins in addition to failed ones.
-	Logins bool
+	// LogLogins enables logging of successful logins in addition to failed ones.
+	LogLogins bool
 
-	logger  *slog.Logger
-	lines   *rate.Limiter
-	guesses guesses
+	logger     *slog.Logger
+	logLimiter *rate.Limiter
+	throttle   loginThrottle
 
-	mu      sync.Mutex
-	unsaid  int // log lines dropped by logLimiter; guarded by mu
-	logins  map[Login]uint64
-	denied  map[Reason]uint64
-	bare    uint64 // logins without TLS
-	nextID  int64
-	entries []Entry // newest first
+	mu              sync.Mutex
+	suppressed      int // log lines dropped by logLimiter; guarded by mu
+	logins          map[Login]uint64
+	denied          map[Reason]uint64
+	plaintextLogins uint64 // logins without TLS
+	nextID          int64
+	entries         []Entry // newest first
 }
 
 // Login holds the labels by which logins are counted.
@@ -50,12 +50,12 @@ type Entry struct {
 	Updated time.Time
 }
 
-// From describes the origin of a request.
-type From struct {
-	Address string
-	Bare    bool          // no TLS, so the password was exposed on the network
-	Context string        // see Entry
-	Client  func() string // see Entry; called only if it is needed
+// Source describes the origin of a request.
+type Source struct {
+	Address   string
+	Plaintext bool          // no TLS, so the password was exposed on the network
+	Context   string        // see Entry
+	Client    func() string // see Entry; called only if it is needed
 }
 
 const (
@@ -75,40 +75,40 @@ const (
 // NewAudit returns an empty Audit that writes to logger.
 func NewAudit(logger *slog.Logger) *Audit {
 	return &Audit{
-		logger: logger.With("audit", true), lines: rate.NewLimiter(linesPerSecond, linesPerSecond), guesses: guesses{seed: maphash.MakeSeed()},
+		logger: logger.With("audit", true), logLimiter: rate.NewLimiter(linesPerSecond, linesPerSecond), throttle: loginThrottle{seed: maphash.MakeSeed()},
 		logins: map[Login]uint64{}, denied: map[Reason]uint64{},
 	}
 }
 
 // LoggedIn records a successful login.
-func (a *Audit) LoggedIn(u *User, from From) {
+func (a *Audit) LoggedIn(u *User, from Source) {
 	a.countLogin(u.name, "ok", from)
-	if a.Logins {
+	if a.LogLogins {
 		a.logger.Info("a client has logged in", "user", u.name, "address", from.Address)
 	}
 }
 
 // LoginFailed records a login with a wrong name or password, or as a disabled user. It returns how long the caller
 // should delay the reply, which it must do without blocking other clients.
-func (a *Audit) LoginFailed(users *Users, name string, from From) time.Duration {
+func (a *Audit) LoginFailed(users *Users, name string, from Source) time.Duration {
 	known := unknownUser
 	if users.User(name) != nil {
 		known = name
 	}
 	a.countLogin(known, "failed", from)
-	a.note(&Denied{User: known, Reason: ReasonAuth, Command: "auth"}, from)
+	a.record(&Denied{User: known, Reason: ReasonAuth, Command: "auth"}, from)
 	a.warn("a login failed", "user", known, "address", from.Address)
-	return a.guesses.failed(from.Address, name, time.Now())
+	return a.throttle.failed(from.Address, name, time.Now())
 }
 
 // Denied records a request that the user has no permission for.
-func (a *Audit) Denied(d *Denied, from From) {
-	a.note(d, from)
+func (a *Audit) Denied(d *Denied, from Source) {
+	a.record(d, from)
 	a.warn("a command was refused", "user", d.User, "reason", d.Reason, "command", d.Command, "address", from.Address)
 }
 
-// NoLogin counts a request that was rejected because the client had not logged in.
-func (a *Audit) NoLogin() {
+// CountUnauthenticated counts a request that was rejected because the client had not logged in.
+func (a *Audit) CountUnauthenticated() {
 	a.mu.Lock()
 	a.denied["login"]++
 	a.mu.Unlock()
@@ -122,28 +122,28 @@ func (a *Audit) Changed(message, by string, revision uint64, attributes ...any) 
 // warn logs a rate-limited warning. The next line that is logged reports how many were suppressed.
 func (a *Audit) warn(message string, attributes ...any) {
 	a.mu.Lock()
-	if !a.lines.Allow() {
-		a.unsaid++
+	if !a.logLimiter.Allow() {
+		a.suppressed++
 		a.mu.Unlock()
 		return
 	}
-	unsaid := a.unsaid
-	a.unsaid = 0
+	suppressed := a.suppressed
+	a.suppressed = 0
 	a.mu.Unlock()
-	if unsaid > 0 {
-		attributes = append(attributes, "othersNotLogged", unsaid)
+	if suppressed > 0 {
+		attributes = append(attributes, "othersNotLogged", suppressed)
 	}
 	a.logger.Warn(message, attributes...)
 }
 
-func (a *Audit) countLogin(user, result string, from From) {
+func (a *Audit) countLogin(user, result string, from Source) {
 	if user == unknownUser {
 		user = otherUsers
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if from.Bare {
-		a.bare++
+	if from.Plaintext {
+		a.plaintextLogins++
 	}
 	if l := (Login{user, result}); a.logins[l] > 0 || len(a.logins) < 2*countedUsers {
 		a.logins[l]++
@@ -152,14 +152,14 @@ func (a *Audit) countLogin(user, result string, from From) {
 	}
 }
 
-// note counts a denial and adds it to ACL LOG, merging it with a recent identical entry if there is one.
-func (a *Audit) note(d *Denied, from From) {
+// record counts a denial and adds it to ACL LOG, merging it with a recent identical entry if there is one.
+func (a *Audit) record(d *Denied, from Source) {
 	e := Entry{Count: 1, Reason: d.Reason, Context: from.Context, Object: d.Command, User: d.User, Created: time.Now()}
 	if d.Reason == ReasonKey && !d.AllKeys {
-		e.Object = cut(d.Key)
+		e.Object = truncate(d.Key)
 	}
 	if d.Reason == ReasonChannel {
-		e.Object = cut(d.Channel)
+		e.Object = truncate(d.Channel)
 	}
 	e.Updated = e.Created
 	a.mu.Lock()
@@ -183,7 +183,7 @@ func (a *Audit) note(d *Denied, from From) {
 	a.entries = slices.Insert(a.entries[:min(len(a.entries), maxEntries-1)], 0, e)
 }
 
-func cut(text string) string {
+func truncate(text string) string {
 	if len(text) <= maxShown {
 		return text
 	}
@@ -204,11 +204,11 @@ func (a *Audit) Reset() {
 	a.entries = nil
 }
 
-// BareLogins returns the number of logins without TLS.
-func (a *Audit) BareLogins() uint64 {
+// PlaintextLogins returns the number of logins without TLS.
+func (a *Audit) PlaintextLogins() uint64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.bare
+	return a.plaintextLogins
 }
 
 // Counts returns the login counts and the denial counts by reason.
@@ -218,5 +218,5 @@ func (a *Audit) Counts() (logins map[Login]uint64, denied map[Reason]uint64) {
 	return maps.Clone(a.logins), maps.Clone(a.denied)
 }
 
-// RulesShown formats rules for logging, with passwords redacted.
-func RulesShown(rules []string) string { return strings.Join(Shown(rules), " ") }
+// RedactedRulesString formats rules for logging, with passwords redacted.
+func RedactedRulesString(rules []string) string { return strings.Join(RedactRules(rules), " ") }

@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestFailedLoginsWaitLongerAndLonger(t *testing.T) {
+func TestFailedLoginsBackOff(t *testing.T) {
 	now := time.Unix(1_000_000, 0)
-	fail := func(g *guesses, address, name string) time.Duration {
+	fail := func(g *loginThrottle, address, name string) time.Duration {
 		return g.failed(address, name, now).Round(time.Millisecond)
 	}
 	for _, same := range []string{"address", "network", "name"} {
-		g := &guesses{seed: maphash.MakeSeed()}
+		g := &loginThrottle{seed: maphash.MakeSeed()}
 		var waits []time.Duration
 		for i := range 14 {
 			address, name := "192.0.2.1:4000", fmt.Sprint("user", i)
@@ -35,9 +35,9 @@ func TestFailedLoginsWaitLongerAndLonger(t *testing.T) {
 	}
 }
 
-func TestRefusalsAreSummedUp(t *testing.T) {
+func TestAuditAggregatesDenials(t *testing.T) {
 	a := NewAudit(slog.New(slog.DiscardHandler))
-	from := From{Address: "192.0.2.1:1", Context: "toplevel", Client: func() string { return "client" }}
+	from := Source{Address: "192.0.2.1:1", Context: "toplevel", Client: func() string { return "client" }}
 	refuse := func(key string) { a.Denied(&Denied{User: "app", Reason: ReasonKey, Command: "get", Key: key}, from) }
 	for i := range 200 {
 		refuse(fmt.Sprint("key", i))
@@ -56,9 +56,9 @@ func TestRefusalsAreSummedUp(t *testing.T) {
 	require.Equal(t, "72key721", objects(entries[127:])[0])
 
 	for i := range 300 { // user names are metric labels, so their number is bounded
-		a.LoggedIn(newUser(fmt.Sprint("user", i)), From{Bare: i < 7})
+		a.LoggedIn(newUser(fmt.Sprint("user", i)), Source{Plaintext: i < 7})
 	}
-	require.EqualValues(t, 7, a.BareLogins())
+	require.EqualValues(t, 7, a.PlaintextLogins())
 	logins, denied := a.Counts()
 	require.LessOrEqual(t, len(logins), 2*countedUsers+1)
 	require.Equal(t, uint64(300-2*countedUsers), logins[Login{otherUsers, "ok"}])

@@ -56,20 +56,20 @@ func Decode(b []byte) (*Users, error) {
 		return nil, fmt.Errorf("the user list has format version %d, but this binary supports version %d", d.Version, documentVersion)
 	}
 	u := &Users{revision: d.Revision, mode: d.Mode, byName: make(map[string]*User, len(d.Users))}
-	for _, of := range d.Users {
-		user := newUser(of.Name)
-		user.owner, user.since = of.Owner, of.Since
-		if err := user.change(of.Rules, true); err != nil {
-			return nil, fmt.Errorf("the user list has an invalid user %.128q: %w", of.Name, err)
+	for _, entry := range d.Users {
+		user := newUser(entry.Name)
+		user.owner, user.since = entry.Owner, entry.Since
+		if err := user.applyRules(entry.Rules, true); err != nil {
+			return nil, fmt.Errorf("the user list has an invalid user %.128q: %w", entry.Name, err)
 		}
-		u.byName[of.Name] = user
+		u.byName[entry.Name] = user
 	}
 	if u.byName[DefaultName] == nil {
 		return nil, errors.New("the user list is corrupt: the default user is missing")
 	}
 	switch u.mode {
 	case cluster.AccessOpen, cluster.AccessOptional, cluster.AccessRequired:
-		return u.settle(), nil
+		return u.resolveAnonymous(), nil
 	}
 	return nil, fmt.Errorf("the user list has an access mode that this version does not support: %.20q", d.Mode)
 }

@@ -8,25 +8,25 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// InScripts encodes the user's permissions for use in scripts: the user name, followed by one line of rules per
+// ScriptPermissions encodes the user's permissions for use in scripts: the user name, followed by one line of rules per
 // selector. Commands are listed individually, so that the result does not depend on a version's category assignments.
 // It returns nil for an unrestricted user.
-func (u *User) InScripts() []byte {
+func (u *User) ScriptPermissions() []byte {
 	if u.unrestricted {
 		return nil
 	}
 	lines := []string{u.name}
 	for i := range u.selectors {
 		s := &u.selectors[i]
-		lines = append(lines, strings.Join(slices.Concat(s.keyRules(), s.channelRules(), s.inScripts()), " "))
+		lines = append(lines, strings.Join(slices.Concat(s.keyRules(), s.channelRules(), s.scriptCommandRules()), " "))
 	}
 	return []byte(strings.Join(lines, "\n"))
 }
 
-// inScripts returns rules that list either the allowed commands, or +@all and the denied ones, whichever is shorter.
-func (s *selector) inScripts() []string {
+// scriptCommandRules returns rules that list either the allowed commands, or +@all and the denied ones, whichever is shorter.
+func (s *selector) scriptCommandRules() []string {
 	var allowed, denied []string
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		switch spec := catalog.Commands.ByID(id); {
 		case spec.Flags&(command.Internal|command.NoScript) != 0:
 		case s.has(id):

@@ -7,62 +7,62 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// rights is a set of permissions on a key.
-type rights uint8
+// permissions is a set of permissions on a key.
+type permissions uint8
 
 const (
-	reads rights = 1 << iota
-	writes
+	permRead permissions = 1 << iota
+	permWrite
 )
 
-// needs returns the permissions required for a key with the given flags.
-func needs(f command.KeyFlags) (r rights) {
-	read, write := f.Needs()
+// requiredPermissions returns the permissions required for a key with the given flags.
+func requiredPermissions(f command.KeyFlags) (r permissions) {
+	read, write := f.Permissions()
 	if read {
-		r |= reads
+		r |= permRead
 	}
 	if write {
-		r |= writes
+		r |= permWrite
 	}
 	return r
 }
 
 // pattern is a key pattern with the permissions it grants.
 type pattern struct {
-	text   string
-	rights rights
-	kind   patternKind
-	fixed  []byte // the exact name or the prefix to match
+	text    string
+	perms   permissions
+	kind    patternKind
+	literal []byte // the exact name or the prefix to match
 }
 
 type patternKind uint8
 
 // Nearly all patterns are of the first two kinds, which are cheap to match.
 const (
-	wholeName patternKind = iota
-	beginning             // a literal followed by *
-	glob
+	exactPattern  patternKind = iota
+	prefixPattern             // a literal followed by *
+	globPattern
 )
 
-func newPattern(text string, r rights) pattern {
-	p := pattern{text: text, rights: r, kind: glob}
+func newPattern(text string, r permissions) pattern {
+	p := pattern{text: text, perms: r, kind: globPattern}
 	fixed, open := strings.CutSuffix(text, "*")
 	switch {
 	case strings.ContainsAny(fixed, `*?[\`) || fixed == "": // "*" alone does not match the empty name
 	case open:
-		p.kind, p.fixed = beginning, []byte(fixed)
+		p.kind, p.literal = prefixPattern, []byte(fixed)
 	default:
-		p.kind, p.fixed = wholeName, []byte(fixed)
+		p.kind, p.literal = exactPattern, []byte(fixed)
 	}
 	return p
 }
 
 // rule returns the rule that adds the pattern.
 func (p pattern) rule() string {
-	switch p.rights {
-	case reads:
+	switch p.perms {
+	case permRead:
 		return "%R~" + p.text
-	case writes:
+	case permWrite:
 		return "%W~" + p.text
 	}
 	return "~" + p.text
@@ -74,10 +74,10 @@ const maxSteps = 1 << 17
 
 func (p *pattern) matches(key []byte) bool {
 	switch p.kind {
-	case wholeName:
-		return bytes.Equal(key, p.fixed)
-	case beginning:
-		return bytes.HasPrefix(key, p.fixed)
+	case exactPattern:
+		return bytes.Equal(key, p.literal)
+	case prefixPattern:
+		return bytes.HasPrefix(key, p.literal)
 	}
 	return command.GlobMatchWithin([]byte(p.text), key, maxSteps)
 }

@@ -13,7 +13,7 @@ func TestACLListOfNewerServersIsAccepted(t *testing.T) {
 		"on ~* +@all -@array -@json -delex -json.set -client|import-source -commandlog|reset",
 		"on ~* -@all +xackdel +vadd +arset",
 	} {
-		require.NoError(t, newUser("u").change(strings.Fields(line), false), line)
+		require.NoError(t, newUser("u").applyRules(strings.Fields(line), false), line)
 	}
 	require.Equal(t, rulesOf("on", "+get"), rulesOf("on", "alldbs", "+get"))
 	for _, rule := range []string{"db=1,2", "resetdbs", "(db=0 +get)"} {

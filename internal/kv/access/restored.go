@@ -20,5 +20,5 @@ func (u *Users) Restored(ownPassword bool) *Users {
 	if ownPassword {
 		next.mode, next.byName[DefaultName] = cluster.AccessRequired, closed.byName[DefaultName]
 	}
-	return next.settle()
+	return next.resolveAnonymous()
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestUsersOfABackupBelongToNobody(t *testing.T) {
+func TestRestoredUsersHaveNoOwner(t *testing.T) {
 	old, err := Open().Apply(cluster.ChangeUsers{Mode: cluster.AccessRequired, Set: []cluster.SetUser{
 		{Name: "default", Owner: "KVCluster shop/shop", Rules: []string{"resetpass", ">old"}},
 		{Name: "checkout", Owner: "KVUser shop/checkout", Rules: []string{"on", ">secret", "~*", "+@all"}},

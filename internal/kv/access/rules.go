@@ -26,20 +26,20 @@ func (e *RuleError) Unwrap() error { return cluster.ErrInvalid }
 
 // The values of RuleError.Problem.
 const (
-	problemSyntax    = "Syntax error"
-	problemUnknown   = "Unknown command or category name in ACL"
-	problemHash      = "a password hash after # or ! must be a SHA-256 digest of 64 lowercase hexadecimal digits"
-	problemNoSuch    = "the user has no such password"
-	problemEmpty     = "a password must not be empty"
-	problemAllKeys   = "~* already allows all keys, so another pattern has no effect: use resetkeys first"
-	problemAllOthers = "&* already allows all channels, so another pattern has no effect: use resetchannels first"
-	problemFirstArg  = "a rule can name a command or a subcommand, but not its arguments"
-	problemDatabases = "permissions apply to all databases: remove db= and resetdbs, or restrict the user with key patterns"
-	problemText      = "a rule must be valid UTF-8; use ? in a pattern to match any byte"
+	problemSyntax      = "Syntax error"
+	problemUnknown     = "Unknown command or category name in ACL"
+	problemHash        = "a password hash after # or ! must be a SHA-256 digest of 64 lowercase hexadecimal digits"
+	problemNoSuch      = "the user has no such password"
+	problemEmpty       = "a password must not be empty"
+	problemAllKeys     = "~* already allows all keys, so another pattern has no effect: use resetkeys first"
+	problemAllChannels = "&* already allows all channels, so another pattern has no effect: use resetchannels first"
+	problemFirstArg    = "a rule can name a command or a subcommand, but not its arguments"
+	problemDatabases   = "permissions apply to all databases: remove db= and resetdbs, or restrict the user with key patterns"
+	problemText        = "a rule must be valid UTF-8; use ? in a pattern to match any byte"
 )
 
-// Shown returns a copy of rules with passwords and their hashes redacted, for display and logging.
-func Shown(rules []string) []string {
+// RedactRules returns a copy of rules with passwords and their hashes redacted, for display and logging.
+func RedactRules(rules []string) []string {
 	out := slices.Clone(rules)
 	for i, r := range out {
 		if isPassword(r) {
@@ -51,22 +51,22 @@ func Shown(rules []string) []string {
 
 func isPassword(rule string) bool { return rule != "" && strings.IndexByte("><#!", rule[0]) >= 0 }
 
-// Rights splits and validates a list of permission rules, such as "~cart:* +@read (%R~price:* +get)". It rejects
+// ParsePermissions splits and validates a list of permission rules, such as "~cart:* +@read (%R~price:* +get)". It rejects
 // password rules, on, off and reset, for callers that configure those separately. Errors wrap cluster.ErrInvalid.
-func Rights(text string) ([]string, error) {
+func ParsePermissions(text string) ([]string, error) {
 	rules := strings.Fields(text)
 	for _, r := range rules {
 		word := strings.ToLower(r)
 		if isPassword(r) || slices.Contains([]string{"on", "off", "nopass", "resetpass", "reset"}, word) {
-			return nil, &RuleError{Shown([]string{r})[0], "only command, key and channel permissions are allowed here"}
+			return nil, &RuleError{RedactRules([]string{r})[0], "only command, key and channel permissions are allowed here"}
 		}
 	}
-	return rules, newUser("").change(rules, false)
+	return rules, newUser("").applyRules(rules, false)
 }
 
-// change applies rules in order. If fromDocument is set, unknown command names are preserved, because a newer version
+// applyRules applies rules in order. If fromDocument is set, unknown command names are preserved, because a newer version
 // may have written them. After an error the user must be discarded.
-func (u *User) change(rules []string, fromDocument bool) error {
+func (u *User) applyRules(rules []string, fromDocument bool) error {
 	rules, err := joinParentheses(rules)
 	if err != nil {
 		return err
@@ -77,7 +77,7 @@ func (u *User) change(rules []string, fromDocument bool) error {
 			problem = u.apply(r, fromDocument)
 		}
 		if problem != "" {
-			return &RuleError{Shown([]string{r})[0], problem}
+			return &RuleError{RedactRules([]string{r})[0], problem}
 		}
 	}
 	count := 0
@@ -126,9 +126,9 @@ func (u *User) apply(rule string, fromDocument bool) string {
 	case "resetpass":
 		u.noPassword, u.passwords = false, nil
 	case "sanitize-payload":
-		u.unchecked = false
+		u.skipSanitize = false
 	case "skip-sanitize-payload":
-		u.unchecked = true
+		u.skipSanitize = true
 	case "clearselectors":
 		u.selectors = u.selectors[:1]
 	case "reset":
@@ -220,13 +220,13 @@ func (s *selector) apply(rule string, fromDocument bool) string {
 // applyKeys adds a pattern of keys: ~pattern, %R~pattern, %W~pattern or %RW~pattern.
 func (s *selector) applyKeys(rule string) string {
 	kinds, text, found := strings.Cut(rule, "~")
-	r := reads | writes
+	r := permRead | permWrite
 	if kinds != "" {
 		switch strings.ToUpper(kinds[1:]) {
 		case "R":
-			r = reads
+			r = permRead
 		case "W":
-			r = writes
+			r = permWrite
 		case "RW", "WR":
 		default:
 			return problemSyntax
@@ -240,7 +240,7 @@ func (s *selector) applyKeys(rule string) string {
 	}
 	for i := range s.patterns {
 		if p := &s.patterns[i]; p.text == text {
-			p.rights |= r
+			p.perms |= r
 			return ""
 		}
 	}
@@ -253,7 +253,7 @@ func (s *selector) applyChannels(text string) string {
 	case !isWord(text):
 		return problemSyntax
 	case s.allChannels:
-		return problemAllOthers
+		return problemAllChannels
 	case !slices.Contains(s.channels, text):
 		s.channels = append(s.channels, text)
 	}
@@ -263,7 +263,7 @@ func (s *selector) applyChannels(text string) string {
 // applyCommand adds a rule for a command, subcommand or category. It supersedes earlier rules for the same name or its
 // subcommands.
 func (s *selector) applyCommand(sign byte, name string, fromDocument bool) string {
-	if problem := commandProblem(sign, name); problem != "" && (!fromDocument || problem != problemUnknown || !isWord(name) || name == "") {
+	if problem := validateCommandRule(sign, name); problem != "" && (!fromDocument || problem != problemUnknown || !isWord(name) || name == "") {
 		return problem
 	}
 	s.commands = slices.DeleteFunc(s.commands, func(r string) bool { return r[1:] == name || strings.HasPrefix(r[1:], name+"|") })
@@ -271,8 +271,8 @@ func (s *selector) applyCommand(sign byte, name string, fromDocument bool) strin
 	return ""
 }
 
-// commandProblem returns the reason why a command or category name is invalid in a rule, or "".
-func commandProblem(sign byte, name string) string {
+// validateCommandRule returns the reason why a command or category name is invalid in a rule, or "".
+func validateCommandRule(sign byte, name string) string {
 	if strings.HasPrefix(name, "@") {
 		if command.IsCategory(name) || slices.Contains(redisCategories, name) {
 			return ""

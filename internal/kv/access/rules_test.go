@@ -17,14 +17,14 @@ import (
 // rulesOf applies rules to a new user and returns the ACL LIST output or the error.
 func rulesOf(rules ...string) string {
 	u := newUser("u")
-	if err := u.change(rules, false); err != nil {
+	if err := u.applyRules(rules, false); err != nil {
 		return err.Error()
 	}
 	return strings.Join(u.Rules(), " ")
 }
 
 // The expected values are those of Redis 7.2.11, except for the wording of some errors.
-func TestRulesMeanWhatTheyMeanInRedis(t *testing.T) {
+func TestRulesMatchRedis(t *testing.T) {
 	const none = "off sanitize-payload resetchannels -@all"
 	for rules, want := range map[string]string{
 		"":                                none,
@@ -62,7 +62,7 @@ func TestRulesMeanWhatTheyMeanInRedis(t *testing.T) {
 		"%X~a":                            "Error in ACL SETUSER modifier '%X~a': " + problemSyntax,
 		"%R":                              "Error in ACL SETUSER modifier '%R': " + problemSyntax,
 		"~* ~a":                           "Error in ACL SETUSER modifier '~a': " + problemAllKeys,
-		"&* &a":                           "Error in ACL SETUSER modifier '&a': " + problemAllOthers,
+		"&* &a":                           "Error in ACL SETUSER modifier '&a': " + problemAllChannels,
 		"(+get ~x":                        "Error in ACL SETUSER modifier '(+get ~x': the parenthesis is not closed",
 		"#abc":                            "Error in ACL SETUSER modifier '#(redacted)': " + problemHash,
 		"!abc":                            "Error in ACL SETUSER modifier '!(redacted)': " + problemHash,
@@ -79,27 +79,27 @@ func TestRulesMeanWhatTheyMeanInRedis(t *testing.T) {
 }
 
 // SORT with BY or GET reads keys whose names are in the key that is sorted.
-func TestOnlyWhoMayReadAllKeysSortsByOthers(t *testing.T) {
-	for rules, may := range map[string]bool{"~{a}*": false, "%R~*": true, "~*": true, "%W~* ~{a}*": false} {
+func TestSortByPatternRequiresAllKeys(t *testing.T) {
+	for rules, allowed := range map[string]bool{"~{a}*": false, "%R~*": true, "~*": true, "%W~* ~{a}*": false} {
 		u := newUser("u")
-		require.NoError(t, u.change(append(strings.Fields(rules), "+sort_ro"), false))
+		require.NoError(t, u.applyRules(append(strings.Fields(rules), "+sort_ro"), false))
 		for line, others := range map[string]bool{
 			"SORT_RO {a}l": false, "SORT_RO {a}l BY nosort GET #": false, "SORT_RO {a}l BY {a}w*": true, "SORT_RO {a}l GET {a}w*->f": true,
 		} {
 			call := catalogtest.Call(t, line)
-			denied := u.Why(call.Spec, call.Args)
-			require.Equal(t, may || !others, denied == nil, "%s: %s", rules, line)
+			denied := u.Explain(call.Spec, call.Args)
+			require.Equal(t, allowed || !others, denied == nil, "%s: %s", rules, line)
 			require.True(t, denied == nil || denied.AllKeys)
 		}
 	}
 }
 
-func TestRightsHaveNoPasswords(t *testing.T) {
-	rules, err := Rights(" ~cart:* %R~price:*  (+get ~x) -@dangerous ")
+func TestParsePermissionsRejectsPasswords(t *testing.T) {
+	rules, err := ParsePermissions(" ~cart:* %R~price:*  (+get ~x) -@dangerous ")
 	require.NoError(t, err)
 	require.Equal(t, []string{"~cart:*", "%R~price:*", "(+get", "~x)", "-@dangerous"}, rules)
 	for _, text := range []string{">planted", "#planted", "on", "OFF", "nopass", "reset", "resetpass", "+nosuch"} {
-		_, err := Rights("~a " + text)
+		_, err := ParsePermissions("~a " + text)
 		require.ErrorIs(t, err, cluster.ErrInvalid, text)
 		require.NotContains(t, err.Error(), "planted")
 	}
@@ -114,10 +114,10 @@ func FuzzRulesMakeTheSameUserAgain(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		u, again := newUser("u"), newUser("u")
-		if u.change(strings.Split(text, " "), false) != nil {
+		if u.applyRules(strings.Split(text, " "), false) != nil {
 			return
 		}
-		if err := again.change(u.Rules(), false); err != nil || !again.equal(u) || again.unrestricted != u.unrestricted {
+		if err := again.applyRules(u.Rules(), false); err != nil || !again.equal(u) || again.unrestricted != u.unrestricted {
 			t.Fatalf("%q became %q, then %q, %v", text, u.Rules(), again.Rules(), err)
 		}
 	})
@@ -137,7 +137,7 @@ func TestPatternsMatchAsInRedis(t *testing.T) {
 	}
 	for range 50_000 {
 		p, key := text(`aab**?[]\`, 6), text("aab", 6)
-		fast := newPattern(p, reads)
+		fast := newPattern(p, permRead)
 		require.Equal(t, command.GlobMatch([]byte(p), []byte(key)), fast.matches([]byte(key)), "%q %q", p, key)
 	}
 }
@@ -146,18 +146,18 @@ func TestPatternsMatchAsInRedis(t *testing.T) {
 func TestMatchingAKeyTakesABoundedNumberOfSteps(t *testing.T) {
 	key := []byte(strings.Repeat("a", 64<<10))
 	for _, text := range []string{"*" + strings.Repeat("a", 100) + "b", "*" + strings.Repeat("?", 100) + "b", "*[" + strings.Repeat("b", 100) + "]"} {
-		p, long := newPattern(text, reads), append(key[:len(key):len(key)], 'b')
+		p, long := newPattern(text, permRead), append(key[:len(key):len(key)], 'b')
 		require.True(t, p.matches(long[len(long)-200:]), "%.20s", text)
 		require.True(t, command.GlobMatch([]byte(text), long), "%.20s", text)
 		require.False(t, p.matches(long), "the search gives up before it reaches the match: %.20s", text)
 	}
-	p := newPattern("*:user:*", reads)
+	p := newPattern("*:user:*", permRead)
 	require.True(t, p.matches(append(key, ":user:1"...)), "an ordinary pattern finds its place in a long name")
 }
 
 // Permissions are derived from the command table, so every spec must declare its categories and key usage.
-func TestEveryCommandSaysWhatItNeeds(t *testing.T) {
-	for id := range catalog.Commands.Specs() {
+func TestEveryCommandDeclaresPermissions(t *testing.T) {
+	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
 		if s.Flags&command.Internal != 0 || s.Scope == command.Connection {
 			continue
@@ -170,13 +170,13 @@ func TestEveryCommandSaysWhatItNeeds(t *testing.T) {
 		delete(categories, "@slow")
 		require.NotEmpty(t, categories, "%s needs a category", s.FullName)
 		require.Equal(t, s.Scope == command.Key || s.Scope == command.Keys, s.HasKeys(), "%s is about keys, or is not", s.FullName)
-		may := rights(0)
+		allowed := permissions(0)
 		for _, k := range s.KeySpecs {
 			require.NotZero(t, k.Flags&(command.KeyRO|command.KeyRW|command.KeyOW|command.KeyRM), "%s says of a key what it does with it", s.FullName)
-			may |= needs(k.Flags)
+			allowed |= requiredPermissions(k.Flags)
 		}
 		if s.HasKeys() && s.FullName != "xreadgroup" { // as in Redis, read permission suffices for XREADGROUP
-			require.Equal(t, s.IsWrite(), may&writes != 0, "%s changes keys, or does not", s.FullName)
+			require.Equal(t, s.IsWrite(), allowed&permWrite != 0, "%s changes keys, or does not", s.FullName)
 		}
 	}
 }

@@ -77,15 +77,15 @@ func (s *selector) check(spec *command.Spec, args [][]byte) (Reason, int) {
 	if s.allKeys {
 		return s.checkChannels(spec, args)
 	}
-	if spec.Flags&command.Write != 0 && spec.Scope == command.Partitions && !s.mayAll(writes) {
+	if spec.Flags&command.Write != 0 && spec.Scope == command.Partitions && !s.mayUseAllKeys(permWrite) {
 		return ReasonKey, 0
 	}
 	for i := range spec.KeySpecs {
-		if others := spec.KeySpecs[i].Others; others != nil && others(args) && !s.mayAll(reads) {
+		if others := spec.KeySpecs[i].ReadsPatternKeys; others != nil && others(args) && !s.mayUseAllKeys(permRead) {
 			return ReasonKey, 0
 		}
 		flags, first, last, step := spec.KeySpecs[i].Locate(args)
-		need := needs(flags)
+		need := requiredPermissions(flags)
 		for j := first; j <= last; j += step {
 			if !s.mayUse(args[j], need) {
 				return ReasonKey, j
@@ -98,16 +98,16 @@ func (s *selector) check(spec *command.Spec, args [][]byte) (Reason, int) {
 // checkChannels is check for the channels that a command names.
 func (s *selector) checkChannels(spec *command.Spec, args [][]byte) (Reason, int) {
 	for i, channel := range spec.Channels.Of(args) {
-		if !s.mayHear(channel, spec.Channels.Patterns) {
+		if !s.mayUseChannel(channel, spec.Channels.Patterns) {
 			return ReasonChannel, spec.Channels.First + i
 		}
 	}
 	return "", 0
 }
 
-// mayHear reports whether the selector allows a channel or a channel pattern. A pattern must equal one of the
+// mayUseChannel reports whether the selector allows a channel or a channel pattern. A pattern must equal one of the
 // selector's own.
-func (s *selector) mayHear(channel []byte, isPattern bool) bool {
+func (s *selector) mayUseChannel(channel []byte, isPattern bool) bool {
 	return s.allChannels || slices.ContainsFunc(s.channels, func(allowed string) bool {
 		if isPattern {
 			return allowed == string(channel)
@@ -124,26 +124,26 @@ func (s *selector) mayRun(spec *command.Spec, args [][]byte) bool {
 		slices.ContainsFunc(s.firstArgs[spec.ID], func(word string) bool { return strings.EqualFold(word, string(args[1])) })
 }
 
-func (s *selector) mayUse(key []byte, need rights) bool {
+func (s *selector) mayUse(key []byte, need permissions) bool {
 	if s.allKeys {
 		return true
 	}
 	for i := range s.patterns {
-		if p := &s.patterns[i]; p.rights&need == need && p.matches(key) {
+		if p := &s.patterns[i]; p.perms&need == need && p.matches(key) {
 			return true
 		}
 	}
 	return false
 }
 
-// mayAll reports whether the selector grants the permission on every possible key.
-func (s *selector) mayAll(need rights) bool {
-	return s.allKeys || slices.ContainsFunc(s.patterns, func(p pattern) bool { return p.rights&need != 0 && p.text == "*" })
+// mayUseAllKeys reports whether the selector grants the permission on every possible key.
+func (s *selector) mayUseAllKeys(need permissions) bool {
+	return s.allKeys || slices.ContainsFunc(s.patterns, func(p pattern) bool { return p.perms&need != 0 && p.text == "*" })
 }
 
 // allowsAll reports whether the selector allows all commands, keys and channels.
 func (s *selector) allowsAll() bool {
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		if !s.has(id) {
 			return false
 		}
@@ -153,22 +153,22 @@ func (s *selector) allowsAll() bool {
 
 func (s *selector) has(id int) bool { return s.allowed[id>>6]&(1<<(id&63)) != 0 }
 
-func (s *selector) let(spec *command.Spec, may bool) {
-	if may {
+func (s *selector) setAllowed(spec *command.Spec, allowed bool) {
+	if allowed {
 		s.allowed[spec.ID>>6] |= 1 << (spec.ID & 63)
 	} else {
 		s.allowed[spec.ID>>6] &^= 1 << (spec.ID & 63)
 	}
 	delete(s.firstArgs, spec.ID)
 	for _, sub := range spec.Subcommands {
-		s.let(sub, may)
+		s.setAllowed(sub, allowed)
 	}
 }
 
-// inCategory maps each category to its commands.
-var inCategory = func() map[string][]*command.Spec {
+// commandsByCategory maps each category to its commands.
+var commandsByCategory = func() map[string][]*command.Spec {
 	of := map[string][]*command.Spec{}
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		spec := catalog.Commands.ByID(id)
 		for _, category := range spec.Categories() {
 			of[category] = append(of[category], spec)
@@ -177,23 +177,23 @@ var inCategory = func() map[string][]*command.Spec {
 	return of
 }()
 
-// loneKey holds the key position of a command that always has exactly one key, and the most permissions it may need.
-type loneKey struct {
-	at   int // 0 for any other command
-	need rights
+// singleKey holds the key position of a command that always has exactly one key, and the most permissions it may need.
+type singleKey struct {
+	index int // 0 for any other command
+	need  permissions
 }
 
-// loneKeys is indexed by spec ID and provides a fast path for the most common commands. If the fast path does not allow
+// singleKeys is indexed by spec ID and provides a fast path for the most common commands. If the fast path does not allow
 // a command, selector.check decides.
-var loneKeys = func() []loneKey {
-	of := make([]loneKey, catalog.Commands.Specs())
+var singleKeys = func() []singleKey {
+	of := make([]singleKey, catalog.Commands.NumSpecs())
 	for id := range of {
 		spec := catalog.Commands.ByID(id)
-		if len(spec.KeySpecs) != 1 || spec.KeySpecs[0].Others != nil || spec.Flags&command.Internal != 0 {
+		if len(spec.KeySpecs) != 1 || spec.KeySpecs[0].ReadsPatternKeys != nil || spec.Flags&command.Internal != 0 {
 			continue
 		}
 		if k := spec.KeySpecs[0]; k.Last == 0 && !k.ByCount {
-			of[id] = loneKey{k.Begin, needs(k.Flags)}
+			of[id] = singleKey{k.Begin, requiredPermissions(k.Flags)}
 		}
 	}
 	return of
@@ -201,17 +201,17 @@ var loneKeys = func() []loneKey {
 
 // resolve evaluates the command rules against this version's command table. Unknown names are ignored.
 func (s *selector) resolve() {
-	s.allowed, s.firstArgs = make([]uint64, catalog.Commands.Specs()/64+1), nil
+	s.allowed, s.firstArgs = make([]uint64, catalog.Commands.NumSpecs()/64+1), nil
 	if s.allCommands {
 		for i := range s.allowed {
 			s.allowed[i] = ^uint64(0)
 		}
 	}
 	for _, rule := range s.commands {
-		may, name := rule[0] == '+', rule[1:]
+		allow, name := rule[0] == '+', rule[1:]
 		if name[0] == '@' {
-			for _, spec := range inCategory[name] {
-				s.let(spec, may)
+			for _, spec := range commandsByCategory[name] {
+				s.setAllowed(spec, allow)
 			}
 			continue
 		}
@@ -220,10 +220,10 @@ func (s *selector) resolve() {
 		switch {
 		case spec == nil:
 		case !isSub:
-			s.let(spec, may)
+			s.setAllowed(spec, allow)
 		case len(spec.Subcommands) > 0:
 			if spec = spec.Subcommand([]byte(sub)); spec != nil {
-				s.let(spec, may)
+				s.setAllowed(spec, allow)
 			}
 		default:
 			if s.firstArgs == nil {

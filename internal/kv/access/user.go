@@ -20,20 +20,20 @@ const (
 // hash is the SHA-256 of a password.
 type hash [32]byte
 
-// Proof identifies the password that a client logged in with; see User.IsOutdated.
-type Proof struct{ hash }
+// Credential identifies the password that a client logged in with; see User.IsOutdated.
+type Credential struct{ hash }
 
-// ProofOf returns the Credential for a password.
-func ProofOf(password string) Proof { return Proof{sha256.Sum256([]byte(password))} }
+// CredentialOf returns the Credential for a password.
+func CredentialOf(password string) Credential { return Credential{sha256.Sum256([]byte(password))} }
 
 // User is an immutable snapshot of one user.
 type User struct {
-	name       string
-	owner      string // the resource that manages the user, if any
-	enabled    bool
-	noPassword bool // any password is accepted
-	unchecked  bool // skip-sanitize-payload, which has no effect here: RESTORE always checks
-	passwords  []hash
+	name         string
+	owner        string // the resource that manages the user, if any
+	enabled      bool
+	noPassword   bool // any password is accepted
+	skipSanitize bool // skip-sanitize-payload, which has no effect here: RESTORE always checks
+	passwords    []hash
 	// selectors each grant permissions independently. The first holds the user's root rules, and the others were given
 	// in parentheses.
 	selectors []selector
@@ -61,8 +61,8 @@ func (u *User) NeedsPassword() bool { return !u.noPassword }
 // Unrestricted reports whether the user may run all commands on all keys and channels.
 func (u *User) Unrestricted() bool { return u.unrestricted }
 
-// admitsAll reports whether any client may log in as the user.
-func (u *User) admitsAll() bool { return u.enabled && u.noPassword }
+// allowsAnonymous reports whether any client may log in as the user.
+func (u *User) allowsAnonymous() bool { return u.enabled && u.noPassword }
 
 func (u *User) clone() *User {
 	c := *u
@@ -76,8 +76,8 @@ func (u *User) clone() *User {
 
 func (u *User) equal(o *User) bool { return u.owner == o.owner && slices.Equal(u.Rules(), o.Rules()) }
 
-// nameProblem returns the reason why name is invalid for a new user, or "".
-func nameProblem(name string) string {
+// validateName returns the reason why name is invalid for a new user, or "".
+func validateName(name string) string {
 	switch {
 	case name == "" || len(name) > maxName:
 		return "a username must be 1 to 128 bytes long"
@@ -98,7 +98,7 @@ func (u *User) rules(hashes bool) []string {
 	if u.noPassword {
 		out = append(out, "nopass")
 	}
-	if u.unchecked {
+	if u.skipSanitize {
 		out = append(out, "skip-sanitize-payload")
 	} else {
 		out = append(out, "sanitize-payload")
@@ -124,9 +124,9 @@ func (u *User) Passwords() []string {
 	return out
 }
 
-// IsOld reports whether the user has a newer password than the one identified by p. The newest password is the last
+// IsOutdated reports whether the user has a newer password than the one identified by p. The newest password is the last
 // one.
-func (u *User) IsOld(p Proof) bool {
+func (u *User) IsOutdated(p Credential) bool {
 	return len(u.passwords) > 0 && u.passwords[len(u.passwords)-1] != p.hash
 }
 
@@ -139,7 +139,7 @@ func (u *User) Flags() []string {
 	if u.noPassword {
 		flags = append(flags, "nopass")
 	}
-	if u.unchecked {
+	if u.skipSanitize {
 		flags = append(flags, "skip-sanitize-payload")
 	}
 	return flags
@@ -165,22 +165,22 @@ func (u *User) Check(spec *command.Spec, args [][]byte) error {
 	if u.unrestricted && spec.Flags&command.Internal == 0 {
 		return nil
 	}
-	if k := loneKeys[spec.ID]; k.at > 0 {
+	if k := singleKeys[spec.ID]; k.index > 0 {
 		for i := range u.selectors {
-			if s := &u.selectors[i]; s.has(spec.ID) && s.mayUse(args[k.at], k.need) {
+			if s := &u.selectors[i]; s.has(spec.ID) && s.mayUse(args[k.index], k.need) {
 				return nil
 			}
 		}
 	}
-	if d := u.Why(spec, args); d != nil {
+	if d := u.Explain(spec, args); d != nil {
 		return d
 	}
 	return nil
 }
 
-// Why returns the reason why a command is denied, or nil if it is allowed. As in Redis, it reports the reason from the
+// Explain returns the reason why a command is denied, or nil if it is allowed. As in Redis, it reports the reason from the
 // selector whose check got furthest.
-func (u *User) Why(spec *command.Spec, args [][]byte) *Denied {
+func (u *User) Explain(spec *command.Spec, args [][]byte) *Denied {
 	if spec.Flags&command.NoAuth != 0 {
 		return nil
 	}
@@ -210,15 +210,15 @@ func (u *User) Why(spec *command.Spec, args [][]byte) *Denied {
 
 // MayRead reports whether the user has read permission on key, and so may learn that it exists.
 func (u *User) MayRead(key []byte) bool {
-	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.mayUse(key, reads) })
+	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.mayUse(key, permRead) })
 }
 
-// MayHear reports whether the user may receive the messages of a channel or channel pattern.
-func (u *User) MayHear(channel []byte, isPattern bool) bool {
-	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.mayHear(channel, isPattern) })
+// MayUseChannel reports whether the user may receive the messages of a channel or channel pattern.
+func (u *User) MayUseChannel(channel []byte, isPattern bool) bool {
+	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.mayUseChannel(channel, isPattern) })
 }
 
 // MayReadAll reports whether the user may read every possible key through a command that has no key arguments.
 func (u *User) MayReadAll(spec *command.Spec) bool {
-	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.has(spec.ID) && s.mayAll(reads) })
+	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.has(spec.ID) && s.mayUseAllKeys(permRead) })
 }

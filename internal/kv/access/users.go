@@ -24,8 +24,8 @@ type Users struct {
 	anonymous *User
 }
 
-// Keeper provides access to the user list of a cluster. In production it is implemented by the node.
-type Keeper interface {
+// Provider provides access to the user list of a cluster. In production it is implemented by the node.
+type Provider interface {
 	// Users returns the applied user list, which is never nil. It costs one atomic load.
 	Users() *Users
 	// ChangeUsers applies a change and waits until every connected node has applied it.
@@ -35,16 +35,16 @@ type Keeper interface {
 }
 
 var (
-	// everybody is the user for unauthenticated clients if logins are optional but the default user has a password.
-	everybody = newDefault()
-	open      = (&Users{mode: cluster.AccessOpen, byName: map[string]*User{DefaultName: newDefault()}}).settle()
-	closed    = (&Users{mode: cluster.AccessRequired, byName: map[string]*User{DefaultName: newDefault("resetpass")}}).settle()
+	// anonymousDefault is the user for unauthenticated clients if logins are optional but the default user has a password.
+	anonymousDefault = newDefault()
+	open             = (&Users{mode: cluster.AccessOpen, byName: map[string]*User{DefaultName: newDefault()}}).resolveAnonymous()
+	closed           = (&Users{mode: cluster.AccessRequired, byName: map[string]*User{DefaultName: newDefault("resetpass")}}).resolveAnonymous()
 )
 
 // newDefault returns the default user, which has all permissions and no password unless rules override that.
 func newDefault(rules ...string) *User {
 	u := newUser(DefaultName)
-	if err := u.change(append([]string{"on", "nopass", "~*", "&*", "+@all"}, rules...), false); err != nil {
+	if err := u.applyRules(append([]string{"on", "nopass", "~*", "&*", "+@all"}, rules...), false); err != nil {
 		panic(err)
 	}
 	return u
@@ -75,12 +75,12 @@ func (u *Users) All() []*User {
 // Anonymous returns the user for unauthenticated clients, or nil if a login is required.
 func (u *Users) Anonymous() *User { return u.anonymous }
 
-// settle computes the anonymous user and returns u.
-func (u *Users) settle() *Users {
-	u.anonymous = everybody
+// resolveAnonymous computes the anonymous user and returns u.
+func (u *Users) resolveAnonymous() *Users {
+	u.anonymous = anonymousDefault
 	if u.mode == cluster.AccessRequired {
 		u.anonymous = nil
-	} else if d := u.byName[DefaultName]; d.admitsAll() {
+	} else if d := u.byName[DefaultName]; d.allowsAnonymous() {
 		u.anonymous = d
 	}
 	return u
@@ -91,20 +91,20 @@ func (u *Users) settle() *Users {
 // working.
 func (u *Users) Login(name, password string) (*User, bool) {
 	user := u.byName[name]
-	var has [maxPasswords]hash // unused slots stay zero, which is not the hash of any known input
+	var hashes [maxPasswords]hash // unused slots stay zero, which is not the hash of any known input
 	if user != nil {
-		copy(has[:], user.passwords)
+		copy(hashes[:], user.passwords)
 	}
-	sent, same := sha256.Sum256([]byte(password)), 0
-	for i := range has {
-		same |= subtle.ConstantTimeCompare(sent[:], has[i][:])
+	sent, match := sha256.Sum256([]byte(password)), 0
+	for i := range hashes {
+		match |= subtle.ConstantTimeCompare(sent[:], hashes[i][:])
 	}
 	switch {
 	case user == nil:
 		return nil, false
 	case name == DefaultName && u.mode == cluster.AccessOpen:
 		return u.anonymous, true
-	case user.enabled && (user.noPassword || same == 1):
+	case user.enabled && (user.noPassword || match == 1):
 		return user, true
 	}
 	return nil, false
@@ -115,7 +115,7 @@ func (u *Users) Login(name, password string) (*User, bool) {
 // without a password gets one. A login as the passwordless default user continues as the anonymous user, if there is
 // one.
 func (u *Users) Current(earlier *User) *User {
-	if earlier.name == DefaultName && earlier.admitsAll() && u.anonymous != nil {
+	if earlier.name == DefaultName && earlier.allowsAnonymous() && u.anonymous != nil {
 		return u.anonymous
 	}
 	if now := u.byName[earlier.name]; now != nil && now.enabled && now.since == earlier.since {
@@ -166,7 +166,7 @@ func (u *Users) Apply(c cluster.ChangeUsers) (*Users, error) {
 		}
 	}
 	if c.Mode == "" {
-		next.followDefault(u)
+		next.deriveMode(u)
 	}
 	if next.mode == u.mode && maps.Equal(next.byName, u.byName) {
 		return u, nil
@@ -177,7 +177,7 @@ func (u *Users) Apply(c cluster.ChangeUsers) (*Users, error) {
 	if n := len(next.Encode()); n > maxDocument {
 		return nil, invalidf("the user list would have %d bytes, the limit is %d: use fewer rules", n, maxDocument)
 	}
-	return next.settle(), nil
+	return next.resolveAnonymous(), nil
 }
 
 func (u *Users) remove(name string, c cluster.ChangeUsers) error {
@@ -203,11 +203,11 @@ func (u *Users) set(s cluster.SetUser) error {
 			return ownedError(before)
 		}
 		user = before.clone()
-	} else if problem := nameProblem(s.Name); problem != "" {
+	} else if problem := validateName(s.Name); problem != "" {
 		return invalidf("%s", problem)
 	}
 	user.owner = s.Owner
-	if err := user.change(s.Rules, false); err != nil {
+	if err := user.applyRules(s.Rules, false); err != nil {
 		return err
 	}
 	if before != nil && user.equal(before) {
@@ -220,9 +220,9 @@ func (u *Users) set(s cluster.SetUser) error {
 	return nil
 }
 
-// followDefault updates the mode according to how the default user has changed.
-func (u *Users) followDefault(before *Users) {
-	was, is := before.byName[DefaultName].admitsAll(), u.byName[DefaultName].admitsAll()
+// deriveMode updates the mode according to how the default user has changed.
+func (u *Users) deriveMode(before *Users) {
+	was, is := before.byName[DefaultName].allowsAnonymous(), u.byName[DefaultName].allowsAnonymous()
 	switch {
 	case was && !is && u.mode == cluster.AccessOpen:
 		u.mode = cluster.AccessRequired
@@ -231,26 +231,26 @@ func (u *Users) followDefault(before *Users) {
 	}
 }
 
-// invalid is the error for an invalid change.
-type invalid string
+// invalidError is the error for an invalid change.
+type invalidError string
 
-func invalidf(format string, args ...any) error { return invalid(fmt.Sprintf(format, args...)) }
+func invalidf(format string, args ...any) error { return invalidError(fmt.Sprintf(format, args...)) }
 
 // Error implements error.
-func (e invalid) Error() string { return string(e) }
+func (e invalidError) Error() string { return string(e) }
 
 // Unwrap returns cluster.ErrInvalid.
-func (e invalid) Unwrap() error { return cluster.ErrInvalid }
+func (e invalidError) Unwrap() error { return cluster.ErrInvalid }
 
-// owned is the error for a change to a user that has another owner.
-type owned string
+// conflictError is the error for a change to a user that has another owner.
+type conflictError string
 
 func ownedError(u *User) error {
-	return owned("user '" + u.name + "' is managed by " + u.owner + ": change it there")
+	return conflictError("user '" + u.name + "' is managed by " + u.owner + ": change it there")
 }
 
 // Error implements error.
-func (e owned) Error() string { return string(e) }
+func (e conflictError) Error() string { return string(e) }
 
 // Unwrap returns cluster.ErrConflict.
-func (e owned) Unwrap() error { return cluster.ErrConflict }
+func (e conflictError) Unwrap() error { return cluster.ErrConflict }

@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// with applies changes of the form "name rule ..." and fails the test if one is rejected.
-func with(t testing.TB, u *Users, changes ...string) *Users {
+// withUsers applies changes of the form "name rule ..." and fails the test if one is rejected.
+func withUsers(t testing.TB, u *Users, changes ...string) *Users {
 	t.Helper()
 	for _, c := range changes {
 		words := strings.Fields(c)
@@ -28,7 +28,7 @@ func loggedIn(t testing.TB, u *Users, name, password string) *User {
 	return user
 }
 
-func TestAClusterThatWasNeverToldOfUsersIsOpen(t *testing.T) {
+func TestClusterWithoutUsersIsOpen(t *testing.T) {
 	u := Open()
 	require.True(t, u.Anonymous().Unrestricted())
 	require.Equal(t, "default", loggedIn(t, u, "default", "anything").Name())
@@ -40,20 +40,20 @@ func TestAClusterThatWasNeverToldOfUsersIsOpen(t *testing.T) {
 	require.Same(t, u, same, "it changes nothing")
 }
 
-func TestNobodyGetsInWhereLoginsAreNeededAndNoUserIsKnown(t *testing.T) {
+func TestClosedRejectsAllLogins(t *testing.T) {
 	require.Nil(t, Closed().Anonymous())
 	for _, password := range []string{"", "x", strings.Repeat("\x00", 32)} {
 		_, ok := Closed().Login("default", password)
 		require.False(t, ok)
 	}
-	u := with(t, Closed(), "default >secret")
+	u := withUsers(t, Closed(), "default >secret")
 	require.Equal(t, cluster.AccessRequired, u.Mode())
 	require.True(t, loggedIn(t, u, "default", "secret").Unrestricted())
 }
 
-// TestModesSayWhoIsServed moves a cluster through the access modes and checks each with no login, a wrong password and
+// TestAccessModes moves a cluster through the access modes and checks each with no login, a wrong password and
 // the correct one.
-func TestModesSayWhoIsServed(t *testing.T) {
+func TestAccessModes(t *testing.T) {
 	u := Open()
 	for _, step := range []struct {
 		change           cluster.ChangeUsers
@@ -78,8 +78,8 @@ func TestModesSayWhoIsServed(t *testing.T) {
 	}
 }
 
-func TestALoginEndsWhenItsUserIsDeletedOrSwitchedOff(t *testing.T) {
-	before := with(t, Open(), "u on >a", "free on nopass")
+func TestLoginEndsWhenUserIsDeletedOrDisabled(t *testing.T) {
+	before := withUsers(t, Open(), "u on >a", "free on nopass")
 	user, free := loggedIn(t, before, "u", "a"), loggedIn(t, before, "free", "")
 	for changes, stays := range map[string]bool{
 		"u +get":                          true,
@@ -103,7 +103,7 @@ func TestALoginEndsWhenItsUserIsDeletedOrSwitchedOff(t *testing.T) {
 				require.NoError(t, err)
 				continue
 			}
-			u = with(t, u, c)
+			u = withUsers(t, u, c)
 		}
 		decoded, err := Decode(u.Encode())
 		require.NoError(t, err)
@@ -114,8 +114,8 @@ func TestALoginEndsWhenItsUserIsDeletedOrSwitchedOff(t *testing.T) {
 	}
 }
 
-func TestAChangeIsDoneWholeOrNotAtAll(t *testing.T) {
-	u, err := with(t, Open(), "u on >a").Apply(cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "checkout", Rules: []string{"on", ">x"}, Owner: "KVUser shop/checkout"}}})
+func TestApplyIsAtomic(t *testing.T) {
+	u, err := withUsers(t, Open(), "u on >a").Apply(cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "checkout", Rules: []string{"on", ">x"}, Owner: "KVUser shop/checkout"}}})
 	require.NoError(t, err)
 	for _, c := range []struct {
 		change cluster.ChangeUsers
@@ -148,16 +148,16 @@ func TestAChangeIsDoneWholeOrNotAtAll(t *testing.T) {
 }
 
 func TestStatusHasNoPasswordsAndNoHashes(t *testing.T) {
-	u := with(t, Open(), "app on >planted-password ~app:* +@read (%R~price:* +get)")
+	u := withUsers(t, Open(), "app on >planted-password ~app:* +@read (%R~price:* +get)")
 	require.Equal(t, &cluster.UsersStatus{Revision: 1, Mode: "Open", Users: []cluster.UserStatus{
 		{Name: "app", Enabled: true, Passwords: 1, Rules: "on sanitize-payload ~app:* resetchannels -@all +@read (%R~price:* resetchannels -@all +get)"},
 		{Name: "default", Enabled: true, Rules: "on nopass sanitize-payload ~* &* +@all"},
 	}}, u.Status())
 }
 
-func TestATokenTellsWhoseItIs(t *testing.T) {
+func TestTokenIdentifiesUser(t *testing.T) {
 	token := NewToken("team.app")
-	u := with(t, Open(), "team.app on >"+token, "other on >else")
+	u := withUsers(t, Open(), "team.app on >"+token, "other on >else")
 	user, ok := u.LoginToken(token)
 	require.True(t, ok)
 	require.Equal(t, "team.app", user.Name())
@@ -168,8 +168,8 @@ func TestATokenTellsWhoseItIs(t *testing.T) {
 	}
 }
 
-func TestTheDocumentIsReadAsItWasWritten(t *testing.T) {
-	u := with(t, Open(), "default >x", "app on >a >b ~app:* %R~b &c +@read -get +select|0 (%W~q +set) skip-sanitize-payload")
+func TestEncodeDecodeRoundTrip(t *testing.T) {
+	u := withUsers(t, Open(), "default >x", "app on >a >b ~app:* %R~b &c +@read -get +select|0 (%W~q +set) skip-sanitize-payload")
 	read, err := Decode(u.Encode())
 	require.NoError(t, err)
 	require.Equal(t, u.Status(), read.Status())

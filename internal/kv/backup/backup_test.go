@@ -29,8 +29,8 @@ var day = time.Date(2026, 12, 20, 3, 0, 0, 0, time.UTC)
 
 func at(t time.Time) cluster.Millis { return cluster.MillisOf(t) }
 
-func openFolder(t *testing.T, dir string) bucket.Bucket {
-	b, err := OpenPlace(cluster.BackupPlace{URL: "file://" + dir}, "")
+func openDirBucket(t *testing.T, dir string) bucket.Bucket {
+	b, err := OpenLocation(cluster.BackupDestination{URL: "file://" + dir}, "")
 	require.NoError(t, err)
 	return b
 }
@@ -47,7 +47,7 @@ func save(t *testing.T, b bucket.Bucket, clusterID, name string, taken time.Time
 			s.Set(fmt.Appendf(nil, "key-%d-%d", i, k), fmt.Appendf(nil, "value %d", k), 0)
 		}
 		snapshot := s.Snapshot()
-		size, crc, err := PutState(t.Context(), b, StateName(clusterID, name, m.Attempt, i), func(w io.Writer) error {
+		size, crc, err := PutSnapshot(t.Context(), b, SnapshotObjectName(clusterID, name, m.Attempt, i), func(w io.Writer) error {
 			_, err := snapshot.WriteTo(w)
 			return err
 		})
@@ -69,8 +69,8 @@ func reasonOf(t *testing.T, err error) cluster.BackupReason {
 	return p.Reason
 }
 
-func TestABackupComesBackAsItWas(t *testing.T) {
-	for name, b := range map[string]bucket.Bucket{"folder": openFolder(t, t.TempDir()), "S3": buckettest.New(t).Open(t)} {
+func TestBackupRoundTrip(t *testing.T) {
+	for name, b := range map[string]bucket.Bucket{"folder": openDirBucket(t, t.TempDir()), "S3": buckettest.New(t).Open(t)} {
 		t.Run(name, func(t *testing.T) {
 			want := save(t, b, clusterA, "first", day, 1000)
 			m, err := Load(t.Context(), b, clusterA, "first")
@@ -99,10 +99,10 @@ func TestABackupComesBackAsItWas(t *testing.T) {
 	}
 }
 
-func TestAStateThatFailsIsNoObject(t *testing.T) {
-	b := openFolder(t, t.TempDir())
+func TestFailedSnapshotLeavesNoObject(t *testing.T) {
+	b := openDirBucket(t, t.TempDir())
 	broken := errors.New("the store was given up")
-	_, _, err := PutState(t.Context(), b, "state", func(w io.Writer) error {
+	_, _, err := PutSnapshot(t.Context(), b, "state", func(w io.Writer) error {
 		_, err := w.Write(make([]byte, 1<<20))
 		return errors.Join(err, broken)
 	})
@@ -111,11 +111,11 @@ func TestAStateThatFailsIsNoObject(t *testing.T) {
 	require.ErrorIs(t, err, bucket.ErrNotFound)
 }
 
-func TestAPlaceThatFailsEndsTheState(t *testing.T) {
+func TestBucketErrorAbortsSnapshotUpload(t *testing.T) {
 	dir := t.TempDir()
-	b := openFolder(t, dir)
+	b := openDirBucket(t, dir)
 	require.NoError(t, os.Remove(dir))
-	_, _, err := PutState(t.Context(), b, "state", func(w io.Writer) error {
+	_, _, err := PutSnapshot(t.Context(), b, "state", func(w io.Writer) error {
 		for {
 			if _, err := w.Write(make([]byte, 1<<20)); err != nil {
 				return err
@@ -126,7 +126,7 @@ func TestAPlaceThatFailsEndsTheState(t *testing.T) {
 }
 
 // Damage is reported when the backup is read, detected by a listing if it changes a size, and recorded by Verify.
-func TestDamageIsFound(t *testing.T) {
+func TestDamageIsDetected(t *testing.T) {
 	change := func(by func(content []byte) []byte) func(t *testing.T, name string) {
 		return func(t *testing.T, name string) {
 			content, err := os.ReadFile(name)
@@ -147,10 +147,10 @@ func TestDamageIsFound(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			b := openFolder(t, dir)
+			b := openDirBucket(t, dir)
 			m := save(t, b, clusterA, "bad", day, 100)
 			save(t, b, clusterA, "good", day.Add(-time.Hour), 100)
-			test.do(t, filepath.Join(dir, StateName(clusterA, "bad", m.Attempt, 1)))
+			test.do(t, filepath.Join(dir, SnapshotObjectName(clusterA, "bad", m.Attempt, 1)))
 
 			all, err := List(t.Context(), b, clusterA)
 			require.NoError(t, err)
@@ -161,63 +161,63 @@ func TestDamageIsFound(t *testing.T) {
 			require.Contains(t, all[0].Damage, "00001.state.zst")
 			require.Empty(t, all[1].Damage)
 
-			found, _, err := Find(t.Context(), b, cluster.RestoreWish{})
+			found, _, err := Find(t.Context(), b, cluster.RestoreRequest{})
 			require.NoError(t, err)
 			require.Equal(t, "good", found.Backup.Name, "the newest good one is found")
-			_, _, err = Find(t.Context(), b, cluster.RestoreWish{Backup: "bad"})
+			_, _, err = Find(t.Context(), b, cluster.RestoreRequest{Backup: "bad"})
 			require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
 		})
 	}
 }
 
-func TestHalfABackupIsNone(t *testing.T) {
+func TestIncompleteBackupIsNotRestorable(t *testing.T) {
 	dir := t.TempDir()
-	b := openFolder(t, dir)
+	b := openDirBucket(t, dir)
 	save(t, b, clusterA, "half", day, 10)
 	require.NoError(t, os.Remove(filepath.Join(dir, clusterA, "backups", "half", "manifest.json")))
 	all, err := List(t.Context(), b, clusterA)
 	require.NoError(t, err)
 	require.True(t, all[0].Incomplete)
 	require.WithinDuration(t, time.Now(), time.UnixMilli(int64(all[0].Taken)), time.Minute)
-	for _, wish := range []string{"", "half", clusterA + "/half"} {
-		_, _, err = Find(t.Context(), b, cluster.RestoreWish{Backup: wish})
-		require.Equal(t, cluster.BackupNotFound, reasonOf(t, err), wish)
+	for _, req := range []string{"", "half", clusterA + "/half"} {
+		_, _, err = Find(t.Context(), b, cluster.RestoreRequest{Backup: req})
+		require.Equal(t, cluster.BackupNotFound, reasonOf(t, err), req)
 	}
 }
 
-func TestALaterFormatIsRefusedByName(t *testing.T) {
-	b := openFolder(t, t.TempDir())
-	require.NoError(t, b.Create(t.Context(), folderOf(clusterA, "new")+manifestFile,
+func TestNewerFormatIsRejected(t *testing.T) {
+	b := openDirBucket(t, t.TempDir())
+	require.NoError(t, b.Create(t.Context(), backupDir(clusterA, "new")+manifestFile,
 		[]byte(`{"format": 9, "version": "v0.5.0", "name": "new", "partitions": "of another type"}`)))
-	_, _, err := Find(t.Context(), b, cluster.RestoreWish{Backup: "new"})
+	_, _, err := Find(t.Context(), b, cluster.RestoreRequest{Backup: "new"})
 	require.Equal(t, cluster.BackupTooNew, reasonOf(t, err))
 	require.ErrorContains(t, err, "v0.5.0")
 }
 
-func TestTheBackupThatIsMeantIsFound(t *testing.T) {
-	b := openFolder(t, t.TempDir())
+func TestFindSelectsRequestedBackup(t *testing.T) {
+	b := openDirBucket(t, t.TempDir())
 	save(t, b, clusterA, "monday", day, 10)
 	save(t, b, clusterA, "tuesday", day.Add(24*time.Hour), 10)
 	save(t, b, clusterB, "tuesday", day.Add(25*time.Hour), 10)
 	save(t, b, clusterB, "empty", day.Add(26*time.Hour), 0)
 
 	for name, test := range map[string]struct {
-		wish   cluster.RestoreWish
+		wish   cluster.RestoreRequest
 		want   string
 		reason cluster.BackupReason
 		words  string
 	}{
-		"the newest is empty": {wish: cluster.RestoreWish{Cluster: clusterB}, reason: cluster.BackupNotFound,
+		"the newest is empty": {wish: cluster.RestoreRequest{Cluster: clusterB}, reason: cluster.BackupNotFound,
 			words: "or choose one of " + clusterB + "/tuesday, "},
-		"and is wanted":    {wish: cluster.RestoreWish{Backup: "empty"}, want: clusterB + "/empty"},
-		"one name":         {wish: cluster.RestoreWish{Backup: "monday"}, want: clusterA + "/monday"},
-		"whole name":       {wish: cluster.RestoreWish{Backup: clusterA + "/tuesday"}, want: clusterA + "/tuesday"},
-		"its very moment":  {wish: cluster.RestoreWish{Cluster: clusterA, At: at(day)}, want: clusterA + "/monday"},
-		"two of that name": {wish: cluster.RestoreWish{Backup: "tuesday"}, reason: cluster.BackupNotFound, words: clusterB + "/tuesday, " + clusterA + "/tuesday"},
-		"no such":          {wish: cluster.RestoreWish{Backup: "sunday"}, reason: cluster.BackupNotFound, words: clusterA + "/monday"},
-		"not covered": {wish: cluster.RestoreWish{Cluster: clusterA, At: at(day.Add(time.Hour))}, reason: cluster.BackupNotCovered,
+		"and is wanted":    {wish: cluster.RestoreRequest{Backup: "empty"}, want: clusterB + "/empty"},
+		"one name":         {wish: cluster.RestoreRequest{Backup: "monday"}, want: clusterA + "/monday"},
+		"whole name":       {wish: cluster.RestoreRequest{Backup: clusterA + "/tuesday"}, want: clusterA + "/tuesday"},
+		"its very moment":  {wish: cluster.RestoreRequest{Cluster: clusterA, At: at(day)}, want: clusterA + "/monday"},
+		"two of that name": {wish: cluster.RestoreRequest{Backup: "tuesday"}, reason: cluster.BackupNotFound, words: clusterB + "/tuesday, " + clusterA + "/tuesday"},
+		"no such":          {wish: cluster.RestoreRequest{Backup: "sunday"}, reason: cluster.BackupNotFound, words: clusterA + "/monday"},
+		"not covered": {wish: cluster.RestoreRequest{Cluster: clusterA, At: at(day.Add(time.Hour))}, reason: cluster.BackupNotCovered,
 			words: "choose 2026-12-20T03:00:00Z (backup monday), or 2026-12-21T03:00:00Z (backup tuesday)"},
-		"too early": {wish: cluster.RestoreWish{Cluster: clusterA, At: 1}, reason: cluster.BackupNotCovered,
+		"too early": {wish: cluster.RestoreRequest{Cluster: clusterA, At: 1}, reason: cluster.BackupNotCovered,
 			words: "choose 2026-12-20T03:00:00Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -234,11 +234,11 @@ func TestTheBackupThatIsMeantIsFound(t *testing.T) {
 			require.Equal(t, found.Backup.Keys, found.Restore.Keys)
 		})
 	}
-	_, _, err := Find(t.Context(), openFolder(t, t.TempDir()), cluster.RestoreWish{})
+	_, _, err := Find(t.Context(), openDirBucket(t, t.TempDir()), cluster.RestoreRequest{})
 	require.Equal(t, cluster.BackupNotFound, reasonOf(t, err), "an empty place")
 }
 
-func TestTheLastGoodBackupNeverExpires(t *testing.T) {
+func TestNewestIntactBackupNeverExpires(t *testing.T) {
 	now := day.Add(100 * 24 * time.Hour)
 	backup := func(name string, days int, change ...func(b *cluster.Backup)) cluster.Backup {
 		b := cluster.Backup{Name: name, Taken: at(now.Add(-time.Duration(days)*24*time.Hour - time.Minute))}
@@ -271,7 +271,7 @@ func TestTheLastGoodBackupNeverExpires(t *testing.T) {
 	}
 }
 
-func TestNamesOfBackups(t *testing.T) {
+func TestCheckName(t *testing.T) {
 	for _, name := range []string{"before-release", "2026-12-20T03.00.00Z", "a"} {
 		require.NoError(t, CheckName(name), name)
 	}
@@ -282,20 +282,20 @@ func TestNamesOfBackups(t *testing.T) {
 }
 
 // A catalog rereads only the objects that have changed.
-func TestAShelfRemembersManifests(t *testing.T) {
+func TestCatalogCachesManifests(t *testing.T) {
 	s := buckettest.New(t)
 	b := s.Open(t)
 	m := save(t, b, clusterA, "one", day, 10)
-	shelf := NewShelf(b, clusterA)
-	first, err := shelf.List(t.Context())
+	cat := NewCatalog(b, clusterA)
+	first, err := cat.List(t.Context())
 	require.NoError(t, err)
 	gets := s.CountReads()
-	second, err := shelf.List(t.Context())
+	second, err := cat.List(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, first, second)
 	require.Zero(t, gets())
 	require.NoError(t, verify(t, b, m))
-	third, err := shelf.List(t.Context())
+	third, err := cat.List(t.Context())
 	require.NoError(t, err)
 	require.NotZero(t, third[0].Verified)
 }
@@ -303,25 +303,25 @@ func TestAShelfRemembersManifests(t *testing.T) {
 func TestBackupsOfEarlierBuilds(t *testing.T) {
 	golden.Read(t, "backup", func(t *testing.T) []byte {
 		dir := t.TempDir()
-		b := openFolder(t, dir)
+		b := openDirBucket(t, dir)
 		m := save(t, b, clusterA, "golden", day, 50)
 		m.Format, m.Splits, m.Partitions[0].Splits = Format, []ring.Split{{Done: true}}, 1 // into partition 1
-		require.NoError(t, b.Delete(t.Context(), folderOf(clusterA, "golden")+manifestFile))
+		require.NoError(t, b.Delete(t.Context(), backupDir(clusterA, "golden")+manifestFile))
 		require.NoError(t, m.Save(t.Context(), b))
 		return golden.Pack(t, dir)
 	}, func(t *testing.T, content []byte) {
-		b := openFolder(t, golden.Unpack(t, content))
-		found, m, err := Find(t.Context(), b, cluster.RestoreWish{At: at(day)})
+		b := openDirBucket(t, golden.Unpack(t, content))
+		found, m, err := Find(t.Context(), b, cluster.RestoreRequest{At: at(day)})
 		require.NoError(t, err)
 		require.Equal(t, uint64(100), found.Backup.Keys)
 		require.NoError(t, verify(t, b, m))
-		r, err := OpenState(t.Context(), b, m, 1)
+		r, err := OpenSnapshot(t.Context(), b, m, 1)
 		require.NoError(t, err)
 		defer r.Close()
 		s := store.New(0)
 		require.NoError(t, s.Restore(r))
-		it, there := s.Get([]byte("key-1-49"))
-		require.True(t, there)
+		it, ok := s.Get([]byte("key-1-49"))
+		require.True(t, ok)
 		require.Equal(t, "value 49", string(it.Value))
 	})
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // PartitionSnapshot describes the snapshot of one partition that a node holds for a snapshot set.
-type Frozen struct {
+type PartitionSnapshot struct {
 	Number uint32 `json:"number"` // partition number
 	Partition
 }
@@ -26,34 +26,34 @@ type Frozen struct {
 // Member is the interface through which a Snapshotter drives a node. Snapshot sets are identified by a unique name.
 type Member interface {
 	// LedPartitions returns the partitions that the node leads.
-	Led(ctx context.Context) ([]uint32, error)
+	LedPartitions(ctx context.Context) ([]uint32, error)
 	// PauseAndSnapshot pauses writes to the partitions that the node leads, waits for in-flight writes, and snapshots
 	// the partitions. Writes resume on ResumeWrites, or after MaxWritePause.
-	HoldCut(ctx context.Context, cut string) ([]Frozen, error)
+	PauseAndSnapshot(ctx context.Context, cut string) ([]PartitionSnapshot, error)
 	// ResumeWrites resumes writes and returns how long they were paused. An error means that the snapshots may not be
 	// consistent with each other.
-	GoOn(ctx context.Context, cut string) (time.Duration, error)
+	ResumeWrites(ctx context.Context, cut string) (time.Duration, error)
 	// UploadSnapshots starts uploading the node's snapshots to a backup location.
-	UploadCut(ctx context.Context, u Upload) error
+	UploadSnapshots(ctx context.Context, u UploadRequest) error
 	// UploadStatus returns the progress of the upload. It also serves as a keep-alive: a node releases snapshots that
 	// have not been accessed for SnapshotIdleTimeout.
-	LookAtCut(ctx context.Context, cut string) (*Uploaded, error)
+	UploadStatus(ctx context.Context, cut string) (*UploadProgress, error)
 	// OpenSnapshot returns a partition's snapshot in the store's format. Each can be opened only once.
-	OpenCut(ctx context.Context, cut string, partition uint32) (io.ReadCloser, error)
+	OpenSnapshot(ctx context.Context, cut string, partition uint32) (io.ReadCloser, error)
 	// ReleaseSnapshots frees the remaining snapshots of a set. An unknown set is not an error.
-	ReleaseCut(ctx context.Context, cut string) error
+	ReleaseSnapshots(ctx context.Context, cut string) error
 }
 
 const (
 	// MaxWritePause is how long writes stay paused if ResumeWrites is never called.
-	HoldTime = 250 * time.Millisecond
+	MaxWritePause = 250 * time.Millisecond
 	// SnapshotIdleTimeout is how long a node keeps snapshots that are not accessed.
-	CutPatience = 30 * time.Second
+	SnapshotIdleTimeout = 30 * time.Second
 
-	cutTries     = 40 // elections take a second or two
-	cutPause     = 250 * time.Millisecond
-	memberAnswer = 2 * time.Second
-	keepCut      = CutPatience / 6
+	maxSnapshotAttempts = 40 // elections take a second or two
+	snapshotRetryDelay  = 250 * time.Millisecond
+	memberTimeout       = 2 * time.Second
+	keepAliveInterval   = SnapshotIdleTimeout / 6
 )
 
 // Peer is a Member with its display name.
@@ -63,7 +63,7 @@ type Peer struct {
 }
 
 // Snapshotter takes consistent snapshots of all partitions of a cluster.
-type Cutter struct {
+type Snapshotter struct {
 	// Cluster returns the number of partitions and the nodes that may lead some.
 	Cluster func() (partitions int, nodes []Peer)
 	// Splits returns the splits in the cluster map. A nil function means that there are none.
@@ -73,22 +73,22 @@ type Cutter struct {
 }
 
 // SnapshotSet is a consistent snapshot of all partitions, held in the memory of their leaders. It must be closed.
-type Cut struct {
+type SnapshotSet struct {
 	Name  string
 	Taken cluster.Millis
 	// PauseDuration is the longest time for which any node paused writes.
-	Stood time.Duration
+	PauseDuration time.Duration
 	// Partitions is indexed by partition number. Size and CRC are unset until Upload. The last len(Splits) partitions
 	// were created by Splits.
 	Partitions []Partition
 	Splits     []ring.Split
 
-	holders []holder
-	stop    context.CancelFunc // stops keepAlive
+	owners []snapshotOwner
+	stop   context.CancelFunc // stops keepAlive
 }
 
 // snapshotOwner is a node and the partitions whose snapshots it holds.
-type holder struct {
+type snapshotOwner struct {
 	Peer
 	partitions []uint32
 }
@@ -97,24 +97,24 @@ var errNoCluster = fmt.Errorf("this node is not part of a cluster yet: %w", clus
 
 // Take takes a snapshot set and keeps it alive until it is closed. It retries for several seconds while a partition has
 // no leader.
-func (c *Cutter) Make(ctx context.Context) (*Cut, error) {
+func (c *Snapshotter) Take(ctx context.Context) (*SnapshotSet, error) {
 	for try := 1; ; try++ {
-		cut, err := c.Try(ctx)
+		set, err := c.TryTake(ctx)
 		switch {
 		case err == nil:
 			ctx, cancel := context.WithCancel(context.Background())
-			cut.stop = cancel
-			go cut.keep(ctx)
-			return cut, nil
+			set.stop = cancel
+			go set.keepAlive(ctx)
+			return set, nil
 		case ctx.Err() != nil:
 			return nil, ctx.Err()
 		case errors.Is(err, errNoCluster):
 			return nil, err
-		case try >= cutTries:
+		case try >= maxSnapshotAttempts:
 			return nil, fmt.Errorf("could not pause writes in all partitions at the same time after %d attempts: %s", try, oneLine(err))
 		}
 		select {
-		case <-time.After(cutPause/2 + mrand.N(cutPause)):
+		case <-time.After(snapshotRetryDelay/2 + mrand.N(snapshotRetryDelay)):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -123,7 +123,7 @@ func (c *Cutter) Make(ctx context.Context) (*Cut, error) {
 
 // TryTake makes one attempt to take a snapshot set, which requires the leaders of all partitions to take part. It sends
 // no keep-alives, so the nodes release the snapshots unless they are accessed.
-func (c *Cutter) Try(ctx context.Context) (*Cut, error) {
+func (c *Snapshotter) TryTake(ctx context.Context) (*SnapshotSet, error) {
 	partitions, nodes := c.Cluster()
 	if partitions == 0 {
 		return nil, errNoCluster
@@ -132,24 +132,24 @@ func (c *Cutter) Try(ctx context.Context) (*Cut, error) {
 	if err != nil {
 		return nil, err
 	}
-	cut := &Cut{Name: newName(), holders: leaders}
+	set := &SnapshotSet{Name: newName(), owners: leaders}
 	if c.Splits != nil {
-		cut.Splits = slices.Clone(c.Splits())
+		set.Splits = slices.Clone(c.Splits())
 	}
-	cut.Partitions = make([]Partition, partitions+len(cut.Splits))
-	frozen, err := c.hold(ctx, cut)
+	set.Partitions = make([]Partition, partitions+len(set.Splits))
+	snapshots, err := c.pauseAndSnapshot(ctx, set)
 	if err == nil {
-		err = cut.take(frozen)
+		err = set.record(snapshots)
 	}
 	if err == nil {
-		cut.Taken = cluster.MillisOf(time.Now())
-		err = c.goOn(ctx, cut)
+		set.Taken = cluster.MillisOf(time.Now())
+		err = c.resumeWrites(ctx, set)
 	}
 	if err != nil {
-		c.release(cut)
+		c.release(set)
 		return nil, err
 	}
-	return cut, nil
+	return set, nil
 }
 
 // newName returns 16 random hexadecimal digits.
@@ -161,25 +161,25 @@ func newName() string {
 
 // leaders returns the nodes that lead partitions. Checking this first avoids pausing writes when some partition cannot
 // take part, and establishes the connections before the pause.
-func (c *Cutter) leaders(ctx context.Context, partitions int, nodes []Peer) ([]holder, error) {
-	ctx, cancel := context.WithTimeout(ctx, memberAnswer)
+func (c *Snapshotter) leaders(ctx context.Context, partitions int, nodes []Peer) ([]snapshotOwner, error) {
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	led := make([][]uint32, len(nodes))
-	errs := c.each(len(nodes), func(i int) (err error) { led[i], err = nodes[i].Led(ctx); return err })
-	var leaders []holder
+	errs := c.fanOut(len(nodes), func(i int) (err error) { led[i], err = nodes[i].LedPartitions(ctx); return err })
+	var leaders []snapshotOwner
 	for i, n := range nodes {
 		if len(led[i]) > 0 {
-			leaders = append(leaders, holder{Peer: n})
+			leaders = append(leaders, snapshotOwner{Peer: n})
 		}
 	}
-	if err := covered(partitions, led); err != nil {
-		return nil, errors.Join(append([]error{err}, named(nodes, errs)...)...)
+	if err := checkOneLeaderEach(partitions, led); err != nil {
+		return nil, errors.Join(append([]error{err}, withNodeNames(nodes, errs)...)...)
 	}
 	return leaders, nil
 }
 
 // checkOneLeaderEach returns an error unless every partition appears in exactly one of the lists.
-func covered(partitions int, lists [][]uint32) error {
+func checkOneLeaderEach(partitions int, lists [][]uint32) error {
 	times := make([]int, partitions)
 	for _, list := range lists {
 		for _, p := range list {
@@ -202,7 +202,7 @@ func covered(partitions int, lists [][]uint32) error {
 }
 
 // withNodeNames returns the non-nil errors, each prefixed with the name of its node.
-func named(nodes []Peer, errs []error) (out []error) {
+func withNodeNames(nodes []Peer, errs []error) (out []error) {
 	for i, err := range errs {
 		if err != nil {
 			out = append(out, fmt.Errorf("node %s: %w", nodes[i].Name, err))
@@ -212,78 +212,78 @@ func named(nodes []Peer, errs []error) (out []error) {
 }
 
 // pauseAndSnapshot calls PauseAndSnapshot on all leaders.
-func (c *Cutter) hold(ctx context.Context, cut *Cut) ([][]Frozen, error) {
-	ctx, cancel := context.WithTimeout(ctx, HoldTime)
+func (c *Snapshotter) pauseAndSnapshot(ctx context.Context, set *SnapshotSet) ([][]PartitionSnapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, MaxWritePause)
 	defer cancel()
-	frozen := make([][]Frozen, len(cut.holders))
-	errs := c.each(len(cut.holders), func(i int) (err error) {
-		frozen[i], err = cut.holders[i].HoldCut(ctx, cut.Name)
+	snapshots := make([][]PartitionSnapshot, len(set.owners))
+	errs := c.fanOut(len(set.owners), func(i int) (err error) {
+		snapshots[i], err = set.owners[i].PauseAndSnapshot(ctx, set.Name)
 		return err
 	})
-	return frozen, errors.Join(named(cut.peers(), errs)...)
+	return snapshots, errors.Join(withNodeNames(set.peers(), errs)...)
 }
 
 // record stores the snapshots that the nodes reported and checks that they cover every partition once.
-func (cut *Cut) take(frozen [][]Frozen) error {
-	lists := make([][]uint32, len(frozen))
-	for i, list := range frozen {
+func (set *SnapshotSet) record(snapshots [][]PartitionSnapshot) error {
+	lists := make([][]uint32, len(snapshots))
+	for i, list := range snapshots {
 		for _, f := range list {
 			lists[i] = append(lists[i], f.Number)
-			if int(f.Number) < len(cut.Partitions) {
-				cut.Partitions[f.Number] = f.Partition
+			if int(f.Number) < len(set.Partitions) {
+				set.Partitions[f.Number] = f.Partition
 			}
 		}
-		cut.holders[i].partitions = lists[i]
+		set.owners[i].partitions = lists[i]
 	}
-	if err := cut.settle(); err != nil {
+	if err := set.resolveSplits(); err != nil {
 		return err
 	}
-	return covered(len(cut.Partitions), lists)
+	return checkOneLeaderEach(len(set.Partitions), lists)
 }
 
 // resolveSplits marks the splits that the parent partitions have applied, and drops trailing splits that are still
 // pending, since their children have no data yet.
-func (cut *Cut) settle() error {
-	first, times, last := len(cut.Partitions)-len(cut.Splits), map[uint32]int{}, 0
-	for i := range cut.Splits {
-		s := &cut.Splits[i]
+func (set *SnapshotSet) resolveSplits() error {
+	first, times, last := len(set.Partitions)-len(set.Splits), map[uint32]int{}, 0
+	for i := range set.Splits {
+		s := &set.Splits[i]
 		times[s.Parent]++
-		if s.Done = cut.Partitions[s.Parent].Splits >= times[s.Parent]; s.Done {
+		if s.Done = set.Partitions[s.Parent].Splits >= times[s.Parent]; s.Done {
 			last = i + 1
 		}
 	}
-	for p := range cut.Partitions {
-		if cut.Partitions[p].Splits > times[uint32(p)] {
+	for p := range set.Partitions {
+		if set.Partitions[p].Splits > times[uint32(p)] {
 			return fmt.Errorf("partition %d was just split", p)
 		}
 	}
-	cut.Splits, cut.Partitions = cut.Splits[:last], cut.Partitions[:first+last]
+	set.Splits, set.Partitions = set.Splits[:last], set.Partitions[:first+last]
 	return nil
 }
 
 // resumeWrites resumes writes on all nodes. It must be called only after all of them have taken their snapshots.
-func (c *Cutter) goOn(ctx context.Context, cut *Cut) error {
-	ctx, cancel := context.WithTimeout(ctx, memberAnswer)
+func (c *Snapshotter) resumeWrites(ctx context.Context, set *SnapshotSet) error {
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
-	stood := make([]time.Duration, len(cut.holders))
-	errs := c.each(len(cut.holders), func(i int) (err error) {
-		stood[i], err = cut.holders[i].GoOn(ctx, cut.Name)
+	pauses := make([]time.Duration, len(set.owners))
+	errs := c.fanOut(len(set.owners), func(i int) (err error) {
+		pauses[i], err = set.owners[i].ResumeWrites(ctx, set.Name)
 		return err
 	})
-	cut.Stood = slices.Max(stood)
-	return errors.Join(named(cut.peers(), errs)...)
+	set.PauseDuration = slices.Max(pauses)
+	return errors.Join(withNodeNames(set.peers(), errs)...)
 }
 
 // release tells the nodes to free their snapshots, even if the caller's context is canceled. Nodes that miss the call
 // free them after SnapshotIdleTimeout.
-func (c *Cutter) release(cut *Cut) {
-	ctx, cancel := context.WithTimeout(context.Background(), memberAnswer)
+func (c *Snapshotter) release(set *SnapshotSet) {
+	ctx, cancel := context.WithTimeout(context.Background(), memberTimeout)
 	defer cancel()
-	c.each(len(cut.holders), func(i int) error { return cut.holders[i].ReleaseCut(ctx, cut.Name) })
+	c.fanOut(len(set.owners), func(i int) error { return set.owners[i].ReleaseSnapshots(ctx, set.Name) })
 }
 
 // fanOut calls fn for 0 to n-1, concurrently unless c.Sequential is set, and returns the results.
-func (c *Cutter) each(n int, fn func(i int) error) []error {
+func (c *Snapshotter) fanOut(n int, fn func(i int) error) []error {
 	errs := make([]error, n)
 	var calls sync.WaitGroup
 	for i := range n {
@@ -297,17 +297,17 @@ func (c *Cutter) each(n int, fn func(i int) error) []error {
 	return errs
 }
 
-func (cut *Cut) peers() []Peer {
-	peers := make([]Peer, len(cut.holders))
-	for i, h := range cut.holders {
+func (set *SnapshotSet) peers() []Peer {
+	peers := make([]Peer, len(set.owners))
+	for i, h := range set.owners {
 		peers[i] = h.Peer
 	}
 	return peers
 }
 
 // keepAlive polls the nodes so that they do not release their snapshots.
-func (cut *Cut) keep(ctx context.Context) {
-	ticker := time.NewTicker(keepCut)
+func (set *SnapshotSet) keepAlive(ctx context.Context) {
+	ticker := time.NewTicker(keepAliveInterval)
 	defer ticker.Stop()
 	for {
 		select {
@@ -315,11 +315,11 @@ func (cut *Cut) keep(ctx context.Context) {
 			return
 		case <-ticker.C:
 		}
-		for _, h := range cut.holders {
+		for _, h := range set.owners {
 			go func() {
-				ctx, cancel := context.WithTimeout(ctx, keepCut)
+				ctx, cancel := context.WithTimeout(ctx, keepAliveInterval)
 				defer cancel()
-				_, _ = h.LookAtCut(ctx, cut.Name) // errors surface when the set is used
+				_, _ = h.UploadStatus(ctx, set.Name) // errors surface when the set is used
 			}()
 		}
 	}
@@ -327,21 +327,21 @@ func (cut *Cut) keep(ctx context.Context) {
 
 // Open returns a partition's snapshot in the format of package store. Each partition can be opened once; closing the
 // reader frees the snapshot's memory.
-func (cut *Cut) Open(ctx context.Context, partition int) (io.ReadCloser, error) {
-	for _, h := range cut.holders {
+func (set *SnapshotSet) Open(ctx context.Context, partition int) (io.ReadCloser, error) {
+	for _, h := range set.owners {
 		if slices.Contains(h.partitions, uint32(partition)) {
-			return h.OpenCut(ctx, cut.Name, uint32(partition))
+			return h.OpenSnapshot(ctx, set.Name, uint32(partition))
 		}
 	}
-	return nil, fmt.Errorf("the snapshot has %d partitions, so there is no partition %d", len(cut.Partitions), partition)
+	return nil, fmt.Errorf("the snapshot has %d partitions, so there is no partition %d", len(set.Partitions), partition)
 }
 
 // Close releases the snapshots that the nodes still hold.
-func (cut *Cut) Close() {
-	if cut.stop != nil {
-		cut.stop()
+func (set *SnapshotSet) Close() {
+	if set.stop != nil {
+		set.stop()
 	}
-	new(Cutter).release(cut)
+	new(Snapshotter).release(set)
 }
 
 // oneLine formats the result of errors.Join on a single line.

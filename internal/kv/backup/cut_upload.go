@@ -10,28 +10,28 @@ import (
 )
 
 // UploadRequest tells a node where to upload the snapshots of a set.
-type Upload struct {
-	Cut       string              `json:"cut"`
-	Place     cluster.BackupPlace `json:"place"`
-	ClusterID string              `json:"clusterID"`
-	Backup    string              `json:"backup"`
-	Attempt   string              `json:"attempt"`
+type UploadRequest struct {
+	Cut       string                    `json:"cut"`
+	Place     cluster.BackupDestination `json:"place"`
+	ClusterID string                    `json:"clusterID"`
+	Backup    string                    `json:"backup"`
+	Attempt   string                    `json:"attempt"`
 }
 
 // Object returns the object name for a partition's snapshot.
-func (u *Upload) Object(partition int) string {
-	return StateName(u.ClusterID, u.Backup, u.Attempt, partition)
+func (u *UploadRequest) Object(partition int) string {
+	return SnapshotObjectName(u.ClusterID, u.Backup, u.Attempt, partition)
 }
 
 // UploadProgress is the status of a node's upload.
-type Uploaded struct {
+type UploadProgress struct {
 	Done    uint64                 `json:"done"` // bytes of keys and values
-	Stored  []Stored               `json:"stored,omitempty"`
+	Stored  []StoredSnapshot       `json:"stored,omitempty"`
 	Problem *cluster.BackupProblem `json:"problem,omitempty"` // set if the upload failed
 }
 
 // StoredSnapshot describes a partition snapshot that has been uploaded.
-type Stored struct {
+type StoredSnapshot struct {
 	Number uint32 `json:"number"`
 	Size   int64  `json:"size"`
 	CRC    uint32 `json:"crc"`
@@ -42,18 +42,18 @@ type Stored struct {
 var errNodeLost = errors.New("the backup's snapshots were lost with node")
 
 const (
-	firstLook   = 20 * time.Millisecond
-	longestLook = time.Second
+	minPollInterval = 20 * time.Millisecond
+	maxPollInterval = time.Second
 	// nodeLostTimeout is how long a node may be unresponsive before it is considered lost.
-	silence = 20 * time.Second
+	nodeLostTimeout = 20 * time.Second
 )
 
 // Upload makes all nodes upload their snapshots, waits for them to finish, and fills in the sizes and checksums in
 // Partitions. It periodically calls progress with the number of key and value bytes uploaded.
-func (cut *Cut) Upload(ctx context.Context, u Upload, progress func(done uint64)) error {
-	u.Cut = cut.Name
-	for _, h := range cut.holders {
-		err := withTimeout(ctx, func(ctx context.Context) error { return h.UploadCut(ctx, u) })
+func (set *SnapshotSet) Upload(ctx context.Context, u UploadRequest, progress func(done uint64)) error {
+	u.Cut = set.Name
+	for _, h := range set.owners {
+		err := withTimeout(ctx, func(ctx context.Context) error { return h.UploadSnapshots(ctx, u) })
 		if errors.As(err, new(*cluster.BackupProblem)) {
 			return fmt.Errorf("node %s: %w", h.Name, err)
 		}
@@ -61,25 +61,25 @@ func (cut *Cut) Upload(ctx context.Context, u Upload, progress func(done uint64)
 			return fmt.Errorf("%w %s: %w", errNodeLost, h.Name, err)
 		}
 	}
-	heard := make([]time.Time, len(cut.holders))
-	for i := range heard {
-		heard[i] = time.Now()
+	lastResponse := make([]time.Time, len(set.owners))
+	for i := range lastResponse {
+		lastResponse[i] = time.Now()
 	}
-	for pause := firstLook; ; pause = min(2*pause, longestLook) {
+	for pause := minPollInterval; ; pause = min(2*pause, maxPollInterval) {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
 		done, stored := uint64(0), 0
-		for i, h := range cut.holders {
-			state, err := cut.look(ctx, h)
+		for i, h := range set.owners {
+			state, err := set.pollUpload(ctx, h)
 			switch {
 			case err == nil:
-				heard[i] = time.Now()
+				lastResponse[i] = time.Now()
 			case errors.As(err, new(*cluster.BackupProblem)):
 				return fmt.Errorf("node %s: %w", h.Name, err)
-			case errors.Is(err, cluster.ErrNotFound) || time.Since(heard[i]) > silence:
+			case errors.Is(err, cluster.ErrNotFound) || time.Since(lastResponse[i]) > nodeLostTimeout:
 				return fmt.Errorf("%w %s: %w", errNodeLost, h.Name, err)
 			default:
 				continue // the node may still respond
@@ -87,21 +87,21 @@ func (cut *Cut) Upload(ctx context.Context, u Upload, progress func(done uint64)
 			done += state.Done
 			stored += len(state.Stored)
 			for _, s := range state.Stored {
-				if int(s.Number) < len(cut.Partitions) {
-					cut.Partitions[s.Number].Size, cut.Partitions[s.Number].CRC = s.Size, s.CRC
+				if int(s.Number) < len(set.Partitions) {
+					set.Partitions[s.Number].Size, set.Partitions[s.Number].CRC = s.Size, s.CRC
 				}
 			}
 		}
 		progress(done)
-		if stored == len(cut.Partitions) {
+		if stored == len(set.Partitions) {
 			return nil
 		}
 	}
 }
 
 // pollUpload returns a node's upload progress.
-func (cut *Cut) look(ctx context.Context, h holder) (state *Uploaded, err error) {
-	err = withTimeout(ctx, func(ctx context.Context) error { state, err = h.LookAtCut(ctx, cut.Name); return err })
+func (set *SnapshotSet) pollUpload(ctx context.Context, h snapshotOwner) (state *UploadProgress, err error) {
+	err = withTimeout(ctx, func(ctx context.Context) error { state, err = h.UploadStatus(ctx, set.Name); return err })
 	if err == nil && state.Problem != nil {
 		return nil, state.Problem
 	}
@@ -109,7 +109,7 @@ func (cut *Cut) look(ctx context.Context, h holder) (state *Uploaded, err error)
 }
 
 func withTimeout(ctx context.Context, call func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, memberAnswer)
+	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	return call(ctx)
 }

@@ -7,24 +7,24 @@ import (
 )
 
 // incompleteRetention is how long an incomplete backup is kept, since it may still be in progress.
-const unfinishedFor = 24 * time.Hour
+const incompleteRetention = 24 * time.Hour
 
 // Expired returns the backups that the retention settings allow to be deleted. backups must be sorted newest first, as
 // List returns them. The newest restorable backup never expires.
 func Expired(backups []cluster.Backup, settings cluster.Backups, now time.Time) []cluster.Backup {
 	var old []cluster.Backup
-	whole := 0 // number of newer restorable backups
+	complete := 0 // number of newer restorable backups
 	for _, b := range backups {
 		age := now.Sub(time.UnixMilli(int64(b.Taken)))
 		switch {
 		case b.Incomplete:
-			if age > unfinishedFor {
+			if age > incompleteRetention {
 				old = append(old, b)
 			}
-		case settings.KeepDays > 0 && age > time.Duration(settings.KeepDays)*24*time.Hour && whole >= max(1, settings.KeepAtLeast):
+		case settings.KeepDays > 0 && age > time.Duration(settings.KeepDays)*24*time.Hour && complete >= max(1, settings.KeepAtLeast):
 			old = append(old, b)
 		case b.Damage == "":
-			whole++
+			complete++
 		}
 	}
 	return old

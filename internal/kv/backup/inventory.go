@@ -12,28 +12,28 @@ import (
 
 // candidateWindow is how many backups with default names are read on each side of the target time. More than one is
 // needed because a backup can be incomplete or damaged, and users may choose similar names in their own time zone.
-const nearest = 8
+const candidateWindow = 8
 
 // inventory searches a cluster's backups without reading all of them. It relies on default names being timestamps.
 type inventory struct {
-	shelf *Shelf
-	names []string
+	catalog *Catalog
+	names   []string
 	// recent holds the newest backups, the oldest one, and all with custom names, newest first. It does not reflect the
 	// archived log.
-	recent []described
+	recent []catalogEntry
 }
 
-func takeInventories(ctx context.Context, b bucket.Bucket, clusterIDs []string) ([]*inventory, error) {
+func loadInventories(ctx context.Context, b bucket.Bucket, clusterIDs []string) ([]*inventory, error) {
 	all := make([]*inventory, len(clusterIDs))
 	err := concurrently(ctx, clusterIDs, func(ctx context.Context, i int, id string) (err error) {
-		v := &inventory{shelf: NewShelf(b, id)}
-		if v.names, err = b.Folders(ctx, id+"/backups/"); err != nil {
+		v := &inventory{catalog: NewCatalog(b, id)}
+		if v.names, err = b.ListDirs(ctx, id+"/backups/"); err != nil {
 			return err
 		}
 		all[i] = v
-		v.recent, err = v.shelf.describeSome(ctx, v.namesNear(0))
-		if err == nil && len(v.recent) < len(v.names) && newestGood(backupsOf(v.recent[:min(nearest, len(v.recent))])) < 0 {
-			v.recent, err = v.shelf.describeAll(ctx)
+		v.recent, err = v.catalog.describeSome(ctx, v.namesNear(0))
+		if err == nil && len(v.recent) < len(v.names) && newestIntact(backupsOf(v.recent[:min(candidateWindow, len(v.recent))])) < 0 {
+			v.recent, err = v.catalog.describeAll(ctx)
 		}
 		return err
 	})
@@ -58,51 +58,51 @@ func (v *inventory) namesNear(at cluster.Millis) []string {
 	i := len(dated)
 	if at != 0 {
 		i, _ = slices.BinarySearch(dated, timeOf(at).UTC().Format(nameLayout))
-	} else if i > nearest {
+	} else if i > candidateWindow {
 		other = append(other, dated[0])
 	}
-	return append(other, dated[max(0, i-nearest):min(len(dated), i+nearest)]...)
+	return append(other, dated[max(0, i-candidateWindow):min(len(dated), i+candidateWindow)]...)
 }
 
 // candidates returns the backup most likely to match req, with RestorableTo set.
-func (v *inventory) candidates(ctx context.Context, wish cluster.RestoreWish) (some []described, err error) {
-	switch name := strings.TrimPrefix(wish.Backup, v.shelf.clusterID+"/"); {
-	case namesBackup(wish) && !slices.Contains(v.names, name):
+func (v *inventory) candidates(ctx context.Context, req cluster.RestoreRequest) (some []catalogEntry, err error) {
+	switch name := strings.TrimPrefix(req.Backup, v.catalog.clusterID+"/"); {
+	case namesBackup(req) && !slices.Contains(v.names, name):
 		return nil, nil
-	case namesBackup(wish):
-		if some, err = v.shelf.describeSome(ctx, []string{name}); err != nil {
+	case namesBackup(req):
+		if some, err = v.catalog.describeSome(ctx, []string{name}); err != nil {
 			return nil, err
 		}
-		return some, v.shelf.follow(ctx, some)
-	case wish.At != 0:
-		if some, err = v.shelf.describeSome(ctx, v.namesNear(wish.At)); err != nil {
+		return some, v.catalog.scanLog(ctx, some)
+	case req.At != 0:
+		if some, err = v.catalog.describeSome(ctx, v.namesNear(req.At)); err != nil {
 			return nil, err
 		}
 	default:
 		some = slices.Clone(v.recent)
 	}
-	best := slices.IndexFunc(some, func(d described) bool {
-		return !d.Incomplete && d.Damage == "" && (wish.At == 0 || d.Taken <= wish.At)
+	best := slices.IndexFunc(some, func(d catalogEntry) bool {
+		return !d.Incomplete && d.Damage == "" && (req.At == 0 || d.Taken <= req.At)
 	})
 	// An empty backup is chosen by default only if all backups are empty, which this sample cannot show.
-	if best < 0 || wish.At == 0 && some[best].Keys == 0 {
-		return v.everything(ctx, wish)
+	if best < 0 || req.At == 0 && some[best].Keys == 0 {
+		return v.allBackups(ctx, req)
 	}
-	return some[best : best+1], v.shelf.follow(ctx, some[best:best+1])
+	return some[best : best+1], v.catalog.scanLog(ctx, some[best:best+1])
 }
 
 // allBackups returns all backups, with RestorableTo set.
-func (v *inventory) everything(ctx context.Context, _ cluster.RestoreWish) ([]described, error) {
-	all, err := v.shelf.describeAll(ctx)
+func (v *inventory) allBackups(ctx context.Context, _ cluster.RestoreRequest) ([]catalogEntry, error) {
+	all, err := v.catalog.describeAll(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return all, v.shelf.follow(ctx, all)
+	return all, v.catalog.scanLog(ctx, all)
 }
 
 // source summarizes the cluster without reading the archived log. ok is false if the cluster has no complete backup.
-func (v *inventory) source() (s cluster.BackupSource, newest *described, ok bool) {
-	s = cluster.BackupSource{ClusterID: v.shelf.clusterID, Backups: len(v.names)}
+func (v *inventory) source() (s cluster.BackupSource, newest *catalogEntry, ok bool) {
+	s = cluster.BackupSource{ClusterID: v.catalog.clusterID, Backups: len(v.names)}
 	for i := range v.recent {
 		d := &v.recent[i]
 		if d.Incomplete {

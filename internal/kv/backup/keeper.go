@@ -19,7 +19,7 @@ type Host interface {
 	// be active, or "" if there is none.
 	Cluster() (m *cluster.Map, keeper cluster.NodeID)
 	// HasMemoryFor reports whether the node can allocate this many more bytes.
-	HasRoom(bytes uint64) bool
+	HasMemoryFor(bytes uint64) bool
 	// Pace returns a function that background work calls between small steps to yield to client requests.
 	Pace() (rest func())
 }
@@ -37,7 +37,7 @@ type Options struct {
 	// Dial returns a client for another node of the cluster. It connects lazily.
 	Dial func(clusterID string, m *cluster.Member) Remote
 	// OpenBackups and OpenRestore open a location with the backup and the restore credentials, respectively.
-	OpenBackups, OpenRestore func(cluster.BackupPlace) (bucket.Bucket, error)
+	OpenBackups, OpenRestore func(cluster.BackupDestination) (bucket.Bucket, error)
 	Logger                   *slog.Logger
 	Version                  string // version of this binary
 }
@@ -49,29 +49,29 @@ type Options struct {
 // All durable state is in the backup location. If a manager stops during a backup, its successor restarts that backup.
 // It is safe for two managers to be active briefly: each attempt writes to its own directory, and the manifest can be
 // created only once.
-type Keeper struct {
-	o        Options
-	cutter   Cutter
-	wake     chan struct{} // signals pending work
-	counts   counts
-	searches searches
+type Manager struct {
+	opts        Options
+	snapshotter Snapshotter
+	wake        chan struct{} // signals pending work
+	counts      failureCounts
+	searches    searches
 
 	mu      sync.Mutex
-	remotes map[cluster.NodeID]dialed // guarded by mu
-	office  *office                   // nil unless this manager is active; guarded by mu
+	remotes map[cluster.NodeID]remoteConn // guarded by mu
+	active  *activeManager                // nil unless this manager is active; guarded by mu
 }
 
-type dialed struct {
+type remoteConn struct {
 	address string
 	Remote
 }
 
 // NewManager returns a manager that is ready to serve requests. Scheduled work is done by Run.
-func NewKeeper(o Options) *Keeper {
-	k := &Keeper{o: o, wake: make(chan struct{}, 1), remotes: map[cluster.NodeID]dialed{}}
-	k.cutter.Cluster = k.members
-	k.cutter.Splits = func() []ring.Split {
-		m, _ := k.o.Host.Cluster()
+func NewManager(o Options) *Manager {
+	k := &Manager{opts: o, wake: make(chan struct{}, 1), remotes: map[cluster.NodeID]remoteConn{}}
+	k.snapshotter.Cluster = k.members
+	k.snapshotter.Splits = func() []ring.Split {
+		m, _ := k.opts.Host.Cluster()
 		if m == nil {
 			return nil
 		}
@@ -81,19 +81,19 @@ func NewKeeper(o Options) *Keeper {
 }
 
 // tickInterval is how often a manager checks for due work.
-const lookForWork = time.Second
+const tickInterval = time.Second
 
 // Run performs scheduled work until ctx is canceled.
-func (k *Keeper) Run(ctx context.Context) {
-	ticker := time.NewTicker(lookForWork)
+func (k *Manager) Run(ctx context.Context) {
+	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
 	for {
-		if o := k.inOffice(); o != nil {
-			o.work(ctx)
+		if o := k.syncActive(); o != nil {
+			o.tick(ctx)
 		}
 		select {
 		case <-ctx.Done():
-			if o := k.leave(); o != nil {
+			if o := k.deactivate(); o != nil {
 				o.tasks.Wait()
 			}
 			return
@@ -104,7 +104,7 @@ func (k *Keeper) Run(ctx context.Context) {
 }
 
 // wakeUp makes Run check for work immediately.
-func (k *Keeper) wakeUp() {
+func (k *Manager) wakeUp() {
 	select {
 	case k.wake <- struct{}{}:
 	default:
@@ -112,53 +112,53 @@ func (k *Keeper) wakeUp() {
 }
 
 // backupsEnabled reports whether the cluster has a backup location and is not being restored. m may be nil.
-func backsUp(m *cluster.Map) bool {
+func backupsEnabled(m *cluster.Map) bool {
 	return m != nil && m.Settings.Backups.Place.URL != "" && (m.Restore == nil || m.Restore.Finished)
 }
 
 // syncActive activates or deactivates the manager according to the cluster map. It returns nil unless backups are
 // enabled and this node is responsible for them.
-func (k *Keeper) inOffice() *office {
-	m, keeper := k.o.Host.Cluster()
-	if !backsUp(m) || keeper != k.o.Host.ID() {
-		k.leave()
+func (k *Manager) syncActive() *activeManager {
+	m, managerID := k.opts.Host.Cluster()
+	if !backupsEnabled(m) || managerID != k.opts.Host.ID() {
+		k.deactivate()
 		return nil
 	}
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if o := k.office; o != nil {
+	if o := k.active; o != nil {
 		if o.settings.Place == m.Settings.Backups.Place {
 			o.setSettings(m.Settings.Backups)
 			return o
 		}
-		o.end()
+		o.cancel()
 	}
-	k.office = newOffice(k, m)
-	return k.office
+	k.active = newActiveManager(k, m)
+	return k.active
 }
 
 // deactivate cancels and returns the active state, if any. The next active manager restarts an interrupted backup.
-func (k *Keeper) leave() *office {
+func (k *Manager) deactivate() *activeManager {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	o := k.office
-	if k.office = nil; o != nil {
-		o.end()
+	o := k.active
+	if k.active = nil; o != nil {
+		o.cancel()
 	}
 	return o
 }
 
 // members returns the partition count and the nodes that may take part in a snapshot set.
-func (k *Keeper) members() (partitions int, nodes []Peer) {
-	m, _ := k.o.Host.Cluster()
+func (k *Manager) members() (partitions int, nodes []Peer) {
+	m, _ := k.opts.Host.Cluster()
 	if m == nil {
 		return 0, nil
 	}
 	for i := range m.Members {
 		member := &m.Members[i]
 		switch {
-		case member.ID == k.o.Host.ID():
-			nodes = append(nodes, Peer{Member: k.o.Host, Name: member.Name})
+		case member.ID == k.opts.Host.ID():
+			nodes = append(nodes, Peer{Member: k.opts.Host, Name: member.Name})
 		case member.State != cluster.MemberLost:
 			nodes = append(nodes, Peer{Member: k.remote(m, member), Name: member.Name})
 		}
@@ -167,7 +167,7 @@ func (k *Keeper) members() (partitions int, nodes []Peer) {
 }
 
 // remote returns the client for another node. Clients are cached until the node's address changes.
-func (k *Keeper) remote(m *cluster.Map, member *cluster.Member) Remote {
+func (k *Manager) remote(m *cluster.Map, member *cluster.Member) Remote {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for id, d := range k.remotes {
@@ -177,10 +177,10 @@ func (k *Keeper) remote(m *cluster.Map, member *cluster.Member) Remote {
 		}
 	}
 	if _, known := k.remotes[member.ID]; !known {
-		k.remotes[member.ID] = dialed{address: member.PeerAddress, Remote: k.o.Dial(m.ClusterID, member)}
+		k.remotes[member.ID] = remoteConn{address: member.PeerAddress, Remote: k.opts.Dial(m.ClusterID, member)}
 	}
 	return k.remotes[member.ID].Remote
 }
 
 // Snapshot takes a consistent snapshot of the whole cluster. It works on any node. The caller must close the result.
-func (k *Keeper) Cut(ctx context.Context) (*Cut, error) { return k.cutter.Make(ctx) }
+func (k *Manager) Snapshot(ctx context.Context) (*SnapshotSet, error) { return k.snapshotter.Take(ctx) }

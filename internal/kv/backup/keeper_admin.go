@@ -11,37 +11,37 @@ import (
 )
 
 // forwardTimeout is how long a request waits for an active manager.
-const passing = 5 * time.Second
+const forwardTimeout = 5 * time.Second
 
-var _ cluster.BackupAdmin = (*Keeper)(nil)
+var _ cluster.BackupAdmin = (*Manager)(nil)
 
 // forward runs call against the active manager, local or remote, and retries while leadership changes.
-func pass[A any](ctx context.Context, k *Keeper, call func(context.Context, cluster.BackupAdmin) (A, error)) (A, error) {
-	for until := time.Now().Add(passing); ; {
-		m, keeper := k.o.Host.Cluster()
-		var answer A
+func forward[A any](ctx context.Context, k *Manager, call func(context.Context, cluster.BackupAdmin) (A, error)) (A, error) {
+	for until := time.Now().Add(forwardTimeout); ; {
+		m, managerID := k.opts.Host.Cluster()
+		var result A
 		if m == nil {
-			return answer, fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
+			return result, fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
 		}
 		err := fmt.Errorf("backups are managed by the leader of partition 0, which has no leader: %w", cluster.ErrNotLeader)
-		if keeper == k.o.Host.ID() {
-			answer, err = call(ctx, InOffice{k})
-		} else if member := m.Member(keeper); member != nil {
-			answer, err = call(ctx, k.remote(m, member))
+		if managerID == k.opts.Host.ID() {
+			result, err = call(ctx, LocalAdmin{k})
+		} else if member := m.Member(managerID); member != nil {
+			result, err = call(ctx, k.remote(m, member))
 		}
-		if !elsewhere(err) || time.Now().After(until) {
-			return answer, err
+		if !isRetryable(err) || time.Now().After(until) {
+			return result, err
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
-			return answer, err
+			return result, err
 		}
 	}
 }
 
 // isRetryable reports whether err means that the request had no effect and may soon succeed on another node.
-func elsewhere(err error) bool {
+func isRetryable(err error) bool {
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		return true
 	}
@@ -49,29 +49,29 @@ func elsewhere(err error) bool {
 }
 
 // BackupsStatus implements cluster.BackupAdmin.
-func (k *Keeper) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
-	return pass(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupsStatus, error) {
+func (k *Manager) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
+	return forward(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupsStatus, error) {
 		return a.BackupsStatus(ctx)
 	})
 }
 
 // StartBackup implements cluster.BackupAdmin.
-func (k *Keeper) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
-	return pass(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupProgress, error) {
+func (k *Manager) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
+	return forward(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupProgress, error) {
 		return a.StartBackup(ctx, r)
 	})
 }
 
 // VerifyBackup implements cluster.BackupAdmin.
-func (k *Keeper) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
-	return pass(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupProgress, error) {
+func (k *Manager) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
+	return forward(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupProgress, error) {
 		return a.VerifyBackup(ctx, r)
 	})
 }
 
 // DeleteBackup implements cluster.BackupAdmin.
-func (k *Keeper) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
-	_, err := pass(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (struct{}, error) {
+func (k *Manager) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
+	_, err := forward(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (struct{}, error) {
 		return struct{}{}, a.DeleteBackup(ctx, r)
 	})
 	return err
@@ -79,13 +79,13 @@ func (k *Keeper) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error 
 
 // FindBackup implements cluster.BackupAdmin. It runs on any node. If ctx is canceled, the search continues and a later
 // call gets its result.
-func (k *Keeper) FindBackup(ctx context.Context, r cluster.RestoreWish) (*cluster.FoundBackup, error) {
+func (k *Manager) FindBackup(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
 	return k.searches.wait(ctx, r, func(ctx context.Context) (*cluster.FoundBackup, error) {
-		place, err := k.o.OpenRestore(r.Place)
+		location, err := k.opts.OpenRestore(r.Place)
 		if err != nil {
 			return nil, ProblemOf(err)
 		}
-		found, _, err := Find(ctx, place, r)
+		found, _, err := Find(ctx, location, r)
 		if err != nil {
 			return nil, ProblemOf(err)
 		}
@@ -94,16 +94,16 @@ func (k *Keeper) FindBackup(ctx context.Context, r cluster.RestoreWish) (*cluste
 }
 
 // ListLocation implements cluster.BackupLister.
-func (k *Keeper) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.BackupLocation, error) {
-	open := k.o.OpenBackups
+func (k *Manager) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.BackupLocation, error) {
+	open := k.opts.OpenBackups
 	if r.ForRestore {
-		open = k.o.OpenRestore
+		open = k.opts.OpenRestore
 	}
-	place, err := open(r.Place)
+	location, err := open(r.Place)
 	if err != nil {
 		return nil, ProblemOf(err)
 	}
-	sources, err := Sources(ctx, place, "")
+	sources, err := Sources(ctx, location, "")
 	if err != nil {
 		return nil, ProblemOf(err)
 	}
@@ -111,32 +111,32 @@ func (k *Keeper) ListLocation(ctx context.Context, r cluster.ListLocation) (*clu
 }
 
 // LocalAdmin serves requests forwarded by other nodes. It returns cluster.ErrNotLeader if the manager is not active.
-type InOffice struct{ *Keeper }
+type LocalAdmin struct{ *Manager }
 
-func (k InOffice) here() (*office, error) {
-	m, keeper := k.o.Host.Cluster()
+func (k LocalAdmin) requireActive() (*activeManager, error) {
+	m, managerID := k.opts.Host.Cluster()
 	switch {
-	case m == nil || keeper != k.o.Host.ID():
+	case m == nil || managerID != k.opts.Host.ID():
 		return nil, fmt.Errorf("another node is the backup manager: %w", cluster.ErrNotLeader)
 	case m.Settings.Backups.Place.URL == "":
-		return nil, errNoPlace
+		return nil, errNoLocation
 	}
 	if m.Restore != nil && !m.Restore.Finished {
 		return nil, fmt.Errorf("this cluster is still being restored: try again when the restore has finished: %w", cluster.ErrConflict)
 	}
-	if o := k.inOffice(); o != nil {
+	if o := k.syncActive(); o != nil {
 		return o, nil
 	}
 	return nil, fmt.Errorf("this node is no longer the backup manager: %w", cluster.ErrNotLeader)
 }
 
-var errNoPlace = fmt.Errorf("this cluster has no backup location: set spec.backup in its KVCluster, or start it with --backup: %w",
+var errNoLocation = fmt.Errorf("this cluster has no backup location: set spec.backup in its KVCluster, or start it with --backup: %w",
 	cluster.ErrInvalid)
 
 // BackupsStatus implements cluster.BackupAdmin.
-func (k InOffice) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
-	o, err := k.here()
-	if errors.Is(err, errNoPlace) {
+func (k LocalAdmin) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
+	o, err := k.requireActive()
+	if errors.Is(err, errNoLocation) {
 		return &cluster.BackupsStatus{}, nil
 	}
 	if err != nil {
@@ -144,16 +144,16 @@ func (k InOffice) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, er
 	}
 	k.wakeUp()
 	select {
-	case <-o.lookedOnce:
+	case <-o.refreshedOnce:
 	case <-ctx.Done(): // the status shows that no refresh has completed
-	case <-time.After(passing):
+	case <-time.After(forwardTimeout):
 	}
 	return o.status(), nil
 }
 
 // StartBackup implements cluster.BackupAdmin.
-func (k InOffice) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
-	o, err := k.of(r.ClusterID)
+func (k LocalAdmin) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
+	o, err := k.activeFor(r.ClusterID)
 	if err != nil {
 		return nil, err
 	}
@@ -162,19 +162,19 @@ func (k InOffice) StartBackup(ctx context.Context, r cluster.StartBackup) (*clus
 			return nil, fmt.Errorf("%w: %w", err, cluster.ErrInvalid)
 		}
 	}
-	return o.start(ctx, begun{Name: r.Name})
+	return o.startBackup(ctx, startMarker{Name: r.Name})
 }
 
 // VerifyBackup implements cluster.BackupAdmin.
-func (k InOffice) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
-	o, err := k.of(r.ClusterID)
+func (k LocalAdmin) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
+	o, err := k.activeFor(r.ClusterID)
 	if err != nil {
 		return nil, err
 	}
-	if err := o.look(ctx); err != nil {
+	if err := o.refresh(ctx); err != nil {
 		return nil, ProblemOf(err)
 	}
-	b, err := o.named(r.Name)
+	b, err := o.lookup(r.Name)
 	if err != nil {
 		return nil, err
 	}
@@ -182,23 +182,23 @@ func (k InOffice) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*clu
 }
 
 // DeleteBackup implements cluster.BackupAdmin.
-func (k InOffice) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
-	o, err := k.of(r.ClusterID)
+func (k LocalAdmin) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
+	o, err := k.activeFor(r.ClusterID)
 	if err != nil {
 		return err
 	}
 	if r.Name == latest {
 		return fmt.Errorf("the name of the backup to delete is required: %w", cluster.ErrInvalid)
 	}
-	if err := o.look(ctx); err != nil {
+	if err := o.refresh(ctx); err != nil {
 		return ProblemOf(err)
 	}
-	return o.remove(ctx, r.Name)
+	return o.deleteOnRequest(ctx, r.Name)
 }
 
 // activeFor is like requireActive, but also checks the cluster ID.
-func (k InOffice) of(clusterID string) (*office, error) {
-	o, err := k.here()
+func (k LocalAdmin) activeFor(clusterID string) (*activeManager, error) {
+	o, err := k.requireActive()
 	if err == nil && o.clusterID != clusterID {
 		err = fmt.Errorf("this node belongs to cluster %q, but the request is for %q: %w", o.clusterID, clusterID, cluster.ErrWrongCluster)
 	}

@@ -9,12 +9,12 @@ import (
 )
 
 // failureCounts counts failed operations by reason.
-type counts struct {
+type failureCounts struct {
 	mu       sync.Mutex
 	failures map[cluster.BackupReason]float64 // guarded by mu
 }
 
-func (c *counts) fail(reason cluster.BackupReason) {
+func (c *failureCounts) inc(reason cluster.BackupReason) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.failures == nil {
@@ -29,7 +29,7 @@ var (
 			"backup manager.", nil, nil)
 	descVerified = prometheus.NewDesc("ringkv_backup_last_verified_timestamp_seconds",
 		"Unix time of the last successful backup verification; 0 if there was none. Reported only by the backup manager.", nil, nil)
-	descWhole = prometheus.NewDesc("ringkv_backups",
+	descComplete = prometheus.NewDesc("ringkv_backups",
 		"Restorable backups. Reported only by the backup manager.", nil, nil)
 	descStored = prometheus.NewDesc("ringkv_backups_stored_bytes",
 		"Total size of the backups in the backup location. Reported only by the backup manager.", nil, nil)
@@ -42,13 +42,13 @@ var (
 )
 
 // Collector returns a collector for the backup metrics.
-func (k *Keeper) Collector() prometheus.Collector { return collector{k} }
+func (k *Manager) Collector() prometheus.Collector { return collector{k} }
 
-type collector struct{ k *Keeper }
+type collector struct{ k *Manager }
 
 // Describe implements prometheus.Collector.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descRestorable, descVerified, descWhole, descStored, descRunning, descEnabled, descFailures} {
+	for _, d := range []*prometheus.Desc{descRestorable, descVerified, descComplete, descStored, descRunning, descEnabled, descFailures} {
 		ch <- d
 	}
 }
@@ -61,12 +61,12 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	c.k.counts.mu.Unlock()
 	enabled := 0.0
-	if m, _ := c.k.o.Host.Cluster(); backsUp(m) {
+	if m, _ := c.k.opts.Host.Cluster(); backupsEnabled(m) {
 		enabled = 1
 	}
 	ch <- prometheus.MustNewConstMetric(descEnabled, prometheus.GaugeValue, enabled)
 	c.k.mu.Lock()
-	o := c.k.office
+	o := c.k.active
 	c.k.mu.Unlock()
 	if o == nil {
 		return
@@ -75,11 +75,11 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	if s.Looked == 0 {
 		return // zero gauges would suggest that there are no backups
 	}
-	verified, running, whole, stored := cluster.Millis(0), 0.0, 0, uint64(0)
+	verified, running, complete, stored := cluster.Millis(0), 0.0, 0, uint64(0)
 	for _, b := range s.Backups {
 		stored += b.Stored
 		if b.Damage == "" && !b.Incomplete {
-			whole++
+			complete++
 		}
 		if b.Damage == "" {
 			verified = max(verified, b.Verified)
@@ -91,7 +91,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge := func(d *prometheus.Desc, v float64) { ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v) }
 	gauge(descRestorable, float64(s.ArchivedTo)/1000)
 	gauge(descVerified, float64(verified)/1000)
-	gauge(descWhole, float64(whole))
+	gauge(descComplete, float64(complete))
 	gauge(descStored, float64(stored))
 	gauge(descRunning, running)
 }

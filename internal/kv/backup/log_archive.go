@@ -15,9 +15,9 @@ import (
 
 const (
 	// scanBudget is the number of requests after which a scan of the archive stops reading older objects.
-	lookBudget = 400
+	scanBudget = 400
 	// maxRelistings bounds how often a scan restarts because objects were merged while it read them.
-	relistings = 3
+	maxRelistings = 3
 )
 
 // archive determines how far the archived log reaches, using a bounded number of requests.
@@ -31,14 +31,14 @@ type archive struct {
 	clusterID string
 	budget    int
 
-	hours   map[string]*hour // listed hours; nil before the first scan
-	summary *summary         // nil until needed
+	hours   map[string]*hourDir // listed hours; nil before the first scan
+	summary *summary            // nil until needed
 	// exact is the coverage of the objects that were read. They include all hours after unread, or all hours if unread
 	// is "".
-	exact  cover
+	exact  coverage
 	unread string
 	// estimated is exact plus the summary and the ranges assumed in between.
-	estimated cover
+	estimated coverage
 }
 
 func newArchive(b bucket.Bucket, clusterID string, budget int) *archive {
@@ -46,7 +46,7 @@ func newArchive(b bucket.Bucket, clusterID string, budget int) *archive {
 }
 
 // scan updates the coverage of the log archived after since. newest is the newest backup of interest to the caller.
-func (a *archive) look(ctx context.Context, since cluster.Millis, newest *Manifest) error {
+func (a *archive) scan(ctx context.Context, since cluster.Millis, newest *Manifest) error {
 	names, err := hoursSince(ctx, a.bucket, a.clusterID, since)
 	if err != nil {
 		return err
@@ -60,7 +60,7 @@ func (a *archive) look(ctx context.Context, since cluster.Millis, newest *Manife
 		}
 		summarized = a.summary.through
 	}
-	hours := make([]*hour, 0, len(names))
+	hours := make([]*hourDir, 0, len(names))
 	a.unread = ""
 	for _, name := range names {
 		if !first && name <= summarized {
@@ -70,19 +70,19 @@ func (a *archive) look(ctx context.Context, since cluster.Millis, newest *Manife
 		if h := a.hours[name]; h != nil {
 			hours = append(hours, h)
 		} else {
-			hours = append(hours, newHour(name))
+			hours = append(hours, newHourDir(name))
 		}
 	}
-	a.hours = map[string]*hour{}
+	a.hours = map[string]*hourDir{}
 	for _, h := range hours {
 		a.hours[h.name] = h
 	}
 	var incomplete string
-	for range relistings {
+	for range maxRelistings {
 		if incomplete, err = a.readBackwards(ctx, hours, newest, summarized); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(hours, func(h *hour) bool { return h.stale }) {
+		if !slices.ContainsFunc(hours, func(h *hourDir) bool { return h.stale }) {
 			break
 		}
 	}
@@ -93,17 +93,17 @@ func (a *archive) look(ctx context.Context, since cluster.Millis, newest *Manife
 
 // readBackwards reads hours, which are sorted newest first. It stops when the budget is used up and the end of every partition's
 // log is known, and returns the newest hour that is not completely read, if any.
-func (a *archive) readBackwards(ctx context.Context, hours []*hour, newest *Manifest, summarized string) (incomplete string, err error) {
+func (a *archive) readBackwards(ctx context.Context, hours []*hourDir, newest *Manifest, summarized string) (incomplete string, err error) {
 	type object struct {
-		hour *hour
+		hour *hourDir
 		name string
 	}
 	requests := 0
-	canStop := func(next *hour) bool {
+	canStop := func(next *hourDir) bool {
 		return requests >= a.budget && (next.name <= summarized || hasAllPartitions(hours, newest))
 	}
 	// A busy hour has thousands of objects and a merged one has one, so hours are listed in growing batches.
-	for size, rest := 1, hours; len(rest) > 0; size = min(2*size, readers) {
+	for size, rest := 1, hours; len(rest) > 0; size = min(2*size, maxConcurrentReads) {
 		batch := rest[:min(size, len(rest))]
 		if rest = rest[len(batch):]; canStop(batch[0]) {
 			return batch[0].name, nil
@@ -113,7 +113,7 @@ func (a *archive) readBackwards(ctx context.Context, hours []*hour, newest *Mani
 				requests++
 			}
 		}
-		err := concurrently(ctx, batch, func(ctx context.Context, _ int, h *hour) error { return h.list(ctx, a.bucket, a.clusterID) })
+		err := concurrently(ctx, batch, func(ctx context.Context, _ int, h *hourDir) error { return h.list(ctx, a.bucket, a.clusterID) })
 		if err != nil {
 			return "", err
 		}
@@ -123,7 +123,7 @@ func (a *archive) readBackwards(ctx context.Context, hours []*hour, newest *Mani
 				unread = append(unread, object{h, name})
 			}
 		}
-		for some := range slices.Chunk(unread, 2*readers) {
+		for some := range slices.Chunk(unread, 2*maxConcurrentReads) {
 			if canStop(some[0].hour) {
 				return some[0].hour.name, nil
 			}
@@ -138,10 +138,10 @@ func (a *archive) readBackwards(ctx context.Context, hours []*hour, newest *Mani
 }
 
 // hasAllPartitions reports whether the objects read so far include a log part for every partition of m.
-func hasAllPartitions(hours []*hour, m *Manifest) bool {
+func hasAllPartitions(hours []*hourDir, m *Manifest) bool {
 	division := m.Division()
 	for p := range uint32(len(m.Partitions)) {
-		if division.Exists(p) && !slices.ContainsFunc(hours, func(h *hour) bool { return len(h.cover.stretches[p]) > 0 }) {
+		if division.Exists(p) && !slices.ContainsFunc(hours, func(h *hourDir) bool { return len(h.coverage.ranges[p]) > 0 }) {
 			return false
 		}
 	}
@@ -150,15 +150,15 @@ func hasAllPartitions(hours []*hour, m *Manifest) bool {
 
 // combine computes a.exact and a.estimated. skipped means that some objects were neither read nor summarized.
 func (a *archive) combine(skipped bool) {
-	a.exact, a.estimated = newCover(), newCover()
-	recent := newCover() // excludes hours older than the skipped objects that an earlier scan read
+	a.exact, a.estimated = newCoverage(), newCoverage()
+	recent := newCoverage() // excludes hours older than the skipped objects that an earlier scan read
 	for _, h := range a.hours {
-		if a.exact.addAll(h.cover); h.name >= a.unread {
-			recent.addAll(h.cover)
+		if a.exact.addAll(h.coverage); h.name >= a.unread {
+			recent.addAll(h.coverage)
 		}
 	}
 	if a.summary != nil {
-		a.estimated.addAll(a.summary.cover)
+		a.estimated.addAll(a.summary.coverage)
 	}
 	if skipped {
 		a.estimated.bridgeTo(recent)
@@ -168,11 +168,11 @@ func (a *archive) combine(skipped bool) {
 
 // restorableTo returns the time up to which the log extends a backup, and whether it ends at a gap that requires a new
 // backup.
-func (a *archive) after(m *Manifest) (through cluster.Millis, gap bool) {
+func (a *archive) restorableTo(m *Manifest) (through cluster.Millis, gap bool) {
 	if firstHour(m.Taken) > a.unread {
-		return a.exact.after(m)
+		return a.exact.restorableTo(m)
 	}
-	return a.estimated.after(m)
+	return a.estimated.restorableTo(m)
 }
 
 // bytesAfter returns the approximate size of the log archived after t.
@@ -195,10 +195,10 @@ func (a *archive) bytesAfter(t cluster.Millis) (size int64) {
 
 // LastArchived returns the latest archived log part of each partition, according to the newest object of each node.
 // Partitions with nothing archived in the last few minutes are omitted.
-func Shipped(ctx context.Context, b bucket.Bucket, clusterID string, now time.Time) (map[uint32]LogPart, error) {
+func LastArchived(ctx context.Context, b bucket.Bucket, clusterID string, now time.Time) (map[uint32]LogPart, error) {
 	newest := map[string]string{} // object by node
 	for minutes := range 3 {      // a node archives at least once a minute
-		prefix := logFolder(clusterID) + now.Add(-time.Duration(minutes)*time.Minute).UTC().Format(minuteLayout)
+		prefix := logDir(clusterID) + now.Add(-time.Duration(minutes)*time.Minute).UTC().Format(minuteLayout)
 		err := b.List(ctx, prefix, func(o bucket.Object) error {
 			node := o.Name[strings.LastIndexByte(o.Name, '-')+1:]
 			newest[node] = max(newest[node], o.Name)
@@ -208,7 +208,7 @@ func Shipped(ctx context.Context, b bucket.Bucket, clusterID string, now time.Ti
 			return nil, err
 		}
 	}
-	shipped := map[uint32]LogPart{}
+	archived := map[uint32]LogPart{}
 	for _, name := range newest {
 		index, r, err := openLog(ctx, b, name)
 		if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) {
@@ -219,10 +219,10 @@ func Shipped(ctx context.Context, b bucket.Bucket, clusterID string, now time.Ti
 		}
 		_ = r.Close()
 		for _, p := range index.Parts {
-			if known, there := shipped[p.Partition]; !there || p.Term > known.Term || p.Term == known.Term && p.Last > known.Last {
-				shipped[p.Partition] = p
+			if known, ok := archived[p.Partition]; !ok || p.Term > known.Term || p.Term == known.Term && p.Last > known.Last {
+				archived[p.Partition] = p
 			}
 		}
 	}
-	return shipped, nil
+	return archived, nil
 }

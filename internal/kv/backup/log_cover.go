@@ -12,71 +12,71 @@ import (
 
 // coverage records which log entries are archived. ranges holds each partition's sorted, non-adjacent index ranges.
 // splitAt holds the creation time of each partition that those entries split off.
-type cover struct {
-	stretches map[uint32][]stretch
-	made      map[uint32]cluster.Millis
+type coverage struct {
+	ranges  map[uint32][]indexRange
+	splitAt map[uint32]cluster.Millis
 }
 
-func newCover() cover { return cover{map[uint32][]stretch{}, map[uint32]cluster.Millis{}} }
+func newCoverage() coverage { return coverage{map[uint32][]indexRange{}, map[uint32]cluster.Millis{}} }
 
-type stretch struct {
+type indexRange struct {
 	first, last uint64
 	through     cluster.Millis // see LogPart
 }
 
 // add records a log part.
-func (c cover) add(p LogPart) {
-	c.join(p.Partition, stretch{p.First, p.Last, p.Through})
+func (c coverage) add(p LogPart) {
+	c.addRange(p.Partition, indexRange{p.First, p.Last, p.Through})
 	for _, m := range p.Made {
-		c.made[m.Partition] = m.At
+		c.splitAt[m.Partition] = m.At
 	}
 }
 
 // addRange inserts a range, merging it with those that it overlaps or touches.
-func (c cover) join(partition uint32, s stretch) {
-	var apart []stretch
-	for _, other := range c.stretches[partition] {
+func (c coverage) addRange(partition uint32, s indexRange) {
+	var apart []indexRange
+	for _, other := range c.ranges[partition] {
 		if other.first > s.last+1 || s.first > other.last+1 {
 			apart = append(apart, other)
 			continue
 		}
-		s = stretch{min(s.first, other.first), max(s.last, other.last), max(s.through, other.through)}
+		s = indexRange{min(s.first, other.first), max(s.last, other.last), max(s.through, other.through)}
 	}
-	i, _ := slices.BinarySearchFunc(apart, s, func(a, b stretch) int { return cmp.Compare(a.first, b.first) })
-	c.stretches[partition] = slices.Insert(apart, i, s)
+	i, _ := slices.BinarySearchFunc(apart, s, func(a, b indexRange) int { return cmp.Compare(a.first, b.first) })
+	c.ranges[partition] = slices.Insert(apart, i, s)
 }
 
 // addAll merges other into c.
-func (c cover) addAll(other cover) {
-	for partition, stretches := range other.stretches {
-		for _, s := range stretches {
-			c.join(partition, s)
+func (c coverage) addAll(other coverage) {
+	for partition, ranges := range other.ranges {
+		for _, s := range ranges {
+			c.addRange(partition, s)
 		}
 	}
-	maps.Copy(c.made, other.made)
+	maps.Copy(c.splitAt, other.splitAt)
 }
 
 // bridgeTo assumes that each partition's log has no gap between the end of c and the start of later.
-func (c cover) bridgeTo(later cover) {
-	for partition, stretches := range later.stretches {
-		bridge := stretch{last: max(stretches[0].first, 1) - 1}
-		if own := c.stretches[partition]; len(own) > 0 {
+func (c coverage) bridgeTo(later coverage) {
+	for partition, ranges := range later.ranges {
+		bridge := indexRange{last: max(ranges[0].first, 1) - 1}
+		if own := c.ranges[partition]; len(own) > 0 {
 			bridge.first = own[len(own)-1].last + 1
 		}
 		if bridge.first <= bridge.last {
-			c.join(partition, bridge)
+			c.addRange(partition, bridge)
 		}
-		if _, known := c.made[partition]; !known {
-			c.made[partition] = 0 // if a backup lacks the partition, a split created it in between
+		if _, known := c.splitAt[partition]; !known {
+			c.splitAt[partition] = 0 // if a backup lacks the partition, a split created it in between
 		}
 	}
 }
 
 // contiguousFrom follows a partition's log from index up to the first gap. It returns the last index reached and the
 // time up to which the log is complete. gap reports whether more entries exist beyond a gap.
-func (c cover) from(partition uint32, index uint64, taken cluster.Millis) (last uint64, through cluster.Millis, hole bool) {
+func (c coverage) contiguousFrom(partition uint32, index uint64, taken cluster.Millis) (last uint64, through cluster.Millis, gap bool) {
 	last, through = index, taken
-	for _, s := range c.stretches[partition] {
+	for _, s := range c.ranges[partition] {
 		if s.first > last+1 {
 			return last, through, true
 		}
@@ -87,33 +87,33 @@ func (c cover) from(partition uint32, index uint64, taken cluster.Millis) (last 
 
 // partitionReach is contiguousFrom for a partition that is in the backup or was split off later. exists is false for
 // any other partition.
-func (c cover) goesOn(m *Manifest, d *ring.Division, partition uint32) (through cluster.Millis, hole, exists bool) {
+func (c coverage) partitionReach(m *Manifest, d *ring.SlotMap, partition uint32) (through cluster.Millis, gap, exists bool) {
 	if int(partition) < len(m.Partitions) && d.Exists(partition) {
-		_, through, hole = c.from(partition, m.Partitions[partition].Index, m.Taken)
-		return through, hole, true
+		_, through, gap = c.contiguousFrom(partition, m.Partitions[partition].Index, m.Taken)
+		return through, gap, true
 	}
-	made, exists := c.made[partition]
+	made, exists := c.splitAt[partition]
 	if exists {
-		_, through, hole = c.from(partition, beforeLog, made)
+		_, through, gap = c.contiguousFrom(partition, initialIndex, made)
 	}
-	return through, hole, exists
+	return through, gap, exists
 }
 
 // restorableTo returns the latest time to which all partitions of a backup can be recovered, and whether the log has a
 // gap that requires a new backup.
-func (c cover) after(m *Manifest) (through cluster.Millis, hole bool) {
+func (c coverage) restorableTo(m *Manifest) (through cluster.Millis, gap bool) {
 	partitions, d := map[uint32]bool{}, m.Division()
 	for p := range m.Partitions {
 		partitions[uint32(p)] = true
 	}
-	for p := range c.made {
+	for p := range c.splitAt {
 		partitions[p] = true
 	}
 	through = math.MaxInt64
 	for p := range partitions {
-		if t, h, exists := c.goesOn(m, d, p); exists {
-			through, hole = min(through, t), hole || h
+		if t, h, exists := c.partitionReach(m, d, p); exists {
+			through, gap = min(through, t), gap || h
 		}
 	}
-	return through, hole
+	return through, gap
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// largestBatch is the size limit of a log entry.
-const largestBatch = 1 << 30
+// maxBatchSize is the size limit of a log entry.
+const maxBatchSize = 1 << 30
 
 // eachEntry calls visit for the entries of a compressed log part until it returns false or an error. The batch is valid only
 // during the call.
-func eachEntry(packed io.Reader, visit func(index uint64, batch []byte) (more bool, err error)) error {
-	z, err := zstd.NewReader(packed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(64<<20))
+func eachEntry(compressed io.Reader, visit func(index uint64, batch []byte) (more bool, err error)) error {
+	z, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(64<<20))
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func readBatch(in *bufio.Reader, buffer []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if length > largestBatch {
+	if length > maxBatchSize {
 		return nil, fmt.Errorf("an entry has %d bytes", length)
 	}
 	buffer = slices.Grow(buffer[:0], int(length))[:length]

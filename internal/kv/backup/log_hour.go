@@ -17,24 +17,24 @@ import (
 const (
 	// maxSkewMillis bounds the difference between the time in an object's name and the times of its entries. They
 	// differ because of clock skew, and because a new leader archives entries again.
-	lateMillis cluster.Millis = 10 * 60_000
+	maxSkewMillis cluster.Millis = 10 * 60_000
 	// sealAge is the age after which an hour of the archive receives no more objects.
-	settled = 2 * time.Hour
+	sealAge = 2 * time.Hour
 	// Concurrency limits: the first is for listings and small reads, the second for whole objects.
-	readers, downloads = 32, 16
+	maxConcurrentReads, maxConcurrentDownloads = 32, 16
 )
 
 // logPrefix returns the name prefix of the log objects written at t.
 func logPrefix(clusterID string, t cluster.Millis) string {
-	return logFolder(clusterID) + timeOf(t).UTC().Format(momentLayout)
+	return logDir(clusterID) + timeOf(t).UTC().Format(timestampLayout)
 }
 
 // firstHour returns the first hour that may have entries after a time.
-func firstHour(t cluster.Millis) string { return hourOf(t - lateMillis) }
+func firstHour(t cluster.Millis) string { return hourOf(t - maxSkewMillis) }
 
 // hoursSince returns the hours of the archive that may have entries after a time, oldest first.
 func hoursSince(ctx context.Context, b bucket.Bucket, clusterID string, t cluster.Millis) ([]string, error) {
-	hours, err := b.Folders(ctx, logFolder(clusterID))
+	hours, err := b.ListDirs(ctx, logDir(clusterID))
 	first := firstHour(t)
 	return slices.DeleteFunc(hours, func(hour string) bool { return hour < first }), err
 }
@@ -42,45 +42,47 @@ func hoursSince(ctx context.Context, b bucket.Bucket, clusterID string, t cluste
 // listHour returns the sizes of an hour's objects by name.
 func listHour(ctx context.Context, b bucket.Bucket, clusterID, hour string) (map[string]int64, error) {
 	objects := map[string]int64{}
-	err := b.List(ctx, logFolder(clusterID)+hour+"/", func(o bucket.Object) error {
+	err := b.List(ctx, logDir(clusterID)+hour+"/", func(o bucket.Object) error {
 		objects[o.Name] = o.Size
 		return nil
 	})
 	return objects, err
 }
 
-func isSettled(hour string) bool {
-	began, err := time.Parse(hourLayout, hour)
-	return err == nil && time.Since(began) > settled
+func isSealed(hour string) bool {
+	start, err := time.Parse(hourLayout, hour)
+	return err == nil && time.Since(start) > sealAge
 }
 
 // hourDir is one hour's directory of the archive, with the coverage of the objects read so far.
-type hour struct {
+type hourDir struct {
 	name    string
 	objects map[string]int64 // sizes by name
 	final   bool             // the listing can change only by merging
 
-	mu    sync.Mutex // guards the fields below during concurrent reads
-	read  map[string]bool
-	cover cover
-	stale bool // a listed object no longer exists
+	mu       sync.Mutex // guards the fields below during concurrent reads
+	read     map[string]bool
+	coverage coverage
+	stale    bool // a listed object no longer exists
 }
 
-func newHour(name string) *hour { return &hour{name: name, read: map[string]bool{}, cover: newCover()} }
+func newHourDir(name string) *hourDir {
+	return &hourDir{name: name, read: map[string]bool{}, coverage: newCoverage()}
+}
 
 // list updates the listing. If an object that was read has been deleted or changed, the coverage is reset.
-func (h *hour) list(ctx context.Context, b bucket.Bucket, clusterID string) error {
+func (h *hourDir) list(ctx context.Context, b bucket.Bucket, clusterID string) error {
 	if h.final && !h.stale {
 		return nil
 	}
-	final := isSettled(h.name)
+	final := isSealed(h.name)
 	objects, err := listHour(ctx, b, clusterID, h.name)
 	if err != nil {
 		return err
 	}
 	for name := range h.read {
-		if size, there := objects[name]; !there || size != h.objects[name] {
-			h.read, h.cover = map[string]bool{}, newCover()
+		if size, ok := objects[name]; !ok || size != h.objects[name] {
+			h.read, h.coverage = map[string]bool{}, newCoverage()
 			break
 		}
 	}
@@ -89,14 +91,14 @@ func (h *hour) list(ctx context.Context, b bucket.Bucket, clusterID string) erro
 }
 
 // unread returns the objects that have not been read, newest first.
-func (h *hour) unread() []string {
+func (h *hourDir) unread() []string {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(h.objects)), func(name string) bool { return h.read[name] })
 	slices.Reverse(names)
 	return names
 }
 
 // readIndex adds an object's parts to the coverage. A damaged object adds nothing.
-func (h *hour) readIndex(ctx context.Context, b bucket.Bucket, object string) error {
+func (h *hourDir) readIndex(ctx context.Context, b bucket.Bucket, object string) error {
 	index, r, err := openLog(ctx, b, object)
 	if err == nil {
 		_ = r.Close() // the entries are not needed
@@ -108,14 +110,14 @@ func (h *hour) readIndex(ctx context.Context, b bucket.Bucket, object string) er
 	h.read[object], h.stale = true, h.stale || errors.Is(err, bucket.ErrNotFound)
 	if err == nil {
 		for _, p := range index.Parts {
-			h.cover.add(p)
+			h.coverage.add(p)
 		}
 	}
 	return nil
 }
 
 // bytesAfter returns the size of the objects whose names sort after first.
-func (h *hour) bytesAfter(first string) (size int64) {
+func (h *hourDir) bytesAfter(first string) (size int64) {
 	for name, bytes := range h.objects {
 		if name > first {
 			size += bytes
@@ -127,7 +129,7 @@ func (h *hour) bytesAfter(first string) (size int64) {
 // concurrently calls do for each item, at most maxConcurrentReads at a time, and stops at the first error.
 func concurrently[T any](ctx context.Context, items []T, do func(ctx context.Context, i int, item T) error) error {
 	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(readers)
+	work.SetLimit(maxConcurrentReads)
 	for i, item := range items {
 		work.Go(func() error {
 			if err := ctx.Err(); err != nil {

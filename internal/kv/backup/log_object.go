@@ -42,12 +42,12 @@ const (
 	logFormat = 1
 	logHeader = 20
 	// maxIndexSize is far larger than the index for 16384 partitions.
-	largestIndex = 16 << 20
+	maxIndexSize = 16 << 20
 
-	hourLayout   = "2006-01-02T15"
-	minuteLayout = "2006-01-02T15/04"
-	momentLayout = "2006-01-02T15/04-05.000"
-	logSuffix    = ".log"
+	hourLayout      = "2006-01-02T15"
+	minuteLayout    = "2006-01-02T15/04"
+	timestampLayout = "2006-01-02T15/04-05.000"
+	logSuffix       = ".log"
 )
 
 // logIndex lists the contents of a log object. Its JSON tags are part of the stored format.
@@ -69,66 +69,66 @@ type LogPart struct {
 	Through cluster.Millis `json:"through"`
 	Size    int64          `json:"size"` // compressed size of the entries
 	// Made lists the partitions that these entries split off.
-	Made []Made `json:"made,omitempty"`
+	Made []SplitChild `json:"made,omitempty"`
 }
 
 // SplitChild is a partition created by a split. Its log starts after initialIndex.
-type Made struct {
+type SplitChild struct {
 	Partition uint32         `json:"partition"`
 	At        cluster.Millis `json:"at"`
 }
 
 // initialIndex is the index of a new partition's initial state. No log contains an entry for it.
-const beforeLog = 1
+const initialIndex = 1
 
-func logFolder(clusterID string) string { return clusterID + "/log/" }
+func logDir(clusterID string) string { return clusterID + "/log/" }
 
 // LogBuilder builds a log object. For each partition, call Begin, then Add for each entry, then End.
-type Shipment struct {
-	parts  []LogPart
-	packed bytes.Buffer
-	packer *zstd.Encoder
-	begun  int // offset of the current part in compressed
-	newest cluster.Millis
-	size   int
+type LogBuilder struct {
+	parts      []LogPart
+	compressed bytes.Buffer
+	encoder    *zstd.Encoder
+	partStart  int // offset of the current part in compressed
+	newest     cluster.Millis
+	size       int
 }
 
 // NewLogBuilder returns an empty LogBuilder.
-func NewShipment() (*Shipment, error) {
-	packer, err := newPacker(nil)
-	return &Shipment{packer: packer}, err
+func NewLogBuilder() (*LogBuilder, error) {
+	encoder, err := newEncoder(nil)
+	return &LogBuilder{encoder: encoder}, err
 }
 
 // Begin starts a partition's part at index first.
-func (s *Shipment) Begin(partition uint32, first uint64) {
+func (s *LogBuilder) Begin(partition uint32, first uint64) {
 	s.parts = append(s.parts, LogPart{Partition: partition, First: first})
-	s.begun, s.newest = s.packed.Len(), 0
-	s.packer.Reset(&s.packed)
+	s.partStart, s.newest = s.compressed.Len(), 0
+	s.encoder.Reset(&s.compressed)
 }
 
 // Add adds a committed entry that has commands.
-func (s *Shipment) Add(index uint64, batch []byte) error {
+func (s *LogBuilder) Add(index uint64, batch []byte) error {
 	b, err := command.DecodeBatch(batch)
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", index, err)
 	}
 	s.newest = cluster.Millis(b.Now)
-	if into, ok := b.Into(); ok {
+	if into, ok := b.SplitChild(); ok {
 		p := &s.parts[len(s.parts)-1]
-		p.Made = append(p.Made, Made{into, s.newest})
+		p.Made = append(p.Made, SplitChild{into, s.newest})
 	}
 	head := binary.AppendUvarint(binary.AppendUvarint(nil, index), uint64(len(batch)))
 	s.size += len(head) + len(batch)
-	if _, err := s.packer.Write(head); err != nil {
+	if _, err := s.encoder.Write(head); err != nil {
 		return err
 	}
-	_, err = s.packer.Write(batch)
+	_, err = s.encoder.Write(batch)
 	return err
 }
 
 // End finishes the current part at the given index and term. through is the leader's value for LogPart.Through, or 0 if
 // the log has further entries that were not added.
-func (s *Shipment) End(last, term uint64, through cluster.Millis) error {
+func (s *LogBuilder) End(last, term uint64, through cluster.Millis) error {
 	p := &s.parts[len(s.parts)-1]
 	p.Last, p.Term, p.Through = last, term, through
 	if s.newest == 0 { // without entries, not even an empty zstd frame is written
@@ -137,24 +137,24 @@ func (s *Shipment) End(last, term uint64, through cluster.Millis) error {
 	if through == 0 {
 		p.Through = s.newest - 1 // a partition's timestamps never decrease, but may repeat
 	}
-	err := s.packer.Close()
-	p.Size = int64(s.packed.Len() - s.begun)
+	err := s.encoder.Close()
+	p.Size = int64(s.compressed.Len() - s.partStart)
 	return err
 }
 
 // Size returns the uncompressed size of the entries in bytes.
-func (s *Shipment) Size() int { return s.size }
+func (s *LogBuilder) Size() int { return s.size }
 
 // Parts returns the parts added so far.
-func (s *Shipment) Parts() []LogPart { return s.parts }
+func (s *LogBuilder) Parts() []LogPart { return s.parts }
 
 // Put uploads the object under a name derived from node and now.
-func (s *Shipment) Put(ctx context.Context, b bucket.Bucket, clusterID, node, version string, now time.Time) error {
-	return putLog(ctx, b, logName(clusterID, node, now), logIndex{Version: version, Parts: s.parts}, &s.packed)
+func (s *LogBuilder) Put(ctx context.Context, b bucket.Bucket, clusterID, node, version string, now time.Time) error {
+	return putLog(ctx, b, logName(clusterID, node, now), logIndex{Version: version, Parts: s.parts}, &s.compressed)
 }
 
 func logName(clusterID, node string, now time.Time) string {
-	return logFolder(clusterID) + now.UTC().Format(momentLayout) + "-" + node + logSuffix
+	return logDir(clusterID) + now.UTC().Format(timestampLayout) + "-" + node + logSuffix
 }
 
 func putLog(ctx context.Context, b bucket.Bucket, name string, index logIndex, entries io.Reader) error {
@@ -188,11 +188,11 @@ var errBadLog = errors.New("the object is corrupt or is not an archived log")
 func readIndex(r io.Reader) (*logIndex, error) {
 	head := make([]byte, logHeader)
 	if _, err := io.ReadFull(r, head); err != nil {
-		return nil, notWritten(err)
+		return nil, truncatedAsBadLog(err)
 	}
 	format, length := binary.LittleEndian.Uint32(head[8:]), binary.LittleEndian.Uint32(head[12:])
 	switch {
-	case string(head[:8]) != logMagic || length > largestIndex:
+	case string(head[:8]) != logMagic || length > maxIndexSize:
 		return nil, errBadLog
 	case format > logFormat:
 		return nil, &cluster.BackupProblem{Reason: cluster.BackupTooNew, Message: fmt.Sprintf(
@@ -201,7 +201,7 @@ func readIndex(r io.Reader) (*logIndex, error) {
 	}
 	content := make([]byte, length)
 	if _, err := io.ReadFull(r, content); err != nil {
-		return nil, notWritten(err)
+		return nil, truncatedAsBadLog(err)
 	}
 	index := &logIndex{}
 	if crc32.Checksum(content, castagnoli) != binary.LittleEndian.Uint32(head[16:]) || json.Unmarshal(content, index) != nil {
@@ -211,7 +211,7 @@ func readIndex(r io.Reader) (*logIndex, error) {
 }
 
 // truncatedAsBadLog maps a premature EOF to errBadLog, to distinguish a truncated object from a transient read error.
-func notWritten(err error) error {
+func truncatedAsBadLog(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return errBadLog
 	}

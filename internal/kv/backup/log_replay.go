@@ -24,12 +24,12 @@ type replayPlan struct {
 }
 
 // replay brings a partition's state forward to the recovery point, including the keys that splits have moved since the backup.
-func (t *trail) replay(partition int, s *store.Store, plan *replayPlan) error {
+func (t *recoveryLog) replay(partition int, s *store.Store, plan *replayPlan) error {
 	p := &t.manifest.Partitions[partition]
 	return t.replayFrom(s, plan, uint32(partition), p.Index, t.division.Ranges[partition], p.Splits)
 }
 
-func (t *trail) replayFrom(s *store.Store, plan *replayPlan, partition uint32, index uint64, slots ring.Range, splits int) error {
+func (t *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uint32, index uint64, slots ring.Range, splits int) error {
 	s.SetSlots(slots, splits)
 	r := &replay{
 		context: command.Context{
@@ -47,18 +47,18 @@ func (t *trail) replayFrom(s *store.Store, plan *replayPlan, partition uint32, i
 	if err := r.finish(plan.finishes[partition]); err != nil {
 		return err
 	}
-	for _, half := range r.halves {
-		if _, through, _ := t.cover.from(half.partition, beforeLog, half.at); through < t.until {
+	for _, child := range r.children {
+		if _, through, _ := t.coverage.contiguousFrom(child.partition, initialIndex, child.at); through < t.until {
 			return damaged(t.manifest.Name, "its archived log does not reach %s: partition %d, which was split from partition "+
 				"%d, is missing",
-				moment(t.until), half.partition, partition)
+				formatTime(t.until), child.partition, partition)
 		}
-		if err := t.replayFrom(half.store, plan, half.partition, beforeLog, half.slots, 0); err != nil {
+		if err := t.replayFrom(child.store, plan, child.partition, initialIndex, child.slots, 0); err != nil {
 			return err
 		}
 	}
-	for _, half := range r.halves {
-		if err := join(s, half.store); err != nil {
+	for _, child := range r.children {
+		if err := mergeChild(s, child.store); err != nil {
 			return err
 		}
 	}
@@ -67,8 +67,8 @@ func (t *trail) replayFrom(s *store.Store, plan *replayPlan, partition uint32, i
 }
 
 // mergeChild copies the keys of a split-off child back into its parent's store.
-func join(s, half *store.Store) error {
-	state := stream(half)
+func mergeChild(s, child *store.Store) error {
+	state := snapshotReader(child)
 	defer state.Close()
 	s.Lock()
 	defer s.Unlock()
@@ -78,27 +78,27 @@ func join(s, half *store.Store) error {
 	if _, err := store.Distribute(state, func([]byte) *store.Store { return s }, 0); err != nil {
 		return err
 	}
-	s.BeginAt(max(s.Revision(), half.Revision()))
+	s.StartAtRevision(max(s.Revision(), child.Revision()))
 	return nil
 }
 
-func (t *trail) replayParts(r *replay) error {
+func (t *recoveryLog) replayParts(r *replay) error {
 	partition := r.context.Partition
 	parts := t.parts[partition]
-	slices.SortFunc(parts, func(a, b trailPart) int { return cmp.Compare(a.First, b.First) })
+	slices.SortFunc(parts, func(a, b spooledPart) int { return cmp.Compare(a.First, b.First) })
 	valid := validThrough(parts)
 	for _, p := range parts {
 		if r.last = min(p.Last, valid[p.Term]); r.last+1 < p.First {
 			continue
 		}
 		if p.First > r.applied+1 {
-			if through, _, _ := t.cover.goesOn(t.manifest, t.division, partition); through >= t.until {
+			if through, _, _ := t.coverage.partitionReach(t.manifest, t.division, partition); through >= t.until {
 				return nil // the gap is after the recovery point
 			}
-			return t.gap(partition)
+			return t.gapError(partition)
 		}
 		if p.Size > 0 && r.last > r.applied {
-			if err := r.part(t.file.section(p.offset, p.Size)); err != nil {
+			if err := r.applyPart(t.file.section(p.offset, p.Size)); err != nil {
 				return fmt.Errorf("partition %d: %w", partition, err)
 			}
 		}
@@ -112,10 +112,10 @@ func (t *trail) replayParts(r *replay) error {
 
 // validThrough returns, for each term, the last index at which its parts are valid: the one before the first part of
 // any higher term.
-func validThrough(parts []trailPart) map[uint64]uint64 {
+func validThrough(parts []spooledPart) map[uint64]uint64 {
 	begins := map[uint64]uint64{}
 	for _, p := range parts {
-		if first, there := begins[p.Term]; !there || p.First < first {
+		if first, ok := begins[p.Term]; !ok || p.First < first {
 			begins[p.Term] = p.First
 		}
 	}
@@ -141,11 +141,11 @@ type replay struct {
 	outcomes map[uint64]bool // see replayPlan
 	ended    bool            // the replay has reached the recovery point or end
 	slots    ring.Range      // the partition's current slots
-	halves   []half
+	children []splitChild
 }
 
 // splitChild is a partition that was split off during the replay.
-type half struct {
+type splitChild struct {
 	partition uint32
 	at        cluster.Millis
 	slots     ring.Range
@@ -153,15 +153,15 @@ type half struct {
 }
 
 // split applies a partition split in the same way as a replica.
-func (r *replay) split(s *command.SplitOff, at int64) {
+func (r *replay) split(s *command.SplitRequest, at int64) {
 	lower, upper := r.slots.Halves()
-	r.halves = append(r.halves, half{s.Into, cluster.Millis(at), upper, r.context.Store.Split(lower, upper, s.Into)})
+	r.children = append(r.children, splitChild{s.Into, cluster.Millis(at), upper, r.context.Store.Split(lower, upper, s.Into)})
 	r.slots = lower
 	r.context.Partitions = max(r.context.Partitions, s.Into+1)
 }
 
-func (r *replay) part(packed io.Reader) error {
-	return eachEntry(packed, func(index uint64, batch []byte) (bool, error) {
+func (r *replay) applyPart(compressed io.Reader) error {
+	return eachEntry(compressed, func(index uint64, batch []byte) (bool, error) {
 		switch {
 		case index <= r.applied:
 			return true, nil // also archived by another node
@@ -190,21 +190,21 @@ func (r *replay) finish(batches [][]byte) error {
 	s := r.context.Store
 	s.Lock()
 	defer s.Unlock()
-	for key := range s.EachDocument(store.Transactions) {
-		s.PutDocument(store.Transactions, key, nil)
+	for key := range s.AllMetadata(store.Transactions) {
+		s.PutMetadata(store.Transactions, key, nil)
 	}
 	return nil
 }
 
 // recordOutcome updates r.outcomes if the command just applied committed one of its transactions.
-func (r *replay) noteOutcome(args [][]byte) {
+func (r *replay) recordOutcome(args [][]byte) {
 	if len(r.outcomes) == 0 || len(args) < 2 || len(args[1]) != 8 {
 		return
 	}
 	txn := binary.LittleEndian.Uint64(args[1])
 	if _, wanted := r.outcomes[txn]; wanted {
-		d, decided := command.ParseDecision(r.context.Store.Document(store.Decisions, string(args[1])))
-		r.outcomes[txn] = r.outcomes[txn] || decided && d.Kind != command.GivenUp
+		d, decided := command.ParseCommitRecord(r.context.Store.Metadata(store.CommitRecords, string(args[1])))
+		r.outcomes[txn] = r.outcomes[txn] || decided && d.Status != command.TxnAborted
 	}
 }
 
@@ -234,7 +234,7 @@ func (r *replay) apply() error {
 		if err != nil {
 			return err
 		}
-		r.noteOutcome(args)
+		r.recordOutcome(args)
 		if c.Split != nil {
 			r.split(c.Split, batch.Now)
 			c.Split = nil

@@ -15,39 +15,39 @@ import (
 )
 
 // A partition that splits after a backup is restored completely once the child's log is archived too.
-func TestAPartitionThatWasSplitAfterABackupComesBackWhole(t *testing.T) {
-	h := newHistory(t, openFolder(t, t.TempDir()))
+func TestRestoreIncludesPartitionSplitAfterBackup(t *testing.T) {
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
 	h.backUp("first")
 	low, high := keysIn()
 	restorableTo := func() cluster.Millis {
 		_, backups := h.list()
 		return backups[0].RestorableTo
 	}
-	h.shipEntries(0, 1, 1)
-	h.shipEntries(1, 1, 1, set(low, "1"), set(high, "1"), command.Split(command.SplitOff{Into: 2}), set(low, "2"))
+	h.archiveEntries(0, 1, 1)
+	h.archiveEntries(1, 1, 1, set(low, "1"), set(high, "1"), command.Split(command.SplitRequest{Into: 2}), set(low, "2"))
 	require.Equal(t, at(second(3)), restorableTo(), "what the new partition wrote is missing")
-	h.shipEntries(2, 2, 4, set(high, "2"), set(high, "3"))
+	h.archiveEntries(2, 2, 4, set(high, "2"), set(high, "3"))
 	require.Equal(t, at(second(9)), restorableTo())
 
-	for moment, want := range map[int][2]string{2: {"1", "1"}, 3: {"1", "1"}, 9: {"2", "3"}} {
-		past, err := At(t.Context(), h.place, at(second(moment)), t.TempDir(), clusterA)
+	for target, want := range map[int][2]string{2: {"1", "1"}, 3: {"1", "1"}, 9: {"2", "3"}} {
+		past, err := At(t.Context(), h.location, at(second(target)), t.TempDir(), clusterA)
 		require.NoError(t, err)
 		s, err := past.Store(t.Context(), 1)
 		require.NoError(t, err)
 		require.Equal(t, 2, s.Len())
 		for i, key := range []string{low, high} {
 			it, _ := s.Get([]byte(key))
-			require.Equal(t, want[i], string(it.Value), "%s after %d seconds", key, moment)
+			require.Equal(t, want[i], string(it.Value), "%s after %d seconds", key, target)
 		}
 	}
-	shelf, backups := h.list()
-	require.NoError(t, shelf.TidyLog(t.Context(), backups))
+	cat, backups := h.list()
+	require.NoError(t, cat.CompactLog(t.Context(), backups))
 	require.Equal(t, at(second(9)), restorableTo(), "also when objects were joined")
 }
 
 // keysIn returns a key for each half of the slots of the second of two partitions.
 func keysIn() (low, high string) {
-	lower, upper := ring.Divide(2, nil).Ranges[1].Halves()
+	lower, upper := ring.NewSlotMap(2, nil).Ranges[1].Halves()
 	keyIn := func(slots ring.Range) string {
 		for i := 0; ; i++ {
 			if key := fmt.Sprint("key-", i); slots.Has(ring.Slot([]byte(key))) {
@@ -63,31 +63,31 @@ func set(key, value string) [][]byte { return [][]byte{[]byte("SET"), []byte(key
 func second(n int) time.Time { return day.Add(time.Duration(n) * time.Second) }
 
 // archiveEntries archives the given entries of a partition, with timestamps one second apart.
-func (h *history) shipEntries(partition uint32, first uint64, began int, entries ...[][]byte) {
-	s, err := NewShipment()
+func (h *testCluster) archiveEntries(partition uint32, first uint64, start int, entries ...[][]byte) {
+	s, err := NewLogBuilder()
 	require.NoError(h.t, err)
 	s.Begin(partition, first)
 	for i, args := range entries {
-		batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, uint64(i), second(began+i).UnixMilli()), args)
+		batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, uint64(i), second(start+i).UnixMilli()), args)
 		command.SetFormat(batch, formats.Latest)
 		require.NoError(h.t, s.Add(first+uint64(i), batch))
 	}
 	require.NoError(h.t, s.End(first+uint64(len(entries))-1, 1, at(second(9))))
-	require.NoError(h.t, s.Put(h.t.Context(), h.place, clusterA, fmt.Sprint("n", partition), "v0.3.0", second(9)))
+	require.NoError(h.t, s.Put(h.t.Context(), h.location, clusterA, fmt.Sprint("n", partition), "v0.3.0", second(9)))
 }
 
 func TestArchivesOfEarlierBuildsWithASplit(t *testing.T) {
 	low, high := keysIn()
 	golden.Read(t, "split-archive", func(t *testing.T) []byte {
 		dir := t.TempDir()
-		h := newHistory(t, openFolder(t, dir))
+		h := newTestCluster(t, openDirBucket(t, dir))
 		h.backUp("first")
-		h.shipEntries(0, 1, 1)
-		h.shipEntries(1, 1, 1, set(low, "1"), set(high, "1"), command.Split(command.SplitOff{Into: 2}), set(low, "2"))
-		h.shipEntries(2, 2, 4, set(high, "2"))
+		h.archiveEntries(0, 1, 1)
+		h.archiveEntries(1, 1, 1, set(low, "1"), set(high, "1"), command.Split(command.SplitRequest{Into: 2}), set(low, "2"))
+		h.archiveEntries(2, 2, 4, set(high, "2"))
 		return golden.Pack(t, dir)
 	}, func(t *testing.T, content []byte) {
-		past, err := At(t.Context(), openFolder(t, golden.Unpack(t, content)), at(second(9)), t.TempDir(), clusterA)
+		past, err := At(t.Context(), openDirBucket(t, golden.Unpack(t, content)), at(second(9)), t.TempDir(), clusterA)
 		require.NoError(t, err)
 		s, err := past.Store(t.Context(), 1)
 		require.NoError(t, err)

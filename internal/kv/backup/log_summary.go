@@ -15,9 +15,9 @@ import (
 // summary records the coverage of an archive's sealed hours, so that they need not be read again. If the log has no
 // gaps, it has one range per partition. It is only a cache: a missing or unreadable summary is rebuilt.
 type summary struct {
-	through string           // the last hour included, or ""
-	sizes   map[string]int64 // bytes by hour
-	cover   cover
+	through  string           // the last hour included, or ""
+	sizes    map[string]int64 // bytes by hour
+	coverage coverage
 }
 
 const summaryFormat = 1
@@ -28,7 +28,7 @@ type storedSummary struct {
 	Through string           `json:"through"`
 	Sizes   map[string]int64 `json:"sizes"`
 	Ranges  []storedRange    `json:"ranges"`
-	Made    []Made           `json:"made,omitempty"`
+	Made    []SplitChild     `json:"made,omitempty"`
 }
 
 type storedRange struct {
@@ -41,8 +41,8 @@ type storedRange struct {
 func summaryName(clusterID string) string { return clusterID + "/log-summary.json" }
 
 func loadSummary(ctx context.Context, b bucket.Bucket, clusterID string) (*summary, error) {
-	s := &summary{sizes: map[string]int64{}, cover: newCover()}
-	content, err := read(ctx, b, summaryName(clusterID))
+	s := &summary{sizes: map[string]int64{}, coverage: newCoverage()}
+	content, err := readObject(ctx, b, summaryName(clusterID))
 	if err != nil && !errors.Is(err, bucket.ErrNotFound) {
 		return nil, err
 	}
@@ -51,10 +51,10 @@ func loadSummary(ctx context.Context, b bucket.Bucket, clusterID string) (*summa
 		s.through = stored.Through
 		maps.Copy(s.sizes, stored.Sizes)
 		for _, r := range stored.Ranges {
-			s.cover.join(r.Partition, stretch{r.First, r.Last, r.Through})
+			s.coverage.addRange(r.Partition, indexRange{r.First, r.Last, r.Through})
 		}
 		for _, m := range stored.Made {
-			s.cover.made[m.Partition] = m.At
+			s.coverage.splitAt[m.Partition] = m.At
 		}
 	}
 	return s, nil
@@ -62,13 +62,13 @@ func loadSummary(ctx context.Context, b bucket.Bucket, clusterID string) (*summa
 
 func (s *summary) save(ctx context.Context, b bucket.Bucket, clusterID string) error {
 	stored := storedSummary{Format: summaryFormat, Through: s.through, Sizes: s.sizes}
-	for _, partition := range slices.Sorted(maps.Keys(s.cover.stretches)) {
-		for _, r := range s.cover.stretches[partition] {
+	for _, partition := range slices.Sorted(maps.Keys(s.coverage.ranges)) {
+		for _, r := range s.coverage.ranges[partition] {
 			stored.Ranges = append(stored.Ranges, storedRange{partition, r.first, r.last, r.through})
 		}
 	}
-	for _, partition := range slices.Sorted(maps.Keys(s.cover.made)) {
-		stored.Made = append(stored.Made, Made{partition, s.cover.made[partition]})
+	for _, partition := range slices.Sorted(maps.Keys(s.coverage.splitAt)) {
+		stored.Made = append(stored.Made, SplitChild{partition, s.coverage.splitAt[partition]})
 	}
 	content, err := json.Marshal(stored)
 	if err != nil {
@@ -78,7 +78,7 @@ func (s *summary) save(ctx context.Context, b bucket.Bucket, clusterID string) e
 }
 
 // add includes the next hour, which has been read completely.
-func (s *summary) add(h *hour) {
+func (s *summary) add(h *hourDir) {
 	s.through, s.sizes[h.name] = h.name, h.bytesAfter("")
-	s.cover.addAll(h.cover)
+	s.coverage.addAll(h.coverage)
 }

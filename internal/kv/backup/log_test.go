@@ -22,19 +22,19 @@ import (
 )
 
 // testCluster simulates a two-partition cluster that takes writes, is backed up, and archives its log.
-type history struct {
-	t       *testing.T
-	place   bucket.Bucket
-	random  *rand.Rand
-	now     time.Time
-	term    uint64
-	live    [2]*replay
-	batches [2][][]byte // element i is entry i+1; nil for an entry without commands
-	hashes  [2]map[cluster.Millis]uint64
+type testCluster struct {
+	t        *testing.T
+	location bucket.Bucket
+	random   *rand.Rand
+	now      time.Time
+	term     uint64
+	live     [2]*replay
+	batches  [2][][]byte // element i is entry i+1; nil for an entry without commands
+	hashes   [2]map[cluster.Millis]uint64
 }
 
-func newHistory(t *testing.T, place bucket.Bucket) *history {
-	h := &history{t: t, place: place, random: rand.New(rand.NewPCG(1, 2)), now: day, term: 1}
+func newTestCluster(t *testing.T, location bucket.Bucket) *testCluster {
+	h := &testCluster{t: t, location: location, random: rand.New(rand.NewPCG(1, 2)), now: day, term: 1}
 	for i := range h.live {
 		h.live[i] = &replay{context: command.Context{Store: store.New(uint64(i)), Partition: uint32(i), Partitions: 2}, until: 1 << 62}
 		h.hashes[i] = map[cluster.Millis]uint64{at(day): h.live[i].context.Store.Hash()}
@@ -43,7 +43,7 @@ func newHistory(t *testing.T, place bucket.Bucket) *history {
 }
 
 // write advances time one second at a time, and usually writes a batch to each partition.
-func (h *history) write(seconds int) {
+func (h *testCluster) write(seconds int) {
 	for range seconds {
 		h.now = h.now.Add(time.Second)
 		for i, r := range h.live {
@@ -53,7 +53,7 @@ func (h *history) write(seconds int) {
 			}
 			batch := command.AppendBatchHeader(nil, 1, uint64(len(h.batches[i])), h.now.UnixMilli())
 			for range h.random.IntN(4) + 1 {
-				batch = command.AppendCommand(batch, h.anyWrite())
+				batch = command.AppendCommand(batch, h.randomWrite())
 			}
 			command.SetFormat(batch, formats.Latest)
 			h.batches[i] = append(h.batches[i], batch)
@@ -64,7 +64,7 @@ func (h *history) write(seconds int) {
 	}
 }
 
-func (h *history) anyWrite() [][]byte {
+func (h *testCluster) randomWrite() [][]byte {
 	key := fmt.Sprintf("%d", h.random.IntN(20))
 	writes := []string{
 		"SET string" + key + " " + strings.Repeat("x", h.random.IntN(200)), "INCR number" + key, "DEL string" + key,
@@ -82,11 +82,11 @@ func (h *history) anyWrite() [][]byte {
 }
 
 // backUp takes a backup at the current time.
-func (h *history) backUp(name string) *Manifest {
+func (h *testCluster) backUp(name string) *Manifest {
 	m := &Manifest{Format: Format, Name: name, ClusterID: clusterA, Attempt: "1", Taken: at(h.now), Partitions: make([]Partition, 2)}
 	for i, r := range h.live {
 		snapshot := r.context.Store.Snapshot()
-		size, crc, err := PutState(h.t.Context(), h.place, StateName(clusterA, name, "1", i), func(w io.Writer) error {
+		size, crc, err := PutSnapshot(h.t.Context(), h.location, SnapshotObjectName(clusterA, name, "1", i), func(w io.Writer) error {
 			_, err := snapshot.WriteTo(w)
 			return err
 		})
@@ -94,14 +94,14 @@ func (h *history) backUp(name string) *Manifest {
 		m.Partitions[i] = Partition{Index: uint64(len(h.batches[i])), Revision: snapshot.Revision(), Keys: uint64(snapshot.Len()), Size: size, CRC: crc}
 		snapshot.Release()
 	}
-	require.NoError(h.t, m.Save(h.t.Context(), h.place))
+	require.NoError(h.t, m.Save(h.t.Context(), h.location))
 	return m
 }
 
 // archive writes entries first through last of a partition as one log object from node. If last is 0, it archives up to
 // the newest entry and sets Through.
-func (h *history) ship(node string, partition int, first, last uint64) {
-	s, err := NewShipment()
+func (h *testCluster) archive(node string, partition int, first, last uint64) {
+	s, err := NewLogBuilder()
 	require.NoError(h.t, err)
 	s.Begin(uint32(partition), first)
 	through := cluster.Millis(0)
@@ -114,66 +114,66 @@ func (h *history) ship(node string, partition int, first, last uint64) {
 		}
 	}
 	require.NoError(h.t, s.End(last, h.term, through))
-	require.NoError(h.t, s.Put(h.t.Context(), h.place, clusterA, node, "v0.3.0", h.now))
+	require.NoError(h.t, s.Put(h.t.Context(), h.location, clusterA, node, "v0.3.0", h.now))
 }
 
-func (h *history) list() (*Shelf, []cluster.Backup) {
-	shelf := NewShelf(h.place, clusterA)
-	backups, err := shelf.List(h.t.Context())
+func (h *testCluster) list() (*Catalog, []cluster.Backup) {
+	cat := NewCatalog(h.location, clusterA)
+	backups, err := cat.List(h.t.Context())
 	require.NoError(h.t, err)
-	return shelf, backups
+	return cat, backups
 }
 
 // hashAt returns a partition's hash at the given time.
-func (h *history) hashAt(partition int, moment cluster.Millis) uint64 {
-	for ; moment >= at(day); moment-- {
-		if hash, there := h.hashes[partition][moment]; there {
+func (h *testCluster) hashAt(partition int, target cluster.Millis) uint64 {
+	for ; target >= at(day); target-- {
+		if hash, ok := h.hashes[partition][target]; ok {
 			return hash
 		}
 	}
-	h.t.Fatalf("nothing is known of %d", moment)
+	h.t.Fatalf("nothing is known of %d", target)
 	return 0
 }
 
-func (h *history) requireAll(moment cluster.Millis) {
+func (h *testCluster) requireRestoresAt(target cluster.Millis) {
 	h.t.Helper()
-	past, err := At(h.t.Context(), h.place, moment, h.t.TempDir(), clusterA)
+	past, err := At(h.t.Context(), h.location, target, h.t.TempDir(), clusterA)
 	require.NoError(h.t, err)
 	defer past.Close()
 	require.NoError(h.t, past.Fetch(h.t.Context(), []int{0, 1}))
 	for i := range h.live {
 		s, err := past.Store(h.t.Context(), i)
 		require.NoError(h.t, err)
-		require.Equal(h.t, h.hashAt(i, moment), s.Hash(), "partition %d at %s", i, moment)
+		require.Equal(h.t, h.hashAt(i, target), s.Hash(), "partition %d at %s", i, target)
 	}
 }
 
-func TestEveryMomentComesBack(t *testing.T) {
-	h := newHistory(t, openFolder(t, t.TempDir()))
+func TestRestoreToEveryPointInTime(t *testing.T) {
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
 	h.write(20)
 	first := h.backUp("first")
 	h.write(30)
-	h.ship("n1", 0, 1, 0) // overlaps the backup
-	h.ship("n2", 1, first.Partitions[1].Index+1, 40)
+	h.archive("n1", 0, 1, 0) // overlaps the backup
+	h.archive("n2", 1, first.Partitions[1].Index+1, 40)
 	h.write(10)
 	from := uint64(len(h.batches[0]) - 9)
-	h.ship("n1", 0, from, 0)
-	h.ship("n3", 1, 35, 0) // a new leader that archives some entries again
+	h.archive("n1", 0, from, 0)
+	h.archive("n3", 1, 35, 0) // a new leader that archives some entries again
 	end := at(h.now)
 
 	_, backups := h.list()
 	require.Equal(t, end, backups[0].RestorableTo)
-	for moment := first.Taken; moment <= end; moment += 4500 {
-		h.requireAll(moment)
+	for target := first.Taken; target <= end; target += 4500 {
+		h.requireRestoresAt(target)
 	}
-	found, _, err := Find(t.Context(), h.place, cluster.RestoreWish{})
+	found, _, err := Find(t.Context(), h.location, cluster.RestoreRequest{})
 	require.NoError(t, err)
 	require.Equal(t, end, found.Restore.Until, "the newest moment is wanted if none is named")
-	_, err = At(t.Context(), h.place, end+1, t.TempDir(), clusterA)
+	_, err = At(t.Context(), h.location, end+1, t.TempDir(), clusterA)
 	require.Equal(t, cluster.BackupNotCovered, reasonOf(t, err))
-	require.ErrorContains(t, err, "to "+moment(end))
+	require.ErrorContains(t, err, "to "+formatTime(end))
 
-	past, err := At(t.Context(), h.place, end, t.TempDir(), clusterA)
+	past, err := At(t.Context(), h.location, end, t.TempDir(), clusterA)
 	require.NoError(t, err)
 	r, err := past.Open(t.Context(), 1)
 	require.NoError(t, err)
@@ -182,90 +182,90 @@ func TestEveryMomentComesBack(t *testing.T) {
 	require.Equal(t, h.hashAt(1, end), s.Hash(), "as a stream, and without Fetch")
 }
 
-func TestAHoleIsNotRestoredAcross(t *testing.T) {
-	h := newHistory(t, openFolder(t, t.TempDir()))
+func TestRestoreDoesNotCrossLogGap(t *testing.T) {
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
 	h.backUp("first")
 	h.write(20)
-	h.ship("n1", 0, 1, 10)
-	h.ship("n1", 1, 1, 0)
+	h.archive("n1", 0, 1, 10)
+	h.archive("n1", 1, 1, 0)
 	tenth := at(day.Add(10 * time.Second))
-	shelf, backups := h.list()
-	require.False(t, shelf.NeedsBase(backups))
+	cat, backups := h.list()
+	require.False(t, cat.NeedsBase(backups))
 	require.Less(t, backups[0].RestorableTo, tenth)
 
 	h.now = h.now.Add(time.Second)
-	h.ship("n1", 0, 12, 0)
-	shelf, backups = h.list()
-	require.True(t, shelf.NeedsBase(backups), "the 11th entry will never come")
+	h.archive("n1", 0, 12, 0)
+	cat, backups = h.list()
+	require.True(t, cat.NeedsBase(backups), "the 11th entry will never come")
 	require.Less(t, backups[0].RestorableTo, tenth)
-	h.requireAll(backups[0].RestorableTo)
+	h.requireRestoresAt(backups[0].RestorableTo)
 
 	h.backUp("second")
 	h.write(1)
-	h.ship("n1", 0, uint64(len(h.batches[0])), 0)
-	h.ship("n2", 1, uint64(len(h.batches[1])), 0)
-	shelf, backups = h.list()
-	require.False(t, shelf.NeedsBase(backups))
+	h.archive("n1", 0, uint64(len(h.batches[0])), 0)
+	h.archive("n2", 1, uint64(len(h.batches[1])), 0)
+	cat, backups = h.list()
+	require.False(t, cat.NeedsBase(backups))
 	require.Equal(t, at(h.now), backups[0].RestorableTo)
-	h.requireAll(at(h.now))
+	h.requireRestoresAt(at(h.now))
 }
 
-func TestTheLastTimeBeforeAHoleIsRestored(t *testing.T) {
-	h := newHistory(t, openFolder(t, t.TempDir()))
+func TestRestoreUpToLogGap(t *testing.T) {
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
 	h.backUp("first")
 	h.write(5)
-	h.ship("n1", 0, 1, 0)
-	before, shipped := at(h.now), uint64(len(h.batches[0]))
+	h.archive("n1", 0, 1, 0)
+	before, archived := at(h.now), uint64(len(h.batches[0]))
 	h.write(5)
-	h.ship("n1", 0, shipped+2, 0)
-	h.ship("n2", 1, 1, 0)
+	h.archive("n1", 0, archived+2, 0)
+	h.archive("n2", 1, 1, 0)
 	_, backups := h.list()
 	require.Equal(t, before, backups[0].RestorableTo)
-	h.requireAll(before)
+	h.requireRestoresAt(before)
 }
 
-func TestOldLogIsJoinedAndThenDeleted(t *testing.T) {
-	h := newHistory(t, openFolder(t, t.TempDir()))
+func TestOldLogIsMergedThenDeleted(t *testing.T) {
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
 	first := h.backUp("first")
 	for range 30 {
 		from := [2]int{len(h.batches[0]), len(h.batches[1])}
 		h.write(5)
-		h.ship("n1", 0, uint64(from[0]+1), 0)
-		h.ship("n2", 1, uint64(from[1]+1), 0)
+		h.archive("n1", 0, uint64(from[0]+1), 0)
+		h.archive("n2", 1, uint64(from[1]+1), 0)
 	}
 	count := func() (n int) {
-		require.NoError(t, h.place.List(t.Context(), logFolder(clusterA), func(bucket.Object) error { n++; return nil }))
+		require.NoError(t, h.location.List(t.Context(), logDir(clusterA), func(bucket.Object) error { n++; return nil }))
 		return n
 	}
 	require.Equal(t, 60, count())
-	shelf, before := h.list()
-	require.NoError(t, shelf.TidyLog(t.Context(), before))
+	cat, before := h.list()
+	require.NoError(t, cat.CompactLog(t.Context(), before))
 	require.Equal(t, 1, count())
-	after, err := shelf.List(t.Context())
+	after, err := cat.List(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, before, after)
-	for moment := first.Taken; moment <= at(h.now); moment += 17_000 {
-		h.requireAll(moment)
+	for target := first.Taken; target <= at(h.now); target += 17_000 {
+		h.requireRestoresAt(target)
 	}
 
 	h.now = h.now.Add(3 * time.Hour)
 	h.backUp("second")
-	require.NoError(t, Delete(t.Context(), h.place, clusterA, "first"))
-	shelf, backups := h.list()
-	require.NoError(t, shelf.TidyLog(t.Context(), backups))
+	require.NoError(t, Delete(t.Context(), h.location, clusterA, "first"))
+	cat, backups := h.list()
+	require.NoError(t, cat.CompactLog(t.Context(), backups))
 	require.Zero(t, count())
 }
 
 // A cluster that does not sync every write can lose the tail of its log in a power failure, and then write different
 // entries at the same indexes.
-func TestEntriesThatWereLostGiveWayToThoseAfterThem(t *testing.T) {
-	h := newHistory(t, openFolder(t, t.TempDir()))
+func TestHigherTermSupersedesLostEntries(t *testing.T) {
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
 	h.backUp("first")
 	h.write(20)
-	h.ship("n3", 1, 1, 0)
+	h.archive("n3", 1, 1, 0)
 	kept, state := h.batches[0][:15:15], &replay{context: h.live[0].context, until: 1 << 62}
-	h.ship("n1", 0, 1, 18)
-	h.ship("n2", 0, 19, 0)
+	h.archive("n1", 0, 1, 18)
+	h.archive("n2", 0, 19, 0)
 
 	state.context.Store = store.New(0)
 	for _, batch := range kept {
@@ -275,14 +275,14 @@ func TestEntriesThatWereLostGiveWayToThoseAfterThem(t *testing.T) {
 	}
 	h.live[0], h.batches[0], h.term = state, kept, 3
 	h.write(2)
-	h.ship("n1", 0, 10, 0)
+	h.archive("n1", 0, 10, 0)
 	h.write(10)
-	h.ship("n1", 0, 18, 0)
-	h.ship("n2", 1, 21, 0)
-	h.requireAll(at(h.now))
+	h.archive("n1", 0, 18, 0)
+	h.archive("n2", 1, 21, 0)
+	h.requireRestoresAt(at(h.now))
 }
 
-func TestADamagedLogIsAHole(t *testing.T) {
+func TestDamagedLogObjectIsAGap(t *testing.T) {
 	for name, change := range map[string]func(c []byte) []byte{
 		"index":   func(c []byte) []byte { c[logHeader+3] ^= 1; return c },
 		"no log":  func([]byte) []byte { return []byte("something else") },
@@ -291,21 +291,21 @@ func TestADamagedLogIsAHole(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			h := newHistory(t, openFolder(t, dir))
+			h := newTestCluster(t, openDirBucket(t, dir))
 			h.backUp("first")
 			h.write(20)
-			h.ship("n1", 0, 1, 0)
-			h.ship("n2", 1, 1, 0)
+			h.archive("n1", 0, 1, 0)
+			h.archive("n2", 1, 1, 0)
 			_, backups := h.list()
 			file := filepath.Join(dir, logName(clusterA, "n1", h.now))
 			content, err := os.ReadFile(file)
 			require.NoError(t, err)
 			require.NoError(t, os.WriteFile(file, change(content), 0o600))
-			shelf := NewShelf(h.place, clusterA)
-			_, err = shelf.List(t.Context())
+			cat := NewCatalog(h.location, clusterA)
+			_, err = cat.List(t.Context())
 			require.NoError(t, err)
-			require.NoError(t, shelf.TidyLog(t.Context(), backups), "it is left alone")
-			past := OpenPast(h.place, load(t, h.place, "first"), backups[0].RestorableTo, t.TempDir())
+			require.NoError(t, cat.CompactLog(t.Context(), backups), "it is left alone")
+			past := OpenPointInTime(h.location, load(t, h.location, "first"), backups[0].RestorableTo, t.TempDir())
 			_, err = past.Store(t.Context(), 0)
 			require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
 			_, err = past.Store(t.Context(), 1)
@@ -320,32 +320,32 @@ func load(t *testing.T, b bucket.Bucket, name string) *Manifest {
 	return m
 }
 
-func TestWhereANewLeaderGoesOn(t *testing.T) {
-	h := newHistory(t, openFolder(t, t.TempDir()))
+func TestLastArchivedGivesResumePoint(t *testing.T) {
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
 	h.write(100)
-	h.ship("n1", 0, 1, 40)
+	h.archive("n1", 0, 1, 40)
 	h.now = h.now.Add(10 * time.Second)
-	h.ship("n1", 0, 41, 60)
-	h.ship("n2", 0, 30, 50)
-	shipped, err := Shipped(t.Context(), h.place, clusterA, h.now.Add(90*time.Second))
+	h.archive("n1", 0, 41, 60)
+	h.archive("n2", 0, 30, 50)
+	archived, err := LastArchived(t.Context(), h.location, clusterA, h.now.Add(90*time.Second))
 	require.NoError(t, err)
-	require.Len(t, shipped, 1)
-	require.EqualValues(t, 60, shipped[0].Last)
-	shipped, err = Shipped(t.Context(), h.place, clusterA, h.now.Add(time.Hour))
+	require.Len(t, archived, 1)
+	require.EqualValues(t, 60, archived[0].Last)
+	archived, err = LastArchived(t.Context(), h.location, clusterA, h.now.Add(time.Hour))
 	require.NoError(t, err)
-	require.Empty(t, shipped)
+	require.Empty(t, archived)
 }
 
 func TestArchivesOfEarlierBuilds(t *testing.T) {
 	const expected = "expected.json" // the hash of each partition at the end
 	golden.Read(t, "archive", func(t *testing.T) []byte {
 		dir := t.TempDir()
-		h := newHistory(t, openFolder(t, dir))
+		h := newTestCluster(t, openDirBucket(t, dir))
 		h.write(10)
 		h.backUp("first")
 		h.write(30)
-		h.ship("n1", 0, 5, 0)
-		h.ship("n2", 1, 11, 0)
+		h.archive("n1", 0, 5, 0)
+		h.archive("n2", 1, 11, 0)
 		hashes, err := json.Marshal([]uint64{h.hashAt(0, at(h.now)), h.hashAt(1, at(h.now))})
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, expected), hashes, 0o600))
@@ -356,7 +356,7 @@ func TestArchivesOfEarlierBuilds(t *testing.T) {
 		require.NoError(t, err)
 		var hashes []uint64
 		require.NoError(t, json.Unmarshal(content, &hashes))
-		past, err := At(t.Context(), openFolder(t, dir), at(day.Add(40*time.Second)), t.TempDir(), clusterA)
+		past, err := At(t.Context(), openDirBucket(t, dir), at(day.Add(40*time.Second)), t.TempDir(), clusterA)
 		require.NoError(t, err)
 		for i, hash := range hashes {
 			s, err := past.Store(t.Context(), i)

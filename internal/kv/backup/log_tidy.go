@@ -21,24 +21,24 @@ import (
 
 const (
 	// mergeThreshold is the size below which objects are merged. Busy nodes write larger ones.
-	smallLog = 1 << 20
+	mergeThreshold = 1 << 20
 	// targetMergedSize is the approximate size of a merged object, which is assembled in memory.
-	mergedLog = 32 << 20
+	targetMergedSize = 32 << 20
 )
 
 // summarySaveInterval is how often the summary is saved while many hours are being added.
-const saveSummaryEvery = 30 * time.Second
+const summarySaveInterval = 30 * time.Second
 
 // compactor compacts the archived log of a cluster. This can take hours, and blocks nothing else.
-type tidier struct {
+type compactor struct {
 	bucket    bucket.Bucket
 	clusterID string
 }
 
 // compact deletes the hours that no backup taken at or after oldest needs. It then merges and summarizes the hours
 // sealed since the last run.
-func (a tidier) tidy(ctx context.Context, oldest cluster.Millis) error {
-	hours, err := a.bucket.Folders(ctx, logFolder(a.clusterID))
+func (a compactor) compact(ctx context.Context, oldest cluster.Millis) error {
+	hours, err := a.bucket.ListDirs(ctx, logDir(a.clusterID))
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (a tidier) tidy(ctx context.Context, oldest cluster.Millis) error {
 	return errors.Join(a.remove(ctx, hours[:needed]), a.summarize(ctx, hours[needed:]))
 }
 
-func (a tidier) remove(ctx context.Context, hours []string) error {
+func (a compactor) remove(ctx context.Context, hours []string) error {
 	for _, hour := range hours {
 		objects, err := listHour(ctx, a.bucket, a.clusterID, hour)
 		if err != nil {
@@ -59,7 +59,7 @@ func (a tidier) remove(ctx context.Context, hours []string) error {
 	return nil
 }
 
-func (a tidier) summarize(ctx context.Context, hours []string) error {
+func (a compactor) summarize(ctx context.Context, hours []string) error {
 	if len(hours) == 0 {
 		return nil
 	}
@@ -68,14 +68,14 @@ func (a tidier) summarize(ctx context.Context, hours []string) error {
 		return err
 	}
 	maps.DeleteFunc(s.sizes, func(hour string, _ int64) bool { return hour < hours[0] })
-	hours = slices.DeleteFunc(hours, func(hour string) bool { return hour <= s.through || !isSettled(hour) })
+	hours = slices.DeleteFunc(hours, func(hour string) bool { return hour <= s.through || !isSealed(hour) })
 	saved := time.Now()
 	for i, name := range hours {
-		h, err := a.settle(ctx, name)
+		h, err := a.compactHour(ctx, name)
 		if err != nil {
 			return err
 		}
-		if s.add(h); i == len(hours)-1 || time.Since(saved) > saveSummaryEvery {
+		if s.add(h); i == len(hours)-1 || time.Since(saved) > summarySaveInterval {
 			if err := s.save(ctx, a.bucket, a.clusterID); err != nil {
 				return err
 			}
@@ -87,12 +87,12 @@ func (a tidier) summarize(ctx context.Context, hours []string) error {
 
 // compactHour merges the small objects of an hour (about a thousand for three nodes) and reads the coverage of the
 // result.
-func (a tidier) settle(ctx context.Context, name string) (*hour, error) {
-	h := newHour(name)
+func (a compactor) compactHour(ctx context.Context, name string) (*hourDir, error) {
+	h := newHourDir(name)
 	if err := h.list(ctx, a.bucket, a.clusterID); err != nil {
 		return nil, err
 	}
-	for _, group := range h.groups() {
+	for _, group := range h.mergeGroups() {
 		h.stale = true
 		// Leave a damaged object in place: most of it may be usable.
 		if err := a.mergeGroup(ctx, group); err != nil && !errors.Is(err, errBadLog) {
@@ -110,7 +110,7 @@ func (a tidier) settle(ctx context.Context, name string) (*hour, error) {
 }
 
 // mergeGroups returns the groups of objects to merge.
-func (h *hour) groups() [][]string {
+func (h *hourDir) mergeGroups() [][]string {
 	var groups [][]string
 	var group []string
 	var size int64
@@ -121,10 +121,10 @@ func (h *hour) groups() [][]string {
 		group, size = nil, 0
 	}
 	for _, name := range slices.Sorted(maps.Keys(h.objects)) {
-		if h.objects[name] >= smallLog {
+		if h.objects[name] >= mergeThreshold {
 			continue
 		}
-		if size += h.objects[name]; size > mergedLog {
+		if size += h.objects[name]; size > targetMergedSize {
 			end()
 			size = h.objects[name]
 		}
@@ -135,7 +135,7 @@ func (h *hour) groups() [][]string {
 }
 
 // mergeGroup replaces several objects with one. If it is interrupted, some entries are stored twice, which is harmless.
-func (a tidier) mergeGroup(ctx context.Context, names []string) error {
+func (a compactor) mergeGroup(ctx context.Context, names []string) error {
 	parts, version, err := a.readAll(ctx, names)
 	if err != nil {
 		return err
@@ -150,9 +150,9 @@ func (a tidier) mergeGroup(ctx context.Context, names []string) error {
 }
 
 // deleteAll deletes objects concurrently.
-func (a tidier) deleteAll(ctx context.Context, names []string) error {
+func (a compactor) deleteAll(ctx context.Context, names []string) error {
 	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(downloads)
+	work.SetLimit(maxConcurrentDownloads)
 	for _, name := range names {
 		work.Go(func() error { return a.bucket.Delete(ctx, name) })
 	}
@@ -160,10 +160,10 @@ func (a tidier) deleteAll(ctx context.Context, names []string) error {
 }
 
 // readAll returns the parts of the named objects in unspecified order, and the highest version that wrote any of them.
-func (a tidier) readAll(ctx context.Context, names []string) (parts []packedPart, version string, err error) {
+func (a compactor) readAll(ctx context.Context, names []string) (parts []compressedPart, version string, err error) {
 	var mu sync.Mutex
 	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(downloads)
+	work.SetLimit(maxConcurrentDownloads)
 	for _, name := range names {
 		work.Go(func() error {
 			of, by, err := a.readParts(ctx, name)
@@ -177,7 +177,7 @@ func (a tidier) readAll(ctx context.Context, names []string) (parts []packedPart
 	return parts, version, err
 }
 
-func (a tidier) readParts(ctx context.Context, name string) (parts []packedPart, version string, err error) {
+func (a compactor) readParts(ctx context.Context, name string) (parts []compressedPart, version string, err error) {
 	index, r, err := openLog(ctx, a.bucket, name)
 	if err != nil {
 		return nil, "", err
@@ -186,29 +186,29 @@ func (a tidier) readParts(ctx context.Context, name string) (parts []packedPart,
 	for _, p := range index.Parts {
 		entries := make([]byte, p.Size)
 		if _, err := io.ReadFull(r, entries); err != nil {
-			return nil, "", fmt.Errorf("read %s: %w", name, notWritten(err))
+			return nil, "", fmt.Errorf("read %s: %w", name, truncatedAsBadLog(err))
 		}
-		parts = append(parts, packedPart{p, entries})
+		parts = append(parts, compressedPart{p, entries})
 	}
 	return parts, index.Version, nil
 }
 
 // compressedPart is a log part with its compressed entries.
-type packedPart struct {
+type compressedPart struct {
 	LogPart
 	entries []byte
 }
 
 // joinParts concatenates consecutive parts of the same partition and term.
-func joinParts(parts []packedPart) ([]LogPart, io.Reader) {
-	slices.SortStableFunc(parts, func(a, b packedPart) int {
+func joinParts(parts []compressedPart) ([]LogPart, io.Reader) {
+	slices.SortStableFunc(parts, func(a, b compressedPart) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Term, b.Term), cmp.Compare(a.First, b.First))
 	})
 	var joined []LogPart
 	var entries []io.Reader
 	for _, p := range parts {
 		entries = append(entries, bytes.NewReader(p.entries))
-		if n := len(joined); n > 0 && joined[n-1].goesOnWith(p.LogPart) {
+		if n := len(joined); n > 0 && joined[n-1].isContinuedBy(p.LogPart) {
 			before := &joined[n-1]
 			before.Last, before.Through = max(before.Last, p.Last), max(before.Through, p.Through)
 			before.Size, before.Made = before.Size+p.Size, append(before.Made, p.Made...)
@@ -220,6 +220,6 @@ func joinParts(parts []packedPart) ([]LogPart, io.Reader) {
 }
 
 // isContinuedBy reports whether next extends p without a gap, in the same partition and term.
-func (p *LogPart) goesOnWith(next LogPart) bool {
+func (p *LogPart) isContinuedBy(next LogPart) bool {
 	return p.Partition == next.Partition && p.Term == next.Term && next.First <= p.Last+1
 }

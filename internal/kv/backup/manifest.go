@@ -54,8 +54,8 @@ type Manifest struct {
 }
 
 // Division returns the assignment of slots to partitions at the time of the backup.
-func (m *Manifest) Division() *ring.Division {
-	return ring.Divide(len(m.Partitions)-len(m.Splits), m.Splits)
+func (m *Manifest) Division() *ring.SlotMap {
+	return ring.NewSlotMap(len(m.Partitions)-len(m.Splits), m.Splits)
 }
 
 // Partition describes the snapshot of one partition.
@@ -79,24 +79,24 @@ const (
 	manifestFile = "manifest.json"
 	verifiedFile = "verified.json"
 	// maxManifestSize is far larger than the manifest for 16384 partitions.
-	largestManifest = 64 << 20
+	maxManifestSize = 64 << 20
 )
 
 // backupDir returns the name prefix of a backup's objects.
-func folderOf(clusterID, name string) string {
+func backupDir(clusterID, name string) string {
 	return fmt.Sprintf("%s/backups/%s/", clusterID, name)
 }
 
 // SnapshotObjectName returns the object name of a partition's snapshot.
-func StateName(clusterID, name, attempt string, partition int) string {
-	return fmt.Sprintf("%s%s/%05d.state.zst", folderOf(clusterID, name), attempt, partition)
+func SnapshotObjectName(clusterID, name, attempt string, partition int) string {
+	return fmt.Sprintf("%s%s/%05d.state.zst", backupDir(clusterID, name), attempt, partition)
 }
 
-var goodName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9_.-]{0,62}$`)
+var validName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9_.-]{0,62}$`)
 
 // CheckName returns an error if name is not a valid backup name.
 func CheckName(name string) error {
-	if !goodName.MatchString(name) || name == "latest" {
+	if !validName.MatchString(name) || name == "latest" {
 		return fmt.Errorf("invalid backup name %q: use up to 63 letters, digits, '-', '_' and '.'; the name must not start with '.' or "+
 			"be 'latest'", name)
 	}
@@ -109,7 +109,7 @@ func (m *Manifest) Save(ctx context.Context, b bucket.Bucket) error {
 	if err != nil {
 		return fmt.Errorf("manifest: %w", err)
 	}
-	err = b.Create(ctx, folderOf(m.ClusterID, m.Name)+manifestFile, content)
+	err = b.Create(ctx, backupDir(m.ClusterID, m.Name)+manifestFile, content)
 	if errors.Is(err, bucket.ErrExists) {
 		return &cluster.BackupProblem{
 			Reason:  cluster.BackupFailed,
@@ -121,7 +121,7 @@ func (m *Manifest) Save(ctx context.Context, b bucket.Bucket) error {
 
 // Load reads the manifest of a backup. It returns a *cluster.BackupProblem if this version cannot restore the backup.
 func Load(ctx context.Context, b bucket.Bucket, clusterID, name string) (*Manifest, error) {
-	content, err := read(ctx, b, folderOf(clusterID, name)+manifestFile)
+	content, err := readObject(ctx, b, backupDir(clusterID, name)+manifestFile)
 	if errors.Is(err, bucket.ErrNotFound) {
 		return nil, &cluster.BackupProblem{
 			Reason:  cluster.BackupNotFound,
@@ -155,14 +155,14 @@ func parseManifest(content []byte, clusterID, name string) (*Manifest, error) {
 	return m, nil
 }
 
-// read returns the content of a small object.
-func read(ctx context.Context, b bucket.Bucket, name string) ([]byte, error) {
+// readObject returns the content of a small object.
+func readObject(ctx context.Context, b bucket.Bucket, name string) ([]byte, error) {
 	r, err := b.Get(ctx, name)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	content, err := io.ReadAll(io.LimitReader(r, largestManifest))
+	content, err := io.ReadAll(io.LimitReader(r, maxManifestSize))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}

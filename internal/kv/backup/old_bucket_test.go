@@ -31,8 +31,8 @@ const (
 
 // largeBucket is a slow bucket with weeks of backups and log, which it generates on demand. Three nodes each archive a
 // 2 MiB object at every interval. Use it inside synctest, where latency takes no real time.
-type oldBucket struct {
-	began, ended time.Time
+type largeBucket struct {
+	start, ended time.Time
 	interval     time.Duration
 	lost         func(written time.Time, node int) bool // nil if no object is lost
 	logFails     atomic.Bool
@@ -42,37 +42,37 @@ type oldBucket struct {
 	stored map[string][]byte // all objects except the log
 }
 
-func newOldBucket(t *testing.T, days int, logEvery, backupEvery time.Duration) *oldBucket {
-	b := &oldBucket{ended: time.Now().UTC(), interval: logEvery, stored: map[string][]byte{}}
-	b.began = b.ended.AddDate(0, 0, -days)
-	for taken := b.began; taken.Before(b.ended); taken = taken.Add(backupEvery) {
+func newLargeBucket(t *testing.T, days int, logEvery, backupEvery time.Duration) *largeBucket {
+	b := &largeBucket{ended: time.Now().UTC(), interval: logEvery, stored: map[string][]byte{}}
+	b.start = b.ended.AddDate(0, 0, -days)
+	for taken := b.start; taken.Before(b.ended); taken = taken.Add(backupEvery) {
 		m := &Manifest{Format: 1, Name: taken.Format(nameLayout), ClusterID: clusterA, Attempt: "a", Taken: at(taken)}
 		for p := range oldPartitions + 1 {
 			m.Partitions = append(m.Partitions, Partition{Index: b.index(taken), Keys: 1})
-			b.stored[StateName(clusterA, m.Name, "a", p)] = nil
+			b.stored[SnapshotObjectName(clusterA, m.Name, "a", p)] = nil
 		}
 		content, err := json.Marshal(m)
 		require.NoError(t, err)
-		b.stored[folderOf(clusterA, m.Name)+manifestFile] = content
+		b.stored[backupDir(clusterA, m.Name)+manifestFile] = content
 	}
 	return b
 }
 
 // index returns the index of the last log entry at t.
-func (b *oldBucket) index(t time.Time) uint64 { return 10 + uint64(t.Sub(b.began)/b.interval) }
+func (b *largeBucket) index(t time.Time) uint64 { return 10 + uint64(t.Sub(b.start)/b.interval) }
 
-func (b *oldBucket) request(ctx context.Context, name string, results int) error {
+func (b *largeBucket) request(ctx context.Context, name string, results int) error {
 	for range max(1, (results+pageSize-1)/pageSize) {
 		b.requests.Add(1)
 		time.Sleep(requestLatency)
 	}
-	if b.logFails.Load() && strings.HasPrefix(name, logFolder(clusterA)) {
+	if b.logFails.Load() && strings.HasPrefix(name, logDir(clusterA)) {
 		return errors.New("the store is too slow")
 	}
 	return ctx.Err()
 }
 
-func (b *oldBucket) Put(ctx context.Context, name string, body io.Reader) error {
+func (b *largeBucket) Put(ctx context.Context, name string, body io.Reader) error {
 	content, err := io.ReadAll(body)
 	b.mu.Lock()
 	b.stored[name] = content
@@ -80,42 +80,42 @@ func (b *oldBucket) Put(ctx context.Context, name string, body io.Reader) error 
 	return errors.Join(err, b.request(ctx, name, 0))
 }
 
-func (b *oldBucket) Create(ctx context.Context, name string, body []byte) error {
+func (b *largeBucket) Create(ctx context.Context, name string, body []byte) error {
 	return b.Put(ctx, name, bytes.NewReader(body))
 }
 
-func (b *oldBucket) Delete(ctx context.Context, name string) error {
+func (b *largeBucket) Delete(ctx context.Context, name string) error {
 	b.mu.Lock()
 	delete(b.stored, name)
 	b.mu.Unlock()
 	return b.request(ctx, name, 0)
 }
 
-func (b *oldBucket) String() string { return "old" }
+func (b *largeBucket) String() string { return "old" }
 
-func (b *oldBucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+func (b *largeBucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := b.request(ctx, name, 0); err != nil {
 		return nil, err
 	}
-	if rest, isLog := strings.CutPrefix(name, logFolder(clusterA)); isLog {
+	if rest, isLog := strings.CutPrefix(name, logDir(clusterA)); isLog {
 		return b.logObject(ctx, rest)
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	content, there := b.stored[name]
-	if !there {
+	content, ok := b.stored[name]
+	if !ok {
 		return nil, bucket.ErrNotFound
 	}
 	return io.NopCloser(bytes.NewReader(content)), nil
 }
 
-func (b *oldBucket) logObject(ctx context.Context, name string) (io.ReadCloser, error) {
-	written, err := time.Parse(momentLayout, name[:len(momentLayout)])
+func (b *largeBucket) logObject(ctx context.Context, name string) (io.ReadCloser, error) {
+	written, err := time.Parse(timestampLayout, name[:len(timestampLayout)])
 	if err != nil {
 		return nil, err
 	}
 	var index logIndex
-	for p := int(name[len(momentLayout)+1] - '0'); p <= oldPartitions; p += oldPartitions {
+	for p := int(name[len(timestampLayout)+1] - '0'); p <= oldPartitions; p += oldPartitions {
 		index.Parts = append(index.Parts, LogPart{Partition: uint32(p), First: b.index(written), Last: b.index(written), Through: at(written)})
 	}
 	out := &capture{}
@@ -134,8 +134,8 @@ func (c *capture) Put(_ context.Context, _ string, body io.Reader) error {
 	return nil
 }
 
-func (b *oldBucket) objects(prefix string) (objects []bucket.Object) {
-	hour, err := time.Parse(hourLayout+"/", strings.TrimPrefix(prefix, logFolder(clusterA)))
+func (b *largeBucket) objects(prefix string) (objects []bucket.Object) {
+	hour, err := time.Parse(hourLayout+"/", strings.TrimPrefix(prefix, logDir(clusterA)))
 	if err != nil {
 		b.mu.Lock()
 		defer b.mu.Unlock()
@@ -156,7 +156,7 @@ func (b *oldBucket) objects(prefix string) (objects []bucket.Object) {
 	return objects
 }
 
-func (b *oldBucket) List(ctx context.Context, prefix string, each func(bucket.Object) error) error {
+func (b *largeBucket) List(ctx context.Context, prefix string, each func(bucket.Object) error) error {
 	objects := b.objects(prefix)
 	err := b.request(ctx, prefix, len(objects))
 	for _, o := range objects {
@@ -167,9 +167,9 @@ func (b *oldBucket) List(ctx context.Context, prefix string, each func(bucket.Ob
 	return err
 }
 
-func (b *oldBucket) Folders(ctx context.Context, prefix string) ([]string, error) {
+func (b *largeBucket) ListDirs(ctx context.Context, prefix string) ([]string, error) {
 	folders := map[string]bool{}
-	for hour := b.began; prefix == logFolder(clusterA) && !hour.After(b.ended); hour = hour.Add(time.Hour) {
+	for hour := b.start; prefix == logDir(clusterA) && !hour.After(b.ended); hour = hour.Add(time.Hour) {
 		folders[hour.Format(hourLayout)] = true
 	}
 	for _, o := range b.objects(prefix) {
@@ -181,14 +181,14 @@ func (b *oldBucket) Folders(ctx context.Context, prefix string) ([]string, error
 }
 
 // findQuickly is Find with limits on requests and on simulated time.
-func (b *oldBucket) findQuickly(t *testing.T, wish cluster.RestoreWish) *cluster.FoundBackup {
+func (b *largeBucket) findQuickly(t *testing.T, req cluster.RestoreRequest) *cluster.FoundBackup {
 	t.Helper()
-	before, began := b.requests.Load(), time.Now()
-	found, _, err := Find(t.Context(), b, wish)
+	before, start := b.requests.Load(), time.Now()
+	found, _, err := Find(t.Context(), b, req)
 	require.NoError(t, err)
-	t.Logf("%d requests in %s", b.requests.Load()-before, time.Since(began))
+	t.Logf("%d requests in %s", b.requests.Load()-before, time.Since(start))
 	require.Less(t, b.requests.Load()-before, int64(600))
-	require.Less(t, time.Since(began), 3*time.Second)
+	require.Less(t, time.Since(start), 3*time.Second)
 	return found
 }
 
@@ -202,97 +202,97 @@ func TestFindingABackupInAMonthOfArchiveTakesFewRequests(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				b := newOldBucket(t, 30, every[0], every[1])
-				require.Equal(t, at(b.ended), b.findQuickly(t, cluster.RestoreWish{}).Restore.Until)
+				b := newLargeBucket(t, 30, every[0], every[1])
+				require.Equal(t, at(b.ended), b.findQuickly(t, cluster.RestoreRequest{}).Restore.Until)
 
-				past := b.began.Add(200*time.Hour + 30*time.Minute)
-				found := b.findQuickly(t, cluster.RestoreWish{At: at(past)})
+				past := b.start.Add(200*time.Hour + 30*time.Minute)
+				found := b.findQuickly(t, cluster.RestoreRequest{At: at(past)})
 				require.Equal(t, at(past), found.Restore.Until)
-				require.Equal(t, at(b.began.Add(past.Sub(b.began).Truncate(every[1]))), found.Backup.Taken, "the last backup before it")
+				require.Equal(t, at(b.start.Add(past.Sub(b.start).Truncate(every[1]))), found.Backup.Taken, "the last backup before it")
 
-				require.Equal(t, at(b.began), b.findQuickly(t, cluster.RestoreWish{Backup: b.began.Format(nameLayout)}).Backup.Taken)
+				require.Equal(t, at(b.start), b.findQuickly(t, cluster.RestoreRequest{Backup: b.start.Format(nameLayout)}).Backup.Taken)
 			})
 		})
 	}
 }
 
-func TestARestoreReadsOnlyTheLogThatItNeeds(t *testing.T) {
+func TestRestoreReadsOnlyNeededLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newOldBucket(t, 30, 10*time.Second, 24*time.Hour)
-		m := load(t, b, b.began.AddDate(0, 0, 1).Format(nameLayout))
-		trail, err := fetchTrail(t.Context(), b, m, m.Taken+600_000, t.TempDir(), []int{0})
+		b := newLargeBucket(t, 30, 10*time.Second, 24*time.Hour)
+		m := load(t, b, b.start.AddDate(0, 0, 1).Format(nameLayout))
+		trail, err := fetchRecoveryLog(t.Context(), b, m, m.Taken+600_000, t.TempDir(), []int{0})
 		require.NoError(t, err)
 		require.NoError(t, trail.Close())
 		require.Less(t, b.requests.Load(), int64(500), "ten minutes before the backup, and eleven after it")
 	})
 }
 
-func TestTheSummaryKnowsOldGaps(t *testing.T) {
+func TestSummaryRecordsOldGaps(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newOldBucket(t, 4, 5*time.Minute, 48*time.Hour)
-		gap := b.began.Add(5 * time.Hour)
+		b := newLargeBucket(t, 4, 5*time.Minute, 48*time.Hour)
+		gap := b.start.Add(5 * time.Hour)
 		b.lost = func(written time.Time, node int) bool { return written.Equal(gap) && node == 1 }
-		wish := cluster.RestoreWish{At: at(gap.Add(time.Hour))}
+		req := cluster.RestoreRequest{At: at(gap.Add(time.Hour))}
 
 		// Without a summary, the search misses the gap but the restore detects it.
-		_, m, err := Find(t.Context(), b, wish)
+		_, m, err := Find(t.Context(), b, req)
 		require.NoError(t, err)
-		_, err = fetchTrail(t.Context(), b, m, wish.At, t.TempDir(), []int{1})
-		require.ErrorContains(t, err, "the latest time that can be restored is "+moment(at(gap.Add(-b.interval))))
+		_, err = fetchRecoveryLog(t.Context(), b, m, req.At, t.TempDir(), []int{1})
+		require.ErrorContains(t, err, "the latest time that can be restored is "+formatTime(at(gap.Add(-b.interval))))
 
-		shelf := NewShelf(b, clusterA)
-		backups, err := shelf.List(t.Context())
+		cat := NewCatalog(b, clusterA)
+		backups, err := cat.List(t.Context())
 		require.NoError(t, err)
-		require.NoError(t, shelf.TidyLog(t.Context(), backups))
-		_, _, err = Find(t.Context(), b, wish)
+		require.NoError(t, cat.CompactLog(t.Context(), backups))
+		_, _, err = Find(t.Context(), b, req)
 		require.Equal(t, cluster.BackupNotCovered, reasonOf(t, err))
-		require.ErrorContains(t, err, "to "+moment(at(gap.Add(-b.interval))))
-		require.Equal(t, at(b.ended), b.findQuickly(t, cluster.RestoreWish{}).Restore.Until)
+		require.ErrorContains(t, err, "to "+formatTime(at(gap.Add(-b.interval))))
+		require.Equal(t, at(b.ended), b.findQuickly(t, cluster.RestoreRequest{}).Restore.Until)
 
 		before := b.requests.Load()
-		backups, err = shelf.List(t.Context())
+		backups, err = cat.List(t.Context())
 		require.NoError(t, err)
-		require.NoError(t, shelf.TidyLog(t.Context(), backups))
+		require.NoError(t, cat.CompactLog(t.Context(), backups))
 		require.Less(t, b.requests.Load()-before, int64(12), "nothing is read twice")
 		require.Equal(t, []cluster.Millis{at(b.ended), at(gap.Add(-b.interval))}, []cluster.Millis{backups[0].RestorableTo, backups[1].RestorableTo})
 	})
 }
 
-func TestTheLatestTimeIsThatOfThePartitionThatStoppedFirst(t *testing.T) {
+func TestRestorableTimeIsMinimumOverPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newOldBucket(t, 2, 10*time.Second, 24*time.Hour)
+		b := newLargeBucket(t, 2, 10*time.Second, 24*time.Hour)
 		stopped := b.ended.Add(-90 * time.Minute)
 		b.lost = func(written time.Time, node int) bool { return node == 1 && written.After(stopped) }
-		found, _, err := Find(t.Context(), b, cluster.RestoreWish{})
+		found, _, err := Find(t.Context(), b, cluster.RestoreRequest{})
 		require.NoError(t, err)
 		require.Equal(t, at(stopped), found.Restore.Until)
 	})
 }
 
-// keeperHost is a node that leads no partition, so its backups start and do not finish.
-type keeperHost struct {
+// fakeHost is a node that leads no partition, so its backups start and do not finish.
+type fakeHost struct {
 	Member
 	m *cluster.Map
 }
 
-func (keeperHost) ID() cluster.NodeID                        { return "n1" }
-func (h keeperHost) Cluster() (*cluster.Map, cluster.NodeID) { return h.m, "n1" }
-func (keeperHost) HasRoom(uint64) bool                       { return true }
-func (keeperHost) Pace() func()                              { return func() {} }
+func (fakeHost) ID() cluster.NodeID                        { return "n1" }
+func (h fakeHost) Cluster() (*cluster.Map, cluster.NodeID) { return h.m, "n1" }
+func (fakeHost) HasMemoryFor(uint64) bool                  { return true }
+func (fakeHost) Pace() func()                              { return func() {} }
 
-func newTestKeeper(b bucket.Bucket, m *cluster.Map) *Keeper {
-	open := func(cluster.BackupPlace) (bucket.Bucket, error) { return b, nil }
-	return NewKeeper(Options{Host: keeperHost{m: m}, OpenBackups: open, OpenRestore: open, Logger: slog.New(slog.DiscardHandler)})
+func newTestManager(b bucket.Bucket, m *cluster.Map) *Manager {
+	open := func(cluster.BackupDestination) (bucket.Bucket, error) { return b, nil }
+	return NewManager(Options{Host: fakeHost{m: m}, OpenBackups: open, OpenRestore: open, Logger: slog.New(slog.DiscardHandler)})
 }
 
 func TestTheScheduleAndExpiryDoNotDependOnTheArchive(t *testing.T) {
 	for _, logFails := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			b := newOldBucket(t, 30, 10*time.Second, 24*time.Hour)
+			b := newLargeBucket(t, 30, 10*time.Second, 24*time.Hour)
 			b.logFails.Store(logFails)
 			m := &cluster.Map{ClusterID: clusterA, Partitions: 4}
-			m.Settings.Backups = cluster.Backups{Place: cluster.BackupPlace{URL: "s3://old"}, Schedule: "0 3 * * *", KeepDays: 25, LogSeconds: 10}
-			k := newTestKeeper(b, m)
+			m.Settings.Backups = cluster.Backups{Place: cluster.BackupDestination{URL: "s3://old"}, Schedule: "0 3 * * *", KeepDays: 25, LogSeconds: 10}
+			k := newTestManager(b, m)
 			ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 			defer cancel()
 			var s *cluster.BackupsStatus
@@ -316,11 +316,11 @@ func TestTheScheduleAndExpiryDoNotDependOnTheArchive(t *testing.T) {
 
 func TestASearchOutlivesItsCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newOldBucket(t, 30, 10*time.Second, 24*time.Hour)
-		k := newTestKeeper(b, nil)
+		b := newLargeBucket(t, 30, 10*time.Second, 24*time.Hour)
+		k := newTestManager(b, nil)
 		for try := 1; ; try++ {
 			ctx, cancel := context.WithTimeout(t.Context(), 4*requestLatency)
-			found, err := k.FindBackup(ctx, cluster.RestoreWish{})
+			found, err := k.FindBackup(ctx, cluster.RestoreRequest{})
 			if cancel(); err == nil {
 				require.Greater(t, try, 1)
 				require.Equal(t, at(b.ended), found.Restore.Until)

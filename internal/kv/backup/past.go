@@ -14,29 +14,29 @@ import (
 
 // PointInTime is the state of a cluster at a recovery point, read one partition at a time from a backup and the
 // archived log. It must be closed. It is not safe for concurrent use.
-type Past struct {
+type PointInTime struct {
 	Manifest *Manifest
 	bucket   bucket.Bucket
 	until    cluster.Millis // recovery point; 0 for the backup alone
 	dir      string
-	trail    *trail      // nil unless Fetch was called
-	resolved *resolution // shared by all partitions; computed on first use
+	log      *recoveryLog // nil unless Fetch was called
+	resolved *resolution  // shared by all partitions; computed on first use
 }
 
 // OpenPointInTime opens the backup m, recovered up to until. The archived log is downloaded to a file in dir, which may
 // grow as large as the data itself.
-func OpenPast(b bucket.Bucket, m *Manifest, until cluster.Millis, dir string) *Past {
-	return &Past{Manifest: m, bucket: b, until: until, dir: dir}
+func OpenPointInTime(b bucket.Bucket, m *Manifest, until cluster.Millis, dir string) *PointInTime {
+	return &PointInTime{Manifest: m, bucket: b, until: until, dir: dir}
 }
 
 // At opens the state at the given time of whichever of the clusters covers it. If none does, the error is a
 // *cluster.BackupProblem that lists the closest restorable times.
-func At(ctx context.Context, b bucket.Bucket, at cluster.Millis, dir string, clusterIDs ...string) (*Past, error) {
-	inventories, err := takeInventories(ctx, b, clusterIDs)
+func At(ctx context.Context, b bucket.Bucket, at cluster.Millis, dir string, clusterIDs ...string) (*PointInTime, error) {
+	inventories, err := loadInventories(ctx, b, clusterIDs)
 	if err != nil {
 		return nil, err
 	}
-	found, err := search(ctx, b, inventories, cluster.RestoreWish{At: at})
+	found, err := search(ctx, b, inventories, cluster.RestoreRequest{At: at})
 	if err != nil {
 		return nil, err
 	}
@@ -44,34 +44,34 @@ func At(ctx context.Context, b bucket.Bucket, at cluster.Millis, dir string, clu
 	if err != nil {
 		return nil, err
 	}
-	return OpenPast(b, m, at, dir), nil
+	return OpenPointInTime(b, m, at, dir), nil
 }
 
 // Partitions returns the number of partitions in the backup.
-func (p *Past) Partitions() int { return len(p.Manifest.Partitions) }
+func (p *PointInTime) Partitions() int { return len(p.Manifest.Partitions) }
 
 // Fetch downloads the archived log of several partitions in one pass. Without it, the whole log is read again for each
 // partition.
-func (p *Past) Fetch(ctx context.Context, partitions []int) error {
-	if p.until <= p.Manifest.Taken || p.trail != nil {
+func (p *PointInTime) Fetch(ctx context.Context, partitions []int) error {
+	if p.until <= p.Manifest.Taken || p.log != nil {
 		return nil
 	}
 	var err error
-	p.trail, err = fetchTrail(ctx, p.bucket, p.Manifest, p.until, p.dir, partitions)
+	p.log, err = fetchRecoveryLog(ctx, p.bucket, p.Manifest, p.until, p.dir, partitions)
 	return err
 }
 
 // Store returns the state of a partition. Transactions are atomic across the stores of all partitions.
-func (p *Past) Store(ctx context.Context, partition int) (*store.Store, error) {
+func (p *PointInTime) Store(ctx context.Context, partition int) (*store.Store, error) {
 	if p.until <= p.Manifest.Taken {
 		return p.base(ctx, partition)
 	}
-	t, release, err := p.trailOf(ctx, partition)
+	t, release, err := p.logFor(ctx, partition)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
-	if p.resolved == nil && t.transacted {
+	if p.resolved == nil && t.hasTxns {
 		resolved, err := t.resolve(ctx, p.execute)
 		if err != nil {
 			return nil, err
@@ -86,8 +86,8 @@ func (p *Past) Store(ctx context.Context, partition int) (*store.Store, error) {
 }
 
 // execute implements executor.
-func (p *Past) execute(ctx context.Context, partition int, txns map[uint64]bool) error {
-	t, release, err := p.trailOf(ctx, partition)
+func (p *PointInTime) execute(ctx context.Context, partition int, txns map[uint64]bool) error {
+	t, release, err := p.logFor(ctx, partition)
 	if err != nil {
 		return err
 	}
@@ -97,44 +97,44 @@ func (p *Past) execute(ctx context.Context, partition int, txns map[uint64]bool)
 }
 
 // logFor returns the log that Fetch downloaded if it includes partition, and otherwise downloads a temporary one.
-func (p *Past) trailOf(ctx context.Context, partition int) (t *trail, release func(), err error) {
-	if p.trail != nil && slices.Contains(p.trail.partitions, partition) {
-		return p.trail, func() {}, nil
+func (p *PointInTime) logFor(ctx context.Context, partition int) (t *recoveryLog, release func(), err error) {
+	if p.log != nil && slices.Contains(p.log.partitions, partition) {
+		return p.log, func() {}, nil
 	}
-	t, err = fetchTrail(ctx, p.bucket, p.Manifest, p.until, p.dir, []int{partition})
+	t, err = fetchRecoveryLog(ctx, p.bucket, p.Manifest, p.until, p.dir, []int{partition})
 	return t, func() { _ = t.Close() }, err
 }
 
-func (p *Past) replay(ctx context.Context, t *trail, partition int, plan *replayPlan) (*store.Store, error) {
+func (p *PointInTime) replay(ctx context.Context, t *recoveryLog, partition int, plan *replayPlan) (*store.Store, error) {
 	s, err := p.base(ctx, partition)
 	if err != nil {
 		return nil, err
 	}
 	if err := t.replay(partition, s, plan); err != nil {
-		return nil, unreadable(p.Manifest, partition, err)
+		return nil, classifyReadError(p.Manifest, partition, err)
 	}
 	return s, nil
 }
 
 // base loads a partition's snapshot from the backup.
-func (p *Past) base(ctx context.Context, partition int) (*store.Store, error) {
-	r, err := OpenState(ctx, p.bucket, p.Manifest, partition)
+func (p *PointInTime) base(ctx context.Context, partition int) (*store.Store, error) {
+	r, err := OpenSnapshot(ctx, p.bucket, p.Manifest, partition)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
 	s := store.New(0)
 	if err := s.Restore(r); err != nil {
-		return nil, unreadable(p.Manifest, partition, err)
+		return nil, classifyReadError(p.Manifest, partition, err)
 	}
 	return s, nil
 }
 
 // classifyReadError converts an error caused by corruption or a newer format to a *cluster.BackupProblem. Other errors
 // are returned unchanged.
-func unreadable(m *Manifest, partition int, err error) error {
+func classifyReadError(m *Manifest, partition int, err error) error {
 	switch {
-	case errors.Is(err, store.ErrLaterFormat) || errors.Is(err, command.ErrLaterFormat) || errors.Is(err, command.ErrNotApplicable):
+	case errors.Is(err, store.ErrNewerFormat) || errors.Is(err, command.ErrUnsupportedFormat) || errors.Is(err, command.ErrNotApplicable):
 		return tooNew(m.Name, m.Version, err.Error())
 	case errors.Is(err, store.ErrCorrupt) || errors.Is(err, command.ErrBadBatch) || errors.Is(err, errBadLog):
 		return damaged(m.Name, "partition %d: %v", partition, err)
@@ -143,19 +143,19 @@ func unreadable(m *Manifest, partition int, err error) error {
 }
 
 // Open returns the state of a partition in the same format as OpenSnapshot.
-func (p *Past) Open(ctx context.Context, partition int) (io.ReadCloser, error) {
+func (p *PointInTime) Open(ctx context.Context, partition int) (io.ReadCloser, error) {
 	if p.until <= p.Manifest.Taken {
-		return OpenState(ctx, p.bucket, p.Manifest, partition)
+		return OpenSnapshot(ctx, p.bucket, p.Manifest, partition)
 	}
 	s, err := p.Store(ctx, partition)
 	if err != nil {
 		return nil, err
 	}
-	return stream(s), nil
+	return snapshotReader(s), nil
 }
 
 // snapshotReader streams a snapshot of s. The caller must not use s afterwards.
-func stream(s *store.Store) io.ReadCloser {
+func snapshotReader(s *store.Store) io.ReadCloser {
 	r, w := io.Pipe()
 	s.Lock()
 	snapshot := s.Snapshot()
@@ -168,9 +168,9 @@ func stream(s *store.Store) io.ReadCloser {
 }
 
 // Close deletes the downloaded log.
-func (p *Past) Close() error {
-	if p.trail == nil {
+func (p *PointInTime) Close() error {
+	if p.log == nil {
 		return nil
 	}
-	return p.trail.Close()
+	return p.log.Close()
 }

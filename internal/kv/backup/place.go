@@ -12,7 +12,7 @@ import (
 
 // OpenLocation opens the bucket of a backup location. credentials is a directory with one file per key. If it is "",
 // credentials are taken from the environment, and then from the identity of the pod or machine.
-func OpenPlace(p cluster.BackupPlace, credentials string) (bucket.Bucket, error) {
+func OpenLocation(p cluster.BackupDestination, credentials string) (bucket.Bucket, error) {
 	b, err := bucket.Open(bucket.Options{
 		URL: p.URL, Endpoint: p.Endpoint, Region: p.Region, KMSKey: p.KMSKey, Credentials: credentials,
 	})
@@ -27,28 +27,28 @@ func ProblemOf(err error) *cluster.BackupProblem {
 	if p := (*cluster.BackupProblem)(nil); errors.As(err, &p) {
 		return p
 	}
-	tell := func(reason cluster.BackupReason, advice string) *cluster.BackupProblem {
+	problem := func(reason cluster.BackupReason, advice string) *cluster.BackupProblem {
 		return &cluster.BackupProblem{Reason: reason, Message: err.Error() + advice}
 	}
-	switch unreached := net.Error(nil); {
+	switch netErr := net.Error(nil); {
 	case errors.Is(err, bucket.ErrNoBucket):
-		return tell(cluster.BackupBucketNotFound, ": create it, or correct the backup URL")
+		return problem(cluster.BackupBucketNotFound, ": create it, or correct the backup URL")
 	case errors.Is(err, bucket.ErrKMS):
-		return tell(cluster.BackupCredentialsRefused, ": check the KMS key, and allow kms:GenerateDataKey and kms:Decrypt on it")
-	case errors.Is(err, bucket.ErrRefused):
-		return tell(cluster.BackupCredentialsRefused, ": use credentials with list, read, write and delete permissions on the "+
+		return problem(cluster.BackupCredentialsRefused, ": check the KMS key, and allow kms:GenerateDataKey and kms:Decrypt on it")
+	case errors.Is(err, bucket.ErrAccessDenied):
+		return problem(cluster.BackupCredentialsRefused, ": use credentials with list, read, write and delete permissions on the "+
 			"backup location")
 	case errors.Is(err, bucket.ErrFull):
-		return tell(cluster.BackupBucketFull, ": free some space, or keep fewer backups")
+		return problem(cluster.BackupBucketFull, ": free some space, or keep fewer backups")
 	case errors.Is(err, bucket.ErrWrongRegion):
-		return tell(cluster.BackupBucketNotFound, ": set the bucket's region, or omit it so that it is detected")
+		return problem(cluster.BackupBucketNotFound, ": set the bucket's region, or omit it so that it is detected")
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return tell(cluster.BackupCertificateUntrusted,
+		return problem(cluster.BackupCertificateUntrusted,
 			": check the endpoint, or add the store's CA certificate as ca.crt to the Secret or directory with the credentials")
-	case errors.As(err, &unreached):
-		return tell(cluster.BackupBucketUnreachable, ": will retry")
+	case errors.As(err, &netErr):
+		return problem(cluster.BackupBucketUnreachable, ": will retry")
 	default:
-		return tell(cluster.BackupFailed, "")
+		return problem(cluster.BackupFailed, "")
 	}
 }
 

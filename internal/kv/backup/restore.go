@@ -21,13 +21,13 @@ import (
 // backup and the initial cluster map.
 //
 // A Restorer must be closed. It is not safe for concurrent use.
-type Restoring struct {
-	past       *Past
+type Restorer struct {
+	source     *PointInTime
 	manifest   *Manifest
 	restore    cluster.Restore
 	partitions int // of the new cluster
 	// slots is the new cluster's slot assignment, and old is the backup's.
-	slots, old *ring.Division
+	slots, old *ring.SlotMap
 	databases  ring.Layout
 	revision   uint64
 }
@@ -42,12 +42,12 @@ const (
 
 // BeginRestore loads the manifest of the backup named in first, the initial cluster map. dir is used for the archived
 // log; see OpenPointInTime.
-func BeginRestore(ctx context.Context, place bucket.Bucket, first *cluster.Map, dir string) (*Restoring, error) {
+func BeginRestore(ctx context.Context, location bucket.Bucket, first *cluster.Map, dir string) (*Restorer, error) {
 	clusterID, name, ok := strings.Cut(first.Restore.Backup, "/")
 	if !ok {
 		return nil, notFound("invalid backup reference %q: use CLUSTERID/NAME", first.Restore.Backup)
 	}
-	m, err := Load(ctx, place, clusterID, name)
+	m, err := Load(ctx, location, clusterID, name)
 	if err != nil {
 		return nil, err
 	}
@@ -55,8 +55,8 @@ func BeginRestore(ctx context.Context, place bucket.Bucket, first *cluster.Map, 
 		return nil, tooNew(name, m.Version, fmt.Sprintf("its log has format %d, and this version supports up to %d",
 			m.BatchFormat, formats.Latest))
 	}
-	r := &Restoring{past: OpenPast(place, m, first.Restore.Until, dir), manifest: m, restore: *first.Restore, partitions: first.Partitions, databases: first.Databases}
-	r.slots, r.old = ring.Divide(first.Partitions, nil), m.Division()
+	r := &Restorer{source: OpenPointInTime(location, m, first.Restore.Until, dir), manifest: m, restore: *first.Restore, partitions: first.Partitions, databases: first.Databases}
+	r.slots, r.old = ring.NewSlotMap(first.Partitions, nil), m.Division()
 	for _, p := range m.Partitions {
 		r.revision = max(r.revision, p.Revision)
 	}
@@ -68,29 +68,29 @@ func BeginRestore(ctx context.Context, place bucket.Bucket, first *cluster.Map, 
 
 // ReadLog downloads the archived log for the given new partitions, which must be sorted. It does nothing unless the
 // recovery point is after the backup.
-func (r *Restoring) ReadLog(ctx context.Context, partitions []uint32) error {
+func (r *Restorer) ReadLog(ctx context.Context, partitions []uint32) error {
 	var old []int
-	for _, run := range r.Runs(partitions) {
-		old = append(old, r.sources(run[0])...)
+	for _, group := range r.Groups(partitions) {
+		old = append(old, r.sources(group[0])...)
 	}
-	return r.past.Fetch(ctx, old)
+	return r.source.Fetch(ctx, old)
 }
 
 // Close deletes the downloaded log.
-func (r *Restoring) Close() error { return r.past.Close() }
+func (r *Restorer) Close() error { return r.source.Close() }
 
 // hasLog reports whether the restore replays the archived log.
-func (r *Restoring) hasLog() bool { return r.restore.Until > r.manifest.Taken }
+func (r *Restorer) hasLog() bool { return r.restore.Until > r.manifest.Taken }
 
 // layoutChanged reports whether the keys of database 0 move to other slots, because it is single-partition in only one
 // of the two clusters.
-func (r *Restoring) moves() bool { return r.databases != r.manifest.Databases }
+func (r *Restorer) layoutChanged() bool { return r.databases != r.manifest.Databases }
 
 // sources returns the partitions of the backup that hold the keys of a new partition.
-func (r *Restoring) sources(partition uint32) (old []int) {
+func (r *Restorer) sources(partition uint32) (old []int) {
 	slots := r.slots.Ranges[partition]
 	for _, p := range r.old.InOrder() {
-		if r.moves() || r.old.Ranges[p].First < slots.End && slots.First < r.old.Ranges[p].End {
+		if r.layoutChanged() || r.old.Ranges[p].First < slots.End && slots.First < r.old.Ranges[p].End {
 			old = append(old, int(p))
 		}
 	}
@@ -99,31 +99,31 @@ func (r *Restoring) sources(partition uint32) (old []int) {
 
 // Groups divides the sorted new partitions into groups with the same source partitions. Each group is loaded together,
 // so that nothing is read twice.
-func (r *Restoring) Runs(partitions []uint32) (runs [][]uint32) {
+func (r *Restorer) Groups(partitions []uint32) (groups [][]uint32) {
 	last := -1
 	for _, p := range partitions {
 		first := r.sources(p)[0]
 		if first != last {
-			runs = append(runs, nil)
+			groups = append(groups, nil)
 		}
 		last = first
-		runs[len(runs)-1] = append(runs[len(runs)-1], p)
+		groups[len(groups)-1] = append(groups[len(groups)-1], p)
 	}
-	return runs
+	return groups
 }
 
 // Size estimates the number of keys and the bytes of keys and values in a new partition.
-func (r *Restoring) Size(partition uint32) (keys, bytes uint64) {
+func (r *Restorer) Size(partition uint32) (keys, bytes uint64) {
 	slots := uint64(r.slots.Ranges[partition].Len())
 	for _, old := range r.sources(partition) {
 		p, had := &r.manifest.Partitions[old], uint64(r.old.Ranges[old].Len())
 		share, of := min(slots, had), had
 		switch {
-		case r.moves() && !r.databases.IsWhole(0):
+		case r.layoutChanged() && !r.databases.IsWhole(0):
 			share, of = slots, ring.Slots
-		case r.moves() && partition != ring.Partition(r.databases.Home(0), r.partitions):
+		case r.layoutChanged() && partition != ring.Partition(r.databases.DefaultDatabaseSlot(0), r.partitions):
 			share = 0 // negligible compared with the partition that holds database 0
-		case r.moves():
+		case r.layoutChanged():
 			share = had
 		}
 		keys, bytes = keys+p.Keys*share/of, bytes+p.Bytes*share/of
@@ -132,15 +132,15 @@ func (r *Restoring) Size(partition uint32) (keys, bytes uint64) {
 }
 
 // ReadBytes estimates how many bytes Load reads for a group.
-func (r *Restoring) ReadBytes(run []uint32) (bytes uint64) {
-	for _, p := range r.sources(run[0]) {
+func (r *Restorer) ReadBytes(group []uint32) (bytes uint64) {
+	for _, p := range r.sources(group[0]) {
 		bytes += r.manifest.Partitions[p].Bytes
 	}
 	return bytes
 }
 
 // Newest returns an upper bound on the time of the latest write in a new partition.
-func (r *Restoring) Newest(partition uint32) (at cluster.Millis) {
+func (r *Restorer) Newest(partition uint32) (at cluster.Millis) {
 	at = r.restore.Until
 	for _, p := range r.sources(partition) {
 		at = max(at, r.manifest.Partitions[p].Newest)
@@ -150,57 +150,57 @@ func (r *Restoring) Newest(partition uint32) (at cluster.Millis) {
 
 // Load builds the stores of a group, in the group's order. It periodically calls read with the number of bytes read
 // since the last call, and aborts if read returns an error.
-func (r *Restoring) Load(ctx context.Context, run []uint32, read func(bytes int) error) ([]*store.Store, error) {
-	stores := make([]*store.Store, len(run))
+func (r *Restorer) Load(ctx context.Context, group []uint32, read func(bytes int) error) ([]*store.Store, error) {
+	stores := make([]*store.Store, len(group))
 	for i := range stores {
 		stores[i] = store.New(0)
 	}
-	for _, old := range r.sources(run[0]) {
-		if err := r.loadOne(ctx, old, run, stores, read); err != nil {
+	for _, old := range r.sources(group[0]) {
+		if err := r.loadOne(ctx, old, group, stores, read); err != nil {
 			return nil, err
 		}
 	}
 	for _, s := range stores {
-		s.BeginAt(r.revision)
+		s.StartAtRevision(r.revision)
 	}
 	return stores, nil
 }
 
 // loadOne distributes the keys of one backup partition among the stores of a group.
-func (r *Restoring) loadOne(ctx context.Context, old int, run []uint32, stores []*store.Store, read func(int) error) error {
-	state, err := r.past.Open(ctx, old)
+func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores []*store.Store, read func(int) error) error {
+	state, err := r.source.Open(ctx, old)
 	if err != nil {
 		return err
 	}
 	defer state.Close()
-	keys, astray := uint64(0), false
-	var room []byte
+	keys, wrongPartition := uint64(0), false
+	var keyBuf []byte
 	to := func(key []byte) (*store.Store, []byte) {
 		slot := ring.Slot(key)
 		keys++
-		astray = astray || !r.old.Ranges[old].Has(slot)
-		if database, name := ring.Named(key); database == 0 && r.moves() {
-			room = r.databases.Stored(room[:0], database, name)
-			key, slot = room, ring.Slot(room)
+		wrongPartition = wrongPartition || !r.old.Ranges[old].Has(slot)
+		if database, name := ring.ParseStoredKey(key); database == 0 && r.layoutChanged() {
+			keyBuf = r.databases.AppendStoredKey(keyBuf[:0], database, name)
+			key, slot = keyBuf, ring.Slot(keyBuf)
 		}
-		if i, here := slices.BinarySearch(run, ring.Partition(slot, r.partitions)); here {
+		if i, here := slices.BinarySearch(group, ring.Partition(slot, r.partitions)); here {
 			return stores[i], key
 		}
 		return nil, nil
 	}
-	beside, err := store.DistributeAs(&watchedReader{r: state, read: read}, to, r.restore.ShiftExpiry)
+	metadata, err := store.DistributeAs(&progressReader{r: state, onRead: read}, to, r.restore.ShiftExpiry)
 	switch written := r.manifest.Partitions[old].Keys; {
 	case err != nil:
-		return unreadable(r.manifest, old, err)
-	case astray || keys != written && !r.hasLog():
+		return classifyReadError(r.manifest, old, err)
+	case wrongPartition || keys != written && !r.hasLog():
 		return damaged(r.manifest.Name, "the snapshot of partition %d has the wrong number of keys or keys of another partition (%d "+
 			"found, %d written)", old, keys, written)
 	}
 	for _, s := range stores {
-		beside.Share(s)
+		metadata.CopySharedTo(s)
 	}
-	revision, document := beside.Users()
-	if old > 0 || run[0] > 0 || revision == 0 {
+	revision, document := metadata.Users()
+	if old > 0 || group[0] > 0 || revision == 0 {
 		return nil
 	}
 	users, err := access.Decode(document)
@@ -212,16 +212,16 @@ func (r *Restoring) loadOne(ctx context.Context, old int, run []uint32, stores [
 }
 
 // progressReader reports the size of each read to a callback.
-type watchedReader struct {
-	r    io.Reader
-	read func(bytes int) error
+type progressReader struct {
+	r      io.Reader
+	onRead func(bytes int) error
 }
 
 // Read implements io.Reader.
-func (w *watchedReader) Read(p []byte) (int, error) {
+func (w *progressReader) Read(p []byte) (int, error) {
 	n, err := w.r.Read(p)
 	if err == nil {
-		err = w.read(n)
+		err = w.onRead(n)
 	}
 	return n, err
 }

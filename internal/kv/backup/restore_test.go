@@ -44,7 +44,7 @@ func saveStores(t testing.TB, b bucket.Bucket, stores []*store.Store, databases 
 	m := &Manifest{Format: Format, Name: "keys", ClusterID: clusterA, Attempt: "a", BatchFormat: 1, Databases: databases, Partitions: make([]Partition, partitions)}
 	for i, s := range stores {
 		snapshot := s.Snapshot()
-		size, crc, err := PutState(t.Context(), b, StateName(clusterA, "keys", "a", i), func(w io.Writer) error {
+		size, crc, err := PutSnapshot(t.Context(), b, SnapshotObjectName(clusterA, "keys", "a", i), func(w io.Writer) error {
 			_, err := snapshot.WriteTo(w)
 			return err
 		})
@@ -56,7 +56,7 @@ func saveStores(t testing.TB, b bucket.Bucket, stores []*store.Store, databases 
 	return m
 }
 
-func firstMap(clusterID string, partitions int) *cluster.Map {
+func initialMap(clusterID string, partitions int) *cluster.Map {
 	return &cluster.Map{ClusterID: clusterID, Partitions: partitions, Restore: &cluster.Restore{Backup: clusterA + "/keys"}}
 }
 
@@ -67,14 +67,14 @@ func allOf(partitions int) (all []uint32) {
 	return all
 }
 
-func loadAll(t *testing.T, place bucket.Bucket, first *cluster.Map) (stores []*store.Store, err error) {
-	r, err := BeginRestore(t.Context(), place, first, t.TempDir())
+func loadAll(t *testing.T, location bucket.Bucket, first *cluster.Map) (stores []*store.Store, err error) {
+	r, err := BeginRestore(t.Context(), location, first, t.TempDir())
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	for _, run := range r.Runs(allOf(first.Partitions)) {
-		of, err := r.Load(t.Context(), run, func(int) error { return nil })
+	for _, group := range r.Groups(allOf(first.Partitions)) {
+		of, err := r.Load(t.Context(), group, func(int) error { return nil })
 		if err != nil {
 			return nil, err
 		}
@@ -85,24 +85,24 @@ func loadAll(t *testing.T, place bucket.Bucket, first *cluster.Map) (stores []*s
 
 // A backup in which database 0 is spread over all partitions can be restored to a cluster with only single-partition
 // databases, and vice versa. Names, values and versions are preserved.
-func TestABackupComesBackWhereDatabase0LiesElsewhere(t *testing.T) {
+func TestRestoreAcrossDatabaseLayouts(t *testing.T) {
 	for _, to := range []ring.Layout{ring.Whole, ring.Spread} {
 		from := map[ring.Layout]ring.Layout{ring.Whole: ring.Spread, ring.Spread: ring.Whole}[to]
-		place, before := openFolder(t, t.TempDir()), make([]*store.Store, 4)
+		location, before := openDirBucket(t, t.TempDir()), make([]*store.Store, 4)
 		for i := range before {
 			before[i] = store.New(uint64(i))
 		}
 		version := map[int]uint64{}
 		for k := range 400 {
-			key := from.Stored(nil, k%2, fmt.Append(nil, "key:", k))
+			key := from.AppendStoredKey(nil, k%2, fmt.Append(nil, "key:", k))
 			s := before[ring.Partition(ring.Slot(key), len(before))]
 			s.Set(key, fmt.Append(nil, k), 0)
 			version[k] = s.Revision()
 		}
-		saveStores(t, place, before, from)
-		first := firstMap("new", 8)
+		saveStores(t, location, before, from)
+		first := initialMap("new", 8)
 		first.Databases = to
-		stores, err := loadAll(t, place, first)
+		stores, err := loadAll(t, location, first)
 		require.NoError(t, err)
 		keys := 0
 		for _, s := range stores {
@@ -110,21 +110,21 @@ func TestABackupComesBackWhereDatabase0LiesElsewhere(t *testing.T) {
 		}
 		require.Equal(t, 400, keys)
 		for k := range 400 {
-			key := to.Stored(nil, k%2, fmt.Append(nil, "key:", k))
-			it, there := stores[ring.Partition(ring.Slot(key), len(stores))].Get(key)
-			require.True(t, there, "%q", key)
+			key := to.AppendStoredKey(nil, k%2, fmt.Append(nil, "key:", k))
+			it, ok := stores[ring.Partition(ring.Slot(key), len(stores))].Get(key)
+			require.True(t, ok, "%q", key)
 			require.Equal(t, fmt.Sprint(k), string(it.Value))
 			require.Equal(t, version[k], it.Version)
 		}
 	}
 }
 
-func TestVersionsOfARestoredClusterAreItsOwn(t *testing.T) {
-	place := openFolder(t, t.TempDir())
-	m := saveKeys(t, place, 4, 100, 10)
+func TestRestoredClusterUsesDistinctVersions(t *testing.T) {
+	location := openDirBucket(t, t.TempDir())
+	m := saveKeys(t, location, 4, 100, 10)
 	seen := map[uint64]bool{}
 	for _, clusterID := range []string{"one", "another"} {
-		stores, err := loadAll(t, place, firstMap(clusterID, 2))
+		stores, err := loadAll(t, location, initialMap(clusterID, 2))
 		require.NoError(t, err)
 		require.Len(t, stores, 2)
 		require.Equal(t, stores[0].Revision(), stores[1].Revision())
@@ -134,32 +134,32 @@ func TestVersionsOfARestoredClusterAreItsOwn(t *testing.T) {
 	require.Len(t, seen, 2, "two clusters of one backup give different versions")
 }
 
-func TestWhatCannotBeRestoredIsToldByReason(t *testing.T) {
+func TestRestoreFailureReasons(t *testing.T) {
 	for name, test := range map[string]struct {
 		reason cluster.BackupReason
-		spoil  func(place, state string, m *Manifest) error
+		spoil  func(location, state string, m *Manifest) error
 	}{
 		"a state is missing": {cluster.BackupDamaged, func(_, state string, _ *Manifest) error { return os.Remove(state) }},
 		"a state is damaged": {cluster.BackupDamaged, func(_, state string, _ *Manifest) error { return os.Truncate(state, 100) }},
-		"the log is of a later build": {cluster.BackupTooNew, func(place, _ string, m *Manifest) error {
+		"the log is of a later build": {cluster.BackupTooNew, func(location, _ string, m *Manifest) error {
 			m.BatchFormat = 1000
 			content, err := json.Marshal(m)
-			return errors.Join(err, os.WriteFile(filepath.Join(place, clusterA, "backups", "keys", manifestFile), content, 0o600))
+			return errors.Join(err, os.WriteFile(filepath.Join(location, clusterA, "backups", "keys", manifestFile), content, 0o600))
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			place := openFolder(t, dir)
-			m := saveKeys(t, place, 4, 1000, 10)
-			require.NoError(t, test.spoil(dir, filepath.Join(dir, StateName(clusterA, "keys", "a", 2)), m))
-			_, err := loadAll(t, place, firstMap("c", 1))
+			location := openDirBucket(t, dir)
+			m := saveKeys(t, location, 4, 1000, 10)
+			require.NoError(t, test.spoil(dir, filepath.Join(dir, SnapshotObjectName(clusterA, "keys", "a", 2)), m))
+			_, err := loadAll(t, location, initialMap("c", 1))
 			require.Equal(t, test.reason, reasonOf(t, err))
 		})
 	}
 }
 
 // cpuTime returns the CPU time that the process has used.
-func processorTime(b *testing.B) time.Duration {
+func cpuTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
@@ -170,9 +170,9 @@ func processorTime(b *testing.B) time.Duration {
 func BenchmarkRestore(b *testing.B) {
 	for _, valueBytes := range []int{100, 4096} {
 		b.Run(fmt.Sprint(valueBytes), func(b *testing.B) {
-			place, err := OpenPlace(cluster.BackupPlace{URL: "file://" + b.TempDir()}, "")
+			location, err := OpenLocation(cluster.BackupDestination{URL: "file://" + b.TempDir()}, "")
 			require.NoError(b, err)
-			m := saveKeys(b, place, 16, 200<<20/(valueBytes+32), valueBytes)
+			m := saveKeys(b, location, 16, 200<<20/(valueBytes+32), valueBytes)
 			size := uint64(0)
 			for _, p := range m.Partitions {
 				size += p.Bytes
@@ -180,12 +180,12 @@ func BenchmarkRestore(b *testing.B) {
 			for _, partitions := range []int{1, 16, 64} {
 				b.Run(fmt.Sprint(partitions, " partitions"), func(b *testing.B) {
 					b.SetBytes(int64(size))
-					before := processorTime(b)
+					before := cpuTime(b)
 					for b.Loop() {
-						r, err := BeginRestore(b.Context(), place, firstMap("c", partitions), b.TempDir())
+						r, err := BeginRestore(b.Context(), location, initialMap("c", partitions), b.TempDir())
 						require.NoError(b, err)
-						for _, run := range r.Runs(allOf(partitions)) {
-							stores, err := r.Load(b.Context(), run, func(int) error { return nil })
+						for _, group := range r.Groups(allOf(partitions)) {
+							stores, err := r.Load(b.Context(), group, func(int) error { return nil })
 							require.NoError(b, err)
 							for _, s := range stores {
 								s.Hash()
@@ -196,7 +196,7 @@ func BenchmarkRestore(b *testing.B) {
 							}
 						}
 					}
-					b.ReportMetric((processorTime(b)-before).Seconds()/float64(b.N)/float64(size)*1e9, "cpu-s/GB")
+					b.ReportMetric((cpuTime(b)-before).Seconds()/float64(b.N)/float64(size)*1e9, "cpu-s/GB")
 				})
 			}
 		})

@@ -17,29 +17,29 @@ import (
 
 // startMarker is written to a backup's directory when the backup starts. If there is no manifest, it tells the next
 // manager to restart the backup.
-type begun struct {
+type startMarker struct {
 	Name     string         `json:"name"`
 	At       cluster.Millis `json:"at"`       // start of the first attempt
 	Attempts int            `json:"attempts"` // so far
 }
 
 const (
-	begunFile = "begun.json"
+	startMarkerFile = "begun.json"
 	// nameLayout formats the default name of a backup: its start time in UTC.
 	nameLayout = "2006-01-02-150405"
 	// A backup interrupted by the loss of its manager is restarted only within these limits, because it may be what
 	// crashed the manager.
-	mostAttempts = 3
-	takenUpFor   = time.Hour
+	maxAttempts  = 3
+	resumeWindow = time.Hour
 	// maxSnapshotsPerBackup bounds the snapshot sets taken for one backup while nodes restart.
-	cutsOfBackup = 5
+	maxSnapshotsPerBackup = 5
 
 	cleanTimeout = 30 * time.Second
 )
 
 // startBackup starts a backup in the background. It first writes the start marker, so that writes are not paused for a
 // backup that cannot be stored.
-func (o *office) start(ctx context.Context, b begun) (*cluster.BackupProgress, error) {
+func (o *activeManager) startBackup(ctx context.Context, b startMarker) (*cluster.BackupProgress, error) {
 	now := time.Now()
 	if b.Name == "" && o.isNameTaken(now.UTC().Format(nameLayout)) { // default names have a resolution of one second
 		time.Sleep(time.Until(now.Truncate(time.Second).Add(time.Second)))
@@ -52,38 +52,38 @@ func (o *office) start(ctx context.Context, b begun) (*cluster.BackupProgress, e
 	if b.Name == "" {
 		b.Name = now.UTC().Format(nameLayout)
 	}
-	return o.begin(ctx, cluster.BackupProgress{Name: b.Name, Started: cluster.MillisOf(now)}, func() (task, error) {
-		place, err := o.open()
+	return o.startTask(ctx, cluster.BackupProgress{Name: b.Name, Started: cluster.MillisOf(now)}, func() (task, error) {
+		location, err := o.open()
 		if err != nil {
 			return nil, err
 		}
-		folder := folderOf(o.clusterID, b.Name)
-		switch _, err = read(ctx, place, folder+manifestFile); {
+		folder := backupDir(o.clusterID, b.Name)
+		switch _, err = readObject(ctx, location, folder+manifestFile); {
 		case err == nil:
 			return nil, fmt.Errorf("a backup named %s already exists: choose another name, or delete it first: %w",
 				b.Name, cluster.ErrConflict)
 		case !errors.Is(err, bucket.ErrNotFound):
 			return nil, err
 		}
-		note, err := json.Marshal(b)
+		marker, err := json.Marshal(b)
 		if err != nil {
 			return nil, err
 		}
 		return func(ctx context.Context) error {
-			err := o.make(ctx, place, b.Name)
-			for try := 1; errors.Is(err, errNodeLost) && try < cutsOfBackup; try++ {
-				o.k.o.Logger.Warn("retrying the backup with a new snapshot", "name", b.Name, "error", err)
-				err = o.make(ctx, place, b.Name)
+			err := o.runBackup(ctx, location, b.Name)
+			for try := 1; errors.Is(err, errNodeLost) && try < maxSnapshotsPerBackup; try++ {
+				o.manager.opts.Logger.Warn("retrying the backup with a new snapshot", "name", b.Name, "error", err)
+				err = o.runBackup(ctx, location, b.Name)
 			}
 			if err != nil && ctx.Err() == nil {
-				o.clean(place, b.Name, note)
+				o.cleanUpFailed(location, b.Name, marker)
 			}
 			return err
-		}, place.Put(ctx, folder+begunFile, strings.NewReader(string(note)))
+		}, location.Put(ctx, folder+startMarkerFile, strings.NewReader(string(marker)))
 	})
 }
 
-func (o *office) isNameTaken(name string) bool {
+func (o *activeManager) isNameTaken(name string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return slices.ContainsFunc(o.backups, func(b cluster.Backup) bool { return b.Name == name })
@@ -93,7 +93,7 @@ func (o *office) isNameTaken(name string) bool {
 type task func(ctx context.Context) error
 
 // startTask runs the task returned by prepare in the background. It fails if another task is running or prepare fails.
-func (o *office) begin(ctx context.Context, p cluster.BackupProgress, prepare func() (task, error)) (*cluster.BackupProgress, error) {
+func (o *activeManager) startTask(ctx context.Context, p cluster.BackupProgress, prepare func() (task, error)) (*cluster.BackupProgress, error) {
 	o.mu.Lock()
 	if r := o.running; r != nil {
 		o.mu.Unlock()
@@ -104,47 +104,47 @@ func (o *office) begin(ctx context.Context, p cluster.BackupProgress, prepare fu
 		return nil, fmt.Errorf("backup %s is being %s: try again when it has finished: %w", r.Name, doing, cluster.ErrConflict)
 	}
 	o.running = &p
-	answer := p
+	result := p
 	o.mu.Unlock()
 	do, err := prepare()
 	if err != nil {
 		if !errors.Is(err, cluster.ErrConflict) {
 			err = ProblemOf(err)
 		}
-		o.ended(ctx, &p, err)
+		o.finishTask(ctx, &p, err)
 		return nil, err
 	}
 	o.tasks.Go(func() {
 		err := do(o.ctx)
-		_ = o.look(o.ctx) // refresh first, so that the result is visible once the task is done
-		o.ended(o.ctx, &p, err)
+		_ = o.refresh(o.ctx) // refresh first, so that the result is visible once the task is done
+		o.finishTask(o.ctx, &p, err)
 	})
-	return &answer, nil
+	return &result, nil
 }
 
 // finishTask records the outcome of a task and updates the backoff.
-func (o *office) ended(ctx context.Context, p *cluster.BackupProgress, err error) {
-	defer o.changed()
+func (o *activeManager) finishTask(ctx context.Context, p *cluster.BackupProgress, err error) {
+	defer o.requestRefresh()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.running = nil
 	switch {
 	case err == nil:
-		o.failed, o.retry, o.pause = nil, time.Time{}, 0
+		o.lastFailure, o.retryAt, o.backoff = nil, time.Time{}, 0
 	case ctx.Err() != nil || errors.Is(err, cluster.ErrConflict): // not a backup failure
-		o.k.o.Logger.Info("backup operation interrupted", "name", p.Name, "error", err)
+		o.manager.opts.Logger.Info("backup operation interrupted", "name", p.Name, "error", err)
 	default:
 		problem := ProblemOf(err)
-		o.pause = min(max(firstRetry, 2*o.pause), longestRetry)
-		o.failed, o.retry = problem, time.Now().Add(o.pause)
-		o.k.counts.fail(problem.Reason)
-		o.k.o.Logger.Error("backup operation failed",
+		o.backoff = min(max(minRetryDelay, 2*o.backoff), maxRetryDelay)
+		o.lastFailure, o.retryAt = problem, time.Now().Add(o.backoff)
+		o.manager.counts.inc(problem.Reason)
+		o.manager.opts.Logger.Error("backup operation failed",
 			"name", p.Name, "verifying", p.Verifying, "reason", problem.Reason, "error", problem.Message)
 	}
 }
 
 // setProgress updates the progress of the running task.
-func (o *office) progress(done, total uint64) {
+func (o *activeManager) setProgress(done, total uint64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.running != nil {
@@ -153,16 +153,16 @@ func (o *office) progress(done, total uint64) {
 }
 
 // runBackup takes a snapshot set, uploads it, and saves the manifest.
-func (o *office) make(ctx context.Context, place bucket.Bucket, name string) error {
-	began := time.Now()
-	cut, err := o.k.cutter.Make(ctx)
+func (o *activeManager) runBackup(ctx context.Context, location bucket.Bucket, name string) error {
+	start := time.Now()
+	set, err := o.manager.snapshotter.Take(ctx)
 	if err != nil {
 		return err
 	}
-	defer cut.Close()
+	defer set.Close()
 	m := &Manifest{
-		Format: 1, Name: name, ClusterID: o.clusterID, Attempt: cut.Name, Version: o.k.o.Version,
-		Taken: cut.Taken, Partitions: cut.Partitions, Splits: cut.Splits,
+		Format: 1, Name: name, ClusterID: o.clusterID, Attempt: set.Name, Version: o.manager.opts.Version,
+		Taken: set.Taken, Partitions: set.Partitions, Splits: set.Splits,
 	}
 	if len(m.Splits) > 0 {
 		m.Format = Format
@@ -172,70 +172,70 @@ func (o *office) make(ctx context.Context, place bucket.Bucket, name string) err
 		keys += p.Keys
 		total += p.Bytes
 	}
-	o.k.o.Logger.Info("backup: all partitions are frozen", "name", name, "keys", keys, "bytes", total, "stood", cut.Stood)
-	o.progress(0, total)
+	o.manager.opts.Logger.Info("backup: all partitions are frozen", "name", name, "keys", keys, "bytes", total, "stood", set.PauseDuration)
+	o.setProgress(0, total)
 	o.mu.Lock()
-	to := Upload{Place: o.settings.Place, ClusterID: o.clusterID, Backup: name, Attempt: cut.Name}
+	to := UploadRequest{Place: o.settings.Place, ClusterID: o.clusterID, Backup: name, Attempt: set.Name}
 	o.mu.Unlock()
-	if err := cut.Upload(ctx, to, func(done uint64) { o.progress(done, total) }); err != nil {
+	if err := set.Upload(ctx, to, func(done uint64) { o.setProgress(done, total) }); err != nil {
 		return err
 	}
 	// The current map's format is at least that of any entry written before the snapshots.
-	now, _ := o.k.o.Host.Cluster()
+	now, _ := o.manager.opts.Host.Cluster()
 	m.BatchFormat, m.Databases = now.Format(), now.Databases
 	m.Identity, m.Spec = now.Settings.Backups.Identity, now.Settings.Backups.Spec
 	if now.Restore != nil {
 		m.RestoredFrom, _, _ = strings.Cut(now.Restore.Backup, "/")
 	}
-	if err := o.save(ctx, place, m); err != nil {
+	if err := o.commit(ctx, location, m); err != nil {
 		return err
 	}
-	o.k.o.Logger.Info("backup completed",
-		"name", name, "place", place.String(), "keys", keys, "bytes", total, "took", time.Since(began).Round(time.Millisecond))
+	o.manager.opts.Logger.Info("backup completed",
+		"name", name, "place", location.String(), "keys", keys, "bytes", total, "took", time.Since(start).Round(time.Millisecond))
 	return nil
 }
 
 // commit saves the manifest. If the previous manager was only disconnected, it may have completed the same backup, in
 // which case its attempt wins.
-func (o *office) save(ctx context.Context, place bucket.Bucket, m *Manifest) error {
-	err := m.Save(ctx, place)
+func (o *activeManager) commit(ctx context.Context, location bucket.Bucket, m *Manifest) error {
+	err := m.Save(ctx, location)
 	attempt := m.Attempt
 	if err != nil {
-		other, loadErr := Load(ctx, place, m.ClusterID, m.Name)
+		other, loadErr := Load(ctx, location, m.ClusterID, m.Name)
 		if loadErr != nil {
 			return err
 		}
 		attempt = other.Attempt
 	}
-	if err := removeOthers(ctx, place, m, attempt); err != nil {
-		o.k.o.Logger.Warn("failed to delete the leftovers of earlier attempts; they remain until the backup is deleted",
+	if err := removeOtherAttempts(ctx, location, m, attempt); err != nil {
+		o.manager.opts.Logger.Warn("failed to delete the leftovers of earlier attempts; they remain until the backup is deleted",
 			"name", m.Name, "error", err)
 	}
 	return nil
 }
 
 // removeOtherAttempts deletes the snapshots of all attempts except the given one.
-func removeOthers(ctx context.Context, place bucket.Bucket, m *Manifest, attempt string) error {
+func removeOtherAttempts(ctx context.Context, location bucket.Bucket, m *Manifest, attempt string) error {
 	var others []string
-	folder := folderOf(m.ClusterID, m.Name)
-	err := place.List(ctx, folder, func(object bucket.Object) error {
+	folder := backupDir(m.ClusterID, m.Name)
+	err := location.List(ctx, folder, func(object bucket.Object) error {
 		if of, _, isState := strings.Cut(object.Name[len(folder):], "/"); isState && of != attempt {
 			others = append(others, object.Name)
 		}
 		return nil
 	})
 	for _, name := range others {
-		err = errors.Join(err, place.Delete(ctx, name))
+		err = errors.Join(err, location.Delete(ctx, name))
 	}
 	return err
 }
 
 // cleanUpFailed deletes the objects of a failed backup. Any that remain expire after incompleteRetention.
-func (o *office) clean(place bucket.Bucket, name string, note []byte) {
+func (o *activeManager) cleanUpFailed(location bucket.Bucket, name string, note []byte) {
 	ctx, cancel := context.WithTimeout(o.ctx, cleanTimeout)
 	defer cancel()
-	if err := deleteFailed(ctx, place, o.clusterID, name, note); err != nil {
-		o.k.o.Logger.Warn("failed to delete the leftovers of a failed backup; will retry after a day", "name", name, "error", err)
+	if err := deleteFailed(ctx, location, o.clusterID, name, note); err != nil {
+		o.manager.opts.Logger.Warn("failed to delete the leftovers of a failed backup; will retry after a day", "name", name, "error", err)
 	}
 }
 
@@ -244,91 +244,91 @@ func (o *office) clean(place bucket.Bucket, name string, note []byte) {
 // objects that were listed while the marker was still ours do not belong to a later attempt.
 func deleteFailed(ctx context.Context, b bucket.Bucket, clusterID, name string, marker []byte) error {
 	var names []string
-	dir := folderOf(clusterID, name)
+	dir := backupDir(clusterID, name)
 	err := b.List(ctx, dir, func(o bucket.Object) error {
 		names = append(names, o.Name)
 		return nil
 	})
-	if err != nil || slices.Contains(names, dir+manifestFile) || !slices.Contains(names, dir+begunFile) {
+	if err != nil || slices.Contains(names, dir+manifestFile) || !slices.Contains(names, dir+startMarkerFile) {
 		return err
 	}
-	if current, err := read(ctx, b, dir+begunFile); err != nil || !bytes.Equal(current, marker) {
+	if current, err := readObject(ctx, b, dir+startMarkerFile); err != nil || !bytes.Equal(current, marker) {
 		return err
 	}
-	return tidier{b, clusterID}.deleteAll(ctx, names)
+	return compactor{b, clusterID}.deleteAll(ctx, names)
 }
 
 // restartInterrupted restarts the backup that the previous manager left unfinished, if any.
-func (o *office) takeUp(ctx context.Context) {
+func (o *activeManager) restartInterrupted(ctx context.Context) {
 	o.mu.Lock()
 	backups := slices.Clone(o.backups)
 	o.mu.Unlock()
 	if len(backups) == 0 || !backups[0].Incomplete {
 		return
 	}
-	place, err := o.open()
+	location, err := o.open()
 	if err != nil {
 		return
 	}
-	note, err := read(ctx, place, folderOf(o.clusterID, backups[0].Name)+begunFile)
-	var b begun
-	if err != nil || json.Unmarshal(note, &b) != nil || b.Attempts >= mostAttempts || time.Since(timeOf(b.At)) > takenUpFor {
+	marker, err := readObject(ctx, location, backupDir(o.clusterID, backups[0].Name)+startMarkerFile)
+	var b startMarker
+	if err != nil || json.Unmarshal(marker, &b) != nil || b.Attempts >= maxAttempts || time.Since(timeOf(b.At)) > resumeWindow {
 		return
 	}
 	b.Name = backups[0].Name
-	o.k.o.Logger.Info("restarting a backup because the previous backup manager stopped or lost leadership",
+	o.manager.opts.Logger.Info("restarting a backup because the previous backup manager stopped or lost leadership",
 		"name", b.Name, "attempt", b.Attempts+1)
-	_, _ = o.start(ctx, b) // failures are reported in the status
+	_, _ = o.startBackup(ctx, b) // failures are reported in the status
 }
 
 // startVerifying starts verifying a backup in the background.
-func (o *office) startVerifying(ctx context.Context, b cluster.Backup) (*cluster.BackupProgress, error) {
+func (o *activeManager) startVerifying(ctx context.Context, b cluster.Backup) (*cluster.BackupProgress, error) {
 	p := cluster.BackupProgress{Name: b.Name, Verifying: true, Started: cluster.MillisOf(time.Now()), Total: b.Bytes}
-	return o.begin(ctx, p, func() (task, error) {
-		place, err := o.open()
+	return o.startTask(ctx, p, func() (task, error) {
+		location, err := o.open()
 		if err != nil {
 			return nil, err
 		}
-		m, err := Load(ctx, place, o.clusterID, b.Name)
+		m, err := Load(ctx, location, o.clusterID, b.Name)
 		if err != nil {
 			return nil, err
 		}
 		largest := slices.MaxFunc(m.Partitions, func(a, b Partition) int { return int(int64(a.Bytes) - int64(b.Bytes)) })
 		// Allow for the store's overhead on top of keys and values.
-		if need := largest.Bytes + largest.Bytes/2; !o.k.o.Host.HasRoom(need) {
-			return nil, &cluster.BackupProblem{Reason: cluster.BackupNotEnoughRoom, Message: fmt.Sprintf(
+		if need := largest.Bytes + largest.Bytes/2; !o.manager.opts.Host.HasMemoryFor(need) {
+			return nil, &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
 				"cannot verify backup %s: its largest partition needs %d bytes of memory, more than this node has free", b.Name, need)}
 		}
 		return func(ctx context.Context) error {
-			unhurried := paced{place, o.k.o.Host.Pace()}
-			return Verify(ctx, unhurried, m, func(done uint64) { o.progress(done, b.Bytes) })
+			throttled := pacedBucket{location, o.manager.opts.Host.Pace()}
+			return Verify(ctx, throttled, m, func(done uint64) { o.setProgress(done, b.Bytes) })
 		}, nil
 	})
 }
 
 // pacedBucket throttles reads so that they yield to client requests.
-type paced struct {
+type pacedBucket struct {
 	bucket.Bucket
-	rest func()
+	yield func()
 }
 
 // Get implements bucket.Bucket.
-func (p paced) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+func (p pacedBucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	r, err := p.Bucket.Get(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	return pacedReader{r, p.rest}, nil
+	return pacedReader{r, p.yield}, nil
 }
 
 type pacedReader struct {
 	io.ReadCloser
-	rest func()
+	yield func()
 }
 
 // Read implements io.Reader.
 func (p pacedReader) Read(b []byte) (int, error) {
 	n, err := p.ReadCloser.Read(b)
-	p.rest()
+	p.yield()
 	return n, err
 }

@@ -10,7 +10,7 @@ import (
 // nextBackup returns when the next scheduled backup is due, which may be in the past. The first backup is due at
 // activeSince, so that a new cluster is protected immediately. backups must be sorted newest first. The result is zero
 // if there is no schedule; schedules are validated when they are set.
-func nextBackup(settings *cluster.Backups, backups []cluster.Backup, inOffice time.Time) time.Time {
+func nextBackup(settings *cluster.Backups, backups []cluster.Backup, activeSince time.Time) time.Time {
 	if settings.Schedule == "" {
 		return time.Time{}
 	}
@@ -18,25 +18,25 @@ func nextBackup(settings *cluster.Backups, backups []cluster.Backup, inOffice ti
 	if err != nil {
 		return time.Time{}
 	}
-	newest := newestWhole(backups)
+	newest := newestComplete(backups)
 	if newest < 0 {
-		return inOffice
+		return activeSince
 	}
 	return schedule.Next(timeOf(backups[newest].Taken))
 }
 
 // newestComplete returns the index of the newest complete backup, or -1.
-func newestWhole(backups []cluster.Backup) int {
+func newestComplete(backups []cluster.Backup) int {
 	return slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete })
 }
 
 // newestIntact returns the index of the newest complete backup with no known damage, or -1.
-func newestGood(backups []cluster.Backup) int {
+func newestIntact(backups []cluster.Backup) int {
 	return slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete && b.Damage == "" })
 }
 
 // verifyPeriod returns the time between verifications, or 0 if they are disabled.
-func verifyEvery(interval cluster.VerifyInterval) time.Duration {
+func verifyPeriod(interval cluster.VerifyInterval) time.Duration {
 	const day = 24 * time.Hour
 	switch interval {
 	case cluster.VerifyDaily:
@@ -52,7 +52,7 @@ func verifyEvery(interval cluster.VerifyInterval) time.Duration {
 
 // toVerify returns the index of the backup that is due for verification, or -1.
 func toVerify(settings *cluster.Backups, backups []cluster.Backup, now time.Time) int {
-	every, newest := verifyEvery(settings.Verify), newestGood(backups)
+	every, newest := verifyPeriod(settings.Verify), newestIntact(backups)
 	if every == 0 || newest < 0 || backups[newest].Verified != 0 {
 		return -1
 	}

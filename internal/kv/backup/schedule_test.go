@@ -9,18 +9,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestTheKeeperKnowsWhatIsDueAndWhatIsWrong(t *testing.T) {
+func TestManagerScheduleAndStatus(t *testing.T) {
 	three := time.Date(2026, 12, 23, 3, 0, 0, 0, time.UTC)
 	hours := func(n int) time.Time { return three.Add(time.Duration(n) * time.Hour) }
-	whole := func(name string, taken time.Time) cluster.Backup {
+	complete := func(name string, taken time.Time) cluster.Backup {
 		return cluster.Backup{Name: name, Taken: cluster.MillisOf(taken), RestorableTo: cluster.MillisOf(taken)}
 	}
-	damaged := whole("damaged", hours(0))
+	damaged := complete("damaged", hours(0))
 	damaged.Damage = "a state is missing"
-	verified := whole("verified", hours(-24))
+	verified := complete("verified", hours(-24))
 	verified.Verified = cluster.MillisOf(hours(-23))
-	half := cluster.Backup{Name: "half", Taken: cluster.MillisOf(hours(1)), Incomplete: true}
-	logged := whole("logged", hours(0))
+	child := cluster.Backup{Name: "half", Taken: cluster.MillisOf(hours(1)), Incomplete: true}
+	logged := complete("logged", hours(0))
 	logged.RestorableTo = cluster.MillisOf(hours(2))
 
 	for _, c := range []struct {
@@ -33,10 +33,10 @@ func TestTheKeeperKnowsWhatIsDueAndWhatIsWrong(t *testing.T) {
 		reason  cluster.BackupReason
 	}{
 		{"none yet: at once", nil, 0, hours(0), hours(-1), -1, ""},
-		{"half a backup is none", []cluster.Backup{half}, 0, hours(0), hours(-1), -1, ""},
-		{"made, and to be read back", []cluster.Backup{whole("b", hours(0))}, 0, hours(1), hours(24), 0, ""},
-		{"another one was read back lately", []cluster.Backup{whole("b", hours(0)), verified}, 0, hours(1), hours(24), -1, ""},
-		{"and a week ago", []cluster.Backup{whole("b", hours(145)), verified}, 0, hours(146), hours(168), 0, ""},
+		{"half a backup is none", []cluster.Backup{child}, 0, hours(0), hours(-1), -1, ""},
+		{"made, and to be read back", []cluster.Backup{complete("b", hours(0))}, 0, hours(1), hours(24), 0, ""},
+		{"another one was read back lately", []cluster.Backup{complete("b", hours(0)), verified}, 0, hours(1), hours(24), -1, ""},
+		{"and a week ago", []cluster.Backup{complete("b", hours(145)), verified}, 0, hours(146), hours(168), 0, ""},
 		{"missed", []cluster.Backup{verified}, 0, hours(2), hours(0), -1, cluster.BackupMissed},
 		{"damaged", []cluster.Backup{damaged, verified}, 0, hours(1), hours(24), -1, cluster.BackupDamaged},
 		{"the log is archived", []cluster.Backup{logged}, 10, hours(2).Add(time.Minute), hours(24), 0, ""},
@@ -44,7 +44,7 @@ func TestTheKeeperKnowsWhatIsDueAndWhatIsWrong(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			settings := cluster.Backups{Schedule: "0 3 * * *", Verify: cluster.VerifyWeekly, LogSeconds: c.log}
-			o := &office{settings: settings, backups: c.backups, looked: c.now, since: hours(-1)}
+			o := &activeManager{settings: settings, backups: c.backups, lastRefresh: c.now, since: hours(-1)}
 			require.Equal(t, c.next.UTC(), nextBackup(&settings, c.backups, o.since).UTC())
 			require.Equal(t, c.verify, toVerify(&settings, c.backups, c.now))
 			s := o.status()

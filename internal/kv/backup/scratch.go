@@ -8,13 +8,13 @@ import (
 	"sync/atomic"
 )
 
-// scratch is an unlinked temporary file that several goroutines append to.
-type scratch struct {
+// scratchFile is an unlinked temporary file that several goroutines append to.
+type scratchFile struct {
 	file *os.File
 	end  atomic.Int64
 }
 
-func newScratch(dir string) (*scratch, error) {
+func newScratchFile(dir string) (*scratchFile, error) {
 	file, err := os.CreateTemp(dir, "log-*")
 	if err != nil {
 		return nil, fmt.Errorf("create a file for the archived log: %w", err)
@@ -22,16 +22,16 @@ func newScratch(dir string) (*scratch, error) {
 	if err := os.Remove(file.Name()); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &scratch{file: file}, nil
+	return &scratchFile{file: file}, nil
 }
 
 // append stores data and returns its offset.
-func (s *scratch) append(data []byte) (offset int64, err error) {
+func (s *scratchFile) append(data []byte) (offset int64, err error) {
 	offset = s.end.Add(int64(len(data))) - int64(len(data))
 	_, err = s.file.WriteAt(data, offset)
 	return offset, err
 }
 
-func (s *scratch) section(offset, size int64) io.Reader {
+func (s *scratchFile) section(offset, size int64) io.Reader {
 	return io.NewSectionReader(s.file, offset, size)
 }

@@ -11,14 +11,14 @@ import (
 const (
 	searchTimeout = 10 * time.Minute
 	// searchResultTTL is how long an uncollected result is kept. It is short because the archive may be growing.
-	searchKept = time.Minute
+	searchResultTTL = time.Minute
 )
 
 // searches lets the search for a backup outlive the call that started it, so that a caller with a short timeout gets the result
 // by calling again, however slow the bucket is. The zero value is ready to use.
 type searches struct {
 	mu      sync.Mutex
-	running map[cluster.RestoreWish]*pendingSearch
+	running map[cluster.RestoreRequest]*pendingSearch
 }
 
 type pendingSearch struct {
@@ -29,38 +29,38 @@ type pendingSearch struct {
 
 // wait returns the result of the search for req, starting one if necessary.
 func (s *searches) wait(
-	ctx context.Context, wish cluster.RestoreWish, find func(context.Context) (*cluster.FoundBackup, error),
+	ctx context.Context, req cluster.RestoreRequest, find func(context.Context) (*cluster.FoundBackup, error),
 ) (*cluster.FoundBackup, error) {
 	s.mu.Lock()
-	p := s.running[wish]
+	p := s.running[req]
 	if p == nil {
 		if s.running == nil {
-			s.running = map[cluster.RestoreWish]*pendingSearch{}
+			s.running = map[cluster.RestoreRequest]*pendingSearch{}
 		}
 		p = &pendingSearch{done: make(chan struct{})}
-		s.running[wish] = p
+		s.running[req] = p
 		go func() {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), searchTimeout)
 			defer cancel()
 			p.found, p.err = find(ctx)
 			close(p.done)
-			time.AfterFunc(searchKept, func() { s.forget(wish, p) })
+			time.AfterFunc(searchResultTTL, func() { s.forget(req, p) })
 		}()
 	}
 	s.mu.Unlock()
 	select {
 	case <-p.done:
-		s.forget(wish, p)
+		s.forget(req, p)
 		return p.found, p.err
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 }
 
-func (s *searches) forget(wish cluster.RestoreWish, p *pendingSearch) {
+func (s *searches) forget(req cluster.RestoreRequest, p *pendingSearch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.running[wish] == p {
-		delete(s.running, wish)
+	if s.running[req] == p {
+		delete(s.running, req)
 	}
 }

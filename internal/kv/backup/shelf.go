@@ -18,34 +18,34 @@ import (
 
 // Catalog lists the backups of one cluster. It caches their manifests, so repeated listings are cheap. It is not safe
 // for concurrent use, except for CompactLog.
-type Shelf struct {
+type Catalog struct {
 	bucket    bucket.Bucket
 	clusterID string
 	archive   *archive
 	progress  func() // called after each response from the bucket
 
 	mu    sync.Mutex
-	known map[string]small // guarded by mu
+	cache map[string]cachedObject // guarded by mu
 
 	// logHasGap is set if the log after the newest backup has a gap.
-	broken bool
+	logHasGap bool
 	// logSize is the size of the log archived since the newest backup.
 	logSize int64
 }
 
 // cachedObject is a cached manifest or verification record.
-type small struct {
+type cachedObject struct {
 	object  bucket.Object
 	content []byte
 }
 
-// described is a backup with its manifest, which is nil if it is missing or unreadable.
-type described struct {
+// catalogEntry is a backup with its manifest, which is nil if it is missing or unreadable.
+type catalogEntry struct {
 	cluster.Backup
 	manifest *Manifest
 }
 
-func backupsOf(all []described) []cluster.Backup {
+func backupsOf(all []catalogEntry) []cluster.Backup {
 	backups := make([]cluster.Backup, len(all))
 	for i := range all {
 		backups[i] = all[i].Backup
@@ -54,34 +54,34 @@ func backupsOf(all []described) []cluster.Backup {
 }
 
 // NewCatalog returns the catalog of a cluster's backups.
-func NewShelf(b bucket.Bucket, clusterID string) *Shelf {
-	return &Shelf{
-		bucket: b, clusterID: clusterID, archive: newArchive(b, clusterID, lookBudget), known: map[string]small{}, progress: func() {},
+func NewCatalog(b bucket.Bucket, clusterID string) *Catalog {
+	return &Catalog{
+		bucket: b, clusterID: clusterID, archive: newArchive(b, clusterID, scanBudget), cache: map[string]cachedObject{}, progress: func() {},
 	}
 }
 
 // List returns the backups of a cluster, the newest first, incomplete ones included.
 func List(ctx context.Context, b bucket.Bucket, clusterID string) ([]cluster.Backup, error) {
-	return NewShelf(b, clusterID).List(ctx)
+	return NewCatalog(b, clusterID).List(ctx)
 }
 
 // List returns all backups, including incomplete ones, newest first. It checks each manifest against the objects that
 // exist.
-func (s *Shelf) List(ctx context.Context) ([]cluster.Backup, error) {
+func (s *Catalog) List(ctx context.Context) ([]cluster.Backup, error) {
 	all, err := s.describeAll(ctx)
 	if err == nil {
-		err = s.follow(ctx, all)
+		err = s.scanLog(ctx, all)
 	}
 	return backupsOf(all), err
 }
 
 // describeAll is like List, but does not scan the archived log.
-func (s *Shelf) describeAll(ctx context.Context) ([]described, error) {
+func (s *Catalog) describeAll(ctx context.Context) ([]catalogEntry, error) {
 	folders, err := s.objects(ctx, s.clusterID+"/backups/")
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(s.known, func(object string, _ small) bool {
+	maps.DeleteFunc(s.cache, func(object string, _ cachedObject) bool {
 		name, _, _ := strings.Cut(strings.TrimPrefix(object, s.clusterID+"/backups/"), "/")
 		return folders[name] == nil
 	})
@@ -91,17 +91,17 @@ func (s *Shelf) describeAll(ctx context.Context) ([]described, error) {
 }
 
 // describeSome is like describeAll, but only for the named backups.
-func (s *Shelf) describeSome(ctx context.Context, names []string) ([]described, error) {
+func (s *Catalog) describeSome(ctx context.Context, names []string) ([]catalogEntry, error) {
 	return s.describeEach(ctx, names, func(ctx context.Context, name string) (map[string]bucket.Object, error) {
-		folders, err := s.objects(ctx, folderOf(s.clusterID, name))
+		folders, err := s.objects(ctx, backupDir(s.clusterID, name))
 		return folders[name], err
 	})
 }
 
-func (s *Shelf) describeEach(
+func (s *Catalog) describeEach(
 	ctx context.Context, names []string, objectsOf func(ctx context.Context, name string) (map[string]bucket.Object, error),
-) ([]described, error) {
-	all := make([]described, len(names))
+) ([]catalogEntry, error) {
+	all := make([]catalogEntry, len(names))
 	err := concurrently(ctx, names, func(ctx context.Context, i int, name string) error {
 		objects, err := objectsOf(ctx, name)
 		if err != nil || len(objects) == 0 {
@@ -111,20 +111,20 @@ func (s *Shelf) describeEach(
 		if errors.Is(err, bucket.ErrNotFound) {
 			return nil // deleted since it was listed
 		}
-		all[i] = described{backup, m}
+		all[i] = catalogEntry{backup, m}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(d described) bool { return d.Name == "" })
-	slices.SortFunc(all, func(a, b described) int { return newestFirst(a.Backup, b.Backup) })
+	all = slices.DeleteFunc(all, func(d catalogEntry) bool { return d.Name == "" })
+	slices.SortFunc(all, func(a, b catalogEntry) int { return newestFirst(a.Backup, b.Backup) })
 	return all, nil
 }
 
 // scanLog sets each backup's RestorableTo from the archived log. backups must be sorted newest first.
-func (s *Shelf) follow(ctx context.Context, backups []described) error {
-	s.broken, s.logSize = false, 0
+func (s *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
+	s.logHasGap, s.logSize = false, 0
 	var oldest, newest *Manifest
 	for _, b := range backups {
 		oldest, newest = cmp.Or(b.manifest, oldest), cmp.Or(newest, b.manifest)
@@ -132,15 +132,15 @@ func (s *Shelf) follow(ctx context.Context, backups []described) error {
 	if newest == nil {
 		return nil
 	}
-	if err := s.archive.look(ctx, oldest.Taken, newest); err != nil {
+	if err := s.archive.scan(ctx, oldest.Taken, newest); err != nil {
 		return err
 	}
 	for i := range backups {
 		if m := backups[i].manifest; m != nil {
-			backups[i].RestorableTo, _ = s.archive.after(m)
+			backups[i].RestorableTo, _ = s.archive.restorableTo(m)
 		}
 	}
-	_, s.broken = s.archive.after(newest)
+	_, s.logHasGap = s.archive.restorableTo(newest)
 	s.logSize = s.archive.bytesAfter(newest.Taken)
 	return nil
 }
@@ -150,7 +150,7 @@ func newestFirst(a, b cluster.Backup) int {
 }
 
 // objects lists the objects under prefix, keyed by backup name and then by object name.
-func (s *Shelf) objects(ctx context.Context, prefix string) (map[string]map[string]bucket.Object, error) {
+func (s *Catalog) objects(ctx context.Context, prefix string) (map[string]map[string]bucket.Object, error) {
 	folders := map[string]map[string]bucket.Object{}
 	err := s.bucket.List(ctx, prefix, func(o bucket.Object) error {
 		s.progress()
@@ -167,13 +167,13 @@ func (s *Shelf) objects(ctx context.Context, prefix string) (map[string]map[stri
 	return folders, err
 }
 
-func (s *Shelf) describe(ctx context.Context, name string, objects map[string]bucket.Object) (cluster.Backup, *Manifest, error) {
+func (s *Catalog) describe(ctx context.Context, name string, objects map[string]bucket.Object) (cluster.Backup, *Manifest, error) {
 	backup := cluster.Backup{Name: name, ClusterID: s.clusterID, Taken: earliest(objects)}
 	for _, o := range objects {
 		backup.Stored += uint64(o.Size)
 	}
-	manifest, there := objects[folderOf(s.clusterID, name)+manifestFile]
-	if !there {
+	manifest, ok := objects[backupDir(s.clusterID, name)+manifestFile]
+	if !ok {
 		backup.Incomplete = true
 		return backup, nil, nil
 	}
@@ -192,48 +192,48 @@ func (s *Shelf) describe(ctx context.Context, name string, objects map[string]bu
 		backup.Keys += p.Keys
 		backup.Bytes += p.Bytes
 	}
-	if o, there := objects[folderOf(s.clusterID, name)+verifiedFile]; there {
+	if o, ok := objects[backupDir(s.clusterID, name)+verifiedFile]; ok {
 		if content, err = s.read(ctx, o); err != nil {
 			return backup, nil, err
 		}
-		var v verified
+		var v verificationRecord
 		if json.Unmarshal(content, &v) == nil {
 			backup.Verified, backup.Damage = v.At, v.Damage
 		}
 	}
-	if damage := missing(m, objects); damage != "" {
+	if damage := findMissingSnapshot(m, objects); damage != "" {
 		backup.Damage = damage
 	}
 	return backup, m, nil
 }
 
 // read returns the content of a small object, from the cache if the object is unchanged.
-func (s *Shelf) read(ctx context.Context, o bucket.Object) ([]byte, error) {
+func (s *Catalog) read(ctx context.Context, o bucket.Object) ([]byte, error) {
 	s.mu.Lock()
-	k := s.known[o.Name]
+	k := s.cache[o.Name]
 	s.mu.Unlock()
 	if k.content != nil && k.object == o {
 		return k.content, nil
 	}
-	content, err := read(ctx, s.bucket, o.Name)
+	content, err := readObject(ctx, s.bucket, o.Name)
 	if err != nil {
 		return nil, err
 	}
 	s.progress()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.known[o.Name] = small{object: o, content: content}
+	s.cache[o.Name] = cachedObject{object: o, content: content}
 	return content, nil
 }
 
 // findMissingSnapshot describes the first snapshot that is missing or has the wrong size. It returns "" if there is
 // none.
-func missing(m *Manifest, objects map[string]bucket.Object) string {
+func findMissingSnapshot(m *Manifest, objects map[string]bucket.Object) string {
 	for i, p := range m.Partitions {
-		name := StateName(m.ClusterID, m.Name, m.Attempt, i)
-		o, there := objects[name]
+		name := SnapshotObjectName(m.ClusterID, m.Name, m.Attempt, i)
+		o, ok := objects[name]
 		switch {
-		case !there:
+		case !ok:
 			return name + " is missing"
 		case o.Size != p.Size:
 			return fmt.Sprintf("%s has %d bytes, expected %d", name, o.Size, p.Size)
@@ -255,19 +255,19 @@ func earliest(objects map[string]bucket.Object) cluster.Millis {
 // NeedsBase reports whether the archived log needs a new base backup regardless of the schedule: there is no intact
 // backup, the log has a gap, or the log is larger than the backup and would slow down a restore. It must be called
 // after List.
-func (s *Shelf) NeedsBase(backups []cluster.Backup) bool {
+func (s *Catalog) NeedsBase(backups []cluster.Backup) bool {
 	i := slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete && b.Damage == "" })
-	return i < 0 || s.broken || s.logSize > max(leastLog, int64(backups[i].Stored))
+	return i < 0 || s.logHasGap || s.logSize > max(minLogSizeForBase, int64(backups[i].Stored))
 }
 
 // minLogSizeForBase is the log size below which size alone never triggers a base backup.
-const leastLog = 256 << 20
+const minLogSizeForBase = 256 << 20
 
-// TidyLog deletes the log that none of the backups needs, merges small objects and updates the summary.
-func (s *Shelf) TidyLog(ctx context.Context, backups []cluster.Backup) error {
+// CompactLog deletes the log that none of the backups needs, merges small objects and updates the summary.
+func (s *Catalog) CompactLog(ctx context.Context, backups []cluster.Backup) error {
 	for _, b := range slices.Backward(backups) {
 		if !b.Incomplete {
-			return tidier{s.bucket, s.clusterID}.tidy(ctx, b.Taken)
+			return compactor{s.bucket, s.clusterID}.compact(ctx, b.Taken)
 		}
 	}
 	return nil
@@ -278,7 +278,7 @@ func Delete(ctx context.Context, b bucket.Bucket, clusterID, name string) error 
 	if CheckName(name) != nil {
 		return nil // no backup can have this name
 	}
-	folder := folderOf(clusterID, name)
+	folder := backupDir(clusterID, name)
 	// Delete the manifest first, so that a partly deleted backup counts as incomplete.
 	if err := b.Delete(ctx, folder+manifestFile); err != nil {
 		return err
@@ -291,5 +291,5 @@ func Delete(ctx context.Context, b bucket.Bucket, clusterID, name string) error 
 	if err != nil {
 		return err
 	}
-	return tidier{b, clusterID}.deleteAll(ctx, names)
+	return compactor{b, clusterID}.deleteAll(ctx, names)
 }

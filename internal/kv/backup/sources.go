@@ -14,11 +14,11 @@ import (
 // Sources returns the clusters that have a complete backup in a location, most recent first. It omits the cluster whose
 // ID is except.
 func Sources(ctx context.Context, b bucket.Bucket, except string) ([]cluster.BackupSource, error) {
-	ids, err := b.Folders(ctx, "")
+	ids, err := b.ListDirs(ctx, "")
 	if err != nil {
 		return nil, err
 	}
-	inventories, err := takeInventories(ctx, b, slices.DeleteFunc(ids, func(id string) bool { return id == except }))
+	inventories, err := loadInventories(ctx, b, slices.DeleteFunc(ids, func(id string) bool { return id == except }))
 	if err != nil {
 		return nil, err
 	}
@@ -33,11 +33,11 @@ func sourcesOf(ctx context.Context, inventories []*inventory) ([]cluster.BackupS
 			return nil
 		}
 		if m := newest.manifest; m != nil {
-			log := newArchive(v.shelf.bucket, s.ClusterID, 2*readers) // only the end of the log matters here
-			if err := log.look(ctx, m.Taken, m); err != nil {
+			log := newArchive(v.catalog.bucket, s.ClusterID, 2*maxConcurrentReads) // only the end of the log matters here
+			if err := log.scan(ctx, m.Taken, m); err != nil {
 				return err
 			}
-			s.Newest.RestorableTo, _ = log.after(m)
+			s.Newest.RestorableTo, _ = log.restorableTo(m)
 		}
 		sources[i] = s
 		return nil
@@ -53,19 +53,19 @@ func lastWrite(s *cluster.BackupSource) cluster.Millis {
 
 // selectClusters returns the clusters whose backups req may use. It fails rather than guess between clusters. The
 // result is empty only if nothing in the location could be a backup of the requested cluster.
-func selectClusters(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWish) ([]*inventory, error) {
-	ids, err := b.Folders(ctx, "")
+func selectClusters(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) ([]*inventory, error) {
+	ids, err := b.ListDirs(ctx, "")
 	if err != nil {
 		return nil, err
 	}
-	id := wish.Cluster
-	if prefix, _, qualified := strings.Cut(wish.Backup, "/"); id == "" && qualified {
+	id := req.Cluster
+	if prefix, _, qualified := strings.Cut(req.Backup, "/"); id == "" && qualified {
 		id = prefix
 	}
 	if slices.Contains(ids, id) {
-		return takeInventories(ctx, b, []string{id})
+		return loadInventories(ctx, b, []string{id})
 	}
-	all, err := takeInventories(ctx, b, ids)
+	all, err := loadInventories(ctx, b, ids)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func selectClusters(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWi
 			incomplete = append(incomplete, v)
 			continue
 		}
-		if complete = append(complete, v); wish.Cluster == "" || s.Matches(wish.Cluster) {
+		if complete = append(complete, v); req.Cluster == "" || s.Matches(req.Cluster) {
 			matching = append(matching, v)
 		}
 		unnamed = unnamed || s.Identity.Name == ""
@@ -85,18 +85,18 @@ func selectClusters(ctx context.Context, b bucket.Bucket, wish cluster.RestoreWi
 	switch {
 	case len(complete) == 0:
 		return incomplete, nil
-	case len(matching) == 1, len(matching) > 1 && namesBackup(wish):
+	case len(matching) == 1, len(matching) > 1 && namesBackup(req):
 		return matching, nil
-	case len(matching) == 0 && !unnamed && wish.IfExists:
+	case len(matching) == 0 && !unnamed && req.IfExists:
 		return incomplete, nil
 	case len(matching) == 0:
-		return nil, noSuchCluster(ctx, b, complete, wish.Cluster, unnamed)
+		return nil, noSuchCluster(ctx, b, complete, req.Cluster, unnamed)
 	}
 	sources, err := sourcesOf(ctx, matching)
 	if err != nil {
 		return nil, err
 	}
-	if wish.Cluster != "" && isOneLineage(sources) {
+	if req.Cluster != "" && isOneLineage(sources) {
 		return matching, nil
 	}
 	return nil, &cluster.BackupProblem{Reason: cluster.BackupAmbiguous, Message: fmt.Sprintf(

@@ -18,13 +18,13 @@ import (
 
 // backupSpec describes a test backup: the cluster's ID, its name in the namespace "web", the cluster that it was
 // restored from, and the hour.
-type taken struct {
+type backupSpec struct {
 	id, name, from string
 	hour           int
 }
 
-func saveAll(t *testing.T, backups ...taken) bucket.Bucket {
-	b := openFolder(t, t.TempDir())
+func saveAll(t *testing.T, backups ...backupSpec) bucket.Bucket {
+	b := openDirBucket(t, t.TempDir())
 	for _, one := range backups {
 		when := day.Add(time.Duration(one.hour) * time.Hour)
 		m := save(t, b, one.id, when.Format(nameLayout), when, 1)
@@ -37,47 +37,47 @@ func saveAll(t *testing.T, backups ...taken) bucket.Bucket {
 }
 
 func resave(t *testing.T, b bucket.Bucket, m *Manifest) {
-	require.NoError(t, b.Delete(t.Context(), folderOf(m.ClusterID, m.Name)+manifestFile))
+	require.NoError(t, b.Delete(t.Context(), backupDir(m.ClusterID, m.Name)+manifestFile))
 	require.NoError(t, m.Save(t.Context(), b))
 }
 
 func TestARestoreNeverGuessesTheCluster(t *testing.T) {
-	type wish = cluster.RestoreWish
+	type req = cluster.RestoreRequest
 	const none = "none"
 	var (
-		single    = []taken{{"a", "shop", "", 0}}
-		trial     = []taken{{"a", "shop", "", 0}, {"b", "trial", "a", 1}}
-		recovered = []taken{{"a", "shop", "", 0}, {"b", "shop", "a", 1}, {"c", "shop", "b", 2}}
-		drill     = []taken{{"a", "shop", "", 0}, {"b", "shop", "a", 1}, {"a", "shop", "", 2}, {"b", "shop", "a", 3}}
-		reapplied = []taken{{"a", "shop", "", 0}, {"b", "shop", "", 1}}
-		old       = []taken{{"a", "", "", 0}, {"b", "", "", 1}}
+		single    = []backupSpec{{"a", "shop", "", 0}}
+		trial     = []backupSpec{{"a", "shop", "", 0}, {"b", "trial", "a", 1}}
+		recovered = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "a", 1}, {"c", "shop", "b", 2}}
+		drill     = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "a", 1}, {"a", "shop", "", 2}, {"b", "shop", "a", 3}}
+		reapplied = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "", 1}}
+		old       = []backupSpec{{"a", "", "", 0}, {"b", "", "", 1}}
 	)
 	for name, test := range map[string]struct {
-		backups []taken
-		wish    wish
+		backups []backupSpec
+		wish    req
 		want    string // a cluster ID, a reason, or none
 	}{
-		"the only one":             {single, wish{}, "a"},
-		"the only one, unnamed":    {old[:1], wish{IfExists: true}, "a"},
-		"another name":             {single, wish{Cluster: "blog"}, "BackupNotFound"},
-		"after a trial":            {trial, wish{}, "SeveralClusters"},
-		"a time after a trial":     {trial, wish{At: at(day.Add(time.Hour))}, "SeveralClusters"},
-		"by name":                  {trial, wish{Cluster: "shop"}, "a"},
-		"by namespace and name":    {trial, wish{Cluster: "web/trial"}, "b"},
-		"another namespace":        {trial, wish{Cluster: "test/shop"}, "BackupNotFound"},
-		"a backup of another":      {trial, wish{Cluster: "b", Backup: "a/" + day.Format(nameLayout)}, "BackupNotFound"},
-		"recovered, not selected":  {recovered, wish{}, "SeveralClusters"},
-		"recovered twice":          {recovered, wish{Cluster: "shop"}, "c"},
-		"before the recovery":      {recovered, wish{Cluster: "shop", At: at(day)}, "a"},
-		"a drill with the name":    {drill, wish{Cluster: "shop"}, "SeveralClusters"},
-		"started empty":            {reapplied, wish{Cluster: "shop", IfExists: true}, "SeveralClusters"},
-		"by ID":                    {reapplied, wish{Cluster: "a"}, "a"},
-		"unnamed":                  {old, wish{}, "SeveralClusters"},
-		"unnamed may be the one":   {old[:1], wish{Cluster: "shop", IfExists: true}, "SeveralClusters"},
-		"nothing yet":              {nil, wish{Cluster: "shop", IfExists: true}, none},
-		"only others":              {trial, wish{Cluster: "blog", IfExists: true}, none},
-		"a time that is not there": {single, wish{At: 1, IfExists: true}, "NotCovered"},
-		"a name that is not there": {single, wish{Backup: "typo", IfExists: true}, "BackupNotFound"},
+		"the only one":             {single, req{}, "a"},
+		"the only one, unnamed":    {old[:1], req{IfExists: true}, "a"},
+		"another name":             {single, req{Cluster: "blog"}, "BackupNotFound"},
+		"after a trial":            {trial, req{}, "SeveralClusters"},
+		"a time after a trial":     {trial, req{At: at(day.Add(time.Hour))}, "SeveralClusters"},
+		"by name":                  {trial, req{Cluster: "shop"}, "a"},
+		"by namespace and name":    {trial, req{Cluster: "web/trial"}, "b"},
+		"another namespace":        {trial, req{Cluster: "test/shop"}, "BackupNotFound"},
+		"a backup of another":      {trial, req{Cluster: "b", Backup: "a/" + day.Format(nameLayout)}, "BackupNotFound"},
+		"recovered, not selected":  {recovered, req{}, "SeveralClusters"},
+		"recovered twice":          {recovered, req{Cluster: "shop"}, "c"},
+		"before the recovery":      {recovered, req{Cluster: "shop", At: at(day)}, "a"},
+		"a drill with the name":    {drill, req{Cluster: "shop"}, "SeveralClusters"},
+		"started empty":            {reapplied, req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
+		"by ID":                    {reapplied, req{Cluster: "a"}, "a"},
+		"unnamed":                  {old, req{}, "SeveralClusters"},
+		"unnamed may be the one":   {old[:1], req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
+		"nothing yet":              {nil, req{Cluster: "shop", IfExists: true}, none},
+		"only others":              {trial, req{Cluster: "blog", IfExists: true}, none},
+		"a time that is not there": {single, req{At: 1, IfExists: true}, "NotCovered"},
+		"a name that is not there": {single, req{Backup: "typo", IfExists: true}, "BackupNotFound"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			switch found, _, err := Find(t.Context(), saveAll(t, test.backups...), test.wish); {
@@ -90,31 +90,31 @@ func TestARestoreNeverGuessesTheCluster(t *testing.T) {
 			}
 		})
 	}
-	_, _, err := Find(t.Context(), saveAll(t, trial...), wish{})
+	_, _, err := Find(t.Context(), saveAll(t, trial...), req{})
 	require.ErrorContains(t, err, "b (web/trial, restored from a, 2 keys, restorable until 2026-12-20T04:00:00Z); a (web/shop, 2 keys, ")
 }
 
 func TestAClusterDoesNotStartEmptyBecauseItsBackupIsBroken(t *testing.T) {
 	for _, lost := range []string{manifestFile, "0011223344556677/00001.state.zst"} {
 		dir := t.TempDir()
-		b := openFolder(t, dir)
+		b := openDirBucket(t, dir)
 		save(t, b, clusterA, "only", day, 1)
-		require.NoError(t, os.Remove(filepath.Join(dir, folderOf(clusterA, "only"), lost)))
+		require.NoError(t, os.Remove(filepath.Join(dir, backupDir(clusterA, "only"), lost)))
 		for _, selector := range []string{"", "shop", clusterA} {
-			_, _, err := Find(t.Context(), b, cluster.RestoreWish{IfExists: true, Cluster: selector})
+			_, _, err := Find(t.Context(), b, cluster.RestoreRequest{IfExists: true, Cluster: selector})
 			require.Error(t, err, "%s, %q", lost, selector)
 		}
 	}
 }
 
 func TestANewClusterReportsEarlierBackups(t *testing.T) {
-	b := saveAll(t, taken{"a", "shop", "", 0}, taken{"b", "blog", "", 1})
+	b := saveAll(t, backupSpec{"a", "shop", "", 0}, backupSpec{"b", "blog", "", 1})
 	status := func(id, name string, restore *cluster.Restore) *cluster.BackupsStatus {
 		m := &cluster.Map{ClusterID: id, Restore: restore}
-		m.Settings.Backups = cluster.Backups{Place: cluster.BackupPlace{URL: "s3://b"}, Identity: cluster.Identity{Namespace: "web", Name: name}}
-		o := newTestKeeper(b, m).inOffice()
-		defer o.end()
-		require.NoError(t, o.look(t.Context()))
+		m.Settings.Backups = cluster.Backups{Place: cluster.BackupDestination{URL: "s3://b"}, Identity: cluster.Identity{Namespace: "web", Name: name}}
+		o := newTestManager(b, m).syncActive()
+		defer o.cancel()
+		require.NoError(t, o.refresh(t.Context()))
 		return o.status()
 	}
 	s := status("new", "shop", nil)
@@ -126,12 +126,12 @@ func TestANewClusterReportsEarlierBackups(t *testing.T) {
 	require.Empty(t, status("a", "shop", nil).EarlierBackups())
 }
 
-func TestMetricsShowThatBackupsAreWantedWhileTheBucketIsUnreadable(t *testing.T) {
+func TestEnabledMetricWithUnreadableBucket(t *testing.T) {
 	m := &cluster.Map{ClusterID: clusterA}
 	m.Settings.Backups.Place.URL = "file:///missing"
-	k := newTestKeeper(openFolder(t, filepath.Join(t.TempDir(), "missing")), m)
-	require.Error(t, k.inOffice().look(t.Context()))
-	defer k.leave()
+	k := newTestManager(openDirBucket(t, filepath.Join(t.TempDir(), "missing")), m)
+	require.Error(t, k.syncActive().refresh(t.Context()))
+	defer k.deactivate()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(k.Collector())
 	families, err := registry.Gather()
@@ -146,15 +146,15 @@ func TestMetricsShowThatBackupsAreWantedWhileTheBucketIsUnreadable(t *testing.T)
 }
 
 func TestEveryRestoredPartitionHasTheSettings(t *testing.T) {
-	place, before := openFolder(t, t.TempDir()), []*store.Store{store.New(0), store.New(1)}
+	location, before := openDirBucket(t, t.TempDir()), []*store.Store{store.New(0), store.New(1)}
 	for _, s := range before {
-		s.PutDocument(store.Settings, "notify-keyspace-events", []byte("Ex"))
+		s.PutMetadata(store.Settings, "notify-keyspace-events", []byte("Ex"))
 	}
-	saveStores(t, place, before, ring.Spread)
-	stores, err := loadAll(t, place, firstMap("new", 8))
+	saveStores(t, location, before, ring.Spread)
+	stores, err := loadAll(t, location, initialMap("new", 8))
 	require.NoError(t, err)
 	for _, s := range stores {
-		require.Equal(t, "Ex", string(s.Document(store.Settings, "notify-keyspace-events")))
+		require.Equal(t, "Ex", string(s.Metadata(store.Settings, "notify-keyspace-events")))
 	}
 }
 
@@ -162,19 +162,19 @@ func TestLocationsWithIdentitiesAndSummaries(t *testing.T) {
 	identity := cluster.Identity{Namespace: "web", Name: "shop"}
 	golden.Read(t, "location", func(t *testing.T) []byte {
 		dir := t.TempDir()
-		h := newHistory(t, openFolder(t, dir))
+		h := newTestCluster(t, openDirBucket(t, dir))
 		m := h.backUp("first")
 		m.Identity, m.Spec, m.RestoredFrom = identity, `{"replicas":5}`, clusterB
-		resave(t, h.place, m)
-		h.shipEntries(0, 1, 1)
-		h.shipEntries(1, 1, 1, set("a", "1"), words("ringkv.split 2 0"))
-		h.shipEntries(2, 2, 4)
-		shelf, backups := h.list()
-		require.NoError(t, shelf.TidyLog(t.Context(), backups))
+		resave(t, h.location, m)
+		h.archiveEntries(0, 1, 1)
+		h.archiveEntries(1, 1, 1, set("a", "1"), words("ringkv.split 2 0"))
+		h.archiveEntries(2, 2, 4)
+		cat, backups := h.list()
+		require.NoError(t, cat.CompactLog(t.Context(), backups))
 		return golden.Pack(t, dir)
 	}, func(t *testing.T, content []byte) {
-		b := openFolder(t, golden.Unpack(t, content))
-		found, m, err := Find(t.Context(), b, cluster.RestoreWish{Cluster: "web/shop"})
+		b := openDirBucket(t, golden.Unpack(t, content))
+		found, m, err := Find(t.Context(), b, cluster.RestoreRequest{Cluster: "web/shop"})
 		require.NoError(t, err)
 		require.Equal(t, identity, found.Backup.Identity)
 		require.JSONEq(t, `{"replicas":5}`, found.Spec)
@@ -183,8 +183,8 @@ func TestLocationsWithIdentitiesAndSummaries(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, hourOf(at(day)), s.through)
 		require.NotZero(t, s.sizes[s.through])
-		require.Equal(t, map[uint32]cluster.Millis{2: at(second(2))}, s.cover.made)
-		through, gap := s.cover.after(m)
+		require.Equal(t, map[uint32]cluster.Millis{2: at(second(2))}, s.coverage.splitAt)
+		through, gap := s.coverage.restorableTo(m)
 		require.Equal(t, at(second(9)), through)
 		require.False(t, gap)
 	})

@@ -19,40 +19,40 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// trail is the archived log from a backup up to a recovery point. Each archive object is read once. The compressed entries of
+// recoveryLog is the archived log from a backup up to a recovery point. Each archive object is read once. The compressed entries of
 // the wanted partitions, and the two-phase commit steps of all partitions, are kept in a temporary file.
-type trail struct {
+type recoveryLog struct {
 	bucket     bucket.Bucket
 	manifest   *Manifest
-	division   *ring.Division // slot assignment in the backup
+	division   *ring.SlotMap // slot assignment in the backup
 	until      cluster.Millis
 	partitions []int // wanted backup partitions, sorted; later children are always wanted
-	file       *scratch
+	file       *scratchFile
 	objects    []string // names of the objects read
 
-	mu         sync.Mutex             // guards the fields below during fetch
-	parts      map[uint32][]trailPart // of all partitions; the file has only the wanted partitions' entries
-	cover      cover
-	steps      stepSpool
-	splits     []step
-	transacted bool  // a wanted partition takes part in a cross-partition transaction
-	tooNew     error // set if a part has a newer format
+	mu       sync.Mutex               // guards the fields below during fetch
+	parts    map[uint32][]spooledPart // of all partitions; the file has only the wanted partitions' entries
+	coverage coverage
+	steps    stepSpool
+	splits   []step
+	hasTxns  bool  // a wanted partition takes part in a cross-partition transaction
+	tooNew   error // set if a part has a newer format
 }
 
-type trailPart struct {
+type spooledPart struct {
 	LogPart
 	offset int64
 }
 
 // fetchRecoveryLog downloads the log of the given partitions to a temporary file in dir.
-func fetchTrail(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, dir string, partitions []int) (*trail, error) {
-	file, err := newScratch(dir)
+func fetchRecoveryLog(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, dir string, partitions []int) (*recoveryLog, error) {
+	file, err := newScratchFile(dir)
 	if err != nil {
 		return nil, err
 	}
-	t := &trail{
+	t := &recoveryLog{
 		bucket: b, manifest: m, division: m.Division(), until: until, partitions: slices.Sorted(slices.Values(partitions)), file: file,
-		parts: map[uint32][]trailPart{}, cover: newCover(), steps: stepSpool{file: file},
+		parts: map[uint32][]spooledPart{}, coverage: newCoverage(), steps: stepSpool{file: file},
 	}
 	if err = t.fetch(ctx); err == nil {
 		err = t.check(t.wantedPartitions())
@@ -65,12 +65,12 @@ func fetchTrail(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster
 
 // fetch reads objects in chronological order until the recovery point is covered. The set of objects does not depend on
 // the wanted partitions, so all nodes see the same transactions.
-func (t *trail) fetch(ctx context.Context) error {
+func (t *recoveryLog) fetch(ctx context.Context) error {
 	hours, err := hoursSince(ctx, t.bucket, t.manifest.ClusterID, t.manifest.Taken)
 	if err != nil {
 		return err
 	}
-	first := logPrefix(t.manifest.ClusterID, t.manifest.Taken-lateMillis)
+	first := logPrefix(t.manifest.ClusterID, t.manifest.Taken-maxSkewMillis)
 	for _, hour := range hours {
 		objects, err := listHour(ctx, t.bucket, t.manifest.ClusterID, hour)
 		if err != nil {
@@ -80,11 +80,11 @@ func (t *trail) fetch(ctx context.Context) error {
 		names := slices.DeleteFunc(slices.Sorted(maps.Keys(objects)), func(name string) bool {
 			return name < first && !strings.HasSuffix(name, mergedSuffix)
 		})
-		for some := range slices.Chunk(names, 4*downloads) {
-			if t.isEnough(some[0]) {
+		for some := range slices.Chunk(names, 4*maxConcurrentDownloads) {
+			if t.canStopBefore(some[0]) {
 				return nil
 			}
-			if err := t.takeAll(ctx, some); err != nil {
+			if err := t.readObjects(ctx, some); err != nil {
 				return err
 			}
 		}
@@ -94,28 +94,28 @@ func (t *trail) fetch(ctx context.Context) error {
 
 // canStopBefore reports whether next and all later objects can be skipped. Entries are archived some time after they
 // are written, so object names alone cannot decide this.
-func (t *trail) isEnough(next string) bool {
-	through, _ := t.cover.after(t.manifest)
-	return through >= t.until+lookAhead || through >= t.until && next > logPrefix(t.manifest.ClusterID, t.until+lookAhead+lateMillis)
+func (t *recoveryLog) canStopBefore(next string) bool {
+	through, _ := t.coverage.restorableTo(t.manifest)
+	return through >= t.until+lookAhead || through >= t.until && next > logPrefix(t.manifest.ClusterID, t.until+lookAhead+maxSkewMillis)
 }
 
-func (t *trail) takeAll(ctx context.Context, names []string) error {
+func (t *recoveryLog) readObjects(ctx context.Context, names []string) error {
 	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(downloads)
+	work.SetLimit(maxConcurrentDownloads)
 	for _, name := range names {
 		number := uint32(len(t.objects))
 		t.objects = append(t.objects, name)
-		work.Go(func() error { return t.take(ctx, name, number) })
+		work.Go(func() error { return t.readObject(ctx, name, number) })
 	}
 	return work.Wait()
 }
 
 // allPartitions returns the backup's partitions, and the ones that splits created before the recovery point.
-func (t *trail) allPartitions() (all []uint32) {
+func (t *recoveryLog) allPartitions() (all []uint32) {
 	for p := range t.manifest.Partitions {
 		all = append(all, uint32(p))
 	}
-	for p, at := range t.cover.made {
+	for p, at := range t.coverage.splitAt {
 		if at < t.until {
 			all = append(all, p)
 		}
@@ -123,38 +123,38 @@ func (t *trail) allPartitions() (all []uint32) {
 	return all
 }
 
-func (t *trail) wantedPartitions() []uint32 {
+func (t *recoveryLog) wantedPartitions() []uint32 {
 	return slices.DeleteFunc(t.allPartitions(), func(p uint32) bool {
-		_, wanted := t.begins(p)
+		_, wanted := t.baseIndex(p)
 		return !wanted
 	})
 }
 
 // check returns an error unless the logs of the given partitions reach the recovery point.
-func (t *trail) check(partitions []uint32) error {
+func (t *recoveryLog) check(partitions []uint32) error {
 	for _, p := range partitions {
-		if through, _, exists := t.cover.goesOn(t.manifest, t.division, p); !exists || through >= t.until {
+		if through, _, exists := t.coverage.partitionReach(t.manifest, t.division, p); !exists || through >= t.until {
 			continue
 		}
 		if t.tooNew != nil {
 			return tooNew(t.manifest.Name, t.manifest.Version, t.tooNew.Error())
 		}
-		return t.gap(p)
+		return t.gapError(p)
 	}
 	return nil
 }
 
-// gap is the error for a partition whose log does not reach the recovery point.
-func (t *trail) gap(partition uint32) error {
-	through, _ := t.cover.after(t.manifest)
+// gapError is the error for a partition whose log does not reach the recovery point.
+func (t *recoveryLog) gapError(partition uint32) error {
+	through, _ := t.coverage.restorableTo(t.manifest)
 	return damaged(t.manifest.Name, "the archived log of partition %d has a gap before %s; the latest time that can be restored is %s",
-		partition, moment(t.until), moment(through))
+		partition, formatTime(t.until), formatTime(through))
 }
 
 // baseIndex returns the index after which a partition's replay starts, and whether the partition is wanted.
-func (t *trail) begins(partition uint32) (index uint64, wanted bool) {
+func (t *recoveryLog) baseIndex(partition uint32) (index uint64, wanted bool) {
 	if int(partition) >= len(t.manifest.Partitions) || !t.division.Exists(partition) {
-		return beforeLog, true // its parent is not known yet
+		return initialIndex, true // its parent is not known yet
 	}
 	_, wanted = slices.BinarySearch(t.partitions, int(partition))
 	return t.manifest.Partitions[partition].Index, wanted
@@ -162,7 +162,7 @@ func (t *trail) begins(partition uint32) (index uint64, wanted bool) {
 
 // readObject reads one log object. Missing or damaged parts are skipped, and show up as a gap unless another object has
 // their entries.
-func (t *trail) take(ctx context.Context, name string, number uint32) error {
+func (t *recoveryLog) readObject(ctx context.Context, name string, number uint32) error {
 	index, r, err := openLog(ctx, t.bucket, name)
 	if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) {
 		return nil
@@ -171,11 +171,11 @@ func (t *trail) take(ctx context.Context, name string, number uint32) error {
 		return err
 	}
 	defer r.Close()
-	var packed bytes.Buffer
+	var compressed bytes.Buffer
 	for _, p := range index.Parts {
-		packed.Reset()
-		if _, err = io.CopyN(&packed, r, p.Size); err == nil {
-			err = t.takePart(p, packed.Bytes(), number)
+		compressed.Reset()
+		if _, err = io.CopyN(&compressed, r, p.Size); err == nil {
+			err = t.addPart(p, compressed.Bytes(), number)
 		}
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -187,42 +187,42 @@ func (t *trail) take(ctx context.Context, name string, number uint32) error {
 	return nil
 }
 
-func (t *trail) takePart(p LogPart, packed []byte, object uint32) (err error) {
-	after, wanted := t.begins(p.Partition)
+func (t *recoveryLog) addPart(p LogPart, compressed []byte, object uint32) (err error) {
+	after, wanted := t.baseIndex(p.Partition)
 	if p.Last < after {
 		return nil
 	}
 	var steps []step
-	unreadable := eachStep(p, bytes.NewReader(packed), func(s step, _ []byte, _ [][]byte) {
+	parseErr := eachStep(p, bytes.NewReader(compressed), func(s step, _ []byte, _ [][]byte) {
 		s.object = object
 		steps = append(steps, s)
 	})
-	part := trailPart{LogPart: p}
-	if wanted && unreadable == nil {
-		if part.offset, err = t.file.append(packed); err != nil {
+	part := spooledPart{LogPart: p}
+	if wanted && parseErr == nil {
+		if part.offset, err = t.file.append(compressed); err != nil {
 			return err
 		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if errors.Is(unreadable, command.ErrLaterFormat) {
-		t.tooNew = unreadable
+	if errors.Is(parseErr, command.ErrUnsupportedFormat) {
+		t.tooNew = parseErr
 	}
-	if unreadable == nil {
+	if parseErr == nil {
 		t.parts[p.Partition] = append(t.parts[p.Partition], part)
-		t.cover.add(p)
+		t.coverage.add(p)
 		err = t.addSteps(steps, wanted)
 	}
 	return err
 }
 
-func (t *trail) addSteps(steps []step, wanted bool) error {
+func (t *recoveryLog) addSteps(steps []step, wanted bool) error {
 	for i := range steps {
 		if steps[i].kind == stepSplit {
 			t.splits = append(t.splits, steps[i])
 			continue
 		}
-		t.transacted = t.transacted || wanted
+		t.hasTxns = t.hasTxns || wanted
 		if err := t.steps.add(&steps[i]); err != nil {
 			return err
 		}
@@ -231,4 +231,4 @@ func (t *trail) addSteps(steps []step, wanted bool) error {
 }
 
 // Close deletes the temporary file.
-func (t *trail) Close() error { return t.file.file.Close() }
+func (t *recoveryLog) Close() error { return t.file.file.Close() }

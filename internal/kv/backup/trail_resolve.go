@@ -17,23 +17,23 @@ import (
 type executor func(ctx context.Context, partition int, txns map[uint64]bool) error
 
 // resolve computes a transactionally consistent state at the recovery point; see txn_resolve.go.
-func (t *trail) resolve(ctx context.Context, execute executor) (*resolution, error) {
+func (t *recoveryLog) resolve(ctx context.Context, execute executor) (*resolution, error) {
 	if err := t.check(t.allPartitions()); err != nil {
 		return nil, err
 	}
-	counts := t.validSteps()
+	isValid := t.validSteps()
 	r := &resolver{until: t.until, splits: map[uint32]step{}, executed: map[uint64]bool{}, ends: map[uint32]uint64{}}
 	r.through = func(partition uint32) cluster.Millis {
-		through, _, _ := t.cover.goesOn(t.manifest, t.division, partition)
+		through, _, _ := t.coverage.partitionReach(t.manifest, t.division, partition)
 		return through
 	}
 	for _, s := range t.splits {
-		if counts(&s) && s.detail > s.partition { // a child is numbered higher than all earlier partitions
+		if isValid(&s) && s.detail > s.partition { // a child is numbered higher than all earlier partitions
 			r.splits[s.detail] = s
 		}
 	}
 	for {
-		if err := cmp.Or(ctx.Err(), r.pass(func(visit func([]step)) error { return t.steps.each(counts, visit) })); err != nil {
+		if err := cmp.Or(ctx.Err(), r.pass(func(visit func([]step)) error { return t.steps.each(isValid, visit) })); err != nil {
 			return nil, err
 		}
 		if r.changed {
@@ -64,15 +64,15 @@ func (t *trail) resolve(ctx context.Context, execute executor) (*resolution, err
 }
 
 // validSteps returns a filter for the steps that follow the backup without a gap and were not overwritten in a later term.
-func (t *trail) validSteps() func(*step) bool {
+func (t *recoveryLog) validSteps() func(*step) bool {
 	type bounds struct {
 		after, last uint64
 		byTerm      map[uint64]uint64
 	}
 	valid := map[uint32]bounds{}
 	for partition, parts := range t.parts {
-		after, _ := t.begins(partition)
-		last, _, _ := t.cover.from(partition, after, 0)
+		after, _ := t.baseIndex(partition)
+		last, _, _ := t.coverage.contiguousFrom(partition, after, 0)
 		valid[partition] = bounds{after, last, validThrough(parts)}
 	}
 	return func(s *step) bool {
@@ -83,7 +83,7 @@ func (t *trail) validSteps() func(*step) bool {
 
 // finishes returns, by partition, the batches that complete unfinished transactions. Their commands are in the DECIDE entries,
 // which are downloaded again because few of them are needed.
-func (t *trail) finishes(ctx context.Context, open []unfinished) (map[uint32][][]byte, error) {
+func (t *recoveryLog) finishes(ctx context.Context, open []unfinished) (map[uint32][][]byte, error) {
 	slices.SortFunc(open, func(a, b unfinished) int {
 		return cmp.Or(cmp.Compare(a.decide.time, b.decide.time), cmp.Compare(a.decide.txn, b.decide.txn))
 	})
@@ -121,28 +121,28 @@ func (t *trail) finishes(ctx context.Context, open []unfinished) (map[uint32][][
 
 // finishBatch returns a batch with the participant's FINISH, or nil if the DECIDE has none for it.
 func finishBatch(u *unfinished, format int, decide [][]byte) []byte {
-	for _, order := range ordersOf(decide) {
-		if firstKeySum(order) == u.lock.key {
+	for _, finish := range finishCommands(decide) {
+		if firstKeySum(finish) == u.lock.key {
 			batch := command.AppendBatchHeader(nil, 0, u.decide.txn, int64(max(u.decide.time, u.lock.time)))
 			command.SetFormat(batch, format)
-			return command.AppendCommand(batch, order)
+			return command.AppendCommand(batch, finish)
 		}
 	}
 	return nil
 }
 
-func (t *trail) eachStepIn(ctx context.Context, object string, visit func(s step, batch []byte, args [][]byte)) error {
+func (t *recoveryLog) eachStepIn(ctx context.Context, object string, visit func(s step, batch []byte, args [][]byte)) error {
 	index, r, err := openLog(ctx, t.bucket, object)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	for _, p := range index.Parts {
-		packed, err := io.ReadAll(io.LimitReader(r, p.Size))
+		compressed, err := io.ReadAll(io.LimitReader(r, p.Size))
 		if err != nil {
 			return err
 		}
-		_ = eachStep(p, bytes.NewReader(packed), visit) // the caller detects a missing step
+		_ = eachStep(p, bytes.NewReader(compressed), visit) // the caller detects a missing step
 	}
 	return nil
 }

@@ -33,13 +33,13 @@ type resolution struct {
 
 // transaction holds the archived steps of one cross-partition transaction.
 type transaction struct {
-	decide *step
-	shares []share
+	decide       *step
+	participants []participant
 }
 
 // participant holds a partition's lock step and the step that released the lock, which is nil if it is not in the
 // archive.
-type share struct{ lock, end *step }
+type participant struct{ lock, end *step }
 
 func newTransaction(steps []step) *transaction {
 	slices.SortFunc(steps, func(a, b step) int {
@@ -48,12 +48,12 @@ func newTransaction(steps []step) *transaction {
 	t := &transaction{}
 	for i := range steps {
 		s := &steps[i]
-		switch own := t.share(s.partition); {
+		switch own := t.participant(s.partition); {
 		case s.kind == stepDecide:
 			t.decide = cmp.Or(t.decide, s)
 		case s.kind == stepLock:
 			if own == nil {
-				t.shares = append(t.shares, share{lock: s})
+				t.participants = append(t.participants, participant{lock: s})
 			}
 		case own != nil && own.end == nil: // any other FINISH finds no lock and does nothing
 			own.end = s
@@ -62,10 +62,10 @@ func newTransaction(steps []step) *transaction {
 	return t
 }
 
-func (t *transaction) share(partition uint32) *share {
-	for i := range t.shares {
-		if t.shares[i].lock.partition == partition {
-			return &t.shares[i]
+func (t *transaction) participant(partition uint32) *participant {
+	for i := range t.participants {
+		if t.participants[i].lock.partition == partition {
+			return &t.participants[i]
 		}
 	}
 	return nil
@@ -75,7 +75,7 @@ func (t *transaction) share(partition uint32) *share {
 // fail, because a watched key had changed or the transaction had timed out.
 func (t *transaction) outcome() (committed, known bool) {
 	released := uint32(0)
-	for _, s := range t.shares {
+	for _, s := range t.participants {
 		switch {
 		case s.end == nil || s.lock.partition == t.decide.partition:
 		case s.end.kind == stepFinish:
@@ -135,7 +135,7 @@ func (r *resolver) pass(each func(visit func([]step)) error) error {
 func (r *resolver) checkDecided(t *transaction) {
 	var open []unfinished
 	locked := uint32(0)
-	for _, s := range t.shares {
+	for _, s := range t.participants {
 		if s.lock.partition == t.decide.partition || !r.replayed(s.lock) {
 			continue
 		}
@@ -162,7 +162,7 @@ func (r *resolver) checkDecided(t *transaction) {
 }
 
 func (r *resolver) checkUndecided(t *transaction) {
-	for _, s := range t.shares {
+	for _, s := range t.participants {
 		if r.replayed(s.end) && s.end.kind == stepFinish && !r.isOnlyWriter(t, s) {
 			r.endBefore(s.end)
 		}
@@ -171,12 +171,12 @@ func (r *resolver) checkUndecided(t *transaction) {
 
 // isOnlyWriter reports whether a FINISH needs no DECIDE, because the transaction only read its other partitions. In
 // that case the primary partition was also locked, and was released without a COMMIT.
-func (r *resolver) isOnlyWriter(t *transaction, s share) bool {
-	decider := t.share(s.lock.detail)
-	if t.decide != nil || decider == nil {
+func (r *resolver) isOnlyWriter(t *transaction, s participant) bool {
+	primary := t.participant(s.lock.detail)
+	if t.decide != nil || primary == nil {
 		return false
 	}
-	return decider.end != nil || r.through(decider.lock.partition) >= max(decider.lock.time, s.end.time)+lookAhead
+	return primary.end != nil || r.through(primary.lock.partition) >= max(primary.lock.time, s.end.time)+lookAhead
 }
 
 // root returns the partition of the backup that a partition descends from.

@@ -58,18 +58,18 @@ func decodeStep(b []byte) step {
 }
 
 // eachStep calls visit for the steps in a compressed log part. batch and args are valid only during the call.
-func eachStep(p LogPart, packed io.Reader, visit func(s step, batch []byte, args [][]byte)) error {
+func eachStep(p LogPart, compressed io.Reader, visit func(s step, batch []byte, args [][]byte)) error {
 	if p.Size == 0 {
 		return nil
 	}
 	var args [][]byte
-	return eachEntry(packed, func(index uint64, payload []byte) (bool, error) {
+	return eachEntry(compressed, func(index uint64, payload []byte) (bool, error) {
 		batch, err := command.DecodeBatch(payload)
 		if err != nil {
 			return false, err
 		}
 		s := step{index: index, term: p.Term, time: cluster.Millis(batch.Now), partition: p.Partition}
-		if into, ok := batch.Into(); ok {
+		if into, ok := batch.SplitChild(); ok {
 			s.kind, s.detail = stepSplit, into
 			visit(s, payload, nil)
 			return true, nil
@@ -101,9 +101,9 @@ func (s *step) parse(args [][]byte) bool {
 		if !ok {
 			return false
 		}
-		s.kind, s.detail = stepLock, lock.Decider
+		s.kind, s.detail = stepLock, lock.Primary
 	case command.StepDecide, command.StepCommit:
-		s.kind, s.detail = stepDecide, uint32(len(ordersOf(args)))
+		s.kind, s.detail = stepDecide, uint32(len(finishCommands(args)))
 	case command.StepFinish:
 		s.kind, s.detail = stepRelease, 0
 		if program, ok := spec.Program(args); ok {
@@ -111,15 +111,17 @@ func (s *step) parse(args [][]byte) bool {
 				s.kind = stepFinish
 			}
 		}
-	case command.NoStep, command.StepSettle:
+	case command.NoStep, command.StepResolve:
 		return false
 	}
 	s.txn, s.key = binary.LittleEndian.Uint64(args[1]), firstKeySum(args)
 	return true
 }
 
-// ordersOf returns the FINISH commands that a DECIDE or COMMIT carries for the other participants.
-func ordersOf(decide [][]byte) [][][]byte { return (&command.Decision{Others: decide[2]}).Orders() }
+// finishCommands returns the FINISH commands that a DECIDE or COMMIT carries for the other participants.
+func finishCommands(decide [][]byte) [][][]byte {
+	return (&command.CommitRecord{Secondaries: decide[2]}).SecondaryCommands()
+}
 
 func firstKeySum(args [][]byte) uint32 {
 	if len(args) < 5 {
@@ -136,7 +138,7 @@ const (
 // stepSpool groups steps by transaction. A busy cluster logs millions of them, so they are kept in a file, sharded by
 // transaction ID, and only one shard is in memory at a time.
 type stepSpool struct {
-	file   *scratch
+	file   *scratchFile
 	shards [spoolShards]struct {
 		blocks []int64 // offsets of full blocks
 		rest   []byte

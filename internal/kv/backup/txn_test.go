@@ -30,13 +30,13 @@ const (
 
 // bank is a cluster that runs transfers between accounts with two-phase commit, one log entry per millisecond.
 type bank struct {
-	t      *testing.T
-	place  bucket.Bucket
-	m      *Manifest
-	now    cluster.Millis
-	skew   [bankPartitions]cluster.Millis
-	logs   [bankPartitions][]loggedBatch // element i is entry i+1
-	nextID uint64
+	t        *testing.T
+	location bucket.Bucket
+	m        *Manifest
+	now      cluster.Millis
+	skew     [bankPartitions]cluster.Millis
+	logs     [bankPartitions][]loggedBatch // element i is entry i+1
+	nextID   uint64
 }
 
 type loggedBatch struct {
@@ -45,12 +45,12 @@ type loggedBatch struct {
 }
 
 func newBank(t *testing.T) *bank {
-	b := &bank{t: t, place: openFolder(t, t.TempDir()), now: at(day)}
+	b := &bank{t: t, location: openDirBucket(t, t.TempDir()), now: at(day)}
 	stores := make([]*store.Store, bankPartitions)
 	for i := range stores {
 		stores[i] = store.New(uint64(i))
 	}
-	b.m = saveStores(t, b.place, stores, ring.Spread)
+	b.m = saveStores(t, b.location, stores, ring.Spread)
 	b.m.Taken = b.now
 	b.now += 1000
 	return b
@@ -128,8 +128,8 @@ func (x *transfer) release(i int) {
 	x.log(partitionOf(x.keys[i]), x.step("ringkv.finish", nil, i, false))
 }
 
-func (x *transfer) giveUp() {
-	_, args := command.Settle(x.id)
+func (x *transfer) abort() {
+	_, args := command.Resolve(x.id)
 	x.log(partitionOf(x.keys[x.last()]), args)
 }
 
@@ -143,7 +143,7 @@ func (x *transfer) steps(random *rand.Rand) (steps []func()) {
 		steps = append(steps, func() { x.lock(i) })
 	}
 	if random.IntN(5) == 0 { // the decision comes too late
-		steps, end = append(steps, x.giveUp), x.release
+		steps, end = append(steps, x.abort), x.release
 	}
 	steps = append(steps, func() { x.decide(name) })
 	for i := range locked {
@@ -184,7 +184,7 @@ func (b *bank) run(random *rand.Rand, entries int) {
 
 // archive replaces the archive by one with all that was logged up to a real time.
 func (b *bank) archive(end cluster.Millis) {
-	s, err := NewShipment()
+	s, err := NewLogBuilder()
 	require.NoError(b.t, err)
 	for p, log := range b.logs {
 		s.Begin(uint32(p), 1)
@@ -197,7 +197,7 @@ func (b *bank) archive(end cluster.Millis) {
 		}
 		require.NoError(b.t, s.End(last, 1, end+b.skew[p]))
 	}
-	require.NoError(b.t, s.Put(b.t.Context(), b.place, clusterA, "n1", "v0.3.0", day))
+	require.NoError(b.t, s.Put(b.t.Context(), b.location, clusterA, "n1", "v0.3.0", day))
 }
 
 // balances returns the accounts at a time. Each partition is restored separately, as different nodes do.
@@ -205,9 +205,9 @@ func (b *bank) balances(until cluster.Millis) (balances map[string]int, total in
 	balances = map[string]int{}
 	dir := b.t.TempDir()
 	for p := range bankPartitions {
-		s, err := OpenPast(b.place, b.m, until, dir).Store(b.t.Context(), p)
+		s, err := OpenPointInTime(b.location, b.m, until, dir).Store(b.t.Context(), p)
 		require.NoError(b.t, err)
-		require.Zero(b.t, s.Documents(store.Transactions), "no key stays locked")
+		require.Zero(b.t, s.MetadataCount(store.Transactions), "no key stays locked")
 		s.Scan(0, 1000, func(key []byte, it store.Item) bool {
 			n, err := strconv.Atoi(string(it.Value))
 			require.NoError(b.t, err)
@@ -218,7 +218,7 @@ func (b *bank) balances(until cluster.Millis) (balances map[string]int, total in
 	return balances, total
 }
 
-func TestNoRecoveryPointHasHalfATransfer(t *testing.T) {
+func TestTransfersAreAtomicAtEveryRecoveryPoint(t *testing.T) {
 	for name, skew := range map[string][bankPartitions]cluster.Millis{
 		"one clock": {}, "deciders ahead": {0, 5, 11, 20}, "deciders behind": {20, 11, 5, 0}, "mixed": {9, 0, 20, 3},
 	} {
@@ -244,7 +244,7 @@ func TestNoRecoveryPointHasHalfATransfer(t *testing.T) {
 	}
 }
 
-func TestATransactionIsRestoredFromItsDecisionOn(t *testing.T) {
+func TestDecidedTransactionIsRestored(t *testing.T) {
 	b := newBank(t)
 	from, to := accountIn(0), accountIn(3)
 	x := b.transfer([]string{from, to}, -5, 5)
@@ -263,7 +263,7 @@ func TestATransactionIsRestoredFromItsDecisionOn(t *testing.T) {
 	}
 }
 
-func TestATransactionThatWritesInOnePartitionNeedsNoDecision(t *testing.T) {
+func TestSingleWriterTransactionNeedsNoDecide(t *testing.T) {
 	b := newBank(t)
 	written := accountIn(0)
 	x := b.transfer([]string{written, accountIn(3)}, 7, 0)
@@ -278,10 +278,10 @@ func TestATransactionThatWritesInOnePartitionNeedsNoDecision(t *testing.T) {
 }
 
 // The transaction's lock is not in the archive, as with clock skew, but that must not truncate the primary's log.
-func TestALateDecisionOfATransactionFromBeforeTheBackupChangesNothing(t *testing.T) {
+func TestLateDecideFromBeforeBackupIsIgnored(t *testing.T) {
 	b := newBank(t)
 	x := b.transfer([]string{accountIn(0), accountIn(3)}, -5, 5)
-	x.giveUp()
+	x.abort()
 	x.decide("ringkv.decide")
 	b.log(3, words("SET "+accountIn(3)+" 1"))
 	b.archive(b.now)
@@ -289,18 +289,18 @@ func TestALateDecisionOfATransactionFromBeforeTheBackupChangesNothing(t *testing
 	require.Equal(t, map[string]int{accountIn(3): 1}, balances)
 }
 
-func TestAPartitionWithTransactionsNeedsTheLogsOfTheOthers(t *testing.T) {
+func TestTransactionsRequireAllPartitionLogs(t *testing.T) {
 	b := newBank(t)
 	b.transfer([]string{accountIn(0), accountIn(3)}, -5, 5).lock(0)
 	b.skew[3] = -cluster.Millis(time.Second.Milliseconds()) / 2
 	b.archive(b.now)
-	_, err := OpenPast(b.place, b.m, b.now, t.TempDir()).Store(t.Context(), 0)
+	_, err := OpenPointInTime(b.location, b.m, b.now, t.TempDir()).Store(t.Context(), 0)
 	require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
-	require.ErrorContains(t, err, "the latest time that can be restored is "+moment(b.now+b.skew[3]))
+	require.ErrorContains(t, err, "the latest time that can be restored is "+formatTime(b.now+b.skew[3]))
 }
 
 func TestTheSpoolKeepsEveryStep(t *testing.T) {
-	file, err := newScratch(t.TempDir())
+	file, err := newScratchFile(t.TempDir())
 	require.NoError(t, err)
 	defer file.file.Close()
 	spool := stepSpool{file: file}
@@ -312,11 +312,11 @@ func TestTheSpoolKeepsEveryStep(t *testing.T) {
 		}
 	}
 	require.NotZero(t, file.end.Load())
-	whole := 0
+	complete := 0
 	require.NoError(t, spool.each(func(s *step) bool { return s.kind != stepDecide }, func(steps []step) {
 		if slices.Equal(steps, []step{of(steps[0].txn, stepLock), of(steps[0].txn, stepFinish)}) {
-			whole++
+			complete++
 		}
 	}))
-	require.Equal(t, transactions, whole)
+	require.Equal(t, transactions, complete)
 }

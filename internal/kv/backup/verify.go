@@ -13,7 +13,7 @@ import (
 )
 
 // verificationRecord is the stored result of a backup's last verification.
-type verified struct {
+type verificationRecord struct {
 	At     cluster.Millis `json:"at"`
 	Damage string         `json:"damage,omitempty"`
 }
@@ -26,7 +26,7 @@ func Verify(ctx context.Context, b bucket.Bucket, m *Manifest, progress func(don
 	for i, p := range m.Partitions {
 		err := verifyPartition(ctx, b, m, i)
 		if problem := (*cluster.BackupProblem)(nil); errors.As(err, &problem) && problem.Reason == cluster.BackupDamaged {
-			return errors.Join(err, note(ctx, b, m, problem.Message))
+			return errors.Join(err, saveVerification(ctx, b, m, problem.Message))
 		}
 		if err != nil {
 			return err
@@ -34,18 +34,18 @@ func Verify(ctx context.Context, b bucket.Bucket, m *Manifest, progress func(don
 		done += p.Bytes
 		progress(done)
 	}
-	return note(ctx, b, m, "")
+	return saveVerification(ctx, b, m, "")
 }
 
 func verifyPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int) error {
-	r, err := OpenState(ctx, b, m, partition)
+	r, err := OpenSnapshot(ctx, b, m, partition)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	s := store.New(0)
 	if err := s.Restore(r); err != nil {
-		return unreadable(m, partition, err)
+		return classifyReadError(m, partition, err)
 	}
 	if want := m.Partitions[partition]; uint64(s.Len()) != want.Keys || s.Revision() != want.Revision {
 		return damaged(m.Name, "partition %d has %d keys at revision %d, expected %d keys at revision %d",
@@ -54,10 +54,10 @@ func verifyPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partitio
 	return nil
 }
 
-func note(ctx context.Context, b bucket.Bucket, m *Manifest, damage string) error {
-	content, err := json.Marshal(verified{At: cluster.MillisOf(time.Now()), Damage: damage})
+func saveVerification(ctx context.Context, b bucket.Bucket, m *Manifest, damage string) error {
+	content, err := json.Marshal(verificationRecord{At: cluster.MillisOf(time.Now()), Damage: damage})
 	if err != nil {
 		return err
 	}
-	return b.Put(ctx, folderOf(m.ClusterID, m.Name)+verifiedFile, bytes.NewReader(content))
+	return b.Put(ctx, backupDir(m.ClusterID, m.Name)+verifiedFile, bytes.NewReader(content))
 }

@@ -13,15 +13,15 @@ import (
 // Errors returned by all Bucket implementations; test for them with errors.Is. Any other error is a transport error,
 // and the call may be retried.
 var (
-	ErrNotFound = errors.New("no such object")
-	ErrExists   = errors.New("the object already exists")
-	ErrNoBucket = errors.New("no such bucket")
-	ErrRefused  = errors.New("access denied")
-	ErrFull     = errors.New("the backup location is full")
+	ErrNotFound     = errors.New("no such object")
+	ErrExists       = errors.New("the object already exists")
+	ErrNoBucket     = errors.New("no such bucket")
+	ErrAccessDenied = errors.New("access denied")
+	ErrFull         = errors.New("the backup location is full")
 	// ErrWrongRegion means that the bucket is not in the configured region.
 	ErrWrongRegion = errors.New("wrong region")
 	// ErrKMS is an ErrAccessDenied for the encryption key rather than the bucket.
-	ErrKMS = fmt.Errorf("%w for the KMS key", ErrRefused)
+	ErrKMS = fmt.Errorf("%w for the KMS key", ErrAccessDenied)
 )
 
 // Object is the metadata of a stored object.
@@ -46,7 +46,7 @@ type Bucket interface {
 	List(ctx context.Context, prefix string, each func(Object) error) error
 	// ListDirs returns the names of the directories directly under prefix, in the order of their objects' names. prefix
 	// must be empty or end with a slash.
-	Folders(ctx context.Context, prefix string) ([]string, error)
+	ListDirs(ctx context.Context, prefix string) ([]string, error)
 	// Delete removes an object. A missing object is not an error.
 	Delete(ctx context.Context, name string) error
 	// String returns the location for display, without credentials.

@@ -22,8 +22,8 @@ import (
 )
 
 // forEachBackend runs a test against a directory, an S3 bucket, and a prefix in an S3 bucket.
-func eachKind(t *testing.T, test func(t *testing.T, b bucket.Bucket)) {
-	t.Run("folder", func(t *testing.T) { test(t, openFolder(t, t.TempDir())) })
+func forEachBackend(t *testing.T, test func(t *testing.T, b bucket.Bucket)) {
+	t.Run("folder", func(t *testing.T) { test(t, openDir(t, t.TempDir())) })
 	t.Run("S3", func(t *testing.T) { test(t, buckettest.New(t).Open(t)) })
 	t.Run("folder in S3", func(t *testing.T) {
 		s := buckettest.New(t)
@@ -32,14 +32,14 @@ func eachKind(t *testing.T, test func(t *testing.T, b bucket.Bucket)) {
 	})
 }
 
-func openFolder(t *testing.T, dir string) bucket.Bucket {
+func openDir(t *testing.T, dir string) bucket.Bucket {
 	b, err := bucket.Open(bucket.Options{URL: "file://" + dir})
 	require.NoError(t, err)
 	return b
 }
 
-func TestWhatIsPutIsThereWhole(t *testing.T) {
-	eachKind(t, func(t *testing.T, b bucket.Bucket) {
+func TestPutGetRoundTrip(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
 		for _, size := range []int{0, 1, 4 << 20, 21<<20 + 5} {
 			want := bytes.Repeat([]byte("0123456789abcde"), size/15+1)[:size]
 			require.NoError(t, b.Put(t.Context(), "a/object", iotest.OneByteReader(bytes.NewReader(want[:min(size, 10)]))))
@@ -49,8 +49,8 @@ func TestWhatIsPutIsThereWhole(t *testing.T) {
 	})
 }
 
-func TestAnObjectWhoseContentFailsIsNotThere(t *testing.T) {
-	eachKind(t, func(t *testing.T, b bucket.Bucket) {
+func TestFailedPutLeavesNoObject(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
 		for _, before := range []int{0, 21 << 20} {
 			// Libraries may treat io.ErrUnexpectedEOF as the end of the input, but it must fail the upload.
 			for _, broken := range []error{errors.New("broken"), io.ErrUnexpectedEOF} {
@@ -64,8 +64,8 @@ func TestAnObjectWhoseContentFailsIsNotThere(t *testing.T) {
 	})
 }
 
-func TestCreateReplacesNothing(t *testing.T) {
-	eachKind(t, func(t *testing.T, b bucket.Bucket) {
+func TestCreateDoesNotOverwrite(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
 		require.NoError(t, b.Create(t.Context(), "one", []byte("first")))
 		require.NoError(t, b.Create(t.Context(), "one", []byte("first")), "an answer that was lost is asked for again")
 		require.ErrorIs(t, b.Create(t.Context(), "one", []byte("second")), bucket.ErrExists)
@@ -73,8 +73,8 @@ func TestCreateReplacesNothing(t *testing.T) {
 	})
 }
 
-func TestOnlyOneOfManyCreates(t *testing.T) {
-	eachKind(t, func(t *testing.T, b bucket.Bucket) {
+func TestConcurrentCreateHasOneWinner(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
 		const many = 8
 		outcomes := make(chan error, many)
 		for i := range many {
@@ -97,7 +97,7 @@ func TestCreateIsRetriedAfterAConflict(t *testing.T) {
 		s := buckettest.New(t)
 		b := s.Open(t)
 		var conflicted atomic.Bool
-		s.Before = func(w http.ResponseWriter, r *http.Request) bool {
+		s.Intercept = func(w http.ResponseWriter, r *http.Request) bool {
 			if r.Header.Get("If-None-Match") == "" || conflicted.Swap(true) {
 				return false
 			}
@@ -114,7 +114,7 @@ func TestCreateIsRetriedAfterAConflict(t *testing.T) {
 }
 
 func TestObjectsAreListedByName(t *testing.T) {
-	eachKind(t, func(t *testing.T, b bucket.Bucket) {
+	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
 		all := []string{"a b/c&d=?%20", "a-b/x", "a/b/1", "a/b/10", "a/b/2", "a/b-2", "ä/'<ü>'", "z"}
 		for _, name := range all {
 			require.NoError(t, b.Put(t.Context(), name, strings.NewReader(name)))
@@ -125,10 +125,10 @@ func TestObjectsAreListedByName(t *testing.T) {
 		require.Equal(t, []string{"a/b/1", "a/b/10"}, names(t, b, "a/b/1"))
 		require.Empty(t, names(t, b, "b/"))
 
-		folders, err := b.Folders(t.Context(), "")
+		folders, err := b.ListDirs(t.Context(), "")
 		require.NoError(t, err)
 		require.Equal(t, []string{"a b", "a-b", "a", "ä"}, folders)
-		folders, err = b.Folders(t.Context(), "a/")
+		folders, err = b.ListDirs(t.Context(), "a/")
 		require.NoError(t, err)
 		require.Equal(t, []string{"b"}, folders)
 		for _, name := range all {
@@ -137,23 +137,23 @@ func TestObjectsAreListedByName(t *testing.T) {
 			require.NoError(t, b.Delete(t.Context(), name), "deleting twice is no error")
 		}
 		require.Empty(t, names(t, b, ""))
-		folders, err = b.Folders(t.Context(), "")
+		folders, err = b.ListDirs(t.Context(), "")
 		require.NoError(t, err)
 		require.Empty(t, folders)
 	})
 }
 
-func TestAllPagesOfAListAreRead(t *testing.T) {
+func TestListPaginates(t *testing.T) {
 	b := buckettest.New(t).Open(t)
-	const more = 1002 // more than one page
-	for i := range more {
+	const count = 1002 // more than one page
+	for i := range count {
 		require.NoError(t, b.Put(t.Context(), fmt.Sprintf("%04d", i), strings.NewReader("")))
 	}
-	require.Len(t, names(t, b, ""), more)
+	require.Len(t, names(t, b, ""), count)
 }
 
-func TestNamesCannotLeaveThePlace(t *testing.T) {
-	eachKind(t, func(t *testing.T, b bucket.Bucket) {
+func TestInvalidObjectNamesAreRejected(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
 		for _, name := range []string{"", "/etc/passwd", "../x", "a/../../x", "a//b", "a/", "nul\x00"} {
 			require.Error(t, b.Put(t.Context(), name, strings.NewReader("x")), name)
 			require.Error(t, b.Create(t.Context(), name, nil), name)
@@ -164,8 +164,8 @@ func TestNamesCannotLeaveThePlace(t *testing.T) {
 	})
 }
 
-func TestListingEndsWithTheFirstError(t *testing.T) {
-	eachKind(t, func(t *testing.T, b bucket.Bucket) {
+func TestListStopsAtFirstError(t *testing.T) {
+	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
 		require.NoError(t, b.Put(t.Context(), "a", strings.NewReader("")))
 		require.NoError(t, b.Put(t.Context(), "b", strings.NewReader("")))
 		enough := errors.New("enough")
@@ -176,31 +176,31 @@ func TestListingEndsWithTheFirstError(t *testing.T) {
 	})
 }
 
-func TestAFolderThatIsNotMountedIsNotMade(t *testing.T) {
+func TestMissingRootIsNotCreated(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "volume")
-	b := openFolder(t, dir)
+	b := openDir(t, dir)
 	require.ErrorIs(t, b.Put(t.Context(), "a", strings.NewReader("")), bucket.ErrNoBucket)
 	require.ErrorIs(t, b.Create(t.Context(), "a", nil), bucket.ErrNoBucket)
 	for _, prefix := range []string{"", "a/", "a/b"} {
 		require.ErrorIs(t, b.List(t.Context(), prefix, nil), bucket.ErrNoBucket, "it would look as if there were no backups")
 	}
-	_, err := b.Folders(t.Context(), "a/")
+	_, err := b.ListDirs(t.Context(), "a/")
 	require.ErrorIs(t, err, bucket.ErrNoBucket)
 	_, err = b.Get(t.Context(), "a")
 	require.ErrorIs(t, err, bucket.ErrNoBucket)
 	require.NoDirExists(t, dir)
 }
 
-func TestABrokenDownloadGoesOnWhereItWas(t *testing.T) {
+func TestInterruptedDownloadResumes(t *testing.T) {
 	s := buckettest.New(t)
 	b := s.Open(t)
 	want := bytes.Repeat([]byte("content"), 1<<18)
 	require.NoError(t, b.Put(t.Context(), "a", bytes.NewReader(want)))
 	requests := 0
-	s.Before = func(w http.ResponseWriter, r *http.Request) bool {
+	s.Intercept = func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Method == http.MethodGet && requests < 2 {
 			requests++
-			s.Cut(w, r, 300_000)
+			s.ServeTruncated(w, r, 300_000)
 			return true
 		}
 		return false
@@ -210,7 +210,7 @@ func TestABrokenDownloadGoesOnWhereItWas(t *testing.T) {
 }
 
 // Every method must return an error that identifies the cause, so that the log is actionable.
-func TestWhatIsWrongWithAStore(t *testing.T) {
+func TestS3ErrorsAreClassified(t *testing.T) {
 	answer := func(status int, code string) func(w http.ResponseWriter, _ *http.Request) bool {
 		return func(w http.ResponseWriter, _ *http.Request) bool {
 			w.WriteHeader(status)
@@ -224,12 +224,12 @@ func TestWhatIsWrongWithAStore(t *testing.T) {
 		words  string
 	}{
 		"no bucket":     {func(s *buckettest.Server) { s.Options.URL = "s3://other" }, bucket.ErrNoBucket, "s3://other at http://"},
-		"wrong secret":  {func(s *buckettest.Server) { buckettest.WriteKeys(t, s.Options.Credentials, "wrong") }, bucket.ErrRefused, buckettest.AccessKeyID},
-		"no keys":       {func(s *buckettest.Server) { s.Options.Credentials = t.TempDir() }, bucket.ErrRefused, "AWS_ACCESS_KEY_ID"},
-		"no Secret":     {func(s *buckettest.Server) { s.Options.Credentials += "/none" }, bucket.ErrRefused, "/none"},
-		"expired":       {func(s *buckettest.Server) { s.Before = answer(403, "InvalidToken") }, bucket.ErrRefused, "InvalidToken"},
-		"quota of Ceph": {func(s *buckettest.Server) { s.Before = answer(403, "QuotaExceeded") }, bucket.ErrFull, ""},
-		"full":          {func(s *buckettest.Server) { s.Before = answer(507, "Whatever") }, bucket.ErrFull, ""},
+		"wrong secret":  {func(s *buckettest.Server) { buckettest.WriteCredentials(t, s.Options.Credentials, "wrong") }, bucket.ErrAccessDenied, buckettest.AccessKeyID},
+		"no keys":       {func(s *buckettest.Server) { s.Options.Credentials = t.TempDir() }, bucket.ErrAccessDenied, "AWS_ACCESS_KEY_ID"},
+		"no Secret":     {func(s *buckettest.Server) { s.Options.Credentials += "/none" }, bucket.ErrAccessDenied, "/none"},
+		"expired":       {func(s *buckettest.Server) { s.Intercept = answer(403, "InvalidToken") }, bucket.ErrAccessDenied, "InvalidToken"},
+		"quota of Ceph": {func(s *buckettest.Server) { s.Intercept = answer(403, "QuotaExceeded") }, bucket.ErrFull, ""},
+		"full":          {func(s *buckettest.Server) { s.Intercept = answer(507, "Whatever") }, bucket.ErrFull, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := buckettest.New(t)
@@ -251,16 +251,16 @@ func TestWhatIsWrongWithAStore(t *testing.T) {
 	}
 }
 
-func TestChangedKeysAreTakenUp(t *testing.T) {
+func TestRotatedCredentialsAreReloaded(t *testing.T) {
 	s := buckettest.New(t)
-	buckettest.WriteKeys(t, s.Options.Credentials, "of yesterday")
+	buckettest.WriteCredentials(t, s.Options.Credentials, "of yesterday")
 	b := s.Open(t)
-	require.ErrorIs(t, b.Create(t.Context(), "a", nil), bucket.ErrRefused)
-	buckettest.WriteKeys(t, s.Options.Credentials, buckettest.SecretAccessKey)
+	require.ErrorIs(t, b.Create(t.Context(), "a", nil), bucket.ErrAccessDenied)
+	buckettest.WriteCredentials(t, s.Options.Credentials, buckettest.SecretAccessKey)
 	require.NoError(t, b.Create(t.Context(), "a", nil))
 }
 
-func TestKeysAreFoundUnderTheNamesThatPeopleGive(t *testing.T) {
+func TestAlternativeCredentialFileNames(t *testing.T) {
 	for _, names := range [][2]string{
 		{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"},
 		{"access-key", "secret-key"},
@@ -277,7 +277,7 @@ func TestKeysAreFoundUnderTheNamesThatPeopleGive(t *testing.T) {
 	}
 }
 
-func TestKeysOfTheEnvironment(t *testing.T) {
+func TestCredentialsFromEnvironment(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", buckettest.AccessKeyID)
 	t.Setenv("AWS_SECRET_ACCESS_KEY", buckettest.SecretAccessKey)
 	s := buckettest.New(t)
@@ -285,9 +285,9 @@ func TestKeysOfTheEnvironment(t *testing.T) {
 	require.NoError(t, s.Open(t).Create(t.Context(), "a", nil))
 }
 
-func TestAStoreThatDoesNotKnowPutIfAbsent(t *testing.T) {
+func TestCreateWithoutConditionalWrites(t *testing.T) {
 	s := buckettest.New(t)
-	s.Before = func(w http.ResponseWriter, r *http.Request) bool {
+	s.Intercept = func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Header.Get("If-None-Match") == "" {
 			return false
 		}
@@ -300,7 +300,7 @@ func TestAStoreThatDoesNotKnowPutIfAbsent(t *testing.T) {
 	require.ErrorIs(t, b.Create(t.Context(), "a", []byte("2")), bucket.ErrExists)
 }
 
-func TestWrongOptionsSayWhatToWrite(t *testing.T) {
+func TestInvalidOptionsSuggestFix(t *testing.T) {
 	for url, words := range map[string]string{
 		"":                                  "use s3://BUCKET",
 		"/backups":                          "use file:///backups",
@@ -331,10 +331,10 @@ func TestWrongOptionsSayWhatToWrite(t *testing.T) {
 	require.ErrorContains(t, err, "https://")
 }
 
-func TestNobodyWaitsForAStoreThatIsGone(t *testing.T) {
+func TestCanceledContextAbortsRequests(t *testing.T) {
 	s := buckettest.New(t)
 	b := s.Open(t)
-	s.Before = func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) }
+	s.Intercept = func(http.ResponseWriter, *http.Request) bool { panic(http.ErrAbortHandler) }
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.ErrorIs(t, b.Put(ctx, "a", strings.NewReader("x")), context.Canceled)

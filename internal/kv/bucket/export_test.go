@@ -7,9 +7,9 @@ import (
 	"net/url"
 )
 
-// OpenThrough opens the bucket "backups" so that every connection goes to one local address, whatever the endpoint is. If proxy is
+// OpenVia opens the bucket "backups" so that every connection goes to one local address, whatever the endpoint is. If proxy is
 // true, that address is an HTTP proxy.
-func OpenThrough(o Options, address string, proxy bool) (Bucket, error) {
+func OpenVia(o Options, address string, proxy bool) (Bucket, error) {
 	t := newTransport()
 	if t.Proxy = nil; proxy {
 		t.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: address})

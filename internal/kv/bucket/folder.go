@@ -17,15 +17,15 @@ import (
 )
 
 // tempDir is the directory for files that are being written. Its contents are not objects.
-const unfinished = ".unfinished"
+const tempDir = ".unfinished"
 
 // dirBucket is a Bucket in a file system, which may be shared by many machines. Each object is written to a temporary
 // file, synced and renamed, so writes are atomic even across a power failure.
-type folder struct {
+type dirBucket struct {
 	root string
 }
 
-func openFolder(host, root string, o Options) (Bucket, error) {
+func openDir(host, root string, o Options) (Bucket, error) {
 	switch {
 	case host != "" && host != "localhost":
 		return nil, fmt.Errorf("use file:///%s%s, with three slashes, for a directory", host, root)
@@ -34,27 +34,27 @@ func openFolder(host, root string, o Options) (Bucket, error) {
 	case o.Endpoint != "" || o.Region != "" || o.KMSKey != "":
 		return nil, errors.New("a directory takes no endpoint, region or KMS key: remove them, or use s3://BUCKET")
 	}
-	return &folder{root: filepath.FromSlash(root)}, nil
+	return &dirBucket{root: filepath.FromSlash(root)}, nil
 }
 
-func (f *folder) String() string { return "file://" + filepath.ToSlash(f.root) }
+func (f *dirBucket) String() string { return "file://" + filepath.ToSlash(f.root) }
 
-func (f *folder) Put(ctx context.Context, name string, body io.Reader) error {
-	return f.explain(name, f.write(ctx, name, body, os.Rename))
+func (f *dirBucket) Put(ctx context.Context, name string, body io.Reader) error {
+	return f.wrapError(name, f.write(ctx, name, body, os.Rename))
 }
 
-func (f *folder) Create(ctx context.Context, name string, body []byte) error {
-	err := f.write(ctx, name, bytes.NewReader(body), renameNew)
+func (f *dirBucket) Create(ctx context.Context, name string, body []byte) error {
+	err := f.write(ctx, name, bytes.NewReader(body), renameNoReplace)
 	if errors.Is(err, fs.ErrExist) {
-		if there, readErr := os.ReadFile(f.path(name)); readErr == nil && bytes.Equal(there, body) {
+		if existing, readErr := os.ReadFile(f.path(name)); readErr == nil && bytes.Equal(existing, body) {
 			return nil
 		}
 	}
-	return f.explain(name, err)
+	return f.wrapError(name, err)
 }
 
 // write writes body to a temporary file, and moves it into place with rename.
-func (f *folder) write(ctx context.Context, name string, body io.Reader, place func(from, to string) error) error {
+func (f *dirBucket) write(ctx context.Context, name string, body io.Reader, rename func(from, to string) error) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
@@ -62,17 +62,17 @@ func (f *folder) write(ctx context.Context, name string, body io.Reader, place f
 	if _, err := os.Stat(f.root); err != nil {
 		return err
 	}
-	aside := filepath.Join(f.root, unfinished)
-	if err := makeFolder(aside); err != nil {
+	tmpDir := filepath.Join(f.root, tempDir)
+	if err := mkdirAllSynced(tmpDir); err != nil {
 		return err
 	}
-	removeOld(aside)
-	from := filepath.Join(aside, rand.Text())
+	removeStaleTempFiles(tmpDir)
+	from := filepath.Join(tmpDir, rand.Text())
 	if err := writeSynced(from, &readerWithContext{ctx, body}); err != nil {
 		_ = os.Remove(from)
 		return err
 	}
-	if err := moveTo(f.path(name), from, place); err != nil {
+	if err := moveTo(f.path(name), from, rename); err != nil {
 		_ = os.Remove(from)
 		return err
 	}
@@ -92,24 +92,24 @@ func writeSynced(name string, body io.Reader) error {
 }
 
 // moveTo moves a file into place. It retries because a concurrent Delete may remove the target directory.
-func moveTo(to, from string, place func(from, to string) error) error {
+func moveTo(to, from string, rename func(from, to string) error) error {
 	var err error
 	for range 5 {
-		if err = makeFolder(filepath.Dir(to)); err != nil {
+		if err = mkdirAllSynced(filepath.Dir(to)); err != nil {
 			return err
 		}
-		if err = place(from, to); !errors.Is(err, fs.ErrNotExist) {
+		if err = rename(from, to); !errors.Is(err, fs.ErrNotExist) {
 			break
 		}
 	}
 	if err != nil {
 		return err
 	}
-	return syncFolder(filepath.Dir(to))
+	return syncDir(filepath.Dir(to))
 }
 
 // renameNoReplace is like os.Rename, but fails if the target exists.
-func renameNew(from, to string) error {
+func renameNoReplace(from, to string) error {
 	err := os.Link(from, to)
 	if err == nil {
 		return os.Remove(from)
@@ -125,33 +125,33 @@ func renameNew(from, to string) error {
 }
 
 // removeStaleTempFiles deletes the temporary files left by processes that crashed during a write.
-func removeOld(aside string) {
-	entries, err := os.ReadDir(aside)
+func removeStaleTempFiles(tmpDir string) {
+	entries, err := os.ReadDir(tmpDir)
 	if err != nil {
 		return
 	}
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil && time.Since(info.ModTime()) > 24*time.Hour {
-			_ = os.Remove(filepath.Join(aside, e.Name()))
+			_ = os.Remove(filepath.Join(tmpDir, e.Name()))
 		}
 	}
 }
 
 // mkdirAllSynced durably creates a directory and its parents.
-func makeFolder(name string) error {
+func mkdirAllSynced(name string) error {
 	if _, err := os.Stat(name); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := makeFolder(filepath.Dir(name)); err != nil {
+	if err := mkdirAllSynced(filepath.Dir(name)); err != nil {
 		return err
 	}
 	if err := os.Mkdir(name, 0o770); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	return syncFolder(filepath.Dir(name))
+	return syncDir(filepath.Dir(name))
 }
 
-func syncFolder(name string) error {
+func syncDir(name string) error {
 	dir, err := os.Open(name)
 	if err != nil {
 		return err
@@ -163,23 +163,23 @@ func syncFolder(name string) error {
 	return errors.Join(err, dir.Close())
 }
 
-func (f *folder) Get(_ context.Context, name string) (io.ReadCloser, error) {
+func (f *dirBucket) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
 	file, err := os.Open(f.path(name))
 	if err != nil {
-		return nil, f.explain(name, err)
+		return nil, f.wrapError(name, err)
 	}
 	return file, nil
 }
 
-func (f *folder) Delete(_ context.Context, name string) error {
+func (f *dirBucket) Delete(_ context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
 	p := f.path(name)
-	if err := f.explain(name, os.Remove(p)); err != nil && !errors.Is(err, ErrNotFound) {
+	if err := f.wrapError(name, os.Remove(p)); err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
 	for p = filepath.Dir(p); p != f.root; p = filepath.Dir(p) {
@@ -190,13 +190,13 @@ func (f *folder) Delete(_ context.Context, name string) error {
 	return nil
 }
 
-func (f *folder) List(ctx context.Context, prefix string, each func(Object) error) error {
+func (f *dirBucket) List(ctx context.Context, prefix string, each func(Object) error) error {
 	dir := prefix[:strings.LastIndexByte(prefix, '/')+1]
 	return f.list(ctx, dir, prefix, each)
 }
 
 // list visits the objects under dir, which is empty or ends with a slash.
-func (f *folder) list(ctx context.Context, dir, prefix string, each func(Object) error) error {
+func (f *dirBucket) list(ctx context.Context, dir, prefix string, each func(Object) error) error {
 	names, err := f.names(dir)
 	if err != nil {
 		return err
@@ -209,7 +209,7 @@ func (f *folder) list(ctx context.Context, dir, prefix string, each func(Object)
 		if strings.HasSuffix(name, "/") {
 			err = f.list(ctx, name, prefix, each)
 		} else {
-			err = f.tell(name, each)
+			err = f.visit(name, each)
 		}
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
@@ -218,21 +218,21 @@ func (f *folder) list(ctx context.Context, dir, prefix string, each func(Object)
 	return nil
 }
 
-func (f *folder) tell(name string, each func(Object) error) error {
+func (f *dirBucket) visit(name string, each func(Object) error) error {
 	info, err := os.Stat(f.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // deleted concurrently
 	}
 	if err != nil {
-		return f.explain(name, err)
+		return f.wrapError(name, err)
 	}
 	return each(Object{Name: name, Size: info.Size(), Modified: info.ModTime()})
 }
 
 // names returns the entries of dir, with a trailing slash on subdirectories so that they sort like full object names.
-func (f *folder) names(dir string) ([]string, error) {
+func (f *dirBucket) names(dir string) ([]string, error) {
 	entries, err := os.ReadDir(f.path(dir))
-	if err = f.explain(dir, err); errors.Is(err, ErrNotFound) {
+	if err = f.wrapError(dir, err); errors.Is(err, ErrNotFound) {
 		return nil, nil
 	}
 	if err != nil {
@@ -241,7 +241,7 @@ func (f *folder) names(dir string) ([]string, error) {
 	names := make([]string, 0, len(entries))
 	for _, e := range entries {
 		switch {
-		case dir == "" && e.Name() == unfinished:
+		case dir == "" && e.Name() == tempDir:
 		case e.IsDir():
 			names = append(names, e.Name()+"/")
 		default:
@@ -252,7 +252,7 @@ func (f *folder) names(dir string) ([]string, error) {
 	return names, nil
 }
 
-func (f *folder) Folders(_ context.Context, prefix string) ([]string, error) {
+func (f *dirBucket) ListDirs(_ context.Context, prefix string) ([]string, error) {
 	names, err := f.names(prefix)
 	if err != nil {
 		return nil, err
@@ -266,10 +266,10 @@ func (f *folder) Folders(_ context.Context, prefix string) ([]string, error) {
 	return folders, nil
 }
 
-func (f *folder) path(name string) string { return filepath.Join(f.root, filepath.FromSlash(name)) }
+func (f *dirBucket) path(name string) string { return filepath.Join(f.root, filepath.FromSlash(name)) }
 
 // wrapError maps a file system error to one of the package's errors.
-func (f *folder) explain(name string, err error) error {
+func (f *dirBucket) wrapError(name string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -278,7 +278,7 @@ func (f *folder) explain(name string, err error) error {
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		kind = ErrFull
 	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
-		kind = ErrRefused
+		kind = ErrAccessDenied
 	case errors.Is(err, fs.ErrExist):
 		return fmt.Errorf("%s: %w: %s", f, ErrExists, name)
 	case errors.Is(err, fs.ErrNotExist):

@@ -32,7 +32,7 @@ func Open(o Options) (Bucket, error) {
 		if e := (*url.Error)(nil); errors.As(err, &e) {
 			err = e.Err // drop the URL, which may contain a password
 		}
-		return nil, fmt.Errorf("the backup URL is invalid (%w): %s", err, howToWrite)
+		return nil, fmt.Errorf("the backup URL is invalid (%w): %s", err, urlUsage)
 	}
 	switch {
 	case u.User != nil:
@@ -40,7 +40,7 @@ func Open(o Options) (Bucket, error) {
 	case u.Scheme == "" && strings.HasPrefix(o.URL, "/"):
 		return nil, fmt.Errorf("use file://%s for a directory", o.URL)
 	case u.Scheme != "s3" && u.Scheme != "file":
-		return nil, fmt.Errorf("unsupported backup location %q: %s", o.URL, howToWrite)
+		return nil, fmt.Errorf("unsupported backup location %q: %s", o.URL, urlUsage)
 	case u.RawQuery != "" || u.Fragment != "":
 		return nil, fmt.Errorf("%q has a query or fragment: remove everything from the ? or #, and set the endpoint and region with "+
 			"their own options", o.URL)
@@ -50,12 +50,12 @@ func Open(o Options) (Bucket, error) {
 		return nil, fmt.Errorf("the path of %q must not contain double slashes or dot segments", o.URL)
 	}
 	if u.Scheme == "file" {
-		return openFolder(u.Host, folder, o)
+		return openDir(u.Host, folder, o)
 	}
 	return openS3(u.Host, strings.TrimPrefix(folder, "/"), o, newTransport())
 }
 
-const howToWrite = "use s3://BUCKET/PREFIX (with an endpoint, unless the store is AWS S3) or file:///DIRECTORY"
+const urlUsage = "use s3://BUCKET/PREFIX (with an endpoint, unless the store is AWS S3) or file:///DIRECTORY"
 
 // checkName rejects names that some Bucket implementation cannot store.
 func checkName(name string) error {

@@ -19,29 +19,29 @@ import (
 
 const (
 	// Objects smaller than this are uploaded in a single request.
-	smallObject = 4 << 20
+	maxSinglePutSize = 4 << 20
 	// Attempts per request, with a backoff of up to one second.
-	tries = 5
+	maxAttempts = 5
 	// Base delay after a conflict between conditional writes, doubled on each attempt.
-	conflictPause = 25 * time.Millisecond
+	conflictBackoff = 25 * time.Millisecond
 )
 
 // s3 is a Bucket backed by an S3-compatible bucket, or by a prefix within one.
 type s3 struct {
-	regional regionalClient
-	bucket   string
-	folder   string // empty, or ends with a slash
-	place    string // returned by String
-	seal     encrypt.ServerSide
+	regional    regionalClient
+	bucket      string
+	prefix      string // empty, or ends with a slash
+	displayName string // returned by String
+	encryption  encrypt.ServerSide
 }
 
 func openS3(bucket, folder string, o Options, transport *http.Transport) (Bucket, error) {
 	if err := s3utils.CheckValidBucketNameStrict(bucket); err != nil {
 		return nil, fmt.Errorf("%q has no valid bucket name (%w): use s3://BUCKET/PREFIX", o.URL, err)
 	}
-	s := &s3{bucket: bucket, place: strings.TrimSuffix("s3://"+bucket+"/"+folder, "/")}
+	s := &s3{bucket: bucket, displayName: strings.TrimSuffix("s3://"+bucket+"/"+folder, "/")}
 	if folder != "" {
-		s.folder = folder + "/"
+		s.prefix = folder + "/"
 	}
 	host, secure := "s3.amazonaws.com", true
 	if o.Endpoint != "" {
@@ -49,26 +49,26 @@ func openS3(bucket, folder string, o Options, transport *http.Transport) (Bucket
 		if host, secure, err = parseEndpoint(o.Endpoint); err != nil {
 			return nil, err
 		}
-		s.place += " at " + strings.TrimSuffix(o.Endpoint, "/")
+		s.displayName += " at " + strings.TrimSuffix(o.Endpoint, "/")
 	}
 	if o.KMSKey != "" {
 		if !secure {
 			return nil, errors.New("a KMS key needs an https:// endpoint")
 		}
-		seal, err := encrypt.NewSSEKMS(o.KMSKey, nil)
+		sse, err := encrypt.NewSSEKMS(o.KMSKey, nil)
 		if err != nil {
 			return nil, fmt.Errorf("KMS key: %w", err)
 		}
-		s.seal = seal
+		s.encryption = sse
 	}
 	region := o.Region
 	if region == "" && o.Endpoint == "" {
 		region = os.Getenv("AWS_REGION")
 		s.regional.guessed.Store(region != "")
 	}
-	creds, trusting := credentialsOf(o.Credentials), withAuthority(transport, o.Credentials)
+	creds, roundTripper := credentialsOf(o.Credentials), withCustomCA(transport, o.Credentials)
 	s.regional.connect = func(region string) (*minio.Core, error) {
-		return minio.NewCore(host, &minio.Options{Creds: creds, Secure: secure, Region: region, Transport: trusting, MaxRetries: tries})
+		return minio.NewCore(host, &minio.Options{Creds: creds, Secure: secure, Region: region, Transport: roundTripper, MaxRetries: maxAttempts})
 	}
 	client, err := s.regional.connect(region)
 	if err != nil {
@@ -88,41 +88,41 @@ func parseEndpoint(endpoint string) (host string, secure bool, err error) {
 	return u.Host, u.Scheme == "https", nil
 }
 
-func (s *s3) String() string { return s.place }
+func (s *s3) String() string { return s.displayName }
 
 func (s *s3) options() minio.PutObjectOptions {
 	// MD5 is the only checksum that all stores support.
-	return minio.PutObjectOptions{ServerSideEncryption: s.seal, SendContentMd5: true, DisableMultipart: true}
+	return minio.PutObjectOptions{ServerSideEncryption: s.encryption, SendContentMd5: true, DisableMultipart: true}
 }
 
 func (s *s3) Put(ctx context.Context, name string, body io.Reader) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	source := &source{r: body}
+	source := &errorTrackingReader{r: body}
 	var first bytes.Buffer
-	_, err := io.CopyN(&first, source, smallObject)
+	_, err := io.CopyN(&first, source, maxSinglePutSize)
 	isSmall := err == io.EOF //nolint:errorlint // an end that is wrapped is somebody else's error
 	switch {
 	case isSmall:
 		err = s.put(ctx, name, first.Bytes(), s.options())
 	case err == nil:
-		err = s.putInParts(ctx, name, io.MultiReader(&first, source))
+		err = s.putMultipart(ctx, name, io.MultiReader(&first, source))
 	}
 	if source.err != nil {
 		return source.err
 	}
-	return s.explain(name, err)
+	return s.wrapError(name, err)
 }
 
 // errorTrackingReader records and wraps a reader's error. The S3 library treats some errors as the end of the input,
 // and would otherwise store a truncated object.
-type source struct {
+type errorTrackingReader struct {
 	r   io.Reader
 	err error
 }
 
-func (s *source) Read(p []byte) (int, error) {
+func (s *errorTrackingReader) Read(p []byte) (int, error) {
 	n, err := s.r.Read(p)
 	if err != nil && err != io.EOF { //nolint:errorlint // the end is never wrapped
 		s.err = err
@@ -140,11 +140,11 @@ func (s *s3) Create(ctx context.Context, name string, body []byte) error {
 	for attempt := 1; ; attempt++ {
 		err := s.create(ctx, name, body)
 		var response minio.ErrorResponse
-		if attempt == tries || !errors.As(err, &response) || response.Code != "ConditionalRequestConflict" {
+		if attempt == maxAttempts || !errors.As(err, &response) || response.Code != "ConditionalRequestConflict" {
 			return err
 		}
 		select {
-		case <-time.After(conflictPause << attempt):
+		case <-time.After(conflictBackoff << attempt):
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -153,8 +153,8 @@ func (s *s3) Create(ctx context.Context, name string, body []byte) error {
 
 func (s *s3) create(ctx context.Context, name string, body []byte) error {
 	// Some stores ignore the condition below and overwrite the object.
-	if there, err := s.content(ctx, name); err == nil {
-		return s.compare(name, there, body)
+	if existing, err := s.content(ctx, name); err == nil {
+		return s.compare(name, existing, body)
 	} else if !errors.Is(err, ErrNotFound) {
 		return err
 	}
@@ -165,17 +165,17 @@ func (s *s3) create(ctx context.Context, name string, body []byte) error {
 		err = s.put(ctx, name, body, s.options())
 	}
 	if minio.ToErrorResponse(err).Code == "PreconditionFailed" {
-		there, err := s.content(ctx, name)
+		existing, err := s.content(ctx, name)
 		if err != nil {
 			return err
 		}
-		return s.compare(name, there, body)
+		return s.compare(name, existing, body)
 	}
-	return s.explain(name, err)
+	return s.wrapError(name, err)
 }
 
 func (s *s3) put(ctx context.Context, name string, body []byte, options minio.PutObjectOptions) error {
-	_, err := s.client(ctx).Client.PutObject(ctx, s.bucket, s.folder+name, bytes.NewReader(body), int64(len(body)), options)
+	_, err := s.client(ctx).Client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(body), int64(len(body)), options)
 	return err
 }
 
@@ -188,8 +188,8 @@ func (s *s3) content(ctx context.Context, name string) ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-func (s *s3) compare(name string, there, wanted []byte) error {
-	if bytes.Equal(there, wanted) {
+func (s *s3) compare(name string, existing, wanted []byte) error {
+	if bytes.Equal(existing, wanted) {
 		return nil
 	}
 	return fmt.Errorf("%s: %w: %s", s, ErrExists, name)
@@ -197,14 +197,14 @@ func (s *s3) compare(name string, there, wanted []byte) error {
 
 func (s *s3) List(ctx context.Context, prefix string, each func(Object) error) error {
 	return s.list(ctx, prefix, true, func(o minio.ObjectInfo) error {
-		return each(Object{Name: o.Key[len(s.folder):], Size: o.Size, Modified: o.LastModified})
+		return each(Object{Name: o.Key[len(s.prefix):], Size: o.Size, Modified: o.LastModified})
 	})
 }
 
-func (s *s3) Folders(ctx context.Context, prefix string) ([]string, error) {
+func (s *s3) ListDirs(ctx context.Context, prefix string) ([]string, error) {
 	var folders []string
 	err := s.list(ctx, prefix, false, func(o minio.ObjectInfo) error {
-		if folder, is := strings.CutSuffix(o.Key[len(s.folder+prefix):], "/"); is {
+		if folder, is := strings.CutSuffix(o.Key[len(s.prefix+prefix):], "/"); is {
 			folders = append(folders, folder)
 		}
 		return nil
@@ -213,9 +213,9 @@ func (s *s3) Folders(ctx context.Context, prefix string) ([]string, error) {
 }
 
 func (s *s3) list(ctx context.Context, prefix string, recursive bool, each func(minio.ObjectInfo) error) error {
-	for o := range s.client(ctx).ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.folder + prefix, Recursive: recursive}) {
+	for o := range s.client(ctx).ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: recursive}) {
 		if o.Err != nil {
-			return s.explain("", o.Err)
+			return s.wrapError("", o.Err)
 		}
 		if err := each(o); err != nil {
 			return err
@@ -228,7 +228,7 @@ func (s *s3) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	err := s.explain(name, s.client(ctx).RemoveObject(ctx, s.bucket, s.folder+name, minio.RemoveObjectOptions{}))
+	err := s.wrapError(name, s.client(ctx).RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{}))
 	if errors.Is(err, ErrNotFound) {
 		return nil
 	}

@@ -15,47 +15,47 @@ import (
 // credentialsOf returns the credentials in a directory, or those from the environment if it is "".
 func credentialsOf(folder string) *credentials.Credentials {
 	if folder != "" {
-		return credentials.New(secretFolder(folder))
+		return credentials.New(secretDir(folder))
 	}
-	return credentials.New(&found{Provider: provider()})
+	return credentials.New(&wrappingProvider{Provider: defaultProvider()})
 }
 
 // secretDir is a directory with one file per key, as in a mounted Secret. It is read on every request, which takes
 // microseconds and makes rotated keys take effect immediately.
-type secretFolder string
+type secretDir string
 
 // Accepted file names, normalized to lower case without '-', '_', '.' or a leading "aws".
 var (
-	namesOfID     = []string{"accesskeyid", "accesskey", "rootuser"}
-	namesOfSecret = []string{"secretaccesskey", "secretkey", "accesssecretkey", "rootpassword"}
-	namesOfToken  = []string{"sessiontoken"}
+	accessKeyFileNames = []string{"accesskeyid", "accesskey", "rootuser"}
+	secretKeyFileNames = []string{"secretaccesskey", "secretkey", "accesssecretkey", "rootpassword"}
+	tokenFileNames     = []string{"sessiontoken"}
 )
 
-func (f secretFolder) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+func (f secretDir) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
 	files, err := f.read()
 	if err != nil {
-		return credentials.Value{}, fmt.Errorf("%w: %w", ErrRefused, err)
+		return credentials.Value{}, fmt.Errorf("%w: %w", ErrAccessDenied, err)
 	}
 	v := credentials.Value{
-		AccessKeyID:     first(files, namesOfID),
-		SecretAccessKey: first(files, namesOfSecret),
-		SessionToken:    first(files, namesOfToken),
+		AccessKeyID:     first(files, accessKeyFileNames),
+		SecretAccessKey: first(files, secretKeyFileNames),
+		SessionToken:    first(files, tokenFileNames),
 		SignerType:      credentials.SignatureV4,
 	}
 	if v.AccessKeyID == "" || v.SecretAccessKey == "" {
 		return v, fmt.Errorf("%w: %s (the Secret, if it is mounted there) needs the keys accessKeyID and secretAccessKey, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-			ErrRefused, string(f))
+			ErrAccessDenied, string(f))
 	}
 	return v, nil
 }
 
 // Retrieve implements credentials.Provider.
-func (f secretFolder) Retrieve() (credentials.Value, error) { return f.RetrieveWithCredContext(nil) }
+func (f secretDir) Retrieve() (credentials.Value, error) { return f.RetrieveWithCredContext(nil) }
 
 // IsExpired implements credentials.Provider.
-func (f secretFolder) IsExpired() bool { return true }
+func (f secretDir) IsExpired() bool { return true }
 
-func (f secretFolder) read() (map[string]string, error) {
+func (f secretDir) read() (map[string]string, error) {
 	dir := string(f)
 	// The kubelet updates all files atomically by swapping this symlink. Resolve it once to read a consistent set.
 	if data, err := filepath.EvalSymlinks(filepath.Join(dir, "..data")); err == nil {
@@ -87,7 +87,7 @@ func first(files map[string]string, names []string) string {
 }
 
 // defaultProvider selects a credential source in the same order as the AWS tools.
-func provider() credentials.Provider {
+func defaultProvider() credentials.Provider {
 	has := func(name string) bool { return os.Getenv(name) != "" }
 	switch file := awsFile(); {
 	case has("AWS_ACCESS_KEY_ID"):
@@ -96,7 +96,7 @@ func provider() credentials.Provider {
 	case file != "":
 		return &credentials.FileAWSCredentials{Filename: file}
 	case strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true"):
-		return nobody{}
+		return noCredentials{}
 	}
 	return &credentials.IAM{Client: &http.Client{Timeout: 5 * time.Second}}
 }
@@ -113,24 +113,26 @@ func awsFile() string {
 }
 
 // wrappingProvider wraps a provider's errors in ErrAccessDenied, with an explanation.
-type found struct{ credentials.Provider }
+type wrappingProvider struct{ credentials.Provider }
 
-func (f *found) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
+func (f *wrappingProvider) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
 	v, err := f.Provider.RetrieveWithCredContext(c)
 	if err != nil {
 		err = fmt.Errorf("%w: no credentials were found in the environment or through the identity of this pod or machine: %w",
-			ErrRefused, err)
+			ErrAccessDenied, err)
 	}
 	return v, err
 }
 
 // noCredentials is a provider that always fails.
-type nobody struct{}
+type noCredentials struct{}
 
-var errNobody = errors.New("AWS_EC2_METADATA_DISABLED is set")
+var errMetadataDisabled = errors.New("AWS_EC2_METADATA_DISABLED is set")
 
-func (nobody) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	return credentials.Value{}, errNobody
+func (noCredentials) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	return credentials.Value{}, errMetadataDisabled
 }
-func (nobody) Retrieve() (credentials.Value, error) { return credentials.Value{}, errNobody }
-func (nobody) IsExpired() bool                      { return true }
+func (noCredentials) Retrieve() (credentials.Value, error) {
+	return credentials.Value{}, errMetadataDisabled
+}
+func (noCredentials) IsExpired() bool { return true }

@@ -10,19 +10,19 @@ import (
 )
 
 // errorsByCode maps the error codes of S3 and compatible stores to the package's errors.
-var kinds = map[string]error{
+var errorsByCode = map[string]error{
 	"NoSuchKey":    ErrNotFound,
 	"NoSuchBucket": ErrNoBucket,
 
-	"AccessDenied":                 ErrRefused,
-	"AccountProblem":               ErrRefused,
-	"AllAccessDisabled":            ErrRefused,
-	"AuthorizationHeaderMalformed": ErrRefused, // unless it is about the region
-	"ExpiredToken":                 ErrRefused,
-	"InvalidAccessKeyId":           ErrRefused,
-	"InvalidToken":                 ErrRefused,
-	"SignatureDoesNotMatch":        ErrRefused,
-	"TokenRefreshRequired":         ErrRefused,
+	"AccessDenied":                 ErrAccessDenied,
+	"AccountProblem":               ErrAccessDenied,
+	"AllAccessDisabled":            ErrAccessDenied,
+	"AuthorizationHeaderMalformed": ErrAccessDenied, // unless it is about the region
+	"ExpiredToken":                 ErrAccessDenied,
+	"InvalidAccessKeyId":           ErrAccessDenied,
+	"InvalidToken":                 ErrAccessDenied,
+	"SignatureDoesNotMatch":        ErrAccessDenied,
+	"TokenRefreshRequired":         ErrAccessDenied,
 
 	"InsufficientCapacity":           ErrFull,
 	"QuotaExceeded":                  ErrFull, // Ceph
@@ -31,7 +31,7 @@ var kinds = map[string]error{
 }
 
 // wrapError maps an S3 error to one of the package's errors.
-func (s *s3) explain(name string, err error) error {
+func (s *s3) wrapError(name string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -41,8 +41,8 @@ func (s *s3) explain(name string, err error) error {
 		return fmt.Errorf("%s: %w", s, err)
 	case errors.Is(kind, ErrNotFound):
 		return fmt.Errorf("%s: %w: %s", s, kind, name)
-	case errors.Is(kind, ErrRefused):
-		return fmt.Errorf("%s: %w: %s, %s", s, kind, quote(r), s.who())
+	case errors.Is(kind, ErrAccessDenied):
+		return fmt.Errorf("%s: %w: %s, %s", s, kind, quote(r), s.describeCredentials())
 	case errors.Is(kind, ErrWrongRegion) && r.Region != "":
 		return fmt.Errorf("%s: %w, the bucket is in %s: %s", s, kind, r.Region, quote(r))
 	default:
@@ -51,11 +51,11 @@ func (s *s3) explain(name string, err error) error {
 }
 
 func kindOf(r minio.ErrorResponse) error {
-	switch kind := kinds[r.Code]; {
+	switch kind := errorsByCode[r.Code]; {
 	case isWrongRegion(r):
 		return ErrWrongRegion
 	case strings.HasPrefix(r.Code, "KMS.") && r.Code != "KMS.ThrottlingException",
-		errors.Is(kind, ErrRefused) && strings.Contains(r.Message, "kms:"):
+		errors.Is(kind, ErrAccessDenied) && strings.Contains(r.Message, "kms:"):
 		return ErrKMS
 	case kind == nil && r.StatusCode == http.StatusInsufficientStorage:
 		return ErrFull
@@ -83,7 +83,7 @@ func quote(r minio.ErrorResponse) string {
 }
 
 // describeCredentials names the access key in use. It never includes the secret.
-func (s *s3) who() string {
+func (s *s3) describeCredentials() string {
 	v, err := s.regional.current.Load().GetCreds()
 	if err != nil || v.AccessKeyID == "" {
 		return "no credentials were found"

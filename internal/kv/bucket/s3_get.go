@@ -14,23 +14,23 @@ func (s *s3) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	body, info, _, err := s.client(ctx).GetObject(ctx, s.bucket, s.folder+name, minio.GetObjectOptions{})
+	body, info, _, err := s.client(ctx).GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
 	if err != nil {
-		return nil, s.explain(name, err)
+		return nil, s.wrapError(name, err)
 	}
 	return &download{s: s, ctx: ctx, name: name, etag: info.ETag, size: info.Size, body: body}, nil
 }
 
 // download reads an object, and resumes with a range request if the connection breaks.
 type download struct {
-	s      *s3
-	ctx    context.Context // the context passed to Get
-	name   string
-	etag   string
-	size   int64
-	offset int64
-	body   io.ReadCloser
-	broken int // consecutive failures without progress
+	s        *s3
+	ctx      context.Context // the context passed to Get
+	name     string
+	etag     string
+	size     int64
+	offset   int64
+	body     io.ReadCloser
+	failures int // consecutive failures without progress
 }
 
 func (d *download) Read(p []byte) (int, error) {
@@ -39,7 +39,7 @@ func (d *download) Read(p []byte) (int, error) {
 		d.offset += int64(n)
 		switch {
 		case n > 0:
-			d.broken = 0
+			d.failures = 0
 			return n, nil // any error recurs on the next Read
 		case err == nil || err == io.EOF && d.offset >= d.size:
 			return 0, err
@@ -51,22 +51,22 @@ func (d *download) Read(p []byte) (int, error) {
 }
 
 // resume requests the rest of the object after an error.
-func (d *download) resume(broken error) error {
-	d.broken++
-	if d.broken >= tries || d.ctx.Err() != nil {
-		return d.s.explain(d.name, errors.Join(d.ctx.Err(), broken))
+func (d *download) resume(cause error) error {
+	d.failures++
+	if d.failures >= maxAttempts || d.ctx.Err() != nil {
+		return d.s.wrapError(d.name, errors.Join(d.ctx.Err(), cause))
 	}
 	select {
-	case <-time.After(time.Duration(d.broken) * 100 * time.Millisecond):
+	case <-time.After(time.Duration(d.failures) * 100 * time.Millisecond):
 	case <-d.ctx.Done():
 	}
 	options := minio.GetObjectOptions{}
 	if err := errors.Join(options.SetRange(d.offset, d.size-1), options.SetMatchETag(d.etag)); err != nil {
 		return fmt.Errorf("%s: %s: %w", d.s, d.name, err)
 	}
-	body, _, _, err := d.s.client(d.ctx).GetObject(d.ctx, d.s.bucket, d.s.folder+d.name, options)
+	body, _, _, err := d.s.client(d.ctx).GetObject(d.ctx, d.s.bucket, d.s.prefix+d.name, options)
 	if err != nil {
-		return d.s.explain(d.name, err)
+		return d.s.wrapError(d.name, err)
 	}
 	_ = d.body.Close()
 	d.body = body

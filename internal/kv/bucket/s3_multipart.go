@@ -20,10 +20,10 @@ const (
 	abortTimeout = 10 * time.Second
 )
 
-// putInParts uploads an object of unknown length. The library's PutObject refuses to do that on Google Cloud Storage.
-func (s *s3) putInParts(ctx context.Context, name string, body io.Reader) (err error) {
-	client, key := s.client(ctx), s.folder+name
-	upload, err := client.NewMultipartUpload(ctx, s.bucket, key, minio.PutObjectOptions{ServerSideEncryption: s.seal})
+// putMultipart uploads an object of unknown length. The library's PutObject refuses to do that on Google Cloud Storage.
+func (s *s3) putMultipart(ctx context.Context, name string, body io.Reader) (err error) {
+	client, key := s.client(ctx), s.prefix+name
+	upload, err := client.NewMultipartUpload(ctx, s.bucket, key, minio.PutObjectOptions{ServerSideEncryption: s.encryption})
 	if err != nil {
 		return err
 	}

@@ -22,17 +22,17 @@ func (s *s3) client(ctx context.Context) *minio.Core {
 		return c.current.Load()
 	}
 	var err error
-	for o := range c.current.Load().ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.folder, MaxKeys: 1}) {
+	for o := range c.current.Load().ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix, MaxKeys: 1}) {
 		err = o.Err
 		break
 	}
-	answer := minio.ToErrorResponse(err)
-	if isWrongRegion(answer) && answer.Region != "" {
-		if moved, err := c.connect(answer.Region); err == nil {
+	response := minio.ToErrorResponse(err)
+	if isWrongRegion(response) && response.Region != "" {
+		if moved, err := c.connect(response.Region); err == nil {
 			c.current.Store(moved)
 		}
 	}
-	if err == nil && ctx.Err() == nil || isWrongRegion(answer) {
+	if err == nil && ctx.Err() == nil || isWrongRegion(response) {
 		c.guessed.Store(false)
 	}
 	return c.current.Load()

@@ -20,7 +20,7 @@ const (
 	connectTimeout = 10 * time.Second
 	// idleTimeout is how long a connection may be silent before the request is retried. It must allow for the store to
 	// assemble a large multipart upload.
-	silence = 2 * time.Minute
+	idleTimeout = 2 * time.Minute
 )
 
 // newTransport returns a transport that honors HTTPS_PROXY.
@@ -40,40 +40,40 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &attentive{conn}, nil
+	return &idleTimeoutConn{conn}, nil
 }
 
 // idleTimeoutConn is a connection that fails after idleTimeout without traffic.
-type attentive struct{ net.Conn }
+type idleTimeoutConn struct{ net.Conn }
 
-func (a *attentive) Read(p []byte) (int, error) {
-	return move(a, a.Conn.Read, p)
+func (a *idleTimeoutConn) Read(p []byte) (int, error) {
+	return withIdleDeadline(a, a.Conn.Read, p)
 }
 
-func (a *attentive) Write(p []byte) (int, error) {
-	return move(a, a.Conn.Write, p)
+func (a *idleTimeoutConn) Write(p []byte) (int, error) {
+	return withIdleDeadline(a, a.Conn.Write, p)
 }
 
 // withIdleDeadline extends the deadline and calls op. It extends both directions, because a read for the response is
 // already pending while the request is written.
-func move(a *attentive, by func([]byte) (int, error), p []byte) (int, error) {
-	if err := a.SetDeadline(time.Now().Add(silence)); err != nil {
+func withIdleDeadline(a *idleTimeoutConn, op func([]byte) (int, error), p []byte) (int, error) {
+	if err := a.SetDeadline(time.Now().Add(idleTimeout)); err != nil {
 		return 0, err
 	}
-	return by(p)
+	return op(p)
 }
 
-// withAuthority returns a transport that also trusts ca.crt in the directory of credentials, if there is one.
-func withAuthority(base *http.Transport, credentials string) http.RoundTripper {
+// withCustomCA returns a transport that also trusts ca.crt in the directory of credentials, if there is one.
+func withCustomCA(base *http.Transport, credentials string) http.RoundTripper {
 	if credentials == "" {
 		return base
 	}
-	return &authorityTransport{base: base, file: filepath.Join(credentials, "ca.crt"), current: base}
+	return &caTransport{base: base, file: filepath.Join(credentials, "ca.crt"), current: base}
 }
 
-// authorityTransport trusts the certificates in a file besides the public roots. It reads the file for each request, because the
+// caTransport trusts the certificates in a file besides the public roots. It reads the file for each request, because the
 // file may be renewed.
-type authorityTransport struct {
+type caTransport struct {
 	base *http.Transport
 	file string
 
@@ -83,7 +83,7 @@ type authorityTransport struct {
 }
 
 // RoundTrip implements http.RoundTripper.
-func (a *authorityTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+func (a *caTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	t, err := a.transport()
 	if err != nil {
 		if r.Body != nil {
@@ -94,7 +94,7 @@ func (a *authorityTransport) RoundTrip(r *http.Request) (*http.Response, error) 
 	return t.RoundTrip(r)
 }
 
-func (a *authorityTransport) transport() (*http.Transport, error) {
+func (a *caTransport) transport() (*http.Transport, error) {
 	pem, err := os.ReadFile(a.file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

@@ -64,7 +64,7 @@ func TestLargeObjectsOnGoogleCloudStorage(t *testing.T) {
 	address, certificate := serveTLS(t, virtualHosted(s), "storage.googleapis.com", "*.storage.googleapis.com")
 	trust(t, s, certificate)
 	s.Options.Endpoint = "https://storage.googleapis.com"
-	b, err := bucket.OpenThrough(s.Options, address, false)
+	b, err := bucket.OpenVia(s.Options, address, false)
 	require.NoError(t, err)
 	for _, size := range []int{4<<20 - 1, 4 << 20, 16 << 20, 16<<20 + 1} {
 		want := bytes.Repeat([]byte("0123456"), size/7+1)[:size]
@@ -73,7 +73,7 @@ func TestLargeObjectsOnGoogleCloudStorage(t *testing.T) {
 	}
 }
 
-func TestAPrivateAuthorityIsTrustedDirectlyAndBehindAProxy(t *testing.T) {
+func TestPrivateCAWithAndWithoutProxy(t *testing.T) {
 	for _, proxied := range []bool{false, true} {
 		s := buckettest.New(t)
 		store, certificate := serveTLS(t, s, "store.test")
@@ -82,7 +82,7 @@ func TestAPrivateAuthorityIsTrustedDirectlyAndBehindAProxy(t *testing.T) {
 			address = serveProxy(t, store)
 		}
 		s.Options.Endpoint = "https://store.test"
-		b, err := bucket.OpenThrough(s.Options, address, proxied)
+		b, err := bucket.OpenVia(s.Options, address, proxied)
 		require.NoError(t, err)
 		require.ErrorAs(t, b.Create(t.Context(), "a", nil), new(*tls.CertificateVerificationError))
 		trust(t, s, certificate)
@@ -111,7 +111,7 @@ func serveProxy(t *testing.T, to string) string {
 	return proxy.Listener.Addr().String()
 }
 
-func TestTheRegionOfThePodNeedNotBeThatOfTheBucket(t *testing.T) {
+func TestBucketRegionIsDetected(t *testing.T) {
 	t.Setenv("AWS_REGION", "us-west-2")
 	s := buckettest.New(t)
 	var refused atomic.Int64
@@ -127,21 +127,21 @@ func TestTheRegionOfThePodNeedNotBeThatOfTheBucket(t *testing.T) {
 	}), "*.s3.dualstack.us-west-2.amazonaws.com", "*.s3.dualstack.eu-west-1.amazonaws.com")
 	trust(t, s, certificate)
 	s.Options.Endpoint = ""
-	b, err := bucket.OpenThrough(s.Options, address, false)
+	b, err := bucket.OpenVia(s.Options, address, false)
 	require.NoError(t, err)
 	require.NoError(t, b.Create(t.Context(), "a", []byte("1")))
 	require.Equal(t, "1", string(content(t, b, "a")))
 	require.EqualValues(t, 1, refused.Load())
 
 	s.Options.Region = "us-west-2"
-	b, err = bucket.OpenThrough(s.Options, address, false)
+	b, err = bucket.OpenVia(s.Options, address, false)
 	require.NoError(t, err)
 	err = b.Create(t.Context(), "a", nil)
 	require.ErrorIs(t, err, bucket.ErrWrongRegion, "a configured region is not overruled")
 	require.ErrorContains(t, err, "eu-west-1")
 }
 
-func TestErrorsQuoteTheStore(t *testing.T) {
+func TestErrorsIncludeServerMessage(t *testing.T) {
 	for _, test := range []struct {
 		code, message string
 		want          error
@@ -149,11 +149,11 @@ func TestErrorsQuoteTheStore(t *testing.T) {
 		{"AccessDenied", "not authorized to perform: kms:GenerateDataKey", bucket.ErrKMS},
 		{"KMS.DisabledException", "the key is disabled", bucket.ErrKMS},
 		{"AuthorizationHeaderMalformed", "the region is wrong; expecting eu-west-1", bucket.ErrWrongRegion},
-		{"AccessDenied", "explicit deny in a bucket policy", bucket.ErrRefused},
+		{"AccessDenied", "explicit deny in a bucket policy", bucket.ErrAccessDenied},
 		{"QuotaExceeded", "the limit is 5 GB", bucket.ErrFull},
 	} {
 		s := buckettest.New(t)
-		s.Before = func(w http.ResponseWriter, _ *http.Request) bool {
+		s.Intercept = func(w http.ResponseWriter, _ *http.Request) bool {
 			w.WriteHeader(http.StatusForbidden)
 			_, _ = fmt.Fprintf(w, "<Error><Code>%s</Code><Message>%s</Message></Error>", test.code, test.message)
 			return true

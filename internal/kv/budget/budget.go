@@ -39,7 +39,7 @@ const (
 
 	minCapacity = 16 << 20
 	// largeBytes is the size from which a reservation queues behind earlier ones and released memory counts as garbage.
-	large = 2 << 20
+	largeBytes = 2 << 20
 )
 
 // Budget is the memory budget of one node. It is safe for concurrent use.
@@ -108,20 +108,20 @@ func (b *Budget) CountRefusal() { b.refused.Add(1) }
 // single owner; everything else uses a Hold.
 func (b *Budget) Add(k Kind, n int64) {
 	b.byKind[k].Add(n)
-	if n <= -large && b.limit > 0 {
+	if n <= -largeBytes && b.limit > 0 {
 		b.garbage.Add(-n)
 	}
 	b.used.Add(n)
 	if n < 0 && b.waiting.Load() > 0 {
-		b.serve()
+		b.processQueue()
 	}
 }
 
 // reserve reserves n bytes if the total stays within limit.
-func (b *Budget) reserve(k Kind, n, most int64) bool {
+func (b *Budget) reserve(k Kind, n, limit int64) bool {
 	for {
 		used := b.used.Load()
-		if used+n > most {
+		if used+n > limit {
 			return false
 		}
 		if b.used.CompareAndSwap(used, used+n) {
@@ -133,9 +133,9 @@ func (b *Budget) reserve(k Kind, n, most int64) bool {
 
 // reserveOrCollect reserves n bytes within the capacity. If only garbage blocks a large reservation, it starts a GC and
 // retries the waiters afterwards.
-func (b *Budget) reserveClean(k Kind, n int64) bool {
+func (b *Budget) reserveOrCollect(k Kind, n int64) bool {
 	capacity := b.Capacity()
-	if n < large {
+	if n < largeBytes {
 		return b.reserve(k, n, capacity)
 	}
 	garbage := b.garbage.Load()
@@ -147,7 +147,7 @@ func (b *Budget) reserveClean(k Kind, n int64) bool {
 			b.collect()
 			b.garbage.Add(-garbage)
 			b.collecting.Store(false)
-			b.serve()
+			b.processQueue()
 		}()
 	}
 	return false

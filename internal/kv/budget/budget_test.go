@@ -11,20 +11,20 @@ import (
 const mib = 1 << 20
 
 // budgetAtDataLimit returns the 128 MiB budget of a node whose data is at its limit, and a counter of forced GCs.
-func full() (*Budget, *atomic.Int32) {
+func budgetAtDataLimit() (*Budget, *atomic.Int32) {
 	b, collections := New(768*mib, func() uint64 { return 768 * mib }), new(atomic.Int32)
 	b.collect = func() { collections.Add(1) }
 	return b, collections
 }
 
-func holding(t *testing.T, b *Budget, n int64) *Hold {
-	h := new(Hold)
+func accountWith(t *testing.T, b *Budget, n int64) *Account {
+	h := new(Account)
 	h.Init(b, Replies)
-	require.True(t, h.Try(n))
+	require.True(t, h.TryReserve(n))
 	return h
 }
 
-func waitFor(h *Hold, n int64) <-chan error {
+func waitFor(h *Account, n int64) <-chan error {
 	done := make(chan error, 1)
 	h.Wait(n, func(err error) { done <- err })
 	return done
@@ -41,12 +41,12 @@ func TestDataAndBudgetFitThePod(t *testing.T) {
 }
 
 func TestLargeReservationsAreServedInOrderAfterACollection(t *testing.T) {
-	b, collections := full()
-	first := holding(t, b, 100*mib)
-	second, third := holding(t, b, 0), holding(t, b, 0)
+	b, collections := budgetAtDataLimit()
+	first := accountWith(t, b, 100*mib)
+	second, third := accountWith(t, b, 0), accountWith(t, b, 0)
 	secondDone, thirdDone := waitFor(second, 120*mib), waitFor(third, 20*mib)
 	require.Equal(t, 2, b.Waiting(), "the third would fit, but came later")
-	holding(t, b, mib).Close() // a small one overtakes
+	accountWith(t, b, mib).Close() // a small one overtakes
 
 	first.Close()
 	require.NoError(t, <-secondDone)
@@ -60,31 +60,31 @@ func TestLargeReservationsAreServedInOrderAfterACollection(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	b, _ := full()
+	b, _ := budgetAtDataLimit()
 	var refusal *Refusal
-	require.ErrorAs(t, <-waitFor(holding(t, b, 0), 129*mib), &refusal)
+	require.ErrorAs(t, <-waitFor(accountWith(t, b, 0), 129*mib), &refusal)
 	require.False(t, refusal.Temporary())
 
 	b.maxWait = time.Millisecond
-	holding(t, b, 100*mib)
-	require.ErrorAs(t, <-waitFor(holding(t, b, 0), 50*mib), &refusal)
+	accountWith(t, b, 100*mib)
+	require.ErrorAs(t, <-waitFor(accountWith(t, b, 0), 50*mib), &refusal)
 	require.True(t, refusal.Temporary())
 	require.EqualValues(t, 2, b.Refusals())
 	require.EqualValues(t, 100*mib, b.Used())
 }
 
-func TestHoldersThatWaitForEachOtherDoNotDeadlock(t *testing.T) {
-	b, _ := full()
-	older, younger := holding(t, b, 60*mib), holding(t, b, 60*mib)
+func TestWaitingAccountsDoNotDeadlock(t *testing.T) {
+	b, _ := budgetAtDataLimit()
+	older, younger := accountWith(t, b, 60*mib), accountWith(t, b, 60*mib)
 	olderDone := waitFor(older, 60*mib)
 	require.ErrorAs(t, <-waitFor(younger, 60*mib), new(*Refusal))
 	younger.Close()
 	require.NoError(t, <-olderDone)
 }
 
-func TestAClosedHoldKeepsNothing(t *testing.T) {
-	b, _ := full()
-	other, h := holding(t, b, 100*mib), holding(t, b, mib)
+func TestClosedAccountReservesNothing(t *testing.T) {
+	b, _ := budgetAtDataLimit()
+	other, h := accountWith(t, b, 100*mib), accountWith(t, b, mib)
 	done := waitFor(h, 100*mib)
 	h.Close()
 	require.ErrorIs(t, <-done, ErrClosed)

@@ -37,7 +37,7 @@ func (b *Budget) Refuse(need int64) *Refusal {
 
 // waiter is a reservation that waits for memory.
 type waiter struct {
-	hold    *Hold
+	account *Account
 	n       int64
 	done    func(error)
 	timer   *time.Timer
@@ -48,44 +48,44 @@ type waiter struct {
 // Wait reserves n more bytes as soon as they are available, and then calls done with nil. It calls done with a *Refusal
 // if they can never fit or are not available within MaxWait. done runs once, on any goroutine, possibly before Wait
 // returns, and must not block.
-func (h *Hold) Wait(n int64, done func(error)) {
+func (h *Account) Wait(n int64, done func(error)) {
 	b := h.budget
-	if h.Try(n) {
+	if h.TryReserve(n) {
 		done(nil)
 		return
 	}
-	w := &waiter{hold: h, n: n, done: done}
+	w := &waiter{account: h, n: n, done: done}
 	b.mu.Lock()
 	w.timer = time.AfterFunc(b.maxWait, func() {
 		b.mu.Lock()
 		w.expired = true
 		b.mu.Unlock()
-		b.serve()
+		b.processQueue()
 	})
 	b.queue = append(b.queue, w)
 	b.waiting.Add(1)
 	b.mu.Unlock()
-	b.serve()
+	b.processQueue()
 }
 
 // RetryWaiters retries the waiting reservations. Call it periodically, since the capacity changes with the size of the
 // data.
-func (b *Budget) Review() {
+func (b *Budget) RetryWaiters() {
 	if b.Waiting() > 0 {
-		b.serve()
+		b.processQueue()
 	}
 }
 
 // processQueue completes every wait that can be granted or must be refused.
-func (b *Budget) serve() {
+func (b *Budget) processQueue() {
 	b.mu.Lock()
-	ended := b.decide()
+	ended := b.dequeueFinished()
 	b.waiting.Store(int32(len(b.queue)))
 	b.mu.Unlock()
 	for _, w := range ended {
 		w.timer.Stop()
 		if w.err == nil {
-			w.hold.keep(w.n)
+			w.account.record(w.n)
 		}
 		w.done(w.err)
 	}
@@ -95,17 +95,17 @@ func (b *Budget) serve() {
 //
 // Waiters are served oldest first. Small ones may overtake, and so may those that already hold memory, which they
 // release only when they finish. If those deadlock on each other's memory, the youngest is refused.
-func (b *Budget) decide() (ended []*waiter) {
+func (b *Budget) dequeueFinished() (ended []*waiter) {
 	capacity, blocked := b.Capacity(), false
 	var pinned, smallest int64 = 0, Unlimited
 	youngest := -1
 	left := b.queue[:0]
 	for _, w := range b.queue {
-		held := w.hold.held.Load()
+		held := w.account.reserved.Load()
 		switch {
 		case held == closed:
 			w.err = ErrClosed
-		case (!blocked || held > 0 || w.n < large) && b.reserveClean(w.hold.kind, w.n):
+		case (!blocked || held > 0 || w.n < largeBytes) && b.reserveOrCollect(w.account.kind, w.n):
 		case w.expired, held+w.n > capacity:
 			w.err = b.Refuse(held + w.n)
 		default:
@@ -121,7 +121,7 @@ func (b *Budget) decide() (ended []*waiter) {
 	b.queue = left
 	if youngest >= 0 && pinned+smallest > capacity {
 		w := left[youngest]
-		w.err = b.Refuse(w.hold.Held() + w.n)
+		w.err = b.Refuse(w.account.Reserved() + w.n)
 		b.queue, ended = slices.Delete(left, youngest, youngest+1), append(ended, w)
 	}
 	return ended

@@ -9,7 +9,7 @@ const maxDelay = int64(10 * time.Second)
 type Demand struct {
 	Partition uint32
 	// Payload is the size of the write. It may replace as much data, so as in Redis it never causes a refusal.
-	Carried int64
+	Payload int64
 	// Growth is what the write adds beyond its payload. It must fit.
 	Growth int64
 }
@@ -99,15 +99,15 @@ func (l *Ledger) reserve(partition uint32, bytes int64) {
 func (l *Ledger) Admit(now int64, d Demand, u Urgency) Verdict {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	v := l.judge(now, []Demand{d}, u)
+	v := l.evaluate(now, []Demand{d}, u)
 	if v.Outcome != Admit {
 		return v
 	}
-	bytes := d.Carried + d.Growth
+	bytes := d.Payload + d.Growth
 	l.reserve(d.Partition, bytes)
 	for _, n := range l.nodes {
-		if n.takes(d.Partition) {
-			n.inFlight, n.unreported, n.logged = n.inFlight+bytes, n.unreported+bytes, n.logged+d.Carried
+		if n.replicates(d.Partition) {
+			n.inFlight, n.unreported, n.logged = n.inFlight+bytes, n.unreported+bytes, n.logged+d.Payload
 		}
 	}
 	l.stale = false // evaluate refreshed the projections, and the loop kept them current
@@ -118,24 +118,24 @@ func (l *Ledger) Admit(now int64, d Demand, u Urgency) Verdict {
 func (l *Ledger) Check(now int64, d Demand, u Urgency) Verdict {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.judge(now, []Demand{d}, u)
+	return l.evaluate(now, []Demand{d}, u)
 }
 
 // ReserveTxn decides whether to accept a transaction that this node coordinates. If admitted, its growth counts as in
 // flight until ReleaseTxn.
-func (l *Ledger) Hold(now int64, demands []Demand, u Urgency) (v Verdict) {
+func (l *Ledger) ReserveTxn(now int64, demands []Demand, u Urgency) (v Verdict) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	total := int64(0)
 	for _, d := range demands {
-		total += d.Carried + d.Growth
+		total += d.Payload + d.Growth
 	}
 	if !l.hasCredit(total) {
-		v = l.judge(now, demands, u)
+		v = l.evaluate(now, demands, u)
 	}
 	if v.Outcome == Admit {
 		for _, d := range demands {
-			l.held[d.Partition] += d.Growth
+			l.txnReserved[d.Partition] += d.Growth
 		}
 		l.credit, l.stale = l.credit-total, true
 	}
@@ -143,12 +143,12 @@ func (l *Ledger) Hold(now int64, demands []Demand, u Urgency) (v Verdict) {
 }
 
 // ReleaseTxn ends a reservation made by ReserveTxn.
-func (l *Ledger) Release(demands []Demand) {
+func (l *Ledger) ReleaseTxn(demands []Demand) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, d := range demands {
-		if l.held[d.Partition] -= d.Growth; l.held[d.Partition] == 0 {
-			delete(l.held, d.Partition)
+		if l.txnReserved[d.Partition] -= d.Growth; l.txnReserved[d.Partition] == 0 {
+			delete(l.txnReserved, d.Partition)
 		}
 	}
 	l.stale = true
@@ -171,26 +171,26 @@ func (l *Ledger) Storage(now int64) Verdict {
 }
 
 // evaluate returns the worst verdict among the nodes that replicate the write.
-func (l *Ledger) judge(now int64, demands []Demand, u Urgency) (worst Verdict) {
+func (l *Ledger) evaluate(now int64, demands []Demand, u Urgency) (worst Verdict) {
 	l.project(now)
 	for _, n := range l.nodes {
 		sum, concerned := Demand{}, false
 		for _, d := range demands {
-			if n.takes(d.Partition) {
-				sum.Carried, sum.Growth, concerned = sum.Carried+d.Carried, sum.Growth+d.Growth, true
+			if n.replicates(d.Partition) {
+				sum.Payload, sum.Growth, concerned = sum.Payload+d.Payload, sum.Growth+d.Growth, true
 			}
 		}
 		if !concerned {
 			continue
 		}
-		v := n.judgeLog(now, u, n == &l.self)
+		v := n.checkLog(now, u, n == &l.self)
 		for _, g := range n.gauges() {
-			if next := n.judgeGauge(g, sum, u); next.Outcome > v.Outcome || next.Outcome == Refuse && v.Resource == Log {
+			if next := n.checkGauge(g, sum, u); next.Outcome > v.Outcome || next.Outcome == Refuse && v.Resource == Log {
 				v = next
 			}
 		}
 		if n == &l.self && v.Outcome == Admit {
-			v = l.judgeGarbage(now, u)
+			v = l.checkGarbage(now, u)
 		}
 		if v.Outcome > worst.Outcome {
 			worst = v
@@ -199,7 +199,7 @@ func (l *Ledger) judge(now int64, demands []Demand, u Urgency) (worst Verdict) {
 	return worst
 }
 
-func (n *node) judgeGauge(g gauge, d Demand, u Urgency) Verdict {
+func (n *node) checkGauge(g gauge, d Demand, u Urgency) Verdict {
 	if !g.limited {
 		return Verdict{}
 	}
@@ -211,8 +211,8 @@ func (n *node) judgeGauge(g gauge, d Demand, u Urgency) Verdict {
 	}
 	// A write that fits is admitted if no others are in flight; otherwise all of them must fit together. Other leaders
 	// use the same headroom, so each takes only a share of it between reports.
-	room, bytes := (g.limit+g.limit/overshootShare-g.used)/g.weight, d.Carried+d.Growth
-	if n.inFlight > 0 && n.inFlight+bytes > room || n.leaders > 1 && n.unreported > 0 && n.unreported+bytes > room/(staleReports*n.leaders) {
+	headroom, bytes := (g.limit+g.limit/overshootShare-g.used)/g.weight, d.Payload+d.Growth
+	if n.inFlight > 0 && n.inFlight+bytes > headroom || n.leaders > 1 && n.unreported > 0 && n.unreported+bytes > headroom/(staleReports*n.leaders) {
 		return Verdict{Outcome: Wait}
 	}
 	return Verdict{}
@@ -230,24 +230,24 @@ func (n *node) refusal(g gauge, growth int64) Verdict {
 }
 
 // checkLog spreads a tight volume's log headroom over the time that its snapshot takes.
-func (n *node) judgeLog(now int64, u Urgency, isSelf bool) Verdict {
+func (n *node) checkLog(now int64, u Urgency, isSelf bool) Verdict {
 	switch {
 	case !n.Disk.Tight:
-	case n.Disk.LogRoom == 0 && u.Overdue:
+	case n.Disk.LogHeadroom == 0 && u.Overdue:
 		return Verdict{Outcome: Refuse, Resource: Log, Node: n.Name}
-	case n.Disk.LogRoom == 0:
+	case n.Disk.LogHeadroom == 0:
 		return Verdict{Outcome: Wait}
-	case u.Overdue, !isSelf && now-n.heardAt >= reportFresh:
-	case n.logged >= max(n.Disk.LogRoom/logShares/max(n.leaders, 1), minLogGrant):
+	case u.Overdue, !isSelf && now-n.reportedAt >= reportFresh:
+	case n.logged >= max(n.Disk.LogHeadroom/logShares/max(n.leaders, 1), minLogGrant):
 		return Verdict{Outcome: Wait}
 	}
 	return Verdict{}
 }
 
 // checkGarbage throttles writes while snapshots pin too much memory. It refuses one only to avoid an OOM kill.
-func (l *Ledger) judgeGarbage(now int64, u Urgency) Verdict {
+func (l *Ledger) checkGarbage(now int64, u Urgency) Verdict {
 	switch h := &l.heap; {
-	case !h.mustSlowDown(now):
+	case !h.shouldThrottle(now):
 	case !u.Overdue:
 		return Verdict{Outcome: Wait}
 	case h.isExhausted():

@@ -17,7 +17,7 @@ const (
 	minLogShare    = 16
 	// capacityWindow is the period over which the largest measured capacity is used, because file systems report the
 	// blocks of a deleted file as free with a delay.
-	capacityMemory = int64(time.Second)
+	capacityWindow = int64(time.Second)
 )
 
 // Disk holds the limits of a volume, in bytes.
@@ -28,8 +28,8 @@ type Disk struct {
 	// too little space even for the log.
 	DataLimit int64
 	// Tight is set if the log must be compacted soon. LogHeadroom is then how much it may grow in the meantime.
-	Tight   bool
-	LogRoom int64
+	Tight       bool
+	LogHeadroom int64
 }
 
 // Files is a measurement of a volume, in bytes.
@@ -55,28 +55,28 @@ type Volume struct {
 type Plan struct {
 	Disk
 	// LogHeadroom is how much the log may grow before it takes space that a snapshot needs. It can be negative.
-	Room int64
+	LogHeadroom int64
 	// Trim is set if the log should delete its retained segments.
 	Trim bool
 }
 
 // SnapshotSpace returns the space available for a new snapshot if the log keeps only its needed segments and the next
 // one.
-func (f Files) SnapshotRoom() int64 { return f.Capacity - f.Snapshots - f.Log - f.Segment }
+func (f Files) SnapshotSpace() int64 { return f.Capacity - f.Snapshots - f.Log - f.Segment }
 
 // Plan returns the limits of the volume. largest is the data of the node's largest replica.
 func (v *Volume) Plan(now int64, f Files, largest int64) Plan {
-	if now-v.since >= capacityMemory/2 {
+	if now-v.since >= capacityWindow/2 {
 		v.highest, v.next, v.since = v.next, 0, now
 	}
 	v.highest, v.next = max(v.highest, f.Capacity), max(v.next, f.Capacity)
 	usable := v.highest - f.Ballast - spareSegments*f.Segment
 	d := Disk{Known: true, DataLimit: coarse(usable - minLogSegments*f.Segment - v.highest/minLogShare)}
-	room := usable - f.Snapshots - largest - f.Log
-	if d.Tight = f.Full || room < f.Log; d.Tight && !f.Full {
-		d.LogRoom = max(room, 0)
+	headroom := usable - f.Snapshots - largest - f.Log
+	if d.Tight = f.Full || headroom < f.Log; d.Tight && !f.Full {
+		d.LogHeadroom = max(headroom, 0)
 	}
-	return Plan{Disk: d, Room: room, Trim: room-f.Retained < f.Segment}
+	return Plan{Disk: d, LogHeadroom: headroom, Trim: headroom-f.Retained < f.Segment}
 }
 
 // coarse keeps ten significant bits, so that small changes of a shared volume cause no report.

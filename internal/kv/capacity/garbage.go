@@ -52,13 +52,13 @@ type heap struct {
 	footprint           atomic.Int64 // Live plus Garbage
 	frozen, compactable int          // numbers of replicas
 	// If throttled is set, throttling began at throttledAt with throttledFrom bytes of garbage.
-	slowed               bool
-	slowedAt, slowedFrom int64
-	blockedAt            int64 // when a write last had to wait
+	throttled                  bool
+	throttledAt, throttledFrom int64
+	blockedAt                  int64 // when a write last had to wait
 }
 
 // add adds a replica to the totals, or subtracts it if sign is -1.
-func (h *heap) add(r *local, sign int) {
+func (h *heap) add(r *localReplica, sign int) {
 	h.Live += int64(sign) * r.Live
 	h.Garbage += int64(sign) * r.garbage.Bytes
 	if r.garbage.Frozen {
@@ -71,7 +71,7 @@ func (h *heap) add(r *local, sign int) {
 
 // publish updates the derived values after the totals have changed.
 func (h *heap) publish() {
-	h.Peak, h.slowed = max(h.Peak, h.Live), h.slowed && h.frozen > 0
+	h.Peak, h.throttled = max(h.Peak, h.Live), h.throttled && h.frozen > 0
 	h.footprint.Store(h.Live + h.Garbage)
 }
 
@@ -87,16 +87,16 @@ func (h *heap) divisor() int {
 }
 
 // shouldThrottle reports whether writes must wait for a snapshot to make progress.
-func (h *heap) mustSlowDown(now int64) bool {
+func (h *heap) shouldThrottle(now int64) bool {
 	if h.frozen == 0 || !h.isAbove(slowAbove) {
-		h.slowed = false
+		h.throttled = false
 		return false
 	}
-	if !h.slowed {
-		h.slowed, h.slowedAt, h.slowedFrom = true, now, h.Garbage
+	if !h.throttled {
+		h.throttled, h.throttledAt, h.throttledFrom = true, now, h.Garbage
 	}
-	allowance, elapsed := h.allowance(), float64(now-h.slowedAt)
-	from := min(h.slowedFrom, allowance)
+	allowance, elapsed := h.allowance(), float64(now-h.throttledAt)
+	from := min(h.throttledFrom, allowance)
 	if h.Garbage <= from+int64(float64(allowance-from)*elapsed/(elapsed+float64(slowHalf))) {
 		return false
 	}
@@ -122,7 +122,7 @@ func (l *Ledger) Footprint() uint64 { return uint64(l.heap.footprint.Load()) }
 func (l *Ledger) MayApply(now int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return !l.heap.mustSlowDown(now)
+	return !l.heap.shouldThrottle(now)
 }
 
 // MaySnapshot reports whether now is a good time to start a snapshot, which pins the existing garbage.
@@ -133,7 +133,7 @@ func (l *Ledger) MaySnapshot() bool {
 }
 
 // SnapshotsAreUrgent reports whether writes are waiting, or soon will be, for open snapshots to finish.
-func (l *Ledger) SnapshotsShouldHurry() bool {
+func (l *Ledger) SnapshotsAreUrgent() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.self.Disk.Tight || l.heap.isAbove(collectAbove)
@@ -143,5 +143,5 @@ func (l *Ledger) SnapshotsShouldHurry() bool {
 func (l *Ledger) IsStarved() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.heap.slowed && l.heap.blockedAt-l.heap.slowedAt > starvedAfter
+	return l.heap.throttled && l.heap.blockedAt-l.heap.throttledAt > starvedAfter
 }

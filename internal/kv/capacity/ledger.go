@@ -10,10 +10,10 @@ import (
 
 const (
 	// A node reports changes at most every minReportInterval, and reports at least every reportInterval.
-	reportGap      = int64(10 * time.Millisecond)
-	reportInterval = int64(time.Second)
+	minReportInterval = int64(10 * time.Millisecond)
+	reportInterval    = int64(time.Second)
 	// A report is valid for reportTTL, and its in-flight writes for reportFresh.
-	reportLife  = int64(5 * time.Second)
+	reportTTL   = int64(5 * time.Second)
 	reportFresh = int64(300 * time.Millisecond)
 	// largeShrink is the number of freed bytes that triggers an immediate report.
 	largeShrink = 256 << 10
@@ -23,12 +23,12 @@ const (
 
 // Ledger tracks the capacity of this node and its peers. It is safe for concurrent use.
 type Ledger struct {
-	mu       sync.Mutex
-	heap     heap
-	replicas map[uint32]*local
-	held     map[uint32]int64 // by partition; see ReserveTxn
-	self     node
-	nodes    []*node // self, then the peers by ID
+	mu          sync.Mutex
+	heap        heap
+	replicas    map[uint32]*localReplica
+	txnReserved map[uint32]int64 // by partition; see ReserveTxn
+	self        node
+	nodes       []*node // self, then the peers by ID
 
 	// stale is set if the projections are out of date.
 	stale bool
@@ -39,11 +39,11 @@ type Ledger struct {
 
 	sent   []byte // the last report
 	sentAt int64
-	urgent bool // the next report does not wait for reportGap
+	urgent bool // the next report does not wait for minReportInterval
 }
 
 // localReplica is a replica on this node.
-type local struct {
+type localReplica struct {
 	Replica
 	garbage  Garbage
 	reported int64 // Data plus Reserved in the last report
@@ -52,15 +52,15 @@ type local struct {
 // node is a node's last report and its projection.
 type node struct {
 	Report
-	id      string
-	heardAt int64
-	logged  int64 // bytes admitted in this logPeriod
+	id         string
+	reportedAt int64
+	logged     int64 // bytes admitted in this logPeriod
 	projection
 }
 
 // New returns the ledger for the named node. A memoryLimit of 0 means no limit.
 func New(name string, memoryLimit int64) *Ledger {
-	l := &Ledger{replicas: map[uint32]*local{}, held: map[uint32]int64{}, stale: true}
+	l := &Ledger{replicas: map[uint32]*localReplica{}, txnReserved: map[uint32]int64{}, stale: true}
 	l.self.Name, l.nodes = name, []*node{&l.self}
 	l.SetMemoryLimit(memoryLimit)
 	return l
@@ -89,7 +89,7 @@ func (l *Ledger) Update(r Replica, g Garbage) (p Pressure, freed bool) {
 	defer l.mu.Unlock()
 	own := l.replicas[r.Partition]
 	if own == nil {
-		own = &local{}
+		own = &localReplica{}
 		l.replicas[r.Partition] = own
 	}
 	if r != own.Replica {
@@ -125,12 +125,12 @@ func (l *Ledger) Remove(partition uint32) {
 func (l *Ledger) Replicas() []Replica {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.listOwn()
+	l.refreshLocalReplicas()
 	return slices.Clone(l.self.Replicas)
 }
 
 // refreshLocalReplicas brings self.Replicas up to date.
-func (l *Ledger) listOwn() {
+func (l *Ledger) refreshLocalReplicas() {
 	list := l.self.Replicas[:0]
 	for _, own := range l.replicas {
 		list = append(list, own.Replica)
@@ -151,7 +151,7 @@ func (l *Ledger) Receive(now int64, from string, r Report) {
 	if !known || r.Disk.Tight || r.MemoryLimit != n.MemoryLimit {
 		l.credit = 0
 	}
-	n.Report, n.heardAt, l.stale = r, now, true
+	n.Report, n.reportedAt, l.stale = r, now, true
 }
 
 // Tick forgets peers that have stopped reporting, and renews the projections. Call it every 100 ms.
@@ -159,7 +159,7 @@ func (l *Ledger) Tick(now int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.nodes = slices.DeleteFunc(l.nodes, func(n *node) bool {
-		gone := n != &l.self && now-n.heardAt > reportLife
+		gone := n != &l.self && now-n.reportedAt > reportTTL
 		l.stale = l.stale || gone || n.inFlight > 0
 		return gone
 	})
@@ -177,11 +177,11 @@ func (l *Ledger) Tick(now int64) {
 func (l *Ledger) Announce(now int64, send func(report []byte)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.sent != nil && !l.urgent && now-l.sentAt < reportGap {
+	if l.sent != nil && !l.urgent && now-l.sentAt < minReportInterval {
 		return
 	}
 	l.urgent = false
-	l.listOwn()
+	l.refreshLocalReplicas()
 	report := l.self.Encode()
 	if bytes.Equal(report, l.sent) && !l.self.Disk.Tight && now-l.sentAt < reportInterval {
 		return

@@ -23,10 +23,10 @@ func leading(partition uint32, bytes int64) Replica {
 }
 
 func outcome(l *Ledger, now int64, partition uint32) Outcome {
-	return l.Check(now, Demand{Partition: partition, Carried: 100}, Urgency{Since: 1000}).Outcome
+	return l.Check(now, Demand{Partition: partition, Payload: 100}, Urgency{Since: 1000}).Outcome
 }
 
-func TestAFullFollowerStopsOnlyItsPartitionsAndNotForever(t *testing.T) {
+func TestFullFollowerBlocksItsPartitionsUntilReportExpires(t *testing.T) {
 	l := New("a", 0)
 	l.Update(leading(0, 10*mib), Garbage{})
 	l.Update(leading(1, 10*mib), Garbage{})
@@ -34,14 +34,14 @@ func TestAFullFollowerStopsOnlyItsPartitionsAndNotForever(t *testing.T) {
 	require.False(t, l.TryReserve(0, 1))
 	require.Equal(t, Verdict{Outcome: Refuse, Node: "b", Used: 64 * mib, Limit: 64 * mib}, l.Check(0, Demand{}, Urgency{}))
 	require.Equal(t, Admit, outcome(l, 0, 1))
-	require.Zero(t, l.Room(0, 0))
-	require.EqualValues(t, math.MaxInt64, l.Room(0, 1))
+	require.Zero(t, l.Headroom(0, 0))
+	require.EqualValues(t, math.MaxInt64, l.Headroom(0, 1))
 
-	l.Tick(reportLife + 1)
-	require.Equal(t, Admit, outcome(l, reportLife+1, 0))
+	l.Tick(reportTTL + 1)
+	require.Equal(t, Admit, outcome(l, reportTTL+1, 0))
 }
 
-func TestAFollowerCountsWithTheSizeOfItsLeader(t *testing.T) {
+func TestFollowerIsProjectedAtLeaderSize(t *testing.T) {
 	l := New("a", 0)
 	l.Update(leading(0, 70*mib), Garbage{})
 	l.Receive(0, "b", Report{Name: "b", MemoryLimit: 64 * mib, Replicas: []Replica{follower(0, mib)}})
@@ -59,16 +59,16 @@ func TestWritesInFlightAddUp(t *testing.T) {
 	require.Equal(t, Admit, l.Admit(0, grow, Urgency{}).Outcome)
 	require.Equal(t, Wait, l.Admit(0, grow, Urgency{}).Outcome)
 	l.Update(leading(0, 10*mib), Garbage{})
-	require.Equal(t, Admit, l.Hold(0, []Demand{grow}, Urgency{}).Outcome, "the first added nothing")
+	require.Equal(t, Admit, l.ReserveTxn(0, []Demand{grow}, Urgency{}).Outcome, "the first added nothing")
 	require.Equal(t, Wait, l.Admit(0, grow, Urgency{}).Outcome)
-	l.Release([]Demand{grow})
+	l.ReleaseTxn([]Demand{grow})
 	l.Update(leading(0, 70*mib), Garbage{})
 	require.Equal(t, Refuse, l.Admit(0, Demand{Growth: 31 * mib}, Urgency{}).Outcome)
 	require.Equal(t, Admit, l.Admit(0, Demand{Growth: 29 * mib}, Urgency{}).Outcome)
 }
 
 // Five leaders fill one node as fast as they are allowed to, and see each other's reports two rounds late.
-func TestLeadersShareTheRoomOfAFollower(t *testing.T) {
+func TestLeadersShareFollowerHeadroom(t *testing.T) {
 	const leaders, limit = 5, 64 * mib
 	ledgers, sizes, reports := make([]*Ledger, leaders), make([]int64, leaders), make([]Report, leaders)
 	small := Report{Name: "small", MemoryLimit: limit}
@@ -80,7 +80,7 @@ func TestLeadersShareTheRoomOfAFollower(t *testing.T) {
 	}
 	total := int64(0)
 	for round := range int64(50) {
-		now := round * 2 * reportGap
+		now := round * 2 * minReportInterval
 		for i, l := range ledgers {
 			l.Receive(now, "small", small)
 			for j, r := range reports {
@@ -100,7 +100,7 @@ func TestLeadersShareTheRoomOfAFollower(t *testing.T) {
 	require.InEpsilon(t, limit, total, 0.05)
 }
 
-func TestWritesWaitForKeysThatHadExpired(t *testing.T) {
+func TestWritesWaitForExpiredKeyDeletion(t *testing.T) {
 	l := New("a", 64*mib)
 	full := leading(0, 64*mib)
 	full.Due = 999
@@ -112,7 +112,7 @@ func TestWritesWaitForKeysThatHadExpired(t *testing.T) {
 	require.Equal(t, Refuse, outcome(l, 0, 0))
 }
 
-func TestPinnedGarbageSlowsWritesDownWithinItsAllowance(t *testing.T) {
+func TestPinnedGarbageThrottlesWrites(t *testing.T) {
 	l := New("a", 100*mib)
 	garbage, last := int64(0), int64(0)
 	for now := int64(0); now < 10*second; now += second / 10 {
@@ -124,7 +124,7 @@ func TestPinnedGarbageSlowsWritesDownWithinItsAllowance(t *testing.T) {
 		last = garbage
 	}
 	require.Less(t, garbage, int64(40*mib))
-	require.True(t, l.SnapshotsShouldHurry())
+	require.True(t, l.SnapshotsAreUrgent())
 	require.True(t, l.IsStarved())
 	require.Equal(t, Admit, l.Check(10*second, Demand{}, Urgency{Overdue: true}).Outcome)
 	p, _ := l.Update(leading(0, 60*mib), Garbage{Bytes: garbage, Compactable: true})
@@ -133,7 +133,7 @@ func TestPinnedGarbageSlowsWritesDownWithinItsAllowance(t *testing.T) {
 	require.Equal(t, Admit, outcome(l, 10*second, 0))
 }
 
-func TestAVolumeOfThreeTimesTheDataIsEnough(t *testing.T) {
+func TestVolumeOfThreeTimesDataSuffices(t *testing.T) {
 	const volume = 957 * mib // what ext4 leaves of 1 GiB
 	var v Volume
 	d := v.Plan(0, Files{Capacity: volume, Snapshots: 342 * mib, Log: 30 * mib, Segment: 30 * mib, Ballast: 31 * mib}, 342*mib)
@@ -141,9 +141,9 @@ func TestAVolumeOfThreeTimesTheDataIsEnough(t *testing.T) {
 	require.False(t, d.Tight || d.Trim)
 }
 
-func TestReportsSurviveEncodingAndDamage(t *testing.T) {
+func TestReportRoundTripAndCorruption(t *testing.T) {
 	r := Report{
-		Name: "n1", MemoryLimit: mib, Disk: Disk{Known: true, Tight: true, DataLimit: -5, LogRoom: 7},
+		Name: "n1", MemoryLimit: mib, Disk: Disk{Known: true, Tight: true, DataLimit: -5, LogHeadroom: 7},
 		Replicas: []Replica{leading(3, 9), {Partition: 4, Data: 1, Live: 2, Reserved: 3, Due: 4}},
 	}
 	b := r.Encode()

@@ -30,8 +30,8 @@ type LogLimit struct {
 type LogState struct {
 	// Written is the position up to which the measurement of the volume includes the log. Appended also counts the queue.
 	Written, Appended int64
-	// Room is Plan.Room, and Segment the size of a log segment.
-	Room, Segment int64
+	// Headroom is Plan.Room, and Segment the size of a log segment.
+	Headroom, Segment int64
 	// Truncatable is set if a snapshot would free a segment, Fits if the volume has space for that snapshot, and
 	// Snapshotting while the node writes one.
 	Truncatable, Fits, Snapshotting bool
@@ -45,9 +45,9 @@ func (l *LogLimit) Reached(appended int64) bool {
 
 // Update sets the limit from a new measurement.
 func (l *LogLimit) Update(now int64, s LogState) {
-	end := s.Written + s.Room
+	end := s.Written + s.Headroom
 	if !s.Truncatable {
-		end = s.Written + max(s.Room, s.Segment)
+		end = s.Written + max(s.Headroom, s.Segment)
 	}
 	switch {
 	case !s.Fits:

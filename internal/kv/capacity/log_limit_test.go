@@ -10,12 +10,12 @@ func TestLogLimit(t *testing.T) {
 	var l LogLimit
 	require.False(t, l.Reached(100*mib))
 
-	s := LogState{Written: 10 * mib, Appended: 11 * mib, Room: 2 * mib, Segment: 4 * mib, Truncatable: true, Fits: true}
+	s := LogState{Written: 10 * mib, Appended: 11 * mib, Headroom: 2 * mib, Segment: 4 * mib, Truncatable: true, Fits: true}
 	l.Update(0, s)
 	require.False(t, l.Reached(12*mib-1))
 	require.True(t, l.Reached(12*mib), "queued bytes count against the room")
 
-	s.Written, s.Appended, s.Room, s.Snapshotting = 12*mib, 12*mib, 0, true
+	s.Written, s.Appended, s.Headroom, s.Snapshotting = 12*mib, 12*mib, 0, true
 	l.Update(60*second, s)
 	require.True(t, l.Reached(12*mib), "a snapshot may take any time")
 

@@ -27,13 +27,13 @@ func (l *Ledger) project(now int64) {
 	if !l.stale {
 		return
 	}
-	l.listOwn()
-	l.self.heardAt = now
+	l.refreshLocalReplicas()
+	l.self.reportedAt = now
 	leaders := make(map[uint32]leader, len(l.replicas))
 	for _, n := range l.nodes {
 		for i := range n.Replicas {
 			r := &n.Replicas[i]
-			if other, ok := leaders[r.Partition]; r.Leader && (!ok || n.heardAt > other.node.heardAt) {
+			if other, ok := leaders[r.Partition]; r.Leader && (!ok || n.reportedAt > other.node.reportedAt) {
 				leaders[r.Partition] = leader{r, n}
 			}
 		}
@@ -55,19 +55,19 @@ func (l *Ledger) project(now int64) {
 
 func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 	p := projection{partitions: n.partitions[:0], due: math.MaxInt64}
-	var room [8]*node
-	seen := room[:0]
+	var buf [8]*node
+	seen := buf[:0]
 	for _, r := range n.Replicas {
 		if r.Member {
 			p.partitions = append(p.partitions, r.Partition)
-			p.inFlight += l.held[r.Partition]
+			p.inFlight += l.txnReserved[r.Partition]
 		}
 		if lead, ok := leaders[r.Partition]; ok && r.Member {
 			if r.Splits == lead.Splits { // otherwise only one of them still includes the other half
 				r.Live, r.Data, r.Estimated = liveAt(&r, lead.Data), lead.Data, r.Estimated || lead.Estimated
 			}
 			p.due = min(p.due, lead.Due)
-			if now-lead.node.heardAt < reportFresh {
+			if now-lead.node.reportedAt < reportFresh {
 				p.inFlight += lead.Reserved
 			}
 			if lead.node == &l.self {
@@ -95,7 +95,7 @@ func liveAt(r *Replica, data int64) int64 {
 	return int64(float64(r.Live) * float64(data) / float64(r.Data))
 }
 
-func (p *projection) takes(partition uint32) bool {
+func (p *projection) replicates(partition uint32) bool {
 	_, found := slices.BinarySearch(p.partitions, partition)
 	return found
 }
@@ -118,15 +118,15 @@ func (n *node) gauges() [2]gauge {
 
 // Headroom returns how many more bytes of live data fit in memory on the fullest node that replicates the partition. It
 // is negative if a node is over its limit, and math.MaxInt64 if none has a limit.
-func (l *Ledger) Room(now int64, partition uint32) int64 {
+func (l *Ledger) Headroom(now int64, partition uint32) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.project(now)
-	room := int64(math.MaxInt64)
+	headroom := int64(math.MaxInt64)
 	for _, n := range l.nodes {
-		if n.MemoryLimit > 0 && n.takes(partition) {
-			room = min(room, n.MemoryLimit-n.memory)
+		if n.MemoryLimit > 0 && n.replicates(partition) {
+			headroom = min(headroom, n.MemoryLimit-n.memory)
 		}
 	}
-	return room
+	return headroom
 }

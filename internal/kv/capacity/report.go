@@ -38,7 +38,7 @@ const reportMagic = "RKVROOM1"
 const estimatedBit, splitsShift = 1 << 2, 3
 
 // maxReportedSize bounds the sizes in a report, so that sums cannot overflow.
-const maxFigure = 1 << 50
+const maxReportedSize = 1 << 50
 
 // Encode returns the wire form of the report.
 func (r *Report) Encode() []byte {
@@ -48,7 +48,7 @@ func (r *Report) Encode() []byte {
 			b = binary.AppendVarint(b, v)
 		}
 	}
-	put(r.MemoryLimit, flags(r.Disk.Known, r.Disk.Tight), r.Disk.DataLimit, r.Disk.LogRoom, int64(len(r.Replicas)))
+	put(r.MemoryLimit, flags(r.Disk.Known, r.Disk.Tight), r.Disk.DataLimit, r.Disk.LogHeadroom, int64(len(r.Replicas)))
 	for _, p := range r.Replicas {
 		bits := flags(p.Member, p.Leader) | int64(p.Splits)<<splitsShift
 		if p.Estimated {
@@ -77,7 +77,7 @@ func Decode(b []byte) (r Report, ok bool) {
 		b, ok = b[max(n, 0):], ok && n > 0
 		return v
 	}
-	size := func() int64 { return min(max(next(), 0), maxFigure) }
+	size := func() int64 { return min(max(next(), 0), maxReportedSize) }
 	length := size()
 	if !ok || length > int64(len(b)) {
 		return Report{}, false
@@ -85,7 +85,7 @@ func Decode(b []byte) (r Report, ok bool) {
 	r.Name, b = string(b[:length]), b[length:]
 	r.MemoryLimit = size()
 	bits := next()
-	r.Disk = Disk{Known: bits&1 != 0, Tight: bits&2 != 0, DataLimit: min(max(next(), -maxFigure), maxFigure), LogRoom: size()}
+	r.Disk = Disk{Known: bits&1 != 0, Tight: bits&2 != 0, DataLimit: min(max(next(), -maxReportedSize), maxReportedSize), LogHeadroom: size()}
 	for n := size(); n > 0 && ok; n-- {
 		partition, bits := uint32(next()), next()
 		r.Replicas = append(r.Replicas, Replica{

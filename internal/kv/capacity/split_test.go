@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestASplitCausesNoRefusal(t *testing.T) {
+func TestSplitCausesNoRefusal(t *testing.T) {
 	l := New("a", 0)
 	receive := func(replicas ...Replica) {
 		r, ok := Decode((&Report{Name: "b", MemoryLimit: 64 * mib, Replicas: replicas}).Encode())

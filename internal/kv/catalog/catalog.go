@@ -25,12 +25,12 @@ import (
 var Commands = command.NewTable(
 	strings.Commands, hashes.Commands, lists.Commands, sets.Commands, sortedsets.Commands, sorting.Commands, waiting.Commands, keys.Commands,
 	hyperloglog.Commands, geo.Commands, streams.Commands, scripts.Commands,
-	connectionCommands, transactionCommands, messageCommands, serverCommands, clusterCommands, foreignCommands,
-	command.Transactions, command.Databases, command.Together, command.Splitting, command.Taking, operations.Commands, scripts.Internal, keys.Swapping,
+	connectionCommands, transactionCommands, pubsubCommands, serverCommands, clusterCommands, foreignCommands,
+	command.TransactionCommands, command.DatabaseCommands, command.TwoPhaseCommands, command.SplitCommands, command.BlockingCommands, operations.Commands, scripts.Internal, keys.SwapCommands,
 )
 
-// anytime holds the flags of commands that need neither data nor a password.
-const anytime = command.Loading | command.Stale | command.Fast | command.NoScript | command.AllowBusy
+// anytimeFlags holds the flags of commands that need neither data nor a password.
+const anytimeFlags = command.Loading | command.Stale | command.Fast | command.NoScript | command.AllowBusy
 
-// administration holds the flags of most commands that inspect or configure the server.
-const administration = command.Admin | command.NoScript | command.Loading | command.Stale
+// adminFlags holds the flags of most commands that inspect or configure the server.
+const adminFlags = command.Admin | command.NoScript | command.Loading | command.Stale

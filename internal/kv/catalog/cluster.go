@@ -17,11 +17,11 @@ var clusterCommands = []*command.Spec{
 		Flags: command.ClusterOnly,
 		Group: "cluster", Since: "3.0.0",
 		Summary:     "Reports the cluster topology: slots, nodes and their state.",
-		Subcommands: append(clusterQuestions, clusterChanges...),
+		Subcommands: append(clusterQueries, clusterChanges...),
 	},
 }
 
-var clusterQuestions = []*command.Spec{
+var clusterQueries = []*command.Spec{
 	{
 		Name: "slots", Arity: 2,
 		Flags: command.Stale | command.ClusterOnly,

@@ -9,8 +9,8 @@ import (
 // sends one of these words is disconnected before its next line is read. A request that can carry such lines starts
 // with POST, and every request has a Host header.
 var foreignCommands = []*command.Spec{
-	{Name: "post", Arity: -1, Flags: anytime | command.NoAuth | command.NoMulti | command.Internal | command.Foreign, Group: "connection"},
-	{Name: "host:", Arity: -1, Flags: anytime | command.NoAuth | command.NoMulti | command.Internal | command.Foreign, Group: "connection"},
+	{Name: "post", Arity: -1, Flags: anytimeFlags | command.NoAuth | command.NoMulti | command.Internal | command.Foreign, Group: "connection"},
+	{Name: "host:", Arity: -1, Flags: anytimeFlags | command.NoAuth | command.NoMulti | command.Internal | command.Foreign, Group: "connection"},
 }
 
 var connectionCommands = []*command.Spec{
@@ -29,23 +29,23 @@ var connectionCommands = []*command.Spec{
 	},
 	{
 		Name: "quit", Arity: -1,
-		Flags: anytime | command.NoAuth,
+		Flags: anytimeFlags | command.NoAuth,
 		Group: "connection", Since: "1.0.0", Deprecated: command.Deprecation{Since: "7.2.0", Instead: "closing the connection"},
 		Summary: "Returns OK and closes the connection.",
 	},
 	{
 		Name: "reset", Arity: 1,
-		Flags: anytime | command.NoAuth,
+		Flags: anytimeFlags | command.NoAuth,
 		Group: "connection", Since: "6.2.0",
 		Summary: "Restores the connection's initial state: no transaction, no name, RESP2.",
 	},
 	{
 		Name: "hello", Syntax: "[protover [AUTH username password] [SETNAME clientname]]", Arity: -1,
-		Flags: anytime | command.NoAuth,
+		Flags: anytimeFlags | command.NoAuth,
 		Group: "connection", Since: "6.0.0",
 		Summary: "Selects RESP2 or RESP3 and returns server information. Optionally authenticates and names the connection.",
 	},
-	{Name: "auth", Syntax: "[username] password", Arity: -2, Flags: anytime | command.NoAuth, Group: "connection", Since: "1.0.0",
+	{Name: "auth", Syntax: "[username] password", Arity: -2, Flags: anytimeFlags | command.NoAuth, Group: "connection", Since: "1.0.0",
 		Summary: "Logs in with a password and an optional username."},
 	{
 		Name: "select", Syntax: "index", Arity: 2,

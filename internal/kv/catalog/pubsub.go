@@ -2,14 +2,14 @@ package catalog
 
 import "github.com/ringkv/ringkv/internal/kv/command"
 
-// listening holds the flags of commands that change a connection's subscriptions.
-const listening = command.PubSub | command.NoScript | command.Loading | command.Stale
+// subscribeFlags holds the flags of commands that change a connection's subscriptions.
+const subscribeFlags = command.PubSub | command.NoScript | command.Loading | command.Stale
 
 var (
 	channels      = command.Channels{First: 1, Last: -1}
 	patterns      = command.Channels{First: 1, Last: -1, Patterns: true}
 	shardChannels = command.Channels{First: 1, Last: -1, Sharded: true}
-	noMoreOfShard = command.Channels{First: 1, Last: -1, Sharded: true, Leaving: true}
+	noMoreOfShard = command.Channels{First: 1, Last: -1, Sharded: true, Unsubscribe: true}
 )
 
 const (
@@ -21,42 +21,42 @@ const (
 	aboutPubSub = command.PubSub | command.Loading | command.Stale
 )
 
-var messageCommands = []*command.Spec{
+var pubsubCommands = []*command.Spec{
 	{
 		Name: "subscribe", Syntax: "channel [channel ...]", Arity: -2,
-		Flags: listening, Channels: channels,
+		Flags: subscribeFlags, Channels: channels,
 		Group: "pubsub", Since: "2.0.0", Complexity: "O(N) for N channels",
 		Summary:    "Subscribes to channels, to receive messages published on any node.",
 		Difference: notKept,
 	},
 	{
 		Name: "unsubscribe", Syntax: "[channel [channel ...]]", Arity: -1,
-		Flags: listening,
+		Flags: subscribeFlags,
 		Group: "pubsub", Since: "2.0.0", Complexity: "O(N) for N channels",
 		Summary: "Unsubscribes from the given channels, or from all channels.",
 	},
 	{
 		Name: "psubscribe", Syntax: "pattern [pattern ...]", Arity: -2,
-		Flags: listening, Channels: patterns,
+		Flags: subscribeFlags, Channels: patterns,
 		Group: "pubsub", Since: "2.0.0", Complexity: "O(N) for N patterns",
 		Summary: "Subscribes to every channel that matches a pattern.",
 	},
 	{
 		Name: "punsubscribe", Syntax: "[pattern [pattern ...]]", Arity: -1,
-		Flags: listening,
+		Flags: subscribeFlags,
 		Group: "pubsub", Since: "2.0.0", Complexity: "O(N) for N patterns",
 		Summary: "Unsubscribes from the given patterns, or from all patterns.",
 	},
 	{
 		Name: "ssubscribe", Syntax: "shardchannel [shardchannel ...]", Arity: -2,
-		Flags: listening, Channels: shardChannels,
+		Flags: subscribeFlags, Channels: shardChannels,
 		Group: "pubsub", Since: "7.0.0", Complexity: "O(N) for N channels",
 		Summary:    "Subscribes to shard channels, to receive messages sent with SPUBLISH.",
 		Difference: wherever,
 	},
 	{
 		Name: "sunsubscribe", Syntax: "[shardchannel [shardchannel ...]]", Arity: -1,
-		Flags: listening, Channels: noMoreOfShard,
+		Flags: subscribeFlags, Channels: noMoreOfShard,
 		Group: "pubsub", Since: "7.0.0", Complexity: "O(N) for N channels",
 		Summary: "Unsubscribes from the given shard channels, or from all shard channels.",
 	},

@@ -163,7 +163,7 @@ var serverCommands = []*command.Spec{
 		Subcommands: []*command.Spec{
 			{
 				Name: "latest", Arity: 2,
-				Flags: administration,
+				Flags: adminFlags,
 				Since: "2.8.13", Complexity: "O(N) for N events",
 				Summary:    "Returns the latest and the maximum latency of each event type.",
 				Tips:       latencyTips,
@@ -171,21 +171,21 @@ var serverCommands = []*command.Spec{
 			},
 			{
 				Name: "history", Syntax: "event", Arity: 3,
-				Flags:   administration,
+				Flags:   adminFlags,
 				Since:   "2.8.13",
 				Summary: "Returns the time and duration of an event type's latency spikes.",
 				Tips:    latencyTips,
 			},
 			{
 				Name: "reset", Syntax: "[event [event ...]]", Arity: -2,
-				Flags:   administration,
+				Flags:   adminFlags,
 				Since:   "2.8.13",
 				Summary: "Clears the latency samples of the given event types, or of all.",
 				Tips:    []string{"request_policy:all_nodes", "response_policy:agg_sum"},
 			},
 			{
 				Name: "doctor", Arity: 2,
-				Flags:      administration,
+				Flags:      adminFlags,
 				Since:      "2.8.13",
 				Summary:    "Returns a human-readable report on latency spikes.",
 				Tips:       latencyTips,
@@ -193,7 +193,7 @@ var serverCommands = []*command.Spec{
 			},
 			{
 				Name: "graph", Syntax: "event", Arity: 3,
-				Flags:      administration,
+				Flags:      adminFlags,
 				Since:      "2.8.13",
 				Summary:    "Draws an event type's recent latency spikes as a bar chart.",
 				Tips:       latencyTips,
@@ -201,7 +201,7 @@ var serverCommands = []*command.Spec{
 			},
 			{
 				Name: "histogram", Syntax: "[command [command ...]]", Arity: -2,
-				Flags: administration,
+				Flags: adminFlags,
 				Since: "7.0.0", Complexity: "O(N) for N commands",
 				Summary: "Returns the latency distribution of each command.",
 				Tips:    latencyTips,
@@ -216,16 +216,16 @@ var serverCommands = []*command.Spec{
 		Subcommands: []*command.Spec{
 			{Name: "whoami", Arity: 2, Flags: command.NoScript | command.Loading | command.Stale, Since: "6.0.0", Summary: "Returns this " +
 				"connection's username."},
-			{Name: "users", Arity: 2, Flags: administration, Since: "6.0.0", Summary: "Lists all usernames."},
+			{Name: "users", Arity: 2, Flags: adminFlags, Since: "6.0.0", Summary: "Lists all usernames."},
 			{
 				Name: "list", Arity: 2,
-				Flags: administration,
+				Flags: adminFlags,
 				Since: "6.0.0", Complexity: "O(N) for N users",
 				Summary: "Lists all users with their rules and password hashes.",
 			},
 			{
 				Name: "getuser", Syntax: "username", Arity: 3,
-				Flags: administration,
+				Flags: adminFlags,
 				Since: "6.0.0", Complexity: "O(N) for N rules",
 				Summary: "Returns a user's flags, password hashes and rules.",
 			},
@@ -243,7 +243,7 @@ var serverCommands = []*command.Spec{
 			},
 			{
 				Name: "log", Syntax: "[count | RESET]", Arity: -2,
-				Flags:   administration,
+				Flags:   adminFlags,
 				Since:   "6.0.0",
 				Summary: "Lists recent failed logins and denied commands.",
 				Difference: "Returns this node's last 128 entries. An unknown username is shown as (unknown), because it is often a " +
@@ -251,7 +251,7 @@ var serverCommands = []*command.Spec{
 			},
 			{
 				Name: "setuser", Syntax: "username [rule [rule ...]]", Arity: -3,
-				Flags: administration | command.NoMulti,
+				Flags: adminFlags | command.NoMulti,
 				Since: "6.0.0", Complexity: "O(N) for N rules",
 				Summary: "Creates a user or changes its permissions.",
 				Difference: "Applies to the whole cluster. OK means that a majority has the change on disk and that every connected node " +
@@ -261,27 +261,27 @@ var serverCommands = []*command.Spec{
 			},
 			{
 				Name: "deluser", Syntax: "username [username ...]", Arity: -3,
-				Flags:      administration | command.NoMulti,
+				Flags:      adminFlags | command.NoMulti,
 				Since:      "6.0.0",
 				Summary:    "Deletes users and closes their connections.",
 				Difference: "Applies to the whole cluster, like SETUSER. Not allowed inside MULTI, or for users managed by a KVUser.",
 			},
 			{
 				Name: "dryrun", Syntax: "username command [arg [arg ...]]", Arity: -4,
-				Flags:   administration,
+				Flags:   adminFlags,
 				Since:   "7.0.0",
 				Summary: "Checks whether a user has permission to run a command, without running it.",
 			},
 			{
 				Name: "save", Arity: 2,
-				Flags:      administration,
+				Flags:      adminFlags,
 				Since:      "6.0.0",
 				Summary:    "Returns OK: acknowledged changes are already saved.",
 				Difference: "There is no ACL file: every node stores the users on disk before a change is acknowledged.",
 			},
 			{
 				Name: "load", Arity: 2,
-				Flags:      administration,
+				Flags:      adminFlags,
 				Since:      "6.0.0",
 				Summary:    "Returns OK: acknowledged changes are already applied.",
 				Difference: "There is no ACL file.",
@@ -343,7 +343,7 @@ var serverCommands = []*command.Spec{
 	},
 	{
 		Name: "shutdown", Syntax: "[NOSAVE | SAVE] [NOW] [FORCE] [ABORT]", Arity: -1,
-		Flags: administration | command.NoMulti | command.AllowBusy,
+		Flags: adminFlags | command.NoMulti | command.AllowBusy,
 		Group: "server", Since: "1.0.0",
 		Summary:    "In Redis, stops the server.",
 		Difference: "Always fails: stop a node through Kubernetes or its process manager.",
@@ -371,7 +371,7 @@ var serverCommands = []*command.Spec{
 	},
 	{
 		Name: "monitor", Arity: 1,
-		Flags: administration | command.NoMulti,
+		Flags: adminFlags | command.NoMulti,
 		Group: "server", Since: "1.0.0",
 		Summary: "Streams each incoming command until the connection closes.",
 		Difference: "Shows only commands from this node's clients. Commands called by scripts are omitted, and long arguments are " +
@@ -409,7 +409,7 @@ var serverCommands = []*command.Spec{
 	},
 	{
 		Name: "replconf", Arity: -1,
-		Flags: administration | command.AllowBusy,
+		Flags: adminFlags | command.AllowBusy,
 		Group: "server", Since: "3.0.0",
 		Summary:    "Declares the capabilities of a SYNC client.",
 		Difference: "Accepts only capa and rdb-only. Options sent by Redis replicas are rejected.",
@@ -423,18 +423,18 @@ var serverCommands = []*command.Spec{
 	},
 	{
 		Name: "debug", Arity: -2,
-		Flags: administration | command.Debugging,
+		Flags: adminFlags | command.Debugging,
 		Group: "server", Since: "1.0.0",
 		Summary:    "Provides helpers for testing clients.",
 		Difference: "Disabled by default, as in Redis. Start kvnode with --enable-debug-command to allow these subcommands.",
 		Subcommands: []*command.Spec{
 			{
 				Name: "error", Syntax: "message", Arity: 3,
-				Flags:   administration | command.Debugging,
+				Flags:   adminFlags | command.Debugging,
 				Since:   "3.0.0",
 				Summary: "Returns the given error.",
 			},
-			{Name: "log", Syntax: "message", Arity: 3, Flags: administration | command.Debugging, Since: "5.0.0",
+			{Name: "log", Syntax: "message", Arity: 3, Flags: adminFlags | command.Debugging, Since: "5.0.0",
 				Summary: "Writes a line to the node's log."},
 			{
 				Name: "object", Syntax: "key", Arity: 3,
@@ -447,18 +447,18 @@ var serverCommands = []*command.Spec{
 			},
 			{
 				Name: "protocol", Syntax: "type", Arity: 3,
-				Flags:   administration | command.Debugging,
+				Flags:   adminFlags | command.Debugging,
 				Since:   "6.0.0",
 				Summary: "Returns a sample value of the given RESP type.",
 			},
 			{
 				Name: "sleep", Syntax: "seconds", Arity: 3,
-				Flags:      administration | command.Debugging,
+				Flags:      adminFlags | command.Debugging,
 				Since:      "1.0.0",
 				Summary:    "Sleeps, then returns OK.",
 				Difference: "Blocks only the calling connection.",
 			},
-			{Name: "help", Arity: 2, Flags: administration | command.Debugging, Since: "1.0.0", Summary: "Describes each subcommand."},
+			{Name: "help", Arity: 2, Flags: adminFlags | command.Debugging, Since: "1.0.0", Summary: "Describes each subcommand."},
 		},
 	},
 }

@@ -3,7 +3,7 @@ package cluster
 import "context"
 
 // BackupDestination is the location in which backups are stored.
-type BackupPlace struct {
+type BackupDestination struct {
 	// URL is s3://BUCKET, s3://BUCKET/PREFIX, or file:///DIR for a directory shared by all nodes.
 	URL string `json:"url,omitempty" display:"long"`
 	// Endpoint is the https:// address of an S3-compatible store, or empty for AWS.
@@ -16,7 +16,7 @@ type BackupPlace struct {
 // Backups holds a cluster's backup settings.
 type Backups struct {
 	// Place has an empty URL if backups are disabled.
-	Place BackupPlace `json:"place,omitzero"`
+	Place BackupDestination `json:"place,omitzero"`
 	// Schedule is a five-field cron expression in UTC, or empty for on-demand backups only.
 	Schedule string `json:"schedule,omitempty"`
 	// A backup is deleted when it is older than KeepDays (0: never) and there are KeepAtLeast newer complete backups.
@@ -57,7 +57,7 @@ const (
 	BackupDamaged              BackupReason = "BackupDamaged"        // an object is missing or corrupt
 	BackupTooNew               BackupReason = "BackupTooNew"         // written by a newer version
 	BackupNotCovered           BackupReason = "NotCovered"           // no backup and archived log cover that time
-	BackupNotEnoughRoom        BackupReason = "NotEnoughRoom"        // the nodes lack memory or disk space
+	BackupInsufficientCapacity BackupReason = "NotEnoughRoom"        // the nodes lack memory or disk space
 	BackupLogBehind            BackupReason = "LogBehind"            // the newest writes are not archived
 	BackupMissed               BackupReason = "ScheduleMissed"
 	BackupFailed               BackupReason = "BackupFailed" // anything else; see the message
@@ -150,12 +150,12 @@ type BackupAdmin interface {
 	DeleteBackup(ctx context.Context, r NamedBackup) error
 	// FindBackup resolves a restore request and checks that it can be fulfilled. It also works on a node that has no
 	// cluster yet.
-	FindBackup(ctx context.Context, r RestoreWish) (*FoundBackup, error)
+	FindBackup(ctx context.Context, r RestoreRequest) (*FoundBackup, error)
 }
 
 // RestoreRequest selects the backup from which a new cluster is initialized.
-type RestoreWish struct {
-	Place BackupPlace `json:"place"`
+type RestoreRequest struct {
+	Place BackupDestination `json:"place"`
 	// Cluster selects whose backups are restored: a cluster ID, NAME or NAMESPACE/NAME. It is required if the location has
 	// several clusters and Backup does not identify one. Of clusters with the same name, one that was restored from another
 	// after that one's last write replaces it; otherwise the ID is required.
@@ -185,7 +185,7 @@ type FoundBackup struct {
 // Restore specifies a cluster's initial data. It is part of the first map, and every node derives the same state from
 // it.
 type Restore struct {
-	Place BackupPlace `json:"place"`
+	Place BackupDestination `json:"place"`
 	// Backup is CLUSTERID/NAME.
 	Backup string `json:"backup"`
 	// Until is the time up to which the archived log is replayed, or 0 for no replay.
@@ -211,11 +211,11 @@ type RestoreProgress struct {
 	Finished  bool           `json:"finished,omitempty"`  // all data is on the node's volume
 	Problem   *BackupProblem `json:"problem,omitempty"`   // the node keeps retrying
 	// Copies lists the node's restored replicas once it has finished.
-	Copies []RestoredCopy `json:"copies,omitempty"`
+	Copies []RestoredReplica `json:"copies,omitempty"`
 }
 
 // RestoredReplica identifies the initial state of a restored replica. All replicas of a partition have the same hash.
-type RestoredCopy struct {
+type RestoredReplica struct {
 	Partition uint32 `json:"partition"`
 	Hash      string `json:"hash"` // 16 hexadecimal digits
 }

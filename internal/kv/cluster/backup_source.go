@@ -39,7 +39,7 @@ type BackupSource struct {
 
 // ListLocation asks which clusters have backups in a location.
 type ListLocation struct {
-	Place BackupPlace `json:"place"`
+	Place BackupDestination `json:"place"`
 	// ForRestore uses the node's restore credentials instead of its backup credentials.
 	ForRestore bool `json:"forRestore,omitempty"`
 }

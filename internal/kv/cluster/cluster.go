@@ -162,7 +162,7 @@ func (m *Map) Format() int { return max(m.BatchFormat, 1) }
 func (m *Map) Count() int { return m.Partitions + len(m.Splits) }
 
 // Division returns the assignment of slots to partitions.
-func (m *Map) Division() *ring.Division { return ring.Divide(m.Partitions, m.Splits) }
+func (m *Map) Division() *ring.SlotMap { return ring.NewSlotMap(m.Partitions, m.Splits) }
 
 // Ranges returns the slots of each partition.
 func (m *Map) Ranges() []ring.Range { return m.Division().Ranges }

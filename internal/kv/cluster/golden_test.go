@@ -12,7 +12,7 @@ import (
 )
 
 // wireTypes has one field for each type that nodes and the coordinator store or exchange.
-type spoken struct {
+type wireTypes struct {
 	Map            Map
 	NodeStatus     NodeStatus
 	Leadership     Leadership
@@ -27,7 +27,7 @@ type spoken struct {
 	BackupsStatus  BackupsStatus
 	StartBackup    StartBackup
 	NamedBackup    NamedBackup
-	RestoreWish    RestoreWish
+	RestoreWish    RestoreRequest
 	FoundBackup    FoundBackup
 }
 
@@ -58,7 +58,7 @@ func fill(v reflect.Value) {
 }
 
 func filled(t *testing.T) []byte {
-	var s spoken
+	var s wireTypes
 	fill(reflect.ValueOf(&s).Elem())
 	b, err := json.MarshalIndent(s, "", "  ")
 	require.NoError(t, err)
@@ -71,29 +71,29 @@ func TestNoFieldIsRenamedOrRemoved(t *testing.T) {
 	golden.Read(t, "json", filled, func(t *testing.T, content []byte) {
 		d := json.NewDecoder(bytes.NewReader(content))
 		d.DisallowUnknownFields()
-		var got spoken
+		var got wireTypes
 		require.NoError(t, d.Decode(&got))
 		b, err := json.Marshal(got)
 		require.NoError(t, err)
 		var before, now any
 		require.NoError(t, json.Unmarshal(content, &before))
 		require.NoError(t, json.Unmarshal(b, &now))
-		requireWithin(t, before, now)
+		requireSubset(t, before, now)
 	})
 }
 
 // requireSubset fails unless present has every field of old with the same value.
-func requireWithin(t *testing.T, old, present any) {
+func requireSubset(t *testing.T, old, present any) {
 	switch old := old.(type) {
 	case map[string]any:
 		for name, v := range old {
 			require.Contains(t, present, name)
-			requireWithin(t, v, present.(map[string]any)[name])
+			requireSubset(t, v, present.(map[string]any)[name])
 		}
 	case []any:
 		require.Len(t, present, len(old))
 		for i, v := range old {
-			requireWithin(t, v, present.([]any)[i])
+			requireSubset(t, v, present.([]any)[i])
 		}
 	default:
 		require.Equal(t, old, present)

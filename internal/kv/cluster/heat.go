@@ -16,7 +16,7 @@ type HotKey struct {
 
 // HotKeyInspector reports the keys that a node's clients access most. It is implemented by *node.Node and, over the
 // peer port, by *rpc.Client. Each command is counted by the node that received it from the client.
-type HeatInspector interface {
+type HotKeyInspector interface {
 	// HotKeys returns the hottest keys first.
 	HotKeys(ctx context.Context) ([]HotKey, error)
 }
@@ -32,7 +32,7 @@ type SlotHeat struct {
 }
 
 // MergeHotKeys sums the reports of several nodes by key and returns the hottest keys first.
-func Hottest(answers ...[]HotKey) []HotKey {
+func MergeHotKeys(answers ...[]HotKey) []HotKey {
 	type name struct {
 		database int
 		key      string

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAScheduleIsOfFiveFieldsInUTC(t *testing.T) {
+func TestParseSchedule(t *testing.T) {
 	s, err := ParseSchedule("30 3 * * 1-5")
 	require.NoError(t, err)
 	berlin := time.FixedZone("CET", 3600)

@@ -6,7 +6,7 @@ import (
 )
 
 // DiskFullPrefix begins the NodeStatus.Problems entry of a node that refuses writes because its volume is almost full.
-const DiskIsFull = "the volume is almost full"
+const DiskFullPrefix = "the volume is almost full"
 
 // NodeStatus is a node's report about itself. It is never cached.
 type NodeStatus struct {
@@ -83,10 +83,10 @@ type ReplicaState string
 
 // The replica states.
 const (
-	ReplicaEmpty   ReplicaState = "Empty"   // created, waiting for the leader to add and fill it
-	ReplicaRunning ReplicaState = "Running" // takes part in its group
-	ReplicaRemoved ReplicaState = "Removed" // applied its own removal; keeps its data until deleted
-	ReplicaRefused ReplicaState = "Refused" // corrupt log or snapshot; does not participate and must be replaced
+	ReplicaEmpty       ReplicaState = "Empty"   // created, waiting for the leader to add and fill it
+	ReplicaRunning     ReplicaState = "Running" // takes part in its group
+	ReplicaRemoved     ReplicaState = "Removed" // applied its own removal; keeps its data until deleted
+	ReplicaQuarantined ReplicaState = "Refused" // corrupt log or snapshot; does not participate and must be replaced
 )
 
 // Role is the Raft role of a running replica.

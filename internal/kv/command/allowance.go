@@ -18,21 +18,21 @@ import (
 // transaction, gets an error in place of a reply that does not fit. None of this changes the effects of a write.
 
 const (
-	// freeReply is the size up to which a reply is not charged.
-	freeReply = 1 << 10
+	// maxUnchargedReply is the size up to which a reply is not charged.
+	maxUnchargedReply = 1 << 10
 	// smallReply is the size up to which a reply does not queue behind other reservations. The reply to a read inside a
 	// write is never dropped below this size, so that all replicas store the same CommitRecord.
-	smallReply = keptReply
+	smallReply = maxStoredReply
 )
 
 // Account tracks the memory of the replies to one client. Its owner may modify it only while none of its calls is in
 // flight.
 type Account struct {
-	budget.Hold
+	budget.Account
 	// Window limits the total bytes held by repeatable calls. Calls that would exceed it are deferred.
 	Window int64
-	// Forwarded limits the reply that another node may send for one repeatable call. Zero means all available memory.
-	Forwarded int64
+	// ForwardLimit limits the reply that another node may send for one repeatable call. Zero means all available memory.
+	ForwardLimit int64
 
 	prepaid bool
 	credit  atomic.Int64 // held, but not yet used by a reply
@@ -41,11 +41,11 @@ type Account struct {
 // Prepay makes all memory held by the account available to the following calls.
 func (a *Account) Prepay() {
 	a.prepaid = true
-	a.credit.Store(a.Held())
+	a.credit.Store(a.Reserved())
 }
 
-// Settle releases all memory held by the account. The replies must have been dropped.
-func (a *Account) Settle() {
+// Reset releases all memory held by the account. The replies must have been dropped.
+func (a *Account) Reset() {
 	if a.prepaid {
 		a.prepaid = false
 		a.credit.Store(0)
@@ -69,7 +69,7 @@ type Allowance struct {
 	repeatable bool
 	copies     int8 // number of copies of the reply in memory at once
 	touched    atomic.Bool
-	taken      atomic.Int64
+	reserved   atomic.Int64
 
 	mu       sync.Mutex
 	sizes    []partSize // guarded by mu
@@ -89,7 +89,7 @@ func (c *Call) Charge(account *Account, repeatable bool) {
 	a.account, a.repeatable, a.copies = account, repeatable, 1
 	if a.touched.Load() {
 		a.touched.Store(false)
-		a.taken.Store(0)
+		a.reserved.Store(0)
 		a.sizes, a.working, a.deferred = nil, 0, false
 	}
 	c.Out.allowance, c.Out.charged = a, 0
@@ -114,7 +114,7 @@ func (a *Allowance) Restart() {
 	if a == nil || !a.touched.Load() {
 		return
 	}
-	a.release(a.taken.Load())
+	a.release(a.reserved.Load())
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.sizes, a.working, a.deferred = nil, 0, false
@@ -135,8 +135,8 @@ func (c *Call) Deferred() (size, need int64, deferred bool) {
 	return size, max(size*int64(a.copies), a.working), a.deferred
 }
 
-// note records the size of a partition's reply and whether it was omitted.
-func (a *Allowance) note(partition uint32, size int64, deferred bool) {
+// recordSize records the size of a partition's reply and whether it was omitted.
+func (a *Allowance) recordSize(partition uint32, size int64, deferred bool) {
 	a.touched.Store(true)
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -150,8 +150,8 @@ func (a *Allowance) note(partition uint32, size int64, deferred bool) {
 	a.sizes = append(a.sizes, partSize{partition, size})
 }
 
-// take reserves n bytes for a reply and reports whether it succeeded. With force set, it always succeeds.
-func (a *Allowance) take(n int64, force bool) bool { return a.takeFor(forReply, n, force) }
+// reserve reserves n bytes for a reply and reports whether it succeeded. With force set, it always succeeds.
+func (a *Allowance) reserve(n int64, force bool) bool { return a.reserveFor(forReply, n, force) }
 
 // purpose distinguishes reply memory from working memory.
 type purpose bool
@@ -161,30 +161,30 @@ const (
 	forWork  purpose = false // released once the call has run, so Account.Window does not apply
 )
 
-func (a *Allowance) takeFor(how purpose, n int64, force bool) bool {
+func (a *Allowance) reserveFor(how purpose, n int64, force bool) bool {
 	account := a.account
 	credit := account.useCredit(n)
-	switch rest, held := n-credit, account.Held(); {
+	switch rest, held := n-credit, account.Reserved(); {
 	case rest == 0:
 	case force:
 		account.Force(rest)
 	case !a.repeatable || held+rest <= smallReply:
-		if !account.Insist(rest) {
+		if !account.TryOverdraw(rest) {
 			account.credit.Add(credit)
 			return false
 		}
-	case how == forReply && held+rest > account.Window || !account.Try(rest):
+	case how == forReply && held+rest > account.Window || !account.TryReserve(rest):
 		account.credit.Add(credit)
 		return false
 	}
 	a.touched.Store(true)
-	a.taken.Add(n)
+	a.reserved.Add(n)
 	return true
 }
 
 // release returns n reserved bytes.
 func (a *Allowance) release(n int64) {
-	a.taken.Add(-n)
+	a.reserved.Add(-n)
 	if a.account.prepaid {
 		a.account.credit.Add(n)
 	} else {
@@ -192,8 +192,8 @@ func (a *Allowance) release(n int64) {
 	}
 }
 
-// refusal returns the error that replaces a reply of need bytes.
-func (a *Allowance) refusal(need int64) string {
+// oomError returns the error that replaces a reply of need bytes.
+func (a *Allowance) oomError(need int64) string {
 	b := a.account.Budget()
 	if a.repeatable { // the caller counts the refusal if it stops retrying
 		return "OOM " + (&budget.Refusal{Need: need, Capacity: b.Capacity()}).Error()
@@ -206,19 +206,19 @@ func (a *Allowance) refusal(need int64) string {
 // ReserveWork reserves more bytes of working memory for a script or SORT that is building the reply and needs at most
 // limit bytes in total. It returns false if the call must be deferred, which never happens to a write. ReleaseWork
 // releases the memory.
-func (r *Reply) ReserveWork(more, most int64) bool {
+func (r *Reply) ReserveWork(more, limit int64) bool {
 	a := r.allowance
 	if a == nil {
 		return true
 	}
-	if a.takeFor(forWork, more, !a.repeatable || r.growth == granted) {
+	if a.reserveFor(forWork, more, !a.repeatable || r.growth == growGranted) {
 		r.working += more
 		return true
 	}
 	a.touched.Store(true)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.working, a.deferred = most, true
+	a.working, a.deferred = limit, true
 	return false
 }
 
@@ -236,8 +236,8 @@ func (c *Call) ForwardLimit() int64 {
 	switch {
 	case a == nil || !a.repeatable:
 		return 0
-	case a.account.Forwarded > 0:
-		return a.account.Forwarded
+	case a.account.ForwardLimit > 0:
+		return a.account.ForwardLimit
 	}
 	return max(smallReply, min(a.account.credit.Load()+max(0, a.account.Budget().Available()), 2*MaxReplyBytes))
 }
@@ -250,23 +250,23 @@ func (c *Call) Defer(partition uint32, size int64) {
 		c.Out.Error(ErrReplyTooLong)
 		return
 	}
-	a.note(partition, size, true)
-	c.Out.Error(a.refusal(size * int64(a.copies)))
+	a.recordSize(partition, size, true)
+	c.Out.Error(a.oomError(size * int64(a.copies)))
 }
 
 // Receive sets the call's reply to one received from another node. It may retain the slice.
 func (c *Call) Receive(partition uint32, reply []byte) {
 	a, size := c.Out.allowance, int64(len(reply))
 	switch {
-	case a == nil || len(reply) <= max(freeReply, cap(c.Out.Buf)):
-	case a.take(size*int64(a.copies), !a.repeatable && (size <= smallReply || c.overdraws())):
-		a.note(partition, size, false)
+	case a == nil || len(reply) <= max(maxUnchargedReply, cap(c.Out.Buf)):
+	case a.reserve(size*int64(a.copies), !a.repeatable && (size <= smallReply || c.overdraws())):
+		a.recordSize(partition, size, false)
 	case a.repeatable:
 		c.Defer(partition, size)
 		return
 	default:
 		reply = c.withoutLongReads(reply, a)
-		a.take(int64(len(reply))*int64(a.copies), true)
+		a.reserve(int64(len(reply))*int64(a.copies), true)
 	}
 	c.Out.Take(reply)
 }
@@ -277,8 +277,8 @@ func (c *Call) overdraws() bool { return c.Spec.Step == StepLock && hasLockFlag(
 // Adopt completes the call with the reply to another call that was made on its behalf. The reply is charged even if that
 // overdraws the budget. It may keep the slice.
 func (c *Call) Adopt(reply []byte) {
-	if a := c.Out.allowance; a != nil && len(reply) > freeReply {
-		a.take(int64(len(reply)), true)
+	if a := c.Out.allowance; a != nil && len(reply) > maxUnchargedReply {
+		a.reserve(int64(len(reply)), true)
 	}
 	c.Out.Take(reply)
 	c.Finish()
@@ -288,22 +288,22 @@ func (c *Call) Adopt(reply []byte) {
 func (c *Call) withoutLongReads(reply []byte, a *Allowance) []byte {
 	var out Reply
 	if c.Spec.Program == nil {
-		if !c.Spec.isDispensable() {
+		if !c.Spec.hasDroppableReply() {
 			return reply
 		}
-		out.Error(a.refusal(int64(len(reply))))
+		out.Error(a.oomError(int64(len(reply))))
 		return out.Buf
 	}
 	elements, ok := Elements(reply)
 	if !ok {
 		return reply
 	}
-	refusal, i := a.refusal(int64(len(reply))), 0
+	refusal, i := a.oomError(int64(len(reply))), 0
 	out.Array(len(elements))
-	c.Spec.eachIn(c.Args, func(spec *Spec, _ [][]byte) {
+	c.Spec.forEachCommand(c.Args, func(spec *Spec, _ [][]byte) {
 		switch {
 		case i >= len(elements):
-		case spec.isDispensable() && len(elements[i]) > freeReply:
+		case spec.hasDroppableReply() && len(elements[i]) > maxUnchargedReply:
 			out.Error(refusal)
 		default:
 			out.Raw(elements[i])

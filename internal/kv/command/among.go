@@ -6,8 +6,8 @@ package command
 //	RINGKV.AMONG command key [argument ...]      a constant-time read
 //	RINGKV.AMONGANY command key [argument ...]   any read of one key
 var (
-	amongSpec    = loggedReadSpec("ringkv.among", 4, (*Spec).isQuickRead)
-	amongAnySpec = loggedReadSpec("ringkv.amongany", 5, (*Spec).isSingleKeyRead)
+	loggedQuickReadSpec = loggedReadSpec("ringkv.among", 4, (*Spec).isQuickRead)
+	loggedAnyReadSpec   = loggedReadSpec("ringkv.amongany", 5, (*Spec).isSingleKeyRead)
 )
 
 func loggedReadSpec(name string, format int, accepts func(*Spec, [][]byte) bool) *Spec {
@@ -20,11 +20,11 @@ func loggedReadSpec(name string, format int, accepts func(*Spec, [][]byte) bool)
 				r.Error("ERR malformed read")
 				return
 			}
-			c.brief = r.most == unreadReply // a read changes nothing, so followers skip a long one
+			c.inline = r.limit == maxUnreadReply // a read changes nothing, so followers skip a long one
 			c.ExecuteWithin(spec, args[1:], r)
-			c.brief, c.long = false, false
+			c.inline, c.needsOffload = false, false
 		},
-		Asked: func(args [][]byte) [][]byte { return plainNames(args[1:]) },
+		ClientArgs: func(args [][]byte) [][]byte { return unqualifyKeys(args[1:]) },
 	}
 }
 
@@ -43,9 +43,9 @@ func (s *Spec) isQuickRead(args [][]byte) bool { return s.Flags&Fast != 0 && s.i
 // LoggedRead returns the command that executes a read at its position in the log. It returns the read itself if the
 // cluster's batch format has no such command for it.
 func LoggedRead(spec *Spec, args [][]byte, format int) (*Spec, [][]byte) {
-	logged := amongAnySpec
+	logged := loggedAnyReadSpec
 	if spec.isQuickRead(args) {
-		logged = amongSpec
+		logged = loggedQuickReadSpec
 	}
 	if format < logged.Format || !spec.isSingleKeyRead(args) || spec.NeededFormat(args) > logged.Format {
 		return spec, args

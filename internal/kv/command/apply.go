@@ -24,13 +24,13 @@ func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 // Execute runs a command. Nested commands must also go through Execute, so that the Executed hook sees each of them.
 func (c *Context) Execute(spec *Spec, args [][]byte, r *Reply) {
 	from := len(r.Buf)
-	c.noteRead(spec, args)
+	c.recordRead(spec, args)
 	revision, commands := c.Store.Revision(), c.Store.Commands()
 	spec.Run(c, args, r)
-	if c.Store.Revision() != revision && c.Store.Commands() == commands && !c.same { // otherwise nested commands were counted
-		c.Store.NoteCommand()
+	if c.Store.Revision() != revision && c.Store.Commands() == commands && !c.unchanged { // otherwise nested commands were counted
+		c.Store.CountCommand()
 	}
-	c.same = false
+	c.unchanged = false
 	if c.Executed != nil {
 		c.Executed(spec, args, r.Buf[min(from, len(r.Buf)):])
 	}
@@ -44,7 +44,7 @@ func (t *Table) Executable(args [][]byte) *Spec {
 		spec = spec.Subcommand(args[1])
 	}
 	if spec == nil || !spec.ArityOK(len(args)) || spec.Run == nil || spec.Program != nil && !t.canRun(spec, args) ||
-		isInside(spec) && t.Executable(args[2:]) == nil {
+		isDatabaseWrapper(spec) && t.Executable(args[2:]) == nil {
 		return nil
 	}
 	return spec
@@ -62,14 +62,14 @@ func (t *Table) canRun(program *Spec, args [][]byte) bool {
 			return false
 		}
 		spec := t.Executable(args[1:])
-		ok = spec != nil && (spec.Flags&Internal == 0 || isInside(spec) || spec.Asked != nil || spec.Flags&program.Flags&Inner != 0 && spec.Program == nil) &&
-			(spec.FitsTransaction() || program.Naming || program.Flags&Inner != 0) && (program.IsWrite() || !spec.IsWrite())
+		ok = spec != nil && (spec.Flags&Internal == 0 || isDatabaseWrapper(spec) || spec.ClientArgs != nil || spec.Flags&program.Flags&Nestable != 0 && spec.Program == nil) &&
+			(spec.FitsTransaction() || program.NodeCoordinated || program.Flags&Nestable != 0) && (program.IsWrite() || !spec.IsWrite())
 	}
 	return false
 }
 
-// eachIn calls f for each command of a program that this version can execute.
-func (s *Spec) eachIn(args [][]byte, f func(spec *Spec, args [][]byte)) {
+// forEachCommand calls f for each command of a program that this version can execute.
+func (s *Spec) forEachCommand(args [][]byte, f func(spec *Spec, args [][]byte)) {
 	commands, ok := s.Program(args)
 	for args = nil; ok; {
 		if args, ok = commands.Next(args); ok && len(args) > 1 {

@@ -23,8 +23,8 @@ const batchHeader = 1 + 8 + 8 + 8
 // ErrBadBatch is wrapped by errors that report a malformed batch.
 var ErrBadBatch = errors.New("malformed command batch")
 
-// ErrLaterFormat is wrapped by the error that DecodeBatch returns for a batch written by a newer version.
-var ErrLaterFormat = errors.New("written by a newer version")
+// ErrUnsupportedFormat is wrapped by the error that DecodeBatch returns for a batch written by a newer version.
+var ErrUnsupportedFormat = errors.New("written by a newer version")
 
 // AppendBatchHeader starts a batch of format 1. proposer and seq identify the batch to the replica that waits for it.
 // nowMs is the time at which its commands run, in milliseconds since the Unix epoch.
@@ -42,11 +42,11 @@ func SetFormat(batch []byte, format int) { batch[0] = byte(format) }
 // read, it determines which versions can serve it. The arity must have been checked.
 func (s *Spec) NeededFormat(args [][]byte) int {
 	needed := max(s.Format, 1)
-	if s.LaterFormat != nil {
-		needed = max(needed, s.LaterFormat(args))
+	if s.OptionFormat != nil {
+		needed = max(needed, s.OptionFormat(args))
 	}
 	if s.Program != nil {
-		s.eachIn(args, func(s *Spec, args [][]byte) { needed = max(needed, s.NeededFormat(args)) })
+		s.forEachCommand(args, func(s *Spec, args [][]byte) { needed = max(needed, s.NeededFormat(args)) })
 	}
 	return needed
 }
@@ -86,7 +86,7 @@ func DecodeBatch(payload []byte) (Batch, error) {
 		return Batch{}, fmt.Errorf("%d bytes, but the header needs %d: %w", len(payload), batchHeader, ErrBadBatch)
 	}
 	if payload[0] > formats.Latest {
-		return Batch{}, fmt.Errorf("batch has format %d, but this version supports up to %d: %w", payload[0], formats.Latest, ErrLaterFormat)
+		return Batch{}, fmt.Errorf("batch has format %d, but this version supports up to %d: %w", payload[0], formats.Latest, ErrUnsupportedFormat)
 	}
 	if payload[0] == 0 {
 		return Batch{}, fmt.Errorf("format %d: %w", payload[0], ErrBadBatch)

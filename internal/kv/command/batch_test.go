@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-func TestBatchesCarryCommands(t *testing.T) {
+func TestBatchRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		commands := rapid.SliceOf(rapid.SliceOfN(rapid.SliceOf(rapid.Byte()), 1, 5)).Draw(t, "commands")
 		b := command.AppendBatchHeader(nil, 1, 1<<63, -5)
@@ -51,7 +51,7 @@ func FuzzDecodeBatch(f *testing.F) {
 	f.Fuzz(func(t *testing.T, payload []byte) {
 		batch, err := command.DecodeBatch(payload)
 		if err != nil {
-			require.True(t, errors.Is(err, command.ErrBadBatch) || errors.Is(err, command.ErrLaterFormat), err)
+			require.True(t, errors.Is(err, command.ErrBadBatch) || errors.Is(err, command.ErrUnsupportedFormat), err)
 			return
 		}
 		again := command.AppendBatchHeader(nil, batch.Proposer, batch.Seq, batch.Now)
@@ -69,9 +69,9 @@ func FuzzDecodeBatch(f *testing.F) {
 	})
 }
 
-// TestABatchNeedsTheFormatOfItsCommands also covers commands inside a transaction. It modifies the command table
+// TestBatchFormatCoversItsCommands also covers commands inside a transaction. It modifies the command table
 // temporarily and must not run in parallel.
-func TestABatchNeedsTheFormatOfItsCommands(t *testing.T) {
+func TestBatchFormatCoversItsCommands(t *testing.T) {
 	needed := func(spec *command.Spec, args [][]byte) int { return spec.NeededFormat(args) }
 	require.Equal(t, 2, needed(operations.SetUsers(0, 1, nil)))
 	newer := catalog.Commands.Lookup([]byte("append"))
@@ -84,7 +84,7 @@ func TestABatchNeedsTheFormatOfItsCommands(t *testing.T) {
 	require.Equal(t, formats.Latest+1, needed(tx.Command(nil)))
 }
 
-func TestBatchesOfLaterFormatsAreLeftToLaterBuilds(t *testing.T) {
+func TestDecodeBatchRejectsNewerFormat(t *testing.T) {
 	batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, 2, 3), catalogtest.Args("SET k v"))
 	for format := 1; format <= formats.Latest; format++ {
 		command.SetFormat(batch, format)
@@ -93,7 +93,7 @@ func TestBatchesOfLaterFormatsAreLeftToLaterBuilds(t *testing.T) {
 	}
 	command.SetFormat(batch, formats.Latest+1)
 	_, err := command.DecodeBatch(batch)
-	require.ErrorIs(t, err, command.ErrLaterFormat)
+	require.ErrorIs(t, err, command.ErrUnsupportedFormat)
 	command.SetFormat(batch, 0)
 	_, err = command.DecodeBatch(batch)
 	require.ErrorIs(t, err, command.ErrBadBatch)

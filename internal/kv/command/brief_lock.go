@@ -6,19 +6,19 @@ import (
 	"time"
 )
 
-// briefWait is far more than it takes to apply a full batch of ordinary commands.
-const briefWait = 10 * time.Millisecond
+// inlineLockTimeout is far more than it takes to apply a full batch of ordinary commands.
+const inlineLockTimeout = 10 * time.Millisecond
 
-// briefLocker acquires a store's read lock with a timeout. It is for goroutines that serve many clients or peers and
+// timedLocker acquires a store's read lock with a timeout. It is for goroutines that serve many clients or peers and
 // therefore must not wait for a command that holds the lock for seconds.
-type briefLocker struct {
+type timedLocker struct {
 	// abandoned counts the goroutines that still wait for the lock on behalf of a caller that gave up.
 	abandoned atomic.Int32
 }
 
 // rLock acquires the read lock and reports whether it did so within inlineLockTimeout. After a timeout, later calls
 // fail immediately until the lock is available again.
-func (b *briefLocker) rLock(lock *sync.RWMutex) bool {
+func (b *timedLocker) rLock(lock *sync.RWMutex) bool {
 	if lock.TryRLock() {
 		return true
 	}
@@ -35,7 +35,7 @@ func (b *briefLocker) rLock(lock *sync.RWMutex) bool {
 			b.abandoned.Add(-1)
 		}
 	}()
-	timer := time.NewTimer(briefWait)
+	timer := time.NewTimer(inlineLockTimeout)
 	defer timer.Stop()
 	select {
 	case <-acquired:

@@ -17,15 +17,15 @@ type Call struct {
 	// Cluster marks a call from a Redis Cluster client. All keys must be in one slot, a node that does not lead the
 	// slot replies with a redirect, and a call without keys applies to the partitions that the node leads.
 	Cluster bool
-	// Audience selects the addresses used in redirects to a cluster client.
-	Audience Audience
+	// Listener selects the addresses used in redirects to a cluster client.
+	Listener Listener
 	// Client is the client waiting for the reply, or nil if the caller never disconnects early.
 	Client *Client
 	// Witness, if set, is notified when the call is executed. It also rules out stale reads.
-	Witness Witness
+	Observer Observer
 	// Trail, if set, is called with the partition and leader that the call is routed to; leader is "" while there is
 	// none. It must not block, and may be called after the client has given up.
-	Trail func(partition uint32, leader string)
+	OnRoute func(partition uint32, leader string)
 	// Deadline bounds the wait for a leader. Zero selects the node's default.
 	Deadline time.Time
 	// Out receives the reply; Out.Proto is the client's protocol version. The executor owns Out until the call is
@@ -33,7 +33,7 @@ type Call struct {
 	Out Reply
 	// Inline marks a read that runs on a goroutine shared with other clients. If the read would be slow, it returns
 	// immediately without a reply and sets NeedsOffload, and the caller runs it again on a goroutine that may block.
-	Brief, TakesLong bool
+	Inline, NeedsOffload bool
 	// Locked reports that a read was not executed because a cross-partition transaction has locked one of its keys.
 	Locked bool
 	// InFlightSince is a lower bound on the timestamps of the writes that the leader has proposed but not applied, or 0
@@ -42,8 +42,8 @@ type Call struct {
 	InFlightSince, FirstTried int64
 	// Splits is the partition's split count as known to the router. WrongPartition reports that a read was not executed
 	// because that count is out of date; see split.go.
-	Splits int
-	Astray bool
+	Splits         int
+	WrongPartition bool
 	// Ordered marks a call that is part of a pipeline. An ordered write must not overtake its client's earlier writes
 	// to the same partition, and an ordered read reports the state it saw in ReadAt.
 	Ordered bool
@@ -69,28 +69,28 @@ type Position struct {
 // would have to wait for a leader are abandoned. The zero value is ready to use, and a Client is safe for concurrent
 // use.
 type Client struct {
-	// Inquirer is set for a Redis client before it submits its first script.
-	Inquirer Inquirer
+	// ServerQuery is set for a Redis client before it submits its first script.
+	ServerQuery ServerQueryFunc
 
-	left    atomic.Bool
-	hurried atomic.Bool
-	block   atomic.Pointer[func()] // nil unless the client is blocked
+	disconnected     atomic.Bool
+	blockingDisabled atomic.Bool
+	unblock          atomic.Pointer[func()] // nil unless the client is blocked
 }
 
-// Leave records that the client no longer waits for replies.
-func (c *Client) Leave() {
-	c.left.Store(true)
-	c.Hurry()
+// Disconnect records that the client no longer waits for replies.
+func (c *Client) Disconnect() {
+	c.disconnected.Store(true)
+	c.DisableBlocking()
 }
 
-// Hurry unblocks the client and makes its future blocking calls time out immediately.
-func (c *Client) Hurry() {
-	c.hurried.Store(true)
+// DisableBlocking unblocks the client and makes its future blocking calls time out immediately.
+func (c *Client) DisableBlocking() {
+	c.blockingDisabled.Store(true)
 	c.Unblock()
 }
 
-// HasLeft reports whether Disconnect was called. It returns false for a nil client.
-func (c *Client) HasLeft() bool { return c != nil && c.left.Load() }
+// IsDisconnected reports whether Disconnect was called. It returns false for a nil client.
+func (c *Client) IsDisconnected() bool { return c != nil && c.disconnected.Load() }
 
 // Block marks the client as blocked in a call. Calling end must make that call complete promptly. Block(nil) clears the
 // mark.
@@ -98,10 +98,10 @@ func (c *Client) Block(end func()) {
 	switch {
 	case c == nil:
 	case end == nil:
-		c.block.Store(nil)
+		c.unblock.Store(nil)
 	default:
-		c.block.Store(&end)
-		if c.hurried.Load() {
+		c.unblock.Store(&end)
+		if c.blockingDisabled.Load() {
 			end()
 		}
 	}
@@ -109,7 +109,7 @@ func (c *Client) Block(end func()) {
 
 // Unblock ends the client's blocking call as if it had timed out, and reports whether there was one.
 func (c *Client) Unblock() bool {
-	end := c.block.Load()
+	end := c.unblock.Load()
 	if end != nil {
 		(*end)()
 	}
@@ -117,18 +117,18 @@ func (c *Client) Unblock() bool {
 }
 
 // IsBlocked reports whether the client is blocked in a call.
-func (c *Client) IsBlocked() bool { return c.block.Load() != nil }
+func (c *Client) IsBlocked() bool { return c.unblock.Load() != nil }
 
-// Audience identifies the port through which a Redis Cluster client connected. The client is given the address of the
+// Listener identifies the port through which a Redis Cluster client connected. The client is given the address of the
 // same port on every node.
-type Audience uint8
+type Listener uint8
 
 // The listeners.
 const (
-	Inside    Audience = iota // the cluster port
-	InsideTLS                 // the cluster port with TLS
-	Outside                   // the port for clients that cannot reach the internal ones
-	Audiences = iota          // the number of listeners
+	ListenerInternal    Listener = iota // the cluster port
+	ListenerInternalTLS                 // the cluster port with TLS
+	ListenerExternal                    // the port for clients that cannot reach the internal ones
+	NumListeners        = iota          // the number of listeners
 )
 
 const (
@@ -147,9 +147,9 @@ func NewCall(spec *Spec, args [][]byte, proto uint8) *Call {
 // Reset prepares the call for reuse and keeps its buffers. The previous call must be complete and its reply consumed.
 func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Spec, c.Args = spec, args
-	c.Brief, c.TakesLong, c.Locked, c.Splits, c.Astray = false, false, false, 0, false
-	c.ReadAny, c.Cluster, c.Audience, c.Client, c.Deadline, c.OnComplete = false, false, Inside, nil, time.Time{}, nil
-	c.Witness, c.Trail = nil, nil
+	c.Inline, c.NeedsOffload, c.Locked, c.Splits, c.WrongPartition = false, false, false, 0, false
+	c.ReadAny, c.Cluster, c.Listener, c.Client, c.Deadline, c.OnComplete = false, false, ListenerInternal, nil, time.Time{}, nil
+	c.Observer, c.OnRoute = nil, nil
 	c.Ordered, c.ReadAt, c.FirstTried = false, Position{}, 0
 	c.Out = Reply{Buf: c.Out.Buf[:0], Proto: proto}
 	if c.wake == nil {
@@ -164,7 +164,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 
 // Repeat prepares a complete call to be submitted again. Its reply is dropped.
 func (c *Call) Repeat() {
-	c.Brief, c.TakesLong, c.Locked, c.Splits, c.Astray = false, false, false, 0, false
+	c.Inline, c.NeedsOffload, c.Locked, c.Splits, c.WrongPartition = false, false, false, 0, false
 	c.Out, c.ReadAt, c.FirstTried = Reply{Proto: c.Out.Proto}, Position{}, 0
 	c.state.Store(pending)
 }

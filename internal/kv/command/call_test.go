@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-func TestACallWakesWhoWaits(t *testing.T) {
+func TestCallWakesWaiter(t *testing.T) {
 	c := command.NewCall(catalog.Commands.Lookup([]byte("get")), catalogtest.Args("GET k"), 2)
 	for i := range 1000 {
 		c.Reset(c.Spec, c.Args, 2)
@@ -33,13 +33,13 @@ func TestACallWakesWhoWaits(t *testing.T) {
 	}
 }
 
-func TestACallIsCompletedOnce(t *testing.T) {
+func TestCallCompletesOnce(t *testing.T) {
 	c := command.NewCall(catalog.Commands.Lookup([]byte("get")), catalogtest.Args("GET k"), 2)
 	c.Fail(command.ErrOOM)
 	require.Panics(t, c.Finish)
 }
 
-func TestManyPartitionsAnswerAsOne(t *testing.T) {
+func TestMergedRepliesMatchSinglePartition(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		one, many := catalogtest.NewCluster(1), catalogtest.NewCluster(rapid.SampledFrom([]uint32{2, 16}).Draw(t, "partitions"))
 		key := rapid.Custom(func(t *rapid.T) string { return fmt.Sprintf("k%d", rapid.IntRange(0, 30).Draw(t, "k")) })
@@ -71,7 +71,7 @@ func TestManyPartitionsAnswerAsOne(t *testing.T) {
 	})
 }
 
-func TestErrorsOfPartsDoNotInviteABlindRetry(t *testing.T) {
+func TestPartialWriteErrorIsNotRetriable(t *testing.T) {
 	const unavailable, unknown = command.ClusterDown + " there is no leader", command.UnknownResult + " nobody knows"
 	c := catalogtest.NewCluster(16)
 	for _, test := range []struct {
@@ -102,13 +102,13 @@ func TestErrorsOfPartsDoNotInviteABlindRetry(t *testing.T) {
 	}
 }
 
-func TestASplitCallIsRefusedAsAWhole(t *testing.T) {
+func TestInvalidCallIsRejectedBeforeSplitting(t *testing.T) {
 	c := catalogtest.NewCluster(16)
 	require.Equal(t, "-ERR wrong number of arguments for 'mset' command\r\n", c.Do(catalogtest.Call(t, "MSET a 1 b 2 c")))
 	require.Equal(t, ":0\r\n", c.Do(catalogtest.Call(t, "DBSIZE")))
 }
 
-func TestKeysThatDependOnEachOtherMustLieInOneSlot(t *testing.T) {
+func TestInterdependentKeysRequireOneSlot(t *testing.T) {
 	c := catalogtest.NewCluster(16)
 	for _, line := range []string{
 		"MSETNX a 1 b 2", "MSETEX 2 a 1 b 2 NX", "MSETEX 2 a 1 b 2 EX 10 xx", "RENAME a b", "RENAMENX a b", "COPY a b", "LCS a b", "BITOP OR a b", "BITOP OR a a b",
@@ -122,9 +122,9 @@ func TestKeysThatDependOnEachOtherMustLieInOneSlot(t *testing.T) {
 	require.Equal(t, "-ERR wrong number of key-value pairs\r\n", c.Do(catalogtest.Call(t, "MSETEX 3 a 1 b 2")))
 }
 
-// TestOnePartitionHasAllSlots checks that with a single partition, atomic commands accept keys in any slots, except
+// TestSinglePartitionAllowsCrossSlotKeys checks that with a single partition, atomic commands accept keys in any slots, except
 // from cluster clients.
-func TestOnePartitionHasAllSlots(t *testing.T) {
+func TestSinglePartitionAllowsCrossSlotKeys(t *testing.T) {
 	c := catalogtest.NewCluster(1)
 	require.Equal(t, ":1\r\n", c.Do(catalogtest.Call(t, "MSETNX a 1 b 2")))
 	require.Equal(t, "+OK\r\n", c.Do(catalogtest.Call(t, "RENAME a c")))
@@ -144,7 +144,7 @@ func TestRoutingOneKeyAllocatesNothing(t *testing.T) {
 }
 
 func BenchmarkRead(b *testing.B) {
-	var contexts command.Contexts
+	var contexts command.ContextPool
 	st := store.New(1)
 	st.Set([]byte("k"), []byte("value"), 0)
 	c := catalogtest.Call(b, "GET k")
@@ -155,8 +155,8 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
-func TestReadsSeeTheStoreAtTheirTime(t *testing.T) {
-	var contexts command.Contexts
+func TestReadUsesGivenTime(t *testing.T) {
+	var contexts command.ContextPool
 	st := store.New(1)
 	st.Set([]byte("k"), []byte("value"), catalogtest.Now+1)
 	for now, want := range map[int64]string{catalogtest.Now: "$5\r\nvalue\r\n", catalogtest.Now + 2: "$-1\r\n"} {

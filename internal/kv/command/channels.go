@@ -10,13 +10,13 @@ type Channels struct {
 	Patterns bool
 	// Sharded is set if cluster clients send the command to the leader of the channel's slot.
 	Sharded bool
-	// Leaving is set for unsubscribe commands, which need no permission.
-	Leaving bool
+	// Unsubscribe is set for unsubscribe commands, which need no permission.
+	Unsubscribe bool
 }
 
 // Of returns the channels for which a call needs permission.
 func (c *Channels) Of(args [][]byte) [][]byte {
-	if c.First == 0 || c.Leaving {
+	if c.First == 0 || c.Unsubscribe {
 		return nil
 	}
 	first, last, _ := keyRange(c.First, c.Last, 1, len(args))

@@ -9,14 +9,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestEachPlaceIsChosenAsOften is a chi-squared test whose bounds hold for 99.99% of uniform samples.
-func TestEachPlaceIsChosenAsOften(t *testing.T) {
+// TestSampleIndexesIsUniform is a chi-squared test whose bounds hold for 99.99% of uniform samples.
+func TestSampleIndexesIsUniform(t *testing.T) {
 	const n, tries, highest = 20, 20_000, 53
 	random := rand.New(rand.NewPCG(1, 2)).Uint64
 	for _, count := range []int{1, 4, 10, 19, 20} {
 		hits := make([]int, n)
 		for range tries {
-			chosen := command.Choose(count, n, random)
+			chosen := command.SampleIndexes(count, n, random)
 			require.Len(t, chosen, count)
 			for i, at := range chosen {
 				hits[at]++
@@ -29,5 +29,5 @@ func TestEachPlaceIsChosenAsOften(t *testing.T) {
 		}
 		require.Less(t, squares, float64(highest))
 	}
-	require.Empty(t, command.Choose(0, 0, random))
+	require.Empty(t, command.SampleIndexes(0, 0, random))
 }

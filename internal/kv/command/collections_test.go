@@ -24,17 +24,17 @@ func BenchmarkCollections(b *testing.B) {
 		name, prefix string
 		args         func(key []byte) [][]byte // the arguments after the key
 	}{
-		{"SET", "text", func([]byte) [][]byte { return [][]byte{fresh()} }},
+		{"SET", "text", func([]byte) [][]byte { return [][]byte{randomValue()} }},
 		{"GET", "text", func([]byte) [][]byte { return nil }},
-		{"HSET", "hash", func(key []byte) [][]byte { return [][]byte{key, fresh()} }},
+		{"HSET", "hash", func(key []byte) [][]byte { return [][]byte{key, randomValue()} }},
 		{"HGET", "hash", func(key []byte) [][]byte { return [][]byte{key} }},
-		{"LPUSH", "list", func([]byte) [][]byte { return [][]byte{fresh()} }},
+		{"LPUSH", "list", func([]byte) [][]byte { return [][]byte{randomValue()} }},
 		{"LRANGE", "list", func([]byte) [][]byte { return [][]byte{[]byte("0"), []byte("9")} }},
 		{"LPOP", "list", func([]byte) [][]byte { return nil }},
-		{"SADD", "set:", func([]byte) [][]byte { return [][]byte{fresh()} }},
+		{"SADD", "set:", func([]byte) [][]byte { return [][]byte{randomValue()} }},
 		{"ZADD", "zset", func(key []byte) [][]byte { return [][]byte{fmt.Append(nil, 100_000+rand.IntN(900_000)), key} }},
 		{"ZRANGE", "zset", func([]byte) [][]byte { return [][]byte{[]byte("0"), []byte("9")} }},
-		{"HSET", "few:", func(key []byte) [][]byte { return [][]byte{key, fresh()} }},
+		{"HSET", "few:", func(key []byte) [][]byte { return [][]byte{key, randomValue()} }},
 		{"ZADD", "few:", func(key []byte) [][]byte { return [][]byte{fmt.Append(nil, 100_000+rand.IntN(900_000)), key} }},
 	}
 	c, r := catalogtest.NewContext(), new(command.Reply)
@@ -62,7 +62,7 @@ func BenchmarkCollections(b *testing.B) {
 		}
 		b.Run(w.name+"/"+w.prefix, func(b *testing.B) {
 			b.ReportAllocs()
-			before := processorTime(b)
+			before := cpuTime(b)
 			for i := range b.N {
 				args := calls[i%len(calls)]
 				if spec.IsWrite() && len(args) > 2 && w.name != "ZADD" { // write a new element
@@ -71,16 +71,16 @@ func BenchmarkCollections(b *testing.B) {
 				r.Reset()
 				spec.Run(c, args, r)
 			}
-			b.ReportMetric(float64(processorTime(b)-before)/float64(b.N), "cpu-ns/op")
+			b.ReportMetric(float64(cpuTime(b)-before)/float64(b.N), "cpu-ns/op")
 		})
 	}
 }
 
-func fresh() []byte { return fmt.Appendf(nil, "%016x", rand.Uint64()) }
+func randomValue() []byte { return fmt.Appendf(nil, "%016x", rand.Uint64()) }
 
-// processorTime returns the CPU time used by the test in nanoseconds, which barely depends on other load on the
+// cpuTime returns the CPU time used by the test in nanoseconds, which barely depends on other load on the
 // machine.
-func processorTime(b *testing.B) int64 {
+func cpuTime(b *testing.B) int64 {
 	var used syscall.Rusage
 	require.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
 	return used.Utime.Nano() + used.Stime.Nano()

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-func TestInternalCommandsAreRefusedFromClients(t *testing.T) {
+func TestResolveRejectsInternalCommands(t *testing.T) {
 	c := catalogtest.NewContext()
 	require.Equal(t, "-ERR unknown command 'RINGKV.EXPIRE', with args beginning with: 'k'", catalogtest.Run(t, c, "RINGKV.EXPIRE", "k"))
 
@@ -25,7 +25,7 @@ func TestInternalCommandsAreRefusedFromClients(t *testing.T) {
 	require.Equal(t, 1, c.Store.Len())
 }
 
-func TestUnknownCommandsGetTheErrorOfRedis(t *testing.T) {
+func TestUnknownCommandErrorMatchesRedis(t *testing.T) {
 	catalogtest.Script(t,
 		"FOO", "-ERR unknown command 'FOO', with args beginning with:",
 		"foo a\\nb c", "-ERR unknown command 'foo', with args beginning with: 'a b' 'c'",
@@ -36,7 +36,7 @@ func TestUnknownCommandsGetTheErrorOfRedis(t *testing.T) {
 	)
 }
 
-func TestApplyRefusesWhatItCannotApply(t *testing.T) {
+func TestApplyRejectsInapplicableCommands(t *testing.T) {
 	c := &command.Context{Store: store.New(1)}
 	var r command.Reply
 	require.ErrorIs(t, catalog.Commands.Apply(c, [][]byte{[]byte("GET"), []byte("k")}, &r), command.ErrNotApplicable)
@@ -46,7 +46,7 @@ func TestApplyRefusesWhatItCannotApply(t *testing.T) {
 	require.Empty(t, r.Buf)
 }
 
-func TestWhatChangesNothingIsNotCounted(t *testing.T) {
+func TestNoOpWritesAreNotCounted(t *testing.T) {
 	c := catalogtest.NewContext()
 	commands := uint64(0)
 	for _, try := range []struct {

@@ -22,8 +22,8 @@ type Context struct {
 	Databases ring.Layout
 	// Database is the database that DatabaseWide commands operate on; stored keys encode their own database.
 	// SinglePartition is set if this partition holds all of that database.
-	Database int
-	Whole    bool
+	Database        int
+	SinglePartition bool
 	// Table is the table that the command belongs to. Apply and Call.Run set it.
 	Table *Table
 	// Served lists the IDs of the blocking calls that received elements. The context's owner clears it.
@@ -34,7 +34,7 @@ type Context struct {
 	// that format.
 	InLegacyScript bool
 	// Fed, if set, is called for each key to which a script may have added elements.
-	Fed func(key []byte)
+	OnKeyReady func(key []byte)
 	// Messages holds the messages published by commands. The context's owner delivers them if it was the leader at the
 	// time, and clears the slice.
 	Messages []Message
@@ -44,13 +44,13 @@ type Context struct {
 	Executed func(spec *Spec, args [][]byte, reply []byte)
 
 	// Split is the partition split requested by a command, if any. The context's owner clears it.
-	Split *SplitOff
+	Split *SplitRequest
 
 	// TxnProgressed is set when a step of a cross-partition transaction has run, so waiting calls may be able to
 	// proceed. Unlocked lists the keys that were unlocked; they alias the command's arguments. The context's owner
 	// clears both.
-	Turned   bool
-	Unlocked [][]byte
+	TxnProgressed bool
+	Unlocked      [][]byte
 
 	scanned uint32 // the partition named by the last cursor passed to Cursor
 
@@ -59,18 +59,18 @@ type Context struct {
 	listed   map[string]struct{} // see HasKeysMatching
 	unlisted [][]byte            // see HasKeysMatching
 
-	inquiries *Inquiries // see QueryServer
+	serverQueries *ServerQueries // see QueryServer
 
-	brief, long bool // see ShouldOffload
+	inline, needsOffload bool // see ShouldOffload
 
 	// checkLocks is set while a read runs in a partition that has transaction locks. hitLock is set when the read
 	// encounters a key that it must wait for.
-	checkLocks, metLock bool
+	checkLocks, hitLock bool
 	inFlightSince       int64 // see Call.InFlightSince
 
-	same bool // see WroteSame
+	unchanged bool // see MarkUnchanged
 
-	hasRead bool // see noteRead
+	hasRead bool // see recordRead
 	readAt  uint64
 	reads   *ReadSet // see CollectReads
 
@@ -99,10 +99,10 @@ func (c *Context) SetString(key, value []byte, expireAt int64) {
 	c.Store.Set(key, value, expireAt)
 }
 
-// Reaches reports whether key can be accessed in this store, which is not the case if it belongs to another partition.
+// CanAccess reports whether key can be accessed in this store, which is not the case if it belongs to another partition.
 // In a gathered store, a key that has not been fetched is recorded as missing and treated as absent; the current
 // attempt is then discarded and repeated with that key.
-func (c *Context) Reaches(key []byte) bool {
+func (c *Context) CanAccess(key []byte) bool {
 	if c.gathered != nil {
 		if _, here := c.gathered[string(key)]; !here && key != nil {
 			c.gathered[string(key)] = struct{}{}
@@ -111,10 +111,10 @@ func (c *Context) Reaches(key []byte) bool {
 		return key != nil
 	}
 	if c.checkLocks && blocksRead(c.Store, c.Partition, key) {
-		c.metLock = true
+		c.hitLock = true
 		return false
 	}
-	return c.Partitions <= 1 || c.Store.Has(key)
+	return c.Partitions <= 1 || c.Store.Owns(key)
 }
 
 // IsGathered reports whether the store is a temporary one that holds copies of keys from several partitions.
@@ -126,11 +126,11 @@ func (c *Context) Grown() int64 { return c.grown }
 // AddGrown records bytes added by a large script; see Grown.
 func (c *Context) AddGrown(bytes int64) { c.grown += bytes }
 
-// WroteSame records that the command rewrote the existing value, which does not count as a change.
-func (c *Context) WroteSame() { c.same = true }
+// MarkUnchanged records that the command rewrote the existing value, which does not count as a change.
+func (c *Context) MarkUnchanged() { c.unchanged = true }
 
-// Room returns an uninitialized buffer of n bytes, valid until the scratch buffer is next used.
-func (c *Context) Room(n int) []byte {
+// Buffer returns an uninitialized buffer of n bytes, valid until the scratch buffer is next used.
+func (c *Context) Buffer(n int) []byte {
 	if n > cap(c.scratch) {
 		if n > maxScratch {
 			return make([]byte, n)
@@ -144,50 +144,50 @@ func (c *Context) Room(n int) []byte {
 // retain its capacity.
 func (c *Context) Scratch() []byte { return c.scratch[:0] }
 
-// Keep retains a buffer obtained from Scratch if it has grown.
-func (c *Context) Keep(b []byte) {
+// KeepScratch retains a buffer obtained from Scratch if it has grown.
+func (c *Context) KeepScratch(b []byte) {
 	if cap(b) > cap(c.scratch) && cap(b) <= maxScratch {
 		c.scratch = b
 	}
 }
 
-// briefElements is the number of elements that an inline read may visit, which takes about 0.1 ms.
-const briefElements = 1000
+// maxInlineElements is the number of elements that an inline read may visit, which takes about 0.1 ms.
+const maxInlineElements = 1000
 
-// TakesLong reports whether a read of the given number of elements is too slow to run inline (see Call.Inline). If so,
+// ShouldOffload reports whether a read of the given number of elements is too slow to run inline (see Call.Inline). If so,
 // the command must return immediately. Commands call it before writing to the reply.
-func (c *Context) TakesLong(elements int) bool {
-	c.long = c.long || c.brief && elements > briefElements
-	return c.long
+func (c *Context) ShouldOffload(elements int) bool {
+	c.needsOffload = c.needsOffload || c.inline && elements > maxInlineElements
+	return c.needsOffload
 }
 
-// Contexts is a pool of contexts that lets reads run without allocating. The zero value is ready to use, and it is safe
+// ContextPool is a pool of contexts that lets reads run without allocating. The zero value is ready to use, and it is safe
 // for concurrent use.
-type Contexts struct {
-	pool  sync.Pool
-	brief briefLocker
+type ContextPool struct {
+	pool   sync.Pool
+	locker timedLocker
 }
 
 // Read runs a read under the store's read lock and writes the reply to c.Out without completing the call. now is in
 // milliseconds since the Unix epoch. If a cross-partition transaction has locked one of the keys, or the partition has
 // split since the call was routed, Read only sets Call.Locked or Call.WrongPartition.
-func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitions uint32, databases ring.Layout) {
+func (p *ContextPool) Read(c *Call, st *store.Store, now int64, partition, partitions uint32, databases ring.Layout) {
 	ctx, ok := p.pool.Get().(*Context)
 	if !ok {
 		ctx = new(Context)
 	}
 	ctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases = st, now, partition, partitions, databases
-	ctx.brief, ctx.long = c.Brief, false
-	if c.Brief {
-		ctx.long = !p.brief.rLock(&st.RWMutex)
+	ctx.inline, ctx.needsOffload = c.Inline, false
+	if c.Inline {
+		ctx.needsOffload = !p.locker.rLock(&st.RWMutex)
 	} else {
 		st.RLock()
 	}
-	if !ctx.long {
+	if !ctx.needsOffload {
 		c.readLocked(ctx)
 		st.RUnlock()
 	}
-	if c.TakesLong = ctx.long; ctx.long {
+	if c.NeedsOffload = ctx.needsOffload; ctx.needsOffload {
 		c.Out.Reset() // a transaction may have written part of its reply
 	}
 	ctx.Store = nil
@@ -197,20 +197,20 @@ func (p *Contexts) Read(c *Call, st *store.Store, now int64, partition, partitio
 // readLocked runs a read while the caller holds the lock of the context's store.
 func (c *Call) readLocked(ctx *Context) {
 	st, partition := ctx.Store, ctx.Partition
-	if c.Astray = ctx.Partitions > 1 && c.IsAstray(st); c.Astray {
+	if c.WrongPartition = ctx.Partitions > 1 && c.IsWrongPartition(st); c.WrongPartition {
 		return
 	}
-	if c.Locked = st.Documents(store.Transactions) > 0 && c.meetsLock(st, partition); !c.Locked {
-		ctx.checkLocks, ctx.metLock = !c.ReadAny && st.Documents(store.Transactions) > 0, false
+	if c.Locked = st.MetadataCount(store.Transactions) > 0 && c.blockedByLock(st, partition); !c.Locked {
+		ctx.checkLocks, ctx.hitLock = !c.ReadAny && st.MetadataCount(store.Transactions) > 0, false
 		ctx.CollectReads(c.ReadSet())
 		ctx.inFlightSince = c.InFlightSince
 		c.runRead(ctx)
 		ctx.CollectReads(nil)
 		c.ReadAt = Position{Known: true, Partition: partition, Revision: st.Revision()}
-		if c.Locked = ctx.metLock; c.Locked {
+		if c.Locked = ctx.hitLock; c.Locked {
 			c.Out.Reset()
-		} else if c.Witness != nil {
-			c.Witness.Executed(partition, Revisions{st.Revision(), st.Revision(), st.Revision()})
+		} else if c.Observer != nil {
+			c.Observer.Executed(partition, Revisions{st.Revision(), st.Revision(), st.Revision()})
 		}
 	}
 }

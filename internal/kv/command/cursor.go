@@ -12,14 +12,14 @@ const CursorBits = 32
 
 // Cursor parses a cluster-wide cursor and returns the store cursor at which the scan resumes. On failure it writes an
 // error reply and returns false.
-func (c *Context) Cursor(arg []byte, r *Reply) (place uint64, ok bool) {
+func (c *Context) Cursor(arg []byte, r *Reply) (cursor uint64, ok bool) {
 	n, ok := ParseCursor(arg)
 	c.scanned = uint32(n >> CursorBits)
 	switch {
-	case !ok || c.scanned >= max(c.Partitions, 1) || c.Whole && c.scanned != 0 && c.scanned != c.Partition:
+	case !ok || c.scanned >= max(c.Partitions, 1) || c.SinglePartition && c.scanned != 0 && c.scanned != c.Partition:
 		r.Error(ErrCursor)
 		return 0, false
-	case c.scanned != c.Partition && !c.Whole:
+	case c.scanned != c.Partition && !c.SinglePartition:
 		return store.CursorEnd, true // that partition has no keys yet; see Router.scanOwner
 	}
 	return n & (1<<CursorBits - 1), true
@@ -29,7 +29,7 @@ func (c *Context) Cursor(arg []byte, r *Reply) (place uint64, ok bool) {
 // returns the start of the next one, and after the last partition 0.
 func (c *Context) CursorAfter(next uint64) uint64 {
 	switch {
-	case c.Whole:
+	case c.SinglePartition:
 		return next
 	case next != 0:
 		return next | uint64(c.scanned)<<CursorBits

@@ -11,20 +11,20 @@ import (
 // Clients use key names that are local to their database, whereas commands see stored names, which encode the database
 // (see ring.Layout.AppendStoredKey). QualifyKeys converts to stored names, and Reply.Key converts back.
 
-const errMarked = "ERR a key cannot begin with these bytes: ringkv marks keys of whole databases with them"
+const errReservedPrefix = "ERR a key cannot begin with these bytes: ringkv marks keys of whole databases with them"
 
-// Enter rewrites the keys in args, in place, to their stored names in the given database. The new names are appended to
+// QualifyKeys rewrites the keys in args, in place, to their stored names in the given database. The new names are appended to
 // buf, which is returned. A non-empty errMsg is the error reply.
-func (s *Spec) Enter(layout ring.Layout, database int, args [][]byte, room []byte) (_ []byte, problem string) {
+func (s *Spec) QualifyKeys(layout ring.Layout, database int, args [][]byte, buf []byte) (_ []byte, errMsg string) {
 	if !layout.IsWhole(database) && s.OtherDatabase == nil && !anyMarked(args) {
-		return room, ""
+		return buf, ""
 	}
 	n := 0
 	for i := range s.KeySpecs {
 		first, last, step := s.KeySpecs[i].Find(args)
 		for j := first; j <= last; j += step {
-			if ring.IsMarked(args[j]) {
-				return room, errMarked
+			if ring.HasDatabasePrefix(args[j]) {
+				return buf, errReservedPrefix
 			}
 			in := database
 			if n++; n == 2 && s.OtherDatabase != nil {
@@ -33,18 +33,18 @@ func (s *Spec) Enter(layout ring.Layout, database int, args [][]byte, room []byt
 				}
 			}
 			if layout.IsWhole(in) {
-				from := len(room)
-				room = layout.Stored(room, in, args[j])
-				args[j] = room[from:len(room):len(room)]
+				from := len(buf)
+				buf = layout.AppendStoredKey(buf, in, args[j])
+				args[j] = buf[from:len(buf):len(buf)]
 			}
 		}
 	}
-	return room, ""
+	return buf, ""
 }
 
 func anyMarked(args [][]byte) bool {
 	for _, a := range args {
-		if ring.IsMarked(a) {
+		if ring.HasDatabasePrefix(a) {
 			return true
 		}
 	}
@@ -77,72 +77,72 @@ func DatabaseArg(arg []byte, invalid string, r *Reply) (database int, ok bool) {
 //
 // where the anchor key identifies a single-partition database; see ring.Anchor.
 var (
-	insideReading = insideSpec("ringkv.inside", ReadOnly|Heavy)
-	insideWriting = insideSpec("ringkv.insidewrite", Write)
+	inDatabaseReadSpec  = inDatabaseSpec("ringkv.inside", ReadOnly|Heavy)
+	inDatabaseWriteSpec = inDatabaseSpec("ringkv.insidewrite", Write)
 )
 
-func insideSpec(name string, flags Flags) *Spec {
+func inDatabaseSpec(name string, flags Flags) *Spec {
 	return &Spec{
 		Name: name, Arity: -3, Format: formats.Databases,
-		Flags: flags | Internal | WholeDatabase, Scope: Key, KeySpecs: OneKey(KeyRW),
-		Run: runInside,
+		Flags: flags | Internal | DatabaseWide, Scope: Key, KeySpecs: OneKey(KeyRW),
+		Run: runInDatabase,
 	}
 }
 
-func isInside(s *Spec) bool { return s.Flags&(WholeDatabase|Internal) == WholeDatabase|Internal }
+func isDatabaseWrapper(s *Spec) bool { return s.Flags&(DatabaseWide|Internal) == DatabaseWide|Internal }
 
 // InDatabase wraps a DatabaseWide command so that it runs in the given single-partition database.
 func InDatabase(database int, spec *Spec, args [][]byte) (*Spec, [][]byte) {
-	inside := insideReading
+	inside := inDatabaseReadSpec
 	if spec.IsWrite() {
-		inside = insideWriting
+		inside = inDatabaseWriteSpec
 	}
 	return inside, append([][]byte{[]byte(inside.Name), ring.Anchor(database)}, args...)
 }
 
-// Asked returns the command as the client sent it, undoing the rewrites of QualifyKeys, InDatabase and Move.
-func Asked(spec *Spec, args [][]byte) (*Spec, [][]byte) {
-	if isInside(spec) {
+// ClientCommand returns the command as the client sent it, undoing the rewrites of QualifyKeys, InDatabase and Move.
+func ClientCommand(spec *Spec, args [][]byte) (*Spec, [][]byte) {
+	if isDatabaseWrapper(spec) {
 		return spec.table.Executable(args[2:]), args[2:]
 	}
-	if spec == moving {
-		database, name := ring.Named(args[2])
+	if spec == moveSpec {
+		database, name := ring.ParseStoredKey(args[2])
 		return spec.table.byName["move"], [][]byte{[]byte("move"), name, strconv.AppendInt(nil, int64(database), 10)}
 	}
-	if spec.Asked != nil {
-		args = spec.Asked(args)
+	if spec.ClientArgs != nil {
+		args = spec.ClientArgs(args)
 		asked := spec.table.Lookup(args[0])
 		if asked != nil && len(args) > 1 && asked.Subcommand(args[1]) != nil {
 			asked = asked.Subcommand(args[1])
 		}
 		return asked, args
 	}
-	return spec, plainNames(args)
+	return spec, unqualifyKeys(args)
 }
 
-// plainNames returns args with stored key names converted to their database-local names.
-func plainNames(args [][]byte) [][]byte {
+// unqualifyKeys returns args with stored key names converted to their database-local names.
+func unqualifyKeys(args [][]byte) [][]byte {
 	if !anyMarked(args) {
 		return args
 	}
 	plain := make([][]byte, len(args))
 	for i, a := range args {
-		_, plain[i] = ring.Named(a)
+		_, plain[i] = ring.ParseStoredKey(a)
 	}
 	return plain
 }
 
-// runInside implements RINGKV.INSIDE anchor command [argument ...]. Executable has already validated the nested
+// runInDatabase implements RINGKV.INSIDE anchor command [argument ...]. Executable has already validated the nested
 // command.
-func runInside(c *Context, args [][]byte, r *Reply) {
-	database, whole := c.Database, c.Whole
-	c.Database, c.Whole = ring.Database(args[1]), true
+func runInDatabase(c *Context, args [][]byte, r *Reply) {
+	database, whole := c.Database, c.SinglePartition
+	c.Database, c.SinglePartition = ring.Database(args[1]), true
 	c.Execute(c.Table.Executable(args[2:]), args[2:], r)
-	c.Database, c.Whole = database, whole
+	c.Database, c.SinglePartition = database, whole
 }
 
-// moving is RINGKV.MOVE source destination. Both arguments are stored key names.
-var moving = &Spec{
+// moveSpec is RINGKV.MOVE source destination. Both arguments are stored key names.
+var moveSpec = &Spec{
 	Name: "ringkv.move", Arity: 3, Format: formats.Databases,
 	Flags: Write | Internal, Scope: Key, KeySpecs: SourceAndDestination(KeyRW|KeyAccess|KeyDelete, KeyOW|KeyInsert),
 	Run: func(c *Context, args [][]byte, r *Reply) {
@@ -157,8 +157,8 @@ var moving = &Spec{
 
 // Move returns the command that moves a key from one database into another.
 func Move(layout ring.Layout, key []byte, from, to int) (*Spec, [][]byte) {
-	return moving, [][]byte{[]byte(moving.Name), layout.Stored(nil, from, key), layout.Stored(nil, to, key)}
+	return moveSpec, [][]byte{[]byte(moveSpec.Name), layout.AppendStoredKey(nil, from, key), layout.AppendStoredKey(nil, to, key)}
 }
 
-// Databases lists the internal commands that implement multiple databases and logged reads.
-var Databases = []*Spec{insideReading, insideWriting, moving, amongSpec, amongAnySpec}
+// DatabaseCommands lists the internal commands that implement multiple databases and logged reads.
+var DatabaseCommands = []*Spec{inDatabaseReadSpec, inDatabaseWriteSpec, moveSpec, loggedQuickReadSpec, loggedAnyReadSpec}

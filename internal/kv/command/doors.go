@@ -15,7 +15,7 @@ func (c *Context) Item(key []byte) store.Item {
 	if c.inFlightSince != 0 || c.checkLocks {
 		c.checkExpiry(key, it)
 	}
-	if it.Expired(c.Now) || keyspace.IsOver(c.Store, it, c.Now) {
+	if it.Expired(c.Now) || keyspace.IsExpiredHash(c.Store, it, c.Now) {
 		return store.Item{}
 	}
 	return it
@@ -25,11 +25,11 @@ func (c *Context) Item(key []byte) store.Item {
 // key, may have seen as live. Either could extend the TTL, and the key would reappear after the read reported it gone.
 func (c *Context) checkExpiry(key []byte, it store.Item) {
 	expired := it.Expired(c.Now)
-	if !expired && (it.Kind != store.Hash || it.Due() == 0 || it.Due() >= c.Now) {
+	if !expired && (it.Kind != store.Hash || it.NextExpiry() == 0 || it.NextExpiry() >= c.Now) {
 		return
 	}
 	inFlight := c.inFlightSince != 0 && c.inFlightSince < c.Now && !it.Expired(c.inFlightSince)
-	c.metLock = c.metLock || inFlight || c.checkLocks && IsLocked(c.Store, key, nil)
+	c.hitLock = c.hitLock || inFlight || c.checkLocks && IsLocked(c.Store, key, nil)
 }
 
 // item returns the value of a key that is missing or has the given kind. Otherwise it writes a WRONGTYPE error and

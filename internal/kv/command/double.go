@@ -55,8 +55,8 @@ func AppendDouble(dst []byte, f float64) []byte {
 	case math.Abs(f) <= exactInteger && f == math.Trunc(f):
 		return strconv.AppendInt(dst, int64(f), 10)
 	}
-	var room [32]byte
-	text := strconv.AppendFloat(room[:0], f, 'e', -1, 64) // -d.ddde-xx
+	var buf [32]byte
+	text := strconv.AppendFloat(buf[:0], f, 'e', -1, 64) // -d.ddde-xx
 	if text[0] == '-' {
 		dst, text = append(dst, '-'), text[1:]
 	}

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNumbersAreWrittenAsRedisDoes(t *testing.T) {
+func TestDoubleFormatMatchesRedis(t *testing.T) {
 	for f, text := range map[float64]string{
 		0: "0", -3: "-3", 0.1: "0.1", 1.0 / 3: "0.3333333333333333", 1e17: "100000000000000000", 1e19: "1e+19", 3e20: "3e+20",
 		0.0001: "0.0001", 0.000012: "0.000012", 1e-7: "1e-7", 1.5e300: "1.5e+300", -2.5e-10: "-2.5e-10", 4611686018427387904: "4611686018427387904",

@@ -74,20 +74,20 @@ func (s *ElementScan) Matches(name []byte) bool {
 	return s.Pattern == nil || GlobMatch(s.Pattern, name)
 }
 
-// longScan is the approximate size limit of an element scan's reply, regardless of COUNT.
-const longScan = 32 << 20
+// maxScanReply is the approximate size limit of an element scan's reply, regardless of COUNT.
+const maxScanReply = 32 << 20
 
-// Found accumulates the elements returned by a scan.
-type Found struct {
+// ScanResult accumulates the elements returned by a scan.
+type ScanResult struct {
 	n       int
 	replies Reply
 }
 
-// Found returns an empty ScanResult backed by the scratch buffer.
-func (c *Context) Found() Found { return Found{replies: Reply{Buf: c.Scratch()}} }
+// NewScanResult returns an empty ScanResult backed by the scratch buffer.
+func (c *Context) NewScanResult() ScanResult { return ScanResult{replies: Reply{Buf: c.Scratch()}} }
 
 // Add appends one part of an element, such as a field or its value, unless the reply is already too long.
-func (f *Found) Add(part []byte) {
+func (f *ScanResult) Add(part []byte) {
 	if f.replies.IsError() {
 		return
 	}
@@ -96,11 +96,11 @@ func (f *Found) Add(part []byte) {
 	f.replies.Fits(0, "scan with NOVALUES, and ask for the long values one by one")
 }
 
-// IsLong reports whether the reply is large enough that the remaining elements should be left to the next call.
-func (f *Found) IsLong() bool { return len(f.replies.Buf) > longScan }
+// IsFull reports whether the reply is large enough that the remaining elements should be left to the next call.
+func (f *ScanResult) IsFull() bool { return len(f.replies.Buf) > maxScanReply }
 
-// Scanned writes the reply to a scan: the next cursor and the elements found.
-func (c *Context) Scanned(next uint64, f *Found, r *Reply) {
+// ReplyScan writes the reply to a scan: the next cursor and the elements found.
+func (c *Context) ReplyScan(next uint64, f *ScanResult, r *Reply) {
 	if !f.replies.IsError() {
 		r.Array(2)
 		var digits [20]byte
@@ -108,5 +108,5 @@ func (c *Context) Scanned(next uint64, f *Found, r *Reply) {
 		r.Array(f.n)
 	}
 	r.Raw(f.replies.Buf)
-	c.Keep(f.replies.Buf)
+	c.KeepScratch(f.replies.Buf)
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestAScanThatFindsMuchLeavesTheRestToTheNextCall checks that a large result is split over several calls, regardless
+// TestElementScanLimitsReplySize checks that a large result is split over several calls, regardless
 // of type and COUNT.
-func TestAScanThatFindsMuchLeavesTheRestToTheNextCall(t *testing.T) {
+func TestElementScanLimitsReplySize(t *testing.T) {
 	var long [3][]byte
 	for i := range long {
 		long[i] = bytes.Repeat([]byte{'a' + byte(i)}, 20<<20)
@@ -43,7 +43,7 @@ func TestAScanThatFindsMuchLeavesTheRestToTheNextCall(t *testing.T) {
 	}
 }
 
-func TestAFieldThatIsTooLongForAScanSaysSo(t *testing.T) {
+func TestElementScanRejectsOversizedField(t *testing.T) {
 	c, long := catalogtest.NewContext(), bytes.Repeat([]byte("a"), command.MaxValueBytes)
 	require.NoError(t, catalog.Commands.Apply(c, [][]byte{[]byte("HSET"), []byte("k"), long, long}, new(command.Reply)))
 	var r command.Reply

@@ -26,11 +26,11 @@ const (
 	// ErrCrossSlotPlain is ErrCrossSlot with advice for clients that can select a database.
 	ErrCrossSlotPlain = ErrCrossSlot + ": give the keys the same {hash tag}, or use a single-partition database (SELECT 1, or a new " +
 		"cluster with spec.databases: Whole)"
-	// ErrElsewhere is the reply of a script that accesses a key in another partition when its keys cannot be gathered.
-	ErrElsewhere = "ERR Script attempted to access a non local key in a cluster node: name all keys in KEYS, or use a database that is whole, as SELECT 1 does"
-	// ErrOthersElsewhere appears in the errors of other commands that need undeclared keys.
-	ErrOthersElsewhere = "its keys may lie in other partitions"
-	ErrOOM             = "OOM command not allowed when used memory > 'maxmemory'."
+	// ErrNonLocalKey is the reply of a script that accesses a key in another partition when its keys cannot be gathered.
+	ErrNonLocalKey = "ERR Script attempted to access a non local key in a cluster node: name all keys in KEYS, or use a database that is whole, as SELECT 1 does"
+	// ErrNonLocalKeysFragment appears in the errors of other commands that need undeclared keys.
+	ErrNonLocalKeysFragment = "its keys may lie in other partitions"
+	ErrOOM                  = "OOM command not allowed when used memory > 'maxmemory'."
 )
 
 // Error codes, which are the first word of an error reply.
@@ -83,20 +83,20 @@ func Is(arg []byte, word string) bool {
 
 // KeyName returns the database-local name of a stored key, for use in messages.
 func KeyName(stored []byte) []byte {
-	_, name := ring.Named(stored)
+	_, name := ring.ParseStoredKey(stored)
 	return name
 }
 
-// LacksKeys reports whether reply says that the command had no effect because it needs undeclared keys from other
+// NeedsNonLocalKeys reports whether reply says that the command had no effect because it needs undeclared keys from other
 // partitions. Scripts can return arbitrary errors, so for them the entire reply must match.
-func (s *Spec) LacksKeys(reply []byte) bool {
+func (s *Spec) NeedsNonLocalKeys(reply []byte) bool {
 	if s.Group == "scripting" {
-		return IsElsewhere(reply)
+		return IsNonLocalError(reply)
 	}
-	return len(reply) > 0 && reply[0] == '-' && bytes.Contains(reply, []byte(ErrOthersElsewhere))
+	return len(reply) > 0 && reply[0] == '-' && bytes.Contains(reply, []byte(ErrNonLocalKeysFragment))
 }
 
-// IsElsewhere reports whether reply is ErrNonLocalKey or ErrNeedsServer.
-func IsElsewhere(reply []byte) bool {
-	return string(reply) == "-"+ErrElsewhere+"\r\n" || string(reply) == "-"+ErrNeedsServer+"\r\n"
+// IsNonLocalError reports whether reply is ErrNonLocalKey or ErrNeedsServer.
+func IsNonLocalError(reply []byte) bool {
+	return string(reply) == "-"+ErrNonLocalKey+"\r\n" || string(reply) == "-"+ErrNeedsServer+"\r\n"
 }

@@ -8,53 +8,53 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// everythingLock is the name of the lock that covers a whole partition. A cross-partition transaction takes it by
+// partitionLockName is the name of the lock that covers a whole partition. A cross-partition transaction takes it by
 // locking ring.WholePartitionKey. The name is the same in all partitions.
-var everythingLock = string(ring.Everything(0, 0))
+var partitionLockName = string(ring.WholePartitionKey(0, 0))
 
 func lockName(key []byte) string {
-	if ring.IsEverything(key) {
-		return everythingLock
+	if ring.IsWholePartitionKey(key) {
+		return partitionLockName
 	}
 	return string(key)
 }
 
 // lockOn returns the encoded lock on key or on the whole partition, or nil if there is neither.
 func lockOn(st *store.Store, key []byte) []byte {
-	if document := st.Document(store.Transactions, lockName(key)); document != nil {
+	if document := st.Metadata(store.Transactions, lockName(key)); document != nil {
 		return document
 	}
-	return st.Document(store.Transactions, everythingLock)
+	return st.Metadata(store.Transactions, partitionLockName)
 }
 
-// LocksEverything reports whether a command locks its whole partition.
-func LocksEverything(s *Spec, args [][]byte) bool {
-	return s.Step == StepLock && slices.ContainsFunc(args[4:], ring.IsEverything)
+// LocksPartition reports whether a command locks its whole partition.
+func LocksPartition(s *Spec, args [][]byte) bool {
+	return s.Step == StepLock && slices.ContainsFunc(args[4:], ring.IsWholePartitionKey)
 }
 
-// concerned returns the partitions that a command operates on as a whole, regardless of its keys, or nil if there are
+// affectedPartitions returns the partitions that a command operates on as a whole, regardless of its keys, or nil if there are
 // none.
-func (r *Router) concerned(spec *Spec, args [][]byte) (partitions []uint32) {
+func (r *Router) affectedPartitions(spec *Spec, args [][]byte) (partitions []uint32) {
 	switch {
 	case spec.Scope == OnePartition:
 		at, _ := cursorPartition(args[1], r.Partitions) // any partition rejects an invalid cursor
-		return []uint32{r.standing(at)}
+		return []uint32{r.scanOwner(at)}
 	case spec.Scope != Partitions:
 		return nil
-	case spec.Apart != nil:
+	case spec.Phases != nil:
 		partitions, _ = r.partitionsOf(args[1:3], new(Reply))
 		return partitions
 	}
-	return r.all()
+	return r.allPartitions()
 }
 
-// addEverything adds a partition lock for every partition that one of the commands operates on as a whole. If the
+// addPartitionLocks adds a partition lock for every partition that one of the commands operates on as a whole. If the
 // commands run on gathered keys rather than in place, they see only those keys; see KeyPattern.
-func (p *Plan) addEverything(commands []*Call, inPlace bool) (locks bool, problem string) {
+func (p *Plan) addPartitionLocks(commands []*Call, inPlace bool) (locks bool, errMsg string) {
 	for _, c := range commands {
-		partitions := p.router.concerned(c.Spec, c.Args)
-		if _, listed := c.Spec.NamesAsked(c.Args); !inPlace && !listed && len(partitions) > 0 {
-			asked, _ := Asked(c.Spec, c.Args)
+		partitions := p.router.affectedPartitions(c.Spec, c.Args)
+		if _, listed := c.Spec.KeyPattern(c.Args); !inPlace && !listed && len(partitions) > 0 {
+			asked, _ := ClientCommand(c.Spec, c.Args)
 			if asked.FullName == "swapdb" {
 				return false, "ERR SWAPDB must be the only command in its transaction"
 			}
@@ -64,25 +64,25 @@ func (p *Plan) addEverything(commands []*Call, inPlace bool) (locks bool, proble
 		}
 		if inPlace {
 			for _, partition := range partitions {
-				p.place(partition).addKey(p.router.everything(partition))
+				p.participant(partition).addKey(p.router.partitionLockKey(partition))
 				locks = true
 			}
 		}
 	}
-	if len(p.Places) == 0 { // a plan needs at least one participant
-		p.place(p.router.Partition(p.router.Slot(nil))).addKey(nil)
+	if len(p.Participants) == 0 { // a plan needs at least one participant
+		p.participant(p.router.Partition(p.router.Slot(nil))).addKey(nil)
 	}
 	return locks, ""
 }
 
-// reachesOut reports whether a command must run on gathered keys. KEYS does because it is slow: the keys are listed
+// needsGathering reports whether a command must run on gathered keys. KEYS does because it is slow: the keys are listed
 // before any lock is taken.
-func (c *Call) reachesOut() bool {
-	return c.Spec.Name == "keys" || c.Spec.ReachesOut != nil && c.Spec.ReachesOut(c.Spec, c.Args)
+func (c *Call) needsGathering() bool {
+	return c.Spec.Name == "keys" || c.Spec.AccessesUndeclared != nil && c.Spec.AccessesUndeclared(c.Spec, c.Args)
 }
 
-// all returns all existing partitions.
-func (r *Router) all() (partitions []uint32) {
+// allPartitions returns all existing partitions.
+func (r *Router) allPartitions() (partitions []uint32) {
 	for p := range r.Partitions {
 		if r.exists(p) {
 			partitions = append(partitions, p)
@@ -100,7 +100,7 @@ func (r *Router) partitionsOf(databases [][]byte, out *Reply) (partitions []uint
 		case !ok:
 			return nil, false
 		case !r.Databases.IsWhole(database):
-			partitions = append(partitions, r.all()...)
+			partitions = append(partitions, r.allPartitions()...)
 		default:
 			partitions = append(partitions, r.Partition(r.Slot(ring.Anchor(database))))
 		}
@@ -119,19 +119,19 @@ func (r *Router) routeDatabases(dst []Part, c *Call) []Part {
 		return dst
 	case len(partitions) == 1:
 		return append(dst, Part{Partition: partitions[0], Call: c})
-	case !r.Spreads:
+	case !r.CrossPartition:
 		c.Fail("ERR SWAPDB is unavailable until every node runs a version that supports it")
 		return dst
 	}
-	c.Args = r.withEverything(c.Args, partitions)
-	return append(dst, Part{Partition: Several, Call: c})
+	c.Args = r.withPartitionLockKeys(c.Args, partitions)
+	return append(dst, Part{Partition: MultiPartition, Call: c})
 }
 
-// withEverything returns the arguments of a two-database call followed by the lock keys of the given partitions.
-func (r *Router) withEverything(args [][]byte, partitions []uint32) [][]byte {
+// withPartitionLockKeys returns the arguments of a two-database call followed by the lock keys of the given partitions.
+func (r *Router) withPartitionLockKeys(args [][]byte, partitions []uint32) [][]byte {
 	args = slices.Clip(args[:3])
 	for _, p := range partitions {
-		args = append(args, r.everything(p))
+		args = append(args, r.partitionLockKey(p))
 	}
 	return args
 }

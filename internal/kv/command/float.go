@@ -40,7 +40,7 @@ func ParseLongDouble(b []byte) (LongDouble, bool) {
 	if len(digits) > 2 && digits[0] == '0' && (digits[1] == 'x' || digits[1] == 'X') {
 		base = 16
 	}
-	if !plausible(digits, base) {
+	if !hasValidChars(digits, base) {
 		return d, false
 	}
 	text := string(b)
@@ -64,8 +64,8 @@ func ParseLongDouble(b []byte) (LongDouble, bool) {
 	return d, true
 }
 
-// plausible rejects characters that big.Float.Parse accepts but strtold does not.
-func plausible(digits []byte, base int) bool {
+// hasValidChars rejects characters that big.Float.Parse accepts but strtold does not.
+func hasValidChars(digits []byte, base int) bool {
 	allowed := "0123456789.eE+-"
 	if base == 16 {
 		digits, allowed = digits[2:], "0123456789abcdefABCDEF.pP+-"

@@ -115,8 +115,8 @@ func FuzzCommands(f *testing.F) {
 	})
 }
 
-func TestTheTableIsSound(t *testing.T) {
-	for id := range catalog.Commands.Specs() {
+func TestCommandTableIsValid(t *testing.T) {
+	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
 		require.Equal(t, id, s.ID)
 		require.NotEmpty(t, s.FullName)

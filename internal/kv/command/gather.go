@@ -11,39 +11,39 @@ import (
 // gatheredRevision exceeds every real key version, so a key with a higher version was modified in the gathered store.
 const gatheredRevision = 1 << 58
 
-// runTogether loads the values exported in the read phase into a temporary store, executes the call there, and plans
+// runGathered loads the values exported in the read phase into a temporary store, executes the call there, and plans
 // the writes that copy the modified keys back to their partitions.
-func (p *Plan) runTogether() {
-	p.act, p.answer = &Spread{router: p.router}, &Reply{Proto: p.call.Out.Proto}
+func (p *Plan) runGathered() {
+	p.writes, p.reply = &Fanout{router: p.router}, &Reply{Proto: p.call.Out.Proto}
 	c := &Context{Store: store.New(0), Partitions: 1, Databases: p.router.Databases, Table: p.call.Spec.table, gathered: map[string]struct{}{}, listed: p.Listed}
-	c.inquiries = p.Inquiries
+	c.serverQueries = p.ServerQueries
 	size := 0
-	for i, reply := range p.look.replies() {
-		parcel, ok := Text(reply)
+	for i, reply := range p.reads.replies() {
+		exported, ok := Text(reply)
 		if ok {
-			size += len(parcel)
-			_, err := store.Distribute(bytes.NewReader(parcel), func([]byte) *store.Store { return c.Store }, 0)
+			size += len(exported)
+			_, err := store.Distribute(bytes.NewReader(exported), func([]byte) *store.Store { return c.Store }, 0)
 			ok = err == nil
 		}
 		switch {
-		case size > MaxGathered+MaxGathered/8:
-			p.answer.Error(errGathered)
+		case size > MaxGatheredBytes+MaxGatheredBytes/8:
+			p.reply.Error(errGatherTooLarge)
 			return
 		case !ok && reply[0] == '-':
-			p.answer.Buf = append(p.answer.Buf, reply...)
+			p.reply.Buf = append(p.reply.Buf, reply...)
 			return
 		case !ok:
-			p.answer.Error("ERR malformed data from partition " + strconv.Itoa(int(p.Places[i].Partition)))
+			p.reply.Error("ERR malformed data from partition " + strconv.Itoa(int(p.Participants[i].Partition)))
 			return
 		}
-		for _, key := range p.Places[i].keys {
+		for _, key := range p.Participants[i].keys {
 			c.gathered[string(key)] = struct{}{}
 		}
 	}
-	c.Store.BeginAt(gatheredRevision)
-	there := map[string]bool{}
+	c.Store.StartAtRevision(gatheredRevision)
+	existed := map[string]bool{}
 	for key := range c.gathered {
-		_, there[key] = c.Store.Get([]byte(key))
+		_, existed[key] = c.Store.Get([]byte(key))
 	}
 	c.Begin(&Batch{Now: p.now, Proposer: p.random, Seq: 1})
 	p.measure(c.Store, -1)
@@ -53,24 +53,24 @@ func (p *Plan) runTogether() {
 		return
 	}
 	p.Messages = c.Messages
-	for _, at := range p.Places {
-		p.takeOver(c.Store, at, there)
+	for _, at := range p.Participants {
+		p.writeBack(c.Store, at, existed)
 	}
 }
 
 // runIn executes the commands of the call.
 func (p *Plan) runIn(c *Context) {
 	_, commands, _ := p.call.commands()
-	if p.Library != nil && slices.ContainsFunc(commands, func(c *Call) bool { return c.Spec.Group == "scripting" }) {
-		p.Library(c.Store)
+	if p.LoadScripts != nil && slices.ContainsFunc(commands, func(c *Call) bool { return c.Spec.Group == "scripting" }) {
+		p.LoadScripts(c.Store)
 	}
-	replies := &Spread{router: p.router}
+	replies := &Fanout{router: p.router}
 	var out Reply // shared by all commands, so that the size limit applies to their total
 	out.allowance = p.call.Allowance()
 	ends := make([]int, len(commands))
 	for i, command := range commands {
-		if pattern, ok := command.Spec.NamesAsked(command.Args); ok {
-			c.HasNames(pattern)
+		if pattern, ok := command.Spec.KeyPattern(command.Args); ok {
+			c.HasKeysMatching(pattern)
 		}
 		out.Proto = command.Out.Proto
 		c.ExecuteWithin(command.Spec, command.Args, &out)
@@ -79,20 +79,20 @@ func (p *Plan) runIn(c *Context) {
 	from := 0
 	for i, command := range commands {
 		command.Out.Buf, from = out.Buf[from:ends[i]:ends[i]], ends[i]
-		replies.whole = append(replies.whole, spreadCommand{call: command, parts: []Part{{Call: command}}})
+		replies.commands = append(replies.commands, fanoutCommand{call: command, parts: []Part{{Call: command}}})
 	}
-	p.answer = p.replyOf(replies)
+	p.reply = p.replyOf(replies)
 }
 
-// takeOver plans the write that copies a participant's modified keys back to it.
-func (p *Plan) takeOver(st *store.Store, at *Place, wasThere map[string]bool) {
+// writeBack plans the write that copies a participant's modified keys back to it.
+func (p *Plan) writeBack(st *store.Store, participant *Participant, existed map[string]bool) {
 	var changed [][]byte
-	for _, key := range at.keys {
-		if it, is := st.Get(key); is && it.Version > gatheredRevision || !is && wasThere[string(key)] {
+	for _, key := range participant.keys {
+		if it, exists := st.Get(key); exists && it.Version > gatheredRevision || !exists && existed[string(key)] {
 			changed = append(changed, key)
 		}
 	}
 	if len(changed) > 0 {
-		p.act.add(putSpec, append([][]byte{[]byte(putSpec.Name), st.Pack(changed)}, changed...), 2)
+		p.writes.add(putSpec, append([][]byte{[]byte(putSpec.Name), st.Export(changed)}, changed...), 2)
 	}
 }

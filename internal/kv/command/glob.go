@@ -7,31 +7,31 @@ import "math"
 // Its oddities are kept: an unclosed set ends with the pattern, ranges compare
 // signed bytes, and nothing but the empty pattern matches the empty string.
 func GlobMatch(pattern, s []byte) bool {
-	return (&globbing{steps: math.MaxInt}).match(pattern, s, 0)
+	return (&globMatcher{steps: math.MaxInt}).match(pattern, s, 0)
 }
 
 // GlobMatchWithin is like GlobMatch but compares at most steps characters. It returns false if that limit is exceeded.
 func GlobMatchWithin(pattern, s []byte, steps int) bool {
-	return (&globbing{steps: steps}).match(pattern, s, 0)
+	return (&globMatcher{steps: steps}).match(pattern, s, 0)
 }
 
 const maxGlobNesting = 1000
 
-// globbing holds the state of one match.
-type globbing struct {
+// globMatcher holds the state of one match.
+type globMatcher struct {
 	skip  bool // backtracking to an earlier star cannot succeed
 	steps int  // remaining comparisons
 }
 
-// at returns b[i], or 0 if i is out of range.
-func at(b []byte, i int) byte {
+// byteAt returns b[i], or 0 if i is out of range.
+func byteAt(b []byte, i int) byte {
 	if i < len(b) {
 		return b[i]
 	}
 	return 0
 }
 
-func (g *globbing) match(p, s []byte, nesting int) bool {
+func (g *globMatcher) match(p, s []byte, nesting int) bool {
 	if nesting > maxGlobNesting {
 		return false
 	}
@@ -42,7 +42,7 @@ func (g *globbing) match(p, s []byte, nesting int) bool {
 		}
 		switch p[0] {
 		case '*':
-			for at(p, 1) == '*' {
+			for byteAt(p, 1) == '*' {
 				p = p[1:]
 			}
 			if len(p) == 1 {
@@ -79,7 +79,7 @@ func (g *globbing) match(p, s []byte, nesting int) bool {
 		s = s[1:]
 		p = p[1:]
 		if len(s) == 0 {
-			for at(p, 0) == '*' {
+			for byteAt(p, 0) == '*' {
 				p = p[1:]
 			}
 			break
@@ -91,7 +91,7 @@ func (g *globbing) match(p, s []byte, nesting int) bool {
 // globSet matches c against a character set. p starts after the opening bracket. It also returns the rest of the
 // pattern, starting at the last character of the set.
 func globSet(p []byte, c byte) (match bool, last []byte) {
-	negate := at(p, 0) == '^'
+	negate := byteAt(p, 0) == '^'
 	if negate {
 		p = p[1:]
 	}

@@ -9,7 +9,7 @@ func (c *Call) Growth(st *store.Store) (sum int64) {
 	if c.Spec.Program == nil {
 		return c.Spec.Growth(st, c.Args)
 	}
-	c.Spec.eachIn(c.Args, func(s *Spec, args [][]byte) { sum += s.Growth(st, args) })
+	c.Spec.forEachCommand(c.Args, func(s *Spec, args [][]byte) { sum += s.Growth(st, args) })
 	return sum
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-func TestGrowthIsAtMostWhatAWriteAdds(t *testing.T) {
+func TestGrowthEstimate(t *testing.T) {
 	c := catalogtest.NewContext()
 	catalogtest.Run(t, c, "SETRANGE", "k", "9999", "x")
 	for line, want := range map[string]int64{

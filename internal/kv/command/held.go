@@ -1,11 +1,11 @@
 package command
 
-// Held describes how a partition's leader holds a read until it has results. Spec.Wait returns the timeout of such a
+// LongPoll describes how a partition's leader holds a read until it has results. Spec.Wait returns the timeout of such a
 // command.
-type Held struct {
-	// GoOn reports whether the call's reply is empty, and up to which revision. If so, it rewrites the call to ask for
+type LongPoll struct {
+	// Continue reports whether the call's reply is empty, and up to which revision. If so, it rewrites the call to ask for
 	// changes after that revision.
-	GoOn func(c *Call) (revision uint64, ok bool)
+	Continue func(c *Call) (revision uint64, ok bool)
 	// Interest returns the keys or key prefixes that the call is waiting on.
 	Interest func(c *Call) (filters [][]byte, areKeys bool)
 	// SkipTo advances a call prepared by Continue to a later revision, up to which there are no relevant changes.

@@ -12,36 +12,36 @@ import "strconv"
 const ErrNeedsServer = "ERR Script attempted to call a server command, such as INFO or PUBSUB: " +
 	"use the standard port and, inside MULTI, pass the command name to redis.call as a literal"
 
-const maxInquiries = 100
+const maxServerQueries = 100
 
-// Inquirer executes a command of Connection scope for a client's script. It may block, and any goroutine may call it.
-type Inquirer func(spec *Spec, args [][]byte, r *Reply)
+// ServerQueryFunc executes a command of Connection scope for a client's script. It may block, and any goroutine may call it.
+type ServerQueryFunc func(spec *Spec, args [][]byte, r *Reply)
 
-// Inquiries holds the server commands issued by the scripts of one call, and their replies. The zero value is empty.
-type Inquiries struct {
+// ServerQueries holds the server commands issued by the scripts of one call, and their replies. The zero value is empty.
+type ServerQueries struct {
 	replies map[string]*Reply // by protocol version and arguments
-	open    []*Call
+	pending []*Call
 }
 
-// AreOpen reports whether any query is still unanswered.
-func (q *Inquiries) AreOpen() bool { return q != nil && len(q.open) > 0 }
+// HasPending reports whether any query is still unanswered.
+func (q *ServerQueries) HasPending() bool { return q != nil && len(q.pending) > 0 }
 
 // Answer executes the pending queries on the client's server.
-func (q *Inquiries) Answer(client *Client) {
-	for _, call := range q.open {
-		if client == nil || client.Inquirer == nil {
+func (q *ServerQueries) Answer(client *Client) {
+	for _, call := range q.pending {
+		if client == nil || client.ServerQuery == nil {
 			call.Out.Error("ERR '" + call.Spec.FullName + "' is available only in scripts run by a Redis client")
 		} else {
-			client.Inquirer(call.Spec, call.Args, &call.Out)
+			client.ServerQuery(call.Spec, call.Args, &call.Out)
 		}
 	}
-	q.open = nil
+	q.pending = nil
 }
 
-// Inquire appends the reply to a server query. It returns false if the reply is not available, or not yet; the script
+// QueryServer appends the reply to a server query. It returns false if the reply is not available, or not yet; the script
 // must then be rolled back.
-func (c *Context) Inquire(spec *Spec, args [][]byte, r *Reply) bool {
-	q := c.inquiries
+func (c *Context) QueryServer(spec *Spec, args [][]byte, r *Reply) bool {
+	q := c.serverQueries
 	if q == nil {
 		return false
 	}
@@ -50,8 +50,8 @@ func (c *Context) Inquire(spec *Spec, args [][]byte, r *Reply) bool {
 		r.Buf = append(r.Buf, reply.Buf...)
 		return len(reply.Buf) > 0
 	}
-	if len(q.replies) == maxInquiries {
-		r.Error("ERR a script can make at most " + strconv.Itoa(maxInquiries) + " distinct calls to server commands such as INFO: " +
+	if len(q.replies) == maxServerQueries {
+		r.Error("ERR a script can make at most " + strconv.Itoa(maxServerQueries) + " distinct calls to server commands such as INFO: " +
 			"combine them into fewer calls")
 		return true
 	}
@@ -61,6 +61,6 @@ func (c *Context) Inquire(spec *Spec, args [][]byte, r *Reply) bool {
 	if q.replies == nil {
 		q.replies = map[string]*Reply{}
 	}
-	q.replies[key], q.open = &call.Out, append(q.open, call)
+	q.replies[key], q.pending = &call.Out, append(q.pending, call)
 	return false
 }

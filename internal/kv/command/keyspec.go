@@ -17,17 +17,17 @@ type KeySpec struct {
 	// arguments are not mistaken for After.
 	After string
 	Skip  map[string]int
-	// Told makes COMMAND INFO report After, so that clients search for it.
-	Told bool
-	// Half is set if the keys that follow After are themselves followed by one argument per key, as in XREAD.
-	Half bool
+	// Advertised makes COMMAND INFO report After, so that clients search for it.
+	Advertised bool
+	// Paired is set if the keys that follow After are themselves followed by one argument per key, as in XREAD.
+	Paired bool
 	// Others, if set, reports whether the command reads keys whose names are derived from stored values, as SORT BY
 	// does. That requires read permission on all keys. Such a spec matches no arguments.
-	Others func(args [][]byte) bool
+	ReadsPatternKeys func(args [][]byte) bool
 	// Notes are shown by COMMAND INFO.
 	Notes string
-	// Vary returns the flags for the given arguments. It is set for specs with KeyVariableFlags.
-	Vary func(args [][]byte) KeyFlags
+	// FlagsFor returns the flags for the given arguments. It is set for specs with KeyVariableFlags.
+	FlagsFor func(args [][]byte) KeyFlags
 }
 
 // KeyFlags describe how a command uses a key. Exactly one of the first four applies to the key as a whole; the others
@@ -60,9 +60,9 @@ func (f KeyFlags) Names() []string {
 	return out
 }
 
-// Needs returns the ACL permissions that a command needs on the key. A command that only checks for existence needs
+// Permissions returns the ACL permissions that a command needs on the key. A command that only checks for existence needs
 // neither, but the key must still match one of the user's patterns.
-func (f KeyFlags) Needs() (reads, writes bool) {
+func (f KeyFlags) Permissions() (reads, writes bool) {
 	const changes = KeyOW | KeyRM | KeyUpdate | KeyInsert | KeyDelete
 	reads = f&KeyAccess != 0
 	return reads, f&changes != 0 || f&KeyRW != 0 && !reads
@@ -102,7 +102,7 @@ func keyRange(begin, end, step, argc int) (first, last, _ int) {
 // Find returns the positions of the spec's keys as KeyRange does.
 func (k *KeySpec) Find(args [][]byte) (first, last, step int) {
 	switch {
-	case k.Others != nil:
+	case k.ReadsPatternKeys != nil:
 		return 0, -1, 1
 	case k.After != "":
 		return k.findAfter(args)
@@ -124,8 +124,8 @@ func (k *KeySpec) Find(args [][]byte) (first, last, step int) {
 	return k.Begin + 1, k.Begin + 1 + (int(n)-1)*k.Step, k.Step
 }
 
-// IsOpen reports whether the spec's keys have no fixed position.
-func (k *KeySpec) IsOpen() bool { return k.After != "" || k.Others != nil }
+// IsUnpositioned reports whether the spec's keys have no fixed position.
+func (k *KeySpec) IsUnpositioned() bool { return k.After != "" || k.ReadsPatternKeys != nil }
 
 func (k *KeySpec) findAfter(args [][]byte) (first, last, step int) {
 	first, last = 0, -1
@@ -133,9 +133,9 @@ func (k *KeySpec) findAfter(args [][]byte) (first, last, step int) {
 		if Is(args[i], k.After) {
 			first, last = i+1, i+1
 			switch following := len(args) - first; {
-			case k.Half && following%2 != 0:
+			case k.Paired && following%2 != 0:
 				return 0, -1, 1
-			case k.Half:
+			case k.Paired:
 				return first, first + following/2 - 1, 1
 			case k.Last < 0:
 				return first, len(args) - 1, 1
@@ -154,8 +154,8 @@ func (k *KeySpec) findAfter(args [][]byte) (first, last, step int) {
 // Locate returns the flags of the spec's keys, and their positions as KeyRange does. The arity must have been checked.
 func (k *KeySpec) Locate(args [][]byte) (flags KeyFlags, first, last, step int) {
 	flags = k.Flags
-	if k.Vary != nil {
-		flags = k.Vary(args)
+	if k.FlagsFor != nil {
+		flags = k.FlagsFor(args)
 	}
 	first, last, step = k.Find(args)
 	return flags, first, last, step
@@ -202,7 +202,7 @@ func (s *Spec) deriveKeyRange() {
 			last += k.Begin
 		}
 		switch {
-		case k.ByCount, k.IsOpen():
+		case k.ByCount, k.IsUnpositioned():
 			s.Flags |= MovableKeys
 		case i == 0:
 			s.FirstKey, s.LastKey, s.KeyStep = k.Begin, last, k.Step

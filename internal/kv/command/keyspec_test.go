@@ -9,9 +9,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestAllKeysOfACallCount checks that keys found by later key specs also determine where a call is routed and whether
+// TestRoutingUsesAllKeySpecs checks that keys found by later key specs also determine where a call is routed and whether
 // it can be executed.
-func TestAllKeysOfACallCount(t *testing.T) {
+func TestRoutingUsesAllKeySpecs(t *testing.T) {
 	read := command.KeySpec{Flags: command.KeyRO, Begin: 1, Step: 1}
 	store := command.KeySpec{Flags: command.KeyOW, Begin: 2, After: "STORE", Skip: map[string]int{"LIMIT": 2, "BY": 1}}
 	counted := command.KeySpec{Flags: command.KeyRO, Begin: 2, ByCount: true, Step: 1}

@@ -22,27 +22,27 @@ func (r *Reply) HasRoom(length, more int) bool {
 // Fits reports whether the part of the reply after offset from is within MaxReplyBytes. If not, it replaces that part
 // with an error that ends with advice. A command that returns many elements calls Fits after each one, and must not
 // modify the store until all of them fit.
-func (r *Reply) Fits(from int, instead string) bool {
+func (r *Reply) Fits(from int, advice string) bool {
 	if r.Len()-from <= MaxReplyBytes {
 		return true
 	}
-	r.refuseLong(from, instead)
+	r.refuseLong(from, advice)
 	return false
 }
 
 // MayFit is like Fits, but checks in advance for count strings of at least shortest bytes each.
-func (r *Reply) MayFit(count int64, shortest int, instead string) bool {
+func (r *Reply) MayFit(count int64, shortest int, advice string) bool {
 	if count <= MaxReplyBytes/int64(shortest+len("$0\r\n\r\n")) {
 		return true
 	}
-	r.refuseLong(len(r.Buf), instead)
+	r.refuseLong(len(r.Buf), advice)
 	return false
 }
 
 // Shortest returns, for MayFit, the minimum length among n elements from which count are sampled. It returns 0 unless
 // visiting all elements is much cheaper than sampling and could affect the outcome.
 func Shortest(count int64, n int, length func(i int) int) int {
-	if count <= briefElements || count/8 < int64(n) || count > MaxReplyBytes/int64(len("$0\r\n\r\n")) {
+	if count <= maxInlineElements || count/8 < int64(n) || count > MaxReplyBytes/int64(len("$0\r\n\r\n")) {
 		return 0
 	}
 	shortest := MaxReplyBytes
@@ -52,11 +52,11 @@ func Shortest(count int64, n int, length func(i int) int) int {
 	return shortest
 }
 
-func (r *Reply) refuseLong(from int, instead string) {
+func (r *Reply) refuseLong(from int, advice string) {
 	if r.Buf = r.Buf[:from]; from == r.start {
 		r.skipped = 0 // all skipped bytes belonged to this command
 	}
-	r.Error(replyTooLong + instead)
+	r.Error(replyTooLong + advice)
 }
 
 var replyTooLong = "ERR the reply would have more than " + strconv.Itoa(MaxReplyBytes>>20) + " MiB: "

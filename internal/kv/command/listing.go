@@ -2,14 +2,14 @@ package command
 
 import "bytes"
 
-var everyName = []byte("*")
+var matchAll = []byte("*")
 
-// NamesAsked returns the pattern of the keys that a command enumerates, which may be in any partition. It returns false
+// KeyPattern returns the pattern of the keys that a command enumerates, which may be in any partition. It returns false
 // if the command does not enumerate keys.
-func (s *Spec) NamesAsked(args [][]byte) (pattern []byte, ok bool) {
+func (s *Spec) KeyPattern(args [][]byte) (pattern []byte, ok bool) {
 	switch s.Name {
 	case "dbsize", "randomkey", "flushdb", "ringkv.flushdb":
-		return everyName, true
+		return matchAll, true
 	case "keys":
 		return args[1], true
 	case "scan":
@@ -18,14 +18,14 @@ func (s *Spec) NamesAsked(args [][]byte) (pattern []byte, ok bool) {
 				return args[i+1], true
 			}
 		}
-		return everyName, true
+		return matchAll, true
 	}
 	return nil, false
 }
 
-// HasNames reports whether the store holds all keys of database 0 that match pattern. In a gathered store, a pattern
+// HasKeysMatching reports whether the store holds all keys of database 0 that match pattern. In a gathered store, a pattern
 // whose keys have not been fetched is recorded, and the call is repeated with those keys.
-func (c *Context) HasNames(pattern []byte) bool {
+func (c *Context) HasKeysMatching(pattern []byte) bool {
 	if c.gathered == nil {
 		return c.Partitions <= 1
 	}

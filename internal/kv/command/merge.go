@@ -9,31 +9,31 @@ import (
 	"strings"
 )
 
-// combine merges the replies of the parts into c.Out.
-func combine(c *Call, parts []Part) {
+// mergeReplies merges the replies of the parts into c.Out.
+func mergeReplies(c *Call, parts []Part) {
 	out := &c.Out
-	if combineErrors(c, parts) {
+	if mergeErrors(c, parts) {
 		return
 	}
 	size := 0
 	for _, p := range parts {
 		size += len(p.Call.Out.Buf)
 	}
-	if size > longestReply && !c.Spec.IsWrite() {
+	if size > maxEncodedReply && !c.Spec.IsWrite() {
 		out.Error(ErrReplyTooLong)
 		return
 	}
-	if size > freeReply {
+	if size > maxUnchargedReply {
 		out.Buf = slices.Grow(out.Buf, size+headRoom) // this copy was charged to the parts
 	}
 	var ok bool
 	switch c.Spec.Merge {
 	case MergeSum:
-		ok = sum(out, parts)
+		ok = mergeSum(out, parts)
 	case MergeMin:
-		ok = smallest(out, parts)
+		ok = mergeMin(out, parts)
 	case MergeRandom:
-		ok = random(out, parts)
+		ok = mergeRandom(out, parts)
 	case MergeOK:
 		out.OK()
 		ok = true
@@ -41,13 +41,13 @@ func combine(c *Call, parts []Part) {
 		out.Buf = append(out.Buf, parts[0].Call.Out.Buf...)
 		ok = true
 	case MergeByKey:
-		ok = byKey(out, parts)
+		ok = mergeByKey(out, parts)
 	case MergeConcat:
-		ok = concat(out, parts)
+		ok = mergeConcat(out, parts)
 	case MergeFound:
-		ok = found(c, parts)
+		ok = mergeFound(c, parts)
 	case MergeTokens:
-		ok = tokens(out, parts)
+		ok = mergeTokens(out, parts)
 	}
 	if !ok {
 		out.Reset()
@@ -58,9 +58,9 @@ func combine(c *Call, parts []Part) {
 // retriable lists the error codes on which clients retry a command.
 var retriable = []string{NotLoaded, "READONLY", "MASTERDOWN", ClusterDown, "TRYAGAIN", "NOREPLICAS", "MOVED", "ASK"}
 
-// combineErrors writes the first error among the parts to c.Out and reports whether there was one. If other parts of a
+// mergeErrors writes the first error among the parts to c.Out and reports whether there was one. If other parts of a
 // write succeeded, a retriable error becomes UnknownResult, so that clients do not repeat the whole command.
-func combineErrors(c *Call, parts []Part) bool {
+func mergeErrors(c *Call, parts []Part) bool {
 	var first *Call
 	failed := 0
 	for _, p := range parts {
@@ -90,7 +90,7 @@ func combineErrors(c *Call, parts []Part) bool {
 	return true
 }
 
-func sum(out *Reply, parts []Part) bool {
+func mergeSum(out *Reply, parts []Part) bool {
 	total := int64(0)
 	for _, p := range parts {
 		n, rest, ok := ReplyHeader(p.Call.Out.Buf, ':')
@@ -103,7 +103,7 @@ func sum(out *Reply, parts []Part) bool {
 	return true
 }
 
-func smallest(out *Reply, parts []Part) bool {
+func mergeMin(out *Reply, parts []Part) bool {
 	least := int64(math.MaxInt64)
 	for _, p := range parts {
 		n, rest, ok := ReplyHeader(p.Call.Out.Buf, ':')
@@ -116,8 +116,8 @@ func smallest(out *Reply, parts []Part) bool {
 	return true
 }
 
-// random picks the key of one part, weighted by key count. Each part's reply holds its key count and one key or null.
-func random(out *Reply, parts []Part) bool {
+// mergeRandom picks the key of one part, weighted by key count. Each part's reply holds its key count and one key or null.
+func mergeRandom(out *Reply, parts []Part) bool {
 	total := int64(0)
 	var chosen []byte
 	for _, p := range parts {
@@ -144,8 +144,8 @@ func random(out *Reply, parts []Part) bool {
 	return true
 }
 
-// byKey merges the elements of the parts' arrays in key order.
-func byKey(out *Reply, parts []Part) bool {
+// mergeByKey merges the elements of the parts' arrays in key order.
+func mergeByKey(out *Reply, parts []Part) bool {
 	n := 0
 	for _, p := range parts {
 		n += len(p.keys)
@@ -171,8 +171,8 @@ func byKey(out *Reply, parts []Part) bool {
 	return true
 }
 
-// tokens merges RINGKV.WATCH replies into -1 followed by one token per key; see Watched.
-func tokens(out *Reply, parts []Part) bool {
+// mergeTokens merges RINGKV.WATCH replies into -1 followed by one token per key; see Watched.
+func mergeTokens(out *Reply, parts []Part) bool {
 	n := 0
 	for _, p := range parts {
 		n += len(p.keys)
@@ -195,7 +195,7 @@ func tokens(out *Reply, parts []Part) bool {
 	return true
 }
 
-func concat(out *Reply, parts []Part) bool {
+func mergeConcat(out *Reply, parts []Part) bool {
 	total := 0
 	for _, p := range parts {
 		n, _, ok := ReplyHeader(p.Call.Out.Buf, '*')
@@ -212,9 +212,9 @@ func concat(out *Reply, parts []Part) bool {
 	return true
 }
 
-// found merges the results of the keys that have any, in key order. Each part's reply is an array of key-result pairs,
+// mergeFound merges the results of the keys that have any, in key order. Each part's reply is an array of key-result pairs,
 // a map, or a null array if it has no results.
-func found(c *Call, parts []Part) bool {
+func mergeFound(c *Call, parts []Part) bool {
 	first, _, _ := c.Spec.KeyRange(c.Args)
 	var all [][]byte
 	for _, p := range parts {
@@ -235,7 +235,7 @@ func found(c *Call, parts []Part) bool {
 			} else if ok {
 				_, named, ok = ReplyHeader(rest, '*')
 			}
-			for ok && len(keys) > 0 && !beginsWith(named, c.Args[first+keys[0]]) {
+			for ok && len(keys) > 0 && !startsWithKey(named, c.Args[first+keys[0]]) {
 				keys = keys[1:]
 			}
 			if !ok || len(keys) == 0 {
@@ -263,8 +263,8 @@ func found(c *Call, parts []Part) bool {
 	return true
 }
 
-// beginsWith reports whether the first encoded reply in replies is the name of key.
-func beginsWith(replies, key []byte) bool {
+// startsWithKey reports whether the first encoded reply in replies is the name of key.
+func startsWithKey(replies, key []byte) bool {
 	var name Reply
 	name.Key(key)
 	return bytes.HasPrefix(replies, name.Buf)

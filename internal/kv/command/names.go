@@ -18,48 +18,48 @@ import (
 //
 // The index is the position of the write among the other commands of the batch.
 
-var namesSpec = &Spec{
+var requestIDsSpec = &Spec{
 	Name: "ringkv.names", Arity: 2, Format: formats.RequestIDs, Flags: Write | Internal, Scope: OnePartition,
 	Run: func(_ *Context, _ [][]byte, r *Reply) { r.OK() },
 }
 
-// AppendName appends the request ID of the write at index to ids.
-func AppendName(names []byte, place int, id uint64, proto uint8) []byte {
-	n := uint64(place) << 1
+// AppendRequestID appends the request ID of the write at index to ids.
+func AppendRequestID(ids []byte, index int, id uint64, proto uint8) []byte {
+	n := uint64(index) << 1
 	if proto >= 3 {
 		n |= 1
 	}
-	return binary.LittleEndian.AppendUint64(binary.AppendUvarint(names, n), id)
+	return binary.LittleEndian.AppendUint64(binary.AppendUvarint(ids, n), id)
 }
 
-// AppendNames appends the encoded request IDs to a batch that has no commands yet. It also returns the format that the
+// AppendRequestIDs appends the encoded request IDs to a batch that has no commands yet. It also returns the format that the
 // batch then needs.
-func AppendNames(batch, names []byte) (_ []byte, format int) {
-	return AppendCommand(batch, [][]byte{[]byte(namesSpec.Name), names}), namesSpec.Format
+func AppendRequestIDs(batch, ids []byte) (_ []byte, format int) {
+	return AppendCommand(batch, [][]byte{[]byte(requestIDsSpec.Name), ids}), requestIDsSpec.Format
 }
 
-// Names iterates over the request IDs of a batch.
-type Names struct{ rest []byte }
+// RequestIDs iterates over the request IDs of a batch.
+type RequestIDs struct{ rest []byte }
 
-// Names consumes and returns the request IDs of the batch. It must be called before Next.
-func (b *Batch) Names() Names {
-	var room [2][]byte
+// RequestIDs consumes and returns the request IDs of the batch. It must be called before Next.
+func (b *Batch) RequestIDs() RequestIDs {
+	var buf [2][]byte
 	before := b.rest
 	if len(b.rest) == 0 || b.rest[0] != 2 { // the argument count of RINGKV.NAMES
-		return Names{}
+		return RequestIDs{}
 	}
-	if args, _ := b.Next(room[:0]); string(args[0]) == namesSpec.Name {
-		return Names{args[1]}
+	if args, _ := b.Next(buf[:0]); string(args[0]) == requestIDsSpec.Name {
+		return RequestIDs{args[1]}
 	}
 	b.rest = before
-	return Names{}
+	return RequestIDs{}
 }
 
 // At returns the request ID of the write at index and the protocol version of its reply. It must be called for each
 // index in order.
-func (n *Names) At(place int) (id uint64, proto uint8, ok bool) {
+func (n *RequestIDs) At(index int) (id uint64, proto uint8, ok bool) {
 	at, size := binary.Uvarint(n.rest)
-	if size <= 0 || at>>1 != uint64(place) || len(n.rest) < size+8 {
+	if size <= 0 || at>>1 != uint64(index) || len(n.rest) < size+8 {
 		return 0, 0, false
 	}
 	id = binary.LittleEndian.Uint64(n.rest[size:])

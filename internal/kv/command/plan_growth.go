@@ -9,13 +9,13 @@ import (
 // Growth estimates how many bytes a participant's writes add beyond what the client sent. It must be called after
 // PlanWrites, with the participant's store locked for reading. If st lacks the keys, the estimate assumes that they are
 // new.
-func (p *Plan) Growth(at *Place, st *store.Store) (sum int64) {
-	s := p.act.of(at.Partition)
+func (p *Plan) Growth(participant *Participant, st *store.Store) (sum int64) {
+	s := p.writes.of(participant.Partition)
 	switch {
 	case s == nil:
 		return 0
 	case p.gather:
-		return max(0, at.grown)
+		return max(0, participant.grown)
 	}
 	moved := int64(0) // includes values from other participants
 	for _, c := range s.calls {
@@ -29,10 +29,10 @@ func (p *Plan) Growth(at *Place, st *store.Store) (sum int64) {
 
 // measure adds the size of each participant's gathered keys to its growth, or subtracts it if sign is -1.
 func (p *Plan) measure(gathered *store.Store, sign int64) {
-	for _, at := range p.Places {
-		for _, key := range at.keys {
+	for _, participant := range p.Participants {
+		for _, key := range participant.keys {
 			if it, ok := gathered.Get(key); ok {
-				at.grown += sign * gathered.ExactSizeOf(key, it)
+				participant.grown += sign * gathered.ExactSizeOf(key, it)
 			}
 		}
 	}
@@ -41,10 +41,10 @@ func (p *Plan) measure(gathered *store.Store, sign int64) {
 // LacksMemory reports whether a reply that PlanWrites needs was omitted because it exceeds a node's memory budget. It
 // is called once all participants are locked.
 func (p *Plan) LacksMemory() bool {
-	if p.look == nil {
+	if p.reads == nil {
 		return false
 	}
-	for _, s := range p.look.shares {
+	for _, s := range p.reads.programs {
 		for _, c := range s.calls {
 			if bytes.HasPrefix(c.Out.Buf, []byte("-OOM ")) {
 				return true

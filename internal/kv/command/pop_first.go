@@ -6,8 +6,8 @@ import "strconv"
 //
 // peek returns the read for the elements that would be popped from a key. reply adds those elements to the client's
 // reply and returns their number. pop is the name of the command that removes them, given the key and that number.
-func PopFromFirst(keys [][]byte, peek func(key []byte) [][]byte, pop string, reply func(elements [][]byte, r *Reply) int) *Steps {
-	steps := &Steps{Act: func(replies [][]byte, r *Reply) [][][]byte {
+func PopFromFirst(keys [][]byte, peek func(key []byte) [][]byte, pop string, reply func(elements [][]byte, r *Reply) int) *Phases {
+	steps := &Phases{Writes: func(replies [][]byte, r *Reply) [][][]byte {
 		for i, peeked := range replies {
 			elements, ok := Elements(peeked)
 			if !ok { // an error, such as WRONGTYPE
@@ -24,7 +24,7 @@ func PopFromFirst(keys [][]byte, peek func(key []byte) [][]byte, pop string, rep
 		return nil
 	}}
 	for _, key := range keys {
-		steps.Look = append(steps.Look, peek(key))
+		steps.Reads = append(steps.Reads, peek(key))
 	}
 	return steps
 }

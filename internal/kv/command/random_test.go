@@ -8,9 +8,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// TestRandomNumbersOfWritesAreFair draws the first number of many batches, as a series of single SPOPs does. The
+// TestContextRandomIsUniform draws the first number of many batches, as a series of single SPOPs does. The
 // chi-squared bound holds for 99.99% of uniform samples.
-func TestRandomNumbersOfWritesAreFair(t *testing.T) {
+func TestContextRandomIsUniform(t *testing.T) {
 	const n, batches, highest = 20, 20_000, 53
 	var one, other command.Context
 	hits := make([]int, n)
@@ -21,7 +21,7 @@ func TestRandomNumbersOfWritesAreFair(t *testing.T) {
 		number := one.Random()
 		require.Equal(t, number, other.Random(), "all replicas choose the same")
 		require.NotEqual(t, number, one.Random())
-		hits[command.Below(number, n)]++
+		hits[command.UniformInt(number, n)]++
 	}
 	squares, expected := 0.0, float64(batches)/n
 	for _, k := range hits {

@@ -21,16 +21,16 @@ type ReadSet struct {
 	bytes int
 }
 
-// ReadSetWitness is an Observer that may request a ReadSet.
-type ReadSetWitness interface {
-	Witness
+// ReadSetObserver is an Observer that may request a ReadSet.
+type ReadSetObserver interface {
+	Observer
 	// ReadSet returns the set to fill, or nil.
 	ReadSet() *ReadSet
 }
 
 // ReadSet returns the set requested by the call's observer, or nil.
 func (c *Call) ReadSet() *ReadSet {
-	if w, ok := c.Witness.(ReadSetWitness); ok {
+	if w, ok := c.Observer.(ReadSetObserver); ok {
 		return w.ReadSet()
 	}
 	return nil
@@ -41,7 +41,7 @@ func (s *Spec) RunsUndeclaredScript(args [][]byte) (runs bool) {
 	if s.Program == nil {
 		return s.Undeclared != nil && s.Undeclared(s, args)
 	}
-	s.eachIn(args, func(s *Spec, args [][]byte) { runs = runs || s.RunsUndeclaredScript(args) })
+	s.forEachCommand(args, func(s *Spec, args [][]byte) { runs = runs || s.RunsUndeclaredScript(args) })
 	return runs
 }
 
@@ -59,7 +59,7 @@ func (c *Context) CollectReads(s *ReadSet) {
 func (s *ReadSet) Reset() { s.Known, s.Keys, s.bytes = true, nil, 0 }
 
 func (s *ReadSet) add(key []byte) {
-	if _, there := s.Keys[string(key)]; there || !s.Known {
+	if _, found := s.Keys[string(key)]; found || !s.Known {
 		return
 	}
 	if s.bytes += len(key) + readSetOverhead; s.bytes > maxReadSetBytes {

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAReadSetIsKnownOnlyWhenItIsComplete(t *testing.T) {
+func TestReadSetIsKnownOnlyIfComplete(t *testing.T) {
 	var sent, received ReadSet
 	sent.Reset()
 	for _, key := range []string{"a", "", "a", "long key"} {

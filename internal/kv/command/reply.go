@@ -72,7 +72,7 @@ func (r *Reply) Bulk(b []byte) {
 
 // Key adds the database-local name of a stored key.
 func (r *Reply) Key(stored []byte) {
-	_, name := ring.Named(stored)
+	_, name := ring.ParseStoredKey(stored)
 	r.Bulk(name)
 }
 
@@ -116,8 +116,8 @@ func (r *Reply) Verbatim(s string) {
 
 // Double adds a number, written as AppendDouble does; in version 2 it is a bulk string.
 func (r *Reply) Double(f float64) {
-	var room [32]byte
-	text := AppendDouble(room[:0], f)
+	var buf [32]byte
+	text := AppendDouble(buf[:0], f)
 	if r.Proto < 3 {
 		r.Bulk(text)
 		return

@@ -3,25 +3,25 @@ package command
 import "strconv"
 
 const (
-	// doublingReply is the size up to which the buffer of a read grows by doubling. A longer reply is measured first.
-	doublingReply = 8 << 20
-	// longestReply is MaxReplyBytes with room for the header of a string of that length.
-	longestReply = MaxReplyBytes + 64
-	// longestWriteReply is the size of a transaction's reply above which even long replies to writes are dropped.
-	longestWriteReply = 256 << 20
-	// unreadReply limits the replies to reads that a replica builds when no client is waiting for them. Short replies
+	// maxDoublingSize is the size up to which the buffer of a read grows by doubling. A longer reply is measured first.
+	maxDoublingSize = 8 << 20
+	// maxEncodedReply is MaxReplyBytes with room for the header of a string of that length.
+	maxEncodedReply = MaxReplyBytes + 64
+	// maxWriteReply is the size of a transaction's reply above which even long replies to writes are dropped.
+	maxWriteReply = 256 << 20
+	// maxUnreadReply limits the replies to reads that a replica builds when no client is waiting for them. Short replies
 	// are kept because the next leader may have to resend them.
-	unreadReply = 1 << 20
+	maxUnreadReply = 1 << 20
 )
 
-// growth determines how the buffer of a reply may grow.
-type growth uint8
+// growthPolicy determines how the buffer of a reply may grow.
+type growthPolicy uint8
 
 const (
-	always   growth = iota // a write's reply, which is never omitted
-	ifGiven                // a read's reply, limited by the allowance
-	measured               // likewise, but a long reply is measured, then built by a second run
-	granted                // the second run
+	growAlways    growthPolicy = iota // a write's reply, which is never omitted
+	growIfAllowed                     // a read's reply, limited by the allowance
+	growMeasured                      // likewise, but a long reply is measured, then built by a second run
+	growGranted                       // the second run
 )
 
 // metering is the memory accounting state of a Reply.
@@ -32,15 +32,15 @@ type metering struct {
 	skipped   int        // bytes of the current read that were counted instead of stored
 	start     int        // where the reply of the current read begins
 	dropped   int        // bytes of earlier reads that were replaced by errors
-	most      int        // if nonzero, overrides MaxReplyBytes
-	growth    growth
+	limit     int        // if nonzero, overrides MaxReplyBytes
+	growth    growthPolicy
 	overdraws bool // see Lock.Overdraws
 }
 
-// Unread marks a reply that no client waits for.
-func (r *Reply) Unread() {
-	r.most = unreadReply
-	if cap(r.Buf) > 2*unreadReply {
+// MarkUnread marks a reply that no client waits for.
+func (r *Reply) MarkUnread() {
+	r.limit = maxUnreadReply
+	if cap(r.Buf) > 2*maxUnreadReply {
 		r.Buf = nil
 	}
 }
@@ -70,7 +70,7 @@ func (r *Reply) Raw(b []byte) {
 // Nested returns an empty reply, subject to the same limits as r, for elements whose count is not known yet. Pass it to
 // Join when done.
 func (r *Reply) Nested(buf []byte) Reply {
-	return Reply{Buf: buf, Proto: r.Proto, metering: metering{allowance: r.allowance, growth: r.growth, most: r.most}}
+	return Reply{Buf: buf, Proto: r.Proto, metering: metering{allowance: r.allowance, growth: r.growth, limit: r.limit}}
 }
 
 // Join appends the contents of a nested reply and releases its memory.
@@ -92,7 +92,7 @@ func (r *Reply) hasRoom(n int64, bytes int) bool {
 }
 
 func (r *Reply) growFor(n int64, bytes int) bool {
-	if r.skipped == 0 && len(r.Buf)+bytes+headRoom <= freeReply {
+	if r.skipped == 0 && len(r.Buf)+bytes+headRoom <= maxUnchargedReply {
 		return true // the exact size does not matter
 	}
 	var digits [20]byte
@@ -104,17 +104,17 @@ func (r *Reply) growFor(n int64, bytes int) bool {
 func (r *Reply) grow(n int) bool {
 	need := len(r.Buf) + n
 	switch {
-	case r.skipped > 0, r.growth != always && need > r.longest():
-	case need <= freeReply:
+	case r.skipped > 0, r.growth != growAlways && need > r.maxSize():
+	case need <= maxUnchargedReply:
 		return true // append grows it
 	case r.allowance == nil:
-		if r.growth != always && need > smallReply {
+		if r.growth != growAlways && need > smallReply {
 			r.Buf = append(make([]byte, 0, r.nextSize(need)), r.Buf...)
 		}
 		return true
-	case r.growth == measured && need > r.doubling():
-	case r.resize(r.nextSize(need), r.growth == always || r.growth == granted ||
-		r.growth == ifGiven && (need <= smallReply || r.overdraws)):
+	case r.growth == growMeasured && need > r.doublingLimit():
+	case r.resize(r.nextSize(need), r.growth == growAlways || r.growth == growGranted ||
+		r.growth == growIfAllowed && (need <= smallReply || r.overdraws)):
 		return true
 	}
 	r.skipped += n
@@ -124,7 +124,7 @@ func (r *Reply) grow(n int) bool {
 // skipsUnread reports whether a string of about n bytes can be skipped because no client waits for the reply and the
 // string is far too long to keep. If so, it counts the bytes as skipped, and the caller need not build the string.
 func (r *Reply) skipsUnread(n int64) bool {
-	if r.growth != ifGiven || r.most != unreadReply || n < 4*unreadReply {
+	if r.growth != growIfAllowed || r.limit != maxUnreadReply || n < 4*maxUnreadReply {
 		return false
 	}
 	r.skipped += int(n)
@@ -135,37 +135,37 @@ func (r *Reply) skipsUnread(n int64) bool {
 // so that values of equal size leave room for the short replies and errors that follow them.
 func (r *Reply) nextSize(need int) int {
 	size := max(need+headRoom, 2*cap(r.Buf)+cap(r.Buf)/16)
-	if r.growth != always {
-		size = min(size, r.longest())
+	if r.growth != growAlways {
+		size = min(size, r.maxSize())
 	}
 	return size
 }
 
-func (r *Reply) longest() int {
-	if r.most > 0 {
-		return r.most
+func (r *Reply) maxSize() int {
+	if r.limit > 0 {
+		return r.limit
 	}
-	return longestReply
+	return maxEncodedReply
 }
 
-// doubling returns the size up to which a read's buffer grows without a second run. The reservation for a deferred call
+// doublingLimit returns the size up to which a read's buffer grows without a second run. The reservation for a deferred call
 // covers only the exact size, and on a small node the discarded buffers must not crowd out the final one.
-func (r *Reply) doubling() int {
+func (r *Reply) doublingLimit() int {
 	account := r.allowance.account
 	if account.prepaid {
-		return freeReply
+		return maxUnchargedReply
 	}
-	return int(min(account.Budget().Capacity()/256, doublingReply))
+	return int(min(account.Budget().Capacity()/256, maxDoublingSize))
 }
 
 // resize moves the reply into a buffer of the given size, and reports whether the allowance had room for it.
 func (r *Reply) resize(size int, force bool) bool {
 	cost := int64(size) * int64(r.allowance.copies)
-	if !r.allowance.take(cost, force) {
+	if !r.allowance.reserve(cost, force) {
 		return false
 	}
 	r.Buf = append(make([]byte, 0, size), r.Buf...)
-	if r.growth == ifGiven {
+	if r.growth == growIfAllowed {
 		r.charged -= r.charged / int64(r.allowance.copies) // a write cannot wait for the old buffer to be collected
 	}
 	r.uncharge()
@@ -183,19 +183,19 @@ func (r *Reply) uncharge() {
 // runRead runs a read-only call within the reply size limit and the call's allowance.
 func (c *Call) runRead(ctx *Context) {
 	r := &c.Out
-	r.growth, r.start = measured, 0
+	r.growth, r.start = growMeasured, 0
 	c.Run(ctx)
 	if r.skipped > 0 || r.charged > 0 {
 		c.finishRead(ctx)
 	}
-	r.growth = always
+	r.growth = growAlways
 }
 
 // finishRead handles a long reply after the first run of a read, running the read again if necessary.
 func (c *Call) finishRead(ctx *Context) {
 	r, a := &c.Out, c.Out.allowance
 	size := r.Len()
-	if ctx.long {
+	if ctx.needsOffload {
 		r.skipped = 0
 		return
 	}
@@ -209,9 +209,9 @@ func (c *Call) finishRead(ctx *Context) {
 		}
 		switch {
 		case paid:
-		case size > r.longest():
+		case size > r.maxSize():
 			if a != nil {
-				a.note(ctx.Partition, int64(size), true) // another part may be deferred, and the caller needs the whole size
+				a.recordSize(ctx.Partition, int64(size), true) // another part may be deferred, and the caller needs the whole size
 			}
 			r.Error(ErrReplyTooLong)
 			return
@@ -220,26 +220,26 @@ func (c *Call) finishRead(ctx *Context) {
 			c.Defer(ctx.Partition, int64(size))
 			return
 		}
-		r.growth, r.start = granted, 0
+		r.growth, r.start = growGranted, 0
 		if c.Run(ctx); r.skipped > 0 {
 			r.Reset()
 			r.Error(ErrReplyTooLong)
 		}
 	}
 	if a != nil {
-		a.note(ctx.Partition, int64(len(r.Buf)), false)
+		a.recordSize(ctx.Partition, int64(len(r.Buf)), false)
 	}
 }
 
-// isDispensable reports whether the command's reply can be obtained again, so that replacing it with an error loses
+// hasDroppableReply reports whether the command's reply can be obtained again, so that replacing it with an error loses
 // nothing.
-func (s *Spec) isDispensable() bool {
+func (s *Spec) hasDroppableReply() bool {
 	return !s.IsWrite() || s.Name == "getex" || s.IsLoggedRead()
 }
 
 // ExecuteWithin is Execute for one command of a transaction. Inside a write, an error replaces a reply that does not fit.
 func (c *Context) ExecuteWithin(spec *Spec, args [][]byte, r *Reply) {
-	if r.growth != always { // the whole call is a read
+	if r.growth != growAlways { // the whole call is a read
 		if r.start = len(r.Buf); r.skipped > 0 {
 			r.start = -1
 		}
@@ -247,38 +247,38 @@ func (c *Context) ExecuteWithin(spec *Spec, args [][]byte, r *Reply) {
 		return
 	}
 	from := len(r.Buf)
-	if !spec.isDispensable() {
-		if c.Execute(spec, args, r); len(r.Buf) > longestWriteReply && len(r.Buf)-from > freeReply {
+	if !spec.hasDroppableReply() {
+		if c.Execute(spec, args, r); len(r.Buf) > maxWriteReply && len(r.Buf)-from > maxUnchargedReply {
 			r.drop(from, "ERR the command was executed, but its reply was discarded: the replies of a transaction are limited to "+
-				strconv.Itoa(longestWriteReply>>20)+" MiB")
+				strconv.Itoa(maxWriteReply>>20)+" MiB")
 		}
 		return
 	}
-	r.growth, r.start = ifGiven, from
+	r.growth, r.start = growIfAllowed, from
 	c.Execute(spec, args, r)
-	r.growth = always
+	r.growth = growAlways
 	if r.skipped == 0 {
 		return
 	}
 	a, size := r.allowance, r.Len()
 	if a != nil {
-		a.note(c.Partition, int64(size+r.dropped), true)
+		a.recordSize(c.Partition, int64(size+r.dropped), true)
 	}
-	if a == nil || size > r.longest() {
+	if a == nil || size > r.maxSize() {
 		r.drop(from, ErrReplyTooLong)
 	} else {
-		r.drop(from, a.refusal(int64(size)*int64(a.copies)))
+		r.drop(from, a.oomError(int64(size)*int64(a.copies)))
 	}
 }
 
 // ExecuteCapped is like Execute for a read whose reply may have at most limit bytes. If the reply is longer, it adds
 // nothing and returns false.
-func (c *Context) ExecuteCapped(spec *Spec, args [][]byte, r *Reply, most int) bool {
+func (c *Context) ExecuteCapped(spec *Spec, args [][]byte, r *Reply, limit int) bool {
 	before, from := r.metering, len(r.Buf)
-	r.growth, r.start, r.most = ifGiven, from, most
+	r.growth, r.start, r.limit = growIfAllowed, from, limit
 	c.Execute(spec, args, r)
-	fits := r.skipped == 0 && len(r.Buf) <= most // the buffer may have had room for more
-	if r.growth, r.most, r.skipped = before.growth, before.most, 0; !fits {
+	fits := r.skipped == 0 && len(r.Buf) <= limit // the buffer may have had room for more
+	if r.growth, r.limit, r.skipped = before.growth, before.limit, 0; !fits {
 		r.Buf = r.Buf[:from]
 	}
 	return fits

@@ -30,7 +30,7 @@ func storeAfter(t *testing.T, lines ...string) *store.Store {
 	return ctx.Store
 }
 
-func TestCountsThatCannotFitAreRefusedAtOnce(t *testing.T) {
+func TestOversizedCountsAreRejectedEarly(t *testing.T) {
 	st := storeAfter(t, "SADD s aa bb", "HSET h a 1 b 2", "ZADD z 1 aa 2 bb")
 	for _, line := range []string{
 		"SRANDMEMBER s -100000000", "SRANDMEMBER s -16000000", "SRANDMEMBER s -9223372036854775807",
@@ -56,7 +56,7 @@ func TestADeferredReadIsMeasuredExactly(t *testing.T) {
 			"XADD x * f "+name, "GEOADD g 13 38 "+name)
 	}
 	st := storeAfter(t, lines...)
-	var contexts command.Contexts
+	var contexts command.ContextPool
 	for _, line := range []string{
 		"MGET a" + long + " none b" + long, "LRANGE l 0 -1", "SMEMBERS s", "SUNION s s", "HGETALL h", "HSCAN h 0",
 		"ZRANGE z 0 -1 WITHSCORES", "XRANGE x - +", "XREAD STREAMS x 0", "XINFO STREAM x FULL", "KEYS *", "SCAN 0 COUNT 1000",
@@ -73,7 +73,7 @@ func TestADeferredReadIsMeasuredExactly(t *testing.T) {
 			require.True(t, deferred, "%.20s", line)
 			require.EqualValues(t, len(whole.Out.Buf), size, "%.20s", line)
 
-			account.Settle()
+			account.Reset()
 			account.Force(need)
 			account.Prepay()
 			c.Repeat()
@@ -92,12 +92,12 @@ func TestAReplyThatFitsAnIdleBudgetIsNotDeferred(t *testing.T) {
 	c := callOfLine("MGET"+strings.Repeat(" big", 30), 2)
 	c.Charge(&account, true)
 	c.Allowance().WillCopy()
-	new(command.Contexts).Read(c, storeAfter(t, "SETRANGE big 1048575 x"), 1, 0, 1, ring.Spread)
+	new(command.ContextPool).Read(c, storeAfter(t, "SETRANGE big 1048575 x"), 1, 0, 1, ring.Spread)
 	require.Greater(t, len(c.Out.Buf), 30<<20)
 }
 
 // Replicas omit different parts of a long reply, which must not affect the CommitRecord that they store.
-func TestADecisionKeepsNoReplyWithGaps(t *testing.T) {
+func TestCommitRecordOmitsIncompleteReply(t *testing.T) {
 	var tx command.Transaction
 	get := callOfLine("GET big", 2)
 	tx.Add(get.Spec, get.Args, 2)
@@ -106,12 +106,12 @@ func TestADecisionKeepsNoReplyWithGaps(t *testing.T) {
 		st := storeAfter(t, "SETRANGE big 2000000 x")
 		var r command.Reply
 		if isFollower {
-			r.Unread()
+			r.MarkUnread()
 		}
 		args := append([][]byte{[]byte("ringkv.decide"), []byte("12345678"), nil}, program[1:]...)
 		require.NoError(t, catalog.Commands.Apply(&command.Context{Store: st, Partitions: 1}, args, &r))
 		require.Equal(t, isFollower, len(r.Buf) < 1000)
-		d, ok := command.ParseDecision(st.Document(store.Decisions, "12345678"))
+		d, ok := command.ParseCommitRecord(st.Metadata(store.CommitRecords, "12345678"))
 		require.True(t, ok)
 		require.Empty(t, d.Reply)
 	}
@@ -125,7 +125,7 @@ func TestXREADIsMeasuredBeforeItIsBuilt(t *testing.T) {
 	c.Charge(&account, true)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	new(command.Contexts).Read(c, st, 1, 0, 1, ring.Spread)
+	new(command.ContextPool).Read(c, st, 1, 0, 1, ring.Spread)
 	runtime.ReadMemStats(&after)
 	size, _, deferred := c.Deferred()
 	require.True(t, deferred)

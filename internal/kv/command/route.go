@@ -15,14 +15,14 @@ type Router struct {
 	Partitions uint32
 	// Databases specifies which databases are single-partition.
 	Databases ring.Layout
-	// Spreads enables cross-partition transactions; see two_phase.go. Without it, calls that need one fail with
+	// CrossPartition enables cross-partition transactions; see two_phase.go. Without it, calls that need one fail with
 	// CROSSSLOT, as they always do for cluster clients.
-	Spreads bool
+	CrossPartition bool
 	// Slot returns a key's slot, and Partition the partition of a slot.
 	Slot      func(key []byte) uint16
 	Partition func(slot uint16) uint32
 	// Division maps partitions to slot ranges. It is nil if no partition has ever split.
-	Division *ring.Division
+	Division *ring.SlotMap
 }
 
 // splitsOf returns the split count of a partition.
@@ -30,7 +30,7 @@ func (r *Router) splitsOf(partition uint32) int {
 	if r.Division == nil {
 		return 0
 	}
-	return r.Division.Times[partition]
+	return r.Division.SplitCounts[partition]
 }
 
 // exists reports whether a partition owns any slots.
@@ -38,29 +38,29 @@ func (r *Router) exists(partition uint32) bool {
 	return r.Division == nil || r.Division.Exists(partition)
 }
 
-// everything returns the pseudo-key that locks a whole partition.
-func (r *Router) everything(partition uint32) []byte {
+// partitionLockKey returns the pseudo-key that locks a whole partition.
+func (r *Router) partitionLockKey(partition uint32) []byte {
 	first := int(partition) * (ring.Slots / int(r.Partitions))
 	if r.Division != nil {
 		first = r.Division.Ranges[partition].First
 	}
-	return ring.Everything(uint16(first), r.splitsOf(partition))
+	return ring.WholePartitionKey(uint16(first), r.splitsOf(partition))
 }
 
-// Stamp sets Call.Splits in each part to the split count that the router knows for its partition.
-func (r *Router) Stamp(parts []Part) {
+// StampSplits sets Call.Splits in each part to the split count that the router knows for its partition.
+func (r *Router) StampSplits(parts []Part) {
 	if r.Division == nil {
 		return
 	}
 	for _, p := range parts {
-		if p.Partition != Several {
+		if p.Partition != MultiPartition {
 			p.Call.Splits = r.splitsOf(p.Partition)
 		}
 	}
 }
 
-// Several is the Part.Partition of a call that must be executed through a Plan.
-const Several = math.MaxUint32
+// MultiPartition is the Part.Partition of a call that must be executed through a Plan.
+const MultiPartition = math.MaxUint32
 
 // Part is the share of a call for one partition. It has the deadline and protocol version of the original call.
 type Part struct {
@@ -75,13 +75,13 @@ type Part struct {
 // parts.
 func (r *Router) Route(dst []Part, c *Call) []Part {
 	dst = r.route(dst[:0], c)
-	r.Stamp(dst)
+	r.StampSplits(dst)
 	return dst
 }
 
 func (r *Router) route(dst []Part, c *Call) []Part {
 	scope := c.Spec.Scope
-	if scope == Keys && c.Spec.Together != nil && c.Spec.Together(c.Args) {
+	if scope == Keys && c.Spec.KeysInterdependent != nil && c.Spec.KeysInterdependent(c.Args) {
 		scope = Key
 	}
 	switch scope {
@@ -107,8 +107,8 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 		if p, ok := r.commonPartition(c); ok {
 			return append(dst, Part{Partition: p, Call: c})
 		}
-		if r.Spreads && c.Spec.Flags&Whole != 0 && !c.Cluster {
-			return append(dst, Part{Partition: Several, Call: c})
+		if r.CrossPartition && c.Spec.Flags&Atomic != 0 && !c.Cluster {
+			return append(dst, Part{Partition: MultiPartition, Call: c})
 		}
 		return r.splitKeys(dst, c)
 	case OnePartition:
@@ -117,23 +117,23 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 			c.Fail(ErrCursor)
 			return dst
 		}
-		return append(dst, Part{Partition: r.standing(p), Call: c})
+		return append(dst, Part{Partition: r.scanOwner(p), Call: c})
 	case Slot:
 		slot, ok := SlotArg(c.Args[2], &c.Out)
 		if !ok {
 			c.Finish()
 			return dst
 		}
-		return append(dst, Part{Partition: r.Partition(r.Databases.Home(slot)), Call: c})
+		return append(dst, Part{Partition: r.Partition(r.Databases.DefaultDatabaseSlot(slot)), Call: c})
 	case Partitions:
 		if r.Partitions == 1 {
 			return append(dst, Part{Call: c})
 		}
-		if c.Spec.Apart != nil {
+		if c.Spec.Phases != nil {
 			return r.routeDatabases(dst, c)
 		}
-		if r.Spreads && c.Spec.Flags&Whole != 0 && !c.Cluster {
-			return append(dst, Part{Partition: Several, Call: c})
+		if r.CrossPartition && c.Spec.Flags&Atomic != 0 && !c.Cluster {
+			return append(dst, Part{Partition: MultiPartition, Call: c})
 		}
 		for p := range r.Partitions {
 			if r.exists(p) {
@@ -163,13 +163,13 @@ func (r *Router) routeSlots(dst []Part, c *Call) []Part {
 		return dst
 	case one:
 		return append(dst, Part{Partition: partition, Call: c})
-	case !r.Spreads:
+	case !r.CrossPartition:
 		c.Fail(crossSlot(c))
 		return dst
 	case c.Spec.Merge == MergeTokens:
 		return r.splitKeys(dst, c)
 	}
-	return append(dst, Part{Partition: Several, Call: c})
+	return append(dst, Part{Partition: MultiPartition, Call: c})
 }
 
 // onePartition returns the partition of all keys of a command, or false if there are several.
@@ -193,9 +193,9 @@ func (r *Router) RouteTo(dst []Part, c *Call, partitions []uint32) []Part {
 	for _, p := range partitions {
 		dst = append(dst, Part{Partition: p, Call: c.NewPart(c.Args)})
 	}
-	r.Stamp(dst)
+	r.StampSplits(dst)
 	if len(dst) == 0 {
-		combine(c, nil)
+		mergeReplies(c, nil)
 		c.Finish()
 	}
 	return dst
@@ -242,13 +242,13 @@ func (r *Router) commonPartition(c *Call) (p uint32, ok bool) {
 // passed to every part.
 func (r *Router) splitKeys(dst []Part, c *Call) []Part {
 	first, last, step := c.Spec.KeyRange(c.Args)
-	place := map[uint32]int{}
+	partIndex := map[uint32]int{}
 	for n, i := 0, first; i <= last; n, i = n+1, i+step {
 		p := r.Partition(r.Slot(c.Args[i]))
-		k, ok := place[p]
+		k, ok := partIndex[p]
 		if !ok {
 			k = len(dst)
-			place[p] = k
+			partIndex[p] = k
 			dst = append(dst, Part{Partition: p, Call: c.NewPart(slices.Clone(c.Args[:first]))})
 		}
 		part := &dst[k]
@@ -257,7 +257,7 @@ func (r *Router) splitKeys(dst []Part, c *Call) []Part {
 	}
 	for i := range dst {
 		call := dst[i].Call
-		if c.Spec.KeySpecs[0].Half {
+		if c.Spec.KeySpecs[0].Paired {
 			for _, n := range dst[i].keys {
 				call.Args = append(call.Args, c.Args[last+1+n])
 			}
@@ -274,7 +274,7 @@ func (r *Router) splitKeys(dst []Part, c *Call) []Part {
 // NewPart returns a call for a part of c.
 func (c *Call) NewPart(args [][]byte) *Call {
 	p := NewCall(c.Spec, args, c.Out.Proto)
-	p.ReadAny, p.Deadline, p.Witness, p.Ordered = c.ReadAny, c.Deadline, c.Witness, c.Ordered
+	p.ReadAny, p.Deadline, p.Observer, p.Ordered = c.ReadAny, c.Deadline, c.Observer, c.Ordered
 	p.ChargeTo(c.Allowance())
 	return p
 }
@@ -292,7 +292,7 @@ func Gather(c *Call, parts []Part) {
 	for _, p := range own {
 		p.Call.OnComplete = func(*Call) {
 			if left.Add(-1) == 0 {
-				combine(c, own)
+				mergeReplies(c, own)
 				c.Finish()
 			}
 		}
@@ -313,10 +313,10 @@ func SlotArg(arg []byte, r *Reply) (uint16, bool) {
 	return uint16(slot), true
 }
 
-// standing returns the partition that serves a scan positioned at the given partition, which may not exist yet.
-func (r *Router) standing(partition uint32) uint32 {
+// scanOwner returns the partition that serves a scan positioned at the given partition, which may not exist yet.
+func (r *Router) scanOwner(partition uint32) uint32 {
 	if r.Division == nil {
 		return partition
 	}
-	return r.Division.Stand(partition)
+	return r.Division.CurrentOwner(partition)
 }

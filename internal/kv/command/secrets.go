@@ -2,8 +2,8 @@ package command
 
 import "slices"
 
-// hidden is the placeholder for a secret, as in Redis.
-var hidden = []byte("(redacted)")
+// redactedArg is the placeholder for a secret, as in Redis.
+var redactedArg = []byte("(redacted)")
 
 // secretSettings are the parameters of CONFIG SET whose values are secrets.
 var secretSettings = []string{"REQUIREPASS", "MASTERAUTH", "MASTERUSER", "TLS-KEY-FILE-PASS", "TLS-CLIENT-KEY-FILE-PASS"}
@@ -19,7 +19,7 @@ func Redacted(args [][]byte) [][]byte {
 			if &out[0] == &args[0] {
 				out = slices.Clone(args)
 			}
-			out[i] = hidden
+			out[i] = redactedArg
 		}
 	}
 	switch {

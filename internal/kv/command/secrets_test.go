@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-func TestSecretsAreHidden(t *testing.T) {
+func TestRedacted(t *testing.T) {
 	for line, want := range map[string]string{
 		"AUTH p":                             "AUTH *",
 		"auth u p":                           "auth * *",
@@ -42,7 +42,7 @@ func TestSecretsAreHidden(t *testing.T) {
 	}
 }
 
-func TestAnUnknownCommandIsNotQuotedWithItsPassword(t *testing.T) {
+func TestUnknownCommandErrorRedactsPassword(t *testing.T) {
 	var r command.Reply
 	require.Nil(t, command.NewTable().Resolve(bytes.Fields([]byte("MIGRATE h 1 k 0 9 AUTH secret")), &r))
 	require.Contains(t, string(r.Buf), "'AUTH' '(redacted)'")

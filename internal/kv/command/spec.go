@@ -21,11 +21,11 @@ type Spec struct {
 	// Format is the first batch format that may contain the command, and thus determines which versions support it.
 	// Zero means 1. See NeededFormat.
 	Format int
-	// LaterFormat, if set, returns the format needed by options that were added after the command, or 0 if the call
+	// OptionFormat, if set, returns the format needed by options that were added after the command, or 0 if the call
 	// uses none. Without it, older versions would reject a call that newer ones execute.
-	LaterFormat func(args [][]byte) int
-	Flags       Flags
-	Scope       Scope
+	OptionFormat func(args [][]byte) int
+	Flags        Flags
+	Scope        Scope
 	// Category, if nonzero, overrides the ACL category implied by the command's group.
 	Category Category
 	// KeySpecs describes which arguments are keys.
@@ -37,7 +37,7 @@ type Spec struct {
 	FirstKey, LastKey, KeyStep int
 	// Together, if set, reports whether the keys of a call with Scope Keys depend on each other, in which case the call
 	// is routed as if its scope were Key.
-	Together func(args [][]byte) bool
+	KeysInterdependent func(args [][]byte) bool
 	// Merge specifies how the replies of several partitions are merged.
 	Merge Merge
 	// Run executes the command on one partition; nil for Connection scope. The arity has been
@@ -53,41 +53,41 @@ type Spec struct {
 	// WhenFull, if set, lets a node that is out of memory execute a DenyOOM command anyway. It returns arguments that
 	// pass this condition to the command, along with the error that other commands get.
 	WhenFull func(args [][]byte, refusal string) [][]byte
-	// Reaching is set if the command may access undeclared keys. If one is in another partition, the command has no
+	// MayAccessUndeclared is set if the command may access undeclared keys. If one is in another partition, the command has no
 	// effect and replies ErrNonLocalKey, and the caller can retry it on gathered keys.
-	Reaching bool
-	// ReachesOut, if set along with MayAccessUndeclared, reports whether the arguments of a call indicate such an
+	MayAccessUndeclared bool
+	// AccessesUndeclared, if set along with MayAccessUndeclared, reports whether the arguments of a call indicate such an
 	// access.
-	ReachesOut func(s *Spec, args [][]byte) bool
+	AccessesUndeclared func(s *Spec, args [][]byte) bool
 	// Undeclared, if set, reports whether a call may use keys that it does not declare, in any partition.
 	Undeclared func(s *Spec, args [][]byte) bool
-	// Naming marks a program whose commands use undeclared keys in any partition. No single partition can execute it,
+	// NodeCoordinated marks a program whose commands use undeclared keys in any partition. No single partition can execute it,
 	// so a node coordinates it.
-	Naming bool
+	NodeCoordinated bool
 	// Asked, if set, returns the client's original arguments for an internal command.
-	Asked func(args [][]byte) [][]byte
+	ClientArgs func(args [][]byte) [][]byte
 	// Wait, if set, returns how long a call may wait for results. Only the leader serves such a command.
 	Wait func(args [][]byte) time.Duration
 	// Held, if set, describes how a read with Wait is held until it has results.
-	Held *Held
-	// OfPartition marks an internal command that addresses a partition rather than keys. It is executed only if the
+	LongPoll *LongPoll
+	// TargetsPartition marks an internal command that addresses a partition rather than keys. It is executed only if the
 	// router's split count for the partition is current.
-	OfPartition bool
-	// Pause is set for a command that blocks only with certain arguments. It returns the timeout of a call, or 0 if the
+	TargetsPartition bool
+	// BlockTimeout is set for a command that blocks only with certain arguments. It returns the timeout of a call, or 0 if the
 	// call does not block.
-	Pause func(args [][]byte) time.Duration
+	BlockTimeout func(args [][]byte) time.Duration
 	// Awaits is the type of the keys from which a write with Wait takes elements. Run itself never blocks; it replies
 	// null.
 	Awaits store.Kind
 	// OtherDatabase, if set, returns the database that a call specifies for its second key, if any.
 	OtherDatabase func(args [][]byte) (database int, ok bool)
 	// Apart, if set, describes how to execute a cross-partition call without gathering its values.
-	Apart func(args [][]byte) *Steps
+	Phases func(args [][]byte) *Phases
 	// Step is the role of an internal command in a cross-partition transaction.
 	Step Step
-	// Hasty is set for a blocking write that moves elements to another key. It returns the arguments of the
+	// NonBlockingArgs is set for a blocking write that moves elements to another key. It returns the arguments of the
 	// non-blocking equivalent.
-	Hasty func(args [][]byte) [][]byte
+	NonBlockingArgs func(args [][]byte) [][]byte
 	// Program, if set, returns the commands that a call consists of, or false if the arguments are malformed. Each
 	// command is preceded by a one-byte argument with the protocol version of its reply; see Transaction.
 	Program func(args [][]byte) (commands Batch, ok bool)
@@ -142,9 +142,9 @@ const (
 	// Heavy commands may be slow despite having few keys, so they must not run on an event loop shared with other
 	// clients.
 	Heavy
-	// Looks marks commands that reply with the values of their keys, or null, from which keyspace hits and misses are
+	// CountsHits marks commands that reply with the values of their keys, or null, from which keyspace hits and misses are
 	// counted.
-	Looks
+	CountsHits
 	// Foreign marks words of other protocols, such as POST, that are not Redis commands.
 	Foreign
 	// Blocking commands may block their client.
@@ -153,16 +153,16 @@ const (
 	MayWrite
 	SkipMonitor
 	NoMandatoryKeys // the command may have no keys
-	// WholeDatabase commands operate on all keys of the client's database, Context.Database.
-	WholeDatabase
+	// DatabaseWide commands operate on all keys of the client's database, Context.Database.
+	DatabaseWide
 	// PubSub marks pub/sub commands.
 	PubSub
-	// Whole commands write atomically across partitions, if all nodes support that. Their scope is Keys or Partitions.
-	Whole
-	// Inner marks internal commands that may appear in programs built by nodes.
-	Inner
-	// Errand marks internal commands that bypass waiting writes, because those writes may be waiting for them.
-	Errand
+	// Atomic commands write atomically across partitions, if all nodes support that. Their scope is Keys or Partitions.
+	Atomic
+	// Nestable marks internal commands that may appear in programs built by nodes.
+	Nestable
+	// Priority marks internal commands that bypass waiting writes, because those writes may be waiting for them.
+	Priority
 	// LegacyDenyOOM commands had DenyOOM before batch format 5. Scripts in log entries of those formats must replay with it.
 	LegacyDenyOOM
 )
@@ -228,15 +228,15 @@ const (
 // IsWrite reports whether the command goes through the log.
 func (s *Spec) IsWrite() bool { return s.Flags&(Write|MayWrite) != 0 }
 
-// AwaitsElements reports whether the command is a write that may block until elements are available.
-func (s *Spec) AwaitsElements() bool { return s.Wait != nil && s.IsWrite() }
+// IsBlockingWrite reports whether the command is a write that may block until elements are available.
+func (s *Spec) IsBlockingWrite() bool { return s.Wait != nil && s.IsWrite() }
 
-// Pauses reports whether a call with these arguments may block its client.
-func (s *Spec) Pauses(args [][]byte) bool {
-	if s.Pause != nil {
-		return s.Pause(args) > 0
+// MayBlock reports whether a call with these arguments may block its client.
+func (s *Spec) MayBlock(args [][]byte) bool {
+	if s.BlockTimeout != nil {
+		return s.BlockTimeout(args) > 0
 	}
-	return s.AwaitsElements()
+	return s.IsBlockingWrite()
 }
 
 // ArityOK reports whether the command accepts n arguments, including the name.

@@ -12,8 +12,8 @@ import (
 // may not know of the split yet, so each call carries the split count known to its router, and a replica executes the
 // call only if the count matches. Internal commands are checked by their keys instead.
 
-// SplitOff holds the arguments of RINGKV.SPLIT.
-type SplitOff struct {
+// SplitRequest holds the arguments of RINGKV.SPLIT.
+type SplitRequest struct {
 	Into   uint32 // the child partition
 	Splits int    // the parent's split count before this split
 }
@@ -27,26 +27,26 @@ var splitSpec = &Spec{
 			r.Error(ErrNotInteger)
 			return
 		}
-		c.Split = &SplitOff{Into: uint32(into), Splits: splits}
+		c.Split = &SplitRequest{Into: uint32(into), Splits: splits}
 		r.OK()
 	},
 }
 
-// Splitting lists the internal commands that split a partition.
-var Splitting = []*Spec{splitSpec}
+// SplitCommands lists the internal commands that split a partition.
+var SplitCommands = []*Spec{splitSpec}
 
 // Split returns the command that splits a partition.
-func Split(s SplitOff) [][]byte {
+func Split(s SplitRequest) [][]byte {
 	return [][]byte{[]byte(splitSpec.Name), strconv.AppendUint(nil, uint64(s.Into), 10), strconv.AppendInt(nil, int64(s.Splits), 10)}
 }
 
-// longestSplit is an upper bound on the size of a batch that splits a partition. Such a batch contains no other
+// maxSplitBatch is an upper bound on the size of a batch that splits a partition. Such a batch contains no other
 // command.
-const longestSplit = 100
+const maxSplitBatch = 100
 
-// Into returns the child partition that the batch creates, or false if the batch is not a split.
-func (b Batch) Into() (partition uint32, ok bool) {
-	if len(b.rest) > longestSplit {
+// SplitChild returns the child partition that the batch creates, or false if the batch is not a split.
+func (b Batch) SplitChild() (partition uint32, ok bool) {
+	if len(b.rest) > maxSplitBatch {
 		return 0, false
 	}
 	args, ok := b.Next(nil)
@@ -57,20 +57,20 @@ func (b Batch) Into() (partition uint32, ok bool) {
 	return uint32(into), err == nil
 }
 
-// CountsSplits reports whether calls of the command carry their partition's split count.
-func (s *Spec) CountsSplits() bool { return s.Flags&(Internal|Inner) == 0 || s.OfPartition }
+// ChecksSplits reports whether calls of the command carry their partition's split count.
+func (s *Spec) ChecksSplits() bool { return s.Flags&(Internal|Nestable) == 0 || s.TargetsPartition }
 
-// IsAstray reports whether a split may have moved some of the call's keys out of this partition. The caller must hold
+// IsWrongPartition reports whether a split may have moved some of the call's keys out of this partition. The caller must hold
 // the store's read lock.
-func (c *Call) IsAstray(st *store.Store) bool {
+func (c *Call) IsWrongPartition(st *store.Store) bool {
 	splits := st.Splits()
-	if c.Spec.CountsSplits() {
+	if c.Spec.ChecksSplits() {
 		return c.Splits != splits
 	}
 	return splits > 0 && c.Spec.AnyKey(c.Args, func(key []byte) bool {
-		if ring.IsEverything(key) {
+		if ring.IsWholePartitionKey(key) {
 			return ring.SplitsOf(key) != splits
 		}
-		return !st.Has(key)
+		return !st.Owns(key)
 	})
 }

@@ -92,7 +92,7 @@ func (s *Spec) findKeys(a *Argument, position int) int {
 	if a.Type == ChoiceArgument {
 		return position + 1
 	}
-	if i := slices.IndexFunc(s.KeySpecs, func(k KeySpec) bool { return k.Half && k.After == a.Token }); i >= 0 {
+	if i := slices.IndexFunc(s.KeySpecs, func(k KeySpec) bool { return k.Paired && k.After == a.Token }); i >= 0 {
 		a.Arguments[0].Type, a.Arguments[0].KeySpec = KeyArgument, i
 		return position
 	}
@@ -107,7 +107,7 @@ func (s *Spec) findKeys(a *Argument, position int) int {
 		if k.ByCount {
 			first, last = k.Begin+1, -1
 		}
-		if !k.IsOpen() && a.Type == StringArgument && position >= first && (position-first)%k.Step == 0 && (position <= last || k.Last < 0 || k.ByCount) {
+		if !k.IsUnpositioned() && a.Type == StringArgument && position >= first && (position-first)%k.Step == 0 && (position <= last || k.Last < 0 || k.ByCount) {
 			a.Type, a.KeySpec = KeyArgument, i
 		}
 	}
@@ -120,10 +120,10 @@ func (s *Spec) findOptionalKey(a *Argument, position int) {
 		s.findOptionalKey(&a.Arguments[i], position)
 	}
 	for i, k := range s.KeySpecs {
-		if k.After != "" && k.After == a.Token || k.ByCount && k.Begin+1 == position && a.Name == "key" || !k.IsOpen() && k.Begin == position && k.Last < 0 && a.Type == StringArgument {
+		if k.After != "" && k.After == a.Token || k.ByCount && k.Begin+1 == position && a.Name == "key" || !k.IsUnpositioned() && k.Begin == position && k.Last < 0 && a.Type == StringArgument {
 			a.Type, a.KeySpec = KeyArgument, i
 		}
-		if k.Others != nil && a.Type == PatternArgument {
+		if k.ReadsPatternKeys != nil && a.Type == PatternArgument {
 			a.KeySpec = i
 		}
 	}
@@ -174,11 +174,11 @@ func (p *syntaxParser) sequence() []Argument {
 		switch word := p.next(); {
 		case word == "<":
 			group, _ := p.group(">")
-			out = append(out, together(group))
+			out = append(out, asBlock(group))
 		case word == "[":
 			group, repetition := p.group("]")
 			if !repetition {
-				a := together(group)
+				a := asBlock(group)
 				a.Optional = true
 				out = append(out, a)
 				continue
@@ -204,10 +204,10 @@ func (p *syntaxParser) sequence() []Argument {
 func (p *syntaxParser) group(closing string) (_ []Argument, repetition bool) {
 	first := p.sequence()
 	if p.take("|") {
-		choice := Argument{Type: ChoiceArgument, Arguments: []Argument{together(first)}}
+		choice := Argument{Type: ChoiceArgument, Arguments: []Argument{asBlock(first)}}
 		for {
 			p.choiceRepeated = false
-			choice.Arguments = append(choice.Arguments, together(p.sequence()))
+			choice.Arguments = append(choice.Arguments, asBlock(p.sequence()))
 			if !p.take("|") {
 				break
 			}
@@ -248,8 +248,8 @@ func withToken(token Argument, following []Argument) Argument {
 	return Argument{Name: token.Name, Type: BlockArgument, Token: token.Token, Arguments: slices.Clone(following)}
 }
 
-// together combines arguments into a block. A single argument is returned as is.
-func together(arguments []Argument) Argument {
+// asBlock combines arguments into a block. A single argument is returned as is.
+func asBlock(arguments []Argument) Argument {
 	if len(arguments) == 1 {
 		return arguments[0]
 	}

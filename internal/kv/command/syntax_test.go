@@ -10,16 +10,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// written formats an argument in the notation of Spec.Syntax.
-func written(a command.Argument) string {
+// formatArgument formats an argument in the notation of Spec.Syntax.
+func formatArgument(a command.Argument) string {
 	var core string
 	switch a.Type {
 	case command.TokenArgument:
 		return inBrackets(a, a.Token)
 	case command.BlockArgument:
-		core = writtenAll(a.Arguments, " ")
+		core = formatArguments(a.Arguments, " ")
 	case command.ChoiceArgument:
-		core = writtenAll(a.Arguments, " | ")
+		core = formatArguments(a.Arguments, " | ")
 		if a.Multiple && !a.MultipleToken && a.Token == "" && a.Optional {
 			return "[" + core + " [" + core + " ...]]" // the repetition is in the brackets of the choice
 		}
@@ -49,22 +49,22 @@ func inBrackets(a command.Argument, text string) string {
 	return text
 }
 
-func writtenAll(arguments []command.Argument, separator string) string {
+func formatArguments(arguments []command.Argument, separator string) string {
 	var out []string
 	for _, a := range arguments {
-		out = append(out, written(a))
+		out = append(out, formatArgument(a))
 	}
 	return strings.Join(out, separator)
 }
 
-func TestArgumentsSayAllThatTheSyntaxSays(t *testing.T) {
-	for id := range catalog.Commands.Specs() {
+func TestArgumentsRoundTripToSyntax(t *testing.T) {
+	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
-		require.Equal(t, s.Syntax, writtenAll(s.Arguments(), " "), s.FullName)
+		require.Equal(t, s.Syntax, formatArguments(s.Arguments(), " "), s.FullName)
 	}
 }
 
-func TestEveryRequiredKeyIsMarkedAsOne(t *testing.T) {
+func TestRequiredKeysAreMarked(t *testing.T) {
 	var count func(arguments []command.Argument) int
 	count = func(arguments []command.Argument) (n int) {
 		for _, a := range arguments {
@@ -75,11 +75,11 @@ func TestEveryRequiredKeyIsMarkedAsOne(t *testing.T) {
 		}
 		return n
 	}
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		if s := catalog.Commands.ByID(id); s.Flags&command.Internal == 0 {
 			want := 0
 			for _, k := range s.KeySpecs {
-				if k.Others != nil {
+				if k.ReadsPatternKeys != nil {
 					continue // this spec matches no arguments
 				}
 				want++
@@ -92,8 +92,8 @@ func TestEveryRequiredKeyIsMarkedAsOne(t *testing.T) {
 	}
 }
 
-// leastWords returns the minimum number of words in an argument.
-func leastWords(a command.Argument) int {
+// minWords returns the minimum number of words in an argument.
+func minWords(a command.Argument) int {
 	if a.Optional {
 		return 0
 	}
@@ -101,7 +101,7 @@ func leastWords(a command.Argument) int {
 	if a.Type == command.ChoiceArgument || a.Type == command.BlockArgument {
 		n = 0
 		for i, each := range a.Arguments {
-			switch words := leastWords(each); {
+			switch words := minWords(each); {
 			case a.Type == command.BlockArgument:
 				n += words
 			case i == 0 || words < n:
@@ -119,7 +119,7 @@ func leastWords(a command.Argument) int {
 func requiredArguments(s *command.Spec) int {
 	n := len(strings.Split(s.FullName, "|"))
 	for _, a := range s.Arguments() {
-		n += leastWords(a)
+		n += minWords(a)
 	}
 	return n
 }

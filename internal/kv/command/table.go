@@ -12,8 +12,8 @@ type Table struct {
 	visible []*Spec
 }
 
-// longestName is the maximum length of a command name.
-const longestName = 32
+// maxNameLength is the maximum length of a command name.
+const maxNameLength = 32
 
 // NewTable builds a table from families of commands and takes ownership of their specs. It panics if a spec is invalid,
 // so that the mistake is caught at startup.
@@ -32,10 +32,10 @@ func (t *Table) add(s *Spec) {
 	if t.byName[s.Name] != nil {
 		panic("command: the table has '" + s.Name + "' twice")
 	}
-	t.number(s)
+	t.register(s)
 	for _, sub := range s.Subcommands {
 		sub.FullName, sub.Group = s.Name+"|"+sub.Name, s.Group
-		t.number(sub)
+		t.register(sub)
 	}
 	t.byName[s.Name] = s
 	if s.Flags&Internal == 0 {
@@ -43,22 +43,22 @@ func (t *Table) add(s *Spec) {
 	}
 }
 
-func (t *Table) number(s *Spec) {
-	if problem := s.problem(); problem != "" {
-		panic(fmt.Sprintf("command: '%s': %s", s.FullName, problem))
+func (t *Table) register(s *Spec) {
+	if errMsg := s.validate(); errMsg != "" {
+		panic(fmt.Sprintf("command: '%s': %s", s.FullName, errMsg))
 	}
 	s.ID, s.table = len(t.byID), t
 	s.deriveKeyRange()
 	t.byID = append(t.byID, s)
 }
 
-// problem returns the reason why the spec is invalid, or "" if it is valid.
-func (s *Spec) problem() string {
+// validate returns the reason why the spec is invalid, or "" if it is valid.
+func (s *Spec) validate() string {
 	if s.table != nil {
 		return "it already belongs to another table"
 	}
-	if len(s.Name) > longestName {
-		return fmt.Sprintf("its name is longer than %d bytes", longestName)
+	if len(s.Name) > maxNameLength {
+		return fmt.Sprintf("its name is longer than %d bytes", maxNameLength)
 	}
 	if _, known := groupCategories[s.Group]; !known && s.Flags&Internal == 0 {
 		return fmt.Sprintf("its group '%s' has no ACL category: see groupCategories", s.Group)
@@ -74,10 +74,10 @@ func (s *Spec) problem() string {
 // Lookup returns the command with the given name, ignoring case, or nil. It finds internal commands but not
 // subcommands.
 func (t *Table) Lookup(name []byte) *Spec {
-	if len(name) > longestName {
+	if len(name) > maxNameLength {
 		return nil
 	}
-	var lower [longestName]byte
+	var lower [maxNameLength]byte
 	for i, c := range name {
 		if 'A' <= c && c <= 'Z' {
 			c += 'a' - 'A'
@@ -133,8 +133,8 @@ func (s *Spec) Table() *Table { return s.table }
 // All returns the commands that clients may use, in the order of the families.
 func (t *Table) All() []*Spec { return t.visible }
 
-// Specs returns the number of specs, including subcommands and internal commands. All IDs are less than this number.
-func (t *Table) Specs() int { return len(t.byID) }
+// NumSpecs returns the number of specs, including subcommands and internal commands. All IDs are less than this number.
+func (t *Table) NumSpecs() int { return len(t.byID) }
 
 // ByID returns the spec with that ID.
 func (t *Table) ByID(id int) *Spec { return t.byID[id] }

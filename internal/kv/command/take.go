@@ -28,22 +28,22 @@ func TakeArgs(id uint64, c *Call) [][]byte {
 	return args
 }
 
-// Taking lists the internal commands behind TakeArgs, AwaitKeyArgs and AppendRequestIDs.
-var Taking = []*Spec{takeSpec, lookForList, lookForSortedSet, namesSpec}
+// BlockingCommands lists the internal commands behind TakeArgs, AwaitKeyArgs and AppendRequestIDs.
+var BlockingCommands = []*Spec{takeSpec, awaitListSpec, awaitSortedSetSpec, requestIDsSpec}
 
 var takeSpec = &Spec{
 	Name: "ringkv.take", Arity: -4, Format: formats.Collections, Flags: Write | Internal, Scope: Key, KeySpecs: AllKeys(3, KeyRW),
-	Run: take, Program: taken,
+	Run: runTake, Program: takeProgram,
 }
 
-// taken returns the command nested in a RINGKV.TAKE.
-func taken(args [][]byte) (Batch, bool) {
+// takeProgram returns the command nested in a RINGKV.TAKE.
+func takeProgram(args [][]byte) (Batch, bool) {
 	n, err := countCommands(args[2])
 	return Batch{rest: args[2]}, err == nil && n == 1 && len(args[1]) == 8
 }
 
-func take(c *Context, args [][]byte, r *Reply) {
-	program, ok := taken(args)
+func runTake(c *Context, args [][]byte, r *Reply) {
+	program, ok := takeProgram(args)
 	if !ok {
 		r.Error("ERR malformed request for elements")
 		return
@@ -61,24 +61,24 @@ func (r *Reply) IsNull() bool {
 	return string(r.Buf) == "*-1\r\n" || string(r.Buf) == "$-1\r\n" || string(r.Buf) == "_\r\n"
 }
 
-// LookArgs returns a command that blocks until key holds a list or sorted set, without taking any elements. A call that
+// AwaitKeyArgs returns a command that blocks until key holds a list or sorted set, without taking any elements. A call that
 // blocks on keys in several partitions uses it to learn which key is ready.
-func LookArgs(kind store.Kind, key []byte) (*Spec, [][]byte) {
-	spec := lookForList
+func AwaitKeyArgs(kind store.Kind, key []byte) (*Spec, [][]byte) {
+	spec := awaitListSpec
 	if kind == store.SortedSet {
-		spec = lookForSortedSet
+		spec = awaitSortedSetSpec
 	}
 	return spec, [][]byte{[]byte(spec.Name), key}
 }
 
 var (
-	lookForList      = lookSpec("ringkv.look.list", store.List)
-	lookForSortedSet = lookSpec("ringkv.look.sortedset", store.SortedSet)
+	awaitListSpec      = awaitKeySpec("ringkv.look.list", store.List)
+	awaitSortedSetSpec = awaitKeySpec("ringkv.look.sortedset", store.SortedSet)
 )
 
-// lookSpec returns the spec of a command that checks whether a key has the given kind. It is flagged as a write so that
+// awaitKeySpec returns the spec of a command that checks whether a key has the given kind. It is flagged as a write so that
 // it waits in the same queue as blocking writes.
-func lookSpec(name string, kind store.Kind) *Spec {
+func awaitKeySpec(name string, kind store.Kind) *Spec {
 	return &Spec{
 		Name: name, Arity: 2, Format: formats.Collections, Flags: Write | Internal, Scope: Key, KeySpecs: OneKey(KeyRO),
 		Awaits: kind, Wait: func([][]byte) time.Duration { return math.MaxInt64 },

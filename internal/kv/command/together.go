@@ -58,12 +58,12 @@ import (
 
 // Error replies of the two-phase commit commands.
 const (
-	// ErrGivenUp means that the transaction timed out and was aborted.
-	ErrGivenUp = "GIVENUP the transaction was given up"
+	// ErrAborted means that the transaction timed out and was aborted.
+	ErrAborted = "GIVENUP the transaction was given up"
 	// ErrLocked means that a no-wait lock request conflicted with another transaction.
 	ErrLocked = "LOCKED another transaction has a key"
-	// ErrHeld means that new cross-partition transactions are paused for a backup.
-	ErrHeld = "HELD a backup is being made"
+	// ErrTxnsPaused means that new cross-partition transactions are paused for a backup.
+	ErrTxnsPaused = "HELD a backup is being made"
 
 	errMalformed = "ERR malformed transaction"
 )
@@ -78,15 +78,15 @@ const (
 	StepDecide
 	StepCommit
 	StepFinish
-	StepSettle
+	StepResolve
 )
 
-// steps holds the commands for each step, without and with DenyOOM.
-var steps = map[Step][2]*Spec{
-	StepLock:   {stepSpec("ringkv.lock", StepLock, 0, lock), stepSpec("ringkv.lockmore", StepLock, DenyOOM, lock)},
-	StepDecide: {stepSpec("ringkv.decide", StepDecide, 0, decide), stepSpec("ringkv.decidemore", StepDecide, DenyOOM, decide)},
-	StepCommit: {stepSpec("ringkv.commit", StepCommit, Errand, decide), stepSpec("ringkv.commitmore", StepCommit, Errand|DenyOOM, decide)},
-	StepFinish: {stepSpec("ringkv.finish", StepFinish, Errand, finish)},
+// stepSpecs holds the commands for each step, without and with DenyOOM.
+var stepSpecs = map[Step][2]*Spec{
+	StepLock:   {stepSpec("ringkv.lock", StepLock, 0, runLock), stepSpec("ringkv.lockmore", StepLock, DenyOOM, runLock)},
+	StepDecide: {stepSpec("ringkv.decide", StepDecide, 0, runCommit), stepSpec("ringkv.decidemore", StepDecide, DenyOOM, runCommit)},
+	StepCommit: {stepSpec("ringkv.commit", StepCommit, Priority, runCommit), stepSpec("ringkv.commitmore", StepCommit, Priority|DenyOOM, runCommit)},
+	StepFinish: {stepSpec("ringkv.finish", StepFinish, Priority, runFinish)},
 }
 
 func stepSpec(name string, step Step, flags Flags, run func(*Context, [][]byte, *Reply)) *Spec {
@@ -95,20 +95,20 @@ func stepSpec(name string, step Step, flags Flags, run func(*Context, [][]byte, 
 		key = KeyRO
 	}
 	return &Spec{
-		Name: name, Arity: -4, Format: formats.Transactions, Step: step, Flags: flags | Write | Internal | Inner, Scope: Key,
+		Name: name, Arity: -4, Format: formats.Transactions, Step: step, Flags: flags | Write | Internal | Nestable, Scope: Key,
 		KeySpecs: []KeySpec{{Flags: key, Begin: 4, Last: -1, Step: 1}}, Run: run,
 		Program: func(args [][]byte) (Batch, bool) { return commandsOf(args[2:]) },
 	}
 }
 
-var settleSpec = &Spec{Name: "ringkv.settle", Arity: 2, Format: formats.Transactions, Step: StepSettle, Flags: Write | Internal | Errand, Scope: OnePartition, Run: settle}
+var resolveSpec = &Spec{Name: "ringkv.settle", Arity: 2, Format: formats.Transactions, Step: StepResolve, Flags: Write | Internal | Priority, Scope: OnePartition, Run: runResolve}
 
-var forgetSpec = &Spec{Name: "ringkv.forget", Arity: -3, Format: formats.Transactions, Flags: Write | Internal | Errand, Scope: OnePartition, Run: forget}
+var deleteRecordsSpec = &Spec{Name: "ringkv.forget", Arity: -3, Format: formats.Transactions, Flags: Write | Internal | Priority, Scope: OnePartition, Run: runDeleteRecords}
 
-// Together lists the internal commands of cross-partition transactions.
-var Together = []*Spec{
-	steps[StepLock][0], steps[StepLock][1], steps[StepDecide][0], steps[StepDecide][1], steps[StepCommit][0], steps[StepCommit][1],
-	steps[StepFinish][0], settleSpec, forgetSpec, packSpec, putSpec,
+// TwoPhaseCommands lists the internal commands of cross-partition transactions.
+var TwoPhaseCommands = []*Spec{
+	stepSpecs[StepLock][0], stepSpecs[StepLock][1], stepSpecs[StepDecide][0], stepSpecs[StepDecide][1], stepSpecs[StepCommit][0], stepSpecs[StepCommit][1],
+	stepSpecs[StepFinish][0], resolveSpec, deleteRecordsSpec, packSpec, putSpec,
 }
 
 // Lock identifies the transaction that has locked a key. It is stored in the metadata namespace store.Transactions
@@ -120,32 +120,32 @@ var Together = []*Spec{
 //	   8      4        1        rest
 type Lock struct {
 	ID      []byte
-	Decider uint32 // the partition that stores the commit record
-	// Hurried makes the request fail on a conflict instead of waiting.
-	Hurried bool
+	Primary uint32 // the partition that stores the commit record
+	// NoWait makes the request fail on a conflict instead of waiting.
+	NoWait bool
 	// Overdraws allows the replies to the lock's program to exceed the memory budget. Earlier releases have no budget
 	// and ignore the flag.
-	Overdraws bool
-	Node      string // the node that coordinates the transaction
+	Overdraws   bool
+	Coordinator string // the node that coordinates the transaction
 }
 
 const lockHeader = 13
 
 // The flags of a Lock.
 const (
-	lockHurried = 1 << iota
+	lockNoWait = 1 << iota
 	lockOverdraws
 )
 
-func (l *Lock) about() []byte {
+func (l *Lock) encodeInfo() []byte {
 	flags := byte(0)
-	if l.Hurried {
-		flags |= lockHurried
+	if l.NoWait {
+		flags |= lockNoWait
 	}
 	if l.Overdraws {
 		flags |= lockOverdraws
 	}
-	return append(append(binary.LittleEndian.AppendUint32(nil, l.Decider), flags), l.Node...)
+	return append(append(binary.LittleEndian.AppendUint32(nil, l.Primary), flags), l.Coordinator...)
 }
 
 // ParseLock decodes a stored lock. It returns false if the input is too short.
@@ -154,49 +154,49 @@ func ParseLock(document []byte) (l Lock, ok bool) {
 		return l, false
 	}
 	return Lock{
-		ID: document[:8], Decider: binary.LittleEndian.Uint32(document[8:]), Node: string(document[lockHeader:]),
-		Hurried: document[12]&lockHurried != 0, Overdraws: document[12]&lockOverdraws != 0,
+		ID: document[:8], Primary: binary.LittleEndian.Uint32(document[8:]), Coordinator: string(document[lockHeader:]),
+		NoWait: document[12]&lockNoWait != 0, Overdraws: document[12]&lockOverdraws != 0,
 	}, true
 }
 
-// IsHurried reports whether args are those of a no-wait LOCK.
-func IsHurried(args [][]byte) bool { return hasLockFlag(args, lockHurried) }
+// IsNoWait reports whether args are those of a no-wait LOCK.
+func IsNoWait(args [][]byte) bool { return hasLockFlag(args, lockNoWait) }
 
 func hasLockFlag(args [][]byte, flag byte) bool { return len(args[2]) > 4 && args[2][4]&flag != 0 }
 
-// holds reports whether transaction id holds the lock on key.
-func holds(st *store.Store, id, key []byte) bool {
-	document := st.Document(store.Transactions, lockName(key))
+// holdsLock reports whether transaction id holds the lock on key.
+func holdsLock(st *store.Store, id, key []byte) bool {
+	document := st.Metadata(store.Transactions, lockName(key))
 	return document != nil && bytes.HasPrefix(document, id)
 }
 
 // IsLocked reports whether key is locked by a transaction other than exceptID, which may be nil. The caller must hold
 // the store's read lock.
-func IsLocked(st *store.Store, key, but []byte) bool {
+func IsLocked(st *store.Store, key, exceptID []byte) bool {
 	document := lockOn(st, key)
-	return document != nil && (but == nil || !bytes.HasPrefix(document, but))
+	return document != nil && (exceptID == nil || !bytes.HasPrefix(document, exceptID))
 }
 
-// meetsLock reports whether a read must wait for a transaction whose effects may already be visible elsewhere but are
+// blockedByLock reports whether a read must wait for a transaction whose effects may already be visible elsewhere but are
 // not yet applied in this partition. That cannot happen in the transaction's primary.
-func (c *Call) meetsLock(st *store.Store, partition uint32) bool {
+func (c *Call) blockedByLock(st *store.Store, partition uint32) bool {
 	return !c.ReadAny && c.Spec.AnyKey(c.Args, func(key []byte) bool { return blocksRead(st, partition, key) })
 }
 
-func lock(c *Context, args [][]byte, r *Reply) {
-	c.Turned = true
+func runLock(c *Context, args [][]byte, r *Reply) {
+	c.TxnProgressed = true
 	p, ok := parseProgram(args[2:])
 	id, keys := args[1], args[4:]
 	if !ok || len(id) != 8 || len(args[2]) < lockHeader-8 {
 		r.Error(errMalformed)
 		return
 	}
-	if c.Store.Document(store.Decisions, string(id)) != nil {
-		r.Error(ErrGivenUp)
+	if c.Store.Metadata(store.CommitRecords, string(id)) != nil {
+		r.Error(ErrAborted)
 		return
 	}
 	for _, key := range keys {
-		if IsLocked(c.Store, key, id) || ring.IsEverything(key) && c.Store.Documents(store.Transactions) > 0 {
+		if IsLocked(c.Store, key, id) || ring.IsWholePartitionKey(key) && c.Store.MetadataCount(store.Transactions) > 0 {
 			r.Error(ErrLocked) // the leader normally prevents this by holding the request back
 			return
 		}
@@ -207,7 +207,7 @@ func lock(c *Context, args [][]byte, r *Reply) {
 	}
 	document := append(bytes.Clone(id), args[2]...)
 	for _, key := range keys {
-		c.Store.PutDocument(store.Transactions, lockName(key), document)
+		c.Store.PutMetadata(store.Transactions, lockName(key), document)
 	}
 	r.overdraws = hasLockFlag(args, lockOverdraws)
 	p.run(c, r)
@@ -217,23 +217,23 @@ func lock(c *Context, args [][]byte, r *Reply) {
 // unlock releases the locks that transaction id holds on keys.
 func unlock(c *Context, id []byte, keys [][]byte) {
 	for _, key := range keys {
-		if holds(c.Store, id, key) {
-			c.Store.PutDocument(store.Transactions, lockName(key), nil)
+		if holdsLock(c.Store, id, key) {
+			c.Store.PutMetadata(store.Transactions, lockName(key), nil)
 			c.Unlocked = append(c.Unlocked, key)
 		}
 	}
 }
 
-func decide(c *Context, args [][]byte, r *Reply) {
-	c.Turned = true
+func runCommit(c *Context, args [][]byte, r *Reply) {
+	c.TxnProgressed = true
 	p, ok := parseProgram(args[2:])
 	id, keys := args[1], args[4:]
 	switch {
 	case !ok || len(id) != 8:
 		r.Error(errMalformed)
 		return
-	case c.Store.Document(store.Decisions, string(id)) != nil:
-		r.Error(ErrGivenUp)
+	case c.Store.Metadata(store.CommitRecords, string(id)) != nil:
+		r.Error(ErrAborted)
 		return
 	case !p.unchanged(c):
 		r.NullArray()
@@ -242,22 +242,22 @@ func decide(c *Context, args [][]byte, r *Reply) {
 	from := len(r.Buf)
 	p.run(c, r)
 	unlock(c, id, keys)
-	d := Decision{Kind: Decided, Time: c.Now, Reply: r.Buf[from:], Others: args[2]}
+	d := CommitRecord{Status: TxnCommitted, Time: c.Now, Reply: r.Buf[from:], Secondaries: args[2]}
 	if !r.IsComplete() {
 		d.Reply = nil // replicas may have omitted different parts of a long reply
 	}
-	c.Store.PutDocument(store.Decisions, string(id), d.encode())
+	c.Store.PutMetadata(store.CommitRecords, string(id), d.encode())
 }
 
-func finish(c *Context, args [][]byte, r *Reply) {
-	c.Turned = true
+func runFinish(c *Context, args [][]byte, r *Reply) {
+	c.TxnProgressed = true
 	p, ok := parseProgram(args[2:])
 	id, keys := args[1], args[4:]
 	if !ok || len(id) != 8 {
 		r.Error(errMalformed)
 		return
 	}
-	if len(keys) == 0 || !holds(c.Store, id, keys[0]) {
+	if len(keys) == 0 || !holdsLock(c.Store, id, keys[0]) {
 		r.NullArray()
 		return
 	}
@@ -265,14 +265,14 @@ func finish(c *Context, args [][]byte, r *Reply) {
 	unlock(c, id, keys)
 }
 
-func settle(c *Context, args [][]byte, r *Reply) {
-	d, there := ParseDecision(c.Store.Document(store.Decisions, string(args[1])))
+func runResolve(c *Context, args [][]byte, r *Reply) {
+	d, found := ParseCommitRecord(c.Store.Metadata(store.CommitRecords, string(args[1])))
 	switch {
-	case !there:
-		d = Decision{Kind: GivenUp, Time: c.Now}
-		c.Store.PutDocument(store.Decisions, string(args[1]), d.encode())
+	case !found:
+		d = CommitRecord{Status: TxnAborted, Time: c.Now}
+		c.Store.PutMetadata(store.CommitRecords, string(args[1]), d.encode())
 		r.Int(0)
-	case d.Kind == GivenUp:
+	case d.Status == TxnAborted:
 		r.Int(0)
 	case len(d.Reply) == 0:
 		r.Int(1)
@@ -281,16 +281,16 @@ func settle(c *Context, args [][]byte, r *Reply) {
 	}
 }
 
-func forget(c *Context, args [][]byte, r *Reply) {
+func runDeleteRecords(c *Context, args [][]byte, r *Reply) {
 	for _, id := range args[2:] {
-		d, there := ParseDecision(c.Store.Document(store.Decisions, string(id)))
+		d, found := ParseCommitRecord(c.Store.Metadata(store.CommitRecords, string(id)))
 		switch {
-		case !there:
-		case string(args[1]) == string(KeepWord):
-			d = Decision{Kind: Ended, Time: d.Time}
-			c.Store.PutDocument(store.Decisions, string(id), d.encode())
+		case !found:
+		case string(args[1]) == string(KeepStatus):
+			d = CommitRecord{Status: TxnFinished, Time: d.Time}
+			c.Store.PutMetadata(store.CommitRecords, string(id), d.encode())
 		default:
-			c.Store.PutDocument(store.Decisions, string(id), nil)
+			c.Store.PutMetadata(store.CommitRecords, string(id), nil)
 		}
 	}
 	r.OK()
@@ -299,6 +299,6 @@ func forget(c *Context, args [][]byte, r *Reply) {
 // The modes of RINGKV.FORGET. DropRecord deletes a commit record. KeepStatus keeps only the fact that the transaction
 // committed, for a coordinator that may still ask.
 var (
-	DropWord = []byte("drop")
-	KeepWord = []byte("keep")
+	DropRecord = []byte("drop")
+	KeepStatus = []byte("keep")
 )

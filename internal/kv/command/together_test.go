@@ -10,33 +10,33 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// spread is a cluster of two partitions, one for keys with an a and one for keys with a b.
-type spread struct {
+// twoPartitions is a cluster of two partitions, one for keys with an a and one for keys with a b.
+type twoPartitions struct {
 	t      *testing.T
 	router command.Router
 	at     [2]*command.Context
 }
 
-func newSpread(t *testing.T) *spread {
-	return &spread{
+func newTwoPartitions(t *testing.T) *twoPartitions {
+	return &twoPartitions{
 		t:      t,
-		router: command.Router{Partitions: 2, Spreads: true, Slot: func(key []byte) uint16 { return uint16(key[0] - 'a') }, Partition: func(slot uint16) uint32 { return uint32(slot) }},
+		router: command.Router{Partitions: 2, CrossPartition: true, Slot: func(key []byte) uint16 { return uint16(key[0] - 'a') }, Partition: func(slot uint16) uint32 { return uint32(slot) }},
 		at:     [2]*command.Context{catalogtest.NewContext(), catalogtest.NewContext()},
 	}
 }
 
-func (s *spread) plan(line string) *command.Plan {
+func (s *twoPartitions) plan(line string) *command.Plan {
 	call := catalogtest.Call(s.t, line)
 	parts := s.router.Route(nil, call)
 	require.Len(s.t, parts, 1)
-	require.EqualValues(s.t, command.Several, parts[0].Partition, line)
-	p, problem := s.router.Plan(call, 1, 1, nil)
-	require.Empty(s.t, problem)
+	require.EqualValues(s.t, command.MultiPartition, parts[0].Partition, line)
+	p, errMsg := s.router.Plan(call, 1, 1, nil)
+	require.Empty(s.t, errMsg)
 	return p
 }
 
 // step executes a command of a transaction in a partition.
-func (s *spread) step(partition uint32) func(*command.Spec, [][]byte) string {
+func (s *twoPartitions) step(partition uint32) func(*command.Spec, [][]byte) string {
 	return func(_ *command.Spec, args [][]byte) string {
 		var r command.Reply
 		require.NoError(s.t, catalog.Commands.Apply(s.at[partition], args, &r))
@@ -44,20 +44,20 @@ func (s *spread) step(partition uint32) func(*command.Spec, [][]byte) string {
 	}
 }
 
-func (s *spread) get(key string) string {
+func (s *twoPartitions) get(key string) string {
 	return catalogtest.Run(s.t, s.at[key[0]-'a'], "GET", key)
 }
 
 var id = []byte("12345678")
 
-func TestStepsHaveTheirEffectOnce(t *testing.T) {
-	s := newSpread(t)
+func TestTwoPhaseStepsApplyOnce(t *testing.T) {
+	s := newTwoPartitions(t)
 	p := s.plan("MSET a 1 b 2")
-	first := p.Places[0]
-	require.True(t, p.Locked(first, []byte(s.step(0)(p.Lock(first, &command.Lock{ID: id})))))
+	first := p.Participants[0]
+	require.True(t, p.HandleLockReply(first, []byte(s.step(0)(p.Lock(first, &command.Lock{ID: id})))))
 	require.Equal(t, "$-1", s.get("a"))
-	p.Act()
-	require.True(t, p.Done(p.Decider(), []byte(s.step(1)(p.Decide(id)))))
+	p.PlanWrites()
+	require.True(t, p.HandleFinishReply(p.Primary(), []byte(s.step(1)(p.Commit(id)))))
 	require.Equal(t, "$1 2", s.get("b"))
 	require.Equal(t, "*1\r\n+OK\r\n", s.step(0)(p.Finish(first, id)))
 	require.Equal(t, "$1 1", s.get("a"))
@@ -66,46 +66,46 @@ func TestStepsHaveTheirEffectOnce(t *testing.T) {
 	catalogtest.Run(t, s.at[0], "SET", "a", "later")
 	require.Equal(t, "*-1\r\n", s.step(0)(p.Finish(first, id)))
 	require.Equal(t, "$5 later", s.get("a"))
-	require.Equal(t, "*1\r\n+OK\r\n", s.step(1)(command.Settle(id)), "it is remembered")
-	s.step(1)(command.Forget(command.KeepWord, [][]byte{id}))
-	require.Equal(t, ":1\r\n", s.step(1)(command.Settle(id)))
+	require.Equal(t, "*1\r\n+OK\r\n", s.step(1)(command.Resolve(id)), "it is remembered")
+	s.step(1)(command.DeleteRecords(command.KeepStatus, [][]byte{id}))
+	require.Equal(t, ":1\r\n", s.step(1)(command.Resolve(id)))
 }
 
-func TestStepsOfWhatWasGivenUpDoNothing(t *testing.T) {
-	s := newSpread(t)
+func TestStepsOfAbortedTransactionHaveNoEffect(t *testing.T) {
+	s := newTwoPartitions(t)
 	p := s.plan("MSET a 1 b 2")
-	first := p.Places[0]
+	first := p.Participants[0]
 	s.step(0)(p.Lock(first, &command.Lock{ID: id}))
-	require.Equal(t, ":0\r\n", s.step(1)(command.Settle(id)))
-	p.Act()
-	require.Equal(t, "-"+command.ErrGivenUp+"\r\n", s.step(1)(p.Decide(id)))
+	require.Equal(t, ":0\r\n", s.step(1)(command.Resolve(id)))
+	p.PlanWrites()
+	require.Equal(t, "-"+command.ErrAborted+"\r\n", s.step(1)(p.Commit(id)))
 	require.Equal(t, "*0\r\n", s.step(0)(p.Release(first, id)))
 	require.Equal(t, []string{"$-1", "$-1"}, []string{s.get("a"), s.get("b")})
 	require.Zero(t, s.at[0].Store.Revision()+s.at[1].Store.Revision())
 }
 
-func TestWhatKeysHoldIsBroughtTogether(t *testing.T) {
-	s := newSpread(t)
+func TestPlanGathersValues(t *testing.T) {
+	s := newTwoPartitions(t)
 	catalogtest.Run(t, s.at[0], "RPUSH", "a", "x", "y")
 	catalogtest.Run(t, s.at[0], "SET", "aa", "z", "PX", "100000")
 	p := s.plan("SORT a ALPHA DESC STORE b")
-	for _, at := range p.Places {
-		require.True(t, p.Locked(at, []byte(s.step(at.Partition)(p.Lock(at, &command.Lock{ID: id})))))
+	for _, at := range p.Participants {
+		require.True(t, p.HandleLockReply(at, []byte(s.step(at.Partition)(p.Lock(at, &command.Lock{ID: id})))))
 	}
-	doers := p.Act()
-	require.Equal(t, []*command.Place{p.Decider()}, doers, "the source has not changed")
+	doers := p.PlanWrites()
+	require.Equal(t, []*command.Participant{p.Primary()}, doers, "the source has not changed")
 	s.step(1)(p.Finish(doers[0], id))
 	require.Equal(t, ":2\r\n", string(p.Reply()))
 	require.Equal(t, "*2 $1 y $1 x", catalogtest.Run(t, s.at[1], "LRANGE", "b", "0", "-1"))
-	s.step(0)(p.Release(p.Places[0], id))
+	s.step(0)(p.Release(p.Participants[0], id))
 
 	p = s.plan("RENAME aa bb")
-	for _, at := range p.Places {
-		require.True(t, p.Locked(at, []byte(s.step(at.Partition)(p.Lock(at, &command.Lock{ID: id})))))
+	for _, at := range p.Participants {
+		require.True(t, p.HandleLockReply(at, []byte(s.step(at.Partition)(p.Lock(at, &command.Lock{ID: id})))))
 	}
-	require.Len(t, p.Act(), 2)
-	s.step(1)(p.Decide(id))
-	s.step(0)(p.Finish(p.Places[0], id))
+	require.Len(t, p.PlanWrites(), 2)
+	s.step(1)(p.Commit(id))
+	s.step(0)(p.Finish(p.Participants[0], id))
 	require.Equal(t, []string{"$-1", "$1 z"}, []string{s.get("aa"), s.get("bb")})
 	require.NotEqual(t, ":-1", catalogtest.Run(t, s.at[1], "PTTL", "bb"), "its time goes with it")
 }

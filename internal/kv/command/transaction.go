@@ -24,12 +24,12 @@ import (
 // The reply is an array of the commands' replies. If a watched key has changed, nothing is executed and the reply is a
 // null array.
 type Transaction struct {
-	keys     [][]byte
-	seen     map[string]struct{}
-	specs    []*Spec
-	commands []byte
-	flags    Flags
-	naming   bool
+	keys            [][]byte
+	seen            map[string]struct{}
+	specs           []*Spec
+	commands        []byte
+	flags           Flags
+	nodeCoordinated bool
 	// OneSlot is set if all keys are in one slot, as they are for cluster clients.
 	OneSlot bool
 }
@@ -48,8 +48,8 @@ func Tokens(reply []byte, keys int) ([]uint64, bool) {
 		return nil, false
 	}
 	tokens := make([]uint64, keys)
-	for i, there := range state[1:] {
-		if tokens[i] = uint64(there); state[0] >= 0 {
+	for i, found := range state[1:] {
+		if tokens[i] = uint64(found); state[0] >= 0 {
 			tokens[i] |= uint64(state[0]) << 1
 		}
 	}
@@ -64,7 +64,7 @@ func (s *Spec) FitsTransaction() bool { return s.Scope == Key || s.Scope == Keys
 // checked.
 func (t *Transaction) Add(spec *Spec, args [][]byte, proto uint8) {
 	t.flags |= spec.Flags
-	t.naming = t.naming || !spec.FitsTransaction() || !t.OneSlot && spec.ReachesOut != nil && spec.ReachesOut(spec, args)
+	t.nodeCoordinated = t.nodeCoordinated || !spec.FitsTransaction() || !t.OneSlot && spec.AccessesUndeclared != nil && spec.AccessesUndeclared(spec, args)
 	t.specs = append(t.specs, spec)
 	t.commands = binary.AppendUvarint(t.commands, uint64(len(args)+1))
 	t.commands = append(t.commands, 1, proto)
@@ -112,10 +112,10 @@ func (t *Transaction) Size() int { return len(t.commands) }
 func (t *Transaction) Command(watched []Watched) (*Spec, [][]byte) {
 	spec := execReading
 	switch {
-	case t.naming && t.flags&DenyOOM != 0:
-		spec = execNamingGrowing
-	case t.naming:
-		spec = execNaming
+	case t.nodeCoordinated && t.flags&DenyOOM != 0:
+		spec = execCoordinatedGrowing
+	case t.nodeCoordinated:
+		spec = execCoordinated
 	case t.flags&DenyOOM != 0:
 		spec = execGrowing
 	case t.flags&(Write|MayWrite) != 0:
@@ -216,17 +216,17 @@ func runTransaction(c *Context, args [][]byte, r *Reply) {
 func (p program) run(c *Context, r *Reply) {
 	r.Array(p.count)
 	proto := r.Proto
-	var room [16][]byte
-	for args, ok := p.commands.Next(room[:0]); ok; args, ok = p.commands.Next(args) {
+	var buf [16][]byte
+	for args, ok := p.commands.Next(buf[:0]); ok; args, ok = p.commands.Next(args) {
 		r.Proto = args[0][0]
 		c.ExecuteWithin(c.Table.Executable(args[1:]), args[1:], r)
 	}
 	r.Proto = proto
 }
 
-// watch implements RINGKV.WATCH key [key ...]. It replies with the store's revision followed by 1 or 0 for each key,
+// runWatch implements RINGKV.WATCH key [key ...]. It replies with the store's revision followed by 1 or 0 for each key,
 // depending on whether it exists. If the keys span partitions, the merged reply is -1 followed by their tokens.
-func watch(c *Context, args [][]byte, r *Reply) {
+func runWatch(c *Context, args [][]byte, r *Reply) {
 	r.Array(len(args))
 	r.Int(int64(c.Store.Revision()))
 	for _, key := range args[1:] {
@@ -244,10 +244,10 @@ var (
 	execWriting = execSpec("ringkv.execfree", Write)
 	execReading = execSpec("ringkv.execread", ReadOnly)
 	// viewSpec is like execReading, for programs built by nodes. Only leaders execute it.
-	viewSpec = execSpec("ringkv.view", ReadOnly|Inner)
+	viewSpec = execSpec("ringkv.view", ReadOnly|Nestable)
 	// These commands never leave the client's node.
-	execNaming        = namingSpec("ringkv.execnames", Write)
-	execNamingGrowing = namingSpec("ringkv.execnamesmore", Write|DenyOOM)
+	execCoordinated        = coordinatedExecSpec("ringkv.execnames", Write)
+	execCoordinatedGrowing = coordinatedExecSpec("ringkv.execnamesmore", Write|DenyOOM)
 )
 
 func execSpec(name string, flags Flags) *Spec {
@@ -258,21 +258,21 @@ func execSpec(name string, flags Flags) *Spec {
 	}
 }
 
-func namingSpec(name string, flags Flags) *Spec {
+func coordinatedExecSpec(name string, flags Flags) *Spec {
 	s := execSpec(name, flags)
-	s.Naming, s.Format = true, 4 // the format that introduced cross-partition transactions
+	s.NodeCoordinated, s.Format = true, 4 // the format that introduced cross-partition transactions
 	return s
 }
 
-// Transactions lists the internal commands that implement MULTI, EXEC and WATCH.
-var Transactions = []*Spec{
+// TransactionCommands lists the internal commands that implement MULTI, EXEC and WATCH.
+var TransactionCommands = []*Spec{
 	execGrowing, execWriting, execReading, viewSpec,
-	watchSpec, execNaming, execNamingGrowing,
+	watchSpec, execCoordinated, execCoordinatedGrowing,
 }
 
 var watchSpec = &Spec{
 	Name: "ringkv.watch", Arity: -2,
 	Flags: ReadOnly | Internal, Scope: Keys, KeySpecs: AllKeys(1, KeyRO), Merge: MergeTokens,
-	Together: func([][]byte) bool { return true }, // cluster clients watch keys of one slot
-	Run:      watch,
+	KeysInterdependent: func([][]byte) bool { return true }, // cluster clients watch keys of one slot
+	Run:                runWatch,
 }

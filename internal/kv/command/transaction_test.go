@@ -55,14 +55,14 @@ func execTransaction(t testing.TB, c *command.Context, tx *command.Transaction, 
 	return strings.ReplaceAll(string(r.Buf), "\r\n", " ")
 }
 
-func TestATransactionRunsInOrderAndGoesOnAfterAnError(t *testing.T) {
+func TestTransactionRunsInOrderAndContinuesAfterError(t *testing.T) {
 	c := catalogtest.NewContext()
 	tx := transactionOf(t, "SET {k}a 1", "INCR {k}a", "SET {k}b x", "INCR {k}b", "MGET {k}a {k}b {k}c", "DEL {k}b", "GET {k}b")
 	require.Equal(t, "*7 +OK :2 +OK -ERR value is not an integer or out of range *3 $1 2 $1 x $-1 :1 $-1 ", execTransaction(t, c, tx, nil))
 	require.Equal(t, "*2 $1 2 :0 ", execTransaction(t, c, transactionOf(t, "GET {k}a", "EXISTS {k}b"), nil))
 }
 
-func TestATransactionAsksForMemoryOnlyIfItMayNeedSome(t *testing.T) {
+func TestTransactionIsDenyOOMOnlyIfItMayGrow(t *testing.T) {
 	for line, want := range map[string]string{"SET k v": "ringkv.exec", "DEL k": "ringkv.execfree", "GET k": "ringkv.execread"} {
 		spec, _ := transactionOf(t, "GET k", line, "GET k").Command(nil)
 		require.Equal(t, want, spec.Name)
@@ -72,7 +72,7 @@ func TestATransactionAsksForMemoryOnlyIfItMayNeedSome(t *testing.T) {
 	require.Equal(t, "k", string(args[2]))
 }
 
-func TestWatchedKeysThatChangedStopATransaction(t *testing.T) {
+func TestChangedWatchedKeyAbortsTransaction(t *testing.T) {
 	for _, test := range []struct {
 		name          string
 		before, after []string
@@ -131,7 +131,7 @@ func TestWatchedKeysThatChangedStopATransaction(t *testing.T) {
 	}
 }
 
-func TestATransactionNeedsOneSlot(t *testing.T) {
+func TestTransactionNeedsOneSlot(t *testing.T) {
 	router := command.Router{Partitions: 16, Slot: func(key []byte) uint16 { return uint16(key[0]) }, Partition: func(slot uint16) uint32 { return uint32(slot) % 16 }}
 	for _, test := range []struct {
 		lines   []string
@@ -162,7 +162,7 @@ func TestATransactionNeedsOneSlot(t *testing.T) {
 }
 
 // A transaction logged by a newer version must stop the replica rather than make it diverge.
-func TestATransactionThatThisVersionDoesNotKnowIsNotApplied(t *testing.T) {
+func TestUnsupportedTransactionIsNotApplied(t *testing.T) {
 	good := func() [][]byte {
 		_, args := transactionOf(t, "SET k v").Command(nil)
 		return args
@@ -201,13 +201,13 @@ func TestATransactionThatThisVersionDoesNotKnowIsNotApplied(t *testing.T) {
 
 // A transaction that cannot be applied would stop every replica of its partition, so anything that a client can queue,
 // valid or not, must be applicable.
-func TestWhateverIsQueuedCanBeApplied(t *testing.T) {
+func TestAnyQueuedCommandCanBeApplied(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	odd := []string{"", "0", "1", "-1", "2", "9223372036854775807", "x", "k", "{k}", "NX", "EX", "GET", "\xff\x00", "u8", "AND"}
 	var specs []*command.Spec
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		if s := catalog.Commands.ByID(id); s.Flags&command.Internal == 0 && s.FitsTransaction() {
 			specs = append(specs, s)
 		}
@@ -244,7 +244,7 @@ func FuzzTransaction(f *testing.F) {
 			a, b := catalogtest.NewContext(), catalogtest.NewContext()
 			var two, three command.Reply
 			three.Proto = 3
-			if spec := catalog.Commands.Executable(args); spec == nil || bytesIn(program, "setrange", "setbit", "bitfield") {
+			if spec := catalog.Commands.Executable(args); spec == nil || mentionsCommand(program, "setrange", "setbit", "bitfield") {
 				continue
 			} else if !spec.IsWrite() {
 				call := command.NewCall(spec, args, 2)
@@ -262,8 +262,8 @@ func FuzzTransaction(f *testing.F) {
 	})
 }
 
-// bytesIn reports whether program mentions one of the named commands, which may allocate half a gigabyte.
-func bytesIn(program []byte, names ...string) bool {
+// mentionsCommand reports whether program mentions one of the named commands, which may allocate half a gigabyte.
+func mentionsCommand(program []byte, names ...string) bool {
 	for _, n := range names {
 		if strings.Contains(strings.ToLower(string(program)), n) {
 			return true

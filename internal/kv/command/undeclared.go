@@ -18,16 +18,16 @@ import (
 // UsesUndeclaredKeys reports whether a call may read or write keys that are not among its key arguments.
 func (s *Spec) UsesUndeclaredKeys(args [][]byte) bool {
 	switch {
-	case s.Scope == Partitions, s.Flags&WholeDatabase != 0:
+	case s.Scope == Partitions, s.Flags&DatabaseWide != 0:
 		return true
 	case s.Undeclared != nil:
 		return s.Undeclared(s, args)
 	case s.Program != nil:
 		uses := false
-		s.eachIn(args, func(s *Spec, args [][]byte) { uses = uses || s.UsesUndeclaredKeys(args) })
+		s.forEachCommand(args, func(s *Spec, args [][]byte) { uses = uses || s.UsesUndeclaredKeys(args) })
 		return uses
 	}
-	return slices.ContainsFunc(s.KeySpecs, func(k KeySpec) bool { return k.Others != nil && k.Others(args) })
+	return slices.ContainsFunc(s.KeySpecs, func(k KeySpec) bool { return k.ReadsPatternKeys != nil && k.ReadsPatternKeys(args) })
 }
 
 // lockUndeclared adds a lock on the whole partition for each command that runs in its own partition and may use undeclared
@@ -36,7 +36,7 @@ func (p *Plan) lockUndeclared(commands []*Call) (added bool) {
 	for _, c := range commands {
 		if c.Spec.HasKeys() && c.Spec.UsesUndeclaredKeys(c.Args) {
 			partition, _ := p.router.onePartition(c.Spec, c.Args)
-			p.place(partition).addKey(p.router.everything(partition))
+			p.participant(partition).addKey(p.router.partitionLockKey(partition))
 			added = true
 		}
 	}
@@ -48,13 +48,13 @@ func (p *Plan) lockUndeclared(commands []*Call) (added bool) {
 func blocksRead(st *store.Store, partition uint32, key []byte) bool {
 	decidedElsewhere := func(document []byte) bool {
 		l, locked := ParseLock(document)
-		return locked && l.Decider != partition
+		return locked && l.Primary != partition
 	}
 	if decidedElsewhere(lockOn(st, key)) {
 		return true
 	}
-	if database, name := ring.Named(key); ring.IsMarked(key) && len(name) == 0 {
-		for locked, document := range st.EachDocument(store.Transactions) {
+	if database, name := ring.ParseStoredKey(key); ring.HasDatabasePrefix(key) && len(name) == 0 {
+		for locked, document := range st.AllMetadata(store.Transactions) {
 			if ring.Database([]byte(locked)) == database && decidedElsewhere(document) {
 				return true
 			}

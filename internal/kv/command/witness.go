@@ -1,7 +1,7 @@
 package command
 
-// Witness is notified when a call is executed.
-type Witness interface {
+// Observer is notified when a call is executed.
+type Observer interface {
 	// Executed reports the revisions of the partition's state during the call. It is called again if a read is retried,
 	// and the last call counts. It may not be called for a call that reached its leader by another path. It must not
 	// block and may be called from any goroutine.
@@ -12,21 +12,21 @@ type Witness interface {
 // call all three are equal. For a write that read nothing, or read only after its last change, Seen equals After.
 type Revisions struct{ Before, Seen, After uint64 }
 
-// Record is an Observer that stores the revisions of a single-partition call. Its fields may be read only after the
+// RevisionRecorder is an Observer that stores the revisions of a single-partition call. Its fields may be read only after the
 // call is complete.
-type Record struct {
+type RevisionRecorder struct {
 	Revisions
 	Reads *ReadSet // nil if no read set is wanted
 }
 
-// ReadSet implements ReadSetWitness.
-func (r *Record) ReadSet() *ReadSet { return r.Reads }
+// ReadSet implements ReadSetObserver.
+func (r *RevisionRecorder) ReadSet() *ReadSet { return r.Reads }
 
 // Executed implements Witness.
-func (r *Record) Executed(_ uint32, at Revisions) { r.Revisions = at }
+func (r *RevisionRecorder) Executed(_ uint32, at Revisions) { r.Revisions = at }
 
-// noteRead tracks the revision and the keys that commands read. It is called for every command, including nested ones.
-func (c *Context) noteRead(spec *Spec, args [][]byte) {
+// recordRead tracks the revision and the keys that commands read. It is called for every command, including nested ones.
+func (c *Context) recordRead(spec *Spec, args [][]byte) {
 	if spec.Flags&ReadOnly == 0 {
 		return
 	}
@@ -40,8 +40,8 @@ func (c *Context) noteRead(spec *Spec, args [][]byte) {
 	}
 }
 
-// Witnessed returns the revisions of the call that was just executed, given the revision before it.
-func (c *Context) Witnessed(before uint64) Revisions {
+// ObservedRevisions returns the revisions of the call that was just executed, given the revision before it.
+func (c *Context) ObservedRevisions(before uint64) Revisions {
 	at := Revisions{Before: before, After: c.Store.Revision()}
 	if at.Seen = at.After; c.hasRead {
 		at.Seen = c.readAt

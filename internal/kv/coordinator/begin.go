@@ -10,51 +10,51 @@ import (
 
 // tryStart plans the first step of the move, which creates an empty replica on the target node. It returns false if the
 // move cannot start now.
-func (mv *move) begin() bool {
+func (mv *move) tryStart() bool {
 	if mv.config.Joint() || len(mv.config.Learners) > 0 {
 		return false
 	}
 	target := mv.target()
-	seat := mv.p.seatOf(target)
+	slot := mv.p.displayName(target)
 	if voter := onNode(mv.config.Voters, target); voter != nil {
-		return mv.makeWay(*voter)
+		return mv.removeBrokenVoter(*voter)
 	}
-	if reason := mv.notNow(); reason != "" {
-		mv.p.wait("partition %d: the new replica on %s is delayed: %s", mv.partition, seat, reason)
+	if reason := mv.delayReason(); reason != "" {
+		mv.p.wait("partition %d: the new replica on %s is delayed: %s", mv.partition, slot, reason)
 		return false
 	}
 	n := mv.p.nodes[target]
 	switch {
-	case mv.p.replaced(target):
-		mv.p.wait("partition %d: the new replica on %s is waiting for the node's new volume", mv.partition, seat)
+	case mv.p.isBeingReplaced(target):
+		mv.p.wait("partition %d: the new replica on %s is waiting for the node's new volume", mv.partition, slot)
 		return false
 	case n == nil:
-		mv.p.wait("partition %d: the new replica on %s is delayed: the node is not responding", mv.partition, seat)
+		mv.p.wait("partition %d: the new replica on %s is delayed: the node is not responding", mv.partition, slot)
 		return false
-	case !mv.p.current(n) || !mv.p.current(mv.leader.node):
+	case !mv.p.hasCurrentEpoch(n) || !mv.p.hasCurrentEpoch(mv.leader.node):
 		return false // they have not received the latest map yet
 	case n.status.Draining:
-		mv.p.wait("partition %d: the new replica on %s is delayed: the node is draining", mv.partition, seat)
+		mv.p.wait("partition %d: the new replica on %s is delayed: the node is draining", mv.partition, slot)
 		return false
 	}
-	if mv.on(n) != nil {
+	if mv.replicaOn(n) != nil {
 		return false // the old replica must be deleted first; see planCleanups
 	}
-	if problem := roomFor(n.status, mv.bytes()); problem != "" {
-		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) needs a replica on %s: %s", mv.partition, units.Bytes(mv.bytes()), seat, problem)
+	if problem := capacityProblem(n.status, mv.bytes()); problem != "" {
+		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) needs a replica on %s: %s", mv.partition, units.Bytes(mv.bytes()), slot, problem)
 		return false
 	}
 	return mv.p.partitionStep(mv.partition, Step{
-		Seat:   seat,
-		Create: &cluster.CreateReplica{ClusterID: mv.p.m.ClusterID, Partition: mv.partition, ID: mv.nextID()},
-		Note:   mv.why(target),
+		MemberSlot: slot,
+		Create:     &cluster.CreateReplica{ClusterID: mv.p.m.ClusterID, Partition: mv.partition, ID: mv.nextID()},
+		Note:       mv.stepNote(target),
 	})
 }
 
 // target picks the node for the next missing replica, preferring one that can accept it now.
 func (mv *move) target() cluster.NodeID {
 	for _, id := range mv.missing {
-		if n := mv.p.nodes[id]; n != nil && !n.status.Draining && !mv.p.replaced(id) {
+		if n := mv.p.nodes[id]; n != nil && !n.status.Draining && !mv.p.isBeingReplaced(id) {
 			return id
 		}
 	}
@@ -64,26 +64,26 @@ func (mv *move) target() cluster.NodeID {
 // removeBrokenVoter removes a broken voter whose replacement goes on the same node, since a node holds at most one
 // replica of a partition. A broken replica protects no data, so this is safe as long as a majority of the other voters
 // is in sync.
-func (mv *move) makeWay(voter cluster.Replica) bool {
+func (mv *move) removeBrokenVoter(voter cluster.Replica) bool {
 	if reason := mv.unsafeToRemove(voter, mv.config.Voters); reason != "" {
 		mv.p.block(ReasonReplicaRefused, "partition %d: the replica on %s must be replaced (%s), but cannot be yet: %s",
-			mv.partition, mv.p.seatOf(voter.Node), mv.broken(voter), reason)
+			mv.partition, mv.p.displayName(voter.Node), mv.brokenReason(voter), reason)
 		return false
 	}
 	mv.change(cluster.ChangeConfig{Remove: []uint64{voter.ID}}, fmt.Sprintf("replacing the replica on %s: %s",
-		mv.p.seatOf(voter.Node), mv.broken(voter)))
+		mv.p.displayName(voter.Node), mv.brokenReason(voter)))
 	return true
 }
 
 // delayReason returns why the move should not start yet, or "". Unless it is urgent, a move starts only if it could
 // also finish.
-func (mv *move) notNow() string {
+func (mv *move) delayReason() string {
 	if mv.cause == CauseRepair || mv.cause == CauseReplication {
 		return ""
 	}
 	for _, r := range mv.config.Voters {
-		if slices.Contains(mv.want, r.Node) && !mv.good(r.ID) {
-			return fmt.Sprintf("the replica on %s is unhealthy", mv.p.seatOf(r.Node))
+		if slices.Contains(mv.want, r.Node) && !mv.inSync(r.ID) {
+			return fmt.Sprintf("the replica on %s is unhealthy", mv.p.displayName(r.Node))
 		}
 	}
 	return ""
@@ -96,22 +96,22 @@ func (mv *move) addLearner() {
 		if n == nil || onNode(mv.config.Voters, id) != nil {
 			continue
 		}
-		if r := mv.on(n); r != nil && r.State == cluster.ReplicaEmpty && r.ID >= mv.config.NextReplicaID {
-			mv.change(cluster.ChangeConfig{AddLearners: []cluster.Replica{{ID: r.ID, Node: id}}}, mv.why(id))
+		if r := mv.replicaOn(n); r != nil && r.State == cluster.ReplicaEmpty && r.ID >= mv.config.NextReplicaID {
+			mv.change(cluster.ChangeConfig{AddLearners: []cluster.Replica{{ID: r.ID, Node: id}}}, mv.stepNote(id))
 			return
 		}
 	}
 }
 
-func (mv *move) why(target cluster.NodeID) string {
-	seat := mv.p.seatOf(target)
+func (mv *move) stepNote(target cluster.NodeID) string {
+	slot := mv.p.displayName(target)
 	switch mv.cause {
 	case CauseRepair:
-		return fmt.Sprintf("%s gets a replica to replace a lost one", seat)
+		return fmt.Sprintf("%s gets a replica to replace a lost one", slot)
 	case CauseReplication:
-		return fmt.Sprintf("%s gets an additional replica: the replication factor is %d", seat, mv.p.m.ReplicationFactor)
+		return fmt.Sprintf("%s gets an additional replica: the replication factor is %d", slot, mv.p.m.ReplicationFactor)
 	case CauseScaleIn:
-		return fmt.Sprintf("%s takes over from a leaving node", seat)
+		return fmt.Sprintf("%s takes over from a leaving node", slot)
 	}
-	return fmt.Sprintf("%s gets its share of replicas", seat)
+	return fmt.Sprintf("%s gets its share of replicas", slot)
 }

@@ -17,7 +17,7 @@ import (
 
 // updateFormat raises the map's format if possible. It also records that users exist, so that a node that joins later
 // does not accept unauthenticated clients before it has received the user list.
-func (p *planner) followBuilds(next *cluster.Map) {
+func (p *planner) updateFormat(next *cluster.Map) {
 	if format := p.commonFormat(next); format > next.Format() {
 		next.BatchFormat = format
 		p.event("FormatRaised", "all nodes now support log format %d and may write it: older versions can no longer join", format)
@@ -52,20 +52,20 @@ func (p *planner) isTooOld(n *node) bool {
 		return false
 	}
 	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot read the log format of the other nodes: upgrade it to at least "+
-		"their version", n.seat.Name, n.status.Version)
+		"their version", n.slot.Name, n.status.Version)
 	return true
 }
 
 // supportsDatabaseLayout reports whether all members of the initial map support its database layout. If not, it adds a
 // Blocked entry that names a member.
-func (p *planner) knowDatabases(first *cluster.Map) bool {
+func (p *planner) supportsDatabaseLayout(first *cluster.Map) bool {
 	if first.Databases == ring.Spread {
 		return true
 	}
 	for _, member := range first.Members {
 		if n := p.nodes[member.ID]; n.status.BatchFormat < formats.Databases {
 			p.block(ReasonBuildTooOld, "%s runs kvnode %s, which does not support a single-partition database 0: upgrade it",
-				n.seat.Name, n.status.Version)
+				n.slot.Name, n.status.Version)
 			return false
 		}
 	}

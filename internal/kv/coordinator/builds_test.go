@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-func (w *world) savedMap() *cluster.Map {
+func (w *harness) savedMap() *cluster.Map {
 	record, err := w.store.Load(w.t.Context())
 	require.NoError(w.t, err)
 	return record.Map
@@ -18,11 +18,11 @@ func (w *world) savedMap() *cluster.Map {
 
 // TestFormatRaisedWhenAllMembersSupportIt simulates a rolling upgrade. The format must not be raised while a node is
 // down, and must never be lowered.
-func TestTheFormatRisesWhenAllMembersCanReadIt(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
+func TestFormatRaisedWhenAllMembersSupportIt(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
 	w.c.SetBuild("n0", 2, 0)
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.Zero(t, w.savedMap().BatchFormat)
 	w.c.SetBuild("n1", 3, 0)
 	w.c.SetBuild("n2", 2, 0)
@@ -32,25 +32,25 @@ func TestTheFormatRisesWhenAllMembersCanReadIt(t *testing.T) {
 	}
 	require.Zero(t, w.savedMap().BatchFormat, "who is silent may have gone back to an earlier build")
 	w.c.Start("n0")
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.Equal(t, 2, w.savedMap().BatchFormat)
 	w.c.SetBuild("n1", 0, 0)
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.Equal(t, 2, w.savedMap().BatchFormat)
 	require.Zero(t, w.savedMap().Member(w.c.NodeID("n1")).BatchFormat)
 }
 
-func TestANodeThatCannotReadWhatTheOthersWriteIsNotTakenIn(t *testing.T) {
-	w := newWorld(t, small())
-	for _, s := range seats(4) {
+func TestNodeWithOldFormatCannotJoin(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	for _, s := range makeSlots(4) {
 		w.c.AddNode(s.Name, s.Zone)
 		w.c.SetBuild(s.Name, 2, 0)
 	}
-	w.want(3, seats(3)...)
-	w.settle(100)
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(100)
 	require.Equal(t, 2, w.savedMap().BatchFormat, "a new cluster has it from its first map")
 	w.c.SetBuild("n3", 1, 0)
-	w.want(3, seats(4)...)
+	w.setSpec(3, makeSlots(4)...)
 	for range 20 {
 		w.pass()
 	}
@@ -58,35 +58,35 @@ func TestANodeThatCannotReadWhatTheOthersWriteIsNotTakenIn(t *testing.T) {
 	require.Equal(t, coordinator.ReasonBuildTooOld, w.last.Blocked[0].Reason)
 	require.Contains(t, w.last.Blocked[0].Message, "n3 runs kvnode simulated, which cannot read the log format of the other nodes")
 	w.c.SetBuild("n3", 2, 0)
-	w.settle(100)
-	w.requireSettled()
+	w.runUntilConverged(100)
+	w.requireConverged()
 	require.Len(t, w.savedMap().Members, 4)
 }
 
-func TestTheMapSaysForeverThatThereAreUsers(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.settle(100)
+func TestHasUsersIsNeverCleared(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(100)
 	require.False(t, w.savedMap().HasUsers)
 	w.c.SetBuild("n1", 2, 1)
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.True(t, w.savedMap().HasUsers)
 	w.c.SetBuild("n1", 2, 0)
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.True(t, w.savedMap().HasUsers)
 }
 
 // TestOldNodesBlockSinglePartitionLayout checks that the cluster is not created with a node that would route keys
 // differently from the others.
-func TestOldNodesDoNotBeginWithWholeDatabases(t *testing.T) {
-	spec := small()
+func TestOldNodesBlockSinglePartitionLayout(t *testing.T) {
+	spec := smallSpec()
 	spec.Databases = ring.Whole
-	w := newWorld(t, spec)
-	for i, s := range seats(3) {
+	w := newHarness(t, spec)
+	for i, s := range makeSlots(3) {
 		w.c.AddNode(s.Name, s.Zone)
 		w.c.SetBuild(s.Name, 3+min(i, 1), 0)
 	}
-	w.want(3, seats(3)...)
+	w.setSpec(3, makeSlots(3)...)
 	for range 5 {
 		w.pass()
 	}
@@ -94,6 +94,6 @@ func TestOldNodesDoNotBeginWithWholeDatabases(t *testing.T) {
 	require.Equal(t, coordinator.ReasonBuildTooOld, w.last.Blocked[0].Reason)
 	require.Contains(t, w.last.Blocked[0].Message, "n0 runs kvnode simulated, which does not support a single-partition database 0")
 	w.c.SetBuild("n0", 4, 0)
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.Equal(t, ring.Whole, w.savedMap().Databases)
 }

@@ -19,27 +19,27 @@ func (p *planner) planCleanups() {
 			}
 		}
 		for _, r := range g.reports {
-			if g.has(r) || p.awaited(p.moves[i], g, r) {
+			if g.inConfig(r) || p.isPendingLearner(p.moves[i], g, r) {
 				continue
 			}
 			p.Remaining.Cleanups++
 			proof := orphanProof(p, g, r)
 			if failed := firstFailed(proof); failed != nil {
-				p.note("partition %d: the old replica on %s cannot be deleted yet: %s", g.partition, r.node.seat.Name, failed.Message)
+				p.note("partition %d: the old replica on %s cannot be deleted yet: %s", g.partition, r.node.slot.Name, failed.Message)
 				continue
 			}
 			p.partitionStep(g.partition, Step{
-				Seat:   r.node.seat.Name,
-				Remove: &cluster.RemoveReplica{ClusterID: p.m.ClusterID, Partition: g.partition, ID: r.ID, ConfIndex: g.config.Index},
-				Note:   fmt.Sprintf("replica %d on %s is no longer in the Raft group", r.ID, r.node.seat.Name),
-				Proof:  proof,
+				MemberSlot: r.node.slot.Name,
+				Remove:     &cluster.RemoveReplica{ClusterID: p.m.ClusterID, Partition: g.partition, ID: r.ID, ConfIndex: g.config.Index},
+				Note:       fmt.Sprintf("replica %d on %s is no longer in the Raft group", r.ID, r.node.slot.Name),
+				Proof:      proof,
 			})
 		}
 	}
 }
 
 // isPendingLearner reports whether r is an empty replica that the next step will add to its group.
-func (p *planner) awaited(mv *move, g *group, r report) bool {
+func (p *planner) isPendingLearner(mv *move, g *group, r replicaReport) bool {
 	if r.State != cluster.ReplicaEmpty || r.ID < g.config.NextReplicaID || mv == nil {
 		return false
 	}

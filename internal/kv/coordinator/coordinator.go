@@ -18,7 +18,7 @@ type Config struct {
 	Store Store
 	// Dial returns an admin client for the node in a member slot. It is called before every request, so it must be
 	// cheap and must not open a connection.
-	Dial func(Seat) cluster.Admin
+	Dial func(MemberSlot) cluster.Admin
 	// Clock defaults to time.Now.
 	Clock func() time.Time
 	// Logger defaults to a logger that discards its output.
@@ -28,8 +28,8 @@ type Config struct {
 	// CallTimeout bounds every call to a node; default 2 s.
 	CallTimeout time.Duration
 	// PassInterval is the time between passes while moves are in progress. The default is 100ms.
-	Pace   time.Duration
-	Limits Limits
+	PassInterval time.Duration
+	Limits       Limits
 	// NewClusterID defaults to cluster.NewClusterID. Tests override it.
 	NewClusterID func() string
 	// Sequential makes a pass call nodes one at a time, in spec and plan order, so that tests are deterministic.
@@ -46,19 +46,19 @@ type Coordinator struct {
 	mu   sync.Mutex // guards spec
 	spec Spec
 
-	passMu sync.Mutex // serializes passes; guards the fields below
-	hints  Hints
-	left   int // moves left after the last pass; negative before the first
+	passMu    sync.Mutex // serializes passes; guards the fields below
+	hints     Hints
+	movesLeft int // moves left after the last pass; negative before the first
 	// cached is the last heartbeat's observation, until a pass consumes it. It saves the pass that the heartbeat
 	// triggers from waiting for an unresponsive node a second time.
-	seen sighting
+	cached cachedObservation
 
-	lastMu sync.Mutex // guards lastFingerprint
-	last   string     // of the decision of the last pass or heartbeat
+	lastMu          sync.Mutex // guards lastFingerprint
+	lastFingerprint string     // of the decision of the last pass or heartbeat
 }
 
 // cachedObservation is an observation, the spec it was made for, and the time it completed.
-type sighting struct {
+type cachedObservation struct {
 	spec        Spec
 	observation Observation
 	at          time.Time
@@ -68,7 +68,7 @@ type sighting struct {
 func New(config Config) *Coordinator {
 	config.HeartbeatInterval = cmp.Or(config.HeartbeatInterval, time.Second)
 	config.CallTimeout = cmp.Or(config.CallTimeout, 2*time.Second)
-	config.Pace = cmp.Or(config.Pace, 100*time.Millisecond)
+	config.PassInterval = cmp.Or(config.PassInterval, 100*time.Millisecond)
 	if config.Clock == nil {
 		config.Clock = time.Now
 	}
@@ -79,11 +79,11 @@ func New(config Config) *Coordinator {
 		config.NewClusterID = cluster.NewClusterID
 	}
 	return &Coordinator{
-		config:   config,
-		observer: &observer{dial: config.Dial, clock: config.Clock, timeout: config.CallTimeout, sequential: config.Sequential, known: map[string]presence{}},
-		changed:  make(chan struct{}, 1),
-		left:     -1,
-		hints:    Hints{Transferred: map[uint32]time.Time{}, MinReplicaID: map[uint32]uint64{}},
+		config:    config,
+		observer:  &observer{dial: config.Dial, clock: config.Clock, timeout: config.CallTimeout, sequential: config.Sequential, known: map[string]liveness{}},
+		changed:   make(chan struct{}, 1),
+		movesLeft: -1,
+		hints:     Hints{Transferred: map[uint32]time.Time{}, MinReplicaID: map[uint32]uint64{}},
 	}
 }
 
@@ -91,7 +91,7 @@ func New(config Config) *Coordinator {
 func (c *Coordinator) SetSpec(s Spec) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.Seats = append([]Seat(nil), s.Seats...)
+	s.MemberSlots = append([]MemberSlot(nil), s.MemberSlots...)
 	c.spec = s
 }
 
@@ -122,7 +122,7 @@ func (c *Coordinator) Run(ctx context.Context) {
 
 func (c *Coordinator) heartbeat(ctx context.Context) {
 	spec := c.currentSpec()
-	if len(spec.Seats) == 0 {
+	if len(spec.MemberSlots) == 0 {
 		return
 	}
 	record, err := c.config.Store.Load(ctx)
@@ -130,11 +130,11 @@ func (c *Coordinator) heartbeat(ctx context.Context) {
 		return // Tick reports the error
 	}
 	c.passMu.Lock()
-	in := c.input(spec, record, c.observer.observe(ctx, spec.Seats))
-	c.seen = sighting{spec, in.Observation, in.Now}
+	in := c.input(spec, record, c.observer.observe(ctx, spec.MemberSlots))
+	c.cached = cachedObservation{spec, in.Observation, in.Now}
 	d := Plan(in)
 	c.passMu.Unlock()
-	if ctx.Err() == nil && c.isNews(d) {
+	if ctx.Err() == nil && c.needsTick(d) {
 		select {
 		case c.changed <- struct{}{}:
 		default:
@@ -145,12 +145,12 @@ func (c *Coordinator) heartbeat(ctx context.Context) {
 // observe polls all nodes, or reuses a recent heartbeat's observation. The observation is not reused if the spec has
 // changed since, because the new spec may be based on newer information. The caller must hold passMu.
 func (c *Coordinator) observe(ctx context.Context, spec Spec) Observation {
-	last := c.seen
-	c.seen = sighting{}
+	last := c.cached
+	c.cached = cachedObservation{}
 	if last.observation != nil && reflect.DeepEqual(last.spec, spec) && c.config.Clock().Sub(last.at) <= c.config.HeartbeatInterval/2 {
 		return last.observation
 	}
-	return c.observer.observe(ctx, spec.Seats)
+	return c.observer.observe(ctx, spec.MemberSlots)
 }
 
 // input builds the Input for Plan. The caller must hold passMu.
@@ -170,7 +170,7 @@ func (c *Coordinator) Plan(ctx context.Context) (Decision, error) {
 	c.passMu.Lock()
 	defer c.passMu.Unlock()
 	spec := c.currentSpec()
-	return Plan(c.input(spec, record, c.observer.observe(ctx, spec.Seats))), nil
+	return Plan(c.input(spec, record, c.observer.observe(ctx, spec.MemberSlots))), nil
 }
 
 // Tick runs one pass: it polls all nodes, plans, saves the record if the map changed, and executes the steps. It takes
@@ -190,26 +190,26 @@ func (c *Coordinator) Tick(ctx context.Context) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{At: in.Now}, err
 	}
-	d, events, err := c.settleRecord(ctx, &in)
+	d, events, err := c.planAndSaveRecord(ctx, &in)
 	if err != nil {
 		return Result{At: in.Now, Blocked: []Blocked{{ReasonRecordUnreadable, err.Error()}}}, err
 	}
 	result := c.result(in, d, events)
-	progress, account := progress(in.Record.Rebalance, d.Remaining, c.left, !d.Health.AllAvailable(), in.Now)
-	result.Progress, c.left = progress, d.Remaining.Moves
-	if err := c.keepAccount(ctx, in.Record, account); err != nil {
+	progress, totals := progress(in.Record.Rebalance, d.Remaining, c.movesLeft, !d.Health.AllAvailable(), in.Now)
+	result.Progress, c.movesLeft = progress, d.Remaining.Moves
+	if err := c.saveRebalance(ctx, in.Record, totals); err != nil {
 		return result, err
 	}
 	result.Done = c.execute(ctx, in, d.Steps)
 	result.RequeueAfter = c.requeueAfter(d)
-	c.isNews(d) // update the fingerprint, so the next heartbeat does not signal the same state
+	c.needsTick(d) // update the fingerprint, so the next heartbeat does not signal the same state
 	c.log(result)
 	return result, ctx.Err()
 }
 
 // planAndSaveRecord plans, and saves the record and plans again for as long as the plan changes the record. On return,
 // in.Record is the saved record.
-func (c *Coordinator) settleRecord(ctx context.Context, in *Input) (Decision, []Event, error) {
+func (c *Coordinator) planAndSaveRecord(ctx context.Context, in *Input) (Decision, []Event, error) {
 	var events []Event
 	for range 4 { // enough for create and publish, or for a change and its consequences
 		d := Plan(*in)
@@ -233,13 +233,13 @@ func (c *Coordinator) settleRecord(ctx context.Context, in *Input) (Decision, []
 }
 
 // saveRebalance saves the rebalance totals when a rebalance starts, grows or ends.
-func (c *Coordinator) keepAccount(ctx context.Context, record *Record, account *Rebalance) error {
+func (c *Coordinator) saveRebalance(ctx context.Context, record *Record, totals *Rebalance) error {
 	was := record.Rebalance
-	if was == nil && account == nil || was != nil && account != nil && *was == *account {
+	if was == nil && totals == nil || was != nil && totals != nil && *was == *totals {
 		return nil
 	}
 	record = record.Clone()
-	record.Rebalance = account
+	record.Rebalance = totals
 	if err := c.config.Store.Save(ctx, record); err != nil {
 		return fmt.Errorf("save the cluster record: %w", err)
 	}
@@ -265,7 +265,7 @@ func (c *Coordinator) requeueAfter(d Decision) time.Duration {
 	case d.Converged && len(d.Steps) == 0:
 		return 0
 	case len(d.Steps) > 0 || d.Remaining.Active > 0 || d.Remaining.Cleanups > 0 || d.Remaining.Splits > 0:
-		return c.config.Pace
+		return c.config.PassInterval
 	}
 	return c.config.HeartbeatInterval
 }

@@ -16,17 +16,17 @@ import (
 
 // TestConvergesAfterCrashAtAnyStep checks invariant I7. It repeats one scaling scenario, crashing the coordinator just
 // before and just after each change that it makes.
-func TestACrashAfterAnyStepChangesNothingInTheEnd(t *testing.T) {
+func TestConvergesAfterCrashAtAnyStep(t *testing.T) {
 	run := func(t *testing.T, crashAt int, before bool) (crashed bool) {
-		w := newWorld(t, small())
+		w := newHarness(t, smallSpec())
 		w.crashIn, w.crashBefore = crashAt, before
-		w.want(2, seats(3)...)
-		w.settle(500)
-		w.want(2, seats(4)...)
-		w.settle(500)
-		w.want(1, seats(2)...)
-		w.settle(500)
-		w.requireSettled()
+		w.setSpec(2, makeSlots(3)...)
+		w.runUntilConverged(500)
+		w.setSpec(2, makeSlots(4)...)
+		w.runUntilConverged(500)
+		w.setSpec(1, makeSlots(2)...)
+		w.runUntilConverged(500)
+		w.requireConverged()
 		require.Equal(t, "c", w.last.ClusterID[:1])
 		return w.crashes > 0
 	}
@@ -41,20 +41,20 @@ func TestACrashAfterAnyStepChangesNothingInTheEnd(t *testing.T) {
 
 // TestCoordinatorRestartMovesNothing checks invariant I6. Nodes restart and leaders change while no coordinator runs,
 // and the next coordinator moves no data.
-func TestNothingMovesWhenTheCoordinatorReturns(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(4)...)
-	w.settle(500)
+func TestCoordinatorRestartMovesNothing(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(4)...)
+	w.runUntilConverged(500)
 	for range 40 {
 		w.pass() // let leadership balance
 	}
-	for _, seat := range []string{"n1", "n3"} {
-		w.c.Stop(seat)
+	for _, slot := range []string{"n1", "n3"} {
+		w.c.Stop(slot)
 		for range 20 {
 			w.c.Write(10, 1000)
 			w.c.Step()
 		}
-		w.c.Start(seat)
+		w.c.Start(slot)
 		for range 20 {
 			w.c.Step()
 		}
@@ -71,10 +71,10 @@ func TestNothingMovesWhenTheCoordinatorReturns(t *testing.T) {
 }
 
 // TestUnresponsiveNodeCausesNoMoves checks that an outage alone never moves data, however long it lasts.
-func TestAMissingNodeIsWaitedFor(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(4)...)
-	w.settle(500)
+func TestUnresponsiveNodeCausesNoMoves(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(4)...)
+	w.runUntilConverged(500)
 	w.c.Stop("n2")
 	for range 2000 {
 		require.Empty(t, w.pass().Done)
@@ -84,22 +84,22 @@ func TestAMissingNodeIsWaitedFor(t *testing.T) {
 	require.False(t, w.last.Health.AllFull())
 }
 
-func TestTwoCoordinatorsAtOnceDoNoHarm(t *testing.T) {
+func TestConcurrentCoordinatorsAreSafe(t *testing.T) {
 	base := seed(t)
 	for i := range uint64(30) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			rnd := random(base, i)
-			a := newWorld(t, small())
-			b := &world{t: t, c: a.c, store: a.store, spec: a.spec, crashIn: -1}
+			a := newHarness(t, smallSpec())
+			b := &harness{t: t, c: a.c, store: a.store, spec: a.spec, crashIn: -1}
 			b.restart()
 			for range 4 {
 				n := 1 + rnd.IntN(5)
 				rf := 1 + rnd.IntN(min(n, 3))
-				a.spec.Seats = b.spec.Seats
-				a.want(rf, seats(n)...)
-				b.want(rf, seats(n)...)
+				a.spec.MemberSlots = b.spec.MemberSlots
+				a.setSpec(rf, makeSlots(n)...)
+				b.setSpec(rf, makeSlots(n)...)
 				for range rnd.IntN(40) {
-					w := []*world{a, b}[rnd.IntN(2)]
+					w := []*harness{a, b}[rnd.IntN(2)]
 					_, err := w.co.Tick(t.Context())
 					require.True(t, err == nil || errors.Is(err, cluster.ErrConflict), "%v", err)
 					if rnd.IntN(2) == 0 {
@@ -108,20 +108,20 @@ func TestTwoCoordinatorsAtOnceDoNoHarm(t *testing.T) {
 					require.Empty(t, a.c.Violations())
 				}
 			}
-			a.settle(500)
-			a.requireSettled()
+			a.runUntilConverged(500)
+			a.requireConverged()
 		})
 	}
 }
 
-func TestAnOldRecordStopsEverything(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.settle(500)
+func TestStaleRecordBlocksAllChanges(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(500)
 	old, err := w.store.Load(t.Context())
 	require.NoError(t, err)
-	w.want(3, seats(4)...)
-	w.settle(500)
+	w.setSpec(3, makeSlots(4)...)
+	w.runUntilConverged(500)
 	in := w.input()
 	in.Record = old
 	in.Spec.ReplicationFactor = 1
@@ -131,21 +131,21 @@ func TestAnOldRecordStopsEverything(t *testing.T) {
 	require.Equal(t, coordinator.ReasonStaleRecord, d.Blocked[0].Reason)
 }
 
-func TestHeartbeatsWakeOnlyWhenSomethingChanged(t *testing.T) {
+func TestHeartbeatSignalsOnlyOnChange(t *testing.T) {
 	c := coordtest.New()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	go c.Run(ctx, time.Millisecond)
 	co := coordinator.New(coordinator.Config{
-		Store: &coordtest.Store{}, Dial: c.Dial, HeartbeatInterval: 5 * time.Millisecond, Pace: time.Millisecond,
-		Limits: coordinator.Limits{LeaderCalm: time.Hour},
+		Store: &coordtest.Store{}, Dial: c.Dial, HeartbeatInterval: 5 * time.Millisecond, PassInterval: time.Millisecond,
+		Limits: coordinator.Limits{LeaderBalanceDelay: time.Hour},
 	})
-	spec := small()
-	spec.ReplicationFactor, spec.Seats = 3, nil
-	for _, seat := range seats(3) {
-		seat.Wanted = true
-		c.AddNode(seat.Name, "")
-		spec.Seats = append(spec.Seats, seat)
+	spec := smallSpec()
+	spec.ReplicationFactor, spec.MemberSlots = 3, nil
+	for _, slot := range makeSlots(3) {
+		slot.Wanted = true
+		c.AddNode(slot.Name, "")
+		spec.MemberSlots = append(spec.MemberSlots, slot)
 	}
 	co.SetSpec(spec)
 	done := make(chan struct{})
@@ -189,22 +189,22 @@ func TestHeartbeatsWakeOnlyWhenSomethingChanged(t *testing.T) {
 
 // A changed spec must not be planned with an observation made before the change. Otherwise a cluster with a newly
 // broken replica could be reported as safe to stop.
-func TestANewWishIsDecidedByWhatIsSeenAfterIt(t *testing.T) {
+func TestSpecChangeInvalidatesCachedObservation(t *testing.T) {
 	for _, isNew := range []bool{false, true} {
-		w := newWorld(t, small())
-		w.want(3, seats(3)...)
-		w.settle(500)
+		w := newHarness(t, smallSpec())
+		w.setSpec(3, makeSlots(3)...)
+		w.runUntilConverged(500)
 		w.co.Heartbeat(t.Context())
 		w.c.Damage("n1", 0)
 		w.spec.Paused = isNew
 		w.co.SetSpec(w.spec)
 		r, err := w.co.Tick(t.Context())
 		require.NoError(t, err)
-		require.Equal(t, !isNew, r.Health.Whole(), "for the same wish the heartbeat has asked already")
+		require.Equal(t, !isNew, r.Health.FullyRedundant(), "for the same wish the heartbeat has asked already")
 	}
 }
 
-func TestTickSaysWhenTheRecordCannotBeRead(t *testing.T) {
+func TestTickReportsUnreadableRecord(t *testing.T) {
 	co := coordinator.New(coordinator.Config{Store: brokenStore{}, Dial: coordtest.New().Dial})
 	r, err := co.Tick(t.Context())
 	require.ErrorContains(t, err, "disk on fire")
@@ -217,14 +217,14 @@ func (brokenStore) Load(context.Context) (*coordinator.Record, error) {
 	return nil, fmt.Errorf("disk on fire")
 }
 
-func TestProgressSurvivesTheCoordinatorAndCountsAChangeOfMind(t *testing.T) {
-	spec := small()
+func TestProgressSurvivesRestartAndSpecChange(t *testing.T) {
+	spec := smallSpec()
 	spec.Partitions, spec.MaxConcurrentMoves = 16, 2
-	w := newWorld(t, spec)
-	w.want(2, seats(3)...)
-	w.settle(500)
+	w := newHarness(t, spec)
+	w.setSpec(2, makeSlots(3)...)
+	w.runUntilConverged(500)
 	w.c.Write(10, 1000)
-	w.want(2, seats(5)...)
+	w.setSpec(2, makeSlots(5)...)
 	total, done := 0, 0
 	for {
 		r := w.pass()
@@ -247,30 +247,30 @@ func TestProgressSurvivesTheCoordinatorAndCountsAChangeOfMind(t *testing.T) {
 	require.Equal(t, total-1, done, "the last move ends in the pass that finds nothing left")
 	require.Equal(t, 100, w.last.Progress.Percent)
 
-	w.want(2, seats(6)...)
+	w.setSpec(2, makeSlots(6)...)
 	for w.last.Progress.MovesDone < 2 {
 		w.pass()
 	}
 	before := w.last.Progress
-	w.want(2, seats(7)...)
+	w.setSpec(2, makeSlots(7)...)
 	w.pass()
 	require.Equal(t, before.MovesDone, w.last.Progress.MovesDone)
 	require.Greater(t, w.last.Progress.MovesTotal, before.MovesTotal)
 }
 
-func TestAChangedZoneMovesCopies(t *testing.T) {
-	w := newWorld(t, small())
-	list := seats(6)
+func TestZoneChangeMovesReplicas(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	list := makeSlots(6)
 	for i := range list {
 		list[i].Zone = []string{"a", "b"}[i%2]
 	}
-	w.want(2, list...)
-	w.settle(500)
+	w.setSpec(2, list...)
+	w.runUntilConverged(500)
 	for i := range list {
 		list[i].Zone = []string{"a", "b", "c"}[i/2]
 	}
-	w.want(2, list...)
-	w.settle(500)
+	w.setSpec(2, list...)
+	w.runUntilConverged(500)
 	zone := map[string]string{}
 	for _, s := range list {
 		zone[s.Name] = s.Zone
@@ -280,18 +280,18 @@ func TestAChangedZoneMovesCopies(t *testing.T) {
 	}
 }
 
-func TestSettingsAreHandedOut(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(1, seats(2)...)
-	w.settle(500)
+func TestSettingsArePublished(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(1, makeSlots(2)...)
+	w.runUntilConverged(500)
 	epoch, revision := w.last.Epoch, w.last.Revision
 	w.spec.Settings = cluster.DefaultSettings()
 	w.spec.Settings.Reads = cluster.ReadsAny
 	w.co.SetSpec(w.spec)
-	w.settle(500)
+	w.runUntilConverged(500)
 	require.Equal(t, epoch, w.last.Epoch, "the ring did not change")
 	require.Greater(t, w.last.Revision, revision)
-	for _, s := range w.spec.Seats {
+	for _, s := range w.spec.MemberSlots {
 		status, err := w.c.Dial(s).Status(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, w.last.Revision, status.Revision)

@@ -8,7 +8,7 @@ import (
 )
 
 // Probe is the result of one status request to a member slot.
-type Answer struct {
+type Probe struct {
 	Status *cluster.NodeStatus // nil if the node did not respond
 	Err    error
 	// At is when the request was sent, so Status is at least that recent.
@@ -18,11 +18,11 @@ type Answer struct {
 	UpSince time.Time
 	// DownSince is the time since which this coordinator has had no response. It is zero if the node is up. A new
 	// coordinator restarts the count.
-	AwaySince time.Time
+	DownSince time.Time
 }
 
 // Observation maps member slot names to probes. The state of a slot without an entry is unknown.
-type Observation map[string]Answer
+type Observation map[string]Probe
 
 // Input is everything that Plan depends on.
 type Input struct {
@@ -55,24 +55,24 @@ type Limits struct {
 	// last few entries are always in flight.
 	CatchUpLag uint64
 	// LeaderBalanceDelay is how long all nodes must have been up before leadership is rebalanced.
-	LeaderCalm time.Duration
+	LeaderBalanceDelay time.Duration
 	// TransferCooldown is the minimum time between balancing transfers of one partition's leadership.
-	TransferPause time.Duration
+	TransferCooldown time.Duration
 	// MaxTransfers limits the balancing transfers in one pass.
 	MaxTransfers int
 	// LargePartition is the size of keys and values, in bytes, above which a partition is split.
 	LargePartition uint64
 	// DisableSplits prevents all splits, regardless of size.
-	Undivided bool
+	DisableSplits bool
 }
 
 // Default values for Limits.
 const (
-	DefaultFreshFor      = 10 * time.Second
-	DefaultCatchUpLag    = 256
-	DefaultLeaderCalm    = 5 * time.Second
-	DefaultTransferPause = 30 * time.Second
-	DefaultMaxTransfers  = 8
+	DefaultFreshFor           = 10 * time.Second
+	DefaultCatchUpLag         = 256
+	DefaultLeaderBalanceDelay = 5 * time.Second
+	DefaultTransferCooldown   = 30 * time.Second
+	DefaultMaxTransfers       = 8
 	// DefaultLargePartition is small enough to send as a snapshot within seconds.
 	DefaultLargePartition = 1 << 30
 )
@@ -80,8 +80,8 @@ const (
 func (l Limits) withDefaults() Limits {
 	l.FreshFor = cmp.Or(l.FreshFor, DefaultFreshFor)
 	l.CatchUpLag = cmp.Or(l.CatchUpLag, DefaultCatchUpLag)
-	l.LeaderCalm = cmp.Or(l.LeaderCalm, DefaultLeaderCalm)
-	l.TransferPause = cmp.Or(l.TransferPause, DefaultTransferPause)
+	l.LeaderBalanceDelay = cmp.Or(l.LeaderBalanceDelay, DefaultLeaderBalanceDelay)
+	l.TransferCooldown = cmp.Or(l.TransferCooldown, DefaultTransferCooldown)
 	l.MaxTransfers = cmp.Or(l.MaxTransfers, DefaultMaxTransfers)
 	l.LargePartition = cmp.Or(l.LargePartition, DefaultLargePartition)
 	return l
@@ -206,7 +206,7 @@ func (h Health) AllFull() bool { return h.Partitions > 0 && h.Full == h.Partitio
 
 // FullyRedundant reports whether every replica of every partition is known to be in sync, so that one node can be
 // stopped or one volume lost without harm.
-func (h Health) Whole() bool { return h.AllFull() && len(h.Lacking) == 0 }
+func (h Health) FullyRedundant() bool { return h.AllFull() && len(h.Lacking) == 0 }
 
 // MemberStatus is the status of one member or member slot.
 type MemberStatus struct {
@@ -231,7 +231,7 @@ type MemberStatus struct {
 
 // Removal is a member slot and the proof that it, or its volume, is safe to remove.
 type Removal struct {
-	Seat  string
-	Node  cluster.NodeID // the identity that the proof is about; empty if unknown
-	Proof []Check
+	MemberSlot string
+	Node       cluster.NodeID // the identity that the proof is about; empty if unknown
+	Proof      []Check
 }

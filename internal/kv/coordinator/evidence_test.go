@@ -13,7 +13,7 @@ import (
 )
 
 // removalScenario is a state in which the coordinator would remove something.
-type scene struct {
+type removalScenario struct {
 	name string
 	// build returns the input, and the partition and member slot affected by the removal.
 	build func(t *testing.T) (in coordinator.Input, partition uint32, seat string)
@@ -22,7 +22,7 @@ type scene struct {
 	removes func(in coordinator.Input, d coordinator.Decision, seat string) bool
 }
 
-var scenes = []scene{
+var removalScenarios = []removalScenario{
 	{
 		name: "a seat may go",
 		build: func(t *testing.T) (coordinator.Input, uint32, string) {
@@ -30,15 +30,15 @@ var scenes = []scene{
 			for range 200 {
 				in := w.input()
 				if d := coordinator.Plan(in); len(d.Removable) == 2 {
-					return in, 0, d.Removable[0].Seat
+					return in, 0, d.Removable[0].MemberSlot
 				}
-				w.passKeepingSeats()
+				w.passKeepingSlots()
 			}
 			require.FailNow(t, "no seat became removable")
 			return coordinator.Input{}, 0, ""
 		},
-		removes: func(_ coordinator.Input, d coordinator.Decision, seat string) bool {
-			return slices.ContainsFunc(d.Removable, func(r coordinator.Removal) bool { return seat == "" || r.Seat == seat })
+		removes: func(_ coordinator.Input, d coordinator.Decision, slot string) bool {
+			return slices.ContainsFunc(d.Removable, func(r coordinator.Removal) bool { return slot == "" || r.MemberSlot == slot })
 		},
 	},
 	{
@@ -54,14 +54,14 @@ var scenes = []scene{
 						}
 					}
 				}
-				w.passKeepingSeats()
+				w.passKeepingSlots()
 			}
 			require.FailNow(t, "no member left")
 			return coordinator.Input{}, 0, ""
 		},
-		removes: func(in coordinator.Input, d coordinator.Decision, seat string) bool {
+		removes: func(in coordinator.Input, d coordinator.Decision, slot string) bool {
 			return d.NextMap != nil && slices.ContainsFunc(in.Record.Map.Members, func(m cluster.Member) bool {
-				return (seat == "" || m.Name == seat) && d.NextMap.Member(m.ID) == nil
+				return (slot == "" || m.Name == slot) && d.NextMap.Member(m.ID) == nil
 			})
 		},
 	},
@@ -73,47 +73,47 @@ var scenes = []scene{
 				in := w.input()
 				for _, s := range coordinator.Plan(in).Steps {
 					if s.Remove != nil {
-						return in, s.Remove.Partition, s.Seat
+						return in, s.Remove.Partition, s.MemberSlot
 					}
 				}
-				w.passKeepingSeats()
+				w.passKeepingSlots()
 			}
 			require.FailNow(t, "no former copy was deleted")
 			return coordinator.Input{}, 0, ""
 		},
-		removes: func(_ coordinator.Input, d coordinator.Decision, seat string) bool {
-			return slices.ContainsFunc(d.Steps, func(s coordinator.Step) bool { return s.Remove != nil && (seat == "" || s.Seat == seat) })
+		removes: func(_ coordinator.Input, d coordinator.Decision, slot string) bool {
+			return slices.ContainsFunc(d.Steps, func(s coordinator.Step) bool { return s.Remove != nil && (slot == "" || s.MemberSlot == slot) })
 		},
 	},
 }
 
 // scaledIn returns a cluster that is scaling from six nodes to four. Four is one more than the replication factor, so
 // that no other check masks the effect of an unresponsive node.
-func scaledIn(t *testing.T) *world {
-	spec := small()
+func scaledIn(t *testing.T) *harness {
+	spec := smallSpec()
 	spec.MaxConcurrentMoves = 1
-	w := newWorld(t, spec)
-	w.want(3, seats(6)...)
-	w.settle(500)
-	w.want(3, seats(4)...)
+	w := newHarness(t, spec)
+	w.setSpec(3, makeSlots(6)...)
+	w.runUntilConverged(500)
+	w.setSpec(3, makeSlots(4)...)
 	return w
 }
 
 // input returns the Input that a pass would use now.
-func (w *world) input() coordinator.Input {
+func (w *harness) input() coordinator.Input {
 	record, err := w.store.Load(w.t.Context())
 	require.NoError(w.t, err)
 	in := coordinator.Input{Spec: w.spec, Record: record, Now: w.c.Now(), Observation: coordinator.Observation{}}
-	for _, seat := range w.spec.Seats {
-		a := coordinator.Answer{At: in.Now, UpSince: in.Now.Add(-time.Minute)}
-		a.Status, a.Err = w.c.Dial(seat).Status(w.t.Context())
-		in.Observation[seat.Name] = a
+	for _, slot := range w.spec.MemberSlots {
+		a := coordinator.Probe{At: in.Now, UpSince: in.Now.Add(-time.Minute)}
+		a.Status, a.Err = w.c.Dial(slot).Status(w.t.Context())
+		in.Observation[slot.Name] = a
 	}
 	return in
 }
 
 // passKeepingSlots runs a pass without deleting removable member slots.
-func (w *world) passKeepingSeats() {
+func (w *harness) passKeepingSlots() {
 	_, err := w.co.Tick(w.t.Context())
 	require.NoError(w.t, err)
 	w.c.Step()
@@ -121,44 +121,44 @@ func (w *world) passKeepingSeats() {
 
 // TestUnreliableEvidenceRemovesNothing makes the evidence in each scenario missing, partial, stale or contradictory,
 // and checks that the removal does not happen.
-func TestDoubtfulEvidenceRemovesNothing(t *testing.T) {
-	for _, scene := range scenes {
-		t.Run(scene.name, func(t *testing.T) {
-			in, _, seat := scene.build(t)
-			require.True(t, scene.removes(in, coordinator.Plan(in), seat), "the scene must remove something, or the test shows nothing")
-			for name, spoil := range aboutTheNode {
+func TestUnreliableEvidenceRemovesNothing(t *testing.T) {
+	for _, scenario := range removalScenarios {
+		t.Run(scenario.name, func(t *testing.T) {
+			in, _, slot := scenario.build(t)
+			require.True(t, scenario.removes(in, coordinator.Plan(in), slot), "the scene must remove something, or the test shows nothing")
+			for name, mutate := range probeMutations {
 				t.Run("of the node itself: "+name, func(t *testing.T) {
-					in, _, seat := scene.build(t)
-					a := in.Observation[seat]
-					spoil(&in, &a)
-					if a != (coordinator.Answer{}) {
-						in.Observation[seat] = a
+					in, _, slot := scenario.build(t)
+					a := in.Observation[slot]
+					mutate(&in, &a)
+					if a != (coordinator.Probe{}) {
+						in.Observation[slot] = a
 					} else {
-						delete(in.Observation, seat)
+						delete(in.Observation, slot)
 					}
-					require.False(t, scene.removes(in, coordinator.Plan(in), seat))
+					require.False(t, scenario.removes(in, coordinator.Plan(in), slot))
 				})
 			}
-			for name, spoil := range aboutThePartition {
+			for name, mutate := range partitionMutations {
 				t.Run("of a partition: "+name, func(t *testing.T) {
-					in, partition, seat := scene.build(t)
-					spoil(t, &in, partition, seat)
+					in, partition, slot := scenario.build(t)
+					mutate(t, &in, partition, slot)
 					d := coordinator.Plan(in)
-					require.False(t, scene.removes(in, d, ""), "%v", d.Notes)
+					require.False(t, scenario.removes(in, d, ""), "%v", d.Notes)
 				})
 			}
-			for name, spoil := range aboutTheNodeInAPartition {
+			for name, mutate := range membershipMutations {
 				t.Run("of the node in a partition: "+name, func(t *testing.T) {
-					in, partition, seat := scene.build(t)
-					spoil(t, &in, partition, seat)
-					require.False(t, scene.removes(in, coordinator.Plan(in), seat))
+					in, partition, slot := scenario.build(t)
+					mutate(t, &in, partition, slot)
+					require.False(t, scenario.removes(in, coordinator.Plan(in), slot))
 				})
 			}
-			for name, spoil := range aboutTheRecord {
+			for name, mutate := range recordMutations {
 				t.Run("of the record: "+name, func(t *testing.T) {
-					in, _, _ := scene.build(t)
-					spoil(&in)
-					require.False(t, scene.removes(in, coordinator.Plan(in), ""))
+					in, _, _ := scenario.build(t)
+					mutate(&in)
+					require.False(t, scenario.removes(in, coordinator.Plan(in), ""))
 				})
 			}
 		})
@@ -166,58 +166,58 @@ func TestDoubtfulEvidenceRemovesNothing(t *testing.T) {
 }
 
 // probeMutations invalidate the probe of the node affected by the removal.
-var aboutTheNode = map[string]func(in *coordinator.Input, a *coordinator.Answer){
-	"not asked":               func(_ *coordinator.Input, a *coordinator.Answer) { *a = coordinator.Answer{} },
-	"error":                   func(_ *coordinator.Input, a *coordinator.Answer) { a.Err = errors.New("timeout") },
-	"no status":               func(_ *coordinator.Input, a *coordinator.Answer) { a.Status = nil },
-	"too old":                 func(in *coordinator.Input, a *coordinator.Answer) { a.At = in.Now.Add(-time.Minute) },
-	"never asked in time":     func(_ *coordinator.Input, a *coordinator.Answer) { a.At = time.Time{} },
-	"from the future":         func(in *coordinator.Input, a *coordinator.Answer) { a.At = in.Now.Add(time.Hour) },
-	"no node ID":              func(_ *coordinator.Input, a *coordinator.Answer) { a.Status.Node = "" },
-	"another name":            func(_ *coordinator.Input, a *coordinator.Answer) { a.Status.Name = "n0" },
-	"another cluster":         func(_ *coordinator.Input, a *coordinator.Answer) { a.Status.ClusterID = "other" },
-	"no cluster but a map":    func(_ *coordinator.Input, a *coordinator.Answer) { a.Status.ClusterID = "" },
-	"an older epoch":          func(_ *coordinator.Input, a *coordinator.Answer) { a.Status.Epoch-- },
-	"a newer epoch":           func(_ *coordinator.Input, a *coordinator.Answer) { a.Status.Epoch++ },
-	"a newer revision":        func(_ *coordinator.Input, a *coordinator.Answer) { a.Status.Revision++ },
-	"a replica without an ID": func(_ *coordinator.Input, a *coordinator.Answer) { a.Status.Replicas = []cluster.ReplicaStatus{{}} },
-	"a replica that cannot be": func(_ *coordinator.Input, a *coordinator.Answer) {
+var probeMutations = map[string]func(in *coordinator.Input, a *coordinator.Probe){
+	"not asked":               func(_ *coordinator.Input, a *coordinator.Probe) { *a = coordinator.Probe{} },
+	"error":                   func(_ *coordinator.Input, a *coordinator.Probe) { a.Err = errors.New("timeout") },
+	"no status":               func(_ *coordinator.Input, a *coordinator.Probe) { a.Status = nil },
+	"too old":                 func(in *coordinator.Input, a *coordinator.Probe) { a.At = in.Now.Add(-time.Minute) },
+	"never asked in time":     func(_ *coordinator.Input, a *coordinator.Probe) { a.At = time.Time{} },
+	"from the future":         func(in *coordinator.Input, a *coordinator.Probe) { a.At = in.Now.Add(time.Hour) },
+	"no node ID":              func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Node = "" },
+	"another name":            func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Name = "n0" },
+	"another cluster":         func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.ClusterID = "other" },
+	"no cluster but a map":    func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.ClusterID = "" },
+	"an older epoch":          func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Epoch-- },
+	"a newer epoch":           func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Epoch++ },
+	"a newer revision":        func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Revision++ },
+	"a replica without an ID": func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Replicas = []cluster.ReplicaStatus{{}} },
+	"a replica that cannot be": func(_ *coordinator.Input, a *coordinator.Probe) {
 		a.Status.Replicas = []cluster.ReplicaStatus{{Partition: 99, ID: 1}}
 	},
-	"one partition twice": func(_ *coordinator.Input, a *coordinator.Answer) {
+	"one partition twice": func(_ *coordinator.Input, a *coordinator.Probe) {
 		list := append(a.Status.Replicas, cluster.ReplicaStatus{Partition: 1, ID: 1})
 		a.Status.Replicas = append(list, list[0])
 	},
-	"the identity of another": func(in *coordinator.Input, a *coordinator.Answer) {
+	"the identity of another": func(in *coordinator.Input, a *coordinator.Probe) {
 		a.Status.Node = in.Observation["n0"].Status.Node
 	},
 }
 
 // partitionMutations invalidate the evidence about one partition.
-var aboutThePartition = map[string]func(t *testing.T, in *coordinator.Input, partition uint32, seat string){
+var partitionMutations = map[string]func(t *testing.T, in *coordinator.Input, partition uint32, slot string){
 	"its leader does not answer": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
-		seat, _ := leader(t, in, p)
-		in.Observation[seat] = coordinator.Answer{Err: errors.New("timeout"), At: in.Now}
+		slot, _ := leader(t, in, p)
+		in.Observation[slot] = coordinator.Probe{Err: errors.New("timeout"), At: in.Now}
 	},
 	"its leader answered too long ago": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
-		seat, _ := leader(t, in, p)
-		a := in.Observation[seat]
+		slot, _ := leader(t, in, p)
+		a := in.Observation[slot]
 		a.At = in.Now.Add(-time.Minute)
-		in.Observation[seat] = a
+		in.Observation[slot] = a
 	},
 	"a voter does not answer": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
-		seat, _ := follower(t, in, p)
-		in.Observation[seat] = coordinator.Answer{Err: errors.New("timeout"), At: in.Now}
+		slot, _ := follower(t, in, p)
+		in.Observation[slot] = coordinator.Probe{Err: errors.New("timeout"), At: in.Now}
 	},
 	"a voter that leads nothing does not answer": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
-		seat, _ := follower(t, in, p)
-		leadNothing(t, in, seat)
+		slot, _ := follower(t, in, p)
+		moveLeadershipAway(t, in, slot)
 		require.True(t, coordinator.Plan(*in).Health.AllAvailable())
-		in.Observation[seat] = coordinator.Answer{Err: errors.New("timeout"), At: in.Now}
+		in.Observation[slot] = coordinator.Probe{Err: errors.New("timeout"), At: in.Now}
 	},
-	"nobody reports it": func(_ *testing.T, in *coordinator.Input, p uint32, seat string) {
+	"nobody reports it": func(_ *testing.T, in *coordinator.Input, p uint32, slot string) {
 		for name, a := range in.Observation {
-			if name != seat {
+			if name != slot {
 				a.Status.Replicas = slices.DeleteFunc(a.Status.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == p })
 			}
 		}
@@ -278,20 +278,20 @@ var aboutThePartition = map[string]func(t *testing.T, in *coordinator.Input, par
 }
 
 // membershipMutations make a partition's configuration include the node affected by the removal.
-var aboutTheNodeInAPartition = map[string]func(t *testing.T, in *coordinator.Input, partition uint32, seat string){
-	"the node among its learners": func(t *testing.T, in *coordinator.Input, p uint32, seat string) {
+var membershipMutations = map[string]func(t *testing.T, in *coordinator.Input, partition uint32, slot string){
+	"the node among its learners": func(t *testing.T, in *coordinator.Input, p uint32, slot string) {
 		_, l := leader(t, in, p)
-		l.Config.Learners = append(l.Config.Learners, theReplica(in, p, seat))
+		l.Config.Learners = append(l.Config.Learners, replicaInSlot(in, p, slot))
 	},
-	"the node among its voters": func(t *testing.T, in *coordinator.Input, p uint32, seat string) {
+	"the node among its voters": func(t *testing.T, in *coordinator.Input, p uint32, slot string) {
 		_, l := leader(t, in, p)
-		l.Config.Voters = append(l.Config.Voters, theReplica(in, p, seat))
-		l.Progress = append(l.Progress, cluster.Progress{ID: theReplica(in, p, seat).ID, Active: true, Match: l.LastIndex})
+		l.Config.Voters = append(l.Config.Voters, replicaInSlot(in, p, slot))
+		l.Progress = append(l.Progress, cluster.Progress{ID: replicaInSlot(in, p, slot).ID, Active: true, Match: l.LastIndex})
 	},
 }
 
 // unsafeOrphans are replicas that are not in their group's configuration but must not be deleted.
-var formerCopies = map[string]func(l *cluster.ReplicaStatus, r *cluster.ReplicaStatus){
+var unsafeOrphans = map[string]func(l *cluster.ReplicaStatus, r *cluster.ReplicaStatus){
 	"that knows a later configuration": func(l, r *cluster.ReplicaStatus) {
 		r.Config = l.Config
 		r.Config.Index++
@@ -308,35 +308,35 @@ var formerCopies = map[string]func(l *cluster.ReplicaStatus, r *cluster.ReplicaS
 		r.State, r.Config = cluster.ReplicaRunning, l.Config
 		r.Config.Index++
 	},
-	"that is damaged, in a partition whose leader is silent": func(l, r *cluster.ReplicaStatus) { r.State = cluster.ReplicaRefused; l.Progress = nil },
+	"that is damaged, in a partition whose leader is silent": func(l, r *cluster.ReplicaStatus) { r.State = cluster.ReplicaQuarantined; l.Progress = nil },
 }
 
-func TestFormerCopiesStayUntilTheProofHolds(t *testing.T) {
-	build := func(t *testing.T) (in coordinator.Input, seat string, l, r *cluster.ReplicaStatus) {
-		in, partition, seat := scenes[2].build(t)
+func TestOrphanReplicaKeptWithoutProof(t *testing.T) {
+	build := func(t *testing.T) (in coordinator.Input, slot string, l, r *cluster.ReplicaStatus) {
+		in, partition, slot := removalScenarios[2].build(t)
 		_, l = leader(t, &in, partition)
-		for i := range in.Observation[seat].Status.Replicas {
-			if x := &in.Observation[seat].Status.Replicas[i]; x.Partition == partition {
+		for i := range in.Observation[slot].Status.Replicas {
+			if x := &in.Observation[slot].Status.Replicas[i]; x.Partition == partition {
 				r = x
 			}
 		}
 		require.NotNil(t, r)
 		r.State, r.Role, r.Progress = cluster.ReplicaRemoved, "", nil
-		return in, seat, l, r
+		return in, slot, l, r
 	}
-	in, seat, _, _ := build(t)
-	require.True(t, scenes[2].removes(in, coordinator.Plan(in), seat))
-	for name, spoil := range formerCopies {
+	in, slot, _, _ := build(t)
+	require.True(t, removalScenarios[2].removes(in, coordinator.Plan(in), slot))
+	for name, mutate := range unsafeOrphans {
 		t.Run(name, func(t *testing.T) {
-			in, seat, l, r := build(t)
-			spoil(l, r)
-			require.False(t, scenes[2].removes(in, coordinator.Plan(in), seat))
+			in, slot, l, r := build(t)
+			mutate(l, r)
+			require.False(t, removalScenarios[2].removes(in, coordinator.Plan(in), slot))
 		})
 	}
 }
 
 // recordMutations invalidate the coordinator's own state.
-var aboutTheRecord = map[string]func(in *coordinator.Input){
+var recordMutations = map[string]func(in *coordinator.Input){
 	"an older map than the nodes have": func(in *coordinator.Input) { in.Record.Map.Revision-- },
 	"an older epoch":                   func(in *coordinator.Input) { in.Record.Map.Epoch-- },
 	"another cluster":                  func(in *coordinator.Input) { in.Record.Map.ClusterID = "other" },
@@ -345,19 +345,19 @@ var aboutTheRecord = map[string]func(in *coordinator.Input){
 	"not initialized":                  func(in *coordinator.Input) { in.Record.Initialized = false },
 	"a spec that contradicts itself":   func(in *coordinator.Input) { in.Spec.ReplicationFactor = 0 },
 	"no observation":                   func(in *coordinator.Input) { in.Observation = nil },
-	"no seats":                         func(in *coordinator.Input) { in.Spec.Seats = nil },
+	"no seats":                         func(in *coordinator.Input) { in.Spec.MemberSlots = nil },
 }
 
 // TestNodeWithReplicasIsNotRemoved covers a replica that no group depends on, such as one that was created but never
 // added.
-func TestANodeThatStillHoldsSomethingStays(t *testing.T) {
-	for _, scene := range scenes[:2] {
-		t.Run(scene.name, func(t *testing.T) {
-			in, p, seat := scene.build(t)
-			require.True(t, scene.removes(in, coordinator.Plan(in), seat))
+func TestNodeWithReplicasIsNotRemoved(t *testing.T) {
+	for _, scenario := range removalScenarios[:2] {
+		t.Run(scenario.name, func(t *testing.T) {
+			in, p, slot := scenario.build(t)
+			require.True(t, scenario.removes(in, coordinator.Plan(in), slot))
 			_, l := leader(t, &in, p)
-			in.Observation[seat].Status.Replicas = []cluster.ReplicaStatus{{Partition: p, ID: l.Config.NextReplicaID, State: cluster.ReplicaEmpty}}
-			require.False(t, scene.removes(in, coordinator.Plan(in), seat))
+			in.Observation[slot].Status.Replicas = []cluster.ReplicaStatus{{Partition: p, ID: l.Config.NextReplicaID, State: cluster.ReplicaEmpty}}
+			require.False(t, scenario.removes(in, coordinator.Plan(in), slot))
 		})
 	}
 }

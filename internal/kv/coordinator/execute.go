@@ -18,7 +18,7 @@ func (c *Coordinator) execute(ctx context.Context, in Input, steps []Step) []Ste
 	byLane := map[string][]int{}
 	var lanes []string
 	for i, s := range steps {
-		lane := s.Seat
+		lane := s.MemberSlot
 		if c.config.Sequential {
 			lane = ""
 		}
@@ -27,36 +27,36 @@ func (c *Coordinator) execute(ctx context.Context, in Input, steps []Step) []Ste
 		}
 		byLane[lane] = append(byLane[lane], i)
 	}
-	seats := map[string]Seat{}
-	for _, seat := range in.Spec.Seats {
-		seats[seat.Name] = seat
+	memberSlots := map[string]MemberSlot{}
+	for _, slot := range in.Spec.MemberSlots {
+		memberSlots[slot.Name] = slot
 	}
 	var wg sync.WaitGroup
 	for _, lane := range lanes {
 		wg.Go(func() {
 			for _, i := range byLane[lane] {
-				results[i] = StepResult{steps[i], c.call(ctx, seats[steps[i].Seat], steps[i])}
+				results[i] = StepResult{steps[i], c.call(ctx, memberSlots[steps[i].MemberSlot], steps[i])}
 			}
 		})
 	}
 	wg.Wait()
 	for _, r := range results {
-		c.learn(in, r)
+		c.updateHints(in, r)
 	}
 	return results
 }
 
-func (c *Coordinator) call(ctx context.Context, seat Seat, s Step) error {
+func (c *Coordinator) call(ctx context.Context, slot MemberSlot, s Step) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.config.CallTimeout)
 	defer cancel()
-	return s.Do(ctx, c.config.Dial(seat))
+	return s.Do(ctx, c.config.Dial(slot))
 }
 
 // updateHints records the outcome of a step for later plans.
-func (c *Coordinator) learn(in Input, r StepResult) {
+func (c *Coordinator) updateHints(in Input, r StepResult) {
 	switch s := r.Step; {
 	case s.Balance && r.Err == nil:
 		c.hints.Transferred[s.Leader.Partition] = in.Now
@@ -67,12 +67,12 @@ func (c *Coordinator) learn(in Input, r StepResult) {
 }
 
 // needsTick records the fingerprint of d and reports whether it changed or d has work to do.
-func (c *Coordinator) isNews(d Decision) bool {
+func (c *Coordinator) needsTick(d Decision) bool {
 	f := fingerprint(d)
 	c.lastMu.Lock()
 	defer c.lastMu.Unlock()
-	news := f != c.last || len(d.Steps) > 0 || d.NextMap != nil || d.MarkInitialized
-	c.last = f
+	news := f != c.lastFingerprint || len(d.Steps) > 0 || d.NextMap != nil || d.MarkInitialized
+	c.lastFingerprint = f
 	return news
 }
 
@@ -84,10 +84,10 @@ func fingerprint(d Decision) string {
 		fmt.Fprint(&b, m.Name, m.Node, m.State, m.Zone, m.Up, m.Since, m.Version, m.Epoch, m.Replicas, m.Leaders, m.Draining, m.Problems)
 	}
 	for _, r := range d.Removable {
-		fmt.Fprint(&b, r.Seat, r.Node)
+		fmt.Fprint(&b, r.MemberSlot, r.Node)
 	}
 	for _, r := range append(slices.Clone(d.Kept), d.Replacements...) {
-		fmt.Fprint(&b, r.Seat, Why(r.Proof))
+		fmt.Fprint(&b, r.MemberSlot, DescribeFailures(r.Proof))
 	}
 	return b.String()
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestFileStoreKeepsTheRecord(t *testing.T) {
+func TestFileStoreRoundTrip(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "record.json")
 	s := NewFileStore(path)
 	empty, err := s.Load(t.Context())
@@ -33,7 +33,7 @@ func TestFileStoreKeepsTheRecord(t *testing.T) {
 	require.Equal(t, []string{path}, left, "no temporary files stay behind")
 }
 
-func TestFileStoreRefusesToOverwriteWhatItHasNotSeen(t *testing.T) {
+func TestFileStoreRejectsStaleVersion(t *testing.T) {
 	s := NewFileStore(filepath.Join(t.TempDir(), "record.json"))
 	first, err := s.Load(t.Context())
 	require.NoError(t, err)
@@ -43,7 +43,7 @@ func TestFileStoreRefusesToOverwriteWhatItHasNotSeen(t *testing.T) {
 	require.NoError(t, s.Save(t.Context(), first), "the one who saved last may save again")
 }
 
-func TestADamagedRecordIsAnErrorAndNotANewCluster(t *testing.T) {
+func TestFileStoreRejectsCorruptRecord(t *testing.T) {
 	for name, content := range map[string]string{
 		"empty":             "",
 		"cut off":           `{"format":1,"version":3,"rec`,

@@ -9,32 +9,32 @@ import (
 
 // group is the observed state of one partition's Raft group.
 type group struct {
-	v         *view
-	partition uint32
-	slots     ring.Range
-	parent    *group   // the group this one was split from; nil for an initial partition
-	order     int      // number of earlier splits of the parent
-	reports   []report // replicas on nodes with a valid probe, sorted by member slot
+	v          *view
+	partition  uint32
+	slots      ring.Range
+	parent     *group          // the group this one was split from; nil for an initial partition
+	splitIndex int             // number of earlier splits of the parent
+	reports    []replicaReport // replicas on nodes with a valid probe, sorted by member slot
 	// leader is the confirmed leader: a quorum has responded to it within an election timeout, and no replica claims
 	// leadership in a later term. It is nil if unknown.
-	leader *report
+	leader *replicaReport
 	// config is the leader's configuration. Without a leader, it is the newest one that any replica reports, and must
 	// not be used as proof. It is nil if unknown.
 	config   *cluster.Config
 	progress map[uint64]cluster.Progress // as reported by the leader; nil without one
 	// available is true if some replica claims leadership with a quorum. This is weaker than a confirmed leader,
 	// because probes taken at slightly different times can disagree during a membership change.
-	available bool
-	fullAt    map[int]bool // keyed by replication factor
+	available            bool
+	fullyReplicatedCache map[int]bool // keyed by replication factor
 }
 
-type report struct {
+type replicaReport struct {
 	node *node
 	*cluster.ReplicaStatus
 }
 
 // resolveLeaderAndConfig derives the leader and the configuration from the reports.
-func (g *group) conclude() {
+func (g *group) resolveLeaderAndConfig() {
 	g.findLeader()
 	if g.leader != nil {
 		g.config = &g.leader.Config
@@ -52,7 +52,7 @@ func (g *group) conclude() {
 }
 
 // replicaOn returns the status of the partition's replica on n, or nil.
-func (g *group) on(n *node) *cluster.ReplicaStatus {
+func (g *group) replicaOn(n *node) *cluster.ReplicaStatus {
 	for _, r := range g.reports {
 		if r.node == n {
 			return r.ReplicaStatus
@@ -64,7 +64,7 @@ func (g *group) on(n *node) *cluster.ReplicaStatus {
 // findLeader sets leader to the replica that claims leadership in the highest term, provided that it has a quorum and
 // no other report contradicts it.
 func (g *group) findLeader() {
-	var claim *report
+	var claim *replicaReport
 	for i, r := range g.reports {
 		if r.State != cluster.ReplicaRunning || r.Role != cluster.RoleLeader {
 			continue
@@ -106,21 +106,21 @@ func (g *group) bytes() (n uint64) {
 }
 
 // inSync reports whether the leader sees the replica as active and caught up.
-func (g *group) good(id uint64) bool {
+func (g *group) inSync(id uint64) bool {
 	p, ok := g.progress[id]
-	return ok && p.Active && !p.Snapshot && g.follows(p.Match)
+	return ok && p.Active && !p.Snapshot && g.isCaughtUp(p.Match)
 }
 
 // isCaughtUp reports whether a replica whose log ends at last is within CatchUpLag of the leader. A replica that is
 // empty, or whose log ends before the leader's begins, needs a snapshot and is not caught up, however short the
 // leader's log.
-func (g *group) follows(last uint64) bool {
+func (g *group) isCaughtUp(last uint64) bool {
 	return last > 0 && last+1 >= g.leader.FirstIndex && last+g.v.limits.CatchUpLag >= g.leader.LastIndex
 }
 
 // brokenReason returns why r can never participate in the group again. It requires positive evidence, and returns "" if
 // r is usable or its state is unknown.
-func (g *group) broken(r cluster.Replica) string {
+func (g *group) brokenReason(r cluster.Replica) string {
 	member := g.v.member[r.Node]
 	switch {
 	case member == nil:
@@ -132,13 +132,13 @@ func (g *group) broken(r cluster.Replica) string {
 	if n == nil {
 		return ""
 	}
-	reported := g.on(n)
+	reported := g.replicaOn(n)
 	switch {
 	case reported == nil || reported.ID != r.ID:
-		if g.v.current(n) && (reported != nil || !g.hasYetToSplit(n)) {
+		if g.v.hasCurrentEpoch(n) && (reported != nil || !g.splitPendingOn(n)) {
 			return "it is missing from its node"
 		}
-	case reported.State == cluster.ReplicaRefused:
+	case reported.State == cluster.ReplicaQuarantined:
 		return "it is damaged: " + reported.Reason
 	}
 	return ""
@@ -150,52 +150,52 @@ func (g *group) outdated(r cluster.Replica) bool {
 	if n == nil {
 		return false
 	}
-	reported := g.on(n)
+	reported := g.replicaOn(n)
 	return reported != nil && reported.ID == r.ID && reported.Outdated != ""
 }
 
 // fullyReplicated reports whether the group has a confirmed leader and rf voters, all in sync, and is not in a joint
 // configuration.
-func (g *group) full(rf int) bool {
-	full, known := g.fullAt[rf]
+func (g *group) fullyReplicated(rf int) bool {
+	full, known := g.fullyReplicatedCache[rf]
 	if !known {
 		full = g.leader != nil && !g.config.Joint() && len(g.config.Voters) == rf &&
-			!slices.ContainsFunc(g.config.Voters, func(r cluster.Replica) bool { return !g.good(r.ID) || g.broken(r) != "" })
-		if g.fullAt == nil {
-			g.fullAt = map[int]bool{}
+			!slices.ContainsFunc(g.config.Voters, func(r cluster.Replica) bool { return !g.inSync(r.ID) || g.brokenReason(r) != "" })
+		if g.fullyReplicatedCache == nil {
+			g.fullyReplicatedCache = map[int]bool{}
 		}
-		g.fullAt[rf] = full
+		g.fullyReplicatedCache[rf] = full
 	}
 	return full
 }
 
 // unhealthyVoters returns the member slots of the voters that are unreachable, broken or lagging. A newly elected
 // leader has not heard from its followers yet, so a follower's own reported position also counts.
-func (g *group) lacking() (seats []string) {
+func (g *group) unhealthyVoters() (memberSlots []string) {
 	if g.config == nil {
 		return nil
 	}
 	for _, r := range g.config.Voters {
 		n := g.v.nodes[r.Node]
-		if n != nil && g.broken(r) == "" {
-			own := g.on(n)
-			if g.leader == nil || g.good(r.ID) || own != nil && g.follows(own.LastIndex) {
+		if n != nil && g.brokenReason(r) == "" {
+			own := g.replicaOn(n)
+			if g.leader == nil || g.inSync(r.ID) || own != nil && g.isCaughtUp(own.LastIndex) {
 				continue
 			}
 		}
-		seats = append(seats, g.v.seatOf(r.Node))
+		memberSlots = append(memberSlots, g.v.displayName(r.Node))
 	}
-	return seats
+	return memberSlots
 }
 
 // unresponsiveVoter returns a voter whose node does not respond, or nil if there is none. The leader's view of the
 // voter is fresh, but a proof also requires the voter's own response.
-func (g *group) silentVoter() *cluster.Replica {
+func (g *group) unresponsiveVoter() *cluster.Replica {
 	if g.config == nil {
 		return nil
 	}
 	for i, r := range g.config.Voters {
-		if g.v.nodes[r.Node] == nil && g.broken(r) == "" {
+		if g.v.nodes[r.Node] == nil && g.brokenReason(r) == "" {
 			return &g.config.Voters[i]
 		}
 	}
@@ -203,15 +203,15 @@ func (g *group) silentVoter() *cluster.Replica {
 }
 
 // isHealthy reports whether all voters that are not known to be broken respond, are in sync, and form a majority.
-func (g *group) sound() bool {
-	if g.silentVoter() != nil {
+func (g *group) isHealthy() bool {
+	if g.unresponsiveVoter() != nil {
 		return false
 	}
 	good := 0
 	for _, r := range g.config.Voters {
 		switch {
-		case g.broken(r) != "":
-		case !g.good(r.ID):
+		case g.brokenReason(r) != "":
+		case !g.inSync(r.ID):
 			return false
 		default:
 			good++
@@ -221,7 +221,7 @@ func (g *group) sound() bool {
 }
 
 // inConfig reports whether r is a voter, outgoing voter or learner in the configuration.
-func (g *group) has(r report) bool {
+func (g *group) inConfig(r replicaReport) bool {
 	name := cluster.Replica{ID: r.ID, Node: r.node.status.Node}
 	return slices.Contains(g.config.Voters, name) || slices.Contains(g.config.Outgoing, name) || slices.Contains(g.config.Learners, name)
 }
@@ -237,7 +237,7 @@ func (g *group) nextID() uint64 {
 }
 
 // configIncludesNode reports whether c has a voter, outgoing voter or learner on the node.
-func mentions(c *cluster.Config, id cluster.NodeID) bool {
+func configIncludesNode(c *cluster.Config, id cluster.NodeID) bool {
 	on := func(r cluster.Replica) bool { return r.Node == id }
 	return slices.ContainsFunc(c.Voters, on) || slices.ContainsFunc(c.Outgoing, on) || slices.ContainsFunc(c.Learners, on)
 }

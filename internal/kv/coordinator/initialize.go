@@ -19,43 +19,43 @@ import (
 // crashes in between resumes with the same map, and two coordinators cannot bootstrap a partition differently.
 
 // createCluster creates the initial map once every wanted node responds and is empty.
-func (p *planner) create() {
+func (p *planner) createCluster() {
 	if wanted := p.spec.wanted(); wanted < p.spec.ReplicationFactor || wanted == 0 {
 		p.block(ReasonTooFewNodes, "%d nodes are requested, fewer than the replication factor %d: add nodes or lower the "+
 			"replication factor", wanted, p.spec.ReplicationFactor)
 		return
 	}
-	if !p.allWantedAnswer() {
+	if !p.allWantedRespond() {
 		return
 	}
-	if first := p.firstMap(); p.knowDatabases(first) && p.canRestore(first) {
+	if first := p.initialMap(); p.supportsDatabaseLayout(first) && p.canRestore(first) {
 		p.NextMap = first
 		p.event("ClusterCreated", "cluster %s: %s, %s, replication factor %d",
 			first.ClusterID, units.Plural(len(first.Members), "node"), units.Plural(first.Partitions, "partition"), first.ReplicationFactor)
 	}
 }
 
-func (p *planner) allWantedAnswer() bool {
+func (p *planner) allWantedRespond() bool {
 	var missing []string
-	for _, seat := range p.spec.Seats {
-		if seat.Wanted && p.bySeat[seat.Name] == nil {
-			missing = append(missing, seat.Name)
+	for _, slot := range p.spec.MemberSlots {
+		if slot.Wanted && p.byName[slot.Name] == nil {
+			missing = append(missing, slot.Name)
 		}
 	}
 	if len(missing) > 0 {
-		p.block(ReasonWaitingForNodes, "the cluster is created once all of its nodes respond; waiting for %s", list(missing))
+		p.block(ReasonWaitingForNodes, "the cluster is created once all of its nodes respond; waiting for %s", formatList(missing))
 	}
 	return len(missing) == 0
 }
 
-func (p *planner) firstMap() *cluster.Map {
+func (p *planner) initialMap() *cluster.Map {
 	m := &cluster.Map{
 		ClusterID: p.in.NewClusterID, Epoch: 1, Revision: 1,
 		Databases: p.spec.Databases, VirtualNodes: p.spec.VirtualNodes,
-		ReplicationFactor: p.spec.ReplicationFactor, Settings: p.settings(), Restore: p.beginning(),
+		ReplicationFactor: p.spec.ReplicationFactor, Settings: p.settings(), Restore: p.initialRestore(),
 	}
 	for _, n := range p.sortedNodes() {
-		if n.seat.Wanted {
+		if n.slot.Wanted {
 			m.Members = append(m.Members, newMember(n))
 		}
 	}
@@ -64,10 +64,10 @@ func (p *planner) firstMap() *cluster.Map {
 	switch {
 	case p.spec.Partitions > 0:
 		m.Partitions = p.spec.Partitions
-	case p.knowsSplits(m):
-		m.Partitions = FirstPartitions(len(m.Members), m.ReplicationFactor, m.Restore != nil)
+	case p.supportsSplits(m):
+		m.Partitions = InitialPartitions(len(m.Members), m.ReplicationFactor, m.Restore != nil)
 	default:
-		m.Partitions = undivided
+		m.Partitions = legacyPartitionCount
 	}
 	for _, nodes := range ring.Assign(ring.AssignInput{
 		Members: ringMembers(m.Members), VirtualNodes: m.VirtualNodes,
@@ -83,12 +83,12 @@ func (p *planner) firstMap() *cluster.Map {
 }
 
 // confirmInitialMap publishes the initial map until all members have it.
-func (p *planner) confirm() {
+func (p *planner) confirmInitialMap() {
 	waiting, confirmed, replaced := p.confirmations()
-	if confirmed == 0 && len(waiting) == 0 && len(replaced) > 0 && p.allWantedAnswer() && p.spec.wanted() >= p.spec.ReplicationFactor {
+	if confirmed == 0 && len(waiting) == 0 && len(replaced) > 0 && p.allWantedRespond() && p.spec.wanted() >= p.spec.ReplicationFactor {
 		// No node has applied the map, and one of its members is gone. Start over with a new cluster ID, so that the
 		// old map is harmless wherever it arrives.
-		if first := p.firstMap(); p.knowDatabases(first) && p.canRestore(first) {
+		if first := p.initialMap(); p.supportsDatabaseLayout(first) && p.canRestore(first) {
 			p.NextMap = first
 			p.event("ClusterCreated", "cluster %s replaces %s, which never started", first.ClusterID, p.m.ClusterID)
 		}
@@ -100,10 +100,10 @@ func (p *planner) confirm() {
 		return
 	}
 	if len(waiting) > 0 {
-		p.block(ReasonWaitingForNodes, "distributing the initial cluster map; waiting for %s", list(waiting))
+		p.block(ReasonWaitingForNodes, "distributing the initial cluster map; waiting for %s", formatList(waiting))
 		return
 	}
-	if confirmed > 0 && (isFinished(p.m) || p.isRestored()) {
+	if confirmed > 0 && (restoreFinished(p.m) || p.isRestored()) {
 		p.MarkInitialized = true
 		p.Steps = nil
 		p.event("ClusterInitialized", "all nodes have confirmed the initial cluster map")
@@ -122,29 +122,29 @@ func (p *planner) confirmations() (waiting []string, confirmed int, replaced []s
 		switch {
 		case n != nil && n.status.Revision == p.m.Revision:
 			confirmed++
-		case n == nil && p.bySeat[member.Name] != nil:
+		case n == nil && p.byName[member.Name] != nil:
 			replaced = append(replaced, member.Name)
 		default:
 			waiting = append(waiting, member.Name)
 		}
 	}
-	if len(replaced) > 0 && untouched && len(p.doubts) == 0 {
+	if len(replaced) > 0 && untouched && len(p.rejected) == 0 {
 		waiting = nil // starting over, so there is no need to wait for confirmations
 	}
 	return waiting, confirmed, replaced
 }
 
 func newMember(n *node) cluster.Member {
-	member := cluster.Member{ID: n.status.Node, Name: n.seat.Name, State: cluster.MemberActive}
-	describe(&member, n)
+	member := cluster.Member{ID: n.status.Node, Name: n.slot.Name, State: cluster.MemberActive}
+	updateMember(&member, n)
 	return member
 }
 
 // updateMember refreshes the member's name, zone, addresses and format from n.
-func describe(member *cluster.Member, n *node) {
-	member.Name = n.seat.Name
-	member.Zone = cmp.Or(n.seat.Zone, n.status.Zone)
-	member.PeerAddress = cmp.Or(n.status.PeerAddress, n.seat.PeerAddress)
+func updateMember(member *cluster.Member, n *node) {
+	member.Name = n.slot.Name
+	member.Zone = cmp.Or(n.slot.Zone, n.status.Zone)
+	member.PeerAddress = cmp.Or(n.status.PeerAddress, n.slot.PeerAddress)
 	member.RESPAddress = n.status.RESPAddress
 	member.ClusterAddress = n.status.ClusterAddress
 	member.ClusterTLSAddress, member.OutsideAddress = n.status.ClusterTLSAddress, n.status.OutsideAddress

@@ -11,9 +11,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
 )
 
-func TestTheFirstMapWaitsForAllWantedNodes(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
+func TestInitialMapWaitsForAllNodes(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
 	w.c.Stop("n1")
 	for range 5 {
 		require.Empty(t, w.pass().Done)
@@ -22,14 +22,14 @@ func TestTheFirstMapWaitsForAllWantedNodes(t *testing.T) {
 	require.Contains(t, w.last.Blocked[0].Message, "n1")
 	require.Zero(t, w.store.Saves())
 	w.c.Start("n1")
-	w.settle(100)
-	w.requireSettled()
+	w.runUntilConverged(100)
+	w.requireConverged()
 }
 
-func TestTheFirstReplicasAreOneToRF(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(5)...)
-	w.settle(100)
+func TestInitialReplicaIDsAreSequential(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(5)...)
+	w.runUntilConverged(100)
 	record, err := w.store.Load(t.Context())
 	require.NoError(t, err)
 	require.Len(t, record.Map.Initial, 4)
@@ -40,11 +40,11 @@ func TestTheFirstReplicasAreOneToRF(t *testing.T) {
 	}
 }
 
-func TestInitialisedMeansThatAllFirstMembersHaveConfirmed(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.c.Faults = func(seat, call string) coordtest.Fault {
-		if seat == "n1" && call == "PublishMap" {
+func TestInitializedRequiresAllConfirmations(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.c.Faults = func(slot, call string) coordtest.Fault {
+		if slot == "n1" && call == "PublishMap" {
 			return coordtest.FaultLost
 		}
 		return coordtest.FaultNone
@@ -58,15 +58,15 @@ func TestInitialisedMeansThatAllFirstMembersHaveConfirmed(t *testing.T) {
 	require.False(t, record.Initialized)
 	require.Equal(t, coordinator.ReasonWaitingForNodes, w.last.Blocked[0].Reason)
 	w.c.Faults = nil
-	w.settle(100)
-	w.requireSettled()
+	w.runUntilConverged(100)
+	w.requireConverged()
 }
 
 // TestVolumeLostBeforeBootstrap loses a member of the initial map before any node has applied the map. The cluster
 // starts over with a new ID.
-func TestALostVolumeBeforeTheStart(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
+func TestVolumeLostBeforeBootstrap(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
 	w.crashIn = 1 // after the record is saved, before the first node has the map
 	w.crashBefore = true
 	w.pass()
@@ -75,16 +75,16 @@ func TestALostVolumeBeforeTheStart(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, first.ClusterID)
 	w.c.LoseVolume("n2")
-	w.settle(100)
-	w.requireSettled()
+	w.runUntilConverged(100)
+	w.requireConverged()
 	require.NotEqual(t, first.ClusterID, w.last.ClusterID)
 }
 
 // TestVolumeLostDuringBootstrap loses a volume after some nodes have applied the initial map and may be serving. The
 // cluster keeps its ID and repairs itself.
-func TestALostVolumeWhileStarting(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
+func TestVolumeLostDuringBootstrap(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
 	w.crashIn = 3 // after the record and two nodes, before the third
 	w.crashBefore = true
 	w.pass()
@@ -93,28 +93,28 @@ func TestALostVolumeWhileStarting(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, first.Initialized)
 	w.c.LoseVolume("n2")
-	w.settle(200)
-	w.requireSettled()
+	w.runUntilConverged(200)
+	w.requireConverged()
 	require.Equal(t, first.ClusterID, w.last.ClusterID)
 }
 
 // TestClusterIsNeverReinitialized tries every combination of intact, empty and stopped nodes.
-func TestAnInitialisedClusterIsNeverStartedAgain(t *testing.T) {
+func TestClusterIsNeverReinitialized(t *testing.T) {
 	for mask := range 27 {
-		w := newWorld(t, small())
-		w.want(3, seats(3)...)
-		w.settle(100)
+		w := newHarness(t, smallSpec())
+		w.setSpec(3, makeSlots(3)...)
+		w.runUntilConverged(100)
 		record, err := w.store.Load(t.Context())
 		require.NoError(t, err)
 		m, kept := mask, 0
-		for _, seat := range seats(3) {
+		for _, slot := range makeSlots(3) {
 			switch m % 3 {
 			case 0:
 				kept++
 			case 1:
-				w.c.LoseVolume(seat.Name)
+				w.c.LoseVolume(slot.Name)
 			case 2:
-				w.c.Stop(seat.Name)
+				w.c.Stop(slot.Name)
 			}
 			m /= 3
 		}
@@ -133,7 +133,7 @@ func TestAnInitialisedClusterIsNeverStartedAgain(t *testing.T) {
 	}
 }
 
-func TestWhatIsInTheWayIsSaid(t *testing.T) {
+func TestBlockedCreationReportsReason(t *testing.T) {
 	empty := func(name string) *cluster.NodeStatus {
 		return &cluster.NodeStatus{Node: cluster.NodeID("id-of-" + name), Name: name}
 	}
@@ -142,7 +142,7 @@ func TestWhatIsInTheWayIsSaid(t *testing.T) {
 		reason coordinator.Reason
 		says   string
 	}{
-		"no seats": {func(in *coordinator.Input) { in.Spec.Seats = nil },
+		"no seats": {func(in *coordinator.Input) { in.Spec.MemberSlots = nil },
 			coordinator.ReasonTooFewNodes, "0 nodes are requested"},
 		"fewer nodes than copies": {func(in *coordinator.Input) { in.Spec.ReplicationFactor = 4 },
 			coordinator.ReasonTooFewNodes, "replication factor 4"},
@@ -152,12 +152,12 @@ func TestWhatIsInTheWayIsSaid(t *testing.T) {
 			coordinator.ReasonInvalidSpec, "power of two"},
 		"no virtual nodes": {func(in *coordinator.Input) { in.Spec.VirtualNodes = 0 },
 			coordinator.ReasonInvalidSpec, "virtual nodes"},
-		"a seat twice": {func(in *coordinator.Input) { in.Spec.Seats[1].Name = "n0" },
+		"a seat twice": {func(in *coordinator.Input) { in.Spec.MemberSlots[1].Name = "n0" },
 			coordinator.ReasonInvalidSpec, "n0 is listed twice"},
-		"a seat without a name": {func(in *coordinator.Input) { in.Spec.Seats[1].Name = "" },
+		"a seat without a name": {func(in *coordinator.Input) { in.Spec.MemberSlots[1].Name = "" },
 			coordinator.ReasonInvalidSpec, "no name"},
 		"a node does not answer": {func(in *coordinator.Input) {
-			in.Observation["n1"] = coordinator.Answer{Err: errors.New("refused"), At: in.Now}
+			in.Observation["n1"] = coordinator.Probe{Err: errors.New("refused"), At: in.Now}
 		}, coordinator.ReasonWaitingForNodes, "waiting for n1"},
 		"a node of another cluster": {func(in *coordinator.Input) { in.Observation["n1"].Status.ClusterID = "other" },
 			coordinator.ReasonForeignData, "belongs to cluster other"},
@@ -169,13 +169,13 @@ func TestWhatIsInTheWayIsSaid(t *testing.T) {
 		}, coordinator.ReasonWaitingForNodes, "n0, n1"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, small())
-			in := coordinator.Input{Spec: small(), Now: w.c.Now(), NewClusterID: "c", Observation: coordinator.Observation{}}
+			w := newHarness(t, smallSpec())
+			in := coordinator.Input{Spec: smallSpec(), Now: w.c.Now(), NewClusterID: "c", Observation: coordinator.Observation{}}
 			in.Spec.ReplicationFactor = 3
-			for _, seat := range seats(3) {
-				seat.Wanted = true
-				in.Spec.Seats = append(in.Spec.Seats, seat)
-				in.Observation[seat.Name] = coordinator.Answer{Status: empty(seat.Name), At: in.Now}
+			for _, slot := range makeSlots(3) {
+				slot.Wanted = true
+				in.Spec.MemberSlots = append(in.Spec.MemberSlots, slot)
+				in.Observation[slot.Name] = coordinator.Probe{Status: empty(slot.Name), At: in.Now}
 			}
 			require.NotNil(t, coordinator.Plan(in).NextMap, "nothing is in the way before the change")
 			test.change(&in)

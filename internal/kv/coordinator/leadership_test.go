@@ -17,24 +17,24 @@ func transfers(r coordinator.Result) (n int) {
 	return n
 }
 
-func TestLeadersAreEvenAfterACalmTime(t *testing.T) {
-	spec := small()
+func TestLeadersBalancedWhenStable(t *testing.T) {
+	spec := smallSpec()
 	spec.Partitions = 16
-	w := newWorld(t, spec)
-	w.want(3, seats(4)...)
-	w.settle(100)
+	w := newHarness(t, spec)
+	w.setSpec(3, makeSlots(4)...)
+	w.runUntilConverged(100)
 	for range 60 {
 		w.pass()
 	}
-	for _, seat := range w.wantedSeats() {
-		require.Equal(t, 4, w.last.Health.Leaders[seat], seat)
+	for _, slot := range w.wantedSlots() {
+		require.Equal(t, 4, w.last.Health.Leaders[slot], slot)
 	}
 }
 
-func TestLeadersAreLeftAloneInAStorm(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.settle(100)
+func TestNoLeaderBalancingWhileNodeFlaps(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(100)
 	for range 60 {
 		w.pass()
 	}
@@ -52,31 +52,31 @@ func TestLeadersAreLeftAloneInAStorm(t *testing.T) {
 	require.Zero(t, moved)
 }
 
-func TestAPartitionsLeaderIsSeldomMoved(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.settle(100)
+func TestLeaderTransferCooldown(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(100)
 	moved := 0
 	for range 200 { // for 20s, keep forcing all leadership back to one node
 		r := w.pass()
 		moved += transfers(r)
-		for _, seat := range []string{"n1", "n2"} {
-			require.NoError(t, w.c.Dial(coordinator.Seat{Name: seat}).Drain(t.Context()))
-			w.c.Undrain(seat)
+		for _, slot := range []string{"n1", "n2"} {
+			require.NoError(t, w.c.Dial(coordinator.MemberSlot{Name: slot}).Drain(t.Context()))
+			w.c.Undrain(slot)
 		}
 	}
 	require.NotZero(t, moved)
 	require.LessOrEqual(t, moved, 4*10, "each of 4 partitions once in 2 s at most")
 }
 
-func TestNoLeadershipGoesToADrainingNode(t *testing.T) {
-	spec := small()
+func TestNoLeaderTransferToDrainingNode(t *testing.T) {
+	spec := smallSpec()
 	spec.Partitions = 16
-	w := newWorld(t, spec)
-	w.want(3, seats(4)...)
-	w.settle(100)
-	require.NoError(t, w.c.Dial(coordinator.Seat{Name: "n1"}).Drain(t.Context()))
-	w.want(3, seats(3)...) // n3 leaves, which transfers leadership
+	w := newHarness(t, spec)
+	w.setSpec(3, makeSlots(4)...)
+	w.runUntilConverged(100)
+	require.NoError(t, w.c.Dial(coordinator.MemberSlot{Name: "n1"}).Drain(t.Context()))
+	w.setSpec(3, makeSlots(3)...) // n3 leaves, which transfers leadership
 	for range 100 {
 		w.pass()
 	}
@@ -85,16 +85,16 @@ func TestNoLeadershipGoesToADrainingNode(t *testing.T) {
 	require.Contains(t, w.last.Blocked[0].Message, "n1 is delayed: the node is draining")
 	w.c.Stop("n1")
 	w.c.Start("n1")
-	w.settle(300)
-	w.requireSettled()
+	w.runUntilConverged(300)
+	w.requireConverged()
 }
 
 // TestReplicaAwaitingUpgradeIsKept checks that such a replica is neither replaced nor made leader. Its data is intact,
 // and a replacement on the same version would stall too.
-func TestACopyThatWaitsForANewerBuildIsKept(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.settle(100)
+func TestReplicaAwaitingUpgradeIsKept(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(100)
 	for range 60 {
 		w.pass()
 	}
@@ -102,7 +102,7 @@ func TestACopyThatWaitsForANewerBuildIsKept(t *testing.T) {
 		w.c.Outdate("n1", p)
 	}
 	for range 20 {
-		require.NoError(t, w.c.Dial(coordinator.Seat{Name: "n1"}).Drain(t.Context())) // it steps down
+		require.NoError(t, w.c.Dial(coordinator.MemberSlot{Name: "n1"}).Drain(t.Context())) // it steps down
 		w.c.Undrain("n1")
 		for range 10 {
 			r := w.pass()

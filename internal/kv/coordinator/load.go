@@ -7,13 +7,13 @@ import (
 
 const (
 	// hotLoadFactor is the multiple of the average load at which a partition is hot.
-	hotTimes = 3
+	hotLoadFactor = 3
 	// minHotRate is the minimum load, in key accesses per second, of a hot partition.
-	busyPartition = 10_000
+	minHotRate = 10_000
 	// busyLeaderRate is the load, in key accesses per second, that should be spread over several leaders.
-	busyLeader = 50_000
+	busyLeaderRate = 50_000
 	// slotsPerBucket is the granularity, in hash slots, at which nodes measure load.
-	slotsInLoad = ring.Slots / cluster.HeatRanges
+	slotsPerBucket = ring.Slots / cluster.HeatRanges
 )
 
 // load holds cluster-wide key accesses per second for each bucket of hash slots.
@@ -35,9 +35,9 @@ func (v *view) load() *load {
 // of returns the total load on slots and the load of the busiest bucket, which no split can divide.
 func (l *load) of(slots ring.Range) (all, most float64) {
 	for i, rate := range l {
-		first := i * slotsInLoad
-		if shared := min(slots.End, first+slotsInLoad) - max(slots.First, first); shared > 0 {
-			rate *= float64(shared) / slotsInLoad
+		first := i * slotsPerBucket
+		if shared := min(slots.End, first+slotsPerBucket) - max(slots.First, first); shared > 0 {
+			rate *= float64(shared) / slotsPerBucket
 			all, most = all+rate, max(most, rate)
 		}
 	}
@@ -47,15 +47,15 @@ func (l *load) of(slots ring.Range) (all, most float64) {
 // isHot reports whether g has far more load than average and splitting would divide it.
 func (l *load) isHot(g *group) bool {
 	everything, _ := l.of(ring.AllSlots)
-	return l.canPart(g, max(busyPartition, hotTimes*everything/float64(len(g.v.groups))))
+	return l.exceedsAndDivisible(g, max(minHotRate, hotLoadFactor*everything/float64(len(g.v.groups))))
 }
 
 // isBusy reports whether g has so much load that its halves should have different leaders.
-func (l *load) isBusy(g *group) bool { return l.canPart(g, busyLeader) }
+func (l *load) isBusy(g *group) bool { return l.exceedsAndDivisible(g, busyLeaderRate) }
 
 // exceedsAndDivisible reports whether the load on g reaches limit and splitting would divide it. Splitting does not
 // help if most of the load is on a single key.
-func (l *load) canPart(g *group, limit float64) bool {
+func (l *load) exceedsAndDivisible(g *group, limit float64) bool {
 	all, most := l.of(g.slots)
-	return g.slots.Len() > slotsInLoad && all >= limit && most < all*3/4
+	return g.slots.Len() > slotsPerBucket && all >= limit && most < all*3/4
 }

@@ -23,15 +23,15 @@ import (
 
 // nextMap returns the updated map, or nil if no change is needed.
 func (p *planner) nextMap() *cluster.Map {
-	if !p.anchored() {
+	if !p.hasLiveMember() {
 		return nil
 	}
 	next := p.m.Clone()
-	p.followSeats(next)
-	p.followWish(next)
+	p.updateMembers(next)
+	p.applySpec(next)
 	p.dropMembers(next)
-	p.followBuilds(next)
-	p.followSplits(next)
+	p.updateFormat(next)
+	p.updateSplits(next)
 	p.finishRestore(next)
 	sortMembers(next)
 	epoch := !slices.EqualFunc(p.m.Members, next.Members, func(a, b cluster.Member) bool {
@@ -41,7 +41,7 @@ func (p *planner) nextMap() *cluster.Map {
 		next.Epoch++
 	} else if slices.Equal(p.m.Members, next.Members) && p.m.Settings == next.Settings &&
 		p.m.ReplicationFactor == next.ReplicationFactor && p.m.VirtualNodes == next.VirtualNodes &&
-		p.m.BatchFormat == next.BatchFormat && p.m.HasUsers == next.HasUsers && slices.Equal(p.m.Splits, next.Splits) && isFinished(p.m) == isFinished(next) {
+		p.m.BatchFormat == next.BatchFormat && p.m.HasUsers == next.HasUsers && slices.Equal(p.m.Splits, next.Splits) && restoreFinished(p.m) == restoreFinished(next) {
 		return nil
 	}
 	next.Revision++
@@ -50,23 +50,23 @@ func (p *planner) nextMap() *cluster.Map {
 
 // hasLiveMember reports whether at least one responding node is a member with the cluster's data. Without this check, a
 // set of empty nodes could be mistaken for the cluster.
-func (p *planner) anchored() bool {
+func (p *planner) hasLiveMember() bool {
 	wantedUnknown := 0
-	for _, seat := range p.spec.Seats {
-		n := p.bySeat[seat.Name]
+	for _, slot := range p.spec.MemberSlots {
+		n := p.byName[slot.Name]
 		if n != nil && n.member != nil && n.status.ClusterID == p.m.ClusterID {
 			return true
 		}
-		if seat.Wanted && n == nil {
+		if slot.Wanted && n == nil {
 			wantedUnknown++
 		}
 	}
-	if wantedUnknown == 0 && len(p.bySeat) > 0 {
+	if wantedUnknown == 0 && len(p.byName) > 0 {
 		p.block(ReasonDataLost, "cluster %s was initialized, but every node now reports no data, and the cluster will not start on empty "+
 			"volumes. Reattach at least one of the volumes of %s, or delete and recreate the cluster",
-			p.m.ClusterID, list(memberNames(p.m)))
+			p.m.ClusterID, formatList(memberNames(p.m)))
 	} else {
-		p.block(ReasonUnavailable, "no member of the cluster is responding; waiting for %s", list(memberNames(p.m)))
+		p.block(ReasonUnavailable, "no member of the cluster is responding; waiting for %s", formatList(memberNames(p.m)))
 	}
 	return false
 }
@@ -82,34 +82,34 @@ func memberNames(m *cluster.Map) (names []string) {
 }
 
 // updateMembers marks nodes as joined, returned or lost, according to which node responds in each member slot.
-func (p *planner) followSeats(next *cluster.Map) {
+func (p *planner) updateMembers(next *cluster.Map) {
 	for _, n := range p.sortedNodes() {
 		known := next.Member(n.status.Node)
 		switch {
-		case known == nil && !n.seat.Wanted:
+		case known == nil && !n.slot.Wanted:
 		case (known == nil || known.State == cluster.MemberLost) && p.isTooOld(n):
 		case known == nil:
 			next.Members = append(next.Members, newMember(n))
-			p.event("MemberJoined", "%s joins as node %s", n.seat.Name, n.status.Node.Short())
+			p.event("MemberJoined", "%s joins as node %s", n.slot.Name, n.status.Node.Short())
 		default:
-			describe(known, n)
+			updateMember(known, n)
 			if known.State == cluster.MemberLost {
 				known.State = cluster.MemberActive
-				p.event("MemberBack", "%s is back as node %s, which was considered lost", n.seat.Name, n.status.Node.Short())
+				p.event("MemberBack", "%s is back as node %s, which was considered lost", n.slot.Name, n.status.Node.Short())
 			}
 		}
-		for _, other := range membersAt(next, n.seat.Name) {
+		for _, other := range membersAt(next, n.slot.Name) {
 			if other.ID != n.status.Node && other.State != cluster.MemberLost && p.nodes[other.ID] == nil {
 				other.State = cluster.MemberLost
 				p.event("MemberLost", "%s now responds as node %s: the volume of node %s is lost",
-					n.seat.Name, n.status.Node.Short(), other.ID.Short())
+					n.slot.Name, n.status.Node.Short(), other.ID.Short())
 			}
 		}
 	}
 	for i := range next.Members { // a member slot can change zones while its node is down
 		member := &next.Members[i]
-		if seat, named := p.seats[member.Name]; named && p.nodes[member.ID] == nil && member.State != cluster.MemberLost {
-			member.Zone = cmp.Or(seat.Zone, member.Zone)
+		if slot, named := p.memberSlots[member.Name]; named && p.nodes[member.ID] == nil && member.State != cluster.MemberLost {
+			member.Zone = cmp.Or(slot.Zone, member.Zone)
 		}
 	}
 }

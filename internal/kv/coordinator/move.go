@@ -69,9 +69,9 @@ func (p *planner) planMoves() {
 		if mv.started && !mv.stalled() {
 			active++
 		}
-		mv.proceed()
+		mv.advance()
 	}
-	p.Remaining.Active = p.start(active, unknown)
+	p.Remaining.Active = p.startMoves(active, unknown)
 	if len(p.waits) > 0 && p.Remaining.Active == 0 && len(p.busy) == 0 {
 		message := p.waits[0]
 		if more := len(p.waits) - 1; more > 0 {
@@ -82,7 +82,7 @@ func (p *planner) planMoves() {
 }
 
 // startMoves starts new moves and returns the resulting number of active moves.
-func (p *planner) start(active int, unknown []uint32) int {
+func (p *planner) startMoves(active int, unknown []uint32) int {
 	held := map[string]bool{}
 	for _, cause := range []Cause{CauseRepair, CauseReplication, CauseScaleIn, CauseBalance} {
 		for _, mv := range p.moves {
@@ -105,11 +105,11 @@ func (p *planner) start(active int, unknown []uint32) int {
 			case len(unknown) > 0 && !urgent:
 				if !held["unknown"] {
 					held["unknown"] = true
-					p.note("no moves start while the replica locations of partitions %s are unknown", list(unknown))
+					p.note("no moves start while the replica locations of partitions %s are unknown", formatList(unknown))
 				}
 			case active >= p.spec.MaxConcurrentMoves:
 				return active
-			case mv.begin():
+			case mv.tryStart():
 				active++
 			}
 		}
@@ -121,7 +121,7 @@ func (p *planner) newMove(g *group, want []cluster.NodeID) *move {
 	mv := &move{group: g, p: p, want: want}
 	sound, leaving := 0, false
 	for _, r := range g.config.Voters {
-		broken := g.broken(r) != ""
+		broken := g.brokenReason(r) != ""
 		if !broken {
 			sound++
 		}
@@ -133,7 +133,7 @@ func (p *planner) newMove(g *group, want []cluster.NodeID) *move {
 		}
 	}
 	for _, id := range want {
-		if voter := onNode(g.config.Voters, id); voter == nil || g.broken(*voter) != "" {
+		if voter := onNode(g.config.Voters, id); voter == nil || g.brokenReason(*voter) != "" {
 			mv.missing = append(mv.missing, id)
 		}
 	}
@@ -165,21 +165,21 @@ func (mv *move) stalled() bool {
 
 // halfRepaired reports whether a damaged replica has been removed from the group but not yet replaced.
 func (p *planner) halfRepaired(g *group) bool {
-	return len(g.config.Voters) < p.m.ReplicationFactor && slices.ContainsFunc(g.reports, func(r report) bool {
-		return r.State == cluster.ReplicaRefused
+	return len(g.config.Voters) < p.m.ReplicationFactor && slices.ContainsFunc(g.reports, func(r replicaReport) bool {
+		return r.State == cluster.ReplicaQuarantined
 	})
 }
 
 // advance plans the next step of a move in progress, if one is possible now.
-func (mv *move) proceed() {
+func (mv *move) advance() {
 	if mv.leader == nil || mv.config.Joint() {
 		return
 	}
 	if len(mv.config.Learners) > 0 {
-		mv.tendLearners()
+		mv.reconcileLearners()
 		return
 	}
-	if mv.letGo() {
+	if mv.removeVoterBeforeReplacement() {
 		return
 	}
 	if len(mv.missing) > 0 {
@@ -194,39 +194,39 @@ func (mv *move) proceed() {
 }
 
 // reconcileLearners removes a broken or unwanted learner, or promotes one that has caught up.
-func (mv *move) tendLearners() {
+func (mv *move) reconcileLearners() {
 	for _, learner := range mv.config.Learners {
-		broken := mv.broken(learner)
+		broken := mv.brokenReason(learner)
 		switch {
 		case broken != "":
 			mv.change(cluster.ChangeConfig{Remove: []uint64{learner.ID}}, fmt.Sprintf("the replica on %s is unusable: %s",
-				mv.p.seatOf(learner.Node), broken))
+				mv.p.displayName(learner.Node), broken))
 			return
 		case !slices.Contains(mv.missing, learner.Node):
 			mv.change(cluster.ChangeConfig{Remove: []uint64{learner.ID}}, fmt.Sprintf("the replica on %s is no longer needed",
-				mv.p.seatOf(learner.Node)))
+				mv.p.displayName(learner.Node)))
 			return
 		}
 	}
 	for _, learner := range mv.config.Learners {
-		if mv.good(learner.ID) {
+		if mv.inSync(learner.ID) {
 			mv.promote(learner)
 			return
 		}
 	}
-	seat, state := mv.p.seatOf(mv.config.Learners[0].Node), "is catching up"
+	slot, state := mv.p.displayName(mv.config.Learners[0].Node), "is catching up"
 	if mv.stalled() {
 		state = "is not responding and has not caught up"
 	}
-	mv.p.wait("partition %d: %s %s", mv.partition, seat, state)
+	mv.p.wait("partition %d: %s %s", mv.partition, slot, state)
 }
 
 // promote makes a caught-up learner a voter and, in the same change, removes the voter that it replaces.
 func (mv *move) promote(learner cluster.Replica) {
-	target := mv.p.seatOf(learner.Node)
+	target := mv.p.displayName(learner.Node)
 	voters := append(slices.Clone(mv.config.Voters), learner)
-	old := mv.worst(voters)
-	if len(mv.config.Voters) < len(mv.want) && (old == nil || mv.broken(*old) == "") {
+	old := mv.pickVoterToRemove(voters)
+	if len(mv.config.Voters) < len(mv.want) && (old == nil || mv.brokenReason(*old) == "") {
 		old = nil // the learner is an additional replica, not a replacement
 	}
 	if old == nil {
@@ -235,45 +235,45 @@ func (mv *move) promote(learner cluster.Replica) {
 	}
 	if reason := mv.unsafeToRemove(*old, voters); reason != "" {
 		mv.p.wait("partition %d: %s has caught up; the replica on %s cannot be removed yet: %s",
-			mv.partition, target, mv.p.seatOf(old.Node), reason)
+			mv.partition, target, mv.p.displayName(old.Node), reason)
 		return
 	}
 	if old.ID == mv.leader.ID {
-		if mv.handOver() {
+		if mv.transferLeadership() {
 			return
 		}
-		mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}}, fmt.Sprintf("%s has caught up and will take over from %s", target, mv.p.seatOf(old.Node)))
+		mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}}, fmt.Sprintf("%s has caught up and will take over from %s", target, mv.p.displayName(old.Node)))
 		return
 	}
 	mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}, Remove: []uint64{old.ID}}, fmt.Sprintf("%s has caught up and replaces %s",
-		target, mv.p.seatOf(old.Node)))
+		target, mv.p.displayName(old.Node)))
 }
 
 // removeExtra removes one surplus voter.
 func (mv *move) removeExtra() {
-	old := mv.worst(mv.config.Voters)
+	old := mv.pickVoterToRemove(mv.config.Voters)
 	if old == nil {
 		return
 	}
 	if reason := mv.unsafeToRemove(*old, mv.config.Voters); reason != "" {
-		mv.p.wait("partition %d: the surplus replica on %s cannot be removed yet: %s", mv.partition, mv.p.seatOf(old.Node), reason)
+		mv.p.wait("partition %d: the surplus replica on %s cannot be removed yet: %s", mv.partition, mv.p.displayName(old.Node), reason)
 		return
 	}
 	if old.ID == mv.leader.ID {
-		if !mv.handOver() {
-			mv.p.wait("partition %d: no replica can take over leadership from %s yet", mv.partition, mv.p.seatOf(old.Node))
+		if !mv.transferLeadership() {
+			mv.p.wait("partition %d: no replica can take over leadership from %s yet", mv.partition, mv.p.displayName(old.Node))
 		}
 		return
 	}
-	mv.change(cluster.ChangeConfig{Remove: []uint64{old.ID}}, fmt.Sprintf("the replica on %s is surplus", mv.p.seatOf(old.Node)))
+	mv.change(cluster.ChangeConfig{Remove: []uint64{old.ID}}, fmt.Sprintf("the replica on %s is surplus", mv.p.displayName(old.Node)))
 }
 
 // pickVoterToRemove chooses which unwanted voter to remove first. It prefers a broken voter, then the one whose removal
 // leaves the best zone spread, then a follower.
-func (mv *move) worst(voters []cluster.Replica) *cluster.Replica {
+func (mv *move) pickVoterToRemove(voters []cluster.Replica) *cluster.Replica {
 	var worst *cluster.Replica
 	better := func(a, b cluster.Replica) bool {
-		if ab, bb := mv.broken(a) != "", mv.broken(b) != ""; ab != bb {
+		if ab, bb := mv.brokenReason(a) != "", mv.brokenReason(b) != ""; ab != bb {
 			return ab
 		}
 		if as, bs := mv.p.zoneSpread(without(voters, a.ID)), mv.p.zoneSpread(without(voters, b.ID)); as != bs {
@@ -292,7 +292,7 @@ func (mv *move) worst(voters []cluster.Replica) *cluster.Replica {
 // extraOrBroken returns the voters that are candidates for removal because they are unwanted or broken.
 func (mv *move) extraOrBroken() (out []cluster.Replica) {
 	for _, r := range mv.config.Voters {
-		if !slices.Contains(mv.want, r.Node) || mv.broken(r) != "" {
+		if !slices.Contains(mv.want, r.Node) || mv.brokenReason(r) != "" {
 			out = append(out, r)
 		}
 	}
@@ -309,42 +309,42 @@ func (mv *move) unsafeToRemove(old cluster.Replica, voters []cluster.Replica) st
 			continue
 		}
 		stay++
-		if mv.good(r.ID) && mv.broken(r) == "" {
+		if mv.inSync(r.ID) && mv.brokenReason(r) == "" {
 			good++
 		} else {
-			bad = append(bad, mv.p.seatOf(r.Node))
+			bad = append(bad, mv.p.displayName(r.Node))
 		}
 	}
 	switch {
 	case good <= stay/2:
-		return fmt.Sprintf("removing it would lose quorum, because the replica on %s is unhealthy", list(bad))
-	case len(bad) > 0 && mv.good(old.ID) && mv.broken(old) == "":
-		return fmt.Sprintf("the replica on %s is unhealthy", list(bad))
+		return fmt.Sprintf("removing it would lose quorum, because the replica on %s is unhealthy", formatList(bad))
+	case len(bad) > 0 && mv.inSync(old.ID) && mv.brokenReason(old) == "":
+		return fmt.Sprintf("the replica on %s is unhealthy", formatList(bad))
 	}
 	return ""
 }
 
 // transferLeadership transfers leadership to the eligible remaining voter whose node leads the fewest partitions. It
 // reports whether there is one.
-func (mv *move) handOver() bool {
+func (mv *move) transferLeadership() bool {
 	var to *cluster.Replica
 	for _, r := range mv.config.Voters {
 		if r.ID == mv.leader.ID || !slices.Contains(mv.want, r.Node) || !mv.mayLead(r) {
 			continue
 		}
-		if to == nil || mv.p.leads(r.Node) < mv.p.leads(to.Node) {
+		if to == nil || mv.p.leaderCount(r.Node) < mv.p.leaderCount(to.Node) {
 			to = &r
 		}
 	}
 	if to == nil {
 		return false
 	}
-	mv.p.leads(to.Node) // initialize leaderCounts before incrementing it
-	mv.p.led[to.Node]++
+	mv.p.leaderCount(to.Node) // initialize leaderCounts before incrementing it
+	mv.p.leaderCounts[to.Node]++
 	mv.p.partitionStep(mv.partition, Step{
-		Seat:   mv.leader.node.seat.Name,
-		Leader: &cluster.TransferLeader{ClusterID: mv.p.m.ClusterID, Partition: mv.partition, To: to.ID},
-		Note:   fmt.Sprintf("%s transfers leadership to %s before its replica is removed", mv.leader.node.seat.Name, mv.p.seatOf(to.Node)),
+		MemberSlot: mv.leader.node.slot.Name,
+		Leader:     &cluster.TransferLeader{ClusterID: mv.p.m.ClusterID, Partition: mv.partition, To: to.ID},
+		Note:       fmt.Sprintf("%s transfers leadership to %s before its replica is removed", mv.leader.node.slot.Name, mv.p.displayName(to.Node)),
 	})
 	return true
 }
@@ -352,7 +352,7 @@ func (mv *move) handOver() bool {
 // change plans a membership change on the leader, conditional on the configuration that this plan observed.
 func (mv *move) change(c cluster.ChangeConfig, note string) {
 	c.ClusterID, c.Partition, c.ExpectedIndex = mv.p.m.ClusterID, mv.partition, mv.config.Index
-	mv.p.partitionStep(mv.partition, Step{Seat: mv.leader.node.seat.Name, Change: &c, Note: note})
+	mv.p.partitionStep(mv.partition, Step{MemberSlot: mv.leader.node.slot.Name, Change: &c, Note: note})
 }
 
 func without(list []cluster.Replica, id uint64) (nodes []cluster.NodeID) {

@@ -10,7 +10,7 @@ import (
 )
 
 // runUntilStep runs passes until a plan has a step that ok accepts, and returns that plan's input and the step.
-func (w *world) until(ok func(coordinator.Step) bool) (coordinator.Input, coordinator.Step) {
+func (w *harness) runUntilStep(ok func(coordinator.Step) bool) (coordinator.Input, coordinator.Step) {
 	w.t.Helper()
 	for range 300 {
 		in := w.input()
@@ -24,25 +24,25 @@ func (w *world) until(ok func(coordinator.Step) bool) (coordinator.Input, coordi
 				return in, s
 			}
 		}
-		w.passKeepingSeats()
+		w.passKeepingSlots()
 	}
 	require.FailNow(w.t, "the step never came")
 	return coordinator.Input{}, coordinator.Step{}
 }
 
 // mutateVoter modifies the leader's view of a follower that the change does not remove.
-func spoilVoter(t *testing.T, in *coordinator.Input, change *cluster.ChangeConfig, spoil func(l *cluster.ReplicaStatus, p *cluster.Progress)) {
+func mutateVoter(t *testing.T, in *coordinator.Input, change *cluster.ChangeConfig, mutate func(l *cluster.ReplicaStatus, p *cluster.Progress)) {
 	_, l := leader(t, in, change.Partition)
 	for _, v := range l.Config.Voters {
 		if v.ID != l.ID && (len(change.Remove) == 0 || v.ID != change.Remove[0]) {
-			spoil(l, progress(l, v.ID))
+			mutate(l, progress(l, v.ID))
 			return
 		}
 	}
 	require.FailNow(t, "no such voter")
 }
 
-var disorders = map[string]func(l *cluster.ReplicaStatus, p *cluster.Progress){
+var replicaFaults = map[string]func(l *cluster.ReplicaStatus, p *cluster.Progress){
 	"does not answer": func(_ *cluster.ReplicaStatus, p *cluster.Progress) { p.Active = false },
 	"is behind": func(l *cluster.ReplicaStatus, p *cluster.Progress) {
 		l.LastIndex += 10_000
@@ -59,8 +59,8 @@ var disorders = map[string]func(l *cluster.ReplicaStatus, p *cluster.Progress){
 	"is sent a snapshot": func(_ *cluster.ReplicaStatus, p *cluster.Progress) { p.Snapshot = true },
 }
 
-func TestAGoodCopyStaysWhileAnotherIsNotInOrder(t *testing.T) {
-	for name, scene := range map[string]struct {
+func TestHealthyVoterKeptWhileAnotherIsUnhealthy(t *testing.T) {
+	for name, scenario := range map[string]struct {
 		rf   int
 		step func(coordinator.Step) bool
 	}{
@@ -71,14 +71,14 @@ func TestAGoodCopyStaysWhileAnotherIsNotInOrder(t *testing.T) {
 			return s.Change != nil && len(s.Change.Promote) == 0 && len(s.Change.Remove) > 0
 		}},
 	} {
-		for disorder, spoil := range disorders {
-			t.Run(name+", another "+disorder, func(t *testing.T) {
-				w := newWorld(t, small())
-				w.want(3, seats(4)...)
-				w.settle(500)
-				w.want(scene.rf, seats(3)...)
-				in, step := w.until(scene.step)
-				spoilVoter(t, &in, step.Change, spoil)
+		for fault, mutate := range replicaFaults {
+			t.Run(name+", another "+fault, func(t *testing.T) {
+				w := newHarness(t, smallSpec())
+				w.setSpec(3, makeSlots(4)...)
+				w.runUntilConverged(500)
+				w.setSpec(scenario.rf, makeSlots(3)...)
+				in, step := w.runUntilStep(scenario.step)
+				mutateVoter(t, &in, step.Change, mutate)
 				d := coordinator.Plan(in)
 				for _, s := range d.Steps {
 					require.False(t, s.Change != nil && s.Change.Partition == step.Change.Partition && len(s.Change.Remove) > 0, s.String())
@@ -88,15 +88,15 @@ func TestAGoodCopyStaysWhileAnotherIsNotInOrder(t *testing.T) {
 	}
 }
 
-func TestADamagedCopyStaysAVoterWhileNoMajorityIsGoodWithoutIt(t *testing.T) {
-	for disorder, spoil := range disorders {
-		t.Run("another "+disorder, func(t *testing.T) {
-			w := newWorld(t, small())
-			w.want(3, seats(3)...)
-			w.settle(500)
+func TestDamagedVoterKeptWithoutHealthyMajority(t *testing.T) {
+	for fault, mutate := range replicaFaults {
+		t.Run("another "+fault, func(t *testing.T) {
+			w := newHarness(t, smallSpec())
+			w.setSpec(3, makeSlots(3)...)
+			w.runUntilConverged(500)
 			w.c.Damage("n2", 1)
-			in, step := w.until(func(s coordinator.Step) bool { return s.Change != nil })
-			spoilVoter(t, &in, step.Change, spoil)
+			in, step := w.runUntilStep(func(s coordinator.Step) bool { return s.Change != nil })
+			mutateVoter(t, &in, step.Change, mutate)
 			d := coordinator.Plan(in)
 			require.Empty(t, d.Steps)
 			require.Equal(t, coordinator.ReasonReplicaRefused, d.Blocked[0].Reason)
@@ -104,16 +104,16 @@ func TestADamagedCopyStaysAVoterWhileNoMajorityIsGoodWithoutIt(t *testing.T) {
 	}
 }
 
-func TestALearnerIsPromotedOnlyWhenCaughtUp(t *testing.T) {
-	for disorder, spoil := range disorders {
-		t.Run(disorder, func(t *testing.T) {
-			w := newWorld(t, small())
-			w.want(1, seats(2)...)
-			w.settle(500)
-			w.want(2, seats(2)...)
-			in, step := w.until(func(s coordinator.Step) bool { return s.Change != nil && len(s.Change.Promote) > 0 })
+func TestLearnerPromotedOnlyWhenCaughtUp(t *testing.T) {
+	for fault, mutate := range replicaFaults {
+		t.Run(fault, func(t *testing.T) {
+			w := newHarness(t, smallSpec())
+			w.setSpec(1, makeSlots(2)...)
+			w.runUntilConverged(500)
+			w.setSpec(2, makeSlots(2)...)
+			in, step := w.runUntilStep(func(s coordinator.Step) bool { return s.Change != nil && len(s.Change.Promote) > 0 })
 			_, l := leader(t, &in, step.Change.Partition)
-			spoil(l, progress(l, step.Change.Promote[0]))
+			mutate(l, progress(l, step.Change.Promote[0]))
 			for _, s := range coordinator.Plan(in).Steps {
 				require.False(t, s.Change != nil && s.Change.Partition == step.Change.Partition, s.String())
 			}
@@ -121,19 +121,19 @@ func TestALearnerIsPromotedOnlyWhenCaughtUp(t *testing.T) {
 	}
 }
 
-func TestAReplicaIDGivenOutIsNotGivenOutAgain(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(1, seats(1)...)
-	w.settle(500)
-	w.want(1, seats(3)...)
-	in, step := w.until(func(s coordinator.Step) bool { return s.Create != nil })
+func TestReplicaIDsAreNotReused(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(1, makeSlots(1)...)
+	w.runUntilConverged(500)
+	w.setSpec(1, makeSlots(3)...)
+	in, step := w.runUntilStep(func(s coordinator.Step) bool { return s.Create != nil })
 	// Another node, which is now leaving, has an empty replica with the same ID from an abandoned plan.
-	leaving := map[string]string{"n1": "n2", "n2": "n1"}[step.Seat]
+	leaving := map[string]string{"n1": "n2", "n2": "n1"}[step.MemberSlot]
 	status := in.Observation[leaving].Status
 	status.Replicas = []cluster.ReplicaStatus{{Partition: step.Create.Partition, ID: step.Create.ID, State: cluster.ReplicaEmpty}}
 	in.Record.Map.Member(status.Node).State = cluster.MemberLeaving
-	for i := range in.Spec.Seats {
-		in.Spec.Seats[i].Wanted = in.Spec.Seats[i].Name != leaving
+	for i := range in.Spec.MemberSlots {
+		in.Spec.MemberSlots[i].Wanted = in.Spec.MemberSlots[i].Name != leaving
 	}
 	created := func() uint64 {
 		for _, s := range coordinator.Plan(in).Steps {
@@ -149,13 +149,13 @@ func TestAReplicaIDGivenOutIsNotGivenOutAgain(t *testing.T) {
 	require.Equal(t, uint64(40), created())
 }
 
-func TestAWishWaitsForTheNodesThatItNeeds(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.settle(500)
+func TestTopologyChangeWaitsForNewNodes(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(500)
 
-	five := seats(5)
-	w.want(5, five...)
+	five := makeSlots(5)
+	w.setSpec(5, five...)
 	w.c.Stop("n3")
 	w.c.Stop("n4")
 	for range 10 {
@@ -164,7 +164,7 @@ func TestAWishWaitsForTheNodesThatItNeeds(t *testing.T) {
 	require.Equal(t, coordinator.ReasonWaitingForNodes, w.last.Blocked[0].Reason)
 	require.Equal(t, 3, w.last.ReplicationFactor)
 
-	w.want(3, five[0], five[1], five[4]) // replace n2 with n4, which is still down
+	w.setSpec(3, five[0], five[1], five[4]) // replace n2 with n4, which is still down
 	w.c.Stop("n4")
 	for range 10 {
 		require.Empty(t, w.pass().Done)
@@ -172,19 +172,19 @@ func TestAWishWaitsForTheNodesThatItNeeds(t *testing.T) {
 	require.Equal(t, coordinator.ReasonWaitingForNodes, w.last.Blocked[0].Reason)
 	w.c.Start("n3")
 	w.c.Start("n4")
-	w.settle(500)
-	w.requireSettled()
+	w.runUntilConverged(500)
+	w.requireConverged()
 }
 
-func TestNoMoreMovesAtATimeThanAllowed(t *testing.T) {
-	spec := small()
+func TestMaxConcurrentMoves(t *testing.T) {
+	spec := smallSpec()
 	spec.Partitions, spec.MaxConcurrentMoves = 32, 3
-	w := newWorld(t, spec)
+	w := newHarness(t, spec)
 	w.c.EntriesPerStep = 100
-	w.want(2, seats(3)...)
-	w.settle(500)
+	w.setSpec(2, makeSlots(3)...)
+	w.runUntilConverged(500)
 	w.c.Write(1000, 1000)
-	w.want(2, seats(6)...)
+	w.setSpec(2, makeSlots(6)...)
 	busiest := 0
 	for range 2000 {
 		r := w.pass()
@@ -194,24 +194,24 @@ func TestNoMoreMovesAtATimeThanAllowed(t *testing.T) {
 		}
 	}
 	require.Equal(t, 3, busiest)
-	w.requireSettled()
+	w.requireConverged()
 }
 
 // TestStalledMoveDoesNotBlockOthers stops the target node while its learner is catching up.
-func TestAMoveToASilentNodeHoldsUpNoOthers(t *testing.T) {
-	spec := small()
+func TestStalledMoveDoesNotBlockOthers(t *testing.T) {
+	spec := smallSpec()
 	spec.Partitions, spec.MaxConcurrentMoves = 16, 1
-	w := newWorld(t, spec)
-	w.want(1, seats(2)...)
-	w.settle(500)
-	w.want(1, seats(4)...)
-	in, step := w.until(func(s coordinator.Step) bool { return s.Change != nil && len(s.Change.AddLearners) > 0 })
-	w.passKeepingSeats()
+	w := newHarness(t, spec)
+	w.setSpec(1, makeSlots(2)...)
+	w.runUntilConverged(500)
+	w.setSpec(1, makeSlots(4)...)
+	in, step := w.runUntilStep(func(s coordinator.Step) bool { return s.Change != nil && len(s.Change.AddLearners) > 0 })
+	w.passKeepingSlots()
 	target := step.Change.AddLearners[0].Node
-	for _, seat := range in.Spec.Seats {
-		if w.c.NodeID(seat.Name) == target {
-			w.c.Stop(seat.Name)
-			defer w.c.Start(seat.Name)
+	for _, slot := range in.Spec.MemberSlots {
+		if w.c.NodeID(slot.Name) == target {
+			w.c.Stop(slot.Name)
+			defer w.c.Start(slot.Name)
 		}
 	}
 	for range 300 {
@@ -227,17 +227,17 @@ func TestAMoveToASilentNodeHoldsUpNoOthers(t *testing.T) {
 
 // TestRebalanceEndsOnlyAfterCleanup checks that success is not reported while old replicas remain, since the
 // coordinator could crash before deleting them.
-func TestMovesAreNotOverBeforeTheLastFormerCopyIsGone(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	id := w.settle(500).ClusterID
-	w.want(3, seats(4)...)
-	begun := false
+func TestRebalanceEndsOnlyAfterCleanup(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	id := w.runUntilConverged(500).ClusterID
+	w.setSpec(3, makeSlots(4)...)
+	started := false
 	for range 500 {
-		left := w.c.Unsettled(id, w.wantedSeats(), 3)
+		left := w.c.ConvergenceProblems(id, w.wantedSlots(), 3)
 		r := w.pass()
 		over := !r.Progress.Active && r.Progress.Cleanups == 0
-		if begun = begun || r.Progress.Active; begun && over {
+		if started = started || r.Progress.Active; started && over {
 			require.Empty(t, left)
 			return
 		}
@@ -246,12 +246,12 @@ func TestMovesAreNotOverBeforeTheLastFormerCopyIsGone(t *testing.T) {
 }
 
 // TestReplicaWithLostIDIsReplaced simulates a log whose beginning, and with it the replica ID, is lost.
-func TestACopyWhoseNodeDoesNotKnowWhichItWasIsReplaced(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.settle(500)
-	w.c.DamageBeginning("n2", 1)
+func TestReplicaWithLostIDIsReplaced(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(500)
+	w.c.DamageIdentity("n2", 1)
 	w.pass()
-	w.settle(500)
-	w.requireSettled()
+	w.runUntilConverged(500)
+	w.requireConverged()
 }

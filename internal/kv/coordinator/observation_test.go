@@ -12,8 +12,8 @@ import (
 )
 
 // replicaInSlot returns the partition's replica in the member slot, or a made-up one if there is none.
-func theReplica(in *coordinator.Input, p uint32, seat string) cluster.Replica {
-	status := in.Observation[seat].Status
+func replicaInSlot(in *coordinator.Input, p uint32, slot string) cluster.Replica {
+	status := in.Observation[slot].Status
 	for _, r := range status.Replicas {
 		if r.Partition == p {
 			return cluster.Replica{ID: r.ID, Node: status.Node}
@@ -28,7 +28,7 @@ func leader(t *testing.T, in *coordinator.Input, p uint32) (string, *cluster.Rep
 
 func follower(t *testing.T, in *coordinator.Input, p uint32) (string, *cluster.ReplicaStatus) {
 	_, l := leader(t, in, p)
-	for _, name := range seatNames(in) {
+	for _, name := range slotNames(in) {
 		status := in.Observation[name].Status
 		for i := range status.Replicas {
 			r := &status.Replicas[i]
@@ -42,7 +42,7 @@ func follower(t *testing.T, in *coordinator.Input, p uint32) (string, *cluster.R
 }
 
 func find(t *testing.T, in *coordinator.Input, p uint32, role cluster.Role) (string, *cluster.ReplicaStatus) {
-	for _, name := range seatNames(in) {
+	for _, name := range slotNames(in) {
 		status := in.Observation[name].Status
 		for i := range status.Replicas {
 			if r := &status.Replicas[i]; r.Partition == p && r.Role == role {
@@ -55,10 +55,10 @@ func find(t *testing.T, in *coordinator.Input, p uint32, role cluster.Role) (str
 }
 
 // moveLeadershipAway rewrites the observation so that other voters lead the member slot's partitions.
-func leadNothing(t *testing.T, in *coordinator.Input, seat string) {
+func moveLeadershipAway(t *testing.T, in *coordinator.Input, slot string) {
 	for p := range uint32(in.Record.Map.Partitions) {
 		name, l := leader(t, in, p)
-		if name != seat {
+		if name != slot {
 			continue
 		}
 		_, f := follower(t, in, p)
@@ -67,7 +67,7 @@ func leadNothing(t *testing.T, in *coordinator.Input, seat string) {
 	}
 }
 
-func seatNames(in *coordinator.Input) (names []string) {
+func slotNames(in *coordinator.Input) (names []string) {
 	for name := range in.Observation {
 		names = append(names, name)
 	}

@@ -18,7 +18,7 @@ func (p *planner) settings() cluster.Settings {
 	waiting := map[string]bool{}
 	for _, n := range p.nodes {
 		if tls := n.status.PeerTLS; !tls.Ready || tls.Plain > 0 {
-			waiting[n.seat.Name] = true
+			waiting[n.slot.Name] = true
 		}
 	}
 	if p.m != nil {
@@ -29,7 +29,7 @@ func (p *planner) settings() cluster.Settings {
 		}
 	}
 	if len(waiting) > 0 {
-		p.note("TLS between nodes becomes mandatory once all nodes use it; waiting for %s", list(slices.Sorted(maps.Keys(waiting))))
+		p.note("TLS between nodes becomes mandatory once all nodes use it; waiting for %s", formatList(slices.Sorted(maps.Keys(waiting))))
 		s.RequirePeerTLS = false
 	}
 	return s

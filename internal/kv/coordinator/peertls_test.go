@@ -12,10 +12,10 @@ import (
 
 // TestTLSIsRequiredOnceEveryMemberUsesIt checks that requiring TLS never cuts off a member.
 func TestTLSIsRequiredOnceEveryMemberUsesIt(t *testing.T) {
-	spec := coordinator.Spec{Seats: seats(2), ReplicationFactor: 1, Partitions: 4, VirtualNodes: 8, Settings: cluster.DefaultSettings()}
+	spec := coordinator.Spec{MemberSlots: makeSlots(2), ReplicationFactor: 1, Partitions: 4, VirtualNodes: 8, Settings: cluster.DefaultSettings()}
 	spec.Settings.RequirePeerTLS = true
-	for i := range spec.Seats {
-		spec.Seats[i].Wanted = true
+	for i := range spec.MemberSlots {
+		spec.MemberSlots[i].Wanted = true
 	}
 	now := time.Now()
 	ready, plain := cluster.PeerTLSStatus{Ready: true}, cluster.PeerTLSStatus{Ready: true, Plain: 1}
@@ -25,11 +25,11 @@ func TestTLSIsRequiredOnceEveryMemberUsesIt(t *testing.T) {
 			in.Record = &coordinator.Record{ClusterID: m.ClusterID, Map: m, Initialized: true}
 		}
 		for i, state := range tls {
-			s := &cluster.NodeStatus{Node: cluster.NodeID(spec.Seats[i].Name), Name: spec.Seats[i].Name, PeerTLS: state}
+			s := &cluster.NodeStatus{Node: cluster.NodeID(spec.MemberSlots[i].Name), Name: spec.MemberSlots[i].Name, PeerTLS: state}
 			if m != nil {
 				s.ClusterID, s.Revision, s.Epoch = m.ClusterID, m.Revision, m.Epoch
 			}
-			in.Observation[spec.Seats[i].Name] = coordinator.Answer{At: now, Status: s}
+			in.Observation[spec.MemberSlots[i].Name] = coordinator.Probe{At: now, Status: s}
 		}
 		return coordinator.Plan(in)
 	}

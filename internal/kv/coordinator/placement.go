@@ -28,13 +28,13 @@ func (v *view) placement() [][]string {
 			add(r.Node)
 		}
 		for _, r := range g.config.Learners {
-			if g.broken(r) == "" {
+			if g.brokenReason(r) == "" {
 				add(r.Node)
 			}
 		}
 		for _, r := range g.reports {
 			waiting := r.State == cluster.ReplicaEmpty && r.ID >= g.config.NextReplicaID
-			damaged := r.State == cluster.ReplicaRefused && len(out[p]) < v.m.ReplicationFactor
+			damaged := r.State == cluster.ReplicaQuarantined && len(out[p]) < v.m.ReplicationFactor
 			if waiting || damaged {
 				add(r.node.status.Node)
 			}

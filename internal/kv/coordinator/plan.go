@@ -14,7 +14,7 @@ import (
 func Plan(in Input) Decision {
 	p := &planner{view: newView(in), busy: map[uint32]bool{}}
 	p.Remaining.ByCause = map[Cause]int{}
-	p.reportDoubts()
+	p.reportRejectedProbes()
 	err := p.spec.Validate()
 	switch {
 	case err != nil:
@@ -22,13 +22,13 @@ func Plan(in Input) Decision {
 	case p.staleRecord():
 		// Already reported above. Make no changes, since the writer of the newer map has newer information.
 	case p.m == nil:
-		p.create()
+		p.createCluster()
 	case !p.initialized():
-		p.confirm()
+		p.confirmInitialMap()
 	default:
-		p.operate()
+		p.reconcile()
 	}
-	p.measure()
+	p.fillStatus()
 	if more := len(p.Notes) - maxNotes; more > 0 {
 		p.Notes = append(p.Notes[:maxNotes], fmt.Sprintf("and %d more", more))
 	}
@@ -42,16 +42,16 @@ const maxNotes = 40
 type planner struct {
 	*view
 	Decision
-	busy  map[uint32]bool        // partitions that have a step in this pass
-	moves []*move                // parallel to groups; nil where the configuration is unknown
-	led   map[cluster.NodeID]int // lazily filled by leaderCount
-	waits []string               // reasons why moves are delayed
+	busy         map[uint32]bool        // partitions that have a step in this pass
+	moves        []*move                // parallel to groups; nil where the configuration is unknown
+	leaderCounts map[cluster.NodeID]int // lazily filled by leaderCount
+	waits        []string               // reasons why moves are delayed
 	// splitting is true if splits are imminent, which delays balancing moves.
 	splitting bool
 }
 
 // reconcile plans a pass over an initialized cluster.
-func (p *planner) operate() {
+func (p *planner) reconcile() {
 	if p.NextMap = p.nextMap(); p.NextMap != nil {
 		return // take no steps under a map that is about to change
 	}
@@ -70,11 +70,11 @@ func (p *planner) converged() bool {
 	if len(p.Steps) > 0 && slices.ContainsFunc(p.Steps, func(s Step) bool { return !s.Balance }) {
 		return false
 	}
-	if len(p.doubts) > 0 || len(p.Blocked) > 0 || p.Remaining.Moves > 0 || p.Remaining.Splits > 0 || p.Remaining.Cleanups > 0 || len(p.Kept) > 0 || len(p.Replacements) > 0 {
+	if len(p.rejected) > 0 || len(p.Blocked) > 0 || p.Remaining.Moves > 0 || p.Remaining.Splits > 0 || p.Remaining.Cleanups > 0 || len(p.Kept) > 0 || len(p.Replacements) > 0 {
 		return false
 	}
 	for _, g := range p.groups {
-		if !g.full(p.copies()) {
+		if !g.fullyReplicated(p.targetReplicas()) {
 			return false
 		}
 	}
@@ -88,7 +88,7 @@ func (p *planner) converged() bool {
 }
 
 // targetReplicas returns the number of replicas that the ring assigns to each partition.
-func (v *view) copies() int { return min(v.m.ReplicationFactor, len(v.active)) }
+func (v *view) targetReplicas() int { return min(v.m.ReplicationFactor, len(v.active)) }
 
 // publish sends the map to nodes that have an older one. A node without a cluster receives it only if the map lists it,
 // because applying a map joins the node to the cluster.
@@ -96,18 +96,18 @@ func (p *planner) publish() {
 	for _, n := range p.sortedNodes() {
 		switch {
 		case n.status.Revision >= p.m.Revision || n.member == nil && n.status.ClusterID == "" || p.isLoading(n):
-		case n.status.BackupFormat == 0 && !isFinished(p.m):
+		case n.status.BackupFormat == 0 && !restoreFinished(p.m):
 			p.blockOldBuild(n) // it would ignore the backup and start empty
 		default:
-			p.step(Step{Seat: n.seat.Name, Map: p.m, Note: fmt.Sprintf("it has revision %d", n.status.Revision)})
+			p.step(Step{MemberSlot: n.slot.Name, Map: p.m, Note: fmt.Sprintf("it has revision %d", n.status.Revision)})
 		}
 	}
 }
 
-func (p *planner) reportDoubts() {
-	for _, seat := range p.spec.Seats {
-		d, doubted := p.doubts[seat.Name]
-		if !doubted {
+func (p *planner) reportRejectedProbes() {
+	for _, slot := range p.spec.MemberSlots {
+		d, rejected := p.rejected[slot.Name]
+		if !rejected {
 			continue
 		}
 		if d.reason != ReasonNodeUnknown {
@@ -154,23 +154,23 @@ func (p *planner) event(reason, format string, args ...any) {
 	p.Events = append(p.Events, Event{reason, fmt.Sprintf(format, args...)})
 }
 
-// measure fills in Health and Members.
-func (p *planner) measure() {
+// fillStatus fills in Health and Members.
+func (p *planner) fillStatus() {
 	p.Health = Health{Partitions: len(p.groups), Leaders: map[string]int{}, Lacking: map[string]int{}}
 	led := map[cluster.NodeID]int{}
 	for _, g := range p.groups {
 		if g.available {
 			p.Health.Available++
 		}
-		for _, seat := range g.lacking() {
-			p.Health.Lacking[seat]++
+		for _, slot := range g.unhealthyVoters() {
+			p.Health.Lacking[slot]++
 		}
 		if g.leader == nil {
 			continue
 		}
-		p.Health.Leaders[g.leader.node.seat.Name]++
+		p.Health.Leaders[g.leader.node.slot.Name]++
 		led[g.leader.node.status.Node]++
-		if g.full(p.copies()) {
+		if g.fullyReplicated(p.targetReplicas()) {
 			p.Health.Full++
 		}
 	}
@@ -183,27 +183,27 @@ func (p *planner) measure() {
 			}
 		}
 	}
-	for _, seat := range p.spec.Seats {
-		if n := p.bySeat[seat.Name]; !listed[seat.Name] || n != nil && n.member == nil {
-			p.Members = append(p.Members, p.memberStatus(seat.Name, nil, led))
+	for _, slot := range p.spec.MemberSlots {
+		if n := p.byName[slot.Name]; !listed[slot.Name] || n != nil && n.member == nil {
+			p.Members = append(p.Members, p.memberStatus(slot.Name, nil, led))
 		}
 	}
 	slices.SortStableFunc(p.Members, func(a, b MemberStatus) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-func (p *planner) memberStatus(seat string, member *cluster.Member, led map[cluster.NodeID]int) MemberStatus {
-	s := MemberStatus{Name: seat, Zone: p.seats[seat].Zone}
-	n := p.bySeat[seat]
+func (p *planner) memberStatus(slot string, member *cluster.Member, led map[cluster.NodeID]int) MemberStatus {
+	s := MemberStatus{Name: slot, Zone: p.memberSlots[slot].Zone}
+	n := p.byName[slot]
 	if member != nil {
 		s.Node, s.State, s.Zone = member.ID, member.State, member.Zone
 		n = p.nodes[member.ID]
 	}
-	answer := p.in.Observation[seat]
+	answer := p.in.Observation[slot]
 	if n == nil {
-		s.Since, s.Problem = answer.AwaySince, p.doubts[seat].message
+		s.Since, s.Problem = answer.DownSince, p.rejected[slot].message
 		if s.Problem == "" && member != nil {
 			s.Problem = "a different node responds under its name"
-			if _, named := p.seats[seat]; !named {
+			if _, named := p.memberSlots[slot]; !named {
 				s.Problem = "it is not in the list of nodes, so it is not queried"
 			}
 		}
@@ -220,4 +220,4 @@ func (p *planner) memberStatus(seat string, member *cluster.Member, led map[clus
 }
 
 // formatList joins items for a message, as in "a, b and 3 more".
-func list[T any](items []T) string { return units.List(items, ", ") }
+func formatList[T any](items []T) string { return units.List(items, ", ") }

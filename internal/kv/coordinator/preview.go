@@ -14,13 +14,13 @@ type Forecast struct {
 	// nothing.
 	Decision Decision
 	// Partitions lists the resulting partitions in order.
-	Partitions []Placed
+	Partitions []PartitionPlacement
 	// SplitFor lists the reasons for any splits.
 	SplitFor []string
 }
 
 // PartitionPlacement is the current and predicted placement of a partition's replicas.
-type Placed struct {
+type PartitionPlacement struct {
 	Partition uint32
 	Slots     ring.Range
 	// New is true if a split would create the partition. Before is then its parent's placement.
@@ -41,7 +41,7 @@ func Preview(in Input) (Forecast, error) {
 	in.Spec.MaxConcurrentMoves = ring.Slots // do not limit the splits per pass
 	var splitFor []string
 	for range 20 {
-		in.Observation = taken(in.Observation, in.Record.Map)
+		in.Observation = simulateMapApplied(in.Observation, in.Record.Map)
 		d := Plan(in)
 		if d.NextMap == nil {
 			f := forecast(in, d, exist)
@@ -63,7 +63,7 @@ func forecast(in Input, d Decision, exist int) Forecast {
 	v := newView(in)
 	before, after := v.placement(), v.assignment()
 	for i, g := range v.groups {
-		p := Placed{Partition: g.partition, Slots: g.slots, New: i >= exist, Before: before[i], After: after[i], Bytes: g.bytes()}
+		p := PartitionPlacement{Partition: g.partition, Slots: g.slots, New: i >= exist, Before: before[i], After: after[i], Bytes: g.bytes()}
 		for _, r := range g.reports {
 			p.Keys = max(p.Keys, r.Keys)
 		}
@@ -74,23 +74,23 @@ func forecast(in Input, d Decision, exist int) Forecast {
 
 // simulateMapApplied returns the observation as it would be after all responding members applied m and its splits. It
 // marks the splits in m as done.
-func taken(o Observation, m *cluster.Map) Observation {
+func simulateMapApplied(o Observation, m *cluster.Map) Observation {
 	out := make(Observation, len(o))
-	for seat, answer := range o {
+	for slot, answer := range o {
 		if answer.Status != nil && m.Member(answer.Status.Node) != nil {
 			status := *answer.Status
 			status.ClusterID, status.Epoch, status.Revision = m.ClusterID, m.Epoch, m.Revision
 			status.Replicas = slices.Clone(status.Replicas)
 			answer.Status = &status
 		}
-		out[seat] = answer
+		out[slot] = answer
 	}
 	for i := range m.Splits {
 		if s := &m.Splits[i]; !s.Done {
 			s.Done = true
 			for _, answer := range out {
 				if answer.Status != nil {
-					halve(answer.Status, s.Parent, uint32(m.Partitions+i))
+					simulateSplit(answer.Status, s.Parent, uint32(m.Partitions+i))
 				}
 			}
 		}
@@ -99,7 +99,7 @@ func taken(o Observation, m *cluster.Map) Observation {
 }
 
 // simulateSplit splits the node's replica of parent, creating a replica of into.
-func halve(s *cluster.NodeStatus, parent, into uint32) {
+func simulateSplit(s *cluster.NodeStatus, parent, into uint32) {
 	of := func(partition uint32) int {
 		return slices.IndexFunc(s.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == partition })
 	}

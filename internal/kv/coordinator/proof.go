@@ -27,7 +27,7 @@ func Describe(proof []Check) string {
 }
 
 // DescribeFailures joins the messages of the failed checks.
-func Why(proof []Check) string {
+func DescribeFailures(proof []Check) string {
 	var missing []string
 	for _, c := range proof {
 		if !c.OK {
@@ -50,7 +50,7 @@ func firstFailed(proof []Check) *Check {
 type subject struct {
 	*planner
 	id   cluster.NodeID // empty if the node in the member slot is unknown
-	seat string
+	slot string
 	node *node // nil without a valid probe
 }
 
@@ -68,103 +68,103 @@ type predicate struct {
 // hasNoReplicas confirms this from the node's own status.
 var (
 	// leftPredicates must hold to remove a leaving member from the map.
-	leftPredicates = []predicate{answersItself, hasCurrentMap, holdsNothing, offTheGroups, holdersAnswer, everyPartitionFull}
+	leftPredicates = []predicate{respondsAsItself, hasCurrentMap, hasNoReplicas, notInAnyGroup, allVotersRespond, everyPartitionFull}
 	// replacedPredicates must hold to remove a lost member from the map.
-	replacedPredicates = []predicate{answeredByAnother, offTheGroups, holdersAnswer, everyPartitionFull}
+	replacedPredicates = []predicate{otherNodeResponds, notInAnyGroup, allVotersRespond, everyPartitionFull}
 	// removalPredicates must hold to delete a member slot and its volume.
-	removalPredicates = []predicate{seatUnwanted, answersItself, offTheMap, hasCurrentMap, holdsNothing, offTheGroups, holdersAnswer, everyPartitionFull, enoughStay}
+	removalPredicates = []predicate{slotUnwanted, respondsAsItself, notInMap, hasCurrentMap, hasNoReplicas, notInAnyGroup, allVotersRespond, everyPartitionFull, enoughMembersRemain}
 )
 
-var seatUnwanted = predicate{"SeatUnwanted", func(s subject) (string, bool) {
-	seat, named := s.seats[s.seat]
-	return s.seat + " is marked for removal", named && !seat.Wanted
+var slotUnwanted = predicate{"SeatUnwanted", func(s subject) (string, bool) {
+	slot, named := s.memberSlots[s.slot]
+	return s.slot + " is marked for removal", named && !slot.Wanted
 }}
 
-var answersItself = predicate{"AnswersItself", func(s subject) (string, bool) {
+var respondsAsItself = predicate{"AnswersItself", func(s subject) (string, bool) {
 	if s.node != nil {
-		return fmt.Sprintf("%s responds as node %s", s.seat, s.node.status.Node.Short()), true
+		return fmt.Sprintf("%s responds as node %s", s.slot, s.node.status.Node.Short()), true
 	}
-	if d, doubted := s.doubts[s.seat]; doubted {
+	if d, rejected := s.rejected[s.slot]; rejected {
 		return d.message, false
 	}
-	return fmt.Sprintf("%s does not respond as node %s", s.seat, s.id.Short()), false
+	return fmt.Sprintf("%s does not respond as node %s", s.slot, s.id.Short()), false
 }}
 
-var answeredByAnother = predicate{"AnsweredByAnother", func(s subject) (string, bool) {
-	if other := s.bySeat[s.seat]; other != nil && s.nodes[s.id] == nil {
-		return fmt.Sprintf("%s responds as node %s instead of %s", s.seat, other.status.Node.Short(), s.id.Short()), true
+var otherNodeResponds = predicate{"AnsweredByAnother", func(s subject) (string, bool) {
+	if other := s.byName[s.slot]; other != nil && s.nodes[s.id] == nil {
+		return fmt.Sprintf("%s responds as node %s instead of %s", s.slot, other.status.Node.Short(), s.id.Short()), true
 	}
-	return fmt.Sprintf("no other node responds at %s instead of %s", s.seat, s.id.Short()), false
+	return fmt.Sprintf("no other node responds at %s instead of %s", s.slot, s.id.Short()), false
 }}
 
-var offTheMap = predicate{"OffTheMap", func(s subject) (string, bool) {
+var notInMap = predicate{"OffTheMap", func(s subject) (string, bool) {
 	if s.node == nil || s.node.member == nil {
-		return fmt.Sprintf("%s is not a member at epoch %d", s.seat, s.m.Epoch), s.node != nil
+		return fmt.Sprintf("%s is not a member at epoch %d", s.slot, s.m.Epoch), s.node != nil
 	}
-	return fmt.Sprintf("%s is still a member (%s)", s.seat, s.node.member.State), false
+	return fmt.Sprintf("%s is still a member (%s)", s.slot, s.node.member.State), false
 }}
 
 var hasCurrentMap = predicate{"HasCurrentMap", func(s subject) (string, bool) {
 	switch {
 	case s.node == nil:
-		return fmt.Sprintf("the cluster map of %s is unknown", s.seat), false
+		return fmt.Sprintf("the cluster map of %s is unknown", s.slot), false
 	case s.node.status.ClusterID == "":
-		return s.seat + " never belonged to a cluster", true
-	case s.current(s.node):
-		return fmt.Sprintf("%s has the cluster map of epoch %d", s.seat, s.m.Epoch), true
+		return s.slot + " never belonged to a cluster", true
+	case s.hasCurrentEpoch(s.node):
+		return fmt.Sprintf("%s has the cluster map of epoch %d", s.slot, s.m.Epoch), true
 	}
-	return fmt.Sprintf("%s has the cluster map of epoch %d, not yet %d", s.seat, s.node.status.Epoch, s.m.Epoch), false
+	return fmt.Sprintf("%s has the cluster map of epoch %d, not yet %d", s.slot, s.node.status.Epoch, s.m.Epoch), false
 }}
 
-var holdsNothing = predicate{"HoldsNothing", func(s subject) (string, bool) {
+var hasNoReplicas = predicate{"HoldsNothing", func(s subject) (string, bool) {
 	if s.node == nil {
-		return fmt.Sprintf("the replicas on %s are unknown", s.seat), false
+		return fmt.Sprintf("the replicas on %s are unknown", s.slot), false
 	}
 	if n := len(s.node.status.Replicas); n > 0 {
-		return fmt.Sprintf("%s holds %d replicas", s.seat, n), false
+		return fmt.Sprintf("%s holds %d replicas", s.slot, n), false
 	}
-	return s.seat + " reports no replicas", true
+	return s.slot + " reports no replicas", true
 }}
 
-var offTheGroups = predicate{"OffTheGroups", func(s subject) (string, bool) {
+var notInAnyGroup = predicate{"OffTheGroups", func(s subject) (string, bool) {
 	for _, g := range s.groups {
 		if g.leader == nil {
 			return fmt.Sprintf("the members of partition %d cannot be confirmed: it has no leader", g.partition), false
 		}
-		if s.id != "" && mentions(g.config, s.id) {
-			return fmt.Sprintf("partition %d has a replica on %s", g.partition, s.seat), false
+		if s.id != "" && configIncludesNode(g.config, s.id) {
+			return fmt.Sprintf("partition %d has a replica on %s", g.partition, s.slot), false
 		}
 	}
-	for _, g := range s.unborn {
-		if g.hasBegun() {
+	for _, g := range s.pendingSplits {
+		if g.splitApplied() {
 			return fmt.Sprintf("partition %d was just created by a split", g.partition), false
 		}
 	}
-	return fmt.Sprintf("no leader of the %d partitions depends on %s", len(s.groups), s.seat), true
+	return fmt.Sprintf("no leader of the %d partitions depends on %s", len(s.groups), s.slot), true
 }}
 
 var everyPartitionFull = predicate{"EveryPartitionFull", func(s subject) (string, bool) {
 	for _, g := range s.groups {
-		if !g.full(s.m.ReplicationFactor) {
+		if !g.fullyReplicated(s.m.ReplicationFactor) {
 			return fmt.Sprintf("partition %d has fewer than %d in-sync replicas", g.partition, s.m.ReplicationFactor), false
 		}
 	}
 	return fmt.Sprintf("every partition has %d in-sync replicas", s.m.ReplicationFactor), len(s.groups) > 0
 }}
 
-var holdersAnswer = predicate{"HoldersAnswer", func(s subject) (string, bool) {
+var allVotersRespond = predicate{"HoldersAnswer", func(s subject) (string, bool) {
 	for _, g := range s.groups {
-		if silent := g.silentVoter(); silent != nil {
-			return fmt.Sprintf("%s holds partition %d and is not responding", s.seatOf(silent.Node), g.partition), false
+		if silent := g.unresponsiveVoter(); silent != nil {
+			return fmt.Sprintf("%s holds partition %d and is not responding", s.displayName(silent.Node), g.partition), false
 		}
 	}
 	return "every node that holds a partition responds", true
 }}
 
-var enoughStay = predicate{"EnoughStay", func(s subject) (string, bool) {
+var enoughMembersRemain = predicate{"EnoughStay", func(s subject) (string, bool) {
 	stay := 0
 	for _, member := range s.active {
-		if s.seats[member.Name].Wanted && s.nodes[member.ID] != nil {
+		if s.memberSlots[member.Name].Wanted && s.nodes[member.ID] != nil {
 			stay++
 		}
 	}
@@ -173,8 +173,8 @@ var enoughStay = predicate{"EnoughStay", func(s subject) (string, bool) {
 }}
 
 // check evaluates a proof about a node.
-func (p *planner) check(predicates []predicate, id cluster.NodeID, seat string) []Check {
-	s := subject{planner: p, id: id, seat: seat, node: p.nodes[id]}
+func (p *planner) check(predicates []predicate, id cluster.NodeID, slot string) []Check {
+	s := subject{planner: p, id: id, slot: slot, node: p.nodes[id]}
 	proof := make([]Check, 0, len(predicates))
 	for _, pr := range predicates {
 		message, ok := pr.check(s)
@@ -185,15 +185,15 @@ func (p *planner) check(predicates []predicate, id cluster.NodeID, seat string) 
 
 // planRemovals decides which unwanted member slots are safe to remove.
 func (p *planner) planRemovals() {
-	for _, seat := range p.spec.Seats {
-		if seat.Wanted {
+	for _, slot := range p.spec.MemberSlots {
+		if slot.Wanted {
 			continue
 		}
 		var id cluster.NodeID
-		if n := p.bySeat[seat.Name]; n != nil {
+		if n := p.byName[slot.Name]; n != nil {
 			id = n.status.Node
 		}
-		removal := Removal{Seat: seat.Name, Node: id, Proof: p.check(removalPredicates, id, seat.Name)}
+		removal := Removal{MemberSlot: slot.Name, Node: id, Proof: p.check(removalPredicates, id, slot.Name)}
 		if Proven(removal.Proof) {
 			p.Removable = append(p.Removable, removal)
 		} else {
@@ -203,19 +203,19 @@ func (p *planner) planRemovals() {
 }
 
 // orphanProof checks that r is not in its Raft group and that the group does not need it.
-func orphanProof(p *planner, g *group, r report) []Check {
+func orphanProof(p *planner, g *group, r replicaReport) []Check {
 	if g.leader == nil {
 		return []Check{{"LeaderProven", false, "the Raft group has no confirmed leader"}}
 	}
-	holdsData := r.State != cluster.ReplicaEmpty && r.State != cluster.ReplicaRefused
+	holdsData := r.State != cluster.ReplicaEmpty && r.State != cluster.ReplicaQuarantined
 	return []Check{
-		{"LeaderProven", true, fmt.Sprintf("%s leads in term %d", g.leader.node.seat.Name, g.leader.Term)},
-		{"CurrentMap", p.current(r.node) && p.current(g.leader.node), fmt.Sprintf("both have the cluster map of epoch %d", p.m.Epoch)},
+		{"LeaderProven", true, fmt.Sprintf("%s leads in term %d", g.leader.node.slot.Name, g.leader.Term)},
+		{"CurrentMap", p.hasCurrentEpoch(r.node) && p.hasCurrentEpoch(g.leader.node), fmt.Sprintf("both have the cluster map of epoch %d", p.m.Epoch)},
 		{"NotJoint", !g.config.Joint(), "no membership change is in progress"},
-		{"NotInTheGroup", !g.has(r), fmt.Sprintf("the leader's configuration does not include replica %d", r.ID)},
+		{"NotInTheGroup", !g.inConfig(r), fmt.Sprintf("the leader's configuration does not include replica %d", r.ID)},
 		{"NotNewer", r.Config.Index <= g.config.Index && r.CommitIndex <= g.leader.CommitIndex, "the leader is at least as up to date as " +
 			"the replica"},
 		{"IDIsPast", !holdsData || r.ID < g.config.NextReplicaID, fmt.Sprintf("replica ID %d will not be reused", r.ID)},
-		{"GroupSound", !holdsData || g.sound(), "every voter of the Raft group must respond and be in sync"},
+		{"GroupSound", !holdsData || g.isHealthy(), "every voter of the Raft group must respond and be in sync"},
 	}
 }

@@ -49,14 +49,14 @@ func TestRandomChangesConverge(t *testing.T) {
 }
 
 // maxPassesPerChange is enough to move up to 32 partitions, one replica at a time.
-const patience = 2000
+const maxPassesPerChange = 2000
 
 type sequence struct {
-	rnd    *rand.Rand
-	w      *world
-	zones  []string
-	faulty bool // drop and delay calls, and stop nodes temporarily
-	story  []string
+	rnd     *rand.Rand
+	w       *harness
+	zones   []string
+	faulty  bool // drop and delay calls, and stop nodes temporarily
+	history []string
 
 	passes, changes, counted, broken int
 }
@@ -64,34 +64,34 @@ type sequence struct {
 func (s *sequence) run(t *testing.T) {
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("the last of the story:\n%s", strings.Join(s.story[max(0, len(s.story)-150):], "\n"))
+			t.Logf("the last of the story:\n%s", strings.Join(s.history[max(0, len(s.history)-150):], "\n"))
 		}
 	})
 	s.zones = []string{"a", "b", "c"}[:1+s.rnd.IntN(3)]
-	s.w = newWorld(t, coordinator.Spec{Partitions: 4 << s.rnd.IntN(3), VirtualNodes: 16, MaxConcurrentMoves: 1 + s.rnd.IntN(6)})
+	s.w = newHarness(t, coordinator.Spec{Partitions: 4 << s.rnd.IntN(3), VirtualNodes: 16, MaxConcurrentMoves: 1 + s.rnd.IntN(6)})
 	if s.rnd.IntN(4) == 0 {
 		s.w.c.Format, s.w.c.EntriesPerStep = canSplit, 10_000 // splits create more replicas to move
 	}
-	s.w.tell = func(format string, args ...any) { s.story = append(s.story, fmt.Sprintf(format, args...)) }
+	s.w.logf = func(format string, args ...any) { s.history = append(s.history, fmt.Sprintf(format, args...)) }
 	if s.faulty {
 		s.w.c.EntriesPerStep /= 2 // so that catching up takes several passes
-		s.w.c.Faults = s.disturb
+		s.w.c.Faults = s.injectFault
 	}
 	for range 3 + s.rnd.IntN(4) {
 		s.change()
-		s.live()
+		s.runChange()
 	}
-	s.makeWhole()
+	s.heal()
 	s.w.crashIn = -1
-	s.w.settle(patience)
-	s.w.requireSettled()
-	s.rest()
+	s.w.runUntilConverged(maxPassesPerChange)
+	s.w.requireConverged()
+	s.requireIdle()
 }
 
 // change requests a random size and replication factor, sometimes an impossible combination.
 func (s *sequence) change() {
 	s.changes++
-	all := seats(7, s.zones...)
+	all := makeSlots(7, s.zones...)
 	s.rnd.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 	n := 1 + s.rnd.IntN(len(all))
 	rf := 1 + s.rnd.IntN(min(n, 4))
@@ -99,11 +99,11 @@ func (s *sequence) change() {
 		rf = n + 1
 	}
 	s.w.spec.Paused = s.rnd.IntN(10) == 0
-	s.w.tell("= %d nodes %v, replication factor %d, paused %v", n, names(all[:n]), rf, s.w.spec.Paused)
-	s.w.want(rf, all[:n]...)
+	s.w.logf("= %d nodes %v, replication factor %d, paused %v", n, names(all[:n]), rf, s.w.spec.Paused)
+	s.w.setSpec(rf, all[:n]...)
 }
 
-func names(list []coordinator.Seat) (out []string) {
+func names(list []coordinator.MemberSlot) (out []string) {
 	for _, s := range list {
 		out = append(out, s.Name)
 	}
@@ -112,9 +112,9 @@ func names(list []coordinator.Seat) (out []string) {
 }
 
 // runChange runs the change, partly or to completion, under writes and crashes.
-func (s *sequence) live() {
+func (s *sequence) runChange() {
 	if !s.faulty && s.possible() && s.rnd.IntN(2) == 0 {
-		s.uninterrupted()
+		s.runToCompletion()
 		return
 	}
 	down := ""
@@ -123,16 +123,16 @@ func (s *sequence) live() {
 		if !s.faulty {
 			continue
 		}
-		switch list := s.w.spec.Seats; {
+		switch list := s.w.spec.MemberSlots; {
 		case down == "" && r.Health.AllFull() && r.ReplicationFactor >= 3 && s.rnd.IntN(20) == 0:
 			s.breakOne()
 		case down != "" && s.rnd.IntN(8) == 0:
-			s.w.tell("> %s is back", down)
+			s.w.logf("> %s is back", down)
 			s.w.c.Start(down)
 			down = ""
 		case down == "" && s.rnd.IntN(12) == 0 && len(list) > 0:
 			down = list[s.rnd.IntN(len(list))].Name
-			s.w.tell("> %s stops", down)
+			s.w.logf("> %s stops", down)
 			s.w.c.Stop(down)
 		}
 		if down != "" && slices.Contains(s.w.removed, down) {
@@ -144,21 +144,21 @@ func (s *sequence) live() {
 
 // breakOne destroys at most one replica of each partition. All partitions must be fully replicated.
 func (s *sequence) breakOne() {
-	list := s.w.wantedSeats()
-	seat := list[s.rnd.IntN(len(list))]
+	list := s.w.wantedSlots()
+	slot := list[s.rnd.IntN(len(list))]
 	if s.rnd.IntN(2) == 0 {
-		s.w.tell("> the volume of %s is lost", seat)
-		s.w.c.LoseVolume(seat)
+		s.w.logf("> the volume of %s is lost", slot)
+		s.w.c.LoseVolume(slot)
 		s.broken++
 		return
 	}
-	s.w.tell("> %s has bit rot", seat)
+	s.w.logf("> %s has bit rot", slot)
 	for p := range s.w.spec.Partitions {
 		if s.rnd.IntN(2) == 0 {
 			if s.broken%3 == 2 {
-				s.w.c.DamageBeginning(seat, uint32(p))
+				s.w.c.DamageIdentity(slot, uint32(p))
 			} else {
-				s.w.c.Damage(seat, uint32(p))
+				s.w.c.Damage(slot, uint32(p))
 			}
 			s.broken++
 		}
@@ -166,26 +166,26 @@ func (s *sequence) breakOne() {
 }
 
 func (s *sequence) startAll() {
-	for _, seat := range s.w.spec.Seats {
-		s.w.c.AddNode(seat.Name, seat.Zone)
+	for _, slot := range s.w.spec.MemberSlots {
+		s.w.c.AddNode(slot.Name, slot.Zone)
 	}
 }
 
 func (s *sequence) possible() bool {
-	return !s.w.spec.Paused && s.w.spec.ReplicationFactor <= len(s.w.wantedSeats())
+	return !s.w.spec.Paused && s.w.spec.ReplicationFactor <= len(s.w.wantedSlots())
 }
 
 // runToCompletion completes a change and checks invariant I5, which limits data movement.
-func (s *sequence) uninterrupted() {
+func (s *sequence) runToCompletion() {
 	settled := s.w.last.Converged
 	before := s.w.c.Placement(s.w.last.ClusterID)
 	made := s.w.c.Created()
-	for range patience {
+	for range maxPassesPerChange {
 		if r := s.pass(); r.Converged && len(r.Removable) == 0 {
 			break
 		}
 	}
-	s.w.requireSettled()
+	s.w.requireConverged()
 	if !settled || len(before) != s.w.last.Health.Partitions {
 		return // no baseline: the cluster had not converged, or partitions were split
 	}
@@ -216,18 +216,18 @@ func (s *sequence) pass() coordinator.Result {
 }
 
 // heal stops injecting faults and sets a satisfiable spec.
-func (s *sequence) makeWhole() {
+func (s *sequence) heal() {
 	s.w.c.Faults = nil
 	s.startAll()
 	n := 1 + s.rnd.IntN(5)
 	s.w.spec.Paused = false
-	s.w.want(1+s.rnd.IntN(min(n, 3)), seats(n, s.zones...)...)
-	s.w.tell("= at last %d nodes, replication factor %d", n, s.w.spec.ReplicationFactor)
+	s.w.setSpec(1+s.rnd.IntN(min(n, 3)), makeSlots(n, s.zones...)...)
+	s.w.logf("= at last %d nodes, replication factor %d", n, s.w.spec.ReplicationFactor)
 }
 
 // requireIdle checks invariant I9: once the cluster has converged and leadership is balanced, the coordinator takes no
 // steps and writes nothing.
-func (s *sequence) rest() {
+func (s *sequence) requireIdle() {
 	for range 25 {
 		require.True(s.w.t, s.w.pass().Converged)
 	}
@@ -239,8 +239,8 @@ func (s *sequence) rest() {
 	}
 	require.Equal(s.w.t, saves, s.w.store.Saves())
 	least, most := 1<<30, 0
-	for _, seat := range s.w.wantedSeats() {
-		led := s.w.last.Health.Leaders[seat]
+	for _, slot := range s.w.wantedSlots() {
+		led := s.w.last.Health.Leaders[slot]
 		least, most = min(least, led), max(most, led)
 	}
 	apart := 1
@@ -252,7 +252,7 @@ func (s *sequence) rest() {
 }
 
 // injectFault applies a random fault to one call in ten.
-func (s *sequence) disturb(seat, call string) coordtest.Fault {
+func (s *sequence) injectFault(slot, call string) coordtest.Fault {
 	if s.rnd.IntN(10) > 0 {
 		return coordtest.FaultNone
 	}

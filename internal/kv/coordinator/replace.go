@@ -19,14 +19,14 @@ import (
 
 // replacePredicates must hold to delete a volume with all its replicas. The node itself need not respond, since its
 // disk may have failed.
-var replacePredicates = []predicate{othersAnswer, othersWhole}
+var replacePredicates = []predicate{othersRespond, othersInSync}
 
-var othersAnswer = predicate{"OthersAnswer", func(s subject) (string, bool) {
+var othersRespond = predicate{"OthersAnswer", func(s subject) (string, bool) {
 	for _, member := range s.m.Members {
 		n := s.nodes[member.ID]
 		switch {
 		case member.State == cluster.MemberLost:
-			return fmt.Sprintf("the replicas of %s are still being rebuilt", s.seatOf(member.ID)), false
+			return fmt.Sprintf("the replicas of %s are still being rebuilt", s.displayName(member.ID)), false
 		case member.ID == s.id:
 		case n == nil:
 			return member.Name + " is not responding", false
@@ -37,8 +37,8 @@ var othersAnswer = predicate{"OthersAnswer", func(s subject) (string, bool) {
 	return "all other nodes respond", true
 }}
 
-var othersWhole = predicate{"OthersWhole", func(s subject) (string, bool) {
-	fewest := max(1, s.copies()-1)
+var othersInSync = predicate{"OthersWhole", func(s subject) (string, bool) {
+	fewest := max(1, s.targetReplicas()-1)
 	for _, g := range s.groups {
 		if g.leader == nil || g.config.Joint() || len(g.config.Learners) > 0 {
 			return fmt.Sprintf("partition %d has no leader, or its replicas are moving", g.partition), false
@@ -48,19 +48,19 @@ var othersWhole = predicate{"OthersWhole", func(s subject) (string, bool) {
 			switch {
 			case r.Node == s.id:
 				here = true
-			case !g.good(r.ID) || g.broken(r) != "":
-				return fmt.Sprintf("the replica of partition %d on %s is not in sync", g.partition, s.seatOf(r.Node)), false
+			case !g.inSync(r.ID) || g.brokenReason(r) != "":
+				return fmt.Sprintf("the replica of partition %d on %s is not in sync", g.partition, s.displayName(r.Node)), false
 			default:
 				others++
 			}
 		}
 		switch {
 		case here && others == 0 && s.m.ReplicationFactor == 1:
-			return fmt.Sprintf("partition %d has its only replica on %s: raise replicationFactor first", g.partition, s.seat), false
+			return fmt.Sprintf("partition %d has its only replica on %s: raise replicationFactor first", g.partition, s.slot), false
 		case others < fewest:
 			return fmt.Sprintf("partition %d has %d replicas on other nodes and needs %d", g.partition, others, fewest), false
 		case here && others == 1:
-			return fmt.Sprintf("partition %d has not yet removed its replica on %s", g.partition, s.seat), false
+			return fmt.Sprintf("partition %d has not yet removed its replica on %s", g.partition, s.slot), false
 		}
 	}
 	return fmt.Sprintf("all other replicas of the %d partitions are present and in sync", len(s.groups)), len(s.groups) > 0
@@ -68,42 +68,42 @@ var othersWhole = predicate{"OthersWhole", func(s subject) (string, bool) {
 
 // planReplacements decides which volumes are safe to replace.
 func (p *planner) planReplacements() {
-	for _, seat := range p.spec.Seats {
-		if !seat.Replace {
+	for _, slot := range p.spec.MemberSlots {
+		if !slot.Replace {
 			continue
 		}
 		var id cluster.NodeID
-		for _, member := range membersAt(p.m, seat.Name) {
+		for _, member := range membersAt(p.m, slot.Name) {
 			if member.State != cluster.MemberLost {
 				id = member.ID
 			}
 		}
-		p.Replacements = append(p.Replacements, Removal{Seat: seat.Name, Node: id, Proof: p.check(replacePredicates, id, seat.Name)})
+		p.Replacements = append(p.Replacements, Removal{MemberSlot: slot.Name, Node: id, Proof: p.check(replacePredicates, id, slot.Name)})
 	}
 }
 
 // isBeingReplaced reports whether the node's volume is marked for replacement.
-func (p *planner) replaced(id cluster.NodeID) bool {
+func (p *planner) isBeingReplaced(id cluster.NodeID) bool {
 	member := p.member[id]
-	return member != nil && p.seats[member.Name].Replace
+	return member != nil && p.memberSlots[member.Name].Replace
 }
 
 // removeVoterBeforeReplacement removes from a two-voter group the voter whose volume is marked for replacement. It
 // reports whether it planned a step.
-func (mv *move) letGo() bool {
+func (mv *move) removeVoterBeforeReplacement() bool {
 	if len(mv.config.Voters) != 2 {
 		return false
 	}
 	for i, r := range mv.config.Voters {
 		other := mv.config.Voters[1-i]
-		if !mv.p.replaced(r.Node) || mv.p.replaced(other.Node) || mv.unsafeToRemove(r, mv.config.Voters) != "" {
+		if !mv.p.isBeingReplaced(r.Node) || mv.p.isBeingReplaced(other.Node) || mv.unsafeToRemove(r, mv.config.Voters) != "" {
 			continue
 		}
 		if r.ID == mv.leader.ID {
-			return mv.handOver()
+			return mv.transferLeadership()
 		}
 		mv.change(cluster.ChangeConfig{Remove: []uint64{r.ID}}, fmt.Sprintf("the volume of %s will be replaced, and %s can "+
-			"continue without it", mv.p.seatOf(r.Node), mv.p.seatOf(other.Node)))
+			"continue without it", mv.p.displayName(r.Node), mv.p.displayName(other.Node)))
 		return true
 	}
 	return false

@@ -12,21 +12,21 @@ import (
 )
 
 // replace requests or cancels the replacement of a member slot's volume.
-func (w *world) replace(seat string, wanted bool) {
-	w.spec.Seats = slices.Clone(w.spec.Seats)
-	for i := range w.spec.Seats {
-		w.spec.Seats[i].Replace = wanted && w.spec.Seats[i].Name == seat
+func (w *harness) replace(slot string, wanted bool) {
+	w.spec.MemberSlots = slices.Clone(w.spec.MemberSlots)
+	for i := range w.spec.MemberSlots {
+		w.spec.MemberSlots[i].Replace = wanted && w.spec.MemberSlots[i].Name == slot
 	}
 	w.co.SetSpec(w.spec)
-	w.c.GiveUp(seat)
+	w.c.ExpectReplacement(slot)
 }
 
-func TestAVolumeIsReplacedWithoutTakingAQuorumAway(t *testing.T) {
+func TestVolumeReplacementKeepsQuorum(t *testing.T) {
 	for _, c := range []struct{ nodes, copies int }{{3, 3}, {2, 2}, {3, 2}} {
 		t.Run(fmt.Sprintf("%d copies on %d nodes", c.copies, c.nodes), func(t *testing.T) {
-			w := newWorld(t, small())
-			w.want(c.copies, seats(c.nodes)...)
-			w.settle(100)
+			w := newHarness(t, smallSpec())
+			w.setSpec(c.copies, makeSlots(c.nodes)...)
+			w.runUntilConverged(100)
 			w.c.Write(3000, 1000)
 			w.c.Step()
 			w.replace("n1", true)
@@ -46,24 +46,24 @@ func TestAVolumeIsReplacedWithoutTakingAQuorumAway(t *testing.T) {
 				w.pass()
 				require.Equal(t, w.last.Health.Partitions, w.last.Health.Available, "the others go on")
 			}
-			w.settle(200)
-			w.requireSettled()
+			w.runUntilConverged(200)
+			w.requireConverged()
 		})
 	}
 }
 
-func TestAVolumeStaysWhileItsCopiesAreNeeded(t *testing.T) {
+func TestVolumeKeptWhileItsReplicasAreNeeded(t *testing.T) {
 	build := func(t *testing.T, copies int) coordinator.Input {
-		w := newWorld(t, small())
-		w.want(copies, seats(3)...)
-		w.settle(100)
+		w := newHarness(t, smallSpec())
+		w.setSpec(copies, makeSlots(3)...)
+		w.runUntilConverged(100)
 		w.replace("n1", true)
 		return w.input()
 	}
 	why := func(in coordinator.Input) string {
 		d := coordinator.Plan(in)
 		require.Len(t, d.Replacements, 1)
-		return coordinator.Why(d.Replacements[0].Proof)
+		return coordinator.DescribeFailures(d.Replacements[0].Proof)
 	}
 	require.Empty(t, why(build(t, 3)), "the scene must allow it, or the test shows nothing")
 	require.Contains(t, why(build(t, 1)), "raise replicationFactor first")
@@ -72,7 +72,7 @@ func TestAVolumeStaysWhileItsCopiesAreNeeded(t *testing.T) {
 		says  string
 	}{
 		"another node is away": {func(_ *testing.T, in *coordinator.Input) {
-			in.Observation["n2"] = coordinator.Answer{At: in.Now}
+			in.Observation["n2"] = coordinator.Probe{At: in.Now}
 		}, "n2 is not responding"},
 		"another node stops": {func(_ *testing.T, in *coordinator.Input) { in.Observation["n2"].Status.Draining = true }, "n2 is stopping"},
 		"another copy is behind": {func(t *testing.T, in *coordinator.Input) {
@@ -98,10 +98,10 @@ func TestAVolumeStaysWhileItsCopiesAreNeeded(t *testing.T) {
 	}
 }
 
-func TestOneVolumeIsReplacedAfterTheOther(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.settle(100)
+func TestVolumesAreReplacedOneAtATime(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(100)
 	w.c.Write(30_000, 1000) // so that catching up takes a while
 	w.c.LoseVolume("n2")
 	w.replace("n1", true)
@@ -113,7 +113,7 @@ func TestOneVolumeIsReplacedAfterTheOther(t *testing.T) {
 		}
 		if coordinator.Proven(r.Replacements[0].Proof) {
 			require.True(t, waited)
-			require.True(t, r.Health.Whole())
+			require.True(t, r.Health.FullyRedundant())
 			return
 		}
 		waited = true
@@ -121,10 +121,10 @@ func TestOneVolumeIsReplacedAfterTheOther(t *testing.T) {
 	require.FailNow(t, "never", "%+v", w.last.Replacements)
 }
 
-func TestHealthSaysAtOnceWhereACopyIsMissing(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	require.True(t, w.settle(100).Health.Whole())
+func TestHealthReportsUnhealthyReplicasImmediately(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	require.True(t, w.runUntilConverged(100).Health.FullyRedundant())
 	in := w.input()
 	_, l := leader(t, &in, 0)
 	for i := range l.Progress { // simulate a newly elected leader
@@ -136,19 +136,19 @@ func TestHealthSaysAtOnceWhereACopyIsMissing(t *testing.T) {
 	require.NotEmpty(t, coordinator.Plan(in).Health.Lacking, "the others are behind by their own word, too")
 	l.LastIndex -= 1000
 	h := coordinator.Plan(in).Health
-	require.False(t, h.Whole(), "nobody has proven it")
+	require.False(t, h.FullyRedundant(), "nobody has proven it")
 	require.Empty(t, h.Lacking, "and nothing says that a copy is missing")
 
 	w.c.Stop("n1")
 	h = w.pass().Health
-	require.False(t, h.Whole())
+	require.False(t, h.FullyRedundant())
 	require.Equal(t, map[string]int{"n1": h.Partitions}, h.Lacking)
 }
 
-func TestTimeInWhichNobodyLookedDoesNotCountAsAway(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(3, seats(3)...)
-	w.settle(100)
+func TestProbeGapResetsDowntime(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(100)
 	w.c.Stop("n1")
 	away := func() time.Time { return w.pass().Members[1].Since }
 	first := away()

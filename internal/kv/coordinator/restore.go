@@ -17,7 +17,7 @@ import (
 // the cluster start empty.
 
 // initialRestore returns the Restore field for the initial map.
-func (p *planner) beginning() *cluster.Restore {
+func (p *planner) initialRestore() *cluster.Restore {
 	from := p.spec.Restore
 	if p.m != nil {
 		from = p.m.Restore
@@ -28,7 +28,7 @@ func (p *planner) beginning() *cluster.Restore {
 	r := *from
 	r.Finished = false
 	for _, n := range p.nodes {
-		r.OwnUsers = r.OwnUsers || n.seat.Wanted && n.status.RequiresLogin
+		r.OwnUsers = r.OwnUsers || n.slot.Wanted && n.status.RequiresLogin
 	}
 	return &r
 }
@@ -52,8 +52,8 @@ func (p *planner) canRestore(m *cluster.Map) bool {
 		if n.status.BackupFormat == 0 {
 			p.blockOldBuild(n)
 			can = false
-		} else if problem := roomFor(n.status, share); problem != "" && can {
-			p.block(ReasonNotEnoughRoom, "the backup has %s of data, and %s would get %s of it: %s; %s", units.Bytes(restoredBytes(m.Restore)), member.Name, units.Bytes(share), problem, enough(m, n.status))
+		} else if problem := capacityProblem(n.status, share); problem != "" && can {
+			p.block(ReasonNotEnoughRoom, "the backup has %s of data, and %s would get %s of it: %s; %s", units.Bytes(restoredBytes(m.Restore)), member.Name, units.Bytes(share), problem, capacityAdvice(m, n.status))
 			can = false
 		}
 	}
@@ -61,23 +61,23 @@ func (p *planner) canRestore(m *cluster.Map) bool {
 }
 
 func (p *planner) blockOldBuild(n *node) {
-	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot restore backups: upgrade it", n.seat.Name, n.status.Version)
+	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot restore backups: upgrade it", n.slot.Name, n.status.Version)
 }
 
 // restoredBytes estimates the size of one replica of the whole backup: keys, values and an index entry per key.
 func restoredBytes(r *cluster.Restore) uint64 { return r.Bytes + 16*r.Keys }
 
 // capacityAdvice suggests how many nodes of the given size the restore needs.
-func enough(m *cluster.Map, like *cluster.NodeStatus) string {
-	room := uint64(0) // bytes that capacityProblem allows per node
+func capacityAdvice(m *cluster.Map, like *cluster.NodeStatus) string {
+	capacity := uint64(0) // bytes that capacityProblem allows per node
 	if like.MemoryLimit > 0 {
-		room = like.MemoryLimit / 10 * 9
+		capacity = like.MemoryLimit / 10 * 9
 	}
-	if disk := like.DiskFree / 2; like.DiskTotal > 0 && (room == 0 || disk < room) {
-		room = disk
+	if disk := like.DiskFree / 2; like.DiskTotal > 0 && (capacity == 0 || disk < capacity) {
+		capacity = disk
 	}
 	partitions := uint64(m.Partitions)
-	copies := room * partitions / restoredBytes(m.Restore) // replicas that fit on one node
+	copies := capacity * partitions / restoredBytes(m.Restore) // replicas that fit on one node
 	if copies == 0 {
 		return "give the nodes more capacity"
 	}
@@ -94,20 +94,20 @@ func (p *planner) isLoading(n *node) bool {
 func (p *planner) reportRestore(waiting []string) {
 	var done, total uint64
 	var silent []string
-	for _, seat := range waiting {
-		n := p.bySeat[seat]
+	for _, slot := range waiting {
+		n := p.byName[slot]
 		if n == nil || !p.isLoading(n) {
-			silent = append(silent, seat)
+			silent = append(silent, slot)
 			continue
 		}
 		r := n.status.Restore
 		done, total = done+r.Done, total+r.Total
 		if r.Problem != nil {
-			p.block(Reason(r.Problem.Reason), "%s cannot restore: %s", seat, r.Problem.Message)
+			p.block(Reason(r.Problem.Reason), "%s cannot restore: %s", slot, r.Problem.Message)
 		}
 	}
 	if len(silent) > 0 {
-		p.block(ReasonWaitingForNodes, "distributing the initial cluster map; waiting for %s", list(silent))
+		p.block(ReasonWaitingForNodes, "distributing the initial cluster map; waiting for %s", formatList(silent))
 	}
 	if total > 0 {
 		p.block(ReasonRestoring, "restoring backup %s: %d%% done; the nodes accept requests once the restore is complete",
@@ -126,7 +126,7 @@ func (p *planner) isRestored() bool {
 		for _, c := range n.status.Restore.Copies {
 			if copies[c.Partition]++; copies[c.Partition] > 1 && hash[c.Partition] != c.Hash {
 				p.block(ReasonCopiesDiffer, "the replica of partition %d restored on %s differs from the other replicas, so the cluster "+
-					"will not serve requests: delete and recreate the cluster; the backup is unchanged", c.Partition, n.seat.Name)
+					"will not serve requests: delete and recreate the cluster; the backup is unchanged", c.Partition, n.slot.Name)
 				return false
 			}
 			hash[c.Partition] = c.Hash
@@ -151,4 +151,4 @@ func (p *planner) finishRestore(next *cluster.Map) {
 	p.event("RestoreFinished", "all nodes have restored backup %s and accept requests", next.Restore.Backup)
 }
 
-func isFinished(m *cluster.Map) bool { return m.Restore == nil || m.Restore.Finished }
+func restoreFinished(m *cluster.Map) bool { return m.Restore == nil || m.Restore.Finished }

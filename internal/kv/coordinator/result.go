@@ -60,29 +60,29 @@ type Progress struct {
 // progress compares the remaining work with the saved rebalance totals. It also returns the totals to save, or nil if
 // the rebalance is complete. A rebalance is never considered complete while partitions are unavailable. left is the
 // number of moves that remained after the last pass, or negative if unknown.
-func progress(kept *Rebalance, r Remaining, left int, blind bool, now time.Time) (Progress, *Rebalance) {
+func progress(saved *Rebalance, r Remaining, left int, unavailable bool, now time.Time) (Progress, *Rebalance) {
 	p := Progress{Percent: 100, ByCause: r.ByCause, Running: r.Active, Cleanups: r.Cleanups, Splits: r.Splits, Splitting: r.Splitting}
-	if r.Moves == 0 && (!blind || kept == nil) {
+	if r.Moves == 0 && (!unavailable || saved == nil) {
 		return p, nil
 	}
-	account := Rebalance{Started: now}
-	if kept != nil {
-		account = *kept
+	totals := Rebalance{Started: now}
+	if saved != nil {
+		totals = *saved
 	}
-	total := account.MovesTotal
-	if kept != nil && left >= 0 && r.Moves > left {
+	total := totals.MovesTotal
+	if saved != nil && left >= 0 && r.Moves > left {
 		total += r.Moves - left // a spec change added work; completed moves still count
 	}
-	if total = max(total, r.Moves); total > account.MovesTotal {
-		account.MovesTotal, account.BytesTotal = total, max(account.BytesTotal, r.Bytes)
+	if total = max(total, r.Moves); total > totals.MovesTotal {
+		totals.MovesTotal, totals.BytesTotal = total, max(totals.BytesTotal, r.Bytes)
 	}
-	bytesTotal := max(account.BytesTotal, r.Bytes) // data can grow during the rebalance
-	p.Active, p.Started = true, account.Started
-	p.MovesTotal, p.MovesDone = account.MovesTotal, account.MovesTotal-r.Moves
+	bytesTotal := max(totals.BytesTotal, r.Bytes) // data can grow during the rebalance
+	p.Active, p.Started = true, totals.Started
+	p.MovesTotal, p.MovesDone = totals.MovesTotal, totals.MovesTotal-r.Moves
 	p.BytesTotal, p.BytesDone = bytesTotal, bytesTotal-r.Bytes
 	p.Percent = min(99, 100*p.MovesDone/p.MovesTotal)
-	if elapsed := now.Sub(account.Started); p.MovesDone > 0 && elapsed > 0 {
+	if elapsed := now.Sub(totals.Started); p.MovesDone > 0 && elapsed > 0 {
 		p.ETA = (elapsed * time.Duration(r.Moves) / time.Duration(p.MovesDone)).Round(time.Second)
 	}
-	return p, &account
+	return p, &totals
 }

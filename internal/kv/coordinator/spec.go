@@ -10,7 +10,7 @@ import (
 
 // MemberSlot is a named position for a node: a pod or a local process. The node in a slot gets a new identity when its
 // volume is lost.
-type Seat struct {
+type MemberSlot struct {
 	Name        string
 	PeerAddress string // host:port of the node's peer port
 	// Zone is the slot's zone. If empty, the zone that the node reports is used.
@@ -46,7 +46,7 @@ const (
 
 // Spec is the desired state of a cluster.
 type Spec struct {
-	Seats             []Seat
+	MemberSlots       []MemberSlot
 	ReplicationFactor int
 	// Partitions is the minimum number of partitions, a power of two from 1 to ring.Slots. A new cluster starts with
 	// this many; 0 means InitialPartitions.
@@ -98,21 +98,21 @@ func (s Spec) Validate() error {
 		return fmt.Errorf("the number of virtual nodes is %d; it must be at least 1", s.VirtualNodes)
 	}
 	seen := map[string]bool{}
-	for _, seat := range s.Seats {
-		if seat.Name == "" {
+	for _, slot := range s.MemberSlots {
+		if slot.Name == "" {
 			return fmt.Errorf("a node has no name")
 		}
-		if seen[seat.Name] {
-			return fmt.Errorf("node %s is listed twice", seat.Name)
+		if seen[slot.Name] {
+			return fmt.Errorf("node %s is listed twice", slot.Name)
 		}
-		seen[seat.Name] = true
+		seen[slot.Name] = true
 	}
 	return nil
 }
 
 func (s Spec) wanted() (n int) {
-	for _, seat := range s.Seats {
-		if seat.Wanted {
+	for _, slot := range s.MemberSlots {
+		if slot.Wanted {
 			n++
 		}
 	}

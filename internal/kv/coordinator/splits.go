@@ -22,7 +22,7 @@ import (
 
 // minLeadersPerNode is how many partitions each node should lead when work is spread over nodes. With fewer, a
 // difference of one partition unbalances the load. With more, fewer writes are batched into each log entry.
-const leadsAtLeast = 4
+const minLeadersPerNode = 4
 
 // EvenPartitions returns the number of partitions, a power of two, that spreads load evenly over the nodes. If there
 // are several nodes and each replicates every key, a write costs all of them about the same, and a single partition is
@@ -36,7 +36,7 @@ func EvenPartitions(nodes, copies int) int {
 
 // InitialPartitions returns the default number of partitions for a new cluster. A restored cluster always gets several,
 // so that they load in parallel.
-func FirstPartitions(nodes, copies int, isRestored bool) int {
+func InitialPartitions(nodes, copies int, isRestored bool) int {
 	if isRestored {
 		return sharedPartitions(nodes)
 	}
@@ -44,25 +44,25 @@ func FirstPartitions(nodes, copies int, isRestored bool) int {
 }
 
 // legacyPartitionCount is the default number of partitions for versions that cannot split.
-const undivided = 64
+const legacyPartitionCount = 64
 
 // sharedPartitions returns the number of partitions needed to spread leader-only work, such as reads, over the nodes.
 func sharedPartitions(nodes int) int {
 	partitions := 1
-	for partitions < leadsAtLeast*nodes && partitions < ring.Slots {
+	for partitions < minLeadersPerNode*nodes && partitions < ring.Slots {
 		partitions *= 2
 	}
 	return partitions
 }
 
 // splitCandidate is a partition that should be split.
-type splitWish struct {
+type splitCandidate struct {
 	*group
 	why string
 }
 
 // updateSplits marks completed splits as done in next, and adds new ones.
-func (p *planner) followSplits(next *cluster.Map) {
+func (p *planner) updateSplits(next *cluster.Map) {
 	pending := 0
 	for i := range next.Splits {
 		s := &next.Splits[i]
@@ -73,20 +73,20 @@ func (p *planner) followSplits(next *cluster.Map) {
 			pending++
 		}
 	}
-	if p.splitsRest(next) != "" || p.splitsWait() != "" {
+	if p.splitsDisabledReason(next) != "" || p.splitsDelayedReason() != "" {
 		return
 	}
-	room := p.spec.MaxConcurrentMoves - pending - p.changing()
+	budget := p.spec.MaxConcurrentMoves - pending - p.reconfiguringCount()
 	var reasons []string
 	from, into := map[string][]uint32{}, map[string][]uint32{}
-	for _, w := range p.splitWishes() {
-		if room <= 0 {
+	for _, w := range p.splitCandidates() {
+		if budget <= 0 {
 			break
 		}
-		if !w.isStill() || isSplitting(next, w.partition) {
+		if !w.isStable() || isSplitting(next, w.partition) {
 			continue
 		}
-		room--
+		budget--
 		if from[w.why] == nil {
 			reasons = append(reasons, w.why)
 		}
@@ -95,22 +95,22 @@ func (p *planner) followSplits(next *cluster.Map) {
 	}
 	p.SplitFor = reasons
 	for _, why := range reasons {
-		p.event("PartitionSplit", "splitting half of %s into %s: %s", partitions(from[why]), partitions(into[why]), why)
+		p.event("PartitionSplit", "splitting half of %s into %s: %s", formatPartitions(from[why]), formatPartitions(into[why]), why)
 	}
 }
 
 // formatPartitions formats partition numbers for a message.
-func partitions(numbers []uint32) string {
+func formatPartitions(numbers []uint32) string {
 	if len(numbers) == 1 {
 		return fmt.Sprintf("partition %d", numbers[0])
 	}
-	return "partitions " + list(numbers)
+	return "partitions " + formatList(numbers)
 }
 
 // splitsDisabledReason returns what prevents splits until an administrator acts, or "".
-func (p *planner) splitsRest(m *cluster.Map) string {
+func (p *planner) splitsDisabledReason(m *cluster.Map) string {
 	switch {
-	case !p.knowsSplits(m):
+	case !p.supportsSplits(m):
 		return "some nodes run a version that cannot split partitions"
 	case p.spec.Paused:
 		return "rebalancing is paused"
@@ -119,19 +119,19 @@ func (p *planner) splitsRest(m *cluster.Map) string {
 }
 
 // splitsDelayedReason returns what temporarily prevents new splits, or "".
-func (p *planner) splitsWait() string {
+func (p *planner) splitsDelayedReason() string {
 	if slices.ContainsFunc(p.groups, func(g *group) bool { return g.leader == nil }) {
 		return "some partitions have no leader"
 	}
-	return p.absent()
+	return p.absentMemberReason()
 }
 
-func (p *planner) knowsSplits(m *cluster.Map) bool {
-	return !p.limits.Undivided && (m.Format() >= formats.Splits || p.spec.MinPartitions > 0)
+func (p *planner) supportsSplits(m *cluster.Map) bool {
+	return !p.limits.DisableSplits && (m.Format() >= formats.Splits || p.spec.MinPartitions > 0)
 }
 
 // absentMemberReason describes a member that is unresponsive or draining, or returns "" if there is none.
-func (p *planner) absent() string {
+func (p *planner) absentMemberReason() string {
 	for _, member := range p.m.Members {
 		switch n := p.nodes[member.ID]; {
 		case member.State == cluster.MemberLost:
@@ -145,7 +145,7 @@ func (p *planner) absent() string {
 }
 
 // splitCandidates returns the partitions that should be split, in decreasing order of slot count and then data size.
-func (p *planner) splitWishes() (wishes []splitWish) {
+func (p *planner) splitCandidates() (candidates []splitCandidate) {
 	even, shared := EvenPartitions(len(p.active), p.spec.ReplicationFactor), sharedPartitions(len(p.active))
 	why := fmt.Sprintf("%d nodes need %d partitions for an even load", len(p.active), even)
 	if asked := max(p.spec.Partitions, p.spec.MinPartitions); asked > even {
@@ -156,24 +156,24 @@ func (p *planner) splitWishes() (wishes []splitWish) {
 		switch {
 		case g.slots.Len() <= 1:
 		case g.slots.Len() > ring.Slots/even:
-			wishes = append(wishes, splitWish{g, why})
-		case g.bytes() > p.limits.LargePartition && p.canPart(g):
-			wishes = append(wishes, splitWish{g, fmt.Sprintf("they hold more than %s of data", units.Bytes(p.limits.LargePartition))})
+			candidates = append(candidates, splitCandidate{g, why})
+		case g.bytes() > p.limits.LargePartition && p.splitWouldDivideData(g):
+			candidates = append(candidates, splitCandidate{g, fmt.Sprintf("they hold more than %s of data", units.Bytes(p.limits.LargePartition))})
 		case g.slots.Len() > ring.Slots/shared && load.isBusy(g):
-			wishes = append(wishes, splitWish{g, fmt.Sprintf("their keys are accessed more than %d times per second", busyLeader)})
+			candidates = append(candidates, splitCandidate{g, fmt.Sprintf("their keys are accessed more than %d times per second", busyLeaderRate)})
 		case load.isHot(g):
-			wishes = append(wishes, splitWish{g, fmt.Sprintf("their load is more than %d times the average", hotTimes)})
+			candidates = append(candidates, splitCandidate{g, fmt.Sprintf("their load is more than %d times the average", hotLoadFactor)})
 		}
 	}
-	slices.SortStableFunc(wishes, func(a, b splitWish) int {
+	slices.SortStableFunc(candidates, func(a, b splitCandidate) int {
 		return cmp.Or(cmp.Compare(b.slots.Len(), a.slots.Len()), cmp.Compare(b.bytes(), a.bytes()))
 	})
-	return wishes
+	return candidates
 }
 
 // splitWouldDivideData reports whether another split is likely to divide the data, judging by the previous split. It
 // would not if most of the data is in one slot.
-func (p *planner) canPart(g *group) bool {
+func (p *planner) splitWouldDivideData(g *group) bool {
 	twin := g.parent
 	for _, other := range p.groups {
 		if other.parent == g {
@@ -184,7 +184,7 @@ func (p *planner) canPart(g *group) bool {
 }
 
 // reconfiguringCount returns the number of partitions with a membership change in progress.
-func (p *planner) changing() (n int) {
+func (p *planner) reconfiguringCount() (n int) {
 	for _, g := range p.groups {
 		if g.config != nil && (g.config.Joint() || len(g.config.Learners) > 0) {
 			n++
@@ -204,8 +204,8 @@ func isSplitting(m *cluster.Map, partition uint32) bool {
 }
 
 // isStable reports whether the group is fully replicated and no replica is being added or removed.
-func (g *group) isStill() bool {
-	return g.full(g.v.copies()) && len(g.config.Learners) == 0 && !slices.ContainsFunc(g.reports, func(r report) bool {
+func (g *group) isStable() bool {
+	return g.fullyReplicated(g.v.targetReplicas()) && len(g.config.Learners) == 0 && !slices.ContainsFunc(g.reports, func(r replicaReport) bool {
 		return r.State == cluster.ReplicaEmpty
 	})
 }
@@ -213,47 +213,47 @@ func (g *group) isStill() bool {
 // planSplits sends split requests to the leaders of the parent partitions. Balancing moves wait for the splits, because
 // smaller partitions balance with less data movement.
 func (p *planner) planSplits() {
-	absent, behind := p.absent(), p.behind()
-	for _, g := range p.unborn {
+	absent, behind := p.absentMemberReason(), p.anyMemberHasOldMap()
+	for _, g := range p.pendingSplits {
 		switch {
-		case g.hasBegun(): // the child is about to elect a leader
+		case g.splitApplied(): // the child is about to elect a leader
 		case absent != "":
 			p.note("the split of partition %d is delayed: %s", g.parent.partition, absent)
 			continue
-		case !g.parent.isStill():
+		case !g.parent.isStable():
 			p.note("partition %d will be split when all its replicas are healthy and none is moving", g.parent.partition)
 			continue
 		case !behind:
 			p.partitionStep(g.parent.partition, Step{
-				Seat:  g.parent.leader.node.seat.Name,
-				Split: &cluster.SplitPartition{ClusterID: p.m.ClusterID, Partition: g.parent.partition, Into: g.partition, Splits: g.order},
-				Note:  fmt.Sprintf("slots %d to %d become a new partition", g.slots.First, g.slots.End-1),
+				MemberSlot: g.parent.leader.node.slot.Name,
+				Split:      &cluster.SplitPartition{ClusterID: p.m.ClusterID, Partition: g.parent.partition, Into: g.partition, Splits: g.splitIndex},
+				Note:       fmt.Sprintf("slots %d to %d become a new partition", g.slots.First, g.slots.End-1),
 			})
 		}
 		p.splitting = true
 	}
-	wishes := p.splitWishes()
-	p.Remaining.Splits = len(p.unborn)
-	if p.Remaining.Splits == 0 && len(wishes) == 0 || !p.knowsSplits(p.m) {
+	candidates := p.splitCandidates()
+	p.Remaining.Splits = len(p.pendingSplits)
+	if p.Remaining.Splits == 0 && len(candidates) == 0 || !p.supportsSplits(p.m) {
 		return
 	}
-	sentence := fmt.Sprintf("%d of %d partitions need to be split", max(p.Remaining.Splits, len(wishes)), len(p.groups))
-	if len(wishes) > 0 {
-		sentence += ": " + wishes[0].why
+	sentence := fmt.Sprintf("%d of %d partitions need to be split", max(p.Remaining.Splits, len(candidates)), len(p.groups))
+	if len(candidates) > 0 {
+		sentence += ": " + candidates[0].why
 	}
-	if reason := p.splitsRest(p.m); reason != "" {
+	if reason := p.splitsDisabledReason(p.m); reason != "" {
 		p.note("%s; delayed because %s", sentence, reason)
 		return
 	}
-	if reason := p.splitsWait(); reason != "" {
+	if reason := p.splitsDelayedReason(); reason != "" {
 		sentence += "; delayed because " + reason
 	}
-	p.Remaining.Splits, p.Remaining.Splitting = max(p.Remaining.Splits, len(wishes)), sentence
+	p.Remaining.Splits, p.Remaining.Splitting = max(p.Remaining.Splits, len(candidates)), sentence
 	p.note("%s", sentence)
 }
 
 // anyMemberHasOldMap reports whether a responding member has not applied the current map.
-func (p *planner) behind() bool {
+func (p *planner) anyMemberHasOldMap() bool {
 	return slices.ContainsFunc(p.m.Members, func(member cluster.Member) bool {
 		n := p.nodes[member.ID]
 		return n != nil && n.status.Revision < p.m.Revision
@@ -261,18 +261,18 @@ func (p *planner) behind() bool {
 }
 
 // resolveSplits separates existing partitions from the children of pending splits, and assigns each its slot range.
-func (v *view) sortSplits(all []*group) {
+func (v *view) resolveSplits(all []*group) {
 	v.groups = all[:v.m.Partitions:v.m.Partitions]
 	splits, times := slices.Clone(v.m.Splits), map[uint32]int{}
 	for i := range splits {
 		s, g := &splits[i], all[v.m.Partitions+i]
-		g.parent, g.order = all[s.Parent], times[s.Parent]
+		g.parent, g.splitIndex = all[s.Parent], times[s.Parent]
 		times[s.Parent]++
-		s.Done = s.Done || g.hasBegun() && !g.isBeginning()
+		s.Done = s.Done || g.splitApplied() && !g.awaitsFirstLeader()
 		if s.Done {
 			v.groups = append(v.groups, g)
 		} else {
-			v.unborn = append(v.unborn, g)
+			v.pendingSplits = append(v.pendingSplits, g)
 		}
 	}
 	exist := *v.m
@@ -280,19 +280,19 @@ func (v *view) sortSplits(all []*group) {
 	for p, slots := range exist.Ranges() {
 		all[p].slots = slots
 	}
-	for _, g := range v.unborn {
+	for _, g := range v.pendingSplits {
 		_, g.slots = g.parent.slots.Halves()
 	}
 }
 
 // splitApplied reports whether any node has applied the split that creates g.
-func (g *group) hasBegun() bool {
-	return len(g.reports) > 0 || slices.ContainsFunc(g.parent.reports, func(r report) bool { return r.Splits > g.order })
+func (g *group) splitApplied() bool {
+	return len(g.reports) > 0 || slices.ContainsFunc(g.parent.reports, func(r replicaReport) bool { return r.Splits > g.splitIndex })
 }
 
 // awaitsFirstLeader reports whether g runs on a majority of its parent's nodes but has no leader yet. This normally
 // lasts milliseconds.
-func (g *group) isBeginning() bool {
+func (g *group) awaitsFirstLeader() bool {
 	running := 0
 	for _, r := range g.reports {
 		if r.State == cluster.ReplicaRunning {
@@ -303,12 +303,12 @@ func (g *group) isBeginning() bool {
 }
 
 // splitPendingOn reports whether n's replica of the parent has yet to apply the split that creates its replica of g.
-func (g *group) hasYetToSplit(n *node) bool {
+func (g *group) splitPendingOn(n *node) bool {
 	if g.parent == nil {
 		return false
 	}
-	r := g.parent.on(n)
-	return r != nil && r.State == cluster.ReplicaRunning && r.Splits <= g.order
+	r := g.parent.replicaOn(n)
+	return r != nil && r.State == cluster.ReplicaRunning && r.Splits <= g.splitIndex
 }
 
 // ranges returns the slots of the groups.

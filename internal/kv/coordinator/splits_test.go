@@ -17,52 +17,52 @@ const canSplit = 4
 func TestStoryGrowsFromThreeToNine(t *testing.T) {
 	s := newStory(t, coordinator.Spec{Partitions: coordinator.EvenPartitions(3, 3), VirtualNodes: 32, MaxConcurrentMoves: 16})
 	s.c.Format = canSplit
-	s.chapter("three nodes in three zones")
-	s.want(3, seats(3, "a", "b", "c")...)
-	s.end()
-	s.chapter("nine nodes are wanted (who takes which map is left out)")
-	s.want(3, seats(9, "a", "b", "c")...)
+	s.section("three nodes in three zones")
+	s.setSpec(3, makeSlots(3, "a", "b", "c")...)
+	s.converge()
+	s.section("nine nodes are wanted (who takes which map is left out)")
+	s.setSpec(3, makeSlots(9, "a", "b", "c")...)
 	for s.last.Health.Partitions < 64 || s.last.Progress.Splits > 0 {
 		s.pass()
 	}
-	s.told()
-	s.chapter("copies move (left out)")
-	tell := s.tell
-	s.tell = nil
-	s.settle(500)
-	s.tell = tell
-	s.told()
-	s.chapter("some calm time later")
-	s.calm()
+	s.summarize()
+	s.section("copies move (left out)")
+	tell := s.logf
+	s.logf = nil
+	s.runUntilConverged(500)
+	s.logf = tell
+	s.summarize()
+	s.section("some calm time later")
+	s.balanceLeaders()
 	s.lines = slices.DeleteFunc(s.lines, func(line string) bool { return strings.Contains(line, "apply map revision") })
 }
 
-func TestPartitionsAreSplitWhoeverDies(t *testing.T) {
+func TestSplitsSurviveCoordinatorCrashes(t *testing.T) {
 	for crash := range 60 {
-		w := newWorld(t, coordinator.Spec{Partitions: 8, VirtualNodes: 32})
+		w := newHarness(t, coordinator.Spec{Partitions: 8, VirtualNodes: 32})
 		w.c.Format = canSplit
-		w.want(2, seats(2)...)
-		w.settle(20)
-		w.want(2, seats(3)...)
+		w.setSpec(2, makeSlots(2)...)
+		w.runUntilConverged(20)
+		w.setSpec(2, makeSlots(3)...)
 		w.crashIn, w.crashBefore = crash/2, crash%2 == 0
-		w.settle(200)
-		w.requireSettled()
+		w.runUntilConverged(200)
+		w.requireConverged()
 		require.Equal(t, 16, w.last.Health.Partitions, "crash %d", crash)
 	}
 }
 
 // TestNodeCatchesUpAfterMissedSplit checks that the node creates its replica of the child from the log, or is given a
 // new replica if a snapshot skipped the split.
-func TestANodeThatMissedASplit(t *testing.T) {
+func TestNodeCatchesUpAfterMissedSplit(t *testing.T) {
 	for name, written := range map[string]uint64{"log": 10, "snapshot": 5000} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, coordinator.Spec{Partitions: 8, VirtualNodes: 32})
-			w.want(3, seats(3)...)
-			w.settle(20)
+			w := newHarness(t, coordinator.Spec{Partitions: 8, VirtualNodes: 32})
+			w.setSpec(3, makeSlots(3)...)
+			w.runUntilConverged(20)
 			w.spec.Partitions = 16
 			w.co.SetSpec(w.spec)
-			for _, seat := range w.spec.Seats {
-				w.c.SetBuild(seat.Name, canSplit, 0)
+			for _, slot := range w.spec.MemberSlots {
+				w.c.SetBuild(slot.Name, canSplit, 0)
 			}
 			splits := 0
 			for splits == 0 {
@@ -84,8 +84,8 @@ func TestANodeThatMissedASplit(t *testing.T) {
 			}
 			require.Equal(t, 8+splits, w.last.Health.Partitions, "no further ones while a node is away")
 			w.c.Start("n2")
-			w.settle(200)
-			w.requireSettled()
+			w.runUntilConverged(200)
+			w.requireConverged()
 			require.Equal(t, 16, w.last.Health.Partitions)
 			if name == "log" {
 				splits = 0
@@ -96,12 +96,12 @@ func TestANodeThatMissedASplit(t *testing.T) {
 }
 
 func TestThreeNodesGrowToThreeHundred(t *testing.T) {
-	w := newWorld(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32, MaxConcurrentMoves: 4096})
+	w := newHarness(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32, MaxConcurrentMoves: 4096})
 	w.c.Format = canSplit
 	for _, nodes := range []int{3, 300} {
-		w.want(2, seats(nodes, "a", "b", "c")...)
-		w.settle(1000)
-		w.requireSettled()
+		w.setSpec(2, makeSlots(nodes, "a", "b", "c")...)
+		w.runUntilConverged(1000)
+		w.requireConverged()
 		require.Equal(t, coordinator.EvenPartitions(nodes, 2), w.last.Health.Partitions)
 		share := 2 * float64(w.last.Health.Partitions) / float64(nodes)
 		for _, m := range w.last.Members {
@@ -111,13 +111,13 @@ func TestThreeNodesGrowToThreeHundred(t *testing.T) {
 	}
 }
 
-func TestLargePartitionsAreSplitUnlessTheirDataLiesInOneSlot(t *testing.T) {
-	w := newWorld(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32})
+func TestLargePartitionsSplitUnlessDataIsInOneSlot(t *testing.T) {
+	w := newHarness(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32})
 	w.c.Format = canSplit
-	w.want(3, seats(3)...)
-	w.settle(20)
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(20)
 	w.c.Write(1, 3<<30)
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.Equal(t, 64, w.last.Health.Partitions, "each of 768 MiB")
 
 	for range 20 { // all of partition 5's data is in one slot
@@ -128,60 +128,60 @@ func TestLargePartitionsAreSplitUnlessTheirDataLiesInOneSlot(t *testing.T) {
 	require.Equal(t, 65, w.last.Health.Partitions, "it is tried once")
 }
 
-func TestPartitionsAreSplitForTheirLoadUnlessItIsThatOfAKey(t *testing.T) {
-	w := newWorld(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32})
+func TestHotPartitionsSplitUnlessOneKeyIsHot(t *testing.T) {
+	w := newHarness(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32})
 	w.c.Format = canSplit
-	w.want(3, seats(3)...)
-	w.settle(20)
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(20)
 	const inPartition = cluster.HeatRanges / 16
-	use := func(place, places int, rate uint32) { // other buckets get a baseline load
+	use := func(firstBucket, buckets int, rate uint32) { // other buckets get a baseline load
 		for i := range 3 {
 			load := make([]uint32, cluster.HeatRanges)
 			for at := range load {
-				if load[at] = 40; at >= place && at < place+places {
-					load[at] = rate / uint32(3*places)
+				if load[at] = 40; at >= firstBucket && at < firstBucket+buckets {
+					load[at] = rate / uint32(3*buckets)
 				}
 			}
-			w.c.SetLoad(seats(3)[i].Name, load)
+			w.c.SetLoad(makeSlots(3)[i].Name, load)
 		}
 	}
 	use(5*inPartition, 1, 200_000)
-	w.settle(20)
+	w.runUntilConverged(20)
 	require.Equal(t, 16, w.last.Health.Partitions, "a single key is hot")
 	use(5*inPartition, inPartition, 9000)
-	w.settle(20)
+	w.runUntilConverged(20)
 	require.Equal(t, 16, w.last.Health.Partitions, "it is not worth it")
 
 	use(5*inPartition, inPartition, 100_000)
 	r := w.pass()
 	require.Contains(t, r.Progress.Splitting+strings.Join(r.Notes, "\n"), "their load is more than 3 times the average")
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.Equal(t, 16+7, w.last.Health.Partitions, "it is in eight parts")
 }
 
 // TestBusyPartitionIsSplit starts with one partition, the default for three nodes with three replicas.
-func TestABusyLeaderGetsHelp(t *testing.T) {
-	w := newWorld(t, coordinator.Spec{Partitions: coordinator.EvenPartitions(3, 3), VirtualNodes: 32})
+func TestBusyPartitionIsSplit(t *testing.T) {
+	w := newHarness(t, coordinator.Spec{Partitions: coordinator.EvenPartitions(3, 3), VirtualNodes: 32})
 	w.c.Format = canSplit
-	w.want(3, seats(3)...)
+	w.setSpec(3, makeSlots(3)...)
 	for _, step := range []struct {
 		rate       uint32 // key accesses per second on each node
 		partitions int
 	}{{15_000, 1}, {20_000, 2}, {40_000, 4}, {10_000, 4}, {10_000_000, 16}} {
 		load := slices.Repeat([]uint32{step.rate / cluster.HeatRanges}, cluster.HeatRanges)
-		for _, seat := range w.spec.Seats {
-			w.c.SetLoad(seat.Name, load)
+		for _, slot := range w.spec.MemberSlots {
+			w.c.SetLoad(slot.Name, load)
 		}
-		w.settle(100)
-		w.requireSettled()
+		w.runUntilConverged(100)
+		w.requireConverged()
 		require.Equal(t, step.partitions, w.last.Health.Partitions, "%d keys a second", 3*step.rate)
 	}
 }
 
-func TestNoPartitionIsSplitBeforeAllIsReadyForIt(t *testing.T) {
-	w := newWorld(t, coordinator.Spec{Partitions: 8, VirtualNodes: 32})
+func TestSplitPreconditions(t *testing.T) {
+	w := newHarness(t, coordinator.Spec{Partitions: 8, VirtualNodes: 32})
 	w.c.Format = canSplit - 1
-	w.want(2, seats(3)...)
+	w.setSpec(2, makeSlots(3)...)
 	stays := func(why string) {
 		t.Helper()
 		for range 10 {
@@ -200,29 +200,29 @@ func TestNoPartitionIsSplitBeforeAllIsReadyForIt(t *testing.T) {
 	stays("8 of 8 partitions need to be split: 3 nodes need 16 partitions for an even load; delayed because rebalancing is paused")
 	w.spec.Paused = false
 	w.co.SetSpec(w.spec)
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.Equal(t, 16, w.last.Health.Partitions)
 
 	w.spec.Partitions = 32
 	w.co.SetSpec(w.spec)
-	w.settle(100)
+	w.runUntilConverged(100)
 	require.Equal(t, 32, w.last.Health.Partitions, "somebody asks for more")
 	w.spec.Partitions = 4
 	w.co.SetSpec(w.spec)
-	require.Empty(t, w.settle(10).Blocked)
+	require.Empty(t, w.runUntilConverged(10).Blocked)
 	require.Equal(t, 32, w.last.Health.Partitions, "they never become fewer")
 }
 
-func TestANewClusterBeginsWithWhatItNeeds(t *testing.T) {
+func TestInitialPartitionCount(t *testing.T) {
 	for _, c := range []struct{ nodes, copies, format, partitions int }{
 		{3, 3, canSplit, 1}, {1, 1, canSplit, 4}, {3, 2, canSplit, 16}, {9, 3, canSplit, 64}, {3, 3, canSplit - 1, 64},
 	} {
-		w := newWorld(t, coordinator.Spec{VirtualNodes: 32})
+		w := newHarness(t, coordinator.Spec{VirtualNodes: 32})
 		w.c.Format = c.format
-		w.want(c.copies, seats(c.nodes)...)
-		w.settle(20)
-		w.requireSettled()
+		w.setSpec(c.copies, makeSlots(c.nodes)...)
+		w.runUntilConverged(20)
+		w.requireConverged()
 		require.Equal(t, c.partitions, w.last.Health.Partitions, "%+v", c)
 	}
-	require.Equal(t, 16, coordinator.FirstPartitions(3, 3, true), "a backup comes back in pieces")
+	require.Equal(t, 16, coordinator.InitialPartitions(3, 3, true), "a backup comes back in pieces")
 }

@@ -10,8 +10,8 @@ import (
 
 // Step is one idempotent call to one node. Exactly one of the requests is set.
 type Step struct {
-	Seat string // the node to call
-	Note string // human-readable reason
+	MemberSlot string // the node to call
+	Note       string // human-readable reason
 
 	Map    *cluster.Map
 	Create *cluster.CreateReplica
@@ -52,9 +52,9 @@ func (s Step) Do(ctx context.Context, node cluster.Admin) error {
 func (s Step) String() string {
 	switch {
 	case s.Map != nil:
-		return fmt.Sprintf("%s: apply map revision %d, epoch %d", s.Seat, s.Map.Revision, s.Map.Epoch)
+		return fmt.Sprintf("%s: apply map revision %d, epoch %d", s.MemberSlot, s.Map.Revision, s.Map.Epoch)
 	case s.Create != nil:
-		return fmt.Sprintf("%s: partition %d: create replica %d", s.Seat, s.Create.Partition, s.Create.ID)
+		return fmt.Sprintf("%s: partition %d: create replica %d", s.MemberSlot, s.Create.Partition, s.Create.ID)
 	case s.Change != nil:
 		var parts []string
 		for _, r := range s.Change.AddLearners {
@@ -66,15 +66,15 @@ func (s Step) String() string {
 		for _, id := range s.Change.Remove {
 			parts = append(parts, fmt.Sprintf("remove %d", id))
 		}
-		return fmt.Sprintf("%s: partition %d: %s", s.Seat, s.Change.Partition, strings.Join(parts, ", "))
+		return fmt.Sprintf("%s: partition %d: %s", s.MemberSlot, s.Change.Partition, strings.Join(parts, ", "))
 	case s.Leader != nil:
-		return fmt.Sprintf("%s: partition %d: transfer leadership to %d", s.Seat, s.Leader.Partition, s.Leader.To)
+		return fmt.Sprintf("%s: partition %d: transfer leadership to %d", s.MemberSlot, s.Leader.Partition, s.Leader.To)
 	case s.Remove != nil:
-		return fmt.Sprintf("%s: partition %d: delete replica %d", s.Seat, s.Remove.Partition, s.Remove.ID)
+		return fmt.Sprintf("%s: partition %d: delete replica %d", s.MemberSlot, s.Remove.Partition, s.Remove.ID)
 	case s.Sole != nil:
-		return fmt.Sprintf("%s: partition %d: make %d the only voter", s.Seat, s.Sole.Partition, s.Sole.ID)
+		return fmt.Sprintf("%s: partition %d: make %d the only voter", s.MemberSlot, s.Sole.Partition, s.Sole.ID)
 	case s.Split != nil:
-		return fmt.Sprintf("%s: partition %d: split half of its slots into partition %d", s.Seat, s.Split.Partition, s.Split.Into)
+		return fmt.Sprintf("%s: partition %d: split half of its slots into partition %d", s.MemberSlot, s.Split.Partition, s.Split.Into)
 	}
-	return s.Seat + ": nothing"
+	return s.MemberSlot + ": nothing"
 }

@@ -15,13 +15,13 @@ import (
 // A story records a scenario in a golden file: every event, every step with its reason, and every deletion with its
 // proof. The files in testdata document the coordinator's behavior; -update regenerates them.
 type story struct {
-	*world
+	*harness
 	lines []string
 }
 
 func newStory(t *testing.T, spec coordinator.Spec) *story {
-	s := &story{world: newWorld(t, spec)}
-	s.tell = func(format string, args ...any) { s.lines = append(s.lines, fmt.Sprintf(format, args...)) }
+	s := &story{harness: newHarness(t, spec)}
+	s.logf = func(format string, args ...any) { s.lines = append(s.lines, fmt.Sprintf(format, args...)) }
 	t.Cleanup(func() {
 		if !t.Failed() {
 			s.compare(t)
@@ -44,26 +44,26 @@ func (s *story) compare(t *testing.T) {
 }
 
 // section starts a new section of the golden file.
-func (s *story) chapter(format string, args ...any) {
+func (s *story) section(format string, args ...any) {
 	if len(s.lines) > 0 {
 		s.lines = append(s.lines, "")
 	}
-	s.tell("# "+format, args...)
+	s.logf("# "+format, args...)
 }
 
 // converge runs passes until the cluster has converged, and records a summary.
-func (s *story) end() {
-	s.settle(500)
+func (s *story) converge() {
+	s.runUntilConverged(500)
 	for len(s.last.Removable)+len(s.last.Kept) > 0 {
 		s.pass()
 	}
-	s.requireSettled()
-	s.told()
+	s.requireConverged()
+	s.summarize()
 }
 
 // summarize records the cluster's current state.
-func (s *story) told() {
-	s.tell("= epoch %d, replication factor %d, %d of %d partitions full", s.last.Epoch, s.last.ReplicationFactor, s.last.Health.Full, s.last.Health.Partitions)
+func (s *story) summarize() {
+	s.logf("= epoch %d, replication factor %d, %d of %d partitions full", s.last.Epoch, s.last.ReplicationFactor, s.last.Health.Full, s.last.Health.Partitions)
 	count := map[string]int{}
 	for _, nodes := range s.c.Placement(s.last.ClusterID) {
 		for _, n := range nodes {
@@ -72,229 +72,229 @@ func (s *story) told() {
 	}
 	for _, m := range s.last.Members {
 		if m.Up {
-			s.tell("  %s %s: %d copies, leads %d", m.Name, m.State, count[m.Name], s.last.Health.Leaders[m.Name])
+			s.logf("  %s %s: %d copies, leads %d", m.Name, m.State, count[m.Name], s.last.Health.Leaders[m.Name])
 		} else {
-			s.tell("  %s %s: %s", m.Name, m.State, m.Problem)
+			s.logf("  %s %s: %s", m.Name, m.State, m.Problem)
 		}
 	}
 	for _, b := range s.last.Blocked {
-		s.tell("! %s: %s", b.Reason, b.Message)
+		s.logf("! %s: %s", b.Reason, b.Message)
 	}
 	for _, k := range s.last.Kept {
-		s.tell("  %s stays: %s", k.Seat, coordinator.Why(k.Proof))
+		s.logf("  %s stays: %s", k.MemberSlot, coordinator.DescribeFailures(k.Proof))
 	}
 }
 
 // balanceLeaders runs enough passes to balance leadership.
-func (s *story) calm() {
+func (s *story) balanceLeaders() {
 	for range 15 {
 		s.pass()
 	}
-	s.told()
+	s.summarize()
 }
 
-func small() coordinator.Spec {
+func smallSpec() coordinator.Spec {
 	return coordinator.Spec{Partitions: 4, VirtualNodes: 32, MaxConcurrentMoves: 2}
 }
 
 func TestStoryScaleOutThreeToFive(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("three nodes in three zones")
-	s.want(3, seats(3, "a", "b", "c")...)
-	s.end()
-	s.chapter("five nodes are wanted")
-	s.want(3, seats(5, "a", "b", "c")...)
-	s.end()
-	s.chapter("some calm time later")
-	s.calm()
+	s := newStory(t, smallSpec())
+	s.section("three nodes in three zones")
+	s.setSpec(3, makeSlots(3, "a", "b", "c")...)
+	s.converge()
+	s.section("five nodes are wanted")
+	s.setSpec(3, makeSlots(5, "a", "b", "c")...)
+	s.converge()
+	s.section("some calm time later")
+	s.balanceLeaders()
 }
 
 func TestStoryScaleInFiveToThree(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("five nodes")
-	s.want(3, seats(5)...)
-	s.end()
-	s.chapter("three nodes are wanted")
-	s.want(3, seats(3)...)
-	s.end()
+	s := newStory(t, smallSpec())
+	s.section("five nodes")
+	s.setSpec(3, makeSlots(5)...)
+	s.converge()
+	s.section("three nodes are wanted")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
 }
 
 func TestStoryChangeOfMindWhileMoving(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("three nodes")
-	s.want(3, seats(3)...)
-	s.end()
-	s.chapter("five are wanted")
-	s.want(3, seats(5)...)
+	s := newStory(t, smallSpec())
+	s.section("three nodes")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
+	s.section("five are wanted")
+	s.setSpec(3, makeSlots(5)...)
 	for range 4 {
 		s.pass()
 	}
-	s.chapter("no: four, while copies are on their way")
-	s.want(3, seats(4)...)
+	s.section("no: four, while copies are on their way")
+	s.setSpec(3, makeSlots(4)...)
 	for range 4 {
 		s.pass()
 	}
-	s.chapter("no: three after all")
-	s.want(3, seats(3)...)
-	s.end()
+	s.section("no: three after all")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
 }
 
 func TestStoryReplicationFactorOneToThreeToTwo(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("three nodes, one copy of everything")
-	s.want(1, seats(3)...)
-	s.end()
-	s.chapter("three copies are wanted")
-	s.want(3, seats(3)...)
-	s.end()
-	s.chapter("two copies are wanted")
-	s.want(2, seats(3)...)
-	s.end()
+	s := newStory(t, smallSpec())
+	s.section("three nodes, one copy of everything")
+	s.setSpec(1, makeSlots(3)...)
+	s.converge()
+	s.section("three copies are wanted")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
+	s.section("two copies are wanted")
+	s.setSpec(2, makeSlots(3)...)
+	s.converge()
 }
 
 func TestStoryOneCopyMovesWithoutAGap(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("one node, one copy")
-	s.want(1, seats(1)...)
-	s.end()
-	s.chapter("two nodes are wanted")
-	s.want(1, seats(2)...)
-	s.end()
+	s := newStory(t, smallSpec())
+	s.section("one node, one copy")
+	s.setSpec(1, makeSlots(1)...)
+	s.converge()
+	s.section("two nodes are wanted")
+	s.setSpec(1, makeSlots(2)...)
+	s.converge()
 }
 
 func TestStoryVolumeLost(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("three nodes")
-	s.want(3, seats(3)...)
-	s.end()
-	s.chapter("n1 stops: nothing moves")
+	s := newStory(t, smallSpec())
+	s.section("three nodes")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
+	s.section("n1 stops: nothing moves")
 	s.c.Stop("n1")
 	for range 5 {
 		s.pass()
 	}
-	s.told()
-	s.chapter("n1 comes back on an empty volume, as another node")
+	s.summarize()
+	s.section("n1 comes back on an empty volume, as another node")
 	s.c.LoseVolume("n1")
-	s.end()
+	s.converge()
 }
 
 func TestStoryReplicaRefused(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("three nodes")
-	s.want(3, seats(3)...)
-	s.end()
-	s.chapter("bit rot on n2: it refuses its copy of partition 1")
+	s := newStory(t, smallSpec())
+	s.section("three nodes")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
+	s.section("bit rot on n2: it refuses its copy of partition 1")
 	s.c.Damage("n2", 1)
-	s.end()
+	s.converge()
 }
 
 func TestStoryRefusedWishes(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("three nodes")
-	s.want(3, seats(3)...)
-	s.end()
+	s := newStory(t, smallSpec())
+	s.section("three nodes")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
 	refused := func() {
 		for range 3 {
 			s.pass()
 		}
-		s.told()
+		s.summarize()
 	}
-	s.chapter("two nodes are wanted: fewer than copies")
-	s.want(3, seats(2)...)
+	s.section("two nodes are wanted: fewer than copies")
+	s.setSpec(3, makeSlots(2)...)
 	refused()
-	s.chapter("five copies on three nodes")
-	s.want(5, seats(3)...)
+	s.section("five copies on three nodes")
+	s.setSpec(5, makeSlots(3)...)
 	refused()
-	s.chapter("other partitions")
+	s.section("other partitions")
 	s.spec.Partitions = 8
-	s.want(3, seats(3)...)
+	s.setSpec(3, makeSlots(3)...)
 	refused()
 	s.spec.Partitions = 4
-	s.chapter("the wish is taken back")
-	s.want(3, seats(3)...)
-	s.end()
+	s.section("the wish is taken back")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
 }
 
 func TestStoryNoRoomForWhatALeavingNodeHolds(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("three nodes with one copy of everything")
-	s.want(1, seats(3)...)
-	s.end()
-	s.chapter("one node is wanted; the disks are nearly full")
+	s := newStory(t, smallSpec())
+	s.section("three nodes with one copy of everything")
+	s.setSpec(1, makeSlots(3)...)
+	s.converge()
+	s.section("one node is wanted; the disks are nearly full")
 	s.c.Write(100, 30<<30)
-	for _, seat := range s.spec.Seats {
-		s.c.SetRoom(seat.Name, 100<<30, 10<<30, 0)
+	for _, slot := range s.spec.MemberSlots {
+		s.c.SetCapacity(slot.Name, 100<<30, 10<<30, 0)
 	}
-	s.want(1, seats(1)...)
+	s.setSpec(1, makeSlots(1)...)
 	for range 3 {
 		s.pass()
 	}
-	s.told()
-	s.chapter("the volume grows, the memory does not")
-	s.c.SetRoom("n0", 900<<30, 800<<30, 64<<30)
+	s.summarize()
+	s.section("the volume grows, the memory does not")
+	s.c.SetCapacity("n0", 900<<30, 800<<30, 64<<30)
 	for range 3 {
 		s.pass()
 	}
-	s.told()
-	s.chapter("now there is room")
-	s.c.SetRoom("n0", 900<<30, 800<<30, 256<<30)
-	s.end()
+	s.summarize()
+	s.section("now there is room")
+	s.c.SetCapacity("n0", 900<<30, 800<<30, 256<<30)
+	s.converge()
 }
 
 func TestStoryAllVolumesLost(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("three nodes")
-	s.want(3, seats(3)...)
-	s.end()
-	s.chapter("all come back empty")
-	for _, seat := range seats(3) {
-		s.c.LoseVolume(seat.Name)
+	s := newStory(t, smallSpec())
+	s.section("three nodes")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
+	s.section("all come back empty")
+	for _, slot := range makeSlots(3) {
+		s.c.LoseVolume(slot.Name)
 	}
 	for range 5 {
 		s.pass()
 	}
-	s.told()
+	s.summarize()
 }
 
 func TestStoryPausedStillRepairs(t *testing.T) {
-	s := newStory(t, small())
-	s.chapter("three nodes")
-	s.want(3, seats(3)...)
-	s.end()
-	s.chapter("paused; five nodes are wanted")
+	s := newStory(t, smallSpec())
+	s.section("three nodes")
+	s.setSpec(3, makeSlots(3)...)
+	s.converge()
+	s.section("paused; five nodes are wanted")
 	s.spec.Paused = true
-	s.want(3, seats(5)...)
+	s.setSpec(3, makeSlots(5)...)
 	for range 5 {
 		s.pass()
 	}
-	s.told()
-	s.chapter("paused; n1 loses its volume")
+	s.summarize()
+	s.section("paused; n1 loses its volume")
 	s.c.LoseVolume("n1")
 	for range 60 {
 		s.pass()
 	}
-	s.told()
-	s.chapter("not paused any more")
+	s.summarize()
+	s.section("not paused any more")
 	s.spec.Paused = false
-	s.want(3, seats(5)...)
-	s.end()
+	s.setSpec(3, makeSlots(5)...)
+	s.converge()
 }
 
 func TestStorySurvivorOfTwo(t *testing.T) {
-	spec := small()
+	spec := smallSpec()
 	spec.OnQuorumLoss = coordinator.QuorumLossPromoteSurvivor
 	spec.QuorumLossAfter = 1e9
 	s := newStory(t, spec)
-	s.chapter("two nodes, two copies; survivors may go on alone after a second")
-	s.want(2, seats(2)...)
-	s.end()
-	s.chapter("n1 stops")
+	s.section("two nodes, two copies; survivors may go on alone after a second")
+	s.setSpec(2, makeSlots(2)...)
+	s.converge()
+	s.section("n1 stops")
 	s.c.Stop("n1")
 	for range 20 {
 		s.pass()
 	}
-	s.told()
-	s.chapter("n1 is back")
+	s.summarize()
+	s.section("n1 is back")
 	s.c.Start("n1")
-	s.end()
+	s.converge()
 }

@@ -14,7 +14,7 @@ func (p *planner) reportLeaderless() {
 			continue
 		}
 		switch alive, total := p.votersLeft(g); {
-		case total > 0 && alive == 0, total == 0 && p.nobodyHas(g):
+		case total > 0 && alive == 0, total == 0 && p.hasNoUsableReplica(g):
 			dataLost = append(dataLost, g.partition)
 		case total > 0 && alive <= total/2:
 			quorumLost = append(quorumLost, g.partition)
@@ -23,28 +23,28 @@ func (p *planner) reportLeaderless() {
 		}
 	}
 	if len(dataLost) > 0 {
-		p.block(ReasonDataLost, "every replica of partitions %s is lost or damaged: reattach one of the volumes", list(dataLost))
+		p.block(ReasonDataLost, "every replica of partitions %s is lost or damaged: reattach one of the volumes", formatList(dataLost))
 	}
 	if len(quorumLost) > 0 {
 		p.block(ReasonQuorumLost, "a majority of the replicas of partitions %s are lost or damaged: reattach one of the volumes, or see "+
-			"failover.onQuorumLoss", list(quorumLost))
+			"failover.onQuorumLoss", formatList(quorumLost))
 	}
 	if len(waiting) > 0 {
-		p.block(ReasonUnavailable, "partitions %s currently have no leader with a quorum", list(waiting))
+		p.block(ReasonUnavailable, "partitions %s currently have no leader with a quorum", formatList(waiting))
 	}
 }
 
 // hasNoUsableReplica reports whether every member either is lost or has responded without a usable replica of g.
-func (p *planner) nobodyHas(g *group) bool {
+func (p *planner) hasNoUsableReplica(g *group) bool {
 	for _, m := range p.m.Members {
 		n := p.nodes[m.ID]
 		switch {
 		case m.State == cluster.MemberLost:
 			continue
-		case n == nil || !p.current(n):
+		case n == nil || !p.hasCurrentEpoch(n):
 			return false
 		}
-		if r := g.on(n); r != nil && r.State != cluster.ReplicaRefused && r.State != cluster.ReplicaEmpty {
+		if r := g.replicaOn(n); r != nil && r.State != cluster.ReplicaQuarantined && r.State != cluster.ReplicaEmpty {
 			return false
 		}
 	}
@@ -58,7 +58,7 @@ func (p *planner) votersLeft(g *group) (alive, total int) {
 		return 0, 0
 	}
 	for _, r := range g.config.Voters {
-		if g.broken(r) == "" {
+		if g.brokenReason(r) == "" {
 			alive++
 		}
 	}
@@ -83,21 +83,21 @@ func (p *planner) planSurvivors() {
 		for _, r := range g.reports {
 			proof := p.survivorProof(g, r)
 			if failed := firstFailed(proof); failed != nil {
-				p.note("partition %d: %s cannot continue as the only voter: %s", g.partition, r.node.seat.Name, failed.Message)
+				p.note("partition %d: %s cannot continue as the only voter: %s", g.partition, r.node.slot.Name, failed.Message)
 				continue
 			}
 			p.partitionStep(g.partition, Step{
-				Seat:  r.node.seat.Name,
-				Sole:  &cluster.SoleVoter{ClusterID: p.m.ClusterID, Partition: g.partition, ID: r.ID, ExpectedIndex: r.Config.Index},
-				Note:  fmt.Sprintf("%s has every acknowledged write and continues as the only voter", r.node.seat.Name),
-				Proof: proof,
+				MemberSlot: r.node.slot.Name,
+				Sole:       &cluster.SoleVoter{ClusterID: p.m.ClusterID, Partition: g.partition, ID: r.ID, ExpectedIndex: r.Config.Index},
+				Note:       fmt.Sprintf("%s has every acknowledged write and continues as the only voter", r.node.slot.Name),
+				Proof:      proof,
 			})
 			break
 		}
 	}
 }
 
-func (p *planner) survivorProof(g *group, r report) []Check {
+func (p *planner) survivorProof(g *group, r replicaReport) []Check {
 	c := r.Config
 	var other cluster.Replica
 	for _, voter := range c.Voters {
@@ -105,8 +105,8 @@ func (p *planner) survivorProof(g *group, r report) []Check {
 			other = voter
 		}
 	}
-	otherSeat := p.seatOf(other.Node)
-	away, gone := p.gone(g, other)
+	otherName := p.displayName(other.Node)
+	away, gone := p.isVoterGone(g, other)
 	silent, newer := "", ""
 	for _, member := range p.m.Members {
 		if member.ID == other.Node || member.State == cluster.MemberLost {
@@ -117,16 +117,16 @@ func (p *planner) survivorProof(g *group, r report) []Check {
 			silent = member.Name
 			continue
 		}
-		if x := g.on(n); x != nil && x.ID != r.ID && x.State != cluster.ReplicaEmpty && x.ID != other.ID && x.Config.Index >= c.Index {
+		if x := g.replicaOn(n); x != nil && x.ID != r.ID && x.State != cluster.ReplicaEmpty && x.ID != other.ID && x.Config.Index >= c.Index {
 			newer = member.Name
 		}
 	}
 	return []Check{
-		{"Running", r.State == cluster.ReplicaRunning, fmt.Sprintf("the replica on %s is %s", r.node.seat.Name, r.State)},
+		{"Running", r.State == cluster.ReplicaRunning, fmt.Sprintf("the replica on %s is %s", r.node.slot.Name, r.State)},
 		{"VoterOfTwo", len(c.Voters) == 2 && findReplica(c.Voters, r.ID) != nil, "it is one of two voters"},
 		{"NotJoint", !c.Joint(), "no membership change is in progress"},
-		{"CurrentMap", p.current(r.node), fmt.Sprintf("%s has the cluster map of epoch %d", r.node.seat.Name, p.m.Epoch)},
-		{"OtherIsGone", gone, fmt.Sprintf("%s %s", otherSeat, away)},
+		{"CurrentMap", p.hasCurrentEpoch(r.node), fmt.Sprintf("%s has the cluster map of epoch %d", r.node.slot.Name, p.m.Epoch)},
+		{"OtherIsGone", gone, fmt.Sprintf("%s %s", otherName, away)},
 		{"EverybodyAnswers", silent == "", fmt.Sprintf("all other members must respond, to rule out a later configuration (%s)", silent)},
 		{"NobodyKnowsBetter", newer == "", fmt.Sprintf("no other member may hold the partition in a later configuration (%s)", newer)},
 	}
@@ -134,8 +134,8 @@ func (p *planner) survivorProof(g *group, r report) []Check {
 
 // isVoterGone reports whether the other voter is known to be broken or has been down for QuorumLossAfter. It also
 // returns a description of its state.
-func (p *planner) gone(g *group, other cluster.Replica) (string, bool) {
-	if broken := g.broken(other); broken != "" {
+func (p *planner) isVoterGone(g *group, other cluster.Replica) (string, bool) {
+	if broken := g.brokenReason(other); broken != "" {
 		return "has lost its replica: " + broken, true
 	}
 	member := p.member[other.Node]
@@ -143,10 +143,10 @@ func (p *planner) gone(g *group, other cluster.Replica) (string, bool) {
 		return "is responding", false
 	}
 	answer, asked := p.in.Observation[member.Name]
-	if !asked || answer.AwaySince.IsZero() {
+	if !asked || answer.DownSince.IsZero() {
 		return "was not queried", false
 	}
-	away := p.in.Now.Sub(answer.AwaySince)
+	away := p.in.Now.Sub(answer.DownSince)
 	return fmt.Sprintf("has been unreachable for %s; the threshold is %s",
 		away.Round(1e9), p.spec.QuorumLossAfter), away >= p.spec.QuorumLossAfter
 }

@@ -12,17 +12,17 @@ import (
 )
 
 // TestSurvivorPromotionRequiresProof invalidates each part of the proof in turn.
-func TestASurvivorGoesOnAloneOnlyByProof(t *testing.T) {
+func TestSurvivorPromotionRequiresProof(t *testing.T) {
 	build := func(t *testing.T) coordinator.Input {
-		w := newWorld(t, small())
-		w.want(2, seats(3)...)
-		w.settle(100)
+		w := newHarness(t, smallSpec())
+		w.setSpec(2, makeSlots(3)...)
+		w.runUntilConverged(100)
 		// Stop n1. The groups with a replica there lose their quorum.
 		w.c.Stop("n1")
 		w.c.Step()
 		in := w.input()
 		in.Spec.OnQuorumLoss = coordinator.QuorumLossPromoteSurvivor
-		in.Observation["n1"] = coordinator.Answer{Err: errors.New("refused"), At: in.Now, AwaySince: in.Now.Add(-time.Hour)}
+		in.Observation["n1"] = coordinator.Probe{Err: errors.New("refused"), At: in.Now, DownSince: in.Now.Add(-time.Hour)}
 		return in
 	}
 	sole := func(in coordinator.Input) (steps []coordinator.Step) {
@@ -36,12 +36,12 @@ func TestASurvivorGoesOnAloneOnlyByProof(t *testing.T) {
 	}
 	forced := sole(build(t))
 	require.NotEmpty(t, forced, "the scene must force something, or the test shows nothing")
-	survivor := forced[0].Seat
+	survivor := forced[0].MemberSlot
 	third := map[string]string{"n0": "n2", "n2": "n0"}[survivor]
 	partition := forced[0].Sole.Partition
 
-	replica := func(in *coordinator.Input, seat string) *cluster.ReplicaStatus {
-		status := in.Observation[seat].Status
+	replica := func(in *coordinator.Input, slot string) *cluster.ReplicaStatus {
+		status := in.Observation[slot].Status
 		for i := range status.Replicas {
 			if status.Replicas[i].Partition == partition {
 				return &status.Replicas[i]
@@ -49,20 +49,20 @@ func TestASurvivorGoesOnAloneOnlyByProof(t *testing.T) {
 		}
 		return nil
 	}
-	for name, spoil := range map[string]func(in *coordinator.Input){
+	for name, mutate := range map[string]func(in *coordinator.Input){
 		"the policy says wait": func(in *coordinator.Input) { in.Spec.OnQuorumLoss = coordinator.QuorumLossWait },
 		"no policy":            func(in *coordinator.Input) { in.Spec.OnQuorumLoss = "" },
 		"away for too short a time": func(in *coordinator.Input) {
 			a := in.Observation["n1"]
-			a.AwaySince = in.Now.Add(-time.Minute)
+			a.DownSince = in.Now.Add(-time.Minute)
 			in.Observation["n1"] = a
 		},
 		"not known since when": func(in *coordinator.Input) {
-			in.Observation["n1"] = coordinator.Answer{Err: errors.New("refused"), At: in.Now}
+			in.Observation["n1"] = coordinator.Probe{Err: errors.New("refused"), At: in.Now}
 		},
 		"never asked": func(in *coordinator.Input) { delete(in.Observation, "n1") },
 		"the third node does not answer": func(in *coordinator.Input) {
-			in.Observation[third] = coordinator.Answer{Err: errors.New("refused"), At: in.Now, AwaySince: in.Now.Add(-time.Hour)}
+			in.Observation[third] = coordinator.Probe{Err: errors.New("refused"), At: in.Now, DownSince: in.Now.Add(-time.Hour)}
 		},
 		"the third node has a later configuration": func(in *coordinator.Input) {
 			status := in.Observation[third].Status
@@ -75,7 +75,7 @@ func TestASurvivorGoesOnAloneOnlyByProof(t *testing.T) {
 			a.At = in.Now.Add(-time.Hour)
 			in.Observation[survivor] = a
 		},
-		"the survivor is damaged":  func(in *coordinator.Input) { replica(in, survivor).State = cluster.ReplicaRefused },
+		"the survivor is damaged":  func(in *coordinator.Input) { replica(in, survivor).State = cluster.ReplicaQuarantined },
 		"the survivor was removed": func(in *coordinator.Input) { replica(in, survivor).State = cluster.ReplicaRemoved },
 		"the survivor is a learner": func(in *coordinator.Input) {
 			c := &replica(in, survivor).Config
@@ -102,7 +102,7 @@ func TestASurvivorGoesOnAloneOnlyByProof(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := build(t)
-			spoil(&in)
+			mutate(&in)
 			for _, s := range sole(in) {
 				require.NotEqual(t, partition, s.Sole.Partition, s.Note)
 			}
@@ -110,23 +110,23 @@ func TestASurvivorGoesOnAloneOnlyByProof(t *testing.T) {
 	}
 }
 
-func TestASurvivorOfALostVolumeNeedNotWait(t *testing.T) {
-	spec := small()
+func TestSurvivorPromotedImmediatelyAfterVolumeLoss(t *testing.T) {
+	spec := smallSpec()
 	spec.OnQuorumLoss = coordinator.QuorumLossPromoteSurvivor
-	w := newWorld(t, spec)
-	w.want(2, seats(2)...)
-	w.settle(100)
+	w := newHarness(t, spec)
+	w.setSpec(2, makeSlots(2)...)
+	w.runUntilConverged(100)
 	w.c.Write(100, 1000)
 	w.c.Step()
 	w.c.LoseVolume("n1")
-	w.settle(200)
-	w.requireSettled()
+	w.runUntilConverged(200)
+	w.requireConverged()
 }
 
-func TestWithoutThePolicyALostMajorityWaits(t *testing.T) {
-	w := newWorld(t, small())
-	w.want(2, seats(2)...)
-	w.settle(100)
+func TestQuorumLossWaitsByDefault(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(2, makeSlots(2)...)
+	w.runUntilConverged(100)
 	w.c.LoseVolume("n1")
 	for range 50 {
 		w.pass()

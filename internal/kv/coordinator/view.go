@@ -15,19 +15,19 @@ type view struct {
 	limits Limits
 	m      *cluster.Map // the record's map; nil before the cluster is created
 
-	seats  map[string]Seat
-	nodes  map[cluster.NodeID]*node // valid probes only
-	bySeat map[string]*node         // valid probes only, by member slot
-	doubts map[string]doubt         // by member slot: why its probe is not valid
-	groups []*group                 // existing partitions, in order; empty without a map
-	unborn []*group                 // child partitions of unfinished splits
-	active []cluster.Member         // members that the ring assigns replicas to
-	member map[cluster.NodeID]*cluster.Member
+	memberSlots   map[string]MemberSlot
+	nodes         map[cluster.NodeID]*node // valid probes only
+	byName        map[string]*node         // valid probes only, by member slot
+	rejected      map[string]rejection     // by member slot: why its probe is not valid
+	groups        []*group                 // existing partitions, in order; empty without a map
+	pendingSplits []*group                 // child partitions of unfinished splits
+	active        []cluster.Member         // members that the ring assigns replicas to
+	member        map[cluster.NodeID]*cluster.Member
 }
 
 // node is a node with a valid probe.
 type node struct {
-	seat   Seat
+	slot   MemberSlot
 	status *cluster.NodeStatus
 	member *cluster.Member // nil if the node is not in the map
 }
@@ -36,7 +36,7 @@ type node struct {
 func (n *node) active() bool { return n.member != nil && n.member.State == cluster.MemberActive }
 
 // rejection is the reason a probe does not count as evidence.
-type doubt struct {
+type rejection struct {
 	reason  Reason
 	message string
 }
@@ -44,7 +44,7 @@ type doubt struct {
 func newView(in Input) *view {
 	v := &view{
 		in: in, spec: in.Spec.withDefaults(), limits: in.Limits.withDefaults(),
-		seats: map[string]Seat{}, nodes: map[cluster.NodeID]*node{}, bySeat: map[string]*node{}, doubts: map[string]doubt{},
+		memberSlots: map[string]MemberSlot{}, nodes: map[cluster.NodeID]*node{}, byName: map[string]*node{}, rejected: map[string]rejection{},
 		member: map[cluster.NodeID]*cluster.Member{},
 	}
 	if in.Record != nil && in.Record.Map != nil {
@@ -56,7 +56,7 @@ func newView(in Input) *view {
 			}
 		}
 	}
-	v.believe()
+	v.classifyProbes()
 	if v.m != nil {
 		v.groupReports()
 	}
@@ -73,45 +73,45 @@ func (v *view) groupReports() {
 		for i := range n.status.Replicas {
 			r := &n.status.Replicas[i]
 			g := groups[r.Partition]
-			g.reports = append(g.reports, report{n, r})
+			g.reports = append(g.reports, replicaReport{n, r})
 		}
 	}
 	for _, g := range groups {
-		g.conclude()
+		g.resolveLeaderAndConfig()
 	}
-	v.sortSplits(groups)
+	v.resolveSplits(groups)
 }
 
 func (v *view) initialized() bool { return v.in.Record != nil && v.in.Record.Initialized }
 
 // classifyProbes separates valid probes from rejected ones.
-func (v *view) believe() {
-	seatOf := map[cluster.NodeID]string{}
-	for _, seat := range v.spec.Seats {
-		v.seats[seat.Name] = seat
-		answer, asked := v.in.Observation[seat.Name]
-		if d := v.doubtful(seat, answer, asked); d != nil {
-			v.doubts[seat.Name] = *d
+func (v *view) classifyProbes() {
+	nameByID := map[cluster.NodeID]string{}
+	for _, slot := range v.spec.MemberSlots {
+		v.memberSlots[slot.Name] = slot
+		answer, asked := v.in.Observation[slot.Name]
+		if d := v.validateProbe(slot, answer, asked); d != nil {
+			v.rejected[slot.Name] = *d
 			continue
 		}
 		id := answer.Status.Node
-		if other, twice := seatOf[id]; twice {
-			message := fmt.Sprintf("%s and %s both respond as node %s", other, seat.Name, id.Short())
-			v.doubts[seat.Name], v.doubts[other] = doubt{ReasonNodeUnknown, message}, doubt{ReasonNodeUnknown, message}
+		if other, twice := nameByID[id]; twice {
+			message := fmt.Sprintf("%s and %s both respond as node %s", other, slot.Name, id.Short())
+			v.rejected[slot.Name], v.rejected[other] = rejection{ReasonNodeUnknown, message}, rejection{ReasonNodeUnknown, message}
 			delete(v.nodes, id)
-			delete(v.bySeat, other)
+			delete(v.byName, other)
 			continue
 		}
-		seatOf[id] = seat.Name
-		n := &node{seat: seat, status: answer.Status, member: v.member[id]}
-		v.nodes[id], v.bySeat[seat.Name] = n, n
+		nameByID[id] = slot.Name
+		n := &node{slot: slot, status: answer.Status, member: v.member[id]}
+		v.nodes[id], v.byName[slot.Name] = n, n
 	}
 }
 
 // validateProbe returns why a probe does not count as evidence, or nil if it does.
-func (v *view) doubtful(seat Seat, a Answer, asked bool) *doubt {
-	unknown := func(format string, args ...any) *doubt {
-		return &doubt{ReasonNodeUnknown, seat.Name + " " + fmt.Sprintf(format, args...)}
+func (v *view) validateProbe(slot MemberSlot, a Probe, asked bool) *rejection {
+	unknown := func(format string, args ...any) *rejection {
+		return &rejection{ReasonNodeUnknown, slot.Name + " " + fmt.Sprintf(format, args...)}
 	}
 	switch {
 	case !asked:
@@ -126,24 +126,24 @@ func (v *view) doubtful(seat Seat, a Answer, asked bool) *doubt {
 		return unknown("has a status with a timestamp in the future")
 	case a.Status.Node == "":
 		return unknown("responds without a node ID")
-	case a.Status.Name != "" && a.Status.Name != seat.Name:
+	case a.Status.Name != "" && a.Status.Name != slot.Name:
 		return unknown("responds as %s: its address points to a different node", a.Status.Name)
 	case a.Status.ClusterID == "" && (len(a.Status.Replicas) > 0 || a.Status.Revision > 0):
 		return unknown("reports no cluster membership, but has a cluster map or replicas")
 	case v.m == nil && a.Status.ClusterID != "":
-		return &doubt{ReasonForeignData, fmt.Sprintf("%s already belongs to cluster %s, for which the coordinator has no record: restore "+
-			"the coordinator's record, or give the node an empty volume", seat.Name, a.Status.ClusterID)}
+		return &rejection{ReasonForeignData, fmt.Sprintf("%s already belongs to cluster %s, for which the coordinator has no record: restore "+
+			"the coordinator's record, or give the node an empty volume", slot.Name, a.Status.ClusterID)}
 	case v.m != nil && a.Status.ClusterID != "" && a.Status.ClusterID != v.m.ClusterID:
-		return &doubt{ReasonForeignData, fmt.Sprintf("%s belongs to cluster %s, not to %s: give the node an empty volume",
-			seat.Name, a.Status.ClusterID, v.m.ClusterID)}
+		return &rejection{ReasonForeignData, fmt.Sprintf("%s belongs to cluster %s, not to %s: give the node an empty volume",
+			slot.Name, a.Status.ClusterID, v.m.ClusterID)}
 	case v.m != nil && (a.Status.Revision > v.m.Revision || a.Status.Epoch > v.m.Epoch):
-		return &doubt{ReasonStaleRecord, fmt.Sprintf("%s has map revision %d, but the coordinator's record has only %d: the record is "+
-			"out of date, so no changes are made", seat.Name, a.Status.Revision, v.m.Revision)}
+		return &rejection{ReasonStaleRecord, fmt.Sprintf("%s has map revision %d, but the coordinator's record has only %d: the record is "+
+			"out of date, so no changes are made", slot.Name, a.Status.Revision, v.m.Revision)}
 	}
 	seen := map[uint32]bool{}
 	for _, r := range a.Status.Replicas {
 		// If a damaged log has lost its replica ID, the node reports a quarantined replica with ID 0.
-		if r.ID == 0 && r.State != cluster.ReplicaRefused || seen[r.Partition] || v.m != nil && int(r.Partition) >= v.m.Count() {
+		if r.ID == 0 && r.State != cluster.ReplicaQuarantined || seen[r.Partition] || v.m != nil && int(r.Partition) >= v.m.Count() {
 			return unknown("reports an invalid replica (partition %d, replica %d)", r.Partition, r.ID)
 		}
 		seen[r.Partition] = true
@@ -153,7 +153,7 @@ func (v *view) doubtful(seat Seat, a Answer, asked bool) *doubt {
 
 // staleRecord reports whether any node has a newer map than the record.
 func (v *view) staleRecord() bool {
-	for _, d := range v.doubts {
+	for _, d := range v.rejected {
 		if d.reason == ReasonStaleRecord {
 			return true
 		}
@@ -162,10 +162,10 @@ func (v *view) staleRecord() bool {
 }
 
 // membersAt returns the members of m that were last seen in a member slot.
-func membersAt(m *cluster.Map, seat string) []*cluster.Member {
+func membersAt(m *cluster.Map, slot string) []*cluster.Member {
 	var out []*cluster.Member
 	for i := range m.Members {
-		if m.Members[i].Name == seat {
+		if m.Members[i].Name == slot {
 			out = append(out, &m.Members[i])
 		}
 	}
@@ -174,9 +174,9 @@ func membersAt(m *cluster.Map, seat string) []*cluster.Member {
 
 // displayName names a node in messages: by its member slot, by its short ID if it is unknown, or by both if it is lost
 // and another node occupies the slot.
-func (v *view) seatOf(id cluster.NodeID) string {
+func (v *view) displayName(id cluster.NodeID) string {
 	if n := v.nodes[id]; n != nil {
-		return n.seat.Name
+		return n.slot.Name
 	}
 	switch member := v.member[id]; {
 	case member == nil:
@@ -196,7 +196,7 @@ func (v *view) zoneOf(id cluster.NodeID) string {
 }
 
 // hasCurrentEpoch reports whether n has a map of the current epoch, and so knows the addresses of all members.
-func (v *view) current(n *node) bool {
+func (v *view) hasCurrentEpoch(n *node) bool {
 	return n.status.ClusterID == v.m.ClusterID && n.status.Epoch == v.m.Epoch
 }
 
@@ -206,6 +206,6 @@ func (v *view) sortedNodes() []*node {
 	for _, n := range v.nodes {
 		out = append(out, n)
 	}
-	slices.SortFunc(out, func(a, b *node) int { return cmp.Compare(a.seat.Name, b.seat.Name) })
+	slices.SortFunc(out, func(a, b *node) int { return cmp.Compare(a.slot.Name, b.slot.Name) })
 	return out
 }

@@ -10,15 +10,15 @@ import (
 )
 
 // topologyChange is a change of cluster size or replication factor. It is accepted or rejected as a whole.
-type wish struct {
+type topologyChange struct {
 	replicationFactor int
 	leaving           map[cluster.NodeID]bool // active members in unwanted slots
 	staying           []cluster.Member        // active members in wanted slots
 }
 
 // applySpec applies the spec to next, adding a Blocked entry for any change that it rejects.
-func (p *planner) followWish(next *cluster.Map) {
-	if p.spec.Partitions > p.m.Partitions && !p.knowsSplits(p.m) {
+func (p *planner) applySpec(next *cluster.Map) {
+	if p.spec.Partitions > p.m.Partitions && !p.supportsSplits(p.m) {
 		p.block(ReasonPartitionsFixed, "the cluster has %d partitions and cannot have %d until all of its nodes run a newer kvnode",
 			p.m.Partitions, p.spec.Partitions)
 	}
@@ -30,8 +30,8 @@ func (p *planner) followWish(next *cluster.Map) {
 		p.event("SettingsChanged", "virtual nodes changed to %d from %d", p.spec.VirtualNodes, next.VirtualNodes)
 		next.VirtualNodes = p.spec.VirtualNodes
 	}
-	w := p.wish(next)
-	if refused := p.refuse(next, w); refused != nil {
+	w := p.desiredChange(next)
+	if refused := p.checkChange(next, w); refused != nil {
 		p.block(refused.Reason, "%s", refused.Message)
 		return
 	}
@@ -49,17 +49,17 @@ func (p *planner) followWish(next *cluster.Map) {
 
 // desiredChange derives the topology change from the spec. Leaving members that are wanted again are reactivated even
 // if the change is rejected, since that only adds capacity.
-func (p *planner) wish(next *cluster.Map) wish {
-	w := wish{replicationFactor: p.spec.ReplicationFactor, leaving: map[cluster.NodeID]bool{}}
+func (p *planner) desiredChange(next *cluster.Map) topologyChange {
+	w := topologyChange{replicationFactor: p.spec.ReplicationFactor, leaving: map[cluster.NodeID]bool{}}
 	for i := range next.Members {
 		member := &next.Members[i]
-		if p.seats[member.Name].Wanted && member.State == cluster.MemberLeaving {
+		if p.memberSlots[member.Name].Wanted && member.State == cluster.MemberLeaving {
 			member.State = cluster.MemberActive
 			p.event("MemberBack", "%s is no longer leaving", member.Name)
 		}
 		switch {
 		case member.State != cluster.MemberActive:
-		case p.seats[member.Name].Wanted:
+		case p.memberSlots[member.Name].Wanted:
 			w.staying = append(w.staying, *member)
 		default:
 			w.leaving[member.ID] = true
@@ -69,7 +69,7 @@ func (p *planner) wish(next *cluster.Map) wish {
 }
 
 // checkChange returns why w cannot be accepted now, or nil.
-func (p *planner) refuse(next *cluster.Map, w wish) *Blocked {
+func (p *planner) checkChange(next *cluster.Map, w topologyChange) *Blocked {
 	wanted := p.spec.wanted()
 	switch {
 	case wanted < w.replicationFactor:
@@ -82,14 +82,14 @@ func (p *planner) refuse(next *cluster.Map, w wish) *Blocked {
 			"%d of the %d requested nodes have joined, and replication factor %d needs more: waiting for the others",
 			len(w.staying), wanted, w.replicationFactor)}
 	case len(w.leaving) > 0 || w.replicationFactor > next.ReplicationFactor:
-		return p.lacksRoom(w, next)
+		return p.checkCapacity(w, next)
 	}
 	return nil
 }
 
 // checkCapacity checks that each node has capacity for the data that w would move to it, and returns the first failure
 // or nil. An unresponsive node fails the check.
-func (p *planner) lacksRoom(w wish, next *cluster.Map) *Blocked {
+func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
 	previous := p.placement()
 	after := ring.Assign(ring.AssignInput{
 		Previous: previous, Members: ringMembers(w.staying), VirtualNodes: next.VirtualNodes,
@@ -113,7 +113,7 @@ func (p *planner) lacksRoom(w wish, next *cluster.Map) *Blocked {
 			return &Blocked{ReasonNodeUnknown, fmt.Sprintf("%s would receive %s of data but has not reported its free capacity; waiting "+
 				"for it to respond", member.Name, units.Bytes(bytes))}
 		}
-		if problem := roomFor(n.status, bytes); problem != "" {
+		if problem := capacityProblem(n.status, bytes); problem != "" {
 			return &Blocked{ReasonNotEnoughRoom, fmt.Sprintf("%s would receive %s of data: %s; keep more nodes, lower the replication "+
 				"factor, or give the nodes more capacity", member.Name, units.Bytes(bytes), problem)}
 		}
@@ -123,7 +123,7 @@ func (p *planner) lacksRoom(w wish, next *cluster.Map) *Blocked {
 
 // capacityProblem returns why a node cannot store the given additional bytes of keys and values, or "". The disk needs
 // twice that much, for the snapshot and the log. Memory use must stay within 90% of the limit.
-func roomFor(s *cluster.NodeStatus, bytes uint64) string {
+func capacityProblem(s *cluster.NodeStatus, bytes uint64) string {
 	if disk := 2 * bytes; s.DiskTotal > 0 && disk > s.DiskFree {
 		return fmt.Sprintf("its disk has %s free and %s are needed", units.Bytes(s.DiskFree), units.Bytes(disk))
 	}

@@ -42,7 +42,7 @@ func seed(t testing.TB) uint64 {
 
 // harness runs a coordinator that can crash against a simulated cluster, and deletes removable member slots as the
 // operator would.
-type world struct {
+type harness struct {
 	t     testing.TB
 	c     *coordtest.Cluster
 	store *coordtest.Store
@@ -54,50 +54,50 @@ type world struct {
 	crashBefore bool // crash before the change instead of after it
 	cancel      context.CancelFunc
 	crashes     int
-	tell        func(format string, args ...any) // may be nil
+	logf        func(format string, args ...any) // may be nil
 	last        coordinator.Result
 	removed     []string
 }
 
-func newWorld(t testing.TB, spec coordinator.Spec) *world {
-	w := &world{t: t, c: coordtest.New(), store: &coordtest.Store{}, spec: spec, crashIn: -1}
+func newHarness(t testing.TB, spec coordinator.Spec) *harness {
+	w := &harness{t: t, c: coordtest.New(), store: &coordtest.Store{}, spec: spec, crashIn: -1}
 	w.restart()
 	return w
 }
 
 // restart replaces the coordinator with a new one. Only the record survives.
-func (w *world) restart() {
+func (w *harness) restart() {
 	ids := 0
 	w.co = coordinator.New(coordinator.Config{
 		Store: crashStore{w}, Clock: w.c.Now, Sequential: true,
-		Dial:         func(s coordinator.Seat) cluster.Admin { return crashAdmin{w.c.Dial(s), w} },
-		Limits:       coordinator.Limits{LeaderCalm: time.Second, TransferPause: 2 * time.Second},
+		Dial:         func(s coordinator.MemberSlot) cluster.Admin { return crashAdmin{w.c.Dial(s), w} },
+		Limits:       coordinator.Limits{LeaderBalanceDelay: time.Second, TransferCooldown: 2 * time.Second},
 		NewClusterID: func() string { ids++; return fmt.Sprintf("c%d-%d", w.crashes, ids) },
 	})
 	w.co.SetSpec(w.spec)
 }
 
 // setSpec sets the replication factor and the wanted member slots. Other existing slots stay in the spec as unwanted.
-func (w *world) want(rf int, seats ...coordinator.Seat) {
+func (w *harness) setSpec(rf int, memberSlots ...coordinator.MemberSlot) {
 	w.spec.ReplicationFactor = rf
-	old := w.spec.Seats
-	w.spec.Seats = nil
-	for _, s := range seats {
+	old := w.spec.MemberSlots
+	w.spec.MemberSlots = nil
+	for _, s := range memberSlots {
 		s.Wanted = true
-		w.spec.Seats = append(w.spec.Seats, s)
+		w.spec.MemberSlots = append(w.spec.MemberSlots, s)
 		w.c.AddNode(s.Name, s.Zone)
 	}
 	for _, s := range old {
-		if !slices.ContainsFunc(seats, func(x coordinator.Seat) bool { return x.Name == s.Name }) {
+		if !slices.ContainsFunc(memberSlots, func(x coordinator.MemberSlot) bool { return x.Name == s.Name }) {
 			s.Wanted = false
-			w.spec.Seats = append(w.spec.Seats, s)
+			w.spec.MemberSlots = append(w.spec.MemberSlots, s)
 		}
 	}
 	w.co.SetSpec(w.spec)
 }
 
 // pass runs one Tick, deletes removable member slots, and steps the simulation.
-func (w *world) pass() coordinator.Result {
+func (w *harness) pass() coordinator.Result {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	w.cancel = cancel
 	defer cancel()
@@ -112,57 +112,57 @@ func (w *world) pass() coordinator.Result {
 		require.NoError(w.t, err)
 	default:
 		w.last = r
-		w.removeSeats(r.Removable)
+		w.removeSlots(r.Removable)
 	}
 	w.c.Step()
 	require.Empty(w.t, w.c.Violations())
 	return r
 }
 
-func (w *world) report(r coordinator.Result) {
-	if w.tell == nil {
+func (w *harness) report(r coordinator.Result) {
+	if w.logf == nil {
 		return
 	}
 	for _, e := range r.Events {
-		w.tell("* %s: %s", e.Reason, e.Message)
+		w.logf("* %s: %s", e.Reason, e.Message)
 	}
 	for _, s := range r.Done {
 		if s.Err != nil {
-			w.tell("  %s (%s): %v", s.Step, s.Step.Note, s.Err)
+			w.logf("  %s (%s): %v", s.Step, s.Step.Note, s.Err)
 		} else {
-			w.tell("  %s (%s)", s.Step, s.Step.Note)
+			w.logf("  %s (%s)", s.Step, s.Step.Note)
 		}
 	}
 }
 
-func (w *world) removeSeats(removable []coordinator.Removal) {
+func (w *harness) removeSlots(removable []coordinator.Removal) {
 	for _, r := range removable {
 		require.True(w.t, coordinator.Proven(r.Proof))
-		if w.tell != nil {
-			w.tell("- %s is deleted: %s", r.Seat, coordinator.Describe(r.Proof))
+		if w.logf != nil {
+			w.logf("- %s is deleted: %s", r.MemberSlot, coordinator.Describe(r.Proof))
 		}
-		w.c.RemoveNode(r.Seat)
-		w.removed = append(w.removed, r.Seat)
-		w.spec.Seats = slices.DeleteFunc(slices.Clone(w.spec.Seats), func(s coordinator.Seat) bool { return s.Name == r.Seat })
+		w.c.RemoveNode(r.MemberSlot)
+		w.removed = append(w.removed, r.MemberSlot)
+		w.spec.MemberSlots = slices.DeleteFunc(slices.Clone(w.spec.MemberSlots), func(s coordinator.MemberSlot) bool { return s.Name == r.MemberSlot })
 		w.co.SetSpec(w.spec)
 	}
 }
 
 // runUntilConverged runs passes until the coordinator reports convergence and no slots remain to be deleted.
-func (w *world) settle(most int) coordinator.Result {
+func (w *harness) runUntilConverged(maxPasses int) coordinator.Result {
 	w.t.Helper()
-	for range most {
+	for range maxPasses {
 		if r := w.pass(); r.Converged && len(r.Removable) == 0 {
 			return r
 		}
 	}
-	require.FailNow(w.t, "not settled", "after %d passes: blocked %v, progress %+v, kept %v, notes %v, truth %v", most,
-		w.last.Blocked, w.last.Progress, w.last.Kept, w.last.Notes, w.c.Unsettled(w.last.ClusterID, w.wantedSeats(), w.spec.ReplicationFactor))
+	require.FailNow(w.t, "not settled", "after %d passes: blocked %v, progress %+v, kept %v, notes %v, truth %v", maxPasses,
+		w.last.Blocked, w.last.Progress, w.last.Kept, w.last.Notes, w.c.ConvergenceProblems(w.last.ClusterID, w.wantedSlots(), w.spec.ReplicationFactor))
 	return coordinator.Result{}
 }
 
-func (w *world) wantedSeats() (names []string) {
-	for _, s := range w.spec.Seats {
+func (w *harness) wantedSlots() (names []string) {
+	for _, s := range w.spec.MemberSlots {
 		if s.Wanted {
 			names = append(names, s.Name)
 		}
@@ -171,17 +171,17 @@ func (w *world) wantedSeats() (names []string) {
 }
 
 // requireConverged checks that the simulated cluster really matches the spec.
-func (w *world) requireSettled() {
+func (w *harness) requireConverged() {
 	w.t.Helper()
-	require.Empty(w.t, w.c.Unsettled(w.last.ClusterID, w.wantedSeats(), w.spec.ReplicationFactor))
+	require.Empty(w.t, w.c.ConvergenceProblems(w.last.ClusterID, w.wantedSlots(), w.spec.ReplicationFactor))
 	require.Empty(w.t, w.c.Lost())
 }
 
 // makeSlots returns n member slots named n0, n1, ..., assigned to the zones round-robin.
-func seats(n int, zones ...string) []coordinator.Seat {
-	out := make([]coordinator.Seat, n)
+func makeSlots(n int, zones ...string) []coordinator.MemberSlot {
+	out := make([]coordinator.MemberSlot, n)
 	for i := range out {
-		out[i] = coordinator.Seat{Name: fmt.Sprintf("n%d", i), PeerAddress: fmt.Sprintf("n%d:7000", i)}
+		out[i] = coordinator.MemberSlot{Name: fmt.Sprintf("n%d", i), PeerAddress: fmt.Sprintf("n%d:7000", i)}
 		if len(zones) > 0 {
 			out[i].Zone = zones[i%len(zones)]
 		}
@@ -193,7 +193,7 @@ var errCrashed = errors.New("the coordinator died")
 
 // injectCrash counts a change and crashes the coordinator if it is due. It reports whether the change should still be
 // applied.
-func (w *world) survives() (made bool, err error) {
+func (w *harness) injectCrash() (applied bool, err error) {
 	if w.crashIn < 0 {
 		return true, nil
 	}
@@ -205,14 +205,14 @@ func (w *world) survives() (made bool, err error) {
 	return !w.crashBefore, errCrashed
 }
 
-type crashStore struct{ w *world }
+type crashStore struct{ w *harness }
 
 func (s crashStore) Load(ctx context.Context) (*coordinator.Record, error) {
 	return s.w.store.Load(ctx)
 }
 
 func (s crashStore) Save(ctx context.Context, r *coordinator.Record) error {
-	made, err := s.w.survives()
+	made, err := s.w.injectCrash()
 	if made {
 		if saved := s.w.store.Save(ctx, r); err == nil {
 			err = saved
@@ -224,11 +224,11 @@ func (s crashStore) Save(ctx context.Context, r *coordinator.Record) error {
 // crashAdmin injects coordinator crashes into mutating calls.
 type crashAdmin struct {
 	cluster.Admin
-	w *world
+	w *harness
 }
 
 func (a crashAdmin) do(call func() error) error {
-	made, err := a.w.survives()
+	made, err := a.w.injectCrash()
 	if made {
 		if done := call(); err == nil {
 			err = done

@@ -15,7 +15,7 @@ type collection struct {
 	key      []byte
 	kind     store.Kind
 	expireAt int64
-	there    bool // whether the key exists in the store
+	exists   bool // whether the key exists in the store
 	changed  bool
 	c        store.Collection
 	elements sequence
@@ -26,31 +26,31 @@ type collection struct {
 func (o *collection) open(st *store.Store, key []byte, kind store.Kind, it store.Item) {
 	o.st, o.key, o.kind = st, key, kind
 	if it.Exists() {
-		o.there, o.expireAt = true, it.ExpireAt
+		o.exists, o.expireAt = true, it.ExpireAt
 		o.c.Read(it)
 	}
 	o.elements.packed, o.elements.large = o.c.Packed, o.c.IsLarge()
 	o.elements.tree = st.Tree(kind, 0, o.c.Trees[0])
 	if kind != store.SortedSet && kind != store.Stream {
-		o.elements.lender = st
+		o.elements.bufferSource = st
 	}
 }
 
 // Exists reports whether the key existed when the accessor was opened or last saved.
-func (o *collection) Exists() bool { return o.there }
+func (o *collection) Exists() bool { return o.exists }
 
 // Mark returns five type-specific bits that are stored with the key. They are 0 for a new key.
-func (o *collection) Mark() uint8 { return o.c.Mark }
+func (o *collection) Mark() uint8 { return o.c.TypeFlags }
 
 // SetMark sets the bits returned by Mark.
 func (o *collection) SetMark(mark uint8) {
-	if o.c.Mark != mark {
-		o.c.Mark, o.changed = mark, true
+	if o.c.TypeFlags != mark {
+		o.c.TypeFlags, o.changed = mark, true
 	}
 }
 
-// AtMost returns an upper bound on the number of elements, without the cost of counting packed ones.
-func (o *collection) AtMost() int {
+// LenUpperBound returns an upper bound on the number of elements, without the cost of counting packed ones.
+func (o *collection) LenUpperBound() int {
 	if o.elements.large {
 		return o.elements.len()
 	}
@@ -65,23 +65,23 @@ func (o *collection) Save() {
 	}
 	o.changed = false
 	if o.elements.len() == 0 {
-		if o.there {
+		if o.exists {
 			o.st.DeleteEmpty(o.key)
 		}
-		o.there = false
-		o.giveBack(nil)
+		o.exists = false
+		o.releaseBuffer(nil)
 		return
 	}
 	o.c.Packed, o.c.Trees[0] = o.elements.packed, o.elements.tree.Root
 	o.st.Put(o.key, o.kind, &o.c, o.expireAt)
-	o.there = true
-	o.giveBack(o.c.Packed)
+	o.exists = true
+	o.releaseBuffer(o.c.Packed)
 }
 
-// giveBack returns a borrowed edit buffer to the store and continues with packed, which holds the same elements.
-func (o *collection) giveBack(packed tree.Elements) {
-	if e := &o.elements; e.own && e.lender != nil {
-		e.lender.GiveBack(e.packed)
-		e.packed, e.own = packed, false
+// releaseBuffer returns a borrowed edit buffer to the store and continues with packed, which holds the same elements.
+func (o *collection) releaseBuffer(packed tree.Elements) {
+	if e := &o.elements; e.owned && e.bufferSource != nil {
+		e.bufferSource.PutBuffer(e.packed)
+		e.packed, e.owned = packed, false
 	}
 }

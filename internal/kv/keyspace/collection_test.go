@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// TestDoorsDoNotShareWhatTheyChange opens several accessors at once, saves them in turn, and keeps using them.
-func TestDoorsDoNotShareWhatTheyChange(t *testing.T) {
+// TestAccessorsDoNotShareBuffers opens several accessors at once, saves them in turn, and keeps using them.
+func TestAccessorsDoNotShareBuffers(t *testing.T) {
 	st := store.New(1)
 	open := func(key string) List {
 		it, _ := st.Get([]byte(key))

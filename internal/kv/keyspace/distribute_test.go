@@ -14,16 +14,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// parts holds one store per partition of a cluster with 16 slots.
-type parts []*store.Store
+// partitions holds one store per partition of a cluster with 16 slots.
+type partitions []*store.Store
 
 func partOf(key []byte, parts int) int { return len(key) % 16 * parts / 16 }
 
-func (p parts) of(key []byte) *store.Store { return p[partOf(key, len(p))] }
+func (p partitions) of(key []byte) *store.Store { return p[partOf(key, len(p))] }
 
-// distributed redistributes the keys over n partitions, as each replica would.
-func (p parts) distributed(t require.TestingT, n int, shift int64) parts {
-	out := make(parts, n)
+// repartition redistributes the keys over n partitions, as each replica would.
+func (p partitions) repartition(t require.TestingT, n int, shift int64) partitions {
+	out := make(partitions, n)
 	highest := uint64(0)
 	for i := range out {
 		out[i] = store.New(uint64(1000 * i))
@@ -39,13 +39,13 @@ func (p parts) distributed(t require.TestingT, n int, shift int64) parts {
 		highest = max(highest, from.Revision())
 	}
 	for _, st := range out {
-		st.BeginAt(highest + 1000)
+		st.StartAtRevision(highest + 1000)
 	}
 	return out
 }
 
 // fill sets key to a value determined by its name and n.
-func (p parts) fill(key string, n int) {
+func (p partitions) fill(key string, n int) {
 	random := rand.New(rand.NewPCG(uint64(n), uint64(len(key))))
 	name := func(i int) []byte { return fmt.Appendf(nil, "%s %d", key, i) }
 	st, k := p.of([]byte(key)), []byte(key)
@@ -91,8 +91,8 @@ func (p parts) fill(key string, n int) {
 	}
 }
 
-// told returns a description of a key's contents, exercising every access path.
-func (p parts) told(t require.TestingT, key string, shift int64) string {
+// describe returns a description of a key's contents, exercising every access path.
+func (p partitions) describe(t require.TestingT, key string, shift int64) string {
 	st := p.of([]byte(key))
 	it, _ := st.Get([]byte(key))
 	expireAt := it.ExpireAt
@@ -114,8 +114,8 @@ func (p parts) told(t require.TestingT, key string, shift int64) string {
 	case store.Hash:
 		h := OpenHash(st, []byte(key), it, 1)
 		h.Each(func(f Field) bool {
-			g, there := h.Get(f.Name)
-			require.True(t, there)
+			g, exists := h.Get(f.Name)
+			require.True(t, exists)
 			if g.ExpireAt != 0 {
 				g.ExpireAt -= shift
 			}
@@ -125,20 +125,20 @@ func (p parts) told(t require.TestingT, key string, shift int64) string {
 		slices.Sort(lines)
 		for _, now := range []int64{1000, 1001, 2001, 3001} {
 			later := OpenHash(st, []byte(key), it, now+shift)
-			add("%d over at %d", later.Over(), now)
+			add("%d over at %d", later.NumExpired(), now)
 		}
 	case store.SortedSet:
 		z := OpenSortedSet(st, []byte(key), it)
 		z.Each(0, func(member []byte, score float64) bool {
-			rank, same, there := z.Rank(member)
-			require.True(t, there)
+			rank, same, exists := z.Rank(member)
+			require.True(t, exists)
 			add("%d %q %v %v", rank, member, score, same)
 			return true
 		})
 	case store.Stream:
 		s := OpenStream(st, []byte(key), it)
 		s.Each(ID{}, func(e *StreamEntry) bool {
-			add("%d %v %d", s.Before(e.ID, true), e.ID, e.Fields)
+			add("%d %v %d", s.CountBefore(e.ID, true), e.ID, e.Fields)
 			e.Each(func(name, value []byte) { add("%q %q", name, value) })
 			return true
 		})
@@ -147,10 +147,10 @@ func (p parts) told(t require.TestingT, key string, shift int64) string {
 	return fmt.Sprintf("%d version %d until %d: %s", it.Kind, it.Version, expireAt, strings.Join(lines, ", "))
 }
 
-func TestPartitionsAreSplitAndJoinedWithAllTheyHave(t *testing.T) {
+func TestRepartitioningPreservesValues(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		sizes := rapid.SampledFrom([]int{1, 2, 4, 16})
-		from := make(parts, sizes.Draw(t, "from"))
+		from := make(partitions, sizes.Draw(t, "from"))
 		for i := range from {
 			from[i] = store.New(uint64(i))
 		}
@@ -161,18 +161,18 @@ func TestPartitionsAreSplitAndJoinedWithAllTheyHave(t *testing.T) {
 		}
 		shift := rapid.SampledFrom([]int64{0, 0, 7_000_000}).Draw(t, "shift")
 		size := sizes.Draw(t, "to")
-		to := from.distributed(t, size, shift)
+		to := from.repartition(t, size, shift)
 		count := 0
-		for i, other := range from.distributed(t, size, shift) {
+		for i, other := range from.repartition(t, size, shift) {
 			require.Equal(t, to[i].Hash(), other.Hash(), "all copies are the same")
 			count += other.Len()
 		}
 		require.Equal(t, len(keys), count)
-		back := to.distributed(t, len(from), 0)
+		back := to.repartition(t, len(from), 0)
 		for _, key := range keys {
-			want := from.told(t, key, 0)
-			require.Equal(t, want, to.told(t, key, shift))
-			require.Equal(t, want, back.told(t, key, shift))
+			want := from.describe(t, key, 0)
+			require.Equal(t, want, to.describe(t, key, shift))
+			require.Equal(t, want, back.describe(t, key, shift))
 		}
 		for _, st := range to {
 			require.False(t, st.Changes(st.Revision()-1, func(store.Change) bool { return true }), "nobody follows from before")

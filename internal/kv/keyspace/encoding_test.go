@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-func TestEncodingsAreThoseOfRedis(t *testing.T) {
+func TestEncodingsMatchRedis(t *testing.T) {
 	set := func(members ...string) *Set {
 		s := OpenSet(store.New(1), []byte("k"), store.Item{})
 		for _, m := range members {

@@ -15,8 +15,8 @@ import (
 var goldenSizes = map[string]int{"small": 5, "large": 500}
 
 const (
-	goldenNow = 1_000
-	goldenEnd = 4_102_444_800_000 // when some fields expire
+	goldenNow    = 1_000
+	goldenExpiry = 4_102_444_800_000 // when some fields expire
 )
 
 func goldenElement(i int) []byte { return fmt.Appendf(nil, "element \x00\xff %d", i) }
@@ -24,35 +24,35 @@ func goldenElement(i int) []byte { return fmt.Appendf(nil, "element \x00\xff %d"
 func goldenField(i int) Field {
 	f := Field{Name: goldenElement(i), Value: goldenElement(-i)}
 	if i%2 == 0 {
-		f.ExpireAt = goldenEnd + int64(i)
+		f.ExpireAt = goldenExpiry + int64(i)
 	}
 	return f
 }
 
-func goldenID(i int) ID { return ID{Ms: goldenEnd, Seq: uint64(i + 1)} }
+func goldenID(i int) ID { return ID{Ms: goldenExpiry, Seq: uint64(i + 1)} }
 
 // requireGoldenStream checks the stream in a snapshot. Snapshots before generation 7 have none.
 func requireGoldenStream(t *testing.T, st *store.Store, size string, n int) {
 	key := []byte(size + " stream")
-	it, isThere := st.Get(key)
-	if !isThere {
+	it, exists := st.Get(key)
+	if !exists {
 		return
 	}
 	s := OpenStream(st, key, it)
 	require.Equal(t, n-1, s.Len())
 	require.Equal(t, StreamState{Last: goldenID(n - 1), Deleted: goldenID(1), Added: uint64(n)}, s.State())
-	g, isThere := s.Group([]byte("group"))
-	require.True(t, isThere)
+	g, exists := s.Group([]byte("group"))
+	require.True(t, exists)
 	require.Equal(t, goldenID(n-2), g.Last)
-	c, isThere := s.Consumer(&g, []byte("consumer"))
-	require.True(t, isThere)
-	require.Equal(t, n-1, s.Owned(&g, &c))
+	c, exists := s.Consumer(&g, []byte("consumer"))
+	require.True(t, exists)
+	require.Equal(t, n-1, s.NumOwned(&g, &c))
 	for i := range n {
-		e, isThere := s.Get(goldenID(i))
-		require.Equal(t, i != 1, isThere)
+		e, exists := s.Get(goldenID(i))
+		require.Equal(t, i != 1, exists)
 		var fields []string
 		e.Each(func(name, value []byte) { fields = append(fields, string(name), string(value)) })
-		if isThere {
+		if exists {
 			require.Equal(t, []string{"field", string(goldenElement(i)), string(goldenElement(i % 2)), ""}, fields)
 		}
 		p, isPending := s.Pending(&g, goldenID(i))
@@ -104,13 +104,13 @@ func goldenSnapshot(t *testing.T) []byte {
 	return b.Bytes()
 }
 
-func TestCollectionsOfAllGenerationsAreRead(t *testing.T) {
+func TestReadSnapshotsOfAllGenerations(t *testing.T) {
 	golden.Read(t, "snapshot", goldenSnapshot, func(t *testing.T, content []byte) {
 		st := store.New(1)
 		require.NoError(t, st.Restore(bytes.NewReader(content)))
 		item := func(key string) ([]byte, store.Item) {
-			it, there := st.Get([]byte(key))
-			require.True(t, there, key)
+			it, exists := st.Get([]byte(key))
+			require.True(t, exists, key)
 			return []byte(key), it
 		}
 		for size, n := range goldenSizes {
@@ -126,8 +126,8 @@ func TestCollectionsOfAllGenerationsAreRead(t *testing.T) {
 			require.Equal(t, []int{n, n, n, n}, []int{h.Len(), l.Len(), s.Len(), z.Len()})
 			require.EqualValues(t, 2, s.Mark())
 			for i := range n {
-				f, there := h.Get(goldenElement(i))
-				require.True(t, there)
+				f, exists := h.Get(goldenElement(i))
+				require.True(t, exists)
 				require.Equal(t, goldenField(i), f)
 				require.Equal(t, goldenElement(i), l.At(i))
 				require.True(t, s.Has(goldenElement(i)))

@@ -12,9 +12,9 @@ import (
 type Hash struct {
 	collection
 	now int64
-	// times indexes the expiring fields of a large hash. Each element is an 8-byte expiry time followed by the field
+	// expiries indexes the expiring fields of a large hash. Each element is an 8-byte expiry time followed by the field
 	// name.
-	times tree.Tree
+	expiries tree.Tree
 }
 
 // Field is a field of a hash.
@@ -30,24 +30,24 @@ const timeBytes = 8
 // fields have expired.
 func OpenHash(st *store.Store, key []byte, it store.Item, now int64) (h Hash) {
 	h.open(st, key, store.Hash, it)
-	h.now, h.times = now, st.Tree(store.Hash, 1, h.c.Trees[1])
+	h.now, h.expiries = now, st.Tree(store.Hash, 1, h.c.Trees[1])
 	return h
 }
 
-// IsOver reports whether the item is a hash whose fields have all expired. Such a key is treated as missing.
-func IsOver(st *store.Store, it store.Item, now int64) bool {
-	return it.Kind == store.Hash && allOver(st, it, now)
+// IsExpiredHash reports whether the item is a hash whose fields have all expired. Such a key is treated as missing.
+func IsExpiredHash(st *store.Store, it store.Item, now int64) bool {
+	return it.Kind == store.Hash && allFieldsExpired(st, it, now)
 }
 
-func allOver(st *store.Store, it store.Item, now int64) bool {
-	if due := it.Due(); due == 0 || now <= due {
+func allFieldsExpired(st *store.Store, it store.Item, now int64) bool {
+	if due := it.NextExpiry(); due == 0 || now <= due {
 		return false
 	}
 	h := OpenHash(st, nil, it, now)
 	return h.Len() == 0
 }
 
-func (h *Hash) names() names { return names{&h.elements} }
+func (h *Hash) names() nameIndex { return nameIndex{&h.elements} }
 
 func decodeField(element []byte) Field {
 	n, size := binary.Uvarint(element)
@@ -75,23 +75,23 @@ func (f Field) append(b []byte) []byte {
 	return append(b, f.Value...)
 }
 
-// isOver reports whether f has expired. Like a key, a field is still live during the millisecond of its expiry time.
-func (h *Hash) isOver(f Field) bool { return f.ExpireAt != 0 && h.now > f.ExpireAt }
+// isExpired reports whether f has expired. Like a key, a field is still live during the millisecond of its expiry time.
+func (h *Hash) isExpired(f Field) bool { return f.ExpireAt != 0 && h.now > f.ExpireAt }
 
 // Len returns the number of fields.
-func (h *Hash) Len() int { return h.elements.len() - h.Over() }
+func (h *Hash) Len() int { return h.elements.len() - h.NumExpired() }
 
-// Over returns the number of expired fields that have not been removed yet.
-func (h *Hash) Over() (n int) {
+// NumExpired returns the number of expired fields that have not been removed yet.
+func (h *Hash) NumExpired() (n int) {
 	switch {
-	case h.c.Due == 0 || h.now <= h.c.Due:
+	case h.c.NextExpiry == 0 || h.now <= h.c.NextExpiry:
 		return 0
 	case h.elements.large:
-		p, _ := h.times.Seek(timeKey(h.now, nil))
-		return int(h.times.Rank(&p))
+		p, _ := h.expiries.Seek(expiryKey(h.now, nil))
+		return int(h.expiries.Rank(&p))
 	}
 	h.elements.each(0, func(element []byte) bool {
-		if h.isOver(decodeField(element)) {
+		if h.isExpired(decodeField(element)) {
 			n++
 		}
 		return true
@@ -101,11 +101,11 @@ func (h *Hash) Over() (n int) {
 
 // Get returns the named field and whether it exists.
 func (h *Hash) Get(name []byte) (Field, bool) {
-	var at found
+	var at searchResult
 	if !h.names().find(name, &at) {
 		return Field{}, false
 	}
-	if f := decodeField(at.element); !h.isOver(f) {
+	if f := decodeField(at.element); !h.isExpired(f) {
 		return f, true
 	}
 	return Field{}, false
@@ -113,69 +113,69 @@ func (h *Hash) Get(name []byte) (Field, bool) {
 
 // Put adds or replaces a field and reports whether it is new. f may alias a field returned by the accessor.
 func (h *Hash) Put(f Field) (isNew bool) {
-	var room [256]byte // avoids an allocation for most fields
-	element := f.append(room[:0])
+	var buf [256]byte // avoids an allocation for most fields
+	element := f.append(buf[:0])
 	f = decodeField(element) // the original slices may be invalidated below
-	var at found
+	var at searchResult
 	isNew = true
 	if h.names().find(f.Name, &at) {
 		old := decodeField(at.element)
-		isNew = h.isOver(old)
-		h.forgetTime(old)
+		isNew = h.isExpired(old)
+		h.removeExpiry(old)
 	}
 	h.changed = true
 	wasLarge := h.elements.large
 	h.names().put(&at, element)
 	if h.elements.large && !wasLarge {
-		h.gatherTimes()
+		h.indexExpiries()
 	} else {
-		h.noteTime(f)
+		h.addExpiry(f)
 	}
-	h.noteEncoding(f)
+	h.updateEncoding(f)
 	return isNew
 }
 
 // Delete removes a field and reports whether it existed.
 func (h *Hash) Delete(name []byte) bool {
-	var at found
+	var at searchResult
 	if !h.names().find(name, &at) {
 		return false
 	}
 	f := decodeField(at.element)
-	wasThere := !h.isOver(f)
-	h.forgetTime(f)
+	existed := !h.isExpired(f)
+	h.removeExpiry(f)
 	h.changed = true
 	h.names().drop(&at)
-	return wasThere
+	return existed
 }
 
 // At returns the field at index i in iteration order, and whether it is live. i must be less than StoredLen.
 func (h *Hash) At(i int) (Field, bool) {
 	f := decodeField(h.elements.at(i))
-	return f, !h.isOver(f)
+	return f, !h.isExpired(f)
 }
 
-// Places returns the number of stored fields, including expired ones.
-func (h *Hash) Places() int { return h.elements.len() }
+// StoredLen returns the number of stored fields, including expired ones.
+func (h *Hash) StoredLen() int { return h.elements.len() }
 
-// Living returns the indexes of the fields that have not expired.
-func (h *Hash) Living() []int {
-	places, i := make([]int, 0, h.Len()), 0
+// LiveIndexes returns the indexes of the fields that have not expired.
+func (h *Hash) LiveIndexes() []int {
+	indexes, i := make([]int, 0, h.Len()), 0
 	h.elements.each(0, func(element []byte) bool {
-		if !h.isOver(decodeField(element)) {
-			places = append(places, i)
+		if !h.isExpired(decodeField(element)) {
+			indexes = append(indexes, i)
 		}
 		i++
 		return true
 	})
-	return places
+	return indexes
 }
 
 // Each calls f for each live field until f returns false.
 func (h *Hash) Each(f func(Field) bool) {
 	h.elements.each(0, func(element []byte) bool {
 		field := decodeField(element)
-		return h.isOver(field) || f(field)
+		return h.isExpired(field) || f(field)
 	})
 }
 
@@ -184,21 +184,21 @@ func (h *Hash) Each(f func(Field) bool) {
 func (h *Hash) Scan(cursor uint64, count int, f func(Field) bool) (next uint64) {
 	return h.names().scan(cursor, count, func(element []byte) bool {
 		field := decodeField(element)
-		return h.isOver(field) || f(field)
+		return h.isExpired(field) || f(field)
 	})
 }
 
 // DropExpired removes up to limit expired fields.
 func (h *Hash) DropExpired(limit int) {
-	for range min(limit, h.Over()) {
-		h.Delete(h.firstOver())
+	for range min(limit, h.NumExpired()) {
+		h.Delete(h.firstExpired())
 	}
 }
 
-// firstOver returns a copy of the name of an expired field. There must be one.
-func (h *Hash) firstOver() (name []byte) {
+// firstExpired returns a copy of the name of an expired field. There must be one.
+func (h *Hash) firstExpired() (name []byte) {
 	if h.elements.large {
-		h.times.Each(0, func(element []byte) bool {
+		h.expiries.Each(0, func(element []byte) bool {
 			name = append([]byte{}, element[timeBytes:]...)
 			return false
 		})
@@ -206,7 +206,7 @@ func (h *Hash) firstOver() (name []byte) {
 	}
 	h.elements.each(0, func(element []byte) bool {
 		f := decodeField(element)
-		if !h.isOver(f) {
+		if !h.isExpired(f) {
 			return true
 		}
 		name = append([]byte{}, f.Name...)
@@ -218,50 +218,50 @@ func (h *Hash) firstOver() (name []byte) {
 // Save writes the modifications to the store.
 func (h *Hash) Save() {
 	if h.changed {
-		h.c.Trees[1] = h.times.Root
+		h.c.Trees[1] = h.expiries.Root
 	}
 	h.collection.Save()
 }
 
-func timeKey(at int64, name []byte) []byte {
+func expiryKey(at int64, name []byte) []byte {
 	return append(binary.BigEndian.AppendUint64(make([]byte, 0, timeBytes+len(name)), uint64(at)), name...)
 }
 
-// noteTime records the expiry time of a field that has been added.
-func (h *Hash) noteTime(f Field) {
+// addExpiry records the expiry time of a field that has been added.
+func (h *Hash) addExpiry(f Field) {
 	if f.ExpireAt == 0 {
 		return
 	}
 	if h.elements.large {
-		key := timeKey(f.ExpireAt, f.Name)
-		p, _ := h.times.Seek(key)
-		h.times.Insert(&p, key)
+		key := expiryKey(f.ExpireAt, f.Name)
+		p, _ := h.expiries.Seek(key)
+		h.expiries.Insert(&p, key)
 	}
-	if h.c.Due == 0 || f.ExpireAt < h.c.Due {
-		h.c.Due = f.ExpireAt
+	if h.c.NextExpiry == 0 || f.ExpireAt < h.c.NextExpiry {
+		h.c.NextExpiry = f.ExpireAt
 	}
 }
 
-// forgetTime removes the expiry time of a field that is about to be removed or replaced.
-func (h *Hash) forgetTime(f Field) {
+// removeExpiry removes the expiry time of a field that is about to be removed or replaced.
+func (h *Hash) removeExpiry(f Field) {
 	if f.ExpireAt == 0 {
 		return
 	}
 	if !h.elements.large {
-		h.c.Due = h.soonestBut(f.Name)
+		h.c.NextExpiry = h.earliestExpiryExcept(f.Name)
 		return
 	}
-	p, _ := h.times.Seek(timeKey(f.ExpireAt, f.Name))
-	h.times.Remove(&p)
-	h.c.Due = 0
-	h.times.Each(0, func(element []byte) bool {
-		h.c.Due = int64(binary.BigEndian.Uint64(element))
+	p, _ := h.expiries.Seek(expiryKey(f.ExpireAt, f.Name))
+	h.expiries.Remove(&p)
+	h.c.NextExpiry = 0
+	h.expiries.Each(0, func(element []byte) bool {
+		h.c.NextExpiry = int64(binary.BigEndian.Uint64(element))
 		return false
 	})
 }
 
-// soonestBut returns the earliest expiry time among the packed fields other than name, or 0 if there is none.
-func (h *Hash) soonestBut(name []byte) (at int64) {
+// earliestExpiryExcept returns the earliest expiry time among the packed fields other than name, or 0 if there is none.
+func (h *Hash) earliestExpiryExcept(name []byte) (at int64) {
 	h.elements.each(0, func(element []byte) bool {
 		f := decodeField(element)
 		if f.ExpireAt != 0 && (at == 0 || f.ExpireAt < at) && string(f.Name) != string(name) {
@@ -272,10 +272,10 @@ func (h *Hash) soonestBut(name []byte) (at int64) {
 	return at
 }
 
-// gatherTimes builds the expiry index after the hash has been converted to a tree.
-func (h *Hash) gatherTimes() {
+// indexExpiries builds the expiry index after the hash has been converted to a tree.
+func (h *Hash) indexExpiries() {
 	h.elements.each(0, func(element []byte) bool {
-		h.noteTime(decodeField(element))
+		h.addExpiry(decodeField(element))
 		return true
 	})
 }

@@ -5,7 +5,7 @@ import "github.com/ringkv/ringkv/internal/kv/store"
 // List is the accessor for a list.
 type List struct {
 	collection
-	longer, shorter bool // since the list was opened or last saved
+	mayHaveGrown, mayHaveShrunk bool // since the list was opened or last saved
 }
 
 // OpenList opens a key that holds a list, or does not exist.
@@ -28,31 +28,31 @@ func (l *List) EachBack(i int, f func(element []byte) bool) { l.elements.eachBac
 
 // Insert inserts an element before index i, or at the end if i equals Len.
 func (l *List) Insert(i int, element []byte) {
-	l.changed, l.longer = true, true
+	l.changed, l.mayHaveGrown = true, true
 	l.elements.insert(i, element)
 }
 
 // Replace replaces the element at index i, which must be in range.
 func (l *List) Replace(i int, element []byte) {
-	l.changed, l.longer, l.shorter = true, true, true
+	l.changed, l.mayHaveGrown, l.mayHaveShrunk = true, true, true
 	l.elements.replace(i, element)
 }
 
 // Remove removes n elements starting at index i. All of them must exist.
 func (l *List) Remove(i, n int) {
 	if n > 0 {
-		l.changed, l.shorter = true, true
+		l.changed, l.mayHaveShrunk = true, true
 		l.elements.remove(i, n)
 	}
 }
 
-// fewToCopy is roughly how many adjacent elements can be removed in the time it takes to copy one.
-const fewToCopy = 32
+// copyCostRatio is roughly how many adjacent elements can be removed in the time it takes to copy one.
+const copyCostRatio = 32
 
-// Keep removes all elements except the n starting at index i, which must exist.
-func (l *List) Keep(i, n int) {
+// Trim removes all elements except the n starting at index i, which must exist.
+func (l *List) Trim(i, n int) {
 	end, length := i+n, l.Len()
-	if !l.elements.large || n > length/fewToCopy {
+	if !l.elements.large || n > length/copyCostRatio {
 		l.Remove(end, length-end)
 		l.Remove(0, i)
 		return
@@ -70,7 +70,7 @@ func (l *List) Keep(i, n int) {
 		return kept.Len() < n
 	})
 	kept.SetMark(l.Mark())
-	kept.there, kept.expireAt, kept.shorter = true, l.expireAt, true
+	kept.exists, kept.expireAt, kept.mayHaveShrunk = true, l.expireAt, true
 	*l = kept
 }
 
@@ -96,7 +96,7 @@ func (l *List) Save() {
 	if l.changed {
 		l.SetMark(l.mark())
 	}
-	l.longer, l.shorter = false, false
+	l.mayHaveGrown, l.mayHaveShrunk = false, false
 	l.collection.Save()
 }
 
@@ -104,12 +104,12 @@ func (l *List) Save() {
 func (l *List) mark() uint8 {
 	limit := longBytes
 	switch {
-	case l.IsLong() && !l.shorter, !l.IsLong() && !l.longer:
+	case l.IsLong() && !l.mayHaveShrunk, !l.IsLong() && !l.mayHaveGrown:
 		return l.Mark()
 	case l.IsLong():
 		limit /= 2
 	}
-	if l.elements.large && l.elements.tree.IsLonger(limit) {
+	if l.elements.large && l.elements.tree.IsLargerThan(limit) {
 		return markLong
 	}
 	return 0

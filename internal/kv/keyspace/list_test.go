@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-func TestAListKeepsAnyStretch(t *testing.T) {
+func TestListTrim(t *testing.T) {
 	p := newPair(t, 4)
 	for range 100 {
 		model := make([]string, 1+p.random.IntN(2000))
@@ -33,7 +33,7 @@ func TestAListKeepsAnyStretch(t *testing.T) {
 			if saved { // Trim must work on both saved and unsaved lists
 				l.Save()
 			}
-			l.Keep(from, n)
+			l.Trim(from, n)
 			l.Save()
 			return l.Len()
 		})
@@ -41,14 +41,14 @@ func TestAListKeepsAnyStretch(t *testing.T) {
 		got := []string{}
 		l.Each(0, func(e []byte) bool { got = append(got, string(e)); return true })
 		require.Equal(t, slices.Clone(model[from:from+n]), got)
-		p.disturb()
+		p.snapshotOrRestore()
 	}
-	p.end()
+	p.requireEmptyAfterDelete()
 }
 
-// TestAListIsLongByItsBytes checks the encoding after random changes. A list is long once it exceeds 8 KiB, and until
+// TestListEncodingFollowsSize checks the encoding after random changes. A list is long once it exceeds 8 KiB, and until
 // it shrinks to half of that.
-func TestAListIsLongByItsBytes(t *testing.T) {
+func TestListEncodingFollowsSize(t *testing.T) {
 	st, random := store.New(1), rand.New(rand.NewPCG(3, 4))
 	wasLong, turns := false, 0
 	for i := range 4000 {
@@ -61,7 +61,7 @@ func TestAListIsLongByItsBytes(t *testing.T) {
 			l.Insert(random.IntN(n+1), element)
 		case random.IntN(100) == 0:
 			from := random.IntN(n)
-			l.Keep(from, 1+random.IntN(n-from))
+			l.Trim(from, 1+random.IntN(n-from))
 		case random.IntN(4) == 0:
 			l.Replace(random.IntN(n), element)
 		default:

@@ -14,9 +14,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// pair holds two stores that receive the same operations. The second is occasionally rebuilt from a snapshot, like a
+// storePair holds two stores that receive the same operations. The second is occasionally rebuilt from a snapshot, like a
 // restored replica.
-type pair struct {
+type storePair struct {
 	t        *testing.T
 	random   *rand.Rand
 	a, b     *store.Store
@@ -25,25 +25,25 @@ type pair struct {
 	now      int64
 }
 
-func newPair(t *testing.T, seed uint64) *pair {
-	return &pair{t: t, random: rand.New(rand.NewPCG(seed, 1)), a: store.New(9), b: store.New(9), now: 1000}
+func newPair(t *testing.T, seed uint64) *storePair {
+	return &storePair{t: t, random: rand.New(rand.NewPCG(seed, 1)), a: store.New(9), b: store.New(9), now: 1000}
 }
 
-func (p *pair) item(st *store.Store, key string) store.Item {
+func (p *storePair) item(st *store.Store, key string) store.Item {
 	it, _ := st.Get([]byte(key))
 	return it
 }
 
 // both applies f to both stores and requires equal results.
-func (p *pair) both(f func(st *store.Store) any) any {
+func (p *storePair) both(f func(st *store.Store) any) any {
 	x, y := f(p.a), f(p.b)
 	require.Equal(p.t, x, y)
 	return x
 }
 
-// disturb randomly restores b from a snapshot of a, opens a snapshot, or checks that the open snapshot is unaffected by
+// snapshotOrRestore randomly restores b from a snapshot of a, opens a snapshot, or checks that the open snapshot is unaffected by
 // later writes.
-func (p *pair) disturb() {
+func (p *storePair) snapshotOrRestore() {
 	var b bytes.Buffer
 	switch p.random.IntN(3) {
 	case 0:
@@ -73,8 +73,8 @@ func (p *pair) disturb() {
 	require.Equal(p.t, p.a.Revision(), p.b.Revision())
 }
 
-// end deletes all keys and checks that no memory is still accounted for.
-func (p *pair) end() {
+// requireEmptyAfterDelete deletes all keys and checks that no memory is still accounted for.
+func (p *storePair) requireEmptyAfterDelete() {
 	p.b.Clear()
 	for _, key := range []string{"k", "copy", "renamed"} {
 		p.a.Delete([]byte(key))
@@ -85,7 +85,7 @@ func (p *pair) end() {
 	require.Zero(p.t, p.a.Bytes())
 }
 
-func (p *pair) name() []byte {
+func (p *storePair) name() []byte {
 	n := p.random.IntN(300)
 	if p.random.IntN(100) == 0 {
 		return bytes.Repeat([]byte{byte('a' + n%5)}, 900+n)
@@ -100,7 +100,7 @@ func steps() int {
 	return 5000
 }
 
-func TestAListIsLikeASlice(t *testing.T) {
+func TestListMatchesModel(t *testing.T) {
 	for seed := range uint64(3) {
 		p := newPair(t, seed)
 		var model []string
@@ -131,7 +131,7 @@ func TestAListIsLikeASlice(t *testing.T) {
 				model = slices.Delete(model, at, at+n)
 			}
 			if i%100 == 0 {
-				p.disturb()
+				p.snapshotOrRestore()
 				l := OpenList(p.b, []byte("k"), p.item(p.b, "k"))
 				require.Equal(t, len(model) > 0, l.Exists())
 				got := []string{}
@@ -139,11 +139,11 @@ func TestAListIsLikeASlice(t *testing.T) {
 				require.Equal(t, append([]string{}, model...), got)
 			}
 		}
-		p.end()
+		p.requireEmptyAfterDelete()
 	}
 }
 
-func TestASetIsLikeAMap(t *testing.T) {
+func TestSetMatchesModel(t *testing.T) {
 	for seed := range uint64(3) {
 		p := newPair(t, seed)
 		model := map[string]bool{}
@@ -171,7 +171,7 @@ func TestASetIsLikeAMap(t *testing.T) {
 				model[string(member)] = true
 			}
 			if i%100 == 0 {
-				p.disturb()
+				p.snapshotOrRestore()
 				s := OpenSet(p.b, []byte("k"), p.item(p.b, "k"))
 				require.Equal(t, len(model), s.Len())
 				seen := map[string]bool{}
@@ -188,11 +188,11 @@ func TestASetIsLikeAMap(t *testing.T) {
 				require.Len(t, seen, len(model))
 			}
 		}
-		p.end()
+		p.requireEmptyAfterDelete()
 	}
 }
 
-func TestAHashIsLikeAMapWhoseEntriesEnd(t *testing.T) {
+func TestHashWithExpiryMatchesModel(t *testing.T) {
 	for seed := range uint64(3) {
 		p := newPair(t, seed)
 		model := map[string]Field{}
@@ -225,7 +225,7 @@ func TestAHashIsLikeAMapWhoseEntriesEnd(t *testing.T) {
 				model[string(f.Name)] = f
 			}
 			if i%100 == 0 {
-				p.disturb()
+				p.snapshotOrRestore()
 				h := OpenHash(p.b, []byte("k"), p.item(p.b, "k"), p.now)
 				require.Equal(t, len(model), h.Len())
 				n := 0
@@ -244,11 +244,11 @@ func TestAHashIsLikeAMapWhoseEntriesEnd(t *testing.T) {
 			h.Each(func(f Field) bool { require.Zero(t, f.ExpireAt); return true })
 			h.Save()
 		}
-		p.end()
+		p.requireEmptyAfterDelete()
 	}
 }
 
-func TestASortedSetIsSorted(t *testing.T) {
+func TestSortedSetMatchesModel(t *testing.T) {
 	type scored struct {
 		member string
 		score  float64
@@ -281,7 +281,7 @@ func TestASortedSetIsSorted(t *testing.T) {
 				model = slices.Insert(model, n, e)
 			}
 			if i%100 == 0 {
-				p.disturb()
+				p.snapshotOrRestore()
 				s := OpenSortedSet(p.b, []byte("k"), p.item(p.b, "k"))
 				require.Equal(t, len(model), s.Len())
 				n := 0
@@ -293,8 +293,8 @@ func TestASortedSetIsSorted(t *testing.T) {
 				require.Equal(t, len(model), n)
 				if n > 0 {
 					n = p.random.IntN(n)
-					rank, _, there := s.Rank([]byte(model[n].member))
-					require.True(t, there)
+					rank, _, exists := s.Rank([]byte(model[n].member))
+					require.True(t, exists)
 					require.Equal(t, n, rank)
 					count := 0
 					for _, m := range model {
@@ -302,7 +302,7 @@ func TestASortedSetIsSorted(t *testing.T) {
 							count++
 						}
 					}
-					require.Equal(t, count, s.Below(e.score, true))
+					require.Equal(t, count, s.CountBelowScore(e.score, true))
 				}
 				if i%500 == 0 && len(model) > 10 {
 					from, k := p.random.IntN(5), p.random.IntN(5)
@@ -316,11 +316,11 @@ func TestASortedSetIsSorted(t *testing.T) {
 				}
 			}
 		}
-		p.end()
+		p.requireEmptyAfterDelete()
 	}
 }
 
-func TestAStreamIsLikeASliceAndItsGroupsLikeMaps(t *testing.T) {
+func TestStreamMatchesModel(t *testing.T) {
 	type delivery struct{ consumer, count int }
 	for seed := range uint64(3) {
 		p := newPair(t, seed)
@@ -329,7 +329,7 @@ func TestAStreamIsLikeASliceAndItsGroupsLikeMaps(t *testing.T) {
 		last := ID{}
 		consumer := func(s *Stream, g *Group, n int) (c Consumer) {
 			name := fmt.Appendf(nil, "consumer\x00%d", n)
-			if c, isThere := s.Consumer(g, name); isThere {
+			if c, exists := s.Consumer(g, name); exists {
 				return c
 			}
 			s.PutConsumer(g, name, &c)
@@ -347,8 +347,8 @@ func TestAStreamIsLikeASliceAndItsGroupsLikeMaps(t *testing.T) {
 			}
 			p.both(func(st *store.Store) any {
 				s := OpenStream(st, []byte("k"), p.item(st, "k"))
-				g, isThere := s.Group([]byte("g"))
-				if !isThere {
+				g, exists := s.Group([]byte("g"))
+				if !exists {
 					s.PutGroup([]byte("g"), &g)
 				}
 				switch {
@@ -382,15 +382,15 @@ func TestAStreamIsLikeASliceAndItsGroupsLikeMaps(t *testing.T) {
 			if i%100 != 0 {
 				continue
 			}
-			p.disturb()
+			p.snapshotOrRestore()
 			s := OpenStream(p.b, []byte("k"), p.item(p.b, "k"))
 			g, _ := s.Group([]byte("g"))
 			require.Equal(t, len(model), s.Len())
-			require.Equal(t, len(pending), s.Unacknowledged(&g))
+			require.Equal(t, len(pending), s.NumPending(&g))
 			rank, owned := 0, 0
 			s.Each(ID{}, func(e *StreamEntry) bool {
 				require.Equal(t, model[rank], e.ID)
-				require.Equal(t, rank, s.Before(e.ID, false))
+				require.Equal(t, rank, s.CountBefore(e.ID, false))
 				rank++
 				return true
 			})
@@ -401,7 +401,7 @@ func TestAStreamIsLikeASliceAndItsGroupsLikeMaps(t *testing.T) {
 			})
 			require.Zero(t, rank)
 			s.EachConsumer(&g, func(_ []byte, c *Consumer) bool {
-				owned += s.Owned(&g, c)
+				owned += s.NumOwned(&g, c)
 				s.EachOwned(&g, c, ID{}, func(d *Pending) bool {
 					require.Equal(t, fmt.Sprintf("consumer\x00%d", pending[d.ID].consumer), string(s.Owner(&g, d)))
 					require.EqualValues(t, pending[d.ID].count, d.Count)
@@ -415,14 +415,14 @@ func TestAStreamIsLikeASliceAndItsGroupsLikeMaps(t *testing.T) {
 			s := OpenStream(st, []byte("k"), p.item(st, "k"))
 			g, _ := s.Group([]byte("g"))
 			s.DropGroup([]byte("g"), &g)
-			require.Equal(t, len(model), s.Places(), "nothing of a group stays")
+			require.Equal(t, len(model), s.StoredLen(), "nothing of a group stays")
 			s.Save()
 		}
-		p.end()
+		p.requireEmptyAfterDelete()
 	}
 }
 
-func TestCollectionsMoveAndAreCopied(t *testing.T) {
+func TestRenameAndCopyCollections(t *testing.T) {
 	for _, n := range []int{3, 1000} {
 		p := newPair(t, 1)
 		l := OpenList(p.a, []byte("k"), store.Item{})
@@ -442,6 +442,6 @@ func TestCollectionsMoveAndAreCopied(t *testing.T) {
 		require.EqualValues(t, 77, it.ExpireAt)
 		require.Equal(t, fmt.Sprintf("element %d", n/2), string(l.At(n/2)))
 		require.False(t, p.item(p.a, "k").Exists())
-		p.end()
+		p.requireEmptyAfterDelete()
 	}
 }

@@ -7,31 +7,31 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Packing maps the Redis settings that select a collection's encoding to their defaults. Clients can change them for
+// EncodingDefaults maps the Redis settings that select a collection's encoding to their defaults. Clients can change them for
 // all partitions; see store.Settings. In ringkv they affect only the result of OBJECT ENCODING and the granularity of
 // trimming a stream with ~.
-var Packing = map[string]int{
-	"hash-max-listpack-entries": maxListedFields,
-	"hash-max-listpack-value":   maxListedFieldBytes,
+var EncodingDefaults = map[string]int{
+	"hash-max-listpack-entries": maxHashListpackEntries,
+	"hash-max-listpack-value":   maxHashListpackValue,
 	"list-max-listpack-size":    -2,
-	"set-max-intset-entries":    maxIntegers,
-	"set-max-listpack-entries":  maxListed,
-	"set-max-listpack-value":    maxListedSize,
+	"set-max-intset-entries":    maxIntsetEntries,
+	"set-max-listpack-entries":  maxListpackEntries,
+	"set-max-listpack-value":    maxListpackValue,
 	"stream-node-max-entries":   100,
-	"zset-max-listpack-entries": maxListed,
-	"zset-max-listpack-value":   maxListedSize,
+	"zset-max-listpack-entries": maxListpackEntries,
+	"zset-max-listpack-value":   maxListpackValue,
 }
 
-// packing reads the encoding settings. changed records whether any setting read so far has been overridden.
-type packing struct {
+// settingsReader reads the encoding settings. changed records whether any setting read so far has been overridden.
+type settingsReader struct {
 	st      *store.Store
 	changed bool
 }
 
-func (p *packing) setting(name string) int {
-	n, err := strconv.Atoi(string(p.st.Document(store.Settings, name)))
+func (p *settingsReader) setting(name string) int {
+	n, err := strconv.Atoi(string(p.st.Metadata(store.Settings, name)))
 	if err != nil {
-		return Packing[name]
+		return EncodingDefaults[name]
 	}
 	p.changed = true
 	return n
@@ -40,8 +40,8 @@ func (p *packing) setting(name string) int {
 // EncodingBySettings returns the encoding that Redis would use for the hash under the current settings. The Mark tracks
 // only the defaults, so with other settings it inspects the current fields.
 func (h *Hash) EncodingBySettings() string {
-	p := packing{st: h.st}
-	most, size := p.setting("hash-max-listpack-entries"), p.setting("hash-max-listpack-value")
+	p := settingsReader{st: h.st}
+	limit, size := p.setting("hash-max-listpack-entries"), p.setting("hash-max-listpack-value")
 	if !p.changed {
 		return h.Encoding()
 	}
@@ -51,7 +51,7 @@ func (h *Hash) EncodingBySettings() string {
 		if f.ExpireAt != 0 {
 			encoding = "listpackex"
 		}
-		if n > most || len(f.Name) > size || len(f.Value) > size {
+		if n > limit || len(f.Name) > size || len(f.Value) > size {
 			encoding = "hashtable"
 		}
 		return encoding != "hashtable"
@@ -61,30 +61,30 @@ func (h *Hash) EncodingBySettings() string {
 
 // EncodingBySettings is like Hash.EncodingBySettings for a set.
 func (s *Set) EncodingBySettings() string {
-	p := packing{st: s.st}
-	integers, most, size := p.setting("set-max-intset-entries"), p.setting("set-max-listpack-entries"), p.setting("set-max-listpack-value")
+	p := settingsReader{st: s.st}
+	integers, limit, size := p.setting("set-max-intset-entries"), p.setting("set-max-listpack-entries"), p.setting("set-max-listpack-value")
 	if !p.changed {
 		return s.Encoding()
 	}
-	if s.Mark() == asList {
+	if s.Mark() == encodingListpack {
 		integers = 0 // the set has held a non-integer
 	}
-	integers, most = min(integers, math.MaxInt-1), min(most, math.MaxInt-1)
+	integers, limit = min(integers, math.MaxInt-1), min(limit, math.MaxInt-1)
 	n := 0
 	s.Each(0, func(member []byte) bool {
 		n++
 		if n > integers || !isInteger(member) {
 			integers = -1
 		}
-		if n > most || len(member) > size {
-			most = -1
+		if n > limit || len(member) > size {
+			limit = -1
 		}
-		return max(integers, most) >= 0
+		return max(integers, limit) >= 0
 	})
 	switch {
 	case integers >= 0:
 		return "intset"
-	case most >= 0:
+	case limit >= 0:
 		return "listpack"
 	}
 	return "hashtable"
@@ -92,15 +92,15 @@ func (s *Set) EncodingBySettings() string {
 
 // EncodingBySettings is like Hash.EncodingBySettings for a sorted set.
 func (s *SortedSet) EncodingBySettings() string {
-	p := packing{st: s.st}
-	most, size := p.setting("zset-max-listpack-entries"), p.setting("zset-max-listpack-value")
+	p := settingsReader{st: s.st}
+	limit, size := p.setting("zset-max-listpack-entries"), p.setting("zset-max-listpack-value")
 	if !p.changed {
 		return s.Encoding()
 	}
 	encoding, n := "listpack", 0
 	s.Each(0, func(member []byte, _ float64) bool {
 		n++
-		if n > most || len(member) > size {
+		if n > limit || len(member) > size {
 			encoding = "skiplist"
 		}
 		return encoding == "listpack"
@@ -111,15 +111,15 @@ func (s *SortedSet) EncodingBySettings() string {
 // EncodingBySettings is like Hash.EncodingBySettings for a list.
 func (l *List) EncodingBySettings() string {
 	const header, each = 7, 2 // approximate listpack overhead
-	p := packing{st: l.st}
-	most, bytes := p.setting("list-max-listpack-size"), 8<<10
+	p := settingsReader{st: l.st}
+	limit, bytes := p.setting("list-max-listpack-size"), 8<<10
 	if !p.changed {
 		return l.Encoding()
 	}
-	if most < 0 { // a size class from 4 to 64 KiB
-		most, bytes = math.MaxInt, 2<<10<<min(-most, 5)
+	if limit < 0 { // a size class from 4 to 64 KiB
+		limit, bytes = math.MaxInt, 2<<10<<min(-limit, 5)
 	}
-	if l.Len() > max(most, 1) {
+	if l.Len() > max(limit, 1) {
 		return "quicklist"
 	}
 	bytes -= header
@@ -135,10 +135,10 @@ func (l *List) EncodingBySettings() string {
 
 // NodeEntries returns the number of entries that Redis would store per stream node.
 func (s *Stream) NodeEntries() int {
-	const most = 1 << 20
-	p := packing{st: s.st}
+	const limit = 1 << 20
+	p := settingsReader{st: s.st}
 	if n := p.setting("stream-node-max-entries"); n > 0 {
-		return min(n, most)
+		return min(n, limit)
 	}
-	return Packing["stream-node-max-entries"]
+	return EncodingDefaults["stream-node-max-entries"]
 }

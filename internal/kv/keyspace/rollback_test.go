@@ -11,26 +11,26 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// disorder applies a random mutation to one of a few keys.
-func disorder(random *rand.Rand, st *store.Store) {
+// randomMutation applies a random mutation to one of a few keys.
+func randomMutation(random *rand.Rand, st *store.Store) {
 	key, other := fmt.Appendf(nil, "key%d", random.IntN(6)), fmt.Appendf(nil, "key%d", random.IntN(6))
-	it, there := st.Get(key)
+	it, exists := st.Get(key)
 	name := fmt.Appendf(nil, "name%d", random.IntN(400))
 	many := 1 + random.IntN(2)*random.IntN(300)
 	switch kind := random.IntN(12); {
 	case kind == 0:
 		st.Delete(key)
-	case kind == 1 && there && string(key) != string(other):
+	case kind == 1 && exists && string(key) != string(other):
 		st.Rename(key, other)
-	case kind == 2 && there && string(key) != string(other):
+	case kind == 2 && exists && string(key) != string(other):
 		st.Copy(key, other)
-	case kind == 3 && there:
+	case kind == 3 && exists:
 		st.SetExpiry(key, int64(random.IntN(3)*1000))
 	case kind == 4 && random.IntN(20) == 0:
 		st.Clear()
-	case !there && kind < 7, there && it.Kind == store.String:
+	case !exists && kind < 7, exists && it.Kind == store.String:
 		st.Set(key, name, 0)
-	case there && it.Kind == store.List, !there && kind == 7:
+	case exists && it.Kind == store.List, !exists && kind == 7:
 		l := OpenList(st, key, it)
 		for range many {
 			l.Insert(random.IntN(l.Len()+1), name)
@@ -39,7 +39,7 @@ func disorder(random *rand.Rand, st *store.Store) {
 			l.Remove(0, n)
 		}
 		l.Save()
-	case there && it.Kind == store.Hash, !there && kind == 8:
+	case exists && it.Kind == store.Hash, !exists && kind == 8:
 		h := OpenHash(st, key, it, 1)
 		for i := range many {
 			h.Put(Field{Name: fmt.Appendf(nil, "%s%d", name, i), Value: name, ExpireAt: int64(random.IntN(2) * 5000)})
@@ -58,7 +58,7 @@ func disorder(random *rand.Rand, st *store.Store) {
 	}
 }
 
-func TestARollbackLeavesNoTrace(t *testing.T) {
+func TestRollbackRestoresState(t *testing.T) {
 	for seed := range uint64(8) {
 		p := newPair(t, seed)
 		p.a.KeepHistory(1 << 20)
@@ -67,14 +67,14 @@ func TestARollbackLeavesNoTrace(t *testing.T) {
 			p.both(func(st *store.Store) any {
 				random := rand.New(rand.NewPCG(same, 0))
 				for range 10 {
-					disorder(random, st)
+					randomMutation(random, st)
 				}
 				return nil
 			})
 			revision := p.a.Revision()
 			p.a.Begin()
 			for range p.random.IntN(30) {
-				disorder(p.random, p.a)
+				randomMutation(p.random, p.a)
 			}
 			if p.random.IntN(3) > 0 {
 				p.a.Rollback()
@@ -82,7 +82,7 @@ func TestARollbackLeavesNoTrace(t *testing.T) {
 				p.a.Commit()
 				p.b = restored(t, p.a)
 			}
-			p.disturb()
+			p.snapshotOrRestore()
 			require.True(t, p.a.Changes(revision-1, func(store.Change) bool { return true }))
 		}
 		if p.snapshot != nil {
@@ -91,7 +91,7 @@ func TestARollbackLeavesNoTrace(t *testing.T) {
 		for i := range 6 {
 			p.a.Delete(fmt.Appendf(nil, "key%d", i))
 		}
-		p.end()
+		p.requireEmptyAfterDelete()
 	}
 }
 

@@ -8,11 +8,11 @@ import (
 // sequence is an ordered sequence of elements, either packed or in a tree.
 type sequence struct {
 	packed tree.Elements
-	own    bool // packed is a private copy that may be modified
-	// lender provides the buffer for that copy. If it is nil, the buffer is allocated.
-	lender *store.Store
-	tree   tree.Tree
-	large  bool
+	owned  bool // packed is a private copy that may be modified
+	// bufferSource provides the buffer for that copy. If it is nil, the buffer is allocated.
+	bufferSource *store.Store
+	tree         tree.Tree
+	large        bool
 }
 
 func (s *sequence) len() int {
@@ -24,20 +24,20 @@ func (s *sequence) len() int {
 
 // edit replaces the packed bytes between two offsets with element, or removes them if put is false.
 func (s *sequence) edit(from, to int, element []byte, put bool) {
-	if !s.own {
-		var room tree.Elements
-		if s.lender != nil {
-			room = s.lender.Room()
+	if !s.owned {
+		var buf tree.Elements
+		if s.bufferSource != nil {
+			buf = s.bufferSource.GetBuffer()
 		} else {
-			room = make(tree.Elements, 0, len(s.packed)+len(element)+64)
+			buf = make(tree.Elements, 0, len(s.packed)+len(element)+64)
 		}
-		s.packed, s.own = append(room, s.packed...), true
+		s.packed, s.owned = append(buf, s.packed...), true
 	}
 	s.packed = s.packed.Splice(from, to, element, put)
 }
 
-// grow moves the packed elements into a tree, in the tree's order.
-func (s *sequence) grow() {
+// convertToTree moves the packed elements into a tree, in the tree's order.
+func (s *sequence) convertToTree() {
 	for offset := 0; offset < len(s.packed); {
 		var element []byte
 		element, offset = s.packed.At(offset)
@@ -48,14 +48,14 @@ func (s *sequence) grow() {
 		p, _ := s.tree.Seek(s.tree.Order.AppendKey(nil, element))
 		s.tree.Insert(&p, element)
 	}
-	s.packed, s.own, s.large = nil, false, true
+	s.packed, s.owned, s.large = nil, false, true
 }
 
 // at returns the element at index i, which must be in range.
 func (s *sequence) at(i int) []byte {
 	if s.large {
 		p := s.tree.At(uint32(i))
-		s.tree.Settle(&p)
+		s.tree.SkipLeafEnd(&p)
 		return p.Element()
 	}
 	element, _ := s.packed.At(s.packed.Offset(i))
@@ -65,7 +65,7 @@ func (s *sequence) at(i int) []byte {
 // insert inserts an element before index i, or at the end if i equals the length.
 func (s *sequence) insert(i int, element []byte) {
 	if !s.large && len(s.packed)+tree.ElementSize(len(element)) > maxPacked {
-		s.grow()
+		s.convertToTree()
 	}
 	if s.large {
 		p := s.tree.At(uint32(i))
@@ -80,7 +80,7 @@ func (s *sequence) insert(i int, element []byte) {
 func (s *sequence) replace(i int, element []byte) {
 	if s.large {
 		p := s.tree.At(uint32(i))
-		s.tree.Settle(&p)
+		s.tree.SkipLeafEnd(&p)
 		s.tree.Replace(&p, element)
 		return
 	}
@@ -88,7 +88,7 @@ func (s *sequence) replace(i int, element []byte) {
 	_, next := s.packed.At(offset)
 	s.edit(offset, next, element, true)
 	if len(s.packed) > maxPacked {
-		s.grow()
+		s.convertToTree()
 	}
 }
 
@@ -123,8 +123,8 @@ func (s *sequence) eachBack(i int, f func(element []byte) bool) {
 		s.tree.EachBack(uint32(i), f)
 		return
 	}
-	var room [128]int
-	for offsets := s.packed.Offsets(room[:0]); i >= 0; i-- {
+	var buf [128]int
+	for offsets := s.packed.Offsets(buf[:0]); i >= 0; i-- {
 		if element, _ := s.packed.At(offsets[i]); !f(element) {
 			return
 		}

@@ -11,32 +11,32 @@ func OpenSet(st *store.Store, key []byte, it store.Item) (s Set) {
 	return s
 }
 
-func (s *Set) names() names { return names{&s.elements} }
+func (s *Set) names() nameIndex { return nameIndex{&s.elements} }
 
 // Len returns the number of members.
 func (s *Set) Len() int { return s.elements.len() }
 
 // Has reports whether member is in the set.
 func (s *Set) Has(member []byte) bool {
-	var f found
+	var f searchResult
 	return s.names().find(member, &f)
 }
 
 // Add adds a member and reports whether it is new. member may alias the memory of other keys, but not of this set.
 func (s *Set) Add(member []byte) bool {
-	var f found
+	var f searchResult
 	if s.names().find(member, &f) {
 		return false
 	}
 	s.changed = true
 	s.names().put(&f, member)
-	s.noteEncoding(member)
+	s.updateEncoding(member)
 	return true
 }
 
 // Remove removes a member and reports whether it existed.
 func (s *Set) Remove(member []byte) bool {
-	var f found
+	var f searchResult
 	if !s.names().find(member, &f) {
 		return false
 	}

@@ -2,8 +2,8 @@ package keyspace
 
 import "github.com/ringkv/ringkv/internal/kv/tree"
 
-// sampled is the number of elements sampled to estimate the size of a large collection.
-const sampled = 64
+// sampleSize is the number of elements sampled to estimate the size of a large collection.
+const sampleSize = 64
 
 // bytes estimates the total size of the elements.
 func (s *sequence) bytes() int64 {
@@ -14,7 +14,7 @@ func (s *sequence) bytes() int64 {
 	s.each(0, func(element []byte) bool {
 		n++
 		sum += int64(tree.ElementSize(len(element)))
-		return n < sampled
+		return n < sampleSize
 	})
 	return sum * int64(s.len()) / n
 }

@@ -32,15 +32,15 @@ func appendElement(dst, member []byte, score float64) []byte {
 func (s *SortedSet) Len() int { return s.elements.len() }
 
 // names returns the index by member, which for a large set is the members tree.
-func (s *SortedSet) names() names {
-	return names{&sequence{tree: s.members, packed: s.elements.packed, large: s.elements.large}}
+func (s *SortedSet) names() nameIndex {
+	return nameIndex{&sequence{tree: s.members, packed: s.elements.packed, large: s.elements.large}}
 }
 
-func (s *SortedSet) find(member []byte, at *found) bool { return s.names().find(member, at) }
+func (s *SortedSet) find(member []byte, at *searchResult) bool { return s.names().find(member, at) }
 
 // Score returns the score of a member and whether the member exists.
 func (s *SortedSet) Score(member []byte) (float64, bool) {
-	var at found
+	var at searchResult
 	if !s.find(member, &at) {
 		return 0, false
 	}
@@ -55,49 +55,49 @@ func (s *SortedSet) Put(member []byte, score float64) {
 
 // Update calls choose with the member's current score, if any, and stores the score it returns unless put is false. It
 // reports whether the set changed. member is subject to the same restriction as in Put.
-func (s *SortedSet) Update(member []byte, choose func(old float64, isThere bool) (score float64, put bool)) (changed bool) {
-	var at found
-	old, isThere := 0.0, s.find(member, &at)
-	if isThere {
+func (s *SortedSet) Update(member []byte, choose func(old float64, exists bool) (score float64, put bool)) (changed bool) {
+	var at searchResult
+	old, exists := 0.0, s.find(member, &at)
+	if exists {
 		old = tree.Score(at.element)
 	}
-	score, put := choose(old, isThere)
-	if !put || isThere && score == old {
+	score, put := choose(old, exists)
+	if !put || exists && score == old {
 		return false
 	}
 	s.changed = true
-	var room [128]byte
-	element := appendElement(room[:0], member, score)
+	var buf [128]byte
+	element := appendElement(buf[:0], member, score)
 	if s.elements.large {
 		s.putLarge(&at, element)
 	} else {
 		s.putPacked(&at, element)
 	}
-	if !isThere {
-		s.noteEncoding(member)
+	if !exists {
+		s.updateEncoding(member)
 	}
 	return true
 }
 
 // putLarge inserts or replaces an element in both trees, given the result of searching for its member.
-func (s *SortedSet) putLarge(at *found, element []byte) {
+func (s *SortedSet) putLarge(at *searchResult, element []byte) {
 	if at.element == nil {
-		s.members.Insert(&at.place, element)
+		s.members.Insert(&at.pos, element)
 	} else {
 		p, _ := s.elements.tree.Seek(at.element)
 		s.elements.tree.Remove(&p)
-		s.members.Replace(&at.place, element)
+		s.members.Replace(&at.pos, element)
 	}
 	p, _ := s.elements.tree.Seek(element)
 	s.elements.tree.Insert(&p, element)
 }
 
-func (s *SortedSet) putPacked(at *found, element []byte) {
+func (s *SortedSet) putPacked(at *searchResult, element []byte) {
 	if at.element != nil {
 		s.elements.edit(at.from, at.to, nil, false)
 	}
 	if len(s.elements.packed)+tree.ElementSize(len(element)) > maxPacked {
-		s.grow()
+		s.convertToTrees()
 		s.find(element[tree.ScoreBytes:], at)
 		s.putLarge(at, element)
 		return
@@ -106,20 +106,20 @@ func (s *SortedSet) putPacked(at *found, element []byte) {
 	s.elements.edit(offset, offset, element, true)
 }
 
-// grow moves the packed elements into the two trees.
-func (s *SortedSet) grow() {
-	s.elements.grow()
+// convertToTrees moves the packed elements into the two trees.
+func (s *SortedSet) convertToTrees() {
+	s.elements.convertToTree()
 	s.elements.each(0, func(element []byte) bool {
-		p := s.memberPlace(element)
+		p := s.seekMember(element)
 		s.members.Insert(&p, element)
 		return true
 	})
 }
 
-// memberPlace returns the position of an element, or its insertion point, in the members tree.
-func (s *SortedSet) memberPlace(element []byte) tree.Place {
-	var room [128]byte
-	p, _ := s.members.Seek(s.members.Order.AppendKey(room[:0], element))
+// seekMember returns the position of an element, or its insertion point, in the members tree.
+func (s *SortedSet) seekMember(element []byte) tree.Cursor {
+	var buf [128]byte
+	p, _ := s.members.Seek(s.members.Order.AppendKey(buf[:0], element))
 	return p
 }
 
@@ -141,7 +141,7 @@ func (s *SortedSet) rank(element []byte) int {
 
 // Remove removes a member and reports whether it existed.
 func (s *SortedSet) Remove(member []byte) bool {
-	var at found
+	var at searchResult
 	if !s.find(member, &at) {
 		return false
 	}
@@ -149,7 +149,7 @@ func (s *SortedSet) Remove(member []byte) bool {
 	if s.elements.large {
 		p, _ := s.elements.tree.Seek(at.element)
 		s.elements.tree.Remove(&p)
-		s.members.Remove(&at.place)
+		s.members.Remove(&at.pos)
 	} else {
 		s.elements.edit(at.from, at.to, nil, false)
 	}
@@ -165,7 +165,7 @@ func (s *SortedSet) RemoveRange(i, n int) {
 	if s.elements.large {
 		left := n
 		s.elements.each(i, func(element []byte) bool {
-			p := s.memberPlace(element)
+			p := s.seekMember(element)
 			s.members.Remove(&p)
 			left--
 			return left > 0
@@ -175,16 +175,16 @@ func (s *SortedSet) RemoveRange(i, n int) {
 }
 
 // Rank returns the zero-based rank and the score of a member, and whether it exists.
-func (s *SortedSet) Rank(member []byte) (rank int, score float64, isThere bool) {
-	var at found
+func (s *SortedSet) Rank(member []byte) (rank int, score float64, exists bool) {
+	var at searchResult
 	if !s.find(member, &at) {
 		return 0, 0, false
 	}
 	return s.rank(at.element), tree.Score(at.element), true
 }
 
-// Below returns the number of members with a score less than score, or less than or equal to it if orEqual is set.
-func (s *SortedSet) Below(score float64, orEqual bool) int {
+// CountBelowScore returns the number of members with a score less than score, or less than or equal to it if orEqual is set.
+func (s *SortedSet) CountBelowScore(score float64, orEqual bool) int {
 	if !orEqual {
 		return s.rank(tree.AppendScore(nil, score))
 	}
@@ -194,9 +194,9 @@ func (s *SortedSet) Below(score float64, orEqual bool) int {
 	return s.rank(tree.AppendScore(nil, math.Nextafter(score+0, math.Inf(1))))
 }
 
-// Before returns the number of members that sort before name, including name itself if orEqual is set. The members must
+// CountBeforeName returns the number of members that sort before name, including name itself if orEqual is set. The members must
 // be in lexicographic order, as they are if all have the same score.
-func (s *SortedSet) Before(name []byte, orEqual bool) int {
+func (s *SortedSet) CountBeforeName(name []byte, orEqual bool) int {
 	n := s.Len()
 	if n == 0 {
 		return 0

@@ -9,9 +9,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// TestTheSizesOfAllKeysAddUp checks that the key sizes add up to the store's total. For a very large collection the
+// TestSizesOfAllKeysSumToStoreSize checks that the key sizes add up to the store's total. For a very large collection the
 // size is an estimate.
-func TestTheSizesOfAllKeysAddUp(t *testing.T) {
+func TestSizesOfAllKeysSumToStoreSize(t *testing.T) {
 	const indexEntry = 8
 	for _, test := range []struct {
 		elements int

@@ -20,8 +20,8 @@ type Stream struct {
 	collection
 	state StreamState
 	// length is the number of entries. lastNumber is the last number assigned to a group or consumer.
-	length, numbered uint64
-	names            tree.Elements // the shared field names
+	length, lastNumber uint64
+	names              tree.Elements // the shared field names
 }
 
 // StreamState is the metadata of a stream.
@@ -38,7 +38,7 @@ const maxCommonNames = 128
 // OpenStream opens a key that holds a stream, or does not exist.
 func OpenStream(st *store.Store, key []byte, it store.Item) (s Stream) {
 	s.open(st, key, store.Stream, it)
-	if s.there {
+	if s.exists {
 		head, next := s.c.Packed.At(0)
 		s.elements.packed = s.c.Packed[next:]
 		s.readHead(head)
@@ -47,15 +47,15 @@ func OpenStream(st *store.Store, key []byte, it store.Item) (s Stream) {
 }
 
 func (s *Stream) readHead(head []byte) {
-	b := numbers(head)
-	s.length, s.numbered = b.next(), b.next()
+	b := numberReader(head)
+	s.length, s.lastNumber = b.next(), b.next()
 	s.state = StreamState{Last: b.id(), Deleted: b.id(), Added: b.next()}
 	s.names = tree.Elements(b)
 }
 
 func (s *Stream) head() []byte {
 	b := make([]byte, 0, 64+len(s.names))
-	b = appendNumber(appendNumber(b, s.length), s.numbered)
+	b = appendNumber(appendNumber(b, s.length), s.lastNumber)
 	b = appendID(appendID(b, s.state.Last), s.state.Deleted)
 	return append(appendNumber(b, s.state.Added), s.names...)
 }
@@ -70,7 +70,7 @@ func (s *Stream) Save() {
 	s.c.Packed = append(tree.AppendElement(packed, head), s.elements.packed...)
 	s.c.Trees[0] = s.elements.tree.Root
 	s.st.Put(s.key, s.kind, &s.c, s.expireAt)
-	s.there, s.changed = true, false
+	s.exists, s.changed = true, false
 }
 
 // Discard frees a new stream that was never saved.
@@ -79,11 +79,11 @@ func (s *Stream) Discard() { s.elements.remove(0, s.elements.len()) }
 // Len returns the number of entries.
 func (s *Stream) Len() int { return int(s.length) }
 
-// Places returns the number of stored elements, including consumer group state.
-func (s *Stream) Places() int { return s.elements.len() }
+// StoredLen returns the number of stored elements, including consumer group state.
+func (s *Stream) StoredLen() int { return s.elements.len() }
 
-// Members returns the number of groups and consumers ever created.
-func (s *Stream) Members() int { return int(s.numbered) }
+// NumGroupsAndConsumers returns the number of groups and consumers ever created.
+func (s *Stream) NumGroupsAndConsumers() int { return int(s.lastNumber) }
 
 // State returns the stream's metadata.
 func (s *Stream) State() StreamState { return s.state }
@@ -115,7 +115,7 @@ func (e *StreamEntry) Each(f func(name, value []byte)) {
 }
 
 func (s *Stream) entry(element []byte) StreamEntry {
-	b := numbers(element)
+	b := numberReader(element)
 	e := StreamEntry{ID: b.id(), Fields: int(b.next())}
 	if e.Fields == 0 {
 		e.names, e.Fields = s.names, s.names.Len()
@@ -180,20 +180,20 @@ func (s *Stream) first() int { return s.elements.len() - int(s.length) }
 
 // seek returns the element index at which id is or would be, and the entry's element if it exists.
 func (s *Stream) seek(id ID) (rank int, element []byte) {
-	var room [20]byte
-	return sorted{&s.elements}.seek(appendID(room[:0], id))
+	var buf [20]byte
+	return prefixIndex{&s.elements}.seek(appendID(buf[:0], id))
 }
 
 // Get returns the entry with the given ID and whether it exists.
-func (s *Stream) Get(id ID) (e StreamEntry, isThere bool) {
+func (s *Stream) Get(id ID) (e StreamEntry, exists bool) {
 	if _, element := s.seek(id); element != nil {
 		return s.entry(element), true
 	}
 	return StreamEntry{}, false
 }
 
-// Before returns the number of entries with an ID less than id, or less than or equal to it if orEqual is set.
-func (s *Stream) Before(id ID, orEqual bool) int {
+// CountBefore returns the number of entries with an ID less than id, or less than or equal to it if orEqual is set.
+func (s *Stream) CountBefore(id ID, orEqual bool) int {
 	rank, element := s.seek(id)
 	if orEqual && element != nil {
 		rank++
@@ -220,7 +220,7 @@ func (s *Stream) EachFrom(i int, f func(*StreamEntry) bool) {
 
 // EachBack is like Each but iterates backward over the entries with an ID of at most from.
 func (s *Stream) EachBack(from ID, f func(*StreamEntry) bool) {
-	left := s.Before(from, true)
+	left := s.CountBefore(from, true)
 	if left == 0 {
 		return
 	}
@@ -240,8 +240,8 @@ func (s *Stream) First() (id ID) {
 	return id
 }
 
-// Top returns the ID of the last entry, or 0-0 if there is none. It may be less than the highest ID ever assigned.
-func (s *Stream) Top() (id ID) {
+// LastEntryID returns the ID of the last entry, or 0-0 if there is none. It may be less than the highest ID ever assigned.
+func (s *Stream) LastEntryID() (id ID) {
 	s.EachBack(MaxID, func(e *StreamEntry) bool {
 		id = e.ID
 		return false
@@ -251,8 +251,8 @@ func (s *Stream) Top() (id ID) {
 
 // Delete removes an entry and reports whether it existed.
 func (s *Stream) Delete(id ID) bool {
-	var room [20]byte
-	if !(sorted{&s.elements}).take(appendID(room[:0], id)) {
+	var buf [20]byte
+	if !(prefixIndex{&s.elements}).remove(appendID(buf[:0], id)) {
 		return false
 	}
 	s.length--

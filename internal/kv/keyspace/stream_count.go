@@ -31,8 +31,8 @@ func (s *Stream) AddedUpTo(id ID) int64 {
 	return -1
 }
 
-// NotGot returns the number of entries not yet delivered to a group, and whether that number can be determined.
-func (s *Stream) NotGot(g *Group) (n int64, known bool) {
+// Lag returns the number of entries not yet delivered to a group, and whether that number can be determined.
+func (s *Stream) Lag(g *Group) (n int64, known bool) {
 	first, read := s.First(), g.Read
 	switch {
 	case s.state.Added == 0 || s.length == 0:

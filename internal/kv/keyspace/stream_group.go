@@ -13,11 +13,11 @@ import "bytes"
 //
 // To preserve sort order, a name is terminated by the bytes 0 1, and a zero byte in it is escaped as 0 255.
 const (
-	asGroup byte = 1 + iota
-	asConsumer
-	asName
-	asPending
-	asOwned
+	tagGroup byte = 1 + iota
+	tagConsumer
+	tagConsumerName
+	tagPending
+	tagOwned
 )
 
 // Group is a consumer group.
@@ -65,7 +65,7 @@ func appendName(dst, name []byte) []byte {
 }
 
 // name consumes and unescapes a name.
-func (b *numbers) name() []byte {
+func (b *numberReader) name() []byte {
 	end := bytes.Index(*b, []byte{0, 1})
 	if end < 0 {
 		end = len(*b)
@@ -78,12 +78,12 @@ func (b *numbers) name() []byte {
 	return name
 }
 
-func (s *Stream) find(key []byte) (rest numbers, isThere bool) {
-	_, element := sorted{&s.elements}.seek(key)
+func (s *Stream) find(key []byte) (rest numberReader, exists bool) {
+	_, element := prefixIndex{&s.elements}.seek(key)
 	if element == nil {
 		return nil, false
 	}
-	return numbers(element[len(key):]), true
+	return numberReader(element[len(key):]), true
 }
 
 // put stores an element that consists of key followed by numbers.
@@ -92,104 +92,104 @@ func (s *Stream) put(key []byte, numbers ...uint64) {
 	for _, n := range numbers {
 		element = appendNumber(element, n)
 	}
-	sorted{&s.elements}.put(key, element)
+	prefixIndex{&s.elements}.put(key, element)
 	s.changed = true
 }
 
-func (s *Stream) take(key []byte) bool {
-	taken := sorted{&s.elements}.take(key)
+func (s *Stream) remove(key []byte) bool {
+	taken := prefixIndex{&s.elements}.remove(key)
 	s.changed = s.changed || taken
 	return taken
 }
 
-// eachWith iterates over the elements with the given prefix, starting at the key from, until f returns false. It passes
+// eachWithPrefix iterates over the elements with the given prefix, starting at the key from, until f returns false. It passes
 // f the rest of each element after the prefix.
-func (s *Stream) eachWith(beginning, from []byte, f func(rest numbers) bool) {
-	rank, _ := sorted{&s.elements}.seek(from)
+func (s *Stream) eachWithPrefix(prefix, from []byte, f func(rest numberReader) bool) {
+	rank, _ := prefixIndex{&s.elements}.seek(from)
 	s.elements.each(rank, func(element []byte) bool {
-		rest, ok := bytes.CutPrefix(element, beginning)
+		rest, ok := bytes.CutPrefix(element, prefix)
 		return ok && f(rest)
 	})
 }
 
-// drop removes all elements with the given prefix.
-func (s *Stream) drop(beginning []byte) {
-	if first, n := (sorted{&s.elements}).span(beginning); n > 0 {
+// removePrefix removes all elements with the given prefix.
+func (s *Stream) removePrefix(prefix []byte) {
+	if first, n := (prefixIndex{&s.elements}).span(prefix); n > 0 {
 		s.elements.remove(first, n)
 		s.changed = true
 	}
 }
 
-func (s *Stream) count(beginning []byte) int {
-	_, n := sorted{&s.elements}.span(beginning)
+func (s *Stream) count(prefix []byte) int {
+	_, n := prefixIndex{&s.elements}.span(prefix)
 	return n
 }
 
-func groupOf(b numbers) Group {
+func groupOf(b numberReader) Group {
 	return Group{number: b.next(), Last: b.id(), Read: int64(b.next()) - 1}
 }
 
 // Group returns the named group and whether it exists.
-func (s *Stream) Group(name []byte) (g Group, isThere bool) {
-	b, isThere := s.find(appendName(keyOf(asGroup), name))
-	if isThere {
+func (s *Stream) Group(name []byte) (g Group, exists bool) {
+	b, exists := s.find(appendName(keyOf(tagGroup), name))
+	if exists {
 		g = groupOf(b)
 	}
-	return g, isThere
+	return g, exists
 }
 
 // PutGroup creates or updates a group.
 func (s *Stream) PutGroup(name []byte, g *Group) {
 	if g.number == 0 {
-		s.numbered++
-		g.number = s.numbered
+		s.lastNumber++
+		g.number = s.lastNumber
 	}
-	s.put(appendName(keyOf(asGroup), name), g.number, g.Last.Ms, g.Last.Seq, uint64(g.Read+1))
+	s.put(appendName(keyOf(tagGroup), name), g.number, g.Last.Ms, g.Last.Seq, uint64(g.Read+1))
 }
 
 // DropGroup removes a group with its consumers and pending entries.
 func (s *Stream) DropGroup(name []byte, g *Group) {
-	for _, kind := range []byte{asConsumer, asName, asPending, asOwned} {
-		s.drop(keyOf(kind, g.number))
+	for _, kind := range []byte{tagConsumer, tagConsumerName, tagPending, tagOwned} {
+		s.removePrefix(keyOf(kind, g.number))
 	}
-	s.take(appendName(keyOf(asGroup), name))
+	s.remove(appendName(keyOf(tagGroup), name))
 }
 
 // Groups returns the number of groups.
-func (s *Stream) Groups() int { return s.count(keyOf(asGroup)) }
+func (s *Stream) Groups() int { return s.count(keyOf(tagGroup)) }
 
 // EachGroup calls f for each group in name order until f returns false.
 func (s *Stream) EachGroup(f func(name []byte, g *Group) bool) {
-	all := keyOf(asGroup)
-	s.eachWith(all, all, func(b numbers) bool {
+	all := keyOf(tagGroup)
+	s.eachWithPrefix(all, all, func(b numberReader) bool {
 		name := b.name()
 		g := groupOf(b)
 		return f(name, &g)
 	})
 }
 
-func consumerOf(b numbers) Consumer {
+func consumerOf(b numberReader) Consumer {
 	return Consumer{number: b.next(), Seen: int64(b.next()), Active: int64(b.next()) - 1}
 }
 
 // Consumer returns the named consumer of a group and whether it exists.
-func (s *Stream) Consumer(g *Group, name []byte) (c Consumer, isThere bool) {
-	b, isThere := s.find(appendName(keyOf(asConsumer, g.number), name))
-	if isThere {
+func (s *Stream) Consumer(g *Group, name []byte) (c Consumer, exists bool) {
+	b, exists := s.find(appendName(keyOf(tagConsumer, g.number), name))
+	if exists {
 		c = consumerOf(b)
 	}
-	return c, isThere
+	return c, exists
 }
 
 // PutConsumer creates or updates a consumer.
 func (s *Stream) PutConsumer(g *Group, name []byte, c *Consumer) {
 	if c.number == 0 {
-		s.numbered++
-		c.number = s.numbered
-		key := keyOf(asName, g.number, c.number)
-		sorted{&s.elements}.put(key, append(bytes.Clone(key), name...))
+		s.lastNumber++
+		c.number = s.lastNumber
+		key := keyOf(tagConsumerName, g.number, c.number)
+		prefixIndex{&s.elements}.put(key, append(bytes.Clone(key), name...))
 	}
-	s.put(appendName(keyOf(asConsumer, g.number), name), c.number, uint64(c.Seen), uint64(c.Active+1))
+	s.put(appendName(keyOf(tagConsumer, g.number), name), c.number, uint64(c.Seen), uint64(c.Active+1))
 }
 
 // DropConsumer removes a consumer and its pending entries, and returns the number of those entries.
@@ -200,21 +200,21 @@ func (s *Stream) DropConsumer(g *Group, name []byte, c *Consumer) (pending int) 
 		return true
 	})
 	for _, id := range ids {
-		s.take(keyOf(asPending, g.number, id.Ms, id.Seq))
+		s.remove(keyOf(tagPending, g.number, id.Ms, id.Seq))
 	}
-	s.drop(keyOf(asOwned, g.number, c.number))
-	s.take(keyOf(asName, g.number, c.number))
-	s.take(appendName(keyOf(asConsumer, g.number), name))
+	s.removePrefix(keyOf(tagOwned, g.number, c.number))
+	s.remove(keyOf(tagConsumerName, g.number, c.number))
+	s.remove(appendName(keyOf(tagConsumer, g.number), name))
 	return len(ids)
 }
 
 // Consumers returns the number of consumers in a group.
-func (s *Stream) Consumers(g *Group) int { return s.count(keyOf(asConsumer, g.number)) }
+func (s *Stream) Consumers(g *Group) int { return s.count(keyOf(tagConsumer, g.number)) }
 
 // EachConsumer calls f for each consumer of a group in name order until f returns false.
 func (s *Stream) EachConsumer(g *Group, f func(name []byte, c *Consumer) bool) {
-	all := keyOf(asConsumer, g.number)
-	s.eachWith(all, all, func(b numbers) bool {
+	all := keyOf(tagConsumer, g.number)
+	s.eachWithPrefix(all, all, func(b numberReader) bool {
 		name := b.name()
 		c := consumerOf(b)
 		return f(name, &c)
@@ -223,47 +223,49 @@ func (s *Stream) EachConsumer(g *Group, f func(name []byte, c *Consumer) bool) {
 
 // Owner returns the name of the consumer that owns a pending entry.
 func (s *Stream) Owner(g *Group, p *Pending) []byte {
-	name, _ := s.find(keyOf(asName, g.number, p.owner))
+	name, _ := s.find(keyOf(tagConsumerName, g.number, p.owner))
 	return name
 }
 
 // Pending returns the group's pending entry with the given ID and whether it exists.
-func (s *Stream) Pending(g *Group, id ID) (p Pending, isThere bool) {
-	b, isThere := s.find(keyOf(asPending, g.number, id.Ms, id.Seq))
-	if isThere {
+func (s *Stream) Pending(g *Group, id ID) (p Pending, exists bool) {
+	b, exists := s.find(keyOf(tagPending, g.number, id.Ms, id.Seq))
+	if exists {
 		p = Pending{ID: id, owner: b.next(), Delivered: int64(b.next()), Count: b.next()}
 	}
-	return p, isThere
+	return p, exists
 }
 
 // Deliver records p as pending for consumer c, taking it from its previous owner if necessary.
 func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
-	if old, isThere := s.Pending(g, p.ID); isThere && old.owner != c.number {
-		s.take(keyOf(asOwned, g.number, old.owner, p.ID.Ms, p.ID.Seq))
+	if old, exists := s.Pending(g, p.ID); exists && old.owner != c.number {
+		s.remove(keyOf(tagOwned, g.number, old.owner, p.ID.Ms, p.ID.Seq))
 	}
-	s.put(keyOf(asPending, g.number, p.ID.Ms, p.ID.Seq), c.number, uint64(p.Delivered), p.Count)
-	s.put(keyOf(asOwned, g.number, c.number, p.ID.Ms, p.ID.Seq))
+	s.put(keyOf(tagPending, g.number, p.ID.Ms, p.ID.Seq), c.number, uint64(p.Delivered), p.Count)
+	s.put(keyOf(tagOwned, g.number, c.number, p.ID.Ms, p.ID.Seq))
 }
 
 // Acknowledge removes an entry from the group's pending entries and reports whether it was pending.
 func (s *Stream) Acknowledge(g *Group, id ID) bool {
-	p, isThere := s.Pending(g, id)
-	if isThere {
-		s.take(keyOf(asPending, g.number, id.Ms, id.Seq))
-		s.take(keyOf(asOwned, g.number, p.owner, id.Ms, id.Seq))
+	p, exists := s.Pending(g, id)
+	if exists {
+		s.remove(keyOf(tagPending, g.number, id.Ms, id.Seq))
+		s.remove(keyOf(tagOwned, g.number, p.owner, id.Ms, id.Seq))
 	}
-	return isThere
+	return exists
 }
 
-// Unacknowledged returns the number of pending entries of a group.
-func (s *Stream) Unacknowledged(g *Group) int { return s.count(keyOf(asPending, g.number)) }
+// NumPending returns the number of pending entries of a group.
+func (s *Stream) NumPending(g *Group) int { return s.count(keyOf(tagPending, g.number)) }
 
-// Owned returns the number of pending entries of a consumer.
-func (s *Stream) Owned(g *Group, c *Consumer) int { return s.count(keyOf(asOwned, g.number, c.number)) }
+// NumOwned returns the number of pending entries of a consumer.
+func (s *Stream) NumOwned(g *Group, c *Consumer) int {
+	return s.count(keyOf(tagOwned, g.number, c.number))
+}
 
 // EachPending calls f for each pending entry of a group with an ID of at least from, until f returns false.
 func (s *Stream) EachPending(g *Group, from ID, f func(*Pending) bool) {
-	s.eachWith(keyOf(asPending, g.number), keyOf(asPending, g.number, from.Ms, from.Seq), func(b numbers) bool {
+	s.eachWithPrefix(keyOf(tagPending, g.number), keyOf(tagPending, g.number, from.Ms, from.Seq), func(b numberReader) bool {
 		p := Pending{ID: b.id(), owner: b.next(), Delivered: int64(b.next()), Count: b.next()}
 		return f(&p)
 	})
@@ -271,7 +273,7 @@ func (s *Stream) EachPending(g *Group, from ID, f func(*Pending) bool) {
 
 // EachOwned is like EachPending for the entries of one consumer.
 func (s *Stream) EachOwned(g *Group, c *Consumer, from ID, f func(*Pending) bool) {
-	s.eachWith(keyOf(asOwned, g.number, c.number), keyOf(asOwned, g.number, c.number, from.Ms, from.Seq), func(b numbers) bool {
+	s.eachWithPrefix(keyOf(tagOwned, g.number, c.number), keyOf(tagOwned, g.number, c.number, from.Ms, from.Seq), func(b numberReader) bool {
 		p, _ := s.Pending(g, b.id())
 		return f(&p)
 	})
@@ -279,8 +281,8 @@ func (s *Stream) EachOwned(g *Group, c *Consumer, from ID, f func(*Pending) bool
 
 // LastPending returns the ID of the group's last pending entry. There must be one.
 func (s *Stream) LastPending(g *Group) ID {
-	beginning := keyOf(asPending, g.number)
-	first, n := sorted{&s.elements}.span(beginning)
-	b := numbers(s.elements.at(first + n - 1)[len(beginning):])
+	prefix := keyOf(tagPending, g.number)
+	first, n := prefixIndex{&s.elements}.span(prefix)
+	b := numberReader(s.elements.at(first + n - 1)[len(prefix):])
 	return b.id()
 }

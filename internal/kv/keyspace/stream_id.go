@@ -71,10 +71,10 @@ func appendNumber(dst []byte, n uint64) []byte {
 
 func appendID(dst []byte, id ID) []byte { return appendNumber(appendNumber(dst, id.Ms), id.Seq) }
 
-// numbers decodes an element from the front. Reading past the end yields 0.
-type numbers []byte
+// numberReader decodes an element from the front. Reading past the end yields 0.
+type numberReader []byte
 
-func (b *numbers) next() (n uint64) {
+func (b *numberReader) next() (n uint64) {
 	if len(*b) == 0 {
 		return 0
 	}
@@ -91,7 +91,7 @@ func (b *numbers) next() (n uint64) {
 	return n
 }
 
-func (b *numbers) id() ID {
+func (b *numberReader) id() ID {
 	ms := b.next()
 	return ID{ms, b.next()}
 }

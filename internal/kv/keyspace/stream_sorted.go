@@ -6,30 +6,30 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-// sorted looks up elements by key prefix in a bytewise ordered sequence. Keys must be unique, and no key may be a
+// prefixIndex looks up elements by key prefix in a bytewise ordered sequence. Keys must be unique, and no key may be a
 // prefix of another.
-type sorted struct{ *sequence }
+type prefixIndex struct{ *sequence }
 
 // seek returns the number of elements before key, and the element that starts with key, or nil.
-func (s sorted) seek(key []byte) (rank int, element []byte) {
+func (s prefixIndex) seek(key []byte) (rank int, element []byte) {
 	if s.large {
 		p, _ := s.tree.Seek(key)
 		rank = int(s.tree.Rank(&p))
-		if s.tree.Settle(&p) && bytes.HasPrefix(p.Element(), key) {
+		if s.tree.SkipLeafEnd(&p) && bytes.HasPrefix(p.Element(), key) {
 			element = p.Element()
 		}
 		return rank, element
 	}
-	rank, from, to := s.place(key)
+	rank, from, to := s.locate(key)
 	if from < to {
 		element, _ = s.packed.At(from)
 	}
 	return rank, element
 }
 
-// place returns the rank and byte range of the packed element that starts with key. If there is none, from and to are
+// locate returns the rank and byte range of the packed element that starts with key. If there is none, from and to are
 // both the insertion point.
-func (s sorted) place(key []byte) (rank, from, to int) {
+func (s prefixIndex) locate(key []byte) (rank, from, to int) {
 	for from < len(s.packed) {
 		element, next := s.packed.At(from)
 		if bytes.HasPrefix(element, key) {
@@ -46,18 +46,18 @@ func (s sorted) place(key []byte) (rank, from, to int) {
 
 // put inserts element or replaces the one with the same key, and reports whether it is new. element must not alias the
 // store's memory.
-func (s sorted) put(key, element []byte) (isNew bool) {
+func (s prefixIndex) put(key, element []byte) (isNew bool) {
 	if !s.large {
-		_, from, to := s.place(key)
+		_, from, to := s.locate(key)
 		if len(s.packed)-(to-from)+tree.ElementSize(len(element)) <= maxPacked {
 			s.edit(from, to, element, true)
 			return from == to
 		}
-		s.grow()
+		s.convertToTree()
 	}
 	p, _ := s.tree.Seek(key)
 	at := p
-	if s.tree.Settle(&at) && bytes.HasPrefix(at.Element(), key) {
+	if s.tree.SkipLeafEnd(&at) && bytes.HasPrefix(at.Element(), key) {
 		s.tree.Replace(&at, element)
 		return false
 	}
@@ -65,17 +65,17 @@ func (s sorted) put(key, element []byte) (isNew bool) {
 	return true
 }
 
-// take removes the element that starts with key and reports whether it existed.
-func (s sorted) take(key []byte) bool {
+// remove removes the element that starts with key and reports whether it existed.
+func (s prefixIndex) remove(key []byte) bool {
 	if !s.large {
-		_, from, to := s.place(key)
+		_, from, to := s.locate(key)
 		if from < to {
 			s.edit(from, to, nil, false)
 		}
 		return from < to
 	}
 	p, _ := s.tree.Seek(key)
-	if !s.tree.Settle(&p) || !bytes.HasPrefix(p.Element(), key) {
+	if !s.tree.SkipLeafEnd(&p) || !bytes.HasPrefix(p.Element(), key) {
 		return false
 	}
 	s.tree.Remove(&p)
@@ -83,9 +83,9 @@ func (s sorted) take(key []byte) bool {
 }
 
 // span returns the index of the first element with the given prefix and the number of such elements.
-func (s sorted) span(beginning []byte) (first, n int) {
-	first, _ = s.seek(beginning)
-	end := bytes.Clone(beginning)
+func (s prefixIndex) span(prefix []byte) (first, n int) {
+	first, _ = s.seek(prefix)
+	end := bytes.Clone(prefix)
 	for end[len(end)-1] == 0xff {
 		end = end[:len(end)-1]
 	}

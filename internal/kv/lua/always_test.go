@@ -16,7 +16,7 @@ var goldenFiles = map[Dialect]string{Legacy: "testdata/golden.txt", Standard: "t
 // Replicas of different versions run the same scripts, so results and step counts must never change. Changing them
 // requires a new log format (formats.Latest), and the old behavior must remain for older entries. Add new scripts at
 // the end; WRITE_GOLDEN=1 records their results.
-func TestScriptsGiveWhatTheyAlwaysGave(t *testing.T) {
+func TestGoldenResultsAndSteps(t *testing.T) {
 	for d, file := range goldenFiles {
 		t.Run(file, func(t *testing.T) { compareWithGolden(t, d, file) })
 	}
@@ -49,7 +49,7 @@ func goldenRun(t *testing.T, m *Machine, d Dialect, source string) string {
 }
 
 // A reused machine must produce the same results and step counts as a new one.
-func TestTheOrderOfScriptsDoesNotMatter(t *testing.T) {
+func TestResultsAreIndependentOfScriptOrder(t *testing.T) {
 	used := New()
 	for _, d := range []Dialect{Legacy, Standard, Legacy} {
 		text, err := os.ReadFile(goldenFiles[d])

@@ -9,7 +9,7 @@ import (
 // analyzer walks a syntax tree in source order, recording the commands that the script calls and restoring identifiers
 // named goto.
 type analyzer struct {
-	calls calls
+	calls callAnalysis
 	alias gotoAlias
 	depth int
 	err   error
@@ -17,11 +17,11 @@ type analyzer struct {
 
 // analyze returns the commands that the statements call. If nesting is too deep, it returns an error and marks the
 // commands as unknown.
-func analyze(statements []ast.Stmt, alias gotoAlias) (*calls, error) {
+func analyze(statements []ast.Stmt, alias gotoAlias) (*callAnalysis, error) {
 	a := &analyzer{alias: alias}
 	a.block(statements)
 	if a.err != nil {
-		return &calls{ways: 1}, a.err
+		return &callAnalysis{references: 1}, a.err
 	}
 	return &a.calls, nil
 }

@@ -4,8 +4,8 @@ import vm "github.com/yuin/gopher-lua"
 
 // These helpers convert function arguments as luaL_check* and luaL_opt* do, raising an error for an invalid one.
 
-func argText(L *vm.LState, n int) string {
-	s, ok := textual(L.Get(n))
+func argString(L *vm.LState, n int) string {
+	s, ok := asString(L.Get(n))
 	if !ok {
 		typeError(L, n, "string")
 	}
@@ -13,7 +13,7 @@ func argText(L *vm.LState, n int) string {
 }
 
 func argNumber(L *vm.LState, n int) float64 {
-	f, ok := numeric(L.Get(n))
+	f, ok := asNumber(L.Get(n))
 	if !ok {
 		typeError(L, n, "number")
 	}
@@ -50,23 +50,23 @@ func argFunction(L *vm.LState, n int) *vm.LFunction {
 
 func isAbsent(L *vm.LState, n int) bool { return L.Get(n) == vm.LNil }
 
-func optionalInteger(L *vm.LState, n int, otherwise int64) int64 {
+func optionalInteger(L *vm.LState, n int, fallback int64) int64 {
 	if isAbsent(L, n) {
-		return otherwise
+		return fallback
 	}
 	return argInteger(L, n)
 }
 
-func optionalInt(L *vm.LState, n, otherwise int) int {
+func optionalInt(L *vm.LState, n, fallback int) int {
 	if isAbsent(L, n) {
-		return otherwise
+		return fallback
 	}
 	return argInt(L, n)
 }
 
-func optionalText(L *vm.LState, n int, otherwise string) string {
+func optionalString(L *vm.LState, n int, fallback string) string {
 	if isAbsent(L, n) {
-		return otherwise
+		return fallback
 	}
-	return argText(L, n)
+	return argString(L, n)
 }

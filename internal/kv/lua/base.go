@@ -11,8 +11,8 @@ import (
 // maxUnpack is the maximum number of values that unpack returns.
 const maxUnpack = 8000
 
-func (m *Machine) baseLibrary() []entry {
-	return []entry{
+func (m *Machine) baseLibrary() []libraryFunc {
+	return []libraryFunc{
 		{"assert", assert},
 		{"collectgarbage", m.collectGarbage},
 		{"error", raise},
@@ -41,13 +41,13 @@ func (m *Machine) baseLibrary() []entry {
 
 func assert(L *vm.LState) int {
 	if vm.LVIsFalse(argAny(L, 1)) {
-		fail(L, "%s", optionalText(L, 2, "assertion failed!"))
+		fail(L, "%s", optionalString(L, 2, "assertion failed!"))
 	}
 	return L.GetTop()
 }
 
 func (m *Machine) collectGarbage(L *vm.LState) int {
-	option := optionalText(L, 1, "collect")
+	option := optionalString(L, 1, "collect")
 	switch option {
 	case "count":
 		return m.gcInfo(L)
@@ -63,15 +63,15 @@ func (m *Machine) collectGarbage(L *vm.LState) int {
 
 // gcInfo returns the script's memory usage in KiB.
 func (m *Machine) gcInfo(L *vm.LState) int {
-	held, steps := m.held()
-	m.spend(L, int(steps))
+	held, steps := m.measureMemory()
+	m.chargeSteps(L, int(steps))
 	L.Push(vm.LNumber(held / 1024))
 	return 1
 }
 
 func raise(L *vm.LState) int {
 	v := L.Get(1)
-	if text, ok := textual(v); ok {
+	if text, ok := asString(v); ok {
 		if level := optionalInt(L, 2, 1); level > 0 {
 			v = vm.LString(position(L, visibleLevel(L, level)) + text)
 		}
@@ -91,7 +91,7 @@ func rawEqual(L *vm.LState) int {
 }
 
 func (m *Machine) rawGet(L *vm.LState) int {
-	L.Push(m.content(argTable(L, 1)).RawGet(argAny(L, 2)))
+	L.Push(m.unwrapFrozen(argTable(L, 1)).RawGet(argAny(L, 2)))
 	return 1
 }
 
@@ -99,7 +99,7 @@ func (m *Machine) rawSet(L *vm.LState) int {
 	t := argTable(L, 1)
 	argAny(L, 2)
 	argAny(L, 3)
-	m.changeable(L, t)
+	m.checkWritable(L, t)
 	m.store(L, t, L.Get(2), L.Get(3))
 	L.Push(t)
 	return 1
@@ -109,8 +109,8 @@ func (m *Machine) getMetatable(L *vm.LState) int {
 	t, ok := argAny(L, 1).(*vm.LTable)
 	switch {
 	case ok && t == m.globals:
-		L.Push(m.shownMetatable(m.globals))
-	case ok && t.Metatable != vm.LNil && m.content(t) == t:
+		L.Push(m.metatableProxy(m.globals))
+	case ok && t.Metatable != vm.LNil && m.unwrapFrozen(t) == t:
 		metatable := t.Metatable.(*vm.LTable)
 		if instead := metatable.RawGetString("__metatable"); instead != vm.LNil {
 			L.Push(instead)
@@ -118,7 +118,7 @@ func (m *Machine) getMetatable(L *vm.LState) int {
 			L.Push(metatable)
 		}
 	case L.Get(1).Type() == vm.LTString:
-		L.Push(m.shownMetatable(m.variables.RawGetString("string")))
+		L.Push(m.metatableProxy(m.variables.RawGetString("string")))
 	default:
 		L.Push(vm.LNil)
 	}
@@ -127,13 +127,13 @@ func (m *Machine) getMetatable(L *vm.LState) int {
 
 // metatableProxy returns a read-only stand-in for a metatable with the given __index. The Legacy dialect creates a new
 // one on each call.
-func (m *Machine) shownMetatable(index vm.LValue) *vm.LTable {
-	if m.shownMetatables[index] == nil || m.dialect == Legacy {
+func (m *Machine) metatableProxy(index vm.LValue) *vm.LTable {
+	if m.metatableProxies[index] == nil || m.dialect == Legacy {
 		shown := m.stacks[0].CreateTable(0, 1)
 		shown.RawSetString("__index", index)
-		m.shownMetatables[index] = m.freeze(shown)
+		m.metatableProxies[index] = m.freeze(shown)
 	}
-	return m.shownMetatables[index]
+	return m.metatableProxies[index]
 }
 
 func (m *Machine) setMetatable(L *vm.LState) int {
@@ -142,7 +142,7 @@ func (m *Machine) setMetatable(L *vm.LState) int {
 	if _, ok := metatable.(*vm.LTable); !ok && (metatable != vm.LNil || L.GetTop() < 2) {
 		argumentError(L, 2, "nil or table expected")
 	}
-	m.changeable(L, t)
+	m.checkWritable(L, t)
 	if L.GetMetaField(t, "__metatable") != vm.LNil {
 		fail(L, "cannot change a protected metatable")
 	}
@@ -172,14 +172,14 @@ func selectValues(L *vm.LState) int {
 func toNumber(L *vm.LState) int {
 	base := optionalInt(L, 2, 10)
 	if base == 10 {
-		if f, ok := numeric(argAny(L, 1)); ok {
+		if f, ok := asNumber(argAny(L, 1)); ok {
 			L.Push(vm.LNumber(f))
 			return 1
 		}
 		L.Push(vm.LNil)
 		return 1
 	}
-	text := argText(L, 1)
+	text := argString(L, 1)
 	if base < 2 || base > 36 {
 		argumentError(L, 2, "base out of range")
 	}
@@ -236,40 +236,40 @@ func (m *Machine) toString(L *vm.LState) int {
 			return 1
 		}
 	}
-	L.Push(vm.LString(m.shown(v)))
+	L.Push(vm.LString(m.displayString(v)))
 	return 1
 }
 
 // displayString formats v as tostring does, ignoring metamethods.
-func (m *Machine) shown(v vm.LValue) string {
+func (m *Machine) displayString(v vm.LValue) string {
 	switch v := v.(type) {
 	case vm.LString, vm.LNumber:
-		text, _ := textual(v)
+		text, _ := asString(v)
 		return text
 	case vm.LBool, *vm.LNilType:
 		return v.String()
 	case *vm.LUserData:
 		return "userdata: (nil)"
 	}
-	return fmt.Sprintf("%s: 0x%012x", v.Type(), m.identity(v))
+	return fmt.Sprintf("%s: 0x%012x", v.Type(), m.fakeAddress(v))
 }
 
 // fakeAddress returns the address that tostring prints for v. Addresses are assigned in order of first use, so they are
 // deterministic.
-func (m *Machine) identity(v vm.LValue) int {
-	id, ok := m.identities[v]
+func (m *Machine) fakeAddress(v vm.LValue) int {
+	id, ok := m.addresses[v]
 	if !ok {
-		if m.identities == nil {
-			m.identities = map[vm.LValue]int{}
+		if m.addresses == nil {
+			m.addresses = map[vm.LValue]int{}
 		}
-		id = 0x7f0000000000 + 64*len(m.identities)
-		m.identities[v] = id
+		id = 0x7f0000000000 + 64*len(m.addresses)
+		m.addresses[v] = id
 	}
 	return id
 }
 
 func (m *Machine) unpack(L *vm.LState) int {
-	t := m.content(argTable(L, 1))
+	t := m.unwrapFrozen(argTable(L, 1))
 	from := optionalInt(L, 2, 1)
 	to := optionalInt(L, 3, m.length(t))
 	if from > to {
@@ -279,7 +279,7 @@ func (m *Machine) unpack(L *vm.LState) int {
 	if n > maxUnpack {
 		fail(L, "too many results to unpack")
 	}
-	m.spend(L, n/8)
+	m.chargeSteps(L, n/8)
 	for i := from; i <= to; i++ {
 		L.Push(t.RawGet(vm.LNumber(i)))
 	}

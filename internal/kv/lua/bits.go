@@ -8,7 +8,7 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-func (m *Machine) bitLibrary() []entry {
+func (m *Machine) bitLibrary() []libraryFunc {
 	shift := func(f func(b uint32, n int) uint32) vm.LGFunction {
 		return func(L *vm.LState) int { return pushBits(L, f(argBits(L, 1), int(argBits(L, 2)&31))) }
 	}
@@ -21,7 +21,7 @@ func (m *Machine) bitLibrary() []entry {
 			return pushBits(L, b)
 		}
 	}
-	return []entry{
+	return []libraryFunc{
 		{"tobit", func(L *vm.LState) int { return pushBits(L, argBits(L, 1)) }},
 		{"bnot", func(L *vm.LState) int { return pushBits(L, ^argBits(L, 1)) }},
 		{"band", fold(func(a, b uint32) uint32 { return a & b })},

@@ -12,7 +12,7 @@ import (
 // register.
 
 // luaFrameAt returns the Lua function at a stack level and its program counter, or nil if there is none.
-func running(L *vm.LState, level int) (*vm.LFunction, int) {
+func luaFrameAt(L *vm.LState, level int) (*vm.LFunction, int) {
 	frame, ok := L.GetStack(level)
 	if !ok {
 		return nil, 0
@@ -44,7 +44,7 @@ const constantBit = 1 << 8 // in b or c: the operand is a constant
 // calledAs returns the name by which the running function was called and the kind of that name: global, field, method,
 // local or upvalue.
 func calledAs(L *vm.LState) (kind, name string) {
-	fn, pc := running(L, 1)
+	fn, pc := luaFrameAt(L, 1)
 	if fn == nil {
 		return "", ""
 	}
@@ -59,7 +59,7 @@ func nameOf(d Dialect, fn *vm.LFunction, pc, register int) (kind, name string) {
 	if name := localName(d, fn, pc, register); name != "" {
 		return "local", name
 	}
-	last := lastChange(fn, pc, register)
+	last := lastWrite(fn, pc, register)
 	if last < 0 {
 		return "", ""
 	}
@@ -115,7 +115,7 @@ func legacyLocalName(fn *vm.LFunction, pc, register int) string {
 
 // lastWrite returns the last instruction before pc that wrote register, or -1. It ignores code that a forward jump
 // skips.
-func lastChange(fn *vm.LFunction, pc, register int) int {
+func lastWrite(fn *vm.LFunction, pc, register int) int {
 	last := -1
 	for at := 0; at < pc; at++ {
 		i := instruction(fn.Proto.Code[at])
@@ -144,9 +144,9 @@ func constant(fn *vm.LFunction, i int) string {
 
 // operandError raises Lua's error for an operand of the wrong type. register is the caller's register that held v, or
 // negative if there is none.
-func blame(L *vm.LState, operation string, v vm.LValue, register int) {
+func operandError(L *vm.LState, operation string, v vm.LValue, register int) {
 	what := "a " + v.Type().String() + " value"
-	if fn, pc := running(L, 1); fn != nil && register >= 0 && register < constantBit {
+	if fn, pc := luaFrameAt(L, 1); fn != nil && register >= 0 && register < constantBit {
 		if kind, name := nameOf(machineOf(L).dialect, fn, pc, register); name != "" && !strings.HasPrefix(name, "(") {
 			what = kind + " '" + name + "' (" + what + ")"
 		}
@@ -156,13 +156,13 @@ func blame(L *vm.LState, operation string, v vm.LValue, register int) {
 
 // withVariableName adds the variable's name to an error that the virtual machine itself raised for an operation on a
 // table.
-func withCulprit(L *vm.LState, problem vm.LValue) vm.LValue {
+func withVariableName(L *vm.LState, problem vm.LValue) vm.LValue {
 	text, ok := problem.(vm.LString)
 	if !ok || machineOf(L).dialect == Legacy {
 		return problem
 	}
 	before, aboutTable := strings.CutSuffix(reworded(string(text)), "a table value")
-	fn, pc := running(L, 0)
+	fn, pc := luaFrameAt(L, 0)
 	if !aboutTable || fn == nil {
 		return problem
 	}
@@ -182,7 +182,7 @@ func withCulprit(L *vm.LState, problem vm.LValue) vm.LValue {
 // argumentRegister returns the caller's register for argument n, or -1. It is used by functions that implement an
 // operator.
 func argumentRegister(L *vm.LState, n int) int {
-	fn, pc := running(L, 1)
+	fn, pc := luaFrameAt(L, 1)
 	if fn == nil {
 		return -1
 	}

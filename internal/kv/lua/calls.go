@@ -14,35 +14,35 @@ import (
 //
 // references counts the expressions through which a command could be reached, and resolved counts those that the
 // analysis understands. If the two differ, the script may call any command.
-type calls struct {
-	ways, plain int
-	names       []string        // command names, as written
-	short       map[string]bool // local aliases of redis.call or redis.pcall
-	keys        keysCalled
+type callAnalysis struct {
+	references, resolved int
+	names                []string        // command names, as written
+	aliases              map[string]bool // local aliases of redis.call or redis.pcall
+	keys                 keyAnalysis
 }
 
 // callGlobals are the global variables through which a script can reach redis.call.
-var entrances = map[string]bool{"redis": true, "server": true, "_G": true, "getfenv": true, "setfenv": true, "load": true, "loadstring": true}
+var callGlobals = map[string]bool{"redis": true, "server": true, "_G": true, "getfenv": true, "setfenv": true, "load": true, "loadstring": true}
 
 // expression records e but not its subexpressions, which the analyzer visits separately.
-func (c *calls) expression(e ast.Expr) {
+func (c *callAnalysis) expression(e ast.Expr) {
 	c.keys.expression(e)
 	switch e := e.(type) {
 	case *ast.IdentExpr:
-		if entrances[e.Value] || c.short[e.Value] {
-			c.ways++
+		if callGlobals[e.Value] || c.aliases[e.Value] {
+			c.references++
 		}
 	case *ast.AttrGetExpr:
 		if field := fieldOfRedis(e); field != "" && !isCall(field) {
-			c.plain++ // no other field calls commands
+			c.resolved++ // no other field calls commands
 		}
 	case *ast.FuncCallExpr:
 		variable, _ := e.Func.(*ast.IdentExpr)
-		if len(e.Args) == 0 || !isCall(fieldOfRedis(e.Func)) && (variable == nil || !c.short[variable.Value]) {
+		if len(e.Args) == 0 || !isCall(fieldOfRedis(e.Func)) && (variable == nil || !c.aliases[variable.Value]) {
 			return
 		}
 		if name, ok := e.Args[0].(*ast.StringExpr); ok {
-			c.plain++
+			c.resolved++
 			c.keys.call(name.Value, e.Args[1:])
 			if !slices.Contains(c.names, name.Value) {
 				c.names = append(c.names, name.Value)
@@ -52,15 +52,15 @@ func (c *calls) expression(e ast.Expr) {
 }
 
 // declaration records aliases of the form "local call = redis.call".
-func (c *calls) declaration(s *ast.LocalAssignStmt) {
+func (c *callAnalysis) declaration(s *ast.LocalAssignStmt) {
 	c.keys.setAll(s.Names, s.Exprs)
 	for i, e := range s.Exprs {
 		if i < len(s.Names) && isCall(fieldOfRedis(e)) {
-			if c.short == nil {
-				c.short = map[string]bool{}
+			if c.aliases == nil {
+				c.aliases = map[string]bool{}
 			}
-			c.short[s.Names[i]] = true
-			c.plain++
+			c.aliases[s.Names[i]] = true
+			c.resolved++
 		}
 	}
 }

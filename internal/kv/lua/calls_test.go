@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-func TestTheTextOfAScriptTellsWhatItCalls(t *testing.T) {
+func TestCommandsFindsStaticCalls(t *testing.T) {
 	for text, names := range map[string]string{
 		"return 1":                           "",
 		"return server.call('GET', KEYS[1])": "GET",
@@ -29,7 +29,7 @@ func TestTheTextOfAScriptTellsWhatItCalls(t *testing.T) {
 	}
 }
 
-func TestAScriptMayHideWhatItCalls(t *testing.T) {
+func TestCommandsUnknownForDynamicCalls(t *testing.T) {
 	for _, text := range []string{
 		"return redis.call(ARGV[1], KEYS[1])", "return redis.call('G' .. 'ET', KEYS[1])", "return redis['call']('GET', KEYS[1]), redis[ARGV[1]]('DEL', 'k')",
 		"local r = redis; r.call('DEL', 'k')", "return pcall(redis.call, 'DEL', 'k')", "return _G.redis.call('DEL', 'k')", "return _G['red' .. 'is'].call('DEL', 'k')",
@@ -46,7 +46,7 @@ func TestAScriptMayHideWhatItCalls(t *testing.T) {
 	}
 }
 
-func TestTheTextOfAScriptTellsWhichKeysAreNamed(t *testing.T) {
+func TestAnalysisFindsDeclaredKeys(t *testing.T) {
 	single := func(_ string, areKeys []bool) bool { return len(areKeys) > 0 && areKeys[0] }
 	for text, keeps := range map[string]bool{
 		"return redis.call('GET', KEYS[1])":                                                        true,
@@ -68,6 +68,6 @@ func TestTheTextOfAScriptTellsWhichKeysAreNamed(t *testing.T) {
 	} {
 		p, err := lua.Standard.Compile([]byte(text))
 		require.NoError(t, err, text)
-		require.Equal(t, keeps, p.Keeps(single), text)
+		require.Equal(t, keeps, p.AllCalls(single), text)
 	}
 }

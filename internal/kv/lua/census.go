@@ -10,26 +10,26 @@ import (
 // Approximate sizes of values, in bytes. They determine when a script hits its memory limit, so all replicas must use
 // the same values.
 const (
-	tableBytes = 112
-	slotBytes  = 16  // per array element
-	fieldBytes = 100 // per hash entry
-	textBytes  = 32  // per string, plus its length
-	otherBytes = 100
+	tableBytes  = 112
+	slotBytes   = 16  // per array element
+	fieldBytes  = 100 // per hash entry
+	stringBytes = 32  // per string, plus its length
+	otherBytes  = 100
 
-	sharedText = 64 // longer strings are counted once, however often they are referenced
+	sharedStringLen = 64 // longer strings are counted once, however often they are referenced
 )
 
 // heapWalker measures the memory that is reachable from a script.
-type census struct {
-	bytes int64
-	steps int64 // cost of the walk itself: one step per value
-	seen  map[vm.LValue]struct{}
-	texts map[string]struct{}
-	queue []vm.LValue
+type heapWalker struct {
+	bytes       int64
+	steps       int64 // cost of the walk itself: one step per value
+	seen        map[vm.LValue]struct{}
+	seenStrings map[string]struct{}
+	queue       []vm.LValue
 }
 
-func (m *Machine) held() (bytes, steps int64) {
-	c := census{seen: map[vm.LValue]struct{}{}, texts: map[string]struct{}{}}
+func (m *Machine) measureMemory() (bytes, steps int64) {
+	c := heapWalker{seen: map[vm.LValue]struct{}{}, seenStrings: map[string]struct{}{}}
 	for _, L := range m.stacks[:m.level] {
 		c.registers(L)
 	}
@@ -43,7 +43,7 @@ func (m *Machine) held() (bytes, steps int64) {
 		last := len(c.queue) - 1
 		v := c.queue[last]
 		c.queue = c.queue[:last]
-		c.look(v)
+		c.scan(v)
 	}
 	m.coroutines.collect(func(thread vm.LValue) bool {
 		_, reached := c.seen[thread]
@@ -54,7 +54,7 @@ func (m *Machine) held() (bytes, steps int64) {
 
 // registers adds the values in all registers of L. gopher-lua addresses registers relative to the running function and
 // does not expose the bottom of the stack, so the loop runs until the lookup panics.
-func (c *census) registers(L *vm.LState) {
+func (c *heapWalker) registers(L *vm.LState) {
 	frame, ok := L.GetStack(0)
 	if !ok {
 		return
@@ -73,17 +73,17 @@ func (c *census) registers(L *vm.LState) {
 	}
 }
 
-func (c *census) add(v vm.LValue) {
+func (c *heapWalker) add(v vm.LValue) {
 	c.steps++
 	switch v := v.(type) {
 	case vm.LString:
-		if len(v) > sharedText {
-			if _, again := c.texts[string(v)]; again {
+		if len(v) > sharedStringLen {
+			if _, again := c.seenStrings[string(v)]; again {
 				return
 			}
-			c.texts[string(v)] = struct{}{}
+			c.seenStrings[string(v)] = struct{}{}
 		}
-		c.bytes += int64(len(v)) + textBytes
+		c.bytes += int64(len(v)) + stringBytes
 	case vm.LNumber:
 		c.bytes += 8
 	case *vm.LTable, *vm.LFunction, *vm.LUserData, *vm.LState:
@@ -94,7 +94,7 @@ func (c *census) add(v vm.LValue) {
 	}
 }
 
-func (c *census) look(v vm.LValue) {
+func (c *heapWalker) scan(v vm.LValue) {
 	switch v := v.(type) {
 	case *vm.LTable:
 		listed := v.MaxN()

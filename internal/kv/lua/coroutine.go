@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	coroutineDepth = 512      // nested calls in a coroutine
-	coroutineBytes = 64 << 10 // memory of a coroutine that has started and not ended
-	keptCoroutines = 8        // idle stacks kept for reuse within a run
-	startSteps     = 100
-	switchSteps    = 10
+	coroutineDepth         = 512      // nested calls in a coroutine
+	coroutineBytes         = 64 << 10 // memory of a coroutine that has started and not ended
+	maxIdleCoroutineStacks = 8        // idle stacks kept for reuse within a run
+	startSteps             = 100
+	switchSteps            = 10
 )
 
 // coroutine is a Lua coroutine. It runs on a stack and a Go coroutine of its own, in strict alternation with its resumer.
@@ -46,11 +46,11 @@ type scheduler struct {
 	current *coroutine // nil in the main program
 	nested  int
 	started []*coroutine // started and not yet ended
-	spare   []*vm.LState
+	idle    []*vm.LState
 }
 
-func (m *Machine) coroutineLibrary() []entry {
-	return []entry{
+func (m *Machine) coroutineLibrary() []libraryFunc {
+	return []libraryFunc{
 		{"create", func(L *vm.LState) int {
 			L.Push(m.newCoroutine(L).thread)
 			return 1
@@ -88,7 +88,7 @@ func (m *Machine) newCoroutine(L *vm.LState) *coroutine {
 	if !ok || body.IsG {
 		argumentError(L, 1, "Lua function expected")
 	}
-	m.spend(L, tableSteps)
+	m.chargeSteps(L, tableSteps)
 	co := &coroutine{Context: context.Background(), thread: &vm.LState{}, body: body, status: statusSuspended}
 	co.thread.SetContext(co)
 	return co
@@ -104,8 +104,8 @@ func (m *Machine) wrapCoroutine(L *vm.LState) int {
 	L.Push(L.NewClosure(func(L *vm.LState) int {
 		results, ok := m.resume(L, co, valuesFrom(L, 1))
 		if !ok {
-			if text, isText := textual(results[0]); isText {
-				m.take(L, len(text))
+			if text, isText := asString(results[0]); isText {
+				m.chargeBytes(L, len(text))
 				fail(L, "%s", text)
 			}
 			L.Error(results[0], 0)
@@ -128,7 +128,7 @@ func (m *Machine) resume(L *vm.LState, co *coroutine, args []vm.LValue) (results
 	if s.nested+m.level > maxProtected {
 		return []vm.LValue{vm.LString("C stack overflow")}, false
 	}
-	m.spend(L, switchSteps+len(args)/8)
+	m.chargeSteps(L, switchSteps+len(args)/8)
 	if co.stack == nil {
 		m.start(L, co)
 	}
@@ -151,19 +151,19 @@ func (m *Machine) resume(L *vm.LState, co *coroutine, args []vm.LValue) (results
 		s.retire(co)
 	}
 	if co.err != nil {
-		m.spend(L, errorSteps)
-		return []vm.LValue{caught(co.err)}, false
+		m.chargeSteps(L, errorSteps)
+		return []vm.LValue{errorValue(co.err)}, false
 	}
 	return results, true
 }
 
 func (m *Machine) start(L *vm.LState, co *coroutine) {
 	s := &m.coroutines
-	m.spend(L, startSteps)
-	if last := len(s.spare) - 1; last >= 0 {
-		co.stack, s.spare = s.spare[last], s.spare[:last]
+	m.chargeSteps(L, startSteps)
+	if last := len(s.idle) - 1; last >= 0 {
+		co.stack, s.idle = s.idle[last], s.idle[:last]
 	} else {
-		m.take(L, coroutineBytes)
+		m.chargeBytes(L, coroutineBytes)
 		co.stack = m.newStack(coroutineDepth)
 	}
 	co.stack.Env = m.stacks[0].Env
@@ -182,8 +182,8 @@ func (m *Machine) start(L *vm.LState, co *coroutine) {
 
 // retire releases the stack of a coroutine that has ended.
 func (s *scheduler) retire(co *coroutine) {
-	if co.err == nil && len(s.spare) < keptCoroutines {
-		s.spare = append(s.spare, co.stack)
+	if co.err == nil && len(s.idle) < maxIdleCoroutineStacks {
+		s.idle = append(s.idle, co.stack)
 	}
 	co.release()
 	s.started = slices.DeleteFunc(s.started, func(other *coroutine) bool { return other == co })
@@ -220,7 +220,7 @@ func (m *Machine) yield(L *vm.LState) int {
 		L.Error(vm.LString("attempt to yield across metamethod/C-call boundary"), 0)
 	}
 	co.values = valuesFrom(L, 1)
-	m.spend(L, len(co.values)/8)
+	m.chargeSteps(L, len(co.values)/8)
 	if !co.suspend(struct{}{}) {
 		L.Error(vm.LString("the coroutine was collected"), 0)
 	}
@@ -230,7 +230,7 @@ func (m *Machine) yield(L *vm.LState) int {
 // canYield reports whether only ordinary calls of Lua functions lead from the coroutine's body to the running function.
 func (m *Machine) canYield(L *vm.LState) bool {
 	for f := currentFrame(L).parent(); f.parent().exists(); f = f.parent() {
-		if m.spend(L, 4); !f.isCalling() {
+		if m.chargeSteps(L, 4); !f.isCalling() {
 			return false
 		}
 	}

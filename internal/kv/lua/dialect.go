@@ -25,7 +25,7 @@ const (
 
 // compile compiles text and returns its main function and the commands it calls. chunk is the name used in error
 // messages.
-func (d Dialect) compile(text, chunk string) (main *vm.FunctionProto, called *calls, err error) {
+func (d Dialect) compile(text, chunk string) (main *vm.FunctionProto, called *callAnalysis, err error) {
 	if len(text) > MaxSource {
 		return nil, nil, fmt.Errorf("%s: the script is longer than %d bytes", chunk, MaxSource)
 	}
@@ -40,7 +40,7 @@ func (d Dialect) compile(text, chunk string) (main *vm.FunctionProto, called *ca
 	return compileStandard(text, chunk)
 }
 
-func compileStandard(text, chunk string) (*vm.FunctionProto, *calls, error) {
+func compileStandard(text, chunk string) (*vm.FunctionProto, *callAnalysis, error) {
 	text, alias := normalize(text)
 	statements, err := parse.Parse(strings.NewReader(text), chunk)
 	if err != nil {
@@ -57,7 +57,7 @@ func compileStandard(text, chunk string) (*vm.FunctionProto, *calls, error) {
 	return main, called, nil
 }
 
-func compileLegacy(text, chunk string) (*vm.FunctionProto, *calls, error) {
+func compileLegacy(text, chunk string) (*vm.FunctionProto, *callAnalysis, error) {
 	statements, err := parse.Parse(strings.NewReader(text), chunk)
 	if err != nil {
 		return nil, nil, syntaxError(err, text, chunk)

@@ -69,7 +69,7 @@ func (s *redisServer) eval(t *testing.T, source string) string {
 	return header + string(body)
 }
 
-func TestRandomProgramsGiveWhatTheyGiveInRedis(t *testing.T) {
+func TestRandomProgramsGiveSameResultsAsRedis(t *testing.T) {
 	redis, m := startRedis(t), lua.New()
 	completed := uint64(0)
 	for seed := *firstSeed; seed < *firstSeed+*programCount; seed++ {
@@ -102,7 +102,7 @@ func TestRandomProgramsExposeTheLegacyCompiler(t *testing.T) {
 	require.Positive(t, differing)
 }
 
-func TestTheLengthOfSparseTablesIsThatOfRedis(t *testing.T) {
+func TestLengthOfSparseTablesMatchesRedis(t *testing.T) {
 	redis, m := startRedis(t), lua.New()
 	random := rand.New(rand.NewPCG(*firstSeed, 2))
 	for range *programCount / 5 {

@@ -71,7 +71,7 @@ func typeAt(L *vm.LState, n int) string {
 }
 
 // errorValue returns the Lua value of an error from PCall, reworded to match the reference implementation.
-func caught(err error) vm.LValue {
+func errorValue(err error) vm.LValue {
 	problem, ok := err.(*vm.ApiError) //nolint:errorlint // PCall returns nothing else, and wraps nothing
 	if !ok {
 		return vm.LString(err.Error())

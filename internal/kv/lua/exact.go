@@ -7,91 +7,93 @@ import "math"
 //
 // Results are identical on every CPU: the code uses only operations with exactly specified results, and each product is
 // explicitly converted to float64, which stops the compiler from fusing it with an addition.
-type exact struct{ high, low float64 }
+type doubleDouble struct{ high, low float64 }
 
-func sum(a, b float64) exact {
+func twoSum(a, b float64) doubleDouble {
 	s := a + b
 	t := s - a
-	return exact{s, (a - (s - t)) + (b - t)}
+	return doubleDouble{s, (a - (s - t)) + (b - t)}
 }
 
-func product(a, b float64) exact {
+func twoProduct(a, b float64) doubleDouble {
 	p := float64(a * b)
-	return exact{p, math.FMA(a, b, -p)}
+	return doubleDouble{p, math.FMA(a, b, -p)}
 }
 
-func (x exact) plus(y exact) exact {
-	s := sum(x.high, y.high)
-	t := sum(x.low, y.low)
-	s = sum(s.high, s.low+t.high)
-	return sum(s.high, s.low+t.low)
+func (x doubleDouble) add(y doubleDouble) doubleDouble {
+	s := twoSum(x.high, y.high)
+	t := twoSum(x.low, y.low)
+	s = twoSum(s.high, s.low+t.high)
+	return twoSum(s.high, s.low+t.low)
 }
 
-func (x exact) minus(y exact) exact { return x.plus(exact{-y.high, -y.low}) }
+func (x doubleDouble) sub(y doubleDouble) doubleDouble { return x.add(doubleDouble{-y.high, -y.low}) }
 
-func (x exact) times(y exact) exact {
-	p := product(x.high, y.high)
-	return sum(p.high, p.low+float64(float64(x.high*y.low)+float64(x.low*y.high)))
+func (x doubleDouble) mul(y doubleDouble) doubleDouble {
+	p := twoProduct(x.high, y.high)
+	return twoSum(p.high, p.low+float64(float64(x.high*y.low)+float64(x.low*y.high)))
 }
 
-func (x exact) over(y exact) exact {
+func (x doubleDouble) div(y doubleDouble) doubleDouble {
 	a := x.high / y.high
-	rest := x.minus(y.times(exact{a, 0}))
+	rest := x.sub(y.mul(doubleDouble{a, 0}))
 	b := rest.high / y.high
-	rest = rest.minus(y.times(exact{b, 0}))
-	return sum(a, b).plus(exact{rest.high / y.high, 0})
+	rest = rest.sub(y.mul(doubleDouble{b, 0}))
+	return twoSum(a, b).add(doubleDouble{rest.high / y.high, 0})
 }
 
-func (x exact) root() exact {
+func (x doubleDouble) sqrt() doubleDouble {
 	if x.high <= 0 {
-		return exact{math.Sqrt(x.high), 0}
+		return doubleDouble{math.Sqrt(x.high), 0}
 	}
 	r := math.Sqrt(x.high)
-	rest := x.minus(product(r, r))
-	return sum(r, rest.high/(2*r))
+	rest := x.sub(twoProduct(r, r))
+	return twoSum(r, rest.high/(2*r))
 }
 
-func (x exact) scaled(by float64) exact { return exact{float64(x.high * by), float64(x.low * by)} } // by is a power of 2
+func (x doubleDouble) scaled(by float64) doubleDouble {
+	return doubleDouble{float64(x.high * by), float64(x.low * by)}
+} // by is a power of 2
 
 var (
-	one     = exact{1, 0}
-	ln2     = exact{0.6931471805599453, 2.3190468138462996e-17}
-	ln10    = exact{2.302585092994046, -2.1707562233822494e-16}
-	halfPi  = exact{1.5707963267948966, 6.123233995736766e-17}
-	wholePi = exact{3.141592653589793, 1.2246467991473532e-16}
+	one    = doubleDouble{1, 0}
+	ln2    = doubleDouble{0.6931471805599453, 2.3190468138462996e-17}
+	ln10   = doubleDouble{2.302585092994046, -2.1707562233822494e-16}
+	halfPi = doubleDouble{1.5707963267948966, 6.123233995736766e-17}
+	pi     = doubleDouble{3.141592653589793, 1.2246467991473532e-16}
 )
 
 // expOf returns e^x as r * 2^n. x must be between -800 and 800.
-func expOf(x exact) (r exact, n int) {
+func expOf(x doubleDouble) (r doubleDouble, n int) {
 	k := math.Round(x.high / ln2.high)
-	x = x.minus(ln2.times(exact{k, 0}))
+	x = x.sub(ln2.mul(doubleDouble{k, 0}))
 	const halvings = 9
 	x = x.scaled(1.0 / (1 << halvings))
 	// Compute t = e^x - 1 by its Taylor series, then undo the halvings by squaring: (1+t)^2 - 1 = 2t + t^2.
-	t := exact{}
+	t := doubleDouble{}
 	for i := 10.0; i >= 1; i-- {
-		t = x.over(exact{i, 0}).times(one.plus(t))
+		t = x.div(doubleDouble{i, 0}).mul(one.add(t))
 	}
 	for range halvings {
-		t = t.scaled(2).plus(t.times(t))
+		t = t.scaled(2).add(t.mul(t))
 	}
-	return one.plus(t), int(k)
+	return one.add(t), int(k)
 }
 
 // logOf returns the natural logarithm of a positive, finite number.
-func logOf(f float64) exact {
+func logOf(f float64) doubleDouble {
 	m, e := math.Frexp(f)
 	if m < math.Sqrt2/2 {
 		m, e = m*2, e-1
 	}
 	// log m = 2 (s + s^3/3 + s^5/5 ...), with s = (m-1)/(m+1)
-	s := sum(m, -1).over(sum(m, 1))
-	square := s.times(s)
-	t := exact{}
+	s := twoSum(m, -1).div(twoSum(m, 1))
+	square := s.mul(s)
+	t := doubleDouble{}
 	for i := 45.0; i >= 1; i -= 2 {
-		t = t.times(square).plus(one.over(exact{i, 0}))
+		t = t.mul(square).add(one.div(doubleDouble{i, 0}))
 	}
-	return s.times(t).scaled(2).plus(ln2.times(exact{float64(e), 0}))
+	return s.mul(t).scaled(2).add(ln2.mul(doubleDouble{float64(e), 0}))
 }
 
 func exp(x float64) float64 {
@@ -103,7 +105,7 @@ func exp(x float64) float64 {
 	case x < -746:
 		return 0
 	}
-	r, n := expOf(exact{x, 0})
+	r, n := expOf(doubleDouble{x, 0})
 	return math.Ldexp(r.high, n)
 }
 
@@ -118,7 +120,7 @@ func log10(x float64) float64 {
 	if word, ok := logSpecial(x); ok {
 		return word
 	}
-	return logOf(x).over(ln10).high
+	return logOf(x).div(ln10).high
 }
 
 func logSpecial(x float64) (float64, bool) {
@@ -147,7 +149,7 @@ func pow(x, y float64) float64 {
 		}
 		negative = math.Mod(y, 2) != 0
 	}
-	e := logOf(math.Abs(x)).times(exact{y, 0})
+	e := logOf(math.Abs(x)).mul(doubleDouble{y, 0})
 	result := 0.0
 	switch {
 	case e.high > 710:
@@ -169,18 +171,18 @@ func sinh(x float64) float64 {
 	if math.Abs(x) > 709 {
 		return math.Copysign(exp(math.Abs(x)-ln2.high), x)
 	}
-	r, n := expOf(exact{x, 0})
+	r, n := expOf(doubleDouble{x, 0})
 	e := r.scaled(math.Ldexp(1, n-1))
-	return e.minus(exact{0.25, 0}.over(e)).high
+	return e.sub(doubleDouble{0.25, 0}.div(e)).high
 }
 
 func cosh(x float64) float64 {
 	if x = math.Abs(x); x > 709 || math.IsNaN(x) {
 		return exp(x - ln2.high)
 	}
-	r, n := expOf(exact{x, 0})
+	r, n := expOf(doubleDouble{x, 0})
 	e := r.scaled(math.Ldexp(1, n-1))
-	return e.plus(exact{0.25, 0}.over(e)).high
+	return e.add(doubleDouble{0.25, 0}.div(e)).high
 }
 
 func tanh(x float64) float64 {
@@ -190,7 +192,7 @@ func tanh(x float64) float64 {
 	case math.Abs(x) > 22:
 		return math.Copysign(1, x)
 	}
-	r, n := expOf(exact{2 * x, 0})
+	r, n := expOf(doubleDouble{2 * x, 0})
 	e := r.scaled(math.Ldexp(1, n))
-	return e.minus(one).over(e.plus(one)).high
+	return e.sub(one).div(e.add(one)).high
 }

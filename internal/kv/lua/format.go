@@ -9,13 +9,13 @@ import (
 )
 
 // formatSpec holds the flags, width and precision of a string.format directive.
-type layout struct {
+type formatSpec struct {
 	left, plus, blank, alternate, zero bool
 	width, precision                   int // precision is -1 if absent
 }
 
 func (m *Machine) stringFormat(L *vm.LState) int {
-	format := argText(L, 1)
+	format := argString(L, 1)
 	var out []byte
 	argument := 1
 	for {
@@ -33,20 +33,20 @@ func (m *Machine) stringFormat(L *vm.LState) int {
 			argumentError(L, argument, "no value")
 		}
 		before := len(out)
-		var l layout
-		if l, format = readLayout(L, format); format == "" {
+		var l formatSpec
+		if l, format = parseFormatSpec(L, format); format == "" {
 			fail(L, "invalid option '%%' to 'format'")
 		}
 		out = l.append(L, out, format[0], argument)
 		format = format[1:]
-		m.take(L, len(out)-before)
+		m.chargeBytes(L, len(out)-before)
 	}
-	m.push(L, append(out, format...))
+	m.pushBytes(L, append(out, format...))
 	return 1
 }
 
-func readLayout(L *vm.LState, format string) (layout, string) {
-	l := layout{precision: -1}
+func parseFormatSpec(L *vm.LState, format string) (formatSpec, string) {
+	l := formatSpec{precision: -1}
 	i := 0
 	for ; i < len(format); i++ {
 		switch format[i] {
@@ -87,14 +87,14 @@ sizes:
 }
 
 // append formats argument n with the given conversion letter and appends it to out.
-func (l layout) append(L *vm.LState, out []byte, letter byte, n int) []byte {
+func (l formatSpec) append(L *vm.LState, out []byte, letter byte, n int) []byte {
 	switch letter {
 	case 'c':
 		c := argNumber(L, n)
 		if math.Abs(c) >= 1<<31 {
 			c = 0
 		}
-		return l.pad(out, "", cutAtZero(string([]byte{byte(toInteger(c))})))
+		return l.pad(out, "", cutAtNUL(string([]byte{byte(toInteger(c))})))
 	case 'd', 'i':
 		i := argInteger(L, n)
 		magnitude := uint64(i)
@@ -115,13 +115,13 @@ func (l layout) append(L *vm.LState, out []byte, letter byte, n int) []byte {
 	case 'e', 'E', 'f', 'g', 'G':
 		return l.float(out, letter, argNumber(L, n))
 	case 'q':
-		return quote(out, argText(L, n))
+		return quote(out, argString(L, n))
 	case 's':
-		s := argText(L, n)
+		s := argString(L, n)
 		if l.precision < 0 && len(s) >= 100 {
 			return append(out, s...)
 		}
-		s = cutAtZero(s)
+		s = cutAtNUL(s)
 		if l.precision >= 0 && l.precision < len(s) {
 			s = s[:l.precision]
 		}
@@ -131,12 +131,12 @@ func (l layout) append(L *vm.LState, out []byte, letter byte, n int) []byte {
 	return nil
 }
 
-func cutAtZero(s string) string {
+func cutAtNUL(s string) string {
 	s, _, _ = strings.Cut(s, "\x00")
 	return s
 }
 
-func (l layout) sign(negative bool) string {
+func (l formatSpec) sign(negative bool) string {
 	switch {
 	case negative:
 		return "-"
@@ -148,7 +148,7 @@ func (l layout) sign(negative bool) string {
 	return ""
 }
 
-func (l layout) hexadecimal(out []byte, letter byte, n uint64) []byte {
+func (l formatSpec) hexadecimal(out []byte, letter byte, n uint64) []byte {
 	digits, prefix := strconv.FormatUint(n, 16), ""
 	if l.alternate && n != 0 {
 		prefix = "0x"
@@ -159,7 +159,7 @@ func (l layout) hexadecimal(out []byte, letter byte, n uint64) []byte {
 	return l.integer(out, prefix, digits)
 }
 
-func (l layout) integer(out []byte, prefix, digits string) []byte {
+func (l formatSpec) integer(out []byte, prefix, digits string) []byte {
 	if l.precision >= 0 {
 		l.zero = false
 		if l.precision == 0 && digits == "0" {
@@ -170,7 +170,7 @@ func (l layout) integer(out []byte, prefix, digits string) []byte {
 	return l.pad(out, prefix, digits)
 }
 
-func (l layout) float(out []byte, letter byte, f float64) []byte {
+func (l formatSpec) float(out []byte, letter byte, f float64) []byte {
 	precision := l.precision
 	if precision < 0 {
 		precision = 6
@@ -179,7 +179,7 @@ func (l layout) float(out []byte, letter byte, f float64) []byte {
 		precision = 1
 	}
 	sign := l.sign(math.Signbit(f))
-	if word := special(f); word != "" {
+	if word := formatNonFinite(f); word != "" {
 		l.zero = false
 		if sign = ""; word == "inf" {
 			sign = l.sign(false)
@@ -213,7 +213,7 @@ func withPoint(text string, letter byte, precision int) string {
 }
 
 // pad appends prefix and text, padded to the width with spaces or with zeros after the prefix.
-func (l layout) pad(out []byte, prefix, text string) []byte {
+func (l formatSpec) pad(out []byte, prefix, text string) []byte {
 	missing := max(l.width-len(prefix)-len(text), 0)
 	switch {
 	case l.left:

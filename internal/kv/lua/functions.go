@@ -38,10 +38,10 @@ func (m *Machine) Functions(p *Program) ([]Function, error) {
 	}
 	if err != nil {
 		var text string
-		if t, ok := caught(err).(*vm.LTable); ok {
-			text, _ = textual(t.RawGetString("err"))
+		if t, ok := errorValue(err).(*vm.LTable); ok {
+			text, _ = asString(t.RawGetString("err"))
 		} else {
-			text, _ = textual(caught(err))
+			text, _ = asString(errorValue(err))
 			text = "ERR " + text
 		}
 		return nil, errors.New("ERR Error registering functions: " + text)
@@ -63,7 +63,7 @@ func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command
 				L.Push(m.list(L, env.Keys))
 				L.Push(m.list(L, env.Args))
 				L.Call(2, 1)
-				m.respond(L, L.Get(-1), reply)
+				m.writeReply(L, L.Get(-1), reply)
 				return
 			}
 		}
@@ -75,20 +75,20 @@ func (m *Machine) CallFunction(p *Program, name string, env *Env, reply *command
 // meanwhile.
 func (m *Machine) registerAll(L *vm.LState, p *Program) {
 	shown := m.globals.Metatable.(*vm.LTable)
-	shown.RawSetString("__index", m.loading)
+	shown.RawSetString("__index", m.loadingGlobals)
 	defer shown.RawSetString("__index", m.variables)
 	env := m.env
 	quiet := *env
 	quiet.Log = nil // already logged when the library was loaded
-	m.env, m.registers = &quiet, true
+	m.env, m.registering = &quiet, true
 	L.Push(m.function(L, p.main))
 	L.Call(0, 0)
-	m.env, m.registers = env, false
+	m.env, m.registering = env, false
 }
 
 // register implements redis.register_function, which takes a name and a function, or a table of named arguments.
 func (m *Machine) register(L *vm.LState) int {
-	if !m.registers {
+	if !m.registering {
 		failReply(L, "redis.register_function can only be called on FUNCTION LOAD command")
 	}
 	var r registration
@@ -96,7 +96,7 @@ func (m *Machine) register(L *vm.LState) int {
 	case 1:
 		r = m.namedArguments(L)
 	case 2:
-		name, ok := textual(L.Get(1))
+		name, ok := asString(L.Get(1))
 		if !ok {
 			failReply(L, "first argument to redis.register_function must be a string")
 		}
@@ -128,11 +128,11 @@ func (m *Machine) namedArguments(L *vm.LState) registration {
 	}
 	named := false
 	m.each(L, t, func(key, value vm.LValue) {
-		name, ok := textual(key)
+		name, ok := asString(key)
 		if !ok {
 			failReply(L, "named argument key given to redis.register_function is not a string")
 		}
-		text, isText := textual(value)
+		text, isText := asString(value)
 		switch strings.ToLower(name) {
 		case "function_name":
 			if r.Name, named = text, true; !isText {
@@ -168,7 +168,7 @@ func functionFlags(L *vm.LState, v vm.LValue) Flags {
 	}
 	var flags Flags
 	for i := 1; t.RawGet(vm.LNumber(i)) != vm.LNil; i++ {
-		name, _ := textual(t.RawGet(vm.LNumber(i)))
+		name, _ := asString(t.RawGet(vm.LNumber(i)))
 		flag, ok := flagNamed(strings.ToLower(name))
 		if !ok {
 			failReply(L, "unknown flag given")

@@ -95,7 +95,7 @@ func (g *generator) join(n int, separator string, part func() string) string {
 }
 
 // variable returns a visible variable of one of the given kinds, or fallback if there is none.
-func (g *generator) variable(otherwise string, of ...kind) string {
+func (g *generator) variable(fallback string, of ...kind) string {
 	var candidates []string
 	for i, n := range g.names {
 		hidden := slices.ContainsFunc(g.names[i+1:], func(later name) bool { return later.text == n.text })
@@ -104,7 +104,7 @@ func (g *generator) variable(otherwise string, of ...kind) string {
 		}
 	}
 	if len(candidates) == 0 {
-		return otherwise
+		return fallback
 	}
 	return g.pick(candidates...)
 }

@@ -7,9 +7,9 @@ import (
 )
 
 func (m *Machine) stringGsub(L *vm.LState) int {
-	s, p, replacement := argText(L, 1), argText(L, 2), L.Get(3)
+	s, p, replacement := argString(L, 1), argString(L, 2), L.Get(3)
 	limit := optionalInt(L, 4, len(s)+1)
-	template, isText := textual(replacement)
+	template, isText := asString(replacement)
 	if !isText && replacement.Type() != vm.LTFunction && replacement.Type() != vm.LTTable {
 		argumentError(L, 3, "string/function/table expected")
 	}
@@ -28,9 +28,9 @@ func (m *Machine) stringGsub(L *vm.LState) int {
 			if isText {
 				out = t.expand(out, template, start, end)
 			} else {
-				out = t.replaced(out, replacement, start, end)
+				out = t.appendReplacement(out, replacement, start, end)
 			}
-			m.grow(L, len(out)-before)
+			m.chargeBuffer(L, len(out)-before)
 			grown += len(out) - before
 		}
 		switch {
@@ -48,7 +48,7 @@ func (m *Machine) stringGsub(L *vm.LState) int {
 	}
 	out = append(out, s[start:]...)
 	m.meter.buffers -= int64(grown)
-	m.push(L, out)
+	m.pushBytes(L, out)
 	L.Push(vm.LNumber(count))
 	return 2
 }
@@ -73,7 +73,7 @@ func (t *matcher) expand(out []byte, template string, start, end int) []byte {
 			out = append(out, t.s[start:end]...)
 		default:
 			t.pushCapture(int(c)-'1', start, end)
-			text, _ := textual(t.L.Get(-1))
+			text, _ := asString(t.L.Get(-1))
 			t.L.Pop(1)
 			out = append(out, text...)
 		}
@@ -81,7 +81,7 @@ func (t *matcher) expand(out []byte, template string, start, end int) []byte {
 }
 
 // appendReplacement appends the value that a replacement function or table yields for a match.
-func (t *matcher) replaced(out []byte, replacement vm.LValue, start, end int) []byte {
+func (t *matcher) appendReplacement(out []byte, replacement vm.LValue, start, end int) []byte {
 	L := t.L
 	if replacement.Type() == vm.LTFunction {
 		L.Push(replacement)
@@ -97,7 +97,7 @@ func (t *matcher) replaced(out []byte, replacement vm.LValue, start, end int) []
 	if vm.LVIsFalse(v) {
 		return append(out, t.s[start:end]...)
 	}
-	text, ok := textual(v)
+	text, ok := asString(v)
 	if !ok {
 		fail(L, "invalid replacement value (a %s)", v.Type())
 	}

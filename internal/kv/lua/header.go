@@ -7,7 +7,7 @@ import (
 )
 
 // redisErrorf is fmt.Errorf for messages that match Redis's and are therefore capitalized.
-func say(format string, args ...any) error { return fmt.Errorf(format, args...) }
+func redisErrorf(format string, args ...any) error { return fmt.Errorf(format, args...) }
 
 // scriptHeader parses a script's shebang line, such as "#!lua flags=no-writes,allow-oom". It returns the flags and the
 // offset of the body, which includes the newline so that line numbers are preserved.
@@ -17,20 +17,20 @@ func scriptHeader(text string) (Flags, int, error) {
 	}
 	end := strings.IndexByte(text, '\n')
 	if end < 0 {
-		return 0, 0, say("Invalid script shebang")
+		return 0, 0, redisErrorf("Invalid script shebang")
 	}
 	words, ok := splitWords(text[:end])
 	if !ok || len(words) == 0 {
-		return 0, 0, say("Invalid engine in script shebang")
+		return 0, 0, redisErrorf("Invalid engine in script shebang")
 	}
 	if words[0] != "#!lua" {
-		return 0, 0, say("Unexpected engine in script shebang: %s", words[0])
+		return 0, 0, redisErrorf("Unexpected engine in script shebang: %s", words[0])
 	}
 	flags := Declared
 	for _, word := range words[1:] {
 		list, ok := strings.CutPrefix(word, "flags=")
 		if !ok {
-			return 0, 0, say("Unknown lua shebang option: %s", word)
+			return 0, 0, redisErrorf("Unknown lua shebang option: %s", word)
 		}
 		if list == "" {
 			continue
@@ -38,7 +38,7 @@ func scriptHeader(text string) (Flags, int, error) {
 		for name := range strings.SplitSeq(list, ",") {
 			flag, ok := flagNamed(name)
 			if !ok {
-				return 0, 0, say("Unexpected flag in script shebang: %s", name)
+				return 0, 0, redisErrorf("Unexpected flag in script shebang: %s", name)
 			}
 			flags |= flag
 		}
@@ -48,38 +48,38 @@ func scriptHeader(text string) (Flags, int, error) {
 
 var validName = regexp.MustCompile(`^[a-zA-Z0-9_]+$`)
 
-var errInvalidName = say("Library names can only contain letters, numbers, or underscores(_) and must be at least one character long")
+var errInvalidName = redisErrorf("Library names can only contain letters, numbers, or underscores(_) and must be at least one character long")
 
 // libraryHeader parses a library's shebang line, such as "#!lua name=mylib".
 func libraryHeader(text string) (name string, end int, err error) {
 	if !strings.HasPrefix(text, "#!") {
-		return "", 0, say("Missing library metadata")
+		return "", 0, redisErrorf("Missing library metadata")
 	}
 	end = strings.IndexByte(text, '\n')
 	if end < 0 {
-		return "", 0, say("Invalid library metadata")
+		return "", 0, redisErrorf("Invalid library metadata")
 	}
 	words, ok := splitWords(text[:end])
 	if !ok || len(words) == 0 {
-		return "", 0, say("Invalid library metadata")
+		return "", 0, redisErrorf("Invalid library metadata")
 	}
 	named := false
 	for _, word := range words[1:] {
 		if len(word) < 5 || !strings.EqualFold(word[:5], "name=") {
-			return "", 0, say("Invalid metadata value given: %s", word)
+			return "", 0, redisErrorf("Invalid metadata value given: %s", word)
 		}
 		if named {
-			return "", 0, say("Invalid metadata value, name argument was given multiple times")
+			return "", 0, redisErrorf("Invalid metadata value, name argument was given multiple times")
 		}
 		name, named = word[5:], true
 	}
 	switch {
 	case !named:
-		return "", 0, say("Library name was not given")
+		return "", 0, redisErrorf("Library name was not given")
 	case !validName.MatchString(name):
 		return "", 0, errInvalidName
 	case !strings.EqualFold(words[0], "#!lua"):
-		return "", 0, say("Engine '%s' not found", words[0][2:])
+		return "", 0, redisErrorf("Engine '%s' not found", words[0][2:])
 	}
 	return name, end, nil
 }

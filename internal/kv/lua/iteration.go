@@ -7,7 +7,7 @@ import (
 )
 
 func (m *Machine) nextOf(L *vm.LState) int {
-	key, value := m.next(L, m.content(argTable(L, 1)), L.Get(2))
+	key, value := m.next(L, m.unwrapFrozen(argTable(L, 1)), L.Get(2))
 	L.Push(key)
 	if key == vm.LNil {
 		return 1
@@ -26,16 +26,16 @@ func (m *Machine) pairs(L *vm.LState) int {
 
 func (m *Machine) ipairs(L *vm.LState) int {
 	t := argTable(L, 1)
-	L.Push(m.listed)
+	L.Push(m.ipairsIter)
 	L.Push(t)
 	L.Push(vm.LNumber(0))
 	return 3
 }
 
 // ipairsNext is the iterator function that ipairs returns.
-func (m *Machine) nextListed(L *vm.LState) int {
+func (m *Machine) ipairsNext(L *vm.LState) int {
 	i := argInt(L, 2) + 1
-	value := m.content(argTable(L, 1)).RawGet(vm.LNumber(i))
+	value := m.unwrapFrozen(argTable(L, 1)).RawGet(vm.LNumber(i))
 	if value == vm.LNil {
 		return 0
 	}
@@ -45,20 +45,20 @@ func (m *Machine) nextListed(L *vm.LState) int {
 }
 
 func (m *Machine) loadString(L *vm.LState) int {
-	text := argText(L, 1)
-	return m.loadText(L, text, optionalText(L, 2, text))
+	text := argString(L, 1)
+	return m.loadText(L, text, optionalString(L, 2, text))
 }
 
 func (m *Machine) load(L *vm.LState) int {
 	reader := argFunction(L, 1)
-	name := optionalText(L, 2, "=(load)")
+	name := optionalString(L, 2, "=(load)")
 	var text strings.Builder
 	for {
 		L.Push(reader)
 		L.Call(0, 1)
 		piece := L.Get(-1)
 		L.Pop(1)
-		s, ok := textual(piece)
+		s, ok := asString(piece)
 		if !ok && piece != vm.LNil {
 			fail(L, "reader function must return a string")
 		}
@@ -66,17 +66,17 @@ func (m *Machine) load(L *vm.LState) int {
 			m.meter.buffers -= int64(text.Len())
 			return m.loadText(L, text.String(), name)
 		}
-		m.grow(L, len(s))
+		m.chargeBuffer(L, len(s))
 		text.WriteString(s)
 	}
 }
 
-const compiledMark = "\x1bLua" // returned by string.dump; cannot be loaded
+const bytecodeSignature = "\x1bLua" // returned by string.dump; cannot be loaded
 
 func (m *Machine) loadText(L *vm.LState, text, name string) int {
-	m.spend(L, 10*len(text))
+	m.chargeSteps(L, 10*len(text))
 	chunk := chunkName(name)
-	if strings.HasPrefix(text, compiledMark[:1]) {
+	if strings.HasPrefix(text, bytecodeSignature[:1]) {
 		L.Push(vm.LNil)
 		L.Push(vm.LString(chunk + ": compiled code cannot be loaded"))
 		return 2
@@ -140,7 +140,7 @@ func optionalLevel(L *vm.LState) int {
 
 func setEnvironment(L *vm.LState) int {
 	t := argTable(L, 2)
-	if level, ok := numeric(L.Get(1)); ok && level == 0 {
+	if level, ok := asNumber(L.Get(1)); ok && level == 0 {
 		L.Env = t // until the end of the run
 		return 0
 	}

@@ -27,12 +27,12 @@ var defaultJSON = jsonSettings{
 	decodeInvalid: true, keepBuffer: true, precision: 14,
 }
 
-func (m *Machine) jsonLibrary() []entry {
-	return []entry{
+func (m *Machine) jsonLibrary() []libraryFunc {
+	return []libraryFunc{
 		{"encode", m.jsonEncode},
 		{"decode", m.jsonDecode},
 		{"encode_sparse_array", func(L *vm.LState) int {
-			atMost(L, 3)
+			checkMaxArgs(L, 3)
 			setBool(L, 1, &m.json.sparseConvert)
 			setNumber(L, 2, &m.json.sparseRatio, 0, math.MaxInt32)
 			setNumber(L, 3, &m.json.sparseSafe, 0, math.MaxInt32)
@@ -41,16 +41,16 @@ func (m *Machine) jsonLibrary() []entry {
 		{"encode_max_depth", m.jsonDepth(func(s *jsonSettings) *int { return &s.encodeDepth })},
 		{"decode_max_depth", m.jsonDepth(func(s *jsonSettings) *int { return &s.decodeDepth })},
 		{"encode_number_precision", func(L *vm.LState) int {
-			atMost(L, 1)
+			checkMaxArgs(L, 1)
 			return setNumber(L, 1, &m.json.precision, 1, 14)
 		}},
 		{"encode_keep_buffer", func(L *vm.LState) int {
-			atMost(L, 1)
+			checkMaxArgs(L, 1)
 			return setBool(L, 1, &m.json.keepBuffer)
 		}},
 		{"encode_invalid_numbers", m.jsonEncodeInvalid},
 		{"decode_invalid_numbers", func(L *vm.LState) int {
-			atMost(L, 1)
+			checkMaxArgs(L, 1)
 			return setBool(L, 1, &m.json.decodeInvalid)
 		}},
 		{"new", m.jsonNew},
@@ -62,16 +62,16 @@ const jsonArrayField = "__is_cjson_array"
 
 // jsonMarkArrays implements cjson.decode_array_with_array_mt.
 func (m *Machine) jsonMarkArrays(L *vm.LState) int {
-	atMost(L, 1)
+	checkMaxArgs(L, 1)
 	return setBool(L, 1, &m.json.markArrays)
 }
 
 func (m *Machine) isMarkedArray(t *vm.LTable) bool {
 	metatable, ok := t.Metatable.(*vm.LTable)
-	return ok && m.dialect != Legacy && vm.LVAsBool(m.content(metatable).RawGetString(jsonArrayField))
+	return ok && m.dialect != Legacy && vm.LVAsBool(m.unwrapFrozen(metatable).RawGetString(jsonArrayField))
 }
 
-func atMost(L *vm.LState, n int) {
+func checkMaxArgs(L *vm.LState, n int) {
 	if L.GetTop() > n {
 		argumentError(L, n+1, "found too many arguments")
 	}
@@ -89,13 +89,13 @@ func (m *Machine) jsonNew(L *vm.LState) int {
 // limit stays at maxJSONDepth to protect the stack.
 func (m *Machine) jsonDepth(of func(*jsonSettings) *int) vm.LGFunction {
 	return func(L *vm.LState) int {
-		atMost(L, 1)
+		checkMaxArgs(L, 1)
 		return setNumber(L, 1, of(&m.json), 1, math.MaxInt32)
 	}
 }
 
 func (m *Machine) jsonEncodeInvalid(L *vm.LState) int {
-	atMost(L, 1)
+	checkMaxArgs(L, 1)
 	switch v := L.Get(1).(type) {
 	case *vm.LNilType:
 	case vm.LBool:
@@ -115,7 +115,7 @@ func (m *Machine) jsonEncodeInvalid(L *vm.LState) int {
 }
 
 func argOption(L *vm.LState, n int, options ...string) int {
-	text := argText(L, n)
+	text := argString(L, n)
 	for i, option := range options {
 		if text == option {
 			return i

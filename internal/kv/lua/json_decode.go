@@ -19,10 +19,10 @@ type jsonReader struct {
 
 // jsonToken is a lexical token. An error token has kind 0 and its message in value.
 type jsonToken struct {
-	kind  byte // one of {}[],: or ' for a string, 1 for a number, t, f, n, or e at the end
-	place int
-	value string
-	f     float64
+	kind   byte // one of {}[],: or ' for a string, 1 for a number, t, f, n, or e at the end
+	offset int
+	value  string
+	f      float64
 }
 
 var jsonKinds = map[byte]string{
@@ -34,34 +34,34 @@ func (m *Machine) jsonDecode(L *vm.LState) int {
 	if L.GetTop() != 1 {
 		argumentError(L, 1, "expected 1 argument")
 	}
-	s := argText(L, 1)
+	s := argString(L, 1)
 	if len(s) >= 2 && (s[0] == 0 || s[1] == 0) {
 		fail(L, "JSON parser does not support UTF-16 or UTF-32")
 	}
-	m.take(L, len(s))
+	m.chargeBytes(L, len(s))
 	r := jsonReader{m: m, L: L, s: s}
 	v := r.value(r.next())
 	if t := r.next(); t.kind != 'e' {
-		r.refuse("the end", t)
+		r.syntaxError("the end", t)
 	}
 	L.Push(v)
 	return 1
 }
 
-func (r *jsonReader) refuse(expected string, t jsonToken) {
+func (r *jsonReader) syntaxError(expected string, t jsonToken) {
 	found := t.value
 	if t.kind != 0 {
 		found = jsonKinds[t.kind]
 	}
-	fail(r.L, "Expected %s but found %s at character %d", expected, found, t.place+1)
+	fail(r.L, "Expected %s but found %s at character %d", expected, found, t.offset+1)
 }
 
 func (r *jsonReader) next() jsonToken {
-	r.m.spend(r.L, 4)
+	r.m.chargeSteps(r.L, 4)
 	for r.i < len(r.s) && strings.IndexByte(" \t\n\r", r.s[r.i]) >= 0 {
 		r.i++
 	}
-	t := jsonToken{place: r.i}
+	t := jsonToken{offset: r.i}
 	if r.i >= len(r.s) || r.s[r.i] == 0 {
 		t.kind = 'e'
 		return t
@@ -74,7 +74,7 @@ func (r *jsonReader) next() jsonToken {
 	case c == '"':
 		return r.text(t)
 	case c == '-' || isDigit(c):
-		if !r.m.json.decodeInvalid && isOddNumber(rest) {
+		if !r.m.json.decodeInvalid && isNonJSONNumber(rest) {
 			t.value = "invalid number"
 			return t
 		}
@@ -85,7 +85,7 @@ func (r *jsonReader) next() jsonToken {
 	case strings.HasPrefix(rest, "false"):
 		t.kind = c
 		r.i += 5
-	case r.m.json.decodeInvalid && strings.IndexByte("+iInN", c) >= 0 && isOddNumber(rest):
+	case r.m.json.decodeInvalid && strings.IndexByte("+iInN", c) >= 0 && isNonJSONNumber(rest):
 		return r.number(t)
 	default:
 		t.value = "invalid token"
@@ -94,7 +94,7 @@ func (r *jsonReader) next() jsonToken {
 }
 
 // isNonJSONNumber reports whether s starts with a number that strtod accepts but JSON does not.
-func isOddNumber(s string) bool {
+func isNonJSONNumber(s string) bool {
 	if s[0] == '+' {
 		return true
 	}
@@ -102,7 +102,7 @@ func isOddNumber(s string) bool {
 	if strings.HasPrefix(s, "0") {
 		return len(s) > 1 && (s[1]|0x20 == 'x' || isDigit(s[1]))
 	}
-	_, n := scanWord(s)
+	_, n := scanInfOrNaN(s)
 	return n > 0
 }
 
@@ -127,7 +127,7 @@ func (r *jsonReader) text(t jsonToken) jsonToken {
 	var out []byte
 	for {
 		if r.i >= len(r.s) || r.s[r.i] == 0 {
-			return jsonToken{place: r.i, value: "unexpected end of string"}
+			return jsonToken{offset: r.i, value: "unexpected end of string"}
 		}
 		c := r.s[r.i]
 		if c == '"' {
@@ -143,7 +143,7 @@ func (r *jsonReader) text(t jsonToken) jsonToken {
 		if r.i+1 < len(r.s) && r.s[r.i+1] == 'u' {
 			code, n := unicodeEscape(r.s[r.i:])
 			if n == 0 {
-				return jsonToken{place: r.i, value: "invalid unicode escape code"}
+				return jsonToken{offset: r.i, value: "invalid unicode escape code"}
 			}
 			out = utf8.AppendRune(out, code)
 			r.i += n
@@ -154,7 +154,7 @@ func (r *jsonReader) text(t jsonToken) jsonToken {
 			known = strings.IndexByte(`"\/btnfr`, r.s[r.i+1])
 		}
 		if known < 0 {
-			return jsonToken{place: r.i, value: "invalid escape code"}
+			return jsonToken{offset: r.i, value: "invalid escape code"}
 		}
 		out = append(out, "\"\\/\b\t\n\f\r"[known])
 		r.i += 2
@@ -202,12 +202,12 @@ func (r *jsonReader) value(t jsonToken) vm.LValue {
 	case '[':
 		return r.list()
 	}
-	r.refuse("value", t)
+	r.syntaxError("value", t)
 	return nil
 }
 
 func (r *jsonReader) descend() {
-	r.m.spend(r.L, tableSteps)
+	r.m.chargeSteps(r.L, tableSteps)
 	if r.depth++; r.depth > min(r.m.json.decodeDepth, maxJSONDepth) {
 		fail(r.L, "Found too many nested data structures (%d) at character %d", r.depth, r.i)
 	}
@@ -223,11 +223,11 @@ func (r *jsonReader) object() vm.LValue {
 	}
 	for {
 		if t.kind != '\'' {
-			r.refuse("object key string", t)
+			r.syntaxError("object key string", t)
 		}
 		key := t.value
 		if t = r.next(); t.kind != ':' {
-			r.refuse("colon", t)
+			r.syntaxError("colon", t)
 		}
 		object.RawSetString(key, r.value(r.next()))
 		switch t = r.next(); t.kind {
@@ -236,7 +236,7 @@ func (r *jsonReader) object() vm.LValue {
 		case ',':
 			t = r.next()
 		default:
-			r.refuse("comma or object end", t)
+			r.syntaxError("comma or object end", t)
 		}
 	}
 }
@@ -260,7 +260,7 @@ func (r *jsonReader) list() vm.LValue {
 		case ',':
 			t = r.next()
 		default:
-			r.refuse("comma or array end", t)
+			r.syntaxError("comma or array end", t)
 		}
 	}
 }

@@ -21,18 +21,18 @@ func (m *Machine) jsonEncode(L *vm.LState) int {
 	w := jsonWriter{m: m, L: L}
 	w.value(L.Get(1), 0)
 	m.meter.buffers -= int64(w.counted)
-	m.push(L, w.out)
+	m.pushBytes(L, w.out)
 	return 1
 }
 
-func (w *jsonWriter) refuse(v vm.LValue, reason string) {
+func (w *jsonWriter) encodeError(v vm.LValue, reason string) {
 	fail(w.L, "Cannot serialise %s: %s", v.Type(), reason)
 }
 
 func (w *jsonWriter) value(v vm.LValue, depth int) {
-	w.m.spend(w.L, 1)
+	w.m.chargeSteps(w.L, 1)
 	if len(w.out)-w.counted > 1<<16 { // charge for the output in batches
-		w.m.grow(w.L, len(w.out)-w.counted)
+		w.m.chargeBuffer(w.L, len(w.out)-w.counted)
 		w.counted = len(w.out)
 	}
 	switch v := v.(type) {
@@ -47,10 +47,10 @@ func (w *jsonWriter) value(v vm.LValue, depth int) {
 			w.out = append(w.out, v.String()...)
 		}
 	case *vm.LTable:
-		w.table(w.m.content(v), depth+1)
+		w.table(w.m.unwrapFrozen(v), depth+1)
 	default:
 		if v != vm.LValue(w.m.null) {
-			w.refuse(v, "type not supported")
+			w.encodeError(v, "type not supported")
 		}
 		w.out = append(w.out, "null"...)
 	}
@@ -90,7 +90,7 @@ func (w *jsonWriter) table(t *vm.LTable, depth int) {
 			w.number(key)
 			w.out = append(w.out, '"')
 		default:
-			w.refuse(key, "table key must be a number or string")
+			w.encodeError(key, "table key must be a number or string")
 		}
 		w.out = append(w.out, ':')
 		w.value(value, depth)
@@ -112,7 +112,7 @@ func (w *jsonWriter) listLength(t *vm.LTable) int {
 	s := &w.m.json
 	if s.sparseRatio > 0 && largest > float64(count)*float64(s.sparseRatio) && largest > float64(s.sparseSafe) {
 		if !s.sparseConvert {
-			w.refuse(t, "excessively sparse array")
+			w.encodeError(t, "excessively sparse array")
 		}
 		return 0
 	}
@@ -124,7 +124,7 @@ func (w *jsonWriter) number(n vm.LNumber) {
 	if math.IsInf(f, 0) || math.IsNaN(f) {
 		switch w.m.json.encodeInvalid {
 		case 0:
-			w.refuse(n, "must not be NaN or Inf")
+			w.encodeError(n, "must not be NaN or Inf")
 		case 2:
 			w.out = append(w.out, "null"...)
 			return
@@ -144,7 +144,7 @@ func (w *jsonWriter) number(n vm.LNumber) {
 const hexDigits = "0123456789abcdef"
 
 func (w *jsonWriter) text(s string) {
-	w.m.spend(w.L, len(s)/64)
+	w.m.chargeSteps(w.L, len(s)/64)
 	w.out = append(w.out, '"')
 	from := 0
 	for i := 0; i < len(s); i++ {

@@ -7,8 +7,8 @@ import (
 )
 
 // keyAnalysis statically determines which arguments of a script's commands are certain to be elements of KEYS.
-type keysCalled struct {
-	uses []use
+type keyAnalysis struct {
+	uses []commandCall
 	// variables records, for each name, whether it is only ever assigned elements of KEYS.
 	variables map[string]bool
 	// mentions counts the uses of the name KEYS, and reads those among them that can neither change nor alias the table.
@@ -19,7 +19,7 @@ type keysCalled struct {
 var keysReaders = []string{"unpack", "ipairs", "pairs"}
 
 // expression counts the uses of KEYS in e, excluding its subexpressions.
-func (k *keysCalled) expression(e ast.Expr) {
+func (k *keyAnalysis) expression(e ast.Expr) {
 	switch e := e.(type) {
 	case *ast.IdentExpr:
 		if isKeys(e) {
@@ -41,7 +41,7 @@ func (k *keysCalled) expression(e ast.Expr) {
 }
 
 // mayChange reports whether the script could put other names into KEYS, or make other names look like its elements.
-func (k *keysCalled) mayChange() bool {
+func (k *keyAnalysis) mayChange() bool {
 	isSet := func(name string) bool {
 		_, set := k.variables[name]
 		return set
@@ -50,7 +50,7 @@ func (k *keysCalled) mayChange() bool {
 }
 
 // commandCall is one call of a command. Each argument is an element of KEYS, a variable, or neither.
-type use struct {
+type commandCall struct {
 	command   string
 	arguments []argument
 }
@@ -61,10 +61,10 @@ type argument struct {
 }
 
 // call records a call of the form redis.call("NAME", ...).
-func (k *keysCalled) call(name string, args []ast.Expr) {
-	u := use{command: name, arguments: make([]argument, len(args))}
+func (k *keyAnalysis) call(name string, args []ast.Expr) {
+	u := commandCall{command: name, arguments: make([]argument, len(args))}
 	for i, e := range args {
-		u.arguments[i].isKey = isOfKeys(e) || isCallOn(e, "unpack")
+		u.arguments[i].isKey = isKeysElement(e) || isCallOn(e, "unpack")
 		if variable, ok := e.(*ast.IdentExpr); ok {
 			u.arguments[i].variable = variable.Value
 		}
@@ -73,7 +73,7 @@ func (k *keysCalled) call(name string, args []ast.Expr) {
 }
 
 // set records an assignment to a variable.
-func (k *keysCalled) set(name string, isKey bool) {
+func (k *keyAnalysis) set(name string, isKey bool) {
 	if k.variables == nil {
 		k.variables = map[string]bool{}
 	}
@@ -82,17 +82,17 @@ func (k *keysCalled) set(name string, isKey bool) {
 }
 
 // setAll records assignments to several variables. A variable without a matching value is not a key.
-func (k *keysCalled) setAll(names []string, values []ast.Expr) {
+func (k *keyAnalysis) setAll(names []string, values []ast.Expr) {
 	for i, name := range names {
-		k.set(name, i < len(values) && isOfKeys(values[i]))
+		k.set(name, i < len(values) && isKeysElement(values[i]))
 	}
 }
 
-func (k *keysCalled) assignment(s *ast.AssignStmt) {
+func (k *keyAnalysis) assignment(s *ast.AssignStmt) {
 	for i, to := range s.Lhs {
 		switch to := to.(type) {
 		case *ast.IdentExpr:
-			k.set(to.Value, i < len(s.Rhs) && isOfKeys(s.Rhs[i]))
+			k.set(to.Value, i < len(s.Rhs) && isKeysElement(s.Rhs[i]))
 		case *ast.AttrGetExpr:
 			if isKeys(to.Object) {
 				k.set("KEYS", false)
@@ -102,7 +102,7 @@ func (k *keysCalled) assignment(s *ast.AssignStmt) {
 }
 
 // loop records the variables of a generic for loop, recognizing "for _, key in ipairs(KEYS)".
-func (k *keysCalled) loop(s *ast.GenericForStmt) {
+func (k *keyAnalysis) loop(s *ast.GenericForStmt) {
 	for i, name := range s.Names {
 		k.set(name, i == 1 && isCallOn(first(s.Exprs), "ipairs"))
 	}
@@ -114,7 +114,7 @@ func isKeys(e ast.Expr) bool {
 }
 
 // isKeysElement reports whether e is KEYS[...].
-func isOfKeys(e ast.Expr) bool {
+func isKeysElement(e ast.Expr) bool {
 	element, ok := e.(*ast.AttrGetExpr)
 	return ok && isKeys(element.Object)
 }
@@ -132,7 +132,7 @@ func isCallOn(e ast.Expr, function string) bool {
 // AllCalls reports whether f returns true for every command that the script may call. f receives the command name as
 // written and, for each argument, whether it is an element of KEYS. AllCalls returns false if static analysis is
 // inconclusive.
-func (p *Program) Keeps(f func(command string, areKeys []bool) bool) bool {
+func (p *Program) AllCalls(f func(command string, areKeys []bool) bool) bool {
 	k := &p.calls.keys
 	if _, known := p.Commands(); !known {
 		return false

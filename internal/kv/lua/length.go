@@ -40,7 +40,7 @@ func (m *Machine) addLayout(L *vm.LState, t *vm.LTable) *tableLayout {
 			l.otherKeys++
 		}
 	})
-	m.spend(L, tableSteps+(listed+l.otherKeys)/8)
+	m.chargeSteps(L, tableSteps+(listed+l.otherKeys)/8)
 	l.rehash()
 	t.RawSetH(layoutKey, &vm.LUserData{Value: l, Metatable: vm.LNil})
 	return l
@@ -95,7 +95,7 @@ func (m *Machine) noteStore(L *vm.LState, t *vm.LTable, index, last int, value v
 // the items.
 func (m *Machine) listItems(L *vm.LState) int {
 	t, before, n := L.Get(1).(*vm.LTable), int(L.Get(2).(vm.LNumber)), L.GetTop()-2
-	m.spend(L, n/8)
+	m.chargeSteps(L, n/8)
 	l := layoutOf(t)
 	for i := 1; i <= n && l == nil; i++ {
 		if L.Get(2+i) == vm.LNil {

@@ -8,7 +8,7 @@ import (
 
 // libraryFunc is a named function of a library. Libraries are slices, not maps, so that pairs visits them in a fixed
 // order.
-type entry struct {
+type libraryFunc struct {
 	name string
 	f    vm.LGFunction
 }
@@ -19,7 +19,7 @@ func (m *Machine) openLibraries() {
 	m.globals = m.freeze(m.variables)
 	m.variables.RawSetString("_G", m.globals)
 	m.variables.RawSetString("_VERSION", vm.LString("Lua 5.1"))
-	m.refuseUnknown(m.variables)
+	m.rejectUndefined(m.variables)
 
 	text := m.library(m.stringLibrary())
 	operators := m.operators()
@@ -69,7 +69,7 @@ func (m *Machine) openStandard(operators, cjson *vm.LTable) {
 	L := m.stacks[0]
 	L.SetMetatable(L, operators)
 	m.variables.RawSetString("coroutine", m.freeze(m.library(m.coroutineLibrary())))
-	m.variables.RawSetString("os", m.freeze(m.library([]entry{{"clock", m.clock}})))
+	m.variables.RawSetString("os", m.freeze(m.library([]libraryFunc{{"clock", m.clock}})))
 	cjson.RawSetString("decode_array_with_array_mt", L.NewFunction(m.jsonMarkArrays))
 	m.jsonArray = L.CreateTable(0, 1)
 	m.jsonArray.RawSetString(jsonArrayField, vm.LTrue)
@@ -86,15 +86,15 @@ func (m *Machine) clock(L *vm.LState) int {
 
 // openLoading builds the minimal set of globals that a library sees while it registers its functions.
 func (m *Machine) openLoading() {
-	redis := m.library([]entry{{"register_function", m.register}, {"log", m.log}})
+	redis := m.library([]libraryFunc{{"register_function", m.register}, {"log", m.log}})
 	m.constants(redis)
-	m.refuseUnknown(redis)
-	m.loading = m.stacks[0].NewTable()
-	m.loading.RawSetString("redis", m.freeze(redis))
-	m.refuseUnknown(m.loading)
+	m.rejectUndefined(redis)
+	m.loadingGlobals = m.stacks[0].NewTable()
+	m.loadingGlobals.RawSetString("redis", m.freeze(redis))
+	m.rejectUndefined(m.loadingGlobals)
 }
 
-func (m *Machine) library(entries []entry) *vm.LTable {
+func (m *Machine) library(entries []libraryFunc) *vm.LTable {
 	t := m.stacks[0].CreateTable(0, len(entries))
 	for _, e := range entries {
 		t.RawSetString(e.name, m.stacks[0].NewFunction(e.f))
@@ -107,14 +107,14 @@ func (m *Machine) freeze(content *vm.LTable) *vm.LTable {
 	view := m.stacks[0].CreateTable(0, 0)
 	t := m.stacks[0].CreateTable(0, 2)
 	t.RawSetString("__index", content)
-	t.RawSetString("__newindex", m.stacks[0].NewFunction(refuseChange))
+	t.RawSetString("__newindex", m.stacks[0].NewFunction(rejectWrite))
 	view.Metatable = t
 	m.frozen[view] = content
 	return view
 }
 
-func refuseChange(L *vm.LState) int {
-	where := innermost(L)
+func rejectWrite(L *vm.LState) int {
+	where := currentLine(L)
 	if where != "" {
 		where = where[1:] + ": "
 	}
@@ -123,10 +123,10 @@ func refuseChange(L *vm.LState) int {
 }
 
 // rejectUndefined makes reading a missing key of content raise an error.
-func (m *Machine) refuseUnknown(content *vm.LTable) {
+func (m *Machine) rejectUndefined(content *vm.LTable) {
 	t := m.stacks[0].CreateTable(0, 1)
 	t.RawSetString("__index", m.stacks[0].NewFunction(func(L *vm.LState) int {
-		name, _ := textual(L.Get(2))
+		name, _ := asString(L.Get(2))
 		if redis := content.RawGetString("redis"); name == "server" && redis != vm.LNil { // Valkey's alias
 			L.Push(redis)
 			return 1
@@ -138,7 +138,7 @@ func (m *Machine) refuseUnknown(content *vm.LTable) {
 }
 
 // unwrapFrozen returns the table behind a frozen view, or t itself if it is not frozen.
-func (m *Machine) content(t *vm.LTable) *vm.LTable {
+func (m *Machine) unwrapFrozen(t *vm.LTable) *vm.LTable {
 	if t.Metatable == vm.LNil {
 		return t
 	}
@@ -149,7 +149,7 @@ func (m *Machine) content(t *vm.LTable) *vm.LTable {
 }
 
 // checkWritable raises an error if t is frozen.
-func (m *Machine) changeable(L *vm.LState, t *vm.LTable) {
+func (m *Machine) checkWritable(L *vm.LState, t *vm.LTable) {
 	if t.Metatable == vm.LNil {
 		return
 	}

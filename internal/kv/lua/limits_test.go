@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
-func TestAScriptThatDoesNotEndIsStopped(t *testing.T) {
+func TestStepLimit(t *testing.T) {
 	eachDialect(t, func(t *testing.T, d lua.Dialect) {
 		m := lua.New()
 		for name, script := range map[string]string{
@@ -34,7 +34,7 @@ func TestAScriptThatDoesNotEndIsStopped(t *testing.T) {
 	})
 }
 
-func TestAScriptThatHoldsTooMuchIsStopped(t *testing.T) {
+func TestMemoryLimit(t *testing.T) {
 	eachDialect(t, func(t *testing.T, d lua.Dialect) {
 		m := lua.New()
 		for name, script := range map[string]string{
@@ -62,7 +62,7 @@ func TestAScriptThatHoldsTooMuchIsStopped(t *testing.T) {
 }
 
 // Unreachable values do not count toward the limit.
-func TestMemoryThatIsNotHeldIsFree(t *testing.T) {
+func TestGarbageDoesNotCountTowardMemoryLimit(t *testing.T) {
 	eachDialect(t, func(t *testing.T, d lua.Dialect) {
 		script := "local n = 0 for i = 1, 500 do local s = string.rep('x', 1e5) n = n + #s end return n"
 		require.Equal(t, ":50000000\r\n", eval(t, lua.New(), d, script, lua.Env{Bytes: 8 << 20}))
@@ -103,7 +103,7 @@ func TestDeeplyNestedSourceIsAnError(t *testing.T) {
 	})
 }
 
-func TestNothingIsLeftOfARun(t *testing.T) {
+func TestNoStateLeaksBetweenRuns(t *testing.T) {
 	eachDialect(t, func(t *testing.T, d lua.Dialect) {
 		m := lua.New()
 		for _, script := range []string{

@@ -6,8 +6,8 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-func (m *Machine) tableLibrary() []entry {
-	return []entry{
+func (m *Machine) tableLibrary() []libraryFunc {
+	return []libraryFunc{
 		{"concat", m.tableConcat},
 		{"foreach", m.tableForeach},
 		{"foreachi", m.tableForeachi},
@@ -21,21 +21,21 @@ func (m *Machine) tableLibrary() []entry {
 }
 
 func (m *Machine) tableConcat(L *vm.LState) int {
-	t := m.content(argTable(L, 1))
-	separator := optionalText(L, 2, "")
+	t := m.unwrapFrozen(argTable(L, 1))
+	separator := optionalString(L, 2, "")
 	from := optionalInt(L, 3, 1)
 	to := optionalInt(L, 4, m.length(t))
 	var out []byte
 	grown := int64(0)
 	for i := from; i <= to; i++ {
 		v := t.RawGet(vm.LNumber(i))
-		text, ok := textual(v)
+		text, ok := asString(v)
 		if !ok {
 			fail(L, "invalid value (%s) at index %d in table for 'concat'", v.Type(), i)
 		}
-		m.grow(L, len(text)+len(separator))
+		m.chargeBuffer(L, len(text)+len(separator))
 		grown += int64(len(text) + len(separator))
-		m.spend(L, 1)
+		m.chargeSteps(L, 1)
 		out = append(out, text...)
 		if i < to {
 			out = append(out, separator...)
@@ -60,10 +60,10 @@ func visit(L *vm.LState, key, value vm.LValue) bool {
 }
 
 func (m *Machine) tableForeach(L *vm.LState) int {
-	t := m.content(argTable(L, 1))
+	t := m.unwrapFrozen(argTable(L, 1))
 	argFunction(L, 2)
 	for key, value := m.next(L, t, vm.LNil); key != vm.LNil; key, value = m.next(L, t, key) {
-		m.spend(L, 1)
+		m.chargeSteps(L, 1)
 		if visit(L, key, value) {
 			return 1
 		}
@@ -72,10 +72,10 @@ func (m *Machine) tableForeach(L *vm.LState) int {
 }
 
 func (m *Machine) tableForeachi(L *vm.LState) int {
-	t := m.content(argTable(L, 1))
+	t := m.unwrapFrozen(argTable(L, 1))
 	argFunction(L, 2)
 	for i, n := 1, m.length(t); i <= n; i++ {
-		m.spend(L, 1)
+		m.chargeSteps(L, 1)
 		if visit(L, vm.LNumber(i), t.RawGetInt(i)) {
 			return 1
 		}
@@ -84,7 +84,7 @@ func (m *Machine) tableForeachi(L *vm.LState) int {
 }
 
 func (m *Machine) tableGetn(L *vm.LState) int {
-	L.Push(vm.LNumber(m.length(m.content(argTable(L, 1)))))
+	L.Push(vm.LNumber(m.length(m.unwrapFrozen(argTable(L, 1)))))
 	return 1
 }
 
@@ -107,7 +107,7 @@ func (m *Machine) tableMaxn(L *vm.LState) int {
 
 func (m *Machine) tableInsert(L *vm.LState) int {
 	t := argTable(L, 1)
-	m.changeable(L, t)
+	m.checkWritable(L, t)
 	length := m.length(t)
 	switch L.GetTop() {
 	case 2:
@@ -119,7 +119,7 @@ func (m *Machine) tableInsert(L *vm.LState) int {
 			m.store(L, t, vm.LNumber(position), value)
 			return 0
 		}
-		m.spend(L, (length-position)/16)
+		m.chargeSteps(L, (length-position)/16)
 		t.Insert(position, value)
 	default:
 		fail(L, "wrong number of arguments to 'insert'")
@@ -130,27 +130,27 @@ func (m *Machine) tableInsert(L *vm.LState) int {
 // shift moves the elements from position to length up by one index, one at a time.
 func (m *Machine) shift(L *vm.LState, t *vm.LTable, position, length int) {
 	for i := length + 1; i > position; i-- {
-		m.spend(L, 1)
+		m.chargeSteps(L, 1)
 		m.store(L, t, vm.LNumber(i), t.RawGet(vm.LNumber(i-1)))
 	}
 }
 
 func (m *Machine) tableRemove(L *vm.LState) int {
 	t := argTable(L, 1)
-	m.changeable(L, t)
+	m.checkWritable(L, t)
 	length := m.length(t)
 	position := optionalInt(L, 2, length)
 	if position < 1 || position > length {
 		return 0
 	}
-	m.spend(L, (length-position)/16)
+	m.chargeSteps(L, (length-position)/16)
 	L.Push(t.RawGetInt(position))
 	if position < length && canShiftAtOnce(t) {
 		t.Remove(position)
 		return 1
 	}
 	for i := position; i < length; i++ {
-		m.spend(L, 1)
+		m.chargeSteps(L, 1)
 		m.storeAt(L, t, i, t.RawGetInt(i+1))
 	}
 	m.storeAt(L, t, length, vm.LNil)

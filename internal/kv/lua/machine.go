@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	callDepth      = 8192 // maximum call depth
-	protectedDepth = 2048 // maximum call depth inside pcall
-	keptStacks     = 4    // stacks kept for the next run
-	firstRegister  = 8 << 10
-	maxRegisters   = 512 << 10
+	callDepth        = 8192 // maximum call depth
+	protectedDepth   = 2048 // maximum call depth inside pcall
+	maxIdleStacks    = 4    // stacks kept for the next run
+	initialRegisters = 8 << 10
+	maxRegisters     = 512 << 10
 	// maxArray is the largest index in a table's array part. gopher-lua allocates every slot up to the largest such
 	// index, and stores larger keys in the hash part.
 	maxArray = 1 << 20
@@ -52,29 +52,29 @@ type Machine struct {
 	env     *Env
 	meter   meter
 
-	globals   *vm.LTable // _G as scripts see it: a frozen view
-	variables *vm.LTable // contents of globals
-	loading   *vm.LTable // contents of globals while a library registers its functions
-	frozen    map[*vm.LTable]*vm.LTable
-	hidden    map[string]*vm.Upvalue
-	null      *vm.LUserData // cjson.null
-	jsonArray *vm.LTable    // the metatable of decoded arrays, if the script asks for one
+	globals        *vm.LTable // _G as scripts see it: a frozen view
+	variables      *vm.LTable // contents of globals
+	loadingGlobals *vm.LTable // contents of globals while a library registers its functions
+	frozen         map[*vm.LTable]*vm.LTable
+	hidden         map[string]*vm.Upvalue
+	null           *vm.LUserData // cjson.null
+	jsonArray      *vm.LTable    // the metatable of decoded arrays, if the script asks for one
 
-	shownMetatables map[vm.LValue]*vm.LTable // by __index
+	metatableProxies map[vm.LValue]*vm.LTable // by __index
 
-	coroutines scheduler
-	random     uint64
-	json       jsonSettings
-	version    uint8 // protocol version of replies to redis.call
-	identities map[vm.LValue]int
-	registered []registration
-	registers  bool // redis.register_function is allowed
+	coroutines  scheduler
+	random      uint64
+	json        jsonSettings
+	respVersion uint8 // protocol version of replies to redis.call
+	addresses   map[vm.LValue]int
+	registered  []registration
+	registering bool // redis.register_function is allowed
 
-	body     func(L *vm.LState) // body of the current run
-	entry    *vm.LFunction
-	traced   *vm.LFunction // callTraced
-	listed   *vm.LFunction // the iterator that ipairs returns
-	commands commandBuffer
+	body       func(L *vm.LState) // body of the current run
+	entry      *vm.LFunction
+	traced     *vm.LFunction // callTraced
+	ipairsIter *vm.LFunction // the iterator that ipairs returns
+	commands   commandBuffer
 }
 
 var limitArrays = sync.OnceFunc(func() { vm.MaxArrayIndex = maxArray + 1 })
@@ -93,7 +93,7 @@ func (m *Machine) Run(p *Program, env *Env, reply *command.Reply) *Stopped {
 		m.variables.RawSetString("ARGV", m.list(L, env.Args))
 		L.Push(m.function(L, p.main))
 		L.Call(0, 1)
-		m.respond(L, L.Get(-1), reply)
+		m.writeReply(L, L.Get(-1), reply)
 	})
 }
 
@@ -101,7 +101,7 @@ func (m *Machine) run(dialect Dialect, env *Env, reply *command.Reply, body func
 	before := len(reply.Buf)
 	if err := m.execute(dialect, env, body); err != nil {
 		reply.Buf = reply.Buf[:before]
-		m.respondFailure(err, reply, env.Name)
+		m.writeError(err, reply, env.Name)
 	}
 	return m.meter.stopped
 }
@@ -122,24 +122,24 @@ func (m *Machine) execute(dialect Dialect, env *Env, body func(L *vm.LState)) er
 	m.env, m.body = env, body
 	m.random = randomState(env.Seed)
 	m.json = defaultJSON
-	m.version = 2
-	m.meter.start(steps, bytes, env.Budget, m.held)
+	m.respVersion = 2
+	m.meter.start(steps, bytes, env.Budget, m.measureMemory)
 	m.stacks[0].Env = m.globals
 	_, err := m.protect(m.entry)
-	m.clean()
+	m.reset()
 	return err
 }
 
 // reset clears the state of a run. After a panic or an exceeded limit, the next run rebuilds the interpreter.
-func (m *Machine) clean() {
-	m.env, m.body, m.registered, m.registers = nil, nil, nil, false
-	m.identities, m.meter.budget = nil, nil
+func (m *Machine) reset() {
+	m.env, m.body, m.registered, m.registering = nil, nil, nil, false
+	m.addresses, m.meter.budget = nil, nil
 	m.coroutines.reset()
 	if len(m.stacks) == 0 || m.meter.stopped != nil {
 		m.stacks = nil
 		return
 	}
-	m.stacks = m.stacks[:min(len(m.stacks), keptStacks)]
+	m.stacks = m.stacks[:min(len(m.stacks), maxIdleStacks)]
 	m.variables.RawSetString("KEYS", vm.LNil)
 	m.variables.RawSetString("ARGV", vm.LNil)
 }
@@ -147,19 +147,19 @@ func (m *Machine) clean() {
 func (m *Machine) build() {
 	L := vm.NewState(vm.Options{
 		SkipOpenLibs: true, CallStackSize: callDepth,
-		RegistrySize: firstRegister, RegistryMaxSize: maxRegisters, RegistryGrowStep: firstRegister,
+		RegistrySize: initialRegisters, RegistryMaxSize: maxRegisters, RegistryGrowStep: initialRegisters,
 	})
 	m.meter.machine = m
 	L.SetContext(&m.meter)
 	L.Options.RegistrySize = 256 // for stacks created later
 	m.stacks = []*vm.LState{L}
 	m.traced = L.NewFunction(callTraced)
-	m.frozen, m.shownMetatables = map[*vm.LTable]*vm.LTable{}, map[vm.LValue]*vm.LTable{}
+	m.frozen, m.metatableProxies = map[*vm.LTable]*vm.LTable{}, map[vm.LValue]*vm.LTable{}
 	m.entry = L.NewFunction(func(L *vm.LState) int {
 		m.body(L)
 		return 0
 	})
-	m.listed = L.NewFunction(m.nextListed)
+	m.ipairsIter = L.NewFunction(m.ipairsNext)
 	m.hidden = map[string]*vm.Upvalue{}
 	for name, f := range map[string]vm.LGFunction{
 		hiddenConcat: m.concat, hiddenSet: m.set,
@@ -187,35 +187,35 @@ func (m *Machine) function(L *vm.LState, main *vm.FunctionProto) *vm.LFunction {
 func (m *Machine) list(L *vm.LState, items [][]byte) *vm.LTable {
 	t := L.CreateTable(len(items), 0)
 	for i, item := range items {
-		m.take(L, len(item))
+		m.chargeBytes(L, len(item))
 		t.RawSetInt(i+1, vm.LString(item))
 	}
 	return t
 }
 
 // chargeSteps charges for work done in Go and stops the script if it exceeds a limit.
-func (m *Machine) spend(L *vm.LState, steps int) {
-	if !m.meter.spend(int64(steps)) {
+func (m *Machine) chargeSteps(L *vm.LState, steps int) {
+	if !m.meter.chargeSteps(int64(steps)) {
 		L.Error(vm.LString(m.meter.stopped.Error()), 0)
 	}
 }
 
 // chargeBytes charges for a string before it is allocated, both its memory and the steps to build it.
-func (m *Machine) take(L *vm.LState, bytes int) {
-	if !m.meter.take(int64(bytes)) || !m.meter.spend(int64(bytes)/64) {
+func (m *Machine) chargeBytes(L *vm.LState, bytes int) {
+	if !m.meter.chargeBytes(int64(bytes)) || !m.meter.chargeSteps(int64(bytes)/64) {
 		L.Error(vm.LString(m.meter.stopped.Error()), 0)
 	}
 }
 
 // chargeBuffer charges for the growth of a buffer under construction. The caller subtracts the bytes from meter.buffers
 // when it is done; if an error is raised, protect does so.
-func (m *Machine) grow(L *vm.LState, bytes int) {
-	m.take(L, bytes)
+func (m *Machine) chargeBuffer(L *vm.LState, bytes int) {
+	m.chargeBytes(L, bytes)
 	m.meter.buffers += int64(bytes)
 }
 
 // pushBytes charges for text and pushes it as a string.
-func (m *Machine) push(L *vm.LState, text []byte) {
-	m.take(L, len(text))
+func (m *Machine) pushBytes(L *vm.LState, text []byte) {
+	m.chargeBytes(L, len(text))
 	L.Push(vm.LString(text))
 }

@@ -6,8 +6,8 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-func (m *Machine) mathLibrary() []entry {
-	return []entry{
+func (m *Machine) mathLibrary() []libraryFunc {
+	return []libraryFunc{
 		{"abs", function1(math.Abs)},
 		{"acos", function1(acos)},
 		{"asin", function1(asin)},

@@ -47,19 +47,19 @@ func (s *Stopped) Error() string {
 // Memory is estimated as the script runs: strings by their length and everything else by steps. Reachable memory is
 // measured only when the estimate reaches the limit, and the script continues if the measurement is within it.
 type meter struct {
-	machine  *Machine // see machineOf
-	steps    int64
-	maxSteps int64
-	maxBytes int64
-	memory   int64 // step at which memory is next measured
-	next     int64 // minimum of maxSteps, measureAt and reserveAt
-	buffers  int64 // bytes in buffers under construction
-	measure  func() (bytes, steps int64)
-	stopped  *Stopped
+	machine   *Machine // see machineOf
+	steps     int64
+	maxSteps  int64
+	maxBytes  int64
+	measureAt int64 // step at which memory is next measured
+	checkAt   int64 // minimum of maxSteps, measureAt and reserveAt
+	buffers   int64 // bytes in buffers under construction
+	measure   func() (bytes, steps int64)
+	stopped   *Stopped
 
-	budget   Budget // may be nil
-	reserved int64  // bytes reserved from the budget
-	ask      int64  // step at which the estimate outgrows the reservation
+	budget    Budget // may be nil
+	reserved  int64  // bytes reserved from the budget
+	reserveAt int64  // step at which the estimate outgrows the reservation
 }
 
 // Budget grants memory to scripts. It does not affect their step counts.
@@ -69,30 +69,30 @@ type Budget interface {
 }
 
 func (t *meter) start(steps, bytes int64, budget Budget, measure func() (bytes, steps int64)) {
-	*t = meter{machine: t.machine, maxSteps: steps, maxBytes: bytes, measure: measure, memory: bytes / bytesPerStep}
-	if t.ask = math.MaxInt64; budget != nil {
-		t.budget, t.ask = budget, firstReservation/usualStepBytes
+	*t = meter{machine: t.machine, maxSteps: steps, maxBytes: bytes, measure: measure, measureAt: bytes / bytesPerStep}
+	if t.reserveAt = math.MaxInt64; budget != nil {
+		t.budget, t.reserveAt = budget, firstReservation/usualStepBytes
 	}
-	t.next = min(t.maxSteps, t.memory, t.ask)
+	t.checkAt = min(t.maxSteps, t.measureAt, t.reserveAt)
 }
 
 // reserve extends the reservation to cover the script's estimated usage and reports whether the script may continue.
 func (t *meter) reserve() bool {
 	most := t.maxBytes + t.maxBytes/2 // allow for garbage from growing tables and strings
-	for t.steps >= t.ask {
+	for t.steps >= t.reserveAt {
 		covered := max(t.reserved, firstReservation)
 		total := min(4*covered, most)
 		if !t.budget.ReserveWork(total-t.reserved, most) {
 			return false
 		}
-		if t.reserved, t.ask = total, t.ask+(total-covered)/usualStepBytes; total == most {
-			t.ask = math.MaxInt64
+		if t.reserved, t.reserveAt = total, t.reserveAt+(total-covered)/usualStepBytes; total == most {
+			t.reserveAt = math.MaxInt64
 		}
 	}
 	return true
 }
 
-var ended = func() <-chan struct{} {
+var closedChan = func() <-chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
@@ -100,35 +100,35 @@ var ended = func() <-chan struct{} {
 
 // Done counts a step and returns a closed channel if the script must stop.
 func (t *meter) Done() <-chan struct{} {
-	if t.steps++; t.steps < t.next {
+	if t.steps++; t.steps < t.checkAt {
 		return nil
 	}
-	if t.review(0) {
+	if t.checkLimits(0) {
 		return nil
 	}
-	return ended
+	return closedChan
 }
 
 // chargeSteps adds steps and reports whether the script may continue.
-func (t *meter) spend(steps int64) bool {
+func (t *meter) chargeSteps(steps int64) bool {
 	t.steps += steps
-	return t.steps < t.next || t.review(0)
+	return t.steps < t.checkAt || t.checkLimits(0)
 }
 
 // chargeBytes charges for a string before it is allocated and reports whether the script may continue.
-func (t *meter) take(bytes int64) bool {
+func (t *meter) chargeBytes(bytes int64) bool {
 	if bytes > t.maxBytes {
 		t.stop(&Stopped{Bytes: t.maxBytes})
 		return false
 	}
-	t.memory -= bytes / bytesPerStep
-	t.ask -= bytes / usualStepBytes
-	t.next = min(t.next, t.memory, t.ask)
-	return t.steps < t.next || t.review(bytes)
+	t.measureAt -= bytes / bytesPerStep
+	t.reserveAt -= bytes / usualStepBytes
+	t.checkAt = min(t.checkAt, t.measureAt, t.reserveAt)
+	return t.steps < t.checkAt || t.checkLimits(bytes)
 }
 
 // checkLimits is the slow path of the limit checks. It reports whether the script may continue and allocate more bytes.
-func (t *meter) review(more int64) bool {
+func (t *meter) checkLimits(more int64) bool {
 	if t.stopped != nil {
 		return false
 	}
@@ -140,7 +140,7 @@ func (t *meter) review(more int64) bool {
 		t.stop(&Stopped{Bytes: t.maxBytes})
 		return false
 	}
-	if t.steps >= t.memory {
+	if t.steps >= t.measureAt {
 		held, steps := t.measure()
 		held += t.buffers + more
 		t.steps += steps
@@ -149,15 +149,15 @@ func (t *meter) review(more int64) bool {
 			return false
 		}
 		// Leave a minimum interval, so that a script near its limit is not measured constantly.
-		t.memory = t.steps + max(t.maxBytes-held, t.maxBytes/8)/bytesPerStep
+		t.measureAt = t.steps + max(t.maxBytes-held, t.maxBytes/8)/bytesPerStep
 	}
-	t.next = min(t.maxSteps, t.memory, t.ask)
+	t.checkAt = min(t.maxSteps, t.measureAt, t.reserveAt)
 	return true
 }
 
 func (t *meter) stop(why *Stopped) {
 	t.stopped = why
-	t.next = 0 // every later step calls checkLimits
+	t.checkAt = 0 // every later step calls checkLimits
 }
 
 // Err returns the reason the script was stopped, or nil.

@@ -10,8 +10,8 @@ import (
 // maxPackDepth is the nesting limit for encoding. Deeper tables are encoded as nil.
 const maxPackDepth = 16
 
-func (m *Machine) msgpackLibrary() []entry {
-	return []entry{
+func (m *Machine) msgpackLibrary() []libraryFunc {
+	return []libraryFunc{
 		{"pack", m.pack},
 		{"unpack", func(L *vm.LState) int { return m.unpackValues(L, 0, 0) }},
 		{"unpack_one", func(L *vm.LState) int { return m.unpackValues(L, 1, optionalInteger(L, 2, 0)) }},
@@ -30,7 +30,7 @@ func (m *Machine) pack(L *vm.LState) int {
 		p.value(L.Get(i), 0)
 	}
 	m.meter.buffers -= int64(p.counted)
-	m.push(L, p.out)
+	m.pushBytes(L, p.out)
 	return 1
 }
 
@@ -43,9 +43,9 @@ type packer struct {
 }
 
 func (p *packer) value(v vm.LValue, depth int) {
-	p.m.spend(p.L, 2)
+	p.m.chargeSteps(p.L, 2)
 	if len(p.out)-p.counted > 1<<16 { // charge for the output in batches
-		p.m.grow(p.L, len(p.out)-p.counted)
+		p.m.chargeBuffer(p.L, len(p.out)-p.counted)
 		p.counted = len(p.out)
 	}
 	switch v := v.(type) {
@@ -61,7 +61,7 @@ func (p *packer) value(v vm.LValue, depth int) {
 		}
 	case *vm.LTable:
 		if depth < maxPackDepth {
-			p.table(p.m.content(v), depth+1)
+			p.table(p.m.unwrapFrozen(v), depth+1)
 			return
 		}
 		p.out = append(p.out, 0xc0)

@@ -13,7 +13,7 @@ const maxUnpackDepth = 4000
 // unpackValues decodes values from argument 1. If a limit or offset is given, the first result is the offset of the
 // next value, or -1 at the end of the input.
 func (m *Machine) unpackValues(L *vm.LState, limit, offset int64) int {
-	s := argText(L, 1)
+	s := argString(L, 1)
 	all := limit == 0 && offset == 0
 	switch {
 	case offset < 0 || limit < 0:
@@ -65,9 +65,9 @@ func (u *unpacker) bytes(n int) string {
 
 // unsigned reads a number of 1, 2, 4 or 8 bytes.
 func (u *unpacker) unsigned(size int) uint64 {
-	var room [8]byte
-	copy(room[8-size:], u.bytes(size))
-	return binary.BigEndian.Uint64(room[:])
+	var buf [8]byte
+	copy(buf[8-size:], u.bytes(size))
+	return binary.BigEndian.Uint64(buf[:])
 }
 
 func (u *unpacker) signed(size int) vm.LValue {
@@ -76,7 +76,7 @@ func (u *unpacker) signed(size int) vm.LValue {
 }
 
 func (u *unpacker) value() vm.LValue {
-	u.m.spend(u.L, 4)
+	u.m.chargeSteps(u.L, 4)
 	switch b := u.bytes(1)[0]; {
 	case b < 0x80:
 		return vm.LNumber(b)
@@ -91,7 +91,7 @@ func (u *unpacker) value() vm.LValue {
 	case b == 0xc2 || b == 0xc3:
 		return vm.LBool(b == 0xc3)
 	case b == 0xca:
-		return vm.LNumber(fromShortBits(uint32(u.unsigned(4))))
+		return vm.LNumber(fromBits32(uint32(u.unsigned(4))))
 	case b == 0xcb:
 		return vm.LNumber(fromBits(u.unsigned(8)))
 	case b >= 0xcc && b <= 0xcf:
@@ -113,12 +113,12 @@ func (u *unpacker) value() vm.LValue {
 
 func (u *unpacker) text(n int) vm.LValue {
 	part := u.bytes(n)
-	u.m.take(u.L, n)
+	u.m.chargeBytes(u.L, n)
 	return vm.LString([]byte(part)) // copy, so that the input is not retained
 }
 
 func (u *unpacker) descend() {
-	u.m.spend(u.L, tableSteps)
+	u.m.chargeSteps(u.L, tableSteps)
 	if u.depth++; u.depth > maxUnpackDepth {
 		fail(u.L, "too many nested values in input")
 	}

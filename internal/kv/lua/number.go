@@ -20,7 +20,7 @@ func scanNumber(s string) (float64, int) {
 		digits++
 	}
 	negative := digits > start && s[start] == '-'
-	if f, n := scanWord(s[digits:]); n > 0 {
+	if f, n := scanInfOrNaN(s[digits:]); n > 0 {
 		if negative {
 			f = -f
 		}
@@ -47,7 +47,7 @@ func isHex(s string) bool {
 		(isHexDigit(s[2]) || s[2] == '.' && len(s) > 3 && isHexDigit(s[3]))
 }
 
-func scanWord(s string) (float64, int) {
+func scanInfOrNaN(s string) (float64, int) {
 	for _, word := range []string{"infinity", "inf", "nan"} {
 		if len(s) >= len(word) && strings.EqualFold(s[:len(word)], word) {
 			if word == "nan" {
@@ -113,7 +113,7 @@ func parseNumber(s string) (float64, bool) {
 }
 
 // asNumber converts a number or a numeric string to a float64.
-func numeric(v vm.LValue) (float64, bool) {
+func asNumber(v vm.LValue) (float64, bool) {
 	switch v := v.(type) {
 	case vm.LNumber:
 		return float64(v), true
@@ -124,7 +124,7 @@ func numeric(v vm.LValue) (float64, bool) {
 }
 
 // asString converts a string or a number to a string.
-func textual(v vm.LValue) (string, bool) {
+func asString(v vm.LValue) (string, bool) {
 	switch v := v.(type) {
 	case vm.LString:
 		return string(v), true
@@ -146,13 +146,13 @@ func appendNumber(dst []byte, f float64) []byte {
 }
 
 func formatNumber(f float64) string {
-	var room [32]byte
-	return string(appendNumber(room[:0], f))
+	var buf [32]byte
+	return string(appendNumber(buf[:0], f))
 }
 
 // appendPrecise appends f as C's "%.*g" does.
 func appendPrecise(dst []byte, f float64, digits int) []byte {
-	if word := special(f); word != "" {
+	if word := formatNonFinite(f); word != "" {
 		return append(dst, word...)
 	}
 	return strconv.AppendFloat(dst, f, 'g', digits, 64)
@@ -160,7 +160,7 @@ func appendPrecise(dst []byte, f float64, digits int) []byte {
 
 // formatNonFinite returns C's spelling of NaN or an infinity, and "" for a finite number. The sign of NaN depends on
 // the CPU, so it is fixed to that of 0/0 on x86.
-func special(f float64) string {
+func formatNonFinite(f float64) string {
 	switch {
 	case math.IsNaN(f):
 		return "-nan"
@@ -207,7 +207,7 @@ func fromBits(bits uint64) float64 {
 	return math.NaN()
 }
 
-func fromShortBits(bits uint32) float64 {
+func fromBits32(bits uint32) float64 {
 	if f := float64(math.Float32frombits(bits)); !math.IsNaN(f) {
 		return f
 	}

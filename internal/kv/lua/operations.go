@@ -10,28 +10,28 @@ import (
 func (m *Machine) concat(L *vm.LState) int {
 	n := L.GetTop()
 	size := 0
-	var room [16]string
-	texts := room[:0]
+	var buf [16]string
+	texts := buf[:0]
 	for i := 1; i <= n; i++ {
-		text, ok := textual(L.Get(i))
+		text, ok := asString(L.Get(i))
 		if !ok {
-			return m.concatInSteps(L, n)
+			return m.concatPairwise(L, n)
 		}
 		texts, size = append(texts, text), size+len(text)
 	}
-	m.take(L, size)
+	m.chargeBytes(L, size)
 	L.Push(vm.LString(strings.Join(texts, "")))
 	return 1
 }
 
 // concatPairwise concatenates from right to left, calling __concat metamethods where needed.
-func (m *Machine) concatInSteps(L *vm.LState, n int) int {
+func (m *Machine) concatPairwise(L *vm.LState, n int) int {
 	result := L.Get(n)
 	for i := n - 1; i >= 1; i-- {
-		a, okA := textual(L.Get(i))
-		b, okB := textual(result)
+		a, okA := asString(L.Get(i))
+		b, okB := asString(result)
 		if okA && okB {
-			m.take(L, len(a)+len(b))
+			m.chargeBytes(L, len(a)+len(b))
 			result = vm.LString(a + b)
 		} else {
 			result = m.concatValues(L, L.Get(i), result, i)
@@ -50,10 +50,10 @@ func (m *Machine) concatValues(L *vm.LState, a, b vm.LValue, n int) vm.LValue {
 		return v
 	}
 	wrong := a
-	if _, ok := textual(a); ok {
+	if _, ok := asString(a); ok {
 		wrong, n = b, n+1
 	}
-	blame(L, "concatenate", wrong, argumentRegister(L, n))
+	operandError(L, "concatenate", wrong, argumentRegister(L, n))
 	return nil
 }
 
@@ -72,9 +72,9 @@ func compute(event string, f func(a, b float64) float64) vm.LGFunction {
 		}
 		var numbers [2]float64
 		for i, v := range []vm.LValue{a, b} {
-			n, ok := numeric(v)
+			n, ok := asNumber(v)
 			if !ok {
-				blame(L, "perform arithmetic on", v, argumentRegister(L, i+1))
+				operandError(L, "perform arithmetic on", v, argumentRegister(L, i+1))
 			}
 			numbers[i] = n
 		}
@@ -85,7 +85,7 @@ func compute(event string, f func(a, b float64) float64) vm.LGFunction {
 
 // bound converts a bound of a numeric for loop to a number.
 func bound(L *vm.LState) int {
-	f, ok := numeric(L.Get(1))
+	f, ok := asNumber(L.Get(1))
 	if !ok {
 		fail(L, "'for' %s must be a number", L.Get(2))
 	}

@@ -15,8 +15,8 @@ func (m *Machine) operators() *vm.LTable {
 		t.RawSetString(event, m.stacks[0].NewFunction(operate(event, compute)))
 	}
 	for event, f := range map[string]vm.LGFunction{
-		"__unm": negate, "__len": noLength, "__index": noIndex, "__newindex": noIndex,
-		"__call": noCall, "__lt": noOrder, "__le": noOrder,
+		"__unm": negate, "__len": lengthError, "__index": indexError, "__newindex": indexError,
+		"__call": callError, "__lt": compareError, "__le": compareError,
 	} {
 		t.RawSetString(event, m.stacks[0].NewFunction(f))
 	}
@@ -42,14 +42,14 @@ func operate(event string, compute func(a, b float64) float64) vm.LGFunction {
 		if callOperator(L, event, a, b) {
 			return 1
 		}
-		x, okX := numeric(a)
-		y, okY := numeric(b)
+		x, okX := asNumber(a)
+		y, okY := asNumber(b)
 		if !okX || !okY {
 			wrong, operand := a, instruction.b
 			if okX {
 				wrong, operand = b, instruction.c
 			}
-			blame(L, "perform arithmetic on", wrong, operandRegister(L, operand))
+			operandError(L, "perform arithmetic on", wrong, operandRegister(L, operand))
 		}
 		L.Push(vm.LNumber(compute(x, y)))
 		return 1
@@ -76,7 +76,7 @@ func callOperator(L *vm.LState, event string, a, b vm.LValue) bool {
 
 // operandRegister returns the given operand of the caller's current instruction, or -1.
 func operandRegister(L *vm.LState, field func(instruction) int) int {
-	fn, pc := running(L, 1)
+	fn, pc := luaFrameAt(L, 1)
 	if fn == nil {
 		return -1
 	}
@@ -84,31 +84,31 @@ func operandRegister(L *vm.LState, field func(instruction) int) int {
 }
 
 func negate(L *vm.LState) int {
-	f, ok := numeric(L.Get(1))
+	f, ok := asNumber(L.Get(1))
 	if !ok {
-		blame(L, "perform arithmetic on", L.Get(1), operandRegister(L, instruction.b))
+		operandError(L, "perform arithmetic on", L.Get(1), operandRegister(L, instruction.b))
 	}
 	L.Push(vm.LNumber(-f))
 	return 1
 }
 
-func noLength(L *vm.LState) int {
-	blame(L, "get length of", L.Get(1), operandRegister(L, instruction.b))
+func lengthError(L *vm.LState) int {
+	operandError(L, "get length of", L.Get(1), operandRegister(L, instruction.b))
 	return 0
 }
 
-func noIndex(L *vm.LState) int {
+func indexError(L *vm.LState) int {
 	operand := instruction.b
-	if fn, pc := running(L, 1); fn != nil {
+	if fn, pc := luaFrameAt(L, 1); fn != nil {
 		if op := instruction(fn.Proto.Code[pc]).op(); op == vm.OP_SETTABLE || op == vm.OP_SETTABLEKS {
 			operand = instruction.a
 		}
 	}
-	blame(L, "index", L.Get(1), operandRegister(L, operand))
+	operandError(L, "index", L.Get(1), operandRegister(L, operand))
 	return 0
 }
 
-func noCall(L *vm.LState) int {
+func callError(L *vm.LState) int {
 	kind, name := calledAs(L)
 	if name != "" {
 		fail(L, "attempt to call %s '%s' (a %s value)", kind, name, L.Get(1).Type())
@@ -117,7 +117,7 @@ func noCall(L *vm.LState) int {
 	return 0
 }
 
-func noOrder(L *vm.LState) int {
+func compareError(L *vm.LState) int {
 	a, b := L.Get(1).Type(), L.Get(2).Type()
 	if a == b {
 		fail(L, "attempt to compare two %s values", a)

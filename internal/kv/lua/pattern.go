@@ -7,11 +7,11 @@ import (
 )
 
 const (
-	maxCaptures  = 32
-	maxMatch     = 10_000 // recursion limit of match
-	openCapture  = -1
-	placeCapture = -2
-	escape       = '%'
+	maxCaptures     = 32
+	maxMatchDepth   = 10_000 // recursion limit of match
+	openCapture     = -1
+	positionCapture = -2
+	escape          = '%'
 )
 
 // matcher matches Lua 5.1 patterns. Every attempt costs a step, so backtracking cannot run forever.
@@ -44,8 +44,8 @@ func (t *matcher) find(s, p int) int {
 }
 
 func (t *matcher) match(s, p int) int {
-	t.m.spend(t.L, 1)
-	if t.depth++; t.depth > maxMatch {
+	t.m.chargeSteps(t.L, 1)
+	if t.depth++; t.depth > maxMatchDepth {
 		fail(t.L, "pattern too complex")
 	}
 	defer func() { t.depth-- }()
@@ -54,7 +54,7 @@ func (t *matcher) match(s, p int) int {
 		case p >= len(t.p):
 			return s
 		case c == '(' && t.at(p+1) == ')':
-			return t.open(s, p+2, placeCapture)
+			return t.open(s, p+2, positionCapture)
 		case c == '(':
 			return t.open(s, p+1, openCapture)
 		case c == ')':
@@ -78,14 +78,14 @@ func (t *matcher) match(s, p int) int {
 			p = end
 			continue
 		case c == escape && isDigit(t.at(p+1)):
-			if s = t.again(s, t.at(p+1)); s < 0 {
+			if s = t.backReference(s, t.at(p+1)); s < 0 {
 				return -1
 			}
 			p += 2
 			continue
 		}
 		end := t.itemEnd(p)
-		fits := s < len(t.s) && t.fits(t.s[s], p, end)
+		fits := s < len(t.s) && t.singleMatch(t.s[s], p, end)
 		switch t.at(end) {
 		case '?':
 			if fits {
@@ -95,14 +95,14 @@ func (t *matcher) match(s, p int) int {
 			}
 			p = end + 1
 		case '*':
-			return t.most(s, p, end)
+			return t.maxExpand(s, p, end)
 		case '+':
 			if !fits {
 				return -1
 			}
-			return t.most(s+1, p, end)
+			return t.maxExpand(s+1, p, end)
 		case '-':
-			return t.fewest(s, p, end)
+			return t.minExpand(s, p, end)
 		default:
 			if !fits {
 				return -1
@@ -113,12 +113,12 @@ func (t *matcher) match(s, p int) int {
 }
 
 // maxExpand matches a greedy repetition followed by the rest of the pattern.
-func (t *matcher) most(s, p, end int) int {
+func (t *matcher) maxExpand(s, p, end int) int {
 	n := 0
-	for s+n < len(t.s) && t.fits(t.s[s+n], p, end) {
+	for s+n < len(t.s) && t.singleMatch(t.s[s+n], p, end) {
 		n++
 	}
-	t.m.spend(t.L, n/8)
+	t.m.chargeSteps(t.L, n/8)
 	for ; n >= 0; n-- {
 		if result := t.match(s+n, end+1); result >= 0 {
 			return result
@@ -128,12 +128,12 @@ func (t *matcher) most(s, p, end int) int {
 }
 
 // minExpand matches a lazy repetition followed by the rest of the pattern.
-func (t *matcher) fewest(s, p, end int) int {
+func (t *matcher) minExpand(s, p, end int) int {
 	for {
 		if result := t.match(s, end+1); result >= 0 {
 			return result
 		}
-		if s >= len(t.s) || !t.fits(t.s[s], p, end) {
+		if s >= len(t.s) || !t.singleMatch(t.s[s], p, end) {
 			return -1
 		}
 		s++
@@ -182,14 +182,14 @@ func (t *matcher) balance(s, p int) int {
 		switch t.s[i] {
 		case closing:
 			if depth--; depth == 0 {
-				t.m.spend(t.L, (i-s)/8)
+				t.m.chargeSteps(t.L, (i-s)/8)
 				return i + 1
 			}
 		case open:
 			depth++
 		}
 	}
-	t.m.spend(t.L, (len(t.s)-s)/8)
+	t.m.chargeSteps(t.L, (len(t.s)-s)/8)
 	return -1
 }
 
@@ -213,14 +213,14 @@ func (t *matcher) frontier(s, p int) int {
 }
 
 // backReference matches a back-reference such as %1.
-func (t *matcher) again(s int, digit byte) int {
+func (t *matcher) backReference(s int, digit byte) int {
 	i := int(digit) - '1'
 	if i < 0 || i >= t.level || t.captures[i].length == openCapture {
 		fail(t.L, "invalid capture index")
 	}
 	text := t.captured(i)
-	t.m.spend(t.L, len(text)/64)
-	if t.captures[i].length != placeCapture && strings.HasPrefix(t.s[s:], text) {
+	t.m.chargeSteps(t.L, len(text)/64)
+	if t.captures[i].length != positionCapture && strings.HasPrefix(t.s[s:], text) {
 		return s + len(text)
 	}
 	return -1
@@ -255,7 +255,7 @@ func (t *matcher) itemEnd(p int) int {
 	return p + 1
 }
 
-func (t *matcher) fits(c byte, p, end int) bool {
+func (t *matcher) singleMatch(c byte, p, end int) bool {
 	switch t.p[p] {
 	case '.':
 		return true

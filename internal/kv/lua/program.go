@@ -19,7 +19,7 @@ type Program struct {
 	main    *vm.FunctionProto
 	name    string
 	flags   Flags
-	calls   *calls
+	calls   *callAnalysis
 }
 
 // Dialect returns the dialect that the program was compiled for.
@@ -34,7 +34,7 @@ func (p *Program) Flags() Flags { return p.flags }
 // Commands returns the names, as written, of all commands that the script may call. known is false if static analysis
 // is inconclusive.
 func (p *Program) Commands() (names []string, known bool) {
-	return p.calls.names, p.calls.ways == p.calls.plain
+	return p.calls.names, p.calls.references == p.calls.resolved
 }
 
 // Flags are the options that a script or function declares.

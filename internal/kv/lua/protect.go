@@ -67,14 +67,14 @@ func (m *Machine) newStack(depth int) *vm.LState {
 // gopher-lua's full stack trace, which takes time quadratic in the call depth.
 func callTraced(L *vm.LState) int {
 	L.Panic = func(L *vm.LState) {
-		panic(&vm.ApiError{Type: vm.ApiErrorRun, Object: withCulprit(L, L.Get(-1)), StackTrace: "at " + innermost(L)})
+		panic(&vm.ApiError{Type: vm.ApiErrorRun, Object: withVariableName(L, L.Get(-1)), StackTrace: "at " + currentLine(L)})
 	}
 	L.Call(L.GetTop()-1, vm.MultRet)
 	return L.GetTop()
 }
 
 // currentLine returns the innermost script line being executed, such as "@user_script:1".
-func innermost(L *vm.LState) string {
+func currentLine(L *vm.LState) string {
 	for level := 0; ; level++ {
 		if _, ok := L.GetStack(level); !ok {
 			return ""
@@ -91,10 +91,10 @@ func (m *Machine) pcall(L *vm.LState) int {
 	if err == nil {
 		return pushAll(L, vm.LTrue, results)
 	}
-	v := caught(err)
+	v := errorValue(err)
 	// For compatibility with scripts that predate error tables, Redis returns only the text of an error reply.
 	if t, ok := v.(*vm.LTable); ok {
-		if text, ok := textual(t.RawGetString("err")); ok {
+		if text, ok := asString(t.RawGetString("err")); ok {
 			v = vm.LString(text)
 		}
 	}
@@ -107,13 +107,13 @@ func (m *Machine) xpcall(L *vm.LState) int {
 	if err == nil {
 		return pushAll(L, vm.LTrue, results)
 	}
-	return pushAll(L, vm.LFalse, []vm.LValue{m.handle(L, L.Get(2), caught(err))})
+	return pushAll(L, vm.LFalse, []vm.LValue{m.callErrorHandler(L, L.Get(2), errorValue(err))})
 }
 
 // callErrorHandler passes an error to an xpcall handler and returns its result. As in Lua 5.1, a handler that fails is
 // called again with its own error, until the C stack would overflow. The Legacy dialect returns the handler's first
 // error.
-func (m *Machine) handle(L *vm.LState, handler, problem vm.LValue) vm.LValue {
+func (m *Machine) callErrorHandler(L *vm.LState, handler, problem vm.LValue) vm.LValue {
 	for range maxProtected {
 		if m.dialect != Legacy && handler.Type() != vm.LTFunction {
 			break
@@ -122,7 +122,7 @@ func (m *Machine) handle(L *vm.LState, handler, problem vm.LValue) vm.LValue {
 		if err == nil {
 			return append(results, vm.LNil)[0]
 		}
-		if problem = caught(err); m.dialect == Legacy {
+		if problem = errorValue(err); m.dialect == Legacy {
 			return problem
 		}
 	}
@@ -135,7 +135,7 @@ func (m *Machine) tryCall(L *vm.LState, f vm.LValue, args ...vm.LValue) ([]vm.LV
 	}
 	results, err := m.protect(f, args...)
 	if err != nil {
-		m.spend(L, errorSteps)
+		m.chargeSteps(L, errorSteps)
 	}
 	return results, err
 }

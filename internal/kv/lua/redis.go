@@ -16,8 +16,8 @@ const (
 	redisVersionNumber = 7<<16 | 2<<8
 )
 
-func (m *Machine) redisLibrary() []entry {
-	return []entry{
+func (m *Machine) redisLibrary() []libraryFunc {
+	return []libraryFunc{
 		{"call", func(L *vm.LState) int { return m.call(L, true) }},
 		{"pcall", func(L *vm.LState) int { return m.call(L, false) }},
 		{"log", m.log},
@@ -77,8 +77,8 @@ func (m *Machine) arguments(L *vm.LState) ([][]byte, string) {
 			return nil, "Lua redis lib command arguments must be strings or integers"
 		}
 	}
-	m.spend(L, n)
-	m.take(L, size)
+	m.chargeSteps(L, n)
+	m.chargeBytes(L, size)
 	b := &m.commands
 	if cap(b.text) < size {
 		b.text = make([]byte, 0, 2*size)
@@ -106,11 +106,11 @@ func (m *Machine) call(L *vm.LState, raises bool) int {
 		result = errorTable(L, problem)
 	} else {
 		reply := &m.commands.reply
-		reply.Proto = m.version
+		reply.Proto = m.respVersion
 		reply.Reset()
 		steps := m.env.Call(args, reply)
 		raises = raises && reply.IsError()
-		m.spend(L, int(steps)+len(reply.Buf)/64)
+		m.chargeSteps(L, int(steps)+len(reply.Buf)/64)
 		r := replyReader{m: m, L: L, rest: reply.Buf}
 		result = r.value()
 		if cap(reply.Buf)+cap(m.commands.text) > 1<<20 { // do not retain large buffers
@@ -145,7 +145,7 @@ func (m *Machine) log(L *vm.LState) int {
 	if n < 2 {
 		failReply(L, "redis.log() requires two arguments or more.")
 	}
-	level, ok := numeric(L.Get(1))
+	level, ok := asNumber(L.Get(1))
 	if !ok {
 		failReply(L, "First argument must be a number (log level).")
 	}
@@ -157,7 +157,7 @@ func (m *Machine) log(L *vm.LState) int {
 	}
 	var words []string
 	for i := 2; i <= n; i++ {
-		if text, ok := textual(L.Get(i)); ok {
+		if text, ok := asString(L.Get(i)); ok {
 			words = append(words, text)
 		}
 	}
@@ -169,11 +169,11 @@ func (m *Machine) setResp(L *vm.LState) int {
 	if L.GetTop() != 1 {
 		failReply(L, "redis.setresp() requires one argument.")
 	}
-	version, _ := numeric(L.Get(1))
+	version, _ := asNumber(L.Get(1))
 	if version != 2 && version != 3 {
 		failReply(L, "RESP version must be 2 or 3.")
 	}
-	m.version = uint8(version)
+	m.respVersion = uint8(version)
 	return 0
 }
 
@@ -181,7 +181,7 @@ func sha1Hex(L *vm.LState) int {
 	if L.GetTop() != 1 {
 		failReply(L, "wrong number of arguments")
 	}
-	text, _ := textual(L.Get(1))
+	text, _ := asString(L.Get(1))
 	L.Push(vm.LString(digest(text)))
 	return 1
 }
@@ -193,7 +193,7 @@ func digest(text string) string {
 
 // singleStringArg returns the only argument of a function, which must be a string. Otherwise it pushes an error table
 // and returns false.
-func onlyText(L *vm.LState) (string, bool) {
+func singleStringArg(L *vm.LState) (string, bool) {
 	text, ok := L.Get(1).(vm.LString)
 	if !ok || L.GetTop() != 1 {
 		L.Push(errorTable(L, "wrong number or type of arguments"))
@@ -203,14 +203,14 @@ func onlyText(L *vm.LState) (string, bool) {
 }
 
 func errorReply(L *vm.LState) int {
-	if text, ok := onlyText(L); ok {
+	if text, ok := singleStringArg(L); ok {
 		L.Push(errorTable(L, "-"+strings.TrimPrefix(text, "-")))
 	}
 	return 1
 }
 
 func statusReply(L *vm.LState) int {
-	if text, ok := onlyText(L); ok {
+	if text, ok := singleStringArg(L); ok {
 		t := L.CreateTable(0, 1)
 		t.RawSetString("ok", vm.LString(text))
 		L.Push(t)
@@ -223,7 +223,7 @@ func setRepl(L *vm.LState) int {
 	if L.GetTop() != 1 {
 		failReply(L, "redis.set_repl() requires one argument.")
 	}
-	if flags, _ := numeric(L.Get(1)); toInteger(flags)&^3 != 0 {
+	if flags, _ := asNumber(L.Get(1)); toInteger(flags)&^3 != 0 {
 		failReply(L, "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.")
 	}
 	return 0

@@ -13,7 +13,7 @@ import (
 
 // testdata/redis.jsonl holds random expressions and Redis 7.2's replies to them. Its first line is a prelude for every
 // expression. Each character encodes one byte.
-func TestExpressionsGiveWhatTheyGiveInRedis(t *testing.T) {
+func TestExpressionsMatchRedis(t *testing.T) {
 	eachDialect(t, func(t *testing.T, d lua.Dialect) {
 		file, err := os.Open("testdata/redis.jsonl")
 		require.NoError(t, err)

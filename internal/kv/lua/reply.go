@@ -33,7 +33,7 @@ func (r *replyReader) length() int {
 }
 
 func (r *replyReader) text(n int) vm.LString {
-	r.m.take(r.L, n)
+	r.m.chargeBytes(r.L, n)
 	text := vm.LString(r.rest[:n])
 	r.rest = r.rest[n+2:]
 	return text
@@ -41,7 +41,7 @@ func (r *replyReader) text(n int) vm.LString {
 
 // value reads one reply. Null becomes false in RESP2 and nil in RESP3.
 func (r *replyReader) value() vm.LValue {
-	r.m.spend(r.L, 1)
+	r.m.chargeSteps(r.L, 1)
 	if len(r.rest) == 0 {
 		return vm.LNil
 	}
@@ -134,26 +134,26 @@ const (
 )
 
 // writeReply converts a script's return value to a reply.
-func (m *Machine) respond(L *vm.LState, v vm.LValue, reply *command.Reply) {
-	a := answer{m: m, L: L, reply: reply, counted: len(reply.Buf)}
+func (m *Machine) writeReply(L *vm.LState, v vm.LValue, reply *command.Reply) {
+	a := replyWriter{m: m, L: L, reply: reply, counted: len(reply.Buf)}
 	a.value(v, 0)
 }
 
-type answer struct {
+type replyWriter struct {
 	m       *Machine
 	L       *vm.LState
 	reply   *command.Reply
 	counted int // reply bytes already charged for
 }
 
-func (a *answer) value(v vm.LValue, depth int) {
-	a.m.spend(a.L, 1)
+func (a *replyWriter) value(v vm.LValue, depth int) {
+	a.m.chargeSteps(a.L, 1)
 	if depth > maxReplyDepth {
 		a.reply.Error("ERR reached lua stack limit")
 		return
 	}
 	if written := len(a.reply.Buf) - a.counted; written > 1<<16 { // charge for the output in batches
-		a.m.grow(a.L, written)
+		a.m.chargeBuffer(a.L, written)
 		a.counted = len(a.reply.Buf)
 	}
 	switch v := v.(type) {
@@ -163,7 +163,7 @@ func (a *answer) value(v vm.LValue, depth int) {
 		a.reply.Int(toInteger(float64(v)))
 	case vm.LBool:
 		switch {
-		case a.m.version >= 3:
+		case a.m.respVersion >= 3:
 			a.reply.Bool(bool(v))
 		case bool(v):
 			a.reply.Int(1)
@@ -180,12 +180,12 @@ func (a *answer) value(v vm.LValue, depth int) {
 }
 
 // special writes t if it represents a reply other than an array, such as {err=...}, and reports whether it did.
-func (a *answer) special(t *vm.LTable, depth int) bool {
-	if text, ok := textual(t.RawGetString("err")); ok {
+func (a *replyWriter) special(t *vm.LTable, depth int) bool {
+	if text, ok := asString(t.RawGetString("err")); ok {
 		a.reply.Error(text)
 		return true
 	}
-	if text, ok := textual(t.RawGetString("ok")); ok {
+	if text, ok := asString(t.RawGetString("ok")); ok {
 		a.reply.Simple(oneLine(text))
 		return true
 	}
@@ -193,7 +193,7 @@ func (a *answer) special(t *vm.LTable, depth int) bool {
 		a.reply.Double(float64(f))
 		return true
 	}
-	if text, ok := textual(t.RawGetString("big_number")); ok {
+	if text, ok := asString(t.RawGetString("big_number")); ok {
 		if a.reply.Proto < 3 {
 			a.reply.BulkString(oneLine(text))
 		} else {
@@ -202,8 +202,8 @@ func (a *answer) special(t *vm.LTable, depth int) bool {
 		return true
 	}
 	if verbatim, ok := t.RawGetString("verbatim_string").(*vm.LTable); ok {
-		format, okFormat := textual(verbatim.RawGetString("format"))
-		text, okText := textual(verbatim.RawGetString("string"))
+		format, okFormat := asString(verbatim.RawGetString("format"))
+		text, okText := asString(verbatim.RawGetString("string"))
 		if okFormat && okText {
 			a.verbatim(format, text)
 			return true
@@ -235,14 +235,14 @@ func oneLine(text string) string {
 	return string(b)
 }
 
-func (a *answer) count(t *vm.LTable) int {
+func (a *replyWriter) count(t *vm.LTable) int {
 	n := 0
 	a.m.each(a.L, t, func(_, _ vm.LValue) { n++ })
 	return n
 }
 
 // verbatim writes a verbatim string with its three-letter format.
-func (a *answer) verbatim(format, text string) {
+func (a *replyWriter) verbatim(format, text string) {
 	if a.reply.Proto < 3 {
 		a.reply.BulkString(text)
 		return
@@ -254,7 +254,7 @@ func (a *answer) verbatim(format, text string) {
 }
 
 // list writes the elements of t up to the first nil as an array.
-func (a *answer) list(t *vm.LTable, depth int) {
+func (a *replyWriter) list(t *vm.LTable, depth int) {
 	n := 0
 	for t.RawGet(vm.LNumber(n+1)) != vm.LNil {
 		n++
@@ -266,17 +266,17 @@ func (a *answer) list(t *vm.LTable, depth int) {
 }
 
 // writeError writes the reply for an error that ended a script, including its source position.
-func (m *Machine) respondFailure(err error, reply *command.Reply, name string) {
+func (m *Machine) writeError(err error, reply *command.Reply, name string) {
 	if m.meter.stopped != nil {
 		reply.Error(m.meter.stopped.Error())
 		return
 	}
 	var text string
-	switch v := caught(err).(type) {
+	switch v := errorValue(err).(type) {
 	case *vm.LTable:
-		text, _ = textual(v.RawGetString("err"))
+		text, _ = asString(v.RawGetString("err"))
 	default:
-		text = "ERR " + m.shown(v)
+		text = "ERR " + m.displayString(v)
 	}
 	if text == "" {
 		text = "ERR unknown error"

@@ -27,7 +27,7 @@ const (
 	maxListItems = 25_000
 	// Setting an index grows the array to that size at once. Constant indexes up to maxUncheckedKey are not charged
 	// for.
-	freeKey = 256
+	maxUncheckedKey = 256
 	// listGroup is the batch size in which the compiler stores the items of a table constructor.
 	listGroup = 50
 )
@@ -151,7 +151,7 @@ func (r *rewriter) assignment(s *ast.AssignStmt) ast.Stmt {
 	line := s.Line()
 	if len(s.Lhs) == 1 && len(s.Rhs) == 1 {
 		target, ok := s.Lhs[0].(*ast.AttrGetExpr)
-		if !ok || isFreeKey(target.Key) {
+		if !ok || isUncheckedKey(target.Key) {
 			return s
 		}
 		return callStatement(line, target.Object, target.Key, single(s.Rhs[0]))
@@ -207,13 +207,13 @@ func (r *rewriter) bound(e ast.Expr, which string) ast.Expr {
 
 // isUncheckedKey reports whether a store at key needs no runtime check, which holds for string, boolean and small
 // number literals.
-func isFreeKey(key ast.Expr) bool {
+func isUncheckedKey(key ast.Expr) bool {
 	switch k := key.(type) {
 	case *ast.StringExpr, *ast.TrueExpr, *ast.FalseExpr:
 		return true
 	case *ast.NumberExpr:
 		f, err := strconv.ParseFloat(k.Value, 64)
-		return err == nil && f <= freeKey
+		return err == nil && f <= maxUncheckedKey
 	}
 	return false
 }

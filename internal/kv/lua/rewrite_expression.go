@@ -52,7 +52,7 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 		switch {
 		case e.Operator == "^":
 			return call(e.Line(), hiddenPower, single(e.Lhs), e.Rhs)
-		case e.Operator == "%" && !isWhole(e.Rhs):
+		case e.Operator == "%" && !isIntegerLiteral(e.Rhs):
 			return call(e.Line(), hiddenModulo, single(e.Lhs), e.Rhs)
 		}
 	case *ast.UnaryMinusOpExpr:
@@ -69,7 +69,7 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 
 // isIntegerLiteral reports whether e is a nonzero integer literal below 2^32, for which the interpreter's % matches
 // Lua's.
-func isWhole(e ast.Expr) bool {
+func isIntegerLiteral(e ast.Expr) bool {
 	n, ok := e.(*ast.NumberExpr)
 	if !ok {
 		return false
@@ -138,7 +138,7 @@ func (r *rewriter) table(e *ast.TableExpr) ast.Expr {
 			listed = append(listed, field)
 			continue
 		}
-		if field.Key = r.expression(field.Key); !isFreeKey(field.Key) {
+		if field.Key = r.expression(field.Key); !isUncheckedKey(field.Key) {
 			field.Key = call(e.Line(), hiddenKey, field.Key)
 		}
 		field.Value = single(field.Value) // otherwise the compiler treats extra results as list items

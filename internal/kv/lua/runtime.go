@@ -53,7 +53,7 @@ func (m *Machine) lengthOperator(L *vm.LState) int {
 	case *vm.LTable:
 		L.Push(vm.LNumber(m.length(v)))
 	default:
-		blame(L, "get length of", v, argumentRegister(L, 1))
+		operandError(L, "get length of", v, argumentRegister(L, 1))
 	}
 	return 1
 }
@@ -64,7 +64,7 @@ func bounds(L *vm.LState) int {
 		if _, ok := L.Get(i + 1).(vm.LNumber); ok {
 			continue
 		}
-		f, ok := numeric(L.Get(i + 1))
+		f, ok := asNumber(L.Get(i + 1))
 		if !ok {
 			fail(L, "'for' %s must be a number", which)
 		}

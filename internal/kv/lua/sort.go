@@ -13,12 +13,12 @@ type sorter struct {
 
 func (m *Machine) tableSort(L *vm.LState) int {
 	t := argTable(L, 1)
-	m.changeable(L, t)
+	m.checkWritable(L, t)
 	if !isAbsent(L, 2) {
 		argFunction(L, 2)
 	}
 	s := sorter{m: m, L: L, less: L.Get(2), list: make([]vm.LValue, m.length(t))}
-	m.take(L, len(s.list)*slotBytes)
+	m.chargeBytes(L, len(s.list)*slotBytes)
 	for i := range s.list {
 		s.list[i] = t.RawGetInt(i + 1)
 	}
@@ -45,7 +45,7 @@ func (s *sorter) swap(i, j int) {
 }
 
 func (s *sorter) isLess(a, b vm.LValue) bool {
-	s.m.spend(s.L, 1)
+	s.m.chargeSteps(s.L, 1)
 	if s.less == vm.LNil {
 		return s.L.LessThan(a, b)
 	}

@@ -36,7 +36,7 @@ func requireValues(t *testing.T, cases [][2]string) {
 	}
 }
 
-func TestStatementsMeanWhatTheyMeanInLua(t *testing.T) {
+func TestStatementSemantics(t *testing.T) {
 	requireValues(t, [][2]string{
 		{"local ttl = 60 ttl = ARGV[9] and tonumber(ARGV[9]) return ttl", "nil"},
 		{"local ok, t = true, {x = false} ok = ok and t.x and 1 return ok", "false"},
@@ -58,7 +58,7 @@ func TestStatementsMeanWhatTheyMeanInLua(t *testing.T) {
 	})
 }
 
-func TestGotoIsANameAndStillAStatement(t *testing.T) {
+func TestGotoAsIdentifierAndStatement(t *testing.T) {
 	requireValues(t, [][2]string{
 		{"local goto = 1 return goto", "1"},
 		{"local t = {goto = 1} t.goto = t.goto + 1 function t:m() return self.goto end return t:m(), next(t), 'goto'", "2 goto goto"},
@@ -109,7 +109,7 @@ func TestCoroutinesAreLimitedAndEndWithTheScript(t *testing.T) {
 	}
 }
 
-func TestTheClockAdvancesWithStepsAlone(t *testing.T) {
+func TestClockDependsOnlyOnSteps(t *testing.T) {
 	const script = "local start, n = os.clock(), 0 while os.clock() - start < 0.001 do n = n + 1 end return n"
 	first := eval(t, lua.New(), lua.Standard, script, lua.Env{})
 	require.Regexp(t, `^:[1-9]\d{3}\r\n$`, first)

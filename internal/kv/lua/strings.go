@@ -6,8 +6,8 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-func (m *Machine) stringLibrary() []entry {
-	return []entry{
+func (m *Machine) stringLibrary() []libraryFunc {
+	return []libraryFunc{
 		{"byte", m.stringByte},
 		{"char", m.stringChar},
 		{"dump", stringDump},
@@ -17,7 +17,7 @@ func (m *Machine) stringLibrary() []entry {
 		{"gmatch", m.stringGmatch},
 		{"gsub", m.stringGsub},
 		{"len", stringLen},
-		{"lower", m.mapped(func(c byte) byte {
+		{"lower", m.mapBytes(func(c byte) byte {
 			if isUpper(c) {
 				c |= 0x20
 			}
@@ -27,7 +27,7 @@ func (m *Machine) stringLibrary() []entry {
 		{"rep", m.stringRep},
 		{"reverse", m.stringReverse},
 		{"sub", m.stringSub},
-		{"upper", m.mapped(func(c byte) byte {
+		{"upper", m.mapBytes(func(c byte) byte {
 			if isLower(c) {
 				c &^= 0x20
 			}
@@ -45,7 +45,7 @@ func fromEnd(i int64, length int) int64 {
 }
 
 func (m *Machine) stringByte(L *vm.LState) int {
-	s := argText(L, 1)
+	s := argString(L, 1)
 	from := fromEnd(optionalInteger(L, 2, 1), len(s))
 	to := min(fromEnd(optionalInteger(L, 3, from), len(s)), int64(len(s)))
 	from = max(from, 1)
@@ -70,7 +70,7 @@ func (m *Machine) stringChar(L *vm.LState) int {
 		}
 		text[i] = byte(c)
 	}
-	m.push(L, text)
+	m.pushBytes(L, text)
 	return 1
 }
 
@@ -79,20 +79,20 @@ func stringDump(L *vm.LState) int {
 	if f := argFunction(L, 1); f.IsG {
 		fail(L, "unable to dump given function")
 	}
-	L.Push(vm.LString(compiledMark))
+	L.Push(vm.LString(bytecodeSignature))
 	return 1
 }
 
 func stringLen(L *vm.LState) int {
-	L.Push(vm.LNumber(len(argText(L, 1))))
+	L.Push(vm.LNumber(len(argString(L, 1))))
 	return 1
 }
 
 // mapBytes returns a function that applies change to each byte of a string. Case conversion is ASCII-only.
-func (m *Machine) mapped(change func(byte) byte) vm.LGFunction {
+func (m *Machine) mapBytes(change func(byte) byte) vm.LGFunction {
 	return func(L *vm.LState) int {
-		s := argText(L, 1)
-		m.take(L, len(s))
+		s := argString(L, 1)
+		m.chargeBytes(L, len(s))
 		text := []byte(s)
 		for i, c := range text {
 			text[i] = change(c)
@@ -103,18 +103,18 @@ func (m *Machine) mapped(change func(byte) byte) vm.LGFunction {
 }
 
 func (m *Machine) stringRep(L *vm.LState) int {
-	s, n := argText(L, 1), max(argInt(L, 2), 0)
+	s, n := argString(L, 1), max(argInt(L, 2), 0)
 	if len(s) == 0 {
 		n = 0
 	}
-	m.take(L, len(s)*n)
+	m.chargeBytes(L, len(s)*n)
 	L.Push(vm.LString(strings.Repeat(s, n)))
 	return 1
 }
 
 func (m *Machine) stringReverse(L *vm.LState) int {
-	s := argText(L, 1)
-	m.take(L, len(s))
+	s := argString(L, 1)
+	m.chargeBytes(L, len(s))
 	text := make([]byte, len(s))
 	for i := range text {
 		text[i] = s[len(s)-1-i]
@@ -124,20 +124,20 @@ func (m *Machine) stringReverse(L *vm.LState) int {
 }
 
 func (m *Machine) stringSub(L *vm.LState) int {
-	s := argText(L, 1)
+	s := argString(L, 1)
 	from := max(fromEnd(argInteger(L, 2), len(s)), 1)
 	to := min(fromEnd(optionalInteger(L, 3, -1), len(s)), int64(len(s)))
 	if from > to {
 		L.Push(vm.LString(""))
 		return 1
 	}
-	m.pushPart(L, s[from-1:to])
+	m.pushSubstring(L, s[from-1:to])
 	return 1
 }
 
 // pushSubstring pushes a copy of part, so that the original string is not retained.
-func (m *Machine) pushPart(L *vm.LState, part string) {
-	m.take(L, len(part))
+func (m *Machine) pushSubstring(L *vm.LState, part string) {
+	m.chargeBytes(L, len(part))
 	L.Push(vm.LString(strings.Clone(part)))
 }
 
@@ -145,12 +145,12 @@ func (m *Machine) stringFind(L *vm.LState) int { return m.search(L, true) }
 
 func (m *Machine) stringMatch(L *vm.LState) int { return m.search(L, false) }
 
-func (m *Machine) search(L *vm.LState, places bool) int {
-	s, p := argText(L, 1), argText(L, 2)
+func (m *Machine) search(L *vm.LState, isFind bool) int {
+	s, p := argString(L, 1), argString(L, 2)
 	start := int(min(max(fromEnd(optionalInteger(L, 3, 1), len(s))-1, 0), int64(len(s))))
 	special, _, _ := strings.Cut(p, "\x00")
-	if places && (vm.LVAsBool(L.Get(4)) || !strings.ContainsAny(special, "^$*+?.([%-")) {
-		m.spend(L, (len(s)-start)/64)
+	if isFind && (vm.LVAsBool(L.Get(4)) || !strings.ContainsAny(special, "^$*+?.([%-")) {
+		m.chargeSteps(L, (len(s)-start)/64)
 		i := strings.Index(s[start:], p)
 		if i < 0 {
 			L.Push(vm.LNil)
@@ -167,7 +167,7 @@ func (m *Machine) search(L *vm.LState, places bool) int {
 	}
 	for ; start <= len(s); start++ {
 		if end := t.find(start, first); end >= 0 {
-			if !places {
+			if !isFind {
 				return t.pushCaptures(start, end, true)
 			}
 			L.Push(vm.LNumber(start + 1))
@@ -198,20 +198,20 @@ func (t *matcher) pushCaptures(start, end int, whole bool) int {
 func (t *matcher) pushCapture(i, start, end int) {
 	switch {
 	case i >= t.level && i == 0:
-		t.m.pushPart(t.L, t.s[start:end])
+		t.m.pushSubstring(t.L, t.s[start:end])
 	case i >= t.level:
 		fail(t.L, "invalid capture index")
 	case t.captures[i].length == openCapture:
 		fail(t.L, "unfinished capture")
-	case t.captures[i].length == placeCapture:
+	case t.captures[i].length == positionCapture:
 		t.L.Push(vm.LNumber(t.captures[i].start + 1))
 	default:
-		t.m.pushPart(t.L, t.captured(i))
+		t.m.pushSubstring(t.L, t.captured(i))
 	}
 }
 
 func (m *Machine) stringGmatch(L *vm.LState) int {
-	s, p := argText(L, 1), argText(L, 2)
+	s, p := argString(L, 1), argString(L, 2)
 	start := 0
 	L.Push(L.NewFunction(func(L *vm.LState) int {
 		t := newMatcher(m, L, s, p)

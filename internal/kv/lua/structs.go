@@ -8,8 +8,8 @@ import (
 	vm "github.com/yuin/gopher-lua"
 )
 
-func (m *Machine) structLibrary() []entry {
-	return []entry{{"pack", m.structPack}, {"unpack", m.structUnpack}, {"size", m.structSize}}
+func (m *Machine) structLibrary() []libraryFunc {
+	return []libraryFunc{{"pack", m.structPack}, {"unpack", m.structUnpack}, {"size", m.structSize}}
 }
 
 // maxStructInteger is the maximum size of an integer in bytes.
@@ -25,13 +25,13 @@ type structFormat struct {
 }
 
 func (m *Machine) newStructFormat(L *vm.LState) *structFormat {
-	return &structFormat{m: m, L: L, rest: cutAtZero(argText(L, 1)), alignment: 1}
+	return &structFormat{m: m, L: L, rest: cutAtNUL(argString(L, 1)), alignment: 1}
 }
 
 // next returns the next option, its size, and the padding that aligns it at position. It applies options that change
 // the byte order or alignment.
 func (f *structFormat) next(position int) (option byte, size, skipped int) {
-	f.m.spend(f.L, 1)
+	f.m.chargeSteps(f.L, 1)
 	option, f.rest = f.rest[0], f.rest[1:]
 	switch option {
 	case 'b', 'B', 'x':
@@ -65,9 +65,9 @@ func (f *structFormat) next(position int) (option byte, size, skipped int) {
 	return option, size, skipped
 }
 
-func (f *structFormat) number(otherwise int) int {
+func (f *structFormat) number(fallback int) int {
 	if f.rest == "" || !isDigit(f.rest[0]) {
-		return otherwise
+		return fallback
 	}
 	n := 0
 	for ; f.rest != "" && isDigit(f.rest[0]); f.rest = f.rest[1:] {
@@ -96,7 +96,7 @@ func (m *Machine) structPack(L *vm.LState) int {
 	argument := 2
 	for f.rest != "" {
 		option, size, skipped := f.next(len(out))
-		m.take(L, skipped+maxStructInteger)
+		m.chargeBytes(L, skipped+maxStructInteger)
 		out = append(out, make([]byte, skipped)...)
 		switch option {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
@@ -114,14 +114,14 @@ func (m *Machine) structPack(L *vm.LState) int {
 		case 'd':
 			out = f.order().AppendUint64(out, floatBits(argNumber(L, argument)))
 		case 'c', 's':
-			s := argText(L, argument)
+			s := argString(L, argument)
 			if size == 0 {
 				size = len(s)
 			}
 			if len(s) < size {
 				argumentError(L, argument+1, "string too short")
 			}
-			m.take(L, size)
+			m.chargeBytes(L, size)
 			if out = append(out, s[:size]...); option == 's' {
 				out = append(out, 0)
 			}
@@ -173,7 +173,7 @@ func (f *structFormat) integer(data string, isSigned bool) vm.LValue {
 
 func (m *Machine) structUnpack(L *vm.LState) int {
 	f := m.newStructFormat(L)
-	data := argText(L, 2)
+	data := argString(L, 2)
 	start := optionalInteger(L, 3, 1)
 	if start <= 0 {
 		argumentError(L, 3, "offset must be 1 or greater")
@@ -196,12 +196,12 @@ func (m *Machine) structUnpack(L *vm.LState) int {
 		case 'b', 'B', 'h', 'H', 'l', 'L', 'T', 'i', 'I':
 			L.Push(f.integer(data[position:position+size], isLower(option)))
 		case 'f':
-			L.Push(vm.LNumber(fromShortBits(f.order().Uint32([]byte(data[position : position+4])))))
+			L.Push(vm.LNumber(fromBits32(f.order().Uint32([]byte(data[position : position+4])))))
 		case 'd':
 			L.Push(vm.LNumber(fromBits(f.order().Uint64([]byte(data[position : position+8])))))
 		case 'c':
 			if size == 0 { // the previous value is the length
-				length, ok := numeric(L.Get(-1))
+				length, ok := asNumber(L.Get(-1))
 				if results == 0 || !ok {
 					fail(L, "format 'c0' needs a previous size")
 				}
@@ -213,13 +213,13 @@ func (m *Machine) structUnpack(L *vm.LState) int {
 				size = int(length)
 				need(size)
 			}
-			m.pushPart(L, data[position:position+size])
+			m.pushSubstring(L, data[position:position+size])
 		case 's':
 			end := strings.IndexByte(data[position:], 0)
 			if end < 0 {
 				fail(L, "unfinished string in data")
 			}
-			m.pushPart(L, data[position:position+end])
+			m.pushSubstring(L, data[position:position+end])
 			size = end + 1
 		default:
 			position += size

@@ -41,7 +41,7 @@ func (m *Machine) storeAt(L *vm.LState, t *vm.LTable, i int, value vm.LValue) {
 	switch {
 	case value != vm.LNil:
 		if i > length+1 {
-			m.take(L, (i-length)*slotBytes)
+			m.chargeBytes(L, (i-length)*slotBytes)
 		}
 		t.RawSetInt(i, value)
 	case i < length:
@@ -63,7 +63,7 @@ func (m *Machine) setIndex(L *vm.LState, object, key, value vm.LValue, n int) {
 			return
 		}
 		if !isTable {
-			blame(L, "index", object, argumentRegister(L, n))
+			operandError(L, "index", object, argumentRegister(L, n))
 		}
 		switch next := L.GetMetaField(t, "__newindex").(type) {
 		case *vm.LNilType:
@@ -96,8 +96,8 @@ func (m *Machine) key(L *vm.LState) int {
 		if math.IsNaN(float64(k)) {
 			fail(L, "table index is NaN")
 		}
-		if k > freeKey && k <= maxArray {
-			m.take(L, int(k)*slotBytes)
+		if k > maxUncheckedKey && k <= maxArray {
+			m.chargeBytes(L, int(k)*slotBytes)
 		}
 	case *vm.LNilType:
 		fail(L, "table index is nil")
@@ -134,16 +134,16 @@ func (m *Machine) next(L *vm.LState, t *vm.LTable, key vm.LValue) (vm.LValue, vm
 		following, value = t.Next(following)
 	}
 	if k, ok := following.(vm.LNumber); ok && int(k) > before+16 {
-		m.spend(L, (int(k)-before)/16) // charge for skipping a long gap
+		m.chargeSteps(L, (int(k)-before)/16) // charge for skipping a long gap
 	}
 	return following, value
 }
 
 // each calls f for every entry of t.
 func (m *Machine) each(L *vm.LState, t *vm.LTable, f func(key, value vm.LValue)) {
-	t = m.content(t)
+	t = m.unwrapFrozen(t)
 	for key, value := m.next(L, t, vm.LNil); key != vm.LNil; key, value = m.next(L, t, key) {
-		m.spend(L, 1)
+		m.chargeSteps(L, 1)
 		f(key, value)
 	}
 }

@@ -34,9 +34,9 @@ var bigHalfPi = sync.OnceValue(func() *big.Float {
 
 // quadrant reduces x to an angle between -pi/4 and pi/4, and returns it with the number of quarter turns removed,
 // modulo 4.
-func quadrant(x float64) (exact, int) {
+func quadrant(x float64) (doubleDouble, int) {
 	if math.Abs(x) < math.Pi/4 {
-		return exact{x, 0}, 0
+		return doubleDouble{x, 0}, 0
 	}
 	angle := new(big.Float).SetPrec(angleBits).SetFloat64(x)
 	quarters := new(big.Float).SetPrec(angleBits).Quo(angle, bigHalfPi())
@@ -46,41 +46,41 @@ func quadrant(x float64) (exact, int) {
 	angle.Sub(angle, turned.Mul(turned, bigHalfPi()))
 	high, _ := angle.Float64()
 	low, _ := angle.Sub(angle, new(big.Float).SetFloat64(high)).Float64()
-	return exact{high, low}, int(new(big.Int).And(whole, big.NewInt(3)).Int64())
+	return doubleDouble{high, low}, int(new(big.Int).And(whole, big.NewInt(3)).Int64())
 }
 
 // series returns the sine or the cosine of a small angle.
-func series(x exact, isSine bool) exact {
-	square := x.times(x)
+func series(x doubleDouble, isSine bool) doubleDouble {
+	square := x.mul(x)
 	t := one
 	last := 28.0
 	if isSine {
 		last = 29
 	}
 	for i := last; i >= 2; i -= 2 {
-		t = one.minus(t.times(square).over(exact{i * (i - 1), 0}))
+		t = one.sub(t.mul(square).div(doubleDouble{i * (i - 1), 0}))
 	}
 	if isSine {
-		return t.times(x)
+		return t.mul(x)
 	}
 	return t
 }
 
 // sineOf returns the sine of x + more*pi/2.
-func sineOf(x float64, more int) exact {
+func sineOf(x float64, more int) doubleDouble {
 	angle, quarters := quadrant(x)
 	quarters += more
 	r := series(angle, quarters%2 == 0)
 	if quarters&2 != 0 {
-		return exact{-r.high, -r.low}
+		return doubleDouble{-r.high, -r.low}
 	}
 	return r
 }
 
-func noAngle(x float64) bool { return math.IsNaN(x) || math.IsInf(x, 0) }
+func isNonFinite(x float64) bool { return math.IsNaN(x) || math.IsInf(x, 0) }
 
 func sin(x float64) float64 {
-	if noAngle(x) {
+	if isNonFinite(x) {
 		return math.NaN()
 	}
 	if x == 0 {
@@ -90,37 +90,37 @@ func sin(x float64) float64 {
 }
 
 func cos(x float64) float64 {
-	if noAngle(x) {
+	if isNonFinite(x) {
 		return math.NaN()
 	}
 	return sineOf(x, 1).high
 }
 
 func tan(x float64) float64 {
-	if noAngle(x) {
+	if isNonFinite(x) {
 		return math.NaN()
 	}
 	if x == 0 {
 		return x
 	}
-	return sineOf(x, 0).over(sineOf(x, 1)).high
+	return sineOf(x, 0).div(sineOf(x, 1)).high
 }
 
-// arcOf returns the arctangent of a positive number.
-func arcOf(x exact) exact {
+// atanPositive returns the arctangent of a positive number.
+func atanPositive(x doubleDouble) doubleDouble {
 	if x.high > 1 {
-		return halfPi.minus(arcOf(one.over(x)))
+		return halfPi.sub(atanPositive(one.div(x)))
 	}
 	const halvings = 3
 	for range halvings {
-		x = x.over(one.plus(one.plus(x.times(x)).root()))
+		x = x.div(one.add(one.add(x.mul(x)).sqrt()))
 	}
-	square := x.times(x)
-	t := exact{}
+	square := x.mul(x)
+	t := doubleDouble{}
 	for i := 37.0; i >= 1; i -= 2 {
-		t = one.over(exact{i, 0}).minus(t.times(square))
+		t = one.div(doubleDouble{i, 0}).sub(t.mul(square))
 	}
-	return t.times(x).scaled(1 << halvings)
+	return t.mul(x).scaled(1 << halvings)
 }
 
 func atan(x float64) float64 {
@@ -130,11 +130,11 @@ func atan(x float64) float64 {
 	case math.IsInf(x, 0):
 		return math.Copysign(halfPi.high, x)
 	}
-	return math.Copysign(arcOf(exact{math.Abs(x), 0}).high, x)
+	return math.Copysign(atanPositive(doubleDouble{math.Abs(x), 0}).high, x)
 }
 
 func atan2(y, x float64) float64 {
-	if x == 0 || y == 0 || noAngle(x) || noAngle(y) {
+	if x == 0 || y == 0 || isNonFinite(x) || isNonFinite(y) {
 		return math.Atan2(y, x) // special cases with constant results
 	}
 	// Only the ratio matters, so scale both values to avoid overflow and underflow.
@@ -144,16 +144,16 @@ func atan2(y, x float64) float64 {
 		return math.Copysign(halfPi.high, y)
 	}
 	shift := -max(e, f)
-	r := exact{math.Ldexp(math.Abs(y), shift), 0}
-	d := exact{math.Ldexp(math.Abs(x), shift), 0}
-	angle := exact{}
+	r := doubleDouble{math.Ldexp(math.Abs(y), shift), 0}
+	d := doubleDouble{math.Ldexp(math.Abs(x), shift), 0}
+	angle := doubleDouble{}
 	if d.high == 0 {
 		angle = halfPi
 	} else if r.high != 0 {
-		angle = arcOf(r.over(d))
+		angle = atanPositive(r.div(d))
 	}
 	if x < 0 {
-		angle = wholePi.minus(angle)
+		angle = pi.sub(angle)
 	}
 	return math.Copysign(angle.high, y)
 }
@@ -168,8 +168,8 @@ func asin(x float64) float64 {
 		return math.Copysign(halfPi.high, x)
 	}
 	a := math.Abs(x)
-	side := sum(1, -a).times(sum(1, a)).root()
-	return math.Copysign(arcOf(exact{a, 0}.over(side)).high, x)
+	side := twoSum(1, -a).mul(twoSum(1, a)).sqrt()
+	return math.Copysign(atanPositive(doubleDouble{a, 0}.div(side)).high, x)
 }
 
 func acos(x float64) float64 {
@@ -179,8 +179,8 @@ func acos(x float64) float64 {
 	case x == 1:
 		return 0
 	case x == -1:
-		return wholePi.high
+		return pi.high
 	}
-	half := arcOf(sum(1, -x).over(sum(1, x)).root())
+	half := atanPositive(twoSum(1, -x).div(twoSum(1, x)).sqrt())
 	return half.scaled(2).high
 }

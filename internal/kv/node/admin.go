@@ -25,12 +25,12 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 		HTTPAddress: n.opts.HTTPAddress, MetricsAddress: n.opts.MetricsAddress,
 		MemoryUsed: uint64(n.admission.ledger.Usage().Live), MemoryLimit: n.MemoryLimit(),
 		Draining: n.draining.Load(), BatchFormat: formats.Latest, UsersRevision: n.Users().Revision(),
-		RequiresLogin: n.opts.RequireLogin, Load: n.heat.loadNow(n.clock.Monotonic()),
+		RequiresLogin: n.opts.RequireLogin, Load: n.keyStats.currentLoad(n.clock.Monotonic()),
 	}
 	if v := n.view.Load(); v != nil {
 		s.Epoch, s.Revision = v.m.Epoch, v.m.Revision
 	}
-	n.tellRestore(s)
+	n.addRestoreStatus(s)
 	if n.opts.PeerTLS != nil {
 		s.PeerTLS = n.opts.PeerTLS()
 	}
@@ -40,14 +40,14 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	s.DiskData, s.DiskDataLimit = uint64(storage.Used), uint64(max(storage.Limit, 0))
 	if advice := n.diskProblem(); advice != "" {
 		s.Problems = append(s.Problems, fmt.Sprintf("%s (%d of %d MiB free): writes are refused; %s",
-			cluster.DiskIsFull, usage.Free>>20, usage.Total>>20, advice))
+			cluster.DiskFullPrefix, usage.Free>>20, usage.Total>>20, advice))
 	}
 	var outdated []cluster.ReplicaStatus
 	for _, r := range n.allReplicas() {
 		rs := r.Status()
 		s.Replicas = append(s.Replicas, rs)
 		switch {
-		case rs.State == cluster.ReplicaRefused:
+		case rs.State == cluster.ReplicaQuarantined:
 			s.Problems = append(s.Problems, fmt.Sprintf("the replica of partition %d is quarantined: %s", rs.Partition, rs.Reason))
 		case rs.Outdated != "":
 			outdated = append(outdated, rs)
@@ -56,7 +56,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 				"until all other replicas have responded", rs.Partition))
 		}
 	}
-	n.tellOffspring(s)
+	n.addChildStatus(s)
 	slices.SortFunc(s.Replicas, func(a, b cluster.ReplicaStatus) int { return cmp.Compare(a.Partition, b.Partition) })
 	if len(outdated) > 0 {
 		s.Problems = append(s.Problems, fmt.Sprintf("kvnode %s is too old for the log of partition %d and %d more: upgrade it to at "+
@@ -67,7 +67,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 }
 
 // checkClusterID returns an error unless the node belongs to the cluster with the given ID.
-func (n *Node) inCluster(id string) error {
+func (n *Node) checkClusterID(id string) error {
 	have := n.clusterID()
 	if have == "" {
 		return fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
@@ -80,7 +80,7 @@ func (n *Node) inCluster(id string) error {
 
 // CreateReplica implements cluster.Admin.
 func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error {
-	if err := n.inCluster(req.ClusterID); err != nil {
+	if err := n.checkClusterID(req.ClusterID); err != nil {
 		return err
 	}
 	if req.ID == 0 || req.ID > cluster.MaxReplicaID || int(req.Partition) >= n.view.Load().m.Count() {
@@ -90,7 +90,7 @@ func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error
 	n.mapMu.Lock()
 	defer n.mapMu.Unlock()
 	n.replicasMu.RLock()
-	have, smallest, unborn := n.replicas[req.Partition], n.tombstones[req.Partition], n.unborn[req.Partition]
+	have, smallest, unborn := n.replicas[req.Partition], n.tombstones[req.Partition], n.pendingChildren[req.Partition]
 	n.replicasMu.RUnlock()
 	switch {
 	case unborn != nil:
@@ -114,8 +114,8 @@ func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error
 }
 
 // withReplica runs fn on the shard goroutine that owns the local replica of partition p.
-func (n *Node) onReplica(clusterID string, p uint32, fn func(*replica.Replica) error) error {
-	if err := n.inCluster(clusterID); err != nil {
+func (n *Node) withReplica(clusterID string, p uint32, fn func(*replica.Replica) error) error {
+	if err := n.checkClusterID(clusterID); err != nil {
 		return err
 	}
 	r := n.replica(p)
@@ -132,18 +132,18 @@ func (n *Node) onReplica(clusterID string, p uint32, fn func(*replica.Replica) e
 
 // ChangeConfig implements cluster.Admin.
 func (n *Node) ChangeConfig(_ context.Context, req cluster.ChangeConfig) error {
-	return n.onReplica(req.ClusterID, req.Partition, func(r *replica.Replica) error { return r.ChangeConfig(&req) })
+	return n.withReplica(req.ClusterID, req.Partition, func(r *replica.Replica) error { return r.ChangeConfig(&req) })
 }
 
 // TransferLeader implements cluster.Admin.
 func (n *Node) TransferLeader(_ context.Context, req cluster.TransferLeader) error {
-	return n.onReplica(req.ClusterID, req.Partition, func(r *replica.Replica) error { return r.TransferLeader(req.To) })
+	return n.withReplica(req.ClusterID, req.Partition, func(r *replica.Replica) error { return r.TransferLeader(req.To) })
 }
 
 // RemoveReplica implements cluster.Admin. The tombstone is on stable storage
 // before the replica is forgotten.
 func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) error {
-	if err := n.inCluster(req.ClusterID); err != nil {
+	if err := n.checkClusterID(req.ClusterID); err != nil {
 		return err
 	}
 	if err := n.awaitArchive(ctx, req.Partition); err != nil {
@@ -155,7 +155,7 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 	if r == nil {
 		n.replicasMu.RLock()
 		defer n.replicasMu.RUnlock()
-		if n.unborn[req.Partition] != nil {
+		if n.pendingChildren[req.Partition] != nil {
 			return fmt.Errorf("partition %d: its replica is waiting for a pending split: %w", req.Partition, cluster.ErrConflict)
 		}
 		return nil
@@ -163,20 +163,20 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 	if r.ID() != req.ID {
 		return fmt.Errorf("partition %d: this node has replica %d, not %d: %w", req.Partition, r.ID(), req.ID, cluster.ErrConflict)
 	}
-	if err := stillMember(r, req.ConfIndex); err != nil {
+	if err := checkNotMember(r, req.ConfIndex); err != nil {
 		return err
 	}
 	s := n.shardOf(req.Partition)
-	owing := false
+	retainedForChild := false
 	s.do(func() {
-		if owing = r.IsOwing(); owing {
+		if retainedForChild = r.HasPendingChildren(); retainedForChild {
 			return
 		}
 		r.Flush()
 		r.Close()
-		s.disown(r)
+		s.remove(r)
 	})
-	if owing {
+	if retainedForChild {
 		return fmt.Errorf("partition %d: a partition split from it still needs its log: %w", req.Partition, cluster.ErrConflict)
 	}
 	if err := n.writeAndWait(&wal.Write{Partition: req.Partition, Replica: req.ID, Tombstone: req.ID + 1}); err != nil {
@@ -186,7 +186,7 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 	delete(n.replicas, req.Partition)
 	n.tombstones[req.Partition] = req.ID + 1
 	n.replicasMu.Unlock()
-	n.settleParent(req.Partition)
+	n.releaseParentLog(req.Partition)
 	n.admission.ledger.Remove(req.Partition)
 	n.logger.Info("replica removed", "partition", req.Partition, "replica", req.ID)
 	return nil
@@ -194,7 +194,7 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 
 // checkNotMember returns an error if r is a member of a configuration later than the one that removed it, whose index
 // is without. An index of 0 means unknown and skips the check.
-func stillMember(r *replica.Replica, without uint64) error {
+func checkNotMember(r *replica.Replica, without uint64) error {
 	if config := r.Status().Config; without != 0 && config.Index > without && config.Has(r.ID()) {
 		return fmt.Errorf("partition %d: replica %d was removed in configuration %d, but is a member of the later configuration %d on "+
 			"this node: %w",
@@ -206,7 +206,7 @@ func stillMember(r *replica.Replica, without uint64) error {
 // ForceSoleVoter implements cluster.Admin.
 func (n *Node) ForceSoleVoter(_ context.Context, req cluster.SoleVoter) error {
 	n.logger.Warn("received a request to make a replica the only voter", "partition", req.Partition, "replica", req.ID)
-	return n.onReplica(req.ClusterID, req.Partition, func(r *replica.Replica) error { return r.ForceSoleVoter(&req) })
+	return n.withReplica(req.ClusterID, req.Partition, func(r *replica.Replica) error { return r.ForceSoleVoter(&req) })
 }
 
 // ClusterSettings returns the cluster settings that this node has applied.

@@ -16,11 +16,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-func TestARemovedReplicaStaysAwayAndItsIDIsUsedUp(t *testing.T) {
+func TestRemovedReplicaIDCannotBeReused(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 2, 1, 1)
-	s := seats[1] // has no replica yet
-	id := seats[0].node.clusterID()
+	nodes := startCluster(t, 2, 1, 1)
+	s := nodes[1] // has no replica yet
+	id := nodes[0].node.clusterID()
 	create := func(replicaID uint64) error {
 		return s.node.CreateReplica(t.Context(), cluster.CreateReplica{ClusterID: id, Partition: 0, ID: replicaID})
 	}
@@ -36,10 +36,10 @@ func TestARemovedReplicaStaysAwayAndItsIDIsUsedUp(t *testing.T) {
 }
 
 // A replica's ID is unknown if the log has lost its creation record.
-func TestAReplicaWithoutANameIsRemoved(t *testing.T) {
+func TestRemoveReplicaWithUnknownID(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 2, 1, 1)[1]
-	s.node.addReplica(replica.NewRefused(s.node.replicaOptions(0, 0), "a test"))
+	s.node.addReplica(replica.NewQuarantined(s.node.replicaOptions(0, 0), "a test"))
 	id := s.node.clusterID()
 	create := cluster.CreateReplica{ClusterID: id, Partition: 0, ID: 5}
 	require.ErrorIs(t, s.node.CreateReplica(t.Context(), create), cluster.ErrConflict)
@@ -48,7 +48,7 @@ func TestAReplicaWithoutANameIsRemoved(t *testing.T) {
 }
 
 // A tombstone stores the replica's ID plus one, which must not overflow.
-func TestTheLargestReplicaIDIsRefused(t *testing.T) {
+func TestMaxReplicaIDIsRejected(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
 	id := s.node.clusterID()
@@ -61,21 +61,21 @@ func TestTheLargestReplicaIDIsRefused(t *testing.T) {
 			ClusterID: id, ExpectedIndex: config.Index, AddLearners: []cluster.Replica{{ID: math.MaxUint64, Node: "x"}},
 		})
 		return !errors.Is(err, cluster.ErrConflict) && !errors.Is(err, cluster.ErrNotLeader)
-	}, patience, time.Millisecond)
+	}, testTimeout, time.Millisecond)
 	require.ErrorIs(t, err, cluster.ErrInvalid)
 }
 
 // A removal based on an old configuration must not delete a replica that is a member of a later one.
-func TestAReplicaThatIsAMemberAgainIsNotRemoved(t *testing.T) {
+func TestRemoveReplicaRejectsStaleConfig(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 2, 1, 1)
-	s := seats[0]
+	nodes := startCluster(t, 2, 1, 1)
+	s := nodes[0]
 	config := func() cluster.Config { return s.node.replica(0).Status().Config }
 	before := config().Index
 	require.NoError(t, s.node.ChangeConfig(t.Context(), cluster.ChangeConfig{
-		ClusterID: s.node.clusterID(), ExpectedIndex: before, AddLearners: []cluster.Replica{{ID: 2, Node: seats[1].node.ID()}},
+		ClusterID: s.node.clusterID(), ExpectedIndex: before, AddLearners: []cluster.Replica{{ID: 2, Node: nodes[1].node.ID()}},
 	}))
-	require.Eventually(t, func() bool { return config().Index > before }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return config().Index > before }, testTimeout, time.Millisecond)
 	remove := func(without uint64) error {
 		return s.node.RemoveReplica(t.Context(), cluster.RemoveReplica{ClusterID: s.node.clusterID(), Partition: 0, ID: 1, ConfIndex: without})
 	}
@@ -85,8 +85,8 @@ func TestAReplicaThatIsAMemberAgainIsNotRemoved(t *testing.T) {
 	require.Nil(t, s.node.replica(0))
 }
 
-func TestANodeWithoutAClusterSaysSo(t *testing.T) {
-	n := newSeat(t, "n1").node
+func TestAdminRequestsFailBeforeJoin(t *testing.T) {
+	n := startTestNode(t, "n1").node
 	for name, err := range map[string]error{
 		"create":   n.CreateReplica(t.Context(), cluster.CreateReplica{ID: 1}),
 		"change":   n.ChangeConfig(t.Context(), cluster.ChangeConfig{}),
@@ -100,9 +100,9 @@ func TestANodeWithoutAClusterSaysSo(t *testing.T) {
 }
 
 // Accepting one of these maps would make all later maps look stale, or disconnect the node from all its peers.
-func TestAMapThatNoCoordinatorWouldSendIsRefused(t *testing.T) {
+func TestImplausibleMapIsRejected(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 2, 2, 2)
+	nodes := startCluster(t, 2, 2, 2)
 	for reason, change := range map[string]func(m *cluster.Map){
 		"each change adds one":           func(m *cluster.Map) { m.Revision = math.MaxUint64 },
 		"the cluster map has no members": func(m *cluster.Map) { m.Members = nil },
@@ -110,37 +110,37 @@ func TestAMapThatNoCoordinatorWouldSendIsRefused(t *testing.T) {
 			m.Members = []cluster.Member{{ID: cluster.NewNodeID(), Name: "n1", State: cluster.MemberActive}}
 		},
 	} {
-		m := seats[0].node.view.Load().m.Clone()
+		m := nodes[0].node.view.Load().m.Clone()
 		m.Revision++
 		change(m)
-		err := seats[0].node.PublishMap(t.Context(), m)
+		err := nodes[0].node.PublishMap(t.Context(), m)
 		require.ErrorIs(t, err, cluster.ErrInvalid)
 		require.ErrorContains(t, err, reason)
 	}
-	m := seats[0].node.view.Load().m.Clone()
+	m := nodes[0].node.view.Load().m.Clone()
 	m.Revision, m.Members = 1<<32, m.Members[1:]
-	require.NoError(t, seats[0].node.PublishMap(t.Context(), m))
+	require.NoError(t, nodes[0].node.PublishMap(t.Context(), m))
 }
 
-func TestAnOlderMapIsNotTaken(t *testing.T) {
+func TestOlderMapIsIgnored(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 2, 2, 2)
-	m := testMap(seats, 2, 2)
-	m.ClusterID = seats[0].node.clusterID()
+	nodes := startCluster(t, 2, 2, 2)
+	m := testMap(nodes, 2, 2)
+	m.ClusterID = nodes[0].node.clusterID()
 	newer := m.Clone()
 	newer.Epoch, newer.Revision = 5, 9
 	older := m.Clone()
 	older.Epoch, older.Revision, older.Members = 4, 8, older.Members[:1]
-	publish(t, newer, seats[0])
-	publish(t, older, seats[0])
-	status, err := seats[0].node.Status(t.Context())
+	publish(t, newer, nodes[0])
+	publish(t, older, nodes[0])
+	status, err := nodes[0].node.Status(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, 9, status.Revision)
-	require.Len(t, seats[0].node.view.Load().m.Members, 2)
+	require.Len(t, nodes[0].node.view.Load().m.Members, 2)
 }
 
 // A node that started without its log could vote against its earlier promises.
-func TestANodeWhoseLogIsLostDoesNotStart(t *testing.T) {
+func TestOpenFailsIfLogIsLost(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
 	s.stop()
@@ -150,7 +150,7 @@ func TestANodeWhoseLogIsLostDoesNotStart(t *testing.T) {
 }
 
 // The write may have been executed, so resending it could apply it twice.
-func TestAForwardedWriteWhoseNodeDiesIsNotSentAgain(t *testing.T) {
+func TestLostWriteWithoutRequestIDIsNotResent(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
 	forward := func(args ...string) string {
@@ -166,7 +166,7 @@ func TestAForwardedWriteWhoseNodeDiesIsNotSentAgain(t *testing.T) {
 
 // On a full volume, mapMu is held until space is freed. Meanwhile the node must still report its status and expire
 // calls.
-func TestANodeAnswersWhileAChangeWaitsForTheLog(t *testing.T) {
+func TestStatusDoesNotBlockOnMapLock(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
 	s.node.mapMu.Lock()
@@ -174,13 +174,13 @@ func TestANodeAnswersWhileAChangeWaitsForTheLog(t *testing.T) {
 	done := make(chan error, 1)
 	go func() {
 		_, err := s.node.Status(t.Context())
-		s.node.forgetFormer()
+		s.node.expireDepartedPeers()
 		done <- err
 	}()
 	select {
 	case err := <-done:
 		require.NoError(t, err)
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("the node waits as well")
 	}
 }

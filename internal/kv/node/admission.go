@@ -44,7 +44,7 @@ func newAdmission(n *Node) *admission {
 	}
 }
 
-// tick runs every houseInterval.
+// tick runs every housekeepingInterval.
 func (a *admission) tick(now int64) {
 	a.ledger.Tick(now)
 	a.announce(now)
@@ -115,12 +115,12 @@ func (a *admission) wakeLater(r *replica.Replica) {
 
 // needsCapacity reports whether a write can be rejected for lack of memory or disk space. Deletes cannot, and neither
 // can a write that an earlier leader may have executed.
-func needsRoom(c *replica.Request) bool {
-	return c.Call.Spec.Flags&command.DenyOOM != 0 && !c.MayHaveHappened()
+func needsCapacity(c *replica.Request) bool {
+	return c.Call.Spec.Flags&command.DenyOOM != 0 && !c.MayHaveExecuted()
 }
 
 func demandOf(partition uint32, st *store.Store, c *command.Call) capacity.Demand {
-	d := capacity.Demand{Partition: partition, Carried: int64(command.CommandSize(c.Args))}
+	d := capacity.Demand{Partition: partition, Payload: int64(command.CommandSize(c.Args))}
 	if c.Spec.MayGrow() {
 		st.RLock()
 		d.Growth = c.Growth(st)
@@ -133,9 +133,9 @@ func demandOf(partition uint32, st *store.Store, c *command.Call) capacity.Deman
 func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) (result replica.Admission) {
 	partition, st := r.Partition(), r.Store()
 	for _, c := range writes {
-		if needsRoom(c) {
+		if needsCapacity(c) {
 			d := demandOf(partition, st, c.Call)
-			result.Bytes += d.Carried + d.Growth
+			result.Bytes += d.Payload + d.Growth
 		}
 	}
 	mayAppend := !a.volume.logLimitReached()
@@ -151,15 +151,15 @@ func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) (result
 		decides := c.Call.Spec.Step == command.StepDecide || c.Call.Spec.Step == command.StepCommit
 		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
 		needsSnapshot := !mayAppend && !decides && !c.Delay.Urgency(now).Overdue
-		if (len(result.Waiting) > 0 || needsSnapshot) && !isErrand(c) {
+		if (len(result.Waiting) > 0 || needsSnapshot) && !isPriority(c) {
 			result.Waiting = append(result.Waiting, c)
 			continue
 		}
 		var v capacity.Verdict
-		if needsRoom(c) {
+		if needsCapacity(c) {
 			d := demandOf(partition, st, c.Call)
 			if v = a.ledger.Admit(now, d, c.Delay.Urgency(now)); v.Outcome == capacity.Admit {
-				result.Bytes += d.Carried + d.Growth
+				result.Bytes += d.Payload + d.Growth
 			}
 		}
 		switch {

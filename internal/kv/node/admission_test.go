@@ -23,7 +23,7 @@ import (
 const mib = 1 << 20
 
 // pipeline sends n commands at once, and returns the first error reply or "".
-func (s *seat) pipeline(n int, args func(i int) []string) (refusal string) {
+func (s *testNode) pipeline(n int, args func(i int) []string) (refusal string) {
 	calls := make([]*command.Call, n)
 	for i := range calls {
 		calls[i] = s.newCall(args(i)...)
@@ -38,19 +38,19 @@ func (s *seat) pipeline(n int, args func(i int) []string) (refusal string) {
 }
 
 // limitMemory sets a node's memory limit and waits until all nodes know it.
-func limitMemory(t *testing.T, small *seat, bytes int64, all ...*seat) {
+func limitMemory(t *testing.T, small *testNode, bytes int64, all ...*testNode) {
 	small.node.admission.ledger.SetMemoryLimit(bytes)
 	partition := small.node.allReplicas()[0].Partition()
 	for _, s := range all {
 		require.Eventually(t, func() bool {
-			return s.node.admission.ledger.Room(s.node.clock.Monotonic(), partition) <= bytes
-		}, patience, time.Millisecond)
+			return s.node.admission.ledger.Headroom(s.node.clock.Monotonic(), partition) <= bytes
+		}, testTimeout, time.Millisecond)
 	}
 }
 
 // followerOf returns a node that does not lead partition 0, and the others.
-func followerOf(seats []*seat) (follower *seat, others []*seat) {
-	for _, s := range seats {
+func followerOf(nodes []*testNode) (follower *testNode, others []*testNode) {
+	for _, s := range nodes {
 		if _, leads := s.node.replica(0).Leadership(); !leads && follower == nil {
 			follower = s
 		} else {
@@ -68,8 +68,8 @@ func TestOverwritesAreNeverRefused(t *testing.T) {
 		"a hash":  func(key, value string) []string { return []string{"HSET", "h", key, value[:len(value)*3/4]} },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSeat(t, "n1")
-			m := testMap([]*seat{s}, 1, 1)
+			s := startTestNode(t, "n1")
+			m := testMap([]*testNode{s}, 1, 1)
 			m.BatchFormat = formats.Latest
 			m.Settings.CompactionBytes = mib // snapshot continuously
 			publish(t, m, s)
@@ -93,7 +93,7 @@ func TestOverwritesAreNeverRefused(t *testing.T) {
 
 func TestExpiredKeysAndDeletedCollectionsCauseNoRefusal(t *testing.T) {
 	t.Parallel()
-	s := startSpreading(t, 1, 1, 1)[0]
+	s := startTxnCluster(t, 1, 1, 1)[0]
 	limitMemory(t, s, 4*mib, s)
 	value, large := strings.Repeat("v", 1000), []string{"SETRANGE", "large", strconv.Itoa(3 * mib), "x"}
 	fill := func(args func(key string) []string) (keys int) {
@@ -110,72 +110,72 @@ func TestExpiredKeysAndDeletedCollectionsCauseNoRefusal(t *testing.T) {
 	keys := fill(func(key string) []string { return []string{"SET", key, value} })
 	at := time.Now().UnixMilli() + 200
 	require.Empty(t, s.pipeline(keys, func(i int) []string { return []string{"PEXPIREAT", strconv.Itoa(i), strconv.FormatInt(at, 10)} }))
-	require.Eventually(t, func() bool { return time.Now().UnixMilli() > at }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return time.Now().UnixMilli() > at }, testTimeout, time.Millisecond)
 	require.Equal(t, ":3145729\r\n", s.do(large...))
 }
 
-func TestAFullFollowerRefusesWritesUntilItIsGone(t *testing.T) {
+func TestFullFollowerBlocksWritesUntilItStops(t *testing.T) {
 	t.Parallel()
 	const limit = 8 * mib
-	seats := startCluster(t, 3, 1, 3)
-	small, others := followerOf(seats)
-	limitMemory(t, small, limit, seats...)
+	nodes := startCluster(t, 3, 1, 3)
+	small, others := followerOf(nodes)
+	limitMemory(t, small, limit, nodes...)
 	refusal := others[0].pipeline(100, func(i int) []string { return []string{"SETRANGE", strconv.Itoa(i), "1000000", "x"} })
 	require.Regexp(t, "^-"+regexp.QuoteMeta(command.ErrOOM+" Node "+small.name+" uses "), refusal)
 	require.Contains(t, others[1].do("COPY", "0", "copy"), "-OOM ")
 	require.Equal(t, ":1\r\n", others[1].do("DEL", "1"))
 	require.Equal(t, ":1\r\n", others[1].do("COPY", "0", "copy"))
-	require.Eventually(t, func() bool { return small.node.admission.ledger.Usage().Live > limit*3/4 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return small.node.admission.ledger.Usage().Live > limit*3/4 }, testTimeout, time.Millisecond)
 	require.LessOrEqual(t, small.node.admission.ledger.Usage().Peak, int64(limit))
 
-	small.stopNoticed(others...)
-	require.Eventually(t, func() bool { return others[0].do("COPY", "0", "more") == ":1\r\n" }, patience, 100*time.Millisecond)
+	small.stopAndWaitForPeers(others...)
+	require.Eventually(t, func() bool { return others[0].do("COPY", "0", "more") == ":1\r\n" }, testTimeout, 100*time.Millisecond)
 }
 
 // Keys a to d belong to four partitions.
-func TestCrossPartitionTransactionsNeedRoomForAllParts(t *testing.T) {
+func TestTxnNeedsCapacityOnAllParticipants(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
-	s, small := seats[0], seats[2]
-	limitMemory(t, small, 8*mib, seats...)
+	nodes := startTxnCluster(t, 3, 8, 3)
+	s, small := nodes[0], nodes[2]
+	limitMemory(t, small, 8*mib, nodes...)
 	oom := "-" + command.ErrOOM + " Node " + small.name
 	require.Contains(t, s.exec(nil, "SETRANGE a 3000000 x", "SETRANGE b 3000000 x", "SETRANGE c 3000000 x"), oom)
 	require.Equal(t, ":0\r\n", s.do("EXISTS", "a", "b", "c"))
-	require.Equal(t, "*2 :3000001 :3000001", lines(s.exec(nil, "SETRANGE a 3000000 x", "SETRANGE b 3000000 x")))
-	require.Eventually(t, func() bool { return s.node.admission.ledger.Room(s.node.clock.Monotonic(), 0) < 3*mib }, patience, time.Millisecond)
+	require.Equal(t, "*2 :3000001 :3000001", flattenReply(s.exec(nil, "SETRANGE a 3000000 x", "SETRANGE b 3000000 x")))
+	require.Eventually(t, func() bool { return s.node.admission.ledger.Headroom(s.node.clock.Monotonic(), 0) < 3*mib }, testTimeout, time.Millisecond)
 	require.Contains(t, s.do("COPY", "a", "c"), oom)
 	require.Contains(t, s.script("redis.call('SET', KEYS[2], redis.call('GET', KEYS[1]))", "2", "a", "c"), oom)
 
 	small.node.admission.ledger.SetMemoryLimit(1)
-	for _, s := range seats {
-		require.Eventually(t, func() bool { return s.node.admission.ledger.Room(s.node.clock.Monotonic(), 0) < 0 }, patience, time.Millisecond)
+	for _, s := range nodes {
+		require.Eventually(t, func() bool { return s.node.admission.ledger.Headroom(s.node.clock.Monotonic(), 0) < 0 }, testTimeout, time.Millisecond)
 	}
 	require.Contains(t, s.script("return redis.call('MSET', KEYS[1], 1, KEYS[2], 2)", "2", "c", "d"), oom)
 	require.Equal(t, ":2", s.script("return redis.call('DEL', KEYS[1], KEYS[2])", "2", "a", "b"), "a script may still delete")
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }
 
-func TestDeletingWhatTheRefusalAsksForFreesTheVolumesOfFollowers(t *testing.T) {
+func TestAdvisedDeletesFreeFollowerVolumes(t *testing.T) {
 	t.Parallel()
-	var seats []*seat
+	var nodes []*testNode
 	for i := range 3 {
-		s := seatOn(t, fmt.Sprintf("/n%d", i+1))
+		s := newTestNode(t, fmt.Sprintf("/n%d", i+1))
 		s.fs = crashfs.New()
 		s.start()
-		seats = append(seats, s)
+		nodes = append(nodes, s)
 	}
-	publish(t, testMap(seats, 1, 3), seats...)
-	waitReady(t, seats...)
-	first, others := followerOf(seats)
+	publish(t, testMap(nodes, 1, 3), nodes...)
+	waitReady(t, nodes...)
+	first, others := followerOf(nodes)
 	second, leader := followerOf(others)
 	s := leader[0]
-	for _, f := range []*seat{first, second} {
+	for _, f := range []*testNode{first, second} {
 		f.fs.(*crashfs.FS).SetSize(24 * mib)
 	}
 	require.Eventually(t, func() bool {
 		v := s.node.admission.ledger.Check(s.node.clock.Monotonic(), capacity.Demand{Growth: 12 * mib}, capacity.Urgency{})
 		return v.Outcome == capacity.Refuse
-	}, patience, time.Millisecond, "the leader has heard")
+	}, testTimeout, time.Millisecond, "the leader has heard")
 
 	value, keys, refusal := strings.Repeat("v", 64<<10), 0, ""
 	for ; refusal == ""; keys++ {
@@ -189,7 +189,7 @@ func TestDeletingWhatTheRefusalAsksForFreesTheVolumesOfFollowers(t *testing.T) {
 	require.Eventually(t, func() bool {
 		status, err := first.node.Status(context.Background())
 		return err == nil && strings.Contains(strings.Join(status.Problems, ""), "delete at least")
-	}, patience, 10*time.Millisecond)
+	}, testTimeout, 10*time.Millisecond)
 	mebibytes, _ := strconv.Atoi(asked[2])
 	require.Empty(t, s.pipeline(mebibytes*16, func(i int) []string { return []string{"DEL", strconv.Itoa(i)} }))
 	for range 24 * 16 { // the size of the volumes
@@ -198,8 +198,8 @@ func TestDeletingWhatTheRefusalAsksForFreesTheVolumesOfFollowers(t *testing.T) {
 }
 
 // setDespiteSnapshots writes a key. On a busy machine a snapshot can take longer than a write waits for it, so it retries.
-func (s *seat) setDespiteSnapshots(key, value string) {
-	for deadline := time.Now().Add(patience); ; {
+func (s *testNode) setDespiteSnapshots(key, value string) {
+	for deadline := time.Now().Add(testTimeout); ; {
 		reply := s.do("SET", key, value)
 		if !strings.Contains(reply, "until a snapshot is written: try again") || time.Now().After(deadline) {
 			require.Equal(s.t, "+OK\r\n", reply)
@@ -210,57 +210,57 @@ func (s *seat) setDespiteSnapshots(key, value string) {
 
 // The entries that a follower missed are not subject to the leader's admission control, so the follower must protect
 // its own volume.
-func TestAFollowerWithASmallVolumeCatchesUpFromALongLog(t *testing.T) {
+func TestSmallFollowerCatchesUpFromLongLog(t *testing.T) {
 	t.Parallel()
-	var seats []*seat
+	var nodes []*testNode
 	for i := range 3 {
-		s := seatOn(t, fmt.Sprintf("/n%d", i+1))
+		s := newTestNode(t, fmt.Sprintf("/n%d", i+1))
 		s.fs = crashfs.New()
-		seats = append(seats, s)
+		nodes = append(nodes, s)
 	}
-	seats[2].fs.(*crashfs.FS).SetSize(24 * mib)
-	for _, s := range seats {
+	nodes[2].fs.(*crashfs.FS).SetSize(24 * mib)
+	for _, s := range nodes {
 		s.start()
 	}
-	publish(t, testMap(seats, 1, 3), seats...)
-	waitReady(t, seats...)
-	s, small, value := seats[0], seats[2], strings.Repeat("v", 64<<10)
+	publish(t, testMap(nodes, 1, 3), nodes...)
+	waitReady(t, nodes...)
+	s, small, value := nodes[0], nodes[2], strings.Repeat("v", 64<<10)
 	for key := range 6 * 16 {
 		s.setDespiteSnapshots(strconv.Itoa(key), value)
 	}
-	small.stopNoticed(seats[:2]...)
+	small.stopAndWaitForPeers(nodes[:2]...)
 	require.Eventually(t, func() bool {
-		return !slices.ContainsFunc(seats[:2], func(s *seat) bool {
+		return !slices.ContainsFunc(nodes[:2], func(s *testNode) bool {
 			v := s.node.admission.ledger.Check(s.node.clock.Monotonic(), capacity.Demand{Growth: 12 * mib}, capacity.Urgency{})
 			return v.Outcome != capacity.Admit
 		})
-	}, patience, 10*time.Millisecond, "its last report has expired")
+	}, testTimeout, 10*time.Millisecond, "its last report has expired")
 	for range 30 * 16 {
 		s.setDespiteSnapshots("0", value)
 	}
 
 	small.start()
-	seats[1].stopNoticed(s) // now every write needs the small node
-	require.Eventually(t, func() bool { return s.do("SET", "0", "caught up") == "+OK\r\n" }, patience, 10*time.Millisecond)
+	nodes[1].stopAndWaitForPeers(s) // now every write needs the small node
+	require.Eventually(t, func() bool { return s.do("SET", "0", "caught up") == "+OK\r\n" }, testTimeout, 10*time.Millisecond)
 	for range 8 * 16 {
 		s.setDespiteSnapshots("0", value)
 	}
 }
 
-func TestAFollowerWithoutMemoryForTwoStatesCatchesUpFromASnapshot(t *testing.T) {
+func TestLowMemoryFollowerCatchesUpFromSnapshot(t *testing.T) {
 	t.Parallel()
-	var seats []*seat
+	var nodes []*testNode
 	for i := range 3 {
-		s := seatOn(t, fmt.Sprintf("/n%d", i+1))
+		s := newTestNode(t, fmt.Sprintf("/n%d", i+1))
 		s.fs, s.log, s.memoryLimit = crashfs.New(), wal.Options{SegmentBytes: 64 << 10, RetainBytes: -1}, 2*mib
 		s.start()
-		seats = append(seats, s)
+		nodes = append(nodes, s)
 	}
-	m := testMap(seats, 1, 3)
+	m := testMap(nodes, 1, 3)
 	m.Settings.CompactionOperations = 100
-	publish(t, m, seats...)
-	waitReady(t, seats...)
-	lagging, others := followerOf(seats)
+	publish(t, m, nodes...)
+	waitReady(t, nodes...)
+	lagging, others := followerOf(nodes)
 	write := func(letter string) {
 		for from := 0; from < 1200; from += 50 {
 			require.Empty(t, others[0].pipeline(50, func(i int) []string {
@@ -270,14 +270,14 @@ func TestAFollowerWithoutMemoryForTwoStatesCatchesUpFromASnapshot(t *testing.T) 
 	}
 	write("a")
 	last := lagging.node.replica(0)
-	lagging.stopNoticed(others...)
+	lagging.stopAndWaitForPeers(others...)
 	write("b")
 	for _, s := range others {
-		require.Eventually(t, func() bool { return s.node.log.Group(0).FirstIndex() > last.Status().LastIndex+5 }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return s.node.log.Group(0).FirstIndex() > last.Status().LastIndex+5 }, testTimeout, time.Millisecond)
 	}
 	lagging.start()
-	require.Eventually(t, func() bool { return hash(lagging, 0) == hash(others[0], 0) }, patience, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return hash(lagging, 0) == hash(others[0], 0) }, testTimeout, 20*time.Millisecond)
 	require.False(t, lagging.node.admission.Fits(lagging.node.log.Group(0).Snapshot().Size))
 	write("c")
-	require.Eventually(t, func() bool { return hash(lagging, 0) == hash(others[0], 0) }, patience, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return hash(lagging, 0) == hash(others[0], 0) }, testTimeout, 20*time.Millisecond)
 }

@@ -15,11 +15,11 @@ import (
 )
 
 // Writes in flight to a failed leader are resent to its successor and applied exactly once.
-func TestWritesHappenOnceThoughTheirLeaderDies(t *testing.T) {
+func TestForwardedWritesApplyOnceAcrossFailover(t *testing.T) {
 	const writes = 400
-	seats := startNewest(t, 3, 1, 3)
-	leader := leaderOf(t, 0, seats...)
-	others := slices.DeleteFunc(slices.Clone(seats), func(s *seat) bool { return s == leader })
+	nodes := startLatestCluster(t, 3, 1, 3)
+	leader := leaderOf(t, 0, nodes...)
+	others := slices.DeleteFunc(slices.Clone(nodes), func(s *testNode) bool { return s == leader })
 	var calls []*command.Call
 	var stopping sync.WaitGroup
 	defer stopping.Wait()
@@ -46,47 +46,47 @@ func TestWritesHappenOnceThoughTheirLeaderDies(t *testing.T) {
 }
 
 // If the leader announces itself again, only the connection failed, and there is no successor to wait for.
-func TestNobodyWaitsForTheSuccessorOfALeaderThatLives(t *testing.T) {
-	driver := &pauses{}
+func TestLostWriteFailsIfLeaderIsUnchanged(t *testing.T) {
+	driver := &recordingDriver{}
 	now := int64(1)
 	n := &Node{opts: Options{Driver: driver}, clock: driver}
 	v := &view{routing: newRouting("self", 1, func() int64 { return now })}
-	v.routing.learn(led(7, 1, "a"), false)
+	v.routing.update(newLeadership(7, 1, "a"), false)
 	lost := &replica.Request{
-		Call: watching([]byte("k"), nil, 0).Call, Asked: "a", Deadline: time.Minute.Nanoseconds(), Sent: &replica.Sent{ID: 1, Term: 7},
+		Call: newWatchRequest([]byte("k"), nil, 0).Call, LastNode: "a", Deadline: time.Minute.Nanoseconds(), Forwarding: &replica.Forwarding{ID: 1, Term: 7},
 	}
 	now = 2
-	lost.Sent.Lose(now)
+	lost.Forwarding.MarkLost(now)
 	n.waitForSuccessor(v, lost)
 	require.False(t, lost.Call.IsComplete())
-	require.Len(t, n.waiting.takeAll(0), 1)
+	require.Len(t, n.writeOrder.takeAll(0), 1)
 
 	now = 3
-	v.routing.learn(led(7, 1, "a"), false)
+	v.routing.update(newLeadership(7, 1, "a"), false)
 	n.waitForSuccessor(v, lost)
 	require.Contains(t, string(lost.Call.Wait()), "-"+command.UnknownResult)
 }
 
 // jumpingDriver is a driver whose clock advances by an hour after each reading.
-type sleeps struct {
-	pauses
+type jumpingDriver struct {
+	recordingDriver
 	now int64
 }
 
 // Monotonic implements replica.Clock.
-func (s *sleeps) Monotonic() int64 {
+func (s *jumpingDriver) Monotonic() int64 {
 	s.now += time.Hour.Nanoseconds()
 	return s.now - time.Hour.Nanoseconds()
 }
 
-func TestAWriteThatMayHaveHappenedIsNeverCalledNotExecuted(t *testing.T) {
-	driver := &sleeps{}
+func TestAmbiguousWriteIsReportedAsUnknown(t *testing.T) {
+	driver := &jumpingDriver{}
 	n := &Node{opts: Options{Driver: driver}, clock: driver}
 	lost := &replica.Request{
-		Call: watching([]byte("k"), nil, 0).Call, Deadline: time.Minute.Nanoseconds(), Sent: &replica.Sent{ID: 1, Term: 7, Lost: 7},
+		Call: newWatchRequest([]byte("k"), nil, 0).Call, Deadline: time.Minute.Nanoseconds(), Forwarding: &replica.Forwarding{ID: 1, Term: 7, LostTerm: 7},
 	}
-	n.later(&view{routing: newRouting("self", 1, stopped)}, lost)
+	n.retryOrFail(&view{routing: newRouting("self", 1, zeroClock)}, lost)
 	require.False(t, lost.Call.IsComplete(), "there was time left when it was asked")
-	n.endWaits(n.clock.Monotonic())
+	n.expireQueued(n.clock.Monotonic())
 	require.Contains(t, string(lost.Call.Wait()), "-"+command.UnknownResult)
 }

@@ -71,14 +71,14 @@ func (t *tenures) delays(partition uint32, now int64) bool {
 func (n *Node) shipFormer(ctx context.Context, clusterID string) error {
 	a := &n.archive
 	ended := a.tenures.all()
-	stands, _ := n.stands()
-	var rest []upTo
+	stands, _ := n.replicaPositions()
+	var rest []shipTarget
 	for _, p := range slices.Sorted(maps.Keys(ended)) {
 		switch s := stands[p]; {
 		case s.Term != 0:
 			delete(ended, p)
 		case s.Applied > a.shipped[p].Last:
-			rest = append(rest, upTo{s, 0})
+			rest = append(rest, shipTarget{s, 0})
 		}
 	}
 	if len(rest) > 0 {
@@ -93,14 +93,14 @@ func (n *Node) shipFormer(ctx context.Context, clusterID string) error {
 // awaitArchive returns nil when the archive no longer needs this node's replica of a partition, or is failing anyway.
 func (n *Node) awaitArchive(ctx context.Context, partition uint32) error {
 	m, _ := n.Cluster()
-	if !archives(m) || n.opts.OpenBackups == nil {
+	if !archivingEnabled(m) || n.opts.OpenBackups == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, removalWait)
 	defer cancel()
 	for a := &n.archive; !a.failing.Load() && a.tenures.delays(partition, n.clock.Monotonic()); {
 		a.urgent.Store(true)
-		n.callHouse()
+		n.signalHousekeeping()
 		select {
 		case <-time.After(n.timing.Tick):
 		case <-ctx.Done():

@@ -12,9 +12,9 @@ import (
 )
 
 // Submit may be called from an event loop that serves many clients, so it must return before a long read runs.
-func TestAReadOfManyElementsHoldsNobodyUp(t *testing.T) {
+func TestLongReadDoesNotBlockSubmit(t *testing.T) {
 	t.Parallel()
-	s := startNewest(t, 1, 1, 1)[0]
+	s := startLatestCluster(t, 1, 1, 1)[0]
 	const members = 2000
 	add := []string{"ZADD", "z"}
 	for i := range members {
@@ -37,7 +37,7 @@ func TestAReadOfManyElementsHoldsNobodyUp(t *testing.T) {
 		c.OnComplete = func(*command.Call) {
 			select {
 			case <-wentOn:
-			case <-time.After(patience):
+			case <-time.After(testTimeout):
 				t.Errorf("%s was executed while others waited", line)
 			}
 			close(ended)

@@ -8,7 +8,7 @@ import (
 var _ backup.Host = (*Node)(nil)
 
 // backupManagerPartition is the partition whose leader manages backups.
-const keeperPartition = 0
+const backupManagerPartition = 0
 
 // Cluster implements backup.Host.
 func (n *Node) Cluster() (m *cluster.Map, keeper cluster.NodeID) {
@@ -16,14 +16,14 @@ func (n *Node) Cluster() (m *cluster.Map, keeper cluster.NodeID) {
 	if v == nil {
 		return nil, ""
 	}
-	return v.m, v.routing.leader(keeperPartition)
+	return v.m, v.routing.leader(backupManagerPartition)
 }
 
-// HasRoom implements backup.Host.
-func (n *Node) HasRoom(bytes uint64) bool {
+// HasMemoryFor implements backup.Host.
+func (n *Node) HasMemoryFor(bytes uint64) bool {
 	u := n.admission.ledger.Usage()
 	return u.Limit == 0 || uint64(u.Live+u.Garbage)+bytes <= uint64(u.Limit)
 }
 
 // Pace implements backup.Host.
-func (n *Node) Pace() (rest func()) { return n.restFor(1) }
+func (n *Node) Pace() (rest func()) { return n.newPacer(1) }

@@ -13,15 +13,15 @@ import (
 // BenchmarkSubmit measures commands from Submit to their reply on a single node: routing, proposal, log write,
 // fdatasync and apply for SET; lease check and lookup for GET. The batch size is the pipeline depth.
 func BenchmarkSubmit(b *testing.B) {
-	seats := startCluster(b, 1, 64, 1)
+	nodes := startCluster(b, 1, 64, 1)
 	for _, name := range []string{"SET", "GET"} {
 		for _, batch := range []int{1, 16, 256} {
-			b.Run(fmt.Sprintf("%s/batch=%d", name, batch), func(b *testing.B) { benchmarkSubmit(b, seats[0], name, batch) })
+			b.Run(fmt.Sprintf("%s/batch=%d", name, batch), func(b *testing.B) { benchmarkSubmit(b, nodes[0], name, batch) })
 		}
 	}
 }
 
-func benchmarkSubmit(b *testing.B, s *seat, name string, batch int) {
+func benchmarkSubmit(b *testing.B, s *testNode, name string, batch int) {
 	const keys = 1 << 10
 	value := make([]byte, 256)
 	args := make([][][]byte, keys)

@@ -6,7 +6,7 @@ import (
 )
 
 // Division returns the assignment of slots to partitions, or nil before the node has joined a cluster.
-func (n *Node) Division() *ring.Division {
+func (n *Node) Division() *ring.SlotMap {
 	if v := n.view.Load(); v != nil {
 		return v.division
 	}
@@ -39,13 +39,13 @@ func (n *Node) Commands() (commands uint64) {
 // Setting returns a cluster setting that clients can change, or "" if it is unset. Every partition stores the settings,
 // and one that this node leads has the latest acknowledged value.
 func (n *Node) Setting(name string) (value string) {
-	n.Look(func(st *store.Store) { value = string(st.Document(store.Settings, name)) })
+	n.ViewStore(func(st *store.Store) { value = string(st.Metadata(store.Settings, name)) })
 	return value
 }
 
 // ViewStore calls f with the store of a local replica, preferably a leader, to read metadata that all partitions share.
 // It does nothing if the node has no replicas.
-func (n *Node) Look(f func(st *store.Store)) {
+func (n *Node) ViewStore(f func(st *store.Store)) {
 	var found *store.Store
 	for _, r := range n.allReplicas() {
 		found = r.Store()

@@ -8,10 +8,10 @@ import (
 )
 
 const (
-	// repeatSlack is reserved on top of a measured reply, which may have grown a little.
-	repeatSlack = 1 << 10
+	// retrySlack is reserved on top of a measured reply, which may have grown a little.
+	retrySlack = 1 << 10
 	// retryPause is the delay before retrying a read for which the leader had no memory.
-	repeatPause = 100 * time.Millisecond
+	retryPause = 100 * time.Millisecond
 )
 
 // chargedRead is a read that the node makes for a blocked client. Its reply is charged to the budget: if it does not fit, the
@@ -20,10 +20,10 @@ type chargedRead struct {
 	node        *Node
 	newCall     func() *command.Call
 	isAbandoned func() bool          // reports whether the client no longer needs a reply
-	then        func(*command.Reply) // the reply stays charged until it returns
+	done        func(*command.Reply) // the reply stays charged until it returns
 
-	account command.Account
-	giveUp  int64 // monotonic; 0 until the read is first deferred
+	account  command.Account
+	deadline int64 // monotonic; 0 until the read is first deferred
 }
 
 func (r *chargedRead) start() {
@@ -35,32 +35,32 @@ func (r *chargedRead) start() {
 func (r *chargedRead) send() {
 	n, c := r.node, r.newCall()
 	c.Charge(&r.account, true)
-	c.OnComplete = r.answered
+	c.OnComplete = r.onReply
 	wait := time.Duration(0)
 	if c.Spec.Wait != nil {
 		wait = c.Spec.Wait(c.Args)
 	}
 	now := n.clock.Monotonic()
-	b := batch{node: n, now: now, coming: 1}
-	n.start(n.view.Load(), &b, c, after(now, wait+n.callTimeout))
+	b := batch{node: n, now: now, remaining: 1}
+	n.start(n.view.Load(), &b, c, addSaturating(now, wait+n.callTimeout))
 	b.send()
 }
 
-func (r *chargedRead) answered(c *command.Call) {
+func (r *chargedRead) onReply(c *command.Call) {
 	size, need, deferred := c.Deferred()
 	if !deferred || size > command.MaxReplyBytes || r.isAbandoned() {
 		r.finish(&c.Out)
 		return
 	}
-	now, pause := r.node.clock.Monotonic(), repeatPause
-	if r.giveUp == 0 {
-		r.giveUp, pause = now+budget.MaxWait.Nanoseconds(), 0
-	} else if now > r.giveUp {
+	now, pause := r.node.clock.Monotonic(), retryPause
+	if r.deadline == 0 {
+		r.deadline, pause = now+budget.MaxWait.Nanoseconds(), 0
+	} else if now > r.deadline {
 		r.refuse(r.node.budget.Refuse(need))
 		return
 	}
-	r.account.Settle()
-	r.account.Wait(need+repeatSlack, func(err error) {
+	r.account.Reset()
+	r.account.Wait(need+retrySlack, func(err error) {
 		if err != nil {
 			r.refuse(err)
 			return
@@ -77,6 +77,6 @@ func (r *chargedRead) refuse(why error) {
 }
 
 func (r *chargedRead) finish(reply *command.Reply) {
-	r.then(reply)
+	r.done(reply)
 	r.account.Close()
 }

@@ -22,22 +22,22 @@ import (
 
 // view is a cluster map with the routing state derived from it. It is replaced as a whole when a newer map arrives.
 type view struct {
-	m       *cluster.Map
-	closed  bool // a backup is being restored, so no clients are served
-	router  command.Router
-	routing *routing // lives as long as the node
+	m         *cluster.Map
+	restoring bool // a backup is being restored, so no clients are served
+	router    command.Router
+	routing   *routing // lives as long as the node
 	// division is the assignment of slots to partitions as known to this node.
-	division *ring.Division
+	division *ring.SlotMap
 }
 
 // newView builds the view for m, reusing the routing table of last if it is not nil.
 func (n *Node) newView(m *cluster.Map, last *view) *view {
-	v := &view{m: m, closed: m.Restore != nil && !m.Restore.Finished, router: command.Router{
-		Partitions: uint32(m.Count()),
-		Databases:  m.Databases,
-		Spreads:    m.Format() >= formats.Transactions,
-		Slot:       ring.Slot,
-		Partition:  func(slot uint16) uint32 { return ring.Partition(slot, m.Partitions) },
+	v := &view{m: m, restoring: m.Restore != nil && !m.Restore.Finished, router: command.Router{
+		Partitions:     uint32(m.Count()),
+		Databases:      m.Databases,
+		CrossPartition: m.Format() >= formats.Transactions,
+		Slot:           ring.Slot,
+		Partition:      func(slot uint16) uint32 { return ring.Partition(slot, m.Partitions) },
 	}}
 	if last != nil {
 		v.routing = last.routing
@@ -51,7 +51,7 @@ func (n *Node) newView(m *cluster.Map, last *view) *view {
 		v.router.Division = v.division
 		v.router.Partition = func(slot uint16) uint32 { return uint32(owners[slot]) }
 	}
-	v.routing.expect(v.division)
+	v.routing.setDivision(v.division)
 	return v
 }
 
@@ -106,15 +106,15 @@ const maxInitialID = 1 << 32
 
 // maxRevisionGap is how far a map's revision may be ahead of the node's. Each change adds one. Without this bound, a
 // mistyped revision would make every later map look stale.
-const maxRevisions = 1 << 32
+const maxRevisionGap = 1 << 32
 
 // checkNextMap returns an error if m is not a plausible successor of the node's current map and replicas.
-func (n *Node) checkNext(m *cluster.Map) error {
+func (n *Node) checkNextMap(m *cluster.Map) error {
 	var have uint64
 	if v := n.view.Load(); v != nil {
 		have = v.m.Revision
 	}
-	if m.Revision > have && m.Revision-have > maxRevisions {
+	if m.Revision > have && m.Revision-have > maxRevisionGap {
 		return fmt.Errorf("the cluster map has revision %d, too far ahead of this node's revision %d (each change adds one): %w",
 			m.Revision, have, cluster.ErrInvalid)
 	}
@@ -158,13 +158,13 @@ func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 	case have != nil && m.Partitions != have.m.Partitions:
 		return fmt.Errorf("the number of partitions cannot change from %d to %d: %w", have.m.Partitions, m.Partitions, cluster.ErrInvalid)
 	}
-	if err := n.checkNext(m); err != nil {
+	if err := n.checkNextMap(m); err != nil {
 		return err
 	}
 	if have != nil {
-		m = keepPromises(have.m, m)
+		m = mergeMonotonicFields(have.m, m)
 	}
-	if !member.Joined && m.Restore != nil && n.isFirst(m) {
+	if !member.Joined && m.Restore != nil && n.hasInitialReplicas(m) {
 		return n.beginRestore(m)
 	}
 	n.expectUsers(m)
@@ -183,14 +183,14 @@ func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 			return err
 		}
 	}
-	n.useMap(m)
+	n.applyMap(m)
 	n.logger.Info("cluster map applied", "epoch", m.Epoch, "revision", m.Revision, "members", len(m.Members))
 	return nil
 }
 
 // mergeMonotonicFields returns a copy of m that keeps the fields of have that must never regress. An older coordinator
 // does not know these fields and omits them.
-func keepPromises(have, m *cluster.Map) *cluster.Map {
+func mergeMonotonicFields(have, m *cluster.Map) *cluster.Map {
 	next := *m
 	next.BatchFormat = max(have.BatchFormat, m.BatchFormat)
 	next.HasUsers = have.HasUsers || m.HasUsers
@@ -214,7 +214,7 @@ func (n *Node) join(m *cluster.Map) error {
 	var writes []*wal.Write
 	for p, initial := range m.Initial {
 		for _, rep := range initial {
-			if rep.Node != n.id || n.everHeld(uint32(p)) {
+			if rep.Node != n.id || n.hasEverHosted(uint32(p)) {
 				continue
 			}
 			w, err := replica.Create(uint32(p), rep.ID, initial)
@@ -227,12 +227,12 @@ func (n *Node) join(m *cluster.Map) error {
 	if err := n.writeAndWait(writes...); err != nil {
 		return err
 	}
-	return n.enter(m, writes, nil)
+	return n.completeJoin(m, writes, nil)
 }
 
 // completeJoin marks the node as joined and starts its initial replicas, which must already be in the log. states holds
 // any preloaded stores, by partition.
-func (n *Node) enter(m *cluster.Map, writes []*wal.Write, states map[uint32]*store.Store) error {
+func (n *Node) completeJoin(m *cluster.Map, writes []*wal.Write, states map[uint32]*store.Store) error {
 	if err := n.writeMembership(membership{ClusterID: m.ClusterID, Joined: true}); err != nil {
 		return err
 	}
@@ -251,7 +251,7 @@ func (n *Node) enter(m *cluster.Map, writes []*wal.Write, states map[uint32]*sto
 }
 
 // hasEverHosted reports whether this node has, or has ever had, a replica of p.
-func (n *Node) everHeld(p uint32) bool {
+func (n *Node) hasEverHosted(p uint32) bool {
 	n.replicasMu.RLock()
 	defer n.replicasMu.RUnlock()
 	return n.replicas[p] != nil || n.tombstones[p] > 0
@@ -286,17 +286,17 @@ func (n *Node) writeAndWait(ws ...*wal.Write) error {
 var errStopping = errors.New("the node is stopping")
 
 // applyMap installs m as the current map and updates peers, settings and routing.
-func (n *Node) useMap(m *cluster.Map) {
+func (n *Node) applyMap(m *cluster.Map) {
 	n.viewMu.Lock()
 	last := n.view.Load()
 	next := n.newView(m, last)
 	if last != nil {
-		n.noteBirths(last, next)
+		n.fenceNewSplits(last, next)
 	}
 	n.view.Store(next)
 	n.viewMu.Unlock()
 	if last != nil {
-		n.keepFormer(last.m, m)
+		n.recordDepartedPeers(last.m, m)
 	}
 	n.setPeers(m)
 	for _, s := range n.shards {
@@ -313,19 +313,19 @@ func (n *Node) useMap(m *cluster.Map) {
 
 // departedPeerGrace is how long connections to a node are kept after it is removed from the map. Its clients reconnect
 // elsewhere only when it exits, and until then it forwards their commands.
-const farewell = time.Minute
+const departedPeerGrace = time.Minute
 
 // departedPeer is a node that was recently removed from the map.
-type former struct {
+type departedPeer struct {
 	address string
 	until   int64 // monotonic
 }
 
 // recordDepartedPeers records the members that were removed between two maps. mapMu must be held.
-func (n *Node) keepFormer(before, after *cluster.Map) {
+func (n *Node) recordDepartedPeers(before, after *cluster.Map) {
 	for _, m := range before.Members {
 		if m.ID != n.id && m.State != cluster.MemberLost && after.Member(m.ID) == nil {
-			n.former[m.ID] = former{address: m.PeerAddress, until: n.clock.Monotonic() + farewell.Nanoseconds()}
+			n.departed[m.ID] = departedPeer{address: m.PeerAddress, until: n.clock.Monotonic() + departedPeerGrace.Nanoseconds()}
 		}
 	}
 }
@@ -333,7 +333,7 @@ func (n *Node) keepFormer(before, after *cluster.Map) {
 // peers returns the addresses of all nodes that this one connects to. mapMu must be held.
 func (n *Node) peers(m *cluster.Map) map[cluster.NodeID]string {
 	peers := map[cluster.NodeID]string{}
-	for id, f := range n.former {
+	for id, f := range n.departed {
 		peers[id] = f.address
 	}
 	for _, member := range m.Members {
@@ -353,14 +353,14 @@ func (n *Node) setPeers(m *cluster.Map) {
 }
 
 // expireDepartedPeers disconnects from departed nodes whose grace period has ended.
-func (n *Node) forgetFormer() {
+func (n *Node) expireDepartedPeers() {
 	if !n.mapMu.TryLock() {
 		return // do not block the other housekeeping tasks
 	}
 	defer n.mapMu.Unlock()
-	before := len(n.former)
-	maps.DeleteFunc(n.former, func(_ cluster.NodeID, f former) bool { return n.clock.Monotonic() > f.until })
-	if len(n.former) != before {
+	before := len(n.departed)
+	maps.DeleteFunc(n.departed, func(_ cluster.NodeID, f departedPeer) bool { return n.clock.Monotonic() > f.until })
+	if len(n.departed) != before {
 		n.setPeers(n.view.Load().m)
 	}
 }

@@ -13,14 +13,14 @@ import (
 
 // A volume can silently lose synced data. The first heartbeat reveals that, and must quarantine only the affected
 // replica instead of crashing the process.
-func TestACopyThatHasForgottenWhatItConfirmedIsRefused(t *testing.T) {
+func TestReplicaThatLostAckedEntriesIsQuarantined(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 2, 3)
-	require.Equal(t, "+OK\r\n", seats[0].do("SET", "k", "v"))
-	leader := leaderSeat(t, seats, 0)
-	follower := seats[0]
+	nodes := startCluster(t, 3, 2, 3)
+	require.Equal(t, "+OK\r\n", nodes[0].do("SET", "k", "v"))
+	leader := waitForLeader(t, nodes, 0)
+	follower := nodes[0]
 	if follower == leader {
-		follower = seats[1]
+		follower = nodes[1]
 	}
 	require.Eventually(t, func() bool {
 		status := follower.node.replica(0).Status()
@@ -31,9 +31,9 @@ func TestACopyThatHasForgottenWhatItConfirmedIsRefused(t *testing.T) {
 				Term: new(status.Term), Commit: new(status.CommitIndex + 1000),
 			},
 		}})
-		return status.State == cluster.ReplicaRefused
-	}, patience, 10*time.Millisecond)
+		return status.State == cluster.ReplicaQuarantined
+	}, testTimeout, 10*time.Millisecond)
 	require.Contains(t, follower.node.replica(0).Status().Reason, "was confirmed")
-	require.NotEqual(t, cluster.ReplicaRefused, follower.node.replica(1).Status().State)
+	require.NotEqual(t, cluster.ReplicaQuarantined, follower.node.replica(1).Status().State)
 	require.Equal(t, bulk("v"), follower.do("GET", "k"))
 }

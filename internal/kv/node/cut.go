@@ -17,56 +17,56 @@ import (
 var _ backup.Member = (*Node)(nil)
 
 // snapshotSets holds the node's snapshots for backups in progress, by name.
-type cuts struct {
-	mu   sync.Mutex
-	open map[string]*cut // guarded by mu
-	last uint64          // memory in use at the last check; owned by housekeeping
+type snapshotSets struct {
+	mu       sync.Mutex
+	open     map[string]*snapshotSet // guarded by mu
+	lastUsed uint64                  // memory in use at the last check; owned by housekeeping
 }
 
 // maxSnapshotSets limits the number of concurrent snapshot sets. Each can pin as much memory as is overwritten during
 // its lifetime.
-const maxCuts = 3
+const maxSnapshotSets = 3
 
-var errTooManyCuts = fmt.Errorf("this node already holds snapshots for %d backups: %w", maxCuts, cluster.ErrConflict)
+var errTooManySnapshotSets = fmt.Errorf("this node already holds snapshots for %d backups: %w", maxSnapshotSets, cluster.ErrConflict)
 
 // snapshotSet is this node's share of one consistent cluster snapshot.
-type cut struct {
-	name string
-	ctx  context.Context // canceled to stop reads and uploads
-	end  context.CancelFunc
+type snapshotSet struct {
+	name   string
+	ctx    context.Context // canceled to stop reads and uploads
+	cancel context.CancelFunc
 
 	used uint64 // memory in use when the set was created
 
-	mu     sync.Mutex
-	states map[uint32]*state // still needed; this and the following fields are guarded by mu
-	held   int64             // monotonic time at which writes were paused
-	asked  int64             // monotonic time of the last request for the set
-	ended  bool
-	upload upload
+	mu         sync.Mutex
+	snapshots  map[uint32]*partitionSnapshot // still needed; this and the following fields are guarded by mu
+	pausedAt   int64                         // monotonic time at which writes were paused
+	lastAccess int64                         // monotonic time of the last request for the set
+	released   bool
+	upload     upload
 }
 
 // partitionSnapshot is the snapshot of one partition.
-type state struct {
+type partitionSnapshot struct {
 	frozen  *replica.Frozen
 	replica *replica.Replica
 	inUse   bool // a reader has taken it and will release it
 }
 
 // begin registers a new snapshot set. used is the memory currently in use.
-func (cs *cuts) begin(name string, now int64, used uint64) (*cut, error) {
+func (cs *snapshotSets) begin(name string, now int64, used uint64) (*snapshotSet, error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if cs.open[name] != nil || len(cs.open) >= maxCuts {
-		return nil, errTooManyCuts
+	if cs.open[name] != nil || len(cs.open) >= maxSnapshotSets {
+		return nil, errTooManySnapshotSets
 	}
-	c := &cut{name: name, used: used, states: map[uint32]*state{}, held: now, asked: now}
-	c.ctx, c.end = context.WithCancel(context.Background())
+	c := &snapshotSet{name: name, used: used, snapshots: map[uint32]*partitionSnapshot{}, pausedAt: now, lastAccess: now}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
 	cs.open[name] = c
 	return c, nil
 }
 
 // find returns the named set and records the access.
-func (cs *cuts) find(name string, now int64) (*cut, error) {
+func (cs *snapshotSets) find(name string, now int64) (*snapshotSet, error) {
 	cs.mu.Lock()
 	c := cs.open[name]
 	cs.mu.Unlock()
@@ -74,13 +74,13 @@ func (cs *cuts) find(name string, now int64) (*cut, error) {
 		return nil, fmt.Errorf("this node no longer has the snapshots for the backup: %w", cluster.ErrNotFound)
 	}
 	c.mu.Lock()
-	c.asked = now
+	c.lastAccess = now
 	c.mu.Unlock()
 	return c, nil
 }
 
 // close removes and releases the named set.
-func (cs *cuts) close(name string) {
+func (cs *snapshotSets) close(name string) {
 	cs.mu.Lock()
 	c := cs.open[name]
 	delete(cs.open, name)
@@ -91,12 +91,12 @@ func (cs *cuts) close(name string) {
 }
 
 // release frees the snapshots that are not in use. The others are freed by their readers.
-func (c *cut) release() {
-	c.end()
+func (c *snapshotSet) release() {
+	c.cancel()
 	c.mu.Lock()
-	c.ended = true
-	states := c.states
-	c.states = nil
+	c.released = true
+	states := c.snapshots
+	c.snapshots = nil
 	c.mu.Unlock()
 	for _, s := range states {
 		if !s.inUse {
@@ -106,21 +106,21 @@ func (c *cut) release() {
 }
 
 // add adds the snapshot of a partition. It returns false if the set has been released.
-func (c *cut) add(r *replica.Replica, f *replica.Frozen) bool {
+func (c *snapshotSet) add(r *replica.Replica, f *replica.Frozen) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.ended {
-		c.states[r.Partition()] = &state{frozen: f, replica: r}
+	if !c.released {
+		c.snapshots[r.Partition()] = &partitionSnapshot{frozen: f, replica: r}
 	}
-	return !c.ended
+	return !c.released
 }
 
 // take hands a partition's snapshot to its only reader, which must release it. It returns nil if the snapshot is
 // missing or already taken.
-func (c *cut) take(partition uint32) *replica.Frozen {
+func (c *snapshotSet) take(partition uint32) *replica.Frozen {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.states[partition]
+	s := c.snapshots[partition]
 	if s == nil || s.inUse {
 		return nil
 	}
@@ -129,19 +129,19 @@ func (c *cut) take(partition uint32) *replica.Frozen {
 }
 
 // all returns the snapshots sorted by partition.
-func (c *cut) all() []*state {
+func (c *snapshotSet) all() []*partitionSnapshot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := make([]*state, 0, len(c.states))
-	for _, s := range c.states {
+	out := make([]*partitionSnapshot, 0, len(c.snapshots))
+	for _, s := range c.snapshots {
 		out = append(out, s)
 	}
-	slices.SortFunc(out, func(a, b *state) int { return int(a.frozen.Partition) - int(b.frozen.Partition) })
+	slices.SortFunc(out, func(a, b *partitionSnapshot) int { return int(a.frozen.Partition) - int(b.frozen.Partition) })
 	return out
 }
 
-// Led implements backup.Member.
-func (n *Node) Led(context.Context) ([]uint32, error) {
+// LedPartitions implements backup.Member.
+func (n *Node) LedPartitions(context.Context) ([]uint32, error) {
 	var led []uint32
 	for _, r := range n.allReplicas() {
 		if _, leading := r.Leadership(); leading {
@@ -153,9 +153,9 @@ func (n *Node) Led(context.Context) ([]uint32, error) {
 
 // PauseWritesAsync pauses writes to the partitions that this node leads and snapshots them, without blocking. done is
 // called once, on any goroutine, unless the node stops.
-func (n *Node) BeginCut(name string, done func([]backup.Frozen, error)) {
+func (n *Node) PauseWritesAsync(name string, done func([]backup.PartitionSnapshot, error)) {
 	now := n.clock.Monotonic()
-	c, err := n.cuts.begin(name, now, n.admission.ledger.Footprint())
+	c, err := n.snapshotSets.begin(name, now, n.admission.ledger.Footprint())
 	if err != nil {
 		done(nil, err)
 		return
@@ -163,16 +163,16 @@ func (n *Node) BeginCut(name string, done func([]backup.Frozen, error)) {
 	finish := func(errs []error) {
 		for _, err := range errs {
 			if err != nil && !errors.Is(err, cluster.ErrNotLeader) { // on ErrNotLeader the caller asks another node
-				n.stopHolds(c)
-				n.cuts.close(name)
+				n.abortPauses(c)
+				n.snapshotSets.close(name)
 				done(nil, err)
 				return
 			}
 		}
 		done(c.partitions(), nil)
 	}
-	n.askAll(n.allReplicas(), finish, func(r *replica.Replica, answer func(error)) {
-		r.Hold(name, now+backup.HoldTime.Nanoseconds(), func(f *replica.Frozen, err error) {
+	n.forEachReplica(n.allReplicas(), finish, func(r *replica.Replica, answer func(error)) {
+		r.PauseWrites(name, now+backup.MaxWritePause.Nanoseconds(), func(f *replica.Frozen, err error) {
 			if f != nil && !c.add(r, f) {
 				f.Release()
 			}
@@ -183,7 +183,7 @@ func (n *Node) BeginCut(name string, done func([]backup.Frozen, error)) {
 
 // forEachReplica calls ask for each replica on its shard goroutine, and then calls done with all results. ask must call
 // answer exactly once.
-func (n *Node) askAll(rs []*replica.Replica, done func([]error), ask func(r *replica.Replica, answer func(error))) {
+func (n *Node) forEachReplica(rs []*replica.Replica, done func([]error), ask func(r *replica.Replica, answer func(error))) {
 	if len(rs) == 0 {
 		done(nil)
 		return
@@ -213,11 +213,11 @@ func (n *Node) askAll(rs []*replica.Replica, done func([]error), ask func(r *rep
 }
 
 // partitions describes the snapshots in the set.
-func (c *cut) partitions() []backup.Frozen {
-	var out []backup.Frozen
+func (c *snapshotSet) partitions() []backup.PartitionSnapshot {
+	var out []backup.PartitionSnapshot
 	for _, s := range c.all() {
 		f := s.frozen
-		out = append(out, backup.Frozen{Number: f.Partition, Partition: backup.Partition{
+		out = append(out, backup.PartitionSnapshot{Number: f.Partition, Partition: backup.Partition{
 			Index: f.Index, Term: f.Term, Newest: cluster.Millis(f.Newest), Revision: f.Revision, Keys: f.Keys, Bytes: f.Bytes, Splits: f.Splits,
 		}})
 	}
@@ -226,19 +226,19 @@ func (c *cut) partitions() []backup.Frozen {
 
 // ResumeWritesAsync resumes writes without blocking, and passes the duration of the pause to done, which is called as
 // in PauseWritesAsync.
-func (n *Node) EndHold(name string, done func(time.Duration, error)) {
+func (n *Node) ResumeWritesAsync(name string, done func(time.Duration, error)) {
 	now := n.clock.Monotonic()
-	c, err := n.cuts.find(name, now)
+	c, err := n.snapshotSets.find(name, now)
 	if err != nil {
 		done(0, err)
 		return
 	}
-	stood := time.Duration(now - c.held)
+	stood := time.Duration(now - c.pausedAt)
 	var rs []*replica.Replica
 	for _, s := range c.all() {
 		rs = append(rs, s.replica)
 	}
-	n.askAll(rs, func(errs []error) {
+	n.forEachReplica(rs, func(errs []error) {
 		for _, err := range errs {
 			if err != nil {
 				done(stood, err)
@@ -246,28 +246,28 @@ func (n *Node) EndHold(name string, done func(time.Duration, error)) {
 			}
 		}
 		done(stood, nil)
-	}, func(r *replica.Replica, answer func(error)) { r.GoOn(name, answer) })
+	}, func(r *replica.Replica, answer func(error)) { r.ResumeWrites(name, answer) })
 }
 
 // abortPauses resumes writes after a snapshot set has failed or been released.
-func (n *Node) stopHolds(c *cut) {
+func (n *Node) abortPauses(c *snapshotSet) {
 	for _, r := range n.allReplicas() {
-		n.shardOf(r.Partition()).post(event{r: r, fn: func() { r.StopHold(c.name) }})
+		n.shardOf(r.Partition()).post(event{r: r, fn: func() { r.CancelPause(c.name) }})
 	}
 }
 
-// HoldCut implements backup.Member.
-func (n *Node) HoldCut(ctx context.Context, name string) ([]backup.Frozen, error) {
-	return wait(ctx, n, func(done func([]backup.Frozen, error)) { n.BeginCut(name, done) })
+// PauseAndSnapshot implements backup.Member.
+func (n *Node) PauseAndSnapshot(ctx context.Context, name string) ([]backup.PartitionSnapshot, error) {
+	return awaitCallback(ctx, n, func(done func([]backup.PartitionSnapshot, error)) { n.PauseWritesAsync(name, done) })
 }
 
-// GoOn implements backup.Member.
-func (n *Node) GoOn(ctx context.Context, name string) (time.Duration, error) {
-	return wait(ctx, n, func(done func(time.Duration, error)) { n.EndHold(name, done) })
+// ResumeWrites implements backup.Member.
+func (n *Node) ResumeWrites(ctx context.Context, name string) (time.Duration, error) {
+	return awaitCallback(ctx, n, func(done func(time.Duration, error)) { n.ResumeWritesAsync(name, done) })
 }
 
 // awaitCallback calls begin and blocks until it delivers a result, ctx is done or the node stops.
-func wait[T any](ctx context.Context, n *Node, begin func(done func(T, error))) (T, error) {
+func awaitCallback[T any](ctx context.Context, n *Node, begin func(done func(T, error))) (T, error) {
 	type answer struct {
 		value T
 		err   error
@@ -285,9 +285,9 @@ func wait[T any](ctx context.Context, n *Node, begin func(done func(T, error))) 
 	}
 }
 
-// OpenCut implements backup.Member.
-func (n *Node) OpenCut(_ context.Context, name string, partition uint32) (io.ReadCloser, error) {
-	c, err := n.cuts.find(name, n.clock.Monotonic())
+// OpenSnapshot implements backup.Member.
+func (n *Node) OpenSnapshot(_ context.Context, name string, partition uint32) (io.ReadCloser, error) {
+	c, err := n.snapshotSets.find(name, n.clock.Monotonic())
 	if err != nil {
 		return nil, err
 	}
@@ -295,28 +295,28 @@ func (n *Node) OpenCut(_ context.Context, name string, partition uint32) (io.Rea
 	if f == nil {
 		return nil, fmt.Errorf("the snapshot of partition %d is no longer on this node: %w", partition, cluster.ErrNotFound)
 	}
-	return openState{f.Open(), c.ctx}, nil
+	return snapshotReader{f.Open(), c.ctx}, nil
 }
 
 // snapshotReader reads a snapshot, and fails once its set has been released.
-type openState struct {
+type snapshotReader struct {
 	io.ReadCloser
-	cut context.Context
+	ctx context.Context
 }
 
 // Read implements io.Reader.
-func (s openState) Read(p []byte) (int, error) {
-	if s.cut.Err() != nil {
+func (s snapshotReader) Read(p []byte) (int, error) {
+	if s.ctx.Err() != nil {
 		return 0, errors.New("the snapshots for the backup were released")
 	}
 	return s.ReadCloser.Read(p)
 }
 
-// ReleaseCut implements backup.Member.
-func (n *Node) ReleaseCut(_ context.Context, name string) error {
-	if c, err := n.cuts.find(name, n.clock.Monotonic()); err == nil {
-		n.stopHolds(c)
-		n.cuts.close(name)
+// ReleaseSnapshots implements backup.Member.
+func (n *Node) ReleaseSnapshots(_ context.Context, name string) error {
+	if c, err := n.snapshotSets.find(name, n.clock.Monotonic()); err == nil {
+		n.abortPauses(c)
+		n.snapshotSets.close(name)
 	}
 	return nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // Each case lists the memory in use at successive checks.
-func TestFrozenStatesAreGivenUpBeforeWritesAreRefused(t *testing.T) {
+func TestSnapshotSetIsReleasedUnderMemoryPressure(t *testing.T) {
 	for _, c := range []struct {
 		name  string
 		used  []uint64 // the first value is at snapshot time; the limit is 1000
@@ -26,40 +26,40 @@ func TestFrozenStatesAreGivenUpBeforeWritesAreRefused(t *testing.T) {
 		{"it is full now", []uint64{900, 1000, 1000}, true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			n := &Node{clock: clock{}, logger: slog.New(slog.DiscardHandler), cuts: cuts{open: map[string]*cut{}}}
+			n := &Node{clock: systemClock{}, logger: slog.New(slog.DiscardHandler), snapshotSets: snapshotSets{open: map[string]*snapshotSet{}}}
 			now := n.clock.Monotonic()
-			n.lookAfterCuts(now, capacity.Usage{Live: int64(c.used[0]), Limit: 1000}, false)
-			_, err := n.cuts.begin("cut", now, c.used[0])
+			n.expireSnapshotSets(now, capacity.Usage{Live: int64(c.used[0]), Limit: 1000}, false)
+			_, err := n.snapshotSets.begin("cut", now, c.used[0])
 			require.NoError(t, err)
 			for _, used := range c.used[1:] {
-				n.lookAfterCuts(now, capacity.Usage{Live: 400, Garbage: int64(used) - 400, Limit: 1000}, false)
+				n.expireSnapshotSets(now, capacity.Usage{Live: 400, Garbage: int64(used) - 400, Limit: 1000}, false)
 			}
-			u, err := n.LookAtCut(context.Background(), "cut")
+			u, err := n.UploadStatus(context.Background(), "cut")
 			require.NoError(t, err)
 			if !c.given {
 				require.Nil(t, u.Problem)
 				return
 			}
 			require.NotNil(t, u.Problem)
-			require.Equal(t, cluster.BackupNotEnoughRoom, u.Problem.Reason)
+			require.Equal(t, cluster.BackupInsufficientCapacity, u.Problem.Reason)
 		})
 	}
 }
 
-func TestFrozenStatesThatNobodyAsksForAreGivenUp(t *testing.T) {
-	n := &Node{clock: clock{}, logger: slog.New(slog.DiscardHandler), cuts: cuts{open: map[string]*cut{}}}
+func TestAbandonedSnapshotSetsExpire(t *testing.T) {
+	n := &Node{clock: systemClock{}, logger: slog.New(slog.DiscardHandler), snapshotSets: snapshotSets{open: map[string]*snapshotSet{}}}
 	now := n.clock.Monotonic()
 	for _, name := range []string{"a", "b", "c"} {
-		_, err := n.cuts.begin(name, now, 0)
+		_, err := n.snapshotSets.begin(name, now, 0)
 		require.NoError(t, err)
 	}
-	_, err := n.cuts.begin("d", now, 0)
+	_, err := n.snapshotSets.begin("d", now, 0)
 	require.ErrorIs(t, err, cluster.ErrConflict)
-	later := now + backup.CutPatience.Nanoseconds() + 1
-	_, err = n.cuts.find("b", later)
+	later := now + backup.SnapshotIdleTimeout.Nanoseconds() + 1
+	_, err = n.snapshotSets.find("b", later)
 	require.NoError(t, err)
-	n.lookAfterCuts(later, capacity.Usage{}, false)
-	require.Len(t, n.cuts.open, 1)
-	_, err = n.LookAtCut(context.Background(), "a")
+	n.expireSnapshotSets(later, capacity.Usage{}, false)
+	require.Len(t, n.snapshotSets.open, 1)
+	_, err = n.UploadStatus(context.Background(), "a")
 	require.ErrorIs(t, err, cluster.ErrNotFound)
 }

@@ -11,15 +11,15 @@ import (
 
 // maxConcurrentTransfers limits the leadership transfers that a shard runs at a time. Each partition is briefly
 // leaderless, and that gap grows with the number of concurrent transfers.
-const handOversAtOnce = 2
+const maxConcurrentTransfers = 2
 
 // Drain implements cluster.Admin. When it returns nil, the other nodes have the outcome of every request that they
 // forwarded here and have stopped sending more, so the node can exit without affecting them.
 func (n *Node) Drain(ctx context.Context) error {
 	n.draining.Store(true)
 	for calm := false; ; {
-		before := n.turnedAway.Load()
-		busy := n.handOver()
+		before := n.rejectedForwards.Load()
+		busy := n.transferLeaderships()
 		if calm && !busy {
 			return nil
 		}
@@ -29,16 +29,18 @@ func (n *Node) Drain(ctx context.Context) error {
 		case <-n.stopped:
 			return errStopping
 		case <-time.After(n.timing.Tick):
-			calm = !busy && n.turnedAway.Load() == before
+			calm = !busy && n.rejectedForwards.Load() == before
 		}
 	}
 }
 
 // transferLeaderships starts a few leadership transfers on each shard. It reports whether any are in progress, or any
 // writes are waiting for the next leader to resolve their outcome.
-func (n *Node) handOver() (busy bool) {
+func (n *Node) transferLeaderships() (busy bool) {
 	for _, s := range n.shards {
-		s.do(func() { busy = s.handOver() || slices.ContainsFunc(s.inOrder, (*replica.Replica).Unsettled) || busy })
+		s.do(func() {
+			busy = s.transferLeaderships() || slices.ContainsFunc(s.inOrder, (*replica.Replica).HasUnresolvedProposals) || busy
+		})
 	}
 	return busy
 }
@@ -46,19 +48,19 @@ func (n *Node) handOver() (busy bool) {
 // transferLeaderships starts transfers up to the limit and reports whether any are in progress. It is called again
 // whenever one completes. It proceeds round-robin, so that a partition without a willing successor does not block the
 // others.
-func (s *shard) handOver() (underWay bool) {
+func (s *shard) transferLeaderships() (underWay bool) {
 	count := 0
 	for _, r := range s.inOrder {
-		if r.HandingOver() {
+		if r.IsTransferringLeadership() {
 			count++
 		}
 	}
 	for range s.inOrder {
-		if count >= handOversAtOnce {
+		if count >= maxConcurrentTransfers {
 			break
 		}
-		s.lastGiven = (s.lastGiven + 1) % len(s.inOrder)
-		if r := s.inOrder[s.lastGiven]; !r.HandingOver() && r.HandOver() {
+		s.transferCursor = (s.transferCursor + 1) % len(s.inOrder)
+		if r := s.inOrder[s.transferCursor]; !r.IsTransferringLeadership() && r.TransferToBestVoter() {
 			s.touch(r)
 			count++
 		}

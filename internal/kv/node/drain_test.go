@@ -10,9 +10,9 @@ import (
 )
 
 // Clients of other nodes see no errors when a drained node stops, even if it proposed their writes.
-func TestWhoStopsAfterADrainLeavesNoOutcomeOpen(t *testing.T) {
+func TestStopAfterDrainFailsNoWrites(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 16, 3)
+	nodes := startCluster(t, 3, 16, 3)
 	stop := make(chan struct{})
 	replies := make(chan string, 16)
 	var written atomic.Int64
@@ -25,7 +25,7 @@ func TestWhoStopsAfterADrainLeavesNoOutcomeOpen(t *testing.T) {
 					return
 				default:
 				}
-				if reply := seats[1+i%2].do("SET", strings.Repeat("k", i+1), "v"); reply != "+OK\r\n" {
+				if reply := nodes[1+i%2].do("SET", strings.Repeat("k", i+1), "v"); reply != "+OK\r\n" {
 					replies <- reply
 					return
 				}
@@ -34,8 +34,8 @@ func TestWhoStopsAfterADrainLeavesNoOutcomeOpen(t *testing.T) {
 		}()
 	}
 	require.Eventually(t, func() bool { return written.Load() > 100 }, time.Minute, time.Millisecond)
-	require.NoError(t, seats[0].node.Drain(t.Context()))
-	seats[0].stop()
+	require.NoError(t, nodes[0].node.Drain(t.Context()))
+	nodes[0].stop()
 	after := written.Load()
 	require.Eventually(t, func() bool { return written.Load() > after+100 || len(replies) > 0 }, time.Minute, time.Millisecond)
 	close(stop)

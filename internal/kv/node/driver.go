@@ -19,7 +19,7 @@ type Transport interface {
 	Send(to cluster.NodeID, msgs []transport.Message)
 	SendForward(to cluster.NodeID, req *transport.ForwardRequest) error
 	SendForwardReply(to cluster.NodeID, reply *transport.ForwardReply)
-	SendLeading(to cluster.NodeID, news []cluster.Leadership)
+	SendLeaderships(to cluster.NodeID, news []cluster.Leadership)
 	SendSnapshot(ctx context.Context, to cluster.NodeID, header transport.SnapshotHeader, body io.Reader) error
 	Linked(to cluster.NodeID) bool
 	Stats() transport.Stats
@@ -81,12 +81,12 @@ func (n *Node) await(done <-chan struct{}) bool {
 }
 
 // startDriven registers the node's loops with its driver.
-func (n *Node) driven() {
+func (n *Node) startDriven() {
 	for _, s := range n.shards {
 		s.wakeUp = n.opts.Driver.Loop(n.timing.Tick, func() { s.round() })
 		s.wakeUp()
 	}
-	n.wakeHouse = n.opts.Driver.Loop(houseInterval, n.lookAfterHouse)
+	n.wakeHousekeeping = n.opts.Driver.Loop(housekeepingInterval, n.runHousekeeping)
 }
 
 // stopDriven closes the shards of a node with a driver. The driver must not call the node afterwards.

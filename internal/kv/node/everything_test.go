@@ -13,9 +13,9 @@ import (
 )
 
 // Keys a to d belong to four partitions.
-func TestATransactionMayConcernAllKeys(t *testing.T) {
+func TestTxnWithKeyspaceWideCommands(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
+	nodes := startTxnCluster(t, 3, 8, 3)
 	for i, test := range []struct {
 		lines []string
 		reply string
@@ -36,7 +36,7 @@ func TestATransactionMayConcernAllKeys(t *testing.T) {
 		{[]string{"RPUSH names a b c", "MSET w:a 3 w:b 1 w:c 2", "SORT names BY w:* GET # GET w:*", "SORT names BY w:* STORE d"}, "*4 :3 +OK *6 $1 b $1 1 $1 c $1 2 $1 a $1 3 :3"},
 		{[]string{"LRANGE d 0 -1"}, "*1 *3 $1 b $1 c $1 a"},
 	} {
-		require.Contains(t, lines(seats[i%3].exec(nil, test.lines...)), test.reply, "%q", test.lines)
+		require.Contains(t, flattenReply(nodes[i%3].exec(nil, test.lines...)), test.reply, "%q", test.lines)
 	}
 	// A script in a transaction can access undeclared keys, regardless of the other commands.
 	script := func(text string) [][]byte {
@@ -50,27 +50,27 @@ func TestATransactionMayConcernAllKeys(t *testing.T) {
 		tx.Add(catalog.Commands.Lookup([]byte("set")), [][]byte{[]byte("set"), []byte("a"), []byte("1")}, 2)
 		tx.Add(catalog.Commands.Lookup([]byte("ringkv.run")), script(text), 2)
 		spec, args := tx.Command(nil)
-		require.Equal(t, strings.Contains(text, "ARGV"), spec.Naming, "what stays with its keys is one entry of the log")
-		require.Equal(t, reply, lines(seats[1].call(spec, args)), text)
+		require.Equal(t, strings.Contains(text, "ARGV"), spec.NodeCoordinated, "what stays with its keys is one entry of the log")
+		require.Equal(t, reply, flattenReply(nodes[1].call(spec, args)), text)
 	}
-	watched := seats[0].watch("a")
-	require.Equal(t, "+OK", lines(seats[1].do("SET", "a", "x")))
-	require.Equal(t, "*-1", lines(seats[0].exec(watched, "FLUSHALL")))
-	require.Equal(t, "$1 x", lines(seats[2].do("GET", "a")))
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	watched := nodes[0].watch("a")
+	require.Equal(t, "+OK", flattenReply(nodes[1].do("SET", "a", "x")))
+	require.Equal(t, "*-1", flattenReply(nodes[0].exec(watched, "FLUSHALL")))
+	require.Equal(t, "$1 x", flattenReply(nodes[2].do("GET", "a")))
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }
 
 // Some clients replace all keys, while others read them and write an unrelated key.
-func TestNobodySeesHalfOfWhatReplacesAllKeys(t *testing.T) {
+func TestFlushInTxnIsAtomic(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
-	var replaced, looks atomic.Int64
+	nodes := startTxnCluster(t, 3, 8, 3)
+	var replaced, readCount atomic.Int64
 	var clients sync.WaitGroup
-	goOn := func() bool { return !t.Failed() && (replaced.Load() < 20 || looks.Load() < 20) }
+	shouldContinue := func() bool { return !t.Failed() && (replaced.Load() < 20 || readCount.Load() < 20) }
 	for i, value := range []string{"x", "y"} {
 		clients.Go(func() {
-			for goOn() {
-				reply := lines(seats[i].exec(nil, "ringkv.flushdb", "SET a "+value, "SET b "+value, "SET c "+value, "SET d "+value, "DBSIZE"))
+			for shouldContinue() {
+				reply := flattenReply(nodes[i].exec(nil, "ringkv.flushdb", "SET a "+value, "SET b "+value, "SET c "+value, "SET d "+value, "DBSIZE"))
 				if reply != "*6 +OK +OK +OK +OK +OK :4" {
 					t.Errorf("replace: %q", reply)
 				}
@@ -78,17 +78,17 @@ func TestNobodySeesHalfOfWhatReplacesAllKeys(t *testing.T) {
 			}
 		})
 		clients.Go(func() {
-			for goOn() {
-				reply := seats[i+1].exec(nil, "GET a", "GET b", "GET c", "GET d")
+			for shouldContinue() {
+				reply := nodes[i+1].exec(nil, "GET a", "GET b", "GET c", "GET d")
 				values, ok := command.Elements([]byte(reply))
 				if !ok || strings.Count(reply, string(values[0])) != 4 {
 					t.Errorf("look: %q", reply)
 				}
-				seats[i+1].do("SET", "other", value)
-				looks.Add(1)
+				nodes[i+1].do("SET", "other", value)
+				readCount.Add(1)
 			}
 		})
 	}
 	clients.Wait()
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }

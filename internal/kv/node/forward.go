@@ -28,8 +28,8 @@ type remoteCall struct {
 	request replica.Request
 	call    command.Call // has no waiter: it ends in replyToRemote
 	origin  remoteOrigin
-	sent    replica.Sent
-	record  command.Record
+	sent    replica.Forwarding
+	record  command.RevisionRecorder
 	account command.Account
 	reply   [24]byte
 }
@@ -44,23 +44,23 @@ type forwarded struct {
 func (n *Node) forward(leads *cluster.Leadership, c *replica.Request) {
 	left := time.Duration(c.Deadline - n.clock.Monotonic())
 	if left < time.Millisecond {
-		n.settle(c, replica.NotExecuted)
+		n.handleOutcome(c, replica.NotExecuted)
 		return
 	}
-	own, _ := c.Origin.(ownWrite)
+	own, _ := c.Origin.(localWrite)
 	args := c.Call.Args
 	if c.Wait != nil {
 		args = n.waitArgs(c)
 	}
-	id, to, format := n.forwards.number(), leads.Leader.Node, n.view.Load().m.Format()
+	id, to, format := n.forwards.nextID(), leads.Leader.Node, n.view.Load().m.Format()
 	request := transport.ForwardRequest{
 		ID: id, Partition: c.Partition, Write: c.IsWrite(), ReadAny: c.Call.ReadAny, First: own.first, Proto: c.Call.Out.Proto, Splits: c.Call.Splits,
-		Revisions: (c.Call.Witness != nil || c.Call.Ordered && !c.IsWrite()) && format >= formats.Revisions,
+		Revisions: (c.Call.Observer != nil || c.Call.Ordered && !c.IsWrite()) && format >= formats.Revisions,
 		Ordered:   c.Call.Ordered && c.IsWrite() && format >= formats.OrderedPipelines,
 		TimeoutMs: uint32(min(left.Milliseconds(), math.MaxUint32)), Args: args,
 	}
-	if c.IsWrite() && c.Wait == nil && !isErrand(c) && format >= formats.RequestIDs {
-		n.address(leads.Term, c, &request)
+	if c.IsWrite() && c.Wait == nil && !isPriority(c) && format >= formats.RequestIDs {
+		n.setTargetTerm(leads.Term, c, &request)
 	}
 	if format >= formats.ReplyLimits {
 		request.ReplyLimit = uint32(c.Call.ForwardLimit())
@@ -75,10 +75,10 @@ func (n *Node) forward(leads *cluster.Leadership, c *replica.Request) {
 	}
 	if errors.Is(err, transport.ErrTooLarge) {
 		c.Call.Out.Error("ERR the command is too large to forward to the leader of its partition")
-		n.settle(c, replica.Done)
+		n.handleOutcome(c, replica.Done)
 		return
 	}
-	n.settle(c, replica.NotExecuted) // it was never sent
+	n.handleOutcome(c, replica.NotExecuted) // it was never sent
 }
 
 // Forward implements transport.Handler. It executes a request from a node that believes this one to be the leader.
@@ -89,11 +89,11 @@ func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 	if len(req.Args) > 0 {
 		spec = catalog.Commands.Executable(req.Args)
 	}
-	if spec == nil && (n.hearMessages(from, req) || n.hearUsers(from, req) || n.hearWait(from, req)) {
+	if spec == nil && (n.handlePubSubRequest(from, req) || n.handleUsersRequest(from, req) || n.handleBlockingRequest(from, req)) {
 		return
 	}
 	if v == nil || int(req.Partition) >= v.m.Count() || spec == nil {
-		n.answerRemote(origin, nil, replica.NotExecuted)
+		n.replyToRemote(origin, nil, replica.NotExecuted)
 		return
 	}
 	a := &remoteCall{origin: origin, call: command.Call{Spec: spec, Args: req.Args, Splits: req.Splits, Ordered: req.Ordered}}
@@ -105,27 +105,27 @@ func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
 		Deadline: n.clock.Monotonic() + (time.Duration(req.TimeoutMs) * time.Millisecond).Nanoseconds(),
 	}
 	if req.Revisions {
-		c.Call.Witness = &a.record
+		c.Call.Observer = &a.record
 		if v.m.Format() >= formats.ReadSets && spec.RunsUndeclaredScript(req.Args) {
 			a.record.Reads = new(command.ReadSet)
 		}
 	}
-	if c.IsWrite() && (v.routing.leader(c.Partition) != n.id || !n.isAddressed(from, req, a)) {
+	if c.IsWrite() && (v.routing.leader(c.Partition) != n.id || !n.acceptTargetTerm(from, req, a)) {
 		// A replica that has just lost leadership would queue the write. It must wait on the sender instead, which
 		// notices if the client disconnects.
-		n.settle(c, replica.NotExecuted)
+		n.handleOutcome(c, replica.NotExecuted)
 		return
 	}
 	n.execute(c)
 }
 
 // replyToRemote sends the outcome of a forwarded call back to its sender.
-func (n *Node) answerRemote(o remoteOrigin, c *replica.Request, outcome replica.Outcome) {
+func (n *Node) replyToRemote(o remoteOrigin, c *replica.Request, outcome replica.Outcome) {
 	reply := &transport.ForwardReply{ID: o.id}
 	switch outcome {
 	case replica.Done:
 		reply.Status, reply.Reply = transport.ForwardOK, c.Call.Out.Buf
-		if seen, ok := c.Call.Witness.(*command.Record); ok {
+		if seen, ok := c.Call.Observer.(*command.RevisionRecorder); ok {
 			reply.Before, reply.Seen, reply.After = seen.Before, seen.Seen, seen.After
 			reply.ReadSet = seen.Reads.Encode()
 		}
@@ -134,9 +134,9 @@ func (n *Node) answerRemote(o remoteOrigin, c *replica.Request, outcome replica.
 		reply.Status = transport.ForwardUnknown
 	case replica.NotExecuted:
 		reply.Status = transport.ForwardNotExecuted
-		n.turnedAway.Add(1)
+		n.rejectedForwards.Add(1)
 	}
-	if size := len(reply.Reply); size >= announceFrom {
+	if size := len(reply.Reply); size >= announceThreshold {
 		n.transport.SendForwardReply(o.from, announcement(o.id, size))
 	}
 	n.sendCharged(o, reply)
@@ -146,12 +146,12 @@ func (n *Node) answerRemote(o remoteOrigin, c *replica.Request, outcome replica.
 func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) {
 	f, ok := n.forwards.take(reply.ID)
 	if !ok {
-		f, ok = n.away.take(reply.ID)
+		f, ok = n.blockedForwards.take(reply.ID)
 	}
 	if !ok {
 		if !n.stalls.receive(reply) && !n.admission.receive(string(from), reply) &&
-			!n.heardOfMessages(from, reply) && !n.heardOfUsers(from, reply) && !n.heardOfWait(reply) {
-			n.forwards.heed(reply) // a size announcement, or a reply to an abandoned call
+			!n.handlePubSubReply(from, reply) && !n.handleUsersReply(from, reply) && !n.handleBlockedNotice(reply) {
+			n.forwards.extendForAnnounced(reply) // a size announcement, or a reply to an abandoned call
 		}
 		return
 	}
@@ -164,18 +164,18 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 		if reads := f.request.Call.ReadSet(); reads != nil {
 			reads.Decode(reply.ReadSet)
 		}
-		if w := f.request.Call.Witness; w != nil && reply.After > 0 {
+		if w := f.request.Call.Observer; w != nil && reply.After > 0 {
 			w.Executed(f.request.Partition, command.Revisions{Before: reply.Before, Seen: reply.Seen, After: reply.After})
 		}
-		n.settle(f.request, replica.Done)
+		n.handleOutcome(f.request, replica.Done)
 	case transport.ForwardDeferred:
 		size, _ := strconv.ParseInt(string(reply.Reply), 10, 64) // 0 if malformed; the call is retried anyway
 		f.request.Call.Defer(f.request.Partition, size)
-		n.settle(f.request, replica.Done)
+		n.handleOutcome(f.request, replica.Done)
 	case transport.ForwardUnknown:
 		n.forwardLost(f)
 	default:
-		n.settle(f.request, replica.NotExecuted)
+		n.handleOutcome(f.request, replica.NotExecuted)
 	}
 }
 
@@ -184,11 +184,11 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 func (n *Node) forwardLost(f forwarded) {
 	switch c := f.request; {
 	case !c.IsWrite():
-		n.settle(c, replica.NotExecuted)
-	case c.Sent != nil:
-		c.Sent.Lose(n.clock.Monotonic())
-		n.settle(c, replica.NotExecuted)
+		n.handleOutcome(c, replica.NotExecuted)
+	case c.Forwarding != nil:
+		c.Forwarding.MarkLost(n.clock.Monotonic())
+		n.handleOutcome(c, replica.NotExecuted)
 	default:
-		n.settle(c, replica.Unknown)
+		n.handleOutcome(c, replica.Unknown)
 	}
 }

@@ -54,11 +54,11 @@ func (n *Node) sendCharged(o remoteOrigin, reply *transport.ForwardReply) {
 			paid = o.account.Detach(size)
 		}
 		n.budget.Add(budget.Forwarded, size-paid)
-		reply.Gone = func() { n.budget.Add(budget.Forwarded, -size) }
+		reply.OnRelease = func() { n.budget.Add(budget.Forwarded, -size) }
 	}
 	n.transport.SendForwardReply(o.from, reply)
-	if reply.Gone != nil {
-		reply.Gone()
+	if reply.OnRelease != nil {
+		reply.OnRelease()
 	}
 	if o.account != nil {
 		o.account.Close()
@@ -69,4 +69,4 @@ func (n *Node) sendCharged(o remoteOrigin, reply *transport.ForwardReply) {
 func (n *Node) Budget() *budget.Budget { return n.budget }
 
 // Room returns the number of bytes by which the data on the fullest node may still grow.
-func (n *Node) Room() int64 { return n.admission.ledger.LeastRoom() }
+func (n *Node) Room() int64 { return n.admission.ledger.MinHeadroom() }

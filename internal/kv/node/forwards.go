@@ -10,14 +10,14 @@ import (
 )
 
 // forwardTable tracks the calls in flight to other nodes, by request ID.
-type forwards struct {
-	mu   sync.Mutex
-	next uint64
-	open map[uint64]forwarded
+type forwardTable struct {
+	mu      sync.Mutex
+	next    uint64
+	pending map[uint64]forwarded
 }
 
 // nextID returns a request ID that is unique in the cluster.
-func (f *forwards) number() uint64 {
+func (f *forwardTable) nextID() uint64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.next++
@@ -25,63 +25,63 @@ func (f *forwards) number() uint64 {
 }
 
 // put registers a call under its request ID.
-func (f *forwards) put(id uint64, x forwarded) {
+func (f *forwardTable) put(id uint64, x forwarded) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.open[id] = x
+	f.pending[id] = x
 }
 
-func (f *forwards) take(id uint64) (forwarded, bool) {
+func (f *forwardTable) take(id uint64) (forwarded, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	x, ok := f.open[id]
-	delete(f.open, id)
+	x, ok := f.pending[id]
+	delete(f.pending, id)
 	return x, ok
 }
 
 // takeAll removes the calls that match, in the order in which they were sent.
-func (f *forwards) takeAll(match func(forwarded) bool) []forwarded {
+func (f *forwardTable) takeAll(match func(forwarded) bool) []forwarded {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var out []forwarded
 	var ids []uint64
-	for id, x := range f.open {
+	for id, x := range f.pending {
 		if match(x) {
 			ids = append(ids, id)
 		}
 	}
 	slices.Sort(ids)
 	for _, id := range ids {
-		out = append(out, f.open[id])
-		delete(f.open, id)
+		out = append(out, f.pending[id])
+		delete(f.pending, id)
 	}
 	return out
 }
 
 // extend extends the deadlines of all calls.
-func (f *forwards) extend(by time.Duration) {
+func (f *forwardTable) extend(by time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	for _, x := range f.open {
+	for _, x := range f.pending {
 		x.request.Deadline += by.Nanoseconds()
 	}
 }
 
 // takeByNode removes and returns the calls in flight to a node.
-func (f *forwards) lostTo(node cluster.NodeID) []forwarded {
+func (f *forwardTable) takeByNode(node cluster.NodeID) []forwarded {
 	return f.takeAll(func(x forwarded) bool { return x.to == node })
 }
 
 // expireForwards gives up on forwarded calls whose deadline has passed, and on retryable ones whose partition has a new
 // leader. Detecting a broken connection to a failed node can take longer than the deadline.
-func (n *Node) endForwards(now int64) {
+func (n *Node) expireForwards(now int64) {
 	v := n.view.Load()
 	for _, f := range n.forwards.takeAll(func(f forwarded) bool {
 		if f.request.Deadline <= now {
 			return true
 		}
-		leads := v.routing.leading(f.request.Partition)
-		if s := f.request.Sent; s != nil {
+		leads := v.routing.leadership(f.request.Partition)
+		if s := f.request.Forwarding; s != nil {
 			return leads.Leader.Node != "" && leads.Term > s.Term
 		}
 		return (!f.request.IsWrite() || f.request.Wait != nil) && leads.Leader.Node != "" && leads.Leader.Node != f.to
@@ -93,7 +93,7 @@ func (n *Node) endForwards(now int64) {
 // extendForwards extends the deadlines of all forwarded calls.
 func (n *Node) extendForwards(by time.Duration) {
 	n.forwards.extend(by)
-	n.away.extend(by)
+	n.blockedForwards.extend(by)
 }
 
 // replyToAll sends an unsolicited reply to every peer.
@@ -107,8 +107,8 @@ func (n *Node) replyToAll(reply *transport.ForwardReply) {
 	}
 }
 
-func (f *forwards) count() int {
+func (f *forwardTable) count() int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.open)
+	return len(f.pending)
 }

@@ -49,11 +49,11 @@ var goldenWrites = [][]string{
 // goldenTyped covers the types added in generation 6.
 var goldenTyped = [][]string{
 	{"HSET", "{h}small", "a", "1", "b", "2"}, {"HINCRBY", "{h}small", "a", "4"}, {"HEXPIREAT", "{h}small", "4102444800", "FIELDS", "1", "b"},
-	{"HDEL", "{h}small", "c"}, many("HSET", "{h}large", 2), {"HSET", "{h}large", "2", "two"}, {"HPEXPIREAT", "{h}large", "4102444800000", "FIELDS", "1", "4"},
-	{"RPUSH", "{l}small", "a", "b", "c"}, {"LPOP", "{l}small"}, {"LSET", "{l}small", "0", "B"}, many("RPUSH", "{l}large", 1), {"LTRIM", "{l}large", "10", "-10"},
-	{"LMOVE", "{l}large", "{l}small", "LEFT", "RIGHT"}, {"SADD", "{s}small", "a", "b", "c", "d"}, {"SPOP", "{s}small"}, many("SADD", "{s}large", 1),
+	{"HDEL", "{h}small", "c"}, largeCommand("HSET", "{h}large", 2), {"HSET", "{h}large", "2", "two"}, {"HPEXPIREAT", "{h}large", "4102444800000", "FIELDS", "1", "4"},
+	{"RPUSH", "{l}small", "a", "b", "c"}, {"LPOP", "{l}small"}, {"LSET", "{l}small", "0", "B"}, largeCommand("RPUSH", "{l}large", 1), {"LTRIM", "{l}large", "10", "-10"},
+	{"LMOVE", "{l}large", "{l}small", "LEFT", "RIGHT"}, {"SADD", "{s}small", "a", "b", "c", "d"}, {"SPOP", "{s}small"}, largeCommand("SADD", "{s}large", 1),
 	{"SPOP", "{s}large", "7"}, {"SDIFFSTORE", "{s}difference", "{s}large", "{s}small"}, {"ZADD", "{z}small", "1.5", "a", "-2", "b", "inf", "c"},
-	{"ZINCRBY", "{z}small", "4", "b"}, many("ZADD", "{z}large", 2), {"ZPOPMIN", "{z}large", "3"}, {"ZRANGESTORE", "{z}some", "{z}large", "5", "50"},
+	{"ZINCRBY", "{z}small", "4", "b"}, largeCommand("ZADD", "{z}large", 2), {"ZPOPMIN", "{z}large", "3"}, {"ZRANGESTORE", "{z}some", "{z}large", "5", "50"},
 	{"RENAME", "{s}difference", "{s}renamed"}, {"COPY", "{z}large", "{z}copy", "REPLACE"}, {"PEXPIREAT", "{z}copy", "4102444800002"},
 }
 
@@ -68,10 +68,10 @@ const (
 const inDatabase1 = "in database 1: "
 
 // doGolden executes a command from the archive.
-func (s *seat) doGolden(args []string) string {
+func (s *testNode) doGolden(args []string) string {
 	if name, isMarked := strings.CutPrefix(args[min(1, len(args)-1)], inDatabase1); isMarked {
 		args = slices.Clone(args)
-		args[1] = string(ring.Spread.Stored(nil, 1, []byte(name)))
+		args[1] = string(ring.Spread.AppendStoredKey(nil, 1, []byte(name)))
 	}
 	return s.do(args...)
 }
@@ -103,7 +103,7 @@ var goldenFormat5Reads = [][]string{{"MGET", "{x}legacy", "{x}standard"}}
 
 // largeCommand returns a command that adds 600 elements, enough to need a tree, with the given number of arguments
 // each.
-func many(name, key string, arguments int) []string {
+func largeCommand(name, key string, arguments int) []string {
 	c := []string{name, key}
 	for i := range 600 * arguments {
 		c = append(c, fmt.Sprint(i*7%4201))
@@ -128,10 +128,10 @@ var goldenReads = [][]string{
 // goldenVolume returns the volume of a single-node cluster with four partitions, one of which has been split. Each has
 // a snapshot followed by log entries.
 func goldenVolume(t *testing.T) []byte {
-	s := seatOn(t, filepath.Join(t.TempDir(), "n1"))
+	s := newTestNode(t, filepath.Join(t.TempDir(), "n1"))
 	s.log = smallLog
 	s.start()
-	m := testMap([]*seat{s}, 4, 1)
+	m := testMap([]*testNode{s}, 4, 1)
 	m.Settings.CompactionOperations, m.BatchFormat = 60, formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)
@@ -143,12 +143,12 @@ func goldenVolume(t *testing.T) []byte {
 		require.Eventually(t, func() bool {
 			files, err := filepath.Glob(filepath.Join(s.dir, snapshotDir, "*.snap"))
 			return err == nil && len(files) == 4+round
-		}, patience, 20*time.Millisecond)
+		}, testTimeout, 20*time.Millisecond)
 		for _, w := range slices.Concat(goldenWrites, goldenTyped, goldenLater, goldenFormat5) {
 			require.NotContains(t, s.doGolden(w), "-ERR", w)
 		}
 		once := []operations.Op{{Kind: operations.OpIncrement, Key: []byte("{e}once"), Delta: 1}}
-		s.call(operations.WriteArgs(once, false, operations.NewOnce("golden", once, false)))
+		s.call(operations.WriteArgs(once, false, operations.NewIdempotency("golden", once, false)))
 		if round == 0 {
 			split(t, 2, s)
 		}
@@ -173,7 +173,7 @@ func goldenVolume(t *testing.T) []byte {
 
 func TestVolumesOfAllVersionsAreServed(t *testing.T) {
 	golden.Read(t, "volume.tgz", goldenVolume, func(t *testing.T, content []byte) {
-		s := seatOn(t, golden.Unpack(t, content))
+		s := newTestNode(t, golden.Unpack(t, content))
 		s.log = smallLog
 		b, err := os.ReadFile(filepath.Join(s.dir, goldenReplies))
 		require.NoError(t, err)
@@ -184,7 +184,7 @@ func TestVolumesOfAllVersionsAreServed(t *testing.T) {
 			s.start()
 			waitReady(t, s)
 			_, err := os.Stat(filepath.Join(s.dir, usersFile))
-			require.Equal(t, err == nil, s.letsIn("golden", "golden password"), "there are users since generation 5")
+			require.Equal(t, err == nil, s.canLogIn("golden", "golden password"), "there are users since generation 5")
 			st := s.node.replica(operations.UsersPartition).Store()
 			st.RLock()
 			stored, _ := st.Users()
@@ -207,11 +207,11 @@ func TestVolumesOfAllVersionsAreServed(t *testing.T) {
 
 // Data from a newer version is intact. Quarantining its replicas would get them replaced, so the node must refuse to
 // start instead.
-func TestAVolumeOfALaterVersionIsLeftAlone(t *testing.T) {
-	s := seatOn(t, filepath.Join(t.TempDir(), "n1"))
+func TestOpenRejectsNewerSnapshotFormat(t *testing.T) {
+	s := newTestNode(t, filepath.Join(t.TempDir(), "n1"))
 	s.log = smallLog
 	s.start()
-	publish(t, testMap([]*seat{s}, 1, 1), s)
+	publish(t, testMap([]*testNode{s}, 1, 1), s)
 	waitReady(t, s)
 	options := s.node.logOptions(nil)
 	s.stop()
@@ -230,12 +230,12 @@ func TestAVolumeOfALaterVersionIsLeftAlone(t *testing.T) {
 	require.NoError(t, log.Close())
 
 	_, err = Open(Options{FS: vfs.OS{}, Dir: s.dir, Log: smallLog, Logger: slog.New(slog.DiscardHandler)})
-	require.ErrorIs(t, err, store.ErrLaterFormat)
+	require.ErrorIs(t, err, store.ErrNewerFormat)
 	require.ErrorContains(t, err, "load snapshot later.snap: restore snapshot: format 255, but this version supports up to ")
 }
 
-func TestAnIdentityOfALaterVersionIsLeftAlone(t *testing.T) {
-	s := newSeat(t, "n1")
+func TestOpenRejectsNewerIdentityFormat(t *testing.T) {
+	s := startTestNode(t, "n1")
 	later := identity{FormatVersion: formatVersion + 1, NodeID: s.node.ID()}
 	s.stop()
 	require.NoError(t, writeJSON(vfs.OS{}, s.dir, identityFile, later))

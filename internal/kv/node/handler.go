@@ -27,14 +27,14 @@ func (n *Node) Raft(from cluster.NodeID, msgs []transport.Message) {
 	}
 }
 
-// Leading implements transport.Handler.
-func (n *Node) Leading(_ cluster.NodeID, news []cluster.Leadership) {
+// Leaderships implements transport.Handler.
+func (n *Node) Leaderships(_ cluster.NodeID, news []cluster.Leadership) {
 	v := n.view.Load()
 	if v == nil {
 		return
 	}
 	for _, l := range news {
-		n.learn(v, l, false)
+		n.updateLeader(v, l, false)
 	}
 }
 
@@ -47,23 +47,23 @@ func (n *Node) Connected(to cluster.NodeID) {
 		}
 	}
 	if len(news) > 0 {
-		n.transport.SendLeading(to, news)
+		n.transport.SendLeaderships(to, news)
 	}
 }
 
 // Unreachable implements transport.Handler.
 func (n *Node) Unreachable(to cluster.NodeID) {
-	for _, f := range append(n.forwards.lostTo(to), n.away.lostTo(to)...) {
+	for _, f := range append(n.forwards.takeByNode(to), n.blockedForwards.takeByNode(to)...) {
 		n.forwardLost(f)
 	}
-	n.users.spread.forgetTold(to)
-	n.lostMessages(to)
+	n.users.sync.forgetPeer(to)
+	n.dropPeerMessages(to)
 	for _, s := range n.shards {
 		s.post(event{fn: func() {
 			for _, r := range s.inOrder {
 				r.PeerUnreachable(to)
 			}
-			n.returnWaits(s, to)
+			n.releasePeerWaiters(s, to)
 		}})
 	}
 }

@@ -12,29 +12,29 @@ import (
 
 // pollSet holds the parked long polls of one partition. A change costs one lookup for the calls that watch keys, and
 // one comparison per watched prefix.
-type heldCalls struct {
+type pollSet struct {
 	// checked is the revision up to which changes have been checked: each was either included in a call's result or
 	// irrelevant to it.
-	looked uint64
-	calls  map[*replica.Request]uint64 // values are arrival sequence numbers
-	next   uint64
-	soon   int64 // monotonic; no call expires earlier
+	checked          uint64
+	calls            map[*replica.Request]uint64 // values are arrival sequence numbers
+	next             uint64
+	earliestDeadline int64 // monotonic; no call expires earlier
 	// keys and prefixes index the calls by what they watch.
 	keys, prefixes map[string]requests
 }
 
 type requests map[*replica.Request]struct{}
 
-func newHeldCalls() *heldCalls {
-	return &heldCalls{
-		looked: math.MaxUint64, soon: math.MaxInt64,
+func newPollSet() *pollSet {
+	return &pollSet{
+		checked: math.MaxUint64, earliestDeadline: math.MaxInt64,
 		calls: map[*replica.Request]uint64{}, keys: map[string]requests{}, prefixes: map[string]requests{},
 	}
 }
 
 // interests returns the index that a call belongs in, and its keys in that index.
-func (h *heldCalls) interests(c *replica.Request) (in map[string]requests, filters [][]byte) {
-	filters, areKeys := c.Call.Spec.Held.Interest(c.Call)
+func (h *pollSet) interests(c *replica.Request) (in map[string]requests, filters [][]byte) {
+	filters, areKeys := c.Call.Spec.LongPoll.Interest(c.Call)
 	if areKeys {
 		return h.keys, filters
 	}
@@ -42,8 +42,8 @@ func (h *heldCalls) interests(c *replica.Request) (in map[string]requests, filte
 }
 
 // add parks a call whose result covered the changes up to revision.
-func (h *heldCalls) add(c *replica.Request, revision uint64) {
-	h.looked, h.soon = min(h.looked, revision), min(h.soon, c.Hold)
+func (h *pollSet) add(c *replica.Request, revision uint64) {
+	h.checked, h.earliestDeadline = min(h.checked, revision), min(h.earliestDeadline, c.PollUntil)
 	h.next++
 	h.calls[c] = h.next
 	in, filters := h.interests(c)
@@ -56,14 +56,14 @@ func (h *heldCalls) add(c *replica.Request, revision uint64) {
 }
 
 // take removes and returns the calls for which fn returns true.
-func (h *heldCalls) take(fn func(*replica.Request) bool) (taken []*replica.Request) {
-	h.soon = math.MaxInt64
+func (h *pollSet) take(fn func(*replica.Request) bool) (taken []*replica.Request) {
+	h.earliestDeadline = math.MaxInt64
 	chosen := requests{}
 	for c := range h.calls {
 		if fn(c) {
 			chosen[c] = struct{}{}
 		} else {
-			h.soon = min(h.soon, c.Hold)
+			h.earliestDeadline = min(h.earliestDeadline, c.PollUntil)
 		}
 	}
 	return h.remove(chosen)
@@ -71,7 +71,7 @@ func (h *heldCalls) take(fn func(*replica.Request) bool) (taken []*replica.Reque
 
 // remove removes the calls and returns them in arrival order. Each is advanced past the checked revision, so it does
 // not depend on the store still retaining that history.
-func (h *heldCalls) remove(chosen requests) []*replica.Request {
+func (h *pollSet) remove(chosen requests) []*replica.Request {
 	calls := slices.SortedFunc(maps.Keys(chosen), func(a, b *replica.Request) int { return cmp.Compare(h.calls[a], h.calls[b]) })
 	for _, c := range calls {
 		delete(h.calls, c)
@@ -81,16 +81,16 @@ func (h *heldCalls) remove(chosen requests) []*replica.Request {
 				delete(in, string(f))
 			}
 		}
-		c.Call.Spec.Held.SkipTo(c.Call, h.looked)
+		c.Call.Spec.LongPoll.SkipTo(c.Call, h.checked)
 	}
 	return calls
 }
 
 // takeAffected removes and returns the calls affected by changes since the last check. The store's read lock must be
 // held.
-func (h *heldCalls) takeConcerned(st *store.Store) (taken []*replica.Request) {
+func (h *pollSet) takeAffected(st *store.Store) (taken []*replica.Request) {
 	concerned, all := requests{}, false
-	kept := st.Changes(h.looked, func(ch store.Change) bool {
+	kept := st.Changes(h.checked, func(ch store.Change) bool {
 		if all = ch.Kind == store.ChangeClear || ch.Kind == store.ChangeSplit; all {
 			return false
 		}
@@ -107,6 +107,6 @@ func (h *heldCalls) takeConcerned(st *store.Store) (taken []*replica.Request) {
 	} else if len(concerned) > 0 {
 		taken = h.remove(concerned)
 	}
-	h.looked = max(h.looked, st.Revision())
+	h.checked = max(h.checked, st.Revision())
 	return taken
 }

@@ -17,46 +17,46 @@ import (
 )
 
 // newWatchRequest returns a long poll for the changes to a key or prefix after a revision.
-func watching(key, prefix []byte, after uint64) *replica.Request {
+func newWatchRequest(key, prefix []byte, after uint64) *replica.Request {
 	spec, args := operations.ChangesArgs(&operations.ChangesRequest{After: after, Wait: time.Minute, Key: key, Prefix: prefix, Bytes: 1 << 20})
 	return &replica.Request{Call: command.NewCall(spec, args, 2)}
 }
 
 // resumeRevision returns the revision after which a request resumes.
-func goesOnAfter(t require.TestingT, c *replica.Request) uint64 {
+func resumeRevision(t require.TestingT, c *replica.Request) uint64 {
 	after, err := strconv.ParseUint(string(c.Call.Args[2]), 10, 64)
 	require.NoError(t, err)
 	return after
 }
 
-func TestAChangeWakesOnlyTheWatchesThatItConcerns(t *testing.T) {
+func TestChangeWakesOnlyAffectedPolls(t *testing.T) {
 	st := store.New(1)
 	st.KeepHistory(1 << 20)
-	h := newHeldCalls()
-	key, other := watching([]byte("p/a"), nil, 0), watching([]byte("p/ab"), nil, 0)
-	prefix, otherPrefix := watching(nil, []byte("p/"), 0), watching(nil, []byte("q/"), 0)
-	all := watching(nil, nil, 0)
+	h := newPollSet()
+	key, other := newWatchRequest([]byte("p/a"), nil, 0), newWatchRequest([]byte("p/ab"), nil, 0)
+	prefix, otherPrefix := newWatchRequest(nil, []byte("p/"), 0), newWatchRequest(nil, []byte("q/"), 0)
+	all := newWatchRequest(nil, nil, 0)
 	for _, c := range []*replica.Request{key, other, prefix, otherPrefix, all} {
 		h.add(c, 0)
 	}
 	st.Set([]byte("p/a"), []byte("v"), 0)
-	require.Equal(t, []*replica.Request{key, prefix, all}, h.takeConcerned(st))
+	require.Equal(t, []*replica.Request{key, prefix, all}, h.takeAffected(st))
 	st.Set([]byte("p/b"), []byte("v"), 0)
-	require.Empty(t, h.takeConcerned(st))
+	require.Empty(t, h.takeAffected(st))
 	st.Delete([]byte("p/a"))
-	require.Empty(t, h.takeConcerned(st))
+	require.Empty(t, h.takeAffected(st))
 	st.Set([]byte("p/ab"), []byte("v"), 0)
-	require.Equal(t, []*replica.Request{other}, h.takeConcerned(st))
-	require.Equal(t, st.Revision()-1, goesOnAfter(t, other))
+	require.Equal(t, []*replica.Request{other}, h.takeAffected(st))
+	require.Equal(t, st.Revision()-1, resumeRevision(t, other))
 	st.Clear()
-	require.Equal(t, []*replica.Request{otherPrefix}, h.takeConcerned(st))
+	require.Equal(t, []*replica.Request{otherPrefix}, h.takeAffected(st))
 	require.Empty(t, h.keys)
 	require.Empty(t, h.prefixes)
 }
 
 // TestLongPollMissesNoChange checks, for any sequence of operations, that a call stays parked only if no change affects
 // it, and that a woken call resumes before the first change that does. Some calls are parked with a stale revision.
-func TestAHeldWatchMissesNothing(t *testing.T) {
+func TestLongPollMissesNoChange(t *testing.T) {
 	type change struct {
 		key   string
 		clear bool
@@ -69,7 +69,7 @@ func TestAHeldWatchMissesNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		st := store.New(1)
 		st.KeepHistory(rapid.SampledFrom([]int{1 << 12, 1 << 20}).Draw(t, "history"))
-		h, held := newHeldCalls(), map[*replica.Request]waiting{}
+		h, held := newPollSet(), map[*replica.Request]waiting{}
 		var changes []change // indexed by revision - 1
 		// firstFor returns the first change after a revision that affects a call, or 0.
 		firstFor := func(w waiting, after uint64) uint64 {
@@ -87,9 +87,9 @@ func TestAHeldWatchMissesNothing(t *testing.T) {
 				require.True(t, there, "it was held")
 				delete(held, c)
 				if first := firstFor(w, w.after); first != 0 {
-					require.Less(t, goesOnAfter(t, c), first)
+					require.Less(t, resumeRevision(t, c), first)
 				}
-				require.GreaterOrEqual(t, goesOnAfter(t, c), w.after)
+				require.GreaterOrEqual(t, resumeRevision(t, c), w.after)
 			}
 		}
 		for range rapid.IntRange(1, 100).Draw(t, "steps") {
@@ -98,10 +98,10 @@ func TestAHeldWatchMissesNothing(t *testing.T) {
 			case 0, 1, 2:
 				w := waiting{key: key, isKey: rapid.Bool().Draw(t, "isKey")}
 				w.after = st.Revision() - rapid.Uint64Range(0, min(3, st.Revision())).Draw(t, "behind")
-				c := watching([]byte(key), nil, w.after)
+				c := newWatchRequest([]byte(key), nil, w.after)
 				if !w.isKey {
 					w.key = key[:2]
-					c = watching(nil, []byte(w.key), w.after)
+					c = newWatchRequest(nil, []byte(w.key), w.after)
 				}
 				held[c] = w
 				h.add(c, w.after)
@@ -119,7 +119,7 @@ func TestAHeldWatchMissesNothing(t *testing.T) {
 				now := st.Revision()
 				woken(h.take(func(c *replica.Request) bool { return held[c].after+2 < now }))
 			default:
-				woken(h.takeConcerned(st))
+				woken(h.takeAffected(st))
 				for c, w := range held {
 					require.Zero(t, firstFor(w, w.after), "it should have been woken: %q", c.Call.Args)
 				}
@@ -132,15 +132,15 @@ func TestAHeldWatchMissesNothing(t *testing.T) {
 }
 
 // A change is applied after the poll has been executed but before it is parked.
-func TestAWatchIsNotHeldBehindWhatCameBeforeIt(t *testing.T) {
+func TestChangeBeforeParkingWakesPoll(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "1"))
-	c := watching([]byte("k"), nil, 1)
-	c.Deadline = s.node.clock.Monotonic() + (2 * patience).Nanoseconds()
+	c := newWatchRequest([]byte("k"), nil, 1)
+	c.Deadline = s.node.clock.Monotonic() + (2 * testTimeout).Nanoseconds()
 	require.True(t, s.node.replica(0).ReadAny(c), "nothing to tell yet")
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "2"))
-	s.node.answered(c, replica.Done)
+	s.node.onReplicaOutcome(c, replica.Done)
 	select {
 	case <-c.Call.Done():
 		require.Contains(t, string(c.Call.Wait()), "$1\r\n2\r\n")
@@ -150,19 +150,19 @@ func TestAWatchIsNotHeldBehindWhatCameBeforeIt(t *testing.T) {
 }
 
 // Nothing would wake a poll that was parked on a follower.
-func TestAWatchIsHeldByTheLeaderOnly(t *testing.T) {
+func TestLongPollIsParkedOnlyOnLeader(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 3)
-	leader := leaderSeat(t, seats, 0)
-	follower := seats[0]
+	nodes := startCluster(t, 3, 1, 3)
+	leader := waitForLeader(t, nodes, 0)
+	follower := nodes[0]
 	if follower == leader {
-		follower = seats[1]
+		follower = nodes[1]
 	}
-	c := watching([]byte("k"), nil, 0)
-	c.Deadline = follower.node.clock.Monotonic() + (2 * patience).Nanoseconds()
-	require.Eventually(t, func() bool { return follower.node.replica(0).ReadAny(c) }, patience, time.Millisecond)
-	follower.node.answered(c, replica.Done)
-	require.Eventually(t, func() bool { return follower.node.held.count.Load() == 0 }, patience, time.Millisecond, "it went to the leader")
+	c := newWatchRequest([]byte("k"), nil, 0)
+	c.Deadline = follower.node.clock.Monotonic() + (2 * testTimeout).Nanoseconds()
+	require.Eventually(t, func() bool { return follower.node.replica(0).ReadAny(c) }, testTimeout, time.Millisecond)
+	follower.node.onReplicaOutcome(c, replica.Done)
+	require.Eventually(t, func() bool { return follower.node.longPolls.count.Load() == 0 }, testTimeout, time.Millisecond, "it went to the leader")
 	require.Equal(t, "+OK\r\n", follower.do("SET", "k", "v"))
 	select {
 	case <-c.Call.Done():

@@ -16,7 +16,7 @@ type leaderHistory struct {
 }
 
 // recordHistory updates a partition's leaderHistory. t.mu must be held.
-func (t *routing) note(news *cluster.Leadership) {
+func (t *routing) recordHistory(news *cluster.Leadership) {
 	h := &t.at(news.Partition).history
 	last := h.last.Load()
 	if last != nil && last.Leader.Node == t.self && news.Leader.Node != t.self && h.lostAt.Load() == 0 {

@@ -69,13 +69,13 @@ func (s *shard) Wake(r *replica.Replica) { s.post(event{r: r}) }
 func (s *shard) Background(fn func()) { s.node.background(fn) }
 
 // Finish implements replica.Host.
-func (s *shard) Finish(c *replica.Request, o replica.Outcome) { s.node.answered(c, o) }
+func (s *shard) Finish(c *replica.Request, o replica.Outcome) { s.node.onReplicaOutcome(c, o) }
 
 // Publish implements replica.Host.
 func (s *shard) Publish(messages []command.Message) { s.node.PublishAll(messages) }
 
 // Changed implements replica.Host.
-func (s *shard) Changed(r *replica.Replica) { s.node.changed(r) }
+func (s *shard) Changed(r *replica.Replica) { s.node.wakeAffectedPolls(r) }
 
 // LeadershipChanged implements replica.Host.
 func (s *shard) LeadershipChanged(r *replica.Replica) { s.node.leadershipChanged(r) }
@@ -101,14 +101,14 @@ func (n *Node) leadershipChanged(r *replica.Replica) {
 	if news.Leader.Node == n.id && !leading {
 		news.Leader = cluster.Replica{} // elected, but not yet able to serve
 	}
-	n.learn(v, news, true)
+	n.updateLeader(v, news, true)
 	if leading {
 		n.archive.tenures.begin(r.Partition())
-		n.transport.SendLeading("", []cluster.Leadership{news})
+		n.transport.SendLeaderships("", []cluster.Leadership{news})
 	}
 	if n.draining.Load() {
 		s := n.shardOf(r.Partition())
-		s.post(event{fn: func() { s.handOver() }})
+		s.post(event{fn: func() { s.transferLeaderships() }})
 	}
-	n.resume(r.Partition())
+	n.wakeAllPolls(r.Partition())
 }

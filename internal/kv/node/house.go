@@ -8,61 +8,61 @@ import (
 )
 
 const (
-	houseInterval  = 100 * time.Millisecond
-	gossipInterval = 5 * time.Second
+	housekeepingInterval = 100 * time.Millisecond
+	gossipInterval       = 5 * time.Second
 )
 
 // housekeepingLoop runs the periodic tasks: expiring calls, managing memory and log space, and repeating leadership
 // announcements in case one was lost.
-func (n *Node) keepHouse() {
-	ticker := time.NewTicker(houseInterval)
+func (n *Node) housekeepingLoop() {
+	ticker := time.NewTicker(housekeepingInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-n.stopping:
 			return
 		case <-ticker.C:
-		case <-n.houseCalls:
+		case <-n.housekeepingCh:
 		}
-		n.lookAfterHouse()
+		n.runHousekeeping()
 	}
 }
 
 // signalHousekeeping triggers a housekeeping pass without waiting for the next tick.
-func (n *Node) callHouse() {
+func (n *Node) signalHousekeeping() {
 	select {
-	case n.houseCalls <- struct{}{}:
+	case n.housekeepingCh <- struct{}{}:
 	default:
 	}
 }
 
-func (n *Node) lookAfterHouse() {
+func (n *Node) runHousekeeping() {
 	now := n.clock.Monotonic()
-	n.noteService(now)
-	n.heat.turnLoad(now)
-	n.endForwards(now)
-	n.endWaits(now)
-	n.lookAfterAway(now)
-	n.lookAfterMessages(now)
-	n.lookAfterTogether(now)
-	tight := n.freeDisk(now)
+	n.updateLastServed(now)
+	n.keyStats.rotateLoad(now)
+	n.expireForwards(now)
+	n.expireQueued(now)
+	n.checkBlockedForwards(now)
+	n.tickPubSub(now)
+	n.recoverTxns(now)
+	tight := n.compactForDiskSpace(now)
 	n.admission.tick(now)
-	n.budget.Review()
-	n.lookAfterCuts(now, n.admission.ledger.Usage(), n.admission.ledger.IsStarved())
-	n.lookAfterArchive(now)
-	n.storeNewborn(now, n.freeLog() || tight)
-	n.forgetFormer()
-	n.resumeOverdue()
-	n.endDoubt()
-	n.keepUsers(now)
-	n.keepRestoring(now)
+	n.budget.RetryWaiters()
+	n.expireSnapshotSets(now, n.admission.ledger.Usage(), n.admission.ledger.IsStarved())
+	n.maybeArchiveLog(now)
+	n.snapshotNewChildren(now, n.compactLongLog() || tight)
+	n.expireDepartedPeers()
+	n.wakeExpiredPolls()
+	n.clearUnverifiedTail()
+	n.syncUsers(now)
+	n.retryRestore(now)
 	if n.nextGossip == 0 {
-		n.nextGossip = now + n.gossipPause()
+		n.nextGossip = now + n.nextGossipDelay()
 	}
 	if now < n.nextGossip {
 		return
 	}
-	n.nextGossip = now + n.gossipPause()
+	n.nextGossip = now + n.nextGossipDelay()
 	if v := n.view.Load(); v != nil {
 		for _, m := range v.m.Members {
 			if m.ID != n.id {
@@ -73,19 +73,19 @@ func (n *Node) lookAfterHouse() {
 }
 
 // nextGossipDelay returns the jittered delay until the next announcement, in nanoseconds.
-func (n *Node) gossipPause() int64 {
+func (n *Node) nextGossipDelay() int64 {
 	return gossipInterval.Nanoseconds() + n.random.Int64N(gossipInterval.Nanoseconds())
 }
 
 // compactLongLog compacts the partition that pins the oldest log segment once the log is as large as the data, and
 // reports whether it is. Snapshotting more often would dominate the work of a loaded node, and at this rate a restart
 // reads at most twice the data. With little data, the log may grow larger.
-func (n *Node) freeLog() (isLong bool) {
+func (n *Node) compactLongLog() (isLong bool) {
 	v := n.view.Load()
 	if v == nil {
 		return false
 	}
-	p, retained, ok := n.log.Holding()
+	p, retained, ok := n.log.OldestPin()
 	if !ok || retained < max(4*v.m.Settings.CompactionBytes, n.admission.ledger.Usage().Live) {
 		return false
 	}
@@ -97,7 +97,7 @@ func (n *Node) freeLog() (isLong bool) {
 
 // compactForDiskSpace requests the snapshots that free space on an almost full volume, and reports whether space is
 // tight.
-func (n *Node) freeDisk(now int64) (tight bool) {
+func (n *Node) compactForDiskSpace(now int64) (tight bool) {
 	tight, partitions := n.volume.check(now, n.compacting.Load())
 	for _, p := range partitions {
 		if r := n.replica(p); r != nil {
@@ -108,19 +108,19 @@ func (n *Node) freeDisk(now int64) (tight bool) {
 }
 
 // clearUnverifiedTail clears the log's record that its tail was truncated, once every replica has verified its entries.
-func (n *Node) endDoubt() {
-	if !n.log.Doubtful() || slices.ContainsFunc(n.allReplicas(), (*replica.Replica).Doubtful) {
+func (n *Node) clearUnverifiedTail() {
+	if !n.log.TailUnverified() || slices.ContainsFunc(n.allReplicas(), (*replica.Replica).TailUnverified) {
 		return
 	}
-	n.log.EndDoubt()
+	n.log.MarkTailVerified()
 }
 
 // onShardTick records that the shard loop is alive, and continues leadership transfers while draining.
-func (n *Node) beat(s *shard) {
+func (n *Node) onShardTick(s *shard) {
 	if s == n.shards[0] {
-		n.beats.Store(n.clock.Monotonic())
+		n.lastTick.Store(n.clock.Monotonic())
 	}
 	if n.draining.Load() {
-		s.handOver()
+		s.transferLeaderships()
 	}
 }

@@ -9,12 +9,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestEveryCopyOfAKeyTellsTheVersionOfTheSameWrite(t *testing.T) {
+func TestReplicasReportSameKeyVersion(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 4, 2)
-	require.Equal(t, "+OK\r\n", seats[0].do("SET", "apple", "1"))
-	require.Equal(t, "+OK\r\n", seats[1].do("SET", "apple", "123"))
-	inspect := func(s *seat) *cluster.KeyStatus {
+	nodes := startCluster(t, 3, 4, 2)
+	require.Equal(t, "+OK\r\n", nodes[0].do("SET", "apple", "1"))
+	require.Equal(t, "+OK\r\n", nodes[1].do("SET", "apple", "123"))
+	inspect := func(s *testNode) *cluster.KeyStatus {
 		got, err := s.node.Key(t.Context(), []byte("apple"))
 		require.NoError(t, err)
 		require.Equal(t, s.node.ID(), got.Node)
@@ -23,7 +23,7 @@ func TestEveryCopyOfAKeyTellsTheVersionOfTheSameWrite(t *testing.T) {
 	// The follower learns of the commit shortly after the leader.
 	require.Eventually(t, func() bool {
 		copies, leaders := 0, 0
-		for _, s := range seats {
+		for _, s := range nodes {
 			got := inspect(s)
 			if got.Replica == 0 {
 				require.False(t, got.Found)
@@ -37,21 +37,21 @@ func TestEveryCopyOfAKeyTellsTheVersionOfTheSameWrite(t *testing.T) {
 			}
 		}
 		return copies == 2 && leaders == 1
-	}, patience, 10*time.Millisecond)
+	}, testTimeout, 10*time.Millisecond)
 
-	require.Equal(t, ":1\r\n", seats[2].do("DEL", "apple"))
+	require.Equal(t, ":1\r\n", nodes[2].do("DEL", "apple"))
 	require.Eventually(t, func() bool {
-		return !inspect(seats[0]).Found && !inspect(seats[1]).Found && !inspect(seats[2]).Found
-	}, patience, 10*time.Millisecond)
+		return !inspect(nodes[0]).Found && !inspect(nodes[1]).Found && !inspect(nodes[2]).Found
+	}, testTimeout, 10*time.Millisecond)
 }
 
-func TestCopiesOfAPartitionHaveOneState(t *testing.T) {
+func TestReplicasReportSameStateHash(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 2)
-	require.Equal(t, "+OK\r\n", seats[0].do("SET", "apple", "1"))
+	nodes := startCluster(t, 3, 1, 2)
+	require.Equal(t, "+OK\r\n", nodes[0].do("SET", "apple", "1"))
 	require.Eventually(t, func() bool {
 		var held []*cluster.StateStatus
-		for _, s := range seats {
+		for _, s := range nodes {
 			got, err := s.node.PartitionState(t.Context(), 0)
 			require.NoError(t, err)
 			if got.Replica == 0 {
@@ -61,18 +61,18 @@ func TestCopiesOfAPartitionHaveOneState(t *testing.T) {
 			}
 		}
 		return len(held) == 2 && held[0].Hash == held[1].Hash && held[0].Hash != ""
-	}, patience, 10*time.Millisecond)
-	before, err := seats[0].node.PartitionState(t.Context(), 0)
+	}, testTimeout, 10*time.Millisecond)
+	before, err := nodes[0].node.PartitionState(t.Context(), 0)
 	require.NoError(t, err)
-	require.Equal(t, "+OK\r\n", seats[0].do("SET", "apple", "2"))
+	require.Equal(t, "+OK\r\n", nodes[0].do("SET", "apple", "2"))
 	require.Eventually(t, func() bool {
-		after, err := seats[0].node.PartitionState(t.Context(), 0)
+		after, err := nodes[0].node.PartitionState(t.Context(), 0)
 		require.NoError(t, err)
 		return after.Revision == 2 && after.Hash != before.Hash
-	}, patience, 10*time.Millisecond)
+	}, testTimeout, 10*time.Millisecond)
 }
 
-func TestANodeWithoutAClusterHasNoKeys(t *testing.T) {
-	_, err := newSeat(t, "n1").node.Key(t.Context(), []byte("apple"))
+func TestKeyInspectionFailsBeforeJoin(t *testing.T) {
+	_, err := startTestNode(t, "n1").node.Key(t.Context(), []byte("apple"))
 	require.ErrorIs(t, err, cluster.ErrNotFound)
 }

@@ -11,7 +11,7 @@ const (
 	// loadWindow is the minimum period over which load is measured, so that short bursts do not cause splits.
 	loadWindow = int64(5 * time.Minute)
 	// minReportedLoad is the rate, in keys per second, below which no load is reported.
-	littleLoad = 1000
+	minReportedLoad = 1000
 )
 
 // load holds the access counters as of the start of the last two windows.
@@ -22,7 +22,7 @@ type loadCount struct {
 	keys [cluster.HeatRanges]uint64
 }
 
-func (h *heat) countLoad(now int64) *loadCount {
+func (h *keyStats) countLoad(now int64) *loadCount {
 	c := &loadCount{at: now}
 	for i := range c.keys {
 		c.keys[i] = h.slots.Reads[i] + h.slots.Writes[i]
@@ -31,7 +31,7 @@ func (h *heat) countLoad(now int64) *loadCount {
 }
 
 // rotateLoad starts a new load window if the current one has ended.
-func (h *heat) turnLoad(now int64) {
+func (h *keyStats) rotateLoad(now int64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if l := &h.load; l.last == nil || now-l.last.at >= loadWindow {
@@ -40,7 +40,7 @@ func (h *heat) turnLoad(now int64) {
 }
 
 // currentLoad returns the keys accessed per second in each slot range, for cluster.NodeStatus.
-func (h *heat) loadNow(now int64) []uint32 {
+func (h *keyStats) currentLoad(now int64) []uint32 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	before := h.load.before
@@ -53,7 +53,7 @@ func (h *heat) loadNow(now int64) []uint32 {
 		rates[i] = uint32(min(rate, math.MaxUint32))
 		all += rate
 	}
-	if all < littleLoad {
+	if all < minReportedLoad {
 		return nil
 	}
 	return rates

@@ -12,10 +12,10 @@ import (
 )
 
 // The test also checks that a command's reservation is released when it completes.
-func TestMemoryThatWasFreedCanBeUsedAtOnce(t *testing.T) {
+func TestFreedMemoryIsReusableImmediately(t *testing.T) {
 	t.Parallel()
-	s := newSeat(t, "n1")
-	m := testMap([]*seat{s}, 4, 1)
+	s := startTestNode(t, "n1")
+	m := testMap([]*testNode{s}, 4, 1)
 	m.Settings.CompactionBytes = 1 << 40 // no snapshots, which would pin deleted data
 	publish(t, m, s)
 	waitReady(t, s)
@@ -52,8 +52,8 @@ func TestMemoryThatWasFreedCanBeUsedAtOnce(t *testing.T) {
 // A full node rejects new libraries, but still deletes them.
 func TestLibrariesCanBeDeletedFromAFullNode(t *testing.T) {
 	t.Parallel()
-	s := newSeat(t, "n1")
-	m := testMap([]*seat{s}, 4, 1)
+	s := startTestNode(t, "n1")
+	m := testMap([]*testNode{s}, 4, 1)
 	m.BatchFormat = formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)

@@ -31,14 +31,14 @@ const messagesRequest = "RINGKV.MESSAGES"
 
 const (
 	// maxBatchesInFlight limits the requests in flight to one peer.
-	requestsAtOnce = 4
+	maxBatchesInFlight = 4
 	// maxBatchMessages and maxBatchBytes limit one request, which always has at least one message.
-	messagesAtOnce = 4096
-	messageBytes   = 1 << 20
+	maxBatchMessages = 4096
+	maxBatchBytes    = 1 << 20
 	// maxQueuedBytes limits the queue for each node, including this one. Further messages are dropped.
-	waitingBytes = 64 << 20
+	maxQueuedBytes = 64 << 20
 	// publishTimeout is how long a client waits for a peer to report its number of receivers.
-	messagePatience = time.Second
+	publishTimeout = time.Second
 )
 
 // Subscribers is the set of local pub/sub clients. It must be safe for concurrent use.
@@ -46,70 +46,70 @@ type Subscribers interface {
 	// Deliver sends m to the matching subscribers and returns the number of deliveries. It must not retain m.
 	Deliver(m command.Message) (clients int)
 	// Query answers a PUBSUB subcommand, given its arguments, for the local clients.
-	About(question [][]byte) (reply []byte)
+	Query(question [][]byte) (reply []byte)
 }
 
 // pubsub is the node's pub/sub state.
-type messages struct {
+type pubsub struct {
 	subscribers atomic.Pointer[Subscribers] // nil until SetSubscribers
-	arrived     arrived
-	questions   questions
+	inbox       deliveryQueue
+	queries     pendingQueries
 
-	mu sync.RWMutex
-	to map[cluster.NodeID]*outgoing // guarded by mu
+	mu    sync.RWMutex
+	peers map[cluster.NodeID]*peerQueue // guarded by mu
 
 	sent, received, dropped atomic.Uint64
 }
 
 // peerQueue holds the outgoing messages for one peer.
-type outgoing struct {
-	mu      sync.Mutex
-	waiting []*letter // not sent yet
-	bytes   int       // size of queued
-	bundles []bundle  // oldest first
-	deaf    bool      // the peer's version has no pub/sub
+type peerQueue struct {
+	mu          sync.Mutex
+	queued      []*queuedMessage // not sent yet
+	bytes       int              // size of queued
+	inFlight    []messageBatch   // oldest first
+	unsupported bool             // the peer's version has no pub/sub
 	// unresponsive is set when the peer times out. Publishers do not wait for it until it replies again.
-	late bool
+	unresponsive bool
 }
 
 // messageBatch is a request in flight.
-type bundle struct {
-	id      uint64
-	sent    int64 // monotonic
-	letters []*letter
+type messageBatch struct {
+	id       uint64
+	sent     int64 // monotonic
+	messages []*queuedMessage
 }
 
 // queuedMessage is a message addressed to one peer.
-type letter struct {
+type queuedMessage struct {
 	command.Message
-	count   *count   // nil if no publisher is waiting
-	awaited []*count // see afterDelivery
+	count    *deliveryCount   // nil if no publisher is waiting
+	barriers []*deliveryCount // see afterDelivery
 }
 
-func (l *letter) size() int { return len(l.Channel) + len(l.Text) }
+func (l *queuedMessage) size() int { return len(l.Channel) + len(l.Text) }
 
 // complete records the number of clients on the peer that received the message.
-func (l *letter) counted(clients int) {
+func (l *queuedMessage) complete(clients int) {
 	if l.count != nil {
 		l.count.add(clients)
 		l.count = nil
 	}
-	for _, c := range l.awaited {
+	for _, c := range l.barriers {
 		c.add(0)
 	}
-	l.awaited = nil
+	l.barriers = nil
 }
 
 // deliveryCount sums the receivers of a message, and calls done when all nodes have reported.
-type count struct {
+type deliveryCount struct {
 	clients atomic.Int64
-	open    atomic.Int32
+	pending atomic.Int32
 	done    func(clients int)
 }
 
-func (c *count) add(clients int) {
+func (c *deliveryCount) add(clients int) {
 	c.clients.Add(int64(clients))
-	if c.open.Add(-1) == 0 {
+	if c.pending.Add(-1) == 0 {
 		c.done(int(c.clients.Load()))
 	}
 }
@@ -118,32 +118,32 @@ func (c *count) add(clients int) {
 // receivers, within about publishTimeout. It may run on any goroutine and must not block. If there is no node to wait
 // for, Publish returns false and does not call done.
 func (n *Node) Publish(m command.Message, done func(clients int)) bool {
-	var c *count
+	var c *deliveryCount
 	if done != nil {
-		c = &count{done: done}
-		c.open.Store(1)
+		c = &deliveryCount{done: done}
+		c.pending.Store(1)
 	}
 	kept, asked := false, false
 	for _, id := range *n.users.peers.Load() {
 		if !n.transport.Linked(id) {
 			continue
 		}
-		o := n.outgoing(id)
+		o := n.peerQueue(id)
 		o.mu.Lock()
-		if o.deaf || o.bytes+len(m.Text) > waitingBytes && len(o.waiting) > 0 {
+		if o.unsupported || o.bytes+len(m.Text) > maxQueuedBytes && len(o.queued) > 0 {
 			o.mu.Unlock()
-			n.messages.dropped.Add(1)
+			n.pubsub.dropped.Add(1)
 			continue
 		}
-		l := &letter{Message: m}
-		if c != nil && !o.late {
-			c.open.Add(1)
+		l := &queuedMessage{Message: m}
+		if c != nil && !o.unresponsive {
+			c.pending.Add(1)
 			l.count, asked = c, true
 		}
-		o.waiting = append(o.waiting, l)
+		o.queued = append(o.queued, l)
 		o.bytes += l.size()
 		n.sendMessages(id, o)
-		if len(o.waiting) > 0 { // still queued, so copy the caller's buffers
+		if len(o.queued) > 0 { // still queued, so copy the caller's buffers
 			if !kept {
 				m.Channel, m.Text, kept = bytes.Clone(m.Channel), bytes.Clone(m.Text), true
 			}
@@ -163,73 +163,73 @@ func (n *Node) PublishAll(messages []command.Message) {
 	for _, m := range messages {
 		n.Publish(m, nil)
 	}
-	if n.messages.subscribers.Load() != nil && !n.messages.arrived.post(arrival{messages: slices.Clone(messages)}) {
-		n.messages.dropped.Add(uint64(len(messages)))
+	if n.pubsub.subscribers.Load() != nil && !n.pubsub.inbox.post(delivery{messages: slices.Clone(messages)}) {
+		n.pubsub.dropped.Add(uint64(len(messages)))
 	}
 }
 
-func (n *Node) outgoing(to cluster.NodeID) *outgoing {
-	s := &n.messages
+func (n *Node) peerQueue(to cluster.NodeID) *peerQueue {
+	s := &n.pubsub
 	s.mu.RLock()
-	o := s.to[to]
+	o := s.peers[to]
 	s.mu.RUnlock()
 	if o != nil {
 		return o
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if o = s.to[to]; o == nil {
-		if s.to == nil {
-			s.to = map[cluster.NodeID]*outgoing{}
+	if o = s.peers[to]; o == nil {
+		if s.peers == nil {
+			s.peers = map[cluster.NodeID]*peerQueue{}
 		}
-		o = new(outgoing)
-		s.to[to] = o
+		o = new(peerQueue)
+		s.peers[to] = o
 	}
 	return o
 }
 
 // sendMessages sends a peer's queued messages, up to the in-flight limit. o.mu must be held.
-func (n *Node) sendMessages(to cluster.NodeID, o *outgoing) {
-	for len(o.waiting) > 0 && len(o.bundles) < requestsAtOnce {
-		letters := o.next()
-		id := n.forwards.number()
+func (n *Node) sendMessages(to cluster.NodeID, o *peerQueue) {
+	for len(o.queued) > 0 && len(o.inFlight) < maxBatchesInFlight {
+		msgs := o.next()
+		id := n.forwards.nextID()
 		err := n.transport.SendForward(to, &transport.ForwardRequest{
-			ID: id, Proto: 2, TimeoutMs: uint32(messagePatience.Milliseconds()), Args: messageArgs(letters),
+			ID: id, Proto: 2, TimeoutMs: uint32(publishTimeout.Milliseconds()), Args: messageArgs(msgs),
 		})
 		if errors.Is(err, transport.ErrQueueFull) {
 			return // retried by housekeeping
 		}
-		o.waiting = o.waiting[len(letters):]
-		for _, l := range letters {
+		o.queued = o.queued[len(msgs):]
+		for _, l := range msgs {
 			o.bytes -= l.size()
 		}
-		if len(o.waiting) == 0 {
-			o.waiting = nil
+		if len(o.queued) == 0 {
+			o.queued = nil
 		}
 		if err != nil {
-			n.giveUp(letters)
+			n.dropMessages(msgs)
 			continue
 		}
-		n.messages.sent.Add(uint64(len(letters)))
-		o.bundles = append(o.bundles, bundle{id: id, sent: n.clock.Monotonic(), letters: letters})
+		n.pubsub.sent.Add(uint64(len(msgs)))
+		o.inFlight = append(o.inFlight, messageBatch{id: id, sent: n.clock.Monotonic(), messages: msgs})
 	}
 }
 
 // next returns the messages for the next request.
-func (o *outgoing) next() []*letter {
+func (o *peerQueue) next() []*queuedMessage {
 	size := 0
-	for i, l := range o.waiting {
-		if size += l.size(); i > 0 && (size > messageBytes || i == messagesAtOnce) {
-			return o.waiting[:i:i]
+	for i, l := range o.queued {
+		if size += l.size(); i > 0 && (size > maxBatchBytes || i == maxBatchMessages) {
+			return o.queued[:i:i]
 		}
 	}
-	return o.waiting
+	return o.queued
 }
 
-func messageArgs(letters []*letter) [][]byte {
-	kinds := make([]byte, len(letters))
-	args := make([][]byte, 2, 2+2*len(letters))
-	for i, l := range letters {
+func messageArgs(msgs []*queuedMessage) [][]byte {
+	kinds := make([]byte, len(msgs))
+	args := make([][]byte, 2, 2+2*len(msgs))
+	for i, l := range msgs {
 		if kinds[i] = 'm'; l.Sharded {
 			kinds[i] = 's'
 		}
@@ -240,34 +240,34 @@ func messageArgs(letters []*letter) [][]byte {
 }
 
 // dropMessages counts messages as dropped and completes them with no receivers.
-func (n *Node) giveUp(letters []*letter) {
-	n.messages.dropped.Add(uint64(len(letters)))
-	for _, l := range letters {
-		l.counted(0)
+func (n *Node) dropMessages(msgs []*queuedMessage) {
+	n.pubsub.dropped.Add(uint64(len(msgs)))
+	for _, l := range msgs {
+		l.complete(0)
 	}
 }
 
 // handlePubSubReply handles the reply to a message batch or subscriber query. It returns false for any other reply.
-func (n *Node) heardOfMessages(from cluster.NodeID, reply *transport.ForwardReply) bool {
-	o := n.outgoing(from)
+func (n *Node) handlePubSubReply(from cluster.NodeID, reply *transport.ForwardReply) bool {
+	o := n.peerQueue(from)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	i := slices.IndexFunc(o.bundles, func(b bundle) bool { return b.id == reply.ID })
+	i := slices.IndexFunc(o.inFlight, func(b messageBatch) bool { return b.id == reply.ID })
 	if i < 0 {
-		return n.messages.questions.answered(reply)
+		return n.pubsub.queries.handleReply(reply)
 	}
-	letters := o.bundles[i].letters
-	o.bundles = slices.Delete(o.bundles, i, i+1)
-	o.late = false
+	msgs := o.inFlight[i].messages
+	o.inFlight = slices.Delete(o.inFlight, i, i+1)
+	o.unresponsive = false
 	if reply.Status != transport.ForwardOK {
-		o.deaf = reply.Status == transport.ForwardNotExecuted
-		n.giveUp(letters)
+		o.unsupported = reply.Status == transport.ForwardNotExecuted
+		n.dropMessages(msgs)
 	} else {
 		counts := reply.Reply
-		for _, l := range letters {
+		for _, l := range msgs {
 			clients, size := binary.Uvarint(counts)
 			counts = counts[max(size, 0):]
-			l.counted(int(clients))
+			l.complete(int(clients))
 		}
 	}
 	n.sendMessages(from, o)
@@ -275,37 +275,37 @@ func (n *Node) heardOfMessages(from cluster.NodeID, reply *transport.ForwardRepl
 }
 
 // dropPeerMessages drops the queued and in-flight messages for an unreachable peer.
-func (n *Node) lostMessages(to cluster.NodeID) {
-	o := n.outgoing(to)
+func (n *Node) dropPeerMessages(to cluster.NodeID) {
+	o := n.peerQueue(to)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, b := range o.bundles {
-		n.giveUp(b.letters)
+	for _, b := range o.inFlight {
+		n.dropMessages(b.messages)
 	}
-	n.giveUp(o.waiting)
-	o.waiting, o.bundles, o.bytes, o.deaf, o.late = nil, nil, 0, false, false
+	n.dropMessages(o.queued)
+	o.queued, o.inFlight, o.bytes, o.unsupported, o.unresponsive = nil, nil, 0, false, false
 }
 
 // tickPubSub retries messages that did not fit into the send queue, and releases publishers that wait for unresponsive
 // peers.
-func (n *Node) lookAfterMessages(now int64) {
+func (n *Node) tickPubSub(now int64) {
 	for _, id := range *n.users.peers.Load() {
-		o := n.outgoing(id)
+		o := n.peerQueue(id)
 		o.mu.Lock()
 		n.sendMessages(id, o)
-		if len(o.bundles) > 0 && now-o.bundles[0].sent > messagePatience.Nanoseconds() {
-			o.late = true
-			for _, b := range o.bundles {
-				countNone(b.letters)
+		if len(o.inFlight) > 0 && now-o.inFlight[0].sent > publishTimeout.Nanoseconds() {
+			o.unresponsive = true
+			for _, b := range o.inFlight {
+				completeWithZero(b.messages)
 			}
-			countNone(o.waiting)
+			completeWithZero(o.queued)
 		}
 		o.mu.Unlock()
 	}
 }
 
-func countNone(letters []*letter) {
-	for _, l := range letters {
-		l.counted(0)
+func completeWithZero(msgs []*queuedMessage) {
+	for _, l := range msgs {
+		l.complete(0)
 	}
 }

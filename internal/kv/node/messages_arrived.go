@@ -17,22 +17,22 @@ const subscribersRequest = "RINGKV.SUBSCRIBERS"
 
 // deliveryQueue holds messages for local subscribers. A dedicated goroutine delivers them, because a message may have
 // thousands of subscribers and must not block its producer.
-type arrived struct {
+type deliveryQueue struct {
 	mu    sync.Mutex
-	queue []arrival // guarded by mu
-	bytes int       // size of the locally published messages in queue; guarded by mu
+	queue []delivery // guarded by mu
+	bytes int        // size of the locally published messages in queue; guarded by mu
 	wake  chan struct{}
 }
 
 // delivery is a group of messages that arrived together.
-type arrival struct {
+type delivery struct {
 	from      cluster.NodeID // "" if published locally
 	id        uint64         // request ID
 	messages  []command.Message
-	delivered *count // see afterDelivery; may be nil
+	delivered *deliveryCount // see afterDelivery; may be nil
 }
 
-func (a *arrival) bytes() (n int) {
+func (a *delivery) bytes() (n int) {
 	for i := range a.messages {
 		n += len(a.messages[i].Channel) + len(a.messages[i].Text)
 	}
@@ -40,10 +40,10 @@ func (a *arrival) bytes() (n int) {
 }
 
 // post queues x. It returns false if the queue is full.
-func (a *arrived) post(x arrival) bool {
+func (a *deliveryQueue) post(x delivery) bool {
 	a.mu.Lock()
 	if x.from == "" && x.delivered == nil {
-		if a.bytes > waitingBytes {
+		if a.bytes > maxQueuedBytes {
 			a.mu.Unlock()
 			return false
 		}
@@ -58,7 +58,7 @@ func (a *arrived) post(x arrival) bool {
 	return true
 }
 
-func (a *arrived) take() []arrival {
+func (a *deliveryQueue) take() []delivery {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	queue := a.queue
@@ -67,23 +67,23 @@ func (a *arrived) take() []arrival {
 }
 
 // SetSubscribers starts delivering messages to s. It must be called at most once.
-func (n *Node) Attend(s Subscribers) {
-	n.messages.subscribers.Store(&s)
+func (n *Node) SetSubscribers(s Subscribers) {
+	n.pubsub.subscribers.Store(&s)
 	n.background(func() {
 		for {
 			select {
 			case <-n.stopping:
 				return
-			case <-n.messages.arrived.wake:
+			case <-n.pubsub.inbox.wake:
 			}
-			for _, x := range n.messages.arrived.take() {
+			for _, x := range n.pubsub.inbox.take() {
 				n.deliver(s, x)
 			}
 		}
 	})
 }
 
-func (n *Node) deliver(s Subscribers, x arrival) {
+func (n *Node) deliver(s Subscribers, x delivery) {
 	var counts []byte
 	for _, m := range x.messages {
 		counts = binary.AppendUvarint(counts, uint64(s.Deliver(m)))
@@ -97,8 +97,8 @@ func (n *Node) deliver(s Subscribers, x arrival) {
 }
 
 // handlePubSubRequest handles a peer's message batch or subscriber query. It returns false for any other request.
-func (n *Node) hearMessages(from cluster.NodeID, req *transport.ForwardRequest) bool {
-	subscribers := n.messages.subscribers.Load()
+func (n *Node) handlePubSubRequest(from cluster.NodeID, req *transport.ForwardRequest) bool {
+	subscribers := n.pubsub.subscribers.Load()
 	answer := func(reply []byte) {
 		n.transport.SendForwardReply(from, &transport.ForwardReply{ID: req.ID, Status: transport.ForwardOK, Reply: reply})
 	}
@@ -109,35 +109,35 @@ func (n *Node) hearMessages(from cluster.NodeID, req *transport.ForwardRequest) 
 		if subscribers == nil {
 			answer(nil)
 		} else {
-			n.background(func() { answer((*subscribers).About(req.Args[1:])) })
+			n.background(func() { answer((*subscribers).Query(req.Args[1:])) })
 		}
 		return true
 	case string(req.Args[0]) != messagesRequest || len(req.Args) != 2+2*len(req.Args[1]):
 		return false
 	}
 	kinds, texts := req.Args[1], req.Args[2:]
-	n.messages.received.Add(uint64(len(kinds)))
+	n.pubsub.received.Add(uint64(len(kinds)))
 	if subscribers == nil {
 		answer(make([]byte, len(kinds)))
 		return true
 	}
-	x := arrival{from: from, id: req.ID, messages: make([]command.Message, len(kinds))}
+	x := delivery{from: from, id: req.ID, messages: make([]command.Message, len(kinds))}
 	for i, kind := range kinds {
 		x.messages[i] = command.Message{Channel: texts[2*i], Text: texts[2*i+1], Sharded: kind == 's'}
 	}
-	n.messages.arrived.post(x)
+	n.pubsub.inbox.post(x)
 	return true
 }
 
 // pendingQueries tracks the unanswered subscriber queries, by request ID.
-type questions struct {
+type pendingQueries struct {
 	mu   sync.Mutex
 	open map[uint64]chan<- []byte
 }
 
 // handleReply delivers the reply to a query, which is empty if the peer could not answer. It returns false for any
 // other reply.
-func (q *questions) answered(reply *transport.ForwardReply) bool {
+func (q *pendingQueries) handleReply(reply *transport.ForwardReply) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	answer, ok := q.open[reply.ID]
@@ -149,19 +149,19 @@ func (q *questions) answered(reply *transport.ForwardReply) bool {
 }
 
 // QuerySubscribers sends a PUBSUB query to all other nodes. It blocks, and returns the replies that arrive in time.
-func (n *Node) AskSubscribers(question [][]byte) (answers [][]byte) {
-	q := &n.messages.questions
+func (n *Node) QuerySubscribers(question [][]byte) (answers [][]byte) {
+	q := &n.pubsub.queries
 	var asked []uint64
 	peers := *n.users.peers.Load()
 	replies := make(chan []byte, len(peers))
 	for _, id := range peers {
-		request := n.forwards.number()
+		request := n.forwards.nextID()
 		q.mu.Lock()
 		q.open[request] = replies
 		q.mu.Unlock()
 		asked = append(asked, request)
 		err := n.transport.SendForward(id, &transport.ForwardRequest{
-			ID: request, Proto: 2, TimeoutMs: uint32(messagePatience.Milliseconds()), Args: append([][]byte{[]byte(subscribersRequest)}, question...),
+			ID: request, Proto: 2, TimeoutMs: uint32(publishTimeout.Milliseconds()), Args: append([][]byte{[]byte(subscribersRequest)}, question...),
 		})
 		if err != nil { // not connected
 			replies <- nil
@@ -174,15 +174,15 @@ func (n *Node) AskSubscribers(question [][]byte) (answers [][]byte) {
 			delete(q.open, request)
 		}
 	}()
-	patience := time.NewTimer(messagePatience)
-	defer patience.Stop()
+	timeout := time.NewTimer(publishTimeout)
+	defer timeout.Stop()
 	for range asked {
 		select {
 		case reply := <-replies:
 			if len(reply) > 0 {
 				answers = append(answers, reply)
 			}
-		case <-patience.C:
+		case <-timeout.C:
 			return answers
 		case <-n.stopping:
 			return answers

@@ -19,38 +19,38 @@ func (n *Node) afterDelivery(deadline int64, then func()) {
 			(*f)()
 		}
 	}
-	all := &count{done: func(int) { n.afterFunc(0, finish) }} // done runs under locks that the callback may need
-	all.open.Store(1)
+	all := &deliveryCount{done: func(int) { n.afterFunc(0, finish) }} // done runs under locks that the callback may need
+	all.pending.Store(1)
 	waits := false
 	for _, id := range *n.users.peers.Load() {
-		waits = n.outgoing(id).awaitNewest(all) || waits
+		waits = n.peerQueue(id).awaitNewest(all) || waits
 	}
-	if n.messages.subscribers.Load() != nil {
-		all.open.Add(1)
-		n.messages.arrived.post(arrival{delivered: all})
+	if n.pubsub.subscribers.Load() != nil {
+		all.pending.Add(1)
+		n.pubsub.inbox.post(delivery{delivered: all})
 		waits = true
 	}
 	if !waits {
 		then()
 		return
 	}
-	n.afterFunc(min(messagePatience, time.Duration(deadline-n.clock.Monotonic())/2), finish)
+	n.afterFunc(min(publishTimeout, time.Duration(deadline-n.clock.Monotonic())/2), finish)
 	all.add(0)
 }
 
 // awaitNewest makes a count wait for the newest message to the node, and so for all of them. It reports whether there is one.
-func (o *outgoing) awaitNewest(all *count) bool {
+func (o *peerQueue) awaitNewest(all *deliveryCount) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	letters := o.waiting
-	if len(letters) == 0 && len(o.bundles) > 0 {
-		letters = o.bundles[len(o.bundles)-1].letters
+	msgs := o.queued
+	if len(msgs) == 0 && len(o.inFlight) > 0 {
+		msgs = o.inFlight[len(o.inFlight)-1].messages
 	}
-	if len(letters) == 0 || o.late {
+	if len(msgs) == 0 || o.unresponsive {
 		return false
 	}
-	newest := letters[len(letters)-1]
-	newest.awaited = append(newest.awaited, all)
-	all.open.Add(1)
+	newest := msgs[len(msgs)-1]
+	newest.barriers = append(newest.barriers, all)
+	all.pending.Add(1)
 	return true
 }

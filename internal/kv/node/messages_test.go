@@ -14,10 +14,10 @@ import (
 
 // listener is a subscriber to one channel.
 type listener struct {
-	channel string
-	mu      sync.Mutex
-	heard   []string
-	slow    chan struct{} // if not nil, Deliver blocks until it is closed
+	channel  string
+	mu       sync.Mutex
+	received []string
+	slow     chan struct{} // if not nil, Deliver blocks until it is closed
 }
 
 func (l *listener) Deliver(m command.Message) int {
@@ -29,20 +29,20 @@ func (l *listener) Deliver(m command.Message) int {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.heard = append(l.heard, string(m.Text))
+	l.received = append(l.received, string(m.Text))
 	return 1
 }
 
-func (l *listener) About(question [][]byte) []byte { return append([]byte(l.channel), question[0]...) }
+func (l *listener) Query(question [][]byte) []byte { return append([]byte(l.channel), question[0]...) }
 
 func (l *listener) all() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return append([]string(nil), l.heard...)
+	return append([]string(nil), l.received...)
 }
 
 // publish publishes a message and returns the number of receivers on other nodes.
-func (s *seat) publish(channel, text string) int {
+func (s *testNode) publish(channel, text string) int {
 	clients := make(chan int, 1)
 	room := []byte(channel + text) // overwritten below: Publish must not retain it
 	if !s.node.Publish(command.Message{Channel: room[:len(channel)], Text: room[len(channel):]}, func(n int) { clients <- n }) {
@@ -52,23 +52,23 @@ func (s *seat) publish(channel, text string) int {
 	select {
 	case n := <-clients:
 		return n
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		s.t.Fatal("nobody said how many clients got a message")
 		return 0
 	}
 }
 
-func TestMessagesReachTheClientsOfAllNodesInTheirOrder(t *testing.T) {
+func TestMessagesReachClientsOfAllNodesInOrder(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 2, 3)
+	nodes := startCluster(t, 3, 2, 3)
 	listeners := []*listener{{channel: "news"}, {channel: "news"}, {channel: "other"}}
-	for i, s := range seats {
-		require.Eventually(t, func() bool { return s.publish("nobody", "") == 0 }, patience, time.Millisecond)
-		s.node.Attend(listeners[i])
+	for i, s := range nodes {
+		require.Eventually(t, func() bool { return s.publish("nobody", "") == 0 }, testTimeout, time.Millisecond)
+		s.node.SetSubscribers(listeners[i])
 	}
-	require.Eventually(t, func() bool { return seats[2].publish("news", "first") == 2 }, patience, time.Millisecond, "all are linked")
-	require.Equal(t, 1, seats[0].publish("other", "x"))
-	require.Len(t, seats[0].node.AskSubscribers([][]byte{[]byte("?")}), 2)
+	require.Eventually(t, func() bool { return nodes[2].publish("news", "first") == 2 }, testTimeout, time.Millisecond, "all are linked")
+	require.Equal(t, 1, nodes[0].publish("other", "x"))
+	require.Len(t, nodes[0].node.QuerySubscribers([][]byte{[]byte("?")}), 2)
 
 	before := len(listeners[0].all())
 	var expected []string
@@ -76,11 +76,11 @@ func TestMessagesReachTheClientsOfAllNodesInTheirOrder(t *testing.T) {
 	for i := range 20_000 {
 		text := fmt.Sprint(i)
 		if i%5000 == 0 {
-			text += strings.Repeat("x", 2*messageBytes)
+			text += strings.Repeat("x", 2*maxBatchBytes)
 		}
 		expected = append(expected, text)
 		counted.Add(1)
-		require.True(t, seats[2].node.Publish(command.Message{Channel: []byte("news"), Text: []byte(text)}, func(int) { counted.Done() }))
+		require.True(t, nodes[2].node.Publish(command.Message{Channel: []byte("news"), Text: []byte(text)}, func(int) { counted.Done() }))
 	}
 	counted.Wait()
 	for _, l := range listeners[:2] {
@@ -89,42 +89,42 @@ func TestMessagesReachTheClientsOfAllNodesInTheirOrder(t *testing.T) {
 	}
 	require.Len(t, listeners[0].all(), before+len(expected))
 
-	seats[1].stopNoticed(seats[0], seats[2])
-	require.Equal(t, 1, seats[2].publish("news", "after"))
+	nodes[1].stopAndWaitForPeers(nodes[0], nodes[2])
+	require.Equal(t, 1, nodes[2].publish("news", "after"))
 }
 
-func TestANodeThatDoesNotAnswerCostsABoundedTime(t *testing.T) {
+func TestUnresponsivePeerDelaysPublishOnlyOnce(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 2, 1, 2)
+	nodes := startCluster(t, 2, 1, 2)
 	slow := &listener{channel: "news", slow: make(chan struct{})}
-	seats[1].node.Attend(slow)
-	require.Eventually(t, func() bool { return seats[0].node.transport.Linked(seats[1].node.ID()) }, patience, time.Millisecond)
+	nodes[1].node.SetSubscribers(slow)
+	require.Eventually(t, func() bool { return nodes[0].node.transport.Linked(nodes[1].node.ID()) }, testTimeout, time.Millisecond)
 	for i := range 10 {
-		began := time.Now()
-		require.Zero(t, seats[0].publish("news", fmt.Sprint(i)))
+		start := time.Now()
+		require.Zero(t, nodes[0].publish("news", fmt.Sprint(i)))
 		if i > 0 {
-			require.Less(t, time.Since(began), messagePatience/2, "nobody waits for it twice")
+			require.Less(t, time.Since(start), publishTimeout/2, "nobody waits for it twice")
 		}
 	}
 	close(slow.slow)
-	require.Eventually(t, func() bool { return len(slow.all()) == 10 }, patience, time.Millisecond)
-	require.Eventually(t, func() bool { return seats[0].publish("news", "again") == 1 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(slow.all()) == 10 }, testTimeout, time.Millisecond)
+	require.Eventually(t, func() bool { return nodes[0].publish("news", "again") == 1 }, testTimeout, time.Millisecond)
 }
 
-func TestWhatCommandsPublishReachesEverybodyOnce(t *testing.T) {
+func TestPublishAllReachesEveryNode(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 3)
-	listeners := make([]*listener, len(seats))
-	for i, s := range seats {
+	nodes := startCluster(t, 3, 1, 3)
+	listeners := make([]*listener, len(nodes))
+	for i, s := range nodes {
 		listeners[i] = &listener{channel: "news"}
-		s.node.Attend(listeners[i])
+		s.node.SetSubscribers(listeners[i])
 	}
-	require.Eventually(t, func() bool { return seats[1].publish("news", "linked") == 2 }, patience, time.Millisecond)
-	seats[1].node.PublishAll([]command.Message{{Channel: []byte("news"), Text: []byte("from a script")}})
+	require.Eventually(t, func() bool { return nodes[1].publish("news", "linked") == 2 }, testTimeout, time.Millisecond)
+	nodes[1].node.PublishAll([]command.Message{{Channel: []byte("news"), Text: []byte("from a script")}})
 	for _, l := range listeners {
 		require.Eventually(t, func() bool {
 			heard := l.all()
 			return len(heard) > 0 && heard[len(heard)-1] == "from a script"
-		}, patience, time.Millisecond)
+		}, testTimeout, time.Millisecond)
 	}
 }

@@ -43,20 +43,20 @@ var (
 	descConnected  = desc("peers_connected", "Connected peers.")
 	descDropped    = desc("peer_messages_dropped_total", "Raft messages dropped because the send queue was full or the peer was "+
 		"disconnected.")
-	descOdd = desc("peer_messages_refused_total", "Invalid messages from other nodes, which indicate a faulty node or an "+
+	descInvalid = desc("peer_messages_refused_total", "Invalid messages from other nodes, which indicate a faulty node or an "+
 		"incompatible version.")
 	descSnapSent  = desc("snapshots_sent_total", "Snapshots sent to other nodes.")
 	descSnapBytes = desc("snapshot_sent_bytes_total", "Bytes of snapshots sent to other nodes.")
 	descPublished = desc("messages_sent_total", "Pub/sub messages sent to other nodes, counted once per node.")
-	descHeard     = desc("messages_received_total", "Pub/sub messages received from other nodes.")
+	descReceived  = desc("messages_received_total", "Pub/sub messages received from other nodes.")
 	descLost      = desc("messages_dropped_total", "Pub/sub messages not delivered to a node because it was unreachable, too slow or "+
 		"running an older version.")
 	descUsersAge = desc("access_age_seconds", "Time since this node last confirmed that its user list is current; reported only if the "+
 		"cluster has users.")
-	descBuild      = desc("build_info", "Always 1, labeled with the running version.", "version")
-	descNodes      = desc("nodes", "Member nodes of the cluster, including unreachable ones.")
-	descPartitions = desc("partitions", "Partitions in the cluster.")
-	descThin       = desc("underreplicated_partitions", "Partitions led by this node that are under-replicated: a replica is missing, "+
+	descBuild           = desc("build_info", "Always 1, labeled with the running version.", "version")
+	descNodes           = desc("nodes", "Member nodes of the cluster, including unreachable ones.")
+	descPartitions      = desc("partitions", "Partitions in the cluster.")
+	descUnderReplicated = desc("underreplicated_partitions", "Partitions led by this node that are under-replicated: a replica is missing, "+
 		"unreachable or catching up.")
 	descLag = desc("replication_lag_entries", "Log entries by which the slowest replica lags, across the partitions that this "+
 		"node leads.")
@@ -76,20 +76,20 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		role  cluster.Role
 	}
 	count := map[kind]int{}
-	var keys, led, data, behind, odd, lag uint64
-	wanted, thin := c.n.wantedCopies(), 0
+	var keys, led, data, behind, invalid, lag uint64
+	wanted, underReplicated := c.n.desiredReplicas(), 0
 	for _, r := range c.n.allReplicas() {
 		s := r.Status()
 		count[kind{s.State, s.Role}]++
 		keys += s.Keys
 		data += s.Bytes
-		odd += r.Dropped()
+		invalid += r.Dropped()
 		if s.Role == cluster.RoleLeader {
 			led += s.Keys
-			copies, slowest := upToDate(&s)
+			copies, slowest := inSyncVoters(&s)
 			lag = max(lag, slowest)
 			if s.Progress != nil && copies < max(wanted, len(s.Config.Voters)) {
-				thin++
+				underReplicated++
 			}
 		}
 		if s.CommitIndex > s.AppliedIndex {
@@ -103,7 +103,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descLedKeys, float64(led))
 	gauge(descData, float64(data))
 	gauge(descBehind, float64(behind))
-	gauge(descThin, float64(thin))
+	gauge(descUnderReplicated, float64(underReplicated))
 	gauge(descLag, float64(lag))
 	gauge(descBuild, 1, c.n.opts.Version)
 	memory := c.n.admission.ledger.Usage()
@@ -136,10 +136,10 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	gauge(descConnected, float64(connected))
 	counter(descDropped, float64(dropped))
-	counter(descOdd, float64(odd))
-	counter(descPublished, float64(c.n.messages.sent.Load()))
-	counter(descHeard, float64(c.n.messages.received.Load()))
-	counter(descLost, float64(c.n.messages.dropped.Load()))
+	counter(descInvalid, float64(invalid))
+	counter(descPublished, float64(c.n.pubsub.sent.Load()))
+	counter(descReceived, float64(c.n.pubsub.received.Load()))
+	counter(descLost, float64(c.n.pubsub.dropped.Load()))
 	counter(descSnapSent, float64(net.SnapshotsSent))
 	counter(descSnapBytes, float64(net.SnapshotBytesSent))
 	full := 0.0
@@ -148,7 +148,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	gauge(descDiskFull, full)
 	if c.n.Users().Revision() > 0 {
-		gauge(descUsersAge, time.Duration(c.n.clock.Monotonic()-c.n.users.heard.Load()).Seconds())
+		gauge(descUsersAge, time.Duration(c.n.clock.Monotonic()-c.n.users.lastConfirmed.Load()).Seconds())
 	}
 	gauge(descForwards, float64(c.n.forwards.count()))
 	if v := c.n.view.Load(); v != nil {
@@ -163,7 +163,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 }
 
 // desiredReplicas returns the number of replicas that a partition should have.
-func (n *Node) wantedCopies() int {
+func (n *Node) desiredReplicas() int {
 	v := n.view.Load()
 	if v == nil {
 		return 0
@@ -179,7 +179,7 @@ func (n *Node) wantedCopies() int {
 
 // inSyncVoters returns the number of voters that the leader considers active and not in need of a snapshot, and the lag
 // of the slowest member in entries.
-func upToDate(leader *cluster.ReplicaStatus) (copies int, slowest uint64) {
+func inSyncVoters(leader *cluster.ReplicaStatus) (copies int, slowest uint64) {
 	for _, p := range leader.Progress {
 		if p.Match < leader.LastIndex {
 			slowest = max(slowest, leader.LastIndex-p.Match)

@@ -9,8 +9,8 @@ import (
 )
 
 // sumOf returns the sum of a gauge over the nodes.
-func sumOf(t *testing.T, name string, seats ...*seat) (sum float64) {
-	for _, s := range seats {
+func sumOf(t *testing.T, name string, nodes ...*testNode) (sum float64) {
+	for _, s := range nodes {
 		registry := prometheus.NewPedanticRegistry()
 		require.NoError(t, registry.Register(s.node.Collector()))
 		families, err := registry.Gather()
@@ -26,21 +26,21 @@ func sumOf(t *testing.T, name string, seats ...*seat) (sum float64) {
 	return sum
 }
 
-func TestMetricsCountPartitionsThatLackACopy(t *testing.T) {
+func TestUnderReplicationMetrics(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 4, 3)
-	becomes := func(name string, want float64, seats ...*seat) {
+	nodes := startCluster(t, 3, 4, 3)
+	becomes := func(name string, want float64, nodes ...*testNode) {
 		t.Helper()
-		require.Eventually(t, func() bool { return sumOf(t, name, seats...) == want }, patience, 10*time.Millisecond, name)
+		require.Eventually(t, func() bool { return sumOf(t, name, nodes...) == want }, testTimeout, 10*time.Millisecond, name)
 	}
-	becomes("underreplicated_partitions", 0, seats...)
-	seats[2].stopNoticed(seats[:2]...)
-	becomes("underreplicated_partitions", 4, seats[:2]...)
+	becomes("underreplicated_partitions", 0, nodes...)
+	nodes[2].stopAndWaitForPeers(nodes[:2]...)
+	becomes("underreplicated_partitions", 4, nodes[:2]...)
 	for range 10 {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", "k", "v"))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", "k", "v"))
 	}
-	require.Eventually(t, func() bool { return sumOf(t, "replication_lag_entries", seats[:2]...) >= 10 }, patience, 10*time.Millisecond)
-	seats[2].start()
-	becomes("underreplicated_partitions", 0, seats...)
-	becomes("replication_lag_entries", 0, seats...)
+	require.Eventually(t, func() bool { return sumOf(t, "replication_lag_entries", nodes[:2]...) >= 10 }, testTimeout, 10*time.Millisecond)
+	nodes[2].start()
+	becomes("underreplicated_partitions", 0, nodes...)
+	becomes("replication_lag_entries", 0, nodes...)
 }

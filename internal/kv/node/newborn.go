@@ -8,40 +8,40 @@ import (
 )
 
 // splitQuietPeriod is the time without splits after which a series of splits is considered finished.
-const splitsCalm = 2 * time.Second
+const splitQuietPeriod = 2 * time.Second
 
 // newChildren holds the replicas of child partitions that have not written their first snapshot, and so pin their
 // parents' logs. The snapshots are postponed until splitting has finished or the log is long; otherwise most keys would
 // be written once per round of splits.
-type newborn struct {
+type newChildren struct {
 	mu       sync.Mutex
 	replicas []*replica.Replica
 	lastBusy int64 // monotonic time of the last split, or of the memory reclamation that follows it
 }
 
-func (b *newborn) add(r *replica.Replica, now int64) {
+func (b *newChildren) add(r *replica.Replica, now int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.replicas, b.lastBusy = append(b.replicas, r), now
 }
 
 // markBusy records that more splits may follow.
-func (b *newborn) notYet(now int64) {
+func (b *newChildren) markBusy(now int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.lastBusy = now
 }
 
 // isQuiet reports whether splitQuietPeriod has passed without splits or memory reclamation.
-func (b *newborn) isCalm(now int64) bool {
+func (b *newChildren) isQuiet(now int64) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return time.Duration(now-b.lastBusy) >= splitsCalm
+	return time.Duration(now-b.lastBusy) >= splitQuietPeriod
 }
 
 // take removes and returns the replicas if their snapshots are due.
-func (b *newborn) take(now int64, isUrgent bool) []*replica.Replica {
-	if !isUrgent && !b.isCalm(now) {
+func (b *newChildren) take(now int64, isUrgent bool) []*replica.Replica {
+	if !isUrgent && !b.isQuiet(now) {
 		return nil
 	}
 	b.mu.Lock()
@@ -52,8 +52,8 @@ func (b *newborn) take(now int64, isUrgent bool) []*replica.Replica {
 }
 
 // snapshotNewChildren requests the first snapshots of child partitions when they are due.
-func (n *Node) storeNewborn(now int64, isUrgent bool) {
-	for _, r := range n.newborn.take(now, isUrgent) {
+func (n *Node) snapshotNewChildren(now int64, isUrgent bool) {
+	for _, r := range n.newChildren.take(now, isUrgent) {
 		n.shardOf(r.Partition()).post(event{r: r, fn: r.Compact})
 	}
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-func TestNewPartitionsAreStoredWhenSplitsAreOverOrTheLogIsLong(t *testing.T) {
-	const calm = int64(splitsCalm)
-	var b newborn
+func TestChildSnapshotsWaitForQuietOrLongLog(t *testing.T) {
+	const calm = int64(splitQuietPeriod)
+	var b newChildren
 	b.add(new(replica.Replica), 0)
 	b.add(new(replica.Replica), calm/2)
 	require.Empty(t, b.take(calm, false))
-	b.notYet(2 * calm)
+	b.markBusy(2 * calm)
 	require.Empty(t, b.take(3*calm-1, false))
 	require.Len(t, b.take(3*calm, false), 2)
 

@@ -67,7 +67,7 @@ type Options struct {
 	PeerTLS func() cluster.PeerTLSStatus
 	// OpenBackups opens the location that backups are written to, and OpenRestore the one that the cluster is restored
 	// from. Either is nil if the node has no access to it.
-	OpenBackups, OpenRestore func(cluster.BackupPlace) (bucket.Bucket, error)
+	OpenBackups, OpenRestore func(cluster.BackupDestination) (bucket.Bucket, error)
 	// Shards is the number of shards. The default is one per two CPUs, which leaves the rest for connections, the log
 	// and peers.
 	Shards int
@@ -91,57 +91,57 @@ type Node struct {
 	callTimeout time.Duration
 	started     time.Time
 
-	lock      io.Closer
-	log       *wal.Log
-	transport Transport
-	shards    []*shard
-	viewMu    sync.Mutex // held while view is replaced
-	view      atomic.Pointer[view]
-	topology  atomic.Pointer[builtTopology]
-	admission *admission
-	volume    volume
-	budget    *budget.Budget
-	stalls    stalls
-	forwards  forwards
-	away      forwards // blocking commands that wait on other nodes
-	nextAway  int64    // monotonic time of their next check; owned by housekeeping
+	lock             io.Closer
+	log              *wal.Log
+	transport        Transport
+	shards           []*shard
+	viewMu           sync.Mutex // held while view is replaced
+	view             atomic.Pointer[view]
+	topology         atomic.Pointer[builtTopology]
+	admission        *admission
+	volume           volume
+	budget           *budget.Budget
+	stalls           stalls
+	forwards         forwardTable
+	blockedForwards  forwardTable // blocking commands that wait on other nodes
+	nextBlockedCheck int64        // monotonic time of their next check; owned by housekeeping
 	// leadersChanged is set if a leader has changed since blockedForwards was last checked.
-	newLeaders atomic.Bool
-	nowhere    command.Contexts // validates arguments against emptyStore
-	waiting    waiting
-	sequence   atomic.Uint64 // numbers calls in arrival order
-	refusals   refusals
-	together   unfinished
-	overdraft  overdraft
-	held       held
-	cuts       cuts
-	archive    archive
-	users      users
-	messages   messages
-	restore    restore
-	heat       heat
-	newborn    newborn
+	leadersChanged atomic.Bool
+	validator      command.ContextPool // validates arguments against emptyStore
+	writeOrder     writeOrder
+	sequence       atomic.Uint64 // numbers calls in arrival order
+	rejections     rejections
+	txnRecovery    txnRecovery
+	overdraft      overdraft
+	longPolls      longPolls
+	snapshotSets   snapshotSets
+	archive        archive
+	users          users
+	pubsub         pubsub
+	restore        restore
+	keyStats       keyStats
+	newChildren    newChildren
 
 	// mapMu is held while a map is applied or a replica is added or removed. That can take long, because on a full
 	// volume the log waits for space.
 	mapMu      sync.Mutex
-	membership atomic.Pointer[membership] // stored with mapMu held
-	former     map[cluster.NodeID]former  // guarded by mapMu
+	membership atomic.Pointer[membership]      // stored with mapMu held
+	departed   map[cluster.NodeID]departedPeer // guarded by mapMu
 
-	replicasMu sync.RWMutex
-	replicas   map[uint32]*replica.Replica // guarded by replicasMu
-	tombstones map[uint32]uint64           // smallest allowed replica ID; guarded by replicasMu
-	unborn     map[uint32]*wal.Replica     // see awaitsParent; guarded by replicasMu
+	replicasMu      sync.RWMutex
+	replicas        map[uint32]*replica.Replica // guarded by replicasMu
+	tombstones      map[uint32]uint64           // smallest allowed replica ID; guarded by replicasMu
+	pendingChildren map[uint32]*wal.Replica     // see awaitsParent; guarded by replicasMu
 
-	draining   atomic.Bool
-	turnedAway atomic.Uint64 // forwarded requests answered as not executed
+	draining         atomic.Bool
+	rejectedForwards atomic.Uint64 // forwarded requests answered as not executed
 	// compacting is set while a replica writes a snapshot.
 	compacting atomic.Bool
-	beats      atomic.Int64 // monotonic time of the last tick of shard 0
-	served     atomic.Int64 // monotonic time at which canServe was last true; 0 if never
+	lastTick   atomic.Int64 // monotonic time of the last tick of shard 0
+	lastServed atomic.Int64 // monotonic time at which canServe was last true; 0 if never
 
-	wakeHouse  func() // triggers a housekeeping pass
-	houseCalls chan struct{}
+	wakeHousekeeping func() // triggers a housekeeping pass
+	housekeepingCh   chan struct{}
 
 	stopping chan struct{} // closed when Close begins
 	stopped  chan struct{} // closed when the shards have exited
@@ -150,18 +150,18 @@ type Node struct {
 }
 
 // systemClock implements replica.Clock with the operating system's clocks.
-type clock struct{ base time.Time }
+type systemClock struct{ base time.Time }
 
 // Monotonic implements replica.Clock.
-func (c clock) Monotonic() int64 { return int64(time.Since(c.base)) }
+func (c systemClock) Monotonic() int64 { return int64(time.Since(c.base)) }
 
 // WallMillis implements replica.Clock.
-func (c clock) WallMillis() int64 { return time.Now().UnixMilli() }
+func (c systemClock) WallMillis() int64 { return time.Now().UnixMilli() }
 
-var _ replica.BothClocks = clock{}
+var _ replica.DualClock = systemClock{}
 
-// Both implements replica.BothClocks.
-func (c clock) Both() (monotonic, wall int64) {
+// Both implements replica.DualClock.
+func (c systemClock) Both() (monotonic, wall int64) {
 	now := time.Now()
 	return int64(now.Sub(c.base)), now.UnixNano()
 }
@@ -180,7 +180,7 @@ func (n *Node) addReplica(r *replica.Replica) {
 	n.replicas[r.Partition()] = r
 	n.replicasMu.Unlock()
 	s := n.shardOf(r.Partition())
-	s.post(event{r: r, fn: func() { s.own(r) }})
+	s.post(event{r: r, fn: func() { s.add(r) }})
 }
 
 // replica returns the replica of a partition on this node, or nil.
@@ -204,14 +204,14 @@ func (n *Node) allReplicas() []*replica.Replica {
 
 func (n *Node) run() {
 	if n.opts.Driver != nil {
-		n.driven()
+		n.startDriven()
 		return
 	}
 	var shards sync.WaitGroup
 	for _, s := range n.shards {
 		shards.Go(s.run)
 	}
-	n.tasks.Go(n.keepHouse)
+	n.tasks.Go(n.housekeepingLoop)
 	go func() {
 		shards.Wait()
 		close(n.stopped)
@@ -244,14 +244,14 @@ func (n *Node) Close() error {
 		n.tasks.Wait()
 		n.transport.Close()
 		all := func(forwarded) bool { return true }
-		for _, f := range append(n.forwards.takeAll(all), n.away.takeAll(all)...) {
+		for _, f := range append(n.forwards.takeAll(all), n.blockedForwards.takeAll(all)...) {
 			n.forwardLost(f)
 		}
-		for _, c := range n.takeHeld() {
-			n.settle(c, replica.NotExecuted)
+		for _, c := range n.takeLongPolls() {
+			n.handleOutcome(c, replica.NotExecuted)
 		}
-		for _, c := range n.waiting.giveUp() {
-			n.later(n.view.Load(), c) // fails the call, since the node is stopping
+		for _, c := range n.writeOrder.drain() {
+			n.retryOrFail(n.view.Load(), c) // fails the call, since the node is stopping
 		}
 		err = errors.Join(n.log.Close(), n.lock.Close())
 	})

@@ -23,63 +23,63 @@ import (
 )
 
 // testTimeout is longer than any operation takes on a busy machine.
-const patience = time.Minute
+const testTimeout = time.Minute
 
 // testNode is one node of a test cluster, on the loopback interface.
-type seat struct {
-	t    testing.TB
-	name string
-	dir  string
-	port int
-	free net.Listener // kept open until the first start, to reserve the port
-	log  wal.Options
-	fs   vfs.FS // nil means the real file system
-	node *Node
-	http *http.Server
+type testNode struct {
+	t        testing.TB
+	name     string
+	dir      string
+	port     int
+	listener net.Listener // kept open until the first start, to reserve the port
+	log      wal.Options
+	fs       vfs.FS // nil means the real file system
+	node     *Node
+	http     *http.Server
 
 	callTimeout  time.Duration
 	memoryLimit  uint64
 	requireLogin bool
-	openRestore  func(cluster.BackupPlace) (bucket.Bucket, error)
-	openBackups  func(cluster.BackupPlace) (bucket.Bucket, error)
+	openRestore  func(cluster.BackupDestination) (bucket.Bucket, error)
+	openBackups  func(cluster.BackupDestination) (bucket.Bucket, error)
 }
 
-func newSeat(t testing.TB, name string) *seat {
-	s := seatOn(t, filepath.Join(t.TempDir(), name))
+func startTestNode(t testing.TB, name string) *testNode {
+	s := newTestNode(t, filepath.Join(t.TempDir(), name))
 	s.start()
 	return s
 }
 
 // newTestNode returns a node that is named after its directory and not yet started.
-func seatOn(t testing.TB, dir string) *seat {
+func newTestNode(t testing.TB, dir string) *testNode {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	s := &seat{t: t, name: filepath.Base(dir), dir: dir, port: l.Addr().(*net.TCPAddr).Port, free: l}
+	s := &testNode{t: t, name: filepath.Base(dir), dir: dir, port: l.Addr().(*net.TCPAddr).Port, listener: l}
 	t.Cleanup(s.stop)
 	return s
 }
 
-func (s *seat) address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.port)) }
+func (s *testNode) address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.port)) }
 
-func (s *seat) clusterAddress() string { return s.name + ".kv:6380" }
+func (s *testNode) clusterAddress() string { return s.name + ".kv:6380" }
 
-func (s *seat) start() {
+func (s *testNode) start() {
 	if s.log.SegmentBytes == 0 {
 		s.log.SegmentBytes, s.log.RetainBytes = 1<<20, 64<<20 // preallocating a large segment takes half a second
 	}
 	n, err := Open(Options{
 		FS: cmp.Or[vfs.FS](s.fs, vfs.OS{}), Dir: s.dir, Name: s.name, PeerAddress: s.address(), RESPAddress: s.name + ":6379", ClusterAddress: s.clusterAddress(), Log: s.log, RequireLogin: s.requireLogin, OpenRestore: s.openRestore, OpenBackups: s.openBackups,
 		MemoryLimit: s.memoryLimit,
-		CallTimeout: cmp.Or(s.callTimeout, patience), // elections can be slow on a busy machine
+		CallTimeout: cmp.Or(s.callTimeout, testTimeout), // elections can be slow on a busy machine
 		Logger:      slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
 	})
 	require.NoError(s.t, err)
-	l := s.free
-	if s.free = nil; l == nil {
+	l := s.listener
+	if s.listener = nil; l == nil {
 		require.Eventually(s.t, func() bool { // the port may be in use briefly
 			l, err = net.Listen("tcp", s.address())
 			return err == nil
-		}, patience, time.Millisecond, "%s", s.address())
+		}, testTimeout, time.Millisecond, "%s", s.address())
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/peer/", n.Transport().Handler())
@@ -88,7 +88,7 @@ func (s *seat) start() {
 }
 
 // stop stops the node without draining it, like a crash.
-func (s *seat) stop() {
+func (s *testNode) stop() {
 	if s.node == nil {
 		return
 	}
@@ -99,82 +99,82 @@ func (s *seat) stop() {
 
 // stopAndWaitForPeers stops the node and waits until the others have noticed. A write forwarded to it before then would
 // have an unknown outcome.
-func (s *seat) stopNoticed(others ...*seat) {
+func (s *testNode) stopAndWaitForPeers(others ...*testNode) {
 	id := s.node.ID()
 	s.stop()
 	for _, o := range others {
-		require.Eventually(s.t, func() bool { return !o.node.Transport().Linked(id) }, patience, time.Millisecond)
+		require.Eventually(s.t, func() bool { return !o.node.Transport().Linked(id) }, testTimeout, time.Millisecond)
 	}
 }
 
-func startCluster(t testing.TB, nodes, partitions, rf int) []*seat {
-	seats := make([]*seat, nodes)
-	for i := range seats {
-		seats[i] = newSeat(t, fmt.Sprintf("n%d", i+1))
+func startCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
+	nodes := make([]*testNode, nodeCount)
+	for i := range nodes {
+		nodes[i] = startTestNode(t, fmt.Sprintf("n%d", i+1))
 	}
-	m := testMap(seats, partitions, rf)
-	publish(t, m, seats...)
-	waitReady(t, seats...)
-	return seats
+	m := testMap(nodes, partitions, rf)
+	publish(t, m, nodes...)
+	waitReady(t, nodes...)
+	return nodes
 }
 
-func testMap(seats []*seat, partitions, rf int) *cluster.Map {
+func testMap(nodes []*testNode, partitions, rf int) *cluster.Map {
 	m := &cluster.Map{
 		ClusterID: cluster.NewClusterID(), Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 128,
 		ReplicationFactor: rf, Settings: cluster.DefaultSettings(),
 	}
-	for _, s := range seats {
+	for _, s := range nodes {
 		m.Members = append(m.Members, cluster.Member{ID: s.node.ID(), Name: s.name, State: cluster.MemberActive,
 			PeerAddress: s.address(), ClusterAddress: s.clusterAddress()})
 	}
-	m.Initial = spread(seats, partitions, rf)
+	m.Initial = assignReplicas(nodes, partitions, rf)
 	return m
 }
 
 // assignReplicas assigns the initial replicas to the nodes round-robin.
-func spread(seats []*seat, partitions, rf int) [][]cluster.Replica {
+func assignReplicas(nodes []*testNode, partitions, rf int) [][]cluster.Replica {
 	var out [][]cluster.Replica
 	for p := range partitions {
 		var initial []cluster.Replica
 		for i := range rf {
-			initial = append(initial, cluster.Replica{ID: uint64(i + 1), Node: seats[(p+i)%len(seats)].node.ID()})
+			initial = append(initial, cluster.Replica{ID: uint64(i + 1), Node: nodes[(p+i)%len(nodes)].node.ID()})
 		}
 		out = append(out, initial)
 	}
 	return out
 }
 
-func publish(t testing.TB, m *cluster.Map, seats ...*seat) {
+func publish(t testing.TB, m *cluster.Map, nodes ...*testNode) {
 	t.Helper()
-	for _, s := range seats {
+	for _, s := range nodes {
 		require.NoError(t, s.node.PublishMap(context.Background(), m))
 	}
 }
 
 // waitReady waits until the nodes are ready and know all leaders.
-func waitReady(t testing.TB, seats ...*seat) {
+func waitReady(t testing.TB, nodes ...*testNode) {
 	t.Helper()
 	require.Eventually(t, func() bool {
-		for _, s := range seats {
+		for _, s := range nodes {
 			missing, _ := s.node.view.Load().routing.leaderless()
 			if ok, _ := s.node.Ready(); !ok || missing > 0 {
 				return false
 			}
 		}
 		return true
-	}, patience, 20*time.Millisecond)
+	}, testTimeout, 20*time.Millisecond)
 }
 
-func (s *seat) do(args ...string) string { return s.submit(s.newCall(args...)) }
+func (s *testNode) do(args ...string) string { return s.submit(s.newCall(args...)) }
 
 // doAsClusterClient executes a command as a Redis Cluster client.
-func (s *seat) askedByCluster(args ...string) string {
+func (s *testNode) doAsClusterClient(args ...string) string {
 	c := s.newCall(args...)
 	c.Cluster = true
 	return s.submit(c)
 }
 
-func (s *seat) newCall(args ...string) *command.Call {
+func (s *testNode) newCall(args ...string) *command.Call {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
 		raw[i] = []byte(a)
@@ -184,11 +184,11 @@ func (s *seat) newCall(args ...string) *command.Call {
 	return command.NewCall(spec, raw, 2)
 }
 
-func (s *seat) submit(c *command.Call) string {
+func (s *testNode) submit(c *command.Call) string {
 	s.node.Submit([]*command.Call{c})
 	select {
 	case <-c.Done():
-	case <-time.After(2 * patience):
+	case <-time.After(2 * testTimeout):
 		s.t.Fatalf("%q was not answered", c.Args)
 	}
 	return string(c.Wait())
@@ -198,87 +198,87 @@ func bulk(v string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(v), v) }
 
 func TestAnyNodeServesAnyKey(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for i := range 50 {
 		key := fmt.Sprintf("key-%d", i)
-		require.Equal(t, "+OK\r\n", seats[i%3].do("SET", key, key+"!"))
-		for _, s := range seats {
+		require.Equal(t, "+OK\r\n", nodes[i%3].do("SET", key, key+"!"))
+		for _, s := range nodes {
 			require.Equal(t, bulk(key+"!"), s.do("GET", key))
 		}
 	}
-	require.Equal(t, ":50\r\n", seats[1].do("DBSIZE"))
-	require.Equal(t, ":3\r\n", seats[2].do("DEL", "key-1", "key-2", "key-3", "nothing"))
-	require.Equal(t, "*2\r\n$-1\r\n"+bulk("key-4!"), seats[0].do("MGET", "key-1", "key-4"))
+	require.Equal(t, ":50\r\n", nodes[1].do("DBSIZE"))
+	require.Equal(t, ":3\r\n", nodes[2].do("DEL", "key-1", "key-2", "key-3", "nothing"))
+	require.Equal(t, "*2\r\n$-1\r\n"+bulk("key-4!"), nodes[0].do("MGET", "key-1", "key-4"))
 }
 
-func TestWritesGoOnAndNothingIsLostWhenANodeDies(t *testing.T) {
+func TestNodeFailureLosesNoWrites(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for i := range 50 {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", fmt.Sprintf("key-%d", i), "before"))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", fmt.Sprintf("key-%d", i), "before"))
 	}
-	seats[2].stopNoticed(seats[:2]...)
+	nodes[2].stopAndWaitForPeers(nodes[:2]...)
 	for i := range 50 {
-		require.Equal(t, bulk("before"), seats[0].do("GET", fmt.Sprintf("key-%d", i)))
-		require.Equal(t, "+OK\r\n", seats[1].do("SET", fmt.Sprintf("key-%d", i), "after"))
+		require.Equal(t, bulk("before"), nodes[0].do("GET", fmt.Sprintf("key-%d", i)))
+		require.Equal(t, "+OK\r\n", nodes[1].do("SET", fmt.Sprintf("key-%d", i), "after"))
 	}
-	seats[2].start()
-	waitReady(t, seats[2])
+	nodes[2].start()
+	waitReady(t, nodes[2])
 	for i := range 50 {
-		require.Equal(t, bulk("after"), seats[2].do("GET", fmt.Sprintf("key-%d", i)))
+		require.Equal(t, bulk("after"), nodes[2].do("GET", fmt.Sprintf("key-%d", i)))
 	}
 }
 
-func TestAClusterThatStoppedAsAWholeComesBackWithItsData(t *testing.T) {
+func TestDataSurvivesFullClusterRestart(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for i := range 50 {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", fmt.Sprintf("key-%d", i), strconv.Itoa(i)))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", fmt.Sprintf("key-%d", i), strconv.Itoa(i)))
 	}
 	for range 3 {
-		for _, s := range seats {
+		for _, s := range nodes {
 			s.stop()
 		}
-		for _, s := range seats {
+		for _, s := range nodes {
 			s.start()
 		}
-		waitReady(t, seats...)
+		waitReady(t, nodes...)
 		for i := range 50 {
-			require.Equal(t, bulk(strconv.Itoa(i)), seats[1].do("GET", fmt.Sprintf("key-%d", i)))
+			require.Equal(t, bulk(strconv.Itoa(i)), nodes[1].do("GET", fmt.Sprintf("key-%d", i)))
 		}
 	}
 }
 
-func TestWithoutAQuorumAWriteIsRefusedAndNotExecutedLater(t *testing.T) {
+func TestWriteRejectedWithoutQuorumIsNeverApplied(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 3)
-	for _, s := range seats {
+	nodes := startCluster(t, 3, 1, 3)
+	for _, s := range nodes {
 		s.node.callTimeout = 3 * time.Second
 	}
-	seats[1].stop()
-	seats[2].stop()
-	require.Eventually(t, func() bool { ok, _ := seats[0].node.Ready(); return !ok }, patience, 20*time.Millisecond)
-	require.Contains(t, seats[0].do("SET", "k", "v"), "-CLUSTERDOWN")
+	nodes[1].stop()
+	nodes[2].stop()
+	require.Eventually(t, func() bool { ok, _ := nodes[0].node.Ready(); return !ok }, testTimeout, 20*time.Millisecond)
+	require.Contains(t, nodes[0].do("SET", "k", "v"), "-CLUSTERDOWN")
 
 	// If a client disconnects and resends its command, it is applied only once.
 	client := new(command.Client)
-	first, again := seats[0].newCall("INCR", "n"), seats[0].newCall("INCR", "n")
-	first.Client, again.Deadline = client, time.Now().Add(patience)
-	seats[0].node.Submit([]*command.Call{first, again})
-	client.Leave()
+	first, again := nodes[0].newCall("INCR", "n"), nodes[0].newCall("INCR", "n")
+	first.Client, again.Deadline = client, time.Now().Add(testTimeout)
+	nodes[0].node.Submit([]*command.Call{first, again})
+	client.Disconnect()
 	require.Contains(t, string(first.Wait()), "the client has disconnected: the command was not executed")
-	seats[1].start()
+	nodes[1].start()
 	require.Equal(t, ":1\r\n", string(again.Wait()))
-	require.Equal(t, "$-1\r\n", seats[0].do("GET", "k"))
+	require.Equal(t, "$-1\r\n", nodes[0].do("GET", "k"))
 }
 
 // As in Redis, a command that has been read is executed.
-func TestACommandIsExecutedAlthoughItsClientHasLeft(t *testing.T) {
+func TestCommandRunsAfterClientDisconnects(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 2, 2, 1)
+	nodes := startCluster(t, 2, 2, 1)
 	client := new(command.Client)
-	client.Leave()
-	for _, s := range seats {
+	client.Disconnect()
+	for _, s := range nodes {
 		c := s.newCall("MSET", keyOf(0, 2), s.name, keyOf(1, 2), s.name)
 		c.Client = client
 		require.Equal(t, "+OK\r\n", s.submit(c))
@@ -286,20 +286,20 @@ func TestACommandIsExecutedAlthoughItsClientHasLeft(t *testing.T) {
 	}
 }
 
-func TestANodeThatLeftTheMapServesItsClientsUntilItEnds(t *testing.T) {
+func TestRemovedNodeKeepsServingClients(t *testing.T) {
 	t.Parallel()
-	seats := []*seat{newSeat(t, "n1"), newSeat(t, "n2"), newSeat(t, "n3"), newSeat(t, "n4")}
-	m := testMap(seats, 8, 3)
-	m.Initial = spread(seats[:3], 8, 3)
-	publish(t, m, seats...)
-	waitReady(t, seats...)
-	require.Equal(t, "+OK\r\n", seats[3].do("SET", "k", "v"))
+	nodes := []*testNode{startTestNode(t, "n1"), startTestNode(t, "n2"), startTestNode(t, "n3"), startTestNode(t, "n4")}
+	m := testMap(nodes, 8, 3)
+	m.Initial = assignReplicas(nodes[:3], 8, 3)
+	publish(t, m, nodes...)
+	waitReady(t, nodes...)
+	require.Equal(t, "+OK\r\n", nodes[3].do("SET", "k", "v"))
 
 	m = m.Clone()
 	m.Epoch, m.Revision, m.Members = 2, 2, m.Members[:3]
-	publish(t, m, seats[:3]...)
+	publish(t, m, nodes[:3]...)
 	for i := range 20 {
-		require.Equal(t, "+OK\r\n", seats[3].do("SET", fmt.Sprintf("key-%d", i), "v"))
+		require.Equal(t, "+OK\r\n", nodes[3].do("SET", fmt.Sprintf("key-%d", i), "v"))
 	}
-	require.Equal(t, bulk("v"), seats[3].do("GET", "k"))
+	require.Equal(t, bulk("v"), nodes[3].do("GET", "k"))
 }

@@ -49,26 +49,26 @@ func Open(o Options) (*Node, error) {
 	crand.Read(seed[:]) // never fails
 	random := rand.New(rand.NewChaCha8(seed))
 	n := &Node{
-		opts: o, fs: o.FS, dir: o.Dir, logger: o.Logger, clock: clock{base: time.Now()}, random: random,
+		opts: o, fs: o.FS, dir: o.Dir, logger: o.Logger, clock: systemClock{base: time.Now()}, random: random,
 		timing: o.Timing, callTimeout: o.CallTimeout,
-		forwards:   forwards{next: random.Uint64(), open: map[uint64]forwarded{}},
-		away:       forwards{open: map[uint64]forwarded{}},
-		refusals:   refusals{from: map[refusal]bool{}},
-		heat:       heat{every: sampledCalls},
-		held:       held{partitions: map[uint32]*heldCalls{}},
-		cuts:       cuts{open: map[string]*cut{}},
-		replicas:   map[uint32]*replica.Replica{},
-		tombstones: map[uint32]uint64{},
-		unborn:     map[uint32]*wal.Replica{},
-		former:     map[cluster.NodeID]former{},
-		houseCalls: make(chan struct{}, 1),
-		stopping:   make(chan struct{}), stopped: make(chan struct{}),
+		forwards:        forwardTable{next: random.Uint64(), pending: map[uint64]forwarded{}},
+		blockedForwards: forwardTable{pending: map[uint64]forwarded{}},
+		rejections:      rejections{from: map[rejectionKey]bool{}},
+		keyStats:        keyStats{rate: sampleRate},
+		longPolls:       longPolls{partitions: map[uint32]*pollSet{}},
+		snapshotSets:    snapshotSets{open: map[string]*snapshotSet{}},
+		replicas:        map[uint32]*replica.Replica{},
+		tombstones:      map[uint32]uint64{},
+		pendingChildren: map[uint32]*wal.Replica{},
+		departed:        map[cluster.NodeID]departedPeer{},
+		housekeepingCh:  make(chan struct{}, 1),
+		stopping:        make(chan struct{}), stopped: make(chan struct{}),
 	}
-	n.wakeHouse = n.callHouse
+	n.wakeHousekeeping = n.signalHousekeeping
 	n.users.peers.Store(new([]cluster.NodeID))
-	n.users.spread.told = map[cluster.NodeID]*told{}
-	n.messages.questions.open = map[uint64]chan<- []byte{}
-	n.messages.arrived.wake = make(chan struct{}, 1)
+	n.users.sync.peers = map[cluster.NodeID]*usersPeer{}
+	n.pubsub.queries.open = map[uint64]chan<- []byte{}
+	n.pubsub.inbox.wake = make(chan struct{}, 1)
 	if o.Driver != nil {
 		n.clock = o.Driver
 	}
@@ -140,7 +140,7 @@ func (n *Node) open() error {
 	for range n.opts.Shards {
 		n.shards = append(n.shards, newShard(n))
 	}
-	if err := n.revive(found, m); err != nil {
+	if err := n.recoverReplicas(found, m); err != nil {
 		return err
 	}
 	n.run()
@@ -152,7 +152,7 @@ func (n *Node) logOptions(m *cluster.Map) wal.Options {
 	o := n.opts.Log
 	o.FS, o.Dir, o.SnapshotDir = n.fs, path.Join(n.dir, logDir), path.Join(n.dir, snapshotDir)
 	o.NodeID, o.Sync, o.Logger, o.Fatal = string(n.id), syncOf(m), n.logger, n.opts.Fatal
-	o.KeepForArchive = archives(m) && n.opts.OpenBackups != nil
+	o.KeepForArchive = archivingEnabled(m) && n.opts.OpenBackups != nil
 	if o.SegmentBytes == 0 {
 		o.SegmentBytes = segmentBytes(n.fs, n.dir)
 	}
@@ -163,16 +163,16 @@ func (n *Node) logOptions(m *cluster.Map) wal.Options {
 }
 
 // recoverReplicas opens the replicas found in the log.
-func (n *Node) revive(found *wal.Recovery, m *cluster.Map) error {
+func (n *Node) recoverReplicas(found *wal.Recovery, m *cluster.Map) error {
 	if m != nil && n.membership.Load().Joined {
 		n.view.Store(n.newView(m, nil))
 	}
 	for p, id := range found.Tombstones {
 		n.tombstones[p] = id
 	}
-	if found.Cut != nil {
-		n.logger.Warn("truncated an incomplete write at the end of the log", "segment", found.Cut.Segment,
-			"offset", found.Cut.Offset, "bytes", found.Cut.Bytes)
+	if found.TornTail != nil {
+		n.logger.Warn("truncated an incomplete write at the end of the log", "segment", found.TornTail.Segment,
+			"offset", found.TornTail.Offset, "bytes", found.TornTail.Bytes)
 	}
 	for _, d := range found.Damage {
 		n.logger.Error("the log is damaged; replicas that may have lost entries are quarantined", "segment", d.Segment,
@@ -185,16 +185,16 @@ func (n *Node) revive(found *wal.Recovery, m *cluster.Map) error {
 	if m == nil && !n.membership.Load().Joined {
 		return nil // any replicas are from an interrupted restore, which starts over
 	}
-	for p, refusal := range found.Refused {
+	for p, refusal := range found.Quarantined {
 		reason := fmt.Sprintf("log segment %d is damaged at offset %d: %s", refusal.Segment, refusal.Offset, refusal.Reason)
-		n.addReplica(replica.NewRefused(n.replicaOptions(p, refusal.Replica), reason))
+		n.addReplica(replica.NewQuarantined(n.replicaOptions(p, refusal.Replica), reason))
 	}
-	recallSplits(found)
+	markSplitsCommitted(found)
 	for _, p := range slices.Sorted(maps.Keys(found.Replicas)) {
 		if n.replicas[p] != nil {
 			continue
 		}
-		n.restore.began(p, found.Replicas[p].Create)
+		n.restore.recordInitialState(p, found.Replicas[p].Create)
 		rec := found.Replicas[p]
 		if v := n.view.Load(); v != nil && int(p) < v.m.Count() {
 			v.routing.mayHaveLed(p)
@@ -202,10 +202,10 @@ func (n *Node) revive(found *wal.Recovery, m *cluster.Map) error {
 		waits, problem := awaitsParent(rec, found)
 		switch {
 		case waits:
-			n.unborn[p] = rec
+			n.pendingChildren[p] = rec
 			continue
 		case problem != "":
-			n.addReplica(replica.NewRefused(n.replicaOptions(p, rec.Replica), problem))
+			n.addReplica(replica.NewQuarantined(n.replicaOptions(p, rec.Replica), problem))
 			continue
 		}
 		if err := n.openReplica(p, rec.Replica, rec); err != nil {
@@ -227,7 +227,7 @@ func (n *Node) finishJoin(m *cluster.Map) error {
 			return err
 		}
 	}
-	n.useMap(m)
+	n.applyMap(m)
 	return nil
 }
 
@@ -236,7 +236,7 @@ func (n *Node) replicaOptions(p uint32, id uint64) replica.Options {
 	if v := n.view.Load(); v != nil {
 		settings, partitions, databases = v.m.Settings, uint32(v.m.Count()), v.m.Databases
 		if int(p) < v.m.Partitions {
-			slots = ring.Divide(v.m.Partitions, nil).Ranges[p]
+			slots = ring.NewSlotMap(v.m.Partitions, nil).Ranges[p]
 		}
 	}
 	return replica.Options{
@@ -262,12 +262,12 @@ func (n *Node) openReplica(p uint32, id uint64, rec *wal.Replica) error {
 
 func (n *Node) startReplica(o replica.Options, rec *wal.Replica) error {
 	r, err := replica.New(o, rec)
-	if errors.Is(err, store.ErrLaterFormat) {
+	if errors.Is(err, store.ErrNewerFormat) {
 		return err
 	}
 	if err != nil {
 		n.logger.Error("replica quarantined", "partition", o.Partition, "replica", o.ID, "error", err)
-		r = replica.NewRefused(o, err.Error())
+		r = replica.NewQuarantined(o, err.Error())
 	}
 	n.addReplica(r)
 	return nil

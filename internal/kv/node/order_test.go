@@ -14,10 +14,10 @@ import (
 // moves between nodes. The last write must win.
 func TestPipelinedWritesKeepTheirOrderWhileLeadersChange(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 3)
-	changes := handOverOften(seats, 1)
-	for round := 0; changes.goOn(); round++ {
-		s := seats[round%3]
+	nodes := startCluster(t, 3, 1, 3)
+	changes := startLeaderChurn(nodes, 1)
+	for round := 0; changes.shouldContinue(); round++ {
+		s := nodes[round%3]
 		spec := catalog.Commands.Lookup([]byte("SET"))
 		var calls []*command.Call
 		for i := range 8 {

@@ -14,21 +14,21 @@ import (
 
 const (
 	// idleTicks is the number of ticks without log writes after which heartbeat responses may be delayed.
-	restTicks = 20
+	idleTicks = 20
 	// Entries for a follower outside the quorum are sent with the first entry that arrives deferDelay later, or
 	// otherwise after at most three times that delay. This is the extra write latency if a quorum follower fails.
 	// Batching more than maxDeferredBytes has no benefit.
-	spareTime  = 4 * time.Millisecond
-	spareBytes = 64 << 10
+	deferDelay       = 4 * time.Millisecond
+	maxDeferredBytes = 64 << 10
 )
 
 // outbox holds a shard's messages for one node, in order. All are sent as soon as one is due.
 type outbox struct {
-	to       cluster.NodeID
-	messages []transport.Message
-	isDue    bool
-	answers  bool // messages includes a heartbeat response
-	told     int  // last tick with an urgent message for the node
+	to               cluster.NodeID
+	messages         []transport.Message
+	isDue            bool
+	hasHeartbeatResp bool // messages includes a heartbeat response
+	lastActiveTick   int  // last tick with an urgent message for the node
 	// The size of the deferred entries, and the monotonic time at which the first was queued.
 	bytes int
 	since int64
@@ -48,15 +48,15 @@ func (s *shard) Send(to cluster.NodeID, partition uint32, m replica.Message) {
 	}
 	switch {
 	case m.Raft.GetType() == raftpb.MsgHeartbeatResp && len(m.Raft.GetContext()) == 0:
-		o.answers = true
-	case m.Spare:
-		o.addSpare(m.Raft, s.node.clock.Monotonic())
+		o.hasHeartbeatResp = true
+	case m.Deferrable:
+		o.addDeferred(m.Raft, s.node.clock.Monotonic())
 	default:
-		o.isDue, o.told = true, s.ticks
+		o.isDue, o.lastActiveTick = true, s.ticks
 	}
 }
 
-func (o *outbox) addSpare(m *raftpb.Message, now int64) {
+func (o *outbox) addDeferred(m *raftpb.Message, now int64) {
 	if o.bytes == 0 {
 		o.since = now
 	}
@@ -64,37 +64,37 @@ func (o *outbox) addSpare(m *raftpb.Message, now int64) {
 	for _, e := range m.GetEntries() {
 		o.bytes += len(e.GetData())
 	}
-	o.isDue = o.isDue || o.bytes >= spareBytes || time.Duration(now-o.since) >= spareTime
+	o.isDue = o.isDue || o.bytes >= maxDeferredBytes || time.Duration(now-o.since) >= deferDelay
 }
 
 // canDelayHeartbeatResp reports whether the shard is idle and heartbeat responses can be batched with its own next
 // heartbeats. Sent separately, they would make up half of an idle node's traffic and wake-ups. The delay is safe
 // because the leases that they extend last for several heartbeats.
-func (s *shard) answersCanWait(o *outbox) bool {
-	return s.ticks-s.wrote > restTicks && s.ticks-o.told <= s.node.timing.HeartbeatTicks
+func (s *shard) canDelayHeartbeatResp(o *outbox) bool {
+	return s.ticks-s.lastWriteTick > idleTicks && s.ticks-o.lastActiveTick <= s.node.timing.HeartbeatTicks
 }
 
 // sendDue passes the messages that are due to the transport.
 func (s *shard) sendDue() {
 	s.out = slices.DeleteFunc(s.out, func(o *outbox) bool {
-		if o.isDue || o.answers && !s.answersCanWait(o) {
+		if o.isDue || o.hasHeartbeatResp && !s.canDelayHeartbeatResp(o) {
 			s.node.transport.Send(o.to, o.messages)
 			clear(o.messages)
-			*o = outbox{to: o.to, messages: o.messages[:0], told: o.told}
+			*o = outbox{to: o.to, messages: o.messages[:0], lastActiveTick: o.lastActiveTick}
 		}
-		if o.bytes > 0 && !s.remindsOfSpare {
-			s.remindsOfSpare = true
-			s.node.afterFunc(2*spareTime, func() { s.post(event{fn: s.remindOfSpare}) })
+		if o.bytes > 0 && !s.deferTimerSet {
+			s.deferTimerSet = true
+			s.node.afterFunc(2*deferDelay, func() { s.post(event{fn: s.flushDeferred}) })
 		}
-		return len(o.messages) == 0 && s.ticks-o.told > restTicks // the node may have left
+		return len(o.messages) == 0 && s.ticks-o.lastActiveTick > idleTicks // the node may have left
 	})
 }
 
 // flushDeferred marks deferred entries as due if they have waited for deferDelay.
-func (s *shard) remindOfSpare() {
-	s.remindsOfSpare = false
+func (s *shard) flushDeferred() {
+	s.deferTimerSet = false
 	now := s.node.clock.Monotonic()
 	for _, o := range s.out {
-		o.isDue = o.isDue || o.bytes > 0 && time.Duration(now-o.since) >= spareTime
+		o.isDue = o.isDue || o.bytes > 0 && time.Duration(now-o.since) >= deferDelay
 	}
 }

@@ -15,18 +15,18 @@ import (
 // sender is a shard with a fake clock and transport.
 type sender struct {
 	*shard
-	time handTime
+	time manualClock
 	sink sink
 }
 
-type handTime struct {
+type manualClock struct {
 	Driver
 	now    time.Duration
 	timers []func()
 }
 
-func (h *handTime) Monotonic() int64                     { return int64(h.now) }
-func (h *handTime) AfterFunc(_ time.Duration, fn func()) { h.timers = append(h.timers, fn) }
+func (h *manualClock) Monotonic() int64                     { return int64(h.now) }
+func (h *manualClock) AfterFunc(_ time.Duration, fn func()) { h.timers = append(h.timers, fn) }
 
 type sink struct {
 	Transport
@@ -59,12 +59,12 @@ func messageOf(kind raftpb.MessageType) replica.Message {
 	return replica.Message{Raft: &raftpb.Message{Type: kind.Enum()}}
 }
 
-func TestAnswersToHeartbeatsWaitForHeartbeatsWhileNobodyWrites(t *testing.T) {
+func TestIdleShardBatchesHeartbeatResponses(t *testing.T) {
 	heartbeat, answer, read := messageOf(raftpb.MsgHeartbeat), messageOf(raftpb.MsgHeartbeatResp), messageOf(raftpb.MsgHeartbeatResp)
 	read.Raft.Context = []byte("read")
 
 	s := newSender()
-	s.ticks = restTicks + 1
+	s.ticks = idleTicks + 1
 	require.Equal(t, 2, s.send("b", answer, heartbeat))
 	require.Zero(t, s.send("b", answer, answer))
 	require.Equal(t, 1, s.send("c", answer), "this node sends c no heartbeats")
@@ -76,27 +76,27 @@ func TestAnswersToHeartbeatsWaitForHeartbeatsWhileNobodyWrites(t *testing.T) {
 	require.Equal(t, 1, s.send("b"), "it leads nothing any more that b follows")
 
 	require.Equal(t, 1, s.send("b", heartbeat))
-	s.wrote = s.ticks
+	s.lastWriteTick = s.ticks
 	require.Equal(t, 1, s.send("b", answer), "a new leader may wait for it to send what is missing")
 
-	s.ticks += restTicks + 1
+	s.ticks += idleTicks + 1
 	s.send("b")
 	require.Empty(t, s.out, "nodes may leave")
 }
 
-func TestEntriesForASpareVoterGoTogether(t *testing.T) {
+func TestDeferredEntriesAreBatched(t *testing.T) {
 	spare := func(bytes int) replica.Message {
 		m := messageOf(raftpb.MsgApp)
-		m.Spare, m.Raft.Entries = true, []*raftpb.Entry{{Data: make([]byte, bytes)}}
+		m.Deferrable, m.Raft.Entries = true, []*raftpb.Entry{{Data: make([]byte, bytes)}}
 		return m
 	}
 	s := newSender()
 	require.Zero(t, s.send("b", spare(1), spare(1)))
 	require.Equal(t, 3, s.send("b", messageOf(raftpb.MsgApp)), "nothing overtakes them")
-	require.Equal(t, 2, s.send("b", spare(spareBytes/2), spare(spareBytes/2)))
+	require.Equal(t, 2, s.send("b", spare(maxDeferredBytes/2), spare(maxDeferredBytes/2)))
 
 	require.Zero(t, s.send("b", spare(1)))
-	s.time.now += spareTime
+	s.time.now += deferDelay
 	require.Zero(t, s.send("b"))
 	require.Equal(t, 2, s.send("b", spare(1)), "the next one takes them along")
 
@@ -104,7 +104,7 @@ func TestEntriesForASpareVoterGoTogether(t *testing.T) {
 	require.Len(t, s.time.timers, 1)
 	s.time.timers[0]()
 	require.Zero(t, s.send("b"), "that timer was for earlier ones")
-	s.time.now += 2 * spareTime
+	s.time.now += 2 * deferDelay
 	s.time.timers[1]()
 	require.Equal(t, 1, s.send("b"), "the needed voter is silent, so no further entry comes")
 	require.Len(t, s.time.timers, 2)

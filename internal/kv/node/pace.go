@@ -6,43 +6,43 @@ const (
 	// workSlice is how long background work runs between pauses. The Go scheduler would let it run for 10 ms at a time.
 	workSlice = time.Millisecond
 	// maxPacerSleep bounds the pause after a long step.
-	longestRest = 50 * time.Millisecond
+	maxPacerSleep = 50 * time.Millisecond
 )
 
 // pacer throttles background work by sleeping for a multiple of the time worked, including disk waits. This leaves at
 // least half of a CPU and of the disk's time to other work, which is delayed by at most one slice.
-type pace struct {
-	times int          // sleep time per unit of work time
+type pacer struct {
+	ratio int          // sleep time per unit of work time
 	now   func() int64 // monotonic, nanoseconds
 	sleep func(time.Duration)
 	hurry func() bool // reports whether to skip the pause because clients are waiting for the work
 	since int64       // start of the current slice
 }
 
-func (p *pace) rest() {
+func (p *pacer) pause() {
 	worked := time.Duration(p.now() - p.since)
 	if worked < workSlice {
 		return
 	}
 	if !p.hurry() {
-		p.sleep(min(worked*time.Duration(p.times), longestRest))
+		p.sleep(min(worked*time.Duration(p.ratio), maxPacerSleep))
 	}
 	p.since = p.now()
 }
 
 // Pace implements replica.Host.
-func (s *shard) Pace(times int) (rest func()) { return s.node.restFor(times) }
+func (s *shard) Pace(times int) (rest func()) { return s.node.newPacer(times) }
 
 // newPacer returns a function that sleeps for the given multiple of the time worked since its last pause. In a
 // simulation it does nothing.
-func (n *Node) restFor(times int) (rest func()) {
+func (n *Node) newPacer(times int) (rest func()) {
 	if n.opts.Driver != nil {
 		return func() {}
 	}
-	hurry := func() bool { return n.admission.ledger.SnapshotsShouldHurry() || n.isStopping() }
-	p := &pace{times: times, now: n.clock.Monotonic, sleep: time.Sleep, hurry: hurry}
+	hurry := func() bool { return n.admission.ledger.SnapshotsAreUrgent() || n.isStopping() }
+	p := &pacer{ratio: times, now: n.clock.Monotonic, sleep: time.Sleep, hurry: hurry}
 	p.since = p.now()
-	return p.rest
+	return p.pause
 }
 
 // BeginCompaction implements replica.Host.

@@ -13,7 +13,7 @@ type Placement struct {
 	// Leaders holds the known leader of each partition. The node is "" if there is none.
 	Leaders []cluster.Leadership
 	// Division is the assignment of slots to partitions.
-	Division *ring.Division
+	Division *ring.SlotMap
 
 	owner func(slot uint16) uint32 // nil if no partition was ever split
 }
@@ -26,7 +26,7 @@ func (n *Node) Placement() (*Placement, bool) {
 	}
 	t := &Placement{Map: v.m, Division: v.division, owner: v.router.Partition, Leaders: make([]cluster.Leadership, v.m.Count())}
 	for p := range t.Leaders {
-		if l := v.routing.at(uint32(p)).news.Load(); l != nil {
+		if l := v.routing.at(uint32(p)).leadership.Load(); l != nil {
 			t.Leaders[p] = *l
 		}
 	}
@@ -42,7 +42,7 @@ func (t *Placement) Partition(key []byte) uint32 {
 }
 
 // SupportsCrossPartition reports whether all nodes support cross-partition transactions.
-func (t *Placement) Spreads() bool { return t.Map.Format() >= formats.Transactions }
+func (t *Placement) SupportsCrossPartition() bool { return t.Map.Format() >= formats.Transactions }
 
 // Databases returns the number of usable databases. Databases above 0 require support on all nodes.
 func (t *Placement) Databases() int {

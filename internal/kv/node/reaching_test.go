@@ -13,32 +13,32 @@ import (
 )
 
 // script runs a script in the internal form that the RESP server submits.
-func (s *seat) script(text, keys string, args ...string) string {
-	return lines(s.do(append([]string{"ringkv.run", "eval", "", "", "", text, keys}, args...)...))
+func (s *testNode) script(text, keys string, args ...string) string {
+	return flattenReply(s.do(append([]string{"ringkv.run", "eval", "", "", "", text, keys}, args...)...))
 }
 
 // Keys a to d belong to four partitions.
-func TestScriptsReachKeysThatTheyDoNotName(t *testing.T) {
+func TestScriptsAccessUndeclaredKeys(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
+	nodes := startTxnCluster(t, 3, 8, 3)
 	count := `for _, k in ipairs(ARGV) do redis.call('INCR', k) end return redis.call('MGET', unpack(ARGV))`
-	require.Equal(t, "*4 $1 1 $1 1 $1 1 $1 1", seats[0].script(count, "0", "a", "b", "c", "d"))
-	require.Equal(t, "*2 $1 2 $1 2", seats[1].script(count, "1", "c", "a", "b"), "with a key that it does not need")
+	require.Equal(t, "*4 $1 1 $1 1 $1 1 $1 1", nodes[0].script(count, "0", "a", "b", "c", "d"))
+	require.Equal(t, "*2 $1 2 $1 2", nodes[1].script(count, "1", "c", "a", "b"), "with a key that it does not need")
 
 	// Writes made before the script reaches the undeclared key are not applied twice.
 	next := `local n = redis.call('INCR', KEYS[1]) return {n, redis.pcall('INCR', 'b' .. n)}`
-	require.Equal(t, "*2 :1 :1", seats[2].script(next, "1", "e"))
-	require.Equal(t, "$1 1", lines(seats[0].do("GET", "b1")))
+	require.Equal(t, "*2 :1 :1", nodes[2].script(next, "1", "e"))
+	require.Equal(t, "$1 1", flattenReply(nodes[0].do("GET", "b1")))
 
 	// The same holds if the script's own error looks like an internal one.
-	for i, words := range []string{command.ErrElsewhere, "ERR " + command.ErrOthersElsewhere} {
+	for i, words := range []string{command.ErrNonLocalKey, "ERR " + command.ErrNonLocalKeysFragment} {
 		fail := `redis.call('INCR', KEYS[1]) return redis.error_reply(ARGV[1])`
-		require.Contains(t, seats[i].script(fail, "1", "f", words), words)
-		require.Equal(t, "$1 "+strconv.Itoa(i+1), lines(seats[0].do("GET", "f")))
+		require.Contains(t, nodes[i].script(fail, "1", "f", words), words)
+		require.Equal(t, "$1 "+strconv.Itoa(i+1), flattenReply(nodes[0].do("GET", "f")))
 	}
 
 	var clients sync.WaitGroup
-	for _, s := range seats {
+	for _, s := range nodes {
 		clients.Go(func() {
 			for range 10 {
 				s.script(`redis.call('INCR', 'x' .. ARGV[1]) redis.call('INCR', 'y' .. ARGV[1])`, "0", "1")
@@ -47,67 +47,67 @@ func TestScriptsReachKeysThatTheyDoNotName(t *testing.T) {
 	}
 	clients.Wait()
 	for _, key := range []string{"x1", "y1"} {
-		require.Equal(t, "$2 30", lines(seats[0].do("GET", key)), key)
+		require.Equal(t, "$2 30", flattenReply(nodes[0].do("GET", key)), key)
 	}
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }
 
 // Like scripts, functions can access declared and undeclared keys in several partitions.
-func TestFunctionsReachKeysOfSeveralPartitions(t *testing.T) {
+func TestFunctionsAccessKeysAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
+	nodes := startTxnCluster(t, 3, 8, 3)
 	library := `#!lua name=counting
 		redis.register_function('count', function(keys, args)
 			for _, k in ipairs(keys) do redis.call('INCR', k) end
 			for _, k in ipairs(args) do redis.call('INCR', k) end
 			return redis.call('MGET', unpack(keys))
 		end)`
-	parts, ok := command.Elements([]byte(seats[0].do("ringkv.library", "function", "load", library)))
+	parts, ok := command.Elements([]byte(nodes[0].do("ringkv.library", "function", "load", library)))
 	require.True(t, ok)
 	spread := []string{"ringkv.libraries"}
 	for _, part := range parts[1:] {
 		spread = append(spread, string(command.BulkText(part)))
 	}
-	require.Equal(t, "+OK", lines(seats[0].do(spread...)))
-	call := func(s *seat, numkeys string, rest ...string) string {
-		return lines(s.do(append([]string{"ringkv.run", "fcall", "", "", "count", "", numkeys}, rest...)...))
+	require.Equal(t, "+OK", flattenReply(nodes[0].do(spread...)))
+	call := func(s *testNode, numkeys string, rest ...string) string {
+		return flattenReply(s.do(append([]string{"ringkv.run", "fcall", "", "", "count", "", numkeys}, rest...)...))
 	}
-	require.Equal(t, "*3 $1 1 $1 1 $1 1", call(seats[0], "3", "a", "b", "c"))
-	require.Equal(t, "*1 $1 2", call(seats[1], "1", "a", "d"))
-	require.Equal(t, "$1 1", lines(seats[2].do("GET", "d")))
+	require.Equal(t, "*3 $1 1 $1 1 $1 1", call(nodes[0], "3", "a", "b", "c"))
+	require.Equal(t, "*1 $1 2", call(nodes[1], "1", "a", "d"))
+	require.Equal(t, "$1 1", flattenReply(nodes[2].do("GET", "d")))
 }
 
 func TestSortReadsKeysOfAllPartitions(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
-	require.Equal(t, ":4", lines(seats[0].do("RPUSH", "names", "a", "b", "c", "d")))
-	require.Equal(t, "+OK", lines(seats[0].do("MSET", "w:a", "3", "w:b", "1", "w:c", "2", "t:b", "x")))
+	nodes := startTxnCluster(t, 3, 8, 3)
+	require.Equal(t, ":4", flattenReply(nodes[0].do("RPUSH", "names", "a", "b", "c", "d")))
+	require.Equal(t, "+OK", flattenReply(nodes[0].do("MSET", "w:a", "3", "w:b", "1", "w:c", "2", "t:b", "x")))
 	sorted := "*8 $1 d $-1 $1 b $1 x $1 c $-1 $1 a $-1"
 	for i, sort := range []string{"SORT", "SORT_RO"} {
-		require.Equal(t, sorted, lines(seats[i].do(sort, "names", "BY", "w:*", "GET", "#", "GET", "t:*")), sort)
+		require.Equal(t, sorted, flattenReply(nodes[i].do(sort, "names", "BY", "w:*", "GET", "#", "GET", "t:*")), sort)
 	}
-	require.Equal(t, ":4", lines(seats[1].do("SORT", "names", "BY", "w:*", "DESC", "STORE", "order")))
-	require.Equal(t, "*4 $1 a $1 c $1 b $1 d", lines(seats[2].do("LRANGE", "order", "0", "-1")))
-	require.Equal(t, sorted, seats[2].script(`return redis.call('SORT', KEYS[1], 'BY', 'w:*', 'GET', '#', 'GET', 't:*')`, "1", "names"))
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	require.Equal(t, ":4", flattenReply(nodes[1].do("SORT", "names", "BY", "w:*", "DESC", "STORE", "order")))
+	require.Equal(t, "*4 $1 a $1 c $1 b $1 d", flattenReply(nodes[2].do("LRANGE", "order", "0", "-1")))
+	require.Equal(t, sorted, nodes[2].script(`return redis.call('SORT', KEYS[1], 'BY', 'w:*', 'GET', '#', 'GET', 't:*')`, "1", "names"))
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }
 
-func TestScriptsAndTransactionsFindKeysByTheirNames(t *testing.T) {
+func TestPatternAccessInScriptsAndTxns(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
+	nodes := startTxnCluster(t, 3, 8, 3)
 	fill := func() {
 		for _, key := range []string{"a", "b", "c", "d", "dd"} {
-			require.Equal(t, "+OK", lines(seats[0].do("SET", "p:"+key, key)))
+			require.Equal(t, "+OK", flattenReply(nodes[0].do("SET", "p:"+key, key)))
 		}
 	}
 	fill()
 	clear := `local n = 0 for _, k in ipairs(redis.call('KEYS', ARGV[1])) do n = n + redis.call('DEL', k) end return n`
-	require.Equal(t, ":4", seats[1].script(clear, "0", "p:?"))
-	require.Equal(t, "*1 $4 p:dd", lines(seats[0].do("KEYS", "*")))
+	require.Equal(t, ":4", nodes[1].script(clear, "0", "p:?"))
+	require.Equal(t, "*1 $4 p:dd", flattenReply(nodes[0].do("KEYS", "*")))
 
 	fill()
 	scan := `redis.call('SET', 'p:new', '') return #redis.call('SCAN', 0, 'COUNT', 100, 'MATCH', 'p:*')[2]`
-	require.Equal(t, ":6", seats[2].script(scan, "0"))
+	require.Equal(t, ":6", nodes[2].script(scan, "0"))
 
 	var tx command.Transaction
 	for _, args := range []string{"KEYS p:d*", "DEL p:a p:d", "KEYS p:d*", "GET p:dd"} {
@@ -115,6 +115,6 @@ func TestScriptsAndTransactionsFindKeysByTheirNames(t *testing.T) {
 		tx.Add(catalog.Commands.Lookup(words[0]), words, 2)
 	}
 	spec, args := tx.Command(nil)
-	require.Contains(t, []string{"*4 *2 $3 p:d $4 p:dd :2 *1 $4 p:dd $2 dd", "*4 *2 $4 p:dd $3 p:d :2 *1 $4 p:dd $2 dd"}, lines(seats[1].submit(command.NewCall(spec, args, 2))))
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	require.Contains(t, []string{"*4 *2 $3 p:d $4 p:dd :2 *1 $4 p:dd $2 dd", "*4 *2 $4 p:dd $3 p:d :2 *1 $4 p:dd $2 dd"}, flattenReply(nodes[1].submit(command.NewCall(spec, args, 2))))
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }

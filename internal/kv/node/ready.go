@@ -11,7 +11,7 @@ import (
 
 // Healthy reports whether the event loops are running.
 func (n *Node) Healthy() bool {
-	return n.clock.Monotonic()-n.beats.Load() < maxStall.Nanoseconds()
+	return n.clock.Monotonic()-n.lastTick.Load() < maxStall.Nanoseconds()
 }
 
 // electionGrace is how long a node stays ready after it becomes unable to serve. Elections and leadership transfers
@@ -26,14 +26,14 @@ func (n *Node) Ready() (bool, string) {
 	v := n.view.Load()
 	switch {
 	case n.isRestoring(v):
-		return false, n.restoreReport()
+		return false, n.restoreMessage()
 	case v == nil:
 		return false, "waiting to join a cluster"
 	case n.draining.Load():
 		return false, "stopping: transferring leadership"
 	case n.waitsForUsers():
 		return false, "waiting for the user list: logins are rejected until it arrives"
-	case n.serves(v) || n.servedLately():
+	case n.canServe(v) || n.servedRecently():
 		return true, ""
 	}
 	missing, _ := v.routing.leaderless()
@@ -44,7 +44,7 @@ func (n *Node) Ready() (bool, string) {
 
 // canServe reports whether this node can execute or forward commands for some partition, or may serve reads without a
 // leader.
-func (n *Node) serves(v *view) bool {
+func (n *Node) canServe(v *view) bool {
 	for p := range v.routing.count() {
 		if leader := v.routing.leader(uint32(p)); leader == n.id || leader != "" && n.transport.Linked(leader) {
 			return true
@@ -56,13 +56,13 @@ func (n *Node) serves(v *view) bool {
 }
 
 // updateLastServed records now if the node can serve.
-func (n *Node) noteService(now int64) {
-	if v := n.view.Load(); v != nil && n.serves(v) {
-		n.served.Store(now)
+func (n *Node) updateLastServed(now int64) {
+	if v := n.view.Load(); v != nil && n.canServe(v) {
+		n.lastServed.Store(now)
 	}
 }
 
-func (n *Node) servedLately() bool {
-	last := n.served.Load()
+func (n *Node) servedRecently() bool {
+	last := n.lastServed.Load()
 	return last != 0 && n.clock.Monotonic()-last < electionGrace.Nanoseconds()
 }

@@ -10,16 +10,16 @@ import (
 )
 
 // stubTransport is a transport that only reports which peers are connected.
-type linked struct {
+type stubTransport struct {
 	Transport
 	up map[cluster.NodeID]bool
 }
 
 // Linked implements Transport.
-func (l linked) Linked(to cluster.NodeID) bool { return l.up[to] }
+func (l stubTransport) Linked(to cluster.NodeID) bool { return l.up[to] }
 
 // If every node were unready, the Service would have no endpoints, and even healthy partitions would be unavailable.
-func TestANodeIsReadyWhileItCanServeAnything(t *testing.T) {
+func TestNodeIsReadyIfAnyPartitionIsServable(t *testing.T) {
 	now := time.Hour
 	for name, c := range map[string]struct {
 		leaders  [2]cluster.NodeID
@@ -39,16 +39,16 @@ func TestANodeIsReadyWhileItCanServeAnything(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			clock := &stoppedClock{now: now}
-			n := &Node{id: "self", clock: clock, transport: linked{up: c.up}}
+			n := &Node{id: "self", clock: clock, transport: stubTransport{up: c.up}}
 			v := &view{m: &cluster.Map{Partitions: 2}, routing: newRouting("self", 2, clock.Monotonic)}
 			for p, leader := range c.leaders {
 				if leader != "" {
-					require.True(t, v.routing.learn(cluster.Leadership{Partition: uint32(p), Term: 1, Leader: cluster.Replica{ID: 1, Node: leader}}, false))
+					require.True(t, v.routing.update(cluster.Leadership{Partition: uint32(p), Term: 1, Leader: cluster.Replica{ID: 1, Node: leader}}, false))
 				}
 			}
 			n.view.Store(v)
 			n.draining.Store(c.draining)
-			n.served.Store(int64(c.served))
+			n.lastServed.Store(int64(c.served))
 			ready, reason := n.Ready()
 			require.Equal(t, c.reason == "", ready, reason)
 			require.Contains(t, reason, c.reason)

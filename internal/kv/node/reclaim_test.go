@@ -11,10 +11,10 @@ import (
 
 // After all its partitions have split, a shard must not reclaim their memory in one step. With ten million keys, that
 // would block clients for half a minute.
-func TestMemoryIsGivenBackInPassing(t *testing.T) {
+func TestMemoryIsReclaimedIncrementally(t *testing.T) {
 	t.Parallel()
 	const partitions, keys, atOnce = 4, 40_000, 1000
-	s := startNewest(t, 1, partitions, 1)[0]
+	s := startLatestCluster(t, 1, partitions, 1)[0]
 	for i := 0; i < keys; i += atOnce {
 		args := []string{"MSET"}
 		for j := range atOnce {
@@ -38,7 +38,7 @@ func TestMemoryIsGivenBackInPassing(t *testing.T) {
 			shard.reclaim()
 			left = false
 			for _, r := range shard.inOrder {
-				left = left || !r.Store().HasPruned()
+				left = left || !r.Store().IsPruned()
 			}
 		}
 		require.Greater(t, turns, 2)

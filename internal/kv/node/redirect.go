@@ -25,8 +25,8 @@ import (
 func (n *Node) redirect(v *view, leads *cluster.Leadership, c *replica.Request) {
 	switch leader := leads.Leader.Node; {
 	case !n.transport.Linked(leader):
-		n.later(v, c)
-	case n.moved(v, leader, c):
+		n.retryOrFail(v, c)
+	case n.setMovedReply(v, leader, c):
 		n.reply(c)
 	default:
 		n.forward(leads, c)
@@ -35,13 +35,13 @@ func (n *Node) redirect(v *view, leads *cluster.Leadership, c *replica.Request) 
 
 // setMovedReply sets the call's reply to a redirect to leader and reports whether it did. It does not if leader is this
 // node, is not in the map, or serves no cluster clients.
-func (n *Node) moved(v *view, leader cluster.NodeID, c *replica.Request) bool {
+func (n *Node) setMovedReply(v *view, leader cluster.NodeID, c *replica.Request) bool {
 	first, last, _ := c.Call.Spec.KeyRange(c.Call.Args)
 	if first > last {
 		return false
 	}
 	// Use the last key, because the first may be a placeholder for a database.
-	message := n.movedTo(v, leader, ring.ClientSlot(c.Call.Args[last]), c.Call.Audience)
+	message := n.movedError(v, leader, ring.ClientSlot(c.Call.Args[last]), c.Call.Listener)
 	if message != "" {
 		c.Call.Out.Reset()
 		c.Call.Out.Error(message)
@@ -49,7 +49,7 @@ func (n *Node) moved(v *view, leader cluster.NodeID, c *replica.Request) bool {
 	return message != ""
 }
 
-func (n *Node) movedTo(v *view, leader cluster.NodeID, slot uint16, a command.Audience) string {
+func (n *Node) movedError(v *view, leader cluster.NodeID, slot uint16, a command.Listener) string {
 	endpoint, known := v.clusterEndpoint(leader)
 	if !known || leader == n.id {
 		return ""
@@ -60,26 +60,26 @@ func (n *Node) movedTo(v *view, leader cluster.NodeID, slot uint16, a command.Au
 
 // Moved returns the MOVED error for a slot of database 0, or "" if this node serves the slot or its leader is
 // uncertain.
-func (n *Node) Moved(slot uint16, a command.Audience) string {
+func (n *Node) Moved(slot uint16, a command.Listener) string {
 	v := n.view.Load()
 	if v == nil {
 		return ""
 	}
-	leader := v.routing.leader(v.router.Partition(v.m.Databases.Home(slot)))
+	leader := v.routing.leader(v.router.Partition(v.m.Databases.DefaultDatabaseSlot(slot)))
 	if leader == "" || leader == n.id || !n.transport.Linked(leader) {
 		return ""
 	}
-	return n.movedTo(v, leader, slot, a)
+	return n.movedError(v, leader, slot, a)
 }
 
 // flushGracePeriod is how long after losing leadership a node still includes a partition in FLUSHALL.
-const flushMemory = 10 * time.Minute
+const flushGracePeriod = 10 * time.Minute
 
 // scanGracePeriod returns how long before the start of a scan this node may have lost leadership of a partition and
 // still scan it. Clients scan nodes one by one, and may have finished with the new leader already. Outside this period,
 // a node returns only keys that it serves. Nodes hold similar amounts of data, so the period is the time that a slow
 // client needs to scan this one.
-func (n *Node) scanMemory() time.Duration {
+func (n *Node) scanGracePeriod() time.Duration {
 	const (
 		least, most = 5 * time.Second, 10 * time.Minute
 		perKey      = 100 * time.Microsecond
@@ -95,16 +95,16 @@ func (n *Node) scanMemory() time.Duration {
 }
 
 // startOnLedPartitions starts a cluster client's keyless call on the partitions that this node leads.
-func (n *Node) startOwn(v *view, c *command.Call, deadline int64) {
+func (n *Node) startOnLedPartitions(v *view, c *command.Call, deadline int64) {
 	if c.Spec.Scope == command.OnePartition {
-		n.scanOwn(v, c, deadline)
+		n.scanLedPartitions(v, c, deadline)
 		return
 	}
 	now := n.clock.Monotonic()
 	since := now
 	if c.Spec.IsWrite() {
 		// It is harmless if two nodes flush a partition, but not if neither does.
-		since = now - flushMemory.Nanoseconds()
+		since = now - flushGracePeriod.Nanoseconds()
 	}
 	parts := v.router.RouteTo(nil, c, v.routing.ledSince(since))
 	command.Gather(c, parts)
@@ -117,17 +117,17 @@ func (n *Node) startOwn(v *view, c *command.Call, deadline int64) {
 
 // scanLedPartitions continues a scan of the partitions that this node leads, or has led since shortly before the scan
 // started.
-func (n *Node) scanOwn(v *view, c *command.Call, deadline int64) {
+func (n *Node) scanLedPartitions(v *view, c *command.Call, deadline int64) {
 	wall := n.clock.WallMillis()
 	at, begins, ok := operations.ParseNodeCursor(c.Args[1], wall)
 	if !ok || int(at.Partition) >= v.m.Count() {
 		c.Fail(command.ErrCursor)
 		return
 	}
-	age := time.Duration(wall-at.Began)*time.Millisecond + n.scanMemory()
+	age := time.Duration(wall-at.Start)*time.Millisecond + n.scanGracePeriod()
 	since := n.clock.Monotonic() - age.Nanoseconds()
 	// If the scan started before this process, the leadership history is unknown, so scan all partitions.
-	all := !begins && at.Began+operations.ScanUnit.Milliseconds() < n.started.UnixMilli()
+	all := !begins && at.Start+operations.ScanUnit.Milliseconds() < n.started.UnixMilli()
 	next := func(from uint32) (uint32, bool) {
 		for p := from; int(p) < v.m.Count(); p++ {
 			if all || v.routing.wasLedSince(p, since) {
@@ -144,6 +144,6 @@ func (n *Node) scanOwn(v *view, c *command.Call, deadline int64) {
 	}
 	part := operations.ScanPart(c, at, func(after uint32) (uint32, bool) { return next(after + 1) })
 	part.Client = c.Client
-	v.router.Stamp([]command.Part{{Partition: at.Partition, Call: part}})
+	v.router.StampSplits([]command.Part{{Partition: at.Partition, Call: part}})
 	n.route(&replica.Request{Call: part, Partition: at.Partition, Deadline: deadline})
 }

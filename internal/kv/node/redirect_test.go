@@ -18,17 +18,17 @@ import (
 )
 
 // waitForLeader waits for a partition to have a leader, and returns it.
-func leaderSeat(t *testing.T, seats []*seat, p uint32) *seat {
-	var found *seat
+func waitForLeader(t *testing.T, nodes []*testNode, p uint32) *testNode {
+	var found *testNode
 	require.Eventually(t, func() bool {
-		for _, s := range seats {
+		for _, s := range nodes {
 			if s.node != nil && s.node.leads(p) {
 				found = s
 				return true
 			}
 		}
 		return false
-	}, patience, 5*time.Millisecond)
+	}, testTimeout, 5*time.Millisecond)
 	return found
 }
 
@@ -44,7 +44,7 @@ func keyOf(p uint32, partitions int) string {
 }
 
 // transferLeader moves a partition's leadership and waits until both nodes know.
-func handOver(t *testing.T, from, to *seat, p uint32) {
+func transferLeader(t *testing.T, from, to *testNode, p uint32) {
 	v := from.node.view.Load()
 	var replica uint64
 	for _, r := range v.m.Initial[p] {
@@ -59,30 +59,30 @@ func handOver(t *testing.T, from, to *seat, p uint32) {
 		// Rejected until the target is known to have caught up.
 		_ = from.node.TransferLeader(context.Background(), cluster.TransferLeader{ClusterID: v.m.ClusterID, Partition: p, To: replica})
 		return false
-	}, patience, 20*time.Millisecond)
+	}, testTimeout, 20*time.Millisecond)
 }
 
 // makeLeader makes a node the leader of the given partitions.
-func lead(t *testing.T, seats []*seat, to *seat, partitions ...uint32) {
+func makeLeader(t *testing.T, nodes []*testNode, to *testNode, partitions ...uint32) {
 	for _, p := range partitions {
-		if from := leaderSeat(t, seats, p); from != to {
-			handOver(t, from, to, p)
+		if from := waitForLeader(t, nodes, p); from != to {
+			transferLeader(t, from, to, p)
 		}
 	}
 }
 
-func TestAClusterClientIsSentToTheLeaderAndNeverInCircles(t *testing.T) {
+func TestClusterClientIsRedirectedToLeader(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	moved := regexp.MustCompile(`^-MOVED (\d+) (n\d)\.kv:6380\r\n$`)
 	for p := range uint32(8) {
 		key := keyOf(p, 8)
 		require.Eventually(t, func() bool { // the leader may change meanwhile
-			leader := leaderSeat(t, seats, p)
+			leader := waitForLeader(t, nodes, p)
 			right := 0
-			for _, s := range seats {
+			for _, s := range nodes {
 				assert.Equal(t, "+OK\r\n", s.do("SET", key, "v"), "a plain client is served")
-				reply := s.askedByCluster("SET", key, "v")
+				reply := s.doAsClusterClient("SET", key, "v")
 				if reply == "+OK\r\n" && s == leader {
 					right++
 					continue
@@ -92,89 +92,89 @@ func TestAClusterClientIsSentToTheLeaderAndNeverInCircles(t *testing.T) {
 					right++
 				}
 			}
-			return right == len(seats)
-		}, patience, time.Millisecond)
+			return right == len(nodes)
+		}, testTimeout, time.Millisecond)
 	}
 }
 
-func TestKeysOfSeveralSlotsAreRefusedToClusterClients(t *testing.T) {
+func TestClusterClientsGetCrossSlotError(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 1, 1, 1)
+	nodes := startCluster(t, 1, 1, 1)
 	for _, args := range [][]string{{"MGET", "a", "b"}, {"DEL", "a", "b"}, {"MSET", "a", "1", "b", "2"}, {"EXISTS", "a", "b"}} {
-		require.Equal(t, "-CROSSSLOT Keys in request don't hash to the same slot\r\n", seats[0].askedByCluster(args...))
-		require.NotContains(t, seats[0].do(args...), "CROSSSLOT")
+		require.Equal(t, "-CROSSSLOT Keys in request don't hash to the same slot\r\n", nodes[0].doAsClusterClient(args...))
+		require.NotContains(t, nodes[0].do(args...), "CROSSSLOT")
 	}
-	require.Equal(t, "+OK\r\n", seats[0].askedByCluster("MSET", "{t}a", "1", "{t}b", "2"))
-	require.Equal(t, ":2\r\n", seats[0].askedByCluster("DEL", "{t}a", "{t}b"))
+	require.Equal(t, "+OK\r\n", nodes[0].doAsClusterClient("MSET", "{t}a", "1", "{t}b", "2"))
+	require.Equal(t, ":2\r\n", nodes[0].doAsClusterClient("DEL", "{t}a", "{t}b"))
 }
 
 func TestReadonlyLetsAFollowerAnswerClusterClients(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 3)
-	leader := leaderSeat(t, seats, 0)
-	require.Equal(t, "+OK\r\n", leader.askedByCluster("SET", "k", "v"))
-	for _, s := range seats {
+	nodes := startCluster(t, 3, 1, 3)
+	leader := waitForLeader(t, nodes, 0)
+	require.Equal(t, "+OK\r\n", leader.doAsClusterClient("SET", "k", "v"))
+	for _, s := range nodes {
 		require.Eventually(t, func() bool {
 			c := s.newCall("GET", "k")
 			c.Cluster, c.ReadAny = true, true
 			return s.submit(c) == bulk("v")
-		}, patience, 5*time.Millisecond)
+		}, testTimeout, 5*time.Millisecond)
 	}
 }
 
 // A client that follows redirects gets its reply without being sent to a dead node, with at most one redirect per
 // leader change.
-func TestCallsAreHeldWhileThereIsNoLeaderToSendTheClientTo(t *testing.T) {
+func TestRedirectWaitsForNewLeader(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 3)
-	gone := leaderSeat(t, seats, 0)
-	others := slices.DeleteFunc(slices.Clone(seats), func(s *seat) bool { return s == gone })
-	gone.stopNoticed(others...)
+	nodes := startCluster(t, 3, 1, 3)
+	gone := waitForLeader(t, nodes, 0)
+	others := slices.DeleteFunc(slices.Clone(nodes), func(s *testNode) bool { return s == gone })
+	gone.stopAndWaitForPeers(others...)
 	for _, s := range others {
 		at, hops := s, 0
 		for {
-			reply := at.askedByCluster("SET", "k", s.name)
+			reply := at.doAsClusterClient("SET", "k", s.name)
 			if reply == "+OK\r\n" {
 				break
 			}
 			require.Regexp(t, `^-MOVED \d+ n\d\.kv:6380\r\n$`, reply)
-			i := slices.IndexFunc(seats, func(o *seat) bool { return strings.Contains(reply, o.name+".kv") })
-			require.NotSame(t, gone, seats[i], reply)
-			at = seats[i]
+			i := slices.IndexFunc(nodes, func(o *testNode) bool { return strings.Contains(reply, o.name+".kv") })
+			require.NotSame(t, gone, nodes[i], reply)
+			at = nodes[i]
 			hops++
 			require.LessOrEqual(t, hops, 2)
 		}
 	}
 }
 
-func TestWhatClusterClientsAskEveryNodeAddsUp(t *testing.T) {
+func TestKeylessCommandsSumAcrossNodes(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for i := range 200 {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
 	}
-	for i, s := range seats {
-		lead(t, seats, s, uint32(i))
+	for i, s := range nodes {
+		makeLeader(t, nodes, s, uint32(i))
 	}
 	total, keys := 0, 0
-	for _, s := range seats {
-		n, err := strconv.Atoi(strings.Trim(s.askedByCluster("DBSIZE"), ":\r\n"))
+	for _, s := range nodes {
+		n, err := strconv.Atoi(strings.Trim(s.doAsClusterClient("DBSIZE"), ":\r\n"))
 		require.NoError(t, err)
 		require.Less(t, n, 200)
 		total += n
-		keys += strings.Count(s.askedByCluster("KEYS", "*"), "key-")
+		keys += strings.Count(s.doAsClusterClient("KEYS", "*"), "key-")
 	}
 	require.Equal(t, 200, total)
 	require.Equal(t, 200, keys)
-	for _, s := range seats {
-		require.Equal(t, "+OK\r\n", s.askedByCluster("FLUSHALL"))
+	for _, s := range nodes {
+		require.Equal(t, "+OK\r\n", s.doAsClusterClient("FLUSHALL"))
 	}
-	require.Equal(t, ":0\r\n", seats[0].do("DBSIZE"))
+	require.Equal(t, ":0\r\n", nodes[0].do("DBSIZE"))
 }
 
 // scanStep runs one SCAN and counts the returned keys in seen.
-func (s *seat) scanStep(cursor string, seen map[string]int) (next string) {
-	reply := s.askedByCluster("SCAN", cursor, "COUNT", "1000")
+func (s *testNode) scanStep(cursor string, seen map[string]int) (next string) {
+	reply := s.doAsClusterClient("SCAN", cursor, "COUNT", "1000")
 	fields := strings.Split(reply, "\r\n")
 	require.Equal(s.t, "*2", fields[0], reply)
 	for _, f := range fields[4:] {
@@ -185,7 +185,7 @@ func (s *seat) scanStep(cursor string, seen map[string]int) (next string) {
 	return fields[2]
 }
 
-func (s *seat) scan(seen map[string]int) {
+func (s *testNode) scan(seen map[string]int) {
 	for cursor := s.scanStep("0", seen); cursor != "0"; {
 		cursor = s.scanStep(cursor, seen)
 	}
@@ -193,36 +193,36 @@ func (s *seat) scan(seen map[string]int) {
 
 func TestScansOfAllNodesSeeEveryKeyOnce(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for i := range 200 {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
 	}
 	seen := map[string]int{}
 	for p := range uint32(8) { // wait until every partition has a leader
-		leaderSeat(t, seats, p)
+		waitForLeader(t, nodes, p)
 	}
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.scan(seen)
 	}
 	require.Len(t, seen, 200)
-	require.Equal(t, "-ERR invalid cursor\r\n", seats[0].askedByCluster("SCAN", "x"))
-	require.Equal(t, "-ERR invalid cursor\r\n", seats[0].askedByCluster("SCAN", strconv.Itoa(99<<32)))
+	require.Equal(t, "-ERR invalid cursor\r\n", nodes[0].doAsClusterClient("SCAN", "x"))
+	require.Equal(t, "-ERR invalid cursor\r\n", nodes[0].doAsClusterClient("SCAN", strconv.Itoa(99<<32)))
 }
 
 // Keys could be missed if the last partition moves from a node that has not scanned it yet to one whose scan is
 // complete.
-func TestAScanMissesNothingWhenALeaderChangesMeanwhile(t *testing.T) {
+func TestScanMissesNoKeysAcrossLeaderChange(t *testing.T) {
 	t.Parallel()
 	const partitions, last = 8, uint32(7)
-	seats := startCluster(t, 3, partitions, 3)
+	nodes := startCluster(t, 3, partitions, 3)
 	for i := range 200 {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
 	}
-	from := leaderSeat(t, seats, last)
-	lead(t, seats, from, 0)
+	from := waitForLeader(t, nodes, last)
+	makeLeader(t, nodes, from, 0)
 	seen := map[string]int{}
-	var done *seat
-	for _, s := range seats {
+	var done *testNode
+	for _, s := range nodes {
 		if s != from {
 			s.scan(seen)
 			done = s
@@ -230,7 +230,7 @@ func TestAScanMissesNothingWhenALeaderChangesMeanwhile(t *testing.T) {
 	}
 	cursor := from.scanStep("0", seen)
 	require.Less(t, len(seen), 200)
-	handOver(t, from, done, last)
+	transferLeader(t, from, done, last)
 	for cursor != "0" {
 		cursor = from.scanStep(cursor, seen)
 	}
@@ -238,7 +238,7 @@ func TestAScanMissesNothingWhenALeaderChangesMeanwhile(t *testing.T) {
 	require.Len(t, seen, 200)
 
 	again := map[string]int{}
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.scan(again)
 	}
 	require.Len(t, again, 200)
@@ -246,57 +246,57 @@ func TestAScanMissesNothingWhenALeaderChangesMeanwhile(t *testing.T) {
 
 // Leadership moves from unscanned to scanned nodes. Once it is stable, each node returns exactly the keys that it
 // serves.
-func TestScansOfAllNodesMissNothingWhileLeadersMoveAndAreExactWhenTheyRest(t *testing.T) {
+func TestScansOfAllNodesAreCompleteAndEventuallyExact(t *testing.T) {
 	t.Parallel()
 	const partitions, keys = 8, 200
-	seats := startCluster(t, 3, partitions, 3)
+	nodes := startCluster(t, 3, partitions, 3)
 	for i := range keys {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
 	}
-	lead(t, seats, seats[0], 0, 1)
-	lead(t, seats, seats[1], 2, 3)
-	lead(t, seats, seats[2], 4, 5, 6, 7)
+	makeLeader(t, nodes, nodes[0], 0, 1)
+	makeLeader(t, nodes, nodes[1], 2, 3)
+	makeLeader(t, nodes, nodes[2], 4, 5, 6, 7)
 	seen := map[string]int{}
-	seats[0].scan(seen)
-	lead(t, seats, seats[0], 2, 4)
-	seats[1].scan(seen)
-	lead(t, seats, seats[1], 5)
-	seats[2].scan(seen)
+	nodes[0].scan(seen)
+	makeLeader(t, nodes, nodes[0], 2, 4)
+	nodes[1].scan(seen)
+	makeLeader(t, nodes, nodes[1], 5)
+	nodes[2].scan(seen)
 	require.Len(t, seen, keys)
 
 	require.Eventually(t, func() bool {
 		returned := 0
-		for _, s := range seats {
+		for _, s := range nodes {
 			seen := map[string]int{}
 			s.scan(seen)
 			for key := range seen {
-				if s.askedByCluster("GET", key) != bulk("v") {
+				if s.doAsClusterClient("GET", key) != bulk("v") {
 					return false
 				}
 			}
 			returned += len(seen)
 		}
 		return returned == keys
-	}, patience, 100*time.Millisecond)
+	}, testTimeout, 100*time.Millisecond)
 }
 
-func TestAScanThatGoesOnAfterARestartMissesNothing(t *testing.T) {
+func TestScanMissesNoKeysAcrossRestart(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for i := range 200 {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", fmt.Sprintf("key-%d", i), "v"))
 	}
-	lead(t, seats, seats[2], 0, 1)
+	makeLeader(t, nodes, nodes[2], 0, 1)
 	seen := map[string]int{}
-	seats[0].scan(seen)
-	seats[1].scan(seen)
-	cursor := seats[2].scanStep("0", seen)
+	nodes[0].scan(seen)
+	nodes[1].scan(seen)
+	cursor := nodes[2].scanStep("0", seen)
 	require.NotEqual(t, "0", cursor)
-	seats[2].stop()
-	seats[2].start()
-	waitReady(t, seats[2])
+	nodes[2].stop()
+	nodes[2].start()
+	waitReady(t, nodes[2])
 	for cursor != "0" {
-		cursor = seats[2].scanStep(cursor, seen)
+		cursor = nodes[2].scanStep(cursor, seen)
 	}
 	require.Len(t, seen, 200)
 }

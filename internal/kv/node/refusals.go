@@ -9,33 +9,33 @@ import (
 
 // rejections tracks the nodes, including this one, whose write to a partition was rejected here. To preserve order, the
 // writes pipelined behind it are rejected too, until one arrives that was sent with no other write in flight.
-type refusals struct {
+type rejections struct {
 	mu   sync.Mutex
-	from map[refusal]bool
+	from map[rejectionKey]bool
 }
 
-type refusal struct {
+type rejectionKey struct {
 	node      cluster.NodeID
 	partition uint32
 }
 
 // record records that a write from node was rejected.
-func (r *refusals) refuse(node cluster.NodeID, partition uint32) {
+func (r *rejections) record(node cluster.NodeID, partition uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.from[refusal{node, partition}] = true
+	r.from[rejectionKey{node, partition}] = true
 }
 
 // admit submits writes in order, and returns those that submit rejects or that follow a rejected write. The result
 // reuses the storage of writes.
-func (r *refusals) admit(self cluster.NodeID, writes []*replica.Request, submit func(*replica.Request) bool) (refused []*replica.Request) {
+func (r *rejections) admit(self cluster.NodeID, writes []*replica.Request, submit func(*replica.Request) bool) (refused []*replica.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	refused = writes[:0]
 	for _, c := range writes {
-		k, first := refusal{self, c.Partition}, false
+		k, first := rejectionKey{self, c.Partition}, false
 		switch origin := c.Origin.(type) {
-		case ownWrite:
+		case localWrite:
 			first = origin.first
 		case *remoteOrigin:
 			k.node, first = origin.from, origin.first

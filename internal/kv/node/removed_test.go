@@ -10,33 +10,33 @@ import (
 )
 
 // A call can reach a closed replica, because removal writes a tombstone before the node drops the replica.
-func TestACallToAReplicaThatIsBeingRemovedIsTriedElsewhere(t *testing.T) {
+func TestCallToClosedReplicaIsNotExecuted(t *testing.T) {
 	t.Parallel()
-	seat := startCluster(t, 1, 1, 1)[0]
-	require.Equal(t, "+OK\r\n", seat.do("SET", "k", "v"))
-	r, s := seat.node.replica(0), seat.node.shardOf(0)
+	member := startCluster(t, 1, 1, 1)[0]
+	require.Equal(t, "+OK\r\n", member.do("SET", "k", "v"))
+	r, s := member.node.replica(0), member.node.shardOf(0)
 	s.do(func() {
 		r.Close()
-		s.disown(r)
+		s.remove(r)
 	})
 	for _, args := range [][]string{{"SET", "k", "w"}, {"GET", "k"}} {
-		c := seat.newCall(args...)
+		c := member.newCall(args...)
 		c.Deadline = time.Now().Add(200 * time.Millisecond)
-		require.Contains(t, seat.submit(c), "has no reachable leader: the command was not executed")
+		require.Contains(t, member.submit(c), "has no reachable leader: the command was not executed")
 	}
 }
 
 // Client connections outlive the node, so calls can arrive after it has stopped.
-func TestACallToANodeThatHasStoppedIsRefusedAtOnce(t *testing.T) {
+func TestStoppedNodeRejectsCallsImmediately(t *testing.T) {
 	t.Parallel()
-	seat := startCluster(t, 1, 2, 1)[0]
-	n := seat.node
+	member := startCluster(t, 1, 2, 1)[0]
+	n := member.node
 	for _, key := range []string{"a", "b", "c"} {
-		require.Equal(t, "+OK\r\n", seat.do("SET", key, "v"))
+		require.Equal(t, "+OK\r\n", member.do("SET", key, "v"))
 	}
-	seat.stop()
+	member.stop()
 	for _, args := range [][]string{{"SET", "a", "w"}, {"GET", "a"}, {"MGET", "a", "b", "c"}, {"APPEND", "b", "w"}} {
-		c := seat.newCall(args...)
+		c := member.newCall(args...)
 		n.Submit([]*command.Call{c})
 		select {
 		case <-c.Done():

@@ -26,37 +26,37 @@ import (
 // that every node is complete and says so in the next map.
 
 // restoreRetryDelay is the delay before a failed restore attempt is retried.
-const restorePause = 5 * time.Second
+const restoreRetryDelay = 5 * time.Second
 
 // restore is the node's state for creating its cluster from a backup.
 type restore struct {
-	work    atomic.Pointer[restoring] // nil if no restore is in progress
-	awaited atomic.Bool               // the first map is expected to ask for a restore
+	job      atomic.Pointer[restoreJob] // nil if no restore is in progress
+	expected atomic.Bool                // the first map is expected to ask for a restore
 
 	mu     sync.Mutex
-	copies []cluster.RestoredCopy // initial states of the local replicas; guarded by mu
+	copies []cluster.RestoredReplica // initial states of the local replicas; guarded by mu
 }
 
 // restoreJob restores the backup named in one initial map.
-type restoring struct {
-	node *Node
-	m    *cluster.Map
-	ctx  context.Context
-	end  context.CancelFunc
+type restoreJob struct {
+	node   *Node
+	m      *cluster.Map
+	ctx    context.Context
+	cancel context.CancelFunc
 
 	mu       sync.Mutex
 	progress cluster.RestoreProgress // guarded by mu
-	again    int64                   // monotonic; 0 while an attempt is running; guarded by mu
+	retryAt  int64                   // monotonic; 0 while an attempt is running; guarded by mu
 	replaced bool                    // superseded by another cluster's map; guarded by mu
 
 	// The remaining fields are owned by the running attempt.
 
-	first  map[uint32]*firstCopy // by partition
-	logged bool                  // the replicas have been written to the log
+	loaded map[uint32]*initialReplica // by partition
+	logged bool                       // the replicas have been written to the log
 }
 
 // hasInitialReplicas reports whether m assigns any initial replicas to this node.
-func (n *Node) isFirst(m *cluster.Map) bool {
+func (n *Node) hasInitialReplicas(m *cluster.Map) bool {
 	return slices.ContainsFunc(m.Initial, func(initial []cluster.Replica) bool { return replicaOn(initial, n.id) != nil })
 }
 
@@ -73,31 +73,31 @@ func (n *Node) beginRestore(m *cluster.Map) error {
 	if n.opts.OpenRestore == nil {
 		return fmt.Errorf("this node cannot restore backups: %w", cluster.ErrInvalid)
 	}
-	if before := n.restore.work.Load(); before != nil {
+	if before := n.restore.job.Load(); before != nil {
 		if before.m.ClusterID == m.ClusterID {
 			return nil
 		}
-		before.giveWay()
+		before.supersede()
 	}
-	r := &restoring{node: n, m: m, first: map[uint32]*firstCopy{}}
+	r := &restoreJob{node: n, m: m, loaded: map[uint32]*initialReplica{}}
 	r.progress.ClusterID = m.ClusterID
-	r.ctx, r.end = n.context()
-	n.restore.work.Store(r)
+	r.ctx, r.cancel = n.context()
+	n.restore.job.Store(r)
 	n.logger.Info("restoring a backup", "backup", m.Restore.Backup, "place", m.Restore.Place.URL, "cluster", m.ClusterID)
 	n.background(r.attempt)
 	return nil
 }
 
 // retryRestore restarts a failed restore when its retry is due.
-func (n *Node) keepRestoring(now int64) {
-	r := n.restore.work.Load()
+func (n *Node) retryRestore(now int64) {
+	r := n.restore.job.Load()
 	if r == nil {
 		return
 	}
 	r.mu.Lock()
-	due := r.again != 0 && r.again <= now
+	due := r.retryAt != 0 && r.retryAt <= now
 	if due {
-		r.again = 0
+		r.retryAt = 0
 	}
 	r.mu.Unlock()
 	if due {
@@ -106,41 +106,41 @@ func (n *Node) keepRestoring(now int64) {
 }
 
 // attempt continues the restore until it completes or fails.
-func (r *restoring) attempt() {
+func (r *restoreJob) attempt() {
 	n := r.node
 	err := r.load()
 	if err == nil {
-		err = n.enterRestored(r)
+		err = n.joinRestored(r)
 	}
 	now := n.clock.Monotonic()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch {
 	case err == nil:
-		r.end()
+		r.cancel()
 	case r.replaced:
-		r.forget()
+		r.removeSnapshots()
 	case r.ctx.Err() == nil: // otherwise the node is stopping
 		problem := backup.ProblemOf(err)
 		n.logger.Error("failed to restore the backup; will retry", "reason", problem.Reason, "error", problem.Message)
 		r.progress.Problem = problem
-		r.again = now + restorePause.Nanoseconds()
+		r.retryAt = now + restoreRetryDelay.Nanoseconds()
 	}
 }
 
 // supersede cancels the restore of a cluster that never started. mapMu must be held.
-func (r *restoring) giveWay() {
+func (r *restoreJob) supersede() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.replaced = true
-	r.end()
-	if r.again != 0 {
-		r.forget()
+	r.cancel()
+	if r.retryAt != 0 {
+		r.removeSnapshots()
 	} // otherwise the running attempt cleans up
 }
 
 // joinRestored joins the cluster with the loaded replicas.
-func (n *Node) enterRestored(r *restoring) error {
+func (n *Node) joinRestored(r *restoreJob) error {
 	n.mapMu.Lock()
 	defer n.mapMu.Unlock()
 	if err := r.ctx.Err(); err != nil {
@@ -149,7 +149,7 @@ func (n *Node) enterRestored(r *restoring) error {
 	if err := n.writeMembership(membership{ClusterID: r.m.ClusterID}); err != nil {
 		return err
 	}
-	writes, states := r.begin()
+	writes, states := r.initialWrites()
 	if !r.logged {
 		if err := n.writeAndWait(writes...); err != nil {
 			return err
@@ -161,43 +161,43 @@ func (n *Node) enterRestored(r *restoring) error {
 		return err
 	}
 	for _, w := range writes {
-		n.restore.began(w.Partition, w.Create)
+		n.restore.recordInitialState(w.Partition, w.Create)
 	}
-	if err := n.enter(r.m, writes, states); err != nil {
+	if err := n.completeJoin(r.m, writes, states); err != nil {
 		return err
 	}
-	n.useMap(r.m)
-	n.restore.work.Store(nil)
+	n.applyMap(r.m)
+	n.restore.job.Store(nil)
 	n.logger.Info("restored this node's part of the backup; waiting for the other nodes", "backup", r.m.Restore.Backup)
 	return nil
 }
 
 // recordInitialState records the hash of a local replica's initial state, unless that was empty.
-func (r *restore) began(partition uint32, create []byte) {
-	hash := replica.BeganWith(create)
+func (r *restore) recordInitialState(partition uint32, create []byte) {
+	hash := replica.InitialHash(create)
 	if hash == "" {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.copies = append(r.copies, cluster.RestoredCopy{Partition: partition, Hash: hash})
+	r.copies = append(r.copies, cluster.RestoredReplica{Partition: partition, Hash: hash})
 }
 
 // isRestoring reports whether any node has yet to finish restoring the cluster's backup. v may be nil.
 func (n *Node) isRestoring(v *view) bool {
-	return v != nil && v.closed || v == nil && (n.restore.work.Load() != nil || n.restore.awaited.Load())
+	return v != nil && v.restoring || v == nil && (n.restore.job.Load() != nil || n.restore.expected.Load())
 }
 
 // AwaitRestore makes a node without a cluster reply LOADING while the backup is still being located.
-func (n *Node) AwaitRestore() { n.restore.awaited.Store(true) }
+func (n *Node) AwaitRestore() { n.restore.expected.Store(true) }
 
 // Loading reports whether the cluster is being restored and does not serve clients yet.
 func (n *Node) Loading() bool { return n.isRestoring(n.view.Load()) }
 
 // unavailableError returns the error reply for all commands if the node cannot serve yet, or "". v may be nil.
-func (n *Node) serviceProblem(v *view) string {
+func (n *Node) unavailableError(v *view) string {
 	switch {
-	case v != nil && !v.closed:
+	case v != nil && !v.restoring:
 		return ""
 	case n.isRestoring(v):
 		return command.ErrRestoring
@@ -208,13 +208,13 @@ func (n *Node) serviceProblem(v *view) string {
 // restoreProgress returns the progress of the restore, or nil if there is none.
 func (n *Node) restoreProgress() *cluster.RestoreProgress {
 	v := n.view.Load()
-	if work := n.restore.work.Load(); v == nil && work != nil {
+	if work := n.restore.job.Load(); v == nil && work != nil {
 		work.mu.Lock()
 		defer work.mu.Unlock()
 		p := work.progress
 		return &p
 	}
-	if v == nil || !v.closed {
+	if v == nil || !v.restoring {
 		return nil
 	}
 	n.restore.mu.Lock()
@@ -224,7 +224,7 @@ func (n *Node) restoreProgress() *cluster.RestoreProgress {
 }
 
 // addRestoreStatus fills in the restore fields of s.
-func (n *Node) tellRestore(s *cluster.NodeStatus) {
+func (n *Node) addRestoreStatus(s *cluster.NodeStatus) {
 	if n.opts.OpenRestore != nil {
 		s.BackupFormat = backup.Format
 	}
@@ -242,7 +242,7 @@ func (n *Node) tellRestore(s *cluster.NodeStatus) {
 }
 
 // restoreMessage returns a human-readable description of the restore's progress.
-func (n *Node) restoreReport() string {
+func (n *Node) restoreMessage() string {
 	p := n.restoreProgress()
 	switch {
 	case p == nil && n.view.Load() == nil:

@@ -12,13 +12,13 @@ import (
 )
 
 // initialReplica is a restored replica that is ready to start.
-type firstCopy struct {
+type initialReplica struct {
 	write *wal.Write
 	state *store.Store
 }
 
 // load restores the replicas that are still missing.
-func (r *restoring) load() error {
+func (r *restoreJob) load() error {
 	n := r.node
 	place, err := n.opts.OpenRestore(r.m.Restore.Place)
 	if err != nil {
@@ -35,18 +35,18 @@ func (r *restoring) load() error {
 			continue
 		}
 		mine = append(mine, uint32(p))
-		if r.first[uint32(p)] == nil { // otherwise loaded by an earlier attempt
+		if r.loaded[uint32(p)] == nil { // otherwise loaded by an earlier attempt
 			missing = append(missing, uint32(p))
 		}
 	}
-	if err := r.hasRoomFor(from, mine); err != nil {
+	if err := r.checkCapacity(from, mine); err != nil {
 		return err
 	}
-	r.plan(from, mine)
+	r.initProgress(from, mine)
 	if err := from.ReadLog(r.ctx, missing); err != nil {
 		return err
 	}
-	for _, run := range from.Runs(missing) {
+	for _, run := range from.Groups(missing) {
 		if err := r.loadRun(from, run); err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ func (r *restoring) load() error {
 }
 
 // checkCapacity returns an error if the partitions would not fit into memory or on the volume.
-func (r *restoring) hasRoomFor(from *backup.Restoring, partitions []uint32) error {
+func (r *restoreJob) checkCapacity(from *backup.Restorer, partitions []uint32) error {
 	n := r.node
 	var memory, disk uint64
 	for _, p := range partitions {
@@ -67,7 +67,7 @@ func (r *restoring) hasRoomFor(from *backup.Restoring, partitions []uint32) erro
 		}
 	}
 	problem := func(format string, args ...any) error {
-		return &cluster.BackupProblem{Reason: cluster.BackupNotEnoughRoom, Message: fmt.Sprintf(format, args...)}
+		return &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(format, args...)}
 	}
 	const unit = 1 << 20
 	if limit := n.MemoryLimit(); limit > 0 && memory > limit {
@@ -82,22 +82,22 @@ func (r *restoring) hasRoomFor(from *backup.Restoring, partitions []uint32) erro
 }
 
 // initProgress computes the total and the already completed bytes.
-func (r *restoring) plan(from *backup.Restoring, mine []uint32) {
+func (r *restoreJob) initProgress(from *backup.Restorer, mine []uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.progress.Problem = nil
 	r.progress.Done, r.progress.Total = 0, 0
-	for _, run := range from.Runs(mine) {
+	for _, run := range from.Groups(mine) {
 		bytes := from.ReadBytes(run)
 		r.progress.Total += bytes
-		if r.first[run[0]] != nil {
+		if r.loaded[run[0]] != nil {
 			r.progress.Done += bytes
 		}
 	}
 }
 
 // loadRun restores partitions that come from the same part of the backup.
-func (r *restoring) loadRun(from *backup.Restoring, run []uint32) error {
+func (r *restoreJob) loadRun(from *backup.Restorer, run []uint32) error {
 	r.mu.Lock()
 	before, size := r.progress.Done, from.ReadBytes(run)
 	r.mu.Unlock()
@@ -111,14 +111,14 @@ func (r *restoring) loadRun(from *backup.Restoring, run []uint32) error {
 	if err != nil {
 		return err
 	}
-	copies := make([]*firstCopy, len(run))
+	copies := make([]*initialReplica, len(run))
 	for i, p := range run {
-		if copies[i], err = r.node.writeFirst(p, r.m.Initial[p], stores[i], from.Newest(p)); err != nil {
+		if copies[i], err = r.node.writeInitialSnapshot(p, r.m.Initial[p], stores[i], from.Newest(p)); err != nil {
 			return err
 		}
 	}
 	for i, p := range run { // record a run only when it is complete
-		r.first[p] = copies[i]
+		r.loaded[p] = copies[i]
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -127,9 +127,9 @@ func (r *restoring) loadRun(from *backup.Restoring, run []uint32) error {
 }
 
 // writeInitialSnapshot writes the first snapshot of a restored replica.
-func (n *Node) writeFirst(p uint32, initial []cluster.Replica, st *store.Store, newest cluster.Millis) (*firstCopy, error) {
+func (n *Node) writeInitialSnapshot(p uint32, initial []cluster.Replica, st *store.Store, newest cluster.Millis) (*initialReplica, error) {
 	id := replicaOn(initial, n.id).ID
-	b := &replica.Beginning{Newest: int64(newest), Hash: fmt.Sprintf("%016x", st.Hash())}
+	b := &replica.InitialState{Newest: int64(newest), Hash: fmt.Sprintf("%016x", st.Hash())}
 	// The timestamp keeps file names unique across attempts.
 	b.File = fmt.Sprintf("p%05d-r%d-restored-%d.snap", p, id, n.clock.WallMillis())
 	f, err := wal.CreateSnapshotFile(n.fs, n.log.SnapshotDir(), b.File)
@@ -145,15 +145,15 @@ func (n *Node) writeFirst(p uint32, initial []cluster.Replica, st *store.Store, 
 	if b.Size, b.CRC, err = f.Commit(); err != nil {
 		return nil, err
 	}
-	w, err := replica.CreateWith(p, id, initial, b)
-	return &firstCopy{write: w, state: st}, err
+	w, err := replica.CreateWithState(p, id, initial, b)
+	return &initialReplica{write: w, state: st}, err
 }
 
 // initialWrites returns the log writes that create the restored replicas, and their stores.
-func (r *restoring) begin() (writes []*wal.Write, states map[uint32]*store.Store) {
+func (r *restoreJob) initialWrites() (writes []*wal.Write, states map[uint32]*store.Store) {
 	states = map[uint32]*store.Store{}
 	for p := range r.m.Initial {
-		if c := r.first[uint32(p)]; c != nil {
+		if c := r.loaded[uint32(p)]; c != nil {
 			writes = append(writes, c.write)
 			states[uint32(p)] = c.state
 		}
@@ -162,9 +162,9 @@ func (r *restoring) begin() (writes []*wal.Write, states map[uint32]*store.Store
 }
 
 // removeSnapshots deletes the snapshots of a superseded restore. Any that remain are deleted at the next start.
-func (r *restoring) forget() {
+func (r *restoreJob) removeSnapshots() {
 	n := r.node
-	for _, c := range r.first {
+	for _, c := range r.loaded {
 		if err := n.fs.Remove(path.Join(n.log.SnapshotDir(), c.write.Snapshot.File)); err != nil {
 			n.logger.Warn("failed to delete an unused snapshot; it will be deleted at the next start", "error", err)
 		}

@@ -22,18 +22,18 @@ import (
 )
 
 // testBackup is a backup in a directory, with the replies that the source cluster gave when it was taken.
-type kept struct {
+type testBackup struct {
 	dir     string
 	restore cluster.Restore
 	seen    []exchange
 }
 
-var openFolder = func(p cluster.BackupPlace) (bucket.Bucket, error) { return backup.OpenPlace(p, "") }
+var openDirectory = func(p cluster.BackupDestination) (bucket.Bucket, error) { return backup.OpenLocation(p, "") }
 
 // createTestBackup backs up a single-node cluster with keys of all types.
-func keep(t *testing.T, partitions int) *kept {
-	s := newSeat(t, "old")
-	m := testMap([]*seat{s}, partitions, 1)
+func createTestBackup(t *testing.T, partitions int) *testBackup {
+	s := startTestNode(t, "old")
+	m := testMap([]*testNode{s}, partitions, 1)
 	m.BatchFormat = formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)
@@ -49,12 +49,12 @@ func keep(t *testing.T, partitions int) *kept {
 		s.do("SET", key, strings.Repeat("v", i), "PXAT", fmt.Sprint(4_102_444_800_000+i))
 		reads = append(reads, []string{"GET", key}, []string{"PEXPIRETIME", key})
 	}
-	k := &kept{dir: t.TempDir()}
+	k := &testBackup{dir: t.TempDir()}
 	for _, r := range reads {
 		k.seen = append(k.seen, exchange{Command: r, Reply: []byte(s.do(r...))})
 	}
-	k.restore = cluster.Restore{Place: cluster.BackupPlace{URL: "file://" + k.dir}, Backup: m.ClusterID + "/first"}
-	place, err := openFolder(k.restore.Place)
+	k.restore = cluster.Restore{Place: cluster.BackupDestination{URL: "file://" + k.dir}, Backup: m.ClusterID + "/first"}
+	place, err := openDirectory(k.restore.Place)
 	require.NoError(t, err)
 	backedUp := &backup.Manifest{
 		Format: backup.Format, Name: "first", ClusterID: m.ClusterID, Version: "v1", Attempt: "a", Taken: cluster.MillisOf(time.Now()), BatchFormat: m.BatchFormat,
@@ -64,7 +64,7 @@ func keep(t *testing.T, partitions int) *kept {
 		st.Lock()
 		snapshot, part := st.Snapshot(), backup.Partition{Revision: st.Revision(), Keys: uint64(st.Len()), Bytes: uint64(st.Bytes())}
 		st.Unlock()
-		part.Size, part.CRC, err = backup.PutState(t.Context(), place, backup.StateName(m.ClusterID, "first", "a", p), func(w io.Writer) error {
+		part.Size, part.CRC, err = backup.PutSnapshot(t.Context(), place, backup.SnapshotObjectName(m.ClusterID, "first", "a", p), func(w io.Writer) error {
 			_, err := snapshot.WriteTo(w)
 			return err
 		})
@@ -78,38 +78,38 @@ func keep(t *testing.T, partitions int) *kept {
 }
 
 // newRestoreNodes returns new nodes that can restore the backup, and their initial map.
-func (k *kept) restoringSeats(t *testing.T, nodes, partitions int, open func(cluster.BackupPlace) (bucket.Bucket, error)) ([]*seat, *cluster.Map) {
-	var seats []*seat
-	for i := range nodes {
-		s := seatOn(t, filepath.Join(t.TempDir(), fmt.Sprintf("n%d", i+1)))
+func (k *testBackup) newRestoreNodes(t *testing.T, nodeCount, partitions int, open func(cluster.BackupDestination) (bucket.Bucket, error)) ([]*testNode, *cluster.Map) {
+	var nodes []*testNode
+	for i := range nodeCount {
+		s := newTestNode(t, filepath.Join(t.TempDir(), fmt.Sprintf("n%d", i+1)))
 		s.openRestore = open
 		s.start()
-		seats = append(seats, s)
+		nodes = append(nodes, s)
 	}
-	m := testMap(seats, partitions, min(nodes, 3))
+	m := testMap(nodes, partitions, min(nodeCount, 3))
 	m.BatchFormat, m.Restore = formats.Latest, &k.restore
-	return seats, m
+	return nodes, m
 }
 
 // waitRestored waits until the node has restored its replicas and applied m.
-func (s *seat) restored(m *cluster.Map) *cluster.RestoreProgress {
+func (s *testNode) waitRestored(m *cluster.Map) *cluster.RestoreProgress {
 	var status *cluster.NodeStatus
 	require.Eventually(s.t, func() bool {
 		var err error
 		status, err = s.node.Status(s.t.Context())
 		require.NoError(s.t, err)
 		return status.Revision == m.Revision
-	}, patience, 5*time.Millisecond)
+	}, testTimeout, 5*time.Millisecond)
 	require.True(s.t, status.Restore.Finished)
 	return status.Restore
 }
 
 // finishRestore acts as the coordinator: it checks that all nodes restored the same state, and publishes the map that
 // enables service.
-func serve(t *testing.T, m *cluster.Map, seats ...*seat) {
+func finishRestore(t *testing.T, m *cluster.Map, nodes ...*testNode) {
 	hashes := map[uint32]string{}
-	for _, s := range seats {
-		for _, c := range s.restored(m).Copies {
+	for _, s := range nodes {
+		for _, c := range s.waitRestored(m).Copies {
 			if hashes[c.Partition] == "" {
 				hashes[c.Partition] = c.Hash
 			}
@@ -123,16 +123,16 @@ func serve(t *testing.T, m *cluster.Map, seats ...*seat) {
 	require.Len(t, hashes, m.Partitions)
 	next := m.Clone()
 	next.Revision, next.Restore.Finished = m.Revision+1, true
-	for _, s := range seats {
+	for _, s := range nodes {
 		status, err := s.node.Status(t.Context())
 		require.NoError(t, err)
 		next.HasUsers = next.HasUsers || status.UsersRevision > 0
 	}
-	publish(t, next, seats...)
-	waitReady(t, seats...)
+	publish(t, next, nodes...)
+	waitReady(t, nodes...)
 }
 
-func (k *kept) requireServed(t *testing.T, s *seat) {
+func (k *testBackup) requireServed(t *testing.T, s *testNode) {
 	for _, e := range k.seen {
 		want, got := string(e.Reply), s.do(e.Command...)
 		if e.Command[0] == "HGETALL" || e.Command[0] == "SMEMBERS" {
@@ -146,34 +146,34 @@ func sortedLines(reply string) string {
 	return strings.Join(slices.Sorted(strings.SplitSeq(reply, "\n")), "\n")
 }
 
-func TestAClusterOfAnySizeBeginsWithABackup(t *testing.T) {
+func TestRestoreIntoClustersOfAnySize(t *testing.T) {
 	t.Parallel()
-	k := keep(t, 16)
+	k := createTestBackup(t, 16)
 	for _, size := range []struct{ nodes, partitions int }{{1, 1}, {4, 64}, {3, 16}} {
 		t.Run(fmt.Sprintf("%d nodes, %d partitions", size.nodes, size.partitions), func(t *testing.T) {
-			seats, m := k.restoringSeats(t, size.nodes, size.partitions, openFolder)
+			nodes, m := k.newRestoreNodes(t, size.nodes, size.partitions, openDirectory)
 			own := size.partitions == 1 // this cluster does not inherit the default user's password
 			restore := k.restore
 			restore.OwnUsers, m.Restore = own, &restore
-			publish(t, m, seats...)
-			serve(t, m, seats...)
-			for _, s := range seats {
-				require.Eventually(t, func() bool { return s.letsIn("ann", "secret") }, patience, time.Millisecond)
-				require.Equal(t, !own, s.letsIn("default", "old"))
-				require.False(t, s.letsIn("default", "any"))
+			publish(t, m, nodes...)
+			finishRestore(t, m, nodes...)
+			for _, s := range nodes {
+				require.Eventually(t, func() bool { return s.canLogIn("ann", "secret") }, testTimeout, time.Millisecond)
+				require.Equal(t, !own, s.canLogIn("default", "old"))
+				require.False(t, s.canLogIn("default", "any"))
 			}
-			k.requireServed(t, seats[0])
-			require.Equal(t, "+OK\r\n", seats[0].do("SET", "many-1", "new"))
-			for _, s := range seats {
+			k.requireServed(t, nodes[0])
+			require.Equal(t, "+OK\r\n", nodes[0].do("SET", "many-1", "new"))
+			for _, s := range nodes {
 				s.stop()
 			}
-			for _, s := range seats {
+			for _, s := range nodes {
 				s.start()
 			}
-			waitReady(t, seats...)
-			require.Equal(t, bulk("new"), seats[0].do("GET", "many-1"))
-			seats[0].do("SET", "many-1", "v", "PXAT", "4102444800001")
-			k.requireServed(t, seats[0])
+			waitReady(t, nodes...)
+			require.Equal(t, bulk("new"), nodes[0].do("GET", "many-1"))
+			nodes[0].do("SET", "many-1", "v", "PXAT", "4102444800001")
+			k.requireServed(t, nodes[0])
 		})
 	}
 }
@@ -192,17 +192,17 @@ func (b *brokenBucket) Get(ctx context.Context, name string) (io.ReadCloser, err
 	return b.Bucket.Get(ctx, name)
 }
 
-func TestANodeThatEndsWhileItRestoresBeginsAnew(t *testing.T) {
+func TestInterruptedRestoreStartsOver(t *testing.T) {
 	t.Parallel()
-	k := keep(t, 4)
+	k := createTestBackup(t, 4)
 	b := &brokenBucket{}
-	open := func(p cluster.BackupPlace) (_ bucket.Bucket, err error) {
-		b.Bucket, err = openFolder(p)
+	open := func(p cluster.BackupDestination) (_ bucket.Bucket, err error) {
+		b.Bucket, err = openDirectory(p)
 		return b, err
 	}
 	b.reads.Store(4) // fail after the manifest and two snapshots
-	seats, m := k.restoringSeats(t, 1, 4, open)
-	s := seats[0]
+	nodes, m := k.newRestoreNodes(t, 1, 4, open)
+	s := nodes[0]
 	publish(t, m, s)
 	problem := func() *cluster.BackupProblem {
 		status, err := s.node.Status(t.Context())
@@ -213,7 +213,7 @@ func TestANodeThatEndsWhileItRestoresBeginsAnew(t *testing.T) {
 		}
 		return status.Restore.Problem
 	}
-	require.Eventually(t, func() bool { return problem() != nil }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return problem() != nil }, testTimeout, time.Millisecond)
 	require.Contains(t, problem().Message, "the bucket has had enough")
 	require.Contains(t, s.do("GET", "many-1"), "-LOADING ")
 	s.stop()
@@ -224,18 +224,18 @@ func TestANodeThatEndsWhileItRestoresBeginsAnew(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, files)
 	publish(t, m, s)
-	serve(t, m, s)
+	finishRestore(t, m, s)
 	k.requireServed(t, s)
 }
 
-func TestANodeThatAwaitsARestoreIsLoadingUntilItHasACluster(t *testing.T) {
+func TestAwaitRestoreRepliesLoadingUntilJoin(t *testing.T) {
 	t.Parallel()
-	s := seatOn(t, t.TempDir())
+	s := newTestNode(t, t.TempDir())
 	s.start()
 	require.False(t, s.node.Loading())
 	s.node.AwaitRestore()
 	require.True(t, s.node.Loading())
 	require.Contains(t, s.do("GET", "a"), "-LOADING a backup is being restored")
-	publish(t, testMap([]*seat{s}, 1, 1), s) // there was no backup to restore
+	publish(t, testMap([]*testNode{s}, 1, 1), s) // there was no backup to restore
 	require.False(t, s.node.Loading())
 }

@@ -11,36 +11,36 @@ import (
 )
 
 // recordingDriver is a driver that records the delays passed to AfterFunc.
-type pauses struct {
+type recordingDriver struct {
 	Driver
-	asked []time.Duration
+	delays []time.Duration
 }
 
 // AfterFunc implements Driver.
-func (p *pauses) AfterFunc(d time.Duration, _ func()) { p.asked = append(p.asked, d) }
+func (p *recordingDriver) AfterFunc(d time.Duration, _ func()) { p.delays = append(p.delays, d) }
 
 // Monotonic implements replica.Clock.
-func (*pauses) Monotonic() int64 { return 0 }
+func (*recordingDriver) Monotonic() int64 { return 0 }
 
-func TestARefusedCallWaitsForNoTimerWhenAnotherNodeLeadsByNow(t *testing.T) {
+func TestRetryIsImmediateAfterLeaderChange(t *testing.T) {
 	for name, c := range map[string]struct {
 		leads, asked cluster.NodeID
 		pause        time.Duration
 	}{
-		"nobody leads":                     {pause: newsTimeout},
+		"nobody leads":                     {pause: leaderWaitTimeout},
 		"the one that refused leads":       {leads: "a", asked: "a", pause: retryAfter},
 		"another one leads":                {leads: "b", asked: "a"},
 		"somebody leads, nobody was asked": {leads: "b"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			driver := &pauses{}
+			driver := &recordingDriver{}
 			n := &Node{opts: Options{Driver: driver}, clock: driver}
-			v := &view{routing: newRouting("self", 1, stopped)}
+			v := &view{routing: newRouting("self", 1, zeroClock)}
 			if c.leads != "" {
-				require.True(t, v.routing.learn(led(1, 1, c.leads), false))
+				require.True(t, v.routing.update(newLeadership(1, 1, c.leads), false))
 			}
-			n.tryLater(v, &replica.Request{Asked: c.asked, Deadline: time.Minute.Nanoseconds()})
-			require.Equal(t, []time.Duration{c.pause}, driver.asked)
+			n.scheduleRetry(v, &replica.Request{LastNode: c.asked, Deadline: time.Minute.Nanoseconds()})
+			require.Equal(t, []time.Duration{c.pause}, driver.delays)
 		})
 	}
 }

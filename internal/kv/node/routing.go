@@ -17,39 +17,39 @@ import (
 type routing struct {
 	self      cluster.NodeID
 	monotonic func() int64
-	places    atomic.Pointer[[]*place] // by partition; only grows
-	changes   atomic.Uint64            // counts changes visible to clients
+	entries   atomic.Pointer[[]*routeEntry] // by partition; only grows
+	changes   atomic.Uint64                 // counts changes visible to clients
 
-	mu      sync.Mutex                   // held while an entry changes
-	there   int                          // partitions that own slots; guarded by mu
-	known   int                          // active partitions with a known leader; guarded by mu
-	broken  int64                        // see leaderless; guarded by mu
-	waiting map[uint32]map[uint64]func() // run when the partition's entry changes; guarded by mu
-	nextID  uint64                       // guarded by mu
+	mu              sync.Mutex                   // held while an entry changes
+	active          int                          // partitions that own slots; guarded by mu
+	withLeader      int                          // active partitions with a known leader; guarded by mu
+	incompleteSince int64                        // see leaderless; guarded by mu
+	waiting         map[uint32]map[uint64]func() // run when the partition's entry changes; guarded by mu
+	nextID          uint64                       // guarded by mu
 }
 
 // routeEntry is the routing state of one partition.
-type place struct {
-	news    atomic.Pointer[cluster.Leadership] // nil while unknown
-	history leaderHistory
-	said    atomic.Int64 // monotonic time of the last announcement by a remote leader
+type routeEntry struct {
+	leadership    atomic.Pointer[cluster.Leadership] // nil while unknown
+	history       leaderHistory
+	lastAnnounced atomic.Int64 // monotonic time of the last announcement by a remote leader
 	// followedTerm is the last term in which the local replica knew the leader. Guarded by routing.mu.
-	followed uint64
+	followedTerm uint64
 }
 
 // neverComplete is the value of incompleteSince until the node has known all leaders at once.
-const neverWhole = math.MinInt64
+const neverComplete = math.MinInt64
 
 // newRouting returns an empty routing table. monotonic returns nanoseconds.
 func newRouting(self cluster.NodeID, partitions int, monotonic func() int64) *routing {
 	t := &routing{
-		self:      self,
-		monotonic: monotonic,
-		there:     partitions,
-		broken:    neverWhole,
-		waiting:   map[uint32]map[uint64]func(){},
+		self:            self,
+		monotonic:       monotonic,
+		active:          partitions,
+		incompleteSince: neverComplete,
+		waiting:         map[uint32]map[uint64]func(){},
 	}
-	t.places.Store(new([]*place))
+	t.entries.Store(new([]*routeEntry))
 	t.grow(partitions)
 	return t
 }
@@ -58,21 +58,21 @@ func newRouting(self cluster.NodeID, partitions int, monotonic func() int64) *ro
 func (t *routing) grow(partitions int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	places := slices.Clone(*t.places.Load())
+	places := slices.Clone(*t.entries.Load())
 	for len(places) < partitions {
-		places = append(places, &place{})
+		places = append(places, &routeEntry{})
 	}
-	t.places.Store(&places)
+	t.entries.Store(&places)
 }
 
 // setDivision counts the partitions that own slots, and so should have a leader.
-func (t *routing) expect(d *ring.Division) {
+func (t *routing) setDivision(d *ring.SlotMap) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.there = 0
+	t.active = 0
 	for p := range d.Ranges {
 		if d.Exists(uint32(p)) {
-			t.there++
+			t.active++
 		}
 	}
 }
@@ -81,27 +81,27 @@ func (t *routing) expect(d *ring.Division) {
 func (t *routing) total() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.there
+	return t.active
 }
 
 // count returns the number of entries.
-func (t *routing) count() int { return len(*t.places.Load()) }
+func (t *routing) count() int { return len(*t.entries.Load()) }
 
 // at returns the entry for a partition.
-func (t *routing) at(partition uint32) *place { return (*t.places.Load())[partition] }
+func (t *routing) at(partition uint32) *routeEntry { return (*t.entries.Load())[partition] }
 
 // leader returns the node that leads a partition, or "" when none is known.
-func (t *routing) leader(partition uint32) cluster.NodeID { return t.leading(partition).Leader.Node }
+func (t *routing) leader(partition uint32) cluster.NodeID { return t.leadership(partition).Leader.Node }
 
 // leadership returns a partition's leader and term. The node is "" if the leader is unknown.
-func (t *routing) leading(partition uint32) *cluster.Leadership {
-	if e := t.at(partition).news.Load(); e != nil {
+func (t *routing) leadership(partition uint32) *cluster.Leadership {
+	if e := t.at(partition).leadership.Load(); e != nil {
 		return e
 	}
-	return &nobodyLeads
+	return &noLeader
 }
 
-var nobodyLeads cluster.Leadership
+var noLeader cluster.Leadership
 
 // update applies news if it is newer than the current entry, and reports whether the entry changed. It is newer if it
 // has a later term or, within a term, names a previously unknown leader or has a later configuration. A local voting
@@ -110,21 +110,21 @@ var nobodyLeads cluster.Leadership
 //
 // A leader announces itself once it can serve. Other nodes may have learned of it earlier and had their calls rejected,
 // so an announcement wakes waiting calls even if nothing changed.
-func (t *routing) learn(news cluster.Leadership, local bool) bool {
+func (t *routing) update(news cluster.Leadership, local bool) bool {
 	if int(news.Partition) >= t.count() {
 		return false
 	}
 	at := t.at(news.Partition)
-	entry := &at.news
+	entry := &at.leadership
 	t.mu.Lock()
 	old := entry.Load()
 	if !local && (old == nil || news.Term >= old.Term) {
-		at.said.Store(t.monotonic())
+		at.lastAnnounced.Store(t.monotonic())
 	}
 	if local && news.Leader.Node != "" {
-		at.followed = news.Term
+		at.followedTerm = news.Term
 	}
-	changed := old == nil || newer(&news, old, local && at.followed == old.Term && t.votesIn(old))
+	changed := old == nil || newer(&news, old, local && at.followedTerm == old.Term && t.votesIn(old))
 	if !changed && (local || news.Term < old.Term) {
 		t.mu.Unlock()
 		return false
@@ -133,9 +133,9 @@ func (t *routing) learn(news cluster.Leadership, local bool) bool {
 		entry.Store(&news)
 		had, has := old != nil && old.Leader.Node != "", news.Leader.Node != ""
 		if has != had {
-			t.tally(has)
+			t.countLeader(has)
 		}
-		t.note(&news)
+		t.recordHistory(&news)
 	}
 	fns := t.waiting[news.Partition]
 	delete(t.waiting, news.Partition)
@@ -147,15 +147,15 @@ func (t *routing) learn(news cluster.Leadership, local bool) bool {
 }
 
 // countLeader records that a partition has gained or lost its leader. t.mu must be held.
-func (t *routing) tally(has bool) {
+func (t *routing) countLeader(has bool) {
 	if has {
-		t.known++
+		t.withLeader++
 		return
 	}
-	if t.known >= t.there {
-		t.broken = t.monotonic()
+	if t.withLeader >= t.active {
+		t.incompleteSince = t.monotonic()
 	}
-	t.known--
+	t.withLeader--
 }
 
 // votesIn reports whether this node is a voter in the partition, as far as is known. A replica that was removed from
@@ -199,13 +199,13 @@ func (t *routing) onChange(partition uint32, fn func()) (cancel func()) {
 func (t *routing) leaderless() (partitions int, since time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	switch missing := t.there - t.known; {
+	switch missing := t.active - t.withLeader; {
 	case missing <= 0:
 		return 0, 0
-	case t.broken == neverWhole:
+	case t.incompleteSince == neverComplete:
 		return missing, math.MaxInt64
 	default:
-		return missing, time.Duration(t.monotonic() - t.broken)
+		return missing, time.Duration(t.monotonic() - t.incompleteSince)
 	}
 }
 
@@ -213,8 +213,8 @@ func (t *routing) leaderless() (partitions int, since time.Duration) {
 // that many replicas.
 func (t *routing) smallestMajority() int {
 	smallest := 0
-	for _, at := range *t.places.Load() {
-		e := at.news.Load()
+	for _, at := range *t.entries.Load() {
+		e := at.leadership.Load()
 		if e == nil || len(e.Voters) == 0 {
 			return 1 // only the leader's replica is certain
 		}

@@ -10,86 +10,86 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func led(term, confIndex uint64, node cluster.NodeID) cluster.Leadership {
+func newLeadership(term, confIndex uint64, node cluster.NodeID) cluster.Leadership {
 	return cluster.Leadership{Partition: 0, Term: term, ConfIndex: confIndex, Leader: cluster.Replica{ID: 1, Node: node}}
 }
 
 // withVoters returns news with a voter on each of the nodes.
-func among(news cluster.Leadership, nodes ...cluster.NodeID) cluster.Leadership {
+func withVoters(news cluster.Leadership, nodes ...cluster.NodeID) cluster.Leadership {
 	for i, node := range nodes {
 		news.Voters = append(news.Voters, cluster.Replica{ID: uint64(i + 1), Node: node})
 	}
 	return news
 }
 
-func stopped() int64 { return 0 }
+func zeroClock() int64 { return 0 }
 
-func missing(r *routing) int {
+func leaderlessCount(r *routing) int {
 	n, _ := r.leaderless()
 	return n
 }
 
-func TestRoutingTakesOverOnlyWhatIsNewer(t *testing.T) {
+func TestRoutingAppliesOnlyNewerUpdates(t *testing.T) {
 	for name, c := range map[string]struct {
 		have, news cluster.Leadership
 		local      bool
 		unheard    bool // the local replica has not heard from the known leader
 		taken      bool
 	}{
-		"a later term":                            {have: led(3, 1, "a"), news: led(4, 1, "b"), taken: true},
-		"an earlier term":                         {have: led(3, 1, "a"), news: led(2, 9, "b")},
-		"a later configuration":                   {have: led(3, 1, "a"), news: led(3, 2, "a"), taken: true},
-		"what is known":                           {have: led(3, 1, "a"), news: led(3, 1, "a")},
-		"the leader of a term that had none":      {have: led(3, 1, ""), news: led(3, 1, "a"), taken: true},
-		"a peer that has lost sight of a leader":  {have: led(3, 1, "a"), news: led(3, 1, "")},
-		"a local replica that lost its leader":    {have: led(3, 1, "a"), news: led(3, 1, ""), local: true, taken: true},
-		"one that is known to vote":               {have: among(led(3, 1, "a"), "a", "self"), news: led(3, 1, ""), local: true, taken: true},
-		"one that was removed, and does not know": {have: among(led(3, 2, "a"), "a", "b"), news: led(3, 1, ""), local: true},
-		"one of a new partition, not told yet":    {have: among(led(2, 1, "a"), "a", "self"), news: led(2, 1, ""), local: true, unheard: true},
-		"a local replica that is behind the news": {have: led(3, 1, "a"), news: led(2, 1, ""), local: true},
+		"a later term":                            {have: newLeadership(3, 1, "a"), news: newLeadership(4, 1, "b"), taken: true},
+		"an earlier term":                         {have: newLeadership(3, 1, "a"), news: newLeadership(2, 9, "b")},
+		"a later configuration":                   {have: newLeadership(3, 1, "a"), news: newLeadership(3, 2, "a"), taken: true},
+		"what is known":                           {have: newLeadership(3, 1, "a"), news: newLeadership(3, 1, "a")},
+		"the leader of a term that had none":      {have: newLeadership(3, 1, ""), news: newLeadership(3, 1, "a"), taken: true},
+		"a peer that has lost sight of a leader":  {have: newLeadership(3, 1, "a"), news: newLeadership(3, 1, "")},
+		"a local replica that lost its leader":    {have: newLeadership(3, 1, "a"), news: newLeadership(3, 1, ""), local: true, taken: true},
+		"one that is known to vote":               {have: withVoters(newLeadership(3, 1, "a"), "a", "self"), news: newLeadership(3, 1, ""), local: true, taken: true},
+		"one that was removed, and does not know": {have: withVoters(newLeadership(3, 2, "a"), "a", "b"), news: newLeadership(3, 1, ""), local: true},
+		"one of a new partition, not told yet":    {have: withVoters(newLeadership(2, 1, "a"), "a", "self"), news: newLeadership(2, 1, ""), local: true, unheard: true},
+		"a local replica that is behind the news": {have: newLeadership(3, 1, "a"), news: newLeadership(2, 1, ""), local: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := newRouting("self", 1, stopped)
-			require.Equal(t, 1, missing(r))
-			require.True(t, r.learn(c.have, c.local && !c.unheard))
-			require.Equal(t, c.taken, r.learn(c.news, c.local))
+			r := newRouting("self", 1, zeroClock)
+			require.Equal(t, 1, leaderlessCount(r))
+			require.True(t, r.update(c.have, c.local && !c.unheard))
+			require.Equal(t, c.taken, r.update(c.news, c.local))
 			want := c.have.Leader.Node
 			if c.taken {
 				want = c.news.Leader.Node
 			}
 			require.Equal(t, want, r.leader(0))
-			require.Equal(t, want == "", missing(r) == 1)
+			require.Equal(t, want == "", leaderlessCount(r) == 1)
 		})
 	}
 }
 
-func TestWhoWaitsForALeaderIsWokenOnceByNews(t *testing.T) {
-	r := newRouting("self", 2, stopped)
+func TestOnChangeFiresOnce(t *testing.T) {
+	r := newRouting("self", 2, zeroClock)
 	woken := 0
 	r.onChange(0, func() { woken++ })
-	require.True(t, r.learn(led(1, 1, "a"), false))
-	require.True(t, r.learn(led(2, 1, "b"), false))
+	require.True(t, r.update(newLeadership(1, 1, "a"), false))
+	require.True(t, r.update(newLeadership(2, 1, "b"), false))
 	require.Equal(t, 1, woken)
 }
 
-func TestALeaderThatCanServeWakesWhoHasAskedItTooEarly(t *testing.T) {
-	r := newRouting("self", 1, stopped)
-	require.True(t, r.learn(led(2, 1, "a"), true), "the replica here knows before the leader can serve")
+func TestLeaderAnnouncementWakesEarlyCallers(t *testing.T) {
+	r := newRouting("self", 1, zeroClock)
+	require.True(t, r.update(newLeadership(2, 1, "a"), true), "the replica here knows before the leader can serve")
 	woken := 0
 	wait := func() { r.onChange(0, func() { woken++ }) }
 	wait()
-	require.False(t, r.learn(led(2, 1, "a"), true))
-	require.False(t, r.learn(led(1, 1, "b"), false))
+	require.False(t, r.update(newLeadership(2, 1, "a"), true))
+	require.False(t, r.update(newLeadership(1, 1, "b"), false))
 	require.Zero(t, woken)
-	require.False(t, r.learn(led(2, 1, "a"), false))
+	require.False(t, r.update(newLeadership(2, 1, "a"), false))
 	require.Equal(t, 1, woken)
 }
 
-func TestNewsOfAPartitionThatDoesNotExistAreIgnored(t *testing.T) {
-	require.False(t, newRouting("self", 1, stopped).learn(cluster.Leadership{Partition: 7, Term: 1}, false))
+func TestUpdateForUnknownPartitionIsIgnored(t *testing.T) {
+	require.False(t, newRouting("self", 1, zeroClock).update(cluster.Leadership{Partition: 7, Term: 1}, false))
 }
 
-func TestTheTimeWithoutALeaderBeginsWhenTheFirstIsLostAndEndsWithTheLast(t *testing.T) {
+func TestLeaderlessDuration(t *testing.T) {
 	now := time.Duration(0)
 	r := newRouting("self", 2, func() int64 { return int64(now) })
 	partition := func(p uint32, term uint64, node cluster.NodeID) cluster.Leadership {
@@ -97,7 +97,7 @@ func TestTheTimeWithoutALeaderBeginsWhenTheFirstIsLostAndEndsWithTheLast(t *test
 	}
 	step := func(news cluster.Leadership, wantMissing int, wantSince time.Duration) {
 		t.Helper()
-		require.True(t, r.learn(news, true))
+		require.True(t, r.update(news, true))
 		n, since := r.leaderless()
 		require.Equal(t, wantMissing, n)
 		require.Equal(t, wantSince, since)
@@ -114,12 +114,12 @@ func TestTheTimeWithoutALeaderBeginsWhenTheFirstIsLostAndEndsWithTheLast(t *test
 	step(partition(1, 2, ""), 1, 0)
 }
 
-func TestTheSmallestMajorityIsWhatIsCertain(t *testing.T) {
-	r := newRouting("self", 2, stopped)
+func TestSmallestMajority(t *testing.T) {
+	r := newRouting("self", 2, zeroClock)
 	with := func(partition uint32, voters int) {
-		news := led(uint64(voters), 1, "a")
+		news := newLeadership(uint64(voters), 1, "a")
 		news.Partition, news.Voters = partition, make([]cluster.Replica, voters)
-		require.True(t, r.learn(news, false))
+		require.True(t, r.update(news, false))
 	}
 	with(0, 3)
 	require.Equal(t, 1, r.smallestMajority(), "nothing is known of the other partition")

@@ -26,7 +26,7 @@ type scan struct {
 }
 
 // wrapScan returns the call to route in place of a client's SCAN.
-func (n *Node) scanning(c *command.Call, deadline int64) *command.Call {
+func (n *Node) wrapScan(c *command.Call, deadline int64) *command.Call {
 	s := &scan{node: n, call: c, deadline: deadline, wanted: 10}
 	for i := 2; i+1 < len(c.Args); i += 2 {
 		if command.Is(c.Args[i], "COUNT") {
@@ -39,13 +39,13 @@ func (n *Node) scanning(c *command.Call, deadline int64) *command.Call {
 func (s *scan) part(args [][]byte) *command.Call {
 	part := s.call.NewPart(args)
 	part.Client = s.call.Client
-	part.OnComplete = s.take
+	part.OnComplete = s.onReply
 	return part
 }
 
 // onReply handles the reply from one partition.
-func (s *scan) take(part *command.Call) {
-	cursor, found, keys, ok := readScan(part.Out.Buf)
+func (s *scan) onReply(part *command.Call) {
+	cursor, found, keys, ok := parseScanReply(part.Out.Buf)
 	if !ok && s.keys == nil { // an error
 		s.call.Complete(part.Out.Buf)
 		return
@@ -76,7 +76,7 @@ func (s *scan) finish(cursor []byte) {
 }
 
 // parseScanReply parses a SCAN reply. ok is false for an error reply.
-func readScan(reply []byte) (cursor []byte, found int64, keys []byte, ok bool) {
+func parseScanReply(reply []byte) (cursor []byte, found int64, keys []byte, ok bool) {
 	parts, ok := command.Elements(reply)
 	if !ok || len(parts) != 2 {
 		return nil, 0, nil, false

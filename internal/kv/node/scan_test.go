@@ -13,29 +13,29 @@ import (
 func TestScansMissNothingWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const partitions, keys = 4, 2000
-	seats := startCluster(t, 3, partitions, 3)
+	nodes := startCluster(t, 3, partitions, 3)
 	found := map[string]int{}
 	for i := 0; i < keys; i += 10 {
 		args := []string{"MSET"}
 		for j := i; j < i+10; j++ {
 			args = append(args, fmt.Sprintf("stays-%d", j), "v")
 		}
-		require.Equal(t, "+OK\r\n", seats[0].do(args...))
+		require.Equal(t, "+OK\r\n", nodes[0].do(args...))
 	}
-	changes := handOverOften(seats, partitions)
+	changes := startLeaderChurn(nodes, partitions)
 	scans, churn := 0, 0
-	for ; scans < 3 || changes.goOn(); scans++ {
+	for ; scans < 3 || changes.shouldContinue(); scans++ {
 		clear(found)
 		for cursor, calls := "0", 0; ; calls++ {
-			reply := seats[calls%3].do("SCAN", cursor, "COUNT", "20", "MATCH", "stays-*")
+			reply := nodes[calls%3].do("SCAN", cursor, "COUNT", "20", "MATCH", "stays-*")
 			lines := strings.Split(reply, "\r\n")
 			require.Greater(t, len(lines), 3, "%q", reply)
 			for i := 5; i < len(lines); i += 2 {
 				found[lines[i]]++
 			}
 			churn++
-			seats[0].do("SET", fmt.Sprintf("comes-%d", churn), "v")
-			seats[1].do("DEL", fmt.Sprintf("comes-%d", churn-50))
+			nodes[0].do("SET", fmt.Sprintf("comes-%d", churn), "v")
+			nodes[1].do("DEL", fmt.Sprintf("comes-%d", churn-50))
 			if cursor = lines[2]; cursor == "0" {
 				break
 			}
@@ -54,22 +54,22 @@ func TestScansMissNothingWhileLeadersChange(t *testing.T) {
 // keys.
 func TestOneScanReturnsASmallDatabase(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
-	require.Equal(t, "*2 $1 0 *0", lines(seats[0].do("SCAN", "0")))
+	nodes := startCluster(t, 3, 8, 3)
+	require.Equal(t, "*2 $1 0 *0", flattenReply(nodes[0].do("SCAN", "0")))
 	for i := range 9 {
-		require.Equal(t, "+OK", lines(seats[0].do("SET", fmt.Sprintf("few-%d", i), "v")))
+		require.Equal(t, "+OK", flattenReply(nodes[0].do("SET", fmt.Sprintf("few-%d", i), "v")))
 	}
-	for _, s := range seats {
-		reply := lines(s.do("SCAN", "0"))
+	for _, s := range nodes {
+		reply := flattenReply(s.do("SCAN", "0"))
 		require.Contains(t, reply, "*2 $1 0 *9 ")
 		require.Equal(t, 9, strings.Count(reply, "few-"), reply)
 	}
 	for i := range 1000 {
-		require.Equal(t, "+OK", lines(seats[0].do("SET", fmt.Sprintf("many-%d", i), "v")))
+		require.Equal(t, "+OK", flattenReply(nodes[0].do("SET", fmt.Sprintf("many-%d", i), "v")))
 	}
 	found := 0
 	for cursor := "0"; ; {
-		reply := strings.Fields(lines(seats[1].do("SCAN", cursor, "COUNT", "200")))
+		reply := strings.Fields(flattenReply(nodes[1].do("SCAN", cursor, "COUNT", "200")))
 		n := (len(reply) - 4) / 2
 		require.Less(t, n, 500)
 		found += n
@@ -79,5 +79,5 @@ func TestOneScanReturnsASmallDatabase(t *testing.T) {
 		require.GreaterOrEqual(t, n, 200)
 	}
 	require.Equal(t, 1009, found)
-	require.Contains(t, lines(seats[2].do("SCAN", "0", "COUNT", "x")), "-ERR value is not an integer")
+	require.Contains(t, flattenReply(nodes[2].do("SCAN", "0", "COUNT", "x")), "-ERR value is not an integer")
 }

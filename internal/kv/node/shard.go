@@ -27,24 +27,24 @@ type shard struct {
 
 	// Owned by the goroutine.
 
-	replicas []*replica.Replica // indexed by partition; nil if not owned by this shard
-	inOrder  []*replica.Replica // replicas without the nil entries
-	events   []event            // buffer reused from the last round
-	touched  []*replica.Replica
-	isTouch  []*replica.Replica // the members of touched, indexed by partition
-	writes   []*wal.Write
-	out      []*outbox // sorted by node ID
+	replicas           []*replica.Replica // indexed by partition; nil if not owned by this shard
+	inOrder            []*replica.Replica // replicas without the nil entries
+	events             []event            // buffer reused from the last round
+	touched            []*replica.Replica
+	touchedByPartition []*replica.Replica // the members of touched, indexed by partition
+	writes             []*wal.Write
+	out                []*outbox // sorted by node ID
 	// deferTimerSet is true while a timer for flushDeferred is pending.
-	remindsOfSpare bool
+	deferTimerSet bool
 	// ticks counts the ticks, and lastWriteTick is its value at the last log write.
-	ticks    int
-	wrote    int
-	lastTick int64
-	stalled  int64 // how much of stalls.elapsed has been added to the deadlines of the replicas' calls
+	ticks         int
+	lastWriteTick int
+	lastTick      int64
+	stalled       int64 // how much of stalls.elapsed has been added to the deadlines of the replicas' calls
 	// Round-robin positions in inOrder: the last replica considered for a leadership transfer, and the one that is
 	// reclaiming memory.
-	lastGiven, reclaiming int
-	isReclaiming          bool // a timer for the next reclaim slice is pending
+	transferCursor, reclaimCursor int
+	isReclaiming                  bool // a timer for the next reclaim slice is pending
 }
 
 // event is a unit of work for a replica or, if r is nil, for the shard.
@@ -87,28 +87,28 @@ func (s *shard) do(fn func()) bool {
 }
 
 // grow extends replicas and touchedByPartition to include partition.
-func (s *shard) makeRoom(partition uint32) {
+func (s *shard) grow(partition uint32) {
 	if missing := int(partition) + 1 - len(s.replicas); missing > 0 {
 		s.replicas = append(s.replicas, make([]*replica.Replica, missing)...)
-		s.isTouch = append(s.isTouch, make([]*replica.Replica, missing)...)
+		s.touchedByPartition = append(s.touchedByPartition, make([]*replica.Replica, missing)...)
 	}
 }
 
 // add makes the shard the owner of r.
-func (s *shard) own(r *replica.Replica) {
-	s.makeRoom(r.Partition())
+func (s *shard) add(r *replica.Replica) {
+	s.grow(r.Partition())
 	s.replicas[r.Partition()] = r
-	s.list()
+	s.rebuildInOrder()
 }
 
 // remove removes r from the shard.
-func (s *shard) disown(r *replica.Replica) {
+func (s *shard) remove(r *replica.Replica) {
 	s.replicas[r.Partition()] = nil
-	s.list()
+	s.rebuildInOrder()
 }
 
 // rebuildInOrder recomputes inOrder from replicas.
-func (s *shard) list() {
+func (s *shard) rebuildInOrder() {
 	clear(s.inOrder)
 	s.inOrder = s.inOrder[:0]
 	for _, r := range s.replicas {
@@ -175,7 +175,7 @@ func (s *shard) round() (ticked bool) {
 			r.Tick()
 			s.touch(r)
 		}
-		s.node.beat(s)
+		s.node.onShardTick(s)
 	}
 	s.flush()
 	if ticked && !s.isReclaiming {
@@ -210,9 +210,9 @@ func (s *shard) handle(e *event) {
 // it.
 func (s *shard) touch(r *replica.Replica) {
 	p := r.Partition()
-	s.makeRoom(p)
-	if s.isTouch[p] != r {
-		s.isTouch[p] = r
+	s.grow(p)
+	if s.touchedByPartition[p] != r {
+		s.touchedByPartition[p] = r
 		s.touched = append(s.touched, r)
 	}
 }
@@ -223,11 +223,11 @@ func (s *shard) flush() {
 		s.touched[i].Flush()
 	}
 	for i, r := range s.touched {
-		s.touched[i], s.isTouch[r.Partition()] = nil, nil
+		s.touched[i], s.touchedByPartition[r.Partition()] = nil, nil
 	}
 	s.touched = s.touched[:0]
 	if len(s.writes) > 0 {
-		s.wrote = s.ticks
+		s.lastWriteTick = s.ticks
 		s.node.log.Append(s.writes...)
 		clear(s.writes)
 		s.writes = s.writes[:0]

@@ -9,13 +9,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-func TestAShardHearsOfAReplicaBeforeItOwnsIt(t *testing.T) {
+func TestShardHandlesEventBeforeReplicaIsAdded(t *testing.T) {
 	s := newShard(&Node{timing: replica.DefaultTiming()})
-	r := replica.NewRefused(replica.Options{Partition: 7, ID: 1, Logger: slog.New(slog.DiscardHandler)}, "a test")
+	r := replica.NewQuarantined(replica.Options{Partition: 7, ID: 1, Logger: slog.New(slog.DiscardHandler)}, "a test")
 	s.handle(&event{r: r})
 	s.flush()
-	s.own(r)
+	s.add(r)
 	require.Equal(t, []*replica.Replica{r}, s.inOrder)
-	s.disown(r)
+	s.remove(r)
 	require.Empty(t, s.inOrder)
 }

@@ -9,10 +9,12 @@ import (
 
 // minBytesPerSecond is the assumed worst-case throughput for a command or reply, including replication and disk writes
 // on busy machines.
-const slowestBytes = 2 << 20
+const minBytesPerSecond = 2 << 20
 
 // transferTime returns the extra time allowed for a command or reply of the given size.
-func timeFor(bytes int) time.Duration { return time.Duration(bytes) * time.Second / slowestBytes }
+func transferTime(bytes int) time.Duration {
+	return time.Duration(bytes) * time.Second / minBytesPerSecond
+}
 
 // Only the node that executes a forwarded command knows the size of the reply. It announces a large reply so that the
 // sender extends its deadline. The announcement is an unsolicited reply, which older versions ignore. Its ID is the
@@ -20,21 +22,21 @@ func timeFor(bytes int) time.Duration { return time.Duration(bytes) * time.Secon
 const announcedBit = 1 << 63
 
 // announceThreshold is the minimum size of a reply that is announced.
-const announceFrom = 1 << 20
+const announceThreshold = 1 << 20
 
 func announcement(id uint64, size int) *transport.ForwardReply {
 	return &transport.ForwardReply{ID: id ^ announcedBit, Status: transport.ForwardOK, Reply: strconv.AppendInt(nil, int64(size), 10)}
 }
 
 // extendForAnnounced extends a call's deadline if reply announces a large reply to it. Other replies are ignored.
-func (f *forwards) heed(reply *transport.ForwardReply) {
+func (f *forwardTable) extendForAnnounced(reply *transport.ForwardReply) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	x, ok := f.open[reply.ID^announcedBit]
+	x, ok := f.pending[reply.ID^announcedBit]
 	if !ok {
 		return
 	}
 	if size, err := strconv.Atoi(string(reply.Reply)); err == nil && size > 0 {
-		x.request.Deadline += timeFor(min(size, transport.MaxRecordBytes)).Nanoseconds()
+		x.request.Deadline += transferTime(min(size, transport.MaxRecordBytes)).Nanoseconds()
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // With this timeout, a small command would expire immediately.
-func TestALongValueHasTimeToBeStored(t *testing.T) {
+func TestLargeValueExtendsDeadline(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
 	s.node.callTimeout = time.Nanosecond
@@ -34,16 +34,16 @@ func (s *sentReplies) SendForwardReply(_ cluster.NodeID, reply *transport.Forwar
 }
 
 // Only the executing node knows the size of a reply, so it must announce a large one.
-func TestALongReplyOfAnotherNodeIsWaitedFor(t *testing.T) {
-	asking := &Node{forwards: forwards{open: map[uint64]forwarded{}}}
-	request := watching([]byte("k"), nil, 0)
-	id := asking.forwards.number()
+func TestAnnouncedReplyExtendsDeadline(t *testing.T) {
+	asking := &Node{forwards: forwardTable{pending: map[uint64]forwarded{}}}
+	request := newWatchRequest([]byte("k"), nil, 0)
+	id := asking.forwards.nextID()
 	asking.forwards.put(id, forwarded{request: request, to: "b"})
 	for size, announced := range map[int]bool{100: false, 4 << 20: true} {
 		sent := &sentReplies{}
-		answer := watching([]byte("k"), nil, 0)
+		answer := newWatchRequest([]byte("k"), nil, 0)
 		answer.Call.Out.Bulk(make([]byte, size))
-		(&Node{transport: sent, budget: budget.New(0, nil)}).answerRemote(remoteOrigin{from: "a", id: id}, answer, replica.Done)
+		(&Node{transport: sent, budget: budget.New(0, nil)}).replyToRemote(remoteOrigin{from: "a", id: id}, answer, replica.Done)
 		require.Equal(t, answer.Call.Out.Buf, sent.all[len(sent.all)-1].Reply)
 		require.Equal(t, announced, len(sent.all) == 2)
 		if announced {

@@ -12,10 +12,10 @@ import (
 
 // With two voters, both have every acknowledged write, so either can continue alone. The change must survive a restart,
 // and the other node must not disrupt the survivor when it returns.
-func TestASurvivorOfTwoGoesOnAloneWithAllThatWasAcknowledged(t *testing.T) {
+func TestForceSoleVoterKeepsAcknowledgedWrites(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 2, 1, 2)
-	survivor, other := seats[0], seats[1]
+	nodes := startCluster(t, 2, 1, 2)
+	survivor, other := nodes[0], nodes[1]
 	require.Equal(t, "+OK\r\n", survivor.do("SET", "k", "before"))
 	status := func() cluster.ReplicaStatus { return survivor.node.replica(0).Status() }
 	config := status().Config
@@ -23,13 +23,13 @@ func TestASurvivorOfTwoGoesOnAloneWithAllThatWasAcknowledged(t *testing.T) {
 
 	require.ErrorIs(t, survivor.node.ForceSoleVoter(context.Background(), request), cluster.ErrConflict, "there is a leader")
 	other.stop()
-	require.Eventually(t, func() bool { return status().Leader == 0 }, patience, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return status().Leader == 0 }, testTimeout, 10*time.Millisecond)
 	late := request
 	late.ExpectedIndex++
 	require.ErrorIs(t, survivor.node.ForceSoleVoter(context.Background(), late), cluster.ErrConflict, "for another configuration")
 
 	require.NoError(t, survivor.node.ForceSoleVoter(context.Background(), request))
-	require.Eventually(t, func() bool { return status().Role == cluster.RoleLeader }, patience, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return status().Role == cluster.RoleLeader }, testTimeout, 10*time.Millisecond)
 	require.Equal(t, []cluster.Replica{{ID: request.ID, Node: survivor.node.ID()}}, status().Config.Voters)
 	require.Greater(t, status().Config.Index, config.Index, "a change made for the old configuration must not fit")
 	require.Equal(t, bulk("before"), survivor.do("GET", "k"))

@@ -20,13 +20,13 @@ import (
 )
 
 // split splits a partition and waits until the child has a leader.
-func split(t testing.TB, parent uint32, seats ...*seat) {
+func split(t testing.TB, parent uint32, nodes ...*testNode) {
 	t.Helper()
-	m := seats[0].node.view.Load().m.Clone()
+	m := nodes[0].node.view.Load().m.Clone()
 	into := uint32(m.Count())
 	m.Revision++
 	m.Splits = append(m.Splits, ring.Split{Parent: parent})
-	publish(t, m, seats...)
+	publish(t, m, nodes...)
 	times := 0
 	for _, s := range m.Splits[:len(m.Splits)-1] {
 		if s.Parent == parent {
@@ -34,37 +34,37 @@ func split(t testing.TB, parent uint32, seats ...*seat) {
 		}
 	}
 	require.Eventually(t, func() bool {
-		l := leaderOf(t, parent, seats...)
+		l := leaderOf(t, parent, nodes...)
 		err := l.node.SplitPartition(context.Background(), cluster.SplitPartition{ClusterID: m.ClusterID, Partition: parent, Into: into, Splits: times})
 		if errors.Is(err, cluster.ErrInvalid) {
 			t.Fatal(err)
 		}
-		for _, s := range seats {
+		for _, s := range nodes {
 			if s.node.view.Load().routing.leader(into) == "" {
 				return false
 			}
 		}
 		return true
-	}, patience, time.Millisecond)
+	}, testTimeout, time.Millisecond)
 }
 
 // During splits, no increment is lost or duplicated, keyspace-wide commands see each key once, and no client gets an
 // error.
-func TestAPartitionSplitsUnderItsClients(t *testing.T) {
-	seats := startNewest(t, 3, 2, 3)
+func TestSplitUnderLoad(t *testing.T) {
+	nodes := startLatestCluster(t, 3, 2, 3)
 	const keys, clients = 60, 6
 	var stop atomic.Bool
 	var counts [keys]atomic.Int64
 	var longest atomic.Int64
 	var all sync.WaitGroup
 	for i := range keys {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", "key-"+strconv.Itoa(i), "0"))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", "key-"+strconv.Itoa(i), "0"))
 	}
 	for c := range clients {
 		all.Go(func() {
 			for n := c; !stop.Load(); n += clients {
-				i, s := n%keys, seats[n%3]
-				began := time.Now()
+				i, s := n%keys, nodes[n%3]
+				start := time.Now()
 				switch n % 40 {
 				case 39:
 					require.Equal(t, fmt.Sprintf(":%d\r\n", keys), s.do("DBSIZE"))
@@ -80,15 +80,15 @@ func TestAPartitionSplitsUnderItsClients(t *testing.T) {
 					counts[i].Add(1)
 					require.NotContains(t, s.do("INCR", "key-"+strconv.Itoa(i)), "-")
 				}
-				longest.Store(max(longest.Load(), int64(time.Since(began))))
+				longest.Store(max(longest.Load(), int64(time.Since(start))))
 			}
 		})
 	}
 	for i := range counts {
-		require.Eventually(t, func() bool { return counts[i].Load() > 0 }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return counts[i].Load() > 0 }, testTimeout, time.Millisecond)
 	}
 	for _, parent := range []uint32{0, 1, 0, 2} {
-		split(t, parent, seats...)
+		split(t, parent, nodes...)
 	}
 	stop.Store(true)
 	all.Wait()
@@ -97,42 +97,42 @@ func TestAPartitionSplitsUnderItsClients(t *testing.T) {
 		t.Helper()
 		for i := range keys {
 			want := strconv.FormatInt(counts[i].Load(), 10)
-			require.Equal(t, bulk(want), seats[i%3].do("GET", "key-"+strconv.Itoa(i)), "key-%d", i)
+			require.Equal(t, bulk(want), nodes[i%3].do("GET", "key-"+strconv.Itoa(i)), "key-%d", i)
 		}
 	}
 	check()
-	alike(t, seats...)
+	waitForIdenticalReplicas(t, nodes...)
 
 	// After a restart, the children are recovered from their parents' logs.
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.stop()
 	}
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.start()
 	}
-	waitReady(t, seats...)
+	waitReady(t, nodes...)
 	check()
-	alike(t, seats...)
+	waitForIdenticalReplicas(t, nodes...)
 }
 
 // waitForIdenticalReplicas waits until the replicas of every partition have the same state.
-func alike(t testing.TB, seats ...*seat) {
+func waitForIdenticalReplicas(t testing.TB, nodes ...*testNode) {
 	t.Helper()
-	for p := range seats[0].node.view.Load().m.Count() {
+	for p := range nodes[0].node.view.Load().m.Count() {
 		require.Eventually(t, func() bool {
 			var hashes []string
-			for _, s := range seats {
+			for _, s := range nodes {
 				state, err := s.node.PartitionState(context.Background(), uint32(p))
 				require.NoError(t, err)
 				hashes = append(hashes, fmt.Sprint(state.Revision, state.Hash))
 			}
 			return len(slices.Compact(hashes)) == 1
-		}, patience, time.Millisecond, "partition %d", p)
+		}, testTimeout, time.Millisecond, "partition %d", p)
 	}
 }
 
 // A node that stops right after a split may not know yet that the entry is committed.
-func TestALogThatSplitAPartitionIsAppliedBeforeASnapshotReplacesIt(t *testing.T) {
+func TestRecoveryMarksSplitEntryCommitted(t *testing.T) {
 	create := []byte(`{"splitFrom":{"partition":1,"index":45}}`)
 	found := func(last, commit uint64) *wal.Recovery {
 		return &wal.Recovery{Replicas: map[uint32]*wal.Replica{
@@ -142,13 +142,13 @@ func TestALogThatSplitAPartitionIsAppliedBeforeASnapshotReplacesIt(t *testing.T)
 	}
 	for _, c := range []struct{ last, commit, want uint64 }{{50, 44, 45}, {50, 48, 48}, {45, 1, 45}} {
 		f := found(c.last, c.commit)
-		recallSplits(f)
+		markSplitsCommitted(f)
 		require.Equal(t, c.want, f.Replicas[1].HardState.Commit)
 		waits, problem := awaitsParent(f.Replicas[4], f)
 		require.True(t, waits, problem)
 	}
 	f := found(44, 40)
-	recallSplits(f)
+	markSplitsCommitted(f)
 	require.Equal(t, uint64(40), f.Replicas[1].HardState.Commit, "the library ends the process if that is behind the log")
 	waits, problem := awaitsParent(f.Replicas[4], f)
 	require.False(t, waits)

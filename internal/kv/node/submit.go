@@ -32,25 +32,25 @@ func (n *Node) Submit(calls []*command.Call) {
 	v := n.view.Load()
 	now := n.clock.Monotonic()
 	b := batch{node: n, now: now}
-	closed := n.serviceProblem(v)
+	closed := n.unavailableError(v)
 	for i, c := range calls {
-		b.coming = len(calls) - i
+		b.remaining = len(calls) - i
 		if closed != "" {
 			c.Fail(closed)
 			continue
 		}
-		deadline := now + (n.callTimeout + timeFor(command.CommandSize(c.Args))).Nanoseconds()
+		deadline := now + (n.callTimeout + transferTime(command.CommandSize(c.Args))).Nanoseconds()
 		if !c.Deadline.IsZero() {
 			deadline = now + int64(time.Until(c.Deadline))
 		}
-		n.heat.see(c, now)
-		if b.wide == nil || !b.wide.follows(c) {
+		n.keyStats.record(c, now)
+		if b.barrier == nil || !b.barrier.deferIfDependent(c) {
 			n.start(v, &b, c, deadline)
 		}
 	}
 	b.send()
-	if b.wide != nil {
-		b.wide.answered()
+	if b.barrier != nil {
+		b.barrier.release()
 	}
 }
 
@@ -62,46 +62,46 @@ func (n *Node) start(v *view, b *batch, c *command.Call, deadline int64) {
 			c.Spec.FullName, format, v.m.Format()))
 		return
 	}
-	if c.Spec.Pauses(c.Args) {
+	if c.Spec.MayBlock(c.Args) {
 		b.send() // earlier writes go first
 		if c.Spec.IsWrite() {
-			n.startWait(v, c)
+			n.startBlocking(v, c)
 		} else {
-			n.startRead(c)
+			n.startBlockingRead(c)
 		}
 		return
 	}
 	if c.Cluster && (c.Spec.Scope == command.Partitions || c.Spec.Scope == command.OnePartition) {
-		n.startOwn(v, c, deadline)
+		n.startOnLedPartitions(v, c, deadline)
 		return
 	}
-	if c.Spec.Naming {
+	if c.Spec.NodeCoordinated {
 		b.send() // earlier writes go first
-		n.startTogether(b, c, deadline)
+		n.startTxn(b, c, deadline)
 		return
 	}
 	switch {
 	case c.Cluster:
-	case c.Spec.Reaching && v.router.Spreads:
-		c = n.reaching(c, deadline)
+	case c.Spec.MayAccessUndeclared && v.router.CrossPartition:
+		c = n.wrapUndeclared(c, deadline)
 	case c.Spec == scanSpec && v.router.Partitions > 1:
-		c = n.scanning(c, deadline)
+		c = n.wrapScan(c, deadline)
 	}
 	var room [4]command.Part
 	parts := v.router.Route(room[:0], c)
 	command.Gather(c, parts)
-	client, trail := c.Client, c.Trail
+	client, trail := c.Client, c.OnRoute
 	for _, p := range parts { // c must not be used once the last part completes
-		p.Call.Client, p.Call.Trail = client, trail
-		if trail != nil && p.Partition != command.Several && v.routing.leader(p.Partition) == n.id {
+		p.Call.Client, p.Call.OnRoute = client, trail
+		if trail != nil && p.Partition != command.MultiPartition && v.routing.leader(p.Partition) == n.id {
 			trail(p.Partition, string(n.id)) // remote leaders are reported by send
 		}
 		write := p.Call.Spec.IsWrite()
 		switch {
-		case p.Partition == command.Several:
+		case p.Partition == command.MultiPartition:
 			b.send() // earlier writes go first
-			n.startTogether(b, c, deadline)
-		case !write && n.readNow(v, b.now, p):
+			n.startTxn(b, c, deadline)
+		case !write && n.tryLeaseRead(v, b.now, p):
 		case write && v.routing.leader(p.Partition) == n.id:
 			b.add(p, deadline)
 		default:
@@ -113,12 +113,12 @@ func (n *Node) start(v *view, b *batch, c *command.Call, deadline int64) {
 
 // tryLeaseRead is the fast path for reads: it serves a part under the local leader's lease without allocating a
 // request. If it returns false, the part is unchanged.
-func (n *Node) readNow(v *view, now int64, p command.Part) bool {
+func (n *Node) tryLeaseRead(v *view, now int64, p command.Part) bool {
 	if p.Call.Spec.Program != nil || p.Call.Spec.Wait != nil || v.routing.leader(p.Partition) != n.id {
 		return false
 	}
 	r := n.replica(p.Partition)
-	if r == nil || !readBriefly(r, p.Call, now) {
+	if r == nil || !tryShortRead(r, p.Call, now) {
 		return false
 	}
 	p.Call.Finish()
@@ -127,13 +127,13 @@ func (n *Node) readNow(v *view, now int64, p command.Part) bool {
 
 // tryShortRead serves a read under a lease, unless the read turns out to be long. In that case it changes only
 // c.TakesLong and returns false.
-func readBriefly(r *replica.Replica, c *command.Call, now int64) bool {
-	if c.TakesLong {
+func tryShortRead(r *replica.Replica, c *command.Call, now int64) bool {
+	if c.NeedsOffload {
 		return false
 	}
-	c.Brief = true
-	answered := r.TryRead(c, now) && !c.TakesLong
-	c.Brief = false
+	c.Inline = true
+	answered := r.TryRead(c, now) && !c.NeedsOffload
+	c.Inline = false
 	return answered
 }
 
@@ -145,45 +145,45 @@ func (n *Node) route(c *replica.Request) {
 
 // send sends a call to the leader of its partition. again is true for calls from writeOrder.takeAll.
 func (n *Node) send(c *replica.Request, again bool) {
-	if c.Wait != nil || isErrand(c) {
-		n.ask(c)
+	if c.Wait != nil || isPriority(c) {
+		n.sendUnordered(c)
 		return
 	}
 	v := n.view.Load()
-	if n.goesElsewhere(v, c) {
+	if n.rerouteAfterSplit(v, c) {
 		return
 	}
-	if !c.IsWrite() && (c.Call.ReadAny || v.m.Settings.Reads == cluster.ReadsAny) && c.Call.Spec.Wait == nil && c.Call.Witness == nil && c.Call.Spec.Flags&command.Inner == 0 {
+	if !c.IsWrite() && (c.Call.ReadAny || v.m.Settings.Reads == cluster.ReadsAny) && c.Call.Spec.Wait == nil && c.Call.Observer == nil && c.Call.Spec.Flags&command.Nestable == 0 {
 		if r := n.replica(c.Partition); r != nil && r.ReadAny(c) {
 			n.reply(c)
 			return
 		}
 	}
-	if c.IsWrite() && n.waiting.joinIfAny(c, again) {
+	if c.IsWrite() && n.writeOrder.enqueueIfBlocked(c, again) {
 		return
 	}
-	leads := v.routing.leading(c.Partition)
+	leads := v.routing.leadership(c.Partition)
 	leader := leads.Leader.Node
-	if trail := c.Call.Trail; trail != nil && leader != n.id {
+	if trail := c.Call.OnRoute; trail != nil && leader != n.id {
 		trail(c.Partition, string(leader))
 	}
 	switch {
 	case leader == "":
-		n.later(v, c)
-	case c.Sent != nil && c.Sent.Lost >= leads.Term:
+		n.retryOrFail(v, c)
+	case c.Forwarding != nil && c.Forwarding.LostTerm >= leads.Term:
 		n.waitForSuccessor(v, c)
 	case leader != n.id && c.Call.Cluster && !c.Waited:
 		n.redirect(v, leads, c)
-	case c.IsWrite() && len(n.waiting.enter([]*replica.Request{c}, leader, again)) == 0:
+	case c.IsWrite() && len(n.writeOrder.admit([]*replica.Request{c}, leader, again)) == 0:
 		// Queued behind earlier writes.
 	case leader == n.id:
-		c.Asked = leader
-		if c.Sent != nil {
-			n.takeHome(leads.Term, c)
+		c.LastNode = leader
+		if c.Forwarding != nil {
+			n.retargetLocally(leads.Term, c)
 		}
 		n.execute(c)
 	default:
-		c.Asked = leader
+		c.LastNode = leader
 		n.forward(leads, c)
 	}
 }
@@ -193,45 +193,45 @@ func (n *Node) execute(c *replica.Request) {
 	r := n.replica(c.Partition)
 	switch {
 	case r == nil:
-		n.settle(c, replica.NotExecuted)
-	case !c.MayHaveHappened() && n.refuses(c.Partition, c.Call):
-		n.settle(c, replica.Done)
-	case c.Wait != nil, isErrand(c):
+		n.handleOutcome(c, replica.NotExecuted)
+	case !c.MayHaveExecuted() && n.rejectInvalid(c.Partition, c.Call):
+		n.handleOutcome(c, replica.Done)
+	case c.Wait != nil, isPriority(c):
 		if !r.Submit(c) {
-			n.settle(c, replica.NotExecuted)
+			n.handleOutcome(c, replica.NotExecuted)
 		}
 	case c.IsWrite():
 		n.propose([]*replica.Request{c})
-	case readBriefly(r, c.Call, n.clock.Monotonic()):
-		n.answered(c, replica.Done)
-	case c.Call.TakesLong:
-		n.background(func() { n.readAside(r, c) })
+	case tryShortRead(r, c.Call, n.clock.Monotonic()):
+		n.onReplicaOutcome(c, replica.Done)
+	case c.Call.NeedsOffload:
+		n.background(func() { n.runLongRead(r, c) })
 	case !r.Submit(c):
-		n.settle(c, replica.NotExecuted)
+		n.handleOutcome(c, replica.NotExecuted)
 	}
 }
 
 // runLongRead serves a long read. It runs on its own goroutine so that it blocks no other work.
-func (n *Node) readAside(r *replica.Replica, c *replica.Request) {
+func (n *Node) runLongRead(r *replica.Replica, c *replica.Request) {
 	watchdog := n.stalls.watch(nil)
 	answered := r.TryRead(c.Call, n.clock.Monotonic())
 	watchdog.stop()
 	switch {
 	case answered:
-		n.answered(c, replica.Done)
+		n.onReplicaOutcome(c, replica.Done)
 	case !r.Submit(c):
-		n.settle(c, replica.NotExecuted)
+		n.handleOutcome(c, replica.NotExecuted)
 	}
 }
 
 // rejectInvalid reports whether a call must not reach the local replica, and if so sets its error reply. Capacity is
 // checked later, when the call is proposed; see admission.
-func (n *Node) refuses(partition uint32, c *command.Call) bool {
+func (n *Node) rejectInvalid(partition uint32, c *command.Call) bool {
 	switch {
 	case c.Spec.Program != nil && catalog.Commands.Executable(c.Args) == nil:
 		// Keep it out of the log, because no replica could apply it.
 		c.Out.Error("ERR malformed transaction")
-	case operations.ReadsUsers(c.Spec) && n.usersLag(c):
+	case operations.ReadsUsers(c.Spec) && n.rejectIfUsersLag(c):
 	case c.Spec.IsWrite() && command.CommandSize(c.Args) > maxCommandBytes:
 		c.Out.Error(fmt.Sprintf("ERR the command is longer than %d bytes", maxCommandBytes))
 	case n.log.Full() && n.admission.refuseEarly(partition, c):
@@ -244,13 +244,13 @@ func (n *Node) refuses(partition uint32, c *command.Call) bool {
 // propose submits admitted writes to their replicas, in order. A write that its replica rejects, or that follows a
 // rejected write, has the outcome NotExecuted.
 func (n *Node) propose(writes []*replica.Request) {
-	for _, c := range n.refusals.admit(n.id, writes, n.queue) {
-		n.settle(c, replica.NotExecuted)
+	for _, c := range n.rejections.admit(n.id, writes, n.submitToReplica) {
+		n.handleOutcome(c, replica.NotExecuted)
 	}
 }
 
 // submitToReplica submits a write to its local replica and reports whether it was accepted.
-func (n *Node) queue(c *replica.Request) bool {
+func (n *Node) submitToReplica(c *replica.Request) bool {
 	r := n.replica(c.Partition)
 	return r != nil && r.Submit(c)
 }

@@ -15,38 +15,38 @@ import (
 )
 
 func inDatabase(database int, key string) string {
-	return string(ring.Spread.Stored(nil, database, []byte(key)))
+	return string(ring.Spread.AppendStoredKey(nil, database, []byte(key)))
 }
 
 // While databases are swapped continuously, a reader always sees the complete contents of one of them.
-func TestNobodySeesHalfOfTwoDatabasesExchanged(t *testing.T) {
+func TestSwapDBIsAtomic(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
+	nodes := startTxnCluster(t, 3, 8, 3)
 	const keys = 5 // spread over several partitions in database 0
 	var reads []string
 	for database := range 3 {
 		for k := range keys {
 			name := inDatabase(database, fmt.Sprint("k", k))
-			require.Equal(t, "+OK\r\n", seats[0].do("SET", name, fmt.Sprint(database)))
+			require.Equal(t, "+OK\r\n", nodes[0].do("SET", name, fmt.Sprint(database)))
 			reads = append(reads, "GET "+name)
 		}
-		require.Equal(t, ":1\r\n", seats[0].do("RPUSH", inDatabase(database, "list"), fmt.Sprint("of ", database)))
+		require.Equal(t, ":1\r\n", nodes[0].do("RPUSH", inDatabase(database, "list"), fmt.Sprint("of ", database)))
 	}
-	var swaps, looks atomic.Int64
+	var swaps, readCount atomic.Int64
 	var clients sync.WaitGroup
-	goOn := func() bool { return !t.Failed() && (swaps.Load() < 20 || looks.Load() < 20) }
+	shouldContinue := func() bool { return !t.Failed() && (swaps.Load() < 20 || readCount.Load() < 20) }
 	for i := range 2 {
 		clients.Go(func() {
-			for n := i; goOn(); n++ {
-				if reply := seats[i].do("ringkv.swapdb", fmt.Sprint(n%3), fmt.Sprint((n+1)%3)); reply != "+OK\r\n" {
+			for n := i; shouldContinue(); n++ {
+				if reply := nodes[i].do("ringkv.swapdb", fmt.Sprint(n%3), fmt.Sprint((n+1)%3)); reply != "+OK\r\n" {
 					t.Errorf("swap: %q", reply)
 				}
 				swaps.Add(1)
 			}
 		})
 		clients.Go(func() {
-			for goOn() {
-				reply := seats[i+1].exec(nil, reads...)
+			for shouldContinue() {
+				reply := nodes[i+1].exec(nil, reads...)
 				values, ok := command.Elements([]byte(reply))
 				if !ok || len(values) != len(reads) {
 					t.Errorf("look: %q", reply)
@@ -66,72 +66,72 @@ func TestNobodySeesHalfOfTwoDatabasesExchanged(t *testing.T) {
 				if strings.Join(seen, "") != bulk("0")+bulk("1")+bulk("2") {
 					t.Errorf("the databases hold %q", seen)
 				}
-				looks.Add(1)
+				readCount.Add(1)
 			}
 		})
 	}
 	clients.Wait()
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }
 
-func TestWhatIsExchangedBehavesAsWritten(t *testing.T) {
+func TestSwapDBActsLikeWrite(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
+	nodes := startTxnCluster(t, 3, 8, 3)
 	one, two := inDatabase(1, "k"), inDatabase(2, "k")
-	require.Equal(t, "+OK\r\n", seats[0].do("SET", one, "v", "EX", "100"))
-	watched := seats[1].watch(one, two)
-	require.Equal(t, "+OK\r\n", seats[0].do("ringkv.swapdb", "1", "2"))
-	require.Equal(t, "*-1\r\n", seats[1].exec(watched, "SET "+one+" x"), "the key was watched")
-	require.Equal(t, "+OK\r\n", seats[0].do("ringkv.swapdb", "2", "2"))
-	require.Equal(t, "+OK\r\n", seats[0].do("ringkv.swapdb", "0", "0"))
-	require.Equal(t, "$-1\r\n", seats[2].do("GET", one))
-	require.Equal(t, ":100\r\n", seats[2].do("TTL", two))
+	require.Equal(t, "+OK\r\n", nodes[0].do("SET", one, "v", "EX", "100"))
+	watched := nodes[1].watch(one, two)
+	require.Equal(t, "+OK\r\n", nodes[0].do("ringkv.swapdb", "1", "2"))
+	require.Equal(t, "*-1\r\n", nodes[1].exec(watched, "SET "+one+" x"), "the key was watched")
+	require.Equal(t, "+OK\r\n", nodes[0].do("ringkv.swapdb", "2", "2"))
+	require.Equal(t, "+OK\r\n", nodes[0].do("ringkv.swapdb", "0", "0"))
+	require.Equal(t, "$-1\r\n", nodes[2].do("GET", one))
+	require.Equal(t, ":100\r\n", nodes[2].do("TTL", two))
 
-	waits := seats[0].newCall("BLPOP", inDatabase(1, "queue"), "0")
+	waits := nodes[0].newCall("BLPOP", inDatabase(1, "queue"), "0")
 	waits.Client = new(command.Client)
-	seats[0].node.Submit([]*command.Call{waits})
-	require.Eventually(t, waits.Client.IsBlocked, patience, retryAfter)
-	require.Equal(t, ":1\r\n", seats[1].do("RPUSH", "queue", "job"))
-	require.Equal(t, "+OK\r\n", seats[2].do("ringkv.swapdb", "0", "1"))
-	require.Equal(t, "*2 $5 queue $3 job", lines(string(waits.Wait())))
+	nodes[0].node.Submit([]*command.Call{waits})
+	require.Eventually(t, waits.Client.IsBlocked, testTimeout, retryAfter)
+	require.Equal(t, ":1\r\n", nodes[1].do("RPUSH", "queue", "job"))
+	require.Equal(t, "+OK\r\n", nodes[2].do("ringkv.swapdb", "0", "1"))
+	require.Equal(t, "*2 $5 queue $3 job", flattenReply(string(waits.Wait())))
 
-	require.Equal(t, fmt.Sprintf(":%d\r\n", 32<<20+1), seats[0].do("SETRANGE", inDatabase(3, "long"), fmt.Sprint(32<<20), "x"))
-	require.Equal(t, "+OK\r\n", seats[0].do("SET", inDatabase(4, "k"), "stays"))
-	require.Contains(t, seats[0].do("ringkv.swapdb", "3", "4"), "-ERR the two databases hold more than 32 MiB,")
-	require.Equal(t, bulk("stays"), seats[0].do("GET", inDatabase(4, "k")))
-	require.Equal(t, "+OK\r\n", seats[0].do("SET", inDatabase(4, "k"), "free"), "nothing is locked")
+	require.Equal(t, fmt.Sprintf(":%d\r\n", 32<<20+1), nodes[0].do("SETRANGE", inDatabase(3, "long"), fmt.Sprint(32<<20), "x"))
+	require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(4, "k"), "stays"))
+	require.Contains(t, nodes[0].do("ringkv.swapdb", "3", "4"), "-ERR the two databases hold more than 32 MiB,")
+	require.Equal(t, bulk("stays"), nodes[0].do("GET", inDatabase(4, "k")))
+	require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(4, "k"), "free"), "nothing is locked")
 }
 
 // The coordinator fails during a swap. Before the commit point the swap has no effect; after it, the swap is completed.
-func TestAnExchangeWhoseNodeIsGoneEnds(t *testing.T) {
+func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 	t.Parallel()
 	for _, decided := range []bool{false, true} {
-		seats := startSpreading(t, 3, 8, 3)
+		nodes := startTxnCluster(t, 3, 8, 3)
 		for database := range 2 {
-			require.Equal(t, "+OK\r\n", seats[0].do("SET", inDatabase(database, "a"), fmt.Sprint(database)))
+			require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(database, "a"), fmt.Sprint(database)))
 		}
-		c, id := seats[2].newCall("ringkv.swapdb", "0", "1"), []byte("12345678")
-		router := &seats[2].node.view.Load().router
-		require.Equal(t, uint32(command.Several), router.Route(nil, c)[0].Partition)
+		c, id := nodes[2].newCall("ringkv.swapdb", "0", "1"), []byte("12345678")
+		router := &nodes[2].node.view.Load().router
+		require.Equal(t, uint32(command.MultiPartition), router.Route(nil, c)[0].Partition)
 		plan, problem := router.Plan(c, 0, 0, nil)
 		require.Empty(t, problem)
-		require.Len(t, plan.Places, 8)
-		for _, at := range plan.Places {
-			spec, args := plan.Lock(at, &command.Lock{ID: id, Node: string(seats[2].node.ID())})
-			require.True(t, plan.Locked(at, []byte(seats[2].submitTo(at.Partition, command.NewCall(spec, args, 2)))))
+		require.Len(t, plan.Participants, 8)
+		for _, at := range plan.Participants {
+			spec, args := plan.Lock(at, &command.Lock{ID: id, Coordinator: string(nodes[2].node.ID())})
+			require.True(t, plan.HandleLockReply(at, []byte(nodes[2].submitTo(at.Partition, command.NewCall(spec, args, 2)))))
 		}
-		require.Len(t, plan.Act(), 8)
+		require.Len(t, plan.PlanWrites(), 8)
 		values := []string{"0", "1"}
 		if decided {
-			spec, args := plan.Decide(id)
-			require.True(t, plan.Done(plan.Decider(), []byte(seats[2].submitTo(plan.Decider().Partition, command.NewCall(spec, args, 2)))))
+			spec, args := plan.Commit(id)
+			require.True(t, plan.HandleFinishReply(plan.Primary(), []byte(nodes[2].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)))))
 			values = []string{"1", "0"}
 		}
-		seats[2].stop()
+		nodes[2].stop()
 		for database, value := range values {
-			require.Equal(t, bulk(value), seats[0].do("GET", inDatabase(database, "a")), "it waits for that long")
-			require.Equal(t, "+OK\r\n", seats[1].do("SET", inDatabase(database, "b"), "x"))
+			require.Equal(t, bulk(value), nodes[0].do("GET", inDatabase(database, "a")), "it waits for that long")
+			require.Equal(t, "+OK\r\n", nodes[1].do("SET", inDatabase(database, "b"), "x"))
 		}
-		require.Eventually(t, func() bool { return locks(seats[:2]) == 0 }, patience, retryAfter)
+		require.Eventually(t, func() bool { return lockCount(nodes[:2]) == 0 }, testTimeout, retryAfter)
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // cleanupTimeout is how long a node tries to clean up after a transaction. After that, the partition leaders do it; see
 // txnRecovery.
-const clearingTime = 2 * time.Second
+const cleanupTimeout = 2 * time.Second
 
 // txn coordinates a cross-partition transaction with two-phase commit. Package command describes the protocol.
 //
@@ -24,38 +24,38 @@ const clearingTime = 2 * time.Second
 //	  └────────┴──────────┘ retry on conflict
 //
 // The steps are sequential. Each runs on the goroutine that delivered the last reply of the previous step.
-type together struct {
-	node     *Node
-	call     *command.Call // the client's call; valid until answered
-	answered bool
-	due      int64               // the deadline minus the stall time elapsed at the start; see deadline
-	done     func()              // called when the client is answered
-	patient  bool                // acquire locks one at a time, waiting for each
-	scouted  bool                // see dryRun
-	views    int                 // attempts made without locks
-	tries    int                 // attempts that ended in a conflict
-	reached  [][]byte            // keys that a script was found to need; nil if none
-	listed   map[string]struct{} // patterns already expanded into undeclaredKeys
+type txn struct {
+	node            *Node
+	call            *command.Call // the client's call; valid until answered
+	answered        bool
+	baseDeadline    int64               // the deadline minus the stall time elapsed at the start; see deadline
+	done            func()              // called when the client is answered
+	lockInOrder     bool                // acquire locks one at a time, waiting for each
+	dryRunDone      bool                // see dryRun
+	optimisticReads int                 // attempts made without locks
+	retries         int                 // attempts that ended in a conflict
+	undeclaredKeys  [][]byte            // keys that a script was found to need; nil if none
+	listed          map[string]struct{} // patterns already expanded into undeclaredKeys
 
-	inquiries command.Inquiries // made by scripts
+	inquiries command.ServerQueries // made by scripts
 
-	now    int64  // the time and the random seed are fixed across attempts, so that a script
-	random uint64 // that derives key names from them derives the same ones each time
-	id     []byte
-	plan   *command.Plan
-	lost   bool // a partial reply that the client needs was lost
+	now       int64  // the time and the random seed are fixed across attempts, so that a script
+	random    uint64 // that derives key names from them derives the same ones each time
+	id        []byte
+	plan      *command.Plan
+	replyLost bool // a partial reply that the client needs was lost
 
-	delay   capacity.Delay    // see withRoom
+	delay   capacity.Delay    // see withCapacity
 	demands []capacity.Demand // reserved in the ledger
 
 	overdraws bool // it holds the node's overdraft
 }
 
 // startTxn starts a cross-partition transaction for c.
-func (n *Node) startTogether(b *batch, c *command.Call, deadline int64) {
-	t := &together{node: n, call: c, due: deadline - n.stalls.elapsed(), done: func() {}}
+func (n *Node) startTxn(b *batch, c *command.Call, deadline int64) {
+	t := &txn{node: n, call: c, baseDeadline: deadline - n.stalls.elapsed(), done: func() {}}
 	if c.Spec.IsWrite() {
-		t.done = b.noteWide(c)
+		t.done = b.addToBarrier(c)
 	}
 	t.begin()
 }
@@ -63,74 +63,74 @@ func (n *Node) startTogether(b *batch, c *command.Call, deadline int64) {
 // wrapUndeclared returns the call to route in place of one that may access undeclared keys. It first runs on the
 // partition of its declared keys. If it needs other keys, that attempt has no effect, and it is rerun as a
 // cross-partition transaction.
-func (n *Node) reaching(c *command.Call, deadline int64) *command.Call {
+func (n *Node) wrapUndeclared(c *command.Call, deadline int64) *command.Call {
 	first := c.NewPart(c.Args)
 	first.Client = c.Client
 	due := deadline - n.stalls.elapsed()
 	first.OnComplete = func(first *command.Call) {
-		if !c.Spec.LacksKeys(first.Out.Buf) {
+		if !c.Spec.NeedsNonLocalKeys(first.Out.Buf) {
 			c.ReadAt = first.ReadAt
 			c.Out.Take(first.Out.Buf)
 			c.Finish()
 			return
 		}
-		t := &together{node: n, call: c, due: due, done: func() {}, reached: [][]byte{}}
+		t := &txn{node: n, call: c, baseDeadline: due, done: func() {}, undeclaredKeys: [][]byte{}}
 		if !c.Spec.AnyKey(c.Args, func([]byte) bool { return true }) {
-			t.reached = [][]byte{{}} // a transaction needs at least one participant
+			t.undeclaredKeys = [][]byte{{}} // a transaction needs at least one participant
 		}
 		t.begin()
 	}
 	return first
 }
 
-func (t *together) begin() {
-	t.releaseRoom()
+func (t *txn) begin() {
+	t.releaseCapacity()
 	n := t.node
 	t.allowance().Restart()
 	t.allowance().WillCopy()
-	number := n.forwards.number()
+	number := n.forwards.nextID()
 	if t.now == 0 {
 		t.now, t.random = n.clock.WallMillis(), number
 	}
-	plan, problem := n.view.Load().router.Plan(t.call, t.now, t.random, t.reached)
+	plan, problem := n.view.Load().router.Plan(t.call, t.now, t.random, t.undeclaredKeys)
 	if problem != "" {
 		t.refuse(problem)
 		return
 	}
-	plan.Library, plan.Listed, plan.Inquiries = n.lendScripts, t.listed, &t.inquiries
+	plan.LoadScripts, plan.Listed, plan.ServerQueries = n.shareScripts, t.listed, &t.inquiries
 	if reads := t.call.ReadSet(); reads != nil && reads.Expect != nil && plan.Gathers() {
 		reads.Reset()
-		reads.Expect(t.reached) // a script that needs any other key restarts the transaction
+		reads.Expect(t.undeclaredKeys) // a script that needs any other key restarts the transaction
 	}
 	t.plan, t.id = plan, binary.LittleEndian.AppendUint64(nil, number)
 	t.allowShrinking()
-	if !t.call.Spec.IsWrite() && !plan.NeedsLocks && t.views < maxViews {
-		t.views++
-		t.view()
+	if !t.call.Spec.IsWrite() && !plan.NeedsLocks && t.optimisticReads < maxOptimisticReads {
+		t.optimisticReads++
+		t.readOptimistic()
 		return
 	}
-	if t.call.Spec.Reaching && !t.scouted {
-		t.scouted = true
-		t.scout()
+	if t.call.Spec.MayAccessUndeclared && !t.dryRunDone {
+		t.dryRunDone = true
+		t.dryRun()
 		return
 	}
-	places := plan.Places
-	if plan.IsDirect() {
-		places = places[:len(places)-1]
+	participants := plan.Participants
+	if plan.SkipsPrimaryLock() {
+		participants = participants[:len(participants)-1]
 	}
-	if t.patient || len(places) == 1 {
-		t.lockNext(places, nil)
+	if t.lockInOrder || len(participants) == 1 {
+		t.lockNext(participants, nil)
 		return
 	}
 	// Lock requests must not be resent: a duplicate could arrive after the transaction has ended.
-	t.all(places, t.deadline(), t.carry, func(at *command.Place) (*command.Spec, [][]byte) { return t.lockOf(at, true) }, func(replies [][]byte) {
-		t.locked(places, replies)
+	t.fanOut(participants, t.deadline(), t.sendStep, func(at *command.Participant) (*command.Spec, [][]byte) { return t.lockCommand(at, true) }, func(replies [][]byte) {
+		t.onLockReplies(participants, replies)
 	})
 }
 
 // allowance returns the allowance that step replies are charged to, or nil once the call has been answered and returned
 // to its client.
-func (t *together) allowance() *command.Allowance {
+func (t *txn) allowance() *command.Allowance {
 	if t.answered {
 		return nil
 	}
@@ -138,29 +138,29 @@ func (t *together) allowance() *command.Allowance {
 }
 
 // sendStep is a stepSender that charges the reply to the client's call.
-func (t *together) carry(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte)) {
-	t.node.carryFor(t.allowance(), partition, spec, args, deadline, then)
+func (t *txn) sendStep(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte)) {
+	t.node.sendStepCharged(t.allowance(), partition, spec, args, deadline, then)
 }
 
 // sendIdempotent is like sendStep, but retries; see Node.sendIdempotent.
-func (t *together) insist(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte)) {
-	t.node.insistFor(t.allowance(), partition, spec, args, deadline, then)
+func (t *txn) sendIdempotent(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte)) {
+	t.node.sendIdempotentCharged(t.allowance(), partition, spec, args, deadline, then)
 }
 
 // dryRun runs a script on unlocked copies of its keys to discover which other keys it needs. That is faster than
 // discovering them with locks held.
-func (t *together) scout() {
-	t.all(t.plan.Places, t.deadline(), t.carry, t.plan.Glance, func(replies [][]byte) {
-		for i, at := range t.plan.Places {
-			if !t.plan.Locked(at, replies[i]) { // the error will recur in the real attempt
+func (t *txn) dryRun() {
+	t.fanOut(t.plan.Participants, t.deadline(), t.sendStep, t.plan.UnvalidatedRead, func(replies [][]byte) {
+		for i, at := range t.plan.Participants {
+			if !t.plan.HandleLockReply(at, replies[i]) { // the error will recur in the real attempt
 				t.begin()
 				return
 			}
 		}
-		t.compute(func([]*command.Place) {
+		t.compute(func([]*command.Participant) {
 			if t.plan.IsIncomplete() {
-				t.scouted = t.isLate()
-				t.bring()
+				t.dryRunDone = t.isExpired()
+				t.addMissingKeys()
 				return
 			}
 			t.begin()
@@ -171,71 +171,71 @@ func (t *together) scout() {
 // compute executes the plan and passes the participants with writes to then. Commands that run on this node, such as
 // scripts, may be slow. They must not block the shard or peer connection that delivered the last reply, and their time
 // does not count towards deadlines.
-func (t *together) compute(then func(doers []*command.Place)) {
+func (t *txn) compute(then func(writers []*command.Participant)) {
 	n := t.node
-	if !t.plan.RunsHere() || n.opts.Driver != nil { // simulated time does not advance meanwhile
-		then(t.plan.Act())
+	if !t.plan.RunsLocally() || n.opts.Driver != nil { // simulated time does not advance meanwhile
+		then(t.plan.PlanWrites())
 		return
 	}
 	go func() {
 		watchdog := n.stalls.watch(nil)
-		doers := t.plan.Act()
+		writers := t.plan.PlanWrites()
 		watchdog.stop()
-		then(doers)
+		then(writers)
 	}()
 }
 
 // retryIfIncomplete reports whether a script needed keys outside the plan. If so, it restarts the transaction with
 // those keys, or fails it if time has run out.
-func (t *together) lacks() bool {
+func (t *txn) retryIfIncomplete() bool {
 	if !t.plan.IsIncomplete() {
 		return false
 	}
-	if t.isLate() {
+	if t.isExpired() {
 		t.refuse(command.ClusterDown + " the script accesses too many undeclared keys: it was not executed")
 	} else {
-		t.bring()
+		t.addMissingKeys()
 	}
 	return true
 }
 
-func (t *together) lockOf(at *command.Place, hurried bool) (*command.Spec, [][]byte) {
-	return t.plan.Lock(at, &command.Lock{ID: t.id, Hurried: hurried, Overdraws: t.overdraws, Node: string(t.node.id)})
+func (t *txn) lockCommand(at *command.Participant, noWait bool) (*command.Spec, [][]byte) {
+	return t.plan.Lock(at, &command.Lock{ID: t.id, NoWait: noWait, Overdraws: t.overdraws, Coordinator: string(t.node.id)})
 }
 
 // lockNext locks the participants in order, waiting for each. replies holds the replies so far.
-func (t *together) lockNext(places []*command.Place, replies [][]byte) {
-	if len(replies) == len(places) {
-		t.act()
+func (t *txn) lockNext(participants []*command.Participant, replies [][]byte) {
+	if len(replies) == len(participants) {
+		t.execute()
 		return
 	}
-	at := places[len(replies)]
-	spec, args := t.lockOf(at, false)
-	t.carry(at.Partition, spec, args, t.deadline(), func(reply []byte) {
+	at := participants[len(replies)]
+	spec, args := t.lockCommand(at, false)
+	t.sendStep(at.Partition, spec, args, t.deadline(), func(reply []byte) {
 		replies = append(replies, reply)
-		if t.plan.Locked(at, reply) {
-			t.lockNext(places, replies)
+		if t.plan.HandleLockReply(at, reply) {
+			t.lockNext(participants, replies)
 		} else {
-			t.giveBack(places[:len(replies)], reply)
+			t.abort(participants[:len(replies)], reply)
 		}
 	})
 }
 
 // onLockReplies handles the replies to lock requests that were sent in parallel.
-func (t *together) locked(places []*command.Place, replies [][]byte) {
-	for i, at := range places {
-		if !t.plan.Locked(at, replies[i]) {
-			t.giveBack(places, replies[i])
+func (t *txn) onLockReplies(participants []*command.Participant, replies [][]byte) {
+	for i, at := range participants {
+		if !t.plan.HandleLockReply(at, replies[i]) {
+			t.abort(participants, replies[i])
 			return
 		}
 	}
-	t.act()
+	t.execute()
 }
 
 // abort releases any locks on the participants after the failure reply why. Nothing has been written, and nothing will
 // be under this transaction ID.
-func (t *together) giveBack(places []*command.Place, why []byte) {
-	t.release(places)
+func (t *txn) abort(participants []*command.Participant, why []byte) {
+	t.release(participants)
 	switch {
 	case t.answered:
 	case command.HasChanged(why):
@@ -249,38 +249,38 @@ func (t *together) giveBack(places []*command.Place, why []byte) {
 
 // fail handles the error reply of a step that changed nothing. The protocol's own errors start another attempt, and
 // never reach the client.
-func (t *together) fail(why []byte) {
+func (t *txn) fail(why []byte) {
 	switch {
-	case is(why, command.ErrLocked):
-		t.patient = true
+	case isErrorKind(why, command.ErrLocked):
+		t.lockInOrder = true
 		t.begin()
-	case is(why, command.ErrHeld), is(why, command.ErrGivenUp), is(why, command.UnknownResult):
-		t.again()
+	case isErrorKind(why, command.ErrTxnsPaused), isErrorKind(why, command.ErrAborted), isErrorKind(why, command.UnknownResult):
+		t.retryWithBackoff()
 	default:
 		t.answer(why)
 	}
 }
 
 // isErrorKind reports whether reply is an error whose code is the first word of message.
-func is(reply []byte, message string) bool {
+func isErrorKind(reply []byte, message string) bool {
 	kind, _, _ := bytes.Cut([]byte(message), []byte(" "))
 	return len(reply) > len(kind)+1 && reply[0] == '-' && bytes.HasPrefix(reply[1:], kind) && (reply[1+len(kind)] == ' ' || reply[1+len(kind)] == '\r')
 }
 
 // retryWithBackoff restarts the transaction after a delay, or fails it if time has run out.
-func (t *together) again() {
+func (t *txn) retryWithBackoff() {
 	n := t.node
-	if n.isStopping() || t.call.Client.HasLeft() || n.clock.Monotonic()+retryAfter.Nanoseconds() >= t.deadline() {
+	if n.isStopping() || t.call.Client.IsDisconnected() || n.clock.Monotonic()+retryAfter.Nanoseconds() >= t.deadline() {
 		t.refuse(command.ClusterDown + " timed out locking keys across partitions: the command was not executed")
 		return
 	}
 	// Start with a short delay: a split takes a millisecond or two, while a backup pauses writes for longer.
-	n.afterFunc(min(retryAfter, time.Millisecond<<min(t.tries, 10)), t.begin)
-	t.tries++
+	n.afterFunc(min(retryAfter, time.Millisecond<<min(t.retries, 10)), t.begin)
+	t.retries++
 }
 
 // execute runs the commands once all required locks are held.
-func (t *together) act() {
+func (t *txn) execute() {
 	if t.call.Spec.IsWrite() && !t.overdraws && t.plan.LacksMemory() {
 		t.awaitOverdraft()
 		return
@@ -289,72 +289,72 @@ func (t *together) act() {
 }
 
 // commit applies the computed writes to the participants.
-func (t *together) commit(doers []*command.Place) {
+func (t *txn) commit(writers []*command.Participant) {
 	switch {
 	case t.plan.IsIncomplete():
-		t.release(t.plan.Places)
-		t.lacks()
-	case len(doers) == 0:
+		t.release(t.plan.Participants)
+		t.retryIfIncomplete()
+	case len(writers) == 0:
 		t.succeed()
-		t.release(t.plan.Places)
-	case len(doers) == 1 && !t.plan.IsDirect():
-		t.withRoom(doers, func() { t.actIn(doers[0]) })
+		t.release(t.plan.Participants)
+	case len(writers) == 1 && !t.plan.SkipsPrimaryLock():
+		t.withCapacity(writers, func() { t.commitSingle(writers[0]) })
 	default:
-		t.withRoom(doers, t.decide)
+		t.withCapacity(writers, t.commitPrimary)
 	}
 }
 
 // commitSingle commits a transaction that writes to only one partition. The others were only read.
-func (t *together) actIn(at *command.Place) {
+func (t *txn) commitSingle(at *command.Participant) {
 	spec, args := t.plan.Finish(at, t.id)
-	t.carry(at.Partition, spec, args, t.deadline(), func(reply []byte) {
+	t.sendStep(at.Partition, spec, args, t.deadline(), func(reply []byte) {
 		switch {
-		case t.plan.Done(at, reply):
+		case t.plan.HandleFinishReply(at, reply):
 			t.succeed()
-			t.release(t.plan.Places)
-		case command.HasChanged(reply), is(reply, command.ErrHeld): // the lock was lost, or the partition has split
-			t.giveBack(t.plan.Places, []byte("-"+command.ErrGivenUp))
+			t.release(t.plan.Participants)
+		case command.HasChanged(reply), isErrorKind(reply, command.ErrTxnsPaused): // the lock was lost, or the partition has split
+			t.abort(t.plan.Participants, []byte("-"+command.ErrAborted))
 		default:
 			t.answer(reply)
-			t.release(t.plan.Places)
+			t.release(t.plan.Participants)
 		}
 	})
 }
 
-func (t *together) decide() {
-	decider := t.plan.Decider()
-	spec, args := t.plan.Decide(t.id)
-	t.carry(decider.Partition, spec, args, t.deadline(), func(reply []byte) {
+func (t *txn) commitPrimary() {
+	primary := t.plan.Primary()
+	spec, args := t.plan.Commit(t.id)
+	t.sendStep(primary.Partition, spec, args, t.deadline(), func(reply []byte) {
 		switch {
-		case t.plan.Done(decider, reply):
-			t.finish()
-		case is(reply, command.UnknownResult):
-			t.settle(reply)
+		case t.plan.HandleFinishReply(primary, reply):
+			t.commitSecondaries()
+		case isErrorKind(reply, command.UnknownResult):
+			t.resolve(reply)
 		default:
-			t.giveBack(t.plan.Places, reply)
+			t.abort(t.plan.Participants, reply)
 		}
 	})
 }
 
 // resolve asks the primary whether a commit with an unknown outcome took effect. If it did not, the primary records an
 // abort, so that it never will.
-func (t *together) settle(unknown []byte) {
+func (t *txn) resolve(unknown []byte) {
 	deadline := t.deadline()
-	if t.isLate() {
+	if t.isExpired() {
 		t.answer(unknown)
-		deadline = t.clearing()
+		deadline = t.cleanupDeadline()
 	}
-	decider := t.plan.Decider()
-	spec, args := command.Settle(t.id)
-	t.node.insist(decider.Partition, spec, args, deadline, func(reply []byte) {
+	primary := t.plan.Primary()
+	spec, args := command.Resolve(t.id)
+	t.node.sendIdempotent(primary.Partition, spec, args, deadline, func(reply []byte) {
 		switch {
 		case string(reply) == ":0\r\n":
-			t.giveBack(t.plan.Places, []byte("-"+command.ErrGivenUp))
+			t.abort(t.plan.Participants, []byte("-"+command.ErrAborted))
 		case string(reply) == ":1\r\n":
-			t.lost = t.plan.IsMissed(decider)
-			t.finish()
-		case t.plan.Done(decider, reply):
-			t.finish()
+			t.replyLost = t.plan.NeedsReply(primary)
+			t.commitSecondaries()
+		case t.plan.HandleFinishReply(primary, reply):
+			t.commitSecondaries()
 		default:
 			t.answer(unknown)
 		}
@@ -362,36 +362,36 @@ func (t *together) settle(unknown []byte) {
 }
 
 // commitSecondaries applies a committed transaction to the remaining participants.
-func (t *together) finish() {
-	others, deadline := t.plan.Places[:len(t.plan.Places)-1], t.deadline()
-	if t.isLate() {
-		deadline = t.clearing()
+func (t *txn) commitSecondaries() {
+	others, deadline := t.plan.Participants[:len(t.plan.Participants)-1], t.deadline()
+	if t.isExpired() {
+		deadline = t.cleanupDeadline()
 	}
-	t.all(others, deadline, t.insist, func(at *command.Place) (*command.Spec, [][]byte) { return t.plan.Finish(at, t.id) }, func(replies [][]byte) {
-		whole := true
+	t.fanOut(others, deadline, t.sendIdempotent, func(at *command.Participant) (*command.Spec, [][]byte) { return t.plan.Finish(at, t.id) }, func(replies [][]byte) {
+		allDone := true
 		for i, at := range others {
 			switch {
-			case t.plan.Done(at, replies[i]):
+			case t.plan.HandleFinishReply(at, replies[i]):
 			case command.HasChanged(replies[i]): // another node has already applied it
-				t.lost = t.lost || t.plan.IsMissed(at)
+				t.replyLost = t.replyLost || t.plan.NeedsReply(at)
 			default:
-				t.lost, whole = t.lost || t.plan.IsMissed(at), false
+				t.replyLost, allDone = t.replyLost || t.plan.NeedsReply(at), false
 			}
 		}
-		if t.lost {
+		if t.replyLost {
 			t.refuse(command.UnknownResult + " the command was executed, but a partition did not return its reply in time")
 		} else {
 			t.succeed()
 		}
-		if whole {
-			t.node.together.forget(t.plan.Decider().Partition, command.DropWord, t.id)
+		if allDone {
+			t.node.txnRecovery.queueCleanup(t.plan.Primary().Partition, command.DropRecord, t.id)
 		}
 	})
 }
 
 // shareScripts makes this node's scripts and function libraries available to a store. It prefers a local leader as the
 // source, because followers may lag.
-func (n *Node) lendScripts(to *store.Store) {
+func (n *Node) shareScripts(to *store.Store) {
 	all := n.allReplicas()
 	if len(all) == 0 {
 		return
@@ -403,31 +403,31 @@ func (n *Node) lendScripts(to *store.Store) {
 	from := all[max(i, 0)].Store()
 	from.Lock()
 	defer from.Unlock()
-	to.BorrowDocuments(from)
+	to.ShareMetadataFrom(from)
 }
 
 // deadline returns when the transaction times out. Time spent waiting for long commands does not count.
-func (t *together) deadline() int64 { return t.due + t.node.stalls.elapsed() }
+func (t *txn) deadline() int64 { return t.baseDeadline + t.node.stalls.elapsed() }
 
-func (t *together) isLate() bool {
+func (t *txn) isExpired() bool {
 	return t.answered || t.node.clock.Monotonic()+retryAfter.Nanoseconds() >= t.deadline()
 }
 
-func (t *together) clearing() int64 { return t.node.clock.Monotonic() + clearingTime.Nanoseconds() }
+func (t *txn) cleanupDeadline() int64 { return t.node.clock.Monotonic() + cleanupTimeout.Nanoseconds() }
 
 // release unlocks the participants asynchronously.
-func (t *together) release(places []*command.Place) {
-	for _, at := range places {
-		if t.plan.IsDirect() && at == t.plan.Decider() {
+func (t *txn) release(participants []*command.Participant) {
+	for _, at := range participants {
+		if t.plan.SkipsPrimaryLock() && at == t.plan.Primary() {
 			continue
 		}
 		spec, args := t.plan.Release(at, t.id)
-		t.node.insist(at.Partition, spec, args, t.clearing(), func([]byte) {})
+		t.node.sendIdempotent(at.Partition, spec, args, t.cleanupDeadline(), func([]byte) {})
 	}
 }
 
 // succeed replies with the commands' result, and publishes the messages of commands that ran on this node.
-func (t *together) succeed() {
+func (t *txn) succeed() {
 	reply := t.plan.Reply()
 	if len(t.plan.Messages) == 0 {
 		t.answer(reply)
@@ -435,7 +435,7 @@ func (t *together) succeed() {
 	}
 	if t.node.PublishAll(t.plan.Messages); !t.answered {
 		t.answered = true
-		t.releaseRoom()
+		t.releaseCapacity()
 		t.endOverdraft()
 		t.node.afterDelivery(t.deadline(), func() {
 			t.call.Complete(reply)
@@ -445,10 +445,10 @@ func (t *together) succeed() {
 }
 
 // answer completes the client's call, unless it is already complete.
-func (t *together) answer(reply []byte) {
+func (t *txn) answer(reply []byte) {
 	if !t.answered {
 		t.answered = true
-		t.releaseRoom()
+		t.releaseCapacity()
 		t.endOverdraft()
 		t.call.Out.Take(reply)
 		t.call.Finish()
@@ -456,18 +456,18 @@ func (t *together) answer(reply []byte) {
 	}
 }
 
-func (t *together) refuse(message string) {
+func (t *txn) refuse(message string) {
 	var r command.Reply
 	r.Error(message)
 	t.answer(r.Buf)
 }
 
 // fanOut sends a command to each participant in parallel, and calls then with all replies.
-func (t *together) all(places []*command.Place, deadline int64, send carrier, order func(*command.Place) (*command.Spec, [][]byte), then func(replies [][]byte)) {
+func (t *txn) fanOut(participants []*command.Participant, deadline int64, send stepSender, commandFor func(*command.Participant) (*command.Spec, [][]byte), then func(replies [][]byte)) {
 	var mu sync.Mutex
-	replies, left := make([][]byte, len(places)), len(places)
-	for i, at := range places {
-		spec, args := order(at)
+	replies, left := make([][]byte, len(participants)), len(participants)
+	for i, at := range participants {
+		spec, args := commandFor(at)
 		send(at.Partition, spec, args, deadline, func(reply []byte) {
 			mu.Lock()
 			replies[i] = reply

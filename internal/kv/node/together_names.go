@@ -13,26 +13,26 @@ const maxListed = 100_000
 var keysSpec = catalog.Commands.Lookup([]byte("keys"))
 
 // addMissingKeys adds the keys that the last attempt lacked, and restarts the transaction.
-func (t *together) bring() {
+func (t *txn) addMissingKeys() {
 	if len(t.plan.Missing) > maxListed {
 		t.refuse(fmt.Sprintf("ERR the command accesses more than %d undeclared keys: use a single-partition database (SELECT 1)",
 			maxListed))
 		return
 	}
-	t.reached = append(t.reached, t.plan.Missing...)
-	if !t.inquiries.AreOpen() {
-		t.list(t.plan.Unlisted)
+	t.undeclaredKeys = append(t.undeclaredKeys, t.plan.Missing...)
+	if !t.inquiries.HasPending() {
+		t.expandPatterns(t.plan.Unlisted)
 		return
 	}
 	t.node.afterFunc(0, func() { // answering may block
 		t.inquiries.Answer(t.call.Client)
-		t.list(t.plan.Unlisted)
+		t.expandPatterns(t.plan.Unlisted)
 	})
 }
 
 // expandPatterns adds the keys that match the patterns, and restarts the transaction. A key that is created later is
 // ordered after the transaction.
-func (t *together) list(patterns [][]byte) {
+func (t *txn) expandPatterns(patterns [][]byte) {
 	if len(patterns) == 0 {
 		t.begin()
 		return
@@ -51,13 +51,13 @@ func (t *together) list(patterns [][]byte) {
 		}
 		for _, name := range names {
 			key, _ := command.Text(name)
-			t.reached = append(t.reached, key)
+			t.undeclaredKeys = append(t.undeclaredKeys, key)
 		}
 		if t.listed == nil {
 			t.listed = map[string]struct{}{}
 		}
 		t.listed[string(pattern)] = struct{}{}
-		t.list(patterns[1:])
+		t.expandPatterns(patterns[1:])
 	}
 	t.node.afterFunc(0, func() { t.node.Submit([]*command.Call{ask}) }) // KEYS may be slow, so do not block this goroutine
 }

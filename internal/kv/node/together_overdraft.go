@@ -9,7 +9,7 @@ import (
 
 // A cross-partition write may have to copy keys that do not fit into the memory budget. Refusing it would keep clients from
 // deleting data on a full node, where the budget is smallest. So it releases its locks and starts again with permission to
-// overdraw the budget. Each node gives that permission to one transaction at a time, and command.MaxGathered bounds the copies.
+// overdraw the budget. Each node gives that permission to one transaction at a time, and command.MaxGatheredBytes bounds the copies.
 
 // overdraft is the queue for that permission. The zero value is ready for use.
 type overdraft struct {
@@ -46,17 +46,17 @@ func (o *overdraft) release() {
 
 // awaitOverdraft restarts the transaction when it may overdraw the budget. Until then it holds neither locks nor copies, and the
 // time does not count towards its deadline.
-func (t *together) awaitOverdraft() {
+func (t *txn) awaitOverdraft() {
 	n := t.node
-	t.release(t.plan.Places)
+	t.release(t.plan.Participants)
 	t.plan = nil
 	t.allowance().Restart()
 	since := n.clock.Monotonic()
 	n.overdraft.acquire(func() {
 		n.afterFunc(0, func() {
 			waited := n.clock.Monotonic() - since
-			t.overdraws, t.due = true, t.due+waited+timeFor(command.MaxGathered).Nanoseconds()
-			if waited > budget.MaxWait.Nanoseconds() || n.isStopping() || t.call.Client.HasLeft() {
+			t.overdraws, t.baseDeadline = true, t.baseDeadline+waited+transferTime(command.MaxGatheredBytes).Nanoseconds()
+			if waited > budget.MaxWait.Nanoseconds() || n.isStopping() || t.call.Client.IsDisconnected() {
 				n.budget.CountRefusal()
 				t.refuse("OOM timed out waiting for memory to copy keys from several partitions: the command was not executed; " +
 					"try again, or give the keys a common {hash tag}")
@@ -68,7 +68,7 @@ func (t *together) awaitOverdraft() {
 }
 
 // endOverdraft releases the permission, if the transaction has it.
-func (t *together) endOverdraft() {
+func (t *txn) endOverdraft() {
 	if t.overdraws {
 		t.overdraws = false
 		t.node.overdraft.release()

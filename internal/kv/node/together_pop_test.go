@@ -11,7 +11,7 @@ import (
 
 func TestPopsAcrossPartitionsReplyAsInOnePartition(t *testing.T) {
 	t.Parallel()
-	s, single := startSpreading(t, 1, 4, 1)[0], catalogtest.NewContext()
+	s, single := startTxnCluster(t, 1, 4, 1)[0], catalogtest.NewContext()
 	keys := strings.NewReplacer("$a", keyOf(3, 4), "$b", keyOf(0, 4), "$c", keyOf(1, 4), "$s", keyOf(2, 4))
 	for _, proto := range []uint8{2, 3} {
 		for _, line := range []string{

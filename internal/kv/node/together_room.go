@@ -14,20 +14,20 @@ import (
 // noKeys stands in for a partition without a replica on this node. It is never modified.
 var noKeys = store.New(0)
 
-// allowShrinking lets a script lock keys on a full node, where it may still delete. withRoom refuses it if it adds data.
-func (t *together) allowShrinking() {
+// allowShrinking lets a script lock keys on a full node, where it may still delete. withCapacity refuses it if it adds data.
+func (t *txn) allowShrinking() {
 	if t.call.Spec.WhenFull == nil {
 		return
 	}
 	a := t.node.admission
 	now := a.clock.Monotonic()
-	t.plan.CheckedLater = slices.ContainsFunc(t.plan.Places, func(at *command.Place) bool {
+	t.plan.SkipMemoryCheck = slices.ContainsFunc(t.plan.Participants, func(at *command.Participant) bool {
 		return a.ledger.Check(now, capacity.Demand{Partition: at.Partition}, capacity.Urgency{Overdue: true}).Outcome == capacity.Refuse
 	})
 }
 
 // withCapacity calls commit once all participants have capacity for their writes, or aborts the transaction.
-func (t *together) withRoom(participants []*command.Place, commit func()) {
+func (t *txn) withCapacity(participants []*command.Participant, commit func()) {
 	if t.call.Spec.Flags&command.DenyOOM == 0 {
 		commit()
 		return
@@ -52,24 +52,24 @@ func (t *together) withRoom(participants []*command.Place, commit func()) {
 	a := t.node.admission
 	now := a.clock.Monotonic()
 	t.delay.Begin(now, a.clock.WallMillis(), t.deadline())
-	switch v := a.ledger.Hold(now, demands, t.delay.Urgency(now)); {
+	switch v := a.ledger.ReserveTxn(now, demands, t.delay.Urgency(now)); {
 	case v.Outcome == capacity.Admit:
 		t.demands = demands
 		commit()
 	case v.Outcome == capacity.Refuse:
-		t.release(t.plan.Places)
+		t.release(t.plan.Participants)
 		t.refuse(a.message(v))
-	case t.isLate() || t.node.isStopping():
-		t.giveBack(t.plan.Places, []byte("-"+command.ErrGivenUp))
+	case t.isExpired() || t.node.isStopping():
+		t.abort(t.plan.Participants, []byte("-"+command.ErrAborted))
 	default:
-		t.node.afterFunc(admissionRetry, func() { t.withRoom(participants, commit) })
+		t.node.afterFunc(admissionRetry, func() { t.withCapacity(participants, commit) })
 	}
 }
 
 // releaseCapacity releases the reservation made by withCapacity.
-func (t *together) releaseRoom() {
+func (t *txn) releaseCapacity() {
 	if t.demands != nil {
-		t.node.admission.ledger.Release(t.demands)
+		t.node.admission.ledger.ReleaseTxn(t.demands)
 		t.demands = nil
 	}
 }

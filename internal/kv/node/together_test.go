@@ -18,37 +18,39 @@ import (
 )
 
 // startTxnCluster starts a cluster that supports cross-partition transactions.
-func startSpreading(t testing.TB, nodes, partitions, rf int) []*seat {
-	seats := make([]*seat, nodes)
-	for i := range seats {
-		seats[i] = newSeat(t, fmt.Sprintf("n%d", i+1))
+func startTxnCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
+	nodes := make([]*testNode, nodeCount)
+	for i := range nodes {
+		nodes[i] = startTestNode(t, fmt.Sprintf("n%d", i+1))
 	}
-	m := testMap(seats, partitions, rf)
+	m := testMap(nodes, partitions, rf)
 	m.BatchFormat = formats.Latest
-	publish(t, m, seats...)
-	waitReady(t, seats...)
-	return seats
+	publish(t, m, nodes...)
+	waitReady(t, nodes...)
+	return nodes
 }
 
 // lockCount returns the number of locked keys across all replicas.
-func locks(seats []*seat) (n int) {
-	for _, s := range seats {
+func lockCount(nodes []*testNode) (n int) {
+	for _, s := range nodes {
 		for _, r := range s.node.allReplicas() {
 			st := r.Store()
 			st.RLock()
-			n += st.Documents(store.Transactions)
+			n += st.MetadataCount(store.Transactions)
 			st.RUnlock()
 		}
 	}
 	return n
 }
 
-func lines(reply string) string { return strings.TrimSpace(strings.ReplaceAll(reply, "\r\n", " ")) }
+func flattenReply(reply string) string {
+	return strings.TrimSpace(strings.ReplaceAll(reply, "\r\n", " "))
+}
 
 // In these tests, keys a to d belong to four partitions.
-func TestKeysOfSeveralPartitionsAreWrittenTogether(t *testing.T) {
+func TestCrossPartitionCommands(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
+	nodes := startTxnCluster(t, 3, 8, 3)
 	for i, test := range []struct{ line, reply string }{
 		{"MSET a 1 b 2 c 3 d 4", "+OK"},
 		{"MGET a b c d", "*4 $1 1 $1 2 $1 3 $1 4"},
@@ -75,51 +77,51 @@ func TestKeysOfSeveralPartitionsAreWrittenTogether(t *testing.T) {
 		{"ZSCORE z2 x", "$1 2"},
 		{"DEL a b c d", ":4"},
 	} {
-		require.Equal(t, test.reply, lines(seats[i%3].do(strings.Fields(test.line)...)), test.line)
+		require.Equal(t, test.reply, flattenReply(nodes[i%3].do(strings.Fields(test.line)...)), test.line)
 	}
-	require.Equal(t, "*4 +OK :1 :2 $1 1", lines(seats[0].exec(nil, "SET a 1", "LPUSH q x", "LPUSH q y", "GET a")))
-	require.Equal(t, "*2 $1 1 :2", lines(seats[1].exec(nil, "GET a", "LLEN q")))
-	require.Equal(t, "*3 +OK $1 1 *2 $-1 $1 1", lines(seats[2].exec(nil, "RENAME a b", "GET b", "MGET a b")))
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	require.Equal(t, "*4 +OK :1 :2 $1 1", flattenReply(nodes[0].exec(nil, "SET a 1", "LPUSH q x", "LPUSH q y", "GET a")))
+	require.Equal(t, "*2 $1 1 :2", flattenReply(nodes[1].exec(nil, "GET a", "LLEN q")))
+	require.Equal(t, "*3 +OK $1 1 *2 $-1 $1 1", flattenReply(nodes[2].exec(nil, "RENAME a b", "GET b", "MGET a b")))
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }
 
-func TestWatchedKeysOfSeveralPartitionsStopATransaction(t *testing.T) {
+func TestCrossPartitionWatchAbortsTxn(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
+	nodes := startTxnCluster(t, 3, 8, 3)
 	for _, changed := range []string{"a", "b", "c", ""} {
-		w := seats[0].watch("a", "b", "c")
+		w := nodes[0].watch("a", "b", "c")
 		if changed != "" {
-			require.Equal(t, "+OK\r\n", seats[1].do("SET", changed, "x"))
+			require.Equal(t, "+OK\r\n", nodes[1].do("SET", changed, "x"))
 		}
 		want := "*1 +OK"
 		if changed != "" {
 			want = "*-1"
 		}
-		require.Equal(t, want, lines(seats[2].exec(w, "SET d y")), changed)
+		require.Equal(t, want, flattenReply(nodes[2].exec(w, "SET d y")), changed)
 	}
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }
 
 // Clients on all nodes transfer amounts between accounts in different partitions, and others check the total, while
 // leaders change.
-func TestTheSumOfAccountsInSeveralPartitionsNeverChanges(t *testing.T) {
+func TestCrossPartitionTransfersPreserveSum(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 4, 3)
-	changes := handOverOften(seats, 4)
+	nodes := startTxnCluster(t, 3, 4, 3)
+	changes := startLeaderChurn(nodes, 4)
 	accounts := []string{"a", "b", "c", "d", "e"}
 	const each = 1000
 	for _, a := range accounts {
-		require.Equal(t, "+OK\r\n", seats[0].do("SET", a, fmt.Sprint(each)))
+		require.Equal(t, "+OK\r\n", nodes[0].do("SET", a, fmt.Sprint(each)))
 	}
-	var moved, looks atomic.Int64
+	var moved, readCount atomic.Int64
 	var clients sync.WaitGroup
-	goOn := func() bool {
-		return (moved.Load() < 100 || looks.Load() < 50 || changes.n.Load() < 3) && time.Since(changes.begun) < patience
+	shouldContinue := func() bool {
+		return (moved.Load() < 100 || readCount.Load() < 50 || changes.n.Load() < 3) && time.Since(changes.start) < testTimeout
 	}
 	for i := range 6 {
-		s, rng := seats[i%3], rand.New(rand.NewPCG(uint64(i), 7))
+		s, rng := nodes[i%3], rand.New(rand.NewPCG(uint64(i), 7))
 		clients.Go(func() {
-			for goOn() {
+			for shouldContinue() {
 				from, to, n := rng.IntN(5), rng.IntN(5), rng.IntN(10)
 				reply := s.exec(nil, fmt.Sprintf("DECRBY %s %d", accounts[from], n), fmt.Sprintf("INCRBY %s %d", accounts[to], n))
 				if !strings.HasPrefix(reply, "*2\r\n:") && !strings.HasPrefix(reply, "-UNKNOWNRESULT") {
@@ -129,7 +131,7 @@ func TestTheSumOfAccountsInSeveralPartitionsNeverChanges(t *testing.T) {
 			}
 		})
 		clients.Go(func() {
-			for goOn() {
+			for shouldContinue() {
 				reply := s.exec(nil, "GET a", "GET b", "GET c", "GET d", "GET e")
 				parts, ok := command.Elements([]byte(reply))
 				if !ok || len(parts) != len(accounts) {
@@ -138,78 +140,78 @@ func TestTheSumOfAccountsInSeveralPartitionsNeverChanges(t *testing.T) {
 				}
 				sum := 0
 				for _, p := range parts {
-					sum += number(t, string(p))
+					sum += parseBulkInt(t, string(p))
 				}
 				if sum != each*len(accounts) {
 					t.Errorf("the accounts hold %d: %q", sum, reply)
 				}
-				looks.Add(1)
+				readCount.Add(1)
 			}
 		})
 	}
 	clients.Wait()
 	changes.end()
-	t.Logf("%d transfers, %d looks, %d leader changes", moved.Load(), looks.Load(), changes.n.Load())
-	require.Positive(t, looks.Load())
-	require.Eventually(t, func() bool { return locks(seats) == 0 }, patience, retryAfter)
+	t.Logf("%d transfers, %d looks, %d leader changes", moved.Load(), readCount.Load(), changes.n.Load())
+	require.Positive(t, readCount.Load())
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }
 
 // A client's writes stay in order even if some are multi-step transactions.
-func TestWritesOfSeveralPartitionsAreNotOvertaken(t *testing.T) {
+func TestCrossPartitionWritesKeepPipelineOrder(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
+	nodes := startTxnCluster(t, 3, 8, 3)
 	for i := range 20 {
 		one, two := fmt.Sprint(2*i), fmt.Sprint(2*i+1)
 		var calls []*command.Call
 		for _, line := range []string{"SET a 0", "MSET a 1 b 1 c 1", "SET b " + one, "MSET b 2 d 2", "SET d " + two, "SET e x"} {
-			calls = append(calls, seats[i%3].newCall(strings.Fields(line)...))
+			calls = append(calls, nodes[i%3].newCall(strings.Fields(line)...))
 		}
-		seats[i%3].node.Submit(calls)
+		nodes[i%3].node.Submit(calls)
 		for _, c := range calls {
 			require.Equal(t, "+OK\r\n", string(c.Wait()))
 		}
-		require.Equal(t, "*4 $1 1 $1 2 $1 1", strings.Join(strings.Fields(lines(seats[0].do("MGET", "a", "b", "c", "d")))[:7], " "))
-		require.Equal(t, bulk(two), seats[1].do("GET", "d"))
+		require.Equal(t, "*4 $1 1 $1 2 $1 1", strings.Join(strings.Fields(flattenReply(nodes[0].do("MGET", "a", "b", "c", "d")))[:7], " "))
+		require.Equal(t, bulk(two), nodes[1].do("GET", "d"))
 	}
 }
 
-func TestAnElementCanBeAwaitedAndGoToAnotherPartition(t *testing.T) {
+func TestBlockingMoveAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
-	require.Equal(t, "*-1\r\n", seats[0].do("BLMOVE", "a", "b", "LEFT", "RIGHT", "0.01"))
-	waits := seats[0].newCall("BRPOPLPUSH", "a", "b", "0")
+	nodes := startTxnCluster(t, 3, 8, 3)
+	require.Equal(t, "*-1\r\n", nodes[0].do("BLMOVE", "a", "b", "LEFT", "RIGHT", "0.01"))
+	waits := nodes[0].newCall("BRPOPLPUSH", "a", "b", "0")
 	waits.Client = new(command.Client)
-	seats[0].node.Submit([]*command.Call{waits})
-	require.Eventually(t, waits.Client.IsBlocked, patience, retryAfter)
-	require.Equal(t, "*2 :1 +OK", lines(seats[1].exec(nil, "LPUSH a x", "SET c 1")), "a transaction brings it")
+	nodes[0].node.Submit([]*command.Call{waits})
+	require.Eventually(t, waits.Client.IsBlocked, testTimeout, retryAfter)
+	require.Equal(t, "*2 :1 +OK", flattenReply(nodes[1].exec(nil, "LPUSH a x", "SET c 1")), "a transaction brings it")
 	require.Equal(t, bulk("x"), string(waits.Wait()))
-	require.Equal(t, "*1 $1 x", lines(seats[2].do("LRANGE", "b", "0", "-1")))
+	require.Equal(t, "*1 $1 x", flattenReply(nodes[2].do("LRANGE", "b", "0", "-1")))
 }
 
 // The coordinator fails before the commit. Its locks are released, and the transaction has no effect.
-func TestLocksOfANodeThatIsGoneGo(t *testing.T) {
+func TestLocksOfFailedCoordinatorAreReleased(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 3, 8, 3)
-	require.Equal(t, "+OK\r\n", seats[0].do("MSET", "a", "1", "b", "1"))
-	c := seats[2].newCall("MSET", "a", "2", "b", "2")
-	plan, problem := seats[2].node.view.Load().router.Plan(c, 0, 0, nil)
+	nodes := startTxnCluster(t, 3, 8, 3)
+	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "1", "b", "1"))
+	c := nodes[2].newCall("MSET", "a", "2", "b", "2")
+	plan, problem := nodes[2].node.view.Load().router.Plan(c, 0, 0, nil)
 	require.Empty(t, problem)
-	at := plan.Places[0]
-	spec, args := plan.Lock(at, &command.Lock{ID: []byte("12345678"), Node: string(seats[2].node.ID())})
-	require.Equal(t, "*0\r\n", seats[2].submitTo(at.Partition, command.NewCall(spec, args, 2)))
-	require.Positive(t, locks(seats))
-	seats[2].stop()
-	require.Equal(t, "+OK\r\n", seats[0].do("MSET", "a", "3", "b", "3"), "it waits for that long")
-	require.Equal(t, "*2 $1 3 $1 3", lines(seats[1].do("MGET", "a", "b")))
-	require.Eventually(t, func() bool { return locks(seats[:2]) == 0 }, patience, retryAfter)
+	at := plan.Participants[0]
+	spec, args := plan.Lock(at, &command.Lock{ID: []byte("12345678"), Coordinator: string(nodes[2].node.ID())})
+	require.Equal(t, "*0\r\n", nodes[2].submitTo(at.Partition, command.NewCall(spec, args, 2)))
+	require.Positive(t, lockCount(nodes))
+	nodes[2].stop()
+	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "3", "b", "3"), "it waits for that long")
+	require.Equal(t, "*2 $1 3 $1 3", flattenReply(nodes[1].do("MGET", "a", "b")))
+	require.Eventually(t, func() bool { return lockCount(nodes[:2]) == 0 }, testTimeout, retryAfter)
 
-	plan.Act()
-	spec, args = plan.Decide([]byte("12345678"))
-	require.Equal(t, "-"+command.ErrGivenUp+"\r\n", seats[0].submitTo(plan.Decider().Partition, command.NewCall(spec, args, 2)), "it comes too late")
+	plan.PlanWrites()
+	spec, args = plan.Commit([]byte("12345678"))
+	require.Equal(t, "-"+command.ErrAborted+"\r\n", nodes[0].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)), "it comes too late")
 }
 
 // submitTo executes a call on the given partition.
-func (s *seat) submitTo(partition uint32, c *command.Call) string {
-	s.node.route(&replica.Request{Call: c, Partition: partition, Deadline: s.node.clock.Monotonic() + patience.Nanoseconds()})
+func (s *testNode) submitTo(partition uint32, c *command.Call) string {
+	s.node.route(&replica.Request{Call: c, Partition: partition, Deadline: s.node.clock.Monotonic() + testTimeout.Nanoseconds()})
 	return string(c.Wait())
 }

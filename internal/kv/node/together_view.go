@@ -4,32 +4,32 @@ import "github.com/ringkv/ringkv/internal/kv/command"
 
 // maxOptimisticReads limits the lock-free attempts of a read-only transaction, which concurrent writes could otherwise
 // starve.
-const maxViews = 3
+const maxOptimisticReads = 3
 
 // readOptimistic reads all keys twice without locks. If none has changed in between, the values form a consistent
 // snapshot.
-func (t *together) view() {
-	places := t.plan.Places
-	t.all(places, t.deadline(), t.carry, t.plan.Ask, func(asked [][]byte) {
+func (t *txn) readOptimistic() {
+	participants := t.plan.Participants
+	t.fanOut(participants, t.deadline(), t.sendStep, t.plan.ReadVersions, func(asked [][]byte) {
 		next := 0
-		for i, at := range places {
-			if _, _, ok := t.plan.View(at, asked[i]); !ok {
+		for i, at := range participants {
+			if _, _, ok := t.plan.ValidatedRead(at, asked[i]); !ok {
 				t.fail(asked[i])
 				return
 			}
 		}
-		t.all(places, t.deadline(), t.carry, func(at *command.Place) (*command.Spec, [][]byte) {
-			spec, args, _ := t.plan.View(at, asked[next])
+		t.fanOut(participants, t.deadline(), t.sendStep, func(at *command.Participant) (*command.Spec, [][]byte) {
+			spec, args, _ := t.plan.ValidatedRead(at, asked[next])
 			next++
 			return spec, args
-		}, t.viewed)
+		}, t.onValidated)
 	})
 }
 
-func (t *together) viewed(replies [][]byte) {
-	for i, at := range t.plan.Places {
+func (t *txn) onValidated(replies [][]byte) {
+	for i, at := range t.plan.Participants {
 		switch {
-		case t.plan.Locked(at, replies[i]):
+		case t.plan.HandleLockReply(at, replies[i]):
 		case command.HasChanged(replies[i]):
 			t.begin()
 			return
@@ -38,8 +38,8 @@ func (t *together) viewed(replies [][]byte) {
 			return
 		}
 	}
-	t.compute(func([]*command.Place) {
-		if !t.lacks() {
+	t.compute(func([]*command.Participant) {
+		if !t.retryIfIncomplete() {
 			t.succeed()
 		}
 	})

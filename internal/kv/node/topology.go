@@ -34,7 +34,7 @@ type Endpoint struct {
 	ID       cluster.NodeID
 	PeerPort int
 	// At is indexed by audience. The Inside address is always set; others may be zero.
-	At [command.Audiences]Address
+	At [command.NumListeners]Address
 }
 
 // Address is a host, never empty, and a port.
@@ -45,9 +45,9 @@ type Address struct {
 
 // For returns the node's address for an audience. It falls back to the Inside address, because omitting the node would
 // leave slots without an owner.
-func (e *Endpoint) For(a command.Audience) Address {
+func (e *Endpoint) For(a command.Listener) Address {
 	if e.At[a].Port == 0 {
-		return e.At[command.Inside]
+		return e.At[command.ListenerInternal]
 	}
 	return e.At[a]
 }
@@ -84,11 +84,11 @@ func (n *Node) Topology() *Topology {
 
 // buildTopology fills in t and reports whether it stays valid until the map or a leader changes. It does not if another
 // node stands in for an unreachable leader.
-func (n *Node) buildTopology(v *view, t *Topology) (lasting bool) {
-	lasting = true
+func (n *Node) buildTopology(v *view, t *Topology) (cacheable bool) {
+	cacheable = true
 	t.Epoch = v.m.Revision
 	t.Self = -1
-	places := map[cluster.NodeID]int{}
+	indexes := map[cluster.NodeID]int{}
 	for i := range v.m.Members {
 		m := &v.m.Members[i]
 		endpoint, ok := endpointOf(m)
@@ -97,7 +97,7 @@ func (n *Node) buildTopology(v *view, t *Topology) (lasting bool) {
 			t.Self = len(t.Nodes)
 		}
 		if ok && m.State != cluster.MemberLost {
-			places[m.ID] = len(t.Nodes)
+			indexes[m.ID] = len(t.Nodes)
 			t.Nodes = append(t.Nodes, endpoint)
 		}
 	}
@@ -108,9 +108,9 @@ func (n *Node) buildTopology(v *view, t *Topology) (lasting bool) {
 	for _, p := range v.division.InOrder() {
 		slots := v.division.Ranges[p]
 		first, last := uint16(slots.First), uint16(slots.End-1)
-		serving := v.router.Partition(v.m.Databases.Home(first))
-		leader, isFirst := n.shownLeader(v, serving, places, t.Self)
-		lasting = lasting && isFirst
+		serving := v.router.Partition(v.m.Databases.DefaultDatabaseSlot(first))
+		leader, isFirst := n.advertisedLeader(v, serving, indexes, t.Self)
+		cacheable = cacheable && isFirst
 		if l := v.routing.at(p).history.last.Load(); l != nil {
 			t.Epoch += l.Term
 		}
@@ -120,12 +120,12 @@ func (n *Node) buildTopology(v *view, t *Topology) (lasting bool) {
 		}
 		t.Ranges = append(t.Ranges, SlotRange{First: first, Last: last, Leader: leader})
 	}
-	return lasting
+	return cacheable
 }
 
 // advertisedLeader returns the index of the node that clients should use for a partition: the last known leader, else a
 // reachable replica, else this node. isFirst reports whether it is the first choice.
-func (n *Node) shownLeader(v *view, p uint32, places map[cluster.NodeID]int, self int) (place int, isFirst bool) {
+func (n *Node) advertisedLeader(v *view, p uint32, indexes map[cluster.NodeID]int, self int) (index int, isFirst bool) {
 	var candidates []cluster.Replica
 	if int(p) < len(v.m.Initial) {
 		candidates = v.m.Initial[p]
@@ -135,9 +135,9 @@ func (n *Node) shownLeader(v *view, p uint32, places map[cluster.NodeID]int, sel
 	}
 	isFirst = true
 	for _, c := range candidates {
-		place, ok := places[c.Node]
-		if ok && (place == self || n.transport.Linked(c.Node)) {
-			return place, isFirst
+		index, ok := indexes[c.Node]
+		if ok && (index == self || n.transport.Linked(c.Node)) {
+			return index, isFirst
 		}
 		isFirst = false
 	}
@@ -153,7 +153,7 @@ func (n *Node) ownEndpoint() Endpoint {
 	o := &n.opts
 	e, ok := endpoint(n.id, o.PeerAddress, o.ClusterAddress, o.ClusterTLSAddress, o.OutsideAddress)
 	if !ok {
-		e.At[command.Inside] = Address{Host: "127.0.0.1"}
+		e.At[command.ListenerInternal] = Address{Host: "127.0.0.1"}
 	}
 	return e
 }
@@ -164,7 +164,7 @@ func endpoint(id cluster.NodeID, peer string, addresses ...string) (e Endpoint, 
 	for a, address := range addresses {
 		e.At[a] = splitAddress(address)
 	}
-	return e, e.At[command.Inside].Port != 0
+	return e, e.At[command.ListenerInternal].Port != 0
 }
 
 // splitAddress parses host:port. It returns the zero Address if address is invalid.

@@ -17,7 +17,7 @@ import (
 
 // requireFullCoverage checks the invariants that clients rely on: merged ranges that cover all slots, and valid
 // addresses.
-func requireWhole(t *testing.T, topology *Topology) {
+func requireFullCoverage(t *testing.T, topology *Topology) {
 	t.Helper()
 	next := 0
 	for i, r := range topology.Ranges {
@@ -27,7 +27,7 @@ func requireWhole(t *testing.T, topology *Topology) {
 			require.NotEqual(t, topology.Ranges[i-1].Leader, r.Leader, "neighbours are one range")
 		}
 		next = int(r.Last) + 1
-		for a := range command.Audience(command.Audiences) {
+		for a := range command.Listener(command.NumListeners) {
 			address := topology.Nodes[r.Leader].For(a)
 			require.NotEmpty(t, address.Host)
 			require.Positive(t, address.Port)
@@ -39,52 +39,52 @@ func requireWhole(t *testing.T, topology *Topology) {
 
 func TestNodesAgreeOnTheTopology(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 16, 3)
+	nodes := startCluster(t, 3, 16, 3)
 	require.Eventually(t, func() bool {
-		a, b, c := seats[0].node.Topology(), seats[1].node.Topology(), seats[2].node.Topology()
+		a, b, c := nodes[0].node.Topology(), nodes[1].node.Topology(), nodes[2].node.Topology()
 		return a.Epoch == b.Epoch && b.Epoch == c.Epoch && slices.Equal(a.Ranges, b.Ranges) && slices.Equal(b.Ranges, c.Ranges)
-	}, patience, 10*time.Millisecond)
-	first := seats[0].node.Topology()
-	for _, s := range seats {
+	}, testTimeout, 10*time.Millisecond)
+	first := nodes[0].node.Topology()
+	for _, s := range nodes {
 		topology := s.node.Topology()
-		requireWhole(t, topology)
+		requireFullCoverage(t, topology)
 		require.Equal(t, first.Nodes, topology.Nodes)
 		require.Equal(t, s.node.id, topology.Nodes[topology.Self].ID)
 	}
 }
 
-func TestATopologyIsMadeOnceForEveryChange(t *testing.T) {
-	n := testNode(4)
+func TestTopologyIsCachedUntilChange(t *testing.T) {
+	n := newStubNode(4)
 	first := n.Topology()
 	require.Same(t, first, n.Topology())
-	requireWhole(t, first)
-	require.True(t, n.view.Load().routing.learn(led(3, 1, longID("b")), false))
+	requireFullCoverage(t, first)
+	require.True(t, n.view.Load().routing.update(newLeadership(3, 1, longID("b")), false))
 	second := n.Topology()
 	require.NotSame(t, first, second)
 	require.Same(t, second, n.Topology())
 	require.Greater(t, second.Epoch, first.Epoch)
-	require.False(t, n.view.Load().routing.learn(led(3, 1, longID("b")), false))
+	require.False(t, n.view.Load().routing.update(newLeadership(3, 1, longID("b")), false))
 	require.Same(t, second, n.Topology(), "nothing new")
 }
 
-func TestAnElectionLeavesNoHole(t *testing.T) {
-	n := testNode(4)
+func TestTopologyCoversAllSlotsDuringElection(t *testing.T) {
+	n := newStubNode(4)
 	routing := n.view.Load().routing
-	require.True(t, routing.learn(led(3, 1, longID("b")), false))
+	require.True(t, routing.update(newLeadership(3, 1, longID("b")), false))
 	before := n.Topology()
-	require.True(t, routing.learn(led(4, 1, ""), true))
+	require.True(t, routing.update(newLeadership(4, 1, ""), true))
 	require.Same(t, before, n.Topology(), "the last leader stays")
-	require.True(t, routing.learn(led(4, 1, longID("c")), false))
+	require.True(t, routing.update(newLeadership(4, 1, longID("c")), false))
 	after := n.Topology()
-	requireWhole(t, after)
+	requireFullCoverage(t, after)
 	require.Equal(t, longID("c"), after.Nodes[after.Ranges[0].Leader].ID)
 	require.Greater(t, after.Epoch, before.Epoch)
 }
 
-func TestALeaderThatClientsCannotReachIsNotNamed(t *testing.T) {
-	n := testNode(1)
-	require.True(t, n.view.Load().routing.learn(led(3, 1, "gone"), false))
-	requireWhole(t, n.Topology())
+func TestLeaderWithoutEndpointIsNotAdvertised(t *testing.T) {
+	n := newStubNode(1)
+	require.True(t, n.view.Load().routing.update(newLeadership(3, 1, "gone"), false))
+	requireFullCoverage(t, n.Topology())
 
 	m := n.view.Load().m.Clone()
 	for i := range m.Members {
@@ -92,12 +92,12 @@ func TestALeaderThatClientsCannotReachIsNotNamed(t *testing.T) {
 	}
 	n.view.Store(n.newView(m, n.view.Load()))
 	topology := n.Topology()
-	requireWhole(t, topology)
+	requireFullCoverage(t, topology)
 	require.Equal(t, topology.Self, topology.Ranges[0].Leader, "it forwards what it is asked")
 }
 
-func TestClientsAreGivenTheAddressesOfTheirPort(t *testing.T) {
-	n := testNode(1)
+func TestTopologyAddressesMatchAudience(t *testing.T) {
+	n := newStubNode(1)
 	n.opts.ClusterTLSAddress, n.opts.OutsideAddress = "a:6390", "a.example.com:1"
 	m := n.view.Load().m.Clone()
 	for i := range m.Members {
@@ -110,31 +110,31 @@ func TestClientsAreGivenTheAddressesOfTheirPort(t *testing.T) {
 		{"b:6380", "b:6390", "b.example.com:1"},
 		{"c:6380", "c:6380", "c:6380"}, // falls back to the Inside address
 	} {
-		require.True(t, n.view.Load().routing.learn(led(uint64(term+1), 1, longID(want[0][:1])), false))
+		require.True(t, n.view.Load().routing.update(newLeadership(uint64(term+1), 1, longID(want[0][:1])), false))
 		topology := n.Topology()
-		requireWhole(t, topology)
-		for a := range command.Audience(command.Audiences) {
+		requireFullCoverage(t, topology)
+		for a := range command.Listener(command.NumListeners) {
 			require.Equal(t, "MOVED 7 "+want[a], n.Moved(7, a))
 			address := topology.Nodes[topology.Ranges[0].Leader].For(a)
 			require.Equal(t, want[a], net.JoinHostPort(address.Host, strconv.Itoa(address.Port)))
 		}
 	}
 	self := n.ownEndpoint()
-	require.Equal(t, Address{"a", 6390}, self.For(command.InsideTLS))
-	require.Equal(t, Address{"a.example.com", 1}, self.For(command.Outside))
+	require.Equal(t, Address{"a", 6390}, self.For(command.ListenerInternalTLS))
+	require.Equal(t, Address{"a.example.com", 1}, self.For(command.ListenerExternal))
 }
 
-func TestAReplicaStandsInForALeaderThatIsGone(t *testing.T) {
-	n := testNode(1)
+func TestReplicaIsAdvertisedForUnreachableLeader(t *testing.T) {
+	n := newStubNode(1)
 	leader := func() cluster.NodeID {
 		topology := n.Topology()
-		requireWhole(t, topology)
+		requireFullCoverage(t, topology)
 		return topology.Nodes[topology.Ranges[0].Leader].ID
 	}
-	news := led(3, 1, longID("b"))
+	news := newLeadership(3, 1, longID("b"))
 	news.Voters = []cluster.Replica{{ID: 1, Node: longID("b")}, {ID: 2, Node: longID("c")}, {ID: 3, Node: longID("a")}}
-	require.True(t, n.view.Load().routing.learn(news, false))
-	peers := &links{down: []cluster.NodeID{longID("b")}}
+	require.True(t, n.view.Load().routing.update(news, false))
+	peers := &fakeLinks{down: []cluster.NodeID{longID("b")}}
 	n.transport = peers
 	require.Equal(t, longID("c"), leader())
 	peers.down = append(peers.down, longID("c"))
@@ -143,28 +143,28 @@ func TestAReplicaStandsInForALeaderThatIsGone(t *testing.T) {
 	require.Equal(t, longID("b"), leader(), "it is back")
 }
 
-func TestSlotHealthTellsAnElectionFromAFailure(t *testing.T) {
-	n := testNode(4)
+func TestSlotHealthDistinguishesElectionFromFailure(t *testing.T) {
+	n := newStubNode(4)
 	routing := n.view.Load().routing
 	now := int64(0)
 	routing.monotonic = func() int64 { return now }
 	for p := range uint32(4) {
-		routing.learn(cluster.Leadership{Partition: p, Term: 1, Leader: cluster.Replica{ID: 1, Node: longID("b")}}, false)
+		routing.update(cluster.Leadership{Partition: p, Term: 1, Leader: cluster.Replica{ID: 1, Node: longID("b")}}, false)
 	}
 	require.Equal(t, SlotHealth{OK: ring.Slots}, n.SlotHealth())
-	routing.learn(led(2, 1, ""), true)
+	routing.update(newLeadership(2, 1, ""), true)
 	require.Equal(t, SlotHealth{OK: ring.Slots / 4 * 3, Suspected: ring.Slots / 4}, n.SlotHealth())
 	now = n.callTimeout.Nanoseconds()
 	require.Equal(t, SlotHealth{OK: ring.Slots / 4 * 3, Failed: ring.Slots / 4}, n.SlotHealth())
 }
 
-func TestWhatWasLedIsRemembered(t *testing.T) {
+func TestLedSince(t *testing.T) {
 	routing := newRouting("self", 2, func() int64 { return 100 })
 	require.Empty(t, routing.ledSince(0))
-	require.True(t, routing.learn(led(1, 1, "self"), true))
+	require.True(t, routing.update(newLeadership(1, 1, "self"), true))
 	require.Equal(t, []uint32{0}, routing.ledSince(1000))
-	require.True(t, routing.learn(led(2, 1, ""), true))
-	require.True(t, routing.learn(led(2, 1, "b"), true))
+	require.True(t, routing.update(newLeadership(2, 1, ""), true))
+	require.True(t, routing.update(newLeadership(2, 1, "b"), true))
 	require.Equal(t, []uint32{0}, routing.ledSince(100))
 	require.Empty(t, routing.ledSince(101))
 	routing.mayHaveLed(1)
@@ -175,16 +175,16 @@ func TestWhatWasLedIsRemembered(t *testing.T) {
 func longID(name string) cluster.NodeID { return cluster.NodeID(strings.Repeat(name, 40)) }
 
 // fakeLinks is a transport that is connected to all peers except those in down.
-type links struct {
+type fakeLinks struct {
 	Transport
 	down []cluster.NodeID
 }
 
-func (l *links) Linked(to cluster.NodeID) bool { return !slices.Contains(l.down, to) }
+func (l *fakeLinks) Linked(to cluster.NodeID) bool { return !slices.Contains(l.down, to) }
 
 // newStubNode returns node a of a cluster with members a, b and c. It starts no goroutines.
-func testNode(partitions int) *Node {
-	n := &Node{callTimeout: 5 * time.Second, clock: clock{base: time.Now()}}
+func newStubNode(partitions int) *Node {
+	n := &Node{callTimeout: 5 * time.Second, clock: systemClock{base: time.Now()}}
 	m := &cluster.Map{ClusterID: "x", Revision: 1, Partitions: partitions}
 	for _, name := range []string{"a", "b", "c"} {
 		m.Members = append(m.Members, cluster.Member{
@@ -195,7 +195,7 @@ func testNode(partitions int) *Node {
 		m.Initial = append(m.Initial, []cluster.Replica{{ID: 1, Node: longID("b")}})
 	}
 	n.id = longID("a")
-	n.transport = &links{}
+	n.transport = &fakeLinks{}
 	n.opts.ClusterAddress, n.opts.PeerAddress = "a:6380", "a:7000"
 	n.view.Store(n.newView(m, nil))
 	return n

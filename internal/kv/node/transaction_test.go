@@ -19,14 +19,14 @@ import (
 )
 
 // call runs a command on the node and returns its reply.
-func (s *seat) call(spec *command.Spec, args [][]byte) string {
+func (s *testNode) call(spec *command.Spec, args [][]byte) string {
 	c := command.NewCall(spec, args, 2)
 	s.node.Submit([]*command.Call{c})
 	return string(c.Wait())
 }
 
 // watch runs WATCH on the keys and returns their tokens.
-func (s *seat) watch(keys ...string) []command.Watched {
+func (s *testNode) watch(keys ...string) []command.Watched {
 	args := [][]byte{[]byte("ringkv.watch")}
 	for _, k := range keys {
 		args = append(args, []byte(k))
@@ -42,7 +42,7 @@ func (s *seat) watch(keys ...string) []command.Watched {
 }
 
 // exec executes space-separated command lines as a transaction.
-func (s *seat) exec(watched []command.Watched, lines ...string) string {
+func (s *testNode) exec(watched []command.Watched, lines ...string) string {
 	tx := new(command.Transaction)
 	for _, line := range lines {
 		var args [][]byte
@@ -54,7 +54,7 @@ func (s *seat) exec(watched []command.Watched, lines ...string) string {
 	return s.call(tx.Command(watched))
 }
 
-func number(t *testing.T, reply string) int {
+func parseBulkInt(t *testing.T, reply string) int {
 	_, value, _ := strings.Cut(strings.TrimSuffix(reply, "\r\n"), "\r\n")
 	n, err := strconv.Atoi(value)
 	require.NoError(t, err, "%q", reply)
@@ -62,26 +62,26 @@ func number(t *testing.T, reply string) int {
 }
 
 // leaderChurn transfers leaderships continuously until end is called.
-type handOvers struct {
-	begun time.Time
+type leaderChurn struct {
+	start time.Time
 	n     atomic.Int64 // number of transfers started
 	end   func()
 }
 
 // shouldContinue reports whether the test should keep running: for a few seconds, and until at least one transfer has
 // started.
-func (h *handOvers) goOn() bool {
-	d := time.Since(h.begun)
-	return d < 4*time.Second || h.n.Load() == 0 && d < patience
+func (h *leaderChurn) shouldContinue() bool {
+	d := time.Since(h.start)
+	return d < 4*time.Second || h.n.Load() == 0 && d < testTimeout
 }
 
-func handOverOften(seats []*seat, partitions uint32) *handOvers {
+func startLeaderChurn(nodes []*testNode, partitions uint32) *leaderChurn {
 	end, done := make(chan struct{}), make(chan struct{})
-	h := &handOvers{begun: time.Now(), end: func() { close(end); <-done }}
+	h := &leaderChurn{start: time.Now(), end: func() { close(end); <-done }}
 	go func() {
 		defer close(done)
 		for {
-			for _, s := range seats {
+			for _, s := range nodes {
 				for p := range partitions {
 					select {
 					case <-end:
@@ -90,7 +90,7 @@ func handOverOften(seats []*seat, partitions uint32) *handOvers {
 					}
 					r, shard := s.node.replica(p), s.node.shardOf(p)
 					shard.do(func() {
-						if r.HandOver() {
+						if r.TransferToBestVoter() {
 							h.n.Add(1)
 							shard.touch(r)
 						}
@@ -106,21 +106,21 @@ func handOverOften(seats []*seat, partitions uint32) *handOvers {
 // while leaders change. The only uncertainty allowed is whether an unacknowledged transaction was applied.
 func TestTransactionsAreAtomicWhileLeadersChange(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 2, 3)
-	changes := handOverOften(seats, 2)
+	nodes := startCluster(t, 3, 2, 3)
+	changes := startLeaderChurn(nodes, 2)
 	const total = 1000
-	require.Equal(t, "*2\r\n+OK\r\n+OK\r\n", seats[0].exec(nil, fmt.Sprintf("SET {x}a %d", total), "SET {x}b 0"))
+	require.Equal(t, "*2\r\n+OK\r\n+OK\r\n", nodes[0].exec(nil, fmt.Sprintf("SET {x}a %d", total), "SET {x}b 0"))
 
-	var counted, unknown, stopped, looks atomic.Int64
+	var counted, unknown, stopped, readCount atomic.Int64
 	var clients sync.WaitGroup
-	goOn := func() bool {
-		return changes.goOn() || (counted.Load() == 0 || stopped.Load() == 0) && time.Since(changes.begun) < patience
+	shouldContinue := func() bool {
+		return changes.shouldContinue() || (counted.Load() == 0 || stopped.Load() == 0) && time.Since(changes.start) < testTimeout
 	}
 	for i := range 9 {
-		s := seats[i%3]
+		s := nodes[i%3]
 		rng := rand.New(rand.NewPCG(uint64(i), 7))
 		clients.Go(func() {
-			for goOn() {
+			for shouldContinue() {
 				n := rng.IntN(10)
 				reply := s.exec(nil, fmt.Sprintf("DECRBY {x}a %d", n), fmt.Sprintf("INCRBY {x}b %d", n))
 				if !strings.HasPrefix(reply, "*2\r\n:") && !strings.HasPrefix(reply, "-UNKNOWNRESULT") {
@@ -129,25 +129,25 @@ func TestTransactionsAreAtomicWhileLeadersChange(t *testing.T) {
 			}
 		})
 		clients.Go(func() {
-			for goOn() {
+			for shouldContinue() {
 				reply := s.exec(nil, "GET {x}a", "GET {x}b")
 				parts, ok := command.Elements([]byte(reply))
 				if !ok || len(parts) != 2 {
 					t.Errorf("look: %q", reply)
 					return
 				}
-				if sum := number(t, string(parts[0])) + number(t, string(parts[1])); sum != total {
+				if sum := parseBulkInt(t, string(parts[0])) + parseBulkInt(t, string(parts[1])); sum != total {
 					t.Errorf("the accounts hold %d: %q", sum, reply)
 				}
-				looks.Add(1)
+				readCount.Add(1)
 			}
 		})
 		clients.Go(func() {
-			for goOn() {
+			for shouldContinue() {
 				w := s.watch("{x}n")
 				next := 1
 				if reply := s.do("GET", "{x}n"); reply != "$-1\r\n" {
-					next = number(t, reply) + 1
+					next = parseBulkInt(t, reply) + 1
 				}
 				switch reply := s.exec(w, fmt.Sprintf("SET {x}n %d", next)); {
 				case reply == "*1\r\n+OK\r\n":
@@ -164,8 +164,8 @@ func TestTransactionsAreAtomicWhileLeadersChange(t *testing.T) {
 	}
 	clients.Wait()
 	changes.end()
-	n := int64(number(t, seats[1].do("GET", "{x}n")))
-	t.Logf("%d counted, %d stopped by WATCH, %d unknown, %d looks, %d leader changes", counted.Load(), stopped.Load(), unknown.Load(), looks.Load(), changes.n.Load())
+	n := int64(parseBulkInt(t, nodes[1].do("GET", "{x}n")))
+	t.Logf("%d counted, %d stopped by WATCH, %d unknown, %d looks, %d leader changes", counted.Load(), stopped.Load(), unknown.Load(), readCount.Load(), changes.n.Load())
 	require.GreaterOrEqual(t, n, counted.Load(), "no increment is lost")
 	require.LessOrEqual(t, n, counted.Load()+unknown.Load(), "none is made twice")
 	require.Positive(t, counted.Load())
@@ -173,23 +173,23 @@ func TestTransactionsAreAtomicWhileLeadersChange(t *testing.T) {
 	require.Positive(t, changes.n.Load(), "no leadership was handed over: nothing was shown")
 }
 
-func TestATransactionAcrossHashTagsDoesNothing(t *testing.T) {
+func TestOldFormatRejectsCrossSlotTxn(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
-	require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", seats[0].exec(nil, "SET a 1", "SET b 1"))
-	require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", seats[1].exec(seats[1].watch("c"), "SET a 1"))
-	require.Equal(t, "*2\r\n$-1\r\n$-1\r\n", seats[2].do("MGET", "a", "b"))
+	nodes := startCluster(t, 3, 8, 3)
+	require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", nodes[0].exec(nil, "SET a 1", "SET b 1"))
+	require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", nodes[1].exec(nodes[1].watch("c"), "SET a 1"))
+	require.Equal(t, "*2\r\n$-1\r\n$-1\r\n", nodes[2].do("MGET", "a", "b"))
 }
 
 // WATCH tokens stay valid on a replica that was recovered from a snapshot.
 func TestWatchHoldsAcrossASnapshotAndARestart(t *testing.T) {
 	t.Parallel()
-	seats := []*seat{newSeat(t, "n1"), newSeat(t, "n2"), newSeat(t, "n3")}
-	m := testMap(seats, 1, 3)
+	nodes := []*testNode{startTestNode(t, "n1"), startTestNode(t, "n2"), startTestNode(t, "n3")}
+	m := testMap(nodes, 1, 3)
 	m.Settings.CompactionOperations = 40
-	publish(t, m, seats...)
-	waitReady(t, seats...)
-	s := seats[0]
+	publish(t, m, nodes...)
+	waitReady(t, nodes...)
+	s := nodes[0]
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "v"))
 	unchanged, cameAndWent := s.watch("k"), s.watch("{k}gone")
 	require.Equal(t, "+OK\r\n", s.do("SET", "{k}gone", "v"))
@@ -197,20 +197,20 @@ func TestWatchHoldsAcrossASnapshotAndARestart(t *testing.T) {
 	for i := range 100 {
 		require.Equal(t, "+OK\r\n", s.do("SET", "other", strconv.Itoa(i)))
 	}
-	for _, s := range seats {
+	for _, s := range nodes {
 		require.Eventually(t, func() bool {
 			files, err := os.ReadDir(filepath.Join(s.dir, snapshotDir))
 			return err == nil && len(files) == 1 && strings.HasSuffix(files[0].Name(), ".snap")
-		}, patience, 20*time.Millisecond, "a snapshot on each node")
+		}, testTimeout, 20*time.Millisecond, "a snapshot on each node")
 	}
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.stop()
 	}
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.start()
 	}
-	waitReady(t, seats...)
-	require.Equal(t, "*-1\r\n", seats[1].exec(cameAndWent, "SET {k}x y"))
-	require.Equal(t, "*1\r\n+OK\r\n", seats[2].exec(unchanged, "SET {k}x y"))
-	require.Equal(t, bulk("y"), seats[0].do("GET", "{k}x"))
+	waitReady(t, nodes...)
+	require.Equal(t, "*-1\r\n", nodes[1].exec(cameAndWent, "SET {k}x y"))
+	require.Equal(t, "*1\r\n+OK\r\n", nodes[2].exec(unchanged, "SET {k}x y"))
+	require.Equal(t, bulk("y"), nodes[0].do("GET", "{k}x"))
 }

@@ -31,7 +31,7 @@ func multi(commands ...[]string) (args []string) {
 }
 
 // lockKey locks a key as a cross-partition transaction would, and returns the function that sets it to 100 and unlocks it.
-func lockKey(t *testing.T, s *seat, key string) (finish func()) {
+func lockKey(t *testing.T, s *testNode, key string) (finish func()) {
 	router := s.node.view.Load().router
 	other := "x"
 	for router.Partition(router.Slot([]byte(other))) <= router.Partition(router.Slot([]byte(key))) {
@@ -39,21 +39,21 @@ func lockKey(t *testing.T, s *seat, key string) (finish func()) {
 	}
 	plan, problem := router.Plan(s.newCall("MSET", key, "100", other, "100"), 1, 1, nil)
 	require.Empty(t, problem)
-	at, id := plan.Places[0], []byte("12345678")
+	at, id := plan.Participants[0], []byte("12345678")
 	step := func(spec *command.Spec, args [][]byte) {
 		replies := make(chan string, 1)
-		s.node.carry(at.Partition, spec, args, s.node.clock.Monotonic()+patience.Nanoseconds(), func(r []byte) { replies <- string(r) })
+		s.node.sendStep(at.Partition, spec, args, s.node.clock.Monotonic()+testTimeout.Nanoseconds(), func(r []byte) { replies <- string(r) })
 		require.Regexp(t, `^\*\d`, <-replies)
 	}
-	step(plan.Lock(at, &command.Lock{ID: id, Node: string(s.node.id)}))
+	step(plan.Lock(at, &command.Lock{ID: id, Coordinator: string(s.node.id)}))
 	return func() { step(plan.Finish(at, id)) }
 }
 
 // Each command is submitted while a transaction that will set the key to 100 holds its lock, and must take effect after it.
 func TestUndeclaredKeysWaitForTransactionLocks(t *testing.T) {
 	t.Parallel()
-	s := startSpreading(t, 1, 4, 1)[0]
-	anchor, inOne := string(ring.Anchor(1)), string(ring.Spread.Stored(nil, 1, []byte("k")))
+	s := startTxnCluster(t, 1, 4, 1)[0]
+	anchor, inOne := string(ring.Anchor(1)), string(ring.Spread.AppendStoredKey(nil, 1, []byte("k")))
 	for _, test := range []struct {
 		name, key    string
 		args         []string
@@ -82,25 +82,25 @@ func TestUndeclaredKeysWaitForTransactionLocks(t *testing.T) {
 		// A write is queued ahead of the finishing step. A read runs in the background, and gets a head start from this one.
 		s.do(scriptArgs("ringkv.runread", `return 1`, test.key+"{b}")...)
 		finish()
-		require.Equal(t, test.reply, lines(string(c.Wait())), test.name)
-		require.Equal(t, test.after, lines(s.do("GET", test.key)), test.name)
+		require.Equal(t, test.reply, flattenReply(string(c.Wait())), test.name)
+		require.Equal(t, test.after, flattenReply(s.do("GET", test.key)), test.name)
 	}
 }
 
 func TestScriptsWithDeclaredKeysDoNotWaitForOtherLocks(t *testing.T) {
 	t.Parallel()
-	s := startSpreading(t, 1, 4, 1)[0]
+	s := startTxnCluster(t, 1, 4, 1)[0]
 	finish := lockKey(t, s, "b")
 	count := `for i = 1, #KEYS do redis.call('INCR', KEYS[i]) end for _, k in ipairs(KEYS) do redis.call('INCR', k) end return redis.call('MGET', unpack(KEYS))`
-	require.Equal(t, "*1 $1 2", lines(s.do(scriptArgs("ringkv.run", count, "{b}x")...)))
-	require.Equal(t, 1, locks([]*seat{s}))
+	require.Equal(t, "*1 $1 2", flattenReply(s.do(scriptArgs("ringkv.run", count, "{b}x")...)))
+	require.Equal(t, 1, lockCount([]*testNode{s}))
 	finish()
 }
 
 func TestPipelinedWritesDoNotOvertakeOneThatWaitsForALock(t *testing.T) {
 	t.Parallel()
-	seats := startSpreading(t, 2, 4, 2)
-	for _, s := range seats { // one leads the partition, the other forwards
+	nodes := startTxnCluster(t, 2, 4, 2)
+	for _, s := range nodes { // one leads the partition, the other forwards
 		finish := lockKey(t, s, "b")
 		client, first, second := new(command.Client), s.newCall("SET", "b", "1"), s.newCall("SET", "{b}"+s.name, "2")
 		first.Client, second.Client, second.Ordered = client, client, true
@@ -116,24 +116,24 @@ func TestPipelinedWritesDoNotOvertakeOneThatWaitsForALock(t *testing.T) {
 // A transaction keeps the time at which it began through its retries, but must not find keys that have expired since.
 func TestARetriedTransactionDoesNotSeeExpiredKeys(t *testing.T) {
 	t.Parallel()
-	s := startSpreading(t, 1, 4, 1)[0]
+	s := startTxnCluster(t, 1, 4, 1)[0]
 	r := s.node.replica(s.node.view.Load().router.Partition(ring.Slot([]byte("a"))))
 	r.Store().Lock()
 	r.Store().Set([]byte("a"), []byte("v"), 2000) // expired, and not deleted yet
 	r.Store().Unlock()
 	c := s.newCall("COPY", "a", "b")
-	(&together{node: s.node, call: c, now: 1000, due: s.node.clock.Monotonic() + patience.Nanoseconds(), done: func() {}}).begin()
+	(&txn{node: s.node, call: c, now: 1000, baseDeadline: s.node.clock.Monotonic() + testTimeout.Nanoseconds(), done: func() {}}).begin()
 	require.Equal(t, ":0\r\n", string(c.Wait()))
 }
 
 // A partition that has just split rejects the steps of a transaction that was planned earlier.
 func TestCrossPartitionReadsRetryWhenAPartitionRefusesThem(t *testing.T) {
 	t.Parallel()
-	s := startSpreading(t, 1, 4, 1)[0]
+	s := startTxnCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "2")
 	c := s.newCall(multi([]string{"GET", "a"}, []string{"GET", "b"})...)
 	plan, _ := s.node.view.Load().router.Plan(c, 1, 1, nil)
-	tx := &together{node: s.node, call: c, plan: plan, due: s.node.clock.Monotonic() + patience.Nanoseconds(), done: func() {}}
-	tx.viewed([][]byte{[]byte("-" + command.ErrHeld + "\r\n"), nil})
-	require.Equal(t, "*2 $1 1 $1 2", lines(string(c.Wait())))
+	tx := &txn{node: s.node, call: c, plan: plan, baseDeadline: s.node.clock.Monotonic() + testTimeout.Nanoseconds(), done: func() {}}
+	tx.onValidated([][]byte{[]byte("-" + command.ErrTxnsPaused + "\r\n"), nil})
+	require.Equal(t, "*2 $1 1 $1 2", flattenReply(string(c.Wait())))
 }

@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	_ access.Keeper     = (*Node)(nil)
+	_ access.Provider   = (*Node)(nil)
 	_ cluster.UserAdmin = (*Node)(nil)
 )
 
@@ -37,12 +37,12 @@ const usersFile = "access.json"
 
 // users is the node's copy of the user list and its synchronization state.
 type users struct {
-	inForce atomic.Pointer[access.Users]
-	peers   atomic.Pointer[[]cluster.NodeID] // the other nodes, sorted
-	heard   atomic.Int64                     // monotonic time of the last update from partition 0's leader
+	applied       atomic.Pointer[access.Users]
+	peers         atomic.Pointer[[]cluster.NodeID] // the other nodes, sorted
+	lastConfirmed atomic.Int64                     // monotonic time of the last update from partition 0's leader
 
 	// applyMu is held while a user list is applied, so that listeners see changes in order.
-	turn      sync.Mutex
+	applyMu   sync.Mutex
 	listeners []func(*access.Users) // guarded by applyMu
 
 	// The following fields are owned by housekeeping.
@@ -54,11 +54,11 @@ type users struct {
 	unreadable []byte // the last document that this version could not decode
 	restored   int64  // monotonic time of the last restoreUsers attempt
 
-	spread usersSpread
+	sync usersSync
 }
 
 // Users implements access.Keeper.
-func (n *Node) Users() *access.Users { return n.users.inForce.Load() }
+func (n *Node) Users() *access.Users { return n.users.applied.Load() }
 
 // UsersStatus implements cluster.UserAdmin.
 func (n *Node) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
@@ -67,20 +67,20 @@ func (n *Node) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
 
 // OnUsers implements access.Keeper.
 func (n *Node) OnUsers(f func(*access.Users)) {
-	n.users.turn.Lock()
-	defer n.users.turn.Unlock()
+	n.users.applyMu.Lock()
+	defer n.users.applyMu.Unlock()
 	n.users.listeners = append(n.users.listeners, f)
 }
 
 // applyUsers installs a user list, unless it is older than the current one.
-func (n *Node) useUsers(next *access.Users) {
+func (n *Node) applyUsers(next *access.Users) {
 	u := &n.users
-	u.turn.Lock()
-	defer u.turn.Unlock()
+	u.applyMu.Lock()
+	defer u.applyMu.Unlock()
 	if next.Revision() < n.Users().Revision() {
 		return
 	}
-	u.inForce.Store(next)
+	u.applied.Store(next)
 	for _, f := range u.listeners {
 		f(next)
 	}
@@ -96,7 +96,7 @@ func (n *Node) loadUsers() {
 	if n.opts.RequireLogin {
 		first = access.Closed()
 	}
-	n.users.inForce.Store(first)
+	n.users.applied.Store(first)
 	var document json.RawMessage
 	err := readJSON(n.fs, path.Join(n.dir, usersFile), &document)
 	if errors.Is(err, os.ErrNotExist) {
@@ -108,17 +108,17 @@ func (n *Node) loadUsers() {
 	}
 	if err != nil {
 		n.logger.Error("cannot read the user list on the volume: rejecting logins until a peer sends it", "file", usersFile, "error", err)
-		n.users.inForce.Store(access.Closed())
+		n.users.applied.Store(access.Closed())
 		return
 	}
-	n.users.inForce.Store(found)
+	n.users.applied.Store(found)
 	n.users.document = document
 }
 
 // expectUsers rejects logins if the map says that the cluster has users and this node has not received them yet.
 func (n *Node) expectUsers(m *cluster.Map) {
 	if m.HasUsers && n.Users() == access.Open() {
-		n.useUsers(access.Closed())
+		n.applyUsers(access.Closed())
 	}
 }
 
@@ -127,30 +127,30 @@ func (n *Node) waitsForUsers() bool { return n.Users() == access.Closed() }
 
 // syncUsers applies and saves the newest user list. If this node leads partition 0, it also sends the list to its
 // peers.
-func (n *Node) keepUsers(now int64) {
-	questions := n.users.spread.takeQuestions()
+func (n *Node) syncUsers(now int64) {
+	questions := n.users.sync.takeUpdates()
 	for _, q := range questions {
 		if len(q.document) > 0 {
-			n.learnUsers(q.document)
+			n.applyUsersDocument(q.document)
 		}
-		n.users.heard.Store(now)
+		n.users.lastConfirmed.Store(now)
 	}
-	revision := n.storedUsers()
+	revision := n.applyStoredUsers()
 	n.saveUsers()
 	for _, q := range questions {
-		n.answerUsers(q)
+		n.ackUsers(q)
 	}
 	if r := n.replica(operations.UsersPartition); r != nil {
 		if _, leading := r.Leadership(); leading {
 			n.restoreUsers(revision, now)
-			n.spreadUsers(now)
+			n.broadcastUsers(now)
 		}
 	}
 }
 
 // applyUsersDocument applies a user list from partition 0, unless it is older than the current one. Two lists with the
 // same revision differ only if one was lost along with the majority that stored it; the leader's list then wins.
-func (n *Node) learnUsers(document []byte) {
+func (n *Node) applyUsersDocument(document []byte) {
 	if len(n.users.unreadable) > 0 && bytes.Equal(document, n.users.unreadable) {
 		return
 	}
@@ -162,13 +162,13 @@ func (n *Node) learnUsers(document []byte) {
 		return
 	}
 	if have := n.Users().Revision(); next.Revision() > have || next.Revision() == have && !bytes.Equal(document, n.users.document) {
-		n.useUsers(next)
+		n.applyUsers(next)
 		n.users.document, n.users.unsaved = document, true
 	}
 }
 
 // applyStoredUsers applies the user list in the local replica of partition 0, and returns its revision.
-func (n *Node) storedUsers() uint64 {
+func (n *Node) applyStoredUsers() uint64 {
 	r := n.replica(operations.UsersPartition)
 	if r == nil {
 		return 0
@@ -178,7 +178,7 @@ func (n *Node) storedUsers() uint64 {
 	revision, document := st.Users()
 	st.RUnlock()
 	if revision > n.Users().Revision() {
-		n.learnUsers(document)
+		n.applyUsersDocument(document)
 	}
 	return revision
 }
@@ -200,7 +200,7 @@ func (n *Node) saveUsers() {
 // is rebuilt from a stale replica after losing its majority.
 func (n *Node) restoreUsers(stored uint64, now int64) {
 	have := n.Users()
-	if stored >= have.Revision() || now-n.users.restored < usersPause.Nanoseconds() {
+	if stored >= have.Revision() || now-n.users.restored < usersReplyTimeout.Nanoseconds() {
 		return
 	}
 	n.users.restored = now

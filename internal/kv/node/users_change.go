@@ -49,21 +49,21 @@ func (n *Node) StartChangeUsers(c cluster.ChangeUsers, limit time.Duration, done
 	u := &usersChange{node: n, change: c, deadline: n.clock.Monotonic() + limit.Nanoseconds(), done: done}
 	v := n.view.Load()
 	if v == nil {
-		done(nil, n.inCluster(c.ClusterID))
+		done(nil, n.checkClusterID(c.ClusterID))
 		return
 	}
 	if c.ClusterID != "" {
-		if err := n.inCluster(c.ClusterID); err != nil {
+		if err := n.checkClusterID(c.ClusterID); err != nil {
 			done(nil, err)
 			return
 		}
 	}
 	if spec, _ := operations.GetUsers(0); v.m.Format() < spec.Format {
 		// The cluster does not support users yet, so the list is still the initial one and cannot be changed.
-		first := n.firstUsers()
+		first := n.initialUsers()
 		next, err := first.Apply(c)
 		if err == nil && next != first {
-			err = n.usersTooNew(v.m, spec.Format)
+			err = n.usersUnsupportedError(v.m, spec.Format)
 		}
 		if err != nil {
 			done(nil, err)
@@ -72,11 +72,11 @@ func (n *Node) StartChangeUsers(c cluster.ChangeUsers, limit time.Duration, done
 		done(first.Status(), nil)
 		return
 	}
-	u.look()
+	u.read()
 }
 
 // initialUsers returns the user list in effect before the first change.
-func (n *Node) firstUsers() *access.Users {
+func (n *Node) initialUsers() *access.Users {
 	if n.opts.RequireLogin {
 		return access.Closed()
 	}
@@ -84,7 +84,7 @@ func (n *Node) firstUsers() *access.Users {
 }
 
 // usersUnsupportedError returns an error that names the components which do not support users yet.
-func (n *Node) usersTooNew(m *cluster.Map, format int) error {
+func (n *Node) usersUnsupportedError(m *cluster.Map, format int) error {
 	var old []string
 	for _, member := range m.Members {
 		if member.State != cluster.MemberLost && member.BatchFormat < format {
@@ -92,21 +92,21 @@ func (n *Node) usersTooNew(m *cluster.Map, format int) error {
 		}
 	}
 	if self := m.Member(n.id); len(old) == 0 || self != nil && self.BatchFormat < format {
-		return notYet("the coordinator has not yet detected that the nodes support users: try again in a few seconds, and upgrade the " +
+		return preconditionError("the coordinator has not yet detected that the nodes support users: try again in a few seconds, and upgrade the " +
 			"coordinator if the error persists")
 	}
-	return notYet("every node must run a version that supports users, because older nodes would not enforce " +
+	return preconditionError("every node must run a version that supports users, because older nodes would not enforce " +
 		"them: upgrade " + strings.Join(old, ", ") + " first")
 }
 
 // preconditionError reports an operation that the cluster cannot perform in its current state.
-type notYet string
+type preconditionError string
 
 // Error implements error.
-func (e notYet) Error() string { return string(e) }
+func (e preconditionError) Error() string { return string(e) }
 
 // Unwrap returns cluster.ErrConflict.
-func (notYet) Unwrap() error { return cluster.ErrConflict }
+func (preconditionError) Unwrap() error { return cluster.ErrConflict }
 
 // usersChange is a change in progress. It reads the current list, applies the change, writes the result with
 // compare-and-swap, and reads again. That read succeeds once all connected nodes have applied the list.
@@ -116,12 +116,12 @@ type usersChange struct {
 	deadline int64 // monotonic
 	done     func(*cluster.UsersStatus, error)
 
-	made *access.Users // the list that was written; nil if the write certainly failed
-	sure bool          // the write is known to have succeeded
+	proposed  *access.Users // the list that was written; nil if the write certainly failed
+	committed bool          // the write is known to have succeeded
 }
 
 // submit executes a command and calls then on a new goroutine, because the one that delivers the reply may hold locks.
-func (u *usersChange) ask(spec *command.Spec, args [][]byte, then func(reply string)) {
+func (u *usersChange) submit(spec *command.Spec, args [][]byte, then func(reply string)) {
 	call := command.NewCall(spec, args, 2)
 	call.OnComplete = func(c *command.Call) {
 		reply := string(c.Out.Buf)
@@ -130,26 +130,26 @@ func (u *usersChange) ask(spec *command.Spec, args [][]byte, then func(reply str
 	u.node.Submit([]*command.Call{call})
 }
 
-func (u *usersChange) look() {
+func (u *usersChange) read() {
 	spec, args := operations.GetUsers(0)
-	u.ask(spec, args, u.saw)
+	u.submit(spec, args, u.onRead)
 }
 
 // onRead continues the change with the current user list.
-func (u *usersChange) saw(reply string) {
+func (u *usersChange) onRead(reply string) {
 	if problem, failed := strings.CutPrefix(reply, "-"); failed {
-		u.lookAgain(strings.TrimSpace(problem))
+		u.retry(strings.TrimSpace(problem))
 		return
 	}
-	now := u.node.firstUsers()
-	if document, found := operations.UsersIn([]byte(reply)); found {
+	now := u.node.initialUsers()
+	if document, found := operations.DecodeUsers([]byte(reply)); found {
 		var err error
 		if now, err = access.Decode(document); err != nil {
 			u.done(nil, err)
 			return
 		}
 	}
-	if u.made != nil && u.settled(now) {
+	if u.proposed != nil && u.finishIfDecided(now) {
 		return
 	}
 	next, err := now.Apply(u.change)
@@ -164,16 +164,16 @@ func (u *usersChange) saw(reply string) {
 }
 
 // finishIfDecided completes the change if the current list reveals its outcome, and reports whether it did.
-func (u *usersChange) settled(now *access.Users) bool {
+func (u *usersChange) finishIfDecided(now *access.Users) bool {
 	switch {
-	case u.sure && now.Revision() >= u.made.Revision(), string(now.Encode()) == string(u.made.Encode()):
+	case u.committed && now.Revision() >= u.proposed.Revision(), string(now.Encode()) == string(u.proposed.Encode()):
 		var names []string
 		for _, s := range u.change.Set {
 			names = append(names, s.Name)
 		}
-		u.node.logger.Info("users changed", "by", u.change.By, "set", names, "deleted", u.change.Delete, "revision", u.made.Revision())
+		u.node.logger.Info("users changed", "by", u.change.By, "set", names, "deleted", u.change.Delete, "revision", u.proposed.Revision())
 		u.done(now.Status(), nil)
-	case now.Revision() > u.made.Revision():
+	case now.Revision() > u.proposed.Revision():
 		u.done(nil, errUsersUnknown)
 	default:
 		return false // not written, so apply the change again
@@ -182,40 +182,40 @@ func (u *usersChange) settled(now *access.Users) bool {
 }
 
 func (u *usersChange) set(now, next *access.Users) {
-	u.made, u.sure = next, false
+	u.proposed, u.committed = next, false
 	spec, args := operations.SetUsers(now.Revision(), next.Revision(), next.Encode())
-	u.ask(spec, args, func(reply string) {
+	u.submit(spec, args, func(reply string) {
 		switch {
 		case reply == ":1\r\n":
-			u.sure = true
+			u.committed = true
 		case reply == ":0\r\n":
-			u.made = nil // lost to a concurrent change
+			u.proposed = nil // lost to a concurrent change
 		case !strings.HasPrefix(reply, "-"+command.UnknownResult):
-			u.made = nil
-			u.lookAgain(strings.TrimSpace(reply[1:]))
+			u.proposed = nil
+			u.retry(strings.TrimSpace(reply[1:]))
 			return
 		}
-		u.look()
+		u.read()
 	})
 }
 
 // retry reads the list again after a delay, or fails the change if its deadline has passed.
-func (u *usersChange) lookAgain(why string) {
+func (u *usersChange) retry(why string) {
 	n := u.node
 	if n.isStopping() || n.clock.Monotonic() >= u.deadline {
 		u.giveUp(why)
 		return
 	}
-	n.afterFunc(usersRetry, u.look)
+	n.afterFunc(usersRetry, u.read)
 }
 
 func (u *usersChange) giveUp(why string) {
-	names, lags := strings.CutPrefix(why, operations.NotInForce)
+	names, lags := strings.CutPrefix(why, operations.NotApplied)
 	switch {
-	case lags && u.sure:
+	case lags && u.committed:
 		u.done(nil, fmt.Errorf("the users were changed, but the change is not yet applied on%s: check that node, and repeat the change "+
 			"to confirm it", names))
-	case u.made != nil:
+	case u.proposed != nil:
 		u.done(nil, fmt.Errorf("%w: %s", errUsersUnknown, why))
 	case lags:
 		u.done(nil, fmt.Errorf("the users were not changed: the previous change is not yet applied on%s", names))

@@ -52,7 +52,7 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 		v.limit.Update(now, capacity.LogState{})
 		return v.log.Full(), nil
 	}
-	oldest, _, holds := v.log.Holding()
+	oldest, _, holds := v.log.OldestPin()
 	replicas, largest, next := v.ledger.Replicas(), int64(0), int64(0) // next is the snapshot that frees the oldest segment
 	for _, r := range replicas {
 		if largest = max(largest, r.Data); holds && r.Partition == oldest {
@@ -63,12 +63,12 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 		Capacity: s.Free + s.Own, Snapshots: s.Snapshots, Log: s.Needed, Retained: s.Retained,
 		Segment: s.Segment, Ballast: s.Ballast, Full: v.log.Full(),
 	}
-	plan, slack := v.planner.Plan(now, files, largest), files.SnapshotRoom()-next
+	plan, slack := v.planner.Plan(now, files, largest), files.SnapshotSpace()-next
 	v.ledger.SetDisk(plan.Disk)
 	v.log.Trim(plan.Trim)
 	v.log.LendReserve(holds && slack > 0 && slack < s.Ballast+s.Segment)
 	v.limit.Update(now, capacity.LogState{
-		Written: s.Written, Appended: v.log.Appended(), Room: plan.Room, Segment: s.Segment,
+		Written: s.Written, Appended: v.log.Appended(), Headroom: plan.LogHeadroom, Segment: s.Segment,
 		Truncatable: holds, Fits: slack > 0, Snapshotting: snapshotting,
 	})
 	if !plan.Tight && !v.logLimitReached() {

@@ -10,12 +10,12 @@ import (
 )
 
 // When a node stops, its blocked clients are gone, so the leader must not pop elements for them.
-func TestANodeThatEndsTakesNoElementWithIt(t *testing.T) {
+func TestWaitersOfStoppedNodeConsumeNothing(t *testing.T) {
 	t.Parallel()
-	seats := startNewest(t, 3, 1, 3)
-	leader, other := leaderOf(t, 0, seats...), seats[0]
+	nodes := startLatestCluster(t, 3, 1, 3)
+	leader, other := leaderOf(t, 0, nodes...), nodes[0]
 	if other == leader {
-		other = seats[1]
+		other = nodes[1]
 	}
 	waiting := func() (n int) {
 		leader.node.shardOf(0).do(func() {
@@ -23,10 +23,10 @@ func TestANodeThatEndsTakesNoElementWithIt(t *testing.T) {
 		})
 		return n
 	}
-	other.blocked("BLPOP", "jobs", "0")
+	other.startBlocked("BLPOP", "jobs", "0")
 	require.Equal(t, 1, waiting())
 	other.stop()
-	require.Eventually(t, func() bool { return waiting() == 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return waiting() == 0 }, testTimeout, time.Millisecond)
 	require.Equal(t, ":1\r\n", leader.do("RPUSH", "jobs", "a"))
 	require.Equal(t, ":1\r\n", leader.do("LLEN", "jobs"))
 }

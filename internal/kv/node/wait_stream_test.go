@@ -14,83 +14,83 @@ import (
 )
 
 // xreadReply returns the reply for a single stream entry with the field f.
-func read(key, id, value string) string {
+func xreadReply(key, id, value string) string {
 	return "*1\r\n*2\r\n" + bulk(key) + "*1\r\n*2\r\n" + bulk(id) + "*2\r\n" + bulk("f") + bulk(value)
 }
 
 // Every reader gets the entry, regardless of its node and of leader changes.
-func TestAllWhoReadAStreamGetEveryEntry(t *testing.T) {
+func TestAllBlockedStreamReadersGetEntry(t *testing.T) {
 	t.Parallel()
-	seats := startNewest(t, 3, 4, 3)
+	nodes := startLatestCluster(t, 3, 4, 3)
 	keys := []string{keyOf(0, 4), keyOf(1, 4), keyOf(2, 4)}
 	var waiting []*command.Call
-	for _, s := range seats {
-		waiting = append(waiting, s.blocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$"), s.blocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "+"),
-			s.blocked("XREAD", "BLOCK", "0", "STREAMS", keys[1], keys[0], keys[2], "$", "0", "9"))
+	for _, s := range nodes {
+		waiting = append(waiting, s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$"), s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "+"),
+			s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[1], keys[0], keys[2], "$", "0", "9"))
 	}
-	require.Equal(t, bulk("5-0"), seats[0].do("XADD", keys[0], "5", "f", "v"))
+	require.Equal(t, bulk("5-0"), nodes[0].do("XADD", keys[0], "5", "f", "v"))
 	for _, c := range waiting {
-		require.Equal(t, read(keys[0], "5-0", "v"), string(c.Wait()))
+		require.Equal(t, xreadReply(keys[0], "5-0", "v"), string(c.Wait()))
 		require.False(t, c.Client.IsBlocked())
 	}
-	s := seats[1]
-	require.Equal(t, read(keys[0], "5-0", "v"), s.do("XREAD", "BLOCK", "0", "STREAMS", keys[0], "+"))
+	s := nodes[1]
+	require.Equal(t, xreadReply(keys[0], "5-0", "v"), s.do("XREAD", "BLOCK", "0", "STREAMS", keys[0], "+"))
 	require.Equal(t, bulk("6-0"), s.do("XADD", keys[1], "6", "f", "w"))
-	require.Equal(t, "*2\r\n"+strings.TrimPrefix(read(keys[1], "6-0", "w"), "*1\r\n")+strings.TrimPrefix(read(keys[0], "5-0", "v"), "*1\r\n"),
+	require.Equal(t, "*2\r\n"+strings.TrimPrefix(xreadReply(keys[1], "6-0", "w"), "*1\r\n")+strings.TrimPrefix(xreadReply(keys[0], "5-0", "v"), "*1\r\n"),
 		s.do("XREAD", "BLOCK", "0", "STREAMS", keys[1], keys[0], "0", "0"), "in the order of the call")
 	require.Equal(t, "*-1\r\n", s.do("XREAD", "BLOCK", "1", "STREAMS", keys[0], "$"))
 	require.Equal(t, "-ERR timeout is negative\r\n", s.do("XREAD", "BLOCK", "-1", "STREAMS", keys[0], "$"))
-	told := s.blocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$")
+	told := s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$")
 	require.True(t, told.Client.Unblock())
 	require.Equal(t, "*-1\r\n", string(told.Wait()))
 
-	leader := leaderOf(t, 0, seats...)
-	others := slices.DeleteFunc(slices.Clone(seats), func(s *seat) bool { return s == leader })
-	waiting = []*command.Call{others[0].blocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$"), others[1].blocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$")}
-	leader.stopNoticed(others...)
+	leader := leaderOf(t, 0, nodes...)
+	others := slices.DeleteFunc(slices.Clone(nodes), func(s *testNode) bool { return s == leader })
+	waiting = []*command.Call{others[0].startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$"), others[1].startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$")}
+	leader.stopAndWaitForPeers(others...)
 	require.Equal(t, bulk("7-0"), others[1].do("XADD", keys[0], "7", "f", "x"))
 	for _, c := range waiting {
-		require.Equal(t, read(keys[0], "7-0", "x"), string(c.Wait()))
+		require.Equal(t, xreadReply(keys[0], "7-0", "x"), string(c.Wait()))
 	}
 }
 
 // In each group, the entry goes to the consumer that has been blocked longest.
 func TestEachGroupGetsAnEntryOnce(t *testing.T) {
 	t.Parallel()
-	seats := startNewest(t, 2, 2, 2)
+	nodes := startLatestCluster(t, 2, 2, 2)
 	a, b := keyOf(0, 2), keyOf(1, 2)
 	for _, key := range []string{a, b} {
 		for _, group := range []string{"g", "h"} {
-			require.Equal(t, "+OK\r\n", seats[0].do("XGROUP", "CREATE", key, group, "$", "MKSTREAM"))
+			require.Equal(t, "+OK\r\n", nodes[0].do("XGROUP", "CREATE", key, group, "$", "MKSTREAM"))
 		}
 	}
-	wait := func(s *seat, group, consumer string, keys ...string) *command.Call {
+	wait := func(s *testNode, group, consumer string, keys ...string) *command.Call {
 		args := append([]string{"XREADGROUP", "GROUP", group, consumer, "BLOCK", "0", "STREAMS"}, keys...)
 		for range keys {
 			args = append(args, ">")
 		}
-		defer func() { laterThan(time.Now().UnixMilli()) }() // give the next call a later start time
-		return s.blocked(args...)
+		defer func() { waitPastMillis(time.Now().UnixMilli()) }() // give the next call a later start time
+		return s.startBlocked(args...)
 	}
-	first, second, other := wait(seats[1], "g", "1", a), wait(seats[0], "g", "2", a), wait(seats[1], "h", "3", a)
-	both := wait(seats[0], "h", "4", b, a)
-	require.Equal(t, bulk("1-0"), seats[0].do("XADD", a, "1", "f", "v"))
-	require.Equal(t, read(a, "1-0", "v")+read(a, "1-0", "v"), string(first.Wait())+string(other.Wait()))
+	first, second, other := wait(nodes[1], "g", "1", a), wait(nodes[0], "g", "2", a), wait(nodes[1], "h", "3", a)
+	both := wait(nodes[0], "h", "4", b, a)
+	require.Equal(t, bulk("1-0"), nodes[0].do("XADD", a, "1", "f", "v"))
+	require.Equal(t, xreadReply(a, "1-0", "v")+xreadReply(a, "1-0", "v"), string(first.Wait())+string(other.Wait()))
 	require.False(t, second.IsComplete())
-	require.Equal(t, "*2\r\n"+bulk("2-0")+bulk("2-1"), seats[1].exec(nil, "XADD "+a+" 2 f w", "XADD "+a+" 2-1 f x"))
+	require.Equal(t, "*2\r\n"+bulk("2-0")+bulk("2-1"), nodes[1].exec(nil, "XADD "+a+" 2 f w", "XADD "+a+" 2-1 f x"))
 	require.Contains(t, string(second.Wait()), "2-1")
 	require.Contains(t, string(both.Wait()), "2-0")
 
-	both = wait(seats[1], "h", "4", b, a)
-	require.Equal(t, bulk("3-0"), seats[0].do("XADD", b, "3", "f", "y"))
-	require.Equal(t, read(b, "3-0", "y"), string(both.Wait()))
+	both = wait(nodes[1], "h", "4", b, a)
+	require.Equal(t, bulk("3-0"), nodes[0].do("XADD", b, "3", "f", "y"))
+	require.Equal(t, xreadReply(b, "3-0", "y"), string(both.Wait()))
 
-	gone := []*command.Call{wait(seats[0], "h", "3", b), wait(seats[1], "h", "4", b)}
-	require.Equal(t, ":1\r\n", seats[0].do("XGROUP", "DESTROY", b, "h"))
-	require.Equal(t, read(b, "3-0", "y"), seats[1].do("XREADGROUP", "GROUP", "g", "1", "STREAMS", b, ">"))
-	deleted, flushed := wait(seats[1], "g", "1", b), wait(seats[0], "g", "1", a)
-	require.Equal(t, ":1\r\n", seats[0].do("DEL", b))
-	require.Equal(t, "+OK\r\n", seats[0].do("FLUSHALL"))
+	gone := []*command.Call{wait(nodes[0], "h", "3", b), wait(nodes[1], "h", "4", b)}
+	require.Equal(t, ":1\r\n", nodes[0].do("XGROUP", "DESTROY", b, "h"))
+	require.Equal(t, xreadReply(b, "3-0", "y"), nodes[1].do("XREADGROUP", "GROUP", "g", "1", "STREAMS", b, ">"))
+	deleted, flushed := wait(nodes[1], "g", "1", b), wait(nodes[0], "g", "1", a)
+	require.Equal(t, ":1\r\n", nodes[0].do("DEL", b))
+	require.Equal(t, "+OK\r\n", nodes[0].do("FLUSHALL"))
 	for _, c := range append(gone, deleted, flushed) {
 		require.Contains(t, string(c.Wait()), "-NOGROUP No such key")
 	}
@@ -99,15 +99,15 @@ func TestEachGroupGetsAnEntryOnce(t *testing.T) {
 func TestNoEntryIsLostOrDoubledWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const entries, workers = 200, 9
-	seats := startNewest(t, 3, 1, 3)
-	require.Equal(t, "+OK\r\n", seats[0].do("XGROUP", "CREATE", "jobs", "g", "$", "MKSTREAM"))
+	nodes := startLatestCluster(t, 3, 1, 3)
+	require.Equal(t, "+OK\r\n", nodes[0].do("XGROUP", "CREATE", "jobs", "g", "$", "MKSTREAM"))
 	var mu sync.Mutex
 	got := map[string]int{}
 	var all sync.WaitGroup
 	for i := range workers {
 		all.Go(func() {
 			for {
-				reply := seats[i%3].do("XREADGROUP", "GROUP", "g", fmt.Sprint(i), "COUNT", "1", "BLOCK", "0", "STREAMS", "jobs", ">")
+				reply := nodes[i%3].do("XREADGROUP", "GROUP", "g", fmt.Sprint(i), "COUNT", "1", "BLOCK", "0", "STREAMS", "jobs", ">")
 				if strings.Contains(reply, "end") || reply[0] != '*' {
 					return
 				}
@@ -118,18 +118,18 @@ func TestNoEntryIsLostOrDoubledWhileLeadersChange(t *testing.T) {
 		})
 	}
 	for i := range entries {
-		require.Regexp(t, `^\$`, seats[i%3].do("XADD", "jobs", "*", "f", fmt.Sprint(i)))
+		require.Regexp(t, `^\$`, nodes[i%3].do("XADD", "jobs", "*", "f", fmt.Sprint(i)))
 		if i%50 == 25 {
-			moveLeader(t, 0, seats...)
+			moveLeader(t, 0, nodes...)
 		}
 	}
 	for range workers {
-		seats[0].do("XADD", "jobs", "*", "f", "end")
+		nodes[0].do("XADD", "jobs", "*", "f", "end")
 	}
 	all.Wait()
 	require.Len(t, got, entries)
 	for reply, times := range got {
 		require.Equal(t, 1, times, reply)
 	}
-	require.Contains(t, seats[1].do("XPENDING", "jobs", "g"), fmt.Sprintf(":%d\r\n", entries+workers))
+	require.Contains(t, nodes[1].do("XPENDING", "jobs", "g"), fmt.Sprintf(":%d\r\n", entries+workers))
 }

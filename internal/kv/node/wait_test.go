@@ -15,24 +15,24 @@ import (
 )
 
 // startLatestCluster starts a cluster with the latest batch format, in which all commands are available.
-func startNewest(t testing.TB, nodes, partitions, rf int) []*seat {
-	seats := make([]*seat, nodes)
-	for i := range seats {
-		seats[i] = newSeat(t, fmt.Sprintf("n%d", i+1))
+func startLatestCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
+	nodes := make([]*testNode, nodeCount)
+	for i := range nodes {
+		nodes[i] = startTestNode(t, fmt.Sprintf("n%d", i+1))
 	}
-	m := testMap(seats, partitions, rf)
+	m := testMap(nodes, partitions, rf)
 	m.BatchFormat = formats.Latest
-	publish(t, m, seats...)
-	waitReady(t, seats...)
-	return seats
+	publish(t, m, nodes...)
+	waitReady(t, nodes...)
+	return nodes
 }
 
 // startBlocked submits a blocking command and waits until it is blocked.
-func (s *seat) blocked(args ...string) *command.Call {
+func (s *testNode) startBlocked(args ...string) *command.Call {
 	c := s.newCall(args...)
 	c.Client = new(command.Client)
 	s.node.Submit([]*command.Call{c})
-	require.Eventually(s.t, func() bool { return c.Client.IsBlocked() || c.IsComplete() }, patience, time.Millisecond, "%q", args)
+	require.Eventually(s.t, func() bool { return c.Client.IsBlocked() || c.IsComplete() }, testTimeout, time.Millisecond, "%q", args)
 	require.False(s.t, c.IsComplete(), "%q", args)
 	return c
 }
@@ -40,51 +40,51 @@ func (s *seat) blocked(args ...string) *command.Call {
 func popped(key, element string) string { return "*2\r\n" + bulk(key) + bulk(element) }
 
 // leaderOf returns the node that leads a partition.
-func leaderOf(t testing.TB, partition uint32, seats ...*seat) *seat {
-	var leader *seat
+func leaderOf(t testing.TB, partition uint32, nodes ...*testNode) *testNode {
+	var leader *testNode
 	require.Eventually(t, func() bool {
-		id := seats[0].node.view.Load().routing.leader(partition)
-		i := slices.IndexFunc(seats, func(s *seat) bool { return s.node.ID() == id })
+		id := nodes[0].node.view.Load().routing.leader(partition)
+		i := slices.IndexFunc(nodes, func(s *testNode) bool { return s.node.ID() == id })
 		if i >= 0 {
-			leader = seats[i]
+			leader = nodes[i]
 		}
 		return i >= 0
-	}, patience, time.Millisecond)
+	}, testTimeout, time.Millisecond)
 	return leader
 }
 
 // The client that has been blocked longest is served first, on any node, and before other clients can see the elements.
-func TestWhoWaitsLongestIsServedFirst(t *testing.T) {
+func TestBlockedClientsAreServedInOrder(t *testing.T) {
 	t.Parallel()
-	seats := startNewest(t, 3, 1, 3)
+	nodes := startLatestCluster(t, 3, 1, 3)
 	var waiting []*command.Call
 	for i := range 9 {
-		waiting = append(waiting, seats[i%3].blocked("BLPOP", "jobs", "0"))
-		laterThan(time.Now().UnixMilli()) // give the next call a later start time
+		waiting = append(waiting, nodes[i%3].startBlocked("BLPOP", "jobs", "0"))
+		waitPastMillis(time.Now().UnixMilli()) // give the next call a later start time
 	}
 	for i := 0; i < len(waiting); i += 3 {
-		require.Equal(t, ":3\r\n", seats[i/3].do("RPUSH", "jobs", fmt.Sprint(i), fmt.Sprint(i+1), fmt.Sprint(i+2)))
-		require.Equal(t, ":0\r\n", seats[i/3].do("LLEN", "jobs"))
+		require.Equal(t, ":3\r\n", nodes[i/3].do("RPUSH", "jobs", fmt.Sprint(i), fmt.Sprint(i+1), fmt.Sprint(i+2)))
+		require.Equal(t, ":0\r\n", nodes[i/3].do("LLEN", "jobs"))
 		for j := i; j < i+3; j++ {
 			require.Equal(t, popped("jobs", fmt.Sprint(j)), string(waiting[j].Wait()))
 			require.False(t, waiting[j].Client.IsBlocked())
 		}
 	}
-	first := seats[0].blocked("BLMOVE", "{x}a", "{x}b", "LEFT", "RIGHT", "0")
-	second := seats[1].blocked("BLMOVE", "{x}b", "{x}c", "LEFT", "RIGHT", "0")
-	require.Equal(t, ":1\r\n", seats[2].do("RPUSH", "{x}a", "x"))
-	require.Equal(t, ":0\r\n", seats[2].do("EXISTS", "{x}a", "{x}b"))
-	require.Equal(t, ":1\r\n", seats[2].do("LLEN", "{x}c"))
+	first := nodes[0].startBlocked("BLMOVE", "{x}a", "{x}b", "LEFT", "RIGHT", "0")
+	second := nodes[1].startBlocked("BLMOVE", "{x}b", "{x}c", "LEFT", "RIGHT", "0")
+	require.Equal(t, ":1\r\n", nodes[2].do("RPUSH", "{x}a", "x"))
+	require.Equal(t, ":0\r\n", nodes[2].do("EXISTS", "{x}a", "{x}b"))
+	require.Equal(t, ":1\r\n", nodes[2].do("LLEN", "{x}c"))
 	require.Equal(t, bulk("x")+bulk("x"), string(first.Wait())+string(second.Wait()))
 }
 
 // An element moved by a blocked client is ordered after all elements that the transaction pushed.
-func TestNobodyOvertakesThroughAnotherKey(t *testing.T) {
+func TestBlockingMoveDoesNotOvertakeEarlierPush(t *testing.T) {
 	t.Parallel()
-	s := startNewest(t, 1, 1, 1)[0]
-	first := s.blocked("BRPOPLPUSH", "{t}1", "{t}3", "0")
-	second := s.blocked("BLPOP", "{t}2", "0")
-	third := s.blocked("BLMPOP", "0", "2", "{t}2", "{t}3", "LEFT")
+	s := startLatestCluster(t, 1, 1, 1)[0]
+	first := s.startBlocked("BRPOPLPUSH", "{t}1", "{t}3", "0")
+	second := s.startBlocked("BLPOP", "{t}2", "0")
+	third := s.startBlocked("BLMPOP", "0", "2", "{t}2", "{t}3", "LEFT")
 	require.Equal(t, "*2\r\n:1\r\n:1\r\n", s.exec(s.watch("{t}1"), "LPUSH {t}1 a", "LPUSH {t}2 b"))
 	require.Equal(t, bulk("a"), string(first.Wait()))
 	require.Equal(t, popped("{t}2", "b"), string(second.Wait()))
@@ -92,15 +92,15 @@ func TestNobodyOvertakesThroughAnotherKey(t *testing.T) {
 }
 
 // A blocked call ends when it times out, is unblocked or its client disconnects. It pops nothing afterwards.
-func TestAWaitEnds(t *testing.T) {
+func TestBlockedCallTimeoutUnblockAndDisconnect(t *testing.T) {
 	t.Parallel()
-	for _, s := range startNewest(t, 2, 1, 2) {
+	for _, s := range startLatestCluster(t, 2, 1, 2) {
 		require.Equal(t, "*-1\r\n", s.do("BLPOP", "k", "0.001"))
 		require.Equal(t, "-ERR timeout is negative\r\n", s.do("BLPOP", "k", "-1"))
-		told, left := s.blocked("BLPOP", "k", "0"), s.blocked("BRPOPLPUSH", "k", "k", "0")
+		told, left := s.startBlocked("BLPOP", "k", "0"), s.startBlocked("BRPOPLPUSH", "k", "k", "0")
 		require.True(t, told.Client.Unblock())
 		require.Equal(t, "*-1\r\n", string(told.Wait()))
-		left.Client.Leave()
+		left.Client.Disconnect()
 		left.Wait()
 		require.Equal(t, ":1\r\n", s.do("RPUSH", "k", "v"))
 		require.Equal(t, popped("k", "v"), s.do("BRPOP", "nothing", "k", "0"))
@@ -108,10 +108,10 @@ func TestAWaitEnds(t *testing.T) {
 }
 
 // The call stays blocked, because the key may become a list again.
-func TestAnotherTypeOfKeyDoesNotEndAWait(t *testing.T) {
+func TestWrongTypeDoesNotUnblock(t *testing.T) {
 	t.Parallel()
-	s := startNewest(t, 1, 1, 1)[0]
-	waiting := s.blocked("BLPOP", "k", "0")
+	s := startLatestCluster(t, 1, 1, 1)[0]
+	waiting := s.startBlocked("BLPOP", "k", "0")
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "v"))
 	require.Equal(t, "-"+command.ErrWrongType+"\r\n", s.do("BLPOP", "k", "0"))
 	require.Equal(t, ":1\r\n", s.do("DEL", "k"))
@@ -119,19 +119,19 @@ func TestAnotherTypeOfKeyDoesNotEndAWait(t *testing.T) {
 	require.Equal(t, popped("k", "e"), string(waiting.Wait()))
 
 	require.Equal(t, "+OK\r\n", s.do("SET", "{k}", "v"))
-	waiting = s.blocked("BLMOVE", "k", "{k}", "LEFT", "LEFT", "0")
+	waiting = s.startBlocked("BLMOVE", "k", "{k}", "LEFT", "LEFT", "0")
 	require.Equal(t, ":1\r\n", s.do("RPUSH", "k", "e"))
 	require.Equal(t, "-"+command.ErrWrongType+"\r\n", string(waiting.Wait()))
 	require.Equal(t, ":1\r\n", s.do("LLEN", "k"))
 }
 
-func TestKeysOfSeveralPartitionsAreWaitedForTogether(t *testing.T) {
+func TestBlockingPopAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	seats := startNewest(t, 2, 4, 1)
+	nodes := startLatestCluster(t, 2, 4, 1)
 	keys := []string{keyOf(0, 4), keyOf(1, 4), keyOf(2, 4), keyOf(3, 4)}
 	call := append(append([]string{"BLPOP"}, keys...), "0")
-	for i, s := range seats {
-		waiting := s.blocked(call...)
+	for i, s := range nodes {
+		waiting := s.startBlocked(call...)
 		require.Equal(t, ":1\r\n", s.do("RPUSH", keys[i+1], "e"))
 		require.Equal(t, popped(keys[i+1], "e"), string(waiting.Wait()))
 		for _, key := range keys[1:] {
@@ -141,25 +141,25 @@ func TestKeysOfSeveralPartitionsAreWaitedForTogether(t *testing.T) {
 			require.Equal(t, popped(key, "e"), s.do(call...))
 		}
 		require.Equal(t, "*-1\r\n", s.do(append(append([]string{"BLMPOP", "0.001", "4"}, keys...), "LEFT")...))
-		waiting = s.blocked(call...)
+		waiting = s.startBlocked(call...)
 		require.True(t, waiting.Client.Unblock())
 		require.Equal(t, "*-1\r\n", string(waiting.Wait()))
-		require.Equal(t, "-"+command.ErrCrossSlot+"\r\n", s.askedByCluster(call...))
+		require.Equal(t, "-"+command.ErrCrossSlot+"\r\n", s.doAsClusterClient(call...))
 	}
 }
 
 // Clients of other nodes stay blocked, and are then served once each, in their original order.
-func TestAWaitOutlivesItsLeader(t *testing.T) {
+func TestBlockedCallsSurviveFailover(t *testing.T) {
 	t.Parallel()
-	seats := startNewest(t, 3, 1, 3)
-	leader := leaderOf(t, 0, seats...)
-	others := slices.DeleteFunc(slices.Clone(seats), func(s *seat) bool { return s == leader })
+	nodes := startLatestCluster(t, 3, 1, 3)
+	leader := leaderOf(t, 0, nodes...)
+	others := slices.DeleteFunc(slices.Clone(nodes), func(s *testNode) bool { return s == leader })
 	var waiting []*command.Call
 	for i := range 10 {
-		waiting = append(waiting, others[i/5].blocked("BLPOP", "jobs", "0"))
-		laterThan(time.Now().UnixMilli())
+		waiting = append(waiting, others[i/5].startBlocked("BLPOP", "jobs", "0"))
+		waitPastMillis(time.Now().UnixMilli())
 	}
-	leader.stopNoticed(others...)
+	leader.stopAndWaitForPeers(others...)
 	for i := range waiting {
 		require.NotContains(t, others[1].do("RPUSH", "jobs", fmt.Sprint(i)), "-")
 	}
@@ -170,34 +170,34 @@ func TestAWaitOutlivesItsLeader(t *testing.T) {
 }
 
 // waitPastMillis waits until the wall clock has moved past milli.
-func laterThan(milli int64) {
+func waitPastMillis(milli int64) {
 	for time.Now().UnixMilli() == milli {
 		time.Sleep(100 * time.Microsecond)
 	}
 }
 
 // moveLeader transfers a partition's leadership to another node.
-func moveLeader(t testing.TB, partition uint32, seats ...*seat) {
-	from := leaderOf(t, partition, seats...)
+func moveLeader(t testing.TB, partition uint32, nodes ...*testNode) {
+	from := leaderOf(t, partition, nodes...)
 	s := from.node.shardOf(partition)
 	require.Eventually(t, func() bool { // a busy follower may not take over immediately
-		s.do(func() { from.node.replica(partition).HandOver() })
+		s.do(func() { from.node.replica(partition).TransferToBestVoter() })
 		leader := from.node.view.Load().routing.leader(partition)
 		return leader != "" && leader != from.node.ID()
-	}, patience, 50*time.Millisecond)
+	}, testTimeout, 50*time.Millisecond)
 }
 
 func TestNoElementIsLostOrDoubledWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const elements, workers = 300, 12
-	seats := startNewest(t, 3, 1, 3)
+	nodes := startLatestCluster(t, 3, 1, 3)
 	var mu sync.Mutex
 	got := map[string]int{}
 	var all sync.WaitGroup
 	for i := range workers {
 		all.Go(func() {
 			for {
-				reply := seats[i%3].do("BLPOP", "jobs", "0")
+				reply := nodes[i%3].do("BLPOP", "jobs", "0")
 				if strings.Contains(reply, "end") {
 					return
 				}
@@ -208,13 +208,13 @@ func TestNoElementIsLostOrDoubledWhileLeadersChange(t *testing.T) {
 		})
 	}
 	for i := range elements {
-		require.Regexp(t, `^:\d+\r\n$`, seats[i%3].do("RPUSH", "jobs", fmt.Sprint(i)))
+		require.Regexp(t, `^:\d+\r\n$`, nodes[i%3].do("RPUSH", "jobs", fmt.Sprint(i)))
 		if i%50 == 25 {
-			moveLeader(t, 0, seats...)
+			moveLeader(t, 0, nodes...)
 		}
 	}
 	for range workers {
-		seats[0].do("RPUSH", "jobs", "end")
+		nodes[0].do("RPUSH", "jobs", "end")
 	}
 	all.Wait()
 	require.Len(t, got, elements)

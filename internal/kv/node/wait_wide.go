@@ -16,54 +16,54 @@ import (
 // it tries the keys one at a time, in argument order. If all are empty, it watches all partitions at once with blocking
 // calls that pop nothing (see command.LookArgs), and then retries the keys that became ready. If another client gets
 // there first, it blocks again and keeps its position in the queue.
-type wideWait struct {
+type multiWait struct {
 	node         *Node
 	call         *command.Call
-	keys         []wideKey
+	keys         []multiWaitKey
 	began, until int64 // as in replica.Wait
 	// moves is true if the element is moved to a key in another partition.
 	moves bool
 
-	mu     sync.Mutex
-	ended  bool // unblocked early
-	waited bool
-	open   int    // watches in flight
-	fed    []int  // indexes of the keys that became ready
-	failed []byte // error reply of a failed watch
+	mu      sync.Mutex
+	ended   bool // unblocked early
+	waited  bool
+	pending int    // watches in flight
+	ready   []int  // indexes of the keys that became ready
+	failed  []byte // error reply of a failed watch
 }
 
-type wideKey struct {
+type multiWaitKey struct {
 	partition uint32
 	key       []byte
 	args      [][]byte        // the call's arguments, reduced to this key
-	look      *command.Client // cancels the latest watch
+	watcher   *command.Client // cancels the latest watch
 }
 
-func (n *Node) startWide(v *view, c *command.Call, began, until int64) {
-	s := &wideWait{node: n, call: c, began: began, until: until}
+func (n *Node) startMultiWait(v *view, c *command.Call, start, until int64) {
+	s := &multiWait{node: n, call: c, began: start, until: until}
 	all := []int{}
 	for i, key := range c.Spec.KeyArgs(c.Args) {
 		k := c.Args[key.Index]
-		s.keys = append(s.keys, wideKey{partition: v.router.Partition(v.router.Slot(k)), key: k, args: oneKeyOf(c, i)})
+		s.keys = append(s.keys, multiWaitKey{partition: v.router.Partition(v.router.Slot(k)), key: k, args: singleKeyArgs(c, i)})
 		all = append(all, i)
 	}
-	s.take(all)
+	s.tryKeys(all)
 }
 
 // startBlockingMove starts a command such as BLMOVE whose source is in partition and whose destination is elsewhere. It
 // waits for the source key, and then moves the element in a cross-partition transaction.
-func (n *Node) startMove(partition uint32, c *command.Call, began, until int64) {
+func (n *Node) startBlockingMove(partition uint32, c *command.Call, start, until int64) {
 	source := c.Args[c.Spec.KeyArgs(c.Args)[0].Index]
-	s := &wideWait{node: n, call: c, began: began, until: until, moves: true}
-	s.keys = []wideKey{{partition: partition, key: source, args: c.Spec.Hasty(c.Args)}}
-	s.take([]int{0})
+	s := &multiWait{node: n, call: c, began: start, until: until, moves: true}
+	s.keys = []multiWaitKey{{partition: partition, key: source, args: c.Spec.NonBlockingArgs(c.Args)}}
+	s.tryKeys([]int{0})
 }
 
 // singleKeyArgs returns the call's arguments with all keys but the i-th removed.
-func oneKeyOf(c *command.Call, i int) [][]byte {
+func singleKeyArgs(c *command.Call, i int) [][]byte {
 	first, last, _ := c.Spec.KeyRange(c.Args)
 	args := append(slices.Clone(c.Args[:first]), c.Args[first+i])
-	if c.Spec.KeySpecs[0].Half {
+	if c.Spec.KeySpecs[0].Paired {
 		return append(args, c.Args[last+1+i])
 	}
 	if k := c.Spec.KeySpecs[0]; k.ByCount {
@@ -73,12 +73,12 @@ func oneKeyOf(c *command.Call, i int) [][]byte {
 }
 
 // tryKeys tries to pop from the given keys in turn, and blocks if all are empty.
-func (s *wideWait) take(keys []int) {
+func (s *multiWait) tryKeys(keys []int) {
 	if len(keys) == 0 {
 		s.wait()
 		return
 	}
-	if s.call.Client.HasLeft() {
+	if s.call.Client.IsDisconnected() {
 		s.finishEmpty()
 		return
 	}
@@ -86,103 +86,103 @@ func (s *wideWait) take(keys []int) {
 	call := command.NewCall(catalog.Commands.Executable(k.args), k.args, s.call.Out.Proto)
 	call.OnComplete = func(c *command.Call) {
 		if c.Out.IsNull() || s.waited && bytes.HasPrefix(c.Out.Buf, []byte("-WRONGTYPE ")) {
-			s.take(keys[1:])
+			s.tryKeys(keys[1:])
 			return
 		}
 		s.finish(c.Out.Buf)
 	}
 	now := s.node.clock.Monotonic()
 	if s.moves {
-		s.node.startTogether(&batch{node: s.node}, call, after(now, s.node.callTimeout))
+		s.node.startTxn(&batch{node: s.node}, call, addSaturating(now, s.node.callTimeout))
 		return
 	}
-	s.node.beginWait(call, k.partition, s.began, now)
+	s.node.blockOnPartition(call, k.partition, s.began, now)
 }
 
 // wait blocks the client until a key becomes ready or the call times out.
-func (s *wideWait) wait() {
-	if s.isOver() {
+func (s *multiWait) wait() {
+	if s.isExpired() {
 		s.finishEmpty()
 		return
 	}
-	looks := make([]*command.Call, len(s.keys))
+	watches := make([]*command.Call, len(s.keys))
 	s.mu.Lock()
-	s.waited, s.open, s.fed = true, len(s.keys), nil
+	s.waited, s.pending, s.ready = true, len(s.keys), nil
 	for i := range s.keys {
 		k := &s.keys[i]
-		spec, args := command.LookArgs(s.call.Spec.Awaits, k.key)
+		spec, args := command.AwaitKeyArgs(s.call.Spec.Awaits, k.key)
 		if s.call.Spec.Awaits == store.Stream {
-			spec, args = streams.LookArgs(s.call.Args, k.key)
+			spec, args = streams.ProbeArgs(s.call.Args, k.key)
 		}
-		k.look, looks[i] = new(command.Client), command.NewCall(spec, args, 2)
-		looks[i].Client, looks[i].OnComplete = k.look, func(c *command.Call) { s.looked(i, c) }
+		k.watcher, watches[i] = new(command.Client), command.NewCall(spec, args, 2)
+		watches[i].Client, watches[i].OnComplete = k.watcher, func(c *command.Call) { s.onWatchReply(i, c) }
 	}
 	s.mu.Unlock()
 	s.call.Client.Block(s.end)
-	for i, c := range looks {
-		s.node.beginWait(c, s.keys[i].partition, s.began, s.until)
+	for i, c := range watches {
+		s.node.blockOnPartition(c, s.keys[i].partition, s.began, s.until)
 	}
 }
 
 // onWatchReply handles the reply to a watch. The first reply cancels the other watches, and the last one decides how to
 // continue.
-func (s *wideWait) looked(i int, c *command.Call) {
+func (s *multiWait) onWatchReply(i int, c *command.Call) {
 	s.mu.Lock()
-	s.open--
+	s.pending--
 	switch {
 	case c.Out.IsError():
 		s.failed = bytes.Clone(c.Out.Buf)
 	case !c.Out.IsNull():
-		s.fed = append(s.fed, i)
+		s.ready = append(s.ready, i)
 	}
-	last, fed, failed := s.open == 0, s.fed, s.failed
+	last, fed, failed := s.pending == 0, s.ready, s.failed
 	s.mu.Unlock()
 	switch {
 	case !last:
-		s.endLooks()
+		s.cancelWatches()
 	case len(fed) > 0:
 		slices.Sort(fed)
-		s.take(fed)
-	case failed != nil && !s.isOver():
+		s.tryKeys(fed)
+	case failed != nil && !s.isExpired():
 		s.finish(failed)
 	default:
 		s.wait()
 	}
 }
 
-func (s *wideWait) isOver() bool {
+func (s *multiWait) isExpired() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.ended || s.node.clock.Monotonic() >= s.until
 }
 
 // end makes the call time out now.
-func (s *wideWait) end() {
+func (s *multiWait) end() {
 	s.mu.Lock()
 	s.ended = true
 	s.mu.Unlock()
-	s.endLooks()
+	s.cancelWatches()
 }
 
-func (s *wideWait) endLooks() {
+func (s *multiWait) cancelWatches() {
 	s.mu.Lock()
-	var looks []*command.Client
+	var watchers []*command.Client
 	for i := range s.keys {
-		looks = append(looks, s.keys[i].look)
+		watchers = append(watchers, s.keys[i].watcher)
 	}
 	s.mu.Unlock()
-	for _, look := range looks {
-		look.Leave()
+	for _, watcher := range watchers {
+		watcher.Disconnect()
 	}
 }
 
-func (s *wideWait) finishEmpty() {
+func (s *multiWait) finishEmpty() {
 	empty := command.Reply{Proto: s.call.Out.Proto}
 	empty.NullArray()
 	s.finish(empty.Buf)
 }
 
-func (s *wideWait) finish(reply []byte) {
+func (s *multiWait) finish(reply []byte) {
 	s.call.Client.Block(nil)
 	s.call.Adopt(reply)
 }

@@ -17,103 +17,103 @@ import (
 //   - A rejected write is retried only when nothing is in flight. By then, the writes sent
 //     after it have been rejected too (see rejections) and queued, possibly out of order.
 //   - While the queue is being retried, new writes wait.
-type waiting struct {
-	mu    sync.Mutex
-	lines []line // indexed by partition; grows on demand
+type writeOrder struct {
+	mu     sync.Mutex
+	queues []writeQueue // indexed by partition; grows on demand
 }
 
 // writeQueue is the ordering state of one partition. Whenever calls is not empty, a future takeAll is guaranteed by
 // armed, due or retrying.
-type line struct {
+type writeQueue struct {
 	calls    []*replica.Request // queued calls
 	armed    bool               // a takeAll is scheduled
-	underWay int
+	inFlight int
 	to       cluster.NodeID // destination of the writes in flight
 	due      bool           // retry as soon as nothing is in flight
-	leaving  bool           // set from takeAll until endRetry
+	retrying bool           // set from takeAll until endRetry
 	// splitFenced is set on a parent whose writes in flight were all sent before its split. On the child, parentPlusOne
 	// is the parent's number plus one, and new writes wait in the parent's queue.
-	divided bool
-	behind  uint32
+	splitFenced   bool
+	parentPlusOne uint32
 }
 
 // localWrite is the origin of an in-flight write from a local client.
-type ownWrite struct {
+type localWrite struct {
 	first bool // no earlier write was in flight
 }
 
 // queue returns a partition's queue. The pointer is valid until w.mu is released.
-func (w *waiting) line(partition uint32) *line {
-	if missing := int(partition) + 1 - len(w.lines); missing > 0 {
-		w.lines = append(w.lines, make([]line, missing)...)
+func (w *writeOrder) queue(partition uint32) *writeQueue {
+	if missing := int(partition) + 1 - len(w.queues); missing > 0 {
+		w.queues = append(w.queues, make([]writeQueue, missing)...)
 	}
-	return &w.lines[partition]
+	return &w.queues[partition]
 }
 
 // queueFor returns the queue that a write belongs in, which is the parent's while a split is fenced.
-func (w *waiting) lineOf(partition uint32, again bool) *line {
-	l := w.line(partition)
-	if l.behind == 0 || again {
+func (w *writeOrder) queueFor(partition uint32, again bool) *writeQueue {
+	l := w.queue(partition)
+	if l.parentPlusOne == 0 || again {
 		return l
 	}
-	if parent := &w.lines[l.behind-1]; parent.divided {
+	if parent := &w.queues[l.parentPlusOne-1]; parent.splitFenced {
 		return parent
 	}
-	l.behind = 0
+	l.parentPlusOne = 0
 	return l
 }
 
 // fenceSplit makes new writes to parent and child wait for those sent to parent before the split. The caller must then
 // call retryQueued.
-func (w *waiting) divide(parent, child uint32) {
+func (w *writeOrder) fenceSplit(parent, child uint32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.line(max(parent, child))
-	if p := &w.lines[parent]; p.underWay > 0 || len(p.calls) > 0 || p.leaving {
-		p.divided = true
-		w.lines[child].behind = parent + 1
+	w.queue(max(parent, child))
+	if p := &w.queues[parent]; p.inFlight > 0 || len(p.calls) > 0 || p.retrying {
+		p.splitFenced = true
+		w.queues[child].parentPlusOne = parent + 1
 	}
 }
 
 // mustWait reports whether a write has to queue behind others. again is true for writes returned by takeAll.
-func (l *line) mustWait(again bool) bool {
-	return len(l.calls) > 0 || (l.leaving || l.divided) && !again
+func (l *writeQueue) mustWait(again bool) bool {
+	return len(l.calls) > 0 || (l.retrying || l.splitFenced) && !again
 }
 
 // admit marks writes as in flight to a node and returns them, reusing the storage of writes. Writes that must wait are
 // queued instead, and the caller must not touch them again.
-func (w *waiting) enter(writes []*replica.Request, to cluster.NodeID, again bool) (entered []*replica.Request) {
+func (w *writeOrder) admit(writes []*replica.Request, to cluster.NodeID, again bool) (entered []*replica.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	entered = writes[:0]
 	for _, c := range writes {
-		if w.lineOf(c.Partition, again).enter(c, to, again) {
+		if w.queueFor(c.Partition, again).admit(c, to, again) {
 			entered = append(entered, c)
 		}
 	}
 	return entered
 }
 
-func (l *line) enter(c *replica.Request, to cluster.NodeID, again bool) bool {
+func (l *writeQueue) admit(c *replica.Request, to cluster.NodeID, again bool) bool {
 	if l.mustWait(again) {
 		l.calls = append(l.calls, c)
 		return false
 	}
-	if l.underWay > 0 && l.to != to {
+	if l.inFlight > 0 && l.to != to {
 		l.calls, l.due = append(l.calls, c), true
 		return false
 	}
-	c.Origin = ownWrite{first: l.underWay == 0}
-	l.underWay++
+	c.Origin = localWrite{first: l.inFlight == 0}
+	l.inFlight++
 	l.to = to
 	return true
 }
 
 // enqueueIfBlocked queues a write if it must wait for others, and reports whether it did.
-func (w *waiting) joinIfAny(c *replica.Request, again bool) bool {
+func (w *writeOrder) enqueueIfBlocked(c *replica.Request, again bool) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l := w.lineOf(c.Partition, again)
+	l := w.queueFor(c.Partition, again)
 	if !l.mustWait(again) {
 		return false
 	}
@@ -122,16 +122,16 @@ func (w *waiting) joinIfAny(c *replica.Request, again bool) bool {
 }
 
 // enqueue queues a call and reports whether the caller must schedule a takeAll.
-func (w *waiting) join(c *replica.Request) bool {
+func (w *writeOrder) enqueue(c *replica.Request) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l := w.line(c.Partition)
+	l := w.queue(c.Partition)
 	l.calls = append(l.calls, c)
 	return l.arm()
 }
 
 // arm sets armed and reports whether the caller must schedule a takeAll.
-func (l *line) arm() bool {
+func (l *writeQueue) arm() bool {
 	was := l.armed
 	l.armed = true
 	return !was
@@ -139,13 +139,13 @@ func (l *line) arm() bool {
 
 // complete records that a write is no longer in flight. If again is set, it was not executed and is queued for retry.
 // The caller must schedule a takeAll if later is true, and call it immediately if due is true.
-func (w *waiting) leave(c *replica.Request, again bool) (later, due bool) {
+func (w *writeOrder) complete(c *replica.Request, again bool) (later, due bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	c.Origin = nil
-	l := w.line(c.Partition)
-	l.underWay--
-	due = l.due && l.underWay == 0
+	l := w.queue(c.Partition)
+	l.inFlight--
+	due = l.due && l.inFlight == 0
 	if again {
 		l.calls = append(l.calls, c)
 		later = !due && l.arm()
@@ -155,36 +155,36 @@ func (w *waiting) leave(c *replica.Request, again bool) (later, due bool) {
 
 // takeAll removes and returns a partition's queued calls in arrival order. If writes are in flight it returns nil, and
 // complete reports when to call it again. After routing a non-empty result, the caller must call endRetry.
-func (w *waiting) takeAll(partition uint32) []*replica.Request {
+func (w *writeOrder) takeAll(partition uint32) []*replica.Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l := w.line(partition)
+	l := w.queue(partition)
 	l.armed = false
-	if len(l.calls) == 0 && (l.underWay == 0 || !l.divided) {
-		l.due, l.divided = false, false
+	if len(l.calls) == 0 && (l.inFlight == 0 || !l.splitFenced) {
+		l.due, l.splitFenced = false, false
 		return nil
 	}
-	if l.underWay > 0 || l.leaving {
+	if l.inFlight > 0 || l.retrying {
 		l.due = true
 		return nil
 	}
 	calls := l.calls
 	slices.SortStableFunc(calls, func(a, b *replica.Request) int { return cmp.Compare(a.Sequence, b.Sequence) })
-	l.calls, l.due, l.leaving = nil, false, true
+	l.calls, l.due, l.retrying = nil, false, true
 	return calls
 }
 
 // endRetry ends the retry that takeAll started. If the caller must schedule another takeAll, it returns one of the
 // queued calls.
-func (w *waiting) gone(partition uint32) *replica.Request {
+func (w *writeOrder) endRetry(partition uint32) *replica.Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l := w.line(partition)
-	l.leaving = false
+	l := w.queue(partition)
+	l.retrying = false
 	switch {
 	case len(l.calls) == 0:
-		l.due, l.divided = false, false
-	case l.underWay > 0:
+		l.due, l.splitFenced = false, false
+	case l.inFlight > 0:
 		l.due = true // complete triggers the retry
 	case l.arm():
 		return l.calls[0]
@@ -194,11 +194,11 @@ func (w *waiting) gone(partition uint32) *replica.Request {
 
 // takeExpired removes and returns the queued calls whose deadline has passed. They may be stuck behind writes with
 // later deadlines.
-func (w *waiting) takeExpired(now int64) (expired []*replica.Request) {
+func (w *writeOrder) takeExpired(now int64) (expired []*replica.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for i := range w.lines {
-		l := &w.lines[i]
+	for i := range w.queues {
+		l := &w.queues[i]
 		if len(l.calls) > 0 {
 			l.calls = slices.DeleteFunc(l.calls, func(c *replica.Request) bool {
 				if c.Deadline > now {
@@ -213,13 +213,13 @@ func (w *waiting) takeExpired(now int64) (expired []*replica.Request) {
 }
 
 // drain removes and returns all queued calls, sorted by partition.
-func (w *waiting) giveUp() []*replica.Request {
+func (w *writeOrder) drain() []*replica.Request {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var all []*replica.Request
-	for i := range w.lines {
-		all = append(all, w.lines[i].calls...)
-		w.lines[i].calls = nil
+	for i := range w.queues {
+		all = append(all, w.queues[i].calls...)
+		w.queues[i].calls = nil
 	}
 	return all
 }

@@ -10,33 +10,33 @@ import (
 // take several steps. A later write to one of their keys is deferred until all of the transactions have completed, and
 // so is any write that depends on a deferred one by key or connection. Writes in the next Submit call are ordered later
 // anyway.
-type wideWrites struct {
+type txnBarrier struct {
 	node *Node
 
-	mu      sync.Mutex
-	open    int                      // running transactions, plus one until Submit has seen all its calls
-	keys    map[string]struct{}      // keys of the transactions and deferred writes
-	clients map[*command.Client]bool // clients with deferred writes
-	behind  []*command.Call
+	mu       sync.Mutex
+	pending  int                      // running transactions, plus one until Submit has seen all its calls
+	keys     map[string]struct{}      // keys of the transactions and deferred writes
+	clients  map[*command.Client]bool // clients with deferred writes
+	deferred []*command.Call
 }
 
 // addToBarrier registers a cross-partition write, and returns the function to call when it completes.
-func (b *batch) noteWide(c *command.Call) (answered func()) {
-	if b.coming <= 1 {
+func (b *batch) addToBarrier(c *command.Call) (answered func()) {
+	if b.remaining <= 1 {
 		return func() {} // no calls follow
 	}
-	if b.wide == nil {
-		b.wide = &wideWrites{node: b.node, open: 1, keys: map[string]struct{}{}, clients: map[*command.Client]bool{}}
+	if b.barrier == nil {
+		b.barrier = &txnBarrier{node: b.node, pending: 1, keys: map[string]struct{}{}, clients: map[*command.Client]bool{}}
 	}
-	w := b.wide
+	w := b.barrier
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.open++
+	w.pending++
 	w.add(c)
-	return w.answered
+	return w.release
 }
 
-func (w *wideWrites) add(c *command.Call) {
+func (w *txnBarrier) add(c *command.Call) {
 	c.Spec.AnyKey(c.Args, func(key []byte) bool {
 		w.keys[string(key)] = struct{}{}
 		return false
@@ -45,7 +45,7 @@ func (w *wideWrites) add(c *command.Call) {
 
 // deferIfDependent defers c until the barrier is released if it depends on an earlier write, and reports whether it
 // did.
-func (w *wideWrites) follows(c *command.Call) bool {
+func (w *txnBarrier) deferIfDependent(c *command.Call) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	sharesKey := c.Spec.AnyKey(c.Args, func(key []byte) bool {
@@ -57,16 +57,16 @@ func (w *wideWrites) follows(c *command.Call) bool {
 	}
 	w.add(c)
 	w.clients[c.Client] = true
-	w.behind = append(w.behind, c)
+	w.deferred = append(w.deferred, c)
 	return true
 }
 
-func (w *wideWrites) answered() {
+func (w *txnBarrier) release() {
 	w.mu.Lock()
-	w.open--
+	w.pending--
 	var next []*command.Call
-	if w.open == 0 {
-		next, w.behind = w.behind, nil
+	if w.pending == 0 {
+		next, w.deferred = w.deferred, nil
 	}
 	w.mu.Unlock()
 	if len(next) > 0 {

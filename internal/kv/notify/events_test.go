@@ -28,7 +28,7 @@ const eventsFile = "testdata/events.txt"
 
 // TestEventsMatchRedis executes the commands in eventsFile in order. In the file, each command is followed by the
 // events that Redis 7.2 publishes for it.
-func TestCommandsTellTheEventsOfRedis(t *testing.T) {
+func TestEventsMatchRedis(t *testing.T) {
 	recorded, err := os.ReadFile(eventsFile)
 	require.NoError(t, err)
 	var commands []string
@@ -43,24 +43,24 @@ func TestCommandsTellTheEventsOfRedis(t *testing.T) {
 	}
 	c := catalogtest.NewContext()
 	c.Table = catalog.Commands
-	c.Store.PutDocument(store.Settings, notify.Setting, []byte("EAn"))
-	var told bytes.Buffer
+	c.Store.PutMetadata(store.Settings, notify.Setting, []byte("EAn"))
+	var got bytes.Buffer
 	for _, line := range commands {
-		fmt.Fprintln(&told, line)
+		fmt.Fprintln(&got, line)
 		var r command.Reply
 		args := catalogtest.Args(line)
 		spec := catalog.Commands.Resolve(args, &r)
 		require.NotNil(t, spec, line)
-		var teller notify.Teller
-		teller.Begin(c)
+		var notifier notify.Notifier
+		notifier.Begin(c)
 		c.Execute(spec, args, &r)
-		teller.End()
+		notifier.End()
 		for _, m := range c.Messages {
-			fmt.Fprintf(&told, "\t%s %s\n", strings.TrimPrefix(string(m.Channel), "__keyevent@0__:"), m.Text)
+			fmt.Fprintf(&got, "\t%s %s\n", strings.TrimPrefix(string(m.Channel), "__keyevent@0__:"), m.Text)
 		}
 		c.Messages = nil
 	}
-	require.Equal(t, string(recorded), told.String())
+	require.Equal(t, string(recorded), got.String())
 }
 
 // record runs the commands on a real Redis and returns each with the events that it published.
@@ -102,38 +102,38 @@ func record(t *testing.T, commands []string) []byte {
 	return out.Bytes()
 }
 
-func TestNothingIsRecordedWhileNobodyAsks(t *testing.T) {
+func TestDisabledNotificationsRecordNothing(t *testing.T) {
 	c := catalogtest.NewContext()
 	for _, setting := range []string{"", "A", "KE", "K"} {
-		c.Store.PutDocument(store.Settings, notify.Setting, []byte(setting))
-		var teller notify.Teller
-		teller.Begin(c)
+		c.Store.PutMetadata(store.Settings, notify.Setting, []byte(setting))
+		var notifier notify.Notifier
+		notifier.Begin(c)
 		require.Nil(t, c.Executed, setting)
-		teller.End()
+		notifier.End()
 	}
 }
 
-func TestBothKindsOfChannelsNameTheDatabase(t *testing.T) {
+func TestChannelNamesIncludeDatabase(t *testing.T) {
 	c := catalogtest.NewContext()
 	c.Table = catalog.Commands
-	c.Store.PutDocument(store.Settings, notify.Setting, []byte("KE$"))
-	var teller notify.Teller
-	teller.Begin(c)
+	c.Store.PutMetadata(store.Settings, notify.Setting, []byte("KE$"))
+	var notifier notify.Notifier
+	notifier.Begin(c)
 	var r command.Reply
 	key := append([]byte("\x00\x9d\xe1kv\x07\x03"), "name"...)
 	c.Execute(catalog.Commands.Lookup([]byte("set")), [][]byte{[]byte("set"), key, []byte("v"), []byte("EX"), []byte("9")}, &r)
-	teller.End()
+	notifier.End()
 	require.Len(t, c.Messages, 2)
 	require.Equal(t, "__keyspace@3__:name set", string(c.Messages[0].Channel)+" "+string(c.Messages[0].Text))
 	require.Equal(t, "__keyevent@3__:set name", string(c.Messages[1].Channel)+" "+string(c.Messages[1].Text))
 }
 
-func TestWhatAStoppedScriptDidIsNotTold(t *testing.T) {
+func TestRolledBackScriptEmitsNoEvents(t *testing.T) {
 	c := catalogtest.NewContext()
 	c.Table = catalog.Commands
-	c.Store.PutDocument(store.Settings, notify.Setting, []byte("EA"))
-	var teller notify.Teller
-	teller.Begin(c)
+	c.Store.PutMetadata(store.Settings, notify.Setting, []byte("EA"))
+	var notifier notify.Notifier
+	notifier.Begin(c)
 	var r command.Reply
 	set := catalog.Commands.Lookup([]byte("set"))
 	c.Execute(set, catalogtest.Args("SET before 1"), &r)
@@ -145,12 +145,12 @@ func TestWhatAStoppedScriptDidIsNotTold(t *testing.T) {
 	}}
 	c.Execute(script, catalogtest.Args("ringkv.run"), &r)
 	c.Execute(set, catalogtest.Args("SET after 1"), &r)
-	teller.End()
+	notifier.End()
 	require.Len(t, c.Messages, 2)
 	require.Equal(t, "after", string(c.Messages[1].Text))
 }
 
-func TestSettingIsWrittenAsRedisDoes(t *testing.T) {
+func TestSettingFormatMatchesRedis(t *testing.T) {
 	for setting, shown := range map[string]string{
 		"": "", "KEA": "AKE", "gKE": "gKE", "K$lshzxeg": "g$lshzxeK", "KA": "AK", "EA": "AE", "Ex": "xE", "KEgm": "gKEm", "nK": "nK", "KAn": "AK", "KAm": "AKm",
 	} {

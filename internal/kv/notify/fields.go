@@ -7,44 +7,44 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// expiresFields is the rule for HEXPIRE and its relatives. Their reply says what happened to each field.
-func expiresFields(x *execution) {
+// hexpireRule is the rule for HEXPIRE and its relatives. Their reply says what happened to each field.
+func hexpireRule(x *execution) {
 	const set, deleted = 1, 2
 	outcomes, _ := command.Integers(x.reply)
 	if slices.Contains(outcomes, set) {
-		x.tell(x.args[1], hash, "hexpire")
+		x.emit(x.args[1], hash, "hexpire")
 	}
 	if slices.Contains(outcomes, deleted) {
-		x.take(x.args[1], hash, "hdel")
+		x.emitRemoval(x.args[1], hash, "hdel")
 	}
 }
 
-// getsFields is the rule for HGETEX.
-func getsFields(x *execution) {
+// hgetexRule is the rule for HGETEX.
+func hgetexRule(x *execution) {
 	values, _ := command.Elements(x.reply)
 	found := slices.ContainsFunc(values, func(value []byte) bool { return value[0] == '$' && value[1] != '-' })
 	if !found {
 		return
 	}
 	if event := x.fieldExpiryEvent(1); event != "" {
-		x.take(x.args[1], hash, event)
+		x.emitRemoval(x.args[1], hash, event)
 	} else if len(x.keys) > 0 {
-		x.tell(x.args[1], hash, "hpersist")
+		x.emit(x.args[1], hash, "hpersist")
 	}
 }
 
-// setsFields is the rule for HSETEX.
-func setsFields(x *execution) {
+// hsetexRule is the rule for HSETEX.
+func hsetexRule(x *execution) {
 	if string(x.reply) != ":1\r\n" {
 		return
 	}
 	key := x.args[1]
-	if !x.holds(key) && !slices.ContainsFunc(x.keys, func(k store.Touched) bool { return k.Was }) {
-		x.fresh[string(key)] = true // created and deleted at once
+	if !x.exists(key) && !slices.ContainsFunc(x.keys, func(k store.Touched) bool { return k.Existed }) {
+		x.isNew[string(key)] = true // created and deleted at once
 	}
-	x.note(key, hash, "hset")
+	x.emitWrite(key, hash, "hset")
 	if event := x.fieldExpiryEvent(2); event != "" {
-		x.take(key, hash, event)
+		x.emitRemoval(key, hash, event)
 	}
 }
 

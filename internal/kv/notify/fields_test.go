@@ -17,12 +17,12 @@ import (
 
 // The file has commands, each followed by the events that Redis 8.8 published for it. RINGKV.EXPIRE stands for a pause
 // in which active expiry runs.
-func TestHashFieldEventsAreThoseOfRedis(t *testing.T) {
+func TestHashFieldEventsMatchRedis(t *testing.T) {
 	recorded, err := os.ReadFile("testdata/field_events.txt")
 	require.NoError(t, err)
 	c := catalogtest.NewContext()
 	c.Table = catalog.Commands
-	c.Store.PutDocument(store.Settings, notify.Setting, []byte("EAn"))
+	c.Store.PutMetadata(store.Settings, notify.Setting, []byte("EAn"))
 	var got strings.Builder
 	for line := range strings.Lines(string(recorded)) {
 		if strings.HasPrefix(line, "\t") {
@@ -33,10 +33,10 @@ func TestHashFieldEventsAreThoseOfRedis(t *testing.T) {
 		}
 		got.WriteString(line)
 		args := catalogtest.Args(strings.TrimSpace(line))
-		var teller notify.Teller
-		teller.Begin(c)
+		var notifier notify.Notifier
+		notifier.Begin(c)
 		c.Execute(catalog.Commands.Executable(args), args, new(command.Reply))
-		teller.End()
+		notifier.End()
 		for _, m := range c.Messages {
 			fmt.Fprintf(&got, "\t%s %s\n", strings.TrimPrefix(string(m.Channel), "__keyevent@0__:"), m.Text)
 		}

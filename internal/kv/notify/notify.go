@@ -21,66 +21,66 @@ import (
 const Setting = "notify-keyspace-events"
 
 // Notifier emits the events for the commands of a batch. It serves one replica. The zero value is ready for use.
-type Teller struct {
+type Notifier struct {
 	context *command.Context // nil if notifications are off
 	classes Classes
-	told    []told
+	marks   []eventMark
 }
 
 // eventMark is the index of a command's first event among the messages, and the store's revision after the command.
-type told struct {
+type eventMark struct {
 	from     int
 	revision uint64
 }
 
 // Begin emits events for the commands that c executes, until End is called. The store's write lock must be held.
-func (t *Teller) Begin(c *command.Context) {
-	t.classes, _ = Parse(string(c.Store.Document(store.Settings, Setting)))
+func (t *Notifier) Begin(c *command.Context) {
+	t.classes, _ = Parse(string(c.Store.Metadata(store.Settings, Setting)))
 	if t.classes&(byKey|byEvent) == 0 || t.classes&^(byKey|byEvent) == 0 {
 		return
 	}
-	t.context, t.told = c, t.told[:0]
+	t.context, t.marks = c, t.marks[:0]
 	c.Executed = t.executed
-	c.Store.Record(true)
+	c.Store.TrackTouched(true)
 }
 
 // End stops emitting events.
-func (t *Teller) End() {
+func (t *Notifier) End() {
 	if t.context != nil {
 		t.context.Executed = nil
-		t.context.Store.Record(false)
+		t.context.Store.TrackTouched(false)
 		t.context = nil
 	}
 }
 
 // execution describes a command that has been executed.
 type execution struct {
-	*Teller
+	*Notifier
 	spec  *command.Spec
 	args  [][]byte
 	reply []byte
 	keys  []store.Touched // keys that it changed
-	fresh map[string]bool // created keys whose "new" event is still to be emitted
+	isNew map[string]bool // created keys whose "new" event is still to be emitted
 }
 
-func (t *Teller) executed(spec *command.Spec, args [][]byte, reply []byte) {
+func (t *Notifier) executed(spec *command.Spec, args [][]byte, reply []byte) {
 	if spec.Program != nil || !spec.IsWrite() {
 		return // a program's commands emit their own events
 	}
 	from := len(t.context.Messages)
 	defer func() {
 		if len(t.context.Messages) > from {
-			t.told = append(t.told, told{from, t.context.Store.Revision()})
+			t.marks = append(t.marks, eventMark{from, t.context.Store.Revision()})
 		}
 	}()
-	x := execution{Teller: t, spec: spec, args: args, reply: reply, keys: t.context.Store.TakeTouched(), fresh: map[string]bool{}}
+	x := execution{Notifier: t, spec: spec, args: args, reply: reply, keys: t.context.Store.TakeTouched(), isNew: map[string]bool{}}
 	for i := range x.keys {
 		k := &x.keys[i]
-		if k.Was && k.Expires != 0 && t.context.Now > k.Expires && k.Kind != store.ChangeExpire {
-			x.tell(k.Key, expired, "expired") // the command replaced an expired key
-			k.Was = false
+		if k.Existed && k.Expires != 0 && t.context.Now > k.Expires && k.Kind != store.ChangeExpire {
+			x.emit(k.Key, expired, "expired") // the command replaced an expired key
+			k.Existed = false
 		}
-		x.fresh[string(k.Key)] = !k.Was && x.holds(k.Key)
+		x.isNew[string(k.Key)] = !k.Existed && x.exists(k.Key)
 	}
 	if rule := rules[spec.FullName]; rule != nil {
 		rule(&x)
@@ -90,25 +90,25 @@ func (t *Teller) executed(spec *command.Spec, args [][]byte, reply []byte) {
 }
 
 // rollback discards the events of an aborted script whose writes have been undone.
-func (t *Teller) takeBack() {
-	for n := len(t.told); n > 0 && t.told[n-1].revision > t.context.Store.Revision(); n-- {
-		t.context.Messages = t.context.Messages[:min(t.told[n-1].from, len(t.context.Messages))]
-		t.told = t.told[:n-1]
+func (t *Notifier) rollback() {
+	for n := len(t.marks); n > 0 && t.marks[n-1].revision > t.context.Store.Revision(); n-- {
+		t.context.Messages = t.context.Messages[:min(t.marks[n-1].from, len(t.context.Messages))]
+		t.marks = t.marks[:n-1]
 	}
 }
 
 // exists reports whether key exists after the command.
-func (x *execution) holds(key []byte) bool {
+func (x *execution) exists(key []byte) bool {
 	_, there := x.context.Store.Get(key)
 	return there
 }
 
 // emit publishes an event for a key, if its class is enabled.
-func (t *Teller) tell(key []byte, class Classes, event string) {
+func (t *Notifier) emit(key []byte, class Classes, event string) {
 	if t.classes&class == 0 {
 		return
 	}
-	number, name := ring.Named(key)
+	number, name := ring.ParseStoredKey(key)
 	database := strconv.Itoa(number)
 	if t.classes&byKey != 0 {
 		t.publish(append([]byte("__keyspace@"+database+"__:"), name...), []byte(event))
@@ -118,19 +118,19 @@ func (t *Teller) tell(key []byte, class Classes, event string) {
 	}
 }
 
-func (t *Teller) publish(channel, text []byte) {
+func (t *Notifier) publish(channel, text []byte) {
 	t.context.Messages = append(t.context.Messages, command.Message{Channel: channel, Text: text})
 }
 
 // emitWrite emits an event, preceded by "new" if the command created the key.
-func (x *execution) note(key []byte, class Classes, event string) {
-	x.begin(key)
-	x.tell(key, class, event)
+func (x *execution) emitWrite(key []byte, class Classes, event string) {
+	x.emitIfNew(key)
+	x.emit(key, class, event)
 }
 
-func (x *execution) begin(key []byte) {
-	if x.fresh[string(key)] {
-		x.fresh[string(key)] = false
-		x.tell(key, created, "new")
+func (x *execution) emitIfNew(key []byte) {
+	if x.isNew[string(key)] {
+		x.isNew[string(key)] = false
+		x.emit(key, created, "new")
 	}
 }

@@ -13,41 +13,41 @@ type rule func(x *execution)
 
 // rules covers the commands whose event is not simply their name; see byType.
 var rules = map[string]rule{
-	"set": sets, "setnx": sets, "getset": sets, "msetex": sets, "setex": sets, "psetex": sets,
-	"mset": setsMany, "msetnx": setsMany,
-	"bitop":    puts(str, "set"),
-	"setrange": puts(str, "setrange"),
-	"setbit":   setsBit, "bitfield": puts(str, "setbit"),
-	"append": always(str, "append"),
-	"incr":   puts(str, "incrby"), "decr": puts(str, "incrby"), "incrby": puts(str, "incrby"), "decrby": puts(str, "incrby"),
-	"pfmerge": puts(str, "pfadd"),
-	"getex":   ends(generic, "expire", "persist"), "getdel": deletes, "delifeq": deletes,
+	"set": setRule, "setnx": setRule, "getset": setRule, "msetex": setRule, "setex": setRule, "psetex": setRule,
+	"mset": msetRule, "msetnx": msetRule,
+	"bitop":    writeRule(str, "set"),
+	"setrange": writeRule(str, "setrange"),
+	"setbit":   setbitRule, "bitfield": writeRule(str, "setbit"),
+	"append": alwaysRule(str, "append"),
+	"incr":   writeRule(str, "incrby"), "decr": writeRule(str, "incrby"), "incrby": writeRule(str, "incrby"), "decrby": writeRule(str, "incrby"),
+	"pfmerge": writeRule(str, "pfadd"),
+	"getex":   ttlRule(generic, "expire", "persist"), "getdel": deleteRule, "delifeq": deleteRule,
 
-	"del": deletes, "unlink": deletes,
-	"expire": ends(generic, "expire", ""), "pexpire": ends(generic, "expire", ""),
-	"expireat": ends(generic, "expire", ""), "pexpireat": ends(generic, "expire", ""),
-	"persist": puts(generic, "persist"),
-	"rename":  renames("rename_from", "rename_to"), "renamenx": renames("rename_from", "rename_to"), "ringkv.move": renames("move_from", "move_to"),
-	"copy": replaces("copy_to"), "restore": replaces("restore"),
-	"sort":          puts(list, "sortstore"),
-	"ringkv.expire": expires,
+	"del": deleteRule, "unlink": deleteRule,
+	"expire": ttlRule(generic, "expire", ""), "pexpire": ttlRule(generic, "expire", ""),
+	"expireat": ttlRule(generic, "expire", ""), "pexpireat": ttlRule(generic, "expire", ""),
+	"persist": writeRule(generic, "persist"),
+	"rename":  renameRule("rename_from", "rename_to"), "renamenx": renameRule("rename_from", "rename_to"), "ringkv.move": renameRule("move_from", "move_to"),
+	"copy": replaceRule("copy_to"), "restore": replaceRule("restore"),
+	"sort":          writeRule(list, "sortstore"),
+	"ringkv.expire": expiredRule,
 	"ringkv.swapdb": silent, "ringkv.swapdb.fill": silent,
-	"ringkv.run": func(x *execution) { x.takeBack() }, // a script; its commands emit their own events
+	"ringkv.run": func(x *execution) { x.rollback() }, // a script; its commands emit their own events
 
-	"lpush": puts(list, "lpush"), "lpushx": puts(list, "lpush"), "rpush": puts(list, "rpush"), "rpushx": puts(list, "rpush"),
-	"lpop": takes(list, "lpop"), "rpop": takes(list, "rpop"), "blpop": takes(list, "lpop"), "brpop": takes(list, "rpop"),
-	"lrem": takes(list, "lrem"), "ltrim": trims,
-	"lmpop": takesFrom(list, "LEFT", "lpop", "rpop"), "blmpop": takesFrom(list, "LEFT", "lpop", "rpop"),
-	"lmove": movesElement, "blmove": movesElement, "rpoplpush": movesElement, "brpoplpush": movesElement,
+	"lpush": writeRule(list, "lpush"), "lpushx": writeRule(list, "lpush"), "rpush": writeRule(list, "rpush"), "rpushx": writeRule(list, "rpush"),
+	"lpop": removeRule(list, "lpop"), "rpop": removeRule(list, "rpop"), "blpop": removeRule(list, "lpop"), "brpop": removeRule(list, "rpop"),
+	"lrem": removeRule(list, "lrem"), "ltrim": ltrimRule,
+	"lmpop": removeFromEndRule(list, "LEFT", "lpop", "rpop"), "blmpop": removeFromEndRule(list, "LEFT", "lpop", "rpop"),
+	"lmove": lmoveRule, "blmove": lmoveRule, "rpoplpush": lmoveRule, "brpoplpush": lmoveRule,
 
-	"srem": takes(set, "srem"), "spop": takes(set, "spop"),
+	"srem": removeRule(set, "srem"), "spop": removeRule(set, "spop"),
 	"smove": func(x *execution) {
 		if len(x.keys) == 0 || string(x.args[1]) == string(x.args[2]) {
 			return
 		}
-		x.take(x.args[1], set, "srem")
+		x.emitRemoval(x.args[1], set, "srem")
 		if x.changed(x.args[2]) {
-			x.note(x.args[2], set, "sadd")
+			x.emitWrite(x.args[2], set, "sadd")
 		}
 	},
 
@@ -58,30 +58,30 @@ var rules = map[string]rule{
 				event = "zincr"
 			}
 		}
-		puts(zset, event)(x)
+		writeRule(zset, event)(x)
 	},
-	"zincrby": puts(zset, "zincr"), "geoadd": puts(zset, "zadd"),
-	"zrem": takes(zset, "zrem"), "zremrangebyrank": takes(zset, "zremrangebyrank"),
-	"zremrangebyscore": takes(zset, "zremrangebyscore"), "zremrangebylex": takes(zset, "zremrangebylex"),
-	"zpopmin": takes(zset, "zpopmin"), "zpopmax": takes(zset, "zpopmax"), "bzpopmin": takes(zset, "zpopmin"), "bzpopmax": takes(zset, "zpopmax"),
-	"zmpop": takesFrom(zset, "MIN", "zpopmin", "zpopmax"), "bzmpop": takesFrom(zset, "MIN", "zpopmin", "zpopmax"),
-	"georadius": puts(zset, "georadiusstore"), "georadiusbymember": puts(zset, "georadiusstore"),
+	"zincrby": writeRule(zset, "zincr"), "geoadd": writeRule(zset, "zadd"),
+	"zrem": removeRule(zset, "zrem"), "zremrangebyrank": removeRule(zset, "zremrangebyrank"),
+	"zremrangebyscore": removeRule(zset, "zremrangebyscore"), "zremrangebylex": removeRule(zset, "zremrangebylex"),
+	"zpopmin": removeRule(zset, "zpopmin"), "zpopmax": removeRule(zset, "zpopmax"), "bzpopmin": removeRule(zset, "zpopmin"), "bzpopmax": removeRule(zset, "zpopmax"),
+	"zmpop": removeFromEndRule(zset, "MIN", "zpopmin", "zpopmax"), "bzmpop": removeFromEndRule(zset, "MIN", "zpopmin", "zpopmax"),
+	"georadius": writeRule(zset, "georadiusstore"), "georadiusbymember": writeRule(zset, "georadiusstore"),
 
-	"hmset": puts(hash, "hset"), "hsetnx": puts(hash, "hset"), "hsetex": setsFields,
-	"hdel": takes(hash, "hdel"), "hgetdel": takes(hash, "hdel"),
-	"hpexpire": expiresFields, "hexpireat": expiresFields, "hpexpireat": expiresFields, "hexpire": expiresFields,
-	"hgetex": getsFields,
+	"hmset": writeRule(hash, "hset"), "hsetnx": writeRule(hash, "hset"), "hsetex": hsetexRule,
+	"hdel": removeRule(hash, "hdel"), "hgetdel": removeRule(hash, "hdel"),
+	"hpexpire": hexpireRule, "hexpireat": hexpireRule, "hpexpireat": hexpireRule, "hexpire": hexpireRule,
+	"hgetex": hgetexRule,
 
-	"xadd": addsEntry, "xack": silent,
-	"xreadgroup": reads, "xclaim": reads, "xautoclaim": reads,
+	"xadd": xaddRule, "xack": silent,
+	"xreadgroup": groupReadRule, "xclaim": groupReadRule, "xautoclaim": groupReadRule,
 
 	// Writes from the HTTP and gRPC APIs.
-	"ringkv.write": sets, "ringkv.writeonce": sets, "ringkv.delete": sets, "ringkv.deleteonce": sets,
-	"ringkv.elements.change": elements, "ringkv.elements.delete": elements,
+	"ringkv.write": setRule, "ringkv.writeonce": setRule, "ringkv.delete": setRule, "ringkv.deleteonce": setRule,
+	"ringkv.elements.change": elementsRule, "ringkv.elements.delete": elementsRule,
 }
 
 // classByType maps each value type to its event class.
-var types = [...]Classes{store.String: str, store.Hash: hash, store.List: list, store.Set: set, store.SortedSet: zset, store.Stream: stream}
+var classByType = [...]Classes{store.String: str, store.Hash: hash, store.List: list, store.Set: set, store.SortedSet: zset, store.Stream: stream}
 
 func silent(*execution) {}
 
@@ -96,166 +96,166 @@ func (x *execution) changed(key []byte) bool {
 }
 
 // forEachChanged calls f for each changed key that exists, and emits "del" for each key that the command deleted.
-func (x *execution) each(f func(key []byte)) {
+func (x *execution) forEachChanged(f func(key []byte)) {
 	for _, k := range x.keys {
-		if x.holds(k.Key) {
+		if x.exists(k.Key) {
 			f(k.Key)
-		} else if k.Was {
-			x.tell(k.Key, generic, "del")
+		} else if k.Existed {
+			x.emit(k.Key, generic, "del")
 		}
 	}
 }
 
 // emitRemoval emits an event for the removal of elements, followed by "del" if that deleted the key.
-func (x *execution) take(key []byte, class Classes, event string) {
-	x.note(key, class, event)
-	if !x.holds(key) {
-		x.tell(key, generic, "del")
+func (x *execution) emitRemoval(key []byte, class Classes, event string) {
+	x.emitWrite(key, class, event)
+	if !x.exists(key) {
+		x.emit(key, generic, "del")
 	}
 }
 
 // writeRule returns the rule for a command that writes a key, or deletes it if the result is empty.
-func puts(class Classes, event string) rule {
-	return func(x *execution) { x.each(func(key []byte) { x.note(key, class, event) }) }
+func writeRule(class Classes, event string) rule {
+	return func(x *execution) { x.forEachChanged(func(key []byte) { x.emitWrite(key, class, event) }) }
 }
 
 // alwaysRule is like writeRule, but emits the event even if nothing changed, as Redis does for some commands.
-func always(class Classes, event string) rule {
+func alwaysRule(class Classes, event string) rule {
 	return func(x *execution) {
-		if len(x.keys) == 0 && len(x.reply) > 0 && x.reply[0] != '-' && x.holds(x.args[1]) {
-			x.tell(x.args[1], class, event)
+		if len(x.keys) == 0 && len(x.reply) > 0 && x.reply[0] != '-' && x.exists(x.args[1]) {
+			x.emit(x.args[1], class, event)
 		}
-		puts(class, event)(x)
+		writeRule(class, event)(x)
 	}
 }
 
 // byType emits an event that is named after the command, in the class of the key's type.
 func (x *execution) byType() {
 	if strings.HasPrefix(x.spec.Name, "ringkv.") {
-		elements(x) // a write computed by a cross-partition transaction
+		elementsRule(x) // a write computed by a cross-partition transaction
 		return
 	}
-	x.each(func(key []byte) {
+	x.forEachChanged(func(key []byte) {
 		it, _ := x.context.Store.Get(key)
-		x.note(key, types[it.Kind], strings.ReplaceAll(x.spec.FullName, "|", "-"))
+		x.emitWrite(key, classByType[it.Kind], strings.ReplaceAll(x.spec.FullName, "|", "-"))
 	})
 }
 
-func deletes(x *execution) { x.each(func([]byte) {}) }
+func deleteRule(x *execution) { x.forEachChanged(func([]byte) {}) }
 
 // setRule is the rule for commands that set strings, optionally with a TTL.
-func sets(x *execution) {
+func setRule(x *execution) {
 	keeps := false
 	for _, option := range x.args[min(3, len(x.args)):] {
 		keeps = keeps || x.spec.Name == "set" && command.Is(option, "KEEPTTL")
 	}
-	x.each(func(key []byte) {
-		x.note(key, str, "set")
+	x.forEachChanged(func(key []byte) {
+		x.emitWrite(key, str, "set")
 		if it, _ := x.context.Store.Get(key); it.ExpireAt != 0 && !keeps {
-			x.tell(key, generic, "expire")
+			x.emit(key, generic, "expire")
 		}
 	})
 }
 
 // msetRule is the rule for MSET, which may name a key twice.
-func setsMany(x *execution) {
+func msetRule(x *execution) {
 	for i := 1; i < len(x.args) && len(x.keys) > 0; i += 2 {
-		x.note(x.args[i], str, "set")
+		x.emitWrite(x.args[i], str, "set")
 	}
 }
 
 // setbitRule is the rule for SETBIT, which emits an event only if the bit changed or the string grew.
-func setsBit(x *execution) {
+func setbitRule(x *execution) {
 	for _, k := range x.keys {
 		it, _ := x.context.Store.Get(k.Key)
-		if !k.Was || len(it.Value) != k.Length || string(x.reply) != ":"+string(x.args[3])+"\r\n" {
-			x.note(k.Key, str, "setbit")
+		if !k.Existed || len(it.Value) != k.Length || string(x.reply) != ":"+string(x.args[3])+"\r\n" {
+			x.emitWrite(k.Key, str, "setbit")
 		}
 	}
 }
 
 // ttlRule returns the rule for a command that sets or clears a key's TTL.
-func ends(class Classes, later, never string) rule {
+func ttlRule(class Classes, withTTL, withoutTTL string) rule {
 	return func(x *execution) {
-		x.each(func(key []byte) {
+		x.forEachChanged(func(key []byte) {
 			if it, _ := x.context.Store.Get(key); it.ExpireAt != 0 {
-				x.tell(key, class, later)
+				x.emit(key, class, withTTL)
 			} else {
-				x.tell(key, class, never)
+				x.emit(key, class, withoutTTL)
 			}
 		})
 	}
 }
 
 // expiredRule is the rule for the expiry of keys and hash fields.
-func expires(x *execution) {
+func expiredRule(x *execution) {
 	for _, k := range x.keys {
 		if k.Kind == store.ChangeExpire && k.Expires != 0 && k.Expires <= x.context.Now {
-			x.tell(k.Key, expired, "expired")
+			x.emit(k.Key, expired, "expired")
 		} else {
-			x.take(k.Key, hash, "hexpired")
+			x.emitRemoval(k.Key, hash, "hexpired")
 		}
 	}
 }
 
 // renameRule returns the rule for a command that renames or moves a key. The destination counts as new.
-func renames(from, to string) rule {
+func renameRule(from, to string) rule {
 	return func(x *execution) {
 		if len(x.keys) > 0 {
-			x.fresh[string(x.args[2])] = true
-			x.begin(x.args[2])
-			x.tell(x.args[1], generic, from)
-			x.tell(x.args[2], generic, to)
+			x.isNew[string(x.args[2])] = true
+			x.emitIfNew(x.args[2])
+			x.emit(x.args[1], generic, from)
+			x.emit(x.args[2], generic, to)
 		}
 	}
 }
 
 // replaceRule returns the rule for a command that creates a key, replacing any existing one.
-func replaces(event string) rule {
+func replaceRule(event string) rule {
 	return func(x *execution) {
-		x.each(func(key []byte) {
-			x.fresh[string(key)] = true
-			x.note(key, generic, event)
+		x.forEachChanged(func(key []byte) {
+			x.isNew[string(key)] = true
+			x.emitWrite(key, generic, event)
 		})
 	}
 }
 
 // removeRule returns the rule for a command that removes elements.
-func takes(class Classes, event string) rule {
+func removeRule(class Classes, event string) rule {
 	return func(x *execution) {
 		for _, k := range x.keys {
-			if k.Was || x.holds(k.Key) {
-				x.take(k.Key, class, event)
+			if k.Existed || x.exists(k.Key) {
+				x.emitRemoval(k.Key, class, event)
 			}
 		}
 	}
 }
 
 // removeFromEndRule is like removeRule for a command whose keys are followed by the end to pop from.
-func takesFrom(class Classes, end, event, otherwise string) rule {
+func removeFromEndRule(class Classes, end, event, otherwise string) rule {
 	return func(x *execution) {
 		keys := x.spec.KeyArgs(x.args)
 		if len(keys) == 0 || len(x.keys) == 0 {
 			return
 		}
 		if at := keys[len(keys)-1].Index + 1; at < len(x.args) && !command.Is(x.args[at], end) {
-			takes(class, otherwise)(x)
+			removeRule(class, otherwise)(x)
 			return
 		}
-		takes(class, event)(x)
+		removeRule(class, event)(x)
 	}
 }
 
 // ltrimRule is the rule for LTRIM, for which Redis emits an event even if nothing was removed.
-func trims(x *execution) {
-	if len(x.keys) == 0 && len(x.reply) > 0 && x.reply[0] == '+' && x.holds(x.args[1]) {
-		x.tell(x.args[1], list, "ltrim")
+func ltrimRule(x *execution) {
+	if len(x.keys) == 0 && len(x.reply) > 0 && x.reply[0] == '+' && x.exists(x.args[1]) {
+		x.emit(x.args[1], list, "ltrim")
 	}
-	takes(list, "ltrim")(x)
+	removeRule(list, "ltrim")(x)
 }
 
 // lmoveRule is the rule for commands that move an element between lists. The push is emitted before the pop.
-func movesElement(x *execution) {
+func lmoveRule(x *execution) {
 	if len(x.keys) == 0 {
 		return
 	}
@@ -268,8 +268,8 @@ func movesElement(x *execution) {
 			to = "rpush"
 		}
 	}
-	x.note(x.args[2], list, to)
-	x.take(x.args[1], list, from)
+	x.emitWrite(x.args[2], list, to)
+	x.emitRemoval(x.args[1], list, from)
 }
 
 // streams calls f with the old and new state of each stream that the command changed.
@@ -287,34 +287,34 @@ func (x *execution) streams(f func(key []byte, before, now keyspace.Stream)) {
 }
 
 // xaddRule is the rule for XADD, which may also trim the stream.
-func addsEntry(x *execution) {
+func xaddRule(x *execution) {
 	gone := func(s keyspace.Stream) uint64 { return s.State().Added - uint64(s.Len()) }
 	x.streams(func(key []byte, before, now keyspace.Stream) {
-		x.note(key, stream, "xadd")
+		x.emitWrite(key, stream, "xadd")
 		if gone(now) > gone(before) {
-			x.tell(key, stream, "xtrim")
+			x.emit(key, stream, "xtrim")
 		}
 	})
 }
 
 // groupReadRule is the rule for consumer group reads, which emit an event only if they create a consumer.
-func reads(x *execution) {
+func groupReadRule(x *execution) {
 	x.streams(func(key []byte, before, now keyspace.Stream) {
-		if now.Members() > before.Members() {
-			x.tell(key, stream, "xgroup-createconsumer")
+		if now.NumGroupsAndConsumers() > before.NumGroupsAndConsumers() {
+			x.emit(key, stream, "xgroup-createconsumer")
 		}
 	})
 }
 
 // elementsRule is the rule for writes whose original command is unknown, and for collection changes over HTTP. It emits
 // the event of the command that adds elements to the key's type.
-func elements(x *execution) {
+func elementsRule(x *execution) {
 	for _, k := range x.keys {
 		it, there := x.context.Store.Get(k.Key)
 		if !there {
-			x.tell(k.Key, generic, "del")
+			x.emit(k.Key, generic, "del")
 			continue
 		}
-		x.note(k.Key, types[it.Kind], map[store.Kind]string{store.String: "set", store.Stream: "xadd", store.Hash: "hset", store.List: "rpush", store.Set: "sadd", store.SortedSet: "zadd"}[it.Kind])
+		x.emitWrite(k.Key, classByType[it.Kind], map[store.Kind]string{store.String: "set", store.Stream: "xadd", store.Hash: "hset", store.List: "rpush", store.Set: "sadd", store.SortedSet: "zadd"}[it.Kind])
 	}
 }

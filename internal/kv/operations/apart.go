@@ -6,17 +6,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// writeApart returns the phases of an atomic cross-partition write: a dry run in every partition, followed by the write
+// writePhases returns the phases of an atomic cross-partition write: a dry run in every partition, followed by the write
 // if all of them succeed.
-func writeApart(args [][]byte) *command.Steps {
+func writePhases(args [][]byte) *command.Phases {
 	in := func(mode byte) [][][]byte {
 		as := slices.Clone(args)
 		as[1] = []byte{mode}
 		return [][][]byte{as}
 	}
-	return &command.Steps{
-		Look: in(modeAsk),
-		Act: func(replies [][]byte, r *command.Reply) [][][]byte {
+	return &command.Phases{
+		Reads: in(modeDryRun),
+		Writes: func(replies [][]byte, r *command.Reply) [][][]byte {
 			results, err := DecodeResults(replies[0])
 			ready, before := 0, 0
 			for _, result := range results {
@@ -42,8 +42,8 @@ func writeApart(args [][]byte) *command.Steps {
 
 func isAtomic(args [][]byte) bool { return len(args[1]) == 1 && args[1][0] == modeAtomic }
 
-// ask replies for each operation whether it would succeed. It does not modify the store.
-func ask(c *command.Context, ops []Op, r *command.Reply) {
+// dryRun replies for each operation whether it would succeed. It does not modify the store.
+func dryRun(c *command.Context, ops []Op, r *command.Reply) {
 	failed, result := firstFailure(c, ops)
 	r.Array(len(ops))
 	for i := range ops {

@@ -16,11 +16,11 @@ import (
 
 // The filter kinds of RINGKV.CHANGES.
 const (
-	aboutKey    = "key"
-	aboutPrefix = "prefix"
-	// aboutNames selects all keys of all databases, without their values. Older versions treat it as a prefix filter
+	filterKey    = "key"
+	filterPrefix = "prefix"
+	// filterNames selects all keys of all databases, without their values. Older versions treat it as a prefix filter
 	// and include the values.
-	aboutNames = "names"
+	filterNames = "names"
 )
 
 // The errors of RINGKV.CHANGES.
@@ -49,11 +49,11 @@ type ChangesRequest struct {
 
 // ChangesArgs returns the RINGKV.CHANGES command for r.
 func ChangesArgs(r *ChangesRequest) (*command.Spec, [][]byte) {
-	kind, filter := aboutPrefix, r.Prefix
+	kind, filter := filterPrefix, r.Prefix
 	if r.Key != nil {
-		kind, filter = aboutKey, r.Key
+		kind, filter = filterKey, r.Key
 	} else if r.Names {
-		kind, filter = aboutNames, nil
+		kind, filter = filterNames, nil
 	}
 	return changesSpec, [][]byte{
 		[]byte(changesSpec.Name), strconv.AppendUint(nil, uint64(r.Partition)<<command.CursorBits, 10), strconv.AppendUint(nil, r.After, 10),
@@ -69,9 +69,9 @@ func changesWait(args [][]byte) time.Duration {
 
 const maxChangesWait = time.Minute
 
-// goOn implements LongPoll.Continue. It reports whether the reply contains no changes, and up to which revision. If so,
+// continueChanges implements LongPoll.Continue. It reports whether the reply contains no changes, and up to which revision. If so,
 // it rewrites the call to ask for later changes.
-func goOn(c *command.Call) (revision uint64, ok bool) {
+func continueChanges(c *command.Call) (revision uint64, ok bool) {
 	if c.Out.IsError() {
 		return 0, false
 	}
@@ -86,9 +86,9 @@ func goOn(c *command.Call) (revision uint64, ok bool) {
 	return changes.Revision, true
 }
 
-// interest implements LongPoll.Interest. It returns the request's key or prefix.
-func interest(c *command.Call) (filters [][]byte, areKeys bool) {
-	return c.Args[5:6], string(c.Args[4]) == aboutKey
+// changesFilter implements LongPoll.Interest. It returns the request's key or prefix.
+func changesFilter(c *command.Call) (filters [][]byte, areKeys bool) {
+	return c.Args[5:6], string(c.Args[4]) == filterKey
 }
 
 // skipTo implements LongPoll.SkipTo. It advances a request prepared by continueChanges to revision.
@@ -98,15 +98,15 @@ func skipTo(c *command.Call, revision uint64) {
 	}
 }
 
-// changes implements RINGKV.CHANGES cursor revision wait kind filter bytes. The reply is the last revision it covers,
+// runChanges implements RINGKV.CHANGES cursor revision wait kind filter bytes. The reply is the last revision it covers,
 // followed by the kind, revision, key, value, expireAt and omitted flag of each change. Splits match every filter and
 // carry the child partition in place of expireAt.
-func changes(c *command.Context, args [][]byte, r *command.Reply) {
-	place, ok := c.Cursor(args[1], r)
+func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
+	pos, ok := c.Cursor(args[1], r)
 	if !ok {
 		return
 	}
-	if place != 0 { // another partition is standing in for the requested one
+	if pos != 0 { // another partition is standing in for the requested one
 		r.Error(command.ClusterDown + " this node does not know the partition yet")
 		return
 	}
@@ -128,11 +128,11 @@ func changes(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	wanted := bytes.HasPrefix
-	if string(args[4]) == aboutKey {
+	if string(args[4]) == filterKey {
 		wanted = bytes.Equal
 	}
 	found, until, lost := 0, newest, uint64(0)
-	names, database := string(args[4]) == aboutNames, ring.Database(args[5])
+	names, database := string(args[4]) == filterNames, ring.Database(args[5])
 	isElsewhere := func(key []byte) bool { return !names && ring.Database(key) != database }
 	changes := command.Reply{Buf: c.Scratch()}
 	kept := c.Store.Changes(after, func(ch store.Change) bool {
@@ -166,9 +166,9 @@ func changes(c *command.Context, args [][]byte, r *command.Reply) {
 		appendChange(&changes, &ch)
 		return true
 	})
-	c.Keep(changes.Buf)
+	c.KeepScratch(changes.Buf)
 	if !kept {
-		lost = c.Store.Oldest()
+		lost = c.Store.OldestChange()
 	}
 	if lost > 0 {
 		r.Error(errCompacted + strconv.FormatUint(lost, 10))
@@ -187,8 +187,8 @@ func elementsAt(c *command.Context, ch *store.Change) (value []byte, omitted boo
 	if it.Version != ch.Revision {
 		return nil, true
 	}
-	result, isWhole := scanned(c, ch.Key, it, PageBytes)
-	return result.Value, !isWhole
+	result, complete := scanResult(c, ch.Key, it, PageBytes)
+	return result.Value, !complete
 }
 
 const (

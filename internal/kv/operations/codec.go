@@ -94,7 +94,7 @@ func decodeOp(key, op, value []byte) (o Op, ok bool) {
 const (
 	modeEach   = 'e' // operations succeed or fail independently
 	modeAtomic = 'a' // all or none
-	modeAsk    = 'q' // only check whether all operations would succeed
+	modeDryRun = 'q' // only check whether all operations would succeed
 )
 
 func modeOf(atomic bool) byte {
@@ -107,12 +107,12 @@ func modeOf(atomic bool) byte {
 // WriteArgs returns the command that executes ops on the keys of one partition. If atomic is set, nothing is written
 // unless every operation succeeds. If once is non-nil, nothing is written if the partition has already executed this
 // write.
-func WriteArgs(ops []Op, atomic bool, once *Once) (*command.Spec, [][]byte) {
+func WriteArgs(ops []Op, atomic bool, once *Idempotency) (*command.Spec, [][]byte) {
 	spec, growing := deleteSpec, writeSpec
 	args := append(make([][]byte, 0, 4+3*len(ops)), nil, []byte{modeOf(atomic)})
 	if once != nil {
 		spec, growing = deleteOnceSpec, writeOnceSpec
-		args = append(args, once.id[:], once.asked[:])
+		args = append(args, once.id[:], once.fingerprint[:])
 	}
 	for i := range ops {
 		o := &ops[i]
@@ -127,7 +127,7 @@ func WriteArgs(ops []Op, atomic bool, once *Once) (*command.Spec, [][]byte) {
 
 // decodeWrite decodes the mode and operations encoded by WriteArgs. It returns false if they are malformed.
 func decodeWrite(mode []byte, args [][]byte) (atomic bool, ops []Op, ok bool) {
-	if len(mode) != 1 || mode[0] != modeEach && mode[0] != modeAtomic && mode[0] != modeAsk || len(args)%3 != 0 {
+	if len(mode) != 1 || mode[0] != modeEach && mode[0] != modeAtomic && mode[0] != modeDryRun || len(args)%3 != 0 {
 		return false, nil, false
 	}
 	ops = make([]Op, len(args)/3)
@@ -153,10 +153,10 @@ const (
 	OpSkipped
 	// OpWrongType means that the key has a different type, which is in the result.
 	OpWrongType
-	// OpNoSuchPlace means that a list index is out of range.
-	OpNoSuchPlace
-	// OpNoRoom means that the collection would have too many elements.
-	OpNoRoom
+	// OpIndexOutOfRange means that a list index is out of range.
+	OpIndexOutOfRange
+	// OpTooManyElements means that the collection would have too many elements.
+	OpTooManyElements
 	// OpReady means that the operation passed a dry run.
 	OpReady
 )

@@ -100,8 +100,8 @@ func (s *sortedSet) get(name []byte) (Element, bool) {
 }
 
 func (s *sortedSet) put(e *Element) (isNew bool) {
-	s.Update(e.Name, func(_ float64, isThere bool) (float64, bool) {
-		isNew = !isThere
+	s.Update(e.Name, func(_ float64, exists bool) (float64, bool) {
+		isNew = !exists
 		return e.Score, true
 	})
 	return isNew
@@ -134,8 +134,8 @@ func entryElement(e *keyspace.StreamEntry) Element {
 
 func (s *stream) get(name []byte) (Element, bool) {
 	id, ok := keyspace.ParseID(name)
-	e, isThere := s.Get(id)
-	if !ok || !isThere {
+	e, exists := s.Get(id)
+	if !ok || !exists {
 		return Element{}, false
 	}
 	return entryElement(&e), true
@@ -182,7 +182,7 @@ type page struct {
 	kind        store.Kind
 	left, bytes int
 	strict      bool // the size limit also applies to the first element
-	refused     bool // an element was rejected for its size
+	rejected    bool // an element was rejected for its size
 	elements    []byte
 }
 
@@ -196,7 +196,7 @@ func (p *page) full() bool { return p.left <= 0 || p.bytes <= 0 }
 // fits reports whether e may be added. Unless the page is strict, the first element may exceed the size limit.
 func (p *page) fits(e *Element) bool {
 	isShort := e.size() <= p.bytes || len(p.elements) == 0 && !p.strict
-	p.refused = p.refused || !isShort
+	p.rejected = p.rejected || !isShort
 	return p.left > 0 && isShort
 }
 

@@ -133,9 +133,9 @@ type ElementsQuery struct {
 	From int64
 	// Count is the maximum number of elements to return.
 	Count int64
-	// Loose allows a sorted set to be returned in any order. In exchange, changes between pages cannot hide a member
+	// Unordered allows a sorted set to be returned in any order. In exchange, changes between pages cannot hide a member
 	// that exists throughout.
-	Loose bool
+	Unordered bool
 }
 
 // GetElementsArgs returns the command that reads elements of key.
@@ -181,18 +181,18 @@ func getElements(c *command.Context, args [][]byte, r *command.Reply) {
 // read executes the query and returns the encoded Elements.
 func (q *ElementsQuery) read(from collection, kind store.Kind, names [][]byte) []byte {
 	p := newPage(kind, int(min(max(q.Count, 0), PageElements)), PageBytes)
-	told := Elements{Length: uint64(from.Len())}
+	info := Elements{Length: uint64(from.Len())}
 	byName, isNamed := from.(named)
-	byPlace, isOrdered := from.(ordered)
+	byIndex, isOrdered := from.(ordered)
 	switch {
 	case len(names) > 0 && isNamed:
-		told.Next = uint64(readNamed(byName, names, placeIn(q.From, len(names)), p))
+		info.Next = uint64(readNamed(byName, names, clampIndex(q.From, len(names)), p))
 	case len(names) > 0: // list elements have no names
-	case isOrdered && !(q.Loose && isNamed):
-		first := placeIn(q.From, from.Len())
+	case isOrdered && !(q.Unordered && isNamed):
+		first := clampIndex(q.From, from.Len())
 		next := first
 		if first < from.Len() {
-			byPlace.each(first, func(e Element) bool {
+			byIndex.each(first, func(e Element) bool {
 				if !p.fits(&e) {
 					return false
 				}
@@ -202,17 +202,17 @@ func (q *ElementsQuery) read(from collection, kind store.Kind, names [][]byte) [
 			})
 		}
 		if next < from.Len() {
-			told.Next = uint64(next)
+			info.Next = uint64(next)
 		}
 	default:
-		for told.Next = uint64(q.From); ; {
-			told.Next = byName.scan(told.Next, p.add)
-			if told.Next == 0 || p.full() {
+		for info.Next = uint64(q.From); ; {
+			info.Next = byName.scan(info.Next, p.add)
+			if info.Next == 0 || p.full() {
 				break
 			}
 		}
 	}
-	return told.encode(p.elements)
+	return info.encode(p.elements)
 }
 
 // readNamed adds the elements for names[next:] to p. It returns the index of the first name that did not fit, or 0 if
@@ -230,8 +230,8 @@ func readNamed(from named, names [][]byte, next int, p *page) int {
 	return 0
 }
 
-// placeIn resolves an index that counts from the end if negative, and clamps it to [0, length].
-func placeIn(at int64, length int) int {
+// clampIndex resolves an index that counts from the end if negative, and clamps it to [0, length].
+func clampIndex(at int64, length int) int {
 	if at < 0 {
 		at = max(0, at+int64(length))
 	}

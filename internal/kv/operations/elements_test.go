@@ -22,9 +22,9 @@ func runElements(t *testing.T, c *command.Context, spec *command.Spec, args [][]
 	if results[0].Status != OpDone {
 		return &results[0], nil
 	}
-	told, err := DecodeElements(&results[0])
+	info, err := DecodeElements(&results[0])
 	require.NoError(t, err)
-	return &results[0], told
+	return &results[0], info
 }
 
 func change(t *testing.T, c *command.Context, o ElementsOp, elements ...Element) (*OpResult, *Elements) {
@@ -33,8 +33,8 @@ func change(t *testing.T, c *command.Context, o ElementsOp, elements ...Element)
 	return runElements(t, c, spec, args)
 }
 
-// TestPagesHaveAllElementsOnce pages through collections with many elements, some of them large.
-func TestPagesHaveAllElementsOnce(t *testing.T) {
+// TestPagingReturnsAllElements pages through collections with many elements, some of them large.
+func TestPagingReturnsAllElements(t *testing.T) {
 	for _, kind := range []store.Kind{store.Hash, store.List, store.Set, store.SortedSet} {
 		for _, loose := range []bool{false, true} {
 			c := newContext()
@@ -53,10 +53,10 @@ func TestPagesHaveAllElementsOnce(t *testing.T) {
 				}
 				elements = append(elements, e)
 			}
-			_, told := change(t, c, ElementsOp{Kind: OpPut, Type: kind}, elements...)
-			require.EqualValues(t, len(elements), told.Changed)
+			_, info := change(t, c, ElementsOp{Kind: OpPut, Type: kind}, elements...)
+			require.EqualValues(t, len(elements), info.Changed)
 			seen, pages := map[string]bool{}, 0
-			for q := (ElementsQuery{Count: PageElements, Loose: loose}); ; pages++ {
+			for q := (ElementsQuery{Count: PageElements, Unordered: loose}); ; pages++ {
 				spec, args := GetElementsArgs([]byte("k"), q)
 				_, page := runElements(t, c, spec, args)
 				size := 0
@@ -75,8 +75,8 @@ func TestPagesHaveAllElementsOnce(t *testing.T) {
 	}
 }
 
-// TestChangesThatCannotBeMadeChangeNothing also checks that successful writes leave no empty key behind.
-func TestChangesThatCannotBeMadeChangeNothing(t *testing.T) {
+// TestFailedElementWriteHasNoEffect also checks that successful writes leave no empty key behind.
+func TestFailedElementWriteHasNoEffect(t *testing.T) {
 	c := newContext()
 	field := Element{Name: []byte("n"), Value: fmt.Append(nil, math.MaxInt64)}
 	change(t, c, ElementsOp{Kind: OpPut, Type: store.Hash, TTL: 5}, field)
@@ -97,14 +97,14 @@ func TestChangesThatCannotBeMadeChangeNothing(t *testing.T) {
 		require.Equal(t, before, c.Store.Hash(), "%+v", test.op)
 	}
 	field.ExpireAt = c.Now
-	_, told := change(t, c, ElementsOp{Kind: OpPut, Type: store.Hash, Replace: true}, field)
-	require.Zero(t, told.Length)
+	_, info := change(t, c, ElementsOp{Kind: OpPut, Type: store.Hash, Replace: true}, field)
+	require.Zero(t, info.Length)
 	require.Zero(t, c.Store.Len())
 
 	change(t, c, ElementsOp{Kind: OpPut, Type: store.SortedSet}, Element{Name: []byte("m"), Score: math.Inf(1)})
 	result, _ := change(t, c, ElementsOp{Kind: OpIncrement, Type: store.SortedSet, Score: math.Inf(-1)}, Element{Name: []byte("m")})
 	require.Equal(t, OpOverflow, result.Status)
-	_, told = change(t, c, ElementsOp{Kind: OpDelete, At: -5, Count: 9, Previous: true})
-	require.Equal(t, []Element{{Name: []byte("m"), Value: []byte{}, Score: math.Inf(1)}}, told.Elements)
+	_, info = change(t, c, ElementsOp{Kind: OpDelete, At: -5, Count: 9, Previous: true})
+	require.Equal(t, []Element{{Name: []byte("m"), Value: []byte{}, Score: math.Inf(1)}}, info.Elements)
 	require.Zero(t, c.Store.Len())
 }

@@ -10,14 +10,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Place specifies where a Put adds elements to a list.
-type Place uint8
+// InsertMode specifies where a Put adds elements to a list.
+type InsertMode uint8
 
 // The insert modes.
 const (
-	AtTheEnd  Place = iota
-	Before          // insert before index At
-	InPlaceOf       // replace the elements starting at index At
+	InsertAtEnd  InsertMode = iota
+	InsertBefore            // insert before index At
+	Overwrite               // replace the elements starting at index At
 )
 
 // ElementsOp is an atomic change to the elements of one key. It holds only fixed-size fields; the key and elements are
@@ -35,7 +35,7 @@ type ElementsOp struct {
 	TTL        int64 // for a Put, in milliseconds; 0 keeps the key's TTL, if any
 	// Place and At specify where a Put adds elements to a list. A Delete without names removes Count elements starting
 	// at At. A negative At counts from the end.
-	Place     Place
+	Place     InsertMode
 	At, Count int64
 	Previous  bool // return the deleted elements in the result
 	// Delta and Score are what an Increment adds to the field of a hash or to a member's score.
@@ -52,13 +52,13 @@ func ElementsArgs(key []byte, o ElementsOp, elements []Element, idempotencyKey s
 	}
 	args := [][]byte{[]byte(spec.Name), key, encodeFixed(&o), appendElements(nil, o.elementType(), elements)}
 	if idempotencyKey != "" {
-		id, asked := sha256.Sum256([]byte(idempotencyKey)), sha256.New()
+		id, fingerprint := sha256.Sum256([]byte(idempotencyKey)), sha256.New()
 		o.Type = o.elementType() // a Delete's Type depends on the current value, so it may differ on a retry
 		for _, part := range [][]byte{args[0], key, encodeFixed(&o), args[3]} {
-			asked.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(part))))
-			asked.Write(part)
+			fingerprint.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(part))))
+			fingerprint.Write(part)
 		}
-		args = append(args, id[:len(store.RequestID{})], asked.Sum(nil)[:len(store.Fingerprint{})])
+		args = append(args, id[:len(store.RequestID{})], fingerprint.Sum(nil)[:len(store.Fingerprint{})])
 	}
 	return spec, args
 }
@@ -91,11 +91,11 @@ func changeElements(c *command.Context, args [][]byte, r *command.Reply) {
 		result.append(r)
 		return
 	}
-	p.bytes, p.strict = maxOnceBytes, true
-	onlyOnce(c, args[4], args[5], r, func(answer *command.Reply) bool {
+	p.bytes, p.strict = maxIdempotentReplyBytes, true
+	deduplicate(c, args[4], args[5], r, func(answer *command.Reply) bool {
 		result := o.execute(c, args[1], elements, p)
-		if p.refused && len(p.elements) == 0 {
-			r.Error(ErrOnceTooLong)
+		if p.rejected && len(p.elements) == 0 {
+			r.Error(ErrIdempotentReplyTooLong)
 			return false
 		}
 		answer.Array(1)
@@ -126,30 +126,30 @@ func (o *ElementsOp) execute(c *command.Context, key []byte, elements []Element,
 	}
 	p.kind = result.Type
 	x := open(c, key, result.Type, it)
-	var told Elements
+	var info Elements
 	switch {
 	case o.Kind != OpDelete && x.Len()+len(elements) > command.MaxElements:
-		result.Status = OpNoRoom
+		result.Status = OpTooManyElements
 	case o.Kind == OpPut:
-		told.Changed, result.Status = o.put(c, x, elements)
+		info.Changed, result.Status = o.put(c, x, elements)
 	case o.Kind == OpIncrement:
 		result.Status = o.increment(x, elements, p)
 	default:
-		told.Changed = o.delete(x, elements, p)
+		info.Changed = o.delete(x, elements, p)
 	}
 	if result.Status != OpDone {
 		return result
 	}
 	x.Save()
-	switch told.Length = uint64(x.Len()); {
-	case o.Replace && told.Length == 0:
+	switch info.Length = uint64(x.Len()); {
+	case o.Replace && info.Length == 0:
 		c.Store.Delete(key) // all new fields had already expired
-	case o.TTL > 0 && told.Length > 0:
+	case o.TTL > 0 && info.Length > 0:
 		c.Store.SetExpiry(key, expiryOf(c, &Op{TTL: o.TTL}, it))
 	}
 	it = c.Item(key)
 	result.Version, result.ItemVersion, result.ExpireAt = it.Version, it.Version, it.ExpireAt
-	result.Value = told.encode(p.elements)
+	result.Value = info.encode(p.elements)
 	return result
 }
 
@@ -174,14 +174,14 @@ func (o *ElementsOp) putInto(l *list, elements []Element) (added uint64, _ OpSta
 	if at < 0 {
 		at += length
 	}
-	if o.Place == AtTheEnd {
+	if o.Place == InsertAtEnd {
 		at = length
 	}
-	if at < 0 || at > length || o.Place == InPlaceOf && at+int64(len(elements)) > length {
-		return 0, OpNoSuchPlace
+	if at < 0 || at > length || o.Place == Overwrite && at+int64(len(elements)) > length {
+		return 0, OpIndexOutOfRange
 	}
 	for i := range elements {
-		if o.Place == InPlaceOf {
+		if o.Place == Overwrite {
 			l.Replace(int(at)+i, elements[i].Value)
 		} else {
 			l.Insert(int(at)+i, elements[i].Value)
@@ -216,9 +216,9 @@ func (o *ElementsOp) delete(x collection, elements []Element, p *page) (deleted 
 			n.remove(elements[i].Name)
 		}
 	case len(elements) == 0 && isOrdered:
-		from := placeIn(o.At, x.Len())
-		if most := min(int(o.Count), x.Len()-from); most > 0 {
-			l.each(from, func(e Element) bool { return take(e) && deleted < uint64(most) })
+		from := clampIndex(o.At, x.Len())
+		if limit := min(int(o.Count), x.Len()-from); limit > 0 {
+			l.each(from, func(e Element) bool { return take(e) && deleted < uint64(limit) })
 		}
 		l.cut(from, int(deleted))
 	}
@@ -235,7 +235,7 @@ func (o *ElementsOp) increment(x collection, elements []Element, p *page) OpStat
 	e = e.clone()
 	e.Name = elements[0].Name
 	if _, ok := x.(*hash); ok {
-		sum, status := (state{found: found, value: e.Value}).increment(o.Delta)
+		sum, status := (keyState{found: found, value: e.Value}).increment(o.Delta)
 		if status != OpDone {
 			return status
 		}

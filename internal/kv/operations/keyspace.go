@@ -12,9 +12,9 @@ type PartitionKeys struct {
 	// Keys is the number of keys, and Expiring the number with a TTL. Expired keys are counted until they are deleted.
 	// MeanTTL is the mean remaining TTL in milliseconds.
 	Keys, Expiring, MeanTTL int64
-	// Ended is the number of expired keys deleted from all databases since revision Since, at which the leader's
+	// Expired is the number of expired keys deleted from all databases since revision Since, at which the leader's
 	// replica was created. It is reported with database 0.
-	Ended, Since int64
+	Expired, Since int64
 }
 
 const (
@@ -30,7 +30,7 @@ func CountKeys() (*command.Spec, [][]byte) { return keyspaceSpec, [][]byte{[]byt
 
 // countKeys implements RINGKV.KEYSPACE.
 func countKeys(c *command.Context, _ [][]byte, r *command.Reply) {
-	ended, since := c.Store.EndedKeys()
+	ended, since := c.Store.ExpiredKeys()
 	var fields []int64
 	for database := range ring.Databases {
 		keys := c.Store.Database(database)
@@ -56,7 +56,7 @@ func ParseKeyspace(reply []byte) ([]PartitionKeys, bool) {
 	out := make([]PartitionKeys, 0, len(n)/partitionKeysFields)
 	for ; len(n) > 0; n = n[partitionKeysFields:] {
 		out = append(out, PartitionKeys{
-			Partition: uint32(n[0]) & (1<<databaseShift - 1), Database: int(n[0] >> databaseShift), Keys: n[1], Expiring: n[2], MeanTTL: n[3], Ended: n[4], Since: n[5],
+			Partition: uint32(n[0]) & (1<<databaseShift - 1), Database: int(n[0] >> databaseShift), Keys: n[1], Expiring: n[2], MeanTTL: n[3], Expired: n[4], Since: n[5],
 		})
 	}
 	return out, true

@@ -28,8 +28,8 @@ const (
 	fineUnit = 4 * time.Second
 	fineTime = time.Hour
 
-	beganBits     = 7
-	beganLowBits  = 4
+	startBits     = 7
+	startLowBits  = 4
 	partitionBits = 14
 	positionBits  = 27 // see store.CursorEnd
 	fineBit       = 1 << (command.CursorBits - 1)
@@ -37,45 +37,45 @@ const (
 
 // NodeCursor is the position of a scan over one node.
 type NodeCursor struct {
-	// Began is the start time of the scan in milliseconds since the Unix epoch, rounded down to the cursor's
+	// Start is the start time of the scan in milliseconds since the Unix epoch, rounded down to the cursor's
 	// resolution.
-	Began     int64
+	Start     int64
 	Partition uint32
 	Position  uint64 // the store cursor; 0 at the start of the partition
 
-	long bool // encode without F
+	coarse bool // encode without F
 }
 
 // ParseNodeCursor parses a node scan cursor at time now, in milliseconds since the Unix epoch. isNew reports whether
 // the cursor starts a new scan.
-func ParseNodeCursor(arg []byte, now int64) (c NodeCursor, begins, ok bool) {
+func ParseNodeCursor(arg []byte, now int64) (c NodeCursor, isNew, ok bool) {
 	n, ok := command.ParseCursor(arg)
-	if !ok || n >= 1<<(command.CursorBits+partitionBits+beganBits) {
+	if !ok || n >= 1<<(command.CursorBits+partitionBits+startBits) {
 		return c, false, false
 	}
 	if n == 0 {
-		return NodeCursor{Began: now}, true, true
+		return NodeCursor{Start: now}, true, true
 	}
 	c = NodeCursor{Partition: uint32(n>>command.CursorBits) & (1<<partitionBits - 1), Position: n & (1<<positionBits - 1)}
-	began, bits, unit := n>>(command.CursorBits+partitionBits), beganBits, ScanUnit.Milliseconds()
+	start, bits, unit := n>>(command.CursorBits+partitionBits), startBits, ScanUnit.Milliseconds()
 	if n&fineBit != 0 {
-		low := n >> positionBits & (1<<beganLowBits - 1)
-		began, bits, unit = began<<beganLowBits|low, beganBits+beganLowBits, fineUnit.Milliseconds()
+		low := n >> positionBits & (1<<startLowBits - 1)
+		start, bits, unit = start<<startLowBits|low, startBits+startLowBits, fineUnit.Milliseconds()
 	}
-	age := (now/unit - int64(began)) & (1<<bits - 1)
-	c.Began = (now/unit - age) * unit
-	c.long = n&fineBit == 0 || now-c.Began > fineTime.Milliseconds()
+	age := (now/unit - int64(start)) & (1<<bits - 1)
+	c.Start = (now/unit - age) * unit
+	c.coarse = n&fineBit == 0 || now-c.Start > fineTime.Milliseconds()
 	return c, false, true
 }
 
 func (c NodeCursor) encode() uint64 {
-	place := uint64(c.Partition)<<command.CursorBits | c.Position
-	if c.long {
-		began := uint64(c.Began/ScanUnit.Milliseconds()) & (1<<beganBits - 1)
-		return began<<(command.CursorBits+partitionBits) | place
+	pos := uint64(c.Partition)<<command.CursorBits | c.Position
+	if c.coarse {
+		start := uint64(c.Start/ScanUnit.Milliseconds()) & (1<<startBits - 1)
+		return start<<(command.CursorBits+partitionBits) | pos
 	}
-	began := uint64(c.Began/fineUnit.Milliseconds()) & (1<<(beganBits+beganLowBits) - 1)
-	return began>>beganLowBits<<(command.CursorBits+partitionBits) | fineBit | began&(1<<beganLowBits-1)<<positionBits | place
+	start := uint64(c.Start/fineUnit.Milliseconds()) & (1<<(startBits+startLowBits) - 1)
+	return start>>startLowBits<<(command.CursorBits+partitionBits) | fineBit | start&(1<<startLowBits-1)<<positionBits | pos
 }
 
 // ScanPart returns the call that scans one partition for c, a SCAN positioned at the cursor at. When that call

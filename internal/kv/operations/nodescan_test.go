@@ -10,33 +10,33 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-func TestACursorSaysWhenTheScanOfTheNodeBegan(t *testing.T) {
+func TestNodeCursorEncodesStartTime(t *testing.T) {
 	require.Equal(t, store.CursorEnd, 1<<positionBits)
-	began := time.Date(2026, 12, 22, 19, 0, 3, 0, time.UTC).UnixMilli()
-	c, begins, ok := ParseNodeCursor([]byte("0"), began)
+	start := time.Date(2026, 12, 22, 19, 0, 3, 0, time.UTC).UnixMilli()
+	c, begins, ok := ParseNodeCursor([]byte("0"), start)
 	require.True(t, begins && ok)
-	require.Equal(t, began, c.Began)
+	require.Equal(t, start, c.Start)
 	c.Partition, c.Position = 1<<partitionBits-1, store.CursorEnd-1
 	for after, early := range map[time.Duration]time.Duration{
 		time.Second: fineUnit, 59 * time.Minute: fineUnit, 2 * time.Hour: fineUnit,
 	} {
 		n := c.encode()
 		require.Less(t, n, uint64(1)<<53, "the integers of some clients end there")
-		next, begins, ok := ParseNodeCursor(strconv.AppendUint(nil, n, 10), began+after.Milliseconds())
+		next, begins, ok := ParseNodeCursor(strconv.AppendUint(nil, n, 10), start+after.Milliseconds())
 		require.True(t, !begins && ok)
 		require.Equal(t, []uint64{uint64(c.Partition), c.Position}, []uint64{uint64(next.Partition), next.Position})
-		require.LessOrEqual(t, next.Began, began)
-		require.Greater(t, next.Began, began-early.Milliseconds(), after)
+		require.LessOrEqual(t, next.Start, start)
+		require.Greater(t, next.Start, start-early.Milliseconds(), after)
 	}
 	// A long scan switches to the coarse unit that older versions use.
-	c, _, _ = ParseNodeCursor(strconv.AppendUint(nil, c.encode(), 10), began+2*time.Hour.Milliseconds())
+	c, _, _ = ParseNodeCursor(strconv.AppendUint(nil, c.encode(), 10), start+2*time.Hour.Milliseconds())
 	for hours := range int64(20) {
-		c, _, ok = ParseNodeCursor(strconv.AppendUint(nil, c.encode(), 10), began+(2+hours/2)*time.Hour.Milliseconds())
+		c, _, ok = ParseNodeCursor(strconv.AppendUint(nil, c.encode(), 10), start+(2+hours/2)*time.Hour.Milliseconds())
 		require.True(t, ok)
-		require.LessOrEqual(t, c.Began, began)
-		require.Greater(t, c.Began, began-2*ScanUnit.Milliseconds())
+		require.LessOrEqual(t, c.Start, start)
+		require.Greater(t, c.Start, start-2*ScanUnit.Milliseconds())
 	}
-	old, _, ok := ParseNodeCursor(strconv.AppendUint(nil, uint64(began/ScanUnit.Milliseconds())&127<<46|5<<32|77, 10), began+time.Hour.Milliseconds())
+	old, _, ok := ParseNodeCursor(strconv.AppendUint(nil, uint64(start/ScanUnit.Milliseconds())&127<<46|5<<32|77, 10), start+time.Hour.Milliseconds())
 	require.True(t, ok)
-	require.Equal(t, NodeCursor{Began: began / ScanUnit.Milliseconds() * ScanUnit.Milliseconds(), Partition: 5, Position: 77, long: true}, old)
+	require.Equal(t, NodeCursor{Start: start / ScanUnit.Milliseconds() * ScanUnit.Milliseconds(), Partition: 5, Position: 77, coarse: true}, old)
 }

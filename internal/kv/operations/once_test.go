@@ -16,17 +16,17 @@ import (
 
 // runOnce executes a write of ops with an idempotency key and returns the reply.
 func runOnce(t require.TestingT, c *command.Context, key string, ops []Op, atomic bool) string {
-	spec, args := WriteArgs(ops, atomic, NewOnce(key, ops, atomic))
+	spec, args := WriteArgs(ops, atomic, NewIdempotency(key, ops, atomic))
 	require.NotNil(t, spec)
 	var r command.Reply
 	require.NoError(t, table.Apply(c, args, &r))
 	return string(r.Buf)
 }
 
-// TestAWriteWithAnIdempotencyKeyIsExecutedOnce checks that the first attempt behaves like a write without a key, and
+// TestIdempotentWriteExecutesOnce checks that the first attempt behaves like a write without a key, and
 // that a retry returns the same reply and changes nothing. That includes failed writes and stores restored from a
 // snapshot.
-func TestAWriteWithAnIdempotencyKeyIsExecutedOnce(t *testing.T) {
+func TestIdempotentWriteExecutesOnce(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		c := newContext()
 		plain := newContext()
@@ -71,7 +71,7 @@ func TestAWriteWithAnIdempotencyKeyIsExecutedOnce(t *testing.T) {
 	})
 }
 
-func TestAnIdempotencyKeyWithAnotherWriteIsRefused(t *testing.T) {
+func TestReusedIdempotencyKeyIsRejected(t *testing.T) {
 	c := newContext()
 	put := Op{Kind: OpPut, Key: []byte("k"), Value: []byte("v")}
 	first := runOnce(t, c, "key", []Op{put}, false)
@@ -95,13 +95,13 @@ func TestAnIdempotencyKeyWithAnotherWriteIsRefused(t *testing.T) {
 	require.Equal(t, first, runOnce(t, c, "key", []Op{put}, false))
 }
 
-// TestAnIdempotencyKeyIsForgottenAfterADay checks that keys expire after a day, measured in log timestamps so that all
+// TestIdempotencyKeyExpires checks that keys expire after a day, measured in log timestamps so that all
 // replicas agree.
-func TestAnIdempotencyKeyIsForgottenAfterADay(t *testing.T) {
+func TestIdempotencyKeyExpires(t *testing.T) {
 	c := newContext()
 	add := []Op{{Kind: OpIncrement, Key: []byte("n"), Delta: 1}}
 	first := runOnce(t, c, "key", add, false)
-	c.Now += OnceFor.Milliseconds()
+	c.Now += IdempotencyTTL.Milliseconds()
 	require.Equal(t, first, runOnce(t, c, "key", add, false))
 	c.Now++
 	second := runOnce(t, c, "key", add, false)
@@ -111,16 +111,16 @@ func TestAnIdempotencyKeyIsForgottenAfterADay(t *testing.T) {
 	require.Equal(t, "2", string(item.Value))
 }
 
-func TestAnAnswerTooLongToRememberIsRefusedBeforehand(t *testing.T) {
+func TestOversizedIdempotentReplyIsRejected(t *testing.T) {
 	c := newContext()
-	c.Store.Set([]byte("k"), make([]byte, maxOnceBytes+1), 0)
+	c.Store.Set([]byte("k"), make([]byte, maxIdempotentReplyBytes+1), 0)
 	before := c.Store.Hash()
 	reply := runOnce(t, c, "key", []Op{{Kind: OpDelete, Key: []byte("k"), Previous: true}}, false)
-	require.Equal(t, "-"+ErrOnceTooLong+"\r\n", reply)
+	require.Equal(t, "-"+ErrIdempotentReplyTooLong+"\r\n", reply)
 	require.Equal(t, before, c.Store.Hash())
 
 	// The longest accepted reply can be stored.
-	c.Store.Set([]byte("k"), make([]byte, maxOnceBytes), 0)
+	c.Store.Set([]byte("k"), make([]byte, maxIdempotentReplyBytes), 0)
 	c.Store.Set([]byte("n"), fmt.Append(nil, math.MinInt64+MaxOperations), 0)
 	ops := []Op{{Kind: OpGet, Key: []byte("k")}}
 	for len(ops) < MaxOperations {
@@ -138,7 +138,7 @@ func FuzzWriteOnce(f *testing.F) {
 		{{Kind: OpPut, Key: []byte("k"), Value: []byte("v"), TTL: 5}},
 		{{Kind: OpIncrement, Key: []byte("n"), Delta: 1}, {Kind: OpDelete, Key: []byte("k"), Previous: true}},
 	} {
-		_, args := WriteArgs(ops, len(ops) > 1, NewOnce("key", ops, len(ops) > 1))
+		_, args := WriteArgs(ops, len(ops) > 1, NewIdempotency("key", ops, len(ops) > 1))
 		require.NotNil(f, table.Executable(args))
 		f.Add(command.AppendCommand(nil, args))
 	}

@@ -27,14 +27,14 @@ type ScannedKey struct {
 	Key []byte
 	// Item describes the key. Its value is omitted if it exceeds the remaining byte limit.
 	Item OpResult
-	// Whole reports whether Item includes the value.
-	Whole bool
+	// HasValue reports whether Item includes the value.
+	HasValue bool
 }
 
 // scan implements RINGKV.SCAN cursor prefix count bytes. The reply is the next cursor, as in SCAN, followed for each
 // key by its name, an OpResult, and 1 or 0 depending on whether the value is included.
 func scan(c *command.Context, args [][]byte, r *command.Reply) {
-	place, ok := c.Cursor(args[1], r)
+	pos, ok := c.Cursor(args[1], r)
 	if !ok {
 		return
 	}
@@ -51,19 +51,19 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ErrSyntax)
 		return
 	}
-	if c.Partitions > 1 && ring.IsWhole(prefix) && !c.Store.Has(prefix) {
-		place = store.CursorEnd // all keys are in another partition
+	if c.Partitions > 1 && ring.IsWhole(prefix) && !c.Store.Owns(prefix) {
+		pos = store.CursorEnd // all keys are in another partition
 	}
 	found, database := 0, ring.Database(prefix)
 	items := command.Reply{Buf: c.Scratch()}
-	next := c.Store.Scan(place, int(min(count, math.MaxInt32)), func(key []byte, it store.Item) bool {
+	next := c.Store.Scan(pos, int(min(count, math.MaxInt32)), func(key []byte, it store.Item) bool {
 		if it.Expired(c.Now) || !bytes.HasPrefix(key, prefix) || ring.Database(key) != database {
 			return true
 		}
 		found++
-		result, isWhole := scanned(c, key, it, left)
+		result, complete := scanResult(c, key, it, left)
 		whole := "0"
-		if isWhole {
+		if complete {
 			whole, left = "1", left-int64(len(result.Value))
 		}
 		items.Bulk(key)
@@ -71,19 +71,19 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		items.BulkString(whole)
 		return true
 	})
-	c.Keep(items.Buf)
+	c.KeepScratch(items.Buf)
 	r.Array(1 + 3*found)
 	var digits [20]byte
 	r.Bulk(strconv.AppendUint(digits[:0], c.CursorAfter(next), 10))
 	r.Raw(items.Buf)
 }
 
-// scanned returns the result for one key. It includes the string value or all elements if they fit in limit bytes, and
+// scanResult returns the result for one key. It includes the string value or all elements if they fit in limit bytes, and
 // reports whether they did.
-func scanned(c *command.Context, key []byte, it store.Item, most int64) (result OpResult, isWhole bool) {
+func scanResult(c *command.Context, key []byte, it store.Item, limit int64) (result OpResult, complete bool) {
 	result = OpResult{Found: true, Type: it.Kind, Version: it.Version, ItemVersion: it.Version, ExpireAt: it.ExpireAt}
 	switch {
-	case int64(len(it.Value)) > most:
+	case int64(len(it.Value)) > limit:
 		return result, false
 	case it.Kind == store.String:
 		result.Value = it.Value
@@ -115,7 +115,7 @@ func DecodeScan(reply []byte) (next uint64, keys []ScannedKey, err error) {
 		if err != nil {
 			return 0, nil, err
 		}
-		keys = append(keys, ScannedKey{Key: e[0], Item: item, Whole: string(e[2]) == "1"})
+		keys = append(keys, ScannedKey{Key: e[0], Item: item, HasValue: string(e[2]) == "1"})
 	}
 	return next, keys, nil
 }

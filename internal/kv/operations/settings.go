@@ -10,8 +10,8 @@ import (
 // maxSettingBytes limits the combined length of a setting's name and value.
 const maxSettingBytes = 1 << 10
 
-// Packing maps the encoding settings that clients can change to their defaults; see keyspace.EncodingDefaults.
-var Packing = keyspace.Packing
+// EncodingDefaults maps the encoding settings that clients can change to their defaults; see keyspace.EncodingDefaults.
+var EncodingDefaults = keyspace.EncodingDefaults
 
 // SetSetting returns the command that stores a cluster setting in every partition, so that any leader has it. An empty
 // value deletes the setting.
@@ -32,12 +32,12 @@ var setSettingSpec = &command.Spec{
 		if len(value) == 0 {
 			value = nil
 		}
-		c.Store.PutDocument(store.Settings, string(name), value)
+		c.Store.PutMetadata(store.Settings, string(name), value)
 		r.OK()
 	},
 }
 
-// GetSettings returns the command that reads the settings of the cluster. SettingsIn decodes its reply.
+// GetSettings returns the command that reads the settings of the cluster. DecodeSettings decodes its reply.
 func GetSettings() (*command.Spec, [][]byte) {
 	return getSettingsSpec, [][]byte{[]byte(getSettingsSpec.Name)}
 }
@@ -47,16 +47,16 @@ var getSettingsSpec = &command.Spec{
 	Name: "ringkv.settings", Arity: 1, Format: formats.SettingsList,
 	Flags: command.ReadOnly | command.Internal, Scope: command.Key,
 	Run: func(c *command.Context, _ [][]byte, r *command.Reply) {
-		r.Array(2 * c.Store.Documents(store.Settings))
-		for name, value := range c.Store.EachDocument(store.Settings) {
+		r.Array(2 * c.Store.MetadataCount(store.Settings))
+		for name, value := range c.Store.AllMetadata(store.Settings) {
 			r.BulkString(name)
 			r.Bulk(value)
 		}
 	},
 }
 
-// SettingsIn returns the settings in a reply to GetSettings, or false if the reply is an error.
-func SettingsIn(reply []byte) (map[string]string, bool) {
+// DecodeSettings returns the settings in a reply to GetSettings, or false if the reply is an error.
+func DecodeSettings(reply []byte) (map[string]string, bool) {
 	parts, ok := command.Elements(reply)
 	settings := map[string]string{}
 	for i := 0; i+1 < len(parts); i += 2 {

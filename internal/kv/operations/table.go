@@ -21,14 +21,14 @@ var (
 		Run: read,
 	}
 	// RINGKV.WRITE mode key operation value [key operation value ...]
-	writeSpec = writing(command.Spec{Name: "ringkv.write", Flags: command.DenyOOM, Run: write}, 2)
+	writeSpec = newWriteSpec(command.Spec{Name: "ringkv.write", Flags: command.DenyOOM, Run: write}, 2)
 	// RINGKV.DELETE is RINGKV.WRITE for operations that need no memory.
-	deleteSpec = writing(command.Spec{Name: "ringkv.delete", Run: write}, 2)
+	deleteSpec = newWriteSpec(command.Spec{Name: "ringkv.delete", Run: write}, 2)
 	// RINGKV.WRITEONCE mode id fingerprint key operation value [key operation value ...]
-	writeOnceSpec = writing(command.Spec{Name: "ringkv.writeonce", Flags: command.DenyOOM, Run: writeOnce}, 4)
+	writeOnceSpec = newWriteSpec(command.Spec{Name: "ringkv.writeonce", Flags: command.DenyOOM, Run: writeOnce}, 4)
 	// RINGKV.DELETEONCE is RINGKV.WRITEONCE for operations that need no memory except for their stored reply, which is
 	// bounded.
-	deleteOnceSpec = writing(command.Spec{Name: "ringkv.deleteonce", Run: writeOnce}, 4)
+	deleteOnceSpec = newWriteSpec(command.Spec{Name: "ringkv.deleteonce", Run: writeOnce}, 4)
 	// RINGKV.ELEMENTS.GET key query [name ...]
 	getElementsSpec = &command.Spec{
 		Name: "ringkv.elements.get", Arity: -3, Format: formats.Collections,
@@ -57,7 +57,7 @@ var (
 	changesSpec = &command.Spec{
 		Name: "ringkv.changes", Arity: 7,
 		Flags: command.ReadOnly | command.Internal, Scope: command.OnePartition,
-		Run: changes, OfPartition: true, Wait: changesWait, Held: &command.Held{GoOn: goOn, Interest: interest, SkipTo: skipTo},
+		Run: runChanges, TargetsPartition: true, Wait: changesWait, LongPoll: &command.LongPoll{Continue: continueChanges, Interest: changesFilter, SkipTo: skipTo},
 	}
 	// RINGKV.KEYSPACE reports how many keys a partition has, and how many of them have a TTL.
 	keyspaceSpec = &command.Spec{
@@ -69,7 +69,7 @@ var (
 	getUsersSpec = &command.Spec{
 		Name: "ringkv.users.get", Arity: 3, Format: formats.Users,
 		Flags: command.ReadOnly | command.Internal, Scope: command.OnePartition,
-		Run: getUsers, Wait: onlyTheLeader,
+		Run: getUsers, Wait: noWait,
 	}
 	// RINGKV.USERS.SET cursor before revision document
 	setUsersSpec = &command.Spec{
@@ -79,12 +79,12 @@ var (
 	}
 )
 
-// writing completes the spec of a command that takes operations. begin is the index of the first key.
-func writing(s command.Spec, begin int) *command.Spec {
+// newWriteSpec completes the spec of a command that takes operations. begin is the index of the first key.
+func newWriteSpec(s command.Spec, begin int) *command.Spec {
 	s.Arity = -(begin + 3)
-	s.Flags |= command.Write | command.Internal | command.Inner
+	s.Flags |= command.Write | command.Internal | command.Nestable
 	s.Scope, s.Merge = command.Keys, command.MergeByKey
-	s.Together, s.Apart = isAtomic, writeApart
+	s.KeysInterdependent, s.Phases = isAtomic, writePhases
 	s.KeySpecs = []command.KeySpec{{Begin: begin, Last: -1, Step: 3, Flags: command.KeyRW | command.KeyUpdate}}
 	return &s
 }

@@ -11,9 +11,9 @@ import (
 // UsersPartition is the partition that stores the user list.
 const UsersPartition = 0
 
-// NotInForce is the error code for a user list that some nodes have not applied yet. The names of those nodes follow
+// NotApplied is the error code for a user list that some nodes have not applied yet. The names of those nodes follow
 // it.
-const NotInForce = "NOTINFORCE"
+const NotApplied = "NOTINFORCE"
 
 var usersCursor = []byte("0") // addresses UsersPartition
 
@@ -24,8 +24,8 @@ func GetUsers(revision uint64) (*command.Spec, [][]byte) {
 	return getUsersSpec, [][]byte{[]byte(getUsersSpec.Name), usersCursor, strconv.AppendUint(nil, revision, 10)}
 }
 
-// UsersIn returns the encoded user list in a successful reply to GetUsers, or false if there is none.
-func UsersIn(reply []byte) (document []byte, found bool) {
+// DecodeUsers returns the encoded user list in a successful reply to GetUsers, or false if there is none.
+func DecodeUsers(reply []byte) (document []byte, found bool) {
 	length, rest, ok := command.ReplyHeader(reply, '$')
 	if !ok || length < 0 || length > int64(len(rest)) {
 		return nil, false
@@ -49,7 +49,7 @@ func getUsers(c *command.Context, args [][]byte, r *command.Reply) {
 	case !ok:
 		r.Error(command.ErrSyntax)
 	case revision != have:
-		r.Error(NotInForce)
+		r.Error(NotApplied)
 	case have == 0:
 		r.Null()
 	default:
@@ -79,5 +79,5 @@ func parseRevision(arg []byte) (uint64, bool) {
 	return n, err == nil
 }
 
-// onlyTheLeader is the Spec.Wait of a command that never waits but must be served by the leader.
-func onlyTheLeader([][]byte) time.Duration { return 0 }
+// noWait is the Spec.Wait of a command that never waits but must be served by the leader.
+func noWait([][]byte) time.Duration { return 0 }

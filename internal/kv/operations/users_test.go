@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-func TestUsersFollowEachOther(t *testing.T) {
+func TestSetUsersComparesRevisions(t *testing.T) {
 	c := newContext()
 	set := func(before, revision uint64, document string) string {
 		var r command.Reply

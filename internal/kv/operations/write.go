@@ -41,8 +41,8 @@ func resultOf(it store.Item) OpResult {
 }
 
 // wrongType returns the result of an operation on a key of the wrong type.
-func wrongType(holds store.Kind, version uint64) OpResult {
-	return OpResult{Status: OpWrongType, Found: true, Type: holds, Version: version}
+func wrongType(kind store.Kind, version uint64) OpResult {
+	return OpResult{Status: OpWrongType, Found: true, Type: kind, Version: version}
 }
 
 // write implements RINGKV.WRITE mode (key operation value).... The reply has an OpResult for each operation.
@@ -56,8 +56,8 @@ func write(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(ErrResultTooLong)
 		return
 	}
-	if args[1][0] == modeAsk {
-		ask(c, ops, r)
+	if args[1][0] == modeDryRun {
+		dryRun(c, ops, r)
 		return
 	}
 	execute(c, ops, atomic, r)
@@ -108,9 +108,9 @@ func resultBytes(c *command.Context, ops []Op) (sum int) {
 // firstFailure simulates ops in order without modifying the store. It returns the index and result of the first that
 // would fail, or -1.
 func firstFailure(c *command.Context, ops []Op) (int, OpResult) {
-	var pending map[string]state
+	var pending map[string]keyState
 	if len(ops) > 1 {
-		pending = make(map[string]state, len(ops))
+		pending = make(map[string]keyState, len(ops))
 	}
 	for i := range ops {
 		o := &ops[i]
@@ -130,46 +130,46 @@ func firstFailure(c *command.Context, ops []Op) (int, OpResult) {
 	return -1, OpResult{}
 }
 
-// state is the part of a key's state that conditions and increments depend on.
-type state struct {
+// keyState is the part of a key's state that conditions and increments depend on.
+type keyState struct {
 	found bool
 	// written is set if an earlier operation of the batch set the key, giving it a version that the caller cannot know.
 	written bool
 	version uint64
-	holds   store.Kind
+	kind    store.Kind
 	value   []byte // the value, if it is a string
 }
 
-func stateOf(it store.Item) state {
-	return state{found: it.Exists(), version: it.Version, holds: it.Kind, value: it.Value}
+func stateOf(it store.Item) keyState {
+	return keyState{found: it.Exists(), version: it.Version, kind: it.Kind, value: it.Value}
 }
 
 // after returns the state of the key after o, or a result that explains why o fails.
-func (s state) after(o *Op) (state, OpResult) {
+func (s keyState) after(o *Op) (keyState, OpResult) {
 	if o.HasVersion && (!s.found || s.written || s.version != o.IfVersion) || o.IfAbsent && s.found {
 		return s, OpResult{Status: OpConditionNotMet, Found: s.found, Version: s.version}
 	}
-	if s.holds != store.String && (o.wantsValue() || o.Kind == OpIncrement) {
-		return s, wrongType(s.holds, s.version)
+	if s.kind != store.String && (o.wantsValue() || o.Kind == OpIncrement) {
+		return s, wrongType(s.kind, s.version)
 	}
 	switch o.Kind {
 	case OpPut:
-		return state{found: true, written: true, value: o.Value}, OpResult{}
+		return keyState{found: true, written: true, value: o.Value}, OpResult{}
 	case OpDelete:
-		return state{}, OpResult{}
+		return keyState{}, OpResult{}
 	case OpIncrement:
 		sum, status := s.increment(o.Delta)
 		if status != OpDone {
 			return s, OpResult{Status: status, Found: s.found, Version: s.version}
 		}
-		return state{found: true, written: true, value: strconv.AppendInt(nil, sum, 10)}, OpResult{}
+		return keyState{found: true, written: true, value: strconv.AppendInt(nil, sum, 10)}, OpResult{}
 	default:
 		return s, OpResult{}
 	}
 }
 
 // increment returns the sum of the value and delta.
-func (s state) increment(delta int64) (int64, OpStatus) {
+func (s keyState) increment(delta int64) (int64, OpStatus) {
 	n := int64(0)
 	if s.found {
 		var ok bool

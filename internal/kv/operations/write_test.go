@@ -43,7 +43,7 @@ func drawOp(t *rapid.T, newest uint64) Op {
 	return o
 }
 
-func TestOperationsArriveAsTheyWereSent(t *testing.T) {
+func TestOpRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		o := drawOp(t, 8)
 		_, args := WriteArgs([]Op{o}, false, nil)
@@ -53,9 +53,9 @@ func TestOperationsArriveAsTheyWereSent(t *testing.T) {
 	})
 }
 
-// TestAnAtomicWriteDoesAllOrNothing checks that an atomic write is equivalent to running its operations in order if
+// TestAtomicWriteIsAllOrNothing checks that an atomic write is equivalent to running its operations in order if
 // none fails, and has no effect otherwise.
-func TestAnAtomicWriteDoesAllOrNothing(t *testing.T) {
+func TestAtomicWriteIsAllOrNothing(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		run := func(c *command.Context, ops []Op, atomic bool) []OpResult {
 			spec, args := WriteArgs(ops, atomic, nil)

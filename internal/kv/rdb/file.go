@@ -24,19 +24,19 @@ import (
 //
 // Other records hold auxiliary metadata or data that the store does not support; see unsupported.go.
 const (
-	opRAMLRU    = 107 // written by Redis Enterprise
-	opKeyMeta   = 243
-	opSlotInfo  = 244
-	opFunction  = 245
-	opModuleAux = 247
-	opIdle      = 248
-	opFrequency = 249
-	opNote      = 250
-	opSizes     = 251
-	opMillis    = 252
-	opSeconds   = 253
-	opDatabase  = 254
-	opEnd       = 255
+	opRAMLRU        = 107 // written by Redis Enterprise
+	opKeyMeta       = 243
+	opSlotInfo      = 244
+	opFunction      = 245
+	opModuleAux     = 247
+	opIdle          = 248
+	opFrequency     = 249
+	opAux           = 250
+	opResizeDB      = 251
+	opExpireMillis  = 252
+	opExpireSeconds = 253
+	opDatabase      = 254
+	opEnd           = 255
 )
 
 // ErrCorrupt is wrapped by errors for input that is corrupt or not an RDB file.
@@ -55,10 +55,10 @@ type Entry struct {
 	// More is set if the collection continues in the next entry. Each part is a valid value on its own.
 	More bool
 	// MaxStringLen is the length of the longest string in the value.
-	Longest uint64
+	MaxStringLen uint64
 	// Unsupported names the value's type, such as "module", if the store does not support it. Value is then nil.
 	// ModuleName identifies a module type.
-	Foreign, Which string
+	Unsupported, ModuleName string
 	// Code is the source of a function library. In such an entry, Key is the library's name and Unsupported is
 	// Function.
 	Code []byte
@@ -70,7 +70,7 @@ const (
 	// readAhead is the initial size of the read buffer.
 	readAhead = 1 << 20
 	// maxAuxLen limits the name and value of the auxiliary fields that are retained.
-	longestNote = 256
+	maxAuxLen = 256
 )
 
 // File reads an RDB file sequentially. Its memory use is proportional to the largest string or stream in the file.
@@ -81,25 +81,25 @@ type File struct {
 
 	valkey  bool // Valkey assigns some type numbers differently
 	version int
-	notes   map[string]string
+	aux     map[string]string
 
-	buf    []byte // bytes read from in
-	offset int64  // file offset of buf[0]
-	keep   int    // first byte of buf that fill must keep, or -1 for only unread bytes
-	summed int    // length of the prefix of buf included in sum
-	sum    uint64
+	buf         []byte // bytes read from in
+	offset      int64  // file offset of buf[0]
+	retainFrom  int    // first byte of buf that fill must keep, or -1 for only unread bytes
+	checksummed int    // length of the prefix of buf included in sum
+	sum         uint64
 
-	entry Entry
-	form  form   // layout of entry.Value
-	key   []byte // buffer for entry.Key
-	value []byte // buffer for entry.Value
-	head  []byte // prefix of each part of the value
-	left  uint64 // elements or packs left for later parts
+	entry     Entry
+	layout    layout // layout of entry.Value
+	key       []byte // buffer for entry.Key
+	value     []byte // buffer for entry.Value
+	head      []byte // prefix of each part of the value
+	remaining uint64 // elements or packs left for later parts
 }
 
 // NewFile reads the header from in. It returns an error if in is not an RDB file.
 func NewFile(in io.Reader) (*File, error) {
-	f := &File{in: in, buf: make([]byte, 0, readAhead), keep: -1, sum: math.MaxUint64, notes: map[string]string{}}
+	f := &File{in: in, buf: make([]byte, 0, readAhead), retainFrom: -1, sum: math.MaxUint64, aux: map[string]string{}}
 	f.refill = f.fill
 	head := f.take(9)
 	digits, ok := bytes.CutPrefix(head, []byte("REDIS"))
@@ -122,7 +122,7 @@ func (f *File) Version() string {
 }
 
 // AuxFields returns the auxiliary fields read so far, such as redis-ver.
-func (f *File) Notes() map[string]string { return f.notes }
+func (f *File) AuxFields() map[string]string { return f.aux }
 
 // Offset returns the number of bytes consumed.
 func (f *File) Offset() int64 { return f.offset + int64(f.at()) }
@@ -138,13 +138,13 @@ func (f *File) at() int { return len(f.buf) - len(f.rest) }
 func (f *File) fill(n uint64) {
 	at := f.at()
 	drop := at
-	if f.keep >= 0 {
-		drop, f.keep = f.keep, 0
+	if f.retainFrom >= 0 {
+		drop, f.retainFrom = f.retainFrom, 0
 	}
-	f.sumUp(drop)
+	f.updateChecksum(drop)
 	f.buf = f.buf[:copy(f.buf, f.buf[drop:])]
 	f.offset += int64(drop)
-	f.summed, at = 0, at-drop
+	f.checksummed, at = 0, at-drop
 	for uint64(len(f.buf)-at) < n && f.err == nil {
 		if len(f.buf) == cap(f.buf) {
 			f.buf = slices.Grow(f.buf, len(f.buf))
@@ -156,9 +156,9 @@ func (f *File) fill(n uint64) {
 	f.rest = f.buf[at:]
 }
 
-func (f *File) sumUp(to int) {
-	f.sum = crc64.Update(f.sum, jones, f.buf[f.summed:to])
-	f.summed = to
+func (f *File) updateChecksum(to int) {
+	f.sum = crc64.Update(f.sum, jones, f.buf[f.checksummed:to])
+	f.checksummed = to
 }
 
 // fail returns the error for malformed input at the current offset. Truncation and read errors take precedence.
@@ -174,23 +174,23 @@ func (f *File) fail(what string) error {
 
 // Next returns the next key, or the next part of a large key. It returns io.EOF at the end of the file.
 func (f *File) Next() (*Entry, error) {
-	if f.left > 0 {
+	if f.remaining > 0 {
 		return f.readPart()
 	}
-	f.entry, f.budget = Entry{DB: f.entry.DB}, maxBytes
+	f.entry, f.budget = Entry{DB: f.entry.DB}, maxDecompressedBytes
 	for !f.bad {
 		switch op := f.byte(); op {
 		case opEnd:
 			return nil, f.end()
-		case opMillis:
+		case opExpireMillis:
 			f.entry.ExpireAt = max(int64(f.uint64()), 1)
-		case opSeconds:
+		case opExpireSeconds:
 			if b := f.take(4); b != nil {
 				f.entry.ExpireAt = max(int64(int32(binary.LittleEndian.Uint32(b)))*1000, 1)
 			}
 		case opDatabase:
 			f.entry.DB = int(f.length(f.byte()))
-		case opSizes:
+		case opResizeDB:
 			f.skipLengths(2)
 		case opSlotInfo:
 			f.skipLengths(3)
@@ -198,8 +198,8 @@ func (f *File) Next() (*Entry, error) {
 			f.skipLengths(1)
 		case opFrequency:
 			f.take(1)
-		case opNote:
-			f.note()
+		case opAux:
+			f.readAux()
 		case opKeyMeta:
 			if f.valkey {
 				return nil, f.fail("it was written while slots were migrating to that server: create a new RDB file")
@@ -221,25 +221,25 @@ func (f *File) Next() (*Entry, error) {
 
 // end verifies the checksum and returns io.EOF on success.
 func (f *File) end() error {
-	f.sumUp(f.at())
+	f.updateChecksum(f.at())
 	want := ^f.sum
-	const versionOfChecksums = 5
-	if f.version < versionOfChecksums {
+	const firstChecksumVersion = 5
+	if f.version < firstChecksumVersion {
 		return io.EOF
 	}
 	got := f.uint64()
 	if f.bad || got != 0 && got != want {
 		return f.fail("checksum mismatch: copy the file again")
 	}
-	f.summed = f.at()
+	f.checksummed = f.at()
 	return io.EOF
 }
 
-func (f *File) note() {
-	name := string(f.string(make([]byte, longestNumber)))
-	value := f.string(make([]byte, longestNumber))
-	if len(name) <= longestNote && len(value) <= longestNote {
-		f.notes[name] = string(value)
+func (f *File) readAux() {
+	name := string(f.string(make([]byte, maxIntDigits)))
+	value := f.string(make([]byte, maxIntDigits))
+	if len(name) <= maxAuxLen && len(value) <= maxAuxLen {
+		f.aux[name] = string(value)
 	}
 }
 
@@ -247,46 +247,46 @@ func (f *File) readKey(id byte) (*Entry, error) {
 	e := &f.entry
 	id, preRelease := releasedType(id, f.valkey)
 	e.Type = id
-	f.key = append(f.key[:0], f.string(make([]byte, 0, longestNumber))...)
+	f.key = append(f.key[:0], f.string(make([]byte, 0, maxIntDigits))...)
 	e.Key = f.key
 	known := false
-	if f.form, known = formOf(id, f.valkey); !known {
-		return f.readForeign(id)
+	if f.layout, known = layoutOf(id, f.valkey); !known {
+		return f.readUnsupported(id)
 	}
-	if e.Kind = f.form.kind; e.Kind == store.Stream {
+	if e.Kind = f.layout.kind; e.Kind == store.Stream {
 		return f.readStream(id)
 	}
 	f.head = f.head[:0]
 	if preRelease {
 		f.head = append(f.head, absoluteTimes...)
-	} else if id == typeHashTimes || id == typeHashTimesPack {
+	} else if id == typeHashTTL || id == typeHashTTLListpack {
 		f.head = append(f.head, f.take(8)...)
 	}
-	if f.form.many {
-		f.left = f.length(f.byte())
+	if f.layout.hasCount {
+		f.remaining = f.length(f.byte())
 		return f.readPart()
 	}
-	f.keep = f.at()
-	f.entry.Longest = f.skipString()
+	f.retainFrom = f.at()
+	f.entry.MaxStringLen = f.skipString()
 	return f.endValue(f.head)
 }
 
 // readPart reads elements until the part reaches partBytes.
 func (f *File) readPart() (*Entry, error) {
-	f.keep = f.at()
+	f.retainFrom = f.at()
 	n := 0
-	for ; f.left > 0 && !f.bad && f.at()-f.keep < partBytes; f.left-- {
+	for ; f.remaining > 0 && !f.bad && f.at()-f.retainFrom < partBytes; f.remaining-- {
 		f.skipElement()
 		n++
 	}
-	f.entry.More = f.left > 0
+	f.entry.More = f.remaining > 0
 	return f.endValue(appendLength(f.head, n))
 }
 
 // endValue sets the entry's value to head followed by the bytes consumed since retainFrom.
 func (f *File) endValue(head []byte) (*Entry, error) {
-	f.value = append(append(f.value[:0], head...), f.buf[f.keep:f.at()]...)
-	f.entry.Value, f.keep = f.value, -1
+	f.value = append(append(f.value[:0], head...), f.buf[f.retainFrom:f.at()]...)
+	f.entry.Value, f.retainFrom = f.value, -1
 	if f.bad {
 		return nil, f.fail(fmt.Sprintf("the value of key %q is malformed", f.key))
 	}
@@ -295,16 +295,16 @@ func (f *File) endValue(head []byte) (*Entry, error) {
 
 // skipElement skips one element or pack of a counted value.
 func (f *File) skipElement() {
-	if f.entry.Type == typeHashTimes || f.entry.Type == typeListListpacks {
+	if f.entry.Type == typeHashTTL || f.entry.Type == typeListListpacks {
 		f.skipLengths(1)
 	}
-	f.entry.Longest = max(f.entry.Longest, f.skipString())
-	if f.form.pack != unpacked {
+	f.entry.MaxStringLen = max(f.entry.MaxStringLen, f.skipString())
+	if f.layout.pack != unpacked {
 		return
 	}
-	switch f.form.kind {
+	switch f.layout.kind {
 	case store.Hash:
-		f.entry.Longest = max(f.entry.Longest, f.skipString())
+		f.entry.MaxStringLen = max(f.entry.MaxStringLen, f.skipString())
 	case store.SortedSet:
 		f.score(f.entry.Type)
 	}
@@ -340,55 +340,55 @@ func (r *reader) skipString() (length uint64) {
 }
 
 // HasFieldTTLs reports whether the entry is a hash with expiring fields.
-func (e *Entry) HasTimes() bool {
-	return e.Type == typeHashTimes || e.Type == typeHashTimesPack || e.Type == typeHashValkey
+func (e *Entry) HasFieldTTLs() bool {
+	return e.Type == typeHashTTL || e.Type == typeHashTTLListpack || e.Type == typeHashValkey
 }
 
 // Exists reports whether the entry represents a value, including one of an unsupported type.
-func (e *Entry) Exists() bool { return e.Value != nil || e.Foreign != "" }
+func (e *Entry) Exists() bool { return e.Value != nil || e.Unsupported != "" }
 
 // SetPayload sets the entry's type and value from a DUMP payload. The value may alias payload.
-func (e *Entry) TakePayload(payload []byte) {
-	if len(payload) <= footer {
+func (e *Entry) SetPayload(payload []byte) {
+	if len(payload) <= footerBytes {
 		return
 	}
-	body := payload[:len(payload)-footer]
-	valkey := binary.LittleEndian.Uint16(payload[len(body):]) >= firstOfValkey
+	body := payload[:len(payload)-footerBytes]
+	valkey := binary.LittleEndian.Uint16(payload[len(body):]) >= firstValkeyVersion
 	id, preRelease := releasedType(body[0], valkey)
 	if e.Type, e.Value = id, body[1:]; preRelease {
 		e.Value = append([]byte(absoluteTimes), e.Value...)
 	}
-	f, known := formOf(id, valkey)
+	f, known := layoutOf(id, valkey)
 	if e.Kind = f.kind; !known {
-		e.Foreign, e.Value = foreignName(id, valkey), nil
+		e.Unsupported, e.Value = unsupportedName(id, valkey), nil
 		return
 	}
 	// Measure strings without decompressing them, because decompression fails for oversized strings.
-	rest := File{reader: reader{rest: e.Value}, form: f, entry: Entry{Type: id}}
-	if id == typeHashTimes || id == typeHashTimesPack {
+	rest := File{reader: reader{rest: e.Value}, layout: f, entry: Entry{Type: id}}
+	if id == typeHashTTL || id == typeHashTTLListpack {
 		rest.take(8)
 	}
 	switch {
 	case e.Kind == store.Stream:
-		e.Longest = rest.skipStreamPacks()
-	case f.many:
+		e.MaxStringLen = rest.skipStreamPacks()
+	case f.hasCount:
 		for n := rest.number(); n > 0 && !rest.bad; n-- {
 			rest.skipElement()
 		}
-		e.Longest = rest.entry.Longest
+		e.MaxStringLen = rest.entry.MaxStringLen
 	default:
-		e.Longest = rest.skipString()
+		e.MaxStringLen = rest.skipString()
 	}
 }
 
 // IsEmpty reports whether the entry is a collection without elements. Old servers wrote such keys, and newer ones skip them.
 func (e *Entry) IsEmpty() bool {
-	const longestEmpty = 64
-	if e.Foreign != "" || e.Kind == store.String || e.Kind == store.Stream || len(e.Value) > longestEmpty {
+	const maxEmptyBytes = 64
+	if e.Unsupported != "" || e.Kind == store.String || e.Kind == store.Stream || len(e.Value) > maxEmptyBytes {
 		return false
 	}
-	sound, found := readElements(forms[e.Type], e.Type, e.Value, func(Element) {})
-	return sound && !found
+	valid, found := readElements(layouts[e.Type], e.Type, e.Value, func(Element) {})
+	return valid && !found
 }
 
 // AppendPayload appends the entry's value as a payload for RESTORE.

@@ -33,8 +33,8 @@ func describe(in io.Reader) ([]string, error) {
 		if err != nil {
 			return lines, err
 		}
-		if e.Foreign != "" {
-			lines = append(lines, strings.TrimSpace(fmt.Sprintf("%d %s: %s %s", e.DB, e.Key, e.Foreign, e.Which)))
+		if e.Unsupported != "" {
+			lines = append(lines, strings.TrimSpace(fmt.Sprintf("%d %s: %s %s", e.DB, e.Key, e.Unsupported, e.ModuleName)))
 			continue
 		}
 		if !ReadValue(e.Type, e.Value, func(x Element) {
@@ -75,30 +75,30 @@ func describe(in io.Reader) ([]string, error) {
 
 // The testdata directory holds files written by several versions of Redis and Valkey, each with a .txt file of the keys
 // as reported by the same server.
-func TestFilesOfRealServersAreRead(t *testing.T) {
+func TestReadFilesFromRealServers(t *testing.T) {
 	files, err := filepath.Glob("testdata/*.rdb")
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	for _, name := range files {
-		whole, err := os.ReadFile(name)
+		data, err := os.ReadFile(name)
 		require.NoError(t, err)
-		lines, err := describe(bytes.NewReader(whole))
+		lines, err := describe(bytes.NewReader(data))
 		require.NoError(t, err, name)
 		want, err := os.ReadFile(strings.TrimSuffix(name, ".rdb") + ".txt")
 		require.NoError(t, err)
 		require.Equal(t, string(want), strings.Join(lines, "\n")+"\n", name)
 
-		_, err = describe(bytes.NewReader(whole[:len(whole)/2]))
+		_, err = describe(bytes.NewReader(data[:len(data)/2]))
 		require.ErrorIs(t, err, ErrCorrupt)
 		require.ErrorContains(t, err, "check that it was copied completely")
-		whole[len(whole)-1] ^= 1
-		_, err = describe(bytes.NewReader(whole))
+		data[len(data)-1] ^= 1
+		_, err = describe(bytes.NewReader(data))
 		require.ErrorContains(t, err, "checksum mismatch")
 	}
 }
 
 // The collections are large enough to be read in several parts.
-func TestASnapshotBecomesAFileAndComesBack(t *testing.T) {
+func TestSnapshotFileRoundTrip(t *testing.T) {
 	st := store.New(1)
 	st.Set([]byte("string"), []byte("12"), 5_000_000_000_000)
 	long := strings.Repeat("x", 1000)
@@ -151,12 +151,12 @@ func FuzzFile(f *testing.F) {
 		f.Add([]byte("REDIS0004" + entries))
 		f.Add([]byte("VALKEY080" + entries))
 	}
-	f.Fuzz(func(t *testing.T, whole []byte) {
-		file, err := NewFile(bytes.NewReader(whole))
+	f.Fuzz(func(t *testing.T, data []byte) {
+		file, err := NewFile(bytes.NewReader(data))
 		for err == nil {
-			require.LessOrEqual(t, file.Offset(), int64(len(whole)))
+			require.LessOrEqual(t, file.Offset(), int64(len(data)))
 			var e *Entry
-			if e, err = file.Next(); err == nil && e.Foreign == "" {
+			if e, err = file.Next(); err == nil && e.Unsupported == "" {
 				ReadValue(e.Type, e.Value, func(Element) {})
 			}
 		}

@@ -18,7 +18,7 @@ const (
 	typeStream2   = 19
 	typeStream3   = 21
 	typePathHash  = 23 // Valkey
-	typeSetTimes  = 24 // Valkey
+	typeSetTTL    = 24 // Valkey
 	typeStream4   = 26
 	typeStream5   = 27
 	typeArray     = 28 // Redis 8.8
@@ -36,34 +36,34 @@ const Function = "function"
 // Release candidates of Redis 7.4 wrote hashes with expiring fields under these types. They differ from typeHashTTL and
 // typeHashTTLListpack only in having no base time, so they decode the same with absoluteTimes as the base.
 const (
-	typeHashTimesRC     = 22
-	typeHashTimesPackRC = 23
-	absoluteTimes       = "\x01\x00\x00\x00\x00\x00\x00\x00"
+	typeHashTTLRC         = 22
+	typeHashTTLListpackRC = 23
+	absoluteTimes         = "\x01\x00\x00\x00\x00\x00\x00\x00"
 )
 
 // releasedType maps the type of a release candidate to its successor.
 func releasedType(id byte, valkey bool) (released byte, changed bool) {
 	switch {
-	case id == typeHashTimesRC && !valkey:
-		return typeHashTimes, true
-	case id == typeHashTimesPackRC && !valkey:
-		return typeHashTimesPack, true
+	case id == typeHashTTLRC && !valkey:
+		return typeHashTTL, true
+	case id == typeHashTTLListpackRC && !valkey:
+		return typeHashTTLListpack, true
 	}
 	return id, false
 }
 
 // layoutOf returns the layout of a type. Redis and Valkey assign different meanings to types from 22 on.
-func formOf(id byte, valkey bool) (form, bool) {
-	f, ok := forms[id]
+func layoutOf(id byte, valkey bool) (layout, bool) {
+	f, ok := layouts[id]
 	return f, ok && (id < typeHashValkey || valkey == (id == typeHashValkey))
 }
 
 // unsupportedName returns the name of a type that the store does not support.
-func foreignName(id byte, valkey bool) string {
+func unsupportedName(id byte, valkey bool) string {
 	switch {
 	case id == typeModule:
 		return "module"
-	case id == typeSetTimes && valkey:
+	case id == typeSetTTL && valkey:
 		return "expiring-set"
 	case id == typePathHash && valkey:
 		return "path-hash"
@@ -74,15 +74,15 @@ func foreignName(id byte, valkey bool) string {
 }
 
 // readUnsupported skips a value of an unsupported type and returns an entry that describes it.
-func (f *File) readForeign(id byte) (*Entry, error) {
+func (f *File) readUnsupported(id byte) (*Entry, error) {
 	e := &f.entry
-	switch e.Foreign = foreignName(id, f.valkey); {
+	switch e.Unsupported = unsupportedName(id, f.valkey); {
 	case id == typeArray && !f.valkey:
 		f.skipArray()
 	case id == typeModule:
-		e.Which = moduleName(f.length(f.byte()))
+		e.ModuleName = moduleName(f.length(f.byte()))
 		f.skipModuleValue()
-	case id == typeSetTimes && f.valkey:
+	case id == typeSetTTL && f.valkey:
 		for n := f.length(f.byte()); n > 0 && !f.bad; n-- {
 			f.skipString()
 			f.take(8)
@@ -93,10 +93,10 @@ func (f *File) readForeign(id byte) (*Entry, error) {
 			f.skipStrings(2 * f.length(f.byte()))
 		}
 	default:
-		return nil, f.unknown(id)
+		return nil, f.unknownTypeError(id)
 	}
 	if f.bad {
-		return nil, f.fail("the " + e.Foreign + " is malformed")
+		return nil, f.fail("the " + e.Unsupported + " is malformed")
 	}
 	return e, nil
 }
@@ -172,10 +172,10 @@ func moduleName(id uint64) string {
 // readStream reads a stream as a single entry, because its groups come last but are needed before its entries can be
 // written.
 func (f *File) readStream(id byte) (*Entry, error) {
-	f.keep = f.at()
-	f.entry.Longest = f.skipStreamPacks()
+	f.retainFrom = f.at()
+	f.entry.MaxStringLen = f.skipStreamPacks()
 	f.skipStreamState(id)
-	if f.entry.Value, f.keep = f.buf[f.keep:f.at():f.at()], -1; f.bad { // not copied, since it can be large
+	if f.entry.Value, f.retainFrom = f.buf[f.retainFrom:f.at():f.at()], -1; f.bad { // not copied, since it can be large
 		return nil, f.fail(fmt.Sprintf("the value of key %q is malformed", f.key))
 	}
 	return &f.entry, nil
@@ -228,7 +228,7 @@ func (e *Entry) HasProducerIDs() bool {
 
 // IsCompactHash reports whether the entry is a hash in an encoding of Redis 8.10 that this package cannot decode.
 func (e *Entry) IsCompactHash() bool {
-	return e.Foreign != "" && e.Type >= typeCompactFirst && e.Type <= typeCompactLast
+	return e.Unsupported != "" && e.Type >= typeCompactFirst && e.Type <= typeCompactLast
 }
 
 func (r *reader) skipGroup(id byte) {
@@ -262,7 +262,7 @@ func (r *reader) skipIDs() {
 
 // LibraryEntry returns the entry for a function library, taking its name from the first line of code.
 func LibraryEntry(code []byte) *Entry {
-	e := &Entry{Foreign: Function, Code: code}
+	e := &Entry{Unsupported: Function, Code: code}
 	line, _, _ := bytes.Cut(code, []byte("\n"))
 	header, _ := command.SplitWords(nil, line)
 	for _, word := range header {
@@ -274,8 +274,8 @@ func LibraryEntry(code []byte) *Entry {
 }
 
 // unknownTypeError returns the error for a type whose encoding is unknown, which makes the rest of the file unreadable.
-func (f *File) unknown(id byte) error {
-	writer := cmp.Or(f.notes["valkey-ver"], f.notes["redis-ver"])
+func (f *File) unknownTypeError(id byte) error {
+	writer := cmp.Or(f.aux["valkey-ver"], f.aux["redis-ver"])
 	if id >= firstOpcode { // an opcode has no key
 		return fmt.Errorf("the file has a record of type %d (%s, written by version %s): %w", id, f.Version(), writer, ErrUnknownType)
 	}

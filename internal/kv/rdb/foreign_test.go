@@ -30,6 +30,6 @@ func TestRareTypesAreReadOrSkipped(t *testing.T) {
 
 func TestACompressedPayloadIsMeasuredWithoutDecompressingIt(t *testing.T) {
 	var e Entry
-	e.TakePayload(End([]byte("\x00\xc3\x01\x80\x10\x00\x00\x00x"), 0))
-	require.EqualValues(t, 256<<20, e.Longest)
+	e.SetPayload(End([]byte("\x00\xc3\x01\x80\x10\x00\x00\x00x"), 0))
+	require.EqualValues(t, 256<<20, e.MaxStringLen)
 }

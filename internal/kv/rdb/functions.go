@@ -19,7 +19,7 @@ func AppendLibraries(dst []byte, codes [][]byte) []byte {
 // verified the checksum.
 func ReadLibraries(payload []byte) (codes [][]byte, ok bool) {
 	var r reader
-	r.rest, r.budget = payload[:len(payload)-footer], maxBytes
+	r.rest, r.budget = payload[:len(payload)-footerBytes], maxDecompressedBytes
 	for len(r.rest) > 0 && !r.bad {
 		if r.byte() != opFunction {
 			return nil, false

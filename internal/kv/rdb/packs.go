@@ -48,7 +48,7 @@ func (p packing) open(b []byte) pack {
 	}
 	size := uint64(binary.LittleEndian.Uint32(head))
 	r.bad = size != 2 && size != 4 && size != 8 || uint64(len(r.rest)) != size*uint64(binary.LittleEndian.Uint32(head[4:]))
-	return pack{r, func(r *reader, room []byte) []byte { return r.integer(size, room) }, 0}
+	return pack{r, func(r *reader, buf []byte) []byte { return r.integer(size, buf) }, 0}
 }
 
 // more reports whether there is another entry.
@@ -61,13 +61,13 @@ func (p *pack) more() bool {
 }
 
 // integer reads a signed integer of size bytes and formats it into buf.
-func (r *reader) integer(size uint64, room []byte) []byte {
+func (r *reader) integer(size uint64, buf []byte) []byte {
 	n := int64(0)
 	for i, b := range r.take(size) {
 		n |= int64(b) << (8 * i)
 	}
 	unused := 64 - 8*size
-	return strconv.AppendInt(room[:0], n<<unused>>unused, 10)
+	return strconv.AppendInt(buf[:0], n<<unused>>unused, 10)
 }
 
 // listpackEntry reads a listpack entry. Its leading bits select the encoding, and it ends with its own length, for
@@ -79,16 +79,16 @@ func (r *reader) integer(size uint64, room []byte) []byte {
 //	1110nnnn n           string of that length, big-endian
 //	11110000 nnnn        string of that length
 //	11110001 to 11110100 signed integer of 2, 3, 4 or 8 bytes
-func listpackEntry(r *reader, room []byte) (entry []byte) {
+func listpackEntry(r *reader, buf []byte) (entry []byte) {
 	before := len(r.rest)
 	switch first := r.byte(); {
 	case first < 0x80:
-		entry = strconv.AppendInt(room[:0], int64(first), 10)
+		entry = strconv.AppendInt(buf[:0], int64(first), 10)
 	case first < 0xc0:
 		entry = r.take(uint64(first & 0x3f))
 	case first < 0xe0:
 		n := int64(first&0x1f)<<8 | int64(r.byte())
-		entry = strconv.AppendInt(room[:0], n<<51>>51, 10)
+		entry = strconv.AppendInt(buf[:0], n<<51>>51, 10)
 	case first < 0xf0:
 		entry = r.take(uint64(first&0xf)<<8 | uint64(r.byte()))
 	case first == 0xf0:
@@ -96,7 +96,7 @@ func listpackEntry(r *reader, room []byte) (entry []byte) {
 			entry = r.take(uint64(binary.LittleEndian.Uint32(b)))
 		}
 	case first <= 0xf4:
-		entry = r.integer([]uint64{2, 3, 4, 8}[first-0xf1], room)
+		entry = r.integer([]uint64{2, 3, 4, 8}[first-0xf1], buf)
 	default:
 		r.bad = true
 	}
@@ -116,7 +116,7 @@ func listpackEntry(r *reader, room []byte) (entry []byte) {
 //	10000000 nnnn        string of that length, big-endian
 //	11000000             signed integer of 2 bytes; 11010000: 4, 11100000: 8, 11110000: 3, 11111110: 1
 //	1111nnnn             the integer n-1
-func ziplistEntry(r *reader, room []byte) []byte {
+func ziplistEntry(r *reader, buf []byte) []byte {
 	if r.byte() == 0xfe {
 		r.take(4)
 	}
@@ -130,17 +130,17 @@ func ziplistEntry(r *reader, room []byte) []byte {
 			return r.take(uint64(binary.BigEndian.Uint32(b)))
 		}
 	case first == 0xc0:
-		return r.integer(2, room)
+		return r.integer(2, buf)
 	case first == 0xd0:
-		return r.integer(4, room)
+		return r.integer(4, buf)
 	case first == 0xe0:
-		return r.integer(8, room)
+		return r.integer(8, buf)
 	case first == 0xf0:
-		return r.integer(3, room)
+		return r.integer(3, buf)
 	case first == 0xfe:
-		return r.integer(1, room)
+		return r.integer(1, buf)
 	case first > 0xf0 && first < 0xfe:
-		return strconv.AppendInt(room[:0], int64(first&0xf)-1, 10)
+		return strconv.AppendInt(buf[:0], int64(first&0xf)-1, 10)
 	default:
 		r.bad = true
 	}

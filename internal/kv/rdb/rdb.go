@@ -20,25 +20,25 @@ import (
 
 // RDB types that the store supports, numbered as in Redis's rdb.h. For the others, see unsupported.go.
 const (
-	typeString         = 0
-	typeList           = 1
-	typeSet            = 2
-	typeSortedText     = 3 // with scores as text
-	typeHash           = 4
-	typeSortedSet      = 5
-	typeHashZipmap     = 9
-	typeListZiplist    = 10
-	typeSetIntset      = 11
-	typeSortedZiplist  = 12
-	typeHashZiplist    = 13
-	typeListZiplists   = 14
-	typeHashListpack   = 16
-	typeSortedListpack = 17
-	typeListListpacks  = 18
-	typeSetListpack    = 20
-	typeHashValkey     = 22 // with field TTLs, in Valkey's encoding
-	typeHashTimes      = 24
-	typeHashTimesPack  = 25
+	typeString          = 0
+	typeList            = 1
+	typeSet             = 2
+	typeSortedText      = 3 // with scores as text
+	typeHash            = 4
+	typeSortedSet       = 5
+	typeHashZipmap      = 9
+	typeListZiplist     = 10
+	typeSetIntset       = 11
+	typeSortedZiplist   = 12
+	typeHashZiplist     = 13
+	typeListZiplists    = 14
+	typeHashListpack    = 16
+	typeSortedListpack  = 17
+	typeListListpacks   = 18
+	typeSetListpack     = 20
+	typeHashValkey      = 22 // with field TTLs, in Valkey's encoding
+	typeHashTTL         = 24
+	typeHashTTLListpack = 25
 )
 
 const (
@@ -46,13 +46,13 @@ const (
 	// have not changed since version 8.
 	version = 10
 	// fieldTTLVersion is the RDB version of Redis 7.4, which introduced hash field expiration.
-	versionOfTimes = 12
+	fieldTTLVersion = 12
 	// firstValkeyVersion is the RDB version of Valkey 9, from which on its type numbers diverge from Redis.
-	firstOfValkey = 80
-	footer        = 2 + 8
+	firstValkeyVersion = 80
+	footerBytes        = 2 + 8
 
 	// FrameBytes is the size of a payload excluding the value.
-	Frame = 1 + footer
+	FrameBytes = 1 + footerBytes
 )
 
 var jones = crc64.MakeTable(0x95ac9329ac4bc9b5)
@@ -62,9 +62,9 @@ func checksum(b []byte) uint64 { return ^crc64.Update(math.MaxUint64, jones, b) 
 
 // VerifyChecksum reports whether a payload's checksum is correct. It accepts any version, because the type alone
 // determines the encoding.
-func IsSound(payload []byte) bool {
+func VerifyChecksum(payload []byte) bool {
 	body := len(payload) - 8
-	return len(payload) >= footer && binary.LittleEndian.Uint64(payload[body:]) == checksum(payload[:body])
+	return len(payload) >= footerBytes && binary.LittleEndian.Uint64(payload[body:]) == checksum(payload[:body])
 }
 
 // Begin appends the start of a payload for a kind of value. For a collection, the caller then appends n elements. Each
@@ -87,13 +87,13 @@ func AppendScore(dst []byte, score float64) []byte {
 
 // BeginHashWithTTLs appends the start of a payload for a hash with n fields, whose earliest expiration is first, in
 // Unix milliseconds. The caller must precede each field with AppendFieldTTL.
-func BeginTimes(dst []byte, first int64, n int) []byte {
-	dst = binary.LittleEndian.AppendUint64(append(dst, typeHashTimes), uint64(first))
+func BeginHashWithTTLs(dst []byte, first int64, n int) []byte {
+	dst = binary.LittleEndian.AppendUint64(append(dst, typeHashTTL), uint64(first))
 	return appendLength(dst, n)
 }
 
 // AppendFieldTTL appends a field's expiration time, relative to first. If at is 0, the field does not expire.
-func AppendTime(dst []byte, at, first int64) []byte {
+func AppendFieldTTL(dst []byte, at, first int64) []byte {
 	if at == 0 {
 		return appendLength(dst, 0)
 	}
@@ -103,8 +103,8 @@ func AppendTime(dst []byte, at, first int64) []byte {
 // End appends the version and checksum to the payload that starts at dst[from].
 func End(dst []byte, from int) []byte {
 	v := uint16(version)
-	if dst[from] == typeHashTimes {
-		v = versionOfTimes
+	if dst[from] == typeHashTTL {
+		v = fieldTTLVersion
 	}
 	dst = binary.LittleEndian.AppendUint16(dst, v)
 	return binary.LittleEndian.AppendUint64(dst, checksum(dst[from:]))

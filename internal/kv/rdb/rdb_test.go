@@ -34,11 +34,11 @@ func write(kind store.Kind, elements []Element) []byte {
 	times := first != math.MaxInt64
 	b := Begin([]byte("before"), kind, len(elements))
 	if times {
-		b = BeginTimes([]byte("before"), first, len(elements))
+		b = BeginHashWithTTLs([]byte("before"), first, len(elements))
 	}
 	for _, e := range elements {
 		if times {
-			b = AppendTime(b, e.ExpireAt, first)
+			b = AppendFieldTTL(b, e.ExpireAt, first)
 		}
 		b = AppendString(b, e.Name)
 		switch kind {
@@ -51,7 +51,7 @@ func write(kind store.Kind, elements []Element) []byte {
 	return End(b, len("before"))[len("before"):]
 }
 
-func TestWhatIsWrittenComesBack(t *testing.T) {
+func TestPayloadRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		kind := rapid.SampledFrom([]store.Kind{store.String, store.Hash, store.List, store.Set, store.SortedSet}).Draw(t, "kind")
 		text := rapid.OneOf(
@@ -77,18 +77,18 @@ func TestWhatIsWrittenComesBack(t *testing.T) {
 			}
 		}
 		payload := write(kind, elements)
-		require.True(t, IsSound(payload))
+		require.True(t, VerifyChecksum(payload))
 		got, ok := all(payload)
 		require.True(t, ok)
 		require.Equal(t, elements, got)
 		payload[rapid.IntRange(0, len(payload)-1).Draw(t, "at")] ^= 1 << rapid.IntRange(0, 7).Draw(t, "bit")
-		require.False(t, IsSound(payload))
+		require.False(t, VerifyChecksum(payload))
 	})
 }
 
 // The payloads were produced by real Redis servers. Those of older versions were derived from the Redis source and have
 // no checksum.
-func TestWhatRedisWroteIsRead(t *testing.T) {
+func TestReadRedisPayloads(t *testing.T) {
 	const ziplist = "\x18\x18\x00\x00\x00\x13\x00\x00\x00\x04\x00\x00\x01a\x03\xf2\x02\x02-x\x04\xc0\x00\x80\xff"
 	for _, test := range []struct{ name, want, payload string }{
 		{"a set of Redis 7.2", "a 1 -5 300",

@@ -21,39 +21,39 @@ type Element struct {
 }
 
 // layout describes how the elements of an RDB type are encoded.
-type form struct {
+type layout struct {
 	kind store.Kind
 	// pack is the encoding of the strings that hold the elements.
 	pack packing
 	// hasCount is set if the value starts with the number of packs or elements.
-	many bool
+	hasCount bool
 }
 
-var forms = map[byte]form{
-	typeString:         {store.String, unpacked, false},
-	typeList:           {store.List, unpacked, true},
-	typeSet:            {store.Set, unpacked, true},
-	typeHash:           {store.Hash, unpacked, true},
-	typeHashTimes:      {store.Hash, unpacked, true},
-	typeSortedText:     {store.SortedSet, unpacked, true},
-	typeSortedSet:      {store.SortedSet, unpacked, true},
-	typeHashValkey:     {store.Hash, unpacked, true},
-	typeHashZipmap:     {store.Hash, zipmap, false},
-	typeListZiplist:    {store.List, ziplist, false},
-	typeListZiplists:   {store.List, ziplist, true},
-	typeListListpacks:  {store.List, listpack, true},
-	typeSetIntset:      {store.Set, intset, false},
-	typeSetListpack:    {store.Set, listpack, false},
-	typeHashZiplist:    {store.Hash, ziplist, false},
-	typeHashListpack:   {store.Hash, listpack, false},
-	typeHashTimesPack:  {store.Hash, listpack, false},
-	typeSortedZiplist:  {store.SortedSet, ziplist, false},
-	typeSortedListpack: {store.SortedSet, listpack, false},
-	typeStream:         {store.Stream, unpacked, true}, // see ReadStream
-	typeStream2:        {store.Stream, unpacked, true},
-	typeStream3:        {store.Stream, unpacked, true},
-	typeStream4:        {store.Stream, unpacked, true},
-	typeStream5:        {store.Stream, unpacked, true},
+var layouts = map[byte]layout{
+	typeString:          {store.String, unpacked, false},
+	typeList:            {store.List, unpacked, true},
+	typeSet:             {store.Set, unpacked, true},
+	typeHash:            {store.Hash, unpacked, true},
+	typeHashTTL:         {store.Hash, unpacked, true},
+	typeSortedText:      {store.SortedSet, unpacked, true},
+	typeSortedSet:       {store.SortedSet, unpacked, true},
+	typeHashValkey:      {store.Hash, unpacked, true},
+	typeHashZipmap:      {store.Hash, zipmap, false},
+	typeListZiplist:     {store.List, ziplist, false},
+	typeListZiplists:    {store.List, ziplist, true},
+	typeListListpacks:   {store.List, listpack, true},
+	typeSetIntset:       {store.Set, intset, false},
+	typeSetListpack:     {store.Set, listpack, false},
+	typeHashZiplist:     {store.Hash, ziplist, false},
+	typeHashListpack:    {store.Hash, listpack, false},
+	typeHashTTLListpack: {store.Hash, listpack, false},
+	typeSortedZiplist:   {store.SortedSet, ziplist, false},
+	typeSortedListpack:  {store.SortedSet, listpack, false},
+	typeStream:          {store.Stream, unpacked, true}, // see ReadStream
+	typeStream2:         {store.Stream, unpacked, true},
+	typeStream3:         {store.Stream, unpacked, true},
+	typeStream4:         {store.Stream, unpacked, true},
+	typeStream5:         {store.Stream, unpacked, true},
 }
 
 // KindOf returns the kind of a payload's value, or false if its type is not supported.
@@ -61,7 +61,7 @@ func KindOf(payload []byte) (store.Kind, bool) {
 	if len(payload) == 0 {
 		return 0, false
 	}
-	f, ok := forms[payload[0]]
+	f, ok := layouts[payload[0]]
 	return f.kind, ok
 }
 
@@ -73,26 +73,26 @@ func Read(payload []byte, add func(Element)) bool {
 
 // ReadValue is like Read but takes the type and value separately.
 func ReadValue(id byte, b []byte, add func(Element)) bool {
-	f, ok := forms[id]
+	f, ok := layouts[id]
 	if !ok {
 		return false
 	}
 	if f.kind == store.Stream {
 		return readEntries(id, b, add)
 	}
-	sound, found := readElements(f, id, b, add)
-	return sound && found
+	valid, found := readElements(f, id, b, add)
+	return valid && found
 }
 
 // readElements reads a value that is not a stream. found is false for a collection without elements.
-func readElements(f form, id byte, b []byte, add func(Element)) (sound, found bool) {
-	v := value{form: f, id: id, add: add}
-	v.rest, v.budget = b, maxBytes
-	if v.id == typeHashTimes || v.id == typeHashTimesPack {
-		v.first = int64(v.uint64())
+func readElements(f layout, id byte, b []byte, add func(Element)) (valid, found bool) {
+	v := valueDecoder{layout: f, id: id, add: add}
+	v.rest, v.budget = b, maxDecompressedBytes
+	if v.id == typeHashTTL || v.id == typeHashTTLListpack {
+		v.baseTime = int64(v.uint64())
 	}
 	strings := uint64(1)
-	if v.many {
+	if v.hasCount {
 		strings = v.length(v.byte())
 	}
 	for ; strings > 0 && !v.bad; strings-- {
@@ -122,17 +122,17 @@ func readEntries(id byte, b []byte, add func(Element)) bool {
 }
 
 // valueDecoder holds the state for decoding one value.
-type value struct {
+type valueDecoder struct {
 	reader
-	form
-	id    byte  // RDB type
-	first int64 // earliest field expiration
-	add   func(Element)
-	found bool
-	rooms [3][longestNumber]byte
+	layout
+	id       byte  // RDB type
+	baseTime int64 // earliest field expiration
+	add      func(Element)
+	found    bool
+	scratch  [3][maxIntDigits]byte
 }
 
-func (v *value) element(e Element) {
+func (v *valueDecoder) element(e Element) {
 	if v.bad || math.IsNaN(e.Score) || e.ExpireAt < 0 {
 		v.bad = true
 		return
@@ -141,17 +141,17 @@ func (v *value) element(e Element) {
 	v.add(e)
 }
 
-func (v *value) readElement() {
+func (v *valueDecoder) readElement() {
 	var e Element
-	if v.id == typeHashTimes {
+	if v.id == typeHashTTL {
 		if after := v.length(v.byte()); after > 0 {
-			e.ExpireAt = v.first + int64(after) - 1
+			e.ExpireAt = v.baseTime + int64(after) - 1
 		}
 	}
-	e.Name = v.string(v.rooms[0][:])
+	e.Name = v.string(v.scratch[0][:])
 	switch v.kind {
 	case store.Hash:
-		e.Value = v.string(v.rooms[1][:])
+		e.Value = v.string(v.scratch[1][:])
 	case store.SortedSet:
 		e.Score = v.score(v.id)
 	}
@@ -181,24 +181,24 @@ func (r *reader) score(id byte) float64 {
 	}
 }
 
-func (v *value) readPack() {
+func (v *valueDecoder) readPack() {
 	const plain = 1 // a large element stored outside a listpack
 	if v.id == typeListListpacks && v.length(v.byte()) == plain {
-		v.element(Element{Name: v.string(v.rooms[0][:])})
+		v.element(Element{Name: v.string(v.scratch[0][:])})
 		return
 	}
-	p := v.pack.open(v.string(v.rooms[0][:]))
+	p := v.pack.open(v.string(v.scratch[0][:]))
 	for p.more() {
-		e := Element{Name: p.next(&p.reader, v.rooms[0][:])}
+		e := Element{Name: p.next(&p.reader, v.scratch[0][:])}
 		switch v.kind {
 		case store.Hash:
-			e.Value = p.next(&p.reader, v.rooms[1][:])
+			e.Value = p.next(&p.reader, v.scratch[1][:])
 		case store.SortedSet:
-			score, err := strconv.ParseFloat(string(p.next(&p.reader, v.rooms[1][:])), 64)
+			score, err := strconv.ParseFloat(string(p.next(&p.reader, v.scratch[1][:])), 64)
 			e.Score, p.bad = score, p.bad || err != nil
 		}
-		if v.id == typeHashTimesPack {
-			at, ok := command.ParseInt(p.next(&p.reader, v.rooms[2][:]))
+		if v.id == typeHashTTLListpack {
+			at, ok := command.ParseInt(p.next(&p.reader, v.scratch[2][:]))
 			e.ExpireAt, p.bad = at, p.bad || !ok
 		}
 		if v.bad = p.bad; !v.bad {

@@ -11,7 +11,7 @@ import (
 // malformed, it returns false and may leave s partially filled.
 func ReadStream(id byte, value []byte, s *keyspace.Stream) bool {
 	r := streamReader{id: id, s: s}
-	r.rest, r.budget = value, maxBytes
+	r.rest, r.budget = value, maxDecompressedBytes
 	for packs := r.length(r.byte()); packs > 0 && !r.bad; packs-- {
 		r.streamPack(r.s.State().Last, r.s.Add)
 	}
@@ -71,7 +71,7 @@ func (r *reader) streamPack(last keyspace.ID, add func(id keyspace.ID, fields []
 		flags := integer()
 		id := keyspace.ID{Ms: base.Ms + uint64(integer())}
 		id.Seq = base.Seq + uint64(integer())
-		if fields = fields[:0]; flags&entryCommon != 0 {
+		if fields = fields[:0]; flags&entrySameFields != 0 {
 			for _, name := range names {
 				fields = append(fields, name, p.next(&p.reader, nil))
 			}
@@ -99,7 +99,7 @@ func (r *streamReader) readState() {
 		r.streamID() // first ID
 		state.Deleted, state.Added = r.streamID(), r.number()
 	}
-	r.bad = r.bad || length != uint64(r.s.Len()) || state.Last.Compare(r.s.Top()) < 0
+	r.bad = r.bad || length != uint64(r.s.Len()) || state.Last.Compare(r.s.LastEntryID()) < 0
 	r.s.SetState(state)
 }
 
@@ -111,7 +111,7 @@ func (r *streamReader) readGroup() {
 	} else {
 		g.Read = r.s.AddedUpTo(g.Last)
 	}
-	if _, isThere := r.s.Group(name); isThere || r.bad {
+	if _, exists := r.s.Group(name); exists || r.bad {
 		r.bad = true
 		return
 	}
@@ -139,15 +139,15 @@ func (r *streamReader) readConsumer(g *keyspace.Group, pending map[keyspace.ID]k
 		c.Active = int64(r.uint64())
 	}
 	c.Seen, c.Active = max(c.Seen, 0), max(c.Active, -1)
-	if _, isThere := r.s.Consumer(g, name); isThere || r.bad {
+	if _, exists := r.s.Consumer(g, name); exists || r.bad {
 		r.bad = true
 		return
 	}
 	r.s.PutConsumer(g, name, &c)
 	for n := r.number(); n > 0 && !r.bad; n-- {
 		id := r.rawID()
-		p, isThere := pending[id]
-		if !isThere {
+		p, exists := pending[id]
+		if !exists {
 			r.bad = true
 			return
 		}

@@ -15,26 +15,26 @@ import (
 //
 // ms and seq are relative to the base ID, and length is the number of preceding elements in the entry.
 const (
-	packEntries  = 50
-	entryDeleted = 1
-	entryCommon  = 2
+	packEntries     = 50
+	entryDeleted    = 1
+	entrySameFields = 2
 )
 
 // StreamWriter encodes a stream incrementally. Call Add for each entry, then End.
 type StreamWriter struct {
-	left  int // entries not yet added
-	first keyspace.ID
+	remaining int // entries not yet added
+	first     keyspace.ID
 	// State of the current pack.
-	room   int // entries left in the pack
-	from   keyspace.ID
-	names  [][]byte
-	values [][]byte // values of the current entry
-	pack   packWriter
+	packRemaining int // entries left in the pack
+	baseID        keyspace.ID
+	names         [][]byte
+	values        [][]byte // values of the current entry
+	pack          packWriter
 }
 
 // BeginStream appends the start of a stream value with the given number of entries.
 func BeginStream(dst []byte, entries int) ([]byte, *StreamWriter) {
-	return appendLength(dst, (entries+packEntries-1)/packEntries), &StreamWriter{left: entries}
+	return appendLength(dst, (entries+packEntries-1)/packEntries), &StreamWriter{remaining: entries}
 }
 
 // Add encodes the next entry, and appends its pack to dst once the pack is complete.
@@ -45,16 +45,16 @@ func (w *StreamWriter) Add(dst []byte, e *keyspace.StreamEntry) []byte {
 		names = append(names, name)
 		w.values = append(w.values, value)
 	})
-	if w.room == 0 {
+	if w.packRemaining == 0 {
 		w.begin(e.ID, names)
 	}
 	w.addEntry(e.ID, names)
-	w.left--
-	if w.room--; w.room > 0 {
+	w.remaining--
+	if w.packRemaining--; w.packRemaining > 0 {
 		return dst
 	}
-	dst = binary.BigEndian.AppendUint64(append(dst, streamIDBytes), w.from.Ms)
-	dst = binary.BigEndian.AppendUint64(dst, w.from.Seq)
+	dst = binary.BigEndian.AppendUint64(append(dst, streamIDBytes), w.baseID.Ms)
+	dst = binary.BigEndian.AppendUint64(dst, w.baseID.Seq)
 	pack := w.pack.end()
 	return append(appendLength(dst, len(pack)), pack...)
 }
@@ -63,9 +63,9 @@ func (w *StreamWriter) begin(id keyspace.ID, names [][]byte) {
 	if w.first == (keyspace.ID{}) {
 		w.first = id
 	}
-	w.room, w.from, w.names = min(packEntries, w.left), id, nil
+	w.packRemaining, w.baseID, w.names = min(packEntries, w.remaining), id, nil
 	w.pack = packWriter{b: append(w.pack.b[:0], 0, 0, 0, 0, 0, 0)}
-	w.pack.integer(int64(w.room))
+	w.pack.integer(int64(w.packRemaining))
 	w.pack.integer(0)
 	w.pack.integer(int64(len(names)))
 	for _, name := range names {
@@ -82,11 +82,11 @@ func (w *StreamWriter) addEntry(id keyspace.ID, names [][]byte) {
 	}
 	flags, length := int64(0), 2*len(names)+4
 	if common {
-		flags, length = entryCommon, len(names)+3
+		flags, length = entrySameFields, len(names)+3
 	}
 	w.pack.integer(flags)
-	w.pack.integer(int64(id.Ms - w.from.Ms))
-	w.pack.integer(int64(id.Seq - w.from.Seq))
+	w.pack.integer(int64(id.Ms - w.baseID.Ms))
+	w.pack.integer(int64(id.Seq - w.baseID.Seq))
 	if !common {
 		w.pack.integer(int64(len(names)))
 	}
@@ -112,7 +112,7 @@ func (w *StreamWriter) End(dst []byte, s *keyspace.Stream) []byte {
 		dst = append(appendLength(dst, len(name)), name...)
 		dst = appendNumber(appendNumber(dst, g.Last.Ms), g.Last.Seq)
 		dst = appendNumber(dst, uint64(g.Read))
-		dst = appendLength(dst, s.Unacknowledged(g))
+		dst = appendLength(dst, s.NumPending(g))
 		s.EachPending(g, keyspace.ID{}, func(p *keyspace.Pending) bool {
 			dst = binary.LittleEndian.AppendUint64(appendRawID(dst, p.ID), uint64(p.Delivered))
 			dst = appendNumber(dst, p.Count)
@@ -122,7 +122,7 @@ func (w *StreamWriter) End(dst []byte, s *keyspace.Stream) []byte {
 		s.EachConsumer(g, func(name []byte, c *keyspace.Consumer) bool {
 			dst = append(appendLength(dst, len(name)), name...)
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(c.Seen))
-			dst = appendLength(dst, s.Owned(g, c))
+			dst = appendLength(dst, s.NumOwned(g, c))
 			s.EachOwned(g, c, keyspace.ID{}, func(p *keyspace.Pending) bool {
 				dst = appendRawID(dst, p.ID)
 				return true

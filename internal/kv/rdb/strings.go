@@ -66,7 +66,7 @@ type reader struct {
 }
 
 // maxDecompressedBytes limits the total decompressed size of one payload.
-const maxBytes = 512 << 20
+const maxDecompressedBytes = 512 << 20
 
 func (r *reader) take(n uint64) []byte {
 	if n > uint64(len(r.rest)) && r.refill != nil && !r.bad {
@@ -118,7 +118,7 @@ func (r *reader) length(first byte) uint64 {
 
 // string reads a string. The result aliases the input, is newly allocated if it was compressed, or is formatted into
 // buf if it was an integer.
-func (r *reader) string(room []byte) []byte {
+func (r *reader) string(buf []byte) []byte {
 	number := int64(0)
 	switch first := r.byte(); first {
 	case int8Bit:
@@ -145,8 +145,8 @@ func (r *reader) string(room []byte) []byte {
 	default:
 		return r.take(r.length(first))
 	}
-	return strconv.AppendInt(room[:0], number, 10)
+	return strconv.AppendInt(buf[:0], number, 10)
 }
 
 // maxIntDigits is the maximum length of a decimal int64, including the sign.
-const longestNumber = 20
+const maxIntDigits = 20

@@ -17,16 +17,16 @@ func ConvertForValkey(to io.Writer, from io.Reader) error {
 	if err != nil {
 		return err
 	}
-	w := newWriter(to, fmt.Sprintf("VALKEY%03d", firstOfValkey), nil)
+	w := newWriter(to, fmt.Sprintf("VALKEY%03d", firstValkeyVersion), nil)
 	for {
-		first := f.left == 0
+		first := f.remaining == 0
 		e, err := f.Next()
 		switch {
 		case errors.Is(err, io.EOF):
 			return w.Close()
 		case err != nil:
 			return err
-		case e.Foreign == Function:
+		case e.Unsupported == Function:
 			err = w.AddLibrary(e.Code)
 		default:
 			err = w.addForValkey(f, e, first)
@@ -40,27 +40,27 @@ func ConvertForValkey(to io.Writer, from io.Reader) error {
 // addForValkey writes the entry that f has just read: a key, or a later part of a large one.
 func (w *Writer) addForValkey(f *File, e *Entry, first bool) error {
 	id, r := e.Type, reader{rest: e.Value}
-	if id == typeHashTimes {
+	if id == typeHashTTL {
 		id = typeHashValkey
 		r.take(8) // the base time
 	}
 	if first {
 		w.write(AppendString(append(w.beginKey(e.DB, e.ExpireAt), id), e.Key))
 	}
-	if f.form.many && e.Kind != store.Stream {
+	if f.layout.hasCount && e.Kind != store.Stream {
 		if inPart := r.number(); first {
-			w.write(appendNumber(w.b, inPart+f.left))
+			w.write(appendNumber(w.b, inPart+f.remaining))
 		}
 	}
-	if e.Type != typeHashTimes {
+	if e.Type != typeHashTTL {
 		w.out.Write(r.rest)
 		return w.sum.err
 	}
-	sound := ReadValue(e.Type, e.Value, func(field Element) {
+	valid := ReadValue(e.Type, e.Value, func(field Element) {
 		b := AppendString(AppendString(w.b, field.Name), field.Value)
 		w.write(binary.LittleEndian.AppendUint64(b, uint64(cmp.Or(field.ExpireAt, -1))))
 	})
-	if !sound {
+	if !valid {
 		return fmt.Errorf("%w: hash %q", ErrCorrupt, e.Key)
 	}
 	return w.sum.err

@@ -17,22 +17,22 @@ import (
 // expiring fields.
 type Writer struct {
 	out *bufio.Writer // errors are sticky
-	sum *summer
+	sum *checksumWriter
 	b   []byte // scratch buffer
 	db  int    // database of the last key
 }
 
 // NewWriter starts a file with the given auxiliary fields, as alternating names and values.
-func NewWriter(w io.Writer, notes ...string) *Writer {
-	return newWriter(w, fmt.Sprintf("REDIS%04d", version), notes)
+func NewWriter(w io.Writer, aux ...string) *Writer {
+	return newWriter(w, fmt.Sprintf("REDIS%04d", version), aux)
 }
 
-func newWriter(w io.Writer, magic string, notes []string) *Writer {
-	sum := &summer{w: w, sum: math.MaxUint64}
+func newWriter(w io.Writer, magic string, aux []string) *Writer {
+	sum := &checksumWriter{w: w, sum: math.MaxUint64}
 	f := &Writer{out: bufio.NewWriterSize(sum, 256<<10), sum: sum}
 	f.write(append(f.b, magic...))
-	for i := 0; i < len(notes); i += 2 {
-		f.write(AppendString(AppendString(append(f.b, opNote), []byte(notes[i])), []byte(notes[i+1])))
+	for i := 0; i < len(aux); i += 2 {
+		f.write(AppendString(AppendString(append(f.b, opAux), []byte(aux[i])), []byte(aux[i+1])))
 	}
 	f.write(append(f.b, opDatabase, 0))
 	return f
@@ -58,14 +58,14 @@ func (w *Writer) beginKey(db int, expireAt int64) []byte {
 		b = append(b, opDatabase, byte(db))
 	}
 	if expireAt != 0 {
-		b = binary.LittleEndian.AppendUint64(append(b, opMillis), uint64(expireAt))
+		b = binary.LittleEndian.AppendUint64(append(b, opExpireMillis), uint64(expireAt))
 	}
 	return b
 }
 
 // Add writes a key from a store snapshot.
 func (w *Writer) Add(r *store.Record) error {
-	db, name := ring.Named(r.Key)
+	db, name := ring.ParseStoredKey(r.Key)
 	b := w.beginKey(db, r.ExpireAt)
 	if r.Kind == store.String {
 		w.write(AppendString(append(b, typeString), name))
@@ -77,8 +77,8 @@ func (w *Writer) Add(r *store.Record) error {
 	}
 	// The key goes between the type byte and the rest of the value's header.
 	from := len(b)
-	if r.Due != 0 {
-		b = BeginTimes(b, r.Due, r.Count)
+	if r.NextExpiry != 0 {
+		b = BeginHashWithTTLs(b, r.NextExpiry, r.Count)
 	} else {
 		b = Begin(b, r.Kind, r.Count)
 	}
@@ -87,8 +87,8 @@ func (w *Writer) Add(r *store.Record) error {
 	return r.Each(func(element []byte) error {
 		e := keyspace.Decode(r.Kind, element)
 		b := w.b
-		if r.Due != 0 {
-			b = AppendTime(b, e.ExpireAt, r.Due)
+		if r.NextExpiry != 0 {
+			b = AppendFieldTTL(b, e.ExpireAt, r.NextExpiry)
 		}
 		b = AppendString(b, e.Name)
 		switch r.Kind {
@@ -131,14 +131,14 @@ func (w *Writer) Close() error {
 }
 
 // checksumWriter computes the checksum of the bytes written through it.
-type summer struct {
+type checksumWriter struct {
 	w   io.Writer
 	sum uint64
 	err error
 }
 
 // Write implements io.Writer.
-func (s *summer) Write(b []byte) (int, error) {
+func (s *checksumWriter) Write(b []byte) (int, error) {
 	s.sum = crc64.Update(s.sum, jones, b)
 	n, err := s.w.Write(b)
 	s.err = err

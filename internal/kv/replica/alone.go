@@ -30,33 +30,33 @@ import (
 // and both can wait for the next tick (see hasReady).
 
 // fastPath holds the single in-flight write of the fast path. Its buffers are reused for every write.
-type alone struct {
+type fastPath struct {
 	r           *Replica
 	write       wal.Write
 	entries     [1]wal.Entry
 	committed   [1]*raftpb.Entry
 	term, index uint64
-	looked      uint64 // tick of the last HasReady call
+	polledAt    uint64 // tick of the last HasReady call
 }
 
 // canUseFastPath reports whether the replica can enter the single-voter fast path.
-func (r *Replica) mayBeAlone() bool {
+func (r *Replica) canUseFastPath() bool {
 	c := &r.config
 	return len(c.Voters) == 1 && c.Voters[0].ID == r.id && !c.Joint() && len(c.Learners) == 0 &&
 		r.leading && r.appliedTerm == r.raftTerm && r.applied == r.log.LastIndex() &&
-		r.proposals.unsynced == 0 && r.change == nil && !r.doubt.open.Load() && !r.rn.HasReady()
+		r.proposals.unsynced == 0 && r.change == nil && !r.recovery.active.Load() && !r.rn.HasReady()
 }
 
-func newAlone(r *Replica) *alone {
-	a := &alone{r: r, term: r.raftTerm, looked: r.ticks}
+func newFastPath(r *Replica) *fastPath {
+	a := &fastPath{r: r, term: r.raftTerm, polledAt: r.ticks}
 	a.committed[0] = &raftpb.Entry{Term: &a.term, Index: &a.index, Type: raftpb.EntryNormal.Enum()}
-	stored := a.stored
+	stored := a.onDurable
 	a.write = wal.Write{Partition: r.partition, Replica: r.id, Entries: a.entries[:], Done: func() { r.host.Post(r, stored) }}
 	return a
 }
 
 // append writes payload to the log as the next entry.
-func (a *alone) append(payload []byte) error {
+func (a *fastPath) append(payload []byte) error {
 	r := a.r
 	if r.proposals.unsynced > 0 {
 		return raft.ErrProposalDropped
@@ -65,7 +65,7 @@ func (a *alone) append(payload []byte) error {
 	a.index = r.applied + 1
 	a.committed[0].Data = slices.Clone(payload) // the log retains it
 	a.entries[0] = wal.Entry{Term: a.term, Index: a.index, Kind: uint8(raftpb.EntryNormal), Data: a.committed[0].Data}
-	if a.write.HardState = nil; r.hard.owed {
+	if a.write.HardState = nil; r.hard.dirty {
 		a.write.HardState = r.hard.take()
 	}
 	r.host.Write(&a.write)
@@ -73,35 +73,35 @@ func (a *alone) append(payload []byte) error {
 }
 
 // onDurable applies the entry, which is committed now that it is on stable storage.
-func (a *alone) stored() {
+func (a *fastPath) onDurable() {
 	r := a.r
-	if r.alone != a || !r.running() {
+	if r.fastPath != a || !r.running() {
 		return // raft has taken over and will commit the entry
 	}
 	r.proposals.unsynced--
-	r.hard.newest.Commit, r.hard.owed = a.index, true
+	r.hard.newest.Commit, r.hard.dirty = a.index, true
 	r.apply(a.committed[:])
 	a.committed[0].Data, a.entries[0].Data = nil, nil
 }
 
 // readFastPath serves a read if the fast path is active, and reports whether it did. No other replica can be leader,
 // and every acknowledged write is applied.
-func (r *Replica) readAlone(c *command.Call) bool {
-	if r.alone == nil {
+func (r *Replica) readFastPath(c *command.Call) bool {
+	if r.fastPath == nil {
 		return false
 	}
-	r.run(c, r.now())
-	return !c.Locked && !c.Astray
+	r.executeRead(c, r.now())
+	return !c.Locked && !c.WrongPartition
 }
 
 // hasReady reports whether raft has anything to persist, send or apply. On the fast path it polls raft only once per
 // tick.
 func (r *Replica) hasReady() bool {
-	if a := r.alone; a != nil {
-		if a.looked == r.ticks {
+	if a := r.fastPath; a != nil {
+		if a.polledAt == r.ticks {
 			return false
 		}
-		a.looked = r.ticks
+		a.polledAt = r.ticks
 	}
 	return r.rn.HasReady()
 }
@@ -109,16 +109,16 @@ func (r *Replica) hasReady() bool {
 // leaveFastPath returns control of the group to raft. It must be called at the start of a round, while handling a
 // message or posted function: at that point the log has all entries of earlier rounds, possibly unsynced, and this
 // round has added none.
-func (r *Replica) wake() {
-	r.alone = nil
+func (r *Replica) leaveFastPath() {
+	r.fastPath = nil
 	r.lease.revoke()
 	r.leading = false
 	r.stopLeading()
-	r.startAgain()
+	r.restartRaft()
 }
 
 // restartRaft rebuilds the RawNode from the log and campaigns. Outstanding completions for the old RawNode are ignored.
-func (r *Replica) startAgain() {
+func (r *Replica) restartRaft() {
 	hard := r.rn.BasicStatus().HardState
 	r.proposals.unsynced = 0
 	r.generation++
@@ -126,7 +126,7 @@ func (r *Replica) startAgain() {
 		Term: new(hard.GetTerm()), Vote: new(hard.GetVote()), Commit: new(max(hard.GetCommit(), r.applied)),
 	})
 	if err != nil {
-		r.refuse(err)
+		r.quarantine(err)
 		return
 	}
 	r.setState()
@@ -137,7 +137,7 @@ func (r *Replica) startAgain() {
 // proposeChange proposes the pending membership change. A change that arrived on the fast path waits until raft is
 // leader again, and one that arrived during a write pause waits until writes resume.
 func (r *Replica) proposeChange() error {
-	if r.change == nil || !r.leading || r.appliedTerm != r.raftTerm || r.isHeld() {
+	if r.change == nil || !r.leading || r.appliedTerm != r.raftTerm || r.writesPaused() {
 		return nil
 	}
 	cc := r.change
@@ -145,6 +145,6 @@ func (r *Replica) proposeChange() error {
 	if err := r.rn.ProposeConfChange(cc); err != nil {
 		return err
 	}
-	r.commits.changing = true
+	r.commits.confChangePending = true
 	return nil
 }

@@ -12,14 +12,14 @@ import (
 )
 
 // newSingleVoterHarness starts the only voter of a group, elects it and performs one write.
-func newLoneStand(t *testing.T) *stand {
-	s := newStandOf(t, abc().Voters[:1])
-	s.leadAlone()
+func newSingleVoterHarness(t *testing.T) *harness {
+	s := newHarnessWithVoters(t, threeVoters().Voters[:1])
+	s.enterFastPath()
 	return s
 }
 
 // enterFastPath waits until the only voter is leader and performs a write on the fast path.
-func (s *stand) leadAlone() {
+func (s *harness) enterFastPath() {
 	s.t.Helper()
 	for range 3 * s.r.timing.ElectionTicks {
 		s.r.Tick()
@@ -28,69 +28,69 @@ func (s *stand) leadAlone() {
 	c := s.submit("SET", "first", "v")
 	s.sync()
 	s.requireOutcome(Done, c)
-	require.NotNil(s.t, s.r.alone, "it is alone")
+	require.NotNil(s.t, s.r.fastPath, "it is alone")
 }
 
 // stabilize runs enough rounds for raft to take over from the fast path.
-func (s *stand) settle() {
+func (s *harness) stabilize() {
 	for range 6 {
 		s.sync()
 	}
 }
 
 // addLearnerRequest returns a request that adds a learner.
-func (s *stand) bring(id uint64, node cluster.NodeID) *cluster.ChangeConfig {
+func (s *harness) addLearnerRequest(id uint64, node cluster.NodeID) *cluster.ChangeConfig {
 	return &cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, AddLearners: []cluster.Replica{{ID: id, Node: node}}}
 }
 
-func TestAWriteAloneIsAcknowledgedWhenItIsOnStableStorage(t *testing.T) {
-	s := newLoneStand(t)
+func TestFastPathAcknowledgesAfterSync(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	c, next := s.submit("INCR", "n"), s.submit("INCR", "n")
-	s.requireOpen(c)
+	s.requirePending(c)
 	s.sync()
 	s.requireOutcome(Done, c)
-	s.requireOpen(next) // it is in the next batch
+	s.requirePending(next) // it is in the next batch
 	require.Equal(t, ":1\r\n", string(c.Call.Out.Buf))
 	s.crash()
-	s.leadAlone()
+	s.enterFastPath()
 	require.Contains(t, []string{"$1\r\n1\r\n", "$1\r\n2\r\n"}, s.read(1<<50, "GET", "n"))
 }
 
-func TestEveryWriteAloneIsThereAfterACrash(t *testing.T) {
-	s := newLoneStand(t)
+func TestFastPathWritesSurviveCrash(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	for i := range 20 {
 		c := s.submit("INCR", "n")
 		s.sync()
 		s.requireOutcome(Done, c)
 		if i%5 == 0 {
 			s.crash()
-			s.leadAlone()
+			s.enterFastPath()
 		}
 	}
 	s.crash()
-	s.leadAlone()
+	s.enterFastPath()
 	require.Equal(t, "$2\r\n20\r\n", s.read(1, "GET", "n"))
 }
 
 // TestAddingLearnerLeavesFastPath checks that the change succeeds although raft must be reelected first, and that an
 // unsynced write is executed exactly once and acknowledged.
-func TestACopyThatWasAloneGetsCompany(t *testing.T) {
-	s := newLoneStand(t)
+func TestAddingLearnerLeavesFastPath(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	term := s.r.raftTerm
 	open := s.submit("INCR", "n")
-	require.NoError(t, s.r.ChangeConfig(s.bring(2, "b")))
-	require.Nil(t, s.r.alone)
-	s.requireOpen(open)
-	s.settle()
+	require.NoError(t, s.r.ChangeConfig(s.addLearnerRequest(2, "b")))
+	require.Nil(t, s.r.fastPath)
+	s.requirePending(open)
+	s.stabilize()
 	s.requireOutcome(Done, open)
 	require.Equal(t, ":1\r\n", string(open.Call.Out.Buf))
 	require.Greater(t, s.r.raftTerm, term)
 	require.Equal(t, []cluster.Replica{{ID: 2, Node: "b"}}, s.r.config.Learners)
 
 	c := s.submit("INCR", "n")
-	s.settle()
+	s.stabilize()
 	s.requireOutcome(Done, c)
-	require.Nil(t, s.r.alone, "a learner has to hear of everything")
+	require.Nil(t, s.r.fastPath, "a learner has to hear of everything")
 
 	// The empty learner is sent the entries written on the fast path.
 	s.r.Tick()
@@ -107,26 +107,26 @@ func TestACopyThatWasAloneGetsCompany(t *testing.T) {
 
 	// The fast path resumes once the learner is removed.
 	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, Remove: []uint64{2}}))
-	s.settle()
+	s.stabilize()
 	c = s.submit("INCR", "n")
 	s.sync()
 	s.requireOutcome(Done, c)
 	require.Equal(t, ":3\r\n", string(c.Call.Out.Buf))
-	require.NotNil(t, s.r.alone)
+	require.NotNil(t, s.r.fastPath)
 }
 
-func TestAChangeThatDoesNotFitLeavesACopyAlone(t *testing.T) {
-	s := newLoneStand(t)
-	late := s.bring(2, "b")
+func TestRejectedChangeKeepsFastPath(t *testing.T) {
+	s := newSingleVoterHarness(t)
+	late := s.addLearnerRequest(2, "b")
 	late.ExpectedIndex++
 	require.ErrorIs(t, s.r.ChangeConfig(late), cluster.ErrConflict)
-	require.NotNil(t, s.r.alone)
+	require.NotNil(t, s.r.fastPath)
 }
 
 // TestHigherTermSeesFastPathEntries covers a late vote request from a removed voter that was told to campaign. It must
 // be denied because the candidate lacks the last entries.
-func TestALaterTermFindsWhatWasWrittenAlone(t *testing.T) {
-	s := newLoneStand(t)
+func TestHigherTermSeesFastPathEntries(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	last, term := s.r.log.LastIndex(), s.r.raftTerm
 	open := s.submit("INCR", "n")
 	request := vote(term + 5)
@@ -136,14 +136,14 @@ func TestALaterTermFindsWhatWasWrittenAlone(t *testing.T) {
 	for _, m := range s.take(raftpb.MsgVoteResp) {
 		require.True(t, m.GetReject(), "a vote for who lacks an entry")
 	}
-	s.leadAlone()
+	s.enterFastPath()
 	s.requireOutcome(Done, open)
 	require.Equal(t, "$1\r\n1\r\n", s.read(1, "GET", "n"))
 	require.Greater(t, s.r.raftTerm, term+5)
 }
 
-func TestACopyAloneCompactsItsLog(t *testing.T) {
-	s := newLoneStand(t)
+func TestFastPathCompactsLog(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	s.r.SetSettings(cluster.Settings{CompactionOperations: 5, CompactionBytes: 1 << 20})
 	for range 12 {
 		c := s.submit("INCR", "n")
@@ -153,17 +153,17 @@ func TestACopyAloneCompactsItsLog(t *testing.T) {
 		s.sync()
 	}
 	require.NotEmpty(t, s.r.log.Snapshot().File, "there is a snapshot")
-	require.NotNil(t, s.r.alone)
-	require.NoError(t, s.r.ChangeConfig(s.bring(2, "b")))
-	s.settle()
+	require.NotNil(t, s.r.fastPath)
+	require.NoError(t, s.r.ChangeConfig(s.addLearnerRequest(2, "b")))
+	s.stabilize()
 	require.Len(t, s.r.config.Learners, 1)
 	s.crash()
-	s.settle()
+	s.stabilize()
 	require.Equal(t, "$2\r\n12\r\n", s.read(1, "GET", "n"))
 }
 
-func TestACopyAloneAnswersReadsWithoutALease(t *testing.T) {
-	s := newLoneStand(t)
+func TestFastPathServesReadsWithoutLease(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	s.r.SetSettings(cluster.Settings{Reads: cluster.ReadsIndex, CompactionOperations: 1 << 20, CompactionBytes: 1 << 30})
 	for range 3 {
 		c := s.submit("INCR", "n")
@@ -174,22 +174,22 @@ func TestACopyAloneAnswersReadsWithoutALease(t *testing.T) {
 	require.False(t, s.r.TryRead(c.Call, s.clock.mono))
 	s.requireOutcome(Done, c)
 	require.Equal(t, "$1\r\n3\r\n", string(c.Call.Out.Buf))
-	require.NotNil(t, s.r.alone)
+	require.NotNil(t, s.r.fastPath)
 }
 
-func TestACopyAloneDeletesWhatHasExpired(t *testing.T) {
-	s := newLoneStand(t)
+func TestFastPathDeletesExpiredKeys(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	c := s.submit("SET", "k", "v", "PX", "1000")
 	s.sync()
 	s.requireOutcome(Done, c)
 	s.clock.advance(time.Minute)
 	keys := s.r.Store().Len()
-	for range expiryTicks {
+	for range maxExpiryTicks {
 		s.r.Tick()
 		s.sync()
 	}
 	require.Equal(t, keys-1, s.r.Store().Len())
-	require.NotNil(t, s.r.alone)
+	require.NotNil(t, s.r.fastPath)
 	entries, err := s.r.log.Entries(s.r.log.LastIndex(), s.r.log.LastIndex()+1, 1<<20)
 	require.NoError(t, err)
 	b, err := command.DecodeBatch(entries[0].Data)
@@ -199,8 +199,8 @@ func TestACopyAloneDeletesWhatHasExpired(t *testing.T) {
 }
 
 // TestStatusIsCurrentOnFastPath checks that Status does not rely on raft's stale view.
-func TestTheStatusOfACopyAloneIsTrue(t *testing.T) {
-	s := newLoneStand(t)
+func TestStatusIsCurrentOnFastPath(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	for range 5 {
 		s.submit("INCR", "n")
 		s.sync()
@@ -215,8 +215,8 @@ func TestTheStatusOfACopyAloneIsTrue(t *testing.T) {
 }
 
 // TestFastPathPersistsCommitIndex checks the commit index from which a restart resumes.
-func TestHowFarACopyAloneHasCommittedIsWritten(t *testing.T) {
-	s := newLoneStand(t)
+func TestFastPathPersistsCommitIndex(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	for range 5 {
 		s.submit("INCR", "n")
 		s.sync()

@@ -14,43 +14,43 @@ import (
 
 // apply executes committed entries in order and reports whether all of them were applied.
 func (r *Replica) apply(entries []*raftpb.Entry) bool {
-	if r.outdated != "" {
+	if r.unsupported != "" {
 		return false
 	}
 	for _, e := range entries {
 		if e.GetIndex() != r.applied+1 {
-			r.refuse(fmt.Errorf("entry %d was delivered after entry %d", e.GetIndex(), r.applied))
+			r.quarantine(fmt.Errorf("entry %d was delivered after entry %d", e.GetIndex(), r.applied))
 			return false
 		}
 		newTerm := e.GetTerm() != r.appliedTerm
 		switch e.GetType() {
 		case raftpb.EntryNormal:
 			if len(e.GetData()) == 0 {
-				r.commits.changing = false // raft replaces a rejected change with an empty entry
+				r.commits.confChangePending = false // raft replaces a rejected change with an empty entry
 			} else {
 				if err := r.applyBatch(e); err != nil {
 					err = fmt.Errorf("apply entry %d: %w", e.GetIndex(), err)
-					if tooNew(err) {
-						r.outdate(err)
+					if isUnsupported(err) {
+						r.stallOnUnsupported(err)
 					} else {
-						r.refuse(err)
+						r.quarantine(err)
 					}
 					return false
 				}
 			}
 		case raftpb.EntryConfChangeV2, raftpb.EntryConfChange:
 			if err := r.applyConfChange(e); err != nil {
-				r.refuse(fmt.Errorf("apply entry %d: %w", e.GetIndex(), err))
+				r.quarantine(fmt.Errorf("apply entry %d: %w", e.GetIndex(), err))
 				return false
 			}
 		}
 		r.applied, r.appliedTerm = e.GetIndex(), e.GetTerm()
 		r.compact.bytes += int64(len(e.GetData()))
 		if newTerm {
-			r.settleBefore(e.GetTerm())
+			r.failSupersededProposals(e.GetTerm())
 			r.host.Wake(r) // queued writes can be proposed now
 			r.renewLease(r.clock.Monotonic())
-			r.statusOld = true
+			r.statusStale = true
 			if r.leading && r.appliedTerm == r.raftTerm {
 				r.announce() // the leader can serve from now on
 			}
@@ -81,19 +81,19 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	ctx := &r.context
 	ctx.Store = st
 	ctx.Begin(&batch)
-	if ctx.Fed = nil; len(r.waiters.all) > 0 {
-		ctx.Fed = r.waiters.noteFed
+	if ctx.OnKeyReady = nil; len(r.waiters.all) > 0 {
+		ctx.OnKeyReady = r.waiters.signalKey
 	}
-	r.noteTime(batch.Now)
+	r.observeBatchTime(batch.Now)
 	n := 0
 	st.Lock()
-	r.served.follow(st)
+	r.served.track(st)
 	st.BeginChanges()
 	if r.leading && e.GetTerm() == r.raftTerm {
 		r.events.Begin(ctx)
 	}
 	before := st.Revision()
-	names := batch.Names()
+	names := batch.RequestIDs()
 	for {
 		args, ok := batch.Next(r.args)
 		if !ok {
@@ -103,7 +103,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		id, proto, named := names.At(n)
 		reply := &r.discard
 		reply.Proto = proto
-		reply.Unread()
+		reply.MarkUnread()
 		if n < len(calls) && calls[n] != nil {
 			reply = &calls[n].Call.Out
 			ctx.CollectReads(calls[n].Call.ReadSet())
@@ -117,8 +117,8 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		if ctx.Published && n < len(calls) && calls[n] != nil {
 			calls[n].Published = true
 		}
-		if n < len(calls) && calls[n] != nil && calls[n].Call.Witness != nil {
-			calls[n].Call.Witness.Executed(r.partition, ctx.Witnessed(before))
+		if n < len(calls) && calls[n] != nil && calls[n].Call.Observer != nil {
+			calls[n].Call.Observer.Executed(r.partition, ctx.ObservedRevisions(before))
 		}
 		if len(ctx.Served) > served {
 			id, named = ctx.Served[served], true
@@ -128,7 +128,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 			if !reply.IsComplete() {
 				remembered = nil // treated like a reply too long to cache
 			}
-			r.recollection.add(&recalled{id, before, st.Revision(), remembered}, r.clock)
+			r.replyCache.add(&cachedReply{id, before, st.Revision(), remembered}, r.clock)
 		}
 		n++
 	}
@@ -137,15 +137,15 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	ctx.Served = ctx.Served[:0]
 	split := ctx.Split
 	ctx.Split = nil
-	turned, unlocked := ctx.Turned, ctx.Unlocked
-	ctx.Turned, ctx.Unlocked = false, nil
+	turned, unlocked := ctx.TxnProgressed, ctx.Unlocked
+	ctx.TxnProgressed, ctx.Unlocked = false, nil
 	st.Unlock()
 	if err != nil {
 		r.finishAll(calls, Unknown)
 		return err
 	}
 	r.compact.operations += int64(n)
-	r.account()
+	r.reportUsage()
 	if len(ctx.Messages) > 0 {
 		if r.leading && e.GetTerm() == r.raftTerm { // only the leader publishes, so at most once
 			r.host.Publish(ctx.Messages)
@@ -157,7 +157,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		r.split(split, batch.Proposer, e.GetIndex())
 	}
 	r.finishAll(calls, Done)
-	r.serveFed()
+	r.serveSignaled()
 	if len(r.waiters.all) > 0 && (len(calls) < n || slices.Contains(calls, nil)) {
 		r.serveAll()
 	} else if r.waiters.grouped > 0 {
@@ -177,14 +177,14 @@ func (r *Replica) applyConfChange(e *raftpb.Entry) error {
 	if err := proto.Unmarshal(e.GetData(), &cc); err != nil {
 		return fmt.Errorf("decode a configuration change: %w", err)
 	}
-	r.commits.changing = false
-	ctx, err := acceptable(&r.config, &cc)
+	r.commits.confChangePending = false
+	ctx, err := checkCommittedChange(&r.config, &cc)
 	if err != nil {
 		r.logger.Warn("configuration change rejected", "index", e.GetIndex(), "error", err)
 		return nil
 	}
 	r.config = configOf(r.rn.ApplyConfChange(&cc), e.GetIndex(), &r.config, ctx.Nodes)
-	r.settleMembers()
+	r.persistConfigCommit()
 	before := r.state
 	r.setState()
 	r.logger.Info("configuration applied", "index", e.GetIndex(), "voters", r.config.Voters,
@@ -193,7 +193,7 @@ func (r *Replica) applyConfChange(e *raftpb.Entry) error {
 		r.lease.revoke()
 		r.stopLeading()
 	}
-	r.askQuorum()
+	r.requestReadIndex()
 	r.announce()
 	return nil
 }
@@ -211,8 +211,8 @@ func (r *Replica) ChangeConfig(req *cluster.ChangeConfig) error {
 	if err != nil {
 		return err
 	}
-	if r.change = cc; r.alone != nil {
-		r.wake()
+	if r.change = cc; r.fastPath != nil {
+		r.leaveFastPath()
 	}
 	if err := r.proposeChange(); err != nil {
 		return fmt.Errorf("partition %d: propose the change: %w: %w", r.partition, err, cluster.ErrConflict)
@@ -236,13 +236,13 @@ func (r *Replica) TransferLeader(to uint64) error {
 
 // IsTransferringLeadership reports whether a leadership transfer is in progress. A transfer is aborted after an
 // election timeout.
-func (r *Replica) HandingOver() bool {
+func (r *Replica) IsTransferringLeadership() bool {
 	return r.leading && r.running() && r.rn.BasicStatus().LeadTransferee != 0
 }
 
 // TransferToBestVoter starts a leadership transfer to the most up-to-date active voter. It reports whether such a voter
 // exists or may exist: a newly elected leader has not heard from its followers yet.
-func (r *Replica) HandOver() bool {
+func (r *Replica) TransferToBestVoter() bool {
 	if !r.leading || !r.running() {
 		return false
 	}

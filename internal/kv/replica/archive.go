@@ -3,7 +3,7 @@ package replica
 import "time"
 
 // Checkpoint is a replica's applied index and leadership state at one instant.
-type Stand struct {
+type Checkpoint struct {
 	Partition uint32
 	Applied   uint64 // index of the last applied entry
 	// Term is the replica's term if it is the leader and ready to serve, and 0 otherwise.
@@ -12,8 +12,8 @@ type Stand struct {
 }
 
 // Checkpoint returns the current checkpoint. It must be called by the owner.
-func (r *Replica) Stand() Stand {
-	s := Stand{Partition: r.partition, Applied: r.applied, ticks: r.ticks}
+func (r *Replica) Checkpoint() Checkpoint {
+	s := Checkpoint{Partition: r.partition, Applied: r.applied, ticks: r.ticks}
 	if r.running() && r.leading && r.appliedTerm == r.raftTerm {
 		s.Term = r.raftTerm
 	}
@@ -24,7 +24,7 @@ func (r *Replica) Stand() Stand {
 // deposed leader that had not noticed yet. A leader steps down after an election timeout without hearing from a
 // majority, so if it leads the same term two timeouts later, a majority followed it after the earlier checkpoint. Time
 // is measured in ticks because they stop while the process is suspended.
-func (s Stand) ProvesLeaderAt(before Stand, timing Timing) bool {
+func (s Checkpoint) ProvesLeaderAt(before Checkpoint, timing Timing) bool {
 	return s.Term != 0 && s.Term == before.Term && s.ticks-before.ticks >= uint64(timing.proofTicks())
 }
 
@@ -32,4 +32,4 @@ func (s Stand) ProvesLeaderAt(before Stand, timing Timing) bool {
 func (t Timing) proofTicks() int { return 2 * t.ElectionTicks }
 
 // LeaderProofDelay returns how long it normally takes until ProvesLeaderAt succeeds.
-func (t Timing) Proof() time.Duration { return time.Duration(t.proofTicks()+2) * t.Tick }
+func (t Timing) LeaderProofDelay() time.Duration { return time.Duration(t.proofTicks()+2) * t.Tick }

@@ -9,7 +9,7 @@ import (
 
 // InitialState describes the data of a partition that does not start empty. The data is in a snapshot file that is
 // identical on the nodes of all initial replicas.
-type Beginning struct {
+type InitialState struct {
 	File string // File, Size and CRC are as in wal.SnapshotRef
 	Size int64
 	CRC  uint32
@@ -20,7 +20,7 @@ type Beginning struct {
 }
 
 // createRecord is the payload of the log record that creates a replica.
-type created struct {
+type createRecord struct {
 	cluster.Config
 	Hash string `json:"hash,omitempty"` // InitialState.Hash
 	// SplitFrom is set for a partition that was split from another one.
@@ -28,7 +28,7 @@ type created struct {
 }
 
 // CreateWithState is like Create, for a replica that starts with data.
-func CreateWith(partition uint32, id uint64, voters []cluster.Replica, b *Beginning) (*wal.Write, error) {
+func CreateWithState(partition uint32, id uint64, voters []cluster.Replica, b *InitialState) (*wal.Write, error) {
 	w, err := Create(partition, id, voters)
 	if err != nil {
 		return nil, err
@@ -38,13 +38,13 @@ func CreateWith(partition uint32, id uint64, voters []cluster.Replica, b *Beginn
 	if w.Snapshot.Meta, err = json.Marshal(SnapshotMeta{Config: config, Newest: b.Newest}); err != nil {
 		return nil, err
 	}
-	w.Create, err = json.Marshal(created{Config: config, Hash: b.Hash})
+	w.Create, err = json.Marshal(createRecord{Config: config, Hash: b.Hash})
 	return w, err
 }
 
 // InitialHash returns the hash of the initial state in a replica's creation record, or "" if the replica started empty.
-func BeganWith(create []byte) string {
-	var c created
+func InitialHash(create []byte) string {
+	var c createRecord
 	if json.Unmarshal(create, &c) != nil {
 		return ""
 	}
@@ -52,8 +52,8 @@ func BeganWith(create []byte) string {
 }
 
 // CreationConfig returns the configuration in a replica's creation record.
-func BeganAs(create []byte) cluster.Config {
-	var c created
+func CreationConfig(create []byte) cluster.Config {
+	var c createRecord
 	if json.Unmarshal(create, &c) != nil {
 		return cluster.Config{}
 	}

@@ -12,36 +12,36 @@ import (
 // no entries follow, the next tick sends them.
 //
 // Followers therefore apply up to one tick later, which only stale reads can observe.
-type commits struct {
-	held map[uint64]*raftpb.Message // by recipient
+type commitNotices struct {
+	deferred map[uint64]*raftpb.Message // by recipient
 	// confChangePending is set during a membership change. Nothing is deferred then, because a removed replica learns
 	// of its removal only from a message sent before the change is applied.
-	changing bool
+	confChangePending bool
 	// acks determines the voters to which replication can be deferred.
-	confirmed confirmations
+	acks followerAcks
 }
 
 // deferCommitNotice keeps an append message without entries for the next tick, and reports whether it did.
-func (r *Replica) hold(m *raftpb.Message) bool {
+func (r *Replica) deferCommitNotice(m *raftpb.Message) bool {
 	c := &r.commits
-	if len(m.GetEntries()) > 0 || !r.leading || r.appliedTerm != r.raftTerm || c.changing || r.config.Joint() {
-		delete(c.held, m.GetTo()) // m supersedes it
+	if len(m.GetEntries()) > 0 || !r.leading || r.appliedTerm != r.raftTerm || c.confChangePending || r.config.Joint() {
+		delete(c.deferred, m.GetTo()) // m supersedes it
 		return false
 	}
-	if c.held == nil {
-		c.held = map[uint64]*raftpb.Message{}
+	if c.deferred == nil {
+		c.deferred = map[uint64]*raftpb.Message{}
 	}
-	c.held[m.GetTo()] = m
+	c.deferred[m.GetTo()] = m
 	return true
 }
 
 // flushCommitNotices sends the deferred messages.
-func (r *Replica) sendCommits() {
-	if len(r.commits.held) == 0 {
+func (r *Replica) flushCommitNotices() {
+	if len(r.commits.deferred) == 0 {
 		return
 	}
-	for _, to := range slices.Sorted(maps.Keys(r.commits.held)) {
-		r.deliver(r.commits.held[to])
+	for _, to := range slices.Sorted(maps.Keys(r.commits.deferred)) {
+		r.deliver(r.commits.deferred[to])
 	}
-	clear(r.commits.held)
+	clear(r.commits.deferred)
 }

@@ -41,7 +41,7 @@ func confChange(c *cluster.Config, req *cluster.ChangeConfig) (*raftpb.ConfChang
 			return nil, fmt.Errorf("partition %d: replica ID %d was already used (next is %d): %w",
 				req.Partition, l.ID, next, cluster.ErrConflict)
 		}
-		if holds(c, l.Node) {
+		if hasReplicaOn(c, l.Node) {
 			return nil, fmt.Errorf("partition %d: node %s already has a replica: %w",
 				req.Partition, l.Node.Short(), cluster.ErrInvalid)
 		}
@@ -74,7 +74,7 @@ func confChange(c *cluster.Config, req *cluster.ChangeConfig) (*raftpb.ConfChang
 	if voters < 1 {
 		return nil, fmt.Errorf("partition %d: the change would remove every voter: %w", req.Partition, cluster.ErrInvalid)
 	}
-	if err := possible(c, cc); err != nil {
+	if err := checkChange(c, cc); err != nil {
 		return nil, fmt.Errorf("partition %d: %w: %w", req.Partition, err, cluster.ErrInvalid)
 	}
 	ctx, err := json.Marshal(changeContext{Expected: req.ExpectedIndex, Nodes: req.AddLearners})
@@ -87,7 +87,7 @@ func confChange(c *cluster.Config, req *cluster.ChangeConfig) (*raftpb.ConfChang
 
 // checkCommittedChange returns an error if a committed change cannot be applied to c. The result depends only on the
 // log, so all replicas agree. The empty change, with which raft leaves a joint configuration, needs no context.
-func acceptable(c *cluster.Config, cc *raftpb.ConfChangeV2) (changeContext, error) {
+func checkCommittedChange(c *cluster.Config, cc *raftpb.ConfChangeV2) (changeContext, error) {
 	var ctx changeContext
 	if cc.LeaveJoint() {
 		if !c.Joint() {
@@ -102,11 +102,11 @@ func acceptable(c *cluster.Config, cc *raftpb.ConfChangeV2) (changeContext, erro
 		return ctx, fmt.Errorf("the change is based on configuration %d, but the current one is %d: %w",
 			ctx.Expected, c.Index, cluster.ErrConflict)
 	}
-	return ctx, possible(c, cc)
+	return ctx, checkChange(c, cc)
 }
 
 // newTracker converts c to a raft progress tracker. It returns an error for a configuration that would make raft panic.
-func tracked(c *cluster.Config) (tracker.ProgressTracker, error) {
+func newTracker(c *cluster.Config) (tracker.ProgressTracker, error) {
 	t, state := tracker.MakeProgressTracker(1, 0), confState(c)
 	config, progress, err := confchange.Restore(confchange.Changer{Tracker: t, LastIndex: 1}, state)
 	if err != nil {
@@ -120,8 +120,8 @@ func tracked(c *cluster.Config) (tracker.ProgressTracker, error) {
 }
 
 // checkChange returns an error for a change that would make raft panic.
-func possible(c *cluster.Config, cc *raftpb.ConfChangeV2) error {
-	t, err := tracked(c)
+func checkChange(c *cluster.Config, cc *raftpb.ConfChangeV2) error {
+	t, err := newTracker(c)
 	if err != nil {
 		return err
 	}
@@ -135,9 +135,9 @@ func possible(c *cluster.Config, cc *raftpb.ConfChangeV2) error {
 }
 
 // configOf converts a raft ConfState. It looks up nodes in the previous configuration and among the added replicas.
-func configOf(cs *raftpb.ConfState, index uint64, before *cluster.Config, brought []cluster.Replica) cluster.Config {
+func configOf(cs *raftpb.ConfState, index uint64, prev *cluster.Config, added []cluster.Replica) cluster.Config {
 	nodes := map[uint64]cluster.NodeID{}
-	for _, set := range [][]cluster.Replica{before.Voters, before.Outgoing, before.Learners, brought} {
+	for _, set := range [][]cluster.Replica{prev.Voters, prev.Outgoing, prev.Learners, added} {
 		for _, r := range set {
 			nodes[r.ID] = r.Node
 		}
@@ -157,9 +157,9 @@ func configOf(cs *raftpb.ConfState, index uint64, before *cluster.Config, brough
 		Voters:        list(cs.GetVoters()),
 		Outgoing:      list(cs.GetVotersOutgoing()),
 		Learners:      list(cs.GetLearners(), cs.GetLearnersNext()),
-		NextReplicaID: before.NextReplicaID,
+		NextReplicaID: prev.NextReplicaID,
 	}
-	for _, r := range brought {
+	for _, r := range added {
 		c.NextReplicaID = max(c.NextReplicaID, r.ID+1)
 	}
 	return c
@@ -214,7 +214,7 @@ func contains(rs []cluster.Replica, id uint64) bool {
 	return false
 }
 
-func holds(c *cluster.Config, n cluster.NodeID) bool {
+func hasReplicaOn(c *cluster.Config, n cluster.NodeID) bool {
 	for _, set := range [][]cluster.Replica{c.Voters, c.Outgoing, c.Learners} {
 		for _, r := range set {
 			if r.Node == n {

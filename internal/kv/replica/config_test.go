@@ -9,11 +9,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func abc() cluster.Config {
+func threeVoters() cluster.Config {
 	return InitialConfig([]cluster.Replica{{ID: 1, Node: "a"}, {ID: 2, Node: "b"}, {ID: 3, Node: "c"}})
 }
 
-func TestAChangeThatDoesNotFitIsRefusedBeforeItIsProposed(t *testing.T) {
+func TestConfChangeValidation(t *testing.T) {
 	for name, c := range map[string]struct {
 		change  func(*cluster.ChangeConfig)
 		config  func(*cluster.Config)
@@ -45,7 +45,7 @@ func TestAChangeThatDoesNotFitIsRefusedBeforeItIsProposed(t *testing.T) {
 		"adding one and removing another": {change: func(r *cluster.ChangeConfig) { r.Remove = []uint64{1} }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			config := abc()
+			config := threeVoters()
 			req := cluster.ChangeConfig{ExpectedIndex: config.Index, AddLearners: []cluster.Replica{{ID: 4, Node: "d"}}}
 			if c.change != nil {
 				c.change(&req)
@@ -63,30 +63,30 @@ func TestAChangeThatDoesNotFitIsRefusedBeforeItIsProposed(t *testing.T) {
 	}
 }
 
-func TestACommittedChangeForAnotherConfigurationIsRefusedByEveryReplica(t *testing.T) {
-	config := abc()
+func TestStaleCommittedChangeIsRejected(t *testing.T) {
+	config := threeVoters()
 	cc, err := confChange(&config, &cluster.ChangeConfig{ExpectedIndex: config.Index, Remove: []uint64{3}})
 	require.NoError(t, err)
-	_, err = acceptable(&config, cc)
+	_, err = checkCommittedChange(&config, cc)
 	require.NoError(t, err)
 
 	config.Index++
-	_, err = acceptable(&config, cc)
+	_, err = checkCommittedChange(&config, cc)
 	require.ErrorIs(t, err, cluster.ErrConflict)
 }
 
-func TestLeavingAJointConfigurationNeedsOne(t *testing.T) {
-	config := abc()
-	_, err := acceptable(&config, &raftpb.ConfChangeV2{})
+func TestLeaveJointRequiresJointConfig(t *testing.T) {
+	config := threeVoters()
+	_, err := checkCommittedChange(&config, &raftpb.ConfChangeV2{})
 	require.ErrorIs(t, err, cluster.ErrConflict)
 	config.Outgoing = config.Voters
-	_, err = acceptable(&config, &raftpb.ConfChangeV2{})
+	_, err = checkCommittedChange(&config, &raftpb.ConfChangeV2{})
 	require.NoError(t, err)
 }
 
-func TestAConfigurationSurvivesTheWayThroughTheLibrary(t *testing.T) {
+func TestConfStateRoundTrip(t *testing.T) {
 	for name, c := range map[string]cluster.Config{
-		"plain":    abc(),
+		"plain":    threeVoters(),
 		"learners": {Index: 5, Voters: []cluster.Replica{{ID: 1, Node: "a"}}, Learners: []cluster.Replica{{ID: 2, Node: "b"}}, NextReplicaID: 3},
 		"joint": {
 			Index:  9,
@@ -104,8 +104,8 @@ func TestAConfigurationSurvivesTheWayThroughTheLibrary(t *testing.T) {
 	}
 }
 
-func TestAReplicaIDIsUsedUpWhenAReplicaIsAdded(t *testing.T) {
-	config := abc()
+func TestAddingReplicaAdvancesNextID(t *testing.T) {
+	config := threeVoters()
 	require.EqualValues(t, 4, config.NextReplicaID)
 	cs := confState(&config)
 	cs.Learners = []uint64{6}
@@ -116,8 +116,8 @@ func TestAReplicaIDIsUsedUpWhenAReplicaIsAdded(t *testing.T) {
 
 // The coordinator deletes replicas based on the reported configuration, so a power loss must not make their votes
 // necessary again.
-func TestAChangeOfMembersIsReportedWhenItsCommitIsOnStableStorage(t *testing.T) {
-	s := newStandOf(t, abc().Voters[:1])
+func TestConfigIsReportedAfterCommitIsDurable(t *testing.T) {
+	s := newHarnessWithVoters(t, threeVoters().Voters[:1])
 	_ = s.r.rn.Campaign()
 	for range 4 {
 		s.sync()
@@ -126,7 +126,7 @@ func TestAChangeOfMembersIsReportedWhenItsCommitIsOnStableStorage(t *testing.T) 
 	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{ExpectedIndex: before.Index, AddLearners: []cluster.Replica{{ID: 2, Node: "b"}}}))
 	for range 4 {
 		s.round()
-		s.r.statusOld = true
+		s.r.statusStale = true
 		s.round()
 		if len(s.r.config.Learners) == 1 {
 			break

@@ -15,15 +15,15 @@ import (
 // that the replica does not have. Such a replica is therefore quarantined and rebuilt from the others.
 
 // checkAppendMatchesCommitted returns an error if an append conflicts with the locally committed entries.
-func (r *Replica) contradiction(m *raftpb.Message) error {
+func (r *Replica) checkAppendMatchesCommitted(m *raftpb.Message) error {
 	if m.GetTerm() < r.raftTerm || m.GetIndex() > r.hard.newest.Commit {
 		return nil // stale leader, or entirely above the commit index
 	}
-	if err := r.contradicts(m.GetIndex(), m.GetLogTerm()); err != nil {
+	if err := r.checkMatchesCommitted(m.GetIndex(), m.GetLogTerm()); err != nil {
 		return err
 	}
 	for _, e := range m.GetEntries() {
-		if err := r.contradicts(e.GetIndex(), e.GetTerm()); err != nil {
+		if err := r.checkMatchesCommitted(e.GetIndex(), e.GetTerm()); err != nil {
 			return err
 		}
 	}
@@ -31,7 +31,7 @@ func (r *Replica) contradiction(m *raftpb.Message) error {
 }
 
 // checkMatchesCommitted returns an error if an entry with a different term is committed at index.
-func (r *Replica) contradicts(index, term uint64) error {
+func (r *Replica) checkMatchesCommitted(index, term uint64) error {
 	commit := r.hard.newest.Commit
 	if index > commit {
 		return nil

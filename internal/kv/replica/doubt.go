@@ -44,35 +44,35 @@ import (
 
 // Message types that extend the raft protocol.
 const (
-	messageHowFar raftpb.MessageType = 100 // asks where the log ends; the context is the nonce
-	messageSoFar  raftpb.MessageType = 101 // the context is a tailResponse
+	msgTailQuery raftpb.MessageType = 100 // asks where the log ends; the context is the nonce
+	msgTailResp  raftpb.MessageType = 101 // the context is a tailResponse
 )
 
 // tailQueryTicks is the interval at which unanswered queries are repeated or a new round starts.
-const askTicks = 6
+const tailQueryTicks = 6
 
 // position identifies a log entry.
 type position struct{ term, index uint64 }
 
-func (p position) reaches(q position) bool {
+func (p position) atLeast(q position) bool {
 	return p.term > q.term || p.term == q.term && p.index >= q.index
 }
 
 // tailRecovery is the state of recovering an unverified log tail.
-type doubt struct {
-	open atomic.Bool // written by the owner
+type tailRecovery struct {
+	active atomic.Bool // written by the owner
 
-	nonce    uint64 // identifies the query round
-	askAt    uint64 // ticks
-	answers  map[uint64]howFar
-	rounds   int      // rounds to which all voters responded
-	durable  position // last entry on local stable storage
-	floor    position
-	hasFloor bool
+	nonce       uint64 // identifies the query round
+	nextQueryAt uint64 // ticks
+	responses   map[uint64]tailResponse
+	rounds      int      // rounds to which all voters responded
+	durable     position // last entry on local stable storage
+	target      position
+	hasTarget   bool
 }
 
 // tailResponse is the payload of a msgTailResp.
-type howFar struct {
+type tailResponse struct {
 	Nonce   uint64         `json:"nonce"`
 	Leading bool           `json:"leading,omitempty"`
 	Refused bool           `json:"refused,omitempty"`
@@ -83,58 +83,58 @@ type howFar struct {
 
 // TailUnverified reports whether the replica may have lost acknowledged entries. Quarantine does not clear it. It is
 // safe to call from any goroutine.
-func (r *Replica) Doubtful() bool { return r.doubt.open.Load() }
+func (r *Replica) TailUnverified() bool { return r.recovery.active.Load() }
 
 // beginTailRecovery starts recovery after the log was truncated.
-func (r *Replica) beginDoubt() {
+func (r *Replica) beginTailRecovery() {
 	r.logger.Warn("the end of the log was truncated: this replica will not vote until it confirms that no entries were lost")
 	last := r.log.LastIndex()
 	term, _ := r.log.Term(last) // 0 for an empty log
-	r.doubt.durable = position{term, last}
-	r.doubt.open.Store(true)
-	r.newRound()
+	r.recovery.durable = position{term, last}
+	r.recovery.active.Store(true)
+	r.newQueryRound()
 }
 
-func (r *Replica) newRound() {
+func (r *Replica) newQueryRound() {
 	var b [8]byte
 	crand.Read(b[:]) // never fails
-	r.doubt.nonce, r.doubt.answers = binary.LittleEndian.Uint64(b[:]), map[uint64]howFar{}
+	r.recovery.nonce, r.recovery.responses = binary.LittleEndian.Uint64(b[:]), map[uint64]tailResponse{}
 }
 
 // withholdsVote reports whether a vote request must be ignored because of tail recovery.
-func (r *Replica) abstains(m *raftpb.Message) bool {
-	d := &r.doubt
-	if !d.open.Load() {
+func (r *Replica) withholdsVote(m *raftpb.Message) bool {
+	d := &r.recovery
+	if !d.active.Load() {
 		return false
 	}
-	return !d.hasFloor || !position{m.GetLogTerm(), m.GetIndex()}.reaches(d.floor)
+	return !d.hasTarget || !position{m.GetLogTerm(), m.GetIndex()}.atLeast(d.target)
 }
 
 // sendTailQueries queries the peers that have not responded in this round.
-func (r *Replica) pursueDoubt() {
-	d := &r.doubt
-	if r.ticks < d.askAt {
+func (r *Replica) sendTailQueries() {
+	d := &r.recovery
+	if r.ticks < d.nextQueryAt {
 		return
 	}
-	d.askAt = r.ticks + askTicks
-	if r.countAnswers(); !d.open.Load() {
+	d.nextQueryAt = r.ticks + tailQueryTicks
+	if r.maybeFinishQueryRound(); !d.active.Load() {
 		return
 	}
-	ask := others(r.newestConfig(), r.id)
+	ask := otherVoters(r.newestConfig(), r.id)
 	if r.raftLeader != 0 && !contains(ask, r.raftLeader) {
-		ask = append(ask, cluster.Replica{ID: r.raftLeader, Node: r.seen[r.raftLeader]})
+		ask = append(ask, cluster.Replica{ID: r.raftLeader, Node: r.senderNodes[r.raftLeader]})
 	}
 	for _, o := range ask {
-		if _, known := d.answers[o.ID]; !known && o.Node != "" {
+		if _, known := d.responses[o.ID]; !known && o.Node != "" {
 			r.host.Send(o.Node, r.partition, Message{Raft: &raftpb.Message{
-				Type: messageHowFar.Enum(), From: new(r.id), To: new(o.ID), Context: binary.BigEndian.AppendUint64(nil, d.nonce),
+				Type: msgTailQuery.Enum(), From: new(r.id), To: new(o.ID), Context: binary.BigEndian.AppendUint64(nil, d.nonce),
 			}})
 		}
 	}
 }
 
 // otherVoters returns the incoming and outgoing voters of c, except self.
-func others(c *cluster.Config, self uint64) []cluster.Replica {
+func otherVoters(c *cluster.Config, self uint64) []cluster.Replica {
 	all := slices.Concat(c.Voters, c.Outgoing)
 	return slices.DeleteFunc(all, func(v cluster.Replica) bool { return v.ID == self })
 }
@@ -142,7 +142,7 @@ func others(c *cluster.Config, self uint64) []cluster.Replica {
 // newestConfig returns the newest configuration known locally or from a response.
 func (r *Replica) newestConfig() *cluster.Config {
 	newest := &r.config
-	for _, a := range r.doubt.answers {
+	for _, a := range r.recovery.responses {
 		if a.Config.Index > newest.Index {
 			newest = &a.Config
 		}
@@ -151,14 +151,14 @@ func (r *Replica) newestConfig() *cluster.Config {
 }
 
 // handleTailQuery tells a recovering replica where the local log ends.
-func (r *Replica) answerHowFar(from cluster.NodeID, m *raftpb.Message) {
+func (r *Replica) handleTailQuery(from cluster.NodeID, m *raftpb.Message) {
 	if r.frozen || len(m.GetContext()) != 8 {
 		return
 	}
-	a := howFar{Nonce: binary.BigEndian.Uint64(m.GetContext()), Config: r.config}
-	out := &raftpb.Message{Type: messageSoFar.Enum(), From: new(r.id), To: new(m.GetFrom())}
+	a := tailResponse{Nonce: binary.BigEndian.Uint64(m.GetContext()), Config: r.config}
+	out := &raftpb.Message{Type: msgTailResp.Enum(), From: new(r.id), To: new(m.GetFrom())}
 	switch {
-	case r.state == cluster.ReplicaRefused:
+	case r.state == cluster.ReplicaQuarantined:
 		a.Refused, a.Config = true, cluster.Config{}
 	case r.running():
 		b := r.rn.BasicStatus()
@@ -179,85 +179,85 @@ func (r *Replica) answerHowFar(from cluster.NodeID, m *raftpb.Message) {
 }
 
 // handleTailResp records the response to a tail query.
-func (r *Replica) hearHowFar(m *raftpb.Message) {
-	d := &r.doubt
-	var a howFar
-	if !r.running() || !d.open.Load() || json.Unmarshal(m.GetContext(), &a) != nil || a.Nonce != d.nonce {
+func (r *Replica) handleTailResp(m *raftpb.Message) {
+	d := &r.recovery
+	var a tailResponse
+	if !r.running() || !d.active.Load() || json.Unmarshal(m.GetContext(), &a) != nil || a.Nonce != d.nonce {
 		return
 	}
 	a.end = position{m.GetLogTerm(), m.GetIndex()}
 	if a.Leading {
 		// A stale leader is ignored and will be queried again.
 		if m.GetTerm() >= r.rn.BasicStatus().GetTerm() {
-			r.setFloor(a.end)
+			r.setRecoveryTarget(a.end)
 		}
 		return
 	}
-	d.answers[m.GetFrom()] = a
-	r.countAnswers()
+	d.responses[m.GetFrom()] = a
+	r.maybeFinishQueryRound()
 }
 
 // maybeFinishQueryRound completes the round if all voters have responded.
-func (r *Replica) countAnswers() {
-	d := &r.doubt
+func (r *Replica) maybeFinishQueryRound() {
+	d := &r.recovery
 	config := r.newestConfig()
 	if config.Index == 0 {
 		return // an empty replica has no peers; it must wait for a leader
 	}
 	end := d.durable
-	for _, v := range others(config, r.id) {
-		a, known := d.answers[v.ID]
+	for _, v := range otherVoters(config, r.id) {
+		a, known := d.responses[v.ID]
 		switch {
 		case !known && !r.host.Lost(v.Node):
 			return
-		case a.end.reaches(end):
+		case a.end.atLeast(end):
 			end = a.end
 		}
 	}
 	d.rounds++
-	r.newRound()
-	if d.rounds == 1 && len(others(config, r.id)) > 0 {
-		d.askAt = 0 // start the second round immediately
+	r.newQueryRound()
+	if d.rounds == 1 && len(otherVoters(config, r.id)) > 0 {
+		d.nextQueryAt = 0 // start the second round immediately
 		return
 	}
-	d.askAt = r.ticks + askTicks
-	r.setFloor(end)
+	d.nextQueryAt = r.ticks + tailQueryTicks
+	r.setRecoveryTarget(end)
 }
 
 // setRecoveryTarget lowers the target to p. Every target is safe, so the lowest one is kept.
-func (r *Replica) setFloor(p position) {
-	d := &r.doubt
-	if !d.hasFloor || d.floor.reaches(p) {
-		d.floor, d.hasFloor = p, true
+func (r *Replica) setRecoveryTarget(p position) {
+	d := &r.recovery
+	if !d.hasTarget || d.target.atLeast(p) {
+		d.target, d.hasTarget = p, true
 	}
-	r.settleDoubt()
+	r.maybeEndTailRecovery()
 }
 
 // recordDurableTail advances the durable log position after w was synced.
-func (r *Replica) stored(w *wal.Write) {
-	if !r.doubt.open.Load() {
+func (r *Replica) recordDurableTail(w *wal.Write) {
+	if !r.recovery.active.Load() {
 		return
 	}
 	if s := w.Snapshot; s != nil && s.Received {
-		r.doubt.durable = position{s.Term, s.Index}
+		r.recovery.durable = position{s.Term, s.Index}
 	}
 	if n := len(w.Entries); n > 0 {
-		r.doubt.durable = position{w.Entries[n-1].Term, w.Entries[n-1].Index}
+		r.recovery.durable = position{w.Entries[n-1].Term, w.Entries[n-1].Index}
 	}
-	r.settleDoubt()
+	r.maybeEndTailRecovery()
 }
 
 // maybeEndTailRecovery ends recovery if the durable log has reached the target.
-func (r *Replica) settleDoubt() {
-	d := &r.doubt
-	if d.hasFloor && d.durable.reaches(d.floor) {
-		r.logger.Info("this replica has recovered every entry that it may have acknowledged", "term", d.floor.term, "index", d.floor.index)
-		r.endDoubt()
+func (r *Replica) maybeEndTailRecovery() {
+	d := &r.recovery
+	if d.hasTarget && d.durable.atLeast(d.target) {
+		r.logger.Info("this replica has recovered every entry that it may have acknowledged", "term", d.target.term, "index", d.target.index)
+		r.endTailRecovery()
 	}
 }
 
-func (r *Replica) endDoubt() {
-	r.doubt.open.Store(false)
-	r.doubt.answers = nil
-	r.statusOld = true
+func (r *Replica) endTailRecovery() {
+	r.recovery.active.Store(false)
+	r.recovery.responses = nil
+	r.statusStale = true
 }

@@ -18,7 +18,7 @@ import (
 
 // recoveringReplica is a replica with an unverified tail, and its Host. It is replica 1 of three in term 5, and its log
 // ends with entry 3 of term 4.
-type doubter struct {
+type recoveringReplica struct {
 	*Replica
 	t    *testing.T
 	log  *wal.Log
@@ -26,14 +26,14 @@ type doubter struct {
 	lost map[cluster.NodeID]bool
 }
 
-func newDoubter(t *testing.T) *doubter {
-	d := &doubter{t: t, sent: map[uint64]*raftpb.Message{}, lost: map[cluster.NodeID]bool{}}
+func newRecoveringReplica(t *testing.T) *recoveringReplica {
+	d := &recoveringReplica{t: t, sent: map[uint64]*raftpb.Message{}, lost: map[cluster.NodeID]bool{}}
 	logger := slog.New(slog.DiscardHandler)
 	var err error
 	d.log, _, err = wal.Open(wal.Options{FS: crashfs.New(), Dir: "/log", NodeID: "a", Logger: logger})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, d.log.Close()) })
-	config := abc()
+	config := threeVoters()
 	w, err := Create(0, 1, config.Voters)
 	require.NoError(t, err)
 	w.HardState = &wal.HardState{Term: 5, Vote: 2, Commit: 1}
@@ -43,203 +43,204 @@ func newDoubter(t *testing.T) *doubter {
 	d.log.Append(w)
 	<-done
 	d.Replica, err = New(Options{
-		Partitions: 1, ID: 1, Node: "a", Host: d, Clock: &handClock{}, Log: d.log.Group(0), Logger: logger, Timing: DefaultTiming(),
+		Partitions: 1, ID: 1, Node: "a", Host: d, Clock: &manualClock{}, Log: d.log.Group(0), Logger: logger, Timing: DefaultTiming(),
 		Settings: cluster.DefaultSettings(),
-	}, &wal.Replica{Replica: 1, Create: w.Create, HardState: *w.HardState, Snapshot: w.Snapshot, First: 2, Last: 3, Doubtful: true})
+	}, &wal.Replica{Replica: 1, Create: w.Create, HardState: *w.HardState, Snapshot: w.Snapshot, First: 2, Last: 3, TailUnverified: true})
 	require.NoError(t, err)
 	return d
 }
 
 // Send implements Host.
-func (d *doubter) Send(_ cluster.NodeID, _ uint32, m Message) {
+func (d *recoveringReplica) Send(_ cluster.NodeID, _ uint32, m Message) {
 	require.NotContains(d.t, []raftpb.MessageType{raftpb.MsgVote, raftpb.MsgPreVote}, m.Raft.GetType())
-	if m.Raft.GetType() == messageHowFar {
+	if m.Raft.GetType() == msgTailQuery {
 		d.sent[m.Raft.GetTo()] = m.Raft
 	}
 }
 
-func (d *doubter) StartOffspring(*Offspring)  {}
-func (d *doubter) Stored(*Replica)            {}
-func (d *doubter) Lost(n cluster.NodeID) bool { return d.lost[n] }
+func (d *recoveringReplica) StartChild(*Child)          {}
+func (d *recoveringReplica) SnapshotStored(*Replica)    {}
+func (d *recoveringReplica) Lost(n cluster.NodeID) bool { return d.lost[n] }
 
 // Write implements Host.
-func (d *doubter) Write(w *wal.Write) { d.log.Append(w) }
+func (d *recoveringReplica) Write(w *wal.Write) { d.log.Append(w) }
 
 // SendSnapshot implements Host.
-func (d *doubter) SendSnapshot(cluster.NodeID, SnapshotHeader, io.ReadCloser, func(error)) {}
+func (d *recoveringReplica) SendSnapshot(cluster.NodeID, SnapshotHeader, io.ReadCloser, func(error)) {
+}
 
 // Post implements Host.
-func (d *doubter) Post(*Replica, func()) {}
+func (d *recoveringReplica) Post(*Replica, func()) {}
 
 // Wake implements Host.
-func (d *doubter) Wake(*Replica) {}
+func (d *recoveringReplica) Wake(*Replica) {}
 
 // Background implements Host.
-func (d *doubter) Background(func()) {}
+func (d *recoveringReplica) Background(func()) {}
 
 // BeginCompaction implements Host.
-func (d *doubter) BeginCompaction() bool { return false }
+func (d *recoveringReplica) BeginCompaction() bool { return false }
 
 // EndCompaction implements Host.
-func (d *doubter) EndCompaction() {}
+func (d *recoveringReplica) EndCompaction() {}
 
 // Pace implements Host.
-func (d *doubter) Pace(int) (rest func()) { return func() {} }
+func (d *recoveringReplica) Pace(int) (rest func()) { return func() {} }
 
 // Finish implements Host.
-func (d *doubter) Finish(*Request, Outcome) {}
+func (d *recoveringReplica) Finish(*Request, Outcome) {}
 
 // Publish implements Host.
-func (d *doubter) Publish([]command.Message) {}
+func (d *recoveringReplica) Publish([]command.Message) {}
 
 // LeadershipChanged implements Host.
-func (d *doubter) LeadershipChanged(*Replica) {}
+func (d *recoveringReplica) LeadershipChanged(*Replica) {}
 
 // Changed implements Host.
-func (d *doubter) Changed(*Replica) {}
+func (d *recoveringReplica) Changed(*Replica) {}
 
 // awaitQueries ticks until the replica has sent its tail queries again.
-func (d *doubter) ask() {
+func (d *recoveringReplica) awaitQueries() {
 	clear(d.sent)
-	for range askTicks + 1 {
+	for range tailQueryTicks + 1 {
 		d.Tick()
 	}
 }
 
 // respond responds to the latest tail query sent to replica from.
-func (d *doubter) answer(from, term uint64, end position, change func(*howFar)) {
+func (d *recoveringReplica) respond(from, term uint64, end position, change func(*tailResponse)) {
 	q := d.sent[from]
 	require.NotNil(d.t, q, "replica %d was not asked", from)
 	nonce := uint64(0)
 	for _, b := range q.GetContext() {
 		nonce = nonce<<8 | uint64(b)
 	}
-	a := howFar{Nonce: nonce, Config: d.config}
+	a := tailResponse{Nonce: nonce, Config: d.config}
 	if change != nil {
 		change(&a)
 	}
 	context, err := json.Marshal(a)
 	require.NoError(d.t, err)
 	d.Step(cluster.NodeID(fmt.Sprint(from)), Message{Raft: &raftpb.Message{
-		Type: messageSoFar.Enum(), From: new(from), To: new(uint64(1)), Term: new(term), LogTerm: new(end.term), Index: new(end.index), Context: context,
+		Type: msgTailResp.Enum(), From: new(from), To: new(uint64(1)), Term: new(term), LogTerm: new(end.term), Index: new(end.index), Context: context,
 	}})
 }
 
-func leads(a *howFar) { a.Leading = true }
+func asLeader(a *tailResponse) { a.Leading = true }
 
 // votesFor reports whether the replica would consider a candidate whose log ends at end.
-func (d *doubter) votesFor(end position) bool {
-	return !d.abstains(&raftpb.Message{Type: raftpb.MsgVote.Enum(), LogTerm: new(end.term), Index: new(end.index)})
+func (d *recoveringReplica) votesFor(end position) bool {
+	return !d.withholdsVote(&raftpb.Message{Type: raftpb.MsgVote.Enum(), LogTerm: new(end.term), Index: new(end.index)})
 }
 
-func TestACopyInDoubtVotesForNobodyBeforeItKnowsMore(t *testing.T) {
-	d := newDoubter(t)
+func TestNoVotesWithoutRecoveryTarget(t *testing.T) {
+	d := newRecoveringReplica(t)
 	require.False(t, d.votesFor(position{9, 99}))
 	for range 100 { // Send fails the test if it campaigns
 		d.Tick()
 		d.Flush()
 	}
-	require.True(t, d.Doubtful())
+	require.True(t, d.TailUnverified())
 }
 
-func TestTheLeadersLogIsAFloor(t *testing.T) {
-	d := newDoubter(t)
-	d.ask()
-	d.answer(2, 5, position{5, 9}, leads)
-	require.True(t, d.Doubtful(), "it has entry 3 only")
+func TestLeaderLogSetsRecoveryTarget(t *testing.T) {
+	d := newRecoveringReplica(t)
+	d.awaitQueries()
+	d.respond(2, 5, position{5, 9}, asLeader)
+	require.True(t, d.TailUnverified(), "it has entry 3 only")
 	require.False(t, d.votesFor(position{5, 8}))
 	require.True(t, d.votesFor(position{5, 9}))
-	d.stored(&wal.Write{Entries: []wal.Entry{{Term: 5, Index: 8}}})
-	require.True(t, d.Doubtful())
-	d.stored(&wal.Write{Entries: []wal.Entry{{Term: 5, Index: 9}}})
-	require.False(t, d.Doubtful())
+	d.recordDurableTail(&wal.Write{Entries: []wal.Entry{{Term: 5, Index: 8}}})
+	require.True(t, d.TailUnverified())
+	d.recordDurableTail(&wal.Write{Entries: []wal.Entry{{Term: 5, Index: 9}}})
+	require.False(t, d.TailUnverified())
 	require.True(t, d.votesFor(position{1, 1}), "from now on the library decides")
 }
 
-func TestALeaderThatWasReplacedIsNoAnswer(t *testing.T) {
-	d := newDoubter(t)
+func TestTailRecoveryIgnoresStaleLeader(t *testing.T) {
+	d := newRecoveringReplica(t)
 	for range 3 {
-		d.ask()
-		d.answer(2, 4, position{4, 3}, leads) // a stale leader
+		d.awaitQueries()
+		d.respond(2, 4, position{4, 3}, asLeader) // a stale leader
 		if d.sent[3] != nil {
-			d.answer(3, 5, position{4, 3}, nil)
+			d.respond(3, 5, position{4, 3}, nil)
 		}
 	}
-	require.True(t, d.Doubtful())
+	require.True(t, d.TailUnverified())
 	require.False(t, d.votesFor(position{9, 99}))
 }
 
-func TestWithoutALeaderAllVotersHaveToAnswerTwice(t *testing.T) {
-	d := newDoubter(t)
-	d.ask()
-	d.answer(2, 5, position{4, 3}, nil)
-	d.answer(3, 5, position{4, 2}, nil)
-	require.True(t, d.Doubtful(), "replica 3 may have confirmed more since, to a leader that led when it answered")
-	d.ask()
-	d.answer(3, 5, position{4, 4}, nil)
+func TestLeaderlessTailRecoveryNeedsTwoRounds(t *testing.T) {
+	d := newRecoveringReplica(t)
+	d.awaitQueries()
+	d.respond(2, 5, position{4, 3}, nil)
+	d.respond(3, 5, position{4, 2}, nil)
+	require.True(t, d.TailUnverified(), "replica 3 may have confirmed more since, to a leader that led when it answered")
+	d.awaitQueries()
+	d.respond(3, 5, position{4, 4}, nil)
 	require.False(t, d.votesFor(position{9, 99}), "one of them is not enough")
-	d.answer(2, 5, position{4, 3}, nil)
-	require.True(t, d.Doubtful())
+	d.respond(2, 5, position{4, 3}, nil)
+	require.True(t, d.TailUnverified())
 	require.False(t, d.votesFor(position{4, 3}))
 	require.True(t, d.votesFor(position{4, 4}))
 }
 
-func TestAnAnswerToAnEarlierQuestionDoesNotCount(t *testing.T) {
-	d := newDoubter(t)
-	d.ask()
+func TestTailRecoveryIgnoresStaleNonce(t *testing.T) {
+	d := newRecoveringReplica(t)
+	d.awaitQueries()
 	late := d.sent[3]
-	d.answer(2, 5, position{4, 3}, nil)
-	d.answer(3, 5, position{4, 3}, nil)
-	d.ask()
-	d.answer(2, 5, position{4, 3}, nil)
+	d.respond(2, 5, position{4, 3}, nil)
+	d.respond(3, 5, position{4, 3}, nil)
+	d.awaitQueries()
+	d.respond(2, 5, position{4, 3}, nil)
 	d.sent[3] = late
-	d.answer(3, 5, position{4, 3}, nil)
-	require.True(t, d.Doubtful())
+	d.respond(3, 5, position{4, 3}, nil)
+	require.True(t, d.TailUnverified())
 }
 
-func TestACopyThatIsGoneForGoodIsNotWaitedFor(t *testing.T) {
+func TestTailRecoverySkipsLostReplicas(t *testing.T) {
 	t.Run("lost", func(t *testing.T) {
-		d := newDoubter(t)
+		d := newRecoveringReplica(t)
 		d.lost["c"] = true
 		for range 2 {
-			d.ask()
-			d.answer(2, 5, position{4, 3}, nil)
+			d.awaitQueries()
+			d.respond(2, 5, position{4, 3}, nil)
 		}
-		require.False(t, d.Doubtful())
+		require.False(t, d.TailUnverified())
 	})
 	t.Run("refused", func(t *testing.T) {
-		d := newDoubter(t)
+		d := newRecoveringReplica(t)
 		for range 2 {
-			d.ask()
-			d.answer(2, 5, position{4, 3}, nil)
-			d.answer(3, 0, position{}, func(a *howFar) { a.Refused, a.Config = true, cluster.Config{} })
+			d.awaitQueries()
+			d.respond(2, 5, position{4, 3}, nil)
+			d.respond(3, 0, position{}, func(a *tailResponse) { a.Refused, a.Config = true, cluster.Config{} })
 		}
-		require.False(t, d.Doubtful())
+		require.False(t, d.TailUnverified())
 	})
 	t.Run("only away", func(t *testing.T) {
-		d := newDoubter(t)
+		d := newRecoveringReplica(t)
 		for range 9 {
-			d.ask()
+			d.awaitQueries()
 			if d.sent[2] != nil {
-				d.answer(2, 5, position{4, 3}, nil)
+				d.respond(2, 5, position{4, 3}, nil)
 			}
 		}
-		require.True(t, d.Doubtful())
+		require.True(t, d.TailUnverified())
 	})
 }
 
-func TestWhoHasANewerConfigurationSaysWhoIsAsked(t *testing.T) {
-	d := newDoubter(t)
-	newer := func(a *howFar) {
+func TestTailRecoveryUsesNewestConfig(t *testing.T) {
+	d := newRecoveringReplica(t)
+	newer := func(a *tailResponse) {
 		a.Config = cluster.Config{Index: 7, Voters: []cluster.Replica{{ID: 1, Node: "a"}, {ID: 2, Node: "b"}, {ID: 4, Node: "d"}}}
 	}
 	for range 2 {
-		d.ask()
-		d.answer(2, 5, position{4, 3}, newer)
-		d.ask()
+		d.awaitQueries()
+		d.respond(2, 5, position{4, 3}, newer)
+		d.awaitQueries()
 		require.Nil(t, d.sent[3], "replica 3 is no member any more")
-		require.True(t, d.Doubtful())
-		d.answer(4, 5, position{4, 3}, newer)
+		require.True(t, d.TailUnverified())
+		d.respond(4, 5, position{4, 3}, newer)
 	}
-	require.False(t, d.Doubtful())
+	require.False(t, d.TailUnverified())
 }

@@ -20,77 +20,77 @@ func (r *Replica) Tick() {
 		return
 	}
 	r.ticks++
-	now := r.lookAtClocks()
-	if r.doubt.open.Load() {
-		r.pursueDoubt()
+	now := r.checkClocks()
+	if r.recovery.active.Load() {
+		r.sendTailQueries()
 	}
-	r.tickLibrary()
-	r.succeed()
-	r.expireHold()
-	r.recollection.forget(now)
-	r.endGathering()
+	r.tickRaft()
+	r.maybeCampaignEarly()
+	r.expirePause()
+	r.replyCache.expire(now)
+	r.endGracePeriod()
 	r.expireCalls(now)
 	if r.leading {
 		r.renewLease(now) // a single voter gets no heartbeat responses
-		if r.ticks-r.reads.askedAt >= askReadsAgain {
-			r.askQuorum()
+		if r.ticks-r.reads.requestedAt >= readIndexRetryTicks {
+			r.requestReadIndex()
 		}
 	}
 	r.collectGarbage()
 	r.maybeCompact()
-	r.writeOwed()
-	r.sendCommits()
-	r.statusOld = r.statusOld || r.ticks%uint64(r.timing.HeartbeatTicks) == 0
+	r.flushCommitIndex()
+	r.flushCommitNotices()
+	r.statusStale = r.statusStale || r.ticks%uint64(r.timing.HeartbeatTicks) == 0
 }
 
 // Step handles a message from a replica on node from.
 func (r *Replica) Step(from cluster.NodeID, m Message) {
-	if r.object(&m) {
+	if r.dropIfInvalid(&m) {
 		return
 	}
 	raftMsg := m.Raft
 	switch raftMsg.GetType() {
-	case messageHowFar:
-		r.answerHowFar(from, raftMsg)
+	case msgTailQuery:
+		r.handleTailQuery(from, raftMsg)
 		return
-	case messageSoFar:
-		r.hearHowFar(raftMsg)
+	case msgTailResp:
+		r.handleTailResp(raftMsg)
 		return
 	}
 	if !r.running() || r.frozen {
 		return
 	}
-	r.see(raftMsg.GetFrom(), from)
+	r.recordSender(raftMsg.GetFrom(), from)
 	switch raftMsg.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
-		if r.abstains(raftMsg) || !r.free(raftMsg) {
+		if r.withholdsVote(raftMsg) || !r.mayVote(raftMsg) {
 			return
 		}
-		r.yield(raftMsg)
+		r.favorSoleVoter(raftMsg)
 	case raftpb.MsgHeartbeat:
 		// A heartbeat's commit index never exceeds what this replica has acknowledged.
 		if last := r.log.LastIndex(); raftMsg.GetCommit() > last {
-			r.refuse(fmt.Errorf("the log ends at entry %d, but entry %d was confirmed: the volume has lost what was on stable storage",
+			r.quarantine(fmt.Errorf("the log ends at entry %d, but entry %d was confirmed: the volume has lost what was on stable storage",
 				last, raftMsg.GetCommit()))
 			return
 		}
-		if r.cut != 0 && raftMsg.GetCommit() > r.cut {
-			raftMsg.Commit = new(r.cut) // the next heartbeat advances it further
+		if r.truncatedTo != 0 && raftMsg.GetCommit() > r.truncatedTo {
+			raftMsg.Commit = new(r.truncatedTo) // the next heartbeat advances it further
 		}
-		if raftMsg.GetTerm() >= r.heardTerm {
-			r.heardTerm, r.heardAt, r.counted = raftMsg.GetTerm(), m.SentAt, m.Echo
+		if raftMsg.GetTerm() >= r.heartbeatTerm {
+			r.heartbeatTerm, r.heartbeatSentAt, r.leaderLease = raftMsg.GetTerm(), m.SentAt, m.Echo
 		}
 		r.heardLeader(raftMsg.GetTerm())
 	case raftpb.MsgApp:
-		if err := r.contradiction(raftMsg); err != nil {
-			r.refuse(err)
+		if err := r.checkAppendMatchesCommitted(raftMsg); err != nil {
+			r.quarantine(err)
 			return
 		}
-		if !r.room.acceptEntries(raftMsg.GetEntries()) {
+		if !r.limits.acceptEntries(raftMsg.GetEntries()) {
 			return
 		}
 		if n := len(raftMsg.GetEntries()); n > 0 {
-			r.mayCut(raftMsg.GetIndex() + uint64(n))
+			r.recordPendingTruncation(raftMsg.GetIndex() + uint64(n))
 		}
 		r.heardLeader(raftMsg.GetTerm())
 	case raftpb.MsgHeartbeatResp:
@@ -107,10 +107,10 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 		}
 	case raftpb.MsgAppResp:
 		if r.leading && raftMsg.GetTerm() == r.raftTerm && !raftMsg.GetReject() {
-			r.commits.confirmed.note(raftMsg.GetFrom(), raftMsg.GetIndex())
+			r.commits.acks.record(raftMsg.GetFrom(), raftMsg.GetIndex())
 		}
 	case raftpb.MsgTimeoutNow:
-		if r.abstaining() {
+		if r.cannotCampaign() {
 			return
 		}
 	}
@@ -122,27 +122,27 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 
 // recordPendingTruncation records that raft may truncate its log after index. Until the stored log is truncated too, a
 // higher commit index would make raft panic.
-func (r *Replica) mayCut(index uint64) {
-	if r.cut == 0 || index < r.cut {
-		r.cut = index
+func (r *Replica) recordPendingTruncation(index uint64) {
+	if r.truncatedTo == 0 || index < r.truncatedTo {
+		r.truncatedTo = index
 	}
 }
 
 // maxSenderNodes bounds senderNodes. An evicted sender is added again with its next message.
-const maxSeen = 64
+const maxSenderNodes = 64
 
 // recordSender remembers the node of a replica, which may not be in the local configuration.
-func (r *Replica) see(replica uint64, node cluster.NodeID) {
-	if len(r.seen) >= maxSeen {
-		clear(r.seen)
+func (r *Replica) recordSender(replica uint64, node cluster.NodeID) {
+	if len(r.senderNodes) >= maxSenderNodes {
+		clear(r.senderNodes)
 	}
-	r.seen[replica] = node
+	r.senderNodes[replica] = node
 }
 
 // step passes m to raft. Errors indicate stale or misdirected messages and are expected.
 func (r *Replica) step(m *raftpb.Message) {
-	if r.alone != nil && m.GetTerm() > r.raftTerm {
-		r.wake()
+	if r.fastPath != nil && m.GetTerm() > r.raftTerm {
+		r.leaveFastPath()
 	}
 	if err := r.rn.Step(m); err != nil {
 		r.logger.Debug("message ignored", "type", m.GetType().String(), "from", m.GetFrom(), "error", err)
@@ -170,45 +170,45 @@ func (r *Replica) PeerUnreachable(node cluster.NodeID) {
 
 // maxApplyBytes is how many bytes of entries a replica applies before it yields to the host's other replicas. It also
 // paces log replay at startup.
-const maxApplied = 64 << 10
+const maxApplyBytes = 64 << 10
 
 // Flush ends a round: it proposes the queued writes and processes raft's Ready. If there is a lot to apply, it applies
 // a part and asks the host for another round.
 func (r *Replica) Flush() {
-	r.room.releaseEntries()
+	r.limits.releaseEntries()
 	if !r.running() {
-		r.refuseQueued()
+		r.rejectQueued()
 		return
 	}
 	r.answered = r.answered[:0]
 	r.applyPostponed()
 	_ = r.proposeChange() // the coordinator retries a dropped change
 	r.proposeQueued()
-	r.askReads()
+	r.startReads()
 	for before := r.compact.bytes; r.hasReady(); {
-		if r.compact.bytes-before >= maxApplied {
+		if r.compact.bytes-before >= maxApplyBytes {
 			r.host.Wake(r)
 			return
 		}
-		r.handle(r.rn.Ready())
+		r.handleReady(r.rn.Ready())
 	}
 	r.advanceInFlight()
-	r.freeze()
-	r.cut = 0
+	r.advancePause()
+	r.truncatedTo = 0
 	r.dropIncoming()
-	if r.statusOld {
+	if r.statusStale {
 		r.publish()
 	}
 }
 
 // handleReady processes one Ready. Outgoing messages go first, because a snapshot message describes the state before
 // this Ready's entries are applied.
-func (r *Replica) handle(rd raft.Ready) {
+func (r *Replica) handleReady(rd raft.Ready) {
 	if rd.SoftState != nil || rd.HardState != nil {
-		r.noteLeadership(rd)
+		r.updateLeadership(rd)
 	}
 	for _, rs := range rd.ReadStates {
-		r.reads.confirmed(rs)
+		r.reads.confirm(rs)
 	}
 	for _, m := range rd.Messages {
 		switch m.GetTo() {
@@ -224,16 +224,16 @@ func (r *Replica) handle(rd raft.Ready) {
 }
 
 // updateLeadership reacts to a change of term, role or leader in raft.
-func (r *Replica) noteLeadership(rd raft.Ready) {
+func (r *Replica) updateLeadership(rd raft.Ready) {
 	b := r.rn.BasicStatus()
 	term := b.GetTerm()
 	if term == r.raftTerm && b.Lead == r.raftLeader && b.RaftState == r.raftRole {
 		return
 	}
 	if term != r.raftTerm || b.RaftState != raft.StateLeader {
-		r.commits = commits{}
+		r.commits = commitNotices{}
 		r.lease.revoke()
-		r.handedOver, r.inStep = false, false
+		r.sentTimeoutNow, r.heartbeatsAligned = false, false
 		clear(r.acked)
 	}
 	if term != r.raftTerm {
@@ -241,13 +241,13 @@ func (r *Replica) noteLeadership(rd raft.Ready) {
 	}
 	wasLeading, newTerm := r.leading, term != r.raftTerm
 	r.raftTerm, r.raftLeader, r.raftRole = term, b.Lead, b.RaftState
-	r.leading = b.RaftState == raft.StateLeader && r.outdated == ""
+	r.leading = b.RaftState == raft.StateLeader && r.unsupported == ""
 	switch {
 	case wasLeading && !r.leading:
 		r.stopLeading()
 	case r.leading && !wasLeading:
-		r.electedAt, r.leadsSince = r.ticks, r.clock.Monotonic()
-		r.beginGathering()
+		r.electedAt, r.leaderSince = r.ticks, r.clock.Monotonic()
+		r.beginGracePeriod()
 	}
 	if wasLeading != r.leading || newTerm {
 		r.logger.Info("leadership changed", "term", term, "leader", b.Lead, "leading", r.leading)
@@ -259,13 +259,13 @@ func (r *Replica) noteLeadership(rd raft.Ready) {
 func (r *Replica) announce() {
 	r.leader.Store(r.raftLeader)
 	r.publish()
-	r.account()
+	r.reportUsage()
 	r.host.LeadershipChanged(r)
 }
 
 // send passes m to the transport unless it can be deferred.
 func (r *Replica) send(m *raftpb.Message) {
-	if m.GetType() != raftpb.MsgApp || !r.hold(m) {
+	if m.GetType() != raftpb.MsgApp || !r.deferCommitNotice(m) {
 		r.deliver(m)
 	}
 }
@@ -274,27 +274,27 @@ func (r *Replica) send(m *raftpb.Message) {
 func (r *Replica) deliver(m *raftpb.Message) {
 	to := nodeOf(&r.config, m.GetTo())
 	if to == "" {
-		if to = r.seen[m.GetTo()]; to == "" {
+		if to = r.senderNodes[m.GetTo()]; to == "" {
 			return
 		}
 	}
-	out := Message{Raft: m, Spare: r.isSpare(m)}
+	out := Message{Raft: m, Deferrable: r.isDeferrable(m)}
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
-		if r.abstaining() {
+		if r.cannotCampaign() {
 			return
 		}
 	case raftpb.MsgHeartbeat:
-		out.SentAt, out.Echo = r.clock.Monotonic(), r.timing.promise().Nanoseconds()
-		if n, err := questions(m.GetContext()); err == nil {
+		out.SentAt, out.Echo = r.clock.Monotonic(), r.timing.leaseDuration().Nanoseconds()
+		if n, err := decodeReadSeq(m.GetContext()); err == nil {
 			r.reads.sent = max(r.reads.sent, n)
 		}
 	case raftpb.MsgHeartbeatResp:
-		if m.GetTerm() == r.heardTerm {
-			out.Echo = r.heardAt
+		if m.GetTerm() == r.heartbeatTerm {
+			out.Echo = r.heartbeatSentAt
 		}
 	case raftpb.MsgTimeoutNow:
-		r.handedOver = true
+		r.sentTimeoutNow = true
 		r.lease.revoke()
 	case raftpb.MsgSnap:
 		r.sendSnapshot(to, m)
@@ -309,17 +309,17 @@ func (r *Replica) deliver(m *raftpb.Message) {
 // the write is on stable storage.
 func (r *Replica) persist(m *raftpb.Message) {
 	w := &wal.Write{Partition: r.partition, Replica: r.id, Entries: walEntries(m.GetEntries())}
-	promise := r.hard.note(m)
+	mustSync := r.hard.update(m)
 	responses := m.GetResponses()
 	var install *incomingSnapshot
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
 		if install = r.takeIncoming(s); install == nil {
-			r.refuse(fmt.Errorf("snapshot %d was accepted but is not here", s.GetMetadata().GetIndex()))
+			r.quarantine(fmt.Errorf("snapshot %d was accepted but is not here", s.GetMetadata().GetIndex()))
 			return
 		}
 		w.Snapshot = install.ref
 	}
-	if promise || r.hard.owed && (len(w.Entries) > 0 || install != nil) {
+	if mustSync || r.hard.dirty && (len(w.Entries) > 0 || install != nil) {
 		w.HardState = r.hard.take()
 	} else if len(w.Entries) == 0 && install == nil && len(responses) == 0 {
 		return
@@ -341,7 +341,7 @@ func (r *Replica) persist(m *raftpb.Message) {
 			if install != nil {
 				r.install(install)
 			}
-			r.stored(w)
+			r.recordDurableTail(w)
 			for _, resp := range responses {
 				if resp.GetTo() == r.id {
 					r.step(resp)

@@ -12,9 +12,9 @@ import (
 const (
 	// minExpiryTicks is the interval between sweeps for expired keys, as in Redis. While sweeps find at most fewExpired
 	// keys, the interval grows up to maxExpiryTicks, because each sweep costs a log entry.
-	soonExpiryTicks = 2
-	expiryTicks     = 20
-	fewExpired      = 32
+	minExpiryTicks = 2
+	maxExpiryTicks = 20
+	fewExpired     = 32
 	// expiryBatch is about how many keys and hash fields a sweep deletes, and how many fields expireCommand deletes
 	// each time that it names a hash. The batch grows up to maxExpiryBatch while writes outpace it.
 	expiryBatch    = 1000
@@ -30,7 +30,7 @@ const (
 
 // sweeper schedules a leader's sweeps for expired keys.
 type sweeper struct {
-	next, pause uint64 // ticks: the next sweep, and the interval before it
+	next, interval uint64 // ticks: the next sweep, and the interval before it
 	// term and sequence identify the last proposed sweep. Until it is applied, another sweep would find the same keys.
 	term, sequence uint64
 	// limit is the batch size while there is a backlog, else 0. bytes is the size of the store at the last sweep.
@@ -53,13 +53,13 @@ func (r *Replica) proposeExpiry() bool {
 		s.hadTurn = false
 		return false
 	}
-	e := expired{now: r.stamp(), args: [][]byte{[]byte(expireCommand)}, format: 1}
+	e := sweepResult{now: r.nextBatchTime(), args: [][]byte{[]byte(expireCommand)}, format: 1}
 	st := r.store.Load()
 	st.Lock()
 	e.limit = s.batchSize(st.Bytes())
 	e.find(st)
 	st.Unlock()
-	s.schedule(r.ticks, &e, r.room.pressure.NearlyFull)
+	s.schedule(r.ticks, &e, r.limits.pressure.NearlyFull)
 	if e.count == 0 {
 		return false
 	}
@@ -86,26 +86,26 @@ func (s *sweeper) batchSize(storeBytes int64) int {
 }
 
 // schedule sets the time of the next sweep from the result of this one.
-func (s *sweeper) schedule(ticks uint64, e *expired, nearlyFull bool) {
+func (s *sweeper) schedule(ticks uint64, e *sweepResult, nearlyFull bool) {
 	wasFull := s.wasFull
 	s.limit, s.wasFull = 0, e.isFull()
 	switch {
 	case e.isFull(), wasFull: // a short batch after a full one may only be the end of a round
-		s.limit, s.pause = e.limit, 0
+		s.limit, s.interval = e.limit, 0
 	case e.count >= expiryBatch:
-		s.limit, s.pause = e.limit, 1
+		s.limit, s.interval = e.limit, 1
 	case nearlyFull:
-		s.pause = 1
+		s.interval = 1
 	case e.count == 0 || e.count > fewExpired || e.unfinished:
-		s.pause = soonExpiryTicks
+		s.interval = minExpiryTicks
 	default:
-		s.pause = min(2*max(s.pause, soonExpiryTicks), expiryTicks)
+		s.interval = min(2*max(s.interval, minExpiryTicks), maxExpiryTicks)
 	}
-	s.next = ticks + s.pause
+	s.next = ticks + s.interval
 }
 
 // sweepResult holds the expired keys found by one sweep.
-type expired struct {
+type sweepResult struct {
 	now        int64
 	limit      int      // maximum count
 	args       [][]byte // expireCommand and its keys
@@ -115,23 +115,23 @@ type expired struct {
 	unfinished bool     // the sweep stopped before the end of the index
 }
 
-func (e *expired) isFull() bool { return e.count >= e.limit || e.bytes >= maxExpiryBytes }
+func (e *sweepResult) isFull() bool { return e.count >= e.limit || e.bytes >= maxExpiryBytes }
 
 // find collects expired keys. The caller must hold the store's write lock.
-func (e *expired) find(st *store.Store) {
+func (e *sweepResult) find(st *store.Store) {
 	add := func(key []byte) {
 		if e.isFull() || command.IsLocked(st, key, nil) {
 			return // a later sweep finds it again
 		}
-		before, room := e.count, e.limit-e.count
+		before, remaining := e.count, e.limit-e.count
 		e.count++
 		if it, _ := st.Get(key); it.Kind == store.Hash && !it.Expired(e.now) {
 			h := keyspace.OpenHash(st, key, it, e.now)
-			e.count += h.Over()
+			e.count += h.NumExpired()
 			e.format = formats.FieldExpiry
 		}
 		key = bytes.Clone(key)
-		for n := min(e.count-before, room); n > 0 && e.bytes < maxExpiryBytes; n -= expiryBatch {
+		for n := min(e.count-before, remaining); n > 0 && e.bytes < maxExpiryBytes; n -= expiryBatch {
 			e.args, e.bytes = append(e.args, key), e.bytes+len(key)
 		}
 	}

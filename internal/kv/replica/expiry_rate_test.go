@@ -25,7 +25,7 @@ func TestExpiryKeepsUpWithWrites(t *testing.T) {
 		},
 	} {
 		t.Run(kind, func(t *testing.T) {
-			s := newStand(t)
+			s := newHarness(t)
 			s.lead()
 			var first *Request
 			var oneTick int64
@@ -34,7 +34,7 @@ func TestExpiryKeepsUpWithWrites(t *testing.T) {
 				s.clock.advance(50 * time.Millisecond)
 				s.r.Tick()
 				s.sync()
-				s.confirm(2)
+				s.ack(2)
 				if tick == 0 {
 					first, oneTick = c, s.r.Store().Bytes()
 				}
@@ -46,15 +46,15 @@ func TestExpiryKeepsUpWithWrites(t *testing.T) {
 	}
 }
 
-func TestABacklogOfExpiredKeysGoesWithoutPausesAndLetsWritesPass(t *testing.T) {
-	s := newLoneStand(t)
+func TestExpiryBacklogDrainsWithoutStarvingWrites(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	for i := range 10 * expiryBatch {
 		s.submit("SET", strconv.Itoa(i), "v", "PX", "100")
 	}
 	s.sync()
 	s.sync()
 	s.clock.advance(time.Second)
-	for range soonExpiryTicks {
+	for range minExpiryTicks {
 		s.r.Tick()
 	}
 	s.round()

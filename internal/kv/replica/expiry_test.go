@@ -13,9 +13,9 @@ import (
 
 // TestFieldExpiryUsesNewerFormat checks that all expired fields are eventually deleted, and that sweeps of keys alone
 // use a format that older versions can read.
-func TestExpiredFieldsAreDeletedForBuildsThatKnowThem(t *testing.T) {
+func TestFieldExpiryUsesNewerFormat(t *testing.T) {
 	const fields = 2500
-	s := newLoneStand(t)
+	s := newSingleVoterHarness(t)
 	args := []string{"HSETEX", "h", "PX", "1000", "FIELDS", strconv.Itoa(fields)}
 	for i := range fields {
 		args = append(args, strconv.Itoa(i), "v")
@@ -25,11 +25,11 @@ func TestExpiredFieldsAreDeletedForBuildsThatKnowThem(t *testing.T) {
 	s.submit("SET", "k", "v", "PX", "100000")
 	s.sync()
 	s.sync() // the writes queued meanwhile
-	places := func() int {
+	fieldCount := func() int {
 		st := s.r.Store()
 		it, _ := st.Get([]byte("h"))
 		h := keyspace.OpenHash(st, []byte("h"), it, 0)
-		return h.Places()
+		return h.StoredLen()
 	}
 	// format returns the batch format of the last entry.
 	format := func() uint8 {
@@ -38,19 +38,19 @@ func TestExpiredFieldsAreDeletedForBuildsThatKnowThem(t *testing.T) {
 		return entries[0].Data[0]
 	}
 	pass := func() { // enough ticks for a sweep and its follow-ups
-		for range 2 * expiryTicks {
+		for range 2 * maxExpiryTicks {
 			s.r.Tick()
 			s.sync()
 		}
 	}
 	s.clock.advance(time.Minute)
-	for range expiryTicks {
+	for range maxExpiryTicks {
 		s.r.Tick()
 		s.round()
 	}
-	require.Equal(t, fields+1, places(), "the log has not said so yet")
+	require.Equal(t, fields+1, fieldCount(), "the log has not said so yet")
 	pass()
-	require.Equal(t, 1, places())
+	require.Equal(t, 1, fieldCount())
 	require.EqualValues(t, formats.FieldExpiry, format())
 	s.clock.advance(time.Minute)
 	pass()
@@ -60,8 +60,8 @@ func TestExpiredFieldsAreDeletedForBuildsThatKnowThem(t *testing.T) {
 
 // TestExpiredKeysAreDeletedPromptly matters for clients that count keys or wait for expired events. Continuous expiry
 // must still add only occasional log entries.
-func TestWhatExpiresIsDeletedSoon(t *testing.T) {
-	s := newLoneStand(t)
+func TestExpiredKeysAreDeletedPromptly(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	tick := func(n int) {
 		for range n {
 			s.clock.advance(50 * time.Millisecond)
@@ -69,7 +69,7 @@ func TestWhatExpiresIsDeletedSoon(t *testing.T) {
 			s.sync()
 		}
 	}
-	tick(expiryTicks)
+	tick(maxExpiryTicks)
 	before := s.r.Store().Len()
 	s.submit("SET", "a", "v", "PX", "100")
 	s.submit("SET", "b", "v", "PX", "400")
@@ -80,7 +80,7 @@ func TestWhatExpiresIsDeletedSoon(t *testing.T) {
 	require.Equal(t, before, s.r.Store().Len())
 
 	keys, last := 0, s.r.log.LastIndex()
-	for range 10 * expiryTicks {
+	for range 10 * maxExpiryTicks {
 		s.submit("SET", strconv.Itoa(keys), "v", "PX", "1")
 		s.sync()
 		keys++

@@ -36,7 +36,7 @@ type Admission struct {
 const collectBytes = 1 << 20
 
 // gateState is a replica's bookkeeping for its Gate.
-type room struct {
+type gateState struct {
 	gate     Gate // nil: no limits
 	pressure capacity.Pressure
 	// reserved has the bytes that were admitted for each batch that is not applied yet, oldest first.
@@ -55,7 +55,7 @@ type reservation struct {
 // acceptEntries reserves log space for the leader's entries and reports whether it succeeded. If not, the follower
 // drops the message as if the network had lost it: the leader resends the entries, and its heartbeats still advance the
 // commit index.
-func (m *room) acceptEntries(entries []*raftpb.Entry) bool {
+func (m *gateState) acceptEntries(entries []*raftpb.Entry) bool {
 	if m.gate == nil || len(entries) == 0 {
 		return true
 	}
@@ -71,7 +71,7 @@ func (m *room) acceptEntries(entries []*raftpb.Entry) bool {
 }
 
 // releaseEntries ends the reservations of acceptEntries. The log counts the entries itself from the end of this round.
-func (m *room) releaseEntries() {
+func (m *gateState) releaseEntries() {
 	if m.accepted > 0 {
 		m.gate.ReleaseLog(m.accepted)
 		m.accepted = 0
@@ -85,18 +85,18 @@ func (q *queue) hasWrites() bool {
 }
 
 // admitByCapacity returns the writes that the gate admits. The others are refused or requeued.
-func (r *Replica) passGate(writes []*Request) []*Request {
-	if r.room.gate == nil || len(writes) == 0 {
+func (r *Replica) admitByCapacity(writes []*Request) []*Request {
+	if r.limits.gate == nil || len(writes) == 0 {
 		return writes
 	}
-	a := r.room.gate.Admit(r, writes)
+	a := r.limits.gate.Admit(r, writes)
 	if len(a.Waiting) > 0 {
 		r.queue.putBack(a.Waiting)
 	} else if len(a.Admitted) == 0 && r.queue.hasWrites() {
 		r.host.Wake(r) // no log write will complete and wake the replica
 	}
 	if a.Bytes > 0 {
-		r.room.reserved = append(r.room.reserved, reservation{sequence: r.proposals.sequence + 1, bytes: a.Bytes})
+		r.limits.reserved = append(r.limits.reserved, reservation{sequence: r.proposals.sequence + 1, bytes: a.Bytes})
 	}
 	r.finishAll(a.Refused, Done)
 	return a.Admitted
@@ -104,16 +104,16 @@ func (r *Replica) passGate(writes []*Request) []*Request {
 
 // releaseUnproposed ends the reservation for a batch that did not become an entry.
 func (r *Replica) releaseUnproposed() {
-	if n := len(r.room.reserved); n > 0 && r.room.reserved[n-1].sequence > r.proposals.sequence {
-		r.room.reserved = r.room.reserved[:n-1]
-		r.account()
+	if n := len(r.limits.reserved); n > 0 && r.limits.reserved[n-1].sequence > r.proposals.sequence {
+		r.limits.reserved = r.limits.reserved[:n-1]
+		r.reportUsage()
 	}
 }
 
 // reportUsage reports the replica's size to the gate. It runs before an entry's replies are sent, so that clients can
 // immediately use the space that they freed.
-func (r *Replica) account() {
-	m := &r.room
+func (r *Replica) reportUsage() {
+	m := &r.limits
 	if m.gate == nil || r.rn == nil {
 		return
 	}
@@ -133,7 +133,7 @@ func (r *Replica) account() {
 		}
 	}
 	if m.reserved = open; size.Leader {
-		size.Due = u.Due
+		size.Due = u.NextShrink
 	}
 	m.pressure = m.gate.Account(size, capacity.Garbage{Bytes: u.Garbage, Frozen: u.Frozen, Compactable: u.Compactable})
 	if m.pressure.Divisor != u.Divisor {
@@ -145,26 +145,26 @@ func (r *Replica) account() {
 
 // collectGarbage compacts the store without writes if the node needs that. It runs with every tick.
 func (r *Replica) collectGarbage() {
-	if r.room.pressure.Collect {
+	if r.limits.pressure.Collect {
 		st := r.store.Load()
 		st.Lock()
 		st.Compact(collectBytes)
 		st.Unlock()
 	}
-	r.account()
+	r.reportUsage()
 }
 
 // applyOrPostpone handles an apply message from raft.
 func (r *Replica) applyOrPostpone(m *raftpb.Message) {
-	r.room.postponed = append(r.room.postponed, m)
+	r.limits.postponed = append(r.limits.postponed, m)
 	r.applyPostponed()
 }
 
 // applyPostponed applies committed entries. A follower waits while a snapshot pins so much memory that further
 // overwrites would exceed the node's limit. It still appends and acknowledges entries, so the group is not delayed.
 func (r *Replica) applyPostponed() {
-	for m := &r.room; len(m.postponed) > 0 && r.running(); {
-		if r.isLoading() || m.gate != nil && !r.leading && r.outdated == "" && !m.gate.MayApply(r) {
+	for m := &r.limits; len(m.postponed) > 0 && r.running(); {
+		if r.isLoading() || m.gate != nil && !r.leading && r.unsupported == "" && !m.gate.MayApply(r) {
 			return
 		}
 		next := m.postponed[0]

@@ -23,12 +23,12 @@ func (*tightGate) Account(capacity.Replica, capacity.Garbage) capacity.Pressure 
 	return capacity.Pressure{}
 }
 
-func TestAFollowerConfirmsEntriesThatItCannotApplyYet(t *testing.T) {
-	s, gate := newStand(t), &tightGate{pinned: true}
-	s.r.room.gate = gate
-	s.step(2, entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+func TestFollowerAcknowledgesWhileApplyIsPostponed(t *testing.T) {
+	s, gate := newHarness(t), &tightGate{pinned: true}
+	s.r.limits.gate = gate
+	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
-	s.step(2, entriesOf(5, initialIndex+2, 5, batch(2, 2, 1000, "APPEND", "k", "b")))
+	s.step(2, appendMsg(5, initialIndex+2, 5, batch(2, 2, 1000, "APPEND", "k", "b")))
 	s.sync()
 	confirmed := s.take(raftpb.MsgAppResp)
 	require.EqualValues(t, initialIndex+3, confirmed[len(confirmed)-1].GetIndex())
@@ -38,42 +38,42 @@ func TestAFollowerConfirmsEntriesThatItCannotApplyYet(t *testing.T) {
 	require.Equal(t, "$2\r\nab\r\n", s.read(1000, "GET", "k"))
 }
 
-func TestAFollowerDropsEntriesWhileItsLogIsAtTheLimit(t *testing.T) {
-	s, gate := newStand(t), &tightGate{logFull: true}
-	s.r.room.gate = gate
+func TestFollowerDropsEntriesWhenLogIsFull(t *testing.T) {
+	s, gate := newHarness(t), &tightGate{logFull: true}
+	s.r.limits.gate = gate
 	before := s.r.log.LastIndex()
-	s.step(2, entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
 	require.Empty(t, s.take(raftpb.MsgAppResp))
 	require.Equal(t, before, s.r.log.LastIndex())
 	gate.logFull = false
-	s.step(2, entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
 	require.Equal(t, "$1\r\na\r\n", s.read(1000, "GET", "k"))
 }
 
 // slowHost runs background work only when the test says so.
 type slowHost struct {
-	*stand
+	*harness
 	tasks []func()
 }
 
 func (h *slowHost) Background(fn func()) { h.tasks = append(h.tasks, fn) }
 
-func TestASnapshotThatDoesNotFitBesideTheOldStateReplacesItFirst(t *testing.T) {
-	s, leader := newStand(t), newStand(t)
-	old := entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "old"))
+func TestLowMemorySnapshotDropsOldStateFirst(t *testing.T) {
+	s, leader := newHarness(t), newHarness(t)
+	old := appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "old"))
 	s.step(2, old)
 	s.sync()
-	leader.step(2, entriesOf(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "old"), batch(2, 2, 1000, "SET", "k", "new")))
+	leader.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "old"), batch(2, 2, 1000, "SET", "k", "new")))
 	leader.sync()
-	host := &slowHost{stand: s}
-	s.r.host, s.r.room.gate = host, &tightGate{}
+	host := &slowHost{harness: s}
+	s.r.host, s.r.limits.gate = host, &tightGate{}
 	s.receive(leader)
 	require.Zero(t, s.r.Store().Len(), "the old state is gone before the new one is loaded")
 
 	index := s.r.applied
-	s.step(2, entriesOf(5, index, 5, batch(2, 3, 1000, "APPEND", "k", "er")))
+	s.step(2, appendMsg(5, index, 5, batch(2, 3, 1000, "APPEND", "k", "er")))
 	s.r.Compact()
 	for range 3 * s.r.timing.ElectionTicks {
 		s.r.Tick()

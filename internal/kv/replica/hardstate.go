@@ -35,43 +35,43 @@ import (
 // number of log writes.
 type hardState struct {
 	newest wal.HardState
-	owed   bool // newest has not been written yet
+	dirty  bool // newest has not been written yet
 }
 
 // update records the HardState in a storage append message and reports whether it must be written immediately.
-func (h *hardState) note(m *raftpb.Message) (promise bool) {
+func (h *hardState) update(m *raftpb.Message) (mustSync bool) {
 	if m.Term == nil {
 		return false
 	}
 	next := wal.HardState{Term: m.GetTerm(), Vote: m.GetVote(), Commit: m.GetCommit()}
-	promise = next.Term != h.newest.Term || next.Vote != h.newest.Vote
-	h.newest, h.owed = next, true
-	return promise
+	mustSync = next.Term != h.newest.Term || next.Vote != h.newest.Vote
+	h.newest, h.dirty = next, true
+	return mustSync
 }
 
 // take returns the state to write and marks it clean.
 func (h *hardState) take() *wal.HardState {
-	h.owed = false
+	h.dirty = false
 	hard := h.newest
 	return &hard
 }
 
 // persistConfigCommit syncs the commit index that covers the current configuration, and then reports the configuration
 // in Status.
-func (r *Replica) settleMembers() {
+func (r *Replica) persistConfigCommit() {
 	config := r.config
-	r.host.Write(&wal.Write{Partition: r.partition, Replica: r.id, HardState: r.hard.take(), Pledge: true, Done: func() {
+	r.host.Write(&wal.Write{Partition: r.partition, Replica: r.id, HardState: r.hard.take(), ForceSync: true, Done: func() {
 		r.host.Post(r, func() {
 			if config.Index > r.reported.Index {
-				r.reported, r.statusOld = config, true
+				r.reported, r.statusStale = config, true
 			}
 		})
 	}})
 }
 
 // flushCommitIndex writes a commit index that was not piggybacked on an entry.
-func (r *Replica) writeOwed() {
-	if r.hard.owed {
+func (r *Replica) flushCommitIndex() {
+	if r.hard.dirty {
 		r.host.Write(&wal.Write{Partition: r.partition, Replica: r.id, HardState: r.hard.take(), NoSync: true})
 	}
 }
@@ -80,14 +80,14 @@ func (r *Replica) writeOwed() {
 // part of every majority of the current and the previous configuration, so it has all committed entries and the extra
 // ones here are uncommitted. The voter may not know that the change is committed, and would then wait for this vote
 // forever.
-func (r *Replica) yield(m *raftpb.Message) {
+func (r *Replica) favorSoleVoter(m *raftpb.Message) {
 	if r.state != cluster.ReplicaRemoved || len(r.config.Voters) != 1 || len(r.config.Outgoing) > 0 ||
 		r.config.Voters[0].ID != m.GetFrom() || m.GetIndex() < r.config.Index {
 		return
 	}
 	last := r.log.LastIndex()
 	term, err := r.log.Term(last)
-	if err == nil && !(position{m.GetLogTerm(), m.GetIndex()}).reaches(position{term, last}) {
+	if err == nil && !(position{m.GetLogTerm(), m.GetIndex()}).atLeast(position{term, last}) {
 		m.LogTerm, m.Index = new(term), new(last)
 	}
 }

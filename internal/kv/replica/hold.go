@@ -30,16 +30,16 @@ import (
 
 // Errors returned for write pauses.
 var (
-	errHoldOver  = errors.New("the write pause ended before all partitions were frozen")
-	errHeldTwice = errors.New("writes are paused for another backup")
+	errPauseEnded    = errors.New("the write pause ended before all partitions were frozen")
+	errAlreadyPaused = errors.New("writes are paused for another backup")
 )
 
 // writePause is a period during which the leader proposes no new writes.
-type hold struct {
+type writePause struct {
 	name  string
 	until int64                // monotonic
 	done  func(*Frozen, error) // nil once the state is frozen
-	split *splitting           // set if the pause is for a split rather than a backup
+	split *pendingSplit        // set if the pause is for a split rather than a backup
 }
 
 // Frozen is a point-in-time snapshot of a partition. It pins memory until Release.
@@ -64,19 +64,19 @@ func (f *Frozen) Release() { f.snapshot.Release() }
 
 // PauseWrites pauses writes until the monotonic time until at the latest. The owner calls done once, with the frozen
 // state or an error. The error is cluster.ErrNotLeader unless this replica is the leader and ready to serve.
-func (r *Replica) Hold(name string, until int64, done func(*Frozen, error)) {
+func (r *Replica) PauseWrites(name string, until int64, done func(*Frozen, error)) {
 	switch {
-	case !r.leading || !r.running() || r.appliedTerm != r.raftTerm || r.HandingOver():
+	case !r.leading || !r.running() || r.appliedTerm != r.raftTerm || r.IsTransferringLeadership():
 		done(nil, fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader))
-	case r.isHeld():
-		done(nil, fmt.Errorf("partition %d: %w", r.partition, errHeldTwice))
+	case r.writesPaused():
+		done(nil, fmt.Errorf("partition %d: %w", r.partition, errAlreadyPaused))
 	default:
-		r.held = &hold{name: name, until: until, done: done}
+		r.pause = &writePause{name: name, until: until, done: done}
 	}
 }
 
 // isComplete reports whether the state has been frozen or the split proposed.
-func (h *hold) isOver() bool {
+func (h *writePause) isComplete() bool {
 	if h.split != nil {
 		return h.split.isProposed()
 	}
@@ -84,25 +84,25 @@ func (h *hold) isOver() bool {
 }
 
 // writesPaused reports whether a write pause is in effect.
-func (r *Replica) isHeld() bool {
-	r.expireHold()
-	return r.held != nil
+func (r *Replica) writesPaused() bool {
+	r.expirePause()
+	return r.pause != nil
 }
 
 // expirePause ends a pause that has timed out.
-func (r *Replica) expireHold() {
-	if r.held != nil && !r.held.split.isProposed() && r.clock.Monotonic() >= r.held.until {
-		r.endHold(errHoldOver)
+func (r *Replica) expirePause() {
+	if r.pause != nil && !r.pause.split.isProposed() && r.clock.Monotonic() >= r.pause.until {
+		r.endPause(errPauseEnded)
 	}
 }
 
 // endPause resumes writes. A caller that is still waiting for the frozen state gets err.
-func (r *Replica) endHold(err error) {
-	h := r.held
+func (r *Replica) endPause(err error) {
+	h := r.pause
 	if h == nil {
 		return
 	}
-	r.held = nil
+	r.pause = nil
 	r.host.Wake(r)
 	if h.done != nil {
 		h.done(nil, fmt.Errorf("partition %d: %w", r.partition, err))
@@ -111,9 +111,9 @@ func (r *Replica) endHold(err error) {
 
 // advancePause runs at the end of a round. During a pause, it proposes the pending split, or freezes the state once all
 // proposals are applied.
-func (r *Replica) freeze() {
-	h := r.held
-	if h == nil || h.isOver() {
+func (r *Replica) advancePause() {
+	h := r.pause
+	if h == nil || h.isComplete() {
 		return
 	}
 	if h.split != nil {
@@ -125,7 +125,7 @@ func (r *Replica) freeze() {
 	if r.applied != r.log.LastIndex() || r.proposals.unsynced > 0 || r.hasLocks() {
 		return
 	}
-	f := &Frozen{Partition: r.partition, Index: r.applied, Term: r.appliedTerm, Newest: r.newest.Load(), Splits: r.shape.Splits}
+	f := &Frozen{Partition: r.partition, Index: r.applied, Term: r.appliedTerm, Newest: r.lastBatchTime.Load(), Splits: r.shape.Splits}
 	st := r.store.Load()
 	st.Lock()
 	f.snapshot, f.Keys, f.Bytes, f.Revision = st.Snapshot(), uint64(st.Len()), uint64(st.Bytes()), st.Revision()
@@ -137,34 +137,34 @@ func (r *Replica) freeze() {
 
 // ResumeWrites ends a pause. The owner calls onConfirm once, with nil if no replica of the partition can have accepted
 // a write between the freeze and this call.
-func (r *Replica) GoOn(name string, proven func(error)) {
-	h := r.held
+func (r *Replica) ResumeWrites(name string, onConfirm func(error)) {
+	h := r.pause
 	if h == nil || h.name != name || h.done != nil || h.split != nil {
-		proven(fmt.Errorf("partition %d: %w", r.partition, errHoldOver))
+		onConfirm(fmt.Errorf("partition %d: %w", r.partition, errPauseEnded))
 		return
 	}
-	r.endHold(nil)
-	r.proveLead(proven)
+	r.endPause(nil)
+	r.confirmLeadership(onConfirm)
 }
 
 // CancelPause aborts the named pause.
-func (r *Replica) StopHold(name string) {
-	if r.held != nil && r.held.name == name {
-		r.endHold(errHoldOver)
+func (r *Replica) CancelPause(name string) {
+	if r.pause != nil && r.pause.name == name {
+		r.endPause(errPauseEnded)
 	}
 }
 
 // confirmLeadership calls onConfirm with nil if no other replica can have become leader so far. A leader with a lease
 // or on the fast path knows this already. Otherwise it asks a quorum: a voter that responds in this term has not voted
 // in a later one.
-func (r *Replica) proveLead(proven func(error)) {
+func (r *Replica) confirmLeadership(onConfirm func(error)) {
 	monotonic, wall := readBoth(r.clock)
 	check, ok := r.lease.begin(monotonic)
-	if r.alone != nil || ok && r.lease.held(check, monotonic, wall) {
-		proven(nil)
+	if r.fastPath != nil || ok && r.lease.stillValid(check, monotonic, wall) {
+		onConfirm(nil)
 		return
 	}
 	r.reads.sequence++
-	r.reads.asked = append(r.reads.asked, readBatch{at: r.reads.sequence, proven: proven})
-	r.askQuorum()
+	r.reads.unconfirmed = append(r.reads.unconfirmed, readBatch{at: r.reads.sequence, onConfirm: onConfirm})
+	r.requestReadIndex()
 }

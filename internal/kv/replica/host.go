@@ -42,16 +42,16 @@ type Request struct {
 	// Origin, Sequence and LastNode, the node that the request was last sent to, are for the host's use.
 	Origin   any
 	Sequence uint64
-	Asked    cluster.NodeID
+	LastNode cluster.NodeID
 	// Peer is the node that forwarded the call; empty if its client is connected to this one.
 	Peer cluster.NodeID
 	// PollUntil is the monotonic time until which the host may hold a long poll that has no result yet. It is 0 until
 	// the read has run once.
-	Hold int64
+	PollUntil int64
 	// Wait is set for a blocking command.
 	Wait *Wait
 	// Forwarding is set for a write that was forwarded from or to another node.
-	Sent *Sent
+	Forwarding *Forwarding
 	// Published is set if a script in the call published messages. The host receives them before Finish.
 	Published bool
 	// Delay is for the Gate's use. It tracks how long the write has waited for capacity.
@@ -70,7 +70,7 @@ type Message struct {
 	// nanoseconds that the leader relies on, or 0 from older versions, which rely on the full election timeout.
 	Echo int64
 	// Deferrable is set if the message may be delayed a few milliseconds for batching; see deferred_replication.go.
-	Spare bool
+	Deferrable bool
 }
 
 // SnapshotHeader describes a snapshot stream.
@@ -119,9 +119,9 @@ type Host interface {
 	// Changed is called after a batch of commands was applied.
 	Changed(r *Replica)
 	// StartChild starts the local replica of a partition created by a split.
-	StartOffspring(p *Offspring)
+	StartChild(p *Child)
 	// SnapshotStored is called when a snapshot of the state is on stable storage.
-	Stored(r *Replica)
+	SnapshotStored(r *Replica)
 	// Lost reports whether a node's volume is known to be permanently lost.
 	Lost(node cluster.NodeID) bool
 }
@@ -135,13 +135,13 @@ type Clock interface {
 }
 
 // DualClock is a Clock that reads both times, in nanoseconds, for the cost of one reading.
-type BothClocks interface {
+type DualClock interface {
 	Clock
 	Both() (monotonic, wall int64)
 }
 
 func readBoth(c Clock) (monotonic, wall int64) {
-	if b, ok := c.(BothClocks); ok {
+	if b, ok := c.(DualClock); ok {
 		return b.Both()
 	}
 	monotonic = c.Monotonic()
@@ -175,7 +175,7 @@ type Options struct {
 	// State is the already loaded content of the log's latest snapshot. If nil, the snapshot is read from disk.
 	State *store.Store
 	// Child is set if the replica was just created by a split.
-	Newborn *Offspring
+	Child *Child
 	// Settings are the cluster settings; see also SetSettings.
 	Settings cluster.Settings
 }
@@ -189,22 +189,22 @@ type Timing struct {
 	HeartbeatTicks, ElectionTicks int
 	// LeaseTicks is how long a voter refuses to vote after hearing from its leader. It bounds the leader's lease and
 	// determines how soon a crashed leader is replaced. It must not exceed ElectionTicks.
-	PromiseTicks int
+	LeaseTicks int
 }
 
 // DefaultTiming returns a Timing that elects a new leader 0.7 to 1.4 seconds after the last contact with the old one,
 // or after 0.4 seconds if the connection broke.
 func DefaultTiming() Timing {
-	return Timing{Tick: 50 * time.Millisecond, HeartbeatTicks: 2, ElectionTicks: 14, PromiseTicks: 8}
+	return Timing{Tick: 50 * time.Millisecond, HeartbeatTicks: 2, ElectionTicks: 14, LeaseTicks: 8}
 }
 
 // leaseDuration returns how long a voter refuses to vote after hearing from its leader. The first tick may follow the
 // message immediately, so it does not count.
-func (t Timing) promise() time.Duration {
-	return time.Duration(t.PromiseTicks-1) * t.Tick
+func (t Timing) leaseDuration() time.Duration {
+	return time.Duration(t.LeaseTicks-1) * t.Tick
 }
 
 // maxLeaseDuration returns the lease duration that leaders of older versions rely on.
-func (t Timing) longestPromise() time.Duration {
+func (t Timing) maxLeaseDuration() time.Duration {
 	return time.Duration(t.ElectionTicks-1) * t.Tick
 }

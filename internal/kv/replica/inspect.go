@@ -27,5 +27,5 @@ func (r *Replica) InspectState(into *cluster.StateStatus) {
 	st.RLock()
 	defer st.RUnlock()
 	into.Revision, into.Hash = st.Revision(), fmt.Sprintf("%016x", st.Hash())
-	into.MetadataHash = fmt.Sprintf("%016x", st.DocumentsHash())
+	into.MetadataHash = fmt.Sprintf("%016x", st.MetadataHash())
 }

@@ -37,17 +37,17 @@ const driftDivisor = 10
 
 // clockJumpTolerance is the longest suspension that does not end the lease; the drift margin covers it. Some tolerance
 // is needed because the two clocks are never read at exactly the same instant.
-const unnoticed = 10 * time.Millisecond
+const clockJumpTolerance = 10 * time.Millisecond
 
 // distantPast precedes every monotonic time and is far enough from MinInt64 for arithmetic not to overflow.
-const never = math.MinInt64 / 2
+const distantPast = math.MinInt64 / 2
 
 // lease is read by any goroutine and written by the owner.
 type lease struct {
 	// until is the monotonic time at which the lease ends; 0 when there is none.
 	until atomic.Int64
 	// wallOffset is wall time minus monotonic time, in nanoseconds, at the owner's last check.
-	ahead atomic.Int64
+	wallOffset atomic.Int64
 	// generation is incremented on every revocation, so that a reader can verify that it held the same lease before and
 	// after a read.
 	generation atomic.Uint64
@@ -64,18 +64,18 @@ func (l *lease) begin(now int64) (leaseCheck, bool) {
 
 // stillValid reports whether the lease identified by c is still valid according to both clocks. A result may be
 // returned only then, because the process may have been stopped for longer than the lease since begin.
-func (l *lease) held(c leaseCheck, monotonic, wall int64) bool {
-	return monotonic < l.until.Load() && !l.slept(monotonic, wall) && l.generation.Load() == c.generation
+func (l *lease) stillValid(c leaseCheck, monotonic, wall int64) bool {
+	return monotonic < l.until.Load() && !l.clockJumped(monotonic, wall) && l.generation.Load() == c.generation
 }
 
 // wallMillis converts a monotonic time to wall time, using the offset measured on the last tick.
-func (l *lease) wallMillis(monotonic int64) int64 { return (monotonic + l.ahead.Load()) / 1e6 }
+func (l *lease) wallMillis(monotonic int64) int64 { return (monotonic + l.wallOffset.Load()) / 1e6 }
 
 // clockJumped reports whether the clock offset has changed since the owner's last check, which means that the monotonic
 // clock may have stopped. Both directions count, because the wall clock may also have been set back.
-func (l *lease) slept(monotonic, wall int64) bool {
-	apart := time.Duration(wall - monotonic - l.ahead.Load())
-	return apart.Abs() > unnoticed
+func (l *lease) clockJumped(monotonic, wall int64) bool {
+	apart := time.Duration(wall - monotonic - l.wallOffset.Load())
+	return apart.Abs() > clockJumpTolerance
 }
 
 func (l *lease) revoke() {
@@ -85,14 +85,14 @@ func (l *lease) revoke() {
 
 // checkClocks returns the monotonic time. If the machine was suspended, it revokes the lease and disregards responses
 // to earlier heartbeats.
-func (r *Replica) lookAtClocks() int64 {
+func (r *Replica) checkClocks() int64 {
 	monotonic, wall := readBoth(r.clock)
-	if r.lease.slept(monotonic, wall) {
+	if r.lease.clockJumped(monotonic, wall) {
 		r.lease.revoke()
 		clear(r.acked)
 		r.awakeSince = monotonic
 	}
-	r.lease.ahead.Store(wall - monotonic)
+	r.lease.wallOffset.Store(wall - monotonic)
 	return monotonic
 }
 
@@ -107,15 +107,15 @@ func (r *Replica) acknowledge(from uint64, sentAt int64) {
 
 // renewLease recomputes the lease from what voters have acknowledged.
 func (r *Replica) renewLease(now int64) {
-	if !r.leading || r.handedOver || r.appliedTerm != r.raftTerm || r.settings.Reads == cluster.ReadsIndex {
+	if !r.leading || r.sentTimeoutNow || r.appliedTerm != r.raftTerm || r.settings.Reads == cluster.ReadsIndex {
 		return
 	}
 	base := r.quorumAck(r.config.Voters, now)
 	if r.config.Joint() {
 		base = min(base, r.quorumAck(r.config.Outgoing, now))
 	}
-	promise := r.timing.promise().Nanoseconds()
-	if until := base + promise - promise/driftDivisor; until > r.lease.until.Load() {
+	duration := r.timing.leaseDuration().Nanoseconds()
+	if until := base + duration - duration/driftDivisor; until > r.lease.until.Load() {
 		r.lease.until.Store(until)
 	}
 }
@@ -123,20 +123,20 @@ func (r *Replica) renewLease(now int64) {
 // quorumAck returns the latest time t such that a majority of voters have acknowledged a heartbeat sent at or after t.
 // The leader itself counts as now.
 func (r *Replica) quorumAck(voters []cluster.Replica, now int64) int64 {
-	times := make([]int64, 0, 7)
+	ackTimes := make([]int64, 0, 7)
 	for _, v := range voters {
 		at, ok := r.acked[v.ID]
 		switch {
 		case v.ID == r.id:
 			at = now
 		case !ok:
-			at = never
+			at = distantPast
 		}
-		times = append(times, at)
+		ackTimes = append(ackTimes, at)
 	}
-	if len(times) == 0 {
-		return never
+	if len(ackTimes) == 0 {
+		return distantPast
 	}
-	slices.Sort(times)
-	return times[(len(times)-1)/2]
+	slices.Sort(ackTimes)
+	return ackTimes[(len(ackTimes)-1)/2]
 }

@@ -10,16 +10,16 @@ import (
 )
 
 // manualClock is a Clock that only the test advances.
-type handClock struct{ mono, slept int64 }
+type manualClock struct{ mono, slept int64 }
 
-func (c *handClock) Monotonic() int64        { return c.mono }
-func (c *handClock) WallMillis() int64       { return c.mono / 1e6 }
-func (c *handClock) Both() (int64, int64)    { return c.mono, c.mono + c.slept }
-func (c *handClock) advance(d time.Duration) { c.mono += d.Nanoseconds() }
-func (c *handClock) moveTo(d time.Duration)  { c.mono = d.Nanoseconds() }
-func (c *handClock) holds(r *Replica) bool   { _, ok := r.lease.begin(c.mono); return ok }
-func leader(config cluster.Config) (*Replica, *handClock) {
-	c := &handClock{}
+func (c *manualClock) Monotonic() int64           { return c.mono }
+func (c *manualClock) WallMillis() int64          { return c.mono / 1e6 }
+func (c *manualClock) Both() (int64, int64)       { return c.mono, c.mono + c.slept }
+func (c *manualClock) advance(d time.Duration)    { c.mono += d.Nanoseconds() }
+func (c *manualClock) moveTo(d time.Duration)     { c.mono = d.Nanoseconds() }
+func (c *manualClock) leaseValid(r *Replica) bool { _, ok := r.lease.begin(c.mono); return ok }
+func newTestLeader(config cluster.Config) (*Replica, *manualClock) {
+	c := &manualClock{}
 	c.moveTo(time.Hour)
 	return &Replica{
 		id: 1, clock: c, timing: DefaultTiming(), leading: true, raftTerm: 3, appliedTerm: 3,
@@ -27,105 +27,105 @@ func leader(config cluster.Config) (*Replica, *handClock) {
 	}, c
 }
 
-func TestALeaseNeedsAQuorumAndEndsBeforeAVoterMayVote(t *testing.T) {
-	r, c := leader(abc())
+func TestLeaseNeedsQuorumAndExpiresBeforeVotes(t *testing.T) {
+	r, c := newTestLeader(threeVoters())
 	r.renewLease(c.mono)
-	require.False(t, c.holds(r), "nobody has answered")
+	require.False(t, c.leaseValid(r), "nobody has answered")
 
 	sent := c.mono
 	c.advance(200 * time.Millisecond) // response latency
 	r.acknowledge(2, sent)
-	require.True(t, c.holds(r), "two of three have answered")
+	require.True(t, c.leaseValid(r), "two of three have answered")
 
 	// A voter may vote leaseDuration after it heard this leader, which was at sent or later. Its clock may run a tenth
 	// faster.
-	fastest := time.Duration(float64(r.timing.promise()) * 0.9)
+	fastest := time.Duration(float64(r.timing.leaseDuration()) * 0.9)
 	c.mono = sent
 	c.advance(fastest - time.Millisecond)
-	require.True(t, c.holds(r))
+	require.True(t, c.leaseValid(r))
 	c.advance(time.Millisecond)
-	require.False(t, c.holds(r), "counted from when the heartbeat was sent, not from its answer")
+	require.False(t, c.leaseValid(r), "counted from when the heartbeat was sent, not from its answer")
 }
 
-func TestALeaseInAJointConfigurationNeedsBothQuorums(t *testing.T) {
-	config := abc()
+func TestJointLeaseNeedsBothQuorums(t *testing.T) {
+	config := threeVoters()
 	config.Outgoing = config.Voters
 	config.Voters = []cluster.Replica{{ID: 1, Node: "a"}, {ID: 4, Node: "d"}, {ID: 5, Node: "e"}}
-	r, c := leader(config)
+	r, c := newTestLeader(config)
 	r.acknowledge(2, c.mono)
-	require.False(t, c.holds(r), "only the old voters' quorum")
+	require.False(t, c.leaseValid(r), "only the old voters' quorum")
 	r.acknowledge(4, c.mono)
-	require.True(t, c.holds(r))
+	require.True(t, c.leaseValid(r))
 
-	r, c = leader(config)
+	r, c = newTestLeader(config)
 	r.acknowledge(4, c.mono)
-	require.False(t, c.holds(r), "only the new voters' quorum")
+	require.False(t, c.leaseValid(r), "only the new voters' quorum")
 	r.acknowledge(3, c.mono)
-	require.True(t, c.holds(r))
+	require.True(t, c.leaseValid(r))
 }
 
-func TestTwoVotersNeedBoth(t *testing.T) {
-	r, c := leader(InitialConfig([]cluster.Replica{{ID: 1, Node: "a"}, {ID: 2, Node: "b"}}))
+func TestTwoVoterLeaseNeedsBothVoters(t *testing.T) {
+	r, c := newTestLeader(InitialConfig([]cluster.Replica{{ID: 1, Node: "a"}, {ID: 2, Node: "b"}}))
 	r.renewLease(c.mono)
-	require.False(t, c.holds(r))
+	require.False(t, c.leaseValid(r))
 	r.acknowledge(2, c.mono)
-	require.True(t, c.holds(r))
+	require.True(t, c.leaseValid(r))
 }
 
-func TestNoLeaseBeforeAnEntryOfTheOwnTermIsApplied(t *testing.T) {
-	r, c := leader(abc())
+func TestNoLeaseBeforeCurrentTermIsApplied(t *testing.T) {
+	r, c := newTestLeader(threeVoters())
 	r.appliedTerm = 2
 	r.acknowledge(2, c.mono)
-	require.False(t, c.holds(r), "what the last leader acknowledged may not be applied yet")
+	require.False(t, c.leaseValid(r), "what the last leader acknowledged may not be applied yet")
 }
 
-func TestNoLeaseAfterAHandOverInTheSameTerm(t *testing.T) {
-	r, c := leader(abc())
+func TestNoLeaseAfterTransferInSameTerm(t *testing.T) {
+	r, c := newTestLeader(threeVoters())
 	r.acknowledge(2, c.mono)
-	r.handedOver = true
+	r.sentTimeoutNow = true
 	r.lease.revoke()
 	c.advance(time.Millisecond)
 	r.acknowledge(3, c.mono)
-	require.False(t, c.holds(r), "the order to campaign may still be on its way")
+	require.False(t, c.leaseValid(r), "the order to campaign may still be on its way")
 }
 
-func TestAReadThatALeaseChangeOvertookIsNotAnswered(t *testing.T) {
-	r, c := leader(abc())
+func TestLeaseChangeInvalidatesRead(t *testing.T) {
+	r, c := newTestLeader(threeVoters())
 	r.acknowledge(2, c.mono)
 	check, ok := r.lease.begin(c.mono)
 	require.True(t, ok)
-	require.True(t, r.lease.held(check, c.mono, c.mono))
+	require.True(t, r.lease.stillValid(check, c.mono, c.mono))
 
 	// The reader was paused after the first check, while the lease was lost and regained.
 	r.lease.revoke()
 	r.acknowledge(3, c.mono)
-	require.True(t, c.holds(r))
-	require.False(t, r.lease.held(check, c.mono, c.mono))
+	require.True(t, c.leaseValid(r))
+	require.False(t, r.lease.stillValid(check, c.mono, c.mono))
 
 	// The reader was paused for longer than the lease.
 	check, _ = r.lease.begin(c.mono)
 	c.advance(time.Second)
-	require.False(t, r.lease.held(check, c.mono, c.mono))
+	require.False(t, r.lease.stillValid(check, c.mono, c.mono))
 }
 
 // TestLeaseEndsDuringSuspend covers a suspension during which the monotonic clock stops.
-func TestALeaseEndsWhileTheMachineSleeps(t *testing.T) {
-	r, c := leader(abc())
+func TestLeaseEndsDuringSuspend(t *testing.T) {
+	r, c := newTestLeader(threeVoters())
 	sent := c.mono
 	r.acknowledge(2, sent)
 	check, ok := r.lease.begin(c.mono)
-	require.True(t, ok && r.lease.held(check, c.mono, c.mono))
+	require.True(t, ok && r.lease.stillValid(check, c.mono, c.mono))
 
 	c.slept -= time.Minute.Nanoseconds()
 	monotonic, wall := c.Both()
-	require.False(t, r.lease.held(check, monotonic, wall), "also if the clock was put back meanwhile")
+	require.False(t, r.lease.stillValid(check, monotonic, wall), "also if the clock was put back meanwhile")
 	c.slept += (time.Minute + time.Second).Nanoseconds()
 	monotonic, wall = c.Both()
-	require.False(t, r.lease.held(check, monotonic, wall), "as soon as it is awake")
-	r.lookAtClocks()
+	require.False(t, r.lease.stillValid(check, monotonic, wall), "as soon as it is awake")
+	r.checkClocks()
 	c.advance(time.Millisecond)
 	r.acknowledge(3, sent)
-	require.False(t, c.holds(r), "an answer to what was sent before")
+	require.False(t, c.leaseValid(r), "an answer to what was sent before")
 	r.acknowledge(3, c.mono)
-	require.True(t, c.holds(r))
+	require.True(t, c.leaseValid(r))
 }

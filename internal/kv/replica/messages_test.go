@@ -13,38 +13,38 @@ import (
 // These tests check the number of log writes and messages per entry.
 
 // durableCommit returns the commit index that the replica would find if it restarted now.
-func (s *stand) recorded() uint64 {
-	other := &stand{t: s.t, fs: s.fs.Crash(1, 0), clock: s.clock}
+func (s *harness) durableCommit() uint64 {
+	other := &harness{t: s.t, fs: s.fs.Crash(1, 0), clock: s.clock}
 	return other.openLog().Replicas[0].HardState.Commit
 }
 
-func TestACommitIsWrittenWithTheNextEntryOrTheNextTick(t *testing.T) {
-	s := newStand(t)
+func TestCommitIndexIsWrittenWithNextEntryOrTick(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
 	batches := func() uint64 { return s.log.Stats().Batches }
 	before := batches()
 	s.submit("SET", "k", "v")
 	s.sync()
-	s.confirm(2)
+	s.ack(2)
 	first := s.r.applied
 	require.EqualValues(t, 1, batches()-before, "one write for an entry and its commit")
 	s.submit("SET", "k", "w")
 	s.sync()
-	require.Equal(t, first, s.recorded(), "the second entry tells of the first")
-	s.confirm(2)
+	require.Equal(t, first, s.durableCommit(), "the second entry tells of the first")
+	s.ack(2)
 
 	before = batches()
 	for range 3 {
 		s.r.Tick()
 		s.sync()
 	}
-	require.Equal(t, first+1, s.recorded(), "a tick tells of the last")
+	require.Equal(t, first+1, s.durableCommit(), "a tick tells of the last")
 	require.EqualValues(t, 1, batches()-before, "once")
 }
 
 // commitOf returns the last commit index sent to a voter since the previous take, and requires that the appends carried
 // the given number of entries.
-func (s *stand) commitOf(voter uint64, entries int) (commit uint64) {
+func (s *harness) commitOf(voter uint64, entries int) (commit uint64) {
 	got := 0
 	for _, m := range s.take(raftpb.MsgApp) {
 		if m.GetTo() == voter {
@@ -56,23 +56,23 @@ func (s *stand) commitOf(voter uint64, entries int) (commit uint64) {
 	return commit
 }
 
-func TestFollowersLearnOfACommitFromTheNextEntryOrTheNextTick(t *testing.T) {
-	s := newStand(t)
+func TestCommitIndexIsSentWithNextEntryOrTick(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
 	for _, voter := range []uint64{2, 3} {
-		s.confirm(voter)
+		s.ack(voter)
 	}
 	s.sent = nil
 	s.submit("SET", "k", "v")
-	s.confirm(2)
-	s.confirm(3)
+	s.ack(2)
+	s.ack(3)
 	first := s.r.applied
 	require.Less(t, s.commitOf(2, 1), first, "no message for the commit alone")
 	s.submit("SET", "k", "w")
 	s.sync()
 	require.Equal(t, first, s.commitOf(2, 1), "the second entry tells of the first")
-	s.confirm(2)
-	s.confirm(3)
+	s.ack(2)
+	s.ack(3)
 	require.Zero(t, s.commitOf(2, 0))
 	s.r.Tick()
 	s.sync()
@@ -83,24 +83,24 @@ func TestFollowersLearnOfACommitFromTheNextEntryOrTheNextTick(t *testing.T) {
 }
 
 // Once the removal is applied, the leader no longer sends to the removed voter.
-func TestWhoLeavesIsToldBeforeTheChangeIsApplied(t *testing.T) {
-	s := newStand(t)
+func TestRemovedVoterLearnsOfRemoval(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
 	for _, voter := range []uint64{2, 3} {
-		s.confirm(voter)
+		s.ack(voter)
 	}
 	s.sent = nil
 	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, Remove: []uint64{3}}))
 	s.sync()
-	s.confirm(3)
-	s.confirm(2)
+	s.ack(3)
+	s.ack(2)
 	require.False(t, contains(s.r.config.Voters, 3))
 	require.GreaterOrEqual(t, s.commitOf(3, 1), s.r.config.Index)
 }
 
 // The batch buffer is reused, so raft must have copied it.
-func TestEntriesKeepWhatWasProposed(t *testing.T) {
-	s := newStand(t)
+func TestEntriesDoNotAliasBatchBuffer(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
 	index := s.r.log.LastIndex() + 1
 	for _, v := range []string{"one", "two", "six"} {
@@ -116,8 +116,8 @@ func TestEntriesKeepWhatWasProposed(t *testing.T) {
 
 // A voter that was busy, for example starting up, responds to many heartbeats at once. Resending its missing entries
 // for each would delay everything else.
-func TestAVoterThatAnswersManyHeartbeatsAtOnceGetsWhatItLacksOnce(t *testing.T) {
-	s := newStand(t)
+func TestHeartbeatResponsesAreCoalesced(t *testing.T) {
+	s := newHarness(t)
 	term := s.lead()
 	s.r.PeerUnreachable("c")
 	s.submit("SET", "k", "v")
@@ -135,14 +135,14 @@ func TestAVoterThatAnswersManyHeartbeatsAtOnceGetsWhatItLacksOnce(t *testing.T) 
 }
 
 // TestReplayYieldsBetweenRounds checks that log replay at startup is spread over several rounds.
-func TestAStartLetsOthersHaveTheirTurn(t *testing.T) {
-	s := newStand(t)
+func TestReplayYieldsBetweenRounds(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
-	value := strings.Repeat("v", maxApplied/2)
+	value := strings.Repeat("v", maxApplyBytes/2)
 	for range 8 {
 		s.submit("SET", "k", value)
 		s.sync()
-		s.confirm(2)
+		s.ack(2)
 	}
 	s.r.Tick()
 	s.sync()

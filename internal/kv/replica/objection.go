@@ -21,45 +21,45 @@ const (
 	// for more than fifty years of elections.
 	maxTermsAhead = 1 << 32
 	// maxAdvertisedLease bounds the lease duration in a heartbeat.
-	longestCount = time.Minute
+	maxAdvertisedLease = time.Minute
 	// dropLogInterval is the minimum time between log messages about dropped messages.
-	complainEvery = 30 * time.Second
+	dropLogInterval = 30 * time.Second
 )
 
 // dropStats counts dropped messages.
-type oddities struct {
-	count atomic.Uint64 // written by the owner
-	told  uint64        // count at the last log message
-	mute  int64         // monotonic
+type dropStats struct {
+	count     atomic.Uint64 // written by the owner
+	logged    uint64        // count at the last log message
+	nextLogAt int64         // monotonic
 }
 
 // Dropped returns the number of invalid messages received from peers. It is safe to call from any goroutine.
-func (r *Replica) Dropped() uint64 { return r.odd.count.Load() }
+func (r *Replica) Dropped() uint64 { return r.drops.count.Load() }
 
 // dropIfInvalid reports whether m is invalid, and if so counts and logs it.
-func (r *Replica) object(m *Message) bool {
-	why := r.objection(m)
+func (r *Replica) dropIfInvalid(m *Message) bool {
+	why := r.validateMessage(m)
 	if why == nil {
 		return false
 	}
-	o := &r.odd
+	o := &r.drops
 	count := o.count.Add(1)
-	if now := r.clock.Monotonic(); now >= o.mute {
+	if now := r.clock.Monotonic(); now >= o.nextLogAt {
 		r.logger.Warn("dropped an invalid Raft message: the sending node is faulty or runs an incompatible version",
-			"from", m.Raft.GetFrom(), "type", m.Raft.GetType().String(), "reason", why, "dropped", count-o.told)
-		o.told, o.mute = count, now+complainEvery.Nanoseconds()
+			"from", m.Raft.GetFrom(), "type", m.Raft.GetType().String(), "reason", why, "dropped", count-o.logged)
+		o.logged, o.nextLogAt = count, now+dropLogInterval.Nanoseconds()
 	}
 	return true
 }
 
 // validateMessage returns an error if a correct replica cannot have sent m.
-func (r *Replica) objection(m *Message) error {
+func (r *Replica) validateMessage(m *Message) error {
 	g := m.Raft
-	if err := r.wrongSender(g.GetFrom(), g.GetTo()); err != nil {
+	if err := r.validateSender(g.GetFrom(), g.GetTo()); err != nil {
 		return err
 	}
 	typ := g.GetType()
-	if typ == messageHowFar || typ == messageSoFar {
+	if typ == msgTailQuery || typ == msgTailResp {
 		return nil // not passed to raft
 	}
 	// A response in the current term can be checked against what this replica sent, but only by a leader or candidate.
@@ -74,19 +74,19 @@ func (r *Replica) objection(m *Message) error {
 	}
 	switch typ {
 	case raftpb.MsgApp:
-		return wrongEntries(g)
+		return validateEntries(g)
 	case raftpb.MsgAppResp:
 		if last := r.log.LastIndex(); current && g.GetIndex() > last {
 			return fmt.Errorf("response for entry %d, but the log ends at %d", g.GetIndex(), last)
 		}
 	case raftpb.MsgHeartbeat:
-		if m.Echo < 0 || m.Echo > longestCount.Nanoseconds() {
+		if m.Echo < 0 || m.Echo > maxAdvertisedLease.Nanoseconds() {
 			return fmt.Errorf("heartbeat with an invalid lease duration of %v", time.Duration(m.Echo))
 		}
-		_, err := questions(g.Context)
+		_, err := decodeReadSeq(g.Context)
 		return err
 	case raftpb.MsgHeartbeatResp:
-		answered, err := questions(g.Context)
+		answered, err := decodeReadSeq(g.Context)
 		if err == nil && current && answered > r.reads.sent {
 			return fmt.Errorf("response to read request %d, but only %d were sent", answered, r.reads.sent)
 		}
@@ -103,7 +103,7 @@ func (r *Replica) objection(m *Message) error {
 }
 
 // validateSender returns an error unless a message is from another replica to this one.
-func (r *Replica) wrongSender(from, to uint64) error {
+func (r *Replica) validateSender(from, to uint64) error {
 	if from == raft.None || from == r.id || raft.IsLocalMsgTarget(from) || to != r.id {
 		return fmt.Errorf("message from replica %d to %d was delivered to %d", from, to, r.id)
 	}
@@ -112,13 +112,13 @@ func (r *Replica) wrongSender(from, to uint64) error {
 
 // validateSnapshot returns an error if a correct replica cannot have sent the snapshot. It is safe to call from any
 // goroutine.
-func (r *Replica) wrongSnapshot(h *SnapshotHeader) error {
-	err := r.wrongSender(h.From, h.To)
+func (r *Replica) validateSnapshot(h *SnapshotHeader) error {
+	err := r.validateSender(h.From, h.To)
 	if known, _ := r.Leadership(); err == nil && (h.Index == 0 || h.Term == 0 || h.Term > h.RaftTerm || h.RaftTerm > known.Term+maxTermsAhead) {
 		err = fmt.Errorf("entry %d of term %d from a leader of term %d", h.Index, h.Term, h.RaftTerm)
 	}
 	if err == nil {
-		_, err = tracked(&h.Meta.Config)
+		_, err = newTracker(&h.Meta.Config)
 	}
 	if err != nil {
 		return fmt.Errorf("partition %d: invalid snapshot: %w", r.partition, err)
@@ -128,7 +128,7 @@ func (r *Replica) wrongSnapshot(h *SnapshotHeader) error {
 
 // validateEntries returns an error if the entries of an append are not consecutive, or cannot be in the log of a leader
 // of that term.
-func wrongEntries(m *raftpb.Message) error {
+func validateEntries(m *raftpb.Message) error {
 	index, term := m.GetIndex(), m.GetLogTerm()
 	if index == 0 || term == 0 || term > m.GetTerm() || len(m.Context) > 0 {
 		return fmt.Errorf("append after entry %d of term %d", index, term)
@@ -153,7 +153,7 @@ func wrongEntries(m *raftpb.Message) error {
 
 // decodeReadSeq decodes the ReadIndex sequence number in a heartbeat context. Raft numbers the requests in each term
 // and omits the context when none is pending.
-func questions(context []byte) (uint64, error) {
+func decodeReadSeq(context []byte) (uint64, error) {
 	switch len(context) {
 	case 0:
 		return 0, nil

@@ -14,8 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestOddMessagesAreDroppedAndCounted(t *testing.T) {
-	s := newStand(t)
+func TestInvalidMessagesAreDroppedAndCounted(t *testing.T) {
+	s := newHarness(t)
 	term := s.lead()
 	last := s.r.log.LastIndex()
 	of := func(typ raftpb.MessageType) *raftpb.Message {
@@ -53,7 +53,7 @@ func TestOddMessagesAreDroppedAndCounted(t *testing.T) {
 			if c.typ == raftpb.MsgApp {
 				m.Raft.Term, m.Raft.Index, m.Raft.LogTerm = new(term+1), new(last), new(term)
 				m.Raft.Entries = []*raftpb.Entry{entry(raftpb.EntryNormal, last+1, term+1, "")}
-				require.NoError(t, s.r.objection(&m), "without the change")
+				require.NoError(t, s.r.validateMessage(&m), "without the change")
 			}
 			c.change(&m)
 			before := s.r.Dropped()
@@ -67,8 +67,8 @@ func TestOddMessagesAreDroppedAndCounted(t *testing.T) {
 
 // A leader sends entries before they are synced and restarts in the same term, so it can get valid responses for
 // entries that it no longer has.
-func TestAnswersToALeaderThatHasCrashedAreNotOdd(t *testing.T) {
-	s := newStand(t)
+func TestResponsesToRestartedLeaderAreValid(t *testing.T) {
+	s := newHarness(t)
 	term := s.lead()
 	s.sync()
 	s.crash()
@@ -89,15 +89,15 @@ func TestAnswersToALeaderThatHasCrashedAreNotOdd(t *testing.T) {
 }
 
 // The stored log still has the entries that the append has just truncated.
-func TestACommitOfWhatAnAppendHasJustCutWaits(t *testing.T) {
-	s := newStand(t)
-	open := entriesOf(5, initialIndex, initialTerm, nil, nil, nil)
+func TestCommitIsClampedDuringTruncation(t *testing.T) {
+	s := newHarness(t)
+	open := appendMsg(5, initialIndex, initialTerm, nil, nil, nil)
 	open.Commit = new(uint64(initialIndex))
 	s.step(2, open)
 	s.sync()
 	last := s.r.log.LastIndex()
 	for _, m := range []*raftpb.Message{
-		entriesOf(6, initialIndex, initialTerm, nil),
+		appendMsg(6, initialIndex, initialTerm, nil),
 		{Type: raftpb.MsgHeartbeat.Enum(), Term: new(uint64(6)), Commit: new(last)},
 	} {
 		m.From, m.To = new(uint64(3)), new(uint64(1))
@@ -107,10 +107,10 @@ func TestACommitOfWhatAnAppendHasJustCutWaits(t *testing.T) {
 	require.EqualValues(t, initialIndex+1, s.r.applied)
 }
 
-func TestSnapshotsOfImpossibleConfigurationsAreRefused(t *testing.T) {
-	s := newStand(t)
-	good := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: 9, Meta: SnapshotMeta{Config: abc()}}
-	require.NoError(t, s.r.wrongSnapshot(&good))
+func TestInvalidSnapshotsAreRejected(t *testing.T) {
+	s := newHarness(t)
+	good := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: 9, Meta: SnapshotMeta{Config: threeVoters()}}
+	require.NoError(t, s.r.validateSnapshot(&good))
 	for name, change := range map[string]func(h *SnapshotHeader){
 		"no term":         func(h *SnapshotHeader) { h.Term = 0 },
 		"a later term":    func(h *SnapshotHeader) { h.Term = 6 },
@@ -123,7 +123,7 @@ func TestSnapshotsOfImpossibleConfigurationsAreRefused(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := good
-			h.Meta.Config = abc()
+			h.Meta.Config = threeVoters()
 			change(&h)
 			require.Error(t, s.r.ReceiveSnapshot("b", h, nil))
 		})
@@ -132,12 +132,12 @@ func TestSnapshotsOfImpossibleConfigurationsAreRefused(t *testing.T) {
 
 // TestRandomMessagesDoNotPanic sends random messages with values close to the replica's state. The replica may be
 // quarantined, since its leader is inconsistent.
-func TestNoMessageEndsTheProcess(t *testing.T) {
+func TestRandomMessagesDoNotPanic(t *testing.T) {
 	const seed = 1
 	random := rand.New(rand.NewPCG(seed, 0))
 	for range 60 {
-		s := newStand(t)
-		s.mayRefuse = true
+		s := newHarness(t)
+		s.allowQuarantine = true
 		if random.IntN(2) == 0 {
 			s.lead()
 		}

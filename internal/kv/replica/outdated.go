@@ -21,10 +21,10 @@ import (
 // A group therefore stays available as long as one voter can apply the log and lead.
 
 // stallOnUnsupported records that an entry cannot be applied, and steps down if the replica is leader.
-func (r *Replica) outdate(err error) {
+func (r *Replica) stallOnUnsupported(err error) {
 	r.logger.Error("this kvnode version is too old for the log: upgrade it to at least the version of the other nodes; the replica is "+
 		"intact and will then resume", "error", err)
-	r.outdated = err.Error()
+	r.unsupported = err.Error()
 	r.lease.revoke()
 	if r.leading {
 		r.leading, r.raftLeader = false, 0
@@ -38,17 +38,19 @@ func (r *Replica) outdate(err error) {
 }
 
 // clearUnsupported ends the stall after a snapshot has covered the entry.
-func (r *Replica) catchUp() {
+func (r *Replica) clearUnsupported() {
 	for _, m := range r.unapplied {
 		r.step(m)
 	}
-	r.outdated, r.unapplied = "", nil
+	r.unsupported, r.unapplied = "", nil
 }
 
 // cannotCampaign reports whether the replica must not start an election.
-func (r *Replica) abstaining() bool { return r.outdated != "" || r.doubt.open.Load() || r.isLoading() }
+func (r *Replica) cannotCampaign() bool {
+	return r.unsupported != "" || r.recovery.active.Load() || r.isLoading()
+}
 
 // isUnsupported reports whether err means that a newer version wrote the entry.
-func tooNew(err error) bool {
-	return errors.Is(err, command.ErrNotApplicable) || errors.Is(err, command.ErrLaterFormat)
+func isUnsupported(err error) bool {
+	return errors.Is(err, command.ErrNotApplicable) || errors.Is(err, command.ErrUnsupportedFormat)
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // unsupportedEntries returns payloads that a newer version might write: an unknown command and an unknown batch format.
-func laterEntries() map[string][]byte {
+func unsupportedEntries() map[string][]byte {
 	form := batch(2, 9, 1000, "SET", "k", "later")
 	command.SetFormat(form, formats.Latest+1)
 	return map[string][]byte{"a new command": batch(2, 9, 1000, "FROBNICATE", "k", "later"), "a new format": form}
@@ -23,11 +23,11 @@ func laterEntries() map[string][]byte {
 
 // TestUnsupportedEntryStallsReplica checks that the replica stops before the entry, is not quarantined, and keeps
 // appending and voting.
-func TestAnEntryOfALaterBuildDamagesNothing(t *testing.T) {
-	for name, later := range laterEntries() {
+func TestUnsupportedEntryStallsReplica(t *testing.T) {
+	for name, later := range unsupportedEntries() {
 		t.Run(name, func(t *testing.T) {
-			s := newStand(t)
-			s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 8, 1000, "SET", "k", "known"), later, batch(2, 10, 1000, "SET", "k", "behind it")))
+			s := newHarness(t)
+			s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 8, 1000, "SET", "k", "known"), later, batch(2, 10, 1000, "SET", "k", "behind it")))
 			s.sync()
 			requireOutdated := func() {
 				t.Helper()
@@ -43,7 +43,7 @@ func TestAnEntryOfALaterBuildDamagesNothing(t *testing.T) {
 
 			confirmed := s.take(raftpb.MsgAppResp)
 			require.EqualValues(t, initialIndex+3, confirmed[len(confirmed)-1].GetIndex())
-			s.step(2, entriesOf(5, initialIndex+3, 5, batch(2, 11, 1000, "SET", "k", "more")))
+			s.step(2, appendMsg(5, initialIndex+3, 5, batch(2, 11, 1000, "SET", "k", "more")))
 			s.sync()
 			confirmed = s.take(raftpb.MsgAppResp)
 			require.EqualValues(t, initialIndex+4, confirmed[len(confirmed)-1].GetIndex(), "it keeps the log")
@@ -69,9 +69,9 @@ func TestAnEntryOfALaterBuildDamagesNothing(t *testing.T) {
 
 // TestLeaderStepsDownOnUnsupportedEntry covers an entry left by a newer leader, which another voter may be able to
 // apply.
-func TestALeaderThatIsTooOldForItsLogGivesWay(t *testing.T) {
-	s := newStand(t)
-	uncommitted := entriesOf(5, initialIndex, initialTerm, laterEntries()["a new command"])
+func TestLeaderStepsDownOnUnsupportedEntry(t *testing.T) {
+	s := newHarness(t)
+	uncommitted := appendMsg(5, initialIndex, initialTerm, unsupportedEntries()["a new command"])
 	uncommitted.Commit = new(uint64(initialIndex))
 	s.step(2, uncommitted)
 	s.sync()
@@ -86,7 +86,7 @@ func TestALeaderThatIsTooOldForItsLogGivesWay(t *testing.T) {
 	s.sync()
 	require.True(t, s.r.leading)
 	waiting := s.submit("SET", "k", "v")
-	s.confirm(2)
+	s.ack(2)
 	require.NotEmpty(t, s.r.Status().Outdated)
 	require.Equal(t, cluster.RoleFollower, s.r.Status().Role)
 	require.Zero(t, s.r.Leader())
@@ -104,9 +104,9 @@ func TestALeaderThatIsTooOldForItsLogGivesWay(t *testing.T) {
 }
 
 // TestSnapshotSkipsUnsupportedEntry checks that the replica resumes applying after the snapshot.
-func TestASnapshotTakesACopyPastAnEntryOfALaterBuild(t *testing.T) {
-	s := newStand(t)
-	s.step(2, entriesOf(5, initialIndex, initialTerm, laterEntries()["a new command"]))
+func TestSnapshotSkipsUnsupportedEntry(t *testing.T) {
+	s := newHarness(t)
+	s.step(2, appendMsg(5, initialIndex, initialTerm, unsupportedEntries()["a new command"]))
 	s.sync()
 	require.NotEmpty(t, s.r.Status().Outdated)
 
@@ -115,12 +115,12 @@ func TestASnapshotTakesACopyPastAnEntryOfALaterBuild(t *testing.T) {
 	st.Set([]byte("k"), []byte("from the snapshot"), 0)
 	body := newSnapshotBody(st.Snapshot())
 	st.Unlock()
-	header := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: 40, Meta: SnapshotMeta{Config: abc()}}
+	header := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: 40, Meta: SnapshotMeta{Config: threeVoters()}}
 	require.NoError(t, s.r.ReceiveSnapshot("b", header, body))
 	require.NoError(t, body.Close())
 	s.sync()
 	require.Empty(t, s.r.Status().Outdated)
-	s.step(2, entriesOf(5, 40, 5, batch(2, 12, 1000, "APPEND", "k", "!")))
+	s.step(2, appendMsg(5, 40, 5, batch(2, 12, 1000, "APPEND", "k", "!")))
 	s.sync()
 	require.EqualValues(t, 41, s.r.applied)
 	require.Equal(t, "$18\r\nfrom the snapshot!\r\n", s.read(1000, "GET", "k"))

@@ -18,14 +18,14 @@ import (
 //   - All parked requests are retried after every transaction step.
 //
 // Without locks, the cost is one check of the lock count per batch.
-type parked struct {
-	writes  []*Request
-	reads   []*Request
-	keys    map[string]struct{} // keys of the parked writes
-	sources map[source]struct{} // sources of the parked writes
-	all     bool                // a parked write may touch any key
-	locks   bool                // an entry that may lock keys is not applied yet
-	missed  bool                // a blocked command was passed over because of a lock
+type lockQueue struct {
+	writes        []*Request
+	reads         []*Request
+	keys          map[string]struct{} // keys of the parked writes
+	sources       map[source]struct{} // sources of the parked writes
+	allKeys       bool                // a parked write may touch any key
+	lockInFlight  bool                // an entry that may lock keys is not applied yet
+	waiterSkipped bool                // a blocked command was passed over because of a lock
 }
 
 // source is where a write came from: a client of this node, or any client of a peer.
@@ -38,12 +38,12 @@ func sourceOf(c *Request) source { return source{c.Call.Client, c.Peer} }
 
 // hasLockInFlight reports whether an entry that may lock keys is still unapplied, in which case the next batch must
 // wait.
-func (r *Replica) isSettling() bool {
-	p := &r.parked
-	if p.locks && r.proposals.unsynced == 0 && r.applied == r.log.LastIndex() {
-		p.locks = false
+func (r *Replica) hasLockInFlight() bool {
+	p := &r.lockQueue
+	if p.lockInFlight && r.proposals.unsynced == 0 && r.applied == r.log.LastIndex() {
+		p.lockInFlight = false
 	}
-	return p.locks
+	return p.lockInFlight
 }
 
 // hasLocks reports whether any transaction holds locks in this partition.
@@ -51,31 +51,31 @@ func (r *Replica) hasLocks() bool {
 	st := r.store.Load()
 	st.RLock()
 	defer st.RUnlock()
-	return st.Documents(store.Transactions) > 0
+	return st.MetadataCount(store.Transactions) > 0
 }
 
 func isLock(c *Request) bool { return c.Call.Spec.Step == command.StepLock }
 
 // parkConflicting parks the writes that conflict with a lock and returns the rest, reusing batch.
-func (r *Replica) admit(batch []*Request) []*Request {
+func (r *Replica) parkConflicting(batch []*Request) []*Request {
 	st := r.store.Load()
 	st.RLock()
 	defer st.RUnlock()
-	if st.Documents(store.Transactions) == 0 && !slices.ContainsFunc(batch, isLock) {
+	if st.MetadataCount(store.Transactions) == 0 && !slices.ContainsFunc(batch, isLock) {
 		return batch
 	}
 	passed := batch[:0]
-	var coming map[string]struct{} // keys that this batch locks
-	everything := false            // this batch locks all keys
+	var pendingLocks map[string]struct{} // keys that this batch locks
+	locksAll := false                    // this batch locks all keys
 	for _, c := range batch {
-		switch locked := everything || r.meetsLock(st, c, coming); {
+		switch locked := locksAll || r.conflictsWithLock(st, c, pendingLocks); {
 		case !locked:
 			passed = append(passed, c)
 			if isLock(c) {
-				coming, r.parked.locks = withKeys(coming, c), true
-				everything = command.LocksEverything(c.Call.Spec, c.Call.Args)
+				pendingLocks, r.lockQueue.lockInFlight = withKeys(pendingLocks, c), true
+				locksAll = command.LocksPartition(c.Call.Spec, c.Call.Args)
 			}
-		case isLock(c) && command.IsHurried(c.Call.Args):
+		case isLock(c) && command.IsNoWait(c.Call.Args):
 			c.Call.Out.Reset()
 			c.Call.Out.Error(command.ErrLocked)
 			r.host.Finish(c, Done)
@@ -88,9 +88,9 @@ func (r *Replica) admit(batch []*Request) []*Request {
 }
 
 func (r *Replica) park(c *Request) {
-	p := &r.parked
+	p := &r.lockQueue
 	p.writes, p.keys = append(p.writes, c), withKeys(p.keys, c)
-	p.all = p.all || isWide(c.Call)
+	p.allKeys = p.allKeys || touchesAnyKey(c.Call)
 	if c.Call.Spec.Step == command.NoStep {
 		if p.sources == nil {
 			p.sources = map[source]struct{}{}
@@ -111,17 +111,17 @@ func withKeys(keys map[string]struct{}, c *Request) map[string]struct{} {
 }
 
 // touchesAnyKey reports whether a write may access any key of the partition, and so conflicts with every lock.
-func isWide(c *command.Call) bool {
-	return command.LocksEverything(c.Spec, c.Args) || c.Spec.UsesUndeclaredKeys(c.Args)
+func touchesAnyKey(c *command.Call) bool {
+	return command.LocksPartition(c.Spec, c.Args) || c.Spec.UsesUndeclaredKeys(c.Args)
 }
 
 // conflictsWithLock reports whether a write must wait. pendingLocks are the keys locked earlier in the same batch. The
 // caller must hold the store's read lock.
-func (r *Replica) meetsLock(st *store.Store, c *Request, coming map[string]struct{}) bool {
-	p, call := &r.parked, c.Call
+func (r *Replica) conflictsWithLock(st *store.Store, c *Request, pendingLocks map[string]struct{}) bool {
+	p, call := &r.lockQueue, c.Call
 	var own []byte
 	switch call.Spec.Step {
-	case command.StepFinish, command.StepSettle, command.StepCommit:
+	case command.StepFinish, command.StepResolve, command.StepCommit:
 		return false // it holds the locks or needs none
 	case command.StepLock, command.StepDecide:
 		own = call.Args[1]
@@ -130,38 +130,38 @@ func (r *Replica) meetsLock(st *store.Store, c *Request, coming map[string]struc
 			return true
 		}
 	}
-	if isWide(call) {
-		return st.Documents(store.Transactions) > 0 || len(coming) > 0 || len(p.writes) > 0
+	if touchesAnyKey(call) {
+		return st.MetadataCount(store.Transactions) > 0 || len(pendingLocks) > 0 || len(p.writes) > 0
 	}
 	return call.Spec.AnyKey(call.Args, func(key []byte) bool {
 		_, waits := p.keys[string(key)]
-		_, comes := coming[string(key)]
-		return waits || comes || p.all || command.IsLocked(st, key, own)
+		_, comes := pendingLocks[string(key)]
+		return waits || comes || p.allKeys || command.IsLocked(st, key, own)
 	})
 }
 
 // waiterConflicts reports whether a lock prevents a blocked command from running now.
-func (r *Replica) isBarred(c *Request) bool {
+func (r *Replica) waiterConflicts(c *Request) bool {
 	st := r.store.Load()
 	st.RLock()
 	defer st.RUnlock()
-	if st.Documents(store.Transactions) == 0 && len(r.parked.writes) == 0 && !r.parked.locks || !r.meetsLock(st, c, nil) {
+	if st.MetadataCount(store.Transactions) == 0 && len(r.lockQueue.writes) == 0 && !r.lockQueue.lockInFlight || !r.conflictsWithLock(st, c, nil) {
 		return false
 	}
-	r.parked.missed = true
+	r.lockQueue.waiterSkipped = true
 	return true
 }
 
 // unpark retries all parked requests after a transaction step, and wakes the commands that are blocked on the unlocked
 // keys.
 func (r *Replica) unpark(unlocked [][]byte) {
-	r.returnParked()
+	r.requeueParked()
 	if len(r.waiters.all) > 0 {
 		for _, key := range unlocked {
 			r.serveNext(key)
 		}
-		if r.parked.missed {
-			r.parked.missed = false
+		if r.lockQueue.waiterSkipped {
+			r.lockQueue.waiterSkipped = false
 			r.serveAll()
 		}
 	}
@@ -169,17 +169,17 @@ func (r *Replica) unpark(unlocked [][]byte) {
 }
 
 // requeueParked moves the parked requests to the front of the queue.
-func (r *Replica) returnParked() {
-	p := &r.parked
+func (r *Replica) requeueParked() {
+	p := &r.lockQueue
 	if len(p.writes) > 0 {
 		r.queue.putBack(p.writes)
 	}
-	r.returnParkedReads()
-	p.writes, p.keys, p.sources, p.all = nil, nil, nil, false
+	r.requeueParkedReads()
+	p.writes, p.keys, p.sources, p.allKeys = nil, nil, nil, false
 }
 
-func (r *Replica) returnParkedReads() {
-	if p := &r.parked; len(p.reads) > 0 {
+func (r *Replica) requeueParkedReads() {
+	if p := &r.lockQueue; len(p.reads) > 0 {
 		r.queue.Lock()
 		r.queue.reads = append(p.reads, r.queue.reads...)
 		r.queue.Unlock()
@@ -190,16 +190,16 @@ func (r *Replica) returnParkedReads() {
 // drainTxnsDuringPause lets in-flight transactions finish during a write pause and rejects new ones, so that the frozen
 // state has no locks and contains each transaction entirely or not at all. A pause for a split is short, so once no
 // locks are held all requests simply wait.
-func (r *Replica) endInHold() {
-	frozen := r.held.isOver()
-	if r.held.split != nil && (frozen || r.canSplit()) {
+func (r *Replica) drainTxnsDuringPause() {
+	frozen := r.pause.isComplete()
+	if r.pause.split != nil && (frozen || r.canSplit()) {
 		return
 	}
 	var ends, refused []*Request
 	r.queue.Lock()
 	r.queue.writes = slices.DeleteFunc(r.queue.writes, func(c *Request) bool {
 		switch c.Call.Spec.Step {
-		case command.StepFinish, command.StepSettle:
+		case command.StepFinish, command.StepResolve:
 			if frozen {
 				return false // it held no lock
 			}
@@ -214,10 +214,10 @@ func (r *Replica) endInHold() {
 	r.queue.Unlock()
 	for _, c := range refused {
 		c.Call.Out.Reset()
-		c.Call.Out.Error(command.ErrHeld)
+		c.Call.Out.Error(command.ErrTxnsPaused)
 		r.host.Finish(c, Done)
 	}
 	if len(ends) > 0 {
-		r.enter(ends)
+		r.proposeOrReturn(ends)
 	}
 }

@@ -19,8 +19,8 @@ func vote(term uint64) *raftpb.Message {
 }
 
 // appendMsg returns a MsgApp from the leader of term whose entries follow the entry at index with term prevTerm.
-func entriesOf(term, index, before uint64, payloads ...[]byte) *raftpb.Message {
-	m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), Term: new(term), Index: new(index), LogTerm: new(before), Commit: new(index + uint64(len(payloads)))}
+func appendMsg(term, index, prevTerm uint64, payloads ...[]byte) *raftpb.Message {
+	m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), Term: new(term), Index: new(index), LogTerm: new(prevTerm), Commit: new(index + uint64(len(payloads)))}
 	for i, p := range payloads {
 		m.Entries = append(m.Entries, &raftpb.Entry{Term: new(term), Index: new(index + uint64(i) + 1), Type: raftpb.EntryNormal.Enum(), Data: p})
 	}
@@ -36,8 +36,8 @@ func batch(proposer, seq uint64, now int64, args ...string) []byte {
 	return command.AppendCommand(command.AppendBatchHeader(nil, proposer, seq, now), raw)
 }
 
-func TestAVoteLeavesWhenItIsOnStableStorage(t *testing.T) {
-	s := newStand(t)
+func TestVoteIsSentAfterSync(t *testing.T) {
+	s := newHarness(t)
 	s.step(2, vote(5))
 	require.Empty(t, s.take(raftpb.MsgVoteResp))
 	s.sync()
@@ -53,9 +53,9 @@ func TestAVoteLeavesWhenItIsOnStableStorage(t *testing.T) {
 	}
 }
 
-func TestEntriesAreConfirmedWhenTheyAreOnStableStorage(t *testing.T) {
-	s := newStand(t)
-	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
+func TestEntriesAreAcknowledgedAfterSync(t *testing.T) {
+	s := newHarness(t)
+	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
 	require.Empty(t, s.take(raftpb.MsgAppResp))
 	s.sync()
 	confirmed := s.take(raftpb.MsgAppResp)
@@ -65,19 +65,19 @@ func TestEntriesAreConfirmedWhenTheyAreOnStableStorage(t *testing.T) {
 	require.EqualValues(t, initialIndex+1, s.r.log.LastIndex())
 }
 
-func TestAWriteIsAcknowledgedWhenAMajorityHasIt(t *testing.T) {
-	s := newStand(t)
+func TestWriteIsAcknowledgedAfterQuorum(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
 	c := s.submit("SET", "k", "v")
 	s.sync()
-	s.requireOpen(c)
-	s.confirm(3)
+	s.requirePending(c)
+	s.ack(3)
 	s.requireOutcome(Done, c)
 	require.Equal(t, "+OK\r\n", string(c.Call.Out.Buf))
 }
 
-func TestAProposedWriteThatRunsOutOfTimeHasAnUnknownOutcome(t *testing.T) {
-	s := newStand(t)
+func TestTimedOutProposalHasUnknownOutcome(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
 	proposed := s.submit("SET", "k", "v")
 	queued := s.submit("SET", "k", "w") // queued while the first is unsynced
@@ -88,50 +88,50 @@ func TestAProposedWriteThatRunsOutOfTimeHasAnUnknownOutcome(t *testing.T) {
 	s.requireOutcome(NotExecuted, queued)
 }
 
-func TestAWriteIsGivenBackWhenALaterTermShowsThatItIsLost(t *testing.T) {
-	s := newStand(t)
+func TestSupersededProposalIsNotExecuted(t *testing.T) {
+	s := newHarness(t)
 	term := s.lead()
 	c := s.submit("SET", "k", "v")
 	s.sync()
 	lost := s.r.log.LastIndex()
-	s.step(2, entriesOf(term+1, lost-1, term))
+	s.step(2, appendMsg(term+1, lost-1, term))
 	s.sync()
-	s.requireOpen(c)
-	s.step(2, entriesOf(term+1, lost-1, term, nil))
+	s.requirePending(c)
+	s.step(2, appendMsg(term+1, lost-1, term, nil))
 	s.sync()
 	s.requireOutcome(NotExecuted, c)
 }
 
 // A leader's first entry is applied while writes of the same term are pending.
-func TestAWriteIsNotGivenBackByAnEntryOfItsOwnTerm(t *testing.T) {
-	s := newStand(t)
+func TestProposalSurvivesEntryOfSameTerm(t *testing.T) {
+	s := newHarness(t)
 	term := s.lead()
 	c := s.submit("SET", "k", "v")
 	s.sync()
-	s.r.settleBefore(term)
-	s.requireOpen(c)
+	s.r.failSupersededProposals(term)
+	s.requirePending(c)
 }
 
 // Batch sequence numbers restart with the process, and an entry from before the restart may still be applied.
-func TestAnEntryOfAnEarlierLifeIsNoAnswer(t *testing.T) {
-	s := newStand(t)
-	s.step(2, entriesOf(5, initialIndex, initialTerm))
+func TestEntryFromBeforeRestartDoesNotFinishProposal(t *testing.T) {
+	s := newHarness(t)
+	s.step(2, appendMsg(5, initialIndex, initialTerm))
 	earlier := batch(1, 1, 1000, "SET", "old", "reply")
 	s.lead()
 	c := s.submit("APPEND", "k", "v") // also sequence number 1
 	s.sync()
 	s.r.apply([]*raftpb.Entry{{Term: new(s.r.raftTerm - 1), Index: new(s.r.applied + 1), Type: raftpb.EntryNormal.Enum(), Data: earlier}})
-	s.requireOpen(c)
+	s.requirePending(c)
 }
 
 // The result of a command must not depend on the replica's clock.
-func TestAllCopiesExecuteAtTheTimeOfTheBatch(t *testing.T) {
+func TestReplicasExecuteAtBatchTime(t *testing.T) {
 	var hashes []uint64
 	for _, ahead := range []time.Duration{0, 48 * time.Hour} {
-		s := newStand(t)
+		s := newHarness(t)
 		s.clock.advance(ahead)
 		now := int64(5_000_000)
-		s.step(2, entriesOf(5, initialIndex, initialTerm,
+		s.step(2, appendMsg(5, initialIndex, initialTerm,
 			batch(2, 1, now, "SET", "k", "v", "PX", "1000"), batch(2, 2, now+1001, "APPEND", "k", "w")))
 		s.sync()
 		require.Equal(t, "$1\r\nw\r\n", s.read(now+1002, "GET", "k"), "k had expired when it was appended to")
@@ -141,15 +141,15 @@ func TestAllCopiesExecuteAtTheTimeOfTheBatch(t *testing.T) {
 }
 
 // Random numbers must come from the batch, not from the replica's history.
-func TestAllCopiesPopTheSameMembers(t *testing.T) {
-	old, fresh := newStand(t), newStand(t)
+func TestReplicasPopSameRandomMembers(t *testing.T) {
+	old, fresh := newHarness(t), newHarness(t)
 	add := strings.Fields("SADD s a b c d e f g h i j k l m n o p q r s t")
-	old.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, add...), batch(2, 2, 1000, "SPOP", "s", "3")))
+	old.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, add...), batch(2, 2, 1000, "SPOP", "s", "3")))
 	old.sync()
 	fresh.receive(old)
 	index := old.r.applied
-	for _, s := range []*stand{old, fresh} {
-		s.step(2, entriesOf(5, index, 5, batch(2, 3, 1000, "SPOP", "s", "8")))
+	for _, s := range []*harness{old, fresh} {
+		s.step(2, appendMsg(5, index, 5, batch(2, 3, 1000, "SPOP", "s", "8")))
 		s.sync()
 		require.Equal(t, ":9\r\n", s.read(1000, "SCARD", "s"))
 	}
@@ -157,10 +157,10 @@ func TestAllCopiesPopTheSameMembers(t *testing.T) {
 }
 
 // A new leader's clock may be behind the timestamp of an applied batch.
-func TestWhatHadExpiredStaysAwayUnderASlowClock(t *testing.T) {
-	s := newStand(t)
+func TestExpiredKeyStaysExpiredUnderSlowClock(t *testing.T) {
+	s := newHarness(t)
 	later := s.clock.WallMillis() + 60_000
-	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"), batch(2, 2, later+5000, "SET", "other", "v")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"), batch(2, 2, later+5000, "SET", "other", "v")))
 	s.sync()
 	s.clock.advance(time.Minute) // let the lease expire
 	s.lead()
@@ -172,18 +172,18 @@ func TestWhatHadExpiredStaysAwayUnderASlowClock(t *testing.T) {
 }
 
 // A replica that starts from a snapshot has not applied the batches whose timestamps made a key expire.
-func TestWhatHadExpiredStaysAwayOverASnapshot(t *testing.T) {
-	from := newStand(t)
+func TestExpiredKeyStaysExpiredAfterSnapshot(t *testing.T) {
+	from := newHarness(t)
 	later := from.clock.WallMillis() + 60_000
-	from.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"), batch(2, 2, later+5000, "SET", "other", "v")))
+	from.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"), batch(2, 2, later+5000, "SET", "other", "v")))
 	from.sync()
-	received := newStand(t)
+	received := newHarness(t)
 	received.receive(from)
 	from.r.Compact()
 	from.r.Tick()
 	from.sync()
 	require.NotEmpty(t, from.r.log.Snapshot().File)
-	for name, s := range map[string]*stand{"made": from, "received": received} {
+	for name, s := range map[string]*harness{"made": from, "received": received} {
 		for range 2 {
 			require.GreaterOrEqual(t, s.r.now(), later+5000, "%s", name)
 			s.crash()
@@ -193,17 +193,17 @@ func TestWhatHadExpiredStaysAwayOverASnapshot(t *testing.T) {
 
 // A new leader does not know the timestamps of unapplied batches in its log, and the clock may jump while a batch is in
 // flight.
-func TestTheTimesOfBatchesNeverGoBack(t *testing.T) {
-	s := newStand(t)
+func TestBatchTimesAreMonotonic(t *testing.T) {
+	s := newHarness(t)
 	later := s.clock.WallMillis() + 60_000
-	open := entriesOf(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v"))
+	open := appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v"))
 	open.Commit = new(uint64(initialIndex))
 	s.step(2, open)
 	s.sync()
 	s.elect()
 	s.submit("SET", "k", "w")
-	s.confirm(2)
-	s.confirm(2)
+	s.ack(2)
+	s.ack(2)
 	s.clock.advance(2 * time.Minute)
 	s.submit("SET", "k", "x")
 	s.sync()
@@ -225,55 +225,55 @@ func TestTheTimesOfBatchesNeverGoBack(t *testing.T) {
 	}
 }
 
-func TestALeaseRestsOnAnswersOfThisTermFromWhenTheyWereAskedFor(t *testing.T) {
-	s := newStand(t)
+func TestLeaseCountsFromSendTimeInCurrentTerm(t *testing.T) {
+	s := newHarness(t)
 	term := s.lead()
 	s.clock.advance(time.Minute)
 	sent := s.clock.mono
 	s.clock.advance(200 * time.Millisecond)
 	s.stepStamped(2, Message{Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), Term: new(term - 1)}, Echo: sent})
-	require.False(t, s.clock.holds(s.r), "an answer to a leader of an earlier term")
+	require.False(t, s.clock.leaseValid(s.r), "an answer to a leader of an earlier term")
 	s.stepStamped(2, Message{Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), Term: new(term)}, Echo: sent})
-	require.True(t, s.clock.holds(s.r))
-	s.clock.mono = sent + s.r.timing.promise().Nanoseconds()
-	require.False(t, s.clock.holds(s.r), "it counts from when the heartbeat was sent")
+	require.True(t, s.clock.leaseValid(s.r))
+	s.clock.mono = sent + s.r.timing.leaseDuration().Nanoseconds()
+	require.False(t, s.clock.leaseValid(s.r), "it counts from when the heartbeat was sent")
 }
 
-func TestALeaderThatHandsOverTakesNoLeaseInThatTerm(t *testing.T) {
-	s := newStand(t)
+func TestLeadershipTransferRevokesLease(t *testing.T) {
+	s := newHarness(t)
 	term := s.lead()
 	answer := func() {
 		s.stepStamped(2, Message{Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), Term: new(term)}, Echo: s.clock.mono})
 	}
 	answer()
-	require.True(t, s.clock.holds(s.r))
+	require.True(t, s.clock.leaseValid(s.r))
 	require.NoError(t, s.r.TransferLeader(2))
 	s.sync()
 	require.Len(t, s.take(raftpb.MsgTimeoutNow), 1)
-	require.False(t, s.clock.holds(s.r))
+	require.False(t, s.clock.leaseValid(s.r))
 	s.clock.advance(time.Millisecond)
 	answer()
-	require.False(t, s.clock.holds(s.r), "the message may arrive at any time")
+	require.False(t, s.clock.leaseValid(s.r), "the message may arrive at any time")
 }
 
 // The voter may have granted a lease just before the restart.
-func TestAVoterThatRestartedKeepsThePromiseThatItHasForgotten(t *testing.T) {
-	s := newStand(t)
-	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
+func TestRestartedVoterWaitsOutLease(t *testing.T) {
+	s := newHarness(t)
+	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
 	s.sync()
 	s.crash()
 	s.step(3, vote(6))
 	s.sync()
 	require.Empty(t, s.take(raftpb.MsgVoteResp))
-	s.clock.advance(s.r.timing.longestPromise())
+	s.clock.advance(s.r.timing.maxLeaseDuration())
 	s.step(3, vote(6))
 	s.sync()
 	require.Len(t, s.take(raftpb.MsgVoteResp), 1)
 }
 
 // The log may still have entries that the snapshot covers when the replica restarts from it.
-func TestNothingIsAppliedTwiceAfterASnapshot(t *testing.T) {
-	s := newStand(t)
+func TestNoEntryIsReappliedAfterSnapshot(t *testing.T) {
+	s := newHarness(t)
 	s.r.SetSettings(cluster.Settings{CompactionOperations: 5, CompactionBytes: 1 << 20})
 	index := uint64(initialIndex)
 	for i := range 12 {
@@ -281,7 +281,7 @@ func TestNothingIsAppliedTwiceAfterASnapshot(t *testing.T) {
 		if i == 0 {
 			before = initialTerm
 		}
-		s.step(2, entriesOf(5, index, before, batch(2, uint64(i+1), 1000, "INCR", "n")))
+		s.step(2, appendMsg(5, index, before, batch(2, uint64(i+1), 1000, "INCR", "n")))
 		index++
 		s.sync()
 		s.r.Tick()
@@ -300,16 +300,16 @@ func TestNothingIsAppliedTwiceAfterASnapshot(t *testing.T) {
 
 // An isolated leader whose last entry reached the other voters later receives the result as a snapshot. Reporting
 // NotExecuted would make the caller execute the write again.
-func TestAWriteThatASnapshotMayHoldHasAnUnknownOutcome(t *testing.T) {
-	s := newStand(t)
+func TestProposalCoveredBySnapshotHasUnknownOutcome(t *testing.T) {
+	s := newHarness(t)
 	term := s.lead()
 	c := s.submit("INCR", "n")
 	s.sync()
 	write := s.r.log.LastIndex()
 
-	other := newStand(t)
-	other.step(2, entriesOf(term, initialIndex, initialTerm, nil, batch(1, 1, 1000, "INCR", "n")))
-	other.step(2, entriesOf(term+1, write, term, nil))
+	other := newHarness(t)
+	other.step(2, appendMsg(term, initialIndex, initialTerm, nil, batch(1, 1, 1000, "INCR", "n")))
+	other.step(2, appendMsg(term+1, write, term, nil))
 	other.sync()
 	require.Equal(t, "$1\r\n1\r\n", other.read(1001, "GET", "n"))
 	require.Equal(t, write+1, other.r.applied)
@@ -325,7 +325,7 @@ func TestAWriteThatASnapshotMayHoldHasAnUnknownOutcome(t *testing.T) {
 }
 
 // receive installs a snapshot of another replica's state, as if sent by voter 2.
-func (s *stand) receive(from *stand) {
+func (s *harness) receive(from *harness) {
 	s.t.Helper()
 	h := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: from.r.applied, Meta: from.r.snapshotMeta()}
 	body := newSnapshotBody(from.r.takeSnapshot())
@@ -338,11 +338,11 @@ func (s *stand) receive(from *stand) {
 
 // The leader may resend a snapshot that the replica installed before a restart. The duplicate's file must be deleted,
 // not the one that the log references.
-func TestASnapshotThatComesAgainLeavesTheFirstAlone(t *testing.T) {
-	from := newStand(t)
-	from.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
+func TestDuplicateSnapshotKeepsInstalledFile(t *testing.T) {
+	from := newHarness(t)
+	from.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
 	from.sync()
-	s := newStand(t)
+	s := newHarness(t)
 	for range 2 {
 		s.receive(from)
 		require.NoError(t, s.fs.SyncDir("/log/snapshots"), "as the next snapshot would")
@@ -354,13 +354,13 @@ func TestASnapshotThatComesAgainLeavesTheFirstAlone(t *testing.T) {
 }
 
 // The log has no entries between the local snapshot and the newer one received meanwhile.
-func TestACompactionThatASnapshotOvertookDoesNotComeBackToIt(t *testing.T) {
-	first := entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "old"))
-	from := newStand(t)
+func TestReceivedSnapshotSupersedesCompaction(t *testing.T) {
+	first := appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "old"))
+	from := newHarness(t)
 	from.step(2, first)
-	from.step(2, entriesOf(5, initialIndex+1, 5, batch(2, 2, 1000, "SET", "k", "new")))
+	from.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "SET", "k", "new")))
 	from.sync()
-	s := newStand(t)
+	s := newHarness(t)
 	s.step(2, first)
 	s.sync()
 	s.r.Compact()
@@ -378,27 +378,27 @@ func TestACompactionThatASnapshotOvertookDoesNotComeBackToIt(t *testing.T) {
 }
 
 // The host keeps requesting compaction until the old log segments are deleted.
-func TestWhatIsBeingCompactedIsNotCompactedAgain(t *testing.T) {
-	s := newStand(t)
-	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
+func TestCompactIsIgnoredWhileRunning(t *testing.T) {
+	s := newHarness(t)
+	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
 	s.sync()
 	s.r.Compact()
 	s.r.Tick()
-	require.Equal(t, 1, s.ended, "the file is written, and the log is to be told")
+	require.Equal(t, 1, s.compactionsEnded, "the file is written, and the log is to be told")
 	s.r.Compact()
 	for range 3 {
 		s.sync()
 		s.r.Tick()
 	}
 	require.NotEmpty(t, s.r.log.Snapshot().File)
-	require.Equal(t, 1, s.ended)
+	require.Equal(t, 1, s.compactionsEnded)
 }
 
-func TestACompactionWaitsUntilNoOtherIsUnderWay(t *testing.T) {
-	s := newStand(t)
+func TestCompactionWaitsForOtherCompactions(t *testing.T) {
+	s := newHarness(t)
 	s.r.SetSettings(cluster.Settings{CompactionOperations: 1, CompactionBytes: 1 << 20})
-	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
-	s.step(2, entriesOf(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
 	s.sync()
 	s.compacting = 1
 	for range 3 {
@@ -410,18 +410,18 @@ func TestACompactionWaitsUntilNoOtherIsUnderWay(t *testing.T) {
 	s.r.Tick()
 	s.sync()
 	require.NotEmpty(t, s.r.log.Snapshot().File)
-	require.Equal(t, 1, s.ended)
+	require.Equal(t, 1, s.compactionsEnded)
 }
 
-func TestALargeStateIsNotWrittenForAFewChanges(t *testing.T) {
-	s := newStand(t)
+func TestLargeStateDelaysCompaction(t *testing.T) {
+	s := newHarness(t)
 	s.r.SetSettings(cluster.Settings{CompactionOperations: 1, CompactionBytes: 1 << 20})
-	s.step(2, entriesOf(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
 	st := s.r.Store()
 	st.Lock()
 	st.Set([]byte("large"), make([]byte, largeState+logShare<<10), 0)
 	st.Unlock()
-	s.step(2, entriesOf(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
 	s.sync()
 	s.r.Tick()
 	s.sync()
@@ -436,13 +436,13 @@ func TestALargeStateIsNotWrittenForAFewChanges(t *testing.T) {
 
 // The leader that removed the replica may crash before the commit is durable. The next election then uses the old
 // configuration and needs the removed voter.
-func TestAReplicaThatWasRemovedTakesPartUntilItIsDeleted(t *testing.T) {
-	s := newStandOf(t, abc().Voters[:2])
+func TestRemovedReplicaParticipatesUntilDeleted(t *testing.T) {
+	s := newHarnessWithVoters(t, threeVoters().Voters[:2])
 	change, err := confChange(&s.r.config, &cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, Remove: []uint64{1}})
 	require.NoError(t, err)
 	payload, err := proto.Marshal(change)
 	require.NoError(t, err)
-	removal := entriesOf(5, initialIndex, initialTerm, payload)
+	removal := appendMsg(5, initialIndex, initialTerm, payload)
 	removal.Entries[0].Type = raftpb.EntryConfChangeV2.Enum()
 	s.step(2, removal)
 	s.sync()
@@ -459,7 +459,7 @@ func TestAReplicaThatWasRemovedTakesPartUntilItIsDeleted(t *testing.T) {
 	votes := s.take(raftpb.MsgVoteResp)
 	require.Len(t, votes, 1)
 	require.False(t, votes[0].GetReject())
-	s.step(2, entriesOf(6, initialIndex+1, 5, nil))
+	s.step(2, appendMsg(6, initialIndex+1, 5, nil))
 	s.sync()
 	require.Len(t, s.take(raftpb.MsgAppResp), 1)
 }

@@ -27,14 +27,14 @@ type queue struct {
 
 // proposals tracks the writes that have been proposed and not yet applied.
 type proposals struct {
-	pending  map[uint64]*proposal // by sequence number
-	sequence uint64
-	unsynced int
-	buffer   []*Request // reused for building a batch
-	names    []byte     // encoded IDs of the batch's forwarded writes
+	pending    map[uint64]*proposal // by sequence number
+	sequence   uint64
+	unsynced   int
+	buffer     []*Request // reused for building a batch
+	requestIDs []byte     // encoded IDs of the batch's forwarded writes
 	// applied is the sequence number of the last own batch applied in this term. invalidatedBy is that of the last
 	// batch that may remove state which shortened commands refer to; see shortened.
-	applied, takesAway uint64
+	applied, invalidatedBy uint64
 }
 
 // proposal is an entry proposed by this replica.
@@ -87,13 +87,13 @@ func (r *Replica) proposeQueued() {
 	p := &r.proposals
 	if !r.leading {
 		if len(p.pending) == 0 {
-			r.refuseQueued()
+			r.rejectQueued()
 		} else {
-			r.refuseQueuedReads()
+			r.rejectQueuedReads()
 		}
 		return
 	}
-	if p.unsynced >= maxUnsynced || r.isSettling() {
+	if p.unsynced >= maxUnsynced || r.hasLockInFlight() {
 		return
 	}
 	if r.appliedTerm != r.raftTerm {
@@ -101,40 +101,40 @@ func (r *Replica) proposeQueued() {
 		// timestamps ahead of the local clock (see nextBatchTime).
 		return
 	}
-	if r.isHeld() {
-		r.endInHold()
+	if r.writesPaused() {
+		r.drainTxnsDuringPause()
 		return
 	}
 	if len(r.waiters.all) > 0 {
-		r.endWaits(r.clock.Monotonic())
+		r.expireWaiters(r.clock.Monotonic())
 	}
-	if r.proposeExpiry() && r.alone != nil {
+	if r.proposeExpiry() && r.fastPath != nil {
 		return // the fast path allows one entry in flight
 	}
 	p.buffer = r.queue.take(p.buffer)
-	if len(p.buffer) == 0 && len(r.waiters.due) == 0 {
+	if len(p.buffer) == 0 && len(r.waiters.ready) == 0 {
 		return
 	}
-	calls := r.gather(r.admit(r.passGate(r.stay(r.recall(p.buffer)))))
+	calls := r.buildBatch(r.parkConflicting(r.admitByCapacity(r.rejectMisrouted(r.deduplicate(p.buffer)))))
 	clear(p.buffer)
 	if len(calls) > 0 {
-		r.enter(calls)
+		r.proposeOrReturn(calls)
 	}
 	r.releaseUnproposed()
 }
 
 // proposeOrReturn proposes calls as the next entry. If that fails, it rejects or requeues them.
-func (r *Replica) enter(calls []*Request) {
+func (r *Replica) proposeOrReturn(calls []*Request) {
 	p := &r.proposals
 	if err := r.propose(calls); err != nil {
 		// The proposal was dropped without reaching the log: leadership was lost or is being transferred, or too much
 		// is uncommitted.
-		calls = r.waiters.keep(calls)
-		r.parked.locks = false
-		r.returnParked()
+		calls = r.waiters.retryWaiters(calls)
+		r.lockQueue.lockInFlight = false
+		r.requeueParked()
 		if len(p.pending) == 0 {
 			r.finishAll(calls, NotExecuted)
-			r.refuseQueuedWrites() // they must not overtake calls
+			r.rejectQueuedWrites() // they must not overtake calls
 		} else {
 			r.queue.putBack(calls)
 		}
@@ -156,17 +156,17 @@ var payloads = sync.Pool{New: func() any { return new([]byte) }}
 
 // propose encodes calls as the next batch and replicates it.
 func (r *Replica) propose(calls []*Request) error {
-	names, err := r.namesOf(calls)
+	names, err := r.encodeRequestIDs(calls)
 	if err != nil {
 		return err
 	}
 	// Set this before reading the clock, so that a read that does not see it started before the batch's time.
-	r.reads.inFlightSince.CompareAndSwap(0, max(r.newest.Load(), 1))
+	r.reads.inFlightSince.CompareAndSwap(0, max(r.lastBatchTime.Load(), 1))
 	buf := payloads.Get().(*[]byte)
-	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, r.stamp())
+	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, r.nextBatchTime())
 	format := 1
 	if len(names) > 0 {
-		payload, format = command.AppendNames(payload, names)
+		payload, format = command.AppendRequestIDs(payload, names)
 	}
 	for _, c := range calls {
 		payload = command.AppendCommand(payload, r.shortened(c))
@@ -184,28 +184,28 @@ func (r *Replica) propose(calls []*Request) error {
 // shortened returns the arguments to log for c, omitting data that the state already has. Nothing is omitted while an
 // in-flight batch may remove that data.
 func (r *Replica) shortened(c *Request) [][]byte {
-	args := c.logged()
+	args := c.logArgs()
 	if c.Call.Spec.Shorten == nil {
 		return args
 	}
 	p, st := &r.proposals, r.store.Load()
 	st.RLock()
-	short, takesAway := c.Call.Spec.Shorten(st, args)
+	short, invalidates := c.Call.Spec.Shorten(st, args)
 	st.RUnlock()
-	if !takesAway && (p.takesAway <= p.applied || &short[0] == &args[0]) {
+	if !invalidates && (p.invalidatedBy <= p.applied || &short[0] == &args[0]) {
 		return short
 	}
-	p.takesAway = p.sequence + 1
+	p.invalidatedBy = p.sequence + 1
 	return args
 }
 
 // replicate appends payload to the group's log; every write goes through it. It does not retain payload.
 func (r *Replica) replicate(payload []byte) error {
-	if r.alone == nil && r.mayBeAlone() {
-		r.alone = newAlone(r)
+	if r.fastPath == nil && r.canUseFastPath() {
+		r.fastPath = newFastPath(r)
 	}
-	if r.alone != nil {
-		return r.alone.append(payload)
+	if r.fastPath != nil {
+		return r.fastPath.append(payload)
 	}
 	return r.rn.Propose(payload)
 }
@@ -218,14 +218,14 @@ func (q *queue) putBack(calls []*Request) {
 }
 
 // rejectQueued finishes all queued requests with NotExecuted.
-func (r *Replica) refuseQueued() {
-	r.refuseQueuedWrites()
-	r.refuseQueuedReads()
+func (r *Replica) rejectQueued() {
+	r.rejectQueuedWrites()
+	r.rejectQueuedReads()
 }
 
 // rejectQueuedWrites finishes all queued writes with NotExecuted. It loops because the host, which submits no
 // successors of a rejected write, may have queued some before it saw the rejection.
-func (r *Replica) refuseQueuedWrites() {
+func (r *Replica) rejectQueuedWrites() {
 	for {
 		r.queue.Lock()
 		writes := r.queue.writes
@@ -238,7 +238,7 @@ func (r *Replica) refuseQueuedWrites() {
 	}
 }
 
-func (r *Replica) refuseQueuedReads() {
+func (r *Replica) rejectQueuedReads() {
 	r.queue.Lock()
 	reads := r.queue.reads
 	r.queue.reads = nil
@@ -248,16 +248,16 @@ func (r *Replica) refuseQueuedReads() {
 
 // HasUnresolvedProposals reports whether the replica has lost leadership and does not yet know the outcome of all
 // writes that it proposed.
-func (r *Replica) Unsettled() bool { return !r.leading && len(r.proposals.pending) > 0 }
+func (r *Replica) HasUnresolvedProposals() bool { return !r.leading && len(r.proposals.pending) > 0 }
 
 // stopLeading returns the requests that only a leader can finish. Proposals stay pending because they may still commit
 // (see failSupersededProposals). Queued writes are rejected once those are resolved.
 func (r *Replica) stopLeading() {
-	r.endHold(cluster.ErrNotLeader)
-	r.parked.locks = false
-	r.returnParked()
+	r.endPause(cluster.ErrNotLeader)
+	r.lockQueue.lockInFlight = false
+	r.requeueParked()
 	r.reads.fail(r)
-	r.forgetWaits()
+	r.releaseWaiters()
 }
 
 // failSupersededProposals rejects proposals that can never commit. Terms never decrease along a log, so once an entry
@@ -265,23 +265,23 @@ func (r *Replica) stopLeading() {
 // individually, since a snapshot could hide the proposals (see abandonProposalsInSnapshot).
 //
 // Queued writes are rejected too, so that they do not overtake the failed ones.
-func (r *Replica) settleBefore(term uint64) {
-	given := false
+func (r *Replica) failSupersededProposals(term uint64) {
+	failed := false
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {
 		if p := r.proposals.pending[seq]; p.term < term {
 			delete(r.proposals.pending, seq)
 			r.finishAll(p.calls, NotExecuted)
-			given = true
+			failed = true
 		}
 	}
-	if given {
-		r.refuseQueuedWrites()
+	if failed {
+		r.rejectQueuedWrites()
 	}
 }
 
 // abandonProposalsInSnapshot finishes with Unknown the proposals that may be covered by a snapshot ending in term: the
 // snapshot does not show whether they committed. Proposals of later terms follow the snapshot and stay pending.
-func (r *Replica) settleInside(term uint64) {
+func (r *Replica) abandonProposalsInSnapshot(term uint64) {
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {
 		if p := r.proposals.pending[seq]; p.term <= term {
 			delete(r.proposals.pending, seq)
@@ -293,7 +293,7 @@ func (r *Replica) settleInside(term uint64) {
 // expireCalls finishes the requests whose deadline has passed, with Unknown if they were proposed and with NotExecuted
 // otherwise.
 func (r *Replica) expireCalls(now int64) {
-	r.endWaits(now)
+	r.expireWaiters(now)
 	r.offerAgain()
 	r.queue.Lock()
 	writes := splitExpired(&r.queue.writes, now)
@@ -301,8 +301,8 @@ func (r *Replica) expireCalls(now int64) {
 	r.queue.Unlock()
 	r.finishAll(writes, NotExecuted)
 	r.finishAll(reads, NotExecuted)
-	r.finishAll(splitExpired(&r.parked.writes, now), NotExecuted)
-	r.finishAll(splitExpired(&r.parked.reads, now), NotExecuted)
+	r.finishAll(splitExpired(&r.lockQueue.writes, now), NotExecuted)
+	r.finishAll(splitExpired(&r.lockQueue.reads, now), NotExecuted)
 	r.reads.expire(r, now)
 	if len(r.proposals.pending) == 0 {
 		return
@@ -340,9 +340,9 @@ func (r *Replica) ExtendDeadlines(by int64) {
 	extend(r.queue.writes)
 	extend(r.queue.reads)
 	r.queue.Unlock()
-	extend(r.parked.writes)
-	extend(r.parked.reads)
-	for _, b := range slices.Concat(r.reads.asked, r.reads.waiting) {
+	extend(r.lockQueue.writes)
+	extend(r.lockQueue.reads)
+	for _, b := range slices.Concat(r.reads.unconfirmed, r.reads.waiting) {
 		extend(b.calls)
 	}
 	for _, p := range r.proposals.pending {

@@ -20,10 +20,10 @@ import (
 
 // reads tracks the reads that wait for a quorum or for entries to be applied.
 type reads struct {
-	sequence uint64      // of the latest ReadIndex request
-	asked    []readBatch // in sequence order
-	askedAt  uint64      // ticks
-	waiting  []readBatch // confirmed, in index order
+	sequence    uint64      // of the latest ReadIndex request
+	unconfirmed []readBatch // in sequence order
+	requestedAt uint64      // ticks
+	waiting     []readBatch // confirmed, in index order
 	// sent is the highest of raft's own ReadIndex sequence numbers sent in a heartbeat in this term.
 	sent uint64
 	// inFlightSince is read by any goroutine; see command.Call.InFlightSince.
@@ -35,11 +35,11 @@ type readBatch struct {
 	at    uint64 // request sequence; once confirmed, the index to wait for
 	calls []*Request
 	// onConfirm, if not nil, is called with the quorum's response; see confirmLeadership.
-	proven func(error)
+	onConfirm func(error)
 }
 
 // readIndexRetryTicks is the timeout after which a ReadIndex request is repeated.
-const askReadsAgain = 6
+const readIndexRetryTicks = 6
 
 // TryRead serves a read immediately under the lease and reports whether it did. If not, the call has no reply. now is a
 // monotonic time after the call arrived. It is safe to call from any goroutine.
@@ -55,15 +55,15 @@ func (r *Replica) TryRead(c *command.Call, now int64) bool {
 	if !ok {
 		return false
 	}
-	if !c.Brief {
-		if monotonic, wall := readBoth(r.clock); !r.lease.held(check, monotonic, wall) {
+	if !c.Inline {
+		if monotonic, wall := readBoth(r.clock); !r.lease.stillValid(check, monotonic, wall) {
 			return false
 		}
-		r.run(c, r.notBeforeLog(r.lease.wallMillis(now)))
-		return !c.Locked && !c.Astray
+		r.executeRead(c, r.notBeforeLog(r.lease.wallMillis(now)))
+		return !c.Locked && !c.WrongPartition
 	}
-	r.run(c, r.notBeforeLog(r.lease.wallMillis(now)))
-	if monotonic, wall := readBoth(r.clock); c.Locked || c.Astray || !r.lease.held(check, monotonic, wall) {
+	r.executeRead(c, r.notBeforeLog(r.lease.wallMillis(now)))
+	if monotonic, wall := readBoth(r.clock); c.Locked || c.WrongPartition || !r.lease.stillValid(check, monotonic, wall) {
 		c.Out.Reset()
 		return false
 	}
@@ -81,16 +81,16 @@ func (r *Replica) ReadAny(c *Request) bool {
 		return false
 	}
 	c.Call.ReadAny = true // a stale read need not wait for in-flight writes
-	r.run(c.Call, r.now())
+	r.executeRead(c.Call, r.now())
 	if st != r.store.Load() { // it may have read the placeholder for a snapshot
 		c.Call.Out.Reset()
 		return false
 	}
-	return !c.Call.Astray
+	return !c.Call.WrongPartition
 }
 
 // executeRead runs a read against the current store at time now, in Unix milliseconds.
-func (r *Replica) run(c *command.Call, now int64) {
+func (r *Replica) executeRead(c *command.Call, now int64) {
 	if c.InFlightSince = 0; !c.ReadAny {
 		c.InFlightSince = r.reads.inFlightSince.Load()
 	}
@@ -98,7 +98,7 @@ func (r *Replica) run(c *command.Call, now int64) {
 		// The read keeps its time, so it waits only for the writes that were in flight then.
 		now = max(c.FirstTried, c.InFlightSince)
 	}
-	r.contexts.Read(c, r.store.Load(), now, r.partition, r.count.Load(), r.databases)
+	r.contexts.Read(c, r.store.Load(), now, r.partition, r.partitionCount.Load(), r.databases)
 	if c.Locked && c.FirstTried == 0 {
 		c.FirstTried = now
 	}
@@ -114,8 +114,8 @@ func (r *Replica) advanceInFlight() {
 		return
 	}
 	r.reads.inFlightSince.Store(since)
-	if len(r.parked.reads) > 0 {
-		r.returnParkedReads()
+	if len(r.lockQueue.reads) > 0 {
+		r.requeueParkedReads()
 		r.host.Wake(r)
 	}
 }
@@ -125,23 +125,25 @@ func (r *Replica) now() int64 { return r.notBeforeLog(r.clock.WallMillis()) }
 
 // notBeforeLog clamps a wall time to the time of the latest batch, so that expired keys do not reappear under a leader
 // with a slow clock.
-func (r *Replica) notBeforeLog(wallMillis int64) int64 { return max(wallMillis, r.newest.Load()) }
+func (r *Replica) notBeforeLog(wallMillis int64) int64 {
+	return max(wallMillis, r.lastBatchTime.Load())
+}
 
 // nextBatchTime returns the timestamp for a new batch. Batch timestamps never decrease.
-func (r *Replica) stamp() int64 {
-	r.noteTime(r.now())
-	return r.newest.Load()
+func (r *Replica) nextBatchTime() int64 {
+	r.observeBatchTime(r.now())
+	return r.lastBatchTime.Load()
 }
 
 // observeBatchTime advances lastBatchTime to t. Only the owner calls it.
-func (r *Replica) noteTime(t int64) { r.newest.Store(max(t, r.newest.Load())) }
+func (r *Replica) observeBatchTime(t int64) { r.lastBatchTime.Store(max(t, r.lastBatchTime.Load())) }
 
 // startReads serves the queued reads under the lease or on the fast path if it can, and issues one ReadIndex request
 // for the rest.
 //
 // It waits until an entry of the leader's own term is applied. Raft skips that wait for a single voter and would return
 // its initial commit index, which may precede writes acknowledged before a restart.
-func (r *Replica) askReads() {
+func (r *Replica) startReads() {
 	if !r.leading || r.appliedTerm != r.raftTerm {
 		return
 	}
@@ -153,12 +155,12 @@ func (r *Replica) askReads() {
 	now := r.clock.Monotonic()
 	for _, c := range calls {
 		switch {
-		case r.TryRead(c.Call, now), r.readAlone(c.Call):
+		case r.TryRead(c.Call, now), r.readFastPath(c.Call):
 			r.host.Finish(c, Done)
-		case c.Call.Astray:
-			r.sendAway(c)
+		case c.Call.WrongPartition:
+			r.returnMisrouted(c)
 		case c.Call.Locked:
-			r.parked.reads = append(r.parked.reads, c)
+			r.lockQueue.reads = append(r.lockQueue.reads, c)
 		default:
 			ask = append(ask, c)
 		}
@@ -167,27 +169,27 @@ func (r *Replica) askReads() {
 		return
 	}
 	r.reads.sequence++
-	r.reads.asked = append(r.reads.asked, readBatch{at: r.reads.sequence, calls: ask})
-	r.askQuorum()
+	r.reads.unconfirmed = append(r.reads.unconfirmed, readBatch{at: r.reads.sequence, calls: ask})
+	r.requestReadIndex()
 }
 
 // requestReadIndex sends or resends the latest ReadIndex request.
-func (r *Replica) askQuorum() {
-	if r.leading && len(r.reads.asked) > 0 {
-		r.reads.askedAt = r.ticks
+func (r *Replica) requestReadIndex() {
+	if r.leading && len(r.reads.unconfirmed) > 0 {
+		r.reads.requestedAt = r.ticks
 		r.rn.ReadIndex(binary.BigEndian.AppendUint64(nil, r.reads.sequence))
 	}
 }
 
 // confirm handles a ReadIndex response.
-func (rs *reads) confirmed(s raft.ReadState) {
+func (rs *reads) confirm(s raft.ReadState) {
 	sequence := binary.BigEndian.Uint64(s.RequestCtx)
-	for len(rs.asked) > 0 && rs.asked[0].at <= sequence {
-		if proven := rs.asked[0].proven; proven != nil {
-			proven(nil)
+	for len(rs.unconfirmed) > 0 && rs.unconfirmed[0].at <= sequence {
+		if onConfirm := rs.unconfirmed[0].onConfirm; onConfirm != nil {
+			onConfirm(nil)
 		}
-		rs.waiting = append(rs.waiting, readBatch{at: s.Index, calls: rs.asked[0].calls})
-		rs.asked = rs.asked[1:]
+		rs.waiting = append(rs.waiting, readBatch{at: s.Index, calls: rs.unconfirmed[0].calls})
+		rs.unconfirmed = rs.unconfirmed[1:]
 	}
 }
 
@@ -195,11 +197,11 @@ func (rs *reads) confirmed(s raft.ReadState) {
 func (r *Replica) serveReads() {
 	for len(r.reads.waiting) > 0 && r.reads.waiting[0].at <= r.applied {
 		for _, c := range r.reads.waiting[0].calls {
-			switch r.run(c.Call, r.now()); {
-			case c.Call.Astray:
-				r.sendAway(c)
+			switch r.executeRead(c.Call, r.now()); {
+			case c.Call.WrongPartition:
+				r.returnMisrouted(c)
 			case c.Call.Locked:
-				r.parked.reads = append(r.parked.reads, c)
+				r.lockQueue.reads = append(r.lockQueue.reads, c)
 			default:
 				r.host.Finish(c, Done)
 			}
@@ -210,24 +212,24 @@ func (r *Replica) serveReads() {
 
 // fail rejects all pending reads, which can always be retried elsewhere.
 func (rs *reads) fail(r *Replica) {
-	for _, b := range slices.Concat(rs.asked, rs.waiting) {
+	for _, b := range slices.Concat(rs.unconfirmed, rs.waiting) {
 		r.finishAll(b.calls, NotExecuted)
 	}
-	asked := rs.asked
-	rs.asked, rs.waiting = nil, nil
+	asked := rs.unconfirmed
+	rs.unconfirmed, rs.waiting = nil, nil
 	for _, b := range asked {
-		if b.proven != nil {
-			b.proven(fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader))
+		if b.onConfirm != nil {
+			b.onConfirm(fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader))
 		}
 	}
 }
 
 // expire rejects the reads whose deadline has passed.
 func (rs *reads) expire(r *Replica, now int64) {
-	for _, batches := range [][]readBatch{rs.asked, rs.waiting} {
+	for _, batches := range [][]readBatch{rs.unconfirmed, rs.waiting} {
 		for i := range batches {
 			r.finishAll(splitExpired(&batches[i].calls, now), NotExecuted)
 		}
 	}
-	rs.asked = slices.DeleteFunc(rs.asked, func(b readBatch) bool { return len(b.calls) == 0 && b.proven == nil })
+	rs.unconfirmed = slices.DeleteFunc(rs.unconfirmed, func(b readBatch) bool { return len(b.calls) == 0 && b.onConfirm == nil })
 }

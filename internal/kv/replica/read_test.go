@@ -11,8 +11,8 @@ import (
 )
 
 // The commit index in the log lags behind acknowledged writes, because it is written with the next entry.
-func TestASingleVoterReadsNothingThatIsOlderThanWhatItHasAcknowledged(t *testing.T) {
-	s := newStandOf(t, abc().Voters[:1])
+func TestSingleVoterHasNoStaleReadsAfterRestart(t *testing.T) {
+	s := newHarnessWithVoters(t, threeVoters().Voters[:1])
 	// elect makes the replica leader and leaves the first entry of its term unsynced.
 	elect := func() {
 		require.NoError(t, s.r.rn.Campaign())
@@ -36,7 +36,7 @@ func TestASingleVoterReadsNothingThatIsOlderThanWhatItHasAcknowledged(t *testing
 	require.Less(t, s.r.rn.BasicStatus().GetCommit(), s.r.log.LastIndex(), "nothing is shown otherwise")
 	elect()
 	read := s.submit("GET", "k")
-	s.requireOpen(read)
+	s.requirePending(read)
 	s.sync()
 	s.round() // the read is served in the next round
 	s.requireOutcome(Done, read)
@@ -44,22 +44,22 @@ func TestASingleVoterReadsNothingThatIsOlderThanWhatItHasAcknowledged(t *testing
 }
 
 // Raft drops a pending ReadIndex request when the group shrinks to one voter and heartbeat responses stop.
-func TestAReadGoesOnWhenItsQuestionIsLost(t *testing.T) {
-	s := newStand(t)
+func TestLostReadIndexRequestIsRetried(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
-	s.confirm(3)
+	s.ack(3)
 	s.sent = nil
 	read := s.submit("GET", "k")
 	asked := func() (newest uint64) {
 		for _, m := range s.take(raftpb.MsgHeartbeat) {
-			n, err := questions(m.GetContext())
+			n, err := decodeReadSeq(m.GetContext())
 			require.NoError(t, err)
 			newest = max(newest, n)
 		}
 		return newest
 	}
 	require.EqualValues(t, 1, asked())
-	for range askReadsAgain {
+	for range readIndexRetryTicks {
 		s.r.Tick()
 		s.round()
 	}
@@ -67,10 +67,10 @@ func TestAReadGoesOnWhenItsQuestionIsLost(t *testing.T) {
 
 	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, Remove: []uint64{2, 3}}))
 	s.sync()
-	s.requireOpen(read)
+	s.requirePending(read)
 	for range 2 { // enter and leave the joint configuration
-		s.confirm(2)
-		s.confirm(3)
+		s.ack(2)
+		s.ack(3)
 	}
 	require.Len(t, s.r.config.Voters, 1)
 	s.requireOutcome(Done, read)

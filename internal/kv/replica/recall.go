@@ -14,7 +14,7 @@ import (
 // outcome and resends the write to the next leader, which returns the cached reply or executes it. The write runs at
 // most once because:
 //
-//   - The log records its request ID (command.AppendNames), and all replicas cache the replies
+//   - The log records its request ID (command.AppendRequestIDs), and all replicas cache the replies
 //     of such writes for a few seconds.
 //   - A leader executes a write only in the term that it was sent for, and a retry goes only to
 //     the leader of a later term. Once that leader has applied an entry of its own term, no
@@ -24,13 +24,13 @@ import (
 // The cache is not replicated state. It is lost on restart and when a snapshot is installed.
 
 // Forwarding is the retry state of a forwarded write.
-type Sent struct {
+type Forwarding struct {
 	// ID identifies the write in the cluster and is the same for all retries.
 	ID uint64
 	// Term is the term of the leader to which the write was last sent.
 	Term uint64
 	// LostTerm is the last term whose leader may have executed the write without replying, or 0.
-	Lost uint64
+	LostTerm uint64
 	// Age is an upper bound, in nanoseconds, on the time since the first attempt, measured when the sender knew of the
 	// current leader.
 	Age int64
@@ -41,14 +41,14 @@ type Sent struct {
 }
 
 // MarkForwarded records that the write is being sent to the leader of term with the given request ID.
-func (r *Request) Address(term, id uint64, clock Clock) {
+func (r *Request) MarkForwarded(term, id uint64, clock Clock) {
 	now, wall := readBoth(clock)
-	if r.Sent == nil {
-		r.Sent = new(Sent)
+	if r.Forwarding == nil {
+		r.Forwarding = new(Forwarding)
 	}
-	s := r.Sent
-	if s.Lost == 0 {
-		*s = Sent{ID: id, since: now, sinceWall: wall}
+	s := r.Forwarding
+	if s.LostTerm == 0 {
+		*s = Forwarding{ID: id, since: now, sinceWall: wall}
 	}
 	s.Term, s.Age = term, ageOf(now-s.since, wall-s.sinceWall)
 }
@@ -56,55 +56,55 @@ func (r *Request) Address(term, id uint64, clock Clock) {
 // ageOf returns an upper bound on elapsed time, given how far each clock has advanced. The monotonic clock may stop
 // during a suspension and the wall clock may be set back, so if they disagree, the age is unbounded.
 func ageOf(monotonic, wall int64) int64 {
-	if time.Duration(wall-monotonic).Abs() > unnoticed+time.Duration(monotonic/driftDivisor) {
-		return -never
+	if time.Duration(wall-monotonic).Abs() > clockJumpTolerance+time.Duration(monotonic/driftDivisor) {
+		return -distantPast
 	}
 	return max(monotonic, wall)
 }
 
 // MarkLost records that the outcome of the last attempt is unknown.
-func (s *Sent) Lose(now int64) { s.Lost, s.LostAt = s.Term, now }
+func (s *Forwarding) MarkLost(now int64) { s.LostTerm, s.LostAt = s.Term, now }
 
 // MayHaveExecuted reports whether an earlier attempt of the request may have been executed.
-func (r *Request) MayHaveHappened() bool {
-	return r.Wait != nil && r.Wait.Lost || r.Sent != nil && r.Sent.Lost != 0
+func (r *Request) MayHaveExecuted() bool {
+	return r.Wait != nil && r.Wait.Lost || r.Forwarding != nil && r.Forwarding.LostTerm != 0
 }
 
 // errOtherTerm means that a write was sent for another term than this one.
 var errOtherTerm = errors.New("the write was sent to the leader of another term")
 
 // encodeRequestIDs encodes the IDs of the forwarded writes in calls, which their senders may retry.
-func (r *Replica) namesOf(calls []*Request) ([]byte, error) {
-	names := r.proposals.names[:0]
+func (r *Replica) encodeRequestIDs(calls []*Request) ([]byte, error) {
+	names := r.proposals.requestIDs[:0]
 	for i, c := range calls {
-		if c.Sent == nil {
+		if c.Forwarding == nil {
 			continue
 		}
-		if c.Sent.Term != r.raftTerm {
+		if c.Forwarding.Term != r.raftTerm {
 			return nil, errOtherTerm
 		}
-		names = command.AppendName(names, i, c.Sent.ID, c.Call.Out.Proto)
+		names = command.AppendRequestID(names, i, c.Forwarding.ID, c.Call.Out.Proto)
 	}
-	r.proposals.names = names
+	r.proposals.requestIDs = names
 	return names, nil
 }
 
 // deduplicate replies to the writes that an earlier leader executed or may have executed, and returns the rest, reusing
 // batch. All entries of earlier terms must be applied.
-func (r *Replica) recall(batch []*Request) []*Request {
+func (r *Replica) deduplicate(batch []*Request) []*Request {
 	return slices.DeleteFunc(batch, func(c *Request) bool {
-		s := c.Sent
-		if s == nil || s.Lost == 0 || s.Term != r.raftTerm {
+		s := c.Forwarding
+		if s == nil || s.LostTerm == 0 || s.Term != r.raftTerm {
 			return false
 		}
-		was, found := r.recollection.find(s.ID)
+		cached, found := r.replyCache.find(s.ID)
 		switch {
-		case found && len(was.reply) > 0:
-			c.Call.Out.Buf = append(c.Call.Out.Buf[:0], was.reply...)
-			if c.Call.Witness != nil {
-				c.Call.Witness.Executed(r.partition, command.Revisions{Before: was.before, Seen: was.before, After: was.after})
+		case found && len(cached.reply) > 0:
+			c.Call.Out.Buf = append(c.Call.Out.Buf[:0], cached.reply...)
+			if c.Call.Observer != nil {
+				c.Call.Observer.Executed(r.partition, command.Revisions{Before: cached.before, Seen: cached.before, After: cached.after})
 			}
-		case found || r.recollection.since() > r.leadsSince-s.Age:
+		case found || r.replyCache.completeSince() > r.leaderSince-s.Age:
 			c.Call.Out.Reset()
 			c.Call.Out.Error(fmt.Sprintf(command.UnknownResult+" the leader of partition %d failed, and the new leader has no record of "+
 				"the result: the command may or may not have been executed", r.partition))
@@ -118,17 +118,17 @@ func (r *Replica) recall(batch []*Request) []*Request {
 
 const (
 	// replyCacheTTL is the minimum time for which replies are cached, space permitting.
-	recallFor = 5 * time.Second
+	replyCacheTTL = 5 * time.Second
 	// replyCacheBytes is the size of each of the two cache generations, summed over all partitions.
-	recallBytes = 16 << 20
+	replyCacheBytes = 16 << 20
 	// The bounds of one partition's share.
-	minRecallBytes, maxRecallBytes = 64 << 10, 4 << 20
+	minReplyCacheBytes, maxReplyCacheBytes = 64 << 10, 4 << 20
 )
 
 // replyCache holds the results of all writes with a request ID that were applied since completeSince.
-type recollection struct {
-	room       int // bytes per generation
-	young, old recalledWrites
+type replyCache struct {
+	capacity          int // bytes per generation
+	current, previous replyGeneration
 }
 
 // replyGeneration is a sequence of encoded results:
@@ -137,85 +137,85 @@ type recollection struct {
 //	| id | before | after | length | reply |   the others are uvarints; length 0: reply too long
 //	+----+--------+-------+--------+-------+
 //	  u64
-type recalledWrites struct {
-	began   int64 // monotonic
+type replyGeneration struct {
+	start   int64 // monotonic
 	buf     []byte
 	index   map[uint64]int // offsets in buf[:indexed] by ID; built lazily
 	indexed int
 }
 
 // cachedReply is the result of a write: the revisions before and after it, and its reply.
-type recalled struct {
+type cachedReply struct {
 	id, before, after uint64
 	reply             []byte
 }
 
 // reset empties the cache, which is complete from now on.
-func (m *recollection) begin(partitions uint32, now int64) {
-	*m = recollection{room: min(max(recallBytes/int(max(partitions, 1)), minRecallBytes), maxRecallBytes)}
-	m.young.began, m.old.began = now, now
+func (m *replyCache) reset(partitions uint32, now int64) {
+	*m = replyCache{capacity: min(max(replyCacheBytes/int(max(partitions, 1)), minReplyCacheBytes), maxReplyCacheBytes)}
+	m.current.start, m.previous.start = now, now
 }
 
 // completeSince returns the monotonic time since which no write is missing.
-func (m *recollection) since() int64 { return m.old.began }
+func (m *replyCache) completeSince() int64 { return m.previous.start }
 
 // add caches the result of a write.
-func (m *recollection) add(w *recalled, clock Clock) {
-	if len(m.young.buf) >= m.room {
-		m.turn(clock.Monotonic())
+func (m *replyCache) add(w *cachedReply, clock Clock) {
+	if len(m.current.buf) >= m.capacity {
+		m.rotate(clock.Monotonic())
 	}
 	reply := w.reply
-	if len(reply) > m.room/4 {
+	if len(reply) > m.capacity/4 {
 		reply = nil
 	}
-	b := binary.LittleEndian.AppendUint64(m.young.buf, w.id)
+	b := binary.LittleEndian.AppendUint64(m.current.buf, w.id)
 	b = binary.AppendUvarint(binary.AppendUvarint(b, w.before), w.after)
-	m.young.buf = append(binary.AppendUvarint(b, uint64(len(reply))), reply...)
+	m.current.buf = append(binary.AppendUvarint(b, uint64(len(reply))), reply...)
 }
 
 // expire drops the previous generation once the current one is older than replyCacheTTL. This also frees unused
 // buffers.
-func (m *recollection) forget(now int64) {
-	if now-m.young.began >= recallFor.Nanoseconds() && (len(m.young.buf) > 0 || m.old.buf != nil) {
-		m.turn(now)
+func (m *replyCache) expire(now int64) {
+	if now-m.current.start >= replyCacheTTL.Nanoseconds() && (len(m.current.buf) > 0 || m.previous.buf != nil) {
+		m.rotate(now)
 	}
 }
 
 // rotate discards the previous generation and starts a new one.
-func (m *recollection) turn(now int64) {
-	room := m.old.buf[:0]
-	if len(m.old.buf) < cap(m.old.buf)/4 {
-		room = nil
+func (m *replyCache) rotate(now int64) {
+	buf := m.previous.buf[:0]
+	if len(m.previous.buf) < cap(m.previous.buf)/4 {
+		buf = nil
 	}
-	m.old, m.young = m.young, recalledWrites{began: now, buf: room}
+	m.previous, m.current = m.current, replyGeneration{start: now, buf: buf}
 }
 
 // find returns the cached result of a write. The reply is valid until the next call.
-func (m *recollection) find(id uint64) (recalled, bool) {
-	if w, ok := m.young.find(id); ok {
+func (m *replyCache) find(id uint64) (cachedReply, bool) {
+	if w, ok := m.current.find(id); ok {
 		return w, true
 	}
-	return m.old.find(id)
+	return m.previous.find(id)
 }
 
-func (l *recalledWrites) find(id uint64) (recalled, bool) {
+func (l *replyGeneration) find(id uint64) (cachedReply, bool) {
 	if l.index == nil {
 		l.index = map[uint64]int{}
 	}
 	for l.indexed < len(l.buf) {
-		w, size := readRecalled(l.buf[l.indexed:])
+		w, size := decodeCachedReply(l.buf[l.indexed:])
 		l.index[w.id] = l.indexed
 		l.indexed += size
 	}
 	at, ok := l.index[id]
 	if !ok {
-		return recalled{}, false
+		return cachedReply{}, false
 	}
-	w, _ := readRecalled(l.buf[at:])
+	w, _ := decodeCachedReply(l.buf[at:])
 	return w, true
 }
 
-func readRecalled(b []byte) (w recalled, size int) {
+func decodeCachedReply(b []byte) (w cachedReply, size int) {
 	w.id, size = binary.LittleEndian.Uint64(b), 8
 	var length uint64
 	for _, n := range []*uint64{&w.before, &w.after, &length} {

@@ -2,14 +2,14 @@ package replica
 
 // reclaimBatch is how many nodes of deleted collections one call of Reclaim frees, and how many keys it checks for
 // having moved in a split. This takes less than a millisecond.
-const reclaimAtOnce = 200
+const reclaimBatch = 200
 
 // hasPruned reports whether the keys that moved in the last split have been removed. Until then, full scans are slower.
 func (r *Replica) hasPruned() bool {
 	st := r.store.Load()
 	st.RLock()
 	defer st.RUnlock()
-	return st.HasPruned()
+	return st.IsPruned()
 }
 
 // Reclaim frees some of the memory of large deleted collections and of keys that moved in a split, and reports whether
@@ -20,14 +20,14 @@ func (r *Replica) Reclaim() (more bool) {
 	}
 	st := r.store.Load()
 	st.RLock()
-	owed := st.HasDoomed() || !st.HasPruned()
+	pending := st.HasGarbageTrees() || !st.IsPruned()
 	st.RUnlock()
-	if !owed {
+	if !pending {
 		return false
 	}
 	st.Lock()
 	defer st.Unlock()
-	st.Reclaim(reclaimAtOnce)
-	st.Prune(reclaimAtOnce)
-	return st.HasDoomed() || !st.HasPruned()
+	st.Reclaim(reclaimBatch)
+	st.Prune(reclaimBatch)
+	return st.HasGarbageTrees() || !st.IsPruned()
 }

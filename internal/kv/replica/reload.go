@@ -7,10 +7,12 @@ import "runtime"
 // serves no reads, applies no entries, writes no snapshot and does not stand for election. Its log takes entries.
 
 // hasMemoryFor reports whether a snapshot of the given size can be loaded alongside the old state.
-func (r *Replica) hasRoomFor(bytes int64) bool { return r.room.gate == nil || r.room.gate.Fits(bytes) }
+func (r *Replica) hasMemoryFor(bytes int64) bool {
+	return r.limits.gate == nil || r.limits.gate.Fits(bytes)
+}
 
 // isLoading reports whether the store is an empty placeholder. It is safe to call from any goroutine.
-func (r *Replica) isLoading() bool { return r.room.loading.Load() }
+func (r *Replica) isLoading() bool { return r.limits.loading.Load() }
 
 // loadInstalled fills the store from the snapshot that the log starts with.
 func (r *Replica) loadInstalled(file string) {
@@ -23,12 +25,12 @@ func (r *Replica) loadInstalled(file string) {
 				return
 			}
 			if err != nil {
-				r.refuse(err)
+				r.quarantine(err)
 				return
 			}
 			st.SetSlots(r.shape.Slots, r.shape.Splits)
 			r.store.Store(st)
-			r.room.loading.Store(false)
+			r.limits.loading.Store(false)
 			r.announce()
 		})
 	})

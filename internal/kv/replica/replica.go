@@ -28,25 +28,25 @@ import (
 // that the owner has acted on (updateLeadership). leader and published expose it to other goroutines, including the
 // node's router.
 type Replica struct {
-	partition uint32
-	count     atomic.Uint32
-	databases ring.Layout
-	id        uint64
-	node      cluster.NodeID
-	host      Host
-	clock     Clock
-	log       *wal.Group
-	fs        vfs.FS
-	dir       string
-	seed      uint64
-	history   int // bytes
-	logger    *slog.Logger
-	timing    Timing
+	partition      uint32
+	partitionCount atomic.Uint32
+	databases      ring.Layout
+	id             uint64
+	node           cluster.NodeID
+	host           Host
+	clock          Clock
+	log            *wal.Group
+	fs             vfs.FS
+	dir            string
+	seed           uint64
+	history        int // bytes
+	logger         *slog.Logger
+	timing         Timing
 
-	store atomic.Pointer[store.Store] // replaced when a snapshot arrives
-	lease lease
-	queue queue
-	doubt doubt
+	store    atomic.Pointer[store.Store] // replaced when a snapshot arrives
+	lease    lease
+	queue    queue
+	recovery tailRecovery
 	// published holds the results of Status and Leadership.
 	published struct {
 		sync.Mutex
@@ -55,75 +55,75 @@ type Replica struct {
 		leading    bool // and able to serve
 		readable   bool // the store has the partition's data
 	}
-	leader   atomic.Uint64 // replica ID, 0 if unknown
-	contexts command.Contexts
-	newest   atomic.Int64  // latest applied or proposed batch, in Unix milliseconds
-	received atomic.Uint64 // counts received snapshots, to name their files
+	leader        atomic.Uint64 // replica ID, 0 if unknown
+	contexts      command.ContextPool
+	lastBatchTime atomic.Int64  // latest applied or proposed batch, in Unix milliseconds
+	received      atomic.Uint64 // counts received snapshots, to name their files
 
 	// Everything below belongs to the owner.
 
 	rn       *raft.RawNode
 	storage  *storage
 	hard     hardState
-	commits  commits
+	commits  commitNotices
 	settings cluster.Settings
 	state    cluster.ReplicaState
 	reason   string // why the replica is quarantined
 	// unsupported describes the entry that this version cannot apply, and unapplied holds the apply responses withheld
 	// from raft since then; see unsupported.go.
-	outdated  string
-	unapplied []*raftpb.Message
+	unsupported string
+	unapplied   []*raftpb.Message
 
-	raftTerm   uint64
-	raftRole   raft.StateType
-	raftLeader uint64
-	leading    bool
-	electedAt  uint64           // ticks
-	leadsSince int64            // monotonic; before any other node knew of it
-	inStep     bool             // with the host's other leaders, so that they share frames
-	handedOver bool             // started a leadership transfer in this term
-	acked      map[uint64]int64 // by voter: SentAt of the newest heartbeat it answered
-	awakeSince int64            // heartbeats up to this monotonic time grant no lease
-	answered   []uint64         // voters that answered a heartbeat in this round
-	voteHold   int64            // no votes before this monotonic time
-	heardAt    int64            // SentAt of the last heartbeat from the leader
-	heardTerm  uint64           // and its term
-	counted    int64            // lease advertised by that leader, in nanoseconds; 0 if none
-	succession succession
-	seen       map[uint64]cluster.NodeID
-	odd        oddities
-	cut        uint64 // see recordPendingTruncation; 0 if none
+	raftTerm          uint64
+	raftRole          raft.StateType
+	raftLeader        uint64
+	leading           bool
+	electedAt         uint64           // ticks
+	leaderSince       int64            // monotonic; before any other node knew of it
+	heartbeatsAligned bool             // with the host's other leaders, so that they share frames
+	sentTimeoutNow    bool             // started a leadership transfer in this term
+	acked             map[uint64]int64 // by voter: SentAt of the newest heartbeat it answered
+	awakeSince        int64            // heartbeats up to this monotonic time grant no lease
+	answered          []uint64         // voters that answered a heartbeat in this round
+	noVotesUntil      int64            // no votes before this monotonic time
+	heartbeatSentAt   int64            // SentAt of the last heartbeat from the leader
+	heartbeatTerm     uint64           // and its term
+	leaderLease       int64            // lease advertised by that leader, in nanoseconds; 0 if none
+	failover          fastFailover
+	senderNodes       map[uint64]cluster.NodeID
+	drops             dropStats
+	truncatedTo       uint64 // see recordPendingTruncation; 0 if none
 
-	applied     uint64
-	appliedTerm uint64
-	config      cluster.Config
-	reported    cluster.Config // latest config whose commit is on stable storage
-	shape, born Shape          // current and initial slots
-	owing       map[uint32]struct{}
+	applied             uint64
+	appliedTerm         uint64
+	config              cluster.Config
+	reported            cluster.Config // latest config whose commit is on stable storage
+	shape, initialShape Shape          // current and initial slots
+	pendingChildren     map[uint32]struct{}
 
-	proposals    proposals
-	sweeper      sweeper
-	room         room
-	waiters      waiters
-	parked       parked
-	served       served
-	recollection recollection
-	events       notify.Teller
-	context      command.Context
-	args         [][]byte      // of the command being applied
-	discard      command.Reply // sink for replies without a caller
-	reads        reads
-	compact      compaction
+	proposals  proposals
+	sweeper    sweeper
+	limits     gateState
+	waiters    waiters
+	lockQueue  lockQueue
+	served     servedWaiters
+	replyCache replyCache
+	events     notify.Notifier
+	context    command.Context
+	args       [][]byte      // of the command being applied
+	discard    command.Reply // sink for replies without a caller
+	reads      reads
+	compact    compaction
 	// frozen halts the replica while ForceSoleVoter persists its configuration.
-	frozen bool
-	held   *hold                // nil unless writes are paused; see pause.go
-	alone  *alone               // nil unless active; see single_voter.go
-	change *raftpb.ConfChangeV2 // pending membership change; see proposeChange
+	frozen   bool
+	pause    *writePause          // nil unless writes are paused; see pause.go
+	fastPath *fastPath            // nil unless active; see single_voter.go
+	change   *raftpb.ConfChangeV2 // pending membership change; see proposeChange
 	// generation is incremented by restartRaft, to detect completions meant for an earlier RawNode.
-	generation uint64
-	incoming   map[uint64]*incomingSnapshot // by index
-	ticks      uint64
-	statusOld  bool // the published status is out of date
+	generation  uint64
+	incoming    map[uint64]*incomingSnapshot // by index
+	ticks       uint64
+	statusStale bool // the published status is out of date
 }
 
 // Create returns the log write that creates a replica. voters is the partition's initial configuration; if it is nil,
@@ -173,7 +173,7 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 				r.shape = *meta.Shape
 			}
 			r.applied, r.appliedTerm, r.reported = s.Index, s.Term, r.config
-			r.noteTime(meta.Newest)
+			r.observeBatchTime(meta.Newest)
 		}
 		h := recovered.HardState
 		hard = &raftpb.HardState{Term: new(h.Term), Vote: new(h.Vote), Commit: new(h.Commit)}
@@ -181,22 +181,22 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 	}
 	st.SetSlots(r.shape.Slots, r.shape.Splits)
 	r.store.Store(st)
-	r.recollection.begin(r.count.Load(), r.clock.Monotonic())
+	r.replyCache.reset(r.partitionCount.Load(), r.clock.Monotonic())
 	if !fresh {
-		r.voteHold = r.clock.Monotonic() + r.timing.longestPromise().Nanoseconds()
+		r.noVotesUntil = r.clock.Monotonic() + r.timing.maxLeaseDuration().Nanoseconds()
 	}
 	if err := r.startRaft(hard); err != nil {
 		return nil, err
 	}
-	if recovered != nil && recovered.Doubtful {
-		r.beginDoubt()
+	if recovered != nil && recovered.TailUnverified {
+		r.beginTailRecovery()
 	}
-	if o.Newborn != nil {
-		r.begin(o.Newborn)
+	if o.Child != nil {
+		r.electInitialLeader(o.Child)
 	}
 	r.setState()
 	r.publish()
-	r.account()
+	r.reportUsage()
 	return r, nil
 }
 
@@ -211,7 +211,7 @@ func (r *Replica) startRaft(hard *raftpb.HardState) error {
 		Applied:                   r.applied,
 		AsyncStorageWrites:        true,
 		MaxSizePerMsg:             1 << 20,
-		MaxCommittedSizePerReady:  maxApplied,
+		MaxCommittedSizePerReady:  maxApplyBytes,
 		MaxUncommittedEntriesSize: 64 << 20,
 		MaxInflightMsgs:           256,
 		MaxInflightBytes:          32 << 20,
@@ -225,7 +225,7 @@ func (r *Replica) startRaft(hard *raftpb.HardState) error {
 	if err != nil {
 		return fmt.Errorf("partition %d replica %d: start raft: %w", r.partition, r.id, err)
 	}
-	r.rn, r.room.postponed = rn, nil
+	r.rn, r.limits.postponed = rn, nil
 	r.hard = hardState{newest: wal.HardState{Term: hard.GetTerm(), Vote: hard.GetVote(), Commit: hard.GetCommit()}}
 	r.raftTerm, r.raftLeader, r.raftRole, r.leading = hard.GetTerm(), 0, raft.StateFollower, false
 	return nil
@@ -233,43 +233,43 @@ func (r *Replica) startRaft(hard *raftpb.HardState) error {
 
 // NewQuarantined returns a replica that does not participate in its group and only reports the reason, so that the
 // coordinator replaces it.
-func NewRefused(o Options, reason string) *Replica {
+func NewQuarantined(o Options, reason string) *Replica {
 	r := newReplica(o)
 	r.store.Store(r.newStore())
-	r.state, r.reason = cluster.ReplicaRefused, reason
+	r.state, r.reason = cluster.ReplicaQuarantined, reason
 	r.publish()
 	return r
 }
 
 func newReplica(o Options) *Replica {
-	born := Shape{Slots: o.Slots}
+	initial := Shape{Slots: o.Slots}
 	if o.Partitions <= 1 {
-		born.Slots = ring.AllSlots
+		initial.Slots = ring.AllSlots
 	}
 	r := &Replica{
-		partition: o.Partition,
-		id:        o.ID,
-		node:      o.Node,
-		host:      o.Host,
-		clock:     o.Clock,
-		log:       o.Log,
-		fs:        o.FS,
-		dir:       o.SnapshotDir,
-		seed:      o.Seed,
-		history:   o.HistoryBytes,
-		logger:    o.Logger.With("partition", o.Partition, "replica", o.ID),
-		timing:    o.Timing,
-		settings:  o.Settings,
-		acked:     map[uint64]int64{},
-		seen:      map[uint64]cluster.NodeID{},
-		incoming:  map[uint64]*incomingSnapshot{},
-		room:      room{gate: o.Gate},
-		proposals: proposals{pending: map[uint64]*proposal{}},
-		context:   command.Context{Partition: o.Partition, Databases: o.Databases},
-		databases: o.Databases,
-		shape:     born,
-		born:      born,
-		owing:     map[uint32]struct{}{},
+		partition:       o.Partition,
+		id:              o.ID,
+		node:            o.Node,
+		host:            o.Host,
+		clock:           o.Clock,
+		log:             o.Log,
+		fs:              o.FS,
+		dir:             o.SnapshotDir,
+		seed:            o.Seed,
+		history:         o.HistoryBytes,
+		logger:          o.Logger.With("partition", o.Partition, "replica", o.ID),
+		timing:          o.Timing,
+		settings:        o.Settings,
+		acked:           map[uint64]int64{},
+		senderNodes:     map[uint64]cluster.NodeID{},
+		incoming:        map[uint64]*incomingSnapshot{},
+		limits:          gateState{gate: o.Gate},
+		proposals:       proposals{pending: map[uint64]*proposal{}},
+		context:         command.Context{Partition: o.Partition, Databases: o.Databases},
+		databases:       o.Databases,
+		shape:           initial,
+		initialShape:    initial,
+		pendingChildren: map[uint32]struct{}{},
 	}
 	r.SetPartitions(o.Partitions)
 	return r
@@ -300,15 +300,15 @@ func (r *Replica) SetSettings(s cluster.Settings) {
 }
 
 // running reports whether the replica participates in its group.
-func (r *Replica) running() bool { return r.rn != nil && r.state != cluster.ReplicaRefused }
+func (r *Replica) running() bool { return r.rn != nil && r.state != cluster.ReplicaQuarantined }
 
 // quarantine takes the replica out of its group because its data cannot be trusted.
-func (r *Replica) refuse(err error) {
-	if r.state == cluster.ReplicaRefused {
+func (r *Replica) quarantine(err error) {
+	if r.state == cluster.ReplicaQuarantined {
 		return
 	}
 	r.logger.Error("replica quarantined", "error", err)
-	r.state, r.reason = cluster.ReplicaRefused, err.Error()
+	r.state, r.reason = cluster.ReplicaQuarantined, err.Error()
 	r.lease.revoke()
 	if r.leading {
 		r.leading, r.raftLeader = false, 0
@@ -320,7 +320,7 @@ func (r *Replica) refuse(err error) {
 // setState derives the replica's state from its configuration.
 func (r *Replica) setState() {
 	switch {
-	case r.state == cluster.ReplicaRefused:
+	case r.state == cluster.ReplicaQuarantined:
 	case r.config.Index == 0:
 		r.state = cluster.ReplicaEmpty
 	case nodeOf(&r.config, r.id) != "":
@@ -341,7 +341,7 @@ func (r *Replica) Close() {
 	}
 	clear(r.proposals.pending)
 	r.queue.close()
-	r.refuseQueued()
+	r.rejectQueued()
 }
 
 // snapshotMetadata returns raft snapshot metadata for the applied state.

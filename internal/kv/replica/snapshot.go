@@ -53,13 +53,13 @@ func (r *Replica) hasLongLog() bool {
 
 // firstSnapshotPauseFactor is the Host.Pace factor for a replica's first snapshot. After a split every child partition
 // writes one in turn, and only the truncation of the parents' logs waits for them.
-const newRests = 6
+const firstSnapshotPauseFactor = 6
 
 // maybeCompact writes a snapshot file in the background when enough has been applied, so that the log can be truncated.
 // Writes continue meanwhile.
 func (r *Replica) maybeCompact() {
 	c := &r.compact
-	if c.running || len(r.owing) > 0 || !c.wanted && !r.hasLongLog() || r.applied < r.log.FirstIndex() || r.outdated != "" {
+	if c.running || len(r.pendingChildren) > 0 || !c.wanted && !r.hasLongLog() || r.applied < r.log.FirstIndex() || r.unsupported != "" {
 		return
 	}
 	if r.isLoading() || !r.host.BeginCompaction() {
@@ -68,22 +68,22 @@ func (r *Replica) maybeCompact() {
 	meta, err := json.Marshal(r.snapshotMeta())
 	if err != nil {
 		r.host.EndCompaction()
-		r.refuse(fmt.Errorf("encode the configuration: %w", err))
+		r.quarantine(fmt.Errorf("encode the configuration: %w", err))
 		return
 	}
 	ref := &wal.SnapshotRef{Term: r.appliedTerm, Index: r.applied, Meta: meta}
 	snap := r.takeSnapshot()
 	c.running, c.wanted, c.operations, c.bytes = true, false, 0, 0
 	name := fmt.Sprintf("p%05d-r%d-%d.snap", r.partition, r.id, ref.Index)
-	times := 1
-	if !r.IsStored() {
-		times = newRests
+	pauseFactor := 1
+	if !r.HasSnapshotFile() {
+		pauseFactor = firstSnapshotPauseFactor
 	}
 	r.host.Background(func() {
 		defer r.host.EndCompaction()
 		defer snap.Release()
-		rest := r.host.Pace(times)
-		err := r.write(ref, name, func(w io.Writer) error { _, err := snap.WriteTo(pacedWriter{w, rest}); return err })
+		pause := r.host.Pace(pauseFactor)
+		err := r.writeSnapshotFile(ref, name, func(w io.Writer) error { _, err := snap.WriteTo(pacedWriter{w, pause}); return err })
 		r.host.Post(r, func() { r.compacted(ref, err) })
 	})
 }
@@ -105,7 +105,7 @@ func (r *Replica) compacted(ref *wal.SnapshotRef, err error) {
 	}
 	r.host.Write(&wal.Write{
 		Partition: r.partition, Replica: r.id, Snapshot: ref,
-		Done: func() { r.host.Post(r, func() { r.compact.running = false; r.host.Stored(r) }) },
+		Done: func() { r.host.Post(r, func() { r.compact.running = false; r.host.SnapshotStored(r) }) },
 	})
 }
 
@@ -120,8 +120,8 @@ type SnapshotMeta struct {
 
 // snapshotMeta describes the applied state.
 func (r *Replica) snapshotMeta() SnapshotMeta {
-	m := SnapshotMeta{Config: r.config, Newest: r.newest.Load()}
-	if r.shape != r.born {
+	m := SnapshotMeta{Config: r.config, Newest: r.lastBatchTime.Load()}
+	if r.shape != r.initialShape {
 		m.Shape = new(r.shape)
 	}
 	return m
@@ -135,7 +135,7 @@ func (r *Replica) takeSnapshot() *store.Snapshot {
 }
 
 // writeSnapshotFile writes and syncs a snapshot file and records its name, size and CRC in ref.
-func (r *Replica) write(ref *wal.SnapshotRef, name string, body func(io.Writer) error) error {
+func (r *Replica) writeSnapshotFile(ref *wal.SnapshotRef, name string, body func(io.Writer) error) error {
 	f, err := wal.CreateSnapshotFile(r.fs, r.dir, name)
 	if err != nil {
 		return fmt.Errorf("create snapshot %s: %w", name, err)
@@ -162,13 +162,13 @@ func (r *Replica) removeSnapshot(ref *wal.SnapshotRef) {
 }
 
 // load fills a store from a snapshot file, calling pause between reads.
-func (r *Replica) load(st *store.Store, name string, rest func()) error {
+func (r *Replica) load(st *store.Store, name string, pause func()) error {
 	f, err := wal.OpenSnapshotFile(r.fs, r.dir, name)
 	if err != nil {
 		return fmt.Errorf("open snapshot %s: %w", name, err)
 	}
 	defer f.Close()
-	if err := st.Restore(pacedReader{f, rest}); err != nil {
+	if err := st.Restore(pacedReader{f, pause}); err != nil {
 		return fmt.Errorf("load snapshot %s: %w", name, err)
 	}
 	return nil
@@ -209,7 +209,7 @@ type incomingSnapshot struct {
 // ReceiveSnapshot writes a snapshot stream to stable storage and then posts it to the owner. It blocks until the stream
 // ends and is safe to call from any goroutine.
 func (r *Replica) ReceiveSnapshot(from cluster.NodeID, h SnapshotHeader, body io.Reader) error {
-	if err := r.wrongSnapshot(&h); err != nil {
+	if err := r.validateSnapshot(&h); err != nil {
 		return err
 	}
 	meta, err := json.Marshal(h.Meta)
@@ -224,34 +224,34 @@ func (r *Replica) ReceiveSnapshot(from cluster.NodeID, h SnapshotHeader, body io
 	// which must survive if this one is discarded.
 	name := fmt.Sprintf("p%05d-r%d-%d-received-%d.snap", r.partition, r.id, h.Index, uint64(r.clock.WallMillis())<<8+r.received.Add(1))
 	// The sender already limits the rate, so yielding the CPU is enough.
-	rest := runtime.Gosched
-	if err := r.write(in.ref, name, func(w io.Writer) error { _, err := io.Copy(pacedWriter{w, rest}, body); return err }); err != nil {
+	pause := runtime.Gosched
+	if err := r.writeSnapshotFile(in.ref, name, func(w io.Writer) error { _, err := io.Copy(pacedWriter{w, pause}, body); return err }); err != nil {
 		return err
 	}
-	if r.hasRoomFor(in.ref.Size) {
+	if r.hasMemoryFor(in.ref.Size) {
 		in.store = r.newStore()
-		if err := r.load(in.store, name, rest); err != nil {
+		if err := r.load(in.store, name, pause); err != nil {
 			return err
 		}
 	}
-	r.host.Post(r, func() { r.offer(from, in) })
+	r.host.Post(r, func() { r.offerSnapshot(from, in) })
 	return nil
 }
 
 // offerSnapshot passes a received snapshot to raft.
-func (r *Replica) offer(from cluster.NodeID, in *incomingSnapshot) {
+func (r *Replica) offerSnapshot(from cluster.NodeID, in *incomingSnapshot) {
 	if !r.running() || r.state == cluster.ReplicaRemoved {
 		return
 	}
 	h := &in.header
 	if h.RaftTerm >= r.raftTerm {
-		if err := r.contradicts(h.Index, h.Term); err != nil {
-			r.refuse(err)
+		if err := r.checkMatchesCommitted(h.Index, h.Term); err != nil {
+			r.quarantine(err)
 			return
 		}
 	}
-	r.see(h.From, from)
-	if r.IsOwing() || r.outdated == "" && r.applied < r.rn.BasicStatus().GetCommit() {
+	r.recordSender(h.From, from)
+	if r.HasPendingChildren() || r.unsupported == "" && r.applied < r.rn.BasicStatus().GetCommit() {
 		r.logger.Info("postponed installing a snapshot: the log is still needed to start a child partition", "index", h.Index)
 		r.removeSnapshot(in.ref)
 		return // the leader will send another
@@ -260,7 +260,7 @@ func (r *Replica) offer(from cluster.NodeID, in *incomingSnapshot) {
 		r.removeSnapshot(in.ref)
 		return
 	}
-	r.mayCut(h.Index)
+	r.recordPendingTruncation(h.Index)
 	r.incoming[h.Index] = in
 	r.step(&raftpb.Message{
 		Type: raftpb.MsgSnap.Enum(), From: new(h.From), To: new(h.To), Term: new(h.RaftTerm),
@@ -294,25 +294,25 @@ func (r *Replica) dropIncoming() {
 // install replaces the state by a snapshot that is now the start of the log.
 func (r *Replica) install(in *incomingSnapshot) {
 	h := &in.header
-	r.catchUp()
-	r.noteTime(h.Meta.Newest)
-	r.shape = r.born
+	r.clearUnsupported()
+	r.observeBatchTime(h.Meta.Newest)
+	r.shape = r.initialShape
 	if h.Meta.Shape != nil {
 		r.shape = *h.Meta.Shape
 	}
 	if in.store == nil {
 		in.store = r.newStore()
-		r.room.loading.Store(true)
+		r.limits.loading.Store(true)
 		defer r.loadInstalled(in.ref.File)
 	}
-	r.served, r.context.Store = served{}, nil        // they would keep the old state in memory
+	r.served, r.context.Store = servedWaiters{}, nil // they would keep the old state in memory
 	in.store.SetSlots(r.shape.Slots, r.shape.Splits) // not shared yet, so no lock is needed
 	r.store.Store(in.store)
 	r.applied, r.appliedTerm, r.config, r.reported = h.Index, h.Term, h.Meta.Config, h.Meta.Config
 	r.compact.operations, r.compact.bytes = 0, 0
-	r.recollection.begin(r.count.Load(), r.clock.Monotonic())
+	r.replyCache.reset(r.partitionCount.Load(), r.clock.Monotonic())
 	r.setState()
-	r.settleInside(h.Term)
+	r.abandonProposalsInSnapshot(h.Term)
 	r.logger.Info("snapshot installed", "index", h.Index, "term", h.Term)
 	r.announce()
 }

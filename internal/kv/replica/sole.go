@@ -27,10 +27,10 @@ func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 			r.partition, r.config.Index, req.ExpectedIndex, cluster.ErrConflict)
 	case !contains(r.config.Voters, r.id):
 		return fmt.Errorf("partition %d: replica %d is not a voter: %w", r.partition, r.id, cluster.ErrInvalid)
-	case r.outdated != "":
+	case r.unsupported != "":
 		return fmt.Errorf("partition %d: replica %d needs a newer kvnode version: %s: %w",
-			r.partition, r.id, r.outdated, cluster.ErrConflict)
-	case r.frozen || r.compact.running || r.IsOwing() || r.isLoading():
+			r.partition, r.id, r.unsupported, cluster.ErrConflict)
+	case r.frozen || r.compact.running || r.HasPendingChildren() || r.isLoading():
 		return fmt.Errorf("partition %d: busy writing a snapshot: %w", r.partition, cluster.ErrConflict)
 	}
 	config := cluster.Config{
@@ -51,14 +51,14 @@ func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 	name := fmt.Sprintf("p%05d-r%d-%d-sole.snap", r.partition, r.id, ref.Index)
 	r.host.Background(func() {
 		defer snap.Release()
-		err := r.write(ref, name, func(w io.Writer) error { _, err := snap.WriteTo(w); return err })
-		r.host.Post(r, func() { r.goOnAlone(ref, config, err) })
+		err := r.writeSnapshotFile(ref, name, func(w io.Writer) error { _, err := snap.WriteTo(w); return err })
+		r.host.Post(r, func() { r.finishForceSoleVoter(ref, config, err) })
 	})
 	return nil
 }
 
 // finishForceSoleVoter records the snapshot with the new configuration in the log and then restarts raft.
-func (r *Replica) goOnAlone(ref *wal.SnapshotRef, config cluster.Config, err error) {
+func (r *Replica) finishForceSoleVoter(ref *wal.SnapshotRef, config cluster.Config, err error) {
 	if !r.running() {
 		return
 	}
@@ -73,9 +73,9 @@ func (r *Replica) goOnAlone(ref *wal.SnapshotRef, config cluster.Config, err err
 				return
 			}
 			r.config, r.reported = config, config
-			r.endDoubt() // no other replica can supply lost entries
+			r.endTailRecovery() // no other replica can supply lost entries
 			r.frozen = false
-			r.startAgain()
+			r.restartRaft()
 		})
 	}})
 }

@@ -14,33 +14,33 @@ import (
 const busyWrites = 4
 
 // followerAck is the highest index that a follower has acknowledged.
-type confirmation struct{ from, index uint64 }
+type followerAck struct{ from, index uint64 }
 
 // followerAcks has one element per follower for the current term, ordered by descending index and then by arrival.
-type confirmations []confirmation
+type followerAcks []followerAck
 
-func (c *confirmations) note(from, index uint64) {
+func (c *followerAcks) record(from, index uint64) {
 	all := *c
-	if i := slices.IndexFunc(all, func(x confirmation) bool { return x.from == from }); i >= 0 {
+	if i := slices.IndexFunc(all, func(x followerAck) bool { return x.from == from }); i >= 0 {
 		if all[i].index >= index {
 			return
 		}
 		all = slices.Delete(all, i, i+1)
 	}
-	place := 0
-	for place < len(all) && all[place].index >= index {
-		place++
+	pos := 0
+	for pos < len(all) && all[pos].index >= index {
+		pos++
 	}
-	*c = slices.Insert(all, place, confirmation{from, index})
+	*c = slices.Insert(all, pos, followerAck{from, index})
 }
 
 // isDeferrable reports whether m carries entries to a voter that is not needed to commit them.
-func (r *Replica) isSpare(m *raftpb.Message) bool {
-	if len(m.GetEntries()) == 0 || !r.leading || !r.isSettled() || !r.isBusy() || r.HandingOver() {
+func (r *Replica) isDeferrable(m *raftpb.Message) bool {
+	if len(m.GetEntries()) == 0 || !r.leading || !r.hasStableConfig() || !r.isBusy() || r.IsTransferringLeadership() {
 		return false
 	}
 	ahead := 0
-	for _, c := range r.commits.confirmed {
+	for _, c := range r.commits.acks {
 		if c.from == m.GetTo() {
 			return ahead >= len(r.config.Voters)/2
 		}

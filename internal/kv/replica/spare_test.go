@@ -10,42 +10,42 @@ import (
 )
 
 // deferredAfter submits writes and returns the voters for which the last entry was deferrable.
-func (s *stand) spareAfter(writes int) []uint64 {
+func (s *harness) deferredAfter(writes int) []uint64 {
 	for i := range writes {
-		s.spare = nil
+		s.deferred = nil
 		s.submit("SET", strconv.Itoa(i), "v")
 		s.sync()
 	}
-	return s.spare
+	return s.deferred
 }
 
-func TestUnderLoadTheSlowerVoterIsSpare(t *testing.T) {
-	s := newStand(t)
+func TestSlowerVoterIsDeferredUnderLoad(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
-	require.Empty(t, s.spareAfter(busyWrites), "it is not known yet where the log of voter 3 ends")
-	s.confirm(2)
-	s.confirm(3)
-	require.Empty(t, s.spareAfter(busyWrites-1), "with little to do the faster one counts each time")
-	require.Equal(t, []uint64{3}, s.spareAfter(1))
+	require.Empty(t, s.deferredAfter(busyWrites), "it is not known yet where the log of voter 3 ends")
+	s.ack(2)
+	s.ack(3)
+	require.Empty(t, s.deferredAfter(busyWrites-1), "with little to do the faster one counts each time")
+	require.Equal(t, []uint64{3}, s.deferredAfter(1))
 
-	s.confirm(3)
-	require.Equal(t, []uint64{2}, s.spareAfter(busyWrites), "voter 2 has not answered")
-	s.confirm(3)
-	s.confirm(2)
-	require.Equal(t, []uint64{2}, s.spareAfter(busyWrites), "it has answered later")
+	s.ack(3)
+	require.Equal(t, []uint64{2}, s.deferredAfter(busyWrites), "voter 2 has not answered")
+	s.ack(3)
+	s.ack(2)
+	require.Equal(t, []uint64{2}, s.deferredAfter(busyWrites), "it has answered later")
 }
 
-func TestAMajorityIsNeverSpare(t *testing.T) {
+func TestMajorityIsNeverDeferred(t *testing.T) {
 	for voters, want := range map[int][]uint64{2: nil, 4: {4}, 5: {4, 5}} {
 		var all []cluster.Replica
 		for i := range voters {
 			all = append(all, cluster.Replica{ID: uint64(i + 1), Node: cluster.NodeID(rune('a' + i))})
 		}
-		s := newStandOf(t, all)
+		s := newHarnessWithVoters(t, all)
 		s.elect()
 		for _, v := range all[1:] {
-			s.confirm(v.ID)
+			s.ack(v.ID)
 		}
-		require.Equal(t, want, s.spareAfter(busyWrites), "%d voters", voters)
+		require.Equal(t, want, s.deferredAfter(busyWrites), "%d voters", voters)
 	}
 }

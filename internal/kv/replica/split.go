@@ -38,7 +38,7 @@ type Shape struct {
 }
 
 // Child describes the local replica of a partition created by a split.
-type Offspring struct {
+type Child struct {
 	Partition uint32
 	ID        uint64
 	State     *store.Store
@@ -47,25 +47,25 @@ type Offspring struct {
 	Parent uint32
 	Create *wal.Write // first write of its log
 
-	leader   uint64 // the replica that led the parent
-	voteHold int64  // inherited, since the parent may have granted a lease before a restart
+	leader       uint64 // the replica that led the parent
+	noVotesUntil int64  // inherited, since the parent may have granted a lease before a restart
 }
 
 // pendingSplit is a split that this leader has started.
-type splitting struct {
+type pendingSplit struct {
 	into     uint32
 	proposed bool
 }
 
-func (s *splitting) isProposed() bool { return s != nil && s.proposed }
+func (s *pendingSplit) isProposed() bool { return s != nil && s.proposed }
 
 // splitPauseTimeout bounds how long writes are paused before the split is proposed.
-const splitPatience = time.Second
+const splitPauseTimeout = time.Second
 
 // Split starts moving half of the slots to a new partition. It returns cluster.ErrNotLeader, ErrConflict or ErrInvalid.
 func (r *Replica) Split(req *cluster.SplitPartition) error {
 	switch {
-	case !r.leading || !r.running() || r.HandingOver():
+	case !r.leading || !r.running() || r.IsTransferringLeadership():
 		return fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader)
 	case r.appliedTerm != r.raftTerm:
 		return fmt.Errorf("partition %d: the leader was just elected: %w", r.partition, cluster.ErrConflict)
@@ -75,49 +75,49 @@ func (r *Replica) Split(req *cluster.SplitPartition) error {
 		return fmt.Errorf("partition %d was split %d times, not %d: %w", r.partition, r.shape.Splits, req.Splits, cluster.ErrConflict)
 	case r.shape.Slots.Len() < 2:
 		return fmt.Errorf("partition %d has only one slot and cannot be split: %w", r.partition, cluster.ErrInvalid)
-	case !r.isSettled():
+	case !r.hasStableConfig():
 		return fmt.Errorf("partition %d: a membership change is in progress: %w", r.partition, cluster.ErrConflict)
-	case r.isHeld():
+	case r.writesPaused():
 		return fmt.Errorf("partition %d: writes are paused: %w", r.partition, cluster.ErrConflict)
 	case !r.hasPruned():
 		return fmt.Errorf("partition %d: still removing the keys that moved in the previous split: %w", r.partition, cluster.ErrConflict)
 	}
-	r.held = &hold{name: "split", until: r.clock.Monotonic() + splitPatience.Nanoseconds(), split: &splitting{into: req.Into}}
+	r.pause = &writePause{name: "split", until: r.clock.Monotonic() + splitPauseTimeout.Nanoseconds(), split: &pendingSplit{into: req.Into}}
 	return nil
 }
 
 // hasStableConfig reports whether the group has no learners and no membership change in progress.
-func (r *Replica) isSettled() bool {
-	return !r.config.Joint() && len(r.config.Learners) == 0 && r.change == nil && !r.commits.changing
+func (r *Replica) hasStableConfig() bool {
+	return !r.config.Joint() && len(r.config.Learners) == 0 && r.change == nil && !r.commits.confChangePending
 }
 
 // canSplit reports whether the split can be the next entry. No locks may be held or in flight; other in-flight writes
 // are harmless.
 func (r *Replica) canSplit() bool {
-	return !r.isSettling() && !r.hasLocks() && (r.alone == nil || r.proposals.unsynced == 0)
+	return !r.hasLockInFlight() && !r.hasLocks() && (r.fastPath == nil || r.proposals.unsynced == 0)
 }
 
 // proposeSplit makes the split the next entry.
-func (r *Replica) proposeSplit(s *splitting) {
-	if !r.isSettled() || !r.leading || r.appliedTerm != r.raftTerm {
-		r.endHold(errHoldOver)
+func (r *Replica) proposeSplit(s *pendingSplit) {
+	if !r.hasStableConfig() || !r.leading || r.appliedTerm != r.raftTerm {
+		r.endPause(errPauseEnded)
 		return
 	}
 	r.proposals.sequence++
-	payload := command.AppendBatchHeader(nil, r.id, r.proposals.sequence, r.stamp())
-	payload = command.AppendCommand(payload, command.Split(command.SplitOff{Into: s.into, Splits: r.shape.Splits}))
+	payload := command.AppendBatchHeader(nil, r.id, r.proposals.sequence, r.nextBatchTime())
+	payload = command.AppendCommand(payload, command.Split(command.SplitRequest{Into: s.into, Splits: r.shape.Splits}))
 	command.SetFormat(payload, formats.Splits)
 	s.proposed = true
 	if err := r.replicate(payload); err != nil {
 		s.proposed = false
-		r.endHold(err)
+		r.endPause(err)
 		return
 	}
 	r.host.Wake(r) // another Flush must send the entry
 }
 
 // split applies a split entry. The result is the same on all replicas.
-func (r *Replica) split(s *command.SplitOff, leader, index uint64) {
+func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
 	defer r.endSplit()
 	if s.Splits != r.shape.Splits || s.Into <= r.shape.Last || r.config.Joint() || len(r.config.Learners) > 0 || r.shape.Slots.Len() < 2 {
 		r.logger.Warn("skipped a split because the partition has changed", "into", s.Into, "splits", r.shape.Splits)
@@ -129,93 +129,93 @@ func (r *Replica) split(s *command.SplitOff, leader, index uint64) {
 	half := st.Split(lower, upper, s.Into)
 	st.Unlock()
 	r.shape = Shape{Slots: lower, Splits: r.shape.Splits + 1, Last: s.Into}
-	r.SetPartitions(max(r.count.Load(), s.Into+1))
+	r.SetPartitions(max(r.partitionCount.Load(), s.Into+1))
 	r.logger.Info("partition split", "index", index, "into", s.Into, "slots", fmt.Sprintf("%d-%d", upper.First, upper.End-1))
-	r.statusOld = true
-	r.account() // before the new replica is counted, or its half would count twice
+	r.statusStale = true
+	r.reportUsage() // before the new replica is counted, or its half would count twice
 	if !contains(r.config.Voters, r.id) {
 		return
 	}
 	config := cluster.Config{Index: initialIndex, Voters: r.config.Voters, NextReplicaID: r.config.NextReplicaID}
-	w, err := createOffspring(s.Into, r.id, config, upper, r.newest.Load(), r.partition, index)
+	w, err := createChild(s.Into, r.id, config, upper, r.lastBatchTime.Load(), r.partition, index)
 	if err != nil {
-		r.refuse(err)
+		r.quarantine(err)
 		return
 	}
-	r.owing[s.Into] = struct{}{}
-	r.host.StartOffspring(&Offspring{Partition: s.Into, ID: r.id, State: half, Slots: upper, Parent: r.partition, Create: w, leader: leader, voteHold: r.voteHold})
+	r.pendingChildren[s.Into] = struct{}{}
+	r.host.StartChild(&Child{Partition: s.Into, ID: r.id, State: half, Slots: upper, Parent: r.partition, Create: w, leader: leader, noVotesUntil: r.noVotesUntil})
 }
 
 // SetPartitions sets the number of partitions in the cluster.
 func (r *Replica) SetPartitions(count uint32) {
-	r.count.Store(count)
+	r.partitionCount.Store(count)
 	r.context.Partitions = count
 }
 
 // endSplit resumes writes after a split and sends the commit index at once, because the child needs the followers to
 // apply the split.
 func (r *Replica) endSplit() {
-	if h := r.held; h != nil && h.split != nil {
-		r.endHold(nil)
+	if h := r.pause; h != nil && h.split != nil {
+		r.endPause(nil)
 	}
 	if r.leading {
-		r.sendCommits()
-		r.forgetWaits()
+		r.flushCommitNotices()
+		r.releaseWaiters()
 	}
 }
 
 // ReleaseChild records that a child partition no longer needs this replica's log.
-func (r *Replica) Settled(partition uint32) { delete(r.owing, partition) }
+func (r *Replica) ReleaseChild(partition uint32) { delete(r.pendingChildren, partition) }
 
 // HasPendingChildren reports whether a child partition still needs this replica's log for its initial state. Only the
 // owner calls it.
-func (r *Replica) IsOwing() bool { return len(r.owing) > 0 }
+func (r *Replica) HasPendingChildren() bool { return len(r.pendingChildren) > 0 }
 
 // HasSnapshotFile reports whether the log references a snapshot file for this replica. It is safe to call from any
 // goroutine.
-func (r *Replica) IsStored() bool {
+func (r *Replica) HasSnapshotFile() bool {
 	s := r.log.Snapshot()
 	return s != nil && s.File != ""
 }
 
 // rejectMisrouted rejects the writes whose keys have moved to another partition and returns the rest, reusing batch.
-func (r *Replica) stay(batch []*Request) []*Request {
+func (r *Replica) rejectMisrouted(batch []*Request) []*Request {
 	st := r.store.Load()
 	st.RLock()
 	kept := batch[:0]
-	var astray []*Request
+	var misrouted []*Request
 	for _, c := range batch {
-		if c.Call.IsAstray(st) {
-			astray = append(astray, c)
+		if c.Call.IsWrongPartition(st) {
+			misrouted = append(misrouted, c)
 		} else {
 			kept = append(kept, c)
 		}
 	}
 	st.RUnlock()
-	for _, c := range astray {
-		r.sendAway(c)
+	for _, c := range misrouted {
+		r.returnMisrouted(c)
 	}
 	clear(batch[len(kept):])
 	return kept
 }
 
 // returnMisrouted rejects a request whose keys moved in a split.
-func (r *Replica) sendAway(c *Request) {
-	if c.Call.Spec.Flags&command.Inner == 0 {
+func (r *Replica) returnMisrouted(c *Request) {
+	if c.Call.Spec.Flags&command.Nestable == 0 {
 		r.host.Finish(c, NotExecuted)
 		return
 	}
 	c.Call.Out.Reset()
-	c.Call.Out.Error(command.ErrHeld) // the transaction's coordinator starts over
+	c.Call.Out.Error(command.ErrTxnsPaused) // the transaction's coordinator starts over
 	r.host.Finish(c, Done)
 }
 
-func createOffspring(partition uint32, id uint64, config cluster.Config, slots ring.Range, newest int64, parent uint32, index uint64) (*wal.Write, error) {
+func createChild(partition uint32, id uint64, config cluster.Config, slots ring.Range, newest int64, parent uint32, index uint64) (*wal.Write, error) {
 	meta, err := json.Marshal(SnapshotMeta{Config: config, Newest: newest, Shape: &Shape{Slots: slots}})
 	if err != nil {
 		return nil, err
 	}
-	create, err := json.Marshal(created{Config: config, SplitFrom: &Origin{parent, index}})
+	create, err := json.Marshal(createRecord{Config: config, SplitFrom: &Origin{parent, index}})
 	if err != nil {
 		return nil, err
 	}
@@ -235,7 +235,7 @@ type Origin struct {
 // SplitFrom returns the split entry that provides a replica's initial state, or nil if the replica does not depend on
 // one.
 func SplitFrom(rec *wal.Replica) *Origin {
-	var c created
+	var c createRecord
 	if rec.Snapshot == nil || rec.Snapshot.File != "" || json.Unmarshal(rec.Create, &c) != nil {
 		return nil
 	}
@@ -245,8 +245,8 @@ func SplitFrom(rec *wal.Replica) *Origin {
 // electInitialLeader makes a child partition elect the replica on the parent leader's node in its first round. That
 // replica campaigns, and the others vote as if they had received its request, which may have been sent before they
 // existed.
-func (r *Replica) begin(p *Offspring) {
-	r.voteHold = p.voteHold
+func (r *Replica) electInitialLeader(p *Child) {
+	r.noVotesUntil = p.noVotesUntil
 	if r.id == p.leader {
 		r.step(&raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), From: new(r.id), To: new(r.id), Term: new(uint64(initialTerm))})
 		return

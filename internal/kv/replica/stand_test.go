@@ -19,30 +19,30 @@ import (
 
 // harness runs a single replica and acts as its Host. The test controls when the log syncs and what voters 2 and 3
 // send.
-type stand struct {
+type harness struct {
 	t     *testing.T
 	r     *Replica
 	fs    *crashfs.FS
 	log   *wal.Log
 	work  func() time.Duration // runs the log's pending I/O
-	clock *handClock
+	clock *manualClock
 
 	sent     []*raftpb.Message // since the last take
-	spare    []uint64          // recipients of deferrable entries
+	deferred []uint64          // recipients of deferrable entries
 	posted   []func()
 	finished map[*Request]Outcome
 
-	compacting, ended int // other replicas' running compactions; calls of EndCompaction
+	compacting, compactionsEnded int // other replicas' running compactions; calls of EndCompaction
 
-	mayRefuse bool // quarantine does not fail the test
+	allowQuarantine bool // quarantine does not fail the test
 }
 
 // newHarness starts voter 1 of three on an empty log.
-func newStand(t *testing.T) *stand { return newStandOf(t, abc().Voters) }
+func newHarness(t *testing.T) *harness { return newHarnessWithVoters(t, threeVoters().Voters) }
 
 // newHarnessWithVoters starts voter 1 of the given voters on an empty log.
-func newStandOf(t *testing.T, voters []cluster.Replica) *stand {
-	s := &stand{t: t, fs: crashfs.New(), clock: &handClock{}, finished: map[*Request]Outcome{}}
+func newHarnessWithVoters(t *testing.T, voters []cluster.Replica) *harness {
+	s := &harness{t: t, fs: crashfs.New(), clock: &manualClock{}, finished: map[*Request]Outcome{}}
 	s.clock.moveTo(time.Hour)
 	s.openLog()
 	w, err := Create(0, 1, voters)
@@ -53,7 +53,7 @@ func newStandOf(t *testing.T, voters []cluster.Replica) *stand {
 	return s
 }
 
-func (s *stand) openLog() *wal.Recovery {
+func (s *harness) openLog() *wal.Recovery {
 	l, found, err := wal.Open(wal.Options{
 		FS: s.fs, Dir: "/log", NodeID: "a", SegmentBytes: 1 << 20, Logger: slog.New(slog.DiscardHandler),
 		Clock: func() time.Time { return time.Unix(0, s.clock.mono) }, Manual: func(work func() time.Duration) { s.work = work },
@@ -63,7 +63,7 @@ func (s *stand) openLog() *wal.Recovery {
 	return found
 }
 
-func (s *stand) start(found *wal.Replica) {
+func (s *harness) start(found *wal.Replica) {
 	var err error
 	s.r, err = New(Options{
 		Partitions: 1, ID: 1, Node: "a", Host: s, Clock: s.clock, Log: s.log.Group(0), FS: s.fs, SnapshotDir: "/log/snapshots",
@@ -73,17 +73,17 @@ func (s *stand) start(found *wal.Replica) {
 }
 
 // crash simulates a power loss and restarts the replica from stable storage.
-func (s *stand) crash() {
+func (s *harness) crash() {
 	s.fs = s.fs.Crash(0, 0)
 	s.sent, s.posted = nil, nil
 	s.start(s.openLog().Replicas[0])
 }
 
 // round runs the replica until it is idle or waiting for the log.
-func (s *stand) round() {
+func (s *harness) round() {
 	for {
 		s.r.Flush()
-		if s.r.state == cluster.ReplicaRefused && !s.mayRefuse {
+		if s.r.state == cluster.ReplicaQuarantined && !s.allowQuarantine {
 			require.Fail(s.t, "refused", s.r.reason)
 		}
 		if len(s.posted) == 0 {
@@ -98,25 +98,25 @@ func (s *stand) round() {
 }
 
 // sync syncs the log and runs the completions.
-func (s *stand) sync() {
+func (s *harness) sync() {
 	s.round()
 	s.work()
 	s.round()
 }
 
 // step delivers a message from a voter and runs a round.
-func (s *stand) step(from uint64, m *raftpb.Message) {
+func (s *harness) step(from uint64, m *raftpb.Message) {
 	s.stepStamped(from, Message{Raft: m})
 }
 
-func (s *stand) stepStamped(from uint64, m Message) {
+func (s *harness) stepStamped(from uint64, m Message) {
 	m.Raft.From, m.Raft.To = new(from), new(uint64(1))
 	s.r.Step(cluster.NodeID(rune('a'+from-1)), m)
 	s.round()
 }
 
 // take clears the sent messages and returns those of the given type.
-func (s *stand) take(typ raftpb.MessageType) []*raftpb.Message {
+func (s *harness) take(typ raftpb.MessageType) []*raftpb.Message {
 	var out []*raftpb.Message
 	for _, m := range s.sent {
 		if m.GetType() == typ {
@@ -128,15 +128,15 @@ func (s *stand) take(typ raftpb.MessageType) []*raftpb.Message {
 }
 
 // lead makes the replica leader, with its first entry committed.
-func (s *stand) lead() (term uint64) {
+func (s *harness) lead() (term uint64) {
 	term = s.elect()
-	s.confirm(2)
+	s.ack(2)
 	require.True(s.t, s.r.leading && s.r.appliedTerm == term, "leads, and has applied an entry of its term")
 	return term
 }
 
 // elect makes the replica leader.
-func (s *stand) elect() (term uint64) {
+func (s *harness) elect() (term uint64) {
 	require.NoError(s.t, s.r.rn.Campaign())
 	s.sync()
 	term = s.r.rn.BasicStatus().GetTerm()
@@ -154,43 +154,43 @@ func (s *stand) elect() (term uint64) {
 }
 
 // ack delivers a voter's acknowledgement of all entries.
-func (s *stand) confirm(voter uint64) {
+func (s *harness) ack(voter uint64) {
 	s.step(voter, &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), Term: new(s.r.raftTerm), Index: new(s.r.log.LastIndex())})
 	s.sync()
 }
 
 // submit queues a command with a deadline of one second.
-func (s *stand) submit(args ...string) *Request { return s.submitSent(nil, args...) }
+func (s *harness) submit(args ...string) *Request { return s.submitForwarded(nil, args...) }
 
 // submitForwarded is like submit, for a forwarded write.
-func (s *stand) submitSent(sent *Sent, args ...string) *Request {
+func (s *harness) submitForwarded(sent *Forwarding, args ...string) *Request {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
 		raw[i] = []byte(a)
 	}
 	spec := catalog.Commands.Executable(raw)
 	require.NotNil(s.t, spec)
-	c := &Request{Call: command.NewCall(spec, raw, 2), Deadline: s.clock.mono + time.Second.Nanoseconds(), Sent: sent}
+	c := &Request{Call: command.NewCall(spec, raw, 2), Deadline: s.clock.mono + time.Second.Nanoseconds(), Forwarding: sent}
 	s.r.Submit(c)
 	s.round()
 	return c
 }
 
 // requireOutcome fails unless the request finished with the given outcome.
-func (s *stand) requireOutcome(want Outcome, c *Request) {
+func (s *harness) requireOutcome(want Outcome, c *Request) {
 	s.t.Helper()
 	got, done := s.finished[c]
 	require.True(s.t, done, "%q is not finished", c.Call.Args)
 	require.Equal(s.t, want, got, "%q", c.Call.Args)
 }
 
-func (s *stand) requireOpen(c *Request) {
+func (s *harness) requirePending(c *Request) {
 	s.t.Helper()
 	require.NotContains(s.t, s.finished, c, "%q is finished", c.Call.Args)
 }
 
 // read runs a read against the replica's store at time now, in Unix milliseconds.
-func (s *stand) read(now int64, args ...string) string {
+func (s *harness) read(now int64, args ...string) string {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
 		raw[i] = []byte(a)
@@ -201,52 +201,52 @@ func (s *stand) read(now int64, args ...string) string {
 }
 
 // Send implements Host.
-func (s *stand) Send(_ cluster.NodeID, _ uint32, m Message) {
+func (s *harness) Send(_ cluster.NodeID, _ uint32, m Message) {
 	s.sent = append(s.sent, m.Raft)
-	if m.Spare {
-		s.spare = append(s.spare, m.Raft.GetTo())
+	if m.Deferrable {
+		s.deferred = append(s.deferred, m.Raft.GetTo())
 	}
 }
 
 // SendSnapshot implements Host.
-func (s *stand) SendSnapshot(_ cluster.NodeID, _ SnapshotHeader, body io.ReadCloser, done func(error)) {
+func (s *harness) SendSnapshot(_ cluster.NodeID, _ SnapshotHeader, body io.ReadCloser, done func(error)) {
 	body.Close()
 	done(io.ErrClosedPipe)
 }
 
 // Write implements Host.
-func (s *stand) Write(w *wal.Write) { s.log.Append(w) }
+func (s *harness) Write(w *wal.Write) { s.log.Append(w) }
 
 // Post implements Host.
-func (s *stand) Post(_ *Replica, fn func()) { s.posted = append(s.posted, fn) }
+func (s *harness) Post(_ *Replica, fn func()) { s.posted = append(s.posted, fn) }
 
 // Wake implements Host.
-func (s *stand) Wake(*Replica) {}
+func (s *harness) Wake(*Replica) {}
 
 // Background implements Host.
-func (s *stand) Background(fn func()) { fn() }
+func (s *harness) Background(fn func()) { fn() }
 
 // BeginCompaction implements Host.
-func (s *stand) BeginCompaction() bool { return s.compacting == 0 }
+func (s *harness) BeginCompaction() bool { return s.compacting == 0 }
 
 // EndCompaction implements Host.
-func (s *stand) EndCompaction() { s.ended++ }
+func (s *harness) EndCompaction() { s.compactionsEnded++ }
 
 // Pace implements Host.
-func (s *stand) Pace(int) (rest func()) { return func() {} }
+func (s *harness) Pace(int) (rest func()) { return func() {} }
 
 // Finish implements Host.
-func (s *stand) Finish(c *Request, o Outcome) { s.finished[c] = o }
+func (s *harness) Finish(c *Request, o Outcome) { s.finished[c] = o }
 
 // Publish implements Host.
-func (s *stand) Publish([]command.Message) {}
+func (s *harness) Publish([]command.Message) {}
 
 // LeadershipChanged implements Host.
-func (s *stand) LeadershipChanged(*Replica) {}
+func (s *harness) LeadershipChanged(*Replica) {}
 
 // Changed implements Host.
-func (s *stand) Changed(*Replica) {}
+func (s *harness) Changed(*Replica) {}
 
-func (s *stand) StartOffspring(*Offspring) {}
-func (s *stand) Stored(*Replica)           {}
-func (s *stand) Lost(cluster.NodeID) bool  { return false }
+func (s *harness) StartChild(*Child)        {}
+func (s *harness) SnapshotStored(*Replica)  {}
+func (s *harness) Lost(cluster.NodeID) bool { return false }

@@ -34,7 +34,7 @@ func (r *Replica) Leadership() (cluster.Leadership, bool) {
 
 // publish makes the state visible to other goroutines.
 func (r *Replica) publish() {
-	r.statusOld = false
+	r.statusStale = false
 	s := cluster.ReplicaStatus{
 		Partition:    r.partition,
 		ID:           r.id,
@@ -42,8 +42,8 @@ func (r *Replica) publish() {
 		Reason:       r.reason,
 		AppliedIndex: r.applied,
 		Config:       r.reported,
-		Doubtful:     r.Doubtful(),
-		Outdated:     r.outdated,
+		Doubtful:     r.TailUnverified(),
+		Outdated:     r.unsupported,
 		Splits:       r.shape.Splits,
 	}
 	if r.running() {
@@ -59,7 +59,7 @@ func (r *Replica) publish() {
 	p.Lock()
 	defer p.Unlock()
 	p.status = s
-	p.readable = r.running() && r.config.Index != 0 && r.outdated == ""
+	p.readable = r.running() && r.config.Index != 0 && r.unsupported == ""
 	p.leading = r.leading && r.appliedTerm == r.raftTerm
 	p.leadership = cluster.Leadership{
 		Partition: r.partition,
@@ -72,7 +72,7 @@ func (r *Replica) publish() {
 
 func (r *Replica) role(s raft.StateType) cluster.Role {
 	switch {
-	case s == raft.StateLeader && r.outdated == "":
+	case s == raft.StateLeader && r.unsupported == "":
 		return cluster.RoleLeader
 	case contains(r.config.Learners, r.id):
 		return cluster.RoleLearner

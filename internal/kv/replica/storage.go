@@ -61,7 +61,7 @@ func (s *storage) translate(err error) error {
 	}
 	// The log is unreadable. Raft would panic on this error, so quarantine the replica and return an error that makes
 	// raft wait.
-	s.r.refuse(fmt.Errorf("read the log: %w", err))
+	s.r.quarantine(fmt.Errorf("read the log: %w", err))
 	return raft.ErrUnavailable
 }
 

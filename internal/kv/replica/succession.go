@@ -15,50 +15,50 @@ const turnTicks = 3
 // replaced sooner than a slow one. Voters campaign in turns to avoid split votes. A voter that sees a candidate with a
 // less up-to-date log campaigns out of turn, since that candidate cannot get its vote. Once a new term starts or all
 // turns have passed, the regular election timeout applies.
-type succession struct {
-	heard    uint64 // tick of the last message from the leader
-	promised uint64 // no votes for this long after heardAt
-	lost     uint64 // leader whose connection has since broken, or 0
-	term     uint64 // term in which it broke
-	ahead    bool   // the local log is ahead of a candidate's
+type fastFailover struct {
+	heardAt    uint64 // tick of the last message from the leader
+	leaseTicks uint64 // no votes for this long after heardAt
+	lostLeader uint64 // leader whose connection has since broken, or 0
+	term       uint64 // term in which it broke
+	ahead      bool   // the local log is ahead of a candidate's
 }
 
 // heardLeader records a message from the leader of the current or a later term.
 func (r *Replica) heardLeader(term uint64) {
 	if term >= r.raftTerm {
-		r.succession = succession{heard: r.ticks, promised: r.promisedTicks(term)}
+		r.failover = fastFailover{heardAt: r.ticks, leaseTicks: r.grantedLeaseTicks(term)}
 	}
 }
 
 // leaderUnreachable starts fast failover if the leader is on node.
 func (r *Replica) leaderUnreachable(node cluster.NodeID) {
 	if r.raftLeader != 0 && nodeOf(&r.config, r.raftLeader) == node {
-		r.succession.lost, r.succession.term = r.raftLeader, r.raftTerm
+		r.failover.lostLeader, r.failover.term = r.raftLeader, r.raftTerm
 	}
 }
 
 // heardCandidate campaigns out of turn if a pre-vote request shows that the candidate's log is behind.
 func (r *Replica) heardCandidate(m *raftpb.Message) {
-	if r.succession.lost == 0 {
+	if r.failover.lostLeader == 0 {
 		return
 	}
 	last := r.log.LastIndex()
 	term, err := r.log.Term(last)
-	if err == nil && !(position{m.GetLogTerm(), m.GetIndex()}).reaches(position{term, last}) {
-		r.succession.ahead = true
-		r.succeed()
+	if err == nil && !(position{m.GetLogTerm(), m.GetIndex()}).atLeast(position{term, last}) {
+		r.failover.ahead = true
+		r.maybeCampaignEarly()
 	}
 }
 
 // maybeCampaignEarly campaigns if the lost leader's lease has expired and it is this voter's turn.
-func (r *Replica) succeed() {
-	s := &r.succession
-	promise := s.promised + 1
-	if s.lost == 0 || s.term != r.raftTerm || r.ticks-s.heard < promise || r.doubt.open.Load() || !contains(r.config.Voters, r.id) {
+func (r *Replica) maybeCampaignEarly() {
+	s := &r.failover
+	leaseTicks := s.leaseTicks + 1
+	if s.lostLeader == 0 || s.term != r.raftTerm || r.ticks-s.heardAt < leaseTicks || r.recovery.active.Load() || !contains(r.config.Voters, r.id) {
 		return
 	}
-	waited := r.ticks - s.heard - promise
-	turn, turns := r.turn()
+	waited := r.ticks - s.heardAt - leaseTicks
+	turn, turns := r.campaignTurn()
 	if waited >= 2*turns*turnTicks || !s.ahead && waited/turnTicks%turns != turn {
 		return
 	}
@@ -67,24 +67,24 @@ func (r *Replica) succeed() {
 
 // tickRaft ticks raft, except while voters take turns: its election timeout could start a second campaign and split the
 // vote.
-func (r *Replica) tickLibrary() {
-	if s := &r.succession; s.lost != 0 && s.term == r.raftTerm && !r.leading {
-		_, turns := r.turn()
-		if since := r.ticks - s.heard; since > s.promised && since <= s.promised+turns*turnTicks {
+func (r *Replica) tickRaft() {
+	if s := &r.failover; s.lostLeader != 0 && s.term == r.raftTerm && !r.leading {
+		_, turns := r.campaignTurn()
+		if since := r.ticks - s.heardAt; since > s.leaseTicks && since <= s.leaseTicks+turns*turnTicks {
 			return
 		}
 	}
-	if r.raftRole == raft.StateLeader && !r.inStep {
-		r.inStep = r.ticks%uint64(r.timing.HeartbeatTicks) == 0
+	if r.raftRole == raft.StateLeader && !r.heartbeatsAligned {
+		r.heartbeatsAligned = r.ticks%uint64(r.timing.HeartbeatTicks) == 0
 		return
 	}
 	r.rn.Tick()
 }
 
 // campaignTurn returns this voter's rank among the voters other than the lost leader, and their number.
-func (r *Replica) turn() (turn, turns uint64) {
+func (r *Replica) campaignTurn() (turn, turns uint64) {
 	for _, v := range r.config.Voters {
-		if v.ID == r.succession.lost {
+		if v.ID == r.failover.lostLeader {
 			continue
 		}
 		turns++

@@ -14,7 +14,7 @@ type Wait struct {
 	// ID identifies the command in the cluster and is the same for all retries.
 	ID uint64
 	// Start is when the client started waiting, in Unix milliseconds. The oldest waiter is served first.
-	Began int64
+	Start int64
 	// Until is the monotonic time at which the command times out, or math.MaxInt64 for never.
 	Until int64
 	// Waited is set once the command has blocked. From then on, a key of the wrong type does not end the wait.
@@ -28,33 +28,33 @@ type Wait struct {
 
 	// The remaining fields belong to the leader's replica.
 
-	keys  [][]byte // awaited keys
-	lines []*line  // one for each key
-	state waitState
-	tried uint64 // waiters.clock at the last attempt
-	told  bool   // the host was told Waiting
+	keys     [][]byte     // awaited keys
+	queues   []*waitQueue // one for each key
+	state    waitState
+	triedAt  uint64 // waiters.clock at the last attempt
+	reported bool   // the host was told Waiting
 }
 
 // waitState is the state of a blocking command at the leader.
 type waitState uint8
 
 const (
-	elsewhere waitState = iota // not known to this replica
-	resting                    // until one of its keys is signaled
-	due                        // to be retried in the next batch
-	trying                     // proposed and not yet applied
+	waitUnregistered waitState = iota // not known to this replica
+	waitBlocked                       // until one of its keys is signaled
+	waitReady                         // to be retried in the next batch
+	waitProposed                      // proposed and not yet applied
 )
 
 // End makes the wait time out now. It is safe to call from any goroutine.
 func (w *Wait) End() { w.ended.Store(true) }
 
 // IsExpired reports whether the wait has timed out at the monotonic time now.
-func (w *Wait) IsOver(now int64) bool { return w.ended.Load() || now >= w.Until }
+func (w *Wait) IsExpired(now int64) bool { return w.ended.Load() || now >= w.Until }
 
 // Remaining returns the milliseconds left at the monotonic time now, rounded up, or -1 if there is no timeout.
-func (w *Wait) Left(now int64) int64 {
+func (w *Wait) Remaining(now int64) int64 {
 	switch {
-	case w.IsOver(now):
+	case w.IsExpired(now):
 		return 0
 	case w.Until == math.MaxInt64:
 		return -1
@@ -63,7 +63,7 @@ func (w *Wait) Left(now int64) int64 {
 }
 
 // logArgs returns the command in the form in which it is logged.
-func (r *Request) logged() [][]byte {
+func (r *Request) logArgs() [][]byte {
 	if r.Wait == nil || r.Call.Spec.Flags&command.Internal != 0 {
 		return r.Call.Args
 	}
@@ -71,12 +71,12 @@ func (r *Request) logged() [][]byte {
 }
 
 // compareWaiters orders blocking commands by priority, oldest first.
-func earlier(a, b *Request) int {
-	return cmp.Or(cmp.Compare(a.Wait.Began, b.Wait.Began), cmp.Compare(a.Wait.ID, b.Wait.ID))
+func compareWaiters(a, b *Request) int {
+	return cmp.Or(cmp.Compare(a.Wait.Start, b.Wait.Start), cmp.Compare(a.Wait.ID, b.Wait.ID))
 }
 
 // awaitedKeys returns the keys that a command blocks on, which excludes destination keys.
-func awaited(c *command.Call) (keys [][]byte) {
+func awaitedKeys(c *command.Call) (keys [][]byte) {
 	for _, k := range c.Spec.KeyArgs(c.Args) {
 		if k.Flags&(command.KeyDelete|command.KeyRO) != 0 {
 			keys = append(keys, c.Args[k.Index])
@@ -86,21 +86,21 @@ func awaited(c *command.Call) (keys [][]byte) {
 }
 
 // maxWakeups is how many waiters are retried after a write that may add any number of elements.
-const manyElements = 64
+const maxWakeups = 64
 
 // forEachPushedKey calls f for each key to which a write may add elements, with an upper bound on their number.
-func feeds(c *command.Call, f func(key []byte, most int)) {
+func forEachPushedKey(c *command.Call, f func(key []byte, maxElements int)) {
 	keys := c.Spec.KeyArgs(c.Args)
 	for _, k := range keys {
-		most := 1
+		maxElements := 1
 		switch {
 		case k.Flags&(command.KeyRO|command.KeyRM) != 0, k.Flags&command.KeyDelete != 0 && k.Flags&command.KeyInsert == 0:
 			continue
 		case k.Flags&command.KeyOW != 0 || c.Spec.Flags&command.Internal != 0: // a transaction, for example
-			most = manyElements
+			maxElements = maxWakeups
 		case len(keys) == 1:
-			most = len(c.Args) - 2
+			maxElements = len(c.Args) - 2
 		}
-		f(c.Args[k.Index], most)
+		f(c.Args[k.Index], maxElements)
 	}
 }

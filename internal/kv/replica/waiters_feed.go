@@ -7,19 +7,19 @@ import (
 // This file adds blocked commands to the batch of the write that unblocks them; see waiters.go.
 
 // buildBatch returns a batch of the ready waiters followed by the queued calls.
-func (r *Replica) gather(queued []*Request) []*Request {
+func (r *Replica) buildBatch(queued []*Request) []*Request {
 	ws := &r.waiters
-	tries := ws.due
-	ws.due = nil
+	tries := ws.ready
+	ws.ready = nil
 	calls := make([]*Request, 0, len(queued)+len(tries))
 	for _, c := range tries {
-		if c.Wait.state == due && !r.barred(c) {
-			calls = r.join(calls, c)
+		if c.Wait.state == waitReady && !r.blockIfLocked(c) {
+			calls = r.appendWithWaiters(calls, c)
 		}
 	}
 	for _, c := range queued {
-		if c.Wait == nil || r.receive(c, len(calls) == 0) {
-			calls = r.join(calls, c)
+		if c.Wait == nil || r.registerWaiter(c, len(calls) == 0) {
+			calls = r.appendWithWaiters(calls, c)
 		}
 	}
 	return calls
@@ -27,19 +27,19 @@ func (r *Replica) gather(queued []*Request) []*Request {
 
 // appendWithWaiters appends c to a batch, followed by the waiters that it may unblock. Waiters that those unblock in
 // turn come last, as in Redis, so that they cannot overtake waiters on other keys.
-func (r *Replica) join(calls []*Request, c *Request) []*Request {
+func (r *Replica) appendWithWaiters(calls []*Request, c *Request) []*Request {
 	calls = append(calls, c)
-	fed := r.waiters.bring(nil, c)
-	for i := 0; i < len(fed); i++ {
-		most := fed[i].most
-		for _, next := range fed[i].line.calls {
-			if most == 0 {
+	signals := r.waiters.markProposed(nil, c)
+	for i := 0; i < len(signals); i++ {
+		maxElements := signals[i].maxElements
+		for _, next := range signals[i].queue.calls {
+			if maxElements == 0 {
 				break
 			}
-			if next.Wait.state == resting && !r.isBarred(next) {
-				most--
+			if next.Wait.state == waitBlocked && !r.waiterConflicts(next) {
+				maxElements--
 				calls = append(calls, next)
-				fed = r.waiters.bring(fed, next)
+				signals = r.waiters.markProposed(signals, next)
 			}
 		}
 	}
@@ -47,45 +47,45 @@ func (r *Replica) join(calls []*Request, c *Request) []*Request {
 }
 
 // blockIfLocked blocks c if a lock prevents it from running, and reports whether it did.
-func (r *Replica) barred(c *Request) bool {
-	if !r.isBarred(c) {
+func (r *Replica) blockIfLocked(c *Request) bool {
+	if !r.waiterConflicts(c) {
 		return false
 	}
-	r.rest(c)
+	r.block(c)
 	return true
 }
 
 // keySignal is a key's wait queue with the most elements that a write may add to the key.
-type feeding struct {
-	line *line
-	most int
+type keySignal struct {
+	queue       *waitQueue
+	maxElements int
 }
 
 // markProposed records that c is being proposed, and appends a signal for each awaited key to which it may add
 // elements.
-func (ws *waiters) bring(fed []feeding, c *Request) []feeding {
+func (ws *waiters) markProposed(signals []keySignal, c *Request) []keySignal {
 	if c.Wait != nil {
-		ws.turn++
-		c.Wait.state, c.Wait.tried = trying, ws.turn
+		ws.clock++
+		c.Wait.state, c.Wait.triedAt = waitProposed, ws.clock
 	}
 	if len(ws.all) == 0 {
-		return fed
+		return signals
 	}
-	feeds(c.Call, func(key []byte, most int) {
+	forEachPushedKey(c.Call, func(key []byte, maxElements int) {
 		l := ws.keys[string(key)]
 		if l == nil {
 			return
 		}
 		if c.Wait == nil { // for waiters, wakeSuccessors checks afterwards
-			ws.turn++
-			l.fed = ws.turn
+			ws.clock++
+			l.signaledAt = ws.clock
 		}
-		fed = append(fed, feeding{l, most})
+		signals = append(signals, keySignal{l, maxElements})
 		if c.Call.Spec.Flags&(command.DenyOOM|command.Internal) == command.DenyOOM { // it may be XADD
 			for _, g := range l.groups {
-				fed = append(fed, feeding{g, 1})
+				signals = append(signals, keySignal{g, 1})
 			}
 		}
 	})
-	return fed
+	return signals
 }

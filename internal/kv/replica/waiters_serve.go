@@ -12,7 +12,7 @@ import (
 // available to a consumer group.
 
 // wakeSuccessors wakes the next waiters on the keys that c popped from or pushed to.
-func (r *Replica) passOn(c *Request) {
+func (r *Replica) wakeSuccessors(c *Request) {
 	if c.Call.Spec.Flags&command.Internal != 0 {
 		// The command popped nothing, but its client will. Waking all waiters now would send thousands after one
 		// element.
@@ -24,7 +24,7 @@ func (r *Replica) passOn(c *Request) {
 	for _, key := range c.Wait.keys {
 		r.serveNext(key)
 	}
-	feeds(c.Call, func(key []byte, _ int) { r.serveNext(key) })
+	forEachPushedKey(c.Call, func(key []byte, _ int) { r.serveNext(key) })
 }
 
 // offerAgain wakes the next waiters for offered elements that were not popped. It runs on every tick.
@@ -37,18 +37,18 @@ func (r *Replica) offerAgain() {
 }
 
 // signalKey records that a script may have added elements to key.
-func (ws *waiters) noteFed(key []byte) {
+func (ws *waiters) signalKey(key []byte) {
 	if ws.keys[string(key)] != nil {
-		ws.fed = append(ws.fed, bytes.Clone(key))
+		ws.signaled = append(ws.signaled, bytes.Clone(key))
 	}
 }
 
 // serveSignaled wakes the waiters on keys signaled by scripts.
-func (r *Replica) serveFed() {
-	for _, key := range r.waiters.fed {
+func (r *Replica) serveSignaled() {
+	for _, key := range r.waiters.signaled {
 		r.serveNext(key)
 	}
-	r.waiters.fed = nil
+	r.waiters.signaled = nil
 }
 
 // serveNext wakes the first waiter on key if the key has data.
@@ -57,30 +57,30 @@ func (r *Replica) serveNext(key []byte) {
 	if l == nil {
 		return
 	}
-	i := slices.IndexFunc(l.calls, func(c *Request) bool { return c.Wait.state == resting })
-	if i >= 0 && r.stocked(l.calls[i]) {
-		r.waiters.try(l.calls[i])
+	i := slices.IndexFunc(l.calls, func(c *Request) bool { return c.Wait.state == waitBlocked })
+	if i >= 0 && r.hasDataFor(l.calls[i]) {
+		r.waiters.markReady(l.calls[i])
 		r.host.Wake(r)
 	}
 	r.serveGroups(l)
 }
 
 // serveGroups wakes as many waiters of each consumer group as can be served.
-func (r *Replica) serveGroups(l *line) {
+func (r *Replica) serveGroups(l *waitQueue) {
 	for _, g := range l.groups {
 		left := -1
 		for _, c := range g.calls {
-			if c.Wait.state != resting {
+			if c.Wait.state != waitBlocked {
 				continue
 			}
 			if left < 0 {
-				left = min(r.supply(c), manyElements)
+				left = min(r.groupSupply(c), maxWakeups)
 			}
 			if left == 0 {
 				break
 			}
 			left--
-			r.waiters.try(c)
+			r.waiters.markReady(c)
 			r.host.Wake(r)
 		}
 	}
@@ -88,14 +88,14 @@ func (r *Replica) serveGroups(l *line) {
 
 // serveChanged is serveGroups for the keys that have changed since a revision.
 func (r *Replica) serveChanged(since uint64) {
-	var lines []*line
+	var queues []*waitQueue
 	all := false
 	st := r.store.Load()
 	st.RLock()
 	kept := st.Changes(since, func(ch store.Change) bool {
 		all = ch.Kind == store.ChangeClear
-		if l := r.waiters.keys[string(ch.Key)]; l != nil && !slices.Contains(lines, l) {
-			lines = append(lines, l)
+		if l := r.waiters.keys[string(ch.Key)]; l != nil && !slices.Contains(queues, l) {
+			queues = append(queues, l)
 		}
 		return !all
 	})
@@ -104,7 +104,7 @@ func (r *Replica) serveChanged(since uint64) {
 		r.serveAll()
 		return
 	}
-	for _, l := range lines {
+	for _, l := range queues {
 		r.serveGroups(l)
 	}
 }
@@ -113,8 +113,8 @@ func (r *Replica) serveChanged(since uint64) {
 // of its calls were abandoned.
 func (r *Replica) serveAll() {
 	for _, c := range r.waiters.all {
-		if c.Wait.state == resting && r.stocked(c) {
-			r.waiters.try(c)
+		if c.Wait.state == waitBlocked && r.hasDataFor(c) {
+			r.waiters.markReady(c)
 			r.host.Wake(r)
 		}
 	}

@@ -16,16 +16,16 @@ import (
 )
 
 // wait submits a blocking command, without a timeout unless w has one.
-func (s *stand) wait(w *Wait, args string) *Request {
+func (s *harness) wait(w *Wait, args string) *Request {
 	if w.Until == 0 {
 		w.Until = math.MaxInt64
 	}
 	c := s.submitWait(w, strings.Fields(args)...)
-	s.settleAll()
+	s.quiesce()
 	return c
 }
 
-func (s *stand) submitWait(w *Wait, args ...string) *Request {
+func (s *harness) submitWait(w *Wait, args ...string) *Request {
 	var raw [][]byte
 	for _, a := range args {
 		raw = append(raw, []byte(a))
@@ -36,20 +36,20 @@ func (s *stand) submitWait(w *Wait, args ...string) *Request {
 }
 
 // quiesce runs the replica until nothing changes.
-func (s *stand) settleAll() {
+func (s *harness) quiesce() {
 	s.sync()
-	for len(s.r.waiters.due) > 0 || len(s.r.proposals.pending) > 0 {
+	for len(s.r.waiters.ready) > 0 || len(s.r.proposals.pending) > 0 {
 		s.sync()
 	}
 }
 
 // TestNoWaiterBlockedWhileDataExists checks that, whatever happens to the keys, available elements go to the oldest
 // waiters and each goes to only one.
-func TestNobodyWaitsWhileThereIsSomething(t *testing.T) {
+func TestNoWaiterBlockedWhileDataExists(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	t.Logf("seed %d", seed)
 	random := rand.New(rand.NewPCG(seed, 0))
-	s := newLoneStand(t)
+	s := newSingleVoterHarness(t)
 	key := func() string { return string(rune('a' + random.IntN(4))) }
 	element, got := 0, map[string]bool{}
 	var waiting []*Request
@@ -57,7 +57,7 @@ func TestNobodyWaitsWhileThereIsSomething(t *testing.T) {
 		switch random.IntN(10) {
 		case 0, 1, 2:
 			call := []string{"BLPOP %s %s 0", "BRPOP %s %s 0", "BLMOVE %s %s LEFT RIGHT 0", "BLMPOP 0 2 %s %s LEFT COUNT 2"}[random.IntN(4)]
-			waiting = append(waiting, s.wait(&Wait{ID: uint64(step + 1), Began: int64(random.IntN(1000))}, fmt.Sprintf(call, key(), key())))
+			waiting = append(waiting, s.wait(&Wait{ID: uint64(step + 1), Start: int64(random.IntN(1000))}, fmt.Sprintf(call, key(), key())))
 		case 3, 4, 5:
 			args := []string{"RPUSH", key()}
 			for range 1 + random.IntN(3) {
@@ -75,10 +75,10 @@ func TestNobodyWaitsWhileThereIsSomething(t *testing.T) {
 			s.r.EndWait(uint64(random.IntN(step + 1)))
 			s.round()
 		}
-		s.settleAll()
+		s.quiesce()
 		for _, c := range s.r.waiters.all {
-			require.Equal(t, resting, c.Wait.state)
-			require.False(t, s.r.stocked(c), "step %d: %q", step, c.Call.Args)
+			require.Equal(t, waitBlocked, c.Wait.state)
+			require.False(t, s.r.hasDataFor(c), "step %d: %q", step, c.Call.Args)
 		}
 		left := waiting[:0]
 		for _, c := range waiting {
@@ -103,15 +103,15 @@ func TestNobodyWaitsWhileThereIsSomething(t *testing.T) {
 }
 
 // TestNewLeaderKnowsServedWaiters covers an old leader that failed before replying.
-func TestTheNextLeaderKnowsWhoGotSomething(t *testing.T) {
-	s := newLoneStand(t)
+func TestNewLeaderKnowsServedWaiters(t *testing.T) {
+	s := newSingleVoterHarness(t)
 	s.submit("RPUSH", "jobs", "1", "2")
 	s.sync()
 	first := s.wait(&Wait{ID: 1}, "BLPOP jobs 0")
 	s.requireOutcome(Done, first)
 	again := s.wait(&Wait{ID: 1, Lost: true}, "BLPOP jobs 0")
 	require.Equal(t, first.Call.Out.Buf, again.Call.Out.Buf)
-	s.r.recollection.begin(1, s.clock.mono) // as if the reply had been too long to cache
+	s.r.replyCache.reset(1, s.clock.mono) // as if the reply had been too long to cache
 	again = s.wait(&Wait{ID: 1, Lost: true}, "BLPOP jobs 0")
 	require.Contains(t, string(again.Call.Out.Buf), "-"+command.UnknownResult)
 	other := s.wait(&Wait{ID: 2, Lost: true}, "BLPOP jobs 0")
@@ -122,38 +122,38 @@ func TestTheNextLeaderKnowsWhoGotSomething(t *testing.T) {
 	s.submit("RPUSH", "jobs", "3")
 	s.submit("LPOP", "jobs")
 	s.sync()
-	s.r.served = served{from: s.r.Store(), known: s.r.Store().Revision()}
+	s.r.served = servedWaiters{from: s.r.Store(), completeSince: s.r.Store().Revision()}
 	s.requireOutcome(Waiting, s.wait(&Wait{ID: 3, Lost: true, Since: revision}, "BLPOP quiet 0"))
 	unsure := s.wait(&Wait{ID: 4, Lost: true, Since: revision}, "BLPOP jobs 0")
 	require.Contains(t, string(unsure.Call.Out.Buf), "-"+command.UnknownResult)
 }
 
 // TestOldestWaiterIsServedFirst checks that the order of arrival at the leader does not matter.
-func TestWhoBeganToWaitFirstIsServedFirst(t *testing.T) {
-	s := newLoneStand(t)
-	second := s.wait(&Wait{ID: 1, Began: 2000}, "BLPOP jobs 0")
-	first := s.wait(&Wait{ID: 2, Began: 1000}, "BLPOP jobs 0")
+func TestOldestWaiterIsServedFirst(t *testing.T) {
+	s := newSingleVoterHarness(t)
+	second := s.wait(&Wait{ID: 1, Start: 2000}, "BLPOP jobs 0")
+	first := s.wait(&Wait{ID: 2, Start: 1000}, "BLPOP jobs 0")
 	s.submit("RPUSH", "jobs", "1")
-	s.settleAll()
+	s.quiesce()
 	s.requireOutcome(Done, first)
 	s.requireOutcome(Waiting, second)
 }
 
 // During the grace period, the first waiter to arrive must not overtake older ones.
-func TestANewLeaderLetsThoseWhoWaitGather(t *testing.T) {
-	s := newStand(t)
+func TestNewLeaderGracePeriodForWaiters(t *testing.T) {
+	s := newHarness(t)
 	s.lead()
 	s.submit("RPUSH", "old", "0")
 	s.sync()
-	s.confirm(2)
+	s.ack(2)
 	s.step(2, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Term: new(s.r.raftTerm + 1)})
 	s.lead()
 	act := func() {
 		s.sync()
-		s.confirm(2)
+		s.ack(2)
 	}
 	wait := func(id uint64, began int64, args ...string) *Request {
-		c := s.submitWait(&Wait{ID: id, Began: began, Until: math.MaxInt64}, args...)
+		c := s.submitWait(&Wait{ID: id, Start: began, Until: math.MaxInt64}, args...)
 		act()
 		return c
 	}
@@ -164,7 +164,7 @@ func TestANewLeaderLetsThoseWhoWaitGather(t *testing.T) {
 	act()
 	second := wait(3, 2000, "BLPOP", "jobs", "0")
 	first := wait(4, 1000, "BLPOP", "jobs", "0")
-	for range gatherTicks {
+	for range graceTicks {
 		for _, c := range []*Request{first, second, last} {
 			require.NotContains(t, s.finished, c)
 		}

@@ -14,9 +14,9 @@ import (
 )
 
 // aclGenerator generates random ACL rules, most of them valid.
-type ruled struct{ *generator }
+type aclGenerator struct{ *generator }
 
-func (g ruled) right() string {
+func (g aclGenerator) rule() string {
 	return pick(g.generator,
 		"~a", "~k*", "~key:*", "~[ab]", "%R~b", "%W~c", "%RW~key:?", "%R~*", "~*", "resetkeys", "~\\[", "&x", "resetchannels",
 		"+get", "-get", "+set", "+mget", "+del", "-del", "+bitfield", "+copy", "+rename", "+config|get", "-config|set", "+config", "-client", "+client|id",
@@ -24,13 +24,13 @@ func (g ruled) right() string {
 		"+select|0", "+lpush", "-@hash", "+nosuch", "-select|1", "+get|")
 }
 
-func (g ruled) user() []string {
+func (g aclGenerator) user() []string {
 	rules := []string{"ACL", "SETUSER", "u", "reset"}
 	for range 1 + g.IntN(8) {
 		if g.IntN(6) == 0 {
-			rules = append(rules, "("+g.right()+" "+g.right(), g.right()+")")
+			rules = append(rules, "("+g.rule()+" "+g.rule(), g.rule()+")")
 		} else {
-			rules = append(rules, g.right())
+			rules = append(rules, g.rule())
 		}
 	}
 	return append(rules, "on", ">p")
@@ -38,7 +38,7 @@ func (g ruled) user() []string {
 
 // command returns a command that both servers authorize alike. It excludes commands that list keys, and those that
 // ringkv treats more strictly (FLUSHALL) or lacks.
-func (g ruled) command() []string {
+func (g aclGenerator) command() []string {
 	if g.IntN(4) == 0 {
 		return strings.Fields(pick(g.generator, "PING", "CONFIG GET timeout", "CONFIG SET timeout 0", "CLIENT ID", "CLIENT GETNAME", "SELECT 0", "SELECT 1",
 			"ACL WHOAMI", "ACL USERS", "DBSIZE", "TIME", "EXISTS a b", "TOUCH key:1", "MSET a 1 b 2", "OBJECT ENCODING a", "SET a 1 GET", "SET b 1 EX 100", "ROLE"))
@@ -67,9 +67,9 @@ func verdict(reply string) string {
 
 // TestACLDecisionsMatchRedis applies random rules on both servers and runs random commands. ACL DRYRUN must agree
 // between the servers, and with the outcome of executing the command.
-func TestUsersMayDoWhatTheyMayInRedis(t *testing.T) {
-	g := ruled{&generator{Rand: rand.New(rand.NewPCG(seed(t), 9)), base: time.Now().Unix(), names: stringNames, dumps: []string{"x"}}}
-	_, address := start(t, newFake(), Options{Access: keep(t)})
+func TestACLDecisionsMatchRedis(t *testing.T) {
+	g := aclGenerator{&generator{Rand: rand.New(rand.NewPCG(seed(t), 9)), base: time.Now().Unix(), names: stringNames, dumps: []string{"x"}}}
+	_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t)})
 	ours, theirs := dial(t, address), dial(t, startRedis(t))
 	both := func(batch [][]string) (o, r []string) {
 		var out []byte
@@ -122,13 +122,13 @@ func TestUsersMayDoWhatTheyMayInRedis(t *testing.T) {
 }
 
 // Every command that returns key names which the client did not specify needs a filter.
-func TestEveryCommandThatTellsNamesIsKnown(t *testing.T) {
-	tellNumbers := []string{"dbsize", "cluster|countkeysinslot"}
-	for id := range catalog.Commands.Specs() {
+func TestKeyListingCommandsIsComplete(t *testing.T) {
+	countingCommands := []string{"dbsize", "cluster|countkeysinslot"}
+	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
 		if s.Flags&command.Internal != 0 || s.Scope == command.Connection || s.HasKeys() || s.IsWrite() {
 			continue
 		}
-		require.NotEqual(t, slices.Contains(tellNumbers, s.FullName), slices.Contains(namingCommands, s), s.FullName)
+		require.NotEqual(t, slices.Contains(countingCommands, s.FullName), slices.Contains(keyListingCommands, s), s.FullName)
 	}
 }

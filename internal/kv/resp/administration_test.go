@@ -12,7 +12,7 @@ import (
 )
 
 // roundTrip sends a line and returns the reply.
-func (c *client) ask(line string) string {
+func (c *client) roundTrip(line string) string {
 	c.t.Helper()
 	c.send(line + "\r\n")
 	reply, err := readReply(c.in, false)
@@ -20,8 +20,8 @@ func (c *client) ask(line string) string {
 	return reply
 }
 
-func TestWaitSaysHowManyCopiesAreCertain(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestWaitReportsGuaranteedReplicas(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("SET k v", "+OK\r\n")
 	c.do("WAIT 5 10000", ":2\r\n")
@@ -36,9 +36,9 @@ func TestWaitSaysHowManyCopiesAreCertain(t *testing.T) {
 }
 
 // Commands that administrators and their tools use get the same replies as from Redis.
-func TestAdministrationAnswersAsInRedis(t *testing.T) {
+func TestAdminCommandsMatchRedis(t *testing.T) {
 	redisAddress := startRedis(t)
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	ours, theirs := dial(t, address), dial(t, redisAddress)
 	for _, line := range []string{
 		"ACL WHOAMI", "ACL USERS", "ACL LOG", "ACL CAT nosuch", "ACL GENPASS 0", "ACL NOPE",
@@ -64,65 +64,65 @@ func TestAdministrationAnswersAsInRedis(t *testing.T) {
 		"COMMAND LIST FILTERBY PATTERN mge*", "COMMAND LIST FILTERBY PATTERN MGE*", "COMMAND LIST FILTERBY MODULE nosuch", "COMMAND LIST FILTERBY NOPE x", "COMMAND NOPE",
 		"PING a b", "ECHO", "QUIT",
 	} {
-		assert.Equal(t, theirs.ask(line), ours.ask(line), line)
+		assert.Equal(t, theirs.roundTrip(line), ours.roundTrip(line), line)
 	}
 	ours.expectClosed()
 }
 
-func TestWhatWouldBeALieIsRefused(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestUnsupportedAdminCommandsAreRejected(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	for _, line := range []string{"SHUTDOWN NOSAVE", "REPLICAOF no one", "FAILOVER", "SYNC",
 		"PSYNC ? -1", "MODULE LOAD x", "ACL SETUSER joe", "CLIENT TRACKING ON OPTIN", "CLIENT CACHING YES", "CONFIG SET appendonly no",
 		"CONFIG SET maxmemory 1", "DEBUG SLEEP 0"} {
-		reply := c.ask(line)
+		reply := c.roundTrip(line)
 		require.True(t, strings.HasPrefix(reply, "-ERR ") && len(reply) > 20, "%s: %s", line, reply)
 	}
 	c.do("CONFIG SET appendonly yes", "+OK\r\n") // the current value
 	c.do("CONFIG SET maxmemory-policy noeviction maxmemory 0mb", "+OK\r\n")
-	require.Contains(t, c.ask("CONFIG SET maxmemory-policy allkeys-lru"), "only noeviction is supported")
+	require.Contains(t, c.roundTrip("CONFIG SET maxmemory-policy allkeys-lru"), "only noeviction is supported")
 	c.do("PING", "+PONG\r\n")
 }
 
-func TestWhatIsSavedAlreadyIsSavedAsInRedis(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestSaveCommandsMatchRedis(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	ours, theirs := dial(t, address), dial(t, startRedis(t))
 	for _, line := range []string{"SAVE", "SAVE x", "BGSAVE x", "BGSAVE SCHEDULE x", "BGSAVE SCHEDULE", "BGREWRITEAOF x", "MULTI", "SAVE", "DISCARD"} {
-		require.Equal(t, theirs.ask(line), ours.ask(line), line)
+		require.Equal(t, theirs.roundTrip(line), ours.roundTrip(line), line)
 	}
 	ours.do("BGSAVE", "+Background saving started\r\n") // not compared, as Redis may still be saving
 	ours.do("BGREWRITEAOF", "+Background append only file rewriting started\r\n")
 }
 
 func TestSlowCommandsAreLogged(t *testing.T) {
-	f := newFake()
-	b := &stalling{fake: f, stall: "slow", stalled: make(chan struct{}, 1), release: make(chan struct{})}
-	_, address := start(t, b, Options{})
+	f := newFakeBackend()
+	b := &stallingBackend{fakeBackend: f, stall: "slow", stalled: make(chan struct{}, 1), release: make(chan struct{})}
+	_, address := startServer(t, b, Options{})
 	c := dial(t, address)
 	c.do("CLIENT SETNAME me", "+OK\r\n")
 	const slow = time.Second // nothing else takes that long
 	c.do("CONFIG SET slowlog-log-slower-than 1000000 latency-monitor-threshold 1000", "+OK\r\n")
 	c.do("SET fast 1", "+OK\r\n")
-	began := time.Now()
+	startTime := time.Now()
 	c.send("SET slow " + strings.Repeat("x", 200) + "\r\nSET fast 2\r\n")
 	<-b.stalled
 	time.AfterFunc(slow, func() { close(b.release) })
 	c.expect("+OK\r\n+OK\r\n")
-	took := time.Since(began)
-	reply := c.ask("SLOWLOG GET")
+	elapsed := time.Since(startTime)
+	reply := c.roundTrip("SLOWLOG GET")
 	require.True(t, strings.HasPrefix(reply, "*1\r\n*6\r\n:0\r\n:"), reply)
 	lines := strings.Split(reply, "\r\n")
 	micros, err := strconv.Atoi(lines[4][1:])
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, micros, int(slow.Microseconds()))
-	require.LessOrEqual(t, micros, int(took.Microseconds()))
+	require.LessOrEqual(t, micros, int(elapsed.Microseconds()))
 	require.Contains(t, reply, "*3\r\n$3\r\nSET\r\n$4\r\nslow\r\n$147\r\n"+strings.Repeat("x", 128)+"... (72 more bytes)\r\n")
 	require.Contains(t, reply, c.conn.LocalAddr().String()+"\r\n$2\r\nme\r\n")
-	require.True(t, strings.HasPrefix(c.ask("LATENCY LATEST"), "*1\r\n*4\r\n$7\r\ncommand\r\n:"))
-	require.True(t, strings.HasPrefix(c.ask("LATENCY HISTORY command"), "*1\r\n*2\r\n:"))
-	require.Contains(t, c.ask("LATENCY DOCTOR"), "command: 1 seconds with latency spikes")
-	require.Contains(t, c.ask("LATENCY HISTOGRAM set"), "$3\r\nset\r\n*4\r\n$5\r\ncalls\r\n:3\r\n$14\r\nhistogram_usec\r\n")
-	require.Regexp(t, `command - high \d+ ms, low \d+ ms \(all time high \d+ ms\)\n +\d+ s ago +\d+ ms #{40}\n`, c.ask("LATENCY GRAPH command"))
+	require.True(t, strings.HasPrefix(c.roundTrip("LATENCY LATEST"), "*1\r\n*4\r\n$7\r\ncommand\r\n:"))
+	require.True(t, strings.HasPrefix(c.roundTrip("LATENCY HISTORY command"), "*1\r\n*2\r\n:"))
+	require.Contains(t, c.roundTrip("LATENCY DOCTOR"), "command: 1 seconds with latency spikes")
+	require.Contains(t, c.roundTrip("LATENCY HISTOGRAM set"), "$3\r\nset\r\n*4\r\n$5\r\ncalls\r\n:3\r\n$14\r\nhistogram_usec\r\n")
+	require.Regexp(t, `command - high \d+ ms, low \d+ ms \(all time high \d+ ms\)\n +\d+ s ago +\d+ ms #{40}\n`, c.roundTrip("LATENCY GRAPH command"))
 	c.do("LATENCY RESET", ":1\r\n")
 	c.do("LATENCY GRAPH command", "-ERR No samples available for event 'command'\r\n")
 	c.do("SLOWLOG RESET", "+OK\r\n")
@@ -135,19 +135,19 @@ func TestSlowCommandsAreLogged(t *testing.T) {
 	c.do("CONFIG GET slowlog-log-slower-than", "*2\r\n$23\r\nslowlog-log-slower-than\r\n$2\r\n-1\r\n")
 }
 
-func TestAPauseHoldsClientsBackUntilItEnds(t *testing.T) {
-	s, address := start(t, newFake(), Options{})
+func TestClientPauseDelaysCommands(t *testing.T) {
+	s, address := startServer(t, newFakeBackend(), Options{})
 	c, admin := dial(t, address), dial(t, address)
 	waiting := func(n int64) {
 		t.Helper()
-		require.Eventually(t, func() bool { return s.pause.held.Load() == n }, 10*time.Second, time.Millisecond)
+		require.Eventually(t, func() bool { return s.pause.waiters.Load() == n }, 10*time.Second, time.Millisecond)
 	}
 	admin.do("CLIENT PAUSE 100000 WRITE", "+OK\r\n")
 	c.do("GET k", "$-1\r\n")
 	c.send("GET k\r\nSET k v\r\nGET k\r\n")
 	c.expect("$-1\r\n")
 	waiting(1)
-	require.Contains(t, admin.ask("INFO clients"), "blocked_clients:1\r\n")
+	require.Contains(t, admin.roundTrip("INFO clients"), "blocked_clients:1\r\n")
 	admin.do("GET k", "$-1\r\n")
 	other, third := dial(t, address), dial(t, address)
 	other.send("PUBLISH channel message\r\n")
@@ -174,17 +174,17 @@ func TestAPauseHoldsClientsBackUntilItEnds(t *testing.T) {
 	c.do("SET k v", "+OK\r\n")
 }
 
-func TestDebugMustBeAllowed(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestDebugMustBeEnabled(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	for _, line := range []string{"DEBUG SLEEP 0", "DEBUG OBJECT k", "DEBUG HELP", "DEBUG PROTOCOL map"} {
 		c.do(line, "-"+errDebug+"\r\n")
 	}
-	_, address = start(t, newFake(), Options{EnableDebug: true})
+	_, address = startServer(t, newFakeBackend(), Options{EnableDebug: true})
 	c = dial(t, address)
-	began := time.Now()
+	startTime := time.Now()
 	c.do("DEBUG SLEEP 0.05", "+OK\r\n")
-	require.GreaterOrEqual(t, time.Since(began), 50*time.Millisecond)
+	require.GreaterOrEqual(t, time.Since(startTime), 50*time.Millisecond)
 	c.do("DEBUG SLEEP x", "-ERR value is not a valid float\r\n")
 	c.do("DEBUG JMAP", "-ERR unknown subcommand 'JMAP'. Try DEBUG HELP.\r\n")
 	c.do("MULTI", "+OK\r\n")
@@ -192,8 +192,8 @@ func TestDebugMustBeAllowed(t *testing.T) {
 	c.do("EXEC", "*1\r\n-ERR no such key\r\n")
 }
 
-func TestDebugAnswersAsRedisDoes(t *testing.T) {
-	_, address := start(t, newFake(), Options{EnableDebug: true})
+func TestDebugMatchesRedis(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{EnableDebug: true})
 	ours, theirs := dial(t, address), dial(t, startRedis(t, "--enable-debug-command", "yes"))
 	for protocol := 2; protocol <= 3; protocol++ {
 		for _, line := range []string{
@@ -238,25 +238,25 @@ func TestDebugAnswersAsRedisDoes(t *testing.T) {
 
 // The per-database fields are not compared.
 func TestMemoryStatsHasTheFieldsOfRedis(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	var names [2][]string
 	for i, a := range []string{address, startRedis(t)} {
 		c := dial(t, a)
-		lines := strings.Split(c.ask("MEMORY STATS"), "\r\n")
+		lines := strings.Split(c.roundTrip("MEMORY STATS"), "\r\n")
 		for _, line := range lines {
 			if strings.ContainsAny(line, ".-") && !strings.HasPrefix(line, ":") && strings.Trim(line, "-.0123456789") != "" || line == "fragmentation" {
 				names[i] = append(names[i], line)
 			}
 		}
-		require.True(t, strings.HasPrefix(c.ask("MEMORY DOCTOR"), "$"))
+		require.True(t, strings.HasPrefix(c.roundTrip("MEMORY DOCTOR"), "$"))
 		c.do("MEMORY PURGE", "+OK\r\n")
 	}
 	require.Equal(t, names[1], names[0])
-	require.Contains(t, dial(t, address).ask("MEMORY MALLOC-STATS"), "/memory/classes/heap/objects:bytes ")
+	require.Contains(t, dial(t, address).roundTrip("MEMORY MALLOC-STATS"), "/memory/classes/heap/objects:bytes ")
 }
 
 func TestInfoHasTheSectionsOfRedis(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("SET k v", "+OK\r\n")
 	all := infoOf(t, c, "everything")

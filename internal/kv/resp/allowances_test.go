@@ -10,7 +10,7 @@ import (
 
 // allowedDifferences lists the intended differences between our replies and those of Redis 7.0. docs/use/commands.md
 // documents the ones that are not simply changes in Redis 7.2.
-var allowances = []struct {
+var allowedDifferences = []struct {
 	commands string // regexp for the first words of the command
 	reason   string
 	same     func(ours, theirs string) bool
@@ -78,7 +78,7 @@ var allowances = []struct {
 }
 
 var allowedCommands = func() (out []*regexp.Regexp) {
-	for _, a := range allowances {
+	for _, a := range allowedDifferences {
 		out = append(out, regexp.MustCompile(`^(?i:`+a.commands+`)( |$)`))
 	}
 	return out
@@ -87,7 +87,7 @@ var allowedCommands = func() (out []*regexp.Regexp) {
 // allowed reports whether the difference between two replies is in allowedDifferences.
 func allowed(args []string, ours, theirs string) bool {
 	line := strings.Join(args[:min(2, len(args))], " ")
-	for i, a := range allowances {
+	for i, a := range allowedDifferences {
 		if allowedCommands[i].MatchString(line) && a.same(ours, theirs) {
 			return true
 		}

@@ -11,23 +11,23 @@ import (
 )
 
 // countingBackend counts calls to Submit.
-type rounds struct {
-	*fake
+type countingBackend struct {
+	*fakeBackend
 	n atomic.Int64
 }
 
-func (r *rounds) Submit(calls []*command.Call) {
+func (r *countingBackend) Submit(calls []*command.Call) {
 	r.n.Add(1)
-	r.fake.Submit(calls)
+	r.fakeBackend.Submit(calls)
 }
 
 // A pipeline of interleaved reads and writes waits for the log once per group, not once per write.
-func TestAReadGoesWithTheWritesBeforeIt(t *testing.T) {
-	b := &rounds{fake: newFake()}
-	_, address := start(t, b, Options{})
+func TestReadsAreBatchedWithPrecedingWrites(t *testing.T) {
+	b := &countingBackend{fakeBackend: newFakeBackend()}
+	_, address := startServer(t, b, Options{})
 	c := dial(t, address)
 	const times = 100
-	c.sendBeside(strings.Repeat("SELECT 1\r\nSET k 1\r\nGET k\r\nINCR k\r\nEXISTS k\r\nZADD z 1 a\r\nZSCORE z a\r\nSELECT 0\r\nGET k\r\n", times))
+	c.sendAsync(strings.Repeat("SELECT 1\r\nSET k 1\r\nGET k\r\nINCR k\r\nEXISTS k\r\nZADD z 1 a\r\nZSCORE z a\r\nSELECT 0\r\nGET k\r\n", times))
 	c.expect(strings.Repeat("+OK\r\n+OK\r\n$1\r\n1\r\n:2\r\n:1\r\n", 1) + ":1\r\n$1\r\n1\r\n+OK\r\n$-1\r\n" +
 		strings.Repeat("+OK\r\n+OK\r\n$1\r\n1\r\n:2\r\n:1\r\n:0\r\n$1\r\n1\r\n+OK\r\n$-1\r\n", times-1))
 	require.Less(t, b.n.Load(), int64(times/2), "there are 300 reads after writes of the same keys")
@@ -39,7 +39,7 @@ func TestAReadGoesWithTheWritesBeforeIt(t *testing.T) {
 }
 
 // Such a script may share keys with any earlier or later command, so it runs in a group of its own.
-func TestScriptsThatMakeUpKeysKeepTheirPlace(t *testing.T) {
+func TestScriptsWithUndeclaredKeysAreBarriers(t *testing.T) {
 	for name, c := range map[string]struct {
 		script string
 		rounds int64
@@ -48,8 +48,8 @@ func TestScriptsThatMakeUpKeysKeepTheirPlace(t *testing.T) {
 		"one that makes up another":  {"return redis.call('RPUSH', KEYS[1] .. '2', 'x')", 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := &rounds{fake: newFake()}
-			_, address := start(t, b, Options{})
+			b := &countingBackend{fakeBackend: newFakeBackend()}
+			_, address := startServer(t, b, Options{})
 			client := dial(t, address)
 			eval := string(appendCommand(nil, []string{"EVAL", c.script, "1", "list"}))
 			client.send(eval + eval + eval)

@@ -20,9 +20,9 @@ import (
 func testTLS(t *testing.T) (server, client *tls.Config) {
 	s := httptest.NewTLSServer(http.NotFoundHandler())
 	t.Cleanup(s.Close)
-	authorities := x509.NewCertPool()
-	authorities.AddCert(s.Certificate())
-	return &tls.Config{Certificates: s.TLS.Certificates}, &tls.Config{RootCAs: authorities}
+	roots := x509.NewCertPool()
+	roots.AddCert(s.Certificate())
+	return &tls.Config{Certificates: s.TLS.Certificates}, &tls.Config{RootCAs: roots}
 }
 
 func dialTLS(t *testing.T, address string, config *tls.Config) *client {
@@ -32,22 +32,22 @@ func dialTLS(t *testing.T, address string, config *tls.Config) *client {
 	return &client{t: t, conn: conn, in: bufio.NewReader(conn)}
 }
 
-func TestClientsSeeTheAddressesAndPortsOfTheListenerTheyCameTo(t *testing.T) {
+func TestTopologyAddressesDependOnListener(t *testing.T) {
 	cluster := threeNodes()
 	wider := *cluster.topology.Load()
 	wider.Nodes = append([]node.Endpoint(nil), wider.Nodes...)
 	for i := range wider.Nodes {
 		e := &wider.Nodes[i]
-		e.At[command.InsideTLS] = node.Address{Host: e.At[command.Inside].Host, Port: 6390}
-		e.At[command.Outside] = node.Address{Host: fmt.Sprintf("kv-%d.example.com", i), Port: 443}
+		e.At[command.ListenerInternalTLS] = node.Address{Host: e.At[command.ListenerInternal].Host, Port: 6390}
+		e.At[command.ListenerExternal] = node.Address{Host: fmt.Sprintf("kv-%d.example.com", i), Port: 443}
 	}
 	cluster.topology.Store(&wider)
-	secure, trusting := testTLS(t)
-	s, _ := start(t, newFake(), Options{Cluster: cluster})
-	inside := dial(t, serveCluster(t, s, command.Inside, nil))
-	insideTLS := dialTLS(t, serveCluster(t, s, command.InsideTLS, secure), trusting)
-	outside := dial(t, serveCluster(t, s, command.Outside, nil))
-	outsideTLS := dialTLS(t, serveCluster(t, s, command.Outside, secure), trusting)
+	secure, clientTLS := testTLS(t)
+	s, _ := startServer(t, newFakeBackend(), Options{Cluster: cluster})
+	inside := dial(t, serveCluster(t, s, command.ListenerInternal, nil))
+	insideTLS := dialTLS(t, serveCluster(t, s, command.ListenerInternalTLS, secure), clientTLS)
+	outside := dial(t, serveCluster(t, s, command.ListenerExternal, nil))
+	outsideTLS := dialTLS(t, serveCluster(t, s, command.ListenerExternal, secure), clientTLS)
 
 	for _, x := range []struct {
 		*client
@@ -76,9 +76,9 @@ func TestClientsSeeTheAddressesAndPortsOfTheListenerTheyCameTo(t *testing.T) {
 }
 
 func TestGoRedisWithTLS(t *testing.T) {
-	secure, trusting := testTLS(t)
-	s, _ := start(t, newFake(), Options{})
-	c := redis.NewClient(&redis.Options{Addr: serveMore(t, s, secure, s.Serve), TLSConfig: trusting})
+	secure, clientTLS := testTLS(t)
+	s, _ := startServer(t, newFakeBackend(), Options{})
+	c := redis.NewClient(&redis.Options{Addr: serveExtraListener(t, s, secure, s.Serve), TLSConfig: clientTLS})
 	defer c.Close()
 	value := make([]byte, 3<<20)
 	require.NoError(t, c.Set(t.Context(), "k", value, 0).Err())

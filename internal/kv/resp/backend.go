@@ -20,7 +20,7 @@ type Backend interface {
 	// Settings returns the settings that CONFIG GET shows in addition to the server's own.
 	Settings() []Setting
 	// IsReadOnlyFunction reports whether a function (FCALL) is declared read-only, as far as this node knows.
-	OnlyReads(function string) bool
+	IsReadOnlyFunction(function string) bool
 	// Setting returns the value of a cluster-wide setting, or "" if no client has changed it.
 	Setting(name string) string
 	// Format returns the latest format of batches that all nodes know; see formats.Latest.
@@ -29,7 +29,7 @@ type Backend interface {
 	Layout() ring.Layout
 	// AckedReplicas returns the number of replicas that are guaranteed to hold every acknowledged write, and the number
 	// that have it on disk.
-	Copies() (held, synced int)
+	AckedReplicas() (held, synced int)
 }
 
 // InfoSection is a section of INFO.

@@ -20,12 +20,12 @@ import (
 const (
 	groupReplyBytes = 4 << 20
 	// minForwardedBytes is the smallest reply allowance of a read that is forwarded to another node.
-	leastForwarded = 16 << 10
+	minForwardedBytes = 16 << 10
 	// replySlack is reserved in addition to a reply's measured size, since the reply may have grown.
 	replySlack = 1 << 10
 	// These bound the backoff of a read that is deferred although its memory was reserved. Such a read is waiting for
 	// its leader's budget.
-	firstRepeatPause, longestRepeatPause = 10 * time.Millisecond, 500 * time.Millisecond
+	minRepeatPause, maxRepeatPause = 10 * time.Millisecond, 500 * time.Millisecond
 )
 
 // backpressure accounts for the memory of a connection's replies.
@@ -33,15 +33,15 @@ type backpressure struct {
 	account command.Account
 	kept    int64 // bytes of reply buffers retained for the next group
 
-	stale    []staleRead // reads of the group that must be repeated, in order
-	outlined int         // number of calls whose sent replies were freed
-	batch    int         // number of leading stale reads being reserved for; 0 if none
-	refusal  error       // result of the reservation; set before the connection is resumed
+	stale      []staleRead // reads of the group that must be repeated, in order
+	summarized int         // number of calls whose sent replies were freed
+	batch      int         // number of leading stale reads being reserved for; 0 if none
+	reserveErr error       // result of the reservation; set before the connection is resumed
 
-	since time.Time     // when the first stale read was first deferred
-	pause time.Duration // backoff before its next attempt
-	first *command.Call // the read that since and pause refer to
-	paid  int64         // bytes last reserved for that read
+	since    time.Time     // when the first stale read was first deferred
+	pause    time.Duration // backoff before its next attempt
+	first    *command.Call // the read that since and pause refer to
+	reserved int64         // bytes last reserved for that read
 }
 
 // staleRead is a read whose reply was dropped.
@@ -57,10 +57,10 @@ func isRepeatable(call *command.Call) bool {
 
 // chargeReplies charges the replies of the group's calls to the connection. A read that is followed by a write cannot
 // be deferred.
-func (c *conn) charge() {
+func (c *conn) chargeReplies() {
 	calls, p := c.group.remote, &c.backpressure
 	p.limitTo(len(calls))
-	repeatable := c.awaited.Load() == nil // repeating XREAD BLOCK would advance its $; the node repeats its reads instead
+	repeatable := c.blocking.Load() == nil // repeating XREAD BLOCK would advance its $; the node repeats its reads instead
 	for i := len(calls) - 1; i >= 0; i-- {
 		repeatable = repeatable && isRepeatable(calls[i])
 		calls[i].Charge(&p.account, repeatable)
@@ -69,7 +69,7 @@ func (c *conn) charge() {
 
 // isReplyBudgetFull reports whether a group of writes must end because its replies, which cannot be deferred, might
 // exceed the budget. Value sizes are not known in advance, so it assumes valueBytes for each.
-func (c *conn) hasEnoughValues() bool {
+func (c *conn) isReplyBudgetFull() bool {
 	const leastValues, valueBytes = 4, 2 << 20
 	values := c.group.values
 	return values >= leastValues && int64(values)*valueBytes >= c.server.options.Budget.Available()
@@ -79,7 +79,7 @@ func (c *conn) hasEnoughValues() bool {
 func writesThatReturnValues() []bool {
 	names := strings.Fields(`getex getdel getset hgetex hgetdel lpop rpop lmpop lmove rpoplpush spop zpopmin zpopmax zmpop
 		xreadgroup xclaim xautoclaim ringkv.run`)
-	returns := make([]bool, catalog.Commands.Specs())
+	returns := make([]bool, catalog.Commands.NumSpecs())
 	for id := range returns {
 		spec := catalog.Commands.ByID(id)
 		returns[id] = spec.IsLoggedRead() || slices.Contains(names, spec.FullName)
@@ -90,9 +90,9 @@ func writesThatReturnValues() []bool {
 // limitTo sets how much memory the next n calls may use beyond their reservation.
 func (p *backpressure) limitTo(n int) {
 	if a := &p.account; n == 1 {
-		a.Window, a.Forwarded = budget.Unlimited, 0
+		a.Window, a.ForwardLimit = budget.Unlimited, 0
 	} else {
-		a.Window, a.Forwarded = a.Held()+groupReplyBytes, max(leastForwarded, groupReplyBytes/int64(n))
+		a.Window, a.ForwardLimit = a.Reserved()+groupReplyBytes, max(minForwardedBytes, groupReplyBytes/int64(n))
 	}
 }
 
@@ -107,29 +107,29 @@ func (p *backpressure) isStale(call *command.Call) bool {
 
 // repeatStale advances the retry of a stale call whose reply is due. It returns needNothing when the caller should
 // examine the call again.
-func (c *conn) repeat(call *command.Call) need {
+func (c *conn) repeatStale(call *command.Call) need {
 	p := &c.backpressure
-	if c.open.Load() > 0 {
-		return c.sendOr(needCalls)
+	if c.inFlight.Load() > 0 {
+		return c.flushThen(needCalls)
 	}
 	if p.batch == 0 {
 		p.dropSent(c.calls[:c.group.collected])
-		p.dropFrom(call, c.group.remote)
-		p.account.Settle()
+		p.markStaleFrom(call, c.group.remote)
+		p.account.Reset()
 		if len(p.stale) == 0 || p.stale[0].call != call {
-			return nothing // the call has failed
+			return needNothing // the call has failed
 		}
-		c.reserve()
-		return c.sendOr(needCalls)
+		c.reserveForStale()
+		return c.flushThen(needCalls)
 	}
 	batch := p.stale[:p.batch]
 	p.batch = 0
-	if errors.Is(p.refusal, budget.ErrClosed) {
-		return needEnd
+	if errors.Is(p.reserveErr, budget.ErrClosed) {
+		return needClose
 	}
-	if p.refusal != nil {
-		p.refuse("OOM " + p.refusal.Error())
-		return nothing
+	if p.reserveErr != nil {
+		p.failFirstStale("OOM " + p.reserveErr.Error())
+		return needNothing
 	}
 	p.stale = p.stale[len(batch):]
 	p.account.Prepay()
@@ -137,7 +137,7 @@ func (c *conn) repeat(call *command.Call) need {
 	calls := make([]*command.Call, len(batch))
 	for i, read := range batch {
 		if len(batch) > 1 {
-			p.account.Forwarded = max(p.account.Forwarded, read.need)
+			p.account.ForwardLimit = max(p.account.ForwardLimit, read.need)
 		}
 		read.call.Repeat()
 		read.call.Charge(&p.account, true)
@@ -149,18 +149,18 @@ func (c *conn) repeat(call *command.Call) need {
 
 // dropSent frees the long replies that have been sent to the client.
 func (p *backpressure) dropSent(sent []*command.Call) {
-	for _, call := range sent[p.outlined:] {
+	for _, call := range sent[p.summarized:] {
 		if cap(call.Out.Buf) > replySlack {
-			call.Out.Buf = outline(call.Spec, call.Out.Buf)
+			call.Out.Buf = summarizeReply(call.Spec, call.Out.Buf)
 		}
 	}
-	p.outlined = len(sent)
+	p.summarized = len(sent)
 }
 
 // summarizeReply reduces a reply to the part that statistics need: the error prefix, or which keys were found.
-func outline(spec *command.Spec, reply []byte) []byte {
+func summarizeReply(spec *command.Spec, reply []byte) []byte {
 	elements, isArray := [][]byte(nil), false
-	if spec != nil && spec.Flags&command.Looks != 0 {
+	if spec != nil && spec.Flags&command.CountsHits != 0 {
 		elements, isArray = command.Elements(reply)
 	}
 	if !isArray {
@@ -180,7 +180,7 @@ func outline(spec *command.Spec, reply []byte) []byte {
 
 // markStaleFrom marks a deferred call, and the later calls that have already run, as stale. If the call cannot succeed,
 // it fails instead.
-func (p *backpressure) dropFrom(call *command.Call, remote []*command.Call) {
+func (p *backpressure) markStaleFrom(call *command.Call, remote []*command.Call) {
 	if len(p.stale) > 0 && p.stale[0].call == call {
 		return // already marked
 	}
@@ -196,18 +196,18 @@ func (p *backpressure) dropFrom(call *command.Call, remote []*command.Call) {
 
 	switch need := p.stale[0].need; {
 	case size > command.MaxReplyBytes+replySlack:
-		p.refuse(command.ErrReplyTooLong)
+		p.failFirstStale(command.ErrReplyTooLong)
 	case p.first != call:
-		p.first, p.since, p.pause, p.paid = call, time.Now(), 0, 0
+		p.first, p.since, p.pause, p.reserved = call, time.Now(), 0, 0
 	case time.Since(p.since) > budget.MaxWait:
-		p.refuse("OOM " + p.account.Budget().Refuse(need).Error())
-	case need <= p.paid:
-		p.pause = min(max(2*p.pause, firstRepeatPause), longestRepeatPause)
+		p.failFirstStale("OOM " + p.account.Budget().Refuse(need).Error())
+	case need <= p.reserved:
+		p.pause = min(max(2*p.pause, minRepeatPause), maxRepeatPause)
 	}
 }
 
 // failFirstStale replies to the first stale read with an error.
-func (p *backpressure) refuse(message string) {
+func (p *backpressure) failFirstStale(message string) {
 	call := p.stale[0].call
 	p.stale = p.stale[1:]
 	call.ChargeTo(nil)
@@ -218,7 +218,7 @@ func (p *backpressure) refuse(message string) {
 
 // reserveForStale reserves memory for the next stale reads. The connection is resumed when the reservation succeeds or
 // fails.
-func (c *conn) reserve() {
+func (c *conn) reserveForStale() {
 	p := &c.backpressure
 	need := p.stale[0].need
 	for p.batch = 1; p.batch < len(p.stale) && need+p.stale[p.batch].need <= groupReplyBytes; p.batch++ {
@@ -228,12 +228,12 @@ func (c *conn) reserve() {
 	if p.first != p.stale[0].call {
 		p.first, p.since, p.pause, pause = p.stale[0].call, time.Now(), 0, 0
 	}
-	p.paid = p.stale[0].need
-	c.open.Add(1)
+	p.reserved = p.stale[0].need
+	c.inFlight.Add(1)
 	wait := func() {
 		p.account.Wait(need, func(err error) {
-			p.refusal = err
-			c.ended()
+			p.reserveErr = err
+			c.finishInFlight()
 		})
 	}
 	if pause == 0 {
@@ -246,12 +246,12 @@ func (c *conn) reserve() {
 // releaseReplies releases the memory of a group whose replies have all been collected and whose long buffers were
 // freed. Short buffers are retained for the next group as long as all retained buffers use less than an eighth of the
 // budget.
-func (c *conn) settleReplies() {
+func (c *conn) releaseReplies() {
 	p := &c.backpressure
-	if p.account.Held() == 0 && p.first == nil {
+	if p.account.Reserved() == 0 && p.first == nil {
 		return
 	}
-	p.stale, p.first, p.outlined = nil, nil, 0
+	p.stale, p.first, p.summarized = nil, nil, 0
 	var kept int64
 	for _, call := range c.calls {
 		kept += int64(cap(call.Out.Buf))
@@ -267,5 +267,5 @@ func (c *conn) settleReplies() {
 		kept = 0
 	}
 	p.kept = kept
-	p.account.Settle()
+	p.account.Reset()
 }

@@ -49,7 +49,7 @@ func (p *pipeline) run(t testing.TB, c *client) {
 
 // The threshold allows for occasional allocations, such as the poller's timers.
 func TestServingAllocatesNothingPerCommand(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	for _, depth := range []int{1, 16, 200} {
 		for _, name := range []string{"SET", "GET"} {
@@ -74,7 +74,7 @@ func BenchmarkServer(b *testing.B) {
 	for _, depth := range []int{1, 16, 128} {
 		for _, name := range []string{"SET", "GET"} {
 			b.Run(fmt.Sprintf("%s/P%d", name, depth), func(b *testing.B) {
-				_, address := start(b, newFake(), Options{})
+				_, address := startServer(b, newFakeBackend(), Options{})
 				c := dial(b, address)
 				pipelineOf("SET", depth).run(b, c)
 				p := pipelineOf(name, depth)
@@ -97,9 +97,9 @@ func BenchmarkUsers(b *testing.B) {
 			b.Run(name+"/"+who, func(b *testing.B) {
 				o := Options{}
 				if who != "none" {
-					o.Access = keep(b, "default resetpass >secret", "all on >a ~* +@all", "patterns on >a ~cart:* ~key:* +@read +@write +@connection -@dangerous")
+					o.Access = newUserStore(b, "default resetpass >secret", "all on >a ~* +@all", "patterns on >a ~cart:* ~key:* +@read +@write +@connection -@dangerous")
 				}
-				_, address := start(b, newFake(), o)
+				_, address := startServer(b, newFakeBackend(), o)
 				c := dial(b, address)
 				if who != "none" {
 					c.do("AUTH "+who+" a", "+OK\r\n")

@@ -15,11 +15,11 @@ import (
 )
 
 // blockingBackend blocks every blocking command until its client is unblocked.
-type blocker struct{ *fake }
+type blockingBackend struct{ *fakeBackend }
 
-func (b blocker) Submit(calls []*command.Call) {
+func (b blockingBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
-		if !c.Spec.AwaitsElements() {
+		if !c.Spec.IsBlockingWrite() {
 			b.run(c)
 			continue
 		}
@@ -32,56 +32,56 @@ func (b blocker) Submit(calls []*command.Call) {
 }
 
 // waitForBlocked waits until n clients are blocked.
-func areBlocked(t *testing.T, admin *client, n string) {
-	require.Eventually(t, func() bool { return strings.Contains(admin.ask("INFO clients"), "blocked_clients:"+n+"\r\n") },
+func waitForBlocked(t *testing.T, admin *client, n string) {
+	require.Eventually(t, func() bool { return strings.Contains(admin.roundTrip("INFO clients"), "blocked_clients:"+n+"\r\n") },
 		10*time.Second, time.Millisecond)
 }
 
-func TestABlockedClient(t *testing.T) {
-	s, address := start(t, blocker{newFake()}, Options{})
+func TestBlockedClient(t *testing.T) {
+	s, address := startServer(t, blockingBackend{newFakeBackend()}, Options{})
 	secureServer, secureClient := testTLS(t)
 	l, err := tls.Listen("tcp", "127.0.0.1:0", secureServer)
 	require.NoError(t, err)
 	go s.Serve(l) //nolint:errcheck // ends with the server
 	admin := dial(t, address)
 	for _, c := range []*client{dial(t, address), dialTLS(t, l.Addr().String(), secureClient)} {
-		id := string(bytes.TrimSpace([]byte(c.ask("CLIENT ID")))[1:])
+		id := string(bytes.TrimSpace([]byte(c.roundTrip("CLIENT ID")))[1:])
 		admin.do("CLIENT UNBLOCK "+id, ":0\r\n")
 
 		// Earlier commands are answered, and later ones wait.
 		c.send("SET k 1\r\nBLPOP q 0\r\nINCR k\r\n")
 		c.expect("+OK\r\n")
-		areBlocked(t, admin, "1")
-		require.Contains(t, admin.ask("CLIENT LIST ID "+id), "flags=b ")
-		require.Contains(t, admin.ask("INFO clients"), "total_blocking_keys:1\r\ntotal_blocking_keys_on_nokey:0\r\n")
+		waitForBlocked(t, admin, "1")
+		require.Contains(t, admin.roundTrip("CLIENT LIST ID "+id), "flags=b ")
+		require.Contains(t, admin.roundTrip("INFO clients"), "total_blocking_keys:1\r\ntotal_blocking_keys_on_nokey:0\r\n")
 		admin.do("GET k", "$1\r\n1\r\n")
 		admin.do("CLIENT UNBLOCK "+id+" TIMEOUT", ":1\r\n")
 		c.expect("*-1\r\n:2\r\n")
 
 		c.send("BLPOP q 0\r\n")
-		areBlocked(t, admin, "1")
+		waitForBlocked(t, admin, "1")
 		admin.do("CLIENT UNBLOCK "+id+" ERROR", ":1\r\n")
 		c.expect("-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n")
-		require.NotContains(t, admin.ask("SLOWLOG GET"), "BLPOP", "to wait is no work")
+		require.NotContains(t, admin.roundTrip("SLOWLOG GET"), "BLPOP", "to wait is no work")
 
 		admin.do("CONFIG SET slowlog-log-slower-than 0", "+OK\r\n")
 		c.send("BLPOP q 0\r\n")
-		areBlocked(t, admin, "1")
+		waitForBlocked(t, admin, "1")
 		admin.do("CLIENT UNBLOCK "+id, ":1\r\n")
 		c.expect("*-1\r\n")
-		require.Contains(t, admin.ask("SLOWLOG GET"), "*3\r\n$5\r\nBLPOP\r\n$1\r\nq\r\n$1\r\n0\r\n")
+		require.Contains(t, admin.roundTrip("SLOWLOG GET"), "*3\r\n$5\r\nBLPOP\r\n$1\r\nq\r\n$1\r\n0\r\n")
 		admin.do("CONFIG SET slowlog-log-slower-than 10000", "+OK\r\n")
 		admin.do("SLOWLOG RESET", "+OK\r\n")
 
 		c.send("BLPOP q 0\r\n")
-		areBlocked(t, admin, "1")
+		waitForBlocked(t, admin, "1")
 		require.NoError(t, c.conn.Close())
-		areBlocked(t, admin, "0")
+		waitForBlocked(t, admin, "0")
 	}
 	// A client that blocks forever does not delay shutdown, and gets no timeout reply.
 	last := dial(t, address)
 	last.send("BLPOP q 0\r\n")
-	areBlocked(t, admin, "1")
+	waitForBlocked(t, admin, "1")
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	require.NoError(t, s.Shutdown(ctx))
@@ -89,63 +89,63 @@ func TestABlockedClient(t *testing.T) {
 	require.Error(t, err)
 }
 
-func TestWhoIsUnblockedIsCountedBeforeTheAnswer(t *testing.T) {
-	_, address := start(t, blocker{newFake()}, Options{})
+func TestUnblockedCommandIsCountedBeforeUnblockReplies(t *testing.T) {
+	_, address := startServer(t, blockingBackend{newFakeBackend()}, Options{})
 	admin, c := dial(t, address), dial(t, address)
-	id := string(bytes.TrimSpace([]byte(c.ask("CLIENT ID")))[1:])
+	id := string(bytes.TrimSpace([]byte(c.roundTrip("CLIENT ID")))[1:])
 	for range 20 {
 		admin.do("CONFIG RESETSTAT", "+OK\r\n")
 		c.send("BLPOP q 0\r\n")
-		areBlocked(t, admin, "1")
+		waitForBlocked(t, admin, "1")
 		admin.do("CLIENT UNBLOCK "+id, ":1\r\n")
-		require.Contains(t, admin.ask("INFO commandstats"), "cmdstat_blpop:calls=1,")
+		require.Contains(t, admin.roundTrip("INFO commandstats"), "cmdstat_blpop:calls=1,")
 		c.expect("*-1\r\n")
 	}
 }
 
 // delayedBlockingBackend delays blocking commands until release is closed.
-type slowBlocker struct {
-	blocker
-	asked, let chan struct{}
+type delayedBlockingBackend struct {
+	blockingBackend
+	submitted, release chan struct{}
 }
 
-func (b slowBlocker) Submit(calls []*command.Call) {
-	if !calls[0].Spec.AwaitsElements() {
-		b.blocker.Submit(calls)
+func (b delayedBlockingBackend) Submit(calls []*command.Call) {
+	if !calls[0].Spec.IsBlockingWrite() {
+		b.blockingBackend.Submit(calls)
 		return
 	}
 	calls = slices.Clone(calls) // the caller reuses the slice
-	b.asked <- struct{}{}
+	b.submitted <- struct{}{}
 	calls = slices.Clone(calls)
 	go func() {
-		<-b.let
-		b.blocker.Submit(calls)
+		<-b.release
+		b.blockingBackend.Submit(calls)
 	}()
 }
 
-func TestUnblockFindsWhoseCommandIsOnItsWay(t *testing.T) {
-	b := slowBlocker{blocker{newFake()}, make(chan struct{}, 1), make(chan struct{})}
-	_, address := start(t, b, Options{})
+func TestUnblockWaitsForInFlightCommand(t *testing.T) {
+	b := delayedBlockingBackend{blockingBackend{newFakeBackend()}, make(chan struct{}, 1), make(chan struct{})}
+	_, address := startServer(t, b, Options{})
 	admin, c := dial(t, address), dial(t, address)
-	id := string(bytes.TrimSpace([]byte(c.ask("CLIENT ID")))[1:])
+	id := string(bytes.TrimSpace([]byte(c.roundTrip("CLIENT ID")))[1:])
 	c.send("BLPOP q 0\r\n")
-	<-b.asked
-	require.Contains(t, admin.ask("CLIENT LIST ID "+id), "cmd=blpop", "others see it")
+	<-b.submitted
+	require.Contains(t, admin.roundTrip("CLIENT LIST ID "+id), "cmd=blpop", "others see it")
 	admin.send("CLIENT UNBLOCK " + id + "\r\n")
-	time.AfterFunc(5*time.Millisecond, func() { close(b.let) })
+	time.AfterFunc(5*time.Millisecond, func() { close(b.release) })
 	admin.expect(":1\r\n")
 	c.expect("*-1\r\n")
 }
 
 // Inside MULTI, blocking commands return immediately, so their replies can be compared.
-func TestWhatMayWaitAnswersAsInRedis(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestBlockingCommandsInMultiMatchRedis(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	ours, theirs := dial(t, address), dial(t, startRedis(t))
 	for _, proto := range []string{"2", "3"} {
 		for _, c := range []*client{ours, theirs} {
-			c.ask("HELLO " + proto)
+			c.roundTrip("HELLO " + proto)
 			for _, line := range []string{"FLUSHALL", "RPUSH l 1 2 3 4 5 6 7", "ZADD z 1 a 2.5 b 3 c inf d", "SET s x"} {
-				c.ask(line)
+				c.roundTrip(line)
 			}
 		}
 		for _, line := range []string{
@@ -158,26 +158,26 @@ func TestWhatMayWaitAnswersAsInRedis(t *testing.T) {
 		} {
 			var replies [2]string
 			for i, c := range []*client{ours, theirs} {
-				c.ask("MULTI")
-				c.ask(line)
-				replies[i] = c.ask("EXEC")
+				c.roundTrip("MULTI")
+				c.roundTrip(line)
+				replies[i] = c.roundTrip("EXEC")
 			}
 			require.Equal(t, replies[1], replies[0], line)
 		}
 	}
 }
 
-func TestWhoLosesTheRightToAKeyWaitsForItNoLonger(t *testing.T) {
-	k := keep(t, "app on >secret ~q* +@all", "other on >secret ~q* +@all")
-	_, address := start(t, blocker{newFake()}, Options{Access: k})
+func TestRevokingKeyPermissionUnblocksClient(t *testing.T) {
+	k := newUserStore(t, "app on >secret ~q* +@all", "other on >secret ~q* +@all")
+	_, address := startServer(t, blockingBackend{newFakeBackend()}, Options{Access: k})
 	admin, app, other := dial(t, address), dial(t, address), dial(t, address)
 	for name, c := range map[string]*client{"app": app, "other": other} {
 		c.do("AUTH "+name+" secret", "+OK\r\n")
 		c.send("BLPOP q 0\r\nPING\r\n")
 	}
-	areBlocked(t, admin, "2")
+	waitForBlocked(t, admin, "2")
 	k.set(t, "app resetkeys ~k")
 	app.expect(noKey)
 	app.expect("+PONG\r\n")
-	areBlocked(t, admin, "1")
+	waitForBlocked(t, admin, "1")
 }

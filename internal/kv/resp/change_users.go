@@ -13,31 +13,31 @@ import (
 )
 
 // userChangeTimeout bounds a change to users. It is longer than an election.
-const changeTime = 15 * time.Second
+const userChangeTimeout = 15 * time.Second
 
-const whyUsers = "users cannot be changed: this server has only the default user, with all permissions"
+const msgUsersImmutable = "users cannot be changed: this server has only the default user, with all permissions"
 
 // ACL SETUSER username [rule ...]
 func aclSetUser(c *conn, args [][]byte, r *command.Reply) {
-	c.changeUsers(cluster.ChangeUsers{Set: []cluster.SetUser{{Name: string(args[2]), Rules: texts(args[3:])}}}, r,
+	c.changeUsers(cluster.ChangeUsers{Set: []cluster.SetUser{{Name: string(args[2]), Rules: toStrings(args[3:])}}}, r,
 		func(r *command.Reply) { r.OK() })
 }
 
 // ACL DELUSER username [username ...]
 func aclDelUser(c *conn, args [][]byte, r *command.Reply) {
-	names := texts(args[2:])
+	names := toStrings(args[2:])
 	slices.Sort(names)
 	names = slices.Compact(names)
-	there, users := 0, c.server.users()
+	existing, users := 0, c.server.users()
 	for _, name := range names {
 		if users.User(name) != nil {
-			there++
+			existing++
 		}
 	}
-	c.changeUsers(cluster.ChangeUsers{Delete: names}, r, func(r *command.Reply) { r.Int(int64(there)) })
+	c.changeUsers(cluster.ChangeUsers{Delete: names}, r, func(r *command.Reply) { r.Int(int64(existing)) })
 }
 
-func texts(args [][]byte) []string {
+func toStrings(args [][]byte) []string {
 	out := make([]string, len(args))
 	for i, a := range args {
 		out[i] = string(a)
@@ -60,15 +60,15 @@ func (c *conn) requirePassword(password string, r *command.Reply, done func(*com
 func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done func(*command.Reply)) {
 	keeper := c.server.options.Access
 	if keeper == nil {
-		r.Error("ERR " + whyUsers)
+		r.Error("ERR " + msgUsersImmutable)
 		return
 	}
 	change.By = c.user.Name()
 	anonymous := c.login.Load() == nil
-	c.changing.Store(true)
-	later := c.answerLater(r, func(r *command.Reply) {
-		defer c.changing.Store(false)
-		ctx, cancel := context.WithTimeout(context.Background(), changeTime)
+	c.changingUsers.Store(true)
+	later := c.replyAsync(r, func(r *command.Reply) {
+		defer c.changingUsers.Store(false)
+		ctx, cancel := context.WithTimeout(context.Background(), userChangeTimeout)
 		defer cancel()
 		status, err := keeper.ChangeUsers(ctx, change)
 		if err != nil {
@@ -77,21 +77,21 @@ func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done fu
 		}
 		c.server.auditChange(change, status.Revision, c.remote)
 		if anonymous {
-			c.login.Store(provenBy(change, keeper.Users()))
+			c.login.Store(implicitLogin(change, keeper.Users()))
 		}
 		done(r)
 	})
 	if !later {
-		c.changing.Store(false)
+		c.changingUsers.Store(false)
 		r.Error("ERR users cannot be changed inside MULTI: send the command separately")
 		return
 	}
-	c.group.alone = true
+	c.group.sealed = true
 }
 
 // implicitLogin returns the default user if change c set that user's password and anonymous access is now disabled. An
 // anonymous client that sets the password evidently knows it, so it is logged in rather than locked out.
-func provenBy(c cluster.ChangeUsers, now *access.Users) *access.User {
+func implicitLogin(c cluster.ChangeUsers, now *access.Users) *access.User {
 	if now.Anonymous() != nil {
 		return nil
 	}
@@ -122,7 +122,7 @@ func errorText(err error) string {
 
 func (s *Server) auditChange(c cluster.ChangeUsers, revision uint64, address string) {
 	for _, u := range c.Set {
-		s.audit.Changed("a user was changed", c.By, revision, "user", u.Name, "rules", access.RulesShown(u.Rules), "address", address)
+		s.audit.Changed("a user was changed", c.By, revision, "user", u.Name, "rules", access.RedactedRulesString(u.Rules), "address", address)
 	}
 	if len(c.Delete) > 0 {
 		s.audit.Changed("users were deleted", c.By, revision, "users", c.Delete, "address", address)

@@ -11,7 +11,7 @@ import (
 )
 
 // clientListFields returns a client's fields in CLIENT LIST.
-func listed(t *testing.T, admin *client, id int) map[string]string {
+func clientListFields(t *testing.T, admin *client, id int) map[string]string {
 	admin.send(fmt.Sprintf("CLIENT LIST ID %d\r\n", id))
 	reply, err := readReply(admin.in, false)
 	require.NoError(t, err)
@@ -24,13 +24,13 @@ func listed(t *testing.T, admin *client, id int) map[string]string {
 	return out
 }
 
-func TestClientListTellsWhatAClientDoes(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestClientListShowsClientState(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("CLIENT ID", ":1\r\n")
 	admin := dial(t, address)
 	number := func(name string) int {
-		n, err := strconv.Atoi(listed(t, admin, 1)[name])
+		n, err := strconv.Atoi(clientListFields(t, admin, 1)[name])
 		require.NoError(t, err, name)
 		return n
 	}
@@ -49,7 +49,7 @@ func TestClientListTellsWhatAClientDoes(t *testing.T) {
 	c.expect("$-1\r\n")
 	eventually(true, "qbuf", zero)
 	require.Equal(t, []string{"N", "get", "-1", "0"}, []string{
-		listed(t, admin, 1)["flags"], listed(t, admin, 1)["cmd"], listed(t, admin, 1)["multi"], listed(t, admin, 1)["multi-mem"],
+		clientListFields(t, admin, 1)["flags"], clientListFields(t, admin, 1)["cmd"], clientListFields(t, admin, 1)["multi"], clientListFields(t, admin, 1)["multi-mem"],
 	})
 
 	c.do("READONLY", "+OK\r\n")
@@ -57,24 +57,24 @@ func TestClientListTellsWhatAClientDoes(t *testing.T) {
 	c.do("SET k 0123456789", "+QUEUED\r\n")
 	eventually(true, "multi", func(n int) bool { return n == 1 })
 	eventually(true, "multi-mem", func(n int) bool { return n == len("SETk0123456789") })
-	require.Equal(t, "rx", listed(t, admin, 1)["flags"])
+	require.Equal(t, "rx", clientListFields(t, admin, 1)["flags"])
 	c.do("RESET", "+RESET\r\n")
 	eventually(true, "multi-mem", zero)
-	require.Equal(t, "N", listed(t, admin, 1)["flags"])
+	require.Equal(t, "N", clientListFields(t, admin, 1)["flags"])
 }
 
-func TestClientListTellsWhatAClientIsToTake(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestClientListShowsPendingOutput(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("CLIENT ID", ":1\r\n")
 	const size = 16 << 20 // more than the socket buffers hold
 	c.send(fmt.Sprintf("SETRANGE big %d x\r\n", size-1))
 	c.expect(fmt.Sprintf(":%d\r\n", size))
 	admin := dial(t, address)
-	require.Eventually(t, func() bool { return listed(t, admin, 1)["obl"] == "0" }, 20*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return clientListFields(t, admin, 1)["obl"] == "0" }, 20*time.Second, time.Millisecond)
 	c.send("GET big\r\n")
 	require.Eventually(t, func() bool {
-		l := listed(t, admin, 1)
+		l := clientListFields(t, admin, 1)
 		n, err := strconv.Atoi(l["obl"])
 		require.NoError(t, err)
 		return n >= size && l["events"] == "rw"
@@ -82,5 +82,5 @@ func TestClientListTellsWhatAClientIsToTake(t *testing.T) {
 	reply, err := readReply(c.in, false)
 	require.NoError(t, err)
 	require.Greater(t, len(reply), size)
-	require.Eventually(t, func() bool { return listed(t, admin, 1)["obl"] == "0" }, 20*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return clientListFields(t, admin, 1)["obl"] == "0" }, 20*time.Second, time.Millisecond)
 }

@@ -17,24 +17,24 @@ type Cluster interface {
 	Links() []node.Link
 	// Moved returns the MOVED error that redirects a client to the node serving a slot of database 0. It returns "" if
 	// this node serves the slot or the leader is not known for certain.
-	Moved(slot uint16, a command.Audience) string
+	Moved(slot uint16, a command.Listener) string
 }
 
 // ServeCluster is like Serve, for cluster clients. Commands on keys that another node leads get a MOVED error, and
 // CLUSTER commands return the topology. Both use the addresses for audience a. Options.Cluster is required.
-func (s *Server) ServeCluster(l net.Listener, a command.Audience) error {
-	return s.serve(l, port{cluster: true, viewer: viewer{audience: a}})
+func (s *Server) ServeCluster(l net.Listener, a command.Listener) error {
+	return s.serve(l, listenerInfo{cluster: true, topologyView: topologyView{audience: a}})
 }
 
 // listenerInfo describes the listener that accepted a connection.
-type port struct {
+type listenerInfo struct {
 	cluster bool // the listener serves cluster clients
-	viewer
+	topologyView
 }
 
 // topologyView selects the addresses and port names that topology replies contain.
-type viewer struct {
-	audience command.Audience
+type topologyView struct {
+	audience command.Listener
 	tls      bool
 }
 
@@ -44,7 +44,7 @@ const (
 
 // replyIfMoved replies with MOVED and returns true if another node leads the command's key. As in Redis, clients expect
 // the redirect when a command is queued, not only at EXEC.
-func (c *conn) moved(spec *command.Spec, args [][]byte, r *command.Reply) bool {
+func (c *conn) replyIfMoved(spec *command.Spec, args [][]byte, r *command.Reply) bool {
 	first, last, _ := spec.KeyRange(args)
 	if first > last {
 		return false
@@ -57,30 +57,30 @@ func (c *conn) moved(spec *command.Spec, args [][]byte, r *command.Reply) bool {
 }
 
 // topologyCache caches encoded topology replies, which clients request frequently, until the topology changes.
-type topologyReplies struct {
-	mu      sync.Mutex
-	of      *node.Topology
-	encoded map[replyKey][]byte
+type topologyCache struct {
+	mu       sync.Mutex
+	topology *node.Topology
+	encoded  map[replyKey][]byte
 }
 
 type replyKey struct {
 	name   string
 	proto  uint8
-	viewer viewer
+	viewer topologyView
 }
 
 // appendReply appends the named reply to r, calling encode only on a cache miss.
-func (t *topologyReplies) get(of *node.Topology, name string, v viewer, r *command.Reply, encode func(*node.Topology, viewer, *command.Reply)) {
+func (t *topologyCache) appendReply(topology *node.Topology, name string, v topologyView, r *command.Reply, encode func(*node.Topology, topologyView, *command.Reply)) {
 	key := replyKey{name, r.Proto, v}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.of != of {
-		t.of, t.encoded = of, map[replyKey][]byte{}
+	if t.topology != topology {
+		t.topology, t.encoded = topology, map[replyKey][]byte{}
 	}
 	reply, ok := t.encoded[key]
 	if !ok {
 		made := command.Reply{Proto: r.Proto}
-		encode(of, v, &made)
+		encode(topology, v, &made)
 		reply = made.Buf
 		t.encoded[key] = reply
 	}

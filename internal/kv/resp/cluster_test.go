@@ -35,7 +35,7 @@ func (f *fakeCluster) SlotHealth() node.SlotHealth { return f.health }
 func (f *fakeCluster) Links() []node.Link          { return f.links }
 
 // Moved redirects slot 100 to the second node.
-func (f *fakeCluster) Moved(slot uint16, a command.Audience) string {
+func (f *fakeCluster) Moved(slot uint16, a command.Listener) string {
 	if slot != 100 {
 		return ""
 	}
@@ -44,9 +44,9 @@ func (f *fakeCluster) Moved(slot uint16, a command.Audience) string {
 }
 
 // withInsideAddress returns e with its cluster-internal address set.
-func at(e node.Endpoint, host string, port int) node.Endpoint {
+func withInsideAddress(e node.Endpoint, host string, port int) node.Endpoint {
 	e.PeerPort = 7000
-	e.At[command.Inside] = node.Address{Host: host, Port: port}
+	e.At[command.ListenerInternal] = node.Address{Host: host, Port: port}
 	return e
 }
 
@@ -57,9 +57,9 @@ func threeNodes() *fakeCluster {
 		Epoch: 7,
 		Self:  2,
 		Nodes: []node.Endpoint{
-			at(node.Endpoint{ID: firstID}, "kv-0.kv", 6380),
-			at(node.Endpoint{ID: secondID}, "kv-1.kv", 6380),
-			at(node.Endpoint{ID: thirdID}, "kv-2.kv", 6381),
+			withInsideAddress(node.Endpoint{ID: firstID}, "kv-0.kv", 6380),
+			withInsideAddress(node.Endpoint{ID: secondID}, "kv-1.kv", 6380),
+			withInsideAddress(node.Endpoint{ID: thirdID}, "kv-2.kv", 6381),
 		},
 		Ranges: []node.SlotRange{{First: 0, Last: 99, Leader: 0}, {First: 100, Last: 100, Leader: 1}, {First: 101, Last: 16383, Leader: 0}},
 	})
@@ -68,17 +68,17 @@ func threeNodes() *fakeCluster {
 
 // startBoth starts a server with a plain and a cluster listener.
 func startBoth(t *testing.T, b Backend, cluster Cluster) (plain, clustered string) {
-	s, plain := start(t, b, Options{Cluster: cluster})
-	return plain, serveCluster(t, s, command.Inside, nil)
+	s, plain := startServer(t, b, Options{Cluster: cluster})
+	return plain, serveCluster(t, s, command.ListenerInternal, nil)
 }
 
 // serveCluster adds a cluster listener, with TLS if secure is not nil.
-func serveCluster(t *testing.T, s *Server, a command.Audience, secure *tls.Config) (address string) {
-	return serveMore(t, s, secure, func(l net.Listener) error { return s.ServeCluster(l, a) })
+func serveCluster(t *testing.T, s *Server, a command.Listener, secure *tls.Config) (address string) {
+	return serveExtraListener(t, s, secure, func(l net.Listener) error { return s.ServeCluster(l, a) })
 }
 
 // serveExtraListener adds a listener until the test ends, with TLS if secure is not nil.
-func serveMore(t *testing.T, s *Server, secure *tls.Config, serve func(net.Listener) error) (address string) {
+func serveExtraListener(t *testing.T, s *Server, secure *tls.Config, serve func(net.Listener) error) (address string) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	if secure != nil {
@@ -95,8 +95,8 @@ func serveMore(t *testing.T, s *Server, secure *tls.Config, serve func(net.Liste
 	return l.Addr().String()
 }
 
-func TestClusterSlotsNamesLeadersOnlyAndNoEmptyHost(t *testing.T) {
-	_, address := startBoth(t, newFake(), threeNodes())
+func TestClusterSlotsListsOnlyLeaders(t *testing.T) {
+	_, address := startBoth(t, newFakeBackend(), threeNodes())
 	c := dial(t, address)
 	first := "$7\r\nkv-0.kv\r\n:6380\r\n$40\r\n" + firstID + "\r\n"
 	second := "$7\r\nkv-1.kv\r\n:6380\r\n$40\r\n" + secondID + "\r\n"
@@ -114,8 +114,8 @@ func TestClusterSlotsNamesLeadersOnlyAndNoEmptyHost(t *testing.T) {
 	c.do("CLUSTER SLOTS", slots("%0\r\n"))
 }
 
-func TestClusterNodesShowsEveryNodeAsAMasterAndWhoAnswersAsMyself(t *testing.T) {
-	_, address := startBoth(t, newFake(), threeNodes())
+func TestClusterNodesListsMastersAndMyself(t *testing.T) {
+	_, address := startBoth(t, newFakeBackend(), threeNodes())
 	text := firstID + " kv-0.kv:6380@7000 master - 0 0 7 connected 0-99 101-16383\n" +
 		secondID + " kv-1.kv:6380@7000 master - 0 0 7 connected 100\n" +
 		thirdID + " kv-2.kv:6381@7000 myself,master - 0 0 7 connected\n"
@@ -130,7 +130,7 @@ func TestClusterNodesShowsEveryNodeAsAMasterAndWhoAnswersAsMyself(t *testing.T) 
 func bulkOf(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 
 func TestClusterShardsCoversAllSlotsOnce(t *testing.T) {
-	_, address := startBoth(t, newFake(), threeNodes())
+	_, address := startBoth(t, newFakeBackend(), threeNodes())
 	c := dial(t, address)
 	shard := func(slots, id, host, port string) string {
 		return "*4\r\n$5\r\nslots\r\n" + slots + "$5\r\nnodes\r\n*1\r\n*14\r\n" +
@@ -145,7 +145,7 @@ func TestClusterShardsCoversAllSlotsOnce(t *testing.T) {
 
 func TestClusterRepliesFollowTheTopology(t *testing.T) {
 	cluster := threeNodes()
-	_, address := startBoth(t, newFake(), cluster)
+	_, address := startBoth(t, newFakeBackend(), cluster)
 	c := dial(t, address)
 	c.send("CLUSTER NODES\r\n")
 	before, err := readReply(c.in, false)
@@ -160,16 +160,16 @@ func TestClusterRepliesFollowTheTopology(t *testing.T) {
 	require.Contains(t, reply, "myself,master - 0 0 8 connected 0-16383\n")
 }
 
-func TestTheReplyIsEncodedOnceForEveryTopologyAndProtocol(t *testing.T) {
-	var replies topologyReplies
+func TestTopologyCacheEncodesOnce(t *testing.T) {
+	var replies topologyCache
 	encoded := 0
-	encode := func(topology *node.Topology, _ viewer, r *command.Reply) {
+	encode := func(topology *node.Topology, _ topologyView, r *command.Reply) {
 		encoded++
 		r.Map(int(topology.Epoch))
 	}
 	ask := func(topology *node.Topology, name string, proto uint8) string {
 		r := command.Reply{Proto: proto}
-		replies.get(topology, name, viewer{}, &r, encode)
+		replies.appendReply(topology, name, topologyView{}, &r, encode)
 		return string(r.Buf)
 	}
 	first, second := &node.Topology{Epoch: 1}, &node.Topology{Epoch: 2}
@@ -183,10 +183,10 @@ func TestTheReplyIsEncodedOnceForEveryTopologyAndProtocol(t *testing.T) {
 	require.Equal(t, 4, encoded)
 }
 
-func TestClusterInfoSaysWhatClientsLookFor(t *testing.T) {
+func TestClusterInfoFields(t *testing.T) {
 	cluster := threeNodes()
 	cluster.health = node.SlotHealth{OK: 16000, Suspected: 384}
-	plain, address := startBoth(t, newFake(), cluster)
+	plain, address := startBoth(t, newFakeBackend(), cluster)
 	c := dial(t, address)
 	c.do("CLUSTER INFO", bulkOf("cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16000\r\n"+
 		"cluster_slots_pfail:384\r\ncluster_slots_fail:0\r\ncluster_known_nodes:3\r\ncluster_size:2\r\n"+
@@ -199,10 +199,10 @@ func TestClusterInfoSaysWhatClientsLookFor(t *testing.T) {
 	require.Contains(t, info, "# Cluster\r\ncluster_enabled:0\r\n")
 }
 
-func TestClusterStateFailsWhenSlotsHaveLongHadNoLeader(t *testing.T) {
+func TestClusterStateFailsWithFailedSlots(t *testing.T) {
 	cluster := threeNodes()
 	cluster.health = node.SlotHealth{OK: 16000, Failed: 384}
-	_, address := startBoth(t, newFake(), cluster)
+	_, address := startBoth(t, newFakeBackend(), cluster)
 	c := dial(t, address)
 	c.send("CLUSTER INFO\r\n")
 	reply, err := readReply(c.in, false)
@@ -210,10 +210,10 @@ func TestClusterStateFailsWhenSlotsHaveLongHadNoLeader(t *testing.T) {
 	require.Contains(t, reply, "cluster_state:fail\r\n")
 }
 
-func TestANodeWithoutAClusterPublishesNoHoles(t *testing.T) {
+func TestTopologyCommandsFailWithoutCluster(t *testing.T) {
 	cluster := &fakeCluster{}
-	cluster.topology.Store(&node.Topology{Nodes: []node.Endpoint{at(node.Endpoint{ID: firstID}, "kv-0.kv", 6380)}})
-	_, address := startBoth(t, newFake(), cluster)
+	cluster.topology.Store(&node.Topology{Nodes: []node.Endpoint{withInsideAddress(node.Endpoint{ID: firstID}, "kv-0.kv", 6380)}})
+	_, address := startBoth(t, newFakeBackend(), cluster)
 	c := dial(t, address)
 	for _, name := range []string{"SLOTS", "SHARDS", "NODES"} {
 		c.do("CLUSTER "+name, "-"+command.ErrNoCluster+"\r\n")
@@ -222,7 +222,7 @@ func TestANodeWithoutAClusterPublishesNoHoles(t *testing.T) {
 }
 
 func TestThePlainPortHasNoClusterSupport(t *testing.T) {
-	plain, _ := startBoth(t, newFake(), threeNodes())
+	plain, _ := startBoth(t, newFakeBackend(), threeNodes())
 	c := dial(t, plain)
 	for _, line := range []string{"CLUSTER SLOTS", "CLUSTER KEYSLOT k", "CLUSTER COUNTKEYSINSLOT 1", "CLUSTER MEET h 1", "CLUSTER HELP", "ASKING"} {
 		c.do(line, "-ERR This instance has cluster support disabled\r\n")
@@ -231,8 +231,8 @@ func TestThePlainPortHasNoClusterSupport(t *testing.T) {
 	c.do("READONLY", "+OK\r\n")
 }
 
-func TestCommandsThatWouldChangeTheClusterNameTheToolThatDoes(t *testing.T) {
-	_, address := startBoth(t, newFake(), threeNodes())
+func TestClusterChangesAreRejectedWithHint(t *testing.T) {
+	_, address := startBoth(t, newFakeBackend(), threeNodes())
 	c := dial(t, address)
 	for _, line := range []string{
 		"MEET h 1", "FORGET " + firstID, "ADDSLOTS 1", "ADDSLOTSRANGE 1 2", "DELSLOTS 1", "DELSLOTSRANGE 1 2", "SETSLOT 1 NODE " + firstID,
@@ -246,8 +246,8 @@ func TestCommandsThatWouldChangeTheClusterNameTheToolThatDoes(t *testing.T) {
 	c.do("ASKING", "+OK\r\n")
 }
 
-func TestCallsKnowTheKindOfTheirListener(t *testing.T) {
-	b := newFake()
+func TestCallsCarryClusterAndReadOnlyFlags(t *testing.T) {
+	b := newFakeBackend()
 	var cluster, readAny atomic.Bool
 	b.before = func(c *command.Call) { cluster.Store(c.Cluster); readAny.Store(c.ReadAny) }
 	plain, clustered := startBoth(t, b, threeNodes())
@@ -265,8 +265,8 @@ func TestCallsKnowTheKindOfTheirListener(t *testing.T) {
 	}
 }
 
-func TestACommandOfAnotherNodeIsRefusedWhenItIsQueued(t *testing.T) {
-	_, address := startBoth(t, newFake(), threeNodes())
+func TestQueuedCommandForOtherNodeGetsMoved(t *testing.T) {
+	_, address := startBoth(t, newFakeBackend(), threeNodes())
 	c := dial(t, address)
 	elsewhere := keyOfSlot(100)
 	c.do("MULTI", "+OK\r\n")
@@ -284,8 +284,8 @@ func keyOfSlot(slot uint16) string {
 	}
 }
 
-func TestHelloSaysWhichKindOfListenerItIs(t *testing.T) {
-	plain, clustered := startBoth(t, newFake(), threeNodes())
+func TestHelloReportsMode(t *testing.T) {
+	plain, clustered := startBoth(t, newFakeBackend(), threeNodes())
 	for address, want := range map[string]string{plain: "$10\r\nstandalone\r\n", clustered: "$7\r\ncluster\r\n"} {
 		c := dial(t, address)
 		c.send("HELLO 3\r\n")
@@ -296,8 +296,8 @@ func TestHelloSaysWhichKindOfListenerItIs(t *testing.T) {
 }
 
 // Known slots, as Redis computes them.
-func TestKeySlotIsThatOfRedis(t *testing.T) {
-	_, address := startBoth(t, newFake(), threeNodes())
+func TestKeySlotMatchesRedis(t *testing.T) {
+	_, address := startBoth(t, newFakeBackend(), threeNodes())
 	c := dial(t, address)
 	for key, slot := range map[string]string{"foo": "12182", "bar": "5061", "{foo}.x": "12182", "foo{}{bar}": "8363", "123456789": "12739"} {
 		c.do("CLUSTER KEYSLOT "+key, ":"+slot+"\r\n")
@@ -305,7 +305,7 @@ func TestKeySlotIsThatOfRedis(t *testing.T) {
 }
 
 func TestKeysInSlot(t *testing.T) {
-	_, address := startBoth(t, newFake(), threeNodes())
+	_, address := startBoth(t, newFakeBackend(), threeNodes())
 	c := dial(t, address)
 	c.do("MSET {foo}1 v {bar}1 v", "+OK\r\n")
 	c.do("SET {foo}2 v PX 1", "+OK\r\n")

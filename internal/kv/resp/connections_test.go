@@ -20,13 +20,13 @@ import (
 const serveVariable = "RINGKV_TEST_SERVE"
 
 // memoryReportingBackend reports the process's memory as used_memory.
-type measured struct{ *fake }
+type memoryReportingBackend struct{ *fakeBackend }
 
-func (measured) Info() []InfoSection {
+func (memoryReportingBackend) Info() []InfoSection {
 	var m runtime.MemStats
 	runtime.GC()
 	runtime.ReadMemStats(&m)
-	return []InfoSection{{"Memory", []InfoField{number("used_memory", m.HeapInuse+m.StackInuse)}}}
+	return []InfoSection{{"Memory", []InfoField{numberField("used_memory", m.HeapInuse+m.StackInuse)}}}
 }
 
 // TestServeAlone is the server for the test below. It runs in a separate process, because both ends of 10,000
@@ -37,7 +37,7 @@ func TestServeAlone(t *testing.T) {
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	s := New(Options{Backend: measured{newFake()}})
+	s := New(Options{Backend: memoryReportingBackend{newFakeBackend()}})
 	go s.Serve(l) //nolint:errcheck // ends with the process
 	fmt.Println("address", l.Addr())
 	_, _ = io.Copy(io.Discard, os.Stdin) // until the parent test ends
@@ -46,8 +46,8 @@ func TestServeAlone(t *testing.T) {
 // A node serves an active client alongside 10,000 idle ones, which use little memory.
 func TestTenThousandIdleClientsCostLittle(t *testing.T) {
 	const clients = 10_000
-	if most, limited := mostConnections(); limited && most < clients {
-		t.Skipf("the limit of open files allows %d connections, the test needs %d: raise it (ulimit -n)", most, clients)
+	if limit, limited := mostConnections(); limited && limit < clients {
+		t.Skipf("the limit of open files allows %d connections, the test needs %d: raise it (ulimit -n)", limit, clients)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -68,7 +68,7 @@ func TestTenThousandIdleClientsCostLittle(t *testing.T) {
 
 	busy := dial(t, address)
 	used := func() int {
-		found := regexp.MustCompile(`used_memory:(\d+)`).FindStringSubmatch(busy.ask("INFO memory"))
+		found := regexp.MustCompile(`used_memory:(\d+)`).FindStringSubmatch(busy.roundTrip("INFO memory"))
 		require.NotNil(t, found)
 		n, err := strconv.Atoi(found[1])
 		require.NoError(t, err)
@@ -90,7 +90,7 @@ func TestTenThousandIdleClientsCostLittle(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "+PONG\r\n", string(pong))
 	}
-	require.Contains(t, busy.ask("INFO clients"), "connected_clients:10000\r\n")
+	require.Contains(t, busy.roundTrip("INFO clients"), "connected_clients:10000\r\n")
 	dial(t, address).expect("-ERR max number of clients reached\r\n")
 	each := (used() - before) / clients
 	t.Logf("%d bytes for each idle client", each)

@@ -12,11 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAClientGetsAFileWhole(t *testing.T) {
+func TestSyncSendsCompleteRDBFile(t *testing.T) {
 	file := bytes.Repeat([]byte("0123456789abcdef"), 200_000)
 	var fail error
 	ended := make(chan struct{}, 10)
-	_, address := start(t, newFake(), Options{WriteFile: func(ctx context.Context, w io.Writer) error {
+	_, address := startServer(t, newFakeBackend(), Options{WriteRDB: func(ctx context.Context, w io.Writer) error {
 		defer func() { ended <- struct{}{} }()
 		if fail != nil {
 			return fail
@@ -28,10 +28,10 @@ func TestAClientGetsAFileWhole(t *testing.T) {
 		}
 		return nil
 	}})
-	const asked = "PING\r\nREPLCONF capa eof\r\nREPLCONF rdb-only 1\r\nSYNC\r\n"
+	const request = "PING\r\nREPLCONF capa eof\r\nREPLCONF rdb-only 1\r\nSYNC\r\n"
 	for range 2 {
 		c := dial(t, address)
-		c.send(asked)
+		c.send(request)
 		all, err := io.ReadAll(c.in)
 		require.NoError(t, err)
 		answer, ok := strings.CutPrefix(string(all), "+PONG\r\n+OK\r\n+OK\r\n$EOF:")
@@ -44,7 +44,7 @@ func TestAClientGetsAFileWhole(t *testing.T) {
 	}
 
 	gone := dial(t, address) // disconnects partway through
-	gone.send(asked)
+	gone.send(request)
 	_, err := io.ReadFull(gone.in, make([]byte, 1000))
 	require.NoError(t, err)
 	gone.conn.Close()
@@ -57,7 +57,7 @@ func TestAClientGetsAFileWhole(t *testing.T) {
 	for start := time.Now(); strings.HasPrefix(answer, busy); time.Sleep(time.Millisecond) {
 		require.Less(t, time.Since(start), 10*time.Second, "the server has to find out that the last client has left")
 		c = dial(t, address)
-		c.send(asked)
+		c.send(request)
 		for range 4 {
 			answer, err = c.in.ReadString('\n')
 			require.NoError(t, err)

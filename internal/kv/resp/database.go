@@ -11,11 +11,11 @@ import (
 )
 
 // databaseState holds a client's selected database.
-type whereabouts struct {
+type databaseState struct {
 	// database is written by the connection's driver. Any goroutine may read it.
 	database atomic.Int32
 	// keyBuf backs the stored key names of the commands being served.
-	names []byte
+	keyBuf []byte
 }
 
 var (
@@ -37,7 +37,7 @@ func (s *Server) databases() int {
 }
 
 // currentDatabase returns the database of the next command. Inside MULTI it accounts for queued SELECT commands.
-func (c *conn) inDatabase() int {
+func (c *conn) currentDatabase() int {
 	if c.multi != nil {
 		return c.multi.database
 	}
@@ -46,65 +46,65 @@ func (c *conn) inDatabase() int {
 
 // translate converts an authorized command into the command that the backend executes in the client's database. If that
 // is impossible, it sets c.rejection and returns nil. A nil spec is passed through.
-func (c *conn) enter(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
+func (c *conn) translate(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
 	if spec == nil {
 		return nil, args
 	}
-	layout, database := c.server.options.Backend.Layout(), c.inDatabase()
+	layout, database := c.server.options.Backend.Layout(), c.currentDatabase()
 	switch {
 	case spec == moveSpec:
 		to, ok := command.DatabaseArg(args[2], "", new(command.Reply))
 		if !ok || to == database || c.port.cluster {
 			return spec, args // the handler reports the error
 		}
-		if problem := c.mayEnter(to); problem != "" {
-			c.refusal.Error(problem)
+		if errMsg := c.checkDatabase(to); errMsg != "" {
+			c.rejection.Error(errMsg)
 			return nil, args
 		}
-		if _, problem := spec.Enter(ring.Spread, 0, args, nil); problem == "" {
+		if _, errMsg := spec.QualifyKeys(ring.Spread, 0, args, nil); errMsg == "" {
 			return command.Move(layout, args[1], database, to)
 		}
 	case spec == swapSpec:
-		return c.enterSwap(layout, args)
+		return c.translateSwap(layout, args)
 	case spec.Scope == command.Connection && spec != watchSpec:
 		layout, database = ring.Spread, 0 // handlers use the client's key names
-	case layout.IsWhole(database) && !c.port.cluster && spec.Flags&command.WholeDatabase != 0 && (c.free || !slices.Contains(namingCommands, spec)):
+	case layout.IsWhole(database) && !c.port.cluster && spec.Flags&command.DatabaseWide != 0 && (c.unrestricted || !slices.Contains(keyListingCommands, spec)):
 		return command.InDatabase(database, spec, args)
 	case spec == flushSpec && c.server.databases() > 1:
 		args[0] = []byte(flushZero.Name)
 		return flushZero, args
 	}
-	names, problem := spec.Enter(layout, database, args, c.names)
-	c.names = names
-	if problem != "" && c.port.cluster && c.server.options.Backend.Format() >= formats.Databases {
+	names, errMsg := spec.QualifyKeys(layout, database, args, c.keyBuf)
+	c.keyBuf = names
+	if errMsg != "" && c.port.cluster && c.server.options.Backend.Format() >= formats.Databases {
 		return spec, args // kvctl import uses stored key names
 	}
-	if problem != "" {
-		c.refusal.Error(problem)
+	if errMsg != "" {
+		c.rejection.Error(errMsg)
 		return nil, args
 	}
 	if spec.Group == scriptingGroup {
-		return c.enterScript(spec, args)
+		return c.translateScript(spec, args)
 	}
 	return spec, args
 }
 
 // restoreOriginalCommand replaces a call's internal command with the one that the client sent, for statistics and logs.
-func showAsked(call *command.Call) {
+func restoreOriginalCommand(call *command.Call) {
 	if s := call.Spec; s != nil && s.Flags&command.Internal != 0 {
-		call.Spec, call.Args = command.Asked(s, call.Args)
+		call.Spec, call.Args = command.ClientCommand(s, call.Args)
 	}
 }
 
 // isBarrier reports whether a command affects all keys or may affect any key, as a script that computes key names does.
 func (c *conn) isBarrier(spec *command.Spec, args [][]byte) bool {
-	return !spec.HasKeys() || spec.Flags&command.WholeDatabase != 0 || spec.ReachesOut != nil && !c.port.cluster && spec.ReachesOut(spec, args)
+	return !spec.HasKeys() || spec.Flags&command.DatabaseWide != 0 || spec.AccessesUndeclared != nil && !c.port.cluster && spec.AccessesUndeclared(spec, args)
 }
 
 // resetKeyBuf resets keyBuf once the commands that use it have finished.
-func (c *conn) forgetNames() {
-	if c.names = c.names[:0]; cap(c.names) > keepOutput {
-		c.names = nil
+func (c *conn) resetKeyBuf() {
+	if c.keyBuf = c.keyBuf[:0]; cap(c.keyBuf) > maxRetainedOutput {
+		c.keyBuf = nil
 	}
 }
 
@@ -114,8 +114,8 @@ func selectDB(c *conn, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	if problem := c.mayEnter(database); problem != "" {
-		r.Error(problem)
+	if errMsg := c.checkDatabase(database); errMsg != "" {
+		r.Error(errMsg)
 		return
 	}
 	c.database.Store(int32(database))
@@ -123,7 +123,7 @@ func selectDB(c *conn, args [][]byte, r *command.Reply) {
 }
 
 // checkDatabase returns an error reply if the client cannot use database, and "" otherwise.
-func (c *conn) mayEnter(database int) (problem string) {
+func (c *conn) checkDatabase(database int) (errMsg string) {
 	switch {
 	case database == 0:
 		return ""
@@ -138,8 +138,8 @@ func (c *conn) mayEnter(database int) (problem string) {
 }
 
 // queueSelect makes a queued SELECT apply to the commands queued after it.
-func (t *transaction) selectLater(c *conn, args [][]byte) {
-	if database, ok := command.DatabaseArg(args[1], "", new(command.Reply)); ok && c.mayEnter(database) == "" {
+func (t *transaction) queueSelect(c *conn, args [][]byte) {
+	if database, ok := command.DatabaseArg(args[1], "", new(command.Reply)); ok && c.checkDatabase(database) == "" {
 		t.database = database
 	}
 }
@@ -151,27 +151,27 @@ func move(c *conn, args [][]byte, r *command.Reply) {
 	case !ok:
 	case c.port.cluster:
 		r.Error("ERR MOVE is not allowed in cluster mode")
-	case database == c.inDatabase():
+	case database == c.currentDatabase():
 		r.Error("ERR source and destination objects are the same")
 	}
 }
 
 // translateSwap converts SWAPDB into the backend's command, or sets c.rejection and returns nil.
-func (c *conn) enterSwap(layout ring.Layout, args [][]byte) (*command.Spec, [][]byte) {
+func (c *conn) translateSwap(layout ring.Layout, args [][]byte) (*command.Spec, [][]byte) {
 	if c.port.cluster {
-		c.refusal.Error("ERR SWAPDB is not allowed in cluster mode")
+		c.rejection.Error("ERR SWAPDB is not allowed in cluster mode")
 		return nil, args
 	}
 	var databases [2]int
 	for i, which := range []string{"first", "second"} {
 		var ok bool
-		if databases[i], ok = command.DatabaseArg(args[1+i], "ERR invalid "+which+" DB index", &c.refusal); !ok {
+		if databases[i], ok = command.DatabaseArg(args[1+i], "ERR invalid "+which+" DB index", &c.rejection); !ok {
 			return nil, args
 		}
 	}
 	for _, database := range databases {
-		if problem := c.mayEnter(database); problem != "" {
-			c.refusal.Error(problem)
+		if errMsg := c.checkDatabase(database); errMsg != "" {
+			c.rejection.Error(errMsg)
 			return nil, args
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 // expectReplies takes pairs of a command and its expected reply, in which spaces stand for CRLF, and runs them in
 // order.
-func script(c *client, lines ...string) {
+func expectReplies(c *client, lines ...string) {
 	c.t.Helper()
 	for i := 0; i < len(lines); i += 2 {
 		c.do(lines[i], strings.ReplaceAll(lines[i+1], " ", "\r\n")+"\r\n")
@@ -20,9 +20,9 @@ func script(c *client, lines ...string) {
 }
 
 func TestEachDatabaseHasItsOwnKeys(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
-	script(c,
+	expectReplies(c,
 		"SET k zero", "+OK",
 		"SELECT 1", "+OK",
 		"GET k", "$-1",
@@ -54,10 +54,10 @@ func TestEachDatabaseHasItsOwnKeys(t *testing.T) {
 	require.NotContains(t, keyspaceOf(t, c), "db1")
 }
 
-func TestCommandsOfATransactionAreAboutTheDatabaseOfTheirTime(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestSelectInTransactionAppliesToLaterCommands(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
-	script(c,
+	expectReplies(c,
 		"SELECT 1\r\nMULTI\r\nSET a 1\r\nDBSIZE\r\nSELECT 2\r\nSET b 2\r\nKEYS *\r\nEXEC",
 		"+OK +OK +QUEUED +QUEUED +QUEUED +QUEUED +QUEUED *5 +OK :1 +OK +OK *1 $1 b",
 		"GET b", "$1 2",
@@ -67,22 +67,22 @@ func TestCommandsOfATransactionAreAboutTheDatabaseOfTheirTime(t *testing.T) {
 }
 
 // oldFormatBackend simulates a cluster in which some nodes do not support databases.
-type older struct{ *fake }
+type oldFormatBackend struct{ *fakeBackend }
 
-func (older) Format() int { return formats.Databases - 1 }
+func (oldFormatBackend) Format() int { return formats.Databases - 1 }
 
-func TestWhereDatabasesAreRefused(t *testing.T) {
+func TestDatabaseErrors(t *testing.T) {
 	marked := strings.ReplaceAll(string(ring.Anchor(1))+"k", "\x00", `\x00`)
 	refusal := "-" + "ERR a key cannot begin with these bytes: ringkv marks keys of whole databases with them\r\n"
-	_, address := start(t, older{newFake()}, Options{})
+	_, address := startServer(t, oldFormatBackend{newFakeBackend()}, Options{})
 	c := dial(t, address)
 	c.do("SELECT 0", "+OK\r\n")
 	c.do("SELECT 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them\r\n")
 	c.do("MOVE k 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them\r\n")
 	c.do(`GET "`+marked+`"`, refusal)
-	require.Contains(t, c.ask("CONFIG GET databases"), "$1\r\n1\r\n")
+	require.Contains(t, c.roundTrip("CONFIG GET databases"), "$1\r\n1\r\n")
 
-	plain, clustered := startBoth(t, newFake(), threeNodes())
+	plain, clustered := startBoth(t, newFakeBackend(), threeNodes())
 	c = dial(t, plain)
 	c.do("SELECT 16", "-ERR DB index is out of range\r\n")
 	c.do(`MSET a 1 "`+marked+`" 1`, refusal)
@@ -92,10 +92,10 @@ func TestWhereDatabasesAreRefused(t *testing.T) {
 	c.do("MOVE k 1", "-ERR MOVE is not allowed in cluster mode\r\n")
 }
 
-func TestRightsAreAboutNamesInAnyDatabase(t *testing.T) {
-	_, address := start(t, newFake(), Options{Access: keep(t, "default on nopass ~* +@all", "app on >a ~app:* +@all")})
+func TestKeyPermissionsApplyInEveryDatabase(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "default on nopass ~* +@all", "app on >a ~app:* +@all")})
 	c := dial(t, address)
-	script(c,
+	expectReplies(c,
 		"SELECT 1\r\nMSET app:1 x secret x\r\nAUTH app a", "+OK +OK +OK",
 		"GET app:1", "$1 x",
 		"KEYS *", "*1 $5 app:1",
@@ -103,13 +103,13 @@ func TestRightsAreAboutNamesInAnyDatabase(t *testing.T) {
 		"SCAN 0", "*2 $1 0 *1 $5 app:1",
 	)
 	for _, line := range []string{"GET secret", "FLUSHDB", "COPY app:1 secret DB 2", "MOVE secret 2"} {
-		require.Contains(t, c.ask(line), "-NOPERM", line)
+		require.Contains(t, c.roundTrip(line), "-NOPERM", line)
 	}
-	script(c, "MULTI\r\nGET app:1\r\nEXEC", "+OK +QUEUED *1 $1 x")
+	expectReplies(c, "MULTI\r\nGET app:1\r\nEXEC", "+OK +QUEUED *1 $1 x")
 }
 
-func TestDatabasesAreExchangedAsInRedis(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestSwapDBMatchesRedis(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	ours, theirs := dial(t, address), dial(t, startRedis(t))
 	for _, line := range []string{
 		"MSET a zero b zero", "EXPIRE a 100", "SELECT 1", "SET a one", "RPUSH l 1 2 3", "WATCH b", "SWAPDB 0 1",
@@ -119,22 +119,22 @@ func TestDatabasesAreExchangedAsInRedis(t *testing.T) {
 		"MULTI", "SWAPDB 1 2", "EXEC", "KEYS l", "SELECT 2", "KEYS l",
 		"SWAPDB x 1", "SWAPDB 1 x", "SWAPDB 1 16", "SWAPDB -1 0", "SWAPDB 99999999999 0", "SWAPDB 1",
 	} {
-		require.Equal(t, theirs.ask(line), ours.ask(line), line)
+		require.Equal(t, theirs.roundTrip(line), ours.roundTrip(line), line)
 	}
 
-	_, address = start(t, newFake(), Options{Access: keep(t, "default on nopass resetkeys ~app:* +@all")})
-	require.Contains(t, dial(t, address).ask("SWAPDB 0 1"), "-NOPERM")
-	_, clustered := startBoth(t, newFake(), threeNodes())
+	_, address = startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "default on nopass resetkeys ~app:* +@all")})
+	require.Contains(t, dial(t, address).roundTrip("SWAPDB 0 1"), "-NOPERM")
+	_, clustered := startBoth(t, newFakeBackend(), threeNodes())
 	dial(t, clustered).do("SWAPDB 0 1", "-ERR SWAPDB is not allowed in cluster mode\r\n")
 }
 
 // Storing database 0 in one partition is invisible to clients, and keeps it separate from the other databases.
-func TestDatabase0CanBeWhole(t *testing.T) {
-	b := newFake()
+func TestSinglePartitionDatabase0(t *testing.T) {
+	b := newFakeBackend()
 	b.layout = ring.Whole
-	_, address := start(t, b, Options{})
+	_, address := startServer(t, b, Options{})
 	c := dial(t, address)
-	script(c,
+	expectReplies(c,
 		"MSET k zero other 1", "+OK",
 		"DBSIZE", ":2",
 		"KEYS k*", "*1 $1 k",
@@ -155,6 +155,6 @@ func TestDatabase0CanBeWhole(t *testing.T) {
 		"DBSIZE", ":0",
 	)
 	require.Contains(t, keyspaceOf(t, c), "db2:keys=2,")
-	_, stored := b.store.Get(ring.Whole.Stored(nil, 2, []byte("back")))
+	_, stored := b.store.Get(ring.Whole.AppendStoredKey(nil, 2, []byte("back")))
 	require.True(t, stored)
 }

@@ -12,29 +12,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 )
 
-func TestCollectionsAreThoseOfRedis(t *testing.T) {
+func TestCollectionsMatchRedis(t *testing.T) {
 	compareReplies(t, *differentialCommands/10, collectionNames, func(d *differential) func() []string {
-		d.learnDumps(t)
-		return d.known(t, collections{d.generator}.command)
+		d.captureCollectionDumps(t)
+		return d.supportedByBoth(t, collectionGenerator{d.generator}.command)
 	})
 }
 
-func TestAllCommandsOfCollectionsAreCompared(t *testing.T) {
-	c := collections{&generator{Rand: rand.New(rand.NewPCG(1, 1)), names: collectionNames, dumps: []string{"x"}}}
+func TestGeneratorCoversAllCollectionCommands(t *testing.T) {
+	c := collectionGenerator{&generator{Rand: rand.New(rand.NewPCG(1, 1)), names: collectionNames, dumps: []string{"x"}}}
 	made := map[string]bool{}
 	for range 20_000 {
 		made[strings.ToLower(c.command()[0])] = true
 	}
 	for _, s := range catalog.Commands.All() {
 		// TestBlockingCommandsInMultiMatchRedis covers the blocking commands.
-		if slices.Contains([]string{"hash", "list", "set", "sorted-set"}, s.Group) && !s.AwaitsElements() {
+		if slices.Contains([]string{"hash", "list", "set", "sorted-set"}, s.Group) && !s.IsBlockingWrite() {
 			require.True(t, made[s.Name], s.Name)
 		}
 	}
 }
 
 // captureCollectionDumps captures a DUMP payload for each type in each of its Redis encodings.
-func (d *differential) learnDumps(t *testing.T) {
+func (d *differential) captureCollectionDumps(t *testing.T) {
 	for _, makes := range []struct {
 		command string
 		each    string // template for each element's arguments; %d is a number
@@ -49,12 +49,12 @@ func (d *differential) learnDumps(t *testing.T) {
 			for i := range count {
 				args = append(args, strings.Fields(strings.ReplaceAll(makes.each, "%d", strconv.Itoa(i*i)))...)
 			}
-			d.learnDump(t, args...)
+			d.captureDump(t, args...)
 		}
 	}
-	d.learnDump(t, "RPUSH", "k", strings.Repeat("ab", 10_000), "", "-1", "\xff\xfe\x00\r\n")
-	d.learnDump(t, "HSET", "k", strings.Repeat("ab", 100), "v", "", "")
-	d.learnDump(t, "ZADD", "k", "inf", "a", "-inf", "b", "1e300", "")
+	d.captureDump(t, "RPUSH", "k", strings.Repeat("ab", 10_000), "", "-1", "\xff\xfe\x00\r\n")
+	d.captureDump(t, "HSET", "k", strings.Repeat("ab", 100), "v", "", "")
+	d.captureDump(t, "ZADD", "k", "inf", "a", "-inf", "b", "1e300", "")
 }
 
 // commandsOf returns the uppercase names of a server's commands.
@@ -67,7 +67,7 @@ func commandsOf(t *testing.T, c *client) []string {
 
 // supportedByBoth filters out commands that either server lacks. It also drops AUTH, because Redis 7.2 does not reply
 // to a wrong password in a pipeline.
-func (d *differential) known(t *testing.T, command func() []string) func() []string {
+func (d *differential) supportedByBoth(t *testing.T, command func() []string) func() []string {
 	ours, theirs := commandsOf(t, d.ours), commandsOf(t, d.theirs)
 	return func() []string {
 		for {

@@ -5,20 +5,20 @@ import (
 	"testing"
 )
 
-func TestPlacesAndCountersAreThoseOfRedis(t *testing.T) {
+func TestGeoAndHyperLogLogMatchRedis(t *testing.T) {
 	names := []string{"{x}places0", "{x}places1", "{x}counter0", "{x}counter1", "{x}counter2", "{x}text"}
 	compareReplies(t, *differentialCommands/100, names, func(d *differential) func() []string {
-		return places{d.generator}.command
+		return geoGenerator{d.generator}.command
 	})
 }
 
 // geoGenerator generates random geospatial and HyperLogLog commands. Each has at most one mistake: Redis looks up a
 // member before parsing all options, so with two mistakes it might report the other one.
-type places struct{ *generator }
+type geoGenerator struct{ *generator }
 
-func (g places) command() []string {
+func (g geoGenerator) command() []string {
 	if g.IntN(3) == 0 {
-		return g.counter()
+		return g.hyperLogLog()
 	}
 	k := "{x}places" + strconv.Itoa(g.IntN(2))
 	if g.IntN(50) == 0 {
@@ -44,13 +44,13 @@ func (g places) command() []string {
 			return append(append(args[:6], "BYRADIUS"), args[6:]...)
 		},
 		func() []string {
-			return append(append([]string{pick(g.generator, "GEORADIUS", "GEORADIUS_RO"), k}, g.point()...), append([]string{g.distance(), g.unit()}, g.shown()...)...)
+			return append(append([]string{pick(g.generator, "GEORADIUS", "GEORADIUS_RO"), k}, g.point()...), append([]string{g.distance(), g.unit()}, g.outputOptions()...)...)
 		},
 	)()
 }
 
 // point returns coordinates, usually close to the other points.
-func (g places) point() []string {
+func (g geoGenerator) point() []string {
 	around := pick(g.generator, 1.0, 1.0, 1.0, 170.0)
 	text := func(f float64) string { return strconv.FormatFloat(f, 'f', -1, 64) }
 	if g.IntN(60) == 0 {
@@ -59,24 +59,24 @@ func (g places) point() []string {
 	return []string{text((g.Float64()*2 - 1) * around), text((g.Float64()*2 - 1) * around / 2)}
 }
 
-func (g places) distance() string { return strconv.Itoa(g.IntN(1 << g.IntN(24))) }
+func (g geoGenerator) distance() string { return strconv.Itoa(g.IntN(1 << g.IntN(24))) }
 
-func (g places) unit() string {
+func (g geoGenerator) unit() string {
 	if g.IntN(40) == 0 {
 		return "inch"
 	}
 	return pick(g.generator, "m", "KM", "ft", "mi")
 }
 
-func (g places) shape() []string {
+func (g geoGenerator) shape() []string {
 	shape := []string{"BYRADIUS", g.distance(), g.unit()}
 	if g.IntN(2) == 0 {
 		shape = []string{"BYBOX", g.distance(), g.distance(), g.unit()}
 	}
-	return append(shape, g.shown()...)
+	return append(shape, g.outputOptions()...)
 }
 
-func (g places) shown() []string {
+func (g geoGenerator) outputOptions() []string {
 	args := pick(g.generator, nil, []string{"ASC"}, []string{"DESC"})
 	for _, word := range []string{"WITHDIST", "WITHHASH", "WITHCOORD"} {
 		if g.IntN(2) == 0 {
@@ -89,7 +89,7 @@ func (g places) shown() []string {
 	return args
 }
 
-func (g places) counter() []string {
+func (g geoGenerator) hyperLogLog() []string {
 	k, other := "{x}counter"+strconv.Itoa(g.IntN(3)), "{x}counter"+strconv.Itoa(g.IntN(3))
 	if g.IntN(50) == 0 {
 		k = "{x}text"

@@ -11,12 +11,12 @@ import (
 )
 
 // Not compared: IDs derived from the clock, blocking reads, and fields added after Redis 7.0.
-func TestStreamsAreThoseOfRedis(t *testing.T) {
+func TestStreamsMatchRedis(t *testing.T) {
 	compareReplies(t, *differentialCommands/50, streamNames, func(d *differential) func() []string {
 		for i := range 3 {
-			d.learnStream(t, 1+i*i*150)
+			d.captureStreamDump(t, 1+i*i*150)
 		}
-		return (&streamCommands{generator: d.generator}).command
+		return (&streamGenerator{generator: d.generator}).command
 	})
 }
 
@@ -24,7 +24,7 @@ var streamNames = []string{"{x}0", "{x}1", "{x}2"}
 
 // captureStreamDump captures the DUMP payload of a stream with the given number of entries, a deleted entry and a
 // consumer group.
-func (d *differential) learnStream(t *testing.T, entries int) {
+func (d *differential) captureStreamDump(t *testing.T, entries int) {
 	var lines []byte
 	for i := range entries {
 		lines = appendCommand(lines, []string{"XADD", "k", fmt.Sprint(i + 1), "f" + strconv.Itoa(i%20/19), strconv.Itoa(i * i * i), "g", ""})
@@ -41,49 +41,49 @@ func (d *differential) learnStream(t *testing.T, entries int) {
 			t.Fatal(err)
 		}
 	}
-	d.learnDump(t, "TYPE", "k")
+	d.captureDump(t, "TYPE", "k")
 }
 
 // streamGenerator generates random stream commands, most of them valid.
-type streamCommands struct {
+type streamGenerator struct {
 	*generator
 	last int // approximately the highest ID
 }
 
-func (g *streamCommands) id() string {
+func (g *streamGenerator) id() string {
 	n := strconv.Itoa(g.IntN(g.last + 3))
 	return pick(g.generator, n, n, n, n+"-0", n+"-"+strconv.Itoa(g.IntN(4)), n+"-18446744073709551615", "0", "00"+n, "18446744073709551615")
 }
 
-func (g *streamCommands) ids() (all []string) {
+func (g *streamGenerator) ids() (all []string) {
 	for range 1 + g.IntN(4) {
 		all = append(all, g.id())
 	}
 	return all
 }
 
-func (g *streamCommands) between() (args []string) {
+func (g *streamGenerator) idRange() (args []string) {
 	for range 2 {
 		args = append(args, pick(g.generator, "-", "+", g.id(), g.id(), "("+g.id(), "(+", "x"))
 	}
 	return args
 }
 
-func (g *streamCommands) some(options ...string) []string {
+func (g *streamGenerator) maybe(options ...string) []string {
 	if g.IntN(3) == 0 {
 		return options
 	}
 	return nil
 }
 
-func (g *streamCommands) count() string { return strconv.Itoa(g.IntN(12)) }
+func (g *streamGenerator) count() string { return strconv.Itoa(g.IntN(12)) }
 
-func (g *streamCommands) trim() []string {
+func (g *streamGenerator) trim() []string {
 	return pick(g.generator, []string{"MAXLEN", strconv.Itoa(g.IntN(300))}, []string{"MAXLEN", "=", g.count()}, []string{"MINID", g.id()},
 		[]string{"MINID", "="}, []string{"MAXLEN", "-1"}, []string{"MAXLEN", "5", "MINID", "1"}, []string{"MAXLEN", "5", "LIMIT", "3"})
 }
 
-func (g *streamCommands) command() []string {
+func (g *streamGenerator) command() []string {
 	k, group, consumer := g.key(), "g"+strconv.Itoa(g.IntN(2)), "c"+strconv.Itoa(g.IntN(3))
 	join := func(parts ...[]string) (args []string) {
 		for _, p := range parts {
@@ -97,28 +97,28 @@ func (g *streamCommands) command() []string {
 		func() []string { return join([]string{"XDEL", k}, g.ids()) },
 		func() []string { return []string{"XLEN", k} },
 		func() []string {
-			return join([]string{pick(g.generator, "XRANGE", "XREVRANGE"), k}, g.between(), g.some("COUNT", g.count()))
+			return join([]string{pick(g.generator, "XRANGE", "XREVRANGE"), k}, g.idRange(), g.maybe("COUNT", g.count()))
 		},
 		func() []string {
-			return join([]string{"XREAD"}, g.some("COUNT", g.count()), []string{"STREAMS", k, g.key(), g.id(), g.id()})
+			return join([]string{"XREAD"}, g.maybe("COUNT", g.count()), []string{"STREAMS", k, g.key(), g.id(), g.id()})
 		},
 		func() []string {
-			return join([]string{"XREADGROUP", "GROUP", group, consumer}, g.some("COUNT", g.count()), g.some("NOACK"),
+			return join([]string{"XREADGROUP", "GROUP", group, consumer}, g.maybe("COUNT", g.count()), g.maybe("NOACK"),
 				[]string{"STREAMS", k, pick(g.generator, ">", ">", ">", g.id())})
 		},
 		func() []string { return join([]string{"XACK", k, group}, g.ids()) },
 		func() []string { return []string{"XPENDING", k, group} },
 		func() []string {
-			return join([]string{"XPENDING", k, group}, g.some("IDLE", "0"), g.between(), []string{g.count()}, g.some(consumer))
+			return join([]string{"XPENDING", k, group}, g.maybe("IDLE", "0"), g.idRange(), []string{g.count()}, g.maybe(consumer))
 		},
 		func() []string {
-			return join([]string{"XCLAIM", k, group, consumer, idle}, g.ids(), g.some("JUSTID"), g.some("FORCE"), g.some("RETRYCOUNT", g.count()), g.some("LASTID", g.id()))
+			return join([]string{"XCLAIM", k, group, consumer, idle}, g.ids(), g.maybe("JUSTID"), g.maybe("FORCE"), g.maybe("RETRYCOUNT", g.count()), g.maybe("LASTID", g.id()))
 		},
 		func() []string {
-			return join([]string{"XAUTOCLAIM", k, group, consumer, idle, g.id()}, g.some("COUNT", g.count()), g.some("JUSTID"))
+			return join([]string{"XAUTOCLAIM", k, group, consumer, idle, g.id()}, g.maybe("COUNT", g.count()), g.maybe("JUSTID"))
 		},
 		func() []string {
-			return join([]string{"XGROUP", "CREATE", k, group, pick(g.generator, "$", "0", g.id())}, g.some("MKSTREAM"), g.some("ENTRIESREAD", g.count()))
+			return join([]string{"XGROUP", "CREATE", k, group, pick(g.generator, "$", "0", g.id())}, g.maybe("MKSTREAM"), g.maybe("ENTRIESREAD", g.count()))
 		},
 		func() []string {
 			return join([]string{"XGROUP", "SETID", k, group, pick(g.generator, "$", "-", g.id())})
@@ -140,7 +140,7 @@ func (g *streamCommands) command() []string {
 	return args
 }
 
-func (g *streamCommands) add() []string {
+func (g *streamGenerator) add() []string {
 	args := []string{"XADD", g.key()}
 	if g.IntN(10) == 0 {
 		args = append(args, "NOMKSTREAM")
@@ -159,18 +159,18 @@ func (g *streamCommands) add() []string {
 
 // withoutCounts removes the XINFO fields that differ between versions: consumers that received nothing, a group's
 // progress in a trimmed stream, and the size of the radix tree.
-func withoutCounts(reply string) string { return counted.ReplaceAllString(reply, "") }
+func withoutCounts(reply string) string { return countFields.ReplaceAllString(reply, "") }
 
 // withoutIdle removes the idle times from an XPENDING reply.
-func withoutIdle(reply string) string { return idleSince.ReplaceAllString(reply, "$1") }
+func withoutIdle(reply string) string { return idleField.ReplaceAllString(reply, "$1") }
 
-var idleSince = regexp.MustCompile(`(\$\d+\r\nc\d\r\n):\d+`)
+var idleField = regexp.MustCompile(`(\$\d+\r\nc\d\r\n):\d+`)
 
-var counted = regexp.MustCompile(`(consumers|entries-read|lag|radix-tree-keys|radix-tree-nodes)\r\n(:-?\d+|\$-1|_)`)
+var countFields = regexp.MustCompile(`(consumers|entries-read|lag|radix-tree-keys|radix-tree-nodes)\r\n(:-?\d+|\$-1|_)`)
 
 // Redis restores streams dumped by ringkv, with deep payload validation enabled.
 func TestRedisRestoresStreams(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	ours, theirs := dial(t, address), dial(t, startRedis(t))
 	theirs.do("CONFIG SET sanitize-dump-payload yes", "+OK\r\n")
 	ask := func(c *client, args ...string) string {

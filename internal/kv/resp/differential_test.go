@@ -24,7 +24,7 @@ var (
 
 // startRedis runs a real redis-server until the test ends and returns its address.
 func startRedis(t *testing.T, options ...string) string {
-	path := program(t, "redis-server", "redis-server")
+	path := requireBinary(t, "redis-server", "redis-server")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	address := l.Addr().String()
@@ -105,7 +105,7 @@ func appendCommand(b []byte, args []string) []byte {
 
 // Not compared: SCAN with a negative cursor, which Redis treats as a large one; COMMAND GETKEYS with only a name, whose
 // arity Redis 7.2 corrected; and replies that identify the server. See also allowedDifferences.
-func TestRepliesAreThoseOfRedis(t *testing.T) {
+func TestRepliesMatchRedis(t *testing.T) {
 	compareReplies(t, *differentialCommands, stringNames, func(d *differential) func() []string { return d.generator.command })
 }
 
@@ -144,7 +144,7 @@ func newDifferential(t *testing.T, protocol int, seed uint64) *differential {
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, uint64(protocol))), base: time.Now().Unix()}
 	address := *differentialAddress
 	if address == "" {
-		_, address = start(t, newFake(), Options{})
+		_, address = startServer(t, newFakeBackend(), Options{})
 	} else {
 		g.tag = "{x}"
 	}
@@ -161,13 +161,13 @@ func newDifferential(t *testing.T, protocol int, seed uint64) *differential {
 		"", "0", "-128", "127", "32767", "-32768", "2147483647", "-2147483648", "2147483648", "007", "text",
 		strings.Repeat("a", 63), strings.Repeat("ab", 100), strings.Repeat("abc", 10_000), "\x00\xff\r\n",
 	} {
-		d.learnDump(t, "SET", "k", value)
+		d.captureDump(t, "SET", "k", value)
 	}
 	return d
 }
 
 // captureDump runs a command that creates the key k in Redis, and saves its DUMP payload for RESTORE.
-func (d *differential) learnDump(t *testing.T, command ...string) {
+func (d *differential) captureDump(t *testing.T, command ...string) {
 	var replies [3]string
 	d.theirs.send(string(appendCommand(appendCommand(appendCommand(nil, command), []string{"DUMP", "k"}), []string{"DEL", "k"})))
 	for i := range replies {
@@ -227,9 +227,9 @@ func (d *differential) batch(t *testing.T, done int) int {
 
 // Not compared: a zero byte in an inline command, on which Redis hangs, and oversized input, for which ringkv's errors
 // are more detailed.
-func TestMalformedInputIsAnsweredAsByRedis(t *testing.T) {
+func TestMalformedInputMatchesRedis(t *testing.T) {
 	redisAddress := startRedis(t)
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	for _, input := range []string{
 		"*x\r\n", "*2147483648\r\n", "*-5\r\nPING\r\n", "*0\r\nPING\r\n", "*1\r\nPING\r\n", "*1\r\n$x\r\n", "*1\r\n$-1\r\n",
 		"*1\r\n$04\r\nPING\r\n", "*+1\r\n", "* 1\r\n", "*1\r\n$4\r\nPINGxyPING\r\n", "*1\rx$4\ryPINGzz",
@@ -251,9 +251,9 @@ func TestMalformedInputIsAnsweredAsByRedis(t *testing.T) {
 }
 
 // The order of SCAN is our own, but a full scan finds the same keys.
-func TestFullScansFindTheKeysOfRedis(t *testing.T) {
+func TestFullScanMatchesRedis(t *testing.T) {
 	redisAddress := startRedis(t)
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	var found [2][]string
 	for i, a := range []string{address, redisAddress} {
 		c := dial(t, a)

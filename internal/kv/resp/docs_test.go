@@ -69,12 +69,12 @@ const groupNames = "calls a group group since 7.2"
 // block's first argument.
 const inBlocks = "has its words before blocks"
 
-func TestDocsAreThoseOfRedis(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestCommandDocsMatchRedis(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	ours, theirs := redis.NewClient(&redis.Options{Addr: address, Protocol: 2}), redis.NewClient(&redis.Options{Addr: startRedis(t), Protocol: 2})
 	defer ours.Close()
 	defer theirs.Close()
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
 		if s.Flags&command.Internal != 0 || infoDiffers[s.FullName] == unknownTo70 {
 			continue
@@ -83,13 +83,13 @@ func TestDocsAreThoseOfRedis(t *testing.T) {
 		if docsDiffer[s.FullName] != "" {
 			compare = require.NotEqual
 		}
-		compare(t, documented(t, theirs, s.FullName), documented(t, ours, s.FullName), s.FullName)
+		compare(t, normalizedDocs(t, theirs, s.FullName), normalizedDocs(t, ours, s.FullName), s.FullName)
 	}
 }
 
 // normalizedDocs returns a command's COMMAND DOCS without the history, which only Redis has, and with free text reduced
 // to its presence.
-func documented(t *testing.T, c *redis.Client, name string) map[string]any {
+func normalizedDocs(t *testing.T, c *redis.Client, name string) map[string]any {
 	reply, err := c.Do(context.Background(), "COMMAND", "DOCS", name).Slice()
 	require.NoError(t, err)
 	require.Len(t, reply, 2, name)
@@ -102,16 +102,16 @@ func documented(t *testing.T, c *redis.Client, name string) map[string]any {
 			out[words] = true
 		}
 	}
-	out["arguments"] = shapes(out["arguments"])
+	out["arguments"] = argumentShapes(out["arguments"])
 	if out["subcommands"] != nil {
 		out["subcommands"] = true // compared separately
 	}
 	return out
 }
 
-func TestRedisCLIHelpsWithWhatTheServerDocuments(t *testing.T) {
-	cli := program(t, "redis-cli", "redis-tools")
-	_, address := start(t, newFake(), Options{})
+func TestRedisCLIHelpUsesCommandDocs(t *testing.T) {
+	cli := requireBinary(t, "redis-cli", "redis-tools")
+	_, address := startServer(t, newFakeBackend(), Options{})
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
 	for name, hint := range map[string]string{
@@ -128,7 +128,7 @@ func TestRedisCLIHelpsWithWhatTheServerDocuments(t *testing.T) {
 }
 
 // argumentShapes describes arguments without the version that added them, which only Redis reports.
-func shapes(arguments any) string {
+func argumentShapes(arguments any) string {
 	if arguments == nil {
 		return ""
 	}
@@ -149,7 +149,7 @@ func shapes(arguments any) string {
 			shape += fmt.Sprint(" ", flags)
 		}
 		if inner := a["arguments"]; inner != nil {
-			shape += " {" + shapes(inner) + "}"
+			shape += " {" + argumentShapes(inner) + "}"
 		}
 		out = append(out, shape)
 	}

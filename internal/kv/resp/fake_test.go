@@ -36,7 +36,7 @@ func seed(t testing.TB) uint64 {
 }
 
 // fakeBackend is a backend with one store and no log.
-type fake struct {
+type fakeBackend struct {
 	store    *store.Store
 	now      func() int64
 	contexts chan *command.Context // not a sync.Pool, because tests count allocations
@@ -44,8 +44,8 @@ type fake struct {
 	layout   ring.Layout
 }
 
-func newFake() *fake {
-	f := &fake{
+func newFakeBackend() *fakeBackend {
+	f := &fakeBackend{
 		store:    store.New(7),
 		now:      func() int64 { return time.Now().UnixMilli() },
 		contexts: make(chan *command.Context, 16),
@@ -56,7 +56,7 @@ func newFake() *fake {
 	return f
 }
 
-func (f *fake) Submit(calls []*command.Call) {
+func (f *fakeBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		if catalog.Commands.Executable(c.Args) != c.Spec {
 			panic(fmt.Sprintf("another node would not understand %q", c.Args[0]))
@@ -68,7 +68,7 @@ func (f *fake) Submit(calls []*command.Call) {
 	}
 }
 
-func (f *fake) run(c *command.Call) {
+func (f *fakeBackend) run(c *command.Call) {
 	ctx := <-f.contexts
 	ctx.Now, ctx.Databases = f.now(), f.layout
 	if c.Spec.IsWrite() {
@@ -84,33 +84,33 @@ func (f *fake) run(c *command.Call) {
 	c.Finish()
 }
 
-func (f *fake) Info() []InfoSection {
+func (f *fakeBackend) Info() []InfoSection {
 	return []InfoSection{
 		{"Memory", []InfoField{{"used_memory", "1"}}},
 		{"Stats", []InfoField{{"expired_keys", "0"}}},
 	}
 }
 
-func (f *fake) Format() int { return formats.Latest }
+func (f *fakeBackend) Format() int { return formats.Latest }
 
-func (f *fake) Layout() ring.Layout { return f.layout }
+func (f *fakeBackend) Layout() ring.Layout { return f.layout }
 
-func (f *fake) Copies() (held, synced int) { return 3, 2 }
+func (f *fakeBackend) AckedReplicas() (held, synced int) { return 3, 2 }
 
-func (f *fake) Settings() []Setting {
+func (f *fakeBackend) Settings() []Setting {
 	return []Setting{{"maxmemory", "0"}, {"databases", "1"}}
 }
 
-func (f *fake) OnlyReads(function string) bool {
+func (f *fakeBackend) IsReadOnlyFunction(function string) bool {
 	f.store.RLock()
 	defer f.store.RUnlock()
-	return scripts.OnlyReads(f.store, function)
+	return scripts.IsReadOnlyFunction(f.store, function)
 }
 
-func (f *fake) Setting(name string) string {
+func (f *fakeBackend) Setting(name string) string {
 	f.store.RLock()
 	defer f.store.RUnlock()
-	return string(f.store.Document(store.Settings, name))
+	return string(f.store.Metadata(store.Settings, name))
 }
 
 // hideSockets makes startServer wrap its connections so that, like TLS connections, they bypass the event loops.
@@ -124,7 +124,7 @@ func (l hidingListener) Accept() (net.Conn, error) {
 }
 
 // startServer serves the backend on a loopback port until the test ends.
-func start(t testing.TB, b Backend, o Options) (*Server, string) {
+func startServer(t testing.TB, b Backend, o Options) (*Server, string) {
 	t.Helper()
 	o.Backend = b
 	s := New(o)

@@ -12,18 +12,18 @@ import (
 )
 
 // syncLog is a log buffer that is safe for concurrent use.
-type logged struct {
+type syncLog struct {
 	mu   sync.Mutex
 	text bytes.Buffer
 }
 
-func (l *logged) Write(b []byte) (int, error) {
+func (l *syncLog) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.Write(b)
 }
 
-func (l *logged) String() string {
+func (l *syncLog) String() string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.text.String()
@@ -31,8 +31,8 @@ func (l *logged) String() string {
 
 // A malicious web page can make a browser send these requests.
 func TestAnHTTPRequestExecutesNothing(t *testing.T) {
-	log := &logged{}
-	_, address := start(t, newFake(), Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
+	log := &syncLog{}
+	_, address := startServer(t, newFakeBackend(), Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
 	other := dial(t, address)
 	for _, request := range []string{
 		"POST / HTTP/1.1\r\nHost: a\r\n\r\nSET x 1\r\n",
@@ -42,7 +42,7 @@ func TestAnHTTPRequestExecutesNothing(t *testing.T) {
 		"MULTI\r\nSET x 1\r\nPOST /\r\nEXEC\r\n",
 	} {
 		c := dial(t, address)
-		c.sendBeside(request)
+		c.sendAsync(request)
 		if !strings.HasPrefix(request, "MULTI") {
 			for line := ""; !strings.Contains(line, "not HTTP"); {
 				var err error
@@ -58,19 +58,19 @@ func TestAnHTTPRequestExecutesNothing(t *testing.T) {
 	c.expect("+OK\r\n")
 	other.do("MGET before x", "*2\r\n$1\r\n1\r\n$-1\r\n") // earlier commands were executed, as in Redis
 	require.Equal(t, 1, strings.Count(log.String(), "HTTP request"), "once a minute is enough: %s", log)
-	require.NotContains(t, other.ask("COMMAND LIST"), "post")
+	require.NotContains(t, other.roundTrip("COMMAND LIST"), "post")
 	other.do("COMMAND INFO post host:", "*2\r\n$-1\r\n$-1\r\n")
 }
 
-func TestTheSlowLogHidesWhatRedisHides(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestSlowLogRedactionMatchesRedis(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	redisAddress := startRedis(t)
 	arguments := regexp.MustCompile(`(?s)^\*1\r\n\*6\r\n:\d+\r\n:\d+\r\n:\d+\r\n(.*)\$\d+\r\n127\.0\.0\.1:\d+\r\n\$0\r\n\r\n$`)
 	shown := func(address, line string) string {
 		c := dial(t, address)
 		c.do("CONFIG SET slowlog-log-slower-than 0", "+OK\r\n")
-		c.ask(line)
-		reply := c.ask("SLOWLOG GET 1")
+		c.roundTrip(line)
+		reply := c.roundTrip("SLOWLOG GET 1")
 		found := arguments.FindStringSubmatch(reply)
 		require.NotNil(t, found, "%s: %q", line, reply)
 		return found[1]

@@ -13,19 +13,19 @@ import (
 )
 
 // scriptedConn is a connection with fixed input.
-type scripted struct {
+type scriptedConn struct {
 	net.Conn // nil; supplies the unused methods
 	in       *bytes.Reader
 	out      bytes.Buffer
 }
 
-func (s *scripted) Read(b []byte) (int, error)     { return s.in.Read(b) }
-func (s *scripted) Write(b []byte) (int, error)    { return s.out.Write(b) }
-func (*scripted) Close() error                     { return nil }
-func (*scripted) LocalAddr() net.Addr              { return &net.TCPAddr{} }
-func (*scripted) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
-func (*scripted) SetReadDeadline(time.Time) error  { return nil }
-func (*scripted) SetWriteDeadline(time.Time) error { return nil }
+func (s *scriptedConn) Read(b []byte) (int, error)     { return s.in.Read(b) }
+func (s *scriptedConn) Write(b []byte) (int, error)    { return s.out.Write(b) }
+func (*scriptedConn) Close() error                     { return nil }
+func (*scriptedConn) LocalAddr() net.Addr              { return &net.TCPAddr{} }
+func (*scriptedConn) RemoteAddr() net.Addr             { return &net.TCPAddr{} }
+func (*scriptedConn) SetReadDeadline(time.Time) error  { return nil }
+func (*scriptedConn) SetWriteDeadline(time.Time) error { return nil }
 
 // FuzzServer checks that any input produces well-formed replies, and that the connection ends at EOF.
 func FuzzServer(f *testing.F) {
@@ -37,16 +37,16 @@ func FuzzServer(f *testing.F) {
 	} {
 		f.Add([]byte(input))
 	}
-	server := New(Options{Backend: newFake(), MaxBulkBytes: 1 << 16})
+	server := New(Options{Backend: newFakeBackend(), MaxBulkBytes: 1 << 16})
 	f.Fuzz(func(t *testing.T, input []byte) {
 		for _, word := range []string{"pause", "range", "setbit", "bitfield", "bitop", "kill", "config", "sleep"} {
 			if strings.Contains(strings.ToLower(string(input)), word) {
 				return // these affect other clients, are slow, or allocate half a gigabyte
 			}
 		}
-		client := &scripted{in: bytes.NewReader(input)}
+		client := &scriptedConn{in: bytes.NewReader(input)}
 		c := newConn(server, client)
-		newOwnGoroutine(c, client).run(c)
+		newGoroutineDriver(c, client).run(c)
 		all := client.out.Bytes()
 		for rest := all; len(rest) > 0; {
 			size, ok := command.ReplySize(rest)

@@ -9,7 +9,7 @@ import (
 // collectionGenerator generates random commands on hashes, lists, sets and sorted sets, most of them valid. Each type
 // has its own keys, but a command occasionally gets a key of another type. All keys are in one slot, so that SORT can
 // read the keys that its patterns match.
-type collections struct{ *generator }
+type collectionGenerator struct{ *generator }
 
 // collectionNames lists the keys that may hold any type. There are also sorted sets with equal scores; see
 // sortedSetKey.
@@ -18,12 +18,12 @@ var collectionNames = []string{
 	"{x}scores0", "{x}scores1", "{x}scores2", "{x}text", "{x}",
 }
 
-func (g collections) command() []string {
+func (g collectionGenerator) command() []string {
 	if g.IntN(8) == 0 {
 		return g.generator.command()
 	}
 	if g.IntN(300) == 0 {
-		return g.waiting()
+		return g.blocking()
 	}
 	args := pick(g.generator, g.hash, g.list, g.set, g.sortedSet, g.general)()
 	switch n := g.IntN(60); { // too many or too few arguments
@@ -40,22 +40,22 @@ func (g collections) command() []string {
 }
 
 // keyOf usually returns a key of the given type.
-func (g collections) of(kind string) string {
+func (g collectionGenerator) keyOf(kind string) string {
 	if g.IntN(30) == 0 {
 		return g.key()
 	}
 	return "{x}" + kind + strconv.Itoa(g.IntN(3))
 }
 
-func (g collections) several(kind string) (keys []string) {
+func (g collectionGenerator) keysOf(kind string) (keys []string) {
 	for range 1 + g.IntN(4) {
-		keys = append(keys, g.of(kind))
+		keys = append(keys, g.keyOf(kind))
 	}
 	return keys
 }
 
 // withCount prefixes keys with their count, which is occasionally wrong.
-func (g collections) counted(keys []string) []string {
+func (g collectionGenerator) withCount(keys []string) []string {
 	n := strconv.Itoa(len(keys))
 	if g.IntN(25) == 0 {
 		n = pick(g.generator, "0", "-1", "x", "1", "2", "9223372036854775807")
@@ -65,7 +65,7 @@ func (g collections) counted(keys []string) []string {
 
 // element returns an element that is usually short and often repeated. No two elements are equal up to a zero byte,
 // because SORT ALPHA would order those arbitrarily.
-func (g collections) element() string {
+func (g collectionGenerator) element() string {
 	switch g.IntN(25) {
 	case 0:
 		return strings.ReplaceAll(g.value(), "\x00", "0")
@@ -80,7 +80,7 @@ func (g collections) element() string {
 }
 
 // elements returns a few elements, or occasionally enough to exceed the compact encodings.
-func (g collections) elements() (all []string) {
+func (g collectionGenerator) elements() (all []string) {
 	n := 1 + g.IntN(4)
 	if g.IntN(15) == 0 {
 		n = g.IntN(200)
@@ -92,25 +92,25 @@ func (g collections) elements() (all []string) {
 }
 
 // count returns a count argument.
-func (g collections) times() string {
+func (g collectionGenerator) count() string {
 	return pick(g.generator, "0", "1", "2", "3", "10", "1000", "-1", "-3", "x", strconv.Itoa(g.IntN(100)))
 }
 
 // position returns an index into a collection.
-func (g collections) place() string {
+func (g collectionGenerator) position() string {
 	if g.IntN(20) == 0 {
 		return g.integer()
 	}
-	return g.near()
+	return g.smallIndex()
 }
 
 // smallIndex returns an index that fits in 32 bits, because some Redis commands truncate larger ones.
-func (g collections) near() string {
+func (g collectionGenerator) smallIndex() string {
 	return strconv.Itoa(g.IntN(1+g.IntN(200)) * pick(g.generator, 1, -1))
 }
 
 // maybe returns a random subset of options.
-func (g collections) some(options ...[]string) (chosen []string) {
+func (g collectionGenerator) maybe(options ...[]string) (chosen []string) {
 	for _, o := range options {
 		if g.IntN(3) == 0 {
 			chosen = append(chosen, o...)
@@ -124,7 +124,7 @@ func (g collections) some(options ...[]string) (chosen []string) {
 
 // general returns a command for keys of any type, or a full scan of a collection. Partial scans are avoided because
 // each server chooses where to stop.
-func (g collections) general() []string {
+func (g collectionGenerator) general() []string {
 	k := g.key()
 	return pick(g.generator,
 		func() []string { return []string{pick(g.generator, "TYPE", "EXISTS", "PERSIST", "TTL"), k} },
@@ -147,8 +147,8 @@ func (g collections) general() []string {
 			case 1:
 				scan, kind = "ZSCAN", "scores"
 			}
-			return append([]string{scan, g.of(kind), pick(g.generator, "0", "0", "0", "0", "x", "-"), "COUNT", "10000"},
-				g.some([]string{"MATCH", pick(g.generator, "*", "1*", "?", "[^2]*", "")}, []string{"COUNT", pick(g.generator, "10000", "10000", "0", "x")})...)
+			return append([]string{scan, g.keyOf(kind), pick(g.generator, "0", "0", "0", "0", "x", "-"), "COUNT", "10000"},
+				g.maybe([]string{"MATCH", pick(g.generator, "*", "1*", "?", "[^2]*", "")}, []string{"COUNT", pick(g.generator, "10000", "10000", "0", "x")})...)
 		},
 		g.sort,
 	)()
@@ -156,9 +156,9 @@ func (g collections) general() []string {
 
 // sort returns a SORT command. It avoids cases that Redis orders arbitrarily: equal alphabetic weights, and LIMIT
 // without an order. Stored results are sorted with ALPHA; see allowedDifferences for numbers.
-func (g collections) sort() []string {
+func (g collectionGenerator) sort() []string {
 	name := pick(g.generator, "SORT", "SORT", "SORT_RO")
-	args := []string{name, g.of(pick(g.generator, "list", "set", "scores"))}
+	args := []string{name, g.keyOf(pick(g.generator, "list", "set", "scores"))}
 	var by, store []string
 	switch g.IntN(6) {
 	case 0:
@@ -169,14 +169,14 @@ func (g collections) sort() []string {
 	if g.IntN(2) == 0 && (by == nil || !strings.Contains(by[1], "*")) {
 		args = append(args, "ALPHA")
 		if name == "SORT" && g.IntN(2) == 0 {
-			store = []string{"STORE", g.of("list")}
+			store = []string{"STORE", g.keyOf("list")}
 		}
 	}
 	args = append(args, by...)
 	if by == nil {
-		args = append(args, g.some([]string{"LIMIT", g.place(), g.times()})...)
+		args = append(args, g.maybe([]string{"LIMIT", g.position(), g.count()})...)
 	}
-	args = append(args, g.some([]string{pick(g.generator, "DESC", "asc")}, []string{"GET", "#"}, []string{"GET", pick(g.generator, "{x}hash*->1", "{x}hash0->*", "{x}text*", "{x}none*")})...)
+	args = append(args, g.maybe([]string{pick(g.generator, "DESC", "asc")}, []string{"GET", "#"}, []string{"GET", pick(g.generator, "{x}hash*->1", "{x}hash0->*", "{x}text*", "{x}none*")})...)
 	return append(args, store...)
 }
 

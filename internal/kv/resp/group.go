@@ -23,20 +23,20 @@ const (
 // group is a run of commands of one connection that are submitted together; see order.go. The next group starts when
 // all commands of this one are complete.
 type group struct {
-	size   int             // number of conn.calls in use
-	remote []*command.Call // calls for the backend
-	step   step            // set if the only remote call is a step
-	alone  bool            // later commands must wait for this group
-	told   bool            // subscription confirmations or invalidations of the client's own writes must precede later replies
+	size        int             // number of conn.calls in use
+	remote      []*command.Call // calls for the backend
+	step        step            // set if the only remote call is a step
+	sealed      bool            // later commands must wait for this group
+	flushPushes bool            // subscription confirmations or invalidations of the client's own writes must precede later replies
 	ordering
 
-	begun     bool     // the group is executing
-	held      bool     // execution waits for CLIENT PAUSE or a reply delay
-	collected int      // number of calls whose replies were collected
-	bytes     int      // size of those replies
-	late      int      // 1-based index of a call that was incomplete when its reply was due
-	waited    bool     // a late call has been collected
-	awaited   *awaited // the group's blocking command, once it has finished
+	started          bool             // the group is executing
+	delayed          bool             // execution waits for CLIENT PAUSE or a reply delay
+	collected        int              // number of calls whose replies were collected
+	bytes            int              // size of those replies
+	late             int              // 1-based index of a call that was incomplete when its reply was due
+	waited           bool             // a late call has been collected
+	finishedBlocking *blockingCommand // the group's blocking command, once it has finished
 
 	// next is a command that was parsed but belongs to the next group.
 	next     *command.Spec
@@ -51,18 +51,18 @@ func (c *conn) fillGroup() bool {
 	g := &c.group
 	clear(g.remote)
 	*g = group{remote: g.remote[:0], ordering: ordering{newest: g.newest[:0]}, next: g.next, nextArgs: g.nextArgs, err: g.err}
-	if !c.knowUsers() {
+	if !c.refreshUser() {
 		return false
 	}
 	if spec, args := g.next, g.nextArgs; spec != nil {
 		g.next, g.nextArgs = nil, nil
-		if !c.free && c.mayNot(spec, args) { // permissions may have changed since it was parsed
-			c.answer(nil, args)
+		if !c.unrestricted && c.denies(spec, args) { // permissions may have changed since it was parsed
+			c.executeLocal(nil, args)
 		} else {
 			c.admit(spec, args)
 		}
 	}
-	for g.size < c.window && !c.closing && g.err == nil && g.step.spec == nil && !g.alone && (c.nap == 0 || g.size == 0) {
+	for g.size < c.window && !c.closing && g.err == nil && g.step.spec == nil && !g.sealed && (c.replyDelay == 0 || g.size == 0) {
 		from := len(c.slab)
 		slab, ok, err := c.parser.command(c.slab)
 		c.slab = slab
@@ -74,25 +74,25 @@ func (c *conn) fillGroup() bool {
 			break
 		}
 		args := slab[from:len(slab):len(slab)]
-		c.refusal.Reset()
-		spec, args := c.enter(c.resolve(args), args)
+		c.rejection.Reset()
+		spec, args := c.translate(c.resolve(args), args)
 		switch {
 		case spec == nil:
-			c.shard.refuse(args)
-			c.refuseTransaction(args)
-			c.answer(nil, args)
+			c.shard.countRejected(args)
+			c.abortTransaction(args)
+			c.executeLocal(nil, args)
 			continue
 		case c.multi != nil && !immediate[spec.FullName]:
-			c.answer(spec, args)
+			c.executeLocal(spec, args)
 			continue
 		}
 		logged, loggedArgs := c.asLoggedRead(spec, args)
 		switch {
 		case spec.Scope != command.Connection && c.conflicts(logged, loggedArgs),
 			(spec == execSpec || spec == watchSpec || spec == migrateSpec) && len(g.remote) > 0,
-			spec.Pauses(args) && g.size > 0,
+			spec.MayBlock(args) && g.size > 0,
 			c.couldReorderMessages(spec, args),
-			spec.Flags&command.PubSub != 0 && c.comesAfter(spec):
+			spec.Flags&command.PubSub != 0 && c.pubSubMustWait(spec):
 			g.next, g.nextArgs = spec, args
 			return true
 		}
@@ -103,22 +103,22 @@ func (c *conn) fillGroup() bool {
 
 // resolve looks up and authorizes a command. On failure it sets c.rejection and returns nil.
 func (c *conn) resolve(args [][]byte) *command.Spec {
-	spec := catalog.Commands.Resolve(args, &c.refusal)
-	if !c.free && c.mayNot(spec, args) {
+	spec := catalog.Commands.Resolve(args, &c.rejection)
+	if !c.unrestricted && c.denies(spec, args) {
 		return nil
 	}
 	if spec != nil && c.proto < 3 && c.isSubscribed() && !whileSubscribed[spec.FullName] {
-		c.refusal.Error("ERR Can't execute '" + spec.FullName + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
+		c.rejection.Error("ERR Can't execute '" + spec.FullName + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 		return nil
 	}
 	switch {
 	case spec == nil || spec.Flags&(command.ClusterOnly|command.Debugging) == 0:
 		return spec
 	case spec.Flags&command.ClusterOnly != 0 && !c.port.cluster:
-		c.refusal.Error(errClusterDisabled)
+		c.rejection.Error(errClusterDisabled)
 		return nil
 	case spec.Flags&command.Debugging != 0 && !c.server.options.EnableDebug:
-		c.refusal.Error(errDebug)
+		c.rejection.Error(errDebug)
 		return nil
 	}
 	return spec
@@ -126,44 +126,44 @@ func (c *conn) resolve(args [][]byte) *command.Spec {
 
 // admit adds a command to the group.
 func (c *conn) admit(spec *command.Spec, args [][]byte) {
-	if c.server.monitors.number.Load() > 0 {
-		c.show(spec, args)
+	if c.server.monitors.count.Load() > 0 {
+		c.feedMonitors(spec, args)
 	}
-	if spec.Scope == command.Connection || !c.free && !spec.HasKeys() && slices.Contains(namingCommands, spec) {
+	if spec.Scope == command.Connection || !c.unrestricted && !spec.HasKeys() && slices.Contains(keyListingCommands, spec) {
 		if spec != execSpec && spec != watchSpec || !c.beginStep(spec, args) {
-			c.answer(spec, args)
+			c.executeLocal(spec, args)
 		}
 		return
 	}
-	if spec.Pauses(args) {
-		c.beginWait(spec, args)
+	if spec.MayBlock(args) {
+		c.submitBlocking(spec, args)
 		return
 	}
 	g := &c.group
-	call := c.call(g.size, spec, args)
+	call := c.resetCall(g.size, spec, args)
 	g.size++
-	c.introduce(call)
+	c.attachClient(call)
 	g.remote = append(g.remote, call)
 	c.order(call)
 }
 
 // attachClient sets a call's client, routing options and reply mode.
-func (c *conn) introduce(call *command.Call) {
-	call.ReadAny, call.Cluster, call.Audience, call.Client = c.readAny, c.port.cluster && !isForAll(call), c.port.audience, &c.client
-	if c.tracked != nil {
-		c.tracked.track(call)
+func (c *conn) attachClient(call *command.Call) {
+	call.ReadAny, call.Cluster, call.Listener, call.Client = c.readAny, c.port.cluster && !isKeylessScriptCommand(call), c.port.audience, &c.client
+	if c.tracking != nil {
+		c.tracking.track(call)
 	}
-	c.endCommand(call)
+	c.applyReplyMode(call)
 }
 
 // executeLocal runs a command's handler immediately, which is safe because it affects only this command and later ones.
 // If spec is nil, the reply is c.rejection.
-func (c *conn) answer(spec *command.Spec, args [][]byte) {
-	call := c.call(c.group.size, spec, args)
+func (c *conn) executeLocal(spec *command.Spec, args [][]byte) {
+	call := c.resetCall(c.group.size, spec, args)
 	c.group.size++
 	switch {
 	case spec == nil:
-		call.Out.Buf = append(call.Out.Buf, c.refusal.Buf...)
+		call.Out.Buf = append(call.Out.Buf, c.rejection.Buf...)
 	case c.multi != nil && !immediate[spec.FullName]:
 		c.queue(spec, args, &call.Out)
 		call.Spec = nil // it is counted when it is executed
@@ -171,9 +171,9 @@ func (c *conn) answer(spec *command.Spec, args [][]byte) {
 		c.lastCommand.Store(spec)
 		c.server.handlers[spec.ID](c, args, &call.Out)
 	}
-	c.endCommand(call)
-	if c.unanswered {
-		c.unanswered = false
+	c.applyReplyMode(call)
+	if c.replyDeferred {
+		c.replyDeferred = false
 		return
 	}
 	call.Finish()
@@ -183,33 +183,33 @@ func (c *conn) answer(spec *command.Spec, args [][]byte) {
 const noReply = 0
 
 // applyReplyMode applies CLIENT REPLY to a call, and advances the per-command state of CLIENT REPLY and CLIENT CACHING.
-func (c *conn) endCommand(call *command.Call) {
+func (c *conn) applyReplyMode(call *command.Call) {
 	if c.replyOff || c.skip {
 		call.Out.Proto = noReply
 	}
 	c.skip, c.skipNext = c.skipNext, false
-	if c.tracked != nil {
-		c.tracked.passed(call.Spec)
+	if c.tracking != nil {
+		c.tracking.afterCommand(call.Spec)
 	}
 }
 
 // startGroup starts executing the group and reports whether any work is in flight.
-func (c *conn) begin() bool {
+func (c *conn) startGroup() bool {
 	g := &c.group
-	g.begun = true
+	g.started = true
 	paused := len(g.remote) > 0 && c.server.pause.active.Load()
-	if !paused && c.nap == 0 {
+	if !paused && c.replyDelay == 0 {
 		return c.execute()
 	}
 	writes := slices.ContainsFunc(g.remote, func(call *command.Call) bool { return isPausedAsWrite(call.Spec) })
-	g.held = true
-	c.open.Add(1)
+	g.delayed = true
+	c.inFlight.Add(1)
 	go func() {
-		c.server.sleep(c.nap)
+		c.server.sleep(c.replyDelay)
 		if paused {
 			c.server.pause.wait(writes, c.server.stop)
 		}
-		c.ended()
+		c.finishInFlight()
 	}()
 	return true
 }
@@ -221,25 +221,25 @@ func (c *conn) execute() bool {
 		return false
 	}
 	for _, call := range g.remote {
-		call.OnComplete = c.endCall
+		call.OnComplete = c.onCallComplete
 	}
-	c.asked += len(g.remote)
+	c.submitted += len(g.remote)
 	last := g.remote[len(g.remote)-1].Spec
 	if g.step.spec == nil {
 		shown := last
 		if last.Flags&command.Internal != 0 {
-			shown, _ = command.Asked(last, g.remote[len(g.remote)-1].Args)
+			shown, _ = command.ClientCommand(last, g.remote[len(g.remote)-1].Args)
 		}
 		c.lastCommand.Store(shown)
 	}
-	c.charge()
+	c.chargeReplies()
 	c.submit(g.remote)
 	return true
 }
 
 // submit passes calls to the backend.
 func (c *conn) submit(calls []*command.Call) {
-	c.open.Add(int32(len(calls)))
+	c.inFlight.Add(int32(len(calls)))
 	if last := calls[len(calls)-1].Spec; c.inline || last.HasKeys() && last.Flags&command.Heavy == 0 {
 		c.driver.submit(calls)
 	} else { // the command may be slow, so do not block other connections
@@ -255,10 +255,10 @@ func (c *conn) collect() need {
 		call := c.calls[g.collected]
 		if !call.IsComplete() {
 			g.late = g.collected + 1
-			return c.sendOr(needCalls) // send the replies that are ready
+			return c.flushThen(needCalls) // send the replies that are ready
 		}
 		if c.backpressure.isStale(call) {
-			if n := c.repeat(call); n != nothing {
+			if n := c.repeatStale(call); n != needNothing {
 				return n
 			}
 			continue
@@ -271,63 +271,63 @@ func (c *conn) collect() need {
 			g.step.done(&call.Out)
 			g.step.done = nil
 		}
-		showAsked(call)
-		reply := c.plainly(call.Out.Buf)
+		restoreOriginalCommand(call)
+		reply := c.standaloneReply(call.Out.Buf)
 		if call.Out.Proto == noReply {
 			reply = nil
 		}
-		if len(c.out) > 0 && len(c.out)+len(reply) > keepOutput {
-			if n := c.sendOr(nothing); n != nothing {
+		if len(c.out) > 0 && len(c.out)+len(reply) > maxRetainedOutput {
+			if n := c.flushThen(needNothing); n != needNothing {
 				return n
 			}
 		}
 		g.collected++
-		if call.Witness != nil {
+		if call.Observer != nil {
 			endTracked(call)
-			g.told = g.told || call.Spec != nil && call.Spec.IsWrite()
+			g.flushPushes = g.flushPushes || call.Spec != nil && call.Spec.IsWrite()
 		}
 		if g.late == g.collected {
 			g.waited = true
-			c.noteSlow(call, time.Since(c.groupBegan))
+			c.recordSlow(call, time.Since(c.groupStart))
 		}
 		g.bytes += len(reply)
-		if limit := c.server.outputLimits.Load().replies.most; limit > 0 && int64(g.bytes) > limit {
+		if limit := c.server.outputLimits.Load().replies.hard; limit > 0 && int64(g.bytes) > limit {
 			c.server.stats.outputLimit.Add(1)
 			c.server.options.Logger.Warn("closing a client that exceeded the limit for pending replies",
 				"client", c.id, "address", c.remote, "bytes", g.bytes)
-			return needEnd
+			return needClose
 		}
-		if len(reply) <= keepOutput {
+		if len(reply) <= maxRetainedOutput {
 			c.out = append(c.out, reply...)
 			continue
 		}
-		c.rest = reply
-		if n := c.send(); n != nothing {
+		c.unsent = reply
+		if n := c.send(); n != needNothing {
 			return n
 		}
 	}
-	if c.open.Load() > 0 {
+	if c.inFlight.Load() > 0 {
 		return needCalls // the last call is complete, but its callback has not run yet
 	}
-	if g.told {
-		if n := c.takePushed(); n != nothing {
+	if g.flushPushes {
+		if n := c.drainPushes(); n != needNothing {
 			return n
 		}
 	}
 	c.endGroup()
-	return nothing
+	return needNothing
 }
 
 // endGroup records statistics, releases memory and adjusts the window after all replies were collected.
 func (c *conn) endGroup() {
 	g := &c.group
-	g.begun = false
-	c.count()
-	if g.awaited != nil {
-		close(g.awaited.over)
+	g.started = false
+	c.recordGroupStats()
+	if g.finishedBlocking != nil {
+		close(g.finishedBlocking.done)
 	}
 	for _, call := range c.calls[:g.size] {
-		if cap(call.Out.Buf) > keepReply {
+		if cap(call.Out.Buf) > maxRetainedReply {
 			call.Out.Buf = nil
 		}
 	}

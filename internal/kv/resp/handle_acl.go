@@ -46,18 +46,18 @@ func aclGetUser(c *conn, args [][]byte, r *command.Reply) {
 		r.Simple(f)
 	}
 	r.BulkString("passwords")
-	bulks(u.Passwords(), r)
+	appendBulkStrings(u.Passwords(), r)
 	selectors := u.Selectors()
-	tellSelector(selectors[0], r)
+	appendSelector(selectors[0], r)
 	r.BulkString("selectors")
 	r.Array(len(selectors) - 1)
 	for _, s := range selectors[1:] {
 		r.Map(3)
-		tellSelector(s, r)
+		appendSelector(s, r)
 	}
 }
 
-func tellSelector(s access.Selector, r *command.Reply) {
+func appendSelector(s access.Selector, r *command.Reply) {
 	for _, f := range [][2]string{{"commands", s.Commands}, {"keys", s.Keys}, {"channels", s.Channels}} {
 		r.BulkString(f[0])
 		r.BulkString(f[1])
@@ -79,7 +79,7 @@ func aclDryRun(c *conn, args [][]byte, r *command.Reply) {
 	if spec == nil {
 		return
 	}
-	if denied := u.Why(spec, args[3:]); denied != nil {
+	if denied := u.Explain(spec, args[3:]); denied != nil {
 		r.BulkString(denied.Detail())
 		return
 	}
@@ -93,7 +93,7 @@ func aclSaved(_ *conn, _ [][]byte, r *command.Reply) { r.OK() }
 func aclCat(_ *conn, args [][]byte, r *command.Reply) {
 	names := map[string][]string{}
 	var all []string
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
 		if s.Flags&command.Internal != 0 {
 			continue
@@ -108,20 +108,20 @@ func aclCat(_ *conn, args [][]byte, r *command.Reply) {
 	slices.Sort(all)
 	switch len(args) {
 	case 2:
-		bulks(all, r)
+		appendBulkStrings(all, r)
 	case 3:
 		in := names[strings.ToLower(string(args[2]))]
 		if in == nil {
 			r.Error("ERR Unknown category '" + string(args[2]) + "'")
 			return
 		}
-		bulks(in, r)
+		appendBulkStrings(in, r)
 	default:
 		r.Error("ERR wrong number of arguments for 'acl|cat' command")
 	}
 }
 
-func bulks(words []string, r *command.Reply) {
+func appendBulkStrings(words []string, r *command.Reply) {
 	r.Array(len(words))
 	for _, w := range words {
 		r.BulkString(w)

@@ -23,7 +23,7 @@ func validName(name []byte) bool {
 
 func (c *conn) setName(name []byte) {
 	c.mu.Lock()
-	c.about.name = string(name)
+	c.attrs.name = string(name)
 	c.mu.Unlock()
 }
 
@@ -40,7 +40,7 @@ func clientSetName(c *conn, args [][]byte, r *command.Reply) {
 // CLIENT GETNAME
 func clientGetName(c *conn, _ [][]byte, r *command.Reply) {
 	c.mu.Lock()
-	name := c.about.name
+	name := c.attrs.name
 	c.mu.Unlock()
 	if name == "" {
 		r.Null()
@@ -54,9 +54,9 @@ func clientSetInfo(c *conn, args [][]byte, r *command.Reply) {
 	var field *string
 	switch {
 	case is(args[2], "LIB-NAME"):
-		field = &c.about.libName
+		field = &c.attrs.libName
 	case is(args[2], "LIB-VER"):
-		field = &c.about.libVersion
+		field = &c.attrs.libVersion
 	default:
 		r.Error("ERR Unrecognized option '" + string(args[2]) + "'")
 		return
@@ -72,15 +72,15 @@ func clientSetInfo(c *conn, args [][]byte, r *command.Reply) {
 }
 
 // CLIENT NO-EVICT ON | OFF
-func clientNoEvict(c *conn, args [][]byte, r *command.Reply) { c.setFlag(&c.about.noEvict, args[2], r) }
+func clientNoEvict(c *conn, args [][]byte, r *command.Reply) { c.setFlag(&c.attrs.noEvict, args[2], r) }
 
 // CLIENT NO-TOUCH ON | OFF
-func clientNoTouch(c *conn, args [][]byte, r *command.Reply) { c.setFlag(&c.about.noTouch, args[2], r) }
+func clientNoTouch(c *conn, args [][]byte, r *command.Reply) { c.setFlag(&c.attrs.noTouch, args[2], r) }
 
 func (c *conn) setFlag(flag *bool, arg []byte, r *command.Reply) {
 	on := is(arg, "ON")
 	if !on && !is(arg, "OFF") {
-		syntax(r)
+		syntaxError(r)
 		return
 	}
 	c.mu.Lock()
@@ -100,7 +100,7 @@ func clientReply(c *conn, args [][]byte, r *command.Reply) {
 	case is(args[2], "SKIP"):
 		c.skipNext = !c.replyOff
 	default:
-		syntax(r)
+		syntaxError(r)
 	}
 }
 
@@ -130,7 +130,7 @@ func clientList(c *conn, args [][]byte, r *command.Reply) {
 		}
 		wanted = func(o *conn) bool { return ids[o.id] }
 	default:
-		syntax(r)
+		syntaxError(r)
 		return
 	}
 	var b strings.Builder
@@ -161,23 +161,23 @@ func clientType(arg []byte, r *command.Reply) (ofType func(*conn) bool, ok bool)
 
 // memory returns the bytes that a connection holds. Any goroutine may call it.
 func (c *conn) memory() int64 {
-	return c.unparsed.Load() + c.inputRoom.Load() + c.outputRoom.Load() + c.queuedBytes.Load() + c.pushed.owed.Load()
+	return c.unparsed.Load() + c.inputFree.Load() + c.outputCap.Load() + c.queuedBytes.Load() + c.pushes.pendingBytes.Load()
 }
 
 // describe returns the connection's line in CLIENT LIST.
 func (c *conn) describe(now time.Time) string {
 	c.mu.Lock()
-	a := c.about
+	a := c.attrs
 	c.mu.Unlock()
-	flags, queued, t, redirect := "", c.queued.Load(), c.seenTracked.Load(), int64(-1)
+	flags, queued, t, redirect := "", c.queued.Load(), c.sharedTracking.Load(), int64(-1)
 	if t != nil {
 		redirect = int64(t.redirect)
 	}
 	for _, f := range []struct {
 		set  bool
 		name string
-	}{{c.monitors.Load(), "O"}, {a.readAny, "r"}, {c.isSubscribed(), "P"}, {queued != notQueueing, "x"}, {c.client.IsBlocked(), "b"}, {a.noEvict, "e"}, {a.noTouch, "T"},
-		{t != nil, "t"}, {t != nil && t.isBroken.Load(), "R"}, {t != nil && t.broadcast, "B"}} {
+	}{{c.isMonitor.Load(), "O"}, {a.readAny, "r"}, {c.isSubscribed(), "P"}, {queued != notQueueing, "x"}, {c.client.IsBlocked(), "b"}, {a.noEvict, "e"}, {a.noTouch, "T"},
+		{t != nil, "t"}, {t != nil && t.redirectBroken.Load(), "R"}, {t != nil && t.broadcast, "B"}} {
 		if f.set {
 			flags += f.name
 		}
@@ -189,7 +189,7 @@ func (c *conn) describe(now time.Time) string {
 	if spec := c.lastCommand.Load(); spec != nil {
 		last = spec.FullName
 	}
-	unparsed, inputRoom, outputRoom, queuedBytes := c.unparsed.Load(), c.inputRoom.Load(), c.outputRoom.Load(), c.queuedBytes.Load()
+	unparsed, inputRoom, outputRoom, queuedBytes := c.unparsed.Load(), c.inputFree.Load(), c.outputCap.Load(), c.queuedBytes.Load()
 	writing, events := c.writing.Load(), "r"
 	if writing > 0 {
 		events = "rw"
@@ -201,10 +201,10 @@ func (c *conn) describe(now time.Time) string {
 	return fmt.Sprintf("id=%d addr=%s laddr=%s fd=-1 name=%s age=%d idle=%d flags=%s db=%d sub=%d psub=%d ssub=%d multi=%d "+
 		"qbuf=%d qbuf-free=%d argv-mem=0 multi-mem=%d rbs=%d rbp=%d obl=%d oll=0 omem=%d tot-mem=%d events=%s cmd=%s user=%s "+
 		"redir=%d resp=%d lib-name=%s lib-ver=%s%s",
-		c.id, c.remote, c.local, a.name, int(now.Sub(c.since).Seconds()),
-		int(now.Sub(time.Unix(0, c.active.Load())).Seconds()), flags, c.database.Load(),
-		c.counts[toChannel].Load(), c.counts[toPattern].Load(), c.counts[toShard].Load(), queued,
-		unparsed, inputRoom, queuedBytes, outputRoom, outputRoom, writing, c.pushed.owed.Load(), c.memory(), events, last, c.userName(),
+		c.id, c.remote, c.local, a.name, int(now.Sub(c.createdAt).Seconds()),
+		int(now.Sub(time.Unix(0, c.lastActive.Load())).Seconds()), flags, c.database.Load(),
+		c.counts[kindChannel].Load(), c.counts[kindPattern].Load(), c.counts[kindShard].Load(), queued,
+		unparsed, inputRoom, queuedBytes, outputRoom, outputRoom, writing, c.pushes.pendingBytes.Load(), c.memory(), events, last, c.userName(),
 		redirect, a.proto, a.libName, a.libVersion, password)
 }
 
@@ -219,7 +219,7 @@ func clientKill(c *conn, args [][]byte, r *command.Reply) {
 		return
 	}
 	if len(args)%2 != 0 {
-		syntax(r)
+		syntaxError(r)
 		return
 	}
 	skipMe := true
@@ -259,11 +259,11 @@ func clientKill(c *conn, args [][]byte, r *command.Reply) {
 				r.Error("ERR maxage should be greater than 0")
 				return
 			}
-			filters = append(filters, func(o *conn) bool { return int64(time.Since(o.since).Seconds()) >= seconds })
+			filters = append(filters, func(o *conn) bool { return int64(time.Since(o.createdAt).Seconds()) >= seconds })
 		case is(args[i], "SKIPME") && (is(args[i+1], "YES") || is(args[i+1], "NO")):
 			skipMe = is(args[i+1], "YES")
 		default:
-			syntax(r)
+			syntaxError(r)
 			return
 		}
 	}
@@ -287,7 +287,7 @@ func (c *conn) kill(match func(*conn) bool) (killed int) {
 		if o == c {
 			c.closing = true
 		} else {
-			o.wire.Close()
+			o.socket.Close()
 		}
 	}
 	return killed

@@ -11,26 +11,26 @@ import (
 )
 
 // rejectClusterChange rejects commands that change the topology, which the coordinator manages.
-func clusterChange(_ *conn, args [][]byte, r *command.Reply) {
+func rejectClusterChange(_ *conn, args [][]byte, r *command.Reply) {
 	r.Error("ERR CLUSTER " + strings.ToUpper(string(args[1])) + " is not supported: the coordinator manages nodes, slots and replicas. " +
 		"Change spec.nodes or spec.replicationFactor of the KVCluster with kubectl, or use kvctl addnode, removenode and setreplica")
 }
 
 // topologyHandler returns a handler that replies with the encoded topology, cached under name.
-func shown(name string, encode func(*node.Topology, viewer, *command.Reply)) handler {
+func topologyHandler(name string, encode func(*node.Topology, topologyView, *command.Reply)) handler {
 	return func(c *conn, _ [][]byte, r *command.Reply) {
 		t := c.server.options.Cluster.Topology()
 		if len(t.Ranges) == 0 {
 			r.Error(command.ErrNoCluster)
 			return
 		}
-		c.server.topology.get(t, name, c.port.viewer, r, encode)
+		c.server.topology.appendReply(t, name, c.port.topologyView, r, encode)
 	}
 }
 
 // CLUSTER SLOTS lists only the leader of each slot range. The nodes with the other replicas lead other slots, and
 // clients assume that a node has a single role.
-func clusterSlots(t *node.Topology, v viewer, r *command.Reply) {
+func clusterSlots(t *node.Topology, v topologyView, r *command.Reply) {
 	r.Array(len(t.Ranges))
 	for _, s := range t.Ranges {
 		leader := &t.Nodes[s.Leader]
@@ -47,7 +47,7 @@ func clusterSlots(t *node.Topology, v viewer, r *command.Reply) {
 }
 
 // CLUSTER SHARDS: every node is a shard of its own.
-func clusterShards(t *node.Topology, v viewer, r *command.Reply) {
+func clusterShards(t *node.Topology, v topologyView, r *command.Reply) {
 	r.Array(len(t.Nodes))
 	for i := range t.Nodes {
 		n := &t.Nodes[i]
@@ -78,23 +78,23 @@ func clusterShards(t *node.Topology, v viewer, r *command.Reply) {
 
 // portsOf returns a node's ports as CLUSTER SHARDS names them. Internal clients may see both a plaintext and a TLS
 // port; external clients see one port.
-func portsOf(n *node.Endpoint, v viewer) []field {
-	if v.audience == command.Outside {
+func portsOf(n *node.Endpoint, v topologyView) []intField {
+	if v.audience == command.ListenerExternal {
 		name := "port"
 		if v.tls {
 			name = "tls-port"
 		}
-		return []field{{name, n.For(v.audience).Port}}
+		return []intField{{name, n.For(v.audience).Port}}
 	}
-	ports := []field{{"port", n.At[command.Inside].Port}}
-	if secure := n.At[command.InsideTLS].Port; secure != 0 {
-		ports = append(ports, field{"tls-port", secure})
+	ports := []intField{{"port", n.At[command.ListenerInternal].Port}}
+	if secure := n.At[command.ListenerInternalTLS].Port; secure != 0 {
+		ports = append(ports, intField{"tls-port", secure})
 	}
 	return ports
 }
 
 // CLUSTER NODES lists every node as a master. This node is flagged myself even if it leads no partition.
-func clusterNodes(t *node.Topology, v viewer, r *command.Reply) {
+func clusterNodes(t *node.Topology, v topologyView, r *command.Reply) {
 	var b strings.Builder
 	for i := range t.Nodes {
 		n := &t.Nodes[i]
@@ -142,14 +142,14 @@ func clusterInfo(c *conn, _ [][]byte, r *command.Reply) {
 	var b strings.Builder
 	for _, f := range []InfoField{
 		{"cluster_state", state},
-		number("cluster_slots_assigned", assigned),
-		number("cluster_slots_ok", health.OK),
-		number("cluster_slots_pfail", health.Suspected),
-		number("cluster_slots_fail", health.Failed),
-		number("cluster_known_nodes", len(t.Nodes)),
-		number("cluster_size", len(leaders)),
-		number("cluster_current_epoch", t.Epoch),
-		number("cluster_my_epoch", t.Epoch),
+		numberField("cluster_slots_assigned", assigned),
+		numberField("cluster_slots_ok", health.OK),
+		numberField("cluster_slots_pfail", health.Suspected),
+		numberField("cluster_slots_fail", health.Failed),
+		numberField("cluster_known_nodes", len(t.Nodes)),
+		numberField("cluster_size", len(leaders)),
+		numberField("cluster_current_epoch", t.Epoch),
+		numberField("cluster_my_epoch", t.Epoch),
 	} {
 		b.WriteString(f.Name + ":" + f.Value + "\r\n")
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // lookupCommand returns the command with a name such as get or client|setname, or nil.
-func find(name []byte) *command.Spec {
+func lookupCommand(name []byte) *command.Spec {
 	container, sub, isSub := strings.Cut(string(name), "|")
 	spec := catalog.Commands.Lookup([]byte(container))
 	if spec == nil || spec.Flags&command.Internal != 0 {
@@ -38,7 +38,7 @@ func commandInfo(c *conn, args [][]byte, r *command.Reply) {
 	}
 	r.Array(len(args) - 2)
 	for _, name := range args[2:] {
-		if s := find(name); s != nil {
+		if s := lookupCommand(name); s != nil {
 			describeCommand(s, r)
 		} else {
 			r.Null()
@@ -70,7 +70,7 @@ func describeCommand(s *command.Spec, r *command.Reply) {
 	for _, t := range s.Tips {
 		r.BulkString(t)
 	}
-	keySpecs(s, r)
+	appendKeySpecs(s, r)
 	r.Array(len(s.Subcommands))
 	for _, sub := range s.Subcommands {
 		describeCommand(sub, r)
@@ -78,15 +78,15 @@ func describeCommand(s *command.Spec, r *command.Reply) {
 }
 
 // appendKeySpecs appends a command's key specifications in the format of Redis 7.
-func keySpecs(s *command.Spec, r *command.Reply) {
+func appendKeySpecs(s *command.Spec, r *command.Reply) {
 	if s.Channels.Sharded {
 		r.Array(1)
 		r.Map(3)
 		r.BulkString("flags")
 		r.Set(1)
 		r.Simple("not_key")
-		search("begin_search", "index", []field{{"index", s.Channels.First}}, r)
-		search("find_keys", "range", []field{{"lastkey", min(s.Channels.Last, 0)}, {"keystep", 1}, {"limit", 0}}, r)
+		appendKeySearch("begin_search", "index", []intField{{"index", s.Channels.First}}, r)
+		appendKeySearch("find_keys", "range", []intField{{"lastkey", min(s.Channels.Last, 0)}, {"keystep", 1}, {"limit", 0}}, r)
 		return
 	}
 	r.Array(len(s.KeySpecs))
@@ -106,31 +106,31 @@ func keySpecs(s *command.Spec, r *command.Reply) {
 		for _, n := range names {
 			r.Simple(n)
 		}
-		if k.Told {
-			afterWord(&k, r)
+		if k.Advertised {
+			appendKeywordSearch(&k, r)
 			limit := 0
-			if k.Half {
+			if k.Paired {
 				limit = 2
 			}
-			search("find_keys", "range", []field{{"lastkey", k.Last}, {"keystep", 1}, {"limit", limit}}, r)
+			appendKeySearch("find_keys", "range", []intField{{"lastkey", k.Last}, {"keystep", 1}, {"limit", limit}}, r)
 			continue
 		}
-		if k.IsOpen() {
-			search("begin_search", "unknown", nil, r)
-			search("find_keys", "unknown", nil, r)
+		if k.IsUnpositioned() {
+			appendKeySearch("begin_search", "unknown", nil, r)
+			appendKeySearch("find_keys", "unknown", nil, r)
 			continue
 		}
-		search("begin_search", "index", []field{{"index", k.Begin}}, r)
+		appendKeySearch("begin_search", "index", []intField{{"index", k.Begin}}, r)
 		if k.ByCount {
-			search("find_keys", "keynum", []field{{"keynumidx", 0}, {"firstkey", 1}, {"keystep", k.Step}}, r)
+			appendKeySearch("find_keys", "keynum", []intField{{"keynumidx", 0}, {"firstkey", 1}, {"keystep", k.Step}}, r)
 		} else {
-			search("find_keys", "range", []field{{"lastkey", k.Last}, {"keystep", k.Step}, {"limit", 0}}, r)
+			appendKeySearch("find_keys", "range", []intField{{"lastkey", k.Last}, {"keystep", k.Step}, {"limit", 0}}, r)
 		}
 	}
 }
 
 // appendKeywordSearch is like appendKeySearch, for a key that follows a keyword.
-func afterWord(k *command.KeySpec, r *command.Reply) {
+func appendKeywordSearch(k *command.KeySpec, r *command.Reply) {
 	r.BulkString("begin_search")
 	r.Map(2)
 	r.BulkString("type")
@@ -143,13 +143,13 @@ func afterWord(k *command.KeySpec, r *command.Reply) {
 	r.Int(int64(k.Begin))
 }
 
-type field struct {
+type intField struct {
 	name  string
 	value int
 }
 
 // appendKeySearch appends one step of a key specification: begin_search or find_keys.
-func search(step, kind string, fields []field, r *command.Reply) {
+func appendKeySearch(step, kind string, fields []intField, r *command.Reply) {
 	r.BulkString(step)
 	r.Map(2)
 	r.BulkString("type")
@@ -182,11 +182,11 @@ func commandList(_ *conn, args [][]byte, r *command.Reply) {
 	case len(args) == 5 && is(args[2], "FILTERBY") && is(args[3], "MODULE"):
 		keep = func(*command.Spec) bool { return false }
 	default:
-		syntax(r)
+		syntaxError(r)
 		return
 	}
 	var names []string
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		if s := catalog.Commands.ByID(id); s.Flags&command.Internal == 0 && keep(s) {
 			names = append(names, s.FullName)
 		}

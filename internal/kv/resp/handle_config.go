@@ -20,7 +20,7 @@ type parameter struct {
 	get  func(s *Server) int64
 	set  func(s *Server, n int64)
 	// minValue and maxValue are inclusive.
-	least, most int64
+	minValue, maxValue int64
 }
 
 var parameters = []parameter{
@@ -54,11 +54,11 @@ var parameters = []parameter{
 			if s.tracker == nil {
 				return 0
 			}
-			return int64(s.tracker.Counts().Most)
+			return int64(s.tracker.Counts().MaxKeys)
 		},
 		func(s *Server, n int64) {
 			if s.tracker != nil {
-				s.tracker.SetMost(int(n))
+				s.tracker.SetMaxKeys(int(n))
 			}
 		},
 		0, math.MaxInt32},
@@ -110,8 +110,8 @@ func configGet(c *conn, args [][]byte, r *command.Reply) {
 		c.server.readShared(found)
 		addSettings(found, r)
 	}
-	if c.server.canReadShared(found) && c.answerLater(r, fromLeader) {
-		c.group.alone = true
+	if c.server.canReadShared(found) && c.replyAsync(r, fromLeader) {
+		c.group.sealed = true
 		return
 	}
 	addSettings(found, r)
@@ -143,23 +143,23 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	var shared []Setting // stored in every partition
 	for i := 2; i < len(args); i += 2 {
 		name, value := strings.ToLower(string(args[i])), string(args[i+1])
-		was, known := current[name]
+		oldValue, known := current[name]
 		if !known {
 			r.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + string(args[i]) + "'")
 			return
 		}
-		do, share, problem := s.change(name, value, was)
-		if share != nil && (value != was || !c.isPart(r) && s.canShare()) { // the local value may be stale
+		do, share, errMsg := s.prepareChange(name, value, oldValue)
+		if share != nil && (value != oldValue || !c.isInExec(r) && s.canShare()) { // the local value may be stale
 			shared = append(shared, *share)
 		}
 		if name == "requirepass" && s.options.Access != nil {
-			password, do, problem = &value, func() {}, ""
+			password, do, errMsg = &value, func() {}, ""
 		}
 		if seen[name] {
-			problem = "duplicate parameter"
+			errMsg = "duplicate parameter"
 		}
-		if problem != "" {
-			r.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + problem)
+		if errMsg != "" {
+			r.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + errMsg)
 			return
 		}
 		seen[name] = true
@@ -167,7 +167,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	}
 	finish := func(r *command.Reply) {
 		for _, o := range shared {
-			if !s.share(o.Name, o.Value, r) {
+			if !s.setShared(o.Name, o.Value, r) {
 				return
 			}
 		}
@@ -183,8 +183,8 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	switch {
 	case len(shared) == 0:
 		finish(r)
-	case c.answerLater(r, finish):
-		c.group.alone = true
+	case c.replyAsync(r, finish):
+		c.group.sealed = true
 	default:
 		r.Error("ERR '" + shared[0].Name + "' applies to all partitions and cannot be set inside MULTI: send the command separately")
 	}
@@ -192,7 +192,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 
 // setShared stores a setting in all partitions and waits for the result. On failure it appends an error reply and
 // returns false.
-func (s *Server) share(name, value string, r *command.Reply) bool {
+func (s *Server) setShared(name, value string, r *command.Reply) bool {
 	spec, args := operations.SetSetting(name, value)
 	call := command.NewCall(spec, args, 2)
 	s.options.Backend.Submit([]*command.Call{call})
@@ -206,27 +206,27 @@ func (s *Server) share(name, value string, r *command.Reply) bool {
 
 // prepareChange validates a new value. It returns a function that applies it and, for a shared setting, the value to
 // store in all partitions. If the value is invalid, it returns an error message.
-func (s *Server) change(name, value, was string) (do func(), shared *Setting, problem string) {
+func (s *Server) prepareChange(name, value, current string) (do func(), shared *Setting, errMsg string) {
 	i := slices.IndexFunc(parameters, func(p parameter) bool { return p.name == name })
 	if i < 0 {
-		if do, shared, problem, known := s.changePacking(name, value); known {
-			return do, shared, problem
+		if do, shared, errMsg, known := s.changePacking(name, value); known {
+			return do, shared, errMsg
 		}
 		switch {
 		case name == "client-output-buffer-limit":
-			do, problem = s.changeOutputLimits(value)
-			return do, nil, problem
+			do, errMsg = s.changeOutputLimits(value)
+			return do, nil, errMsg
 		case name == notify.Setting:
 			if _, known := notify.Parse(value); !known {
 				return nil, nil, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
 			}
 			return func() {}, &Setting{name, value}, ""
-		case value == was:
+		case value == current:
 			return func() {}, nil, ""
 		case name == "maxmemory-policy":
 			return nil, nil, "only noeviction is supported: set a TTL on keys instead"
 		case name == "maxmemory":
-			if n, ok := parseBytes(value); ok && strconv.FormatInt(n, 10) == was {
+			if n, ok := parseBytes(value); ok && strconv.FormatInt(n, 10) == current {
 				return func() {}, nil, ""
 			}
 			return nil, nil, "set the memory limit in the KVCluster's resources, or with kvnode --memory-limit"
@@ -238,11 +238,11 @@ func (s *Server) change(name, value, was string) (do func(), shared *Setting, pr
 	if err != nil {
 		return nil, nil, notAnInteger
 	}
-	if n < p.least || n > p.most {
-		return nil, nil, fmt.Sprintf("argument must be between %d and %d inclusive", p.least, p.most)
+	if n < p.minValue || n > p.maxValue {
+		return nil, nil, fmt.Sprintf("argument must be between %d and %d inclusive", p.minValue, p.maxValue)
 	}
-	if most, limited := mostConnections(); name == "maxclients" && limited && n > most {
-		return nil, nil, fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", most)
+	if limit, limited := mostConnections(); name == "maxclients" && limited && n > limit {
+		return nil, nil, fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", limit)
 	}
 	return func() { p.set(s, n) }, nil, ""
 }

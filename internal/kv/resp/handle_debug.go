@@ -32,7 +32,7 @@ func debugSleep(c *conn, args [][]byte, r *command.Reply) {
 		r.Error("ERR value is not a valid float")
 		return
 	}
-	c.nap = time.Duration(seconds * float64(time.Second))
+	c.replyDelay = time.Duration(seconds * float64(time.Second))
 	r.OK()
 }
 

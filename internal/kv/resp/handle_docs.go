@@ -13,24 +13,24 @@ func commandDocs(_ *conn, args [][]byte, r *command.Reply) {
 	if len(args) > 2 {
 		specs = nil
 		for _, name := range args[2:] {
-			if s := find(name); s != nil {
+			if s := lookupCommand(name); s != nil {
 				specs = append(specs, s)
 			}
 		}
 	}
-	docs(specs, r)
+	appendDocs(specs, r)
 }
 
-func docs(specs []*command.Spec, r *command.Reply) {
+func appendDocs(specs []*command.Spec, r *command.Reply) {
 	r.Map(len(specs))
 	for _, s := range specs {
 		r.BulkString(s.FullName)
-		document(s, r)
+		appendCommandDoc(s, r)
 	}
 }
 
 // appendCommandDoc appends a command's documentation in the format of Redis 7.
-func document(s *command.Spec, r *command.Reply) {
+func appendCommandDoc(s *command.Spec, r *command.Reply) {
 	texts := [][2]string{{"summary", s.Summary}, {"since", s.Since}, {"group", s.Group}, {"complexity", complexity(s)}}
 	arguments := s.Arguments()
 	deprecated := s.Deprecated.Since != ""
@@ -42,20 +42,20 @@ func document(s *command.Spec, r *command.Reply) {
 	}
 	r.Map(fields)
 	for _, t := range texts {
-		text(t[0], t[1], r)
+		appendTextField(t[0], t[1], r)
 	}
 	if deprecated {
-		flagSet("doc_flags", []string{"deprecated"}, r)
-		text("deprecated_since", s.Deprecated.Since, r)
-		text("replaced_by", s.Deprecated.Instead, r)
+		appendFlagSet("doc_flags", []string{"deprecated"}, r)
+		appendTextField("deprecated_since", s.Deprecated.Since, r)
+		appendTextField("replaced_by", s.Deprecated.Instead, r)
 	}
 	if len(arguments) > 0 {
 		r.BulkString("arguments")
-		documentArguments(arguments, r)
+		appendArgumentDocs(arguments, r)
 	}
 	if len(s.Subcommands) > 0 {
 		r.BulkString("subcommands")
-		docs(s.Subcommands, r)
+		appendDocs(s.Subcommands, r)
 	}
 }
 
@@ -70,7 +70,7 @@ func complexity(s *command.Spec) string {
 }
 
 // appendArgumentDocs describes a command's arguments, which clients use for completion and hints.
-func documentArguments(arguments []command.Argument, r *command.Reply) {
+func appendArgumentDocs(arguments []command.Argument, r *command.Reply) {
 	r.Array(len(arguments))
 	for _, a := range arguments {
 		texts := [][2]string{{"name", a.Name}, {"type", string(a.Type)}}
@@ -95,31 +95,31 @@ func documentArguments(arguments []command.Argument, r *command.Reply) {
 		}
 		r.Map(fields)
 		for _, t := range texts {
-			text(t[0], t[1], r)
+			appendTextField(t[0], t[1], r)
 		}
 		if isKey {
 			r.BulkString("key_spec_index")
 			r.Int(int64(a.KeySpec))
 		}
 		if a.Token != "" {
-			text("token", a.Token, r)
+			appendTextField("token", a.Token, r)
 		}
 		if len(flags) > 0 {
-			flagSet("flags", flags, r)
+			appendFlagSet("flags", flags, r)
 		}
 		if len(a.Arguments) > 0 {
 			r.BulkString("arguments")
-			documentArguments(a.Arguments, r)
+			appendArgumentDocs(a.Arguments, r)
 		}
 	}
 }
 
-func text(name, value string, r *command.Reply) {
+func appendTextField(name, value string, r *command.Reply) {
 	r.BulkString(name)
 	r.BulkString(value)
 }
 
-func flagSet(name string, flags []string, r *command.Reply) {
+func appendFlagSet(name string, flags []string, r *command.Reply) {
 	r.BulkString(name)
 	r.Set(len(flags))
 	for _, f := range flags {

@@ -23,13 +23,13 @@ var needKeyspace = []string{"Stats", "Keyspace", "Ringkv"}
 var needBackend = append([]string{"Memory", "Persistence"}, needKeyspace...)
 
 // infoRequest is the set of sections that a client requested.
-type infoWish struct {
+type infoRequest struct {
 	everything, defaults bool
 	names                []string // in lower case
 }
 
-func parseInfo(args [][]byte) infoWish {
-	w := infoWish{defaults: len(args) == 0}
+func parseInfo(args [][]byte) infoRequest {
+	w := infoRequest{defaults: len(args) == 0}
 	for _, a := range args {
 		switch name := strings.ToLower(string(a)); name {
 		case "all", "everything":
@@ -43,34 +43,34 @@ func parseInfo(args [][]byte) infoWish {
 	return w
 }
 
-func (w infoWish) has(section string) bool {
+func (w infoRequest) has(section string) bool {
 	name := strings.ToLower(section)
 	return w.everything || w.defaults && !slices.Contains(notByDefault, name) || slices.Contains(w.names, name)
 }
 
 // INFO [section ...]
 func info(c *conn, args [][]byte, r *command.Reply) {
-	wish := parseInfo(args[1:])
+	request := parseInfo(args[1:])
 	keys := &c.server.stats.keys[0]
 	if c.port.cluster {
 		keys = &c.server.stats.keys[1]
 	}
-	if slices.ContainsFunc(needBackend, wish.has) && c.answerLater(r, func(r *command.Reply) {
-		if slices.ContainsFunc(needKeyspace, wish.has) {
+	if slices.ContainsFunc(needBackend, request.has) && c.replyAsync(r, func(r *command.Reply) {
+		if slices.ContainsFunc(needKeyspace, request.has) {
 			keys.refresh(c.server.options.Backend, c.port)
 		}
-		r.Verbatim(c.infoText(wish, keys))
+		r.Verbatim(c.infoText(request, keys))
 	}) {
 		return
 	}
-	r.Verbatim(c.infoText(wish, keys))
+	r.Verbatim(c.infoText(request, keys))
 }
 
 // infoText returns the INFO reply. Any goroutine may call it.
-func (c *conn) infoText(wish infoWish, keys *keyspace) string {
+func (c *conn) infoText(request infoRequest, keys *keyspace) string {
 	var b strings.Builder
-	for _, s := range c.infoSections(wish, keys) {
-		if !wish.has(s.Name) {
+	for _, s := range c.infoSections(request, keys) {
+		if !request.has(s.Name) {
 			continue
 		}
 		if b.Len() > 0 {
@@ -86,18 +86,18 @@ func (c *conn) infoText(wish infoWish, keys *keyspace) string {
 
 // infoSections merges the server's sections, the backend's, and the placeholders for Redis features that ringkv lacks.
 // If a field occurs twice, the first value wins.
-func (c *conn) infoSections(wish infoWish, keys *keyspace) []InfoSection {
+func (c *conn) infoSections(request infoRequest, keys *keyspace) []InfoSection {
 	s := c.server
 	var all []InfoSection
-	if slices.ContainsFunc(needBackend, wish.has) {
+	if slices.ContainsFunc(needBackend, request.has) {
 		all = s.options.Backend.Info()
 	}
-	db, ended, age := keys.infoFields()
+	db, expired, age := keys.infoFields()
 	all = slices.Concat([]InfoSection{
-		s.serverInfo(c), s.clientsInfo(), s.statsInfo(ended), s.replicationInfo(), cpuInfo(), {Name: "Modules"},
+		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), s.replicationInfo(), cpuInfo(), {Name: "Modules"},
 		s.commandInfo(), s.errorInfo(), s.latencyInfo(), c.clusterInfo(), {"Keyspace", db},
-		{"Ringkv", []InfoField{number("keyspace_age_seconds", age)}},
-	}, all, []InfoSection{s.memoryInfo(all)}, notInRingkv)
+		{"Ringkv", []InfoField{numberField("keyspace_age_seconds", age)}},
+	}, all, []InfoSection{s.memoryInfo(all)}, placeholderSections)
 
 	var out []InfoSection
 	for _, part := range all {
@@ -112,13 +112,13 @@ func (c *conn) infoSections(wish infoWish, keys *keyspace) []InfoSection {
 			}
 		}
 	}
-	place := func(s InfoSection) int {
+	rank := func(s InfoSection) int {
 		if i := slices.Index(infoOrder, s.Name); i >= 0 {
 			return i
 		}
 		return len(infoOrder)
 	}
-	slices.SortStableFunc(out, func(a, b InfoSection) int { return place(a) - place(b) })
+	slices.SortStableFunc(out, func(a, b InfoSection) int { return rank(a) - rank(b) })
 	return out
 }
 
@@ -139,5 +139,5 @@ func (c *conn) clusterInfo() InfoSection {
 	if c.port.cluster {
 		enabled = 1
 	}
-	return InfoSection{"Cluster", []InfoField{number("cluster_enabled", enabled)}}
+	return InfoSection{"Cluster", []InfoField{numberField("cluster_enabled", enabled)}}
 }

@@ -12,10 +12,10 @@ import (
 )
 
 // memoryFields holds the fields of INFO memory by name.
-type memoryFigures map[string]string
+type memoryFields map[string]string
 
-func (s *Server) memoryFigures() memoryFigures {
-	backend, figures := s.options.Backend.Info(), memoryFigures{}
+func (s *Server) memoryFields() memoryFields {
+	backend, figures := s.options.Backend.Info(), memoryFields{}
 	for _, section := range append(backend, s.memoryInfo(backend)) {
 		if section.Name == "Memory" {
 			for _, f := range section.Fields {
@@ -26,13 +26,13 @@ func (s *Server) memoryFigures() memoryFigures {
 	return figures
 }
 
-func (m memoryFigures) float(name string) float64 {
+func (m memoryFields) float(name string) float64 {
 	f, _ := strconv.ParseFloat(strings.TrimSuffix(m[name], "%"), 64) // 0 if it is unknown
 	return f
 }
 
 // memoryStatsFields maps MEMORY STATS names to INFO fields. An empty field name means that ringkv has no equivalent.
-var shownFigures = [][2]string{
+var memoryStatsFields = [][2]string{
 	{"peak.allocated", "used_memory_peak"}, {"total.allocated", "used_memory"}, {"startup.allocated", ""}, {"replication.backlog", ""},
 	{"clients.slaves", ""}, {"clients.normal", "mem_clients_normal"}, {"cluster.links", ""}, {"aof.buffer", ""},
 	{"lua.caches", "used_memory_scripts_eval"}, {"functions.caches", ""}, {"overhead.total", ""},
@@ -49,16 +49,16 @@ var shownFigures = [][2]string{
 func memoryStats(c *conn, _ [][]byte, r *command.Reply) {
 	keys := &c.server.stats.keys[0]
 	answer := func(r *command.Reply) {
-		figures, count := c.server.memoryFigures(), int64(0)
-		if known := keys.known.Load(); known != nil {
+		figures, count := c.server.memoryFields(), int64(0)
+		if known := keys.counts.Load(); known != nil {
 			for _, d := range known.databases {
 				count += d.keys
 			}
 		}
 		figures["keys"] = strconv.FormatInt(count, 10)
 		figures["bytes-per-key"] = strconv.FormatInt(int64(figures.float("used_memory"))/max(count, 1), 10)
-		r.Map(len(shownFigures))
-		for _, shown := range shownFigures {
+		r.Map(len(memoryStatsFields))
+		for _, shown := range memoryStatsFields {
 			r.BulkString(shown[0])
 			if value := figures[shown[1]]; strings.ContainsAny(value, ".%") {
 				r.Double(figures.float(shown[1]))
@@ -67,8 +67,8 @@ func memoryStats(c *conn, _ [][]byte, r *command.Reply) {
 			}
 		}
 	}
-	if !c.answerLater(r, func(r *command.Reply) {
-		keys.refresh(c.server.options.Backend, port{})
+	if !c.replyAsync(r, func(r *command.Reply) {
+		keys.refresh(c.server.options.Backend, listenerInfo{})
 		answer(r)
 	}) {
 		answer(r)
@@ -78,11 +78,11 @@ func memoryStats(c *conn, _ [][]byte, r *command.Reply) {
 // MEMORY DOCTOR
 func memoryDoctor(c *conn, _ [][]byte, r *command.Reply) {
 	const (
-		nearlyFull = 0.9
-		muchMore   = 2 // relative to the data size
-		little     = 256 << 20
+		nearlyFull  = 0.9
+		maxRSSRatio = 2 // relative to the data size
+		minRSS      = 256 << 20
 	)
-	m := c.server.memoryFigures()
+	m := c.server.memoryFields()
 	used, limit, resident := m.float("used_memory"), m.float("maxmemory"), m.float("used_memory_rss")
 	text := fmt.Sprintf("The data uses %s, and the process uses %s.", m["used_memory_human"], m["used_memory_rss_human"])
 	healthy := true
@@ -92,7 +92,7 @@ func memoryDoctor(c *conn, _ [][]byte, r *command.Reply) {
 			"delete keys.",
 			m["maxmemory_human"])
 	}
-	if resident > little && resident > muchMore*used {
+	if resident > minRSS && resident > maxRSSRatio*used {
 		healthy = false
 		text += "\nThe process uses much more memory than its data. Some of it may be free, for example after many keys were deleted; " +
 			"MEMORY PURGE releases it. MEMORY STATS shows the memory used by clients."

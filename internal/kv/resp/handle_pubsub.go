@@ -12,14 +12,14 @@ import (
 )
 
 // PubSub exchanges messages with the clients of other nodes. In production it is the node.
-type Messages interface {
+type PubSub interface {
 	// RegisterSubscribers makes s receive the messages published on other nodes.
-	Attend(s node.Subscribers)
+	SetSubscribers(s node.Subscribers)
 	// Publish sends a message to the subscribers on all other nodes and calls done, on any goroutine, with the number
 	// of receivers. If there are no other nodes, it returns false and does not call done.
 	Publish(m command.Message, done func(clients int)) bool
 	// QuerySubscribers sends a PUBSUB query to the other nodes and waits for their replies.
-	AskSubscribers(question [][]byte) (answers [][]byte)
+	QuerySubscribers(question [][]byte) (answers [][]byte)
 }
 
 // whileSubscribed lists the commands that a subscribed RESP2 client may send. It could not distinguish the replies to
@@ -31,39 +31,39 @@ var whileSubscribed = map[string]bool{
 
 // pubSubMustWait reports whether a pub/sub command must wait for the current group. A subscriber must see the writes
 // that preceded a message, and subscriptions must start and end between two replies.
-func (c *conn) comesAfter(spec *command.Spec) bool {
+func (c *conn) pubSubMustWait(spec *command.Spec) bool {
 	return len(c.group.remote) > 0 || spec.Flags&command.Fast == 0 && c.group.size > 0
 }
 
 // subscribe returns the handler for SUBSCRIBE, PSUBSCRIBE or SSUBSCRIBE.
-func subscribe(how listening) handler {
+func subscribe(kind subscriptionKind) handler {
 	return func(c *conn, args [][]byte, r *command.Reply) {
-		if how == toShard && c.belongsElsewhere(args[1:], r) {
+		if kind == kindShard && c.redirectChannels(args[1:], r) {
 			return
 		}
-		if !c.server.subscriptions.begin(c, how, args[1:], c.teller(how, begunWords[how], r)) {
+		if !c.server.subscriptions.subscribe(c, kind, args[1:], c.subscriptionNotifier(kind, subscribeWords[kind], r)) {
 			r.Error("ERR this node has reached its memory limit for subscriptions: use fewer channels, or use patterns")
 		}
 	}
 }
 
 // unsubscribe returns the handler for UNSUBSCRIBE, PUNSUBSCRIBE or SUNSUBSCRIBE.
-func unsubscribe(how listening) handler {
+func unsubscribe(kind subscriptionKind) handler {
 	return func(c *conn, args [][]byte, r *command.Reply) {
 		names := args[1:]
 		if len(names) == 0 {
 			names = nil
 		}
-		c.server.subscriptions.end(c, how, names, c.teller(how, endedWords[how], r))
+		c.server.subscriptions.unsubscribe(c, kind, names, c.subscriptionNotifier(kind, unsubscribeWords[kind], r))
 	}
 }
 
 // subscriptionNotifier returns a function that confirms the start or end of a subscription. The confirmation is queued
 // as a push message rather than a reply, so that it is ordered correctly relative to published messages. Inside EXEC it
 // is part of the reply.
-func (c *conn) teller(how listening, word string, r *command.Reply) func(name []byte) {
-	inReply := c.isPart(r)
-	c.group.alone, c.group.told = true, true
+func (c *conn) subscriptionNotifier(kind subscriptionKind, word string, r *command.Reply) func(name []byte) {
+	inReply := c.isInExec(r)
+	c.group.sealed, c.group.flushPushes = true, true
 	return func(name []byte) {
 		m := command.Reply{Buf: []byte(">3\r\n"), Proto: c.proto}
 		m.BulkString(word)
@@ -72,7 +72,7 @@ func (c *conn) teller(how listening, word string, r *command.Reply) func(name []
 		} else {
 			m.Bulk(name)
 		}
-		m.Int(c.told(how))
+		m.Int(c.reportedCount(kind))
 		if !inReply {
 			c.push(m.Buf)
 			return
@@ -85,14 +85,14 @@ func (c *conn) teller(how listening, word string, r *command.Reply) func(name []
 }
 
 // isInExec reports whether r becomes part of an EXEC reply.
-func (c *conn) isPart(r *command.Reply) bool {
+func (c *conn) isInExec(r *command.Reply) bool {
 	own := c.calls[c.group.size-1]
 	return r != &own.Out || own.Spec == execSpec
 }
 
 // redirectChannels replies with MOVED or CROSSSLOT, and returns true, if a cluster client names shard channels that
 // this node cannot serve.
-func (c *conn) belongsElsewhere(channels [][]byte, r *command.Reply) bool {
+func (c *conn) redirectChannels(channels [][]byte, r *command.Reply) bool {
 	if !c.port.cluster {
 		return false
 	}
@@ -114,38 +114,38 @@ func (c *conn) belongsElsewhere(channels [][]byte, r *command.Reply) bool {
 // publish returns the handler for PUBLISH or SPUBLISH.
 func publish(sharded bool) handler {
 	return func(c *conn, args [][]byte, r *command.Reply) {
-		if sharded && c.belongsElsewhere(args[1:2], r) {
+		if sharded && c.redirectChannels(args[1:2], r) {
 			return
 		}
 		m := command.Message{Channel: args[1], Text: args[2], Sharded: sharded}
-		if c.server.pause.active.Load() && c.answerLater(r, func(r *command.Reply) { c.publishAfterPause(m, r) }) {
-			c.group.alone = true
+		if c.server.pause.active.Load() && c.replyAsync(r, func(r *command.Reply) { c.publishAfterPause(m, r) }) {
+			c.group.sealed = true
 			return
 		}
 		c.group.published = true
 		clients := c.server.subscriptions.Deliver(m)
-		others := c.server.options.Messages
+		others := c.server.options.PubSub
 		switch {
 		case others == nil:
 			r.Int(int64(clients))
-		case c.isPart(r):
+		case c.isInExec(r):
 			all := make(chan int, 1)
 			if others.Publish(m, func(n int) { all <- clients + n }) {
-				c.uncounted = append(c.uncounted, uncounted{len(r.Buf), all})
+				c.pendingPublishes = append(c.pendingPublishes, pendingPublish{len(r.Buf), all})
 			} else {
 				r.Int(int64(clients))
 			}
 		default:
 			own := c.calls[c.group.size-1]
-			own.OnComplete = c.endCall
-			c.open.Add(1)
-			c.unanswered = others.Publish(m, func(n int) {
+			own.OnComplete = c.onCallComplete
+			c.inFlight.Add(1)
+			c.replyDeferred = others.Publish(m, func(n int) {
 				r.Int(int64(clients + n))
 				own.Finish()
 			})
-			if !c.unanswered {
+			if !c.replyDeferred {
 				own.OnComplete = nil
-				c.open.Add(-1)
+				c.inFlight.Add(-1)
 				r.Int(int64(clients))
 			}
 		}
@@ -157,7 +157,7 @@ func (c *conn) publishAfterPause(m command.Message, r *command.Reply) {
 	m.Channel, m.Text = bytes.Clone(m.Channel), bytes.Clone(m.Text)
 	c.server.pause.wait(true, c.server.stop)
 	clients := c.server.subscriptions.Deliver(m)
-	if others := c.server.options.Messages; others != nil {
+	if others := c.server.options.PubSub; others != nil {
 		all := make(chan int, 1)
 		if others.Publish(m, func(n int) { all <- n }) {
 			clients += <-all
@@ -167,25 +167,25 @@ func (c *conn) publishAfterPause(m command.Message, r *command.Reply) {
 }
 
 // pendingPublish is a PUBLISH in a transaction whose receiver count is not known yet.
-type uncounted struct {
-	at      int // position in the EXEC reply
+type pendingPublish struct {
+	offset  int // position in the EXEC reply
 	clients <-chan int
 }
 
 // awaitCounts inserts the receiver counts of pending PUBLISH commands into the EXEC reply as they arrive.
 func (c *conn) awaitCounts(r *command.Reply) {
-	if len(c.uncounted) == 0 {
+	if len(c.pendingPublishes) == 0 {
 		return
 	}
-	missing, reply := c.uncounted, bytes.Clone(r.Buf)
-	c.uncounted = nil
+	missing, reply := c.pendingPublishes, bytes.Clone(r.Buf)
+	c.pendingPublishes = nil
 	r.Reset()
-	c.replace(func(r *command.Reply) {
+	c.replaceReply(func(r *command.Reply) {
 		from := 0
 		for _, m := range missing {
-			r.Buf = append(r.Buf, reply[from:m.at]...)
+			r.Buf = append(r.Buf, reply[from:m.offset]...)
 			r.Int(int64(<-m.clients))
-			from = m.at
+			from = m.offset
 		}
 		r.Buf = append(r.Buf, reply[from:]...)
 	})
@@ -194,51 +194,51 @@ func (c *conn) awaitCounts(r *command.Reply) {
 // pubsub answers a PUBSUB query for all nodes. Cluster clients query each node themselves, so they get only this node's
 // result.
 func pubsub(c *conn, args [][]byte, r *command.Reply) {
-	s, question := c.server, args[1:]
-	own := s.subscriptions.About(question)
-	if !c.port.cluster && s.options.Messages != nil {
-		if c.answerLater(r, func(r *command.Reply) {
-			c.answerAbout(question, append(s.options.Messages.AskSubscribers(question), own), r)
+	s, query := c.server, args[1:]
+	own := s.subscriptions.Query(query)
+	if !c.port.cluster && s.options.PubSub != nil {
+		if c.replyAsync(r, func(r *command.Reply) {
+			c.mergePubSubReplies(query, append(s.options.PubSub.QuerySubscribers(query), own), r)
 		}) {
 			return
 		}
 	}
-	c.answerAbout(question, [][]byte{own}, r)
+	c.mergePubSubReplies(query, [][]byte{own}, r)
 }
 
-// About implements node.Subscribers. The result is an array of names or of subscriber counts. It is empty if this
+// Query implements node.Subscribers. The result is an array of names or of subscriber counts. It is empty if this
 // version does not support the query.
-func (s *subscriptions) About(question [][]byte) []byte {
+func (s *subscriptions) Query(query [][]byte) []byte {
 	r := command.Reply{Proto: 2}
-	how := toChannel
-	word := strings.ToLower(string(question[0]))
+	kind := kindChannel
+	word := strings.ToLower(string(query[0]))
 	if short, sharded := strings.CutPrefix(word, "shard"); sharded {
-		how, word = toShard, short
+		kind, word = kindShard, short
 	}
 	var pattern []byte
 	switch word {
 	case "numsub":
-		r.Array(len(question) - 1)
-		for _, name := range question[1:] {
-			r.Int(int64(s.clientsOf(how, name)))
+		r.Array(len(query) - 1)
+		for _, name := range query[1:] {
+			r.Int(int64(s.subscriberCount(kind, name)))
 		}
 		return r.Buf
 	case "receivers":
-		r.Array(len(question) - 1)
-		for _, name := range question[1:] {
-			r.Int(int64(s.receivers(how, name)))
+		r.Array(len(query) - 1)
+		for _, name := range query[1:] {
+			r.Int(int64(s.receivers(kind, name)))
 		}
 		return r.Buf
 	case "numpat":
-		how = toPattern
+		kind = kindPattern
 	case "channels":
-		if len(question) > 1 {
-			pattern = question[1]
+		if len(query) > 1 {
+			pattern = query[1]
 		}
 	default:
 		return nil
 	}
-	names := s.names(how, pattern)
+	names := s.names(kind, pattern)
 	r.Array(len(names))
 	for _, name := range names {
 		r.Bulk(name)
@@ -247,9 +247,9 @@ func (s *subscriptions) About(question [][]byte) []byte {
 }
 
 // mergePubSubReplies combines the nodes' results into one reply.
-func (c *conn) answerAbout(question, answers [][]byte, r *command.Reply) {
-	if word := strings.ToLower(string(question[0])); strings.HasSuffix(word, "numsub") {
-		clients := make([]int64, len(question)-1)
+func (c *conn) mergePubSubReplies(query, answers [][]byte, r *command.Reply) {
+	if word := strings.ToLower(string(query[0])); strings.HasSuffix(word, "numsub") {
+		clients := make([]int64, len(query)-1)
 		for _, answer := range answers {
 			numbers, _ := command.Integers(answer)
 			for i := range min(len(numbers), len(clients)) {
@@ -258,7 +258,7 @@ func (c *conn) answerAbout(question, answers [][]byte, r *command.Reply) {
 		}
 		r.Array(2 * len(clients))
 		for i, n := range clients {
-			r.Bulk(question[1+i])
+			r.Bulk(query[1+i])
 			r.Int(n)
 		}
 		return
@@ -267,10 +267,10 @@ func (c *conn) answerAbout(question, answers [][]byte, r *command.Reply) {
 	for _, answer := range answers {
 		elements, _ := command.Elements(answer)
 		for _, e := range elements {
-			names[string(nameIn(e))] = struct{}{}
+			names[string(bulkValue(e))] = struct{}{}
 		}
 	}
-	if is(question[0], "NUMPAT") {
+	if is(query[0], "NUMPAT") {
 		r.Int(int64(len(names)))
 		return
 	}

@@ -9,42 +9,42 @@ import (
 )
 
 var (
-	flushScripts   = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("flush"))
-	loadScript     = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("load"))
-	scriptsExist   = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("exists"))
-	changeLibrary  = catalog.Commands.Lookup([]byte("ringkv.library"))
-	lessLibrary    = catalog.Commands.Lookup([]byte("ringkv.lesslibrary"))
-	spreadLibrary  = catalog.Commands.Lookup([]byte("ringkv.libraries"))
-	scriptingGroup = flushScripts.Group
+	flushScripts       = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("flush"))
+	loadScript         = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("load"))
+	scriptsExist       = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("exists"))
+	changeLibrary      = catalog.Commands.Lookup([]byte("ringkv.library"))
+	shrinkLibrary      = catalog.Commands.Lookup([]byte("ringkv.lesslibrary"))
+	broadcastLibraries = catalog.Commands.Lookup([]byte("ringkv.libraries"))
+	scriptingGroup     = flushScripts.Group
 )
 
 // translateScript converts a scripting command into the backend's command. Its keys must already have their stored
 // names.
-func (c *conn) enterScript(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
+func (c *conn) translateScript(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
 	switch {
 	case spec == flushScripts:
-		c.server.scripts.Forget()
+		c.server.scripts.Clear()
 	case spec == loadScript:
-		c.server.scripts.Keep(args[2])
+		c.server.scripts.Add(args[2])
 		return scripts.Load(spec, args, c.server.options.Backend.Format())
 	case spec == scriptsExist:
-		return scripts.Question(spec, c.server.scripts.Known(args))
-	case scripts.IsQuestion(spec):
-		return scripts.Question(spec, args)
-	case scripts.Runs(spec):
-		if c.client.Inquirer == nil {
-			c.client.Inquirer = c.inquire
+		return scripts.Query(spec, c.server.scripts.MaskCached(args))
+	case scripts.IsQuery(spec):
+		return scripts.Query(spec, args)
+	case scripts.IsScriptCall(spec):
+		if c.client.ServerQuery == nil {
+			c.client.ServerQuery = c.executeForScript
 		}
-		by := scripts.Asker{
-			Database: c.inDatabase(), Databases: c.server.options.Backend.Layout(), InTransaction: c.multi != nil, Texts: c.server.scripts,
-			OnlyReads: c.server.options.Backend.OnlyReads, Format: c.server.options.Backend.Format(),
+		by := scripts.Caller{
+			Database: c.currentDatabase(), Databases: c.server.options.Backend.Layout(), InTransaction: c.multi != nil, Cache: c.server.scripts,
+			IsReadOnlyFunction: c.server.options.Backend.IsReadOnlyFunction, Format: c.server.options.Backend.Format(),
 			// READONLY and CLIENT PAUSE WRITE apply only to commands that are read-only by name, so treat other scripts
 			// as writes.
 			AsWrite: c.readAny || c.server.pause.active.Load(),
 			Limits:  c.server.scriptLimits(),
 		}
-		if !c.free {
-			by.Rights = c.user.InScripts()
+		if !c.unrestricted {
+			by.Permissions = c.user.ScriptPermissions()
 		}
 		return scripts.Command(spec, args, &by)
 	}
@@ -53,7 +53,7 @@ func (c *conn) enterScript(spec *command.Spec, args [][]byte) (*command.Spec, []
 
 // isKeylessScriptCommand reports whether call is a scripting command without keys. Any node serves those for the whole
 // cluster, even for cluster clients.
-func isForAll(call *command.Call) bool {
+func isKeylessScriptCommand(call *command.Call) bool {
 	if call.Spec.Group != scriptingGroup {
 		return false
 	}
@@ -62,16 +62,16 @@ func isForAll(call *command.Call) bool {
 }
 
 // libraryChangeTimeout bounds a change to function libraries. It is longer than an election.
-const libraryTime = 15 * time.Second
+const libraryChangeTimeout = 15 * time.Second
 
 // functionChange implements FUNCTION LOAD, DELETE, FLUSH and RESTORE. One partition applies the change, and its
 // libraries are then copied to all others.
 func functionChange(c *conn, args [][]byte, r *command.Reply) {
-	if most := map[bool]int{true: 3, false: 4}[is(args[1], "FLUSH")]; len(args) > most && !is(args[1], "LOAD") {
+	if limit := map[bool]int{true: 3, false: 4}[is(args[1], "FLUSH")]; len(args) > limit && !is(args[1], "LOAD") {
 		r.Error("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try FUNCTION HELP.")
 		return
 	}
-	deadline := time.Now().Add(libraryTime)
+	deadline := time.Now().Add(libraryChangeTimeout)
 	ask := func(spec *command.Spec, args [][]byte) *command.Reply {
 		call := command.NewCall(spec, append([][]byte{[]byte(spec.Name)}, args...), 2)
 		call.Deadline, call.Client = deadline, &c.client
@@ -81,9 +81,9 @@ func functionChange(c *conn, args [][]byte, r *command.Reply) {
 	}
 	change := changeLibrary
 	if is(args[1], "FLUSH") || is(args[1], "DELETE") {
-		change = lessLibrary
+		change = shrinkLibrary
 	}
-	later := c.answerLater(r, func(r *command.Reply) {
+	later := c.replyAsync(r, func(r *command.Reply) {
 		decided := ask(change, scripts.LibraryChange(args, c.server.options.Backend.Format()))
 		parts, ok := command.Elements(decided.Buf)
 		if !ok {
@@ -94,7 +94,7 @@ func functionChange(c *conn, args [][]byte, r *command.Reply) {
 		for i, part := range parts[1:] {
 			documents[i] = command.BulkText(part)
 		}
-		if spread := ask(spreadLibrary, documents); spread.IsError() {
+		if spread := ask(broadcastLibraries, documents); spread.IsError() {
 			r.Buf = append(r.Buf, spread.Buf...)
 			return
 		}
@@ -104,7 +104,7 @@ func functionChange(c *conn, args [][]byte, r *command.Reply) {
 		r.Error("ERR function libraries cannot be changed inside MULTI: send the command separately")
 		return
 	}
-	c.group.alone = true
+	c.group.sealed = true
 }
 
 // SCRIPT DEBUG <YES | SYNC | NO>

@@ -15,7 +15,7 @@ type trackingOptions struct {
 	broadcast, optIn, optOut, noLoop bool
 }
 
-func (c *conn) parseTracking(args [][]byte) (o trackingOptions, problem string) {
+func (c *conn) parseTracking(args [][]byte) (o trackingOptions, errMsg string) {
 	for i := 0; i < len(args); i++ {
 		hasMore := i+1 < len(args)
 		switch {
@@ -29,9 +29,9 @@ func (c *conn) parseTracking(args [][]byte) (o trackingOptions, problem string) 
 				return o, command.ErrNotInteger
 			}
 			c.server.mu.Lock()
-			there := c.server.conns[uint64(id)] != nil
+			exists := c.server.conns[uint64(id)] != nil
 			c.server.mu.Unlock()
-			if !there {
+			if !exists {
 				return o, "ERR The client ID you want redirect to does not exist"
 			}
 			o.redirect = uint64(id)
@@ -54,7 +54,7 @@ func (c *conn) parseTracking(args [][]byte) (o trackingOptions, problem string) 
 }
 
 // validate returns an error reply if the options conflict with each other or with the previous state.
-func (o *trackingOptions) problem(before *tracked) string {
+func (o *trackingOptions) validate(before *trackingState) string {
 	switch {
 	case !o.broadcast && len(o.prefixes) > 0:
 		return "ERR PREFIX option requires BCAST mode to be enabled"
@@ -88,19 +88,19 @@ func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPr
 
 // CLIENT TRACKING ON | OFF [option ...]
 func clientTracking(c *conn, args [][]byte, r *command.Reply) {
-	o, problem := c.parseTracking(args[3:])
+	o, errMsg := c.parseTracking(args[3:])
 	isOn := is(args[2], "ON")
 	switch {
-	case problem != "":
+	case errMsg != "":
 	case !isOn && !is(args[2], "OFF"):
-		problem = command.ErrSyntax
+		errMsg = command.ErrSyntax
 	case isOn && c.server.tracker == nil:
-		problem = "ERR unknown subcommand 'TRACKING ON': this server does not track changes"
+		errMsg = "ERR unknown subcommand 'TRACKING ON': this server does not track changes"
 	case isOn:
-		problem = o.problem(c.tracked)
+		errMsg = o.validate(c.tracking)
 	}
-	if problem != "" {
-		r.Error(problem)
+	if errMsg != "" {
+		r.Error(errMsg)
 		return
 	}
 	if !isOn {
@@ -109,9 +109,9 @@ func clientTracking(c *conn, args [][]byte, r *command.Reply) {
 		return
 	}
 	c.startTracking(&o)
-	if t := c.tracked; t.broadcast {
-		if c.answerLater(r, func(r *command.Reply) { t.client.Listen(t.prefixes); r.OK() }) {
-			c.group.alone = true // changes made after the reply must be reported
+	if t := c.tracking; t.broadcast {
+		if c.replyAsync(r, func(r *command.Reply) { t.client.Listen(t.prefixes); r.OK() }) {
+			c.group.sealed = true // changes made after the reply must be reported
 			return
 		}
 		c.stopTracking()
@@ -122,31 +122,31 @@ func clientTracking(c *conn, args [][]byte, r *command.Reply) {
 }
 
 func (c *conn) startTracking(o *trackingOptions) {
-	before := c.tracked
-	t := &tracked{
-		conn: c, redirect: o.redirect, broadcast: o.broadcast, optIn: o.optIn, optOut: o.optOut, isQuiet: o.noLoop, prefixes: o.prefixes,
+	before := c.tracking
+	t := &trackingState{
+		conn: c, redirect: o.redirect, broadcast: o.broadcast, optIn: o.optIn, optOut: o.optOut, noLoop: o.noLoop, prefixes: o.prefixes,
 	}
 	if before != nil {
 		t.prefixes = append(slices.Clone(before.prefixes), o.prefixes...)
-		t.given = before.given
+		t.cachingSet = before.cachingSet
 	}
 	if t.broadcast && len(t.prefixes) == 0 {
 		t.prefixes = []string{""}
 	}
-	options := tracking.Options{NoLoop: t.isQuiet, Tell: t.tell}
+	options := tracking.Options{NoLoop: t.noLoop, Invalidate: t.invalidate}
 	if before != nil {
 		t.client = before.client // keep tracking the keys read so far
-		t.client.Change(options)
+		t.client.SetOptions(options)
 	} else {
 		t.client = c.server.tracker.Add(options)
 	}
-	c.tracked = t
-	c.seenTracked.Store(t)
+	c.tracking = t
+	c.sharedTracking.Store(t)
 }
 
 // CLIENT TRACKINGINFO
 func clientTrackingInfo(c *conn, _ [][]byte, r *command.Reply) {
-	t, flags := c.tracked, []string{"off"}
+	t, flags := c.tracking, []string{"off"}
 	redirect, prefixes := int64(-1), []string(nil)
 	if t != nil {
 		flags, redirect, prefixes = t.flags(), int64(t.redirect), slices.Sorted(slices.Values(t.prefixes))
@@ -167,14 +167,14 @@ func clientTrackingInfo(c *conn, _ [][]byte, r *command.Reply) {
 }
 
 // flags returns the flags that CLIENT TRACKINGINFO reports.
-func (t *tracked) flags() []string {
+func (t *trackingState) flags() []string {
 	flags := []string{"on"}
 	for _, f := range []struct {
 		is   bool
 		name string
 	}{
-		{t.broadcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.given, "caching-yes"}, {t.optOut, "optout"}, {t.optOut && t.given, "caching-no"},
-		{t.isQuiet, "noloop"}, {t.isBroken.Load(), "broken_redirect"},
+		{t.broadcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.cachingSet, "caching-yes"}, {t.optOut, "optout"}, {t.optOut && t.cachingSet, "caching-no"},
+		{t.noLoop, "noloop"}, {t.redirectBroken.Load(), "broken_redirect"},
 	} {
 		if f.is {
 			flags = append(flags, f.name)
@@ -185,16 +185,16 @@ func (t *tracked) flags() []string {
 
 // CLIENT GETREDIR
 func clientGetRedir(c *conn, _ [][]byte, r *command.Reply) {
-	if c.tracked == nil {
+	if c.tracking == nil {
 		r.Int(-1)
 		return
 	}
-	r.Int(int64(c.tracked.redirect))
+	r.Int(int64(c.tracking.redirect))
 }
 
 // CLIENT CACHING YES | NO
 func clientCaching(c *conn, args [][]byte, r *command.Reply) {
-	t := c.tracked
+	t := c.tracking
 	switch {
 	case t == nil:
 		r.Error("ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or OPTOUT mode enabled")
@@ -203,9 +203,9 @@ func clientCaching(c *conn, args [][]byte, r *command.Reply) {
 	case is(args[2], "NO") && !t.optOut:
 		r.Error("ERR CLIENT CACHING NO is only valid when tracking is enabled in OPTOUT mode.")
 	case is(args[2], "YES"), is(args[2], "NO"):
-		t.given = true
+		t.cachingSet = true
 		r.OK()
 	default:
-		syntax(r)
+		syntaxError(r)
 	}
 }

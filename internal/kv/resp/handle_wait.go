@@ -9,10 +9,10 @@ import (
 )
 
 // intArg parses an integer, or appends an error reply.
-func intArg(arg []byte, problem string, r *command.Reply) (int64, bool) {
+func intArg(arg []byte, errMsg string, r *command.Reply) (int64, bool) {
 	n, err := strconv.ParseInt(string(arg), 10, 64)
 	if err != nil {
-		r.Error(problem)
+		r.Error(errMsg)
 	}
 	return n, err == nil
 }
@@ -28,10 +28,10 @@ func timeoutArg(arg []byte, r *command.Reply) bool {
 
 const errNotPositive = "ERR value is out of range, must be positive"
 
-func countArg(arg []byte, most int64, outside string, r *command.Reply) bool {
+func countArg(arg []byte, limit int64, rangeErr string, r *command.Reply) bool {
 	n, ok := intArg(arg, command.ErrNotInteger, r)
-	if ok && (n < 0 || n > most) {
-		r.Error(outside)
+	if ok && (n < 0 || n > limit) {
+		r.Error(rangeErr)
 		return false
 	}
 	return ok
@@ -43,7 +43,7 @@ func wait(c *conn, args [][]byte, r *command.Reply) {
 	if !countArg(args[1], math.MaxInt64, errNotPositive, r) || !timeoutArg(args[2], r) {
 		return
 	}
-	held, _ := c.server.options.Backend.Copies()
+	held, _ := c.server.options.Backend.AckedReplicas()
 	r.Int(int64(max(held-1, 0)))
 }
 
@@ -54,7 +54,7 @@ func waitAOF(c *conn, args [][]byte, r *command.Reply) {
 		!countArg(args[2], math.MaxInt64, errNotPositive, r) || !timeoutArg(args[3], r) {
 		return
 	}
-	_, synced := c.server.options.Backend.Copies()
+	_, synced := c.server.options.Backend.AckedReplicas()
 	r.Array(2)
 	r.Int(int64(min(synced, 1)))
 	r.Int(int64(max(synced-1, 0)))
@@ -62,7 +62,7 @@ func waitAOF(c *conn, args [][]byte, r *command.Reply) {
 
 // SAVE is a no-op, because acknowledged writes are already on disk.
 func save(c *conn, _ [][]byte, r *command.Reply) {
-	if _, synced := c.server.options.Backend.Copies(); synced == 0 {
+	if _, synced := c.server.options.Backend.AckedReplicas(); synced == 0 {
 		r.Error("ERR SAVE is not supported with sync: Interval, where acknowledged writes reach the disk at the next periodic sync")
 		return
 	}
@@ -70,9 +70,9 @@ func save(c *conn, _ [][]byte, r *command.Reply) {
 }
 
 // BGSAVE [SCHEDULE] is a no-op, because snapshots are taken as the log grows.
-func saveBeside(_ *conn, args [][]byte, r *command.Reply) {
+func backgroundSave(_ *conn, args [][]byte, r *command.Reply) {
 	if len(args) > 2 || len(args) == 2 && !is(args[1], "SCHEDULE") {
-		syntax(r)
+		syntaxError(r)
 		return
 	}
 	r.Simple("Background saving started")

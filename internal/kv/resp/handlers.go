@@ -24,15 +24,15 @@ var handlers = map[string]handler{
 	"select":    selectDB,
 	"readonly":  func(c *conn, _ [][]byte, r *command.Reply) { c.setReadAny(true); r.OK() },
 	"readwrite": func(c *conn, _ [][]byte, r *command.Reply) { c.setReadAny(false); r.OK() },
-	"post":      foreign,
-	"host:":     foreign,
+	"post":      rejectHTTP,
+	"host:":     rejectHTTP,
 
-	"subscribe":            subscribe(toChannel),
-	"psubscribe":           subscribe(toPattern),
-	"ssubscribe":           subscribe(toShard),
-	"unsubscribe":          unsubscribe(toChannel),
-	"punsubscribe":         unsubscribe(toPattern),
-	"sunsubscribe":         unsubscribe(toShard),
+	"subscribe":            subscribe(kindChannel),
+	"psubscribe":           subscribe(kindPattern),
+	"ssubscribe":           subscribe(kindShard),
+	"unsubscribe":          unsubscribe(kindChannel),
+	"punsubscribe":         unsubscribe(kindPattern),
+	"sunsubscribe":         unsubscribe(kindShard),
 	"publish":              publish(false),
 	"spublish":             publish(true),
 	"pubsub|channels":      pubsub,
@@ -46,24 +46,24 @@ var handlers = map[string]handler{
 	"role": role,
 
 	"multi":   multi,
-	"exec":    execHere,
+	"exec":    execLocal,
 	"discard": discard,
-	"watch":   watchRefused,
+	"watch":   rejectWatchInMulti,
 	"unwatch": unwatch,
 
 	"wait":         wait,
 	"waitaof":      waitAOF,
 	"lastsave":     lastSave,
 	"save":         save,
-	"bgsave":       saveBeside,
+	"bgsave":       backgroundSave,
 	"bgrewriteaof": func(_ *conn, _ [][]byte, r *command.Reply) { r.Simple("Background append only file rewriting started") },
-	"shutdown":     refuseWith(whyShutdown),
-	"replicaof":    refuseWith("REPLICAOF not allowed in cluster mode."),
-	"slaveof":      refuseWith("SLAVEOF not allowed in cluster mode."),
-	"failover":     refuseWith("FAILOVER not allowed in cluster mode."),
+	"shutdown":     rejectWith(msgNoShutdown),
+	"replicaof":    rejectWith("REPLICAOF not allowed in cluster mode."),
+	"slaveof":      rejectWith("SLAVEOF not allowed in cluster mode."),
+	"failover":     rejectWith("FAILOVER not allowed in cluster mode."),
 	"monitor":      monitor,
-	"sync":         sendFile,
-	"psync":        refuseWith(whySync),
+	"sync":         syncRDB,
+	"psync":        rejectWith(msgNoReplication),
 	"replconf":     replConfig,
 	"move":         move,
 
@@ -74,7 +74,7 @@ var handlers = map[string]handler{
 	"debug|help":     help,
 
 	"module|list": moduleList,
-	"module|load": refuseWith(whyModule),
+	"module|load": rejectWith(msgNoModules),
 	"module|help": help,
 
 	"function|load":    functionChange,
@@ -146,7 +146,7 @@ var handlers = map[string]handler{
 	"config|get":       configGet,
 	"config|set":       configSet,
 	"config|resetstat": func(c *conn, _ [][]byte, r *command.Reply) { c.server.stats.reset(); r.OK() },
-	"config|rewrite":   refuseWith("The server is running without a config file"),
+	"config|rewrite":   rejectWith("The server is running without a config file"),
 	"config|help":      help,
 
 	"object|help": help,
@@ -165,9 +165,9 @@ var handlers = map[string]handler{
 	"migrate": migrate,
 
 	"asking":                        func(_ *conn, _ [][]byte, r *command.Reply) { r.OK() }, // slots never migrate
-	"cluster|slots":                 shown("slots", clusterSlots),
-	"cluster|shards":                shown("shards", clusterShards),
-	"cluster|nodes":                 shown("nodes", clusterNodes),
+	"cluster|slots":                 topologyHandler("slots", clusterSlots),
+	"cluster|shards":                topologyHandler("shards", clusterShards),
+	"cluster|nodes":                 topologyHandler("nodes", clusterNodes),
 	"cluster|info":                  clusterInfo,
 	"cluster|myid":                  clusterMyID,
 	"cluster|myshardid":             clusterMyID,
@@ -177,24 +177,24 @@ var handlers = map[string]handler{
 	"cluster|links":                 clusterLinks,
 	"cluster|count-failure-reports": clusterFailureReports,
 	"cluster|help":                  help,
-	"cluster|addslots":              clusterChange,
-	"cluster|addslotsrange":         clusterChange,
-	"cluster|bumpepoch":             clusterChange,
-	"cluster|delslots":              clusterChange,
-	"cluster|delslotsrange":         clusterChange,
-	"cluster|failover":              clusterChange,
-	"cluster|flushslots":            clusterChange,
-	"cluster|forget":                clusterChange,
-	"cluster|meet":                  clusterChange,
-	"cluster|replicate":             clusterChange,
-	"cluster|reset":                 clusterChange,
-	"cluster|saveconfig":            clusterChange,
-	"cluster|set-config-epoch":      clusterChange,
-	"cluster|setslot":               clusterChange,
+	"cluster|addslots":              rejectClusterChange,
+	"cluster|addslotsrange":         rejectClusterChange,
+	"cluster|bumpepoch":             rejectClusterChange,
+	"cluster|delslots":              rejectClusterChange,
+	"cluster|delslotsrange":         rejectClusterChange,
+	"cluster|failover":              rejectClusterChange,
+	"cluster|flushslots":            rejectClusterChange,
+	"cluster|forget":                rejectClusterChange,
+	"cluster|meet":                  rejectClusterChange,
+	"cluster|replicate":             rejectClusterChange,
+	"cluster|reset":                 rejectClusterChange,
+	"cluster|saveconfig":            rejectClusterChange,
+	"cluster|set-config-epoch":      rejectClusterChange,
+	"cluster|setslot":               rejectClusterChange,
 }
 
 // syntaxError appends the error for invalid options.
-func syntax(r *command.Reply) { r.Error(command.ErrSyntax) }
+func syntaxError(r *command.Reply) { r.Error(command.ErrSyntax) }
 
 // is reports whether arg equals the uppercase word, ignoring case.
 func is(arg []byte, word string) bool { return command.Is(arg, word) }
@@ -228,14 +228,14 @@ func quit(c *conn, _ [][]byte, r *command.Reply) {
 }
 
 // httpWarningInterval is the minimum interval between warnings about HTTP requests.
-const foreignEvery = time.Minute
+const httpWarningInterval = time.Minute
 
 // rejectHTTP handles a line of an HTTP request by closing the connection. See the command's entry in the command table.
-func foreign(c *conn, _ [][]byte, _ *command.Reply) {
+func rejectHTTP(c *conn, _ [][]byte, _ *command.Reply) {
 	c.group.err = protocolError("this port speaks the Redis protocol, not HTTP")
 	s := c.server
 	now := time.Now().UnixNano()
-	if last := s.stats.foreignAt.Load(); (last == 0 || now-last > int64(foreignEvery)) && s.stats.foreignAt.CompareAndSwap(last, now) {
+	if last := s.stats.lastHTTPWarning.Load(); (last == 0 || now-last > int64(httpWarningInterval)) && s.stats.lastHTTPWarning.CompareAndSwap(last, now) {
 		s.options.Logger.Warn("closed a connection that sent an HTTP request to a Redis port: possible cross-protocol attack from a web "+
 			"page, or a client configured with the wrong port",
 			"client", c.id, "address", c.remote, "port", c.local)
@@ -249,21 +249,21 @@ func reset(c *conn, _ [][]byte, r *command.Reply) {
 	c.stopTracking()
 	c.endTransaction()
 	c.database.Store(0)
-	c.server.subscriptions.endAll(c)
+	c.server.subscriptions.unsubscribeAll(c)
 	c.server.monitors.remove(c)
 	c.setProto(2, r)
 	c.mu.Lock()
-	c.about.name, c.about.noEvict, c.about.noTouch = "", false, false
+	c.attrs.name, c.attrs.noEvict, c.attrs.noTouch = "", false, false
 	c.mu.Unlock()
 	c.login.Store(nil)
-	c.become(c.users.Anonymous())
+	c.setUser(c.users.Anonymous())
 	r.Simple("RESET")
 }
 
 func (c *conn) setProto(version uint8, r *command.Reply) {
 	c.proto, r.Proto = version, version
 	c.mu.Lock()
-	c.about.proto = version
+	c.attrs.proto = version
 	c.mu.Unlock()
 }
 
@@ -271,7 +271,7 @@ func (c *conn) setProto(version uint8, r *command.Reply) {
 func (c *conn) setReadAny(any bool) {
 	c.readAny = any
 	c.mu.Lock()
-	c.about.readAny = any
+	c.attrs.readAny = any
 	c.mu.Unlock()
 }
 
@@ -282,7 +282,7 @@ type helloOptions struct {
 }
 
 // parseHello parses the arguments of HELLO, or returns an error reply.
-func parseHello(args [][]byte, current uint8) (o helloOptions, problem string) {
+func parseHello(args [][]byte, current uint8) (o helloOptions, errMsg string) {
 	o.version = current
 	if len(args) >= 2 {
 		switch v, err := strconv.ParseInt(string(args[1]), 10, 64); {
@@ -314,7 +314,7 @@ func parseHello(args [][]byte, current uint8) (o helloOptions, problem string) {
 }
 
 // hasValidCredentials reports whether a queued HELLO will pass authentication.
-func (c *conn) knows(o helloOptions) bool {
+func (c *conn) hasValidCredentials(o helloOptions) bool {
 	if o.user == nil {
 		return true
 	}
@@ -324,14 +324,14 @@ func (c *conn) knows(o helloOptions) bool {
 
 // HELLO [protover [AUTH username password] [SETNAME clientname]]
 func hello(c *conn, args [][]byte, r *command.Reply) {
-	o, problem := parseHello(args, c.proto)
-	if problem != "" {
-		r.Error(problem)
+	o, errMsg := parseHello(args, c.proto)
+	if errMsg != "" {
+		r.Error(errMsg)
 		return
 	}
 	if o.user != nil {
-		if problem = c.logIn(string(o.user), string(o.password)); problem != "" {
-			r.Error(problem)
+		if errMsg = c.logIn(string(o.user), string(o.password)); errMsg != "" {
+			r.Error(errMsg)
 			return
 		}
 	}
@@ -365,7 +365,7 @@ func auth(c *conn, args [][]byte, r *command.Reply) {
 	name := access.DefaultName
 	switch {
 	case len(args) > 3:
-		syntax(r)
+		syntaxError(r)
 		return
 	case len(args) == 3:
 		name = string(args[1])
@@ -373,8 +373,8 @@ func auth(c *conn, args [][]byte, r *command.Reply) {
 		r.Error(errNoPassword)
 		return
 	}
-	if problem := c.logIn(name, string(args[len(args)-1])); problem != "" {
-		r.Error(problem)
+	if errMsg := c.logIn(name, string(args[len(args)-1])); errMsg != "" {
+		r.Error(errMsg)
 		return
 	}
 	r.OK()

@@ -10,30 +10,30 @@ import (
 // names that its user may read. Any goroutine may call these methods.
 
 // maySeeKey reports whether the client may see a key's name.
-func (c *conn) mayKnow(key []byte) bool {
-	user := c.userNow()
+func (c *conn) maySeeKey(key []byte) bool {
+	user := c.currentUser()
 	return user != nil && user.MayRead(key)
 }
 
 // visibleKeys returns the keys whose names the client may see. It does not modify keys.
-func (c *conn) knowable(keys []string) []string {
-	if user := c.userNow(); user != nil && user.Unrestricted() {
+func (c *conn) visibleKeys(keys []string) []string {
+	if user := c.currentUser(); user != nil && user.Unrestricted() {
 		return keys
 	}
-	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !c.mayKnow([]byte(key)) })
+	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !c.maySeeKey([]byte(key)) })
 }
 
 // hidesChannel reports whether a channel's name contains a key that the client may not see.
 func (c *conn) hidesChannel(channel string) bool {
 	key, ok := notify.KeyOfChannel([]byte(channel))
-	return ok && !c.mayKnow(key)
+	return ok && !c.maySeeKey(key)
 }
 
 // flushBroadcastCache invalidates the client's whole cache after a change to users, because it may have cached keys
 // whose invalidations are now hidden from it.
 func (c *conn) flushBroadcastCache() {
-	t, user := c.seenTracked.Load(), c.userNow()
+	t, user := c.sharedTracking.Load(), c.currentUser()
 	if t != nil && t.broadcast && user != nil && !user.Unrestricted() {
-		t.tell(nil)
+		t.invalidate(nil)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func TestKeyspaceNotificationsNameOnlyReadableKeys(t *testing.T) {
-	s, address := start(t, newFake(), Options{Access: keep(t, "cart on >pw ~cart:* %W~log &* +@all")})
+	s, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "cart on >pw ~cart:* %W~log &* +@all")})
 	limited, admin, asker := dial(t, address), dial(t, address), dial(t, address)
 	limited.do("AUTH cart pw", "+OK\r\n")
 	limited.do("PSUBSCRIBE *", "*3\r\n$10\r\npsubscribe\r\n$1\r\n*\r\n:1\r\n")
@@ -32,24 +32,24 @@ func TestKeyspaceNotificationsNameOnlyReadableKeys(t *testing.T) {
 }
 
 func TestBroadcastTrackingNamesOnlyReadableKeys(t *testing.T) {
-	keeper := keep(t, "cart on >pw ~cart:* +@all")
-	s, address := start(t, newFake(), Options{Access: keeper})
+	keeper := newUserStore(t, "cart on >pw ~cart:* +@all")
+	s, address := startServer(t, newFakeBackend(), Options{Access: keeper})
 	c := dial(t, address)
 	c.do("AUTH cart pw", "+OK\r\n")
 	c.send("HELLO 3\r\n")
 	readValue(t, c.in)
 	connection := s.connections()[0]
-	tracking := &tracked{conn: connection, broadcast: true}
-	connection.seenTracked.Store(tracking)
-	tracking.tell([]string{"session:secret"})
-	tracking.tell([]string{"session:secret", "cart:1"})
+	tracking := &trackingState{conn: connection, broadcast: true}
+	connection.sharedTracking.Store(tracking)
+	tracking.invalidate([]string{"session:secret"})
+	tracking.invalidate([]string{"session:secret", "cart:1"})
 	c.expect(">2\r\n$10\r\ninvalidate\r\n*1\r\n$6\r\ncart:1\r\n")
 	keeper.set(t, "cart resetkeys")
 	c.expect(">2\r\n$10\r\ninvalidate\r\n_\r\n")
 }
 
 func TestIFEQNeedsReadPermission(t *testing.T) {
-	_, address := start(t, newFake(), Options{Access: keep(t, "default reset on nopass %W~k +@all")})
+	_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "default reset on nopass %W~k +@all")})
 	c := dial(t, address)
 	c.do("SET k v", "+OK\r\n")
 	for _, guess := range []string{"SET k w ifeq v", "DELIFEQ k v"} {

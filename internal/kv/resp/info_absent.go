@@ -2,7 +2,7 @@ package resp
 
 // placeholderSections holds the Redis 7.0 fields for features that ringkv lacks: forking, defragmentation, eviction and
 // Redis replication. Dashboards and exporters expect them.
-var notInRingkv = []InfoSection{
+var placeholderSections = []InfoSection{
 	{"Server", zeros("redis_git_dirty", "io_threads_active", "lru_clock")},
 	{"Clients", zeros("clients_in_timeout_table")},
 	{"Memory", append(zeros(

@@ -14,41 +14,41 @@ func (s *Server) memoryInfo(backend []InfoSection) InfoSection {
 	}
 	limit, _ := strconv.ParseUint(fieldOf(backend, "Memory", "maxmemory"), 10, 64)       // 0 if unlimited
 	peak, _ := strconv.ParseUint(fieldOf(backend, "Memory", "used_memory_peak"), 10, 64) // 0 if it is unknown
-	allocated, active, mapped := heap()
+	allocated, active, mapped := heapStats()
 	resident, total := residentMemory(), machineMemory()
 	known, scriptBytes := s.scripts.Count()
 	return InfoSection{"Memory", append([]InfoField{
 		{"used_memory_human", humanBytes(data)},
 		{"maxmemory_human", humanBytes(limit)},
-		number("used_memory_rss", resident),
+		numberField("used_memory_rss", resident),
 		{"used_memory_rss_human", humanBytes(resident)},
 		{"used_memory_peak_human", humanBytes(peak)},
 		{"used_memory_peak_perc", percent(data, peak)},
-		number("used_memory_dataset", data),
+		numberField("used_memory_dataset", data),
 		{"used_memory_dataset_perc", percent(data, data)},
-		number("total_system_memory", total),
+		numberField("total_system_memory", total),
 		{"total_system_memory_human", humanBytes(total)},
-		number("allocator_allocated", allocated),
-		number("allocator_active", active),
-		number("allocator_resident", mapped),
+		numberField("allocator_allocated", allocated),
+		numberField("allocator_active", active),
+		numberField("allocator_resident", mapped),
 		{"allocator_frag_ratio", ratio(active, allocated)},
-		number("allocator_frag_bytes", int64(active-allocated)),
+		numberField("allocator_frag_bytes", int64(active-allocated)),
 		{"allocator_rss_ratio", ratio(mapped, active)},
-		number("allocator_rss_bytes", int64(mapped-active)),
+		numberField("allocator_rss_bytes", int64(mapped-active)),
 		{"rss_overhead_ratio", ratio(resident, mapped)},
-		number("rss_overhead_bytes", int64(resident-mapped)),
+		numberField("rss_overhead_bytes", int64(resident-mapped)),
 		{"mem_fragmentation_ratio", ratio(resident, data)},
-		number("mem_fragmentation_bytes", int64(resident-data)),
-		number("mem_clients_normal", s.clientsMemory()),
-		number("number_of_cached_scripts", known),
-		number("used_memory_scripts_eval", scriptBytes),
-		number("used_memory_scripts", scriptBytes),
+		numberField("mem_fragmentation_bytes", int64(resident-data)),
+		numberField("mem_clients_normal", s.clientsMemory()),
+		numberField("number_of_cached_scripts", known),
+		numberField("used_memory_scripts_eval", scriptBytes),
+		numberField("used_memory_scripts", scriptBytes),
 		{"used_memory_scripts_human", humanBytes(uint64(scriptBytes))},
 	}, s.budgetInfo()...)}
 }
 
 // heapStats returns the bytes of the Go heap that are in objects, in spans with objects, and obtained from the OS.
-func heap() (allocated, active, mapped uint64) {
+func heapStats() (allocated, active, mapped uint64) {
 	samples := []metrics.Sample{
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
 	}

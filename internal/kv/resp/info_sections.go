@@ -21,7 +21,7 @@ func (c *conn) mode() string {
 	return "standalone"
 }
 
-func number[T ~int | ~int64 | ~uint64](name string, n T) InfoField {
+func numberField[T ~int | ~int64 | ~uint64](name string, n T) InfoField {
 	return InfoField{name, fmt.Sprint(n)}
 }
 
@@ -40,20 +40,20 @@ func (s *Server) serverInfo(c *conn) InfoSection {
 		{"redis_mode", c.mode()},
 		{"ringkv_version", s.options.Version},
 		{"os", runtime.GOOS + " " + runtime.GOARCH},
-		number("arch_bits", strconv.IntSize),
+		numberField("arch_bits", strconv.IntSize),
 		{"monotonic_clock", "POSIX clock_gettime"},
 		{"multiplexing_api", multiplexing},
 		{"go_version", runtime.Version()},
-		number("process_id", os.Getpid()),
+		numberField("process_id", os.Getpid()),
 		{"process_supervised", "no"},
 		{"run_id", s.runID},
 		{"tcp_port", port},
-		number("server_time_usec", now.UnixMicro()),
-		number("uptime_in_seconds", int64(up.Seconds())),
-		number("uptime_in_days", int64(up.Hours()/24)),
+		numberField("server_time_usec", now.UnixMicro()),
+		numberField("uptime_in_seconds", int64(up.Seconds())),
+		numberField("uptime_in_days", int64(up.Hours()/24)),
 		// The frequency of the node's memory and timeout checks.
-		number("hz", 10),
-		number("configured_hz", 10),
+		numberField("hz", 10),
+		numberField("configured_hz", 10),
 		{"executable", executable},
 		{"config_file", ""},
 	}}
@@ -61,7 +61,7 @@ func (s *Server) serverInfo(c *conn) InfoSection {
 
 func (s *Server) clientsInfo() InfoSection {
 	var in, out int64
-	blocked := s.pause.held.Load()
+	blocked := s.pause.waiters.Load()
 	all, subscribed := s.connections(), 0
 	for _, c := range all {
 		if c.isSubscribed() {
@@ -70,30 +70,30 @@ func (s *Server) clientsInfo() InfoSection {
 		if c.client.IsBlocked() {
 			blocked++
 		}
-		in, out = max(in, c.unparsed.Load()+c.inputRoom.Load()), max(out, c.outputRoom.Load())
+		in, out = max(in, c.unparsed.Load()+c.inputFree.Load()), max(out, c.outputCap.Load())
 	}
-	keys, always := awaitedKeys(all)
+	keys, always := countBlockingKeys(all)
 	links := 0
 	if s.options.Cluster != nil {
 		links = len(s.options.Cluster.Links())
 	}
 	return InfoSection{"Clients", []InfoField{
-		number("connected_clients", len(all)),
-		number("cluster_connections", links),
-		number("maxclients", s.maxConnections.Load()),
-		number("client_recent_max_input_buffer", in),
-		number("client_recent_max_output_buffer", out),
-		number("blocked_clients", blocked),
-		number("total_blocking_keys", keys),
-		number("total_blocking_keys_on_nokey", always),
-		number("tracking_clients", s.tracks().Clients),
-		number("pubsub_clients", subscribed),
+		numberField("connected_clients", len(all)),
+		numberField("cluster_connections", links),
+		numberField("maxclients", s.maxConnections.Load()),
+		numberField("client_recent_max_input_buffer", in),
+		numberField("client_recent_max_output_buffer", out),
+		numberField("blocked_clients", blocked),
+		numberField("total_blocking_keys", keys),
+		numberField("total_blocking_keys_on_nokey", always),
+		numberField("tracking_clients", s.trackingCounts().Clients),
+		numberField("pubsub_clients", subscribed),
 	}}
 }
 
 // statsInfo returns the Stats section, given the number of expired keys.
 func (s *Server) statsInfo(expired int64) InfoSection {
-	t, tracks := s.stats.totals(), s.tracks()
+	t, tracks := s.stats.totals(), s.trackingCounts()
 	commands, in, out := s.stats.rates()
 	s.stats.mu.Lock()
 	var failed uint64
@@ -103,30 +103,30 @@ func (s *Server) statsInfo(expired int64) InfoSection {
 	s.stats.mu.Unlock()
 	_, denied := s.audit.Counts()
 	return InfoSection{"Stats", []InfoField{
-		number("total_connections_received", s.stats.connections.Load()),
-		number("total_commands_processed", t.commands),
-		number("instantaneous_ops_per_sec", int64(commands)),
+		numberField("total_connections_received", s.stats.connections.Load()),
+		numberField("total_commands_processed", t.commands),
+		numberField("instantaneous_ops_per_sec", int64(commands)),
 		{"instantaneous_input_kbps", fmt.Sprintf("%.2f", in/1024)},
 		{"instantaneous_output_kbps", fmt.Sprintf("%.2f", out/1024)},
-		number("total_net_input_bytes", t.bytesIn),
-		number("total_net_output_bytes", t.bytesOut),
-		number("rejected_connections", s.stats.rejected.Load()),
-		number("total_error_replies", failed),
-		number("keyspace_hits", t.hits),
-		number("keyspace_misses", t.misses),
-		number("expired_keys", expired),
-		number("tracking_total_keys", tracks.Keys),
-		number("tracking_total_items", tracks.Items),
-		number("tracking_total_prefixes", tracks.Prefixes),
-		number("pubsub_channels", s.subscriptions.number(toChannel)),
-		number("pubsub_patterns", s.subscriptions.number(toPattern)),
-		number("pubsubshard_channels", s.subscriptions.number(toShard)),
-		number("protocol_errors", s.stats.protocolErrors.Load()),
-		number("client_output_buffer_limit_disconnections", s.stats.outputLimit.Load()),
-		number("acl_access_denied_auth", denied[access.ReasonAuth]),
-		number("acl_access_denied_cmd", denied[access.ReasonCommand]),
-		number("acl_access_denied_key", denied[access.ReasonKey]),
-		number("acl_access_denied_channel", denied[access.ReasonChannel]),
+		numberField("total_net_input_bytes", t.bytesIn),
+		numberField("total_net_output_bytes", t.bytesOut),
+		numberField("rejected_connections", s.stats.rejected.Load()),
+		numberField("total_error_replies", failed),
+		numberField("keyspace_hits", t.hits),
+		numberField("keyspace_misses", t.misses),
+		numberField("expired_keys", expired),
+		numberField("tracking_total_keys", tracks.Keys),
+		numberField("tracking_total_items", tracks.Items),
+		numberField("tracking_total_prefixes", tracks.Prefixes),
+		numberField("pubsub_channels", s.subscriptions.topicCount(kindChannel)),
+		numberField("pubsub_patterns", s.subscriptions.topicCount(kindPattern)),
+		numberField("pubsubshard_channels", s.subscriptions.topicCount(kindShard)),
+		numberField("protocol_errors", s.stats.protocolErrors.Load()),
+		numberField("client_output_buffer_limit_disconnections", s.stats.outputLimit.Load()),
+		numberField("acl_access_denied_auth", denied[access.ReasonAuth]),
+		numberField("acl_access_denied_cmd", denied[access.ReasonCommand]),
+		numberField("acl_access_denied_key", denied[access.ReasonKey]),
+		numberField("acl_access_denied_channel", denied[access.ReasonChannel]),
 	}}
 }
 
@@ -134,13 +134,13 @@ func (s *Server) statsInfo(expired int64) InfoSection {
 func (s *Server) replicationInfo() InfoSection {
 	return InfoSection{"Replication", []InfoField{
 		{"role", "master"},
-		number("connected_slaves", 0),
+		numberField("connected_slaves", 0),
 		{"master_failover_state", "no-failover"},
 		{"master_replid", s.runID},
 		{"master_replid2", strings.Repeat("0", len(s.runID))},
-		number("master_repl_offset", 0),
-		number("second_repl_offset", -1),
-		number("repl_backlog_active", 0),
+		numberField("master_repl_offset", 0),
+		numberField("second_repl_offset", -1),
+		numberField("repl_backlog_active", 0),
 	}}
 }
 

@@ -19,9 +19,9 @@ import (
 
 func TestEveryConnectionCommandHasAHandler(t *testing.T) {
 	wanted := map[string]bool{}
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
-		if s.Scope == command.Connection && (len(s.Subcommands) == 0 || s.Arity == -1) && !scripts.IsQuestion(s) {
+		if s.Scope == command.Connection && (len(s.Subcommands) == 0 || s.Arity == -1) && !scripts.IsQuery(s) {
 			wanted[s.FullName] = true
 		}
 	}
@@ -39,8 +39,8 @@ func infoOf(t *testing.T, c *client, args string) string {
 	return reply
 }
 
-func TestInfoShowsWhatIsAskedFor(t *testing.T) {
-	_, address := start(t, newFake(), Options{Version: "1.2.3"})
+func TestInfoShowsRequestedSections(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{Version: "1.2.3"})
 	c := dial(t, address)
 	c.do("SET k v", "+OK\r\n")
 	c.do("INCR k", "-ERR value is not an integer or out of range\r\n")
@@ -70,14 +70,14 @@ func TestInfoShowsWhatIsAskedFor(t *testing.T) {
 }
 
 func TestMetricsCountCommands(t *testing.T) {
-	s, address := start(t, newFake(), Options{})
+	s, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("CONFIG SET slowlog-log-slower-than 0", "+OK\r\n")
 	c.do("SET k v", "+OK\r\n")
 	c.do("GET k", "$1\r\nv\r\n")
 	c.do("INCR k", "-ERR value is not an integer or out of range\r\n")
 	c.do("GET nosuch", "$-1\r\n")
-	c.ask("EVAL \"return redis.error_reply('my own \\xff')\" 0")
+	c.roundTrip("EVAL \"return redis.error_reply('my own \\xff')\" 0")
 	registry := prometheus.NewPedanticRegistry()
 	require.NoError(t, registry.Register(s.Collector()))
 	families, err := registry.Gather()
@@ -117,15 +117,15 @@ func TestMetricsCountCommands(t *testing.T) {
 	require.Positive(t, values["ringkv_resp_slow_commands_total"])
 }
 
-func TestInfoCountsTheKeysThatReadsFindAndMiss(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestInfoCountsHitsAndMisses(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("SET k $-1", "+OK\r\n")
 	c.do("GET k", "$3\r\n$-1\r\n")
 	c.do("GET nosuch", "$-1\r\n")
 	c.do("MGET k nosuch k", "*3\r\n$3\r\n$-1\r\n$-1\r\n$3\r\n$-1\r\n")
 	require.Contains(t, infoOf(t, c, "stats"), "keyspace_hits:3\r\nkeyspace_misses:2\r\n")
-	c.ask("HELLO 3")
+	c.roundTrip("HELLO 3")
 	c.do("GET nosuch", "_\r\n")
 	c.do("MULTI", "+OK\r\n")
 	c.do("GET k", "+QUEUED\r\n")
@@ -134,15 +134,15 @@ func TestInfoCountsTheKeysThatReadsFindAndMiss(t *testing.T) {
 }
 
 // asyncBackend runs each call on its own goroutine, after passing it to intercept.
-type later struct {
-	*fake
-	answer func(*command.Call) // may block or complete the call
+type asyncBackend struct {
+	*fakeBackend
+	intercept func(*command.Call) // may block or complete the call
 }
 
-func (l later) Submit(calls []*command.Call) {
+func (l asyncBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		go func() {
-			if l.answer(c); !c.IsComplete() {
+			if l.intercept(c); !c.IsComplete() {
 				l.run(c)
 			}
 		}()
@@ -155,10 +155,10 @@ func keyspaceOf(t *testing.T, c *client) string {
 }
 
 func TestInfoCountsKeysThatExpireAndHaveExpired(t *testing.T) {
-	f := newFake()
+	f := newFakeBackend()
 	now := time.Now().UnixMilli()
 	f.now = func() int64 { return now }
-	_, address := start(t, f, Options{})
+	_, address := startServer(t, f, Options{})
 	c := dial(t, address)
 	require.Empty(t, keyspaceOf(t, c), "as in Redis")
 	c.do("SET a 1 PX 1000", "+OK\r\n")
@@ -178,11 +178,11 @@ func TestInfoCountsKeysThatExpireAndHaveExpired(t *testing.T) {
 	require.Contains(t, infoOf(t, c, "stats"), "expired_keys:1\r\n")
 	c.do("MULTI", "+OK\r\n")
 	c.do("INFO keyspace", "+QUEUED\r\n")
-	require.Contains(t, c.ask("EXEC"), "db0:keys=1,expires=0,avg_ttl=0")
+	require.Contains(t, c.roundTrip("EXEC"), "db0:keys=1,expires=0,avg_ttl=0")
 }
 
-func TestInfoInAPipelineIsAnsweredInItsPlace(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestPipelinedInfoKeepsReplyOrder(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.send("SET k v\r\nINFO keyspace\r\nGET k\r\nCLIENT REPLY SKIP\r\nINFO keyspace\r\nPING\r\n")
 	c.expect("+OK\r\n")
@@ -190,48 +190,48 @@ func TestInfoInAPipelineIsAnsweredInItsPlace(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, reply, "# Keyspace")
 	c.expect("$1\r\nv\r\n+PONG\r\n")
-	require.Contains(t, c.ask("INFO commandstats"), "cmdstat_info:calls=2,")
+	require.Contains(t, c.roundTrip("INFO commandstats"), "cmdstat_info:calls=2,")
 }
 
 // Dashboards poll INFO. While leaders do not answer, INFO returns the previous counts, and at most one query is in
 // flight.
-func TestInfoGoesOnWithoutAnAnswer(t *testing.T) {
+func TestInfoShowsCachedCountsWithoutLeaders(t *testing.T) {
 	const refusal = "CLUSTERDOWN partition 0 has no reachable leader: the command was not executed"
 	var down, older atomic.Bool
-	var asking, most atomic.Int32
+	var inFlight, peak atomic.Int32
 	var barrier sync.RWMutex // locked to delay the replies
-	l := later{newFake(), func(c *command.Call) {
+	l := asyncBackend{newFakeBackend(), func(c *command.Call) {
 		if c.Spec.IsWrite() {
 			return
 		}
-		if n := asking.Add(1); n > most.Load() {
-			most.Store(n)
+		if n := inFlight.Add(1); n > peak.Load() {
+			peak.Store(n)
 		}
-		defer asking.Add(-1)
+		defer inFlight.Add(-1)
 		barrier.RLock()
 		defer barrier.RUnlock()
 		if down.Load() || older.Load() && c.Spec.Name != "dbsize" {
 			c.Fail(refusal)
 		}
 	}}
-	_, address := start(t, l, Options{})
+	_, address := startServer(t, l, Options{})
 	c := dial(t, address)
 	c.do("SET a 1 EX 1000", "+OK\r\n")
 	require.Contains(t, keyspaceOf(t, c), "keys=1")
-	most.Store(0)
+	peak.Store(0)
 	const pollers = 20
 	var all sync.WaitGroup
 	barrier.Lock()
 	for range pollers {
 		o := dial(t, address)
-		all.Go(func() { o.ask("INFO") })
+		all.Go(func() { o.roundTrip("INFO") })
 	}
 	assert.Eventually(t, func() bool {
-		return asking.Load() > 0 && goroutinesIn("(*keyspace).refresh") >= pollers
+		return inFlight.Load() > 0 && goroutinesIn("(*keyspace).refresh") >= pollers
 	}, time.Minute, time.Millisecond)
 	barrier.Unlock()
 	all.Wait()
-	require.Equal(t, int32(1), most.Load())
+	require.Equal(t, int32(1), peak.Load())
 	before := keyspaceOf(t, c)
 	require.Regexp(t, `^db0:keys=1,expires=1,avg_ttl=9\d+$`, before)
 	down.Store(true)

@@ -14,15 +14,15 @@ import (
 )
 
 // fakeUserStore stores users in memory.
-type userKeeper struct {
-	users  atomic.Pointer[access.Users]
-	mu     sync.Mutex
-	listen []func(*access.Users)
+type fakeUserStore struct {
+	users     atomic.Pointer[access.Users]
+	mu        sync.Mutex
+	listeners []func(*access.Users)
 }
 
 // newUserStore returns a store with the given users, each specified as "name rule ...".
-func keep(t testing.TB, rules ...string) *userKeeper {
-	k := &userKeeper{}
+func newUserStore(t testing.TB, rules ...string) *fakeUserStore {
+	k := &fakeUserStore{}
 	k.users.Store(access.Open())
 	for _, line := range rules {
 		k.set(t, line)
@@ -30,18 +30,18 @@ func keep(t testing.TB, rules ...string) *userKeeper {
 	return k
 }
 
-func (k *userKeeper) set(t testing.TB, line string) {
+func (k *fakeUserStore) set(t testing.TB, line string) {
 	words := strings.Fields(line)
 	_, err := k.ChangeUsers(context.Background(), cluster.ChangeUsers{Set: []cluster.SetUser{{Name: words[0], Rules: words[1:]}}})
 	require.NoError(t, err, line)
 }
 
-func (k *userKeeper) Users() *access.Users { return k.users.Load() }
+func (k *fakeUserStore) Users() *access.Users { return k.users.Load() }
 
-func (k *userKeeper) OnUsers(f func(*access.Users)) { k.listen = append(k.listen, f) }
+func (k *fakeUserStore) OnUsers(f func(*access.Users)) { k.listeners = append(k.listeners, f) }
 
 // ChangeUsers encodes and decodes the new users before publishing them, as a cluster does.
-func (k *userKeeper) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
+func (k *fakeUserStore) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	next, err := k.Users().Apply(c)
@@ -53,7 +53,7 @@ func (k *userKeeper) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*clu
 			return nil, err
 		}
 		k.users.Store(next)
-		for _, f := range k.listen {
+		for _, f := range k.listeners {
 			f(next)
 		}
 	}

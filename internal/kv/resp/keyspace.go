@@ -16,21 +16,21 @@ import (
 // it counts the keys that this node leads. A refresh queries the leaders of all partitions. To keep polling cheap, only
 // one query is in flight at a time, and callers that arrive meanwhile share the next one.
 type keyspace struct {
-	mu      sync.Mutex                          // held during a query; guards the next four fields
-	began   time.Time                           // start of the last query
-	failed  bool                                // some leader did not answer the last query
-	olderAt time.Time                           // when a leader last did not support the query
-	last    map[uint32]operations.PartitionKeys // last result for database 0, by partition
+	mu           sync.Mutex                          // held during a query; guards the next four fields
+	queriedAt    time.Time                           // start of the last query
+	failed       bool                                // some leader did not answer the last query
+	oldVersionAt time.Time                           // when a leader last did not support the query
+	last         map[uint32]operations.PartitionKeys // last result for database 0, by partition
 
-	known     atomic.Pointer[keyCounts] // nil before the first result
-	forgotten atomic.Int64              // expired count at the last reset
+	counts      atomic.Pointer[keyCounts] // nil before the first result
+	expiredBase atomic.Int64              // expired count at the last reset
 }
 
 // keyCounts is the result of a query.
 type keyCounts struct {
 	at        time.Time
 	databases [ring.Databases]databaseCounts
-	ended     int64
+	expired   int64
 }
 
 type databaseCounts struct{ keys, expiring, meanTTL int64 }
@@ -38,62 +38,62 @@ type databaseCounts struct{ keys, expiring, meanTTL int64 }
 const (
 	// keyspaceTimeout is how long INFO waits for the leaders; most elections are shorter. After that INFO shows the
 	// previous result, and keyspace_age_seconds gives its age.
-	keyspacePatience = time.Second
+	keyspaceTimeout = time.Second
 	// oldVersionBackoff is how long only DBSIZE is used after an older node, during an upgrade, did not support the
 	// full query.
-	olderPause = 10 * time.Second
+	oldVersionBackoff = 10 * time.Second
 )
 
 // refresh queries the leaders and waits for them. It keeps the previous counts unless all of them answer.
-func (k *keyspace) refresh(b Backend, p port) {
+func (k *keyspace) refresh(b Backend, p listenerInfo) {
 	arrived := time.Now()
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.began.After(arrived) {
+	if k.queriedAt.After(arrived) {
 		return
 	}
-	k.began = time.Now()
+	k.queriedAt = time.Now()
 	var counts, size *command.Call
 	var calls []*command.Call
 	call := func(name string) *command.Call {
 		c := command.NewCall(catalog.Commands.Lookup([]byte(name)), [][]byte{[]byte(name)}, 2)
-		c.Cluster, c.Audience, c.Deadline = p.cluster, p.audience, k.began.Add(keyspacePatience)
+		c.Cluster, c.Listener, c.Deadline = p.cluster, p.audience, k.queriedAt.Add(keyspaceTimeout)
 		calls = append(calls, c)
 		return c
 	}
-	older := k.began.Sub(k.olderAt) < olderPause
+	older := k.queriedAt.Sub(k.oldVersionAt) < oldVersionBackoff
 	if !older {
 		counts = call("ringkv.keyspace")
 	}
-	if older || k.failed || k.known.Load() == nil {
+	if older || k.failed || k.counts.Load() == nil {
 		size = call("dbsize")
 	}
 	b.Submit(calls)
 	if counts != nil {
 		partitions, ok := operations.ParseKeyspace(counts.Wait())
 		if k.failed = !ok; ok {
-			k.learn(partitions)
+			k.update(partitions)
 		}
 	}
 	if size != nil {
-		k.learnSize(size.Wait())
+		k.updateFromDBSize(size.Wait())
 	}
 }
 
 // update sums the partitions' counts.
-func (k *keyspace) learn(partitions []operations.PartitionKeys) {
-	sum, first := &keyCounts{at: k.began}, k.last == nil
-	if before := k.known.Load(); before != nil {
-		sum.ended = before.ended
+func (k *keyspace) update(partitions []operations.PartitionKeys) {
+	sum, first := &keyCounts{at: k.queriedAt}, k.last == nil
+	if before := k.counts.Load(); before != nil {
+		sum.expired = before.expired
 	}
-	var left [ring.Databases]float64 // an integer could overflow
+	var ttlSum [ring.Databases]float64 // an integer could overflow
 	now := make(map[uint32]operations.PartitionKeys, len(partitions))
 	for _, p := range partitions {
 		database := p.Database % ring.Databases
 		counts := &sum.databases[database]
 		counts.keys += p.Keys
 		counts.expiring += p.Expiring
-		left[database] += float64(p.MeanTTL) * float64(p.Expiring)
+		ttlSum[database] += float64(p.MeanTTL) * float64(p.Expiring)
 		if database > 0 {
 			continue
 		}
@@ -101,46 +101,46 @@ func (k *keyspace) learn(partitions []operations.PartitionKeys) {
 		// Expiry counters are comparable only between replicas created at the same revision. The count from any other
 		// replica serves only as the baseline for its next result.
 		if before, known := k.last[p.Partition]; first || known && before.Since == p.Since {
-			sum.ended += max(p.Ended-before.Ended, 0)
+			sum.expired += max(p.Expired-before.Expired, 0)
 		}
 	}
 	for i := range sum.databases {
 		if counts := &sum.databases[i]; counts.expiring > 0 {
-			counts.meanTTL = int64(left[i] / float64(counts.expiring))
+			counts.meanTTL = int64(ttlSum[i] / float64(counts.expiring))
 		}
 	}
 	k.last = now
-	k.known.Store(sum)
+	k.counts.Store(sum)
 }
 
 // updateFromDBSize falls back to the DBSIZE reply if the full query failed.
-func (k *keyspace) learnSize(reply []byte) {
+func (k *keyspace) updateFromDBSize(reply []byte) {
 	var keys int64
 	if _, err := fmt.Sscanf(string(reply), ":%d\r\n", &keys); err != nil || !k.failed {
 		return
 	}
-	if k.began.Sub(k.olderAt) >= olderPause {
-		k.olderAt = k.began
+	if k.queriedAt.Sub(k.oldVersionAt) >= oldVersionBackoff {
+		k.oldVersionAt = k.queriedAt
 	}
 	sum := keyCounts{}
-	if before := k.known.Load(); before != nil {
+	if before := k.counts.Load(); before != nil {
 		sum = *before
 	}
-	sum.at, sum.databases[0].keys = k.began, keys
-	k.known.Store(&sum)
+	sum.at, sum.databases[0].keys = k.queriedAt, keys
+	k.counts.Store(&sum)
 }
 
 // reset restarts the count of expired keys from zero.
 func (k *keyspace) reset() {
-	if known := k.known.Load(); known != nil {
-		k.forgotten.Store(known.ended)
+	if known := k.counts.Load(); known != nil {
+		k.expiredBase.Store(known.expired)
 	}
 }
 
 // infoFields returns the fields of INFO's Keyspace section, the number of expired keys, and the age of both in seconds.
 // The age is -1 if there is no result yet.
-func (k *keyspace) infoFields() (fields []InfoField, ended, age int64) {
-	c := k.known.Load()
+func (k *keyspace) infoFields() (fields []InfoField, expired, age int64) {
+	c := k.counts.Load()
 	if c == nil {
 		return nil, 0, -1
 	}
@@ -149,5 +149,5 @@ func (k *keyspace) infoFields() (fields []InfoField, ended, age int64) {
 			fields = append(fields, InfoField{fmt.Sprintf("db%d", i), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", d.keys, d.expiring, d.meanTTL)})
 		}
 	}
-	return fields, max(c.ended-k.forgotten.Load(), 0), int64(time.Since(c.at).Seconds())
+	return fields, max(c.expired-k.expiredBase.Load(), 0), int64(time.Since(c.at).Seconds())
 }

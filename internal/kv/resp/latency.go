@@ -26,24 +26,24 @@ type latencyMonitor struct {
 }
 
 type latencyEvent struct {
-	samples []latencySample // at most one per second, oldest first
-	most    int64           // all-time maximum
+	samples   []latencySample // at most one per second, oldest first
+	maxMillis int64           // all-time maximum
 }
 
 type latencySample struct{ at, millis int64 } // at is in Unix seconds
 
 // isSlow reports whether a duration reaches the threshold.
-func (l *latencyMonitor) isSlow(took time.Duration) bool {
+func (l *latencyMonitor) isSlow(elapsed time.Duration) bool {
 	t := l.threshold.Load()
-	return t > 0 && int64(took) >= t
+	return t > 0 && int64(elapsed) >= t
 }
 
-func (l *latencyMonitor) add(spec *command.Spec, took time.Duration) {
+func (l *latencyMonitor) add(spec *command.Spec, elapsed time.Duration) {
 	name := "command"
 	if spec.Flags&command.Fast != 0 {
 		name = "fast-command"
 	}
-	now, millis := time.Now().Unix(), took.Milliseconds()
+	now, millis := time.Now().Unix(), elapsed.Milliseconds()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.events == nil {
@@ -54,7 +54,7 @@ func (l *latencyMonitor) add(spec *command.Spec, took time.Duration) {
 		e = &latencyEvent{}
 		l.events[name] = e
 	}
-	e.most = max(e.most, millis)
+	e.maxMillis = max(e.maxMillis, millis)
 	if n := len(e.samples); n > 0 && e.samples[n-1].at == now {
 		e.samples[n-1].millis = max(e.samples[n-1].millis, millis)
 		return
@@ -78,7 +78,7 @@ func latencyLatest(c *conn, _ [][]byte, r *command.Reply) {
 		r.BulkString(name)
 		r.Int(last.at)
 		r.Int(last.millis)
-		r.Int(e.most)
+		r.Int(e.maxMillis)
 	}
 }
 
@@ -133,7 +133,7 @@ func latencyDoctor(c *conn, _ [][]byte, r *command.Reply) {
 			sum += s.millis
 		}
 		fmt.Fprintf(&b, "%s: %d seconds with latency spikes, average %d ms, maximum %d ms.\n",
-			name, len(e.samples), sum/int64(len(e.samples)), e.most)
+			name, len(e.samples), sum/int64(len(e.samples)), e.maxMillis)
 	}
 	if b.Len() == 0 {
 		b.WriteString("No command took longer than latency-monitor-threshold.\n")
@@ -150,7 +150,7 @@ func latencyHistogram(c *conn, args [][]byte, r *command.Reply) {
 	if len(args) > 2 {
 		wanted := map[string]bool{}
 		for _, a := range args[2:] {
-			if spec := find(a); spec != nil {
+			if spec := lookupCommand(a); spec != nil {
 				wanted[spec.FullName] = true
 				for _, sub := range spec.Subcommands {
 					wanted[sub.FullName] = true
@@ -199,7 +199,7 @@ func latencyGraph(c *conn, args [][]byte, r *command.Reply) {
 		high, low = max(high, s.millis), min(low, s.millis)
 	}
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s - high %d ms, low %d ms (all time high %d ms)\n", args[2], high, low, e.most)
+	fmt.Fprintf(&b, "%s - high %d ms, low %d ms (all time high %d ms)\n", args[2], high, low, e.maxMillis)
 	now := time.Now().Unix()
 	for _, s := range e.samples[max(0, len(e.samples)-lines):] {
 		fmt.Fprintf(&b, "%6d s ago %6d ms %s\n", now-s.at, s.millis, strings.Repeat("#", int(max(1, s.millis*width/max(high, 1)))))

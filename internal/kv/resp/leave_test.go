@@ -14,21 +14,21 @@ import (
 )
 
 // holdingBackend holds calls without completing them, like a backend without a leader.
-type keeper struct {
-	*fake
-	kept chan *command.Call
+type holdingBackend struct {
+	*fakeBackend
+	held chan *command.Call
 }
 
-func (k keeper) Submit(calls []*command.Call) {
+func (k holdingBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
-		k.kept <- c
+		k.held <- c
 	}
 }
 
 // The backend sees every kind of disconnect while a command is pending. A client that is merely idle is not reported.
-func TestTheBackendHearsWhenAClientLeaves(t *testing.T) {
-	k := keeper{newFake(), make(chan *command.Call, 1)}
-	s, address := start(t, k, Options{})
+func TestBackendSeesClientDisconnect(t *testing.T) {
+	k := holdingBackend{newFakeBackend(), make(chan *command.Call, 1)}
+	s, address := startServer(t, k, Options{})
 	secureServer, secureClient := testTLS(t)
 	l, err := tls.Listen("tcp", "127.0.0.1:0", secureServer)
 	require.NoError(t, err)
@@ -59,10 +59,10 @@ func TestTheBackendHearsWhenAClientLeaves(t *testing.T) {
 			require.NoError(t, err)
 			_, err = io.WriteString(client.conn, "INCR n\r\n")
 			require.NoError(t, err)
-			call := <-k.kept
-			require.False(t, call.Client.HasLeft())
+			call := <-k.held
+			require.False(t, call.Client.IsDisconnected())
 			c.leave(client.conn, id)
-			require.Eventually(t, call.Client.HasLeft, 30*time.Second, time.Millisecond)
+			require.Eventually(t, call.Client.IsDisconnected, 30*time.Second, time.Millisecond)
 			k.run(call)
 		})
 	}

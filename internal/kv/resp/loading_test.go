@@ -15,8 +15,8 @@ type loadingBackend struct {
 func (b *loadingBackend) Loading() bool { return !b.loaded.Load() }
 
 func TestPingAnswersLoadingDuringARestore(t *testing.T) {
-	b := &loadingBackend{Backend: newFake()}
-	_, address := start(t, b, Options{})
+	b := &loadingBackend{Backend: newFakeBackend()}
+	_, address := startServer(t, b, Options{})
 	c := dial(t, address)
 	c.do("PING", "-"+command.ErrRestoring+"\r\n")
 	c.do("ECHO a", "$1\r\na\r\n")

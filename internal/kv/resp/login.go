@@ -26,20 +26,20 @@ const (
 
 // identity is a client's authentication state. Its non-atomic fields are owned by the connection's driver.
 type identity struct {
-	users *access.Users // the user list from which the other fields were derived
-	user  *access.User  // the effective user; nil if the client must log in
-	free  bool          // the user has all permissions, so checks are skipped
+	users        *access.Users // the user list from which the other fields were derived
+	user         *access.User  // the effective user; nil if the client must log in
+	unrestricted bool          // the user has all permissions, so checks are skipped
 	// loginNowRequired is set if the client was served anonymously but must now log in.
-	displaced bool
-	failed    int
+	loginNowRequired bool
+	failedLogins     int
 	// login is the user that the client logged in as, or nil. Any goroutine may read it.
 	login atomic.Pointer[access.User]
-	proof atomic.Pointer[access.Proof] // identifies the password used for login
+	proof atomic.Pointer[access.Credential] // identifies the password used for login
 	// unauthenticatedSince is when the client started to need a login, in Unix nanoseconds, or 0 if it needs none.
-	strangerSince atomic.Int64
+	unauthenticatedSince atomic.Int64
 	// changingUsers is set while the client changes users, so that it gets the reply before the change closes its own
 	// connection.
-	changing atomic.Bool
+	changingUsers atomic.Bool
 }
 
 // users returns the current user list.
@@ -52,7 +52,7 @@ func (s *Server) users() *access.Users {
 
 // refreshUser applies changes to the user list. If the client's login has been revoked, it marks the connection for
 // closing and returns false.
-func (c *conn) knowUsers() bool {
+func (c *conn) refreshUser() bool {
 	now := c.server.users()
 	if now == c.users {
 		return c.user != nil || c.login.Load() == nil
@@ -61,33 +61,33 @@ func (c *conn) knowUsers() bool {
 	user := now.Anonymous()
 	if login := c.login.Load(); login != nil {
 		if user = now.Current(login); user == nil {
-			c.become(nil)
+			c.setUser(nil)
 			c.closing = true
 			return false
 		}
 		c.login.Store(user)
 	}
-	c.displaced = user == nil && (c.user != nil || c.displaced)
-	c.become(user)
+	c.loginNowRequired = user == nil && (c.user != nil || c.loginNowRequired)
+	c.setUser(user)
 	return true
 }
 
 // setUser sets the client's effective user. A nil user has no permissions.
-func (c *conn) become(user *access.User) {
-	c.user, c.free = user, user != nil && user.Unrestricted()
-	c.parser.stranger = user == nil
+func (c *conn) setUser(user *access.User) {
+	c.user, c.unrestricted = user, user != nil && user.Unrestricted()
+	c.parser.unauthenticated = user == nil
 	if user != nil {
-		c.server.noStranger(c)
-	} else if c.strangerSince.Load() == 0 {
-		c.strangerSince.Store(time.Now().UnixNano())
-		c.server.strangers.Add(1)
+		c.server.clearUnauthenticated(c)
+	} else if c.unauthenticatedSince.Load() == 0 {
+		c.unauthenticatedSince.Store(time.Now().UnixNano())
+		c.server.unauthenticated.Add(1)
 	}
 }
 
 // logIn authenticates the client, or returns an error reply. After many failed attempts the reply is delayed, without
 // blocking other clients.
-func (c *conn) logIn(name, password string) (problem string) {
-	c.knowUsers()
+func (c *conn) logIn(name, password string) (errMsg string) {
+	c.refreshUser()
 	user, ok := c.users.Login(name, password)
 	switch {
 	case ok:
@@ -96,25 +96,25 @@ func (c *conn) logIn(name, password string) (problem string) {
 	case c.users.Revision() == 0: // no passwords exist, so there is nothing to throttle
 		return errWrongPassword
 	default:
-		c.nap = c.server.audit.LoginFailed(c.users, name, c.from())
-		if c.failed++; c.failed >= maxFailedLogins {
+		c.replyDelay = c.server.audit.LoginFailed(c.users, name, c.auditSource())
+		if c.failedLogins++; c.failedLogins >= maxFailedLogins {
 			c.closing = true
 		}
 		return errWrongPassword
 	}
-	c.server.audit.LoggedIn(user, c.from())
-	c.displaced = false
+	c.server.audit.LoggedIn(user, c.auditSource())
+	c.loginNowRequired = false
 	c.login.Store(user)
-	c.proof.Store(new(access.ProofOf(password)))
+	c.proof.Store(new(access.CredentialOf(password)))
 	if user == c.users.Anonymous() { // equivalent to not logging in
 		c.login.Store(nil)
 	}
-	c.become(user)
+	c.setUser(user)
 	return ""
 }
 
 // currentUser returns the client's effective user under the latest user list, or nil. Any goroutine may call it.
-func (c *conn) userNow() *access.User {
+func (c *conn) currentUser() *access.User {
 	now := c.server.users()
 	if login := c.login.Load(); login != nil {
 		return now.Current(login)
@@ -129,8 +129,8 @@ func (c *conn) hasOldPassword() bool {
 	if proof == nil || c.login.Load() == nil {
 		return false
 	}
-	now := c.userNow()
-	return now != nil && now.IsOld(*proof)
+	now := c.currentUser()
+	return now != nil && now.IsOutdated(*proof)
 }
 
 // userName returns the user name that CLIENT LIST shows. Any goroutine may call it.
@@ -142,49 +142,49 @@ func (c *conn) userName() string {
 }
 
 // auditSource describes the client for the audit log.
-func (c *conn) from() access.From {
+func (c *conn) auditSource() access.Source {
 	context := "toplevel"
 	if c.multi != nil {
 		context = "multi"
 	}
-	return access.From{Address: c.remote, Bare: !c.port.tls, Context: context, Client: func() string { return c.describe(time.Now()) }}
+	return access.Source{Address: c.remote, Plaintext: !c.port.tls, Context: context, Client: func() string { return c.describe(time.Now()) }}
 }
 
 // denies reports whether the client lacks permission for a command, and if so sets c.rejection. spec is nil if args did
 // not resolve to a command.
-func (c *conn) mayNot(spec *command.Spec, args [][]byte) bool {
+func (c *conn) denies(spec *command.Spec, args [][]byte) bool {
 	if c.user == nil {
 		if known := catalog.Commands.Lookup(args[0]); known != nil && known.Flags&command.NoAuth != 0 {
 			return false
 		}
-		c.server.audit.NoLogin()
-		c.refusal.Reset()
-		c.refusal.Error(errNoAuth)
+		c.server.audit.CountUnauthenticated()
+		c.rejection.Reset()
+		c.rejection.Error(errNoAuth)
 		// Client libraries log in when they connect, so closing makes one that has the password use it.
-		c.closing = c.closing || c.displaced
+		c.closing = c.closing || c.loginNowRequired
 		return true
 	}
 	if spec == nil {
 		return false
 	}
-	spec, args = command.Asked(spec, args)
+	spec, args = command.ClientCommand(spec, args)
 	err := c.user.Check(spec, args)
 	if err == nil {
 		return false
 	}
 	c.lastCommand.Store(spec) // ACL LOG shows it
 	if denied := (*access.Denied)(nil); errors.As(err, &denied) {
-		c.server.audit.Denied(denied, c.from())
+		c.server.audit.Denied(denied, c.auditSource())
 	}
-	c.refusal.Reset()
-	c.refusal.Error(err.Error())
+	c.rejection.Reset()
+	c.rejection.Error(err.Error())
 	return true
 }
 
 // recheckPermissions authorizes a delayed group again, because users may have changed in the meantime.
-func (c *conn) checkAgain() {
+func (c *conn) recheckPermissions() {
 	g, before := &c.group, c.users
-	if c.knowUsers(); c.users == before || c.free {
+	if c.refreshUser(); c.users == before || c.unrestricted {
 		return
 	}
 	g.remote = slices.DeleteFunc(g.remote, func(call *command.Call) bool {
@@ -193,10 +193,10 @@ func (c *conn) checkAgain() {
 				return false
 			}
 			call.Spec, g.step.done = g.step.spec, nil
-		} else if !c.mayNot(call.Spec, call.Args) {
+		} else if !c.denies(call.Spec, call.Args) {
 			return false
 		}
-		call.Out.Buf = append(call.Out.Buf[:0], c.refusal.Buf...)
+		call.Out.Buf = append(call.Out.Buf[:0], c.rejection.Buf...)
 		call.Finish()
 		return true
 	})

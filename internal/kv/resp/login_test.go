@@ -20,11 +20,11 @@ const (
 	noKey     = "-NOPERM No permissions to access a key\r\n"
 )
 
-func TestNobodyIsServedWithoutALoginWhereOneIsNeeded(t *testing.T) {
+func TestCommandsRequireLogin(t *testing.T) {
 	for _, hide := range []bool{false, true} {
 		hideSockets = hide
 		defer func() { hideSockets = false }()
-		_, address := start(t, newFake(), Options{Access: keep(t, "default resetpass >secret", "app on >a ~app:* +@all")})
+		_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "default resetpass >secret", "app on >a ~app:* +@all")})
 		c := dial(t, address)
 		for _, line := range []string{"GET k", "SET k v", "PING", "NOSUCH", "CONFIG GET *", "CONFIG", "MULTI", "EXEC", "INFO", "ACL WHOAMI", "COMMAND", "CLUSTER SLOTS", "RINGKV.READ k"} {
 			c.do(line, noAuth)
@@ -43,10 +43,10 @@ func TestNobodyIsServedWithoutALoginWhereOneIsNeeded(t *testing.T) {
 }
 
 // A starting node may not have received the user list yet.
-func TestAPasswordIsNotWrongBeforeUsersAreKnown(t *testing.T) {
-	k := keep(t)
+func TestAuthIsRetryableBeforeUsersAreKnown(t *testing.T) {
+	k := newUserStore(t)
 	k.users.Store(access.Closed())
-	_, address := start(t, newFake(), Options{Access: k})
+	_, address := startServer(t, newFakeBackend(), Options{Access: k})
 	c := dial(t, address)
 	c.do("PING", noAuth)
 	for range 2 * maxFailedLogins {
@@ -56,9 +56,9 @@ func TestAPasswordIsNotWrongBeforeUsersAreKnown(t *testing.T) {
 	c.do("AUTH secret", "+OK\r\n")
 }
 
-func TestACommandNeedsItsRightsWhereverItStands(t *testing.T) {
-	k := keep(t, "app on >a ~app:* %R~price:* +@all -flushdb", "free on >f ~* +@all")
-	_, address := start(t, newFake(), Options{Access: k})
+func TestPermissionsApplyInsideAndOutsideTransactions(t *testing.T) {
+	k := newUserStore(t, "app on >a ~app:* %R~price:* +@all -flushdb", "free on >f ~* +@all")
+	_, address := startServer(t, newFakeBackend(), Options{Access: k})
 	free := dial(t, address)
 	free.do("SET price:1 9\r\nSET other 1", "+OK\r\n+OK\r\n") // anonymous access is enabled
 	c := dial(t, address)
@@ -91,9 +91,9 @@ func TestACommandNeedsItsRightsWhereverItStands(t *testing.T) {
 }
 
 // Users may change while CLIENT PAUSE delays a command.
-func TestWhatWasHeldBackIsCheckedAgain(t *testing.T) {
-	k := keep(t, "app on >a ~app:* +@all")
-	s, address := start(t, newFake(), Options{Access: k})
+func TestPausedCommandsAreReauthorized(t *testing.T) {
+	k := newUserStore(t, "app on >a ~app:* +@all")
+	s, address := startServer(t, newFakeBackend(), Options{Access: k})
 	admin := dial(t, address)
 	for line, want := range map[string]string{
 		"GET app:1":   noKey,
@@ -109,7 +109,7 @@ func TestWhatWasHeldBackIsCheckedAgain(t *testing.T) {
 		}
 		admin.do("CLIENT PAUSE 60000", "+OK\r\n")
 		c.send(line + "\r\n")
-		require.Eventually(t, func() bool { return s.pause.held.Load() == 1 }, 20*time.Second, time.Millisecond)
+		require.Eventually(t, func() bool { return s.pause.waiters.Load() == 1 }, 20*time.Second, time.Millisecond)
 		k.set(t, "app resetkeys ~new:*")
 		admin.do("CLIENT UNPAUSE", "+OK\r\n")
 		c.expect(want)
@@ -118,8 +118,8 @@ func TestWhatWasHeldBackIsCheckedAgain(t *testing.T) {
 	admin.do("EXISTS app:1", ":0\r\n")
 }
 
-func TestNamesThatAUserMayNotReadAreNotTold(t *testing.T) {
-	_, address := start(t, newFake(), Options{Access: keep(t, "app on >a ~app:* %W~log:* +@all", "none on >n +@all")})
+func TestKeyListingsOmitUnreadableKeys(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "app on >a ~app:* %W~log:* +@all", "none on >n +@all")})
 	admin, c, none := dial(t, address), dial(t, address), dial(t, address)
 	admin.do("MSET app:1 v log:1 v other v", "+OK\r\n")
 	c.do("AUTH app a", "+OK\r\n")
@@ -131,9 +131,9 @@ func TestNamesThatAUserMayNotReadAreNotTold(t *testing.T) {
 	none.do("KEYS *\r\nDBSIZE\r\nRANDOMKEY", "*0\r\n:2\r\n$-1\r\n")
 }
 
-func TestAChangeOfUsersIsInForceOnOpenConnections(t *testing.T) {
-	k := keep(t, "app on >a ~* +@all", "off on >o +@all", "gone on >g +@all")
-	_, address := start(t, newFake(), Options{Access: k})
+func TestUserChangesApplyToOpenConnections(t *testing.T) {
+	k := newUserStore(t, "app on >a ~* +@all", "off on >o +@all", "gone on >g +@all")
+	_, address := startServer(t, newFakeBackend(), Options{Access: k})
 	admin, app, off, gone, anonymous, prompt := dial(t, address), dial(t, address), dial(t, address), dial(t, address), dial(t, address), dial(t, address)
 	app.do("AUTH app a", "+OK\r\n")
 	off.do("AUTH off o", "+OK\r\n")
@@ -164,11 +164,11 @@ func TestAChangeOfUsersIsInForceOnOpenConnections(t *testing.T) {
 }
 
 // Failed logins are delayed progressively. A correct password and other clients are not delayed.
-func TestGuessingIsSlowAndLocksNobodyOut(t *testing.T) {
-	_, address := start(t, newFake(), Options{Access: keep(t, "default resetpass >secret")})
+func TestFailedLoginsAreThrottledWithoutLockout(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "default resetpass >secret")})
 	other := dial(t, address)
 	other.do("AUTH secret", "+OK\r\n")
-	began := time.Now()
+	startTime := time.Now()
 	var guessing sync.WaitGroup
 	for range 2 {
 		c := dial(t, address)
@@ -183,19 +183,19 @@ func TestGuessingIsSlowAndLocksNobodyOut(t *testing.T) {
 		})
 	}
 	guessing.Wait()
-	require.Greater(t, time.Since(began), firstWaits, "eight failures")
-	began = time.Now()
+	require.Greater(t, time.Since(startTime), firstLoginDelays, "eight failures")
+	startTime = time.Now()
 	right := dial(t, address)
 	right.do("AUTH secret\r\nPING", "+OK\r\n+PONG\r\n")
 	other.do("PING", "+PONG\r\n")
-	require.Less(t, time.Since(began), firstWaits)
+	require.Less(t, time.Since(startTime), firstLoginDelays)
 }
 
 // firstLoginDelays is the combined delay of the sixth and seventh failed logins in a minute.
-const firstWaits = 300 * time.Millisecond
+const firstLoginDelays = 300 * time.Millisecond
 
-func TestLittleIsTakenFromWhoHasNotLoggedIn(t *testing.T) {
-	s, address := start(t, newFake(), Options{Access: keep(t, "default resetpass >secret"), MaxConnections: 8})
+func TestUnauthenticatedClientsAreLimited(t *testing.T) {
+	s, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "default resetpass >secret"), MaxConnections: 8})
 	for input, want := range map[string]string{
 		"*11\r\n":                        "-ERR Protocol error: unauthenticated multibulk length\r\n",
 		"*2\r\n$4\r\nAUTH\r\n$16385\r\n": "-ERR Protocol error: unauthenticated bulk length\r\n",
@@ -215,14 +215,14 @@ func TestLittleIsTakenFromWhoHasNotLoggedIn(t *testing.T) {
 	}
 	first.expectClosed()
 	member.do("PING", "+PONG\r\n")
-	require.Eventually(t, func() bool { return s.strangers.Load() <= 4 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return s.unauthenticated.Load() <= 4 }, 10*time.Second, time.Millisecond)
 }
 
 // The test sends distinctive passwords in every possible position and searches all output and logs for them.
-func TestPasswordsAreShownNowhere(t *testing.T) {
+func TestPasswordsAreNeverExposed(t *testing.T) {
 	var log lockedBuffer
-	k := keep(t, "default resetpass >planted-1", "app on >planted-2 +get ~a")
-	_, address := start(t, newFake(), Options{Access: k, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	k := newUserStore(t, "default resetpass >planted-1", "app on >planted-2 +get ~a")
+	_, address := startServer(t, newFakeBackend(), Options{Access: k, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	c, admin := dial(t, address), dial(t, address)
 	admin.do("AUTH planted-1\r\nCONFIG SET slowlog-log-slower-than 0", "+OK\r\n+OK\r\n")
 	for _, line := range []string{"AUTH planted-3", "AUTH planted-4 planted-5", "HELLO 3 AUTH app planted-6"} {
@@ -269,8 +269,8 @@ func (l *lockedBuffer) String() string {
 	return l.b.String()
 }
 
-func TestUsersAreShownAsInRedis(t *testing.T) {
-	_, address := start(t, newFake(), Options{Access: keep(t, "app on >a ~app:* %R~b +get (%W~q +set)")})
+func TestACLListingsMatchRedis(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "app on >a ~app:* %R~b +get (%W~q +set)")})
 	c := dial(t, address)
 	const hash = "ca978112ca1bbdcafac231b39a23dc4da786eff8147c4e72b9807785afee48bb"
 	line := "user app on sanitize-payload #" + hash + " ~app:* %R~b resetchannels -@all +get (%W~q resetchannels -@all +set)"
@@ -285,13 +285,13 @@ func TestUsersAreShownAsInRedis(t *testing.T) {
 	c.do("ACL SAVE\r\nACL LOAD", "+OK\r\n+OK\r\n")
 }
 
-func TestWhoStillHasAnOldPasswordIsListed(t *testing.T) {
-	k := keep(t, "app on >first ~* +@all")
-	server, address := start(t, newFake(), Options{Access: k})
+func TestClientsWithOldPasswordAreListed(t *testing.T) {
+	k := newUserStore(t, "app on >first ~* +@all")
+	server, address := startServer(t, newFakeBackend(), Options{Access: k})
 	app, other := dial(t, address), dial(t, address)
 	app.do("AUTH app first", "+OK\r\n")
 	old := func() int {
-		reply := other.ask("CLIENT LIST")
+		reply := other.roundTrip("CLIENT LIST")
 		return strings.Count(reply, " password=old")
 	}
 	require.Zero(t, old())

@@ -22,45 +22,45 @@ import (
 // The loop waits in the Go runtime's poller, which treats the epoll instance as another file, so it does not block a
 // thread.
 type loop struct {
-	server *Server
-	epoll  int
-	poll   syscall.RawConn // raw handle of the epoll instance
-	file   *os.File        // owns poll
-	look   func(uintptr) bool
+	server   *Server
+	epoll    int
+	poll     syscall.RawConn // raw handle of the epoll instance
+	file     *os.File        // owns poll
+	pollFunc func(uintptr) bool
 
 	mu      sync.Mutex
 	resumed []*conn // connections to run; guarded by mu
 	asleep  bool    // the loop needs a wakeup; guarded by mu
 	woken   bool    // wake set a deadline that must be cleared; guarded by mu
-	over    bool    // no connections remain or will be added; guarded by mu
+	stopped bool    // no connections remain or will be added; guarded by mu
 
 	// Owned by the goroutine.
 
-	conns  []*conn // indexed by slot; nil if the slot is free
-	free   []int32
-	news   []*conn // the previous resumed slice, kept for reuse
-	hungry []*conn // connections with input left to read
-	batch  []*command.Call
-	events [128]unix.EpollEvent
-	ready  int // number of valid entries in events
-	heard  int // events handled since the last yield
+	conns        []*conn // indexed by slot; nil if the slot is free
+	free         []int32
+	resumedSpare []*conn // the previous resumed slice, kept for reuse
+	unread       []*conn // connections with input left to read
+	batch        []*command.Call
+	events       [128]unix.EpollEvent
+	ready        int // number of valid entries in events
+	sinceYield   int // events handled since the last yield
 	// partial lists connections whose in-flight calls may be holding back completed replies. The timer flushes them.
-	partial []*conn
-	timer   *time.Timer
-	graced  bool
+	partial    []*conn
+	timer      *time.Timer
+	timerArmed bool
 }
 
 // polledSocket is a loop's per-connection state. It implements clientSocket.
-type polled struct {
-	number   int32 // index in loop.conns; -1 until registered
-	need     need
-	readable bool // input may be available
-	ended    bool // no further events will follow the remaining input
-	listed   bool // listed in loop.partial
-	hungry   bool // listed in loop.unread
+type polledSocket struct {
+	slot      int32 // index in loop.conns; -1 until registered
+	need      need
+	readable  bool // input may be available
+	hungUp    bool // no further events will follow the remaining input
+	inPartial bool // listed in loop.partial
+	inUnread  bool // listed in loop.unread
 
-	mu     sync.Mutex
-	socket int // -1 if closed; guarded by mu
+	mu sync.Mutex
+	fd int // -1 if closed; guarded by mu
 }
 
 // yieldAfter is the number of events after which a loop yields. Until then other goroutines may get no CPU, because the
@@ -70,7 +70,7 @@ const yieldAfter = 8
 
 // pastDeadline is the deadline that wakes a sleeping loop. The runtime's poller then schedules the goroutine without a
 // system call.
-var longAgo = time.Unix(1, 0)
+var pastDeadline = time.Unix(1, 0)
 
 func newLoop(s *Server) (*loop, error) {
 	epoll, err := unix.EpollCreate1(unix.EPOLL_CLOEXEC)
@@ -78,7 +78,7 @@ func newLoop(s *Server) (*loop, error) {
 		return nil, err
 	}
 	l := &loop{server: s, epoll: epoll}
-	l.look = l.seeEvents // bound once to avoid an allocation per round
+	l.pollFunc = l.pollEvents // bound once to avoid an allocation per round
 	if err = unix.SetNonblock(epoll, true); err == nil {
 		l.file = os.NewFile(uintptr(epoll), "epoll")
 		if err = l.file.SetReadDeadline(time.Time{}); err == nil { // fails if the runtime cannot poll the file
@@ -118,7 +118,7 @@ func (l *loop) take(c *conn, socket net.Conn) bool {
 		return false
 	}
 	socket.Close() // removes it from the runtime's poller
-	c.driver, c.wire = l, &polled{number: -1, need: needInput, socket: own}
+	c.driver, c.socket = l, &polledSocket{slot: -1, need: needInput, fd: own}
 	return true
 }
 
@@ -137,18 +137,18 @@ func (l *loop) resume(c *conn) {
 func (l *loop) wake() {
 	if l.asleep {
 		l.asleep, l.woken = false, true
-		_ = l.file.SetReadDeadline(longAgo) // already succeeded on this file in newLoop
+		_ = l.file.SetReadDeadline(pastDeadline) // already succeeded on this file in newLoop
 	}
 }
 
-// stir implements driver.
-func (l *loop) stir(c *conn) { l.resume(c) }
+// interrupt implements driver.
+func (l *loop) interrupt(c *conn) { l.resume(c) }
 
 // stop ends the loop. It must have no connections left.
 func (l *loop) stop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.over = true
+	l.stopped = true
 	l.wake()
 }
 
@@ -157,34 +157,34 @@ func (l *loop) run() {
 	defer l.close()
 	for l.await() {
 		for i := range l.events[:l.ready] {
-			l.hear(&l.events[i])
+			l.handleEvent(&l.events[i])
 		}
-		if l.heard += l.ready; l.heard >= yieldAfter {
-			l.heard = 0
+		if l.sinceYield += l.ready; l.sinceYield >= yieldAfter {
+			l.sinceYield = 0
 			runtime.Gosched() // busy clients must not starve the rest of the node
 		}
 		l.ready = 0
-		l.feed()
+		l.readScheduled()
 		l.submitBatch()
-		l.goOn()
+		l.runResumed()
 	}
 }
 
 // await blocks until there is work. It returns false once the loop is stopped.
 func (l *loop) await() bool {
 	l.mu.Lock()
-	if len(l.resumed) > 0 || len(l.hungry) > 0 {
+	if len(l.resumed) > 0 || len(l.unread) > 0 {
 		l.mu.Unlock()
-		l.seeEvents(0)
+		l.pollEvents(0)
 		return true
 	}
-	if l.over {
+	if l.stopped {
 		l.mu.Unlock()
 		return false
 	}
 	l.asleep = true
 	l.mu.Unlock()
-	err := l.poll.Read(l.look)
+	err := l.poll.Read(l.pollFunc)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.asleep = false
@@ -196,7 +196,7 @@ func (l *loop) await() bool {
 }
 
 // pollEvents polls epoll without blocking and reports whether there are events.
-func (l *loop) seeEvents(uintptr) bool {
+func (l *loop) pollEvents(uintptr) bool {
 	n, err := unix.EpollWait(l.epoll, l.events[:], 0)
 	if err != nil { // interrupted
 		n = 0
@@ -206,83 +206,83 @@ func (l *loop) seeEvents(uintptr) bool {
 }
 
 // handleEvent handles one epoll event.
-func (l *loop) hear(e *unix.EpollEvent) {
+func (l *loop) handleEvent(e *unix.EpollEvent) {
 	c := l.conns[e.Fd]
 	if c == nil {
 		return // closed earlier in this round
 	}
-	p := c.wire.(*polled)
+	p := c.socket.(*polledSocket)
 	if e.Events&^unix.EPOLLOUT != 0 {
 		p.readable = true
 		if e.Events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
-			p.ended = true
-			c.client.Leave()
+			p.hungUp = true
+			c.client.Disconnect()
 		}
 	}
 	switch {
-	case p.need == needRoom && e.Events&^unix.EPOLLIN != 0:
-		l.next(c, p, c.proceed())
+	case p.need == needWritable && e.Events&^unix.EPOLLIN != 0:
+		l.setNeed(c, p, c.proceed())
 	case p.need == needInput && p.readable:
 		l.read(c, p)
 	}
 }
 
 // read reads once into the connection's buffer and serves the input.
-func (l *loop) read(c *conn, p *polled) {
-	room := c.parser.room()
-	n, err := syscall.Read(p.socket, room)
+func (l *loop) read(c *conn, p *polledSocket) {
+	room := c.parser.readBuffer()
+	n, err := syscall.Read(p.fd, room)
 	switch {
 	case errors.Is(err, unix.EAGAIN):
 		p.readable = false
 	case errors.Is(err, unix.EINTR):
-		l.isHungry(c, p)
+		l.scheduleRead(c, p)
 	case err != nil || n == 0:
-		l.end(c, p)
+		l.closeConn(c, p)
 	default:
-		p.readable = n == len(room) || p.ended // epoll reports later input
-		c.waiting.Store(false)
-		l.next(c, p, c.heard(n))
+		p.readable = n == len(room) || p.hungUp // epoll reports later input
+		c.awaitingInput.Store(false)
+		l.setNeed(c, p, c.onRead(n))
 	}
 }
 
 // setNeed records a connection's next need and acts on it.
-func (l *loop) next(c *conn, p *polled, n need) {
+func (l *loop) setNeed(c *conn, p *polledSocket, n need) {
 	p.need = n
 	switch n {
-	case needEnd:
-		l.end(c, p)
+	case needClose:
+		l.closeConn(c, p)
 	case needInput:
-		c.waiting.Store(true)
+		c.awaitingInput.Store(true)
 		if p.readable {
-			l.isHungry(c, p) // serve other connections first
+			l.scheduleRead(c, p) // serve other connections first
 		}
 	case needCalls:
-		if !p.listed && (c.group.size > 1 || len(c.out) > 0 || c.pushed.owed.Load() > 0) {
-			p.listed = true
+		if !p.inPartial && (c.group.size > 1 || len(c.out) > 0 || c.pushes.pendingBytes.Load() > 0) {
+			p.inPartial = true
 			l.partial = append(l.partial, c)
 		}
 	}
 }
 
 // scheduleRead schedules a read from the connection in the next round.
-func (l *loop) isHungry(c *conn, p *polled) {
-	if !p.hungry {
-		p.hungry = true
-		l.hungry = append(l.hungry, c)
+func (l *loop) scheduleRead(c *conn, p *polledSocket) {
+	if !p.inUnread {
+		p.inUnread = true
+		l.unread = append(l.unread, c)
 	}
 }
 
 // readScheduled reads from the connections that have input left over.
-func (l *loop) feed() {
-	n := len(l.hungry)
-	for _, c := range l.hungry[:n] {
-		p := c.wire.(*polled)
-		p.hungry = false
+func (l *loop) readScheduled() {
+	n := len(l.unread)
+	for _, c := range l.unread[:n] {
+		p := c.socket.(*polledSocket)
+		p.inUnread = false
 		if p.need == needInput && p.readable {
 			l.read(c, p)
 		}
 	}
-	l.hungry = l.hungry[:copy(l.hungry, l.hungry[n:])]
+	l.unread = l.unread[:copy(l.unread, l.unread[n:])]
 }
 
 // submitBatch submits the calls collected in this round.
@@ -295,25 +295,25 @@ func (l *loop) submitBatch() {
 }
 
 // runResumed runs the connections that were resumed.
-func (l *loop) goOn() {
+func (l *loop) runResumed() {
 	l.mu.Lock()
-	l.news, l.resumed = l.resumed, l.news[:0]
+	l.resumedSpare, l.resumed = l.resumed, l.resumedSpare[:0]
 	l.mu.Unlock()
-	for i, c := range l.news {
-		l.news[i] = nil
+	for i, c := range l.resumedSpare {
+		l.resumedSpare[i] = nil
 		if c == nil {
-			l.graced = false // a nil entry means that the timer fired
+			l.timerArmed = false // a nil entry means that the timer fired
 			l.flushPartial()
 			continue
 		}
-		p := c.wire.(*polled)
-		if p.number < 0 && !l.begin(c, p) || p.need == needEnd {
+		p := c.socket.(*polledSocket)
+		if p.slot < 0 && !l.register(c, p) || p.need == needClose {
 			continue
 		}
-		l.next(c, p, c.proceed())
+		l.setNeed(c, p, c.proceed())
 	}
-	if len(l.partial) > 0 && !l.graced {
-		l.graced = true
+	if len(l.partial) > 0 && !l.timerArmed {
+		l.timerArmed = true
 		l.timer.Reset(flushGrace)
 	}
 	l.submitBatch()
@@ -325,48 +325,48 @@ func (l *loop) flushPartial() {
 	l.partial = nil
 	now := time.Now()
 	for _, c := range waiting {
-		p := c.wire.(*polled)
-		p.listed = false
+		p := c.socket.(*polledSocket)
+		p.inPartial = false
 		if p.need != needCalls {
 			continue
 		}
-		if now.Sub(c.groupBegan) < flushGrace {
-			l.next(c, p, needCalls)
+		if now.Sub(c.groupStart) < flushGrace {
+			l.setNeed(c, p, needCalls)
 		} else {
-			l.next(c, p, c.proceed())
+			l.setNeed(c, p, c.proceed())
 		}
 	}
 }
 
 // register adds a new connection to epoll.
-func (l *loop) begin(c *conn, p *polled) bool {
+func (l *loop) register(c *conn, p *polledSocket) bool {
 	if n := len(l.free); n > 0 {
-		p.number, l.free = l.free[n-1], l.free[:n-1]
-		l.conns[p.number] = c
+		p.slot, l.free = l.free[n-1], l.free[:n-1]
+		l.conns[p.slot] = c
 	} else {
-		p.number = int32(len(l.conns))
+		p.slot = int32(len(l.conns))
 		l.conns = append(l.conns, c)
 	}
-	err := unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, p.socket, &unix.EpollEvent{
-		Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLET, Fd: p.number,
+	err := unix.EpollCtl(l.epoll, unix.EPOLL_CTL_ADD, p.fd, &unix.EpollEvent{
+		Events: unix.EPOLLIN | unix.EPOLLOUT | unix.EPOLLRDHUP | unix.EPOLLET, Fd: p.slot,
 	})
 	if err != nil {
 		l.server.options.Logger.Warn("failed to serve a connection", "client", c.id, "error", err)
-		l.end(c, p)
+		l.closeConn(c, p)
 	}
 	return err == nil
 }
 
 // closeConn closes a connection. Its in-flight calls complete later, and their replies are discarded.
-func (l *loop) end(c *conn, p *polled) {
-	p.need = needEnd
-	l.conns[p.number] = nil
-	l.free = append(l.free, p.number)
+func (l *loop) closeConn(c *conn, p *polledSocket) {
+	p.need = needClose
+	l.conns[p.slot] = nil
+	l.free = append(l.free, p.slot)
 	p.mu.Lock()
-	unix.Close(p.socket)
-	p.socket = -1
+	unix.Close(p.fd)
+	p.fd = -1
 	p.mu.Unlock()
-	l.server.left(c)
+	l.server.removeConn(c)
 }
 
 // hungUp reports whether the peer has closed the socket or it is closed locally, even if unread input remains.
@@ -406,9 +406,9 @@ func hasHungUp(fd uintptr) bool {
 }
 
 // Write implements wire.
-func (p *polled) Write(b []byte) (int, error) {
+func (p *polledSocket) Write(b []byte) (int, error) {
 	for {
-		n, err := syscall.Write(p.socket, b)
+		n, err := syscall.Write(p.fd, b)
 		switch {
 		case err == nil:
 			return n, nil
@@ -421,14 +421,14 @@ func (p *polled) Write(b []byte) (int, error) {
 }
 
 // CloseWrite implements wire.
-func (p *polled) CloseWrite() error { return unix.Shutdown(p.socket, unix.SHUT_WR) }
+func (p *polledSocket) CloseWrite() error { return unix.Shutdown(p.fd, unix.SHUT_WR) }
 
 // Close implements clientSocket. It shuts the socket down; the resulting event makes the loop close the connection.
-func (p *polled) Close() error {
+func (p *polledSocket) Close() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.socket < 0 {
+	if p.fd < 0 {
 		return net.ErrClosed
 	}
-	return unix.Shutdown(p.socket, unix.SHUT_RDWR)
+	return unix.Shutdown(p.fd, unix.SHUT_RDWR)
 }

@@ -14,26 +14,26 @@ import (
 const stalledBytes = 1 << 20
 
 // initBudget attaches a new connection to the memory budget.
-func (c *conn) openHolds() {
+func (c *conn) initBudget() {
 	b := c.server.options.Budget
 	c.backpressure.account.Init(b, budget.Replies)
 	c.requests.input.Init(b, budget.Requests)
 	c.requests.queue.Init(b, budget.Requests)
-	c.pushed.slots.Init(b, budget.Backlog)
+	c.pushes.slots.Init(b, budget.Backlog)
 }
 
 // releaseBudget releases the memory of a closed connection.
-func (c *conn) closeHolds() {
+func (c *conn) releaseBudget() {
 	c.backpressure.account.Close()
 	c.server.keptReplies.Add(-c.backpressure.kept)
 	c.requests.input.Close()
 	c.requests.queue.Close()
-	c.pushed.close()
+	c.pushes.close()
 }
 
 // releaseGroup releases the memory of a finished group.
 func (c *conn) releaseGroup() {
-	c.settleReplies()
+	c.releaseReplies()
 	if c.multi == nil {
 		c.requests.queue.ReleaseAll()
 	}
@@ -41,11 +41,11 @@ func (c *conn) releaseGroup() {
 
 // isStalled reports whether the client holds memory while neither reading nor sending. Any goroutine may call it.
 func (c *conn) isStalled(now time.Time) bool {
-	since, held := c.writingSince.Load(), c.requests.input.Held()+c.requests.queue.Held()
+	since, held := c.writingSince.Load(), c.requests.input.Reserved()+c.requests.queue.Reserved()
 	if since != 0 {
-		held += c.backpressure.account.Held() + c.pushed.backlog()
-	} else if c.waiting.Load() {
-		since = c.active.Load()
+		held += c.backpressure.account.Reserved() + c.pushes.backlog()
+	} else if c.awaitingInput.Load() {
+		since = c.lastActive.Load()
 	}
 	return since != 0 && held >= stalledBytes && now.Sub(time.Unix(0, since)) > c.server.options.StallTimeout
 }
@@ -53,7 +53,7 @@ func (c *conn) isStalled(now time.Time) bool {
 // closeStalled disconnects stalled clients while others wait for memory.
 func (s *Server) closeStalled(now time.Time) {
 	b := s.options.Budget
-	if b.Review(); b.Waiting() == 0 {
+	if b.RetryWaiters(); b.Waiting() == 0 {
 		return
 	}
 	for _, c := range s.connections() {
@@ -61,7 +61,7 @@ func (s *Server) closeStalled(now time.Time) {
 			s.options.Logger.Warn("closing a stalled client: other clients are waiting for its memory", "client", c.id, "address", c.remote)
 			s.stats.outputLimit.Add(1)
 			b.CountRefusal()
-			go c.wire.Close() // closing a TLS connection may block
+			go c.socket.Close() // closing a TLS connection may block
 		}
 	}
 }
@@ -81,45 +81,45 @@ func (s *Server) shedBacklog() {
 		return
 	}
 	defer s.shedding.Unlock()
-	type debtor struct {
+	type candidate struct {
 		*conn
 		backlog int64
 	}
-	var debtors []debtor
+	var candidates []candidate
 	excess := used - s.backlogLimit()/8*7
 	for _, c := range s.connections() {
-		if backlog := c.pushed.backlog(); c.pushed.isOver() {
+		if backlog := c.pushes.backlog(); c.pushes.isClosed() {
 			excess -= backlog // about to be released
 		} else if backlog > 0 {
-			debtors = append(debtors, debtor{c, backlog})
+			candidates = append(candidates, candidate{c, backlog})
 		}
 	}
-	slices.SortStableFunc(debtors, func(a, b debtor) int { return cmp.Compare(b.backlog, a.backlog) })
-	for _, d := range debtors {
+	slices.SortStableFunc(candidates, func(a, b candidate) int { return cmp.Compare(b.backlog, a.backlog) })
+	for _, d := range candidates {
 		if excess <= 0 {
 			return
 		}
 		excess -= d.backlog
 		b.CountRefusal()
-		d.cutOff("closing the client with the most unread messages: the node's memory budget is exhausted")
+		d.disconnect("closing the client with the most unread messages: the node's memory budget is exhausted")
 	}
 }
 
 // scriptLimits returns the limits for a script that is sent now.
 func (s *Server) scriptLimits() scripts.Limits {
-	room := int64(budget.Unlimited)
-	if s.options.Room != nil {
-		room = s.options.Room()
+	headroom := int64(budget.Unlimited)
+	if s.options.DataHeadroom != nil {
+		headroom = s.options.DataHeadroom()
 	}
-	return scripts.LimitsFor(room, s.options.Budget.Capacity())
+	return scripts.LimitsFor(headroom, s.options.Budget.Capacity())
 }
 
 // budgetInfo returns the fields of INFO about the budget.
 func (s *Server) budgetInfo() []InfoField {
 	b := s.options.Budget
-	fields := []InfoField{number("mem_budget", b.Limit()), number("mem_budget_used", b.Used())}
+	fields := []InfoField{numberField("mem_budget", b.Limit()), numberField("mem_budget_used", b.Used())}
 	for kind := range budget.Kind(budget.Kinds) {
-		fields = append(fields, number("mem_budget_"+kind.String(), b.UsedFor(kind)))
+		fields = append(fields, numberField("mem_budget_"+kind.String(), b.UsedFor(kind)))
 	}
-	return append(fields, number("mem_budget_waiting", b.Waiting()), number("mem_budget_refusals", b.Refusals()))
+	return append(fields, numberField("mem_budget_waiting", b.Waiting()), numberField("mem_budget_refusals", b.Refusals()))
 }

@@ -20,24 +20,24 @@ import (
 const mib = 1 << 20
 
 // budgetBackend runs reads as a replica does, within a 16 MiB budget, and records the peak usage.
-type charging struct {
-	*fake
-	reads  command.Contexts
+type budgetBackend struct {
+	*fakeBackend
+	reads  command.ContextPool
 	budget *budget.Budget
 	peak   atomic.Int64
 	server *Server
 }
 
-func startCharging(t *testing.T, o Options) (*charging, string) {
-	b := &charging{fake: newFake(), budget: budget.New(1, func() uint64 { return 1 })}
+func startWithBudget(t *testing.T, o Options) (*budgetBackend, string) {
+	b := &budgetBackend{fakeBackend: newFakeBackend(), budget: budget.New(1, func() uint64 { return 1 })}
 	b.store.Set([]byte("big"), []byte(strings.Repeat("v", mib)), 0)
 	o.Budget = b.budget
-	s, address := start(t, b, o)
+	s, address := startServer(t, b, o)
 	b.server = s
 	return b, address
 }
 
-func (b *charging) Submit(calls []*command.Call) {
+func (b *budgetBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		if c.Spec.IsWrite() {
 			b.run(c)
@@ -51,7 +51,7 @@ func (b *charging) Submit(calls []*command.Call) {
 	}
 }
 
-func (b *charging) requireReleased(t *testing.T) {
+func (b *budgetBackend) requireReleased(t *testing.T) {
 	t.Helper()
 	require.Eventually(t, func() bool { return b.budget.Used() == 0 }, time.Minute, time.Millisecond)
 }
@@ -69,12 +69,12 @@ func mgetOf(n int) string { return "MGET" + strings.Repeat(" big", n) }
 func TestAPipelineOfLargeReadsIsServedWithinTheBudget(t *testing.T) {
 	for name, before := range map[string]string{"reads": "GET small", "after a write": "SET small v"} {
 		t.Run(name, func(t *testing.T) {
-			b, address := startCharging(t, Options{})
+			b, address := startWithBudget(t, Options{})
 			c := dial(t, address)
 			for range 8 { // grow the window
 				c.do("PING", "+PONG\r\n")
 			}
-			c.sendBeside(before + "\r\n" + strings.Repeat("GET big\r\nECHO x\r\n", 300))
+			c.sendAsync(before + "\r\n" + strings.Repeat("GET big\r\nECHO x\r\n", 300))
 			_, err := readReply(c.in, false)
 			require.NoError(t, err)
 			for range 300 {
@@ -84,15 +84,15 @@ func TestAPipelineOfLargeReadsIsServedWithinTheBudget(t *testing.T) {
 			require.Less(t, b.peak.Load(), int64(10*mib))
 			require.Greater(t, b.peak.Load(), int64(mib))
 			b.requireReleased(t)
-			require.Regexp(t, `keyspace_hits:300\r\n`, c.ask("INFO stats"))
+			require.Regexp(t, `keyspace_hits:300\r\n`, c.roundTrip("INFO stats"))
 		})
 	}
 }
 
 func TestAPipelineOfWritesAndLargeReadsIsServed(t *testing.T) {
-	b, address := startCharging(t, Options{})
+	b, address := startWithBudget(t, Options{})
 	c := dial(t, address)
-	c.sendBeside(strings.Repeat("INCR n\r\nGET big\r\nGETEX big\r\n", 50))
+	c.sendAsync(strings.Repeat("INCR n\r\nGET big\r\nGETEX big\r\n", 50))
 	for i := range 50 {
 		c.expect(":" + strconv.Itoa(i+1) + "\r\n")
 		c.skip(mib)
@@ -101,11 +101,11 @@ func TestAPipelineOfWritesAndLargeReadsIsServed(t *testing.T) {
 	require.Less(t, b.peak.Load(), b.budget.Capacity())
 }
 
-func TestReadsBehindADeferredOneTakeEffectAfterIt(t *testing.T) {
-	b, address := startCharging(t, Options{})
+func TestReadsAfterDeferredReadStayInOrder(t *testing.T) {
+	b, address := startWithBudget(t, Options{})
 	c, writer := dial(t, address), dial(t, address)
 	writer.do("SET n old", "+OK\r\n")
-	var others budget.Hold
+	var others budget.Account
 	others.Init(b.budget, budget.Replies)
 	others.Force(b.budget.Capacity())
 	c.send("GET n\r\nGET big\r\nGET n\r\n")
@@ -117,7 +117,7 @@ func TestReadsBehindADeferredOneTakeEffectAfterIt(t *testing.T) {
 }
 
 func TestManyLargeReadsTakeTurns(t *testing.T) {
-	b, address := startCharging(t, Options{})
+	b, address := startWithBudget(t, Options{})
 	var clients sync.WaitGroup
 	for range 6 {
 		c := dial(t, address)
@@ -136,20 +136,20 @@ func TestManyLargeReadsTakeTurns(t *testing.T) {
 }
 
 func TestRepliesThatCannotFitAreRefused(t *testing.T) {
-	b, address := startCharging(t, Options{})
+	b, address := startWithBudget(t, Options{})
 	c := dial(t, address)
-	require.Contains(t, c.ask(mgetOf(500)), "-ERR the reply would have more than 120 MiB")
-	require.Regexp(t, `^-OOM the request needs 21 MiB .* is 16 MiB`, c.ask(mgetOf(20)))
+	require.Contains(t, c.roundTrip(mgetOf(500)), "-ERR the reply would have more than 120 MiB")
+	require.Regexp(t, `^-OOM the request needs 21 MiB .* is 16 MiB`, c.roundTrip(mgetOf(20)))
 	c.send("MULTI\r\n" + strings.Repeat("GET big\r\n", 500))
 	c.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 500))
-	require.Regexp(t, `^-EXECABORT .* more than 120 MiB`, c.ask("EXEC"))
+	require.Regexp(t, `^-EXECABORT .* more than 120 MiB`, c.roundTrip("EXEC"))
 	require.LessOrEqual(t, b.peak.Load(), b.budget.Capacity())
-	require.Contains(t, c.ask("INFO memory"), "mem_budget:16777216\r\n")
+	require.Contains(t, c.roundTrip("INFO memory"), "mem_budget:16777216\r\n")
 	b.requireReleased(t)
 }
 
 func TestATransactionWritesEvenIfItsReadsDoNotFit(t *testing.T) {
-	b, address := startCharging(t, Options{})
+	b, address := startWithBudget(t, Options{})
 	c := dial(t, address)
 	c.send("MULTI\r\nINCR n\r\n" + strings.Repeat("GET big\r\n", 200) + "INCR n\r\nGET n\r\nEXEC\r\n")
 	c.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 203))
@@ -163,8 +163,8 @@ func TestATransactionWritesEvenIfItsReadsDoNotFit(t *testing.T) {
 	b.requireReleased(t)
 }
 
-func TestAStalledClientGivesWayToWaiters(t *testing.T) {
-	b, address := startCharging(t, Options{StallTimeout: time.Millisecond})
+func TestStalledClientIsClosedWhenOthersNeedMemory(t *testing.T) {
+	b, address := startWithBudget(t, Options{StallTimeout: time.Millisecond})
 	stalled, c := dial(t, address), dial(t, address)
 	stalled.send(fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", 6*mib, strings.Repeat("v", mib)))
 	require.Eventually(t, func() bool { return b.budget.UsedFor(budget.Requests) > 6*mib }, time.Minute, time.Millisecond)
@@ -173,12 +173,12 @@ func TestAStalledClientGivesWayToWaiters(t *testing.T) {
 }
 
 func TestLargeRequestsWaitOrAreRefused(t *testing.T) {
-	b, address := startCharging(t, Options{})
+	b, address := startWithBudget(t, Options{})
 	set := func(bytes int) string { return "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n" + bulkOf(strings.Repeat("v", bytes)) }
 	var clients []*client
 	for range 5 {
 		c := dial(t, address)
-		c.sendBeside(set(5 * mib))
+		c.sendAsync(set(5 * mib))
 		clients = append(clients, c)
 	}
 	for _, c := range clients {
@@ -192,7 +192,7 @@ func TestLargeRequestsWaitOrAreRefused(t *testing.T) {
 		"arguments": "*500000\r\n" + strings.Repeat("$0\r\n\r\n", 499999),
 	} {
 		c := dial(t, address)
-		c.sendBeside(request)
+		c.sendAsync(request)
 		line, err := c.in.ReadString('\n')
 		require.NoError(t, err, name)
 		require.Regexp(t, `^-OOM the request needs \d+ MiB`, line, name)
@@ -201,25 +201,25 @@ func TestLargeRequestsWaitOrAreRefused(t *testing.T) {
 }
 
 func TestQueuedCommandsAreCharged(t *testing.T) {
-	b, address := startCharging(t, Options{})
+	b, address := startWithBudget(t, Options{})
 	c := dial(t, address)
 	c.do("MULTI", "+OK\r\n")
 	reply := "+QUEUED\r\n"
 	for i := 0; reply == "+QUEUED\r\n"; i++ {
 		require.Less(t, i, 200)
-		reply = c.ask("SET k " + strings.Repeat("v", 50_000))
+		reply = c.roundTrip("SET k " + strings.Repeat("v", 50_000))
 	}
 	require.Regexp(t, `^-OOM the request needs`, reply)
 	b.requireReleased(t)
-	require.Regexp(t, `^-EXECABORT`, c.ask("EXEC"))
+	require.Regexp(t, `^-EXECABORT`, c.roundTrip("EXEC"))
 	c.do("EXISTS k", ":0\r\n")
 }
 
 func TestTheBacklogOfAllSubscribersIsBounded(t *testing.T) {
-	b, address := startCharging(t, Options{})
+	b, address := startWithBudget(t, Options{})
 	subscribe := func(channel string) *client {
 		c := dial(t, address)
-		c.ask("SUBSCRIBE " + channel)
+		c.roundTrip("SUBSCRIBE " + channel)
 		return c
 	}
 	slow, healthy := []*client{subscribe("0"), subscribe("1"), subscribe("2")}, subscribe("0")
@@ -239,12 +239,12 @@ func TestTheBacklogOfAllSubscribersIsBounded(t *testing.T) {
 	b.requireReleased(t)
 }
 
-func TestAMessageForManyIsChargedOnce(t *testing.T) {
-	b, address := startCharging(t, Options{})
+func TestSharedMessageIsChargedOnce(t *testing.T) {
+	b, address := startWithBudget(t, Options{})
 	var clients []*client
 	for range 20 {
 		c := dial(t, address)
-		c.ask("SUBSCRIBE c")
+		c.roundTrip("SUBSCRIBE c")
 		clients = append(clients, c)
 	}
 	for range 6 {

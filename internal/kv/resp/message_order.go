@@ -46,7 +46,7 @@ func (c *conn) mayPublish(spec *command.Spec, args [][]byte) bool {
 
 // inOnePartition reports whether all keys of two commands are in the same partition.
 func (s *Server) inOnePartition(first *command.Call, spec *command.Spec, args [][]byte) bool {
-	var division *ring.Division
+	var division *ring.SlotMap
 	if source, ok := s.options.Backend.(tracking.Source); ok {
 		division = source.Division()
 	}
@@ -74,5 +74,5 @@ const ownMessageGrace = time.Second
 // awaitsOwnMessages reports whether a subscriber is running a script that may publish. As in Redis, it gets the reply first.
 // Invalidations are never held back for that.
 func (c *conn) awaitsOwnMessages() bool {
-	return c.group.publishesToSelf && c.tracked == nil && time.Since(c.groupBegan) < ownMessageGrace
+	return c.group.publishesToSelf && c.tracking == nil && time.Since(c.groupStart) < ownMessageGrace
 }

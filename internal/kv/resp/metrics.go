@@ -29,7 +29,7 @@ var (
 		"Pub/sub messages delivered to subscribers, counted once per client.", nil, nil)
 	descSubscriptions = prometheus.NewDesc("ringkv_subscribed_topics",
 		"Channels, patterns and shard channels with subscribers on this node.", []string{"kind"}, nil)
-	descCutOff = prometheus.NewDesc("ringkv_resp_output_limit_total",
+	descOutputLimit = prometheus.NewDesc("ringkv_resp_output_limit_total",
 		"Redis clients disconnected for not reading their replies or messages.", nil, nil)
 	descBlocked = prometheus.NewDesc("ringkv_resp_blocked_clients",
 		"Redis clients waiting in a blocking command, or paused by CLIENT PAUSE.", nil, nil)
@@ -56,8 +56,8 @@ var (
 // Describe implements prometheus.Collector.
 func (collector) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
-		descConnections, descAccepted, descRejected, descProtocol, descIn, descOut, descDelivered, descSubscriptions, descCutOff,
-		descLogins, descBareLogins, descDenied, descWithoutLogin, descFailed, descSeconds,
+		descConnections, descAccepted, descRejected, descProtocol, descIn, descOut, descDelivered, descSubscriptions, descOutputLimit,
+		descLogins, descPlaintextLogins, descDenied, descWithoutLogin, descFailed, descSeconds,
 		descBlocked, descTracking, descHits, descMisses, descSlow, descScripts, descErrors,
 	} {
 		out <- d
@@ -67,7 +67,7 @@ func (collector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	s := c.server
-	connected, blocked := s.connections(), s.pause.held.Load()
+	connected, blocked := s.connections(), s.pause.waiters.Load()
 	for _, c := range connected {
 		if c.client.IsBlocked() {
 			blocked++
@@ -83,13 +83,13 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	scripts, _ := s.scripts.Count()
 	gauge(descConnections, len(connected))
 	gauge(descBlocked, int(blocked))
-	gauge(descTracking, s.tracks().Clients)
+	gauge(descTracking, s.trackingCounts().Clients)
 	gauge(descScripts, int(scripts))
 	counter(descHits, t.hits)
 	counter(descMisses, t.misses)
 	counter(descSlow, s.slowlog.count())
-	for kind, n := range s.stats.errorKinds() {
-		counter(descErrors, n, kind)
+	for label, n := range s.stats.errorKinds() {
+		counter(descErrors, n, label)
 	}
 	counter(descAccepted, s.stats.connections.Load())
 	counter(descRejected, s.stats.rejected.Load())
@@ -97,9 +97,9 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	counter(descIn, t.bytesIn)
 	counter(descOut, t.bytesOut)
 	counter(descDelivered, s.subscriptions.delivered.Load())
-	counter(descCutOff, s.stats.outputLimit.Load())
-	for how, kind := range []string{"channel", "pattern", "shardchannel"} {
-		out <- prometheus.MustNewConstMetric(descSubscriptions, prometheus.GaugeValue, float64(s.subscriptions.number(listening(how))), kind)
+	counter(descOutputLimit, s.stats.outputLimit.Load())
+	for kind, label := range []string{"channel", "pattern", "shardchannel"} {
+		out <- prometheus.MustNewConstMetric(descSubscriptions, prometheus.GaugeValue, float64(s.subscriptions.topicCount(subscriptionKind(kind))), label)
 	}
 	s.collectLogins(out)
 	for _, cs := range s.stats.commandStats(false) {

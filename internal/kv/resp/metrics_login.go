@@ -6,7 +6,7 @@ var (
 	descLogins = prometheus.NewDesc("ringkv_logins_total",
 		"Successful and failed logins of Redis and HTTP clients. Unknown usernames, and users beyond the first 100, count as other.",
 		[]string{"user", "result"}, nil)
-	descBareLogins = prometheus.NewDesc("ringkv_logins_without_tls_total",
+	descPlaintextLogins = prometheus.NewDesc("ringkv_logins_without_tls_total",
 		"Logins of Redis and HTTP clients that sent their password unencrypted.", nil, nil)
 	descDenied = prometheus.NewDesc("ringkv_denied_total",
 		"Denied requests, by reason: not logged in (login), wrong credentials (auth), or no permission for a command (command), key "+
@@ -21,9 +21,9 @@ func (s *Server) collectLogins(out chan<- prometheus.Metric) {
 	for l, n := range logins {
 		out <- prometheus.MustNewConstMetric(descLogins, prometheus.CounterValue, float64(n), l.User, l.Result)
 	}
-	out <- prometheus.MustNewConstMetric(descBareLogins, prometheus.CounterValue, float64(s.audit.BareLogins()))
+	out <- prometheus.MustNewConstMetric(descPlaintextLogins, prometheus.CounterValue, float64(s.audit.PlaintextLogins()))
 	for reason, n := range denied {
 		out <- prometheus.MustNewConstMetric(descDenied, prometheus.CounterValue, float64(n), string(reason))
 	}
-	out <- prometheus.MustNewConstMetric(descWithoutLogin, prometheus.GaugeValue, float64(s.withoutLogin()))
+	out <- prometheus.MustNewConstMetric(descWithoutLogin, prometheus.GaugeValue, float64(s.anonymousClients()))
 }

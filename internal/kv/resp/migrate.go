@@ -20,60 +20,60 @@ import (
 
 const (
 	// defaultMigrateTimeout is the timeout for each request to the target if the client passes 0.
-	migrateTime = time.Second
+	defaultMigrateTimeout = time.Second
 	// maxMigrateAttempts bounds how often a key that keeps changing is copied.
-	migrateTries = 20
+	maxMigrateAttempts = 20
 )
 
 var migrateSpec = catalog.Commands.Lookup([]byte("migrate"))
 
 type migration struct {
-	server   *Server
-	address  string
-	layout   ring.Layout // of the local databases
-	from     int
-	database string
-	patience time.Duration
-	keeps    bool // the COPY option
-	replaces bool
-	login    []string // the AUTH command; nil if none
-	keys     []string
+	server     *Server
+	address    string
+	layout     ring.Layout // of the local databases
+	sourceDB   int
+	targetDB   string
+	timeout    time.Duration
+	keepSource bool // the COPY option
+	replace    bool
+	login      []string // the AUTH command; nil if none
+	keys       []string
 }
 
 // MIGRATE host port <key | ""> destination-db timeout [COPY] [REPLACE] [AUTH password |
 // AUTH2 username password] [KEYS key [key ...]]
 func migrate(c *conn, args [][]byte, r *command.Reply) {
-	m := &migration{server: c.server, layout: c.server.options.Backend.Layout(), from: c.inDatabase()}
-	if problem := m.parse(args); problem != "" {
-		r.Error(problem)
+	m := &migration{server: c.server, layout: c.server.options.Backend.Layout(), sourceDB: c.currentDatabase()}
+	if errMsg := m.parse(args); errMsg != "" {
+		r.Error(errMsg)
 		return
 	}
-	if !c.answerLater(r, m.run) {
+	if !c.replyAsync(r, m.run) {
 		r.Error("ERR MIGRATE is not allowed inside MULTI: send the command separately")
 		return
 	}
-	c.group.alone = true
+	c.group.sealed = true
 }
 
 // parse copies the arguments that it needs, and returns an error reply if they are invalid.
-func (m *migration) parse(args [][]byte) (problem string) {
+func (m *migration) parse(args [][]byte) (errMsg string) {
 	timeout, ok := command.ParseInt(args[5])
 	database, okToo := command.ParseInt(args[4])
 	if !ok || !okToo {
 		return command.ErrNotInteger
 	}
-	m.address, m.database = net.JoinHostPort(string(args[1]), string(args[2])), strconv.FormatInt(database, 10)
-	if m.patience = time.Duration(timeout) * time.Millisecond; timeout <= 0 || timeout > int64(time.Hour/time.Millisecond) {
-		m.patience = migrateTime
+	m.address, m.targetDB = net.JoinHostPort(string(args[1]), string(args[2])), strconv.FormatInt(database, 10)
+	if m.timeout = time.Duration(timeout) * time.Millisecond; timeout <= 0 || timeout > int64(time.Hour/time.Millisecond) {
+		m.timeout = defaultMigrateTimeout
 	}
 	m.keys = []string{string(args[3])}
 	for i := 6; i < len(args); i++ {
 		left := len(args) - i - 1
 		switch arg := args[i]; {
 		case is(arg, "COPY"):
-			m.keeps = true
+			m.keepSource = true
 		case is(arg, "REPLACE"):
-			m.replaces = true
+			m.replace = true
 		case is(arg, "AUTH") && left >= 1:
 			m.login = []string{"AUTH", string(args[i+1])}
 			i++
@@ -96,29 +96,31 @@ func (m *migration) parse(args [][]byte) (problem string) {
 }
 
 // executeLocal executes a command in this cluster.
-func (m *migration) ask(spec *command.Spec, args [][]byte) []byte {
+func (m *migration) executeLocal(spec *command.Spec, args [][]byte) []byte {
 	call := command.NewCall(spec, args, 2)
 	m.server.options.Backend.Submit([]*command.Call{call})
 	return call.Wait()
 }
 
 // storedKey returns the name under which key is stored in this cluster.
-func (m *migration) stored(key string) []byte { return m.layout.Stored(nil, m.from, []byte(key)) }
+func (m *migration) storedKey(key string) []byte {
+	return m.layout.AppendStoredKey(nil, m.sourceDB, []byte(key))
+}
 
 // errKeyNotFound means that the key does not exist in the source database.
-var errNotHere = errors.New("no such key")
+var errKeyNotFound = errors.New("no such key")
 
 func (m *migration) run(r *command.Reply) {
-	var there []string
+	var existing []string
 	for _, key := range m.keys {
 		if _, err := m.versionOf(key); err == nil {
-			there = append(there, key)
-		} else if !errors.Is(err, errNotHere) {
+			existing = append(existing, key)
+		} else if !errors.Is(err, errKeyNotFound) {
 			r.Error(err.Error())
 			return
 		}
 	}
-	if len(there) == 0 {
+	if len(existing) == 0 {
 		r.Simple("NOKEY")
 		return
 	}
@@ -129,7 +131,7 @@ func (m *migration) run(r *command.Reply) {
 	}
 	defer target.Close()
 	var first error
-	for _, key := range there {
+	for _, key := range existing {
 		if err := m.move(target, key); err != nil && first == nil {
 			first = err
 		}
@@ -150,21 +152,21 @@ type ioError string
 func (e ioError) Error() string { return "IOERR error or timeout " + string(e) }
 
 func (m *migration) connect() (*respclient.Conn, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), m.patience)
+	ctx, cancel := context.WithTimeout(context.Background(), m.timeout)
 	defer cancel()
 	target, err := respclient.Dial(ctx, m.address)
 	if err != nil {
 		return nil, ioError("connecting to the client")
 	}
-	var greetings [][]string
+	var setup [][]string
 	if m.login != nil {
-		greetings = append(greetings, m.login)
+		setup = append(setup, m.login)
 	}
-	if m.database != "0" {
-		greetings = append(greetings, []string{"SELECT", m.database})
+	if m.targetDB != "0" {
+		setup = append(setup, []string{"SELECT", m.targetDB})
 	}
-	for _, words := range greetings {
-		if err := m.tell(target, words...); err != nil {
+	for _, words := range setup {
+		if err := m.executeRemote(target, words...); err != nil {
 			_ = target.Close() // the first error is more useful
 			return nil, err
 		}
@@ -173,8 +175,8 @@ func (m *migration) connect() (*respclient.Conn, error) {
 }
 
 // executeRemote executes a command on the target server.
-func (m *migration) tell(target *respclient.Conn, words ...string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), m.patience)
+func (m *migration) executeRemote(target *respclient.Conn, words ...string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), m.timeout)
 	defer cancel()
 	_, err := target.Do(ctx, words...)
 	if refusal, answered := errors.AsType[respclient.ServerError](err); answered {
@@ -186,36 +188,36 @@ func (m *migration) tell(target *respclient.Conn, words ...string) error {
 	return nil
 }
 
-// versionOf returns the version of a key, or errNotHere.
+// versionOf returns the version of a key, or errKeyNotFound.
 func (m *migration) versionOf(key string) (uint64, error) {
-	reply := m.ask(operations.ReadArgs(m.stored(key)))
+	reply := m.executeLocal(operations.ReadArgs(m.storedKey(key)))
 	results, err := operations.DecodeResults(reply)
 	if err != nil {
 		return 0, err
 	}
 	if !results[0].Found {
-		return 0, errNotHere
+		return 0, errKeyNotFound
 	}
 	return results[0].Version, nil
 }
 
 // move copies a key, retrying if it changes meanwhile, and deletes it unless COPY was given.
 func (m *migration) move(target *respclient.Conn, key string) error {
-	for try := range migrateTries {
+	for try := range maxMigrateAttempts {
 		version, err := m.versionOf(key)
 		if err == nil {
-			err = m.copy(target, key, m.replaces || try > 0)
+			err = m.copy(target, key, m.replace || try > 0)
 		}
 		switch {
-		case errors.Is(err, errNotHere) && try > 0:
+		case errors.Is(err, errKeyNotFound) && try > 0:
 			// The key was deleted after it was copied, so delete it from the target too.
-			return m.tell(target, "DEL", key)
-		case errors.Is(err, errNotHere):
+			return m.executeRemote(target, "DEL", key)
+		case errors.Is(err, errKeyNotFound):
 			return nil
-		case err != nil || m.keeps:
+		case err != nil || m.keepSource:
 			return err
 		}
-		reply := m.ask(operations.WriteArgs([]operations.Op{{Kind: operations.OpDelete, Key: m.stored(key), IfVersion: version, HasVersion: true}}, false, nil))
+		reply := m.executeLocal(operations.WriteArgs([]operations.Op{{Kind: operations.OpDelete, Key: m.storedKey(key), IfVersion: version, HasVersion: true}}, false, nil))
 		results, err := operations.DecodeResults(reply)
 		if err != nil {
 			return err
@@ -230,11 +232,11 @@ func (m *migration) move(target *respclient.Conn, key string) error {
 var dumpSpec, pttlSpec = catalog.Commands.Lookup([]byte("dump")), catalog.Commands.Lookup([]byte("pttl"))
 
 func (m *migration) copy(target *respclient.Conn, key string, replaces bool) error {
-	ttl, err := operations.DecodeInt(m.ask(pttlSpec, [][]byte{[]byte("PTTL"), m.stored(key)}))
+	ttl, err := operations.DecodeInt(m.executeLocal(pttlSpec, [][]byte{[]byte("PTTL"), m.storedKey(key)}))
 	if err != nil {
 		return err
 	}
-	payload, err := textOf(m.ask(dumpSpec, [][]byte{[]byte("DUMP"), m.stored(key)}))
+	payload, err := textOf(m.executeLocal(dumpSpec, [][]byte{[]byte("DUMP"), m.storedKey(key)}))
 	if err != nil {
 		return err
 	}
@@ -242,10 +244,10 @@ func (m *migration) copy(target *respclient.Conn, key string, replaces bool) err
 	if replaces {
 		words = append(words, "REPLACE")
 	}
-	return m.tell(target, words...)
+	return m.executeRemote(target, words...)
 }
 
-// textOf returns the string of a reply, or errNotHere for null.
+// textOf returns the string of a reply, or errKeyNotFound for null.
 func textOf(reply []byte) (string, error) {
 	end := slices.Index(reply, '\n')
 	switch {
@@ -254,7 +256,7 @@ func textOf(reply []byte) (string, error) {
 	case reply[0] == '-':
 		return "", errors.New(string(reply[1 : end-1]))
 	case string(reply[:end-1]) == "$-1":
-		return "", errNotHere
+		return "", errKeyNotFound
 	}
 	return string(reply[end+1 : len(reply)-2]), nil
 }

@@ -6,12 +6,12 @@ import (
 )
 
 func TestKeysMigrateToRedis(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	target := startRedis(t)
 	host, port, _ := net.SplitHostPort(target)
 	ours, theirs := dial(t, address), dial(t, target)
 	for _, line := range []string{"SET s text PX 100000000", "HSET h f v", "RPUSH l 1 2 3", "ZADD z 1.5 m", "SET t here"} {
-		ours.ask(line)
+		ours.roundTrip(line)
 	}
 	to := "MIGRATE " + host + " " + port + " "
 	ours.do(to+`"" 0 1000 KEYS s h l none`, "+OK\r\n")

@@ -24,52 +24,52 @@ const (
 // monitors is the set of clients that have sent MONITOR. They see the commands of this node's other clients. Queued
 // commands appear at EXEC.
 type monitors struct {
-	number atomic.Int32 // lets commands skip the lock when there are no monitors
+	count atomic.Int32 // lets commands skip the lock when there are no monitors
 
 	mu      sync.RWMutex
-	clients map[*conn]*monitored // guarded by mu
+	clients map[*conn]*monitorState // guarded by mu
 }
 
 // monitorState is the state of a client that has sent MONITOR.
-type monitored struct {
+type monitorState struct {
 	// sentScriptNotice is set once the client was notified that commands called by scripts are not shown.
-	knows atomic.Bool
+	sentScriptNotice atomic.Bool
 }
 
 func (m *monitors) add(c *conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.clients == nil {
-		m.clients = map[*conn]*monitored{}
+		m.clients = map[*conn]*monitorState{}
 	}
-	m.clients[c] = new(monitored)
-	m.number.Store(int32(len(m.clients)))
-	c.monitors.Store(true)
+	m.clients[c] = new(monitorState)
+	m.count.Store(int32(len(m.clients)))
+	c.isMonitor.Store(true)
 }
 
 func (m *monitors) remove(c *conn) {
-	if !c.monitors.Load() {
+	if !c.isMonitor.Load() {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.clients, c)
-	m.number.Store(int32(len(m.clients)))
-	c.monitors.Store(false)
+	m.count.Store(int32(len(m.clients)))
+	c.isMonitor.Store(false)
 }
 
 // broadcast sends a line to all monitors except source.
-func (m *monitors) tell(of *conn, line []byte, ofScript bool) {
+func (m *monitors) broadcast(source *conn, line []byte, isScript bool) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	shared := of.server.newMessage(line)
+	shared := source.server.newMessage(line)
 	defer shared.release()
 	for c, to := range m.clients {
-		if c == of {
+		if c == source {
 			continue
 		}
 		c.pushShared(shared)
-		if ofScript && to.knows.CompareAndSwap(false, true) {
+		if isScript && to.sentScriptNotice.CompareAndSwap(false, true) {
 			when, _, _ := bytes.Cut(line, []byte{' '})
 			c.push(append(bytes.Clone(when), " [0 lua] \"commands called by scripts are not shown\"\r\n"...))
 		}
@@ -82,7 +82,7 @@ var monitorSpec = catalog.Commands.Lookup([]byte("monitor"))
 func monitor(c *conn, _ [][]byte, r *command.Reply) {
 	if !c.user.MayReadAll(monitorSpec) {
 		denied := &access.Denied{User: c.user.Name(), Reason: access.ReasonKey, AllKeys: true, Command: monitorSpec.FullName}
-		c.server.audit.Denied(denied, c.from())
+		c.server.audit.Denied(denied, c.auditSource())
 		r.Error("NOPERM No permissions to read all keys, which 'monitor' requires")
 		return
 	}
@@ -91,18 +91,18 @@ func monitor(c *conn, _ [][]byte, r *command.Reply) {
 }
 
 // mayMonitor reports whether user has the permissions that MONITOR requires.
-func maySee(user *access.User) bool {
+func mayMonitor(user *access.User) bool {
 	return user.Check(monitorSpec, [][]byte{[]byte(monitorSpec.Name)}) == nil && user.MayReadAll(monitorSpec)
 }
 
 // feedMonitors reports a command that is about to execute. For EXEC it first reports the queued commands.
-func (c *conn) show(spec *command.Spec, args [][]byte) {
+func (c *conn) feedMonitors(spec *command.Spec, args [][]byte) {
 	database := int(c.database.Load())
-	if spec == execSpec && c.multi != nil && !c.multi.refused {
-		database = c.showQueued(database)
+	if spec == execSpec && c.multi != nil && !c.multi.aborted {
+		database = c.feedMonitorsQueued(database)
 	}
-	spec, args = command.Asked(spec, args)
-	c.showOne(databaseAfter(database, spec, args), spec, args)
+	spec, args = command.ClientCommand(spec, args)
+	c.feedMonitorsCommand(databaseAfter(database, spec, args), spec, args)
 }
 
 // databaseAfter returns the database that is selected after a command.
@@ -116,10 +116,10 @@ func databaseAfter(database int, spec *command.Spec, args [][]byte) int {
 }
 
 // feedMonitorsQueued reports the queued commands and returns the database that is selected after them.
-func (c *conn) showQueued(database int) int {
+func (c *conn) feedMonitorsQueued(database int) int {
 	var keyed [][][]byte
 	c.multi.keyed.Each(func(spec *command.Spec, args [][]byte) bool {
-		_, args = command.Asked(spec, slices.Clone(args))
+		_, args = command.ClientCommand(spec, slices.Clone(args))
 		keyed = append(keyed, args)
 		return true
 	})
@@ -129,13 +129,13 @@ func (c *conn) showQueued(database int) int {
 			args, keyed = keyed[0], keyed[1:]
 		}
 		database = databaseAfter(database, q.spec, args)
-		c.showOne(database, q.spec, args)
+		c.feedMonitorsCommand(database, q.spec, args)
 	}
 	return database
 }
 
 // feedMonitorsCommand reports one command. Like Redis, it omits admin commands.
-func (c *conn) showOne(database int, spec *command.Spec, args [][]byte) {
+func (c *conn) feedMonitorsCommand(database int, spec *command.Spec, args [][]byte) {
 	if spec.Flags&command.Admin != 0 {
 		return
 	}
@@ -148,7 +148,7 @@ func (c *conn) showOne(database int, spec *command.Spec, args [][]byte) {
 		}
 		line = appendQuoted(append(line, ' '), a)
 	}
-	c.server.monitors.tell(c, append(line, "\r\n"...), scripts.Runs(spec))
+	c.server.monitors.broadcast(c, append(line, "\r\n"...), scripts.IsScriptCall(spec))
 }
 
 // appendQuoted appends arg, quoted as by Redis and redis-cli.

@@ -11,8 +11,8 @@ import (
 var monitorLine = regexp.MustCompile(`^\+\d{10}\.\d{6} \[(\d+) 127\.0\.0\.1:\d+\] (.*)\r\n$`)
 
 // MONITOR shows the same commands as Redis, in the same order and format.
-func TestMonitorShowsWhatRedisShows(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestMonitorMatchesRedis(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	var shown [2][]string
 	for i, a := range []string{address, startRedis(t)} {
 		c, admin := dial(t, a), dial(t, a)
@@ -22,7 +22,7 @@ func TestMonitorShowsWhatRedisShows(t *testing.T) {
 			"MULTI", "SET k 1", "SELECT 3", "INCR k", "PING", "EXEC", "SELECT 0", "MULTI", "NOSUCH", "EXEC", "MULTI", "SET k 2", "DISCARD",
 			"flushdb", "KEYS *", "MGET a b", "LPUSH l x", "BLPOP l 0", "CLIENT SETNAME me", "DBSIZE", `eval "return 1" 0`, "ECHO end",
 		} {
-			c.ask(line)
+			c.roundTrip(line)
 		}
 		for last := ""; !strings.HasSuffix(last, `"end"`); {
 			line, err := admin.in.ReadString('\n')
@@ -35,7 +35,7 @@ func TestMonitorShowsWhatRedisShows(t *testing.T) {
 			last = parts[1] + " " + parts[2]
 			shown[i] = append(shown[i], last)
 		}
-		require.Contains(t, c.ask("CLIENT LIST"), " flags=O ")
+		require.Contains(t, c.roundTrip("CLIENT LIST"), " flags=O ")
 		admin.do("RESET", "+RESET\r\n")
 		c.do("SET k v", "+OK\r\n")
 		admin.do("PING", "+PONG\r\n")

@@ -10,7 +10,7 @@ import (
 
 // keyListingCommands return key names that the client did not specify. Their replies are filtered for restricted users;
 // see listReadableKeys.
-var namingCommands = []*command.Spec{
+var keyListingCommands = []*command.Spec{
 	keysSpec, scanSpec, randomKeySpec, catalog.Commands.Lookup([]byte("cluster")).Subcommand([]byte("getkeysinslot")),
 }
 
@@ -29,23 +29,23 @@ const (
 
 // listReadableKeys executes one of the keyListingCommands and replies with only the keys that the user may read. It
 // runs off the event loop, because there may be many keys.
-func tellNames(c *conn, args [][]byte, r *command.Reply) {
+func listReadableKeys(c *conn, args [][]byte, r *command.Reply) {
 	spec := c.calls[c.group.size-1].Spec
 	calls, rounds := make([]command.Call, 1), 1
 	if spec == randomKeySpec {
 		calls, rounds = make([]command.Call, randomKeysAtOnce), randomKeyRounds
 	}
-	c.group.alone = true
-	c.answerLater(r, func(r *command.Reply) {
+	c.group.sealed = true
+	c.replyAsync(r, func(r *command.Reply) {
 		for range rounds {
-			c.ask(spec, args, r.Proto, calls)
-			user := c.userNow()
+			c.submitAndWait(spec, args, r.Proto, calls)
+			user := c.currentUser()
 			if user == nil {
 				r.Error(errNoAuth)
 				return
 			}
 			for i := range calls {
-				if readable(spec, calls[i].Out.Buf, user, r) {
+				if appendFilteredReply(spec, calls[i].Out.Buf, user, r) {
 					return
 				}
 			}
@@ -55,16 +55,16 @@ func tellNames(c *conn, args [][]byte, r *command.Reply) {
 }
 
 // submitAndWait executes the same command once per call and waits for all of them.
-func (c *conn) ask(spec *command.Spec, args [][]byte, proto uint8, calls []command.Call) {
+func (c *conn) submitAndWait(spec *command.Spec, args [][]byte, proto uint8, calls []command.Call) {
 	database, layout := int(c.database.Load()), c.server.options.Backend.Layout()
-	if layout.IsWhole(database) && !c.port.cluster && spec.Flags&command.WholeDatabase != 0 {
+	if layout.IsWhole(database) && !c.port.cluster && spec.Flags&command.DatabaseWide != 0 {
 		spec, args = command.InDatabase(database, spec, args)
 	}
 	submitted := make([]*command.Call, len(calls))
 	for i := range calls {
 		call := &calls[i]
 		call.Reset(spec, args, proto)
-		call.ReadAny, call.Cluster, call.Audience, call.Client = c.readAny, c.port.cluster, c.port.audience, &c.client
+		call.ReadAny, call.Cluster, call.Listener, call.Client = c.readAny, c.port.cluster, c.port.audience, &c.client
 		submitted[i] = call
 	}
 	c.server.options.Backend.Submit(submitted)
@@ -75,14 +75,14 @@ func (c *conn) ask(spec *command.Spec, args [][]byte, proto uint8, calls []comma
 
 // appendFilteredReply appends the reply to one of the keyListingCommands, without the keys that the user may not read.
 // It returns false and appends nothing if RANDOMKEY found no readable key.
-func readable(spec *command.Spec, reply []byte, user *access.User, r *command.Reply) bool {
+func appendFilteredReply(spec *command.Spec, reply []byte, user *access.User, r *command.Reply) bool {
 	if reply[0] == '-' {
 		r.Buf = append(r.Buf, reply...)
 		return true
 	}
 	switch spec {
 	case randomKeySpec:
-		name := nameIn(reply)
+		name := bulkValue(reply)
 		if name == nil || !user.MayRead(name) {
 			return false
 		}
@@ -95,19 +95,19 @@ func readable(spec *command.Spec, reply []byte, user *access.User, r *command.Re
 		}
 		r.Array(2)
 		r.Buf = append(r.Buf, parts[0]...)
-		readableOf(parts[1], user, r)
+		appendReadableKeys(parts[1], user, r)
 	default:
-		readableOf(reply, user, r)
+		appendReadableKeys(reply, user, r)
 	}
 	return true
 }
 
 // appendReadableKeys appends an array of keys, omitting those that the user may not read.
-func readableOf(array []byte, user *access.User, r *command.Reply) {
+func appendReadableKeys(array []byte, user *access.User, r *command.Reply) {
 	names, _ := command.Elements(array)
 	kept := names[:0]
 	for _, name := range names {
-		if user.MayRead(nameIn(name)) {
+		if user.MayRead(bulkValue(name)) {
 			kept = append(kept, name)
 		}
 	}
@@ -118,7 +118,7 @@ func readableOf(array []byte, user *access.User, r *command.Reply) {
 }
 
 // bulkValue returns the contents of a bulk string reply, or nil.
-func nameIn(reply []byte) []byte {
+func bulkValue(reply []byte) []byte {
 	_, rest, ok := bytes.Cut(reply, []byte("\r\n"))
 	if !ok || len(rest) < 2 {
 		return nil

@@ -15,14 +15,14 @@ import (
 // transaction.
 
 var (
-	clusterDown = []byte("-" + command.ClusterDown + " ")
-	notNow      = []byte("-" + command.NotLoaded + " ")
+	clusterDownPrefix = []byte("-" + command.ClusterDown + " ")
+	loadingPrefix     = []byte("-" + command.NotLoaded + " ")
 )
 
 // standaloneReply prefixes a CLUSTERDOWN error with LOADING if it is safe for the client to retry.
-func (c *conn) plainly(reply []byte) []byte {
-	if !bytes.HasPrefix(reply, clusterDown) || c.port.cluster || c.asked > 1 || c.group.next != nil || !c.parser.isEmpty() {
+func (c *conn) standaloneReply(reply []byte) []byte {
+	if !bytes.HasPrefix(reply, clusterDownPrefix) || c.port.cluster || c.submitted > 1 || c.group.next != nil || !c.parser.isEmpty() {
 		return reply
 	}
-	return append(notNow[:len(notNow):len(notNow)], reply[1:]...)
+	return append(loadingPrefix[:len(loadingPrefix):len(loadingPrefix)], reply[1:]...)
 }

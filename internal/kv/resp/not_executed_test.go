@@ -7,13 +7,13 @@ import (
 )
 
 // Standalone client libraries retry on LOADING, so it is used only if a retry cannot repeat an executed command.
-func TestLibrariesOfOneRedisKnowThatTheyCanTryAgain(t *testing.T) {
-	l := later{newFake(), func(c *command.Call) {
+func TestClusterDownBecomesLoadingWhenRetryIsSafe(t *testing.T) {
+	l := asyncBackend{newFakeBackend(), func(c *command.Call) {
 		if c.Spec.FullName != "get" {
 			c.Fail(command.ClusterDown + " nobody leads")
 		}
 	}}
-	_, address := start(t, l, Options{})
+	_, address := startServer(t, l, Options{})
 	c := dial(t, address)
 	const down, plain = "-CLUSTERDOWN nobody leads\r\n", "-LOADING CLUSTERDOWN nobody leads\r\n"
 	c.do("SET k v", plain)

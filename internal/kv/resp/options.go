@@ -14,14 +14,14 @@ import (
 type Options struct {
 	Backend Backend // required
 	// Access provides users and permissions. If nil, every client has all permissions.
-	Access access.Keeper
+	Access access.Provider
 	// Audit records logins and denials. If nil, the server creates its own.
 	Audit *access.Audit
 	// Cluster is required for ServeCluster.
 	Cluster Cluster
 	// PubSub reaches the subscribers on other nodes. It is nil if there are no other nodes.
-	Messages Messages
-	Logger   *slog.Logger
+	PubSub PubSub
+	Logger *slog.Logger
 	// Version is the ringkv version that INFO shows.
 	Version string
 	// MaxConnections is the maximum number of clients; default 10,000.
@@ -36,7 +36,7 @@ type Options struct {
 	// Budget bounds the memory of all requests, replies and messages. If nil, there is no limit.
 	Budget *budget.Budget
 	// DataHeadroom returns how many more bytes of data the fullest node can hold. If nil, there is no limit.
-	Room func() int64
+	DataHeadroom func() int64
 	// StallTimeout is how long a client may hold memory without reading or sending while others wait for it; default 10 s.
 	StallTimeout time.Duration
 	// IdleTimeout is how long a client without subscriptions may be idle; 0 means no limit.
@@ -44,7 +44,7 @@ type Options struct {
 	// WriteTimeout is how long a client may leave its replies unread before it is disconnected; default one minute.
 	WriteTimeout time.Duration
 	// WriteRDB writes a consistent snapshot of the cluster as an RDB file. If nil, SYNC is rejected.
-	WriteFile func(ctx context.Context, w io.Writer) error
+	WriteRDB func(ctx context.Context, w io.Writer) error
 	// EnableDebug allows the DEBUG command.
 	EnableDebug bool
 }

@@ -39,7 +39,7 @@ func (c *conn) asLoggedRead(spec *command.Spec, args [][]byte) (*command.Spec, [
 	if spec.IsWrite() {
 		o.loggedReads = 0
 	}
-	tracks := c.tracked != nil && (!c.tracked.optIn || c.tracked.given)
+	tracks := c.tracking != nil && (!c.tracking.optIn || c.tracking.cachingSet)
 	if spec.Flags&command.ReadOnly == 0 || !o.writes || o.barrier || o.loggedReads >= maxLoggedReads || tracks || c.readAny {
 		return spec, args
 	}
@@ -50,7 +50,7 @@ func (c *conn) asLoggedRead(spec *command.Spec, args [][]byte) (*command.Spec, [
 // conflicts reports whether a command must wait for the current group to complete.
 func (c *conn) conflicts(spec *command.Spec, args [][]byte) bool {
 	g := &c.group
-	return len(g.remote) > 0 && (g.barrier || g.writes != spec.IsWrite() || c.isBarrier(spec, args) || c.hasEnoughValues())
+	return len(g.remote) > 0 && (g.barrier || g.writes != spec.IsWrite() || c.isBarrier(spec, args) || c.isReplyBudgetFull())
 }
 
 // order adds the group's newest call to its ordering.
@@ -91,7 +91,7 @@ func (o *ordering) isOutOfOrder(call *command.Call) bool {
 // repeatReads executes a read and all later reads again, once they have all completed.
 func (c *conn) repeatReads(from *command.Call) need {
 	g := &c.group
-	if c.open.Load() == 0 {
+	if c.inFlight.Load() == 0 {
 		calls := g.remote[slices.Index(g.remote, from) : len(g.remote)-len(c.backpressure.stale)] // the stale ones follow later
 		for _, call := range calls {
 			call.Allowance().Restart()
@@ -101,5 +101,5 @@ func (c *conn) repeatReads(from *command.Call) need {
 		g.repeated = from
 		c.submit(calls)
 	}
-	return c.sendOr(needCalls)
+	return c.flushThen(needCalls)
 }

@@ -12,13 +12,13 @@ import (
 )
 
 // recordingBackend records the names of the commands in each Submit.
-type submissions struct {
-	*fake
+type recordingBackend struct {
+	*fakeBackend
 	mu     sync.Mutex
 	groups []string
 }
 
-func (s *submissions) Submit(calls []*command.Call) {
+func (s *recordingBackend) Submit(calls []*command.Call) {
 	var names []string
 	for _, c := range calls {
 		names = append(names, strings.TrimPrefix(c.Spec.Name, "ringkv."))
@@ -26,7 +26,7 @@ func (s *submissions) Submit(calls []*command.Call) {
 	s.mu.Lock()
 	s.groups = append(s.groups, strings.Join(names, " "))
 	s.mu.Unlock()
-	s.fake.Submit(calls)
+	s.fakeBackend.Submit(calls)
 }
 
 func TestReadsAndWritesOfAPipelineNeverRunConcurrently(t *testing.T) {
@@ -37,8 +37,8 @@ func TestReadsAndWritesOfAPipelineNeverRunConcurrently(t *testing.T) {
 		"SET a 1|MGET b c|GET d|DEL a":         {"set", "mget get", "del"},
 		"DEL a" + strings.Repeat("|GET b", 18): {"del" + strings.Repeat(" among", maxLoggedReads), "get get"},
 	} {
-		b := &submissions{fake: newFake()}
-		_, address := start(t, b, Options{})
+		b := &recordingBackend{fakeBackend: newFakeBackend()}
+		_, address := startServer(t, b, Options{})
 		c := dial(t, address)
 		c.send("CLIENT REPLY OFF\r\n" + strings.ReplaceAll(pipeline, "|", "\r\n") + "\r\nCLIENT REPLY ON\r\nQUIT\r\n")
 		c.expect("+OK\r\n+OK\r\n")
@@ -49,9 +49,9 @@ func TestReadsAndWritesOfAPipelineNeverRunConcurrently(t *testing.T) {
 }
 
 // reversingBackend executes the reads of each Submit in reverse order, and increments the key n after each.
-type backwards struct{ *fake }
+type reversingBackend struct{ *fakeBackend }
 
-func (b backwards) Submit(calls []*command.Call) {
+func (b reversingBackend) Submit(calls []*command.Call) {
 	for _, c := range slices.Backward(calls) {
 		c.ReadAt = command.Position{Known: true, Revision: b.store.Revision()}
 		b.run(c)
@@ -60,7 +60,7 @@ func (b backwards) Submit(calls []*command.Call) {
 }
 
 func TestAReadThatOvertookAnEarlierOneIsRepeated(t *testing.T) {
-	_, address := start(t, backwards{newFake()}, Options{})
+	_, address := startServer(t, reversingBackend{newFakeBackend()}, Options{})
 	c := dial(t, address)
 	c.send("GET n\r\nGET n\r\nGET n\r\n")
 	c.expect("$1\r\n2\r\n$1\r\n4\r\n$1\r\n5\r\n")

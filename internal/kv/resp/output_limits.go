@@ -10,30 +10,30 @@ import (
 // outputLimit limits a client's pending output. It may never exceed hard bytes, and may exceed soft bytes for at most
 // softDuration. A size of 0 means no limit.
 type outputLimit struct {
-	most, many int64
-	time       time.Duration
+	hard, soft   int64
+	softDuration time.Duration
 }
 
 // defaultPushLimit is the Redis default for pub/sub clients.
-var defaultPushLimit = outputLimit{most: 32 << 20, many: 8 << 20, time: time.Minute}
+var defaultPushLimit = outputLimit{hard: 32 << 20, soft: 8 << 20, softDuration: time.Minute}
 
 func (l outputLimit) String() string {
-	return fmt.Sprintf("%d %d %d", l.most, l.many, int64(l.time.Seconds()))
+	return fmt.Sprintf("%d %d %d", l.hard, l.soft, int64(l.softDuration.Seconds()))
 }
 
 // exceeded reports whether the pending output, which includes a new message, violates the limit. It records in
 // softSince when the soft limit was crossed.
-func (l *outputLimit) exceeded(owed, message int64, manyAt *time.Time) bool {
-	if l.most > 0 && owed > l.most {
+func (l *outputLimit) exceeded(pending, message int64, softSince *time.Time) bool {
+	if l.hard > 0 && pending > l.hard {
 		return true
 	}
-	if l.many == 0 || owed <= l.many {
+	if l.soft == 0 || pending <= l.soft {
 		return false
 	}
-	if owed-message <= l.many {
-		*manyAt = time.Now()
+	if pending-message <= l.soft {
+		*softSince = time.Now()
 	}
-	return time.Since(*manyAt) > l.time
+	return time.Since(*softSince) > l.softDuration
 }
 
 // outputLimits is the setting client-output-buffer-limit.
@@ -49,7 +49,7 @@ func (l *outputLimits) String() string {
 
 // changeOutputLimits parses value and returns a function that applies it, or an error message. Classes that value omits
 // are unchanged.
-func (s *Server) changeOutputLimits(value string) (do func(), problem string) {
+func (s *Server) changeOutputLimits(value string) (do func(), errMsg string) {
 	words := strings.Fields(value)
 	if len(words) == 0 || len(words)%4 != 0 {
 		return nil, "Wrong number of arguments in buffer limit configuration."
@@ -61,13 +61,13 @@ func (s *Server) changeOutputLimits(value string) (do func(), problem string) {
 		if class == nil {
 			return nil, "Invalid client class specified in buffer limit configuration."
 		}
-		most, ok1 := parseBytes(words[1])
-		many, ok2 := parseBytes(words[2])
+		hard, ok1 := parseBytes(words[1])
+		soft, ok2 := parseBytes(words[2])
 		seconds, err := strconv.ParseInt(words[3], 10, 32)
 		if !ok1 || !ok2 || err != nil || seconds < 0 {
 			return nil, "Error in hard, soft or soft_seconds setting in buffer limit configuration."
 		}
-		*class = outputLimit{most: most, many: many, time: time.Duration(seconds) * time.Second}
+		*class = outputLimit{hard: hard, soft: soft, softDuration: time.Duration(seconds) * time.Second}
 	}
 	return func() { s.outputLimits.Store(&limits) }, ""
 }

@@ -11,7 +11,7 @@ import (
 // noopSettings lists Redis settings that have no effect in ringkv, with their Redis defaults. They control encodings
 // that differ here, forking, freeing memory, and the BUSY timeout for scripts. Applications can set them on this node
 // and read them back.
-var idle = []Setting{
+var noopSettings = []Setting{
 	{"active-expire-effort", "1"},
 	{"activedefrag", "no"},
 	{"activerehashing", "yes"},
@@ -39,7 +39,7 @@ var idle = []Setting{
 }
 
 // legacyName returns a setting's name before Redis 7.0.
-func olderName(name string) (older string, ok bool) {
+func legacyName(name string) (older string, ok bool) {
 	switch {
 	case name == "busy-reply-threshold":
 		return "lua-time-limit", true
@@ -51,7 +51,7 @@ func olderName(name string) (older string, ok bool) {
 }
 
 // canonicalName returns a setting's current name.
-func newerName(name string) string {
+func canonicalName(name string) string {
 	if name == "lua-time-limit" {
 		return "busy-reply-threshold"
 	}
@@ -62,18 +62,18 @@ func newerName(name string) string {
 func (s *Server) packingSettings() (all []Setting) {
 	add := func(o Setting) {
 		all = append(all, o)
-		if older, ok := olderName(o.Name); ok {
+		if older, ok := legacyName(o.Name); ok {
 			all = append(all, Setting{older, o.Value})
 		}
 	}
-	for _, o := range idle {
-		if set, ok := s.idle.Load(o.Name); ok {
+	for _, o := range noopSettings {
+		if set, ok := s.noopValues.Load(o.Name); ok {
 			o.Value = set.(string)
 		}
 		add(o)
 	}
-	for name, otherwise := range operations.Packing {
-		value := strconv.Itoa(otherwise)
+	for name, defaultValue := range operations.EncodingDefaults {
+		value := strconv.Itoa(defaultValue)
 		if set := s.options.Backend.Setting(name); set != "" {
 			value = set
 		}
@@ -84,19 +84,19 @@ func (s *Server) packingSettings() (all []Setting) {
 
 // changePacking is prepareChange for no-op settings, which are stored on this node, and for operations.Packing, which
 // is stored in all partitions. known is false for any other name.
-func (s *Server) changePacking(name, value string) (do func(), shared *Setting, problem string, known bool) {
-	name = newerName(name)
-	if i := slices.IndexFunc(idle, func(o Setting) bool { return o.Name == name }); i >= 0 {
-		if isFlag(idle[i].Value) {
+func (s *Server) changePacking(name, value string) (do func(), shared *Setting, errMsg string, known bool) {
+	name = canonicalName(name)
+	if i := slices.IndexFunc(noopSettings, func(o Setting) bool { return o.Name == name }); i >= 0 {
+		if isFlag(noopSettings[i].Value) {
 			if value = strings.ToLower(value); !isFlag(value) {
-				problem = "argument must be 'yes' or 'no'"
+				errMsg = "argument must be 'yes' or 'no'"
 			}
 		} else if _, err := strconv.Atoi(value); err != nil {
-			problem = notAnInteger
+			errMsg = notAnInteger
 		}
-		return func() { s.idle.Store(name, value) }, nil, problem, true
+		return func() { s.noopValues.Store(name, value) }, nil, errMsg, true
 	}
-	otherwise, known := operations.Packing[name]
+	defaultValue, known := operations.EncodingDefaults[name]
 	if !known {
 		return nil, nil, "", false
 	}
@@ -104,7 +104,7 @@ func (s *Server) changePacking(name, value string) (do func(), shared *Setting, 
 	if err != nil {
 		return nil, nil, notAnInteger, true
 	}
-	if n == otherwise {
+	if n == defaultValue {
 		value = ""
 	}
 	return func() {}, &Setting{name, value}, "", true

@@ -8,7 +8,7 @@ import (
 // OBJECT ENCODING reports the encoding that Redis would choose for a collection's current contents and the current
 // settings.
 func TestEncodingsFollowTheSettings(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	encoding := func(key, want string) {
 		t.Helper()
@@ -17,7 +17,7 @@ func TestEncodingsFollowTheSettings(t *testing.T) {
 	for _, line := range []string{
 		"HSET h f 1 g 123456789", "ZADD z 1 a 2 b", "SADD s 1 2 3", "SADD t 1 x", "RPUSH l a b c", "HSET e f 1", "HEXPIRE e 1000 FIELDS 1 f",
 	} {
-		c.ask(line)
+		c.roundTrip(line)
 	}
 	for _, try := range []struct{ setting, key, before, then string }{
 		{"hash-max-listpack-entries 1", "h", "listpack", "hashtable"},
@@ -44,7 +44,7 @@ func TestEncodingsFollowTheSettings(t *testing.T) {
 }
 
 func TestSettingsWithoutEffectAreRemembered(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("CONFIG SET stop-writes-on-bgsave-error NO lua-time-limit 100", "+OK\r\n")
 	c.do("CONFIG GET stop-writes-on-bgsave-error busy-reply-threshold", "*4\r\n$20\r\nbusy-reply-threshold\r\n$3\r\n100\r\n$27\r\nstop-writes-on-bgsave-error\r\n$2\r\nno\r\n")

@@ -13,7 +13,7 @@ const (
 
 	minReadBuffer = 4 << 10
 	// A buffer that has grown beyond this size is freed after the request.
-	keepReadBuffer = 64 << 10
+	maxRetainedInput = 64 << 10
 )
 
 // protocolError is an error that is sent to the client before the connection is closed. Its text matches Redis.
@@ -23,7 +23,7 @@ type protocolError string
 func (e protocolError) Error() string { return "Protocol error: " + string(e) }
 
 // tooLongError is the protocolError for a well-formed request that exceeds a size limit.
-type tooLong struct{ protocolError }
+type tooLongError struct{ protocolError }
 
 // parser splits a byte stream into commands. Arguments point into the buffer, which is not moved or modified until the
 // next call to readBuffer.
@@ -34,19 +34,19 @@ type parser struct {
 	start int
 
 	// State of the command being parsed, if it is an array.
-	left  int    // 0 between commands
-	bulk  int    // length of the current argument; -1 if not yet known
-	spans []span // the arguments so far, relative to start
+	argsLeft int    // 0 between commands
+	bulk     int    // length of the current argument; -1 if not yet known
+	spans    []span // the arguments so far, relative to start
 
 	maxBulk, maxRequest int
 	// unauthenticated enables the lower limits for clients that have not logged in.
-	stranger bool
+	unauthenticated bool
 }
 
 // Request limits for unauthenticated clients, as in Redis.
 const (
-	strangerArgs = 10
-	strangerBulk = 16 << 10
+	maxUnauthenticatedArgs = 10
+	maxUnauthenticatedBulk = 16 << 10
 )
 
 type span struct{ from, to int }
@@ -57,7 +57,7 @@ func newParser(maxBulk, maxRequest int) parser {
 
 // readBuffer returns the space to read more input into. It invalidates all arguments returned by command. The buffer
 // grows with the data received, never with an announced length.
-func (p *parser) room() []byte {
+func (p *parser) readBuffer() []byte {
 	p.shrink()
 	if size := p.nextSize(); size > cap(p.buf) {
 		p.moveTo(make([]byte, 0, size))
@@ -76,10 +76,10 @@ func (p *parser) moveTo(buf []byte) {
 
 // shrink frees the memory of a completed large request. It invalidates all arguments returned by command.
 func (p *parser) shrink() {
-	if p.left == 0 && cap(p.spans) > keepArgs {
+	if p.argsLeft == 0 && cap(p.spans) > maxRetainedArgs {
 		p.spans = nil
 	}
-	if cap(p.buf) > keepReadBuffer && len(p.buf)-p.start < minReadBuffer/2 {
+	if cap(p.buf) > maxRetainedInput && len(p.buf)-p.start < minReadBuffer/2 {
 		p.moveTo(make([]byte, 0, minReadBuffer))
 	}
 }
@@ -88,11 +88,11 @@ func (p *parser) shrink() {
 func (p *parser) nextSize() int {
 	rest := len(p.buf) - p.start
 	filled := len(p.buf) == cap(p.buf) // the last read filled the buffer
-	if (!filled || cap(p.buf) >= keepReadBuffer) && cap(p.buf)-rest >= minReadBuffer/4 {
+	if (!filled || cap(p.buf) >= maxRetainedInput) && cap(p.buf)-rest >= minReadBuffer/4 {
 		return cap(p.buf)
 	}
-	size := max(minReadBuffer, min(2*cap(p.buf), keepReadBuffer), 2*rest)
-	if end := p.announced() + minReadBuffer; p.bulk > keepReadBuffer && p.bulk >= rest/2 && end <= 2*size {
+	size := max(minReadBuffer, min(2*cap(p.buf), maxRetainedInput), 2*rest)
+	if end := p.announced() + minReadBuffer; p.bulk > maxRetainedInput && p.bulk >= rest/2 && end <= 2*size {
 		return end // the request is mostly this argument, so it is likely to end with it
 	}
 	return size
@@ -100,7 +100,7 @@ func (p *parser) nextSize() int {
 
 // announced returns the length of the current command, as far as it is known.
 func (p *parser) announced() int {
-	if p.left > 0 && p.bulk >= 0 {
+	if p.argsLeft > 0 && p.bulk >= 0 {
 		return max(p.next+p.bulk+2, len(p.buf)) - p.start
 	}
 	return len(p.buf) - p.start
@@ -109,7 +109,7 @@ func (p *parser) announced() int {
 // expected returns the known length of the current command and the buffer size that it will need. An announced argument
 // counts only once its data has filled a normal-sized buffer.
 func (p *parser) expected() (bytes, buffer int) {
-	if buffer = p.nextSize(); buffer <= keepReadBuffer {
+	if buffer = p.nextSize(); buffer <= maxRetainedInput {
 		return 0, buffer
 	}
 	bytes = p.announced()
@@ -117,23 +117,23 @@ func (p *parser) expected() (bytes, buffer int) {
 }
 
 // advance records that n bytes were read into the slice returned by readBuffer.
-func (p *parser) filled(n int) { p.buf = p.buf[:len(p.buf)+n] }
+func (p *parser) advance(n int) { p.buf = p.buf[:len(p.buf)+n] }
 
 // isEmpty reports whether all input has been parsed.
-func (p *parser) isEmpty() bool { return p.left == 0 && p.next == len(p.buf) }
+func (p *parser) isEmpty() bool { return p.argsLeft == 0 && p.next == len(p.buf) }
 
 // discard drops the unparsed input and returns its length.
-func (p *parser) forget() int {
+func (p *parser) discard() int {
 	n := len(p.buf) - p.start
-	p.start, p.next, p.left = len(p.buf), len(p.buf), 0
+	p.start, p.next, p.argsLeft = len(p.buf), len(p.buf), 0
 	return n
 }
 
 // command appends the arguments of the next command to args. It returns false if the buffer holds no complete command.
 // Any error is a protocol error, after which the parser must not be used.
 func (p *parser) command(args [][]byte) ([][]byte, bool, error) {
-	for p.left > 0 || p.next < len(p.buf) {
-		if p.left == 0 {
+	for p.argsLeft > 0 || p.next < len(p.buf) {
+		if p.argsLeft == 0 {
 			p.start = p.next
 			if p.buf[p.next] != '*' {
 				n := len(args)
@@ -150,7 +150,7 @@ func (p *parser) command(args [][]byte) ([][]byte, bool, error) {
 		}
 		if ok, err := p.arguments(); !ok {
 			if err == nil && len(p.buf)-p.start > p.maxRequest {
-				err = tooLong{protocolError(fmt.Sprintf("too big request: a command is limited to %d bytes", p.maxRequest))}
+				err = tooLongError{protocolError(fmt.Sprintf("too big request: a command is limited to %d bytes", p.maxRequest))}
 			}
 			return args, false, err
 		}
@@ -189,16 +189,16 @@ func (p *parser) arrayHeader() (ok bool, err error) {
 	if !ok || n > math.MaxInt32 {
 		return false, protocolError("invalid multibulk length")
 	}
-	if p.stranger && n > strangerArgs {
+	if p.unauthenticated && n > maxUnauthenticatedArgs {
 		return false, protocolError("unauthenticated multibulk length")
 	}
-	p.left, p.bulk, p.spans = max(n, 0), -1, p.spans[:0]
+	p.argsLeft, p.bulk, p.spans = max(n, 0), -1, p.spans[:0]
 	return true, nil
 }
 
 // arguments parses arguments until the command is complete.
 func (p *parser) arguments() (ok bool, err error) {
-	for p.left > 0 {
+	for p.argsLeft > 0 {
 		if p.bulk < 0 {
 			if p.next < len(p.buf) && p.buf[p.next] != '$' && bytes.IndexByte(p.buf[p.next:], '\r') >= 0 {
 				return false, protocolError("expected '$', got '" + printable(p.buf[p.next]) + "'")
@@ -211,10 +211,10 @@ func (p *parser) arguments() (ok bool, err error) {
 			switch {
 			case !ok || n < 0:
 				return false, protocolError("invalid bulk length")
-			case p.stranger && n > strangerBulk:
+			case p.unauthenticated && n > maxUnauthenticatedBulk:
 				return false, protocolError("unauthenticated bulk length")
 			case n > p.maxBulk:
-				return false, tooLong{protocolError(fmt.Sprintf("invalid bulk length: %d bytes, an argument is limited to %d",
+				return false, tooLongError{protocolError(fmt.Sprintf("invalid bulk length: %d bytes, an argument is limited to %d",
 					n, p.maxBulk))}
 			}
 			p.bulk = n
@@ -226,7 +226,7 @@ func (p *parser) arguments() (ok bool, err error) {
 		p.spans = append(p.spans, span{from, from + p.bulk})
 		p.next += p.bulk + 2
 		p.bulk = -1
-		p.left--
+		p.argsLeft--
 	}
 	return true, nil
 }

@@ -27,13 +27,13 @@ func parseAll(input []byte, piece func() int, maxBulk int) (commands []string, e
 		if len(input) == 0 {
 			return commands, nil
 		}
-		n := copy(p.room(), input[:min(piece(), len(input))])
-		p.filled(n)
+		n := copy(p.readBuffer(), input[:min(piece(), len(input))])
+		p.advance(n)
 		input = input[n:]
 	}
 }
 
-func TestParserReadsCommandsHoweverTheyArrive(t *testing.T) {
+func TestParserHandlesAnyChunking(t *testing.T) {
 	big := strings.Repeat("v", 100_000)
 	input := []byte("*1\r\n$4\r\nPING\r\n" +
 		"\r\n\n" + "PING\r\n" + "  set  k\t'a b' \n" + `set k "\x41\n\"" ''` + "\r\n" +
@@ -51,7 +51,7 @@ func TestParserReadsCommandsHoweverTheyArrive(t *testing.T) {
 	}
 }
 
-func TestProtocolErrorsAreWordedAsInRedis(t *testing.T) {
+func TestProtocolErrorsMatchRedis(t *testing.T) {
 	for input, want := range map[string]string{
 		"*x\r\n":                                "Protocol error: invalid multibulk length",
 		"*2147483648\r\n":                       "Protocol error: invalid multibulk length",
@@ -76,42 +76,42 @@ func TestProtocolErrorsAreWordedAsInRedis(t *testing.T) {
 }
 
 // Many clients read the reply only after they have sent the whole request.
-func TestOnlyARequestThatIsTooLongIsReadToItsEnd(t *testing.T) {
+func TestOnlyOversizedRequestsAreDrained(t *testing.T) {
 	for input, want := range map[string]int{
 		"*2\r\n$3\r\nGET\r\n$1025\r\n": lingerBytes,
 		"*1000\r\n" + strings.Repeat("$1024\r\n"+strings.Repeat("x", 1024)+"\r\n", 200): lingerBytes,
-		"*x\r\n":                            lingerNoise,
-		"*1\r\n$x\r\n":                      lingerNoise,
-		"too big request \"bulk length\r\n": lingerNoise,
+		"*x\r\n":                            lingerGarbageBytes,
+		"*1\r\n$x\r\n":                      lingerGarbageBytes,
+		"too big request \"bulk length\r\n": lingerGarbageBytes,
 	} {
-		c := &conn{server: New(Options{Backend: newFake()})}
+		c := &conn{server: New(Options{Backend: newFakeBackend()})}
 		_, c.group.err = parseAll([]byte(input), func() int { return 1 << 20 }, 1024)
-		c.refuse()
-		require.Equal(t, want, c.dropping, "%.40q", input)
+		c.rejectRequest()
+		require.Equal(t, want, c.discardLeft, "%.40q", input)
 	}
 }
 
-func TestParserBelievesNoAnnouncedLength(t *testing.T) {
+func TestParserDoesNotAllocateAnnouncedLength(t *testing.T) {
 	p := newParser(64<<20, 256<<20)
 	head := "*2147483647\r\n$67108864\r\nabc"
-	p.filled(copy(p.room(), head))
+	p.advance(copy(p.readBuffer(), head))
 	_, ok, err := p.command(nil)
 	require.NoError(t, err)
 	require.False(t, ok)
-	p.room()
+	p.readBuffer()
 	require.LessOrEqual(t, cap(p.buf), 2*minReadBuffer)
 	require.LessOrEqual(t, cap(p.spans), 16)
 }
 
-func TestParserGivesABigBufferBack(t *testing.T) {
+func TestParserFreesLargeBuffer(t *testing.T) {
 	p := newParser(64<<20, 256<<20)
 	input := []byte("*1\r\n$1000000\r\n" + strings.Repeat("x", 1_000_000) + "\r\n*1\r\n")
 	for len(input) > 0 {
 		_, ok, err := p.command(nil)
 		require.NoError(t, err)
 		require.False(t, ok)
-		n := copy(p.room(), input)
-		p.filled(n)
+		n := copy(p.readBuffer(), input)
+		p.advance(n)
 		input = input[n:]
 	}
 	args, ok, err := p.command(nil)
@@ -121,7 +121,7 @@ func TestParserGivesABigBufferBack(t *testing.T) {
 	_, ok, err = p.command(nil)
 	require.NoError(t, err)
 	require.False(t, ok)
-	p.filled(copy(p.room(), "$4\r\nPING\r\n"))
+	p.advance(copy(p.readBuffer(), "$4\r\nPING\r\n"))
 	require.Equal(t, minReadBuffer, cap(p.buf))
 	args, ok, _ = p.command(nil)
 	require.True(t, ok)
@@ -146,7 +146,7 @@ func BenchmarkParser(b *testing.B) {
 	args := make([][]byte, 0, 8)
 	b.ReportAllocs()
 	for b.Loop() {
-		p.filled(copy(p.room(), input))
+		p.advance(copy(p.readBuffer(), input))
 		for {
 			var ok bool
 			if args, ok, _ = p.command(args[:0]); !ok {

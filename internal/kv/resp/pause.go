@@ -19,7 +19,7 @@ type pause struct {
 	writes, reads time.Time
 	change        chan struct{} // closed when the pause changes; nil if not paused; guarded by mu
 
-	held atomic.Int64 // number of paused clients
+	waiters atomic.Int64 // number of paused clients
 }
 
 // set starts or extends a pause. As in Redis, it never shortens or weakens an existing one.
@@ -76,7 +76,7 @@ func (p *pause) wait(writes bool, stop <-chan struct{}) {
 		if left <= 0 || change == nil {
 			return
 		}
-		p.held.Add(1)
+		p.waiters.Add(1)
 		timer := time.NewTimer(left)
 		select {
 		case <-change:
@@ -85,7 +85,7 @@ func (p *pause) wait(writes bool, stop <-chan struct{}) {
 			left = 0
 		}
 		timer.Stop()
-		p.held.Add(-1)
+		p.waiters.Add(-1)
 		if left == 0 {
 			return
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // reservedFDs is the number of file descriptors reserved for the log, snapshots and peers.
-const ownFiles = 512
+const reservedFDs = 512
 
 // mostConnections returns how many clients the process's limit of open files
 // allows; the Go runtime has raised it to the hard limit.
@@ -18,7 +18,7 @@ func mostConnections() (n int64, limited bool) {
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 		return 0, false
 	}
-	return max(1, int64(min(limit.Cur, math.MaxInt32))-ownFiles), true
+	return max(1, int64(min(limit.Cur, math.MaxInt32))-reservedFDs), true
 }
 
 // cpuTimes returns the CPU time that the process has used.

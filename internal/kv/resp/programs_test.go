@@ -20,7 +20,7 @@ import (
 func TestGoRedis(t *testing.T) {
 	for _, protocol := range []int{2, 3} {
 		t.Run(fmt.Sprint("RESP", protocol), func(t *testing.T) {
-			_, address := start(t, newFake(), Options{})
+			_, address := startServer(t, newFakeBackend(), Options{})
 			ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 			defer cancel()
 			c := redis.NewClient(&redis.Options{Addr: address, Protocol: protocol, ClientName: "test"})
@@ -70,7 +70,7 @@ func TestGoRedis(t *testing.T) {
 
 // Several clients increment a counter with optimistic locking, as in the go-redis documentation.
 func TestGoRedisTransactions(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	c := redis.NewClient(&redis.Options{Addr: address})
@@ -122,14 +122,14 @@ func TestGoRedisTransactions(t *testing.T) {
 }
 
 // requireBinary returns the path of a binary, or skips the test.
-func program(t testing.TB, name, pkg string) string {
+func requireBinary(t testing.TB, name, pkg string) string {
 	t.Helper()
 	return software.Program(t, name, pkg)
 }
 
 func TestRedisCLI(t *testing.T) {
-	cli := program(t, "redis-cli", "redis-tools")
-	_, address := start(t, newFake(), Options{})
+	cli := requireBinary(t, "redis-cli", "redis-tools")
+	_, address := startServer(t, newFakeBackend(), Options{})
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
 	run := func(stdin string, args ...string) string {
@@ -161,8 +161,8 @@ func TestRedisCLI(t *testing.T) {
 }
 
 func TestRedisBenchmark(t *testing.T) {
-	bench := program(t, "redis-benchmark", "redis-tools")
-	_, address := start(t, newFake(), Options{})
+	bench := requireBinary(t, "redis-benchmark", "redis-tools")
+	_, address := startServer(t, newFakeBackend(), Options{})
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
 	requests := "20000"

@@ -19,7 +19,7 @@ import (
 )
 
 // pubSubScript lists the commands of two clients, a and b. The commands on one line are pipelined.
-var talk = []string{
+var pubSubScript = []string{
 	"b FLUSHALL",
 	"a SUBSCRIBE x y x",
 	"b PUBLISH x hello; PUBLISH nobody hello",
@@ -51,49 +51,49 @@ var talk = []string{
 	`b CONFIG SET client-output-buffer-limit "normal 0 0 0 pubsub 1k 0 2"; CONFIG GET client-output-buffer-limit`,
 }
 
-func TestMessagesAreThoseOfRedis(t *testing.T) {
+func TestPubSubMatchesRedis(t *testing.T) {
 	theirs := startRedis(t)
 	for _, proto := range []string{"2", "3"} {
 		t.Run("RESP"+proto, func(t *testing.T) {
-			_, ours := start(t, newFake(), Options{})
-			expected, got := newTalk(t, theirs, proto), newTalk(t, ours, proto)
-			for i, line := range talk {
+			_, ours := startServer(t, newFakeBackend(), Options{})
+			expected, got := newClientPair(t, theirs, proto), newClientPair(t, ours, proto)
+			for i, line := range pubSubScript {
 				if proto == "2" && strings.Contains(line, "quiet") {
 					continue // RESP2 does not allow CLIENT while subscribed
 				}
-				require.Equal(t, expected.say(i, line), got.say(i, line), line)
+				require.Equal(t, expected.run(i, line), got.run(i, line), line)
 			}
 		})
 	}
 }
 
-type talker struct {
+type scriptClient struct {
 	net.Conn
 	*bufio.Reader
 }
 
-type talkers struct {
+type clientPair struct {
 	t *testing.T
-	a talker
-	b talker
+	a scriptClient
+	b scriptClient
 }
 
-func newTalk(t *testing.T, address, proto string) talkers {
-	dial := func() talker {
+func newClientPair(t *testing.T, address, proto string) clientPair {
+	dial := func() scriptClient {
 		c, err := net.Dial("tcp", address)
 		require.NoError(t, err)
 		t.Cleanup(func() { c.Close() })
 		require.NoError(t, c.SetDeadline(time.Now().Add(20*time.Second)))
-		c2 := talker{c, bufio.NewReader(c)}
+		c2 := scriptClient{c, bufio.NewReader(c)}
 		fmt.Fprintf(c, "HELLO %s\r\n", proto)
 		readValue(t, c2.Reader)
 		return c2
 	}
-	return talkers{t: t, a: dial(), b: dial()}
+	return clientPair{t: t, a: dial(), b: dial()}
 }
 
 // run sends one line of a script and returns the output that both clients receive.
-func (s talkers) say(i int, line string) (heard string) {
+func (s clientPair) run(i int, line string) (received string) {
 	who, commands, _ := strings.Cut(line, " ")
 	speaker := s.a
 	if who == "b" {
@@ -105,19 +105,19 @@ func (s talkers) say(i int, line string) (heard string) {
 	if who == "b" {
 		listener = s.a
 	}
-	for _, c := range []talker{speaker, listener} {
+	for _, c := range []scriptClient{speaker, listener} {
 		mark := "mark-" + strconv.Itoa(i)
 		_, err = io.WriteString(c.Conn, "PING "+mark+"\r\n")
 		require.NoError(s.t, err)
 		for {
 			reply := readValue(s.t, c.Reader)
-			if heard += reply; strings.Contains(reply, mark) {
+			if received += reply; strings.Contains(reply, mark) {
 				break
 			}
 		}
-		heard += "---\r\n"
+		received += "---\r\n"
 	}
-	return heard
+	return received
 }
 
 // readValue reads one raw RESP value.
@@ -147,63 +147,63 @@ func readValue(t *testing.T, r *bufio.Reader) string {
 // otherNodes is a fake PubSub that reports one remote receiver per byte of a message.
 type otherNodes struct{ subscribers node.Subscribers }
 
-func (o *otherNodes) Attend(s node.Subscribers) { o.subscribers = s }
+func (o *otherNodes) SetSubscribers(s node.Subscribers) { o.subscribers = s }
 
 func (o *otherNodes) Publish(m command.Message, done func(clients int)) bool {
 	go done(len(m.Text))
 	return true
 }
 
-func (o *otherNodes) AskSubscribers([][]byte) [][]byte {
+func (o *otherNodes) QuerySubscribers([][]byte) [][]byte {
 	return [][]byte{[]byte("*2\r\n:10\r\n:1\r\n"), nil}
 }
 
 func TestClientsOfOtherNodesAreCounted(t *testing.T) {
-	_, address := start(t, newFake(), Options{Messages: &otherNodes{}})
-	s := newTalk(t, address, "3")
-	s.say(0, "a SUBSCRIBE x")
-	require.Contains(t, s.say(1, "b PUBLISH x 12; PUBLISH y 123; ECHO after"), ":3\r\n:3\r\n$5\r\nafter\r\n")
-	require.Contains(t, s.say(2, "b PUBSUB NUMSUB x y"), "*4\r\n$1\r\nx\r\n:11\r\n$1\r\ny\r\n:1\r\n")
-	require.Contains(t, s.say(3, "b MULTI; SET k v; PUBLISH x 12; ECHO between; PUBLISH y 123; GET k; EXEC"),
+	_, address := startServer(t, newFakeBackend(), Options{PubSub: &otherNodes{}})
+	s := newClientPair(t, address, "3")
+	s.run(0, "a SUBSCRIBE x")
+	require.Contains(t, s.run(1, "b PUBLISH x 12; PUBLISH y 123; ECHO after"), ":3\r\n:3\r\n$5\r\nafter\r\n")
+	require.Contains(t, s.run(2, "b PUBSUB NUMSUB x y"), "*4\r\n$1\r\nx\r\n:11\r\n$1\r\ny\r\n:1\r\n")
+	require.Contains(t, s.run(3, "b MULTI; SET k v; PUBLISH x 12; ECHO between; PUBLISH y 123; GET k; EXEC"),
 		"*5\r\n+OK\r\n:3\r\n$7\r\nbetween\r\n:3\r\n$1\r\nv\r\n")
-	require.Contains(t, s.say(4, "b MULTI; PUBLISH x 12; EXEC; ECHO after"), "*1\r\n:3\r\n$5\r\nafter\r\n")
+	require.Contains(t, s.run(4, "b MULTI; PUBLISH x 12; EXEC; ECHO after"), "*1\r\n:3\r\n$5\r\nafter\r\n")
 }
 
 func TestASubscriberIsNotIdleAndIsCounted(t *testing.T) {
-	s, address := start(t, newFake(), Options{})
-	talk := newTalk(t, address, "2")
-	talk.say(0, "a SUBSCRIBE x y")
-	require.Contains(t, talk.say(1, "b CLIENT LIST TYPE pubsub"), " flags=P db=0 sub=2 psub=0 ssub=0 ")
-	require.Contains(t, talk.say(2, "b INFO clients"), "pubsub_clients:1\r\n")
-	require.Contains(t, talk.say(3, "b INFO stats"), "pubsub_channels:2\r\npubsub_patterns:0\r\npubsubshard_channels:0\r\n")
+	s, address := startServer(t, newFakeBackend(), Options{})
+	talk := newClientPair(t, address, "2")
+	talk.run(0, "a SUBSCRIBE x y")
+	require.Contains(t, talk.run(1, "b CLIENT LIST TYPE pubsub"), " flags=P db=0 sub=2 psub=0 ssub=0 ")
+	require.Contains(t, talk.run(2, "b INFO clients"), "pubsub_clients:1\r\n")
+	require.Contains(t, talk.run(3, "b INFO stats"), "pubsub_channels:2\r\npubsub_patterns:0\r\npubsubshard_channels:0\r\n")
 	s.idleTimeout.Store(1)
 	require.Eventually(t, func() bool { return len(s.connections()) == 1 }, 10*time.Second, time.Millisecond, "the other is idle")
 	require.True(t, s.connections()[0].isSubscribed())
 	s.idleTimeout.Store(0)
-	s.connections()[0].wire.Close()
-	require.Eventually(t, func() bool { return s.subscriptions.number(toChannel) == 0 }, 10*time.Second, time.Millisecond)
+	s.connections()[0].socket.Close()
+	require.Eventually(t, func() bool { return s.subscriptions.topicCount(kindChannel) == 0 }, 10*time.Second, time.Millisecond)
 	require.Zero(t, s.subscriptions.bytes)
 }
 
-func TestSubscriptionsEndWithTheRightToThem(t *testing.T) {
-	keeper := keep(t, "default reset on nopass ~* +@all &news:* &log")
-	s, address := start(t, newFake(), Options{Access: keeper})
-	talk := newTalk(t, address, "2")
-	require.Contains(t, talk.say(0, "a SUBSCRIBE news:today other"), "-NOPERM No permissions to access a channel\r\n")
-	require.Contains(t, talk.say(1, "a PSUBSCRIBE news:t*"), "-NOPERM No permissions to access a channel\r\n")
-	require.Contains(t, talk.say(2, "a SUBSCRIBE news:today"), "subscribe\r\n")
-	require.Contains(t, talk.say(3, "b PSUBSCRIBE news:*"), "psubscribe\r\n")
-	require.Contains(t, talk.say(4, "b PUNSUBSCRIBE; PUBLISH other x"), "-NOPERM No permissions to access a channel\r\n")
+func TestRevokingChannelPermissionDisconnectsSubscriber(t *testing.T) {
+	keeper := newUserStore(t, "default reset on nopass ~* +@all &news:* &log")
+	s, address := startServer(t, newFakeBackend(), Options{Access: keeper})
+	talk := newClientPair(t, address, "2")
+	require.Contains(t, talk.run(0, "a SUBSCRIBE news:today other"), "-NOPERM No permissions to access a channel\r\n")
+	require.Contains(t, talk.run(1, "a PSUBSCRIBE news:t*"), "-NOPERM No permissions to access a channel\r\n")
+	require.Contains(t, talk.run(2, "a SUBSCRIBE news:today"), "subscribe\r\n")
+	require.Contains(t, talk.run(3, "b PSUBSCRIBE news:*"), "psubscribe\r\n")
+	require.Contains(t, talk.run(4, "b PUNSUBSCRIBE; PUBLISH other x"), "-NOPERM No permissions to access a channel\r\n")
 	keeper.set(t, "default resetchannels &log")
 	require.Eventually(t, func() bool { return len(s.connections()) == 1 }, 10*time.Second, time.Millisecond)
 	require.Equal(t, access.ReasonChannel, s.audit.Entries()[0].Reason)
 }
 
 // A TLS connection's goroutine blocks in Read, so a message must interrupt it.
-func TestMessagesComeOverTLS(t *testing.T) {
-	secure, trusting := testTLS(t)
-	s, address := start(t, newFake(), Options{})
-	c := redis.NewClient(&redis.Options{Addr: serveMore(t, s, secure, s.Serve), TLSConfig: trusting})
+func TestPubSubOverTLS(t *testing.T) {
+	secure, clientTLS := testTLS(t)
+	s, address := startServer(t, newFakeBackend(), Options{})
+	c := redis.NewClient(&redis.Options{Addr: serveExtraListener(t, s, secure, s.Serve), TLSConfig: clientTLS})
 	defer c.Close()
 	subscription := c.Subscribe(t.Context(), "news")
 	defer subscription.Close()

@@ -42,46 +42,48 @@ func releaseAll(messages []*message) {
 
 // pushQueue holds a client's pending push messages, such as pub/sub messages. Any goroutine may add to it. The
 // connection sends them between replies.
-type pushed struct {
-	owed atomic.Int64 // total size of the queued messages
+type pushQueue struct {
+	pendingBytes atomic.Int64 // total size of the queued messages
 	// slots accounts for the capacity of long queues. sendingBytes is the length of sending.
-	slots        budget.Hold
+	slots        budget.Account
 	sendingBytes atomic.Int64
 
-	mu       sync.Mutex
-	messages []*message // guarded by mu
-	over     bool       // no more messages are accepted; guarded by mu
-	manyAt   time.Time  // when the soft limit was crossed; guarded by mu
+	mu        sync.Mutex
+	messages  []*message // guarded by mu
+	closed    bool       // no more messages are accepted; guarded by mu
+	softSince time.Time  // when the soft limit was crossed; guarded by mu
 
 	// batch[next:] holds the messages being moved to the output. Owned by the driver.
-	taken   []*message
+	batch   []*message
 	next    int
 	sending *message // a long message that is being written without copying
 }
 
 // slotBytes returns the memory charged for a queue of the given capacity: a pointer per slot, plus the garbage left by
 // growing it.
-func slotBytes(room int) int64 {
-	if room <= keepPushed {
+func slotBytes(capacity int) int64 {
+	if capacity <= maxRetainedPushes {
 		return 0
 	}
-	return 16 * int64(room)
+	return 16 * int64(capacity)
 }
 
 // backlog returns the memory that the queue pins, assuming that no other client shares its messages.
-func (p *pushed) backlog() int64 { return p.owed.Load() + p.sendingBytes.Load() + p.slots.Held() }
+func (p *pushQueue) backlog() int64 {
+	return p.pendingBytes.Load() + p.sendingBytes.Load() + p.slots.Reserved()
+}
 
-func (p *pushed) isOver() bool {
+func (p *pushQueue) isClosed() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.over
+	return p.closed
 }
 
 // shutdown drops the queued messages and rejects new ones. It returns false if the queue was already shut down.
-func (p *pushed) end() bool {
+func (p *pushQueue) shutdown() bool {
 	p.mu.Lock()
-	messages, was := p.messages, p.over
-	p.messages, p.over = nil, true
+	messages, was := p.messages, p.closed
+	p.messages, p.closed = nil, true
 	p.mu.Unlock()
 	releaseAll(messages)
 	p.slots.Release(slotBytes(cap(messages)))
@@ -89,16 +91,16 @@ func (p *pushed) end() bool {
 }
 
 // close releases everything. Only the driver calls it.
-func (p *pushed) close() {
-	p.end()
-	releaseAll(p.taken[p.next:])
-	p.taken, p.next = nil, 0
-	p.sent()
+func (p *pushQueue) close() {
+	p.shutdown()
+	releaseAll(p.batch[p.next:])
+	p.batch, p.next = nil, 0
+	p.releaseSending()
 	p.slots.Close()
 }
 
 // releaseSending releases the long message once it has been written.
-func (p *pushed) sent() {
+func (p *pushQueue) releaseSending() {
 	if p.sending != nil {
 		p.sendingBytes.Store(0)
 		p.sending.release()
@@ -116,104 +118,104 @@ func (c *conn) push(text []byte) {
 // pushShared queues a message, to be sent between replies and after earlier messages. Any goroutine may call it. It
 // never blocks: a client that does not read is disconnected when it exceeds its output limit.
 func (c *conn) pushShared(m *message) {
-	p, limit, size := &c.pushed, &c.server.outputLimits.Load().pushes, int64(len(m.text))
+	p, limit, size := &c.pushes, &c.server.outputLimits.Load().pushes, int64(len(m.text))
 	p.mu.Lock()
-	if p.over {
+	if p.closed {
 		p.mu.Unlock()
 		return
 	}
-	first, room := len(p.messages) == 0, cap(p.messages)
+	first, oldCap := len(p.messages) == 0, cap(p.messages)
 	m.refs.Add(1)
-	if p.messages = append(p.messages, m); cap(p.messages) > max(room, keepPushed) {
-		p.slots.Force(slotBytes(cap(p.messages)) - slotBytes(room))
+	if p.messages = append(p.messages, m); cap(p.messages) > max(oldCap, maxRetainedPushes) {
+		p.slots.Force(slotBytes(cap(p.messages)) - slotBytes(oldCap))
 	}
-	over := limit.exceeded(p.owed.Add(size), size, &p.manyAt)
+	over := limit.exceeded(p.pendingBytes.Add(size), size, &p.softSince)
 	p.mu.Unlock()
 	switch {
 	case over:
-		c.cutOff("closing a client that is not reading its messages")
+		c.disconnect("closing a client that is not reading its messages")
 	case first:
-		c.driver.stir(c)
+		c.driver.interrupt(c)
 	}
 }
 
 // disconnect closes a connection that has too many pending messages. Any goroutine may call it.
-func (c *conn) cutOff(why string) {
-	if c.pushed.end() {
+func (c *conn) disconnect(reason string) {
+	if c.pushes.shutdown() {
 		c.server.stats.outputLimit.Add(1)
-		c.server.options.Logger.Warn(why, "client", c.id, "address", c.remote, "bytes", c.pushed.owed.Load())
-		go c.wire.Close() // closing a TLS connection may block
+		c.server.options.Logger.Warn(reason, "client", c.id, "address", c.remote, "bytes", c.pushes.pendingBytes.Load())
+		go c.socket.Close() // closing a TLS connection may block
 	}
 }
 
 // maxRetainedPushes is the queue capacity that a connection retains.
-const keepPushed = 256
+const maxRetainedPushes = 256
 
 // drainPushes moves the queued messages to the output. It returns needNothing unless a write blocks or fails.
-func (c *conn) takePushed() need {
-	p := &c.pushed
-	if len(c.rest) == 0 {
-		p.sent()
+func (c *conn) drainPushes() need {
+	p := &c.pushes
+	if len(c.unsent) == 0 {
+		p.releaseSending()
 	}
 	switch {
-	case p.owed.Load() == 0, c.repliesFirst():
-		return nothing
-	case c.copying != nil, c.dropping > 0: // never write into an RDB file or after a protocol error
-		return nothing
+	case p.pendingBytes.Load() == 0, c.shouldDelayPushes():
+		return needNothing
+	case c.rdbTransfer != nil, c.discardLeft > 0: // never write into an RDB file or after a protocol error
+		return needNothing
 	}
 	for last := false; ; last = true {
-		for p.next < len(p.taken) {
-			if n := c.takeMessage(p.taken[p.next]); n != nothing {
+		for p.next < len(p.batch) {
+			if n := c.appendMessage(p.batch[p.next]); n != needNothing {
 				return n
 			}
 		}
-		if room := cap(p.taken); room > keepPushed {
-			p.taken, p.next = nil, 0
-			p.slots.Release(slotBytes(room))
+		if capacity := cap(p.batch); capacity > maxRetainedPushes {
+			p.batch, p.next = nil, 0
+			p.slots.Release(slotBytes(capacity))
 		}
 		if last {
-			return nothing
+			return needNothing
 		}
 		p.mu.Lock()
-		p.taken, p.messages, p.next = p.messages, p.taken[:0], 0
+		p.batch, p.messages, p.next = p.messages, p.batch[:0], 0
 		p.mu.Unlock()
 	}
 }
 
 // shouldDelayPushes reports whether messages should wait for an imminent reply. A client that publishes to itself,
 // directly or from a script, gets the reply before the message.
-func (c *conn) repliesFirst() bool {
+func (c *conn) shouldDelayPushes() bool {
 	g := &c.group
-	return g.begun && g.collected < g.size && !c.waits() && (time.Since(c.groupBegan) < flushGrace || c.awaitsOwnMessages())
+	return g.started && g.collected < g.size && !c.hasBlockingCommand() && (time.Since(c.groupStart) < flushGrace || c.awaitsOwnMessages())
 }
 
 // appendMessage moves the next message to the output. A long message is written without copying.
-func (c *conn) takeMessage(m *message) need {
+func (c *conn) appendMessage(m *message) need {
 	text := m.text
-	if len(c.out) > 0 && len(c.out)+len(text) > keepOutput {
-		if n := c.flush(); n != nothing {
+	if len(c.out) > 0 && len(c.out)+len(text) > maxRetainedOutput {
+		if n := c.flush(); n != needNothing {
 			return n
 		}
 	}
-	p := &c.pushed
-	p.taken[p.next] = nil
+	p := &c.pushes
+	p.batch[p.next] = nil
 	p.next++
-	p.owed.Add(-int64(len(text)))
+	p.pendingBytes.Add(-int64(len(text)))
 	kind := text[0]
 	if kind == '>' && c.proto < 3 {
 		kind = '*'
 	}
 	c.out = append(c.out, kind)
-	if len(text) <= keepOutput {
+	if len(text) <= maxRetainedOutput {
 		c.out = append(c.out, text[1:]...)
 		m.release()
-		return nothing
+		return needNothing
 	}
-	c.tail, p.sending = text[1:], m
+	c.unsentTail, p.sending = text[1:], m
 	p.sendingBytes.Store(int64(len(text)))
 	n := c.flush()
-	if n == nothing {
-		p.sent()
+	if n == needNothing {
+		p.releaseSending()
 	}
 	return n
 }

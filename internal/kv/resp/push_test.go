@@ -45,10 +45,10 @@ func dialConn(t *testing.T, s *Server, address string) (*conn, net.Conn, *bufio.
 
 func TestPushedMessagesArriveWholeAndInOrderBetweenReplies(t *testing.T) {
 	onBothDrivers(t, func(t *testing.T) {
-		s, address := start(t, newFake(), Options{})
+		s, address := startServer(t, newFakeBackend(), Options{})
 		c, client, r := dialConn(t, s, address)
 		const messages, pings = 2000, 2000
-		long := strings.Repeat("x", 2*keepOutput)
+		long := strings.Repeat("x", 2*maxRetainedOutput)
 		var both sync.WaitGroup
 		both.Go(func() {
 			for i := range messages {
@@ -94,10 +94,10 @@ func TestPushedMessagesArriveWholeAndInOrderBetweenReplies(t *testing.T) {
 	})
 }
 
-func TestAClientThatTakesNoMessagesIsCutOff(t *testing.T) {
+func TestSlowSubscriberIsDisconnected(t *testing.T) {
 	onBothDrivers(t, func(t *testing.T) {
-		s, address := start(t, newFake(), Options{})
-		s.outputLimits.Store(&outputLimits{pushes: outputLimit{most: 8 << 20}})
+		s, address := startServer(t, newFakeBackend(), Options{})
+		s.outputLimits.Store(&outputLimits{pushes: outputLimit{hard: 8 << 20}})
 		c, client, _ := dialConn(t, s, address)
 		message := []byte(">1\r\n$65536\r\n" + strings.Repeat("x", 65536) + "\r\n")
 		require.Eventually(t, func() bool {
@@ -110,8 +110,8 @@ func TestAClientThatTakesNoMessagesIsCutOff(t *testing.T) {
 	})
 }
 
-func TestAClientMayBeOwedManyBytesForAWhileOnly(t *testing.T) {
-	limit := outputLimit{most: 100, many: 10, time: time.Hour}
+func TestSoftOutputLimit(t *testing.T) {
+	limit := outputLimit{hard: 100, soft: 10, softDuration: time.Hour}
 	var since time.Time
 	require.False(t, limit.exceeded(10, 10, &since))
 	require.False(t, limit.exceeded(100, 90, &since))

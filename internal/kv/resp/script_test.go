@@ -45,26 +45,26 @@ var scriptLines = []string{
 	`FUNCTION RESTORE x`, `FUNCTION RESTORE x y`, `FUNCTION RESTORE x APPEND x`, `FUNCTION KILL`, `FUNCTION FLUSH`, `FUNCTION LIST`,
 }
 
-func TestScriptsAreServedAsInRedis(t *testing.T) {
+func TestScriptsMatchRedis(t *testing.T) {
 	redisAddress := startRedis(t)
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	ours, theirs := dial(t, address), dial(t, redisAddress)
 	for range 2 { // cached scripts may take a different path
 		for _, line := range scriptLines {
-			assert.Equal(t, theirs.ask(line), ours.ask(line), line)
+			assert.Equal(t, theirs.roundTrip(line), ours.roundTrip(line), line)
 		}
 	}
 }
 
 // From its second execution on, a script that provably only reads does not go through the log.
-func TestAScriptThatSurelyReadsIsNoWrite(t *testing.T) {
-	f, writes := newFake(), 0
+func TestReadOnlyScriptBypassesLog(t *testing.T) {
+	f, writes := newFakeBackend(), 0
 	f.before = func(c *command.Call) {
 		if c.Spec.IsWrite() {
 			writes++
 		}
 	}
-	_, address := start(t, f, Options{})
+	_, address := startServer(t, f, Options{})
 	c := dial(t, address)
 	for _, try := range []struct {
 		line, reply string
@@ -96,10 +96,10 @@ func TestAScriptThatSurelyReadsIsNoWrite(t *testing.T) {
 }
 
 func TestAScriptThatIsStoppedChangesNothing(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("SET k w", "+OK\r\n")
-	reply := c.ask(`EVAL "redis.call('set','k','x') redis.call('rpush','l','x') while true do redis.call('lrange', 'l', 0, -1) redis.call('keys', '*') end" 0`)
+	reply := c.roundTrip(`EVAL "redis.call('set','k','x') redis.call('rpush','l','x') while true do redis.call('lrange', 'l', 0, -1) redis.call('keys', '*') end" 0`)
 	require.True(t, strings.HasPrefix(reply, "-ERR Script stopped after "), reply)
 	c.do("GET k", "$1\r\nw\r\n")
 	c.do("EXISTS l", ":0\r\n")
@@ -107,10 +107,10 @@ func TestAScriptThatIsStoppedChangesNothing(t *testing.T) {
 
 // Valkey scripts use server as an alias for redis, and SCRIPT SHOW returns their source.
 func TestScriptsForValkey(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	const text = "return server.call('echo',server.sha1hex(''))"
-	digest := strings.Split(c.ask(`SCRIPT LOAD "`+text+`"`), "\r\n")[1]
+	digest := strings.Split(c.roundTrip(`SCRIPT LOAD "`+text+`"`), "\r\n")[1]
 	c.do("SCRIPT SHOW "+strings.ToUpper(digest), fmt.Sprintf("$%d\r\n%s\r\n", len(text), text))
 	c.do("EVALSHA "+digest+" 0", "$40\r\nda39a3ee5e6b4b0d3255bfef95601890afd80709\r\n")
 	c.do("SCRIPT SHOW x", "-NOSCRIPT No matching script. Please use EVAL.\r\n")

@@ -31,47 +31,47 @@ type Server struct {
 	handlers []handler // by spec ID; nil for commands that the backend executes
 	started  time.Time
 	runID    string
-	topology topologyReplies
+	topology topologyCache
 	audit    *access.Audit
 	tracker  *tracking.Tracker // nil if CLIENT TRACKING is unsupported
 	// subscriptions holds the pub/sub subscriptions.
 	subscriptions subscriptions
 	monitors      monitors
-	scripts       *scripts.Texts
+	scripts       *scripts.SourceCache
 
 	// Settings that CONFIG SET can change.
 	maxConnections atomic.Int64
 	idleTimeout    atomic.Int64 // nanoseconds
 	outputLimits   atomic.Pointer[outputLimits]
-	idle           sync.Map // values set for noopSettings, by name
+	noopValues     sync.Map // values set for noopSettings, by name
 
-	nextID    atomic.Uint64
-	strangers atomic.Int64 // number of clients that must log in
-	draining  atomic.Bool
-	copies    atomic.Bool    // an RDB transfer is in progress
-	running   sync.WaitGroup // connections and the monitor
-	stop      chan struct{}  // closed when the server stops
+	nextID          atomic.Uint64
+	unauthenticated atomic.Int64 // number of clients that must log in
+	draining        atomic.Bool
+	sendingRDB      atomic.Bool    // an RDB transfer is in progress
+	running         sync.WaitGroup // connections and the monitor
+	stop            chan struct{}  // closed when the server stops
 
-	returnsValues []bool       // by spec ID; see hasEnoughValues
+	returnsValues []bool       // by spec ID; see isReplyBudgetFull
 	keptReplies   atomic.Int64 // bytes of the reply buffers that connections keep between groups
 	shedding      sync.Mutex   // held by shedBacklog
 
-	mu        sync.Mutex
-	listeners map[net.Listener]struct{}
-	conns     map[uint64]*conn
-	waiting   []*conn // unauthenticated clients, oldest first; may include some that have since logged in
-	loops     []*loop // empty on platforms without event loops
-	serving   bool    // the monitor and the loops are running
-	closed    bool
+	mu            sync.Mutex
+	listeners     map[net.Listener]struct{}
+	conns         map[uint64]*conn
+	awaitingLogin []*conn // unauthenticated clients, oldest first; may include some that have since logged in
+	loops         []*loop // empty on platforms without event loops
+	serving       bool    // the monitor and the loops are running
+	closed        bool
 }
 
 // New returns a server. It is inactive until Serve is called.
 func New(o Options) *Server {
 	s := &Server{
 		options:   o.withDefaults(),
-		handlers:  make([]handler, catalog.Commands.Specs()),
+		handlers:  make([]handler, catalog.Commands.NumSpecs()),
 		started:   time.Now(),
-		scripts:   scripts.NewTexts(),
+		scripts:   scripts.NewSourceCache(),
 		runID:     newRunID(),
 		stop:      make(chan struct{}),
 		listeners: map[net.Listener]struct{}{},
@@ -80,12 +80,12 @@ func New(o Options) *Server {
 	for id := range s.handlers {
 		s.handlers[id] = handlers[catalog.Commands.ByID(id).FullName]
 	}
-	for _, name := range namingCommands {
-		s.handlers[name.ID] = tellNames
+	for _, name := range keyListingCommands {
+		s.handlers[name.ID] = listReadableKeys
 	}
 	s.returnsValues = writesThatReturnValues()
 	s.audit = s.options.Audit
-	if s.tracker = trackedBy(s.options.Backend); s.tracker != nil {
+	if s.tracker = newTracker(s.options.Backend); s.tracker != nil {
 		s.tracker.ChargeTo(s.options.Budget)
 	}
 	if s.options.Access != nil {
@@ -94,26 +94,26 @@ func New(o Options) *Server {
 	s.stats.init()
 	s.slowlog.init()
 	wanted := int64(s.options.MaxConnections)
-	if most, limited := mostConnections(); limited && wanted > most {
+	if limit, limited := mostConnections(); limited && wanted > limit {
 		s.options.Logger.Warn("lowered the client limit to fit the open file limit: raise it with ulimit -n",
-			"wanted", wanted, "maxConnections", most)
-		wanted = most
+			"wanted", wanted, "maxConnections", limit)
+		wanted = limit
 	}
 	s.maxConnections.Store(wanted)
 	s.idleTimeout.Store(int64(s.options.IdleTimeout))
-	s.outputLimits.Store(&outputLimits{replies: outputLimit{most: int64(s.options.MaxOutputBytes)}, pushes: defaultPushLimit})
-	if s.options.Messages != nil {
+	s.outputLimits.Store(&outputLimits{replies: outputLimit{hard: int64(s.options.MaxOutputBytes)}, pushes: defaultPushLimit})
+	if s.options.PubSub != nil {
 		s.nextID.Store(firstClientID())
-		s.options.Messages.Attend(&s.subscriptions)
+		s.options.PubSub.SetSubscribers(&s.subscriptions)
 	}
 	return s
 }
 
 // Serve accepts connections until the listener fails or the server is shut down. It returns nil after a shutdown, and
 // always closes the listener.
-func (s *Server) Serve(l net.Listener) error { return s.serve(l, port{}) }
+func (s *Server) Serve(l net.Listener) error { return s.serve(l, listenerInfo{}) }
 
-func (s *Server) serve(l net.Listener, p port) error {
+func (s *Server) serve(l net.Listener, p listenerInfo) error {
 	defer l.Close()
 	s.mu.Lock()
 	if s.closed {
@@ -176,7 +176,7 @@ func isTemporary(err error) bool {
 }
 
 // accept starts serving a connection, or rejects it.
-func (s *Server) accept(socket net.Conn, p port) {
+func (s *Server) accept(socket net.Conn, p listenerInfo) {
 	c := newConn(s, socket)
 	c.port = p
 	_, c.port.tls = socket.(*tls.Conn)
@@ -184,10 +184,10 @@ func (s *Server) accept(socket net.Conn, p port) {
 	full := int64(len(s.conns)) >= s.maxConnections.Load()
 	if s.closed || full {
 		s.mu.Unlock()
-		s.noStranger(c)
+		s.clearUnauthenticated(c)
 		if full {
 			s.stats.rejected.Add(1)
-			refuse(socket)
+			rejectMaxClients(socket)
 		}
 		socket.Close()
 		return
@@ -197,27 +197,27 @@ func (s *Server) accept(socket net.Conn, p port) {
 	if n := len(s.loops); n > 0 && s.loops[c.id%uint64(n)].take(c, socket) {
 		c.driver.resume(c)
 	} else {
-		a := newOwnGoroutine(c, socket)
+		a := newGoroutineDriver(c, socket)
 		go func() {
 			a.run(c)
-			s.left(c)
+			s.removeConn(c)
 		}()
 	}
-	s.makeRoom(c)
+	s.limitUnauthenticated(c)
 	s.mu.Unlock()
 	s.stats.connections.Add(1)
 }
 
 // removeConn releases the resources of a closed connection.
-func (s *Server) left(c *conn) {
-	if c.copying != nil {
-		c.copying.stop()
+func (s *Server) removeConn(c *conn) {
+	if c.rdbTransfer != nil {
+		c.rdbTransfer.stop()
 	}
 	c.stopTracking()
-	s.subscriptions.endAll(c)
+	s.subscriptions.unsubscribeAll(c)
 	s.monitors.remove(c)
-	c.closeHolds()
-	if !s.noStranger(c) && c.isAnonymous() {
+	c.releaseBudget()
+	if !s.clearUnauthenticated(c) && c.isAnonymous() {
 		s.stats.anonymousLeft.Add(1)
 	}
 	s.mu.Lock()
@@ -227,7 +227,7 @@ func (s *Server) left(c *conn) {
 }
 
 // rejectMaxClients sends the error for too many clients. If the write fails, the client only sees the connection close.
-func refuse(socket net.Conn) {
+func rejectMaxClients(socket net.Conn) {
 	// The socket's buffer is empty, so in practice this does not block.
 	if socket.SetWriteDeadline(time.Now().Add(time.Second)) == nil {
 		_, _ = socket.Write([]byte("-ERR max number of clients reached\r\n"))
@@ -247,8 +247,8 @@ func (s *Server) Shutdown(ctx context.Context) error {
 		l.Close()
 	}
 	for _, c := range s.conns {
-		c.driver.stir(c)
-		c.client.Hurry()
+		c.driver.interrupt(c)
+		c.client.DisableBlocking()
 	}
 	s.mu.Unlock()
 
@@ -266,7 +266,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	for _, c := range s.connections() {
-		c.wire.Close()
+		c.socket.Close()
 	}
 	return fmt.Errorf("close client connections: %w", ctx.Err())
 }
@@ -284,13 +284,13 @@ func (s *Server) connections() []*conn {
 }
 
 // monitorInterval is how often clients are checked for timeouts.
-const monitorEvery = 250 * time.Millisecond
+const monitorInterval = 250 * time.Millisecond
 
 // monitor disconnects clients that are idle or not reading their replies, and samples the command rate. Doing so
 // centrally avoids a timer per connection.
 func (s *Server) monitor() {
 	defer s.running.Done()
-	tick := time.NewTicker(monitorEvery)
+	tick := time.NewTicker(monitorInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -300,17 +300,17 @@ func (s *Server) monitor() {
 		}
 		now := time.Now()
 		s.stats.sample(now)
-		s.forgetLoggedIn()
+		s.pruneAwaitingLogin()
 		s.closeStalled(now)
 		idle := time.Duration(s.idleTimeout.Load())
 		for _, c := range s.connections() {
 			if since := c.writingSince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > s.options.WriteTimeout {
 				s.options.Logger.Info("closing a client that is not reading its replies", "client", c.id, "address", c.remote)
-				c.wire.Close()
-			} else if since := c.strangerSince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > loginTime {
-				c.wire.Close()
-			} else if idle > 0 && c.waiting.Load() && !c.isSubscribed() && !c.monitors.Load() && now.Sub(time.Unix(0, c.active.Load())) > idle {
-				c.wire.Close()
+				c.socket.Close()
+			} else if since := c.unauthenticatedSince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > loginTimeout {
+				c.socket.Close()
+			} else if idle > 0 && c.awaitingInput.Load() && !c.isSubscribed() && !c.isMonitor.Load() && now.Sub(time.Unix(0, c.lastActive.Load())) > idle {
+				c.socket.Close()
 			}
 		}
 	}

@@ -39,7 +39,7 @@ func (c *client) send(s string) {
 }
 
 // sendAsync sends in the background. The server need not read all of s.
-func (c *client) sendBeside(s string) {
+func (c *client) sendAsync(s string) {
 	go func() { _, _ = io.WriteString(c.conn, s) }()
 }
 
@@ -66,7 +66,7 @@ func (c *client) expectClosed() {
 }
 
 func TestRepliesComeInOrder(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	var in, want strings.Builder
 	for i := range 5000 {
@@ -74,20 +74,20 @@ func TestRepliesComeInOrder(t *testing.T) {
 		v, n := fmt.Sprintf("v%d", i), fmt.Sprint(i)
 		fmt.Fprintf(&want, "+OK\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n-ERR unknown command 'NOPE', with args beginning with: \r\n", len(v), v, len(n), n)
 	}
-	c.sendBeside(in.String())
+	c.sendAsync(in.String())
 	c.expect(want.String())
 }
 
 // reorderingBackend completes calls asynchronously, and preserves only the order of calls on the same key.
-type lazy struct {
-	*fake
+type reorderingBackend struct {
+	*fakeBackend
 	inFlight atomic.Int32
-	together atomic.Int32 // most calls in one Submit
+	maxBatch atomic.Int32 // most calls in one Submit
 }
 
-func (l *lazy) Submit(calls []*command.Call) {
-	if n := int32(len(calls)); n > l.together.Load() {
-		l.together.Store(n)
+func (l *reorderingBackend) Submit(calls []*command.Call) {
+	if n := int32(len(calls)); n > l.maxBatch.Load() {
+		l.maxBatch.Store(n)
 	}
 	l.inFlight.Add(int32(len(calls)))
 	byKey := map[string][]*command.Call{}
@@ -108,9 +108,9 @@ func (l *lazy) Submit(calls []*command.Call) {
 	}
 }
 
-func TestACommandSeesThoseBeforeItAndNoneAfterIt(t *testing.T) {
-	l := &lazy{fake: newFake()}
-	_, address := start(t, l, Options{})
+func TestPipelinedCommandsTakeEffectInOrder(t *testing.T) {
+	l := &reorderingBackend{fakeBackend: newFakeBackend()}
+	_, address := startServer(t, l, Options{})
 	c := dial(t, address)
 	for round := range 50 {
 		var in, want strings.Builder
@@ -137,15 +137,15 @@ func TestACommandSeesThoseBeforeItAndNoneAfterIt(t *testing.T) {
 	}
 	c.send(in.String())
 	c.expect(want.String())
-	require.Greater(t, l.together.Load(), int32(20), "commands on different keys run together")
+	require.Greater(t, l.maxBatch.Load(), int32(20), "commands on different keys run together")
 	require.Zero(t, l.inFlight.Load())
 }
 
 func TestEarlyRepliesDoNotWaitForLateOnes(t *testing.T) {
-	f := newFake()
+	f := newFakeBackend()
 	release := make(chan struct{})
-	b := &stalling{fake: f, stall: "slow", release: release}
-	_, address := start(t, b, Options{})
+	b := &stallingBackend{fakeBackend: f, stall: "slow", release: release}
+	_, address := startServer(t, b, Options{})
 	c := dial(t, address)
 	c.send("SET fast 1\r\nSET slow 1\r\nSET fast 2\r\n")
 	c.expect("+OK\r\n")
@@ -157,14 +157,14 @@ func TestEarlyRepliesDoNotWaitForLateOnes(t *testing.T) {
 }
 
 // stallingBackend holds calls on one key until release is closed.
-type stalling struct {
-	*fake
+type stallingBackend struct {
+	*fakeBackend
 	stall   string
 	stalled chan struct{} // receives a non-blocking signal when a call stalls
 	release chan struct{}
 }
 
-func (s *stalling) Submit(calls []*command.Call) {
+func (s *stallingBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		if len(c.Args) > 1 && string(c.Args[1]) == s.stall {
 			select {
@@ -182,7 +182,7 @@ func (s *stalling) Submit(calls []*command.Call) {
 }
 
 func TestConnectionCommands(t *testing.T) {
-	_, address := start(t, newFake(), Options{Version: "test"})
+	_, address := startServer(t, newFakeBackend(), Options{Version: "test"})
 	c := dial(t, address)
 	c.do("PING", "+PONG\r\n")
 	c.do("ping hi", "$2\r\nhi\r\n")
@@ -238,18 +238,18 @@ func TestConnectionCommands(t *testing.T) {
 	c.expectClosed()
 }
 
-func TestViolationsOfTheProtocolAreAnsweredAndEndTheConnection(t *testing.T) {
-	s, address := start(t, newFake(), Options{MaxBulkBytes: 1000})
+func TestProtocolErrorIsReportedAndClosesConnection(t *testing.T) {
+	s, address := startServer(t, newFakeBackend(), Options{MaxBulkBytes: 1000})
 	c := dial(t, address)
 	// The client keeps sending after the error.
-	c.sendBeside("PING\r\n*2\r\n$3\r\nGET\r\n$1001\r\n" + strings.Repeat("x", 500_000))
+	c.sendAsync("PING\r\n*2\r\n$3\r\nGET\r\n$1001\r\n" + strings.Repeat("x", 500_000))
 	c.expect("+PONG\r\n-ERR Protocol error: invalid bulk length: 1001 bytes, an argument is limited to 1000\r\n")
 	c.expectClosed()
 	require.EqualValues(t, 1, s.stats.protocolErrors.Load())
 }
 
 func TestConnectionsAreLimited(t *testing.T) {
-	s, address := start(t, newFake(), Options{MaxConnections: 2})
+	s, address := startServer(t, newFakeBackend(), Options{MaxConnections: 2})
 	a, b := dial(t, address), dial(t, address)
 	a.do("PING", "+PONG\r\n")
 	b.do("PING", "+PONG\r\n")
@@ -262,58 +262,58 @@ func TestConnectionsAreLimited(t *testing.T) {
 	dial(t, address).do("PING", "+PONG\r\n")
 }
 
-func TestSilentClientsAreClosed(t *testing.T) {
-	_, address := start(t, newFake(), Options{IdleTimeout: 2 * time.Second})
+func TestIdleClientsAreClosed(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{IdleTimeout: 2 * time.Second})
 	c := dial(t, address)
 	c.do("PING", "+PONG\r\n")
 	c.expectClosed()
 }
 
-func TestClientsThatDoNotReadAreCutOff(t *testing.T) {
-	f := newFake()
-	s, address := start(t, f, Options{WriteTimeout: 300 * time.Millisecond})
+func TestClientsThatDoNotReadAreDisconnected(t *testing.T) {
+	f := newFakeBackend()
+	s, address := startServer(t, f, Options{WriteTimeout: 300 * time.Millisecond})
 	f.store.Set([]byte("big"), make([]byte, 1<<20), 0)
 	c := dial(t, address)
-	c.sendBeside(strings.Repeat("GET big\r\n", 1000))
+	c.sendAsync(strings.Repeat("GET big\r\n", 1000))
 	require.Eventually(t, func() bool { return s.stats.totals().bytesOut > 0 && len(s.connections()) == 0 }, time.Minute, 10*time.Millisecond)
 }
 
 // shortWriteSocket accepts at most size bytes per write.
-type sips struct {
-	wire
+type shortWriteSocket struct {
+	clientSocket
 	size int
 }
 
 // Write implements wire.
-func (s sips) Write(b []byte) (int, error) { return min(s.size, len(b)), nil }
+func (s shortWriteSocket) Write(b []byte) (int, error) { return min(s.size, len(b)), nil }
 
 // A client may read a long reply slowly. It is disconnected only if it makes no progress.
-func TestAClientMayTakeItsTimeForALongReply(t *testing.T) {
+func TestWriteProgressRestartsWriteTimeout(t *testing.T) {
 	socket, other := net.Pipe()
 	defer socket.Close()
 	defer other.Close()
-	c := newConn(New(Options{Backend: newFake()}), socket)
+	c := newConn(New(Options{Backend: newFakeBackend()}), socket)
 	const longAgo = 1
-	for size, goesOn := range map[int]bool{0: false, 10: true} {
-		c.wire, c.rest = sips{size: size}, make([]byte, 100)
+	for size, restarts := range map[int]bool{0: false, 10: true} {
+		c.socket, c.unsent = shortWriteSocket{size: size}, make([]byte, 100)
 		c.writingSince.Store(longAgo)
-		require.Equal(t, needRoom, c.send())
-		require.Equal(t, goesOn, c.writingSince.Load() != longAgo)
+		require.Equal(t, needWritable, c.send())
+		require.Equal(t, restarts, c.writingSince.Load() != longAgo)
 	}
 }
 
 // The client reads the error only after it has sent the whole request.
-func TestAClientThatSendsTooMuchCanReadWhy(t *testing.T) {
-	_, address := start(t, newFake(), Options{MaxBulkBytes: 1 << 20})
+func TestOversizedRequestGetsErrorReply(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{MaxBulkBytes: 1 << 20})
 	c := dial(t, address)
 	c.send("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$16777216\r\n" + strings.Repeat("v", 16<<20) + "\r\n")
 	c.expect("-ERR Protocol error: invalid bulk length: 16777216 bytes, an argument is limited to 1048576\r\n")
 	c.expectClosed()
 }
 
-func TestOwedRepliesAreLimited(t *testing.T) {
-	f := newFake()
-	s, address := start(t, f, Options{MaxOutputBytes: 10 << 20})
+func TestPendingRepliesAreLimited(t *testing.T) {
+	f := newFakeBackend()
+	s, address := startServer(t, f, Options{MaxOutputBytes: 10 << 20})
 	f.store.Set([]byte("big"), make([]byte, 1<<20), 0)
 	c := dial(t, address)
 	c.send(strings.Repeat("GET big\r\n", 400))
@@ -322,8 +322,8 @@ func TestOwedRepliesAreLimited(t *testing.T) {
 	require.EqualValues(t, 1, s.stats.outputLimit.Load())
 }
 
-func TestShutdownFinishesWhatIsInFlight(t *testing.T) {
-	b := &stalling{fake: newFake(), stall: "k", stalled: make(chan struct{}, 1), release: make(chan struct{})}
+func TestShutdownFinishesInFlightCommands(t *testing.T) {
+	b := &stallingBackend{fakeBackend: newFakeBackend(), stall: "k", stalled: make(chan struct{}, 1), release: make(chan struct{})}
 	s := New(Options{Backend: b})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -350,8 +350,8 @@ func TestShutdownFinishesWhatIsInFlight(t *testing.T) {
 	require.NoError(t, s.Serve(l), "a server that was shut down serves no more")
 }
 
-func TestShutdownGivesUpWithItsContext(t *testing.T) {
-	b := &stalling{fake: newFake(), stall: "k", release: make(chan struct{})}
+func TestShutdownHonorsContext(t *testing.T) {
+	b := &stallingBackend{fakeBackend: newFakeBackend(), stall: "k", release: make(chan struct{})}
 	s := New(Options{Backend: b})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -371,7 +371,7 @@ func TestShutdownGivesUpWithItsContext(t *testing.T) {
 }
 
 func TestClientListAndKill(t *testing.T) {
-	s, address := start(t, newFake(), Options{})
+	s, address := startServer(t, newFakeBackend(), Options{})
 	a, b := dial(t, address), dial(t, address)
 	a.do("CLIENT SETNAME first", "+OK\r\n")
 	b.do("CLIENT SETNAME second", "+OK\r\n")
@@ -392,45 +392,45 @@ func TestClientListAndKill(t *testing.T) {
 }
 
 // Connections that run on their own goroutine behave like those in an event loop.
-func TestConnectionsOutsideOfLoopsDoTheSame(t *testing.T) {
+func TestGoroutineDriver(t *testing.T) {
 	hideSockets = true
 	defer func() { hideSockets = false }()
 	for name, test := range map[string]func(*testing.T){
-		"order": TestRepliesComeInOrder, "visibility": TestACommandSeesThoseBeforeItAndNoneAfterIt, "early replies": TestEarlyRepliesDoNotWaitForLateOnes,
-		"silent clients": TestSilentClientsAreClosed, "clients that do not read": TestClientsThatDoNotReadAreCutOff,
-		"shutdown": TestShutdownFinishesWhatIsInFlight, "hasty shutdown": TestShutdownGivesUpWithItsContext, "kill": TestClientListAndKill,
-		"pause": TestAPauseHoldsClientsBackUntilItEnds, "transactions": TestPipelinedTransactionsKeepTheirPlace,
+		"order": TestRepliesComeInOrder, "visibility": TestPipelinedCommandsTakeEffectInOrder, "early replies": TestEarlyRepliesDoNotWaitForLateOnes,
+		"silent clients": TestIdleClientsAreClosed, "clients that do not read": TestClientsThatDoNotReadAreDisconnected,
+		"shutdown": TestShutdownFinishesInFlightCommands, "hasty shutdown": TestShutdownHonorsContext, "kill": TestClientListAndKill,
+		"pause": TestClientPauseDelaysCommands, "transactions": TestPipelinedTransactionsKeepOrder,
 	} {
 		t.Run(name, test)
 	}
 }
 
 // manualDriver is a driver and a clientSocket that only records calls.
-type late struct {
+type manualDriver struct {
 	submitted []*command.Call
 	resumed   int
 	sent      string
 }
 
-func (l *late) submit(calls []*command.Call) { l.submitted = append(l.submitted, calls...) }
-func (l *late) resume(*conn)                 { l.resumed++ }
-func (l *late) stir(*conn)                   {}
-func (l *late) CloseWrite() error            { return nil }
-func (l *late) Close() error                 { return nil }
-func (l *late) Write(b []byte) (int, error) {
+func (l *manualDriver) submit(calls []*command.Call) { l.submitted = append(l.submitted, calls...) }
+func (l *manualDriver) resume(*conn)                 { l.resumed++ }
+func (l *manualDriver) interrupt(*conn)              {}
+func (l *manualDriver) CloseWrite() error            { return nil }
+func (l *manualDriver) Close() error                 { return nil }
+func (l *manualDriver) Write(b []byte) (int, error) {
 	l.sent += string(b)
 	return len(b), nil
 }
 
 // If proceed runs after a call completes but before its callback, it must not start the next group, or the callback
 // would be counted for that group.
-func TestTheNextCommandsWaitForTheNewsOfTheLast(t *testing.T) {
+func TestNextGroupWaitsForCompletionCallback(t *testing.T) {
 	client, server := net.Pipe()
 	defer client.Close()
 	defer server.Close()
-	c, l := newConn(New(Options{Backend: newFake()}), server), &late{}
-	c.driver, c.wire = l, l
-	read := func(text string) need { return c.heard(copy(c.parser.room(), text)) }
+	c, l := newConn(New(Options{Backend: newFakeBackend()}), server), &manualDriver{}
+	c.driver, c.socket = l, l
+	read := func(text string) need { return c.onRead(copy(c.parser.readBuffer(), text)) }
 	require.Equal(t, needCalls, read("GET a\r\nSET a 1\r\n"))
 	require.Len(t, l.submitted, 1)
 	get := l.submitted[0]
@@ -438,7 +438,7 @@ func TestTheNextCommandsWaitForTheNewsOfTheLast(t *testing.T) {
 	get.Complete([]byte("$-1\r\n"))
 	require.Equal(t, needCalls, c.proceed())
 	require.Len(t, l.submitted, 1)
-	c.endCall(get)
+	c.onCallComplete(get)
 	require.Equal(t, 1, l.resumed)
 	require.Equal(t, needCalls, c.proceed())
 	require.Len(t, l.submitted, 2)
@@ -449,8 +449,8 @@ func TestTheNextCommandsWaitForTheNewsOfTheLast(t *testing.T) {
 }
 
 // A client that keeps sending garbage is disconnected even though it never goes silent.
-func TestWhoTalksNonsenseIsCutOff(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestGarbageInputClosesConnection(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	for _, nonsense := range []string{"\x00", "*\x00", "$\x00"} {
 		c := dial(t, address)
 		c.send(nonsense)

@@ -21,9 +21,9 @@ type Session struct {
 // NewSession opens a session on the plain port. Replies are written to out, which must not return short writes. wake is
 // called when the backend has completed calls; the owner must then call Proceed, but not from within wake.
 func (s *Server) NewSession(out io.Writer, wake func()) *Session {
-	c := newConn(s, noSocket{})
+	c := newConn(s, addrOnlyConn{})
 	session := &Session{conn: c, wake: wake, needs: needInput}
-	c.driver, c.wire, c.inline = session, writerWire{out}, true
+	c.driver, c.socket, c.inline = session, writerSocket{out}, true
 	s.running.Add(1)
 	return session
 }
@@ -36,27 +36,27 @@ func (s *Session) Send(input []byte) {
 
 // Proceed serves commands until it would block. It may be called at any time.
 func (s *Session) Proceed() {
-	if s.needs == needEnd {
+	if s.needs == needClose {
 		return
 	}
 	if s.needs != needInput {
 		s.needs = s.conn.proceed()
 	}
 	for s.needs == needInput && len(s.input) > 0 {
-		n := copy(s.conn.parser.room(), s.input)
+		n := copy(s.conn.parser.readBuffer(), s.input)
 		s.input = s.input[n:]
-		s.needs = s.conn.heard(n)
+		s.needs = s.conn.onRead(n)
 	}
-	if s.needs == needEnd || s.needs == needInput && s.closed {
-		s.needs = needEnd
-		s.conn.server.left(s.conn)
+	if s.needs == needClose || s.needs == needInput && s.closed {
+		s.needs = needClose
+		s.conn.server.removeConn(s.conn)
 	}
 }
 
 // Close disconnects the client. Commands that it has sent may still be executed.
 func (s *Session) Close() {
 	s.closed = true
-	s.conn.client.Leave()
+	s.conn.client.Disconnect()
 	s.Proceed()
 }
 
@@ -66,23 +66,23 @@ func (s *Session) submit(calls []*command.Call) { s.conn.server.options.Backend.
 // resume implements driver.
 func (s *Session) resume(*conn) { s.wake() }
 
-// stir implements driver.
-func (s *Session) stir(*conn) { s.wake() }
+// interrupt implements driver.
+func (s *Session) interrupt(*conn) { s.wake() }
 
 // writerSocket adapts an io.Writer to clientSocket.
-type writerWire struct{ io.Writer }
+type writerSocket struct{ io.Writer }
 
 // CloseWrite implements wire.
-func (writerWire) CloseWrite() error { return nil }
+func (writerSocket) CloseWrite() error { return nil }
 
 // Close implements wire.
-func (writerWire) Close() error { return nil }
+func (writerSocket) Close() error { return nil }
 
 // addrOnlyConn is a net.Conn that provides only the addresses that newConn needs.
-type noSocket struct{ net.Conn }
+type addrOnlyConn struct{ net.Conn }
 
 // LocalAddr implements net.Conn.
-func (noSocket) LocalAddr() net.Addr { return &net.TCPAddr{} }
+func (addrOnlyConn) LocalAddr() net.Addr { return &net.TCPAddr{} }
 
 // RemoteAddr implements net.Conn.
-func (noSocket) RemoteAddr() net.Addr { return &net.TCPAddr{} }
+func (addrOnlyConn) RemoteAddr() net.Addr { return &net.TCPAddr{} }

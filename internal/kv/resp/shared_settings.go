@@ -18,7 +18,7 @@ import (
 const settingsReadTimeout = time.Second
 
 func isShared(o Setting) bool {
-	_, packing := operations.Packing[newerName(o.Name)]
+	_, packing := operations.EncodingDefaults[canonicalName(o.Name)]
 	return packing || o.Name == notify.Setting
 }
 
@@ -39,16 +39,16 @@ func (s *Server) readShared(settings []Setting) {
 	spec, args := operations.GetSettings()
 	call := command.NewCall(spec, args, 2)
 	call.Deadline = time.Now().Add(settingsReadTimeout)
-	call.Witness = new(command.Record) // with a witness, only the leader answers
+	call.Observer = new(command.RevisionRecorder) // with a witness, only the leader answers
 	s.options.Backend.Submit([]*command.Call{call})
-	stored, ok := operations.SettingsIn(call.Wait())
+	stored, ok := operations.DecodeSettings(call.Wait())
 	if !ok {
 		return
 	}
 	for i, o := range settings {
-		name := newerName(o.Name)
-		if otherwise, packing := operations.Packing[name]; packing {
-			settings[i].Value = cmp.Or(stored[name], strconv.Itoa(otherwise))
+		name := canonicalName(o.Name)
+		if defaultValue, packing := operations.EncodingDefaults[name]; packing {
+			settings[i].Value = cmp.Or(stored[name], strconv.Itoa(defaultValue))
 		} else if name == notify.Setting {
 			events, _ := notify.Parse(stored[name]) // CONFIG SET has validated it
 			settings[i].Value = events.String()

@@ -45,26 +45,26 @@ func (s *slowlog) init() {
 }
 
 // isSlow reports whether a duration reaches the threshold.
-func (s *slowlog) isSlow(took time.Duration) bool {
+func (s *slowlog) isSlow(elapsed time.Duration) bool {
 	t := s.threshold.Load()
-	return t >= 0 && int64(took) >= t
+	return t >= 0 && int64(elapsed) >= t
 }
 
 // add records a command. It copies the arguments and redacts secrets.
-func (s *slowlog) add(c *conn, args [][]byte, took time.Duration) {
+func (s *slowlog) add(c *conn, args [][]byte, elapsed time.Duration) {
 	c.mu.Lock()
-	e := slowEntry{at: time.Now(), took: took, args: slowArgs(command.Redacted(args)), address: c.remote, name: c.about.name}
+	e := slowEntry{at: time.Now(), took: elapsed, args: slowArgs(command.Redacted(args)), address: c.remote, name: c.attrs.name}
 	c.mu.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e.id = s.nextID
 	s.nextID++
 	s.entries = append(s.entries, e)
-	s.cut()
+	s.trim()
 }
 
 // trim drops the oldest entries beyond the limit. The caller holds mu.
-func (s *slowlog) cut() {
+func (s *slowlog) trim() {
 	if over := len(s.entries) - s.length; over > 0 {
 		s.entries = s.entries[over:] // the dropped prefix is freed when append reallocates
 	}
@@ -74,7 +74,7 @@ func (s *slowlog) setLength(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.length = n
-	s.cut()
+	s.trim()
 }
 
 func (s *slowlog) maxLength() int {
@@ -86,7 +86,7 @@ func (s *slowlog) maxLength() int {
 func slowArgs(args [][]byte) []string {
 	out := make([]string, 0, min(len(args), slowlogArgs))
 	for i, a := range args {
-		_, a = ring.Named(a)
+		_, a = ring.ParseStoredKey(a)
 		if i == slowlogArgs-1 && len(args) > slowlogArgs {
 			return append(out, fmt.Sprintf("... (%d more arguments)", len(args)-i))
 		}
@@ -131,7 +131,7 @@ func slowlogGet(c *conn, args [][]byte, r *command.Reply) {
 		r.Int(e.id)
 		r.Int(e.at.Unix())
 		r.Int(e.took.Microseconds())
-		bulks(e.args, r)
+		appendBulkStrings(e.args, r)
 		r.BulkString(e.address)
 		r.BulkString(e.name)
 	}

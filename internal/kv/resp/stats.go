@@ -19,14 +19,14 @@ const latencyBuckets = 24
 // stats holds the server's counters. Hot counters are sharded so that connections on different CPUs do not contend for
 // cache lines.
 type stats struct {
-	shards []shard
+	shards []statsShard
 
-	connections    atomic.Uint64
-	rejected       atomic.Uint64
-	protocolErrors atomic.Uint64
-	outputLimit    atomic.Uint64
-	keys           [2]keyspace  // for the plain port and the cluster port
-	foreignAt      atomic.Int64 // Unix nanoseconds
+	connections     atomic.Uint64
+	rejected        atomic.Uint64
+	protocolErrors  atomic.Uint64
+	outputLimit     atomic.Uint64
+	keys            [2]keyspace  // for the plain port and the cluster port
+	lastHTTPWarning atomic.Int64 // Unix nanoseconds
 
 	// Clients that disconnected without logging in, in the current and the previous minute.
 	anonymousLeft, anonymousLeftBefore atomic.Int64
@@ -34,19 +34,19 @@ type stats struct {
 
 	mu      sync.Mutex
 	errors  map[string]uint64 // by kind; guarded by mu
-	samples []moment          // recent samples, oldest first; guarded by mu
+	samples []rateSample      // recent samples, oldest first; guarded by mu
 }
 
 // rateSample is a snapshot of the counters from which rates are computed.
-type moment struct {
+type rateSample struct {
 	at time.Time
 	totals
 }
 
 // rateSamples is the number of samples over which rates are computed: two seconds' worth.
-const rateSamples = int(2*time.Second/monitorEvery) + 1
+const rateSamples = int(2*time.Second/monitorInterval) + 1
 
-type shard struct {
+type statsShard struct {
 	bytesIn, bytesOut atomic.Uint64
 	hits, misses      atomic.Uint64  // keys that GET and MGET found and did not find
 	commands          []commandStats // by spec ID
@@ -65,18 +65,18 @@ func (s *stats) init() {
 	for n < runtime.GOMAXPROCS(0) && n < 32 {
 		n *= 2
 	}
-	s.shards = make([]shard, n)
+	s.shards = make([]statsShard, n)
 	for i := range s.shards {
-		s.shards[i].commands = make([]commandStats, catalog.Commands.Specs())
+		s.shards[i].commands = make([]commandStats, catalog.Commands.NumSpecs())
 	}
 	s.errors = map[string]uint64{}
 }
 
-func (s *stats) shard(id uint64) *shard { return &s.shards[id&uint64(len(s.shards)-1)] }
+func (s *stats) shard(id uint64) *statsShard { return &s.shards[id&uint64(len(s.shards)-1)] }
 
 // statsBatch accumulates consecutive calls of the same command, so that the shared counters are updated once.
-type runOf struct {
-	shard         *shard
+type statsBatch struct {
+	shard         *statsShard
 	took          time.Duration
 	spec          *command.Spec
 	calls, failed uint64
@@ -84,9 +84,9 @@ type runOf struct {
 }
 
 // add counts a call that was answered with reply.
-func (r *runOf) add(spec *command.Spec, reply []byte) {
+func (r *statsBatch) add(spec *command.Spec, reply []byte) {
 	if spec != r.spec {
-		r.end()
+		r.flush()
 		r.spec, r.calls, r.failed, r.hits, r.misses = spec, 0, 0, 0, 0
 	}
 	r.calls++
@@ -94,13 +94,13 @@ func (r *runOf) add(spec *command.Spec, reply []byte) {
 	case spec == nil || len(reply) == 0: // unknown command or empty reply
 	case reply[0] == '-':
 		r.failed++
-	case spec.Flags&command.Looks == 0:
+	case spec.Flags&command.CountsHits == 0:
 	case reply[0] != '*':
-		r.look(reply)
+		r.countLookup(reply)
 	default:
 		_, values, _ := bytes.Cut(reply, []byte("\r\n"))
 		for len(values) > 0 {
-			r.look(values)
+			r.countLookup(values)
 			size, ok := command.ReplySize(values)
 			if !ok {
 				return
@@ -111,7 +111,7 @@ func (r *runOf) add(spec *command.Spec, reply []byte) {
 }
 
 // countRejected counts a rejected command. It ignores unknown commands.
-func (h *shard) refuse(args [][]byte) {
+func (h *statsShard) countRejected(args [][]byte) {
 	spec := catalog.Commands.Lookup(args[0])
 	if spec != nil && len(args) > 1 {
 		if sub := spec.Subcommand(args[1]); sub != nil {
@@ -124,7 +124,7 @@ func (h *shard) refuse(args [][]byte) {
 }
 
 // countLookup counts a miss if reply starts with a null, and a hit otherwise.
-func (r *runOf) look(reply []byte) {
+func (r *statsBatch) countLookup(reply []byte) {
 	if reply[0] == '_' || reply[1] == '-' { // _ or $-1
 		r.misses++
 	} else {
@@ -132,7 +132,7 @@ func (r *runOf) look(reply []byte) {
 	}
 }
 
-func (r *runOf) end() {
+func (r *statsBatch) flush() {
 	if r.spec == nil || r.calls == 0 {
 		return
 	}
@@ -171,7 +171,7 @@ func (s *stats) sample(now time.Time) {
 		s.minute = now
 		s.anonymousLeftBefore.Store(s.anonymousLeft.Swap(0))
 	}
-	m := moment{now, s.totals()}
+	m := rateSample{now, s.totals()}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.samples) == rateSamples {
@@ -188,8 +188,8 @@ func (s *stats) rates() (commands, in, out float64) {
 		return 0, 0, 0
 	}
 	first, last := &s.samples[0], &s.samples[len(s.samples)-1]
-	took := last.at.Sub(first.at).Seconds()
-	rate := func(from, to uint64) float64 { return float64(to-min(from, to)) / took } // they may have been reset
+	elapsed := last.at.Sub(first.at).Seconds()
+	rate := func(from, to uint64) float64 { return float64(to-min(from, to)) / elapsed } // they may have been reset
 	return rate(first.commands, last.commands), rate(first.bytesIn, last.bytesIn), rate(first.bytesOut, last.bytesOut)
 }
 
@@ -241,7 +241,7 @@ func (c *CommandStats) Quantile(q float64) time.Duration {
 // includes commands that were only rejected.
 func (s *stats) commandStats(refused bool) []CommandStats {
 	var out []CommandStats
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		c := CommandStats{Spec: catalog.Commands.ByID(id), Latency: make([]uint64, latencyBuckets)}
 		for i := range s.shards {
 			h := &s.shards[i].commands[id]

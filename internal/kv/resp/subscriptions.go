@@ -12,20 +12,20 @@ import (
 )
 
 // subscriptionKind distinguishes channel, pattern and shard channel subscriptions.
-type listening uint8
+type subscriptionKind uint8
 
 const (
-	toChannel listening = iota
-	toPattern
-	toShard // SSUBSCRIBE
-	listenings
+	kindChannel subscriptionKind = iota
+	kindPattern
+	kindShard // SSUBSCRIBE
+	numSubscriptionKinds
 )
 
 // The first element of a subscribe confirmation, an unsubscribe confirmation and a message, by kind.
 var (
-	begunWords   = [listenings]string{"subscribe", "psubscribe", "ssubscribe"}
-	endedWords   = [listenings]string{"unsubscribe", "punsubscribe", "sunsubscribe"}
-	messageWords = [listenings]string{"message", "pmessage", "smessage"}
+	subscribeWords   = [numSubscriptionKinds]string{"subscribe", "psubscribe", "ssubscribe"}
+	unsubscribeWords = [numSubscriptionKinds]string{"unsubscribe", "punsubscribe", "sunsubscribe"}
+	messageWords     = [numSubscriptionKinds]string{"message", "pmessage", "smessage"}
 )
 
 const (
@@ -41,8 +41,8 @@ const (
 // queued for all subscribers, so no client receives a message after its subscription has ended.
 type subscriptions struct {
 	mu     sync.RWMutex
-	topics [listenings]map[string]*topic // guarded by mu
-	bytes  int64                         // guarded by mu
+	topics [numSubscriptionKinds]map[string]*topic // guarded by mu
+	bytes  int64                                   // guarded by mu
 
 	delivered atomic.Uint64 // messages delivered, counted once per client
 }
@@ -54,28 +54,28 @@ type topic struct {
 }
 
 // clientSubscriptions holds one client's subscriptions.
-type subscribed struct {
+type clientSubscriptions struct {
 	// positions maps each topic name to the client's index in topic.clients. It is guarded by subscriptions.mu.
-	places [listenings]map[string]int
+	positions [numSubscriptionKinds]map[string]int
 	// counts holds the number of subscriptions of each kind. Any goroutine may read it.
-	counts [listenings]atomic.Int32
+	counts [numSubscriptionKinds]atomic.Int32
 }
 
-func (s *subscribed) isSubscribed() bool {
-	return s.counts[toChannel].Load()|s.counts[toPattern].Load()|s.counts[toShard].Load() != 0
+func (s *clientSubscriptions) isSubscribed() bool {
+	return s.counts[kindChannel].Load()|s.counts[kindPattern].Load()|s.counts[kindShard].Load() != 0
 }
 
 // reportedCount returns the subscription count to include in a confirmation.
-func (s *subscribed) told(how listening) int64 {
-	if how == toShard {
-		return int64(s.counts[toShard].Load())
+func (s *clientSubscriptions) reportedCount(kind subscriptionKind) int64 {
+	if kind == kindShard {
+		return int64(s.counts[kindShard].Load())
 	}
-	return int64(s.counts[toChannel].Load() + s.counts[toPattern].Load())
+	return int64(s.counts[kindChannel].Load() + s.counts[kindPattern].Load())
 }
 
 // subscribe subscribes a client to names and calls confirm for each. It does nothing and returns false if that would
 // exceed maxSubscriptionBytes.
-func (s *subscriptions) begin(c *conn, how listening, names [][]byte, tell func(name []byte)) bool {
+func (s *subscriptions) subscribe(c *conn, kind subscriptionKind, names [][]byte, confirm func(name []byte)) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	bytes := s.bytes
@@ -86,80 +86,80 @@ func (s *subscriptions) begin(c *conn, how listening, names [][]byte, tell func(
 		return false
 	}
 	for _, name := range names {
-		if _, there := c.places[how][string(name)]; !there {
-			s.add(c, how, string(name))
+		if _, exists := c.positions[kind][string(name)]; !exists {
+			s.add(c, kind, string(name))
 		}
-		tell(name)
+		confirm(name)
 	}
 	return true
 }
 
-func (s *subscriptions) add(c *conn, how listening, name string) {
-	t := s.topics[how][name]
+func (s *subscriptions) add(c *conn, kind subscriptionKind, name string) {
+	t := s.topics[kind][name]
 	if t == nil {
-		if s.topics[how] == nil {
-			s.topics[how] = map[string]*topic{}
+		if s.topics[kind] == nil {
+			s.topics[kind] = map[string]*topic{}
 		}
 		t = &topic{name: []byte(name)}
-		s.topics[how][name] = t
+		s.topics[kind][name] = t
 	}
-	if c.places[how] == nil {
-		c.places[how] = map[string]int{}
+	if c.positions[kind] == nil {
+		c.positions[kind] = map[string]int{}
 	}
-	c.places[how][name] = len(t.clients)
+	c.positions[kind][name] = len(t.clients)
 	t.clients = append(t.clients, c)
-	c.counts[how].Add(1)
+	c.counts[kind].Add(1)
 	s.bytes += subscriptionBytes + int64(len(name))
 }
 
 // unsubscribe unsubscribes a client from names and calls confirm for each. If names is nil, it removes all
 // subscriptions of the kind, and calls confirm(nil) if there are none.
-func (s *subscriptions) end(c *conn, how listening, names [][]byte, tell func(name []byte)) {
+func (s *subscriptions) unsubscribe(c *conn, kind subscriptionKind, names [][]byte, confirm func(name []byte)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if names == nil {
-		for name := range c.places[how] {
+		for name := range c.positions[kind] {
 			names = append(names, []byte(name))
 		}
 		if names == nil {
-			tell(nil)
+			confirm(nil)
 		}
 	}
 	for _, name := range names {
-		s.remove(c, how, string(name))
-		tell(name)
+		s.remove(c, kind, string(name))
+		confirm(name)
 	}
 }
 
 // unsubscribeAll removes all of a client's subscriptions without confirmations.
-func (s *subscriptions) endAll(c *conn) {
+func (s *subscriptions) unsubscribeAll(c *conn) {
 	if !c.isSubscribed() {
 		return
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for how := range listenings {
-		for name := range c.places[how] {
-			s.remove(c, how, name)
+	for kind := range numSubscriptionKinds {
+		for name := range c.positions[kind] {
+			s.remove(c, kind, name)
 		}
 	}
 }
 
-func (s *subscriptions) remove(c *conn, how listening, name string) {
-	at, there := c.places[how][name]
-	if !there {
+func (s *subscriptions) remove(c *conn, kind subscriptionKind, name string) {
+	at, exists := c.positions[kind][name]
+	if !exists {
 		return
 	}
-	t := s.topics[how][name]
+	t := s.topics[kind][name]
 	last := len(t.clients) - 1
 	t.clients[at] = t.clients[last]
-	t.clients[at].places[how][name] = at
+	t.clients[at].positions[kind][name] = at
 	t.clients[last] = nil
 	if t.clients = t.clients[:last]; last == 0 {
-		delete(s.topics[how], name)
+		delete(s.topics[kind], name)
 	}
-	delete(c.places[how], name)
-	c.counts[how].Add(-1)
+	delete(c.positions[kind], name)
+	c.counts[kind].Add(-1)
 	s.bytes -= subscriptionBytes + int64(len(name))
 }
 
@@ -167,17 +167,17 @@ func (s *subscriptions) remove(c *conn, how listening, name string) {
 func (s *subscriptions) Deliver(m command.Message) (clients int) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	how := toChannel
+	kind := kindChannel
 	if m.Sharded {
-		how = toShard
+		kind = kindShard
 	}
-	if t := s.topics[how][string(m.Channel)]; t != nil {
-		clients = t.give(m, pushOf([]byte(messageWords[how]), m.Channel, m.Text))
+	if t := s.topics[kind][string(m.Channel)]; t != nil {
+		clients = t.deliver(m, encodePush([]byte(messageWords[kind]), m.Channel, m.Text))
 	}
 	if !m.Sharded {
-		for _, t := range s.topics[toPattern] {
+		for _, t := range s.topics[kindPattern] {
 			if command.GlobMatchWithin(t.name, m.Channel, maxPatternSteps) {
-				clients += t.give(m, pushOf([]byte(messageWords[toPattern]), t.name, m.Channel, m.Text))
+				clients += t.deliver(m, encodePush([]byte(messageWords[kindPattern]), t.name, m.Channel, m.Text))
 			}
 		}
 	}
@@ -185,12 +185,12 @@ func (s *subscriptions) Deliver(m command.Message) (clients int) {
 	return clients
 }
 
-func (t *topic) give(m command.Message, push []byte) (clients int) {
+func (t *topic) deliver(m command.Message, push []byte) (clients int) {
 	key, namesKey := notify.KeyOf(m)
 	shared := t.clients[0].server.newMessage(push) // a topic always has at least one client
 	defer shared.release()
 	for _, c := range t.clients {
-		if !namesKey || c.mayKnow(key) {
+		if !namesKey || c.maySeeKey(key) {
 			c.pushShared(shared)
 			clients++
 		}
@@ -199,7 +199,7 @@ func (t *topic) give(m command.Message, push []byte) (clients int) {
 }
 
 // encodePush encodes parts as a RESP3 push of bulk strings.
-func pushOf(parts ...[]byte) []byte {
+func encodePush(parts ...[]byte) []byte {
 	size := 8
 	for _, p := range parts {
 		size += 16 + len(p)
@@ -213,10 +213,10 @@ func pushOf(parts ...[]byte) []byte {
 }
 
 // names returns the topics of a kind that match pattern, or all of them if pattern is nil.
-func (s *subscriptions) names(how listening, pattern []byte) (names [][]byte) {
+func (s *subscriptions) names(kind subscriptionKind, pattern []byte) (names [][]byte) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for _, t := range s.topics[how] {
+	for _, t := range s.topics[kind] {
 		if pattern == nil || command.GlobMatchWithin(pattern, t.name, maxPatternSteps) {
 			names = append(names, t.name)
 		}
@@ -225,28 +225,28 @@ func (s *subscriptions) names(how listening, pattern []byte) (names [][]byte) {
 }
 
 // subscriberCount returns the number of clients subscribed to a topic.
-func (s *subscriptions) clientsOf(how listening, name []byte) int {
+func (s *subscriptions) subscriberCount(kind subscriptionKind, name []byte) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if t := s.topics[how][string(name)]; t != nil {
+	if t := s.topics[kind][string(name)]; t != nil {
 		return len(t.clients)
 	}
 	return 0
 }
 
-func (s *subscriptions) number(how listening) int {
+func (s *subscriptions) topicCount(kind subscriptionKind) int {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return len(s.topics[how])
+	return len(s.topics[kind])
 }
 
 // mayKeep reports whether user is permitted all of the client's subscriptions.
 func (s *subscriptions) mayKeep(c *conn, user *access.User) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return !slices.ContainsFunc([]listening{toChannel, toPattern, toShard}, func(how listening) bool {
-		for name := range c.places[how] {
-			if !user.MayHear([]byte(name), how == toPattern) {
+	return !slices.ContainsFunc([]subscriptionKind{kindChannel, kindPattern, kindShard}, func(kind subscriptionKind) bool {
+		for name := range c.positions[kind] {
+			if !user.MayUseChannel([]byte(name), kind == kindPattern) {
 				return true
 			}
 		}

@@ -87,10 +87,10 @@ const (
 )
 
 // TestCommandTableMatchesRedis compares the command table with COMMAND INFO from Redis.
-func TestTheTableIsThatOfRedis(t *testing.T) {
+func TestCommandTableMatchesRedis(t *testing.T) {
 	c := redis.NewClient(&redis.Options{Addr: startRedis(t), Protocol: 2})
 	defer c.Close()
-	for id := range catalog.Commands.Specs() {
+	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
 		if s.Flags&command.Internal != 0 || infoDiffers[s.FullName] != "" {
 			continue
@@ -112,13 +112,13 @@ func TestTheTableIsThatOfRedis(t *testing.T) {
 				require.Equal(t, notes, k.Notes, s.FullName)
 			}
 			search, find := pairs(spec["begin_search"]), pairs(spec["find_keys"])
-			if k.Half {
+			if k.Paired {
 				require.Equal(t, []any{"keyword", "range"}, []any{search["type"], find["type"]}, s.FullName)
 				require.Equal(t, []any{"keyword", k.After, "startfrom", int64(k.Begin)}, search["spec"], s.FullName)
 				require.Equal(t, []any{"lastkey", int64(-1), "keystep", int64(1), "limit", int64(2)}, find["spec"], s.FullName)
 				continue
 			}
-			if k.IsOpen() {
+			if k.IsUnpositioned() {
 				require.Equal(t, []any{"unknown", "unknown"}, []any{search["type"], find["type"]}, s.FullName)
 				continue
 			}
@@ -149,8 +149,8 @@ func pairs(list any) map[string]any {
 	return out
 }
 
-func TestValuesTravelBetweenRedisAndHereByDumpAndRestore(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestDumpAndRestoreInteroperateWithRedis(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	ctx := context.Background()
 	ours, theirs := redis.NewClient(&redis.Options{Addr: address}), redis.NewClient(&redis.Options{Addr: startRedis(t)})
 	defer ours.Close()

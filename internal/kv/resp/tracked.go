@@ -10,20 +10,20 @@ import (
 )
 
 // trackingState is a connection's CLIENT TRACKING state. It is owned by the driver, except for redirectBroken.
-type tracked struct {
+type trackingState struct {
 	conn     *conn
 	client   *tracking.Client
 	prefixes []string // for broadcast mode
 	// redirect is the ID of the client that receives invalidations, or 0 for this client.
-	redirect                          uint64
-	broadcast, optIn, optOut, isQuiet bool
+	redirect                         uint64
+	broadcast, optIn, optOut, noLoop bool
 	// cachingSet records that CLIENT CACHING was sent for the next command.
-	given    bool
-	isBroken atomic.Bool // the redirect target has disconnected
+	cachingSet     bool
+	redirectBroken atomic.Bool // the redirect target has disconnected
 }
 
 // newTracker returns a tracker for b, or nil if b cannot report changes to keys.
-func trackedBy(b Backend) *tracking.Tracker {
+func newTracker(b Backend) *tracking.Tracker {
 	if source, ok := b.(tracking.Source); ok {
 		return tracking.New(source)
 	}
@@ -31,7 +31,7 @@ func trackedBy(b Backend) *tracking.Tracker {
 }
 
 // trackingCounts returns the size of the tracking table.
-func (s *Server) tracks() (c tracking.Counts) {
+func (s *Server) trackingCounts() (c tracking.Counts) {
 	if s.tracker != nil {
 		c = s.tracker.Counts()
 	}
@@ -39,15 +39,15 @@ func (s *Server) tracks() (c tracking.Counts) {
 }
 
 // track registers a backend call with the tracker if the client may cache its result or must be notified of its writes.
-func (t *tracked) track(call *command.Call) {
+func (t *trackingState) track(call *command.Call) {
 	var keys [][]byte
 	undeclared := false
-	if !t.optIn && !t.optOut || t.optIn && t.given || t.optOut && !t.given {
+	if !t.optIn && !t.optOut || t.optIn && t.cachingSet || t.optOut && !t.cachingSet {
 		keys, undeclared = keysRead(nil, call.Spec, call.Args), call.Spec.RunsUndeclaredScript(call.Args)
 	}
 	changed := t.keysChanged(call.Spec, call.Args)
-	clears := !t.isQuiet && deletesAll(call.Spec, call.Args)
-	if len(keys)+len(changed) > 0 || undeclared || clears || t.isQuiet && call.Spec.IsWrite() {
+	clears := !t.noLoop && deletesAll(call.Spec, call.Args)
+	if len(keys)+len(changed) > 0 || undeclared || clears || t.noLoop && call.Spec.IsWrite() {
 		w := t.client.Begin(keys, call.Spec.IsWrite())
 		w.Change(changed)
 		if undeclared {
@@ -56,7 +56,7 @@ func (t *tracked) track(call *command.Call) {
 		if clears {
 			w.Clear()
 		}
-		call.Witness = w
+		call.Observer = w
 		call.ReadAny = false // a stale replica could return a value whose invalidation was already sent
 	}
 }
@@ -66,18 +66,18 @@ func deletesAll(spec *command.Spec, args [][]byte) bool {
 	if !spec.IsWrite() {
 		return false
 	}
-	asked, _ := command.Asked(spec, args)
+	asked, _ := command.ClientCommand(spec, args)
 	return asked != nil && (asked.FullName == "flushall" || asked.FullName == "flushdb")
 }
 
 // keysChanged returns the keys that a command modifies, if the client wants invalidations for its own writes. It
 // excludes scripts and transactions, whose invalidations arrive slightly later, like those for other clients' writes.
-func (t *tracked) keysChanged(spec *command.Spec, args [][]byte) (keys [][]byte) {
-	if t.isQuiet || t.broadcast || !spec.IsWrite() || spec.Program != nil || strings.HasPrefix(spec.Name, "ringkv.run") {
+func (t *trackingState) keysChanged(spec *command.Spec, args [][]byte) (keys [][]byte) {
+	if t.noLoop || t.broadcast || !spec.IsWrite() || spec.Program != nil || strings.HasPrefix(spec.Name, "ringkv.run") {
 		return nil
 	}
 	for _, k := range spec.KeyArgs(args) {
-		if _, writes := k.Flags.Needs(); writes {
+		if _, writes := k.Flags.Permissions(); writes {
 			keys = append(keys, args[k.Index])
 		}
 	}
@@ -107,15 +107,15 @@ func keysRead(keys [][]byte, spec *command.Spec, args [][]byte) [][]byte {
 
 // endTracked finishes tracking a call. It is called once the reply's position in the output is fixed.
 func endTracked(call *command.Call) {
-	if w, ok := call.Witness.(*tracking.Call); ok {
+	if w, ok := call.Observer.(*tracking.Call); ok {
 		w.End(call.Out.IsError())
 	}
 }
 
 // afterCommand clears CLIENT CACHING, which applies to a single command or transaction.
-func (t *tracked) passed(spec *command.Spec) {
+func (t *trackingState) afterCommand(spec *command.Spec) {
 	if t.conn.multi == nil && (spec == nil || !strings.HasPrefix(spec.FullName, "client|")) {
-		t.given = false
+		t.cachingSet = false
 	}
 }
 
@@ -123,9 +123,9 @@ func (t *tracked) passed(spec *command.Spec) {
 const invalidationChannel = "__redis__:invalidate"
 
 // invalidate sends an invalidation for keys, or for all keys if keys is nil. Any goroutine may call it.
-func (t *tracked) tell(keys []string) {
+func (t *trackingState) invalidate(keys []string) {
 	if t.broadcast && keys != nil {
-		if keys = t.conn.knowable(keys); len(keys) == 0 {
+		if keys = t.conn.visibleKeys(keys); len(keys) == 0 {
 			return
 		}
 	}
@@ -136,8 +136,8 @@ func (t *tracked) tell(keys []string) {
 		s.mu.Unlock()
 	}
 	if to == nil {
-		t.isBroken.Store(true)
-		if t.conn.speaks() >= 3 {
+		t.redirectBroken.Store(true)
+		if t.conn.protocolVersion() >= 3 {
 			r := command.Reply{Buf: []byte(">2\r\n"), Proto: 3}
 			r.BulkString("tracking-redir-broken")
 			r.Int(int64(t.redirect))
@@ -145,7 +145,7 @@ func (t *tracked) tell(keys []string) {
 		}
 		return
 	}
-	r := command.Reply{Proto: to.speaks()}
+	r := command.Reply{Proto: to.protocolVersion()}
 	switch {
 	case r.Proto >= 3:
 		r.Buf = append(r.Buf, ">2\r\n"...)
@@ -169,17 +169,17 @@ func (t *tracked) tell(keys []string) {
 }
 
 // protocolVersion returns the client's RESP version. Any goroutine may call it.
-func (c *conn) speaks() uint8 {
+func (c *conn) protocolVersion() uint8 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.about.proto
+	return c.attrs.proto
 }
 
 // stopTracking ends CLIENT TRACKING.
 func (c *conn) stopTracking() {
-	if c.tracked != nil {
-		c.tracked.client.Remove()
-		c.tracked = nil
-		c.seenTracked.Store(nil)
+	if c.tracking != nil {
+		c.tracking.client.Remove()
+		c.tracking = nil
+		c.sharedTracking.Store(nil)
 	}
 }

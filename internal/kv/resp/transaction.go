@@ -15,7 +15,7 @@ import (
 // transaction holds the commands queued since MULTI. The keyed commands are combined into one backend command.
 // Connection-scoped commands run locally when its reply arrives, and all replies are merged in queue order.
 type transaction struct {
-	queue []queued
+	queue []queuedCommand
 	keyed command.Transaction
 	bytes int
 	// overhead is the memory that the commands use beyond their bytes. overBudget is set if they were dropped for lack
@@ -27,8 +27,8 @@ type transaction struct {
 	database int
 	// aborted is set if a command was rejected, which makes EXEC fail. abortReason is the error, if the client has not
 	// seen it yet.
-	refused bool
-	why     string
+	aborted     bool
+	abortReason string
 	// user is the user against which the commands were authorized.
 	user *access.User
 	// unsent are the indexes in queue of the PUBLISH commands since the last script that may publish. hidden are the indexes in keyed
@@ -36,8 +36,8 @@ type transaction struct {
 	unsent, hidden []int
 }
 
-// queued is a command of a transaction.
-type queued struct {
+// queuedCommand is a command of a transaction.
+type queuedCommand struct {
 	spec *command.Spec
 	args [][]byte // nil if the command is in transaction.keyed
 	sent bool     // a PUBLISH whose message a script sends
@@ -65,14 +65,14 @@ type step struct {
 
 // abortTransaction makes EXEC fail after a command was rejected. If the rejected command is EXEC itself, the
 // transaction is discarded immediately.
-func (c *conn) refuseTransaction(args [][]byte) {
+func (c *conn) abortTransaction(args [][]byte) {
 	if is(args[0], "EXEC") && (c.multi != nil || len(args) > 1 && c.user != nil) {
 		c.endTransaction()
-		why := strings.TrimPrefix(string(c.refusal.Buf[1:]), "ERR ")
-		c.refusal.Reset()
-		c.refusal.Error("EXECABORT Transaction discarded because of: " + why)
+		reason := strings.TrimPrefix(string(c.rejection.Buf[1:]), "ERR ")
+		c.rejection.Reset()
+		c.rejection.Error("EXECABORT Transaction discarded because of: " + reason)
 	} else if c.multi != nil {
-		c.multi.refused = true
+		c.multi.aborted = true
 	}
 }
 
@@ -81,16 +81,16 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 	t := c.multi
 	if spec.Flags&command.NoMulti != 0 {
 		r.Error("ERR Command not allowed inside a transaction")
-		t.refused = true
+		t.aborted = true
 		return
 	}
 	if !c.canQueue(spec) {
 		r.Error("ERR Command not allowed inside a transaction: '" + spec.FullName + "' does not operate on specific keys")
-		t.refused = true
+		t.aborted = true
 		return
 	}
-	if c.port.cluster && !c.readAny && c.moved(spec, args, r) {
-		t.refused = true
+	if c.port.cluster && !c.readAny && c.replyIfMoved(spec, args, r) {
+		t.aborted = true
 		return
 	}
 	for _, a := range args {
@@ -99,23 +99,23 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 	if t.bytes > c.server.options.MaxRequestBytes {
 		r.Error("ERR the transaction is too large: its commands are " +
 			"limited to " + strconv.Itoa(c.server.options.MaxRequestBytes) + " bytes")
-		t.refused = true
+		t.aborted = true
 		return
 	}
 	if err := c.reserveQueue(t, len(args)); err != nil {
 		r.Error("OOM " + err.Error())
-		t.refused = true
+		t.aborted = true
 		return
 	}
-	entry := queued{}
-	entry.spec, _ = command.Asked(spec, args)
+	entry := queuedCommand{}
+	entry.spec, _ = command.ClientCommand(spec, args)
 	if spec.Scope == command.Connection {
 		entry.args = make([][]byte, len(args))
 		for i, a := range args {
 			entry.args[i] = bytes.Clone(a)
 		}
 		if spec.FullName == "hello" {
-			if o, problem := parseHello(args, t.proto); problem == "" && c.knows(o) {
+			if o, errMsg := parseHello(args, t.proto); errMsg == "" && c.hasValidCredentials(o) {
 				t.proto = o.version
 			}
 		}
@@ -123,7 +123,7 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 			t.unsent = append(t.unsent, len(t.queue))
 		}
 		if spec == selectSpec {
-			t.selectLater(c, args)
+			t.queueSelect(c, args)
 		}
 	} else {
 		c.publishBefore(spec, args)
@@ -138,7 +138,7 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 // canQueue reports whether a command is allowed in a transaction. Commands on all keys are not allowed on the cluster
 // port, and keyListingCommands are allowed only for unrestricted users.
 func (c *conn) canQueue(spec *command.Spec) bool {
-	return spec.Scope == command.Connection || spec.FitsTransaction() || !c.port.cluster && (c.free || !slices.Contains(namingCommands, spec))
+	return spec.Scope == command.Connection || spec.FitsTransaction() || !c.port.cluster && (c.unrestricted || !slices.Contains(keyListingCommands, spec))
 }
 
 // MULTI
@@ -147,7 +147,7 @@ func multi(c *conn, _ [][]byte, r *command.Reply) {
 		r.Error("ERR MULTI calls can not be nested")
 		return
 	}
-	c.multi = &transaction{proto: c.proto, database: c.inDatabase(), user: c.user, keyed: command.Transaction{OneSlot: c.port.cluster}}
+	c.multi = &transaction{proto: c.proto, database: c.currentDatabase(), user: c.user, keyed: command.Transaction{OneSlot: c.port.cluster}}
 	c.queued.Store(0)
 	r.OK()
 }
@@ -181,22 +181,22 @@ func unwatch(c *conn, _ [][]byte, r *command.Reply) {
 }
 
 // WATCH key [key ...] inside MULTI. beginWatch handles all other cases.
-func watchRefused(_ *conn, _ [][]byte, r *command.Reply) {
+func rejectWatchInMulti(_ *conn, _ [][]byte, r *command.Reply) {
 	r.Error("ERR WATCH inside MULTI is not allowed")
 }
 
 // EXEC, when it needs no backend call.
-func execHere(c *conn, _ [][]byte, r *command.Reply) {
+func execLocal(c *conn, _ [][]byte, r *command.Reply) {
 	if c.multi == nil {
 		r.Error("ERR EXEC without MULTI")
 		return
 	}
 	t := c.endTransaction()
-	if t.why != "" {
-		r.Error("EXECABORT Transaction discarded because of: " + t.why)
+	if t.abortReason != "" {
+		r.Error("EXECABORT Transaction discarded because of: " + t.abortReason)
 		return
 	}
-	if t.refused {
+	if t.aborted {
 		r.Error("EXECABORT Transaction discarded because of previous errors.")
 		return
 	}
@@ -205,14 +205,14 @@ func execHere(c *conn, _ [][]byte, r *command.Reply) {
 
 // beginStep starts a backend call for WATCH or EXEC if one is needed, and reports whether it did.
 func (c *conn) beginStep(spec *command.Spec, args [][]byte) bool {
-	if t := c.multi; spec == execSpec && t != nil && t.user != c.user && c.forbids(t) {
-		t.refused, t.why = true, strings.TrimSpace(string(c.refusal.Buf[1:]))
+	if t := c.multi; spec == execSpec && t != nil && t.user != c.user && c.deniesTransaction(t) {
+		t.aborted, t.abortReason = true, strings.TrimSpace(string(c.rejection.Buf[1:]))
 	}
 	switch {
 	case spec == watchSpec && c.multi == nil:
 		c.beginWatch(args)
 		return true
-	case spec == execSpec && c.multi != nil && !c.multi.refused && (c.multi.keyed.Len() > 0 || len(c.watched) > 0):
+	case spec == execSpec && c.multi != nil && !c.multi.aborted && (c.multi.keyed.Len() > 0 || len(c.watched) > 0):
 		c.beginExec()
 		return true
 	}
@@ -221,12 +221,12 @@ func (c *conn) beginStep(spec *command.Spec, args [][]byte) bool {
 
 func (c *conn) submitStep(spec *command.Spec, args [][]byte, s step) {
 	g := &c.group
-	call := c.call(g.size, spec, args)
+	call := c.resetCall(g.size, spec, args)
 	g.size++
 	c.lastCommand.Store(s.spec)
 	g.remote = append(g.remote, call)
 	g.step = s
-	c.introduce(call)
+	c.attachClient(call)
 }
 
 // beginWatch fetches the current state of the keys. A cluster client's watched keys must share a slot, so a previously
@@ -246,7 +246,7 @@ func (c *conn) beginWatch(args [][]byte) {
 		}
 		r.Reset()
 		r.OK()
-	}, forbidden: func() bool { return c.mayNot(watchSpec, args) }})
+	}, forbidden: func() bool { return c.denies(watchSpec, args) }})
 }
 
 // watch adds a key to the watched keys unless it is already there.
@@ -265,7 +265,7 @@ func (c *conn) beginExec() {
 	t := c.endTransaction()
 	c.submitStep(spec, args, step{spec: execSpec, done: func(r *command.Reply) {
 		if elements, ok := command.Elements(r.Buf); ok && len(elements) == t.keyed.Len() {
-			c.executed(t, t.withoutHidden(elements), proto, r)
+			c.buildExecReply(t, t.withoutHidden(elements), proto, r)
 			return
 		}
 		for _, kind := range []string{"-OOM ", "-DISKFULL ", "-ERR "} {
@@ -274,11 +274,11 @@ func (c *conn) beginExec() {
 				r.Error("EXECABORT Transaction discarded because of: " + message[1:])
 			}
 		}
-	}, forbidden: func() bool { return c.forbids(t) }})
+	}, forbidden: func() bool { return c.deniesTransaction(t) }})
 }
 
 // buildExecReply builds the EXEC reply from the replies to the keyed commands.
-func (c *conn) executed(t *transaction, keyed [][]byte, proto uint8, r *command.Reply) {
+func (c *conn) buildExecReply(t *transaction, keyed [][]byte, proto uint8, r *command.Reply) {
 	if len(keyed) == len(t.queue) {
 		c.countQueued(t, keyed)
 		return // r is already the complete reply
@@ -293,7 +293,7 @@ func (c *conn) executed(t *transaction, keyed [][]byte, proto uint8, r *command.
 func (c *conn) finishTransaction(t *transaction, keyed [][]byte, r *command.Reply) {
 	c.countQueued(t, keyed)
 	r.Array(len(t.queue))
-	run := runOf{shard: c.shard, took: time.Since(c.began)}
+	run := statsBatch{shard: c.shard, took: time.Since(c.readAt)}
 	for _, q := range t.queue {
 		if q.args == nil {
 			r.Buf = append(r.Buf, keyed[0]...)
@@ -308,13 +308,13 @@ func (c *conn) finishTransaction(t *transaction, keyed [][]byte, r *command.Repl
 		}
 		run.add(q.spec, r.Buf[from:])
 	}
-	run.end()
+	run.flush()
 	c.awaitCounts(r)
 }
 
 // countQueued adds the keyed commands to the statistics.
 func (c *conn) countQueued(t *transaction, keyed [][]byte) {
-	run := runOf{shard: c.shard, took: time.Since(c.began)}
+	run := statsBatch{shard: c.shard, took: time.Since(c.readAt)}
 	for _, q := range t.queue {
 		if q.args != nil {
 			continue
@@ -325,19 +325,19 @@ func (c *conn) countQueued(t *transaction, keyed [][]byte) {
 		run.add(q.spec, keyed[0])
 		keyed = keyed[1:]
 	}
-	run.end()
+	run.flush()
 }
 
 // deniesTransaction reports whether the client has lost permission for any queued command, and if so sets c.rejection.
 // None of the commands is executed in that case.
-func (c *conn) forbids(t *transaction) bool {
-	if c.free {
+func (c *conn) deniesTransaction(t *transaction) bool {
+	if c.unrestricted {
 		return false
 	}
 	for _, q := range t.queue {
-		if q.args != nil && c.mayNot(q.spec, q.args) {
+		if q.args != nil && c.denies(q.spec, q.args) {
 			return true
 		}
 	}
-	return !t.keyed.Each(func(spec *command.Spec, args [][]byte) bool { return !c.mayNot(spec, args) })
+	return !t.keyed.Each(func(spec *command.Spec, args [][]byte) bool { return !c.denies(spec, args) })
 }

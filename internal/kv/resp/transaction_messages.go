@@ -19,7 +19,7 @@ func (c *conn) publishBefore(spec *command.Spec, args [][]byte) {
 	}
 	for _, i := range t.unsent {
 		q := &t.queue[i]
-		run, runArgs, ok := scripts.PublishBeside(spec, args, q.args)
+		run, runArgs, ok := scripts.PublishInPartitionOf(spec, args, q.args)
 		if !ok {
 			return
 		}
@@ -38,17 +38,17 @@ func (t *transaction) withoutHidden(replies [][]byte) [][]byte {
 }
 
 // countReceivers replies to a PUBLISH that a script has sent, with the number of subscribers to its channel.
-func (c *conn) countReceivers(q queued, r *command.Reply) {
-	s, question := c.server, [][]byte{[]byte("receivers"), q.args[1]}
+func (c *conn) countReceivers(q queuedCommand, r *command.Reply) {
+	s, query := c.server, [][]byte{[]byte("receivers"), q.args[1]}
 	if q.spec.Channels.Sharded {
-		question[0] = []byte("shardreceivers")
+		query[0] = []byte("shardreceivers")
 	}
 	total := make(chan int, 1)
-	c.uncounted = append(c.uncounted, uncounted{len(r.Buf), total})
+	c.pendingPublishes = append(c.pendingPublishes, pendingPublish{len(r.Buf), total})
 	go func() {
-		answers, sum := [][]byte{s.subscriptions.About(question)}, 0
-		if s.options.Messages != nil {
-			answers = append(answers, s.options.Messages.AskSubscribers(question)...)
+		answers, sum := [][]byte{s.subscriptions.Query(query)}, 0
+		if s.options.PubSub != nil {
+			answers = append(answers, s.options.PubSub.QuerySubscribers(query)...)
 		}
 		for _, answer := range answers {
 			if counts, _ := command.Integers(answer); len(counts) == 1 {
@@ -60,12 +60,12 @@ func (c *conn) countReceivers(q queued, r *command.Reply) {
 }
 
 // receivers returns how many subscriptions of this node match a channel.
-func (s *subscriptions) receivers(how listening, channel []byte) int {
-	n := s.clientsOf(how, channel)
+func (s *subscriptions) receivers(kind subscriptionKind, channel []byte) int {
+	n := s.subscriberCount(kind, channel)
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	for _, t := range s.topics[toPattern] {
-		if how == toChannel && command.GlobMatchWithin(t.name, channel, maxPatternSteps) {
+	for _, t := range s.topics[kindPattern] {
+		if kind == kindChannel && command.GlobMatchWithin(t.name, channel, maxPatternSteps) {
 			n += len(t.clients)
 		}
 	}

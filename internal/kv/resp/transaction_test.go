@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
-func TestTransactionsAnswerAsInRedis(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestTransactionReplies(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c, other := dial(t, address), dial(t, address)
 	c.do("EXEC", "-ERR EXEC without MULTI\r\n")
 	c.do("DISCARD", "-ERR DISCARD without MULTI\r\n")
@@ -77,8 +77,8 @@ func TestTransactionsAnswerAsInRedis(t *testing.T) {
 	c.expectClosed()
 }
 
-func TestCommandsOfTheConnectionTakeTheirPlaceInATransaction(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestConnectionCommandsKeepOrderInTransaction(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.send("MULTI\r\nGET absent\r\nCLIENT SETNAME me\r\nHELLO 3\r\nGET absent\r\nCLIENT GETNAME\r\nSELECT 16\r\nINCR n\r\nUNWATCH\r\nHELLO 2\r\nGET absent\r\nEXEC\r\nGET absent\r\n")
 	c.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 10) + "*10\r\n$-1\r\n+OK\r\n%7\r\n")
@@ -105,8 +105,8 @@ func TestCommandsOfTheConnectionTakeTheirPlaceInATransaction(t *testing.T) {
 	c.do("EXEC", "*2\r\n$1\r\nx\r\n$1\r\ny\r\n")
 }
 
-func TestATransactionMayConcernAllKeys(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+func TestTransactionAllowsKeyspaceCommands(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	text := "return 7"
 	digest := string(scripts.Digest([]byte(text)))
 	c := dial(t, address)
@@ -119,8 +119,8 @@ func TestATransactionMayConcernAllKeys(t *testing.T) {
 	c.do("EXEC", "*5\r\n+OK\r\n+OK\r\n:1\r\n+OK\r\n:0\r\n")
 }
 
-func TestWhatConcernsAllKeysIsRefusedInATransactionOfClusterClients(t *testing.T) {
-	_, address := startBoth(t, newFake(), threeNodes())
+func TestClusterTransactionRejectsKeyspaceCommands(t *testing.T) {
+	_, address := startBoth(t, newFakeBackend(), threeNodes())
 	for _, line := range []string{"DBSIZE", "FLUSHALL", "SCAN 0", "RANDOMKEY", "CLIENT REPLY OFF"} {
 		c := dial(t, address)
 		c.do("MULTI", "+OK\r\n")
@@ -133,7 +133,7 @@ func TestWhatConcernsAllKeysIsRefusedInATransactionOfClusterClients(t *testing.T
 }
 
 func TestATransactionMayNotGrowWithoutBound(t *testing.T) {
-	_, address := start(t, newFake(), Options{MaxBulkBytes: 1000, MaxRequestBytes: 2000})
+	_, address := startServer(t, newFakeBackend(), Options{MaxBulkBytes: 1000, MaxRequestBytes: 2000})
 	c := dial(t, address)
 	c.do("MULTI", "+OK\r\n")
 	line := "SET k " + strings.Repeat("x", 900)
@@ -145,12 +145,12 @@ func TestATransactionMayNotGrowWithoutBound(t *testing.T) {
 }
 
 // failingBackend fails the calls of one command with an error.
-type failing struct {
-	*fake
+type failingBackend struct {
+	*fakeBackend
 	name, message string
 }
 
-func (f *failing) Submit(calls []*command.Call) {
+func (f *failingBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		if c.Spec.Name == f.name {
 			c.Fail(f.message)
@@ -160,7 +160,7 @@ func (f *failing) Submit(calls []*command.Call) {
 	}
 }
 
-func TestErrorsOfAWholeTransaction(t *testing.T) {
+func TestExecBackendErrors(t *testing.T) {
 	for message, want := range map[string]string{
 		command.ErrOOM:               "-EXECABORT Transaction discarded because of: OOM command not allowed when used memory > 'maxmemory'.\r\n",
 		"DISKFULL no room":           "-EXECABORT Transaction discarded because of: DISKFULL no room\r\n",
@@ -169,18 +169,18 @@ func TestErrorsOfAWholeTransaction(t *testing.T) {
 		command.ErrCrossSlot:         "-" + command.ErrCrossSlot + "\r\n",
 		command.ClusterDown + " x":   "-" + command.ClusterDown + " x\r\n",
 	} {
-		_, address := start(t, &failing{newFake(), "ringkv.exec", message}, Options{})
+		_, address := startServer(t, &failingBackend{newFakeBackend(), "ringkv.exec", message}, Options{})
 		c := dial(t, address)
 		c.send("MULTI\r\nSET k v\r\nPING\r\nCLIENT SETNAME me\r\nEXEC\r\nCLIENT GETNAME\r\nEXEC\r\n")
 		c.expect("+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n" + want + "$-1\r\n-ERR EXEC without MULTI\r\n")
 	}
-	_, address := start(t, &failing{newFake(), "ringkv.watch", command.ErrCrossSlot}, Options{})
+	_, address := startServer(t, &failingBackend{newFakeBackend(), "ringkv.watch", command.ErrCrossSlot}, Options{})
 	dial(t, address).do("WATCH a b", "-"+command.ErrCrossSlot+"\r\n")
 }
 
-func TestPipelinedTransactionsKeepTheirPlace(t *testing.T) {
-	l := &lazy{fake: newFake()}
-	_, address := start(t, l, Options{})
+func TestPipelinedTransactionsKeepOrder(t *testing.T) {
+	l := &reorderingBackend{fakeBackend: newFakeBackend()}
+	_, address := startServer(t, l, Options{})
 	c := dial(t, address)
 	var in, want strings.Builder
 	for i := range 300 {
@@ -188,12 +188,12 @@ func TestPipelinedTransactionsKeepTheirPlace(t *testing.T) {
 		n := fmt.Sprint(11 + i)
 		fmt.Fprintf(&want, "+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:%s\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n$-1\r\n", n, len(n), n, len(n), n)
 	}
-	c.sendBeside(in.String())
+	c.sendAsync(in.String())
 	c.expect(want.String())
 }
 
 func TestTransactionsAreCountedWithTheirCommands(t *testing.T) {
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.send("MULTI\r\nSET k x\r\nINCR k\r\nPING\r\n")
 	c.expect("+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n")
@@ -212,9 +212,9 @@ func TestTransactionsAreCountedWithTheirCommands(t *testing.T) {
 }
 
 // Two clients send the same commands to ringkv and to Redis, in the same order.
-func TestTransactionsDoWhatTheyDoInRedis(t *testing.T) {
+func TestRandomTransactionsMatchRedis(t *testing.T) {
 	redisAddress := startRedis(t)
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	n := seed(t)
 	rounds := 20_000
 	if testing.Short() {

@@ -13,7 +13,7 @@ import (
 
 // Every Redis command that is missing from the command table gets the unknown command error and is mentioned in
 // docs/use/commands.md.
-func TestWhatIsNotSupportedGetsTheErrorForUnknownCommands(t *testing.T) {
+func TestUnsupportedCommandsAreUnknownAndDocumented(t *testing.T) {
 	theirs := redis.NewClient(&redis.Options{Addr: startRedis(t)})
 	defer theirs.Close()
 	names, err := theirs.CommandList(context.Background(), nil).Result()
@@ -26,7 +26,7 @@ func TestWhatIsNotSupportedGetsTheErrorForUnknownCommands(t *testing.T) {
 		documented[word] = true
 	}
 
-	_, address := start(t, newFake(), Options{})
+	_, address := startServer(t, newFakeBackend(), Options{})
 	for _, protocol := range []string{"2", "3"} {
 		c := dial(t, address)
 		c.send("HELLO " + protocol + "\r\n")

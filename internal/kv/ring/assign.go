@@ -55,7 +55,7 @@ func Assign(in AssignInput) Assignment {
 	for p := range out {
 		pl.fill(p)
 	}
-	pl.level()
+	pl.rebalance()
 	for p := range out {
 		out[p] = r.names(pl.ordered(p))
 	}

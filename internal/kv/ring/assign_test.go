@@ -68,7 +68,7 @@ func requireBalanced(t testing.TB, a Assignment, list []Member, partitions, rf i
 	}
 }
 
-func TestNoNodeHoldsMoreThanItsBoundOfCopies(t *testing.T) {
+func TestReplicaCountsAreWithinLoadBound(t *testing.T) {
 	for nodes := 3; nodes <= 30; nodes++ {
 		for _, partitions := range []int{64, 256, 1024} {
 			for rf := 1; rf <= 3; rf++ {
@@ -87,7 +87,7 @@ func TestNoNodeHoldsMoreThanItsBoundOfCopies(t *testing.T) {
 	}
 }
 
-func TestNoNodeHoldsMoreThanItsBoundOfRealKeys(t *testing.T) {
+func TestKeyCountsAreWithinLoadBound(t *testing.T) {
 	const partitions, rf, keys = 1024, 3, 400_000
 	perPartition := make([]int, partitions)
 	for i := range keys {
@@ -111,7 +111,7 @@ func TestNoNodeHoldsMoreThanItsBoundOfRealKeys(t *testing.T) {
 	t.Logf("fullest node over all sizes: %.3f of the average", worst)
 }
 
-func TestZonesAreSpreadAsEvenlyAsTheyCan(t *testing.T) {
+func TestReplicasAreSpreadEvenlyAcrossZones(t *testing.T) {
 	for _, zones := range [][]string{
 		{"a", "b", "c"},           // one each
 		{"a", "b"},                // fewer zones than replicas
@@ -130,7 +130,7 @@ func TestZonesAreSpreadAsEvenlyAsTheyCan(t *testing.T) {
 	}
 }
 
-func TestThreeZonesHoldOneCopyEachAndStayBalanced(t *testing.T) {
+func TestThreeZonesHoldOneReplicaEach(t *testing.T) {
 	for nodes := 3; nodes <= 30; nodes += 3 {
 		list := members(nodes, "a", "b", "c")
 		a := assign(nil, list, 256, 3)
@@ -150,7 +150,7 @@ func TestAssignIsStableUnderPermutation(t *testing.T) {
 	}
 }
 
-func TestWhoHoldsWhatDoesNotDependOnWhoLeads(t *testing.T) {
+func TestPlacementIsIndependentOfLeaders(t *testing.T) {
 	rnd := random(t)
 	list := members(6, "a", "b", "c")
 	for range 50 {
@@ -172,7 +172,7 @@ func TestWhoHoldsWhatDoesNotDependOnWhoLeads(t *testing.T) {
 	}
 }
 
-func TestAssignKeepsWhatIsRight(t *testing.T) {
+func TestAssignIsIdempotent(t *testing.T) {
 	for nodes := 1; nodes <= 12; nodes++ {
 		list := members(nodes, "a", "b", "c")
 		a := assign(nil, list, 64, 3)
@@ -266,7 +266,7 @@ func requireMinimal(t testing.TB, before, after Assignment, list []Member, parti
 	require.LessOrEqual(t, Moves(before, after), least+least/20, "moves; the least possible is %d (missing %d, shares %d)", least, missing, shares)
 }
 
-func TestHalfDoneMovesAreFinishedAndNotRedone(t *testing.T) {
+func TestReplanningAddsNoMoves(t *testing.T) {
 	rnd := random(t)
 	before := assign(nil, members(3), 64, 3)
 	list := members(5)
@@ -293,7 +293,7 @@ func TestHalfDoneMovesAreFinishedAndNotRedone(t *testing.T) {
 	require.Equal(t, total, done)
 }
 
-func TestACopyUnderWayIsKept(t *testing.T) {
+func TestLearnerIsKept(t *testing.T) {
 	before := assign(nil, members(3), 64, 3)
 	list := members(4)
 	want := assign(before, list, 64, 3)
@@ -324,7 +324,7 @@ func TestPreferredLeadersAreEven(t *testing.T) {
 	}
 }
 
-func TestLeadersStayUnlessTheBalanceSaysOtherwise(t *testing.T) {
+func TestLeadersMoveOnlyForBalance(t *testing.T) {
 	a := assign(nil, members(3), 64, 3)
 	after := assign(a, members(4), 64, 3)
 	moved, led := 0, 0
@@ -340,7 +340,7 @@ func TestLeadersStayUnlessTheBalanceSaysOtherwise(t *testing.T) {
 	require.LessOrEqual(t, moved, 22)
 }
 
-func TestLeadersAvoidsThoseThatMayNot(t *testing.T) {
+func TestLeadersSkipsIneligibleNodes(t *testing.T) {
 	a := assign(nil, members(4), 64, 3)
 	leaders := Leaders(a, firsts(a, 64), func(n string) bool { return n != "n2" })
 	for p, n := range leaders {
@@ -350,7 +350,7 @@ func TestLeadersAvoidsThoseThatMayNot(t *testing.T) {
 	require.Equal(t, make([]string, 64), Leaders(a, nil, func(string) bool { return false }))
 }
 
-func TestAssignTakesOddInput(t *testing.T) {
+func TestAssignHandlesUnusualInput(t *testing.T) {
 	require.Len(t, assign(nil, nil, 64, 3), 64)
 	one := assign([][]string{{"gone", "n0", "n0"}}, members(1), 64, 3)
 	requireValid(t, one, members(1), 64, 3)

@@ -49,75 +49,75 @@ func (l Layout) IsWhole(database int) bool { return database > 0 || l == Whole }
 // databasePrefix and the database number are prepended to the keys of single-partition databases, so that code that
 // handles keys need not know about databases. Keys of a spread database are stored without a prefix. The prefix is
 // unlikely to occur in a key by accident.
-const mark = "\x00\x9d\xe1kv\x07"
+const databasePrefix = "\x00\x9d\xe1kv\x07"
 
 // AppendStoredKey appends the stored name of a database's key to dst.
-func (l Layout) Stored(dst []byte, database int, key []byte) []byte {
+func (l Layout) AppendStoredKey(dst []byte, database int, key []byte) []byte {
 	if l.IsWhole(database) {
-		dst = append(append(dst, mark...), byte(database))
+		dst = append(append(dst, databasePrefix...), byte(database))
 	}
 	return append(dst, key...)
 }
 
 // DefaultDatabaseSlot returns the slot that stores the keys of database 0 whose names hash to the given slot.
-func (l Layout) Home(slot uint16) uint16 {
+func (l Layout) DefaultDatabaseSlot(slot uint16) uint16 {
 	if l == Whole {
-		return home(0)
+		return databaseSlot(0)
 	}
 	return slot
 }
 
 // Anchor returns the stored name that represents a database: the prefixed empty key, even if the database is spread. It
 // maps to the slot that holds all keys of a single-partition database.
-func Anchor(database int) []byte { return append([]byte(mark), byte(database)) }
+func Anchor(database int) []byte { return append([]byte(databasePrefix), byte(database)) }
 
 // ParseStoredKey splits a stored key into its database and its name in that database.
-func Named(stored []byte) (database int, key []byte) {
-	if !IsMarked(stored) {
+func ParseStoredKey(stored []byte) (database int, key []byte) {
+	if !HasDatabasePrefix(stored) {
 		return 0, stored
 	}
-	return int(stored[len(mark)]), stored[len(mark)+1:]
+	return int(stored[len(databasePrefix)]), stored[len(databasePrefix)+1:]
 }
 
 // Prefix returns the database prefix of a stored key, which is the same for all keys of a database.
 func Prefix(stored []byte) []byte {
-	_, name := Named(stored)
+	_, name := ParseStoredKey(stored)
 	return stored[:len(stored)-len(name)]
 }
 
 // Database returns the database of a stored key.
 func Database(stored []byte) int {
-	if !IsMarked(stored) {
+	if !HasDatabasePrefix(stored) {
 		return 0
 	}
-	return int(stored[len(mark)])
+	return int(stored[len(databasePrefix)])
 }
 
 // HasDatabasePrefix reports whether a name starts with the prefix of single-partition databases. Clients must not use
 // such names as keys.
-func IsMarked(name []byte) bool {
-	return len(name) > len(mark) && name[0] == mark[0] && string(name[:len(mark)]) == mark
+func HasDatabasePrefix(name []byte) bool {
+	return len(name) > len(databasePrefix) && name[0] == databasePrefix[0] && string(name[:len(databasePrefix)]) == databasePrefix
 }
 
 // IsWhole reports whether a stored key belongs to a single-partition database.
-func IsWhole(stored []byte) bool { return IsMarked(stored) }
+func IsWhole(stored []byte) bool { return HasDatabasePrefix(stored) }
 
 // databaseSlot returns the slot that holds all keys of a single-partition database.
-func home(database int) uint16 { return uint16(database % Databases * (Slots / Databases)) }
+func databaseSlot(database int) uint16 { return uint16(database % Databases * (Slots / Databases)) }
 
 // wholePartitionTag takes the place of the database number in a WholePartitionKey.
-const everything = 0xff
+const wholePartitionTag = 0xff
 
 // WholePartitionKey returns the pseudo-key that represents all keys of the partition that owns slot, after the given
 // number of splits of that partition.
-func Everything(slot uint16, splits int) []byte {
-	return append([]byte(mark), everything, byte(slot>>8), byte(slot), byte(splits))
+func WholePartitionKey(slot uint16, splits int) []byte {
+	return append([]byte(databasePrefix), wholePartitionTag, byte(slot>>8), byte(slot), byte(splits))
 }
 
 // SplitsOf returns the number of splits encoded in a WholePartitionKey.
-func SplitsOf(name []byte) int { return int(name[len(mark)+3]) }
+func SplitsOf(name []byte) int { return int(name[len(databasePrefix)+3]) }
 
 // IsWholePartitionKey reports whether name was returned by WholePartitionKey.
-func IsEverything(name []byte) bool {
-	return len(name) == len(mark)+4 && name[len(mark)] == everything && IsMarked(name)
+func IsWholePartitionKey(name []byte) bool {
+	return len(name) == len(databasePrefix)+4 && name[len(databasePrefix)] == wholePartitionTag && HasDatabasePrefix(name)
 }

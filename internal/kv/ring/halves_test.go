@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestHalvesStayAndNewNodesGetTheirShareOfThem(t *testing.T) {
+func TestSplitPartitionsMoveOnlyToNewNodes(t *testing.T) {
 	list := members(3)
 	before := assign(nil, list, 16, 3)
 	ranges := make([]Range, 32)

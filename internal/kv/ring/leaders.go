@@ -29,7 +29,7 @@ func Leaders(holders [][]string, current []string, eligible func(node string) bo
 		}
 		b.lead(p, least)
 	}
-	b.level()
+	b.rebalance()
 	out := make([]string, len(holders))
 	for p, n := range b.leader {
 		if n >= 0 {
@@ -41,7 +41,7 @@ func Leaders(holders [][]string, current []string, eligible func(node string) bo
 
 type leaderBalance struct {
 	nodes   []string       // sorted
-	at      map[string]int // index of each node in nodes
+	indexOf map[string]int // index of each node in nodes
 	holders [][]int        // by partition: the eligible nodes that hold it
 	leader  []int          // by partition; -1 for none
 	leads   [][]int        // by node: the partitions it leads
@@ -51,18 +51,18 @@ type leaderBalance struct {
 }
 
 func newLeaderBalance(holders [][]string, eligible func(string) bool) *leaderBalance {
-	b := &leaderBalance{holders: make([][]int, len(holders)), leader: make([]int, len(holders)), at: map[string]int{}}
+	b := &leaderBalance{holders: make([][]int, len(holders)), leader: make([]int, len(holders)), indexOf: map[string]int{}}
 	for _, list := range holders {
 		for _, node := range list {
-			if _, known := b.at[node]; !known && (eligible == nil || eligible(node)) {
-				b.at[node] = 0
+			if _, known := b.indexOf[node]; !known && (eligible == nil || eligible(node)) {
+				b.indexOf[node] = 0
 				b.nodes = append(b.nodes, node)
 			}
 		}
 	}
 	slices.Sort(b.nodes)
 	for i, node := range b.nodes {
-		b.at[node] = i
+		b.indexOf[node] = i
 	}
 	b.leads, b.holds = make([][]int, len(b.nodes)), make([][]int, len(b.nodes))
 	b.parent, b.via, b.queue = make([]int, len(b.nodes)), make([]int, len(b.nodes)), make([]int, 0, len(b.nodes))
@@ -80,7 +80,7 @@ func newLeaderBalance(holders [][]string, eligible func(string) bool) *leaderBal
 
 // index returns the index of an eligible node, or -1.
 func (b *leaderBalance) index(node string) int {
-	if i, ok := b.at[node]; ok {
+	if i, ok := b.indexOf[node]; ok {
 		return i
 	}
 	return -1
@@ -95,7 +95,7 @@ func (b *leaderBalance) lead(p, n int) {
 }
 
 // rebalance transfers leaderships along shortest paths until they are balanced or no path helps.
-func (b *leaderBalance) level() {
+func (b *leaderBalance) rebalance() {
 	if len(b.nodes) == 0 {
 		return
 	}
@@ -119,7 +119,7 @@ func (b *leaderBalance) level() {
 			return
 		}
 		over := len(b.leads[worst]) > ceil
-		if !b.pass(worst, over, floor, ceil) {
+		if !b.transferOne(worst, over, floor, ceil) {
 			stuck[worst] = true
 		}
 	}
@@ -127,7 +127,7 @@ func (b *leaderBalance) level() {
 
 // transferOne moves one leadership away from start if over is set, and otherwise to it. It searches breadth-first for
 // the nearest node that can absorb the change, and reports whether it found one.
-func (b *leaderBalance) pass(start int, over bool, floor, ceil int) bool {
+func (b *leaderBalance) transferOne(start int, over bool, floor, ceil int) bool {
 	parent, via := b.parent, b.via
 	for n := range parent {
 		parent[n] = -1
@@ -146,7 +146,7 @@ func (b *leaderBalance) pass(start int, over bool, floor, ceil int) bool {
 			}
 			return true
 		}
-		b.neighbours(n, over, func(next, p int) {
+		b.neighbors(n, over, func(next, p int) {
 			if parent[next] < 0 {
 				parent[next], via[next] = n, p
 				queue = append(queue, next)
@@ -158,7 +158,7 @@ func (b *leaderBalance) pass(start int, over bool, floor, ceil int) bool {
 
 // neighbors calls fn for each node and partition for which the node could take the leadership from n if over is set, or
 // otherwise give it to n.
-func (b *leaderBalance) neighbours(n int, over bool, fn func(next, partition int)) {
+func (b *leaderBalance) neighbors(n int, over bool, fn func(next, partition int)) {
 	if over {
 		for _, p := range b.leads[n] {
 			for _, next := range b.holders[p] {

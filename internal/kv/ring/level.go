@@ -6,7 +6,7 @@ import "slices"
 // constraints allow. Each round takes the most imbalanced member and shifts one replica along the chain of members that
 // creates the fewest new replicas. This is the successive shortest path algorithm for minimum-cost flow, using a 0-1
 // breadth-first search.
-func (pl *placer) level() {
+func (pl *placer) rebalance() {
 	stuck := make([]bool, len(pl.held))
 	for {
 		worst, by, over := -1, 0, false
@@ -24,7 +24,7 @@ func (pl *placer) level() {
 		if worst < 0 {
 			return
 		}
-		if chain := pl.chain(worst, over); chain == nil || !pl.pass(chain) {
+		if chain := pl.findChain(worst, over); chain == nil || !pl.applyChain(chain) {
 			stuck[worst] = true
 		}
 	}
@@ -35,7 +35,7 @@ type hop struct{ partition, from, to int }
 
 // applyChain applies all hops of a chain or none, and reports which. A chain that uses a partition twice can invalidate
 // its own later hop.
-func (pl *placer) pass(chain []hop) bool {
+func (pl *placer) applyChain(chain []hop) bool {
 	for i, h := range chain {
 		if !pl.has[h.partition*len(pl.held)+h.from] || !pl.allowed(h) {
 			for _, done := range slices.Backward(chain[:i]) {
@@ -71,9 +71,9 @@ func (pl *placer) cost(h hop) int {
 
 // findChain finds the cheapest chain of hops that moves a replica away from start if out is set, and otherwise to it.
 // The hops are in an order in which they can be applied. The chain ends at a member that can absorb the change.
-func (pl *placer) chain(start int, out bool) []hop {
+func (pl *placer) findChain(start int, out bool) []hop {
 	if out {
-		if h := pl.direct(start); h != nil {
+		if h := pl.directHop(start); h != nil {
 			return []hop{*h}
 		}
 	}
@@ -83,11 +83,11 @@ func (pl *placer) chain(start int, out bool) []hop {
 // directHop is a fast path that finds the same single hop as search, to a member with the least surplus. It matters
 // when a cluster grows tenfold and thousands of replicas move this way. It returns nil if there is no such hop, or if a
 // zero-cost path might exist.
-func (pl *placer) direct(start int) *hop {
+func (pl *placer) directHop(start int) *hop {
 	least := -1
 	for m := range pl.held {
-		ends := m != start && pl.ends(m, true)
-		if pl.fresh[m] > 0 && (m == start || pl.lost[m] > 0) || pl.lost[m] > 0 && ends {
+		ends := m != start && pl.canEndChain(m, true)
+		if pl.added[m] > 0 && (m == start || pl.removed[m] > 0) || pl.removed[m] > 0 && ends {
 			return nil
 		}
 		if ends && (least < 0 || pl.surplus(m) < pl.surplus(least)) {
@@ -99,7 +99,7 @@ func (pl *placer) direct(start int) *hop {
 	}
 	for _, p := range pl.held[start] {
 		for m := least; m < len(pl.held); m++ {
-			if m != start && pl.ends(m, true) && pl.surplus(m) == pl.surplus(least) && pl.allowed(hop{p, start, m}) {
+			if m != start && pl.canEndChain(m, true) && pl.surplus(m) == pl.surplus(least) && pl.allowed(hop{p, start, m}) {
 				return pl.closest(start, m)
 			}
 		}
@@ -119,7 +119,7 @@ func (pl *placer) closest(from, to int) (best *hop) {
 
 // search implements findChain for the general case.
 func (pl *placer) search(start int, out bool) []hop {
-	s := newSearch(len(pl.held), start)
+	s := newFrontier(len(pl.held), start)
 	end := -1
 	for m := s.next(); m >= 0; m = s.next() {
 		if end >= 0 && s.distance[m] >= s.distance[end] {
@@ -130,10 +130,10 @@ func (pl *placer) search(start int, out bool) []hop {
 			if !out {
 				next = h.from
 			}
-			if !s.reach(m, next, h, pl.cost(h), pl.closer) {
+			if !s.relax(m, next, h, pl.cost(h), pl.closer) {
 				return
 			}
-			if pl.ends(next, out) && next != start && (end < 0 || s.distance[next] < s.distance[end] ||
+			if pl.canEndChain(next, out) && next != start && (end < 0 || s.distance[next] < s.distance[end] ||
 				s.distance[next] == s.distance[end] && pl.betterEnd(next, end, out)) {
 				end = next
 			}
@@ -149,7 +149,7 @@ func (pl *placer) search(start int, out bool) []hop {
 	return chain
 }
 
-func (pl *placer) ends(m int, out bool) bool {
+func (pl *placer) canEndChain(m int, out bool) bool {
 	if out {
 		return pl.load(m) < pl.ceil[m]
 	}
@@ -205,7 +205,7 @@ type frontier struct {
 
 const unreached = int(^uint(0) >> 1)
 
-func newSearch(n, start int) *frontier {
+func newFrontier(n, start int) *frontier {
 	s := &frontier{distance: make([]int, n), parent: make([]int, n), via: make([]hop, n), done: make([]bool, n)}
 	for i := range s.distance {
 		s.distance[i] = unreached
@@ -235,7 +235,7 @@ func (s *frontier) next() int {
 
 // relax records that next is reachable from m through h. It returns false if an equally good or better path is already
 // known.
-func (s *frontier) reach(m, next int, h hop, cost int, closer func(a, b hop) bool) bool {
+func (s *frontier) relax(m, next int, h hop, cost int, closer func(a, b hop) bool) bool {
 	if s.done[next] {
 		return false
 	}

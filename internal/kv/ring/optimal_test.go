@@ -11,7 +11,7 @@ import (
 
 // TestMovementMatchesMinCostFlow compares Assign with a minimum-cost flow through partitions, zones and members under
 // the same bounds, for random changes of members, zones and replication factor.
-func TestMovementIsThatOfAnOptimalFlow(t *testing.T) {
+func TestMovementMatchesMinCostFlow(t *testing.T) {
 	rnd := random(t)
 	moves, least := 0, 0
 	for range 300 {
@@ -57,25 +57,25 @@ func randomMembers(rnd *rand.Rand, zones []string) []Member {
 // optimalMoves returns the minimum number of new replicas for a placement within the placer's bounds, and whether such
 // a placement exists.
 func optimalMoves(pl *placer) (moves int, feasible bool) {
-	const must = -1000 // the cost of a unit of flow that a lower bound requires
+	const mandatoryCost = -1000 // the cost of a unit of flow that a lower bound requires
 	f := &flow{}
 	source, sink := f.node(), f.node()
 	members := make([]int, len(pl.held))
-	musts := 0
+	mandatory := 0
 	for m := range members {
 		members[m] = f.node()
-		f.edge(members[m], sink, pl.floor[m], must)
+		f.edge(members[m], sink, pl.floor[m], mandatoryCost)
 		f.edge(members[m], sink, pl.bound[m]-pl.floor[m], 0)
-		musts += pl.floor[m]
+		mandatory += pl.floor[m]
 	}
 	for p := range pl.partitions {
 		partition := f.node()
 		f.edge(source, partition, pl.rf, 0)
 		for z := range pl.ring.zones {
 			zone := f.node()
-			f.edge(partition, zone, pl.low[z], must)
+			f.edge(partition, zone, pl.low[z], mandatoryCost)
 			f.edge(partition, zone, pl.high[z]-pl.low[z], 0)
-			musts += pl.low[z]
+			mandatory += pl.low[z]
 			for m := range members {
 				if pl.ring.zone[m] != z {
 					continue
@@ -89,8 +89,8 @@ func optimalMoves(pl *placer) (moves int, feasible bool) {
 		}
 	}
 	amount, cost := f.cheapest(source, sink, pl.partitions*pl.rf)
-	moves = cost - must*musts
-	return moves, amount == pl.partitions*pl.rf && moves >= 0 && moves < -must
+	moves = cost - mandatoryCost*mandatory
+	return moves, amount == pl.partitions*pl.rf && moves >= 0 && moves < -mandatoryCost
 }
 
 // flow is a network for computing minimum-cost flows by successive shortest paths.
@@ -100,17 +100,17 @@ type flow struct {
 }
 
 // flowEdge is an edge of the residual graph. Edges i and i^1 are each other's reverse.
-type flowEdge struct{ to, room, cost int }
+type flowEdge struct{ to, capacity, cost int }
 
 func (f *flow) node() int {
 	f.out = append(f.out, nil)
 	return len(f.out) - 1
 }
 
-func (f *flow) edge(from, to, room, cost int) {
+func (f *flow) edge(from, to, capacity, cost int) {
 	f.out[from] = append(f.out[from], len(f.edges))
 	f.out[to] = append(f.out[to], len(f.edges)+1)
-	f.edges = append(f.edges, flowEdge{to, room, cost}, flowEdge{from, 0, -cost})
+	f.edges = append(f.edges, flowEdge{to, capacity, cost}, flowEdge{from, 0, -cost})
 }
 
 // cheapest sends up to want units of flow and returns the amount sent and its cost.
@@ -121,8 +121,8 @@ func (f *flow) cheapest(source, sink, want int) (sent, cost int) {
 			return sent, cost
 		}
 		for n := sink; n != source; n = f.edges[via[n]^1].to {
-			f.edges[via[n]].room--
-			f.edges[via[n]^1].room++
+			f.edges[via[n]].capacity--
+			f.edges[via[n]^1].capacity++
 		}
 		cost += distance[sink]
 	}
@@ -139,7 +139,7 @@ func (f *flow) shortest(source int) (distance, via []int) {
 		n := queue[0]
 		queued[n] = false
 		for _, e := range f.out[n] {
-			if to, d := f.edges[e].to, distance[n]+f.edges[e].cost; f.edges[e].room > 0 && d < distance[to] {
+			if to, d := f.edges[e].to, distance[n]+f.edges[e].cost; f.edges[e].capacity > 0 && d < distance[to] {
 				distance[to], via[to] = d, e
 				if !queued[to] {
 					queued[to] = true
@@ -152,7 +152,7 @@ func (f *flow) shortest(source int) (distance, via []int) {
 }
 
 // TestDirectHopMatchesSearch checks that the fast path finds the same hop as the full search.
-func TestTheShortWayIsThatOfTheSearch(t *testing.T) {
+func TestDirectHopMatchesSearch(t *testing.T) {
 	rnd := random(t)
 	found := 0
 	for range 100 {
@@ -165,9 +165,9 @@ func TestTheShortWayIsThatOfTheSearch(t *testing.T) {
 			pl.shrink(p)
 		}
 		for m := range pl.held {
-			for h := pl.direct(m); h != nil && pl.load(m) > pl.bound[m]; h = pl.direct(m) {
+			for h := pl.directHop(m); h != nil && pl.load(m) > pl.bound[m]; h = pl.directHop(m) {
 				require.Equal(t, pl.search(m, true), []hop{*h})
-				require.True(t, pl.pass([]hop{*h}))
+				require.True(t, pl.applyChain([]hop{*h}))
 				found++
 			}
 		}

@@ -25,8 +25,8 @@ type placer struct {
 	has      []bool
 	inZone   []int   // [partition*zones+zone]: replicas in current
 	held     [][]int // by member: partitions in current
-	fresh    []int   // by member: number of partitions in current only
-	lost     []int   // by member: number of partitions in previous only
+	added    []int   // by member: number of partitions in current only
+	removed  []int   // by member: number of partitions in previous only
 
 	distances [][]uint64 // by member, by partition; computed lazily
 }
@@ -40,21 +40,21 @@ func newPlacer(r *Ring, in AssignInput) *placer {
 		previous: make([][]int, partitions), current: make([][]int, partitions),
 		had: make([]bool, partitions*n), has: make([]bool, partitions*n),
 		inZone: make([]int, partitions*r.zones), held: make([][]int, n),
-		distances: make([][]uint64, n), fresh: make([]int, n), lost: make([]int, n),
+		distances: make([][]uint64, n), added: make([]int, n), removed: make([]int, n),
 	}
-	pl.place(ranges)
+	pl.initPoints(ranges)
 	nodes := make([]int, r.zones)
 	for _, z := range r.zone {
 		nodes[z]++
 	}
-	pl.low, pl.high = spread(nodes, pl.rf)
+	pl.low, pl.high = zoneLimits(nodes, pl.rf)
 	pl.share = shares(r, pl.low, pl.high, partitions, pl.rf)
 	loadBound := in.LoadBound
 	if loadBound == 0 {
 		loadBound = DefaultLoadBound
 	}
 	for m, share := range pl.share {
-		pl.floor[m], pl.ceil[m], pl.bound[m] = wholeBounds(share, loadBound)
+		pl.floor[m], pl.ceil[m], pl.bound[m] = integerBounds(share, loadBound)
 	}
 	index := make(map[string]int, n)
 	for i, m := range r.members {
@@ -64,7 +64,7 @@ func newPlacer(r *Ring, in AssignInput) *placer {
 		for _, name := range in.Previous[p] {
 			if m, ok := index[name]; ok && !pl.had[p*n+m] {
 				pl.had[p*n+m] = true
-				pl.lost[m]++
+				pl.removed[m]++
 				pl.previous[p] = append(pl.previous[p], m)
 			}
 		}
@@ -78,7 +78,7 @@ func newPlacer(r *Ring, in AssignInput) *placer {
 }
 
 // initPoints computes the partitions' points on the ring.
-func (pl *placer) place(ranges []Range) {
+func (pl *placer) initPoints(ranges []Range) {
 	for p, slots := range ranges {
 		pl.points = append(pl.points, slotPoint(uint16(slots.First)))
 		pl.clockwise = append(pl.clockwise, p)
@@ -99,9 +99,9 @@ func (pl *placer) add(p, m int) {
 	pl.held[m] = append(pl.held[m], p)
 	pl.current[p] = append(pl.current[p], m)
 	if pl.had[p*len(pl.held)+m] {
-		pl.lost[m]--
+		pl.removed[m]--
 	} else {
-		pl.fresh[m]++
+		pl.added[m]++
 	}
 }
 
@@ -111,9 +111,9 @@ func (pl *placer) remove(p, m int) {
 	pl.held[m] = without(pl.held[m], p)
 	pl.current[p] = without(pl.current[p], m)
 	if pl.had[p*len(pl.held)+m] {
-		pl.lost[m]++
+		pl.removed[m]++
 	} else {
-		pl.fresh[m]--
+		pl.added[m]--
 	}
 }
 
@@ -141,7 +141,7 @@ func (pl *placer) shrink(p int) {
 			if crowded && count <= pl.high[z] || count <= pl.low[z] {
 				continue
 			}
-			if worst < 0 || pl.drops(p, m, worst) {
+			if worst < 0 || pl.dropsBefore(p, m, worst) {
 				worst = m
 			}
 		}
@@ -152,7 +152,7 @@ func (pl *placer) shrink(p int) {
 // dropsBefore reports whether p should lose its replica on a before the one on b: first on the more loaded node, then
 // on the less preferred one. Leadership is deliberately ignored. The coordinator transfers leadership before it removes
 // a replica and replans in between, so a plan that depended on the leader would never converge.
-func (pl *placer) drops(p, a, b int) bool {
+func (pl *placer) dropsBefore(p, a, b int) bool {
 	if sa, sb := pl.surplus(a), pl.surplus(b); sa != sb {
 		return sa > sb
 	}
@@ -170,25 +170,25 @@ func (pl *placer) distance(p, m int) uint64 {
 // fill adds the replicas that p lacks, in order of preference, skipping members that already have their share.
 func (pl *placer) fill(p int) {
 	for len(pl.current[p]) < pl.rf {
-		below, room, least := -1, -1, -1
+		belowFloor, belowCeil, least := -1, -1, -1
 		pl.ring.walk(pl.points[p], func(m int) bool {
 			switch {
 			case !pl.fits(p, m):
 			case pl.load(m) < pl.floor[m]:
-				below = m
+				belowFloor = m
 				return false
-			case room < 0 && pl.load(m) < pl.ceil[m]:
-				room = m
+			case belowCeil < 0 && pl.load(m) < pl.ceil[m]:
+				belowCeil = m
 			case least < 0 || pl.surplus(m) < pl.surplus(least):
 				least = m
 			}
 			return true
 		})
 		switch {
-		case below >= 0:
-			pl.add(p, below)
-		case room >= 0:
-			pl.add(p, room)
+		case belowFloor >= 0:
+			pl.add(p, belowFloor)
+		case belowCeil >= 0:
+			pl.add(p, belowCeil)
 		default:
 			pl.add(p, least) // rebalance will move it
 		}

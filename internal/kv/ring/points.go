@@ -9,5 +9,5 @@ func (r *Ring) Points(id string) []uint64 {
 	if i < 0 {
 		return nil
 	}
-	return r.own[i]
+	return r.positions[i]
 }

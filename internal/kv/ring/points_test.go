@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAKeyBelongsToTheNextVirtualNodeClockwise(t *testing.T) {
+func TestKeyBelongsToNextVirtualNodeClockwise(t *testing.T) {
 	r := New([]Member{{ID: "a"}, {ID: "b", Weight: 2}, {ID: "c"}}, 16)
 	require.Len(t, r.Points("a"), 16)
 	require.Len(t, r.Points("b"), 32)

@@ -31,29 +31,29 @@ type Split struct {
 }
 
 // SlotMap maps partitions to their slot ranges.
-type Division struct {
+type SlotMap struct {
 	// Ranges holds the slots of each partition. The child of a pending split has none.
 	Ranges []Range
 	// SplitCounts holds the number of times each partition has been split.
-	Times []int
+	SplitCounts []int
 
-	first  int
-	splits []Split
+	initial int
+	splits  []Split
 }
 
 // NewSlotMap returns the slot map after a sequence of splits. initial is the original number of partitions, a power of
 // two, each with an equal range. Each split creates the next partition. Completions can be reported in any order, so a
 // split also counts as done if a later split of its parent or of its child is done.
-func Divide(first int, splits []Split) *Division {
+func NewSlotMap(initial int, splits []Split) *SlotMap {
 	splits = slices.Clone(splits)
 	later := map[uint32]bool{}
 	for i, s := range slices.Backward(splits) {
-		if s.Done || later[s.Parent] || later[uint32(first+i)] {
+		if s.Done || later[s.Parent] || later[uint32(initial+i)] {
 			splits[i].Done, later[s.Parent] = true, true
 		}
 	}
-	d := &Division{Ranges: make([]Range, first, first+len(splits)), Times: make([]int, first+len(splits)), first: first, splits: splits}
-	span := Slots / first
+	d := &SlotMap{Ranges: make([]Range, initial, initial+len(splits)), SplitCounts: make([]int, initial+len(splits)), initial: initial, splits: splits}
+	span := Slots / initial
 	for p := range d.Ranges {
 		d.Ranges[p] = Range{p * span, (p + 1) * span}
 	}
@@ -64,14 +64,14 @@ func Divide(first int, splits []Split) *Division {
 		}
 		lower, upper := d.Ranges[s.Parent].Halves()
 		d.Ranges[s.Parent] = lower
-		d.Times[s.Parent]++
+		d.SplitCounts[s.Parent]++
 		d.Ranges = append(d.Ranges, upper)
 	}
 	return d
 }
 
 // Partitions returns the number of partitions that have slots.
-func (d *Division) Partitions() (n int) {
+func (d *SlotMap) Partitions() (n int) {
 	for p := range d.Ranges {
 		if d.Exists(uint32(p)) {
 			n++
@@ -81,41 +81,41 @@ func (d *Division) Partitions() (n int) {
 }
 
 // Exists reports whether a partition has slots.
-func (d *Division) Exists(partition uint32) bool { return d.Ranges[partition].Len() > 0 }
+func (d *SlotMap) Exists(partition uint32) bool { return d.Ranges[partition].Len() > 0 }
 
 // CurrentOwner returns the partition itself if it exists, and otherwise the ancestor that currently owns its future
 // slots.
-func (d *Division) Stand(partition uint32) uint32 {
-	for int(partition) >= d.first && !d.Exists(partition) {
-		partition = d.splits[int(partition)-d.first].Parent
+func (d *SlotMap) CurrentOwner(partition uint32) uint32 {
+	for int(partition) >= d.initial && !d.Exists(partition) {
+		partition = d.splits[int(partition)-d.initial].Parent
 	}
 	return partition
 }
 
 // Parent returns the partition that a partition was split from, or false for an initial partition.
-func (d *Division) Parent(partition uint32) (uint32, bool) {
-	if int(partition) < d.first {
+func (d *SlotMap) Parent(partition uint32) (uint32, bool) {
+	if int(partition) < d.initial {
 		return 0, false
 	}
-	return d.splits[int(partition)-d.first].Parent, true
+	return d.splits[int(partition)-d.initial].Parent, true
 }
 
 // Successors returns the partitions that now own the slots that a partition had after the given number of splits.
-func (d *Division) Since(partition uint32, times int) []uint32 {
+func (d *SlotMap) Successors(partition uint32, splits int) []uint32 {
 	out, seen := []uint32{partition}, 0
 	for i, s := range d.splits {
 		if s.Parent != partition || !s.Done {
 			continue
 		}
-		if seen++; seen > times {
-			out = append(out, d.Since(uint32(d.first+i), 0)...)
+		if seen++; seen > splits {
+			out = append(out, d.Successors(uint32(d.initial+i), 0)...)
 		}
 	}
 	return out
 }
 
 // InOrder returns the partitions that have slots, in slot order.
-func (d *Division) InOrder() []uint32 {
+func (d *SlotMap) InOrder() []uint32 {
 	out := make([]uint32, 0, len(d.Ranges))
 	for p := range d.Ranges {
 		if d.Exists(uint32(p)) {

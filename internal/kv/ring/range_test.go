@@ -6,14 +6,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPartitionsThatWereSplitShareTheirSlots(t *testing.T) {
+func TestSplitsDivideSlotRanges(t *testing.T) {
 	splits := []Split{{Parent: 1, Done: true}, {Parent: 4, Done: true}, {Parent: 1, Done: true}, {Parent: 0}}
-	d := Divide(4, splits)
+	d := NewSlotMap(4, splits)
 	ranges := d.Ranges
 	require.Equal(t, []Range{{0, 4096}, {4096, 5120}, {8192, 12288}, {12288, 16384}, {6144, 7168}, {7168, 8192}, {5120, 6144}, {}}, ranges)
-	require.Equal(t, []int{0, 2, 0, 0, 1, 0, 0, 0}, d.Times)
-	require.EqualValues(t, 0, d.Stand(7))
-	require.EqualValues(t, 6, d.Stand(6))
+	require.Equal(t, []int{0, 2, 0, 0, 1, 0, 0, 0}, d.SplitCounts)
+	require.EqualValues(t, 0, d.CurrentOwner(7))
+	require.EqualValues(t, 6, d.CurrentOwner(6))
 	owners := Owners(ranges)
 	for slot := range uint16(Slots) {
 		require.True(t, ranges[owners[slot]].Has(slot), "slot %d", slot)
@@ -22,20 +22,20 @@ func TestPartitionsThatWereSplitShareTheirSlots(t *testing.T) {
 
 func TestWithoutSplitsPartitionsAreEven(t *testing.T) {
 	for partitions := 1; partitions <= Slots; partitions *= 2 {
-		owners := Owners(Divide(partitions, nil).Ranges)
+		owners := Owners(NewSlotMap(partitions, nil).Ranges)
 		for slot := range uint16(Slots) {
 			require.EqualValues(t, Partition(slot, partitions), owners[slot])
 		}
 	}
 }
 
-func TestASplitIsDoneIfALaterOneIs(t *testing.T) {
+func TestLaterSplitImpliesEarlierIsDone(t *testing.T) {
 	known := []Split{{Parent: 0}, {Parent: 1}, {Parent: 0, Done: true}, {Parent: 3, Done: true}}
 	all := []Split{{Parent: 0, Done: true}, {Parent: 1, Done: true}, {Parent: 0, Done: true}, {Parent: 3, Done: true}}
-	require.Equal(t, Divide(2, all).Ranges, Divide(2, known).Ranges)
+	require.Equal(t, NewSlotMap(2, all).Ranges, NewSlotMap(2, known).Ranges)
 }
 
-func TestASingleSlotIsNotDivided(t *testing.T) {
+func TestSingleSlotIsNotDivided(t *testing.T) {
 	lower, upper := Range{7, 8}.Halves()
 	require.Equal(t, Range{7, 8}, lower)
 	require.Zero(t, upper.Len())

@@ -39,10 +39,10 @@ type Member struct {
 
 // Ring is an immutable consistent hash ring. It is safe for concurrent use.
 type Ring struct {
-	members []Member // sorted by ID, without duplicates
-	zone    []int    // by member: index of its zone in the sorted list of zones
-	zones   int
-	own     [][]uint64 // by member: the positions of its virtual nodes, sorted
+	members   []Member // sorted by ID, without duplicates
+	zone      []int    // by member: index of its zone in the sorted list of zones
+	zones     int
+	positions [][]uint64 // by member: the positions of its virtual nodes, sorted
 
 	once   sync.Once // builds points lazily; a placement that changes nothing does not need them
 	points []point   // all virtual nodes, sorted by position
@@ -58,7 +58,7 @@ type point struct {
 func New(members []Member, virtualNodes int) *Ring {
 	virtualNodes = max(virtualNodes, 1)
 	r := &Ring{members: distinct(members)}
-	r.own = make([][]uint64, len(r.members))
+	r.positions = make([][]uint64, len(r.members))
 	r.indexZones()
 	for i, m := range r.members {
 		count := virtualNodes * max(m.Weight, 1)
@@ -68,7 +68,7 @@ func New(members []Member, virtualNodes int) *Ring {
 			positions[v] = mix(seed + uint64(v)*0x9e3779b97f4a7c15)
 		}
 		slices.Sort(positions)
-		r.own[i] = positions
+		r.positions[i] = positions
 	}
 	return r
 }
@@ -76,7 +76,7 @@ func New(members []Member, virtualNodes int) *Ring {
 // sorted returns all virtual nodes in ring order.
 func (r *Ring) sorted() []point {
 	r.once.Do(func() {
-		for i, positions := range r.own {
+		for i, positions := range r.positions {
 			for _, position := range positions {
 				r.points = append(r.points, point{position, int32(i)})
 			}
@@ -198,7 +198,7 @@ func after(points []point, position uint64) int {
 // distances returns, by partition, the clockwise distance from the partition's point to the member's next virtual node.
 // A smaller distance means a stronger preference. clockwise lists the partitions in the order of their points.
 func (r *Ring) distances(points []uint64, clockwise []int, member int) []uint64 {
-	own, next := r.own[member], 0
+	own, next := r.positions[member], 0
 	out := make([]uint64, len(points))
 	for _, p := range clockwise { // own is also in ring order
 		position := points[p]

@@ -71,7 +71,7 @@ func TestNodeIsTheFirstOfNodes(t *testing.T) {
 	}
 }
 
-func TestNodeOfAKeyChangesOnlyTowardsANewMember(t *testing.T) {
+func TestKeysMoveOnlyToNewMember(t *testing.T) {
 	before, after := New(members(5), 128), New(members(6), 128)
 	moved := 0
 	for i := range 10_000 {
@@ -97,7 +97,7 @@ func TestRingDoesNotDependOnTheOrderOfMembers(t *testing.T) {
 	}
 }
 
-func TestAnEmptyRingHasNoNodes(t *testing.T) {
+func TestEmptyRingHasNoNodes(t *testing.T) {
 	r := New(nil, 128)
 	require.Empty(t, r.Node([]byte("k")))
 	require.Empty(t, r.Nodes([]byte("k"), 3))

@@ -5,7 +5,7 @@ import "math"
 // zoneLimits returns, by zone, the minimum and maximum number of replicas of one partition, such that replicas are
 // spread as evenly as the zones' node counts allow. low and high differ only to accommodate the remainder when rf is
 // not a multiple of the number of zones.
-func spread(nodes []int, rf int) (low, high []int) {
+func zoneLimits(nodes []int, rf int) (low, high []int) {
 	level := 0 // every zone holds min(nodes, level) replicas
 	for sumMin(nodes, level+1) <= rf && sumMin(nodes, level+1) > sumMin(nodes, level) {
 		level++
@@ -39,7 +39,7 @@ func shares(r *Ring, low, high []int, partitions, rf int) []float64 {
 	for z := range weights {
 		least[z], most[z] = float64(partitions*low[z]), float64(partitions*high[z])
 	}
-	zoneShare := pour(float64(partitions*rf), weights, least, most)
+	zoneShare := waterFill(float64(partitions*rf), weights, least, most)
 
 	out := make([]float64, len(r.members))
 	for z := range zoneShare {
@@ -52,7 +52,7 @@ func shares(r *Ring, low, high []int, partitions, rf int) []float64 {
 				least, most = append(least, 0), append(most, float64(partitions))
 			}
 		}
-		for i, share := range pour(zoneShare[z], weights, least, most) {
+		for i, share := range waterFill(zoneShare[z], weights, least, most) {
 			out[members[i]] = share
 		}
 	}
@@ -61,7 +61,7 @@ func shares(r *Ring, low, high []int, partitions, rf int) []float64 {
 
 // waterFill divides total in proportion to weights, within limits: it finds the level at which clamp(level*weight,
 // least, most) sums to total.
-func pour(total float64, weights, least, most []float64) []float64 {
+func waterFill(total float64, weights, least, most []float64) []float64 {
 	at := func(level float64, i int) float64 {
 		return math.Min(math.Max(level*weights[i], least[i]), most[i])
 	}
@@ -89,10 +89,10 @@ func pour(total float64, weights, least, most []float64) []float64 {
 
 // integerBounds rounds a share to whole replicas: the minimum and usual maximum for a member, and the hard bound. The
 // epsilon absorbs floating-point error, so that a share of 48 does not round up to 49.
-func wholeBounds(share, loadBound float64) (floor, ceil, bound int) {
-	const noise = 1e-6
-	floor = int(math.Floor(share + noise))
-	ceil = int(math.Ceil(share - noise))
-	bound = max(ceil, int(math.Floor(share*(1+loadBound)+noise)))
+func integerBounds(share, loadBound float64) (floor, ceil, bound int) {
+	const epsilon = 1e-6
+	floor = int(math.Floor(share + epsilon))
+	ceil = int(math.Ceil(share - epsilon))
+	bound = max(ceil, int(math.Floor(share*(1+loadBound)+epsilon)))
 	return floor, ceil, bound
 }

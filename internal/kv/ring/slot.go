@@ -11,11 +11,11 @@ const Slots = 16384
 //
 // All keys of a single-partition database (see Layout.AppendStoredKey) map to one slot.
 func Slot(key []byte) uint16 {
-	if IsMarked(key) {
-		if IsEverything(key) {
-			return uint16(key[len(mark)+1])<<8 | uint16(key[len(mark)+2])
+	if HasDatabasePrefix(key) {
+		if IsWholePartitionKey(key) {
+			return uint16(key[len(databasePrefix)+1])<<8 | uint16(key[len(databasePrefix)+2])
 		}
-		return home(int(key[len(mark)]))
+		return databaseSlot(int(key[len(databasePrefix)]))
 	}
 	return crc16(tag(key)) & (Slots - 1)
 }
@@ -23,7 +23,7 @@ func Slot(key []byte) uint16 {
 // ClientSlot returns the slot that a Redis Cluster client computes for a stored key. In database 0 that is the slot of
 // the unprefixed name, regardless of where the key is stored.
 func ClientSlot(stored []byte) uint16 {
-	if database, name := Named(stored); database == 0 {
+	if database, name := ParseStoredKey(stored); database == 0 {
 		return Slot(name)
 	}
 	return Slot(stored)

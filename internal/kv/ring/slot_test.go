@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSlotIsThatOfRedisCluster(t *testing.T) {
+func TestSlotMatchesRedisCluster(t *testing.T) {
 	require.Equal(t, uint16(0x31C3), crc16([]byte("123456789")), "the check value of CRC-16/XMODEM")
 	for key, slot := range map[string]uint16{ // from CLUSTER KEYSLOT in Redis 7
 		"":                     0,

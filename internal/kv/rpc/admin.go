@@ -22,10 +22,10 @@ import (
 )
 
 // maxAdminRequestBytes limits an admin request. A map of 300 nodes and 1,024 partitions is much smaller.
-const maxBody = 8 << 20
+const maxAdminRequestBytes = 8 << 20
 
 // errorKinds lists the sentinel errors that are preserved across the wire.
-var kinds = []struct {
+var errorKinds = []struct {
 	name   string
 	err    error
 	status int
@@ -45,52 +45,52 @@ type errorBody struct {
 }
 
 // NewHandler serves an Admin under /admin/, GET /admin/key?key=KEY if it is a
-// cluster.KeyInspector too, GET /admin/hot-keys if it is a cluster.HeatInspector, GET /admin/state?partition=N if it is a
+// cluster.KeyInspector too, GET /admin/hot-keys if it is a cluster.HotKeyInspector, GET /admin/state?partition=N if it is a
 // cluster.StateInspector, and /admin/users if it is a cluster.UserAdmin.
 func NewHandler(a cluster.Admin) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /admin/status", func(w http.ResponseWriter, r *http.Request) {
 		s, err := a.Status(r.Context())
-		answer(w, s, err)
+		writeAdminResponse(w, s, err)
 	})
 	if inspector, ok := a.(cluster.KeyInspector); ok {
 		mux.HandleFunc("GET /admin/key", func(w http.ResponseWriter, r *http.Request) {
 			s, err := inspector.Key(r.Context(), []byte(r.URL.Query().Get("key")))
-			answer(w, s, err)
+			writeAdminResponse(w, s, err)
 		})
 	}
-	if inspector, ok := a.(cluster.HeatInspector); ok {
+	if inspector, ok := a.(cluster.HotKeyInspector); ok {
 		mux.HandleFunc("GET /admin/hot-keys", func(w http.ResponseWriter, r *http.Request) {
 			keys, err := inspector.HotKeys(r.Context())
-			answer(w, keys, err)
+			writeAdminResponse(w, keys, err)
 		})
 	}
 	if inspector, ok := a.(cluster.StateInspector); ok {
 		mux.HandleFunc("GET /admin/state", func(w http.ResponseWriter, r *http.Request) {
 			partition, err := strconv.ParseUint(r.URL.Query().Get("partition"), 10, 32)
 			if err != nil {
-				answer(w, nil, fmt.Errorf("partition %q is not a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
+				writeAdminResponse(w, nil, fmt.Errorf("partition %q is not a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
 				return
 			}
 			s, err := inspector.PartitionState(r.Context(), uint32(partition))
-			answer(w, s, err)
+			writeAdminResponse(w, s, err)
 		})
 	}
 	if users, ok := a.(cluster.UserAdmin); ok {
 		mux.HandleFunc("GET "+usersPath, func(w http.ResponseWriter, r *http.Request) {
 			s, err := users.UsersStatus(r.Context())
-			answer(w, s, err)
+			writeAdminResponse(w, s, err)
 		})
-		mux.HandleFunc("POST "+usersPath, ask(users.ChangeUsers))
+		mux.HandleFunc("POST "+usersPath, queryHandler(users.ChangeUsers))
 	}
-	mux.HandleFunc("POST /admin/map", call(func(ctx context.Context, m cluster.Map) error { return a.PublishMap(ctx, &m) }))
-	mux.HandleFunc("POST /admin/create-replica", call(a.CreateReplica))
-	mux.HandleFunc("POST /admin/change-config", call(a.ChangeConfig))
-	mux.HandleFunc("POST /admin/transfer-leader", call(a.TransferLeader))
-	mux.HandleFunc("POST /admin/split-partition", call(a.SplitPartition))
-	mux.HandleFunc("POST /admin/remove-replica", call(a.RemoveReplica))
-	mux.HandleFunc("POST /admin/force-sole-voter", call(a.ForceSoleVoter))
-	mux.HandleFunc("POST /admin/drain", call(func(ctx context.Context, _ struct{}) error { return a.Drain(ctx) }))
+	mux.HandleFunc("POST /admin/map", commandHandler(func(ctx context.Context, m cluster.Map) error { return a.PublishMap(ctx, &m) }))
+	mux.HandleFunc("POST /admin/create-replica", commandHandler(a.CreateReplica))
+	mux.HandleFunc("POST /admin/change-config", commandHandler(a.ChangeConfig))
+	mux.HandleFunc("POST /admin/transfer-leader", commandHandler(a.TransferLeader))
+	mux.HandleFunc("POST /admin/split-partition", commandHandler(a.SplitPartition))
+	mux.HandleFunc("POST /admin/remove-replica", commandHandler(a.RemoveReplica))
+	mux.HandleFunc("POST /admin/force-sole-voter", commandHandler(a.ForceSoleVoter))
+	mux.HandleFunc("POST /admin/drain", commandHandler(func(ctx context.Context, _ struct{}) error { return a.Drain(ctx) }))
 	return mux
 }
 
@@ -98,29 +98,29 @@ func NewHandler(a cluster.Admin) http.Handler {
 const usersPath = "/admin/users"
 
 // commandHandler adapts a method that returns only an error to an HTTP handler.
-func call[T any](method func(context.Context, T) error) http.HandlerFunc {
-	return ask(func(ctx context.Context, req T) (struct{}, error) { return struct{}{}, method(ctx, req) })
+func commandHandler[T any](method func(context.Context, T) error) http.HandlerFunc {
+	return queryHandler(func(ctx context.Context, req T) (struct{}, error) { return struct{}{}, method(ctx, req) })
 }
 
 // queryHandler adapts a method that returns a response to an HTTP handler.
-func ask[T, A any](method func(context.Context, T) (A, error)) http.HandlerFunc {
+func queryHandler[T, A any](method func(context.Context, T) (A, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		body, err := bodyOf(w, r)
+		body, err := requestBody(w, r)
 		if err != nil {
-			answer(w, nil, err)
+			writeAdminResponse(w, nil, err)
 			return
 		}
 		var req T
-		if err := json.NewDecoder(withoutMark(body)).Decode(&req); err != nil {
-			answer(w, nil, fmt.Errorf("the request body is not valid JSON for this call: %w: %w", err, cluster.ErrInvalid))
+		if err := json.NewDecoder(skipBOM(body)).Decode(&req); err != nil {
+			writeAdminResponse(w, nil, fmt.Errorf("the request body is not valid JSON for this call: %w: %w", err, cluster.ErrInvalid))
 			return
 		}
 		a, err := method(r.Context(), req)
-		answer(w, a, err)
+		writeAdminResponse(w, a, err)
 	}
 }
 
-func answer(w http.ResponseWriter, body any, err error) {
+func writeAdminResponse(w http.ResponseWriter, body any, err error) {
 	status := http.StatusOK
 	if err != nil {
 		status = http.StatusInternalServerError
@@ -128,7 +128,7 @@ func answer(w http.ResponseWriter, body any, err error) {
 		if problem, ok := errors.AsType[*cluster.BackupProblem](err); ok {
 			e.Problem = problem
 		}
-		for _, k := range kinds {
+		for _, k := range errorKinds {
 			if errors.Is(err, k.err) {
 				e.Kind, status = k.name, k.status
 				break
@@ -137,7 +137,7 @@ func answer(w http.ResponseWriter, body any, err error) {
 		body = e
 	}
 	w.Header().Set("Content-Type", "application/json")
-	offer(w.Header())
+	advertiseGzip(w.Header())
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }

@@ -31,7 +31,7 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS == nil {
 			if p.RequireTLS() {
-				refuse(w, r, http.StatusBadRequest, "this port requires TLS with a cluster certificate: use versions of kvctl and kvnode "+
+				writeRejection(w, r, http.StatusBadRequest, "this port requires TLS with a cluster certificate: use versions of kvctl and kvnode "+
 					"that support --peer-cert-file")
 				return
 			}
@@ -40,7 +40,7 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 		}
 		role, known := pki.RoleOf(r.TLS, p.Name)
 		if !known {
-			refuse(w, r, http.StatusForbidden, fmt.Sprintf("the certificate has no role in cluster %s", p.Name))
+			writeRejection(w, r, http.StatusForbidden, fmt.Sprintf("the certificate has no role in cluster %s", p.Name))
 			return
 		}
 		admin := strings.HasPrefix(r.URL.Path, "/admin/")
@@ -48,7 +48,7 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 		allowed := !admin && role == pki.RoleNode || admin && role == pki.RoleOperator ||
 			admin && role == pki.RoleViewer && !changes && r.URL.Path != usersPath
 		if !allowed {
-			refuse(w, r, http.StatusForbidden, fmt.Sprintf("a certificate with role %s does not permit this request", role))
+			writeRejection(w, r, http.StatusForbidden, fmt.Sprintf("a certificate with role %s does not permit this request", role))
 			return
 		}
 		if admin && changes {
@@ -60,13 +60,13 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 
 // writeRejection writes an error in the format that the caller expects: JSON for admin clients, which trust nothing
 // else, and plain text for other nodes.
-func refuse(w http.ResponseWriter, r *http.Request, status int, text string) {
+func writeRejection(w http.ResponseWriter, r *http.Request, status int, text string) {
 	if !strings.HasPrefix(r.URL.Path, "/admin/") {
 		http.Error(w, text, status)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
-	offer(w.Header())
+	advertiseGzip(w.Header())
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(errorBody{Error: text}) // fails only if the client has disconnected
 }

@@ -29,13 +29,13 @@ func identity(t *testing.T, a *pki.Authority, role pki.Role, n pki.Name) *pki.Id
 }
 
 // TestPeerPortAuthorizesByRole sends each kind of request with each kind of certificate, and without one.
-func TestACertificateOpensWhatItsRoleMayDo(t *testing.T) {
+func TestPeerPortAuthorizesByRole(t *testing.T) {
 	authority, err := pki.NewAuthority("test", time.Now())
 	require.NoError(t, err)
 	required := false
 	mux := http.NewServeMux()
 	mux.HandleFunc("/peer/", func(http.ResponseWriter, *http.Request) {})
-	mux.Handle("/admin/", NewHandler(&scripted{}))
+	mux.Handle("/admin/", NewHandler(&fakeAdmin{}))
 	port := PeerPort{Name: shop, RequireTLS: func() bool { return required }, Logger: slog.New(slog.DiscardHandler)}
 	server := &http.Server{Handler: port.Guard(mux), ReadHeaderTimeout: time.Minute}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -80,13 +80,13 @@ func TestACertificateOpensWhatItsRoleMayDo(t *testing.T) {
 	}
 }
 
-func TestUsersAreChangedAndShown(t *testing.T) {
-	s := &scripted{}
+func TestUserAdminRoundTrip(t *testing.T) {
+	s := &fakeAdmin{}
 	c := serve(t, s)
 	change := cluster.ChangeUsers{ClusterID: "c", Mode: cluster.AccessRequired, Set: []cluster.SetUser{{Name: "a", Rules: []string{"on", ">b"}}}, Delete: []string{"z"}}
 	got, err := c.ChangeUsers(t.Context(), change)
 	require.NoError(t, err)
-	require.Equal(t, []any{change}, s.asked)
+	require.Equal(t, []any{change}, s.requests)
 	require.Equal(t, &cluster.UsersStatus{Revision: 7, Mode: cluster.AccessRequired}, got)
 	got, err = c.UsersStatus(t.Context())
 	require.NoError(t, err)
@@ -94,11 +94,11 @@ func TestUsersAreChangedAndShown(t *testing.T) {
 }
 
 // TestTLSClientPlaintextFallback covers a cluster that is migrating to TLS.
-func TestAClientWithACertificateReachesOlderNodesIfItMay(t *testing.T) {
+func TestTLSClientPlaintextFallback(t *testing.T) {
 	authority, err := pki.NewAuthority("test", time.Now())
 	require.NoError(t, err)
 	operator := identity(t, authority, pki.RoleOperator, shop)
-	s := &scripted{status: cluster.NodeStatus{Node: "n"}}
+	s := &fakeAdmin{status: cluster.NodeStatus{Node: "n"}}
 	old := strings.TrimPrefix(serve(t, s).base, "http://")
 	config := func() *tls.Config { return pki.ClientConfig(operator, shop) }
 	for _, plain := range []bool{true, false} {

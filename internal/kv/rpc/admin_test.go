@@ -17,49 +17,49 @@ import (
 )
 
 // fakeAdmin records its requests and returns err from every call.
-type scripted struct {
-	err    error
-	status cluster.NodeStatus
-	asked  []any
+type fakeAdmin struct {
+	err      error
+	status   cluster.NodeStatus
+	requests []any
 }
 
-func (s *scripted) note(v any) error { s.asked = append(s.asked, v); return s.err }
+func (s *fakeAdmin) record(v any) error { s.requests = append(s.requests, v); return s.err }
 
-func (s *scripted) Status(context.Context) (*cluster.NodeStatus, error) { return &s.status, s.err }
-func (s *scripted) PublishMap(_ context.Context, m *cluster.Map) error  { return s.note(*m) }
-func (s *scripted) CreateReplica(_ context.Context, r cluster.CreateReplica) error {
-	return s.note(r)
+func (s *fakeAdmin) Status(context.Context) (*cluster.NodeStatus, error) { return &s.status, s.err }
+func (s *fakeAdmin) PublishMap(_ context.Context, m *cluster.Map) error  { return s.record(*m) }
+func (s *fakeAdmin) CreateReplica(_ context.Context, r cluster.CreateReplica) error {
+	return s.record(r)
 }
-func (s *scripted) ChangeConfig(_ context.Context, r cluster.ChangeConfig) error { return s.note(r) }
-func (s *scripted) TransferLeader(_ context.Context, r cluster.TransferLeader) error {
-	return s.note(r)
+func (s *fakeAdmin) ChangeConfig(_ context.Context, r cluster.ChangeConfig) error { return s.record(r) }
+func (s *fakeAdmin) TransferLeader(_ context.Context, r cluster.TransferLeader) error {
+	return s.record(r)
 }
-func (s *scripted) RemoveReplica(_ context.Context, r cluster.RemoveReplica) error {
-	return s.note(r)
+func (s *fakeAdmin) RemoveReplica(_ context.Context, r cluster.RemoveReplica) error {
+	return s.record(r)
 }
-func (s *scripted) SplitPartition(_ context.Context, r cluster.SplitPartition) error {
-	return s.note(r)
+func (s *fakeAdmin) SplitPartition(_ context.Context, r cluster.SplitPartition) error {
+	return s.record(r)
 }
-func (s *scripted) ForceSoleVoter(_ context.Context, r cluster.SoleVoter) error { return s.note(r) }
-func (s *scripted) Drain(context.Context) error                                 { return s.note("drain") }
+func (s *fakeAdmin) ForceSoleVoter(_ context.Context, r cluster.SoleVoter) error { return s.record(r) }
+func (s *fakeAdmin) Drain(context.Context) error                                 { return s.record("drain") }
 
-func (s *scripted) Key(_ context.Context, key []byte) (*cluster.KeyStatus, error) {
-	return &cluster.KeyStatus{Node: "n", Found: true, Version: 7}, s.note(string(key))
-}
-
-func (s *scripted) PartitionState(_ context.Context, partition uint32) (*cluster.StateStatus, error) {
-	return &cluster.StateStatus{Node: "n", Partition: partition, Hash: "00ff"}, s.note(partition)
+func (s *fakeAdmin) Key(_ context.Context, key []byte) (*cluster.KeyStatus, error) {
+	return &cluster.KeyStatus{Node: "n", Found: true, Version: 7}, s.record(string(key))
 }
 
-func (s *scripted) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
+func (s *fakeAdmin) PartitionState(_ context.Context, partition uint32) (*cluster.StateStatus, error) {
+	return &cluster.StateStatus{Node: "n", Partition: partition, Hash: "00ff"}, s.record(partition)
+}
+
+func (s *fakeAdmin) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
 	return &cluster.UsersStatus{Revision: 6}, s.err
 }
 
-func (s *scripted) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
-	return &cluster.UsersStatus{Revision: 7, Mode: c.Mode}, s.note(c)
+func (s *fakeAdmin) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
+	return &cluster.UsersStatus{Revision: 7, Mode: c.Mode}, s.record(c)
 }
 
-func serve(t *testing.T, s *scripted) *Client {
+func serve(t *testing.T, s *fakeAdmin) *Client {
 	srv := httptest.NewServer(NewHandler(s))
 	t.Cleanup(srv.Close)
 	c := NewClient(strings.TrimPrefix(srv.URL, "http://"))
@@ -67,8 +67,8 @@ func serve(t *testing.T, s *scripted) *Client {
 	return c
 }
 
-func TestEveryCallArrivesAsItWasSent(t *testing.T) {
-	s := &scripted{status: cluster.NodeStatus{Node: "n", Replicas: []cluster.ReplicaStatus{{Partition: 3, ID: 9}}}}
+func TestAdminCallsRoundTrip(t *testing.T) {
+	s := &fakeAdmin{status: cluster.NodeStatus{Node: "n", Replicas: []cluster.ReplicaStatus{{Partition: 3, ID: 9}}}}
 	c, ctx := serve(t, s), context.Background()
 
 	got, err := c.Status(ctx)
@@ -92,12 +92,12 @@ func TestEveryCallArrivesAsItWasSent(t *testing.T) {
 	require.NoError(t, c.RemoveReplica(ctx, want[4].(cluster.RemoveReplica)))
 	require.NoError(t, c.ForceSoleVoter(ctx, want[5].(cluster.SoleVoter)))
 	require.NoError(t, c.Drain(ctx))
-	require.Equal(t, want, s.asked)
+	require.Equal(t, want, s.requests)
 }
 
-func TestCallsAfterEachOtherShareAConnection(t *testing.T) {
+func TestSequentialCallsReuseConnection(t *testing.T) {
 	var connections atomic.Int32
-	srv := httptest.NewUnstartedServer(NewHandler(&scripted{status: cluster.NodeStatus{Node: "n", Replicas: make([]cluster.ReplicaStatus, 300)}}))
+	srv := httptest.NewUnstartedServer(NewHandler(&fakeAdmin{status: cluster.NodeStatus{Node: "n", Replicas: make([]cluster.ReplicaStatus, 300)}}))
 	srv.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		if state == http.StateNew {
 			connections.Add(1)
@@ -114,28 +114,28 @@ func TestCallsAfterEachOtherShareAConnection(t *testing.T) {
 	require.Equal(t, int32(1), connections.Load())
 }
 
-func TestAPartitionsStateIsAskedFor(t *testing.T) {
-	s := &scripted{}
+func TestPartitionStateRoundTrip(t *testing.T) {
+	s := &fakeAdmin{}
 	c := serve(t, s)
 	got, err := c.PartitionState(t.Context(), 12)
 	require.NoError(t, err)
 	require.Equal(t, &cluster.StateStatus{Node: "n", Partition: 12, Hash: "00ff"}, got)
-	require.Equal(t, []any{uint32(12)}, s.asked)
+	require.Equal(t, []any{uint32(12)}, s.requests)
 	require.ErrorIs(t, c.do(t.Context(), "GET", "state?partition=x", nil, nil), cluster.ErrInvalid)
 }
 
-func TestErrorsKeepTheirIdentityAndText(t *testing.T) {
-	for _, k := range kinds {
-		err := serve(t, &scripted{err: fmt.Errorf("partition 5: %w", k.err)}).Drain(context.Background())
+func TestAdminErrorsRoundTrip(t *testing.T) {
+	for _, k := range errorKinds {
+		err := serve(t, &fakeAdmin{err: fmt.Errorf("partition 5: %w", k.err)}).Drain(context.Background())
 		require.ErrorIs(t, err, k.err)
 		require.Equal(t, "partition 5: "+k.err.Error(), err.Error())
 	}
-	err := serve(t, &scripted{err: errors.New("the disk is gone")}).Drain(context.Background())
+	err := serve(t, &fakeAdmin{err: errors.New("the disk is gone")}).Drain(context.Background())
 	require.EqualError(t, err, "the disk is gone")
 }
 
-func TestABodyThatIsNotJSONIsRefused(t *testing.T) {
-	srv := httptest.NewServer(NewHandler(&scripted{}))
+func TestAdminRejectsInvalidJSON(t *testing.T) {
+	srv := httptest.NewServer(NewHandler(&fakeAdmin{}))
 	defer srv.Close()
 	resp, err := srv.Client().Post(srv.URL+"/admin/map", "application/json", strings.NewReader("{"))
 	require.NoError(t, err)
@@ -143,14 +143,14 @@ func TestABodyThatIsNotJSONIsRefused(t *testing.T) {
 	require.Equal(t, 400, resp.StatusCode)
 }
 
-func TestAnyBytesCanBeAskedForAsAKey(t *testing.T) {
-	s := &scripted{}
+func TestKeyInspectorAcceptsBinaryKeys(t *testing.T) {
+	s := &fakeAdmin{}
 	c := serve(t, s)
 	for _, key := range []string{"apple", "", "a b&c=d?#%/\x00\xff\r\n{t}"} {
 		got, err := c.Key(t.Context(), []byte(key))
 		require.NoError(t, err)
 		require.Equal(t, &cluster.KeyStatus{Node: "n", Found: true, Version: 7}, got)
-		require.Equal(t, key, s.asked[len(s.asked)-1])
+		require.Equal(t, key, s.requests[len(s.requests)-1])
 	}
 	s.err = fmt.Errorf("no cluster: %w", cluster.ErrNotFound)
 	_, err := c.Key(t.Context(), []byte("apple"))

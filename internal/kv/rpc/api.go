@@ -27,20 +27,20 @@ import (
 //
 // If the backend manages users, everything except the description is subject to authentication.
 func newAPI(s *service) http.Handler {
-	if s.access, _ = s.backend.(access.Keeper); s.access != nil {
-		s.access.OnUsers(func(*access.Users) { s.rules.send() })
+	if s.access, _ = s.backend.(access.Provider); s.access != nil {
+		s.access.OnUsers(func(*access.Users) { s.usersChanged.send() })
 	}
 	memory := budget.New(0, nil)
 	if b, ok := s.backend.(budgeted); ok {
 		memory = b.Budget()
 	}
-	path, kv := kvv1connect.NewKVHandler(s, connect.WithReadMaxBytes(maxRequestBytes), connect.WithInterceptors(noted{}),
+	path, kv := kvv1connect.NewKVHandler(s, connect.WithReadMaxBytes(maxRequestBytes), connect.WithInterceptors(outcomeInterceptor{}),
 		countingCodecs(), budgetedGzip(memory))
-	plain := &rest{service: s}
-	api := s.guarded(withinBudget(memory, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	plain := &restHandler{service: s}
+	api := s.requireAuth(withinBudget(memory, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, path) {
 			if strings.HasPrefix(r.Header.Get("Content-Type"), "application/json") {
-				r.Body = body{withoutMark(r.Body), r.Body}
+				r.Body = readCloser{skipBOM(r.Body), r.Body}
 			}
 			kv.ServeHTTP(w, r)
 			return
@@ -58,14 +58,14 @@ func newAPI(s *service) http.Handler {
 }
 
 // readCloser combines a reader that wraps a request body with the body's Closer.
-type body struct {
+type readCloser struct {
 	io.Reader
 	io.Closer
 }
 
 // skipBOM strips the byte order mark that many Windows programs write before JSON. Parsers may ignore it (RFC 8259,
 // section 8.1), but the ones used here do not.
-func withoutMark(r io.Reader) io.Reader {
+func skipBOM(r io.Reader) io.Reader {
 	b := bufio.NewReader(r)
 	if start, _ := b.Peek(3); string(start) == "\xef\xbb\xbf" {
 		_, _ = b.Discard(3) // cannot fail after Peek

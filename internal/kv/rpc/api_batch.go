@@ -13,17 +13,17 @@ import (
 
 // batch is a Batch request in progress, with its operations grouped by partition.
 type batch struct {
-	request *kvv1.BatchRequest
-	ops     []operations.Op
-	groups  []group
-	once    *operations.Once // nil without an idempotency key
-	wide    bool             // the batch is atomic and spans partitions
+	request        *kvv1.BatchRequest
+	ops            []operations.Op
+	groups         []opGroup
+	once           *operations.Idempotency // nil without an idempotency key
+	crossPartition bool                    // the batch is atomic and spans partitions
 }
 
 // opGroup holds the indexes of the operations that are sent to one partition.
-type group struct {
+type opGroup struct {
 	partition uint32
-	members   []int
+	indexes   []int
 }
 
 // Batch implements the KV service.
@@ -37,27 +37,27 @@ func (s *service) Batch(ctx context.Context, r *kvv1.BatchRequest) (*kvv1.BatchR
 	defer memory.limitResponse()
 	for i, g := range b.groups {
 		spec, args := b.command(g)
-		call := prepare(ctx, spec, args, 0)
+		call := newCall(ctx, spec, args, 0)
 		memory.charge(call, false)
 		pending[i] = s.send(ctx, call)
 	}
 	out := &kvv1.BatchResponse{Atomic: len(b.groups) == 1, Results: make([]*kvv1.OperationResult, len(b.ops))}
 	for i, g := range b.groups {
-		results, err := pending[i].results(len(g.members))
+		results, err := pending[i].results(len(g.indexes))
 		switch {
 		case err != nil && len(b.groups) == 1:
 			return nil, err // there are no other results to return
 		case err != nil:
-			for _, n := range g.members {
-				out.Results[n] = failed(err)
+			for _, n := range g.indexes {
+				out.Results[n] = errorResult(err)
 			}
 			continue
 		}
-		for k, n := range g.members {
-			if err := failure(&results[k], n); err != nil && r.GetAtomic() {
+		for k, n := range g.indexes {
+			if err := resultError(&results[k], n); err != nil && r.GetAtomic() {
 				return nil, apiError(err.Code(), detailOf(err), "operation %d: %s: nothing was executed", n, err.Message())
 			} else if err != nil {
-				out.Results[n] = failed(err)
+				out.Results[n] = errorResult(err)
 				continue
 			}
 			if out.Results[n], err = b.result(n, &results[k]); err != nil {
@@ -78,17 +78,17 @@ func (s *service) newBatch(ctx context.Context, r *kvv1.BatchRequest) (*batch, *
 		return nil, invalid("the batch has %d operations: it must have 1 to %d", n, MaxOperations)
 	}
 	b := &batch{request: r, ops: make([]operations.Op, len(r.Operations))}
-	place := map[uint32]int{}
+	groupIndex := map[uint32]int{}
 	for i, o := range r.Operations {
-		op, err := operation(o)
+		op, err := parseOperation(o)
 		if err == nil {
-			op.Key, err = s.stored(databaseOf(o, r.GetDatabase()), op.Key)
+			op.Key, err = s.storageKey(databaseOf(o, r.GetDatabase()), op.Key)
 		}
 		if err != nil {
 			return nil, invalid("operation %d: %s", i, err.Message())
 		}
 		b.ops[i] = op
-		if r.GetAtomic() && !t.Spreads() && t.Slot(op.Key) != t.Slot(b.ops[0].Key) {
+		if r.GetAtomic() && !t.SupportsCrossPartition() && t.Slot(op.Key) != t.Slot(b.ops[0].Key) {
 			return nil, invalid("operation %d: its key is in slot %d, but the key of operation 0 is in slot %d: until every node is "+
 				"upgraded, the keys of an atomic batch must be in one slot; give them the same {hash tag}",
 				i, t.Slot(op.Key), t.Slot(b.ops[0].Key))
@@ -99,26 +99,26 @@ func (s *service) newBatch(ctx context.Context, r *kvv1.BatchRequest) (*batch, *
 		p := t.Partition(op.Key)
 		if r.GetAtomic() {
 			first := t.Partition(b.ops[0].Key)
-			b.wide, p = b.wide || p != first, first
+			b.crossPartition, p = b.crossPartition || p != first, first
 		}
-		n, known := place[p]
+		n, known := groupIndex[p]
 		if !known {
 			n = len(b.groups)
-			place[p] = n
-			b.groups = append(b.groups, group{partition: p})
+			groupIndex[p] = n
+			b.groups = append(b.groups, opGroup{partition: p})
 		}
-		b.groups[n].members = append(b.groups[n].members, i)
+		b.groups[n].indexes = append(b.groups[n].indexes, i)
 	}
-	if err := s.allow(ctx, b.ops...); err != nil { // authorize all before executing any
+	if err := s.authorize(ctx, b.ops...); err != nil { // authorize all before executing any
 		return nil, err
 	}
 	var err *connect.Error
-	b.once, err = once(ctx, r.GetIdempotencyKey(), b.ops, r.GetAtomic())
+	b.once, err = idempotencyFor(ctx, r.GetIdempotencyKey(), b.ops, r.GetAtomic())
 	return b, err
 }
 
 // parseOperation validates and converts one operation.
-func operation(o *kvv1.Operation) (operations.Op, *connect.Error) {
+func parseOperation(o *kvv1.Operation) (operations.Op, *connect.Error) {
 	if o.GetPut().GetIdempotencyKey() != "" || o.GetDelete().GetIdempotencyKey() != "" || o.GetIncrement().GetIdempotencyKey() != "" {
 		return operations.Op{}, invalid("idempotency_key must be set on the batch, not on an operation")
 	}
@@ -137,11 +137,11 @@ func operation(o *kvv1.Operation) (operations.Op, *connect.Error) {
 }
 
 // command builds the command for a group. It uses a read command when possible.
-func (b *batch) command(g group) (*command.Spec, [][]byte) {
-	ops := make([]operations.Op, len(g.members))
-	keys := make([][]byte, len(g.members))
-	reads := !b.wide // plain reads across partitions would not be atomic
-	for i, n := range g.members {
+func (b *batch) command(g opGroup) (*command.Spec, [][]byte) {
+	ops := make([]operations.Op, len(g.indexes))
+	keys := make([][]byte, len(g.indexes))
+	reads := !b.crossPartition // plain reads across partitions would not be atomic
+	for i, n := range g.indexes {
 		ops[i], keys[i] = b.ops[n], b.ops[n].Key
 		reads = reads && ops[i].Kind == operations.OpGet
 	}
@@ -175,7 +175,7 @@ func (b *batch) result(n int, r *operations.OpResult) (*kvv1.OperationResult, *c
 }
 
 // errorResult converts err to the result of a failed operation.
-func failed(err *connect.Error) *kvv1.OperationResult {
+func errorResult(err *connect.Error) *kvv1.OperationResult {
 	return &kvv1.OperationResult{Result: &kvv1.OperationResult_Error{Error: &kvv1.OperationError{
 		Code: err.Code().String(), Message: err.Message(), Detail: detailOf(err),
 	}}}

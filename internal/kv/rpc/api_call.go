@@ -23,7 +23,7 @@ type pendingCall struct {
 
 // newCall creates a call that times out shortly before the client's deadline, so that the client still receives a reply
 // describing the outcome.
-func prepare(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) *command.Call {
+func newCall(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) *command.Call {
 	call := command.NewCall(spec, args, 2)
 	call.ReadAny = consistency == kvv1.Consistency_CONSISTENCY_ANY_REPLICA
 	if deadline, ok := ctx.Deadline(); ok {
@@ -34,7 +34,7 @@ func prepare(ctx context.Context, spec *command.Spec, args [][]byte, consistency
 
 // submit creates a call and submits it to the backend.
 func (s *service) submit(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) pendingCall {
-	return s.send(ctx, prepare(ctx, spec, args, consistency))
+	return s.send(ctx, newCall(ctx, spec, args, consistency))
 }
 
 // send submits an existing call to the backend.
@@ -54,7 +54,7 @@ func (p pendingCall) wait() ([]byte, *connect.Error) {
 	case <-p.ctx.Done():
 		// The client has disconnected or is about to time out, and may retry. Prevent the call from executing later if
 		// it is still queued. The node owns the call until it completes, so it must not be modified here.
-		p.client.Leave()
+		p.client.Disconnect()
 		if p.call.Spec.IsWrite() {
 			return nil, unknownOutcome("the call was canceled or timed out before its outcome was known")
 		}
@@ -79,13 +79,13 @@ func (p pendingCall) results(n int) ([]operations.OpResult, *connect.Error) {
 	}
 	results, derr := operations.DecodeResults(reply)
 	if derr != nil || len(results) != n {
-		return nil, unreadable(derr)
+		return nil, malformedResponse(derr)
 	}
 	return results, nil
 }
 
 // malformedResponse returns the error for a reply that this version cannot decode.
-func unreadable(err error) *connect.Error {
+func malformedResponse(err error) *connect.Error {
 	return apiError(connect.CodeInternal, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_OUTCOME_UNKNOWN},
 		"malformed response from another node: %w", err)
 }

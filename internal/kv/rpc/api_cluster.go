@@ -8,7 +8,7 @@ import (
 
 // Cluster implements the KV service.
 func (s *service) Cluster(ctx context.Context, _ *kvv1.ClusterRequest) (*kvv1.ClusterResponse, error) {
-	if err := s.allowCommand(ctx, "cluster", "slots"); err != nil {
+	if err := s.authorizeCommand(ctx, "cluster", "slots"); err != nil {
 		return nil, err
 	}
 	t, ok := s.backend.Placement()

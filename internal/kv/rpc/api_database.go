@@ -15,10 +15,10 @@ import (
 // database and determines the partition. Permissions and responses use the client's name for the key; see userKey.
 
 // storageKey returns the storage key for a key, or key prefix, in the given database.
-func (s *service) stored(database uint32, key []byte) ([]byte, *connect.Error) {
+func (s *service) storageKey(database uint32, key []byte) ([]byte, *connect.Error) {
 	if database == 0 {
 		if s.backend.Layout().IsWhole(0) {
-			key = ring.Whole.Stored(nil, 0, key)
+			key = ring.Whole.AppendStoredKey(nil, 0, key)
 		}
 		return key, nil
 	}
@@ -32,7 +32,7 @@ func (s *service) stored(database uint32, key []byte) ([]byte, *connect.Error) {
 	case t.Databases() == 1:
 		return nil, invalid("databases above 0 are unavailable until every node runs a version that supports them")
 	}
-	return ring.Whole.Stored(nil, int(database), key), nil
+	return ring.Whole.AppendStoredKey(nil, int(database), key), nil
 }
 
 func noDatabase(number string) *connect.Error {
@@ -40,8 +40,8 @@ func noDatabase(number string) *connect.Error {
 }
 
 // userKey returns the name that clients use for a storage key.
-func nameOf(stored []byte) []byte {
-	_, name := ring.Named(stored)
+func userKey(stored []byte) []byte {
+	_, name := ring.ParseStoredKey(stored)
 	return name
 }
 
@@ -53,7 +53,7 @@ func databaseOf(o *kvv1.Operation, batch uint32) uint32 {
 // databaseParameter is the query parameter that selects the database of a REST request.
 const databaseParameter = "db"
 
-func databaseIn(r *http.Request) (uint32, *connect.Error) {
+func parseDatabase(r *http.Request) (uint32, *connect.Error) {
 	query := r.URL.Query()
 	if !query.Has(databaseParameter) {
 		return 0, nil

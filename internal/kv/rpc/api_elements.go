@@ -25,18 +25,18 @@ func (s *service) GetElements(ctx context.Context, r *kvv1.GetElementsRequest) (
 func (s *service) getElements(ctx context.Context, r *kvv1.GetElementsRequest) (*kvv1.GetElementsResponse, *connect.Error) {
 	query, err := elementsQuery(r)
 	if err == nil {
-		err = s.allowElements(ctx, toRead, store.String, r.GetKey())
+		err = s.authorizeElements(ctx, actionRead, store.String, r.GetKey())
 	}
 	if err != nil {
 		return nil, err
 	}
-	key, err := s.stored(r.GetDatabase(), r.GetKey())
+	key, err := s.storageKey(r.GetDatabase(), r.GetKey())
 	if err != nil {
 		return nil, err
 	}
 	result, found, err := s.readElements(ctx, key, query, r.GetConsistency(), r.GetNames()...)
 	if err == nil { // authorize for the actual type before returning any data
-		err = s.allowElements(ctx, toRead, result.Type, r.GetKey())
+		err = s.authorizeElements(ctx, actionRead, result.Type, r.GetKey())
 	}
 	switch {
 	case err != nil:
@@ -61,7 +61,7 @@ func (s *service) readElements(ctx context.Context, key []byte, query operations
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := failure(&results[0], 0); err != nil {
+	if err := resultError(&results[0], 0); err != nil {
 		return nil, nil, err
 	}
 	if !results[0].Found {
@@ -69,7 +69,7 @@ func (s *service) readElements(ctx context.Context, key []byte, query operations
 	}
 	found, derr := operations.DecodeElements(&results[0])
 	if derr != nil {
-		return nil, nil, unreadable(derr)
+		return nil, nil, malformedResponse(derr)
 	}
 	return &results[0], found, nil
 }
@@ -115,28 +115,28 @@ func (s *service) PutElements(ctx context.Context, r *kvv1.PutElementsRequest) (
 	}
 	elements, err := elementsToPut(r)
 	if err == nil {
-		op.TTL, err = millisOf(r.GetTtl())
+		op.TTL, err = ttlMillis(r.GetTtl())
 	}
 	if err != nil {
 		return nil, err
 	}
 	switch place := r.GetPlace().(type) {
 	case *kvv1.PutElementsRequest_Before:
-		op.Place, op.At = operations.Before, place.Before
+		op.Place, op.At = operations.InsertBefore, place.Before
 	case *kvv1.PutElementsRequest_At:
-		op.Place, op.At = operations.InPlaceOf, place.At
+		op.Place, op.At = operations.Overwrite, place.At
 	}
-	if op.Place != operations.AtTheEnd && (op.Type != store.List || op.Replace) {
+	if op.Place != operations.InsertAtEnd && (op.Type != store.List || op.Replace) {
 		return nil, invalid("before and at apply only to an existing list: omit them")
 	}
 	if op.IfAbsent && op.HasVersion {
 		return nil, invalid("if_absent and if_version are mutually exclusive")
 	}
-	result, told, err := s.changeElements(ctx, r, op, elements)
+	result, changed, err := s.changeElements(ctx, r, op, elements)
 	if err != nil {
 		return nil, err
 	}
-	return &kvv1.PutElementsResponse{Version: result.Version, Added: told.Changed, Length: told.Length}, nil
+	return &kvv1.PutElementsResponse{Version: result.Version, Added: changed.Changed, Length: changed.Length}, nil
 }
 
 // DeleteElements implements the KV service.
@@ -158,7 +158,7 @@ func (s *service) DeleteElements(ctx context.Context, r *kvv1.DeleteElementsRequ
 	for i, name := range r.GetNames() {
 		elements[i].Name = name
 	}
-	result, told, err := s.changeElements(ctx, r, op, elements)
+	result, changed, err := s.changeElements(ctx, r, op, elements)
 	switch {
 	case err != nil:
 		return nil, err
@@ -168,7 +168,7 @@ func (s *service) DeleteElements(ctx context.Context, r *kvv1.DeleteElementsRequ
 		return nil, invalid("the key holds a list, whose elements have no names: use start")
 	}
 	return &kvv1.DeleteElementsResponse{
-		Deleted: told.Changed, Elements: elementsOf(told.Elements), Length: told.Length, Version: result.Version,
+		Deleted: changed.Changed, Elements: elementsOf(changed.Elements), Length: changed.Length, Version: result.Version,
 		Type: kvv1.Type(result.Type),
 	}, nil
 }
@@ -185,14 +185,14 @@ func (s *service) IncrementElement(ctx context.Context, r *kvv1.IncrementElement
 	if op.Type == store.String || math.IsNaN(op.Score) {
 		return nil, invalid("set delta to increment a hash field, or a numeric score to increment a sorted set member")
 	}
-	result, told, err := s.changeElements(ctx, r, op, []operations.Element{{Name: r.GetName()}})
+	result, changed, err := s.changeElements(ctx, r, op, []operations.Element{{Name: r.GetName()}})
 	if err != nil {
 		return nil, err
 	}
-	if len(told.Elements) != 1 {
-		return nil, unreadable(nil)
+	if len(changed.Elements) != 1 {
+		return nil, malformedResponse(nil)
 	}
-	return &kvv1.IncrementElementResponse{Element: elementsOf(told.Elements)[0], Version: result.Version}, nil
+	return &kvv1.IncrementElementResponse{Element: elementsOf(changed.Elements)[0], Version: result.Version}, nil
 }
 
 // elementsChange is implemented by all requests that modify elements.
@@ -208,14 +208,14 @@ func (s *service) changeElements(ctx context.Context, r elementsChange, op opera
 	if err := checkKey(r.GetKey()); err != nil {
 		return nil, nil, err
 	}
-	key, err := s.stored(r.GetDatabase(), r.GetKey())
+	key, err := s.storageKey(r.GetDatabase(), r.GetKey())
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := s.allowChange(ctx, key, &op); err != nil {
+	if err := s.authorizeChange(ctx, key, &op); err != nil {
 		return nil, nil, err
 	}
-	name, err := requestName(ctx, r.GetIdempotencyKey())
+	name, err := requestIdempotencyKey(ctx, r.GetIdempotencyKey())
 	if err != nil {
 		return nil, nil, err
 	}
@@ -228,21 +228,21 @@ func (s *service) changeElements(ctx context.Context, r elementsChange, op opera
 	if result.Status == operations.OpWrongType && op.Type != store.String && result.Type != store.String {
 		return nil, nil, wrongType("the key holds a %s, but this operation requires a %s", typeName(result.Type), typeName(op.Type))
 	}
-	if err := failure(result, 0); err != nil {
+	if err := resultError(result, 0); err != nil {
 		return nil, nil, err
 	}
-	told, derr := operations.DecodeElements(result)
+	changed, derr := operations.DecodeElements(result)
 	if derr != nil {
-		return nil, nil, unreadable(derr)
+		return nil, nil, malformedResponse(derr)
 	}
-	return result, told, nil
+	return result, changed, nil
 }
 
 // elementsToPut validates and converts the elements of a request.
 func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.Error) {
 	kind := store.Kind(r.GetType())
 	if kind == store.String || kind > store.SortedSet {
-		return nil, invalid("invalid type %s: specify a hash, list, set or sorted set", typeWord(r.GetType()))
+		return nil, invalid("invalid type %s: specify a hash, list, set or sorted set", typeJSONName(r.GetType()))
 	}
 	if n := len(r.GetElements()); n == 0 || n > operations.MaxElements {
 		return nil, invalid("the request has %d elements: it must have 1 to %d", n, operations.MaxElements)
@@ -255,7 +255,7 @@ func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.E
 				return nil, invalid("element %d: invalid expiration time", i)
 			}
 		}
-		if extra := strayField(kind, &out[i]); extra != "" {
+		if extra := unsupportedField(kind, &out[i]); extra != "" {
 			return nil, invalid("element %d: a %s has no %s", i, typeName(kind), extra)
 		}
 		bytes += len(e.GetName()) + len(e.GetValue())
@@ -267,7 +267,7 @@ func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.E
 }
 
 // unsupportedField names a field of e that the type does not support, or returns "".
-func strayField(kind store.Kind, e *operations.Element) string {
+func unsupportedField(kind store.Kind, e *operations.Element) string {
 	switch {
 	case kind == store.List && len(e.Name) > 0:
 		return "names"
@@ -301,8 +301,10 @@ func hasOrder(kind store.Kind) bool {
 
 // typeName returns the name of a type for error messages.
 func typeName(kind store.Kind) string {
-	return strings.ReplaceAll(typeWord(kvv1.Type(kind)), "_", " ")
+	return strings.ReplaceAll(typeJSONName(kvv1.Type(kind)), "_", " ")
 }
 
 // typeJSONName returns the name of a type in JSON.
-func typeWord(t kvv1.Type) string { return strings.ToLower(strings.TrimPrefix(t.String(), "TYPE_")) }
+func typeJSONName(t kvv1.Type) string {
+	return strings.ToLower(strings.TrimPrefix(t.String(), "TYPE_"))
+}

@@ -74,7 +74,7 @@ func replyError(reply []byte) *connect.Error {
 }
 
 // resultError returns the error for a failed operation, or nil. operation is its index in an atomic batch.
-func failure(r *operations.OpResult, operation int) *connect.Error {
+func resultError(r *operations.OpResult, operation int) *connect.Error {
 	detail := &kvv1.ErrorDetail{CurrentVersion: r.Version, Operation: uint32(operation)}
 	switch r.Status {
 	case operations.OpConditionNotMet:
@@ -93,10 +93,10 @@ func failure(r *operations.OpResult, operation int) *connect.Error {
 		}
 		return apiError(connect.CodeFailedPrecondition, detail, "the key holds a %s: use GetElements, PutElements or /v1/elements/",
 			typeName(r.Type))
-	case operations.OpNoSuchPlace:
+	case operations.OpIndexOutOfRange:
 		detail.Reason = kvv1.Reason_REASON_INVALID
 		return apiError(connect.CodeInvalidArgument, detail, "the list index is out of range")
-	case operations.OpNoRoom:
+	case operations.OpTooManyElements:
 		detail.Reason = kvv1.Reason_REASON_INVALID
 		return apiError(connect.CodeInvalidArgument, detail, "a key can have at most %d elements: use another key for more",
 			command.MaxElements)

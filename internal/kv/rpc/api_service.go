@@ -34,10 +34,10 @@ const (
 type service struct {
 	backend Backend
 	// access provides the users and their permissions. If nil, everything is allowed.
-	access access.Keeper
+	access access.Provider
 	audit  *access.Audit
 	// usersChanged wakes watches so that they recheck permissions.
-	rules signal
+	usersChanged signal
 	// stopping is closed on shutdown, to end long-lived streams.
 	stopping chan struct{}
 }
@@ -49,10 +49,10 @@ func (s *service) Get(ctx context.Context, r *kvv1.GetRequest) (*kvv1.GetRespons
 	if err := checkKey(r.GetKey()); err != nil {
 		return nil, err
 	}
-	if err := s.allow(ctx, operations.Op{Kind: operations.OpGet, Key: r.GetKey()}); err != nil {
+	if err := s.authorize(ctx, operations.Op{Kind: operations.OpGet, Key: r.GetKey()}); err != nil {
 		return nil, err
 	}
-	key, err := s.stored(r.GetDatabase(), r.GetKey())
+	key, err := s.storageKey(r.GetDatabase(), r.GetKey())
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (p pendingCall) item(key []byte) (*kvv1.KeyValue, *connect.Error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := failure(&results[0], 0); err != nil {
+	if err := resultError(&results[0], 0); err != nil {
 		return nil, err
 	}
 	if !results[0].Found {
@@ -144,14 +144,14 @@ func (s *service) Increment(ctx context.Context, r *kvv1.IncrementRequest) (*kvv
 
 // write authorizes and executes one operation. With an idempotency key, it is applied at most once.
 func (s *service) write(ctx context.Context, database uint32, op operations.Op, key string) (_ *operations.OpResult, err *connect.Error) {
-	if op.Key, err = s.stored(database, op.Key); err != nil {
+	if op.Key, err = s.storageKey(database, op.Key); err != nil {
 		return nil, err
 	}
 	ops := []operations.Op{op}
-	if err := s.allow(ctx, ops...); err != nil {
+	if err := s.authorize(ctx, ops...); err != nil {
 		return nil, err
 	}
-	name, err := once(ctx, key, ops, false)
+	name, err := idempotencyFor(ctx, key, ops, false)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +160,7 @@ func (s *service) write(ctx context.Context, database uint32, op operations.Op, 
 	if err != nil {
 		return nil, err
 	}
-	if err := failure(&results[0], 0); err != nil {
+	if err := resultError(&results[0], 0); err != nil {
 		return nil, err
 	}
 	return &results[0], nil
@@ -168,10 +168,10 @@ func (s *service) write(ctx context.Context, database uint32, op operations.Op, 
 
 // Size implements the KV service.
 func (s *service) Size(ctx context.Context, r *kvv1.SizeRequest) (*kvv1.SizeResponse, error) {
-	if err := s.allowCommand(ctx, "dbsize"); err != nil {
+	if err := s.authorizeCommand(ctx, "dbsize"); err != nil {
 		return nil, err
 	}
-	if _, err := s.stored(r.GetDatabase(), nil); err != nil {
+	if _, err := s.storageKey(r.GetDatabase(), nil); err != nil {
 		return nil, err
 	}
 	spec, args := catalog.Commands.Lookup([]byte("dbsize")), [][]byte{[]byte("dbsize")}
@@ -184,7 +184,7 @@ func (s *service) Size(ctx context.Context, r *kvv1.SizeRequest) (*kvv1.SizeResp
 	}
 	keys, derr := operations.DecodeInt(reply)
 	if derr != nil {
-		return nil, unreadable(derr)
+		return nil, malformedResponse(derr)
 	}
 	return &kvv1.SizeResponse{Keys: uint64(keys)}, nil
 }
@@ -193,7 +193,7 @@ func checkKey(key []byte) *connect.Error {
 	if len(key) > MaxKeyBytes {
 		return invalid("the key has %d bytes: the limit is %d", len(key), MaxKeyBytes)
 	}
-	if ring.IsMarked(key) {
+	if ring.HasDatabasePrefix(key) {
 		return invalid("the key starts with bytes that ringkv reserves for single-partition databases")
 	}
 	return nil
@@ -214,14 +214,14 @@ func putOp(r *kvv1.PutRequest) (operations.Op, *connect.Error) {
 		return op, invalid("ttl and keep_ttl are mutually exclusive")
 	}
 	var err *connect.Error
-	if op.TTL, err = millisOf(r.Ttl); err != nil {
+	if op.TTL, err = ttlMillis(r.Ttl); err != nil {
 		return op, err
 	}
 	return op, checkKey(op.Key)
 }
 
 // ttlMillis validates a TTL and converts it to milliseconds. It returns 0 for nil.
-func millisOf(ttl *durationpb.Duration) (int64, *connect.Error) {
+func ttlMillis(ttl *durationpb.Duration) (int64, *connect.Error) {
 	if ttl == nil {
 		return 0, nil
 	}
@@ -251,7 +251,7 @@ func incrementOp(r *kvv1.IncrementRequest) (operations.Op, *connect.Error) {
 
 // itemOf converts a result to an item. key may be a storage key.
 func itemOf(key []byte, r *operations.OpResult) *kvv1.KeyValue {
-	return &kvv1.KeyValue{Key: nameOf(key), Value: r.Value, Version: r.ItemVersion, ExpireTime: timeOf(r.ExpireAt), Type: kvv1.Type(r.Type)}
+	return &kvv1.KeyValue{Key: userKey(key), Value: r.Value, Version: r.ItemVersion, ExpireTime: timeOf(r.ExpireAt), Type: kvv1.Type(r.Type)}
 }
 
 // timeOf converts Unix milliseconds to a timestamp, or to nil for 0. Times beyond protobuf's range are clamped.
@@ -281,7 +281,7 @@ func previous(op operations.Op, r *operations.OpResult) *kvv1.KeyValue {
 func incrementResponse(r *operations.OpResult) (*kvv1.IncrementResponse, *connect.Error) {
 	n, err := strconv.ParseInt(string(r.Value), 10, 64)
 	if err != nil {
-		return nil, unreadable(err)
+		return nil, malformedResponse(err)
 	}
 	return &kvv1.IncrementResponse{Value: n, Version: r.Version}, nil
 }

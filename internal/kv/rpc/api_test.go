@@ -44,47 +44,47 @@ func with[T any](r *T, change func(*T)) *T {
 	return r
 }
 
-func TestWhatOneNodeAcknowledgedEveryOtherShowsAtOnce(t *testing.T) {
+func TestAcknowledgedWriteIsVisibleOnAllNodes(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 8, 3), context.Background()
+	nodes, ctx := startCluster(t, 3, 8, 3), context.Background()
 	for i := range 60 {
 		key := "key-" + strconv.Itoa(i%20)
-		written, err := seats[i%3].kv.Put(ctx, put(key, strconv.Itoa(i)))
+		written, err := nodes[i%3].kv.Put(ctx, put(key, strconv.Itoa(i)))
 		require.NoError(t, err)
-		for _, s := range seats {
+		for _, s := range nodes {
 			got, err := s.kv.Get(ctx, get(key))
 			require.NoError(t, err)
 			require.Equal(t, strconv.Itoa(i), string(got.Item.Value))
 			require.Equal(t, written.Version, got.Item.Version)
 		}
 	}
-	size, err := seats[1].kv.Size(ctx, &kvv1.SizeRequest{})
+	size, err := nodes[1].kv.Size(ctx, &kvv1.SizeRequest{})
 	require.NoError(t, err)
 	require.Equal(t, uint64(20), size.Keys)
 }
 
-func TestVersionsOutliveRestartsOfAllNodes(t *testing.T) {
+func TestVersionsSurviveRestartOfAllNodes(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 2, 3), context.Background()
-	written, err := seats[0].kv.Put(ctx, put("k", "v"))
+	nodes, ctx := startCluster(t, 3, 2, 3), context.Background()
+	written, err := nodes[0].kv.Put(ctx, put("k", "v"))
 	require.NoError(t, err)
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.stop()
 	}
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.start()
 	}
-	got, err := seats[2].kv.Get(ctx, get("k"))
+	got, err := nodes[2].kv.Get(ctx, get("k"))
 	require.NoError(t, err)
 	require.Equal(t, written.Version, got.Item.Version)
-	_, err = seats[1].kv.Put(ctx, with(put("k", "w"), func(r *kvv1.PutRequest) { r.IfVersion = &written.Version }))
+	_, err = nodes[1].kv.Put(ctx, with(put("k", "w"), func(r *kvv1.PutRequest) { r.IfVersion = &written.Version }))
 	require.NoError(t, err)
 }
 
-func TestOfManyWhoPutIfTheVersionIsTheSameOneWins(t *testing.T) {
+func TestConcurrentCompareAndSwapHasOneWinner(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 4, 3), context.Background()
-	first, err := seats[0].kv.Put(ctx, put("k", "start"))
+	nodes, ctx := startCluster(t, 3, 4, 3), context.Background()
+	first, err := nodes[0].kv.Put(ctx, put("k", "start"))
 	require.NoError(t, err)
 	version := first.Version
 	for round := range 10 {
@@ -93,7 +93,7 @@ func TestOfManyWhoPutIfTheVersionIsTheSameOneWins(t *testing.T) {
 		var winners []uint64
 		for i := range 12 {
 			wg.Go(func() {
-				r, err := seats[i%3].kv.Put(ctx, with(put("k", strconv.Itoa(i)), func(r *kvv1.PutRequest) { r.IfVersion = &version }))
+				r, err := nodes[i%3].kv.Put(ctx, with(put("k", strconv.Itoa(i)), func(r *kvv1.PutRequest) { r.IfVersion = &version }))
 				mu.Lock()
 				defer mu.Unlock()
 				if err == nil {
@@ -110,7 +110,7 @@ func TestOfManyWhoPutIfTheVersionIsTheSameOneWins(t *testing.T) {
 	}
 }
 
-func TestConditionsOfWrites(t *testing.T) {
+func TestConditionalWrites(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 2, 1)[0], context.Background()
 	absent := func(r *kvv1.PutRequest) { r.IfAbsent = true }
@@ -143,7 +143,7 @@ func TestConditionsOfWrites(t *testing.T) {
 	require.Greater(t, third.Version, second.Version, "a version must not come back")
 }
 
-func TestAKeyWithATTLIsGoneAfterIt(t *testing.T) {
+func TestKeyExpiresAfterTTL(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 2, 1)[0], context.Background()
 	putFor := func(ttl time.Duration) {
@@ -170,7 +170,7 @@ func TestAKeyWithATTLIsGoneAfterIt(t *testing.T) {
 	require.GreaterOrEqual(t, time.Since(before), short-time.Millisecond)
 }
 
-func TestIncrementSaysWhenItCannot(t *testing.T) {
+func TestIncrementErrors(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 2, 1)[0], context.Background()
 	add := func(delta int64) (*kvv1.IncrementResponse, error) {
@@ -194,10 +194,10 @@ func TestIncrementSaysWhenItCannot(t *testing.T) {
 	requireFailure(t, err, connect.CodeFailedPrecondition, kvv1.Reason_REASON_NOT_AN_INTEGER)
 }
 
-func TestAnAtomicBatchHappensAsAWholeOrNotAtAll(t *testing.T) {
+func TestAtomicBatchIsAllOrNothing(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 8, 3), context.Background()
-	s := seats[1]
+	nodes, ctx := startCluster(t, 3, 8, 3), context.Background()
+	s := nodes[1]
 	putOf := func(r *kvv1.PutRequest) *kvv1.Operation {
 		return &kvv1.Operation{Operation: &kvv1.Operation_Put{Put: r}}
 	}
@@ -263,9 +263,9 @@ func TestAnAtomicBatchHappensAsAWholeOrNotAtAll(t *testing.T) {
 }
 
 // TestPagedDumpReturnsEveryKeyOnce fetches successive pages from different nodes.
-func TestADumpShowsEveryKeyOnceAlsoInPages(t *testing.T) {
+func TestPagedDumpReturnsEveryKeyOnce(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 8, 2), context.Background()
+	nodes, ctx := startCluster(t, 3, 8, 2), context.Background()
 	want := map[string]string{}
 	var ops []*kvv1.Operation
 	for i := range 3000 {
@@ -274,18 +274,18 @@ func TestADumpShowsEveryKeyOnceAlsoInPages(t *testing.T) {
 		ops = append(ops, &kvv1.Operation{Operation: &kvv1.Operation_Put{Put: put(key, want[key])}})
 	}
 	ops = append(ops, &kvv1.Operation{Operation: &kvv1.Operation_Put{Put: put("other", "x")}})
-	_, err := seats[0].kv.Batch(ctx, &kvv1.BatchRequest{Operations: ops})
+	_, err := nodes[0].kv.Batch(ctx, &kvv1.BatchRequest{Operations: ops})
 	require.NoError(t, err)
 	for i := range 3 { // too large to be returned inline
 		key := fmt.Sprintf("p/long-%d", i)
-		want[key] = strings.Repeat(strconv.Itoa(i), dumpBytes+1)
-		_, err := seats[1].kv.Put(ctx, put(key, want[key]))
+		want[key] = strings.Repeat(strconv.Itoa(i), scanValueBytes+1)
+		_, err := nodes[1].kv.Put(ctx, put(key, want[key]))
 		require.NoError(t, err)
 	}
 	seen := map[string]string{}
 	var token []byte
 	for page := 0; ; page++ {
-		stream, err := seats[page%3].kv.Dump(ctx, &kvv1.DumpRequest{Prefix: []byte("p/"), PageToken: token, Limit: 500})
+		stream, err := nodes[page%3].kv.Dump(ctx, &kvv1.DumpRequest{Prefix: []byte("p/"), PageToken: token, Limit: 500})
 		require.NoError(t, err)
 		for stream.Receive() {
 			for _, item := range stream.Msg().Items {
@@ -307,7 +307,7 @@ func TestADumpShowsEveryKeyOnceAlsoInPages(t *testing.T) {
 		require.True(t, seen[key] == value, key)
 	}
 	keys := 0
-	stream, err := seats[2].kv.Scan(ctx, &kvv1.ScanRequest{})
+	stream, err := nodes[2].kv.Scan(ctx, &kvv1.ScanRequest{})
 	require.NoError(t, err)
 	for stream.Receive() {
 		for _, item := range stream.Msg().Items {
@@ -320,14 +320,14 @@ func TestADumpShowsEveryKeyOnceAlsoInPages(t *testing.T) {
 	require.Equal(t, len(want)+1, keys)
 }
 
-func TestClusterSaysWhoLeadsEachPartition(t *testing.T) {
+func TestClusterReportsPartitionLeaders(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 2)
-	c, err := seats[0].kv.Cluster(context.Background(), &kvv1.ClusterRequest{})
+	nodes := startCluster(t, 3, 8, 2)
+	c, err := nodes[0].kv.Cluster(context.Background(), &kvv1.ClusterRequest{})
 	require.NoError(t, err)
 	require.Len(t, c.Members, 3)
 	require.Len(t, c.Partitions, 8)
-	require.Equal(t, string(seats[0].node.ID()), c.NodeId)
+	require.Equal(t, string(nodes[0].node.ID()), c.NodeId)
 	next := uint32(0)
 	for _, p := range c.Partitions {
 		require.Equal(t, next, p.FirstSlot)
@@ -338,13 +338,13 @@ func TestClusterSaysWhoLeadsEachPartition(t *testing.T) {
 	require.Equal(t, uint32(ring.Slots), next)
 }
 
-func TestWithoutAQuorumAWriteIsRefusedWithinTheClientsDeadline(t *testing.T) {
+func TestWriteWithoutQuorumFailsBeforeDeadline(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 3)
-	seats[1].stop()
-	seats[2].stop()
+	nodes := startCluster(t, 3, 1, 3)
+	nodes[1].stop()
+	nodes[2].stop()
 	leaderless := func() bool {
-		placement, _ := seats[0].node.Placement()
+		placement, _ := nodes[0].node.Placement()
 		return placement.Leaders[0].Leader.Node == ""
 	}
 	require.Eventually(t, leaderless, time.Minute, 10*time.Millisecond)
@@ -352,35 +352,35 @@ func TestWithoutAQuorumAWriteIsRefusedWithinTheClientsDeadline(t *testing.T) {
 	require.Eventually(t, func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 		defer cancel()
-		_, err := seats[0].kv.Put(ctx, put("k", "v"))
+		_, err := nodes[0].kv.Put(ctx, put("k", "v"))
 		var e *connect.Error
 		return errors.As(err, &e) && e.Code() == connect.CodeUnavailable && detailOf(e).GetReason() == kvv1.Reason_REASON_NOT_EXECUTED
 	}, time.Minute, time.Millisecond)
 }
 
 // TestCanceledWriteIsNotExecutedLater checks that an abandoned write cannot overwrite a newer value.
-func TestWhatAClientGaveUpIsNotExecutedLater(t *testing.T) {
+func TestCanceledWriteIsNotExecutedLater(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 2, 1, 2)
-	seats[1].stop()
+	nodes := startCluster(t, 2, 1, 2)
+	nodes[1].stop()
 	require.Eventually(t, func() bool {
-		placement, _ := seats[0].node.Placement()
+		placement, _ := nodes[0].node.Placement()
 		return placement.Leaders[0].Leader.Node == ""
 	}, time.Minute, 10*time.Millisecond)
 	ctx, cancel := context.WithCancel(t.Context())
 	op, err := putOp(put("k", "old"))
 	require.Nil(t, err)
 	spec, args := operations.WriteArgs([]operations.Op{op}, false, nil)
-	waiting := (&service{backend: seats[0].node}).submit(ctx, spec, args, 0)
+	waiting := (&service{backend: nodes[0].node}).submit(ctx, spec, args, 0)
 	cancel()
 	_, err = waiting.wait()
 	requireFailure(t, err, connect.CodeAborted, kvv1.Reason_REASON_OUTCOME_UNKNOWN)
-	seats[1].start()
-	_, absent := seats[0].kv.Put(t.Context(), with(put("k", "new"), func(r *kvv1.PutRequest) { r.IfAbsent = true }))
+	nodes[1].start()
+	_, absent := nodes[0].kv.Put(t.Context(), with(put("k", "new"), func(r *kvv1.PutRequest) { r.IfAbsent = true }))
 	require.NoError(t, absent)
 }
 
-func TestBadRequestsAreToldWhatIsWrong(t *testing.T) {
+func TestInvalidRequestErrors(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 2, 1)[0], context.Background()
 	version := uint64(1)
@@ -402,8 +402,8 @@ func TestBadRequestsAreToldWhatIsWrong(t *testing.T) {
 	}
 	for want, r := range map[string]*kvv1.ScanRequest{
 		"invalid page_token": {PageToken: []byte("nonsense")},
-		"another prefix":     {PageToken: pageToken([]byte("a"), place{cursor: 5})},
-		"invalid cursor":     {PageToken: pageToken(nil, place{cursor: math.MaxUint64})},
+		"another prefix":     {PageToken: pageToken([]byte("a"), scanPosition{cursor: 5})},
+		"invalid cursor":     {PageToken: pageToken(nil, scanPosition{cursor: math.MaxUint64})},
 		"the limit is 6553":  {Prefix: []byte(long)},
 	} {
 		stream, err := s.kv.Scan(ctx, r)

@@ -18,9 +18,9 @@ import (
 
 const (
 	defaultHeartbeat = 5 * time.Second
-	shortHeartbeat   = 100 * time.Millisecond
+	minHeartbeat     = 100 * time.Millisecond
 	// maxHeartbeat bounds how long a leader may be asked to wait for a change.
-	longHeartbeat = time.Minute
+	maxHeartbeat = time.Minute
 	// watchBytes is the approximate size limit of one poll's response.
 	watchBytes = 256 << 10
 	// watchGrace is added to a poll's timeout to allow for an election.
@@ -37,16 +37,16 @@ type watch struct {
 	request   *kvv1.WatchRequest
 	target    []byte       // the watched key or prefix, as a storage key
 	user      *access.User // the watching user, with its initial permissions
-	position  position
-	division  *ring.Division                // the partition layout that position refers to
+	position  watchPosition
+	division  *ring.SlotMap                 // the partition layout that position refers to
 	stops     map[uint32]context.CancelFunc // by partition; each stops a polling goroutine
-	heard     map[uint32]bool               // partitions that have responded since the last heartbeat
+	responded map[uint32]bool               // partitions that have responded since the last heartbeat
 	heartbeat time.Duration
-	answers   chan watchAnswer
+	results   chan pollResult
 }
 
 // pollResult is a partition's response to one poll.
-type watchAnswer struct {
+type pollResult struct {
 	partition uint32
 	changes   *operations.Changes
 	err       *connect.Error
@@ -54,18 +54,18 @@ type watchAnswer struct {
 
 // Watch implements the KV service.
 func (s *service) Watch(ctx context.Context, r *kvv1.WatchRequest, stream *connect.ServerStream[kvv1.WatchResponse]) error {
-	unbuffered(stream.ResponseHeader())
+	disableProxyBuffering(stream.ResponseHeader())
 	return s.watch(ctx, r, stream.Send)
 }
 
 // disableProxyBuffering asks proxies such as nginx to forward the response as it is written.
-func unbuffered(h http.Header) { h.Set("X-Accel-Buffering", "no") }
+func disableProxyBuffering(h http.Header) { h.Set("X-Accel-Buffering", "no") }
 
 // watch runs a watch until ctx ends or send fails.
 func (s *service) watch(ctx context.Context, r *kvv1.WatchRequest, send func(*kvv1.WatchResponse) error) error {
 	w, err := s.newWatch(r)
 	if err == nil {
-		w.user, err = s.mayWatch(ctx, r)
+		w.user, err = s.authorizeWatch(ctx, r)
 	}
 	if err != nil {
 		return err
@@ -73,7 +73,7 @@ func (s *service) watch(ctx context.Context, r *kvv1.WatchRequest, send func(*kv
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if r.GetResumeToken() == nil {
-		if err := w.begin(ctx); err != nil {
+		if err := w.initPosition(ctx); err != nil {
 			return err
 		}
 	}
@@ -97,21 +97,21 @@ func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 		return nil, noCluster()
 	}
 	w := &watch{
-		service: s, request: r, heartbeat: defaultHeartbeat, answers: make(chan watchAnswer),
-		stops: map[uint32]context.CancelFunc{}, heard: map[uint32]bool{},
+		service: s, request: r, heartbeat: defaultHeartbeat, results: make(chan pollResult),
+		stops: map[uint32]context.CancelFunc{}, responded: map[uint32]bool{},
 	}
 	if r.Heartbeat != nil {
-		if w.heartbeat = r.Heartbeat.AsDuration(); w.heartbeat < shortHeartbeat || w.heartbeat > longHeartbeat {
-			return nil, invalid("heartbeat is %v: use %v to %v", w.heartbeat, shortHeartbeat, longHeartbeat)
+		if w.heartbeat = r.Heartbeat.AsDuration(); w.heartbeat < minHeartbeat || w.heartbeat > maxHeartbeat {
+			return nil, invalid("heartbeat is %v: use %v to %v", w.heartbeat, minHeartbeat, maxHeartbeat)
 		}
 	}
 	switch target := r.GetTarget().(type) {
 	case *kvv1.WatchRequest_Key:
-		if err := w.at(target.Key); err != nil {
+		if err := w.setTarget(target.Key); err != nil {
 			return nil, err
 		}
 	case *kvv1.WatchRequest_Prefix:
-		if err := w.at(target.Prefix); err != nil {
+		if err := w.setTarget(target.Prefix); err != nil {
 			return nil, err
 		}
 		if _, ok := r.GetStart().(*kvv1.WatchRequest_AfterVersion); ok {
@@ -132,24 +132,24 @@ func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 
 // locate finds the partitions that hold the watched keys.
 func (w *watch) locate(t *node.Placement) {
-	w.division, w.position = t.Division, position{cluster: t.Map.ClusterID, revisions: map[uint32]uint64{}}
+	w.division, w.position = t.Division, watchPosition{cluster: t.Map.ClusterID, revisions: map[uint32]uint64{}}
 	for _, p := range t.Division.InOrder() {
-		if !w.isInOne() || p == t.Partition(w.target) {
+		if !w.isSinglePartition() || p == t.Partition(w.target) {
 			w.position.revisions[p] = operations.FromNow
 		}
 	}
 }
 
 // isSinglePartition reports whether all watched keys are in one partition.
-func (w *watch) isInOne() bool {
+func (w *watch) isSinglePartition() bool {
 	_, isKey := w.request.GetTarget().(*kvv1.WatchRequest_Key)
 	return isKey || ring.IsWhole(w.target)
 }
 
 // setTarget sets the watched key or prefix.
-func (w *watch) at(target []byte) (err *connect.Error) {
+func (w *watch) setTarget(target []byte) (err *connect.Error) {
 	if err = checkKey(target); err == nil {
-		w.target, err = w.service.stored(w.request.GetDatabase(), target)
+		w.target, err = w.service.storageKey(w.request.GetDatabase(), target)
 	}
 	return err
 }
@@ -161,7 +161,7 @@ func (w *watch) follow(ctx context.Context, partition uint32, after uint64) {
 		request.Key = append([]byte{}, w.target...)
 	}
 	for {
-		changes := w.tell(ctx, &request)
+		changes := w.pollAndDeliver(ctx, &request)
 		if changes == nil {
 			return
 		}
@@ -171,19 +171,19 @@ func (w *watch) follow(ctx context.Context, partition uint32, after uint64) {
 
 // pollAndDeliver polls until it gets a result, delivers the result to the watch, and returns its changes. It returns
 // nil on error or when ctx is done. While the partition has no leader it retries, and the watch sends no heartbeats.
-func (w *watch) tell(ctx context.Context, r *operations.ChangesRequest) *operations.Changes {
+func (w *watch) pollAndDeliver(ctx context.Context, r *operations.ChangesRequest) *operations.Changes {
 	for {
-		a := w.ask(ctx, r)
+		a := w.poll(ctx, r)
 		if a.err != nil && a.err.Code() == connect.CodeUnavailable {
 			select {
-			case <-time.After(shortHeartbeat):
+			case <-time.After(minHeartbeat):
 				continue
 			case <-ctx.Done():
 				return nil
 			}
 		}
 		select {
-		case w.answers <- a:
+		case w.results <- a:
 			return a.changes
 		case <-ctx.Done():
 			return nil
@@ -192,10 +192,10 @@ func (w *watch) tell(ctx context.Context, r *operations.ChangesRequest) *operati
 }
 
 // poll sends one request for changes.
-func (w *watch) ask(ctx context.Context, r *operations.ChangesRequest) watchAnswer {
+func (w *watch) poll(ctx context.Context, r *operations.ChangesRequest) pollResult {
 	ctx, cancel := context.WithTimeout(ctx, r.Wait+watchGrace)
 	defer cancel()
-	a := watchAnswer{partition: r.Partition}
+	a := pollResult{partition: r.Partition}
 	spec, args := operations.ChangesArgs(r)
 	p := w.service.submit(ctx, spec, args, 0)
 	reply, err := p.wait()
@@ -211,7 +211,7 @@ func (w *watch) ask(ctx context.Context, r *operations.ChangesRequest) watchAnsw
 	}
 	var derr error
 	if a.changes, derr = operations.DecodeChanges(reply); derr != nil {
-		a.err = unreadable(derr)
+		a.err = malformedResponse(derr)
 	}
 	return a
 }
@@ -233,10 +233,10 @@ func watchError(reply []byte, r *operations.ChangesRequest, err *connect.Error) 
 
 // initPosition reads the current revision of every watched partition. It starts over if a partition splits meanwhile,
 // so the watch is guaranteed to see every later split.
-func (w *watch) begin(ctx context.Context) *connect.Error {
+func (w *watch) initPosition(ctx context.Context) *connect.Error {
 	for {
 		for p := range w.position.revisions {
-			go w.tell(ctx, &operations.ChangesRequest{Partition: p, After: operations.FromNow})
+			go w.pollAndDeliver(ctx, &operations.ChangesRequest{Partition: p, After: operations.FromNow})
 		}
 		for range w.position.revisions {
 			a, err := w.next(ctx)
@@ -260,9 +260,9 @@ func (w *watch) begin(ctx context.Context) *connect.Error {
 }
 
 // wasSplit reports whether a watched partition has split between the watch's layout and now.
-func (w *watch) wasSplit(now *ring.Division) bool {
+func (w *watch) wasSplit(now *ring.SlotMap) bool {
 	for p := range w.position.revisions {
-		if now.Times[p] != w.division.Times[p] {
+		if now.SplitCounts[p] != w.division.SplitCounts[p] {
 			return true
 		}
 	}
@@ -270,41 +270,41 @@ func (w *watch) wasSplit(now *ring.Division) bool {
 }
 
 // followSplit starts following the child of a split from its first revision, if it holds watched keys.
-func (w *watch) goOn(ctx context.Context, parent uint32, split *store.Change) {
-	if w.isInOne() {
+func (w *watch) followSplit(ctx context.Context, parent uint32, split *store.Change) {
+	if w.isSinglePartition() {
 		// This node routed the poll, so it already knows about the split.
 		t, ok := w.service.backend.Placement()
-		if !ok || !slices.Contains(t.Division.Since(split.Into, 0), t.Partition(w.target)) {
+		if !ok || !slices.Contains(t.Division.Successors(split.Into, 0), t.Partition(w.target)) {
 			return
 		}
 		w.stops[parent]()
 		delete(w.position.revisions, parent)
-		delete(w.heard, parent)
+		delete(w.responded, parent)
 	}
 	w.start(ctx, split.Into, split.Revision)
 }
 
 // next waits for a poll result. It fails if the user's permissions change.
-func (w *watch) next(ctx context.Context) (watchAnswer, *connect.Error) {
+func (w *watch) next(ctx context.Context) (pollResult, *connect.Error) {
 	for {
-		changed := w.service.rules.wait() // subscribe before checking, so that no change is missed
-		if err := w.same(ctx); err != nil {
-			return watchAnswer{}, err
+		changed := w.service.usersChanged.wait() // subscribe before checking, so that no change is missed
+		if err := w.checkUserUnchanged(ctx); err != nil {
+			return pollResult{}, err
 		}
 		select {
-		case a := <-w.answers:
+		case a := <-w.results:
 			if _, followed := w.position.revisions[a.partition]; !followed {
 				continue // the watched keys have moved to a child partition
 			}
 			if a.err == nil {
-				a.err = w.same(ctx)
+				a.err = w.checkUserUnchanged(ctx)
 			}
 			return a, a.err
 		case <-changed:
 		case <-ctx.Done():
-			return watchAnswer{}, notExecuted("the watch was canceled")
+			return pollResult{}, notExecuted("the watch was canceled")
 		case <-w.service.stopping:
-			return watchAnswer{}, notExecuted("this node is stopping: resume the watch on another node")
+			return pollResult{}, notExecuted("this node is stopping: resume the watch on another node")
 		}
 	}
 }
@@ -321,14 +321,14 @@ func (w *watch) run(ctx context.Context, send func(*kvv1.WatchResponse) error) e
 		if aerr != nil {
 			return aerr
 		}
-		w.heard[a.partition] = true
-		events := w.take(ctx, &a)
-		beat := len(w.heard) == len(w.position.revisions) && time.Since(last) >= w.heartbeat/2
+		w.responded[a.partition] = true
+		events := w.eventsFrom(ctx, &a)
+		beat := len(w.responded) == len(w.position.revisions) && time.Since(last) >= w.heartbeat/2
 		if len(events) == 0 && !beat {
 			continue
 		}
 		if beat {
-			clear(w.heard)
+			clear(w.responded)
 		}
 		last = time.Now()
 		if err := send(&kvv1.WatchResponse{Events: events, ResumeToken: w.position.token()}); err != nil {
@@ -338,16 +338,16 @@ func (w *watch) run(ctx context.Context, send func(*kvv1.WatchResponse) error) e
 }
 
 // eventsFrom advances the position and returns the changes that the user is permitted to see.
-func (w *watch) take(ctx context.Context, a *watchAnswer) (events []*kvv1.Event) {
+func (w *watch) eventsFrom(ctx context.Context, a *pollResult) (events []*kvv1.Event) {
 	w.position.revisions[a.partition] = a.changes.Revision
-	may := shown{w.user, true}
+	filter := keyFilter{w.user, true}
 	for i := range a.changes.Changes {
 		c := &a.changes.Changes[i]
 		if c.Kind == store.ChangeSplit {
-			w.goOn(ctx, a.partition, c)
+			w.followSplit(ctx, a.partition, c)
 			continue
 		}
-		if kvv1.Event_Kind(c.Kind) != kvv1.Event_KIND_CLEAR && !may.has(c.Key, c.Type) {
+		if kvv1.Event_Kind(c.Kind) != kvv1.Event_KIND_CLEAR && !filter.allows(c.Key, c.Type) {
 			continue
 		}
 		events = append(events, eventOf(a.partition, c))
@@ -360,7 +360,7 @@ func eventOf(partition uint32, c *store.Change) *kvv1.Event {
 	if e.Kind == kvv1.Event_KIND_CLEAR {
 		return e
 	}
-	e.Item = &kvv1.KeyValue{Key: nameOf(c.Key)}
+	e.Item = &kvv1.KeyValue{Key: userKey(c.Key)}
 	if e.Kind != kvv1.Event_KIND_PUT {
 		return e
 	}

@@ -16,10 +16,10 @@ import (
 type elementsAction int
 
 const (
-	toRead elementsAction = iota
-	toPut
-	toDelete
-	toIncrement
+	actionRead elementsAction = iota
+	actionPut
+	actionDelete
+	actionIncrement
 )
 
 // elementCommands holds the equivalent Redis command for each type and action. The key is inserted after the command
@@ -34,14 +34,14 @@ var elementCommands = map[store.Kind][][]string{
 
 // checkElements returns why u may not perform the action on the key's elements, or nil. Pass store.String if the type
 // is not known yet; permission for any collection type then suffices.
-func mayWith(u *access.User, do elementsAction, kind store.Kind, key []byte) (denied *access.Denied) {
+func checkElements(u *access.User, action elementsAction, kind store.Kind, key []byte) (denied *access.Denied) {
 	kinds := []store.Kind{kind}
 	if kind == store.String {
 		kinds = slices.Sorted(maps.Keys(elementCommands))
 	}
 	for _, k := range kinds {
-		words := elementCommands[k][do]
-		if denied = may(u, slices.Concat(words[:1], []string{string(nameOf(key))}, words[1:])...); denied == nil {
+		words := elementCommands[k][action]
+		if denied = checkCommand(u, slices.Concat(words[:1], []string{string(userKey(key))}, words[1:])...); denied == nil {
 			return nil
 		}
 	}
@@ -49,45 +49,45 @@ func mayWith(u *access.User, do elementsAction, kind store.Kind, key []byte) (de
 }
 
 // authorizeElements returns an error if the caller may not perform the action on the key's elements. See checkElements.
-func (s *service) allowElements(ctx context.Context, do elementsAction, kind store.Kind, key []byte) *connect.Error {
-	u, err := s.userOf(ctx)
+func (s *service) authorizeElements(ctx context.Context, action elementsAction, kind store.Kind, key []byte) *connect.Error {
+	u, err := s.currentUser(ctx)
 	if err != nil {
 		return err
 	}
-	return s.refuse(ctx, mayWith(u, do, kind, key))
+	return s.permissionError(ctx, checkElements(u, action, kind, key))
 }
 
 // authorizeChange returns an error if the caller may not apply op. Permission to delete depends on the key's type, so
 // it restricts a delete to the type that was checked.
-func (s *service) allowChange(ctx context.Context, key []byte, op *operations.ElementsOp) *connect.Error {
-	u, err := s.userOf(ctx)
+func (s *service) authorizeChange(ctx context.Context, key []byte, op *operations.ElementsOp) *connect.Error {
+	u, err := s.currentUser(ctx)
 	if err != nil || u.Unrestricted() {
 		return err
 	}
-	do := toPut
+	action := actionPut
 	switch op.Kind {
 	case operations.OpIncrement:
-		do = toIncrement
+		action = actionIncrement
 	case operations.OpDelete:
-		do = toDelete
-		if err := s.refuse(ctx, mayWith(u, do, store.String, key)); err != nil {
+		action = actionDelete
+		if err := s.permissionError(ctx, checkElements(u, action, store.String, key)); err != nil {
 			return err
 		}
 		if op.Type, err = s.typeToDelete(ctx, u, key); err != nil {
 			return err
 		}
 	}
-	denied := mayWith(u, do, op.Type, key)
+	denied := checkElements(u, action, op.Type, key)
 	if denied == nil && op.Previous {
-		denied = mayWith(u, toRead, op.Type, key)
+		denied = checkElements(u, actionRead, op.Type, key)
 	}
 	if denied == nil && op.Replace {
-		denied = may(u, "del", string(nameOf(key)))
+		denied = checkCommand(u, "del", string(userKey(key)))
 	}
 	if denied == nil && op.TTL > 0 {
-		denied = may(u, "expire", string(nameOf(key)), "1")
+		denied = checkCommand(u, "expire", string(userKey(key)), "1")
 	}
-	return s.refuse(ctx, denied)
+	return s.permissionError(ctx, denied)
 }
 
 // typeToDelete returns the key's type. If the key does not exist, it returns a type that u may delete from, so that a
@@ -101,7 +101,7 @@ func (s *service) typeToDelete(ctx context.Context, u *access.User, key []byte) 
 		return store.String, err
 	}
 	for _, kind := range slices.Sorted(maps.Keys(elementCommands)) {
-		if mayWith(u, toDelete, kind, key) == nil {
+		if checkElements(u, actionDelete, kind, key) == nil {
 			return kind, nil
 		}
 	}

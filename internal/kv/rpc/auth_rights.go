@@ -18,7 +18,7 @@ import (
 // Each API call requires the permissions of the equivalent Redis command.
 
 // checkCommand returns why u may not run a Redis command, or nil.
-func may(u *access.User, words ...string) *access.Denied {
+func checkCommand(u *access.User, words ...string) *access.Denied {
 	if u.Unrestricted() {
 		return nil
 	}
@@ -28,42 +28,42 @@ func may(u *access.User, words ...string) *access.Denied {
 }
 
 // checkOp returns why u may not execute op, or nil.
-func mayDo(u *access.User, op *operations.Op) (denied *access.Denied) {
-	key := string(nameOf(op.Key))
+func checkOp(u *access.User, op *operations.Op) (denied *access.Denied) {
+	key := string(userKey(op.Key))
 	switch op.Kind {
 	case operations.OpGet:
-		return may(u, "get", key)
+		return checkCommand(u, "get", key)
 	case operations.OpPut:
-		denied = may(u, "set", key, "")
+		denied = checkCommand(u, "set", key, "")
 	case operations.OpDelete:
-		denied = may(u, "del", key)
+		denied = checkCommand(u, "del", key)
 	case operations.OpIncrement:
-		denied = may(u, "incrby", key, "1")
+		denied = checkCommand(u, "incrby", key, "1")
 	}
 	if denied == nil && op.Previous {
-		denied = may(u, "get", key)
+		denied = checkCommand(u, "get", key)
 	}
 	return denied
 }
 
 // permissionError records a denial in the audit log and converts it to an API error. It returns nil if denied is nil.
-func (s *service) refuse(ctx context.Context, denied *access.Denied) *connect.Error {
+func (s *service) permissionError(ctx context.Context, denied *access.Denied) *connect.Error {
 	if denied == nil {
 		return nil
 	}
-	who, _ := ctx.Value(callerKey{}).(caller)
-	s.audit.Denied(denied, who.from())
+	client, _ := ctx.Value(callerKey{}).(caller)
+	s.audit.Denied(denied, client.auditSource())
 	return apiError(connect.CodePermissionDenied, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOPERM}, "%s", strings.TrimPrefix(denied.Error(), "NOPERM "))
 }
 
 // authorize returns an error unless the caller may execute all of ops.
-func (s *service) allow(ctx context.Context, ops ...operations.Op) *connect.Error {
-	u, err := s.userOf(ctx)
+func (s *service) authorize(ctx context.Context, ops ...operations.Op) *connect.Error {
+	u, err := s.currentUser(ctx)
 	if err != nil || u.Unrestricted() {
 		return err
 	}
 	for i := range ops {
-		if err := s.refuse(ctx, mayDo(u, &ops[i])); err != nil {
+		if err := s.permissionError(ctx, checkOp(u, &ops[i])); err != nil {
 			return err
 		}
 	}
@@ -71,71 +71,71 @@ func (s *service) allow(ctx context.Context, ops ...operations.Op) *connect.Erro
 }
 
 // authorizeCommand returns an error if the caller may not run a Redis command.
-func (s *service) allowCommand(ctx context.Context, words ...string) *connect.Error {
-	u, err := s.userOf(ctx)
+func (s *service) authorizeCommand(ctx context.Context, words ...string) *connect.Error {
+	u, err := s.currentUser(ctx)
 	if err != nil {
 		return err
 	}
-	return s.refuse(ctx, may(u, words...))
+	return s.permissionError(ctx, checkCommand(u, words...))
 }
 
 // keyFilter selects the keys that a user may list or, if values is set, read.
-type shown struct {
+type keyFilter struct {
 	user   *access.User
 	values bool
 }
 
 // keyFilterFor returns a filter for the caller's current permissions, or an error if the caller may not list keys.
 // Permissions can change, so the filter must not be retained.
-func (s *service) shownTo(ctx context.Context, values bool) (shown, *connect.Error) {
-	u, err := s.userOf(ctx)
+func (s *service) keyFilterFor(ctx context.Context, values bool) (keyFilter, *connect.Error) {
+	u, err := s.currentUser(ctx)
 	if err == nil {
-		err = s.refuse(ctx, may(u, "scan", "0"))
+		err = s.permissionError(ctx, checkCommand(u, "scan", "0"))
 	}
 	if err == nil && values {
-		err = s.refuse(ctx, mayRun(u, "get"))
+		err = s.permissionError(ctx, checkCommandAnyKey(u, "get"))
 	}
-	return shown{u, values}, err
+	return keyFilter{u, values}, err
 }
 
 // checkCommandAnyKey returns why u may not run a command on any key at all, or nil.
-func mayRun(u *access.User, name string) *access.Denied {
-	if denied := may(u, name, ""); denied != nil && denied.Reason != access.ReasonKey {
+func checkCommandAnyKey(u *access.User, name string) *access.Denied {
+	if denied := checkCommand(u, name, ""); denied != nil && denied.Reason != access.ReasonKey {
 		return denied
 	}
 	return nil
 }
 
-func (s shown) has(key []byte, holds store.Kind) bool {
-	key = nameOf(key)
+func (s keyFilter) allows(key []byte, kind store.Kind) bool {
+	key = userKey(key)
 	switch {
 	case s.user.Unrestricted():
 		return true
-	case s.values && holds != store.String:
-		return mayWith(s.user, toRead, holds, key) == nil
+	case s.values && kind != store.String:
+		return checkElements(s.user, actionRead, kind, key) == nil
 	case s.values:
-		return may(s.user, "get", string(key)) == nil
+		return checkCommand(s.user, "get", string(key)) == nil
 	}
 	return s.user.MayRead(key)
 }
 
 // authorizeWatch returns the calling user, and an error if the user may not start the watch.
-func (s *service) mayWatch(ctx context.Context, r *kvv1.WatchRequest) (*access.User, *connect.Error) {
+func (s *service) authorizeWatch(ctx context.Context, r *kvv1.WatchRequest) (*access.User, *connect.Error) {
 	if _, one := r.GetTarget().(*kvv1.WatchRequest_Key); !one {
-		all, err := s.shownTo(ctx, true)
+		all, err := s.keyFilterFor(ctx, true)
 		return all.user, err
 	}
-	u, err := s.userOf(ctx)
+	u, err := s.currentUser(ctx)
 	if err == nil {
-		err = s.refuse(ctx, may(u, "get", string(r.GetKey())))
+		err = s.permissionError(ctx, checkCommand(u, "get", string(r.GetKey())))
 	}
 	return u, err
 }
 
 // checkUserUnchanged returns an error if the watch's user has been deleted or its permissions have changed, because the
 // events sent so far were filtered under the old permissions.
-func (w *watch) same(ctx context.Context) *connect.Error {
-	now, err := w.service.userOf(ctx)
+func (w *watch) checkUserUnchanged(ctx context.Context) *connect.Error {
+	now, err := w.service.currentUser(ctx)
 	if err != nil || now == w.user {
 		return err
 	}

@@ -28,18 +28,18 @@ import (
 )
 
 // userBackend is a node whose users are controlled by the test.
-type keeper struct {
+type userBackend struct {
 	*node.Node
-	t     *testing.T
-	users atomic.Pointer[access.Users]
-	told  []func(*access.Users)
-	audit *access.Audit
+	t         *testing.T
+	users     atomic.Pointer[access.Users]
+	listeners []func(*access.Users)
+	audit     *access.Audit
 }
 
-func (k *keeper) Users() *access.Users          { return k.users.Load() }
-func (k *keeper) OnUsers(f func(*access.Users)) { k.told = append(k.told, f) }
+func (k *userBackend) Users() *access.Users          { return k.users.Load() }
+func (k *userBackend) OnUsers(f func(*access.Users)) { k.listeners = append(k.listeners, f) }
 
-func (k *keeper) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
+func (k *userBackend) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
 	next, err := k.Users().Apply(c)
 	if err != nil {
 		return nil, err
@@ -49,23 +49,23 @@ func (k *keeper) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster
 		return nil, err
 	}
 	k.users.Store(next)
-	for _, f := range k.told {
+	for _, f := range k.listeners {
 		f(next)
 	}
 	return next.Status(), nil
 }
 
 // setUser creates an enabled user with the given rules, whose password is its name.
-func (k *keeper) set(name string, rules ...string) {
+func (k *userBackend) setUser(name string, rules ...string) {
 	k.t.Helper()
 	_, err := k.ChangeUsers(k.t.Context(), cluster.ChangeUsers{Set: []cluster.SetUser{{Name: name, Rules: append([]string{"reset", "on", ">" + name}, rules...)}}})
 	require.NoError(k.t, err)
 }
 
 // startWithUsers starts a node that supports users and initially requires no login.
-func startGuarded(t *testing.T) (*seat, *keeper) {
+func startWithUsers(t *testing.T) (*testNode, *userBackend) {
 	s := startCluster(t, 1, 4, 1)[0]
-	k := &keeper{Node: s.node, t: t, audit: access.NewAudit(slog.New(slog.DiscardHandler))}
+	k := &userBackend{Node: s.node, t: t, audit: access.NewAudit(slog.New(slog.DiscardHandler))}
 	k.users.Store(access.Open())
 	server := httptest.NewUnstartedServer(nil)
 	server.Config = NewAPIServer(k, k.audit)
@@ -81,7 +81,7 @@ func basic(user, password string) string {
 }
 
 // withAuth returns a context whose calls send the given Authorization header.
-func as(ctx context.Context, authorization string) context.Context {
+func withAuth(ctx context.Context, authorization string) context.Context {
 	ctx, info := connect.NewClientContext(ctx)
 	if authorization != "" {
 		info.RequestHeader().Set("Authorization", authorization)
@@ -90,7 +90,7 @@ func as(ctx context.Context, authorization string) context.Context {
 }
 
 // firstStreamError returns the error from opening a stream or receiving its first message.
-func first[T any](stream *connect.ServerStreamForClient[T], err error) error {
+func firstStreamError[T any](stream *connect.ServerStreamForClient[T], err error) error {
 	if err == nil && !stream.Receive() {
 		err = stream.Err()
 	}
@@ -105,14 +105,14 @@ func putOpOf(key, value string) *kvv1.Operation {
 
 // TestPermissionsApplyToEveryCallAndProtocol checks each call as each user over REST, Connect, gRPC and gRPC-Web. It
 // fails if a service method is missing from the table.
-func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
-	s, k := startGuarded(t)
-	k.set("all", "~*", "+@all")
-	k.set("reader", "%R~app:*", "+get", "+scan", "+dbsize", "+cluster|slots", "+hgetall")
-	k.set("writer", "~app:*", "+set", "+del", "+incrby", "+hset", "+hdel", "+hincrby")
-	k.set("other", "~other:*", "+@all")
-	k.set("off", "~*", "+@all", "off")
-	k.set("default", "~*", "+@all")
+func TestPermissionsApplyToEveryCallAndProtocol(t *testing.T) {
+	s, k := startWithUsers(t)
+	k.setUser("all", "~*", "+@all")
+	k.setUser("reader", "%R~app:*", "+get", "+scan", "+dbsize", "+cluster|slots", "+hgetall")
+	k.setUser("writer", "~app:*", "+set", "+del", "+incrby", "+hset", "+hdel", "+hincrby")
+	k.setUser("other", "~other:*", "+@all")
+	k.setUser("off", "~*", "+@all", "off")
+	k.setUser("default", "~*", "+@all")
 	callers := []struct{ name, authorization string }{
 		{"all", basic("all", "all")}, {"reader", basic("reader", "reader")}, {"writer", basic("writer", "writer")}, {"other", basic("other", "other")},
 		{"nobody", ""}, {"scheme", "Digest x"}, {"wrong", basic("all", "x")}, {"off", basic("off", "off")}, {"unknown", basic("unknown", "x")},
@@ -149,13 +149,13 @@ func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
 			return second(kv.Batch(ctx, batchOf(putOpOf("app:b", "1"))))
 		}, "", "all writer"},
 		"Scan": {func(kv kvv1connect.KVClient, ctx context.Context) error {
-			return first(kv.Scan(ctx, &kvv1.ScanRequest{}))
+			return firstStreamError(kv.Scan(ctx, &kvv1.ScanRequest{}))
 		}, "GET /v1/keys", "all reader other"},
 		"Dump": {func(kv kvv1connect.KVClient, ctx context.Context) error {
-			return first(kv.Dump(ctx, &kvv1.DumpRequest{}))
+			return firstStreamError(kv.Dump(ctx, &kvv1.DumpRequest{}))
 		}, "GET /v1/keys?values=true", "all reader other"},
 		"Watch": {func(kv kvv1connect.KVClient, ctx context.Context) error {
-			return first(kv.Watch(ctx, watchKey("app:k")))
+			return firstStreamError(kv.Watch(ctx, watchKey("app:k")))
 		}, "", "all reader"},
 		"Size": {func(kv kvv1connect.KVClient, ctx context.Context) error {
 			return second(kv.Size(ctx, &kvv1.SizeRequest{}))
@@ -175,21 +175,21 @@ func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
 	forms := map[string][]connect.ClientOption{
 		"Connect": nil, "Connect with JSON": {connect.WithProtoJSON()}, "gRPC": {connect.WithGRPC()}, "gRPC-Web": {connect.WithGRPCWeb()},
 	}
-	_, err := s.kv.Put(as(t.Context(), callers[0].authorization), put("app:k", "v"))
+	_, err := s.kv.Put(withAuth(t.Context(), callers[0].authorization), put("app:k", "v"))
 	require.NoError(t, err)
-	require.NoError(t, calls["PutElements"].call(s.kv, as(t.Context(), callers[0].authorization)))
+	require.NoError(t, calls["PutElements"].call(s.kv, withAuth(t.Context(), callers[0].authorization)))
 	for name, c := range calls {
-		for i, who := range callers {
+		for i, client := range callers {
 			code, reason, status := connect.Code(0), kvv1.Reason_REASON_UNSPECIFIED, http.StatusOK
 			switch {
 			case i >= 4:
 				code, reason, status = connect.CodeUnauthenticated, kvv1.Reason_REASON_WRONGPASS, http.StatusUnauthorized
-				if who.name == "nobody" || who.name == "scheme" {
+				if client.name == "nobody" || client.name == "scheme" {
 					reason = kvv1.Reason_REASON_NOAUTH
 				} else if name != "Get" {
 					continue // repeated failures would be throttled
 				}
-			case !strings.Contains(c.may, who.name):
+			case !strings.Contains(c.may, client.name):
 				code, reason, status = connect.CodePermissionDenied, kvv1.Reason_REASON_NOPERM, http.StatusForbidden
 			}
 			for form, options := range forms {
@@ -197,9 +197,9 @@ func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
 					continue
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-				err := c.call(kvv1connect.NewKVClient(&http.Client{Transport: h2c}, s.url(""), options...), as(ctx, who.authorization))
+				err := c.call(kvv1connect.NewKVClient(&http.Client{Transport: h2c}, s.url(""), options...), withAuth(ctx, client.authorization))
 				cancel()
-				what := fmt.Sprintf("%s by %s with %s: %v", name, who.name, form, err)
+				what := fmt.Sprintf("%s by %s with %s: %v", name, client.name, form, err)
 				if code == 0 {
 					require.NoError(t, err, what)
 					continue
@@ -208,12 +208,12 @@ func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
 				require.Equal(t, reason, requireFailure(t, err, code, reason).Reason, what)
 				require.NotContains(t, err.Error(), "app:", what)
 			}
-			if method, path, ok := strings.Cut(c.rest, " "); ok && who.name != "off" && who.name != "unknown" {
-				resp, body := s.http(method, path, "", "Authorization: "+who.authorization)
+			if method, path, ok := strings.Cut(c.rest, " "); ok && client.name != "off" && client.name != "unknown" {
+				resp, body := s.http(method, path, "", "Authorization: "+client.authorization)
 				if resp.StatusCode == http.StatusCreated {
 					resp.StatusCode = http.StatusOK
 				}
-				require.Equal(t, status, resp.StatusCode, "%s by %s: %s", c.rest, who.name, body)
+				require.Equal(t, status, resp.StatusCode, "%s by %s: %s", c.rest, client.name, body)
 				require.Equal(t, status == http.StatusUnauthorized, resp.Header.Get("WWW-Authenticate") != "")
 				if status != http.StatusOK {
 					require.Contains(t, body, `"reason":"`+strings.TrimPrefix(reason.String(), "REASON_")+`"`)
@@ -226,14 +226,14 @@ func TestTheSameRightsCountForEveryCallInEveryForm(t *testing.T) {
 }
 
 // TestOpenClusterAcceptsAnyCredentials checks that invalid credentials are ignored while the cluster is open.
-func TestAnOpenClusterTakesEverybody(t *testing.T) {
-	s, k := startGuarded(t)
+func TestOpenClusterAcceptsAnyCredentials(t *testing.T) {
+	s, k := startWithUsers(t)
 	for _, revision := range []int{0, 1} {
 		for _, authorization := range []string{"", "nonsense", "Basic x", basic("default", "x"), basic("joe", "x"), "Bearer a.b.c"} {
 			resp, body := s.http("PUT", "/v1/keys/k", "v", "Authorization: "+authorization)
 			require.Less(t, resp.StatusCode, 300, "%d %q: %s", revision, authorization, body)
 		}
-		k.set("joe", "~joe:*", "+@all")
+		k.setUser("joe", "~joe:*", "+@all")
 	}
 	resp, _ := s.http("PUT", "/v1/keys/k", "v", "Authorization: "+basic("joe", "joe"))
 	require.Equal(t, http.StatusForbidden, resp.StatusCode, "who says who he is has his own rights")
@@ -248,20 +248,20 @@ func TestAnOpenClusterTakesEverybody(t *testing.T) {
 
 // TestNodeWithoutUserListIsUnavailable checks that such a node does not tell clients that their passwords are wrong,
 // although it cannot verify any.
-func TestANodeThatDoesNotKnowTheUsersSendsClientsElsewhere(t *testing.T) {
-	s, k := startGuarded(t)
+func TestNodeWithoutUserListIsUnavailable(t *testing.T) {
+	s, k := startWithUsers(t)
 	k.users.Store(access.Closed())
 	for _, authorization := range []string{"", basic("default", "x")} {
-		_, err := s.kv.Get(as(t.Context(), authorization), get("k"))
+		_, err := s.kv.Get(withAuth(t.Context(), authorization), get("k"))
 		requireFailure(t, err, connect.CodeUnavailable, kvv1.Reason_REASON_NOT_EXECUTED)
 	}
 }
 
-func TestATokenAndAPasswordAloneLogIn(t *testing.T) {
-	s, k := startGuarded(t)
+func TestTokenAndPasswordOnlyLogin(t *testing.T) {
+	s, k := startWithUsers(t)
 	token := access.NewToken("a.user")
-	k.set("a.user", "~*", "+@all", ">"+token)
-	k.set("default", "~*", "+@all")
+	k.setUser("a.user", "~*", "+@all", ">"+token)
+	k.setUser("default", "~*", "+@all")
 	for authorization, status := range map[string]int{
 		"Bearer " + token: 200, "bearer  " + token: 200, basic("a.user", token): 200, basic("", "default"): 200,
 		"Bearer a.user": 401, "Bearer x" + token: 401, "Bearer": 401, "Bearer " + token + "x": 401,
@@ -272,10 +272,10 @@ func TestATokenAndAPasswordAloneLogIn(t *testing.T) {
 }
 
 // TestUnauthorizedRequestRejectedBeforeBody sends only the headers and expects a response.
-func TestWhoMayNotCallSendsNoBody(t *testing.T) {
-	s, k := startGuarded(t)
-	k.set("default", "~*", "+@all")
-	k.set("joe", "~joe:*", "+@all")
+func TestUnauthorizedRequestRejectedBeforeBody(t *testing.T) {
+	s, k := startWithUsers(t)
+	k.setUser("default", "~*", "+@all")
+	k.setUser("joe", "~joe:*", "+@all")
 	for authorization, status := range map[string]int{"": 401, basic("joe", "joe"): 403} {
 		conn, err := net.Dial("tcp", s.api)
 		require.NoError(t, err)
@@ -291,16 +291,16 @@ func TestWhoMayNotCallSendsNoBody(t *testing.T) {
 }
 
 // TestFailedLoginsAreThrottled also checks that failures are counted in the node's shared audit log.
-func TestWhoGuessesWaits(t *testing.T) {
-	s, k := startGuarded(t)
-	k.set("default", "~*", "+@all")
-	k.set("joe", "~joe:*", "+@all")
-	began := time.Now()
+func TestFailedLoginsAreThrottled(t *testing.T) {
+	s, k := startWithUsers(t)
+	k.setUser("default", "~*", "+@all")
+	k.setUser("joe", "~joe:*", "+@all")
+	start := time.Now()
 	for range 7 {
 		resp, _ := s.http("GET", "/v1/size", "", "Authorization: "+basic("default", "x"))
 		require.Equal(t, http.StatusUnauthorized, resp.StatusCode)
 	}
-	require.GreaterOrEqual(t, time.Since(began), 300*time.Millisecond, "0.1 s and 0.2 s")
+	require.GreaterOrEqual(t, time.Since(start), 300*time.Millisecond, "0.1 s and 0.2 s")
 	s.http("GET", "/v1/size", "", "Authorization: "+basic("default", "default"))
 	s.http("GET", "/v1/keys/k", "", "Authorization: "+basic("joe", "joe"))
 	s.http("GET", "/v1/size", "")
@@ -309,11 +309,11 @@ func TestWhoGuessesWaits(t *testing.T) {
 	require.Equal(t, map[access.Reason]uint64{access.ReasonAuth: 7, access.ReasonKey: 1, "login": 1}, denied)
 }
 
-func TestNothingOfABatchIsExecutedThatIsNotAllowedAsAWhole(t *testing.T) {
-	s, k := startGuarded(t)
-	k.set("default", "~*", "+@all")
-	k.set("joe", "~joe:*", "%W~drop:*", "+@all")
-	ctx, all := as(t.Context(), basic("joe", "joe")), as(t.Context(), basic("default", "default"))
+func TestPartlyUnauthorizedBatchExecutesNothing(t *testing.T) {
+	s, k := startWithUsers(t)
+	k.setUser("default", "~*", "+@all")
+	k.setUser("joe", "~joe:*", "%W~drop:*", "+@all")
+	ctx, all := withAuth(t.Context(), basic("joe", "joe")), withAuth(t.Context(), basic("default", "default"))
 	_, err := s.kv.Batch(ctx, batchOf(putOpOf("joe:1", "x"), putOpOf("joe:2", "x"), putOpOf("k", "x")))
 	requireFailure(t, err, connect.CodePermissionDenied, kvv1.Reason_REASON_NOPERM)
 	size, err := s.kv.Size(all, &kvv1.SizeRequest{})
@@ -336,8 +336,8 @@ func TestNothingOfABatchIsExecutedThatIsNotAllowedAsAWhole(t *testing.T) {
 }
 
 // TestDumpReturnsOnlyReadableKeys checks that all readable keys and no others are returned, for several page sizes.
-func TestListsShowOnlyWhatTheUserMayRead(t *testing.T) {
-	s, k := startGuarded(t)
+func TestDumpReturnsOnlyReadableKeys(t *testing.T) {
+	s, k := startWithUsers(t)
 	var ops []*kvv1.Operation
 	for i := range 2000 {
 		ops = append(ops, putOpOf(fmt.Sprint("secret:", i), "x"))
@@ -347,9 +347,9 @@ func TestListsShowOnlyWhatTheUserMayRead(t *testing.T) {
 	}
 	_, err := s.kv.Batch(t.Context(), batchOf(ops...))
 	require.NoError(t, err)
-	k.set("default", "~*", "+@all")
-	k.set("joe", "~joe:*", "%W~drop:*", "+@all")
-	ctx := as(t.Context(), basic("joe", "joe"))
+	k.setUser("default", "~*", "+@all")
+	k.setUser("joe", "~joe:*", "%W~drop:*", "+@all")
+	ctx := withAuth(t.Context(), basic("joe", "joe"))
 	for _, limit := range []uint64{0, 1, 7} {
 		seen := map[string]bool{}
 		var token []byte
@@ -374,11 +374,11 @@ func TestListsShowOnlyWhatTheUserMayRead(t *testing.T) {
 }
 
 // TestWatchEndsWhenPermissionsChange also checks that the watch can resume under the new permissions.
-func TestAWatchEndsWithTheRightsThatItBeganWith(t *testing.T) {
-	s, k := startGuarded(t)
-	k.set("default", "~*", "+@all")
-	k.set("joe", "~joe:*", "+@all")
-	all := as(t.Context(), basic("default", "default"))
+func TestWatchEndsWhenPermissionsChange(t *testing.T) {
+	s, k := startWithUsers(t)
+	k.setUser("default", "~*", "+@all")
+	k.setUser("joe", "~joe:*", "+@all")
+	all := withAuth(t.Context(), basic("default", "default"))
 	write := func(key string) {
 		t.Helper()
 		_, err := s.kv.Put(all, put(key, "x"))
@@ -391,7 +391,7 @@ func TestAWatchEndsWithTheRightsThatItBeganWith(t *testing.T) {
 		if token != nil {
 			r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: token}
 		}
-		stream, err := s.kv.Watch(as(ctx, basic("joe", "joe")), r)
+		stream, err := s.kv.Watch(withAuth(ctx, basic("joe", "joe")), r)
 		require.NoError(t, err)
 		t.Cleanup(func() { stream.Close() })
 		w := &watcher{t: t, stream: stream}
@@ -402,7 +402,7 @@ func TestAWatchEndsWithTheRightsThatItBeganWith(t *testing.T) {
 	write("secret")
 	write("joe:1")
 	require.Equal(t, "joe:1", string(w.next(1)[0].Item.Key))
-	k.set("other", "~*", "+@all") // does not affect joe's watch
+	k.setUser("other", "~*", "+@all") // does not affect joe's watch
 	write("joe:2")
 	require.Equal(t, "joe:2", string(w.next(1)[0].Item.Key))
 
@@ -425,8 +425,8 @@ func TestAWatchEndsWithTheRightsThatItBeganWith(t *testing.T) {
 	requireFailure(t, w.stream.Err(), connect.CodeUnauthenticated, kvv1.Reason_REASON_NOAUTH)
 }
 
-func TestTheSameServerSpeaksTLS(t *testing.T) {
-	s, _ := startGuarded(t)
+func TestAPIServerOverTLS(t *testing.T) {
+	s, _ := startWithUsers(t)
 	certified := httptest.NewTLSServer(http.NotFoundHandler()) // for its certificate
 	defer certified.Close()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

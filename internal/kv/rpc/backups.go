@@ -17,14 +17,14 @@ func NewBackupHandler(b cluster.BackupAdmin) http.Handler {
 func routeBackups(mux *http.ServeMux, path string, b cluster.BackupAdmin) {
 	mux.HandleFunc("GET "+path, func(w http.ResponseWriter, r *http.Request) {
 		s, err := b.BackupsStatus(r.Context())
-		answer(w, s, err)
+		writeAdminResponse(w, s, err)
 	})
-	mux.HandleFunc("POST "+path+"/start", ask(b.StartBackup))
-	mux.HandleFunc("POST "+path+"/verify", ask(b.VerifyBackup))
-	mux.HandleFunc("POST "+path+"/delete", call(b.DeleteBackup))
-	mux.HandleFunc("POST "+path+"/find", ask(b.FindBackup))
+	mux.HandleFunc("POST "+path+"/start", queryHandler(b.StartBackup))
+	mux.HandleFunc("POST "+path+"/verify", queryHandler(b.VerifyBackup))
+	mux.HandleFunc("POST "+path+"/delete", commandHandler(b.DeleteBackup))
+	mux.HandleFunc("POST "+path+"/find", queryHandler(b.FindBackup))
 	if lister, ok := b.(cluster.BackupLister); ok {
-		mux.HandleFunc("POST "+path+"/location", ask(lister.ListLocation))
+		mux.HandleFunc("POST "+path+"/location", queryHandler(lister.ListLocation))
 	}
 }
 
@@ -32,17 +32,17 @@ var _ cluster.BackupAdmin = (*Client)(nil)
 
 // BackupsStatus implements cluster.BackupAdmin.
 func (c *Client) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
-	return answerOf[cluster.BackupsStatus](ctx, c, http.MethodGet, "backups", nil)
+	return fetchJSON[cluster.BackupsStatus](ctx, c, http.MethodGet, "backups", nil)
 }
 
 // StartBackup implements cluster.BackupAdmin.
 func (c *Client) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
-	return answerOf[cluster.BackupProgress](ctx, c, http.MethodPost, "backups/start", r)
+	return fetchJSON[cluster.BackupProgress](ctx, c, http.MethodPost, "backups/start", r)
 }
 
 // VerifyBackup implements cluster.BackupAdmin.
 func (c *Client) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
-	return answerOf[cluster.BackupProgress](ctx, c, http.MethodPost, "backups/verify", r)
+	return fetchJSON[cluster.BackupProgress](ctx, c, http.MethodPost, "backups/verify", r)
 }
 
 // DeleteBackup implements cluster.BackupAdmin.
@@ -51,16 +51,16 @@ func (c *Client) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error 
 }
 
 // FindBackup implements cluster.BackupAdmin.
-func (c *Client) FindBackup(ctx context.Context, r cluster.RestoreWish) (*cluster.FoundBackup, error) {
-	return answerOf[cluster.FoundBackup](ctx, c, http.MethodPost, "backups/find", r)
+func (c *Client) FindBackup(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
+	return fetchJSON[cluster.FoundBackup](ctx, c, http.MethodPost, "backups/find", r)
 }
 
 // ListLocation implements cluster.BackupLister.
 func (c *Client) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.BackupLocation, error) {
-	return answerOf[cluster.BackupLocation](ctx, c, http.MethodPost, "backups/location", r)
+	return fetchJSON[cluster.BackupLocation](ctx, c, http.MethodPost, "backups/location", r)
 }
 
-func answerOf[A any](ctx context.Context, c *Client, method, name string, body any) (*A, error) {
+func fetchJSON[A any](ctx context.Context, c *Client, method, name string, body any) (*A, error) {
 	a := new(A)
 	if err := c.do(ctx, method, name, body, a); err != nil {
 		return nil, err

@@ -18,20 +18,20 @@ import (
 const (
 	// maxListElements limits the total number of list elements in a request. It exceeds MaxOperations so that a
 	// slightly oversized request gets its handler's more precise error.
-	maxListed = 2 * MaxOperations
+	maxListElements = 2 * MaxOperations
 	// maxNesting limits the nesting depth of a request.
 	maxNesting = 100
 )
 
 var (
-	errTooManyListed = fmt.Errorf("the request has too many operations or elements: the limit is %d; send the rest in separate requests",
+	errTooManyElements = fmt.Errorf("the request has too many operations or elements: the limit is %d; send the rest in separate requests",
 		MaxOperations)
 	errTooDeep = fmt.Errorf("the request is nested more than %d levels deep", maxNesting)
 )
 
 // jsonCounter incrementally counts the array elements in a JSON text. It leaves syntax errors to the parser.
 type jsonCounter struct {
-	listed            int
+	elements          int
 	depth             int
 	isArray           [maxNesting + 1]bool // by depth
 	inString, escaped bool
@@ -52,15 +52,15 @@ func (c *jsonCounter) count(text []byte) error {
 			}
 			c.depth++
 			if c.isArray[c.depth] = b == '['; b == '[' {
-				c.listed++
+				c.elements++
 			}
 		case b == ']', b == '}':
 			c.depth = max(0, c.depth-1)
 		case b == ',' && c.isArray[c.depth]:
-			c.listed++
+			c.elements++
 		}
-		if c.listed > maxListed {
-			return errTooManyListed
+		if c.elements > maxListElements {
+			return errTooManyElements
 		}
 	}
 	return nil
@@ -83,7 +83,7 @@ func (r *countedJSON) Read(p []byte) (int, error) {
 
 // countProto adds the number of elements in an encoded message's repeated fields to count. It leaves malformed input to
 // the parser.
-func countProto(b []byte, message protoreflect.MessageDescriptor, depth int, listed *int) error {
+func countProto(b []byte, message protoreflect.MessageDescriptor, depth int, count *int) error {
 	if depth > maxNesting {
 		return errTooDeep
 	}
@@ -105,13 +105,13 @@ func countProto(b []byte, message protoreflect.MessageDescriptor, depth int, lis
 			continue
 		}
 		if field.IsList() {
-			if *listed++; *listed > maxListed {
-				return errTooManyListed
+			if *count++; *count > maxListElements {
+				return errTooManyElements
 			}
 		}
 		if inner := field.Message(); inner != nil {
 			value, _ = protowire.ConsumeBytes(value)
-			if err := countProto(value, inner, depth+1, listed); err != nil {
+			if err := countProto(value, inner, depth+1, count); err != nil {
 				return err
 			}
 		}
@@ -142,9 +142,9 @@ func (protoCodec) MarshalAppend(dst []byte, message any) ([]byte, error) {
 
 // Unmarshal implements connect.Codec.
 func (protoCodec) Unmarshal(b []byte, message any) error {
-	m, listed := message.(proto.Message), 0
+	m, count := message.(proto.Message), 0
 	if len(b) > 2*maxNesting { // shorter messages cannot exceed either limit
-		if err := countProto(b, m.ProtoReflect().Descriptor(), 0, &listed); err != nil {
+		if err := countProto(b, m.ProtoReflect().Descriptor(), 0, &count); err != nil {
 			return err
 		}
 	}

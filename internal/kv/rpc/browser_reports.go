@@ -13,9 +13,9 @@ import (
 
 // NewReportHandler returns a handler that serves the result of report to other nodes.
 func NewReportHandler[R any](host backup.Host, report func(ctx context.Context, query url.Values) (R, error)) http.Handler {
-	return forThisNode(host, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return requireRecipient(host, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := report(r.Context(), r.URL.Query())
-		answer(w, body, err)
+		writeAdminResponse(w, body, err)
 	}))
 }
 

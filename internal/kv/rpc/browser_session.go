@@ -28,27 +28,27 @@ type Sessions struct {
 }
 
 type session struct {
-	user        *access.User
-	began, used time.Time
+	user              *access.User
+	created, lastUsed time.Time
 }
 
 const (
-	sessionIdle  = time.Hour // an open page keeps its session active
-	sessionLife  = 12 * time.Hour
-	maxSessions  = 1000
-	maxLoginBody = 64 << 10
+	sessionIdleTimeout = time.Hour // an open page keeps its session active
+	sessionLifetime    = 12 * time.Hour
+	maxSessions        = 1000
+	maxLoginBody       = 64 << 10
 )
 
 // NewSessions returns the session store for a node. The cookie name includes the node ID, because nodes on one host
 // share cookies.
-func NewSessions(id cluster.NodeID, keeper access.Keeper, audit *access.Audit) *Sessions {
+func NewSessions(id cluster.NodeID, keeper access.Provider, audit *access.Audit) *Sessions {
 	return &Sessions{
 		service: &service{access: keeper, audit: audit}, cookie: "ringkv-" + id.Short(), now: time.Now, open: map[string]*session{},
 	}
 }
 
 // sessionJSON names the logged-in user or, if there is none, says whether a login is required or possible.
-type whoJSON struct {
+type sessionJSON struct {
 	User     string `json:"user,omitempty"`
 	Needed   bool   `json:"needed"`
 	Possible bool   `json:"possible,omitempty"`
@@ -60,11 +60,11 @@ func (s *Sessions) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch r.Method {
 	case http.MethodGet:
 		users := s.service.access.Users()
-		who := whoJSON{Needed: users.Anonymous() == nil, Possible: users.Mode() != cluster.AccessOpen || len(users.All()) > 1}
+		client := sessionJSON{Needed: users.Anonymous() == nil, Possible: users.Mode() != cluster.AccessOpen || len(users.All()) > 1}
 		if user := s.userOf(r); user != nil {
-			who = whoJSON{User: user.Name()}
+			client = sessionJSON{User: user.Name()}
 		}
-		writeJSON(w, http.StatusOK, who)
+		writeJSON(w, http.StatusOK, client)
 	case http.MethodPost:
 		s.logIn(w, r)
 	case http.MethodDelete:
@@ -87,14 +87,14 @@ func (s *Sessions) logIn(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.SetBasicAuth(cmp.Or(given.User, access.DefaultName), given.Password)
-	who, err := s.service.logIn(r)
+	client, err := s.service.authenticate(r)
 	if err != nil {
 		writeJSON(w, http.StatusUnauthorized, errorOf(err)) // no challenge, or browsers would show their own login dialog
 		return
 	}
-	if who.user == nil { // an open cluster ignores a wrong password, but the login form should report it
+	if client.user == nil { // an open cluster ignores a wrong password, but the login form should report it
 		select {
-		case <-time.After(s.service.audit.LoginFailed(s.service.access.Users(), given.User, who.from())):
+		case <-time.After(s.service.audit.LoginFailed(s.service.access.Users(), given.User, client.auditSource())):
 		case <-r.Context().Done():
 		}
 		writeJSON(w, http.StatusUnauthorized, errorOf(wrongPass()))
@@ -102,22 +102,22 @@ func (s *Sessions) logIn(w http.ResponseWriter, r *http.Request) {
 	}
 	value := rand.Text()
 	s.mu.Lock()
-	s.makeRoom()
+	s.evict()
 	now := s.now()
-	s.open[value] = &session{user: who.user, began: now, used: now}
+	s.open[value] = &session{user: client.user, created: now, lastUsed: now}
 	s.mu.Unlock()
 	s.setCookie(w, r, value)
-	writeJSON(w, http.StatusOK, whoJSON{User: who.user.Name()})
+	writeJSON(w, http.StatusOK, sessionJSON{User: client.user.Name()})
 }
 
 // evict removes expired sessions and, if the limit is still reached, the least recently used one. The caller must hold
 // mu.
-func (s *Sessions) makeRoom() {
+func (s *Sessions) evict() {
 	now, oldest := s.now(), ""
 	for value, open := range s.open {
-		if open.over(now) {
+		if open.expired(now) {
 			delete(s.open, value)
-		} else if oldest == "" || open.used.Before(s.open[oldest].used) {
+		} else if oldest == "" || open.lastUsed.Before(s.open[oldest].lastUsed) {
 			oldest = value
 		}
 	}
@@ -126,8 +126,8 @@ func (s *Sessions) makeRoom() {
 	}
 }
 
-func (s *session) over(now time.Time) bool {
-	return now.Sub(s.used) > sessionIdle || now.Sub(s.began) > sessionLife
+func (s *session) expired(now time.Time) bool {
+	return now.Sub(s.lastUsed) > sessionIdleTimeout || now.Sub(s.created) > sessionLifetime
 }
 
 // setCookie sets a session cookie that scripts and other sites cannot use. An empty value deletes the cookie.
@@ -152,11 +152,11 @@ func (s *Sessions) userOf(r *http.Request) *access.User {
 		return nil
 	}
 	user := s.service.access.Users().Current(open.user)
-	if user == nil || open.over(now) {
+	if user == nil || open.expired(now) {
 		delete(s.open, c.Value)
 		return nil
 	}
-	open.used = now
+	open.lastUsed = now
 	return user
 }
 
@@ -167,10 +167,10 @@ const ConsolePath = "/console/"
 // words is not empty, the user must also be permitted to run that Redis command.
 func (s *Sessions) Guard(next http.Handler, words ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx := context.WithValue(r.Context(), callerKey{}, caller{user: s.userOf(r), address: r.RemoteAddr, bare: r.TLS == nil})
-		_, err := s.service.userOf(ctx)
+		ctx := context.WithValue(r.Context(), callerKey{}, caller{user: s.userOf(r), address: r.RemoteAddr, plaintext: r.TLS == nil})
+		_, err := s.service.currentUser(ctx)
 		if err == nil && len(words) > 0 {
-			err = s.service.allowCommand(ctx, words...)
+			err = s.service.authorizeCommand(ctx, words...)
 		}
 		if err != nil {
 			status := http.StatusForbidden
@@ -185,7 +185,7 @@ func (s *Sessions) Guard(next http.Handler, words ...string) http.Handler {
 }
 
 // CanRun reports whether the user of a request that passed Guard may run a Redis command.
-func (s *Sessions) May(ctx context.Context, words ...string) bool {
-	user, err := s.service.userOf(ctx)
-	return err == nil && may(user, words...) == nil
+func (s *Sessions) CanRun(ctx context.Context, words ...string) bool {
+	user, err := s.service.currentUser(ctx)
+	return err == nil && checkCommand(user, words...) == nil
 }

@@ -14,8 +14,8 @@ import (
 
 // TestSessionCookieLogin checks that a session has the user's current permissions and is valid only under the console
 // path.
-func TestPeopleLogInWithACookie(t *testing.T) {
-	_, k := startGuarded(t)
+func TestSessionCookieLogin(t *testing.T) {
+	_, k := startWithUsers(t)
 	api := NewAPIServer(k, k.audit).Handler
 	sessions, now := NewSessions("0123456789", k, k.audit), time.Now()
 	sessions.now = func() time.Time { return now }
@@ -29,7 +29,7 @@ func TestPeopleLogInWithACookie(t *testing.T) {
 	jar, err := cookiejar.New(nil)
 	require.NoError(t, err)
 	browser := &http.Client{Jar: jar}
-	do := func(method, path, body string, headers ...string) (int, string) {
+	action := func(method, path, body string, headers ...string) (int, string) {
 		t.Helper()
 		r, err := http.NewRequest(method, server.URL+path, strings.NewReader(body))
 		require.NoError(t, err)
@@ -48,31 +48,31 @@ func TestPeopleLogInWithACookie(t *testing.T) {
 	}
 	status := func(method, path, body string, headers ...string) int {
 		t.Helper()
-		code, _ := do(method, path, body, headers...)
+		code, _ := action(method, path, body, headers...)
 		return code
 	}
 	const session, key = ConsolePath + "api/session", ConsolePath + "api/v1/keys/a/k"
 
 	require.Equal(t, http.StatusCreated, status("PUT", key, "open"), "an open cluster needs no login")
-	_, who := do("GET", session, "")
-	require.JSONEq(t, `{"needed":false}`, who)
+	_, client := action("GET", session, "")
+	require.JSONEq(t, `{"needed":false}`, client)
 
-	k.set("eve")
-	_, who = do("GET", session, "")
-	require.JSONEq(t, `{"needed":false,"possible":true}`, who)
+	k.setUser("eve")
+	_, client = action("GET", session, "")
+	require.JSONEq(t, `{"needed":false,"possible":true}`, client)
 	require.Equal(t, http.StatusUnauthorized, status("POST", session, `{"user":"eve","password":"wrong"}`), "also where nobody has to")
 
-	k.set("default")
-	k.set("ada", "~a/*", "+get", "+set")
+	k.setUser("default")
+	k.setUser("ada", "~a/*", "+get", "+set")
 	require.Equal(t, http.StatusUnauthorized, status("GET", key, ""))
-	_, who = do("GET", session, "")
-	require.JSONEq(t, `{"needed":true,"possible":true}`, who)
+	_, client = action("GET", session, "")
+	require.JSONEq(t, `{"needed":true,"possible":true}`, client)
 	require.Equal(t, http.StatusUnauthorized, status("POST", session, `{"user":"ada","password":"wrong"}`))
 	require.Equal(t, http.StatusBadRequest, status("POST", session, `ada`))
 	require.Equal(t, http.StatusOK, status("POST", session, `{"user":"ada","password":"ada"}`))
-	_, who = do("GET", session, "")
-	require.JSONEq(t, `{"user":"ada","needed":false}`, who)
-	_, value := do("GET", key, "")
+	_, client = action("GET", session, "")
+	require.JSONEq(t, `{"user":"ada","needed":false}`, client)
+	_, value := action("GET", key, "")
 	require.Equal(t, "open", value)
 	require.Equal(t, http.StatusForbidden, status("GET", ConsolePath+"api/v1/keys/b", ""))
 	require.Equal(t, http.StatusForbidden, status("GET", ConsolePath+"api/info", ""))
@@ -80,13 +80,13 @@ func TestPeopleLogInWithACookie(t *testing.T) {
 	require.Equal(t, http.StatusForbidden, status("PUT", key, "x", "Origin", "http://evil.example"))
 	const user = ConsolePath + "api/v1/users/mallory"
 	require.Equal(t, http.StatusForbidden, status("POST", user, `{"newPassword": true}`), "ada may not")
-	k.set("ada", "~a/*", "+get", "+set", "+acl")
+	k.setUser("ada", "~a/*", "+get", "+set", "+acl")
 	require.Equal(t, http.StatusForbidden, status("POST", user, `{"newPassword": true}`, "Origin", "http://evil.example"))
 	require.Equal(t, http.StatusCreated, status("POST", user, `{"newPassword": true}`))
 
-	k.set("ada", "~a/*", "+get")
+	k.setUser("ada", "~a/*", "+get")
 	require.Equal(t, http.StatusForbidden, status("PUT", key, "x"), "rights are those of the moment")
-	now = now.Add(sessionIdle + time.Second)
+	now = now.Add(sessionIdleTimeout + time.Second)
 	require.Equal(t, http.StatusUnauthorized, status("GET", key, ""), "nobody was there for an hour")
 	require.Equal(t, http.StatusOK, status("POST", session, `{"user":"ada","password":"ada"}`))
 	require.Equal(t, http.StatusNoContent, status("DELETE", session, ""))

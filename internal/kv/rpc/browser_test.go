@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWebPagesOfOtherSitesCannotUseANode(t *testing.T) {
+func TestGuardBrowsersRejectsCrossSiteRequests(t *testing.T) {
 	served := 0
 	h := GuardBrowsers(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { served++ }), "kv-0.example.com")
 	for name, c := range map[string]struct {

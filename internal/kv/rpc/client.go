@@ -24,7 +24,7 @@ import (
 )
 
 // maxResponseBytes limits a decompressed response. The status of a node with 16,384 replicas is much smaller.
-const maxAnswer = 64 << 20
+const maxResponseBytes = 64 << 20
 
 // Client implements cluster.Admin for a remote node. It does not trust the address, where any server may respond: it
 // follows no redirects, reads at most maxResponseBytes, and never quotes a response that is not from a node (see
@@ -98,7 +98,7 @@ func (c *Client) Key(ctx context.Context, key []byte) (*cluster.KeyStatus, error
 	return &s, nil
 }
 
-// HotKeys implements cluster.HeatInspector.
+// HotKeys implements cluster.HotKeyInspector.
 func (c *Client) HotKeys(ctx context.Context) (keys []cluster.HotKey, err error) {
 	err = c.do(ctx, http.MethodGet, "hot-keys", nil, &keys)
 	return keys, err
@@ -179,7 +179,7 @@ func (c *Client) do(ctx context.Context, method, name string, body, into any) er
 		if b, err = json.Marshal(body); err != nil {
 			return err
 		}
-		if compressed = len(b) >= compressFrom && c.compress.Load(); compressed {
+		if compressed = len(b) >= minCompressBytes && c.compress.Load(); compressed {
 			if b, err = compress(b); err != nil {
 				return err
 			}
@@ -199,58 +199,58 @@ func (c *Client) do(ctx context.Context, method, name string, body, into any) er
 		return err
 	}
 	defer resp.Body.Close()
-	c.compress.Store(offered(resp.Header))
-	b, err = io.ReadAll(io.LimitReader(resp.Body, maxAnswer+1)) // read to EOF so that the connection is reused
+	c.compress.Store(acceptsGzip(resp.Header))
+	b, err = io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1)) // read to EOF so that the connection is reused
 	switch {
 	case err != nil:
 		return err
-	case len(b) > maxAnswer:
-		return fmt.Errorf("%w: it exceeds %d MiB", errNotOfANode, maxAnswer>>20)
+	case len(b) > maxResponseBytes:
+		return fmt.Errorf("%w: it exceeds %d MiB", errNotANode, maxResponseBytes>>20)
 	case resp.StatusCode != http.StatusOK:
 		return remoteError(resp, b)
 	case into == nil:
 		return nil
 	case json.Unmarshal(b, into) != nil:
-		return notOfANode(resp)
+		return notANodeError(resp)
 	}
-	showable(reflect.ValueOf(into), maxText)
+	sanitize(reflect.ValueOf(into), maxText)
 	return nil
 }
 
-var errNotOfANode = errors.New("the response is not from a ringkv node")
+var errNotANode = errors.New("the response is not from a ringkv node")
 
-func notOfANode(resp *http.Response) error {
-	return fmt.Errorf("%w (status %d)", errNotOfANode, resp.StatusCode)
+func notANodeError(resp *http.Response) error {
+	return fmt.Errorf("%w (status %d)", errNotANode, resp.StatusCode)
 }
 
 // remoteError reconstructs a node's error so that errors.Is works on it. Other servers also return JSON errors, so a
 // node is recognized by its Accept-Encoding response header.
 func remoteError(resp *http.Response, body []byte) error {
 	var e errorBody
-	if !offered(resp.Header) || json.Unmarshal(body, &e) != nil || e.Error == "" {
-		return notOfANode(resp)
+	if !acceptsGzip(resp.Header) || json.Unmarshal(body, &e) != nil || e.Error == "" {
+		return notANodeError(resp)
 	}
 	if e.Problem != nil {
-		showable(reflect.ValueOf(e.Problem), maxText)
+		sanitize(reflect.ValueOf(e.Problem), maxText)
 		return e.Problem
 	}
-	text := showableText(e.Error, maxMessage)
-	for _, k := range kinds {
+	text := sanitizeText(e.Error, maxMessage)
+	for _, k := range errorKinds {
 		if k.name == e.Kind {
-			return &remote{text: text, kind: k.err}
+			return &kindError{text: text, kind: k.err}
 		}
 	}
 	return errors.New(text)
 }
 
 // kindError is a remote error's message together with the sentinel error that it wraps.
-type remote struct {
+type kindError struct {
 	text string
 	kind error
 }
 
-func (e *remote) Error() string { return e.text }
-func (e *remote) Unwrap() error { return e.kind }
+func (e *kindError) Error() string { return e.text }
+func (e *kindError) Unwrap() error { return e.kind }
 
 // Strings from a node end up in logs, conditions and terminals, so their length in bytes is limited.
 const (
@@ -261,31 +261,31 @@ const (
 
 // sanitize truncates the strings of a response to limit and makes them printable. Fields tagged `display:"long"` use
 // the limit maxMessage. Fields tagged `display:"-"` are machine-readable data and are left unchanged.
-func showable(v reflect.Value, limit int) {
+func sanitize(v reflect.Value, limit int) {
 	switch v.Kind() {
 	case reflect.Pointer:
-		showable(v.Elem(), limit) // nil yields the zero Value, which is ignored
+		sanitize(v.Elem(), limit) // nil yields the zero Value, which is ignored
 	case reflect.Struct:
 		for i := range v.NumField() {
 			switch v.Type().Field(i).Tag.Get("display") {
 			case "-":
 			case "long":
-				showable(v.Field(i), maxMessage)
+				sanitize(v.Field(i), maxMessage)
 			default:
-				showable(v.Field(i), limit)
+				sanitize(v.Field(i), limit)
 			}
 		}
 	case reflect.Slice:
 		for i := range v.Len() {
-			showable(v.Index(i), limit)
+			sanitize(v.Index(i), limit)
 		}
 	case reflect.String:
-		v.SetString(showableText(v.String(), limit))
+		v.SetString(sanitizeText(v.String(), limit))
 	}
 }
 
-// showableText truncates a string to limit bytes and replaces unprintable characters.
-func showableText(s string, limit int) string {
+// sanitizeText truncates a string to limit bytes and replaces unprintable characters.
+func sanitizeText(s string, limit int) string {
 	const more = "..."
 	if len(s) > limit {
 		end := limit - len(more)

@@ -15,9 +15,9 @@ import (
 
 // TestClientNeitherFollowsNorQuotesNonNodes checks that a user who controls the address cannot use error messages to
 // read what is served there or at a redirect target.
-func TestWhatIsNoNodeIsNeitherFollowedNorQuoted(t *testing.T) {
+func TestClientNeitherFollowsNorQuotesNonNodes(t *testing.T) {
 	const secret = "hunter2"
-	endless, err := compress(bytes.Repeat([]byte(" "), maxAnswer+1))
+	endless, err := compress(bytes.Repeat([]byte(" "), maxResponseBytes+1))
 	require.NoError(t, err)
 	for path, c := range map[string]struct {
 		answer http.HandlerFunc
@@ -47,8 +47,8 @@ func TestWhatIsNoNodeIsNeitherFollowedNorQuoted(t *testing.T) {
 	}
 }
 
-func TestTextsOfNodesAreShortAndPrintable(t *testing.T) {
-	s := &scripted{status: cluster.NodeStatus{
+func TestClientSanitizesResponseStrings(t *testing.T) {
+	s := &fakeAdmin{status: cluster.NodeStatus{
 		Node: "n", Name: "n1", Problems: []string{"red\x1b[31m\nfake: line\u202e", strings.Repeat("é", 1000)},
 		Replicas: []cluster.ReplicaStatus{{Reason: "a\x00b"}},
 	}}
@@ -60,7 +60,7 @@ func TestTextsOfNodesAreShortAndPrintable(t *testing.T) {
 	require.Equal(t, "a?b", got.Replicas[0].Reason)
 }
 
-func TestTheSpecOfABackupArrivesComplete(t *testing.T) {
+func TestBackupSpecIsNotTruncated(t *testing.T) {
 	spec := strings.Repeat("x", 4*maxText)
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte(`{"spec":"` + spec + `","backup":{"name":"` + spec + `"}}`))
@@ -68,13 +68,13 @@ func TestTheSpecOfABackupArrivesComplete(t *testing.T) {
 	defer srv.Close()
 	client := NewClient(strings.TrimPrefix(srv.URL, "http://"))
 	defer client.Close()
-	found, err := client.FindBackup(t.Context(), cluster.RestoreWish{})
+	found, err := client.FindBackup(t.Context(), cluster.RestoreRequest{})
 	require.NoError(t, err)
 	require.Equal(t, spec, found.Spec)
 	require.Len(t, found.Backup.Name, maxText)
 }
 
-func TestErrorsOfTheObjectStoreArriveComplete(t *testing.T) {
+func TestObjectStoreErrorsAreNotTruncated(t *testing.T) {
 	message := strings.Repeat("not authorized ", 60) + "to perform s3:PutObject"
 	problem := &cluster.BackupProblem{Reason: cluster.BackupFailed, Message: message}
 	for _, body := range []errorBody{{Error: message}, {Error: message, Problem: problem}} {
@@ -84,12 +84,12 @@ func TestErrorsOfTheObjectStoreArriveComplete(t *testing.T) {
 			_ = json.NewEncoder(w).Encode(body)
 		}))
 		client := NewClient(strings.TrimPrefix(srv.URL, "http://"))
-		_, err := client.FindBackup(t.Context(), cluster.RestoreWish{})
+		_, err := client.FindBackup(t.Context(), cluster.RestoreRequest{})
 		require.ErrorContains(t, err, message)
 		client.Close()
 		srv.Close()
 	}
-	got, err := serve(t, &scripted{status: cluster.NodeStatus{Restore: &cluster.RestoreProgress{Problem: problem}}}).Status(t.Context())
+	got, err := serve(t, &fakeAdmin{status: cluster.NodeStatus{Restore: &cluster.RestoreProgress{Problem: problem}}}).Status(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, problem, got.Restore.Problem)
 }

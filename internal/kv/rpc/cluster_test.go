@@ -25,20 +25,20 @@ import (
 )
 
 // testNode is a real node in a test cluster, with its peer port and API on the loopback interface.
-type seat struct {
+type testNode struct {
 	t         *testing.T
 	name, dir string
 	peer, api string
 	node      *node.Node
-	keeper    *backup.Keeper // manages backups only while its Run method runs
-	open      func(cluster.BackupPlace) (bucket.Bucket, error)
+	backups   *backup.Manager // manages backups only while its Run method runs
+	open      func(cluster.BackupDestination) (bucket.Bucket, error)
 	listeners []net.Listener // held for the first start, so that nothing else takes the ports
 	servers   []*http.Server
 	kv        kvv1connect.KVClient
 }
 
-func newSeat(t *testing.T, name string) *seat {
-	s := &seat{t: t, name: name, dir: filepath.Join(t.TempDir(), name)}
+func newTestNode(t *testing.T, name string) *testNode {
+	s := &testNode{t: t, name: name, dir: filepath.Join(t.TempDir(), name)}
 	for _, address := range []*string{&s.peer, &s.api} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		require.NoError(t, err)
@@ -50,11 +50,11 @@ func newSeat(t *testing.T, name string) *seat {
 	return s
 }
 
-func (s *seat) url(path string) string { return "http://" + s.api + path }
+func (s *testNode) url(path string) string { return "http://" + s.api + path }
 
-func (s *seat) start() {
+func (s *testNode) start() {
 	logger := slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	open := func(p cluster.BackupPlace) (bucket.Bucket, error) { return s.open(p) }
+	open := func(p cluster.BackupDestination) (bucket.Bucket, error) { return s.open(p) }
 	n, err := node.Open(node.Options{
 		FS: vfs.OS{}, Dir: s.dir, Name: s.name, PeerAddress: s.peer, RESPAddress: s.name + ":6379", HTTPAddress: s.api,
 		CallTimeout: time.Minute, // elections can be slow on a busy machine
@@ -62,13 +62,13 @@ func (s *seat) start() {
 		Log: wal.Options{SegmentBytes: 1 << 20}, // preallocating a large segment takes half a second
 	})
 	require.NoError(s.t, err)
-	s.keeper = backup.NewKeeper(backup.Options{
+	s.backups = backup.NewManager(backup.Options{
 		Host: n, OpenBackups: open, OpenRestore: open, Version: "v1", Logger: logger,
 		Dial: func(clusterID string, m *cluster.Member) backup.Remote { return NewPeer(clusterID, m, nil, nil) },
 	})
 	mux := http.NewServeMux()
 	mux.Handle("/peer/", n.Transport().Handler())
-	cuts := NewCutHandler(n, backup.InOffice{Keeper: s.keeper})
+	cuts := NewSnapshotHandler(n, backup.LocalAdmin{Manager: s.backups})
 	mux.Handle("/peer/backups", cuts)
 	mux.Handle("/peer/backups/", cuts)
 	mux.Handle("/peer/cuts/", cuts)
@@ -84,7 +84,7 @@ func (s *seat) start() {
 }
 
 // listen listens again on the node's previous address.
-func (s *seat) listen(address string) (l net.Listener) {
+func (s *testNode) listen(address string) (l net.Listener) {
 	require.Eventually(s.t, func() bool { // the port may be briefly in use
 		var err error
 		l, err = net.Listen("tcp", address)
@@ -94,7 +94,7 @@ func (s *seat) listen(address string) (l net.Listener) {
 }
 
 // stop stops the node without draining it, like a crash.
-func (s *seat) stop() {
+func (s *testNode) stop() {
 	if s.node == nil {
 		return
 	}
@@ -106,15 +106,15 @@ func (s *seat) stop() {
 }
 
 // startCluster starts a cluster with partitions assigned to the nodes round-robin.
-func startCluster(t *testing.T, nodes, partitions, rf int) []*seat {
-	seats := make([]*seat, nodes)
+func startCluster(t *testing.T, size, partitions, rf int) []*testNode {
+	nodes := make([]*testNode, size)
 	m := &cluster.Map{
 		ClusterID: cluster.NewClusterID(), Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 128,
 		ReplicationFactor: rf, Settings: cluster.DefaultSettings(), BatchFormat: formats.Latest,
 	}
-	for i := range seats {
-		s := newSeat(t, fmt.Sprintf("n%d", i+1))
-		seats[i] = s
+	for i := range nodes {
+		s := newTestNode(t, fmt.Sprintf("n%d", i+1))
+		nodes[i] = s
 		m.Members = append(m.Members, cluster.Member{
 			ID: s.node.ID(), Name: s.name, State: cluster.MemberActive, PeerAddress: s.peer, HTTPAddress: s.api,
 		})
@@ -122,15 +122,15 @@ func startCluster(t *testing.T, nodes, partitions, rf int) []*seat {
 	for p := range partitions {
 		var initial []cluster.Replica
 		for i := range rf {
-			initial = append(initial, cluster.Replica{ID: uint64(i + 1), Node: seats[(p+i)%nodes].node.ID()})
+			initial = append(initial, cluster.Replica{ID: uint64(i + 1), Node: nodes[(p+i)%size].node.ID()})
 		}
 		m.Initial = append(m.Initial, initial)
 	}
-	for _, s := range seats {
+	for _, s := range nodes {
 		require.NoError(t, s.node.PublishMap(context.Background(), m))
 	}
 	require.Eventually(t, func() bool {
-		for _, s := range seats {
+		for _, s := range nodes {
 			t, ok := s.node.Placement()
 			if !ok {
 				return false
@@ -143,17 +143,17 @@ func startCluster(t *testing.T, nodes, partitions, rf int) []*seat {
 		}
 		return true
 	}, time.Minute, 10*time.Millisecond)
-	return seats
+	return nodes
 }
 
 // responseHead is the status and headers of a response.
-type answered struct {
+type responseHead struct {
 	StatusCode int
 	Header     http.Header
 }
 
 // http sends an HTTP request. Each header has the form "Name: value".
-func (s *seat) http(method, path, body string, headers ...string) (answered, string) {
+func (s *testNode) http(method, path, body string, headers ...string) (responseHead, string) {
 	s.t.Helper()
 	req, err := http.NewRequest(method, s.url(path), strings.NewReader(body))
 	require.NoError(s.t, err)
@@ -167,5 +167,5 @@ func (s *seat) http(method, path, body string, headers ...string) (answered, str
 	defer resp.Body.Close()
 	b, err := io.ReadAll(resp.Body)
 	require.NoError(s.t, err)
-	return answered{resp.StatusCode, resp.Header}, string(b)
+	return responseHead{resp.StatusCode, resp.Header}, string(b)
 }

@@ -15,15 +15,15 @@ import (
 // "Accept-Encoding: gzip" in a response (RFC 7694, section 3).
 
 // minCompressBytes is the smallest request that is compressed.
-const compressFrom = 16 << 10
+const minCompressBytes = 16 << 10
 
 const gzipCoding = "gzip"
 
 // advertiseGzip marks a response as coming from a server that accepts compressed requests.
-func offer(h http.Header) { h.Set("Accept-Encoding", gzipCoding) }
+func advertiseGzip(h http.Header) { h.Set("Accept-Encoding", gzipCoding) }
 
 // acceptsGzip reports whether a response was marked by advertiseGzip.
-func offered(h http.Header) bool { return h.Get("Accept-Encoding") == gzipCoding }
+func acceptsGzip(h http.Header) bool { return h.Get("Accept-Encoding") == gzipCoding }
 
 func compress(b []byte) ([]byte, error) {
 	var out bytes.Buffer
@@ -37,8 +37,8 @@ func compress(b []byte) ([]byte, error) {
 
 // requestBody returns the decompressed request body. Both its compressed and decompressed sizes are limited to
 // maxAdminRequestBytes. Errors wrap cluster.ErrInvalid.
-func bodyOf(w http.ResponseWriter, r *http.Request) (io.Reader, error) {
-	sent := http.MaxBytesReader(w, r.Body, maxBody)
+func requestBody(w http.ResponseWriter, r *http.Request) (io.Reader, error) {
+	sent := http.MaxBytesReader(w, r.Body, maxAdminRequestBytes)
 	switch coding := r.Header.Get("Content-Encoding"); coding {
 	case "":
 		return sent, nil
@@ -47,7 +47,7 @@ func bodyOf(w http.ResponseWriter, r *http.Request) (io.Reader, error) {
 		if err != nil {
 			return nil, fmt.Errorf("the body does not match its Content-Encoding: %w: %w", err, cluster.ErrInvalid)
 		}
-		return http.MaxBytesReader(w, z, maxBody), nil
+		return http.MaxBytesReader(w, z, maxAdminRequestBytes), nil
 	default:
 		return nil, fmt.Errorf("unsupported content encoding %q: use %s or none: %w", coding, gzipCoding, cluster.ErrInvalid)
 	}

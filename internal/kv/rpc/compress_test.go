@@ -37,34 +37,34 @@ func largeMap() *cluster.Map {
 
 // recordingHandler records the size and encoding of the last request body. If old is set, it imitates a node without
 // compression support.
-type wire struct {
+type recordingHandler struct {
 	http.Handler
 	sent     int
 	encoding string
 	old      bool
 }
 
-func (s *wire) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *recordingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b, _ := io.ReadAll(r.Body)
 	s.sent, s.encoding = len(b), r.Header.Get("Content-Encoding")
 	r.Body = io.NopCloser(bytes.NewReader(b))
 	if s.old {
-		w = withoutOffer{w}
+		w = noGzipWriter{w}
 	}
 	s.Handler.ServeHTTP(w, r)
 }
 
 // noGzipWriter removes the Accept-Encoding header from a response.
-type withoutOffer struct{ http.ResponseWriter }
+type noGzipWriter struct{ http.ResponseWriter }
 
-func (w withoutOffer) WriteHeader(status int) {
+func (w noGzipWriter) WriteHeader(status int) {
 	w.Header().Del("Accept-Encoding")
 	w.ResponseWriter.WriteHeader(status)
 }
 
-func TestTheMapOfALargeClusterIsShortOnTheWire(t *testing.T) {
-	node := &scripted{}
-	w := &wire{Handler: NewHandler(node)}
+func TestLargeMapIsCompressed(t *testing.T) {
+	node := &fakeAdmin{}
+	w := &recordingHandler{Handler: NewHandler(node)}
 	srv := httptest.NewServer(w)
 	defer srv.Close()
 	c, m := NewClient(strings.TrimPrefix(srv.URL, "http://")), largeMap()
@@ -76,15 +76,15 @@ func TestTheMapOfALargeClusterIsShortOnTheWire(t *testing.T) {
 	require.Equal(t, gzipCoding, w.encoding)
 	require.Less(t, w.sent, 200_000)
 	t.Logf("%d bytes", w.sent)
-	require.Equal(t, []any{*m}, node.asked)
+	require.Equal(t, []any{*m}, node.requests)
 
 	require.NoError(t, c.Drain(t.Context()))
 	require.Empty(t, w.encoding, "a short request is not worth it")
 }
 
-func TestANodeThatDoesNotOfferItGetsNothingCompressed(t *testing.T) {
-	node := &scripted{}
-	w := &wire{Handler: NewHandler(node), old: true}
+func TestNoCompressionUnlessAdvertised(t *testing.T) {
+	node := &fakeAdmin{}
+	w := &recordingHandler{Handler: NewHandler(node), old: true}
 	srv := httptest.NewServer(w)
 	defer srv.Close()
 	c, m := NewClient(strings.TrimPrefix(srv.URL, "http://")), largeMap()
@@ -93,7 +93,7 @@ func TestANodeThatDoesNotOfferItGetsNothingCompressed(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, c.PublishMap(t.Context(), m))
 	require.Empty(t, w.encoding)
-	require.Equal(t, []any{*m}, node.asked)
+	require.Equal(t, []any{*m}, node.requests)
 
 	// The node may be downgraded, so only its latest response counts.
 	w.old = false
@@ -106,13 +106,13 @@ func TestANodeThatDoesNotOfferItGetsNothingCompressed(t *testing.T) {
 	require.Empty(t, w.encoding)
 }
 
-func TestCompressedBodiesThatCannotBeAreRefused(t *testing.T) {
-	node := &scripted{}
+func TestInvalidCompressedBodiesAreRejected(t *testing.T) {
+	node := &fakeAdmin{}
 	srv := httptest.NewServer(NewHandler(node))
 	defer srv.Close()
-	bomb, err := compress(append([]byte(`{"clusterID":"`), bytes.Repeat([]byte("a"), maxBody)...))
+	bomb, err := compress(append([]byte(`{"clusterID":"`), bytes.Repeat([]byte("a"), maxAdminRequestBytes)...))
 	require.NoError(t, err)
-	require.Less(t, len(bomb), compressFrom)
+	require.Less(t, len(bomb), minCompressBytes)
 	for name, request := range map[string]struct {
 		coding string
 		body   []byte
@@ -125,10 +125,10 @@ func TestCompressedBodiesThatCannotBeAreRefused(t *testing.T) {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, srv.URL+"/admin/map", bytes.NewReader(request.body))
 		require.NoError(t, err)
 		r.Header.Set("Content-Encoding", request.coding)
-		answer, err := srv.Client().Do(r)
+		reply, err := srv.Client().Do(r)
 		require.NoError(t, err, name)
-		answer.Body.Close()
-		require.Equal(t, http.StatusBadRequest, answer.StatusCode, name)
+		reply.Body.Close()
+		require.Equal(t, http.StatusBadRequest, reply.StatusCode, name)
 	}
-	require.Empty(t, node.asked)
+	require.Empty(t, node.requests)
 }

@@ -24,45 +24,49 @@ const (
 )
 
 // snapshotRequest identifies the snapshot that a call refers to.
-type named struct {
+type snapshotRequest struct {
 	Cut string `json:"cut"`
 }
 
 // pauseDuration is how long writes were paused.
-type stood struct {
+type pauseDuration struct {
 	Nanoseconds time.Duration `json:"nanoseconds"`
 }
 
 // NewSnapshotHandler serves backup calls from other nodes. host takes part in snapshots, and b responds if it is the
 // active backup manager.
-func NewCutHandler(host backup.Host, b cluster.BackupAdmin) http.Handler {
+func NewSnapshotHandler(host backup.Host, b cluster.BackupAdmin) http.Handler {
 	mux := http.NewServeMux()
 	routeBackups(mux, "/peer/backups", b)
 	mux.HandleFunc("GET /peer/cuts/led", func(w http.ResponseWriter, r *http.Request) {
-		led, err := host.Led(r.Context())
-		answer(w, led, err)
+		led, err := host.LedPartitions(r.Context())
+		writeAdminResponse(w, led, err)
 	})
-	mux.HandleFunc("POST /peer/cuts/hold", ask(func(ctx context.Context, q named) ([]backup.Frozen, error) { return host.HoldCut(ctx, q.Cut) }))
-	mux.HandleFunc("POST /peer/cuts/go-on", ask(func(ctx context.Context, q named) (stood, error) {
-		d, err := host.GoOn(ctx, q.Cut)
-		return stood{d}, err
+	mux.HandleFunc("POST /peer/cuts/hold", queryHandler(func(ctx context.Context, q snapshotRequest) ([]backup.PartitionSnapshot, error) {
+		return host.PauseAndSnapshot(ctx, q.Cut)
 	}))
-	mux.HandleFunc("POST /peer/cuts/upload", call(host.UploadCut))
-	mux.HandleFunc("POST /peer/cuts/look", ask(func(ctx context.Context, q named) (*backup.Uploaded, error) { return host.LookAtCut(ctx, q.Cut) }))
-	mux.HandleFunc("POST /peer/cuts/release", call(func(ctx context.Context, q named) error { return host.ReleaseCut(ctx, q.Cut) }))
+	mux.HandleFunc("POST /peer/cuts/go-on", queryHandler(func(ctx context.Context, q snapshotRequest) (pauseDuration, error) {
+		d, err := host.ResumeWrites(ctx, q.Cut)
+		return pauseDuration{d}, err
+	}))
+	mux.HandleFunc("POST /peer/cuts/upload", commandHandler(host.UploadSnapshots))
+	mux.HandleFunc("POST /peer/cuts/look", queryHandler(func(ctx context.Context, q snapshotRequest) (*backup.UploadProgress, error) {
+		return host.UploadStatus(ctx, q.Cut)
+	}))
+	mux.HandleFunc("POST /peer/cuts/release", commandHandler(func(ctx context.Context, q snapshotRequest) error { return host.ReleaseSnapshots(ctx, q.Cut) }))
 	mux.HandleFunc("GET /peer/cuts/state", func(w http.ResponseWriter, r *http.Request) { serveState(w, r, host) })
-	return forThisNode(host, mux)
+	return requireRecipient(host, mux)
 }
 
 // requireRecipient rejects calls that are addressed to another node or cluster.
-func forThisNode(host backup.Host, next http.Handler) http.Handler {
+func requireRecipient(host backup.Host, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, _ := host.Cluster()
 		switch {
 		case m == nil || r.Header.Get(headerCluster) != m.ClusterID:
-			answer(w, nil, fmt.Errorf("the call is for cluster %.32q: %w", r.Header.Get(headerCluster), cluster.ErrWrongCluster))
+			writeAdminResponse(w, nil, fmt.Errorf("the call is for cluster %.32q: %w", r.Header.Get(headerCluster), cluster.ErrWrongCluster))
 		case r.Header.Get(headerTo) != string(host.ID()):
-			answer(w, nil, fmt.Errorf("the call is for node %.40q, but this is node %s: %w",
+			writeAdminResponse(w, nil, fmt.Errorf("the call is for node %.40q, but this is node %s: %w",
 				r.Header.Get(headerTo), host.ID().Short(), cluster.ErrConflict))
 		default:
 			next.ServeHTTP(w, r)
@@ -74,16 +78,16 @@ func forThisNode(host backup.Host, next http.Handler) http.Handler {
 func serveState(w http.ResponseWriter, r *http.Request, m backup.Member) {
 	partition, err := strconv.ParseUint(r.URL.Query().Get("partition"), 10, 32)
 	if err != nil {
-		answer(w, nil, fmt.Errorf("partition %q is not a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
+		writeAdminResponse(w, nil, fmt.Errorf("partition %q is not a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
 		return
 	}
-	state, err := m.OpenCut(r.Context(), r.URL.Query().Get("cut"), uint32(partition))
+	state, err := m.OpenSnapshot(r.Context(), r.URL.Query().Get("cut"), uint32(partition))
 	if err != nil {
-		answer(w, nil, err)
+		writeAdminResponse(w, nil, err)
 		return
 	}
 	defer state.Close()
-	offer(w.Header())
+	advertiseGzip(w.Header())
 	w.Header().Set("Content-Type", "application/octet-stream")
 	if _, err := io.Copy(w, state); err != nil {
 		panic(http.ErrAbortHandler)
@@ -107,10 +111,10 @@ func NewPeer(clusterID string, m *cluster.Member, config func() *tls.Config, pla
 	return Peer{c}
 }
 
-// Led implements backup.Member.
-func (p Peer) Led(ctx context.Context) ([]uint32, error) {
-	led, err := answerOf[[]uint32](ctx, p.Client, http.MethodGet, "cuts/led", nil)
-	if errors.Is(err, errNotOfANode) {
+// LedPartitions implements backup.Member.
+func (p Peer) LedPartitions(ctx context.Context) ([]uint32, error) {
+	led, err := fetchJSON[[]uint32](ctx, p.Client, http.MethodGet, "cuts/led", nil)
+	if errors.Is(err, errNotANode) {
 		return nil, fmt.Errorf("it may run an older version that does not support backups: upgrade it (%w)", err)
 	}
 	if err != nil {
@@ -119,41 +123,41 @@ func (p Peer) Led(ctx context.Context) ([]uint32, error) {
 	return *led, nil
 }
 
-// HoldCut implements backup.Member.
-func (p Peer) HoldCut(ctx context.Context, cut string) ([]backup.Frozen, error) {
-	frozen, err := answerOf[[]backup.Frozen](ctx, p.Client, http.MethodPost, "cuts/hold", named{cut})
+// PauseAndSnapshot implements backup.Member.
+func (p Peer) PauseAndSnapshot(ctx context.Context, cut string) ([]backup.PartitionSnapshot, error) {
+	frozen, err := fetchJSON[[]backup.PartitionSnapshot](ctx, p.Client, http.MethodPost, "cuts/hold", snapshotRequest{cut})
 	if err != nil {
 		return nil, err
 	}
 	return *frozen, nil
 }
 
-// GoOn implements backup.Member.
-func (p Peer) GoOn(ctx context.Context, cut string) (time.Duration, error) {
-	s, err := answerOf[stood](ctx, p.Client, http.MethodPost, "cuts/go-on", named{cut})
+// ResumeWrites implements backup.Member.
+func (p Peer) ResumeWrites(ctx context.Context, cut string) (time.Duration, error) {
+	s, err := fetchJSON[pauseDuration](ctx, p.Client, http.MethodPost, "cuts/go-on", snapshotRequest{cut})
 	if err != nil {
 		return 0, err
 	}
 	return s.Nanoseconds, nil
 }
 
-// UploadCut implements backup.Member.
-func (p Peer) UploadCut(ctx context.Context, u backup.Upload) error {
+// UploadSnapshots implements backup.Member.
+func (p Peer) UploadSnapshots(ctx context.Context, u backup.UploadRequest) error {
 	return p.do(ctx, http.MethodPost, "cuts/upload", u, nil)
 }
 
-// LookAtCut implements backup.Member.
-func (p Peer) LookAtCut(ctx context.Context, cut string) (*backup.Uploaded, error) {
-	return answerOf[backup.Uploaded](ctx, p.Client, http.MethodPost, "cuts/look", named{cut})
+// UploadStatus implements backup.Member.
+func (p Peer) UploadStatus(ctx context.Context, cut string) (*backup.UploadProgress, error) {
+	return fetchJSON[backup.UploadProgress](ctx, p.Client, http.MethodPost, "cuts/look", snapshotRequest{cut})
 }
 
-// ReleaseCut implements backup.Member.
-func (p Peer) ReleaseCut(ctx context.Context, cut string) error {
-	return p.do(ctx, http.MethodPost, "cuts/release", named{cut}, nil)
+// ReleaseSnapshots implements backup.Member.
+func (p Peer) ReleaseSnapshots(ctx context.Context, cut string) error {
+	return p.do(ctx, http.MethodPost, "cuts/release", snapshotRequest{cut}, nil)
 }
 
-// OpenCut implements backup.Member.
-func (p Peer) OpenCut(ctx context.Context, cut string, partition uint32) (io.ReadCloser, error) {
+// OpenSnapshot implements backup.Member.
+func (p Peer) OpenSnapshot(ctx context.Context, cut string, partition uint32) (io.ReadCloser, error) {
 	query := url.Values{"cut": {cut}, "partition": {strconv.FormatUint(uint64(partition), 10)}}
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.base+p.path+"cuts/state?"+query.Encode(), nil)
 	if err != nil {
@@ -168,7 +172,7 @@ func (p Peer) OpenCut(ctx context.Context, cut string, partition uint32) (io.Rea
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, maxBody))
+	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminRequestBytes))
 	if err != nil {
 		return nil, err
 	}

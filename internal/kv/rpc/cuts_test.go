@@ -25,7 +25,7 @@ import (
 )
 
 // do runs a command on a node.
-func (s *seat) do(args ...string) string {
+func (s *testNode) do(args ...string) string {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
 		raw[i] = []byte(a)
@@ -36,7 +36,7 @@ func (s *seat) do(args ...string) string {
 }
 
 // contentOf returns all keys and values in a snapshot.
-func contentOf(t *testing.T, cut *backup.Cut) map[string]string {
+func contentOf(t *testing.T, cut *backup.SnapshotSet) map[string]string {
 	t.Helper()
 	content := map[string]string{}
 	for p := range cut.Partitions {
@@ -59,9 +59,9 @@ func contentOf(t *testing.T, cut *backup.Cut) map[string]string {
 
 // TestSnapshotIsConsistentAcrossPartitions runs clients that write a counter to keys in different partitions, in order.
 // A snapshot that includes one write must include all earlier ones.
-func TestACutIsOfOneMoment(t *testing.T) {
+func TestSnapshotIsConsistentAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	const clients, keys = 4, 8
 	key := func(client, i int) string { return fmt.Sprintf("client%d-%d", client, i) }
 	var stop atomic.Bool
@@ -72,7 +72,7 @@ func TestACutIsOfOneMoment(t *testing.T) {
 		writing.Go(func() {
 			for n := 1; !stop.Load(); n++ {
 				for i := range keys {
-					if reply := seats[(c+i)%len(seats)].do("SET", key(c, i), strconv.Itoa(n)); reply != "+OK\r\n" {
+					if reply := nodes[(c+i)%len(nodes)].do("SET", key(c, i), strconv.Itoa(n)); reply != "+OK\r\n" {
 						t.Errorf("SET: %q", reply)
 						return
 					}
@@ -80,12 +80,12 @@ func TestACutIsOfOneMoment(t *testing.T) {
 			}
 		})
 	}
-	require.Eventually(t, func() bool { return seats[0].do("GET", key(clients-1, keys-1)) != "$-1\r\n" }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return nodes[0].do("GET", key(clients-1, keys-1)) != "$-1\r\n" }, time.Minute, time.Millisecond)
 	longest := time.Duration(0)
 	for i := range 20 {
-		cut, err := seats[i%len(seats)].keeper.Cut(context.Background())
+		cut, err := nodes[i%len(nodes)].backups.Snapshot(context.Background())
 		require.NoError(t, err)
-		longest = max(longest, cut.Stood)
+		longest = max(longest, cut.PauseDuration)
 		content := contentOf(t, cut)
 		cut.Close()
 		for c := range clients {
@@ -103,98 +103,98 @@ func TestACutIsOfOneMoment(t *testing.T) {
 }
 
 // backupCluster is a cluster that stores backups in a local directory.
-type backedUp struct {
-	t     *testing.T
-	seats []*seat
-	id    string
-	place bucket.Bucket
+type backupCluster struct {
+	t        *testing.T
+	nodes    []*testNode
+	id       string
+	location bucket.Bucket
 	// beforeWrite, if set, is called before each write to the backup location.
-	before atomic.Pointer[func(name string) error]
+	beforeWrite atomic.Pointer[func(name string) error]
 }
 
 // faultyBucket is a bucket whose writes can be failed by backupCluster.beforeWrite.
-type hindered struct {
+type faultyBucket struct {
 	bucket.Bucket
-	s *backedUp
+	s *backupCluster
 }
 
-func (b hindered) ask(name string) error {
-	if before := b.s.before.Load(); before != nil {
+func (b faultyBucket) inject(name string) error {
+	if before := b.s.beforeWrite.Load(); before != nil {
 		return (*before)(name)
 	}
 	return nil
 }
 
-func (b hindered) Put(ctx context.Context, name string, body io.Reader) error {
-	if err := b.ask(name); err != nil {
+func (b faultyBucket) Put(ctx context.Context, name string, body io.Reader) error {
+	if err := b.inject(name); err != nil {
 		return err
 	}
 	return b.Bucket.Put(ctx, name, body)
 }
 
-func (b hindered) Create(ctx context.Context, name string, body []byte) error {
-	if err := b.ask(name); err != nil {
+func (b faultyBucket) Create(ctx context.Context, name string, body []byte) error {
+	if err := b.inject(name); err != nil {
 		return err
 	}
 	return b.Bucket.Create(ctx, name, body)
 }
 
-func newBackedUp(t *testing.T, settings cluster.Backups) *backedUp {
-	s := &backedUp{t: t, seats: startCluster(t, 3, 4, 3)}
+func newBackupCluster(t *testing.T, settings cluster.Backups) *backupCluster {
+	s := &backupCluster{t: t, nodes: startCluster(t, 3, 4, 3)}
 	settings.Place.URL = "file://" + filepath.ToSlash(t.TempDir())
-	open := func(p cluster.BackupPlace) (bucket.Bucket, error) {
-		b, err := backup.OpenPlace(p, "")
-		return hindered{b, s}, err
+	open := func(p cluster.BackupDestination) (bucket.Bucket, error) {
+		b, err := backup.OpenLocation(p, "")
+		return faultyBucket{b, s}, err
 	}
 	var err error
-	s.place, err = backup.OpenPlace(settings.Place, "")
+	s.location, err = backup.OpenLocation(settings.Place, "")
 	require.NoError(t, err)
-	known, _ := s.seats[0].node.Cluster()
+	known, _ := s.nodes[0].node.Cluster()
 	m := known.Clone()
 	m.Revision++
 	m.Settings.Backups = settings
 	s.id = m.ClusterID
-	for _, seat := range s.seats {
-		seat.open = open
-		require.NoError(t, seat.node.PublishMap(context.Background(), m))
+	for _, member := range s.nodes {
+		member.open = open
+		require.NoError(t, member.node.PublishMap(context.Background(), m))
 	}
 	return s
 }
 
 // runManagers runs the backup managers of all nodes until stop is called.
-func (s *backedUp) keep() (stop func()) {
+func (s *backupCluster) runManagers() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	var keepers sync.WaitGroup
-	for _, seat := range s.seats {
-		keepers.Go(func() { seat.keeper.Run(ctx) })
+	var managers sync.WaitGroup
+	for _, member := range s.nodes {
+		managers.Go(func() { member.backups.Run(ctx) })
 	}
 	return func() {
 		cancel()
-		keepers.Wait()
+		managers.Wait()
 	}
 }
 
 // waitIdle waits until no backup is running and returns the status.
-func (s *backedUp) settled() (status *cluster.BackupsStatus) {
+func (s *backupCluster) waitIdle() (status *cluster.BackupsStatus) {
 	s.t.Helper()
 	require.Eventually(s.t, func() bool {
 		var err error
-		status, err = s.seats[1].keeper.BackupsStatus(context.Background())
+		status, err = s.nodes[1].backups.BackupsStatus(context.Background())
 		require.NoError(s.t, err)
 		return status.Running == nil
 	}, time.Minute, 5*time.Millisecond)
 	return status
 }
 
-func TestBackupsAreMadeReadBackAndDeletedThroughAnyNode(t *testing.T) {
-	s := newBackedUp(t, cluster.Backups{Schedule: "0 3 * * *", KeepDays: 7, KeepAtLeast: 1, Verify: cluster.VerifyWeekly})
-	require.Equal(t, "+OK\r\n", s.seats[0].do("SET", "apple", "1"))
-	defer s.keep()()
+func TestBackupCreateVerifyDeleteThroughAnyNode(t *testing.T) {
+	s := newBackupCluster(t, cluster.Backups{Schedule: "0 3 * * *", KeepDays: 7, KeepAtLeast: 1, Verify: cluster.VerifyWeekly})
+	require.Equal(t, "+OK\r\n", s.nodes[0].do("SET", "apple", "1"))
+	defer s.runManagers()()
 	ctx := context.Background()
 
 	var status *cluster.BackupsStatus
 	require.Eventually(t, func() bool {
-		status = s.settled()
+		status = s.waitIdle()
 		return len(status.Backups) == 1 && status.Backups[0].Verified != 0
 	}, time.Minute, 10*time.Millisecond, "the first one is made at once, and read back")
 	first := status.Backups[0]
@@ -203,51 +203,51 @@ func TestBackupsAreMadeReadBackAndDeletedThroughAnyNode(t *testing.T) {
 	require.Equal(t, first.Taken, status.ArchivedTo)
 	require.Greater(t, status.Next, first.Taken)
 
-	require.Equal(t, "+OK\r\n", s.seats[0].do("SET", "pear", "2"))
-	for i, seat := range s.seats {
+	require.Equal(t, "+OK\r\n", s.nodes[0].do("SET", "pear", "2"))
+	for i, member := range s.nodes {
 		name := fmt.Sprintf("by-%d", i)
-		_, err := seat.keeper.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: name})
+		_, err := member.backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: name})
 		require.NoError(t, err)
-		status = s.settled()
+		status = s.waitIdle()
 		require.Equal(t, name, status.Backups[0].Name)
 		require.EqualValues(t, 2, status.Backups[0].Keys)
-		_, err = seat.keeper.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: name})
+		_, err = member.backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: name})
 		require.ErrorIs(t, err, cluster.ErrConflict)
 	}
-	_, err := s.seats[0].keeper.StartBackup(ctx, cluster.StartBackup{ClusterID: "another"})
+	_, err := s.nodes[0].backups.StartBackup(ctx, cluster.StartBackup{ClusterID: "another"})
 	require.ErrorIs(t, err, cluster.ErrWrongCluster)
-	_, err = s.seats[0].keeper.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: "../x"})
+	_, err = s.nodes[0].backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: "../x"})
 	require.ErrorIs(t, err, cluster.ErrInvalid)
 
-	_, err = s.seats[2].keeper.VerifyBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "latest"})
+	_, err = s.nodes[2].backups.VerifyBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "latest"})
 	require.NoError(t, err)
-	status = s.settled()
+	status = s.waitIdle()
 	require.NotZero(t, status.Backups[0].Verified)
-	require.NoError(t, s.seats[2].keeper.DeleteBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "by-1"}))
-	require.Len(t, s.settled().Backups, 3)
-	require.ErrorIs(t, s.seats[0].keeper.DeleteBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "by-1"}), cluster.ErrNotFound)
+	require.NoError(t, s.nodes[2].backups.DeleteBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "by-1"}))
+	require.Len(t, s.waitIdle().Backups, 3)
+	require.ErrorIs(t, s.nodes[0].backups.DeleteBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "by-1"}), cluster.ErrNotFound)
 
-	found, err := s.seats[1].keeper.FindBackup(ctx, cluster.RestoreWish{Place: status.Settings.Place})
+	found, err := s.nodes[1].backups.FindBackup(ctx, cluster.RestoreRequest{Place: status.Settings.Place})
 	require.NoError(t, err)
 	require.Equal(t, s.id+"/by-2", found.Restore.Backup)
 }
 
 // TestBackupIsCompleteOrAbsent fails the write, or stops the backup managers, at each object in turn.
-func TestABackupIsWholeOrNone(t *testing.T) {
-	s := newBackedUp(t, cluster.Backups{})
+func TestBackupIsCompleteOrAbsent(t *testing.T) {
+	s := newBackupCluster(t, cluster.Backups{})
 	for i := range 20 {
-		require.Equal(t, "+OK\r\n", s.seats[0].do("SET", strconv.Itoa(i), "v"))
+		require.Equal(t, "+OK\r\n", s.nodes[0].do("SET", strconv.Itoa(i), "v"))
 	}
-	whole := func(name string) bool {
-		backups, err := backup.List(context.Background(), s.place, s.id)
+	isComplete := func(name string) bool {
+		backups, err := backup.List(context.Background(), s.location, s.id)
 		require.NoError(t, err)
 		for _, b := range backups {
 			if b.Name != name || b.Incomplete {
 				continue
 			}
-			m, err := backup.Load(context.Background(), s.place, s.id, name)
+			m, err := backup.Load(context.Background(), s.location, s.id, name)
 			require.NoError(t, err)
-			require.NoError(t, backup.Verify(context.Background(), s.place, m, func(uint64) {}))
+			require.NoError(t, backup.Verify(context.Background(), s.location, m, func(uint64) {}))
 			require.EqualValues(t, 20, b.Keys)
 			return true
 		}
@@ -258,63 +258,63 @@ func TestABackupIsWholeOrNone(t *testing.T) {
 	forget := func(object string) error {
 		if strings.HasSuffix(object, ".zst") {
 			restarted.Do(func() {
-				for _, seat := range s.seats {
-					require.NoError(t, seat.node.ReleaseCut(context.Background(), path.Base(path.Dir(object))))
+				for _, member := range s.nodes {
+					require.NoError(t, member.node.ReleaseSnapshots(context.Background(), path.Base(path.Dir(object))))
 				}
 			})
 		}
 		return nil
 	}
-	s.before.Store(&forget)
-	stop := s.keep()
-	_, err := s.seats[0].keeper.StartBackup(context.Background(), cluster.StartBackup{ClusterID: s.id, Name: "restarted"})
+	s.beforeWrite.Store(&forget)
+	stop := s.runManagers()
+	_, err := s.nodes[0].backups.StartBackup(context.Background(), cluster.StartBackup{ClusterID: s.id, Name: "restarted"})
 	require.NoError(t, err)
-	require.Nil(t, s.settled().Problem)
-	require.True(t, whole("restarted"))
+	require.Nil(t, s.waitIdle().Problem)
+	require.True(t, isComplete("restarted"))
 	stop()
 
-	for _, ends := range []bool{false, true} {
+	for _, stopManagers := range []bool{false, true} {
 		for at := 1; ; at++ {
-			name := fmt.Sprintf("at-%d-%v", at, ends)
+			name := fmt.Sprintf("at-%d-%v", at, stopManagers)
 			var objects atomic.Int64
-			stop := s.keep()
+			stop := s.runManagers()
 			before := func(string) error {
 				if objects.Add(1) != int64(at) {
 					return nil
 				}
-				if ends {
+				if stopManagers {
 					return nil
 				}
 				return fmt.Errorf("no room: %w", bucket.ErrFull)
 			}
-			s.before.Store(&before)
-			_, err := s.seats[0].keeper.StartBackup(context.Background(), cluster.StartBackup{ClusterID: s.id, Name: name})
-			if ends {
+			s.beforeWrite.Store(&before)
+			_, err := s.nodes[0].backups.StartBackup(context.Background(), cluster.StartBackup{ClusterID: s.id, Name: name})
+			if stopManagers {
 				require.NoError(t, err)
 				require.Eventually(t, func() bool {
-					status, err := s.seats[0].keeper.BackupsStatus(context.Background())
+					status, err := s.nodes[0].backups.BackupsStatus(context.Background())
 					require.NoError(t, err)
 					return objects.Load() >= int64(at) || status.Running == nil
 				}, time.Minute, time.Millisecond)
 				stop() // stop all managers, so that none takes over
-				s.before.Store(nil)
-				stop = s.keep()
-				require.Eventually(t, func() bool { return s.settled() != nil && whole(name) }, time.Minute, 5*time.Millisecond, "made again by the next keeper")
+				s.beforeWrite.Store(nil)
+				stop = s.runManagers()
+				require.Eventually(t, func() bool { return s.waitIdle() != nil && isComplete(name) }, time.Minute, 5*time.Millisecond, "made again by the next keeper")
 				stop()
 				if objects.Load() < int64(at) {
 					break
 				}
 				continue
 			}
-			status := s.settled()
+			status := s.waitIdle()
 			stop()
-			s.before.Store(nil)
+			s.beforeWrite.Store(nil)
 			if objects.Load() < int64(at) {
 				require.NoError(t, err)
-				require.True(t, whole(name))
+				require.True(t, isComplete(name))
 				break
 			}
-			require.False(t, whole(name))
+			require.False(t, isComplete(name))
 			require.NotNil(t, status.Problem)
 			require.Equal(t, cluster.BackupBucketFull, status.Problem.Reason)
 			if err != nil {
@@ -325,16 +325,16 @@ func TestABackupIsWholeOrNone(t *testing.T) {
 }
 
 // TestPeerCallsCheckRecipient covers an address that has been reassigned to another node.
-func TestPeersAskTheNodeThatTheyMean(t *testing.T) {
+func TestPeerCallsCheckRecipient(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 3)
-	m, _ := seats[0].node.Cluster()
-	member := *m.Member(seats[1].node.ID())
-	_, err := NewPeer(m.ClusterID, &member, nil, nil).Led(context.Background())
+	nodes := startCluster(t, 3, 1, 3)
+	m, _ := nodes[0].node.Cluster()
+	member := *m.Member(nodes[1].node.ID())
+	_, err := NewPeer(m.ClusterID, &member, nil, nil).LedPartitions(context.Background())
 	require.NoError(t, err)
-	_, err = NewPeer("another", &member, nil, nil).Led(context.Background())
+	_, err = NewPeer("another", &member, nil, nil).LedPartitions(context.Background())
 	require.ErrorIs(t, err, cluster.ErrWrongCluster)
-	member.PeerAddress = seats[2].peer
-	_, err = NewPeer(m.ClusterID, &member, nil, nil).Led(context.Background())
+	member.PeerAddress = nodes[2].peer
+	_, err = NewPeer(m.ClusterID, &member, nil, nil).LedPartitions(context.Background())
 	require.ErrorIs(t, err, cluster.ErrConflict)
 }

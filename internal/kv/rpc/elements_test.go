@@ -36,9 +36,9 @@ func putElements(key string, of kvv1.Type, elements ...*kvv1.Element) *kvv1.PutE
 }
 
 // TestRESTElements runs a table of requests and compares the responses, ignoring versions.
-func TestElementsAsPlainHTTPResources(t *testing.T) {
+func TestRESTElements(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 2, 4, 2)
+	nodes := startCluster(t, 2, 4, 2)
 	for i, c := range []struct{ method, path, body, answer string }{
 		{"POST", "/cart", `{"type":"hash","elements":[{"name":"apple","value":"3"},{"name":"pear","value":""}]}`, `{"added":2,"length":2}`},
 		{"POST", "/cart", `{"type":"hash","elements":[{"nameBase64":"/w==","valueBase64":"AP8="},{"name":"pear","value":"1"}]}`, `{"added":1,"length":3}`},
@@ -64,16 +64,16 @@ func TestElementsAsPlainHTTPResources(t *testing.T) {
 		{"GET", "/board?start=-2", "", `{"key":"board","type":"sorted_set","length":3,"elements":[{"name":"cy","score":7},{"name":"ann","score":12.5}]}`},
 		{"DELETE", "/board?start=0&return=1", "", `{"deleted":1,"elements":[{"name":"bob","score":"-inf"}],"length":2}`},
 	} {
-		_, body := seats[i%2].http(c.method, "/v1/elements"+c.path, c.body)
-		var answer map[string]any
-		require.NoError(t, json.Unmarshal([]byte(body), &answer), body)
-		delete(answer, "version")
-		delete(answer, "etag")
-		short, err := json.Marshal(answer)
+		_, body := nodes[i%2].http(c.method, "/v1/elements"+c.path, c.body)
+		var reply map[string]any
+		require.NoError(t, json.Unmarshal([]byte(body), &reply), body)
+		delete(reply, "version")
+		delete(reply, "etag")
+		short, err := json.Marshal(reply)
 		require.NoError(t, err)
 		require.JSONEq(t, c.answer, string(short), "%s %s", c.method, c.path)
 	}
-	seats[0].http("PUT", "/v1/keys/text", "a string")
+	nodes[0].http("PUT", "/v1/keys/text", "a string")
 	for path, says := range map[string]string{
 		"GET /v1/keys/jobs":              "the key holds a list: use GetElements, PutElements or /v1/elements/",
 		"POST /v1/keys/jobs?add=1":       "the key holds a list",
@@ -95,14 +95,14 @@ func TestElementsAsPlainHTTPResources(t *testing.T) {
 	} {
 		method, rest, _ := strings.Cut(path, " ")
 		target, body, _ := strings.Cut(rest, " ")
-		resp, answer := seats[0].http(method, target, body)
+		resp, reply := nodes[0].http(method, target, body)
 		require.GreaterOrEqual(t, resp.StatusCode, 400, path)
-		require.Contains(t, answer, says, path)
+		require.Contains(t, reply, says, path)
 	}
 }
 
 // TestSetExpiryOnAnyType also checks that the value is unchanged.
-func TestAKeyOfAnyTypeGetsAnotherExpiry(t *testing.T) {
+func TestSetExpiryOnAnyType(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 2, 1)[0]
 	s.http("PUT", "/v1/keys/text", "a string")
@@ -112,8 +112,8 @@ func TestAKeyOfAnyTypeGetsAnotherExpiry(t *testing.T) {
 		expires bool
 	}{{"1h", true}, {"90", true}, {never, false}, {never, false}} {
 		for _, key := range []string{"text?", "cart?db=3&"} {
-			response, answer := s.http("POST", "/v1/keys/"+key+"ttl="+c.ttl, "", `Idempotency-Key: "a"`)
-			require.Equal(t, http.StatusNoContent, response.StatusCode, answer)
+			response, reply := s.http("POST", "/v1/keys/"+key+"ttl="+c.ttl, "", `Idempotency-Key: "a"`)
+			require.Equal(t, http.StatusNoContent, response.StatusCode, reply)
 		}
 		response, text := s.http("GET", "/v1/keys/text", "")
 		require.Equal(t, "a string", text)
@@ -129,7 +129,7 @@ func TestAKeyOfAnyTypeGetsAnotherExpiry(t *testing.T) {
 
 // TestListDumpAndWatchReportTypes checks that a client that supports only strings never sees a collection as an empty
 // string.
-func TestListsDumpsAndWatchesKnowTypes(t *testing.T) {
+func TestListDumpAndWatchReportTypes(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
 	long := make([]*kvv1.Element, 2500)
@@ -155,7 +155,7 @@ func TestListsDumpsAndWatchesKnowTypes(t *testing.T) {
 	require.Contains(t, body, `{"key":"list","type":"list","elements":[{"value":"a"},{"value":""},{"value":"a"}],"version":`)
 	found, keys := 0, map[string]int{}
 	for _, line := range strings.Split(strings.TrimSpace(body), "\n") {
-		var l listed
+		var l itemJSON
 		require.NoError(t, json.Unmarshal([]byte(line), &l))
 		if keys[*l.Key]++; *l.Key == "long" {
 			found += len(l.Elements)
@@ -187,7 +187,7 @@ func TestListsDumpsAndWatchesKnowTypes(t *testing.T) {
 }
 
 // TestElementChangesAreIdempotent checks that a retried pop returns the same job.
-func TestAChangeOfElementsWithAnIdempotencyKeyIsExecutedOnce(t *testing.T) {
+func TestElementChangesAreIdempotent(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
 	for range 2 {
@@ -218,7 +218,7 @@ func TestAChangeOfElementsWithAnIdempotencyKeyIsExecutedOnce(t *testing.T) {
 }
 
 // TestReadAndDeleteStreamEntries uses XADD to create the entries, which this API cannot.
-func TestStreamsAreReadAndShortened(t *testing.T) {
+func TestReadAndDeleteStreamEntries(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
 	for _, line := range []string{"XADD s 1-1 a 1 b 2", "XADD s 2-0 a 3", "XADD s 3-0 a 4"} {
@@ -235,9 +235,9 @@ func TestStreamsAreReadAndShortened(t *testing.T) {
 		{"DELETE", "elements/s?name=3-0", `"deleted":1`},
 		{"GET", "elements/s", `"length":1,"elements":[` + second + `]`},
 	} {
-		_, answer := s.http(c.method, "/v1/"+c.path, "")
-		require.Contains(t, answer, c.answer, "%s %s", c.method, c.path)
+		_, reply := s.http(c.method, "/v1/"+c.path, "")
+		require.Contains(t, reply, c.answer, "%s %s", c.method, c.path)
 	}
-	_, answer := s.http("POST", "/v1/elements/s", `{"type":"stream","elements":[{"name":"9-0"}]}`)
-	require.Contains(t, answer, "specify a hash, list, set or sorted set")
+	_, reply := s.http("POST", "/v1/elements/s", `{"type":"stream","elements":[{"name":"9-0"}]}`)
+	require.Contains(t, reply, "specify a hash, list, set or sorted set")
 }

@@ -37,7 +37,7 @@ func FuzzAdmin(f *testing.F) {
 		open := func() *node.Node {
 			n, err := node.Open(node.Options{
 				FS: fs, Dir: "/data", Name: "n", PeerAddress: "127.0.0.1:1", Shards: 1, Logger: slog.New(slog.DiscardHandler),
-				Log: wal.Options{SegmentBytes: 32 << 10, ReserveBytes: 1}, Timing: replica.Timing{Tick: time.Millisecond, HeartbeatTicks: 2, ElectionTicks: 10, PromiseTicks: 6},
+				Log: wal.Options{SegmentBytes: 32 << 10, ReserveBytes: 1}, Timing: replica.Timing{Tick: time.Millisecond, HeartbeatTicks: 2, ElectionTicks: 10, LeaseTicks: 6},
 			})
 			require.NoError(t, err)
 			return n

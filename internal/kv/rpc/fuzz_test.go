@@ -19,14 +19,14 @@ import (
 )
 
 // singleStoreBackend is a backend with one partition and no log.
-type oneStore struct {
+type singleStoreBackend struct {
 	mu      sync.Mutex
 	context command.Context
 }
 
-func (o *oneStore) ID() cluster.NodeID { return "fuzz" }
+func (o *singleStoreBackend) ID() cluster.NodeID { return "fuzz" }
 
-func (o *oneStore) Submit(calls []*command.Call) {
+func (o *singleStoreBackend) Submit(calls []*command.Call) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, c := range calls {
@@ -37,11 +37,11 @@ func (o *oneStore) Submit(calls []*command.Call) {
 	}
 }
 
-func (o *oneStore) Layout() ring.Layout { return ring.Spread }
+func (o *singleStoreBackend) Layout() ring.Layout { return ring.Spread }
 
-func (o *oneStore) Placement() (*node.Placement, bool) {
+func (o *singleStoreBackend) Placement() (*node.Placement, bool) {
 	return &node.Placement{
-		Division: ring.Divide(1, nil),
+		Division: ring.NewSlotMap(1, nil),
 		Map:      &cluster.Map{ClusterID: "fuzz", Partitions: 1, ReplicationFactor: 1, VirtualNodes: 1},
 		Leaders:  make([]cluster.Leadership, 1),
 	}, true
@@ -68,7 +68,7 @@ func FuzzRequests(f *testing.F) {
 		if err != nil || u.Path == "" {
 			t.Skip()
 		}
-		backend := &oneStore{context: command.Context{Store: store.New(1), Now: time.Now().UnixMilli(), Partitions: 1}}
+		backend := &singleStoreBackend{context: command.Context{Store: store.New(1), Now: time.Now().UnixMilli(), Partitions: 1}}
 		req := &http.Request{
 			Method: method, URL: u, Proto: "HTTP/2.0", ProtoMajor: 2, Header: http.Header{"Content-Type": {contentType}, "Te": {"trailers"}},
 			Body: http.NoBody, Host: "fuzz",

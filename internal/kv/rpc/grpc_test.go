@@ -16,7 +16,7 @@ import (
 )
 
 // TestStandardGRPCClient uses grpc-go rather than Connect, on the port that also serves HTTP/1.1.
-func TestAPlainGRPCClientCanUseIt(t *testing.T) {
+func TestStandardGRPCClient(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 3, 4, 2)[2], context.Background()
 	conn, err := grpc.NewClient(s.api, grpc.WithTransportCredentials(insecure.NewCredentials()))

@@ -10,17 +10,17 @@ import (
 
 // RequirePermission passes a request to next only if its user may run the named command. It authenticates like the HTTP
 // API. A cluster without users accepts every request.
-func NeedRight(next http.Handler, keeper access.Keeper, audit *access.Audit, name string) http.Handler {
+func RequirePermission(next http.Handler, keeper access.Provider, audit *access.Audit, name string) http.Handler {
 	args := [][]byte{[]byte(name)}
 	spec := catalog.Commands.Lookup(args[0])
 	s := &service{access: keeper, audit: audit}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		who, err := s.logIn(r)
+		client, err := s.authenticate(r)
 		if err != nil {
 			writeError(w, err)
 			return
 		}
-		user, err := s.userOf(context.WithValue(r.Context(), callerKey{}, who))
+		user, err := s.currentUser(context.WithValue(r.Context(), callerKey{}, client))
 		if err != nil {
 			writeError(w, err)
 			return

@@ -18,16 +18,16 @@ const (
 )
 
 // idempotencyFor returns the deduplication identity for a write of ops, or nil if the request has no idempotency key.
-func once(ctx context.Context, field string, ops []operations.Op, atomic bool) (*operations.Once, *connect.Error) {
-	key, err := requestName(ctx, field)
+func idempotencyFor(ctx context.Context, field string, ops []operations.Op, atomic bool) (*operations.Idempotency, *connect.Error) {
+	key, err := requestIdempotencyKey(ctx, field)
 	if key == "" {
 		return nil, err
 	}
-	return operations.NewOnce(key, ops, atomic), nil
+	return operations.NewIdempotency(key, ops, atomic), nil
 }
 
 // requestIdempotencyKey returns the idempotency key from the request's field or header, or "".
-func requestName(ctx context.Context, field string) (string, *connect.Error) {
+func requestIdempotencyKey(ctx context.Context, field string) (string, *connect.Error) {
 	key := field
 	if info, ok := connect.CallInfoForHandlerContext(ctx); ok {
 		header, err := idempotencyKey(info.RequestHeader())

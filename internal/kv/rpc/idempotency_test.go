@@ -20,12 +20,12 @@ import (
 )
 
 // TestIdempotentWriteReplaysResponse checks that any node replays the original response, including a failed condition.
-func TestAWriteWithAnIdempotencyKeyIsAnsweredAgain(t *testing.T) {
+func TestIdempotentWriteReplaysResponse(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 4, 3), context.Background()
+	nodes, ctx := startCluster(t, 3, 4, 3), context.Background()
 	k, once := []byte("k"), "3f0a"
 	var version, sum uint64
-	for i, s := range seats {
+	for i, s := range nodes {
 		first := i == 0
 		written, err := s.kv.Put(ctx, &kvv1.PutRequest{Key: k, Value: []byte("7"), IfAbsent: true, IdempotencyKey: "put"})
 		require.NoError(t, err)
@@ -42,57 +42,57 @@ func TestAWriteWithAnIdempotencyKeyIsAnsweredAgain(t *testing.T) {
 		require.Equal(t, version, d.CurrentVersion)
 		require.Equal(t, sum, added.Version)
 	}
-	for i, s := range seats {
+	for i, s := range nodes {
 		gone, err := s.kv.Delete(ctx, &kvv1.DeleteRequest{Key: k, ReturnPrevious: true, IdempotencyKey: "delete"})
 		require.NoError(t, err)
 		require.True(t, gone.Deleted, i)
 		require.Equal(t, "8", string(gone.Previous.Value))
 	}
-	again, err := seats[1].kv.Put(ctx, &kvv1.PutRequest{Key: k, Value: []byte("7"), IfAbsent: true, IdempotencyKey: "put"})
+	again, err := nodes[1].kv.Put(ctx, &kvv1.PutRequest{Key: k, Value: []byte("7"), IfAbsent: true, IdempotencyKey: "put"})
 	require.NoError(t, err)
 	require.Equal(t, version, again.Version)
-	_, err = seats[2].kv.Get(ctx, get("k"))
+	_, err = nodes[2].kv.Get(ctx, get("k"))
 	requireFailure(t, err, connect.CodeNotFound, kvv1.Reason_REASON_KEY_NOT_FOUND)
 
-	_, err = seats[2].kv.Put(ctx, &kvv1.PutRequest{Key: k, Value: []byte("other"), IdempotencyKey: "put"})
+	_, err = nodes[2].kv.Put(ctx, &kvv1.PutRequest{Key: k, Value: []byte("other"), IdempotencyKey: "put"})
 	requireFailure(t, err, connect.CodeInvalidArgument, kvv1.Reason_REASON_KEY_REUSED)
-	size, err := seats[0].kv.Size(ctx, &kvv1.SizeRequest{})
+	size, err := nodes[0].kv.Size(ctx, &kvv1.SizeRequest{})
 	require.NoError(t, err)
 	require.Zero(t, size.Keys, "what is remembered is no key")
 }
 
 // TestBatchIdempotencyKeyCoversAllOperations uses a batch that spans partitions.
-func TestAnIdempotencyKeyOfABatchCoversEachOfItsOperations(t *testing.T) {
+func TestBatchIdempotencyKeyCoversAllOperations(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 8, 3), context.Background()
+	nodes, ctx := startCluster(t, 3, 8, 3), context.Background()
 	batch := &kvv1.BatchRequest{IdempotencyKey: "b"}
 	for i := range 30 {
 		batch.Operations = append(batch.Operations, &kvv1.Operation{Operation: &kvv1.Operation_Increment{
 			Increment: &kvv1.IncrementRequest{Key: fmt.Appendf(nil, "key-%d", i%20)}, // some keys repeat
 		}})
 	}
-	first, err := seats[0].kv.Batch(ctx, batch)
+	first, err := nodes[0].kv.Batch(ctx, batch)
 	require.NoError(t, err)
 	require.Equal(t, int64(2), first.Results[20].GetIncrement().GetValue())
-	again, err := seats[1].kv.Batch(ctx, batch)
+	again, err := nodes[1].kv.Batch(ctx, batch)
 	require.NoError(t, err)
 	for i := range first.Results {
 		require.Equal(t, first.Results[i].GetIncrement().GetVersion(), again.Results[i].GetIncrement().GetVersion(), i)
 		require.Equal(t, first.Results[i].GetIncrement().GetValue(), again.Results[i].GetIncrement().GetValue(), i)
 	}
 	batch.Operations[3].GetIncrement().Delta = new(int64(2))
-	other, err := seats[2].kv.Batch(ctx, batch)
+	other, err := nodes[2].kv.Batch(ctx, batch)
 	require.NoError(t, err)
 	for i, r := range other.Results {
 		require.Equal(t, kvv1.Reason_REASON_KEY_REUSED, r.GetError().GetDetail().GetReason(), i)
 	}
 	batch.Operations[3].GetIncrement().IdempotencyKey = "x"
-	_, err = seats[2].kv.Batch(ctx, batch)
+	_, err = nodes[2].kv.Batch(ctx, batch)
 	requireFailure(t, err, connect.CodeInvalidArgument, kvv1.Reason_REASON_INVALID)
 	require.ErrorContains(t, err, "operation 3")
 }
 
-func TestAnIdempotencyKeyInAHeader(t *testing.T) {
+func TestIdempotencyKeyHeader(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 2, 1)[0], context.Background()
 	first, body := s.http("PUT", "/v1/keys/k", "v", "Idempotency-Key: abc")
@@ -141,24 +141,24 @@ func TestAnIdempotencyKeyInAHeader(t *testing.T) {
 // TestCounterGrowsExactlyOnceAcrossFailovers retries increments on any node until they succeed, while leaders are
 // killed and recover from snapshots and the log. No increment may be lost or applied twice, and retries must get the
 // same response after a full restart.
-func TestACounterGrowsExactlyOnceWhileLeadersDie(t *testing.T) {
+func TestCounterGrowsExactlyOnceAcrossFailovers(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	placement, _ := seats[0].node.Placement()
+	placement, _ := nodes[0].node.Placement()
 	m := placement.Map.Clone()
 	m.Revision++
 	m.Settings.CompactionOperations = 25
-	for _, s := range seats {
+	for _, s := range nodes {
 		require.NoError(t, s.node.PublishMap(ctx, m))
 	}
 	// repeat sends a request until it has succeeded twice, and compares the responses.
 	repeat := func(request *kvv1.IncrementRequest, from int) *kvv1.IncrementResponse {
-		var answer *kvv1.IncrementResponse
+		var reply *kvv1.IncrementResponse
 		for n := from; ; n++ {
 			attempt, done := context.WithTimeout(ctx, 5*time.Second)
-			response, err := seats[n%3].kv.Increment(attempt, request)
+			response, err := nodes[n%3].kv.Increment(attempt, request)
 			done()
 			switch {
 			case ctx.Err() != nil:
@@ -166,13 +166,13 @@ func TestACounterGrowsExactlyOnceWhileLeadersDie(t *testing.T) {
 				return nil
 			case err != nil:
 				continue
-			case answer == nil:
-				answer = response
+			case reply == nil:
+				reply = response
 			default:
-				if answer.Value != response.Value || answer.Version != response.Version {
-					t.Errorf("%s was answered %d, and then %d", request.IdempotencyKey, answer.Value, response.Value)
+				if reply.Value != response.Value || reply.Version != response.Version {
+					t.Errorf("%s was answered %d, and then %d", request.IdempotencyKey, reply.Value, response.Value)
 				}
-				return answer
+				return reply
 			}
 		}
 	}
@@ -193,20 +193,20 @@ func TestACounterGrowsExactlyOnceWhileLeadersDie(t *testing.T) {
 		})
 	}
 	for range 3 {
-		goOn := answered.Load() + 30
-		require.Eventually(t, func() bool { return answered.Load() >= goOn }, 2*time.Minute, time.Millisecond)
-		leader := leaderOf(t, seats)
+		target := answered.Load() + 30
+		require.Eventually(t, func() bool { return answered.Load() >= target }, 2*time.Minute, time.Millisecond)
+		leader := leaderOf(t, nodes)
 		leader.stop()
-		goOn = answered.Load() + 30
-		require.Eventually(t, func() bool { return answered.Load() >= goOn }, 2*time.Minute, time.Millisecond, "the others go on")
+		target = answered.Load() + 30
+		require.Eventually(t, func() bool { return answered.Load() >= target }, 2*time.Minute, time.Millisecond, "the others go on")
 		leader.start()
 	}
 	stop.Store(true)
 	wg.Wait()
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.stop()
 	}
-	for _, s := range seats {
+	for _, s := range nodes {
 		s.start()
 	}
 	seen := map[int64]bool{}
@@ -225,10 +225,10 @@ func TestACounterGrowsExactlyOnceWhileLeadersDie(t *testing.T) {
 }
 
 // leaderOf returns the node that leads partition 0.
-func leaderOf(t *testing.T, seats []*seat) *seat {
-	var leader *seat
+func leaderOf(t *testing.T, nodes []*testNode) *testNode {
+	var leader *testNode
 	require.Eventually(t, func() bool {
-		for _, s := range seats {
+		for _, s := range nodes {
 			if p, ok := s.node.Placement(); ok && p.Leaders[0].Leader.Node == s.node.ID() {
 				leader = s
 			}

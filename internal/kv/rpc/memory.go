@@ -19,15 +19,15 @@ import (
 
 const (
 	// unchargedBodyBytes is the size up to which a body is not charged to the budget.
-	freeBody = 64 << 10
+	unchargedBodyBytes = 64 << 10
 	// Until its write is applied, a body exists in up to bodyCopies copies, such as the read buffer, the parsed
 	// message, the command, the log entry and the disk buffer. It is rejected only if not even minBodyCopies fit.
-	bodyCopies, leastBodyCopies = 6, 3
+	bodyCopies, minBodyCopies = 6, 3
 	// stallTimeout is how long a client that holds memory may go without sending. replyTimeout is how long it may take
 	// to read a large reply, plus one second per MiB.
 	stallTimeout, replyTimeout = 10 * time.Second, time.Minute
 	// retryDelay is the delay before retrying a read that the leader had no memory for.
-	repeatPause = 100 * time.Millisecond
+	retryDelay = 100 * time.Millisecond
 	// replySlack is reserved on top of a measured reply, which may have grown a little.
 	replySlack = 1 << 10
 )
@@ -40,15 +40,15 @@ type requestMemory struct {
 	context.Context // the request's context; Value adds memoryKey
 	io.ReadCloser
 	w       http.ResponseWriter
-	body    budget.Hold
+	body    budget.Account
 	replies command.Account
 	pages   pager
 
-	read, covered int64   // bytes of the body
-	announced     int64   // the body's length, once known
-	ended         bool    // the body has returned EOF or an error
-	enveloped     bool    // the body is length-prefixed, as in gRPC
-	envelope      [5]byte // the length prefix
+	read, reserved int64   // bytes of the body
+	declaredLen    int64   // the body's length, once known
+	ended          bool    // the body has returned EOF or an error
+	enveloped      bool    // the body is length-prefixed, as in gRPC
+	envelope       [5]byte // the length prefix
 }
 
 type memoryKey struct{}
@@ -66,7 +66,7 @@ func withinBudget(b *budget.Budget, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		kind := r.Header.Get("Content-Type")
 		m := &requestMemory{
-			Context: r.Context(), ReadCloser: r.Body, w: w, covered: freeBody, announced: r.ContentLength,
+			Context: r.Context(), ReadCloser: r.Body, w: w, reserved: unchargedBodyBytes, declaredLen: r.ContentLength,
 			enveloped: strings.HasPrefix(kind, "application/grpc") || strings.HasPrefix(kind, "application/connect+"),
 		}
 		m.body.Init(b, budget.Requests)
@@ -85,19 +85,19 @@ func withinBudget(b *budget.Budget, next http.Handler) http.Handler {
 // Read implements io.Reader. Once the body exceeds the uncharged size, Read waits until memory is reserved for all of
 // it.
 func (m *requestMemory) Read(p []byte) (int, error) {
-	if m.read > m.covered {
-		if err := m.cover(); err != nil {
+	if m.read > m.reserved {
+		if err := m.reserveBody(); err != nil {
 			return 0, err
 		}
 	}
-	if m.read > freeBody {
+	if m.read > unchargedBodyBytes {
 		control := http.NewResponseController(m.w)
 		_ = control.SetReadDeadline(time.Now().Add(stallTimeout)) // not every writer has deadlines
 		defer func() { _ = control.SetReadDeadline(time.Time{}) }()
 	}
-	n, err := m.ReadCloser.Read(p[:min(int64(len(p)), m.covered-m.read+1)])
+	n, err := m.ReadCloser.Read(p[:min(int64(len(p)), m.reserved-m.read+1)])
 	if size := int64(len(m.envelope)); m.enveloped && m.read < size && m.read+int64(copy(m.envelope[m.read:], p[:n])) == size {
-		m.announced = max(m.announced, size+int64(binary.BigEndian.Uint32(m.envelope[1:])))
+		m.declaredLen = max(m.declaredLen, size+int64(binary.BigEndian.Uint32(m.envelope[1:])))
 	}
 	m.read, m.ended = m.read+int64(n), err != nil
 	return n, err
@@ -106,36 +106,36 @@ func (m *requestMemory) Read(p []byte) (int, error) {
 // drain discards the rest of a body that was rejected partway. Many HTTP/1 clients send the whole body before reading
 // the response, and would otherwise see a broken connection instead of the error.
 func (m *requestMemory) drain(protocol int) {
-	if protocol == 1 && m.read > 0 && !m.ended && m.read != m.announced {
+	if protocol == 1 && m.read > 0 && !m.ended && m.read != m.declaredLen {
 		_ = http.NewResponseController(m.w).SetReadDeadline(time.Now().Add(stallTimeout)) // not every writer has deadlines
 		_, _ = io.CopyN(io.Discard, m.ReadCloser, maxRequestBytes)                        // the connection is closed if that fails
 	}
 }
 
 // reserveBody reserves memory for the body's declared length or, if that is unknown, for twice the bytes read so far.
-func (m *requestMemory) cover() error {
-	size, b := m.announced, m.body.Budget()
+func (m *requestMemory) reserveBody() error {
+	size, b := m.declaredLen, m.body.Budget()
 	if size < m.read {
 		size = 2 * m.read
 	}
 	if size > maxRequestBytes {
 		size = maxRequestBytes // the handler discards the rest
 	}
-	least := leastBodyCopies * min(size, max(m.announced, m.read))
+	least := minBodyCopies * min(size, max(m.declaredLen, m.read))
 	if least > b.Capacity() {
 		return outOfMemory(b.Refuse(least))
 	}
-	if err := reserve(m, &m.body, max(least, min(bodyCopies*size, b.Capacity()/2+1))-m.body.Held()); err != nil {
+	if err := reserve(m, &m.body, max(least, min(bodyCopies*size, b.Capacity()/2+1))-m.body.Reserved()); err != nil {
 		return err
 	}
-	if m.covered = size; size == maxRequestBytes {
-		m.covered = budget.Unlimited
+	if m.reserved = size; size == maxRequestBytes {
+		m.reserved = budget.Unlimited
 	}
 	return nil
 }
 
 // reserve blocks until n more bytes are reserved.
-func reserve(ctx context.Context, hold *budget.Hold, n int64) *connect.Error {
+func reserve(ctx context.Context, hold *budget.Account, n int64) *connect.Error {
 	if n <= 0 {
 		return nil
 	}
@@ -181,8 +181,8 @@ func (m *requestMemory) charge(call *command.Call, repeatable bool) {
 
 // limitResponse sets a write deadline, so that a client that stops reading cannot hold reply memory indefinitely.
 func (m *requestMemory) limitResponse() {
-	if m != nil && m.replies.Held() > 1<<20 {
-		allowed := replyTimeout + time.Duration(m.replies.Held()>>20)*time.Second
+	if m != nil && m.replies.Reserved() > 1<<20 {
+		allowed := replyTimeout + time.Duration(m.replies.Reserved()>>20)*time.Second
 		_ = http.NewResponseController(m.w).SetWriteDeadline(time.Now().Add(allowed)) // not every writer has deadlines
 	}
 }
@@ -193,7 +193,7 @@ func (s *service) read(ctx context.Context, spec *command.Spec, args [][]byte, c
 	m := memoryOf(ctx)
 	var since time.Time
 	for {
-		call := prepare(ctx, spec, args, consistency)
+		call := newCall(ctx, spec, args, consistency)
 		m.charge(call, true)
 		p := s.send(ctx, call)
 		select {
@@ -205,13 +205,13 @@ func (s *service) read(ctx context.Context, spec *command.Spec, args [][]byte, c
 		if !deferred || !since.IsZero() && time.Since(since) > budget.MaxWait {
 			return p
 		}
-		m.replies.Settle()
+		m.replies.Reset()
 		if since.IsZero() {
 			since = time.Now()
 		} else {
-			time.Sleep(repeatPause)
+			time.Sleep(retryDelay)
 		}
-		if reserve(ctx, &m.replies.Hold, need+replySlack) != nil {
+		if reserve(ctx, &m.replies.Account, need+replySlack) != nil {
 			return p // the reply is an out-of-memory error
 		}
 		p.span.End()
@@ -231,7 +231,7 @@ func budgetedGzip(b *budget.Budget) connect.HandlerOption {
 // gunzip is a reusable decompressor that charges its output to the budget.
 type gunzip struct {
 	gzip.Reader
-	hold budget.Hold
+	hold budget.Account
 	size int64
 }
 
@@ -239,8 +239,8 @@ type gunzip struct {
 func (z *gunzip) Read(p []byte) (int, error) {
 	n, err := z.Reader.Read(p)
 	z.size += int64(n)
-	need := leastBodyCopies * min(z.size, maxRequestBytes)
-	if more := need - z.hold.Held(); z.size > freeBody && more > 0 && !z.hold.Insist(more) {
+	need := minBodyCopies * min(z.size, maxRequestBytes)
+	if more := need - z.hold.Reserved(); z.size > unchargedBodyBytes && more > 0 && !z.hold.TryOverdraw(more) {
 		z.release()
 		return 0, outOfMemory(z.hold.Budget().Refuse(need))
 	}

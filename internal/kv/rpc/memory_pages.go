@@ -34,7 +34,7 @@ func (s *service) readPage(ctx context.Context, spec *command.Spec, args [][]byt
 	m.pages.reading.Lock()
 	defer m.pages.reading.Unlock()
 	m.pages.close()
-	m.replies.Settle()
+	m.replies.Reset()
 	defer m.watchPage()
 	p := s.read(ctx, spec, args, consistency)
 	if !p.call.IsComplete() {
@@ -42,17 +42,17 @@ func (s *service) readPage(ctx context.Context, spec *command.Spec, args [][]byt
 	}
 	_, need, deferred := p.call.Deferred()
 	capacity := m.replies.Budget().Capacity()
-	if !deferred || need+replySlack <= capacity || reserve(ctx, &m.replies.Hold, capacity/2+1) != nil {
+	if !deferred || need+replySlack <= capacity || reserve(ctx, &m.replies.Account, capacity/2+1) != nil {
 		return p
 	}
 	p.span.End()
-	m.replies.Force(max(0, need-m.replies.Held()))
+	m.replies.Force(max(0, need-m.replies.Reserved()))
 	return s.submit(ctx, spec, args, consistency)
 }
 
 // watchPage starts the timeout for the client to read the current page.
 func (m *requestMemory) watchPage() {
-	p, held := &m.pages, m.replies.Held()
+	p, held := &m.pages, m.replies.Reserved()
 	if held <= stalledPageBytes {
 		return
 	}

@@ -44,28 +44,28 @@ func TestElementsAreCountedBeforeTheyAreParsed(t *testing.T) {
 	}
 }
 
-func TestCommasInStringsAndObjectsAreNoElements(t *testing.T) {
+func TestJSONCounterCountsOnlyArrayElements(t *testing.T) {
 	var c jsonCounter
 	for _, b := range []byte(`{"a":"[,\",[\\","b":[{"c":1,"d":2},"x,y"],"e":3}`) {
 		require.NoError(t, c.count([]byte{b}))
 	}
-	require.Equal(t, 2, c.listed)
+	require.Equal(t, 2, c.elements)
 	require.ErrorIs(t, c.count(bytes.Repeat([]byte("["), 101)), errTooDeep)
 }
 
 // budgetedBackend is a backend with a memory budget of 16 MiB.
-type tight struct {
+type budgetedBackend struct {
 	Backend
 	budget *budget.Budget
 }
 
-func (b tight) Budget() *budget.Budget { return b.budget }
+func (b budgetedBackend) Budget() *budget.Budget { return b.budget }
 
 func TestBodiesAndRepliesStayWithinTheBudget(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
 	b := budget.New(1, func() uint64 { return 1 })
-	server := httptest.NewServer(NewAPIServer(tight{s.node, b}, nil).Handler)
+	server := httptest.NewServer(NewAPIServer(budgetedBackend{s.node, b}, nil).Handler)
 	defer server.Close()
 	released := func() { require.Eventually(t, func() bool { return b.Used() == 0 }, time.Minute, time.Millisecond) }
 	large, tooLarge := put("k", strings.Repeat("v", 3<<20)), put("huge", strings.Repeat("v", 9<<20))
@@ -89,7 +89,7 @@ func TestBodiesAndRepliesStayWithinTheBudget(t *testing.T) {
 	_, err = kv.Get(ctx, get("huge"))
 	requireFailure(t, err, connect.CodeResourceExhausted, kvv1.Reason_REASON_OUT_OF_MEMORY)
 
-	var others budget.Hold
+	var others budget.Account
 	others.Init(b, budget.Replies)
 	others.Force(b.Capacity())
 	var calls sync.WaitGroup

@@ -16,9 +16,9 @@ import (
 
 // Metrics is a prometheus.Collector for a node's HTTP and gRPC calls.
 type Metrics struct {
-	open   *prometheus.GaugeVec
-	took   *prometheus.HistogramVec
-	errors *prometheus.CounterVec
+	open     *prometheus.GaugeVec
+	duration *prometheus.HistogramVec
+	errors   *prometheus.CounterVec
 }
 
 // NewMetrics returns a new set of API metrics.
@@ -28,7 +28,7 @@ func NewMetrics() *Metrics {
 		open: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "ringkv_api_calls_open", Help: "HTTP and gRPC calls in progress. For Watch, this is the number of open watches.",
 		}, call),
-		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "ringkv_api_call_seconds", Help: "Duration of HTTP and gRPC calls, excluding Watch.",
 			Buckets: []float64{.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10},
 		}, call),
@@ -42,14 +42,14 @@ func NewMetrics() *Metrics {
 // Describe implements prometheus.Collector.
 func (m *Metrics) Describe(out chan<- *prometheus.Desc) {
 	m.open.Describe(out)
-	m.took.Describe(out)
+	m.duration.Describe(out)
 	m.errors.Describe(out)
 }
 
 // Collect implements prometheus.Collector.
 func (m *Metrics) Collect(out chan<- prometheus.Metric) {
 	m.open.Collect(out)
-	m.took.Collect(out)
+	m.duration.Collect(out)
 	m.errors.Collect(out)
 }
 
@@ -60,14 +60,14 @@ const watchCall = "Watch"
 func (m *Metrics) Measure(api http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		protocol, call := callOf(r)
-		began, out := time.Now(), &outcome{ResponseWriter: w}
+		start, out := time.Now(), &outcome{ResponseWriter: w}
 		open := m.open.WithLabelValues(protocol, call)
 		open.Inc()
-		whole := false
+		completed := false
 		defer func() {
 			open.Dec()
 			if call != watchCall {
-				m.took.WithLabelValues(protocol, call).Observe(time.Since(began).Seconds())
+				m.duration.WithLabelValues(protocol, call).Observe(time.Since(start).Seconds())
 			}
 			code := out.failure()
 			switch gone := r.Context().Err() != nil; {
@@ -75,7 +75,7 @@ func (m *Metrics) Measure(api http.Handler) http.Handler {
 				return // the normal end of a watch
 			case gone:
 				code = connect.CodeCanceled
-			case !whole && code == 0:
+			case !completed && code == 0:
 				code = connect.CodeUnavailable // the handler aborted the response with a panic
 			}
 			if code != 0 {
@@ -83,7 +83,7 @@ func (m *Metrics) Measure(api http.Handler) http.Handler {
 			}
 		}()
 		api.ServeHTTP(out, r.WithContext(context.WithValue(r.Context(), outcomeKey{}, out)))
-		whole = true
+		completed = true
 	})
 }
 
@@ -112,7 +112,7 @@ func callOf(r *http.Request) (protocol, call string) {
 		return "http", callOn(r.Method, "Get", "Put", "Delete", "Increment")
 	case strings.HasPrefix(path, elementsPath+"/"):
 		return "http", callOn(r.Method, "GetElements", "PutElements", "DeleteElements", "PutElements")
-	case strings.HasPrefix(path, pastPath):
+	case strings.HasPrefix(path, historyPath):
 		return "http", "Past"
 	default:
 		if strings.HasPrefix(path, usersResource+"/") {
@@ -183,33 +183,33 @@ func (o *outcome) failure() connect.Code {
 
 // outcomeInterceptor records the errors that the KV service returns. The HTTP status is not enough, because a stream
 // can fail long after its status was sent.
-type noted struct{}
+type outcomeInterceptor struct{}
 
-func note(ctx context.Context, err error) {
+func recordOutcome(ctx context.Context, err error) {
 	if o, ok := ctx.Value(outcomeKey{}).(*outcome); ok && err != nil {
 		o.code = connect.CodeOf(err)
 	}
 }
 
 // WrapUnary implements connect.Interceptor.
-func (noted) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
+func (outcomeInterceptor) WrapUnary(next connect.UnaryFunc) connect.UnaryFunc {
 	return func(ctx context.Context, r connect.AnyRequest) (connect.AnyResponse, error) {
 		response, err := next(ctx, r)
-		note(ctx, err)
+		recordOutcome(ctx, err)
 		return response, err
 	}
 }
 
 // WrapStreamingHandler implements connect.Interceptor.
-func (noted) WrapStreamingHandler(next connect.StreamingHandlerFunc) connect.StreamingHandlerFunc {
+func (outcomeInterceptor) WrapStreamingHandler(next connect.StreamingHandlerFunc) connect.StreamingHandlerFunc {
 	return func(ctx context.Context, c connect.StreamingHandlerConn) error {
 		err := next(ctx, c)
-		note(ctx, err)
+		recordOutcome(ctx, err)
 		return err
 	}
 }
 
 // WrapStreamingClient implements connect.Interceptor.
-func (noted) WrapStreamingClient(next connect.StreamingClientFunc) connect.StreamingClientFunc {
+func (outcomeInterceptor) WrapStreamingClient(next connect.StreamingClientFunc) connect.StreamingClientFunc {
 	return next
 }

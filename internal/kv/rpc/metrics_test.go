@@ -20,7 +20,7 @@ import (
 )
 
 // collectMetrics returns a collector's values, keyed by name and labels.
-func measured(t *testing.T, c prometheus.Collector) map[string]float64 {
+func collectMetrics(t *testing.T, c prometheus.Collector) map[string]float64 {
 	registry, found := prometheus.NewPedanticRegistry(), map[string]float64{}
 	require.NoError(t, registry.Register(c))
 	families, err := registry.Gather()
@@ -39,7 +39,7 @@ func measured(t *testing.T, c prometheus.Collector) map[string]float64 {
 
 // TestMetricsCountCallsInEveryProtocol also checks that a stream that fails after its status was sent counts as an
 // error, and that a watch ended by its client does not.
-func TestMetricsTellWhoCallsWhatInEveryProtocol(t *testing.T) {
+func TestMetricsCountCallsInEveryProtocol(t *testing.T) {
 	t.Parallel()
 	s, m := startCluster(t, 1, 4, 1)[0], NewMetrics()
 	server := httptest.NewUnstartedServer(nil)
@@ -60,8 +60,8 @@ func TestMetricsTellWhoCallsWhatInEveryProtocol(t *testing.T) {
 	require.NoError(t, err)
 	_, err = s.kv.Put(ctx, with(put("k", "w"), func(r *kvv1.PutRequest) { r.IfAbsent = true }))
 	require.Error(t, err)
-	require.Error(t, first(s.kv.Watch(ctx, &kvv1.WatchRequest{})))
-	require.Error(t, first(kvv1connect.NewKVClient(http.DefaultClient, s.url(""), connect.WithGRPCWeb()).Watch(ctx, &kvv1.WatchRequest{})))
+	require.Error(t, firstStreamError(s.kv.Watch(ctx, &kvv1.WatchRequest{})))
+	require.Error(t, firstStreamError(kvv1connect.NewKVClient(http.DefaultClient, s.url(""), connect.WithGRPCWeb()).Watch(ctx, &kvv1.WatchRequest{})))
 	conn, err := grpc.NewClient(s.api, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	defer conn.Close()
@@ -70,7 +70,7 @@ func TestMetricsTellWhoCallsWhatInEveryProtocol(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, stream.Receive(), "%v", stream.Err())
 
-	require.Equal(t, 1.0, measured(t, m)["calls_open Watch connect"])
+	require.Equal(t, 1.0, collectMetrics(t, m)["calls_open Watch connect"])
 	cancel()
 	want := map[string]float64{
 		"call_seconds Put http": 1, "call_seconds Get http": 1, "call_seconds other http": 1, "call_seconds Scan http": 1,
@@ -81,5 +81,5 @@ func TestMetricsTellWhoCallsWhatInEveryProtocol(t *testing.T) {
 		"calls_open Put http": 0, "calls_open Get http": 0, "calls_open other http": 0, "calls_open Scan http": 0, "calls_open Get connect": 0,
 		"calls_open Put connect": 0, "calls_open Get grpc": 0, "calls_open Watch connect": 0, "calls_open Watch grpc-web": 0,
 	}
-	require.EventuallyWithT(t, func(c *assert.CollectT) { assert.Equal(c, want, measured(t, m)) }, 30*time.Second, time.Millisecond)
+	require.EventuallyWithT(t, func(c *assert.CollectT) { assert.Equal(c, want, collectMetrics(t, m)) }, 30*time.Second, time.Millisecond)
 }

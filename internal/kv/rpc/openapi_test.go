@@ -30,29 +30,29 @@ func at(t *testing.T, o object, names ...string) object {
 	return o
 }
 
-func description(t *testing.T) (d object) {
+func openAPIDocument(t *testing.T) (d object) {
 	t.Helper()
 	require.NoError(t, yaml.Unmarshal([]byte(kvv1.OpenAPI), &d))
 	return d
 }
 
 // TestOpenAPIMatchesRoutes compares the paths, methods and query parameters in openapi.yaml with the server's.
-func TestTheDescriptionHasWhatIsServed(t *testing.T) {
+func TestOpenAPIMatchesRoutes(t *testing.T) {
 	t.Parallel()
-	_, k := startGuarded(t)
-	server := httptest.NewServer(NewAPIServer(&historian{keeper: k}, nil).Handler)
+	_, k := startWithUsers(t)
+	server := httptest.NewServer(NewAPIServer(&fakeHistory{userBackend: k}, nil).Handler)
 	t.Cleanup(server.Close)
 	// ask sends an invalid request and returns the server's error.
-	ask := func(method, path string) (answered, string) {
+	ask := func(method, path string) (responseHead, string) {
 		path = strings.NewReplacer("{key}", "k", "{name}", "n", "{time}", "2026-12-21T14:03:00Z").Replace(path)
-		return (&seat{t: t, api: server.Listener.Addr().String()}).http(method, path, "")
+		return (&testNode{t: t, api: server.Listener.Addr().String()}).http(method, path, "")
 	}
 	ofKeys := []string{keysPath + "/{key}", elementsPath + "/{key}", keysPath + "/", elementsPath + "/"}
 	served := append(slices.Collect(maps.Keys(resources)), ofKeys...)
 	for _, path := range append(ofKeys, keysPath, functionsResource) {
-		served = append(served, pastPath+"{time}"+strings.TrimPrefix(path, "/v1"))
+		served = append(served, historyPath+"{time}"+strings.TrimPrefix(path, "/v1"))
 	}
-	paths := at(t, description(t), "paths")
+	paths := at(t, openAPIDocument(t), "paths")
 	described := slices.DeleteFunc(slices.Collect(maps.Keys(paths)), func(path string) bool { return !strings.HasPrefix(path, "/v1/") })
 	require.ElementsMatch(t, served, described)
 
@@ -101,34 +101,34 @@ func queryOf(of ...object) (names []string) {
 }
 
 // TestOpenAPIMatchesJSONFields checks the schemas, from which clients are generated.
-func TestTheDescriptionHasEveryFieldOfJSON(t *testing.T) {
+func TestOpenAPIMatchesJSONFields(t *testing.T) {
 	t.Parallel()
-	d := description(t)
+	d := openAPIDocument(t)
 	schemas, paths := at(t, d, "components", "schemas"), at(t, d, "paths")
-	answer := func(path, method, status, media string) object {
+	reply := func(path, method, status, media string) object {
 		return at(t, paths, path, method, "responses", status, "content", media, "schema", "properties")
 	}
 	const json = "application/json"
-	users, backups := answer("/v1/users", "get", "200", json), answer("/v1/backups", "get", "200", json)
+	users, backups := reply("/v1/users", "get", "200", json), reply("/v1/backups", "get", "200", json)
 	for name, c := range map[string]struct {
 		described object
 		of        any
 		never     []string // fields that this response never sets
 	}{
 		"element":         {at(t, schemas, "element", "properties"), ElementJSON{}, nil},
-		"collection":      {at(t, schemas, "collection", "properties"), listed{}, []string{"value", "valueBase64", "continued"}},
+		"collection":      {at(t, schemas, "collection", "properties"), itemJSON{}, []string{"value", "valueBase64", "continued"}},
 		"changedElements": {at(t, schemas, "changedElements", "properties"), changedElements{}, nil},
-		"a list":          {answer(keysPath, "get", "200", lines), listedKey{}, []string{"length"}},
+		"a list":          {reply(keysPath, "get", "200", ndjsonType), listLine{}, []string{"length"}},
 		"a stream":        {at(t, schemas, "stream", "properties"), StreamJSON{}, nil},
 		"a group":         {at(t, schemas, "consumerGroup", "properties"), GroupJSON{}, nil},
 		"a restored key":  {at(t, schemas, "restoredKey", "properties"), RestoredKey{}, nil},
-		"a watch":         {answer("/v1/watch", "get", "200", lines), change{}, []string{"length", "continued", "page"}},
-		"memory usage":    {answer(memoryUsageResource, "post", "200", json), memoryUsageResponse{}, nil},
-		"a write":         {answer(keysPath+"/{key}", "post", "200", json), written{}, nil},
+		"a watch":         {reply("/v1/watch", "get", "200", ndjsonType), watchLine{}, []string{"length", "continued", "page"}},
+		"memory usage":    {reply(memoryUsageResource, "post", "200", json), memoryUsageResponse{}, nil},
+		"a write":         {reply(keysPath+"/{key}", "post", "200", json), writeResult{}, nil},
 		"an error":        {at(t, d, "components", "responses", "failure", "content", json, "schema", "properties"), errorJSON{}, nil},
 		"users":           {users, cluster.UsersStatus{}, nil},
 		"a user":          {at(t, users, "users", "items", "properties"), cluster.UserStatus{}, nil},
-		"a changed user":  {answer("/v1/users/{name}", "post", "201", json), changedUser{}, nil},
+		"a changed user":  {reply("/v1/users/{name}", "post", "201", json), changedUser{}, nil},
 		"a change":        {at(t, paths, "/v1/users/{name}", "post", "requestBody", "content", json, "schema", "properties"), userChange{}, nil},
 		"backups":         {backups, cluster.BackupsStatus{}, nil},
 		"a backup":        {at(t, backups, "backups", "items", "properties"), cluster.Backup{}, nil},
@@ -149,7 +149,7 @@ func fieldsOf(of reflect.Type, never []string) (names []string) {
 }
 
 // TestOpenAPIHasNoAccidentalKeys catches commas in unquoted YAML text, which would end the value and start a new key.
-func TestTheDescriptionIsReadAsItIsMeant(t *testing.T) {
+func TestOpenAPIHasNoAccidentalKeys(t *testing.T) {
 	t.Parallel()
 	var look func(in string, v any)
 	look = func(in string, v any) {
@@ -165,5 +165,5 @@ func TestTheDescriptionIsReadAsItIsMeant(t *testing.T) {
 			}
 		}
 	}
-	look("openapi.yaml", description(t))
+	look("openapi.yaml", openAPIDocument(t))
 }

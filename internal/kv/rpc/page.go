@@ -14,7 +14,7 @@ import (
 // scanPosition is the position of a scan. Nodes can resume only at cursors, which may be several hundred keys apart. To
 // continue a page that ended between two cursors, the scan fetches the same keys again, orders them by hash, and skips
 // those already sent. The zero value means the start or, when returned with a page, the end.
-type place struct {
+type scanPosition struct {
 	cursor uint64
 	// within is true if the position is between cursor and until. An until of 0 is the end of the keyspace.
 	within bool
@@ -37,8 +37,8 @@ const (
 	withinBytes  = 29
 )
 
-func pageToken(prefix []byte, p place) []byte {
-	if p == (place{}) {
+func pageToken(prefix []byte, p scanPosition) []byte {
+	if p == (scanPosition{}) {
 		return nil
 	}
 	format := byte(cursorFormat)
@@ -54,7 +54,7 @@ func pageToken(prefix []byte, p place) []byte {
 	return b
 }
 
-func readPageToken(token, prefix []byte) (p place, err *connect.Error) {
+func readPageToken(token, prefix []byte) (p scanPosition, err *connect.Error) {
 	switch {
 	case len(token) == 0:
 		return p, nil
@@ -66,7 +66,7 @@ func readPageToken(token, prefix []byte) (p place, err *connect.Error) {
 	p.cursor = binary.LittleEndian.Uint64(token[5:])
 	if token[0] == withinFormat {
 		p.within, p.until, p.after = true, binary.LittleEndian.Uint64(token[13:]), binary.LittleEndian.Uint64(token[21:])
-		if !before(p.cursor, p.until) {
+		if !cursorBefore(p.cursor, p.until) {
 			return p, invalid("invalid page_token: pass it unchanged, or omit it to start over")
 		}
 	}
@@ -80,19 +80,19 @@ func prefixHash(prefix []byte) uint32 {
 }
 
 // keyHash orders the keys between two cursors.
-func order(k operations.ScannedKey) uint64 {
+func keyHash(k operations.ScannedKey) uint64 {
 	h := fnv.New64a()
 	h.Write(k.Key)
 	return h.Sum64()
 }
 
-func byOrder(a, b operations.ScannedKey) int { return cmp.Compare(order(a), order(b)) }
+func compareKeyHashes(a, b operations.ScannedKey) int { return cmp.Compare(keyHash(a), keyHash(b)) }
 
 // cursorBefore reports whether cursor precedes end. An end of 0 is the end of the keyspace.
-func before(cursor, end uint64) bool { return end == 0 || cursor < end }
+func cursorBefore(cursor, end uint64) bool { return end == 0 || cursor < end }
 
 // scanner fetches keys from partitions for a scan.
-type looker struct {
+type scanner struct {
 	service    *service
 	ctx        context.Context
 	request    scanRequest
@@ -102,7 +102,7 @@ type looker struct {
 }
 
 // fetch returns about count keys starting at cursor, and the next cursor.
-func (l *looker) look(cursor uint64, count, valueBytes int) ([]operations.ScannedKey, uint64, *connect.Error) {
+func (l *scanner) fetch(cursor uint64, count, valueBytes int) ([]operations.ScannedKey, uint64, *connect.Error) {
 	spec, args := operations.ScanArgs(cursor, l.prefix, count, valueBytes)
 	reply, err := l.service.readPage(l.ctx, spec, args, l.request.GetConsistency()).wait()
 	if err != nil {
@@ -110,58 +110,58 @@ func (l *looker) look(cursor uint64, count, valueBytes int) ([]operations.Scanne
 	}
 	next, keys, derr := operations.DecodeScan(reply)
 	if derr != nil {
-		return nil, 0, unreadable(derr)
+		return nil, 0, malformedResponse(derr)
 	}
 	return keys, next, nil
 }
 
 // page fetches up to limit keys that the caller may see, starting at the given position. It also returns the next
 // position.
-func (l *looker) page(at place, most uint64) ([]operations.ScannedKey, place, *connect.Error) {
-	keys, until, err := l.look(at.cursor, int(min(most, scanKeys)), l.valueBytes)
+func (l *scanner) page(at scanPosition, limit uint64) ([]operations.ScannedKey, scanPosition, *connect.Error) {
+	keys, until, err := l.fetch(at.cursor, int(min(limit, scanKeys)), l.valueBytes)
 	if err != nil {
-		return nil, place{}, err
+		return nil, scanPosition{}, err
 	}
 	if at.within {
-		if keys, err = l.upTo(at.until, keys, until); err != nil {
-			return nil, place{}, err
+		if keys, err = l.alignTo(at.until, keys, until); err != nil {
+			return nil, scanPosition{}, err
 		}
 		until = at.until
-		keys = slices.DeleteFunc(keys, func(k operations.ScannedKey) bool { return order(k) <= at.after })
+		keys = slices.DeleteFunc(keys, func(k operations.ScannedKey) bool { return keyHash(k) <= at.after })
 	}
 	keys = slices.DeleteFunc(keys, l.options.excludes)
-	may, err := l.service.shownTo(l.ctx, l.valueBytes > 0)
+	filter, err := l.service.keyFilterFor(l.ctx, l.valueBytes > 0)
 	if err != nil {
-		return nil, place{}, err
+		return nil, scanPosition{}, err
 	}
-	keys = slices.DeleteFunc(keys, func(k operations.ScannedKey) bool { return !may.has(k.Key, k.Item.Type) })
-	if uint64(len(keys)) <= most {
-		return keys, place{cursor: until}, nil
+	keys = slices.DeleteFunc(keys, func(k operations.ScannedKey) bool { return !filter.allows(k.Key, k.Item.Type) })
+	if uint64(len(keys)) <= limit {
+		return keys, scanPosition{cursor: until}, nil
 	}
-	slices.SortFunc(keys, byOrder)
-	last := order(keys[most-1])
-	for most < uint64(len(keys)) && order(keys[most]) == last {
-		most++ // keys with equal hashes must be on the same page
+	slices.SortFunc(keys, compareKeyHashes)
+	last := keyHash(keys[limit-1])
+	for limit < uint64(len(keys)) && keyHash(keys[limit]) == last {
+		limit++ // keys with equal hashes must be on the same page
 	}
-	if most == uint64(len(keys)) {
-		return keys, place{cursor: until}, nil
+	if limit == uint64(len(keys)) {
+		return keys, scanPosition{cursor: until}, nil
 	}
-	return keys[:most], place{cursor: at.cursor, within: true, until: until, after: last}, nil
+	return keys[:limit], scanPosition{cursor: at.cursor, within: true, until: until, after: last}, nil
 }
 
 // alignTo extends or trims a fetch that stopped at the cursor ended, so that it stops at until. Where a fetch stops
 // depends on how many keys the node has at the time.
-func (l *looker) upTo(until uint64, keys []operations.ScannedKey, ended uint64) ([]operations.ScannedKey, *connect.Error) {
-	for ended != 0 && before(ended, until) {
-		more, next, err := l.look(ended, 1, l.valueBytes)
+func (l *scanner) alignTo(until uint64, keys []operations.ScannedKey, ended uint64) ([]operations.ScannedKey, *connect.Error) {
+	for ended != 0 && cursorBefore(ended, until) {
+		more, next, err := l.fetch(ended, 1, l.valueBytes)
 		if err != nil {
 			return nil, err
 		}
 		keys, ended = append(keys, more...), next
 	}
 	beyond := map[string]bool{}
-	for from := until; from != 0 && before(from, ended); {
-		more, next, err := l.look(from, 1, 0)
+	for from := until; from != 0 && cursorBefore(from, ended); {
+		more, next, err := l.fetch(from, 1, 0)
 		if err != nil {
 			return nil, err
 		}

@@ -13,7 +13,7 @@ import (
 
 // TestPagesAreFullAndDisjointUnderChurn checks that each page has the requested size and each stable key is returned
 // once, while other keys are added and deleted so that the cursor boundaries change.
-func TestAPageHasAsManyKeysAsAskedFor(t *testing.T) {
+func TestPagesAreFullAndDisjointUnderChurn(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 2, 1)[0]
 	const stay, pass, limit = 500, 6000, 7

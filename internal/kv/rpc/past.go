@@ -16,32 +16,32 @@ import (
 )
 
 // HistoryBackend is a Backend that supports point-in-time reads from its cluster's backups.
-type PastKeeper interface {
+type HistoryBackend interface {
 	// At returns the cluster's state at the given time. The error is a *cluster.BackupProblem if no backup covers that
 	// time.
-	At(ctx context.Context, at cluster.Millis) (Past, error)
+	At(ctx context.Context, at cluster.Millis) (HistoricalView, error)
 }
 
 // HistoricalView is the state of a cluster at an earlier time.
-type Past interface {
+type HistoricalView interface {
 	// Division returns the assignment of slots to partitions at that time.
-	Division() *ring.Division
+	Division() *ring.SlotMap
 	// Layout reports which databases were single-partition.
 	Layout() ring.Layout
 	// WithStore calls look with the partition's contents. The store is read-only and valid only until look returns.
-	Look(ctx context.Context, partition uint32, look func(*store.Store)) error
+	WithStore(ctx context.Context, partition uint32, look func(*store.Store)) error
 }
 
 // historyPath is the prefix for point-in-time reads: /v1/past/2026-12-21T14:03:00Z/keys/{key} returns what
 // /v1/keys/{key} held at that time. The caller's current permissions apply.
-const pastPath = "/v1/past/"
+const historyPath = "/v1/past/"
 
 // serveHistory serves a point-in-time read.
-func (h *rest) past(w http.ResponseWriter, r *http.Request) {
-	keeper, ok := h.service.backend.(PastKeeper)
-	moment, path, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), pastPath), "/")
-	moment, err := url.PathUnescape(moment)
-	at, timeErr := time.Parse(time.RFC3339, moment)
+func (h *restHandler) serveHistory(w http.ResponseWriter, r *http.Request) {
+	history, ok := h.service.backend.(HistoryBackend)
+	timestamp, path, _ := strings.Cut(strings.TrimPrefix(r.URL.EscapedPath(), historyPath), "/")
+	timestamp, err := url.PathUnescape(timestamp)
+	at, timeErr := time.Parse(time.RFC3339, timestamp)
 	path = "/v1/" + path
 	unescaped, pathErr := url.PathUnescape(path)
 	switch {
@@ -49,7 +49,7 @@ func (h *rest) past(w http.ResponseWriter, r *http.Request) {
 		writeError(w, invalid("historical reads require backups, which this node does not have"))
 		return
 	case errors.Join(err, timeErr, pathErr) != nil:
-		writeError(w, invalid("%s must be followed by a timestamp such as 2026-12-21T14:03:00Z, and then keys or elements", pastPath))
+		writeError(w, invalid("%s must be followed by a timestamp such as 2026-12-21T14:03:00Z, and then keys or elements", historyPath))
 		return
 	case path != keysPath && path != functionsResource &&
 		!strings.HasPrefix(path, keysPath+"/") && !strings.HasPrefix(path, elementsPath+"/"):
@@ -59,26 +59,26 @@ func (h *rest) past(w http.ResponseWriter, r *http.Request) {
 		methodNotAllowed(w, r, "GET, HEAD")
 		return
 	}
-	then := &service{
-		backend: &pastBackend{Backend: h.service.backend, keeper: keeper, ctx: r.Context(), at: cluster.MillisOf(at)},
+	historical := &service{
+		backend: &historicalBackend{Backend: h.service.backend, history: history, ctx: r.Context(), at: cluster.MillisOf(at)},
 		access:  h.service.access, audit: h.service.audit, stopping: h.service.stopping,
 	}
 	r = r.Clone(r.Context())
 	r.URL.Path, r.URL.RawPath = unescaped, path
-	(&rest{service: then}).ServeHTTP(w, r)
+	(&restHandler{service: historical}).ServeHTTP(w, r)
 }
 
 // historicalBackend executes one request's already authorized reads against historical partitions.
-type pastBackend struct {
+type historicalBackend struct {
 	Backend
-	keeper PastKeeper
-	ctx    context.Context
-	at     cluster.Millis
+	history HistoryBackend
+	ctx     context.Context
+	at      cluster.Millis
 }
 
 // Layout implements Backend. If the history is unavailable it returns a default, and Submit reports the error.
-func (b *pastBackend) Layout() ring.Layout {
-	past, err := b.keeper.At(b.ctx, b.at)
+func (b *historicalBackend) Layout() ring.Layout {
+	past, err := b.history.At(b.ctx, b.at)
 	if err != nil {
 		return ring.Spread
 	}
@@ -86,7 +86,7 @@ func (b *pastBackend) Layout() ring.Layout {
 }
 
 // Submit implements Backend.
-func (b *pastBackend) Submit(calls []*command.Call) {
+func (b *historicalBackend) Submit(calls []*command.Call) {
 	go func() {
 		for _, c := range calls {
 			b.run(c)
@@ -94,8 +94,8 @@ func (b *pastBackend) Submit(calls []*command.Call) {
 	}()
 }
 
-func (b *pastBackend) run(c *command.Call) {
-	past, err := b.keeper.At(b.ctx, b.at)
+func (b *historicalBackend) run(c *command.Call) {
+	past, err := b.history.At(b.ctx, b.at)
 	if err != nil {
 		c.Fail("ERR " + err.Error())
 		return
@@ -123,7 +123,7 @@ func (b *pastBackend) run(c *command.Call) {
 			empty := store.New(0) // the database is in another partition, so this one need not be downloaded
 			empty.SetSlots(division.Ranges[part.Partition], 0)
 			run(empty)
-		} else if err := past.Look(b.ctx, part.Partition, run); err != nil {
+		} else if err := past.WithStore(b.ctx, part.Partition, run); err != nil {
 			part.Call.Fail("ERR " + err.Error())
 			continue
 		}
@@ -141,7 +141,7 @@ func scanPrefix(c *command.Call) []byte {
 
 // now is the time at which reads are executed.
 func (s *service) now() time.Time {
-	if past, ok := s.backend.(*pastBackend); ok {
+	if past, ok := s.backend.(*historicalBackend); ok {
 		return time.UnixMilli(int64(past.at))
 	}
 	return time.Now()

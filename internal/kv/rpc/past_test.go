@@ -17,51 +17,51 @@ import (
 )
 
 // fakeHistory is a backend with a single historical state of two partitions.
-type historian struct {
-	*keeper
+type fakeHistory struct {
+	*userBackend
 	at     cluster.Millis
 	parts  [2]*store.Store
 	layout ring.Layout
 }
 
-func (h *historian) At(_ context.Context, at cluster.Millis) (Past, error) {
+func (h *fakeHistory) At(_ context.Context, at cluster.Millis) (HistoricalView, error) {
 	if at != h.at {
 		return nil, errors.New("that moment is not covered")
 	}
 	return h, nil
 }
 
-func (h *historian) Division() *ring.Division { return ring.Divide(len(h.parts), nil) }
+func (h *fakeHistory) Division() *ring.SlotMap { return ring.NewSlotMap(len(h.parts), nil) }
 
-func (h *historian) Layout() ring.Layout { return h.layout }
+func (h *fakeHistory) Layout() ring.Layout { return h.layout }
 
-func (h *historian) Look(_ context.Context, partition uint32, look func(*store.Store)) error {
+func (h *fakeHistory) WithStore(_ context.Context, partition uint32, look func(*store.Store)) error {
 	look(h.parts[partition])
 	return nil
 }
 
 // TestHistoricalReadsUseCurrentPermissions checks that a historical read uses the partition layout and expiry times of
 // that moment, but the caller's current permissions.
-func TestThePastIsReadWithTheRightsOfToday(t *testing.T) {
-	_, k := startGuarded(t)
-	k.set("all", "~*", "+@all")
-	k.set("reader", "%R~app:*", "+get", "+scan")
-	k.set("default", "off")
+func TestHistoricalReadsUseCurrentPermissions(t *testing.T) {
+	_, k := startWithUsers(t)
+	k.setUser("all", "~*", "+@all")
+	k.setUser("reader", "%R~app:*", "+get", "+scan")
+	k.setUser("default", "off")
 	const moment = "2026-12-21T14:03:00Z"
-	h := &historian{keeper: k, at: 1_797_861_780_000, parts: [2]*store.Store{store.New(1), store.New(1)}}
+	h := &fakeHistory{userBackend: k, at: 1_797_861_780_000, parts: [2]*store.Store{store.New(1), store.New(1)}}
 	for _, s := range h.parts { // write to both, since either may own a key's slot
 		s.Lock()
 		s.Set([]byte("app:1"), []byte("then"), int64(h.at)+1)
 		s.Set([]byte("app:over"), []byte("x"), int64(h.at)-1)
 		s.Set([]byte("secret"), []byte("s"), 0)
-		s.Set(ring.Spread.Stored(nil, 9, []byte("app:1")), []byte("of 9"), 0)
+		s.Set(ring.Spread.AppendStoredKey(nil, 9, []byte("app:1")), []byte("of 9"), 0)
 		s.Unlock()
 	}
 	server := httptest.NewServer(NewAPIServer(h, nil).Handler)
 	t.Cleanup(server.Close)
 	// At that time, database 0 may have been single-partition.
-	whole := &historian{keeper: k, at: h.at, parts: [2]*store.Store{store.New(1), store.New(1)}, layout: ring.Whole}
-	whole.parts[0].Set(ring.Whole.Stored(nil, 0, []byte("app:1")), []byte("in one piece"), 0)
+	whole := &fakeHistory{userBackend: k, at: h.at, parts: [2]*store.Store{store.New(1), store.New(1)}, layout: ring.Whole}
+	whole.parts[0].Set(ring.Whole.AppendStoredKey(nil, 0, []byte("app:1")), []byte("in one piece"), 0)
 	other := httptest.NewServer(NewAPIServer(whole, nil).Handler)
 	t.Cleanup(other.Close)
 	for _, test := range []struct {

@@ -20,20 +20,20 @@ import (
 //
 // cluster is the FNV-1a hash of the cluster ID. count, partition (a delta from the previous one) and revision are
 // unsigned varints.
-type position struct {
+type watchPosition struct {
 	cluster   string
 	revisions map[uint32]uint64
 }
 
 const positionFormat = 1
 
-func (p *position) clusterHash() uint64 {
+func (p *watchPosition) clusterHash() uint64 {
 	h := fnv.New64a()
 	h.Write([]byte(p.cluster))
 	return h.Sum64()
 }
 
-func (p *position) token() []byte {
+func (p *watchPosition) token() []byte {
 	b := binary.LittleEndian.AppendUint64([]byte{positionFormat}, p.clusterHash())
 	partitions := slices.Sorted(maps.Keys(p.revisions))
 	b = binary.AppendUvarint(b, uint64(len(partitions)))
@@ -48,7 +48,7 @@ func (p *position) token() []byte {
 
 // resume sets the revisions from a token. The token must name the same partitions or their ancestors, whose changes
 // include the splits that lead to the current ones.
-func (p *position) resume(token []byte, d *ring.Division) *connect.Error {
+func (p *watchPosition) resume(token []byte, d *ring.SlotMap) *connect.Error {
 	if len(token) < 9 || token[0] != positionFormat {
 		return badToken()
 	}
@@ -65,28 +65,28 @@ func (p *position) resume(token []byte, d *ring.Division) *connect.Error {
 		return v, true
 	}
 	count, ok := next()
-	partition, told := uint64(0), map[uint32]uint64{}
+	partition, revisions := uint64(0), map[uint32]uint64{}
 	for range count {
 		distance, ok1 := next()
 		revision, ok2 := next()
 		if partition += distance; !ok1 || !ok2 || distance > 1<<16 {
 			return badToken()
 		}
-		told[uint32(partition)] = revision
+		revisions[uint32(partition)] = revision
 	}
 	if !ok || len(rest) > 0 {
 		return badToken()
 	}
-	if !covers(told, p.revisions, d) {
+	if !covers(revisions, p.revisions, d) {
 		return invalid("resume_token belongs to another key or prefix")
 	}
-	p.revisions = told
+	p.revisions = revisions
 	return nil
 }
 
 // covers reports whether the partitions in a token correspond to the wanted ones: every wanted partition is in the
 // token or descends from one that is, and every partition in the token is a wanted one, its ancestor or its descendant.
-func covers(told, wanted map[uint32]uint64, d *ring.Division) bool {
+func covers(fromToken, wanted map[uint32]uint64, d *ring.SlotMap) bool {
 	within := func(partition uint32, of map[uint32]uint64) bool {
 		for ok := int(partition) < len(d.Ranges); ok; partition, ok = d.Parent(partition) {
 			if _, there := of[partition]; there {
@@ -97,14 +97,14 @@ func covers(told, wanted map[uint32]uint64, d *ring.Division) bool {
 	}
 	used := map[uint32]bool{}
 	for p := range wanted {
-		if !within(p, told) {
+		if !within(p, fromToken) {
 			return false
 		}
 		for ok := true; ok; p, ok = d.Parent(p) {
 			used[p] = true
 		}
 	}
-	for p := range told {
+	for p := range fromToken {
 		if !used[p] && !within(p, wanted) {
 			return false
 		}

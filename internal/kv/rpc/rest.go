@@ -50,7 +50,7 @@ import (
 // key is the rest of the path after /v1/keys/, percent-encoded as needed; slashes need no escaping. Because browsers
 // and curl remove "." and ".." from paths, a key can also be given as /v1/keys/?key=.., and likewise under
 // /v1/elements/.
-type rest struct {
+type restHandler struct {
 	service  *service
 	database uint32 // selected by the request
 }
@@ -62,21 +62,21 @@ const (
 )
 
 // ServeHTTP routes requests itself, because http.ServeMux cleans paths and a key may contain "//".
-func (h *rest) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (h *restHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// Values are user data, so browsers must not render them as pages, and caches must revalidate them.
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-cache")
 	path := r.URL.EscapedPath()
-	if strings.HasPrefix(path, pastPath) {
-		h.past(w, r)
+	if strings.HasPrefix(path, historyPath) {
+		h.serveHistory(w, r)
 		return
 	}
-	database, err := databaseIn(r)
+	database, err := parseDatabase(r)
 	if err != nil {
 		writeError(w, err)
 		return
 	}
-	h = &rest{service: h.service, database: database}
+	h = &restHandler{service: h.service, database: database}
 	for prefix, serve := range map[string]func(http.ResponseWriter, *http.Request, []byte){keysPath: h.key, elementsPath: h.elements} {
 		escaped, ok := strings.CutPrefix(path, prefix+"/")
 		if !ok || escaped == "" && !r.URL.Query().Has("key") {
@@ -128,7 +128,7 @@ func checkParameters(r *http.Request, known ...string) error {
 }
 
 // key serves one key.
-func (h *rest) key(w http.ResponseWriter, r *http.Request, key []byte) {
+func (h *restHandler) key(w http.ResponseWriter, r *http.Request, key []byte) {
 	var serve func(http.ResponseWriter, *http.Request, []byte)
 	var parameters []string
 	op := operations.Op{Key: key}
@@ -154,14 +154,14 @@ func (h *rest) key(w http.ResponseWriter, r *http.Request, key []byte) {
 		return
 	}
 	// Authorize before reading the body or evaluating conditions against the key.
-	if err := h.service.allow(r.Context(), op); err != nil {
+	if err := h.service.authorize(r.Context(), op); err != nil {
 		writeError(w, err)
 		return
 	}
 	serve(w, r, key)
 }
 
-func (h *rest) get(w http.ResponseWriter, r *http.Request, key []byte) {
+func (h *restHandler) get(w http.ResponseWriter, r *http.Request, key []byte) {
 	consistency, err := consistencyOf(r)
 	if err != nil {
 		writeError(w, err)
@@ -178,10 +178,10 @@ func (h *rest) get(w http.ResponseWriter, r *http.Request, key []byte) {
 		w.Header().Set(expireHeader, item.ExpireTime.AsTime().Format(time.RFC3339Nano))
 	}
 	switch match, none := r.Header.Values("If-Match"), r.Header.Values("If-None-Match"); {
-	case len(match) > 0 && !anyTag(match) && !slices.Contains(versions(match, strongly), item.Version):
-		writeError(w, notMet(item.Version))
+	case len(match) > 0 && !anyTag(match) && !slices.Contains(versions(match, strongComparison), item.Version):
+		writeError(w, conditionNotMet(item.Version))
 		return
-	case anyTag(none) || slices.Contains(versions(none, weakly), item.Version):
+	case anyTag(none) || slices.Contains(versions(none, weakComparison), item.Version):
 		w.WriteHeader(http.StatusNotModified)
 		return
 	}

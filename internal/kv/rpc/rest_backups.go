@@ -12,8 +12,8 @@ import (
 const backupsResource = "/v1/backups"
 
 // backupAdmin returns the backend's backup service if the caller may run the given Redis command.
-func (h *rest) backupsOf(r *http.Request, right string) (cluster.BackupAdmin, *connect.Error) {
-	if err := h.service.allowCommand(r.Context(), right); err != nil {
+func (h *restHandler) backupAdmin(r *http.Request, permission string) (cluster.BackupAdmin, *connect.Error) {
+	if err := h.service.authorizeCommand(r.Context(), permission); err != nil {
 		return nil, err
 	}
 	admin, ok := h.service.backend.(cluster.BackupAdmin)
@@ -23,8 +23,8 @@ func (h *rest) backupsOf(r *http.Request, right string) (cluster.BackupAdmin, *c
 	return admin, nil
 }
 
-func (h *rest) backups(w http.ResponseWriter, r *http.Request) {
-	admin, err := h.backupsOf(r, "lastsave")
+func (h *restHandler) backups(w http.ResponseWriter, r *http.Request) {
+	admin, err := h.backupAdmin(r, "lastsave")
 	if err != nil {
 		writeError(w, err)
 		return
@@ -38,17 +38,17 @@ func (h *rest) backups(w http.ResponseWriter, r *http.Request) {
 }
 
 // startBackup starts a backup and responds without waiting for it to finish.
-func (h *rest) startBackup(w http.ResponseWriter, r *http.Request) {
-	admin, err := h.backupsOf(r, "bgsave")
+func (h *restHandler) startBackup(w http.ResponseWriter, r *http.Request) {
+	admin, err := h.backupAdmin(r, "bgsave")
 	if err != nil {
 		writeError(w, err)
 		return
 	}
-	var wish struct {
+	var request struct {
 		Name string `json:"name"`
 	}
 	if r.ContentLength != 0 {
-		err = readAdminBody(r, &wish, `{"name": "before-upgrade"}, or an empty body`)
+		err = readAdminBody(r, &request, `{"name": "before-upgrade"}, or an empty body`)
 	}
 	placement, ok := h.service.backend.Placement()
 	if err == nil && !ok {
@@ -58,7 +58,7 @@ func (h *rest) startBackup(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	progress, berr := admin.StartBackup(r.Context(), cluster.StartBackup{ClusterID: placement.Map.ClusterID, Name: wish.Name})
+	progress, berr := admin.StartBackup(r.Context(), cluster.StartBackup{ClusterID: placement.Map.ClusterID, Name: request.Name})
 	if berr != nil {
 		writeError(w, adminError(berr))
 		return

@@ -15,47 +15,47 @@ import (
 
 // condition is the precondition of a REST write; see RFC 9110, section 13.1.
 type condition struct {
-	matches  bool     // the request has an If-Match header
-	present  bool     // If-Match: *
-	versions []uint64 // If-Match: "version", ...
-	absent   bool     // If-None-Match: *
+	hasIfMatch bool     // the request has an If-Match header
+	present    bool     // If-Match: *
+	versions   []uint64 // If-Match: "version", ...
+	absent     bool     // If-None-Match: *
 }
 
-func (when condition) any() bool { return when.matches || when.absent }
+func (cond condition) isSet() bool { return cond.hasIfMatch || cond.absent }
 
 // parseCondition parses the If-Match and If-None-Match headers of a write.
-func conditions(r *http.Request) (when condition, err *connect.Error) {
+func parseCondition(r *http.Request) (cond condition, err *connect.Error) {
 	if match := r.Header.Values("If-Match"); len(match) > 0 {
-		when.matches, when.present, when.versions = true, anyTag(match), versions(match, strongly)
+		cond.hasIfMatch, cond.present, cond.versions = true, anyTag(match), versions(match, strongComparison)
 		if _, ok := entityTags(match); !ok {
-			return when, invalid("If-Match is %q: use versions from the ETag header, or * for any version", strings.Join(match, ", "))
+			return cond, invalid("If-Match is %q: use versions from the ETag header, or * for any version", strings.Join(match, ", "))
 		}
 	}
 	if none := r.Header.Values("If-None-Match"); len(none) > 0 {
 		if !anyTag(none) {
-			return when, invalid("If-None-Match is %q: writes support only *", strings.Join(none, ", "))
+			return cond, invalid("If-None-Match is %q: writes support only *", strings.Join(none, ", "))
 		}
-		if when.matches {
-			return when, invalid("If-Match and If-None-Match: * are mutually exclusive")
+		if cond.hasIfMatch {
+			return cond, invalid("If-Match and If-None-Match: * are mutually exclusive")
 		}
-		when.absent = true
+		cond.absent = true
 	}
-	return when, nil
+	return cond, nil
 }
 
 // singleVersion returns the required version if the condition names exactly one, and nil otherwise.
-func (when condition) single() *uint64 {
-	if when.present || len(when.versions) != 1 {
+func (cond condition) singleVersion() *uint64 {
+	if cond.present || len(cond.versions) != 1 {
 		return nil
 	}
-	return &when.versions[0]
+	return &cond.versions[0]
 }
 
 // idempotencyKey parses the Idempotency-Key header. With If-Match, it requires exactly one version. Otherwise a
 // concurrent write would cause a retry with a different version, which counts as a different request.
-func (when condition) idempotencyKey(h http.Header) (string, *connect.Error) {
+func (cond condition) idempotencyKey(h http.Header) (string, *connect.Error) {
 	key, err := idempotencyKey(h)
-	if err == nil && key != "" && when.matches && when.single() == nil {
+	if err == nil && key != "" && cond.hasIfMatch && cond.singleVersion() == nil {
 		err = invalid("with Idempotency-Key, If-Match must name exactly one version: read the key to get its version")
 	}
 	return key, err
@@ -63,28 +63,28 @@ func (when condition) idempotencyKey(h http.Header) (string, *connect.Error) {
 
 // maxConditionalAttempts limits the attempts at a write whose condition matches several versions. Each failed attempt
 // means that another write to the key succeeded.
-const presentTries = 100
+const maxConditionalAttempts = 100
 
 // writeConditionally calls write with the version that the key must have, or nil if there is no such requirement. If
 // several versions match, it reads the key's current version and retries on conflict.
-func (h *rest) under(ctx context.Context, key []byte, when condition, write func(version *uint64) *connect.Error) *connect.Error {
-	if version := when.single(); version != nil || !when.matches {
+func (h *restHandler) writeConditionally(ctx context.Context, key []byte, cond condition, write func(version *uint64) *connect.Error) *connect.Error {
+	if version := cond.singleVersion(); version != nil || !cond.hasIfMatch {
 		return write(version)
 	}
-	key, err := h.service.stored(h.database, key)
+	key, err := h.service.storageKey(h.database, key)
 	if err != nil {
 		return err
 	}
-	for range presentTries {
+	for range maxConditionalAttempts {
 		item, err := h.service.get(ctx, key, kvv1.Consistency_CONSISTENCY_UNSPECIFIED)
 		if err != nil && err.Code() == connect.CodeNotFound {
-			return notMet(0)
+			return conditionNotMet(0)
 		}
 		if err != nil {
 			return err
 		}
-		if !when.present && !slices.Contains(when.versions, item.Version) {
-			return notMet(item.Version)
+		if !cond.present && !slices.Contains(cond.versions, item.Version) {
+			return conditionNotMet(item.Version)
 		}
 		if err = write(&item.Version); err == nil || err.Code() != connect.CodeFailedPrecondition {
 			return err
@@ -95,8 +95,8 @@ func (h *rest) under(ctx context.Context, key []byte, when condition, write func
 
 // conditionNotMet returns the error for a failed condition. version is the key's current version, or 0 if it does not
 // exist.
-func notMet(version uint64) *connect.Error {
-	return failure(&operations.OpResult{Status: operations.OpConditionNotMet, Found: version != 0, Version: version}, 0)
+func conditionNotMet(version uint64) *connect.Error {
+	return resultError(&operations.OpResult{Status: operations.OpConditionNotMet, Found: version != 0, Version: version}, 0)
 }
 
 // entityTag is an ETag that a client sent.
@@ -134,8 +134,8 @@ func anyTag(values []string) bool { return len(values) == 1 && strings.TrimSpace
 
 // ETag comparison modes (RFC 9110, section 8.8.3.2). A weak ETag never matches under strong comparison.
 const (
-	strongly = true
-	weakly   = false
+	strongComparison = true
+	weakComparison   = false
 )
 
 // versions returns the versions that the ETags in a header match.

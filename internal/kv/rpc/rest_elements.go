@@ -67,10 +67,10 @@ func ElementsAsJSON(of kvv1.Type, elements []*kvv1.Element) []ElementJSON {
 	for i, e := range elements {
 		l := &out[i]
 		if of != kvv1.Type_TYPE_LIST {
-			l.Name, l.NameBase64 = text(e.Name)
+			l.Name, l.NameBase64 = textOrBase64(e.Name)
 		}
 		if of == kvv1.Type_TYPE_LIST || of == kvv1.Type_TYPE_HASH {
-			l.Value, l.ValueBase64 = text(e.Value)
+			l.Value, l.ValueBase64 = textOrBase64(e.Value)
 		}
 		if of == kvv1.Type_TYPE_SORTED_SET {
 			l.Score = new(score(e.Score))
@@ -111,7 +111,7 @@ func (l *ElementJSON) message() (*kvv1.Element, error) {
 }
 
 // elements serves the elements of a collection.
-func (h *rest) elements(w http.ResponseWriter, r *http.Request, key []byte) {
+func (h *restHandler) elements(w http.ResponseWriter, r *http.Request, key []byte) {
 	var serve func(*http.Request, []byte) (any, *connect.Error)
 	var parameters []string
 	query := r.URL.Query()
@@ -135,21 +135,21 @@ func (h *rest) elements(w http.ResponseWriter, r *http.Request, key []byte) {
 		writeError(w, err)
 		return
 	}
-	answer, err := serve(r, key)
+	response, err := serve(r, key)
 	if err != nil {
 		writeError(w, err)
 		return
 	}
-	if v, ok := answer.(interface{ version() uint64 }); ok && v.version() != 0 {
+	if v, ok := response.(interface{ version() uint64 }); ok && v.version() != 0 {
 		setVersion(w, v.version())
 	}
-	writeJSON(w, http.StatusOK, answer)
+	writeJSON(w, http.StatusOK, response)
 }
 
-func (l listed) version() uint64          { return l.Version }
+func (l itemJSON) version() uint64        { return l.Version }
 func (c changedElements) version() uint64 { return c.Version }
 
-func (h *rest) getElements(r *http.Request, key []byte) (any, *connect.Error) {
+func (h *restHandler) getElements(r *http.Request, key []byte) (any, *connect.Error) {
 	query, req := r.URL.Query(), &kvv1.GetElementsRequest{Database: h.database, Key: key}
 	for _, name := range query["name"] {
 		req.Names = append(req.Names, []byte(name))
@@ -159,7 +159,7 @@ func (h *rest) getElements(r *http.Request, key []byte) (any, *connect.Error) {
 		return nil, err
 	}
 	limit := int64(0)
-	if err := numbersOf(query, map[string]*int64{"start": &req.Start, "limit": &limit}); err != nil {
+	if err := parseIntParameters(query, map[string]*int64{"start": &req.Start, "limit": &limit}); err != nil {
 		return nil, err
 	}
 	if limit < 0 || limit > math.MaxUint32 {
@@ -177,15 +177,15 @@ func (h *rest) getElements(r *http.Request, key []byte) (any, *connect.Error) {
 	if err != nil {
 		return nil, err
 	}
-	answer := listedOf(&kvv1.KeyValue{
+	response := newItemJSON(&kvv1.KeyValue{
 		Key: key, Version: found.Version, ExpireTime: found.ExpireTime, Type: found.Type, Elements: found.Elements,
 	}, true)
-	answer.Length, answer.Page = found.Length, base64.RawURLEncoding.EncodeToString(found.PageToken)
-	return answer, nil
+	response.Length, response.Page = found.Length, base64.RawURLEncoding.EncodeToString(found.PageToken)
+	return response, nil
 }
 
 // parseIntParameters parses the named integer parameters, skipping those that are absent.
-func numbersOf(query url.Values, numbers map[string]*int64) *connect.Error {
+func parseIntParameters(query url.Values, numbers map[string]*int64) *connect.Error {
 	for name, n := range numbers {
 		if !query.Has(name) {
 			continue
@@ -210,20 +210,20 @@ type changedElements struct {
 }
 
 // putElements replaces the key's elements (PUT) or adds to them (POST).
-func (h *rest) putElements(r *http.Request, key []byte) (any, *connect.Error) {
+func (h *restHandler) putElements(r *http.Request, key []byte) (any, *connect.Error) {
 	req, err := elementsInBody(r)
 	if err != nil {
 		return nil, err
 	}
 	req.Database, req.Key, req.Replace = h.database, key, r.Method == http.MethodPut
-	if req.IfVersion, req.IfAbsent, err = oneCondition(r); err != nil {
+	if req.IfVersion, req.IfAbsent, err = parseElementsCondition(r); err != nil {
 		return nil, err
 	}
 	if req.IdempotencyKey, err = idempotencyKey(r.Header); err != nil {
 		return nil, err
 	}
 	query, before, at := r.URL.Query(), int64(0), int64(0)
-	if err := numbersOf(query, map[string]*int64{"before": &before, "at": &at}); err != nil {
+	if err := parseIntParameters(query, map[string]*int64{"before": &before, "at": &at}); err != nil {
 		return nil, err
 	}
 	switch {
@@ -250,7 +250,7 @@ func (h *rest) putElements(r *http.Request, key []byte) (any, *connect.Error) {
 
 // elementsInBody parses a body in the format of a getElements response or a list line.
 func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) {
-	var body listed
+	var body itemJSON
 	in := json.NewDecoder(&countedJSON{Reader: http.MaxBytesReader(nil, r.Body, maxRequestBytes)})
 	in.DisallowUnknownFields()
 	err := in.Decode(&body)
@@ -260,7 +260,7 @@ func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) 
 	if errors.Is(err, io.EOF) {
 		err = errors.New("it is empty")
 	}
-	if errors.Is(err, errTooManyListed) {
+	if errors.Is(err, errTooManyElements) {
 		return nil, invalid("%v", err)
 	}
 	if err != nil {
@@ -289,18 +289,18 @@ func putRequest(kind string, elements []ElementJSON) (*kvv1.PutElementsRequest, 
 }
 
 // parseElementsCondition parses the condition of an element write, which may name at most one version.
-func oneCondition(r *http.Request) (version *uint64, absent bool, _ *connect.Error) {
-	when, err := conditions(r)
-	if err == nil && when.matches && when.single() == nil {
+func parseElementsCondition(r *http.Request) (version *uint64, absent bool, _ *connect.Error) {
+	cond, err := parseCondition(r)
+	if err == nil && cond.hasIfMatch && cond.singleVersion() == nil {
 		err = invalid("If-Match is %q: element writes require exactly one version", strings.Join(r.Header.Values("If-Match"), ", "))
 	}
-	return when.single(), when.absent, err
+	return cond.singleVersion(), cond.absent, err
 }
 
-func (h *rest) addToElement(r *http.Request, key []byte) (any, *connect.Error) {
+func (h *restHandler) addToElement(r *http.Request, key []byte) (any, *connect.Error) {
 	query, req := r.URL.Query(), &kvv1.IncrementElementRequest{Database: h.database, Key: key, Name: []byte(r.URL.Query().Get("name"))}
-	when, err := conditions(r)
-	if err == nil && when.any() {
+	cond, err := parseCondition(r)
+	if err == nil && cond.isSet() {
 		err = invalid("increments do not support If-Match or If-None-Match: read the element, then write it with the key's version " +
 			"in If-Match")
 	}
@@ -315,7 +315,7 @@ func (h *rest) addToElement(r *http.Request, key []byte) (any, *connect.Error) {
 	}
 	if query.Has("add") {
 		delta := int64(0)
-		if err := numbersOf(query, map[string]*int64{"add": &delta}); err != nil {
+		if err := parseIntParameters(query, map[string]*int64{"add": &delta}); err != nil {
 			return nil, err
 		}
 		req.By = &kvv1.IncrementElementRequest_Delta{Delta: delta}
@@ -337,11 +337,11 @@ func (h *rest) addToElement(r *http.Request, key []byte) (any, *connect.Error) {
 	return changedElements{Element: &ElementsAsJSON(of, []*kvv1.Element{done.Element})[0], Version: done.Version, ETag: etag(done.Version)}, nil
 }
 
-func (h *rest) deleteElements(r *http.Request, key []byte) (any, *connect.Error) {
+func (h *restHandler) deleteElements(r *http.Request, key []byte) (any, *connect.Error) {
 	query, req := r.URL.Query(), &kvv1.DeleteElementsRequest{Database: h.database, Key: key}
 	var err *connect.Error
 	var absent bool
-	if req.IfVersion, absent, err = oneCondition(r); err == nil && absent {
+	if req.IfVersion, absent, err = parseElementsCondition(r); err == nil && absent {
 		err = invalid("DELETE does not support If-None-Match: *")
 	}
 	if err == nil {
@@ -354,7 +354,7 @@ func (h *rest) deleteElements(r *http.Request, key []byte) (any, *connect.Error)
 		req.Names = append(req.Names, []byte(name))
 	}
 	start, count := int64(0), int64(0)
-	if err := numbersOf(query, map[string]*int64{"start": &start, "count": &count}); err != nil {
+	if err := parseIntParameters(query, map[string]*int64{"start": &start, "count": &count}); err != nil {
 		return nil, err
 	}
 	if query.Has("start") {
@@ -375,11 +375,11 @@ func (h *rest) deleteElements(r *http.Request, key []byte) (any, *connect.Error)
 	if derr != nil {
 		return nil, asConnect(derr)
 	}
-	answer := changedElements{Deleted: &done.Deleted, Elements: ElementsAsJSON(done.Type, done.Elements), Length: &done.Length, Version: done.Version}
+	response := changedElements{Deleted: &done.Deleted, Elements: ElementsAsJSON(done.Type, done.Elements), Length: &done.Length, Version: done.Version}
 	if done.Version != 0 {
-		answer.ETag = etag(done.Version)
+		response.ETag = etag(done.Version)
 	}
-	return answer, nil
+	return response, nil
 }
 
 // asConnect converts err to a *connect.Error, treating other errors as internal.

@@ -19,22 +19,22 @@ type LibrariesJSON struct {
 // NewLibraryJSON encodes a library.
 func NewLibraryJSON(name, code []byte) LibraryJSON {
 	l := LibraryJSON{Library: string(name)}
-	l.Code, l.CodeBase64 = text(code)
+	l.Code, l.CodeBase64 = textOrBase64(code)
 	return l
 }
 
 // functions lists the libraries. A user who may list keys but not libraries is refused only if there are any, so that a dump
 // fails only if it is incomplete.
-func (h *rest) functions(w http.ResponseWriter, r *http.Request) {
-	ctx, answer := r.Context(), LibrariesJSON{Libraries: []LibraryJSON{}}
-	u, err := h.service.userOf(ctx)
+func (h *restHandler) functions(w http.ResponseWriter, r *http.Request) {
+	ctx, response := r.Context(), LibrariesJSON{Libraries: []LibraryJSON{}}
+	u, err := h.service.currentUser(ctx)
 	if err != nil {
 		writeError(w, err)
 		return
 	}
-	denied := may(u, "function", "list")
-	if denied != nil && may(u, "scan", "0") != nil {
-		writeError(w, h.service.refuse(ctx, denied))
+	denied := checkCommand(u, "function", "list")
+	if denied != nil && checkCommand(u, "scan", "0") != nil {
+		writeError(w, h.service.permissionError(ctx, denied))
 		return
 	}
 	spec, args := redisCommand("ringkv.scripts", "function", "list", "WITHCODE")
@@ -42,16 +42,16 @@ func (h *rest) functions(w http.ResponseWriter, r *http.Request) {
 	if t, ok := h.service.backend.Placement(); !ok || t.Databases() > 1 { // functions and databases need the same batch format
 		reply, err = h.service.submit(ctx, spec, args, 0).wait()
 	}
-	for _, library := range elementsIn(reply) {
-		fields := fieldsIn(library)
-		answer.Libraries = append(answer.Libraries, NewLibraryJSON(textIn(fields["library_name"]), textIn(fields["library_code"])))
+	for _, library := range replyArray(reply) {
+		fields := replyMap(library)
+		response.Libraries = append(response.Libraries, NewLibraryJSON(replyBytes(fields["library_name"]), replyBytes(fields["library_code"])))
 	}
-	if len(answer.Libraries) > 0 {
-		err = h.service.refuse(ctx, denied)
+	if len(response.Libraries) > 0 {
+		err = h.service.permissionError(ctx, denied)
 	}
 	if err != nil {
 		writeError(w, err)
 		return
 	}
-	writeJSON(w, http.StatusOK, answer)
+	writeJSON(w, http.StatusOK, response)
 }

@@ -12,10 +12,10 @@ import (
 )
 
 // ndjsonType is the content type of responses with one JSON object per line.
-const lines = "application/x-ndjson"
+const ndjsonType = "application/x-ndjson"
 
 // itemJSON is the JSON form of a key and its value. Each is text if it is valid UTF-8, and base64 otherwise.
-type listed struct {
+type itemJSON struct {
 	Key         *string       `json:"key,omitempty"`
 	KeyBase64   []byte        `json:"keyBase64,omitempty"`
 	Type        string        `json:"type,omitempty"` // omitted for strings
@@ -32,15 +32,15 @@ type listed struct {
 }
 
 // listLine is one line of a key listing.
-type listedKey struct {
-	listed
+type listLine struct {
+	itemJSON
 	Stream *StreamJSON `json:"stream,omitempty"`
 }
 
 var listParameters = []string{"prefix", "values", "limit", "page", "consistency", "match", "type", "within", databaseParameter}
 
 // list streams keys, each as a line of JSON.
-func (h *rest) list(w http.ResponseWriter, r *http.Request) {
+func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 	req, values, err := listRequest(r)
 	if err != nil {
 		writeError(w, err)
@@ -55,26 +55,26 @@ func (h *rest) list(w http.ResponseWriter, r *http.Request) {
 		req.Prefix = literalPrefix(options.pattern)
 	}
 	if r.Method == http.MethodHead {
-		w.Header().Set("Content-Type", lines)
+		w.Header().Set("Content-Type", ndjsonType)
 		return // there is no body, so skip the scan
 	}
 	req.Database = h.database
-	show := keysOnly
+	mode := keysOnly
 	if values {
-		show = everything
+		mode = allValues
 	}
 	out := json.NewEncoder(w)
 	out.SetEscapeHTML(false)
-	begun := false
+	started := false
 	var page []byte
-	scanErr := h.service.scan(r.Context(), req, show, options, func(items []*kvv1.KeyValue, token []byte) error {
-		if !begun {
-			begun = true
-			w.Header().Set("Content-Type", lines)
+	scanErr := h.service.scan(r.Context(), req, mode, options, func(items []*kvv1.KeyValue, token []byte) error {
+		if !started {
+			started = true
+			w.Header().Set("Content-Type", ndjsonType)
 		}
 		page = token
 		for _, item := range items {
-			line := listedKey{listed: listedOf(item, values)}
+			line := listLine{itemJSON: newItemJSON(item, values)}
 			if values && item.Type == kvv1.Type_TYPE_STREAM && !item.Continued {
 				if err := h.listStream(r.Context(), out, line, item.Key, req.Consistency); err != nil {
 					return err
@@ -86,12 +86,12 @@ func (h *rest) list(w http.ResponseWriter, r *http.Request) {
 		return nil
 	})
 	switch {
-	case scanErr != nil && !begun:
+	case scanErr != nil && !started:
 		writeError(w, scanErr)
 	case scanErr != nil:
 		panic(http.ErrAbortHandler) // a list that ends early must not look complete
 	case len(page) > 0:
-		_ = out.Encode(listed{Page: base64.RawURLEncoding.EncodeToString(page)}) // fails only if the client has disconnected
+		_ = out.Encode(itemJSON{Page: base64.RawURLEncoding.EncodeToString(page)}) // fails only if the client has disconnected
 	}
 }
 
@@ -121,17 +121,17 @@ func listRequest(r *http.Request) (req *kvv1.ScanRequest, values bool, err error
 	return req, values, nil
 }
 
-func listedOf(item *kvv1.KeyValue, value bool) listed {
-	l := listed{Version: item.Version}
+func newItemJSON(item *kvv1.KeyValue, value bool) itemJSON {
+	l := itemJSON{Version: item.Version}
 	if item.Version != 0 { // a deleted key has no version
 		l.ETag = etag(item.Version)
 	}
-	l.Key, l.KeyBase64 = text(item.Key)
+	l.Key, l.KeyBase64 = textOrBase64(item.Key)
 	switch {
 	case item.Type != kvv1.Type_TYPE_STRING:
-		l.Type, l.Elements, l.Continued = typeWord(item.Type), ElementsAsJSON(item.Type, item.Elements), item.Continued
+		l.Type, l.Elements, l.Continued = typeJSONName(item.Type), ElementsAsJSON(item.Type, item.Elements), item.Continued
 	case value:
-		l.Value, l.ValueBase64 = text(item.Value)
+		l.Value, l.ValueBase64 = textOrBase64(item.Value)
 	}
 	if item.ExpireTime != nil {
 		l.Expires = item.ExpireTime.AsTime().Format(time.RFC3339Nano)
@@ -140,7 +140,7 @@ func listedOf(item *kvv1.KeyValue, value bool) listed {
 }
 
 // textOrBase64 returns b as a string if it is valid UTF-8, and otherwise as bytes, which JSON encodes as base64.
-func text(b []byte) (*string, []byte) {
+func textOrBase64(b []byte) (*string, []byte) {
 	if utf8.Valid(b) {
 		s := string(b)
 		return &s, nil

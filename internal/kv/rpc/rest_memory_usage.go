@@ -26,7 +26,7 @@ type memoryUsageResponse struct {
 }
 
 // memoryUsage serves MEMORY USAGE for many keys. It is a POST because the keys may not fit in a URL.
-func (h *rest) memoryUsage(w http.ResponseWriter, r *http.Request) {
+func (h *restHandler) memoryUsage(w http.ResponseWriter, r *http.Request) {
 	var body memoryUsageRequest
 	in := json.NewDecoder(&countedJSON{Reader: http.MaxBytesReader(nil, r.Body, maxRequestBytes)})
 	in.DisallowUnknownFields()
@@ -47,25 +47,25 @@ func (h *rest) memoryUsage(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *service) memoryUsage(ctx context.Context, database uint32, keys [][]byte) ([]*int64, *connect.Error) {
-	user, err := s.userOf(ctx)
+	user, err := s.currentUser(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if denied := may(user, "memory", "usage", ""); denied != nil && denied.Reason != access.ReasonKey {
-		return nil, s.refuse(ctx, denied)
+	if denied := checkCommand(user, "memory", "usage", ""); denied != nil && denied.Reason != access.ReasonKey {
+		return nil, s.permissionError(ctx, denied)
 	}
 	stored := make([][]byte, len(keys))
 	for i, key := range keys {
 		if err := checkKey(key); err != nil {
 			return nil, err
 		}
-		if stored[i], err = s.stored(database, key); err != nil {
+		if stored[i], err = s.storageKey(database, key); err != nil {
 			return nil, err
 		}
 	}
 	calls := map[int]pendingCall{}
 	for i, key := range keys {
-		if may(user, "memory", "usage", string(key)) == nil {
+		if checkCommand(user, "memory", "usage", string(key)) == nil {
 			spec, args := redisCommand("memory", "usage", string(stored[i]))
 			calls[i] = s.submit(ctx, spec, args, 0)
 		}

@@ -14,7 +14,7 @@ import (
 
 // resource maps HTTP methods to the handlers for one path. HEAD uses the GET handler.
 type resource map[string]struct {
-	serve      func(*rest, http.ResponseWriter, *http.Request)
+	serve      func(*restHandler, http.ResponseWriter, *http.Request)
 	parameters []string
 }
 
@@ -23,20 +23,20 @@ const nameInPath = "/{name}"
 
 // resources is the routing table for all paths except individual keys.
 var resources = map[string]resource{
-	keysPath:                   {http.MethodGet: {(*rest).list, listParameters}},
-	"/v1/watch":                {http.MethodGet: {(*rest).watch, []string{"key", "prefix", "after", "resume", databaseParameter}}},
-	"/v1/size":                 {http.MethodGet: {(*rest).size, []string{databaseParameter}}},
-	"/v1/cluster":              {http.MethodGet: {(*rest).cluster, nil}},
-	memoryUsageResource:        {http.MethodPost: {(*rest).memoryUsage, []string{databaseParameter}}},
-	functionsResource:          {http.MethodGet: {(*rest).functions, nil}},
-	restoreResource:            {http.MethodPost: {(*rest).restore, nil}},
-	usersResource:              {http.MethodGet: {(*rest).users, nil}},
-	usersResource + nameInPath: {http.MethodPost: {(*rest).changeUser, nil}, http.MethodDelete: {(*rest).deleteUser, nil}},
-	backupsResource:            {http.MethodGet: {(*rest).backups, nil}, http.MethodPost: {(*rest).startBackup, nil}},
+	keysPath:                   {http.MethodGet: {(*restHandler).list, listParameters}},
+	"/v1/watch":                {http.MethodGet: {(*restHandler).watch, []string{"key", "prefix", "after", "resume", databaseParameter}}},
+	"/v1/size":                 {http.MethodGet: {(*restHandler).size, []string{databaseParameter}}},
+	"/v1/cluster":              {http.MethodGet: {(*restHandler).cluster, nil}},
+	memoryUsageResource:        {http.MethodPost: {(*restHandler).memoryUsage, []string{databaseParameter}}},
+	functionsResource:          {http.MethodGet: {(*restHandler).functions, nil}},
+	restoreResource:            {http.MethodPost: {(*restHandler).restore, nil}},
+	usersResource:              {http.MethodGet: {(*restHandler).users, nil}},
+	usersResource + nameInPath: {http.MethodPost: {(*restHandler).changeUser, nil}, http.MethodDelete: {(*restHandler).deleteUser, nil}},
+	backupsResource:            {http.MethodGet: {(*restHandler).backups, nil}, http.MethodPost: {(*restHandler).startBackup, nil}},
 }
 
 // resource dispatches a request through resources.
-func (h *rest) resource(w http.ResponseWriter, r *http.Request, path string) {
+func (h *restHandler) resource(w http.ResponseWriter, r *http.Request, path string) {
 	found, known := resources[path]
 	if parent, escaped, _ := strings.Cut(strings.TrimPrefix(path, "/v1/"), "/"); !known && escaped != "" {
 		name, err := url.PathUnescape(escaped)
@@ -73,12 +73,12 @@ func (h *rest) resource(w http.ResponseWriter, r *http.Request, path string) {
 	action.serve(h, w, r)
 }
 
-func (h *rest) size(w http.ResponseWriter, r *http.Request) {
+func (h *restHandler) size(w http.ResponseWriter, r *http.Request) {
 	size, err := h.service.Size(r.Context(), &kvv1.SizeRequest{Database: h.database})
 	writeMessage(w, size, err)
 }
 
-func (h *rest) cluster(w http.ResponseWriter, r *http.Request) {
+func (h *restHandler) cluster(w http.ResponseWriter, r *http.Request) {
 	cluster, err := h.service.Cluster(r.Context(), &kvv1.ClusterRequest{})
 	writeMessage(w, cluster, err)
 }

@@ -36,7 +36,7 @@ type RestoredKey struct {
 }
 
 // restore writes many keys concurrently, so that they share log entries. Each needs the permissions of a PUT of that key.
-func (h *rest) restore(w http.ResponseWriter, r *http.Request) {
+func (h *restHandler) restore(w http.ResponseWriter, r *http.Request) {
 	request, err := idempotencyKey(r.Header)
 	if err != nil {
 		writeError(w, err)
@@ -77,7 +77,7 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 	if err := checkKey(k.Key); err != nil {
 		return err
 	}
-	key, err := s.stored(k.DB, k.Key)
+	key, err := s.storageKey(k.DB, k.Key)
 	if err != nil {
 		return err
 	}
@@ -86,7 +86,7 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 		if len(k.Elements) > 0 || k.Continued || len(k.Value) > MaxValueBytes {
 			return invalid("a string must have a value of at most %d bytes and no elements", MaxValueBytes)
 		}
-		if err := s.allowCommand(ctx, "set", string(k.Key), ""); err != nil {
+		if err := s.authorizeCommand(ctx, "set", string(k.Key), ""); err != nil {
 			return err
 		}
 		spec, args := redisCommand("set")
@@ -98,7 +98,7 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 	}
 	put, err := putRequest(k.Type, k.Elements)
 	if err == nil && expires {
-		err = s.allowCommand(ctx, "expire", string(k.Key), "1")
+		err = s.authorizeCommand(ctx, "expire", string(k.Key), "1")
 	}
 	if err != nil {
 		return err

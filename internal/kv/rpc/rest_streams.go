@@ -51,15 +51,15 @@ type PendingJSON struct {
 
 // listStream writes the first line of a stream with its state, and then its pending entries. It leaves both out if the user may
 // not read them.
-func (h *rest) listStream(ctx context.Context, out *json.Encoder, line listedKey, name []byte, consistency kvv1.Consistency) error {
-	u, err := h.service.userOf(ctx)
+func (h *restHandler) listStream(ctx context.Context, out *json.Encoder, line listLine, name []byte, consistency kvv1.Consistency) error {
+	u, err := h.service.currentUser(ctx)
 	if err != nil {
 		return err
 	}
-	if may(u, "xinfo", "stream", string(name)) != nil || may(u, "xpending", string(name), "") != nil {
+	if checkCommand(u, "xinfo", "stream", string(name)) != nil || checkCommand(u, "xpending", string(name), "") != nil {
 		return out.Encode(line)
 	}
-	key, err := h.service.stored(h.database, name)
+	key, err := h.service.storageKey(h.database, name)
 	if err != nil {
 		return err
 	}
@@ -68,17 +68,17 @@ func (h *rest) listStream(ctx context.Context, out *json.Encoder, line listedKey
 	if err != nil {
 		return err
 	}
-	state := fieldsIn(info)
+	state := replyMap(info)
 	line.Stream = &StreamJSON{
-		LastID: string(textIn(state["last-generated-id"])), MaxDeletedID: string(textIn(state["max-deleted-entry-id"])),
-		EntriesAdded: uint64(numberIn(state["entries-added"])),
+		LastID: string(replyBytes(state["last-generated-id"])), MaxDeletedID: string(replyBytes(state["max-deleted-entry-id"])),
+		EntriesAdded: uint64(replyInt(state["entries-added"])),
 	}
 	var withPending [][]byte
-	for _, reply := range elementsIn(state["groups"]) {
-		group := fieldsIn(reply)
+	for _, reply := range replyArray(state["groups"]) {
+		group := replyMap(reply)
 		line.Stream.Groups = append(line.Stream.Groups, groupOf(group))
-		if numberIn(group["pel-count"]) > 0 {
-			withPending = append(withPending, textIn(group["name"]))
+		if replyInt(group["pel-count"]) > 0 {
+			withPending = append(withPending, replyBytes(group["name"]))
 		}
 	}
 	if err := out.Encode(line); err != nil {
@@ -98,15 +98,15 @@ func (h *rest) listStream(ctx context.Context, out *json.Encoder, line listedKey
 }
 
 func groupOf(info map[string][]byte) GroupJSON {
-	g := GroupJSON{LastDeliveredID: string(textIn(info["last-delivered-id"]))}
-	g.Name, g.NameBase64 = text(textIn(info["name"]))
+	g := GroupJSON{LastDeliveredID: string(replyBytes(info["last-delivered-id"]))}
+	g.Name, g.NameBase64 = textOrBase64(replyBytes(info["name"]))
 	if read, _, known := command.ReplyHeader(info["entries-read"], ':'); known {
 		g.EntriesRead = &read
 	}
-	for _, reply := range elementsIn(info["consumers"]) {
-		consumer := fieldsIn(reply)
-		c := ConsumerJSON{Seen: time.UnixMilli(numberIn(consumer["seen-time"])).UTC()}
-		c.Name, c.NameBase64 = text(textIn(consumer["name"]))
+	for _, reply := range replyArray(info["consumers"]) {
+		consumer := replyMap(reply)
+		c := ConsumerJSON{Seen: time.UnixMilli(replyInt(consumer["seen-time"])).UTC()}
+		c.Name, c.NameBase64 = textOrBase64(replyBytes(consumer["name"]))
 		g.Consumers = append(g.Consumers, c)
 	}
 	return g
@@ -139,17 +139,17 @@ func (r streamReader) eachPending(ctx context.Context, group []byte, f func(Grou
 			return err
 		}
 		now, page := r.service.now().UnixMilli(), GroupJSON{}
-		page.Name, page.NameBase64 = text(group)
-		for _, entry := range elementsIn(reply) {
-			parts := elementsIn(entry) // ID, consumer, idle time, deliveries
+		page.Name, page.NameBase64 = textOrBase64(group)
+		for _, entry := range replyArray(reply) {
+			parts := replyArray(entry) // ID, consumer, idle time, deliveries
 			if len(parts) != 4 {
-				return unreadable(nil)
+				return malformedResponse(nil)
 			}
 			p := PendingJSON{
-				ID: string(textIn(parts[0])), Delivered: time.UnixMilli(now - numberIn(parts[2])).UTC(),
-				Deliveries: uint64(numberIn(parts[3])),
+				ID: string(replyBytes(parts[0])), Delivered: time.UnixMilli(now - replyInt(parts[2])).UTC(),
+				Deliveries: uint64(replyInt(parts[3])),
 			}
-			p.Consumer, p.ConsumerBase64 = text(textIn(parts[1]))
+			p.Consumer, p.ConsumerBase64 = textOrBase64(replyBytes(parts[1]))
 			page.Pending, from = append(page.Pending, p), "("+p.ID
 		}
 		if len(page.Pending) == 0 {
@@ -176,27 +176,27 @@ func redisCommand(words ...string) (*command.Spec, [][]byte) {
 
 // The functions below decode RESP2 replies. They return the zero value for a missing one.
 
-func elementsIn(reply []byte) [][]byte {
+func replyArray(reply []byte) [][]byte {
 	elements, _ := command.Elements(reply)
 	return elements
 }
 
-func fieldsIn(reply []byte) map[string][]byte {
-	fields, elements := map[string][]byte{}, elementsIn(reply)
+func replyMap(reply []byte) map[string][]byte {
+	fields, elements := map[string][]byte{}, replyArray(reply)
 	for i := 0; i+1 < len(elements); i += 2 {
-		fields[string(textIn(elements[i]))] = elements[i+1]
+		fields[string(replyBytes(elements[i]))] = elements[i+1]
 	}
 	return fields
 }
 
-func textIn(reply []byte) []byte {
+func replyBytes(reply []byte) []byte {
 	if n, _, ok := command.ReplyHeader(reply, '$'); !ok || n < 0 {
 		return nil
 	}
 	return command.BulkText(reply)
 }
 
-func numberIn(reply []byte) int64 {
+func replyInt(reply []byte) int64 {
 	n, _, _ := command.ReplyHeader(reply, ':')
 	return n
 }

@@ -14,10 +14,10 @@ import (
 	"github.com/ringkv/ringkv/test/need"
 )
 
-func TestKeysAsPlainHTTPResources(t *testing.T) {
+func TestRESTKeys(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 4, 2)
-	s := seats[0]
+	nodes := startCluster(t, 3, 4, 2)
+	s := nodes[0]
 	resp, body := s.http("PUT", "/v1/keys/a/b", "hello", "If-None-Match: *")
 	require.Equal(t, http.StatusCreated, resp.StatusCode, body)
 	etag := resp.Header.Get("ETag")
@@ -25,10 +25,10 @@ func TestKeysAsPlainHTTPResources(t *testing.T) {
 	version := strings.Trim(etag, `"`)
 	require.JSONEq(t, `{"version":"`+version+`","etag":"\"`+version+`\""}`, body)
 
-	resp, body = seats[1].http("GET", "/v1/keys/a/b", "")
+	resp, body = nodes[1].http("GET", "/v1/keys/a/b", "")
 	require.Equal(t, "hello", body)
 	require.Equal(t, etag, resp.Header.Get("ETag"))
-	resp, _ = seats[2].http("GET", "/v1/keys/a%2Fb", "", "If-None-Match: "+etag)
+	resp, _ = nodes[2].http("GET", "/v1/keys/a%2Fb", "", "If-None-Match: "+etag)
 	require.Equal(t, http.StatusNotModified, resp.StatusCode)
 	for conditions, status := range map[string]int{
 		"If-None-Match: *": 304, "If-None-Match: \"0\", W/" + etag: 304, "If-None-Match: \"0\"": 200, "If-None-Match: " + version: 304,
@@ -76,10 +76,10 @@ func TestKeysAsPlainHTTPResources(t *testing.T) {
 }
 
 // TestIfMatchStarMatchesAnyVersion checks RFC 9110, section 13.1.1.
-func TestIfMatchStarIsMetByAnyVersion(t *testing.T) {
+func TestIfMatchStarMatchesAnyVersion(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 4, 2)
-	s := seats[0]
+	nodes := startCluster(t, 3, 4, 2)
+	s := nodes[0]
 	for _, method := range []string{"PUT", "DELETE"} {
 		resp, body := s.http(method, "/v1/keys/k", "v", "If-Match: *")
 		require.Equal(t, http.StatusPreconditionFailed, resp.StatusCode, body)
@@ -92,7 +92,7 @@ func TestIfMatchStarIsMetByAnyVersion(t *testing.T) {
 	require.Equal(t, http.StatusCreated, resp.StatusCode, body)
 	resp, body = s.http("PUT", "/v1/keys/k", "two", "If-Match: *")
 	require.Equal(t, http.StatusOK, resp.StatusCode, body)
-	_, body = seats[1].http("GET", "/v1/keys/k", "")
+	_, body = nodes[1].http("GET", "/v1/keys/k", "")
 	require.Equal(t, "two", body)
 
 	// Concurrent writers all succeed, because the key always exists.
@@ -101,7 +101,7 @@ func TestIfMatchStarIsMetByAnyVersion(t *testing.T) {
 	for i := range 8 {
 		writers.Go(func() {
 			for range cap(statuses) / 8 {
-				resp, _ := seats[i%len(seats)].http("PUT", "/v1/keys/k", "many", "If-Match: *")
+				resp, _ := nodes[i%len(nodes)].http("PUT", "/v1/keys/k", "many", "If-Match: *")
 				statuses <- resp.StatusCode
 			}
 		})
@@ -122,7 +122,7 @@ func TestIfMatchStarIsMetByAnyVersion(t *testing.T) {
 }
 
 // TestBinaryKeysInPath covers repeated slashes, dots and invalid UTF-8.
-func TestAnyBytesCanBeAKeyInAPath(t *testing.T) {
+func TestBinaryKeysInPath(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 2, 1)[0]
 	for _, path := range []string{"a//b", "a/../b", "./x", "%00%ff", "a%20b%3Fc", "%2F", "a+b", "é"} {
@@ -138,7 +138,7 @@ func TestAnyBytesCanBeAKeyInAPath(t *testing.T) {
 	require.Equal(t, 8, strings.Count(body, "\n"), body)
 }
 
-func TestAKeyThatPathsCannotHaveIsAParameter(t *testing.T) {
+func TestKeyAsQueryParameter(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 2, 1)[0]
 	for _, key := range []string{".", "..", ""} {
@@ -159,7 +159,7 @@ func TestAKeyThatPathsCannotHaveIsAParameter(t *testing.T) {
 	require.Equal(t, http.StatusBadRequest, resp.StatusCode)
 }
 
-func TestBadPlainRequestsAreToldWhatIsWrong(t *testing.T) {
+func TestInvalidRESTRequestErrors(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 2, 1)[0]
 	for _, c := range []struct {
@@ -219,12 +219,12 @@ func TestConnectIsJSONOverHTTP(t *testing.T) {
 	require.Equal(t, http.StatusBadRequest, resp.StatusCode, body)
 }
 
-func TestAWatchAsLinesOfJSON(t *testing.T) {
+func TestRESTWatch(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 4, 2)
-	seats[0].http("PUT", "/v1/keys/w/1", "before")
+	nodes := startCluster(t, 3, 4, 2)
+	nodes[0].http("PUT", "/v1/keys/w/1", "before")
 	open := func(query string) *bufio.Scanner {
-		resp, err := http.Get(seats[1].url("/v1/watch?" + query))
+		resp, err := http.Get(nodes[1].url("/v1/watch?" + query))
 		require.NoError(t, err)
 		t.Cleanup(func() { resp.Body.Close() })
 		require.Equal(t, http.StatusOK, resp.StatusCode)
@@ -235,15 +235,15 @@ func TestAWatchAsLinesOfJSON(t *testing.T) {
 		require.NoError(t, json.Unmarshal(lines.Bytes(), &line))
 		return line
 	}
-	head, _ := seats[0].http("HEAD", "/v1/watch?prefix=w/", "")
+	head, _ := nodes[0].http("HEAD", "/v1/watch?prefix=w/", "")
 	require.Equal(t, "no", head.Header.Get("X-Accel-Buffering"), "nginx passes changes on as they come")
 	lines := open("prefix=w/")
-	begun := next(lines)
-	require.Empty(t, begun.Kind)
-	seats[2].http("PUT", "/v1/keys/w/1", "after")
+	started := next(lines)
+	require.Empty(t, started.Kind)
+	nodes[2].http("PUT", "/v1/keys/w/1", "after")
 	for _, resumed := range []bool{false, true} {
 		if resumed {
-			lines = open("prefix=w/&resume=" + begun.Resume)
+			lines = open("prefix=w/&resume=" + started.Resume)
 		}
 		line := next(lines)
 		for line.Kind == "" {
@@ -252,13 +252,13 @@ func TestAWatchAsLinesOfJSON(t *testing.T) {
 		require.Equal(t, "put w/1 after", line.Kind+" "+line.Key+" "+line.Value)
 	}
 	for query, says := range map[string]string{"": "no target", "key=k&prefix=p": "mutually exclusive", "key=k&after=x": "after is", "key=k&resume=%25": "resume is"} {
-		resp, body := seats[0].http("GET", "/v1/watch?"+query, "")
+		resp, body := nodes[0].http("GET", "/v1/watch?"+query, "")
 		require.Equal(t, http.StatusBadRequest, resp.StatusCode, body)
 		require.Contains(t, body, says)
 	}
 }
 
-func TestCurlCanUseIt(t *testing.T) {
+func TestCurlClient(t *testing.T) {
 	t.Parallel()
 	curl := need.Program(t, "curl", "curl")
 	s := startCluster(t, 1, 2, 1)[0]

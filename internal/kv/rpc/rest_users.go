@@ -22,8 +22,8 @@ const usersResource = "/v1/users"
 
 const (
 	// changeUsersTimeout bounds a change of users. It is long enough to outlast an election.
-	changeUsersTime = 15 * time.Second
-	maxAdminBody    = 64 << 10
+	changeUsersTimeout = 15 * time.Second
+	maxAdminBody       = 64 << 10
 )
 
 // userChange is the request body for creating or updating a user.
@@ -40,8 +40,8 @@ type changedUser struct {
 	Password string `json:"password,omitempty"`
 }
 
-func (h *rest) users(w http.ResponseWriter, r *http.Request) {
-	if err := h.service.allowCommand(r.Context(), "acl", "list"); err != nil {
+func (h *restHandler) users(w http.ResponseWriter, r *http.Request) {
+	if err := h.service.authorizeCommand(r.Context(), "acl", "list"); err != nil {
 		writeError(w, err)
 		return
 	}
@@ -53,14 +53,14 @@ func (h *rest) users(w http.ResponseWriter, r *http.Request) {
 }
 
 // changeUser creates or updates a user.
-func (h *rest) changeUser(w http.ResponseWriter, r *http.Request) {
+func (h *restHandler) changeUser(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
-	when, err := conditions(r)
-	if err == nil && when.matches {
+	cond, err := parseCondition(r)
+	if err == nil && cond.hasIfMatch {
 		err = invalid("users have no versions: omit If-Match")
 	}
 	if err == nil {
-		err = h.service.allowCommand(r.Context(), "acl", "setuser", name)
+		err = h.service.authorizeCommand(r.Context(), "acl", "setuser", name)
 	}
 	var change userChange
 	if err == nil {
@@ -70,31 +70,31 @@ func (h *rest) changeUser(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	answer, status, rules := changedUser{Name: name}, http.StatusOK, change.Rules
+	response, status, rules := changedUser{Name: name}, http.StatusOK, change.Rules
 	switch keeper := h.service.access; {
 	case keeper == nil: // changeUsers reports the error
 	case keeper.Users().User(name) == nil:
 		status, rules = http.StatusCreated, append([]string{"on"}, rules...)
-	case when.absent:
+	case cond.absent:
 		writeError(w, apiError(connect.CodeFailedPrecondition, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID}, "user %s already exists", name))
 		return
 	}
 	if change.NewPassword {
-		answer.Password = rand.Text()
-		rules = append(rules, ">"+answer.Password)
+		response.Password = rand.Text()
+		rules = append(rules, ">"+response.Password)
 	}
 	if err := h.changeUsers(r.Context(), cluster.ChangeUsers{Set: []cluster.SetUser{{Name: name, Rules: rules}}}); err != nil {
 		writeError(w, err)
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store")
-	writeJSON(w, status, answer)
+	writeJSON(w, status, response)
 }
 
-func (h *rest) deleteUser(w http.ResponseWriter, r *http.Request) {
+func (h *restHandler) deleteUser(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
-	err := h.service.allowCommand(r.Context(), "acl", "deluser", name)
-	there := h.service.access != nil && h.service.access.Users().User(name) != nil
+	err := h.service.authorizeCommand(r.Context(), "acl", "deluser", name)
+	existed := h.service.access != nil && h.service.access.Users().User(name) != nil
 	if err == nil {
 		err = h.changeUsers(r.Context(), cluster.ChangeUsers{Delete: []string{name}})
 	}
@@ -102,39 +102,39 @@ func (h *rest) deleteUser(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	writeJSON(w, http.StatusOK, map[string]bool{"deleted": there})
+	writeJSON(w, http.StatusOK, map[string]bool{"deleted": existed})
 }
 
 // changeUsers applies a change and returns once it is in effect on all nodes.
-func (h *rest) changeUsers(ctx context.Context, change cluster.ChangeUsers) *connect.Error {
+func (h *restHandler) changeUsers(ctx context.Context, change cluster.ChangeUsers) *connect.Error {
 	s := h.service
 	if s.access == nil {
 		return invalid("users cannot be changed: this server has only the default user, with all permissions")
 	}
-	user, err := s.userOf(ctx)
+	user, err := s.currentUser(ctx)
 	if err != nil {
 		return err
 	}
 	change.By = user.Name()
-	ctx, cancel := context.WithTimeout(ctx, changeUsersTime)
+	ctx, cancel := context.WithTimeout(ctx, changeUsersTimeout)
 	defer cancel()
 	status, cerr := s.access.ChangeUsers(ctx, change)
 	if cerr != nil {
 		return adminError(cerr)
 	}
-	who, _ := ctx.Value(callerKey{}).(caller)
+	client, _ := ctx.Value(callerKey{}).(caller)
 	for _, u := range change.Set {
-		s.audit.Changed("a user was changed", change.By, status.Revision, "user", u.Name, "rules", access.RulesShown(u.Rules), "address", who.address)
+		s.audit.Changed("a user was changed", change.By, status.Revision, "user", u.Name, "rules", access.RedactedRulesString(u.Rules), "address", client.address)
 	}
 	if len(change.Delete) > 0 {
-		s.audit.Changed("users were deleted", change.By, status.Revision, "users", change.Delete, "address", who.address)
+		s.audit.Changed("users were deleted", change.By, status.Revision, "users", change.Delete, "address", client.address)
 	}
 	return nil
 }
 
 // readAdminBody decodes a JSON object from the body. example is a valid body to show in errors.
 func readAdminBody(r *http.Request, into any, example string) *connect.Error {
-	in := json.NewDecoder(withoutMark(http.MaxBytesReader(nil, r.Body, maxAdminBody)))
+	in := json.NewDecoder(skipBOM(http.MaxBytesReader(nil, r.Body, maxAdminBody)))
 	in.DisallowUnknownFields()
 	err := in.Decode(into)
 	if err == nil && in.More() {
@@ -152,7 +152,7 @@ func readAdminBody(r *http.Request, into any, example string) *connect.Error {
 // adminError converts an error from a cluster.UserAdmin or cluster.BackupAdmin to an API error.
 func adminError(err error) *connect.Error {
 	text := err.Error()
-	for _, k := range kinds {
+	for _, k := range errorKinds {
 		text = strings.TrimSuffix(text, ": "+k.err.Error()) // drop the sentinel's text
 	}
 	problem, isProblem := errors.AsType[*cluster.BackupProblem](err)

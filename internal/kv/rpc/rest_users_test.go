@@ -13,18 +13,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestUsersAreAddedChangedAndDeletedByWhoMay(t *testing.T) {
+func TestRESTUserManagement(t *testing.T) {
 	t.Parallel()
-	s, k := startGuarded(t)
-	k.set("admin", "~*", "+@all")
-	k.set("default")
+	s, k := startWithUsers(t)
+	k.setUser("admin", "~*", "+@all")
+	k.setUser("default")
 	admin := "Authorization: " + basic("admin", "admin")
 	const shop = "/v1/users/shop"
 	change := func(status int, body string) (changed changedUser) {
 		t.Helper()
-		response, answer := s.http("POST", shop, body, admin)
-		require.Equal(t, status, response.StatusCode, answer)
-		require.NoError(t, json.Unmarshal([]byte(answer), &changed))
+		response, reply := s.http("POST", shop, body, admin)
+		require.Equal(t, status, response.StatusCode, reply)
+		require.NoError(t, json.Unmarshal([]byte(reply), &changed))
 		return changed
 	}
 	status := func(method, path, password string) int {
@@ -77,17 +77,17 @@ func TestUsersAreAddedChangedAndDeletedByWhoMay(t *testing.T) {
 }
 
 // fakeBackupAdmin allows one backup at a time.
-type archivist struct {
-	*keeper
+type fakeBackupAdmin struct {
+	*userBackend
 	cluster.BackupAdmin
 	running *cluster.BackupProgress
 }
 
-func (a *archivist) BackupsStatus(context.Context) (*cluster.BackupsStatus, error) {
+func (a *fakeBackupAdmin) BackupsStatus(context.Context) (*cluster.BackupsStatus, error) {
 	return &cluster.BackupsStatus{Running: a.running}, nil
 }
 
-func (a *archivist) StartBackup(_ context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
+func (a *fakeBackupAdmin) StartBackup(_ context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
 	if a.running != nil {
 		return nil, fmt.Errorf("%s is being made: %w", a.running.Name, cluster.ErrConflict)
 	}
@@ -95,13 +95,13 @@ func (a *archivist) StartBackup(_ context.Context, r cluster.StartBackup) (*clus
 	return a.running, nil
 }
 
-func TestBackupsAreMadeByWhoMay(t *testing.T) {
+func TestRESTBackupsRequirePermission(t *testing.T) {
 	t.Parallel()
-	s, k := startGuarded(t)
-	k.set("admin", "~*", "+@all")
-	k.set("reader", "+lastsave")
-	k.set("default")
-	server := httptest.NewServer(NewAPIServer(&archivist{keeper: k}, nil).Handler)
+	s, k := startWithUsers(t)
+	k.setUser("admin", "~*", "+@all")
+	k.setUser("reader", "+lastsave")
+	k.setUser("default")
+	server := httptest.NewServer(NewAPIServer(&fakeBackupAdmin{userBackend: k}, nil).Handler)
 	t.Cleanup(server.Close)
 	s.api = server.Listener.Addr().String()
 	placement, _ := k.Placement()

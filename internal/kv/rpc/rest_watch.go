@@ -13,9 +13,9 @@ import (
 )
 
 // watchLine is one line of a watch response.
-type change struct {
+type watchLine struct {
 	Kind string `json:"kind,omitempty"`
-	listed
+	itemJSON
 	ValueOmitted bool   `json:"valueOmitted,omitempty"`
 	Partition    uint32 `json:"partition,omitempty"`
 	Revision     uint64 `json:"revision,omitempty"`
@@ -24,32 +24,32 @@ type change struct {
 }
 
 // watch streams changes, each as a line of JSON.
-func (h *rest) watch(w http.ResponseWriter, r *http.Request) {
+func (h *restHandler) watch(w http.ResponseWriter, r *http.Request) {
 	req, err := watchRequest(r)
 	if err != nil {
 		writeError(w, err)
 		return
 	}
 	req.Database = h.database
-	unbuffered(w.Header())
+	disableProxyBuffering(w.Header())
 	if r.Method == http.MethodHead {
-		w.Header().Set("Content-Type", lines)
+		w.Header().Set("Content-Type", ndjsonType)
 		return // do not start an endless stream
 	}
 	out := json.NewEncoder(w)
 	out.SetEscapeHTML(false)
-	begun := false
+	started := false
 	watchErr := h.service.watch(r.Context(), req, func(m *kvv1.WatchResponse) error {
-		if !begun {
-			begun = true
-			w.Header().Set("Content-Type", lines)
+		if !started {
+			started = true
+			w.Header().Set("Content-Type", ndjsonType)
 		}
-		changes := make([]change, 0, len(m.Events)+1)
+		changes := make([]watchLine, 0, len(m.Events)+1)
 		for _, e := range m.Events {
-			changes = append(changes, changeOf(e))
+			changes = append(changes, newWatchLine(e))
 		}
 		if len(changes) == 0 {
-			changes = append(changes, change{})
+			changes = append(changes, watchLine{})
 		}
 		changes[len(changes)-1].Resume = base64.RawURLEncoding.EncodeToString(m.ResumeToken)
 		for i := range changes {
@@ -59,7 +59,7 @@ func (h *rest) watch(w http.ResponseWriter, r *http.Request) {
 		}
 		return http.NewResponseController(w).Flush()
 	})
-	if !begun {
+	if !started {
 		writeError(w, watchErr)
 		return
 	}
@@ -93,13 +93,13 @@ func watchRequest(r *http.Request) (*kvv1.WatchRequest, *connect.Error) {
 	return req, nil
 }
 
-func changeOf(e *kvv1.Event) change {
-	c := change{
+func newWatchLine(e *kvv1.Event) watchLine {
+	c := watchLine{
 		Kind:         strings.ToLower(strings.TrimPrefix(e.Kind.String(), "KIND_")),
 		ValueOmitted: e.ValueOmitted, Partition: e.Partition, Revision: e.Revision,
 	}
 	if e.Item != nil {
-		c.listed = listedOf(e.Item, e.Kind == kvv1.Event_KIND_PUT && !e.ValueOmitted)
+		c.itemJSON = newItemJSON(e.Item, e.Kind == kvv1.Event_KIND_PUT && !e.ValueOmitted)
 	}
 	return c
 }

@@ -13,14 +13,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
-func (h *rest) put(w http.ResponseWriter, r *http.Request, key []byte) {
-	when, err := conditions(r)
+func (h *restHandler) put(w http.ResponseWriter, r *http.Request, key []byte) {
+	cond, err := parseCondition(r)
 	if err != nil {
 		writeError(w, err)
 		return
 	}
-	req := &kvv1.PutRequest{Database: h.database, Key: key, IfAbsent: when.absent}
-	if req.IdempotencyKey, err = when.idempotencyKey(r.Header); err != nil {
+	req := &kvv1.PutRequest{Database: h.database, Key: key, IfAbsent: cond.absent}
+	if req.IdempotencyKey, err = cond.idempotencyKey(r.Header); err != nil {
 		writeError(w, err)
 		return
 	}
@@ -47,7 +47,7 @@ func (h *rest) put(w http.ResponseWriter, r *http.Request, key []byte) {
 	}
 	req.Value = value
 	var result *operations.OpResult
-	err = h.under(r.Context(), key, when, func(version *uint64) (err *connect.Error) {
+	err = h.writeConditionally(r.Context(), key, cond, func(version *uint64) (err *connect.Error) {
 		req.IfVersion = version
 		_, result, err = h.service.put(r.Context(), req)
 		return err
@@ -60,25 +60,25 @@ func (h *rest) put(w http.ResponseWriter, r *http.Request, key []byte) {
 	if result.Found {
 		status = http.StatusOK
 	}
-	writeWritten(w, status, written{Version: result.Version})
+	sendWriteResult(w, status, writeResult{Version: result.Version})
 }
 
 // writeResult is the response to a write that gave the key a new version.
-type written struct {
+type writeResult struct {
 	Value   *int64 `json:"value,omitempty,string"`
 	Version uint64 `json:"version,string"`
 	ETag    string `json:"etag"`
 }
 
-func writeWritten(w http.ResponseWriter, status int, answer written) {
-	answer.ETag = etag(answer.Version)
-	w.Header().Set("ETag", answer.ETag)
-	writeJSON(w, status, answer)
+func sendWriteResult(w http.ResponseWriter, status int, result writeResult) {
+	result.ETag = etag(result.Version)
+	w.Header().Set("ETag", result.ETag)
+	writeJSON(w, status, result)
 }
 
-func (h *rest) delete(w http.ResponseWriter, r *http.Request, key []byte) {
-	when, err := conditions(r)
-	if err == nil && when.absent {
+func (h *restHandler) delete(w http.ResponseWriter, r *http.Request, key []byte) {
+	cond, err := parseCondition(r)
+	if err == nil && cond.absent {
 		err = invalid("DELETE does not support If-None-Match: *")
 	}
 	if err != nil {
@@ -86,12 +86,12 @@ func (h *rest) delete(w http.ResponseWriter, r *http.Request, key []byte) {
 		return
 	}
 	req := &kvv1.DeleteRequest{Database: h.database, Key: key}
-	if req.IdempotencyKey, err = when.idempotencyKey(r.Header); err != nil {
+	if req.IdempotencyKey, err = cond.idempotencyKey(r.Header); err != nil {
 		writeError(w, err)
 		return
 	}
 	var response *kvv1.DeleteResponse
-	rerr := h.under(r.Context(), key, when, func(version *uint64) (err *connect.Error) {
+	rerr := h.writeConditionally(r.Context(), key, cond, func(version *uint64) (err *connect.Error) {
 		req.IfVersion = version
 		response, err = h.service.delete(r.Context(), req)
 		return err
@@ -103,14 +103,14 @@ func (h *rest) delete(w http.ResponseWriter, r *http.Request, key []byte) {
 	writeMessage(w, response, nil)
 }
 
-func (h *rest) add(w http.ResponseWriter, r *http.Request, key []byte) {
+func (h *restHandler) add(w http.ResponseWriter, r *http.Request, key []byte) {
 	delta, err := strconv.ParseInt(r.URL.Query().Get("add"), 10, 64)
 	if err != nil {
 		writeError(w, invalid("POST requires ?ttl=, or ?add= with a 64-bit integer (got %q)", r.URL.Query().Get("add")))
 		return
 	}
-	when, rerr := conditions(r)
-	if rerr == nil && when.any() {
+	cond, rerr := parseCondition(r)
+	if rerr == nil && cond.isSet() {
 		rerr = invalid("POST does not support If-Match or If-None-Match: read the key, then PUT the sum with its version in If-Match")
 	}
 	if rerr != nil {
@@ -127,5 +127,5 @@ func (h *rest) add(w http.ResponseWriter, r *http.Request, key []byte) {
 		writeError(w, err)
 		return
 	}
-	writeWritten(w, http.StatusOK, written{Value: &response.Value, Version: response.Version})
+	sendWriteResult(w, http.StatusOK, writeResult{Value: &response.Value, Version: response.Version})
 }

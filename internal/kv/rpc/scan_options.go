@@ -24,7 +24,7 @@ func scanOptionsOf(query url.Values) (o scanOptions, _ error) {
 	}
 	if v := query.Get("type"); v != "" {
 		for number := range kvv1.Type_name {
-			if t := kvv1.Type(number); typeWord(t) == v {
+			if t := kvv1.Type(number); typeJSONName(t) == v {
 				o.only = &t
 			}
 		}
@@ -48,7 +48,7 @@ func (o scanOptions) excludes(k operations.ScannedKey) bool {
 		return true
 	}
 	// As in SCAN, a single * also matches the empty key, which GlobMatch does not.
-	return len(o.pattern) > 0 && string(o.pattern) != "*" && !command.GlobMatch(o.pattern, nameOf(k.Key))
+	return len(o.pattern) > 0 && string(o.pattern) != "*" && !command.GlobMatch(o.pattern, userKey(k.Key))
 }
 
 // expired reports whether the page must end.

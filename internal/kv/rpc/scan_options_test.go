@@ -66,7 +66,7 @@ func TestListFiltersByPatternAndType(t *testing.T) {
 
 func TestMemoryUsageOfManyKeys(t *testing.T) {
 	t.Parallel()
-	s, k := startGuarded(t)
+	s, k := startWithUsers(t)
 	s.http("PUT", "/v1/keys/a", strings.Repeat("v", 5000))
 	s.http("PUT", "/v1/keys/b", "v")
 	s.http("PUT", "/v1/keys/c?db=3", "v")
@@ -85,9 +85,9 @@ func TestMemoryUsageOfManyKeys(t *testing.T) {
 	require.Zero(t, sizes("?db=3")[0])
 	require.Positive(t, sizes("?db=3")[2])
 
-	k.set("reader", "~b", "+@read")
+	k.setUser("reader", "~b", "+@read")
 	require.Equal(t, []int{0, all[1], 0}, sizes("", "Authorization: "+basic("reader", "reader")))
-	k.set("getter", "~*", "+get")
+	k.setUser("getter", "~*", "+get")
 	head, body := s.http("POST", memoryUsageResource, abc, "Authorization: "+basic("getter", "getter"))
 	require.Equal(t, http.StatusForbidden, head.StatusCode, body)
 

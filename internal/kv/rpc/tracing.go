@@ -37,7 +37,7 @@ func Trace(tracer trace.Tracer, api http.Handler) http.Handler {
 		}
 		if code := out.failure(); code != 0 {
 			span.SetAttributes(attribute.String("ringkv.code", code.String()))
-			if isOurs(code) {
+			if isServerError(code) {
 				span.SetStatus(codes.Error, code.String())
 			}
 		}
@@ -45,7 +45,7 @@ func Trace(tracer trace.Tracer, api http.Handler) http.Handler {
 }
 
 // isServerError reports whether code indicates a server fault rather than a client error.
-func isOurs(code connect.Code) bool {
+func isServerError(code connect.Code) bool {
 	switch code {
 	case connect.CodeUnavailable, connect.CodeAborted, connect.CodeInternal, connect.CodeUnknown, connect.CodeDeadlineExceeded, connect.CodeResourceExhausted:
 		return true
@@ -54,7 +54,7 @@ func isOurs(code connect.Code) bool {
 }
 
 // noopSpan is a span that records nothing.
-var nothing = trace.SpanFromContext(context.Background())
+var noopSpan = trace.SpanFromContext(context.Background())
 
 // traceCommand starts a span for a command if its API call is being traced. The span's events record the nodes that the
 // command was routed to. The remaining time is spent in the network and, for a write, on the disks of a majority of
@@ -62,22 +62,22 @@ var nothing = trace.SpanFromContext(context.Background())
 func (s *service) traceCommand(ctx context.Context, c *command.Call) trace.Span {
 	parent := trace.SpanFromContext(ctx)
 	if !parent.IsRecording() {
-		return nothing
+		return noopSpan
 	}
 	_, span := parent.TracerProvider().Tracer("ringkv").Start(ctx, c.Spec.FullName)
-	c.Trail = func(partition uint32, leader string) {
+	c.OnRoute = func(partition uint32, leader string) {
 		about := attribute.Int("ringkv.partition", int(partition))
 		if leader == "" {
 			span.AddEvent("waiting for a leader", trace.WithAttributes(about))
 			return
 		}
-		span.AddEvent("sent to the leader", trace.WithAttributes(about, attribute.String("ringkv.node", s.nameOf(cluster.NodeID(leader)))))
+		span.AddEvent("sent to the leader", trace.WithAttributes(about, attribute.String("ringkv.node", s.nodeName(cluster.NodeID(leader)))))
 	}
 	return span
 }
 
 // nodeName returns the name of a node, or its ID if the node is not in the map.
-func (s *service) nameOf(id cluster.NodeID) string {
+func (s *service) nodeName(id cluster.NodeID) string {
 	if t, ok := s.backend.Placement(); ok {
 		if m := t.Map.Member(id); m != nil {
 			return m.Name

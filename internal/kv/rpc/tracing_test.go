@@ -12,17 +12,17 @@ import (
 )
 
 // TestTraceRecordsLeaderButNoUserData also checks that the spans belong to the client's trace.
-func TestATraceHasTheWayToTheLeaderAndNothingThatIsStored(t *testing.T) {
-	seats, spans := startCluster(t, 2, 1, 2), tracetest.NewSpanRecorder()
-	place, _ := seats[0].node.Placement()
-	leader := place.Map.Member(place.Leaders[0].Leader.Node).Name
+func TestTraceRecordsLeaderButNoUserData(t *testing.T) {
+	nodes, spans := startCluster(t, 2, 1, 2), tracetest.NewSpanRecorder()
+	placement, _ := nodes[0].node.Placement()
+	leader := placement.Map.Member(placement.Leaders[0].Leader.Node).Name
 	tracer := sdktrace.NewTracerProvider(sdktrace.WithSpanProcessor(spans)).Tracer("")
-	for i, s := range seats {
+	for i, s := range nodes {
 		server := httptest.NewServer(NewMetrics().Measure(Trace(tracer, NewAPIServer(s.node, nil).Handler)))
 		t.Cleanup(server.Close)
 		s.api = server.Listener.Addr().String()
-		answer, _ := s.http("PUT", "/v1/keys/secret-key?ttl=60", "secret-value", "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
-		require.Less(t, answer.StatusCode, 300)
+		reply, _ := s.http("PUT", "/v1/keys/secret-key?ttl=60", "secret-value", "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
+		require.Less(t, reply.StatusCode, 300)
 		s.http("GET", "/v1/keys/secret-none", "")
 		require.Eventually(t, func() bool { return len(spans.Ended()) == 4*(i+1) }, 30*time.Second, time.Millisecond, "a call and its command, twice")
 		for _, span := range spans.Ended() {

@@ -34,7 +34,7 @@ type watcher struct {
 }
 
 // watch starts a watch and returns once it is established.
-func (s *seat) watch(r *kvv1.WatchRequest) *watcher {
+func (s *testNode) watch(r *kvv1.WatchRequest) *watcher {
 	s.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	s.t.Cleanup(cancel)
@@ -64,17 +64,17 @@ func (w *watcher) next(n int) []*kvv1.Event {
 	return out
 }
 
-func TestAWatchShowsWhatHappensToAKey(t *testing.T) {
+func TestWatchReportsKeyEvents(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 4, 2), context.Background()
-	for i, s := range seats { // only some nodes hold the key's partition
+	nodes, ctx := startCluster(t, 3, 4, 2), context.Background()
+	for i, s := range nodes { // only some nodes hold the key's partition
 		key := fmt.Sprint("k", i)
 		w := s.watch(watchKey(key))
-		first, err := seats[0].kv.Put(ctx, put(key, "1"))
+		first, err := nodes[0].kv.Put(ctx, put(key, "1"))
 		require.NoError(t, err)
-		_, err = seats[1].kv.Put(ctx, put(key+"x", "another key"))
+		_, err = nodes[1].kv.Put(ctx, put(key+"x", "another key"))
 		require.NoError(t, err)
-		_, err = seats[2].kv.Delete(ctx, &kvv1.DeleteRequest{Key: []byte(key)})
+		_, err = nodes[2].kv.Delete(ctx, &kvv1.DeleteRequest{Key: []byte(key)})
 		require.NoError(t, err)
 		_, err = s.kv.Put(ctx, with(put(key, "2"), func(r *kvv1.PutRequest) { r.Ttl = durationpb.New(50 * time.Millisecond) }))
 		require.NoError(t, err)
@@ -94,24 +94,24 @@ func TestAWatchShowsWhatHappensToAKey(t *testing.T) {
 }
 
 // TestWatchIsExactlyOnceAcrossLeaderChanges also closes the watch periodically and resumes it on another node.
-func TestAWatchHasNoGapAndNothingTwiceWhileLeadersChange(t *testing.T) {
+func TestWatchIsExactlyOnceAcrossLeaderChanges(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 2, 3), context.Background()
-	w := seats[0].watch(watchPrefix(""))
+	nodes, ctx := startCluster(t, 3, 2, 3), context.Background()
+	w := nodes[0].watch(watchPrefix(""))
 	const writes = 300
-	before := terms(seats[0])
+	before := terms(nodes[0])
 	done := make(chan error, 1)
 	go func() {
 		for i := range writes {
 			ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-			_, err := seats[i%2].kv.Put(ctx, put(fmt.Sprint("key-", i%7), strconv.Itoa(i)))
+			_, err := nodes[i%2].kv.Put(ctx, put(fmt.Sprint("key-", i%7), strconv.Itoa(i)))
 			cancel()
 			if err != nil && connect.CodeOf(err) != connect.CodeAborted {
 				done <- err
 				return
 			}
 			if i%40 == 20 {
-				handOver(seats)
+				changeLeaders(nodes)
 			}
 		}
 		done <- nil
@@ -135,7 +135,7 @@ func TestAWatchHasNoGapAndNothingTwiceWhileLeadersChange(t *testing.T) {
 		if round%20 == 19 {
 			token := w.token
 			require.NoError(t, w.stream.Close())
-			w = seats[round/20%3].watch(with(watchPrefix(""), func(r *kvv1.WatchRequest) {
+			w = nodes[round/20%3].watch(with(watchPrefix(""), func(r *kvv1.WatchRequest) {
 				r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: token}
 			}))
 			check(w.next(len(w.events)))
@@ -145,16 +145,16 @@ func TestAWatchHasNoGapAndNothingTwiceWhileLeadersChange(t *testing.T) {
 		}
 	}
 	require.NoError(t, <-done)
-	require.Greater(t, terms(seats[0]), before+2, "no leadership was handed over: nothing was shown")
+	require.Greater(t, terms(nodes[0]), before+2, "no leadership was handed over: nothing was shown")
 	for key := range values {
-		got, err := seats[1].kv.Get(ctx, get(key))
+		got, err := nodes[1].kv.Get(ctx, get(key))
 		require.NoError(t, err)
 		require.Equal(t, string(got.Item.Value), strconv.Itoa(values[key]))
 	}
 }
 
 // terms returns the sum of the terms that a node knows.
-func terms(s *seat) (sum uint64) {
+func terms(s *testNode) (sum uint64) {
 	placement, _ := s.node.Placement()
 	for _, l := range placement.Leaders {
 		sum += l.Term
@@ -163,18 +163,18 @@ func terms(s *seat) (sum uint64) {
 }
 
 // changeLeaders transfers the leadership of at least one partition, if possible.
-func handOver(seats []*seat) {
-	before, end := terms(seats[0]), time.Now().Add(time.Minute)
-	for terms(seats[0]) == before && time.Now().Before(end) {
+func changeLeaders(nodes []*testNode) {
+	before, end := terms(nodes[0]), time.Now().Add(time.Minute)
+	for terms(nodes[0]) == before && time.Now().Before(end) {
 		// A transfer is rejected until the target is known to have caught up.
-		transferAll(seats)
+		transferAll(nodes)
 		time.Sleep(10 * time.Millisecond) // polling interval
 	}
 }
 
 // transferAll starts a leadership transfer for every partition.
-func transferAll(seats []*seat) {
-	for _, s := range seats {
+func transferAll(nodes []*testNode) {
+	for _, s := range nodes {
 		status, err := s.node.Status(context.Background())
 		if err != nil {
 			continue
@@ -196,7 +196,7 @@ func transferAll(seats []*seat) {
 	}
 }
 
-func TestAWatchOfWhatIsNotKeptAnyMoreSaysSo(t *testing.T) {
+func TestWatchReportsCompactedRevision(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
 	first, err := s.kv.Put(ctx, put("k", "1"))
@@ -224,7 +224,7 @@ func TestAWatchOfWhatIsNotKeptAnyMoreSaysSo(t *testing.T) {
 }
 
 // TestWatchOfQuietKeySurvivesCompaction makes more changes to other keys than the watch history retains.
-func TestAWatchOfAQuietKeyKeepsItsPlaceInABusyPartition(t *testing.T) {
+func TestWatchOfQuietKeySurvivesCompaction(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
 	key := s.watch(watchKey("quiet"))
@@ -243,17 +243,17 @@ func TestAWatchOfAQuietKeyKeepsItsPlaceInABusyPartition(t *testing.T) {
 
 // TestWatchHasNoGapWhilePartitionMoves moves a partition from node to node, by snapshot and log, deleting the old
 // replica each time. It writes at every step.
-func TestAWatchHasNoGapWhileItsPartitionMoves(t *testing.T) {
+func TestWatchHasNoGapWhilePartitionMoves(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 1, 1)
+	nodes := startCluster(t, 3, 1, 1)
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
-	w := seats[1].watch(watchPrefix(""))
+	w := nodes[1].watch(watchPrefix(""))
 	writes, revision := 0, uint64(0)
 	write := func(n int) {
 		t.Helper()
 		for range n {
-			written, err := seats[writes%3].kv.Put(ctx, put(fmt.Sprint("key-", writes%7), strconv.Itoa(writes)))
+			written, err := nodes[writes%3].kv.Put(ctx, put(fmt.Sprint("key-", writes%7), strconv.Itoa(writes)))
 			require.NoError(t, err)
 			e := w.next(1)[0]
 			require.Equal(t, strconv.Itoa(writes), string(e.Item.Value))
@@ -264,9 +264,9 @@ func TestAWatchHasNoGapWhileItsPartitionMoves(t *testing.T) {
 	}
 	write(20)
 	for _, to := range []int{1, 2, 0} {
-		from := leaderOf(t, seats)
+		from := leaderOf(t, nodes)
 		old := replicaOf(t, from)
-		target, id := seats[to], old.Config.NextReplicaID
+		target, id := nodes[to], old.Config.NextReplicaID
 		clusterID := clusterIDOf(from)
 		require.NoError(t, target.node.CreateReplica(ctx, cluster.CreateReplica{ClusterID: clusterID, ID: id}))
 		change := func(c cluster.ChangeConfig) {
@@ -304,9 +304,9 @@ func TestAWatchHasNoGapWhileItsPartitionMoves(t *testing.T) {
 
 // TestWatchContinuesAcrossSplits watches on nodes with and without a replica, and resumes from tokens issued before the
 // splits.
-func TestAWatchGoesOnWhenItsPartitionIsSplit(t *testing.T) {
+func TestWatchContinuesAcrossSplits(t *testing.T) {
 	t.Parallel()
-	seats, ctx := startCluster(t, 3, 1, 2), context.Background()
+	nodes, ctx := startCluster(t, 3, 1, 2), context.Background()
 	const keys, rounds = 8, 4
 	key := func(i int) string { return fmt.Sprint("key-", i) }
 	targets := []*kvv1.WatchRequest{watchPrefix("key-")}
@@ -315,22 +315,22 @@ func TestAWatchGoesOnWhenItsPartitionIsSplit(t *testing.T) {
 	}
 	var watchers []*watcher
 	for i, target := range targets {
-		w := seats[i%3].watch(target)
-		watchers = append(watchers, w, seats[(i+1)%3].watch(with(target, func(r *kvv1.WatchRequest) {
+		w := nodes[i%3].watch(target)
+		watchers = append(watchers, w, nodes[(i+1)%3].watch(with(target, func(r *kvv1.WatchRequest) {
 			r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: w.token}
 		})))
 	}
 	for round := range rounds {
 		if round > 0 {
-			split(t, seats, []uint32{0, 0, 1}[round-1])
+			split(t, nodes, []uint32{0, 0, 1}[round-1])
 		}
 		for i := range keys {
-			_, err := seats[(i+round)%3].kv.Put(ctx, put(key(i), strconv.Itoa(round)))
+			_, err := nodes[(i+round)%3].kv.Put(ctx, put(key(i), strconv.Itoa(round)))
 			require.NoError(t, err)
 		}
 	}
 	for i, target := range targets { // resume from the first watch's token, which predates all splits
-		watchers = append(watchers, seats[(i+2)%3].watch(with(target, func(r *kvv1.WatchRequest) {
+		watchers = append(watchers, nodes[(i+2)%3].watch(with(target, func(r *kvv1.WatchRequest) {
 			r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: watchers[2*i].token}
 		})))
 	}
@@ -352,19 +352,19 @@ func TestAWatchGoesOnWhenItsPartitionIsSplit(t *testing.T) {
 }
 
 // split splits a partition and waits until all nodes know the child's leader.
-func split(t *testing.T, seats []*seat, parent uint32) {
+func split(t *testing.T, nodes []*testNode, parent uint32) {
 	t.Helper()
-	placement, _ := seats[0].node.Placement()
-	m, times := placement.Map.Clone(), placement.Division.Times[parent]
+	placement, _ := nodes[0].node.Placement()
+	m, times := placement.Map.Clone(), placement.Division.SplitCounts[parent]
 	into := uint32(m.Count())
 	m.Revision++
 	m.Splits = append(m.Splits, ring.Split{Parent: parent})
-	for _, s := range seats {
+	for _, s := range nodes {
 		require.NoError(t, s.node.PublishMap(context.Background(), m))
 	}
 	require.Eventually(t, func() bool {
 		known := true
-		for _, s := range seats { // succeeds only on the leader
+		for _, s := range nodes { // succeeds only on the leader
 			_ = s.node.SplitPartition(context.Background(), cluster.SplitPartition{ClusterID: m.ClusterID, Partition: parent, Into: into, Splits: times})
 			placement, _ := s.node.Placement()
 			known = known && placement.Leaders[into].Leader.Node != ""
@@ -374,23 +374,23 @@ func split(t *testing.T, seats []*seat, parent uint32) {
 }
 
 // replicaOf returns the status of a node's replica of partition 0.
-func replicaOf(t *testing.T, s *seat) cluster.ReplicaStatus {
+func replicaOf(t *testing.T, s *testNode) cluster.ReplicaStatus {
 	status, err := s.node.Status(context.Background())
 	require.NoError(t, err)
 	require.Len(t, status.Replicas, 1)
 	return status.Replicas[0]
 }
 
-func clusterIDOf(s *seat) string {
+func clusterIDOf(s *testNode) string {
 	placement, _ := s.node.Placement()
 	return placement.Map.ClusterID
 }
 
-func TestAnIdleWatchSaysThatItIsAlive(t *testing.T) {
+func TestIdleWatchSendsHeartbeats(t *testing.T) {
 	t.Parallel()
-	seats := startCluster(t, 3, 8, 1)
+	nodes := startCluster(t, 3, 8, 1)
 	begin := time.Now()
-	w := seats[1].watch(with(watchPrefix("p"), func(r *kvv1.WatchRequest) { r.Heartbeat = durationpb.New(200 * time.Millisecond) }))
+	w := nodes[1].watch(with(watchPrefix("p"), func(r *kvv1.WatchRequest) { r.Heartbeat = durationpb.New(200 * time.Millisecond) }))
 	for range 5 {
 		w.receive()
 		require.Empty(t, w.events)
@@ -398,7 +398,7 @@ func TestAnIdleWatchSaysThatItIsAlive(t *testing.T) {
 	require.GreaterOrEqual(t, time.Since(begin), 400*time.Millisecond)
 }
 
-func TestBadWatchesAreToldWhatIsWrong(t *testing.T) {
+func TestInvalidWatchErrors(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 2, 1)[0], context.Background()
 	token := s.watch(watchPrefix("")).token

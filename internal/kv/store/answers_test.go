@@ -10,32 +10,32 @@ import (
 )
 
 // modelRecord is an idempotency record in the model.
-type remembered struct {
-	id       RequestID
-	asked    Fingerprint
-	answer   string
-	expireAt int64
+type modelRecord struct {
+	id          RequestID
+	fingerprint Fingerprint
+	reply       string
+	expireAt    int64
 }
 
 // idempotencyModel is the reference model of idempotencyLog: a list, oldest first.
-type memoryModel []remembered
+type idempotencyModel []modelRecord
 
-func (m memoryModel) size() (n int) {
+func (m idempotencyModel) size() (n int) {
 	for _, a := range m {
-		n += answerCost + len(a.answer)
+		n += idempotencyOverhead + len(a.reply)
 	}
 	return n
 }
 
-func (m memoryModel) remember(a remembered, now int64) memoryModel {
-	for len(m) > 0 && (m[0].expireAt < now || m.size()+answerCost+len(a.answer) > AnswersBytes) {
+func (m idempotencyModel) add(a modelRecord, now int64) idempotencyModel {
+	for len(m) > 0 && (m[0].expireAt < now || m.size()+idempotencyOverhead+len(a.reply) > IdempotencyBytes) {
 		m = m[1:]
 	}
 	return append(m[:len(m):len(m)], a)
 }
 
 // find returns the newest record of a request.
-func (m memoryModel) find(id RequestID) (found remembered, ok bool) {
+func (m idempotencyModel) find(id RequestID) (found modelRecord, ok bool) {
 	for _, a := range m {
 		if a.id == id {
 			found, ok = a, true
@@ -46,41 +46,41 @@ func (m memoryModel) find(id RequestID) (found remembered, ok bool) {
 
 // TestIdempotencyRecordsKeptUntilExpiredOrEvicted compares the model with a store, with a store restored from its
 // snapshot, and with a snapshot taken before later evictions.
-func TestAnswersAreRememberedUntilTheirTimeOrRoomIsOver(t *testing.T) {
+func TestIdempotencyRecordsKeptUntilExpiredOrEvicted(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s, now := New(1), int64(1000)
 		s.Set([]byte("k"), []byte("v"), 0)
-		var m memoryModel
-		check := func(s *Store, m memoryModel) {
+		var m idempotencyModel
+		check := func(s *Store, m idempotencyModel) {
 			for n := range 40 {
 				id := RequestID{byte(n)}
 				want, ok := m.find(id)
 				ok = ok && want.expireAt >= now
-				asked, answer, found := s.Answer(id, now)
+				fingerprint, reply, found := s.LookupReply(id, now)
 				require.Equal(t, ok, found, "request %d at %d", n, now)
 				if ok {
-					require.Equal(t, want.asked, asked)
-					require.True(t, want.answer == string(answer), "request %d", n)
+					require.Equal(t, want.fingerprint, fingerprint)
+					require.True(t, want.reply == string(reply), "request %d", n)
 				}
 			}
-			require.Equal(t, len(m), s.answers.count)
-			require.Equal(t, m.size(), s.answers.size)
-			require.LessOrEqual(t, s.answers.size, AnswersBytes)
+			require.Equal(t, len(m), s.idempotency.count)
+			require.Equal(t, m.size(), s.idempotency.size)
+			require.LessOrEqual(t, s.idempotency.size, IdempotencyBytes)
 			held := 0
-			for _, c := range s.answers.chunks {
+			for _, c := range s.idempotency.chunks {
 				held += cap(c.buf)
 			}
-			require.Equal(t, held, s.answers.held)
+			require.Equal(t, held, s.idempotency.allocated)
 		}
 		var frozen *Snapshot
-		var frozenModel memoryModel
+		var frozenModel idempotencyModel
 		for range rapid.IntRange(1, 80).Draw(t, "steps") {
 			switch rapid.IntRange(0, 12).Draw(t, "step") {
 			case 0:
 				now += rapid.Int64Range(0, 300).Draw(t, "later")
 			case 1:
 				hash := s.Hash()
-				s = load1(t, snapshotBytes(t, s))
+				s = mustRestore(t, snapshotBytes(t, s))
 				require.Equal(t, hash, s.Hash())
 			case 2:
 				if frozen == nil {
@@ -89,17 +89,17 @@ func TestAnswersAreRememberedUntilTheirTimeOrRoomIsOver(t *testing.T) {
 			case 3:
 				s.Clear()
 			default:
-				a := remembered{
-					id:       RequestID{byte(rapid.IntRange(0, 39).Draw(t, "request"))},
-					asked:    Fingerprint{byte(rapid.IntRange(0, 9).Draw(t, "asked"))},
-					expireAt: now + rapid.Int64Range(0, 500).Draw(t, "life"), // leaders' clocks differ
+				a := modelRecord{
+					id:          RequestID{byte(rapid.IntRange(0, 39).Draw(t, "request"))},
+					fingerprint: Fingerprint{byte(rapid.IntRange(0, 9).Draw(t, "asked"))},
+					expireAt:    now + rapid.Int64Range(0, 500).Draw(t, "life"), // leaders' clocks differ
 				}
 				size := rapid.SampledFrom([]int{0, 30, 300, 20_000, 300_000}).Draw(t, "size")
-				a.answer = string(bytes.Repeat([]byte{byte(size) + a.id[0]}, size))
+				a.reply = string(bytes.Repeat([]byte{byte(size) + a.id[0]}, size))
 				before := s.Hash()
-				s.Remember(a.id, a.asked, []byte(a.answer), a.expireAt, now)
+				s.RecordReply(a.id, a.fingerprint, []byte(a.reply), a.expireAt, now)
 				require.NotEqual(t, before, s.Hash(), "it is part of the state")
-				m = m.remember(a, now)
+				m = m.add(a, now)
 			}
 			check(s, m)
 		}
@@ -108,14 +108,14 @@ func TestAnswersAreRememberedUntilTheirTimeOrRoomIsOver(t *testing.T) {
 			_, err := frozen.WriteTo(&b)
 			require.NoError(t, err)
 			frozen.Release()
-			check(load1(t, b.Bytes()), frozenModel)
+			check(mustRestore(t, b.Bytes()), frozenModel)
 		}
 	})
 }
 
 // TestIdempotencyRecordsAreNotKeys checks that the records are invisible to key operations and affect only the memory
 // usage.
-func TestTheMemoryOfAnswersIsNoData(t *testing.T) {
+func TestIdempotencyRecordsAreNotKeys(t *testing.T) {
 	s := New(1)
 	s.KeepHistory(1 << 16)
 	s.Set([]byte("k"), []byte("v"), 0)
@@ -127,7 +127,7 @@ func TestTheMemoryOfAnswersIsNoData(t *testing.T) {
 	look := func() visible { return visible{s.Len(), s.Bytes(), s.Revision()} }
 	before, memory := look(), s.MemoryBytes()
 	for n := range 100 {
-		s.Remember(RequestID{byte(n)}, Fingerprint{}, make([]byte, 1000), 5, 1)
+		s.RecordReply(RequestID{byte(n)}, Fingerprint{}, make([]byte, 1000), 5, 1)
 	}
 	require.Equal(t, before, look())
 	require.GreaterOrEqual(t, s.MemoryBytes(), memory+100_000)
@@ -141,9 +141,9 @@ func TestTheMemoryOfAnswersIsNoData(t *testing.T) {
 	}))
 }
 
-func TestWithoutAnswersASnapshotHasTheFormatThatEarlierVersionsRead(t *testing.T) {
+func TestSnapshotWithoutIdempotencyRecordsUsesOlderFormat(t *testing.T) {
 	b, err := os.ReadFile("testdata/golden/2.snapshot") // written by a version without idempotency records
 	require.NoError(t, err)
-	s := load1(t, b)
+	s := mustRestore(t, b)
 	require.Equal(t, b, snapshotBytes(t, s))
 }

@@ -31,12 +31,12 @@ func (l location) offset() int   { return int(l&(1<<unitBits-1)) << 3 }
 
 // arena is an append-only heap of records in chunks.
 type arena struct {
-	chunks []chunk  // by number; number 0 is never used
-	vacant []uint32 // numbers of chunks that were freed
-	groups groups   // tracks the open chunks, which take new records
-	held   int64    // capacity of all chunks
-	used   int64    // size of all records, live or dead
-	live   int64    // size of all live records
+	chunks    []chunk    // by number; number 0 is never used
+	vacant    []uint32   // numbers of chunks that were freed
+	groups    slotGroups // tracks the open chunks, which take new records
+	allocated int64      // capacity of all chunks
+	used      int64      // size of all records, live or dead
+	live      int64      // size of all live records
 }
 
 type chunk struct {
@@ -46,8 +46,8 @@ type chunk struct {
 	// epoch is the snapshot epoch in which the chunk was allocated. Snapshots taken later may reference it.
 	epoch uint32
 	// minSlot and maxSlot bound the hash slots of its records.
-	lowest, highest uint16
-	group           uint8 // slot group the chunk was opened for
+	minSlot, maxSlot uint16
+	group            uint8 // slot group the chunk was opened for
 }
 
 func (c *chunk) liveBytes() int64 { return int64(c.live) << 3 }
@@ -65,9 +65,9 @@ func (a *arena) isOpen(n uint32) bool { return a.groups.open[a.chunks[n].group] 
 // allocate reserves space for a record in the given hash slot and counts it as live. The caller must then call
 // addToTally. If inspectOnSplit is set, the record goes into a chunk that a split cannot hand over without examining
 // its records.
-func (a *arena) allocate(size int, slot uint16, aside bool, epoch uint32) (location, record) {
+func (a *arena) allocate(size int, slot uint16, inspectOnSplit bool, epoch uint32) (location, record) {
 	group, lowest, highest := anySlot, uint16(0), uint16(ring.Slots-1)
-	if !aside {
+	if !inspectOnSplit {
 		group, lowest, highest = a.groups.of(slot), slot, slot
 	}
 	n := a.groups.open[group]
@@ -75,21 +75,21 @@ func (a *arena) allocate(size int, slot uint16, aside bool, epoch uint32) (locat
 	case size > largeRecord:
 		n = a.addChunk(size, epoch)
 	case n == 0 || cap(a.chunks[n].data)-len(a.chunks[n].data) < size:
-		n = a.addChunk(max(a.nextChunk(), size), epoch)
+		n = a.addChunk(max(a.nextChunkSize(), size), epoch)
 		a.groups.open[group], a.chunks[n].group = n, uint8(group)
 	}
 	c := &a.chunks[n]
 	offset := len(c.data)
 	c.data = c.data[:offset+size]
 	c.live += int32(size >> 3)
-	c.lowest, c.highest = min(c.lowest, lowest), max(c.highest, highest)
+	c.minSlot, c.maxSlot = min(c.minSlot, lowest), max(c.maxSlot, highest)
 	a.used += int64(size)
 	a.live += int64(size)
 	return makeLocation(n, offset), record(c.data[offset:])
 }
 
 // addToTally adds a record to its chunk's tally, and removeFromTally subtracts it.
-func (a *arena) enter(l location, r record) {
+func (a *arena) addToTally(l location, r record) {
 	if !r.isTallied() {
 		return
 	}
@@ -100,17 +100,17 @@ func (a *arena) enter(l location, r record) {
 	c.tally.add(r)
 }
 
-func (a *arena) leave(l location, r record) {
+func (a *arena) removeFromTally(l location, r record) {
 	if r.isTallied() {
-		a.chunks[l.chunk()].tally.forget(r)
+		a.chunks[l.chunk()].tally.remove(r)
 	}
 }
 
 // nextChunkSize returns the size of the next chunk: up to 1/32 of a group's share of the arena, rounded to a size class
 // of Go's allocator.
-func (a *arena) nextChunk() int {
+func (a *arena) nextChunkSize() int {
 	size := minChunk
-	for size < maxChunk && int64(size*a.groups.count()) <= a.held/64 {
+	for size < maxChunk && int64(size*a.groups.count()) <= a.allocated/64 {
 		size *= 2
 	}
 	return size
@@ -140,14 +140,14 @@ func (a *arena) addChunk(size int, epoch uint32) uint32 {
 	if size > largeSize {
 		size = (size + pageSize - 1) &^ (pageSize - 1)
 	}
-	a.chunks[n] = chunk{data: make([]byte, 0, size), epoch: epoch, lowest: ring.Slots}
-	a.held += int64(size)
+	a.chunks[n] = chunk{data: make([]byte, 0, size), epoch: epoch, minSlot: ring.Slots}
+	a.allocated += int64(size)
 	return n
 }
 
 // release counts a record as dead and reports whether its chunk has no live records left and can be freed.
 func (a *arena) release(l location, r record) (empty bool) {
-	a.leave(l, r)
+	a.removeFromTally(l, r)
 	c, size := &a.chunks[l.chunk()], r.size()
 	c.live -= int32(size >> 3)
 	a.live -= int64(size)
@@ -165,14 +165,14 @@ func (a *arena) free(n uint32) int {
 // drop discards a chunk and its records. Its number is not reused yet, because the index may still reference it.
 func (a *arena) drop(n uint32) {
 	c := &a.chunks[n]
-	a.held -= int64(cap(c.data))
+	a.allocated -= int64(cap(c.data))
 	a.used -= int64(len(c.data))
 	a.live -= c.liveBytes()
 	*c = chunk{}
 }
 
 // recycleDropped makes the numbers of all dropped chunks available for reuse.
-func (a *arena) vacateAll() {
+func (a *arena) recycleDropped() {
 	a.vacant = a.vacant[:0]
 	for n := len(a.chunks) - 1; n > 0; n-- {
 		if a.chunks[n].data == nil {

@@ -15,7 +15,7 @@ import (
 
 func benchKey(b []byte, i int) []byte { return fmt.Appendf(b[:0], "key:%012d", i) }
 
-func filled(keys, valueBytes int) *Store {
+func filledStore(keys, valueBytes int) *Store {
 	s := New(1)
 	key, value := make([]byte, 0, 16), make([]byte, valueBytes)
 	for i := range keys {
@@ -59,7 +59,7 @@ func TestMemoryPerKey(t *testing.T) {
 func BenchmarkGet(b *testing.B) {
 	for _, keys := range []int{1000, 1_000_000} {
 		b.Run(fmt.Sprint(keys), func(b *testing.B) {
-			s := filled(keys, 64)
+			s := filledStore(keys, 64)
 			key := make([]byte, 0, 16)
 			rng := rand.New(rand.NewPCG(1, 1))
 			b.ReportAllocs()
@@ -81,7 +81,7 @@ func BenchmarkSet(b *testing.B) {
 	for name, sizes := range map[string][]int{"SameSize": {64}, "OtherSize": {64, 80, 48, 120}} {
 		b.Run(name, func(b *testing.B) {
 			const keys = 1_000_000
-			s := filled(keys, 64)
+			s := filledStore(keys, 64)
 			key, value := make([]byte, 16), make([]byte, 128)
 			copy(key, "key:")
 			rng := rand.New(rand.NewPCG(1, 1))
@@ -109,16 +109,16 @@ func BenchmarkLongestSet(b *testing.B) {
 		var longest int64
 		for i := range 1_000_000 {
 			key = benchKey(key, i)
-			began := threadNanos(b)
+			start := threadNanos(b)
 			s.Set(key, value, 0)
-			longest = max(longest, threadNanos(b)-began)
+			longest = max(longest, threadNanos(b)-start)
 		}
 		b.ReportMetric(float64(longest)/1000, "longest-µs")
 	}
 }
 
 func BenchmarkSnapshot(b *testing.B) {
-	s := filled(1_000_000, 64)
+	s := filledStore(1_000_000, 64)
 	b.Run("Freeze", func(b *testing.B) {
 		b.ReportAllocs()
 		for b.Loop() {

@@ -19,9 +19,9 @@ import (
 // The two lowest bits of flags are the number of trees. The highest bit is set if expiry is present.
 type Collection struct {
 	// TypeFlags holds five bits whose meaning is defined by the value type.
-	Mark uint8
+	TypeFlags uint8
 	// NextExpiry is the earliest expiry time of any element, in Unix milliseconds, or 0 if none expires.
-	Due int64
+	NextExpiry int64
 	// Trees hold the elements: one tree for most kinds, and two for sorted sets. If there are no trees, Packed holds
 	// the elements. The first element of a stream is always in Packed.
 	Trees  [2]tree.Root
@@ -50,10 +50,10 @@ func (r record) hasTrees() bool {
 }
 
 const (
-	treesMask = 3
-	markShift = 2
-	dueFlag   = 0x80
-	rootBytes = 9
+	treesMask         = 3
+	typeFlagsShift    = 2
+	expiryPresentFlag = 0x80
+	rootBytes         = 9
 )
 
 // Collection decodes the value of a non-string key. The result aliases the store's memory.
@@ -69,8 +69,8 @@ func (c *Collection) Read(i Item) {
 }
 
 // NextExpiry returns Collection.NextExpiry without decoding the rest of the collection.
-func (i Item) Due() int64 {
-	if i.Value[0]&dueFlag == 0 {
+func (i Item) NextExpiry() int64 {
+	if i.Value[0]&expiryPresentFlag == 0 {
 		return 0
 	}
 	return int64(binary.LittleEndian.Uint64(i.Value[1:]))
@@ -80,9 +80,9 @@ func (i Item) Due() int64 {
 func (c *Collection) decode(b []byte) {
 	flags := b[0]
 	b = b[1:]
-	c.Mark = flags &^ dueFlag >> markShift
-	if flags&dueFlag != 0 {
-		c.Due, b = int64(binary.LittleEndian.Uint64(b)), b[8:]
+	c.TypeFlags = flags &^ expiryPresentFlag >> typeFlagsShift
+	if flags&expiryPresentFlag != 0 {
+		c.NextExpiry, b = int64(binary.LittleEndian.Uint64(b)), b[8:]
 	}
 	for i := range int(flags & treesMask) {
 		c.Trees[i] = tree.Root{Node: binary.LittleEndian.Uint32(b), Count: binary.LittleEndian.Uint32(b[4:]), Height: b[8]}
@@ -92,21 +92,21 @@ func (c *Collection) decode(b []byte) {
 }
 
 // discardTrees queues the trees of a record for Reclaim.
-func (s *Store) doomTrees(r record) {
+func (s *Store) discardTrees(r record) {
 	c := r.item().Collection()
 	for _, root := range c.roots() {
-		s.doomed = append(s.doomed, doomed{root.Node, root.Height})
+		s.garbageTrees = append(s.garbageTrees, garbageTree{root.Node, root.Height})
 	}
 }
 
 func (c *Collection) append(dst []byte) []byte {
-	flags := uint8(len(c.roots())) | c.Mark<<markShift
-	if c.Due != 0 {
-		flags |= dueFlag
+	flags := uint8(len(c.roots())) | c.TypeFlags<<typeFlagsShift
+	if c.NextExpiry != 0 {
+		flags |= expiryPresentFlag
 	}
 	dst = append(dst, flags)
-	if c.Due != 0 {
-		dst = binary.LittleEndian.AppendUint64(dst, uint64(c.Due))
+	if c.NextExpiry != 0 {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(c.NextExpiry))
 	}
 	for _, r := range c.roots() {
 		dst = binary.LittleEndian.AppendUint32(dst, r.Node)
@@ -117,34 +117,34 @@ func (c *Collection) append(dst []byte) []byte {
 }
 
 // validTreeCounts lists the numbers of trees that each kind may have.
-var possibleTrees = map[Kind][]uint8{Hash: {0, 1, 2}, List: {0, 1}, Set: {0, 1}, SortedSet: {0, 2}, Stream: {0, 1}}
+var validTreeCounts = map[Kind][]uint8{Hash: {0, 1, 2}, List: {0, 1}, Set: {0, 1}, SortedSet: {0, 2}, Stream: {0, 1}}
 
 // checkCollection validates a collection value read from a snapshot.
 func checkCollection(kind Kind, b []byte) error {
 	switch {
 	case len(b) == 0:
 		return errors.New("collection has no header")
-	case !slices.Contains(possibleTrees[kind], b[0]&treesMask):
+	case !slices.Contains(validTreeCounts[kind], b[0]&treesMask):
 		return errors.New("collection has the wrong number of trees")
 	}
 	head := 1 + int(b[0]&treesMask)*rootBytes
-	if b[0]&dueFlag != 0 {
+	if b[0]&expiryPresentFlag != 0 {
 		head += 8
 	}
-	if len(b) < head || !areSound(kind, 0, b[head:]) || kind == Stream && len(b) == head {
+	if len(b) < head || !validElements(kind, 0, b[head:]) || kind == Stream && len(b) == head {
 		return errors.New("collection has malformed elements")
 	}
 	return nil
 }
 
 // nextExpiry returns the earliest expiry time of the key or any of its elements, or 0 if there is none.
-func (r record) due() int64 {
+func (r record) nextExpiry() int64 {
 	at := r.expireAt()
 	if r.kind() != Hash {
 		return at // only hashes have elements that expire
 	}
 	value := r.item().Value
-	if value[0]&dueFlag == 0 {
+	if value[0]&expiryPresentFlag == 0 {
 		return at
 	}
 	if due := int64(binary.LittleEndian.Uint64(value[1:])); at == 0 || due < at {
@@ -159,60 +159,60 @@ func (r record) due() int64 {
 func (s *Store) Put(key []byte, kind Kind, c *Collection, expireAt int64) {
 	s.revision++
 	s.scratch = c.append(s.scratch[:0])
-	s.noteChange(ChangeSet, kind, key, nil, expireAt)
+	s.recordChange(ChangeSet, kind, key, nil, expireAt)
 	r := s.set(key, s.scratch, kind, expireAt, s.revision, c.stored)
 	if kind != SortedSet {
 		end := r.keyStart() + r.keyLen() + r.valueLen()
 		c.Packed = tree.Elements(r[end-len(c.Packed) : end : end])
 	}
-	if cap(s.scratch) > maxLeftover {
+	if cap(s.scratch) > maxScratchBytes {
 		s.scratch = nil
 	}
 	c.stored = true
 }
 
 // editBufferBytes is the size of the buffers used to edit packed elements.
-const roomBytes = 2 << 10
+const editBufferBytes = 2 << 10
 
 // GetBuffer returns a pooled buffer for editing packed elements. The caller must hold the write lock.
-func (s *Store) Room() []byte {
-	if n := len(s.rooms); n > 0 {
-		room := s.rooms[n-1]
-		s.rooms = s.rooms[:n-1]
-		return room
+func (s *Store) GetBuffer() []byte {
+	if n := len(s.buffers); n > 0 {
+		buf := s.buffers[n-1]
+		s.buffers = s.buffers[:n-1]
+		return buf
 	}
-	return make([]byte, 0, roomBytes)
+	return make([]byte, 0, editBufferBytes)
 }
 
 // PutBuffer returns a buffer from GetBuffer to the pool, unless it has grown. The caller must not use it afterwards.
-func (s *Store) GiveBack(room []byte) {
-	if cap(room) == roomBytes {
-		s.rooms = append(s.rooms, room[:0])
+func (s *Store) PutBuffer(buf []byte) {
+	if cap(buf) == editBufferBytes {
+		s.buffers = append(s.buffers, buf[:0])
 	}
 }
 
 // maxScratchBytes is the largest scratch buffer that is kept between calls to Put.
-const maxLeftover = 64 << 10
+const maxScratchBytes = 64 << 10
 
 // SetExpiry changes the expiry time of an existing key and gives the key a new version. The caller must hold the write
 // lock.
 func (s *Store) SetExpiry(key []byte, expireAt int64) {
 	it, _ := s.Get(key)
 	s.revision++
-	s.noteItem(key, it, expireAt)
+	s.recordItemChange(key, it, expireAt)
 	s.set(key, it.Value, it.Kind, expireAt, s.revision, true)
 }
 
 // DeleteEmpty is Delete for a collection that has lost its last element, and whose trees are therefore already freed.
-func (s *Store) DeleteEmpty(key []byte) { s.take(key, ChangeDelete, true) }
+func (s *Store) DeleteEmpty(key []byte) { s.deleteKey(key, ChangeDelete, true) }
 
 // Rename moves a value to another key. from must exist and differ from to. The caller must hold the write lock.
 func (s *Store) Rename(from, to []byte) {
 	it, _ := s.Get(from)
 	s.revision++
-	s.noteItem(to, it, it.ExpireAt)
+	s.recordItemChange(to, it, it.ExpireAt)
 	s.set(to, it.Value, it.Kind, it.ExpireAt, s.revision, false)
-	s.take(from, ChangeDelete, true)
+	s.deleteKey(from, ChangeDelete, true)
 }
 
 // Copy copies the value of from, which must exist, to another key. The caller must hold the write lock.
@@ -232,12 +232,12 @@ func (s *Store) Copy(from, to []byte) {
 }
 
 // recordItemChange records that key is set to an existing item's value.
-func (s *Store) noteItem(key []byte, it Item, expireAt int64) {
+func (s *Store) recordItemChange(key []byte, it Item, expireAt int64) {
 	value := it.Value
 	if it.Kind != String {
 		value = nil
 	}
-	s.noteChange(ChangeSet, it.Kind, key, value, expireAt)
+	s.recordChange(ChangeSet, it.Kind, key, value, expireAt)
 }
 
 // Tree returns a handle for tree n of a collection of the given kind.

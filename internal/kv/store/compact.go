@@ -39,7 +39,7 @@ func (s *Store) LimitGarbage(divisor int) {
 	s.divisor = divisor
 }
 
-func (s *Store) deadDivisor() int { return min(max(s.divisor, defaultDivisor), maxDivisor) }
+func (s *Store) garbageDivisor() int { return min(max(s.divisor, defaultDivisor), maxDivisor) }
 
 // Compact scans about budget bytes of records, freeing the chunks with the most garbage. It moves records, so it must
 // not run between a call to find and the use of its result. The caller must hold the write lock.
@@ -66,14 +66,14 @@ func (s *Store) Compact(budget int) {
 
 // compactSome does an amount of compaction proportional to a write of the given size.
 func (s *Store) compactSome(written int) {
-	s.Compact(min(s.deadDivisor()*written*3/2+compactBase, maxCompactStep))
+	s.Compact(min(s.garbageDivisor()*written*3/2+compactBase, maxCompactStep))
 }
 
 // hasGarbage reports whether there is enough garbage to search for a victim.
 func (s *Store) hasGarbage() bool {
 	a := &s.arena
 	garbage := a.used - a.live
-	return garbage >= max(compactFloor, s.compact.notBefore) && garbage*int64(s.deadDivisor()) >= a.used
+	return garbage >= max(compactFloor, s.compact.notBefore) && garbage*int64(s.garbageDivisor()) >= a.used
 }
 
 // moveIfLive copies the record to an open chunk if the index points to it.
@@ -81,7 +81,7 @@ func (s *Store) moveIfLive(l location, r record) {
 	tag := tagOf(wyhash.Sum64(r.key(), s.seed))
 	n := s.index.segmentOf(tag)
 	g := &s.index.segments[n]
-	for i := g.home(tag); g.slots[i] != 0; i = g.after(i) {
+	for i := g.home(tag); g.slots[i] != 0; i = g.nextSlot(i) {
 		if g.slots[i].location() != l {
 			continue
 		}
@@ -93,9 +93,9 @@ func (s *Store) moveIfLive(l location, r record) {
 
 // move copies an entry's record to an open chunk and returns the replacement entry.
 func (s *Store) move(e entry, r record) entry {
-	to, room := s.arena.allocate(r.size(), ring.Slot(r.key()), r.hasTrees() || s.apart.has(r.key()), s.index.epoch)
-	copy(room, r[:r.size()])
-	s.arena.enter(to, r)
+	to, buf := s.arena.allocate(r.size(), ring.Slot(r.key()), r.hasTrees() || s.foreign.has(r.key()), s.index.epoch)
+	copy(buf, r[:r.size()])
+	s.arena.addToTally(to, r)
 	s.release(e.location(), r)
 	return makeEntry(e.tag(), to, e.expires())
 }
@@ -107,7 +107,7 @@ func (s *Store) chooseVictim() bool {
 		return false
 	}
 	a := &s.arena
-	best, bestLive := uint32(0), 1-0.5/float64(s.deadDivisor())
+	best, bestLive := uint32(0), 1-0.5/float64(s.garbageDivisor())
 	for n := range a.chunks {
 		c := &a.chunks[n]
 		if c.data == nil || a.isOpen(uint32(n)) || s.index.isFrozen(c.epoch) {

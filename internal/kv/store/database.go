@@ -15,7 +15,7 @@ type databases [ring.Databases]DatabaseKeys
 // keys until they are deleted.
 type DatabaseKeys struct {
 	Keys int
-	times
+	expirySum
 }
 
 // Expiring returns the number of keys with an expiry time and the mean of those times, in Unix milliseconds.
@@ -26,10 +26,10 @@ func (s *Store) Database(number int) DatabaseKeys {
 	if number > 0 {
 		return s.databases[number%ring.Databases]
 	}
-	rest := DatabaseKeys{Keys: s.Len(), times: s.expiry.times}
+	rest := DatabaseKeys{Keys: s.Len(), expirySum: s.expiry.expirySum}
 	for i := 1; i < len(s.databases); i++ {
 		rest.Keys -= s.databases[i].Keys
-		rest.subtract(&s.databases[i].times)
+		rest.subtract(&s.databases[i].expirySum)
 	}
 	return rest
 }
@@ -38,28 +38,28 @@ func (s *Store) Database(number int) DatabaseKeys {
 func (d *databases) of(key []byte) *DatabaseKeys { return &d[ring.Database(key)%ring.Databases] }
 
 // recordSet updates the counts for a key that is being set. old is nil for a new key.
-func (d *databases) noteSet(key []byte, old record, expireAt int64) {
+func (d *databases) recordSet(key []byte, old record, expireAt int64) {
 	counts := d.of(key)
 	if old == nil {
 		counts.Keys++
 	} else {
-		counts.forget(old.expireAt())
+		counts.remove(old.expireAt())
 	}
 	counts.add(expireAt)
 }
 
 // recordDelete updates the counts for a key that is being deleted.
-func (d *databases) noteGone(key []byte, expireAt int64) {
+func (d *databases) recordDelete(key []byte, expireAt int64) {
 	counts := d.of(key)
 	counts.Keys--
-	counts.forget(expireAt)
+	counts.remove(expireAt)
 }
 
 const (
 	// clearBatchKeys is how many keys ClearDatabase scans before it deletes the matches.
-	clearAtOnce = 1000
+	clearBatchKeys = 1000
 	// maxPreservedBytes is how much data of other databases ClearDatabase will copy.
-	keepBytes = 64 << 20
+	maxPreservedBytes = 64 << 20
 )
 
 // ClearDatabase removes all keys of a database. It takes constant time if the store has no other keys. Otherwise it
@@ -73,16 +73,16 @@ func (s *Store) ClearDatabase(number int) {
 	case keys == s.Len():
 		s.Clear()
 		return
-	case s.Len()-keys < keys && s.clearAround(number):
+	case s.Len()-keys < keys && s.clearAndRestoreOthers(number):
 		return
 	}
 	s.revision++
-	s.noteChange(ChangeClear, String, ring.Anchor(number), nil, 0)
+	s.recordChange(ChangeClear, String, ring.Anchor(number), nil, 0)
 	var names []byte
 	var ends []int
 	for cursor := uint64(0); ; {
 		names, ends = names[:0], ends[:0]
-		cursor = s.Scan(cursor, clearAtOnce, func(key []byte, _ Item) bool {
+		cursor = s.Scan(cursor, clearBatchKeys, func(key []byte, _ Item) bool {
 			if ring.Database(key) == number {
 				names = append(names, key...)
 				ends = append(ends, len(names))
@@ -104,23 +104,23 @@ func (s *Store) ClearDatabase(number int) {
 
 // clearAndRestoreOthers copies the keys of other databases, clears the store, and restores them. If they are too large,
 // it does nothing and returns false.
-func (s *Store) clearAround(number int) bool {
+func (s *Store) clearAndRestoreOthers(number int) bool {
 	var others []storedItem
 	size := 0
 	for cursor, more := uint64(0), true; more; more = cursor != 0 {
-		cursor = s.Scan(cursor, clearAtOnce, func(key []byte, it Item) bool {
+		cursor = s.Scan(cursor, clearBatchKeys, func(key []byte, it Item) bool {
 			if ring.Database(key) == number {
 				return true
 			}
-			if size += len(key) + len(it.Value); size > keepBytes || it.hasTrees() {
-				size = keepBytes + 1
+			if size += len(key) + len(it.Value); size > maxPreservedBytes || it.hasTrees() {
+				size = maxPreservedBytes + 1
 				return false
 			}
 			it.Value = bytes.Clone(it.Value)
 			others = append(others, storedItem{it, bytes.Clone(key)})
 			return true
 		})
-		if size > keepBytes {
+		if size > maxPreservedBytes {
 			return false
 		}
 	}

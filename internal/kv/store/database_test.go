@@ -11,7 +11,7 @@ import (
 )
 
 func inDatabase(number, key int) []byte {
-	return ring.Spread.Stored(nil, number, fmt.Append(nil, "key:", key))
+	return ring.Spread.AppendStoredKey(nil, number, fmt.Append(nil, "key:", key))
 }
 
 func TestKeysAreCountedByDatabase(t *testing.T) {
@@ -21,7 +21,7 @@ func TestKeysAreCountedByDatabase(t *testing.T) {
 }
 
 func countByDatabase(t *testing.T, layout ring.Layout) {
-	inDatabase := func(number, key int) []byte { return layout.Stored(nil, number, fmt.Append(nil, "key:", key)) }
+	inDatabase := func(number, key int) []byte { return layout.AppendStoredKey(nil, number, fmt.Append(nil, "key:", key)) }
 	s := New(1)
 	for i := range 3000 {
 		s.Set(inDatabase(i%3, i), []byte("v"), int64(i%2)*5000)
@@ -46,7 +46,7 @@ func countByDatabase(t *testing.T, layout ring.Layout) {
 	}
 }
 
-func TestADatabaseIsClearedBesideOthers(t *testing.T) {
+func TestClearDatabaseKeepsOtherDatabases(t *testing.T) {
 	s := New(1)
 	s.KeepHistory(1 << 20)
 	for i := range 5000 {
@@ -59,10 +59,10 @@ func TestADatabaseIsClearedBesideOthers(t *testing.T) {
 	require.Equal(t, before+1, s.Revision())
 	require.Zero(t, s.Database(0).Keys)
 	require.Equal(t, 4000, s.Len())
-	requireSound(t, s)
+	requireInvariants(t, s)
 	for i := range 5000 {
-		_, there := s.Get(inDatabase(min(i%5, 1), i))
-		require.Equal(t, i%5 > 0, there)
+		_, exists := s.Get(inDatabase(min(i%5, 1), i))
+		require.Equal(t, i%5 > 0, exists)
 	}
 	require.True(t, s.SetSince(inDatabase(0, 0), 0), "who watched the key hears of it")
 	require.True(t, s.Changes(before, func(c Change) bool {
@@ -73,7 +73,7 @@ func TestADatabaseIsClearedBesideOthers(t *testing.T) {
 	require.Zero(t, s.Len())
 }
 
-func TestTheFewOtherKeysStayWhenADatabaseIsCleared(t *testing.T) {
+func TestClearLargeDatabaseKeepsRemainingKeys(t *testing.T) {
 	s := New(1)
 	s.KeepHistory(1 << 20)
 	for i := range 1000 {
@@ -97,7 +97,7 @@ func TestTheFewOtherKeysStayWhenADatabaseIsCleared(t *testing.T) {
 		got, _ := s.Get([]byte(key))
 		require.Equal(t, it, got)
 	}
-	requireSound(t, s)
+	requireInvariants(t, s)
 	require.True(t, s.Changes(before, func(c Change) bool {
 		require.Equal(t, ring.Anchor(1), c.Key)
 		return true

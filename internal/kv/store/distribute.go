@@ -18,52 +18,52 @@ import (
 //
 // Distribute returns the snapshot's other content. After an error the stores hold some of the keys. The caller must
 // hold the write locks of all the stores.
-func Distribute(src io.Reader, to func(key []byte) *Store, shift int64) (*Beside, error) {
+func Distribute(src io.Reader, to func(key []byte) *Store, shift int64) (*Extras, error) {
 	return DistributeAs(src, func(key []byte) (*Store, []byte) { return to(key), key }, shift)
 }
 
 // DistributeAs is like Distribute, but to also returns the key's new name, which must stay valid until the next call.
-func DistributeAs(src io.Reader, to func(key []byte) (*Store, []byte), shift int64) (*Beside, error) {
+func DistributeAs(src io.Reader, to func(key []byte) (*Store, []byte), shift int64) (*Extras, error) {
 	in, err := openSnapshot(src)
 	if err == nil {
 		err = in.distribute(to, shift)
 	}
-	beside := &Beside{}
+	extras := &Extras{}
 	if err == nil {
-		err = in.readRest(beside)
+		err = in.readRest(extras)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
-	return beside, nil
+	return extras, nil
 }
 
 // Extras is the content of a snapshot other than its keys.
-type Beside struct {
-	users users
-	annex annex
+type Extras struct {
+	users    users
+	metadata metadata
 }
 
 // Users returns the encoded user list and its revision, which is 0 if there is none.
-func (b *Beside) Users() (revision uint64, document []byte) {
+func (b *Extras) Users() (revision uint64, document []byte) {
 	return b.users.revision, b.users.document
 }
 
 // CopySharedTo copies the scripts, libraries and settings, which are the same in all partitions, into a store. It skips
 // each namespace that is not empty in the store. The caller must hold the write lock.
-func (b *Beside) Share(s *Store) {
-	for _, shelf := range []Shelf{Scripts, Libraries, Settings} {
-		if s.Documents(shelf) > 0 {
+func (b *Extras) CopySharedTo(s *Store) {
+	for _, ns := range []Namespace{Scripts, Libraries, Settings} {
+		if s.MetadataCount(ns) > 0 {
 			continue
 		}
-		for name, document := range b.annex.shelves[shelf] {
-			s.annex.put(shelf, name, document)
+		for name, value := range b.metadata.namespaces[ns] {
+			s.metadata.put(ns, name, value)
 		}
 	}
 }
 
-func (in *openedSnapshot) distribute(to func(key []byte) (*Store, []byte), shift int64) error {
-	if _, err := in.next(8 * int(in.gone)); err != nil {
+func (in *snapshotReader) distribute(to func(key []byte) (*Store, []byte), shift int64) error {
+	if _, err := in.next(8 * int(in.tombstoneCount)); err != nil {
 		return err
 	}
 	return in.eachItem(func(it *storedItem) error {
@@ -80,13 +80,13 @@ func (in *openedSnapshot) distribute(to func(key []byte) (*Store, []byte), shift
 }
 
 // skipTrees skips the tree elements that follow an item.
-func (in *openedSnapshot) skipTrees(it *storedItem) error {
+func (in *snapshotReader) skipTrees(it *storedItem) error {
 	if !it.hasTrees() {
 		return nil
 	}
 	c := it.Collection()
 	for range c.roots() {
-		if err := in.eachPiece(func(tree.Elements) error { return nil }); err != nil {
+		if err := in.eachBlock(func(tree.Elements) error { return nil }); err != nil {
 			return err
 		}
 	}
@@ -95,12 +95,12 @@ func (in *openedSnapshot) skipTrees(it *storedItem) error {
 
 // StartAtRevision sets the revision of a store filled by Distribute. The revision must be above all versions in the
 // store. Earlier changes are not available to watchers. The caller must hold the write lock.
-func (s *Store) BeginAt(revision uint64) {
+func (s *Store) StartAtRevision(revision uint64) {
 	s.revision = revision
-	for i := range s.gone {
-		s.gone[i] = revision // any absent key may have been set and deleted
+	for i := range s.tombstones {
+		s.tombstones[i] = revision // any absent key may have been set and deleted
 	}
-	s.ended, s.born = 0, revision
+	s.expiredKeys, s.startRevision = 0, revision
 	if s.history != nil {
 		s.KeepHistory(s.history.limit)
 	}
@@ -119,7 +119,7 @@ func shifted(at, by int64) int64 {
 
 // shiftHash shifts the expiry times in the record of a hash; see Collection.
 func shiftHash(record []byte, by int64) {
-	if record[0]&dueFlag != 0 {
+	if record[0]&expiryPresentFlag != 0 {
 		due := record[1:]
 		binary.LittleEndian.PutUint64(due, uint64(shifted(int64(binary.LittleEndian.Uint64(due)), by)))
 	}

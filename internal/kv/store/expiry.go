@@ -7,22 +7,22 @@ import "math/bits"
 // bound exact. A store without expiring keys is never scanned.
 type expiry struct {
 	// earliest is a lower bound on all expiry times.
-	soonest int64
+	earliest int64
 	// position is the next segment of the current sweep. sweptEarliest is the lower bound for the segments already
 	// swept.
-	position int
-	sweep    int64
+	position      int
+	sweptEarliest int64
 
-	times // of all keys
+	expirySum // of all keys
 }
 
 // expirySum is the count and 128-bit sum of a set of expiry times.
-type times struct {
+type expirySum struct {
 	count     int
 	high, low uint64
 }
 
-func (x *times) add(at int64) {
+func (x *expirySum) add(at int64) {
 	if at == 0 {
 		return
 	}
@@ -32,20 +32,20 @@ func (x *times) add(at int64) {
 	x.high += carry
 }
 
-func (x *times) forget(at int64) {
+func (x *expirySum) remove(at int64) {
 	if at != 0 {
-		x.subtract(&times{count: 1, low: uint64(at)})
+		x.subtract(&expirySum{count: 1, low: uint64(at)})
 	}
 }
 
-func (x *times) subtract(o *times) {
+func (x *expirySum) subtract(o *expirySum) {
 	var borrow uint64
 	x.count -= o.count
 	x.low, borrow = bits.Sub64(x.low, o.low, 0)
 	x.high -= o.high + borrow
 }
 
-func (x *times) mean() int64 {
+func (x *expirySum) mean() int64 {
 	if x.count == 0 {
 		return 0
 	}
@@ -55,9 +55,9 @@ func (x *times) mean() int64 {
 
 // ExpiredKeys returns the number of keys deleted by expiry since this store was created or restored, and the store's
 // revision at that time. The caller must hold the read lock.
-func (s *Store) EndedKeys() (keys, since uint64) { return s.ended, s.born }
+func (s *Store) ExpiredKeys() (keys, since uint64) { return s.expiredKeys, s.startRevision }
 
-func newExpiry() expiry { return expiry{soonest: noExpiry, sweep: noExpiry} }
+func newExpiry() expiry { return expiry{earliest: noExpiry, sweptEarliest: noExpiry} }
 
 const (
 	// One call to Expired checks the bounds of at most sweepBounds segments and scans at most sweepSegments.
@@ -65,44 +65,46 @@ const (
 	sweepSegments = 64
 )
 
-func (s *Store) noteExpiry(g *segment, at int64) {
+func (s *Store) lowerExpiryBounds(g *segment, at int64) {
 	if at == 0 {
 		return
 	}
-	g.soonest = min(g.soonest, at)
-	s.expiry.soonest = min(s.expiry.soonest, at)
-	s.expiry.sweep = min(s.expiry.sweep, at)
+	g.earliest = min(g.earliest, at)
+	s.expiry.earliest = min(s.expiry.earliest, at)
+	s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, at)
 }
 
 // adjustSweepAfterMove is called after an insertion into or removal from a segment. If the segment split or merged,
 // keys may have moved to a segment that the sweep has already passed.
-func (s *Store) noteMove(g *segment) { s.expiry.sweep = min(s.expiry.sweep, g.soonest) }
+func (s *Store) adjustSweepAfterMove(g *segment) {
+	s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, g.earliest)
+}
 
 // Expired calls fn for up to limit keys that have expired, or have expired elements, at now (Unix milliseconds), and
 // reports whether there may be more. The next call resumes where this one stopped, so keys that are not deleted are
 // returned again in the next sweep. The work per call is bounded, and negligible if nothing has expired. fn must not
 // modify the store. The caller must hold the write lock.
 func (s *Store) Expired(now int64, limit int, fn func(key []byte)) (more bool) {
-	if s.expiry.soonest >= now {
+	if s.expiry.earliest >= now {
 		return false
 	}
-	for bounds, looked := 0, 0; s.expiry.position < len(s.index.segments); bounds++ {
-		if bounds == sweepBounds || looked == sweepSegments || limit <= 0 {
+	for bounds, scanned := 0, 0; s.expiry.position < len(s.index.segments); bounds++ {
+		if bounds == sweepBounds || scanned == sweepSegments || limit <= 0 {
 			return true
 		}
 		g := &s.index.segments[s.expiry.position]
-		if g.slots != nil && g.soonest < now {
-			looked++
+		if g.slots != nil && g.earliest < now {
+			scanned++
 			limit -= s.expiredIn(g, now, fn)
 		}
 		if g.slots != nil {
-			s.expiry.sweep = min(s.expiry.sweep, g.soonest)
+			s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, g.earliest)
 		}
 		s.expiry.position++
 	}
-	s.expiry.soonest = s.expiry.sweep
-	s.expiry.position, s.expiry.sweep = 0, noExpiry
-	return s.expiry.soonest < now
+	s.expiry.earliest = s.expiry.sweptEarliest
+	s.expiry.position, s.expiry.sweptEarliest = 0, noExpiry
+	return s.expiry.earliest < now
 }
 
 // IsSweeping reports whether the next call to Expired continues a sweep. Otherwise that call starts a new sweep and may
@@ -111,7 +113,7 @@ func (s *Store) IsSweeping() bool { return s.expiry.position > 0 }
 
 // expiredIn calls fn for the expired keys of a segment and makes its bound exact.
 func (s *Store) expiredIn(g *segment, now int64, fn func(key []byte)) (found int) {
-	g.soonest = noExpiry
+	g.earliest = noExpiry
 	for _, e := range g.slots {
 		if !e.expires() {
 			continue
@@ -120,8 +122,8 @@ func (s *Store) expiredIn(g *segment, now int64, fn func(key []byte)) (found int
 		if r == nil {
 			continue
 		}
-		at := r.due()
-		g.soonest = min(g.soonest, at)
+		at := r.nextExpiry()
+		g.earliest = min(g.earliest, at)
 		if at < now {
 			found++
 			fn(r.key())

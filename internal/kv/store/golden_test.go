@@ -32,9 +32,9 @@ func goldenSnapshot(t *testing.T) []byte {
 	}
 	s.Set([]byte("deleted"), []byte("v"), 0)
 	s.Delete([]byte("deleted"))
-	s.Remember(RequestID{1}, Fingerprint{2}, []byte("answer"), 4_102_444_800_000, 1)
+	s.RecordReply(RequestID{1}, Fingerprint{2}, []byte("answer"), 4_102_444_800_000, 1)
 	s.SetUsers(3, []byte("users"))
-	s.PutDocument(Scripts, "digest", []byte("text"))
+	s.PutMetadata(Scripts, "digest", []byte("text"))
 	return snapshotBytes(t, s)
 }
 
@@ -46,19 +46,19 @@ func TestSnapshotsOfAllFormatsAreRead(t *testing.T) {
 		require.EqualValues(t, 10, s.Revision())
 		require.Equal(t, len(goldenItems), s.Len())
 		for key, want := range goldenItems {
-			got, there := s.Get([]byte(key))
-			require.True(t, there, "key %q", key)
+			got, exists := s.Get([]byte(key))
+			require.True(t, exists, "key %q", key)
 			require.Equal(t, want, got, "key %q", key)
 		}
 		format := binary.LittleEndian.Uint32(content[8:])
 		if format >= 2 {
 			require.True(t, s.SetSince([]byte("deleted"), 8), "deleted keys are remembered since format 2")
 		}
-		asked, answer, remembered := s.Answer(RequestID{1}, 4_102_444_800_000)
+		fingerprint, reply, remembered := s.LookupReply(RequestID{1}, 4_102_444_800_000)
 		if format >= 3 {
 			require.True(t, remembered, "answers are remembered since format 3")
-			require.Equal(t, Fingerprint{2}, asked)
-			require.Equal(t, "answer", string(answer))
+			require.Equal(t, Fingerprint{2}, fingerprint)
+			require.Equal(t, "answer", string(reply))
 		} else {
 			require.False(t, remembered)
 		}
@@ -68,7 +68,7 @@ func TestSnapshotsOfAllFormatsAreRead(t *testing.T) {
 			requireUsers(t, s, 0, "")
 		}
 		if format >= 6 {
-			require.Equal(t, "text", string(s.Document(Scripts, "digest")))
+			require.Equal(t, "text", string(s.Metadata(Scripts, "digest")))
 		}
 		again := New(1)
 		require.NoError(t, again.Restore(bytes.NewReader(snapshotBytes(t, s))))
@@ -76,12 +76,12 @@ func TestSnapshotsOfAllFormatsAreRead(t *testing.T) {
 	})
 }
 
-func TestASnapshotOfALaterFormatIsRefusedWithAdvice(t *testing.T) {
+func TestRestoreRejectsNewerFormat(t *testing.T) {
 	b := snapshotBytes(t, New(1))
 	binary.LittleEndian.PutUint32(b[8:], snapshotFormat+1)
 	b = binary.LittleEndian.AppendUint32(b[:len(b)-4], crc32.Checksum(b[:len(b)-4], castagnoli))
 	err := New(1).Restore(bytes.NewReader(b))
-	require.ErrorIs(t, err, ErrLaterFormat)
+	require.ErrorIs(t, err, ErrNewerFormat)
 	require.ErrorContains(t, err, fmt.Sprintf("format %d, but this version supports up to %d: use the kvnode version that wrote it, or a newer one", snapshotFormat+1, snapshotFormat))
 	require.NotErrorIs(t, err, ErrCorrupt, "it is not damaged")
 }

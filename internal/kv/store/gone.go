@@ -3,31 +3,31 @@ package store
 import "github.com/ringkv/ringkv/internal/kv/wyhash"
 
 // tombstoneBuckets is the number of hash buckets in a tombstoneSummary.
-const goneBuckets = 512
+const tombstoneBuckets = 512
 
 // tombstoneSummary holds, for each hash bucket, the highest version of any deleted key. It lets a reader determine
 // whether an absent key may have existed since some revision. It is part of the replicated state and of snapshots,
 // because replicas use it to decide whether a transaction commits.
-type gone [goneBuckets]uint64
+type tombstoneSummary [tombstoneBuckets]uint64
 
-func (g *gone) note(hash, version uint64) {
-	b := &g[hash%goneBuckets]
+func (g *tombstoneSummary) add(hash, version uint64) {
+	b := &g[hash%tombstoneBuckets]
 	*b = max(*b, version)
 }
 
 // tombstoneAllKeys adds all keys to the summary before the store is cleared. If there are more keys than buckets, it
 // conservatively sets every bucket to the current revision.
-func (s *Store) noteAllGone() {
-	if s.Len() > goneBuckets {
-		for i := range s.gone {
-			s.gone[i] = s.revision
+func (s *Store) tombstoneAllKeys() {
+	if s.Len() > tombstoneBuckets {
+		for i := range s.tombstones {
+			s.tombstones[i] = s.revision
 		}
 		return
 	}
 	for n := range s.index.segments {
 		for _, e := range s.index.segments[n].slots {
 			if r := s.ownRecord(e); r != nil {
-				s.gone.note(wyhash.Sum64(r.key(), s.seed), r.version())
+				s.tombstones.add(wyhash.Sum64(r.key(), s.seed), r.version())
 			}
 		}
 	}
@@ -41,5 +41,5 @@ func (s *Store) SetSince(key []byte, revision uint64) bool {
 	if _, _, r := s.find(key, hash); r != nil {
 		return r.version() > revision
 	}
-	return s.gone[hash%goneBuckets] > revision
+	return s.tombstones[hash%tombstoneBuckets] > revision
 }

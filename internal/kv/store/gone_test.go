@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-func TestAKeyThatCameAndWentIsRemembered(t *testing.T) {
+func TestSetSinceDetectsDeletedKey(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := New(rapid.Uint64().Draw(t, "seed"))
 		lastSet := map[string]uint64{}
@@ -22,7 +22,7 @@ func TestAKeyThatCameAndWentIsRemembered(t *testing.T) {
 				s.Clear()
 			case 1:
 				hash := s.Hash()
-				s = load1(t, snapshotBytes(t, s))
+				s = mustRestore(t, snapshotBytes(t, s))
 				require.Equal(t, hash, s.Hash())
 			case 2, 3, 4, 5:
 				s.Delete([]byte(key))
@@ -33,7 +33,7 @@ func TestAKeyThatCameAndWentIsRemembered(t *testing.T) {
 			since := uint64(rapid.IntRange(0, int(s.Revision())).Draw(t, "since"))
 			if lastSet[key] > since {
 				require.True(t, s.SetSince([]byte(key), since), "key %s was set at %d", key, lastSet[key])
-			} else if _, there := s.Get([]byte(key)); there {
+			} else if _, exists := s.Get([]byte(key)); exists {
 				require.False(t, s.SetSince([]byte(key), since), "key %s is there since %d", key, lastSet[key])
 			}
 			require.False(t, s.SetSince([]byte(key), s.Revision()), "nothing happened since")
@@ -42,7 +42,7 @@ func TestAKeyThatCameAndWentIsRemembered(t *testing.T) {
 }
 
 // Most deleted keys were set long ago. Deleting them must not abort transactions that watch other keys.
-func TestDeletingOldKeysTouchesNoOthers(t *testing.T) {
+func TestDeletingOldKeysCausesNoFalsePositives(t *testing.T) {
 	s := New(1)
 	for i := range 1000 {
 		s.Set(fmt.Appendf(nil, "old-%d", i), []byte("v"), 0)
@@ -66,11 +66,11 @@ func TestDeletingOldKeysTouchesNoOthers(t *testing.T) {
 	require.True(t, s.SetSince([]byte("few"), revision))
 }
 
-func TestSnapshotsOfTheFirstFormatAreRead(t *testing.T) {
+func TestRestoreFormat1(t *testing.T) {
 	s := New(5)
 	s.Set([]byte("k"), []byte("v"), 7)
 	b := snapshotBytes(t, s)
 	b[8] = 1
 	b = binary.LittleEndian.AppendUint32(b[:len(b)-4], crc32.Checksum(b[:len(b)-4], castagnoli))
-	require.Equal(t, s.Hash(), load1(t, b).Hash())
+	require.Equal(t, s.Hash(), mustRestore(t, b).Hash())
 }

@@ -15,11 +15,11 @@ import (
 //
 // Revisions are consecutive, so a change's revision follows from that of its chunk's first change.
 type history struct {
-	limit  int // in bytes
-	bytes  int // capacity of all chunks
-	chunks []historyChunk
-	spare  []byte
-	begins bool // the next change is the first of a batch
+	limit       int // in bytes
+	bytes       int // capacity of all chunks
+	chunks      []historyChunk
+	spare       []byte
+	startsBatch bool // the next change is the first of a batch
 }
 
 type historyChunk struct {
@@ -78,13 +78,13 @@ func (s *Store) KeepHistory(bytes int) {
 // BeginChanges starts a new batch of related changes. The caller must hold the write lock.
 func (s *Store) BeginChanges() {
 	if s.history != nil {
-		s.history.begins = true
+		s.history.startsBatch = true
 	}
 }
 
 // OldestChange returns the revision of the oldest change in the history, or the next revision if the history is empty.
 // The caller must hold the read lock.
-func (s *Store) Oldest() uint64 {
+func (s *Store) OldestChange() uint64 {
 	if s.history == nil || len(s.history.chunks) == 0 {
 		return s.revision + 1
 	}
@@ -94,7 +94,7 @@ func (s *Store) Oldest() uint64 {
 // Changes calls fn for each change after a revision, in order, until fn returns false. It returns false if the first of
 // those changes is no longer in the history. fn must not modify the store. The caller must hold the read lock.
 func (s *Store) Changes(after uint64, fn func(Change) bool) bool {
-	if after+1 < s.Oldest() {
+	if after+1 < s.OldestChange() {
 		return false
 	}
 	if after >= s.revision {
@@ -138,13 +138,13 @@ func nextChange(b []byte) (c Change, rest []byte) {
 }
 
 // add appends the change with the given revision.
-func (h *history) note(kind ChangeKind, of Kind, revision uint64, key, value []byte, expireAt int64) {
-	flags := byte(kind) | byte(of)<<typeShift
-	if h.begins {
+func (h *history) add(kind ChangeKind, valueType Kind, revision uint64, key, value []byte, expireAt int64) {
+	flags := byte(kind) | byte(valueType)<<typeShift
+	if h.startsBatch {
 		flags |= changeFirst
-		h.begins = false
+		h.startsBatch = false
 	}
-	if len(value) > h.limit/4 || of != String {
+	if len(value) > h.limit/4 || valueType != String {
 		flags, value = flags|valueOmitted, nil
 	}
 	size := 1 + 3*binary.MaxVarintLen64 + len(key) + len(value)
@@ -183,7 +183,7 @@ func (h *history) grow(first uint64, size int) {
 }
 
 // truncateAfter discards the changes after a revision.
-func (h *history) forgetAfter(revision uint64) {
+func (h *history) truncateAfter(revision uint64) {
 	n := len(h.chunks) - 1
 	for ; n >= 0 && h.chunks[n].first > revision; n-- {
 		h.bytes -= cap(h.chunks[n].buf)
@@ -201,7 +201,7 @@ func (h *history) forgetAfter(revision uint64) {
 }
 
 // memory returns the memory used by the history, in bytes.
-func (h *history) held() int64 {
+func (h *history) memory() int64 {
 	if h == nil {
 		return 0
 	}
@@ -209,9 +209,9 @@ func (h *history) held() int64 {
 }
 
 // recordChange is called before every change, after the revision has been incremented.
-func (s *Store) noteChange(kind ChangeKind, of Kind, key, value []byte, expireAt int64) {
+func (s *Store) recordChange(kind ChangeKind, valueType Kind, key, value []byte, expireAt int64) {
 	if s.history != nil {
-		s.history.note(kind, of, s.revision, key, value, expireAt)
+		s.history.add(kind, valueType, s.revision, key, value, expireAt)
 	}
 	if s.touched != nil {
 		s.touch(kind, key)

@@ -11,7 +11,7 @@ import (
 
 // TestReplayingChangesReproducesState checks that a watcher receives every change exactly once from any revision still
 // in the history, and is told if the history no longer reaches back far enough.
-func TestAFollowerOfChangesEndsUpWithTheSameState(t *testing.T) {
+func TestReplayingChangesReproducesState(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		limit := rapid.SampledFrom([]int{1, historyChunkBytes, 5 * historyChunkBytes}).Draw(t, "limit")
 		s := New(1)
@@ -29,11 +29,11 @@ func TestAFollowerOfChangesEndsUpWithTheSameState(t *testing.T) {
 			default:
 				s.Set(key, []byte(strings.Repeat("v", rapid.IntRange(0, 300).Draw(t, "length"))), rapid.Int64Range(0, 5).Draw(t, "expire"))
 			}
-			require.LessOrEqual(t, s.history.held(), int64(limit+2*historyChunkBytes))
+			require.LessOrEqual(t, s.history.memory(), int64(limit+2*historyChunkBytes))
 			if !rapid.Bool().Draw(t, "follow") {
 				continue
 			}
-			oldest := s.Oldest()
+			oldest := s.OldestChange()
 			kept := s.Changes(position, func(c Change) bool {
 				require.Equal(t, position+1, c.Revision)
 				position = c.Revision

@@ -6,29 +6,29 @@ const maxDepth = tagBits - 8
 
 // index maps keys to entries. See the package comment for its structure.
 type index struct {
-	directory []uint32 // segment number by the top depth bits of the hash
-	depth     uint8
-	segments  []segment // by number
-	vacant    []uint32  // numbers of segments that were merged away
-	count     int
-	slots     int               // total slots of all segments
-	widest    int               // upper bound on the slots of any segment
-	byDepth   [maxDepth + 1]int // number of segments at each depth
+	directory       []uint32 // segment number by the top depth bits of the hash
+	depth           uint8
+	segments        []segment // by number
+	vacant          []uint32  // numbers of segments that were merged away
+	count           int
+	slots           int               // total slots of all segments
+	maxSegmentSlots int               // upper bound on the slots of any segment
+	byDepth         [maxDepth + 1]int // number of segments at each depth
 	// epoch is incremented by every snapshot, and snapshots is the number of open snapshots. While there are any, a
 	// segment from an earlier epoch is copied before it is modified.
-	epoch  uint32
-	shared int
+	epoch     uint32
+	snapshots int
 	// copied is the size of replaced segments that only snapshots still reference.
 	copied int64
 	// splitEpoch is the epoch of the last split. Anything older may be permanently shared with another store; see
 	// Store.Split.
-	lent uint32
+	splitEpoch uint32
 }
 
 func newIndex() index {
 	x := index{directory: []uint32{0}, epoch: 1}
 	x.segments = []segment{newSegment(minSlots, 0, x.epoch)}
-	x.slots, x.widest = minSlots, minSlots
+	x.slots, x.maxSegmentSlots = minSlots, minSlots
 	x.byDepth[0] = 1
 	return x
 }
@@ -40,10 +40,10 @@ func (x *index) bytes() int64 {
 }
 
 // isShared reports whether memory from an epoch must be copied before it is modified.
-func (x *index) isShared(epoch uint32) bool { return epoch < x.lent || x.isFrozen(epoch) }
+func (x *index) isShared(epoch uint32) bool { return epoch < x.splitEpoch || x.isFrozen(epoch) }
 
 // isFrozen reports whether memory from an epoch may be referenced by an open snapshot.
-func (x *index) isFrozen(epoch uint32) bool { return x.shared > 0 && epoch < x.epoch }
+func (x *index) isFrozen(epoch uint32) bool { return x.snapshots > 0 && epoch < x.epoch }
 
 func (x *index) segmentOf(tag uint32) uint32 {
 	return x.directory[tag>>(tagBits-x.depth)]
@@ -53,7 +53,7 @@ func (x *index) segmentOf(tag uint32) uint32 {
 func (x *index) writable(n uint32) *segment {
 	g := &x.segments[n]
 	if x.isShared(g.epoch) {
-		x.noteReplaced(g)
+		x.accountReplaced(g)
 		g.slots = append([]entry(nil), g.slots...)
 		g.epoch = x.epoch
 	}
@@ -61,7 +61,7 @@ func (x *index) writable(n uint32) *segment {
 }
 
 // accountReplaced accounts for the slots of a segment that are about to be replaced.
-func (x *index) noteReplaced(g *segment) {
+func (x *index) accountReplaced(g *segment) {
 	if x.isFrozen(g.epoch) {
 		x.copied += int64(len(g.slots)) * 8
 	}
@@ -100,7 +100,7 @@ func (x *index) remove(n uint32, i int) {
 func (x *index) refill(n uint32, entries []entry) {
 	g := &x.segments[n]
 	fresh := newSegment(min(slotsFor(len(entries)), len(g.slots)), g.depth, x.epoch)
-	fresh.soonest = g.soonest
+	fresh.earliest = g.earliest
 	for _, e := range entries {
 		fresh.insert(e)
 	}
@@ -128,9 +128,9 @@ func (x *index) pack() bool {
 
 func (x *index) resize(n uint32, slots int) {
 	g := &x.segments[n]
-	x.noteReplaced(g)
+	x.accountReplaced(g)
 	x.slots += slots - len(g.slots)
-	x.widest = max(x.widest, slots)
+	x.maxSegmentSlots = max(x.maxSegmentSlots, slots)
 	*g = g.resized(slots, x.epoch)
 }
 
@@ -145,9 +145,9 @@ func (x *index) split(n, tag uint32) bool {
 		x.double()
 	}
 	before := len(x.segments[n].slots)
-	x.noteReplaced(&x.segments[n])
+	x.accountReplaced(&x.segments[n])
 	zero, one := x.segments[n].split(x.epoch)
-	m := x.take(one)
+	m := x.addSegment(one)
 	x.segments[n] = zero
 	x.slots += len(zero.slots) + len(one.slots) - before
 	x.byDepth[depth]--
@@ -162,7 +162,7 @@ func (x *index) split(n, tag uint32) bool {
 	return true
 }
 
-func (x *index) take(g segment) uint32 {
+func (x *index) addSegment(g segment) uint32 {
 	if k := len(x.vacant); k > 0 {
 		n := x.vacant[k-1]
 		x.vacant = x.vacant[:k-1]
@@ -201,7 +201,7 @@ func (x *index) merge(n, tag uint32) bool {
 		slots *= 2
 	}
 	joined := newSegment(slots, depth-1, x.epoch)
-	joined.soonest = min(g.soonest, h.soonest)
+	joined.earliest = min(g.earliest, h.earliest)
 	for _, slots := range [][]entry{g.slots, h.slots} {
 		for _, e := range slots {
 			if e != 0 {
@@ -210,7 +210,7 @@ func (x *index) merge(n, tag uint32) bool {
 		}
 	}
 	x.slots += len(joined.slots) - len(g.slots) - len(h.slots)
-	x.widest = max(x.widest, slots)
+	x.maxSegmentSlots = max(x.maxSegmentSlots, slots)
 	x.segments[n] = joined
 	x.segments[other] = segment{}
 	x.vacant = append(x.vacant, other)

@@ -56,7 +56,7 @@ func requireEqual(t require.TestingT, m *model, s *Store) {
 }
 
 // requireInvariants checks the store's internal invariants.
-func requireSound(t require.TestingT, s *Store) {
+func requireInvariants(t require.TestingT, s *Store) {
 	x := &s.index
 	require.Len(t, x.directory, 1<<x.depth)
 	keys, slots := 0, 0
@@ -83,21 +83,21 @@ func requireSound(t require.TestingT, s *Store) {
 			count++
 			r := s.arena.record(e.location())
 			if r == nil {
-				require.False(t, s.HasPruned())
+				require.False(t, s.IsPruned())
 				continue
 			}
 			tallies[e.location().chunk()].add(r)
 			c, slot := &s.arena.chunks[e.location().chunk()], ring.Slot(r.key())
-			if slot < c.lowest || slot > c.highest || r.hasTrees() && c.highest-c.lowest != ring.Slots-1 {
+			if slot < c.minSlot || slot > c.maxSlot || r.hasTrees() && c.maxSlot-c.minSlot != ring.Slots-1 {
 				bad++
 			}
-			if s.apart.has(r.key()) {
+			if s.foreign.has(r.key()) {
 				continue // expiry bounds do not cover foreign keys
 			}
 			if x.segmentOf(e.tag()) != n || r.expires() != e.expires() {
 				bad++
 			}
-			if r.expires() && (g.soonest > r.expireAt() || s.expiry.soonest > r.expireAt()) {
+			if r.expires() && (g.earliest > r.expireAt() || s.expiry.earliest > r.expireAt()) {
 				bad++
 			}
 		}
@@ -116,10 +116,10 @@ func requireSound(t require.TestingT, s *Store) {
 		c := &s.arena.chunks[i]
 		held, used, live = held+int64(cap(c.data)), used+int64(len(c.data)), live+c.liveBytes()
 	}
-	require.Equal(t, []int64{held, used, live}, []int64{s.arena.held, s.arena.used, s.arena.live})
+	require.Equal(t, []int64{held, used, live}, []int64{s.arena.allocated, s.arena.used, s.arena.live})
 }
 
-func load1(t require.TestingT, b []byte) *Store {
+func mustRestore(t require.TestingT, b []byte) *Store {
 	s := New(0)
 	require.NoError(t, s.Restore(bytes.NewReader(b)))
 	return s
@@ -158,9 +158,9 @@ func TestStoreBehavesAsAMap(t *testing.T) {
 			n, err := f.snapshot.WriteTo(&b)
 			require.NoError(t, err)
 			require.EqualValues(t, b.Len(), n)
-			restored := load1(t, b.Bytes())
+			restored := mustRestore(t, b.Bytes())
 			requireEqual(t, f.model, restored)
-			requireSound(t, restored)
+			requireInvariants(t, restored)
 			require.Equal(t, f.hash, restored.Hash())
 			f.snapshot.Release()
 		}
@@ -225,7 +225,7 @@ func TestStoreBehavesAsAMap(t *testing.T) {
 				require.Zero(t, expiredIn(m, now))
 			},
 			"": func(t *rapid.T) {
-				requireSound(t, s)
+				requireInvariants(t, s)
 				require.Equal(t, len(m.items), s.Len())
 				require.Equal(t, m.revision, s.Revision())
 			},

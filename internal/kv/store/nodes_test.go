@@ -11,7 +11,7 @@ import (
 
 // TestInnerNodesHaveSeparatePages checks that inner nodes never share a page with leaves, even after nodes have been
 // freed.
-func TestInnerNodesLieTogether(t *testing.T) {
+func TestInnerNodesHaveSeparatePages(t *testing.T) {
 	s := New(1)
 	large := s.Tree(Set, 0, tree.Root{})
 	for i := range uint64(30_000) {
@@ -23,17 +23,17 @@ func TestInnerNodesLieTogether(t *testing.T) {
 		}
 	}
 	pages := map[uint32]bool{}
-	var look func(id uint32, height uint8)
-	look = func(id uint32, height uint8) {
+	var visit func(id uint32, height uint8)
+	visit = func(id uint32, height uint8) {
 		if height == 0 {
 			require.False(t, pages[id/pageNodes], "leaf %d is among inner nodes", id)
 			return
 		}
 		pages[id/pageNodes] = true
 		for _, child := range tree.Children(large.Nodes.Node(id)) {
-			look(child, height-1)
+			visit(child, height-1)
 		}
 	}
-	look(large.Node, large.Height)
+	visit(large.Node, large.Height)
 	require.Len(t, pages, 1)
 }

@@ -40,8 +40,8 @@ func (s *Store) order(kind Kind, n int) tree.Order {
 }
 
 // validElements reports whether untrusted bytes are well-formed elements for tree n of the given kind.
-func areSound(kind Kind, n int, b []byte) bool {
-	if !tree.AreSound(b) {
+func validElements(kind Kind, n int, b []byte) bool {
+	if !tree.ValidElements(b) {
 		return false
 	}
 	for offset := 0; offset < len(b); {

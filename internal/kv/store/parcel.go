@@ -11,7 +11,7 @@ import (
 
 // Export encodes the values of the given keys as a small snapshot, for Distribute or Import. Absent keys are skipped,
 // and keys must not contain duplicates. The caller must hold the read lock.
-func (s *Store) Pack(keys [][]byte) []byte {
+func (s *Store) Export(keys [][]byte) []byte {
 	p := &Snapshot{nodes: s.nodes.bodies, seed: s.seed, revision: s.revision}
 	var records []record
 	for _, key := range keys {
@@ -21,31 +21,31 @@ func (s *Store) Pack(keys [][]byte) []byte {
 	}
 	p.count = len(records)
 	var out bytes.Buffer // writes to it cannot fail
-	sum := &summingWriter{w: &out}
+	sum := &checksumWriter{w: &out}
 	b := bufio.NewWriter(sum)
 	b.Write(p.head(snapshotFormat, nil))
-	room := make([]byte, 0, 4<<10)
+	buf := make([]byte, 0, 4<<10)
 	for _, r := range records {
-		p.writeRecord(b, r, room)
+		p.writeRecord(b, r, buf)
 	}
 	b.Write(make([]byte, 8)) // no idempotency records
 	b.Write(p.users.encode())
-	b.Write(p.annex.encode())
+	b.Write(p.metadata.encode())
 	_ = b.Flush()
 	return binary.LittleEndian.AppendUint32(out.Bytes(), sum.crc)
 }
 
 // Import sets the keys encoded by Export to their exported values, each with a new version. It fails only on corrupt
 // input, in which case some keys may already have been set. The caller must hold the write lock.
-func (s *Store) Unpack(parcel []byte) error {
-	in, err := openSnapshot(bytes.NewReader(parcel))
+func (s *Store) Import(exported []byte) error {
+	in, err := openSnapshot(bytes.NewReader(exported))
 	if err != nil {
 		return fmt.Errorf("read exported values: %w", err)
 	}
 	return in.eachItem(func(it *storedItem) error {
 		s.revision++
 		it.Version = s.revision
-		s.noteItem(it.key, it.Item, it.ExpireAt)
-		return s.place(in, it, 0)
+		s.recordItemChange(it.key, it.Item, it.ExpireAt)
+		return s.putItem(in, it, 0)
 	})
 }

@@ -71,7 +71,7 @@ func (r record) kind() Kind { return Kind(r[15] >> 4) }
 func (r record) item() Item { return r.itemIn(nil) }
 
 // itemIn is like item, but decodes a compressed value into buf if it fits, instead of allocating.
-func (r record) itemIn(room []byte) Item {
+func (r record) itemIn(buf []byte) Item {
 	from := r.keyStart() + r.keyLen()
 	to := from + r.valueLen()
 	it := Item{
@@ -81,7 +81,7 @@ func (r record) itemIn(room []byte) Item {
 		Version:  r.version(),
 	}
 	if it.Kind == SortedSet {
-		it.Value = withLongScores(room, it.Value)
+		it.Value = withLongScores(buf, it.Value)
 	}
 	return it
 }

@@ -17,14 +17,14 @@ type Record struct {
 	Value []byte
 	// Count is the number of elements of a collection, including expired ones. NextExpiry is the earliest expiry time
 	// of any element, or 0 if none expires.
-	Count int
-	Due   int64
+	Count      int
+	NextExpiry int64
 	// Head is the header of a stream.
 	Head []byte
 
 	packed tree.Elements
 	trees  int // number of unread trees that follow in the snapshot
-	in     *openedSnapshot
+	in     *snapshotReader
 }
 
 // EachRecord calls each for every key of a snapshot, in unspecified order, until it returns an error. It streams the
@@ -36,26 +36,26 @@ func EachRecord(src io.Reader, each func(*Record) error) error {
 }
 
 // ReadRecords is like EachRecord, but also returns the snapshot's users and metadata.
-func ReadRecords(src io.Reader, each func(*Record) error) (*Beside, error) {
-	beside := new(Beside)
+func ReadRecords(src io.Reader, each func(*Record) error) (*Extras, error) {
+	extras := new(Extras)
 	in, err := openSnapshot(src)
 	if err == nil {
-		_, err = in.next(8 * int(in.gone))
+		_, err = in.next(8 * int(in.tombstoneCount))
 	}
 	if err == nil {
 		err = in.eachItem(func(it *storedItem) error { return in.record(it, each) })
 	}
 	if err == nil {
-		err = in.readRest(beside)
+		err = in.readRest(extras)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
-	return beside, nil
+	return extras, nil
 }
 
 // record calls each for an item, then skips the trees that each did not read.
-func (in *openedSnapshot) record(it *storedItem, each func(*Record) error) error {
+func (in *snapshotReader) record(it *storedItem, each func(*Record) error) error {
 	r := Record{Key: it.key, Kind: it.Kind, ExpireAt: it.ExpireAt, in: in}
 	if it.Kind == String {
 		r.Value = it.Value
@@ -63,7 +63,7 @@ func (in *openedSnapshot) record(it *storedItem, each func(*Record) error) error
 	}
 	r.Key = bytes.Clone(it.key)
 	c := Item{Value: bytes.Clone(it.Value)}.Collection()
-	r.packed, r.trees, r.Due, r.Count = c.Packed, len(c.roots()), c.Due, int(c.Trees[0].Count)
+	r.packed, r.trees, r.NextExpiry, r.Count = c.Packed, len(c.roots()), c.NextExpiry, int(c.Trees[0].Count)
 	if r.Kind == Stream {
 		var first int
 		r.Head, first = r.packed.At(0)
@@ -76,7 +76,7 @@ func (in *openedSnapshot) record(it *storedItem, each func(*Record) error) error
 		return err
 	}
 	for ; r.trees > 0; r.trees-- {
-		if err := in.eachPiece(func(tree.Elements) error { return nil }); err != nil {
+		if err := in.eachBlock(func(tree.Elements) error { return nil }); err != nil {
 			return err
 		}
 	}
@@ -90,8 +90,8 @@ func (r *Record) Each(f func(element []byte) error) error {
 		return eachElement(r.packed, f)
 	}
 	r.trees-- // the other tree has the same elements in another order
-	return r.in.eachPiece(func(b tree.Elements) error {
-		if !areSound(r.Kind, 0, b) {
+	return r.in.eachBlock(func(b tree.Elements) error {
+		if !validElements(r.Kind, 0, b) {
 			return fmt.Errorf("malformed elements: %w", ErrCorrupt)
 		}
 		return eachElement(b, f)

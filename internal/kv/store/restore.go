@@ -17,7 +17,7 @@ import (
 var ErrCorrupt = errors.New("corrupt snapshot")
 
 // ErrNewerFormat is wrapped by the error of Restore if the snapshot is not damaged but was written by a newer version.
-var ErrLaterFormat = errors.New("use the kvnode version that wrote it, or a newer one")
+var ErrNewerFormat = errors.New("use the kvnode version that wrote it, or a newer one")
 
 // Restore replaces the content, seed and revision with those of a snapshot, which must be the reader's entire content.
 // All input is validated, and no length is trusted before its bytes have been read. On failure the store is unchanged.
@@ -31,12 +31,12 @@ func (s *Store) Restore(r io.Reader) error {
 	}
 	s.Lock()
 	defer s.Unlock()
-	if s.index.shared > 0 {
-		s.pinned += s.arena.held + s.nodes.held
+	if s.index.snapshots > 0 {
+		s.pinned += s.arena.allocated + s.nodes.allocated
 	}
-	epoch, shared := s.index.epoch, s.index.shared
+	epoch, shared := s.index.epoch, s.index.snapshots
 	s.index, s.arena, s.compact, s.expiry = fresh.index, fresh.arena, fresh.compact, fresh.expiry
-	s.index.epoch, s.index.shared = epoch, shared
+	s.index.epoch, s.index.snapshots = epoch, shared
 	// No open snapshot references the new content.
 	for n := range s.index.segments {
 		s.index.segments[n].epoch = epoch
@@ -44,7 +44,7 @@ func (s *Store) Restore(r io.Reader) error {
 	for n := range s.arena.chunks {
 		s.arena.chunks[n].epoch = epoch
 	}
-	s.nodes, s.doomed, s.collections, s.databases = fresh.nodes, nil, fresh.collections, fresh.databases
+	s.nodes, s.garbageTrees, s.collections, s.databases = fresh.nodes, nil, fresh.collections, fresh.databases
 	for _, p := range s.nodes.pages {
 		p.epoch = epoch
 		for i := range p.epochs {
@@ -54,9 +54,9 @@ func (s *Store) Restore(r io.Reader) error {
 	if s.history != nil {
 		s.KeepHistory(s.history.limit)
 	}
-	s.slots, s.apart = fresh.slots, apart{own: s.apart.own}
-	s.seed, s.revision, s.gone, s.answers, s.users, s.annex = fresh.seed, fresh.revision, fresh.gone, fresh.answers, fresh.users, fresh.annex
-	s.ended, s.born = 0, fresh.revision
+	s.slots, s.foreign = fresh.slots, foreignKeys{own: s.foreign.own}
+	s.seed, s.revision, s.tombstones, s.idempotency, s.users, s.metadata = fresh.seed, fresh.revision, fresh.tombstones, fresh.idempotency, fresh.users, fresh.metadata
+	s.expiredKeys, s.startRevision = 0, fresh.revision
 	return nil
 }
 
@@ -67,25 +67,25 @@ func load(src io.Reader) (*Store, error) {
 	}
 	fresh := New(in.seed)
 	fresh.revision = in.revision
-	if err := fresh.loadGone(in); err != nil {
+	if err := fresh.loadTombstones(in); err != nil {
 		return nil, err
 	}
 	err = in.eachItem(func(it *storedItem) error { return fresh.add(in, it, 0) })
 	if err != nil {
 		return nil, err
 	}
-	if in.format > formatWithoutAnswers {
-		if err := fresh.answers.load(in.summingReader); err != nil {
+	if in.format > formatWithoutIdempotency {
+		if err := fresh.idempotency.load(in.checksumReader); err != nil {
 			return nil, err
 		}
 	}
 	if in.format > formatWithoutUsers {
-		if err := fresh.users.load(in.summingReader); err != nil {
+		if err := fresh.users.load(in.checksumReader); err != nil {
 			return nil, err
 		}
 	}
-	if in.format > formatWithoutAnnex {
-		if err := fresh.annex.load(in.summingReader); err != nil {
+	if in.format > formatWithoutMetadata {
+		if err := fresh.metadata.load(in.checksumReader); err != nil {
 			return nil, err
 		}
 	}
@@ -93,14 +93,14 @@ func load(src io.Reader) (*Store, error) {
 }
 
 // snapshotReader reads a snapshot whose header has been parsed.
-type openedSnapshot struct {
-	*summingReader
-	format, gone          uint32
-	seed, revision, count uint64
+type snapshotReader struct {
+	*checksumReader
+	format, tombstoneCount uint32
+	seed, revision, count  uint64
 }
 
-func openSnapshot(src io.Reader) (*openedSnapshot, error) {
-	in := &openedSnapshot{summingReader: &summingReader{r: bufio.NewReaderSize(src, snapshotBuffered)}}
+func openSnapshot(src io.Reader) (*snapshotReader, error) {
+	in := &snapshotReader{checksumReader: &checksumReader{r: bufio.NewReaderSize(src, snapshotBuffered)}}
 	head, err := in.next(snapshotHeader)
 	if err != nil {
 		return nil, err
@@ -108,13 +108,13 @@ func openSnapshot(src io.Reader) (*openedSnapshot, error) {
 	if string(head[:8]) != snapshotMagic {
 		return nil, fmt.Errorf("missing %s signature: %w", snapshotMagic, ErrCorrupt)
 	}
-	in.format, in.gone = binary.LittleEndian.Uint32(head[8:]), binary.LittleEndian.Uint32(head[12:])
+	in.format, in.tombstoneCount = binary.LittleEndian.Uint32(head[8:]), binary.LittleEndian.Uint32(head[12:])
 	in.seed, in.revision, in.count = binary.LittleEndian.Uint64(head[16:]), binary.LittleEndian.Uint64(head[24:]), binary.LittleEndian.Uint64(head[32:])
 	switch {
 	case in.format < 1:
 		return nil, fmt.Errorf("invalid format %d: %w", in.format, ErrCorrupt)
 	case in.format > snapshotFormat:
-		return nil, fmt.Errorf("format %d, but this version supports up to %d: %w", in.format, snapshotFormat, ErrLaterFormat)
+		return nil, fmt.Errorf("format %d, but this version supports up to %d: %w", in.format, snapshotFormat, ErrNewerFormat)
 	case in.revision > versionMask:
 		return nil, fmt.Errorf("revision %d: %w", in.revision, ErrCorrupt)
 	}
@@ -122,15 +122,15 @@ func openSnapshot(src io.Reader) (*openedSnapshot, error) {
 }
 
 // readRest reads the sections after the keys, to the end of the snapshot.
-func (in *openedSnapshot) readRest(b *Beside) (err error) {
-	if in.format > formatWithoutAnswers {
-		err = new(answers).load(in.summingReader)
+func (in *snapshotReader) readRest(b *Extras) (err error) {
+	if in.format > formatWithoutIdempotency {
+		err = new(idempotencyLog).load(in.checksumReader)
 	}
 	if err == nil && in.format > formatWithoutUsers {
-		err = b.users.load(in.summingReader)
+		err = b.users.load(in.checksumReader)
 	}
-	if err == nil && in.format > formatWithoutAnnex {
-		err = b.annex.load(in.summingReader)
+	if err == nil && in.format > formatWithoutMetadata {
+		err = b.metadata.load(in.checksumReader)
 	}
 	if err == nil {
 		err = in.end()
@@ -139,7 +139,7 @@ func (in *openedSnapshot) readRest(b *Beside) (err error) {
 }
 
 // end verifies the checksum and that nothing follows it.
-func (in *openedSnapshot) end() error {
+func (in *snapshotReader) end() error {
 	want := in.crc
 	tail, err := in.next(4)
 	if err != nil {
@@ -154,23 +154,23 @@ func (in *openedSnapshot) end() error {
 	return nil
 }
 
-func (s *Store) loadGone(in *openedSnapshot) error {
-	if in.gone == 0 {
+func (s *Store) loadTombstones(in *snapshotReader) error {
+	if in.tombstoneCount == 0 {
 		return nil
 	}
-	if in.gone != goneBuckets {
-		return fmt.Errorf("%d buckets of deleted keys, expected %d: %w", in.gone, goneBuckets, ErrCorrupt)
+	if in.tombstoneCount != tombstoneBuckets {
+		return fmt.Errorf("%d buckets of deleted keys, expected %d: %w", in.tombstoneCount, tombstoneBuckets, ErrCorrupt)
 	}
-	b, err := in.next(8 * goneBuckets)
+	b, err := in.next(8 * tombstoneBuckets)
 	if err != nil {
 		return err
 	}
-	for i := range s.gone {
+	for i := range s.tombstones {
 		version := binary.LittleEndian.Uint64(b[8*i:])
 		if version > s.revision {
 			return fmt.Errorf("a deleted key has version %d in revision %d: %w", version, s.revision, ErrCorrupt)
 		}
-		s.gone[i] = version
+		s.tombstones[i] = version
 	}
 	return nil
 }
@@ -182,7 +182,7 @@ type storedItem struct {
 }
 
 // eachItem calls f for every key. f must read the tree elements that follow the key (see Snapshot).
-func (in *openedSnapshot) eachItem(f func(*storedItem) error) error {
+func (in *snapshotReader) eachItem(f func(*storedItem) error) error {
 	var it storedItem
 	for n := uint64(0); n < in.count; n++ {
 		err := in.item(&it)
@@ -196,7 +196,7 @@ func (in *openedSnapshot) eachItem(f func(*storedItem) error) error {
 	return nil
 }
 
-func (in *openedSnapshot) item(it *storedItem) error {
+func (in *snapshotReader) item(it *storedItem) error {
 	h, err := in.next(snapshotRecord)
 	if err != nil {
 		return err
@@ -204,11 +204,11 @@ func (in *openedSnapshot) item(it *storedItem) error {
 	keyLen, valueLen := binary.LittleEndian.Uint32(h), binary.LittleEndian.Uint32(h[4:])
 	version, expireAt := binary.LittleEndian.Uint64(h[8:]), binary.LittleEndian.Uint64(h[16:])
 	kind := String
-	if in.format > formatOfStrings {
+	if in.format > formatStringsOnly {
 		kind, version = Kind(version>>kindShift), version&versionMask
 	}
 	switch {
-	case kind > Stream || kind == Stream && in.format <= formatWithoutAnnex:
+	case kind > Stream || kind == Stream && in.format <= formatWithoutMetadata:
 		return fmt.Errorf("type %d: %w", kind, ErrCorrupt)
 	case keyLen > maxKeyBytes:
 		return fmt.Errorf("key length %d: %w", keyLen, ErrCorrupt)
@@ -232,15 +232,15 @@ func (in *openedSnapshot) item(it *storedItem) error {
 }
 
 // add inserts a new key from a snapshot, adding shift to the expiry times of the key and its elements.
-func (s *Store) add(in *openedSnapshot, it *storedItem, shift int64) error {
-	if _, there := s.Get(it.key); there {
+func (s *Store) add(in *snapshotReader, it *storedItem, shift int64) error {
+	if _, exists := s.Get(it.key); exists {
 		return fmt.Errorf("duplicate key: %w", ErrCorrupt)
 	}
-	return s.place(in, it, shift)
+	return s.putItem(in, it, shift)
 }
 
 // putItem is like add, but overwrites the key if it exists.
-func (s *Store) place(in *openedSnapshot, it *storedItem, shift int64) error {
+func (s *Store) putItem(in *snapshotReader, it *storedItem, shift int64) error {
 	expireAt := shifted(it.ExpireAt, shift)
 	if it.Kind == Hash && shift != 0 {
 		shiftHash(it.Value, shift)
@@ -266,7 +266,7 @@ func (s *Store) place(in *openedSnapshot, it *storedItem, shift int64) error {
 }
 
 // eachBlock calls f for each block of a tree's elements.
-func (in *openedSnapshot) eachPiece(f func(tree.Elements) error) error {
+func (in *snapshotReader) eachBlock(f func(tree.Elements) error) error {
 	for {
 		head, err := in.next(4)
 		if err != nil {
@@ -287,12 +287,12 @@ func (in *openedSnapshot) eachPiece(f func(tree.Elements) error) error {
 }
 
 // fillTree reads the elements of tree n of a collection into t.
-func (in *openedSnapshot) fillTree(t *tree.Tree, kind Kind, n int, shift int64) error {
+func (in *snapshotReader) fillTree(t *tree.Tree, kind Kind, n int, shift int64) error {
 	// Most trees are ordered by hash, so a different seed changes their order.
 	inOrder := shift == 0 && (t.Order.By != tree.ByHash || t.Order.Seed == in.seed)
 	var before, key []byte
-	return in.eachPiece(func(b tree.Elements) error {
-		if !areSound(kind, n, b) {
+	return in.eachBlock(func(b tree.Elements) error {
+		if !validElements(kind, n, b) {
 			return fmt.Errorf("malformed elements: %w", ErrCorrupt)
 		}
 		shiftFields(kind, n, b, shift)
@@ -306,8 +306,8 @@ func (in *openedSnapshot) fillTree(t *tree.Tree, kind Kind, n int, shift int64) 
 			key = t.Order.AppendKey(key[:0], element)
 			switch {
 			case !inOrder:
-				p, there := t.Seek(key)
-				if there {
+				p, exists := t.Seek(key)
+				if exists {
 					return fmt.Errorf("duplicate element: %w", ErrCorrupt)
 				}
 				t.Insert(&p, element)
@@ -323,36 +323,36 @@ func (in *openedSnapshot) fillTree(t *tree.Tree, kind Kind, n int, shift int64) 
 }
 
 // load reads the idempotency section of a snapshot.
-func (m *answers) load(in *summingReader) error {
+func (m *idempotencyLog) load(in *checksumReader) error {
 	head, err := in.next(8)
 	if err != nil {
 		return err
 	}
 	count := binary.LittleEndian.Uint64(head)
 	for n := uint64(0); n < count; n++ {
-		h, err := in.next(answerHeader)
+		h, err := in.next(idempotencyHeader)
 		if err != nil {
 			return fmt.Errorf("idempotency record %d of %d: %w", n+1, count, err)
 		}
-		a := storedAnswer(h)
-		id, asked, expireAt, size := a.id(), a.fingerprint(), a.expireAt(), a.size()-answerHeader
+		a := idempotencyRecord(h)
+		id, fingerprint, expireAt, size := a.id(), a.fingerprint(), a.expireAt(), a.size()-idempotencyHeader
 		switch {
 		case expireAt < 0:
 			return fmt.Errorf("idempotency record %d of %d has invalid expiry time %d: %w", n+1, count, expireAt, ErrCorrupt)
-		case size > MaxAnswerBytes || m.size+answerCost+size > AnswersBytes:
+		case size > MaxReplyBytes || m.size+idempotencyOverhead+size > IdempotencyBytes:
 			return fmt.Errorf("idempotency record %d of %d is too long: %w", n+1, count, ErrCorrupt)
 		}
-		answer, err := in.next(size)
+		reply, err := in.next(size)
 		if err != nil {
 			return fmt.Errorf("idempotency record %d of %d: %w", n+1, count, err)
 		}
-		m.add(id, asked, answer, expireAt)
+		m.add(id, fingerprint, reply, expireAt)
 	}
 	return nil
 }
 
 // checksumReader computes the CRC of the bytes read.
-type summingReader struct {
+type checksumReader struct {
 	r   *bufio.Reader
 	n   int64
 	crc uint32
@@ -361,7 +361,7 @@ type summingReader struct {
 
 // next returns the next n bytes, valid until the next call. The buffer grows only
 // as bytes arrive, so a damaged length costs no memory.
-func (s *summingReader) next(n int) ([]byte, error) {
+func (s *checksumReader) next(n int) ([]byte, error) {
 	s.buf = s.buf[:0]
 	for len(s.buf) < n {
 		from := len(s.buf)

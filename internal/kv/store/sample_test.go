@@ -7,14 +7,14 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestEveryKeyHasOnePlace(t *testing.T) {
+func TestEveryKeyHasOnePosition(t *testing.T) {
 	s := New(3)
 	check := func(keys int) {
 		t.Helper()
 		require.Equal(t, keys, s.Len())
 		found := map[string]int{}
-		for place := range s.Places() {
-			if key, _, ok := s.At(place); ok {
+		for pos := range s.Positions() {
+			if key, _, ok := s.At(pos); ok {
 				found[string(key)]++
 			}
 		}
@@ -25,7 +25,7 @@ func TestEveryKeyHasOnePlace(t *testing.T) {
 			require.True(t, ok, key)
 		}
 		if keys > 100 {
-			require.Less(t, s.Places(), uint64(20*keys), "few are empty while keys come and go")
+			require.Less(t, s.Positions(), uint64(20*keys), "few are empty while keys come and go")
 		}
 	}
 	check(0)

@@ -18,28 +18,28 @@ const shortScores = 3
 // appendShort appends the value of a sorted set's record, with varint scores if all scores are integers.
 func appendShort(dst, value []byte) []byte {
 	from := len(dst)
-	if value[0]&(treesMask|dueFlag) != 0 {
+	if value[0]&(treesMask|expiryPresentFlag) != 0 {
 		return append(dst, value...)
 	}
 	dst = append(dst, value[0]|shortScores)
-	var room [binary.MaxVarintLen64]byte
+	var buf [binary.MaxVarintLen64]byte
 	for offset, elements := 0, tree.Elements(value[1:]); offset < len(elements); {
 		var element []byte
 		element, offset = elements.At(offset)
-		n, ok := wholeScore(element)
+		n, ok := integerScore(element)
 		if !ok {
 			return append(dst[:from], value...)
 		}
-		size := binary.PutVarint(room[:], n)
+		size := binary.PutVarint(buf[:], n)
 		member := element[tree.ScoreBytes:]
 		dst = binary.AppendUvarint(dst, uint64(size+len(member)))
-		dst = append(append(dst, room[:size]...), member...)
+		dst = append(append(dst, buf[:size]...), member...)
 	}
 	return dst
 }
 
 // integerScore returns an element's score as an integer, if the conversion is lossless.
-func wholeScore(element []byte) (n int64, ok bool) {
+func integerScore(element []byte) (n int64, ok bool) {
 	const exact = 1 << 53
 	score := tree.Score(element)
 	if !(math.Abs(score) < exact) { // also rejects NaN
@@ -50,12 +50,12 @@ func wholeScore(element []byte) (n int64, ok bool) {
 }
 
 // withLongScores reverses appendShort. If the value was compressed, it is expanded into buf if it fits.
-func withLongScores(room, value []byte) []byte {
+func withLongScores(buf, value []byte) []byte {
 	if value[0]&treesMask != shortScores {
 		return value
 	}
 	elements := tree.Elements(value[1:])
-	dst := append(slices.Grow(room[:0], len(value)+elements.Len()*tree.ScoreBytes), value[0]&^treesMask)
+	dst := append(slices.Grow(buf[:0], len(value)+elements.Len()*tree.ScoreBytes), value[0]&^treesMask)
 	for offset := 0; offset < len(elements); {
 		var element []byte
 		element, offset = elements.At(offset)

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tree"
 )
 
-func TestScoresComeOutOfARecordAsTheyWentIn(t *testing.T) {
+func TestScoresRoundTrip(t *testing.T) {
 	for _, test := range []struct {
 		scores []float64
 		short  bool
@@ -24,13 +24,13 @@ func TestScoresComeOutOfARecordAsTheyWentIn(t *testing.T) {
 		for _, score := range test.scores {
 			c.Packed = tree.AppendElement(c.Packed, append(tree.AppendScore(nil, score), "member"...))
 		}
-		c.Mark = 2
+		c.TypeFlags = 2
 		s := New(1)
 		s.Put([]byte("z"), SortedSet, &c, 0)
 		it, _ := s.Get([]byte("z"))
 		got := it.Collection()
 		require.Equal(t, c.Packed, got.Packed)
-		require.EqualValues(t, 2, got.Mark)
+		require.EqualValues(t, 2, got.TypeFlags)
 		require.False(t, got.IsLarge())
 		require.Equal(t, test.short, s.Bytes() < int64(ItemBytes([]byte("z"), it)-8), "%v", test.scores)
 		require.Equal(t, s.Bytes(), s.SizeOf([]byte("z"), it)-8)
@@ -38,7 +38,7 @@ func TestScoresComeOutOfARecordAsTheyWentIn(t *testing.T) {
 }
 
 // TestNegativeZeroScoreIsPreserved covers a score that no accessor writes but that a snapshot may contain.
-func TestAScoreOfMinusZeroStays(t *testing.T) {
+func TestNegativeZeroScoreIsPreserved(t *testing.T) {
 	element := []byte{127, 255, 255, 255, 255, 255, 255, 255, 'm'}
 	require.True(t, tree.Score(element) == 0 && math.Signbit(tree.Score(element)))
 	value := append([]byte{0}, tree.AppendElement(nil, element)...)

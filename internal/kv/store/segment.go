@@ -51,11 +51,11 @@ type segment struct {
 	depth uint8  // length of the prefix in bits
 	epoch uint32 // if below the index's epoch, the slots may be shared with a snapshot
 	// earliest is a lower bound on the expiry times in the segment.
-	soonest int64
+	earliest int64
 }
 
 func newSegment(slots int, depth uint8, epoch uint32) segment {
-	return segment{slots: make([]entry, slots), depth: depth, epoch: epoch, soonest: noExpiry}
+	return segment{slots: make([]entry, slots), depth: depth, epoch: epoch, earliest: noExpiry}
 }
 
 // full reports whether the segment has reached its maximum load factor.
@@ -87,7 +87,7 @@ func (g *segment) home(tag uint32) int {
 }
 
 // nextSlot returns the slot after i in a probe sequence.
-func (g *segment) after(i int) int {
+func (g *segment) nextSlot(i int) int {
 	if i++; i < len(g.slots) {
 		return i
 	}
@@ -106,7 +106,7 @@ func (g *segment) distance(from, to int) int {
 func (g *segment) insert(e entry) {
 	i := g.home(e.tag())
 	for g.slots[i] != 0 {
-		i = g.after(i)
+		i = g.nextSlot(i)
 	}
 	g.slots[i] = e
 	g.count++
@@ -116,7 +116,7 @@ func (g *segment) insert(e entry) {
 func (g *segment) remove(i int) {
 	g.count--
 	for j := i; ; {
-		j = g.after(j)
+		j = g.nextSlot(j)
 		e := g.slots[j]
 		if e == 0 {
 			break
@@ -133,7 +133,7 @@ func (g *segment) remove(i int) {
 // resized returns a copy of the segment with a different number of slots.
 func (g *segment) resized(slots int, epoch uint32) segment {
 	n := newSegment(slots, g.depth, epoch)
-	n.soonest = g.soonest
+	n.earliest = g.earliest
 	for _, e := range g.slots {
 		if e != 0 {
 			n.insert(e)
@@ -149,7 +149,7 @@ func (g *segment) split(epoch uint32) (zero, one segment) {
 		ones += int(e.tag() >> (tagBits - depth) & 1) // an empty slot adds 0
 	}
 	zero, one = newSegment(slotsFor(g.count-ones), depth, epoch), newSegment(slotsFor(ones), depth, epoch)
-	zero.soonest, one.soonest = g.soonest, g.soonest
+	zero.earliest, one.earliest = g.earliest, g.earliest
 	for _, e := range g.slots {
 		switch {
 		case e == 0:

@@ -7,11 +7,11 @@ import (
 )
 
 // sampleNodes is the number of nodes that SizeOf samples at each level of a tree.
-const lookedAt = 256
+const sampleNodes = 256
 
 // SizeOf returns the size in bytes of a key and its value: the record, its index entry and its tree nodes. For a very
 // large collection it extrapolates from a sample of the nodes. The caller must hold the read lock.
-func (s *Store) SizeOf(key []byte, it Item) int64 { return s.sizeOf(key, it, lookedAt) }
+func (s *Store) SizeOf(key []byte, it Item) int64 { return s.sizeOf(key, it, sampleNodes) }
 
 // ExactSizeOf is SizeOf without sampling, so removing elements never appears as growth.
 func (s *Store) ExactSizeOf(key []byte, it Item) int64 { return s.sizeOf(key, it, math.MaxInt) }

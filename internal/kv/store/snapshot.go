@@ -48,55 +48,55 @@ import (
 // read it. Format 5 lacks streams and metadata, format 4 has only strings, format 3 also lacks the users, and format 2
 // also lacks the idempotency section. Format 1 is format 2 with tombstones always 0.
 const (
-	snapshotMagic        = "RKVSTATE"
-	snapshotFormat       = 6
-	formatWithoutAnnex   = 5
-	formatOfStrings      = 4
-	formatWithoutUsers   = 3
-	formatWithoutAnswers = 2
-	snapshotHeader       = 40
-	snapshotRecord       = 24
-	usersHeader          = 12
-	snapshotBuffered     = 64 << 10
+	snapshotMagic            = "RKVSTATE"
+	snapshotFormat           = 6
+	formatWithoutMetadata    = 5
+	formatStringsOnly        = 4
+	formatWithoutUsers       = 3
+	formatWithoutIdempotency = 2
+	snapshotHeader           = 40
+	snapshotRecord           = 24
+	usersHeader              = 12
+	snapshotBuffered         = 64 << 10
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Snapshot is a point-in-time view of a store, unaffected by later changes. It must be released.
 type Snapshot struct {
-	store       *Store
-	segments    [][]entry
-	chunks      [][]byte
-	seed        uint64
-	revision    uint64
-	count       int
-	apart       apart
-	gone        gone
-	answers     []answerChunk
-	answered    int // number of idempotency records
-	users       users
-	annex       annex
-	nodes       frozenNodes
-	collections [kinds]int
+	store            *Store
+	segments         [][]entry
+	chunks           [][]byte
+	seed             uint64
+	revision         uint64
+	count            int
+	foreign          foreignKeys
+	tombstones       tombstoneSummary
+	idempotency      []idempotencyChunk
+	idempotencyCount int // number of idempotency records
+	users            users
+	metadata         metadata
+	nodes            frozenNodes
+	collections      [kinds]int
 }
 
 // Snapshot returns a copy-on-write snapshot of the store. It copies neither keys nor index entries, only the lists of
 // segments (24 bytes per roughly 150 keys) and chunks. The caller must hold the write lock.
 func (s *Store) Snapshot() *Snapshot {
 	p := &Snapshot{
-		store:    s,
-		segments: make([][]entry, 0, len(s.index.segments)),
-		chunks:   make([][]byte, len(s.arena.chunks)),
-		seed:     s.seed,
-		revision: s.revision,
-		count:    s.Len(),
-		apart:    s.apart,
-		gone:     s.gone,
-		answers:  slices.Clone(s.answers.chunks),
-		answered: s.answers.count,
-		users:    s.users,
-		annex:    s.annex.freeze(),
-		nodes:    s.nodes.freeze(),
+		store:            s,
+		segments:         make([][]entry, 0, len(s.index.segments)),
+		chunks:           make([][]byte, len(s.arena.chunks)),
+		seed:             s.seed,
+		revision:         s.revision,
+		count:            s.Len(),
+		foreign:          s.foreign,
+		tombstones:       s.tombstones,
+		idempotency:      slices.Clone(s.idempotency.chunks),
+		idempotencyCount: s.idempotency.count,
+		users:            s.users,
+		metadata:         s.metadata.freeze(),
+		nodes:            s.nodes.freeze(),
 
 		collections: s.collections,
 	}
@@ -109,7 +109,7 @@ func (s *Store) Snapshot() *Snapshot {
 		p.chunks[n] = s.arena.chunks[n].data
 	}
 	s.index.epoch++
-	s.index.shared++
+	s.index.snapshots++
 	s.compact.victim = 0 // the snapshot now pins that chunk
 	return p
 }
@@ -129,8 +129,8 @@ func (p *Snapshot) Release() {
 	s := p.store
 	s.Lock()
 	defer s.Unlock()
-	s.index.shared--
-	if s.index.shared == 0 {
+	s.index.snapshots--
+	if s.index.snapshots == 0 {
 		s.pinned, s.index.copied = 0, 0
 	}
 	s.compact.notBefore = 0
@@ -140,22 +140,22 @@ func (p *Snapshot) Release() {
 // WriteTo serializes the snapshot. It needs no lock and may be called any time before Release. It returns the number of
 // bytes written and any error from w.
 func (p *Snapshot) WriteTo(w io.Writer) (int64, error) {
-	sum := &summingWriter{w: w}
+	sum := &checksumWriter{w: w}
 	b := bufio.NewWriterSize(sum, snapshotBuffered)
 
-	buckets := p.gone[:]
-	if p.gone == (gone{}) {
+	buckets := p.tombstones[:]
+	if p.tombstones == (tombstoneSummary{}) {
 		buckets = nil
 	}
 	format := p.format()
 	b.Write(p.head(format, buckets)) // b's errors are sticky and returned by Flush
 
-	room := make([]byte, 0, 4<<10) // see itemIn
+	buf := make([]byte, 0, 4<<10) // see itemIn
 	for _, slots := range p.segments {
 		for _, e := range slots {
 			if l := e.location(); e != 0 && p.chunks[l.chunk()] != nil {
-				if r := record(p.chunks[l.chunk()][l.offset():]); !p.apart.has(r.key()) {
-					p.writeRecord(b, r, room)
+				if r := record(p.chunks[l.chunk()][l.offset():]); !p.foreign.has(r.key()) {
+					p.writeRecord(b, r, buf)
 				}
 			}
 		}
@@ -163,17 +163,17 @@ func (p *Snapshot) WriteTo(w io.Writer) (int64, error) {
 			break
 		}
 	}
-	if format > formatWithoutAnswers {
-		b.Write(binary.LittleEndian.AppendUint64(nil, uint64(p.answered)))
-		for _, c := range p.answers {
+	if format > formatWithoutIdempotency {
+		b.Write(binary.LittleEndian.AppendUint64(nil, uint64(p.idempotencyCount)))
+		for _, c := range p.idempotency {
 			b.Write(c.buf[c.head:])
 		}
 	}
 	if format > formatWithoutUsers {
 		b.Write(p.users.encode())
 	}
-	if format > formatWithoutAnnex {
-		b.Write(p.annex.encode())
+	if format > formatWithoutMetadata {
+		b.Write(p.metadata.encode())
 	}
 	if err := b.Flush(); err != nil {
 		return sum.n, fmt.Errorf("write snapshot: %w", err)
@@ -202,22 +202,22 @@ func (p *Snapshot) head(format uint32, buckets []uint64) []byte {
 // format returns the oldest format that can represent the snapshot.
 func (p *Snapshot) format() uint32 {
 	switch {
-	case p.annex.count() > 0 || p.collections[Stream] > 0:
+	case p.metadata.count() > 0 || p.collections[Stream] > 0:
 		return snapshotFormat
 	case p.collections != [kinds]int{}:
-		return formatWithoutAnnex
+		return formatWithoutMetadata
 	case p.users.revision > 0:
-		return formatOfStrings
-	case p.answered > 0:
+		return formatStringsOnly
+	case p.idempotencyCount > 0:
 		return formatWithoutUsers
 	default:
-		return formatWithoutAnswers
+		return formatWithoutIdempotency
 	}
 }
 
-func (p *Snapshot) writeRecord(b *bufio.Writer, r record, room []byte) {
+func (p *Snapshot) writeRecord(b *bufio.Writer, r record, buf []byte) {
 	var h [snapshotRecord]byte
-	it := r.itemIn(room)
+	it := r.itemIn(buf)
 	binary.LittleEndian.PutUint32(h[0:], uint32(r.keyLen()))
 	binary.LittleEndian.PutUint32(h[4:], uint32(len(it.Value)))
 	binary.LittleEndian.PutUint64(h[8:], it.Version|uint64(it.Kind)<<kindShift)
@@ -252,14 +252,14 @@ func (p *Snapshot) writeCollection(b *bufio.Writer, it Item) {
 }
 
 // checksumWriter counts the bytes written and computes their CRC.
-type summingWriter struct {
+type checksumWriter struct {
 	w   io.Writer
 	n   int64
 	crc uint32
 	err error
 }
 
-func (s *summingWriter) Write(b []byte) (int, error) {
+func (s *checksumWriter) Write(b []byte) (int, error) {
 	n, err := s.w.Write(b)
 	s.n += int64(n)
 	s.crc = crc32.Update(s.crc, castagnoli, b[:n])

@@ -14,7 +14,7 @@ import (
 // from counts, snapshots and Hash.
 
 // foreignKeys tracks the keys that remain in a store after a split assigned them to another.
-type apart struct {
+type foreignKeys struct {
 	own   ring.Range // the slots that this store owns
 	keys  int        // number of foreign keys
 	bytes int64      // their estimated size in the chunks and nodes that the store still has
@@ -22,14 +22,14 @@ type apart struct {
 }
 
 // has reports whether a key is foreign.
-func (a *apart) has(key []byte) bool { return a.keys > 0 && !a.own.Has(ring.Slot(key)) }
+func (a *foreignKeys) has(key []byte) bool { return a.keys > 0 && !a.own.Has(ring.Slot(key)) }
 
 // ownRecord returns the record of an entry, or nil if the entry is empty or foreign.
 func (s *Store) ownRecord(e entry) record {
 	if e == 0 {
 		return nil
 	}
-	if r := s.arena.record(e.location()); r != nil && !s.apart.has(r.key()) {
+	if r := s.arena.record(e.location()); r != nil && !s.foreign.has(r.key()) {
 		return r
 	}
 	return nil
@@ -37,11 +37,11 @@ func (s *Store) ownRecord(e entry) record {
 
 // SetSlots sets the slot range that the store owns and the number of times it has been split. The caller must hold the
 // write lock.
-func (s *Store) SetSlots(own ring.Range, splits int) { s.apart.own, s.splits = own, splits }
+func (s *Store) SetSlots(own ring.Range, splits int) { s.foreign.own, s.splits = own, splits }
 
 // Owns reports whether a key's slot belongs to the store, whether or not the key exists. The caller must hold the read
 // lock.
-func (s *Store) Has(key []byte) bool { return s.apart.own.Has(ring.Slot(key)) }
+func (s *Store) Owns(key []byte) bool { return s.foreign.own.Has(ring.Slot(key)) }
 
 // Splits returns the number of times the store has been split. The caller must hold the read lock.
 func (s *Store) Splits() int { return s.splits }
@@ -89,63 +89,63 @@ func (c *slotCounts) clone() (out slotCounts) {
 func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	s.revision++
 	if s.history != nil {
-		s.history.note(ChangeSplit, String, s.revision, nil, nil, int64(into))
+		s.history.add(ChangeSplit, String, s.revision, nil, nil, int64(into))
 	}
 	// Chunks older than this epoch may be referenced by snapshots or by the stores of earlier splits.
-	unseen := s.index.lent
-	if s.index.shared > 0 {
-		unseen = s.index.epoch
+	privateEpoch := s.index.splitEpoch
+	if s.index.snapshots > 0 {
+		privateEpoch = s.index.epoch
 	}
 	s.index.epoch++
-	s.index.lent = s.index.epoch
+	s.index.splitEpoch = s.index.epoch
 	s.compact.victim, s.compact.notBefore = 0, 0
 	t := &Store{
-		index: s.index.clone(), arena: s.arena.clone(), nodes: s.nodes.clone(), expiry: s.expiry, gone: s.gone,
-		answers: s.answers.clone(), doomed: slices.Clone(s.doomed), seed: s.seed, revision: s.revision, born: s.revision,
+		index: s.index.clone(), arena: s.arena.clone(), nodes: s.nodes.clone(), expiry: s.expiry, tombstones: s.tombstones,
+		idempotency: s.idempotency.clone(), garbageTrees: slices.Clone(s.garbageTrees), seed: s.seed, revision: s.revision, startRevision: s.revision,
 		collections: s.collections, databases: s.databases, slots: s.slots.clone(),
-		apart: s.apart, // foreign keys left from the previous split
+		foreign: s.foreign, // foreign keys left from the previous split
 	}
-	t.expiry.position, t.expiry.sweep = 0, noExpiry
-	t.annex.takeFrom(&s.annex, Scripts, Libraries, Settings, Evaluated)
+	t.expiry.position, t.expiry.sweptEarliest = 0, noExpiry
+	t.metadata.copyFrom(&s.metadata, Scripts, Libraries, Settings, EvalScripts)
 	if s.history != nil {
 		t.KeepHistory(s.history.limit)
 	}
-	s.keep(own, unseen)
-	t.keep(others, unseen)
+	s.restrictTo(own, privateEpoch)
+	t.restrictTo(others, privateEpoch)
 	s.splits++
 	return t
 }
 
 // restrictTo marks all keys outside own as foreign. Chunks from privateEpoch on are not shared with any snapshot or
 // earlier split.
-func (s *Store) keep(own ring.Range, unseen uint32) {
+func (s *Store) restrictTo(own ring.Range, privateEpoch uint32) {
 	before, bytes := s.Len(), s.Bytes()
 	for slot := range ring.Slots {
 		if page := s.slots[slot/slotsInPage]; page != nil && !own.Has(uint16(slot)) {
-			s.apart.keys += int(page[slot%slotsInPage])
+			s.foreign.keys += int(page[slot%slotsInPage])
 			page[slot%slotsInPage] = 0
 		}
 	}
 	for number := range s.databases {
 		if d := &s.databases[number]; !own.Has(ring.Slot(ring.Anchor(number))) {
-			s.apart.keys += d.Keys
-			s.expiry.subtract(&d.times)
+			s.foreign.keys += d.Keys
+			s.expiry.subtract(&d.expirySum)
 			*d = DatabaseKeys{}
 		}
 	}
-	s.apart.own, s.apart.next = own, 0
-	alone := s.keepChunks(own, unseen)
+	s.foreign.own, s.foreign.next = own, 0
+	exclusiveBytes := s.keepChunks(own, privateEpoch)
 	// Assume that the store's share of the shared bytes equals its share of the keys.
 	share := int64(float64(bytes) * float64(s.Len()) / float64(max(before, 1)))
-	s.apart.bytes = max(0, s.arena.live+s.nodes.used-max(share, alone))
+	s.foreign.bytes = max(0, s.arena.live+s.nodes.used-max(share, exclusiveBytes))
 	s.arena.groups = groupsOf(own)
-	s.arena.groups.fit(s.Len(), s.arena.live)
+	s.arena.groups.resize(s.Len(), s.arena.live)
 	s.endPruning()
 }
 
 // keepChunks drops the chunks with no records in own, and returns the live bytes of the chunks that have only such
 // records.
-func (s *Store) keepChunks(own ring.Range, unseen uint32) (alone int64) {
+func (s *Store) keepChunks(own ring.Range, privateEpoch uint32) (exclusiveBytes int64) {
 	for n := range s.arena.chunks {
 		switch c := &s.arena.chunks[n]; {
 		case c.data == nil:
@@ -158,20 +158,20 @@ func (s *Store) keepChunks(own ring.Range, unseen uint32) (alone int64) {
 			}
 			s.arena.drop(uint32(n))
 		case c.isWithin(own):
-			alone += c.liveBytes()
-			if c.epoch >= unseen {
+			exclusiveBytes += c.liveBytes()
+			if c.epoch >= privateEpoch {
 				c.epoch = s.index.epoch // its records may be modified in place
 			}
 		}
 	}
-	return alone
+	return exclusiveBytes
 }
 
 // clone returns an index that shares the slots of its segments with this one.
 func (x *index) clone() index {
 	c := *x
 	c.directory, c.segments, c.vacant = slices.Clone(x.directory), slices.Clone(x.segments), slices.Clone(x.vacant)
-	c.shared, c.copied = 0, 0
+	c.snapshots, c.copied = 0, 0
 	return c
 }
 
@@ -187,11 +187,11 @@ func (a *arena) clone() arena {
 	return c
 }
 
-func (x *nodes) clone() nodes {
+func (x *nodeTable) clone() nodeTable {
 	c := *x
 	c.bodies, c.pages = slices.Clone(x.bodies), make([]*nodePage, len(x.pages))
-	for i := range c.numbers {
-		c.numbers[i].vacant = slices.Clone(x.numbers[i].vacant)
+	for i := range c.ids {
+		c.ids[i].vacant = slices.Clone(x.ids[i].vacant)
 	}
 	for i, p := range x.pages {
 		copied := *p
@@ -200,7 +200,7 @@ func (x *nodes) clone() nodes {
 	return c
 }
 
-func (m *answers) clone() answers {
+func (m *idempotencyLog) clone() idempotencyLog {
 	c := *m
 	c.chunks, c.index = slices.Clone(m.chunks), maps.Clone(m.index)
 	for i := range c.chunks {
@@ -210,10 +210,10 @@ func (m *answers) clone() answers {
 }
 
 // copyFrom copies the entries of the given namespaces into empty metadata.
-func (a *annex) takeFrom(from *annex, shelves ...Shelf) {
-	for _, shelf := range shelves {
-		for name, document := range from.shelves[shelf] {
-			a.put(shelf, name, document)
+func (a *metadata) copyFrom(from *metadata, namespaces ...Namespace) {
+	for _, ns := range namespaces {
+		for name, value := range from.namespaces[ns] {
+			a.put(ns, name, value)
 		}
 	}
 }

@@ -15,14 +15,14 @@ import (
 
 // TestSplitHalvesAreIndependent splits a store and keeps writing to both halves, comparing each with a store that only
 // ever held that half's keys.
-func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
+func TestSplitHalvesAreIndependent(t *testing.T) {
 	defer func(was int) { groupRecords = was }(groupRecords)
 	rapid.Check(t, func(t *rapid.T) {
 		groupRecords = rapid.SampledFrom([]int{2, 50, 2048}).Draw(t, "groupRecords")
 		keys := rapid.SampledFrom([]int{10, 300, 1000}).Draw(t, "keys")
 		name := func(i int) []byte {
 			if i%7 == 0 { // the slot of database 1 is in the first half, that of 9 in the second
-				return ring.Spread.Stored(nil, 1+i/7%2*8, fmt.Append(nil, i))
+				return ring.Spread.AppendStoredKey(nil, 1+i/7%2*8, fmt.Append(nil, i))
 			}
 			return fmt.Append(nil, "key-", i)
 		}
@@ -60,27 +60,27 @@ func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 			frozen.Release()
 		}
 		halves[1] = s.Split(lower, upper, 1)
-		var whole [2]*Store // reference store for each half
+		var want [2]*Store // reference store for each half
 		for n, own := range []ring.Range{lower, upper} {
-			whole[n] = New(0)
+			want[n] = New(0)
 			_, err = Distribute(bytes.NewReader(before.Bytes()), func(key []byte) *Store {
 				if own.Has(ring.Slot(key)) {
-					return whole[n]
+					return want[n]
 				}
 				return nil
 			}, 0)
 			require.NoError(t, err)
-			whole[n].revision, whole[n].gone = twin.revision+1, twin.gone
+			want[n].revision, want[n].tombstones = twin.revision+1, twin.tombstones
 		}
-		alike := func(n int) {
-			require.Equal(t, whole[n].Hash(), halves[n].Hash())
-			require.Equal(t, whole[n].Len(), halves[n].Len())
+		requireSame := func(n int) {
+			require.Equal(t, want[n].Hash(), halves[n].Hash())
+			require.Equal(t, want[n].Len(), halves[n].Len())
 			for d := range ring.Databases {
-				require.Equal(t, whole[n].Database(d).Keys, halves[n].Database(d).Keys)
+				require.Equal(t, want[n].Database(d).Keys, halves[n].Database(d).Keys)
 			}
 		}
-		alike(0)
-		alike(1)
+		requireSame(0)
+		requireSame(1)
 		for range rapid.IntRange(0, 30).Draw(t, "after") {
 			n := rapid.IntRange(0, 1).Draw(t, "half")
 			switch rapid.IntRange(0, 9).Draw(t, "step") {
@@ -92,37 +92,37 @@ func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 				_, err := p.WriteTo(&b)
 				require.NoError(t, err)
 				p.Release()
-				require.Equal(t, whole[n].Hash(), load1(t, b.Bytes()).Hash())
+				require.Equal(t, want[n].Hash(), mustRestore(t, b.Bytes()).Hash())
 			case 2:
 				cleared := rapid.IntRange(0, 9).Draw(t, "rarely") == 0
 				if cleared {
 					halves[n].Clear()
-					whole[n].Clear()
+					want[n].Clear()
 				}
 			default:
 				i := rapid.IntRange(0, keys-1).Draw(t, "key")
 				if [2]ring.Range{lower, upper}[n].Has(ring.Slot(name(i))) {
 					v := bytes.Repeat([]byte{byte(i + 1)}, rapid.SampledFrom([]int{1, 3, 40}).Draw(t, "length"))
-					for _, s := range []*Store{halves[n], whole[n]} {
+					for _, s := range []*Store{halves[n], want[n]} {
 						s.Set(name(i), v, 0)
 					}
 				}
 			}
-			alike(n)
+			requireSame(n)
 		}
 		for n, half := range halves {
 			for range 4*keys + 100 {
 				half.Prune(100)
 			}
-			require.True(t, half.HasPruned())
-			requireSound(t, half)
-			alike(n)
-			require.Equal(t, whole[n].Len(), half.index.count)
-			require.Equal(t, whole[n].expiry.times, half.expiry.times)
-			require.Equal(t, whole[n].collections, half.collections)
+			require.True(t, half.IsPruned())
+			requireInvariants(t, half)
+			requireSame(n)
+			require.Equal(t, want[n].Len(), half.index.count)
+			require.Equal(t, want[n].expiry.expirySum, half.expiry.expirySum)
+			require.Equal(t, want[n].collections, half.collections)
 			for half.Reclaim(100) {
 			}
-			require.Equal(t, whole[n].arena.live, half.arena.live)
+			require.Equal(t, want[n].arena.live, half.arena.live)
 			require.Equal(t, half.arena.live+half.nodes.used, half.Bytes())
 		}
 		if inUse {
@@ -135,7 +135,7 @@ func TestHalvesOfAStoreAreStoresOfTheirOwn(t *testing.T) {
 }
 
 // TestRepeatedSplitBeforePruning splits stores that still hold foreign keys from earlier splits.
-func TestAStoreIsSplitAgainAndAgain(t *testing.T) {
+func TestRepeatedSplitBeforePruning(t *testing.T) {
 	defer func(was int) { groupRecords = was }(groupRecords)
 	for try := range 100 {
 		groupRecords = 1 + try%20
@@ -156,7 +156,7 @@ func TestAStoreIsSplitAgainAndAgain(t *testing.T) {
 				}
 				require.Equal(t, n, h.Len(), "%v try %d", own, try)
 				total += h.Len()
-				requireSound(t, h)
+				requireInvariants(t, h)
 				seen := 0
 				for c, more := uint64(0), true; more; more = c != 0 {
 					c = h.Scan(c, 10, func([]byte, Item) bool { seen++; return true })
@@ -202,14 +202,14 @@ func TestAStoreIsSplitAgainAndAgain(t *testing.T) {
 
 // TestSplitLargeStoreWithoutCopying does five rounds of splits, as when three nodes become five. This must take little
 // memory, and far less work than reading every key in every round.
-func TestALargeStoreIsSplitWithoutCopying(t *testing.T) {
+func TestSplitLargeStoreWithoutCopying(t *testing.T) {
 	const keys, rounds, step, listOfChunks = 600_000, 5, 100, 300 << 10
 	first := New(1)
 	for i := range keys {
 		first.Set(fmt.Append(nil, "key-", i), make([]byte, 40), int64(i%2*i))
 	}
 	before, wholeData := first.MemoryBytes(), first.Bytes()
-	stores, looks := map[ring.Range]*Store{ring.AllSlots: first}, 0
+	stores, work := map[ring.Range]*Store{ring.AllSlots: first}, 0
 	for range rounds {
 		halves := map[ring.Range]*Store{}
 		for own, s := range stores {
@@ -218,21 +218,21 @@ func TestALargeStoreIsSplitWithoutCopying(t *testing.T) {
 		}
 		stores = halves
 		for _, s := range stores {
-			for looks += step; s.Prune(step); looks += step {
+			for work += step; s.Prune(step); work += step {
 			}
 		}
 	}
 	var count, expiring int
 	var memory, data int64
 	for _, s := range stores {
-		requireSound(t, s)
+		requireInvariants(t, s)
 		count, expiring, memory, data = count+s.Len(), expiring+s.expiry.count, memory+s.MemoryBytes(), data+s.Bytes()
 	}
 	require.Equal(t, []int{keys, keys / 2}, []int{count, expiring})
 	require.Equal(t, wholeData, data)
-	t.Logf("memory: %d bytes before, %d after; work of %d looks at a key", before, memory, looks)
+	t.Logf("memory: %d bytes before, %d after; work of %d looks at a key", before, memory, work)
 	require.Less(t, float64(memory), 1.5*float64(before))
-	require.Less(t, looks, 2*keys*rounds/4)
+	require.Less(t, work, 2*keys*rounds/4)
 }
 
 // addMembers sets a key to a tree-backed list of count+1 elements.

@@ -47,43 +47,43 @@ type Store struct {
 	sync.RWMutex
 
 	// All fields are guarded by the lock. Read methods modify none of them.
-	index    index
-	arena    arena
-	compact  compaction
-	divisor  int // see LimitGarbage
-	expiry   expiry
-	gone     gone
-	answers  answers
-	users    users
-	annex    annex
-	nodes    nodes    // tree nodes of large collections
-	doomed   []doomed // trees of deleted collections, not yet freed
-	seed     uint64
-	revision uint64
-	history  *history  // nil if disabled
-	rollback *rollback // nil outside Begin and Commit or Rollback
-	touched  *touched  // nil unless enabled by TrackTouched
+	index        index
+	arena        arena
+	compact      compaction
+	divisor      int // see LimitGarbage
+	expiry       expiry
+	tombstones   tombstoneSummary
+	idempotency  idempotencyLog
+	users        users
+	metadata     metadata
+	nodes        nodeTable     // tree nodes of large collections
+	garbageTrees []garbageTree // trees of deleted collections, not yet freed
+	seed         uint64
+	revision     uint64
+	history      *history // nil if disabled
+	undo         *undoLog // nil outside Begin and Commit or Rollback
+	touched      *touched // nil unless enabled by TrackTouched
 	// expiredKeys is the number of keys that have expired since startRevision, the revision at which the content was
 	// loaded into this store.
-	ended, born uint64
-	commands    uint64 // see CountCommand
+	expiredKeys, startRevision uint64
+	commands                   uint64 // see CountCommand
 	// pinned is the size of the freed chunks that an open snapshot may still reference.
 	pinned int64
 	// collections is the number of keys of each non-string kind.
 	collections [kinds]int
 	databases   databases
 	slots       slotCounts
-	apart       apart
+	foreign     foreignKeys
 	splits      int      // see Split
 	scratch     []byte   // for Put
-	rooms       [][]byte // pool for GetBuffer
+	buffers     [][]byte // pool for GetBuffer
 	short       []byte   // for appendShort
 }
 
 // New returns an empty store. The seed keys the hash function, so that clients who do not know it cannot craft
 // colliding keys. All replicas of a partition must use the same seed, because it determines the scan order.
 func New(seed uint64) *Store {
-	return &Store{index: newIndex(), expiry: newExpiry(), seed: seed, apart: apart{own: ring.AllSlots}}
+	return &Store{index: newIndex(), expiry: newExpiry(), seed: seed, foreign: foreignKeys{own: ring.AllSlots}}
 }
 
 // Get returns a key's item, even if it has expired, and whether the key exists. The caller must hold the read lock.
@@ -100,69 +100,69 @@ func (s *Store) Get(key []byte) (Item, bool) {
 // lock.
 func (s *Store) Set(key, value []byte, expireAt int64) {
 	s.revision++
-	s.noteChange(ChangeSet, String, key, value, expireAt)
+	s.recordChange(ChangeSet, String, key, value, expireAt)
 	s.set(key, value, String, expireAt, s.revision, false)
 }
 
 // Delete removes a key and reports whether it existed. The caller must hold the write lock.
-func (s *Store) Delete(key []byte) bool { return s.take(key, ChangeDelete, false) }
+func (s *Store) Delete(key []byte) bool { return s.deleteKey(key, ChangeDelete, false) }
 
 // Expire is like Delete, but records the change as an expiry.
 func (s *Store) Expire(key []byte) bool {
-	if !s.take(key, ChangeExpire, false) {
+	if !s.deleteKey(key, ChangeExpire, false) {
 		return false
 	}
-	s.ended++
+	s.expiredKeys++
 	return true
 }
 
 // deleteKey removes a key. If moved is set, its trees are not freed.
-func (s *Store) take(key []byte, kind ChangeKind, moved bool) bool {
+func (s *Store) deleteKey(key []byte, kind ChangeKind, moved bool) bool {
 	hash := wyhash.Sum64(key, s.seed)
 	n, i, r := s.find(key, hash)
 	if r == nil {
 		return false
 	}
 	s.revision++
-	s.noteChange(kind, String, key, nil, 0)
+	s.recordChange(kind, String, key, nil, 0)
 	s.remove(n, i, r, hash, moved)
 	return true
 }
 
 // remove removes a key's record from the index. If moved is set, its trees are not freed.
 func (s *Store) remove(n uint32, i int, r record, hash uint64, moved bool) {
-	if s.rollback != nil {
-		s.rollback.noteGone(&s.gone)
-		s.rollback.noteKey(r.key(), r)
+	if s.undo != nil {
+		s.undo.saveTombstones(&s.tombstones)
+		s.undo.saveKey(r.key(), r)
 	}
-	s.gone.note(hash, r.version())
-	s.expiry.forget(r.expireAt())
-	if key := r.key(); ring.IsMarked(key) {
-		s.databases.noteGone(key, r.expireAt())
+	s.tombstones.add(hash, r.version())
+	s.expiry.remove(r.expireAt())
+	if key := r.key(); ring.HasDatabasePrefix(key) {
+		s.databases.recordDelete(key, r.expireAt())
 	} else {
 		s.slots.add(ring.Slot(key), -1)
 	}
 	if r.kind() != String {
 		s.collections[r.kind()]--
 		if !moved {
-			s.doomTrees(r)
+			s.discardTrees(r)
 		}
 	}
 	e, size := s.index.segments[n].slots[i], r.size()
 	l := e.location()
 	s.index.remove(n, i)
-	s.noteMove(&s.index.segments[s.index.segmentOf(e.tag())])
+	s.adjustSweepAfterMove(&s.index.segments[s.index.segmentOf(e.tag())])
 	s.release(l, r)
-	s.tidy(size)
+	s.amortizeCleanup(size)
 }
 
 // amortizeCleanup does an amount of compaction and reclamation proportional to a write of the given size.
-func (s *Store) tidy(written int) {
-	if s.arena.groups.fit(s.Len(), s.arena.live) {
+func (s *Store) amortizeCleanup(written int) {
+	if s.arena.groups.resize(s.Len(), s.arena.live) {
 		s.compact.notBefore = 0
 	}
 	s.compactSome(written)
-	if len(s.doomed) > 0 && s.rollback == nil {
+	if len(s.garbageTrees) > 0 && s.undo == nil {
 		s.Reclaim(reclaimStep)
 	}
 }
@@ -171,31 +171,31 @@ func (s *Store) tidy(written int) {
 func (s *Store) Clear() { s.clear(nil) }
 
 // clear implements Clear. anchor identifies the cleared database in the history; nil means all keys.
-func (s *Store) clear(of []byte) {
-	if s.rollback != nil {
-		s.rollback.noteClear(s)
+func (s *Store) clear(anchor []byte) {
+	if s.undo != nil {
+		s.undo.saveContents(s)
 	}
-	s.noteAllGone()
+	s.tombstoneAllKeys()
 	s.revision++
-	s.noteChange(ChangeClear, String, of, nil, 0)
-	if s.index.shared > 0 {
-		s.pinned += s.arena.held + s.nodes.held + s.index.copied + int64(s.index.slots)*8
+	s.recordChange(ChangeClear, String, anchor, nil, 0)
+	if s.index.snapshots > 0 {
+		s.pinned += s.arena.allocated + s.nodes.allocated + s.index.copied + int64(s.index.slots)*8
 	}
-	epoch, shared := s.index.epoch, s.index.shared
+	epoch, shared := s.index.epoch, s.index.snapshots
 	s.index = newIndex()
-	s.index.epoch, s.index.shared = epoch, shared
+	s.index.epoch, s.index.snapshots = epoch, shared
 	s.index.segments[0].epoch = epoch
 	s.arena, s.compact, s.expiry = arena{}, compaction{}, newExpiry()
-	s.nodes, s.doomed, s.collections, s.databases = nodes{}, nil, [kinds]int{}, databases{}
-	s.slots, s.apart = slotCounts{}, apart{own: s.apart.own}
+	s.nodes, s.garbageTrees, s.collections, s.databases = nodeTable{}, nil, [kinds]int{}, databases{}
+	s.slots, s.foreign = slotCounts{}, foreignKeys{own: s.foreign.own}
 }
 
 // Len returns the number of keys, including expired ones. The caller must hold the read lock.
-func (s *Store) Len() int { return s.index.count - s.apart.keys }
+func (s *Store) Len() int { return s.index.count - s.foreign.keys }
 
 // Bytes returns the size of all live data: keys, values, 16 to 31 bytes of overhead per record, and tree nodes. The
 // caller must hold the read lock.
-func (s *Store) Bytes() int64 { return max(0, s.arena.live+s.nodes.used-s.apart.bytes) }
+func (s *Store) Bytes() int64 { return max(0, s.arena.live+s.nodes.used-s.foreign.bytes) }
 
 // ItemBytes returns the size of a key's record and index entry.
 func ItemBytes(key []byte, it Item) int {
@@ -205,8 +205,8 @@ func ItemBytes(key []byte, it Item) int {
 // MemoryBytes returns the total memory that the store uses: live and dead records, unused capacity, the index,
 // idempotency records, the history, and memory pinned by snapshots. The caller must hold the read lock.
 func (s *Store) MemoryBytes() int64 {
-	return max(0, s.arena.held+s.nodes.bytes()-s.apart.bytes) + s.pinned + s.index.copied + s.index.bytes() + int64(cap(s.arena.chunks))*48 +
-		s.answers.memory() + s.history.held() + int64(len(s.users.document)) + s.annex.bytes + s.slots.memory()
+	return max(0, s.arena.allocated+s.nodes.bytes()-s.foreign.bytes) + s.pinned + s.index.copied + s.index.bytes() + int64(cap(s.arena.chunks))*48 +
+		s.idempotency.memory() + s.history.memory() + int64(len(s.users.document)) + s.metadata.bytes + s.slots.memory()
 }
 
 // Revision returns a counter that is incremented by every Set, every Delete of an existing key, and every Clear. The
@@ -218,8 +218,8 @@ func (s *Store) Revision() uint64 { return s.revision }
 // almost certainly differs otherwise. It reads the whole store. The caller must hold the read lock.
 func (s *Store) Hash() uint64 {
 	const keySeed, valueSeed = 0x72696e676b76, 0x6b76
-	sum := wyhash.Mix(s.revision^wyhash.K0, wyhash.K1) + s.answers.hash() + s.users.hash() + s.annex.hash()
-	for i, version := range s.gone {
+	sum := wyhash.Mix(s.revision^wyhash.K0, wyhash.K1) + s.idempotency.hash() + s.users.hash() + s.metadata.hash()
+	for i, version := range s.tombstones {
 		sum += wyhash.Mix(version^wyhash.K2, uint64(i)^wyhash.K0)
 	}
 	for n := range s.index.segments {
@@ -243,7 +243,7 @@ func (s *Store) hashValue(it Item, seed uint64) uint64 {
 		return wyhash.Sum64(it.Value, seed)
 	}
 	c := it.Collection()
-	h := wyhash.Mix(uint64(it.Kind)^wyhash.K0, uint64(c.Mark)^wyhash.K1) ^ wyhash.Mix(uint64(c.Due)^wyhash.K2, uint64(len(c.roots()))^wyhash.K3)
+	h := wyhash.Mix(uint64(it.Kind)^wyhash.K0, uint64(c.TypeFlags)^wyhash.K1) ^ wyhash.Mix(uint64(c.NextExpiry)^wyhash.K2, uint64(len(c.roots()))^wyhash.K3)
 	for i, root := range c.roots() {
 		t := s.Tree(it.Kind, i, root)
 		t.Each(0, func(element []byte) bool {
@@ -259,7 +259,7 @@ func (s *Store) find(key []byte, hash uint64) (n uint32, i int, r record) {
 	tag := tagOf(hash)
 	n = s.index.segmentOf(tag)
 	g := &s.index.segments[n]
-	for i = g.home(tag); ; i = g.after(i) {
+	for i = g.home(tag); ; i = g.nextSlot(i) {
 		e := g.slots[i]
 		if e == 0 {
 			return 0, 0, nil
@@ -275,7 +275,7 @@ func (s *Store) find(key []byte, hash uint64) (n uint32, i int, r record) {
 
 // set writes a record and returns it. keepTrees means that the value references the key's existing trees, which must
 // not be freed.
-func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64, kept bool) record {
+func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64, keepTrees bool) record {
 	if len(key) > maxKeyBytes || len(value) > maxValueBytes {
 		panic("store: a key or a value is too long")
 	}
@@ -287,29 +287,29 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 	expires := expireAt != 0
 	size := recordSize(len(key), len(value), expires)
 	n, i, old := s.find(key, hash)
-	if s.rollback != nil {
-		s.rollback.noteKey(key, old)
+	if s.undo != nil {
+		s.undo.saveKey(key, old)
 	}
 	if old != nil {
-		s.expiry.forget(old.expireAt())
+		s.expiry.remove(old.expireAt())
 	}
 	s.expiry.add(expireAt)
-	if ring.IsMarked(key) {
-		s.databases.noteSet(key, old, expireAt)
+	if ring.HasDatabasePrefix(key) {
+		s.databases.recordSet(key, old, expireAt)
 	}
 	if kind != String || old != nil && old.kind() != String {
-		s.noteCollection(old, kind, kept)
+		s.updateCollectionCounts(old, kind, keepTrees)
 	}
 
 	trees := Item{Kind: kind, Value: value}.hasTrees()
 	if old != nil && old.expires() == expires && old.size() == size && (!trees || old.hasTrees()) {
 		if l := s.index.segments[n].slots[i].location(); !s.isPinned(l.chunk()) {
 			s.overwrite(l, old, key, value, kind, expireAt, version)
-			due := old.due()
+			due := old.nextExpiry()
 			if kind != String {
 				s.index.writable(n).slots[i] = makeEntry(tagOf(hash), l, due != 0)
 			}
-			s.noteExpiry(&s.index.segments[n], due)
+			s.lowerExpiryBounds(&s.index.segments[n], due)
 			return old
 		}
 	}
@@ -317,45 +317,45 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 	slot := ring.Slot(key)
 	l, r := s.arena.allocate(size, slot, trees, s.index.epoch)
 	r.put(key, value, kind, expireAt, version)
-	s.arena.enter(l, r)
-	due := r.due()
+	s.arena.addToTally(l, r)
+	due := r.nextExpiry()
 	e := makeEntry(tagOf(hash), l, due != 0)
 	if old == nil {
-		if !ring.IsMarked(key) {
+		if !ring.HasDatabasePrefix(key) {
 			s.slots.add(slot, 1)
 		}
 		g := s.index.insert(e)
-		s.noteMove(g)
-		s.noteExpiry(g, due)
+		s.adjustSweepAfterMove(g)
+		s.lowerExpiryBounds(g, due)
 	} else {
 		g := s.index.writable(n)
 		before := g.slots[i].location()
 		g.slots[i] = e
-		s.noteExpiry(g, due)
+		s.lowerExpiryBounds(g, due)
 		s.release(before, old)
 	}
-	s.tidy(size)
+	s.amortizeCleanup(size)
 	return r
 }
 
 // overwrite writes a record over one of the same key and size.
 func (s *Store) overwrite(l location, r record, key, value []byte, kind Kind, expireAt int64, version uint64) {
-	isAlike := r.kind() == kind && r.expireAt() == expireAt
-	if !isAlike {
-		s.arena.leave(l, r)
+	sameTally := r.kind() == kind && r.expireAt() == expireAt
+	if !sameTally {
+		s.arena.removeFromTally(l, r)
 	}
 	r.put(key, value, kind, expireAt, version)
-	if !isAlike {
-		s.arena.enter(l, r)
+	if !sameTally {
+		s.arena.addToTally(l, r)
 	}
 }
 
 // updateCollectionCounts accounts for a write whose old or new value is a collection.
-func (s *Store) noteCollection(old record, kind Kind, kept bool) {
+func (s *Store) updateCollectionCounts(old record, kind Kind, keepTrees bool) {
 	if old != nil && old.kind() != String {
 		s.collections[old.kind()]--
-		if !kept {
-			s.doomTrees(old)
+		if !keepTrees {
+			s.discardTrees(old)
 		}
 	}
 	if kind != String {
@@ -375,7 +375,7 @@ func (s *Store) freeChunk(n uint32) {
 		s.compact = compaction{}
 	}
 	epoch := s.arena.chunks[n].epoch
-	(*treeNodes)(s).leave(epoch, s.arena.free(n))
+	(*treeNodes)(s).accountPinned(epoch, s.arena.free(n))
 }
 
 // isPinned reports whether a snapshot or another store may reference a chunk.

@@ -18,7 +18,7 @@ import (
 
 // The hash determines the scan order, which the cursors held by clients depend on, so it must be the same in all
 // versions.
-func TestTheHashFunctionNeverChanges(t *testing.T) {
+func TestHashFunctionIsStable(t *testing.T) {
 	for key, want := range map[string]uint64{
 		"": 0x72014e4eed7eeb7d, "a": 0x9bbea1d24169a57d, "abcd": 0x26562d45a711ea31, "0123456789abcdef": 0xbc6f27e45840a0a8,
 		"0123456789abcdef0": 0x87eb7529338c70b9, string(make([]byte, 100)): 0x139e6cff6cd92b92,
@@ -27,15 +27,15 @@ func TestTheHashFunctionNeverChanges(t *testing.T) {
 	}
 }
 
-func TestScansSeeWhatStaysWhateverComesAndGoes(t *testing.T) {
+func TestScanReturnsStableKeysOnceDespiteWrites(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		s := New(rapid.Uint64().Draw(t, "seed"))
-		stay := rapid.IntRange(0, 300).Draw(t, "stay")
+		stable := rapid.IntRange(0, 300).Draw(t, "stay")
 		set := func(format string, i int) { s.Set(fmt.Appendf(nil, format, i), []byte("v"), 0) }
-		for i := range stay {
+		for i := range stable {
 			set("stay-%d", i)
 		}
-		come := 0
+		transient := 0
 		seen := map[string]int{}
 		for cursor := uint64(0); ; {
 			count := rapid.IntRange(1, 50).Draw(t, "count")
@@ -47,17 +47,17 @@ func TestScansSeeWhatStaysWhateverComesAndGoes(t *testing.T) {
 				break
 			}
 			// Grow and shrink by a lot, so that segments split and merge.
-			if target := rapid.SampledFrom([]int{0, 10, 1000, 20_000}).Draw(t, "others"); target > come {
-				for ; come < target; come++ {
-					set("other-%d", come)
+			if target := rapid.SampledFrom([]int{0, 10, 1000, 20_000}).Draw(t, "others"); target > transient {
+				for ; transient < target; transient++ {
+					set("other-%d", transient)
 				}
 			} else {
-				for ; come > target; come-- {
-					s.Delete(fmt.Appendf(nil, "other-%d", come-1))
+				for ; transient > target; transient-- {
+					s.Delete(fmt.Appendf(nil, "other-%d", transient-1))
 				}
 			}
 		}
-		for i := range stay {
+		for i := range stable {
 			require.Equal(t, 1, seen[fmt.Sprintf("stay-%d", i)])
 		}
 	})
@@ -99,7 +99,7 @@ func TestScanOrderIsTheSameOnAllReplicas(t *testing.T) {
 	}
 }
 
-func TestSnapshotsAreWrittenWhileWritesGoOn(t *testing.T) {
+func TestSnapshotWithConcurrentWrites(t *testing.T) {
 	s := New(1)
 	const keys = 5_000
 	write := func(rng *rand.Rand) {
@@ -140,17 +140,17 @@ func TestSnapshotsAreWrittenWhileWritesGoOn(t *testing.T) {
 		require.NoError(t, err)
 		p.Release()
 		p.Release() // does nothing
-		restored := load1(t, b.Bytes())
+		restored := mustRestore(t, b.Bytes())
 		require.Equal(t, revision, restored.Revision())
 		require.Equal(t, want, restored.Hash())
 	}
 	close(stop)
 	writers.Wait()
-	requireSound(t, s)
+	requireInvariants(t, s)
 	require.Zero(t, s.pinned)
 }
 
-func TestMemoryStaysBoundedWhateverIsOverwritten(t *testing.T) {
+func TestMemoryIsBoundedUnderOverwrites(t *testing.T) {
 	s := New(1)
 	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range 100_000 {
@@ -161,7 +161,7 @@ func TestMemoryStaysBoundedWhateverIsOverwritten(t *testing.T) {
 			s.Set(k, make([]byte, rng.IntN(400)), 0)
 		}
 		if i > 20_000 && i%1000 == 0 {
-			require.Less(t, float64(s.arena.held), 1.6*float64(s.arena.live)+maxChunk, "after %d operations", i)
+			require.Less(t, float64(s.arena.allocated), 1.6*float64(s.arena.live)+maxChunk, "after %d operations", i)
 		}
 	}
 	for i := range 5000 {
@@ -173,7 +173,7 @@ func TestMemoryStaysBoundedWhateverIsOverwritten(t *testing.T) {
 }
 
 func TestOverwritingInPlaceTakesNoMemory(t *testing.T) {
-	s := filled(1000, 64)
+	s := filledStore(1000, 64)
 	before, used := s.MemoryBytes(), s.arena.used
 	for i := range 100_000 {
 		s.Set(benchKey(nil, i%1000), make([]byte, 64), 0)
@@ -182,8 +182,8 @@ func TestOverwritingInPlaceTakesNoMemory(t *testing.T) {
 	require.Equal(t, used, s.arena.used)
 }
 
-func TestMemoryHeldForASnapshotIsCountedAndGivenBack(t *testing.T) {
-	s := filled(10_000, 1000)
+func TestSnapshotMemoryIsCountedAndReleased(t *testing.T) {
+	s := filledStore(10_000, 1000)
 	p := s.Snapshot()
 	before := s.MemoryBytes()
 	for i := range 10_000 {
@@ -195,12 +195,12 @@ func TestMemoryHeldForASnapshotIsCountedAndGivenBack(t *testing.T) {
 	var b bytes.Buffer
 	_, err := p.WriteTo(&b)
 	require.NoError(t, err)
-	require.Equal(t, 10_000, load1(t, b.Bytes()).Len())
+	require.Equal(t, 10_000, mustRestore(t, b.Bytes()).Len())
 	p.Release()
 	require.Less(t, s.MemoryBytes(), int64(1<<20))
 }
 
-func TestValuesMayComeFromTheStoreItself(t *testing.T) {
+func TestSetAcceptsAliasedValue(t *testing.T) {
 	s := New(1)
 	s.Set([]byte("a"), []byte("value"), 0)
 	it, _ := s.Get([]byte("a"))
@@ -213,7 +213,7 @@ func TestValuesMayComeFromTheStoreItself(t *testing.T) {
 	require.EqualValues(t, 3, it.Version)
 }
 
-func TestKeysMadeToCollideOnlySlowThingsDown(t *testing.T) {
+func TestHashCollisionsKeepDirectoryBounded(t *testing.T) {
 	// Entries of keys that share all 27 bits of the tag.
 	x := newIndex()
 	for i := range 5000 {
@@ -230,7 +230,7 @@ func TestKeysMadeToCollideOnlySlowThingsDown(t *testing.T) {
 	require.Less(t, x.bytes(), int64(2<<20))
 }
 
-func TestExpiryLooksOnlyWhereSomethingExpired(t *testing.T) {
+func TestExpiredScansOnlySegmentsWithExpiredKeys(t *testing.T) {
 	s := New(1)
 	const keys = 50_000
 	for i := range keys {
@@ -252,7 +252,7 @@ func TestExpiryLooksOnlyWhereSomethingExpired(t *testing.T) {
 	}
 	for s.Expired(1100, 10, func([]byte) { t.Fatal("deleted keys come back") }) {
 	}
-	require.EqualValues(t, 1100, s.expiry.soonest, "exact after a round")
+	require.EqualValues(t, 1100, s.expiry.earliest, "exact after a round")
 }
 
 func snapshotBytes(t require.TestingT, s *Store) []byte {
@@ -264,12 +264,12 @@ func snapshotBytes(t require.TestingT, s *Store) []byte {
 	return b.Bytes()
 }
 
-func TestRestoreRefusesEveryDamage(t *testing.T) {
+func TestRestoreRejectsCorruption(t *testing.T) {
 	s := New(3)
 	for i := range 20 {
 		s.Set(benchKey(nil, i), make([]byte, 10), int64(i))
 	}
-	s.Remember(RequestID{1}, Fingerprint{2}, []byte("answer"), 9, 1)
+	s.RecordReply(RequestID{1}, Fingerprint{2}, []byte("answer"), 9, 1)
 	good := snapshotBytes(t, s)
 	target := New(9)
 	target.Set([]byte("old"), []byte("v"), 0)
@@ -292,7 +292,7 @@ func TestRestoreRefusesEveryDamage(t *testing.T) {
 		b = b[:len(b)-4]
 		return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	}
-	answer := len(good) - 4 - len("answer") - answerHeader
+	recordOffset := len(good) - 4 - len("answer") - idempotencyHeader
 	for what, change := range map[string]func(b []byte){
 		"huge key":          func(b []byte) { binary.LittleEndian.PutUint32(b[40:], 1<<31-1) },
 		"huge value":        func(b []byte) { binary.LittleEndian.PutUint32(b[44:], 1<<32-1) },
@@ -302,11 +302,11 @@ func TestRestoreRefusesEveryDamage(t *testing.T) {
 		"too many keys":     func(b []byte) { binary.LittleEndian.PutUint64(b[32:], 1<<62) },
 		"the same key":      func(b []byte) { copy(b[40+50:], b[40:90]) },
 		"an unknown format": func(b []byte) { b[8] = snapshotFormat + 1 },
-		"too many answers":  func(b []byte) { binary.LittleEndian.PutUint64(b[answer-8:], 1<<62) },
-		"an answer expired": func(b []byte) { binary.LittleEndian.PutUint64(b[answer+32:], 1<<63) },
-		"huge answer":       func(b []byte) { binary.LittleEndian.PutUint32(b[answer+40:], 1<<32-1) },
+		"too many answers":  func(b []byte) { binary.LittleEndian.PutUint64(b[recordOffset-8:], 1<<62) },
+		"an answer expired": func(b []byte) { binary.LittleEndian.PutUint64(b[recordOffset+32:], 1<<63) },
+		"huge answer":       func(b []byte) { binary.LittleEndian.PutUint32(b[recordOffset+40:], 1<<32-1) },
 		"odd buckets":       func(b []byte) { b[12] = 1 },
-		"missing buckets":   func(b []byte) { binary.LittleEndian.PutUint32(b[12:], goneBuckets) },
+		"missing buckets":   func(b []byte) { binary.LittleEndian.PutUint32(b[12:], tombstoneBuckets) },
 	} {
 		b := bytes.Clone(good)
 		change(b)
@@ -328,11 +328,11 @@ func (w *failingWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-func TestWritingASnapshotReportsTheWritersError(t *testing.T) {
-	p := filled(10_000, 100).Snapshot()
+func TestSnapshotWriteToReturnsWriterError(t *testing.T) {
+	p := filledStore(10_000, 100).Snapshot()
 	defer p.Release()
-	for _, room := range []int{0, 100_000, 1_400_040} {
-		_, err := p.WriteTo(&failingWriter{room})
+	for _, capacity := range []int{0, 100_000, 1_400_040} {
+		_, err := p.WriteTo(&failingWriter{capacity})
 		require.ErrorIs(t, err, errFull)
 	}
 }
@@ -342,7 +342,7 @@ func FuzzRestore(f *testing.F) {
 	f.Add(snapshotBytes(f, s))
 	s.Set([]byte("k"), []byte("v"), 5)
 	f.Add(snapshotBytes(f, s))
-	s.Remember(RequestID{1}, Fingerprint{2}, []byte("answer"), 9, 1)
+	s.RecordReply(RequestID{1}, Fingerprint{2}, []byte("answer"), 9, 1)
 	f.Add(snapshotBytes(f, s))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		// Fix the checksum, or most inputs would test nothing else.
@@ -354,7 +354,7 @@ func FuzzRestore(f *testing.F) {
 			require.Zero(t, s.Len())
 			return
 		}
-		requireSound(t, s)
-		require.Equal(t, s.Hash(), load1(t, snapshotBytes(t, s)).Hash())
+		requireInvariants(t, s)
+		require.Equal(t, s.Hash(), mustRestore(t, snapshotBytes(t, s)).Hash())
 	})
 }

@@ -6,7 +6,7 @@ import "slices"
 type Touched struct {
 	Key []byte
 	// Existed is true if the key existed. Expires is its previous expiry time in Unix milliseconds, or 0 for none.
-	Was     bool
+	Existed bool
 	Expires int64
 	// Length is the length of the previous value, if that was a string.
 	Length int
@@ -18,14 +18,14 @@ type Touched struct {
 
 // touched holds the keys modified since the last TakeTouched, in order of first modification.
 type touched struct {
-	keys  []Touched
-	place map[string]int
+	keys    []Touched
+	indexOf map[string]int
 }
 
 // TrackTouched enables or disables the tracking of modified keys. The caller must hold the write lock.
-func (s *Store) Record(on bool) {
+func (s *Store) TrackTouched(on bool) {
 	if s.touched = nil; on {
-		s.touched = &touched{place: map[string]int{}}
+		s.touched = &touched{indexOf: map[string]int{}}
 	}
 }
 
@@ -38,7 +38,7 @@ func (s *Store) TakeTouched() []Touched {
 	}
 	keys := t.keys
 	t.keys = nil
-	clear(t.place)
+	clear(t.indexOf)
 	return keys
 }
 
@@ -48,15 +48,15 @@ func (s *Store) touch(kind ChangeKind, key []byte) {
 	if kind == ChangeClear {
 		return
 	}
-	if i, there := t.place[string(key)]; there {
+	if i, exists := t.indexOf[string(key)]; exists {
 		t.keys[i].Kind = kind
 		return
 	}
-	it, was := s.Get(key)
-	k := Touched{Key: slices.Clone(key), Was: was, Expires: it.ExpireAt, Length: len(it.Value), Kind: kind}
+	it, existed := s.Get(key)
+	k := Touched{Key: slices.Clone(key), Existed: existed, Expires: it.ExpireAt, Length: len(it.Value), Kind: kind}
 	if it.Kind == Stream {
 		k.Stream = slices.Clone(it.Value)
 	}
-	t.place[string(key)] = len(t.keys)
+	t.indexOf[string(key)] = len(t.keys)
 	t.keys = append(t.keys, k)
 }

@@ -10,7 +10,7 @@ type Usage struct {
 	Garbage int64
 	// NextShrink is a lower bound, in Unix milliseconds, on when Live next shrinks without a write, because a key
 	// expires or a deleted collection is freed. It is math.MaxInt64 for never. Only calls to Expired raise the bound.
-	Due int64
+	NextShrink int64
 	// Estimated is set after a split, while Data and Live are only this store's presumed share of what both halves hold.
 	Estimated bool
 	// Frozen is set while a snapshot is open. Until it is released, most garbage cannot be freed.
@@ -24,20 +24,20 @@ type Usage struct {
 // Usage returns the store's memory usage. The caller must hold the read lock.
 func (s *Store) Usage() Usage {
 	u := Usage{
-		Data:        s.Bytes() + 8*int64(s.Len()) + s.annex.bytes,
+		Data:        s.Bytes() + 8*int64(s.Len()) + s.metadata.bytes,
 		Garbage:     s.arena.used - s.arena.live + s.pinned + s.index.copied,
-		Due:         s.expiry.soonest,
-		Estimated:   s.apart.keys > 0 || s.apart.bytes > 0,
-		Frozen:      s.index.shared > 0,
+		NextShrink:  s.expiry.earliest,
+		Estimated:   s.foreign.keys > 0 || s.foreign.bytes > 0,
+		Frozen:      s.index.snapshots > 0,
 		Compactable: s.compact.victim != 0 || s.hasGarbage(),
 		Divisor:     s.divisor,
 	}
 	u.Live = max(0, s.MemoryBytes()-u.Garbage)
-	if s.apart.keys > 0 { // both halves of a split have the whole index until they are pruned
-		u.Live = max(0, u.Live-int64(float64(s.index.bytes())*float64(s.apart.keys)/float64(s.index.count)))
+	if s.foreign.keys > 0 { // both halves of a split have the whole index until they are pruned
+		u.Live = max(0, u.Live-int64(float64(s.index.bytes())*float64(s.foreign.keys)/float64(s.index.count)))
 	}
-	if s.HasDoomed() {
-		u.Due = 0
+	if s.HasGarbageTrees() {
+		u.NextShrink = 0
 	}
 	return u
 }

@@ -9,7 +9,7 @@ import (
 
 func TestGarbageIsNotLiveAndIsFreedWithoutWrites(t *testing.T) {
 	const keys = 10_000
-	s := filled(keys, 1000)
+	s := filledStore(keys, 1000)
 	live := s.Usage().Live
 	snapshot := s.Snapshot()
 	for i := 0; i < keys; i += 5 {
@@ -32,7 +32,7 @@ func TestGarbageIsNotLiveAndIsFreedWithoutWrites(t *testing.T) {
 
 func TestWritesKeepGarbageWithinItsLimit(t *testing.T) {
 	const keys, divisor = 4000, 20
-	s := filled(keys, 1000)
+	s := filledStore(keys, 1000)
 	s.LimitGarbage(divisor)
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 3 * keys {

@@ -47,7 +47,7 @@ func (u *users) encode() []byte {
 	return append(b, u.document...)
 }
 
-func (u *users) load(in *summingReader) error {
+func (u *users) load(in *checksumReader) error {
 	head, err := in.next(usersHeader)
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ func requireUsers(t *testing.T, s *Store, revision uint64, document string) {
 }
 
 // TestUsersAreStateButNotKeys checks that the user list survives Clear and is invisible to key operations.
-func TestUsersAreStateButNoKey(t *testing.T) {
+func TestUsersAreStateButNotKeys(t *testing.T) {
 	s := New(1)
 	s.KeepHistory(1 << 10)
 	s.Set([]byte("k"), []byte("v"), 0)
@@ -36,20 +36,20 @@ func TestUsersAreStateButNoKey(t *testing.T) {
 	s.Clear()
 	requireUsers(t, s, 2, "second")
 	require.EqualValues(t, 1, frozen.users.revision)
-	again := load1(t, snapshotBytes(t, s))
+	again := mustRestore(t, snapshotBytes(t, s))
 	requireUsers(t, again, 2, "second")
 	require.Equal(t, s.Hash(), again.Hash())
 }
 
 // TestSnapshotUsesOldestSufficientFormat checks that snapshots remain readable by older versions whenever possible.
-func TestSnapshotsHaveTheEarliestFormatThatHoldsThem(t *testing.T) {
+func TestSnapshotUsesOldestSufficientFormat(t *testing.T) {
 	s := New(1)
 	requireFormat := func(want uint32) {
 		t.Helper()
 		require.Equal(t, want, binary.LittleEndian.Uint32(snapshotBytes(t, s)[8:]))
 	}
 	requireFormat(2)
-	s.Remember(RequestID{1}, Fingerprint{2}, []byte("answer"), 10, 1)
+	s.RecordReply(RequestID{1}, Fingerprint{2}, []byte("answer"), 10, 1)
 	requireFormat(3)
 	s.SetUsers(1, nil)
 	requireFormat(4)

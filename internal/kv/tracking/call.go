@@ -11,24 +11,24 @@ import (
 // Call tracks a client's command in flight. It observes the revisions at which the command executes.
 type Call struct {
 	client     *Client
-	reads      []read
-	changes    []read // keys that it may change
-	clears     bool   // it deletes all keys
+	reads      []trackedKey
+	changes    []trackedKey // keys that it may change
+	clears     bool         // it deletes all keys
 	writes     bool
 	undeclared *undeclared // nil if it reads only declared keys
 
 	mu   sync.Mutex
-	seen []seen // by partition; guarded by mu
+	seen []partitionRevisions // by partition; guarded by mu
 }
 
 // trackedKey is the stored name of a key that a call reads or changes, and its partition when the call started.
-type read struct {
+type trackedKey struct {
 	key       string
 	partition uint32
 }
 
 // partitionRevisions are the revisions that a call observed in one partition.
-type seen struct {
+type partitionRevisions struct {
 	partition uint32
 	command.Revisions
 }
@@ -37,9 +37,9 @@ type seen struct {
 // command's execution and end to the returned Call.
 func (c *Client) Begin(reads [][]byte, writes bool) *Call {
 	if len(c.prefixes) > 0 {
-		reads = slices.DeleteFunc(reads, func(key []byte) bool { return !c.wants(key) })
+		reads = slices.DeleteFunc(reads, func(key []byte) bool { return !c.matchesPrefix(key) })
 	}
-	call := &Call{client: c, reads: make([]read, 0, len(reads)), writes: writes && c.NoLoop}
+	call := &Call{client: c, reads: make([]trackedKey, 0, len(reads)), writes: writes && c.NoLoop}
 	t := c.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -49,7 +49,7 @@ func (c *Client) Begin(reads [][]byte, writes bool) *Call {
 	for _, key := range reads {
 		call.remember(key)
 	}
-	t.makeRoom()
+	t.evict()
 	return call
 }
 
@@ -57,13 +57,13 @@ func (c *Client) Begin(reads [][]byte, writes bool) *Call {
 func (call *Call) remember(key []byte) {
 	t := call.client.tracker
 	name, number := string(key), t.partitionOf(key)
-	call.reads = append(call.reads, read{name, number})
+	call.reads = append(call.reads, trackedKey{name, number})
 	p := t.follow(number)
 	readers, n := p.reader(name, call.client)
 	r := &readers[n]
 	r.reading++
-	r.blind = r.blind || !p.begun
-	t.keep(p, name, readers)
+	r.startedEarly = r.startedEarly || !p.started
+	t.setReaders(p, name, readers)
 }
 
 // reader returns the readers of a key and the index of c among them, prepared for a new read. The caller must store
@@ -74,7 +74,7 @@ func (p *partition) reader(key string, c *Client) (readers []reader, n int) {
 		n, readers = len(readers), append(readers, reader{client: c})
 	}
 	if r := &readers[n]; r.reading == 0 {
-		r.changed, r.blind = 0, false
+		r.changed, r.startedEarly = 0, false
 	}
 	return readers, n
 }
@@ -86,7 +86,7 @@ func (call *Call) Change(keys [][]byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, key := range keys {
-		call.changes = append(call.changes, read{string(key), t.partitionOf(key)})
+		call.changes = append(call.changes, trackedKey{string(key), t.partitionOf(key)})
 	}
 }
 
@@ -94,8 +94,8 @@ func (call *Call) Change(keys [][]byte) {
 func (call *Call) Clear() { call.clears = true }
 
 // matchesPrefix reports whether a stored key matches one of the prefixes of a client in broadcast mode.
-func (c *Client) wants(stored []byte) bool {
-	key := name(string(stored))
+func (c *Client) matchesPrefix(stored []byte) bool {
+	key := userKey(string(stored))
 	return slices.ContainsFunc(c.prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
@@ -103,8 +103,8 @@ func (c *Client) wants(stored []byte) bool {
 func (call *Call) Executed(partition uint32, at command.Revisions) {
 	call.mu.Lock()
 	defer call.mu.Unlock()
-	s := seen{partition, at}
-	if i := slices.IndexFunc(call.seen, func(s seen) bool { return s.partition == partition }); i >= 0 {
+	s := partitionRevisions{partition, at}
+	if i := slices.IndexFunc(call.seen, func(s partitionRevisions) bool { return s.partition == partition }); i >= 0 {
 		call.seen[i] = s
 	} else {
 		call.seen = append(call.seen, s)
@@ -130,24 +130,24 @@ func (call *Call) End(failed bool) {
 	call.mu.Lock()
 	defer call.mu.Unlock()
 	if call.writes {
-		c.wrote(call.seen)
+		c.endWrite(call.seen)
 	}
 	if call.clears && !failed {
-		c.forgetNow(t.now())
+		c.flushNow(t.now())
 	}
 	if call.undeclared != nil {
 		call.endUndeclared(failed)
 	}
 	for _, changed := range call.changes {
 		if p, at := t.partitions[changed.partition], call.at(changed.partition); p != nil && !failed && at.After > at.Before {
-			t.outdate(p, changed.key, c, at.After)
+			t.invalidateOwnWrite(p, changed.key, c, at.After)
 		}
 	}
 	for _, read := range call.reads {
 		key := read.key
 		moved := t.partitionOf([]byte(key)) != read.partition
 		if moved && !failed {
-			c.Tell([]string{name(key)}) // the key moved to another partition in a split
+			c.Invalidate([]string{userKey(key)}) // the key moved to another partition in a split
 		}
 		p := t.partitions[read.partition]
 		if p == nil {
@@ -161,41 +161,41 @@ func (call *Call) End(failed bool) {
 		r := &readers[n]
 		r.reading--
 		if !failed && !moved {
-			r.read(p, key, call.at(read.partition).Seen)
+			r.recordRead(p, key, call.at(read.partition).Seen)
 		}
-		if !r.holds() && r.reading == 0 {
+		if !r.isCached() && r.reading == 0 {
 			readers = slices.Delete(readers, n, n+1)
 		}
-		t.keep(p, key, readers)
+		t.setReaders(p, key, readers)
 	}
 }
 
 // recordRead records that the client cached a value at revision, or invalidates it immediately if it is already stale.
-func (r *reader) read(p *partition, key string, revision uint64) {
+func (r *reader) recordRead(p *partition, key string, revision uint64) {
 	c := r.client
-	isOld := r.changed > revision || r.blind && p.begun && revision < p.begin
+	isOld := r.changed > revision || r.startedEarly && p.started && revision < p.startRevision
 	switch {
 	case isOld && !c.isOwn(p, key, r.changed):
-		r.has = false
-		c.Tell([]string{name(key)})
+		r.cached = false
+		c.Invalidate([]string{userKey(key)})
 	case len(c.prefixes) == 0:
-		if !r.holds() || revision < r.revision {
+		if !r.isCached() || revision < r.revision {
 			r.revision = revision
 		}
-		r.has, r.era = true, c.era
+		r.cached, r.generation = true, c.generation
 	}
 }
 
 // invalidateOwnWrite invalidates a key that the client itself changed. The change is not reported again when it arrives
 // from the partition.
-func (t *Tracker) outdate(p *partition, key string, c *Client, revision uint64) {
+func (t *Tracker) invalidateOwnWrite(p *partition, key string, c *Client, revision uint64) {
 	readers := p.keys[key]
 	n := slices.IndexFunc(readers, func(r reader) bool { return r.client == c })
-	if n < 0 || !readers[n].holds() || readers[n].revision >= revision {
+	if n < 0 || !readers[n].isCached() || readers[n].revision >= revision {
 		return
 	}
-	c.Tell([]string{name(key)})
-	if readers[n].has = false; readers[n].reading == 0 {
-		t.keep(p, key, slices.Delete(readers, n, n+1))
+	c.Invalidate([]string{userKey(key)})
+	if readers[n].cached = false; readers[n].reading == 0 {
+		t.setReaders(p, key, slices.Delete(readers, n, n+1))
 	}
 }

@@ -36,16 +36,16 @@ const Bound = time.Second
 const (
 	// pollWait is how long a leader holds a poll if nothing changes; it may take 0.1 s longer. Two polls plus
 	// pollInterval must stay well below syncTimeout.
-	heldFor = 150 * time.Millisecond
+	pollWait = 150 * time.Millisecond
 	// pollInterval is the delay between a reply with changes and the next poll, which batches the changes of a busy
 	// partition.
-	pause = 5 * time.Millisecond
+	pollInterval = 5 * time.Millisecond
 	// syncTimeout is the maximum age of a partition's last successful poll, and checkInterval is how often that is
 	// checked. Their sum is below Bound.
-	patience  = 800 * time.Millisecond
-	lookEvery = 50 * time.Millisecond
+	syncTimeout   = 800 * time.Millisecond
+	checkInterval = 50 * time.Millisecond
 	// sweepInterval is how often the entries of removed clients are deleted.
-	sweepEvery = 5 * time.Second
+	sweepInterval = 5 * time.Second
 	// DefaultKeys is the default limit on the number of tracked keys.
 	DefaultKeys = 1_000_000
 )

@@ -25,5 +25,5 @@ func (t *Tracker) charge(key string, before, after []reader) {
 
 // isFull reports whether keys must be evicted.
 func (t *Tracker) isFull() bool {
-	return t.most > 0 && t.keys > t.most || t.budget != nil && t.budget.UsedFor(budget.Tracking) > t.budget.Capacity()/4
+	return t.maxKeys > 0 && t.keys > t.maxKeys || t.budget != nil && t.budget.UsedFor(budget.Tracking) > t.budget.Capacity()/4
 }

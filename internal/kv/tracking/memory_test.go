@@ -10,8 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/tracking"
 )
 
-func TestTheTableTakesAQuarterOfTheBudgetAtMost(t *testing.T) {
-	still(t, tracking.Options{}, func(_ *world, tracker *tracking.Tracker, c *cache) {
+func TestTableUsesAtMostQuarterOfBudget(t *testing.T) {
+	withCache(t, tracking.Options{}, func(_ *fakeCluster, tracker *tracking.Tracker, c *cache) {
 		b := budget.New(1, func() uint64 { return 1 })
 		tracker.ChargeTo(b)
 		for i := range 200 {
@@ -19,7 +19,7 @@ func TestTheTableTakesAQuarterOfTheBudgetAtMost(t *testing.T) {
 		}
 		require.InDelta(t, b.Capacity()/4-25_000, b.UsedFor(budget.Tracking), 26_000)
 		require.Len(t, c.values, tracker.Counts().Keys, "the client was told of the others")
-		tracker.SetMost(1)
+		tracker.SetMaxKeys(1)
 		require.InDelta(t, 50_000, b.Used(), 1000)
 	})
 }

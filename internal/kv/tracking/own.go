@@ -7,10 +7,10 @@ import (
 
 // ownWrites identifies the changes that a NOLOOP client made itself. A write's revisions are known only when it
 // completes; until then, a change may be the client's own or another's.
-type own struct {
+type ownWrites struct {
 	writing int // writes in flight
 	spans   []span
-	open    []openChange
+	pending []pendingChange
 }
 
 // span is the range of revisions (after, until] that a call produced in a partition.
@@ -19,14 +19,14 @@ type span struct {
 	after, until uint64
 }
 
-type openChange struct {
+type pendingChange struct {
 	partition uint32
 	key       string // stored name
 	revision  uint64
-	heard     time.Duration
+	received  time.Duration
 }
 
-func (o *own) has(partition uint32, revision uint64) bool {
+func (o *ownWrites) has(partition uint32, revision uint64) bool {
 	return slices.ContainsFunc(o.spans, func(s span) bool { return s.partition == partition && s.after < revision && revision <= s.until })
 }
 
@@ -39,13 +39,13 @@ func (c *Client) isOwn(p *partition, key string, revision uint64) bool {
 		return true
 	}
 	if c.own.writing > 0 {
-		c.own.open = append(c.own.open, openChange{p.number, key, revision, c.tracker.now()})
+		c.own.pending = append(c.own.pending, pendingChange{p.number, key, revision, c.tracker.now()})
 	}
 	return c.own.writing > 0
 }
 
 // endWrite records the revisions of a completed write.
-func (c *Client) wrote(calls []seen) {
+func (c *Client) endWrite(calls []partitionRevisions) {
 	o := &c.own
 	o.spans = slices.DeleteFunc(o.spans, func(s span) bool {
 		p := c.tracker.partitions[s.partition]
@@ -55,24 +55,24 @@ func (c *Client) wrote(calls []seen) {
 		o.spans = append(o.spans, span{s.partition, s.Before, s.After})
 	}
 	if o.writing--; o.writing == 0 {
-		c.tellOpen()
+		c.flushPending()
 	}
 }
 
 // flushPending sends the postponed invalidations for changes that other clients made.
-func (c *Client) tellOpen() {
-	open := c.own.open
-	c.own.open = nil
+func (c *Client) flushPending() {
+	open := c.own.pending
+	c.own.pending = nil
 	for _, change := range open {
 		if !c.own.has(change.partition, change.revision) {
-			c.Tell([]string{name(change.key)})
+			c.Invalidate([]string{userKey(change.key)})
 		}
 	}
 }
 
 // flushOverdue sends the postponed invalidations if a slow write has delayed them for too long.
-func (c *Client) tellOverdue(now time.Duration) {
-	if open := c.own.open; len(open) > 0 && now-open[0].heard > patience/2 {
-		c.tellOpen()
+func (c *Client) flushOverdue(now time.Duration) {
+	if open := c.own.pending; len(open) > 0 && now-open[0].received > syncTimeout/2 {
+		c.flushPending()
 	}
 }

@@ -17,37 +17,39 @@ type partition struct {
 	number uint32
 	keys   map[string][]reader
 	// All changes from startRevision up to position have been received. Both are unknown until started is set.
-	position, begin uint64
-	begun           bool
+	position, startRevision uint64
+	started                 bool
 	// All writes acknowledged before syncedAt have been received. flushedAt is when clients were last told to flush
 	// because changes may have been missed.
-	proven, lost time.Duration
-	needed       time.Duration // when a client last needed this partition
-	recent       recentChanges
+	syncedAt, flushedAt time.Duration
+	lastUsed            time.Duration // when a client last needed this partition
+	recent              recentChanges
 }
 
 // reader is a client that has read a key, or is about to.
 type reader struct {
-	client *Client
-	era    uint32
+	client     *Client
+	generation uint32
 	// cached is set if the client may have a value, which it read at revision.
-	has      bool
+	cached   bool
 	revision uint64
 	// reading is the number of reads in flight, and changed is the newest change received since the first of them
 	// started.
 	reading int
 	changed uint64
 	// startedEarly is set if one of those reads started before the partition's startRevision was known.
-	blind bool
+	startedEarly bool
 }
 
 // unknown is the revision used for changes that may have been missed.
 const unknown = math.MaxUint64
 
-func (r *reader) holds() bool { return r.has && r.era == r.client.era && !r.client.left }
+func (r *reader) isCached() bool {
+	return r.cached && r.generation == r.client.generation && !r.client.removed
+}
 
 // setReaders stores the readers of a key, and deletes the key if there are none.
-func (t *Tracker) keep(p *partition, key string, readers []reader) {
+func (t *Tracker) setReaders(p *partition, key string, readers []reader) {
 	before, was := p.keys[key]
 	t.charge(key, before, readers)
 	switch {
@@ -63,9 +65,9 @@ func (t *Tracker) keep(p *partition, key string, readers []reader) {
 }
 
 // applyChange sends invalidations to the readers of a changed key, and removes those that no longer need tracking.
-func (t *Tracker) change(p *partition, key string, revision uint64) {
-	readers, there := p.keys[key]
-	if !there {
+func (t *Tracker) applyChange(p *partition, key string, revision uint64) {
+	readers, ok := p.keys[key]
+	if !ok {
 		return
 	}
 	kept := readers[:0]
@@ -73,62 +75,62 @@ func (t *Tracker) change(p *partition, key string, revision uint64) {
 		if r.reading > 0 {
 			r.changed = max(r.changed, revision)
 		}
-		if r.holds() && revision > r.revision {
+		if r.isCached() && revision > r.revision {
 			if r.client.isOwn(p, key, revision) {
 				r.revision = revision
 			} else {
-				r.has = false
-				r.client.Tell([]string{name(key)})
+				r.cached = false
+				r.client.Invalidate([]string{userKey(key)})
 			}
 		}
-		if !r.client.left && (r.holds() || r.reading > 0) {
+		if !r.client.removed && (r.isCached() || r.reading > 0) {
 			kept = append(kept, r)
 		}
 	}
-	t.keep(p, key, kept)
+	t.setReaders(p, key, kept)
 }
 
 // userKey converts a stored key name to the name that clients see.
-func name(stored string) string {
-	_, n := ring.Named([]byte(stored))
+func userKey(stored string) string {
+	_, n := ring.ParseStoredKey([]byte(stored))
 	return string(n)
 }
 
 // invalidateAll flushes the cache of every client that may hold a value of p from before revision.
-func (t *Tracker) lose(p *partition, revision uint64) {
+func (t *Tracker) invalidateAll(p *partition, revision uint64) {
 	now := t.now()
 	if revision == unknown {
-		p.lost = now
+		p.flushedAt = now
 	}
-	losers := map[*Client]bool{}
+	affected := map[*Client]bool{}
 	for key, readers := range p.keys {
 		kept := readers[:0]
 		for _, r := range readers {
-			if r.holds() && r.revision < revision {
-				losers[r.client] = true
-				r.has = false
+			if r.isCached() && r.revision < revision {
+				affected[r.client] = true
+				r.cached = false
 			}
 			r.changed = max(r.changed, revision)
-			if r.holds() || r.reading > 0 && !r.client.left {
+			if r.isCached() || r.reading > 0 && !r.client.removed {
 				kept = append(kept, r)
 			}
 		}
-		t.keep(p, key, kept)
+		t.setReaders(p, key, kept)
 	}
 	for c := range t.clients {
-		if losers[c] || len(c.prefixes) > 0 && revision > c.since[p.number] {
-			c.forgetAll(now)
+		if affected[c] || len(c.prefixes) > 0 && revision > c.since[p.number] {
+			c.requestFlush(now)
 		}
 	}
 }
 
 // notifyPrefixes sends one atomic group of changes to the broadcast-mode clients with matching prefixes.
-func (t *Tracker) tellPrefixes(p *partition, changes []store.Change) {
+func (t *Tracker) notifyPrefixes(p *partition, changes []store.Change) {
 	for prefix, clients := range t.prefixes {
 		var keys []string
 		revisions := map[string]uint64{} // latest revision of each key
 		for i := range changes {
-			_, key := ring.Named(changes[i].Key)
+			_, key := ring.ParseStoredKey(changes[i].Key)
 			if changes[i].Kind == store.ChangeClear || !strings.HasPrefix(string(key), prefix) {
 				continue
 			}
@@ -145,87 +147,87 @@ func (t *Tracker) tellPrefixes(p *partition, changes []store.Change) {
 				})
 			}
 			if len(told) > 0 {
-				c.Tell(told)
+				c.Invalidate(told)
 			}
 		}
 	}
 }
 
 // applyChanges processes the changes in a poll reply.
-func (t *Tracker) take(p *partition, answer *operations.Changes, sent time.Duration) {
-	if !p.begun {
-		p.begun, p.begin = true, answer.Revision
-		t.doubt(p)
+func (t *Tracker) applyChanges(p *partition, answer *operations.Changes, sent time.Duration) {
+	if !p.started {
+		p.started, p.startRevision = true, answer.Revision
+		t.invalidateBeforeStart(p)
 	}
 	for i := range answer.Changes {
 		p.recent.add(&answer.Changes[i], t.scripts > 0)
 		if c := &answer.Changes[i]; c.Kind == store.ChangeClear {
-			t.lose(p, c.Revision)
+			t.invalidateAll(p, c.Revision)
 		} else {
-			t.change(p, string(c.Key), c.Revision)
+			t.applyChange(p, string(c.Key), c.Revision)
 		}
 	}
-	for together := answer.Changes; len(together) > 0 && len(t.prefixes) > 0; {
+	for group := answer.Changes; len(group) > 0 && len(t.prefixes) > 0; {
 		n := 1
-		for n < len(together) && !together[n].First {
+		for n < len(group) && !group[n].First {
 			n++
 		}
-		t.tellPrefixes(p, together[:n])
-		together = together[n:]
+		t.notifyPrefixes(p, group[:n])
+		group = group[n:]
 	}
-	p.position, p.proven = answer.Revision, sent
+	p.position, p.syncedAt = answer.Revision, sent
 }
 
 // invalidateBeforeStart invalidates the keys that were read before the partition's startRevision. The reads of
 // broadcast-mode clients are unknown, so their caches are flushed.
-func (t *Tracker) doubt(p *partition) {
+func (t *Tracker) invalidateBeforeStart(p *partition) {
 	for _, clients := range t.prefixes {
 		for _, c := range clients {
-			if c.since[p.number] < p.begin {
-				c.forgetAll(t.now())
+			if c.since[p.number] < p.startRevision {
+				c.requestFlush(t.now())
 			}
 		}
 	}
 	for key, readers := range p.keys {
 		kept := readers[:0]
 		for _, r := range readers {
-			if r.holds() && r.revision < p.begin {
-				r.has = false
-				r.client.Tell([]string{name(key)})
+			if r.isCached() && r.revision < p.startRevision {
+				r.cached = false
+				r.client.Invalidate([]string{userKey(key)})
 			}
-			if r.holds() || r.reading > 0 {
+			if r.isCached() || r.reading > 0 {
 				kept = append(kept, r)
 			}
 		}
-		t.keep(p, key, kept)
+		t.setReaders(p, key, kept)
 	}
 }
 
 // evict invalidates and removes arbitrary keys until the table is within its limits.
-func (t *Tracker) makeRoom() {
-	for t.isFull() && t.dropOne() {
+func (t *Tracker) evict() {
+	for t.isFull() && t.evictOne() {
 	}
 }
 
 // maxEvictionTries bounds the search for a key without reads in flight.
-const triesToDrop = 16
+const maxEvictionTries = 16
 
-func (t *Tracker) dropOne() bool {
-	tries := triesToDrop
+func (t *Tracker) evictOne() bool {
+	tries := maxEvictionTries
 	for _, p := range t.partitions {
 		for key, readers := range p.keys {
 			if tries--; tries < 0 {
 				return false
 			}
-			if slices.ContainsFunc(readers, func(r reader) bool { return r.reading > 0 && !r.client.left }) {
+			if slices.ContainsFunc(readers, func(r reader) bool { return r.reading > 0 && !r.client.removed }) {
 				continue
 			}
 			for _, r := range readers {
-				if r.holds() && !r.client.left {
-					r.client.Tell([]string{name(key)})
+				if r.isCached() && !r.client.removed {
+					r.client.Invalidate([]string{userKey(key)})
 				}
 			}
-			t.keep(p, key, nil)
+			t.setReaders(p, key, nil)
 			return true
 		}
 	}

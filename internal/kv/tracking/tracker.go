@@ -16,7 +16,7 @@ type Source interface {
 	// Submit executes calls; see resp.Backend.
 	Submit(calls []*command.Call)
 	// Division returns the assignment of slots to partitions, or nil before the node has joined a cluster.
-	Division() *ring.Division
+	Division() *ring.SlotMap
 	// Reached returns a lower bound on a partition's revision, or 0 if none is known.
 	Reached(partition uint32) uint64
 }
@@ -32,12 +32,12 @@ type Tracker struct {
 	prefixes   map[string][]*Client // clients in broadcast mode
 	partitions map[uint32]*partition
 	keys       int // tracked keys in all partitions
-	most       int // 0 means no limit
+	maxKeys    int // 0 means no limit
 	scripts    int // running calls that may read undeclared keys
-	left       bool
+	needsSweep bool
 	sweptAt    time.Duration
-	looks      bool // checkLoop is running
-	division   *ring.Division
+	checking   bool // checkLoop is running
+	division   *ring.SlotMap
 	owners     *[ring.Slots]uint16 // partition of each slot in division
 	followed   int                 // number of partitions at the last check
 }
@@ -45,7 +45,7 @@ type Tracker struct {
 // New returns a Tracker, which is idle while it has no clients.
 func New(source Source) *Tracker {
 	return &Tracker{
-		source: source, start: time.Now(), most: DefaultKeys,
+		source: source, start: time.Now(), maxKeys: DefaultKeys,
 		clients: map[*Client]struct{}{}, prefixes: map[string][]*Client{}, partitions: map[uint32]*partition{},
 	}
 }
@@ -59,7 +59,7 @@ type Options struct {
 	NoLoop bool
 	// Invalidate tells the client to drop keys from its cache, or all keys if keys is nil. It may be called on any
 	// goroutine and must not block.
-	Tell func(keys []string)
+	Invalidate func(keys []string)
 }
 
 // Client is a connection with tracking enabled.
@@ -69,13 +69,13 @@ type Client struct {
 
 	// Guarded by the tracker's lock.
 
-	left     bool
-	prefixes []string          // broadcast mode: all matching keys are reported, and reads are not kept
-	since    map[uint32]uint64 // per partition, changes up to this revision predate the subscription
-	era      uint32            // incremented by each flush, which obsoletes earlier table entries
-	cleared  time.Duration     // time of the last flush
-	owed     bool              // a rate-limited flush is pending
-	own      own
+	removed    bool
+	prefixes   []string          // broadcast mode: all matching keys are reported, and reads are not kept
+	since      map[uint32]uint64 // per partition, changes up to this revision predate the subscription
+	generation uint32            // incremented by each flush, which obsoletes earlier table entries
+	cleared    time.Duration     // time of the last flush
+	flushDue   bool              // a rate-limited flush is pending
+	own        ownWrites
 }
 
 // Add registers a new client.
@@ -84,9 +84,9 @@ func (t *Tracker) Add(o Options) *Client {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.clients[c] = struct{}{}
-	if !t.looks {
-		t.looks = true
-		go t.look()
+	if !t.checking {
+		t.checking = true
+		go t.checkLoop()
 	}
 	return c
 }
@@ -98,12 +98,12 @@ func (c *Client) Listen(prefixes []string) {
 	now := &Call{}
 	spec, args := operations.CountKeys()
 	call := command.NewCall(spec, args, 2)
-	call.Witness, call.Deadline = now, time.Now().Add(answerTime)
+	call.Observer, call.Deadline = now, time.Now().Add(replyTimeout)
 	t.source.Submit([]*command.Call{call})
 	call.Wait()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c.left {
+	if c.removed {
 		return
 	}
 	// For partitions that did not reply, the client may also be notified of earlier changes.
@@ -118,11 +118,11 @@ func (c *Client) Listen(prefixes []string) {
 			c.since[s.partition] = s.After
 		}
 	}
-	c.hear(prefixes)
+	c.setPrefixes(prefixes)
 }
 
 // setPrefixes replaces the client's broadcast prefixes.
-func (c *Client) hear(prefixes []string) {
+func (c *Client) setPrefixes(prefixes []string) {
 	t := c.tracker
 	for _, prefix := range c.prefixes {
 		others := slices.DeleteFunc(t.prefixes[prefix], func(o *Client) bool { return o == c })
@@ -137,7 +137,7 @@ func (c *Client) hear(prefixes []string) {
 }
 
 // SetOptions replaces the client's options. Keys that it has read stay tracked.
-func (c *Client) Change(o Options) {
+func (c *Client) SetOptions(o Options) {
 	c.tracker.mu.Lock()
 	defer c.tracker.mu.Unlock()
 	c.Options = o
@@ -148,10 +148,10 @@ func (c *Client) Remove() {
 	t := c.tracker
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c.left, t.left = true, true
+	c.removed, t.needsSweep = true, true
 	delete(t.clients, c)
-	c.hear(nil)
-	c.Options = Options{Tell: func([]string) {}} // calls may still be in flight
+	c.setPrefixes(nil)
+	c.Options = Options{Invalidate: func([]string) {}} // calls may still be in flight
 	if len(t.clients) == 0 {
 		t.sweep()
 	}
@@ -159,34 +159,34 @@ func (c *Client) Remove() {
 
 // requestFlush tells the client to flush its cache, now or at a later check. Flushes are rate-limited because deleting
 // all keys triggers one per partition.
-func (c *Client) forgetAll(now time.Duration) {
-	if c.owed = now-c.cleared < lookEvery; !c.owed {
-		c.forgetNow(now)
+func (c *Client) requestFlush(now time.Duration) {
+	if c.flushDue = now-c.cleared < checkInterval; !c.flushDue {
+		c.flushNow(now)
 	}
 }
 
-func (c *Client) forgetNow(now time.Duration) {
-	c.cleared, c.owed = now, false
-	c.era++
-	c.Tell(nil)
+func (c *Client) flushNow(now time.Duration) {
+	c.cleared, c.flushDue = now, false
+	c.generation++
+	c.Invalidate(nil)
 }
 
 // SetMaxKeys sets the limit on tracked keys; 0 means no limit.
-func (t *Tracker) SetMost(keys int) {
+func (t *Tracker) SetMaxKeys(keys int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.most = keys
-	t.makeRoom()
+	t.maxKeys = keys
+	t.evict()
 }
 
 // Counts holds a tracker's statistics.
-type Counts struct{ Clients, Keys, Items, Prefixes, Most int }
+type Counts struct{ Clients, Keys, Items, Prefixes, MaxKeys int }
 
 // Counts returns the current statistics. An item is a pair of a key and a client.
 func (t *Tracker) Counts() Counts {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c := Counts{Clients: len(t.clients), Keys: t.keys, Prefixes: len(t.prefixes), Most: t.most}
+	c := Counts{Clients: len(t.clients), Keys: t.keys, Prefixes: len(t.prefixes), MaxKeys: t.maxKeys}
 	for _, p := range t.partitions {
 		for _, readers := range p.keys {
 			c.Items += len(readers)
@@ -196,45 +196,45 @@ func (t *Tracker) Counts() Counts {
 }
 
 // checkLoop periodically flushes caches that may be stale. It exits when the last client is removed.
-func (t *Tracker) look() {
-	ticker := time.NewTicker(lookEvery)
+func (t *Tracker) checkLoop() {
+	ticker := time.NewTicker(checkInterval)
 	defer ticker.Stop()
 	for range ticker.C {
-		if !t.lookOnce() {
+		if !t.check() {
 			return
 		}
 	}
 }
 
-func (t *Tracker) lookOnce() bool {
+func (t *Tracker) check() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := t.now()
-	t.noteSplits(now)
+	t.checkSplits(now)
 	for _, p := range t.partitions {
-		if now-max(p.proven, p.lost) > patience {
-			t.lose(p, unknown)
+		if now-max(p.syncedAt, p.flushedAt) > syncTimeout {
+			t.invalidateAll(p, unknown)
 		}
 	}
 	for c := range t.clients {
-		if c.owed {
-			c.forgetAll(now)
+		if c.flushDue {
+			c.requestFlush(now)
 		}
-		c.tellOverdue(now)
+		c.flushOverdue(now)
 	}
-	if t.left && now-t.sweptAt > sweepEvery {
+	if t.needsSweep && now-t.sweptAt > sweepInterval {
 		t.sweep()
 	}
-	t.looks = len(t.clients) > 0
-	return t.looks
+	t.checking = len(t.clients) > 0
+	return t.checking
 }
 
 // sweep deletes the table entries of removed clients.
 func (t *Tracker) sweep() {
-	t.left, t.sweptAt = false, t.now()
+	t.needsSweep, t.sweptAt = false, t.now()
 	for _, p := range t.partitions {
 		for key, readers := range p.keys {
-			t.keep(p, key, slices.DeleteFunc(readers, func(r reader) bool { return r.client.left }))
+			t.setReaders(p, key, slices.DeleteFunc(readers, func(r reader) bool { return r.client.removed }))
 		}
 	}
 }
@@ -251,14 +251,14 @@ func (t *Tracker) partitionOf(key []byte) uint32 {
 }
 
 // checkSplits flushes all caches after a split, because some cached keys now change in another partition.
-func (t *Tracker) noteSplits(now time.Duration) {
+func (t *Tracker) checkSplits(now time.Duration) {
 	d := t.source.Division()
 	if d == nil || d.Partitions() == t.followed {
 		return
 	}
 	if t.followed != 0 {
 		for c := range t.clients {
-			c.forgetAll(now)
+			c.requestFlush(now)
 		}
 	}
 	t.followed = d.Partitions()

@@ -19,14 +19,14 @@ import (
 
 // fakeCluster is a single-partition cluster in which some clients write while others cache what they read. Requests
 // have random delays.
-type world struct {
-	mu      sync.Mutex
-	context *command.Context // this and the following fields are guarded by mu
-	random  *rand.Rand
-	changed chan struct{} // closed by the next write
-	cut     bool          // polls for changes time out
-	values  map[string]int
-	acked   map[string][]ack
+type fakeCluster struct {
+	mu          sync.Mutex
+	context     *command.Context // this and the following fields are guarded by mu
+	random      *rand.Rand
+	changed     chan struct{} // closed by the next write
+	unreachable bool          // polls for changes time out
+	values      map[string]int
+	acked       map[string][]ack
 
 	split atomic.Bool // report two partitions
 }
@@ -36,8 +36,8 @@ type ack struct {
 	at    time.Time
 }
 
-func newWorld(seed uint64) *world {
-	w := &world{
+func newFakeCluster(seed uint64) *fakeCluster {
+	w := &fakeCluster{
 		context: catalogtest.NewContext(), random: rand.New(rand.NewPCG(seed, 0)), changed: make(chan struct{}),
 		values: map[string]int{}, acked: map[string][]ack{},
 	}
@@ -46,28 +46,28 @@ func newWorld(seed uint64) *world {
 }
 
 // sleep sleeps for a random duration below limit.
-func (w *world) pass(most time.Duration) {
+func (w *fakeCluster) sleep(limit time.Duration) {
 	w.mu.Lock()
-	d := time.Duration(w.random.Int64N(int64(most)))
+	d := time.Duration(w.random.Int64N(int64(limit)))
 	w.mu.Unlock()
 	time.Sleep(d)
 }
 
 // chance returns false once in n calls on average.
-func (w *world) chance(n int) bool {
+func (w *fakeCluster) chance(n int) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.random.IntN(n) > 0
 }
 
-func (w *world) Division() *ring.Division {
+func (w *fakeCluster) Division() *ring.SlotMap {
 	if w.split.Load() {
-		return twoParts
+		return twoPartitionDivision
 	}
-	return oneDivision
+	return onePartitionDivision
 }
 
-var oneDivision, twoParts = ring.Divide(1, nil), ring.Divide(2, nil)
+var onePartitionDivision, twoPartitionDivision = ring.NewSlotMap(1, nil), ring.NewSlotMap(2, nil)
 
 // unchanged returns the revisions of a read.
 func unchanged(revision uint64) command.Revisions {
@@ -75,7 +75,7 @@ func unchanged(revision uint64) command.Revisions {
 }
 
 // Reached implements tracking.Source like a node whose replica lags or is missing.
-func (w *world) Reached(uint32) uint64 {
+func (w *fakeCluster) Reached(uint32) uint64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.random.IntN(2) == 0 {
@@ -85,29 +85,29 @@ func (w *world) Reached(uint32) uint64 {
 }
 
 // Submit implements tracking.Source for the tracker's own requests.
-func (w *world) Submit(calls []*command.Call) {
+func (w *fakeCluster) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		go func() {
-			w.pass(3 * time.Millisecond)
+			w.sleep(3 * time.Millisecond)
 			w.answer(c)
-			w.pass(20 * time.Millisecond)
+			w.sleep(20 * time.Millisecond)
 			c.Finish()
 		}()
 	}
 }
 
-func (w *world) answer(c *command.Call) {
+func (w *fakeCluster) answer(c *command.Call) {
 	if c.Spec.Wait == nil {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		c.Run(w.context)
-		c.Witness.Executed(0, unchanged(w.context.Store.Revision()))
+		c.Observer.Executed(0, unchanged(w.context.Store.Revision()))
 		return
 	}
 	for end := time.Now().Add(c.Spec.Wait(c.Args)); ; {
 		w.mu.Lock()
 		changed := w.changed
-		if w.cut {
+		if w.unreachable {
 			w.mu.Unlock()
 			time.Sleep(time.Until(c.Deadline))
 			c.Out.Error(command.ClusterDown + " nobody leads")
@@ -118,7 +118,7 @@ func (w *world) answer(c *command.Call) {
 		if !time.Now().Before(end) {
 			return
 		}
-		if _, waits := c.Spec.Held.GoOn(c); !waits {
+		if _, waits := c.Spec.LongPoll.Continue(c); !waits {
 			return
 		}
 		select {
@@ -128,7 +128,7 @@ func (w *world) answer(c *command.Call) {
 	}
 }
 
-func (w *world) write(t *testing.T, key string) {
+func (w *fakeCluster) write(t *testing.T, key string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.values[key]++
@@ -141,18 +141,18 @@ func (w *world) write(t *testing.T, key string) {
 
 // cache is a client-side cache that obeys invalidations.
 type cache struct {
-	world  *world
+	world  *fakeCluster
 	client *tracking.Client
 
-	mu     sync.Mutex
-	values map[string]int // guarded by mu
-	told   int            // guarded by mu
+	mu            sync.Mutex
+	values        map[string]int // guarded by mu
+	invalidations int            // guarded by mu
 }
 
-func (c *cache) forget(keys []string) {
+func (c *cache) invalidate(keys []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.told++
+	c.invalidations++
 	if keys == nil {
 		clear(c.values)
 	}
@@ -171,7 +171,7 @@ func (c *cache) read(key string) {
 	}
 	call := c.client.Begin([][]byte{[]byte(key)}, false)
 	w := c.world
-	w.pass(30 * time.Millisecond)
+	w.sleep(30 * time.Millisecond)
 	w.mu.Lock()
 	value, revision := w.values[key], w.context.Store.Revision()
 	knows := w.random.IntN(4) > 0 // older versions do not report the revision
@@ -179,7 +179,7 @@ func (c *cache) read(key string) {
 	if knows {
 		call.Executed(0, unchanged(revision))
 	}
-	w.pass(30 * time.Millisecond)
+	w.sleep(30 * time.Millisecond)
 	c.mu.Lock()
 	c.values[key] = value
 	c.mu.Unlock()
@@ -187,7 +187,7 @@ func (c *cache) read(key string) {
 }
 
 // staleValue describes a cached value that has been stale for longer than the bound, or returns "".
-func (c *cache) tooOld() string {
+func (c *cache) staleValue() string {
 	c.world.mu.Lock()
 	defer c.world.mu.Unlock()
 	c.mu.Lock()
@@ -202,19 +202,19 @@ func (c *cache) tooOld() string {
 	return ""
 }
 
-func TestNobodyKeepsAnOldValueLongerThanTheBound(t *testing.T) {
+func TestStalenessIsBounded(t *testing.T) {
 	for seed := range uint64(10) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { cacheInATurbulentWorld(t, seed) })
+			synctest.Test(t, func(t *testing.T) { runRandomizedCaching(t, seed) })
 		})
 	}
 }
 
-func cacheInATurbulentWorld(t *testing.T, seed uint64) {
-	w := newWorld(seed)
+func runRandomizedCaching(t *testing.T, seed uint64) {
+	w := newFakeCluster(seed)
 	tracker := tracking.New(w)
 	if seed%3 == 0 {
-		tracker.SetMost(4)
+		tracker.SetMaxKeys(4)
 	}
 	key := func() string {
 		w.mu.Lock()
@@ -227,14 +227,14 @@ func cacheInATurbulentWorld(t *testing.T, seed uint64) {
 		all.Go(func() {
 			for time.Now().Before(end) {
 				do()
-				w.pass(pause)
+				w.sleep(pause)
 			}
 		})
 	}
 	var caches []*cache
 	for i := range 4 {
 		c := &cache{world: w, values: map[string]int{}}
-		o := tracking.Options{Tell: c.forget}
+		o := tracking.Options{Invalidate: c.invalidate}
 		c.client = tracker.Add(o)
 		if i == 0 {
 			c.client.Listen([]string{"key"})
@@ -242,16 +242,16 @@ func cacheInATurbulentWorld(t *testing.T, seed uint64) {
 		caches = append(caches, c)
 		repeat(40*time.Millisecond, func() { c.read(key()) })
 		repeat(40*time.Millisecond, func() { c.read(key()) }) // two concurrent readers
-		repeat(10*time.Millisecond, func() { require.Empty(t, c.tooOld()) })
+		repeat(10*time.Millisecond, func() { require.Empty(t, c.staleValue()) })
 	}
 	repeat(time.Second, func() {
-		for k := key(); w.chance(4); w.pass(100 * time.Millisecond) { // while readers cache it again
+		for k := key(); w.chance(4); w.sleep(100 * time.Millisecond) { // while readers cache it again
 			w.write(t, k)
 		}
 	})
 	repeat(10*time.Second, func() {
 		w.mu.Lock()
-		w.cut = !w.cut
+		w.unreachable = !w.unreachable
 		w.mu.Unlock()
 	})
 	if seed%2 == 0 {
@@ -263,7 +263,7 @@ func cacheInATurbulentWorld(t *testing.T, seed uint64) {
 	}
 	all.Wait()
 	for _, c := range caches {
-		require.Positive(t, c.told)
+		require.Positive(t, c.invalidations)
 		c.client.Remove()
 	}
 	require.Zero(t, tracker.Counts().Keys)
@@ -271,13 +271,13 @@ func cacheInATurbulentWorld(t *testing.T, seed uint64) {
 }
 
 // withCache runs test with one cache on a healthy cluster.
-func still(t *testing.T, o tracking.Options, test func(*world, *tracking.Tracker, *cache)) {
+func withCache(t *testing.T, o tracking.Options, test func(*fakeCluster, *tracking.Tracker, *cache)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := newWorld(1)
+		w := newFakeCluster(1)
 		w.write(t, "a")
 		tracker := tracking.New(w)
 		c := &cache{world: w, values: map[string]int{}}
-		o.Tell = c.forget
+		o.Invalidate = c.invalidate
 		c.client = tracker.Add(o)
 		test(w, tracker, c)
 		c.client.Remove()
@@ -285,47 +285,47 @@ func still(t *testing.T, o tracking.Options, test func(*world, *tracking.Tracker
 	})
 }
 
-func TestWhoReadsIsToldOncePerChangeAndNotWithoutOne(t *testing.T) {
-	still(t, tracking.Options{}, func(w *world, _ *tracking.Tracker, c *cache) {
+func TestOneInvalidationPerCachedRead(t *testing.T) {
+	withCache(t, tracking.Options{}, func(w *fakeCluster, _ *tracking.Tracker, c *cache) {
 		for n := range 20 {
-			for c.read("a"); c.told > n; { // its state is uncertain until the first poll returns
+			for c.read("a"); c.invalidations > n; { // its state is uncertain until the first poll returns
 				t.Fatal("nothing has changed since the read")
 			}
 			time.Sleep(3 * time.Second)
-			require.Equal(t, n, c.told)
+			require.Equal(t, n, c.invalidations)
 			w.write(t, "a")
 			w.write(t, "b")
 			time.Sleep(100 * time.Millisecond)
-			require.Equal(t, n+1, c.told)
+			require.Equal(t, n+1, c.invalidations)
 			w.write(t, "a")
 			time.Sleep(100 * time.Millisecond)
-			require.Equal(t, n+1, c.told, "it has not read the key again")
+			require.Equal(t, n+1, c.invalidations, "it has not read the key again")
 		}
 	})
 }
 
-func TestWritesAreToldOneByOne(t *testing.T) {
-	still(t, tracking.Options{}, func(w *world, _ *tracking.Tracker, c *cache) {
+func TestBroadcastReportsWritesSeparately(t *testing.T) {
+	withCache(t, tracking.Options{}, func(w *fakeCluster, _ *tracking.Tracker, c *cache) {
 		c.client.Listen([]string{""})
 		time.Sleep(100 * time.Millisecond)
 		for _, key := range []string{"a", "b", "c"} { // all arrive in one poll reply
 			w.write(t, key)
 		}
 		time.Sleep(100 * time.Millisecond)
-		require.Equal(t, 3, c.told)
+		require.Equal(t, 3, c.invalidations)
 	})
 }
 
-func TestWhoHasLeftIsToldNothing(t *testing.T) {
-	still(t, tracking.Options{}, func(w *world, tracker *tracking.Tracker, c *cache) {
-		other := tracker.Add(tracking.Options{Tell: c.forget}) // keeps the partition followed
+func TestRemovedClientGetsNoInvalidations(t *testing.T) {
+	withCache(t, tracking.Options{}, func(w *fakeCluster, tracker *tracking.Tracker, c *cache) {
+		other := tracker.Add(tracking.Options{Invalidate: c.invalidate}) // keeps the partition followed
 		c.read("a")
 		call := c.client.Begin([][]byte{[]byte("a")}, false)
 		c.client.Remove()
 		w.write(t, "a")
 		time.Sleep(100 * time.Millisecond)
 		call.End(false)
-		require.Zero(t, c.told)
+		require.Zero(t, c.invalidations)
 		time.Sleep(10 * time.Second)
 		require.Zero(t, tracker.Counts().Keys)
 		other.Remove()
@@ -333,9 +333,9 @@ func TestWhoHasLeftIsToldNothing(t *testing.T) {
 }
 
 // A key that moves in a split must be invalidated, because its old partition no longer reports its changes.
-func TestWhatIsReadWhileItsPartitionIsSplitIsNotKept(t *testing.T) {
-	owners := ring.Owners(twoParts.Ranges)
-	still(t, tracking.Options{}, func(w *world, _ *tracking.Tracker, c *cache) {
+func TestKeyReadDuringSplitIsInvalidated(t *testing.T) {
+	owners := ring.Owners(twoPartitionDivision.Ranges)
+	withCache(t, tracking.Options{}, func(w *fakeCluster, _ *tracking.Tracker, c *cache) {
 		for i := range 20 {
 			key := fmt.Sprint(i)
 			call := c.client.Begin([][]byte{[]byte(key)}, false)
@@ -349,21 +349,21 @@ func TestWhatIsReadWhileItsPartitionIsSplitIsNotKept(t *testing.T) {
 	})
 }
 
-func TestKeysBeyondTheLimitAreToldEarly(t *testing.T) {
-	still(t, tracking.Options{}, func(_ *world, tracker *tracking.Tracker, c *cache) {
+func TestEvictedKeysAreInvalidated(t *testing.T) {
+	withCache(t, tracking.Options{}, func(_ *fakeCluster, tracker *tracking.Tracker, c *cache) {
 		for i := range 100 {
 			c.read(fmt.Sprint(i))
 		}
-		told := c.told
-		tracker.SetMost(10)
-		require.Equal(t, 90, c.told-told)
+		told := c.invalidations
+		tracker.SetMaxKeys(10)
+		require.Equal(t, 90, c.invalidations-told)
 		require.Len(t, c.values, 10)
 		require.Equal(t, 10, tracker.Counts().Keys)
 	})
 }
 
-func TestOwnChangesAreToldBeforeAnythingElse(t *testing.T) {
-	still(t, tracking.Options{}, func(w *world, _ *tracking.Tracker, c *cache) {
+func TestOwnWritesAreInvalidatedImmediately(t *testing.T) {
+	withCache(t, tracking.Options{}, func(w *fakeCluster, _ *tracking.Tracker, c *cache) {
 		for n := range 20 {
 			c.read("own")
 			call := c.client.Begin(nil, true)
@@ -372,50 +372,50 @@ func TestOwnChangesAreToldBeforeAnythingElse(t *testing.T) {
 			w.write(t, "own")
 			call.Executed(0, command.Revisions{Before: before, Seen: before + 1, After: before + 1})
 			call.End(false)
-			require.Equal(t, n+1, c.told)
+			require.Equal(t, n+1, c.invalidations)
 			require.Empty(t, c.values)
-			w.pass(30 * time.Millisecond)
+			w.sleep(30 * time.Millisecond)
 		}
 		time.Sleep(100 * time.Millisecond)
-		require.Equal(t, 20, c.told, "once each")
+		require.Equal(t, 20, c.invalidations, "once each")
 
 		c.read("own")
 		call := c.client.Begin(nil, true)
 		call.Change([][]byte{[]byte("own")})
 		call.Executed(0, unchanged(w.context.Store.Revision()))
 		call.End(false)
-		require.Equal(t, 20, c.told, "it has changed nothing")
+		require.Equal(t, 20, c.invalidations, "it has changed nothing")
 
 		for n := range 3 { // consecutive flushes are not rate-limited
 			c.read("own")
 			call = c.client.Begin(nil, true)
 			call.Clear()
 			call.End(false)
-			require.Equal(t, 21+n, c.told)
+			require.Equal(t, 21+n, c.invalidations)
 			require.Empty(t, c.values)
 		}
 	})
 }
 
-func TestOwnChangesAreNotToldWithNoLoop(t *testing.T) {
-	still(t, tracking.Options{NoLoop: true}, func(w *world, _ *tracking.Tracker, c *cache) {
+func TestNoLoopSuppressesOwnWrites(t *testing.T) {
+	withCache(t, tracking.Options{NoLoop: true}, func(w *fakeCluster, _ *tracking.Tracker, c *cache) {
 		c.client.Listen([]string{""})
 		for range 50 {
 			call := c.client.Begin(nil, true)
 			before := w.context.Store.Revision()
-			w.pass(30 * time.Millisecond)
+			w.sleep(30 * time.Millisecond)
 			w.write(t, "own")
 			call.Executed(0, command.Revisions{Before: before, Seen: before + 1, After: before + 1})
-			w.pass(30 * time.Millisecond)
+			w.sleep(30 * time.Millisecond)
 			call.End(false)
-			w.pass(30 * time.Millisecond)
+			w.sleep(30 * time.Millisecond)
 		}
 		time.Sleep(100 * time.Millisecond)
-		require.Zero(t, c.told)
+		require.Zero(t, c.invalidations)
 		call := c.client.Begin(nil, true)
 		w.write(t, "of another")
 		time.Sleep(2 * time.Second) // longer than an invalidation may be postponed for this write
-		require.Equal(t, 1, c.told)
+		require.Equal(t, 1, c.invalidations)
 		call.End(true)
 	})
 }

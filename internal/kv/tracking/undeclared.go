@@ -37,7 +37,7 @@ func (r *recentChanges) add(c *store.Change, needed bool) {
 // undeclared is the state of a call that may read undeclared keys.
 type undeclared struct {
 	command.ReadSet
-	began      time.Duration
+	start      time.Duration
 	remembered map[string]struct{} // the keys of Call.reads; nil once the call has ended
 }
 
@@ -47,14 +47,14 @@ func (call *Call) MayReadUndeclared() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.scripts++
-	u := &undeclared{ReadSet: command.ReadSet{Expect: call.expect}, began: t.now(), remembered: map[string]struct{}{}}
+	u := &undeclared{ReadSet: command.ReadSet{Expect: call.expect}, start: t.now(), remembered: map[string]struct{}{}}
 	for _, r := range call.reads {
 		u.remembered[r.key] = struct{}{}
 	}
 	call.undeclared = u
 }
 
-// ReadSet implements command.ReadSetWitness.
+// ReadSet implements command.ReadSetObserver.
 func (call *Call) ReadSet() *command.ReadSet {
 	if call.undeclared == nil {
 		return nil
@@ -68,16 +68,18 @@ func (call *Call) expect(keys [][]byte) {
 	c.tracker.mu.Lock()
 	defer c.tracker.mu.Unlock()
 	for _, key := range keys {
-		if _, there := u.remembered[string(key)]; !there && u.remembered != nil && c.tracks(key) {
+		if _, ok := u.remembered[string(key)]; !ok && u.remembered != nil && c.tracks(key) {
 			u.remembered[string(key)] = struct{}{}
 			call.remember(key)
 		}
 	}
-	c.tracker.makeRoom()
+	c.tracker.evict()
 }
 
 // tracks reports whether reads of key are tracked for the client.
-func (c *Client) tracks(key []byte) bool { return !c.left && (len(c.prefixes) == 0 || c.wants(key)) }
+func (c *Client) tracks(key []byte) bool {
+	return !c.removed && (len(c.prefixes) == 0 || c.matchesPrefix(key))
+}
 
 // endUndeclared remembers the keys that became known with the reply. The tracker's and the call's locks are held.
 func (call *Call) endUndeclared(failed bool) {
@@ -89,36 +91,36 @@ func (call *Call) endUndeclared(failed bool) {
 		return
 	}
 	if !u.Known {
-		c.forgetNow(t.now())
+		c.flushNow(t.now())
 		return
 	}
 	for key := range u.Keys {
-		if _, there := remembered[key]; !there && c.tracks([]byte(key)) {
+		if _, ok := remembered[key]; !ok && c.tracks([]byte(key)) {
 			call.rememberLate(key)
 		}
 	}
-	t.makeRoom()
+	t.evict()
 }
 
 // rememberLate remembers a key after it was read, or invalidates it if it may have changed since.
 func (call *Call) rememberLate(key string) {
-	c, t, began := call.client, call.client.tracker, call.undeclared.began
+	c, t, began := call.client, call.client.tracker, call.undeclared.start
 	number := t.partitionOf([]byte(key))
 	revision := call.at(number).Seen // 0 if unknown, so that every change counts as later
 	p := t.partitions[number]
 	if p == nil {
 		p = t.followFrom(number, revision)
-		p.proven = began
+		p.syncedAt = began
 	}
 	changed := p.recent.revisions[maphash.String(recentSeed, key)]
-	if p.begun && revision < max(p.begin, p.recent.after) || p.lost > began {
+	if p.started && revision < max(p.startRevision, p.recent.after) || p.flushedAt > began {
 		changed = unknown
 	}
 	readers, n := p.reader(key, c)
 	r := &readers[n]
 	r.changed = max(r.changed, changed)
-	if r.read(p, key, revision); !r.holds() && r.reading == 0 {
+	if r.recordRead(p, key, revision); !r.isCached() && r.reading == 0 {
 		readers = slices.Delete(readers, n, n+1)
 	}
-	t.keep(p, key, readers)
+	t.setReaders(p, key, readers)
 }

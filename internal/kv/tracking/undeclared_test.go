@@ -15,7 +15,7 @@ import (
 // onePartition is a source whose changes the test feeds to the tracker itself.
 type onePartition struct{ Source }
 
-func (onePartition) Division() *ring.Division { return nil }
+func (onePartition) Division() *ring.SlotMap { return nil }
 
 func TestUndeclaredKeysAreInvalidatedWhenTheyChange(t *testing.T) {
 	many := make([]string, maxRecentChanges+1)
@@ -34,10 +34,10 @@ func TestUndeclaredKeysAreInvalidatedWhenTheyChange(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			tracker := New(onePartition{})
-			p := &partition{keys: map[string][]reader{}, begun: true, begin: 1, position: 1}
+			p := &partition{keys: map[string][]reader{}, started: true, startRevision: 1, position: 1}
 			tracker.partitions[0] = p
 			var invalidated []string
-			client := &Client{tracker: tracker, Options: Options{Tell: func(keys []string) {
+			client := &Client{tracker: tracker, Options: Options{Invalidate: func(keys []string) {
 				if keys == nil {
 					keys = []string{"everything"}
 				}
@@ -46,7 +46,7 @@ func TestUndeclaredKeysAreInvalidatedWhenTheyChange(t *testing.T) {
 			write := func(keys ...string) {
 				for _, key := range keys {
 					next := p.position + 1
-					tracker.take(p, &operations.Changes{Revision: next, Changes: []store.Change{{Key: []byte(key), Revision: next}}}, 0)
+					tracker.applyChanges(p, &operations.Changes{Revision: next, Changes: []store.Change{{Key: []byte(key), Revision: next}}}, 0)
 				}
 			}
 			call := client.Begin(nil, false)

@@ -13,7 +13,7 @@ import (
 
 // EncodeRaft encodes messages as frames. Like Transport.Send, it drops messages that exceed the receiver's limits.
 func EncodeRaft(msgs []Message) [][]byte {
-	l := lane{typ: frameRaft}
+	l := sendQueue{typ: frameRaft}
 	for i := range msgs {
 		m := &msgs[i]
 		size := raftSize(m)
@@ -31,7 +31,7 @@ func EncodeForward(req *ForwardRequest) ([]byte, error) {
 	if size > MaxRecordBytes || len(req.Args) > maxRecordArgs {
 		return nil, ErrTooLarge
 	}
-	l := lane{typ: frameRequests}
+	l := sendQueue{typ: frameRequests}
 	l.append(size, len(req.Args), func(b []byte) ([]byte, error) { return appendRequest(b, req), nil })
 	return l.sealed()[0], nil
 }
@@ -42,25 +42,25 @@ func EncodeForwardReply(reply *ForwardReply) []byte {
 	if size > MaxRecordBytes {
 		reply = &ForwardReply{ID: reply.ID, Status: ForwardUnknown}
 	}
-	l := lane{typ: frameReplies}
+	l := sendQueue{typ: frameReplies}
 	l.append(size, 0, func(b []byte) ([]byte, error) { return appendReply(b, reply), nil })
 	return l.sealed()[0]
 }
 
 // EncodeLeaderships encodes leader announcements as frames.
-func EncodeLeading(news []cluster.Leadership) [][]byte {
-	l := lane{typ: frameLeading}
-	for len(news) > 0 {
-		part := news[:min(len(news), newsPerRecord)]
-		l.append(0, 0, func(b []byte) ([]byte, error) { return appendLeading(b, part) })
-		news = news[len(part):]
+func EncodeLeaderships(leaderships []cluster.Leadership) [][]byte {
+	l := sendQueue{typ: frameLeaderships}
+	for len(leaderships) > 0 {
+		part := leaderships[:min(len(leaderships), leadershipsPerRecord)]
+		l.append(0, 0, func(b []byte) ([]byte, error) { return appendLeaderships(b, part) })
+		leaderships = leaderships[len(part):]
 	}
 	return l.sealed()
 }
 
 // append encodes a record into the queue, or drops it if encoding fails.
-func (l *lane) append(size, items int, encode func([]byte) ([]byte, error)) {
-	f := l.room(size)
+func (l *sendQueue) append(size, items int, encode func([]byte) ([]byte, error)) {
+	f := l.frameFor(size)
 	before := len(f.buf)
 	buf, err := encode(f.buf)
 	if err != nil {
@@ -72,7 +72,7 @@ func (l *lane) append(size, items int, encode func([]byte) ([]byte, error)) {
 }
 
 // sealed removes all frames from the queue and returns them ready to send.
-func (l *lane) sealed() [][]byte {
+func (l *sendQueue) sealed() [][]byte {
 	var out [][]byte
 	for _, f := range l.frames {
 		sealFrame(f.buf, f.typ, f.records)

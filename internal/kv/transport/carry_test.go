@@ -14,23 +14,25 @@ import (
 
 // collector is a Handler that records what it receives.
 type collector struct {
-	msgs     []Message
-	requests []*ForwardRequest
-	replies  []*ForwardReply
-	news     []cluster.Leadership
+	msgs        []Message
+	requests    []*ForwardRequest
+	replies     []*ForwardReply
+	leaderships []cluster.Leadership
 }
 
-func (c *collector) Raft(_ cluster.NodeID, msgs []Message)            { c.msgs = append(c.msgs, msgs...) }
-func (c *collector) Forward(_ cluster.NodeID, r *ForwardRequest)      { c.requests = append(c.requests, r) }
-func (c *collector) ForwardReply(_ cluster.NodeID, r *ForwardReply)   { c.replies = append(c.replies, r) }
-func (c *collector) Leading(_ cluster.NodeID, n []cluster.Leadership) { c.news = append(c.news, n...) }
-func (c *collector) Connected(cluster.NodeID)                         {}
-func (c *collector) Unreachable(cluster.NodeID)                       {}
+func (c *collector) Raft(_ cluster.NodeID, msgs []Message)          { c.msgs = append(c.msgs, msgs...) }
+func (c *collector) Forward(_ cluster.NodeID, r *ForwardRequest)    { c.requests = append(c.requests, r) }
+func (c *collector) ForwardReply(_ cluster.NodeID, r *ForwardReply) { c.replies = append(c.replies, r) }
+func (c *collector) Leaderships(_ cluster.NodeID, n []cluster.Leadership) {
+	c.leaderships = append(c.leaderships, n...)
+}
+func (c *collector) Connected(cluster.NodeID)   {}
+func (c *collector) Unreachable(cluster.NodeID) {}
 func (c *collector) Snapshot(context.Context, cluster.NodeID, SnapshotHeader, io.Reader) error {
 	return nil
 }
 
-func TestFramesCarriedByOtherMeansArriveWhole(t *testing.T) {
+func TestEncodeAndDeliverRoundTrip(t *testing.T) {
 	c := &collector{}
 	heartbeat := Message{Partition: 3, SentAt: 42, Raft: &raftpb.Message{
 		Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(1)), To: new(uint64(2)), Term: new(uint64(7)),
@@ -50,18 +52,18 @@ func TestFramesCarriedByOtherMeansArriveWhole(t *testing.T) {
 	require.NoError(t, Deliver(c, "a", EncodeForwardReply(&ForwardReply{ID: 9, Status: ForwardOK, Reply: []byte("+OK\r\n")})))
 	require.Equal(t, "+OK\r\n", string(c.replies[0].Reply))
 
-	news := make([]cluster.Leadership, newsPerRecord+1)
-	for _, f := range EncodeLeading(news) {
+	leaderships := make([]cluster.Leadership, leadershipsPerRecord+1)
+	for _, f := range EncodeLeaderships(leaderships) {
 		require.NoError(t, Deliver(c, "a", f))
 	}
-	require.Len(t, c.news, len(news))
+	require.Len(t, c.leaderships, len(leaderships))
 
 	f[len(f)-1] ^= 1
 	require.ErrorIs(t, Deliver(c, "a", f), errMalformed)
 	require.Error(t, Deliver(c, "a", f[:5]))
 }
 
-func TestASnapshotCarriedByOtherMeansArrivesWholeOrNotAtAll(t *testing.T) {
+func TestEncodedSnapshotIsCompleteOrFails(t *testing.T) {
 	state := bytes.Repeat([]byte("state"), 100_000)
 	encoded, err := EncodeSnapshot(&SnapshotHeader{Partition: 1, Index: 5}, bytes.NewReader(state))
 	require.NoError(t, err)

@@ -25,18 +25,20 @@ import (
 const testCluster = "0123456789abcdef"
 
 // waitTimeout is how long a test waits for an expected event.
-const within = time.Minute
+const waitTimeout = time.Minute
 
 // steadyTiming reconnects quickly and tolerates a loaded machine.
 var steadyTiming = Timing{
 	RetryMin: 5 * time.Millisecond, RetryMax: 100 * time.Millisecond,
-	BeatInterval: 50 * time.Millisecond, DeadAfter: 10 * time.Second, HandshakeTimeout: 10 * time.Second,
+	HeartbeatInterval: 50 * time.Millisecond, IdleTimeout: 10 * time.Second, HandshakeTimeout: 10 * time.Second,
 }
 
 // shortIdleTimeout is the idle timeout set by withShortTimeouts.
-const deadAfter = 500 * time.Millisecond
+const shortIdleTimeout = 500 * time.Millisecond
 
-func quick(c *Config) { c.Timing.DeadAfter, c.Timing.HandshakeTimeout = deadAfter, deadAfter }
+func withShortTimeouts(c *Config) {
+	c.Timing.IdleTimeout, c.Timing.HandshakeTimeout = shortIdleTimeout, shortIdleTimeout
+}
 
 func nodeID(i int) cluster.NodeID { return cluster.NodeID(fmt.Sprintf("%08x%032x", i, i)) }
 
@@ -46,7 +48,7 @@ type testNode struct {
 	t        *testing.T
 	id       cluster.NodeID
 	config   Config
-	identity *holder // nil: without TLS
+	identity *certHolder // nil: without TLS
 	listener net.Listener
 	server   *http.Server
 	served   sync.WaitGroup
@@ -108,7 +110,7 @@ func (n *testNode) restart() {
 func (n *testNode) address() string { return n.listener.Addr().String() }
 
 // connectAll makes all nodes peers of each other.
-func introduceAll(nodes ...*testNode) {
+func connectAll(nodes ...*testNode) {
 	all := map[cluster.NodeID]string{}
 	for _, n := range nodes {
 		all[n.id] = n.address()
@@ -121,7 +123,7 @@ func introduceAll(nodes ...*testNode) {
 // pair returns two nodes that are linked.
 func pair(t *testing.T, change ...func(*Config)) (a, b *testNode) {
 	a, b = newTestNode(t, 1, change...), newTestNode(t, 2, change...)
-	introduceAll(a, b)
+	connectAll(a, b)
 	a.waitLinked(b)
 	b.waitLinked(a)
 	return a, b
@@ -129,13 +131,13 @@ func pair(t *testing.T, change ...func(*Config)) (a, b *testNode) {
 
 func (n *testNode) waitLinked(to *testNode) {
 	n.t.Helper()
-	require.Eventually(n.t, func() bool { return n.Stats().Peers[to.id].Linked }, within, time.Millisecond)
+	require.Eventually(n.t, func() bool { return n.Stats().Peers[to.id].Linked }, waitTimeout, time.Millisecond)
 }
 
 // waitFor waits until condition, which is called with n.mu held, returns true.
 func (n *testNode) waitFor(what string, condition func() bool) {
 	n.t.Helper()
-	deadline := time.After(within)
+	deadline := time.After(waitTimeout)
 	for {
 		n.mu.Lock()
 		ok, changed := condition(), n.changed
@@ -158,7 +160,7 @@ func (n *testNode) check(f func()) {
 	f()
 }
 
-func (n *testNode) note(f func()) {
+func (n *testNode) record(f func()) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	f()
@@ -167,31 +169,31 @@ func (n *testNode) note(f func()) {
 }
 
 func (n *testNode) Raft(_ cluster.NodeID, msgs []Message) {
-	n.note(func() { n.raft = append(n.raft, msgs...) })
+	n.record(func() { n.raft = append(n.raft, msgs...) })
 }
 
 func (n *testNode) Forward(from cluster.NodeID, r *ForwardRequest) {
 	var f func(cluster.NodeID, *ForwardRequest)
-	n.note(func() { n.requests, f = append(n.requests, r), n.forward })
+	n.record(func() { n.requests, f = append(n.requests, r), n.forward })
 	if f != nil {
 		f(from, r)
 	}
 }
 
 func (n *testNode) ForwardReply(_ cluster.NodeID, r *ForwardReply) {
-	n.note(func() { n.replies = append(n.replies, r) })
+	n.record(func() { n.replies = append(n.replies, r) })
 }
 
-func (n *testNode) Leading(_ cluster.NodeID, news []cluster.Leadership) {
-	n.note(func() { n.leading = append(n.leading, news...) })
+func (n *testNode) Leaderships(_ cluster.NodeID, leaderships []cluster.Leadership) {
+	n.record(func() { n.leading = append(n.leading, leaderships...) })
 }
 
 func (n *testNode) Connected(to cluster.NodeID) {
-	n.note(func() { n.connected = append(n.connected, to) })
+	n.record(func() { n.connected = append(n.connected, to) })
 }
 
 func (n *testNode) Unreachable(to cluster.NodeID) {
-	n.note(func() { n.unreachable = append(n.unreachable, to) })
+	n.record(func() { n.unreachable = append(n.unreachable, to) })
 }
 
 func (n *testNode) Snapshot(ctx context.Context, from cluster.NodeID, h SnapshotHeader, body io.Reader) error {
@@ -206,12 +208,12 @@ func (n *testNode) Snapshot(ctx context.Context, from cluster.NodeID, h Snapshot
 
 // onForward sets the request handler.
 func (n *testNode) onForward(f func(from cluster.NodeID, r *ForwardRequest)) {
-	n.note(func() { n.forward = f })
+	n.record(func() { n.forward = f })
 }
 
 // onSnapshot sets the snapshot handler.
 func (n *testNode) onSnapshot(f func(ctx context.Context, from cluster.NodeID, h SnapshotHeader, body io.Reader) error) {
-	n.note(func() { n.snapshot = f })
+	n.record(func() { n.snapshot = f })
 }
 
 // testWriter logs through the test.
@@ -227,7 +229,7 @@ func checkLeaks(t *testing.T) {
 	t.Helper()
 	t.Cleanup(func() { // runs after the cleanups that are registered later
 		var left []string
-		for end := time.Now().Add(within); ; time.Sleep(time.Millisecond) {
+		for end := time.Now().Add(waitTimeout); ; time.Sleep(time.Millisecond) {
 			if left = ourGoroutines(); len(left) == 0 {
 				return
 			}

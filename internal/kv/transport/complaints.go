@@ -7,11 +7,11 @@ import (
 
 // logLimiter keeps a persistent condition from flooding the log. It allows the same message again after repeatSame, and
 // a different one after repeatOther.
-type complaints struct {
-	mu    sync.Mutex
-	last  string
-	at    time.Time
-	since int // messages suppressed since the last logged one
+type logLimiter struct {
+	mu         sync.Mutex
+	last       string
+	at         time.Time
+	suppressed int // messages suppressed since the last logged one
 }
 
 const (
@@ -20,25 +20,25 @@ const (
 )
 
 // allow reports whether to log a message now, and if so how many were suppressed before it.
-func (c *complaints) due(words string) (bool, int) {
+func (c *logLimiter) allow(message string) (bool, int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	wait := repeatSame
-	if words != c.last {
+	if message != c.last {
 		wait = repeatOther
 	}
 	if now := time.Now(); c.at.IsZero() || now.Sub(c.at) >= wait {
-		held := c.since
-		c.last, c.at, c.since = words, now, 0
-		return true, held
+		suppressed := c.suppressed
+		c.last, c.at, c.suppressed = message, now, 0
+		return true, suppressed
 	}
-	c.since++
+	c.suppressed++
 	return false, 0
 }
 
 // reset allows the next message immediately.
-func (c *complaints) reset() {
+func (c *logLimiter) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.last, c.at, c.since = "", time.Time{}, 0
+	c.last, c.at, c.suppressed = "", time.Time{}, 0
 }

@@ -44,7 +44,7 @@ type Timing struct {
 	RetryMin, RetryMax time.Duration
 	// HeartbeatInterval is the longest that a healthy connection is idle in either direction. A connection is closed
 	// after IdleTimeout without data. Defaults: 500 ms and 2 s.
-	BeatInterval, DeadAfter time.Duration
+	HeartbeatInterval, IdleTimeout time.Duration
 	// SnapshotStall is the idle timeout of a snapshot stream. SnapshotInstall bounds the wait for the receiver's
 	// response after the stream ends. Defaults: 30 s and 2 min.
 	SnapshotStall, SnapshotInstall time.Duration
@@ -74,26 +74,26 @@ func (c *Config) setDefaults() {
 		c.Dial = new(net.Dialer).DialContext
 	}
 	t := &c.Timing
-	byDefault(&t.DialTimeout, time.Second)
-	byDefault(&t.HandshakeTimeout, 2*time.Second)
-	byDefault(&t.RetryMin, 25*time.Millisecond)
-	byDefault(&t.RetryMax, time.Second)
-	byDefault(&t.BeatInterval, 500*time.Millisecond)
-	byDefault(&t.DeadAfter, 2*time.Second)
-	byDefault(&t.SnapshotStall, 30*time.Second)
-	byDefault(&t.SnapshotInstall, 2*time.Minute)
+	setDefault(&t.DialTimeout, time.Second)
+	setDefault(&t.HandshakeTimeout, 2*time.Second)
+	setDefault(&t.RetryMin, 25*time.Millisecond)
+	setDefault(&t.RetryMax, time.Second)
+	setDefault(&t.HeartbeatInterval, 500*time.Millisecond)
+	setDefault(&t.IdleTimeout, 2*time.Second)
+	setDefault(&t.SnapshotStall, 30*time.Second)
+	setDefault(&t.SnapshotInstall, 2*time.Minute)
 	l := &c.Limits
-	byDefault(&l.RaftBytes, 32<<20)
-	byDefault(&l.RaftMessages, 1<<16)
-	byDefault(&l.ForwardBytes, 16<<20)
-	byDefault(&l.ForwardRequests, 1<<14)
-	byDefault(&l.ReplyBytes, 64<<20)
-	byDefault(&l.Streams, 1024)
-	byDefault(&l.SnapshotsOut, 4)
-	byDefault(&l.SnapshotsIn, 4)
+	setDefault(&l.RaftBytes, 32<<20)
+	setDefault(&l.RaftMessages, 1<<16)
+	setDefault(&l.ForwardBytes, 16<<20)
+	setDefault(&l.ForwardRequests, 1<<14)
+	setDefault(&l.ReplyBytes, 64<<20)
+	setDefault(&l.Streams, 1024)
+	setDefault(&l.SnapshotsOut, 4)
+	setDefault(&l.SnapshotsIn, 4)
 }
 
-func byDefault[T int | time.Duration](v *T, value T) {
+func setDefault[T int | time.Duration](v *T, value T) {
 	if *v == 0 {
 		*v = value
 	}

@@ -11,18 +11,18 @@ import (
 
 // blackholeDialer creates connections that can silently discard data in either direction, like a network that drops
 // packets.
-type cutter struct {
-	mu       sync.Mutex
-	sending  bool // drop data from the dialer
-	getting  bool // drop data to the dialer
-	dialing  error
-	conns    map[*cutConn]bool
-	attempts int
+type blackholeDialer struct {
+	mu          sync.Mutex
+	dropSend    bool // drop data from the dialer
+	dropReceive bool // drop data to the dialer
+	dialing     error
+	conns       map[*blackholeConn]bool
+	attempts    int
 }
 
-func newCutter() *cutter { return &cutter{conns: map[*cutConn]bool{}} }
+func newBlackholeDialer() *blackholeDialer { return &blackholeDialer{conns: map[*blackholeConn]bool{}} }
 
-func (c *cutter) dial(ctx context.Context, network, address string) (net.Conn, error) {
+func (c *blackholeDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	c.mu.Lock()
 	c.attempts++
 	err := c.dialing
@@ -36,27 +36,27 @@ func (c *cutter) dial(ctx context.Context, network, address string) (net.Conn, e
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	cut := &cutConn{Conn: conn, cutter: c}
+	cut := &blackholeConn{Conn: conn, cutter: c}
 	c.conns[cut] = true
 	return cut, nil
 }
 
 // setDrop enables or disables dropping in each direction, for current and future connections.
-func (c *cutter) cut(sending, getting bool) {
+func (c *blackholeDialer) setDrop(sending, receiving bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.sending, c.getting = sending, getting
+	c.dropSend, c.dropReceive = sending, receiving
 }
 
 // refuseDials makes dialing fail with err, or work again with nil.
-func (c *cutter) refuseDials(err error) {
+func (c *blackholeDialer) refuseDials(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.dialing = err
 }
 
 // closeAll breaks all connections.
-func (c *cutter) closeAll() {
+func (c *blackholeDialer) closeAll() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for conn := range c.conns {
@@ -67,16 +67,16 @@ func (c *cutter) closeAll() {
 
 // blackholeConn is a connection from a blackholeDialer. Once a direction has lost bytes it stays dead, since TCP never
 // delivers data after a gap.
-type cutConn struct {
+type blackholeConn struct {
 	net.Conn
-	cutter      *cutter
+	cutter      *blackholeDialer
 	deadSending atomic.Bool
 	deadGetting atomic.Bool
 }
 
-func (c *cutConn) Write(b []byte) (int, error) {
+func (c *blackholeConn) Write(b []byte) (int, error) {
 	c.cutter.mu.Lock()
-	cut := c.cutter.sending
+	cut := c.cutter.dropSend
 	c.cutter.mu.Unlock()
 	if cut {
 		c.deadSending.Store(true)
@@ -88,11 +88,11 @@ func (c *cutConn) Write(b []byte) (int, error) {
 }
 
 // Read discards incoming data while its direction is dropped, until the read deadline expires or this side closes.
-func (c *cutConn) Read(b []byte) (int, error) {
+func (c *blackholeConn) Read(b []byte) (int, error) {
 	for {
 		n, err := c.Conn.Read(b)
 		c.cutter.mu.Lock()
-		cut := c.cutter.getting
+		cut := c.cutter.dropReceive
 		c.cutter.mu.Unlock()
 		if cut {
 			c.deadGetting.Store(true)

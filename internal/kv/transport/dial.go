@@ -21,13 +21,13 @@ import (
 // dialLoop maintains a connection to the peer until ctx is done.
 func (p *peer) dialLoop(ctx context.Context, address string) {
 	t := &p.t.config.Timing
-	pause := t.RetryMin
+	backoff := t.RetryMin
 	down := time.Now()
 	// Alternate between the configured address and the peer's observed address, if it has one.
-	elsewhere := false
-	for ; ctx.Err() == nil; elsewhere = !elsewhere {
+	useObserved := false
+	for ; ctx.Err() == nil; useObserved = !useObserved {
 		target := address
-		if seen := p.observed(address); elsewhere && seen != "" {
+		if seen := p.observedAddress(address); useObserved && seen != "" {
 			target = seen
 		}
 		s, err := p.dial(ctx, target, address)
@@ -36,25 +36,25 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 				return
 			}
 			p.counters.dialFailures.Add(1)
-			p.complain(target, down, err)
+			p.logDialFailure(target, down, err)
 		} else {
-			p.complaints.reset()
+			p.logLimiter.reset()
 			up := time.Now()
 			err := s.run(ctx)
 			if down = time.Now(); down.Sub(up) > t.RetryMax {
-				pause = t.RetryMin
+				backoff = t.RetryMin
 			}
 			if ctx.Err() == nil {
 				p.t.config.Logger.Info("lost connection to peer", "peer", p.id.Short(), "address", target, "error", err)
 			}
 		}
-		wait := time.NewTimer(pause/2 + rand.N(pause/2+1))
+		wait := time.NewTimer(backoff/2 + rand.N(backoff/2+1))
 		select {
 		case <-ctx.Done():
 		case <-wait.C:
-			pause = min(pause*3/2, t.RetryMax)
-		case <-p.kick:
-			pause, elsewhere = t.RetryMin, false // the next attempt uses the observed address
+			backoff = min(backoff*3/2, t.RetryMax)
+		case <-p.redial:
+			backoff, useObserved = t.RetryMin, false // the next attempt uses the observed address
 		}
 		wait.Stop()
 	}
@@ -62,13 +62,13 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 
 // logDialFailure logs a rejection immediately, and other failures only if they persist, since nodes start and stop at
 // different times.
-func (p *peer) complain(address string, down time.Time, err error) {
+func (p *peer) logDialFailure(address string, down time.Time, err error) {
 	var refused *refusal
-	passing := !errors.As(err, &refused) || refused.status == http.StatusServiceUnavailable
-	if passing && time.Since(down) < 2*time.Second {
+	transient := !errors.As(err, &refused) || refused.status == http.StatusServiceUnavailable
+	if transient && time.Since(down) < 2*time.Second {
 		return
 	}
-	if due, _ := p.complaints.due(err.Error()); due {
+	if due, _ := p.logLimiter.allow(err.Error()); due {
 		p.t.config.Logger.Warn("cannot connect to peer", "peer", p.id.Short(), "address", address,
 			"down", time.Since(down).Round(time.Millisecond), "error", err)
 	}
@@ -87,7 +87,7 @@ func (p *peer) dial(ctx context.Context, target, address string) (*outStream, er
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	s, err := p.shakeHands(conn, address)
+	s, err := p.handshake(conn, address)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -121,19 +121,19 @@ func (t *Transport) connectPlain(ctx context.Context, target string) (net.Conn, 
 func (t *Transport) requiresTLS() bool { return t.config.RequireTLS != nil && t.config.RequireTLS() }
 
 // handshake upgrades a new connection to a stream.
-func (p *peer) shakeHands(conn net.Conn, address string) (*outStream, error) {
-	tuneStream(conn, p.t.config.Timing.DeadAfter)
+func (p *peer) handshake(conn net.Conn, address string) (*outStream, error) {
+	tuneStream(conn, p.t.config.Timing.IdleTimeout)
 	if err := conn.SetDeadline(time.Now().Add(p.t.config.Timing.HandshakeTimeout)); err != nil {
 		return nil, err
 	}
 	req := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: streamPath}, Host: address, Header: http.Header{}}
 	req.Header.Set("Connection", "Upgrade")
 	req.Header.Set("Upgrade", upgradeName)
-	p.t.introduce(req.Header, p.id)
+	p.t.setHandshakeHeaders(req.Header, p.id)
 	if err := req.Write(conn); err != nil {
 		return nil, err
 	}
-	live := &liveReader{conn: conn} // no idle timeout yet; the deadline above applies
+	live := &idleTimeoutReader{conn: conn} // no idle timeout yet; the deadline above applies
 	limited := &io.LimitedReader{R: live, N: maxHandshakeBytes}
 	r := bufio.NewReaderSize(limited, 1<<10)
 	resp, err := http.ReadResponse(r, req)
@@ -154,7 +154,7 @@ func (p *peer) shakeHands(conn net.Conn, address string) (*outStream, error) {
 		return nil, err
 	}
 	limited.N = math.MaxInt64
-	return &outStream{p: p, conn: conn, live: live, r: r, session: h.Get(headerSession), since: time.Now()}, nil
+	return &outStream{p: p, conn: conn, idleReader: live, r: r, session: h.Get(headerSession), since: time.Now()}, nil
 }
 
 // readRefusal converts a peer's error response to an error.

@@ -29,17 +29,17 @@ import (
 //	revisions  of the partition: before the command, at its first read, and after the command
 //	hint       the leader's node ID, or empty
 const (
-	flagWrite   = 1 << 0
-	flagReadAny = 1 << 1
-	flagFirst   = 1 << 2
-	flagTell    = 1 << 3
-	flagTerm    = 1 << 4
-	flagAgain   = 1 << 5
-	flagLimit   = 1 << 6
-	flagOrdered = 1 << 7
+	flagWrite     = 1 << 0
+	flagReadAny   = 1 << 1
+	flagFirst     = 1 << 2
+	flagRevisions = 1 << 3
+	flagTerm      = 1 << 4
+	flagRetry     = 1 << 5
+	flagLimit     = 1 << 6
+	flagOrdered   = 1 << 7
 
-	statusTells   = 1 << 7
-	statusReadSet = 1 << 6
+	statusRevisions = 1 << 7
+	statusReadSet   = 1 << 6
 
 	protoBits = 4 // a partition is split at most 14 times
 
@@ -75,7 +75,7 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 		flags |= flagFirst
 	}
 	if r.Revisions {
-		flags |= flagTell
+		flags |= flagRevisions
 	}
 	if r.Ordered {
 		flags |= flagOrdered
@@ -83,8 +83,8 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	if r.Term != 0 {
 		flags |= flagTerm
 	}
-	if r.Again != 0 {
-		flags |= flagAgain
+	if r.RetryOf != 0 {
+		flags |= flagRetry
 	}
 	if r.ReplyLimit != 0 {
 		flags |= flagLimit
@@ -94,8 +94,8 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	if r.Term != 0 {
 		dst = binary.AppendUvarint(dst, r.Term)
 	}
-	if r.Again != 0 {
-		dst = binary.AppendUvarint(binary.LittleEndian.AppendUint64(dst, r.Again), r.AgeMs)
+	if r.RetryOf != 0 {
+		dst = binary.AppendUvarint(binary.LittleEndian.AppendUint64(dst, r.RetryOf), r.AgeMs)
 	}
 	if r.ReplyLimit != 0 {
 		dst = binary.AppendUvarint(dst, uint64(r.ReplyLimit))
@@ -121,7 +121,7 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 		r.ID = c.u64()
 		r.Partition = c.uvarint32()
 		flags := c.u8()
-		r.Write, r.ReadAny, r.First, r.Revisions = flags&flagWrite != 0, flags&flagReadAny != 0, flags&flagFirst != 0, flags&flagTell != 0
+		r.Write, r.ReadAny, r.First, r.Revisions = flags&flagWrite != 0, flags&flagReadAny != 0, flags&flagFirst != 0, flags&flagRevisions != 0
 		r.Ordered = flags&flagOrdered != 0
 		proto := c.u8()
 		r.Proto, r.Splits = proto&(1<<protoBits-1), int(proto>>protoBits)
@@ -129,8 +129,8 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 		if flags&flagTerm != 0 {
 			r.Term = c.uvarint()
 		}
-		if flags&flagAgain != 0 {
-			r.Again, r.AgeMs = c.u64(), c.uvarint()
+		if flags&flagRetry != 0 {
+			r.RetryOf, r.AgeMs = c.u64(), c.uvarint()
 		}
 		if flags&flagLimit != 0 {
 			r.ReplyLimit = c.uvarint32()
@@ -169,7 +169,7 @@ func appendReply(dst []byte, r *ForwardReply) []byte {
 	if r.After == 0 {
 		dst = append(dst, status)
 	} else {
-		dst = append(dst, status|statusTells)
+		dst = append(dst, status|statusRevisions)
 		dst = binary.AppendUvarint(dst, r.Before)
 		dst = binary.AppendUvarint(dst, r.Seen)
 		dst = binary.AppendUvarint(dst, r.After)
@@ -193,7 +193,7 @@ func decodeReplies(payload []byte, count int) ([]ForwardReply, error) {
 		r := &replies[i]
 		r.ID = c.u64()
 		status := c.u8()
-		if r.Status = ForwardStatus(status &^ (statusTells | statusReadSet)); status&statusTells != 0 {
+		if r.Status = ForwardStatus(status &^ (statusRevisions | statusReadSet)); status&statusRevisions != 0 {
 			r.Before, r.Seen, r.After = c.uvarint(), c.uvarint(), c.uvarint()
 		}
 		hint := c.bytes()

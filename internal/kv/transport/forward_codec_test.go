@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestRequestsComeOutAsTheyWentIn(t *testing.T) {
+func TestRequestRoundTrip(t *testing.T) {
 	request := rapid.Custom(func(t *rapid.T) ForwardRequest {
 		r := ForwardRequest{
 			ID: rapid.Uint64().Draw(t, "id"), Partition: rapid.Uint32().Draw(t, "partition"),
@@ -17,9 +17,9 @@ func TestRequestsComeOutAsTheyWentIn(t *testing.T) {
 			Revisions: rapid.Bool().Draw(t, "revisions"),
 			First:     rapid.Bool().Draw(t, "first"), Proto: rapid.ByteRange(0, 15).Draw(t, "proto"), Splits: rapid.IntRange(0, 14).Draw(t, "splits"), TimeoutMs: rapid.Uint32().Draw(t, "timeout"),
 			Args: rapid.SliceOfN(rapid.SliceOfN(rapid.Byte(), 0, 200), 1, 20).Draw(t, "args"),
-			Term: rapid.Uint64().Draw(t, "term"), Again: rapid.Uint64().Draw(t, "again"),
+			Term: rapid.Uint64().Draw(t, "term"), RetryOf: rapid.Uint64().Draw(t, "again"),
 		}
-		if r.Again != 0 {
+		if r.RetryOf != 0 {
 			r.AgeMs = rapid.Uint64().Draw(t, "age")
 		}
 		return r
@@ -38,7 +38,7 @@ func TestRequestsComeOutAsTheyWentIn(t *testing.T) {
 	})
 }
 
-func TestRepliesComeOutAsTheyWentIn(t *testing.T) {
+func TestReplyRoundTrip(t *testing.T) {
 	reply := rapid.Custom(func(t *rapid.T) ForwardReply {
 		r := ForwardReply{
 			ID:     rapid.Uint64().Draw(t, "id"),
@@ -65,7 +65,7 @@ func TestRepliesComeOutAsTheyWentIn(t *testing.T) {
 	})
 }
 
-func TestForwardPayloadsThatAreRefused(t *testing.T) {
+func TestInvalidForwardPayloads(t *testing.T) {
 	request := appendRequest(nil, &ForwardRequest{ID: 1, Args: [][]byte{[]byte("PING")}})
 	reply := appendReply(nil, &ForwardReply{ID: 1, Status: ForwardOK})
 	orderedRead := append([]byte(nil), request...)
@@ -123,6 +123,6 @@ func FuzzForwardDecoders(f *testing.F) {
 			require.NoError(t, err)
 			require.Equal(t, replies, again)
 		}
-		_, _ = decodeLeading(payload, count)
+		_, _ = decodeLeaderships(payload, count)
 	})
 }

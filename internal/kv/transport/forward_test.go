@@ -32,20 +32,20 @@ func random(t *testing.T) *rand.Rand {
 }
 
 // requestTracker tracks in-flight forwarded requests, as a node does.
-type ledger struct {
+type requestTracker struct {
 	mu   sync.Mutex
 	open map[uint64]bool
 	// Counts of resolved requests: replied to, lost with a link, and not sent.
 	answered, lost, unsent int
 }
 
-func (l *ledger) add(id uint64) {
+func (l *requestTracker) add(id uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open[id] = true
 }
 
-func (l *ledger) resolve(id uint64, count *int) {
+func (l *requestTracker) resolve(id uint64, count *int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.open[id] {
@@ -54,45 +54,45 @@ func (l *ledger) resolve(id uint64, count *int) {
 	}
 }
 
-func (l *ledger) loseAll() {
+func (l *requestTracker) loseAll() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lost += len(l.open)
 	clear(l.open)
 }
 
-func (l *ledger) left() int {
+func (l *requestTracker) pending() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.open)
 }
 
 // trackingHandler resolves requests as a node does.
-type ledgerHandler struct {
+type trackingHandler struct {
 	*testNode
-	*ledger
+	*requestTracker
 }
 
-func (h *ledgerHandler) ForwardReply(_ cluster.NodeID, r *ForwardReply) {
+func (h *trackingHandler) ForwardReply(_ cluster.NodeID, r *ForwardReply) {
 	h.resolve(r.ID, &h.answered)
 }
 
-func (h *ledgerHandler) Unreachable(cluster.NodeID) { h.loseAll() }
+func (h *trackingHandler) Unreachable(cluster.NodeID) { h.loseAll() }
 
 // TestEveryForwardIsResolved checks that, whenever connections break, every accepted request gets a reply or a later
 // Unreachable call.
-func TestNoForwardIsForgotten(t *testing.T) {
+func TestEveryForwardIsResolved(t *testing.T) {
 	checkLeaks(t)
 	rng := random(t)
-	cutA, cutB := newCutter(), newCutter()
-	h := &ledgerHandler{ledger: &ledger{open: map[uint64]bool{}}}
-	b := newTestNode(t, 2, quick, func(c *Config) { c.Dial = cutB.dial })
+	cutA, cutB := newBlackholeDialer(), newBlackholeDialer()
+	h := &trackingHandler{requestTracker: &requestTracker{open: map[uint64]bool{}}}
+	b := newTestNode(t, 2, withShortTimeouts, func(c *Config) { c.Dial = cutB.dial })
 	b.onForward(func(from cluster.NodeID, r *ForwardRequest) {
 		b.SendForwardReply(from, &ForwardReply{ID: r.ID, Status: ForwardOK})
 	})
-	h.testNode = newTestNode(t, 1, quick, func(c *Config) { c.Handler, c.Dial = h, cutA.dial })
+	h.testNode = newTestNode(t, 1, withShortTimeouts, func(c *Config) { c.Handler, c.Dial = h, cutA.dial })
 	a := h.testNode
-	introduceAll(a, b)
+	connectAll(a, b)
 
 	var stop, running = make(chan struct{}), sync.WaitGroup{}
 	var gate sync.RWMutex // the workers hold it for reading
@@ -117,11 +117,11 @@ func TestNoForwardIsForgotten(t *testing.T) {
 	if testing.Short() {
 		rounds = 6
 	}
-	settled := func() bool { return h.left() == 0 }
+	settled := func() bool { return h.pending() == 0 }
 	for range rounds {
 		a.waitLinked(b)
 		gate.Lock()
-		require.Eventually(t, settled, within, time.Millisecond, "requests that nobody resolves")
+		require.Eventually(t, settled, waitTimeout, time.Millisecond, "requests that nobody resolves")
 		gate.Unlock()
 		pause := time.NewTimer(time.Duration(rng.IntN(20)) * time.Millisecond)
 		<-pause.C // inject faults at random points in a link's lifetime
@@ -134,12 +134,12 @@ func TestNoForwardIsForgotten(t *testing.T) {
 			cutA.closeAll()
 			cutB.closeAll()
 		case 3:
-			cutA.cut(rng.IntN(2) == 0, rng.IntN(2) == 0)
-			cutB.cut(rng.IntN(2) == 0, rng.IntN(2) == 0)
-			pause := time.NewTimer(time.Duration(rng.IntN(int(2 * deadAfter))))
+			cutA.setDrop(rng.IntN(2) == 0, rng.IntN(2) == 0)
+			cutB.setDrop(rng.IntN(2) == 0, rng.IntN(2) == 0)
+			pause := time.NewTimer(time.Duration(rng.IntN(int(2 * shortIdleTimeout))))
 			<-pause.C
-			cutA.cut(false, false)
-			cutB.cut(false, false)
+			cutA.setDrop(false, false)
+			cutB.setDrop(false, false)
 		case 4:
 			b.restart()
 			b.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
@@ -147,7 +147,7 @@ func TestNoForwardIsForgotten(t *testing.T) {
 	}
 	close(stop)
 	running.Wait()
-	require.Eventually(t, settled, within, time.Millisecond, "requests that nobody resolves")
+	require.Eventually(t, settled, waitTimeout, time.Millisecond, "requests that nobody resolves")
 	t.Logf("answered %d, lost with a link %d, not sent %d", h.answered, h.lost, h.unsent)
 	require.NotZero(t, h.answered)
 	require.NotZero(t, h.lost)

@@ -33,12 +33,12 @@ import (
 type frameType uint8
 
 const (
-	frameBeat     frameType = 1
-	frameRaft     frameType = 2
-	frameRequests frameType = 3
-	frameReplies  frameType = 4
-	frameLeading  frameType = 5
-	frameTypes              = 6 // one more than the highest
+	frameHeartbeat   frameType = 1
+	frameRaft        frameType = 2
+	frameRequests    frameType = 3
+	frameReplies     frameType = 4
+	frameLeaderships frameType = 5
+	frameTypes                 = 6 // one more than the highest
 )
 
 const (
@@ -51,7 +51,7 @@ const (
 	maxFrameBytes  = MaxRecordBytes + targetFrameBytes
 	// maxLeadershipFrameBytes bounds a frame of leader announcements, which take far more memory decoded than on the
 	// wire.
-	maxLeadingBytes = 1 << 20
+	maxLeadershipFrameBytes = 1 << 20
 	// maxFrameRecords bounds the record count. Senders stay well below it.
 	maxFrameRecords = 1 << 16
 )
@@ -79,10 +79,10 @@ func sealFrame(b []byte, typ frameType, count int) {
 // maxBytes returns the largest payload of a frame of that type.
 func (t frameType) maxBytes() uint32 {
 	switch t {
-	case frameBeat:
+	case frameHeartbeat:
 		return 0
-	case frameLeading:
-		return maxLeadingBytes
+	case frameLeaderships:
+		return maxLeadershipFrameBytes
 	}
 	return maxFrameBytes
 }

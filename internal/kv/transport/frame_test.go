@@ -37,7 +37,7 @@ func readAll(stream io.Reader) (payloads [][]byte, err error) {
 	}
 }
 
-func TestFramesComeOutAsTheyWentIn(t *testing.T) {
+func TestFrameRoundTrip(t *testing.T) {
 	var stream []byte
 	var want [][]byte
 	for _, size := range []int{0, 1, 100, 4096, 4097, targetFrameBytes, firstAllocation, firstAllocation + 1, 5*firstAllocation + 7, 3} {
@@ -59,7 +59,7 @@ func TestFramesComeOutAsTheyWentIn(t *testing.T) {
 	}
 }
 
-func TestEveryFlippedBitIsSeen(t *testing.T) {
+func TestFrameBitFlipsAreDetected(t *testing.T) {
 	stream := sealed(frameRaft, 2, []byte("some payload"))
 	for i := range 8 * len(stream) {
 		bad := bytes.Clone(stream)
@@ -70,7 +70,7 @@ func TestEveryFlippedBitIsSeen(t *testing.T) {
 	}
 }
 
-func TestEveryCutIsSeen(t *testing.T) {
+func TestFrameTruncationIsDetected(t *testing.T) {
 	stream := sealed(frameRaft, 2, []byte("some payload"))
 	for n := range len(stream) - 1 {
 		got, err := readAll(bytes.NewReader(stream[:n+1]))
@@ -79,7 +79,7 @@ func TestEveryCutIsSeen(t *testing.T) {
 	}
 }
 
-func TestFrameHeadersThatAreRefused(t *testing.T) {
+func TestInvalidFrameHeaders(t *testing.T) {
 	set := func(at int, v uint32) []byte {
 		b := sealed(frameRaft, 1, []byte("payload"))
 		binary.LittleEndian.PutUint32(b[at:], v)
@@ -93,8 +93,8 @@ func TestFrameHeadersThatAreRefused(t *testing.T) {
 		"type 0":                set(8, 0),
 		"unknown type":          set(8, frameTypes),
 		"reserved bits":         set(8, uint32(frameRaft)|1<<20),
-		"beat with a payload":   set(8, uint32(frameBeat)),
-		"news of 2 MiB":         sealed(frameLeading, 1, make([]byte, 2<<20)),
+		"beat with a payload":   set(8, uint32(frameHeartbeat)),
+		"news of 2 MiB":         sealed(frameLeaderships, 1, make([]byte, 2<<20)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := readAll(bytes.NewReader(b))
@@ -103,7 +103,7 @@ func TestFrameHeadersThatAreRefused(t *testing.T) {
 	}
 }
 
-func TestClaimedLengthCostsNothingUntilItsBytesArrive(t *testing.T) {
+func TestClaimedLengthIsNotPreallocated(t *testing.T) {
 	header := make([]byte, frameHeaderBytes)
 	binary.LittleEndian.PutUint32(header, maxFrameBytes)
 	header[8] = byte(frameRaft)
@@ -117,7 +117,7 @@ func TestClaimedLengthCostsNothingUntilItsBytesArrive(t *testing.T) {
 }
 
 func FuzzFrameReader(f *testing.F) {
-	f.Add(append(sealed(frameBeat, 0, nil), sealed(frameRaft, 1, []byte("payload"))...))
+	f.Add(append(sealed(frameHeartbeat, 0, nil), sealed(frameRaft, 1, []byte("payload"))...))
 	f.Add(resealed(append(bytes.Repeat([]byte{0xff}, 8), 2, 0, 0, 0, 1, 2, 3, 4, 0, 0, 0, 0)))
 	f.Fuzz(func(t *testing.T, stream []byte) {
 		frames := newFrameReader(bufio.NewReader(bytes.NewReader(stream)))

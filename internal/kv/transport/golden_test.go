@@ -48,17 +48,17 @@ func goldenFrames(t *testing.T) []byte {
 	for i := range goldenAnswers {
 		answers = appendReply(answers, &goldenAnswers[i])
 	}
-	news, err := appendLeading(nil, goldenLeaderships)
+	leaderships, err := appendLeaderships(nil, goldenLeaderships)
 	require.NoError(t, err)
 	return bytes.Join([][]byte{
-		sealed(frameBeat, 0, nil), sealed(frameRaft, len(goldenMessages), encodeAll(t, goldenMessages)),
-		sealed(frameRequests, len(goldenRequests), requests), sealed(frameReplies, len(goldenAnswers), answers), sealed(frameLeading, 1, news),
+		sealed(frameHeartbeat, 0, nil), sealed(frameRaft, len(goldenMessages), encodeAll(t, goldenMessages)),
+		sealed(frameRequests, len(goldenRequests), requests), sealed(frameReplies, len(goldenAnswers), answers), sealed(frameLeaderships, 1, leaderships),
 	}, nil)
 }
 
 // TestFramesOfThisProtocolMatchGolden checks that all builds with the same protocolVersion are compatible. A new
 // version gets a new golden file, and older files stay for as long as their version is supported.
-func TestFramesOfThisProtocolAreWhatTheyWere(t *testing.T) {
+func TestFramesOfThisProtocolMatchGolden(t *testing.T) {
 	golden.Read(t, "frames-of-protocol-"+protocolVersion, goldenFrames, func(t *testing.T, content []byte) {
 		require.Equal(t, content, goldenFrames(t), "frames that earlier builds read are written")
 		r := newFrameReader(bufio.NewReader(bytes.NewReader(content)))
@@ -84,8 +84,8 @@ func TestFramesOfThisProtocolAreWhatTheyWere(t *testing.T) {
 				got, err := decodeReplies(payload, f.count)
 				require.NoError(t, err)
 				require.Equal(t, goldenAnswers, got)
-			case frameLeading:
-				got, err := decodeLeading(payload, f.count)
+			case frameLeaderships:
+				got, err := decodeLeaderships(payload, f.count)
 				require.NoError(t, err)
 				require.Equal(t, goldenLeaderships, got)
 			}
@@ -94,7 +94,7 @@ func TestFramesOfThisProtocolAreWhatTheyWere(t *testing.T) {
 	})
 }
 
-func TestSnapshotStreamsOfThisProtocolAreWhatTheyWere(t *testing.T) {
+func TestSnapshotStreamsOfThisProtocolMatchGolden(t *testing.T) {
 	body := bytes.Repeat([]byte("state"), 14_000)
 	write := func(t *testing.T) []byte { return encodeSnapshot(t, testHeader, body) }
 	golden.Read(t, "snapshot-of-protocol-"+protocolVersion, write, func(t *testing.T, content []byte) {

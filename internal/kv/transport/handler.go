@@ -37,7 +37,7 @@ type Handler interface {
 	// ForwardReply receives the reply to a request, possibly one that was already abandoned. The handler owns reply.
 	ForwardReply(from cluster.NodeID, reply *ForwardReply)
 	// Leaderships receives leader announcements.
-	Leading(from cluster.NodeID, news []cluster.Leadership)
+	Leaderships(from cluster.NodeID, news []cluster.Leadership)
 	// Connected is called whenever a connection to a peer is established.
 	Connected(to cluster.NodeID)
 	// Unreachable is called once when the connection to a peer breaks, or when the connection from it breaks while
@@ -80,8 +80,8 @@ type ForwardRequest struct {
 	// Term is the term of the leader that a write is addressed to, which caches the reply. 0 means any term, and is
 	// what versions without batch format 4 send. RetryOf, if not 0, is the ID of the first attempt, made at most AgeMs
 	// milliseconds ago.
-	Term, Again, AgeMs uint64
-	Args               [][]byte // command name and arguments; never empty when received
+	Term, RetryOf, AgeMs uint64
+	Args                 [][]byte // command name and arguments; never empty when received
 }
 
 // ForwardStatus is the outcome of a forwarded command.
@@ -109,7 +109,7 @@ type ForwardReply struct {
 	ReadSet []byte
 	// OnRelease, if set, must be called when the copy of Reply has left the send queue. A transport that queues the
 	// reply takes on that duty and sets the field to nil.
-	Gone func()
+	OnRelease func()
 }
 
 // SnapshotHeader describes a snapshot stream.

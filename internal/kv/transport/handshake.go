@@ -63,7 +63,7 @@ func refuse(status int, format string, args ...any) *refusal {
 }
 
 // setHandshakeHeaders sets the headers of a request to a peer.
-func (t *Transport) introduce(h http.Header, to cluster.NodeID) {
+func (t *Transport) setHandshakeHeaders(h http.Header, to cluster.NodeID) {
 	h.Set(headerProtocol, protocolVersion)
 	h.Set(headerCluster, t.config.ClusterID())
 	h.Set(headerFrom, string(t.config.Self))
@@ -73,18 +73,18 @@ func (t *Transport) introduce(h http.Header, to cluster.NodeID) {
 }
 
 // dialerInfo identifies the connection attempt behind a stream or snapshot request.
-type caller struct {
+type dialerInfo struct {
 	node    cluster.NodeID
 	session string
 	attempt uint64
 }
 
 // checkHandshake validates the handshake headers and identifies the dialer.
-func (t *Transport) checkIntroduction(h http.Header) (caller, *refusal) {
-	from, why := t.checkIdentities(h)
-	c := caller{node: from, session: h.Get(headerSession)}
-	if why != nil {
-		return c, why
+func (t *Transport) checkHandshake(h http.Header) (dialerInfo, *refusal) {
+	from, refused := t.checkIdentities(h)
+	c := dialerInfo{node: from, session: h.Get(headerSession)}
+	if refused != nil {
+		return c, refused
 	}
 	var err error
 	if c.attempt, err = strconv.ParseUint(h.Get(headerAttempt), 10, 64); err != nil || !isSession(c.session) {
@@ -117,13 +117,13 @@ func (t *Transport) checkIdentities(h http.Header) (cluster.NodeID, *refusal) {
 }
 
 // writeRefusal sends a rejection to the dialer and logs it.
-func (t *Transport) answerRefusal(w http.ResponseWriter, r *http.Request, from cluster.NodeID, why *refusal) {
+func (t *Transport) writeRefusal(w http.ResponseWriter, r *http.Request, from cluster.NodeID, refused *refusal) {
 	t.refused.Add(1)
-	if due, held := t.complaints.due(why.reason); due && t.ctx.Err() == nil {
+	if due, suppressed := t.logLimiter.allow(refused.reason); due && t.ctx.Err() == nil {
 		t.config.Logger.Warn("rejected a peer connection", "path", r.URL.Path, "peer", from.Short(), "address", r.RemoteAddr,
-			"status", why.status, "reason", why.reason, "unreported", held)
+			"status", refused.status, "reason", refused.reason, "unreported", suppressed)
 	}
-	http.Error(w, why.reason, why.status)
+	http.Error(w, refused.reason, refused.status)
 }
 
 func offers(list, version string) bool {

@@ -48,7 +48,7 @@ func inCluster(id string) func(*Config) {
 	return func(c *Config) { c.ClusterID = func() string { return id } }
 }
 
-func TestStrangersAreRefusedInClearWords(t *testing.T) {
+func TestWrongIdentityIsRejectedWithReason(t *testing.T) {
 	for name, c := range map[string]struct {
 		clusterID string         // of the node that is dialed
 		expect    cluster.NodeID // the node ID that the dialer expects
@@ -64,7 +64,7 @@ func TestStrangersAreRefusedInClearWords(t *testing.T) {
 			a, b := newTestNode(t, 1, logTo(&logA)), newTestNode(t, 2, logTo(&logB), inCluster(c.clusterID))
 			a.SetPeers(map[cluster.NodeID]string{c.expect: b.address()})
 			a.Send(c.expect, []Message{heartbeat(1)})
-			require.Eventually(t, func() bool { return b.Stats().Refused >= 3 }, within, time.Millisecond)
+			require.Eventually(t, func() bool { return b.Stats().Refused >= 3 }, waitTimeout, time.Millisecond)
 			a.close()
 			b.close()
 			require.Empty(t, a.connected)
@@ -76,17 +76,17 @@ func TestStrangersAreRefusedInClearWords(t *testing.T) {
 	}
 }
 
-func TestNodeWithoutAClusterDialsNobody(t *testing.T) {
+func TestNodeWithoutClusterDoesNotDial(t *testing.T) {
 	checkLeaks(t)
-	cut := newCutter()
+	cut := newBlackholeDialer()
 	a, b := newTestNode(t, 1, inCluster(""), func(c *Config) { c.Dial = cut.dial }), newTestNode(t, 2)
 	a.SetPeers(map[cluster.NodeID]string{b.id: b.address()})
-	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures >= 3 }, within, time.Millisecond)
+	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures >= 3 }, waitTimeout, time.Millisecond)
 	a.close()
 	require.Zero(t, cut.attempts)
 }
 
-func TestNodeThatDialsItselfNotices(t *testing.T) {
+func TestSelfDialIsDetected(t *testing.T) {
 	checkLeaks(t)
 	a := newTestNode(t, 1)
 	a.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
@@ -94,7 +94,7 @@ func TestNodeThatDialsItselfNotices(t *testing.T) {
 	require.Equal(t, http.StatusMisdirectedRequest, rawStatus(t, a, headers(map[string]string{headerFrom: string(a.id)})))
 }
 
-func TestMembersUnknownToAnOldMapAreHeard(t *testing.T) {
+func TestUnlistedMemberCanConnect(t *testing.T) {
 	checkLeaks(t)
 	a, b := newTestNode(t, 1), newTestNode(t, 2)
 	a.SetPeers(map[cluster.NodeID]string{b.id: b.address()})
@@ -102,7 +102,7 @@ func TestMembersUnknownToAnOldMapAreHeard(t *testing.T) {
 	b.waitFor("the message", func() bool { return len(b.raft) == 1 })
 	require.Contains(t, b.Stats().Peers, a.id)
 	a.Close()
-	require.Eventually(t, func() bool { return len(b.Stats().Peers) == 0 }, within, time.Millisecond, "and then forgotten")
+	require.Eventually(t, func() bool { return len(b.Stats().Peers) == 0 }, waitTimeout, time.Millisecond, "and then forgotten")
 }
 
 var attempts atomic.Uint64
@@ -142,7 +142,7 @@ func rawStatus(t *testing.T, n *testNode, h map[string]string) int {
 	return status
 }
 
-func TestHandshakesThatAreRefused(t *testing.T) {
+func TestInvalidHandshakes(t *testing.T) {
 	checkLeaks(t)
 	a := newTestNode(t, 1)
 	for name, c := range map[string]struct {
@@ -171,19 +171,19 @@ func TestHandshakesThatAreRefused(t *testing.T) {
 
 func TestStreamsAreCapped(t *testing.T) {
 	checkLeaks(t)
-	a := newTestNode(t, 1, func(c *Config) { c.Limits.Streams, c.Timing.DeadAfter = 3, 3*time.Second })
+	a := newTestNode(t, 1, func(c *Config) { c.Limits.Streams, c.Timing.IdleTimeout = 3, 3*time.Second })
 	for i := range 3 {
 		h := headers(map[string]string{headerFrom: string(nodeID(10 + i))})
 		require.Equal(t, http.StatusSwitchingProtocols, rawStatus(t, a, h))
 	}
 	require.Equal(t, http.StatusServiceUnavailable, rawStatus(t, a, headers(nil)))
-	require.Eventually(t, func() bool { return a.Stats().Streams == 0 }, within, time.Millisecond, "the silent ones are cut")
+	require.Eventually(t, func() bool { return a.Stats().Streams == 0 }, waitTimeout, time.Millisecond, "the silent ones are cut")
 	require.Equal(t, http.StatusSwitchingProtocols, rawStatus(t, a, headers(nil)))
 }
 
 // TestLargestClusterCanConnect checks that no member is rejected, whether or not it is known and regardless of other
 // connections.
-func TestNoNodeOfTheLargestClusterIsRefused(t *testing.T) {
+func TestLargestClusterCanConnect(t *testing.T) {
 	const largest = 500 // nodes: see spec.nodes in api/v1alpha1
 	a := New(Config{Self: nodeID(0), ClusterID: func() string { return testCluster }, Logger: slog.New(slog.DiscardHandler),
 		Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("nobody is there") }})
@@ -191,8 +191,8 @@ func TestNoNodeOfTheLargestClusterIsRefused(t *testing.T) {
 	enter := func(from, to int) {
 		for i := from; i < to; i++ {
 			for range 2 { // the old connection is still open when the new one arrives
-				_, why := a.enter(nodeID(i))
-				require.Nil(t, why, "node %d", i)
+				_, refused := a.admitInbound(nodeID(i))
+				require.Nil(t, refused, "node %d", i)
 			}
 		}
 	}
@@ -203,7 +203,7 @@ func TestNoNodeOfTheLargestClusterIsRefused(t *testing.T) {
 	}
 	stranger := 2 * largest
 	for ; ; stranger++ {
-		if _, why := a.enter(nodeID(stranger)); why != nil {
+		if _, refused := a.admitInbound(nodeID(stranger)); refused != nil {
 			break
 		}
 		require.Less(t, stranger, 10*largest, "strangers are bounded")
@@ -212,7 +212,7 @@ func TestNoNodeOfTheLargestClusterIsRefused(t *testing.T) {
 	enter(largest, 2*largest)
 }
 
-func TestNewConnectionOfAPeerReplacesTheOld(t *testing.T) {
+func TestNewInboundConnectionReplacesOld(t *testing.T) {
 	checkLeaks(t)
 	a := newTestNode(t, 1)
 	late := headers(nil)
@@ -220,7 +220,7 @@ func TestNewConnectionOfAPeerReplacesTheOld(t *testing.T) {
 	second, status := rawStream(t, a, headers(nil))
 	require.Equal(t, http.StatusSwitchingProtocols, status)
 	require.Equal(t, http.StatusConflict, rawStatus(t, a, late), "an attempt that was given up is looked at late")
-	require.NoError(t, first.SetReadDeadline(time.Now().Add(within)))
+	require.NoError(t, first.SetReadDeadline(time.Now().Add(waitTimeout)))
 	_, err := io.Copy(io.Discard, first)
 	require.NoError(t, err, "the old one is closed")
 	payload := encodeAll(t, []Message{heartbeat(5)})
@@ -231,7 +231,7 @@ func TestNewConnectionOfAPeerReplacesTheOld(t *testing.T) {
 
 // TestGarbageClosesOnlyItsConnection checks that invalid frames close their connection, never reach the handler and
 // leave the node running.
-func TestGarbageCutsItsOwnConnectionOnly(t *testing.T) {
+func TestGarbageClosesOnlyItsConnection(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
 	noise := make([]byte, 100_000)
@@ -243,7 +243,7 @@ func TestGarbageCutsItsOwnConnectionOnly(t *testing.T) {
 		"a good frame of junk":  sealed(frameRaft, 3, noise),
 		"junk requests":         sealed(frameRequests, 3, noise[:500]),
 		"junk replies":          sealed(frameReplies, 3, noise[:500]),
-		"junk news":             sealed(frameLeading, 1, appendBytes(nil, []byte("{"))),
+		"junk news":             sealed(frameLeaderships, 1, appendBytes(nil, []byte("{"))),
 		"request of no command": sealed(frameRequests, 1, appendRequest(nil, &ForwardRequest{})),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -251,7 +251,7 @@ func TestGarbageCutsItsOwnConnectionOnly(t *testing.T) {
 			conn, status := rawStream(t, a, h)
 			require.Equal(t, http.StatusSwitchingProtocols, status)
 			_, _ = conn.Write(bytes) // the node may close the connection meanwhile
-			require.NoError(t, conn.SetReadDeadline(time.Now().Add(within)))
+			require.NoError(t, conn.SetReadDeadline(time.Now().Add(waitTimeout)))
 			_, err := io.Copy(io.Discard, conn)
 			require.False(t, err != nil && isTimeout(err), "the connection is cut")
 		})
@@ -265,9 +265,9 @@ func TestGarbageCutsItsOwnConnectionOnly(t *testing.T) {
 	a.waitFor("a message of the good peer", func() bool { return len(a.raft) == 1 })
 }
 
-func TestHalfAFrameIsGivenUp(t *testing.T) {
+func TestPartialFrameTimesOut(t *testing.T) {
 	checkLeaks(t)
-	a := newTestNode(t, 1, quick)
+	a := newTestNode(t, 1, withShortTimeouts)
 	frame := sealed(frameRaft, 1, encodeAll(t, []Message{appendMessage(1, 1, 1000)}))
 	start := time.Now()
 	conn, _ := rawStream(t, a, headers(nil))
@@ -275,12 +275,12 @@ func TestHalfAFrameIsGivenUp(t *testing.T) {
 	require.NoError(t, err)
 	_, err = io.Copy(io.Discard, conn)
 	require.NoError(t, err)
-	require.GreaterOrEqual(t, time.Since(start), deadAfter)
+	require.GreaterOrEqual(t, time.Since(start), shortIdleTimeout)
 	a.check(func() { require.Empty(t, a.raft) })
 }
 
 // TestDialerRejectsInvalidResponses covers a hostile responder.
-func TestAnswersThatAreNoPeers(t *testing.T) {
+func TestDialerRejectsInvalidResponses(t *testing.T) {
 	good := "HTTP/1.1 101 x\r\nUpgrade: " + upgradeName + "\r\n" + headerProtocol + ": 1\r\n" + headerSession + ": 0011223344556677\r\n"
 	for name, answer := range map[string]string{
 		"nothing":         "",
@@ -313,12 +313,12 @@ func TestAnswersThatAreNoPeers(t *testing.T) {
 					})
 				}
 			})
-			a := newTestNode(t, 1, quick)
+			a := newTestNode(t, 1, withShortTimeouts)
 			a.SetPeers(map[cluster.NodeID]string{nodeID(2): listener.Addr().String()})
 			require.Eventually(t, func() bool {
 				s := a.Stats().Peers[nodeID(2)]
 				return s.DialFailures+s.Broken >= 3
-			}, within, time.Millisecond)
+			}, waitTimeout, time.Millisecond)
 			a.check(func() { require.Empty(t, a.raft) })
 		})
 	}
@@ -335,11 +335,11 @@ func FuzzHandshake(f *testing.F) {
 	f.Cleanup(transport.Close)
 	f.Fuzz(func(t *testing.T, protocol, clusterID, from, to, session, attempt string) {
 		h := http.Header{headerProtocol: {protocol}, headerCluster: {clusterID}, headerFrom: {from}, headerTo: {to}, headerSession: {session}, headerAttempt: {attempt}}
-		c, why := transport.checkIntroduction(h)
-		if why != nil {
-			require.True(t, why.status >= 400 && why.status < 600)
-			require.NotEmpty(t, why.reason)
-			require.Less(t, len(why.reason), 1000, "what a stranger sends does not fill the log")
+		c, refused := transport.checkHandshake(h)
+		if refused != nil {
+			require.True(t, refused.status >= 400 && refused.status < 600)
+			require.NotEmpty(t, refused.reason)
+			require.Less(t, len(refused.reason), 1000, "what a stranger sends does not fill the log")
 			return
 		}
 		require.Equal(t, []string{testCluster, string(nodeID(1))}, []string{clusterID, to})

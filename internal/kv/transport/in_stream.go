@@ -28,31 +28,31 @@ type inStream struct {
 // serveStream handles GET /peer/stream.
 func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet || !strings.EqualFold(r.Header.Get("Upgrade"), upgradeName) {
-		t.answerRefusal(w, r, "", refuse(http.StatusBadRequest, "%s requires GET with Upgrade: %s", streamPath, upgradeName))
+		t.writeRefusal(w, r, "", refuse(http.StatusBadRequest, "%s requires GET with Upgrade: %s", streamPath, upgradeName))
 		return
 	}
-	from, why := t.checkIntroduction(r.Header)
-	if why == nil && !t.begin() {
-		why = refuse(http.StatusServiceUnavailable, "this node is stopping")
+	from, refused := t.checkHandshake(r.Header)
+	if refused == nil && !t.beginTask() {
+		refused = refuse(http.StatusServiceUnavailable, "this node is stopping")
 	}
-	if why != nil {
-		t.answerRefusal(w, r, from.node, why)
+	if refused != nil {
+		t.writeRefusal(w, r, from.node, refused)
 		return
 	}
 	defer t.tasks.Done()
-	p, why := t.enter(from.node)
-	if why != nil {
-		t.answerRefusal(w, r, from.node, why)
+	p, refused := t.admitInbound(from.node)
+	if refused != nil {
+		t.writeRefusal(w, r, from.node, refused)
 		return
 	}
-	defer t.leave(p)
+	defer t.releaseInbound(p)
 	if !p.isLatest(from) {
-		t.answerRefusal(w, r, from.node, refuse(http.StatusConflict, "superseded by a newer connection attempt"))
+		t.writeRefusal(w, r, from.node, refuse(http.StatusConflict, "superseded by a newer connection attempt"))
 		return
 	}
 	conn, rw, err := http.NewResponseController(w).Hijack()
 	if err != nil {
-		t.answerRefusal(w, r, from.node, refuse(http.StatusBadRequest, "cannot hijack the connection: %v", err))
+		t.writeRefusal(w, r, from.node, refuse(http.StatusBadRequest, "cannot hijack the connection: %v", err))
 		return
 	}
 	defer conn.Close()
@@ -61,45 +61,45 @@ func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
 }
 
 // maxInboundPerPeer bounds the connections from one node: the active one and older ones that are closing.
-const maxInside = 8
+const maxInboundPerPeer = 8
 
 // admitInbound counts a new connection from a peer, or rejects it if a limit is reached.
-func (t *Transport) enter(from cluster.NodeID) (*peer, *refusal) {
+func (t *Transport) admitInbound(from cluster.NodeID) (*peer, *refusal) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	named := false
+	known := false
 	if p := t.peers[from]; p != nil {
-		var inside int
-		if inside, named = p.connections(); inside >= maxInside {
-			return nil, refuse(http.StatusServiceUnavailable, "too many connections (%d) from this node", inside)
+		var inbound int
+		if inbound, known = p.connections(); inbound >= maxInboundPerPeer {
+			return nil, refuse(http.StatusServiceUnavailable, "too many connections (%d) from this node", inbound)
 		}
 	}
-	if !named && t.strangersLocked() >= t.config.Limits.Streams {
+	if !known && t.unknownInboundLocked() >= t.config.Limits.Streams {
 		return nil, refuse(http.StatusServiceUnavailable, "too many connections (%d) from nodes that are not in this node's cluster map",
 			t.config.Limits.Streams)
 	}
 	t.streams++
 	p := t.peerLocked(from)
-	p.entering(+1)
+	p.addInbound(+1)
 	return p, nil
 }
 
 // unknownInboundLocked counts the connections from nodes not passed to SetPeers.
-func (t *Transport) strangersLocked() int {
-	strangers := 0
+func (t *Transport) unknownInboundLocked() int {
+	total := 0
 	for _, p := range t.peers {
-		if inside, named := p.connections(); !named {
-			strangers += inside
+		if inbound, known := p.connections(); !known {
+			total += inbound
 		}
 	}
-	return strangers
+	return total
 }
 
-func (t *Transport) leave(p *peer) {
+func (t *Transport) releaseInbound(p *peer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.streams--
-	p.entering(-1)
+	p.addInbound(-1)
 	t.forgetLocked(p)
 }
 
@@ -107,17 +107,17 @@ func (t *Transport) leave(p *peer) {
 func (s *inStream) run(r *bufio.Reader) {
 	t := s.p.t
 	log := t.config.Logger.With("peer", s.p.id.Short(), "address", s.conn.RemoteAddr())
-	tuneStream(s.conn, t.config.Timing.DeadAfter)
+	tuneStream(s.conn, t.config.Timing.IdleTimeout)
 	stop := context.AfterFunc(t.ctx, func() { s.conn.Close() })
 	defer stop()
 	if !s.p.setIn(s) {
 		return
 	}
-	err := s.welcome()
+	err := s.acceptHandshake()
 	if err == nil {
 		ended := make(chan struct{})
 		var beats sync.WaitGroup
-		beats.Go(func() { s.beat(ended) })
+		beats.Go(func() { s.sendHeartbeats(ended) })
 		err = s.receive(r)
 		s.conn.Close()
 		close(ended)
@@ -135,7 +135,7 @@ func (s *inStream) run(r *bufio.Reader) {
 }
 
 // acceptHandshake sends the handshake response, after which the connection carries frames.
-func (s *inStream) welcome() error {
+func (s *inStream) acceptHandshake() error {
 	t := s.p.t
 	if err := s.conn.SetDeadline(time.Now().Add(t.config.Timing.HandshakeTimeout)); err != nil {
 		return err
@@ -153,19 +153,19 @@ func (s *inStream) welcome() error {
 }
 
 // sendHeartbeats sends heartbeat frames until the stream ends.
-func (s *inStream) beat(ended <-chan struct{}) {
+func (s *inStream) sendHeartbeats(ended <-chan struct{}) {
 	t := &s.p.t.config.Timing
-	ticker := time.NewTicker(t.BeatInterval)
+	ticker := time.NewTicker(t.HeartbeatInterval)
 	defer ticker.Stop()
 	b := make([]byte, frameHeaderBytes)
-	sealFrame(b, frameBeat, 0)
+	sealFrame(b, frameHeartbeat, 0)
 	for {
 		select {
 		case <-ended:
 			return
 		case <-ticker.C:
 		}
-		err := s.conn.SetWriteDeadline(time.Now().Add(t.DeadAfter))
+		err := s.conn.SetWriteDeadline(time.Now().Add(t.IdleTimeout))
 		if err == nil {
 			_, err = s.conn.Write(b)
 		}
@@ -178,7 +178,7 @@ func (s *inStream) beat(ended <-chan struct{}) {
 
 // receive handles frames until reading or decoding fails.
 func (s *inStream) receive(r *bufio.Reader) error {
-	live := io.Reader(&liveReader{conn: s.conn, dead: s.p.t.config.Timing.DeadAfter, count: &s.p.counters.bytesReceived})
+	live := io.Reader(&idleTimeoutReader{conn: s.conn, timeout: s.p.t.config.Timing.IdleTimeout, count: &s.p.counters.bytesReceived})
 	if n := r.Buffered(); n > 0 { // bytes that arrived with the handshake
 		early, err := r.Peek(n)
 		if err != nil {
@@ -206,7 +206,7 @@ func (s *inStream) receive(r *bufio.Reader) error {
 // handle counts a frame and delivers it.
 func (s *inStream) handle(d *raftDecoder, f frameHeader, payload []byte) (aliased bool, err error) {
 	h, from := s.p.t.config.Handler, s.p.id
-	if f.typ != frameBeat {
+	if f.typ != frameHeartbeat {
 		s.p.counters.framesReceived.Add(1)
 		s.p.counters.recordsReceived[f.typ].Add(uint64(f.count))
 	}
@@ -216,7 +216,7 @@ func (s *inStream) handle(d *raftDecoder, f frameHeader, payload []byte) (aliase
 // deliver decodes a frame and passes its records to h. It reports whether they alias the payload.
 func deliver(h Handler, from cluster.NodeID, d *raftDecoder, f frameHeader, payload []byte) (aliased bool, err error) {
 	switch f.typ {
-	case frameBeat:
+	case frameHeartbeat:
 	case frameRaft:
 		msgs, aliased, err := d.decode(payload, f.count)
 		if err == nil && len(msgs) > 0 {
@@ -235,10 +235,10 @@ func deliver(h Handler, from cluster.NodeID, d *raftDecoder, f frameHeader, payl
 			h.ForwardReply(from, &replies[i])
 		}
 		return true, err
-	case frameLeading:
-		news, err := decodeLeading(payload, f.count)
-		if err == nil && len(news) > 0 {
-			h.Leading(from, news)
+	case frameLeaderships:
+		leaderships, err := decodeLeaderships(payload, f.count)
+		if err == nil && len(leaderships) > 0 {
+			h.Leaderships(from, leaderships)
 		}
 		return false, err
 	}

@@ -8,7 +8,7 @@ import (
 
 // sendQueue queues records of one type for one peer. Records are encoded directly into their frames, so the byte limit
 // is exact, no caller memory is retained, and the writer only has to seal and write. It is guarded by peer.mu.
-type lane struct {
+type sendQueue struct {
 	typ      frameType
 	maxBytes int
 	maxCount int
@@ -21,11 +21,11 @@ type lane struct {
 
 // frame is an outgoing frame under construction. Its buffer starts with space for the header.
 type frame struct {
-	typ     frameType
-	buf     []byte
-	records int
-	items   int      // entries or arguments, which the receiver also limits
-	gone    []func() // see ForwardReply.Gone
+	typ       frameType
+	buf       []byte
+	records   int
+	items     int      // entries or arguments, which the receiver also limits
+	onRelease []func() // see ForwardReply.Gone
 }
 
 // A frame is closed at these counts, well below the receiver's limits.
@@ -49,10 +49,10 @@ func newFrame(typ frameType) *frame {
 
 // free runs the frame's release callbacks and returns it to the pool.
 func (f *frame) free() {
-	for _, gone := range f.gone {
+	for _, gone := range f.onRelease {
 		gone()
 	}
-	f.gone = nil
+	f.onRelease = nil
 	if cap(f.buf) <= 2*targetFrameBytes {
 		framePool.Put(f)
 	}
@@ -64,10 +64,10 @@ func (f *frame) closed() bool {
 
 // full reports whether the queue rejects further records. The record that crosses the byte limit is accepted, because a
 // large one would otherwise never fit in a busy peer's queue.
-func (l *lane) full() bool { return l.count >= l.maxCount || l.bytes >= l.maxBytes }
+func (l *sendQueue) full() bool { return l.count >= l.maxCount || l.bytes >= l.maxBytes }
 
 // frameFor returns the frame to which a record of at most size bytes should be appended.
-func (l *lane) room(size int) *frame {
+func (l *sendQueue) frameFor(size int) *frame {
 	var f *frame
 	if n := len(l.frames); n > 0 {
 		f = l.frames[n-1]
@@ -86,7 +86,7 @@ func (l *lane) room(size int) *frame {
 }
 
 // add accounts for a record appended to f, whose previous length was before.
-func (l *lane) add(f *frame, before, items int) {
+func (l *sendQueue) add(f *frame, before, items int) {
 	f.records++
 	f.items += items
 	l.count++
@@ -94,7 +94,7 @@ func (l *lane) add(f *frame, before, items int) {
 }
 
 // take moves up to about max bytes of frames to dst. They count against the limits until release.
-func (l *lane) take(dst []*frame, max int) []*frame {
+func (l *sendQueue) take(dst []*frame, max int) []*frame {
 	n, size := 0, 0
 	for n < len(l.frames) && (n == 0 || size < max) {
 		size += len(l.frames[n].buf)
@@ -109,13 +109,13 @@ func (l *lane) take(dst []*frame, max int) []*frame {
 }
 
 // release removes a taken frame from the queue's totals.
-func (l *lane) release(f *frame) {
+func (l *sendQueue) release(f *frame) {
 	l.count -= f.records
 	l.bytes -= len(f.buf) - frameHeaderBytes
 }
 
 // clear drops the frames that were not taken and returns the number of records in them.
-func (l *lane) clear() int {
+func (l *sendQueue) clear() int {
 	dropped := 0
 	for _, f := range l.frames {
 		dropped += f.records

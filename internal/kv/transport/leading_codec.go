@@ -14,8 +14,8 @@ import (
 //	+-----------------------+
 //	  uvarint length, bytes
 
-func appendLeading(dst []byte, news []cluster.Leadership) ([]byte, error) {
-	b, err := json.Marshal(news)
+func appendLeaderships(dst []byte, leaderships []cluster.Leadership) ([]byte, error) {
+	b, err := json.Marshal(leaderships)
 	if err != nil {
 		return dst, fmt.Errorf("encode leader announcements: %w", err)
 	}
@@ -23,7 +23,7 @@ func appendLeading(dst []byte, news []cluster.Leadership) ([]byte, error) {
 }
 
 // decodeLeaderships decodes the announcements in a frame. They do not alias the payload.
-func decodeLeading(payload []byte, count int) ([]cluster.Leadership, error) {
+func decodeLeaderships(payload []byte, count int) ([]cluster.Leadership, error) {
 	c := cursor{b: payload}
 	var all []cluster.Leadership
 	for i := range count {
@@ -31,11 +31,11 @@ func decodeLeading(payload []byte, count int) ([]cluster.Leadership, error) {
 		if c.bad {
 			return nil, malformed("leader announcement %d of %d", i, count)
 		}
-		var news []cluster.Leadership
-		if err := json.Unmarshal(b, &news); err != nil {
+		var leaderships []cluster.Leadership
+		if err := json.Unmarshal(b, &leaderships); err != nil {
 			return nil, fmt.Errorf("%w: leader announcement %d of %d: %w", errMalformed, i, count, err)
 		}
-		all = append(all, news...)
+		all = append(all, leaderships...)
 	}
 	if len(c.b) > 0 {
 		return nil, malformed("%d bytes after %d leader announcements", len(c.b), count)

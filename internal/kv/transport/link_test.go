@@ -20,7 +20,7 @@ func request(id int) *ForwardRequest {
 	return &ForwardRequest{ID: uint64(id), Proto: 2, TimeoutMs: 1000, Args: [][]byte{[]byte("PING")}}
 }
 
-func TestForwardWithoutAConnectionDoesNotLeave(t *testing.T) {
+func TestForwardFailsWithoutLink(t *testing.T) {
 	checkLeaks(t)
 	a, b := newTestNode(t, 1), newTestNode(t, 2)
 	require.ErrorIs(t, a.SendForward(b.id, request(1)), ErrNotConnected, "a node it never heard of")
@@ -66,7 +66,7 @@ func TestPeerIsDialedUntilItListens(t *testing.T) {
 	address := b.address()
 	b.close()
 	a.SetPeers(map[cluster.NodeID]string{b.id: address})
-	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures >= 3 }, within, time.Millisecond)
+	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures >= 3 }, waitTimeout, time.Millisecond)
 	b.start(address)
 	start := time.Now()
 	a.waitFor("connection", func() bool { return len(a.connected) == 1 })
@@ -75,9 +75,9 @@ func TestPeerIsDialedUntilItListens(t *testing.T) {
 
 func TestUnreachableIsCalledOncePerBreak(t *testing.T) {
 	checkLeaks(t)
-	cut := newCutter()
+	cut := newBlackholeDialer()
 	a, b := newTestNode(t, 1, func(c *Config) { c.Dial = cut.dial }), newTestNode(t, 2)
-	introduceAll(a, b)
+	connectAll(a, b)
 	a.waitLinked(b)
 	b.waitLinked(a)
 	for i := 1; i <= 5; i++ {
@@ -90,14 +90,14 @@ func TestUnreachableIsCalledOncePerBreak(t *testing.T) {
 	}
 	b.Close() // both connections break
 	a.waitFor("the last break", func() bool { return len(a.unreachable) == 6 })
-	require.Eventually(t, func() bool { return a.Stats().Streams == 0 }, within, time.Millisecond)
-	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].Broken == 6 }, within, time.Millisecond)
+	require.Eventually(t, func() bool { return a.Stats().Streams == 0 }, waitTimeout, time.Millisecond)
+	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].Broken == 6 }, waitTimeout, time.Millisecond)
 	a.close()
 	require.Len(t, a.unreachable, 6)
 	require.Len(t, b.unreachable, 5, "what Close breaks is no news")
 }
 
-func TestSilentCutIsNoticed(t *testing.T) {
+func TestBlackholedLinkIsDetected(t *testing.T) {
 	for name, c := range map[string]struct{ sending, getting bool }{
 		"on the way there":   {sending: true},
 		"on the way back":    {getting: true},
@@ -105,34 +105,34 @@ func TestSilentCutIsNoticed(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			checkLeaks(t)
-			cut := newCutter()
-			a, b := newTestNode(t, 1, quick, func(c *Config) { c.Dial = cut.dial }), newTestNode(t, 2, quick)
-			introduceAll(a, b)
+			cut := newBlackholeDialer()
+			a, b := newTestNode(t, 1, withShortTimeouts, func(c *Config) { c.Dial = cut.dial }), newTestNode(t, 2, withShortTimeouts)
+			connectAll(a, b)
 			a.waitLinked(b)
 			b.waitLinked(a)
 			start := time.Now()
-			cut.cut(c.sending, c.getting)
+			cut.setDrop(c.sending, c.getting)
 			for _, n := range []struct{ from, to *testNode }{{a, b}, {b, a}} {
-				require.Eventually(t, func() bool { return !n.from.Linked(n.to.id) }, within, time.Millisecond)
+				require.Eventually(t, func() bool { return !n.from.Linked(n.to.id) }, waitTimeout, time.Millisecond)
 				n.from.check(func() { require.NotEmpty(t, n.from.unreachable) })
 			}
 			t.Logf("noticed by both after %v", time.Since(start))
 			require.ErrorIs(t, a.SendForward(b.id, request(1)), ErrNotConnected)
 
-			cut.cut(false, false)
+			cut.setDrop(false, false)
 			require.Eventually(t, func() bool { // a busy machine may break it again
 				a.Send(b.id, []Message{heartbeat(77)})
 				b.mu.Lock()
 				defer b.mu.Unlock()
 				return len(b.raft) > 0 && b.raft[len(b.raft)-1].SentAt == 77
-			}, within, time.Millisecond)
+			}, waitTimeout, time.Millisecond)
 		})
 	}
 }
 
 func TestIdleLinkStaysUp(t *testing.T) {
 	checkLeaks(t)
-	a, b := pair(t, func(c *Config) { c.Timing.DeadAfter = 2 * time.Second })
+	a, b := pair(t, func(c *Config) { c.Timing.IdleTimeout = 2 * time.Second })
 	idle := time.NewTimer(5 * time.Second)
 	<-idle.C // the test is about elapsed time
 	a.check(func() { require.Empty(t, a.unreachable) })
@@ -153,7 +153,7 @@ func TestFullQueueDropsAndRefuses(t *testing.T) {
 
 	t.Run("Raft messages", func(t *testing.T) {
 		p.mu.Lock() // keep the writer from draining the queue
-		l := &p.lanes[frameRaft]
+		l := &p.queues[frameRaft]
 		msgs := make([]Message, 5000)
 		for i := range msgs {
 			msgs[i] = heartbeat(i)
@@ -174,7 +174,7 @@ func TestFullQueueDropsAndRefuses(t *testing.T) {
 			p.mu.Lock()
 			defer p.mu.Unlock()
 			return l.bytes == 0 && l.count == 0
-		}, within, time.Millisecond)
+		}, waitTimeout, time.Millisecond)
 	})
 	t.Run("one message of any size", func(t *testing.T) {
 		a.Send(b.id, []Message{appendMessage(1, 1, 1<<20)})
@@ -185,7 +185,7 @@ func TestFullQueueDropsAndRefuses(t *testing.T) {
 		big.Args = append(big.Args, make([]byte, 4000))
 		require.Eventually(t, func() bool { // until socket buffers and queue are full
 			return errors.Is(a.SendForward(b.id, big), ErrQueueFull)
-		}, within, time.Microsecond)
+		}, waitTimeout, time.Microsecond)
 	})
 	t.Run("requests that can never leave", func(t *testing.T) {
 		huge := request(2)
@@ -195,8 +195,8 @@ func TestFullQueueDropsAndRefuses(t *testing.T) {
 }
 
 // TestLargeRecordFitsBehindSmallOne matters because a busy peer's queue is never empty.
-func TestALargeRecordFindsRoomBehindASmallOne(t *testing.T) {
-	l := lane{typ: frameReplies, maxBytes: 100, maxCount: 10}
+func TestLargeRecordFitsBehindSmallOne(t *testing.T) {
+	l := sendQueue{typ: frameReplies, maxBytes: 100, maxCount: 10}
 	put := func(size int) {
 		l.append(size, 0, func(b []byte) ([]byte, error) { return append(b, make([]byte, size)...), nil })
 	}
@@ -206,7 +206,7 @@ func TestALargeRecordFindsRoomBehindASmallOne(t *testing.T) {
 	require.True(t, l.full(), "and is the last")
 }
 
-func TestReplyThatFindsNoRoomBecomesUnknown(t *testing.T) {
+func TestReplyBecomesUnknownWhenQueueIsFull(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t, func(c *Config) { c.Limits.ReplyBytes = 10_000 })
 	p := b.peer(a.id)
@@ -234,10 +234,10 @@ func TestReplyThatFindsNoRoomBecomesUnknown(t *testing.T) {
 
 func TestOldMessagesAreNotSentAfterAnOutage(t *testing.T) {
 	checkLeaks(t)
-	cut := newCutter()
+	cut := newBlackholeDialer()
 	cut.refuseDials(errors.New("no network"))
 	a, b := newTestNode(t, 1, func(c *Config) { c.Dial = cut.dial }), newTestNode(t, 2)
-	introduceAll(a, b)
+	connectAll(a, b)
 	a.Send(b.id, []Message{heartbeat(1)})
 	old := time.NewTimer(staleAfter + 10*time.Millisecond)
 	<-old.C // the test is about elapsed time
@@ -248,10 +248,10 @@ func TestOldMessagesAreNotSentAfterAnOutage(t *testing.T) {
 	require.EqualValues(t, 1, a.Stats().Peers[b.id].MessagesDropped)
 }
 
-func TestPeersFollowTheMap(t *testing.T) {
+func TestSetPeersUpdatesConnections(t *testing.T) {
 	checkLeaks(t)
 	a, b, c := newTestNode(t, 1), newTestNode(t, 2), newTestNode(t, 3)
-	introduceAll(a, b, c)
+	connectAll(a, b, c)
 	a.waitLinked(b)
 	a.waitLinked(c)
 
@@ -280,7 +280,7 @@ func TestPeersFollowTheMap(t *testing.T) {
 	require.EqualValues(t, 1, a.Stats().Peers[c.id].Connects, "the others are left alone")
 }
 
-func TestPeerIsFoundWhereItDialsFrom(t *testing.T) {
+func TestPeerIsDialedAtObservedAddress(t *testing.T) {
 	checkLeaks(t)
 	a, b := newTestNode(t, 1), newTestNode(t, 2)
 	_, port := splitAddress(t, b.address())
@@ -297,7 +297,7 @@ func TestPeerIsFoundWhereItDialsFrom(t *testing.T) {
 
 // The peer may see both connections up before this side does. Its requests must be answered once this side has caught
 // up.
-func TestReplyWaitsForAConnectionThatIsBeingMade(t *testing.T) {
+func TestReplyWaitsForPendingHandshake(t *testing.T) {
 	checkLeaks(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -320,7 +320,7 @@ func TestReplyWaitsForAConnectionThatIsBeingMade(t *testing.T) {
 	r := bufio.NewReader(back)
 	_, err = http.ReadRequest(r)
 	require.NoError(t, err)
-	require.NoError(t, back.SetReadDeadline(time.Now().Add(within)))
+	require.NoError(t, back.SetReadDeadline(time.Now().Add(waitTimeout)))
 	frames := newFrameReader(r)
 	for {
 		f, payload, err := frames.next()

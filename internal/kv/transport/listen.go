@@ -13,24 +13,24 @@ import (
 // first byte. An http.Server on it sees the difference in Request.TLS. Connections that do not complete the handshake
 // within a few seconds are dropped.
 func Listen(l net.Listener, config *tls.Config, logger *slog.Logger) net.Listener {
-	s := &sorter{Listener: l, config: config, logger: logger, sorted: make(chan accepted)}
+	s := &tlsSniffer{Listener: l, config: config, logger: logger, ready: make(chan accepted)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	go s.run()
 	return s
 }
 
 // negotiateTimeout bounds the time from accepting a connection to the end of the TLS handshake.
-const greetingTimeout = 5 * time.Second
+const negotiateTimeout = 5 * time.Second
 
 // recordTypeHandshake is the first byte of a TLS connection. HTTP begins with a letter.
 const recordTypeHandshake = 0x16
 
-type sorter struct {
+type tlsSniffer struct {
 	net.Listener
 	config     *tls.Config
 	logger     *slog.Logger
-	complaints complaints
-	sorted     chan accepted
+	logLimiter logLimiter
+	ready      chan accepted
 	ctx        context.Context // canceled by Close
 	cancel     context.CancelFunc
 }
@@ -41,9 +41,9 @@ type accepted struct {
 }
 
 // Accept implements net.Listener.
-func (s *sorter) Accept() (net.Conn, error) {
+func (s *tlsSniffer) Accept() (net.Conn, error) {
 	select {
-	case a := <-s.sorted:
+	case a := <-s.ready:
 		return a.conn, a.err
 	case <-s.ctx.Done():
 		return nil, net.ErrClosed
@@ -51,28 +51,28 @@ func (s *sorter) Accept() (net.Conn, error) {
 }
 
 // Close implements net.Listener.
-func (s *sorter) Close() error {
+func (s *tlsSniffer) Close() error {
 	s.cancel()
 	return s.Listener.Close()
 }
 
 // run accepts connections and negotiates each on its own goroutine. Accept errors are passed to the server, which
 // decides whether to retry.
-func (s *sorter) run() {
+func (s *tlsSniffer) run() {
 	for s.ctx.Err() == nil {
 		conn, err := s.Listener.Accept()
 		if err != nil {
-			s.hand(accepted{err: err})
+			s.deliver(accepted{err: err})
 			continue
 		}
-		go s.sort(conn)
+		go s.serveConn(conn)
 	}
 }
 
 // deliver passes a connection or error to Accept, unless the listener is closed.
-func (s *sorter) hand(a accepted) {
+func (s *tlsSniffer) deliver(a accepted) {
 	select {
-	case s.sorted <- a:
+	case s.ready <- a:
 	case <-s.ctx.Done():
 		if a.conn != nil {
 			a.conn.Close()
@@ -80,49 +80,49 @@ func (s *sorter) hand(a accepted) {
 	}
 }
 
-func (s *sorter) sort(conn net.Conn) {
+func (s *tlsSniffer) serveConn(conn net.Conn) {
 	stop := context.AfterFunc(s.ctx, func() { conn.Close() })
-	greeted, err := s.greet(conn)
+	negotiated, err := s.negotiate(conn)
 	if !stop() || err != nil {
 		conn.Close()
-		if due, held := s.complaints.due("handshake"); err != nil && due && s.ctx.Err() == nil && !errors.Is(err, errSilent) {
-			s.logger.Warn("rejected a connection on the peer port", "address", conn.RemoteAddr(), "reason", err, "unreported", held)
+		if due, suppressed := s.logLimiter.allow("handshake"); err != nil && due && s.ctx.Err() == nil && !errors.Is(err, errNoData) {
+			s.logger.Warn("rejected a connection on the peer port", "address", conn.RemoteAddr(), "reason", err, "unreported", suppressed)
 		}
 		return
 	}
-	s.hand(accepted{conn: greeted})
+	s.deliver(accepted{conn: negotiated})
 }
 
 // errNoData means that the client sent nothing, as port probes do.
-var errSilent = errors.New("the client sent no data")
+var errNoData = errors.New("the client sent no data")
 
-func (s *sorter) greet(conn net.Conn) (net.Conn, error) {
-	if err := conn.SetDeadline(time.Now().Add(greetingTimeout)); err != nil {
+func (s *tlsSniffer) negotiate(conn net.Conn) (net.Conn, error) {
+	if err := conn.SetDeadline(time.Now().Add(negotiateTimeout)); err != nil {
 		return nil, err
 	}
 	first := make([]byte, 1)
 	if _, err := conn.Read(first); err != nil {
-		return nil, errSilent
+		return nil, errNoData
 	}
-	var greeted net.Conn = &begun{Conn: conn, first: first}
+	var negotiated net.Conn = &peekedConn{Conn: conn, first: first}
 	if first[0] == recordTypeHandshake {
-		secure := tls.Server(greeted, s.config)
+		secure := tls.Server(negotiated, s.config)
 		if err := secure.HandshakeContext(s.ctx); err != nil {
 			return nil, err
 		}
-		greeted = secure
+		negotiated = secure
 	}
-	return greeted, conn.SetDeadline(time.Time{})
+	return negotiated, conn.SetDeadline(time.Time{})
 }
 
 // peekedConn is a connection whose first byte has already been read.
-type begun struct {
+type peekedConn struct {
 	net.Conn
 	first []byte // nil once returned by Read
 }
 
 // Read implements net.Conn.
-func (b *begun) Read(p []byte) (int, error) {
+func (b *peekedConn) Read(p []byte) (int, error) {
 	if len(b.first) > 0 && len(p) > 0 {
 		p[0], b.first = b.first[0], nil
 		return 1, nil
@@ -131,4 +131,4 @@ func (b *begun) Read(p []byte) (int, error) {
 }
 
 // NetConn returns the underlying connection.
-func (b *begun) NetConn() net.Conn { return b.Conn }
+func (b *peekedConn) NetConn() net.Conn { return b.Conn }

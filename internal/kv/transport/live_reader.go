@@ -10,24 +10,24 @@ import (
 
 // idleTimeoutReader reads from a connection and fails if no data arrives within the timeout, whether inside a frame or
 // between frames.
-type liveReader struct {
-	conn  net.Conn
-	dead  time.Duration  // 0: the caller manages the deadline
-	count *atomic.Uint64 // bytes read; may be nil
+type idleTimeoutReader struct {
+	conn    net.Conn
+	timeout time.Duration  // 0: the caller manages the deadline
+	count   *atomic.Uint64 // bytes read; may be nil
 }
 
 // Read implements io.Reader.
 //
 // A process that was stopped or starved finds its deadline expired even though the peer kept sending. A timeout is
 // therefore reported only if a second, short read also times out.
-func (r *liveReader) Read(b []byte) (int, error) {
-	if r.dead == 0 {
+func (r *idleTimeoutReader) Read(b []byte) (int, error) {
+	if r.timeout == 0 {
 		return r.conn.Read(b)
 	}
-	look := r.dead / 8
-	n, err := r.within(r.dead-look, b)
+	grace := r.timeout / 8
+	n, err := r.readWithin(r.timeout-grace, b)
 	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) {
-		n, err = r.within(look, b)
+		n, err = r.readWithin(grace, b)
 	}
 	if r.count != nil {
 		r.count.Add(uint64(n))
@@ -35,7 +35,7 @@ func (r *liveReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (r *liveReader) within(d time.Duration, b []byte) (int, error) {
+func (r *idleTimeoutReader) readWithin(d time.Duration, b []byte) (int, error) {
 	if err := r.conn.SetReadDeadline(time.Now().Add(d)); err != nil {
 		return 0, err
 	}

@@ -30,14 +30,14 @@ func (c *scriptedConn) Read(b []byte) (int, error) {
 	return copy(b, "x"), nil
 }
 
-func TestProcessThatWasStoppedLooksTwiceBeforeItBelievesInSilence(t *testing.T) {
+func TestIdleTimeoutRetriesOnceAfterDeadline(t *testing.T) {
 	conn := &scriptedConn{results: []error{os.ErrDeadlineExceeded, nil}}
-	n, err := (&liveReader{conn: conn, dead: 8 * time.Second}).Read(make([]byte, 10))
+	n, err := (&idleTimeoutReader{conn: conn, timeout: 8 * time.Second}).Read(make([]byte, 10))
 	require.NoError(t, err)
 	require.Equal(t, 1, n)
 
 	conn = &scriptedConn{results: []error{os.ErrDeadlineExceeded, os.ErrDeadlineExceeded}}
-	_, err = (&liveReader{conn: conn, dead: 8 * time.Second}).Read(make([]byte, 10))
+	_, err = (&idleTimeoutReader{conn: conn, timeout: 8 * time.Second}).Read(make([]byte, 10))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
 	require.Equal(t, 8*time.Second, conn.waited, "both looks together")
 }

@@ -12,14 +12,14 @@ import (
 
 // outStream is an established connection to a peer. This node sends on it and receives only heartbeats.
 type outStream struct {
-	p       *peer
-	conn    net.Conn
-	live    *liveReader
-	r       *bufio.Reader // wraps idleReader
-	session string        // of the responding process
-	since   time.Time
-	secure  bool   // uses TLS
-	packed  []byte // buffer for coalescing small frames under TLS
+	p          *peer
+	conn       net.Conn
+	idleReader *idleTimeoutReader
+	r          *bufio.Reader // wraps idleReader
+	session    string        // of the responding process
+	since      time.Time
+	secure     bool   // uses TLS
+	packed     []byte // buffer for coalescing small frames under TLS
 }
 
 // maxWriteBytes bounds how much one write takes from each queue, so that a long queue does not delay the others.
@@ -34,7 +34,7 @@ func (s *outStream) run(ctx context.Context) error {
 	listening := make(chan struct{})
 	go func() {
 		defer close(listening)
-		cancel(s.listen())
+		cancel(s.readHeartbeats())
 	}()
 	s.p.setOut(s)
 	s.p.t.config.Logger.Info("connected to peer", "peer", s.p.id.Short(), "address", s.conn.RemoteAddr())
@@ -47,8 +47,8 @@ func (s *outStream) run(ctx context.Context) error {
 }
 
 // readHeartbeats returns when the peer times out or closes the connection.
-func (s *outStream) listen() error {
-	s.live.dead = s.p.t.config.Timing.DeadAfter
+func (s *outStream) readHeartbeats() error {
+	s.idleReader.timeout = s.p.t.config.Timing.IdleTimeout
 	header := make([]byte, frameHeaderBytes)
 	for {
 		if _, err := io.ReadFull(s.r, header); err != nil {
@@ -58,7 +58,7 @@ func (s *outStream) listen() error {
 		if err != nil {
 			return err
 		}
-		if f.typ != frameBeat {
+		if f.typ != frameHeartbeat {
 			return malformed("unexpected frame of type %d on an outgoing stream", f.typ)
 		}
 	}
@@ -66,7 +66,7 @@ func (s *outStream) listen() error {
 
 // write sends queued frames and heartbeats.
 func (s *outStream) write(ctx context.Context) error {
-	beat := time.NewTicker(s.p.t.config.Timing.BeatInterval)
+	beat := time.NewTicker(s.p.t.config.Timing.HeartbeatInterval)
 	defer beat.Stop()
 	var frames []*frame
 	var buffers net.Buffers
@@ -80,7 +80,7 @@ func (s *outStream) write(ctx context.Context) error {
 				runtime.Gosched() // let other runnable senders join this write
 				continue
 			case <-beat.C:
-				frames = append(frames, newFrame(frameBeat))
+				frames = append(frames, newFrame(frameHeartbeat))
 			}
 		}
 		var err error
@@ -137,8 +137,8 @@ func (s *outStream) pack(buffers net.Buffers) net.Buffers {
 func (p *peer) takeFrames(dst []*frame) []*frame {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for i := range p.lanes {
-		dst = p.lanes[i].take(dst, maxWriteBytes)
+	for i := range p.queues {
+		dst = p.queues[i].take(dst, maxWriteBytes)
 	}
 	return dst
 }
@@ -147,14 +147,14 @@ func (p *peer) takeFrames(dst []*frame) []*frame {
 func (p *peer) releaseFrames(frames []*frame, err error) {
 	p.mu.Lock()
 	for _, f := range frames {
-		if f.typ != frameBeat {
-			p.lanes[f.typ].release(f)
+		if f.typ != frameHeartbeat {
+			p.queues[f.typ].release(f)
 		}
 	}
 	p.mu.Unlock()
 	for _, f := range frames {
 		switch {
-		case f.typ == frameBeat:
+		case f.typ == frameHeartbeat:
 		case err == nil:
 			p.counters.framesSent.Add(1)
 			p.counters.recordsSent[f.typ].Add(uint64(f.records))

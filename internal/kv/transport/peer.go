@@ -22,30 +22,30 @@ type peer struct {
 	t          *Transport
 	id         cluster.NodeID
 	counters   peerCounters
-	complaints complaints    // for dial failures
+	logLimiter logLimiter    // for dial failures
 	wake       chan struct{} // signaled when a queue has data
-	kick       chan struct{} // signaled to skip the dial backoff
+	redial     chan struct{} // signaled to skip the dial backoff
 
-	mu      sync.Mutex
-	address string             // "" unless listed in SetPeers; guarded by mu, like all fields below
-	stop    context.CancelFunc // stops dialLoop
-	stopped chan struct{}      // closed when dialLoop has returned; nil if never started
-	lanes   [frameTypes]lane   // by frame type
-	out     *outStream         // nil if down
-	in      *inStream          // nil if down
-	latest  caller             // the peer's latest connection attempt
-	inside  int                // inbound connections, including those opening or closing
-	told    bool               // Unreachable was called and no request was accepted since
+	mu            sync.Mutex
+	address       string                // "" unless listed in SetPeers; guarded by mu, like all fields below
+	stop          context.CancelFunc    // stops dialLoop
+	stopped       chan struct{}         // closed when dialLoop has returned; nil if never started
+	queues        [frameTypes]sendQueue // by frame type
+	out           *outStream            // nil if down
+	in            *inStream             // nil if down
+	latest        dialerInfo            // the peer's latest connection attempt
+	inbound       int                   // inbound connections, including those opening or closing
+	breakReported bool                  // Unreachable was called and no request was accepted since
 }
 
 func newPeer(t *Transport, id cluster.NodeID) *peer {
-	p := &peer{t: t, id: id, told: true, wake: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
+	p := &peer{t: t, id: id, breakReported: true, wake: make(chan struct{}, 1), redial: make(chan struct{}, 1)}
 	l := &t.config.Limits
-	p.lanes = [frameTypes]lane{
-		frameRaft:     {typ: frameRaft, maxBytes: l.RaftBytes, maxCount: l.RaftMessages},
-		frameRequests: {typ: frameRequests, maxBytes: l.ForwardBytes, maxCount: l.ForwardRequests},
-		frameReplies:  {typ: frameReplies, maxBytes: l.ReplyBytes, maxCount: 1 << 20},
-		frameLeading:  {typ: frameLeading, maxBytes: 4 << 20, maxCount: 1 << 12},
+	p.queues = [frameTypes]sendQueue{
+		frameRaft:        {typ: frameRaft, maxBytes: l.RaftBytes, maxCount: l.RaftMessages},
+		frameRequests:    {typ: frameRequests, maxBytes: l.ForwardBytes, maxCount: l.ForwardRequests},
+		frameReplies:     {typ: frameReplies, maxBytes: l.ReplyBytes, maxCount: 1 << 20},
+		frameLeaderships: {typ: frameLeaderships, maxBytes: 4 << 20, maxCount: 1 << 12},
 	}
 	return p
 }
@@ -85,21 +85,21 @@ func (p *peer) setAddress(address string) {
 func (p *peer) idle() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.address == "" && p.inside == 0
+	return p.address == "" && p.inbound == 0
 }
 
 // addInbound adjusts the count of inbound connections by n.
-func (p *peer) entering(n int) {
+func (p *peer) addInbound(n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.inside += n
+	p.inbound += n
 }
 
 // connections returns the number of inbound connections and whether the peer is listed in SetPeers.
-func (p *peer) connections() (n int, named bool) {
+func (p *peer) connections() (n int, known bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.inside, p.address != ""
+	return p.inbound, p.address != ""
 }
 
 // linked reports whether requests can be sent and replies received. p.mu must be held.
@@ -110,8 +110,8 @@ func (p *peer) linked() bool {
 // setOut records that the outbound connection is up.
 func (p *peer) setOut(s *outStream) {
 	p.mu.Lock()
-	p.out, p.told = s, false
-	p.securePlain()
+	p.out, p.breakReported = s, false
+	p.upgradeToTLS()
 	p.mu.Unlock()
 	p.counters.connects.Add(1)
 }
@@ -119,14 +119,14 @@ func (p *peer) setOut(s *outStream) {
 // clearOut records that the outbound connection broke.
 func (p *peer) clearOut() {
 	p.mu.Lock()
-	tell := !p.told
-	p.out, p.told = nil, true
+	notify := !p.breakReported
+	p.out, p.breakReported = nil, true
 	p.dropRequests()
-	p.counters.messagesDropped.Add(uint64(p.lanes[frameRaft].clear()))
-	p.lanes[frameLeading].clear()
+	p.counters.messagesDropped.Add(uint64(p.queues[frameRaft].clear()))
+	p.queues[frameLeaderships].clear()
 	p.mu.Unlock()
 	p.counters.broken.Add(1)
-	if tell {
+	if notify {
 		p.unreachable()
 	}
 }
@@ -148,19 +148,19 @@ func (p *peer) setIn(s *inStream) bool {
 	}
 	p.in = s
 	if p.linked() {
-		p.told = false
+		p.breakReported = false
 	}
-	p.securePlain()
+	p.upgradeToTLS()
 	p.mu.Unlock()
 	select {
-	case p.kick <- struct{}{}: // the peer is up, so skip the backoff
+	case p.redial <- struct{}{}: // the peer is up, so skip the backoff
 	default:
 	}
 	return true
 }
 
 // isLatest records a connection attempt and reports whether it is the peer's latest.
-func (p *peer) isLatest(c caller) bool {
+func (p *peer) isLatest(c dialerInfo) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if c.session == p.latest.session && c.attempt < p.latest.attempt {
@@ -178,14 +178,14 @@ func (p *peer) clearIn(s *inStream) {
 		return
 	}
 	linked := p.linked()
-	tell := linked && !p.told
+	notify := linked && !p.breakReported
 	p.in = nil
 	if linked {
-		p.told = true
+		p.breakReported = true
 		p.dropRequests()
 	}
 	p.mu.Unlock()
-	if tell {
+	if notify {
 		p.unreachable()
 	}
 }
@@ -193,13 +193,13 @@ func (p *peer) clearIn(s *inStream) {
 // dropRequests discards the queued requests and replies after the link broke. Both nodes learn of the break through
 // Unreachable. p.mu must be held.
 func (p *peer) dropRequests() {
-	p.lanes[frameRequests].clear()
-	p.counters.repliesDropped.Add(uint64(p.lanes[frameReplies].clear()))
+	p.queues[frameRequests].clear()
+	p.counters.repliesDropped.Add(uint64(p.queues[frameReplies].clear()))
 }
 
 // observedAddress returns the source host of the inbound connection with the port of address, or "" if there is no such
 // connection. It helps when a pod has a new IP address and DNS still returns the old one.
-func (p *peer) observed(address string) string {
+func (p *peer) observedAddress(address string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.in == nil {
@@ -238,7 +238,7 @@ func (p *peer) sendRaft(msgs []Message) {
 	}
 	dropped := 0
 	p.mu.Lock()
-	l := &p.lanes[frameRaft]
+	l := &p.queues[frameRaft]
 	if p.out == nil && len(l.frames) > 0 && time.Since(l.since) > staleAfter {
 		dropped += l.clear()
 	}
@@ -249,7 +249,7 @@ func (p *peer) sendRaft(msgs []Message) {
 			dropped++
 			continue
 		}
-		f := l.room(size)
+		f := l.frameFor(size)
 		before := len(f.buf)
 		buf, err := appendRaft(f.buf, m)
 		if err != nil { // cannot happen for messages created by raft
@@ -292,14 +292,14 @@ func (p *peer) queueForward(req *ForwardRequest) error {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l := &p.lanes[frameRequests]
+	l := &p.queues[frameRequests]
 	switch {
 	case !p.linked():
 		return ErrNotConnected
 	case l.full():
 		return ErrQueueFull
 	}
-	f := l.room(size)
+	f := l.frameFor(size)
 	before := len(f.buf)
 	f.buf = appendRequest(f.buf, req)
 	l.add(f, before, len(req.Args))
@@ -315,18 +315,18 @@ func (p *peer) sendReply(reply *ForwardReply) {
 		p.counters.repliesDropped.Add(1)
 		return
 	}
-	l := &p.lanes[frameReplies]
+	l := &p.queues[frameReplies]
 	size := replySize(reply)
 	if size > MaxRecordBytes || l.full() {
 		p.counters.repliesDropped.Add(1)
 		reply = &ForwardReply{ID: reply.ID, Status: ForwardUnknown}
 		size = replySize(reply)
 	}
-	f := l.room(size)
+	f := l.frameFor(size)
 	before := len(f.buf)
 	f.buf = appendReply(f.buf, reply)
-	if reply.Gone != nil {
-		f.gone, reply.Gone = append(f.gone, reply.Gone), nil
+	if reply.OnRelease != nil {
+		f.onRelease, reply.OnRelease = append(f.onRelease, reply.OnRelease), nil
 	}
 	l.add(f, before, 0)
 	p.mu.Unlock()
@@ -334,11 +334,11 @@ func (p *peer) sendReply(reply *ForwardReply) {
 }
 
 // leadershipsPerRecord keeps a record well below maxLeadershipFrameBytes.
-const newsPerRecord = 128
+const leadershipsPerRecord = 128
 
-func (p *peer) sendLeading(news []cluster.Leadership) {
-	for part := range slices.Chunk(news, newsPerRecord) {
-		if err := p.queueLeading(part); err != nil {
+func (p *peer) sendLeaderships(leaderships []cluster.Leadership) {
+	for part := range slices.Chunk(leaderships, leadershipsPerRecord) {
+		if err := p.queueLeaderships(part); err != nil {
 			p.t.config.Logger.Error("failed to send leader announcements", "error", err)
 			return
 		}
@@ -346,17 +346,17 @@ func (p *peer) sendLeading(news []cluster.Leadership) {
 	p.wakeWriter()
 }
 
-func (p *peer) queueLeading(news []cluster.Leadership) error {
+func (p *peer) queueLeaderships(leaderships []cluster.Leadership) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	l := &p.lanes[frameLeading]
-	size := 512 * len(news) // an estimate is enough here
+	l := &p.queues[frameLeaderships]
+	size := 512 * len(leaderships) // an estimate is enough here
 	if p.out == nil || l.full() {
 		return nil
 	}
-	f := l.room(size)
+	f := l.frameFor(size)
 	before := len(f.buf)
-	buf, err := appendLeading(f.buf, news)
+	buf, err := appendLeaderships(f.buf, leaderships)
 	if err != nil {
 		return err
 	}

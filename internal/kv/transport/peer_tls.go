@@ -2,14 +2,14 @@ package transport
 
 // upgradeToTLS closes a plaintext outbound connection if the same remote process has connected with TLS, so that it is
 // redialed with TLS. p.mu must be held.
-func (p *peer) securePlain() {
+func (p *peer) upgradeToTLS() {
 	if p.t.config.TLS != nil && p.linked() && p.in.secure && !p.out.secure {
 		p.out.conn.Close()
 	}
 }
 
 // closePlaintext closes the connections that do not use TLS.
-func (p *peer) endPlain() {
+func (p *peer) closePlaintext() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.out != nil && !p.out.secure {
@@ -21,7 +21,7 @@ func (p *peer) endPlain() {
 }
 
 // plaintextConns counts the connections that do not use TLS.
-func (p *peer) plain() (n int) {
+func (p *peer) plaintextConns() (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.out != nil && !p.out.secure {

@@ -65,7 +65,7 @@ func requireSame(t require.TestingT, want, got []Message) {
 	}
 }
 
-func TestMessagesComeOutAsTheyWentIn(t *testing.T) {
+func TestRaftMessageRoundTrip(t *testing.T) {
 	var d raftDecoder // shared, as in a stream
 	rapid.Check(t, func(t *rapid.T) {
 		want := rapid.SliceOfN(rapid.Custom(anyMessage), 0, 100).Draw(t, "messages")
@@ -76,7 +76,7 @@ func TestMessagesComeOutAsTheyWentIn(t *testing.T) {
 	})
 }
 
-func TestMessagesWithoutAliasLeaveTheirFrameFree(t *testing.T) {
+func TestUnaliasedMessagesDoNotReferenceFrame(t *testing.T) {
 	want := []Message{heartbeat(1), heartbeat(2)}
 	payload := encodeAll(t, want)
 	var d raftDecoder
@@ -91,7 +91,7 @@ func TestMessagesWithoutAliasLeaveTheirFrameFree(t *testing.T) {
 	require.True(t, aliased)
 }
 
-func TestEntriesCannotBeAppendedOverTheirNeighbours(t *testing.T) {
+func TestAppendToEntriesDoesNotOverwriteNeighbors(t *testing.T) {
 	msgs := []Message{appendMessage(1, 2, 8), appendMessage(5, 2, 8)}
 	var d raftDecoder
 	got, _, err := d.decode(encodeAll(t, msgs), 2)
@@ -102,7 +102,7 @@ func TestEntriesCannotBeAppendedOverTheirNeighbours(t *testing.T) {
 	requireSame(t, msgs, got)
 }
 
-func TestRaftPayloadsThatAreRefused(t *testing.T) {
+func TestInvalidRaftPayloads(t *testing.T) {
 	good := encodeAll(t, []Message{appendMessage(1, 1, 8)})
 	compact := []byte{5, formCompact, byte(raftpb.MsgApp)}
 	for name, c := range map[string]struct {

@@ -41,11 +41,11 @@ func (t *Transport) SetSnapshotRate(bytesPerSecond int64) {
 // wait blocks until n bytes may be sent.
 func (l *rateLimit) wait(ctx context.Context, n int) error {
 	for {
-		pause := l.take(n)
-		if pause == 0 {
+		delay := l.take(n)
+		if delay == 0 {
 			return ctx.Err()
 		}
-		timer := time.NewTimer(pause)
+		timer := time.NewTimer(delay)
 		select {
 		case <-ctx.Done():
 			timer.Stop()
@@ -64,6 +64,6 @@ func (l *rateLimit) take(n int) time.Duration {
 		return 0
 	}
 	missing := float64(n) - l.limiter.TokensAt(now)
-	pause := time.Duration(missing / float64(l.limiter.Limit()) * float64(time.Second))
-	return min(max(pause, time.Millisecond), 50*time.Millisecond)
+	delay := time.Duration(missing / float64(l.limiter.Limit()) * float64(time.Second))
+	return min(max(delay, time.Millisecond), 50*time.Millisecond)
 }

@@ -31,7 +31,7 @@ func decodeSnapshot(r io.Reader) (SnapshotHeader, []byte, error) {
 	return h, body, err
 }
 
-func TestSnapshotStreamComesOutAsItWentIn(t *testing.T) {
+func TestSnapshotStreamRoundTrip(t *testing.T) {
 	for _, size := range []int{0, 1, snapshotChunkBytes - 1, snapshotChunkBytes, snapshotChunkBytes + 1, 5*snapshotChunkBytes + 77} {
 		body := bytes.Repeat([]byte{1, 2, 3, 5, 7, 11, 13}, size/7+1)[:size]
 		stream := encodeSnapshot(t, testHeader, body)
@@ -44,7 +44,7 @@ func TestSnapshotStreamComesOutAsItWentIn(t *testing.T) {
 	}
 }
 
-func TestDamagedSnapshotStreamNeverEndsWell(t *testing.T) {
+func TestCorruptSnapshotStreamFails(t *testing.T) {
 	body := bytes.Repeat([]byte("0123456789"), 30)
 	stream := encodeSnapshot(t, testHeader, body)
 	for i := range 8 * len(stream) {
@@ -60,7 +60,7 @@ func TestDamagedSnapshotStreamNeverEndsWell(t *testing.T) {
 	}
 }
 
-func TestSnapshotChunksCannotBeMovedOrLeftOut(t *testing.T) {
+func TestReorderedOrMissingChunksAreDetected(t *testing.T) {
 	a, b := bytes.Repeat([]byte{'a'}, snapshotChunkBytes), bytes.Repeat([]byte{'b'}, snapshotChunkBytes)
 	stream := encodeSnapshot(t, testHeader, append(bytes.Clone(a), b...))
 	const chunk = snapshotPrefixBytes + snapshotChunkBytes
@@ -80,7 +80,7 @@ func TestSnapshotChunksCannotBeMovedOrLeftOut(t *testing.T) {
 	}
 }
 
-func TestSnapshotStreamEndsInAnErrorWhenItsSourceDoes(t *testing.T) {
+func TestSnapshotEncoderPropagatesSourceError(t *testing.T) {
 	broken := errors.New("disk on fire")
 	e, err := newSnapshotEncoder(&testHeader, io.MultiReader(bytes.NewReader(make([]byte, 100_000)), iotest.ErrReader(broken)), unpaced)
 	require.NoError(t, err)

@@ -14,15 +14,15 @@ import (
 // serveSnapshot handles POST /peer/snapshot.
 func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodPost {
-		t.answerRefusal(w, r, "", refuse(http.StatusBadRequest, "%s wants POST", snapshotPath))
+		t.writeRefusal(w, r, "", refuse(http.StatusBadRequest, "%s wants POST", snapshotPath))
 		return
 	}
-	from, why := t.checkIntroduction(r.Header)
-	if why == nil && !t.begin() {
-		why = refuse(http.StatusServiceUnavailable, "this node is stopping")
+	from, refused := t.checkHandshake(r.Header)
+	if refused == nil && !t.beginTask() {
+		refused = refuse(http.StatusServiceUnavailable, "this node is stopping")
 	}
-	if why != nil {
-		t.answerRefusal(w, r, from.node, why)
+	if refused != nil {
+		t.writeRefusal(w, r, from.node, refused)
 		return
 	}
 	defer t.tasks.Done()
@@ -33,12 +33,12 @@ func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "this node is receiving too many snapshots: try again later", http.StatusTooManyRequests)
 		return
 	}
-	began := time.Now()
-	defer func() { t.snapshots.receivedIn.Add(int64(time.Since(began))) }()
+	start := time.Now()
+	defer func() { t.snapshots.receiveNanos.Add(int64(time.Since(start))) }()
 	if err := t.receiveSnapshot(w, r, from.node); err != nil {
 		t.snapshots.receiveFailed.Add(1)
 		t.config.Logger.Warn("rejected a snapshot", "peer", from.node.Short(), "error", err)
-		t.answerFailure(w, r, err)
+		t.writeFailure(w, r, err)
 		return
 	}
 	t.snapshots.received.Add(1)
@@ -47,15 +47,15 @@ func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 
 // writeFailure sends an error response while the request body is still arriving. Closing the connection immediately
 // could reset it before the sender reads the response, so the rest of the body is discarded until the sender closes.
-func (t *Transport) answerFailure(w http.ResponseWriter, r *http.Request, why error) {
+func (t *Transport) writeFailure(w http.ResponseWriter, r *http.Request, cause error) {
 	control := http.NewResponseController(w)
 	_ = control.EnableFullDuplex() // otherwise the server drains the body first
 	status := http.StatusInternalServerError
-	if errors.Is(why, errMalformed) {
+	if errors.Is(cause, errMalformed) {
 		status = http.StatusBadRequest
 	}
 	w.Header().Set("Connection", "close")
-	http.Error(w, oneLine(why), status)
+	http.Error(w, oneLine(cause), status)
 	if control.Flush() == nil && control.SetReadDeadline(time.Now().Add(t.config.Timing.HandshakeTimeout)) == nil && t.ctx.Err() == nil {
 		_, _ = io.Copy(io.Discard, r.Body)
 	}
@@ -65,7 +65,7 @@ func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	body := &pacedBody{t: t, ctx: ctx, r: r.Body, control: http.NewResponseController(w)}
+	body := &deadlineBody{t: t, ctx: ctx, r: r.Body, control: http.NewResponseController(w)}
 	defer context.AfterFunc(ctx, body.interrupt)()
 	stream, header, err := decodeSnapshotHeader(body)
 	if err != nil {
@@ -82,7 +82,7 @@ func (t *Transport) receiveSnapshot(w http.ResponseWriter, r *http.Request, from
 }
 
 // deadlineBody is a request body whose reads fail when the stream stalls or ctx is done.
-type pacedBody struct {
+type deadlineBody struct {
 	t       *Transport
 	ctx     context.Context
 	r       io.Reader
@@ -90,20 +90,20 @@ type pacedBody struct {
 }
 
 // Read implements io.Reader.
-func (b *pacedBody) Read(p []byte) (int, error) {
+func (b *deadlineBody) Read(p []byte) (int, error) {
 	if err := b.control.SetReadDeadline(time.Now().Add(b.t.config.Timing.SnapshotStall)); err != nil {
 		return 0, err
 	}
 	if b.ctx.Err() != nil { // checked after setting the deadline, which could undo interrupt
-		return 0, b.why(b.ctx.Err())
+		return 0, b.mapError(b.ctx.Err())
 	}
 	n, err := b.r.Read(p)
 	b.t.snapshots.bytesReceived.Add(uint64(n))
-	return n, b.why(err)
+	return n, b.mapError(err)
 }
 
 // mapError returns ErrClosed for an error caused by Close.
-func (b *pacedBody) why(err error) error {
+func (b *deadlineBody) mapError(err error) error {
 	if err != nil && !errors.Is(err, io.EOF) && b.t.ctx.Err() != nil {
 		return ErrClosed
 	}
@@ -111,6 +111,6 @@ func (b *pacedBody) why(err error) error {
 }
 
 // interrupt unblocks a pending Read.
-func (b *pacedBody) interrupt() {
+func (b *deadlineBody) interrupt() {
 	_ = b.control.SetReadDeadline(time.Now()) // fails only if the connection is gone
 }

@@ -37,7 +37,7 @@ func (t *Transport) snapshotClient(target string) *http.Client {
 // accepted the snapshot; ErrBusy means that the caller should retry later. body is never used after SendSnapshot
 // returns, so it waits for a pending Read even if ctx is done. The stream is limited by SetSnapshotRate.
 func (t *Transport) SendSnapshot(ctx context.Context, to cluster.NodeID, header SnapshotHeader, body io.Reader) error {
-	if !t.begin() {
+	if !t.beginTask() {
 		return ErrClosed
 	}
 	defer t.tasks.Done()
@@ -59,7 +59,7 @@ func (t *Transport) sendSnapshot(ctx context.Context, to cluster.NodeID, header 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	target, address := t.whereabouts(to)
+	target, address := t.dialTarget(to)
 	if address == "" {
 		return ErrNotConnected
 	}
@@ -70,15 +70,15 @@ func (t *Transport) sendSnapshot(ctx context.Context, to cluster.NodeID, header 
 	if err != nil {
 		return err
 	}
-	lent := &lentReader{r: encoder}
-	defer lent.takeBack()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+snapshotPath, lent)
+	revocable := &revocableReader{r: encoder}
+	defer revocable.revoke()
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+snapshotPath, revocable)
 	if err != nil {
 		return err
 	}
 	req.Header.Set("Content-Type", "application/octet-stream")
 	req.Header.Set("Expect", "100-continue") // get any rejection before sending the body
-	t.introduce(req.Header, to)
+	t.setHandshakeHeaders(req.Header, to)
 	resp, err := t.snapshotClient(target).Do(req)
 	switch {
 	case t.ctx.Err() != nil && err != nil:
@@ -98,7 +98,7 @@ func (t *Transport) sendSnapshot(ctx context.Context, to cluster.NodeID, header 
 
 // dialTarget returns the address to dial for a peer and its configured address, which is "" if it is not listed in
 // SetPeers. For a connected peer, the target is the connection's remote address.
-func (t *Transport) whereabouts(to cluster.NodeID) (target, address string) {
+func (t *Transport) dialTarget(to cluster.NodeID) (target, address string) {
 	p := t.peer(to)
 	if p == nil {
 		return "", ""
@@ -113,25 +113,25 @@ func (t *Transport) whereabouts(to cluster.NodeID) (target, address string) {
 
 // revocableReader is a reader whose source can be detached. It is needed because an http.Client may keep reading a
 // request body after Do has returned.
-type lentReader struct {
+type revocableReader struct {
 	mu sync.Mutex
 	r  io.Reader // nil once revoked
 }
 
-var errTakenBack = errors.New("the request has ended")
+var errRevoked = errors.New("the request has ended")
 
 // Read implements io.Reader.
-func (l *lentReader) Read(p []byte) (int, error) {
+func (l *revocableReader) Read(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.r == nil {
-		return 0, errTakenBack
+		return 0, errRevoked
 	}
 	return l.r.Read(p)
 }
 
 // revoke waits for a pending Read and makes later ones fail.
-func (l *lentReader) takeBack() {
+func (l *revocableReader) revoke() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.r = nil

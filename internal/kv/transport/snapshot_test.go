@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-func TestSnapshotArrivesWhole(t *testing.T) {
+func TestSnapshotTransfer(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
 	body := bytes.Repeat([]byte("state "), 500_000)
@@ -33,7 +33,7 @@ func TestSnapshotArrivesWhole(t *testing.T) {
 	require.EqualValues(t, 1, b.Stats().SnapshotsReceived)
 }
 
-func TestSnapshotErrorOfTheReceiverReachesTheSender(t *testing.T) {
+func TestSnapshotReceiverErrorReachesSender(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
 	for name, read := range map[string]int64{"before it reads": 0, "in the middle": 10 << 20, "at the end": 1 << 40} {
@@ -57,7 +57,7 @@ type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) { clear(p); return len(p), nil }
 
-func TestSnapshotThatWasNotReadToItsEndFails(t *testing.T) {
+func TestPartiallyReadSnapshotFails(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
 	read := func(n int64) func(context.Context, cluster.NodeID, SnapshotHeader, io.Reader) error {
@@ -73,7 +73,7 @@ func TestSnapshotThatWasNotReadToItsEndFails(t *testing.T) {
 	require.NoError(t, a.SendSnapshot(t.Context(), b.id, testHeader, bytes.NewReader(make([]byte, 1000))))
 }
 
-func TestSnapshotErrorOfTheSourceReachesBothSides(t *testing.T) {
+func TestSnapshotSourceErrorReachesBothSides(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
 	received := make(chan error, 1)
@@ -88,7 +88,7 @@ func TestSnapshotErrorOfTheSourceReachesBothSides(t *testing.T) {
 	require.Error(t, <-received)
 }
 
-func TestSnapshotsBeyondTheCapAreAskedToComeLater(t *testing.T) {
+func TestSnapshotsOverLimitReturnErrBusy(t *testing.T) {
 	for name, limits := range map[string]struct{ out, in int }{"by the sender": {2, 10}, "by the receiver": {10, 2}} {
 		t.Run(name, func(t *testing.T) {
 			checkLeaks(t)
@@ -115,7 +115,7 @@ func TestSnapshotsBeyondTheCapAreAskedToComeLater(t *testing.T) {
 			go func() { <-arrived }()
 			require.Eventually(t, func() bool {
 				return a.SendSnapshot(t.Context(), b.id, testHeader, bytes.NewReader(nil)) == nil
-			}, within, time.Millisecond)
+			}, waitTimeout, time.Millisecond)
 		})
 	}
 }
@@ -146,17 +146,17 @@ func TestSnapshotRateIsSharedAndCanChange(t *testing.T) {
 
 	a.SetSnapshotRate(1) // raised to 64 KiB/s, so 100 MiB would take half an hour
 	third := send(100 << 20)
-	require.Eventually(t, func() bool { return a.Stats().SnapshotsSending == 1 }, within, time.Millisecond)
+	require.Eventually(t, func() bool { return a.Stats().SnapshotsSending == 1 }, waitTimeout, time.Millisecond)
 	a.SetSnapshotRate(0)
 	select {
 	case err := <-third:
 		require.NoError(t, err)
-	case <-time.After(within):
+	case <-time.After(waitTimeout):
 		t.Fatal("a stream that waits does not see the new rate")
 	}
 }
 
-func TestSnapshotEndsWithItsContext(t *testing.T) {
+func TestSnapshotContextCancellation(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
 	received, begun := make(chan error, 1), make(chan struct{})
@@ -218,7 +218,7 @@ func TestSnapshotsAreRefusedLikeStreams(t *testing.T) {
 	http.DefaultClient.CloseIdleConnections()
 }
 
-func TestStalledSnapshotIsGivenUp(t *testing.T) {
+func TestStalledSnapshotTimesOut(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t, func(c *Config) { c.Timing.SnapshotStall = 2 * time.Second })
 	received := make(chan error, 1)

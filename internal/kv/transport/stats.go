@@ -23,7 +23,7 @@ type Stats struct {
 	SnapshotsSendFailed, SnapshotsReceiveFailed uint64
 	SnapshotBytesSent, SnapshotBytesReceived    uint64
 	SnapshotsSending, SnapshotsReceiving        int
-	SnapshotsReceivedIn                         time.Duration // summed over all received snapshots
+	SnapshotReceiveTime                         time.Duration // summed over all received snapshots
 }
 
 // PeerStats are the counters of one peer. Bytes include frame headers.
@@ -64,7 +64,7 @@ type peerCounters struct {
 type snapshotCounters struct {
 	sent, received, sendFailed, receiveFailed atomic.Uint64
 	bytesSent, bytesReceived                  atomic.Uint64
-	receivedIn                                atomic.Int64 // nanoseconds
+	receiveNanos                              atomic.Int64 // nanoseconds
 }
 
 // Stats returns the counters.
@@ -81,14 +81,14 @@ func (t *Transport) Stats() Stats {
 		SnapshotBytesReceived:  t.snapshots.bytesReceived.Load(),
 		SnapshotsSending:       len(t.sending),
 		SnapshotsReceiving:     len(t.receiving),
-		SnapshotsReceivedIn:    time.Duration(t.snapshots.receivedIn.Load()),
+		SnapshotReceiveTime:    time.Duration(t.snapshots.receiveNanos.Load()),
 	}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	s.Streams = t.streams
 	for id, p := range t.peers {
 		s.Peers[id] = p.stats()
-		s.Plain += p.plain()
+		s.Plain += p.plaintextConns()
 	}
 	return s
 }
@@ -123,8 +123,8 @@ func (p *peer) stats() PeerStats {
 	if p.in != nil {
 		s.InSince = p.in.since
 	}
-	for i := range p.lanes {
-		s.QueuedBytes += p.lanes[i].bytes
+	for i := range p.queues {
+		s.QueuedBytes += p.queues[i].bytes
 	}
 	return s
 }

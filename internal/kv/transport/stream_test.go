@@ -32,7 +32,7 @@ func TestMessagesOfOnePeerArriveInOrder(t *testing.T) {
 	}
 }
 
-func TestForwardIsAnsweredByItsID(t *testing.T) {
+func TestForwardReplyMatchesRequestID(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
 	b.onForward(func(from cluster.NodeID, r *ForwardRequest) {
@@ -53,18 +53,18 @@ func TestForwardIsAnsweredByItsID(t *testing.T) {
 	}
 }
 
-func TestNewsGoToAllConnectedPeers(t *testing.T) {
+func TestLeadershipsReachAllConnectedPeers(t *testing.T) {
 	checkLeaks(t)
 	a, b, c := newTestNode(t, 1), newTestNode(t, 2), newTestNode(t, 3)
-	introduceAll(a, b, c)
+	connectAll(a, b, c)
 	a.waitLinked(b)
 	a.waitLinked(c)
-	news := []cluster.Leadership{{Partition: 5, Term: 3, Leader: cluster.Replica{ID: 1, Node: a.id}}}
-	a.SendLeading("", news)
+	leaderships := []cluster.Leadership{{Partition: 5, Term: 3, Leader: cluster.Replica{ID: 1, Node: a.id}}}
+	a.SendLeaderships("", leaderships)
 	b.waitFor("news", func() bool { return len(b.leading) == 1 })
 	c.waitFor("news", func() bool { return len(c.leading) == 1 })
-	b.check(func() { require.Equal(t, news, b.leading) })
-	a.SendLeading(c.id, news)
+	b.check(func() { require.Equal(t, leaderships, b.leading) })
+	a.SendLeaderships(c.id, leaderships)
 	c.waitFor("more news", func() bool { return len(c.leading) == 2 })
 }
 
@@ -98,12 +98,12 @@ func TestQueuedMessagesShareFrames(t *testing.T) {
 	}
 	a.Send(b.id, msgs)
 	b.waitFor("all messages", func() bool { return len(b.raft) == len(msgs) })
-	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].MessagesSent == 3000 }, within, time.Millisecond)
+	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].MessagesSent == 3000 }, waitTimeout, time.Millisecond)
 	require.EqualValues(t, 1, a.Stats().Peers[b.id].FramesSent-before)
 	require.Zero(t, p.stats().QueuedBytes)
 }
 
-func TestHotPathsHardlyAllocate(t *testing.T) {
+func TestHotPathAllocations(t *testing.T) {
 	msgs := batch(256)
 	payload := encodeAll(t, msgs)
 	var d raftDecoder

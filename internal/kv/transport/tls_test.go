@@ -20,12 +20,12 @@ import (
 var shop = pki.Name{Cluster: "demo", Namespace: "shop"}
 
 // certHolder is a pki.Source whose certificate a test can replace.
-type holder struct{ atomic.Pointer[pki.Identity] }
+type certHolder struct{ atomic.Pointer[pki.Identity] }
 
-func (h *holder) Identity() *pki.Identity { return h.Load() }
+func (h *certHolder) Identity() *pki.Identity { return h.Load() }
 
 // renew issues a certificate with the given lifetime. A negative lifetime yields an expired one.
-func (h *holder) renew(t *testing.T, a *pki.Authority, life time.Duration) {
+func (h *certHolder) renew(t *testing.T, a *pki.Authority, life time.Duration) {
 	cert, key, err := a.Issue(pki.RoleNode, shop, life, time.Now())
 	require.NoError(t, err)
 	ca, _, err := a.PEM()
@@ -35,16 +35,16 @@ func (h *holder) renew(t *testing.T, a *pki.Authority, life time.Duration) {
 	h.Store(i)
 }
 
-func newHolder(t *testing.T) (*holder, *pki.Authority) {
+func newCertHolder(t *testing.T) (*certHolder, *pki.Authority) {
 	a, err := pki.NewAuthority("test", time.Now())
 	require.NoError(t, err)
-	h := &holder{}
+	h := &certHolder{}
 	h.renew(t, a, time.Hour)
 	return h, a
 }
 
 // useTLS sets the certificate that the node uses from its next start; nil disables TLS.
-func (n *testNode) useTLS(h *holder) {
+func (n *testNode) useTLS(h *certHolder) {
 	n.config.TLS, n.identity = nil, h
 	if h != nil {
 		n.config.TLS = func() *tls.Config { return pki.ClientConfig(h, shop) }
@@ -53,17 +53,17 @@ func (n *testNode) useTLS(h *holder) {
 
 // TestRollingTLSEnableAndDisable treats a node without a certificate like a version without TLS support, whose port is
 // a plain HTTP server.
-func TestNodesGetCertificatesOneByOneAndLoseThem(t *testing.T) {
+func TestRollingTLSEnableAndDisable(t *testing.T) {
 	checkLeaks(t)
-	identity, _ := newHolder(t)
+	identity, _ := newCertHolder(t)
 	a, b := pair(t)
-	turn := func(n *testNode, h *holder, plain int) {
+	turn := func(n *testNode, h *certHolder, plain int) {
 		n.useTLS(h)
 		n.restart()
-		introduceAll(a, b)
+		connectAll(a, b)
 		a.waitLinked(b)
 		b.waitLinked(a)
-		require.Eventually(t, func() bool { return a.Stats().Plain == plain && b.Stats().Plain == plain }, within, time.Millisecond)
+		require.Eventually(t, func() bool { return a.Stats().Plain == plain && b.Stats().Plain == plain }, waitTimeout, time.Millisecond)
 	}
 	turn(a, identity, 2)
 	turn(b, identity, 0)
@@ -78,46 +78,46 @@ func TestNodesGetCertificatesOneByOneAndLoseThem(t *testing.T) {
 	turn(a, nil, 2)
 }
 
-func TestWithoutTLSNobodyStaysWhereItIsRequired(t *testing.T) {
+func TestRequireTLSClosesPlaintextConnections(t *testing.T) {
 	checkLeaks(t)
-	identity, _ := newHolder(t)
+	identity, _ := newCertHolder(t)
 	var required atomic.Bool
 	a, b := newTestNode(t, 1, func(c *Config) { c.RequireTLS = required.Load }), newTestNode(t, 2)
 	a.useTLS(identity)
 	a.restart()
-	introduceAll(a, b)
+	connectAll(a, b)
 	a.waitLinked(b)
 	required.Store(true)
-	introduceAll(a, b) // as publishing a new map does
+	connectAll(a, b) // as publishing a new map does
 	a.waitFor("the end", func() bool { return len(a.unreachable) > 0 })
 	failures := a.Stats().Peers[b.id].DialFailures
-	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures > failures+2 }, within, time.Millisecond)
+	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures > failures+2 }, waitTimeout, time.Millisecond)
 	require.False(t, a.Linked(b.id))
 
 	b.useTLS(identity)
 	b.restart()
-	introduceAll(a, b)
+	connectAll(a, b)
 	a.waitLinked(b)
 }
 
 // TestCertificateExpiryKeepsConnections matters because the operator may be down for a long time.
-func TestACertificateThatEndsEndsNoConnection(t *testing.T) {
+func TestCertificateExpiryKeepsConnections(t *testing.T) {
 	checkLeaks(t)
-	identity, authority := newHolder(t)
-	cut := newCutter()
+	identity, authority := newCertHolder(t)
+	cut := newBlackholeDialer()
 	a, b := newTestNode(t, 1, func(c *Config) { c.Dial = cut.dial }), newTestNode(t, 2)
 	for _, n := range []*testNode{a, b} {
 		n.useTLS(identity)
 		n.restart()
 	}
-	introduceAll(a, b)
+	connectAll(a, b)
 	a.waitLinked(b)
 	identity.renew(t, authority, -time.Minute)
 	a.Send(b.id, []Message{heartbeat(1)})
 	b.waitFor("a message", func() bool { return len(b.raft) == 1 })
 
 	cut.closeAll()
-	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures > 0 }, within, time.Millisecond)
+	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures > 0 }, waitTimeout, time.Millisecond)
 	require.False(t, a.Linked(b.id), "no connection begins with it, and none without TLS")
 	identity.renew(t, authority, time.Hour)
 	a.waitLinked(b)
@@ -130,9 +130,9 @@ type resetConn struct{ net.Conn }
 func (resetConn) Read([]byte) (int, error) { return 0, syscall.ECONNRESET }
 
 // TestPlaintextConnectionUpgradesToTLS covers a starting peer that is mistaken for one without TLS.
-func TestAPlainConnectionIsMadeAnewWhenThePeerShowsThatItCan(t *testing.T) {
+func TestPlaintextConnectionUpgradesToTLS(t *testing.T) {
 	checkLeaks(t)
-	identity, _ := newHolder(t)
+	identity, _ := newCertHolder(t)
 	var dials atomic.Int32
 	a, b := newTestNode(t, 1, func(c *Config) {
 		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -151,5 +151,5 @@ func TestAPlainConnectionIsMadeAnewWhenThePeerShowsThatItCan(t *testing.T) {
 	a.waitFor("a connection", func() bool { return len(a.connected) == 1 })
 	require.Equal(t, 1, a.Stats().Plain)
 	b.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
-	require.Eventually(t, func() bool { return a.Linked(b.id) && a.Stats().Plain == 0 }, within, time.Millisecond)
+	require.Eventually(t, func() bool { return a.Linked(b.id) && a.Stats().Plain == 0 }, waitTimeout, time.Millisecond)
 }

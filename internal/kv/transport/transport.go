@@ -29,7 +29,7 @@ type Transport struct {
 	attempts    atomic.Uint64 // connection attempts to any peer; see headerAttempt
 	refused     atomic.Uint64
 	unknownPeer atomic.Uint64
-	complaints  complaints // for rejected inbound connections
+	logLimiter  logLimiter // for rejected inbound connections
 
 	snapshots    snapshotCounters
 	snapshotRate *rateLimit
@@ -68,7 +68,7 @@ func (t *Transport) SetPeers(addresses map[cluster.NodeID]string) {
 	}
 	if t.requiresTLS() {
 		for _, p := range t.peers {
-			p.endPlain()
+			p.closePlaintext()
 		}
 	}
 	for id, p := range t.peers {
@@ -110,7 +110,7 @@ func (t *Transport) peer(id cluster.NodeID) *peer {
 }
 
 // beginTask registers a task that Close waits for. It returns false if the transport is closed.
-func (t *Transport) begin() bool {
+func (t *Transport) beginTask() bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	if t.closed {
@@ -165,20 +165,20 @@ func (t *Transport) SendForwardReply(to cluster.NodeID, reply *ForwardReply) {
 
 // SendLeaderships queues leader announcements for a peer, or for all peers if to is empty. Announcements for a
 // disconnected peer are dropped; resend them from Handler.Connected.
-func (t *Transport) SendLeading(to cluster.NodeID, news []cluster.Leadership) {
-	if len(news) == 0 {
+func (t *Transport) SendLeaderships(to cluster.NodeID, leaderships []cluster.Leadership) {
+	if len(leaderships) == 0 {
 		return
 	}
 	if to != "" {
 		if p := t.peer(to); p != nil {
-			p.sendLeading(news)
+			p.sendLeaderships(leaderships)
 		}
 		return
 	}
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, p := range t.peers {
-		p.sendLeading(news)
+		p.sendLeaderships(leaderships)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 // tuneStream makes the kernel drop a connection whose data stays unacknowledged for twice the idle timeout. A closed
 // connection would otherwise keep its unsent data for minutes. It is best effort, since heartbeats detect dead
 // connections anyway.
-func tuneStream(conn net.Conn, dead time.Duration) {
+func tuneStream(conn net.Conn, idleTimeout time.Duration) {
 	tcp, ok := conn.(*net.TCPConn)
 	for ; !ok; tcp, ok = conn.(*net.TCPConn) {
 		wrapped, further := conn.(interface{ NetConn() net.Conn }) // tls.Conn or peekedConn
@@ -24,6 +24,6 @@ func tuneStream(conn net.Conn, dead time.Duration) {
 		return
 	}
 	_ = raw.Control(func(fd uintptr) {
-		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(2*dead/time.Millisecond))
+		_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(2*idleTimeout/time.Millisecond))
 	})
 }

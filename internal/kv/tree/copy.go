@@ -19,7 +19,7 @@ func (t *Tree) copyNode(id uint32, height uint8) uint32 {
 	if height > 0 {
 		n := inner(body)
 		for i := range n.len() {
-			binary.LittleEndian.PutUint32(n[innerHead+i*childBytes:], t.copyNode(n.child(i), height-1))
+			binary.LittleEndian.PutUint32(n[innerHeader+i*childBytes:], t.copyNode(n.child(i), height-1))
 		}
 	}
 	return t.Nodes.New(body, height > 0)

@@ -8,25 +8,25 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestACopyHasNodesOfItsOwn(t *testing.T) {
+func TestCopyIsIndependent(t *testing.T) {
 	for _, order := range []Order{{}, byHash} {
 		random := rand.New(rand.NewPCG(1, 2))
-		s := &shelf{t: t, nodes: map[uint32][]byte{}}
+		s := &testNodes{t: t, nodes: map[uint32][]byte{}}
 		tr := &Tree{Nodes: s, Order: order}
 		var model [][]byte
 		for range 999 {
-			model = change(t, random, tr, model, true)
+			model = randomEdit(t, random, tr, model, true)
 		}
 		require.Positive(t, tr.Height)
 		copied, changed := &Tree{Root: tr.Copy(), Nodes: s, Order: order}, slices.Clone(model)
-		compare(t, copied, model)
+		requireSameElements(t, copied, model)
 		for range 500 {
-			changed = change(t, random, copied, changed, false)
+			changed = randomEdit(t, random, copied, changed, false)
 		}
-		compare(t, copied, changed)
-		compare(t, tr, model)
+		requireSameElements(t, copied, changed)
+		requireSameElements(t, tr, model)
 		copied.RemoveRange(0, copied.Count)
-		compare(t, tr, model)
+		requireSameElements(t, tr, model)
 		tr.RemoveRange(0, tr.Count)
 		require.Empty(t, s.nodes)
 		require.Zero(t, tr.Copy())

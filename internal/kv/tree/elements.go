@@ -69,7 +69,7 @@ func (e Elements) Offsets(dst []int) []int {
 }
 
 // ValidElements reports whether untrusted bytes are a well-formed sequence of elements.
-func AreSound(b []byte) bool {
+func ValidElements(b []byte) bool {
 	for len(b) > 0 {
 		n, size := binary.Uvarint(b)
 		if size <= 0 || n > uint64(len(b)-size) || ElementSize(int(n)) != size+int(n) {
@@ -90,7 +90,7 @@ func (e Elements) Splice(from, to int, element []byte, put bool) Elements {
 	length := len(e) - (to - from) + size
 	out := e
 	if length > cap(e) {
-		out = make(Elements, length, roomFor(length))
+		out = make(Elements, length, grownCapacity(length))
 		copy(out, e[:from])
 	} else {
 		out = e[:length]
@@ -104,7 +104,7 @@ func (e Elements) Splice(from, to int, element []byte, put bool) Elements {
 
 // grownCapacity returns the capacity to allocate for a sequence that has grown to length: an eighth more, rounded to a
 // size class of Go's allocator.
-func roomFor(length int) int {
+func grownCapacity(length int) int {
 	n := length + length/8
 	switch {
 	case n <= 256:

@@ -6,8 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestLeavesGiveBackTheMemoryOfRemovedElements(t *testing.T) {
-	nodes := &shelf{t: t, nodes: map[uint32][]byte{}}
+func TestLeavesShrinkAfterRemoval(t *testing.T) {
+	nodes := &testNodes{t: t, nodes: map[uint32][]byte{}}
 	tree := Tree{Nodes: nodes}
 	for range 5000 {
 		tree.Append(make([]byte, 50))

@@ -31,30 +31,32 @@ type Nodes interface {
 // zero-padded and read as a big-endian number, and resolves almost every comparison. The first child has no key, nor
 // has any child in an unordered tree. Each end is the end offset of a key, relative to the first key.
 const (
-	innerHead  = 2
-	childBytes = 16
-	endBytes   = 4
+	innerHeader = 2
+	childBytes  = 16
+	endBytes    = 4
 	// An inner node splits above maxChildren, and tries to merge with a sibling below minChildren.
 	maxChildren = 64
 	minChildren = maxChildren / 4
 	// typicalKeyBytes is the approximate size of a separator key and its end offset, for keys that start with a hash or
 	// a score.
-	shortKey = 7
+	typicalKeyBytes = 7
 )
 
 type inner []byte
 
-func (n inner) len() int            { return int(binary.LittleEndian.Uint16(n)) }
-func (n inner) child(i int) uint32  { return binary.LittleEndian.Uint32(n[innerHead+i*childBytes:]) }
-func (n inner) count(i int) uint32  { return binary.LittleEndian.Uint32(n[innerHead+i*childBytes+4:]) }
-func (n inner) prefix(i int) uint64 { return binary.LittleEndian.Uint64(n[innerHead+i*childBytes+8:]) }
+func (n inner) len() int           { return int(binary.LittleEndian.Uint16(n)) }
+func (n inner) child(i int) uint32 { return binary.LittleEndian.Uint32(n[innerHeader+i*childBytes:]) }
+func (n inner) count(i int) uint32 { return binary.LittleEndian.Uint32(n[innerHeader+i*childBytes+4:]) }
+func (n inner) prefix(i int) uint64 {
+	return binary.LittleEndian.Uint64(n[innerHeader+i*childBytes+8:])
+}
 func (n inner) setCount(i int, c uint32) {
-	binary.LittleEndian.PutUint32(n[innerHead+i*childBytes+4:], c)
+	binary.LittleEndian.PutUint32(n[innerHeader+i*childBytes+4:], c)
 }
 
 // key returns the separator key of child i, for i > 0.
 func (n inner) key(i int) []byte {
-	ends := n[innerHead+n.len()*childBytes:]
+	ends := n[innerHeader+n.len()*childBytes:]
 	keys, from := ends[(n.len()-1)*endBytes:], uint32(0)
 	if i > 1 {
 		from = binary.LittleEndian.Uint32(ends[(i-2)*endBytes:])
@@ -103,13 +105,13 @@ func (n inner) seekAmongEqual(i int, key []byte) int {
 func (n inner) guess(prefix uint64, s span) int {
 	if s.high > 0 {
 		// Estimate the number of children from the node's size, to avoid a cache miss on the header.
-		return s.place(prefix, min(maxChildren, (len(n)-innerHead+shortKey)/(childBytes+shortKey)))
+		return s.interpolate(prefix, min(maxChildren, (len(n)-innerHeader+typicalKeyBytes)/(childBytes+typicalKeyBytes)))
 	}
 	last := n.len() - 1
 	if last < 2 {
 		return 0
 	}
-	return 1 + span{n.prefix(1), n.prefix(last)}.place(prefix, last)
+	return 1 + span{n.prefix(1), n.prefix(last)}.interpolate(prefix, last)
 }
 
 // span returns the span of child i, given the node's span s.
@@ -128,7 +130,7 @@ func (n inner) span(i int, s span) span {
 }
 
 // countBefore returns the number of elements before child i, given the node's total. It counts from the nearer end.
-func (n inner) before(i int, all uint32) (sum uint32) {
+func (n inner) countBefore(i int, all uint32) (sum uint32) {
 	last := n.len()
 	if i <= last/2 {
 		for j := range i {
@@ -144,7 +146,7 @@ func (n inner) before(i int, all uint32) (sum uint32) {
 
 // childAtRank returns the child that holds the element with the given rank, and the element's rank within that child.
 // all is the node's total; a rank equal to it maps to the last child. It counts from the nearer end.
-func (n inner) place(rank, all uint32) (i int, rest uint32) {
+func (n inner) childAtRank(rank, all uint32) (i int, rest uint32) {
 	last := n.len() - 1
 	if rank < all/2 {
 		for ; i < last && rank >= n.count(i); i++ {
@@ -171,7 +173,7 @@ func prefixOf(key []byte) uint64 {
 
 // insert inserts a child at index i. The tree must be unordered.
 func (n inner) insert(i int, c child) inner {
-	at := innerHead + i*childBytes
+	at := innerHeader + i*childBytes
 	n = slices.Insert(n, at, make([]byte, childBytes)...)
 	binary.LittleEndian.PutUint16(n, uint16(n.len()+1))
 	binary.LittleEndian.PutUint32(n[at:], c.id)
@@ -181,13 +183,13 @@ func (n inner) insert(i int, c child) inner {
 
 // remove removes child i. The tree must be unordered.
 func (n inner) remove(i int) inner {
-	at := innerHead + i*childBytes
+	at := innerHeader + i*childBytes
 	binary.LittleEndian.PutUint16(n, uint16(n.len()-1))
 	return slices.Delete(n, at, at+childBytes)
 }
 
 // decodedInner is an inner node decoded for modifying its children.
-type branch struct {
+type decodedInner struct {
 	children []child
 	keyed    bool
 }
@@ -197,8 +199,8 @@ type child struct {
 	key       []byte // separator; unused for the first child
 }
 
-func (n inner) branch(keyed bool) branch {
-	b := branch{children: make([]child, n.len(), maxChildren+1), keyed: keyed}
+func (n inner) decode(keyed bool) decodedInner {
+	b := decodedInner{children: make([]child, n.len(), maxChildren+1), keyed: keyed}
 	for i := range b.children {
 		c := &b.children[i]
 		c.id, c.count = n.child(i), n.count(i)
@@ -209,14 +211,14 @@ func (n inner) branch(keyed bool) branch {
 	return b
 }
 
-func (b branch) encode() []byte {
-	size := innerHead + len(b.children)*childBytes
+func (b decodedInner) encode() []byte {
+	size := innerHeader + len(b.children)*childBytes
 	for i, c := range b.children {
 		if i > 0 && b.keyed {
 			size += endBytes + len(c.key)
 		}
 	}
-	out := make([]byte, innerHead, size)
+	out := make([]byte, innerHeader, size)
 	binary.LittleEndian.PutUint16(out, uint16(len(b.children)))
 	for i, c := range b.children {
 		prefix := uint64(0)
@@ -241,7 +243,7 @@ func (b branch) encode() []byte {
 	return out
 }
 
-func (b branch) sum() (n uint32) {
+func (b decodedInner) sum() (n uint32) {
 	for _, c := range b.children {
 		n += c.count
 	}

@@ -11,18 +11,18 @@ func (t *Tree) RemoveRange(rank, n uint32) {
 			continue
 		}
 		k := min(n, uint32(p.body.len()-p.index))
-		t.cut(&p, int(k))
+		t.removeFromLeaf(&p, int(k))
 		n -= k
 	}
 }
 
 // dropLeaves frees whole sibling leaves, starting at the cursor, that together hold at most n elements, and returns the
 // number of elements removed. It leaves the last such leaf to removeFromLeaf, which rebalances the tree.
-func (t *Tree) dropLeaves(p *Place, n uint32) (dropped uint32) {
+func (t *Tree) dropLeaves(p *Cursor, n uint32) (dropped uint32) {
 	if t.Height == 0 || p.index > 0 {
 		return 0
 	}
-	s := p.steps[t.Height-1]
+	s := p.path[t.Height-1]
 	node := inner(t.Nodes.Node(s.node))
 	end, last := s.child, uint32(0)
 	for ; end < node.len() && dropped+node.count(end) <= n; end++ {
@@ -33,13 +33,13 @@ func (t *Tree) dropLeaves(p *Place, n uint32) (dropped uint32) {
 		return 0 // too few to be worthwhile
 	}
 	end, dropped = end-1, dropped-last
-	b := node.branch(t.isSorted())
+	b := node.decode(t.isSorted())
 	for _, c := range b.children[s.child:end] {
 		t.Nodes.Free(c.id)
 	}
 	b.children = slices.Delete(b.children, s.child, end)
 	t.Nodes.Put(s.node, b.encode())
-	for _, above := range p.steps[:t.Height-1] {
+	for _, above := range p.path[:t.Height-1] {
 		node := inner(t.Nodes.Edit(above.node))
 		node.setCount(above.child, node.count(above.child)-dropped)
 	}

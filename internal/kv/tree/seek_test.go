@@ -10,13 +10,13 @@ import (
 
 // TestSeekWithEqualScores seeks every element of a large tree, and a key just after it, when all, some or none of the
 // scores are equal.
-func TestElementsAreFoundWhereScoresAreEqual(t *testing.T) {
+func TestSeekWithEqualScores(t *testing.T) {
 	const n = 8000
 	for _, equal := range []int{n, 100, 1} {
 		element := func(i int, more string) []byte {
 			return fmt.Appendf(AppendScore(nil, float64(i/equal)), "member:%05d%s", i, more)
 		}
-		tr := &Tree{Nodes: &shelf{t: t, nodes: map[uint32][]byte{}}, Order: Order{By: ByBytes}}
+		tr := &Tree{Nodes: &testNodes{t: t, nodes: map[uint32][]byte{}}, Order: Order{By: ByBytes}}
 		for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(n) {
 			p, found := tr.Seek(element(i, ""))
 			require.False(t, found)
@@ -31,7 +31,7 @@ func TestElementsAreFoundWhereScoresAreEqual(t *testing.T) {
 			require.False(t, found)
 			require.EqualValues(t, i+1, tr.Rank(&p))
 			p = tr.At(uint32(i))
-			require.True(t, tr.Settle(&p))
+			require.True(t, tr.SkipLeafEnd(&p))
 			require.Equal(t, element(i, ""), p.Element())
 		}
 	}

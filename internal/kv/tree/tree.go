@@ -25,15 +25,15 @@ type Tree struct {
 }
 
 // Cursor is the position of an element or an insertion point. Any change to the tree invalidates it.
-type Place struct {
-	steps [maxHeight]step // from the root to the leaf's parent
-	leaf  uint32
-	body  leaf
+type Cursor struct {
+	path [maxHeight]pathStep // from the root to the leaf's parent
+	leaf uint32
+	body leaf
 	// offset and index locate the element in the leaf.
 	offset, index int
 }
 
-type step struct {
+type pathStep struct {
 	node  uint32
 	child int
 }
@@ -46,49 +46,49 @@ func (t *Tree) maxLeaf() int {
 }
 
 // End reports whether the cursor is past the last element of its leaf; see Tree.Next.
-func (p *Place) End() bool { return p.index >= p.body.len() }
+func (p *Cursor) End() bool { return p.index >= p.body.len() }
 
 // Element returns the element at the cursor. It is read-only and valid until the tree changes.
-func (p *Place) Element() []byte {
+func (p *Cursor) Element() []byte {
 	end := p.offset + p.body.length(p.index)
 	return p.body[p.offset:end:end]
 }
 
 // At returns a cursor at the element with the given zero-based rank. A rank equal to Count returns the position after
 // the last element.
-func (t *Tree) At(rank uint32) (p Place) {
+func (t *Tree) At(rank uint32) (p Cursor) {
 	id, count := t.Node, t.Count
 	for level := range int(t.Height) {
 		n := inner(t.Nodes.Node(id))
-		i, rest := n.place(rank, count)
-		p.steps[level] = step{id, i}
+		i, rest := n.childAtRank(rank, count)
+		p.path[level] = pathStep{id, i}
 		id, count, rank = n.child(i), n.count(i), rest
 	}
-	p.enter(t, id)
+	p.enterLeaf(t, id)
 	if p.body != nil {
-		p.index, p.offset = int(rank), p.body.beginOf(int(rank), int(count))
+		p.index, p.offset = int(rank), p.body.offsetWithCount(int(rank), int(count))
 	}
 	return p
 }
 
-func (p *Place) enter(t *Tree, id uint32) {
+func (p *Cursor) enterLeaf(t *Tree, id uint32) {
 	p.leaf, p.offset, p.index = id, 0, 0
 	p.body = nil
 	if id != 0 {
 		p.body = t.Nodes.Node(id)
-		p.offset = p.body.begin(0)
+		p.offset = p.body.offsetOf(0)
 	}
 }
 
 // Skip advances the cursor within its leaf. The cursor must be at an element.
-func (p *Place) Skip() {
+func (p *Cursor) Skip() {
 	p.offset += p.body.length(p.index)
 	p.index++
 }
 
 // Next advances the cursor to the next element. From the end of a leaf, that is the first element of the next leaf. It
 // returns false at the end of the tree.
-func (t *Tree) Next(p *Place) bool {
+func (t *Tree) Next(p *Cursor) bool {
 	if !p.End() {
 		p.Skip()
 	}
@@ -97,11 +97,11 @@ func (t *Tree) Next(p *Place) bool {
 
 // SkipLeafEnd moves a cursor at the end of a leaf to the next element. It reports whether the cursor is then at an
 // element.
-func (t *Tree) Settle(p *Place) bool { return !p.End() || t.nextLeaf(p) }
+func (t *Tree) SkipLeafEnd(p *Cursor) bool { return !p.End() || t.nextLeaf(p) }
 
-func (t *Tree) nextLeaf(p *Place) bool {
+func (t *Tree) nextLeaf(p *Cursor) bool {
 	for level := int(t.Height) - 1; level >= 0; level-- {
-		s := &p.steps[level]
+		s := &p.path[level]
 		n := inner(t.Nodes.Node(s.node))
 		if s.child+1 == n.len() {
 			continue
@@ -109,18 +109,18 @@ func (t *Tree) nextLeaf(p *Place) bool {
 		s.child++
 		id := n.child(s.child)
 		for level++; level < int(t.Height); level++ {
-			p.steps[level] = step{id, 0}
+			p.path[level] = pathStep{id, 0}
 			id = inner(t.Nodes.Node(id)).child(0)
 		}
-		p.enter(t, id)
+		p.enterLeaf(t, id)
 		return true
 	}
 	return false
 }
 
-func (t *Tree) previousLeaf(p *Place) bool {
+func (t *Tree) previousLeaf(p *Cursor) bool {
 	for level := int(t.Height) - 1; level >= 0; level-- {
-		s := &p.steps[level]
+		s := &p.path[level]
 		if s.child == 0 {
 			continue
 		}
@@ -128,21 +128,21 @@ func (t *Tree) previousLeaf(p *Place) bool {
 		id := inner(t.Nodes.Node(s.node)).child(s.child)
 		for level++; level < int(t.Height); level++ {
 			n := inner(t.Nodes.Node(id))
-			p.steps[level] = step{id, n.len() - 1}
+			p.path[level] = pathStep{id, n.len() - 1}
 			id = n.child(n.len() - 1)
 		}
-		p.enter(t, id)
+		p.enterLeaf(t, id)
 		return true
 	}
 	return false
 }
 
 // Rank returns the zero-based rank of the element at the cursor.
-func (t *Tree) Rank(p *Place) uint32 {
+func (t *Tree) Rank(p *Cursor) uint32 {
 	rank, below := uint32(p.index), t.Count
-	for _, s := range p.steps[:t.Height] {
+	for _, s := range p.path[:t.Height] {
 		n := inner(t.Nodes.Node(s.node))
-		rank += n.before(s.child, below)
+		rank += n.countBefore(s.child, below)
 		below = n.count(s.child)
 	}
 	return rank
@@ -154,7 +154,7 @@ func (t *Tree) Each(rank uint32, f func(element []byte) bool) {
 		return
 	}
 	p := t.At(rank)
-	for more := t.Settle(&p); more && f(p.Element()); {
+	for more := t.SkipLeafEnd(&p); more && f(p.Element()); {
 		more = t.Next(&p)
 	}
 }
@@ -179,14 +179,14 @@ func (t *Tree) EachBack(rank uint32, f func(element []byte) bool) {
 
 // Insert inserts an element before the cursor. In an ordered tree the cursor must come from Seek for the element's key.
 // The element must not alias the tree.
-func (t *Tree) Insert(p *Place, element []byte) {
+func (t *Tree) Insert(p *Cursor, element []byte) {
 	if t.Node == 0 {
-		t.Root = Root{Node: t.Nodes.New(alone(element), false), Count: 1}
+		t.Root = Root{Node: t.Nodes.New(singleElementLeaf(element), false), Count: 1}
 		return
 	}
 	t.Count++
-	if t.isSorted() || !t.extend(p, element) {
-		t.recount(p, 1)
+	if t.isSorted() || !t.addEdgeLeaf(p, element) {
+		t.adjustCounts(p, 1)
 		t.put(p, 0, element)
 	}
 }
@@ -198,24 +198,24 @@ func (t *Tree) Append(element []byte) {
 }
 
 // Replace replaces the element at the cursor. In an ordered tree the new element must have the same key.
-func (t *Tree) Replace(p *Place, element []byte) { t.put(p, 1, element) }
+func (t *Tree) Replace(p *Cursor, element []byte) { t.put(p, 1, element) }
 
 // Remove removes the element at the cursor.
-func (t *Tree) Remove(p *Place) { t.cut(p, 1) }
+func (t *Tree) Remove(p *Cursor) { t.removeFromLeaf(p, 1) }
 
 // removeFromLeaf removes n elements from the cursor's leaf, starting at the cursor.
-func (t *Tree) cut(p *Place, n int) {
+func (t *Tree) removeFromLeaf(p *Cursor, n int) {
 	t.Count -= uint32(n)
 	if t.Count == 0 {
 		t.free(t.Node, t.Height)
 		t.Root = Root{}
 		return
 	}
-	t.recount(p, -n)
+	t.adjustCounts(p, -n)
 	p.body = leaf(t.Nodes.Edit(p.leaf)).splice(p.index, p.offset, n, nil, false)
 	t.Nodes.Put(p.leaf, p.body)
 	if len(p.body) < t.maxLeaf()/4 {
-		t.shrink(p)
+		t.mergeLeaf(p)
 	}
 }
 
@@ -230,9 +230,9 @@ func (t *Tree) free(id uint32, height uint8) {
 }
 
 // adjustCounts adds to the element counts along the cursor's path.
-func (t *Tree) recount(p *Place, by int) {
+func (t *Tree) adjustCounts(p *Cursor, by int) {
 	for level := range int(t.Height) {
-		s := p.steps[level]
+		s := p.path[level]
 		n := inner(t.Nodes.Edit(s.node))
 		n.setCount(s.child, n.count(s.child)+uint32(by))
 	}

@@ -13,23 +13,23 @@ import (
 )
 
 // testNodes implements Nodes with a map, and fails the test on any access to a missing node.
-type shelf struct {
+type testNodes struct {
 	t     testing.TB
 	nodes map[uint32][]byte
 	last  uint32
 	inner map[uint32]bool // nodes that were allocated as inner nodes
 }
 
-func (s *shelf) Node(id uint32) []byte {
+func (s *testNodes) Node(id uint32) []byte {
 	b, ok := s.nodes[id]
 	if !ok {
 		s.t.Fatalf("node %d is not there", id)
 	}
 	return b
 }
-func (s *shelf) Edit(id uint32) []byte      { return s.Node(id) }
-func (s *shelf) Put(id uint32, body []byte) { s.Node(id); s.nodes[id] = body }
-func (s *shelf) New(body []byte, isInner bool) uint32 {
+func (s *testNodes) Edit(id uint32) []byte      { return s.Node(id) }
+func (s *testNodes) Put(id uint32, body []byte) { s.Node(id); s.nodes[id] = body }
+func (s *testNodes) New(body []byte, isInner bool) uint32 {
 	if s.inner == nil {
 		s.inner = map[uint32]bool{}
 	}
@@ -37,12 +37,12 @@ func (s *shelf) New(body []byte, isInner bool) uint32 {
 	s.nodes[s.last], s.inner[s.last] = body, isInner
 	return s.last
 }
-func (s *shelf) Free(id uint32) { s.Node(id); delete(s.nodes, id) }
+func (s *testNodes) Free(id uint32) { s.Node(id); delete(s.nodes, id) }
 
 var byHash = Order{By: ByHash, Seed: 5}
 
 // TestTreeMatchesSliceModel applies the same random edits to a tree and a slice.
-func TestATreeIsLikeASlice(t *testing.T) {
+func TestTreeMatchesSliceModel(t *testing.T) {
 	for _, order := range []struct {
 		name string
 		key  Order
@@ -50,7 +50,7 @@ func TestATreeIsLikeASlice(t *testing.T) {
 		t.Run(order.name, func(t *testing.T) {
 			for seed := range uint64(6) {
 				random := rand.New(rand.NewPCG(seed, 7))
-				s := &shelf{t: t, nodes: map[uint32][]byte{}}
+				s := &testNodes{t: t, nodes: map[uint32][]byte{}}
 				tr := &Tree{Nodes: s, Order: order.key}
 				var model [][]byte
 				steps := 3000
@@ -59,18 +59,18 @@ func TestATreeIsLikeASlice(t *testing.T) {
 				}
 				for i := range steps {
 					grows := i/1000%2 == 0
-					model = change(t, random, tr, model, grows)
+					model = randomEdit(t, random, tr, model, grows)
 					if i%50 == 0 {
-						compare(t, tr, model)
+						requireSameElements(t, tr, model)
 					}
 				}
-				compare(t, tr, model)
+				requireSameElements(t, tr, model)
 				for tr.Count > 0 {
 					from := random.IntN(int(tr.Count))
 					n := 1 + random.IntN(int(tr.Count)-from)
 					tr.RemoveRange(uint32(from), uint32(n))
 					model = slices.Delete(model, from, from+n)
-					compare(t, tr, model)
+					requireSameElements(t, tr, model)
 				}
 				require.Empty(t, s.nodes, "all nodes were given up")
 			}
@@ -78,7 +78,7 @@ func TestATreeIsLikeASlice(t *testing.T) {
 	}
 }
 
-func change(t *testing.T, random *rand.Rand, tr *Tree, model [][]byte, grows bool) [][]byte {
+func randomEdit(t *testing.T, random *rand.Rand, tr *Tree, model [][]byte, grows bool) [][]byte {
 	t.Helper()
 	length := random.IntN(40)
 	if len(model)/300%2 == 0 && random.IntN(100) > 0 { // nearly all elements of a leaf have the same length
@@ -105,9 +105,9 @@ func change(t *testing.T, random *rand.Rand, tr *Tree, model [][]byte, grows boo
 			return slices.Insert(model, at, element)
 		}
 		key := tr.Order.AppendKey(nil, element)
-		at, there := slices.BinarySearchFunc(model, key, func(e, k []byte) int { return bytes.Compare(tr.Order.AppendKey(nil, e), k) })
+		at, exists := slices.BinarySearchFunc(model, key, func(e, k []byte) int { return bytes.Compare(tr.Order.AppendKey(nil, e), k) })
 		p, found := tr.Seek(key)
-		require.Equal(t, there, found)
+		require.Equal(t, exists, found)
 		if found {
 			require.Equal(t, at, int(tr.Rank(&p)))
 			tr.Replace(&p, element)
@@ -118,7 +118,7 @@ func change(t *testing.T, random *rand.Rand, tr *Tree, model [][]byte, grows boo
 	}
 	at = min(at, len(model)-1)
 	p := tr.At(uint32(at))
-	require.True(t, tr.Settle(&p))
+	require.True(t, tr.SkipLeafEnd(&p))
 	require.Equal(t, at, int(tr.Rank(&p)))
 	if !tr.isSorted() && random.IntN(3) == 0 {
 		tr.Replace(&p, element)
@@ -129,7 +129,7 @@ func change(t *testing.T, random *rand.Rand, tr *Tree, model [][]byte, grows boo
 	return slices.Delete(model, at, at+1)
 }
 
-func compare(t *testing.T, tr *Tree, model [][]byte) {
+func requireSameElements(t *testing.T, tr *Tree, model [][]byte) {
 	t.Helper()
 	require.Equal(t, len(model), int(tr.Count))
 	i := 0
@@ -149,7 +149,7 @@ func compare(t *testing.T, tr *Tree, model [][]byte) {
 	require.Zero(t, i)
 	bytes := 0
 	tr.EachLeaf(func(elements Elements) {
-		require.True(t, AreSound(elements))
+		require.True(t, ValidElements(elements))
 		for offset := 0; offset < len(elements); i++ {
 			var e []byte
 			e, offset = elements.At(offset)
@@ -158,21 +158,21 @@ func compare(t *testing.T, tr *Tree, model [][]byte) {
 		bytes += len(elements)
 	})
 	require.Len(t, model, i)
-	require.True(t, tr.IsLonger(bytes-1) == (bytes > 0) && !tr.IsLonger(bytes), "%d bytes", bytes)
+	require.True(t, tr.IsLargerThan(bytes-1) == (bytes > 0) && !tr.IsLargerThan(bytes), "%d bytes", bytes)
 	if tr.Node != 0 {
-		check(t, tr, tr.Node, tr.Height, int(tr.Count))
+		checkStructure(t, tr, tr.Node, tr.Height, int(tr.Count))
 	}
 }
 
 // checkStructure checks the structural invariants of a subtree.
-func check(t *testing.T, tr *Tree, id uint32, height uint8, count int) {
+func checkStructure(t *testing.T, tr *Tree, id uint32, height uint8, count int) {
 	t.Helper()
-	require.Equal(t, height > 0, tr.Nodes.(*shelf).inner[id], "it was taken as the other kind of node")
+	require.Equal(t, height > 0, tr.Nodes.(*testNodes).inner[id], "it was taken as the other kind of node")
 	if height == 0 {
 		l := leaf(tr.Nodes.Node(id))
 		require.Equal(t, count, l.len())
 		require.Positive(t, count)
-		require.Len(t, l, l.begin(count))
+		require.Len(t, l, l.offsetOf(count))
 		require.False(t, l.isFull(tr.maxLeaf()), "a leaf has %d elements in %d bytes", l.len(), len(l))
 		return
 	}
@@ -180,7 +180,7 @@ func check(t *testing.T, tr *Tree, id uint32, height uint8, count int) {
 	require.Positive(t, n.len())
 	require.LessOrEqual(t, n.len(), maxChildren)
 	for i := range n.len() {
-		check(t, tr, n.child(i), height-1, int(n.count(i)))
+		checkStructure(t, tr, n.child(i), height-1, int(n.count(i)))
 		count -= int(n.count(i))
 	}
 	require.Zero(t, count)
@@ -189,7 +189,7 @@ func check(t *testing.T, tr *Tree, id uint32, height uint8, count int) {
 func BenchmarkInsert(b *testing.B) {
 	for _, size := range []int{10_000, 1_000_000} {
 		b.Run(fmt.Sprint(size), func(b *testing.B) {
-			s := &shelf{t: b, nodes: map[uint32][]byte{}}
+			s := &testNodes{t: b, nodes: map[uint32][]byte{}}
 			tr := &Tree{Nodes: s, Order: byHash}
 			element := make([]byte, 16)
 			put := func(i int) {
@@ -217,9 +217,9 @@ func TestNamesOfAllLengthsAreFound(t *testing.T) {
 			return append(append(binary.AppendUvarint(nil, uint64(len(name))<<1), name...), "value"...)
 		},
 	} {
-		tr := &Tree{Nodes: &shelf{t: t, nodes: map[uint32][]byte{}}, Order: Order{By: ByHash, Named: named, Seed: 5}}
+		tr := &Tree{Nodes: &testNodes{t: t, nodes: map[uint32][]byte{}}, Order: Order{By: ByHash, Named: named, Seed: 5}}
 		name := func(length int, last string) []byte { return append(bytes.Repeat([]byte{'n'}, length), last...) }
-		var p Place
+		var p Cursor
 		for length := range 200 {
 			require.False(t, tr.SeekName(&p, name(length, "1")))
 			tr.Insert(&p, element(name(length, "1")))
@@ -236,8 +236,8 @@ func TestNamesOfAllLengthsAreFound(t *testing.T) {
 }
 
 // TestPushPopAtEndsCopiesNoNodes checks that a push and pop next to a full leaf do not copy any existing node.
-func TestBothEndsAreChangedAlone(t *testing.T) {
-	s := &shelf{t: t, nodes: map[uint32][]byte{}}
+func TestPushPopAtEndsCopiesNoNodes(t *testing.T) {
+	s := &testNodes{t: t, nodes: map[uint32][]byte{}}
 	tr := &Tree{Nodes: s}
 	element := make([]byte, 16)
 	for range 64 * 191 { // all nodes are full
@@ -251,7 +251,7 @@ func TestBothEndsAreChangedAlone(t *testing.T) {
 			require.Same(t, &body[0], &s.nodes[id][0], "node %d was copied", id)
 		}
 		p = tr.At(min(rank, tr.Count-1))
-		require.True(t, tr.Settle(&p))
+		require.True(t, tr.SkipLeafEnd(&p))
 		tr.Remove(&p)
 		require.Len(t, s.nodes, len(before))
 	}

@@ -8,7 +8,7 @@ import (
 )
 
 // TestLockErrorExplainsCause checks that the error blames another process only if the lock is held.
-func TestALockSaysWhyItWasRefused(t *testing.T) {
+func TestLockErrorExplainsCause(t *testing.T) {
 	dir := t.TempDir()
 	name := filepath.Join(dir, "LOCK")
 	lock, err := OS{}.Lock(name)

@@ -16,7 +16,7 @@ import (
 type OS struct {
 	// IsCPUBusy, if set, reports whether other goroutines need the CPU that a thread blocked in a sync would hold. If
 	// so, the sync is done asynchronously.
-	IsWanted func() bool
+	IsCPUBusy func() bool
 }
 
 var _ FS = OS{}
@@ -94,11 +94,11 @@ func (OS) Usage(dir string) (Usage, error) {
 // osFile extends os.File to implement File.
 type osFile struct {
 	*os.File
-	isWanted func() bool // see OS
+	isCPUBusy func() bool // see OS
 	// asyncSyncsLeft is the number of upcoming syncs that are asynchronous because an earlier one was slow.
-	spared atomic.Int32
+	asyncSyncsLeft atomic.Int32
 	// lastAsyncSyncs is the value that asyncSyncsLeft was last set to.
-	lastSpared atomic.Int32
+	lastAsyncSyncs atomic.Int32
 	// unsynced is the number of bytes written since the last sync.
 	unsynced atomic.Int64
 }
@@ -114,7 +114,7 @@ func (o OS) openFile(name string, flag int) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &osFile{File: f, isWanted: o.IsWanted}, nil
+	return &osFile{File: f, isCPUBusy: o.IsCPUBusy}, nil
 }
 
 // Size implements File.

@@ -35,10 +35,10 @@ func (f *osFile) Preallocate(size int64) error {
 // consistently slow disk rarely blocks a thread. Asynchronous syncs are not timed, because their duration includes
 // scheduling delay.
 const (
-	bigSync     = 32 << 10
-	longSync    = time.Millisecond
-	sparedSyncs = 15
-	mostSpared  = 1000
+	largeSyncBytes   = 32 << 10
+	slowSyncDuration = time.Millisecond
+	minAsyncSyncs    = 15
+	maxAsyncSyncs    = 1000
 )
 
 // SyncData implements File with fdatasync.
@@ -50,28 +50,28 @@ func (f *osFile) SyncData() error {
 }
 
 func (f *osFile) fdatasync() error {
-	spared := f.spared.Load() > 0
-	if spared {
-		f.spared.Add(-1)
+	backingOff := f.asyncSyncsLeft.Load() > 0
+	if backingOff {
+		f.asyncSyncsLeft.Add(-1)
 	}
-	if f.unsynced.Swap(0) > bigSync || spared || f.isWanted != nil && f.isWanted() {
-		if begun, err := fdatasync(f.Fd()); begun {
+	if f.unsynced.Swap(0) > largeSyncBytes || backingOff || f.isCPUBusy != nil && f.isCPUBusy() {
+		if submitted, err := asyncFdatasync(f.Fd()); submitted {
 			return err
 		}
 	}
 	start := time.Now()
 	err := retry(func() error { return unix.Fdatasync(int(f.Fd())) })
-	next := toSpare(f.lastSpared.Load(), time.Since(start))
-	f.spared.Store(next)
-	f.lastSpared.Store(next)
+	next := nextAsyncSyncs(f.lastAsyncSyncs.Load(), time.Since(start))
+	f.asyncSyncsLeft.Store(next)
+	f.lastAsyncSyncs.Store(next)
 	return err
 }
 
 // nextAsyncSyncs returns how many syncs should be asynchronous after a blocking sync that took the given time. last is
 // its previous result.
-func toSpare(last int32, took time.Duration) int32 {
-	if took <= longSync {
+func nextAsyncSyncs(last int32, took time.Duration) int32 {
+	if took <= slowSyncDuration {
 		return 0
 	}
-	return min(max(2*last, sparedSyncs), mostSpared)
+	return min(max(2*last, minAsyncSyncs), maxAsyncSyncs)
 }

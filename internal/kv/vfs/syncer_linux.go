@@ -19,10 +19,10 @@ type syncer struct {
 	poll    syscall.RawConn
 	step    func(uintptr) bool // s.onEvent, bound once so that a sync does not allocate
 
-	request  iocb
-	requests [1]*iocb
-	begun    bool
-	err      error
+	request   iocb
+	requests  [1]*iocb
+	submitted bool
+	err       error
 }
 
 // iocb and ioEvent mirror the structures in linux/aio_abi.h. Only the fields that a sync needs are named.
@@ -43,8 +43,8 @@ type ioEvent struct {
 }
 
 const (
-	aioFdatasync = 3 // IOCB_CMD_FDSYNC
-	aioTellEvent = 1 // IOCB_FLAG_RESFD
+	aioFdatasync   = 3 // IOCB_CMD_FDSYNC
+	aioFlagEventfd = 1 // IOCB_FLAG_RESFD
 )
 
 // syncers is the pool of idle syncers. It grows to the peak number of concurrent syncs.
@@ -54,7 +54,7 @@ var syncers struct {
 	refused bool // AIO is unavailable: an old kernel, a sandbox, or the system limit was reached
 }
 
-func takeSyncer() *syncer {
+func acquireSyncer() *syncer {
 	syncers.Lock()
 	defer syncers.Unlock()
 	if n := len(syncers.idle); n > 0 {
@@ -70,7 +70,7 @@ func takeSyncer() *syncer {
 	return s
 }
 
-func (s *syncer) giveBack() {
+func (s *syncer) release() {
 	syncers.Lock()
 	defer syncers.Unlock()
 	syncers.idle = append(syncers.idle, s)
@@ -97,22 +97,22 @@ func newSyncer() (*syncer, error) {
 }
 
 // sync makes a file's data durable. submitted is false if the kernel rejected the request.
-func (s *syncer) sync(fd uintptr) (begun bool, err error) {
-	s.request = iocb{operation: aioFdatasync, file: uint32(fd), flags: aioTellEvent, eventFile: uint32(s.event)}
-	s.begun, s.err = false, nil
+func (s *syncer) sync(fd uintptr) (submitted bool, err error) {
+	s.request = iocb{operation: aioFdatasync, file: uint32(fd), flags: aioFlagEventfd, eventFile: uint32(s.event)}
+	s.submitted, s.err = false, nil
 	if err := s.poll.Read(s.step); err != nil {
-		return s.begun, err
+		return s.submitted, err
 	}
-	return s.begun, s.err
+	return s.submitted, s.err
 }
 
 // onEvent is called before the poller waits and after each wakeup. The poller sees every signal of an eventfd, so its
 // counter need not be read.
 func (s *syncer) onEvent(uintptr) (done bool) {
-	if !s.begun {
+	if !s.submitted {
 		_, _, errno := unix.Syscall(unix.SYS_IO_SUBMIT, s.context, 1, uintptr(unsafe.Pointer(&s.requests)))
-		s.begun = errno == 0
-		return !s.begun
+		s.submitted = errno == 0
+		return !s.submitted
 	}
 	var event ioEvent
 	var n uintptr
@@ -133,11 +133,11 @@ func (s *syncer) onEvent(uintptr) (done bool) {
 
 // asyncFdatasync makes a file's data durable without blocking a thread. submitted is false if the system does not
 // support that.
-func fdatasync(fd uintptr) (begun bool, err error) {
-	s := takeSyncer()
+func asyncFdatasync(fd uintptr) (submitted bool, err error) {
+	s := acquireSyncer()
 	if s == nil {
 		return false, nil
 	}
-	defer s.giveBack()
+	defer s.release()
 	return s.sync(fd)
 }

@@ -5,9 +5,9 @@ package wal
 // archive.
 const (
 	// backlogVolumeDivisor limits the backlog to a tenth of the volume.
-	backlogShare = 10
+	backlogVolumeDivisor = 10
 	// maxBacklogEntries limits the number of entries, each of which takes 12 bytes of memory.
-	backlogEntries = 5 << 20
+	maxBacklogEntries = 5 << 20
 )
 
 // KeepForArchive enables or disables retention for the archive. While it is enabled, a partition's entries are retained
@@ -15,7 +15,7 @@ const (
 func (l *Log) KeepForArchive(on bool) { l.archiving.Store(on) }
 
 // MarkArchived records that the entries up to index no longer need to be retained for the archive.
-func (g *Group) Archived(index uint64) {
+func (g *Group) MarkArchived(index uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.archived = max(g.archived, index)
@@ -23,7 +23,7 @@ func (g *Group) Archived(index uint64) {
 
 // oldestUnarchived returns the oldest segment that holds unarchived entries, and the number of entries that are on disk
 // only.
-func (g *Group) unarchived() (segment uint32, entries int, ok bool) {
+func (g *Group) oldestUnarchived() (segment uint32, entries int, ok bool) {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
 	index := max(g.archived+1, g.first)
@@ -31,27 +31,27 @@ func (g *Group) unarchived() (segment uint32, entries int, ok bool) {
 	switch {
 	case index > g.last():
 	case index < g.tailFirst:
-		at = *g.filed.at(int(index - g.first))
+		at = *g.onDisk.at(int(index - g.first))
 	default:
 		at = g.tail.at(int(index - g.tailFirst)).at
 	}
-	return at.segment, g.filed.len(), at.segment != 0
+	return at.segment, g.onDisk.len(), at.segment != 0
 }
 
 // neededForArchive reports whether an otherwise obsolete segment must be retained for the archive. backlog is the total
 // size of the obsolete segments.
-func (k *keeper) keepsForArchive(segment uint64, backlog int64) bool {
-	if !k.archiving.Load() || k.isShort() {
+func (k *fileManager) neededForArchive(segment uint64, backlog int64) bool {
+	if !k.archiving.Load() || k.lowOnSpace() {
 		return false
 	}
-	if u := k.usage.Load(); u != nil && uint64(backlog) > u.Total/backlogShare {
+	if u := k.usage.Load(); u != nil && uint64(backlog) > u.Total/backlogVolumeDivisor {
 		return false
 	}
-	wanted, all := false, 0
+	wanted, totalEntries := false, 0
 	for _, g := range k.allGroups() {
-		s, entries, ok := g.unarchived()
+		s, entries, ok := g.oldestUnarchived()
 		wanted = wanted || ok && uint64(s) <= segment
-		all += entries
+		totalEntries += entries
 	}
-	return wanted && all <= backlogEntries
+	return wanted && totalEntries <= maxBacklogEntries
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // logWithArchiveBacklog returns a log with 100 entries that only the archive still needs.
-func filled(t *testing.T, fs *crashfs.FS) *script {
-	s := started(t, fs, func(o *wal.Options) { o.KeepForArchive = true })
+func logWithArchiveBacklog(t *testing.T, fs *crashfs.FS) *script {
+	s := startScript(t, fs, func(o *wal.Options) { o.KeepForArchive = true })
 	for i := uint64(1); i <= 100; i++ {
 		require.True(t, s.do(put(1, i, 1000)))
 	}
@@ -27,14 +27,14 @@ func compact(log *wal.Log) {
 	<-done
 }
 
-func becomes(t *testing.T, from uint64, g *wal.Group) {
+func awaitFirstIndexAbove(t *testing.T, from uint64, g *wal.Group) {
 	t.Helper()
-	require.Eventually(t, func() bool { return g.FirstIndex() > from }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return g.FirstIndex() > from }, waitTimeout, time.Millisecond)
 }
 
-func TestEntriesStayUntilTheyAreArchived(t *testing.T) {
+func TestEntriesRetainedUntilArchived(t *testing.T) {
 	fs := crashfs.New()
-	s := filled(t, fs)
+	s := logWithArchiveBacklog(t, fs)
 	require.NoError(t, s.log.Close())
 	o := options(fs)
 	o.KeepForArchive = true
@@ -44,24 +44,24 @@ func TestEntriesStayUntilTheyAreArchived(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, es, 100)
 
-	log.Group(1).Archived(50)
+	log.Group(1).MarkArchived(50)
 	compact(log)
-	becomes(t, 20, log.Group(1))
+	awaitFirstIndexAbove(t, 20, log.Group(1))
 	require.LessOrEqual(t, log.Group(1).FirstIndex(), uint64(51))
 	log.KeepForArchive(false)
 	compact(log)
-	becomes(t, 80, log.Group(1))
+	awaitFirstIndexAbove(t, 80, log.Group(1))
 	require.NoError(t, log.Close())
 }
 
-func TestAnArchiveDoesNotFillTheVolume(t *testing.T) {
+func TestArchiveBacklogDoesNotFillVolume(t *testing.T) {
 	fs := crashfs.New()
-	s := filled(t, fs)
+	s := logWithArchiveBacklog(t, fs)
 	first := s.log.Group(1).FirstIndex()
 	require.EqualValues(t, 1, first)
 	fs.SetSize(1 << 20) // the backlog may use a tenth of this
 	compact(s.log)
-	becomes(t, 1, s.log.Group(1))
+	awaitFirstIndexAbove(t, 1, s.log.Group(1))
 	require.Less(t, s.log.Group(1).FirstIndex(), uint64(60))
 	require.NoError(t, s.log.Close())
 }

@@ -11,17 +11,17 @@ import (
 )
 
 // recoverAndCheck opens the log after a crash, checks it against the history, and returns it.
-func recovered(t *testing.T, fs *crashfs.FS, h *history) *wal.Log {
+func recoverAndCheck(t *testing.T, fs *crashfs.FS, h *history) *wal.Log {
 	t.Helper()
 	l, rec, err := wal.Open(options(fs))
 	require.NoError(t, err)
-	requireWhole(t, rec)
-	h.prefix(t, l, rec)
+	requireIntact(t, rec)
+	h.requirePrefix(t, l, rec)
 	return l
 }
 
 // TestCrashAtAnyPointKeepsAcknowledgedWrites runs a script repeatedly, crashing one operation later each time.
-func TestACrashAnywhereLosesNothingAcknowledged(t *testing.T) {
+func TestCrashAtAnyPointKeepsAcknowledgedWrites(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*wal.Options)
@@ -29,9 +29,9 @@ func TestACrashAnywhereLosesNothingAcknowledged(t *testing.T) {
 		lazy bool
 	}{
 		{name: "plain"},
-		{name: "with a note at every sync", change: func(o *wal.Options) { o.PromiseDelay = 1 }},
+		{name: "with a note at every sync", change: func(o *wal.Options) { o.SyncMarkerDelay = 1 }},
 		{name: "with retained segments", change: func(o *wal.Options) { o.RetainBytes = 3 * segmentBytes }},
-		{name: "with an interval", change: func(o *wal.Options) { o.Sync, o.PromiseDelay = wal.Interval(time.Hour), 1 }, lazy: true},
+		{name: "with an interval", change: func(o *wal.Options) { o.Sync, o.SyncMarkerDelay = wal.Interval(time.Hour), 1 }, lazy: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			seed := testSeed(t)
@@ -73,8 +73,8 @@ func checkCrash(t *testing.T, fs *crashfs.FS, h *history, keep float64, stop int
 		_ = l.Close()
 	}
 	fs = fs.Crash(keep, uint64(stop))
-	l := recovered(t, fs, h)
+	l := recoverAndCheck(t, fs, h)
 	require.NoError(t, l.Close())
-	l = recovered(t, fs, h)
+	l = recoverAndCheck(t, fs, h)
 	require.NoError(t, l.Close())
 }

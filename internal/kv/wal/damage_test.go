@@ -13,7 +13,7 @@ import (
 )
 
 // intactLog returns a cleanly closed log of several segments, its history, and the names of its files.
-func wholeLog(t *testing.T, seed uint64) (*crashfs.FS, *history, []string) {
+func intactLog(t *testing.T, seed uint64) (*crashfs.FS, *history, []string) {
 	s, err := newScript(crashfs.New(), seed, nil)
 	require.NoError(t, err)
 	require.True(t, s.run(120))
@@ -34,21 +34,21 @@ func wholeLog(t *testing.T, seed uint64) (*crashfs.FS, *history, []string) {
 
 // TestCorruptionIsReportedOrHarmless corrupts the files of a cleanly closed log in various ways. Every replica that is
 // not quarantined must have all its data.
-func TestDamageAnywhereIsNamedOrHarmless(t *testing.T) {
+func TestCorruptionIsReportedOrHarmless(t *testing.T) {
 	seed := testSeed(t)
 	rng := rand.New(rand.NewPCG(seed, 3))
-	image, h, files := wholeLog(t, seed)
+	image, h, files := intactLog(t, seed)
 	rounds := 3000
 	if testing.Short() {
 		rounds = 300
 	}
-	refused, harmless := 0, 0
+	quarantined, harmless := 0, 0
 	for range rounds {
 		fs := image.Crash(0, 0)
-		what := []string{spoil(t, fs, files, rng)}
+		what := []string{corruptRandomFile(t, fs, files, rng)}
 		twice := rng.IntN(4) == 0
 		if twice {
-			what = append(what, spoil(t, fs, files, rng))
+			what = append(what, corruptRandomFile(t, fs, files, rng))
 		}
 		t.Log(what)
 		l, rec, err := wal.Open(options(fs))
@@ -61,27 +61,27 @@ func TestDamageAnywhereIsNamedOrHarmless(t *testing.T) {
 			require.NoError(t, l.Close())
 			continue
 		}
-		if len(rec.Refused) > 0 {
-			refused++
+		if len(rec.Quarantined) > 0 {
+			quarantined++
 		} else {
 			harmless++
 		}
-		for p, r := range rec.Refused {
+		for p, r := range rec.Quarantined {
 			require.NotEmpty(t, r.Reason, "partition %d", p)
 			require.NotZero(t, r.Segment, "partition %d", p)
 		}
 		if !twice { // two corruptions can destroy both the data and the evidence that it was synced
-			h.prefix(t, l, rec)
+			h.requirePrefix(t, l, rec)
 		}
 		require.NoError(t, l.Close())
 	}
-	t.Logf("%d files; somebody refused in %d of %d rounds, nobody in %d", len(files), refused, rounds, harmless)
-	require.Positive(t, refused)
+	t.Logf("%d files; somebody refused in %d of %d rounds, nobody in %d", len(files), quarantined, rounds, harmless)
+	require.Positive(t, quarantined)
 	require.Positive(t, harmless)
 }
 
 // corruptRandomFile damages one of the files and returns a description of the damage.
-func spoil(t *testing.T, fs *crashfs.FS, files []string, rng *rand.Rand) string {
+func corruptRandomFile(t *testing.T, fs *crashfs.FS, files []string, rng *rand.Rand) string {
 	name := files[rng.IntN(len(files))]
 	p, err := fs.ReadFile(name)
 	if err != nil || len(p) == 0 {
@@ -114,22 +114,22 @@ func spoil(t *testing.T, fs *crashfs.FS, files []string, rng *rand.Rand) string 
 
 // TestMissingNewestSegmentIsDetected removes the last segment of a log. Any replica may have had data in it, so all are
 // quarantined.
-func TestALostNewestSegmentIsMissed(t *testing.T) {
-	fs, h, _ := wholeLog(t, 1)
+func TestMissingNewestSegmentIsDetected(t *testing.T) {
+	fs, h, _ := intactLog(t, 1)
 	newest, _, _ := layout(t, fs)
 	require.NoError(t, fs.Remove(newest))
 	l, rec, err := wal.Open(options(fs))
 	require.NoError(t, err)
 	require.Empty(t, rec.Replicas)
-	require.NotEmpty(t, rec.Refused)
+	require.NotEmpty(t, rec.Quarantined)
 	require.NotNil(t, rec.MetaStale)
 	require.False(t, rec.Clean)
-	h.prefix(t, l, rec)
+	h.requirePrefix(t, l, rec)
 	require.NoError(t, l.Close())
 }
 
-func TestAnUnknownFormatIsRefusedClearly(t *testing.T) {
-	fs, _, files := wholeLog(t, 1)
+func TestOpenRejectsUnknownFormatVersion(t *testing.T) {
+	fs, _, files := intactLog(t, 1)
 	p, err := fs.ReadFile(files[1])
 	require.NoError(t, err)
 	wal.SetFormatVersion(p, 2)
@@ -139,8 +139,8 @@ func TestAnUnknownFormatIsRefusedClearly(t *testing.T) {
 	require.ErrorContains(t, err, files[1])
 }
 
-func TestALogOfAnotherNodeIsRefused(t *testing.T) {
-	fs, _, _ := wholeLog(t, 1)
+func TestOpenRejectsLogOfAnotherNode(t *testing.T) {
+	fs, _, _ := intactLog(t, 1)
 	o := options(fs)
 	o.NodeID = "node-2"
 	_, _, err := wal.Open(o)
@@ -152,8 +152,8 @@ func TestALogOfAnotherNodeIsRefused(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-func TestALogIsOpenOnce(t *testing.T) {
-	fs, _, _ := wholeLog(t, 1)
+func TestOpenLocksDirectory(t *testing.T) {
+	fs, _, _ := intactLog(t, 1)
 	l, _, err := wal.Open(options(fs))
 	require.NoError(t, err)
 	_, _, err = wal.Open(options(fs))
@@ -166,8 +166,8 @@ func TestALogIsOpenOnce(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-func TestVerifyFindsWhatOpenWouldAndChangesNothing(t *testing.T) {
-	fs, _, files := wholeLog(t, 1)
+func TestVerifyMatchesOpenAndIsReadOnly(t *testing.T) {
+	fs, _, files := intactLog(t, 1)
 	require.NoError(t, fs.Flip(files[1], 20000, 3))
 	before := map[string]string{}
 	for _, f := range files {
@@ -186,16 +186,16 @@ func TestVerifyFindsWhatOpenWouldAndChangesNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, rec.Damage)
 	require.Equal(t, rec.Damage, found.Damage)
-	require.Equal(t, rec.Refused, found.Refused)
+	require.Equal(t, rec.Quarantined, found.Quarantined)
 	require.Equal(t, rec.Replicas, found.Replicas)
 	require.NoError(t, l.Close())
 }
 
-func TestAReadErrorIsNoDamage(t *testing.T) {
-	fs, h, _ := wholeLog(t, 1)
+func TestReadErrorIsNotTreatedAsCorruption(t *testing.T) {
+	fs, h, _ := intactLog(t, 1)
 	fs.Fail(crashfs.OpRead, ".wal", 2, fmt.Errorf("the cable is loose"))
 	_, _, err := wal.Open(options(fs))
 	require.ErrorContains(t, err, "the cable is loose")
-	l := recovered(t, fs, h)
+	l := recoverAndCheck(t, fs, h)
 	require.NoError(t, l.Close())
 }

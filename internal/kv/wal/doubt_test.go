@@ -10,13 +10,13 @@ import (
 )
 
 // logWithTornTail returns a log whose last acknowledged entry is corrupted so that it looks like a torn write.
-func cutLog(t *testing.T) *crashfs.FS {
+func logWithTornTail(t *testing.T) *crashfs.FS {
 	fs := crashfs.New()
 	l, _, err := wal.Open(options(fs))
 	require.NoError(t, err)
-	store(t, l, &wal.Write{Partition: 1, Replica: 1, Create: []byte("{}"), HardState: &wal.HardState{Term: 3, Vote: 2}})
-	store(t, l, oneEntry(3, 1))
-	store(t, l, oneEntry(3, 2))
+	appendAndWait(t, l, &wal.Write{Partition: 1, Replica: 1, Create: []byte("{}"), HardState: &wal.HardState{Term: 3, Vote: 2}})
+	appendAndWait(t, l, oneEntry(3, 1))
+	appendAndWait(t, l, oneEntry(3, 2))
 	image := fs.Crash(1, 0)
 	require.NoError(t, l.Close())
 	segment, end, _ := layout(t, image)
@@ -26,28 +26,28 @@ func cutLog(t *testing.T) *crashfs.FS {
 
 // TestZeroedLastBatchIsDetected zeroes a last batch that has its sectors to itself, leaving no trace of it. The tail
 // must then be unverified, whereas that of an undamaged log must not.
-func TestALastBatchThatIsNothingButZerosIsMissed(t *testing.T) {
+func TestZeroedLastBatchIsDetected(t *testing.T) {
 	fs := crashfs.New()
 	l, _, err := wal.Open(options(fs))
 	require.NoError(t, err)
-	store(t, l, &wal.Write{Partition: 1, Replica: 1, Create: []byte("{}"), HardState: &wal.HardState{Term: 3, Vote: 2}})
+	appendAndWait(t, l, &wal.Write{Partition: 1, Replica: 1, Create: []byte("{}"), HardState: &wal.HardState{Term: 3, Vote: 2}})
 	_, end, _ := layout(t, fs.Crash(1, 0))
 	const record, sector = 48, 512
 	for index, size := range []int64{2*sector - end%sector, sector, 3 * sector, 200} {
 		w := oneEntry(3, uint64(index+1))
 		w.Entries[0].Data = make([]byte, size-record)
-		store(t, l, w)
+		appendAndWait(t, l, w)
 		image := fs.Crash(1, 0)
-		crashed, doubt := doubtful(t, image.Crash(1, 0))
-		require.False(t, doubt)
+		crashed, unverified := openAndCheckTail(t, image.Crash(1, 0))
+		require.False(t, unverified)
 		require.NoError(t, crashed.Close())
 
 		segment, to, _ := layout(t, image)
 		from := to - size
 		require.NoError(t, image.Zero(segment, from, size+sector))
-		crashed, doubt = doubtful(t, image)
+		crashed, unverified = openAndCheckTail(t, image)
 		require.EqualValues(t, index, crashed.Group(1).LastIndex())
-		require.True(t, doubt, "entry %d, at bytes %d to %d, was acknowledged", index+1, from, to)
+		require.True(t, unverified, "entry %d, at bytes %d to %d, was acknowledged", index+1, from, to)
 		require.NoError(t, crashed.Close())
 	}
 	require.NoError(t, l.Close())
@@ -57,7 +57,7 @@ func oneEntry(term, index uint64) *wal.Write {
 	return &wal.Write{Partition: 1, Replica: 1, Entries: []wal.Entry{{Term: term, Index: index, Data: []byte("12345678")}}}
 }
 
-func store(t *testing.T, l *wal.Log, w *wal.Write) {
+func appendAndWait(t *testing.T, l *wal.Log, w *wal.Write) {
 	done := make(chan struct{})
 	w.Done = func() { close(done) }
 	l.Append(w)
@@ -65,19 +65,19 @@ func store(t *testing.T, l *wal.Log, w *wal.Write) {
 }
 
 // openAndCheckTail opens a log and reports whether its tail is unverified.
-func doubtful(t *testing.T, fs *crashfs.FS) (*wal.Log, bool) {
+func openAndCheckTail(t *testing.T, fs *crashfs.FS) (*wal.Log, bool) {
 	l, rec, err := wal.Open(options(fs))
 	require.NoError(t, err)
 	require.Contains(t, rec.Replicas, uint32(1))
 	require.Equal(t, wal.HardState{Term: 3, Vote: 2}, rec.Replicas[1].HardState)
-	require.Equal(t, rec.Replicas[1].Doubtful, l.Doubtful())
-	return l, l.Doubtful()
+	require.Equal(t, rec.Replicas[1].TailUnverified, l.TailUnverified())
+	return l, l.TailUnverified()
 }
 
 // TestUnverifiedTailPersistsUntilVerified checks that the flag survives a crash, a clean shutdown and a segment
 // rollover.
-func TestDoubtAboutTheEndOfTheLogStaysUntilItsOwnerEndsIt(t *testing.T) {
-	fs := cutLog(t)
+func TestUnverifiedTailPersistsUntilVerified(t *testing.T) {
+	fs := logWithTornTail(t)
 	for stop := 1; ; stop++ { // crash at every point of the recovery
 		image := fs.Crash(1, 0)
 		image.StopAfter(stop)
@@ -89,40 +89,40 @@ func TestDoubtAboutTheEndOfTheLogStaysUntilItsOwnerEndsIt(t *testing.T) {
 			break
 		}
 		for _, keep := range []float64{0, 0.5, 1} {
-			l, still := doubtful(t, image.Crash(keep, uint64(stop)))
-			require.True(t, still, "stopped after %d operations, kept %g", stop, keep)
+			l, unverified := openAndCheckTail(t, image.Crash(keep, uint64(stop)))
+			require.True(t, unverified, "stopped after %d operations, kept %g", stop, keep)
 			require.NoError(t, l.Close())
 		}
 	}
-	l, still := doubtful(t, fs)
-	require.True(t, still)
+	l, unverified := openAndCheckTail(t, fs)
+	require.True(t, unverified)
 	for i := range uint64(200) { // several segments
 		w := oneEntry(3, 2+i)
 		w.Entries[0].Data = make([]byte, 1000)
-		store(t, l, w)
+		appendAndWait(t, l, w)
 	}
 	require.NoError(t, l.Close())
-	l, still = doubtful(t, fs)
-	require.True(t, still, "after a stop in order")
-	store(t, l, oneEntry(3, 202))
-	crashed, still := doubtful(t, fs.Crash(1, 0))
-	require.True(t, still, "after a crash")
+	l, unverified = openAndCheckTail(t, fs)
+	require.True(t, unverified, "after a stop in order")
+	appendAndWait(t, l, oneEntry(3, 202))
+	crashed, unverified := openAndCheckTail(t, fs.Crash(1, 0))
+	require.True(t, unverified, "after a crash")
 	require.NoError(t, crashed.Close())
 	require.NoError(t, l.Close())
 }
 
 // TestVerifiedTailSurvivesRestart checks that the tail stays verified after a clean shutdown and after a crash.
-func TestNobodyIsInDoubtAfterTheDoubtEnded(t *testing.T) {
-	fs := cutLog(t)
-	l, still := doubtful(t, fs)
-	require.True(t, still)
-	l.EndDoubt()
+func TestVerifiedTailSurvivesRestart(t *testing.T) {
+	fs := logWithTornTail(t)
+	l, unverified := openAndCheckTail(t, fs)
+	require.True(t, unverified)
+	l.MarkTailVerified()
 	require.NoError(t, l.Close())
-	l, still = doubtful(t, fs)
-	require.False(t, still)
-	store(t, l, oneEntry(3, 2))
-	crashed, still := doubtful(t, fs.Crash(0, 0))
-	require.False(t, still, "nothing was cut")
+	l, unverified = openAndCheckTail(t, fs)
+	require.False(t, unverified)
+	appendAndWait(t, l, oneEntry(3, 2))
+	crashed, unverified := openAndCheckTail(t, fs.Crash(0, 0))
+	require.False(t, unverified, "nothing was cut")
 	require.NoError(t, crashed.Close())
 	require.NoError(t, l.Close())
 }

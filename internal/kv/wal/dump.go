@@ -36,7 +36,7 @@ func dump(fs vfs.FS, dir string, yield func(DumpItem) bool) error {
 	if len(numbers) == 0 {
 		return fmt.Errorf("no write-ahead log found in %s", dir)
 	}
-	r := &recovering{Log: l, replay: newReplay(l, newState())}
+	r := &recoverer{Log: l, replay: newReplay(l, newState())}
 	if err := r.openFiles(numbers, fs.Open); err != nil {
 		return err
 	}
@@ -52,8 +52,8 @@ func dump(fs vfs.FS, dir string, yield func(DumpItem) bool) error {
 		}, func(from, to int64) {
 			more = more && yield(DumpItem{Damage: &Damage{Segment: s.number, Offset: from, Bytes: to - from, Reason: unreadable}})
 		})
-		if remains := s.remains(end); more && s.newest && remains > 0 {
-			more = yield(DumpItem{Torn: true, Damage: &Damage{Segment: s.number, Offset: end, Bytes: remains,
+		if torn := s.tornBytes(end); more && s.newest && torn > 0 {
+			more = yield(DumpItem{Torn: true, Damage: &Damage{Segment: s.number, Offset: end, Bytes: torn,
 				Reason: "remains of an incomplete write"}})
 		}
 		return more

@@ -4,7 +4,7 @@ package wal
 const maxOffset = 1<<32 - 1
 
 // encodedSize returns the total size in bytes of a write's records.
-func writeBytes(w *Write) int64 {
+func encodedSize(w *Write) int64 {
 	var n int64
 	for i := range w.Entries {
 		n += recordBytes(len(w.Entries[i].Data))
@@ -30,43 +30,43 @@ func writeBytes(w *Write) int64 {
 func snapshotRefBytes(s *SnapshotRef) int { return 15 + len(s.File) + len(s.Meta) }
 
 // encode adds a write to the batch and applies it to the writer's state.
-func (w *writer) encode(q *queued) {
-	left := q.records()
+func (w *writer) encode(q *queuedWrite) {
+	remaining := q.records()
 	if q.Meta != nil {
-		left--
+		remaining--
 		w.state.setMeta(clone(q.Meta))
 		w.state.metaSeq++
-		w.add(Record{Type: TypeMeta, Last: left == 0, Partition: NodePartition, Sequence: w.state.metaSeq}, q.Meta)
+		w.add(Record{Type: TypeMeta, Last: remaining == 0, Partition: NodePartition, Sequence: w.state.metaSeq}, q.Meta)
 	}
 	if q.group != nil {
-		w.encodeReplica(q, left)
+		w.encodeReplica(q, remaining)
 	}
-	w.urgent = w.urgent || !q.NoSync
-	w.pledged = w.pledged || q.Meta != nil || q.Pledge || w.termOpen && !q.NoSync
+	w.syncRequested = w.syncRequested || !q.NoSync
+	w.syncForced = w.syncForced || q.Meta != nil || q.ForceSync || w.termUnmarked && !q.NoSync
 	w.batch = append(w.batch, *q)
 }
 
 // encodeReplica adds the remaining records of a write, which belong to its partition.
-func (w *writer) encodeReplica(q *queued, left int) {
-	s := w.state.of(q.Partition)
+func (w *writer) encodeReplica(q *queuedWrite, remaining int) {
+	s := w.state.getOrCreate(q.Partition)
 	add := func(r Record, payload []byte) {
-		left--
+		remaining--
 		s.sequence++
-		r.Partition, r.Sequence, r.Last = q.Partition, s.sequence, left == 0
+		r.Partition, r.Sequence, r.Last = q.Partition, s.sequence, remaining == 0
 		w.add(r, payload)
 	}
 	// A replica's identity and vote are synced immediately even with an Interval: a replica that lost them could vote
 	// twice, or reappear after its removal.
 	newTerm := q.HardState != nil && (q.HardState.Term != s.hard.Term || q.HardState.Vote != s.hard.Vote)
-	w.pledged = w.pledged || q.Tombstone != 0 || q.Create != nil || newTerm && !q.NoSync
-	w.termOpen = w.termOpen || newTerm
+	w.syncForced = w.syncForced || q.Tombstone != 0 || q.Create != nil || newTerm && !q.NoSync
+	w.termUnmarked = w.termUnmarked || newTerm
 	superseded := s.snapshot
 	if q.Tombstone != 0 {
 		s.remove(q.Tombstone)
 		add(Record{Type: TypeTombstone, Index: q.Tombstone}, nil)
 	}
 	if q.Create != nil {
-		s.begin(q.Replica, clone(q.Create))
+		s.start(q.Replica, clone(q.Create))
 		add(Record{Type: TypeCreate, Index: q.Replica}, q.Create)
 	}
 	if q.Snapshot != nil {
@@ -75,10 +75,10 @@ func (w *writer) encodeReplica(q *queued, left int) {
 		s.setSnapshot(&ref)
 		add(Record{Type: TypeSnapshot, Term: ref.Term, Index: ref.Index}, appendSnapshotRef(nil, &ref))
 	}
-	w.settleLater(q, superseded, s.snapshot)
+	w.deferUntilSynced(q, superseded, s.snapshot)
 	for i := range q.Entries {
 		e := &q.Entries[i]
-		w.places = append(w.places, location{uint32(w.header.segment), uint32(w.end + int64(len(w.buf))), uint32(len(e.Data))})
+		w.locations = append(w.locations, location{uint32(w.header.segment), uint32(w.end + int64(len(w.buf))), uint32(len(e.Data))})
 		add(Record{Type: TypeEntry, Kind: e.Kind, Term: e.Term, Index: e.Index}, e.Data)
 		s.setLast(e.Index, e.Term)
 	}
@@ -90,18 +90,18 @@ func (w *writer) encodeReplica(q *queued, left int) {
 }
 
 // deferUntilSynced queues the work that must wait until a write is durable.
-func (w *writer) settleLater(q *queued, before, after *SnapshotRef) {
+func (w *writer) deferUntilSynced(q *queuedWrite, before, after *SnapshotRef) {
 	if before != nil && before.File != "" && (after == nil || after.File != before.File) {
-		w.durable.files = append(w.durable.files, before.File)
+		w.afterSync.files = append(w.afterSync.files, before.File)
 	}
-	if q.edits == 0 && q.Snapshot == nil {
+	if q.truncations == 0 && q.Snapshot == nil {
 		return
 	}
-	e := settled{group: q.group, edits: q.edits, life: q.life}
+	e := durableUpdate{group: q.group, truncations: q.truncations, generation: q.generation}
 	if q.Snapshot != nil {
 		e.index = q.Snapshot.Index
 	}
-	w.durable.edits = append(w.durable.edits, e)
+	w.afterSync.updates = append(w.afterSync.updates, e)
 }
 
 // add appends a record to the batch.

@@ -17,14 +17,14 @@ var (
 )
 
 // Position is a position in the log.
-type Place struct {
+type Position struct {
 	Segment uint64
 	Offset  int64
 }
 
 // String formats the position for messages.
-func (p Place) String() string { return fmt.Sprintf("segment %d, offset %d", p.Segment, p.Offset) }
+func (p Position) String() string { return fmt.Sprintf("segment %d, offset %d", p.Segment, p.Offset) }
 
-func corruptAt(p Place, format string, args ...any) error {
+func corruptAt(p Position, format string, args ...any) error {
 	return fmt.Errorf("%w at %s: %s", ErrCorrupt, p, fmt.Sprintf(format, args...))
 }

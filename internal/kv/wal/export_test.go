@@ -7,7 +7,7 @@ import (
 
 // SetFormatVersion changes the version in all copies of a segment's header, as if another release had written them.
 func SetFormatVersion(segment []byte, version uint32) {
-	for _, off := range []int{0, noteOffset1, noteOffset2} {
+	for _, off := range []int{0, markerOffset1, markerOffset2} {
 		p := segment[off : off+headerBytes]
 		binary.LittleEndian.PutUint32(p[8:], version)
 		binary.LittleEndian.PutUint32(p[508:], crc32.Checksum(p[:508], castagnoli))
@@ -15,7 +15,7 @@ func SetFormatVersion(segment []byte, version uint32) {
 }
 
 // SyncedOffset returns the offset recorded in a segment's newest sync marker.
-func NotedOffset(segment []byte) int64 {
+func SyncedOffset(segment []byte) int64 {
 	h, _, _ := bestHeader(segment, binary.LittleEndian.Uint64(segment[16:]))
-	return h.notedOffset
+	return h.syncedOffset
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // logBuilder builds a log record by record, including logs that the writer would never produce.
-type forged struct {
+type logBuilder struct {
 	fs       *crashfs.FS
 	serial   uint32
 	sequence map[uint32]uint32
@@ -25,20 +25,20 @@ type forged struct {
 
 // step is one operation on a logBuilder.
 type step struct {
-	do func(f *forged)
+	do func(f *logBuilder)
 }
 
-func newForged() *forged {
-	return &forged{fs: crashfs.New(), serial: 1, sequence: map[uint32]uint32{}}
+func newLogBuilder() *logBuilder {
+	return &logBuilder{fs: crashfs.New(), serial: 1, sequence: map[uint32]uint32{}}
 }
 
-func forgedOptions(fs *crashfs.FS) Options {
+func builderOptions(fs *crashfs.FS) Options {
 	return Options{FS: fs, Dir: "/log", SegmentBytes: minSegmentBytes, RetainBytes: 1 << 20,
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil))}
 }
 
 // put adds a record to the newest segment.
-func (f *forged) put(r Record, payload []byte) {
+func (f *logBuilder) put(r Record, payload []byte) {
 	i := len(f.bodies) - 1
 	if r.Type != TypeCheckpoint {
 		f.sequence[r.Partition]++
@@ -47,7 +47,7 @@ func (f *forged) put(r Record, payload []byte) {
 	f.serial++
 	start := len(f.bodies[i])
 	f.bodies[i] = append(beginRecord(f.bodies[i]), payload...)
-	c := chain{sum: f.sums[i]}
+	c := crcChain{sum: f.sums[i]}
 	var crc uint32
 	f.bodies[i], crc = endRecord(f.bodies[i], start, seed(7, f.headers[i].segment), &r)
 	c.add(crc)
@@ -55,7 +55,7 @@ func (f *forged) put(r Record, payload []byte) {
 }
 
 // roll starts a segment. The following steps write its checkpoint.
-func (f *forged) roll(checkpoints int) {
+func (f *logBuilder) roll(checkpoints int) {
 	h := &segmentHeader{segment: uint64(len(f.headers) + 1), salt: 7, nodeID: "n", firstSerial: f.serial, checkpointEnd: recordsStart,
 		checkpointCount: uint32(checkpoints)}
 	if i := len(f.headers) - 1; i >= 0 {
@@ -66,7 +66,7 @@ func (f *forged) roll(checkpoints int) {
 	f.sums = append(f.sums, seed(7, h.segment))
 }
 
-func (f *forged) write(t testing.TB) {
+func (f *logBuilder) write(t testing.TB) {
 	require.NoError(t, f.fs.MkdirAll("/log/snapshots"))
 	for i, h := range f.headers {
 		file := make([]byte, recordsStart)
@@ -78,20 +78,20 @@ func (f *forged) write(t testing.TB) {
 }
 
 // buildAndReplay builds a log from steps, opens it, and describes the recovered state.
-func forge(t testing.TB, steps ...step) string {
-	f := newForged()
+func buildAndReplay(t testing.TB, steps ...step) string {
+	f := newLogBuilder()
 	f.roll(0)
 	for _, s := range steps {
 		s.do(f)
 	}
 	f.write(t)
-	l, rec, err := Open(forgedOptions(f.fs))
+	l, rec, err := Open(builderOptions(f.fs))
 	if err != nil {
 		return err.Error()
 	}
 	found := describe(t, l, rec)
 	require.NoError(t, l.Close())
-	l, rec, err = Open(forgedOptions(f.fs))
+	l, rec, err = Open(builderOptions(f.fs))
 	require.NoError(t, err)
 	require.Equal(t, found, describe(t, l, rec), "opened again")
 	require.NoError(t, l.Close())
@@ -120,7 +120,7 @@ func describe(t testing.TB, l *Log, rec *Recovery) string {
 		}
 		lines = append(lines, line)
 	}
-	for p, r := range rec.Refused {
+	for p, r := range rec.Quarantined {
 		lines = append(lines, fmt.Sprintf("%d: replica %d refused: %s", p, r.Replica, r.Reason))
 	}
 	for p, id := range rec.Tombstones {
@@ -133,43 +133,47 @@ func describe(t testing.TB, l *Log, rec *Recovery) string {
 // Step constructors. The argument p is the partition.
 
 func create(p uint32, id uint64) step {
-	return step{func(f *forged) { f.put(Record{Type: TypeCreate, Last: true, Partition: p, Index: id}, nil) }}
+	return step{func(f *logBuilder) { f.put(Record{Type: TypeCreate, Last: true, Partition: p, Index: id}, nil) }}
 }
 
 func tombstone(p uint32, smallest uint64) step {
-	return step{func(f *forged) { f.put(Record{Type: TypeTombstone, Last: true, Partition: p, Index: smallest}, nil) }}
+	return step{func(f *logBuilder) {
+		f.put(Record{Type: TypeTombstone, Last: true, Partition: p, Index: smallest}, nil)
+	}}
 }
 
 // entry adds one entry, whose data is its index.
 func entry(p uint32, term, index uint64) step {
-	return step{func(f *forged) {
+	return step{func(f *logBuilder) {
 		f.put(Record{Type: TypeEntry, Last: true, Partition: p, Term: term, Index: index}, fmt.Appendf(nil, ".%d", index))
 	}}
 }
 
 func unfinished(p uint32, term, index uint64) step {
-	return step{func(f *forged) { f.put(Record{Type: TypeEntry, Partition: p, Term: term, Index: index}, []byte("?")) }}
+	return step{func(f *logBuilder) {
+		f.put(Record{Type: TypeEntry, Partition: p, Term: term, Index: index}, []byte("?"))
+	}}
 }
 
 func hard(p uint32, term, commit uint64) step {
-	return step{func(f *forged) {
+	return step{func(f *logBuilder) {
 		f.put(Record{Type: TypeHardState, Last: true, Partition: p, Term: term}, appendHardState(nil, HardState{Vote: 1, Commit: commit}))
 	}}
 }
 
 func snapshot(p uint32, term, index uint64, received bool) step {
-	return step{func(f *forged) {
+	return step{func(f *logBuilder) {
 		f.put(Record{Type: TypeSnapshot, Last: true, Partition: p, Term: term, Index: index}, appendSnapshotRef(nil, &SnapshotRef{Received: received}))
 	}}
 }
 
 func raw(r Record, payload string) step {
-	return step{func(f *forged) { r.Last = true; f.put(r, []byte(payload)) }}
+	return step{func(f *logBuilder) { r.Last = true; f.put(r, []byte(payload)) }}
 }
 
 // lose runs a step but omits its record, leaving a gap.
 func lose(s step) step {
-	return step{func(f *forged) {
+	return step{func(f *logBuilder) {
 		i := len(f.bodies) - 1
 		body, sum := f.bodies[i], f.sums[i]
 		s.do(f)
@@ -179,7 +183,7 @@ func lose(s step) step {
 
 // roll starts a segment with the given checkpoints.
 func roll(checkpoints ...step) step {
-	return step{func(f *forged) {
+	return step{func(f *logBuilder) {
 		f.roll(len(checkpoints))
 		for _, c := range checkpoints {
 			c.do(f)
@@ -189,13 +193,13 @@ func roll(checkpoints ...step) step {
 }
 
 func checkpoint(p uint32, lastTerm, last uint64, s replicaState) step {
-	return step{func(f *forged) {
+	return step{func(f *logBuilder) {
 		f.put(Record{Type: TypeCheckpoint, Last: true, Partition: p, Term: lastTerm, Index: last}, appendCheckpoint(nil, &s))
 	}}
 }
 
 func all(steps ...step) step {
-	return step{func(f *forged) {
+	return step{func(f *logBuilder) {
 		for _, s := range steps {
 			s.do(f)
 		}

@@ -35,7 +35,7 @@ func FuzzPayloads(f *testing.F) {
 	ref := SnapshotRef{File: "f", Size: 1, CRC: 2, Meta: []byte("m")}
 	f.Add(uint8(TypeSnapshot), appendSnapshotRef(nil, &ref))
 	f.Add(uint8(TypeHardState), appendHardState(nil, HardState{Vote: 1, Commit: 2}))
-	f.Add(uint8(TypeCheckpoint), appendCheckpoint(nil, &replicaState{replica: 1, create: []byte("c"), snapshot: &ref, refused: &Refusal{Reason: "r"}}))
+	f.Add(uint8(TypeCheckpoint), appendCheckpoint(nil, &replicaState{replica: 1, create: []byte("c"), snapshot: &ref, quarantine: &Quarantine{Reason: "r"}}))
 	f.Fuzz(func(t *testing.T, typ uint8, p []byte) {
 		r := Record{Type: RecordType(typ), Payload: p}
 		switch r.Type {
@@ -61,7 +61,7 @@ func FuzzPayloads(f *testing.F) {
 // be written and reopened. Every four input bytes encode one change: the file and kind of change, the offset, and the
 // new value.
 func FuzzRecoverBytes(f *testing.F) {
-	g := newForged()
+	g := newLogBuilder()
 	g.roll(0)
 	all(create(1, 1), entries(1, 1, 1, 3), hard(1, 1, 2), roll(checkpoint(1, 1, 3, replicaState{replica: 1, create: []byte{}}), entry(1, 1, 4))).do(g)
 	g.write(f)
@@ -94,7 +94,7 @@ func FuzzRecoverRecords(f *testing.F) {
 	f.Add([]byte{4, 1, 0, 1, 0, 1, 1, 1, 1, 2, 1, 1, 1, 2, 2, 2, 1, 3, 1, 0})
 	f.Add([]byte{4, 1, 0, 1, 0, 3, 1, 1, 9, 1, 0, 0, 0, 0, 0, 7, 1, 1, 9, 0, 1, 1, 1, 200, 3, 5, 1, 0, 2, 0})
 	f.Fuzz(func(t *testing.T, p []byte) {
-		g := newForged()
+		g := newLogBuilder()
 		g.roll(0)
 		for ; len(p) >= 5; p = p[5:] {
 			r := Record{Type: RecordType(p[0] % 8), Partition: uint32(p[1] % 4), Term: uint64(p[2]), Index: uint64(p[3]), Last: p[4]&1 == 0}
@@ -132,7 +132,7 @@ func FuzzRecoverRecords(f *testing.F) {
 
 // openTwice opens a log, appends to every intact replica, and opens it again.
 func openTwice(t *testing.T, fs *crashfs.FS) {
-	l, rec, err := Open(forgedOptions(fs))
+	l, rec, err := Open(builderOptions(fs))
 	if err != nil {
 		return
 	}
@@ -141,9 +141,9 @@ func openTwice(t *testing.T, fs *crashfs.FS) {
 		l.Append(&Write{Partition: p, Replica: r.Replica, Entries: []Entry{{Term: r.HardState.Term + 1, Index: r.Last + 1}}})
 	}
 	require.NoError(t, l.Close())
-	l, again, err := Open(forgedOptions(fs))
+	l, again, err := Open(builderOptions(fs))
 	require.NoError(t, err, "after %s", found)
-	require.Len(t, again.Refused, len(rec.Refused), "%v %v", again, rec)
+	require.Len(t, again.Quarantined, len(rec.Quarantined), "%v %v", again, rec)
 	for p, r := range rec.Replicas {
 		require.Equal(t, r.Last+1, again.Replicas[p].Last)
 	}

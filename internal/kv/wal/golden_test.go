@@ -17,7 +17,7 @@ import (
 
 // goldenWrites returns the writes in the golden logs, which cover every record type and span several segments. The
 // caller fills in the size and CRC of the snapshots.
-func goldenLife() []*wal.Write {
+func goldenWrites() []*wal.Write {
 	entries := func(first, term uint64, n, bytesEach int) []wal.Entry {
 		es := make([]wal.Entry, n)
 		for i := range es {
@@ -58,7 +58,7 @@ func goldenLog(t *testing.T, closed bool) []byte {
 	dir := t.TempDir()
 	l, _, err := wal.Open(goldenOptions(dir))
 	require.NoError(t, err)
-	for _, w := range goldenLife() {
+	for _, w := range goldenWrites() {
 		if s := w.Snapshot; s != nil {
 			ref, err := snapshotFileIn(vfs.OS{}, path.Join(dir, "snapshots"), s.File, bytes.Repeat([]byte(s.File), 10_000))
 			require.NoError(t, err)
@@ -82,13 +82,13 @@ func TestLogsOfAllFormatsAreOpened(t *testing.T) {
 		golden.Read(t, kind, func(t *testing.T) []byte { return goldenLog(t, closed) }, func(t *testing.T, content []byte) {
 			dir := golden.Unpack(t, content)
 			want := newModel()
-			for _, w := range goldenLife() {
+			for _, w := range goldenWrites() {
 				want.apply(w)
 			}
 			for range 2 { // opening it must not break it
 				l, rec, err := wal.Open(goldenOptions(dir))
 				require.NoError(t, err)
-				requireWhole(t, rec)
+				requireIntact(t, rec)
 				require.Empty(t, want.difference(l, rec))
 				for _, file := range []string{"made", "received"} {
 					r, err := wal.OpenSnapshotFile(vfs.OS{}, path.Join(dir, "snapshots"), file)

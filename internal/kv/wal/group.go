@@ -18,21 +18,21 @@ type Group struct {
 	log       *Log
 	partition uint32
 
-	mu        sync.RWMutex
-	life      uint64 // incremented when all entries are dropped, to invalidate in-flight writes
-	replica   uint64
-	tombstone uint64
-	snapshot  *SnapshotRef
-	durable   uint64 // index of the newest snapshot that is on stable storage
-	edits     uint64 // number of writes that dropped entries
-	pin       uint32 // segment that holds dropped entries, or 0
-	pinnedBy  uint64 // the truncation that releases the pin once it is durable
-	archived  uint64 // index of the last archived entry
-	first     uint64 // index of the first entry that can be read
-	terms     []termRun
-	filed     queue[location] // entries from first to tailFirst-1
-	tail      queue[tailEntry]
-	tailFirst uint64
+	mu            sync.RWMutex
+	generation    uint64 // incremented when all entries are dropped, to invalidate in-flight writes
+	replica       uint64
+	tombstone     uint64
+	snapshot      *SnapshotRef
+	durableIndex  uint64 // index of the newest snapshot that is on stable storage
+	truncations   uint64 // number of writes that dropped entries
+	pinnedSegment uint32 // segment that holds dropped entries, or 0
+	pinnedBy      uint64 // the truncation that releases the pin once it is durable
+	archived      uint64 // index of the last archived entry
+	first         uint64 // index of the first entry that can be read
+	terms         []termRun
+	onDisk        queue[location] // entries from first to tailFirst-1
+	tail          queue[tailEntry]
+	tailFirst     uint64
 }
 
 // termRun is a run of consecutive entries with the same term. Runs are sorted by index. The first run starts at
@@ -52,7 +52,7 @@ const tailOverhead = 64
 
 func newGroup(l *Log, partition uint32) *Group {
 	g := &Group{log: l, partition: partition}
-	g.restart(1, 0)
+	g.reset(1, 0)
 	return g
 }
 
@@ -116,17 +116,17 @@ func (g *Group) term(index uint64) uint64 {
 }
 
 // reset drops all entries. The next entry will have the index first and follow an entry of previousTerm.
-func (g *Group) restart(first, previousTerm uint64) {
-	g.forget(g.tail.view())
-	g.life++
+func (g *Group) reset(first, previousTerm uint64) {
+	g.releaseTailBytes(g.tail.view())
+	g.generation++
 	g.first, g.tailFirst = first, first
-	g.filed.reset()
+	g.onDisk.reset()
 	g.tail.reset()
 	g.terms = append(g.terms[:0], termRun{first - 1, previousTerm})
 }
 
 // releaseTailBytes subtracts entries from the log's memory accounting.
-func (g *Group) forget(es []tailEntry) {
+func (g *Group) releaseTailBytes(es []tailEntry) {
 	n := 0
 	for i := range es {
 		n += len(es[i].Data) + tailOverhead
@@ -136,27 +136,27 @@ func (g *Group) forget(es []tailEntry) {
 
 // pinForTruncation must be called before a write drops entries. Replay needs those entries until the write is durable,
 // so their segment must not be deleted before then.
-func (g *Group) drops() {
-	g.edits++
-	segment, _, ok := g.needed()
+func (g *Group) pinForTruncation() {
+	g.truncations++
+	segment, _, ok := g.oldestNeededLocked()
 	if !ok && g.tail.len() > 0 { // they will be written to the newest segment or a later one
 		segment, ok = g.log.newest.Load(), true
 	}
 	if ok {
-		g.pin, g.pinnedBy = segment, g.edits
+		g.pinnedSegment, g.pinnedBy = segment, g.truncations
 	}
 }
 
 // markDurable records that all truncations up to the given one are durable. If index is not 0, so is the snapshot at
 // that index in the given generation.
-func (g *Group) settled(edits, life, index uint64) {
+func (g *Group) markDurable(truncations, generation, index uint64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.pinnedBy <= edits {
-		g.pin = 0
+	if g.pinnedBy <= truncations {
+		g.pinnedSegment = 0
 	}
-	if g.life == life {
-		g.durable = max(g.durable, index)
+	if g.generation == generation {
+		g.durableIndex = max(g.durableIndex, index)
 	}
 }
 
@@ -170,19 +170,19 @@ func (g *Group) admit(w *Write) bool {
 		return false
 	}
 	if w.Tombstone != 0 || w.Create != nil {
-		g.drops()
+		g.pinForTruncation()
 	}
 	if w.Tombstone != 0 {
 		g.tombstone = max(g.tombstone, w.Tombstone)
-		g.begin(0)
+		g.startReplica(0)
 	}
 	if w.Create != nil {
-		g.begin(w.Replica)
+		g.startReplica(w.Replica)
 	}
 	if s := w.Snapshot; s != nil {
 		if s.dropsEntries(g.last()) {
-			g.drops()
-			g.restart(s.Index+1, s.Term)
+			g.pinForTruncation()
+			g.reset(s.Index+1, s.Term)
 		}
 		g.snapshot = s
 	}
@@ -190,9 +190,9 @@ func (g *Group) admit(w *Write) bool {
 }
 
 // startReplica resets the group for a new replica, or for none if the ID is 0.
-func (g *Group) begin(replica uint64) {
-	g.restart(1, 0)
-	g.replica, g.snapshot, g.durable = replica, nil, 0
+func (g *Group) startReplica(replica uint64) {
+	g.reset(1, 0)
+	g.replica, g.snapshot, g.durableIndex = replica, nil, 0
 }
 
 // append adds entries that are not yet written. It panics if they would leave a gap, which is a caller bug that could
@@ -205,8 +205,8 @@ func (g *Group) append(es []Entry) {
 		panic(fmt.Sprintf("wal: partition %d: entry %d appended after entry %d", g.partition, es[0].Index, g.last()))
 	}
 	if es[0].Index <= g.last() {
-		g.drops()
-		g.cut(es[0].Index)
+		g.pinForTruncation()
+		g.truncateFrom(es[0].Index)
 	}
 	n := 0
 	for i := range es {
@@ -227,34 +227,34 @@ func (g *Group) pushTerm(index, term uint64) {
 }
 
 // truncateFrom drops the entry at index and all later ones.
-func (g *Group) cut(index uint64) {
+func (g *Group) truncateFrom(index uint64) {
 	if index > g.last() {
 		return
 	}
 	if index < g.first {
-		g.restart(index, 0)
+		g.reset(index, 0)
 		return
 	}
 	for len(g.terms) > 1 && g.terms[len(g.terms)-1].from >= index {
 		g.terms = g.terms[:len(g.terms)-1]
 	}
 	if index < g.tailFirst {
-		g.forget(g.tail.view())
+		g.releaseTailBytes(g.tail.view())
 		g.tail.reset()
-		g.filed.keep(int(index - g.first))
+		g.onDisk.keep(int(index - g.first))
 		g.tailFirst = index
 		return
 	}
 	keep := int(index - g.tailFirst)
-	g.forget(g.tail.view()[keep:])
+	g.releaseTailBytes(g.tail.view()[keep:])
 	g.tail.keep(keep)
 }
 
 // setLocations records where appended entries were written.
-func (g *Group) written(life uint64, es []Entry, at []location) {
+func (g *Group) setLocations(generation uint64, es []Entry, at []location) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if life != g.life {
+	if generation != g.generation {
 		return
 	}
 	for i := range es {
@@ -266,10 +266,10 @@ func (g *Group) written(life uint64, es []Entry, at []location) {
 }
 
 // appendReplayed adds an entry found during replay.
-func (g *Group) file(index, term uint64, at location) {
-	g.cut(index)
+func (g *Group) appendReplayed(index, term uint64, at location) {
+	g.truncateFrom(index)
 	g.pushTerm(index, term)
-	g.filed.push(at)
+	g.onDisk.push(at)
 	g.tailFirst++
 }
 
@@ -280,17 +280,17 @@ func (g *Group) evict() {
 	half := (g.tail.len() + 1) / 2
 	n := 0
 	for n < half && g.tail.at(n).at.segment != 0 {
-		g.filed.push(g.tail.at(n).at)
+		g.onDisk.push(g.tail.at(n).at)
 		n++
 	}
-	g.forget(g.tail.view()[:n])
+	g.releaseTailBytes(g.tail.view()[:n])
 	g.tail.drop(n)
 	g.tailFirst += uint64(n)
 }
 
 // EvictCache drops all written entries from memory. They are rarely needed once a burst of writes is over, and can
 // still be read from disk.
-func (l *Log) Rest() {
+func (l *Log) EvictCache() {
 	for before := int64(-1); l.tailBytes.Load() != before; {
 		before = l.tailBytes.Load()
 		for _, g := range l.allGroups() {
@@ -301,24 +301,24 @@ func (l *Log) Rest() {
 
 // oldestNeeded returns the position of the oldest entry of this partition that replay would need. Entries that are not
 // yet written need no segment.
-func (g *Group) needs() (segment, offset uint32, ok bool) {
+func (g *Group) oldestNeeded() (segment, offset uint32, ok bool) {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	return g.needed()
+	return g.oldestNeededLocked()
 }
 
-func (g *Group) needed() (segment, offset uint32, ok bool) {
-	index := max(g.durable+1, g.first)
+func (g *Group) oldestNeededLocked() (segment, offset uint32, ok bool) {
+	index := max(g.durableIndex+1, g.first)
 	var at location
 	switch {
 	case index > g.last():
 	case index < g.tailFirst:
-		at = *g.filed.at(int(index - g.first))
+		at = *g.onDisk.at(int(index - g.first))
 	default:
 		at = g.tail.at(int(index - g.tailFirst)).at
 	}
-	if g.pin != 0 && (at.segment == 0 || g.pin < at.segment) {
-		return g.pin, 0, true
+	if g.pinnedSegment != 0 && (at.segment == 0 || g.pinnedSegment < at.segment) {
+		return g.pinnedSegment, 0, true
 	}
 	return at.segment, at.offset, at.segment != 0
 }
@@ -337,11 +337,11 @@ func (g *Group) release(segment uint32) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n := 0
-	for n < g.filed.len() && g.filed.at(n).segment <= segment {
+	for n < g.onDisk.len() && g.onDisk.at(n).segment <= segment {
 		n++
 	}
 	inTail := 0
-	if n == g.filed.len() {
+	if n == g.onDisk.len() {
 		for inTail < g.tail.len() {
 			at := g.tail.at(inTail).at
 			if at.segment == 0 || at.segment > segment {
@@ -358,14 +358,14 @@ func (g *Group) release(segment uint32) {
 
 // dropFirst drops the oldest entries: onDisk of those on disk only, then inTail of the cached ones. term is the term of
 // the last entry dropped.
-func (g *Group) dropFirst(filed, inTail int, term uint64) {
-	first := g.first + uint64(filed+inTail)
+func (g *Group) dropFirst(onDisk, inTail int, term uint64) {
+	first := g.first + uint64(onDisk+inTail)
 	for len(g.terms) > 1 && g.terms[1].from < first {
 		g.terms = append(g.terms[:0], g.terms[1:]...)
 	}
 	g.terms[0] = termRun{first - 1, term}
-	g.filed.drop(filed)
-	g.forget(g.tail.view()[:inTail])
+	g.onDisk.drop(onDisk)
+	g.releaseTailBytes(g.tail.view()[:inTail])
 	g.tail.drop(inTail)
 	g.first = first
 	g.tailFirst = max(g.tailFirst, first)

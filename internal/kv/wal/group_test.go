@@ -9,15 +9,15 @@ import (
 )
 
 func newTestGroup() *Group {
-	g := newLog(forgedOptions(crashfs.New())).Group(1)
+	g := newLog(builderOptions(crashfs.New())).Group(1)
 	g.log.newest.Store(7)
-	g.begin(1)
+	g.startReplica(1)
 	return g
 }
 
 // TestSegmentPinnedUntilTruncationIsDurable checks that the segment of dropped entries is kept for as long as replay
 // would need them.
-func TestTheSegmentOfDroppedEntriesIsNeededUntilTheDropIsDurable(t *testing.T) {
+func TestSegmentPinnedUntilTruncationIsDurable(t *testing.T) {
 	for name, drop := range map[string]Write{
 		"overwritten":       {Entries: []Entry{{Term: 2, Index: 1}}},
 		"received snapshot": {Snapshot: &SnapshotRef{Term: 2, Index: 9, Received: true}},
@@ -30,23 +30,23 @@ func TestTheSegmentOfDroppedEntriesIsNeededUntilTheDropIsDurable(t *testing.T) {
 			g.append(es)
 			want := uint32(7) // the earliest segment they can be written to
 			if written {
-				g.written(g.life, es, []location{{5, 100, 0}, {6, 100, 0}})
+				g.setLocations(g.generation, es, []location{{5, 100, 0}, {6, 100, 0}})
 				want = 5
 			}
 			drop.Replica = 1
 			require.True(t, g.admit(&drop), name)
 			g.append(drop.Entries)
-			segment, _, ok := g.needs()
+			segment, _, ok := g.oldestNeeded()
 			require.True(t, ok, "%s %v", name, written)
 			require.Equal(t, want, segment, "%s %v", name, written)
-			edit := g.edits
-			g.drops() // a second truncation before the first is durable
-			g.settled(edit, 0, 0)
-			segment, _, ok = g.needs()
+			edit := g.truncations
+			g.pinForTruncation() // a second truncation before the first is durable
+			g.markDurable(edit, 0, 0)
+			segment, _, ok = g.oldestNeeded()
 			require.True(t, ok, "%s %v", name, written)
 			require.Equal(t, want, segment, "%s %v", name, written)
-			g.settled(g.edits, 0, 0)
-			_, _, ok = g.needs()
+			g.markDurable(g.truncations, 0, 0)
+			_, _, ok = g.oldestNeeded()
 			require.False(t, ok, "%s %v", name, written)
 		}
 	}
@@ -54,23 +54,23 @@ func TestTheSegmentOfDroppedEntriesIsNeededUntilTheDropIsDurable(t *testing.T) {
 
 // TestLocationOfOverwrittenEntryIsIgnored overwrites an entry before it is written. The new entry must not inherit the
 // old entry's location.
-func TestAnEntryIsNotSoughtWhereAnOverwrittenOneIs(t *testing.T) {
+func TestLocationOfOverwrittenEntryIsIgnored(t *testing.T) {
 	g := newTestGroup()
-	old, young := []Entry{{Term: 1, Index: 1}, {Term: 1, Index: 2}}, []Entry{{Term: 2, Index: 2}}
+	old, replacement := []Entry{{Term: 1, Index: 1}, {Term: 1, Index: 2}}, []Entry{{Term: 2, Index: 2}}
 	g.append(old)
-	g.append(young)
-	g.written(g.life, old, []location{{5, 100, 0}, {5, 200, 0}})
+	g.append(replacement)
+	g.setLocations(g.generation, old, []location{{5, 100, 0}, {5, 200, 0}})
 	g.evict()
 	g.evict()
 	require.EqualValues(t, 2, g.tailFirst, "the second entry is still only in memory")
-	g.written(g.life, young, []location{{6, 300, 0}})
+	g.setLocations(g.generation, replacement, []location{{6, 300, 0}})
 	g.evict()
-	require.Equal(t, location{6, 300, 0}, *g.filed.at(1))
+	require.Equal(t, location{6, 300, 0}, *g.onDisk.at(1))
 }
 
 func TestTerms(t *testing.T) {
 	g := newTestGroup()
-	g.restart(11, 3)
+	g.reset(11, 3)
 	g.append([]Entry{{Term: 3, Index: 11}, {Term: 4, Index: 12}, {Term: 4, Index: 13}, {Term: 6, Index: 14}})
 	terms := func() (ts []uint64) {
 		for i := g.FirstIndex() - 1; i <= g.LastIndex(); i++ {

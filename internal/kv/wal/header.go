@@ -44,10 +44,10 @@ import (
 //
 // The magic, version and CRC keep their offsets in all future versions.
 const (
-	headerBytes  = 512
-	noteOffset1  = 4096
-	noteOffset2  = 8192
-	recordsStart = 12288
+	headerBytes   = 512
+	markerOffset1 = 4096
+	markerOffset2 = 8192
+	recordsStart  = 12288
 
 	formatVersion = 1
 	maxNodeID     = 128
@@ -65,10 +65,10 @@ type segmentHeader struct {
 	checkpointCount uint32
 	nodeID          string
 
-	generation  uint32
-	notedSerial uint32 // serial of the record at syncedOffset, written or not
-	notedOffset int64
-	status      segmentStatus
+	generation   uint32
+	syncedSerial uint32 // serial of the record at syncedOffset, written or not
+	syncedOffset int64
+	status       segmentStatus
 }
 
 type segmentStatus uint8
@@ -77,7 +77,7 @@ const (
 	statusUnmarked segmentStatus = iota
 	statusClosed
 	statusContinued
-	statusDoubtful
+	statusUnverified
 	statusOpen
 )
 
@@ -99,8 +99,8 @@ func (h *segmentHeader) encode() []byte {
 	le.PutUint32(p[44:], h.firstSerial)
 	le.PutUint64(p[48:], uint64(h.checkpointEnd))
 	le.PutUint32(p[56:], h.checkpointCount)
-	le.PutUint32(p[60:], h.notedSerial)
-	le.PutUint64(p[64:], uint64(h.notedOffset))
+	le.PutUint32(p[60:], h.syncedSerial)
+	le.PutUint64(p[64:], uint64(h.syncedOffset))
 	p[72] = byte(h.status)
 	p[73] = byte(len(h.nodeID))
 	copy(p[74:], h.nodeID)
@@ -139,13 +139,13 @@ func decodeHeader(p []byte) (*segmentHeader, error) {
 		firstSerial:     le.Uint32(p[44:]),
 		checkpointEnd:   int64(le.Uint64(p[48:])),
 		checkpointCount: le.Uint32(p[56:]),
-		notedSerial:     le.Uint32(p[60:]),
-		notedOffset:     int64(le.Uint64(p[64:])),
+		syncedSerial:    le.Uint32(p[60:]),
+		syncedOffset:    int64(le.Uint64(p[64:])),
 		status:          segmentStatus(p[72]),
 		nodeID:          string(p[74 : 74+n]),
 	}
 	if h.checkpointEnd < recordsStart || h.checkpointEnd > maxOffset ||
-		uint64(h.previousEnd) > maxOffset || uint64(h.notedOffset) > maxOffset {
+		uint64(h.previousEnd) > maxOffset || uint64(h.syncedOffset) > maxOffset {
 		return nil, ErrCorrupt
 	}
 	return h, nil
@@ -160,12 +160,12 @@ func seed(salt, segment uint64) uint32 {
 }
 
 // crcChain is a running CRC over a sequence of CRCs.
-type chain struct {
+type crcChain struct {
 	sum  uint32
 	last [4]byte // scratch space; a local would escape to the heap
 }
 
-func (c *chain) add(crc uint32) {
+func (c *crcChain) add(crc uint32) {
 	binary.LittleEndian.PutUint32(c.last[:], crc)
 	c.sum = crc32.Update(c.sum, castagnoli, c.last[:])
 }

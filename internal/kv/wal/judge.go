@@ -7,14 +7,14 @@ import (
 
 // quarantineDamaged runs after replay and quarantines the replicas that may have lost data. It reports whether anything
 // was newly quarantined, which a checkpoint must then persist.
-func (r *replay) judge(end Place) bool {
+func (r *replay) quarantineDamaged(end Position) bool {
 	changed := false
 	for _, p := range r.state.partitions() {
 		s := r.state.replicas[p]
-		if s.refused != nil {
+		if s.quarantine != nil {
 			continue
 		}
-		if s.refused = r.verdict(p, s, end); s.refused != nil {
+		if s.quarantine = r.quarantineReason(p, s, end); s.quarantine != nil {
 			changed = true
 		}
 	}
@@ -22,33 +22,33 @@ func (r *replay) judge(end Place) bool {
 	for p, s := range r.state.replicas {
 		g := r.log.Group(p)
 		g.tombstone = s.tombstone
-		if s.refused != nil {
-			s.refused.Replica = s.replica
-			g.begin(0) // the replica can only be removed, not read or appended to
+		if s.quarantine != nil {
+			s.quarantine.Replica = s.replica
+			g.startReplica(0) // the replica can only be removed, not read or appended to
 		} else if s.snapshot != nil {
-			g.durable = s.snapshot.Index
+			g.durableIndex = s.snapshot.Index
 		}
 	}
 	if r.state.metaStale == nil && r.metaMissing() {
-		r.state.metaStale = &Refusal{Segment: r.hole.Segment, Offset: r.hole.Offset, Reason: "a newer state of the node could be lost"}
+		r.state.metaStale = &Quarantine{Segment: r.lastGap.Segment, Offset: r.lastGap.Offset, Reason: "a newer state of the node could be lost"}
 		changed = true
 	}
 	return changed
 }
 
 func (r *replay) metaMissing() bool {
-	v := r.view(NodePartition)
-	return v.suspect != nil || r.mayMiss(v)
+	v := r.partition(NodePartition)
+	return v.suspect != nil || r.mayHaveLostRecords(v)
 }
 
 // quarantineReason returns why a replica must be quarantined, or nil.
-func (r *replay) verdict(p uint32, s *replicaState, end Place) *Refusal {
-	v, g := r.view(p), r.log.Group(p)
+func (r *replay) quarantineReason(p uint32, s *replicaState, end Position) *Quarantine {
+	v, g := r.partition(p), r.log.Group(p)
 	var index, term uint64
 	if s.snapshot != nil {
 		index, term = s.snapshot.Index, s.snapshot.Term
 	}
-	if v.suspect != nil && v.known && v.knownLast <= index {
+	if v.suspect != nil && v.bounded && v.lastSuspectIndex <= index {
 		// The snapshot covers every entry that the missing records could have affected, and a checkpoint has restated
 		// all other state.
 		v.suspect = nil
@@ -60,21 +60,21 @@ func (r *replay) verdict(p uint32, s *replicaState, end Place) *Refusal {
 	if s.replica == 0 {
 		return nil
 	}
-	if r.mayMiss(v) {
-		return &Refusal{Segment: r.hole.Segment, Offset: r.hole.Offset,
+	if r.mayHaveLostRecords(v) {
+		return &Quarantine{Segment: r.lastGap.Segment, Offset: r.lastGap.Offset,
 			Reason: "records are lost there, and some could be this partition's"}
 	}
 	if g.last() < index {
-		g.restart(index+1, term)
+		g.reset(index+1, term)
 	}
-	refuse := func(format string, args ...any) *Refusal {
-		return &Refusal{Segment: end.Segment, Offset: end.Offset, Reason: fmt.Sprintf(format, args...)}
+	quarantine := func(format string, args ...any) *Quarantine {
+		return &Quarantine{Segment: end.Segment, Offset: end.Offset, Reason: fmt.Sprintf(format, args...)}
 	}
 	if g.first > index+1 {
-		return refuse("entries %d to %d are missing", index+1, g.first-1)
+		return quarantine("entries %d to %d are missing", index+1, g.first-1)
 	}
 	if s.hard.Commit > g.last() {
-		return refuse("entries are committed up to %d, but the log ends at %d", s.hard.Commit, g.last())
+		return quarantine("entries are committed up to %d, but the log ends at %d", s.hard.Commit, g.last())
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (r *replay) checkSnapshots() bool {
 	}
 	var checks []*check
 	for _, p := range r.state.partitions() {
-		if s := r.state.replicas[p]; s.refused == nil && s.snapshot != nil && s.snapshot.File != "" {
+		if s := r.state.replicas[p]; s.quarantine == nil && s.snapshot != nil && s.snapshot.File != "" {
 			checks = append(checks, &check{partition: p})
 		}
 	}
@@ -109,8 +109,8 @@ func (r *replay) checkSnapshots() bool {
 	changed := false
 	for _, c := range checks {
 		if c.err != nil {
-			at := r.view(c.partition).snapshot
-			r.state.replicas[c.partition].refused = &Refusal{Segment: at.Segment, Offset: at.Offset, Reason: c.err.Error()}
+			at := r.partition(c.partition).snapshot
+			r.state.replicas[c.partition].quarantine = &Quarantine{Segment: at.Segment, Offset: at.Offset, Reason: c.err.Error()}
 			changed = true
 		}
 	}

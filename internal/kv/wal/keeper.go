@@ -14,29 +14,29 @@ import (
 
 // fileManager does the file operations that must not block the writer: it preallocates the next segment, deletes
 // obsolete files and monitors free space (space.go).
-type keeper struct {
+type fileManager struct {
 	*Log
 
 	kick     chan struct{}
 	prepared chan *preparedFile // at most one
 	// fillTarget is how many bytes of the next file should be zeroed by now, or 0 if no file is needed yet. filled is
 	// how many are.
-	wanted, filled atomic.Int64
-	quitting       chan struct{}
-	done           chan struct{}
+	fillTarget, filled atomic.Int64
+	quitting           chan struct{}
+	done               chan struct{}
 
-	mu      sync.Mutex
-	garbage []string   // snapshot files to delete
-	sealed  []*segment // segments whose final sync marker is not yet synced
+	mu       sync.Mutex
+	obsolete []string   // snapshot files to delete
+	sealed   []*segment // segments whose final sync marker is not yet synced
 
-	full    atomic.Bool
-	trim    atomic.Bool // see Log.Trim
-	lent    atomic.Bool // see Log.LendReserve
-	ballast bool        // the ballast file exists
-	usage   atomic.Pointer[vfs.Usage]
-	stuck   bool // a deletion failed, so no more segments are deleted
-	files   int  // number of files prepared; keeps their temporary names unique
-	filling *preparedFile
+	full         atomic.Bool
+	trim         atomic.Bool // see Log.Trim
+	reserveLent  atomic.Bool // see Log.LendReserve
+	hasBallast   bool        // the ballast file exists
+	usage        atomic.Pointer[vfs.Usage]
+	deleteFailed bool // a deletion failed, so no more segments are deleted
+	fileSeq      int  // number of files prepared; keeps their temporary names unique
+	filling      *preparedFile
 	// spare is the path of an obsolete file with arbitrary content, or "". It is recycled as the next segment, because
 	// deleting a file stalls concurrent syncs, by about 25 ms for 64 MiB.
 	spare string
@@ -54,20 +54,20 @@ type preparedFile struct {
 const (
 	// zeroChunk is how much of the next file is zeroed and synced at a time. It is small because the writer's syncs
 	// wait for it, and grows up to maxZeroChunk if the writer is faster.
-	zeroPiece     = 128 << 10
-	maxZeroPiece  = 1 << 20
+	zeroChunk     = 128 << 10
+	maxZeroChunk  = 1 << 20
 	spaceInterval = 5 * time.Second // how often free space is checked while the log is idle
 	fullRetry     = 200 * time.Millisecond
 )
 
-var zeros [maxZeroPiece]byte
+var zeros [maxZeroChunk]byte
 
 const spareName = "spare" + temporarySuffix
 
 func preparedName(n int) string { return fmt.Sprintf("next-%d%s", n, temporarySuffix) }
 
-func newKeeper(l *Log) *keeper {
-	return &keeper{
+func newFileManager(l *Log) *fileManager {
+	return &fileManager{
 		Log:      l,
 		kick:     make(chan struct{}, 1),
 		prepared: make(chan *preparedFile, 1),
@@ -77,7 +77,7 @@ func newKeeper(l *Log) *keeper {
 }
 
 // wakeUp schedules another pass of the file manager.
-func (k *keeper) wakeUp() {
+func (k *fileManager) wakeUp() {
 	select {
 	case k.kick <- struct{}{}:
 	default:
@@ -85,9 +85,9 @@ func (k *keeper) wakeUp() {
 }
 
 // scheduleCleanup queues obsolete snapshot files for deletion and triggers a check for obsolete segments.
-func (k *keeper) collect(files []string) {
+func (k *fileManager) scheduleCleanup(files []string) {
 	k.mu.Lock()
-	k.garbage = append(k.garbage, files...)
+	k.obsolete = append(k.obsolete, files...)
 	k.mu.Unlock()
 	k.wakeUp()
 }
@@ -95,32 +95,32 @@ func (k *keeper) collect(files []string) {
 // paceFill paces the zeroing of the next file by end, the write offset in the current segment. Zeroing starts when the
 // segment is one eighth full, so that a mostly idle log needs no second file, and finishes at seven eighths. Zeroing
 // faster would slow the writer's I/O. Only the writer calls it.
-func (k *keeper) want(end int64) {
+func (k *fileManager) paceFill(end int64) {
 	eighth := k.opts.SegmentBytes / 8
 	if end < eighth {
 		return
 	}
-	k.wanted.Store(min((end-eighth)*4/3+1, k.opts.SegmentBytes))
-	if k.behind() {
+	k.fillTarget.Store(min((end-eighth)*4/3+1, k.opts.SegmentBytes))
+	if k.fillDue() {
 		k.wakeUp()
 	}
 }
 
 // fillDue reports whether another chunk of the next file should be zeroed.
-func (k *keeper) behind() bool {
-	wanted, filled := k.wanted.Load(), k.filled.Load()
-	return wanted > 0 && filled < k.opts.SegmentBytes && (wanted >= filled+zeroPiece || wanted == k.opts.SegmentBytes)
+func (k *fileManager) fillDue() bool {
+	wanted, filled := k.fillTarget.Load(), k.filled.Load()
+	return wanted > 0 && filled < k.opts.SegmentBytes && (wanted >= filled+zeroChunk || wanted == k.opts.SegmentBytes)
 }
 
 // seal schedules a sync of the final sync marker of a completed segment.
-func (k *keeper) seal(s *segment) {
+func (k *fileManager) seal(s *segment) {
 	k.mu.Lock()
 	k.sealed = append(k.sealed, s)
 	k.mu.Unlock()
 	k.wakeUp()
 }
 
-func (k *keeper) syncSealed() {
+func (k *fileManager) syncSealed() {
 	k.mu.Lock()
 	sealed := k.sealed
 	k.sealed = nil
@@ -134,15 +134,15 @@ func (k *keeper) syncSealed() {
 
 // next returns the prepared file, waiting for it if necessary. On a full volume it waits until space is freed or quit
 // is closed.
-func (k *keeper) next(quit <-chan struct{}) (*preparedFile, error) {
-	k.want(k.opts.SegmentBytes)
+func (k *fileManager) next(quit <-chan struct{}) (*preparedFile, error) {
+	k.paceFill(k.opts.SegmentBytes)
 	if k.opts.Manual != nil {
-		return k.nextNow()
+		return k.nextManual()
 	}
 	for {
 		select {
 		case p := <-k.prepared:
-			return k.taken(p)
+			return k.handOver(p)
 		case <-quit:
 		}
 		if k.full.Load() {
@@ -150,29 +150,29 @@ func (k *keeper) next(quit <-chan struct{}) (*preparedFile, error) {
 		}
 		select {
 		case p := <-k.prepared:
-			return k.taken(p)
+			return k.handOver(p)
 		case <-time.After(fullRetry):
 		}
 	}
 }
 
 // handOver returns a prepared file and resets the fill progress for the next one.
-func (k *keeper) taken(p *preparedFile) (*preparedFile, error) {
-	k.wanted.Store(0)
+func (k *fileManager) handOver(p *preparedFile) (*preparedFile, error) {
+	k.fillTarget.Store(0)
 	k.filled.Store(0)
 	return p, p.err
 }
 
 // run is the file manager's main loop. It returns when stop is called.
-func (k *keeper) run() {
+func (k *fileManager) run() {
 	defer close(k.done)
 	ticker := time.NewTicker(spaceInterval)
 	defer ticker.Stop()
 	for {
 		var retry <-chan time.Time
-		if !k.round() {
+		if !k.runOnce() {
 			retry = time.After(fullRetry)
-		} else if k.behind() {
+		} else if k.fillDue() {
 			k.wakeUp()
 		}
 		select {
@@ -188,17 +188,17 @@ func (k *keeper) run() {
 
 // runOnce does one pass over all tasks and zeroes one chunk of the next file. It returns false if that file is needed
 // but there is no space for it.
-func (k *keeper) round() bool {
+func (k *fileManager) runOnce() bool {
 	k.syncSealed()
-	k.removeGarbage()
+	k.removeObsoleteSnapshots()
 	k.removeSegments()
 	k.checkSpace()
-	return !k.behind() || k.prepare()
+	return !k.fillDue() || k.prepare()
 }
 
 // stop shuts down the file manager. The writer must have exited. The file prepared for the next segment is left for the
 // next Open.
-func (k *keeper) stop() {
+func (k *fileManager) stop() {
 	close(k.quitting)
 	<-k.done
 	p := k.filling
@@ -212,7 +212,7 @@ func (k *keeper) stop() {
 }
 
 // discard closes and deletes an unused prepared file.
-func (k *keeper) discard(p *preparedFile) {
+func (k *fileManager) discard(p *preparedFile) {
 	if p != nil && p.file != nil {
 		_ = p.file.Close() // it holds no data
 		_ = k.opts.FS.Remove(p.name)
@@ -221,10 +221,10 @@ func (k *keeper) discard(p *preparedFile) {
 
 // prepare zeroes the next chunk of the next segment's file and publishes the file when it is complete. It returns false
 // if the volume is out of space.
-func (k *keeper) prepare() bool {
+func (k *fileManager) prepare() bool {
 	if k.filling == nil {
-		k.files++
-		k.filling = &preparedFile{name: path.Join(k.opts.Dir, preparedName(k.files)), bytes: k.opts.SegmentBytes}
+		k.fileSeq++
+		k.filling = &preparedFile{name: path.Join(k.opts.Dir, preparedName(k.fileSeq)), bytes: k.opts.SegmentBytes}
 	}
 	p := k.filling
 	err := k.fill(p)
@@ -256,14 +256,14 @@ func (p *preparedFile) zero(from, size int64) error {
 }
 
 // fill zeroes the next chunk of the next segment's file.
-func (k *keeper) fill(p *preparedFile) (err error) {
+func (k *fileManager) fill(p *preparedFile) (err error) {
 	if p.file == nil {
-		if p.file, err = k.makeFile(p.name, p.bytes); err != nil {
+		if p.file, err = k.recycleOrCreate(p.name, p.bytes); err != nil {
 			return err
 		}
 	}
 	from := k.filled.Load()
-	due := min(max((k.wanted.Load()-from)/zeroPiece, 1)*zeroPiece, maxZeroPiece)
+	due := min(max((k.fillTarget.Load()-from)/zeroChunk, 1)*zeroChunk, maxZeroChunk)
 	if err := p.zero(from, due); err != nil {
 		return err
 	}
@@ -272,7 +272,7 @@ func (k *keeper) fill(p *preparedFile) (err error) {
 }
 
 // recycleOrCreate returns a file of the given size. It recycles the spare file if there is one of that size.
-func (k *keeper) makeFile(name string, bytes int64) (vfs.File, error) {
+func (k *fileManager) recycleOrCreate(name string, bytes int64) (vfs.File, error) {
 	spare := k.spare
 	if k.spare = ""; spare != "" && k.opts.FS.Rename(spare, name) == nil {
 		// This rename must be durable before the file is renamed again. A power loss that undid the first rename but
@@ -282,7 +282,7 @@ func (k *keeper) makeFile(name string, bytes int64) (vfs.File, error) {
 			return nil, fmt.Errorf("rename the next segment file: %w", err)
 		}
 		if f, err := k.opts.FS.OpenReadWrite(name); err == nil {
-			if has, err := f.Size(); err == nil && has == bytes {
+			if size, err := f.Size(); err == nil && size == bytes {
 				return f, nil
 			}
 			_ = f.Close() // it holds no data
@@ -297,9 +297,9 @@ func (k *keeper) makeFile(name string, bytes int64) (vfs.File, error) {
 
 // recycleOrDelete turns an obsolete segment into the spare file, or deletes it. On success the segment's name is
 // durably removed.
-func (k *keeper) retire(s *segment, unread bool) error {
+func (k *fileManager) recycleOrDelete(s *segment, noReaders bool) error {
 	name := path.Join(k.opts.Dir, segmentName(s.number))
-	if !unread || k.spare != "" || k.full.Load() || k.lent.Load() {
+	if !noReaders || k.spare != "" || k.full.Load() || k.reserveLent.Load() {
 		return errors.Join(k.opts.FS.Remove(name), k.opts.FS.SyncDir(k.opts.Dir))
 	}
 	spare := path.Join(k.opts.Dir, spareName)
@@ -311,11 +311,11 @@ func (k *keeper) retire(s *segment, unread bool) error {
 }
 
 // adoptLeftovers reuses the ballast and one spare file from the files left by a previous run, and returns the rest.
-func (k *keeper) adopt(leftovers []string) (rest []string) {
+func (k *fileManager) adoptLeftovers(leftovers []string) (rest []string) {
 	for _, name := range leftovers {
 		switch {
 		case name == ballastName && k.opts.ReserveBytes > 0:
-			k.placeBallast() // deletes the file on failure
+			k.createBallast() // deletes the file on failure
 		case k.spare == "" && name != preparedName(0): // Open may have turned that file into a segment
 			k.spare = path.Join(k.opts.Dir, name)
 		default:
@@ -326,7 +326,7 @@ func (k *keeper) adopt(leftovers []string) (rest []string) {
 }
 
 // dropSpare deletes the spare file and reports whether there was one.
-func (k *keeper) dropSpare() bool {
+func (k *fileManager) dropSpare() bool {
 	if k.spare == "" {
 		return false
 	}
@@ -339,10 +339,10 @@ func (k *keeper) dropSpare() bool {
 
 // removeObsoleteSnapshots deletes the queued snapshot files. The deletions need not be durable, because Open deletes
 // unreferenced files.
-func (k *keeper) removeGarbage() {
+func (k *fileManager) removeObsoleteSnapshots() {
 	k.mu.Lock()
-	files := k.garbage
-	k.garbage = nil
+	files := k.obsolete
+	k.obsolete = nil
 	k.mu.Unlock()
 	for _, f := range files {
 		if err := k.opts.FS.Remove(path.Join(k.opts.SnapshotDir, f)); err != nil {
@@ -353,11 +353,11 @@ func (k *keeper) removeGarbage() {
 
 // removeSegments deletes segments, oldest first, until it reaches one that a replica needs. Each deletion is durable
 // before the next starts, so that a crash cannot leave a gap.
-func (k *keeper) removeSegments() {
+func (k *fileManager) removeSegments() {
 	list := k.segments.snapshot()
 	oldest := uint64(list[len(list)-1].number)
 	for _, g := range k.allGroups() {
-		if s, _, ok := g.needs(); ok {
+		if s, _, ok := g.oldestNeeded(); ok {
 			oldest = min(oldest, uint64(s))
 		}
 	}
@@ -369,20 +369,20 @@ func (k *keeper) removeSegments() {
 		}
 	}
 	for _, s := range list {
-		if s.number >= oldest || k.stuck {
+		if s.number >= oldest || k.deleteFailed {
 			return
 		}
 		sealed -= s.size()
-		if sealed < k.opts.RetainBytes && !k.isShort() || k.keepsForArchive(s.number, unneeded) {
+		if sealed < k.opts.RetainBytes && !k.lowOnSpace() || k.neededForArchive(s.number, unneeded) {
 			return
 		}
 		unneeded -= s.size()
 		for _, g := range k.allGroups() {
 			g.release(uint32(s.number))
 		}
-		unread := k.segments.removeOldest()
-		if err := k.retire(s, unread); err != nil {
-			k.stuck = true
+		noReaders := k.segments.removeOldest()
+		if err := k.recycleOrDelete(s, noReaders); err != nil {
+			k.deleteFailed = true
 			k.opts.Logger.Error("failed to delete a segment; segment deletion is disabled until the node restarts",
 				"segment", s.number, "error", err)
 		}

@@ -12,12 +12,12 @@ import (
 
 // TestSegmentPreallocationIsPaced checks that the next segment is zeroed gradually, because a sync also waits for
 // concurrent writes to other files.
-func TestTheNextSegmentIsFilledAtThePaceOfTheLog(t *testing.T) {
-	const size = 64 * zeroPiece
-	k := newKeeper(&Log{opts: Options{FS: crashfs.New(), Dir: "/", SegmentBytes: size}})
+func TestSegmentPreallocationIsPaced(t *testing.T) {
+	const size = 64 * zeroChunk
+	k := newFileManager(&Log{opts: Options{FS: crashfs.New(), Dir: "/", SegmentBytes: size}})
 	filled := func(end int64) int64 {
-		k.want(end)
-		for k.behind() {
+		k.paceFill(end)
+		for k.fillDue() {
 			require.True(t, k.prepare())
 		}
 		return k.filled.Load()
@@ -27,7 +27,7 @@ func TestTheNextSegmentIsFilledAtThePaceOfTheLog(t *testing.T) {
 		require.EqualValues(t, size/2, filled(size/2), "half of the way from an eighth to seven eighths")
 		require.Empty(t, k.prepared)
 		require.EqualValues(t, size, filled(size-size/8))
-		p, err := k.taken(<-k.prepared)
+		p, err := k.handOver(<-k.prepared)
 		require.NoError(t, err)
 		require.EqualValues(t, size, p.bytes)
 	}
@@ -37,13 +37,13 @@ func TestTheNextSegmentIsFilledAtThePaceOfTheLog(t *testing.T) {
 
 // TestSpareFileIsDeletedAfterFailedRename checks that the file is still tracked as the spare if its rename cannot be
 // synced. Otherwise it would use space until the next restart.
-func TestASpareFileThatGotNoNameIsStillSpare(t *testing.T) {
+func TestSpareFileIsDeletedAfterFailedRename(t *testing.T) {
 	fs := crashfs.New()
-	k := newKeeper(&Log{opts: Options{FS: fs, Dir: "/", SegmentBytes: zeroPiece, Logger: slog.New(slog.DiscardHandler)}})
-	require.NoError(t, fs.WriteFile("/"+spareName, make([]byte, zeroPiece)))
+	k := newFileManager(&Log{opts: Options{FS: fs, Dir: "/", SegmentBytes: zeroChunk, Logger: slog.New(slog.DiscardHandler)}})
+	require.NoError(t, fs.WriteFile("/"+spareName, make([]byte, zeroChunk)))
 	k.spare = "/" + spareName
 	fs.Fail(crashfs.OpSyncDir, "", 1, syscall.ENOSPC)
-	k.want(zeroPiece)
+	k.paceFill(zeroChunk)
 	require.False(t, k.prepare(), "there is no room")
 	files, err := fs.List("/")
 	require.NoError(t, err)

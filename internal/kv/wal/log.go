@@ -22,8 +22,8 @@ type Log struct {
 	groups   map[uint32]*Group
 
 	queueMu sync.Mutex
-	queue   []queued // appended and not yet taken by the writer
-	closed  bool     // Append is a no-op
+	queue   []queuedWrite // appended and not yet taken by the writer
+	closed  bool          // Append is a no-op
 
 	// appended and written count the bytes of the records passed to Append and of those the writer has added to a
 	// segment.
@@ -34,25 +34,25 @@ type Log struct {
 	stopped chan struct{} // closed when the writer has exited
 	failed  atomic.Pointer[error]
 
-	syncMode atomic.Int64 // a Sync
-	doubtful atomic.Bool  // see Replica.TailUnverified
+	syncMode       atomic.Int64 // a Sync
+	tailUnverified atomic.Bool  // see Replica.TailUnverified
 	// archiving is set by KeepForArchive.
 	archiving atomic.Bool
 
 	closing  sync.Once
 	closeErr error
 
-	keeper *keeper
-	stats  stats
-	writer *writer // set only for a manual log; otherwise private to the writer goroutine
+	fileManager *fileManager
+	stats       stats
+	writer      *writer // set only for a manual log; otherwise private to the writer goroutine
 }
 
 // queuedWrite is a Write waiting for the writer.
-type queued struct {
+type queuedWrite struct {
 	*Write
-	group *Group // nil if the write has only node state
-	life  uint64
-	edits uint64 // the group's count if this write dropped entries, otherwise 0
+	group       *Group // nil if the write has only node state
+	generation  uint64
+	truncations uint64 // the group's count if this write dropped entries, otherwise 0
 }
 
 // SetSync changes the sync policy, starting with the next batch.
@@ -63,10 +63,10 @@ func (l *Log) mode() Sync { return Sync(l.syncMode.Load()) }
 
 // MarkTailVerified declares that no replica lost data when the log's tail was truncated (see Replica.TailUnverified).
 // The next sync marker makes this persistent.
-func (l *Log) EndDoubt() { l.doubtful.Store(false) }
+func (l *Log) MarkTailVerified() { l.tailUnverified.Store(false) }
 
 // TailUnverified reports whether a torn tail was truncated and MarkTailVerified has not been called since.
-func (l *Log) Doubtful() bool { return l.doubtful.Load() }
+func (l *Log) TailUnverified() bool { return l.tailUnverified.Load() }
 
 // Group returns a partition's view of the log. Every call returns the same Group for the same partition.
 func (l *Log) Group(partition uint32) *Group {
@@ -111,7 +111,7 @@ func (l *Log) Append(ws ...*Write) {
 	for _, w := range ws {
 		if q, ok := l.admit(w); ok {
 			l.queue = append(l.queue, q)
-			l.appended.Add(writeBytes(w))
+			l.appended.Add(encodedSize(w))
 		}
 	}
 	l.queueMu.Unlock()
@@ -126,29 +126,29 @@ func (l *Log) Append(ws ...*Write) {
 }
 
 // admit makes a write visible to its group's readers. It returns false if the write must be dropped.
-func (l *Log) admit(w *Write) (queued, bool) {
-	if !w.concernsPartition() {
-		return queued{Write: w}, true
+func (l *Log) admit(w *Write) (queuedWrite, bool) {
+	if !w.affectsPartition() {
+		return queuedWrite{Write: w}, true
 	}
 	g := l.Group(w.Partition)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	before := g.edits
+	before := g.truncations
 	if !g.admit(w) {
 		l.opts.Logger.Warn("dropped a write for a replica that is not on this node",
 			"partition", w.Partition, "replica", w.Replica, "living", g.replica, "smallestAllowed", g.tombstone)
-		return queued{}, false
+		return queuedWrite{}, false
 	}
 	g.append(w.Entries)
-	q := queued{Write: w, group: g, life: g.life}
-	if g.edits != before {
-		q.edits = g.edits
+	q := queuedWrite{Write: w, group: g, generation: g.generation}
+	if g.truncations != before {
+		q.truncations = g.truncations
 	}
 	return q, true
 }
 
 // takeQueue returns the queued writes and reuses spare as the new, empty queue.
-func (l *Log) take(spare []queued) []queued {
+func (l *Log) takeQueue(spare []queuedWrite) []queuedWrite {
 	l.queueMu.Lock()
 	defer l.queueMu.Unlock()
 	q := l.queue
@@ -157,7 +157,7 @@ func (l *Log) take(spare []queued) []queued {
 }
 
 // rejectAppends turns all later calls to Append into no-ops.
-func (l *Log) refuseAppends() {
+func (l *Log) rejectAppends() {
 	l.queueMu.Lock()
 	defer l.queueMu.Unlock()
 	l.closed = true
@@ -168,13 +168,13 @@ func (l *Log) refuseAppends() {
 // same result.
 func (l *Log) Close() error {
 	l.closing.Do(func() {
-		l.refuseAppends()
+		l.rejectAppends()
 		close(l.quit)
 		if l.writer != nil {
-			l.workToTheEnd()
+			l.drainManual()
 		}
 		<-l.stopped
-		l.keeper.stop()
+		l.fileManager.stop()
 		l.segments.close()
 		l.closeErr = l.lock.Close()
 		if failure := l.failed.Load(); failure != nil {

@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-func TestDonesRunInTheOrderOfAppend(t *testing.T) {
-	s := started(t, crashfs.New(), nil)
+func TestDoneCallbacksRunInAppendOrder(t *testing.T) {
+	s := startScript(t, crashfs.New(), nil)
 	const n = 500
 	order := make(chan int, n)
 	for i := range n {
@@ -30,9 +30,9 @@ func TestDonesRunInTheOrderOfAppend(t *testing.T) {
 	require.NoError(t, s.log.Close())
 }
 
-func TestCloseWritesWhatWasAppended(t *testing.T) {
+func TestCloseFlushesQueuedWrites(t *testing.T) {
 	fs := crashfs.New()
-	s := started(t, fs, nil)
+	s := startScript(t, fs, nil)
 	last := false
 	for i := uint64(1); i <= 100; i++ {
 		w := put(1, i, 700)
@@ -46,14 +46,14 @@ func TestCloseWritesWhatWasAppended(t *testing.T) {
 	l, rec, err := wal.Open(options(fs.Crash(0, 0)))
 	require.NoError(t, err)
 	require.True(t, rec.Clean)
-	require.Nil(t, rec.Cut)
+	require.Nil(t, rec.TornTail)
 	require.EqualValues(t, 100, rec.Replicas[1].Last)
 	require.NoError(t, l.Close())
 }
 
-func TestCleanIsSaidOnce(t *testing.T) {
+func TestOpenClearsCleanShutdownFlag(t *testing.T) {
 	fs := crashfs.New()
-	require.NoError(t, started(t, fs, nil).log.Close())
+	require.NoError(t, startScript(t, fs, nil).log.Close())
 	l, rec, err := wal.Open(options(fs))
 	require.NoError(t, err)
 	require.True(t, rec.Clean)
@@ -65,8 +65,8 @@ func TestCleanIsSaidOnce(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
-func TestAnEmptyWriteWaitsForThoseBeforeIt(t *testing.T) {
-	s := started(t, crashfs.New(), nil)
+func TestEmptyWriteSyncsEarlierWrites(t *testing.T) {
+	s := startScript(t, crashfs.New(), nil)
 	w := put(1, 1, 10)
 	w.NoSync = true
 	require.True(t, s.do(w))
@@ -78,8 +78,8 @@ func TestAnEmptyWriteWaitsForThoseBeforeIt(t *testing.T) {
 	require.NoError(t, s.log.Close())
 }
 
-func TestNoSyncAsksForNoSync(t *testing.T) {
-	s := started(t, crashfs.New(), nil)
+func TestNoSyncWriteDoesNotSync(t *testing.T) {
+	s := startScript(t, crashfs.New(), nil)
 	before := s.log.Stats().Sync.Count
 	require.True(t, s.do(&wal.Write{Partition: 1, Replica: 1, HardState: &wal.HardState{Term: 1}, NoSync: true}))
 	require.Equal(t, before, s.log.Stats().Sync.Count)
@@ -88,7 +88,7 @@ func TestNoSyncAsksForNoSync(t *testing.T) {
 
 func TestIntervalSyncsLater(t *testing.T) {
 	fs := crashfs.New()
-	s := started(t, fs, func(o *wal.Options) { o.Sync, o.PromiseDelay = wal.Interval(time.Millisecond), time.Millisecond })
+	s := startScript(t, fs, func(o *wal.Options) { o.Sync, o.SyncMarkerDelay = wal.Interval(time.Millisecond), time.Millisecond })
 	for i := uint64(1); i <= 100; i++ {
 		require.True(t, s.do(put(1, i, 100)))
 	}
@@ -97,14 +97,14 @@ func TestIntervalSyncsLater(t *testing.T) {
 		require.NoError(t, err)
 		defer func() { require.NoError(t, l.Close()) }()
 		return rec.Replicas[1] != nil && rec.Replicas[1].Last == 100
-	}, patience, time.Millisecond)
+	}, waitTimeout, time.Millisecond)
 	require.Less(t, s.log.Stats().Sync.Count, uint64(100))
 	require.NoError(t, s.log.Close())
 }
 
-func TestAVoteIsNotLeftToTheInterval(t *testing.T) {
+func TestVoteIsSyncedDespiteInterval(t *testing.T) {
 	fs := crashfs.New()
-	s := started(t, fs, func(o *wal.Options) { o.Sync = wal.Interval(time.Hour) })
+	s := startScript(t, fs, func(o *wal.Options) { o.Sync = wal.Interval(time.Hour) })
 	after := func() *wal.Recovery {
 		l, rec, err := wal.Open(options(fs.Crash(0, 0)))
 		require.NoError(t, err)
@@ -127,30 +127,30 @@ func TestAVoteIsNotLeftToTheInterval(t *testing.T) {
 	require.NoError(t, s.log.Close())
 }
 
-func TestAWriteForAnotherReplicaIsDropped(t *testing.T) {
-	s := started(t, crashfs.New(), nil)
-	refused := func() { panic("acknowledged") }
+func TestWriteForAnotherReplicaIsDropped(t *testing.T) {
+	s := startScript(t, crashfs.New(), nil)
+	mustNotRun := func() { panic("acknowledged") }
 	s.log.Append(
-		&wal.Write{Partition: 1, Replica: 2, HardState: &wal.HardState{Term: 1}, Done: refused},
-		&wal.Write{Partition: 7, Replica: 1, HardState: &wal.HardState{Term: 1}, Done: refused},
+		&wal.Write{Partition: 1, Replica: 2, HardState: &wal.HardState{Term: 1}, Done: mustNotRun},
+		&wal.Write{Partition: 7, Replica: 1, HardState: &wal.HardState{Term: 1}, Done: mustNotRun},
 	)
 	require.True(t, s.do(&wal.Write{Partition: 1, Replica: 1, Tombstone: 5}))
 	s.log.Append(
-		&wal.Write{Partition: 1, Replica: 1, HardState: &wal.HardState{Term: 1}, Done: refused},
-		&wal.Write{Partition: 1, Replica: 4, Create: []byte{}, Done: refused},
+		&wal.Write{Partition: 1, Replica: 1, HardState: &wal.HardState{Term: 1}, Done: mustNotRun},
+		&wal.Write{Partition: 1, Replica: 4, Create: []byte{}, Done: mustNotRun},
 	)
 	require.True(t, s.do(&wal.Write{Partition: 1, Replica: 5, Create: []byte{}}))
 	require.EqualValues(t, 5, s.log.Group(1).Replica())
 	require.NoError(t, s.log.Close())
 }
 
-func TestAppendPanicsOnAHole(t *testing.T) {
-	s := started(t, crashfs.New(), nil)
+func TestAppendPanicsOnIndexGap(t *testing.T) {
+	s := startScript(t, crashfs.New(), nil)
 	require.Panics(t, func() { s.log.Append(put(1, 2, 10)) })
 }
 
 func TestEntries(t *testing.T) {
-	s := started(t, crashfs.New(), func(o *wal.Options) { o.TailBytes = 2000 })
+	s := startScript(t, crashfs.New(), func(o *wal.Options) { o.TailBytes = 2000 })
 	g := s.log.Group(1)
 	require.EqualValues(t, 1, g.FirstIndex())
 	require.EqualValues(t, 0, g.LastIndex())
@@ -179,7 +179,7 @@ func TestEntries(t *testing.T) {
 	es = append(es[:1], wal.Entry{}) // the caller owns the slice
 	require.Len(t, es, 2)
 	check(50, 101, 1<<20, 51)
-	s.log.Rest() // now all entries are on disk only
+	s.log.EvictCache() // now all entries are on disk only
 	check(1, 101, 1<<20, 100)
 	require.True(t, s.do(put(1, 101, 100)))
 	check(100, 102, 1<<20, 2)
@@ -203,9 +203,9 @@ func TestEntries(t *testing.T) {
 
 // TestCompactedSegmentsAreDeleted checks that one partition can pin all segments, and that they are deleted once it is
 // compacted too.
-func TestOldSegmentsGo(t *testing.T) {
+func TestCompactedSegmentsAreDeleted(t *testing.T) {
 	fs := crashfs.New()
-	s := started(t, fs, nil)
+	s := startScript(t, fs, nil)
 	require.True(t, s.do(put(2, 1, 100)))
 	segments := func() (n int) {
 		names, err := fs.List("/log")
@@ -225,13 +225,13 @@ func TestOldSegmentsGo(t *testing.T) {
 	}
 	compact(1, 200)
 	require.Greater(t, segments(), 5)
-	p, retained, ok := s.log.Holding()
+	p, retained, ok := s.log.OldestPin()
 	require.True(t, ok)
 	require.EqualValues(t, 2, p)
 	require.Equal(t, s.log.Usage().Log, retained)
 	compact(2, 1)
-	require.Eventually(t, func() bool { return segments() == 1 }, patience, time.Millisecond)
-	_, _, ok = s.log.Holding()
+	require.Eventually(t, func() bool { return segments() == 1 }, waitTimeout, time.Millisecond)
+	_, _, ok = s.log.OldestPin()
 	require.False(t, ok)
 	require.Greater(t, s.log.Group(1).FirstIndex(), uint64(150))
 	require.NoError(t, s.log.Close())
@@ -239,7 +239,7 @@ func TestOldSegmentsGo(t *testing.T) {
 
 // TestRetainedSegmentsServeFollowers checks that compacted entries are readable while their segments are retained.
 func TestRetainedSegmentsServeFollowers(t *testing.T) {
-	s := started(t, crashfs.New(), func(o *wal.Options) { o.RetainBytes = 1 << 20 })
+	s := startScript(t, crashfs.New(), func(o *wal.Options) { o.RetainBytes = 1 << 20 })
 	for i := uint64(1); i <= 100; i++ {
 		require.True(t, s.do(put(1, i, 1000)))
 	}
@@ -250,14 +250,14 @@ func TestRetainedSegmentsServeFollowers(t *testing.T) {
 	require.NoError(t, s.log.Close())
 }
 
-func TestAWriteLargerThanASegment(t *testing.T) {
+func TestWriteLargerThanSegment(t *testing.T) {
 	fs := crashfs.New()
-	s := started(t, fs, nil)
+	s := startScript(t, fs, nil)
 	for i := uint64(1); i <= 5; i++ {
 		require.True(t, s.do(put(1, i, 3*segmentBytes)))
 	}
 	require.NoError(t, s.log.Close())
-	l := recovered(t, fs.Crash(0, 0), &s.history)
+	l := recoverAndCheck(t, fs.Crash(0, 0), &s.history)
 	es, err := l.Group(1).Entries(1, 6, 1<<30)
 	require.NoError(t, err)
 	require.Len(t, es, 5)
@@ -265,7 +265,7 @@ func TestAWriteLargerThanASegment(t *testing.T) {
 }
 
 func TestAppendDoesNotAllocatePerWrite(t *testing.T) {
-	s := started(t, crashfs.New(), func(o *wal.Options) { o.SegmentBytes = 16 << 20; o.TailBytes = 1 << 20 })
+	s := startScript(t, crashfs.New(), func(o *wal.Options) { o.SegmentBytes = 16 << 20; o.TailBytes = 1 << 20 })
 	done := make(chan struct{}, 1)
 	ws := make([]*wal.Write, 64)
 	for i := range ws {
@@ -290,7 +290,7 @@ func TestAppendDoesNotAllocatePerWrite(t *testing.T) {
 }
 
 // TestOnRealFileSystem appends, compacts and reopens a log on the operating system's file system.
-func TestOnTheRealFileSystem(t *testing.T) {
+func TestOnRealFileSystem(t *testing.T) {
 	o := wal.Options{FS: vfs.OS{}, Dir: t.TempDir() + "/a/b", NodeID: "n", SegmentBytes: 256 << 10, RetainBytes: -1, ReserveBytes: 1 << 20, TailBytes: 1000}
 	l, rec, err := wal.Open(o)
 	require.NoError(t, err)
@@ -312,11 +312,11 @@ func TestOnTheRealFileSystem(t *testing.T) {
 	size, crc, err := w.Commit()
 	require.NoError(t, err)
 	l.Append(&wal.Write{Partition: 1, Replica: 1, Snapshot: &wal.SnapshotRef{Term: 1, Index: 1500, File: "s1", Size: size, CRC: crc}})
-	require.Eventually(t, func() bool { return l.Group(1).FirstIndex() > 1000 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return l.Group(1).FirstIndex() > 1000 }, waitTimeout, time.Millisecond)
 	require.NoError(t, l.Close())
 	l, rec, err = wal.Open(o)
 	require.NoError(t, err)
-	requireWhole(t, rec)
+	requireIntact(t, rec)
 	require.True(t, rec.Clean)
 	require.Equal(t, "config", string(rec.Replicas[1].Create))
 	es, err := l.Group(1).Entries(1501, 2001, 1<<30)

@@ -9,7 +9,7 @@ import (
 // order as writer.run and fileManager.run.
 
 // errNoSpace means that the volume is full. Only a manual log returns it; the writer goroutine waits instead.
-var errNoRoom = errors.New("wal: no space for the next segment")
+var errNoSpace = errors.New("wal: no space for the next segment")
 
 // work writes the queued writes or, if there are none, does any idle work that is due. It returns the delay until it
 // must be called again if nothing is appended; 0 means never.
@@ -19,62 +19,62 @@ func (l *Log) work() time.Duration {
 	}
 	w := l.writer
 	var err error
-	if q := l.take(nil); len(q) > 0 {
+	if q := l.takeQueue(nil); len(q) > 0 {
 		err = w.write(q)
 		w.lastWork = w.opts.Clock()
-	} else if d := w.pause(); d > 0 && w.opts.Clock().Sub(w.lastWork) >= d {
+	} else if d := w.idleDelay(); d > 0 && w.opts.Clock().Sub(w.lastWork) >= d {
 		err = w.idle()
 		w.lastWork = w.opts.Clock()
 	}
 	switch {
-	case errors.Is(err, errNoRoom):
+	case errors.Is(err, errNoSpace):
 		return fullRetry
 	case err != nil:
-		w.ended(err)
+		w.terminate(err)
 		return 0
 	}
-	if !l.keeper.round() {
+	if !l.fileManager.runOnce() {
 		return fullRetry
 	}
-	if d := w.pause(); d > 0 {
+	if d := w.idleDelay(); d > 0 {
 		return d
 	}
 	return spaceInterval
 }
 
 // drainManual does what the writer goroutine does when the log is closed.
-func (l *Log) workToTheEnd() {
+func (l *Log) drainManual() {
 	if l.failed.Load() != nil {
 		return
 	}
 	w := l.writer
-	err := w.write(l.take(nil))
+	err := w.write(l.takeQueue(nil))
 	if err == nil {
 		err = w.finish()
 	}
-	if errors.Is(err, errNoRoom) {
+	if errors.Is(err, errNoSpace) {
 		err = ErrClosed
 	}
-	w.ended(err)
-	l.keeper.syncSealed()
+	w.terminate(err)
+	l.fileManager.syncSealed()
 }
 
 // nextManual is the non-blocking version of next, for a manual log.
-func (k *keeper) nextNow() (*preparedFile, error) {
-	for room := k.round(); room && k.behind(); {
-		room = k.round()
+func (k *fileManager) nextManual() (*preparedFile, error) {
+	for hasSpace := k.runOnce(); hasSpace && k.fillDue(); {
+		hasSpace = k.runOnce()
 	}
 	select {
 	case p := <-k.prepared:
-		return k.taken(p)
+		return k.handOver(p)
 	default:
-		return nil, errNoRoom
+		return nil, errNoSpace
 	}
 }
 
 // requeue returns unwritten writes to the front of the queue.
-func (l *Log) putBack(q []queued) {
+func (l *Log) requeue(q []queuedWrite) {
 	l.queueMu.Lock()
 	defer l.queueMu.Unlock()
-	l.queue = append(append([]queued(nil), q...), l.queue...)
+	l.queue = append(append([]queuedWrite(nil), q...), l.queue...)
 }

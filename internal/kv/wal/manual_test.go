@@ -10,7 +10,7 @@ import (
 )
 
 // manualLog is a log without goroutines, with a fake clock.
-type manual struct {
+type manualLog struct {
 	*Log
 	fs    *crashfs.FS
 	now   time.Time
@@ -18,8 +18,8 @@ type manual struct {
 	fatal error
 }
 
-func openManual(t *testing.T, fs *crashfs.FS) (*manual, *Recovery) {
-	m := &manual{fs: fs, now: time.Unix(1_000_000, 0)}
+func openManual(t *testing.T, fs *crashfs.FS) (*manualLog, *Recovery) {
+	m := &manualLog{fs: fs, now: time.Unix(1_000_000, 0)}
 	l, rec, err := Open(Options{
 		FS: fs, Dir: "/log", NodeID: "n", SegmentBytes: minSegmentBytes, RetainBytes: -1,
 		Clock: func() time.Time { return m.now }, Manual: func(func() time.Duration) { m.calls++ }, Fatal: func(err error) { m.fatal = err },
@@ -29,14 +29,14 @@ func openManual(t *testing.T, fs *crashfs.FS) (*manual, *Recovery) {
 	return m, rec
 }
 
-func (m *manual) put(index uint64, data string) *bool {
+func (m *manualLog) put(index uint64, data string) *bool {
 	done := new(bool)
 	m.Append(&Write{Partition: 1, Replica: 1, Entries: []Entry{{Term: 1, Index: index, Data: []byte(data)}}, Done: func() { *done = true }})
 	return done
 }
 
 // fill writes the given number of segments. Each makes the previous ones obsolete.
-func (m *manual) fill(t *testing.T, segments uint32) {
+func (m *manualLog) fill(t *testing.T, segments uint32) {
 	for until := m.newest.Load() + segments; m.newest.Load() < until; {
 		done := m.put(1, string(make([]byte, 2000))) // overwrites the previous entry
 		m.work()
@@ -44,7 +44,7 @@ func (m *manual) fill(t *testing.T, segments uint32) {
 	}
 }
 
-func TestAManualLogWritesWhenItIsTold(t *testing.T) {
+func TestManualLogWritesOnlyInWork(t *testing.T) {
 	m, _ := openManual(t, crashfs.New())
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
 	m.work()
@@ -52,13 +52,13 @@ func TestAManualLogWritesWhenItIsTold(t *testing.T) {
 	m.put(2, "two")
 	require.Equal(t, 3, m.calls, "called by Open, and once each time that the queue was empty")
 	require.False(t, *done)
-	require.Equal(t, m.opts.PromiseDelay, m.work())
+	require.Equal(t, m.opts.SyncMarkerDelay, m.work())
 	require.True(t, *done)
 
 	syncs := m.fs.Count(crashfs.OpSync)
 	m.work()
 	require.Equal(t, syncs, m.fs.Count(crashfs.OpSync), "the note is not due yet")
-	m.now = m.now.Add(m.opts.PromiseDelay)
+	m.now = m.now.Add(m.opts.SyncMarkerDelay)
 	m.work()
 	require.Equal(t, syncs+1, m.fs.Count(crashfs.OpSync))
 
@@ -69,7 +69,7 @@ func TestAManualLogWritesWhenItIsTold(t *testing.T) {
 	require.True(t, rec.Clean)
 }
 
-func TestAManualLogOnAFullVolumeWritesOnWhenThereIsRoom(t *testing.T) {
+func TestManualLogResumesWhenSpaceIsFreed(t *testing.T) {
 	m, _ := openManual(t, crashfs.New())
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
 	m.work()
@@ -89,7 +89,7 @@ func TestAManualLogOnAFullVolumeWritesOnWhenThereIsRoom(t *testing.T) {
 	require.NoError(t, m.Close())
 }
 
-func TestAManualLogEndsAtAFailedSync(t *testing.T) {
+func TestManualLogStopsAfterFailedSync(t *testing.T) {
 	m, _ := openManual(t, crashfs.New())
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
 	m.fs.StopAfter(1)
@@ -103,7 +103,7 @@ func TestAManualLogEndsAtAFailedSync(t *testing.T) {
 
 // TestObsoleteSegmentsAreRecycled checks that no files are created or deleted in the steady state, because deletions
 // stall concurrent syncs.
-func TestSegmentsAreMadeOfThoseThatNothingNeeds(t *testing.T) {
+func TestObsoleteSegmentsAreRecycled(t *testing.T) {
 	m, _ := openManual(t, crashfs.New())
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
 	m.fill(t, 4)
@@ -123,7 +123,7 @@ func TestSegmentsAreMadeOfThoseThatNothingNeeds(t *testing.T) {
 	require.EqualValues(t, 1, rec.Replicas[1].Last)
 }
 
-func TestASegmentThatIsReadIsLeftAlone(t *testing.T) {
+func TestSegmentWithReaderIsNotRecycled(t *testing.T) {
 	m, _ := openManual(t, crashfs.New())
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
 	m.work()
@@ -141,11 +141,11 @@ func TestASegmentThatIsReadIsLeftAlone(t *testing.T) {
 }
 
 // TestMissingSpareFileIsTolerated deletes the spare file, as an operator cleaning up might.
-func TestASpareFileThatIsGoneIsNotMissed(t *testing.T) {
+func TestMissingSpareFileIsTolerated(t *testing.T) {
 	m, _ := openManual(t, crashfs.New())
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
 	m.fill(t, 4)
-	require.NoError(t, m.fs.Remove(m.keeper.spare))
+	require.NoError(t, m.fs.Remove(m.fileManager.spare))
 	m.fill(t, 4)
 	require.NoError(t, m.fatal)
 	require.NoError(t, m.Close())
@@ -153,17 +153,17 @@ func TestASpareFileThatIsGoneIsNotMissed(t *testing.T) {
 
 // TestPowerLossLeavesNoFileWithTwoNames checks the renames of a recycled file. A segment with a second name would be
 // overwritten as the next segment.
-func TestAPowerLossLeavesNoFileWithTwoNames(t *testing.T) {
-	start := func() *manual {
+func TestPowerLossLeavesNoFileWithTwoNames(t *testing.T) {
+	start := func() *manualLog {
 		m, _ := openManual(t, crashfs.New())
 		m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
 		m.fill(t, 4)
 		return m
 	}
-	whole := start()
-	before := whole.fs.Changes()
-	whole.fill(t, 1)
-	for stop := range whole.fs.Changes() - before {
+	reference := start()
+	before := reference.fs.Changes()
+	reference.fill(t, 1)
+	for stop := range reference.fs.Changes() - before {
 		m := start()
 		m.fs.StopAfter(stop)
 		for !m.fs.Stopped() {

@@ -87,7 +87,7 @@ func (m *model) difference(l *wal.Log, rec *wal.Recovery) string {
 		if rec.Unaccounted > 0 && rec.Replicas[p] == nil && got < want {
 			continue // the last record of a partition without a replica was lost
 		}
-		if _, refused := rec.Refused[p]; !refused && got != want {
+		if _, refused := rec.Quarantined[p]; !refused && got != want {
 			return fmt.Sprintf("partition %d: tombstone is %d, not %d", p, got, want)
 		}
 	}
@@ -97,7 +97,7 @@ func (m *model) difference(l *wal.Log, rec *wal.Recovery) string {
 		}
 	}
 	for p, want := range m.replicas {
-		if _, refused := rec.Refused[p]; refused {
+		if _, refused := rec.Quarantined[p]; refused {
 			continue
 		}
 		got := rec.Replicas[p]
@@ -169,7 +169,7 @@ type history struct {
 
 // requirePrefix returns the length of the prefix of the history that the log contains. It fails the test unless the log
 // matches a prefix that includes all acknowledged writes.
-func (h *history) prefix(t testing.TB, l *wal.Log, rec *wal.Recovery) int {
+func (h *history) requirePrefix(t testing.TB, l *wal.Log, rec *wal.Recovery) int {
 	t.Helper()
 	m := newModel()
 	var differences []string
@@ -189,9 +189,9 @@ func (h *history) prefix(t testing.TB, l *wal.Log, rec *wal.Recovery) int {
 }
 
 // requireIntact fails the test if recovery found damage that a crash alone cannot cause.
-func requireWhole(t testing.TB, rec *wal.Recovery) {
+func requireIntact(t testing.TB, rec *wal.Recovery) {
 	t.Helper()
-	require.Empty(t, rec.Refused)
+	require.Empty(t, rec.Quarantined)
 	require.Empty(t, rec.Damage)
 	require.Zero(t, rec.Unaccounted)
 	require.Nil(t, rec.MetaStale)

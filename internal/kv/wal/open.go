@@ -16,7 +16,7 @@ import (
 // directory, if the log belongs to another node or has an unsupported format version, if a write or sync fails, or if
 // no segment has a readable header.
 func Open(o Options) (*Log, *Recovery, error) {
-	if err := o.complete(); err != nil {
+	if err := o.ensureDefaults(); err != nil {
 		return nil, nil, err
 	}
 	for _, dir := range []string{o.Dir, o.SnapshotDir} {
@@ -53,7 +53,7 @@ func newLog(o Options) *Log {
 	}
 	l.SetSync(o.Sync)
 	l.KeepForArchive(o.KeepForArchive)
-	l.keeper = newKeeper(l)
+	l.fileManager = newFileManager(l)
 	return l
 }
 
@@ -62,7 +62,7 @@ func (l *Log) open() (*Recovery, error) {
 	if err != nil {
 		return nil, err
 	}
-	keep := l.hasRoom()
+	keep := l.hasSpaceToOpen()
 	if !keep {
 		if err := l.removeLeftovers(leftovers); err != nil {
 			return nil, err
@@ -79,7 +79,7 @@ func (l *Log) open() (*Recovery, error) {
 		return nil, err
 	}
 	if keep {
-		if err := l.removeLeftovers(l.keeper.adopt(leftovers)); err != nil {
+		if err := l.removeLeftovers(l.fileManager.adoptLeftovers(leftovers)); err != nil {
 			return nil, err
 		}
 	}
@@ -88,18 +88,18 @@ func (l *Log) open() (*Recovery, error) {
 	}
 	if l.opts.Manual != nil {
 		l.writer = w
-		close(l.keeper.done)
+		close(l.fileManager.done)
 		l.opts.Manual(l.work)
 		return rec, nil
 	}
 	go w.run()
-	go l.keeper.run()
+	go l.fileManager.run()
 	return rec, nil
 }
 
 // hasSpaceToOpen reports whether there is enough free space for everything Open writes, so that files left by the
 // previous run can be kept.
-func (l *Log) hasRoom() bool {
+func (l *Log) hasSpaceToOpen() bool {
 	u, err := l.opts.FS.Usage(l.opts.Dir)
 	return err == nil && u.Free >= 2*uint64(l.opts.SegmentBytes)
 }
@@ -146,12 +146,12 @@ func (l *Log) create(w *writer) (*Recovery, error) {
 		return nil, fmt.Errorf("create the log: %w", err)
 	}
 	h := &segmentHeader{segment: 1, salt: l.salt, nodeID: l.opts.NodeID}
-	if err := w.begin(p, h); err != nil {
+	if err := w.startSegment(p, h); err != nil {
 		return nil, errors.Join(err, p.file.Close())
 	}
 	return &Recovery{
 		NodeID: l.opts.NodeID, New: true, Clean: true,
-		Replicas: map[uint32]*Replica{}, Refused: map[uint32]Refusal{}, Tombstones: map[uint32]uint64{},
+		Replicas: map[uint32]*Replica{}, Quarantined: map[uint32]Quarantine{}, Tombstones: map[uint32]uint64{},
 	}, nil
 }
 
@@ -163,8 +163,8 @@ func (l *Log) prepareNow() (*preparedFile, error) {
 		return nil, err
 	}
 	err = p.file.Preallocate(p.bytes)
-	for at := int64(0); err == nil && at < p.bytes; at += maxZeroPiece {
-		err = p.zero(at, maxZeroPiece)
+	for at := int64(0); err == nil && at < p.bytes; at += maxZeroChunk {
+		err = p.zero(at, maxZeroChunk)
 	}
 	if err != nil {
 		return nil, errors.Join(err, p.file.Close())

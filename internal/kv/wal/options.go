@@ -54,7 +54,7 @@ type Options struct {
 	Sync Sync
 	// SyncMarkerDelay is how long the log must be idle before it writes a sync marker, which records the synced offset
 	// outside the log's tail; 0 means 100 ms.
-	PromiseDelay time.Duration
+	SyncMarkerDelay time.Duration
 
 	// Clock returns the current time; nil means time.Now.
 	Clock func() time.Time
@@ -78,7 +78,7 @@ const (
 	maxSegmentBytes = 1 << 30
 )
 
-func (o *Options) complete() error {
+func (o *Options) ensureDefaults() error {
 	if o.FS == nil {
 		o.FS = vfs.OS{}
 	}
@@ -103,8 +103,8 @@ func (o *Options) complete() error {
 	if o.TailBytes == 0 {
 		o.TailBytes = 8 << 20
 	}
-	if o.PromiseDelay == 0 {
-		o.PromiseDelay = 100 * time.Millisecond
+	if o.SyncMarkerDelay == 0 {
+		o.SyncMarkerDelay = 100 * time.Millisecond
 	}
 	if o.Clock == nil {
 		o.Clock = time.Now

@@ -76,10 +76,10 @@ func appendCheckpoint(b []byte, s *replicaState) []byte {
 	b = le.AppendUint64(b, s.tombstone)
 	b = le.AppendUint64(b, s.hard.Term)
 	b = appendHardState(b, s.hard)
-	b = append(b, present(s.create != nil))
+	b = append(b, boolByte(s.create != nil))
 	b = le.AppendUint32(b, uint32(len(s.create)))
 	b = append(b, s.create...)
-	b = append(b, present(s.snapshot != nil))
+	b = append(b, boolByte(s.snapshot != nil))
 	if s.snapshot != nil {
 		b = le.AppendUint64(b, s.snapshot.Term)
 		b = le.AppendUint64(b, s.snapshot.Index)
@@ -87,11 +87,11 @@ func appendCheckpoint(b []byte, s *replicaState) []byte {
 		b = appendSnapshotRef(append(b, 0, 0, 0, 0), s.snapshot)
 		le.PutUint32(b[at:], uint32(len(b)-at-4))
 	}
-	b = append(b, present(s.refused != nil))
-	if s.refused != nil {
-		b = le.AppendUint64(b, s.refused.Segment)
-		b = le.AppendUint64(b, uint64(s.refused.Offset))
-		b = append(b, s.refused.Reason...)
+	b = append(b, boolByte(s.quarantine != nil))
+	if s.quarantine != nil {
+		b = le.AppendUint64(b, s.quarantine.Segment)
+		b = le.AppendUint64(b, uint64(s.quarantine.Offset))
+		b = append(b, s.quarantine.Reason...)
 	}
 	return b
 }
@@ -106,7 +106,7 @@ func decodeCheckpoint(r *Record) (*replicaState, error) {
 		s.create = clone(create)
 	}
 	if d.u8() != 0 {
-		inner := Record{Place: r.Place, Type: TypeSnapshot, Term: d.u64(), Index: d.u64()}
+		inner := Record{Position: r.Position, Type: TypeSnapshot, Term: d.u64(), Index: d.u64()}
 		inner.Payload = d.bytes(int(d.u32()))
 		var err error
 		if s.snapshot, err = decodeSnapshotRef(&inner); err != nil {
@@ -114,7 +114,7 @@ func decodeCheckpoint(r *Record) (*replicaState, error) {
 		}
 	}
 	if d.u8() != 0 {
-		s.refused = &Refusal{Replica: s.replica, Segment: d.u64(), Offset: int64(d.u64()), Reason: string(d.b)}
+		s.quarantine = &Quarantine{Replica: s.replica, Segment: d.u64(), Offset: int64(d.u64()), Reason: string(d.b)}
 		d.b = nil
 	}
 	if s.last > maxIndex {
@@ -126,7 +126,7 @@ func decodeCheckpoint(r *Record) (*replicaState, error) {
 // maxIndex bounds indexes so that arithmetic on them cannot overflow.
 const maxIndex = 1 << 62
 
-func present(yes bool) byte {
+func boolByte(yes bool) byte {
 	if yes {
 		return 1
 	}
@@ -168,7 +168,7 @@ func (d *decoder) u64() uint64 { return binary.LittleEndian.Uint64(d.fixed(8)) }
 func (d *decoder) finish(r *Record) error {
 	if d.short || len(d.b) > 0 {
 		return fmt.Errorf("%w at %s: %s record of partition %d has a payload of %d bytes that makes no sense",
-			ErrCorrupt, r.Place, r.Type, r.Partition, len(r.Payload))
+			ErrCorrupt, r.Position, r.Type, r.Partition, len(r.Payload))
 	}
 	return nil
 }

@@ -34,7 +34,7 @@ func (g *Group) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 	next := lo
 	more := true
 	for ; more && next < min(hi, g.tailFirst); next++ {
-		at := *g.filed.at(int(next - g.first))
+		at := *g.onDisk.at(int(next - g.first))
 		if more = fits(int(at.length)) || next == lo; more {
 			fromFile = append(fromFile, fileEntry{at: at, index: next, term: g.term(next)})
 		}
@@ -52,7 +52,7 @@ func (g *Group) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 	for i := range fromMemory {
 		out = append(out, fromMemory[i].Entry)
 	}
-	held, err := g.hold(fromFile)
+	held, err := g.acquireSegments(fromFile)
 	g.mu.RUnlock()
 	if err != nil {
 		return nil, err
@@ -75,7 +75,7 @@ type fileEntry struct {
 }
 
 // acquireSegments keeps the segments that hold es open, and returns them by number.
-func (g *Group) hold(es []fileEntry) (map[uint32]*segment, error) {
+func (g *Group) acquireSegments(es []fileEntry) (map[uint32]*segment, error) {
 	if len(es) == 0 {
 		return nil, nil
 	}
@@ -123,10 +123,10 @@ func (g *Group) readFiles(out []Entry, es []fileEntry, held map[uint32]*segment)
 		s := seed(g.log.salt, uint64(start.segment))
 		for i := range es[:n] {
 			e := &es[i]
-			r := Record{Place: Place{uint64(e.at.segment), int64(e.at.offset)}}
+			r := Record{Position: Position{uint64(e.at.segment), int64(e.at.offset)}}
 			_, _, ok := decodeRecord(p[e.at.offset-start.offset:], s, &r)
 			if !ok || r.Type != TypeEntry || r.Partition != g.partition || r.Index != e.index || r.Term != e.term {
-				return corruptAt(r.Place, "entry %d of partition %d does not match what was written", e.index, g.partition)
+				return corruptAt(r.Position, "entry %d of partition %d does not match what was written", e.index, g.partition)
 			}
 			out[i] = Entry{Term: r.Term, Index: r.Index, Kind: r.Kind, Data: r.Payload}
 		}

@@ -70,7 +70,7 @@ const NodePartition = ^uint32(0)
 
 // Record is a record as it is stored on disk.
 type Record struct {
-	Place // where its header starts
+	Position // where its header starts
 
 	Type      RecordType
 	Kind      uint8 // entry kind

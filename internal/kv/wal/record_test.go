@@ -8,7 +8,7 @@ import (
 
 // TestRecordIsValidOnlyInItsOwnSegment checks that neither stale bytes in a recycled segment nor a record that a client
 // embedded in a value can be mistaken for a record.
-func TestARecordIsValidInItsOwnPlaceOnly(t *testing.T) {
+func TestRecordIsValidOnlyInItsOwnSegment(t *testing.T) {
 	r := Record{Type: TypeEntry, Partition: 3, Term: 4, Index: 5, Last: true}
 	b, _ := endRecord(append(beginRecord(nil), "payload"...), 0, seed(7, 1), &r)
 	valid := func(salt, segment uint64) bool {

@@ -10,18 +10,18 @@ import (
 
 // recoverer recovers a log from its segment files. It reads everything first (run) and only then modifies files
 // (repair).
-type recovering struct {
+type recoverer struct {
 	*Log
 	*replay
 	files []recoveredFile
 
-	newest   *segmentScan
-	end      int64 // where the newest segment's records end
-	promised int64 // offset up to which they are known to be synced
-	mustRoll bool  // the newest segment must not be appended to
-	cut      *Cut
-	clean    bool
-	doubtful bool
+	newest      *segmentScan
+	end         int64 // where the newest segment's records end
+	knownSynced int64 // offset up to which they are known to be synced
+	mustRoll    bool  // the newest segment must not be appended to
+	tornTail    *TornTail
+	clean       bool
+	unverified  bool
 }
 
 // recoveredFile is a segment file and its header.
@@ -32,7 +32,7 @@ type recoveredFile struct {
 
 // recover replays the log and positions the writer at its end.
 func (l *Log) recover(w *writer, numbers []uint64) (*Recovery, error) {
-	r := &recovering{Log: l, replay: newReplay(l, w.state)}
+	r := &recoverer{Log: l, replay: newReplay(l, w.state)}
 	if err := r.openFiles(numbers, l.opts.FS.OpenReadWrite); err != nil {
 		return nil, err
 	}
@@ -48,7 +48,7 @@ func (l *Log) recover(w *writer, numbers []uint64) (*Recovery, error) {
 // Verify reads a log and all its snapshot files as Open would, but modifies nothing. It uses only the options FS, Dir,
 // SnapshotDir and NodeID. It fails whenever Open would, including when the log is in use.
 func Verify(o Options) (*Recovery, error) {
-	if err := o.complete(); err != nil {
+	if err := o.ensureDefaults(); err != nil {
 		return nil, err
 	}
 	lock, err := o.FS.Lock(path.Join(o.Dir, lockName))
@@ -65,7 +65,7 @@ func Verify(o Options) (*Recovery, error) {
 	if len(numbers) == 0 {
 		return nil, fmt.Errorf("no write-ahead log found in %s", o.Dir)
 	}
-	r := &recovering{Log: l, replay: newReplay(l, newState())}
+	r := &recoverer{Log: l, replay: newReplay(l, newState())}
 	if err := r.openFiles(numbers, o.FS.Open); err != nil {
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func Verify(o Options) (*Recovery, error) {
 }
 
 // openFiles opens all segments and reads their headers.
-func (r *recovering) openFiles(numbers []uint64, open func(string) (vfs.File, error)) error {
+func (r *recoverer) openFiles(numbers []uint64, open func(string) (vfs.File, error)) error {
 	for _, n := range numbers {
 		f, err := open(path.Join(r.opts.Dir, segmentName(n)))
 		if err != nil {
@@ -117,15 +117,15 @@ func (r *recovering) openFiles(numbers []uint64, open func(string) (vfs.File, er
 }
 
 // run replays all segments and quarantines damaged replicas.
-func (r *recovering) run() error {
+func (r *recoverer) run() error {
 	oldest := true
 	return r.scanAll(func(s *segmentScan) bool {
 		if !oldest && s.number != r.scan.number+1 {
-			r.missing(r.scan.number + 1)
+			r.recordMissingSegment(r.scan.number + 1)
 		}
 		r.begin(s, oldest)
 		oldest = false
-		end := s.run(r.record, r.lost)
+		end := s.run(r.record, r.recordUnreadable)
 		if s.newest {
 			r.finish(s, end)
 			return true
@@ -140,7 +140,7 @@ func (r *recovering) run() error {
 
 // scanAll reads the segments in order until visit returns false. Only the data of the last segment visited remains
 // valid afterwards.
-func (r *recovering) scanAll(visit func(*segmentScan) bool) error {
+func (r *recoverer) scanAll(visit func(*segmentScan) bool) error {
 	var buf []byte
 	for i, f := range r.files {
 		var err error
@@ -159,25 +159,25 @@ func (r *recovering) scanAll(visit func(*segmentScan) bool) error {
 }
 
 // finish examines the end of the newest segment.
-func (r *recovering) finish(s *segmentScan, end int64) {
+func (r *recoverer) finish(s *segmentScan, end int64) {
 	r.newest = s
-	r.end = r.cutIncomplete(end)
-	r.promised = max(s.promise(r.end), recordsStart)
-	r.clean = s.header != nil && s.header.status == statusClosed && s.header.notedOffset == r.end
-	r.account.end(r.end)
-	if remains := s.remains(r.end); remains > 0 {
-		r.cut = &Cut{Segment: s.number, Offset: r.end, Bytes: remains}
+	r.end = r.dropIncomplete(end)
+	r.knownSynced = max(s.syncedBound(r.end), recordsStart)
+	r.clean = s.header != nil && s.header.status == statusClosed && s.header.syncedOffset == r.end
+	r.lossTracker.accountLogEnd(r.end)
+	if torn := s.tornBytes(r.end); torn > 0 {
+		r.tornTail = &TornTail{Segment: s.number, Offset: r.end, Bytes: torn}
 	}
-	r.doubtful = r.cut != nil || s.header != nil && s.header.status == statusDoubtful
+	r.unverified = r.tornTail != nil || s.header != nil && s.header.status == statusUnverified
 	continued := s.header != nil && s.header.status == statusContinued
 	if continued {
-		r.missing(s.number + 1)
-		r.lostSum += unknownLoss
+		r.recordMissingSegment(s.number + 1)
+		r.lostRecords += unknownLoss
 	}
-	r.mustRoll = r.judge(Place{s.number, r.end}) || continued || s.header == nil || r.damagedIn(s.number)
+	r.mustRoll = r.quarantineDamaged(Position{s.number, r.end}) || continued || s.header == nil || r.damagedIn(s.number)
 }
 
-func (r *recovering) damagedIn(segment uint64) bool {
+func (r *recoverer) damagedIn(segment uint64) bool {
 	for _, d := range r.damage {
 		if d.Segment == segment {
 			return true
@@ -187,22 +187,22 @@ func (r *recovering) damagedIn(segment uint64) bool {
 }
 
 // repair prepares the end of the log for appending and hands it to the writer.
-func (r *recovering) repair(w *writer) error {
+func (r *recoverer) repair(w *writer) error {
 	f := r.files[len(r.files)-1]
-	r.Log.doubtful.Store(r.doubtful)
-	if r.cut != nil {
-		if err := r.noteDoubt(f); err != nil {
+	r.Log.tailUnverified.Store(r.unverified)
+	if r.tornTail != nil {
+		if err := r.markUnverified(f); err != nil {
 			return err
 		}
-		if _, err := f.file.WriteAt(make([]byte, r.cut.Bytes), r.end); err != nil {
+		if _, err := f.file.WriteAt(make([]byte, r.tornTail.Bytes), r.end); err != nil {
 			return fmt.Errorf("truncate the torn tail of segment %d: %w", f.number, err)
 		}
 	}
 	// Data that is not known to be synced may exist only in the page cache: the process may have exited before a sync,
 	// or after a failed one, and another sync would skip pages that are marked clean. Rewriting the data ensures that
 	// it reaches the disk or that the sync fails.
-	if tail := r.newest.data; r.promised < min(r.end, int64(len(tail))) {
-		if _, err := f.file.WriteAt(tail[r.promised:min(r.end, int64(len(tail)))], r.promised); err != nil {
+	if tail := r.newest.data; r.knownSynced < min(r.end, int64(len(tail))) {
+		if _, err := f.file.WriteAt(tail[r.knownSynced:min(r.end, int64(len(tail)))], r.knownSynced); err != nil {
 			return fmt.Errorf("rewrite the tail of segment %d: %w", f.number, err)
 		}
 	}
@@ -219,22 +219,22 @@ func (r *recovering) repair(w *writer) error {
 	w.seg, w.header = f.segment, f.header
 	w.newest.Store(uint32(f.number))
 	w.seed, w.chain, w.end, w.synced = r.newest.seed, r.chain, r.end, r.end
-	w.serial, w.next = r.serial, r.serial
+	w.serial, w.syncedSerial = r.serial, r.serial
 	if r.mustRoll {
 		return r.roll(w)
 	}
 	w.header.status = w.openStatus()
-	return w.note()
+	return w.syncMarker()
 }
 
 // markUnverified durably marks the tail as unverified, before truncation erases the evidence. A segment that was
 // continued, or whose header is lost, needs no marker, because every replica that may have lost data is quarantined.
-func (r *recovering) noteDoubt(f recoveredFile) error {
+func (r *recoverer) markUnverified(f recoveredFile) error {
 	if f.header == nil || f.header.status == statusContinued {
 		return nil
 	}
-	f.header.status = statusDoubtful
-	if err := writeNote(f.file, f.header); err != nil {
+	f.header.status = statusUnverified
+	if err := writeMarker(f.file, f.header); err != nil {
 		return err
 	}
 	if err := f.file.SyncData(); err != nil {
@@ -244,45 +244,45 @@ func (r *recovering) noteDoubt(f recoveredFile) error {
 }
 
 // roll starts a new segment, whose checkpoint persists the quarantines.
-func (r *recovering) roll(w *writer) error {
+func (r *recoverer) roll(w *writer) error {
 	p, err := r.prepareNow()
 	if err != nil {
 		return fmt.Errorf("create a segment: %w", err)
 	}
 	h := &segmentHeader{segment: r.newest.number + 1, salt: r.salt, nodeID: r.opts.NodeID,
 		previousEnd: r.end, previousChain: r.chain.sum, firstSerial: r.serial}
-	if err := w.begin(p, h); err != nil {
+	if err := w.startSegment(p, h); err != nil {
 		return errors.Join(err, p.file.Close())
 	}
 	return nil
 }
 
 // result returns the outcome of the recovery.
-func (r *recovering) result() *Recovery {
+func (r *recoverer) result() *Recovery {
 	rec := &Recovery{
-		NodeID:     r.opts.NodeID,
-		Replicas:   map[uint32]*Replica{},
-		Refused:    map[uint32]Refusal{},
-		Tombstones: map[uint32]uint64{},
-		Meta:       r.state.meta,
-		MetaStale:  r.state.metaStale,
-		Cut:        r.cut,
-		Clean:      r.clean,
-		Damage:     r.damage,
+		NodeID:      r.opts.NodeID,
+		Replicas:    map[uint32]*Replica{},
+		Quarantined: map[uint32]Quarantine{},
+		Tombstones:  map[uint32]uint64{},
+		Meta:        r.state.meta,
+		MetaStale:   r.state.metaStale,
+		TornTail:    r.tornTail,
+		Clean:       r.clean,
+		Damage:      r.damage,
 
-		Unaccounted: max(0, r.lostSum-r.foundSum),
+		Unaccounted: max(0, r.lostRecords-r.attributedRecords),
 	}
 	for p, s := range r.state.replicas {
 		if s.tombstone > 0 {
 			rec.Tombstones[p] = s.tombstone
 		}
 		switch g := r.Group(p); {
-		case s.refused != nil:
-			rec.Refused[p] = *s.refused
+		case s.quarantine != nil:
+			rec.Quarantined[p] = *s.quarantine
 		case s.replica != 0:
 			rec.Replicas[p] = &Replica{
-				Replica: s.replica, Create: s.create, HardState: s.resume(), Snapshot: s.snapshot,
-				First: g.FirstIndex(), Last: g.LastIndex(), Doubtful: r.doubtful,
+				Replica: s.replica, Create: s.create, HardState: s.recoveredHardState(), Snapshot: s.snapshot,
+				First: g.FirstIndex(), Last: g.LastIndex(), TailUnverified: r.unverified,
 			}
 		}
 	}

@@ -10,17 +10,17 @@ type Recovery struct {
 	Replicas map[uint32]*Replica
 	// Quarantined holds the replicas that may have lost data. Their entries cannot be read. They must be removed with a
 	// Tombstone and rebuilt under a new ID.
-	Refused map[uint32]Refusal
+	Quarantined map[uint32]Quarantine
 	// Tombstones are the smallest allowed replica IDs, by partition.
 	Tombstones map[uint32]uint64
 	// Meta is the node's own state, nil if none was ever written.
 	Meta []byte
 	// MetaStale is not nil if a newer Meta could have been lost.
-	MetaStale *Refusal
+	MetaStale *Quarantine
 
 	// TornTail is not nil if data after the last complete write was discarded. That data was an in-flight write or, if
 	// the log was not closed cleanly, possibly the last synced write after corruption.
-	Cut *Cut
+	TornTail *TornTail
 	// Clean is true if the log was closed cleanly, in which case everything ever synced was either recovered or is
 	// listed in Damage.
 	Clean bool
@@ -45,11 +45,11 @@ type Replica struct {
 	// TailUnverified is true if the most recently synced entries and snapshots may have been discarded with a torn
 	// tail, by this Open or an earlier one, and Log.MarkTailVerified has not been called since. Terms, votes,
 	// creations, removals and Meta are never affected.
-	Doubtful bool
+	TailUnverified bool
 }
 
 // Quarantine describes why a replica or the node's state is not trusted.
-type Refusal struct {
+type Quarantine struct {
 	Replica uint64 // 0 if unknown, and for the node's state
 	Segment uint64
 	Offset  int64
@@ -57,7 +57,7 @@ type Refusal struct {
 }
 
 // TornTail is an incomplete write at the end of the log that recovery zeroed.
-type Cut struct {
+type TornTail struct {
 	Segment uint64
 	Offset  int64
 	Bytes   int64 // from Offset to the last nonzero byte, or to the end of a missing end mark

@@ -14,13 +14,13 @@ import "fmt"
 //   - A checkpoint repeats all state except the entries. It is authoritative if
 //     the records before it are missing.
 type replay struct {
-	log   *Log
-	state *state
-	views map[uint32]*view
-	account
+	log        *Log
+	state      *state
+	partitions map[uint32]*partitionReplay
+	lossTracker
 
-	write []recordAndCRC // records of a Write whose last record has not been read yet
-	chain chain          // over the applied records of the current segment
+	pending []recordAndCRC // records of a Write whose last record has not been read yet
+	chain   crcChain       // over the applied records of the current segment
 }
 
 type recordAndCRC struct {
@@ -29,29 +29,29 @@ type recordAndCRC struct {
 }
 
 // partitionReplay is the per-partition bookkeeping that only replay needs.
-type view struct {
-	seen uint64 // ordinal of the partition's last record
-	used uint64 // last segment with one of its records, excluding checkpoints
+type partitionReplay struct {
+	lastOrdinal uint64 // ordinal of the partition's last record
+	lastSegment uint64 // last segment with one of its records, excluding checkpoints
 
 	// suspect is set when records of this partition are missing.
-	suspect *Refusal
+	suspect *Quarantine
 	// bounded is set when a checkpoint after the missing records has restated the state. Only entries up to
 	// lastSuspectIndex, the checkpoint's last index, can then be wrong.
-	known     bool
-	knownLast uint64
+	bounded          bool
+	lastSuspectIndex uint64
 
-	snapshot Place // position of the newest snapshot's record
+	snapshot Position // position of the newest snapshot's record
 }
 
 func newReplay(l *Log, s *state) *replay {
-	return &replay{log: l, state: s, views: map[uint32]*view{}, account: account{serial: 1}}
+	return &replay{log: l, state: s, partitions: map[uint32]*partitionReplay{}, lossTracker: lossTracker{serial: 1}}
 }
 
-func (r *replay) view(partition uint32) *view {
-	v := r.views[partition]
+func (r *replay) partition(partition uint32) *partitionReplay {
+	v := r.partitions[partition]
 	if v == nil {
-		v = &view{}
-		r.views[partition] = v
+		v = &partitionReplay{}
+		r.partitions[partition] = v
 	}
 	return v
 }
@@ -59,56 +59,56 @@ func (r *replay) view(partition uint32) *view {
 // begin starts a segment.
 func (r *replay) begin(s *segmentScan, oldest bool) {
 	r.chain.sum = s.seed
-	r.account.begin(s, oldest)
+	r.lossTracker.begin(s, oldest)
 }
 
 // record processes the next record.
 func (r *replay) record(rec *Record, crc uint32) {
-	if r.misses(rec) {
+	if r.hasGapBefore(rec) {
 		r.flush()
-		r.jump(rec)
+		r.accountGapBefore(rec)
 	}
-	r.serial, r.started = rec.Serial+1, true
-	r.write = append(r.write, recordAndCRC{*rec, crc})
+	r.serial, r.serialKnown = rec.Serial+1, true
+	r.pending = append(r.pending, recordAndCRC{*rec, crc})
 	if rec.Last {
 		r.flush()
 	}
 }
 
 // recordUnreadable records a byte range whose records cannot be read.
-func (r *replay) lost(from, to int64) {
+func (r *replay) recordUnreadable(from, to int64) {
 	r.flush()
-	r.bad(Damage{Segment: r.scan.number, Offset: from, Bytes: to - from, Reason: unreadable})
+	r.recordDamage(Damage{Segment: r.scan.number, Offset: from, Bytes: to - from, Reason: unreadable})
 }
 
 // recordMissingSegment records that a segment file is missing.
-func (r *replay) missing(segment uint64) {
-	r.bad(Damage{Segment: segment, Reason: "the segment file is missing"})
+func (r *replay) recordMissingSegment(segment uint64) {
+	r.recordDamage(Damage{Segment: segment, Reason: "the segment file is missing"})
 }
 
 // flush applies the pending records.
 func (r *replay) flush() {
-	for i := range r.write {
-		rec := &r.write[i]
+	for i := range r.pending {
+		rec := &r.pending[i]
 		r.ordinal++
 		r.chain.add(rec.crc)
 		if err := r.apply(&rec.Record); err != nil {
 			r.damage = append(r.damage, Damage{Segment: rec.Segment, Offset: rec.Offset, Reason: err.Error()})
-			r.suspect(rec.Partition, rec.Place, err.Error())
+			r.markSuspect(rec.Partition, rec.Position, err.Error())
 		}
 	}
-	r.write = r.write[:0]
+	r.pending = r.pending[:0]
 }
 
 // dropIncomplete drops the records of a Write whose last record is missing, and returns the offset at which the log
 // ends without them.
-func (r *replay) cutIncomplete(end int64) int64 {
-	if len(r.write) == 0 {
+func (r *replay) dropIncomplete(end int64) int64 {
+	if len(r.pending) == 0 {
 		return end
 	}
-	first := &r.write[0]
+	first := &r.pending[0]
 	r.serial = first.Serial
-	r.write = r.write[:0]
+	r.pending = r.pending[:0]
 	return first.Offset
 }
 
@@ -116,22 +116,22 @@ func (r *replay) apply(rec *Record) error {
 	if rec.Partition == NodePartition {
 		return r.applyNode(rec)
 	}
-	v := r.view(rec.Partition)
-	v.seen = r.ordinal
+	v := r.partition(rec.Partition)
+	v.lastOrdinal = r.ordinal
 	if rec.Type == TypeCheckpoint {
 		return r.applyCheckpoint(rec, v)
 	}
-	v.used = rec.Segment
-	s, g := r.state.of(rec.Partition), r.log.Group(rec.Partition)
+	v.lastSegment = rec.Segment
+	s, g := r.state.getOrCreate(rec.Partition), r.log.Group(rec.Partition)
 	if n := rec.Sequence - s.sequence - 1; n != 0 {
-		r.belong(n)
-		r.suspect(rec.Partition, r.placeOfLoss(rec), fmt.Sprintf("%d records of this partition are lost", n))
+		r.attribute(n)
+		r.markSuspect(rec.Partition, r.gapPosition(rec), fmt.Sprintf("%d records of this partition are lost", n))
 	}
 	s.sequence = rec.Sequence
 	switch rec.Type {
 	case TypeTombstone:
 		s.remove(rec.Index)
-		g.begin(0)
+		g.startReplica(0)
 		v.suspect = nil
 		return nil
 	case TypeCreate:
@@ -140,8 +140,8 @@ func (r *replay) apply(rec *Record) error {
 			// replica's.
 			s.tombstone = max(s.tombstone, rec.Index)
 		}
-		if s.begin(rec.Index, clone(rec.Payload)) {
-			g.begin(rec.Index)
+		if s.start(rec.Index, clone(rec.Payload)) {
+			g.startReplica(rec.Index)
 			v.suspect = nil
 		}
 		return nil
@@ -152,7 +152,7 @@ func (r *replay) apply(rec *Record) error {
 	switch rec.Type {
 	case TypeEntry:
 		if rec.Index == 0 || rec.Index > maxIndex {
-			return corruptAt(rec.Place, "an entry with index %d", rec.Index)
+			return corruptAt(rec.Position, "an entry with index %d", rec.Index)
 		}
 		r.applyEntry(rec, s, g)
 	case TypeHardState:
@@ -167,12 +167,12 @@ func (r *replay) apply(rec *Record) error {
 			return err
 		}
 		if ref.dropsEntries(s.last) {
-			g.restart(ref.Index+1, ref.Term)
+			g.reset(ref.Index+1, ref.Term)
 		}
 		s.setSnapshot(ref)
-		g.snapshot, v.snapshot = ref, rec.Place
+		g.snapshot, v.snapshot = ref, rec.Position
 	default:
-		return corruptAt(rec.Place, "a %s record names partition %d", rec.Type, rec.Partition)
+		return corruptAt(rec.Position, "a %s record names partition %d", rec.Type, rec.Partition)
 	}
 	return nil
 }
@@ -181,88 +181,88 @@ func (r *replay) applyEntry(rec *Record, s *replicaState, g *Group) {
 	if rec.Index > g.last()+1 {
 		// The entries in between were either lost or are covered by a later snapshot. quarantineDamaged determines
 		// which.
-		g.restart(rec.Index, 0)
+		g.reset(rec.Index, 0)
 	}
-	g.file(rec.Index, rec.Term, location{uint32(rec.Segment), uint32(rec.Offset), uint32(len(rec.Payload))})
+	g.appendReplayed(rec.Index, rec.Term, location{uint32(rec.Segment), uint32(rec.Offset), uint32(len(rec.Payload))})
 	s.setLast(rec.Index, rec.Term)
 }
 
 // applyCheckpoint adopts the state in a checkpoint that is in the oldest segment or follows missing records. Any other
 // checkpoint is only checked against the replayed state.
-func (r *replay) applyCheckpoint(rec *Record, v *view) error {
+func (r *replay) applyCheckpoint(rec *Record, v *partitionReplay) error {
 	c, err := decodeCheckpoint(rec)
 	if err != nil {
 		return err
 	}
-	s, g := r.state.of(rec.Partition), r.log.Group(rec.Partition)
-	if !r.oldest {
+	s, g := r.state.getOrCreate(rec.Partition), r.log.Group(rec.Partition)
+	if !r.isOldest {
 		if n := rec.Sequence - s.sequence; n != 0 {
-			r.belong(n)
-			r.suspect(rec.Partition, r.placeOfLoss(rec), fmt.Sprintf("%d records of this partition are lost", n))
-		} else if (v.suspect == nil || v.known) && (s.replica != c.replica || s.hard != c.hard || s.last != c.last || s.tombstone != c.tombstone) {
-			r.suspect(rec.Partition, rec.Place, "the checkpoint does not agree with the records before it")
+			r.attribute(n)
+			r.markSuspect(rec.Partition, r.gapPosition(rec), fmt.Sprintf("%d records of this partition are lost", n))
+		} else if (v.suspect == nil || v.bounded) && (s.replica != c.replica || s.hard != c.hard || s.last != c.last || s.tombstone != c.tombstone) {
+			r.markSuspect(rec.Partition, rec.Position, "the checkpoint does not agree with the records before it")
 		}
-		if v.suspect == nil || v.known {
-			s.refused = c.refused
+		if v.suspect == nil || v.bounded {
+			s.quarantine = c.quarantine
 			return nil
 		}
 		if c.replica == 0 {
 			v.suspect = nil
 		}
-		v.known, v.knownLast = true, c.last
+		v.bounded, v.lastSuspectIndex = true, c.last
 	}
-	if r.oldest || s.replica != c.replica || g.last() != c.last {
-		g.begin(c.replica)
-		g.restart(c.last+1, c.lastTerm)
+	if r.isOldest || s.replica != c.replica || g.last() != c.last {
+		g.startReplica(c.replica)
+		g.reset(c.last+1, c.lastTerm)
 	}
-	g.snapshot, v.snapshot = c.snapshot, rec.Place
+	g.snapshot, v.snapshot = c.snapshot, rec.Position
 	*s = *c
 	return nil
 }
 
 func (r *replay) applyNode(rec *Record) error {
-	v := r.view(NodePartition)
-	v.seen = r.ordinal
+	v := r.partition(NodePartition)
+	v.lastOrdinal = r.ordinal
 	switch rec.Type {
 	case TypeMeta:
-		r.belong(rec.Sequence - r.state.metaSeq - 1)
+		r.attribute(rec.Sequence - r.state.metaSeq - 1)
 		r.state.setMeta(clone(rec.Payload))
 	case TypeCheckpoint:
-		if !r.oldest {
-			r.belong(rec.Sequence - r.state.metaSeq)
+		if !r.isOldest {
+			r.attribute(rec.Sequence - r.state.metaSeq)
 		}
 		r.state.setMeta(clone(rec.Payload))
 		if rec.Kind == 1 {
-			r.state.metaStale = &Refusal{Segment: rec.Term, Offset: int64(rec.Index), Reason: "a newer state of the node is lost"}
+			r.state.metaStale = &Quarantine{Segment: rec.Term, Offset: int64(rec.Index), Reason: "a newer state of the node is lost"}
 		}
 	default:
-		return corruptAt(rec.Place, "a %s record of the node", rec.Type)
+		return corruptAt(rec.Position, "a %s record of the node", rec.Type)
 	}
 	r.state.metaSeq = rec.Sequence
 	return nil
 }
 
 // markSuspect records that a partition's replayed state may be wrong.
-func (r *replay) suspect(partition uint32, p Place, reason string) {
-	v := r.view(partition)
-	if v.suspect == nil || v.known {
-		v.suspect = &Refusal{Segment: p.Segment, Offset: p.Offset, Reason: reason}
+func (r *replay) markSuspect(partition uint32, p Position, reason string) {
+	v := r.partition(partition)
+	if v.suspect == nil || v.bounded {
+		v.suspect = &Quarantine{Segment: p.Segment, Offset: p.Offset, Reason: reason}
 	}
-	v.known = false
+	v.bounded = false
 }
 
 // compareChain checks a sealed segment's CRC chain against the value in the next segment's header.
 func (r *replay) compareChain(want uint32) {
 	number := r.scan.number
-	if r.chain.sum == want || r.hole.Segment == number {
+	if r.chain.sum == want || r.lastGap.Segment == number {
 		return
 	}
-	place := Place{number, recordsStart}
+	place := Position{number, recordsStart}
 	reason := "the segment's records are not those that were written last"
 	r.damage = append(r.damage, Damage{Segment: number, Offset: recordsStart, Reason: reason})
-	for p, v := range r.views {
-		if v.used == number {
-			r.suspect(p, place, reason)
+	for p, v := range r.partitions {
+		if v.lastSegment == number {
+			r.markSuspect(p, place, reason)
 		}
 	}
 }

@@ -77,28 +77,28 @@ func TestReplayRules(t *testing.T) {
 			[]step{create(1, 1), entry(1, 1, 1<<63)},
 			"1: replica 1 refused: wal: damaged at segment 1, offset 12336: an entry with index 9223372036854775808"},
 	} {
-		t.Run(c.name, func(t *testing.T) { require.Equal(t, c.want, forge(t, c.steps...)) })
+		t.Run(c.name, func(t *testing.T) { require.Equal(t, c.want, buildAndReplay(t, c.steps...)) })
 	}
 }
 
 // TestTruncatedTailDoesNotReappear checks that a valid record after the unreadable one in a torn tail is not
 // resurrected when a record of the same length is later written before it.
-func TestACutTailStaysCut(t *testing.T) {
-	f := newForged()
+func TestTruncatedTailDoesNotReappear(t *testing.T) {
+	f := newLogBuilder()
 	f.roll(0)
 	all(create(1, 1), entry(1, 1, 1), entry(1, 1, 2)).do(f)
 	torn := len(f.bodies[0])
 	all(entry(1, 1, 3), entry(1, 1, 4)).do(f)
 	f.bodies[0][torn] ^= 1
 	f.write(t)
-	l, rec, err := Open(forgedOptions(f.fs))
+	l, rec, err := Open(builderOptions(f.fs))
 	require.NoError(t, err)
-	require.Equal(t, &Cut{Segment: 1, Offset: recordsStart + int64(torn), Bytes: int64(len(f.bodies[0]) - torn - 6)}, rec.Cut)
+	require.Equal(t, &TornTail{Segment: 1, Offset: recordsStart + int64(torn), Bytes: int64(len(f.bodies[0]) - torn - 6)}, rec.TornTail)
 	l.Append(&Write{Partition: 1, Replica: 1, Entries: []Entry{{Term: 2, Index: 3, Data: []byte(".X")}}})
 	require.NoError(t, l.Close())
-	l, rec, err = Open(forgedOptions(f.fs))
+	l, rec, err = Open(builderOptions(f.fs))
 	require.NoError(t, err)
-	require.Nil(t, rec.Cut)
+	require.Nil(t, rec.TornTail)
 	require.Equal(t, "1: replica 1 term 2 vote 0 commit 0 entries 1-3: 1.1 1.2 2.X", describe(t, l, rec))
 	require.NoError(t, l.Close())
 }
@@ -155,18 +155,18 @@ func TestLostRecords(t *testing.T) {
 			"1: replica 1 refused: the checkpoint does not agree with the records before it"},
 		{"records that are not those that were written last are noticed by the next segment",
 			[]step{create(1, 1), roll(checkpoint(1, 0, 0, replicaState{replica: 1, create: []byte{}})), entry(1, 1, 1), create(2, 1),
-				{func(f *forged) { f.sums[1]++ }},
+				{func(f *logBuilder) { f.sums[1]++ }},
 				roll(checkpoint(1, 1, 1, replicaState{replica: 1, create: []byte{}}), checkpoint(2, 0, 0, replicaState{replica: 1, create: []byte{}}))},
 			"1: replica 1 refused: the segment's records are not those that were written last\n2: replica 1 entries 1-0:"},
 		{"the oldest checkpoint is where everything begins",
-			[]step{{func(f *forged) { f.headers, f.bodies, f.sums = nil, nil, nil; f.sequence[1] = 7; f.serial = 99 }},
+			[]step{{func(f *logBuilder) { f.headers, f.bodies, f.sums = nil, nil, nil; f.sequence[1] = 7; f.serial = 99 }},
 				roll(checkpoint(1, 1, 5, compacted(5))), entry(1, 1, 6)},
 			"1: replica 1 snapshot 1/5 term 1 vote 1 commit 5 entries 6-6: 1.6"},
 		{"a lost oldest checkpoint is missed",
-			[]step{{func(f *forged) { f.headers, f.bodies, f.sums = nil, nil, nil; f.sequence[1] = 7; f.serial = 99 }},
+			[]step{{func(f *logBuilder) { f.headers, f.bodies, f.sums = nil, nil, nil; f.sequence[1] = 7; f.serial = 99 }},
 				roll(lose(checkpoint(1, 1, 5, compacted(5))), checkpoint(2, 0, 0, replica(1, 0))), entry(1, 1, 6), hard(2, 1, 0)},
 			"1: replica 0 refused: 7 records of this partition are lost\n2: replica 1 term 1 vote 1 commit 0 entries 1-0:"},
 	} {
-		t.Run(c.name, func(t *testing.T) { require.Equal(t, c.want, forge(t, c.steps...)) })
+		t.Run(c.name, func(t *testing.T) { require.Equal(t, c.want, buildAndReplay(t, c.steps...)) })
 	}
 }

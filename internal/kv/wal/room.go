@@ -39,7 +39,7 @@ func (l *Log) Space() (Space, error) {
 		}
 	}
 	all := l.segments.bytes()
-	if _, needed, ok := l.Holding(); ok {
+	if _, needed, ok := l.OldestPin(); ok {
 		s.Needed = needed
 	} else {
 		s.Needed = min(all, s.Segment)
@@ -48,8 +48,8 @@ func (l *Log) Space() (Space, error) {
 	if s.Free > 8*(s.Own+s.Segment) {
 		return s, nil // with this much free space, the other files do not matter
 	}
-	s.Own = l.filesIn(l.opts.SnapshotDir, func(string) bool { return true }) + l.segments.bytes() +
-		l.filesIn(l.opts.Dir, func(name string) bool { return name == ballastName || strings.HasSuffix(name, temporarySuffix) })
+	s.Own = l.sizeOfFiles(l.opts.SnapshotDir, func(string) bool { return true }) + l.segments.bytes() +
+		l.sizeOfFiles(l.opts.Dir, func(name string) bool { return name == ballastName || strings.HasSuffix(name, temporarySuffix) })
 	// Files may have grown or been deleted in the meantime. Overestimating the free space slightly is the harmless
 	// error.
 	if u, err = l.opts.FS.Usage(l.opts.Dir); err == nil {
@@ -60,10 +60,10 @@ func (l *Log) Space() (Space, error) {
 
 // sizeOfFiles returns the total size of the files in dir that include selects. A file that has just been deleted counts
 // as empty.
-func (l *Log) filesIn(dir string, counts func(name string) bool) (sum int64) {
+func (l *Log) sizeOfFiles(dir string, include func(name string) bool) (sum int64) {
 	names, _ := l.opts.FS.List(dir)
 	for _, name := range names {
-		if !counts(name) {
+		if !include(name) {
 			continue
 		}
 		if f, err := l.opts.FS.Open(path.Join(dir, name)); err == nil {
@@ -78,18 +78,18 @@ func (l *Log) filesIn(dir string, counts func(name string) bool) (sum int64) {
 // Trim enables or disables trimming, for when the volume is low on space. While it is enabled, segments are not
 // retained for lagging followers or for the archive, but deleted as soon as no replica needs them.
 func (l *Log) Trim(on bool) {
-	if was := l.keeper.trim.Swap(on); on && !was || l.Full() {
-		l.keeper.wakeUp()
+	if was := l.fileManager.trim.Swap(on); on && !was || l.Full() {
+		l.fileManager.wakeUp()
 	}
 }
 
 // LendReserve sets whether the space of the ballast and the spare file is lent to a snapshot. While it is, the log
 // keeps neither file.
 func (l *Log) LendReserve(on bool) {
-	if l.keeper.lent.Swap(on) != on {
-		l.keeper.wakeUp()
+	if l.fileManager.reserveLent.Swap(on) != on {
+		l.fileManager.wakeUp()
 	}
 }
 
 // lowOnSpace reports whether only essential files should be kept.
-func (k *keeper) isShort() bool { return k.full.Load() || k.trim.Load() }
+func (k *fileManager) lowOnSpace() bool { return k.full.Load() || k.trim.Load() }

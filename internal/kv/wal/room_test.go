@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
-func TestSpaceCountsAWriteThatIsLargerThanASegment(t *testing.T) {
+func TestSpaceCountsWriteLargerThanSegment(t *testing.T) {
 	const segment, size = 64 << 10, 1 << 20
 	fs := crashfs.New()
 	fs.SetSize(4 * size)

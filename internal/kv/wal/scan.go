@@ -24,8 +24,8 @@ type segmentScan struct {
 	end       int64
 	nextChain uint32 // this segment's CRC chain according to the next header; valid if end is known
 
-	promised int64 // everything before this offset was synced; see syncedBound
-	scanned  bool  // knownSynced reflects the whole segment
+	knownSynced int64 // everything before this offset was synced; see syncedBound
+	scanned     bool  // knownSynced reflects the whole segment
 }
 
 // run visits all records in order. Where synced data is unreadable, it calls lost with the byte range and resumes after
@@ -36,16 +36,16 @@ func (s *segmentScan) run(visit func(r *Record, crc uint32), lost func(from, to 
 	for s.end == 0 || off < s.end {
 		size, crc, ok := s.at(off, &r)
 		if ok {
-			s.promised = max(s.promised, r.Synced)
+			s.knownSynced = max(s.knownSynced, r.Synced)
 			visit(&r, crc)
 			off += size
 			continue
 		}
-		promised := s.promise(off)
-		if off >= promised {
+		knownSynced := s.syncedBound(off)
+		if off >= knownSynced {
 			return off
 		}
-		next := s.find(off+8, promised)
+		next := s.find(off+8, knownSynced)
 		lost(off, next)
 		off = next
 	}
@@ -61,7 +61,7 @@ func (s *segmentScan) at(off int64, r *Record) (size int64, crc uint32, ok bool)
 	if off >= limit {
 		return 0, 0, false
 	}
-	r.Place = Place{s.number, off}
+	r.Position = Position{s.number, off}
 	return decodeRecord(s.data[off:limit], s.seed, r)
 }
 
@@ -81,17 +81,17 @@ func (s *segmentScan) find(off, limit int64) int64 {
 
 // syncedBound returns the offset up to which the segment is known to have been synced, using all readable headers and
 // records. bad is an offset that holds no valid record.
-func (s *segmentScan) promise(bad int64) int64 {
+func (s *segmentScan) syncedBound(bad int64) int64 {
 	if s.scanned {
-		return s.promised
+		return s.knownSynced
 	}
 	s.scanned = true
 	if s.header != nil {
-		s.promised = max(s.promised, s.header.notedOffset, s.header.checkpointEnd)
+		s.knownSynced = max(s.knownSynced, s.header.syncedOffset, s.header.checkpointEnd)
 	}
 	if s.end > 0 {
-		s.promised = s.end
-		return s.promised
+		s.knownSynced = s.end
+		return s.knownSynced
 	}
 	limit := int64(len(s.data))
 	var r Record
@@ -101,18 +101,18 @@ func (s *segmentScan) promise(bad int64) int64 {
 			off = s.find(off+8, limit)
 			continue
 		}
-		s.promised = max(s.promised, r.Synced)
+		s.knownSynced = max(s.knownSynced, r.Synced)
 		off += size
 		if !s.newest { // sealed, so all of it was synced
-			s.promised = max(s.promised, off)
+			s.knownSynced = max(s.knownSynced, off)
 		}
 	}
-	return s.promised
+	return s.knownSynced
 }
 
 // tornBytes returns the length of the torn write after end, the end of the last complete write. It is 0 if only the end
 // mark and zeros follow. A missing end mark counts as torn.
-func (s *segmentScan) remains(end int64) int64 {
+func (s *segmentScan) tornBytes(end int64) int64 {
 	from := end
 	if bytes.HasPrefix(s.data[min(end, int64(len(s.data))):], []byte(endMark)) {
 		from += int64(len(endMark))
@@ -161,7 +161,7 @@ func readFile(f vfs.File, buf []byte) ([]byte, error) {
 // bestHeader returns the newest readable copy of a segment's header, or nil if there is none, and reports whether the
 // original header is readable. It returns an errVersion if any copy has a different format version.
 func bestHeader(data []byte, number uint64) (best *segmentHeader, original bool, err error) {
-	for _, off := range []int{0, noteOffset1, noteOffset2} {
+	for _, off := range []int{0, markerOffset1, markerOffset2} {
 		if len(data) < off+headerBytes {
 			continue
 		}

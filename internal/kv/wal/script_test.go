@@ -39,7 +39,7 @@ const (
 func options(fs *crashfs.FS) wal.Options {
 	return wal.Options{
 		FS: fs, Dir: "/log", NodeID: "node-1", SegmentBytes: segmentBytes, RetainBytes: -1,
-		TailBytes: 8 << 10, PromiseDelay: time.Hour,
+		TailBytes: 8 << 10, SyncMarkerDelay: time.Hour,
 		Logger: slog.New(slog.NewTextHandler(io.Discard, nil)), Fatal: func(error) {},
 	}
 }
@@ -51,17 +51,17 @@ type script struct {
 	log   *wal.Log
 	fatal chan error
 	history
-	now   *model // state after all appended writes
-	files int
-	large int // upper bound on the size of an entry
-	ids   map[uint32]uint64
+	model         *model // state after all appended writes
+	files         int
+	maxEntryBytes int // upper bound on the size of an entry
+	ids           map[uint32]uint64
 }
 
 // newScript opens a log on fs.
 func newScript(fs *crashfs.FS, seed uint64, change func(*wal.Options)) (*script, error) {
 	s := &script{
 		rng: rand.New(rand.NewPCG(seed, 1)), fs: fs, fatal: make(chan error, 1),
-		now: newModel(), large: 1500, ids: map[uint32]uint64{},
+		model: newModel(), maxEntryBytes: 1500, ids: map[uint32]uint64{},
 	}
 	o := options(fs)
 	o.Fatal = func(err error) { s.fatal <- err }
@@ -76,7 +76,7 @@ func newScript(fs *crashfs.FS, seed uint64, change func(*wal.Options)) (*script,
 // do applies writes to the model and the log, and reports whether they were acknowledged.
 func (s *script) do(ws ...*wal.Write) bool {
 	for _, w := range ws {
-		s.now.apply(w)
+		s.model.apply(w)
 	}
 	return s.append(ws...)()
 }
@@ -119,7 +119,7 @@ func (s *script) run(steps int) bool {
 				return false
 			}
 			if w != nil {
-				s.now.apply(w) // so that the next write builds on it
+				s.model.apply(w) // so that the next write builds on it
 				ws = append(ws, w)
 			}
 		}
@@ -138,7 +138,7 @@ func (s *script) data(max int) []byte {
 // step returns a random valid write, or nil. It fails only on a disk error.
 func (s *script) step() (*wal.Write, error) {
 	p := uint32(s.rng.IntN(partitions))
-	r := s.now.replicas[p]
+	r := s.model.replicas[p]
 	if r == nil {
 		s.ids[p]++
 		return &wal.Write{Partition: p, Replica: s.ids[p], Create: s.data(40), HardState: &wal.HardState{Term: 1}}, nil
@@ -196,7 +196,7 @@ func (s *script) step() (*wal.Write, error) {
 func (s *script) entries(first, term uint64, n int) []wal.Entry {
 	es := make([]wal.Entry, n)
 	for i := range es {
-		es[i] = wal.Entry{Term: term, Index: first + uint64(i), Kind: uint8(s.rng.IntN(3)), Data: s.data(s.large)}
+		es[i] = wal.Entry{Term: term, Index: first + uint64(i), Kind: uint8(s.rng.IntN(3)), Data: s.data(s.maxEntryBytes)}
 	}
 	return es
 }

@@ -17,7 +17,7 @@ type segment struct {
 
 	mu      sync.Mutex
 	readers int
-	gone    bool // deleted; the last reader closes the file
+	removed bool // deleted; the last reader closes the file
 }
 
 func (s *segment) size() int64 { return max(s.bytes, s.end.Load()) }
@@ -27,7 +27,7 @@ func (s *segment) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.readers--
-	if s.gone && s.readers == 0 {
+	if s.removed && s.readers == 0 {
 		_ = s.file.Close() // no longer written to
 	}
 }
@@ -67,14 +67,14 @@ func (ss *segments) snapshot() []*segment {
 }
 
 // removeOldest removes the oldest segment from the list and reports whether it has no readers.
-func (ss *segments) removeOldest() (unread bool) {
+func (ss *segments) removeOldest() (noReaders bool) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	s := ss.list[0]
 	ss.list = append([]*segment(nil), ss.list[1:]...)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.gone = true
+	s.removed = true
 	if s.readers == 0 {
 		_ = s.file.Close() // no longer written to
 	}
@@ -97,7 +97,7 @@ func (ss *segments) close() {
 	defer ss.mu.Unlock()
 	for _, s := range ss.list {
 		s.mu.Lock()
-		s.gone = true
+		s.removed = true
 		if s.readers == 0 {
 			_ = s.file.Close() // all acknowledged data is synced
 		}

@@ -32,8 +32,8 @@ const (
 	snapshotContent = snapshotBlock - snapshotHeader
 	// snapshotSyncBytes is the number of bytes between syncs of a snapshot file, so that a sync of the log never has to
 	// wait for a whole snapshot to be flushed.
-	snapshotPiece = 1 << 20
-	lastBlock     = 1 << 31
+	snapshotSyncBytes = 1 << 20
+	lastBlock         = 1 << 31
 
 	temporarySuffix = ".tmp"
 )
@@ -46,7 +46,7 @@ type SnapshotWriter struct {
 	block     []byte
 	off       int64
 	number    uint64
-	crc       chain
+	crc       crcChain
 	err       error
 }
 
@@ -91,7 +91,7 @@ func (w *SnapshotWriter) flush(flag uint32) {
 	w.off += int64(len(w.block))
 	w.number++
 	w.block = w.block[:snapshotHeader]
-	if w.off%snapshotPiece == 0 {
+	if w.off%snapshotSyncBytes == 0 {
 		if err := w.file.SyncData(); err != nil {
 			w.err = fmt.Errorf("sync snapshot %s: %w", w.name, err)
 		}
@@ -148,7 +148,7 @@ type SnapshotReader struct {
 	unread []byte
 	off    int64
 	number uint64
-	crc    chain
+	crc    crcChain
 	last   bool
 	err    error
 }

@@ -35,7 +35,7 @@ func readSnapshot(fs *crashfs.FS, name string) ([]byte, error) {
 	return p, err
 }
 
-func TestASnapshotFileGivesBackWhatWasWritten(t *testing.T) {
+func TestSnapshotFileRoundTrip(t *testing.T) {
 	fs := crashfs.New()
 	require.NoError(t, fs.MkdirAll("/log/snapshots"))
 	const block = 65528
@@ -63,7 +63,7 @@ func TestASnapshotFileGivesBackWhatWasWritten(t *testing.T) {
 	}
 }
 
-func TestASyncOfTheLogNeverWaitsForAWholeSnapshotFile(t *testing.T) {
+func TestSnapshotFileIsSyncedIncrementally(t *testing.T) {
 	fs := crashfs.New()
 	require.NoError(t, fs.MkdirAll("/log/snapshots"))
 	w, err := wal.CreateSnapshotFile(fs, "/log/snapshots", "s")
@@ -80,7 +80,7 @@ func TestASyncOfTheLogNeverWaitsForAWholeSnapshotFile(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestADamagedSnapshotFileIsNoticed(t *testing.T) {
+func TestSnapshotFileCorruptionIsDetected(t *testing.T) {
 	fs := crashfs.New()
 	require.NoError(t, fs.MkdirAll("/log/snapshots"))
 	ref, err := snapshotFile(fs, "s", content(140000))
@@ -117,15 +117,15 @@ func TestADamagedSnapshotFileIsNoticed(t *testing.T) {
 	})
 }
 
-func TestABadSnapshotRefusesItsReplicaAlone(t *testing.T) {
-	for name, spoil := range map[string]func(fs *crashfs.FS) error{
+func TestBadSnapshotQuarantinesOnlyItsReplica(t *testing.T) {
+	for name, corrupt := range map[string]func(fs *crashfs.FS) error{
 		"missing": func(fs *crashfs.FS) error { return fs.Remove("/log/snapshots/one") },
 		"damaged": func(fs *crashfs.FS) error { return fs.Flip("/log/snapshots/one", 1000, 1) },
 		"another": func(fs *crashfs.FS) error { _, err := snapshotFile(fs, "one", content(5001)); return err },
 	} {
 		t.Run(name, func(t *testing.T) {
 			fs := crashfs.New()
-			s := started(t, fs, nil)
+			s := startScript(t, fs, nil)
 			for p, file := range []string{"zero", "one"} {
 				ref, err := snapshotFile(fs, file, content(5000+p))
 				require.NoError(t, err)
@@ -133,7 +133,7 @@ func TestABadSnapshotRefusesItsReplicaAlone(t *testing.T) {
 				require.True(t, s.do(&wal.Write{Partition: uint32(p), Replica: 1, Snapshot: ref, HardState: &wal.HardState{Term: 1, Commit: 10}}))
 			}
 			require.NoError(t, s.log.Close())
-			require.NoError(t, spoil(fs))
+			require.NoError(t, corrupt(fs))
 			if name == "another" {
 				require.NoError(t, fs.Remove("/log/snapshots/one"))
 				_, err := snapshotFile(fs, "one", content(4999))
@@ -141,19 +141,19 @@ func TestABadSnapshotRefusesItsReplicaAlone(t *testing.T) {
 			}
 			l, rec, err := wal.Open(options(fs))
 			require.NoError(t, err)
-			require.Len(t, rec.Refused, 1)
-			require.Contains(t, rec.Refused[1].Reason, "snapshot one")
-			require.EqualValues(t, 1, rec.Refused[1].Segment)
-			require.EqualValues(t, 1, rec.Refused[1].Replica)
+			require.Len(t, rec.Quarantined, 1)
+			require.Contains(t, rec.Quarantined[1].Reason, "snapshot one")
+			require.EqualValues(t, 1, rec.Quarantined[1].Segment)
+			require.EqualValues(t, 1, rec.Quarantined[1].Replica)
 			require.EqualValues(t, 11, rec.Replicas[0].First)
 			require.NoError(t, l.Close())
 		})
 	}
 }
 
-func TestSnapshotFilesThatNothingRefersToGo(t *testing.T) {
+func TestUnreferencedSnapshotFilesAreDeleted(t *testing.T) {
 	fs := crashfs.New()
-	s := started(t, fs, nil)
+	s := startScript(t, fs, nil)
 	files := func() []string {
 		names, err := fs.List("/log/snapshots")
 		require.NoError(t, err)
@@ -164,7 +164,7 @@ func TestSnapshotFilesThatNothingRefersToGo(t *testing.T) {
 		require.NoError(t, err)
 		ref.Term, ref.Index, ref.Received = 1, uint64(10*(i+1)), true
 		require.True(t, s.do(&wal.Write{Partition: 1, Replica: 1, Snapshot: ref, HardState: &wal.HardState{Term: 1, Commit: ref.Index}}))
-		require.Eventually(t, func() bool { return len(files()) == 1 }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return len(files()) == 1 }, waitTimeout, time.Millisecond)
 		require.Equal(t, []string{file}, files())
 	}
 	w, err := wal.CreateSnapshotFile(fs, "/log/snapshots", "unfinished")
@@ -175,19 +175,19 @@ func TestSnapshotFilesThatNothingRefersToGo(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []string{"third", "unfinished.tmp", "unused"}, files())
 	require.NoError(t, s.log.Close())
-	l := recovered(t, fs, &s.history)
+	l := recoverAndCheck(t, fs, &s.history)
 	require.Equal(t, []string{"third"}, files())
 	s.log = l
 	require.True(t, s.do(&wal.Write{Partition: 1, Replica: 1, Tombstone: 2}))
-	require.Eventually(t, func() bool { return len(files()) == 0 }, patience, time.Millisecond)
+	require.Eventually(t, func() bool { return len(files()) == 0 }, waitTimeout, time.Millisecond)
 	require.NoError(t, l.Close())
 }
 
 // TestOldSnapshotKeptUntilNewOneIsDurable replaces snapshots with unsynced writes, so that a crash reverts to an older
 // snapshot.
-func TestASupersededSnapshotStaysUntilTheNewOneIsDurable(t *testing.T) {
+func TestOldSnapshotKeptUntilNewOneIsDurable(t *testing.T) {
 	fs := crashfs.New()
-	s := started(t, fs, func(o *wal.Options) { o.Sync = wal.Interval(time.Hour) })
+	s := startScript(t, fs, func(o *wal.Options) { o.Sync = wal.Interval(time.Hour) })
 	for i := uint64(1); i <= 30; i++ {
 		ref, err := snapshotFile(fs, fmt.Sprint("s", i), content(100))
 		require.NoError(t, err)
@@ -195,7 +195,7 @@ func TestASupersededSnapshotStaysUntilTheNewOneIsDurable(t *testing.T) {
 		require.True(t, s.do(&wal.Write{Partition: 1, Replica: 1, Snapshot: ref, HardState: &wal.HardState{Term: 1, Commit: i}}))
 		h := s.history
 		h.acked = 0
-		require.NoError(t, recovered(t, fs.Crash(0, i), &h).Close())
+		require.NoError(t, recoverAndCheck(t, fs.Crash(0, i), &h).Close())
 	}
 	require.NoError(t, s.log.Close())
 }

@@ -18,12 +18,12 @@ const ballastName = "ballast"
 // Full reports whether the volume lacks space for another segment. Callers should then write only what is needed to
 // free space; the log itself keeps writing as long as it can. The condition clears automatically once space is
 // available.
-func (l *Log) Full() bool { return l.keeper.full.Load() }
+func (l *Log) Full() bool { return l.fileManager.full.Load() }
 
 // Usage returns the disk usage, measured at most a few seconds ago.
 func (l *Log) Usage() Usage {
 	u := Usage{Log: l.segments.bytes()}
-	if v := l.keeper.usage.Load(); v != nil {
+	if v := l.fileManager.usage.Load(); v != nil {
 		u.Free, u.Total = v.Free, v.Total
 	}
 	return u
@@ -31,7 +31,7 @@ func (l *Log) Usage() Usage {
 
 // OldestPin returns the partition whose entries pin the oldest segment, and the size of the log from that segment on.
 // Compacting that partition frees space. ok is false if no segment but the newest is pinned.
-func (l *Log) Holding() (partition uint32, retained int64, ok bool) {
+func (l *Log) OldestPin() (partition uint32, retained int64, ok bool) {
 	list := l.segments.snapshot()
 	if len(list) == 0 {
 		return 0, 0, false
@@ -39,7 +39,7 @@ func (l *Log) Holding() (partition uint32, retained int64, ok bool) {
 	newest := list[len(list)-1].number
 	var segment, offset uint32
 	for _, g := range l.allGroups() {
-		s, o, needed := g.needs()
+		s, o, needed := g.oldestNeeded()
 		if !needed || uint64(s) == newest {
 			continue
 		}
@@ -57,8 +57,8 @@ func (l *Log) Holding() (partition uint32, retained int64, ok bool) {
 
 // checkSpace measures the volume. The log becomes full when the free space, not counting the ballast, cannot hold
 // another segment. It recovers when there is space for two segments and the ballast.
-func (k *keeper) checkSpace() {
-	lent := k.lent.Load()
+func (k *fileManager) checkSpace() {
+	lent := k.reserveLent.Load()
 	if lent {
 		k.releaseReserve()
 	}
@@ -76,28 +76,28 @@ func (k *keeper) checkSpace() {
 		k.outOfSpace()
 	case lent: // do not recreate the ballast
 	case full && u.Free >= 2*segment+reserve:
-		if k.ballast || k.placeBallast() {
+		if k.hasBallast || k.createBallast() {
 			k.full.Store(false)
 			k.opts.Logger.Info("the volume has free space again", "free", u.Free)
 		}
-	case !full && !k.ballast && u.Free >= 2*segment+reserve:
-		k.placeBallast()
+	case !full && !k.hasBallast && u.Free >= 2*segment+reserve:
+		k.createBallast()
 	}
 }
 
 // releaseReserve deletes the spare file and the ballast.
-func (k *keeper) releaseReserve() {
+func (k *fileManager) releaseReserve() {
 	k.dropSpare()
-	if k.ballast && k.opts.ReserveBytes > 0 {
+	if k.hasBallast && k.opts.ReserveBytes > 0 {
 		if err := k.opts.FS.Remove(path.Join(k.opts.Dir, ballastName)); err != nil {
 			k.opts.Logger.Error("failed to release reserved disk space", "error", err)
 		}
 	}
-	k.ballast = false
+	k.hasBallast = false
 }
 
 // outOfSpace releases the reserve and marks the log as full.
-func (k *keeper) outOfSpace() {
+func (k *fileManager) outOfSpace() {
 	k.releaseReserve()
 	if !k.full.Swap(true) {
 		k.opts.Logger.Error("the volume is full: rejecting writes until space is freed", "directory", k.opts.Dir)
@@ -105,9 +105,9 @@ func (k *keeper) outOfSpace() {
 }
 
 // createBallast preallocates the ballast file and reports whether it succeeded.
-func (k *keeper) placeBallast() bool {
+func (k *fileManager) createBallast() bool {
 	if k.opts.ReserveBytes <= 0 {
-		k.ballast = true
+		k.hasBallast = true
 		return true
 	}
 	name := path.Join(k.opts.Dir, ballastName)
@@ -124,6 +124,6 @@ func (k *keeper) placeBallast() bool {
 		_ = k.opts.FS.Remove(name)
 		return false
 	}
-	k.ballast = true
+	k.hasBallast = true
 	return true
 }

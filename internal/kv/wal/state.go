@@ -9,7 +9,7 @@ type state struct {
 	meta     []byte // the node's state; nil if never written
 	metaSeq  uint32 // sequence of NodePartition
 	// metaStale is set when a newer meta could have been lost.
-	metaStale *Refusal
+	metaStale *Quarantine
 }
 
 // replicaState is the state of one partition.
@@ -23,13 +23,13 @@ type replicaState struct {
 	lastTerm  uint64
 	sequence  uint32 // of the partition's last record
 	// quarantine is set if the replica may have lost data. It persists across restarts until the replica is removed.
-	refused *Refusal
+	quarantine *Quarantine
 }
 
 func newState() *state { return &state{replicas: map[uint32]*replicaState{}} }
 
 // getOrCreate returns a partition's state, creating it if necessary.
-func (s *state) of(partition uint32) *replicaState {
+func (s *state) getOrCreate(partition uint32) *replicaState {
 	r := s.replicas[partition]
 	if r == nil {
 		r = &replicaState{}
@@ -49,7 +49,7 @@ func (s *state) partitions() []uint32 {
 }
 
 // start resets the state for a new replica. It returns false if the tombstone forbids the ID.
-func (r *replicaState) begin(replica uint64, create []byte) bool {
+func (r *replicaState) start(replica uint64, create []byte) bool {
 	if replica < r.tombstone || replica == 0 {
 		return false
 	}
@@ -63,7 +63,7 @@ func (r *replicaState) remove(smallestAllowed uint64) {
 
 // recoveredHardState returns the hard state to restart with. Everything in the snapshot is committed. If the entries or
 // the snapshot have a higher term than the stored hard state, that term is used; the replica cannot have voted in it.
-func (r *replicaState) resume() HardState {
+func (r *replicaState) recoveredHardState() HardState {
 	h, term := r.hard, r.lastTerm
 	if r.snapshot != nil {
 		h.Commit = max(h.Commit, r.snapshot.Index)

@@ -65,7 +65,7 @@ type Write struct {
 	// crash, but not a machine crash.
 	NoSync bool
 	// ForceSync syncs this write immediately even with an Interval, because others will rely on it permanently.
-	Pledge bool
+	ForceSync bool
 	// Done, if not nil, runs on the writer's goroutine once the write is
 	// durable, in the order of Append. It must return quickly and may call
 	// Append.
@@ -73,7 +73,7 @@ type Write struct {
 }
 
 // affectsPartition reports whether the write contains anything but the node's own state.
-func (w *Write) concernsPartition() bool {
+func (w *Write) affectsPartition() bool {
 	return w.Tombstone != 0 || w.Create != nil || w.Snapshot != nil || len(w.Entries) > 0 || w.HardState != nil
 }
 

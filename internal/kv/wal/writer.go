@@ -18,42 +18,42 @@ import (
 type writer struct {
 	*Log
 
-	seg    *segment
-	header *segmentHeader // header of seg
-	seed   uint32         // CRC seed of seg
-	chain  chain          // over seg's records
-	end    int64          // offset of the next batch in seg
-	synced int64          // offset up to which seg is synced
-	next   uint32         // serial of the record at synced
-	serial uint32         // serial of the next record
-	state  *state         // state after the last record
+	seg          *segment
+	header       *segmentHeader // header of seg
+	seed         uint32         // CRC seed of seg
+	chain        crcChain       // over seg's records
+	end          int64          // offset of the next batch in seg
+	synced       int64          // offset up to which seg is synced
+	syncedSerial uint32         // serial of the record at synced
+	serial       uint32         // serial of the next record
+	state        *state         // state after the last record
 
-	buf     []byte     // the encoded batch
-	scratch []byte     // buffer for encoding payloads
-	batch   []queued   // the Writes encoded in buf
-	places  []location // locations of the batch's entries
-	urgent  bool       // a write in the batch needs a sync
-	pledged bool       // a write needs a sync and a sync marker, even with an Interval
+	buf           []byte        // the encoded batch
+	scratch       []byte        // buffer for encoding payloads
+	batch         []queuedWrite // the Writes encoded in buf
+	locations     []location    // locations of the batch's entries
+	syncRequested bool          // a write in the batch needs a sync
+	syncForced    bool          // a write needs a sync and a sync marker, even with an Interval
 	// termUnmarked is set when a term or vote has been written that no sync marker covers yet.
-	termOpen bool
-	durable  afterSync
+	termUnmarked bool
+	afterSync    postSyncWork
 
-	lastSync time.Time
-	lastNote time.Time
-	lastWork time.Time // used only by a manual log
-	noted    bool      // the sync marker covers everything in seg
+	lastSync      time.Time
+	lastMarker    time.Time
+	lastWork      time.Time // used only by a manual log
+	markerCurrent bool      // the sync marker covers everything in seg
 }
 
 // postSyncWork is work that must wait until everything written so far is synced.
-type afterSync struct {
-	edits []settled
-	files []string // obsolete snapshot files
+type postSyncWork struct {
+	updates []durableUpdate
+	files   []string // obsolete snapshot files
 }
 
 // durableUpdate describes a write that dropped entries or installed a snapshot.
-type settled struct {
-	group              *Group
-	edits, life, index uint64
+type durableUpdate struct {
+	group                          *Group
+	truncations, generation, index uint64
 }
 
 // maxBatchBytes is the size at which a batch is flushed even if more writes are queued. Beyond it, the latency of the
@@ -66,12 +66,12 @@ func (w *writer) run() {
 	if err == nil {
 		err = w.finish()
 	}
-	w.ended(err)
+	w.terminate(err)
 }
 
 // terminate marks the writer as stopped and reports a failure to the log's owner.
-func (w *writer) ended(err error) {
-	w.refuseAppends()
+func (w *writer) terminate(err error) {
+	w.rejectAppends()
 	failed := err != nil && !errors.Is(err, ErrClosed)
 	if failed {
 		w.failed.Store(&err)
@@ -84,16 +84,16 @@ func (w *writer) ended(err error) {
 }
 
 func (w *writer) loop() error {
-	timer := time.NewTimer(w.opts.PromiseDelay)
+	timer := time.NewTimer(w.opts.SyncMarkerDelay)
 	defer timer.Stop()
-	var q []queued
+	var q []queuedWrite
 	for {
-		if q = w.take(q); len(q) > 0 {
+		if q = w.takeQueue(q); len(q) > 0 {
 			if err := w.write(q); err != nil {
 				return err
 			}
 			clear(q)
-			timer.Reset(w.pause())
+			timer.Reset(w.idleDelay())
 			continue
 		}
 		select {
@@ -103,11 +103,11 @@ func (w *writer) loop() error {
 			if err := w.idle(); err != nil {
 				return err
 			}
-			if d := w.pause(); d > 0 {
+			if d := w.idleDelay(); d > 0 {
 				timer.Reset(d)
 			}
 		case <-w.quit:
-			if q = w.take(q); len(q) > 0 {
+			if q = w.takeQueue(q); len(q) > 0 {
 				return w.write(q)
 			}
 			return nil
@@ -116,12 +116,12 @@ func (w *writer) loop() error {
 }
 
 // idleDelay returns the time until idle should next be called, or 0 if it has nothing to do before the next write.
-func (w *writer) pause() time.Duration {
+func (w *writer) idleDelay() time.Duration {
 	switch {
 	case w.synced < w.end && w.mode() != Always:
 		return max(time.Duration(w.mode())-w.opts.Clock().Sub(w.lastSync), time.Millisecond)
-	case w.synced < w.end || !w.noted:
-		return w.opts.PromiseDelay
+	case w.synced < w.end || !w.markerCurrent:
+		return w.opts.SyncMarkerDelay
 	}
 	return 0
 }
@@ -131,10 +131,10 @@ func (w *writer) idle() error {
 	if w.synced < w.end {
 		return w.sync()
 	}
-	if w.noted {
+	if w.markerCurrent {
 		return nil
 	}
-	return w.note()
+	return w.syncMarker()
 }
 
 // finish syncs the log and writes a sync marker that covers all of it.
@@ -144,35 +144,35 @@ func (w *writer) finish() error {
 			return err
 		}
 	}
-	if !w.doubtful.Load() { // otherwise the next Open must see that status
+	if !w.tailUnverified.Load() { // otherwise the next Open must see that status
 		w.header.status = statusClosed
 	}
-	if err := w.note(); err != nil {
+	if err := w.syncMarker(); err != nil {
 		return err
 	}
 	// The sync marker now records where the log ends, so erase the end mark. Versions that do not know the mark would
 	// mistake it for a torn write.
 	if _, err := w.seg.file.WriteAt(make([]byte, len(endMark)), w.end); err != nil {
-		return fmt.Errorf("remove the end marker at %s: %w", w.place(w.end), err)
+		return fmt.Errorf("remove the end marker at %s: %w", w.position(w.end), err)
 	}
 	if err := w.seg.file.SyncData(); err != nil {
-		return fmt.Errorf("sync %s: %w", w.place(w.end), err)
+		return fmt.Errorf("sync %s: %w", w.position(w.end), err)
 	}
 	return nil
 }
 
 // write makes queued Writes durable, in as few batches as possible.
-func (w *writer) write(q []queued) error {
+func (w *writer) write(q []queuedWrite) error {
 	for i := range q {
-		size := writeBytes(q[i].Write)
+		size := encodedSize(q[i].Write)
 		switch {
 		case w.end+int64(len(w.buf))+size+int64(len(endMark)) > w.opts.SegmentBytes && w.end+int64(len(w.buf)) > w.header.checkpointEnd:
 			if err := w.flush(); err != nil {
 				return err
 			}
 			if err := w.roll(); err != nil {
-				if errors.Is(err, errNoRoom) {
-					w.putBack(q[i:])
+				if errors.Is(err, errNoSpace) {
+					w.requeue(q[i:])
 				}
 				return err
 			}
@@ -199,28 +199,28 @@ func (w *writer) flush() error {
 		size := len(w.buf)
 		w.buf = append(w.buf, endMark...)
 		if _, err := w.seg.file.WriteAt(w.buf, w.end); err != nil {
-			return fmt.Errorf("write %d bytes at %s: %w", size, w.place(w.end), err)
+			return fmt.Errorf("write %d bytes at %s: %w", size, w.position(w.end), err)
 		}
 		w.end += int64(size)
 		w.seg.end.Store(w.end)
 		w.stats.batches.Add(1)
 		w.stats.bytes.Add(uint64(size))
-		w.noted = false
+		w.markerCurrent = false
 		w.publish()
-		w.keeper.want(w.end)
+		w.fileManager.paceFill(w.end)
 	}
 	if w.wantsSync() {
 		if err := w.sync(); err != nil {
 			return err
 		}
 	}
-	if w.pledged && w.synced == w.end {
+	if w.syncForced && w.synced == w.end {
 		// Write a sync marker before acknowledging the write, so that later corruption of it cannot be mistaken for a
 		// torn write. Such writes are rare enough to afford a second sync.
-		if err := w.note(); err != nil {
+		if err := w.syncMarker(); err != nil {
 			return err
 		}
-		w.termOpen = false
+		w.termUnmarked = false
 	}
 	w.stats.writes.Add(uint64(len(w.batch)))
 	for i := range w.batch {
@@ -229,7 +229,7 @@ func (w *writer) flush() error {
 		}
 	}
 	clear(w.batch)
-	w.batch, w.places, w.urgent, w.pledged = w.batch[:0], w.places[:0], false, false
+	w.batch, w.locations, w.syncRequested, w.syncForced = w.batch[:0], w.locations[:0], false, false
 	if w.buf = w.buf[:0]; cap(w.buf) > 2*maxBatchBytes {
 		w.buf = nil
 	}
@@ -241,20 +241,20 @@ func (w *writer) wantsSync() bool {
 	case w.synced == w.end:
 		return false
 	case mode == Always:
-		return w.urgent
+		return w.syncRequested
 	default:
-		return w.pledged || w.opts.Clock().Sub(w.lastSync) >= time.Duration(mode)
+		return w.syncForced || w.opts.Clock().Sub(w.lastSync) >= time.Duration(mode)
 	}
 }
 
 // publish passes the locations of the batch's entries to their groups, and evicts cached entries until the cache is
 // within its limit.
 func (w *writer) publish() {
-	places := w.places
+	locations := w.locations
 	for i := range w.batch {
 		if q := &w.batch[i]; len(q.Entries) > 0 {
-			q.group.written(q.life, q.Entries, places[:len(q.Entries)])
-			places = places[len(q.Entries):]
+			q.group.setLocations(q.generation, q.Entries, locations[:len(q.Entries)])
+			locations = locations[len(q.Entries):]
 		}
 	}
 	for w.tailBytes.Load() > w.opts.TailBytes {
@@ -271,67 +271,67 @@ func (w *writer) publish() {
 // sync makes everything written durable. A failure is fatal; see the package comment.
 func (w *writer) sync() error {
 	start := w.opts.Clock()
-	if start.Sub(w.lastNote) >= w.opts.PromiseDelay {
-		if err := w.writeNote(start); err != nil {
+	if start.Sub(w.lastMarker) >= w.opts.SyncMarkerDelay {
+		if err := w.writeMarker(start); err != nil {
 			return err
 		}
 	}
 	if err := w.seg.file.SyncData(); err != nil {
-		return fmt.Errorf("sync %s: %w", w.place(w.end), err)
+		return fmt.Errorf("sync %s: %w", w.position(w.end), err)
 	}
 	w.lastSync = w.opts.Clock()
 	w.stats.synced(w.lastSync.Sub(start))
-	w.synced, w.next = w.end, w.serial
-	d := &w.durable
-	if len(d.edits) == 0 && len(d.files) == 0 {
+	w.synced, w.syncedSerial = w.end, w.serial
+	d := &w.afterSync
+	if len(d.updates) == 0 && len(d.files) == 0 {
 		return nil
 	}
-	for _, e := range d.edits {
-		e.group.settled(e.edits, e.life, e.index)
+	for _, e := range d.updates {
+		e.group.markDurable(e.truncations, e.generation, e.index)
 	}
-	w.keeper.collect(d.files)
-	clear(d.edits)
-	d.edits, d.files = d.edits[:0], nil
+	w.fileManager.scheduleCleanup(d.files)
+	clear(d.updates)
+	d.updates, d.files = d.updates[:0], nil
 	return nil
 }
 
 // syncMarker writes and syncs a sync marker, so that even the last batch, which no later record covers, is known to be
 // synced.
-func (w *writer) note() error {
-	if err := w.writeNote(w.opts.Clock()); err != nil {
+func (w *writer) syncMarker() error {
+	if err := w.writeMarker(w.opts.Clock()); err != nil {
 		return err
 	}
 	if err := w.seg.file.SyncData(); err != nil {
 		return fmt.Errorf("sync the continuation marker of segment %d: %w", w.header.segment, err)
 	}
-	w.noted = true
+	w.markerCurrent = true
 	return nil
 }
 
 // writeMarker writes a sync marker without syncing it. At most one marker is unsynced at any time, so the other one is
 // always intact.
-func (w *writer) writeNote(now time.Time) error {
-	w.header.notedOffset, w.header.notedSerial = w.synced, w.next
+func (w *writer) writeMarker(now time.Time) error {
+	w.header.syncedOffset, w.header.syncedSerial = w.synced, w.syncedSerial
 	if w.header.status != statusClosed {
 		w.header.status = w.openStatus()
 	}
-	w.lastNote = now
-	return writeNote(w.seg.file, w.header)
+	w.lastMarker = now
+	return writeMarker(w.seg.file, w.header)
 }
 
 // openStatus returns the header status for the active segment.
 func (w *writer) openStatus() segmentStatus {
-	if w.doubtful.Load() {
-		return statusDoubtful
+	if w.tailUnverified.Load() {
+		return statusUnverified
 	}
 	return statusOpen
 }
 
-func writeNote(f vfs.File, h *segmentHeader) error {
+func writeMarker(f vfs.File, h *segmentHeader) error {
 	h.generation++
-	off := int64(noteOffset1)
+	off := int64(markerOffset1)
 	if h.generation%2 == 0 {
-		off = noteOffset2
+		off = markerOffset2
 	}
 	if _, err := f.WriteAt(h.encode(), off); err != nil {
 		return fmt.Errorf("write the continuation marker of segment %d: %w", h.segment, err)
@@ -346,7 +346,7 @@ func (w *writer) roll() error {
 			return err
 		}
 	}
-	next, err := w.keeper.next(w.quit)
+	next, err := w.fileManager.next(w.quit)
 	// The error is ErrClosed if the log is closed while the volume is full.
 	if err != nil {
 		return err
@@ -356,19 +356,19 @@ func (w *writer) roll() error {
 		segment: old.segment + 1, salt: old.salt, nodeID: old.nodeID,
 		previousEnd: w.end, previousChain: w.chain.sum, firstSerial: w.serial,
 	}
-	old.notedOffset, old.notedSerial, old.status = w.end, w.serial, statusContinued
-	if err := w.begin(next, h); err != nil {
+	old.syncedOffset, old.syncedSerial, old.status = w.end, w.serial, statusContinued
+	if err := w.startSegment(next, h); err != nil {
 		return err
 	}
-	if err := writeNote(oldSegment.file, old); err != nil {
+	if err := writeMarker(oldSegment.file, old); err != nil {
 		return err
 	}
-	w.keeper.seal(oldSegment)
+	w.fileManager.seal(oldSegment)
 	return nil
 }
 
 // startSegment writes a segment's header and checkpoint to a zeroed file, then renames the file to its final name.
-func (w *writer) begin(next *preparedFile, h *segmentHeader) error {
+func (w *writer) startSegment(next *preparedFile, h *segmentHeader) error {
 	w.header, w.seed = h, seed(h.salt, h.segment)
 	w.chain.sum, w.end, w.synced, w.buf = w.seed, recordsStart, recordsStart, w.buf[:0]
 	w.checkpoint()
@@ -395,14 +395,16 @@ func (w *writer) begin(next *preparedFile, h *segmentHeader) error {
 		return fmt.Errorf("rename segment %d: %w", h.segment, err)
 	}
 	w.end = h.checkpointEnd
-	w.synced, w.next = w.end, w.serial
+	w.synced, w.syncedSerial = w.end, w.serial
 	w.buf = w.buf[:0]
-	w.noted = true // checkpointEnd shows that the checkpoint is synced
+	w.markerCurrent = true // checkpointEnd shows that the checkpoint is synced
 	w.seg = &segment{number: h.segment, file: next.file, bytes: max(next.bytes, w.end)}
 	w.segments.add(w.seg)
 	w.newest.Store(uint32(w.seg.number))
-	w.keeper.collect(nil)
+	w.fileManager.scheduleCleanup(nil)
 	return nil
 }
 
-func (w *writer) place(off int64) Place { return Place{Segment: w.header.segment, Offset: off} }
+func (w *writer) position(off int64) Position {
+	return Position{Segment: w.header.segment, Offset: off}
+}

@@ -17,26 +17,26 @@ import (
 
 // recorderShards is the number of recorders that connections share. A single one would be a contended lock, and one per
 // connection would use too much memory.
-const recorders = 8
+const recorderShards = 8
 
 // fillRetryTimeout is how long Fill retries a write.
-const fillPersist = 30 * time.Second
+const fillRetryTimeout = 30 * time.Second
 
 // Fill writes every key once, so that later reads find values. Writes that fail or have an unknown outcome are retried
 // with the same value. Fill gives up if a key cannot be written for 30 seconds.
-func Fill(ctx context.Context, o Options) error { return once(ctx, o, "written") }
+func Fill(ctx context.Context, o Options) error { return writeAllKeys(ctx, o, "written") }
 
 // Clean deletes every key that Fill and Run may have written, retrying as Fill does. It supports only Redis servers.
 func Clean(ctx context.Context, o Options) error {
 	o.erase = true
-	return once(ctx, o, "deleted")
+	return writeAllKeys(ctx, o, "deleted")
 }
 
 // writeAllKeys writes or deletes every key once. done is the verb for error messages.
-func once(ctx context.Context, o Options, done string) error {
+func writeAllKeys(ctx context.Context, o Options, done string) error {
 	o.ReadFraction, o.Rate, o.Distribution = 0, 0, Sequential
 	o.Count, o.Duration, o.Warmup = uint64(o.Keys), 0, 0
-	o.Connections, o.Pipeline, o.persist = min(o.Connections, o.Keys, 16), max(o.Pipeline, 16), fillPersist
+	o.Connections, o.Pipeline, o.retryTimeout = min(o.Connections, o.Keys, 16), max(o.Pipeline, 16), fillRetryTimeout
 	missing := o.Keys
 	for missing > 0 {
 		before := o.Keys - missing
@@ -65,7 +65,7 @@ func Run(ctx context.Context, o Options, progress func(Second)) (*Result, error)
 	if err := o.Check(); err != nil {
 		return nil, err
 	}
-	if err := reach(ctx, &o); err != nil {
+	if err := checkReachable(ctx, &o); err != nil {
 		return nil, err
 	}
 	var z *zipf
@@ -73,7 +73,7 @@ func Run(ctx context.Context, o Options, progress func(Second)) (*Result, error)
 		z = newZipf(uint64(o.Keys), o.Skew)
 	}
 	run := &run{options: o, progress: progress}
-	for range min(recorders, o.Connections) {
+	for range min(recorderShards, o.Connections) {
 		run.recorders = append(run.recorders, newRecorder(o.Warmup))
 	}
 	var left *atomic.Int64
@@ -94,12 +94,12 @@ func Run(ctx context.Context, o Options, progress func(Second)) (*Result, error)
 		}
 	}
 	values, next := randomValues(&o), new(atomic.Uint64)
-	run.began = time.Now()
+	run.start = time.Now()
 	var all sync.WaitGroup
 	for i := range o.Connections {
 		w := &worker{
-			options: &run.options, home: i, address: o.Addresses[i%len(o.Addresses)], routes: routes, keys: newChooser(&o, z, next, i), schedule: newSchedule(&o, i),
-			recorder: run.recorders[i%len(run.recorders)], began: run.began, left: left, values: values,
+			options: &run.options, addressIndex: i, address: o.Addresses[i%len(o.Addresses)], routes: routes, keys: newKeyChooser(&o, z, next, i), schedule: newSchedule(&o, i),
+			recorder: run.recorders[i%len(run.recorders)], start: run.start, remaining: left, values: values,
 		}
 		run.workers = append(run.workers, w)
 		all.Go(func() { w.run(ctx) })
@@ -117,10 +117,10 @@ func Run(ctx context.Context, o Options, progress func(Second)) (*Result, error)
 var ErrUnreachable = errors.New("no server can be reached")
 
 // checkReachable returns ErrUnreachable if no address accepts a connection.
-func reach(ctx context.Context, o *Options) error {
+func checkReachable(ctx context.Context, o *Options) error {
 	var errs []error
 	for _, a := range o.Addresses {
-		conn, err := o.question(ctx, a)
+		conn, err := o.probe(ctx, a)
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -134,7 +134,7 @@ func reach(ctx context.Context, o *Options) error {
 }
 
 // probe connects to a server, with Dial if it is set.
-func (o *Options) question(ctx context.Context, address string) (io.Closer, error) {
+func (o *Options) probe(ctx context.Context, address string) (io.Closer, error) {
 	if o.Dial != nil {
 		return o.Dial(ctx, address)
 	}
@@ -147,8 +147,8 @@ type run struct {
 	progress  func(Second)
 	recorders []*recorder
 	workers   []*worker
-	began     time.Time
-	ended     time.Duration
+	start     time.Time
+	elapsed   time.Duration
 	seconds   []Second
 }
 
@@ -166,8 +166,8 @@ func (r *run) watch(done <-chan struct{}) {
 			over = true
 		case <-ticker.C:
 		}
-		now := time.Since(r.began)
-		r.ended = now
+		now := time.Since(r.start)
+		r.elapsed = now
 		if !over && now <= last+tickSlack {
 			continue // still warming up; any samples count toward the next second
 		}
@@ -206,9 +206,9 @@ func (r *run) result() *Result {
 	for _, rec := range r.recorders {
 		rec.add(t)
 	}
-	elapsed := max((r.ended - r.options.Warmup).Seconds(), 1e-9)
+	elapsed := max((r.elapsed - r.options.Warmup).Seconds(), 1e-9)
 	out := &Result{
-		Options: r.options, Started: r.began.Add(r.options.Warmup).UTC(), Seconds: elapsed, Missing: t.missed, Redirected: t.moved,
+		Options: r.options, Started: r.start.Add(r.options.Warmup).UTC(), Seconds: elapsed, Missing: t.missed, Redirected: t.moved,
 		Errors: t.failed, ErrorSamples: t.sample, Timeline: r.seconds,
 		Reads: kindResult(t.histograms[Read]), Writes: kindResult(t.histograms[Write]),
 	}

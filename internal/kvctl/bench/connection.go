@@ -25,14 +25,14 @@ type Connection interface {
 type Dial func(ctx context.Context, address string) (Connection, error)
 
 // customClient is a worker's state for a non-Redis server.
-type foreign struct {
+type customClient struct {
 	conn     Connection // nil while disconnected
 	commands []Command  // the current batch
 }
 
 // runCustomBatch is runBatch for a non-Redis server.
-func (w *worker) turnForeign(ctx context.Context) bool {
-	f := &w.foreign
+func (w *worker) runCustomBatch(ctx context.Context) bool {
+	f := &w.custom
 	f.commands, w.outcomes = f.commands[:0], w.outcomes[:0]
 	for _, due := range w.due {
 		c := Command{Kind: Write, Key: w.keys.appendKey(nil, w.keys.number())}
@@ -45,7 +45,7 @@ func (w *worker) turnForeign(ctx context.Context) bool {
 		w.outcomes = append(w.outcomes, outcome{kind: c.Kind, due: due})
 	}
 	answered := 0
-	err := w.exchangeForeign(ctx, &answered)
+	err := w.exchangeCustom(ctx, &answered)
 	if err != nil {
 		f.drop()
 		if ctx.Err() != nil {
@@ -59,26 +59,26 @@ func (w *worker) turnForeign(ctx context.Context) bool {
 	return err == nil
 }
 
-func (w *worker) exchangeForeign(ctx context.Context, done *int) error {
-	if w.foreign.conn == nil {
+func (w *worker) exchangeCustom(ctx context.Context, done *int) error {
+	if w.custom.conn == nil {
 		conn, err := w.options.Dial(ctx, w.address)
 		if err != nil {
 			return err
 		}
-		w.foreign.conn = conn
+		w.custom.conn = conn
 	}
 	// Stop waiting for replies when the run ends.
-	conn := w.foreign.conn
+	conn := w.custom.conn
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
 	defer stop()
-	return conn.Exchange(time.Now().Add(w.options.Timeout), w.foreign.commands, func(i int, missing bool) {
+	return conn.Exchange(time.Now().Add(w.options.Timeout), w.custom.commands, func(i int, missing bool) {
 		o := &w.outcomes[i]
-		o.end, o.missing = time.Since(w.began), missing
+		o.end, o.missing = time.Since(w.start), missing
 		*done = i + 1
 	})
 }
 
-func (f *foreign) drop() {
+func (f *customClient) drop() {
 	if f.conn != nil {
 		_ = f.conn.Close() // already unusable
 		f.conn = nil

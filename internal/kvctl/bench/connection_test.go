@@ -13,30 +13,30 @@ import (
 )
 
 // fakeStore is an in-memory non-Redis store.
-type table struct {
+type fakeStore struct {
 	mu     sync.Mutex
 	values map[string]string
 	dialed map[string]int // by address
 	broken map[string]bool
 }
 
-func newTable() *table {
-	return &table{values: map[string]string{}, dialed: map[string]int{}, broken: map[string]bool{}}
+func newFakeStore() *fakeStore {
+	return &fakeStore{values: map[string]string{}, dialed: map[string]int{}, broken: map[string]bool{}}
 }
 
-func (t *table) dial(_ context.Context, address string) (Connection, error) {
+func (t *fakeStore) dial(_ context.Context, address string) (Connection, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.dialed[address]++
-	return &tableConnection{table: t, address: address}, nil
+	return &fakeStoreConn{fakeStore: t, address: address}, nil
 }
 
-type tableConnection struct {
-	*table
+type fakeStoreConn struct {
+	*fakeStore
 	address string
 }
 
-func (c *tableConnection) Exchange(_ time.Time, commands []Command, answered func(int, bool)) error {
+func (c *fakeStoreConn) Exchange(_ time.Time, commands []Command, answered func(int, bool)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.broken[c.address] {
@@ -54,18 +54,18 @@ func (c *tableConnection) Exchange(_ time.Time, commands []Command, answered fun
 	return nil
 }
 
-func (c *tableConnection) Close() error { return nil }
+func (c *fakeStoreConn) Close() error { return nil }
 
-func tableOptions(t *table) Options {
+func fakeStoreOptions(t *fakeStore) Options {
 	return Options{
 		Addresses: []string{"a:1", "b:1"}, Dial: t.dial, Connections: 4, Pipeline: 3, Count: 300, Keys: 100, Prefix: "k", Distribution: Sequential,
 		MinValueBytes: 5, MaxValueBytes: 5, Timeout: time.Minute,
 	}
 }
 
-func TestWhatIsNoRedisIsMeasuredToo(t *testing.T) {
-	store := newTable()
-	o := tableOptions(store)
+func TestRunWithCustomDialer(t *testing.T) {
+	store := newFakeStore()
+	o := fakeStoreOptions(store)
 	require.NoError(t, Fill(t.Context(), o))
 	require.Len(t, store.values, 100)
 	require.Positive(t, store.dialed["a:1"])
@@ -84,10 +84,10 @@ func TestWhatIsNoRedisIsMeasuredToo(t *testing.T) {
 	require.EqualValues(t, 300, r.Missing)
 }
 
-func TestALostConnectionIsMadeAgainToTheNextAddress(t *testing.T) {
-	store := newTable()
+func TestReconnectsToNextAddress(t *testing.T) {
+	store := newFakeStore()
 	store.broken["a:1"] = true
-	o := tableOptions(store)
+	o := fakeStoreOptions(store)
 	o.Connections = 1
 	r, err := Run(t.Context(), o, nil)
 	require.NoError(t, err)
@@ -95,18 +95,18 @@ func TestALostConnectionIsMadeAgainToTheNextAddress(t *testing.T) {
 	require.Equal(t, map[string]uint64{"connection": 3}, r.Errors, "one pipeline to the broken server")
 }
 
-func TestAGapLastsFromAnswerToAnswer(t *testing.T) {
+func TestGapMeasuresTimeBetweenReplies(t *testing.T) {
 	g := gap{from: 10}
-	g.until(12)
-	g.until(19)
-	g.until(18) // from another server, recorded out of order
-	g.until(20)
+	g.observe(12)
+	g.observe(19)
+	g.observe(18) // from another server, recorded out of order
+	g.observe(20)
 	require.Equal(t, gap{from: 20, longest: 7}, g)
 }
 
-func TestAProgramThatServesOrdersAnswersWithTheResult(t *testing.T) {
-	store := newTable()
-	order, err := json.Marshal(Order{Options: tableOptions(store), Fill: true})
+func TestServeWritesResult(t *testing.T) {
+	store := newFakeStore()
+	order, err := json.Marshal(Order{Options: fakeStoreOptions(store), Fill: true})
 	require.NoError(t, err)
 	var out bytes.Buffer
 	require.NoError(t, Serve(t.Context(), bytes.NewReader(order), &out, store.dial))
@@ -118,8 +118,8 @@ func TestAProgramThatServesOrdersAnswersWithTheResult(t *testing.T) {
 	require.Error(t, Serve(t.Context(), bytes.NewReader([]byte("no order")), &out, store.dial))
 }
 
-func TestOnlyRedisHasAClusterMode(t *testing.T) {
-	o := tableOptions(newTable())
+func TestClusterModeRejectsCustomDialer(t *testing.T) {
+	o := fakeStoreOptions(newFakeStore())
 	o.ClusterMode = true
 	_, err := Run(t.Context(), o, nil)
 	require.ErrorContains(t, err, "cluster mode")

@@ -8,26 +8,26 @@ import (
 )
 
 // keyChooser chooses the keys of one connection.
-type chooser struct {
-	random *rand.Rand
-	keys   uint64
-	prefix string
-	next   *atomic.Uint64 // counter for Sequential, shared by all connections
-	zipf   *zipf          // nil for the other distributions
-	way    Distribution
+type keyChooser struct {
+	random       *rand.Rand
+	keys         uint64
+	prefix       string
+	next         *atomic.Uint64 // counter for Sequential, shared by all connections
+	zipf         *zipf          // nil for the other distributions
+	distribution Distribution
 }
 
 // newKeyChooser returns the chooser for connection i. All connections share next and z, which is expensive to build.
-func newChooser(o *Options, z *zipf, next *atomic.Uint64, i int) *chooser {
-	return &chooser{
+func newKeyChooser(o *Options, z *zipf, next *atomic.Uint64, i int) *keyChooser {
+	return &keyChooser{
 		random: rand.New(rand.NewPCG(o.Seed, uint64(i)+1)),
-		keys:   uint64(o.Keys), prefix: o.Prefix, way: o.Distribution, zipf: z, next: next,
+		keys:   uint64(o.Keys), prefix: o.Prefix, distribution: o.Distribution, zipf: z, next: next,
 	}
 }
 
 // number returns the zero-based index of the next key.
-func (c *chooser) number() uint64 {
-	switch c.way {
+func (c *keyChooser) number() uint64 {
+	switch c.distribution {
 	case Sequential:
 		return (c.next.Add(1) - 1) % c.keys
 	case Zipf:
@@ -39,7 +39,7 @@ func (c *chooser) number() uint64 {
 }
 
 // appendKey appends the name of key n. Names are padded to a fixed length, so that all keys cost the same.
-func (c *chooser) appendKey(dst []byte, n uint64) []byte {
+func (c *keyChooser) appendKey(dst []byte, n uint64) []byte {
 	dst = append(dst, c.prefix...)
 	const digits = 12
 	for pad := uint64(math.Pow10(digits - 1)); pad > n && pad > 1; pad /= 10 {

@@ -68,7 +68,7 @@ type Options struct {
 	erase bool
 	// retryTimeout is how long a command is retried after transient errors, such as during an election; 0 disables
 	// retries. A command that still fails ends the run, which must have a Count. The commands must be idempotent.
-	persist time.Duration
+	retryTimeout time.Duration
 }
 
 // maxValueBytes is the largest allowed value size.

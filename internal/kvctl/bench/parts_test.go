@@ -27,7 +27,7 @@ func wellFormed(t *testing.T, svg string) {
 	}
 }
 
-func TestAScheduleOfManyConnectionsIsAsEvenAsThatOfOne(t *testing.T) {
+func TestScheduleIsEvenAcrossConnections(t *testing.T) {
 	o := &Options{Connections: 7, Pipeline: 1 << 20, Rate: 1000}
 	var due []time.Duration
 	for i := range o.Connections {
@@ -40,7 +40,7 @@ func TestAScheduleOfManyConnectionsIsAsEvenAsThatOfOne(t *testing.T) {
 	}
 }
 
-func TestAScheduleForgetsNothingThatBecameDueMeanwhile(t *testing.T) {
+func TestScheduleKeepsOverdueCommands(t *testing.T) {
 	s := newSchedule(&Options{Connections: 1, Pipeline: 10, Rate: 1000}, 0)
 	require.Equal(t, []time.Duration{0}, s.take(0, nil))
 	require.Empty(t, s.take(500*time.Microsecond, nil))
@@ -60,7 +60,7 @@ func TestAScheduleForgetsNothingThatBecameDueMeanwhile(t *testing.T) {
 	require.Equal(t, []time.Duration{7, 7, 7}, newSchedule(&Options{Connections: 1, Pipeline: 3}, 0).take(7, nil), "a closed loop is always due")
 }
 
-func TestRandomArrivalsHaveTheRateThatWasAskedFor(t *testing.T) {
+func TestPoissonArrivalRate(t *testing.T) {
 	o := &Options{Connections: 4, Pipeline: 1 << 20, Rate: 1000, Poisson: true, Seed: 42}
 	var due []time.Duration
 	for i := range o.Connections {
@@ -77,7 +77,7 @@ func TestRandomArrivalsHaveTheRateThatWasAskedFor(t *testing.T) {
 	require.InDelta(t, 1-1/math.E, float64(short)/float64(len(due)), 0.02)
 }
 
-func TestZipfUsesEachRankAsOftenAsItsNameSays(t *testing.T) {
+func TestZipfRankFrequencies(t *testing.T) {
 	const n, draws, theta = 1000, 200_000, 0.9
 	z := newZipf(n, theta)
 	counts := make([]int, n)
@@ -106,7 +106,7 @@ func TestZipfUsesEachRankAsOftenAsItsNameSays(t *testing.T) {
 func TestEveryDistributionStaysWithinTheKeys(t *testing.T) {
 	for _, way := range []Distribution{Uniform, Zipf, Sequential} {
 		o := &Options{Keys: 100, Distribution: way, Prefix: "p:", Connections: 3}
-		c := newChooser(o, newZipf(100, 0.99), new(atomic.Uint64), 0)
+		c := newKeyChooser(o, newZipf(100, 0.99), new(atomic.Uint64), 0)
 		seen := map[string]int{}
 		for range 5000 {
 			seen[string(c.appendKey(nil, c.number()))]++

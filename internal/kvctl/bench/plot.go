@@ -27,12 +27,12 @@ type canvas interface {
 	// line draws a vertical or horizontal line, one unit wide.
 	line(x1, y1, x2, y2 float64, color string)
 	// curve draws a polyline, two units wide.
-	curve(spots []spot, color string)
+	curve(spots []point2D, color string)
 	// text draws text with its baseline at y, aligned to x by anchor.
 	text(x, y float64, size int, anchor anchor, color, text string)
 }
 
-type spot struct{ x, y float64 }
+type point2D struct{ x, y float64 }
 
 // anchor is the horizontal alignment of text, as in SVG's text-anchor.
 type anchor string
@@ -134,9 +134,9 @@ func (r *Result) drawPercentiles(c canvas) {
 		c.text(x, topPanel+panelHeight+18, 12, middle, "#5b6875", fmt.Sprintf("%.*f%%", int(max(n-2, 0)), percent))
 	}
 	for i, k := range r.kinds() {
-		var spots []spot
+		var spots []point2D
 		for _, point := range k.result.Percentiles {
-			spots = append(spots, spot{percentileX(point.Percent, nines), s.y(point.Millis)})
+			spots = append(spots, point2D{percentileX(point.Percent, nines), s.y(point.Millis)})
 		}
 		color := readColor
 		if k.name == "writes" {
@@ -163,13 +163,13 @@ func (r *Result) drawTimeline(c canvas) {
 	}
 	s, rate := latencyScale(bottomPanel, values), scale{top: bottomPanel, high: most * 1.1}
 	step := float64(panelWidth) / float64(len(r.Timeline))
-	var p50, p99 []spot
+	var p50, p99 []point2D
 	for i, second := range r.Timeline {
 		x, y := panelLeft+step*float64(i), rate.y(second.PerSecond)
 		c.rect(x+step*0.05, y, step*0.9, bottomPanel+panelHeight-y, rateColor, 0.35, units.Count(int64(second.PerSecond))+"/s")
 		if second.Latency.P50 > 0 {
-			p50 = append(p50, spot{x + step/2, s.y(second.Latency.P50)})
-			p99 = append(p99, spot{x + step/2, s.y(second.Latency.P99)})
+			p50 = append(p50, point2D{x + step/2, s.y(second.Latency.P50)})
+			p99 = append(p99, point2D{x + step/2, s.y(second.Latency.P99)})
 		}
 	}
 	s.drawAxis(c)

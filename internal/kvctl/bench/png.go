@@ -17,7 +17,7 @@ import (
 )
 
 // pixelsPerUnit is the number of PNG pixels per canvas unit.
-const pixels = 2
+const pixelsPerUnit = 2
 
 // WritePNG plots the result as a PNG image.
 func (r *Result) WritePNG(w io.Writer, title string) error {
@@ -42,7 +42,7 @@ func newRaster() (*raster, error) {
 		return nil, fmt.Errorf("read the font: %w", err)
 	}
 	return &raster{
-		image: image.NewRGBA(image.Rect(0, 0, plotWidth*pixels, plotHeight*pixels)),
+		image: image.NewRGBA(image.Rect(0, 0, plotWidth*pixelsPerUnit, plotHeight*pixelsPerUnit)),
 		font:  f, faces: make(map[int]font.Face),
 	}, nil
 }
@@ -56,7 +56,7 @@ func paint(hex string, opacity float64) *image.Uniform {
 	return image.NewUniform(c)
 }
 
-func pixel(v float64) int { return int(math.Round(v * pixels)) }
+func pixel(v float64) int { return int(math.Round(v * pixelsPerUnit)) }
 
 func (c *raster) rect(x, y, width, height float64, color string, opacity float64, _ string) {
 	area := image.Rect(pixel(x), pixel(y), pixel(x+width), pixel(y+height))
@@ -69,10 +69,10 @@ func (c *raster) line(x1, y1, x2, y2 float64, color string) {
 
 // curve fills a rectangle for each segment and an octagon at each point. All have the same winding order, so that
 // overlaps are filled too.
-func (c *raster) curve(spots []spot, color string) {
-	const half = pixels // half the line width
+func (c *raster) curve(spots []point2D, color string) {
+	const half = pixelsPerUnit // half the line width
 	shape := vector.NewRasterizer(c.image.Rect.Dx(), c.image.Rect.Dy())
-	fill := func(corners ...spot) {
+	fill := func(corners ...point2D) {
 		for i, p := range corners {
 			if i == 0 {
 				shape.MoveTo(float32(p.x), float32(p.y))
@@ -83,23 +83,23 @@ func (c *raster) curve(spots []spot, color string) {
 		shape.ClosePath()
 	}
 	for i, p := range spots {
-		at := spot{p.x * pixels, p.y * pixels}
-		var corners []spot
+		at := point2D{p.x * pixelsPerUnit, p.y * pixelsPerUnit}
+		var corners []point2D
 		for k := range 8 {
 			sin, cos := math.Sincos(float64(k) * math.Pi / 4)
-			corners = append(corners, spot{at.x + half*cos, at.y + half*sin})
+			corners = append(corners, point2D{at.x + half*cos, at.y + half*sin})
 		}
 		fill(corners...)
 		if i == 0 {
 			continue
 		}
-		from := spot{spots[i-1].x * pixels, spots[i-1].y * pixels}
+		from := point2D{spots[i-1].x * pixelsPerUnit, spots[i-1].y * pixelsPerUnit}
 		length := math.Hypot(at.x-from.x, at.y-from.y)
 		if length == 0 {
 			continue
 		}
 		dx, dy := half*(at.x-from.x)/length, half*(at.y-from.y)/length
-		fill(spot{from.x + dy, from.y - dx}, spot{at.x + dy, at.y - dx}, spot{at.x - dy, at.y + dx}, spot{from.x - dy, from.y + dx})
+		fill(point2D{from.x + dy, from.y - dx}, point2D{at.x + dy, at.y - dx}, point2D{at.x - dy, at.y + dx}, point2D{from.x - dy, from.y + dx})
 	}
 	shape.Draw(c.image, c.image.Rect, paint(color, 1), image.Point{})
 }
@@ -118,7 +118,7 @@ func (c *raster) text(x, y float64, size int, anchor anchor, color, text string)
 
 func (c *raster) face(size int) font.Face {
 	if c.faces[size] == nil {
-		face, err := opentype.NewFace(c.font, &opentype.FaceOptions{Size: float64(size), DPI: 72 * pixels, Hinting: font.HintingNone})
+		face, err := opentype.NewFace(c.font, &opentype.FaceOptions{Size: float64(size), DPI: 72 * pixelsPerUnit, Hinting: font.HintingNone})
 		if err != nil {
 			panic(err) // cannot fail for any size
 		}

@@ -15,15 +15,15 @@ import (
 )
 
 // fakeCluster is a minimal Redis Cluster whose servers own 64 equal slot ranges between them.
-type ringOf struct {
+type fakeCluster struct {
 	servers []*server
 	owner   [64]atomic.Int32 // by slot range
 	hidden  bool             // advertise addresses that only Reach can resolve
 	asked   atomic.Int32     // number of slot map requests
 }
 
-func serveCluster(t *testing.T, n int) *ringOf {
-	c := new(ringOf)
+func serveCluster(t *testing.T, n int) *fakeCluster {
+	c := new(fakeCluster)
 	for i := range n {
 		s := serve(t)
 		s.route = func(words []string) string { return c.route(i, words) }
@@ -35,7 +35,7 @@ func serveCluster(t *testing.T, n int) *ringOf {
 	return c
 }
 
-func (c *ringOf) name(i int32) (host, port string) {
+func (c *fakeCluster) name(i int32) (host, port string) {
 	if c.hidden {
 		return fmt.Sprintf("server-%d.invalid", i), "6380"
 	}
@@ -43,7 +43,7 @@ func (c *ringOf) name(i int32) (host, port string) {
 	return host, port
 }
 
-func (c *ringOf) route(self int, words []string) string {
+func (c *fakeCluster) route(self int, words []string) string {
 	if words[0] == "CLUSTER" {
 		c.asked.Add(1)
 		var b strings.Builder
@@ -64,13 +64,13 @@ func (c *ringOf) route(self int, words []string) string {
 }
 
 // options returns options with only the first server as a seed.
-func (c *ringOf) options() Options {
+func (c *fakeCluster) options() Options {
 	o := options(c.servers[0])
 	o.ClusterMode, o.Pipeline = true, 16
 	return o
 }
 
-func TestACommandGoesToTheServerOfItsKey(t *testing.T) {
+func TestClusterModeRoutesByKey(t *testing.T) {
 	for _, hidden := range []bool{false, true} {
 		c := serveCluster(t, 3)
 		c.hidden = hidden
@@ -97,7 +97,7 @@ func TestACommandGoesToTheServerOfItsKey(t *testing.T) {
 	}
 }
 
-func TestACommandIsSentOnToWhereItsSlotHasMoved(t *testing.T) {
+func TestClusterModeFollowsMoved(t *testing.T) {
 	c := serveCluster(t, 3)
 	o := c.options()
 	c.servers[1].before = func(n int) string {
@@ -119,7 +119,7 @@ func TestACommandIsSentOnToWhereItsSlotHasMoved(t *testing.T) {
 	require.EqualValues(t, 1, c.asked.Load(), "MOVED says enough")
 }
 
-func TestAfterABrokenConnectionTheClusterIsAskedAgain(t *testing.T) {
+func TestClusterModeRefreshesSlotsAfterDisconnect(t *testing.T) {
 	c := serveCluster(t, 3)
 	o := c.options()
 	var down atomic.Bool
@@ -143,7 +143,7 @@ func TestAfterABrokenConnectionTheClusterIsAskedAgain(t *testing.T) {
 	require.Greater(t, c.asked.Load(), int32(1))
 }
 
-func TestACommandThatIsSentInCirclesFails(t *testing.T) {
+func TestRedirectLoopFails(t *testing.T) {
 	c := serveCluster(t, 2)
 	o := c.options()
 	o.Count = 50
@@ -160,7 +160,7 @@ func TestACommandThatIsSentInCirclesFails(t *testing.T) {
 	require.EqualValues(t, o.Count*respcluster.MaxRedirects, r.Redirected)
 }
 
-func TestWhatIsNoClusterIsAClearError(t *testing.T) {
+func TestClusterModeRejectsStandaloneServer(t *testing.T) {
 	s := serve(t)
 	o := options(s)
 	o.ClusterMode = true

@@ -7,15 +7,15 @@ import (
 
 // schedule determines when the commands of one connection are due. Times are relative to the start of the run.
 type schedule struct {
-	gap     time.Duration // interval between commands; 0 in a closed loop
-	next    time.Duration
-	random  *rand.Rand // nil for even gaps
-	perTurn int        // maximum commands per batch
+	gap      time.Duration // interval between commands; 0 in a closed loop
+	next     time.Duration
+	random   *rand.Rand // nil for even gaps
+	maxBatch int        // maximum commands per batch
 }
 
 // newSchedule returns the schedule of connection i.
 func newSchedule(o *Options, i int) *schedule {
-	s := &schedule{perTurn: o.Pipeline}
+	s := &schedule{maxBatch: o.Pipeline}
 	if o.Rate == 0 {
 		return s
 	}
@@ -35,13 +35,13 @@ func (s *schedule) exponential() time.Duration {
 }
 
 // isOpenLoop reports whether commands follow a fixed rate.
-func (s *schedule) open() bool { return s.gap > 0 }
+func (s *schedule) isOpenLoop() bool { return s.gap > 0 }
 
 // take appends the due times of the commands to send now, up to one pipeline. A closed loop always gets a full
 // pipeline, due now.
 func (s *schedule) take(now time.Duration, due []time.Duration) []time.Duration {
-	for len(due) < s.perTurn {
-		if !s.open() {
+	for len(due) < s.maxBatch {
+		if !s.isOpenLoop() {
 			due = append(due, now)
 			continue
 		}

@@ -177,7 +177,7 @@ func TestFillWritesEveryKey(t *testing.T) {
 	require.Empty(t, s.values)
 }
 
-func TestFillGoesOnThroughAnElectionAndALostConnection(t *testing.T) {
+func TestFillRetriesTransientErrors(t *testing.T) {
 	s := serve(t)
 	s.before = func(n int) string {
 		switch {
@@ -200,7 +200,7 @@ func TestFillGoesOnThroughAnElectionAndALostConnection(t *testing.T) {
 	require.ErrorContains(t, Fill(t.Context(), o), "keys could not be written: OOM no room")
 }
 
-func TestFillGivesUpOnAServerThatStaysAway(t *testing.T) {
+func TestFillTimesOutWhenServerStaysDown(t *testing.T) {
 	s := serve(t)
 	s.before = func(n int) string {
 		if n > 100 {
@@ -209,7 +209,7 @@ func TestFillGivesUpOnAServerThatStaysAway(t *testing.T) {
 		return ""
 	}
 	o := options(s)
-	o.ReadFraction, o.Distribution, o.Pipeline, o.Count, o.persist = 0, Sequential, 16, 1_000_000, 50*time.Millisecond
+	o.ReadFraction, o.Distribution, o.Pipeline, o.Count, o.retryTimeout = 0, Sequential, 16, 1_000_000, 50*time.Millisecond
 	r, err := Run(t.Context(), o, nil)
 	require.NoError(t, err)
 	require.NotZero(t, r.Failed)
@@ -226,7 +226,7 @@ func stall(s *server, length time.Duration) {
 	}
 }
 
-func TestAnOpenLoopCountsTheWaitOfThoseWhoCouldNotBeServed(t *testing.T) {
+func TestOpenLoopCountsQueueingDelay(t *testing.T) {
 	const length = 500 * time.Millisecond
 	late := func(r *Result) (n uint64) {
 		for _, k := range []*KindResult{&r.Reads, &r.Writes} {
@@ -260,7 +260,7 @@ func TestAnOpenLoopCountsTheWaitOfThoseWhoCouldNotBeServed(t *testing.T) {
 	require.GreaterOrEqual(t, max(r.Reads.Latency.Max, r.Writes.Latency.Max), 490.0)
 }
 
-func TestFailedCommandsAreCountedApart(t *testing.T) {
+func TestFailedCommandsAreCountedSeparately(t *testing.T) {
 	s := serve(t)
 	s.before = func(n int) string {
 		switch {
@@ -279,7 +279,7 @@ func TestFailedCommandsAreCountedApart(t *testing.T) {
 	require.Equal(t, "CLUSTERDOWN no leader", r.ErrorSamples["CLUSTERDOWN"])
 }
 
-func TestWhatWarmsUpDoesNotCount(t *testing.T) {
+func TestWarmupIsExcluded(t *testing.T) {
 	s := serve(t)
 	o := options(s)
 	o.Warmup = 400 * time.Millisecond
@@ -294,7 +294,7 @@ func TestWhatWarmsUpDoesNotCount(t *testing.T) {
 	require.Equal(t, o.Count, r.Operations, "nor in a closed loop")
 }
 
-func TestWhereNothingListensIsAClearError(t *testing.T) {
+func TestUnreachableServerIsAnError(t *testing.T) {
 	s := serve(t)
 	o := options(s)
 	s.listener.Close()
@@ -316,7 +316,7 @@ func TestWhereNothingListensIsAClearError(t *testing.T) {
 	}
 }
 
-func TestTheReportsSayWhatWasFound(t *testing.T) {
+func TestReportsContainResults(t *testing.T) {
 	s := serve(t)
 	o := options(s)
 	s.before = func(n int) string {
@@ -339,6 +339,6 @@ func TestTheReportsSayWhatWasFound(t *testing.T) {
 		require.NoError(t, r.WritePNG(&picture, "µ"))
 		decoded, err := png.Decode(&picture)
 		require.NoError(t, err)
-		require.Equal(t, image.Rect(0, 0, plotWidth*pixels, plotHeight*pixels), decoded.Bounds())
+		require.Equal(t, image.Rect(0, 0, plotWidth*pixelsPerUnit, plotHeight*pixelsPerUnit), decoded.Bounds())
 	}
 }

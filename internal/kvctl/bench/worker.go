@@ -17,21 +17,21 @@ import (
 // worker is one connection or, in cluster mode, one client with a connection to each
 // server. It is used by one goroutine.
 type worker struct {
-	options  *Options
-	home     int                 // index into Addresses, modulo its length
-	address  string              // the current server, unless in cluster mode
-	routes   *respcluster.Routes // nil outside of cluster mode
-	keys     *chooser
-	schedule *schedule
-	recorder *recorder
-	began    time.Time
-	left     *atomic.Int64 // commands left to send, shared by all workers; nil if unlimited
-	values   []byte        // random bytes to take values from
+	options      *Options
+	addressIndex int                 // index into Addresses, modulo its length
+	address      string              // the current server, unless in cluster mode
+	routes       *respcluster.Routes // nil outside of cluster mode
+	keys         *keyChooser
+	schedule     *schedule
+	recorder     *recorder
+	start        time.Time
+	remaining    *atomic.Int64 // commands left to send, shared by all workers; nil if unlimited
+	values       []byte        // random bytes to take values from
 
-	links   map[string]*link // by server
-	foreign foreign          // replaces links for non-Redis servers
-	lost    int              // consecutive batches with a connection failure
-	gap     gap
+	links    map[string]*link // by server
+	custom   customClient     // replaces links for non-Redis servers
+	failures int              // consecutive batches with a connection failure
+	gap      gap
 
 	// State of the current batch.
 
@@ -46,24 +46,24 @@ type worker struct {
 type gap struct{ from, longest time.Duration }
 
 // observe records a reply or the end of the run.
-func (g *gap) until(at time.Duration) {
+func (g *gap) observe(at time.Duration) {
 	g.longest = max(g.longest, at-g.from)
 	g.from = max(g.from, at)
 }
 
 // redialDelay is the delay after a connection to every address has failed.
-const redial = 50 * time.Millisecond
+const redialDelay = 50 * time.Millisecond
 
 // run sends commands until ctx ends or none are left.
 func (w *worker) run(ctx context.Context) {
 	w.links = make(map[string]*link)
-	defer w.drop()
+	defer w.close()
 	w.gap.from = w.options.Warmup
-	defer func() { w.gap.until(time.Since(w.began)) }()
+	defer func() { w.gap.observe(time.Since(w.start)) }()
 	for ctx.Err() == nil {
-		now := time.Since(w.began)
+		now := time.Since(w.start)
 		if w.due = w.schedule.take(now, w.due[:0]); len(w.due) == 0 {
-			if !pause(ctx, w.schedule.next-now) {
+			if !sleep(ctx, w.schedule.next-now) {
 				return
 			}
 			continue
@@ -71,12 +71,12 @@ func (w *worker) run(ctx context.Context) {
 		if w.due = w.claim(w.due); len(w.due) == 0 {
 			return
 		}
-		if w.turn(ctx) {
-			w.lost = 0
+		if w.runBatch(ctx) {
+			w.failures = 0
 			continue
 		}
 		w.nextAddress()
-		if w.lost++; w.lost%len(w.options.Addresses) == 0 && !pause(ctx, redial) {
+		if w.failures++; w.failures%len(w.options.Addresses) == 0 && !sleep(ctx, redialDelay) {
 			return
 		}
 	}
@@ -84,23 +84,23 @@ func (w *worker) run(ctx context.Context) {
 
 // nextAddress switches to the next server.
 func (w *worker) nextAddress() {
-	w.home++
-	w.address = w.options.Addresses[w.home%len(w.options.Addresses)]
+	w.addressIndex++
+	w.address = w.options.Addresses[w.addressIndex%len(w.options.Addresses)]
 }
 
 // claim returns the commands that fit in the remaining count. Warm-up commands are not counted.
 func (w *worker) claim(due []time.Duration) []time.Duration {
-	if w.left == nil {
+	if w.remaining == nil {
 		return due
 	}
 	warm, _ := slices.BinarySearch(due, w.options.Warmup)
 	n := len(due) - warm
-	after := w.left.Add(-int64(n))
+	after := w.remaining.Add(-int64(n))
 	return due[:warm+max(min(n, n+int(after)), 0)]
 }
 
 // sleep waits for d and returns false if ctx is done first.
-func pause(ctx context.Context, d time.Duration) bool {
+func sleep(ctx context.Context, d time.Duration) bool {
 	if d <= 0 {
 		return ctx.Err() == nil
 	}
@@ -115,45 +115,45 @@ func pause(ctx context.Context, d time.Duration) bool {
 }
 
 // runBatch sends the commands that are due and records the replies. It returns false if a connection failed.
-func (w *worker) turn(ctx context.Context) bool {
+func (w *worker) runBatch(ctx context.Context) bool {
 	if w.options.Dial != nil {
-		return w.turnForeign(ctx)
+		return w.runCustomBatch(ctx)
 	}
 	w.compose()
-	whole := w.send(ctx)
-	for began := time.Now(); time.Since(began) < w.options.persist && w.again() && pause(ctx, redial); {
-		if !whole {
+	healthy := w.send(ctx)
+	for start := time.Now(); time.Since(start) < w.options.retryTimeout && w.markForRetry() && sleep(ctx, redialDelay); {
+		if !healthy {
 			w.nextAddress()
 		}
-		whole = w.send(ctx)
+		healthy = w.send(ctx)
 	}
-	if ctx.Err() != nil && !whole {
+	if ctx.Err() != nil && !healthy {
 		return true // the run is over; unanswered commands do not count
 	}
-	if w.options.persist > 0 && slices.ContainsFunc(w.outcomes, func(o outcome) bool { return o.err != nil }) {
-		w.left.Store(0) // end the run, or every remaining key would time out in turn
+	if w.options.retryTimeout > 0 && slices.ContainsFunc(w.outcomes, func(o outcome) bool { return o.err != nil }) {
+		w.remaining.Store(0) // end the run, or every remaining key would time out in turn
 	}
 	w.record()
-	return whole
+	return healthy
 }
 
 // send sends the pending commands to their servers and follows redirects. It returns false if a connection failed.
 func (w *worker) send(ctx context.Context) bool {
-	whole := true
-	for (whole || ctx.Err() == nil) && w.dispatch() {
-		whole = w.exchange(ctx) && whole
+	healthy := true
+	for (healthy || ctx.Err() == nil) && w.dispatch() {
+		healthy = w.exchange(ctx) && healthy
 	}
-	if !whole && w.routes != nil {
-		w.routes.Broken(ctx)
+	if !healthy && w.routes != nil {
+		w.routes.Refresh(ctx)
 	}
-	return whole
+	return healthy
 }
 
 // markForRetry makes commands that failed with a transient error pending again, and reports whether there were any.
-func (w *worker) again() bool {
+func (w *worker) markForRetry() bool {
 	found := false
 	for i := range w.outcomes {
-		if o := &w.outcomes[i]; passes(o.err) {
+		if o := &w.outcomes[i]; isTransient(o.err) {
 			o.err, o.moved, o.server, found = nil, 0, w.serverOf(o.slot), true
 		}
 	}
@@ -162,7 +162,7 @@ func (w *worker) again() bool {
 
 // isTransient reports whether err is a connection error or results from an election. The command may or may not have
 // been executed.
-func passes(err error) bool {
+func isTransient(err error) bool {
 	answer, answered := err.(respclient.ServerError) //nolint:errorlint // as the reply gave it, never wrapped
 	return err != nil && !answered || slices.Contains([]string{"CLUSTERDOWN", "LOADING", "UNKNOWNRESULT"}, answer.Prefix())
 }
@@ -179,7 +179,7 @@ func (w *worker) serverOf(slot int) string {
 func (w *worker) record() {
 	for i := range w.outcomes {
 		if o := &w.outcomes[i]; o.err == nil {
-			w.gap.until(o.end)
+			w.gap.observe(o.end)
 		}
 	}
 	w.recorder.record(w.outcomes)
@@ -256,13 +256,13 @@ func (w *worker) dispatch() bool {
 // connection failed.
 func (w *worker) exchange(ctx context.Context) bool {
 	if len(w.busy) == 1 {
-		return w.talk(ctx, w.busy[0])
+		return w.exchangeLink(ctx, w.busy[0])
 	}
 	var all sync.WaitGroup
 	var broken atomic.Bool
 	for _, l := range w.busy {
 		all.Go(func() {
-			if !w.talk(ctx, l) {
+			if !w.exchangeLink(ctx, l) {
 				broken.Store(true)
 			}
 		})
@@ -273,10 +273,10 @@ func (w *worker) exchange(ctx context.Context) bool {
 
 // exchangeLink is exchange for one link. It touches only that link and the outcomes of its commands, so links can run
 // concurrently.
-func (w *worker) talk(ctx context.Context, l *link) bool {
+func (w *worker) exchangeLink(ctx context.Context, l *link) bool {
 	answered := 0
 	err := l.exchange(ctx, w.options.Timeout, func() {
-		w.take(&w.outcomes[l.sent[answered]], l)
+		w.handleReply(&w.outcomes[l.sent[answered]], l)
 		answered++
 	})
 	for _, i := range l.sent[answered:] {
@@ -287,7 +287,7 @@ func (w *worker) talk(ctx context.Context, l *link) bool {
 }
 
 // handleReply processes the reply that l has read, which either completes or redirects the command.
-func (w *worker) take(o *outcome, l *link) {
+func (w *worker) handleReply(o *outcome, l *link) {
 	if w.routes != nil && o.moved < respcluster.MaxRedirects {
 		if to, moved := w.routes.Moved(&l.Reply, l.Server); moved {
 			o.server = to
@@ -295,7 +295,7 @@ func (w *worker) take(o *outcome, l *link) {
 			return
 		}
 	}
-	o.end, o.err, o.missing, o.server = time.Since(w.began), l.Reply.Err(), l.Reply.Null, ""
+	o.end, o.err, o.missing, o.server = time.Since(w.start), l.Reply.Err(), l.Reply.Null, ""
 }
 
 // value returns random bytes of a random length.
@@ -316,9 +316,9 @@ func randomValues(o *Options) []byte {
 	return values
 }
 
-func (w *worker) drop() {
+func (w *worker) close() {
 	for _, l := range w.links {
 		l.Close()
 	}
-	w.foreign.drop()
+	w.custom.drop()
 }

@@ -25,7 +25,7 @@ func (r *Record) continueStream(more *Record) error {
 			i = slices.IndexFunc(r.State.Groups, func(g rpc.GroupJSON) bool { return bytes.Equal(bytesOf(g.Name, g.NameBase64), name) })
 		}
 		if i < 0 {
-			return more.Fail(fmt.Errorf("the stream's first line has no group %q", name))
+			return more.WrapError(fmt.Errorf("the stream's first line has no group %q", name))
 		}
 		r.State.Groups[i].Pending = append(r.State.Groups[i].Pending, page.Pending...)
 	}
@@ -37,13 +37,13 @@ func (r *Record) Entry() (*rdb.Entry, error) {
 	if r.Type == Library {
 		e := rdb.LibraryEntry(r.Value)
 		if string(e.Key) != r.Name.Key {
-			return nil, r.Fail(errors.New(`"code" must begin with #!lua name= and the name of the library`))
+			return nil, r.WrapError(errors.New(`"code" must begin with #!lua name= and the name of the library`))
 		}
 		return e, nil
 	}
 	s := keyspace.OpenStream(store.New(0), nil, store.Item{})
 	if err := r.fill(&s); err != nil {
-		return nil, r.Fail(err)
+		return nil, r.WrapError(err)
 	}
 	payload, entries := rdb.BeginStream(rdb.Begin(nil, store.Stream, 0), s.Len())
 	s.Each(keyspace.ID{}, func(e *keyspace.StreamEntry) bool {
@@ -54,20 +54,20 @@ func (r *Record) Entry() (*rdb.Entry, error) {
 	if !r.Expires.IsZero() {
 		e.ExpireAt = r.Expires.UnixMilli()
 	}
-	e.TakePayload(rdb.End(entries.End(payload, &s), 0))
+	e.SetPayload(rdb.End(entries.End(payload, &s), 0))
 	return e, nil
 }
 
 func (r *Record) fill(s *keyspace.Stream) error {
 	given := cmp.Or(r.State, new(rpc.StreamJSON))
-	last, lastErr := idOf("lastId", cmp.Or(given.LastID, "0-0"))
-	deleted, deletedErr := idOf("maxDeletedId", cmp.Or(given.MaxDeletedID, "0-0"))
+	last, lastErr := parseID("lastId", cmp.Or(given.LastID, "0-0"))
+	deleted, deletedErr := parseID("maxDeletedId", cmp.Or(given.MaxDeletedID, "0-0"))
 	if err := cmp.Or(lastErr, deletedErr); err != nil {
 		return err
 	}
 	state, previous := keyspace.StreamState{Last: last, Deleted: deleted, Added: given.EntriesAdded}, keyspace.ID{}
 	for i, e := range r.Elements {
-		id, err := idOf("name", string(bytesOf(e.Name, e.NameBase64)))
+		id, err := parseID("name", string(bytesOf(e.Name, e.NameBase64)))
 		if err == nil && id.Compare(previous) <= 0 {
 			err = fmt.Errorf("ID %s is not greater than %s", id.Append(nil), previous.Append(nil))
 		}
@@ -94,7 +94,7 @@ func (r *Record) fill(s *keyspace.Stream) error {
 }
 
 func addGroup(s *keyspace.Stream, given *rpc.GroupJSON) error {
-	last, err := idOf("lastDeliveredId", given.LastDeliveredID)
+	last, err := parseID("lastDeliveredId", given.LastDeliveredID)
 	if err := cmp.Or(exactlyOne("name", given.Name, given.NameBase64), err); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func addGroup(s *keyspace.Stream, given *rpc.GroupJSON) error {
 		consumer(bytesOf(c.Name, c.NameBase64), c.Seen.UnixMilli())
 	}
 	for _, p := range given.Pending {
-		id, err := idOf("id", p.ID)
+		id, err := parseID("id", p.ID)
 		if _, exists := s.Pending(&g, id); exists && err == nil {
 			err = errors.New("it is listed twice")
 		}
@@ -135,7 +135,7 @@ func addGroup(s *keyspace.Stream, given *rpc.GroupJSON) error {
 	return nil
 }
 
-func idOf(field, text string) (keyspace.ID, error) {
+func parseID(field, text string) (keyspace.ID, error) {
 	id, ok := keyspace.ParseID([]byte(text))
 	if !ok {
 		return id, fmt.Errorf("%q is %q: use an ID such as 1-0", field, text)

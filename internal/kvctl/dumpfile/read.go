@@ -113,27 +113,27 @@ const partElements = 5000
 
 // joiner combines lines with those that continue them.
 type joiner struct {
-	emit func(*Record) error
-	held *Record // a stream, or a first line without elements
+	emit    func(*Record) error
+	pending *Record // a stream, or a first line without elements
 }
 
 func (j *joiner) add(r *Record) error {
-	if h := j.held; h != nil && r.Continued && r.Name == h.Name && r.Type == h.Type {
+	if h := j.pending; h != nil && r.Continued && r.Name == h.Name && r.Type == h.Type {
 		if r.Type == Stream {
 			return h.continueStream(r)
 		}
-		j.held, r.Continued = nil, false
+		j.pending, r.Continued = nil, false
 	}
 	if err := j.flush(); err != nil {
 		return err
 	}
 	switch {
 	case r.Type == Stream && r.Continued:
-		return r.Fail(errors.New("it continues a stream, but does not follow that stream's first line"))
+		return r.WrapError(errors.New("it continues a stream, but does not follow that stream's first line"))
 	case r.Type == "" || r.Type == Library:
 		return j.emit(r)
 	case r.Type == Stream || len(r.Elements) == 0 && !r.Continued:
-		j.held = r
+		j.pending = r
 		return nil
 	}
 	for rest, continued := r.Elements, r.Continued; len(rest) > 0; continued = true {
@@ -147,8 +147,8 @@ func (j *joiner) add(r *Record) error {
 }
 
 func (j *joiner) flush() error {
-	r := j.held
-	switch j.held = nil; {
+	r := j.pending
+	switch j.pending = nil; {
 	case r == nil:
 		return nil
 	case r.Type == Stream:
@@ -156,5 +156,5 @@ func (j *joiner) flush() error {
 	case r.versioned: // dumped by a node just as the hash's last fields expired
 		return nil
 	}
-	return r.Fail(errors.New(`"elements" is missing or empty`))
+	return r.WrapError(errors.New(`"elements" is missing or empty`))
 }

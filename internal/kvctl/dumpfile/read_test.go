@@ -38,7 +38,7 @@ func TestEditedFilesAreRead(t *testing.T) {
 	}
 }
 
-func TestBadFilesAreRefused(t *testing.T) {
+func TestMalformedFilesAreRejected(t *testing.T) {
 	const a = `{"key":"a","value":"1"}` + "\n"
 	for _, c := range [][2]string{
 		{"", "the file is empty"},

@@ -60,8 +60,10 @@ type Record struct {
 	versioned bool
 }
 
-// Fail adds the record's line and name to an error.
-func (r *Record) Fail(err error) error { return fmt.Errorf("line %d, %s: %w", r.Line, r.Name, err) }
+// WrapError adds the record's line and name to an error.
+func (r *Record) WrapError(err error) error {
+	return fmt.Errorf("line %d, %s: %w", r.Line, r.Name, err)
+}
 
 // Expired reports whether the key has expired.
 func (r *Record) Expired(now time.Time) bool { return !r.Expires.IsZero() && !r.Expires.After(now) }
@@ -95,7 +97,7 @@ func parse(number int, text []byte) (*Record, error) {
 	if l.Library != "" {
 		r.Name, r.Type = Name{IsLibrary: true, Key: l.Library}, Library
 		if err := exactlyOne("code", l.Code, l.CodeBase64); err != nil {
-			return nil, r.Fail(err)
+			return nil, r.WrapError(err)
 		}
 		r.Value = bytesOf(l.Code, l.CodeBase64)
 		return r, nil
@@ -113,7 +115,7 @@ func parse(number int, text []byte) (*Record, error) {
 	}
 	r.Name, r.Value = Name{DB: l.DB, Key: string(bytesOf(l.Key, l.KeyBase64))}, bytesOf(l.Value, l.ValueBase64)
 	if err := cmp.Or(l.check(r), r.readElements(l.Elements)); err != nil {
-		return nil, r.Fail(err)
+		return nil, r.WrapError(err)
 	}
 	return r, nil
 }
@@ -126,7 +128,7 @@ func (l *line) check(r *Record) (err error) {
 		return fmt.Errorf("type is %q: use hash, list, set, sorted_set or stream", l.Type)
 	case l.DB < 0 || l.DB >= ring.Databases:
 		return fmt.Errorf(`"db" is %d: use 0 to %d`, l.DB, ring.Databases-1)
-	case len(r.Name.Key) > rpc.MaxKeyBytes || ring.IsMarked([]byte(r.Name.Key)):
+	case len(r.Name.Key) > rpc.MaxKeyBytes || ring.HasDatabasePrefix([]byte(r.Name.Key)):
 		return fmt.Errorf("the key is reserved or longer than %d bytes: copy it with export and import", rpc.MaxKeyBytes)
 	case len(r.Value) > rpc.MaxValueBytes:
 		return fmt.Errorf("the value is larger than %d bytes", rpc.MaxValueBytes)
@@ -138,11 +140,11 @@ func (l *line) check(r *Record) (err error) {
 		err = exactlyOne("value", l.Value, l.ValueBase64)
 	}
 	var timeErr error
-	r.Expires, timeErr = expiryOf(l.Expires)
+	r.Expires, timeErr = parseExpiry(l.Expires)
 	return cmp.Or(exactlyOne("key", l.Key, l.KeyBase64), err, timeErr)
 }
 
-func expiryOf(text string) (time.Time, error) {
+func parseExpiry(text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
@@ -204,7 +206,7 @@ func checkElement(kind string, e *rpc.ElementJSON) error {
 			return fmt.Errorf("field %d: %w", i+1, err)
 		}
 	}
-	_, err := expiryOf(e.Expires)
+	_, err := parseExpiry(e.Expires)
 	return err
 }
 

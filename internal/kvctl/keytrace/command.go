@@ -19,7 +19,7 @@ var ErrUnknown = errors.New("the outcome is unknown: the write may or may not ha
 var ErrNoNode = errors.New("no node accepted the command")
 
 // replicationTimeout is how long an acknowledged write waits for the remaining replicas, only to report on them.
-const copiesWait = 5 * time.Second
+const replicationTimeout = 5 * time.Second
 
 // Get reads the key from the first node in ring order that responds. found is false if the key does not exist.
 func (tr *Trace) Get(ctx context.Context) (value []byte, found bool, err error) {
@@ -69,7 +69,7 @@ func (tr *Trace) Del(ctx context.Context) (found bool, err error) {
 
 // await polls the replicas until done holds for all that respond, or until replicationTimeout.
 func (tr *Trace) await(ctx context.Context, done func(*cluster.KeyStatus) bool) {
-	deadline := time.Now().Add(copiesWait)
+	deadline := time.Now().Add(replicationTimeout)
 	for pause := 2 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		tr.inspect(ctx)
 		all := true

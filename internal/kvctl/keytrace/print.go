@@ -40,7 +40,7 @@ func (tr *Trace) PrintFallback(w io.Writer) {
 func (tr *Trace) PrintPut(w io.Writer, value string) {
 	written := tr.version()
 	for _, c := range tr.Copies {
-		fmt.Fprintf(w, "[%s] PUT %s = %s -> %s\n", c.Node, tr.Key, value, c.after(func(s *cluster.KeyStatus) string {
+		fmt.Fprintf(w, "[%s] PUT %s = %s -> %s\n", c.Node, tr.Key, value, c.describe(func(s *cluster.KeyStatus) string {
 			switch {
 			case s.Found && s.Version >= written:
 				return fmt.Sprintf("ok, version %d", s.Version)
@@ -56,7 +56,7 @@ func (tr *Trace) PrintPut(w io.Writer, value string) {
 // PrintDel prints the state of each replica after a deletion.
 func (tr *Trace) PrintDel(w io.Writer) {
 	for _, c := range tr.Copies {
-		fmt.Fprintf(w, "[%s] DEL %s -> %s\n", c.Node, tr.Key, c.after(func(s *cluster.KeyStatus) string {
+		fmt.Fprintf(w, "[%s] DEL %s -> %s\n", c.Node, tr.Key, c.describe(func(s *cluster.KeyStatus) string {
 			if s.Found {
 				return fmt.Sprintf("lagging, still at version %d", s.Version)
 			}
@@ -80,7 +80,7 @@ func (tr *Trace) version() (v uint64) {
 }
 
 // describe returns the replica's state, formatted by say if it is running, followed by its role.
-func (c *Copy) after(say func(*cluster.KeyStatus) string) string {
+func (c *Replica) describe(say func(*cluster.KeyStatus) string) string {
 	switch {
 	case c.Status == nil:
 		return "down, will catch up when it returns: " + c.Problem

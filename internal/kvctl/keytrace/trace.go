@@ -24,7 +24,7 @@ type Trace struct {
 	Partition uint32 `json:"partition"`
 	Leader    string `json:"leader,omitempty"` // the partition leader's node; empty if unknown
 	// Copies are in the ring's order of preference.
-	Copies []Copy `json:"copies"`
+	Copies []Replica `json:"copies"`
 	// Down lists the nodes that were tried first and did not respond.
 	Down []Down `json:"down,omitempty"`
 	// Asked is the node that accepted the command.
@@ -45,7 +45,7 @@ type Down struct {
 }
 
 // Replica is the state of the key on one node.
-type Copy struct {
+type Replica struct {
 	Node string `json:"node"`
 	// Status is the node's report on the key. If it is nil, Problem gives the reason.
 	Status  *cluster.KeyStatus `json:"status,omitempty"`
@@ -71,7 +71,7 @@ func Locate(ctx context.Context, t target.Target, database int, key string) (*Tr
 	if o.Record != nil && o.Record.Map != nil {
 		layout = o.Record.Map.Databases
 	}
-	stored := layout.Stored(nil, database, []byte(key))
+	stored := layout.AppendStoredKey(nil, database, []byte(key))
 	slot := ring.Slot(stored)
 	tr := &Trace{Key: key, Database: database, Slot: slot, Dial: respclient.Dial, t: t, stored: stored}
 	p := &partitions[max(0, slices.IndexFunc(partitions, func(p target.Partition) bool { return p.Slots.Has(slot) }))]
@@ -79,12 +79,12 @@ func Locate(ctx context.Context, t target.Target, database int, key string) (*Tr
 	if p.Leader != nil {
 		tr.Leader = p.Leader.Name
 	}
-	for _, c := range p.Copies {
-		tr.Copies = append(tr.Copies, Copy{Node: c.Node, learner: c.Learner})
+	for _, c := range p.Replicas {
+		tr.Copies = append(tr.Copies, Replica{Node: c.Node, learner: c.Learner})
 	}
 	tr.sort(o, uint16(p.Slots.First))
 	for _, n := range o.Nodes {
-		if n.Up() && tr.copy(n.Name) == nil {
+		if n.Up() && tr.replica(n.Name) == nil {
 			tr.others = append(tr.others, n.Name)
 		}
 	}
@@ -104,10 +104,10 @@ func (tr *Trace) sort(o *target.Observation, first uint16) {
 	for i, id := range ring.New(members, o.Record.Map.VirtualNodes).PreferenceAt(first) {
 		rank[o.NameOf(cluster.NodeID(id))] = i
 	}
-	slices.SortStableFunc(tr.Copies, func(a, b Copy) int { return rank[a.Node] - rank[b.Node] })
+	slices.SortStableFunc(tr.Copies, func(a, b Replica) int { return rank[a.Node] - rank[b.Node] })
 }
 
-func (tr *Trace) copy(node string) *Copy {
+func (tr *Trace) replica(node string) *Replica {
 	for i := range tr.Copies {
 		if tr.Copies[i].Node == node {
 			return &tr.Copies[i]
@@ -131,11 +131,11 @@ func (tr *Trace) candidates(leaderFirst bool) []string {
 }
 
 // inspectTimeout is how long a node may take to report on the key.
-const inspectTime = 2 * time.Second
+const inspectTimeout = 2 * time.Second
 
 // inspect fetches the key's status from every replica.
 func (tr *Trace) inspect(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, inspectTime)
+	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	for i := range tr.Copies {
@@ -148,10 +148,10 @@ func (tr *Trace) inspect(ctx context.Context) {
 				c.Status, err = admin.Key(ctx, tr.stored)
 			}
 			if err != nil {
-				c.Problem = target.Plain(err).Error()
+				c.Problem = target.UnwrapURLError(err).Error()
 			}
 			if errors.Is(err, context.DeadlineExceeded) {
-				c.Problem = "no response within " + inspectTime.String()
+				c.Problem = "no response within " + inspectTimeout.String()
 			}
 		})
 	}

@@ -40,8 +40,8 @@ type attempt struct {
 // reached the server.
 type client struct {
 	addresses  *addressBook
-	home       int    // index of the first address to try
-	turn       int    // number of addresses abandoned since
+	startIndex int    // index of the first address to try
+	failovers  int    // number of addresses abandoned since
 	generation uint64 // version of the address list that conn came from
 	timeout    time.Duration
 	login      respclient.Login
@@ -101,12 +101,12 @@ func (c *client) connect() error {
 	}
 	c.close()
 	if generation != c.generation {
-		c.generation, c.turn = generation, 0
+		c.generation, c.failovers = generation, 0
 	}
-	c.address = addresses[(c.home+c.turn)%len(addresses)]
+	c.address = addresses[(c.startIndex+c.failovers)%len(addresses)]
 	conn, err := net.DialTimeout("tcp", c.address, min(dialTimeout, c.timeout))
 	if err != nil {
-		c.turn++
+		c.failovers++
 		return err // err already names the address
 	}
 	c.conn = conn
@@ -124,7 +124,7 @@ func (c *client) connect() error {
 
 // logIn authenticates a new connection if credentials are configured.
 func (c *client) logIn() error {
-	if !c.login.Given() {
+	if !c.login.IsSet() {
 		return nil
 	}
 	if err := c.conn.SetDeadline(time.Now().Add(c.timeout)); err != nil {
@@ -147,7 +147,7 @@ func (c *client) close() {
 	}
 	c.conn.Close()
 	c.conn = nil
-	c.turn++
+	c.failovers++
 }
 
 func appendCommand(dst []byte, a *attempt) []byte {

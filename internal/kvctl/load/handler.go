@@ -8,7 +8,7 @@ import (
 )
 
 // verifyTimeout is how long a verification requested over HTTP retries failed reads.
-const verifyPatience = time.Minute
+const verifyTimeout = time.Minute
 
 // NewHandler returns a handler through which another process, such as a test suite outside the pod, can observe and
 // control l. Responses are JSON.
@@ -40,7 +40,7 @@ func NewHandler(l *Load) http.Handler {
 		writeJSON(w, http.StatusOK, map[string]string{"phase": name})
 	})
 	mux.HandleFunc("POST /verify", func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), verifyPatience)
+		ctx, cancel := context.WithTimeout(r.Context(), verifyTimeout)
 		defer cancel()
 		writeJSON(w, http.StatusOK, l.Verify(ctx))
 	})

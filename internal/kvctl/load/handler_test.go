@@ -29,7 +29,7 @@ func TestHandlerWatchesAndDrivesALoad(t *testing.T) {
 	}
 
 	call(http.MethodGet, "/ready", http.StatusServiceUnavailable, nil)
-	require.NoError(t, l.Fill(withBudget(t)))
+	require.NoError(t, l.Fill(testContext(t)))
 	call(http.MethodGet, "/ready", http.StatusOK, nil)
 
 	call(http.MethodPost, "/phase?name=scale", http.StatusOK, nil)

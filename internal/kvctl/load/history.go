@@ -35,7 +35,7 @@ func (h history) add(register int, e event) {
 }
 
 // format returns the events of a register as text, oldest first.
-func (h history) tell(register int) []string {
+func (h history) format(register int) []string {
 	var lines []string
 	for _, e := range h[register] {
 		const clock = "15:04:05.000000"

@@ -96,9 +96,9 @@ func (l *Load) SetAddresses(addresses []string) {
 // Stats returns a snapshot of the statistics. Operations in flight count with their elapsed time.
 func (l *Load) Stats() Stats {
 	now := time.Now()
-	var open []underWay
+	var open []pendingOp
 	for _, w := range l.workers {
-		if u := w.underWay(); !u.began.IsZero() {
+		if u := w.currentOp(); !u.began.IsZero() {
 			open = append(open, u)
 		}
 	}
@@ -112,12 +112,12 @@ func (l *Load) Stats() Stats {
 }
 
 // recordViolation logs and counts v, which may be nil.
-func (l *Load) note(v *Violation) {
+func (l *Load) recordViolation(v *Violation) {
 	if v == nil {
 		return
 	}
 	if v.Fault != FaultLate {
 		l.options.Logger.Error("wrong reply", "violation", v.String())
 	}
-	l.recorder.judged(*v)
+	l.recorder.addViolation(*v)
 }

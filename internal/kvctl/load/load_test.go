@@ -42,7 +42,7 @@ func newLoad(t *testing.T, o Options) *Load {
 // testContext returns a context with a generous timeout.
 const budget = time.Minute
 
-func withBudget(t *testing.T) context.Context {
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), budget)
 	t.Cleanup(cancel)
 	return ctx
@@ -51,7 +51,7 @@ func withBudget(t *testing.T) context.Context {
 // runUntil runs the load until the condition on its statistics holds.
 func runUntil(t *testing.T, l *Load, condition func(Stats) bool) Stats {
 	t.Helper()
-	ctx, cancel := context.WithCancel(withBudget(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	done := make(chan error, 1)
 	go func() { done <- l.Run(ctx) }()
 	require.Eventually(t, func() bool { return condition(l.Stats()) }, budget, time.Millisecond)
@@ -64,15 +64,15 @@ func done(operations uint64) func(Stats) bool {
 	return func(s Stats) bool { return s.Total.Reads.Succeeded+s.Total.Writes.Succeeded >= operations }
 }
 
-func TestRightServerPasses(t *testing.T) {
+func TestCorrectServerPasses(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}, ReadFraction: 0.5, Pipeline: 3})
-	require.NoError(t, l.Fill(withBudget(t)))
+	require.NoError(t, l.Fill(testContext(t)))
 	require.Equal(t, 40, l.Stats().Written)
 	stats := runUntil(t, l, done(5000))
-	v := l.Verify(withBudget(t))
+	v := l.Verify(testContext(t))
 
-	require.True(t, NewAccount(stats, v).OK, "%+v %+v", stats, v)
+	require.True(t, NewReport(stats, v).OK, "%+v %+v", stats, v)
 	require.Equal(t, Verification{Acknowledged: 40, Read: 40, Keys: 40}, *v)
 	require.NotZero(t, stats.Total.Reads.Succeeded)
 	require.NotZero(t, stats.Total.Writes.Latency.P99)
@@ -80,10 +80,10 @@ func TestRightServerPasses(t *testing.T) {
 	require.Empty(t, stats.LastError)
 }
 
-func TestLostAcknowledgedWriteIsFound(t *testing.T) {
+func TestDetectsLostAcknowledgedWrite(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}})
-	require.NoError(t, l.Fill(withBudget(t)))
+	require.NoError(t, l.Fill(testContext(t)))
 	// Drop the next write of one key after acknowledging it, and delete another key entirely.
 	forgotten, vanished := keyName(l.options.Prefix, 7), keyName(l.options.Prefix, 8)
 	s.do(func() {
@@ -93,7 +93,7 @@ func TestLostAcknowledgedWriteIsFound(t *testing.T) {
 	w := l.workers[7%4]
 	w.do(t.Context(), Write, []int{7 / 4})
 
-	v := l.Verify(withBudget(t))
+	v := l.Verify(testContext(t))
 	require.Equal(t, 2, v.Lost)
 	require.False(t, v.OK())
 	require.Len(t, v.Samples, 2)
@@ -104,10 +104,10 @@ func TestLostAcknowledgedWriteIsFound(t *testing.T) {
 	require.Equal(t, "(none)", byKey[vanished].Found)
 }
 
-func TestStaleReadIsFound(t *testing.T) {
+func TestDetectsStaleRead(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}, ReadFraction: 0.5})
-	require.NoError(t, l.Fill(withBudget(t)))
+	require.NoError(t, l.Fill(testContext(t)))
 	// Every hundredth read returns what the key held before its last write.
 	previous := make(map[string]string)
 	reads := 0
@@ -128,38 +128,38 @@ func TestStaleReadIsFound(t *testing.T) {
 	s.do(func() { s.get = nil })
 
 	// No data is lost, but the report must still fail.
-	v := l.Verify(withBudget(t))
+	v := l.Verify(testContext(t))
 	require.True(t, v.OK())
-	require.False(t, NewAccount(stats, v).OK)
+	require.False(t, NewReport(stats, v).OK)
 }
 
-func TestValueOfAnotherKeyIsFound(t *testing.T) {
+func TestDetectsValueOfAnotherKey(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}})
-	require.NoError(t, l.Fill(withBudget(t)))
+	require.NoError(t, l.Fill(testContext(t)))
 	s.do(func() {
 		s.data[keyName(l.options.Prefix, 3)] = s.data[keyName(l.options.Prefix, 4)]
 		s.data[keyName(l.options.Prefix, 5)] += "!"
 		s.data[keyName(l.options.Prefix, 6)] = string(appendValue(nil, keyName(l.options.Prefix, 6), 9, l.options.ValueBytes))
 	})
-	v := l.Verify(withBudget(t))
+	v := l.Verify(testContext(t))
 	require.Equal(t, 3, v.Wrong)
 	for _, sample := range v.Samples {
 		require.Equal(t, FaultForeign, sample.Fault)
 	}
 }
 
-func TestExecutedRefusalIsFound(t *testing.T) {
+func TestDetectsExecutionOfRejectedWrite(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}})
-	require.NoError(t, l.Fill(withBudget(t)))
+	require.NoError(t, l.Fill(testContext(t)))
 	// TRYAGAIN promises that nothing happened.
 	s.do(func() { s.set = func(*server, string, string) (string, bool) { return "-TRYAGAIN later\r\n", true } })
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // one attempt only
 	l.workers[0].do(ctx, Write, []int{0})
 
-	v := l.Verify(withBudget(t))
+	v := l.Verify(testContext(t))
 	require.Equal(t, 1, v.Wrong)
 	require.Equal(t, FaultRefused, v.Samples[0].Fault)
 }
@@ -188,7 +188,7 @@ func TestUnknownOutcomesMayGoEitherWay(t *testing.T) {
 			})
 			stats := runUntil(t, l, func(s Stats) bool { return s.Total.Writes.Unknown > 200 })
 			require.Zero(t, stats.Violations.Total(), "%+v", stats.Violations)
-			require.True(t, l.Verify(withBudget(t)).OK())
+			require.True(t, l.Verify(testContext(t)).OK())
 			require.Zero(t, stats.Late)
 		})
 	}
@@ -211,7 +211,7 @@ func TestWriteOfUnknownOutcomeThatLandsLateIsLegalOnce(t *testing.T) {
 	l.workers[0].do(t.Context(), Write, []int{0})
 	var acknowledged string
 	s.do(func() { acknowledged, s.data[key] = s.data[key], held })
-	v := l.Verify(withBudget(t))
+	v := l.Verify(testContext(t))
 	require.True(t, v.OK())
 	require.Equal(t, 1, v.Late)
 	require.Equal(t, FaultLate, v.Samples[0].Fault)
@@ -223,7 +223,7 @@ func TestWriteOfUnknownOutcomeThatLandsLateIsLegalOnce(t *testing.T) {
 
 	// It has replaced the acknowledged one, which cannot come back.
 	s.do(func() { s.data[key] = acknowledged })
-	require.Equal(t, 1, l.Verify(withBudget(t)).Lost)
+	require.Equal(t, 1, l.Verify(testContext(t)).Lost)
 }
 
 func TestRefusalsAreRetriedUntilSuccess(t *testing.T) {
@@ -239,13 +239,13 @@ func TestRefusalsAreRetriedUntilSuccess(t *testing.T) {
 				return "+OK\r\n", true
 			}
 		})
-		require.NoError(t, l.Fill(withBudget(t)))
+		require.NoError(t, l.Fill(testContext(t)))
 		stats := l.Stats()
 		require.EqualValues(t, 40, stats.Total.Writes.Succeeded)
 		require.EqualValues(t, 120, stats.Total.Writes.Refused)
 		require.Zero(t, stats.Total.Writes.Unknown)
 		require.Contains(t, stats.LastError, refusal[1:len(refusal)-2])
-		require.True(t, l.Verify(withBudget(t)).OK())
+		require.True(t, l.Verify(testContext(t)).OK())
 	}
 }
 
@@ -253,11 +253,11 @@ func TestBrokenConnectionGoesToTheNextAddress(t *testing.T) {
 	gone, s := startServer(t), startServer(t)
 	gone.stop()
 	l := newLoad(t, Options{Addresses: []string{gone.address(), s.address()}, ReadFraction: 0.5})
-	require.NoError(t, l.Fill(withBudget(t)))
+	require.NoError(t, l.Fill(testContext(t)))
 	stats := runUntil(t, l, done(1000))
 	require.Zero(t, stats.Total.Writes.Unknown, "a refused connection carries no command")
 	require.NotZero(t, stats.Total.Writes.Refused)
-	require.True(t, l.Verify(withBudget(t)).OK())
+	require.True(t, l.Verify(testContext(t)).OK())
 }
 
 func TestNewAddressesAreUsedByLiveConnections(t *testing.T) {
@@ -268,7 +268,7 @@ func TestNewAddressesAreUsedByLiveConnections(t *testing.T) {
 		return "+OK\r\n", true
 	}
 	l := newLoad(t, Options{Addresses: []string{first.address()}})
-	ctx, cancel := context.WithCancel(withBudget(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	finished := make(chan error, 1)
 	go func() { finished <- l.Run(ctx) }()
 	require.Eventually(t, func() bool { return done(100)(l.Stats()) }, budget, time.Millisecond)
@@ -278,11 +278,11 @@ func TestNewAddressesAreUsedByLiveConnections(t *testing.T) {
 	require.NoError(t, <-finished)
 }
 
-func TestPauseIsMeasuredFromTheWishToTheSuccess(t *testing.T) {
+func TestPauseIncludesRetries(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}, ReadFraction: 0.5})
-	require.NoError(t, l.Fill(withBudget(t)))
-	ctx, cancel := context.WithCancel(withBudget(t))
+	require.NoError(t, l.Fill(testContext(t)))
+	ctx, cancel := context.WithCancel(testContext(t))
 	finished := make(chan error, 1)
 	go func() { finished <- l.Run(ctx) }()
 	l.Phase("calm")
@@ -301,7 +301,7 @@ func TestPauseIsMeasuredFromTheWishToTheSuccess(t *testing.T) {
 	length := restarted.Sub(stopped)
 	require.Eventually(t, func() bool { // no operation from the outage is still pending
 		return !slices.ContainsFunc(l.workers, func(w *worker) bool {
-			u := w.underWay()
+			u := w.currentOp()
 			return !u.began.IsZero() && u.began.Before(restarted)
 		})
 	}, budget, time.Millisecond)
@@ -324,11 +324,11 @@ func TestPauseIsMeasuredFromTheWishToTheSuccess(t *testing.T) {
 	require.GreaterOrEqual(t, stats.Total.Writes.Latency.Max+stats.Total.Reads.Latency.Max, MillisOf(outage))
 }
 
-func TestVerifyRunsBesideTheLoad(t *testing.T) {
+func TestVerifyDuringRun(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}, ReadFraction: 0.3, Pipeline: 4})
-	require.NoError(t, l.Fill(withBudget(t)))
-	ctx, cancel := context.WithCancel(withBudget(t))
+	require.NoError(t, l.Fill(testContext(t)))
+	ctx, cancel := context.WithCancel(testContext(t))
 	finished := make(chan error, 1)
 	go func() { finished <- l.Run(ctx) }()
 	for range 20 {
@@ -339,10 +339,10 @@ func TestVerifyRunsBesideTheLoad(t *testing.T) {
 	require.NoError(t, <-finished)
 }
 
-func TestUnreadKeysAreNotCalledRight(t *testing.T) {
+func TestUnreadKeysFailVerification(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}})
-	require.NoError(t, l.Fill(withBudget(t)))
+	require.NoError(t, l.Fill(testContext(t)))
 	s.do(func() { s.getError = "-CLUSTERDOWN no leader\r\n" })
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()

@@ -11,13 +11,13 @@ import (
 // recorder aggregates the results of all workers. Its methods are safe for concurrent use; workers call them once per
 // round, not per operation.
 type recorder struct {
-	mu         sync.Mutex
-	total      *phase
-	phases     []*phase // never empty, the last one is the current one
-	late       uint64
-	lateOnes   []Violation // the first few late writes
-	violations Violations
-	lastError  error
+	mu          sync.Mutex
+	total       *phase
+	phases      []*phase // never empty, the last one is the current one
+	late        uint64
+	lateSamples []Violation // the first few late writes
+	violations  Violations
+	lastError   error
 	// lastSuccess is when an operation of each kind last succeeded, or when Fill or Run started. It is empty while
 	// neither is running.
 	lastSuccess map[Kind]time.Time
@@ -108,7 +108,7 @@ func (r *recorder) record(n round) {
 	if n.succeeded == 0 {
 		return
 	}
-	r.notePause(underWay{kind: n.kind, began: n.began, key: n.key, setbacks: n.setbacks}, n.ended)
+	r.notePause(pendingOp{kind: n.kind, began: n.began, key: n.key, setbacks: n.setbacks}, n.ended)
 	if last, running := r.lastSuccess[n.kind]; running {
 		r.noteGap(n.kind, last, n.ended)
 		if n.ended.After(last) {
@@ -118,7 +118,7 @@ func (r *recorder) record(n round) {
 }
 
 // abandon records that count operations, including o, were abandoned.
-func (r *recorder) abandon(o underWay, count int) {
+func (r *recorder) abandon(o pendingOp, count int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range []*phase{r.total, r.phases[len(r.phases)-1]} {
@@ -127,12 +127,12 @@ func (r *recorder) abandon(o underWay, count int) {
 	r.notePause(o, time.Now())
 }
 
-func (r *recorder) judged(v Violation) {
+func (r *recorder) addViolation(v Violation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if v.Fault == FaultLate {
 		r.late++
-		r.lateOnes = addSample(r.lateOnes, v)
+		r.lateSamples = addSample(r.lateSamples, v)
 		return
 	}
 	r.violations.add(v)
@@ -161,7 +161,7 @@ func (r *recorder) overlapping(began, ended time.Time, fn func(*phase)) {
 	}
 }
 
-func (r *recorder) notePause(o underWay, ended time.Time) {
+func (r *recorder) notePause(o pendingOp, ended time.Time) {
 	pause := Pause{Millis: MillisOf(ended.Sub(o.began)), At: o.began, Key: o.key, Setbacks: o.setbacks}
 	r.overlapping(o.began, ended, func(p *phase) { raise(&p.kinds[o.kind].stats.Pause, pause) })
 }
@@ -178,7 +178,7 @@ func raise(longest *Pause, p Pause) {
 }
 
 // pendingOp is an operation that has not succeeded yet.
-type underWay struct {
+type pendingOp struct {
 	kind     Kind
 	began    time.Time
 	key      string
@@ -186,13 +186,13 @@ type underWay struct {
 }
 
 // snapshot returns the recorder's part of Stats. Operations in flight count as pauses with their elapsed time.
-func (r *recorder) snapshot(now time.Time, open []underWay) Stats {
+func (r *recorder) snapshot(now time.Time, open []pendingOp) Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := Stats{
 		Started:     r.total.begin,
 		Late:        r.late,
-		LateSamples: slices.Clone(r.lateOnes),
+		LateSamples: slices.Clone(r.lateSamples),
 		Violations:  r.violations,
 	}
 	s.Violations.Samples = slices.Clone(r.violations.Samples)

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPauseCountsForThePhasesThatHadAGoodPartOfIt(t *testing.T) {
+func TestPauseCountsForOverlappingPhases(t *testing.T) {
 	start := time.Unix(1000, 0)
 	at := func(millis int) time.Time { return start.Add(time.Duration(millis) * time.Millisecond) }
 	r := newRecorder(start)
@@ -19,7 +19,7 @@ func TestPauseCountsForThePhasesThatHadAGoodPartOfIt(t *testing.T) {
 	r.mark("after", at(3000))
 	record(2600, 3500) // spans the phase boundary
 	record(3400, 3450)
-	s := r.snapshot(at(4000), []underWay{{kind: Read, began: at(3700), key: "k"}})
+	s := r.snapshot(at(4000), []pendingOp{{kind: Read, began: at(3700), key: "k"}})
 	pause := func(name string) time.Duration { return s.Phase(name).Writes.Pause.Millis.Duration() }
 	require.Zero(t, pause("start"))
 	require.Equal(t, 1010*time.Millisecond, pause("kill"))

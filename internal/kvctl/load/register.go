@@ -14,7 +14,7 @@ type register struct {
 	highest uint64
 	// indeterminate lists, in ascending order, the writes with an unknown outcome that no read has observed. Each may
 	// still take effect, at most once.
-	open []uint64
+	indeterminate []uint64
 }
 
 // attempt returns the sequence number for a new write attempt. Retries get new numbers, so that a read shows which
@@ -34,27 +34,27 @@ func (r *register) happened(seq uint64) {
 
 // unknown records a write that may take effect at any time. Rejected writes are not recorded, because they must never
 // be observed.
-func (r *register) unknown(seq uint64) { r.open = append(r.open, seq) }
+func (r *register) unknown(seq uint64) { r.indeterminate = append(r.indeterminate, seq) }
 
 // verdict classifies a value that a read returned.
-type judgement int
+type verdict int
 
 const (
-	asExpected  judgement = iota
-	lateArrival           // an indeterminate write, seen after a later one was acknowledged; legal
-	older                 // an overwritten value, or no value
-	refusedSeen           // a write that the server rejected
-	neverSent             // a number that was never given to a write
+	asExpected  verdict = iota
+	lateArrival         // an indeterminate write, seen after a later one was acknowledged; legal
+	older               // an overwritten value, or no value
+	refusedSeen         // a write that the server rejected
+	neverSent           // a number that was never given to a write
 )
 
 // observe classifies the sequence number that a read returned (0 for no value) and updates the register if it is legal.
-func (r *register) observe(seq uint64) judgement {
+func (r *register) observe(seq uint64) verdict {
 	if seq == r.current {
 		return asExpected
 	}
-	if i, found := slices.BinarySearch(r.open, seq); found {
+	if i, found := slices.BinarySearch(r.indeterminate, seq); found {
 		late := seq < r.current
-		r.open = slices.Delete(r.open, i, i+1)
+		r.indeterminate = slices.Delete(r.indeterminate, i, i+1)
 		r.happened(seq)
 		if late {
 			return lateArrival

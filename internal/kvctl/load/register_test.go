@@ -6,21 +6,21 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRegisterJudgements(t *testing.T) {
-	type step func(r *register) judgement
+func TestRegisterVerdicts(t *testing.T) {
+	type step func(r *register) verdict
 	ack := func(seq uint64) step {
-		return func(r *register) judgement { r.acknowledged(seq); return asExpected }
+		return func(r *register) verdict { r.acknowledged(seq); return asExpected }
 	}
 	open := func(seq uint64) step {
-		return func(r *register) judgement { r.unknown(seq); return asExpected }
+		return func(r *register) verdict { r.unknown(seq); return asExpected }
 	}
-	see := func(seq uint64) step { return func(r *register) judgement { return r.observe(seq) } }
+	see := func(seq uint64) step { return func(r *register) verdict { return r.observe(seq) } }
 
 	for _, test := range []struct {
 		name      string
 		attempted uint64
 		steps     []step
-		want      judgement // of the last step; the ones before must be as expected
+		want      verdict // of the last step; the ones before must be as expected
 	}{
 		{"nothing written, nothing found", 0, []step{see(0)}, asExpected},
 		{"last acknowledged", 2, []step{ack(1), ack(2), see(2)}, asExpected},
@@ -55,7 +55,7 @@ func TestUnknownWriteSeenTwiceIsAFault(t *testing.T) {
 	require.Equal(t, older, r.observe(first))
 }
 
-func TestParseValueTakesOnlyWhatWasWritten(t *testing.T) {
+func TestParseValueRejectsForeignValues(t *testing.T) {
 	const key, size = "load:00000001", 48
 	good := appendValue(nil, key, 1234567890123, size)
 	require.Len(t, good, size)

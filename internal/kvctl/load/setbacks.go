@@ -6,17 +6,17 @@ import (
 )
 
 // failureLog summarizes when and why the attempts of an operation failed.
-type setbacks struct {
+type failureLog struct {
 	text  string
 	last  string // the latest error, to skip repeats
 	count int
 }
 
 // maxLoggedFailures keeps the text short when an operation is retried for minutes.
-const mostSetbacks = 6
+const maxLoggedFailures = 6
 
-func (s *setbacks) add(after time.Duration, err error) {
-	if err.Error() == s.last || s.count == mostSetbacks {
+func (s *failureLog) add(after time.Duration, err error) {
+	if err.Error() == s.last || s.count == maxLoggedFailures {
 		return
 	}
 	if s.count > 0 {

@@ -132,7 +132,7 @@ type Verification struct {
 func (v *Verification) OK() bool { return v.Read == v.Keys && v.Lost == 0 && v.Wrong == 0 }
 
 // Report is the final result of a load.
-type Account struct {
+type Report struct {
 	OK           bool          `json:"ok"`
 	Verification *Verification `json:"verification"` // nil if the keys were not read back
 	Stats        Stats         `json:"stats"`
@@ -140,6 +140,6 @@ type Account struct {
 
 // NewReport combines statistics and a verification. The report is OK if there were no violations and v is non-nil and
 // OK.
-func NewAccount(s Stats, v *Verification) Account {
-	return Account{OK: v != nil && v.OK() && s.Violations.Total() == 0, Verification: v, Stats: s}
+func NewReport(s Stats, v *Verification) Report {
+	return Report{OK: v != nil && v.OK() && s.Violations.Total() == 0, Verification: v, Stats: s}
 }

@@ -28,10 +28,10 @@ type verifier struct {
 func (v *verifier) verify(ctx context.Context, w *worker) {
 	o := v.load.options
 	// Use a new connection, so that per-connection state cannot affect the result.
-	c := &client{addresses: v.load.addresses, home: w.index + 2, timeout: o.Timeout, login: o.Login}
+	c := &client{addresses: v.load.addresses, startIndex: w.index + 2, timeout: o.Timeout, login: o.Login}
 	defer c.close()
-	w.turn.Lock()
-	defer w.turn.Unlock()
+	w.opMu.Lock()
+	defer w.opMu.Unlock()
 	for next := 0; next < len(w.registers); next += o.FillPipeline {
 		var batch []*operation
 		for i := next; i < min(next+o.FillPipeline, len(w.registers)); i++ {
@@ -58,7 +58,7 @@ func (v *verifier) readBack(ctx context.Context, w *worker, c *client, batch []*
 		var rest []*operation
 		for _, op := range batch {
 			if op.outcome == succeeded {
-				v.judge(w, c.address, op)
+				v.recordRead(w, c.address, op)
 			} else {
 				rest = append(rest, op)
 			}
@@ -73,7 +73,7 @@ func (v *verifier) readBack(ctx context.Context, w *worker, c *client, batch []*
 	}
 }
 
-func (v *verifier) judge(w *worker, address string, op *operation) {
+func (v *verifier) recordRead(w *worker, address string, op *operation) {
 	r := &w.registers[op.register]
 	mustExist := r.current > 0
 	seen := w.observe(op, address)

@@ -20,15 +20,15 @@ type worker struct {
 
 	// opMu is held for the duration of an operation or pipeline, so that Verify sees no operation in flight. It guards
 	// the fields below.
-	turn      sync.Mutex
+	opMu      sync.Mutex
 	registers []register // of the keys index, index+workers, ...
 	chosen    []uint64   // for each register, the round in which it was last chosen
 	round     uint64
 	history   history
 
 	// current describes the operations in flight, for Stats.
-	mu    sync.Mutex
-	began underWay // zero time if none; guarded by mu
+	mu      sync.Mutex
+	current pendingOp // zero time if none; guarded by mu
 }
 
 // operation is one read or write, including its retries.
@@ -47,8 +47,8 @@ func newWorker(l *Load, index int) *worker {
 	return &worker{
 		load:      l,
 		index:     index,
-		writer:    &client{addresses: l.addresses, home: index, timeout: o.Timeout, login: o.Login},
-		reader:    &client{addresses: l.addresses, home: index + 1, timeout: o.Timeout, login: o.Login},
+		writer:    &client{addresses: l.addresses, startIndex: index, timeout: o.Timeout, login: o.Login},
+		reader:    &client{addresses: l.addresses, startIndex: index + 1, timeout: o.Timeout, login: o.Login},
 		random:    rand.New(rand.NewPCG(o.Seed, uint64(index))),
 		registers: make([]register, count),
 		chosen:    make([]uint64, count),
@@ -101,12 +101,12 @@ func (w *worker) run(ctx context.Context) {
 // do performs one operation on each register, retrying until all succeed or ctx is done. It always waits for an attempt
 // in flight, because the reply matters to the checker.
 func (w *worker) do(ctx context.Context, kind Kind, registers []int) {
-	w.turn.Lock()
-	defer w.turn.Unlock()
+	w.opMu.Lock()
+	defer w.opMu.Unlock()
 	began := time.Now()
-	open := underWay{kind: kind, began: began, key: w.key(registers[0])}
-	w.setUnderWay(open)
-	defer w.setUnderWay(underWay{})
+	open := pendingOp{kind: kind, began: began, key: w.key(registers[0])}
+	w.setCurrentOp(open)
+	defer w.setCurrentOp(pendingOp{})
 
 	pending := make([]*operation, len(registers))
 	for i, r := range registers {
@@ -117,18 +117,18 @@ func (w *worker) do(ctx context.Context, kind Kind, registers []int) {
 		c = w.writer
 	}
 	var wait backoff
-	var failed setbacks
+	var failed failureLog
 	for {
 		w.prepare(kind, pending)
 		connected := c.exchange(attemptsOf(pending))
 		before := len(pending)
-		pending = w.settle(round{kind: kind, began: began, ended: time.Now(), connected: connected, setbacks: failed.text}, c.address, pending)
+		pending = w.recordRound(round{kind: kind, began: began, ended: time.Now(), connected: connected, setbacks: failed.text}, c.address, pending)
 		if len(pending) == 0 {
 			return
 		}
 		failed.add(time.Since(began), pending[0].err)
 		open.key, open.setbacks = pending[0].key, failed.text
-		w.setUnderWay(open)
+		w.setCurrentOp(open)
 		if len(pending) < before {
 			wait = backoff{}
 		}
@@ -151,7 +151,7 @@ func (w *worker) prepare(kind Kind, ops []*operation) {
 }
 
 // recordRound applies the outcomes of a round to the registers and returns the operations that must be retried.
-func (w *worker) settle(n round, address string, ops []*operation) []*operation {
+func (w *worker) recordRound(n round, address string, ops []*operation) []*operation {
 	var rest []*operation
 	for _, op := range ops {
 		if n.connected && (n.kind == Write || op.outcome != succeeded) {
@@ -164,7 +164,7 @@ func (w *worker) settle(n round, address string, ops []*operation) []*operation 
 			if n.kind == Write {
 				w.acknowledged(op)
 			} else {
-				w.load.note(w.observe(op, address))
+				w.load.recordViolation(w.observe(op, address))
 			}
 			continue
 		case refused:
@@ -190,16 +190,16 @@ func (w *worker) acknowledged(op *operation) {
 	r.acknowledged(op.seq)
 }
 
-func (w *worker) setUnderWay(u underWay) {
+func (w *worker) setCurrentOp(u pendingOp) {
 	w.mu.Lock()
-	w.began = u
+	w.current = u
 	w.mu.Unlock()
 }
 
-func (w *worker) underWay() underWay {
+func (w *worker) currentOp() pendingOp {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.began
+	return w.current
 }
 
 func (w *worker) close() {
@@ -217,8 +217,8 @@ func attemptsOf(ops []*operation) []*attempt {
 
 // backoff spaces retries from 1 ms, doubling up to 50 ms, so that it adds little to the pauses being measured.
 type backoff struct {
-	next    time.Duration
-	dialled int // failed connections in a row
+	next         time.Duration
+	dialFailures int // failed connections in a row
 }
 
 // pause waits before a retry and returns false if ctx is done. After a failed connection it waits only once every
@@ -226,7 +226,7 @@ type backoff struct {
 func (b *backoff) pause(ctx context.Context, connected bool, book *addressBook) bool {
 	if !connected {
 		addresses, _ := book.get()
-		if b.dialled++; b.dialled%len(addresses) != 0 {
+		if b.dialFailures++; b.dialFailures%len(addresses) != 0 {
 			return true
 		}
 	}

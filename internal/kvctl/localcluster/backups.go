@@ -18,7 +18,7 @@ type Backups struct {
 
 // backupEnvironment returns the environment variables that give a node its backup credentials and tell it to expect a
 // restore. Versions without backup support ignore them.
-func (w *wish) backupEnvironment() (variables []string) {
+func (w *desiredState) backupEnvironment() (variables []string) {
 	if b := w.Backups; b != nil && b.Credentials != "" {
 		variables = append(variables, "RINGKV_BACKUP_CREDENTIALS="+b.Credentials)
 	}
@@ -33,7 +33,7 @@ func (w *wish) backupEnvironment() (variables []string) {
 
 // createDir creates the backup directory for nodes on this machine. Nodes do not create it themselves, because
 // elsewhere a missing directory means an unmounted volume, whose mount point must not be written to.
-func (b *Backups) makeFolder() error {
+func (b *Backups) createDir() error {
 	if u, err := url.Parse(b.Place.URL); err == nil && u.Scheme == "file" {
 		return os.MkdirAll(u.Path, 0o700)
 	}
@@ -43,7 +43,7 @@ func (b *Backups) makeFolder() error {
 // EarlierBackups returns cluster.BackupsStatus.EarlierBackups, or "" if there are no backups or no node answers.
 func (c *Cluster) EarlierBackups(ctx context.Context) string {
 	c.mu.Lock()
-	backups, address := c.wish.Backups, c.wish.Seats[0].peerAddress(c.options.Port)
+	backups, address := c.desired.Backups, c.desired.Seats[0].peerAddress(c.options.Port)
 	c.mu.Unlock()
 	if backups == nil || backups.Place.URL == "" {
 		return ""

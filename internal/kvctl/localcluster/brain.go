@@ -15,14 +15,14 @@ import (
 )
 
 // newCoordinator creates a coordinator that keeps its record and its log in the cluster directory.
-func (c *Cluster) newCoordinator() (brain, io.Closer, error) {
+func (c *Cluster) newCoordinator() (planner, io.Closer, error) {
 	log, err := os.OpenFile(filepath.Join(c.options.Dir, "coordinator.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, nil, fmt.Errorf("open the coordinator's log: %w", err)
 	}
 	return coordinator.New(coordinator.Config{
-		Store:  &recordStore{coordinator.NewFileStore(filepath.Join(c.options.Dir, "coordinator.json")), c.keepWish, &c.requiresTLS},
-		Dial:   func(s coordinator.Seat) cluster.Admin { return c.client(s.PeerAddress) },
+		Store:  &recordStore{coordinator.NewFileStore(filepath.Join(c.options.Dir, "coordinator.json")), c.persistState, &c.requiresTLS},
+		Dial:   func(s coordinator.MemberSlot) cluster.Admin { return c.client(s.PeerAddress) },
 		Logger: slog.New(slog.NewTextHandler(log, nil)),
 	}), log, nil
 }
@@ -30,7 +30,7 @@ func (c *Cluster) newCoordinator() (brain, io.Closer, error) {
 // recordStore persists the coordinator's record.
 type recordStore struct {
 	*coordinator.FileStore
-	before      func() error // called before each save
+	beforeSave  func() error // called before each save
 	requiresTLS *atomic.Bool // updated from the record on each load
 }
 
@@ -45,7 +45,7 @@ func (s *recordStore) Load(ctx context.Context) (*coordinator.Record, error) {
 
 // Save implements coordinator.Store.
 func (s *recordStore) Save(ctx context.Context, r *coordinator.Record) error {
-	if err := s.before(); err != nil {
+	if err := s.beforeSave(); err != nil {
 		return err
 	}
 	return s.FileStore.Save(ctx, r)

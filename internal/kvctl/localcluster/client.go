@@ -17,7 +17,7 @@ import (
 
 // noKeepAliveClient opens a new connection for every call. If the cluster has exited, a reused connection fails with
 // EOF, which leaves it unknown whether a change was applied, whereas a new connection is refused.
-var oneCall = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+var noKeepAliveClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 
 // Client inspects and changes a Cluster that runs in another process.
 type Client struct {
@@ -81,7 +81,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, into any) er
 		return err
 	}
 	request.Header.Set("Authorization", "Bearer "+c.info.Token)
-	response, err := oneCall.Do(request)
+	response, err := noKeepAliveClient.Do(request)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		// The control file was left behind by a killed process.
 		return fmt.Errorf("%w in %s anymore: restart it with kvctl local --dir %s", ErrNotRunning, c.dir, c.dir)

@@ -26,16 +26,16 @@ type Cluster struct {
 	options Options
 	log     *slog.Logger
 	lock    io.Closer
-	brain   brain
+	planner planner
 	// plannerLog is the file to which the coordinator logs its steps.
-	brainLog io.Closer
-	reporter reporter         // used only by coordinate
-	restore  *cluster.Restore // backup to bootstrap from; used only by coordinate
-	woken    chan struct{}    // capacity 1; requests a coordinator pass
+	plannerLog io.Closer
+	reporter   reporter         // used only by coordinate
+	restore    *cluster.Restore // backup to bootstrap from; used only by coordinate
+	wakeup     chan struct{}    // capacity 1; requests a coordinator pass
 
 	mu        sync.Mutex
-	wish      *wish               // never nil; replaced, not mutated; guarded by mu
-	kept      bool                // desired is on disk; guarded by mu
+	desired   *desiredState       // never nil; replaced, not mutated; guarded by mu
+	persisted bool                // desired is on disk; guarded by mu
 	changes   uint64              // incremented when desired changes; guarded by mu
 	processes map[string]*process // by member name; guarded by mu
 	removing  map[string]bool     // members whose removal cannot be canceled; guarded by mu
@@ -52,7 +52,7 @@ type Cluster struct {
 }
 
 // planner is the part of the coordinator that a Cluster uses.
-type brain interface {
+type planner interface {
 	SetSpec(coordinator.Spec)
 	Run(ctx context.Context)
 	Changed() <-chan struct{}
@@ -76,7 +76,7 @@ func Open(o Options) (*Cluster, error) {
 		return nil, err
 	}
 	if !exists(filepath.Join(o.Dir, lockFile)) { // validate first, so that a failure leaves no empty directory
-		w, err := o.newWish()
+		w, err := o.newState()
 		if err == nil {
 			err = w.checkPorts(o.Port)
 		}
@@ -96,7 +96,7 @@ func Open(o Options) (*Cluster, error) {
 		log:       o.Logger,
 		reporter:  reporter{log: o.Logger, since: make(map[coordinator.Reason]time.Time)},
 		lock:      lock,
-		woken:     make(chan struct{}, 1),
+		wakeup:    make(chan struct{}, 1),
 		processes: make(map[string]*process),
 		removing:  make(map[string]bool),
 		clients:   make(map[string]*rpc.Client),
@@ -108,12 +108,12 @@ func Open(o Options) (*Cluster, error) {
 }
 
 func (c *Cluster) open() error {
-	w, err := loadWish(c.options.Dir)
+	w, err := loadState(c.options.Dir)
 	if err != nil {
 		return err
 	}
-	if c.kept = w != nil; !c.kept {
-		if w, err = c.options.newWish(); err != nil {
+	if c.persisted = w != nil; !c.persisted {
+		if w, err = c.options.newState(); err != nil {
 			return err
 		}
 	}
@@ -126,14 +126,14 @@ func (c *Cluster) open() error {
 	if err := c.checkRestore(w); err != nil {
 		return err
 	}
-	if c.wish = w; c.options.Backups != nil {
+	if c.desired = w; c.options.Backups != nil {
 		w.Backups = c.options.Backups
 		if !w.External {
-			if err := w.Backups.makeFolder(); err != nil {
+			if err := w.Backups.createDir(); err != nil {
 				return fmt.Errorf("create the backup directory: %w", err)
 			}
 		}
-		if c.kept {
+		if c.persisted {
 			if err := w.save(c.options.Dir); err != nil {
 				return err
 			}
@@ -147,11 +147,11 @@ func (c *Cluster) open() error {
 	if err := c.openPeers(); err != nil {
 		return err
 	}
-	brain, log, err := c.newCoordinator()
+	p, log, err := c.newCoordinator()
 	if err != nil {
 		return err
 	}
-	c.brain, c.brainLog = brain, log
+	c.planner, c.plannerLog = p, log
 	return nil
 }
 
@@ -160,11 +160,11 @@ func (c *Cluster) Close() error {
 	for _, client := range c.clients {
 		client.Close()
 	}
-	return errors.Join(c.brainLog.Close(), c.lock.Close())
+	return errors.Join(c.plannerLog.Close(), c.lock.Close())
 }
 
 // spec converts a desired state to a coordinator spec.
-func (c *Cluster) spec(w *wish) coordinator.Spec {
+func (c *Cluster) spec(w *desiredState) coordinator.Spec {
 	s := coordinator.Spec{
 		ReplicationFactor:  w.ReplicationFactor,
 		Partitions:         w.Partitions,
@@ -182,7 +182,7 @@ func (c *Cluster) spec(w *wish) coordinator.Spec {
 		s.Settings.Backups = w.Backups.Backups
 	}
 	for _, seat := range w.Seats {
-		s.Seats = append(s.Seats, coordinator.Seat{
+		s.MemberSlots = append(s.MemberSlots, coordinator.MemberSlot{
 			Name:        seat.Name,
 			PeerAddress: seat.peerAddress(c.options.Port),
 			Zone:        seat.Zone,
@@ -209,7 +209,7 @@ func (c *Cluster) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer cancel()
-	background.Go(func() { c.brain.Run(ctx) })
+	background.Go(func() { c.planner.Run(ctx) })
 	if err := c.findBackup(ctx); err != nil {
 		return err
 	}
@@ -220,13 +220,13 @@ func (c *Cluster) Run(ctx context.Context) error {
 func (c *Cluster) startAll() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.wish.External {
+	if c.desired.External {
 		return nil
 	}
-	if err := c.wish.checkPorts(c.options.Port); err != nil {
+	if err := c.desired.checkPorts(c.options.Port); err != nil {
 		return err
 	}
-	for _, s := range c.wish.Seats {
+	for _, s := range c.desired.Seats {
 		if err := c.startNode(s); err != nil {
 			return err
 		}
@@ -235,11 +235,11 @@ func (c *Cluster) startAll() error {
 }
 
 // startNode starts a member's process. The caller must hold mu.
-func (c *Cluster) startNode(s seat) error {
+func (c *Cluster) startNode(s member) error {
 	if c.stopping {
 		return errors.New("the cluster is stopping")
 	}
-	dir, first := filepath.Join(c.options.Dir, s.Name), s.first(c.options.Port)
+	dir, first := filepath.Join(c.options.Dir, s.Name), s.firstPort(c.options.Port)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -247,7 +247,7 @@ func (c *Cluster) startNode(s seat) error {
 		name:         s.Name,
 		binary:       c.options.Binary,
 		args:         slices.Concat(nodeFlags(dir, first, s), c.nodeSecurity(), c.options.NodeFlags),
-		env:          append(nodeEnvironment(first), c.wish.backupEnvironment()...),
+		env:          append(nodeEnvironment(first), c.desired.backupEnvironment()...),
 		logFile:      filepath.Join(dir, "node.log"),
 		restartDelay: c.options.RestartDelay,
 		stopGrace:    stopGrace,
@@ -289,8 +289,8 @@ func (c *Cluster) coordinate(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-c.brain.Changed():
-		case <-c.woken:
+		case <-c.planner.Changed():
+		case <-c.wakeup:
 		case <-again:
 		}
 	}
@@ -299,13 +299,13 @@ func (c *Cluster) coordinate(ctx context.Context) {
 // tick runs one pass and returns the delay until the next one, or 0 to wait for a change.
 func (c *Cluster) tick(ctx context.Context) time.Duration {
 	c.mu.Lock()
-	w, changes := c.wish, c.changes
+	w, changes := c.desired, c.changes
 	c.mu.Unlock()
-	c.brain.SetSpec(c.spec(w))
+	c.planner.SetSpec(c.spec(w))
 
 	passCtx, cancel := context.WithTimeout(ctx, tickTimeout)
 	defer cancel()
-	result, err := c.brain.Tick(passCtx)
+	result, err := c.planner.Tick(passCtx)
 	if ctx.Err() != nil {
 		return 0 // shutting down
 	}
@@ -321,7 +321,7 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 	}
 	for _, r := range result.Removable {
 		if err := c.remove(r, changes); err != nil {
-			c.log.Error("cannot remove a drained node", "node", r.Seat, "error", err)
+			c.log.Error("cannot remove a drained node", "node", r.MemberSlot, "error", err)
 		}
 	}
 	if !c.setPassword(passCtx, &result) {
@@ -339,37 +339,37 @@ func (c *Cluster) remove(r coordinator.Removal, changes uint64) error {
 		c.mu.Unlock()
 		return nil // the proof is for an older desired state; the next pass renews it
 	}
-	c.removing[r.Seat] = true
-	p, external := c.processes[r.Seat], c.wish.External
+	c.removing[r.MemberSlot] = true
+	p, external := c.processes[r.MemberSlot], c.desired.External
 	c.mu.Unlock()
 	if p != nil {
 		p.Stop()
 	}
 	if !external {
-		if err := os.RemoveAll(filepath.Join(c.options.Dir, r.Seat)); err != nil {
+		if err := os.RemoveAll(filepath.Join(c.options.Dir, r.MemberSlot)); err != nil {
 			return err
 		}
 	}
 
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next := c.wish.clone()
-	next.gone(r.Seat)
+	next := c.desired.clone()
+	next.remove(r.MemberSlot)
 	if err := c.commit(next); err != nil {
 		return err
 	}
-	delete(c.processes, r.Seat)
-	delete(c.removing, r.Seat)
-	c.log.Info("node removed", "node", r.Seat)
+	delete(c.processes, r.MemberSlot)
+	delete(c.removing, r.MemberSlot)
+	c.log.Info("node removed", "node", r.MemberSlot)
 	return nil
 }
 
 // commit persists next and makes it the desired state. The caller must hold mu.
-func (c *Cluster) commit(next *wish) error {
+func (c *Cluster) commit(next *desiredState) error {
 	if err := next.save(c.options.Dir); err != nil {
 		return err
 	}
-	c.wish, c.kept = next, true
+	c.desired, c.persisted = next, true
 	c.changes++
 	c.wake()
 	return nil
@@ -377,20 +377,20 @@ func (c *Cluster) commit(next *wish) error {
 
 // persistState writes the desired state of a new cluster to disk. It runs just before the coordinator's first record
 // creates the cluster, so that a start that fails earlier does not constrain the next one.
-func (c *Cluster) keepWish() error {
+func (c *Cluster) persistState() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.kept {
+	if c.persisted {
 		return nil
 	}
-	err := c.wish.save(c.options.Dir)
-	c.kept = err == nil
+	err := c.desired.save(c.options.Dir)
+	c.persisted = err == nil
 	return err
 }
 
 func (c *Cluster) wake() {
 	select {
-	case c.woken <- struct{}{}:
+	case c.wakeup <- struct{}{}:
 	default: // a wakeup is already pending
 	}
 }

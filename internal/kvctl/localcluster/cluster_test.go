@@ -17,7 +17,7 @@ import (
 )
 
 // fakePlanner is a planner whose results the test controls.
-type script struct {
+type fakePlanner struct {
 	changed chan struct{}
 	mu      sync.Mutex
 	spec    coordinator.Spec                                   // guarded by mu
@@ -25,20 +25,20 @@ type script struct {
 	during  func()                                             // called once, during a pass with a leaving member; guarded by mu
 }
 
-func (s *script) SetSpec(spec coordinator.Spec) {
+func (s *fakePlanner) SetSpec(spec coordinator.Spec) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.spec = spec
 }
 
-func (s *script) Run(ctx context.Context)  { <-ctx.Done() }
-func (s *script) Changed() <-chan struct{} { return s.changed }
+func (s *fakePlanner) Run(ctx context.Context)  { <-ctx.Done() }
+func (s *fakePlanner) Changed() <-chan struct{} { return s.changed }
 
-func (s *script) Tick(context.Context) (coordinator.Result, error) {
+func (s *fakePlanner) Tick(context.Context) (coordinator.Result, error) {
 	s.mu.Lock()
 	spec, decide := s.spec, s.decide
 	var during func()
-	if slices.ContainsFunc(spec.Seats, func(seat coordinator.Seat) bool { return !seat.Wanted }) {
+	if slices.ContainsFunc(spec.MemberSlots, func(seat coordinator.MemberSlot) bool { return !seat.Wanted }) {
 		during, s.during = s.during, nil
 	}
 	s.mu.Unlock()
@@ -54,16 +54,16 @@ func (s *script) Tick(context.Context) (coordinator.Result, error) {
 	return r, nil
 }
 
-func (s *script) set(decide func(coordinator.Spec, *coordinator.Result)) {
+func (s *fakePlanner) set(decide func(coordinator.Spec, *coordinator.Result)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.decide = decide
 }
 
-func (s *script) seats() (wanted, leaving []string) {
+func (s *fakePlanner) seats() (wanted, leaving []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, seat := range s.spec.Seats {
+	for _, seat := range s.spec.MemberSlots {
 		if seat.Wanted {
 			wanted = append(wanted, seat.Name)
 		} else {
@@ -75,21 +75,21 @@ func (s *script) seats() (wanted, leaving []string) {
 
 // removeLeaving marks every leaving member as removable.
 func removeLeaving(spec coordinator.Spec, r *coordinator.Result) {
-	for _, seat := range spec.Seats {
+	for _, seat := range spec.MemberSlots {
 		if !seat.Wanted {
-			r.Removable = append(r.Removable, coordinator.Removal{Seat: seat.Name, Proof: []coordinator.Check{{Name: "Test", OK: true}}})
+			r.Removable = append(r.Removable, coordinator.Removal{MemberSlot: seat.Name, Proof: []coordinator.Check{{Name: "Test", OK: true}}})
 		}
 	}
 }
 
-type running struct {
+type testCluster struct {
 	*Cluster
-	brain *script
-	stop  func()
+	planner *fakePlanner
+	stop    func()
 }
 
 // run opens and runs a cluster of fake nodes with a fakePlanner.
-func run(t *testing.T, o Options) *running {
+func run(t *testing.T, o Options) *testCluster {
 	t.Helper()
 	t.Setenv(fakeNode, "polite")
 	var err error
@@ -102,12 +102,12 @@ func run(t *testing.T, o Options) *running {
 	}
 	c, err := Open(o)
 	require.NoError(t, err)
-	brain := &script{changed: make(chan struct{})}
-	c.brain = brain
+	brain := &fakePlanner{changed: make(chan struct{})}
+	c.planner = brain
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- c.Run(ctx) }()
-	r := &running{Cluster: c, brain: brain}
+	r := &testCluster{Cluster: c, planner: brain}
 	r.stop = sync.OnceFunc(func() {
 		cancel()
 		require.NoError(t, <-ended)
@@ -118,7 +118,7 @@ func run(t *testing.T, o Options) *running {
 	return r
 }
 
-func (r *running) waitFor(t *testing.T, condition func(*Status) bool) Status {
+func (r *testCluster) waitFor(t *testing.T, condition func(*Status) bool) Status {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), budget)
 	defer cancel()
@@ -159,7 +159,7 @@ func TestRunStartsAndStopsAllNodes(t *testing.T) {
 	require.NoFileExists(t, filepath.Join(dir, controlFile))
 }
 
-func TestFolderIsUsedByOneClusterAtATime(t *testing.T) {
+func TestDirectoryIsLocked(t *testing.T) {
 	dir := t.TempDir()
 	r := run(t, Options{Dir: dir})
 	_, err := Open(Options{Dir: dir, Port: 7000})
@@ -179,7 +179,7 @@ func TestKilledNodeComesBack(t *testing.T) {
 	require.Error(t, r.Kill("n9"))
 }
 
-func TestWishesFromAnotherProcessAreGrantedAndKept(t *testing.T) {
+func TestClientChangesAreAppliedAndPersisted(t *testing.T) {
 	dir := t.TempDir()
 	r := run(t, Options{Dir: dir})
 	client, err := Connect(dir)
@@ -199,7 +199,7 @@ func TestWishesFromAnotherProcessAreGrantedAndKept(t *testing.T) {
 	r.waitFor(t, func(s *Status) bool {
 		return s.ReplicationFactor == 2 && s.Node("n1").Leaving && s.ObservedAt.After(wished)
 	})
-	wanted, leaving := r.brain.seats()
+	wanted, leaving := r.planner.seats()
 	require.Equal(t, []string{"n2", "n3", "n4"}, wanted)
 	require.Equal(t, []string{"n1"}, leaving)
 
@@ -217,11 +217,11 @@ func TestWishesFromAnotherProcessAreGrantedAndKept(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotRunning)
 	again := run(t, Options{Dir: dir, Port: r.options.Port, Nodes: 5, ReplicationFactor: 1})
 	again.waitFor(t, func(s *Status) bool { return len(s.Nodes) == 4 && s.ReplicationFactor == 2 })
-	_, leaving = again.brain.seats()
+	_, leaving = again.planner.seats()
 	require.Equal(t, []string{"n1"}, leaving)
 }
 
-func TestNodeGoesOnlyWhenTheCoordinatorHasProvedThatItMay(t *testing.T) {
+func TestNodeIsRemovedOnlyWhenRemovable(t *testing.T) {
 	dir := t.TempDir()
 	r := run(t, Options{Dir: dir, Nodes: 4, ReplicationFactor: 3})
 	pid := r.Status(t.Context()).Node("n2").PID
@@ -233,15 +233,15 @@ func TestNodeGoesOnlyWhenTheCoordinatorHasProvedThatItMay(t *testing.T) {
 	require.True(t, alive(pid))
 	require.DirExists(t, filepath.Join(dir, "n2"))
 
-	r.brain.set(removeLeaving)
+	r.planner.set(removeLeaving)
 	s = r.waitFor(t, func(s *Status) bool { return s.Node("n2") == nil && s.Ready() })
 	require.Len(t, s.Nodes, 3)
 	require.False(t, alive(pid))
 	require.NoDirExists(t, filepath.Join(dir, "n2"))
-	w, err := loadWish(dir)
+	w, err := loadState(dir)
 	require.NoError(t, err)
-	require.Nil(t, w.seat("n2"))
-	require.Equal(t, 3, w.staying())
+	require.Nil(t, w.member("n2"))
+	require.Equal(t, 3, w.activeMembers())
 
 	// Its name and its ports can be used again.
 	require.NoError(t, r.AddNode(NewNode{Name: "n2"}))
@@ -249,15 +249,15 @@ func TestNodeGoesOnlyWhenTheCoordinatorHasProvedThatItMay(t *testing.T) {
 	require.Equal(t, AddressesOf(r.options.Port, 1).RESP, s.Node("n2").RESP)
 }
 
-func TestProofAboutAnEarlierWishRemovesNothing(t *testing.T) {
+func TestStaleRemovalIsIgnored(t *testing.T) {
 	r := run(t, Options{Dir: t.TempDir(), Nodes: 4, ReplicationFactor: 3})
 	pid := r.Status(t.Context()).Node("n4").PID
 	// Add n4 back during the pass that finds it removable.
 	kept := make(chan error, 1)
-	r.brain.mu.Lock()
-	r.brain.decide = removeLeaving
-	r.brain.during = func() { kept <- r.AddNode(NewNode{Name: "n4"}) }
-	r.brain.mu.Unlock()
+	r.planner.mu.Lock()
+	r.planner.decide = removeLeaving
+	r.planner.during = func() { kept <- r.AddNode(NewNode{Name: "n4"}) }
+	r.planner.mu.Unlock()
 	require.NoError(t, r.RemoveNode("n4"))
 	require.NoError(t, <-kept)
 	s := r.waitFor(t, func(s *Status) bool { return s.Ready() })
@@ -266,19 +266,19 @@ func TestProofAboutAnEarlierWishRemovesNothing(t *testing.T) {
 	require.True(t, alive(pid))
 }
 
-func TestSettledIsAboutTheNewestWish(t *testing.T) {
+func TestSettledRefersToLatestState(t *testing.T) {
 	r := run(t, Options{Dir: t.TempDir()})
-	r.brain.mu.Lock() // no pass can begin
+	r.planner.mu.Lock() // no pass can begin
 	require.NoError(t, r.SetReplicationFactor(1))
 	s := r.Status(t.Context())
-	r.brain.mu.Unlock()
+	r.planner.mu.Unlock()
 	require.False(t, s.Settled)
 	r.waitFor(t, func(s *Status) bool { return s.Available })
 }
 
-func TestStatusSaysWhatIsInTheWay(t *testing.T) {
+func TestStatusReportsBlockers(t *testing.T) {
 	r := run(t, Options{Dir: t.TempDir()})
-	r.brain.set(func(_ coordinator.Spec, result *coordinator.Result) {
+	r.planner.set(func(_ coordinator.Spec, result *coordinator.Result) {
 		result.Converged = false
 		result.Health.Available = 0
 		result.Blocked = []coordinator.Blocked{{Reason: coordinator.ReasonUnavailable, Message: "partition 0 has no leader"}}
@@ -307,13 +307,13 @@ func TestControlNeedsTheToken(t *testing.T) {
 	require.ErrorContains(t, client.AddNode(t.Context(), NewNode{Name: "n4"}), "token")
 }
 
-func TestAFailedStartDecidesNothingAboutTheNext(t *testing.T) {
+func TestFailedStartPersistsNoState(t *testing.T) {
 	r := run(t, Options{Dir: t.TempDir()})
 	o := Options{Dir: filepath.Join(t.TempDir(), "d"), Port: r.options.Port, Binary: "/bin/true", Nodes: 1}
 	_, err := Open(o)
 	require.ErrorContains(t, err, "of node n1 is in use by another program: choose other ports, for example with --port ")
 	require.NoDirExists(t, o.Dir)
-	require.Contains(t, holder(7000, "darwin"), "AirPlay")
+	require.Contains(t, likelyPortOwner(7000, "darwin"), "AirPlay")
 
 	// A start whose nodes ran but never bootstrapped persists nothing either.
 	o.Port, err = FreePort(3)
@@ -324,7 +324,7 @@ func TestAFailedStartDecidesNothingAboutTheNext(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, nodes, c.Shape().Nodes)
 		if nodes == 3 { // this time the cluster bootstraps
-			require.NoError(t, (&recordStore{coordinator.NewFileStore(filepath.Join(o.Dir, "coordinator.json")), c.keepWish, new(atomic.Bool)}).Save(t.Context(), &coordinator.Record{Version: "0"}))
+			require.NoError(t, (&recordStore{coordinator.NewFileStore(filepath.Join(o.Dir, "coordinator.json")), c.persistState, new(atomic.Bool)}).Save(t.Context(), &coordinator.Record{Version: "0"}))
 		}
 		require.NoError(t, c.Close())
 	}
@@ -335,7 +335,7 @@ func TestAFailedStartDecidesNothingAboutTheNext(t *testing.T) {
 	require.Equal(t, 3, c.Shape().Nodes)
 }
 
-func TestBadOptionsMakeNoFolder(t *testing.T) {
+func TestBadOptionsCreateNoDirectory(t *testing.T) {
 	for name, o := range map[string]Options{
 		"RF above nodes":    {Nodes: 2, ReplicationFactor: 3, Port: 7000},
 		"no port":           {},

@@ -94,14 +94,14 @@ func (c *Cluster) controlHandler() http.Handler {
 	mux.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) {
 		writeJSON(w, http.StatusOK, c.Status(r.Context()))
 	})
-	mux.HandleFunc("POST /nodes", wishHandler(func(_ *http.Request, n NewNode) error { return c.AddNode(n) }))
-	mux.HandleFunc("POST /nodes/{name}/leave", wishHandler(func(r *http.Request, _ struct{}) error {
+	mux.HandleFunc("POST /nodes", changeHandler(func(_ *http.Request, n NewNode) error { return c.AddNode(n) }))
+	mux.HandleFunc("POST /nodes/{name}/leave", changeHandler(func(r *http.Request, _ struct{}) error {
 		return c.RemoveNode(r.PathValue("name"))
 	}))
-	mux.HandleFunc("POST /replication-factor", wishHandler(func(_ *http.Request, f replicationFactor) error {
+	mux.HandleFunc("POST /replication-factor", changeHandler(func(_ *http.Request, f replicationFactor) error {
 		return c.SetReplicationFactor(f.Value)
 	}))
-	mux.HandleFunc("POST /rebalance", wishHandler(func(*http.Request, struct{}) error {
+	mux.HandleFunc("POST /rebalance", changeHandler(func(*http.Request, struct{}) error {
 		c.Rebalance()
 		return nil
 	}))
@@ -109,7 +109,7 @@ func (c *Cluster) controlHandler() http.Handler {
 }
 
 // changeHandler returns a handler that decodes a request body and applies or rejects the change.
-func wishHandler[T any](grant func(*http.Request, T) error) http.HandlerFunc {
+func changeHandler[T any](grant func(*http.Request, T) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body T
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxControlBody)).Decode(&body); err != nil {

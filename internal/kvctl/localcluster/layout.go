@@ -62,7 +62,7 @@ func checkPorts(first int, name string) error {
 	for p := first; p < first+portsUsed; p++ {
 		listener, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(p)))
 		if errors.Is(err, syscall.EADDRINUSE) {
-			return fmt.Errorf("port %d of node %s is in use by %s", p, name, holder(p, runtime.GOOS))
+			return fmt.Errorf("port %d of node %s is in use by %s", p, name, likelyPortOwner(p, runtime.GOOS))
 		}
 		if err != nil {
 			return fmt.Errorf("port %d of node %s cannot be used: %w", p, name, err)
@@ -73,7 +73,7 @@ func checkPorts(first int, name string) error {
 }
 
 // likelyPortOwner describes the program that is probably using a port.
-func holder(port int, system string) string {
+func likelyPortOwner(port int, system string) string {
 	if system == "darwin" && (port == 5000 || port == 7000) {
 		return "another program, probably the macOS AirPlay Receiver"
 	}

@@ -83,7 +83,7 @@ func (f fakeAdmin) Status(context.Context) (*cluster.NodeStatus, error) {
 // fakeBackups has one backup, called nightly.
 type fakeBackups struct{ cluster.BackupAdmin }
 
-func (fakeBackups) FindBackup(_ context.Context, r cluster.RestoreWish) (*cluster.FoundBackup, error) {
+func (fakeBackups) FindBackup(_ context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
 	if r.IfExists {
 		return &cluster.FoundBackup{None: true}, nil
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // nodeFlags returns the kvnode command line for a member whose directory is dir and whose first port is first.
-func nodeFlags(dir string, first int, s seat) []string {
+func nodeFlags(dir string, first int, s member) []string {
 	at := func(offset int) string { return strconv.Itoa(first + offset) }
 	flags := []string{
 		"--dir", filepath.Join(dir, "data"),

@@ -18,7 +18,7 @@ import (
 type Options struct {
 	Nodes             int         // n1, n2, ...; 0 means 3
 	ReplicationFactor int         // 0 means 3, or Nodes if that is less
-	Partitions        int         // a power of two; 0 means coordinator.FirstPartitions
+	Partitions        int         // a power of two; 0 means coordinator.InitialPartitions
 	Databases         ring.Layout // which databases are single-partition
 	VirtualNodes      int         // 0 means 128
 	Zones             []string    // assigned to nodes round-robin; may be empty
@@ -80,7 +80,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.ReplicationFactor = min(3, o.Nodes)
 	}
 	if o.Partitions == 0 {
-		o.Partitions = coordinator.FirstPartitions(o.Nodes, o.ReplicationFactor, o.Restore != nil)
+		o.Partitions = coordinator.InitialPartitions(o.Nodes, o.ReplicationFactor, o.Restore != nil)
 	}
 	if o.VirtualNodes == 0 {
 		o.VirtualNodes = 128
@@ -103,9 +103,9 @@ func (o Options) withDefaults() (Options, error) {
 }
 
 // newState returns the initial desired state of a new cluster.
-func (o Options) newWish() (*wish, error) {
-	w := &wish{
-		Format:            wishFormat,
+func (o Options) newState() (*desiredState, error) {
+	w := &desiredState{
+		Format:            stateFormat,
 		Partitions:        o.Partitions,
 		Databases:         o.Databases,
 		VirtualNodes:      o.VirtualNodes,
@@ -168,5 +168,5 @@ type Shape struct {
 func (c *Cluster) Shape() Shape {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return Shape{c.wish.staying(), c.wish.ReplicationFactor, c.wish.Partitions, c.wish.VirtualNodes, c.wish.Databases}
+	return Shape{c.desired.activeMembers(), c.desired.ReplicationFactor, c.desired.Partitions, c.desired.VirtualNodes, c.desired.Databases}
 }

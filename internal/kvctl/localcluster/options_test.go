@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWhereThereIsNoKvnodeTheProgramIsOneItself(t *testing.T) {
+func TestFindBinaryFallsBackToOwnExecutable(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	own, err := os.Executable()
 	require.NoError(t, err)

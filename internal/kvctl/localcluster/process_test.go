@@ -48,7 +48,7 @@ func logged(t *testing.T, p *process, text string, times int) {
 
 func alive(pid int) bool { return syscall.Kill(pid, 0) == nil }
 
-func TestStopEndsTheNodePolitely(t *testing.T) {
+func TestStopIsGraceful(t *testing.T) {
 	p := start(t, "polite", nil)
 	logged(t, p, "started [--dir somewhere]", 1)
 	pid := p.State().PID
@@ -60,7 +60,7 @@ func TestStopEndsTheNodePolitely(t *testing.T) {
 	p.Stop() // Stop is idempotent
 }
 
-func TestKilledNodeIsStartedAgain(t *testing.T) {
+func TestKilledProcessIsRestarted(t *testing.T) {
 	p := start(t, "polite", nil)
 	for i := range 3 {
 		logged(t, p, "started", i+1)

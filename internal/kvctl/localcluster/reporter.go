@@ -9,7 +9,7 @@ import (
 )
 
 // warnAfter is how long progress must be blocked before it is logged. Every start and every election blocks it briefly.
-const patience = 3 * time.Second
+const warnAfter = 3 * time.Second
 
 // reporter logs the coordinator's events, and each persistent blocker once.
 type reporter struct {
@@ -32,7 +32,7 @@ func (r *reporter) report(now *coordinator.Result) {
 		switch {
 		case !known:
 			r.since[b.Reason] = now.At
-		case !since.IsZero() && now.At.Sub(since) >= patience:
+		case !since.IsZero() && now.At.Sub(since) >= warnAfter:
 			r.log.Warn(b.Message, "blocked", b.Reason)
 			r.since[b.Reason] = time.Time{}
 		}

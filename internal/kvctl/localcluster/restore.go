@@ -14,21 +14,21 @@ import (
 
 // Restore selects the backup from which a new cluster is bootstrapped.
 type Restore struct {
-	cluster.RestoreWish
+	cluster.RestoreRequest
 	// Credentials is like Backups.Credentials, for the location to restore from.
 	Credentials string `json:"credentials,omitempty"`
 }
 
 // checkRestore rejects a restore into an existing cluster. Repeating the original command is allowed and resumes the
 // restore.
-func (c *Cluster) checkRestore(w *wish) error {
+func (c *Cluster) checkRestore(w *desiredState) error {
 	wanted := c.options.Restore
 	switch {
 	case wanted == nil || w.Restore != nil && *w.Restore == *wanted:
 		return nil
-	case c.kept && wanted.IfExists: // applies only if no cluster exists yet
+	case c.persisted && wanted.IfExists: // applies only if no cluster exists yet
 		return nil
-	case c.kept:
+	case c.persisted:
 		return fmt.Errorf("%s already contains a cluster, and a restore creates a new one: choose another directory with --dir", c.options.Dir)
 	}
 	w.Restore = wanted
@@ -36,13 +36,13 @@ func (c *Cluster) checkRestore(w *wish) error {
 }
 
 // findRetryInterval is the delay between attempts to find the backup.
-const findPause = 200 * time.Millisecond
+const findRetryInterval = 200 * time.Millisecond
 
 // findBackup resolves the backup to restore. It blocks until then, so that a new cluster cannot bootstrap without it.
 // It retries transient errors and returns only permanent ones.
 func (c *Cluster) findBackup(ctx context.Context) error {
 	c.mu.Lock()
-	wanted, address := c.wish.Restore, c.wish.Seats[0].peerAddress(c.options.Port)
+	wanted, address := c.desired.Restore, c.desired.Seats[0].peerAddress(c.options.Port)
 	c.mu.Unlock()
 	if wanted == nil {
 		return nil
@@ -51,8 +51,8 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 	if err != nil || record.Map != nil {
 		return err // after bootstrap the map records the backup
 	}
-	for began, told := time.Now(), false; ; {
-		found, err := c.client(address).FindBackup(ctx, wanted.RestoreWish)
+	for start, warned := time.Now(), false; ; {
+		found, err := c.client(address).FindBackup(ctx, wanted.RestoreRequest)
 		switch {
 		case ctx.Err() != nil:
 			return nil
@@ -76,18 +76,18 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 			}
 			c.restore = &found.Restore
 			return nil
-		case !mayPass(err):
+		case !isTransient(err):
 			return fmt.Errorf("restore failed, and no cluster was created: %w", err)
-		case !told && time.Since(began) >= patience:
+		case !warned && time.Since(start) >= warnAfter:
 			c.log.Warn("cannot search for the backup yet", "error", err)
-			told = true
+			warned = true
 		}
 		c.mu.Lock()
 		c.pass.err = err
 		c.mu.Unlock()
 		select {
 		case <-ctx.Done():
-		case <-time.After(findPause):
+		case <-time.After(findRetryInterval):
 		}
 	}
 }
@@ -104,7 +104,7 @@ func isAmbiguous(err error) bool {
 
 // isTransient reports whether a failed backup search may succeed later, because the node is still starting or cannot
 // reach the backup location.
-func mayPass(err error) bool {
+func isTransient(err error) bool {
 	if problem, ok := errors.AsType[*cluster.BackupProblem](err); ok {
 		return problem.Reason == cluster.BackupBucketUnreachable
 	}

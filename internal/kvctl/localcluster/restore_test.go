@@ -11,16 +11,16 @@ import (
 )
 
 func restoreOf(backup string) *Restore {
-	return &Restore{RestoreWish: cluster.RestoreWish{Place: cluster.BackupPlace{URL: "file:///b"}, Backup: backup}, Credentials: "/keys"}
+	return &Restore{RestoreRequest: cluster.RestoreRequest{Place: cluster.BackupDestination{URL: "file:///b"}, Backup: backup}, Credentials: "/keys"}
 }
 
-func TestANewClusterBeginsWithTheBackupThatWasFound(t *testing.T) {
+func TestNewClusterRestoresBackup(t *testing.T) {
 	dir := t.TempDir()
 	r := run(t, Options{Dir: dir, Restore: restoreOf("nightly")})
-	r.brain.mu.Lock()
-	require.Equal(t, "c0/nightly", r.brain.spec.Restore.Backup)
-	r.brain.mu.Unlock()
-	require.NoError(t, r.Cluster.keepWish())
+	r.planner.mu.Lock()
+	require.Equal(t, "c0/nightly", r.planner.spec.Restore.Backup)
+	r.planner.mu.Unlock()
+	require.NoError(t, r.Cluster.persistState())
 	r.stop()
 
 	// Repeating the command resumes the restore; a different one must fail instead of appearing to succeed.
@@ -34,18 +34,18 @@ func TestAClusterStartsEmptyIfItsBackupIsOptional(t *testing.T) {
 	dir, optional := t.TempDir(), restoreOf("")
 	optional.IfExists = true
 	r := run(t, Options{Dir: dir, Restore: optional})
-	r.brain.mu.Lock()
-	require.Nil(t, r.brain.spec.Restore)
-	require.NotZero(t, r.brain.spec.Partitions)
-	r.brain.mu.Unlock()
-	require.NoError(t, r.Cluster.keepWish())
+	r.planner.mu.Lock()
+	require.Nil(t, r.planner.spec.Restore)
+	require.NotZero(t, r.planner.spec.Partitions)
+	r.planner.mu.Unlock()
+	require.NoError(t, r.Cluster.persistState())
 	r.stop()
 	other := *optional
 	other.Cluster = "shop"
 	run(t, Options{Dir: dir, Port: r.options.Port, Restore: &other}).stop()
 }
 
-func TestWithoutTheBackupNoClusterBegins(t *testing.T) {
+func TestMissingBackupPreventsBootstrap(t *testing.T) {
 	port, err := FreePort(1)
 	require.NoError(t, err)
 	binary, err := os.Executable()
@@ -54,30 +54,30 @@ func TestWithoutTheBackupNoClusterBegins(t *testing.T) {
 	o := Options{Dir: t.TempDir(), Port: port, Nodes: 1, Binary: binary, Restore: restoreOf("missing")}
 	c, err := Open(o)
 	require.NoError(t, err)
-	brain := &script{changed: make(chan struct{})}
-	c.brain = brain
+	brain := &fakePlanner{changed: make(chan struct{})}
+	c.planner = brain
 	err = c.Run(t.Context())
 	require.ErrorContains(t, err, "no cluster was created: there is no backup missing")
 	require.Zero(t, brain.spec.Partitions, "the coordinator was told nothing")
 	require.NoError(t, c.Close())
-	require.NoFileExists(t, filepath.Join(o.Dir, wishFile))
+	require.NoFileExists(t, filepath.Join(o.Dir, stateFile))
 }
 
-func TestWhatIsSaidAboutBackupsIsKept(t *testing.T) {
+func TestBackupSettingsArePersisted(t *testing.T) {
 	dir := t.TempDir()
-	wanted := &Backups{Backups: cluster.Backups{Place: cluster.BackupPlace{URL: "file:///b"}, KeepDays: 7}, Credentials: "/keys"}
+	wanted := &Backups{Backups: cluster.Backups{Place: cluster.BackupDestination{URL: "file:///b"}, KeepDays: 7}, Credentials: "/keys"}
 	r := run(t, Options{Dir: dir, Backups: wanted})
-	require.NoError(t, r.Cluster.keepWish())
+	require.NoError(t, r.Cluster.persistState())
 	r.stop()
 	again := run(t, Options{Dir: dir, Port: r.options.Port})
-	again.brain.mu.Lock()
-	require.Equal(t, wanted.Backups, again.brain.spec.Settings.Backups)
-	again.brain.mu.Unlock()
-	require.Equal(t, []string{"RINGKV_BACKUP_CREDENTIALS=/keys"}, again.wish.backupEnvironment())
+	again.planner.mu.Lock()
+	require.Equal(t, wanted.Backups, again.planner.spec.Settings.Backups)
+	again.planner.mu.Unlock()
+	require.Equal(t, []string{"RINGKV_BACKUP_CREDENTIALS=/keys"}, again.desired.backupEnvironment())
 	again.stop()
 	last := run(t, Options{Dir: dir, Port: r.options.Port, Backups: &Backups{}})
 	last.stop()
-	w, err := loadWish(dir)
+	w, err := loadState(dir)
 	require.NoError(t, err)
 	require.Equal(t, &Backups{}, w.Backups)
 }

@@ -52,7 +52,7 @@ func (c *Cluster) secure() error {
 	if !closed && !c.options.Secure {
 		return nil
 	}
-	name, err := pki.Init(dir, "", pki.AuthorityLife, time.Now())
+	name, err := pki.Init(dir, "", pki.AuthorityLifetime, time.Now())
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (c *Cluster) secure() error {
 		}
 	}
 	c.password = strings.TrimSpace(string(password))
-	c.options.Peers = &Peers{Files: pki.In(dir, pki.RoleOperator), Name: name, Strict: true}
+	c.options.Peers = &Peers{Files: pki.FilesIn(dir, pki.RoleOperator), Name: name, Strict: true}
 	return nil
 }
 
@@ -72,7 +72,7 @@ func (c *Cluster) nodeSecurity() []string {
 	if c.password == "" {
 		return nil
 	}
-	files := pki.In(filepath.Dir(c.options.Peers.Files.Cert), pki.RoleNode)
+	files := pki.FilesIn(filepath.Dir(c.options.Peers.Files.Cert), pki.RoleNode)
 	return []string{
 		"--peer-cert-file", files.Cert, "--peer-key-file", files.Key, "--peer-ca-file", files.CA,
 		"--peer-name", c.options.Peers.Name.String(), "--require-peer-tls", "--require-login",
@@ -89,7 +89,7 @@ func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 		return false
 	}
 	c.mu.Lock()
-	node := c.client(c.wish.Seats[0].peerAddress(c.options.Port))
+	node := c.client(c.desired.Seats[0].peerAddress(c.options.Port))
 	c.mu.Unlock()
 	users, err := node.UsersStatus(ctx)
 	if err == nil && (users.Revision == 0 || lockedOut(users)) {

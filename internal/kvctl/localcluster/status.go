@@ -86,12 +86,12 @@ const statusTimeout = 2 * time.Second
 // Status queries all nodes. A node that does not respond within two seconds is reported as down.
 func (c *Cluster) Status(ctx context.Context) Status {
 	c.mu.Lock()
-	w, last, changes := c.wish, c.pass, c.changes
+	w, last, changes := c.desired, c.pass, c.changes
 	nodes := make([]Node, len(w.Seats))
 	for i, seat := range w.Seats {
 		nodes[i] = Node{
 			Name:      seat.Name,
-			Addresses: addressesFrom(seat.first(c.options.Port)),
+			Addresses: addressesFrom(seat.firstPort(c.options.Port)),
 			Zone:      seat.Zone,
 			Leaving:   seat.Leaving,
 		}
@@ -108,18 +108,18 @@ func (c *Cluster) Status(ctx context.Context) Status {
 
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	answers := make([]answer, len(nodes))
+	answers := make([]nodeReport, len(nodes))
 	var all sync.WaitGroup
 	for i := range nodes {
-		all.Go(func() { answers[i] = c.ask(ctx, &nodes[i]) })
+		all.Go(func() { answers[i] = c.queryNode(ctx, &nodes[i]) })
 	}
 	all.Wait()
 
 	s := Status{ReplicationFactor: w.ReplicationFactor, Partitions: w.Partitions, VirtualNodes: w.VirtualNodes, Nodes: nodes}
 	s.describe(last.result)
 	// The cluster is settled only if the last pass used the current desired state and no member is still leaving.
-	s.Settled = last.result != nil && last.result.Converged && last.changes == changes && w.staying() == len(w.Seats)
-	s.Available = s.Available && !slices.ContainsFunc(answers, func(a answer) bool { return !a.ready })
+	s.Settled = last.result != nil && last.result.Converged && last.changes == changes && w.activeMembers() == len(w.Seats)
+	s.Available = s.Available && !slices.ContainsFunc(answers, func(a nodeReport) bool { return !a.ready })
 	if last.err != nil {
 		s.Blocked = append(s.Blocked, last.err.Error())
 	}
@@ -144,17 +144,17 @@ func (s *Status) describe(r *coordinator.Result) {
 }
 
 // nodeReport is a node's own status and readiness.
-type answer struct {
+type nodeReport struct {
 	status *cluster.NodeStatus // nil if the node did not respond
 	ready  bool
 }
 
 // queryNode fetches a node's status and fills in n.
-func (c *Cluster) ask(ctx context.Context, n *Node) answer {
+func (c *Cluster) queryNode(ctx context.Context, n *Node) nodeReport {
 	status, err := c.client(n.Peer).Status(ctx)
 	if err != nil {
 		n.Problem = err.Error()
-		return answer{}
+		return nodeReport{}
 	}
 	n.ID, n.Up, n.Bytes, n.LogBytes = status.Node, true, 0, status.LogBytes
 	n.RESP = cmp.Or(n.RESP, status.RESPAddress)
@@ -182,7 +182,7 @@ func (c *Cluster) ask(ctx context.Context, n *Node) answer {
 	if n.Problem = reason; reason == "" && len(status.Problems) > 0 {
 		n.Problem = status.Problems[0]
 	}
-	return answer{status: status, ready: reason == ""}
+	return nodeReport{status: status, ready: reason == ""}
 }
 
 // notReady queries a node's readiness endpoint and returns the reason why it is not ready, or "".
@@ -208,7 +208,7 @@ func notReady(ctx context.Context, address string) string {
 
 // count sums the keys at each partition's leader. During a leader change two nodes can claim the same partition, and
 // the higher term wins.
-func (s *Status) count(answers []answer) {
+func (s *Status) count(answers []nodeReport) {
 	type led struct{ term, keys uint64 }
 	leaders := make(map[uint32]led)
 	statuses := make([]*cluster.NodeStatus, len(answers))

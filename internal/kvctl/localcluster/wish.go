@@ -15,13 +15,13 @@ import (
 
 // desiredState is the cluster configuration that the user requested. It is stored in cluster.json, whose format the
 // field tags define.
-type wish struct {
+type desiredState struct {
 	Format            int         `json:"format"`
 	Partitions        int         `json:"partitions"`          // the initial number
 	Databases         ring.Layout `json:"databases,omitempty"` // fixed at creation
 	VirtualNodes      int         `json:"virtualNodes"`
 	ReplicationFactor int         `json:"replicationFactor"`
-	Seats             []seat      `json:"seats"` // in the order in which they were added
+	Seats             []member    `json:"seats"` // in the order in which they were added
 	// External means that the Cluster does not start the nodes. Every member then has a peer address.
 	External bool `json:"external,omitempty"`
 	// Backups is nil if backups were never configured.
@@ -31,7 +31,7 @@ type wish struct {
 }
 
 // member is the configuration of one node, which determines its directory and ports.
-type seat struct {
+type member struct {
 	Name string `json:"name"`
 	Slot int    `json:"slot"` // selects its ports; unique
 	// Port is an explicitly requested first port; 0 means the slot's default.
@@ -43,17 +43,17 @@ type seat struct {
 }
 
 // stateFormat is the version of cluster.json that this code reads and writes.
-const wishFormat = 1
+const stateFormat = 1
 
-const wishFile = "cluster.json"
+const stateFile = "cluster.json"
 
-func (w *wish) clone() *wish {
+func (w *desiredState) clone() *desiredState {
 	c := *w
 	c.Seats = slices.Clone(w.Seats)
 	return &c
 }
 
-func (w *wish) seat(name string) *seat {
+func (w *desiredState) member(name string) *member {
 	for i := range w.Seats {
 		if w.Seats[i].Name == name {
 			return &w.Seats[i]
@@ -63,7 +63,7 @@ func (w *wish) seat(name string) *seat {
 }
 
 // activeMembers returns the number of members that are not leaving.
-func (w *wish) staying() int {
+func (w *desiredState) activeMembers() int {
 	n := 0
 	for _, s := range w.Seats {
 		if !s.Leaving {
@@ -74,7 +74,7 @@ func (w *wish) staying() int {
 }
 
 // firstPort returns the member's first port, given the cluster's base port.
-func (s *seat) first(base int) int {
+func (s *member) firstPort(base int) int {
 	if s.Port != 0 {
 		return s.Port
 	}
@@ -82,12 +82,12 @@ func (s *seat) first(base int) int {
 }
 
 // checkPorts returns an error if a port of a node that the cluster starts is in use.
-func (w *wish) checkPorts(base int) error {
+func (w *desiredState) checkPorts(base int) error {
 	for _, s := range w.Seats {
 		if w.External {
 			break
 		}
-		if err := checkPorts(s.first(base), s.Name); err != nil {
+		if err := checkPorts(s.firstPort(base), s.Name); err != nil {
 			return fmt.Errorf("%w: choose other ports, for example with --port %s", err, freePorts(len(w.Seats)))
 		}
 	}
@@ -95,23 +95,23 @@ func (w *wish) checkPorts(base int) error {
 }
 
 // peerAddress returns the address of the member's peer port.
-func (s *seat) peerAddress(base int) string {
+func (s *member) peerAddress(base int) string {
 	if s.Peer != "" {
 		return s.Peer
 	}
-	return addressesFrom(s.first(base)).Peer
+	return addressesFrom(s.firstPort(base)).Peer
 }
 
 // add adds a member. A name like n4 gets the fourth slot if it is free; otherwise the member gets the first free slot.
-func (w *wish) add(n NewNode) error {
+func (w *desiredState) add(n NewNode) error {
 	name := n.Name
 	if err := checkName(name); err != nil {
 		return err
 	}
-	if w.seat(name) != nil {
+	if w.member(name) != nil {
 		return fmt.Errorf("node %s already exists", name)
 	}
-	if err := w.checkPlace(n); err != nil {
+	if err := w.checkAddress(n); err != nil {
 		return err
 	}
 	taken := make(map[int]bool)
@@ -126,12 +126,12 @@ func (w *wish) add(n NewNode) error {
 	if slot >= MaxNodes {
 		return fmt.Errorf("a local cluster can have at most %d nodes", MaxNodes)
 	}
-	w.Seats = append(w.Seats, seat{Name: name, Slot: slot, Port: n.Port, Peer: n.Address, Zone: n.Zone})
+	w.Seats = append(w.Seats, member{Name: name, Slot: slot, Port: n.Port, Peer: n.Address, Zone: n.Zone})
 	return nil
 }
 
 // checkAddress validates a new node's address or port for this kind of cluster.
-func (w *wish) checkPlace(n NewNode) error {
+func (w *desiredState) checkAddress(n NewNode) error {
 	switch {
 	case w.External && n.Address == "":
 		return fmt.Errorf("this coordinator does not start nodes: start node %s yourself and specify its peer address (host:port)", n.Name)
@@ -148,42 +148,42 @@ func (w *wish) checkPlace(n NewNode) error {
 }
 
 // leave marks a node as leaving.
-func (w *wish) leave(name string) error {
-	s := w.seat(name)
+func (w *desiredState) leave(name string) error {
+	s := w.member(name)
 	switch {
 	case s == nil:
 		return fmt.Errorf("node %s not found", name)
 	case s.Leaving:
 		return nil
-	case w.staying()-1 < w.ReplicationFactor:
+	case w.activeMembers()-1 < w.ReplicationFactor:
 		return fmt.Errorf("removing node %s would leave %d nodes, fewer than the replication factor %d: add a node or lower the replication factor first",
-			name, w.staying()-1, w.ReplicationFactor)
+			name, w.activeMembers()-1, w.ReplicationFactor)
 	}
 	s.Leaving = true
 	return nil
 }
 
-func (w *wish) setReplicationFactor(n int) error {
+func (w *desiredState) setReplicationFactor(n int) error {
 	if n < 1 {
 		return fmt.Errorf("replication factor %d: must be at least 1", n)
 	}
-	if n > w.staying() {
-		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d): add nodes first", n, w.staying())
+	if n > w.activeMembers() {
+		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d): add nodes first", n, w.activeMembers())
 	}
 	w.ReplicationFactor = n
 	return nil
 }
 
 // remove deletes a member.
-func (w *wish) gone(name string) {
-	w.Seats = slices.DeleteFunc(w.Seats, func(s seat) bool { return s.Name == name })
+func (w *desiredState) remove(name string) {
+	w.Seats = slices.DeleteFunc(w.Seats, func(s member) bool { return s.Name == name })
 }
 
 // check validates a state built from flags or read from a file.
-func (w *wish) check() error {
+func (w *desiredState) check() error {
 	switch {
-	case w.Format != wishFormat:
-		return fmt.Errorf("unsupported format %d: this kvctl supports format %d", w.Format, wishFormat)
+	case w.Format != stateFormat:
+		return fmt.Errorf("unsupported format %d: this kvctl supports format %d", w.Format, stateFormat)
 	case w.Partitions < 1 || w.Partitions > 1<<14 || w.Partitions&(w.Partitions-1) != 0:
 		return fmt.Errorf("%d partitions: must be a power of two, up to 16384", w.Partitions)
 	case !w.Databases.IsKnown():
@@ -194,8 +194,8 @@ func (w *wish) check() error {
 		return errors.New("at least one node is required")
 	case w.ReplicationFactor < 1:
 		return fmt.Errorf("replication factor %d: must be at least 1", w.ReplicationFactor)
-	case w.ReplicationFactor > w.staying():
-		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d)", w.ReplicationFactor, w.staying())
+	case w.ReplicationFactor > w.activeMembers():
+		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d)", w.ReplicationFactor, w.activeMembers())
 	}
 	names, slots := make(map[string]bool), make(map[int]bool)
 	for _, s := range w.Seats {
@@ -211,8 +211,8 @@ func (w *wish) check() error {
 }
 
 // loadState reads the desired state from dir. It returns nil, nil if there is none yet.
-func loadWish(dir string) (*wish, error) {
-	name := filepath.Join(dir, wishFile)
+func loadState(dir string) (*desiredState, error) {
+	name := filepath.Join(dir, stateFile)
 	b, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -220,7 +220,7 @@ func loadWish(dir string) (*wish, error) {
 	if err != nil {
 		return nil, err
 	}
-	var w wish
+	var w desiredState
 	if err := json.Unmarshal(b, &w); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
@@ -230,12 +230,12 @@ func loadWish(dir string) (*wish, error) {
 	return &w, nil
 }
 
-func (w *wish) save(dir string) error {
+func (w *desiredState) save(dir string) error {
 	b, err := json.MarshalIndent(w, "", "  ")
 	if err != nil {
 		return err
 	}
-	return replaceFile(filepath.Join(dir, wishFile), append(b, '\n'), 0o644)
+	return replaceFile(filepath.Join(dir, stateFile), append(b, '\n'), 0o644)
 }
 
 // replaceFile replaces a file atomically: after a crash it has either its old or its new content.

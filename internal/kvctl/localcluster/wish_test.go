@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func newWish(t *testing.T, nodes, replicationFactor int) *wish {
+func newTestState(t *testing.T, nodes, replicationFactor int) *desiredState {
 	t.Helper()
-	w := &wish{Format: wishFormat, Partitions: 64, VirtualNodes: 128, ReplicationFactor: replicationFactor}
+	w := &desiredState{Format: stateFormat, Partitions: 64, VirtualNodes: 128, ReplicationFactor: replicationFactor}
 	for i := range nodes {
 		require.NoError(t, w.add(NewNode{Name: "n" + string(rune('1'+i))}))
 	}
@@ -19,7 +19,7 @@ func newWish(t *testing.T, nodes, replicationFactor int) *wish {
 }
 
 func TestNamesChooseTheirPorts(t *testing.T) {
-	w := newWish(t, 3, 3)
+	w := newTestState(t, 3, 3)
 	require.NoError(t, w.add(NewNode{Name: "n7", Zone: "east"}))
 	require.NoError(t, w.add(NewNode{Name: "spare"}))
 	require.NoError(t, w.add(NewNode{Name: "n4"}))
@@ -30,14 +30,14 @@ func TestNamesChooseTheirPorts(t *testing.T) {
 	}
 	// spare took the first free slot, which n4 then could not have.
 	require.Equal(t, map[string]int{"n1": 0, "n2": 1, "n3": 2, "n7": 6, "spare": 3, "n4": 4, "n5": 5}, slots)
-	require.Equal(t, "127.0.0.1:7060", AddressesOf(7000, w.seat("n7").Slot).RESP)
+	require.Equal(t, "127.0.0.1:7060", AddressesOf(7000, w.member("n7").Slot).RESP)
 	require.Equal(t, Addresses{
 		RESP: "127.0.0.1:7010", Peer: "127.0.0.1:7011", Metrics: "127.0.0.1:7012", HTTP: "127.0.0.1:7013", Cluster: "127.0.0.1:7014",
 	}, AddressesOf(7000, 1))
 }
 
-func TestBadWishesAreRefusedAndChangeNothing(t *testing.T) {
-	w := newWish(t, 4, 3)
+func TestInvalidChangesAreRejected(t *testing.T) {
+	w := newTestState(t, 4, 3)
 	require.NoError(t, w.leave("n4"))
 	before := w.clone()
 	for name, err := range map[string]error{
@@ -58,21 +58,21 @@ func TestBadWishesAreRefusedAndChangeNothing(t *testing.T) {
 	require.Equal(t, before, w)
 }
 
-func TestWishSurvivesOnDisk(t *testing.T) {
+func TestStateRoundTrip(t *testing.T) {
 	dir := t.TempDir()
-	none, err := loadWish(dir)
+	none, err := loadState(dir)
 	require.NoError(t, err)
 	require.Nil(t, none)
 
-	w := newWish(t, 4, 2)
+	w := newTestState(t, 4, 2)
 	require.NoError(t, w.leave("n2"))
 	require.NoError(t, w.save(dir))
-	got, err := loadWish(dir)
+	got, err := loadState(dir)
 	require.NoError(t, err)
 	require.Equal(t, w, got)
 }
 
-func TestDamagedWishIsRefusedByName(t *testing.T) {
+func TestCorruptStateErrorNamesFile(t *testing.T) {
 	for name, content := range map[string]string{
 		"no JSON":        `{"format":1,`,
 		"a later format": `{"format":2,"partitions":64,"virtualNodes":1,"replicationFactor":1,"seats":[{"name":"n1","slot":0}]}`,
@@ -83,8 +83,8 @@ func TestDamagedWishIsRefusedByName(t *testing.T) {
 		"RF too large":   `{"format":1,"partitions":64,"virtualNodes":1,"replicationFactor":2,"seats":[{"name":"n1","slot":0}]}`,
 	} {
 		dir := t.TempDir()
-		require.NoError(t, os.WriteFile(filepath.Join(dir, wishFile), []byte(content), 0o644))
-		_, err := loadWish(dir)
-		require.ErrorContains(t, err, wishFile, name)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, stateFile), []byte(content), 0o644))
+		_, err := loadState(dir)
+		require.ErrorContains(t, err, stateFile, name)
 	}
 }

@@ -23,8 +23,8 @@ func (c *Cluster) AddNode(n NewNode) error {
 	name := n.Name
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next := c.wish.clone()
-	if s := next.seat(name); s != nil && s.Leaving {
+	next := c.desired.clone()
+	if s := next.member(name); s != nil && s.Leaving {
 		if c.removing[name] {
 			return fmt.Errorf("node %s is drained and being removed: add it again after the removal completes", name)
 		}
@@ -37,14 +37,14 @@ func (c *Cluster) AddNode(n NewNode) error {
 	if next.External {
 		return c.commit(next)
 	}
-	s := *next.seat(name)
+	s := *next.member(name)
 	if data := filepath.Join(c.options.Dir, name, "data"); exists(data) {
 		return fmt.Errorf("%s already exists: remove it, or choose another name", data)
 	}
-	if err := checkPorts(s.first(c.options.Port), name); err != nil {
+	if err := checkPorts(s.firstPort(c.options.Port), name); err != nil {
 		return fmt.Errorf("%w: choose other ports, for example with addnode %s %s", err, name, freePorts(1))
 	}
-	before := c.wish
+	before := c.desired
 	if err := c.commit(next); err != nil {
 		return err
 	}
@@ -57,27 +57,27 @@ func (c *Cluster) AddNode(n NewNode) error {
 // RemoveNode drains a node and then removes its process and directory. It returns immediately; Status reports when the
 // node is gone.
 func (c *Cluster) RemoveNode(name string) error {
-	return c.change(func(w *wish) error { return w.leave(name) })
+	return c.change(func(w *desiredState) error { return w.leave(name) })
 }
 
 // SetReplicationFactor changes the number of replicas of each partition. It returns immediately; Status reports when
 // the change is complete.
 func (c *Cluster) SetReplicationFactor(n int) error {
-	return c.change(func(w *wish) error { return w.setReplicationFactor(n) })
+	return c.change(func(w *desiredState) error { return w.setReplicationFactor(n) })
 }
 
 // SetPartitions splits partitions until there are at least n, which must be a power of two. It returns immediately.
 func (c *Cluster) SetPartitions(n int) error {
-	return c.change(func(w *wish) error {
+	return c.change(func(w *desiredState) error {
 		w.Partitions = n
 		return w.check()
 	})
 }
 
-func (c *Cluster) change(fn func(*wish) error) error {
+func (c *Cluster) change(fn func(*desiredState) error) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	next := c.wish.clone()
+	next := c.desired.clone()
 	if err := fn(next); err != nil {
 		return err
 	}

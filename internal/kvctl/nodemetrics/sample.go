@@ -40,7 +40,7 @@ func ReadAs(ctx context.Context, address string, l respclient.Login) (*Sample, e
 	if err != nil {
 		return nil, err
 	}
-	if l.Given() {
+	if l.IsSet() {
 		request.SetBasicAuth(l.String(), l.Password)
 	}
 	response, err := client.Do(request)
@@ -96,7 +96,7 @@ type Rates struct {
 // counter that decreased because the node restarted counts from zero.
 func Between(before, after *Sample, kind func(command string) string) Rates {
 	r := Rates{Seconds: after.At.Sub(before.At).Seconds()}
-	rate := func(name string) float64 { return grown(before.Sum(name), after.Sum(name)) / r.Seconds }
+	rate := func(name string) float64 { return counterDelta(before.Sum(name), after.Sum(name)) / r.Seconds }
 	if r.Seconds <= 0 {
 		return Rates{}
 	}
@@ -114,7 +114,7 @@ func Between(before, after *Sample, kind func(command string) string) Rates {
 	all := map[float64]float64{} // non-cumulative counts by upper bound
 	was := histograms(before)
 	for command, now := range histograms(after) {
-		calls := grown(was[command].count, now.count)
+		calls := counterDelta(was[command].count, now.count)
 		switch kind(command) {
 		case "read":
 			r.Reads += calls / r.Seconds
@@ -125,7 +125,7 @@ func Between(before, after *Sample, kind func(command string) string) Rates {
 		}
 		restarted := now.count < was[command].count
 		below := 0.0
-		for _, le := range now.ends() {
+		for _, le := range now.upperBounds() {
 			n := now.buckets[le]
 			if !restarted {
 				n -= was[command].buckets[le]
@@ -139,7 +139,7 @@ func Between(before, after *Sample, kind func(command string) string) Rates {
 	return r
 }
 
-func grown(before, after float64) float64 {
+func counterDelta(before, after float64) float64 {
 	if after < before {
 		return after
 	}
@@ -152,7 +152,7 @@ type histogram struct {
 	buckets map[float64]float64
 }
 
-func (h histogram) ends() []float64 {
+func (h histogram) upperBounds() []float64 {
 	var ends []float64
 	for le := range h.buckets {
 		ends = append(ends, le)

@@ -51,7 +51,7 @@ func kind(command string) string {
 	return map[string]string{"get": "read", "set": "write"}[command]
 }
 
-func TestRatesAreWhatHappenedInBetween(t *testing.T) {
+func TestRatesBetweenSamples(t *testing.T) {
 	r := Between(sample(t, metrics(100, 50, 10, 3), 0), sample(t, metrics(280, 70, 30, 7), 2), kind)
 	require.InDelta(t, 90, r.Reads, 1e-9)
 	require.InDelta(t, 10, r.Writes, 1e-9)
@@ -62,7 +62,7 @@ func TestRatesAreWhatHappenedInBetween(t *testing.T) {
 	require.InDelta(t, 16, r.P99, 1e-9)
 }
 
-func TestANodeThatWasStartedAgainCountsFromZero(t *testing.T) {
+func TestCounterResetCountsFromZero(t *testing.T) {
 	r := Between(sample(t, metrics(1000, 1000, 1000, 1), 0), sample(t, metrics(10, 0, 5, 1), 1), kind)
 	require.InDelta(t, 10, r.Reads, 1e-9)
 	require.Zero(t, r.Writes)
@@ -72,7 +72,7 @@ func TestANodeThatWasStartedAgainCountsFromZero(t *testing.T) {
 	require.Equal(t, Rates{}, Between(sample(t, "", 5), sample(t, "", 5), kind))
 }
 
-func TestWhatIsNoMetricsIsAnError(t *testing.T) {
+func TestParseRejectsInvalidInput(t *testing.T) {
 	_, err := Parse(strings.NewReader("<html>"), time.Now())
 	require.Error(t, err)
 	server := httptest.NewServer(promhttp.Handler())

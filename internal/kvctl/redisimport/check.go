@@ -17,11 +17,11 @@ import (
 // Findings summarizes the contents of a source and how they would be imported.
 type Findings struct {
 	// UsesOtherDatabases is set if any key is imported into a database other than 0.
-	Numbered bool
+	UsesOtherDatabases bool
 	// Types counts keys by type, including keys that cannot be imported.
 	Types map[string]int64
 	// Importable is the number of keys to import, and Bytes is the approximate size of their values.
-	Taken, Bytes int64
+	Importable, Bytes int64
 	// Skipped and Expired count the keys that are omitted.
 	Skipped, Expired int64
 	// Libraries is the number of function libraries to import.
@@ -32,9 +32,9 @@ type Findings struct {
 	Unreadable Sample
 	// Keys that block the import: those of unsupported types, by type name; those in out-of-range databases that have
 	// no prefix; and those that are too long.
-	Foreign  map[string]*Sample
-	Homeless map[int]*Sample
-	TooLong  Sample
+	Unsupported map[string]*Sample
+	OutOfRange  map[int]*Sample
+	TooLong     Sample
 	// Idempotent lists streams with producer IDs.
 	Idempotent Sample
 
@@ -48,10 +48,10 @@ type Sample struct {
 	Names []string
 }
 
-const mostNames = 10
+const maxSampleNames = 10
 
 func (s *Sample) add(name func() string) {
-	if s.Count++; len(s.Names) < mostNames {
+	if s.Count++; len(s.Names) < maxSampleNames {
 		s.Names = append(s.Names, name())
 	}
 }
@@ -73,14 +73,14 @@ func sampleIn[K comparable](samples map[K]*Sample, key K) *Sample {
 }
 
 // blockerReporter is implemented by sources that may contain data that they cannot deliver as entries.
-type incomplete interface {
+type blockerReporter interface {
 	// blockers describes that data. It is valid after Each has returned.
-	misfits(r *Rules) []string
+	blockers(r *Rules) []string
 }
 
-func misfitsOf(s Source, r *Rules) []string {
-	if s, ok := s.(incomplete); ok {
-		return s.misfits(r)
+func blockersOf(s Source, r *Rules) []string {
+	if s, ok := s.(blockerReporter); ok {
+		return s.blockers(r)
 	}
 	return nil
 }
@@ -88,32 +88,32 @@ func misfitsOf(s Source, r *Rules) []string {
 // Check reads the whole source and classifies its keys, without writing anything.
 func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 	now := time.Now()
-	f := &Findings{Types: map[string]int64{}, Foreign: map[string]*Sample{}, Homeless: map[int]*Sample{}}
-	functions, names := newScratch(), newCollisions()
+	f := &Findings{Types: map[string]int64{}, Unsupported: map[string]*Sample{}, OutOfRange: map[int]*Sample{}}
+	functions, names := newScratchDB(), newCollisions()
 	err := s.Each(func(e *rdb.Entry) error {
 		if !e.More {
 			f.Types[TypeOf(e)]++
 		}
-		v := r.judge(e, now)
-		if v == taken && e.Foreign == rdb.Function {
-			f.noteLibrary(e, functions)
+		v := r.classify(e, now)
+		if v == importable && e.Unsupported == rdb.Function {
+			f.checkLibrary(e, functions)
 			return ctx.Err()
 		}
-		if f.note(e, v, e.More); v == taken && !e.More {
-			names.note(r, e)
+		if f.count(e, v, e.More); v == importable && !e.More {
+			names.add(r, e)
 		}
-		f.Numbered = f.Numbered || v == taken && !r.isInFirst(e.DB)
+		f.UsesOtherDatabases = f.UsesOtherDatabases || v == importable && !r.mapsToDB0(e.DB)
 		return ctx.Err()
 	})
 	if err == nil {
-		f.other = slices.Concat(f.other, names.misfits(), misfitsOf(s, r))
+		f.other = slices.Concat(f.other, names.blockers(), blockersOf(s, r))
 	}
 	return f, err
 }
 
 // checkLibrary compiles a function library as the cluster would.
-func (f *Findings) noteLibrary(e *rdb.Entry, functions *scratch) {
-	load := words("FUNCTION", "LOAD", e.Code)
+func (f *Findings) checkLibrary(e *rdb.Entry, functions *scratchDB) {
+	load := makeArgs("FUNCTION", "LOAD", e.Code)
 	if _, err := functions.function(load); err != nil {
 		failure := describeFailure(load, err)
 		f.other = append(f.other, fmt.Sprintf("%s fails in %s. Skip it with --skip-types function", Describe(e), failure))
@@ -122,10 +122,10 @@ func (f *Findings) noteLibrary(e *rdb.Entry, functions *scratch) {
 	f.Libraries++
 }
 
-const damaged = "the value is corrupt"
+const corruptReason = "the value is corrupt"
 
-// isSound reports whether an entry's value can be decoded.
-func isSound(e *rdb.Entry) bool {
+// isDecodable reports whether an entry's value can be decoded.
+func isDecodable(e *rdb.Entry) bool {
 	if e.Kind == store.Stream {
 		_, ok := rdb.DecodeStream(e.Type, e.Value)
 		return ok
@@ -134,21 +134,21 @@ func isSound(e *rdb.Entry) bool {
 }
 
 // count counts a key when its last part is seen, since any part may turn out to be too long or corrupt.
-func (f *Findings) note(e *rdb.Entry, v verdict, more bool) {
-	if v == taken {
+func (f *Findings) count(e *rdb.Entry, v verdict, more bool) {
+	if v == importable {
 		f.Bytes += int64(len(e.Value))
-		f.damaged = f.damaged || !isSound(e)
+		f.damaged = f.damaged || !isDecodable(e)
 	}
 	if more {
 		return
 	}
 	name := func() string { return Describe(e) }
 	switch v {
-	case taken:
+	case importable:
 		if f.damaged {
 			f.Unreadable.add(name)
 		} else {
-			f.Taken++
+			f.Importable++
 		}
 	case skipped:
 		f.Skipped++
@@ -158,35 +158,35 @@ func (f *Findings) note(e *rdb.Entry, v verdict, more bool) {
 		f.Empty.add(name)
 	case tooLong:
 		f.TooLong.add(name)
-	case idempotent:
+	case hasProducerIDs:
 		f.Idempotent.add(name)
-	case foreign:
-		sampleIn(f.Foreign, strings.TrimSpace(e.Foreign+" "+e.Which)).add(name)
-	case homeless:
-		sampleIn(f.Homeless, e.DB).add(name)
+	case unsupportedType:
+		sampleIn(f.Unsupported, strings.TrimSpace(e.Unsupported+" "+e.ModuleName)).add(name)
+	case dbOutOfRange:
+		sampleIn(f.OutOfRange, e.DB).add(name)
 	}
 	f.damaged = false
 }
 
 // Blockers describes the data that cannot be imported, with advice for each case. If it is empty, the import can
 // proceed.
-func (f *Findings) Misfits() []string {
+func (f *Findings) Blockers() []string {
 	var all []string
-	for _, what := range slices.Sorted(maps.Keys(f.Foreign)) {
+	for _, what := range slices.Sorted(maps.Keys(f.Unsupported)) {
 		word, _, _ := strings.Cut(what, " ")
-		all = append(all, fmt.Sprintf("unsupported type %s in %s. Skip with --skip-types %s", what, f.Foreign[what], word))
+		all = append(all, fmt.Sprintf("unsupported type %s in %s. Skip with --skip-types %s", what, f.Unsupported[what], word))
 	}
-	for _, db := range slices.Sorted(maps.Keys(f.Homeless)) {
+	for _, db := range slices.Sorted(maps.Keys(f.OutOfRange)) {
 		all = append(all, fmt.Sprintf("database %d (ringkv supports 0 to %d) with %s. Import with a key prefix using --db %d=PREFIX, or skip with --skip-db %d",
-			db, ring.Databases-1, f.Homeless[db], db, db))
+			db, ring.Databases-1, f.OutOfRange[db], db, db))
 	}
 	if f.TooLong.Count > 0 {
 		all = append(all, fmt.Sprintf("strings larger than %s in %s. Skip with --skip-long", units.Bytes(MaxBytes), &f.TooLong))
 	}
-	return slices.Concat(all, idmpMisfits(&f.Idempotent), f.other)
+	return slices.Concat(all, idmpBlockers(&f.Idempotent), f.other)
 }
 
-func idmpMisfits(streams *Sample) []string {
+func idmpBlockers(streams *Sample) []string {
 	if streams.Count == 0 {
 		return nil
 	}

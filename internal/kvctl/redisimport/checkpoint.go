@@ -12,8 +12,8 @@ import (
 const (
 	// checkpointPrefix, followed by a server's address or replication ID, is the key of its checkpoint.
 	checkpointPrefix = "ringkv.import:"
-	// checkpointFor is how long a checkpoint is kept.
-	checkpointFor = 7 * 24 * time.Hour
+	// checkpointTTL is how long a checkpoint is kept.
+	checkpointTTL = 7 * 24 * time.Hour
 )
 
 // checkpoint records how far a server has been copied. It is stored in the cluster as the position followed by JSON;

@@ -16,8 +16,8 @@ import (
 const collisionAdvice = "Choose prefixes with --db that keep the names apart"
 
 // collidingKeys returns the keys of other databases that would be imported under the same name as key.
-func (r *Rules) namesakes(db int, key []byte) (others []place) {
-	if len(r.Prefixes) == 0 || !r.isInFirst(db) {
+func (r *Rules) collidingKeys(db int, key []byte) (others []keyRef) {
+	if len(r.Prefixes) == 0 || !r.mapsToDB0(db) {
 		return nil
 	}
 	prefixes := map[int]string{0: ""}
@@ -25,7 +25,7 @@ func (r *Rules) namesakes(db int, key []byte) (others []place) {
 	name := append([]byte(prefixes[db]), key...)
 	for other, prefix := range prefixes {
 		if rest, ok := bytes.CutPrefix(name, []byte(prefix)); ok && other != db && !r.SkipDatabases[other] {
-			others = append(others, place{other, string(rest)})
+			others = append(others, keyRef{other, string(rest)})
 		}
 	}
 	return others
@@ -42,20 +42,20 @@ func newCollisions() *collisions {
 	return &collisions{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, seen: map[[2]uint64]struct{}{}}
 }
 
-func (c *collisions) hash(at place) [2]uint64 {
+func (c *collisions) hash(at keyRef) [2]uint64 {
 	return [2]uint64{maphash.Comparable(c.seeds[0], at), maphash.Comparable(c.seeds[1], at)}
 }
 
-func (c *collisions) note(r *Rules, e *rdb.Entry) {
-	for _, other := range r.namesakes(e.DB, e.Key) {
+func (c *collisions) add(r *Rules, e *rdb.Entry) {
+	for _, other := range r.collidingKeys(e.DB, e.Key) {
 		if _, seen := c.seen[c.hash(other)]; seen {
 			c.found.add(func() string { return Describe(e) + " and " + describe(other.db, []byte(other.key)) })
 		}
-		c.seen[c.hash(place{e.DB, string(e.Key)})] = struct{}{}
+		c.seen[c.hash(keyRef{e.DB, string(e.Key)})] = struct{}{}
 	}
 }
 
-func (c *collisions) misfits() []string {
+func (c *collisions) blockers() []string {
 	if c.found.Count == 0 {
 		return nil
 	}
@@ -64,16 +64,16 @@ func (c *collisions) misfits() []string {
 
 // existingCollisions returns the keys on the server that collide with the given changed keys, indexed by their name in
 // the cluster.
-func (f *Follower) existingNamesakes(ctx context.Context, s *followed, db int, keys [][]byte) (map[string]string, error) {
+func (f *Follower) existingCollisions(ctx context.Context, s *followedServer, db int, keys [][]byte) (map[string]string, error) {
 	rules, byDB := &f.Loader.Rules, map[int][][]byte{}
 	for _, key := range keys {
-		for _, other := range rules.namesakes(db, key) {
+		for _, other := range rules.collidingKeys(db, key) {
 			byDB[other.db] = append(byDB[other.db], []byte(other.key))
 		}
 	}
 	existing := map[string]string{}
 	note := func(e *rdb.Entry) error {
-		if e.Exists() && rules.judge(e, time.Now()) == taken {
+		if e.Exists() && rules.classify(e, time.Now()) == importable {
 			existing[string(rules.appendName(nil, e))] = Describe(e)
 		}
 		return nil

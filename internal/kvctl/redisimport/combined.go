@@ -31,7 +31,7 @@ func (c combined) Each(f func(*rdb.Entry) error) error {
 func withoutRepeatedLibraries(f func(*rdb.Entry) error) func(*rdb.Entry) error {
 	seen := map[string]bool{}
 	return func(e *rdb.Entry) error {
-		if e.Foreign == rdb.Function {
+		if e.Unsupported == rdb.Function {
 			if seen[string(e.Code)] {
 				return nil
 			}
@@ -50,18 +50,18 @@ func (c combined) Progress() (done, total int64) {
 	return done, total
 }
 
-// Writer implements Source.
-func (c combined) Writer() string {
+// Producer implements Source.
+func (c combined) Producer() string {
 	var writers []string
 	for _, s := range c {
-		writers = append(writers, s.Writer())
+		writers = append(writers, s.Producer())
 	}
 	slices.Sort(writers)
 	return strings.Join(slices.Compact(writers), " and ")
 }
 
-// Remarks implements Source.
-func (c combined) Remarks() []string {
+// Warnings implements Source.
+func (c combined) Warnings() []string {
 	if len(c) < 2 {
 		return nil
 	}

@@ -11,12 +11,12 @@ import (
 // commandReader reads commands from an append-only file or a replication stream.
 type commandReader struct {
 	in    *bufio.Reader
-	words respclient.Reply
+	reply respclient.Reply
 	args  [][]byte
 }
 
 // errTruncated means that the last command is incomplete.
-var errCut = errors.New("it ends in the middle of a command")
+var errTruncated = errors.New("it ends in the middle of a command")
 
 // next returns the arguments of the next command, or io.EOF at the end. They are valid until the next call.
 func (r *commandReader) next() ([][]byte, error) {
@@ -29,20 +29,20 @@ func (r *commandReader) next() ([][]byte, error) {
 			break
 		}
 		if _, err := r.in.ReadSlice('\n'); err != nil {
-			return nil, errCut
+			return nil, errTruncated
 		}
 	}
-	switch err := r.words.Read(r.in); {
+	switch err := r.reply.Read(r.in); {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return nil, errCut
+		return nil, errTruncated
 	case err != nil:
 		return nil, err
-	case r.words.Kind != respclient.Array || len(r.words.Elements) == 0:
+	case r.reply.Kind != respclient.Array || len(r.reply.Elements) == 0:
 		return nil, respclient.ErrProtocol
 	}
 	r.args = r.args[:0]
-	for i := range r.words.Elements {
-		r.args = append(r.args, r.words.Elements[i].Text)
+	for i := range r.reply.Elements {
+		r.args = append(r.args, r.reply.Elements[i].Text)
 	}
 	return r.args, nil
 }

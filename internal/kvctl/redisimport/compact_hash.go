@@ -20,7 +20,7 @@ func (r *reader) readHashes(entries []*rdb.Entry, f func(*rdb.Entry) error) erro
 	}
 	var commands [][][]byte
 	for _, e := range entries {
-		commands = append(commands, words("HGETALL", e.Key))
+		commands = append(commands, makeArgs("HGETALL", e.Key))
 	}
 	contents, err := r.pipeline(commands)
 	if err != nil {
@@ -28,7 +28,7 @@ func (r *reader) readHashes(entries []*rdb.Entry, f func(*rdb.Entry) error) erro
 	}
 	for i, e := range entries {
 		pairs := contents[i].Elements
-		commands[i] = words("HPEXPIRETIME", e.Key, "FIELDS", number(int64(len(pairs)/2)))
+		commands[i] = makeArgs("HPEXPIRETIME", e.Key, "FIELDS", formatInt(int64(len(pairs)/2)))
 		for pair := range slices.Chunk(pairs, 2) {
 			commands[i] = append(commands[i], pair[0].Text)
 		}
@@ -41,12 +41,12 @@ func (r *reader) readHashes(entries []*rdb.Entry, f func(*rdb.Entry) error) erro
 		switch pairs := contents[i].Elements; {
 		case contents[i].Err() != nil:
 		case len(pairs) == 0: // it was deleted meanwhile
-			e.Foreign = ""
+			e.Unsupported = ""
 		case len(pairs) != 2*len(times[i].Elements):
 			return fmt.Errorf("read the field expiry times of key %s: %w", Describe(e), cmp.Or(times[i].Err(), respclient.ErrProtocol))
 		default:
-			e.Foreign = ""
-			e.TakePayload(hashPayload(pairs, times[i].Elements))
+			e.Unsupported = ""
+			e.SetPayload(hashPayload(pairs, times[i].Elements))
 		}
 		if err := f(e); err != nil {
 			return err
@@ -58,17 +58,17 @@ func (r *reader) readHashes(entries []*rdb.Entry, f func(*rdb.Entry) error) erro
 func hashPayload(pairs, times []respclient.Reply) []byte {
 	first := int64(0)
 	for i := range times {
-		if at := parse(times[i].Text); at > 0 && (first == 0 || at < first) {
+		if at := parseInt(times[i].Text); at > 0 && (first == 0 || at < first) {
 			first = at
 		}
 	}
 	payload := rdb.Begin(nil, store.Hash, len(times))
 	if first > 0 {
-		payload = rdb.BeginTimes(nil, first, len(times))
+		payload = rdb.BeginHashWithTTLs(nil, first, len(times))
 	}
 	for i := range times {
 		if first > 0 {
-			payload = rdb.AppendTime(payload, max(parse(times[i].Text), 0), first)
+			payload = rdb.AppendFieldTTL(payload, max(parseInt(times[i].Text), 0), first)
 		}
 		payload = rdb.AppendString(rdb.AppendString(payload, pairs[2*i].Text), pairs[2*i+1].Text)
 	}
@@ -80,7 +80,7 @@ func (r *reader) pipeline(commands [][][]byte) ([]respclient.Reply, error) {
 	for _, args := range commands {
 		out = respclient.AppendCommand(out, args...)
 	}
-	if err := errors.Join(r.conn.SetDeadline(time.Now().Add(fetchTime)), r.conn.Write(out)); err != nil {
+	if err := errors.Join(r.conn.SetDeadline(time.Now().Add(fetchTimeout)), r.conn.Write(out)); err != nil {
 		return nil, err
 	}
 	replies := make([]respclient.Reply, len(commands))

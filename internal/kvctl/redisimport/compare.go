@@ -16,11 +16,11 @@ import (
 
 const (
 	// compareSampleSize is the number of keys compared during a cutover.
-	compareKeys = 10_000
+	compareSampleSize = 10_000
 	// clockSkew is how far the clocks of the servers, the cluster and this machine may differ.
 	clockSkew = time.Second
-	// longestCompared is the size above which only a collection's length is compared, since the cluster limits DUMP.
-	longestCompared = 32 << 20
+	// maxComparedSize is the size above which only a collection's length is compared, since the cluster limits DUMP.
+	maxComparedSize = 32 << 20
 )
 
 var lengthCommands = map[store.Kind]string{
@@ -54,18 +54,18 @@ func (f *Follower) compare(ctx context.Context, cluster respcluster.Options, end
 	c := &comparison{
 		rules: &f.Loader.Rules, horizon: end.Add(clockSkew).UnixMilli(), want: map[string]expectation{}, differ: map[string]bool{},
 	}
-	if c.writer, err = NewWriter(ctx, cluster, c.answer); err != nil {
+	if c.writer, err = NewWriter(ctx, cluster, c.handleReply); err != nil {
 		return 0, err
 	}
 	for i, s := range f.servers {
 		err := f.readers.once(ctx, s.origin, func(r *reader) error {
 			return r.each(ctx, new(progress), func(e *rdb.Entry) error {
-				switch v := c.rules.judge(e, time.Now()); {
-				case v.isMisfit():
+				switch v := c.rules.classify(e, time.Now()); {
+				case v.isBlocker():
 					return fmt.Errorf("key %s was not copied: %s", Describe(e), v.advice(e))
-				case v != taken:
+				case v != importable:
 					return nil
-				case compared >= compareKeys*(i+1)/len(f.servers):
+				case compared >= compareSampleSize*(i+1)/len(f.servers):
 					return errDone
 				}
 				compared++
@@ -81,7 +81,7 @@ func (f *Follower) compare(ctx context.Context, cluster respcluster.Options, end
 	}
 	var differ Sample
 	for name := range c.differ {
-		differ.add(func() string { return described([]byte(name)) })
+		differ.add(func() string { return describeStored([]byte(name)) })
 	}
 	if differ.Count > 0 {
 		return compared, fmt.Errorf("the cluster has a different value for %s", &differ)
@@ -92,21 +92,21 @@ func (f *Follower) compare(ctx context.Context, cluster respcluster.Options, end
 func (c *comparison) check(e *rdb.Entry, exact bool) error {
 	name := c.rules.appendName(nil, e)
 	want := expectation{expireAt: e.ExpireAt, exact: exact}
-	questions := []string{"PEXPIRETIME"}
-	if length, size := measure(e); size > longestCompared && e.Kind != store.String && !e.HasTimes() {
-		reply, err := c.writer.Do(name, words(lengthCommands[e.Kind], name))
+	commands := []string{"PEXPIRETIME"}
+	if length, size := measure(e); size > maxComparedSize && e.Kind != store.String && !e.HasFieldTTLs() {
+		reply, err := c.writer.Do(name, makeArgs(lengthCommands[e.Kind], name))
 		if err != nil {
 			return fmt.Errorf("compare key %s: %w", Describe(e), err)
 		}
-		c.judge(name, want, parse(reply.Text) == length)
+		c.recordResult(name, want, parseInt(reply.Text) == length)
 	} else {
-		want.value, questions = fingerprint(e, c.horizon), append(questions, "DUMP")
+		want.value, commands = fingerprint(e, c.horizon), append(commands, "DUMP")
 	}
 	c.mu.Lock()
 	c.want[string(name)] = want
 	c.mu.Unlock()
-	for _, question := range questions {
-		add := func(dst []byte) []byte { return respclient.AppendCommand(dst, words(question, name)...) }
+	for _, cmd := range commands {
+		add := func(dst []byte) []byte { return respclient.AppendCommand(dst, makeArgs(cmd, name)...) }
 		if err := c.writer.Write(name, add); err != nil {
 			return err
 		}
@@ -125,26 +125,26 @@ func measure(e *rdb.Entry) (length, size int64) {
 }
 
 // handleReply checks the cluster's reply to PEXPIRETIME or DUMP.
-func (c *comparison) answer(name []byte, reply *respclient.Reply) {
+func (c *comparison) handleReply(name []byte, reply *respclient.Reply) {
 	c.mu.Lock()
 	want := c.want[string(name)]
 	c.mu.Unlock()
 	switch reply.Kind {
 	case respclient.Integer:
-		got := parse(reply.Text)
+		got := parseInt(reply.Text)
 		difference := max(got, 0) - want.expireAt
 		// A missing key (-2) is detected when its value is compared.
-		c.judge(name, want, got == -2 || difference == 0 || !want.exact && max(difference, -difference) <= fetchTime.Milliseconds())
+		c.recordResult(name, want, got == -2 || difference == 0 || !want.exact && max(difference, -difference) <= fetchTimeout.Milliseconds())
 	case respclient.Bulk:
 		var got rdb.Entry
-		got.TakePayload(reply.Text)
-		c.judge(name, want, fingerprint(&got, c.horizon) == want.value)
+		got.SetPayload(reply.Text)
+		c.recordResult(name, want, fingerprint(&got, c.horizon) == want.value)
 	default:
-		c.judge(name, want, false)
+		c.recordResult(name, want, false)
 	}
 }
 
-func (c *comparison) judge(name []byte, want expectation, equal bool) {
+func (c *comparison) recordResult(name []byte, want expectation, equal bool) {
 	if hasExpired := want.expireAt != 0 && want.expireAt < time.Now().Add(clockSkew).UnixMilli(); equal || hasExpired {
 		return
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// pollEvery is how often the replication offset is checked while the last changes are read.
-const pollEvery = 10 * time.Millisecond
+// pollInterval is how often the replication offset is checked while the last changes are read.
+const pollInterval = 10 * time.Millisecond
 
 // errDone ends an iteration early.
 var errDone = errors.New("iteration stopped")
@@ -22,21 +22,21 @@ var errDone = errors.New("iteration stopped")
 // CutOver pauses writes on all servers for pauseFor, copies the remaining changes, and compares a sample of keys. It
 // returns the number of keys compared. It succeeds only if the servers are still paused and nothing changed in the
 // meantime. On error, it resumes writes.
-func (f *Follower) CutOver(ctx context.Context, hold time.Duration, cluster respcluster.Options) (compared int, err error) {
+func (f *Follower) CutOver(ctx context.Context, pauseFor time.Duration, cluster respcluster.Options) (compared int, err error) {
 	if err := f.checkServers(ctx); err != nil {
 		return 0, err
 	}
-	end := time.Now().Add(hold)
+	end := time.Now().Add(pauseFor)
 	defer func() {
 		if err == nil {
 			return
 		}
 		if ctx.Err() == nil && !time.Now().Before(end) {
-			err = fmt.Errorf("the pause of %v ended before the cutover was complete (%w): run it again with a longer --hold", hold, err)
+			err = fmt.Errorf("the pause of %v ended before the cutover was complete (%w): run it again with a longer --hold", pauseFor, err)
 		}
-		_ = f.onAll(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // if this fails, the pause times out
+		_ = f.broadcast(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // if this fails, the pause times out
 	}()
-	if err := f.onAll(ctx, "CLIENT", "PAUSE", strconv.FormatInt(hold.Milliseconds(), 10), "WRITE"); err != nil {
+	if err := f.broadcast(ctx, "CLIENT", "PAUSE", strconv.FormatInt(pauseFor.Milliseconds(), 10), "WRITE"); err != nil {
 		return 0, fmt.Errorf("cannot pause writes (requires Redis 6.2 or later): %w. "+
 			"Stop the clients, then switch them once the import has caught up", err)
 	}
@@ -83,11 +83,11 @@ func (f *Follower) checkServers(ctx context.Context) error {
 }
 
 // broadcast sends a command to every server, even if it fails on some.
-func (f *Follower) onAll(ctx context.Context, words ...string) error {
+func (f *Follower) broadcast(ctx context.Context, words ...string) error {
 	errs := make([]error, len(f.servers))
 	_ = inParallel(ctx, len(f.servers), func(ctx context.Context, i int) error { // the calls return no errors
 		server := f.servers[i].origin
-		if err := server.with(ctx, func(ctx context.Context, conn *respclient.Conn) error {
+		if err := server.withConn(ctx, func(ctx context.Context, conn *respclient.Conn) error {
 			_, err := conn.Do(ctx, words...)
 			return err
 		}); err != nil {
@@ -105,15 +105,15 @@ func (f *Follower) catchUp(ctx context.Context) (changed int, err error) {
 		if err != nil {
 			return 0, err
 		}
-		for until := parse([]byte(info["master_repl_offset"])); ; {
+		for until := parseInt([]byte(info["master_repl_offset"])); ; {
 			at, err := s.position()
 			if err != nil {
-				return 0, s.explain(err)
+				return 0, s.addAdvice(err)
 			}
 			if at.ID == info["master_replid"] && at.Offset >= until { // offsets of different histories cannot be compared
 				break
 			}
-			if !sleep(ctx, pollEvery) {
+			if !sleep(ctx, pollInterval) {
 				return 0, fmt.Errorf("wait for the last changes of %s: %w", s.origin, ctx.Err())
 			}
 		}

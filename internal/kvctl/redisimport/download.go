@@ -22,7 +22,7 @@ func Download(ctx context.Context, o *Origin, received io.Writer) (Source, error
 	sources := make([]Source, len(before.servers))
 	err = inParallel(ctx, len(sources), func(ctx context.Context, i int) error {
 		server := before.servers[i]
-		conn, _, err := (&stream{origin: server}).begin(ctx)
+		conn, _, err := (&replStream{origin: server}).begin(ctx)
 		if err != nil {
 			return err
 		}
@@ -68,18 +68,18 @@ func receiveFile(ctx context.Context, o *Origin, conn *respclient.Conn, received
 	err = Receive(conn.Stream(), io.MultiWriter(file, received))
 	if err = errors.Join(err, file.Close()); err != nil {
 		_ = os.Remove(file.Name()) // the earlier error takes precedence
-		if errors.Is(err, io.EOF) || isRefusal(err) {
+		if errors.Is(err, io.EOF) || isServerError(err) {
 			err = fmt.Errorf("%w. Check the server's log for the reason. %s", err, scanAdvice)
 		}
 		return nil, fmt.Errorf("receive keys from %s: %w", o, err)
 	}
-	return &input{&snapshot{path: file.Name()}, file.Name()}, nil
+	return &tempFileSource{&snapshot{path: file.Name()}, file.Name()}, nil
 }
 
 // streamDatabase returns the database that is selected in the replication stream after a received snapshot. A primary starts
 // with a SELECT, but a replica only relays what it gets.
 func streamDatabase(received Source) (int, error) {
-	file, err := os.Open(received.(*input).path)
+	file, err := os.Open(received.(*tempFileSource).path)
 	if err != nil {
 		return 0, err
 	}
@@ -89,5 +89,5 @@ func streamDatabase(received Source) (int, error) {
 		return 0, err
 	}
 	_, _ = snapshot.Next() // reads the AUX fields; Check reports errors
-	return int(max(parse([]byte(snapshot.Notes()["repl-stream-db"])), 0)), nil
+	return int(max(parseInt([]byte(snapshot.AuxFields()["repl-stream-db"])), 0)), nil
 }

@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// mostUncompared is how many existing keys are collected before they are compared.
-	mostUncompared = 20_000
+	// maxUncompared is how many existing keys are collected before they are compared.
+	maxUncompared = 20_000
 	// compareWindow is the time allowed for the comparison. Hash fields that expire within it are ignored.
-	compareWithin = time.Minute
+	compareWindow = time.Minute
 )
 
 // existingKeys compares keys that already exist in the cluster, and so were not written, with the source. An equal key
@@ -42,7 +42,7 @@ type existingKey struct {
 }
 
 func (x *existingKeys) add(name []byte, e *rdb.Entry, retried bool) {
-	horizon := time.Now().Add(compareWithin).UnixMilli()
+	horizon := time.Now().Add(compareWindow).UnixMilli()
 	k := &existingKey{value: fingerprint(e, horizon), horizon: horizon, expireAt: e.ExpireAt, retried: retried}
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -55,7 +55,7 @@ func (x *existingKeys) add(name []byte, e *rdb.Entry, retried bool) {
 func (x *existingKeys) isFull() bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return len(x.pending) >= mostUncompared
+	return len(x.pending) >= maxUncompared
 }
 
 // compare returns the keys added since the last call, with differs set. It must not run concurrently with add.
@@ -64,13 +64,13 @@ func (x *existingKeys) compare(ctx context.Context) (_ map[string]*existingKey, 
 		return nil, nil
 	}
 	if x.reader == nil {
-		if x.reader, err = NewWriter(ctx, x.options, x.answer); err != nil {
+		if x.reader, err = NewWriter(ctx, x.options, x.handleReply); err != nil {
 			return nil, err
 		}
 	}
 	for name := range x.pending {
-		for _, question := range []string{"DUMP", "PEXPIRETIME"} {
-			add := func(dst []byte) []byte { return respclient.AppendCommand(dst, question, name) }
+		for _, cmd := range []string{"DUMP", "PEXPIRETIME"} {
+			add := func(dst []byte) []byte { return respclient.AppendCommand(dst, cmd, name) }
 			_ = x.reader.Write([]byte(name), add) // Flush returns the error
 		}
 	}
@@ -82,17 +82,17 @@ func (x *existingKeys) compare(ctx context.Context) (_ map[string]*existingKey, 
 	return compared, nil
 }
 
-func (x *existingKeys) answer(name []byte, reply *respclient.Reply) {
+func (x *existingKeys) handleReply(name []byte, reply *respclient.Reply) {
 	k, equal := x.pending[string(name)], false
 	switch {
-	case reply.Null, reply.Kind == respclient.Integer && parse(reply.Text) == -2: // the key is gone
+	case reply.Null, reply.Kind == respclient.Integer && parseInt(reply.Text) == -2: // the key is gone
 		equal = k.expireAt != 0 && k.expireAt < time.Now().Add(clockSkew).UnixMilli()
 	case reply.Kind == respclient.Integer:
-		at := max(parse(reply.Text), 0)
+		at := max(parseInt(reply.Text), 0)
 		equal = at == k.expireAt || x.relative && at != 0 && k.expireAt != 0
 	case reply.Kind == respclient.Bulk:
 		var stored rdb.Entry
-		stored.TakePayload(reply.Text)
+		stored.SetPayload(reply.Text)
 		equal = fingerprint(&stored, k.horizon) == k.value
 	}
 	x.mu.Lock()
@@ -115,23 +115,23 @@ func entryOf(command []byte) (*rdb.Entry, error) {
 	}
 	e := new(rdb.Entry)
 	if commandName(args) != "SET" {
-		e.ExpireAt = parse(args[2])
-		e.TakePayload(args[3])
+		e.ExpireAt = parseInt(args[2])
+		e.SetPayload(args[3])
 		return e, nil
 	}
 	if last := len(args) - 1; last > 3 {
-		e.ExpireAt = parse(args[last])
+		e.ExpireAt = parseInt(args[last])
 	}
-	e.TakePayload(rdb.End(rdb.AppendString(rdb.Begin(nil, store.String, 1), args[2]), 0))
+	e.SetPayload(rdb.End(rdb.AppendString(rdb.Begin(nil, store.String, 1), args[2]), 0))
 	return e, nil
 }
 
 // hasRelativeExpiry reports whether a source may compute expiry times from the current time.
 func hasRelativeExpiry(s Source) bool {
 	switch s := s.(type) {
-	case *input:
+	case *tempFileSource:
 		return hasRelativeExpiry(s.Source)
-	case *textFile, *scanned:
+	case *textFile, *scanSource:
 		return true
 	}
 	return false

@@ -43,7 +43,7 @@ func streamFingerprint(e *rdb.Entry) uint64 {
 	}
 	sum := hashOf([]byte("stream"), s.State.Last.Append(nil))
 	s.Each(func(id keyspace.ID, fields [][]byte) bool {
-		sum += hashOf(append(words("entry", id.Append(nil)), fields...)...)
+		sum += hashOf(append(makeArgs("entry", id.Append(nil)), fields...)...)
 		return true
 	})
 	for _, g := range s.Groups {
@@ -58,7 +58,7 @@ func streamFingerprint(e *rdb.Entry) uint64 {
 func hashOf(parts ...[]byte) uint64 {
 	h := fnv.New64a()
 	for _, part := range parts {
-		h.Write(append(number(int64(len(part))), ':'))
+		h.Write(append(formatInt(int64(len(part))), ':'))
 		h.Write(part)
 	}
 	// FNV mixes its last bytes too weakly for hashes to be summed, so apply a finalizer.

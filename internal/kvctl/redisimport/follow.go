@@ -24,37 +24,37 @@ import (
 type Follower struct {
 	Loader  *Loader
 	origin  *Origin
-	servers []*followed
-	readers *readers
+	servers []*followedServer
+	readers *readerPool
 
 	stop      context.CancelFunc
 	listening sync.WaitGroup
 }
 
 // followedServer is the replication and checkpoint state of one server.
-type followed struct {
-	stream
+type followedServer struct {
+	replStream
 	// shared is set for a replica or a node of a Redis Cluster. Another server may continue its history, so the checkpoint is also
 	// stored under the replication ID.
-	shared bool
-	keys   []string // keys under which a checkpoint was found or stored
-	first  Position // position at which this run started
-	saved  Position
-	when   time.Time // time of the last checkpoint
+	shared  bool
+	keys    []string // keys under which a checkpoint was found or stored
+	first   Position // position at which this run started
+	saved   Position
+	savedAt time.Time // time of the last checkpoint
 }
 
 const (
-	// saveEvery is how often a checkpoint is written.
-	saveEvery = time.Second
-	// reconnectFor is how long a server may be unreachable.
-	reconnectFor = 10 * time.Minute
+	// checkpointInterval is how often a checkpoint is written.
+	checkpointInterval = time.Second
+	// reconnectTimeout is how long a server may be unreachable.
+	reconnectTimeout = 10 * time.Minute
 )
 
 // Follow starts following an origin. It returns the snapshots of the servers that have no checkpoint, or nil if all
 // have one; the caller must load them before calling Copy. allowFullSync is called before any snapshot is requested,
 // and can abort by returning an error.
 func Follow(
-	ctx context.Context, o *Origin, l *Loader, cluster respcluster.Options, mayCopyAll func() error, received io.Writer,
+	ctx context.Context, o *Origin, l *Loader, cluster respcluster.Options, allowFullSync func() error, received io.Writer,
 ) (*Follower, Source, error) {
 	t, err := o.topology(ctx)
 	if err != nil {
@@ -63,9 +63,9 @@ func Follow(
 	if err := l.Open(ctx, cluster); err != nil {
 		return nil, nil, err
 	}
-	f := &Follower{Loader: l, origin: o, readers: newReaders(t.servers)}
+	f := &Follower{Loader: l, origin: o, readers: newReaderPool(t.servers)}
 	ctx, f.stop = context.WithCancel(ctx)
-	snapshots, err := f.start(ctx, t, mayCopyAll, received)
+	snapshots, err := f.start(ctx, t, allowFullSync, received)
 	if err != nil {
 		_, _ = snapshots.Close(), f.Close() // the first error takes precedence
 		return nil, nil, err
@@ -76,16 +76,16 @@ func Follow(
 	return f, snapshots, nil
 }
 
-func (f *Follower) start(ctx context.Context, t *topology, mayCopyAll func() error, received io.Writer) (combined, error) {
+func (f *Follower) start(ctx context.Context, t *topology, allowFullSync func() error, received io.Writer) (combined, error) {
 	for _, server := range t.servers {
-		s := &followed{stream: stream{origin: server, rules: &f.Loader.Rules}}
+		s := &followedServer{replStream: replStream{origin: server, rules: &f.Loader.Rules}}
 		if err := f.restoreCheckpoint(ctx, s); err != nil {
 			return nil, err
 		}
 		f.servers = append(f.servers, s)
 	}
-	if slices.ContainsFunc(f.servers, func(s *followed) bool { return s.at.ID == "" }) {
-		if err := mayCopyAll(); err != nil {
+	if slices.ContainsFunc(f.servers, func(s *followedServer) bool { return s.at.ID == "" }) {
+		if err := allowFullSync(); err != nil {
 			return nil, err
 		}
 	}
@@ -95,7 +95,7 @@ func (f *Follower) start(ctx context.Context, t *topology, mayCopyAll func() err
 		resumed := s.at.ID != ""
 		conn, counted, err := s.begin(starting)
 		if err != nil {
-			return s.explain(err)
+			return s.addAdvice(err)
 		}
 		if !resumed {
 			if snapshots[i], err = receiveFile(starting, s.origin, conn, received); err == nil {
@@ -114,7 +114,7 @@ func (f *Follower) start(ctx context.Context, t *topology, mayCopyAll func() err
 }
 
 // restoreCheckpoint looks for a checkpoint under the server's address, and then for one of a server with the same history.
-func (f *Follower) restoreCheckpoint(ctx context.Context, s *followed) error {
+func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer) error {
 	info, err := s.origin.info(ctx)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (f *Follower) restoreCheckpoint(ctx context.Context, s *followed) error {
 	s.shared = info.isReplica() || info.isCluster()
 	for _, name := range []string{s.origin.address, info["master_replid"], info["master_replid2"]} {
 		key := checkpointPrefix + name
-		reply, err := f.Loader.writer.Do([]byte(key), words("GET", key))
+		reply, err := f.Loader.writer.Do([]byte(key), makeArgs("GET", key))
 		if err != nil {
 			return err
 		}
@@ -146,10 +146,10 @@ func (f *Follower) restoreCheckpoint(ctx context.Context, s *followed) error {
 }
 
 // addAdvice appends recovery instructions to an error that invalidates the checkpoint.
-func (s *followed) explain(err error) error {
+func (s *followedServer) addAdvice(err error) error {
 	_, flushed := errors.AsType[errFlushed](err)
 	keyless, _ := errors.AsType[errKeyless](err)
-	if len(s.keys) == 0 || !flushed && !errors.Is(err, ErrForgotten) && (keyless == "" || foreignType(string(keyless)) != "") {
+	if len(s.keys) == 0 || !flushed && !errors.Is(err, ErrBacklogLost) && (keyless == "" || foreignType(string(keyless)) != "") {
 		return err
 	}
 	return fmt.Errorf("%w. Delete the key %s and add --replace to start over; "+
@@ -164,19 +164,19 @@ func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, er
 	libraries := false
 	positions := make([]Position, len(f.servers))
 	for i, s := range f.servers {
-		if s.when.IsZero() { // checkpoint the loaded snapshot, so that a later failure does not repeat it
+		if s.savedAt.IsZero() { // checkpoint the loaded snapshot, so that a later failure does not repeat it
 			if err := f.save(s, s.first); err != nil {
 				return 0, 0, err
 			}
 		}
-		c, at, streamErr := s.take()
+		c, at, streamErr := s.drain()
 		if err := f.copyKeys(ctx, s, c.keys); err != nil {
 			return 0, 0, err
 		}
 		if !c.since.IsZero() && (oldest.IsZero() || c.since.Before(oldest)) {
 			oldest = c.since
 		}
-		positions[i], ended = at, cmp.Or(ended, s.explain(streamErr))
+		positions[i], ended = at, cmp.Or(ended, s.addAdvice(streamErr))
 		changed, libraries = changed+len(c.keys), libraries || c.libraries
 	}
 	if libraries {
@@ -189,7 +189,7 @@ func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, er
 		return 0, 0, err
 	}
 	for i, s := range f.servers {
-		if positions[i] != s.saved && (time.Since(s.when) > saveEvery || ended != nil || libraries) {
+		if positions[i] != s.saved && (time.Since(s.savedAt) > checkpointInterval || ended != nil || libraries) {
 			if err := f.save(s, positions[i]); err != nil {
 				return 0, 0, err
 			}
@@ -206,13 +206,13 @@ func (f *Follower) flush() error {
 	if err := f.Loader.Flush(); err != nil {
 		return err
 	}
-	if refused := f.Loader.Refused(); refused.Count > 0 {
+	if refused := f.Loader.Failed(); refused.Count > 0 {
 		return fmt.Errorf("cannot copy %s", &refused)
 	}
 	return nil
 }
 
-func (f *Follower) copyKeys(ctx context.Context, s *followed, keys map[place]struct{}) error {
+func (f *Follower) copyKeys(ctx context.Context, s *followedServer, keys map[keyRef]struct{}) error {
 	byDB := map[int][][]byte{}
 	for k := range keys {
 		if !f.Loader.Rules.SkipDatabases[k.db] {
@@ -220,11 +220,11 @@ func (f *Follower) copyKeys(ctx context.Context, s *followed, keys map[place]str
 		}
 	}
 	for db, keys := range byDB {
-		namesakes, err := f.existingNamesakes(ctx, s, db, keys)
+		colliding, err := f.existingCollisions(ctx, s, db, keys)
 		if err != nil {
 			return err
 		}
-		put := func(e *rdb.Entry) error { return f.put(e, namesakes) }
+		put := func(e *rdb.Entry) error { return f.put(e, colliding) }
 		if err := f.readers.fetch(ctx, s.origin, db, keys, put, f.Loader.Flush); err != nil {
 			return err
 		}
@@ -236,19 +236,19 @@ func (f *Follower) copyKeys(ctx context.Context, s *followed, keys map[place]str
 }
 
 // put writes or deletes a key so that the cluster matches the server.
-func (f *Follower) put(e *rdb.Entry, namesakes map[string]string) error {
+func (f *Follower) put(e *rdb.Entry, colliding map[string]string) error {
 	l := f.Loader
 	name := l.Rules.appendName(nil, e)
-	namesake, collides := namesakes[string(name)]
+	other, collides := colliding[string(name)]
 	if e.Exists() {
-		switch v := l.Rules.judge(e, time.Now()); {
-		case v == taken && collides:
-			l.refuse(Describe(e), "its name collides with that of "+namesake+"; rename or delete one of them at the source")
+		switch v := l.Rules.classify(e, time.Now()); {
+		case v == importable && collides:
+			l.recordFailure(Describe(e), "its name collides with that of "+other+"; rename or delete one of them at the source")
 			return nil
-		case v == taken:
-			return l.Take(e)
-		case v.isMisfit():
-			l.refuse(Describe(e), v.advice(e))
+		case v == importable:
+			return l.Import(e)
+		case v.isBlocker():
+			l.recordFailure(Describe(e), v.advice(e))
 			return nil
 		}
 	}
@@ -256,7 +256,7 @@ func (f *Follower) put(e *rdb.Entry, namesakes map[string]string) error {
 		return nil
 	}
 	// The key was deleted, has expired, or now has a skipped type, so remove any earlier value.
-	return l.writer.Write(name, func(dst []byte) []byte { return respclient.AppendCommand(dst, words("DEL", name)...) })
+	return l.writer.Write(name, func(dst []byte) []byte { return respclient.AppendCommand(dst, makeArgs("DEL", name)...) })
 }
 
 // copyLibraries copies the function libraries of all servers. They may differ while a change is rolled out, but must
@@ -272,7 +272,7 @@ func (f *Follower) copyLibraries(ctx context.Context, final bool) error {
 			own, err = r.libraries(ctx)
 			return err
 		})
-		if final && isRefusal(err) {
+		if final && isServerError(err) {
 			return nil // they came with the snapshot, and copying any later change would have failed
 		} else if err != nil {
 			return fmt.Errorf("read the function libraries of %s: %w. Skip them with --skip-types function", s.origin, err)
@@ -288,7 +288,7 @@ func (f *Follower) copyLibraries(ctx context.Context, final bool) error {
 }
 
 // save writes a server's checkpoint.
-func (f *Follower) save(s *followed, at Position) error {
+func (f *Follower) save(s *followedServer, at Position) error {
 	text, err := (&checkpoint{at, s.rules, f.Loader.Libraries()}).encode()
 	if err != nil {
 		return err
@@ -298,14 +298,14 @@ func (f *Follower) save(s *followed, at Position) error {
 		keys = append(keys, checkpointPrefix+at.ID)
 	}
 	for _, key := range keys {
-		if _, err := f.Loader.writer.Do([]byte(key), words("SET", key, text, "EX", number(int64(checkpointFor/time.Second)))); err != nil {
+		if _, err := f.Loader.writer.Do([]byte(key), makeArgs("SET", key, text, "EX", formatInt(int64(checkpointTTL/time.Second)))); err != nil {
 			return err
 		}
 		if !slices.Contains(s.keys, key) {
 			s.keys = append(s.keys, key)
 		}
 	}
-	s.saved, s.when = at, time.Now()
+	s.saved, s.savedAt = at, time.Now()
 	return nil
 }
 

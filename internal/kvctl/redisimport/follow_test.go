@@ -42,7 +42,7 @@ func startRedis(t *testing.T) *Origin {
 	return o
 }
 
-func tell(t *testing.T, conn *respclient.Conn, lines ...string) {
+func runCommands(t *testing.T, conn *respclient.Conn, lines ...string) {
 	t.Helper()
 	for _, line := range lines {
 		_, err := conn.Do(t.Context(), strings.Fields(line)...)
@@ -51,10 +51,10 @@ func tell(t *testing.T, conn *respclient.Conn, lines ...string) {
 }
 
 // writeRandomly sends n random writes to a small set of keys, so that they interact.
-func change(t *testing.T, conn *respclient.Conn, random *rand.Rand, n int) {
+func writeRandomly(t *testing.T, conn *respclient.Conn, random *rand.Rand, n int) {
 	for range n {
 		a, b := random.IntN(20), random.IntN(20)
-		tell(t, conn, []string{
+		runCommands(t, conn, []string{
 			fmt.Sprintf("INCR n%d", a), fmt.Sprintf("RPUSH l%d %d", a, b), fmt.Sprintf("LPOP l%d", a), fmt.Sprintf("HINCRBY h%d f%d 1", a, b),
 			fmt.Sprintf("ZINCRBY z%d 1.5 m%d", a, b), fmt.Sprintf("SADD s%d %d", a, b), fmt.Sprintf("SUNIONSTORE u%d s%d s%d", a, a, b),
 			fmt.Sprintf("DEL n%d l%d", a, b), fmt.Sprintf("SET e%d x PX 20", a), fmt.Sprintf("PFADD p%d %d", a, b),
@@ -63,13 +63,13 @@ func change(t *testing.T, conn *respclient.Conn, random *rand.Rand, n int) {
 }
 
 // Each round kills the replication connection, and resumes from the previous round's checkpoint.
-func TestTheClusterFollowsAServer(t *testing.T) {
-	origin, s := startRedis(t), serve(t, sometimes(1))
+func TestFollowSurvivesDisconnectsAndRestarts(t *testing.T) {
+	origin, s := startRedis(t), serve(t, randomFaults(1))
 	conn, _, err := origin.connect(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
 	random := rand.New(rand.NewPCG(1, 0))
-	change(t, conn, random, 300)
+	writeRandomly(t, conn, random, 300)
 	for round := range 3 {
 		ctx, stop := context.WithCancel(t.Context())
 		l := &Loader{Replace: true}
@@ -77,20 +77,20 @@ func TestTheClusterFollowsAServer(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, round == 0, source != nil, "the first one begins")
 		if source != nil {
-			change(t, conn, random, 100)
+			writeRandomly(t, conn, random, 100)
 			require.NoError(t, l.Load(source))
 			require.NoError(t, source.Close())
 		}
-		change(t, conn, random, 300)
-		tell(t, conn, "CLIENT KILL TYPE replica")
-		change(t, conn, random, 300)
+		writeRandomly(t, conn, random, 300)
+		runCommands(t, conn, "CLIENT KILL TYPE replica")
+		writeRandomly(t, conn, random, 300)
 		_, _, err = f.Copy(ctx)
 		require.NoError(t, err)
-		change(t, conn, random, 100)
+		writeRandomly(t, conn, random, 100)
 		compared, err := f.CutOver(ctx, time.Minute, s.options())
 		require.NoError(t, err)
 		require.Greater(t, compared, 20)
-		tell(t, conn, "CLIENT UNPAUSE")
+		runCommands(t, conn, "CLIENT UNPAUSE")
 		stop()
 		_ = f.Close() // fails because ctx is canceled
 	}

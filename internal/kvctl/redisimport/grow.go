@@ -15,13 +15,13 @@ import (
 
 const (
 	// tempKeyTTL is how long a partly written collection is kept.
-	asideFor = 24 * time.Hour
-	// commandElements is how many elements one command adds.
-	commandElements = 10_000
+	tempKeyTTL = 24 * time.Hour
+	// elementsPerCommand is how many elements one command adds.
+	elementsPerCommand = 10_000
 )
 
 // tempKeyFor returns a temporary name in the same slot as key.
-func asideOf(key []byte) []byte {
+func tempKeyFor(key []byte) []byte {
 	for n := int64(0); ; n++ {
 		name := append(append(bytes.Clone(key), "{importing-"...), strconv.AppendInt(nil, n, 10)...)
 		if name = append(name, '}'); ring.Slot(name) == ring.Slot(key) {
@@ -32,75 +32,75 @@ func asideOf(key []byte) []byte {
 
 // appendCommands yields groups of commands that append the elements of e to key. *total is the number of elements that
 // key already has, and is updated. Each group is idempotent.
-func growth(key []byte, e *rdb.Entry, had *int64) iter.Seq[[][][]byte] {
+func appendCommands(key []byte, e *rdb.Entry, total *int64) iter.Seq[[][][]byte] {
 	return func(yield func([][][]byte) bool) {
-		g := grower{key: key, kind: e.Kind, had: *had}
+		g := appendBuilder{key: key, kind: e.Kind, total: *total}
 		g.begin()
-		goesOn := true
+		more := true
 		rdb.ReadValue(e.Type, e.Value, func(element rdb.Element) {
-			if goesOn = goesOn && (g.count < commandElements || yield(g.end())); !goesOn {
+			if more = more && (g.count < elementsPerCommand || yield(g.end())); !more {
 				return
 			}
 			g.add(element)
 		})
-		if goesOn && g.count > 0 {
+		if more && g.count > 0 {
 			yield(g.end())
 		}
-		*had = g.had
+		*total = g.total
 	}
 }
 
 // appendBuilder builds one group of commands at a time.
-type grower struct {
+type appendBuilder struct {
 	key   []byte
 	kind  store.Kind
-	had   int64 // elements before this group
+	total int64 // elements before this group
 	count int   // elements in this group
 
-	grow  [][]byte
-	times [][][]byte
+	command        [][]byte
+	expiryCommands [][][]byte
 }
 
-var growCommands = map[store.Kind]string{store.Hash: "HSET", store.List: "RPUSH", store.Set: "SADD", store.SortedSet: "ZADD"}
+var appendCommandNames = map[store.Kind]string{store.Hash: "HSET", store.List: "RPUSH", store.Set: "SADD", store.SortedSet: "ZADD"}
 
-func (g *grower) begin() {
-	g.grow, g.times, g.count = words(growCommands[g.kind], g.key), nil, 0
+func (g *appendBuilder) begin() {
+	g.command, g.expiryCommands, g.count = makeArgs(appendCommandNames[g.kind], g.key), nil, 0
 }
 
-func (g *grower) add(e rdb.Element) {
+func (g *appendBuilder) add(e rdb.Element) {
 	g.count++
 	name := bytes.Clone(e.Name)
 	switch g.kind {
 	case store.Hash:
-		g.grow = append(g.grow, name, bytes.Clone(e.Value))
+		g.command = append(g.command, name, bytes.Clone(e.Value))
 		if e.ExpireAt != 0 {
-			g.times = append(g.times, words("HPEXPIREAT", g.key, number(e.ExpireAt), "FIELDS", "1", name))
+			g.expiryCommands = append(g.expiryCommands, makeArgs("HPEXPIREAT", g.key, formatInt(e.ExpireAt), "FIELDS", "1", name))
 		}
 	case store.SortedSet:
-		g.grow = append(g.grow, []byte(score(e.Score)), name)
+		g.command = append(g.command, []byte(formatScore(e.Score)), name)
 	default:
-		g.grow = append(g.grow, name)
+		g.command = append(g.command, name)
 	}
 }
 
 // end returns the current group and starts the next one. For a list, the group first removes any elements that an
 // earlier attempt appended.
-func (g *grower) end() [][][]byte {
+func (g *appendBuilder) end() [][][]byte {
 	var group [][][]byte
-	if g.kind == store.List && g.had > 0 {
-		group = append(group, words("LTRIM", g.key, "0", number(g.had-1)))
+	if g.kind == store.List && g.total > 0 {
+		group = append(group, makeArgs("LTRIM", g.key, "0", formatInt(g.total-1)))
 	} else if g.kind == store.List {
-		group = append(group, words("DEL", g.key))
+		group = append(group, makeArgs("DEL", g.key))
 	}
-	group = append(append(group, g.grow), g.times...)
-	group = append(group, words("PEXPIRE", g.key, number(asideFor.Milliseconds())))
-	g.had += int64(g.count)
+	group = append(append(group, g.command), g.expiryCommands...)
+	group = append(group, makeArgs("PEXPIRE", g.key, formatInt(tempKeyTTL.Milliseconds())))
+	g.total += int64(g.count)
 	g.begin()
 	return group
 }
 
 // makeArgs builds a command from strings and byte slices.
-func words(parts ...any) [][]byte {
+func makeArgs(parts ...any) [][]byte {
 	out := make([][]byte, len(parts))
 	for i, p := range parts {
 		if text, ok := p.(string); ok {
@@ -112,9 +112,9 @@ func words(parts ...any) [][]byte {
 	return out
 }
 
-func number(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
+func formatInt(n int64) []byte { return strconv.AppendInt(nil, n, 10) }
 
-func score(s float64) string {
+func formatScore(s float64) string {
 	if math.IsInf(s, 0) {
 		return strings.ToLower(strconv.FormatFloat(s, 'g', -1, 64))
 	}

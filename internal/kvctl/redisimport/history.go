@@ -13,28 +13,28 @@ import (
 
 // aofSource reads an append-only file, which is usually a snapshot followed by commands. Snapshot keys that no command
 // touches are streamed directly; the others are rebuilt in memory first.
-type history struct {
+type aofSource struct {
 	progress
-	parts   []string // file paths, in order
-	writer  string
-	remarks []string
-	done    *replay // nil until the commands are replayed
-	touched map[place]bool
-	all     bool // commands may have changed any key
+	parts      []string // file paths, in order
+	writer     string
+	remarks    []string
+	result     *replay // nil until the commands are replayed
+	touched    map[keyRef]bool
+	allTouched bool // commands may have changed any key
 }
 
-// Writer implements Source.
-func (h *history) Writer() string { return h.writer }
+// Producer implements Source.
+func (h *aofSource) Producer() string { return h.writer }
 
-// Remarks implements Source.
-func (h *history) Remarks() []string { return h.remarks }
+// Warnings implements Source.
+func (h *aofSource) Warnings() []string { return h.remarks }
 
 // Close implements Source.
-func (h *history) Close() error { return nil }
+func (h *aofSource) Close() error { return nil }
 
 // Each implements Source.
-func (h *history) Each(f func(*rdb.Entry) error) error {
-	if h.done == nil {
+func (h *aofSource) Each(f func(*rdb.Entry) error) error {
+	if h.result == nil {
 		if err := h.replay(); err != nil {
 			return err
 		}
@@ -48,24 +48,24 @@ func (h *history) Each(f func(*rdb.Entry) error) error {
 	if err != nil {
 		return err
 	}
-	return h.done.each(f)
+	return h.result.each(f)
 }
 
-func (h *history) isTouched(e *rdb.Entry) bool {
-	return e.Foreign == rdb.Function || h.all || h.touched[place{e.DB, string(e.Key)}]
+func (h *aofSource) isTouched(e *rdb.Entry) bool {
+	return e.Unsupported == rdb.Function || h.allTouched || h.touched[keyRef{e.DB, string(e.Key)}]
 }
 
-func (h *history) misfits(r *Rules) []string { return h.done.misfits(r) }
+func (h *aofSource) blockers(r *Rules) []string { return h.result.blockers(r) }
 
 // replay loads the keys that the commands touch, and executes the commands on them.
-func (h *history) replay() error {
-	h.touched = map[place]bool{}
+func (h *aofSource) replay() error {
+	h.touched = map[keyRef]bool{}
 	db := 0
 	err := h.walk(nil, func(args [][]byte) {
 		e := effectOf(args, &db)
-		h.all = h.all || e.allDatabases || len(e.databases) > 0 || e.undeclared
+		h.allTouched = h.allTouched || e.allDatabases || len(e.databases) > 0 || e.undeclared
 		if e.unknown && len(args) > 1 {
-			e.written = []place{{db, string(args[1])}}
+			e.written = []keyRef{{db, string(args[1])}}
 		}
 		for _, key := range slices.Concat(e.written, e.read) {
 			h.touched[key] = true
@@ -81,23 +81,23 @@ func (h *history) replay() error {
 		}
 		return nil
 	}, func(args [][]byte) { _ = done.run(args) }) // failures are reported by blockers
-	if h.done = done; done.multi && len(h.remarks) == 0 {
+	if h.result = done; done.multi && len(h.remarks) == 0 {
 		h.remark("The log ends inside a transaction, which is skipped, as in Redis.")
 	}
 	return err
 }
 
-func (h *history) remark(text string) {
+func (h *aofSource) remark(text string) {
 	if !slices.Contains(h.remarks, text) {
 		h.remarks = append(h.remarks, text)
 	}
 }
 
 // walk reads all files. If entry is nil, snapshots are skipped.
-func (h *history) walk(entry func(*rdb.Entry) error, command func(args [][]byte)) error {
+func (h *aofSource) walk(entry func(*rdb.Entry) error, command func(args [][]byte)) error {
 	for i, path := range h.parts {
 		if err := h.walkPart(path, entry, command); err != nil {
-			if errors.Is(err, errCut) && i == len(h.parts)-1 {
+			if errors.Is(err, errTruncated) && i == len(h.parts)-1 {
 				h.remark(path + " ends with an incomplete command, which is skipped, as in Redis.")
 				return nil
 			}
@@ -107,13 +107,13 @@ func (h *history) walk(entry func(*rdb.Entry) error, command func(args [][]byte)
 	return nil
 }
 
-func (h *history) walkPart(path string, entry func(*rdb.Entry) error, command func(args [][]byte)) error {
+func (h *aofSource) walkPart(path string, entry func(*rdb.Entry) error, command func(args [][]byte)) error {
 	file, err := openCounted(path, &h.progress)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
-	in, err := unpack(file)
+	in, err := decompress(file)
 	if err != nil {
 		return err
 	}

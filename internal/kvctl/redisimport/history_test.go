@@ -17,7 +17,7 @@ import (
 )
 
 // encodeAOF encodes space-separated commands in the append-only file format.
-func logOf(lines ...string) []byte {
+func encodeAOF(lines ...string) []byte {
 	var out []byte
 	for _, l := range lines {
 		out = respclient.AppendCommand(out, strings.Fields(l)...)
@@ -26,7 +26,7 @@ func logOf(lines ...string) []byte {
 }
 
 // Commands are replayed across slots and databases, and keys of unsupported types are reported.
-func TestALogIsExecuted(t *testing.T) {
+func TestAOFReplay(t *testing.T) {
 	old := newContext()
 	do(old, "SET base 1")
 	do(old, "SET still here")
@@ -34,7 +34,7 @@ func TestALogIsExecuted(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "appendonlydir")
 	require.NoError(t, os.Mkdir(dir, 0o700))
 	writeFile(t, filepath.Join(dir, "base.rdb"), old)
-	commands := append([]byte("#TS:1700000000\r\n"), logOf(
+	commands := append([]byte("#TS:1700000000\r\n"), encodeAOF(
 		"SELECT 0", "SET gone x PXAT 1000", "SET b 5 PXAT 5000000000000", "INCR b",
 		"MULTI", "DECRBY base 10", "INCRBY other 10", "EXEC", "RENAME list list2", "LMOVE list2 elsewhere LEFT RIGHT",
 		"SELECT 1", "SET x one", "MOVE x 0", "SET y two", "COPY y z DB 0", "SELECT 0", "JSON.SET doc . 1", "XADD events 1-1 f v", "DEL events", "SET events 1",
@@ -62,11 +62,11 @@ func TestALogIsExecuted(t *testing.T) {
 		rules := &Rules{Prefixes: map[int]string{1: "1:"}}
 		found, err := Check(t.Context(), source, rules)
 		require.NoError(t, err)
-		require.Equal(t, []string{`unsupported type module in 1 key: "doc". Skip with --skip-types module`}, found.Misfits())
+		require.Equal(t, []string{`unsupported type module in 1 key: "doc". Skip with --skip-types module`}, found.Blockers())
 		require.EqualValues(t, 1, found.Expired)
 		if path != single {
-			require.Len(t, source.Remarks(), 1)
-			require.Contains(t, source.Remarks()[0], "ends with an incomplete command")
+			require.Len(t, source.Warnings(), 1)
+			require.Contains(t, source.Warnings()[0], "ends with an incomplete command")
 		}
 
 		s := serve(t, nil)
@@ -83,7 +83,7 @@ func TestALogIsExecuted(t *testing.T) {
 
 // importContent imports a file with the given content. It returns the server, or a description of what blocked the
 // import.
-func imported(t *testing.T, content []byte, rules Rules) (*server, string) {
+func importContent(t *testing.T, content []byte, rules Rules) (*server, string) {
 	t.Helper()
 	source, err := Open("-", bytes.NewReader(content))
 	if err != nil {
@@ -94,18 +94,18 @@ func imported(t *testing.T, content []byte, rules Rules) (*server, string) {
 	if err != nil {
 		return nil, err.Error()
 	}
-	if misfits := found.Misfits(); len(misfits) > 0 {
-		return nil, strings.Join(misfits, "\n")
+	if blockers := found.Blockers(); len(blockers) > 0 {
+		return nil, strings.Join(blockers, "\n")
 	}
 	s, l := serve(t, nil), &Loader{Rules: rules}
 	require.NoError(t, l.Open(t.Context(), s.options()))
 	require.NoError(t, l.Load(source))
 	require.NoError(t, l.Close())
-	require.Zero(t, l.Refused().Count)
+	require.Zero(t, l.Failed().Count)
 	return s, ""
 }
 
-func TestALogThatCannotBeReplayedNamesItsKeys(t *testing.T) {
+func TestAOFReplayFailureReportsAffectedKeys(t *testing.T) {
 	for log, want := range map[string]string{
 		"SET a 1; SET a 2 NOSUCHOPTION x":                         `SET (syntax error) cannot be replayed, and affects 1 key: "a"`,
 		"XADD s 1-1 a b; XNACK s g FAIL IDS 1 1-1":                `XNACK (unknown command) cannot be replayed, and affects 1 key: "s"`,
@@ -120,13 +120,13 @@ func TestALogThatCannotBeReplayedNamesItsKeys(t *testing.T) {
 		"BITOP NOSUCH a b; SET a 1; JSON.SET j . 1; UNLINK j":     "",
 		"SELECT 9; BITOP NOSUCH a b; SELECT 1; XDELEX s; FLUSHDB": "",
 	} {
-		_, misfits := imported(t, logOf(strings.Split(log, ";")...), Rules{SkipDatabases: map[int]bool{9: true}})
-		require.Contains(t, misfits, want, log)
-		require.Equal(t, want == "", misfits == "", "%s: %s", log, misfits)
+		_, blockers := importContent(t, encodeAOF(strings.Split(log, ";")...), Rules{SkipDatabases: map[int]bool{9: true}})
+		require.Contains(t, blockers, want, log)
+		require.Equal(t, want == "", blockers == "", "%s: %s", log, blockers)
 	}
 }
 
-func TestALogIsReplayedAsRedisLoadsIt(t *testing.T) {
+func TestAOFReplayMatchesRedis(t *testing.T) {
 	base := newContext()
 	for _, line := range []string{"SET undeclared 5", "SET weight:a 2", "SET weight:b 1", "RPUSH list a b", "XADD old 1-1 a b"} {
 		do(base, line)
@@ -140,46 +140,46 @@ func TestALogIsReplayedAsRedisLoadsIt(t *testing.T) {
 		log  []byte
 		want map[string]string
 	}{
-		{logOf("SET a 1", "COPY a b REPLACE DB 2", "SELECT 2", "SET c 2", "COPY c a DB 0", "MOVE b 0"), map[string]string{
+		{encodeAOF("SET a 1", "COPY a b REPLACE DB 2", "SELECT 2", "SET c 2", "COPY c a DB 0", "MOVE b 0"), map[string]string{
 			"MGET a b": "*2 $1 1 $1 1",
 		}},
-		{logOf("XGROUP CREATE old g $"), map[string]string{"XLEN old": ":1", "XGROUP DESTROY old g": ":1"}},
-		{logOf("SORT list BY weight:* STORE sorted"), map[string]string{"LRANGE sorted 0 -1": "*2 $1 b $1 a"}},
-		{logOf("EVAL redis.call('incr','undeclared') 0"), map[string]string{"GET undeclared": "$1 6"}},
+		{encodeAOF("XGROUP CREATE old g $"), map[string]string{"XLEN old": ":1", "XGROUP DESTROY old g": ":1"}},
+		{encodeAOF("SORT list BY weight:* STORE sorted"), map[string]string{"LRANGE sorted 0 -1": "*2 $1 b $1 a"}},
+		{encodeAOF("EVAL redis.call('incr','undeclared') 0"), map[string]string{"GET undeclared": "$1 6"}},
 		{ // deadlines that are now in the past were extended before they passed
-			logOf("SET a 1 PXAT 1000", "PERSIST a", "PEXPIREAT old 1000", "XADD old 2-1 a b", "PERSIST old",
+			encodeAOF("SET a 1 PXAT 1000", "PERSIST a", "PEXPIREAT old 1000", "XADD old 2-1 a b", "PERSIST old",
 				"SET b 1 PXAT 1000", "EXPIRE b 100"),
 			map[string]string{"EXISTS a b": ":2", "XLEN old": ":2"},
 		},
-		{logOf("PEXPIREAT old 1000", "XADD old 2-1 a b"), map[string]string{"EXISTS old": ":0"}},
+		{encodeAOF("PEXPIREAT old 1000", "XADD old 2-1 a b"), map[string]string{"EXISTS old": ":0"}},
 		{
-			logOf("SET a 1 EX 100", "SETEX b 100 1", "SET c 1", "PEXPIRE c 100000", "HSET d f 1", "HEXPIRE d 100 FIELDS 1 f",
+			encodeAOF("SET a 1 EX 100", "SETEX b 100 1", "SET c 1", "PEXPIRE c 100000", "HSET d f 1", "HEXPIRE d 100 FIELDS 1 f",
 				"MSETEX 1 e 1 EX 100", "EVAL redis.call('setex',KEYS[1],100,1) 1 f"),
 			map[string]string{"EXISTS a b c d e f": ":6", "EXPIRE a 200 GT": ":1", "EXPIRE b 50 LT": ":1"},
 		},
 		{
-			logOf("XGROUP CREATE old g 0", fmt.Sprintf("XCLAIM old g c 0 1-1 TIME %d FORCE", base.Now)),
+			encodeAOF("XGROUP CREATE old g 0", fmt.Sprintf("XCLAIM old g c 0 1-1 TIME %d FORCE", base.Now)),
 			map[string]string{"XPENDING old g IDLE 3600000 - + 1": "*0", "XACK old g 1-1": ":1"},
 		},
 		{
-			slices.Concat(respclient.AppendCommand(nil, "FUNCTION", "LOAD", fmt.Sprintf(library, "gone", 1)), logOf("FUNCTION DELETE gone"),
+			slices.Concat(respclient.AppendCommand(nil, "FUNCTION", "LOAD", fmt.Sprintf(library, "gone", 1)), encodeAOF("FUNCTION DELETE gone"),
 				respclient.AppendCommand(nil, "FUNCTION", "LOAD", fmt.Sprintf(library, "kept", 2))),
 			map[string]string{"FCALL kept 0": ":2", "FCALL gone 0": "-ERR Function not found"},
 		},
 	} {
-		s, misfits := imported(t, slices.Concat(snapshot, test.log), Rules{})
-		require.Empty(t, misfits, "%q", test.log)
+		s, blockers := importContent(t, slices.Concat(snapshot, test.log), Rules{})
+		require.Empty(t, blockers, "%q", test.log)
 		for line, want := range test.want {
 			require.Equal(t, want, do(s.c, line), "%s after %q", line, test.log)
 		}
 	}
 }
 
-func TestAManifestNamesFilesWithSpaces(t *testing.T) {
+func TestManifestWithSpacesInFileNames(t *testing.T) {
 	dir := t.TempDir()
 	manifest := filepath.Join(dir, "my file.aof.manifest")
 	require.NoError(t, os.WriteFile(manifest, []byte("file \"my file.aof.1.incr.aof\" seq 1 type i startoffset 0\n"), 0o600))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "my file.aof.1.incr.aof"), logOf("SET a 1"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "my file.aof.1.incr.aof"), encodeAOF("SET a 1"), 0o600))
 	for _, path := range []string{dir, manifest} {
 		s := serve(t, nil)
 		load(t, path, new(Loader), s)

@@ -24,18 +24,18 @@ func (f *keyFinder) close() {
 	}
 }
 
-func (f *keyFinder) ask(ctx context.Context, words ...string) (reply *respclient.Reply, err error) {
+func (f *keyFinder) do(ctx context.Context, words ...string) (reply *respclient.Reply, err error) {
 	if f.conn == nil {
 		if f.conn, _, err = f.origin.connect(ctx); err != nil {
 			return nil, err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, fetchTime)
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	return f.conn.Do(ctx, words...)
 }
 
-func (f *keyFinder) keys(ctx context.Context, args [][]byte, db int) (keys []place, err error) {
+func (f *keyFinder) keys(ctx context.Context, args [][]byte, db int) (keys []keyRef, err error) {
 	r, err := f.rangeOf(ctx, commandName(args))
 	if err != nil {
 		return nil, err
@@ -45,20 +45,20 @@ func (f *keyFinder) keys(ctx context.Context, args [][]byte, db int) (keys []pla
 			r.last += len(args)
 		}
 		for i := r.first; i <= r.last && i < len(args); i += r.step {
-			keys = append(keys, place{db, string(args[i])})
+			keys = append(keys, keyRef{db, string(args[i])})
 		}
 		return keys, nil
 	}
-	question := []string{"COMMAND", "GETKEYS"}
+	getKeys := []string{"COMMAND", "GETKEYS"}
 	for _, arg := range args {
-		question = append(question, string(arg))
+		getKeys = append(getKeys, string(arg))
 	}
-	reply, err := f.ask(ctx, question...)
-	if err != nil && !isRefusal(err) { // the server returns an error for a command without keys
+	reply, err := f.do(ctx, getKeys...)
+	if err != nil && !isServerError(err) { // the server returns an error for a command without keys
 		return nil, err
 	}
 	for i := range reply.Elements {
-		keys = append(keys, place{db, string(reply.Elements[i].Text)})
+		keys = append(keys, keyRef{db, string(reply.Elements[i].Text)})
 	}
 	return keys, nil
 }
@@ -67,15 +67,15 @@ func (f *keyFinder) rangeOf(ctx context.Context, name string) (r keyRange, err e
 	if r, known := f.ranges[name]; known {
 		return r, nil
 	}
-	reply, err := f.ask(ctx, "COMMAND", "INFO", name)
+	reply, err := f.do(ctx, "COMMAND", "INFO", name)
 	switch {
-	case err != nil && !isRefusal(err):
+	case err != nil && !isServerError(err):
 		return r, err
 	case err == nil && len(reply.Elements) == 1 && len(reply.Elements[0].Elements) >= 6:
 		about := reply.Elements[0].Elements
 		movable := slices.ContainsFunc(about[2].Elements, func(flag respclient.Reply) bool { return string(flag.Text) == "movablekeys" })
-		if first := int(parse(about[3].Text)); first > 0 && !movable {
-			r = keyRange{first, int(parse(about[4].Text)), int(parse(about[5].Text))}
+		if first := int(parseInt(about[3].Text)); first > 0 && !movable {
+			r = keyRange{first, int(parseInt(about[4].Text)), int(parseInt(about[5].Text))}
 		}
 	case singleKeyCommands[name] || foreignType(name) != "": // the user lacks permission for COMMAND
 		r = keyRange{1, 1, 1}

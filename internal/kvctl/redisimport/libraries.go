@@ -22,7 +22,7 @@ type libraries map[string][]byte
 
 // parseLibraries reads the reply of FUNCTION DUMP.
 func parseLibraries(payload []byte) (libraries, error) {
-	if !rdb.IsSound(payload) {
+	if !rdb.VerifyChecksum(payload) {
 		return nil, errors.New("the reply to FUNCTION DUMP has a wrong checksum")
 	}
 	codes, ok := rdb.ReadLibraries(payload)
@@ -46,21 +46,21 @@ func (l libraries) each(f func(*rdb.Entry) error) error {
 }
 
 // function executes a FUNCTION command.
-func (s *scratch) function(args [][]byte) ([]byte, error) {
-	var refusal command.Reply
-	spec := catalog.Commands.Resolve(args, &refusal)
+func (s *scratchDB) function(args [][]byte) ([]byte, error) {
+	var errReply command.Reply
+	spec := catalog.Commands.Resolve(args, &errReply)
 	if spec == nil {
-		return nil, replyError(&refusal)
+		return nil, replyError(&errReply)
 	}
 	internal := "ringkv.scripts"
 	if spec.IsWrite() {
 		internal, args = "ringkv.library", scripts.LibraryChange(args, formats.Latest)
 	}
-	return s.run(catalog.Commands.Lookup([]byte(internal)), append(words(internal), args...))
+	return s.run(catalog.Commands.Lookup([]byte(internal)), append(makeArgs(internal), args...))
 }
 
-func (s *scratch) libraries() (libraries, error) {
-	reply, err := s.function(words("FUNCTION", "DUMP"))
+func (s *scratchDB) libraries() (libraries, error) {
+	reply, err := s.function(makeArgs("FUNCTION", "DUMP"))
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (s *scratch) libraries() (libraries, error) {
 // libraries returns a server's function libraries. Servers before Redis 7 have none.
 func (r *reader) libraries(ctx context.Context) (libraries, error) {
 	reply, err := r.conn.Do(ctx, "FUNCTION", "DUMP")
-	if refusal, ok := errors.AsType[respclient.ServerError](err); ok && strings.Contains(string(refusal), "unknown command") {
+	if errReply, ok := errors.AsType[respclient.ServerError](err); ok && strings.Contains(string(errReply), "unknown command") {
 		return nil, nil
 	}
 	if err != nil {
@@ -80,9 +80,9 @@ func (r *reader) libraries(ctx context.Context) (libraries, error) {
 }
 
 // importLibrary loads a function library, unless the cluster already has identical code.
-func (l *Loader) takeLibrary(e *rdb.Entry) error {
+func (l *Loader) importLibrary(e *rdb.Entry) error {
 	name := string(e.Key)
-	reply, err := l.writer.Do(nil, words("FUNCTION", "DUMP"))
+	reply, err := l.writer.Do(nil, makeArgs("FUNCTION", "DUMP"))
 	if err != nil {
 		return fmt.Errorf("read the cluster's function libraries: %w", err)
 	}
@@ -99,12 +99,12 @@ func (l *Loader) takeLibrary(e *rdb.Entry) error {
 		l.kept.add(func() string { return Describe(e) })
 		return nil
 	case exists && !l.Replace:
-		l.refuse(Describe(e), "the cluster has it with different code; --replace overwrites it")
+		l.recordFailure(Describe(e), "the cluster has it with different code; --replace overwrites it")
 		return nil
 	default:
-		_, err := l.writer.Do(nil, words("FUNCTION", "LOAD", "REPLACE", e.Code))
-		if refusal, ok := errors.AsType[respclient.ServerError](err); ok {
-			l.refuse(Describe(e), string(refusal))
+		_, err := l.writer.Do(nil, makeArgs("FUNCTION", "LOAD", "REPLACE", e.Code))
+		if errReply, ok := errors.AsType[respclient.ServerError](err); ok {
+			l.recordFailure(Describe(e), string(errReply))
 			return nil
 		} else if err != nil {
 			return err
@@ -123,10 +123,10 @@ func (l *Loader) syncLibraries(source libraries) error {
 		if source[name] != nil {
 			continue
 		}
-		if _, err := l.writer.Do(nil, words("FUNCTION", "DELETE", name)); err != nil && !strings.Contains(err.Error(), "not found") {
+		if _, err := l.writer.Do(nil, makeArgs("FUNCTION", "DELETE", name)); err != nil && !strings.Contains(err.Error(), "not found") {
 			return fmt.Errorf("delete function library %q: %w", name, err)
 		}
 		delete(l.libraries, name)
 	}
-	return source.each(l.takeLibrary)
+	return source.each(l.importLibrary)
 }

@@ -31,8 +31,8 @@ type Loader struct {
 	mu sync.Mutex
 	// failed lists the keys that failed, with the reasons. kept lists the existing keys that are not known to equal the
 	// source's.
-	refused, kept Sample
-	existing      existingKeys
+	failed, kept Sample
+	existing     existingKeys
 
 	writer    *Writer
 	large     *largeKey // the key being written in parts, or nil
@@ -41,16 +41,16 @@ type Loader struct {
 	name      []byte
 }
 
-// longestRestore is the size up to which a collection is written with one RESTORE.
-const longestRestore = 4 << 20
+// maxRestoreSize is the size up to which a collection is written with one RESTORE.
+const maxRestoreSize = 4 << 20
 
 // maxFailures is the number of failed keys at which the import is aborted.
-const mostRefused = 100
+const maxFailures = 100
 
 // Open connects to the cluster.
 func (l *Loader) Open(ctx context.Context, o respcluster.Options) (err error) {
-	if l.writer, err = NewWriter(ctx, o, l.answer); err == nil {
-		l.writer.exists, l.existing.options, l.libraries = l.answerExists, o, map[string]bool{}
+	if l.writer, err = NewWriter(ctx, o, l.handleReply); err == nil {
+		l.writer.onExists, l.existing.options, l.libraries = l.handleExists, o, map[string]bool{}
 	}
 	return err
 }
@@ -87,12 +87,12 @@ func (l *Loader) Load(s Source) error {
 				return err
 			}
 		}
-		v := l.Rules.judge(e, now)
-		if v == taken {
-			return l.Take(e)
+		v := l.Rules.classify(e, now)
+		if v == importable {
+			return l.Import(e)
 		}
-		if v.isMisfit() && !e.More { // a live server may have changed since Check
-			l.refuse(Describe(e), v.advice(e))
+		if v.isBlocker() && !e.More { // a live server may have changed since Check
+			l.recordFailure(Describe(e), v.advice(e))
 		}
 		return l.abandon(e)
 	})
@@ -103,10 +103,10 @@ func (l *Loader) Load(s Source) error {
 }
 
 // Failed returns the keys and libraries that could not be imported.
-func (l *Loader) Refused() Sample {
+func (l *Loader) Failed() Sample {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.refused
+	return l.failed
 }
 
 // KeptKeys returns the existing keys that were not overwritten, except those that were found to equal the source's.
@@ -116,12 +116,12 @@ func (l *Loader) KeptKeys() Sample {
 	return l.kept
 }
 
-func (l *Loader) refuse(name, reason string) {
+func (l *Loader) recordFailure(name, reason string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.refused.add(func() string { return fmt.Sprintf("%s (%s)", name, reason) })
-	if l.refused.Count == mostRefused {
-		l.writer.Stop(fmt.Errorf("too many keys failed to import: %s", &l.refused))
+	l.failed.add(func() string { return fmt.Sprintf("%s (%s)", name, reason) })
+	if l.failed.Count == maxFailures {
+		l.writer.Stop(fmt.Errorf("too many keys failed to import: %s", &l.failed))
 	}
 }
 
@@ -129,38 +129,38 @@ func (l *Loader) keep(key []byte) {
 	l.Kept.Add(1)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.kept.add(func() string { return described(key) })
+	l.kept.add(func() string { return describeStored(key) })
 }
 
 // Import writes a key, a part of a key, or a function library. Large values are written in several commands under a
 // temporary name, and renamed when complete.
-func (l *Loader) Take(e *rdb.Entry) error {
-	if e.Foreign == rdb.Function {
-		return l.takeLibrary(e)
+func (l *Loader) Import(e *rdb.Entry) error {
+	if e.Unsupported == rdb.Function {
+		return l.importLibrary(e)
 	}
 	l.name = l.Rules.appendName(l.name[:0], e)
 	switch {
 	case l.dropping:
 		return l.abandon(e)
 	case e.Kind == store.String:
-		return l.takeString(e)
+		return l.importString(e)
 	case e.Kind == store.Stream:
 		s, ok := rdb.DecodeStream(e.Type, e.Value)
 		if !ok {
-			l.refuse(Describe(e), damaged)
+			l.recordFailure(Describe(e), corruptReason)
 			return nil
 		}
 		if !fitsRestore(e, s) {
-			return l.takeLargeStream(s, e.ExpireAt)
+			return l.importLargeStream(s, e.ExpireAt)
 		}
-	case l.large != nil || e.More || len(e.Value) > longestRestore:
-		return l.takePart(e)
+	case l.large != nil || e.More || len(e.Value) > maxRestoreSize:
+		return l.importPart(e)
 	}
 	return l.writer.Write(l.name, func(dst []byte) []byte { return l.appendRestore(dst, e) })
 }
 
-// takeString writes a string as SET, which costs the leaders less than RESTORE.
-func (l *Loader) takeString(e *rdb.Entry) (err error) {
+// importString writes a string as SET, which costs the leaders less than RESTORE.
+func (l *Loader) importString(e *rdb.Entry) (err error) {
 	sound := rdb.ReadValue(e.Type, e.Value, func(value rdb.Element) {
 		set := [][]byte{[]byte("SET"), l.name, value.Name}
 		if !l.Replace {
@@ -170,12 +170,12 @@ func (l *Loader) takeString(e *rdb.Entry) (err error) {
 			set = append(set, []byte("PXAT"), strconv.AppendInt(nil, e.ExpireAt, 10))
 		}
 		err = l.writer.Write(l.name, func(dst []byte) []byte { return respclient.AppendCommand(dst, set...) })
-		if err == nil && len(value.Name) > longestRestore {
+		if err == nil && len(value.Name) > maxRestoreSize {
 			err = l.writer.Flush() // bounds the number of large values in memory
 		}
 	})
 	if !sound {
-		l.refuse(Describe(e), damaged)
+		l.recordFailure(Describe(e), corruptReason)
 	}
 	return err
 }
@@ -190,7 +190,7 @@ func (l *Loader) appendRestore(dst []byte, e *rdb.Entry) []byte {
 }
 
 // handleReply records the result of a write. It is safe for concurrent use.
-func (l *Loader) answer(key []byte, reply *respclient.Reply) {
+func (l *Loader) handleReply(key []byte, reply *respclient.Reply) {
 	err, _ := reply.Err().(respclient.ServerError) //nolint:errorlint // as the reply gave it, never wrapped
 	switch err.Prefix() {
 	case "":
@@ -198,12 +198,12 @@ func (l *Loader) answer(key []byte, reply *respclient.Reply) {
 	case "OOM", "DISKFULL", "NOPERM", "NOAUTH", "READONLY":
 		l.writer.Stop(fmt.Errorf("the cluster no longer accepts writes: %w", err))
 	default:
-		l.refuse(described(key), string(err))
+		l.recordFailure(describeStored(key), string(err))
 	}
 }
 
 // handleExists handles a SET or RESTORE whose key already exists. It is safe for concurrent use.
-func (l *Loader) answerExists(key, command []byte, retried bool) {
+func (l *Loader) handleExists(key, command []byte, retried bool) {
 	if !l.KeepExisting || retried {
 		if e, err := entryOf(command); err == nil {
 			l.existing.add(key, e, retried)

@@ -23,7 +23,7 @@ import (
 const realFile = "../../kv/rdb/testdata/redis74.rdb"
 
 // skipUnsupportedRules returns rules under which realFile has no blockers.
-func fits() Rules {
+func skipUnsupportedRules() Rules {
 	return Rules{Prefixes: map[int]string{3: "three:"}, SkipTypes: map[string]bool{"stream": true, "function": true}}
 }
 
@@ -33,12 +33,12 @@ func load(t *testing.T, path string, l *Loader, s *server) {
 	require.NoError(t, err)
 	found, err := Check(t.Context(), source, &l.Rules)
 	require.NoError(t, err)
-	require.Empty(t, found.Misfits())
+	require.Empty(t, found.Blockers())
 	require.NoError(t, l.Open(t.Context(), s.options()))
 	require.NoError(t, l.Load(source))
 	require.NoError(t, l.Close())
-	require.Zero(t, l.Refused().Count, "%v", l.Refused())
-	require.Equal(t, found.Taken, l.Written.Load()+l.Kept.Load())
+	require.Zero(t, l.Failed().Count, "%v", l.Failed())
+	require.Equal(t, found.Importable, l.Written.Load()+l.Kept.Load())
 	require.NoError(t, source.Close())
 }
 
@@ -57,13 +57,13 @@ func writeFile(t *testing.T, path string, c *command.Context) {
 }
 
 // Large collections are written in parts, and a retried part must not be duplicated.
-func TestEverythingArrivesWhateverBreaks(t *testing.T) {
+func TestLoadIsCompleteDespiteFaults(t *testing.T) {
 	old := newContext()
 	for _, fill := range []string{"RPUSH list", "SADD set", "HSET hash f", "ZADD zset 1"} {
 		for i := range 5 {
 			name, more, _ := strings.Cut(fill, " ")
 			key, before, _ := strings.Cut(more, " ")
-			args := words(name, key)
+			args := makeArgs(name, key)
 			for n := range 1000 {
 				if before != "" {
 					args = append(args, fmt.Appendf(nil, "%d", i*1000+n))
@@ -78,17 +78,17 @@ func TestEverythingArrivesWhateverBreaks(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "dump.rdb")
 	writeFile(t, path, old)
 	for seed := range uint64(2) {
-		s := serve(t, sometimes(seed))
+		s := serve(t, randomFaults(seed))
 		l := &Loader{Replace: true}
 		load(t, path, l, s)
 		require.Equal(t, content(t, old), content(t, s.c), "seed %d", seed)
-		l = &Loader{Rules: fits(), Replace: true}
+		l = &Loader{Rules: skipUnsupportedRules(), Replace: true}
 		load(t, realFile, l, s)
 		require.Equal(t, ":24", do(s.c, "DBSIZE"), "seed %d", seed)
 	}
 }
 
-func TestKeysThatAreThereStayUnlessReplaced(t *testing.T) {
+func TestExistingKeysAreKeptUnlessReplace(t *testing.T) {
 	old := newContext()
 	long := strings.Repeat("x", 900_000)
 	do(old, "SET string new")
@@ -135,7 +135,7 @@ func TestExistingKeysAreComparedWithTheSource(t *testing.T) {
 	require.Equal(t, []string{`"expiring"`, `"list"`, `"set"`}, again.KeptKeys().Names)
 }
 
-func TestKeysThatWouldGetTheSameNameAreRefused(t *testing.T) {
+func TestCheckReportsKeyCollisions(t *testing.T) {
 	in := func(db int, key string) *rdb.Entry {
 		e := listEntry(key, false, "x")
 		e.DB = db
@@ -144,18 +144,18 @@ func TestKeysThatWouldGetTheSameNameAreRefused(t *testing.T) {
 	source := entries{all: []*rdb.Entry{in(0, "a:k"), in(0, "k"), in(1, "k"), in(1, "k"), in(1, "b:j"), in(2, "j"), in(3, "k")}}
 	found, err := Check(t.Context(), source, &Rules{Prefixes: map[int]string{1: "a:", 2: "a:b:"}})
 	require.NoError(t, err)
-	require.Len(t, found.Misfits(), 1)
-	require.Contains(t, found.Misfits()[0], `"k" of database 1 and "a:k"`)
-	require.Contains(t, found.Misfits()[0], `"j" of database 2 and "b:j" of database 1`)
+	require.Len(t, found.Blockers(), 1)
+	require.Contains(t, found.Blockers()[0], `"k" of database 1 and "a:k"`)
+	require.Contains(t, found.Blockers()[0], `"j" of database 2 and "b:j" of database 1`)
 	found, err = Check(t.Context(), source, &Rules{Prefixes: map[int]string{1: "one:", 2: "two:"}})
 	require.NoError(t, err)
-	require.Empty(t, found.Misfits())
+	require.Empty(t, found.Blockers())
 }
 
-func TestPartsOfFilesAreNotImportedSilently(t *testing.T) {
+func TestPartialInputIsRejected(t *testing.T) {
 	whole, err := os.ReadFile(realFile)
 	require.NoError(t, err)
-	for tail, wantError := range map[string]bool{string(whole): true, strings.Repeat("a", markBytes): false, "\x00\x00\n": false} {
+	for tail, wantError := range map[string]bool{string(whole): true, strings.Repeat("a", eofMarkLen): false, "\x00\x00\n": false} {
 		source, err := Open("-", strings.NewReader(string(whole)+tail))
 		require.NoError(t, err)
 		_, err = Check(t.Context(), source, new(Rules))
@@ -190,23 +190,23 @@ func TestCompactHashesAreReadFieldByField(t *testing.T) {
 	var compact []*rdb.Entry
 	for _, key := range []string{"plain", "timed", "other", "gone"} {
 		e := &rdb.Entry{Key: []byte(key)}
-		e.TakePayload(rdb.End([]byte{30, 0}, 0))
+		e.SetPayload(rdb.End([]byte{30, 0}, 0))
 		require.True(t, e.IsCompactHash())
 		compact = append(compact, e)
 	}
 	require.NoError(t, r.readHashes(compact, func(*rdb.Entry) error { return nil }))
 	for _, e := range compact[:2] {
 		var want rdb.Entry
-		want.TakePayload(bulk(execute(s.c, words("DUMP", e.Key))))
+		want.SetPayload(bulk(execute(s.c, makeArgs("DUMP", e.Key))))
 		require.Equal(t, fingerprint(&want, 0), fingerprint(e, 0), "%s", e.Key)
 	}
-	require.Equal(t, "type-30", compact[2].Foreign)
+	require.Equal(t, "type-30", compact[2].Unsupported)
 	require.False(t, compact[3].Exists())
 }
 
 const library = "#!lua name=%s\nredis.register_function('%[1]s', function() return %d end)"
 
-func TestLibrariesArriveOrAreNamed(t *testing.T) {
+func TestLibrariesAreImportedOrReported(t *testing.T) {
 	s := serve(t, nil)
 	for range 2 {
 		l := new(Loader)
@@ -217,15 +217,15 @@ func TestLibrariesArriveOrAreNamed(t *testing.T) {
 
 	l := new(Loader)
 	require.NoError(t, l.Open(t.Context(), s.options()))
-	require.NoError(t, l.Take(rdb.LibraryEntry(fmt.Appendf(nil, library, "mylib", 7))))
+	require.NoError(t, l.Import(rdb.LibraryEntry(fmt.Appendf(nil, library, "mylib", 7))))
 	require.NoError(t, l.Close())
 	const want = `function library "mylib" (the cluster has it with different code; --replace overwrites it)`
-	require.Equal(t, []string{want}, l.Refused().Names)
+	require.Equal(t, []string{want}, l.Failed().Names)
 
 	found, err := Check(t.Context(), entries{all: []*rdb.Entry{rdb.LibraryEntry([]byte("#!js name=other\n"))}}, new(Rules))
 	require.NoError(t, err)
-	require.Len(t, found.Misfits(), 1)
-	require.Contains(t, found.Misfits()[0], `function library "other" fails`)
+	require.Len(t, found.Blockers(), 1)
+	require.Contains(t, found.Blockers()[0], `function library "other" fails`)
 }
 
 // entries is an in-memory Source.
@@ -250,22 +250,22 @@ func listEntry(key string, more bool, elements ...string) *rdb.Entry {
 		payload = rdb.AppendString(payload, []byte(element))
 	}
 	e := &rdb.Entry{Key: []byte(key), More: more}
-	e.TakePayload(rdb.End(payload, 0))
+	e.SetPayload(rdb.End(payload, 0))
 	return e
 }
 
-func TestAKeyWithABadPartLeavesNothingBehind(t *testing.T) {
+func TestBadPartDiscardsWholeKey(t *testing.T) {
 	long, broken := listEntry("long", false, "b"), listEntry("broken", true, "b")
-	long.Longest, broken.Value = MaxBytes+1, broken.Value[:2]
+	long.MaxStringLen, broken.Value = MaxBytes+1, broken.Value[:2]
 	source := entries{all: []*rdb.Entry{
 		listEntry("long", true, "a"), long, listEntry("next", false, "x"), listEntry("empty", false),
 		listEntry("broken", true, "a"), broken, listEntry("broken", false, "c"), listEntry("last", false, "y"),
-		{Key: []byte("late"), Foreign: "array"},
+		{Key: []byte("late"), Unsupported: "array"},
 	}}
 	s, l := serve(t, nil), &Loader{Rules: Rules{SkipLong: true}}
 	found, err := Check(t.Context(), source, &l.Rules)
 	require.NoError(t, err)
-	require.Equal(t, []int64{2, 1, 1, 1}, []int64{found.Taken, found.Skipped, found.Empty.Count, found.Unreadable.Count})
+	require.Equal(t, []int64{2, 1, 1, 1}, []int64{found.Importable, found.Skipped, found.Empty.Count, found.Unreadable.Count})
 	require.NoError(t, l.Open(t.Context(), s.options()))
 	require.NoError(t, l.Load(source))
 	require.NoError(t, l.Close())
@@ -274,10 +274,10 @@ func TestAKeyWithABadPartLeavesNothingBehind(t *testing.T) {
 	require.Equal(t, "*1 $1 y", do(s.c, "LRANGE last 0 -1"))
 	require.Equal(t, []string{
 		`"broken" (the value is corrupt)`, `"late" (ringkv does not support the type array; skip it with --skip-types array)`,
-	}, l.Refused().Names)
+	}, l.Failed().Names)
 }
 
-func TestARetriedWriteIsCountedAsWhatItWas(t *testing.T) {
+func TestRetriedWritesAreCountedCorrectly(t *testing.T) {
 	old := newContext()
 	for _, line := range []string{"SET new 1", "RPUSH list a", "SET there 1"} {
 		do(old, line)
@@ -285,11 +285,11 @@ func TestARetriedWriteIsCountedAsWhatItWas(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "dump.rdb")
 	writeFile(t, path, old)
 	commands := 0
-	s := serve(t, func() trouble {
+	s := serve(t, func() fault {
 		if commands++; commands <= 3 {
-			return unsure
+			return unknownResult
 		}
-		return none
+		return noFault
 	})
 	do(s.c, "SET there 2")
 	l := new(Loader)
@@ -299,7 +299,7 @@ func TestARetriedWriteIsCountedAsWhatItWas(t *testing.T) {
 }
 
 // Groups and pending entries, including those whose entry was deleted, must survive while every second part is retried.
-func TestAStreamArrivesInParts(t *testing.T) {
+func TestLargeStreamIsImportedInParts(t *testing.T) {
 	old := newContext()
 	old.Now -= 60_000
 	for i := 1; i <= 6000; i++ {
@@ -316,11 +316,11 @@ func TestAStreamArrivesInParts(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "dump.rdb")
 	writeFile(t, path, old)
 	commands := 0
-	s := serve(t, func() trouble {
+	s := serve(t, func() fault {
 		if commands++; commands%3 == 2 {
-			return []trouble{unsure, hangUp}[commands%2]
+			return []fault{unknownResult, hangUp}[commands%2]
 		}
-		return none
+		return noFault
 	})
 	load(t, path, new(Loader), s)
 	old.Now = s.c.Now
@@ -340,11 +340,11 @@ var treeSize = regexp.MustCompile(`radix-tree-\w+ :\d+`)
 
 func TestDatabasesKeepTheirNumbers(t *testing.T) {
 	s := serve(t, nil)
-	l := &Loader{Rules: Rules{SkipTypes: fits().SkipTypes}}
+	l := &Loader{Rules: Rules{SkipTypes: skipUnsupportedRules().SkipTypes}}
 	load(t, realFile, l, s)
 	require.Equal(t, 1, s.c.Store.Database(3).Keys)
-	_, there := s.c.Store.Get(ring.Spread.Stored(nil, 3, []byte("other")))
-	require.True(t, there)
+	_, ok := s.c.Store.Get(ring.Spread.AppendStoredKey(nil, 3, []byte("other")))
+	require.True(t, ok)
 
 	again := filepath.Join(t.TempDir(), "dump.rdb")
 	writeFile(t, again, s.c)
@@ -352,13 +352,13 @@ func TestDatabasesKeepTheirNumbers(t *testing.T) {
 	load(t, again, new(Loader), copied)
 	require.Equal(t, content(t, s.c), content(t, copied.c))
 
-	f := &Findings{Homeless: map[int]*Sample{}}
+	f := &Findings{OutOfRange: map[int]*Sample{}}
 	e := &rdb.Entry{DB: 16, Key: []byte("k")}
-	f.note(e, new(Rules).judge(e, time.Now()), false)
-	require.Equal(t, []string{`database 16 (ringkv supports 0 to 15) with 1 key: "k" of database 16. Import with a key prefix using --db 16=PREFIX, or skip with --skip-db 16`}, f.Misfits())
+	f.count(e, new(Rules).classify(e, time.Now()), false)
+	require.Equal(t, []string{`database 16 (ringkv supports 0 to 15) with 1 key: "k" of database 16. Import with a key prefix using --db 16=PREFIX, or skip with --skip-db 16`}, f.Blockers())
 }
 
-func TestPackedFilesAndTheStandardInputAreRead(t *testing.T) {
+func TestOpenReadsCompressedFilesAndStdin(t *testing.T) {
 	whole, err := os.ReadFile(realFile)
 	require.NoError(t, err)
 	var packed bytes.Buffer
@@ -370,10 +370,10 @@ func TestPackedFilesAndTheStandardInputAreRead(t *testing.T) {
 	for _, in := range []io.Reader{bytes.NewReader(whole), &packed} {
 		source, err := Open("-", in)
 		require.NoError(t, err)
-		rules := fits()
+		rules := skipUnsupportedRules()
 		found, err := Check(t.Context(), source, &rules)
 		require.NoError(t, err)
-		require.EqualValues(t, 24, found.Taken)
+		require.EqualValues(t, 24, found.Importable)
 		require.NoError(t, source.Close())
 	}
 	left, err := os.ReadDir(os.Getenv("TMPDIR"))

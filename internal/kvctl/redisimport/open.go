@@ -22,7 +22,7 @@ func Open(path string, in io.Reader) (Source, error) {
 	if info, err := os.Stat(path); err != nil {
 		return nil, err
 	} else if info.IsDir() {
-		return openFolder(path)
+		return openDir(path)
 	} else if !info.Mode().IsRegular() { // a pipe cannot be read twice
 		pipe, err := os.Open(path)
 		if err != nil {
@@ -36,30 +36,30 @@ func Open(path string, in io.Reader) (Source, error) {
 		return nil, err
 	}
 	defer file.Close()
-	unpacked, err := unpack(file)
+	decompressed, err := decompress(file)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	head, err := unpacked.Peek(len("REDIS"))
+	head, err := decompressed.Peek(len("REDIS"))
 	switch {
 	case err != nil && !errors.Is(err, io.EOF):
 		return nil, fmt.Errorf("%s: %w", path, err)
 	case isSnapshot(head):
-		snapshotFile, err := rdb.NewFile(unpacked)
+		snapshotFile, err := rdb.NewFile(decompressed)
 		if err == nil {
 			_, err = snapshotFile.Next() // reads the AUX fields
 		}
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, fmt.Errorf("%s: %w", path, err)
 		}
-		if notes := snapshotFile.Notes(); notes["aof-preamble"] == "1" || notes["aof-base"] == "1" {
-			return openLog(path)
+		if notes := snapshotFile.AuxFields(); notes["aof-preamble"] == "1" || notes["aof-base"] == "1" {
+			return openAOF(path)
 		}
 		return &snapshot{path: path}, nil
 	}
-	switch line := firstLine(unpacked); {
+	switch line := firstLine(decompressed); {
 	case bytes.HasPrefix(line, []byte("*")), line == nil && bytes.HasPrefix(head, []byte("#TS:")):
-		return openLog(path)
+		return openAOF(path)
 	case bytes.HasPrefix(line, []byte("file ")) && bytes.Contains(line, []byte(" seq ")):
 		return asSource(openManifest(path))
 	case isCommand(line):
@@ -73,7 +73,7 @@ var errNoFormat = errors.New("not a Redis or Valkey file: expected a dump.rdb, a
 const logWriter = "Redis or Valkey, as an append-only file"
 
 // openAOF opens a single append-only file. It rejects one part of a multi-part file, unless the other parts are empty.
-func openLog(path string) (Source, error) {
+func openAOF(path string) (Source, error) {
 	manifests, _ := filepath.Glob(filepath.Join(filepath.Dir(path), "*.manifest"))
 	for _, manifest := range manifests {
 		whole, err := openManifest(manifest)
@@ -85,7 +85,7 @@ func openLog(path string) (Source, error) {
 				"or pass this part on standard input to import it alone", path, len(whole.parts), manifest)
 		}
 	}
-	return &history{parts: []string{path}, writer: logWriter}, nil
+	return &aofSource{parts: []string{path}, writer: logWriter}, nil
 }
 
 // hasData reports whether a part of an append-only file has any key or command, or cannot be read.
@@ -94,7 +94,7 @@ func hasData(path string) bool {
 		return true
 	}
 	commands := false
-	err := new(history).walkPart(path, func(*rdb.Entry) error { return errDone }, func([][]byte) { commands = true })
+	err := new(aofSource).walkPart(path, func(*rdb.Entry) error { return errDone }, func([][]byte) { commands = true })
 	return err != nil || commands
 }
 
@@ -102,7 +102,7 @@ func hasData(path string) bool {
 //
 //	file appendonly.aof.1.base.rdb seq 1 type b
 //	file appendonly.aof.1.incr.aof seq 1 type i
-func openFolder(path string) (Source, error) {
+func openDir(path string) (Source, error) {
 	found, err := filepath.Glob(filepath.Join(path, "*.manifest"))
 	if err == nil && len(found) == 0 { // path may be the server's data directory
 		found, err = filepath.Glob(filepath.Join(path, "*", "*.manifest"))
@@ -116,19 +116,19 @@ func openFolder(path string) (Source, error) {
 	return asSource(openManifest(found[0]))
 }
 
-func asSource(h *history, err error) (Source, error) {
+func asSource(h *aofSource, err error) (Source, error) {
 	if err != nil {
 		return nil, err
 	}
 	return h, nil
 }
 
-func openManifest(path string) (*history, error) {
+func openManifest(path string) (*aofSource, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return nil, err
 	}
-	h := &history{writer: logWriter}
+	h := &aofSource{writer: logWriter}
 	for line := range bytes.Lines(text) {
 		words, ok := command.SplitWords(nil, line)
 		if bytes.HasPrefix(line, []byte("#")) || ok && len(words) == 0 {
@@ -155,15 +155,15 @@ func openManifest(path string) (*history, error) {
 }
 
 // tempFileSource is a Source backed by a temporary file, which Close deletes.
-type input struct {
+type tempFileSource struct {
 	Source
 	path string
 }
 
 // Close implements Source.
-func (i *input) Close() error { return errors.Join(i.Source.Close(), os.Remove(i.path)) }
+func (i *tempFileSource) Close() error { return errors.Join(i.Source.Close(), os.Remove(i.path)) }
 
-func (i *input) misfits(r *Rules) []string { return misfitsOf(i.Source, r) }
+func (i *tempFileSource) blockers(r *Rules) []string { return blockersOf(i.Source, r) }
 
 func openInput(in io.Reader) (Source, error) {
 	file, err := os.CreateTemp("", "ringkv-import-")
@@ -174,7 +174,7 @@ func openInput(in io.Reader) (Source, error) {
 	if err = errors.Join(err, file.Close()); err == nil {
 		var s Source
 		if s, err = Open(file.Name(), nil); err == nil {
-			return &input{s, file.Name()}, nil
+			return &tempFileSource{s, file.Name()}, nil
 		}
 	}
 	_ = os.Remove(file.Name()) // the earlier error takes precedence

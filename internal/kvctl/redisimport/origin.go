@@ -21,14 +21,14 @@ type Origin struct {
 	// OnlyNode imports this server alone even if it is a node of a Redis Cluster.
 	OnlyNode bool
 
-	address string
-	login   respclient.Login
-	secure  *tls.Config // nil for plain TCP
+	address   string
+	login     respclient.Login
+	tlsConfig *tls.Config // nil for plain TCP
 }
 
 // ParseOrigin parses redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS. The password defaults to $REDISCLI_AUTH.
 // caFile holds the CA certificates to trust; if it is "", the system roots are used.
-func ParseOrigin(text, authorities string) (*Origin, error) {
+func ParseOrigin(text, caFile string) (*Origin, error) {
 	u, err := url.Parse(text)
 	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" || strings.Trim(u.Path, "/") != "" {
 		return nil, errors.New("expected redis://HOST:PORT, or rediss:// for TLS, with USER:PASSWORD@ before the host if needed")
@@ -42,20 +42,20 @@ func ParseOrigin(text, authorities string) (*Origin, error) {
 		o.login = respclient.Login{User: u.User.Username(), Password: password}
 	}
 	if u.Scheme == "rediss" {
-		o.secure = &tls.Config{ServerName: u.Hostname(), MinVersion: tls.VersionTLS12}
+		o.tlsConfig = &tls.Config{ServerName: u.Hostname(), MinVersion: tls.VersionTLS12}
 	}
-	if authorities == "" {
+	if caFile == "" {
 		return o, nil
 	}
-	certificates, err := os.ReadFile(authorities)
+	certificates, err := os.ReadFile(caFile)
 	if err != nil {
 		return nil, err
 	}
-	if o.secure == nil {
+	if o.tlsConfig == nil {
 		return nil, errors.New("certificates require TLS: use rediss:// instead of redis://")
 	}
-	if o.secure.RootCAs = x509.NewCertPool(); !o.secure.RootCAs.AppendCertsFromPEM(certificates) {
-		return nil, fmt.Errorf("no certificate found in %s", authorities)
+	if o.tlsConfig.RootCAs = x509.NewCertPool(); !o.tlsConfig.RootCAs.AppendCertsFromPEM(certificates) {
+		return nil, fmt.Errorf("no certificate found in %s", caFile)
 	}
 	return o, nil
 }
@@ -70,9 +70,9 @@ func (o *Origin) at(host, port string) *Origin {
 	}
 	other := *o
 	other.address = net.JoinHostPort(host, port)
-	if o.secure != nil && net.ParseIP(host) == nil { // for an IP address, verify the name that the user gave
-		other.secure = o.secure.Clone()
-		other.secure.ServerName = host
+	if o.tlsConfig != nil && net.ParseIP(host) == nil { // for an IP address, verify the name that the user gave
+		other.tlsConfig = o.tlsConfig.Clone()
+		other.tlsConfig.ServerName = host
 	}
 	return &other
 }
@@ -92,14 +92,14 @@ func (c *countedConn) Read(b []byte) (int, error) {
 
 // connect dials the server and authenticates.
 func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, error) {
-	ctx, cancel := context.WithTimeout(ctx, connectTime)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	socket, err := new(net.Dialer).DialContext(ctx, "tcp", o.address)
 	if err != nil {
 		return nil, nil, err
 	}
-	if o.secure != nil {
-		secured := tls.Client(socket, o.secure)
+	if o.tlsConfig != nil {
+		secured := tls.Client(socket, o.tlsConfig)
 		if err := secured.HandshakeContext(ctx); err != nil {
 			_ = socket.Close() // the handshake error takes precedence
 			return nil, nil, fmt.Errorf("%s: %w", o.address, err)
@@ -108,7 +108,7 @@ func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, e
 	}
 	counted := &countedConn{Conn: socket}
 	conn := respclient.NewConn(counted)
-	if o.login.Given() {
+	if o.login.IsSet() {
 		command := o.login.Command()
 		if o.login.User == "" { // servers before Redis 6 have no user names
 			command = []string{"AUTH", o.login.Password}
@@ -125,4 +125,4 @@ func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, e
 	return conn, counted, nil
 }
 
-const connectTime = 10 * time.Second
+const connectTimeout = 10 * time.Second

@@ -17,9 +17,9 @@ import (
 
 const (
 	// fetchBatchSize is the number of keys requested per pipeline.
-	fetchKeys = 200
+	fetchBatchSize = 200
 	// fetchTimeout bounds the wait for replies.
-	fetchTime = 2 * time.Minute
+	fetchTimeout = 2 * time.Minute
 )
 
 // reader reads keys from one server.
@@ -41,11 +41,11 @@ func (o *Origin) reader(ctx context.Context) (*reader, error) {
 
 // isSelectRefused reports whether err means that the server lacks the selected database.
 func isSelectRefused(err error) bool {
-	refusal, _ := errors.AsType[respclient.ServerError](err)
-	return strings.Contains(string(refusal), "DB index is out of range") || strings.Contains(string(refusal), "SELECT is not allowed")
+	errReply, _ := errors.AsType[respclient.ServerError](err)
+	return strings.Contains(string(errReply), "DB index is out of range") || strings.Contains(string(errReply), "SELECT is not allowed")
 }
 
-func (r *reader) choose(ctx context.Context, db int) error {
+func (r *reader) selectDB(ctx context.Context, db int) error {
 	if r.db == db {
 		return nil
 	}
@@ -63,8 +63,8 @@ type redirect struct {
 }
 
 func redirectOf(err error) (to redirect, ok bool) {
-	refusal, _ := errors.AsType[respclient.ServerError](err)
-	words := strings.Fields(string(refusal))
+	errReply, _ := errors.AsType[respclient.ServerError](err)
+	words := strings.Fields(string(errReply))
 	if len(words) != 3 || words[0] != "MOVED" && words[0] != "ASK" {
 		return to, false
 	}
@@ -89,7 +89,7 @@ func (r *reader) fetch(ctx context.Context, db int, keys [][]byte, f func(*rdb.E
 func (r *reader) fetchOwn(
 	ctx context.Context, db int, keys [][]byte, asking bool, f func(*rdb.Entry) error,
 ) (map[redirect][][]byte, error) {
-	if err := r.choose(ctx, db); err != nil {
+	if err := r.selectDB(ctx, db); err != nil {
 		return nil, err
 	}
 	expiry := "PTTL"
@@ -98,17 +98,17 @@ func (r *reader) fetchOwn(
 	}
 	moved := map[redirect][][]byte{}
 	var deadline, payload respclient.Reply
-	for some := range slices.Chunk(keys, fetchKeys) {
+	for some := range slices.Chunk(keys, fetchBatchSize) {
 		var out []byte
 		for _, key := range some {
 			for _, name := range []string{expiry, "DUMP"} {
 				if asking {
 					out = respclient.AppendCommand(out, "ASKING")
 				}
-				out = respclient.AppendCommand(out, words(name, key)...)
+				out = respclient.AppendCommand(out, makeArgs(name, key)...)
 			}
 		}
-		if err := errors.Join(r.conn.SetDeadline(time.Now().Add(fetchTime)), r.conn.Write(out)); err != nil {
+		if err := errors.Join(r.conn.SetDeadline(time.Now().Add(fetchTimeout)), r.conn.Write(out)); err != nil {
 			return nil, err
 		}
 		var compact []*rdb.Entry
@@ -120,16 +120,16 @@ func (r *reader) fetchOwn(
 			} else if err != nil {
 				return nil, fmt.Errorf("read key %s: %w", describe(db, key), err)
 			}
-			e := rdb.Entry{DB: db, Key: key, ExpireAt: max(parse(deadline.Text), 0)}
+			e := rdb.Entry{DB: db, Key: key, ExpireAt: max(parseInt(deadline.Text), 0)}
 			if !r.exact && string(deadline.Text) != "-1" && string(deadline.Text) != "-2" {
 				e.ExpireAt += time.Now().UnixMilli()
 			}
 			if !payload.Null {
-				e.TakePayload(payload.Text)
+				e.SetPayload(payload.Text)
 			}
 			if e.IsCompactHash() {
 				compact = append(compact, &e)
-			} else if err := cmp.Or(f(&e), ctx.Err(), r.conn.SetDeadline(time.Now().Add(fetchTime))); err != nil { // f may be slow
+			} else if err := cmp.Or(f(&e), ctx.Err(), r.conn.SetDeadline(time.Now().Add(fetchTimeout))); err != nil { // f may be slow
 				return nil, err
 			}
 		}
@@ -141,7 +141,7 @@ func (r *reader) fetchOwn(
 }
 
 // read reads all of the replies, and returns the first error among them.
-func (r *reader) read(asking bool, replies ...*respclient.Reply) (refusal error) {
+func (r *reader) read(asking bool, replies ...*respclient.Reply) (errReply error) {
 	for _, reply := range replies {
 		if asking {
 			if err := r.conn.Read(reply); err != nil {
@@ -151,14 +151,14 @@ func (r *reader) read(asking bool, replies ...*respclient.Reply) (refusal error)
 		if err := r.conn.Read(reply); err != nil {
 			return err
 		}
-		refusal = cmp.Or(refusal, reply.Err())
+		errReply = cmp.Or(errReply, reply.Err())
 	}
-	return refusal
+	return errReply
 }
 
 // scan calls f with batches of the key names in a database.
 func (r *reader) scan(ctx context.Context, db int, f func(keys [][]byte) error) error {
-	if err := r.choose(ctx, db); err != nil {
+	if err := r.selectDB(ctx, db); err != nil {
 		return err
 	}
 	for cursor := "0"; ; {

@@ -10,27 +10,27 @@ import (
 )
 
 // readerPool reads keys from the followed servers. It reconnects as needed and follows Redis Cluster redirects.
-type readers struct {
+type readerPool struct {
 	servers map[string]*Origin
 	open    map[string]*reader
 }
 
-func newReaders(servers []*Origin) *readers {
-	r := &readers{servers: map[string]*Origin{}, open: map[string]*reader{}}
+func newReaderPool(servers []*Origin) *readerPool {
+	r := &readerPool{servers: map[string]*Origin{}, open: map[string]*reader{}}
 	for _, server := range servers {
 		r.servers[server.address] = server
 	}
 	return r
 }
 
-func (rs *readers) close() {
+func (rs *readerPool) close() {
 	for _, r := range rs.open {
 		_ = r.conn.Close() // read-only connection
 	}
 }
 
 // once calls f with a server's reader. After an error replies may be unread, so the connection is dropped.
-func (rs *readers) once(ctx context.Context, server *Origin, f func(*reader) error) (err error) {
+func (rs *readerPool) once(ctx context.Context, server *Origin, f func(*reader) error) (err error) {
 	r := rs.open[server.address]
 	if r == nil {
 		if r, err = server.reader(ctx); err != nil {
@@ -51,27 +51,27 @@ type finalError struct{ error }
 func (e finalError) Unwrap() error { return e.error }
 
 // retry is like once, but retries while the server is unreachable.
-func (rs *readers) retry(ctx context.Context, server *Origin, f func(*reader) error) error {
+func (rs *readerPool) retry(ctx context.Context, server *Origin, f func(*reader) error) error {
 	var lost time.Time
 	for {
 		err := rs.once(ctx, server, f)
-		if _, final := errors.AsType[finalError](err); err == nil || final || !isBreak(err) {
+		if _, final := errors.AsType[finalError](err); err == nil || final || !isTransient(err) {
 			return err
 		}
 		if lost.IsZero() {
 			lost = time.Now()
-		} else if time.Since(lost) > reconnectFor || !sleep(ctx, time.Second) {
+		} else if time.Since(lost) > reconnectTimeout || !sleep(ctx, time.Second) {
 			return err
 		}
 	}
 }
 
 // maxRedirects bounds the redirects per key. Nodes briefly disagree at the end of a slot migration.
-const mostRedirects = 100
+const maxRedirects = 100
 
 // fetch calls put with the current value of each key, following redirects. It calls flush before passing any key to put
 // a second time.
-func (rs *readers) fetch(ctx context.Context, server *Origin, db int, keys [][]byte, put func(*rdb.Entry) error, flush func() error) error {
+func (rs *readerPool) fetch(ctx context.Context, server *Origin, db int, keys [][]byte, put func(*rdb.Entry) error, flush func() error) error {
 	type request struct {
 		server    *Origin
 		keys      [][]byte
@@ -100,13 +100,13 @@ func (rs *readers) fetch(ctx context.Context, server *Origin, db int, keys [][]b
 		}
 		for to, keys := range moved {
 			address := q.server.at(to.host, to.port).address
-			if rs.servers[address] == nil || q.redirects == mostRedirects {
+			if rs.servers[address] == nil || q.redirects == maxRedirects {
 				return fmt.Errorf("key %s has moved to %s, where it cannot be followed: when the Redis Cluster is stable, "+
 					"run the command again with --replace and without --only-node", describe(db, keys[0]), address)
 			}
 			queue = append(queue, request{rs.servers[address], keys, to.ask, q.redirects + 1})
 		}
-		if len(moved) > 0 && q.redirects > 2 && !sleep(ctx, pause) {
+		if len(moved) > 0 && q.redirects > 2 && !sleep(ctx, retryDelay) {
 			return ctx.Err()
 		}
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // eofMarkLen is the length of the marker that terminates a snapshot of unknown length.
-const markBytes = 40
+const eofMarkLen = 40
 
 // Receive copies the snapshot that a server sends after SYNC or PSYNC. The server sends empty lines until it is ready,
 // and then one of these headers:
@@ -28,7 +28,7 @@ func Receive(in *bufio.Reader, to io.Writer) error {
 		}
 		line = strings.TrimSpace(text)
 	}
-	if mark, ok := strings.CutPrefix(line, "$EOF:"); ok && len(mark) == markBytes {
+	if mark, ok := strings.CutPrefix(line, "$EOF:"); ok && len(mark) == eofMarkLen {
 		return receiveMarked(in, to, []byte(mark))
 	}
 	length, err := strconv.ParseInt(strings.TrimPrefix(line, "$"), 10, 64)
@@ -43,11 +43,11 @@ func Receive(in *bufio.Reader, to io.Writer) error {
 }
 
 func receiveMarked(in *bufio.Reader, to io.Writer, mark []byte) error {
-	room := make([]byte, 256<<10)
+	buf := make([]byte, 256<<10)
 	kept := 0 // bytes at the start of buf that may be a prefix of the mark
 	for {
-		n, err := in.Read(room[kept:])
-		have := room[:kept+n]
+		n, err := in.Read(buf[kept:])
+		have := buf[:kept+n]
 		if rest, ended := bytes.CutSuffix(have, mark); ended {
 			_, err := to.Write(rest)
 			return err
@@ -55,10 +55,10 @@ func receiveMarked(in *bufio.Reader, to io.Writer, mark []byte) error {
 		if err != nil {
 			return fmt.Errorf("the snapshot transfer was interrupted: %w", err)
 		}
-		kept = min(markBytes, len(have))
+		kept = min(eofMarkLen, len(have))
 		if _, err := to.Write(have[:len(have)-kept]); err != nil {
 			return err
 		}
-		copy(room, have[len(have)-kept:])
+		copy(buf, have[len(have)-kept:])
 	}
 }

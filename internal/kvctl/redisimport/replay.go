@@ -22,21 +22,21 @@ type replay struct {
 	// live makes keys expire as on a running server. It is set for handwritten commands, as opposed to a server's log.
 	live bool
 
-	stores    map[int]*scratch
-	functions *scratch
+	stores    map[int]*scratchDB
+	functions *scratchDB
 	db        int
 	queued    [][][]byte // since MULTI
 	multi     bool
 	elements  int64 // elements added so far to the current multi-part collection
 
 	// unknown holds the keys whose values the replay could not compute.
-	unknown map[place]unknownValue
+	unknown map[keyRef]unknownValue
 	// failed counts the commands that could not be executed and whose keys are not known, by description.
 	failed map[string]int
 	// failedFunctions counts the same for FUNCTION.
 	failedFunctions map[string]int
 	// idempotent lists the streams whose producer IDs the scratch databases dropped.
-	idempotent []place
+	idempotent []keyRef
 }
 
 // unknownValue says why a key's value is not known. One of the fields is set.
@@ -49,20 +49,20 @@ type unknownValue struct {
 
 func newReplay(live bool) *replay {
 	return &replay{
-		now: time.Now(), live: live, stores: map[int]*scratch{}, functions: newScratch(),
-		unknown: map[place]unknownValue{}, failed: map[string]int{}, failedFunctions: map[string]int{},
+		now: time.Now(), live: live, stores: map[int]*scratchDB{}, functions: newScratchDB(),
+		unknown: map[keyRef]unknownValue{}, failed: map[string]int{}, failedFunctions: map[string]int{},
 	}
 }
 
-func (p *replay) in(db int) *scratch {
+func (p *replay) database(db int) *scratchDB {
 	if p.stores[db] == nil {
-		p.stores[db] = newScratch()
+		p.stores[db] = newScratchDB()
 	}
 	return p.stores[db]
 }
 
 func (p *replay) execute(db int, args [][]byte) ([]byte, error) {
-	s := p.in(db)
+	s := p.database(db)
 	if !p.live {
 		return s.doLogged(args, p.now)
 	}
@@ -88,18 +88,18 @@ func printable(r rune) rune {
 
 // add stores a snapshot's key, or a part of one.
 func (p *replay) add(e *rdb.Entry) {
-	at := place{e.DB, string(e.Key)}
+	at := keyRef{e.DB, string(e.Key)}
 	switch {
-	case e.Foreign == rdb.Function:
-		_ = p.function(words("FUNCTION", "LOAD", "REPLACE", e.Code)) // recorded in failedFunctions
-	case e.Foreign != "":
-		p.unknown[at] = unknownValue{foreign: e.Foreign}
+	case e.Unsupported == rdb.Function:
+		_ = p.function(makeArgs("FUNCTION", "LOAD", "REPLACE", e.Code)) // recorded in failedFunctions
+	case e.Unsupported != "":
+		p.unknown[at] = unknownValue{foreign: e.Unsupported}
 	case !e.IsEmpty():
 		if e.HasProducerIDs() {
 			p.idempotent = append(p.idempotent, at)
 		}
 		if err := p.restore(e); err != nil {
-			p.unknown[at] = unknownValue{failure: describeFailure(words("RESTORE"), err)}
+			p.unknown[at] = unknownValue{failure: describeFailure(makeArgs("RESTORE"), err)}
 		}
 	}
 	if !e.More {
@@ -108,17 +108,17 @@ func (p *replay) add(e *rdb.Entry) {
 }
 
 func (p *replay) restore(e *rdb.Entry) error {
-	if !isSound(e) {
-		return errors.New(damaged)
+	if !isDecodable(e) {
+		return errors.New(corruptReason)
 	}
-	parts := growth(e.Key, e, &p.elements)
+	parts := appendCommands(e.Key, e, &p.elements)
 	whole := p.elements == 0 && !e.More
 	if e.Kind == store.Stream {
 		s, _ := rdb.DecodeStream(e.Type, e.Value)
 		parts, whole = streamParts(e.Key, s), fitsRestore(e, s)
 	}
 	if whole {
-		_, err := p.execute(e.DB, words("RESTORE", e.Key, number(e.ExpireAt), e.AppendPayload(nil), "ABSTTL"))
+		_, err := p.execute(e.DB, makeArgs("RESTORE", e.Key, formatInt(e.ExpireAt), e.AppendPayload(nil), "ABSTTL"))
 		return err
 	}
 	for part := range parts {
@@ -148,15 +148,15 @@ func (p *replay) run(args [][]byte) (err error) {
 		}
 	case p.multi:
 		p.queued = append(p.queued, cloned(args))
-	case harmless[name]:
+	case noOpCommands[name]:
 	case name == "SELECT", name == "SWAPDB", name == "FLUSHDB", name == "FLUSHALL":
-		return p.onDatabases(name, args)
+		return p.applyDatabaseCommand(name, args)
 	case name == "FUNCTION":
 		return p.function(args)
 	case isTransfer:
 		return p.transfer(t, args)
 	default:
-		return p.change(args)
+		return p.applyKeyCommand(args)
 	}
 	return err
 }
@@ -175,7 +175,7 @@ func (p *replay) function(args [][]byte) error {
 	return nil
 }
 
-func (p *replay) onDatabases(name string, args [][]byte) error {
+func (p *replay) applyDatabaseCommand(name string, args [][]byte) error {
 	var numbers []int
 	for _, arg := range args[1:] {
 		if n, ok := parseDatabase(arg); ok {
@@ -188,13 +188,13 @@ func (p *replay) onDatabases(name string, args [][]byte) error {
 		clear(p.unknown)
 	case name == "FLUSHDB":
 		delete(p.stores, p.db)
-		maps.DeleteFunc(p.unknown, func(at place, _ unknownValue) bool { return at.db == p.db })
+		maps.DeleteFunc(p.unknown, func(at keyRef, _ unknownValue) bool { return at.db == p.db })
 	case name == "SELECT" && len(args) == 2 && len(numbers) == 1:
 		p.db = numbers[0]
 	case name == "SWAPDB" && len(args) == 3 && len(numbers) == 2:
 		a, b := numbers[0], numbers[1]
-		p.stores[a], p.stores[b] = p.in(b), p.in(a)
-		swapped := map[place]unknownValue{}
+		p.stores[a], p.stores[b] = p.database(b), p.database(a)
+		swapped := map[keyRef]unknownValue{}
 		for at, value := range p.unknown {
 			if at.db == a || at.db == b {
 				at.db = a + b - at.db
@@ -211,19 +211,19 @@ func (p *replay) onDatabases(name string, args [][]byte) error {
 // transfer executes MOVE or COPY.
 func (p *replay) transfer(t transfer, args [][]byte) error {
 	_, toUnknown := p.unknown[t.to]
-	if _, exists := p.in(t.to.db).Store.Get([]byte(t.to.key)); (exists || toUnknown) && !t.replace {
+	if _, exists := p.database(t.to.db).Store.Get([]byte(t.to.key)); (exists || toUnknown) && !t.replace {
 		return nil
 	}
 	if value, isUnknown := p.unknown[t.from]; isUnknown {
 		p.unknown[t.to] = value
 	} else {
-		payload, err := p.execute(t.from.db, words("DUMP", t.from.key))
+		payload, err := p.execute(t.from.db, makeArgs("DUMP", t.from.key))
 		if err == nil && bulk(payload) == nil {
 			return nil
 		}
 		if err == nil {
-			item, _ := p.in(t.from.db).Store.Get([]byte(t.from.key))
-			_, err = p.execute(t.to.db, words("RESTORE", t.to.key, number(item.ExpireAt), bulk(payload), "ABSTTL", "REPLACE"))
+			item, _ := p.database(t.from.db).Store.Get([]byte(t.from.key))
+			_, err = p.execute(t.to.db, makeArgs("RESTORE", t.to.key, formatInt(item.ExpireAt), bulk(payload), "ABSTTL", "REPLACE"))
 		}
 		if err != nil {
 			return p.fail(args, err)
@@ -236,22 +236,22 @@ func (p *replay) transfer(t transfer, args [][]byte) error {
 	return nil
 }
 
-func (p *replay) forget(at place) {
+func (p *replay) forget(at keyRef) {
 	delete(p.unknown, at)
-	p.in(at.db).Store.Delete([]byte(at.key))
+	p.database(at.db).Store.Delete([]byte(at.key))
 }
 
-// change executes a command on keys of the selected database.
-func (p *replay) change(args [][]byte) error {
-	var refusal command.Reply
-	spec := catalog.Commands.Resolve(args, &refusal)
+// applyKeyCommand executes a command on keys of the selected database.
+func (p *replay) applyKeyCommand(args [][]byte) error {
+	var errReply command.Reply
+	spec := catalog.Commands.Resolve(args, &errReply)
 	if spec == nil {
-		return p.changeUnknown(args, replyError(&refusal))
+		return p.applyUnsupported(args, replyError(&errReply))
 	}
-	var written []place
+	var written []keyRef
 	var cause *unknownValue
 	for _, k := range spec.KeyArgs(args) {
-		at := place{p.db, string(args[k.Index])}
+		at := keyRef{p.db, string(args[k.Index])}
 		if k.Flags&command.KeyRO == 0 {
 			written = append(written, at)
 		}
@@ -260,7 +260,7 @@ func (p *replay) change(args [][]byte) error {
 		}
 	}
 	if cause != nil {
-		p.inherit(spec, args, written, *cause)
+		p.propagateUnknown(spec, args, written, *cause)
 		return nil
 	}
 	for _, at := range written {
@@ -293,8 +293,8 @@ func overwrites(spec *command.Spec, args [][]byte, k command.KeyArg) bool {
 	return k.Flags&(command.KeyOW|command.KeyRM) != 0 && k.Flags&command.KeyAccess == 0
 }
 
-// inherit marks the keys written by a command that depends on an unknown value.
-func (p *replay) inherit(spec *command.Spec, args [][]byte, written []place, cause unknownValue) {
+// propagateUnknown marks the keys written by a command that depends on an unknown value.
+func (p *replay) propagateUnknown(spec *command.Spec, args [][]byte, written []keyRef, cause unknownValue) {
 	if cause.foreign != "" && spec.Group != "generic" { // only generic commands preserve a key's type
 		cause = unknownValue{failure: describeFailure(args, fmt.Errorf("it uses a key of type %s", cause.foreign))}
 	}
@@ -306,16 +306,16 @@ func (p *replay) inherit(spec *command.Spec, args [][]byte, written []place, cau
 	}
 }
 
-// changeUnknown handles a command that ringkv does not have.
-func (p *replay) changeUnknown(args [][]byte, err error) error {
+// applyUnsupported handles a command that ringkv does not have.
+func (p *replay) applyUnsupported(args [][]byte, err error) error {
 	name := commandName(args)
 	kind := foreignType(name)
 	if len(args) < 2 || kind == "" && !singleKeyCommands[name] {
 		return p.fail(args, err)
 	}
-	at := place{p.db, string(args[1])}
+	at := keyRef{p.db, string(args[1])}
 	_, isUnknown := p.unknown[at]
-	if _, isNative := p.in(p.db).Store.Get(args[1]); kind != "" && (isUnknown || !isNative) {
+	if _, isNative := p.database(p.db).Store.Get(args[1]); kind != "" && (isUnknown || !isNative) {
 		if !isUnknown {
 			p.unknown[at] = unknownValue{foreign: kind}
 		}
@@ -326,12 +326,12 @@ func (p *replay) changeUnknown(args [][]byte, err error) error {
 }
 
 // blockers describes the data affected by failed commands, unless the rules skip it.
-func (p *replay) misfits(r *Rules) []string {
+func (p *replay) blockers(r *Rules) []string {
 	const advice = "Import a snapshot instead: the dump.rdb that SAVE writes, or the running server"
 	keys := map[string]*Sample{}
-	for _, at := range slices.SortedFunc(maps.Keys(p.unknown), comparePlaces) {
+	for _, at := range slices.SortedFunc(maps.Keys(p.unknown), compareKeyRefs) {
 		failure := p.unknown[at].failure
-		item, exists := p.in(at.db).Store.Get([]byte(at.key))
+		item, exists := p.database(at.db).Store.Get([]byte(at.key))
 		if failure == "" || r.SkipDatabases[at.db] || exists && r.SkipTypes[kindNames[item.Kind]] {
 			continue
 		}
@@ -343,7 +343,7 @@ func (p *replay) misfits(r *Rules) []string {
 			streams.add(func() string { return describe(at.db, []byte(at.key)) })
 		}
 	}
-	all := idmpMisfits(&streams)
+	all := idmpBlockers(&streams)
 	for _, failure := range slices.Sorted(maps.Keys(keys)) {
 		all = append(all, fmt.Sprintf("%s cannot be replayed, and affects %s. %s", failure, keys[failure], advice))
 	}
@@ -358,7 +358,7 @@ func (p *replay) misfits(r *Rules) []string {
 	return all
 }
 
-func comparePlaces(a, b place) int {
+func compareKeyRefs(a, b keyRef) int {
 	if a.db != b.db {
 		return a.db - b.db
 	}
@@ -377,7 +377,7 @@ func (p *replay) each(f func(*rdb.Entry) error) error {
 	for _, db := range slices.Sorted(maps.Keys(p.stores)) {
 		err := eachOf(p.stores[db].Store, func(e *rdb.Entry) error {
 			e.DB = db
-			if _, isUnknown := p.unknown[place{db, string(e.Key)}]; isUnknown {
+			if _, isUnknown := p.unknown[keyRef{db, string(e.Key)}]; isUnknown {
 				return nil
 			}
 			return f(e)
@@ -386,9 +386,9 @@ func (p *replay) each(f func(*rdb.Entry) error) error {
 			return err
 		}
 	}
-	for _, at := range slices.SortedFunc(maps.Keys(p.unknown), comparePlaces) {
+	for _, at := range slices.SortedFunc(maps.Keys(p.unknown), compareKeyRefs) {
 		if kind := p.unknown[at].foreign; kind != "" {
-			if err := f(&rdb.Entry{DB: at.db, Key: []byte(at.key), Foreign: kind}); err != nil {
+			if err := f(&rdb.Entry{DB: at.db, Key: []byte(at.key), Unsupported: kind}); err != nil {
 				return err
 			}
 		}

@@ -31,8 +31,8 @@ var kindNames = [...]string{store.String: "string", store.Hash: "hash", store.Li
 
 // TypeOf returns the name of an entry's type, as used in SkipTypes.
 func TypeOf(e *rdb.Entry) string {
-	if e.Foreign != "" {
-		return e.Foreign
+	if e.Unsupported != "" {
+		return e.Unsupported
 	}
 	return kindNames[e.Kind]
 }
@@ -41,14 +41,14 @@ func TypeOf(e *rdb.Entry) string {
 type verdict int
 
 const (
-	taken verdict = iota
+	importable verdict = iota
 	skipped
 	expired
 	empty
-	foreign  // ringkv does not support the type
-	homeless // the database is out of range and has no prefix
+	unsupportedType // ringkv does not support the type
+	dbOutOfRange    // the database is out of range and has no prefix
 	tooLong
-	idempotent // a stream with XADD IDMP state
+	hasProducerIDs // a stream with XADD IDMP state
 )
 
 // IDMP in Rules.SkipTypes imports streams without the producer IDs that XADD IDMP records.
@@ -56,43 +56,43 @@ const IDMP = "idmp"
 
 const idmpAdvice = "import without them using --skip-types " + IDMP + "; a producer's retry can then add a duplicate entry"
 
-func (r *Rules) judge(e *rdb.Entry, now time.Time) verdict {
+func (r *Rules) classify(e *rdb.Entry, now time.Time) verdict {
 	_, known := r.Prefixes[e.DB]
-	long := e.Longest > MaxBytes || len(e.Key) > MaxBytes
+	long := e.MaxStringLen > MaxBytes || len(e.Key) > MaxBytes
 	switch {
-	case r.SkipTypes[TypeOf(e)], r.SkipDatabases[e.DB] && e.Foreign != rdb.Function, long && r.SkipLong:
+	case r.SkipTypes[TypeOf(e)], r.SkipDatabases[e.DB] && e.Unsupported != rdb.Function, long && r.SkipLong:
 		return skipped
-	case e.Foreign == rdb.Function:
-		return taken
-	case e.Foreign != "":
-		return foreign
+	case e.Unsupported == rdb.Function:
+		return importable
+	case e.Unsupported != "":
+		return unsupportedType
 	case e.ExpireAt != 0 && e.ExpireAt <= now.UnixMilli():
 		return expired
 	case e.DB >= ring.Databases && !known:
-		return homeless
+		return dbOutOfRange
 	case long:
 		return tooLong
 	case e.IsEmpty():
 		return empty
 	case !r.SkipTypes[IDMP] && e.HasProducerIDs():
-		return idempotent
+		return hasProducerIDs
 	}
-	return taken
+	return importable
 }
 
 // isBlocker reports whether a key cannot be imported and the rules do not skip it.
-func (v verdict) isMisfit() bool {
-	return v == foreign || v == homeless || v == tooLong || v == idempotent
+func (v verdict) isBlocker() bool {
+	return v == unsupportedType || v == dbOutOfRange || v == tooLong || v == hasProducerIDs
 }
 
 // advice explains why an entry blocks the import, and which flag resolves that.
 func (v verdict) advice(e *rdb.Entry) string {
 	switch v {
-	case foreign:
-		return fmt.Sprintf("ringkv does not support the type %[1]s; skip it with --skip-types %[1]s", e.Foreign)
-	case idempotent:
+	case unsupportedType:
+		return fmt.Sprintf("ringkv does not support the type %[1]s; skip it with --skip-types %[1]s", e.Unsupported)
+	case hasProducerIDs:
 		return "ringkv does not support the producer IDs of XADD IDMP; " + idmpAdvice
-	case homeless:
+	case dbOutOfRange:
 		return fmt.Sprintf("ringkv supports databases 0 to %d; use --db %[2]d=PREFIX or --skip-db %[2]d", ring.Databases-1, e.DB)
 	}
 	return fmt.Sprintf("it contains a string larger than %s; skip it with --skip-long", units.Bytes(MaxBytes))
@@ -105,7 +105,7 @@ func (r *Rules) hasDatabase(db int) bool {
 }
 
 // mapsToDB0 reports whether the keys of a database are imported into database 0.
-func (r *Rules) isInFirst(db int) bool {
+func (r *Rules) mapsToDB0(db int) bool {
 	_, known := r.Prefixes[db]
 	return db == 0 || known
 }
@@ -116,19 +116,19 @@ func (r *Rules) appendName(dst []byte, e *rdb.Entry) []byte {
 	if prefix, known := r.Prefixes[e.DB]; known {
 		return append(append(dst, prefix...), e.Key...)
 	}
-	return ring.Spread.Stored(dst, e.DB, e.Key)
+	return ring.Spread.AppendStoredKey(dst, e.DB, e.Key)
 }
 
 // Describe formats an entry's name for messages.
 func Describe(e *rdb.Entry) string {
-	if e.Foreign == rdb.Function {
+	if e.Unsupported == rdb.Function {
 		return fmt.Sprintf("function library %.100q", e.Key)
 	}
 	return describe(e.DB, e.Key)
 }
 
 // describeStored formats a stored key name for messages.
-func described(stored []byte) string { return describe(ring.Named(stored)) }
+func describeStored(stored []byte) string { return describe(ring.ParseStoredKey(stored)) }
 
 func describe(db int, key []byte) string {
 	if db == 0 {

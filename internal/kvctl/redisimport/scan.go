@@ -10,45 +10,45 @@ import (
 )
 
 // scanSource reads the keys of a running server with SCAN. The result is not a consistent snapshot.
-type scanned struct {
+type scanSource struct {
 	progress
 	ctx    context.Context //nolint:containedctx // a source is used within one command
 	origin *Origin
 	// librariesErr is the error from reading the function libraries, if any.
-	unread error
+	librariesErr error
 }
 
 // Scan returns a Source that scans a server's keys. It is for servers that do not allow replication.
-func Scan(ctx context.Context, o *Origin) Source { return &scanned{ctx: ctx, origin: o} }
+func Scan(ctx context.Context, o *Origin) Source { return &scanSource{ctx: ctx, origin: o} }
 
-// Writer implements Source.
-func (s *scanned) Writer() string { return s.origin.String() }
+// Producer implements Source.
+func (s *scanSource) Producer() string { return s.origin.String() }
 
-// Remarks implements Source.
-func (s *scanned) Remarks() []string {
+// Warnings implements Source.
+func (s *scanSource) Warnings() []string {
 	return []string{"Keys are read one at a time, so concurrent changes may be missed. Stop writes for an exact copy."}
 }
 
 // Close implements Source.
-func (s *scanned) Close() error { return nil }
+func (s *scanSource) Close() error { return nil }
 
-func (s *scanned) misfits(r *Rules) []string {
-	if s.unread == nil || r.SkipTypes[rdb.Function] {
+func (s *scanSource) blockers(r *Rules) []string {
+	if s.librariesErr == nil || r.SkipTypes[rdb.Function] {
 		return nil
 	}
 	const advice = "Allow FUNCTION DUMP, or skip them with --skip-types function"
-	return []string{fmt.Sprintf("function libraries cannot be read (%v). %s", s.unread, advice)}
+	return []string{fmt.Sprintf("function libraries cannot be read (%v). %s", s.librariesErr, advice)}
 }
 
 // Each implements Source.
-func (s *scanned) Each(f func(*rdb.Entry) error) error {
+func (s *scanSource) Each(f func(*rdb.Entry) error) error {
 	before, err := s.origin.stableTopology(s.ctx)
 	if err != nil {
 		return err
 	}
 	s.done.Store(0)
 	s.total.Store(0)
-	s.unread = nil
+	s.librariesErr = nil
 	f = withoutRepeatedLibraries(f)
 	for _, server := range before.servers {
 		if err := s.eachOf(server, f); err != nil {
@@ -58,15 +58,15 @@ func (s *scanned) Each(f func(*rdb.Entry) error) error {
 	return s.origin.checkUnchanged(s.ctx, before)
 }
 
-func (s *scanned) eachOf(server *Origin, f func(*rdb.Entry) error) error {
+func (s *scanSource) eachOf(server *Origin, f func(*rdb.Entry) error) error {
 	r, err := server.reader(s.ctx)
 	if err != nil {
 		return err
 	}
 	defer r.conn.Close()
 	all, err := r.libraries(s.ctx)
-	if isRefusal(err) {
-		s.unread = err
+	if isServerError(err) {
+		s.librariesErr = err
 	} else if err != nil {
 		return err
 	}

@@ -16,31 +16,31 @@ import (
 )
 
 // scratchDB is an in-process database on which commands are executed before their result is imported.
-type scratch struct{ command.Context }
+type scratchDB struct{ command.Context }
 
 // frozenTime is a clock value at which no key has expired.
-const frozen = 1
+const frozenTime = 1
 
-func newScratch() *scratch {
-	return &scratch{command.Context{Store: store.New(1), Now: frozen, Partitions: 1}}
+func newScratchDB() *scratchDB {
+	return &scratchDB{command.Context{Store: store.New(1), Now: frozenTime, Partitions: 1}}
 }
 
 // do executes a command and returns the encoded reply.
-func (s *scratch) do(args [][]byte) ([]byte, error) {
-	var refusal command.Reply
-	spec := catalog.Commands.Resolve(args, &refusal)
+func (s *scratchDB) do(args [][]byte) ([]byte, error) {
+	var errReply command.Reply
+	spec := catalog.Commands.Resolve(args, &errReply)
 	if spec == nil {
-		return nil, replyError(&refusal)
+		return nil, replyError(&errReply)
 	}
 	return s.run(spec, args)
 }
 
-func (s *scratch) run(spec *command.Spec, args [][]byte) ([]byte, error) {
+func (s *scratchDB) run(spec *command.Spec, args [][]byte) ([]byte, error) {
 	if spec.Run == nil {
 		return nil, respclient.ServerError("ERR this command does not act on keys")
 	}
-	if scripts.Runs(spec) && spec.Flags&command.Internal == 0 { // use the newest Lua dialect, since no log entry is written
-		spec, args = scripts.Command(spec, args, &scripts.Asker{Format: formats.Latest})
+	if scripts.IsScriptCall(spec) && spec.Flags&command.Internal == 0 { // use the newest Lua dialect, since no log entry is written
+		spec, args = scripts.Command(spec, args, &scripts.Caller{Format: formats.Latest})
 	}
 	call := command.NewCall(spec, args, 2)
 	call.Run(&s.Context)
@@ -57,14 +57,14 @@ func replyError(r *command.Reply) error {
 
 // doLogged executes a command as Redis does when it loads an append-only file. Relative times count from now, but nothing
 // expires: the file has a DEL for each key that did, and a later command may extend a deadline that has passed by now.
-func (s *scratch) doLogged(args [][]byte, now time.Time) ([]byte, error) {
+func (s *scratchDB) doLogged(args [][]byte, now time.Time) ([]byte, error) {
 	spec := catalog.Commands.Resolve(args, new(command.Reply))
 	if spec == nil || !readsClock(spec, args) {
 		return s.do(args)
 	}
 	const suspended = math.MaxInt64 / 4
 	s.Now = now.UnixMilli()
-	defer func() { s.Now = frozen }()
+	defer func() { s.Now = frozenTime }()
 	for _, k := range spec.KeyArgs(args) {
 		key := args[k.Index]
 		if item, exists := s.Store.Get(key); exists && item.ExpireAt != 0 && item.ExpireAt <= s.Now {
@@ -92,7 +92,7 @@ func readsClock(spec *command.Spec, args [][]byte) bool {
 	case "getex":
 		options = args[2:]
 	case "msetex":
-		options = args[min(int64(len(args)), 2+2*min(max(parse(args[1]), 0), int64(len(args)))):]
+		options = args[min(int64(len(args)), 2+2*min(max(parseInt(args[1]), 0), int64(len(args)))):]
 	case "hsetex", "hgetex":
 		for i := 2; i < len(args) && !command.Is(args[i], "FIELDS"); i++ {
 			options = args[2 : i+1]

@@ -27,23 +27,23 @@ type server struct {
 	listener net.Listener
 	mu       sync.Mutex
 	c        *command.Context
-	fail     func() trouble
+	fail     func() fault
 }
 
-type trouble int
+type fault int
 
 const (
-	none   trouble = iota
-	down           // not executed, as during an election
-	unsure         // executed, but the reply says that the outcome is unknown
-	hangUp         // executed, then the connection is closed
+	noFault       fault = iota
+	clusterDown         // not executed, as during an election
+	unknownResult       // executed, but the reply says that the outcome is unknown
+	hangUp              // executed, then the connection is closed
 )
 
 func newContext() *command.Context {
 	return &command.Context{Store: store.New(1), Now: time.Now().UnixMilli(), Partitions: 1}
 }
 
-func serve(t *testing.T, fail func() trouble) *server {
+func serve(t *testing.T, fail func() fault) *server {
 	t.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -55,7 +55,7 @@ func serve(t *testing.T, fail func() trouble) *server {
 			if err != nil {
 				return
 			}
-			running.Go(func() { s.talk(conn) })
+			running.Go(func() { s.serveConn(conn) })
 		}
 	})
 	t.Cleanup(func() {
@@ -69,7 +69,7 @@ func (s *server) options() respcluster.Options {
 	return respcluster.Options{Addresses: []string{s.listener.Addr().String()}, Timeout: 10 * time.Second}
 }
 
-func (s *server) talk(conn net.Conn) {
+func (s *server) serveConn(conn net.Conn) {
 	defer conn.Close()
 	in := bufio.NewReader(conn)
 	var words respclient.Reply
@@ -79,35 +79,35 @@ func (s *server) talk(conn net.Conn) {
 		for i := range args {
 			args[i] = words.Elements[i].Text
 		}
-		reply, goesOn := []byte("+OK\r\n"), true
+		reply, more := []byte("+OK\r\n"), true
 		switch name := commandName(args); {
 		case name == "PING":
 		case name == "EXEC":
-			reply, goesOn = s.answer(args, transaction[1:])
+			reply, more = s.handle(args, transaction[1:])
 			transaction = nil
 		case name == "MULTI" || transaction != nil:
 			transaction = append(transaction, cloned(args))
 		default:
-			reply, goesOn = s.answer(args, nil)
+			reply, more = s.handle(args, nil)
 		}
-		if _, err := conn.Write(reply); err != nil || !goesOn {
+		if _, err := conn.Write(reply); err != nil || !more {
 			return
 		}
 	}
 }
 
-func (s *server) answer(args [][]byte, transaction [][][]byte) (reply []byte, goesOn bool) {
+func (s *server) handle(args [][]byte, transaction [][][]byte) (reply []byte, more bool) {
 	if string(args[0]) == "CLUSTER" {
 		host, port, _ := net.SplitHostPort(s.listener.Addr().String())
 		return fmt.Appendf(nil, "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$%d\r\n%s\r\n:%s\r\n", len(host), host, port), true
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	what := none
+	what := noFault
 	if s.fail != nil {
 		what = s.fail()
 	}
-	if what == down {
+	if what == clusterDown {
 		return []byte("-CLUSTERDOWN no leader\r\n"), true
 	}
 	out := fmt.Appendf(nil, "*%d\r\n", len(transaction))
@@ -118,7 +118,7 @@ func (s *server) answer(args [][]byte, transaction [][][]byte) (reply []byte, go
 		out = execute(s.c, args)
 	}
 	switch what {
-	case unsure:
+	case unknownResult:
 		return []byte("-UNKNOWNRESULT perhaps\r\n"), true
 	case hangUp:
 		return nil, false
@@ -128,7 +128,7 @@ func (s *server) answer(args [][]byte, transaction [][][]byte) (reply []byte, go
 
 func execute(c *command.Context, args [][]byte) []byte {
 	if commandName(args) == "FUNCTION" {
-		reply, _ := (&scratch{command.Context{Store: c.Store}}).function(args)
+		reply, _ := (&scratchDB{command.Context{Store: c.Store}}).function(args)
 		return reply
 	}
 	call := command.NewCall(nil, args, 2)
@@ -140,7 +140,7 @@ func execute(c *command.Context, args [][]byte) []byte {
 
 // do executes a space-separated command.
 func do(c *command.Context, line string) string {
-	return strings.TrimRight(strings.ReplaceAll(string(execute(c, words(toAny(strings.Fields(line))...))), "\r\n", " "), " ")
+	return strings.TrimRight(strings.ReplaceAll(string(execute(c, makeArgs(toAny(strings.Fields(line))...))), "\r\n", " "), " ")
 }
 
 func toAny(all []string) (out []any) {
@@ -183,12 +183,12 @@ func content(t *testing.T, c *command.Context) map[string]string {
 }
 
 // randomFaults returns a function that injects a random fault into about 1% of commands.
-func sometimes(seed uint64) func() trouble {
+func randomFaults(seed uint64) func() fault {
 	random := rand.New(rand.NewPCG(seed, 0))
-	return func() trouble {
+	return func() fault {
 		if random.IntN(100) > 0 {
-			return none
+			return noFault
 		}
-		return trouble(1 + random.IntN(3))
+		return fault(1 + random.IntN(3))
 	}
 }

@@ -18,11 +18,11 @@ type snapshot struct {
 	writer string
 }
 
-// Writer implements Source.
-func (s *snapshot) Writer() string { return s.writer }
+// Producer implements Source.
+func (s *snapshot) Producer() string { return s.writer }
 
-// Remarks implements Source.
-func (s *snapshot) Remarks() []string { return nil }
+// Warnings implements Source.
+func (s *snapshot) Warnings() []string { return nil }
 
 // Close implements Source.
 func (s *snapshot) Close() error { return nil }
@@ -34,17 +34,17 @@ func (s *snapshot) Each(f func(*rdb.Entry) error) error {
 		return err
 	}
 	defer in.Close()
-	unpacked, err := unpack(in)
+	decompressed, err := decompress(in)
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.path, err)
 	}
-	file, err := rdb.NewFile(unpacked)
+	file, err := rdb.NewFile(decompressed)
 	if err == nil {
 		err = eachEntry(file, f)
 		s.writer = writerOf(file)
 	}
 	if err == nil {
-		err = checkEnd(io.MultiReader(bytes.NewReader(file.Rest()), unpacked))
+		err = checkEnd(io.MultiReader(bytes.NewReader(file.Rest()), decompressed))
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.path, err)
@@ -55,7 +55,7 @@ func (s *snapshot) Each(f func(*rdb.Entry) error) error {
 // checkEnd fails if data follows a snapshot. Padding is allowed, and the end mark that redis-cli --rdb leaves in a pipe.
 func checkEnd(rest io.Reader) error {
 	tail, _ := io.ReadAll(io.LimitReader(rest, 1<<20)) // the snapshot itself is complete
-	if tail = bytes.Trim(tail, "\x00\r\n "); len(tail) > markBytes || isSnapshot(tail) {
+	if tail = bytes.Trim(tail, "\x00\r\n "); len(tail) > eofMarkLen || isSnapshot(tail) {
 		return errors.New("more data follows the end of the snapshot: if several files were concatenated, import them one at a time")
 	}
 	return nil
@@ -63,7 +63,7 @@ func checkEnd(rest io.Reader) error {
 
 // writerOf describes the server that wrote a file, based on the AUX fields read so far.
 func writerOf(f *rdb.File) string {
-	notes := f.Notes()
+	notes := f.AuxFields()
 	who := "Redis " + cmp.Or(notes["redis-ver"], "of unknown version")
 	if version := notes["valkey-ver"]; version != "" {
 		who = "Valkey " + version
@@ -73,12 +73,12 @@ func writerOf(f *rdb.File) string {
 
 // countedFile is a file that reports read progress.
 type countedFile struct {
-	counted
+	countingReader
 	*os.File
 }
 
 // Read implements io.Reader.
-func (c countedFile) Read(b []byte) (int, error) { return c.counted.Read(b) }
+func (c countedFile) Read(b []byte) (int, error) { return c.countingReader.Read(b) }
 
 func openCounted(path string, p *progress) (countedFile, error) {
 	file, err := os.Open(path)
@@ -89,5 +89,5 @@ func openCounted(path string, p *progress) (countedFile, error) {
 		p.total.Store(info.Size())
 	}
 	p.done.Store(0)
-	return countedFile{counted{file, &p.done}, file}, nil
+	return countedFile{countingReader{file, &p.done}, file}, nil
 }

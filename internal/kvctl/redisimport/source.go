@@ -16,9 +16,9 @@ type Source interface {
 	// Progress returns the bytes read in the current pass and the total, which is 0 if unknown.
 	Progress() (done, total int64)
 	// Producer describes the server that wrote the data, if known.
-	Writer() string
+	Producer() string
 	// Warnings returns notes about the data to show to the user.
-	Remarks() []string
+	Warnings() []string
 	// Close deletes any temporary files.
 	Close() error
 }
@@ -30,13 +30,13 @@ type progress struct{ done, total atomic.Int64 }
 func (p *progress) Progress() (done, total int64) { return p.done.Load(), p.total.Load() }
 
 // countingReader adds the number of bytes read to a counter.
-type counted struct {
+type countingReader struct {
 	io.Reader
 	done *atomic.Int64
 }
 
 // Read implements io.Reader.
-func (c counted) Read(b []byte) (int, error) {
+func (c countingReader) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
 	c.done.Add(int64(n))
 	return n, err

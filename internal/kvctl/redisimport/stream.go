@@ -32,7 +32,7 @@ func ParsePosition(text string) (p Position) {
 }
 
 // ErrBacklogLost means that the server's replication backlog no longer includes the requested position.
-var ErrForgotten = errors.New("the server's replication backlog no longer has the changes needed to resume")
+var ErrBacklogLost = errors.New("the server's replication backlog no longer has the changes needed to resume")
 
 // errFlushed is the name of a command that flushed or swapped whole databases on the source.
 type errFlushed string
@@ -54,31 +54,31 @@ func (e errKeyless) Error() string {
 }
 
 // ackInterval is how often REPLCONF ACK is sent. The server drops a replica that is silent for a minute.
-const ackEvery = time.Second
+const ackInterval = time.Second
 
 // replStream follows a server's replication stream and records which keys change. Their values are later read from the
 // server, so no command is applied twice or partially.
-type stream struct {
+type replStream struct {
 	origin *Origin
 	rules  *Rules
 
-	mu      sync.Mutex
-	at      Position  // all changes before it are recorded
-	changes changes   // since the last drain
-	lost    time.Time // zero while connected
-	err     error     // why the stream ended
+	mu             sync.Mutex
+	at             Position  // all changes before it are recorded
+	changes        changes   // since the last drain
+	disconnectedAt time.Time // zero while connected
+	err            error     // why the stream ended
 }
 
 // changes is the set of keys and libraries that changed during some period.
 type changes struct {
-	keys      map[place]struct{}
+	keys      map[keyRef]struct{}
 	libraries bool
 	since     time.Time // of the first change, or zero
 }
 
 // begin connects as a replica and resumes at s.at. If s.at is zero, the server starts a full sync, and the caller must
 // receive the snapshot before calling follow.
-func (s *stream) begin(ctx context.Context) (*respclient.Conn, *countedConn, error) {
+func (s *replStream) begin(ctx context.Context) (*respclient.Conn, *countedConn, error) {
 	conn, counted, err := s.origin.connect(ctx)
 	if err != nil {
 		return nil, nil, err
@@ -96,9 +96,9 @@ func (s *stream) begin(ctx context.Context) (*respclient.Conn, *countedConn, err
 
 const scanAdvice = "If the server does not allow replication, stop its writes and use --scan"
 
-func (s *stream) handshake(ctx context.Context, conn *respclient.Conn) error {
+func (s *replStream) handshake(ctx context.Context, conn *respclient.Conn) error {
 	// Valkey sends a replica of unknown version an old format, which cannot hold expiring fields. Redis refuses the option.
-	if _, err := conn.Do(ctx, "REPLCONF", "version", "9.0.0"); err != nil && !isRefusal(err) {
+	if _, err := conn.Do(ctx, "REPLCONF", "version", "9.0.0"); err != nil && !isServerError(err) {
 		return err
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
@@ -130,7 +130,7 @@ func (s *stream) handshake(ctx context.Context, conn *respclient.Conn) error {
 		}
 		return nil
 	case fields[0] == "+FULLRESYNC" && s.at.ID != "":
-		return ErrForgotten
+		return ErrBacklogLost
 	case fields[0] == "+FULLRESYNC" && len(fields) == 3:
 		offset, err := strconv.ParseInt(fields[2], 10, 64)
 		s.at = Position{ID: fields[1], Offset: offset}
@@ -142,7 +142,7 @@ func (s *stream) handshake(ctx context.Context, conn *respclient.Conn) error {
 }
 
 // follow records changes until the connection fails or ctx is canceled, and then closes the connection.
-func (s *stream) follow(ctx context.Context, conn *respclient.Conn, counted *countedConn) error {
+func (s *replStream) follow(ctx context.Context, conn *respclient.Conn, counted *countedConn) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go acknowledge(ctx, conn)
@@ -169,7 +169,7 @@ func (s *stream) follow(ctx context.Context, conn *respclient.Conn, counted *cou
 				return errKeyless(name)
 			}
 		}
-		s.note(&e, Position{s.at.ID, before + counted.read.Load() - int64(in.Buffered()), db})
+		s.record(&e, Position{s.at.ID, before + counted.read.Load() - int64(in.Buffered()), db})
 	}
 }
 
@@ -177,7 +177,7 @@ func (s *stream) follow(ctx context.Context, conn *respclient.Conn, counted *cou
 // that has a write.
 func acknowledge(ctx context.Context, conn *respclient.Conn) {
 	defer conn.Close()
-	ticker := time.NewTicker(ackEvery)
+	ticker := time.NewTicker(ackInterval)
 	defer ticker.Stop()
 	for conn.Write(respclient.AppendCommand(nil, "REPLCONF", "ACK", "0")) == nil {
 		select {
@@ -189,15 +189,15 @@ func acknowledge(ctx context.Context, conn *respclient.Conn) {
 }
 
 // listen follows the server, and reconnects after a network failure, until the context ends or it cannot continue.
-func (s *stream) listen(ctx context.Context, conn *respclient.Conn, counted *countedConn) {
+func (s *replStream) listen(ctx context.Context, conn *respclient.Conn, counted *countedConn) {
 	err := s.follow(ctx, conn, counted)
-	for lost := time.Now(); isBreak(err) && time.Since(lost) < reconnectFor; {
-		s.setLost(lost)
+	for lost := time.Now(); isTransient(err) && time.Since(lost) < reconnectTimeout; {
+		s.setDisconnected(lost)
 		if !sleep(ctx, time.Second) {
 			break
 		}
 		if conn, counted, err = s.begin(ctx); err == nil {
-			s.setLost(time.Time{})
+			s.setDisconnected(time.Time{})
 			err = s.follow(ctx, conn, counted)
 			lost = time.Now()
 		}
@@ -207,24 +207,24 @@ func (s *stream) listen(ctx context.Context, conn *respclient.Conn, counted *cou
 	s.err = fmt.Errorf("follow %s: %w", s.origin, err)
 }
 
-func (s *stream) setLost(since time.Time) {
+func (s *replStream) setDisconnected(since time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.lost = since
+	s.disconnectedAt = since
 }
 
 // isTransient reports whether reconnecting may resolve err.
-func isBreak(err error) bool {
+func isTransient(err error) bool {
 	_, flushed := errors.AsType[errFlushed](err)
 	_, keyless := errors.AsType[errKeyless](err)
-	if refusal, ok := errors.AsType[respclient.ServerError](err); ok {
-		return slices.Contains([]string{"LOADING", "BUSY", "TRYAGAIN", "CLUSTERDOWN", "MASTERDOWN", "NOMASTERLINK"}, refusal.Prefix())
+	if errReply, ok := errors.AsType[respclient.ServerError](err); ok {
+		return slices.Contains([]string{"LOADING", "BUSY", "TRYAGAIN", "CLUSTERDOWN", "MASTERDOWN", "NOMASTERLINK"}, errReply.Prefix())
 	}
-	return !flushed && !keyless && !errors.Is(err, ErrForgotten) && !errors.Is(err, respclient.ErrProtocol)
+	return !flushed && !keyless && !errors.Is(err, ErrBacklogLost) && !errors.Is(err, respclient.ErrProtocol)
 }
 
 // isServerError reports whether err is an error reply from the server.
-func isRefusal(err error) bool {
+func isServerError(err error) bool {
 	_, ok := errors.AsType[respclient.ServerError](err)
 	return ok
 }
@@ -239,13 +239,13 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-func (s *stream) note(e *effect, at Position) {
+func (s *replStream) record(e *effect, at Position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.at = at
 	c := &s.changes
 	if c.keys == nil {
-		c.keys = map[place]struct{}{}
+		c.keys = map[keyRef]struct{}{}
 	}
 	for _, k := range e.written {
 		c.keys[k] = struct{}{}
@@ -257,19 +257,19 @@ func (s *stream) note(e *effect, at Position) {
 }
 
 // position returns how far the stream has been read, and why it has ended if it has.
-func (s *stream) position() (Position, error) {
+func (s *replStream) position() (Position, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.at, s.err
 }
 
 // drain returns the changes since the last call, and the position just after them.
-func (s *stream) take() (c changes, at Position, err error) {
+func (s *replStream) drain() (c changes, at Position, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c, s.changes = s.changes, changes{}
 	if c.since.IsZero() {
-		c.since = s.lost // changes may be waiting at the server
+		c.since = s.disconnectedAt // changes may be waiting at the server
 	}
 	return c, s.at, s.err
 }

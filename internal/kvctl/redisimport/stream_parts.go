@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// mostPendingRestored is how many pending entries one RESTORE may have. They take far longer to restore than their size suggests.
-	mostPendingRestored = 10_000
+	// maxPendingPerRestore is how many pending entries one RESTORE may have. They take far longer to restore than their size suggests.
+	maxPendingPerRestore = 10_000
 	// A part of a stream is sent when it reaches partArgs arguments or partBytes bytes.
-	partWords = 10_000
+	partArgs  = 10_000
 	partBytes = 1 << 20
 	// maxIDsPerCommand is the maximum number of entry IDs in one command.
-	mostIDs = 1000
+	maxIDsPerCommand = 1000
 )
 
 // fitsRestore reports whether a stream can be written with one short RESTORE.
@@ -28,7 +28,7 @@ func fitsRestore(e *rdb.Entry, s *rdb.Stream) bool {
 		}
 		pending += len(g.Pending) + len(g.Consumers)
 	}
-	return pending <= mostPendingRestored && max(s.Bytes, uint64(len(e.Value))) <= longestRestore
+	return pending <= maxPendingPerRestore && max(s.Bytes, uint64(len(e.Value))) <= maxRestoreSize
 }
 
 // streamParts returns the commands that build a stream under a key that does not exist. Executing a part twice in a row changes
@@ -44,14 +44,14 @@ func streamParts(key []byte, s *rdb.Stream) iter.Seq[[][][]byte] {
 			b.addPending(&s.Groups[i])
 		}
 		if trimmed > 0 { // XDEL would raise the stream's highest deleted ID
-			b.add(words("XTRIM", key, "MAXLEN", number(int64(s.Length)+int64(len(deleted)))))
+			b.add(makeArgs("XTRIM", key, "MAXLEN", formatInt(int64(s.Length)+int64(len(deleted)))))
 		}
-		for ids := range slices.Chunk(deleted, mostIDs) {
-			b.add(append(words("XDEL", key), ids...))
+		for ids := range slices.Chunk(deleted, maxIDsPerCommand) {
+			b.add(append(makeArgs("XDEL", key), ids...))
 		}
-		b.add(words("XSETID", key, s.State.Last.Append(nil), "ENTRIESADDED", strconv.FormatUint(max(s.State.Added, s.Length), 10)))
+		b.add(makeArgs("XSETID", key, s.State.Last.Append(nil), "ENTRIESADDED", strconv.FormatUint(max(s.State.Added, s.Length), 10)))
 		if s.State.Deleted != (keyspace.ID{}) {
-			b.add(words("XSETID", key, s.State.Last.Append(nil), "MAXDELETEDID", s.State.Deleted.Append(nil)))
+			b.add(makeArgs("XSETID", key, s.State.Last.Append(nil), "MAXDELETEDID", s.State.Deleted.Append(nil)))
 		}
 		b.flush()
 	}
@@ -73,23 +73,23 @@ func (b *streamBuilder) add(args [][]byte) {
 	for _, arg := range args {
 		b.bytes += len(arg)
 	}
-	if b.words >= partWords || b.bytes >= partBytes {
+	if b.words >= partArgs || b.bytes >= partBytes {
 		b.flush()
 	}
 }
 
 func (b *streamBuilder) flush() {
 	if len(b.part) > 0 && !b.stopped {
-		b.stopped = !b.yield(append(b.part, words("PEXPIRE", b.key, number(asideFor.Milliseconds()))))
+		b.stopped = !b.yield(append(b.part, makeArgs("PEXPIRE", b.key, formatInt(tempKeyTTL.Milliseconds()))))
 	}
 	b.part, b.words, b.bytes = nil, 0, 0
 }
 
 func (b *streamBuilder) addGroups() {
 	for _, g := range b.stream.Groups {
-		b.add(words("XGROUP", "CREATE", b.key, g.Name, g.Last.Append(nil), "MKSTREAM", "ENTRIESREAD", number(g.Read)))
+		b.add(makeArgs("XGROUP", "CREATE", b.key, g.Name, g.Last.Append(nil), "MKSTREAM", "ENTRIESREAD", formatInt(g.Read)))
 		for _, consumer := range g.Consumers {
-			b.add(words("XGROUP", "CREATECONSUMER", b.key, g.Name, consumer))
+			b.add(makeArgs("XGROUP", "CREATECONSUMER", b.key, g.Name, consumer))
 		}
 	}
 }
@@ -106,7 +106,7 @@ func (b *streamBuilder) addEntries() (trimmed int, deleted [][]byte) {
 	pending = slices.Compact(pending)
 	started := false
 	placeholder := func(id keyspace.ID) {
-		if b.add(words("XADD", b.key, id.Append(nil), "", "")); started {
+		if b.add(makeArgs("XADD", b.key, id.Append(nil), "", "")); started {
 			deleted = append(deleted, id.Append(nil))
 		} else {
 			trimmed++
@@ -118,7 +118,7 @@ func (b *streamBuilder) addEntries() (trimmed int, deleted [][]byte) {
 				placeholder(pending[0])
 			}
 		}
-		b.add(append(words("XADD", b.key, id.Append(nil)), cloned(fields)...))
+		b.add(append(makeArgs("XADD", b.key, id.Append(nil)), cloned(fields)...))
 		started = true
 		return !b.stopped
 	})
@@ -133,14 +133,14 @@ func (b *streamBuilder) addEntries() (trimmed int, deleted [][]byte) {
 func (b *streamBuilder) addPending(g *rdb.StreamGroup) {
 	for rest := g.Pending; len(rest) > 0 && !b.stopped; {
 		first := rest[0]
-		args := words("XCLAIM", b.key, g.Name, g.Owner(&first), "0")
-		for n := 0; n < mostIDs && len(rest) > 0; n, rest = n+1, rest[1:] {
+		args := makeArgs("XCLAIM", b.key, g.Name, g.Owner(&first), "0")
+		for n := 0; n < maxIDsPerCommand && len(rest) > 0; n, rest = n+1, rest[1:] {
 			if p := rest[0]; p.Consumer != first.Consumer || p.Delivered != first.Delivered || p.Count != first.Count {
 				break
 			}
 			args = append(args, rest[0].ID.Append(nil))
 		}
-		b.add(append(args, words("TIME", number(first.Delivered), "RETRYCOUNT", number(int64(first.Count)), "FORCE", "JUSTID")...))
+		b.add(append(args, makeArgs("TIME", formatInt(first.Delivered), "RETRYCOUNT", formatInt(int64(first.Count)), "FORCE", "JUSTID")...))
 	}
 	b.flush() // repeating an XCLAIM after its placeholder is gone would acknowledge the entry
 }

@@ -26,31 +26,31 @@ type textFile struct {
 	progress
 	path    string
 	dataLog bool
-	done    *replay
+	result  *replay
 }
 
-// Writer implements Source.
-func (t *textFile) Writer() string {
+// Producer implements Source.
+func (t *textFile) Producer() string {
 	if t.dataLog {
 		return "a program, as a log of PUT and DEL commands"
 	}
 	return "hand or by a script, one command per line"
 }
 
-// Remarks implements Source.
-func (t *textFile) Remarks() []string { return nil }
+// Warnings implements Source.
+func (t *textFile) Warnings() []string { return nil }
 
 // Close implements Source.
 func (t *textFile) Close() error { return nil }
 
 // Each implements Source.
 func (t *textFile) Each(f func(*rdb.Entry) error) error {
-	if t.done == nil {
+	if t.result == nil {
 		if err := t.replay(); err != nil {
 			return fmt.Errorf("%s: %w; nothing was written", t.path, err)
 		}
 	}
-	return t.done.each(f)
+	return t.result.each(f)
 }
 
 func (t *textFile) replay() error {
@@ -76,7 +76,7 @@ func (t *textFile) replay() error {
 		err = errors.New("MULTI without EXEC")
 	}
 	if err == nil {
-		t.done = p
+		t.result = p
 	}
 	return err
 }
@@ -87,7 +87,7 @@ func (t *textFile) eachLine(f func(line []byte) error) error {
 		return err
 	}
 	defer file.Close()
-	in, err := unpack(file)
+	in, err := decompress(file)
 	if err != nil {
 		return err
 	}
@@ -106,9 +106,9 @@ func (t *textFile) parse(line []byte) ([][]byte, error) {
 	key, value := cutWord(rest)
 	switch {
 	case command.Is(name, "PUT") && len(value) > 0:
-		return words("SET", key, value[1:]), nil
+		return makeArgs("SET", key, value[1:]), nil
 	case command.Is(name, "DEL") && len(key) > 0 && len(bytes.TrimSpace(value)) == 0:
-		return words("DEL", key), nil
+		return makeArgs("DEL", key), nil
 	}
 	return nil, fmt.Errorf("expected PUT KEY VALUE or DEL KEY, got %.60q", line)
 }

@@ -19,16 +19,16 @@ func TestTextFilesAreImported(t *testing.T) {
 			text, strings.TrimSuffix(text, "\n"), strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", "\r"),
 			"\xef\xbb\xbf" + text, utf16, "# seed data\n\n" + strings.ReplaceAll(text, "\n", "\n  \n"),
 		} {
-			s, misfits := imported(t, []byte(variant), Rules{})
-			require.Empty(t, misfits, "%q", variant)
+			s, blockers := importContent(t, []byte(variant), Rules{})
+			require.Empty(t, blockers, "%q", variant)
 			require.Equal(t, "*3 $7 it's é $1 2 $-1", do(s.c, "MGET a b c"), "%q", variant)
 		}
 	}
-	s, _ := imported(t, []byte("PUT a \xff\"x\" \n"), Rules{})
-	require.Equal(t, "$5\r\n\xff\"x\" \r\n", string(execute(s.c, words("GET", "a"))), "a data.log has no quoting")
+	s, _ := importContent(t, []byte("PUT a \xff\"x\" \n"), Rules{})
+	require.Equal(t, "$5\r\n\xff\"x\" \r\n", string(execute(s.c, makeArgs("GET", "a"))), "a data.log has no quoting")
 }
 
-func TestABadLineIsNamed(t *testing.T) {
+func TestTextErrorsReportLineNumber(t *testing.T) {
 	for text, want := range map[string]string{
 		"SET a 1\n\nSET b hello world\n":  "line 3: SET (syntax error)",
 		"SET a 1\nSTE b 2\n":              "line 2: STE (unknown command)",
@@ -42,15 +42,15 @@ func TestABadLineIsNamed(t *testing.T) {
 		"name,age\nAnn,3\n":               "not a Redis or Valkey file",
 		"# only a comment\n":              "not a Redis or Valkey file",
 	} {
-		_, problem := imported(t, []byte(text), Rules{})
+		_, problem := importContent(t, []byte(text), Rules{})
 		require.Contains(t, problem, want, "%q", text)
 	}
 }
 
 func TestScriptsInAFileRunAsInRedis(t *testing.T) {
-	s, misfits := imported(t, []byte(`EVAL "local ttl = 60; ttl = ARGV[1] and 1; redis.call('set', 'a', tostring(ttl))" 0
+	s, blockers := importContent(t, []byte(`EVAL "local ttl = 60; ttl = ARGV[1] and 1; redis.call('set', 'a', tostring(ttl))" 0
 FUNCTION LOAD "#!lua name=l\nredis.register_function('f', function() local goto = 1 return goto end)"`), Rules{})
-	require.Empty(t, misfits)
+	require.Empty(t, blockers)
 	require.Equal(t, "$3 nil", do(s.c, "GET a"))
 	require.Contains(t, do(s.c, "FUNCTION LIST WITHCODE"), "goto")
 }

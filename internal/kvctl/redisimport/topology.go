@@ -30,10 +30,10 @@ func readInfo(ctx context.Context, conn *respclient.Conn) (serverInfo, error) {
 		}
 		return info, nil
 	}
-	if isRefusal(err) {
+	if isServerError(err) {
 		reply, err = conn.Do(ctx, "HELLO", "2")
 	}
-	if err != nil && !isRefusal(err) {
+	if err != nil && !isServerError(err) {
 		return nil, err
 	}
 	for i := 0; i+1 < len(reply.Elements); i += 2 {
@@ -43,19 +43,19 @@ func readInfo(ctx context.Context, conn *respclient.Conn) (serverInfo, error) {
 }
 
 // withConn calls f with a new connection and a context that expires after connectTimeout.
-func (o *Origin) with(ctx context.Context, f func(context.Context, *respclient.Conn) error) error {
+func (o *Origin) withConn(ctx context.Context, f func(context.Context, *respclient.Conn) error) error {
 	conn, _, err := o.connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	ctx, cancel := context.WithTimeout(ctx, connectTime)
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
 	return f(ctx, conn)
 }
 
 func (o *Origin) info(ctx context.Context) (info serverInfo, err error) {
-	err = o.with(ctx, func(ctx context.Context, conn *respclient.Conn) error {
+	err = o.withConn(ctx, func(ctx context.Context, conn *respclient.Conn) error {
 		info, err = readInfo(ctx, conn)
 		return err
 	})
@@ -81,7 +81,7 @@ func (t *topology) addresses() []string {
 
 func (o *Origin) topology(ctx context.Context) (*topology, error) {
 	t := &topology{servers: []*Origin{o}}
-	err := o.with(ctx, func(ctx context.Context, conn *respclient.Conn) (err error) {
+	err := o.withConn(ctx, func(ctx context.Context, conn *respclient.Conn) (err error) {
 		if t.seed, err = readInfo(ctx, conn); err != nil {
 			return err
 		}
@@ -115,7 +115,7 @@ func (t *topology) readSlots(seed *Origin, reply *respclient.Reply) error {
 		if !slices.Contains(t.addresses(), primary.address) {
 			t.servers = append(t.servers, primary)
 		}
-		for slot := max(parse(r.Elements[0].Text), 0); slot <= min(parse(r.Elements[1].Text), ring.Slots-1); slot++ {
+		for slot := max(parseInt(r.Elements[0].Text), 0); slot <= min(parseInt(r.Elements[1].Text), ring.Slots-1); slot++ {
 			t.slots[slot] = primary.address
 		}
 	}
@@ -134,7 +134,7 @@ func (o *Origin) stableTopology(ctx context.Context) (*topology, error) {
 		return t, err
 	}
 	return t, inParallel(ctx, len(t.servers), func(ctx context.Context, i int) error {
-		return t.servers[i].with(ctx, func(ctx context.Context, conn *respclient.Conn) error {
+		return t.servers[i].withConn(ctx, func(ctx context.Context, conn *respclient.Conn) error {
 			reply, err := conn.Do(ctx, "CLUSTER", "NODES")
 			if err == nil && (strings.Contains(string(reply.Text), "->-") || strings.Contains(string(reply.Text), "-<-")) {
 				err = fmt.Errorf("%w: run the command again when the Redis Cluster is stable", errResharded)

@@ -9,14 +9,14 @@ import (
 )
 
 // keyRef identifies a key in a database.
-type place struct {
+type keyRef struct {
 	db  int
 	key string
 }
 
 // effect describes the data that a command in an append-only file or replication stream accesses.
 type effect struct {
-	written, read []place
+	written, read []keyRef
 	// databases are flushed or swapped; allDatabases means that all are flushed.
 	databases    []int
 	allDatabases bool
@@ -27,8 +27,8 @@ type effect struct {
 	unknown bool
 }
 
-// harmless are commands that change no data. TRIMSLOTS drops keys that have already moved to another node of a Redis Cluster.
-var harmless = wordSet("MULTI EXEC DISCARD PING ECHO PUBLISH SPUBLISH SCRIPT REPLCONF TRIMSLOTS SAVE BGSAVE BGREWRITEAOF QUIT")
+// noOpCommands are commands that change no data. TRIMSLOTS drops keys that have already moved to another node of a Redis Cluster.
+var noOpCommands = wordSet("MULTI EXEC DISCARD PING ECHO PUBLISH SPUBLISH SCRIPT REPLCONF TRIMSLOTS SAVE BGSAVE BGREWRITEAOF QUIT")
 
 func wordSet(words string) map[string]bool {
 	set := map[string]bool{}
@@ -45,22 +45,22 @@ func effectOf(args [][]byte, db *int) (e effect) {
 	name := commandName(args)
 	if t, ok := parseTransfer(args, *db); ok {
 		if t.move {
-			return effect{written: []place{t.from, t.to}}
+			return effect{written: []keyRef{t.from, t.to}}
 		}
-		return effect{written: []place{t.to}, read: []place{t.from}}
+		return effect{written: []keyRef{t.to}, read: []keyRef{t.from}}
 	}
 	switch {
-	case harmless[name], name == "CLUSTER" && len(args) > 1 && command.Is(args[1], "SYNCSLOTS"): // the state of a slot migration
+	case noOpCommands[name], name == "CLUSTER" && len(args) > 1 && command.Is(args[1], "SYNCSLOTS"): // the state of a slot migration
 		return e
 	case name == "SELECT" && len(args) == 2:
-		*db = int(parse(args[1]))
+		*db = int(parseInt(args[1]))
 		return e
 	case name == "FLUSHALL":
 		return effect{allDatabases: true}
 	case name == "FLUSHDB":
 		return effect{databases: []int{*db}}
 	case name == "SWAPDB" && len(args) == 3:
-		return effect{databases: []int{int(parse(args[1])), int(parse(args[2]))}}
+		return effect{databases: []int{int(parseInt(args[1])), int(parseInt(args[2]))}}
 	case name == "FUNCTION":
 		return effect{libraries: true}
 	}
@@ -69,9 +69,9 @@ func effectOf(args [][]byte, db *int) (e effect) {
 		return effect{unknown: true}
 	}
 	e.undeclared = spec.Group == "scripting" ||
-		slices.ContainsFunc(spec.KeySpecs, func(k command.KeySpec) bool { return k.Others != nil && k.Others(args) })
+		slices.ContainsFunc(spec.KeySpecs, func(k command.KeySpec) bool { return k.ReadsPatternKeys != nil && k.ReadsPatternKeys(args) })
 	for _, k := range spec.KeyArgs(args) {
-		if at := (place{*db, string(args[k.Index])}); k.Flags&command.KeyRO == 0 || name == "PFCOUNT" { // it updates a cached count
+		if at := (keyRef{*db, string(args[k.Index])}); k.Flags&command.KeyRO == 0 || name == "PFCOUNT" { // it updates a cached count
 			e.written = append(e.written, at)
 		} else {
 			e.read = append(e.read, at)
@@ -82,7 +82,7 @@ func effectOf(args [][]byte, db *int) (e effect) {
 
 // transfer is a MOVE or COPY, the commands whose keys can be in two databases.
 type transfer struct {
-	from, to      place
+	from, to      keyRef
 	move, replace bool
 }
 
@@ -91,7 +91,7 @@ func parseTransfer(args [][]byte, db int) (t transfer, ok bool) {
 	if t.move = command.Is(args[0], "MOVE"); len(args) < 3 || !t.move && !command.Is(args[0], "COPY") {
 		return t, false
 	}
-	t.from, t.to, ok = place{db, string(args[1])}, place{db, string(args[2])}, true
+	t.from, t.to, ok = keyRef{db, string(args[1])}, keyRef{db, string(args[2])}, true
 	if t.move {
 		t.to.key = t.from.key
 		t.to.db, ok = parseDatabase(args[2])
@@ -115,7 +115,7 @@ func parseDatabase(digits []byte) (int, bool) {
 	return int(n), ok && n >= 0
 }
 
-func parse(digits []byte) int64 {
+func parseInt(digits []byte) int64 {
 	n, _ := command.ParseInt(digits)
 	return n
 }

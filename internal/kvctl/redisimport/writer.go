@@ -16,48 +16,48 @@ import (
 
 const (
 	// writeConcurrency is the number of batches in flight. Leaders combine concurrent commands into one log entry.
-	writers = 8
+	writeConcurrency = 8
 	// batchCommands and batchBytes are the approximate size limits of a batch.
 	batchCommands = 1000
 	batchBytes    = 256 << 10
 	// replyTimeout bounds the wait for the replies to a batch.
-	answerTime = time.Minute
+	replyTimeout = time.Minute
 	// retryTimeout is how long a command is retried after transient errors, such as an election.
-	patience = 2 * time.Minute
+	retryTimeout = 2 * time.Minute
 	// retryDelay is the wait between retries.
-	pause = 50 * time.Millisecond
+	retryDelay = 50 * time.Millisecond
 )
 
 // Writer sends commands to a cluster, each to the leader of its key. Commands with an unknown outcome are retried, so
 // they must be idempotent. A Writer is not safe for concurrent use.
 type Writer struct {
-	routes *respcluster.Routes
-	answer func(key []byte, reply *respclient.Reply)
+	routes  *respcluster.Routes
+	onReply func(key []byte, reply *respclient.Reply)
 	// onExists, if set, is called instead of onReply for a SET NX or RESTORE whose key exists. If retried is set, an
 	// earlier attempt may have created the key.
-	exists  func(key, command []byte, retried bool)
-	ctx     context.Context
-	stop    context.CancelCauseFunc
-	batches chan *batch
-	room    sync.Pool // of *batch
-	open    *batch
-	own     links // connections used by Do
-	running sync.WaitGroup
-	pending sync.WaitGroup // dispatched batches that have not finished
+	onExists  func(key, command []byte, retried bool)
+	ctx       context.Context
+	stop      context.CancelCauseFunc
+	batches   chan *batch
+	batchPool sync.Pool // of *batch
+	current   *batch
+	own       links // connections used by Do
+	running   sync.WaitGroup
+	pending   sync.WaitGroup // dispatched batches that have not finished
 }
 
 // NewWriter connects to a cluster. onReply is called with the final reply to each command passed to Write, from any
 // goroutine.
-func NewWriter(ctx context.Context, o respcluster.Options, answer func(key []byte, reply *respclient.Reply)) (*Writer, error) {
+func NewWriter(ctx context.Context, o respcluster.Options, onReply func(key []byte, reply *respclient.Reply)) (*Writer, error) {
 	routes, err := respcluster.NewRoutes(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{routes: routes, answer: answer, batches: make(chan *batch), own: links{routes: routes}}
+	w := &Writer{routes: routes, onReply: onReply, batches: make(chan *batch), own: links{routes: routes}}
 	w.ctx, w.stop = context.WithCancelCause(ctx)
-	w.room.New = func() any { return new(batch) }
-	w.open = new(batch)
-	for range writers {
+	w.batchPool.New = func() any { return new(batch) }
+	w.current = new(batch)
+	for range writeConcurrency {
 		w.running.Go(func() {
 			l := links{routes: routes}
 			defer l.close()
@@ -72,7 +72,7 @@ func NewWriter(ctx context.Context, o respcluster.Options, answer func(key []byt
 // Write queues a command for key. It is not ordered with respect to commands for other keys. add must append the
 // encoded command to dst.
 func (w *Writer) Write(key []byte, add func(dst []byte) []byte) error {
-	b := w.open
+	b := w.current
 	r := request{slot: int(ring.Slot(key)), key: [2]int{len(b.keys), len(b.keys) + len(key)}, from: len(b.commands)}
 	b.keys = append(b.keys, key...)
 	b.commands = add(b.commands)
@@ -81,16 +81,16 @@ func (w *Writer) Write(key []byte, add func(dst []byte) []byte) error {
 	if len(b.requests) < batchCommands && len(b.commands) < batchBytes {
 		return nil
 	}
-	return w.hand()
+	return w.dispatch()
 }
 
 // dispatch passes the current batch to an idle worker.
-func (w *Writer) hand() error {
-	if len(w.open.requests) > 0 {
+func (w *Writer) dispatch() error {
+	if len(w.current.requests) > 0 {
 		w.pending.Add(1)
 		select {
-		case w.batches <- w.open:
-			w.open = w.room.Get().(*batch)
+		case w.batches <- w.current:
+			w.current = w.batchPool.Get().(*batch)
 		case <-w.ctx.Done():
 			w.pending.Done()
 		}
@@ -100,7 +100,7 @@ func (w *Writer) hand() error {
 
 // Flush sends the queued commands and waits for all replies.
 func (w *Writer) Flush() error {
-	err := w.hand()
+	err := w.dispatch()
 	w.pending.Wait()
 	return cmp.Or(err, context.Cause(w.ctx))
 }
@@ -111,10 +111,10 @@ func (w *Writer) Do(key []byte, commands ...[][]byte) (*respclient.Reply, error)
 	for _, c := range commands {
 		out = respclient.AppendCommand(out, c...)
 	}
-	for began := time.Now(); ; {
+	for start := time.Now(); ; {
 		link := w.own.to(w.routes.Of(int(ring.Slot(key))))
 		var failed error
-		err := link.Exchange(w.ctx, answerTime, out, len(commands), func() {
+		err := link.Exchange(w.ctx, replyTimeout, out, len(commands), func() {
 			if _, moved := w.routes.Moved(&link.Reply, link.Server); moved {
 				failed = errMoved
 			} else if failed == nil {
@@ -123,12 +123,12 @@ func (w *Writer) Do(key []byte, commands ...[][]byte) (*respclient.Reply, error)
 		})
 		if err != nil {
 			failed = err
-			w.routes.Broken(w.ctx)
+			w.routes.Refresh(w.ctx)
 		}
-		if !passes(failed) {
+		if !isRetryable(failed) {
 			return &link.Reply, failed
 		}
-		if err := wait(w.ctx, began, failed); err != nil {
+		if err := waitToRetry(w.ctx, start, failed); err != nil {
 			return nil, err
 		}
 	}
@@ -153,43 +153,43 @@ func (w *Writer) Close() error {
 // write executes a batch.
 func (w *Writer) write(l *links, b *batch) {
 	defer w.pending.Done()
-	for began := time.Now(); w.ctx.Err() == nil; {
+	for start := time.Now(); w.ctx.Err() == nil; {
 		failed := b.exchange(w.ctx, l, w.reply)
 		if failed == nil {
 			break
 		}
-		if err := wait(w.ctx, began, failed); err != nil {
+		if err := waitToRetry(w.ctx, start, failed); err != nil {
 			w.stop(err)
 		}
 	}
 	b.keys, b.commands, b.requests = b.keys[:0], b.commands[:0], b.requests[:0]
-	w.room.Put(b)
+	w.batchPool.Put(b)
 }
 
 func (w *Writer) reply(b *batch, r *request, reply *respclient.Reply) {
-	if key := b.keys[r.key[0]:r.key[1]]; w.exists != nil && (reply.Null || bytes.HasPrefix(reply.Text, []byte("BUSYKEY"))) {
-		w.exists(key, b.commands[r.from:r.to], r.attempted)
+	if key := b.keys[r.key[0]:r.key[1]]; w.onExists != nil && (reply.Null || bytes.HasPrefix(reply.Text, []byte("BUSYKEY"))) {
+		w.onExists(key, b.commands[r.from:r.to], r.attempted)
 	} else {
-		w.answer(key, reply)
+		w.onReply(key, reply)
 	}
 }
 
 // waitToRetry sleeps before a retry. It returns an error if retryTimeout has elapsed or ctx is canceled.
-func wait(ctx context.Context, began time.Time, failed error) error {
-	if time.Since(began) > patience {
-		return fmt.Errorf("the cluster has not accepted a write for %v: %w", patience, failed)
+func waitToRetry(ctx context.Context, start time.Time, failed error) error {
+	if time.Since(start) > retryTimeout {
+		return fmt.Errorf("the cluster has not accepted a write for %v: %w", retryTimeout, failed)
 	}
 	select {
 	case <-ctx.Done():
 		return context.Cause(ctx)
-	case <-time.After(pause):
+	case <-time.After(retryDelay):
 		return nil
 	}
 }
 
 // isRetryable reports whether err is transient, such as a lost connection or an election. The command may or may not
 // have been executed.
-func passes(err error) bool {
+func isRetryable(err error) bool {
 	answer, answered := errors.AsType[respclient.ServerError](err)
 	if !answered {
 		return err != nil
@@ -219,7 +219,7 @@ type request struct {
 
 // exchange sends the unfinished requests to their servers concurrently. It returns the last retryable error.
 func (b *batch) exchange(ctx context.Context, l *links, answer func(*batch, *request, *respclient.Reply)) error {
-	l.begin()
+	l.reset()
 	for i := range b.requests {
 		if r := &b.requests[i]; !r.done {
 			l.queue(l.routes.Of(r.slot), i, b.commands[r.from:r.to])
@@ -229,12 +229,12 @@ func (b *batch) exchange(ctx context.Context, l *links, answer func(*batch, *req
 	for _, link := range l.busy {
 		all.Go(func() {
 			n := 0
-			err := link.Exchange(ctx, answerTime, link.out, len(link.sent), func() {
+			err := link.Exchange(ctx, replyTimeout, link.out, len(link.sent), func() {
 				r := &b.requests[link.sent[n]]
 				n++
 				if _, moved := l.routes.Moved(&link.Reply, link.Server); moved {
 					link.failed = errMoved
-				} else if err := link.Reply.Err(); passes(err) {
+				} else if err := link.Reply.Err(); isRetryable(err) {
 					link.failed = err
 				} else {
 					r.done = true
@@ -257,7 +257,7 @@ func (b *batch) exchange(ctx context.Context, l *links, answer func(*batch, *req
 			b.requests[i].attempted = true
 		}
 		if _, answered := errors.AsType[respclient.ServerError](failed); !answered && !errors.Is(failed, errMoved) {
-			l.routes.Broken(ctx)
+			l.routes.Refresh(ctx)
 		}
 	}
 	return failed
@@ -299,7 +299,7 @@ func (l *links) queue(server string, request int, command []byte) {
 }
 
 // reset clears the queued commands.
-func (l *links) begin() {
+func (l *links) reset() {
 	for _, b := range l.busy {
 		b.out, b.sent, b.failed = b.out[:0], b.sent[:0], nil
 	}

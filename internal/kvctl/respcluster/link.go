@@ -27,20 +27,20 @@ func NewLink(address string, l respclient.Login) *Link {
 
 // Link returns a new link to a server, given its advertised address.
 func (r *Routes) Link(server string) *Link {
-	return &Link{Server: server, address: r.reach(server), login: r.options.Login}
+	return &Link{Server: server, address: r.dialAddress(server), login: r.options.Login}
 }
 
 // Exchange sends n encoded commands and calls onReply for each reply, in order. After an error the connection is
 // closed, and unanswered commands may or may not have been executed.
-func (l *Link) Exchange(ctx context.Context, timeout time.Duration, commands []byte, n int, take func()) error {
-	err := l.try(ctx, timeout, commands, n, take)
+func (l *Link) Exchange(ctx context.Context, timeout time.Duration, commands []byte, n int, onReply func()) error {
+	err := l.try(ctx, timeout, commands, n, onReply)
 	if err != nil {
 		l.Close()
 	}
 	return err
 }
 
-func (l *Link) try(ctx context.Context, timeout time.Duration, commands []byte, n int, take func()) error {
+func (l *Link) try(ctx context.Context, timeout time.Duration, commands []byte, n int, onReply func()) error {
 	if l.conn == nil {
 		conn, err := respclient.DialAs(ctx, l.address, l.login)
 		if err != nil {
@@ -63,7 +63,7 @@ func (l *Link) try(ctx context.Context, timeout time.Duration, commands []byte, 
 		if err := l.conn.Read(&l.Reply); err != nil {
 			return fmt.Errorf("%s: %w", l.address, err)
 		}
-		take()
+		onReply()
 	}
 	return nil
 }

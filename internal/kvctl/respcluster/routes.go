@@ -19,7 +19,7 @@ import (
 const MaxRedirects = 5
 
 // minRefreshInterval is the minimum time between two fetches of the slot map.
-const askAgain = 100 * time.Millisecond
+const minRefreshInterval = 100 * time.Millisecond
 
 // Options configures Routes.
 type Options struct {
@@ -38,14 +38,14 @@ type Routes struct {
 	options Options
 	slots   [ring.Slots]atomic.Pointer[string] // advertised addresses
 
-	mu    sync.Mutex
-	asked time.Time // guarded by mu
+	mu        sync.Mutex
+	lastFetch time.Time // guarded by mu
 }
 
 // NewRoutes fetches the slot map. It fails if any slot is unassigned.
 func NewRoutes(ctx context.Context, o Options) (*Routes, error) {
 	r := &Routes{options: o}
-	if err := r.ask(ctx); err != nil {
+	if err := r.fetchSlots(ctx); err != nil {
 		return nil, err
 	}
 	for slot := range r.slots {
@@ -60,7 +60,7 @@ func NewRoutes(ctx context.Context, o Options) (*Routes, error) {
 func (r *Routes) Of(slot int) string { return *r.slots[slot].Load() }
 
 // dialAddress returns the address to dial for an advertised one.
-func (r *Routes) reach(server string) string {
+func (r *Routes) dialAddress(server string) string {
 	if address := r.options.Reach[server]; address != "" {
 		return address
 	}
@@ -92,21 +92,21 @@ func (r *Routes) Moved(reply *respclient.Reply, from string) (string, bool) {
 
 // Refresh fetches the slot map again after a connection failure, since the server may have lost its slots. If no server
 // responds, the current map is kept.
-func (r *Routes) Broken(ctx context.Context) {
+func (r *Routes) Refresh(ctx context.Context) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.asked) < askAgain {
+	if time.Since(r.lastFetch) < minRefreshInterval {
 		return
 	}
-	_ = r.ask(ctx) // if the cluster is down, later commands fail and are counted
+	_ = r.fetchSlots(ctx) // if the cluster is down, later commands fail and are counted
 }
 
 // fetchSlots fetches the slot map from the first seed that responds.
-func (r *Routes) ask(ctx context.Context) error {
+func (r *Routes) fetchSlots(ctx context.Context) error {
 	var errs []error
 	for _, address := range r.options.Addresses {
-		err := r.askServer(ctx, address)
-		r.asked = time.Now()
+		err := r.fetchSlotsFrom(ctx, address)
+		r.lastFetch = time.Now()
 		if err == nil {
 			return nil
 		}
@@ -115,7 +115,7 @@ func (r *Routes) ask(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-func (r *Routes) askServer(ctx context.Context, address string) error {
+func (r *Routes) fetchSlotsFrom(ctx context.Context, address string) error {
 	ctx, cancel := context.WithTimeout(ctx, r.options.Timeout)
 	defer cancel()
 	conn, err := respclient.DialAs(ctx, address, r.options.Login)
@@ -128,7 +128,7 @@ func (r *Routes) askServer(ctx context.Context, address string) error {
 		return err
 	}
 	for i := range reply.Elements {
-		if err := r.take(&reply.Elements[i], address); err != nil {
+		if err := r.applyRange(&reply.Elements[i], address); err != nil {
 			return err
 		}
 	}
@@ -137,7 +137,7 @@ func (r *Routes) askServer(ctx context.Context, address string) error {
 
 // applyRange applies one CLUSTER SLOTS entry: first slot, last slot, and the server's host and port. An empty host
 // means the server that was queried.
-func (r *Routes) take(slots *respclient.Reply, asked string) error {
+func (r *Routes) applyRange(slots *respclient.Reply, asked string) error {
 	if len(slots.Elements) < 3 || len(slots.Elements[2].Elements) < 2 {
 		return fmt.Errorf("%w: CLUSTER SLOTS", respclient.ErrProtocol)
 	}

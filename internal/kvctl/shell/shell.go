@@ -73,7 +73,7 @@ func (s *Shell) Interact(ctx context.Context, interruptible func(context.Context
 	if s.Complete != nil {
 		terminal.SetCompleter(s.Complete)
 	}
-	s.recall(terminal)
+	s.loadHistory(terminal)
 	for {
 		line, err := terminal.Prompt(s.Prompt)
 		switch {
@@ -89,7 +89,7 @@ func (s *Shell) Interact(ctx context.Context, interruptible func(context.Context
 		if err == nil && len(words) > 0 {
 			if s.Secret == nil || !s.Secret(words) {
 				terminal.AppendHistory(line)
-				s.remember(terminal)
+				s.saveHistory(terminal)
 			}
 			command, done := interruptible(ctx)
 			err = s.Run(command, words)
@@ -105,7 +105,7 @@ func (s *Shell) Interact(ctx context.Context, interruptible func(context.Context
 }
 
 // loadHistory reads the history file, ignoring errors.
-func (s *Shell) recall(terminal *liner.State) {
+func (s *Shell) loadHistory(terminal *liner.State) {
 	if s.History == "" {
 		return
 	}
@@ -117,7 +117,7 @@ func (s *Shell) recall(terminal *liner.State) {
 
 // saveHistory writes the history file. It runs for every command, so that closing the terminal loses nothing. Only the
 // owner can read the file, because values may be secrets.
-func (s *Shell) remember(terminal *liner.State) {
+func (s *Shell) saveHistory(terminal *liner.State) {
 	if s.History == "" || os.MkdirAll(filepath.Dir(s.History), 0o700) != nil {
 		return
 	}

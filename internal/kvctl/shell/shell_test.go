@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestLinesAreCutIntoWordsAsTheyAreMeant(t *testing.T) {
+func TestSplit(t *testing.T) {
 	for line, want := range map[string][]string{
 		"":                               nil,
 		"  \t ":                          nil,
@@ -32,7 +32,7 @@ func TestLinesAreCutIntoWordsAsTheyAreMeant(t *testing.T) {
 	}
 }
 
-func TestAPipeRunsEveryLineAndCountsWhatFailed(t *testing.T) {
+func TestPipeRunsEveryLineAndCountsFailures(t *testing.T) {
 	var ran []string
 	var said strings.Builder
 	s := &Shell{Err: &said, Run: func(_ context.Context, words []string) error {

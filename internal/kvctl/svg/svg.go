@@ -41,8 +41,8 @@ func (d *Drawing) Line(x1, y1, x2, y2 float64, color string) {
 }
 
 // Rect draws a filled rectangle with a tooltip.
-func (d *Drawing) Rect(x, y, width, height float64, color string, opacity float64, standsFor string) {
-	d.printf(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s" opacity="%.2f"><title>%s</title></rect>`+"\n", x, y, width, height, color, opacity, escape(standsFor))
+func (d *Drawing) Rect(x, y, width, height float64, color string, opacity float64, tooltip string) {
+	d.printf(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s" opacity="%.2f"><title>%s</title></rect>`+"\n", x, y, width, height, color, opacity, escape(tooltip))
 }
 
 // Point is a position in a drawing.

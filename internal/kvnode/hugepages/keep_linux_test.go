@@ -29,11 +29,11 @@ func inHugePages(t *testing.T) (huge, all int) {
 }
 
 // TestOnlyResidentRangesAreCollapsed maps one fully resident region, and one in which every second page is resident.
-func TestOnlyWhatIsFullComesIntoHugePages(t *testing.T) {
-	if !isPossible() {
+func TestOnlyResidentRangesAreCollapsed(t *testing.T) {
+	if !isSupported() {
 		t.Skip("Linux makes no huge pages here")
 	}
-	const size, page = leastHeap, 4 << 10
+	const size, page = minHeap, 4 << 10
 	for _, step := range []int{page, 2 * page} {
 		b, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 		require.NoError(t, err)
@@ -43,20 +43,20 @@ func TestOnlyWhatIsFullComesIntoHugePages(t *testing.T) {
 		}
 	}
 	hugeBefore, before := inHugePages(t)
-	pass(func() bool { return true })
-	if enabled, _ := os.ReadFile(settings + "enabled"); !bytes.Contains(enabled, []byte("[always]")) { // otherwise the kernel creates some itself
+	collapseHeap(func() bool { return true })
+	if enabled, _ := os.ReadFile(sysfsDir + "enabled"); !bytes.Contains(enabled, []byte("[always]")) { // otherwise the kernel creates some itself
 		huge, _ := inHugePages(t)
 		require.Equal(t, hugeBefore, huge, "it is told to stop")
 	}
-	pass(func() bool { return false })
+	collapseHeap(func() bool { return false })
 	huge, after := inHugePages(t)
 	require.Greater(t, huge, size>>10/2, "Linux may find no room for some")
 	require.Less(t, after-before, size>>10/16, "memory that was not used must not be taken")
 }
 
-func TestAPassFollowsWhatIsNewAndTheEndOfALoad(t *testing.T) {
-	var c changes
-	const heap = 16 * leastHeap
+func TestPassRunsAfterAllocationAndOnceMore(t *testing.T) {
+	var c passScheduler
+	const heap = 16 * minHeap
 	for i, step := range []struct {
 		allocated uint64
 		due       bool
@@ -67,5 +67,5 @@ func TestAPassFollowsWhatIsNewAndTheEndOfALoad(t *testing.T) {
 	} {
 		require.Equal(t, step.due, c.due(heap, step.allocated), "look %d", i)
 	}
-	require.False(t, new(changes).due(leastHeap/2, 100*leastHeap), "a small heap is found quickly")
+	require.False(t, new(passScheduler).due(minHeap/2, 100*minHeap), "a small heap is found quickly")
 }

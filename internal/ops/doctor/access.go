@@ -11,11 +11,11 @@ import (
 )
 
 // checkAccess reports outdated user lists, disabled authentication and missing client TLS.
-func (e *exam) access() {
-	newest, answer := uint64(0), false
+func (e *checker) checkAccess() {
+	newest, anyResponded := uint64(0), false
 	for i := range e.o.Nodes {
 		if s := e.o.Nodes[i].Status; s != nil {
-			newest, answer = max(newest, s.UsersRevision), true
+			newest, anyResponded = max(newest, s.UsersRevision), true
 		}
 	}
 	for i := range e.o.Nodes {
@@ -24,7 +24,7 @@ func (e *exam) access() {
 				"node %s has an outdated user list (revision %d instead of %d): users deleted or restricted since then still have access to it", n.Name, n.Status.UsersRevision, newest)
 		}
 	}
-	if !answer || !e.reachable() {
+	if !anyResponded || !e.isRemotelyReachable() {
 		return
 	}
 	switch {
@@ -38,7 +38,7 @@ func (e *exam) access() {
 }
 
 // isRemotelyReachable reports whether any node serves clients on a non-loopback address.
-func (e *exam) reachable() bool {
+func (e *checker) isRemotelyReachable() bool {
 	return slices.ContainsFunc(e.o.Nodes, func(n target.Node) bool {
 		host, _, err := net.SplitHostPort(n.Addresses[target.RESP])
 		ip, ipErr := netip.ParseAddr(host)
@@ -47,23 +47,23 @@ func (e *exam) reachable() bool {
 }
 
 // certRenewalWindow is how long before its expiry a certificate should have been renewed.
-const lastDays = 30 * 24 * time.Hour
+const certRenewalWindow = 30 * 24 * time.Hour
 
 // checkCertificates reports peer certificates that expire soon.
-func (e *exam) certificates() {
+func (e *checker) checkCertificates() {
 	for i := range e.o.Nodes {
 		n := &e.o.Nodes[i]
 		if n.Status == nil || n.Status.PeerTLS.Expires == 0 {
 			continue
 		}
-		ends := time.UnixMilli(int64(n.Status.PeerTLS.Expires))
-		if ends.Sub(e.o.At) > lastDays {
+		expiry := time.UnixMilli(int64(n.Status.PeerTLS.Expires))
+		if expiry.Sub(e.o.At) > certRenewalWindow {
 			continue
 		}
 		advice := "replace the files given by --peer-cert-file and --peer-key-file: no restart is needed"
 		if e.o.Object != "" {
 			advice = "the operator renews it, unless you provide the Secret yourself: check the Degraded condition with KUBECTL describe OBJECT"
 		}
-		e.problem(advice, "the peer certificate of node %s expires at %s: after that, the node cannot connect to other nodes", n.Name, ends.UTC().Format(time.RFC3339))
+		e.problem(advice, "the peer certificate of node %s expires at %s: after that, the node cannot connect to other nodes", n.Name, expiry.UTC().Format(time.RFC3339))
 	}
 }

@@ -14,38 +14,38 @@ import (
 )
 
 // checkOperator reports an operator that is not reconciling the cluster.
-func (e *exam) operator() {
+func (e *checker) checkOperator() {
 	if e.o.Stale != "" {
 		e.problem(e.o.Remedy, "%s: changes are not applied, lost replicas are not rebuilt and nodes are not restarted until this is fixed", e.o.Stale)
 	}
 }
 
 // checkCoordinator reports the coordinator's own faults, and whether its status is current.
-func (e *exam) coordinator() {
-	e.operator()
+func (e *checker) checkCoordinator() {
+	e.checkOperator()
 	if e.o.RecordErr != nil {
 		e.problem("restore the cluster record: no changes are made without it", "the cluster record cannot be read: %v", e.o.RecordErr)
 	}
 	for _, b := range e.o.Blocked {
-		for _, fault := range faults(b) {
+		for _, fault := range splitFaults(b) {
 			switch reason, _, _ := strings.Cut(fault, ": "); {
-			case slices.Contains(passing, reason):
+			case slices.Contains(transientReasons, reason):
 				e.note("", "%s", fault)
-			case !e.findsItself(fault):
-				e.problem(e.about(fault), "%s", fault)
+			case !e.isCoveredByOtherCheck(fault):
+				e.problem(e.adviceFor(fault), "%s", fault)
 			}
 		}
 	}
-	if e.settling() {
+	if e.isRebalancing() {
 		e.note("", "rebalancing: %d of %d replicas moved", e.o.Progress.MovesDone, e.o.Progress.MovesTotal)
 	}
 }
 
 // transientReasons resolve on their own unless another fault is present.
-var passing = []string{"Starting", "Restoring", "NotObserved", "Deleting"}
+var transientReasons = []string{"Starting", "Restoring", "NotObserved", "Deleting"}
 
 // isCoveredByOtherCheck reports whether another check detects the given fault directly and describes it in more detail.
-func (e *exam) findsItself(what string) bool {
+func (e *checker) isCoveredByOtherCheck(what string) bool {
 	node := func(is func(*target.Node) bool) bool {
 		return slices.ContainsFunc(e.o.Nodes, func(n target.Node) bool { return is(&n) })
 	}
@@ -61,14 +61,14 @@ func (e *exam) findsItself(what string) bool {
 }
 
 // checkNodes reports nodes that are down, not ready, or report problems themselves.
-func (e *exam) nodes() {
+func (e *checker) checkNodes() {
 	for i := range e.o.Nodes {
 		n := &e.o.Nodes[i]
 		switch {
-		case n.Life == "" && e.o.Object != "" && e.o.Stale != "":
+		case n.PodUID == "" && e.o.Object != "" && e.o.Stale != "":
 			continue // no operator to create its pod
 		case !n.Up():
-			e.problem(e.bringBack(n), "node %s is down: %v", n.Name, n.Err)
+			e.problem(e.downNodeAdvice(n), "node %s is down: %v", n.Name, n.Err)
 		case n.NotReady != "":
 			e.problem("if this persists, check the partitions listed below and the node's log", "node %s is not ready: %s", n.Name, n.NotReady)
 		}
@@ -76,7 +76,7 @@ func (e *exam) nodes() {
 			continue
 		}
 		for _, p := range n.Status.Problems {
-			if !strings.HasPrefix(p, cluster.DiskIsFull) { // reported by checkCapacity
+			if !strings.HasPrefix(p, cluster.DiskFullPrefix) { // reported by checkCapacity
 				e.problem("", "node %s: %s", n.Name, p)
 			}
 		}
@@ -84,18 +84,18 @@ func (e *exam) nodes() {
 }
 
 // downNodeAdvice returns the advice for a node that is down.
-func (e *exam) bringBack(n *target.Node) string {
+func (e *checker) downNodeAdvice(n *target.Node) string {
 	switch {
 	case e.o.Object == "":
 		if n.LastExit != "" {
 			return fmt.Sprintf("its process exited (%s): check its log and restart it with its volume", n.LastExit)
 		}
 		return "check its log and restart it with its volume"
-	case n.Volume != nil && n.Volume.Closed:
+	case n.Volume != nil && n.Volume.Cordoned:
 		return fmt.Sprintf("kubectl uncordon %s; if that machine is not coming back: PROGRAM emptymachine %[1]s", n.Volume.Machine)
-	case n.Volume != nil && n.Volume.Waits:
+	case n.Volume != nil && n.Volume.Unbound:
 		return "KUBECTL describe pvc " + n.Volume.Claim
-	case n.Life == "":
+	case n.PodUID == "":
 		return "find out why Kubernetes is not creating the pod: KUBECTL get events --sort-by=.lastTimestamp"
 	case n.LastExit != "":
 		return fmt.Sprintf("its process exited (%s): KUBECTL logs %s --previous; if its volume is lost or damaged: PROGRAM replacevolume %[2]s", n.LastExit, n.Name)
@@ -106,38 +106,38 @@ func (e *exam) bringBack(n *target.Node) string {
 // checkBlockedDrains reports cordoned machines that hold several of the cluster's local volumes. Draining such a
 // machine never finishes: the first evicted pod cannot be scheduled elsewhere, and while it is down the disruption
 // budget blocks the next eviction.
-func (e *exam) machines() {
+func (e *checker) checkBlockedDrains() {
 	on := map[string][]string{}
 	waits := map[string]bool{}
 	for i := range e.o.Nodes {
-		if n := &e.o.Nodes[i]; n.Volume != nil && n.Volume.Closed {
+		if n := &e.o.Nodes[i]; n.Volume != nil && n.Volume.Cordoned {
 			on[n.Volume.Machine] = append(on[n.Volume.Machine], fmt.Sprintf("%s (%s)", n.Name, n.Volume.Claim))
 			waits[n.Volume.Machine] = waits[n.Volume.Machine] || !n.Up()
 		}
 	}
 	for _, machine := range slices.Sorted(maps.Keys(on)) {
 		if len(on[machine]) > 1 && waits[machine] {
-			e.problem("PROGRAM emptymachine "+machine, "machine %s cannot be drained: the volumes of %s are local to it, and only one node may be down at a time", machine, list(on[machine]))
+			e.problem("PROGRAM emptymachine "+machine, "machine %s cannot be drained: the volumes of %s are local to it, and only one node may be down at a time", machine, joinNames(on[machine]))
 		}
 	}
 }
 
 // checkLeaders reports partitions without a leader, which can be neither read nor written.
-func (e *exam) leaders() {
+func (e *checker) checkLeaders() {
 	if e.o.ClusterID() == "" {
 		return // a new cluster has no leaders yet
 	}
-	var lost, undecided []string
+	var lost, leaderless []string
 	down := map[string]bool{}
 	for _, p := range e.partitions {
 		switch {
 		case p.Leader != nil:
-		case p.Majority():
-			undecided = append(undecided, strconv.Itoa(int(p.ID)))
+		case p.HasQuorum():
+			leaderless = append(leaderless, strconv.Itoa(int(p.ID)))
 		default:
 			lost = append(lost, strconv.Itoa(int(p.ID)))
-			for _, c := range p.Copies {
-				if !c.Answers {
+			for _, c := range p.Replicas {
+				if !c.Responding {
 					down[c.Node] = true
 				}
 			}
@@ -146,21 +146,21 @@ func (e *exam) leaders() {
 	if len(lost) > 0 {
 		advice := "wait until the nodes have started"
 		if len(down) > 0 {
-			advice = "bring back " + list(slices.Sorted(maps.Keys(down))) + ", or enough of them to give each partition a quorum"
+			advice = "bring back " + joinNames(slices.Sorted(maps.Keys(down))) + ", or enough of them to give each partition a quorum"
 		}
-		e.problem(advice, "%s unavailable for reads and writes, because a majority of replicas is down: %s", units.Plural(len(lost), "partition"), list(lost))
+		e.problem(advice, "%s unavailable for reads and writes, because a majority of replicas is down: %s", units.Plural(len(lost), "partition"), joinNames(lost))
 	}
-	if len(undecided) > 0 {
-		e.problem(electing, "%s without a leader, although a majority of replicas is up: %s", units.Plural(len(undecided), "partition"), list(undecided))
+	if len(leaderless) > 0 {
+		e.problem(electionAdvice, "%s without a leader, although a majority of replicas is up: %s", units.Plural(len(leaderless), "partition"), joinNames(leaderless))
 	}
 }
 
 // checkReplication reports under-replicated partitions.
-func (e *exam) copies() {
+func (e *checker) checkReplication() {
 	wanted := min(e.o.ReplicationFactor(), len(e.o.Nodes))
 	var few, last []string
 	for _, p := range e.partitions {
-		switch good := p.Good(); {
+		switch good := p.HealthyReplicas(); {
 		case p.Leader == nil || good >= wanted:
 		case good == 1:
 			last = append(last, strconv.Itoa(int(p.ID)))
@@ -169,24 +169,24 @@ func (e *exam) copies() {
 		}
 	}
 	if len(last) > 0 {
-		e.problem("keep the node with that replica running, and bring back the others", "only one healthy replica is left for %s: %s", units.Plural(len(last), "partition"), list(last))
+		e.problem("keep the node with that replica running, and bring back the others", "only one healthy replica is left for %s: %s", units.Plural(len(last), "partition"), joinNames(last))
 	}
 	if len(few) > 0 {
 		advice := "bring back the nodes that are down"
-		if e.settling() {
+		if e.isRebalancing() {
 			advice = "wait for the missing replicas to be rebuilt"
 		}
-		e.problem(advice, "fewer than %d healthy replicas for %s: %s", wanted, units.Plural(len(few), "partition"), list(few))
+		e.problem(advice, "fewer than %d healthy replicas for %s: %s", wanted, units.Plural(len(few), "partition"), joinNames(few))
 	}
 }
 
 // checkCorruption reports quarantined replicas.
-func (e *exam) damage() {
+func (e *checker) checkCorruption() {
 	for _, p := range e.partitions {
-		for _, c := range p.Copies {
-			if c.Refused != "" {
+		for _, c := range p.Replicas {
+			if c.QuarantineReason != "" {
 				e.problem("the replica is rebuilt automatically; check the node's disk (for details, stop the node and run kvctl wal verify on its volume)",
-					"the replica of partition %d on %s is damaged: %s", p.ID, c.Node, c.Refused)
+					"the replica of partition %d on %s is damaged: %s", p.ID, c.Node, c.QuarantineReason)
 			}
 		}
 	}
@@ -194,12 +194,12 @@ func (e *exam) damage() {
 
 // Thresholds for the free fraction of a node's disk and memory.
 const (
-	lowDisk   = 0.10
-	lessDisk  = 0.15 // early warning; matches the alert RingkvVolumeFilling
-	lowMemory = 0.15
+	criticalDiskFraction = 0.10
+	lowDiskFraction      = 0.15 // early warning; matches the alert RingkvVolumeFilling
+	lowMemoryFraction    = 0.15
 )
 
-func (e *exam) room() {
+func (e *checker) checkCapacity() {
 	for _, n := range e.o.Nodes {
 		s := n.Status
 		if s == nil {
@@ -207,21 +207,21 @@ func (e *exam) room() {
 		}
 		free := fmt.Sprintf("%s of %s free", units.Bytes(s.DiskFree), units.Bytes(s.DiskTotal))
 		data := fmt.Sprintf("%s of data, and has snapshot space for %s", units.Bytes(s.DiskData), units.Bytes(s.DiskDataLimit))
-		full := slices.IndexFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskIsFull) })
+		full := slices.IndexFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskFullPrefix) })
 		switch {
 		case full >= 0:
 			_, advice, _ := strings.Cut(s.Problems[full], "; ")
 			e.problem(cmp.Or(advice, "expand its volume, add nodes, or delete other files from the volume"),
 				"%s rejects writes because its disk is almost full: %s", n.Name, free)
-		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < lowDisk:
+		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < criticalDiskFraction:
 			e.problem("expand its volume or add nodes: writes are rejected before the disk is completely full", "the disk of %s is almost full: %s", n.Name, free)
-		case s.DiskDataLimit > 0 && float64(s.DiskData)/float64(s.DiskDataLimit) > 1-lessDisk:
+		case s.DiskDataLimit > 0 && float64(s.DiskData)/float64(s.DiskDataLimit) > 1-lowDiskFraction:
 			e.problem("expand its volume, add nodes or delete keys: at the limit, writes to all its partitions fail with DISKFULL",
 				"the disk of %s holds %s", n.Name, data)
-		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < lessDisk:
+		case s.DiskTotal > 0 && float64(s.DiskFree)/float64(s.DiskTotal) < lowDiskFraction:
 			e.note("plan for a larger volume or more nodes", "the disk of %s is filling up: %s", n.Name, free)
 		}
-		if used := float64(s.MemoryUsed) / float64(s.MemoryLimit); s.MemoryLimit > 0 && used > 1-lowMemory {
+		if used := float64(s.MemoryUsed) / float64(s.MemoryLimit); s.MemoryLimit > 0 && used > 1-lowMemoryFraction {
 			e.problem("give it more memory, delete keys, or add nodes in every zone: at the limit, writes to all its partitions fail with OOM",
 				"%s uses %s of its %s memory limit", n.Name, units.Bytes(s.MemoryUsed), units.Bytes(s.MemoryLimit))
 		}
@@ -229,7 +229,7 @@ func (e *exam) room() {
 }
 
 // checkClusterMaps reports nodes whose cluster map differs from the record's, and members whose volume is lost.
-func (e *exam) maps() {
+func (e *checker) checkClusterMaps() {
 	if e.o.Record == nil || e.o.Record.Map == nil {
 		return
 	}
@@ -255,25 +255,25 @@ func (e *exam) maps() {
 }
 
 // restartThreshold is the restart count that one upgrade and one crash no longer explain.
-const manyRestarts = 3
+const restartThreshold = 3
 
-func (e *exam) restarts() {
+func (e *checker) checkRestarts() {
 	for _, n := range e.o.Nodes {
-		if n.Restarts >= manyRestarts {
+		if n.Restarts >= restartThreshold {
 			e.note("check its log for the cause", "node %s has restarted %d times; last exit: %s", n.Name, n.Restarts, n.LastExit)
 		}
 	}
 }
 
 // maxHealthyLag is the largest lag, in log entries, expected of a healthy follower.
-const farBehind = 10_000
+const maxHealthyLag = 10_000
 
-func (e *exam) lag() {
+func (e *checker) checkLag() {
 	worst := map[string]int64{}
 	for _, p := range e.partitions {
-		for _, c := range p.Copies {
-			if c.Answers && c.Behind > farBehind {
-				worst[c.Node] = max(worst[c.Node], c.Behind)
+		for _, c := range p.Replicas {
+			if c.Responding && c.Lag > maxHealthyLag {
+				worst[c.Node] = max(worst[c.Node], c.Lag)
 			}
 		}
 	}
@@ -283,7 +283,7 @@ func (e *exam) lag() {
 }
 
 // checkZones reports partitions whose replicas are all in one zone.
-func (e *exam) zones() {
+func (e *checker) checkZones() {
 	zoneOf := map[string]string{}
 	zones := map[string]bool{}
 	for _, n := range e.o.Nodes {
@@ -296,40 +296,40 @@ func (e *exam) zones() {
 	if len(zones) < 2 || e.o.ReplicationFactor() < 2 {
 		return
 	}
-	var together []string
+	var singleZone []string
 	for _, p := range e.partitions {
 		in := map[string]bool{}
-		for _, c := range p.Copies {
+		for _, c := range p.Replicas {
 			in[zoneOf[c.Node]] = true
 		}
-		if len(p.Copies) > 1 && len(in) == 1 {
-			together = append(together, strconv.Itoa(int(p.ID)))
+		if len(p.Replicas) > 1 && len(in) == 1 {
+			singleZone = append(singleZone, strconv.Itoa(int(p.ID)))
 		}
 	}
-	if len(together) > 0 {
-		e.note("the coordinator spreads replicas across zones automatically where the nodes allow it", "all replicas are in one zone for %s: %s", units.Plural(len(together), "partition"), list(together))
+	if len(singleZone) > 0 {
+		e.note("the coordinator spreads replicas across zones automatically where the nodes allow it", "all replicas are in one zone for %s: %s", units.Plural(len(singleZone), "partition"), joinNames(singleZone))
 	}
 }
 
 // checkReplicationFactor reports replication factors too low to tolerate a node failure.
-func (e *exam) durability() {
+func (e *checker) checkReplicationFactor() {
 	switch e.o.ReplicationFactor() {
 	case 1:
-		e.note(e.moreCopies(), "the replication factor is 1: losing a node's volume loses its data")
+		e.note(e.replicationAdvice(), "the replication factor is 1: losing a node's volume loses its data")
 	case 2:
-		e.note(e.moreCopies(), "the replication factor is 2: writes need both replicas and block while either node is down")
+		e.note(e.replicationAdvice(), "the replication factor is 2: writes need both replicas and block while either node is down")
 	}
 }
 
 // replicationAdvice explains how to reach three replicas, each on a different node.
-func (e *exam) moreCopies() string {
+func (e *checker) replicationAdvice() string {
 	if missing := 3 - len(e.o.Nodes); missing > 0 {
 		return fmt.Sprintf("add %s first, each with PROGRAM addnode; then PROGRAM setreplica 3", units.Plural(missing, "node"))
 	}
 	return "PROGRAM setreplica 3"
 }
 
-func (e *exam) versions() {
+func (e *checker) checkVersions() {
 	versions := map[string]bool{}
 	for _, n := range e.o.Nodes {
 		if n.Status != nil {
@@ -337,6 +337,6 @@ func (e *exam) versions() {
 		}
 	}
 	if len(versions) > 1 {
-		e.note("finish the upgrade", "nodes run different versions: %s", list(slices.Sorted(maps.Keys(versions))))
+		e.note("finish the upgrade", "nodes run different versions: %s", joinNames(slices.Sorted(maps.Keys(versions))))
 	}
 }

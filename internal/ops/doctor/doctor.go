@@ -19,7 +19,7 @@ type Finding struct {
 }
 
 // checker collects the findings for one observation.
-type exam struct {
+type checker struct {
 	o          *target.Observation
 	program    string
 	partitions []target.Partition
@@ -29,16 +29,16 @@ type exam struct {
 // Examine returns the findings for o, problems first. program is the prefix for commands suggested in the advice, such
 // as "kubectl kv -n shop ".
 func Examine(o *target.Observation, program string) []Finding {
-	e := &exam{o: o, program: program, partitions: o.Partitions()}
+	e := &checker{o: o, program: program, partitions: o.Partitions()}
 	if o.Stopped && !slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Up() }) {
-		e.operator()
+		e.checkOperator()
 		e.note("PROGRAM start", "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
 		return e.findings
 	}
-	for _, check := range []func(*exam){
-		(*exam).coordinator, (*exam).nodes, (*exam).machines, (*exam).leaders, (*exam).copies, (*exam).damage,
-		(*exam).room, (*exam).maps, (*exam).restarts, (*exam).lag, (*exam).zones, (*exam).durability, (*exam).versions,
-		(*exam).access, (*exam).certificates, (*exam).backups,
+	for _, check := range []func(*checker){
+		(*checker).checkCoordinator, (*checker).checkNodes, (*checker).checkBlockedDrains, (*checker).checkLeaders, (*checker).checkReplication, (*checker).checkCorruption,
+		(*checker).checkCapacity, (*checker).checkClusterMaps, (*checker).checkRestarts, (*checker).checkLag, (*checker).checkZones, (*checker).checkReplicationFactor, (*checker).checkVersions,
+		(*checker).checkAccess, (*checker).checkCertificates, (*checker).checkBackups,
 	} {
 		check(e)
 	}
@@ -60,18 +60,18 @@ func Healthy(findings []Finding) bool {
 	return !slices.ContainsFunc(findings, func(f Finding) bool { return f.Problem })
 }
 
-func (e *exam) problem(advice, format string, args ...any) {
-	e.findings = append(e.findings, Finding{Problem: true, What: fmt.Sprintf(format, args...), Advice: e.spell(advice)})
+func (e *checker) problem(advice, format string, args ...any) {
+	e.findings = append(e.findings, Finding{Problem: true, What: fmt.Sprintf(format, args...), Advice: e.expandCommands(advice)})
 }
 
-func (e *exam) note(advice, format string, args ...any) {
-	e.findings = append(e.findings, Finding{What: fmt.Sprintf(format, args...), Advice: e.spell(advice)})
+func (e *checker) note(advice, format string, args ...any) {
+	e.findings = append(e.findings, Finding{What: fmt.Sprintf(format, args...), Advice: e.expandCommands(advice)})
 }
 
 // isRebalancing reports whether replica moves are in progress, which can explain missing replicas.
-func (e *exam) settling() bool {
+func (e *checker) isRebalancing() bool {
 	return e.o.Progress.MovesDone < e.o.Progress.MovesTotal
 }
 
 // joinNames joins names with commas and abbreviates long lists: "a, b and 3 more".
-func list(names []string) string { return units.List(names, ", ") }
+func joinNames(names []string) string { return units.List(names, ", ") }

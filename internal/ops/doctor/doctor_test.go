@@ -11,18 +11,18 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-func TestAHealthyClusterHasNoFindings(t *testing.T) {
+func TestHealthyClusterHasNoFindings(t *testing.T) {
 	require.Empty(t, Examine(targettest.Observe(3, 16, 3), "kvctl"))
 }
 
-func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
+func TestExamineFindings(t *testing.T) {
 	for name, test := range map[string]struct {
 		harm    func(o *target.Observation)
 		healthy bool
 		want    []string // in order
 	}{
 		"a node is down": {
-			harm: func(o *target.Observation) { targettest.Down(o, "n2"); targettest.Lead(o) },
+			harm: func(o *target.Observation) { targettest.SetDown(o, "n2"); targettest.ElectLeaders(o) },
 			want: []string{"node n2 is down: dial tcp n2:7000: connect: connection refused", "fewer than 3 healthy replicas for 16 partitions: 0, 1, 2, 3, 4 and 11 more"},
 		},
 		"an election runs": {
@@ -36,14 +36,14 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 			want: []string{"1 partition without a leader, although a majority of replicas is up: 7"},
 		},
 		"the majority is gone": {
-			harm: func(o *target.Observation) { targettest.Down(o, "n2"); targettest.Down(o, "n3") },
+			harm: func(o *target.Observation) { targettest.SetDown(o, "n2"); targettest.SetDown(o, "n3") },
 			want: []string{"node n2 is down", "node n3 is down", "unavailable for reads and writes, because a majority of replicas is down", "only one healthy replica is left"},
 		},
 		"a copy is damaged": {
 			harm: func(o *target.Observation) {
 				r := targettest.Replica(o, "n1", 5)
-				r.State, r.Reason, r.Role, r.Progress = cluster.ReplicaRefused, "segment 4 offset 96: checksum", "", nil
-				targettest.Lead(o)
+				r.State, r.Reason, r.Role, r.Progress = cluster.ReplicaQuarantined, "segment 4 offset 96: checksum", "", nil
+				targettest.ElectLeaders(o)
 			},
 			want: []string{"fewer than 3 healthy replicas for 1 partition: 5", "the replica of partition 5 on n1 is damaged: segment 4 offset 96: checksum"},
 		},
@@ -78,7 +78,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 		},
 		"a disk is full": {
 			harm: func(o *target.Observation) {
-				o.Nodes[2].Status.Problems = []string{cluster.DiskIsFull + ": writes are refused"}
+				o.Nodes[2].Status.Problems = []string{cluster.DiskFullPrefix + ": writes are refused"}
 				o.Nodes[2].Status.DiskFree = 5 << 30
 			},
 			want: []string{"n3 rejects writes because its disk is almost full: 5.0 GiB of 100.0 GiB free"},
@@ -132,10 +132,10 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 		"a drain that cannot end": {
 			harm: func(o *target.Observation) {
 				for i, claim := range []string{"data-n1", "data-n2"} {
-					o.Nodes[i].Volume = &target.Volume{Claim: claim, Machine: "worker2", Closed: true}
+					o.Nodes[i].Volume = &target.Volume{Claim: claim, Machine: "worker2", Cordoned: true}
 				}
-				targettest.Down(o, "n2")
-				targettest.Lead(o)
+				targettest.SetDown(o, "n2")
+				targettest.ElectLeaders(o)
 			},
 			want: []string{"node n2 is down", "machine worker2 cannot be drained: the volumes of n1 (data-n1), n2 (data-n2) are local to it", "fewer than 3 healthy replicas"},
 		},
@@ -143,7 +143,7 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 			healthy: true,
 			harm: func(o *target.Observation) {
 				for _, n := range []string{"n1", "n2", "n3"} {
-					targettest.Down(o, n)
+					targettest.SetDown(o, n)
 				}
 				o.Stopped = true
 			},
@@ -152,9 +152,9 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 		"a new cluster waits for a volume": {
 			harm: func(o *target.Observation) {
 				for i := range o.Nodes {
-					targettest.Down(o, o.Nodes[i].Name)
+					targettest.SetDown(o, o.Nodes[i].Name)
 				}
-				o.Nodes[0].Volume, o.Record = &target.Volume{Claim: "data-n1", Waits: true}, nil
+				o.Nodes[0].Volume, o.Record = &target.Volume{Claim: "data-n1", Unbound: true}, nil
 				o.Blocked = []string{"Starting: the cluster is made when all of its nodes answer"}
 			},
 			want: []string{"node n1 is down", "node n2 is down", "node n3 is down", "Starting: the cluster is made when all of its nodes answer"},
@@ -228,13 +228,13 @@ func TestEveryKindOfTroubleIsFoundAndNamed(t *testing.T) {
 	}
 }
 
-func TestWhatToDoIsSpelledAsItIsTyped(t *testing.T) {
+func TestAdviceExpandsCommands(t *testing.T) {
 	for _, test := range []struct{ program, object, blocked, want string }{
 		{"kubectl kv -n shop ", "kvcluster/demo", "StorageRefused: x", "set spec.storage to a value that the message allows: kubectl -n shop edit kvcluster/demo"},
 		{"kubectl kv -n shop ", "kvcluster/demo", "Paused: x", "resume rebalancing: kubectl -n shop patch kvcluster/demo --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'"},
 		{"kvctl --dir x ", "", "NotEnoughRoom: x", "run more nodes: kvctl --dir x addnode; or give the nodes larger volumes or more memory"},
 		{"", "", "NotEnoughRoom: x", "run more nodes: addnode; or give the nodes larger volumes or more memory"},
-		{"kvctl ", "", "Unavailable: x", electing},
+		{"kvctl ", "", "Unavailable: x", electionAdvice},
 		{"kvctl ", "", "PartitionsFixed: x", "run the newest image on all nodes, or revert spec.partitions"},
 	} {
 		o := targettest.Observe(3, 16, 3)
@@ -243,7 +243,7 @@ func TestWhatToDoIsSpelledAsItIsTyped(t *testing.T) {
 	}
 }
 
-func TestMoreCopiesNeedMoreNodes(t *testing.T) {
+func TestReplicationAdviceSuggestsAddingNodes(t *testing.T) {
 	require.Equal(t, "add 2 nodes first, each with kvctl addnode; then kvctl setreplica 3", Examine(targettest.Observe(1, 1, 1), "kvctl ")[0].Advice)
 	require.Equal(t, "kvctl setreplica 3", Examine(targettest.Observe(3, 1, 1), "kvctl ")[0].Advice)
 }

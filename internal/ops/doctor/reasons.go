@@ -9,7 +9,7 @@ import (
 )
 
 // electionAdvice is the advice for leaderless partitions whose nodes are all up.
-const electing = "a leader election takes about a second and a half, so check again; if the problem persists, check the network between the nodes"
+const electionAdvice = "a leader election takes about a second and a half, so check again; if the problem persists, check the network between the nodes"
 
 // advice maps the reasons of KVCluster conditions and of a blocked coordinator to a suggested fix. In the text, PROGRAM
 // stands for the kvctl invocation (empty in its shell), KUBECTL for kubectl with the namespace, and OBJECT for the
@@ -89,7 +89,7 @@ var advice = map[string]string{
 var nextFault = regexp.MustCompile(`(?:\. Besides: |; )([A-Z][A-Za-z]+): `)
 
 // splitFaults splits a condition message into its faults.
-func faults(message string) (out []string) {
+func splitFaults(message string) (out []string) {
 	from := 0
 	for _, at := range nextFault.FindAllStringSubmatchIndex(message, -1) {
 		if _, known := advice[message[at[2]:at[3]]]; known {
@@ -100,16 +100,16 @@ func faults(message string) (out []string) {
 }
 
 // adviceFor returns the advice for a message that starts with a reason, such as "StorageRefused: ...".
-func (e *exam) about(what string) string {
+func (e *checker) adviceFor(what string) string {
 	reason, _, _ := strings.Cut(what, ": ")
 	if strings.HasSuffix(reason, "Unavailable") && !slices.ContainsFunc(e.o.Nodes, func(n target.Node) bool { return !n.Up() }) {
-		return electing // all nodes are up
+		return electionAdvice // all nodes are up
 	}
-	return e.spell(advice[reason])
+	return e.expandCommands(advice[reason])
 }
 
 // expandCommands replaces the placeholders in text with the commands for this cluster.
-func (e *exam) spell(text string) string {
+func (e *checker) expandCommands(text string) string {
 	if e.o.Object == "" {
 		text, _, _ = strings.Cut(text, ": KUBECTL") // not running in Kubernetes
 	}

@@ -13,12 +13,12 @@ import (
 )
 
 // benignReasons are the reasons of healthy or progressing conditions. They need no advice.
-var fine = []string{
+var benignReasons = []string{
 	"AllPartitionsAvailable", "AsExpected", "Balanced", "Complete", "Moving", "PodsStarting", "ReplacingVolume",
 	"ResizingVolumes", "Restarting", "Restorable", "Running", "ScalingIn", "ScalingOut", "Splitting", "Stopping",
 }
 
-func TestThereIsAdviceForEveryReason(t *testing.T) {
+func TestEveryReasonHasAdvice(t *testing.T) {
 	known := 0
 	for _, file := range []string{"../../controller/conditions.go", "../../kv/coordinator/decision.go", "../../kv/cluster/backup.go"} {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
@@ -35,7 +35,7 @@ func TestThereIsAdviceForEveryReason(t *testing.T) {
 			if literal, ok := spec.Values[0].(*ast.BasicLit); ok && literal.Kind == token.STRING {
 				reason, err := strconv.Unquote(literal.Value)
 				require.NoError(t, err)
-				if !slices.Contains(fine, reason) {
+				if !slices.Contains(benignReasons, reason) {
 					require.Contains(t, advice, reason, "of %s", file)
 				}
 				known++

@@ -15,7 +15,7 @@ import (
 )
 
 // Change is a proposed change to the desired state. The zero value changes nothing.
-type Wish struct {
+type Change struct {
 	Nodes             int      // desired node count; 0 means unchanged
 	Add, Remove       []string // node names; exclusive with Nodes
 	ReplicationFactor int      // 0 means unchanged
@@ -42,7 +42,7 @@ type Forecast struct {
 	// Moved lists the replicas that would be created, assuming that no leader changes in the meantime.
 	Moved []Move `json:"moved,omitempty"`
 	// Placements has an entry for every partition, for visualization.
-	Placed []Placed `json:"-"`
+	Placements []Placement `json:"-"`
 	// Example is true if the change adds nodes. New nodes have no ID yet, so the number of partitions they get is
 	// predictable, but the specific partitions are only an example.
 	Example bool `json:"example,omitempty"`
@@ -74,24 +74,24 @@ type Move struct {
 
 // Placement lists the nodes that hold a partition before and after the change, as indexes into Forecast.Nodes. A
 // replica that does not move has the same position in both slices.
-type Placed struct {
+type Placement struct {
 	Partition     int
 	Slots         ring.Range
 	Before, After []int
 }
 
 // Compute predicts the effect of w on the cluster t in the state o.
-func Make(t target.Target, o *target.Observation, w Wish) (*Forecast, error) {
-	seats, err := wishedSeats(t, o, w)
+func Compute(t target.Target, o *target.Observation, w Change) (*Forecast, error) {
+	planned, err := plannedNodes(t, o, w)
 	if err != nil {
 		return nil, err
 	}
-	in := coordinator.Input{Record: o.Record, Now: o.At, Spec: spec(o, w), Observation: coordinator.Observation{}}
-	for _, s := range seats {
-		in.Spec.Seats = append(in.Spec.Seats, s.seat)
-		in.Observation[s.seat.Name] = s.answer
-		if s.answer.At.After(in.Now) {
-			in.Now = s.answer.At
+	in := coordinator.Input{Record: o.Record, Now: o.At, Spec: desiredSpec(o, w), Observation: coordinator.Observation{}}
+	for _, s := range planned {
+		in.Spec.MemberSlots = append(in.Spec.MemberSlots, s.slot)
+		in.Observation[s.slot.Name] = s.response
+		if s.response.At.After(in.Now) {
+			in.Now = s.response.At
 		}
 	}
 	if o.Record == nil {
@@ -101,15 +101,15 @@ func Make(t target.Target, o *target.Observation, w Wish) (*Forecast, error) {
 	if err != nil {
 		return nil, err
 	}
-	return assemble(o, seats, in.Spec, &preview), nil
+	return assemble(o, planned, in.Spec, &preview), nil
 }
 
 var errNoRecord = errors.New("it does not exist")
 
 // desiredSpec returns the coordinator spec that results from applying w to the current desired state.
-func spec(o *target.Observation, w Wish) coordinator.Spec {
+func desiredSpec(o *target.Observation, w Change) coordinator.Spec {
 	s := coordinator.Spec{
-		ReplicationFactor: o.Wanted.ReplicationFactor, Partitions: o.Wanted.Partitions, VirtualNodes: o.Wanted.VirtualNodes,
+		ReplicationFactor: o.Desired.ReplicationFactor, Partitions: o.Desired.Partitions, VirtualNodes: o.Desired.VirtualNodes,
 	}
 	if w.ReplicationFactor > 0 {
 		s.ReplicationFactor = w.ReplicationFactor
@@ -121,15 +121,15 @@ func spec(o *target.Observation, w Wish) coordinator.Spec {
 }
 
 // plannedNode is an existing node, or a new node with the status it would report before joining.
-type wishedSeat struct {
-	seat   coordinator.Seat
-	answer coordinator.Answer
-	isNew  bool
+type plannedNode struct {
+	slot     coordinator.MemberSlot
+	response coordinator.Probe
+	isNew    bool
 }
 
 // plannedNodes returns the existing nodes and those that w adds, each marked as wanted or not according to w.
-func wishedSeats(t target.Target, o *target.Observation, w Wish) ([]wishedSeat, error) {
-	var seats []wishedSeat
+func plannedNodes(t target.Target, o *target.Observation, w Change) ([]plannedNode, error) {
+	var planned []plannedNode
 	leaving := map[string]bool{}
 	for i := range o.Nodes {
 		leaving[o.Nodes[i].Name] = o.Nodes[i].Leaving
@@ -148,39 +148,39 @@ func wishedSeats(t target.Target, o *target.Observation, w Wish) ([]wishedSeat, 
 	after := &target.Observation{Nodes: slices.Clone(o.Nodes)}
 	add := w.Add
 	if w.Nodes > 0 {
-		for n := staying(after); n < w.Nodes; n++ {
+		for n := countRemaining(after); n < w.Nodes; n++ {
 			name := t.NextName(after)
 			after.Nodes = append(after.Nodes, target.Node{Name: name})
 			add = append(add, name)
 		}
-		for n := staying(after); n > w.Nodes; n-- {
-			name := t.LastToGo(after)
+		for n := countRemaining(after); n > w.Nodes; n-- {
+			name := t.NextToRemove(after)
 			after.Node(name).Leaving = true
 			leaving[name] = true
 		}
 	}
 	for i := range o.Nodes {
 		n := &o.Nodes[i]
-		seats = append(seats, wishedSeat{
-			seat:   coordinator.Seat{Name: n.Name, PeerAddress: n.Addresses[target.Peer], Zone: n.Zone, Wanted: !leaving[n.Name]},
-			answer: coordinator.Answer{Status: n.Status, Err: n.Err, At: n.Asked},
+		planned = append(planned, plannedNode{
+			slot:     coordinator.MemberSlot{Name: n.Name, PeerAddress: n.Addresses[target.Peer], Zone: n.Zone, Wanted: !leaving[n.Name]},
+			response: coordinator.Probe{Status: n.Status, Err: n.Err, At: n.PolledAt},
 		})
 	}
 	for _, name := range add {
 		if o.Node(name) != nil {
 			return nil, fmt.Errorf("node %s already exists", name)
 		}
-		seats = append(seats, wishedSeat{
-			seat:   coordinator.Seat{Name: name, Wanted: true},
-			answer: coordinator.Answer{At: o.At, Status: &cluster.NodeStatus{Node: cluster.NewNodeID(), Name: name, BatchFormat: format}},
-			isNew:  true,
+		planned = append(planned, plannedNode{
+			slot:     coordinator.MemberSlot{Name: name, Wanted: true},
+			response: coordinator.Probe{At: o.At, Status: &cluster.NodeStatus{Node: cluster.NewNodeID(), Name: name, BatchFormat: format}},
+			isNew:    true,
 		})
 	}
-	return seats, nil
+	return planned, nil
 }
 
 // countRemaining returns the number of nodes that are not leaving.
-func staying(o *target.Observation) (n int) {
+func countRemaining(o *target.Observation) (n int) {
 	for i := range o.Nodes {
 		if !o.Nodes[i].Leaving {
 			n++
@@ -190,9 +190,9 @@ func staying(o *target.Observation) (n int) {
 }
 
 // assemble aggregates the coordinator's plan by node.
-func assemble(o *target.Observation, seats []wishedSeat, s coordinator.Spec, p *coordinator.Forecast) *Forecast {
+func assemble(o *target.Observation, planned []plannedNode, s coordinator.Spec, p *coordinator.Forecast) *Forecast {
 	f := &Forecast{
-		NodesBefore: staying(o), CopiesBefore: o.ReplicationFactor(), CopiesAfter: s.ReplicationFactor,
+		NodesBefore: countRemaining(o), CopiesBefore: o.ReplicationFactor(), CopiesAfter: s.ReplicationFactor,
 		Moves: p.Decision.Remaining.Moves, Bytes: p.Decision.Remaining.Bytes, ByCause: map[string]int{},
 		PartitionsAfter: len(p.Partitions), SplitFor: p.SplitFor,
 	}
@@ -203,13 +203,13 @@ func assemble(o *target.Observation, seats []wishedSeat, s coordinator.Spec, p *
 		f.Refused = append(f.Refused, fmt.Sprintf("%s: %s", b.Reason, b.Message))
 	}
 	index := map[string]int{} // node ID to index in f.Nodes
-	for _, s := range seats {
-		n := Node{Name: s.seat.Name, New: s.isNew, Leaves: !s.seat.Wanted}
+	for _, s := range planned {
+		n := Node{Name: s.slot.Name, New: s.isNew, Leaves: !s.slot.Wanted}
 		f.Example = f.Example || s.isNew
-		if s.seat.Wanted {
+		if s.slot.Wanted {
 			f.NodesAfter++
 		}
-		if status := s.answer.Status; status != nil {
+		if status := s.response.Status; status != nil {
 			index[string(status.Node)] = len(f.Nodes)
 			n.DiskFree, n.DiskTotal = status.DiskFree, status.DiskTotal
 		}
@@ -222,8 +222,8 @@ func assemble(o *target.Observation, seats []wishedSeat, s coordinator.Spec, p *
 }
 
 // add accounts for one partition. index maps node IDs to indexes in f.Nodes.
-func (f *Forecast) add(p *coordinator.Placed, index map[string]int) {
-	f.Placed = append(f.Placed, placed(p, index))
+func (f *Forecast) add(p *coordinator.PartitionPlacement, index map[string]int) {
+	f.Placements = append(f.Placements, newPlacement(p, index))
 	if !p.New {
 		f.PartitionsBefore++
 	}
@@ -254,8 +254,8 @@ func (f *Forecast) add(p *coordinator.Placed, index map[string]int) {
 }
 
 // newPlacement converts p, putting each new replica in the position of one that is removed.
-func placed(p *coordinator.Placed, index map[string]int) Placed {
-	out, before, after := Placed{Partition: int(p.Partition), Slots: p.Slots}, p.Before, p.After
+func newPlacement(p *coordinator.PartitionPlacement, index map[string]int) Placement {
+	out, before, after := Placement{Partition: int(p.Partition), Slots: p.Slots}, p.Before, p.After
 	var coming []string
 	for _, id := range after {
 		if !slices.Contains(before, id) {

@@ -11,17 +11,17 @@ import (
 // partitionBytes is the size of one replica in these tests.
 const partitionBytes = 101 * 64
 
-func make4(t *testing.T, copies int, w Wish) *Forecast {
+func forecastFourNodes(t *testing.T, copies int, w Change) *Forecast {
 	t.Helper()
 	o := targettest.Observe(4, 64, copies)
 	o.Record.Map.BatchFormat = 2 // as in any current cluster
-	f, err := Make(&targettest.Target{Seen: o}, o, w)
+	f, err := Compute(&targettest.Target{Observation: o}, o, w)
 	require.NoError(t, err)
 	return f
 }
 
 // requireConsistent checks the invariants of a forecast that is not rejected.
-func consistent(t *testing.T, f *Forecast) {
+func requireConsistent(t *testing.T, f *Forecast) {
 	t.Helper()
 	require.Empty(t, f.Refused)
 	require.Len(t, f.Moved, f.Moves)
@@ -39,7 +39,7 @@ func consistent(t *testing.T, f *Forecast) {
 	}
 	require.Equal(t, 64*f.CopiesAfter, after)
 	moved := 0
-	for _, p := range f.Placed {
+	for _, p := range f.Placements {
 		require.Len(t, p.Before, f.CopiesBefore)
 		require.Len(t, p.After, f.CopiesAfter)
 		for i, node := range p.After {
@@ -55,9 +55,9 @@ func consistent(t *testing.T, f *Forecast) {
 	require.EqualValues(t, f.Bytes, incoming)
 }
 
-func TestGrowingMovesTheShareOfTheNewNodesAndNoMore(t *testing.T) {
-	f := make4(t, 3, Wish{Nodes: 6})
-	consistent(t, f)
+func TestScaleOutMovesOnlyNewNodesShare(t *testing.T) {
+	f := forecastFourNodes(t, 3, Change{Nodes: 6})
+	requireConsistent(t, f)
 	require.Equal(t, []int{4, 6}, []int{f.NodesBefore, f.NodesAfter})
 	require.True(t, f.Example)
 	require.Equal(t, "n5", f.Nodes[4].Name)
@@ -69,10 +69,10 @@ func TestGrowingMovesTheShareOfTheNewNodesAndNoMore(t *testing.T) {
 	require.Equal(t, map[string]int{"Balance": f.Moves}, f.ByCause)
 }
 
-func TestShrinkingMovesWhatTheLeavingNodeHolds(t *testing.T) {
-	for _, w := range []Wish{{Nodes: 3}, {Remove: []string{"n2"}}} {
-		f := make4(t, 2, w)
-		consistent(t, f)
+func TestScaleInMovesOnlyLeavingNodesReplicas(t *testing.T) {
+	for _, w := range []Change{{Nodes: 3}, {Remove: []string{"n2"}}} {
+		f := forecastFourNodes(t, 2, w)
+		requireConsistent(t, f)
 		require.Equal(t, 3, f.NodesAfter)
 		for _, n := range f.Nodes {
 			if n.Leaves {
@@ -83,24 +83,24 @@ func TestShrinkingMovesWhatTheLeavingNodeHolds(t *testing.T) {
 	}
 }
 
-func TestMoreCopiesAreMadeAndFewerDropped(t *testing.T) {
-	f := make4(t, 2, Wish{ReplicationFactor: 3})
-	consistent(t, f)
+func TestReplicationFactorChange(t *testing.T) {
+	f := forecastFourNodes(t, 2, Change{ReplicationFactor: 3})
+	requireConsistent(t, f)
 	require.Equal(t, 64, f.Moves)
-	f = make4(t, 3, Wish{ReplicationFactor: 2})
-	consistent(t, f)
+	f = forecastFourNodes(t, 3, Change{ReplicationFactor: 2})
+	requireConsistent(t, f)
 	require.Zero(t, f.Moves)
 	require.Equal(t, 64, f.Dropped)
 }
 
-func TestNothingToWishIsNothingToMove(t *testing.T) {
-	f := make4(t, 3, Wish{})
-	consistent(t, f)
+func TestEmptyChangeMovesNothing(t *testing.T) {
+	f := forecastFourNodes(t, 3, Change{})
+	requireConsistent(t, f)
 	require.Zero(t, f.Moves+f.Dropped)
 }
 
-func TestWhatTheCoordinatorWouldRefuseIsSaidBeforehand(t *testing.T) {
-	f := make4(t, 3, Wish{Nodes: 2})
+func TestForecastReportsRejections(t *testing.T) {
+	f := forecastFourNodes(t, 3, Change{Nodes: 2})
 	require.Len(t, f.Refused, 1)
 	require.Contains(t, f.Refused[0], "TooFewNodes")
 	require.Zero(t, f.Moves)
@@ -109,12 +109,12 @@ func TestWhatTheCoordinatorWouldRefuseIsSaidBeforehand(t *testing.T) {
 	for i := range o.Nodes {
 		o.Nodes[i].Status.DiskFree = 1000
 	}
-	f, err := Make(&targettest.Target{Seen: o}, o, Wish{Nodes: 3})
+	f, err := Compute(&targettest.Target{Observation: o}, o, Change{Nodes: 3})
 	require.NoError(t, err)
 	require.Contains(t, f.Refused[0], "NotEnoughRoom")
 
-	for _, w := range []Wish{{Add: []string{"n2"}}, {Remove: []string{"n9"}}} {
-		_, err = Make(&targettest.Target{Seen: o}, o, w)
+	for _, w := range []Change{{Add: []string{"n2"}}, {Remove: []string{"n9"}}} {
+		_, err = Compute(&targettest.Target{Observation: o}, o, w)
 		require.Error(t, err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 // starting with the leader.
 const (
 	width, minHeight = 1180, 760
-	centre           = 380
+	center           = 380
 	pointsOuter      = 346
 	pointsInner      = 320
 	bandOuter        = 308
@@ -31,15 +31,15 @@ func (v *View) SVG() string {
 	d.printf(`<rect width="%d" height="%d" fill="#ffffff"/>`+"\n", width, height)
 	v.drawPoints(d)
 	v.drawPartitions(d)
-	d.text(centre, centre-26, 26, "middle", "#1b2733", units.Count(v.Keys)+" keys")
-	d.text(centre, centre+4, 15, "middle", "#5b6875", fmt.Sprintf("%s, %s", units.Bytes(v.Bytes), copiesOf(v.Copies)))
-	d.text(centre, centre+28, 15, "middle", "#5b6875", units.Plural(len(v.Partitions), "partition"))
+	d.text(center, center-26, 26, "middle", "#1b2733", units.Count(v.Keys)+" keys")
+	d.text(center, center+4, 15, "middle", "#5b6875", fmt.Sprintf("%s, %s", units.Bytes(v.Bytes), formatReplicas(v.Copies)))
+	d.text(center, center+28, 15, "middle", "#5b6875", units.Plural(len(v.Partitions), "partition"))
 	v.drawTable(d)
 	d.printf("</svg>\n")
 	return d.String()
 }
 
-func copiesOf(n int) string {
+func formatReplicas(n int) string {
 	if n == 1 {
 		return "1 replica"
 	}
@@ -62,9 +62,9 @@ func escape(text string) string {
 }
 
 // pointAt returns the point at the given fraction of the ring, measured clockwise from the top.
-func on(part, radius float64) (x, y float64) {
+func pointAt(part, radius float64) (x, y float64) {
 	angle := 2*math.Pi*part - math.Pi/2
-	return centre + radius*math.Cos(angle), centre + radius*math.Sin(angle)
+	return center + radius*math.Cos(angle), center + radius*math.Sin(angle)
 }
 
 // drawPoints draws each virtual node as a tick in its node's color.
@@ -72,8 +72,8 @@ func (v *View) drawPoints(d *drawing) {
 	for i, n := range v.Nodes {
 		var path strings.Builder
 		for _, at := range n.Points {
-			x1, y1 := on(at, pointsInner)
-			x2, y2 := on(at, pointsOuter)
+			x1, y1 := pointAt(at, pointsInner)
+			x2, y2 := pointAt(at, pointsOuter)
 			fmt.Fprintf(&path, "M%.1f %.1fL%.1f %.1f", x1, y1, x2, y2)
 		}
 		d.printf(`<path d="%s" stroke="%s" stroke-width="1.4" opacity="0.85"><title>%s: %d virtual nodes</title></path>`+"\n",
@@ -127,10 +127,10 @@ func arc(from, to, outer, inner float64) string {
 	if to-from > 0.5 {
 		large = 1
 	}
-	x1, y1 := on(from, outer)
-	x2, y2 := on(to, outer)
-	x3, y3 := on(to, inner)
-	x4, y4 := on(from, inner)
+	x1, y1 := pointAt(from, outer)
+	x2, y2 := pointAt(to, outer)
+	x3, y3 := pointAt(to, inner)
+	x4, y4 := pointAt(from, inner)
 	return fmt.Sprintf("M%.2f %.2fA%.2f %.2f 0 %d 1 %.2f %.2fL%.2f %.2fA%.2f %.2f 0 %d 0 %.2f %.2fZ",
 		x1, y1, outer, outer, large, x2, y2, x3, y3, inner, inner, large, x4, y4)
 }

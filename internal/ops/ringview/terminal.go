@@ -17,7 +17,7 @@ func (v *View) Terminal(w io.Writer, color bool) error {
 	for _, line := range v.circle(color) {
 		fmt.Fprintln(w, line)
 	}
-	fmt.Fprintf(w, "\n%s: %s, %s each; the ring shows their leaders\n\n", v.Title, units.Plural(len(v.Partitions), "partition"), copiesOf(v.Copies))
+	fmt.Fprintf(w, "\n%s: %s, %s each; the ring shows their leaders\n\n", v.Title, units.Plural(len(v.Partitions), "partition"), formatReplicas(v.Copies))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "\tNODE\tSTATE\tVNODES\tOWNS\tLEADERS\tREPLICAS\tKEYS\tSPREAD")
 	most := uint64(1)

@@ -52,7 +52,7 @@ type Partition struct {
 }
 
 // New builds the view of an observation.
-func Of(o *target.Observation) *View {
+func New(o *target.Observation) *View {
 	s := o.Summarize()
 	v := &View{Title: o.Name, Copies: s.ReplicationFactor, Keys: s.Keys, Bytes: s.Bytes}
 	for _, n := range s.Nodes {
@@ -69,14 +69,14 @@ func Of(o *target.Observation) *View {
 
 func (v *View) addPartition(p *target.Partition) {
 	out := Partition{ID: int(p.ID), FirstSlot: p.Slots.First, LastSlot: p.Slots.End - 1, Keys: p.Keys, Bytes: p.Bytes}
-	for _, c := range p.Copies {
+	for _, c := range p.Replicas {
 		if !c.Learner {
 			out.Copies = append(out.Copies, c.Node)
 		}
 	}
 	if p.Leader != nil {
 		out.Leader = p.Leader.Name
-		slices.SortStableFunc(out.Copies, func(a, b string) int { return -cmp.Compare(first(a == out.Leader), first(b == out.Leader)) })
+		slices.SortStableFunc(out.Copies, func(a, b string) int { return -cmp.Compare(boolToInt(a == out.Leader), boolToInt(b == out.Leader)) })
 		if n := v.node(out.Leader); n != nil {
 			n.LedKeys += p.Keys
 		}
@@ -84,7 +84,7 @@ func (v *View) addPartition(p *target.Partition) {
 	v.Partitions = append(v.Partitions, out)
 }
 
-func first(is bool) int {
+func boolToInt(is bool) int {
 	if is {
 		return 1
 	}

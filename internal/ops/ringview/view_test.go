@@ -12,8 +12,8 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-func TestTheViewAddsUpToTheWholeRing(t *testing.T) {
-	v := Of(targettest.Observe(5, 64, 3))
+func TestViewCoversWholeRing(t *testing.T) {
+	v := New(targettest.Observe(5, 64, 3))
 	var owns float64
 	var leads, copies, points int
 	var led uint64
@@ -34,11 +34,11 @@ func TestTheViewAddsUpToTheWholeRing(t *testing.T) {
 	}
 }
 
-func TestTheSVGIsWellFormedAndHasAnArcForEveryCopy(t *testing.T) {
+func TestSVGHasArcPerReplica(t *testing.T) {
 	for _, shape := range []struct{ nodes, partitions, copies int }{{1, 1, 1}, {3, 64, 3}, {20, 256, 2}} {
 		o := targettest.Observe(shape.nodes, shape.partitions, shape.copies)
 		o.Name = `a <cluster> & "more"`
-		svg := Of(o).SVG()
+		svg := New(o).SVG()
 		for decoder := xml.NewDecoder(strings.NewReader(svg)); ; {
 			_, err := decoder.Token()
 			if errors.Is(err, io.EOF) {
@@ -52,11 +52,11 @@ func TestTheSVGIsWellFormedAndHasAnArcForEveryCopy(t *testing.T) {
 	}
 }
 
-func TestTheTerminalShowsWhoLeadsAndWhoIsDown(t *testing.T) {
+func TestTerminalShowsLeadersAndDownNodes(t *testing.T) {
 	o := targettest.Observe(3, 64, 3)
-	targettest.Down(o, "n2")
+	targettest.SetDown(o, "n2")
 	var b strings.Builder
-	require.NoError(t, Of(o).Terminal(&b, false))
+	require.NoError(t, New(o).Terminal(&b, false))
 	picture, table, _ := strings.Cut(b.String(), "the test cluster")
 	require.Contains(t, picture, "A")
 	require.NotContains(t, picture, "B", "who does not answer leads nothing")
@@ -64,15 +64,15 @@ func TestTheTerminalShowsWhoLeadsAndWhoIsDown(t *testing.T) {
 	require.Regexp(t, `B  n2 +DOWN +128`, table)
 	require.NotContains(t, b.String(), "\x1b")
 	b.Reset()
-	require.NoError(t, Of(o).Terminal(&b, true))
+	require.NoError(t, New(o).Terminal(&b, true))
 	require.Contains(t, b.String(), "\x1b[31mA\x1b[0m")
 }
 
-func TestAPartitionThatWasSplitHasTwoArcsOfHalfTheLength(t *testing.T) {
+func TestSplitPartitionHasTwoHalfArcs(t *testing.T) {
 	o := targettest.Observe(3, 4, 3)
-	before := Of(o)
+	before := New(o)
 	targettest.Split(o, 1)
-	v := Of(o)
+	v := New(o)
 	require.Equal(t, before.Keys, v.Keys)
 	require.Len(t, v.Partitions, 5)
 	require.Equal(t, []int{4096, 6143}, []int{v.Partitions[1].FirstSlot, v.Partitions[1].LastSlot})

@@ -13,11 +13,11 @@ import (
 )
 
 // statusTimeout bounds the status requests of one observation. A healthy node responds within milliseconds.
-const askTimeout = 2 * time.Second
+const statusTimeout = 2 * time.Second
 
 // StatusPoller fetches the status of nodes and caches the connections. The zero value is ready to use, and it is safe
 // for concurrent use.
-type Asker struct {
+type StatusPoller struct {
 	mu       sync.Mutex
 	identity *pki.Identity          // see SetIdentity; guarded by mu
 	cluster  pki.Name               // expected in node certificates; guarded by mu
@@ -26,46 +26,46 @@ type Asker struct {
 
 // SetIdentity sets the client certificate for future requests; nil means none. Nodes that do not support TLS are still
 // contacted.
-func (a *Asker) Show(i *pki.Identity, n pki.Name) {
+func (a *StatusPoller) SetIdentity(i *pki.Identity, n pki.Name) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.identity != i || a.cluster != n {
 		a.identity, a.cluster = i, n
-		a.drop()
+		a.closeClientsLocked()
 	}
 }
 
 // Poll fetches the status of all nodes concurrently and stores the results in nodes. address resolves a node's peer
 // address.
-func (a *Asker) Ask(ctx context.Context, nodes []Node, address func(ctx context.Context, node string) (string, error)) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+func (a *StatusPoller) Poll(ctx context.Context, nodes []Node, address func(ctx context.Context, node string) (string, error)) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	for i := range nodes {
 		n := &nodes[i]
 		all.Go(func() {
-			n.Asked = time.Now()
+			n.PolledAt = time.Now()
 			where, err := address(ctx, n.Name)
 			if err != nil {
 				n.Err = err
 				return
 			}
 			n.Status, n.Err = a.client(where).Status(ctx)
-			n.Err = Plain(n.Err)
+			n.Err = UnwrapURLError(n.Err)
 		})
 	}
 	all.Wait()
 }
 
 // UnwrapURLError strips the method and URL from a request error, leaving only its cause, such as "connection refused".
-func Plain(err error) error {
+func UnwrapURLError(err error) error {
 	if request := new(url.Error); errors.As(err, &request) {
 		return request.Err
 	}
 	return err
 }
 
-func (a *Asker) client(address string) *rpc.Client {
+func (a *StatusPoller) client(address string) *rpc.Client {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.clients == nil {
@@ -73,21 +73,21 @@ func (a *Asker) client(address string) *rpc.Client {
 	}
 	c := a.clients[address]
 	if c == nil {
-		c = a.newClient(address)
+		c = a.newClientLocked(address)
 		a.clients[address] = c
 	}
 	return c
 }
 
 // NewClient returns an uncached client for a node's peer port. The caller must close it.
-func (a *Asker) NewClient(address string) *rpc.Client {
+func (a *StatusPoller) NewClient(address string) *rpc.Client {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.newClient(address)
+	return a.newClientLocked(address)
 }
 
 // newClientLocked implements NewClient. The caller must hold mu.
-func (a *Asker) newClient(address string) *rpc.Client {
+func (a *StatusPoller) newClientLocked(address string) *rpc.Client {
 	identity, cluster := a.identity, a.cluster
 	if identity == nil {
 		return rpc.NewClient(address)
@@ -96,14 +96,14 @@ func (a *Asker) newClient(address string) *rpc.Client {
 }
 
 // Close closes the cached connections.
-func (a *Asker) Close() {
+func (a *StatusPoller) Close() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.drop()
+	a.closeClientsLocked()
 }
 
 // closeClientsLocked closes and discards the cached clients. The caller must hold mu.
-func (a *Asker) drop() {
+func (a *StatusPoller) closeClientsLocked() {
 	for _, c := range a.clients {
 		c.Close()
 	}

@@ -20,9 +20,9 @@ const backupTimeout = 30 * time.Second
 // nodeBackups sends backup requests to any node that responds, since every node forwards them. It is not safe for
 // concurrent use.
 type nodeBackups struct {
-	target Target
-	nodes  []string // responding nodes; nil means observe first
-	old    bool     // the nodes' version has no backup support
+	target      Target
+	nodes       []string // responding nodes; nil means observe first
+	unsupported bool     // the nodes' version has no backup support
 }
 
 // NodeBackups returns a BackupAdmin that sends its requests to the nodes of t.
@@ -30,7 +30,7 @@ func NodeBackups(t Target) cluster.BackupAdmin { return &nodeBackups{target: t} 
 
 // BackupsStatus implements cluster.BackupAdmin.
 func (b *nodeBackups) BackupsStatus(ctx context.Context) (s *cluster.BackupsStatus, err error) {
-	err = b.ask(ctx, true, func(ctx context.Context, c *rpc.Client) (err error) {
+	err = b.callAny(ctx, true, func(ctx context.Context, c *rpc.Client) (err error) {
 		s, err = c.BackupsStatus(ctx)
 		return err
 	})
@@ -39,7 +39,7 @@ func (b *nodeBackups) BackupsStatus(ctx context.Context) (s *cluster.BackupsStat
 
 // StartBackup implements cluster.BackupAdmin.
 func (b *nodeBackups) StartBackup(ctx context.Context, r cluster.StartBackup) (p *cluster.BackupProgress, err error) {
-	err = b.ask(ctx, false, func(ctx context.Context, c *rpc.Client) (err error) {
+	err = b.callAny(ctx, false, func(ctx context.Context, c *rpc.Client) (err error) {
 		p, err = c.StartBackup(ctx, r)
 		return err
 	})
@@ -48,7 +48,7 @@ func (b *nodeBackups) StartBackup(ctx context.Context, r cluster.StartBackup) (p
 
 // VerifyBackup implements cluster.BackupAdmin.
 func (b *nodeBackups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (p *cluster.BackupProgress, err error) {
-	err = b.ask(ctx, false, func(ctx context.Context, c *rpc.Client) (err error) {
+	err = b.callAny(ctx, false, func(ctx context.Context, c *rpc.Client) (err error) {
 		p, err = c.VerifyBackup(ctx, r)
 		return err
 	})
@@ -57,12 +57,12 @@ func (b *nodeBackups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (
 
 // DeleteBackup implements cluster.BackupAdmin.
 func (b *nodeBackups) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
-	return b.ask(ctx, false, func(ctx context.Context, c *rpc.Client) error { return c.DeleteBackup(ctx, r) })
+	return b.callAny(ctx, false, func(ctx context.Context, c *rpc.Client) error { return c.DeleteBackup(ctx, r) })
 }
 
 // FindBackup implements cluster.BackupAdmin.
-func (b *nodeBackups) FindBackup(ctx context.Context, r cluster.RestoreWish) (f *cluster.FoundBackup, err error) {
-	err = b.ask(ctx, true, func(ctx context.Context, c *rpc.Client) (err error) {
+func (b *nodeBackups) FindBackup(ctx context.Context, r cluster.RestoreRequest) (f *cluster.FoundBackup, err error) {
+	err = b.callAny(ctx, true, func(ctx context.Context, c *rpc.Client) (err error) {
 		f, err = c.FindBackup(ctx, r)
 		return err
 	})
@@ -71,71 +71,71 @@ func (b *nodeBackups) FindBackup(ctx context.Context, r cluster.RestoreWish) (f 
 
 // callAny tries the nodes in turn until one responds. A request that may have reached a node is retried only if it is
 // idempotent and failed with a transport error.
-func (b *nodeBackups) ask(ctx context.Context, again bool, call func(context.Context, *rpc.Client) error) error {
+func (b *nodeBackups) callAny(ctx context.Context, idempotent bool, call func(context.Context, *rpc.Client) error) error {
 	if b.nodes == nil {
 		o, err := b.target.Observe(ctx)
 		if err != nil {
 			return err
 		}
-		b.see(o)
+		b.selectNodes(o)
 	}
 	err := fmt.Errorf("%w: no node responds", ErrUnreachable)
 	for _, node := range b.nodes {
-		var heard bool
-		if heard, err = b.askNode(ctx, node, call); err == nil {
+		var maybeSent bool
+		if maybeSent, err = b.callNode(ctx, node, call); err == nil {
 			return nil
 		}
-		if heard && (!again || !broken(err)) {
+		if maybeSent && (!idempotent || !isTransportError(err)) {
 			break
 		}
 	}
 	b.nodes = nil // observe again next time
-	if b.old && !answered(err) {
+	if b.unsupported && !isBackupAPIError(err) {
 		return fmt.Errorf("%w: the nodes may be running a version without backup support: upgrade them (%w)", ErrRefused, err)
 	}
-	return inWords(err)
+	return trimSentinel(err)
 }
 
 // sentinelErrors are the machine-readable error kinds that nodes return.
-var kinds = []error{cluster.ErrConflict, cluster.ErrInvalid, cluster.ErrNotFound, cluster.ErrNotLeader, cluster.ErrWrongCluster}
+var sentinelErrors = []error{cluster.ErrConflict, cluster.ErrInvalid, cluster.ErrNotFound, cluster.ErrNotLeader, cluster.ErrWrongCluster}
 
 // isBackupAPIError reports whether err is a response from a node that supports backups.
-func answered(err error) bool {
+func isBackupAPIError(err error) bool {
 	_, problem := errors.AsType[*cluster.BackupProblem](err)
-	return problem || slices.ContainsFunc(kinds, func(kind error) bool { return errors.Is(err, kind) })
+	return problem || slices.ContainsFunc(sentinelErrors, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 // trimSentinel removes the trailing sentinel from an error's message. The result still wraps err.
-func inWords(err error) error {
-	for _, kind := range kinds {
+func trimSentinel(err error) error {
+	for _, kind := range sentinelErrors {
 		if text, ok := strings.CutSuffix(err.Error(), ": "+kind.Error()); ok {
-			return &worded{text, err}
+			return &messageError{text, err}
 		}
 	}
 	return err
 }
 
-type worded struct {
+type messageError struct {
 	text  string
 	cause error
 }
 
-func (w *worded) Error() string { return w.text }
-func (w *worded) Unwrap() error { return w.cause }
+func (w *messageError) Error() string { return w.text }
+func (w *messageError) Unwrap() error { return w.cause }
 
 // selectNodes records which of the observed nodes to send requests to.
-func (b *nodeBackups) see(o *Observation) {
-	b.old = true
+func (b *nodeBackups) selectNodes(o *Observation) {
+	b.unsupported = true
 	for i := range o.Nodes {
 		if s := o.Nodes[i].Status; s != nil {
 			b.nodes = append(b.nodes, o.Nodes[i].Name)
-			b.old = b.old && s.BackupFormat == 0
+			b.unsupported = b.unsupported && s.BackupFormat == 0
 		}
 	}
 }
 
 // callNode calls one node. maybeSent is false if the request certainly did not reach it.
-func (b *nodeBackups) askNode(ctx context.Context, node string, call func(context.Context, *rpc.Client) error) (heard bool, err error) {
+func (b *nodeBackups) callNode(ctx context.Context, node string, call func(context.Context, *rpc.Client) error) (maybeSent bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	address, err := b.target.Address(ctx, node, Peer)
@@ -150,17 +150,17 @@ func (b *nodeBackups) askNode(ctx context.Context, node string, call func(contex
 }
 
 // isTransportError reports whether err is a connection failure rather than a node's response.
-func broken(err error) bool {
+func isTransportError(err error) bool {
 	_, ok := errors.AsType[*url.Error](err)
 	return ok
 }
 
 // Backups returns the backup status of an observed cluster, or nil if no node provides it.
 func Backups(ctx context.Context, t Target, o *Observation) *cluster.BackupsStatus {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	b := &nodeBackups{target: t}
-	if b.see(o); b.nodes == nil {
+	if b.selectNodes(o); b.nodes == nil {
 		return nil
 	}
 	s, err := b.BackupsStatus(ctx)
@@ -171,7 +171,7 @@ func Backups(ctx context.Context, t Target, o *Observation) *cluster.BackupsStat
 }
 
 // NewestBackup returns the newest backup that is complete and not known to be damaged, or nil.
-func Newest(s *cluster.BackupsStatus) *cluster.Backup {
+func NewestBackup(s *cluster.BackupsStatus) *cluster.Backup {
 	for i := range s.Backups {
 		if b := &s.Backups[i]; !b.Incomplete && b.Damage == "" {
 			return b
@@ -182,12 +182,12 @@ func Newest(s *cluster.BackupsStatus) *cluster.Backup {
 
 // DescribeRestorable summarizes the latest restore point and the last verification in one line: "restorable up to
 // 14:02:51, verified on Sunday".
-func Restorable(s *cluster.BackupsStatus, now time.Time) string {
-	b := Newest(s)
+func DescribeRestorable(s *cluster.BackupsStatus, now time.Time) string {
+	b := NewestBackup(s)
 	if b == nil {
 		return "no backups yet"
 	}
-	text := "restorable up to " + Moment(max(b.Taken, b.RestorableTo), now)
+	text := "restorable up to " + FormatTime(max(b.Taken, b.RestorableTo), now)
 	var verified cluster.Millis
 	for _, b := range s.Backups {
 		if b.Damage == "" {
@@ -197,11 +197,11 @@ func Restorable(s *cluster.BackupsStatus, now time.Time) string {
 	if verified == 0 {
 		return text + ", never verified"
 	}
-	return text + ", verified " + day(verified, now)
+	return text + ", verified " + formatDay(verified, now)
 }
 
 // FormatTime formats m in the time zone of now, omitting the date if it is today: "14:02:51" or "2026-12-21 14:02".
-func Moment(m cluster.Millis, now time.Time) string {
+func FormatTime(m cluster.Millis, now time.Time) string {
 	t := time.UnixMilli(int64(m)).In(now.Location())
 	if daysApart(t, now) == 0 {
 		return t.Format(time.TimeOnly)
@@ -210,7 +210,7 @@ func Moment(m cluster.Millis, now time.Time) string {
 }
 
 // formatDay formats the day of m relative to now: "today", "on Sunday" or "on 2026-12-01".
-func day(m cluster.Millis, now time.Time) string {
+func formatDay(m cluster.Millis, now time.Time) string {
 	t := time.UnixMilli(int64(m)).In(now.Location())
 	switch days := daysApart(t, now); {
 	case days == 0:

@@ -12,12 +12,12 @@ type ChangeKind string
 
 // The kinds of changes.
 const (
-	NodeChanged   ChangeKind = "node"    // a node was added or removed, or changed state
-	CopyMade      ChangeKind = "copied"  // a node became a voter of a partition
-	CopyRemoved   ChangeKind = "removed" // a node is no longer a voter of a partition
-	PartitionMade ChangeKind = "split"   // a partition gave half of its slots to a new one
-	LeaderChanged ChangeKind = "leader"
-	ClusterState  ChangeKind = "cluster" // the cluster became blocked, unblocked, ready or unready
+	NodeChanged    ChangeKind = "node"    // a node was added or removed, or changed state
+	ReplicaAdded   ChangeKind = "copied"  // a node became a voter of a partition
+	ReplicaRemoved ChangeKind = "removed" // a node is no longer a voter of a partition
+	PartitionSplit ChangeKind = "split"   // a partition gave half of its slots to a new one
+	LeaderChanged  ChangeKind = "leader"
+	ClusterState   ChangeKind = "cluster" // the cluster became blocked, unblocked, ready or unready
 )
 
 // Change is a human-readable difference between two observations.
@@ -51,7 +51,7 @@ func Changes(before, after *Observation) []Change {
 			add(NodeChanged, "node %s removed", before.Nodes[i].Name)
 		}
 	}
-	states(before, after, add)
+	addStateChanges(before, after, add)
 	was := map[uint32]*Partition{}
 	for _, p := range before.Partitions() {
 		was[p.ID] = &p
@@ -60,9 +60,9 @@ func Changes(before, after *Observation) []Change {
 	for i := range partitions {
 		switch now := &partitions[i]; {
 		case was[now.ID] == nil && len(was) > 0:
-			add(PartitionMade, "Created partition %d by a split, with slots %d to %d", now.ID, now.Slots.First, now.Slots.End-1)
-		case was[now.ID] != nil && len(was[now.ID].Copies) > 0 && len(now.Copies) > 0:
-			out = append(out, copies(was[now.ID], now)...)
+			add(PartitionSplit, "Created partition %d by a split, with slots %d to %d", now.ID, now.Slots.First, now.Slots.End-1)
+		case was[now.ID] != nil && len(was[now.ID].Replicas) > 0 && len(now.Replicas) > 0:
+			out = append(out, replicaChanges(was[now.ID], now)...)
 		}
 	}
 	for _, now := range partitions {
@@ -74,7 +74,7 @@ func Changes(before, after *Observation) []Change {
 }
 
 // addStateChanges reports changes in whether the cluster is blocked or ready.
-func states(before, after *Observation, add func(kind ChangeKind, format string, args ...any)) {
+func addStateChanges(before, after *Observation, add func(kind ChangeKind, format string, args ...any)) {
 	for _, b := range after.Blocked {
 		if !slices.Contains(before.Blocked, b) {
 			add(ClusterState, "blocked: %s", b)
@@ -93,9 +93,9 @@ func states(before, after *Observation, add func(kind ChangeKind, format string,
 }
 
 // replicaChanges returns the voters that were added to or removed from a partition.
-func copies(was, now *Partition) (out []Change) {
+func replicaChanges(was, now *Partition) (out []Change) {
 	voters := func(p *Partition) (nodes []string) {
-		for _, c := range p.Copies {
+		for _, c := range p.Replicas {
 			if !c.Learner {
 				nodes = append(nodes, c.Node)
 			}
@@ -106,7 +106,7 @@ func copies(was, now *Partition) (out []Change) {
 	for _, node := range after {
 		if !slices.Contains(before, node) {
 			out = append(out, Change{
-				Kind: CopyMade, Node: node, Partition: now.ID, Keys: now.Keys,
+				Kind: ReplicaAdded, Node: node, Partition: now.ID, Keys: now.Keys,
 				Text: fmt.Sprintf("Copied partition %d (%s keys) to %s", now.ID, units.Count(now.Keys), node),
 			})
 		}
@@ -114,7 +114,7 @@ func copies(was, now *Partition) (out []Change) {
 	for _, node := range before {
 		if !slices.Contains(after, node) {
 			out = append(out, Change{
-				Kind: CopyRemoved, Node: node, Partition: now.ID, Keys: now.Keys,
+				Kind: ReplicaRemoved, Node: node, Partition: now.ID, Keys: now.Keys,
 				Text: fmt.Sprintf("Removed partition %d from %s", now.ID, node),
 			})
 		}

@@ -6,11 +6,11 @@ import (
 )
 
 // ErrTryLater means that a request changed nothing and may succeed if it is retried later.
-var ErrNotNow = errors.New("not possible right now")
+var ErrTryLater = errors.New("not possible right now")
 
 // Maintainer is a Target whose volumes and machines are managed by an orchestrator, that is, a KVCluster. Its mutating
 // methods return as soon as the request is recorded.
-type Keeper interface {
+type Maintainer interface {
 	Target
 	// ReplaceVolume requests a new, empty volume for the node. The operator proceeds once it has proof that the cluster
 	// does not need the old one.
@@ -19,13 +19,13 @@ type Keeper interface {
 	SetStopped(ctx context.Context, stopped bool) error
 
 	// LoadVolumes fills in the Volume of every node in o, as far as the user's permissions allow.
-	Volumes(ctx context.Context, o *Observation) error
+	LoadVolumes(ctx context.Context, o *Observation) error
 	// Cordon marks a machine as unschedulable without affecting running pods. It returns ErrRefused if the machine does
 	// not exist or no other machine is schedulable.
-	CloseMachine(ctx context.Context, machine string) error
+	Cordon(ctx context.Context, machine string) error
 	// Evict evicts a node's pod, which keeps its volume. It returns ErrTryLater while the disruption budget forbids the
 	// eviction.
 	Evict(ctx context.Context, node string) error
 	// AllClusters returns all KVClusters in the Kubernetes cluster, including this one.
-	Everywhere(ctx context.Context) ([]Keeper, error)
+	AllClusters(ctx context.Context) ([]Maintainer, error)
 }

@@ -17,12 +17,12 @@ import (
 
 // Local is a cluster that kvctl local or kvctl coordinate runs from a directory on this machine.
 type Local struct {
-	dir   string
-	asker Asker
+	dir    string
+	poller StatusPoller
 
-	mu         sync.Mutex
-	identified time.Time                  // when the certificate was last read; guarded by mu
-	addresses  map[string]map[Port]string // by node, as of the last observation; guarded by mu
+	mu               sync.Mutex
+	identityLoadedAt time.Time                  // when the certificate was last read; guarded by mu
+	addresses        map[string]map[Port]string // by node, as of the last observation; guarded by mu
 }
 
 var _ Target = (*Local)(nil)
@@ -34,7 +34,7 @@ func (l *Local) String() string { return "the cluster in " + l.dir }
 
 // Close implements Target.
 func (l *Local) Close() error {
-	l.asker.Close()
+	l.poller.Close()
 	return nil
 }
 
@@ -46,23 +46,23 @@ func (l *Local) connect() (*localcluster.Client, error) {
 // asUnreachable makes localcluster.ErrNotRunning also match ErrUnreachable.
 func asUnreachable(err error) error {
 	if errors.Is(err, localcluster.ErrNotRunning) {
-		return &unreachable{err}
+		return &unreachableError{err}
 	}
 	return err
 }
 
 // unreachableError matches ErrUnreachable but has the message of its cause.
-type unreachable struct{ cause error }
+type unreachableError struct{ cause error }
 
-func (u *unreachable) Error() string   { return u.cause.Error() }
-func (u *unreachable) Unwrap() []error { return []error{ErrUnreachable, u.cause} }
+func (u *unreachableError) Error() string   { return u.cause.Error() }
+func (u *unreachableError) Unwrap() []error { return []error{ErrUnreachable, u.cause} }
 
 // Observe implements Target.
 func (l *Local) Observe(ctx context.Context) (*Observation, error) {
-	return Steady(ctx, l.look, Hasty)
+	return ObserveStable(ctx, l.observeOnce, IsTransientlyUnready)
 }
 
-func (l *Local) look(ctx context.Context) (*Observation, error) {
+func (l *Local) observeOnce(ctx context.Context) (*Observation, error) {
 	client, err := l.connect()
 	if err != nil {
 		return nil, err
@@ -73,7 +73,7 @@ func (l *Local) look(ctx context.Context) (*Observation, error) {
 	}
 	o := &Observation{
 		Name: l.String(), At: time.Now(),
-		Wanted: Wanted{
+		Desired: DesiredState{
 			ReplicationFactor: s.ReplicationFactor, Partitions: s.Partitions, VirtualNodes: s.VirtualNodes,
 		},
 		Available: s.Available, Settled: s.Settled, Notes: s.Notes, Blocked: s.Blocked,
@@ -81,7 +81,7 @@ func (l *Local) look(ctx context.Context) (*Observation, error) {
 	}
 	for _, n := range s.Nodes {
 		if !n.Leaving {
-			o.Wanted.Nodes++
+			o.Desired.Nodes++
 		}
 		node := Node{
 			Name: n.Name, Zone: n.Zone, Leaving: n.Leaving, PID: n.PID, Restarts: n.Restarts, LastExit: n.LastExit,
@@ -92,11 +92,11 @@ func (l *Local) look(ctx context.Context) (*Observation, error) {
 		}
 		o.Nodes = append(o.Nodes, node)
 	}
-	l.remember(o.Nodes)
-	if err := l.identify(client); err != nil {
+	l.cacheAddresses(o.Nodes)
+	if err := l.refreshIdentity(client); err != nil {
 		return nil, fmt.Errorf("the certificate of %s: %w", l, err)
 	}
-	l.asker.Ask(ctx, o.Nodes, func(_ context.Context, node string) (string, error) { return l.known(node, Peer) })
+	l.poller.Poll(ctx, o.Nodes, func(_ context.Context, node string) (string, error) { return l.cachedAddress(node, Peer) })
 	o.Record, o.RecordErr = coordinator.NewFileStore(filepath.Join(l.dir, "coordinator.json")).Load(ctx)
 	if o.RecordErr != nil {
 		o.Record = nil
@@ -105,25 +105,25 @@ func (l *Local) look(ctx context.Context) (*Observation, error) {
 }
 
 // identityMaxAge is how long the certificate is cached. It is reloaded to pick up renewals.
-const identityAge = time.Minute
+const identityMaxAge = time.Minute
 
 // refreshIdentity loads the coordinator's certificate into the poller.
-func (l *Local) identify(client *localcluster.Client) error {
+func (l *Local) refreshIdentity(client *localcluster.Client) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if time.Since(l.identified) < identityAge {
+	if time.Since(l.identityLoadedAt) < identityMaxAge {
 		return nil
 	}
 	i, name, err := client.Identity()
 	if err != nil {
 		return err
 	}
-	l.asker.Show(i, name)
-	l.identified = time.Now()
+	l.poller.SetIdentity(i, name)
+	l.identityLoadedAt = time.Now()
 	return nil
 }
 
-func (l *Local) remember(nodes []Node) {
+func (l *Local) cacheAddresses(nodes []Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.addresses = make(map[string]map[Port]string)
@@ -132,7 +132,7 @@ func (l *Local) remember(nodes []Node) {
 	}
 }
 
-func (l *Local) known(node string, port Port) (string, error) {
+func (l *Local) cachedAddress(node string, port Port) (string, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	addresses, ok := l.addresses[node]
@@ -155,7 +155,7 @@ func (l *Local) Address(ctx context.Context, node string, port Port) (string, er
 			return "", err
 		}
 	}
-	return l.known(node, port)
+	return l.cachedAddress(node, port)
 }
 
 // Backups implements Target.
@@ -163,32 +163,32 @@ func (l *Local) Backups() cluster.BackupAdmin { return NodeBackups(l) }
 
 // AddNode implements Target.
 func (l *Local) AddNode(ctx context.Context, n NewNode) error {
-	return l.wish(func(c *localcluster.Client) error {
+	return l.withClient(func(c *localcluster.Client) error {
 		return c.AddNode(ctx, localcluster.NewNode{Name: n.Name, Zone: n.Zone, Port: n.Port, Address: n.Address})
 	})
 }
 
 // RemoveNode implements Target.
 func (l *Local) RemoveNode(ctx context.Context, name string) error {
-	return l.wish(func(c *localcluster.Client) error { return c.RemoveNode(ctx, name) })
+	return l.withClient(func(c *localcluster.Client) error { return c.RemoveNode(ctx, name) })
 }
 
 // SetReplicationFactor implements Target.
 func (l *Local) SetReplicationFactor(ctx context.Context, n int) error {
-	return l.wish(func(c *localcluster.Client) error { return c.SetReplicationFactor(ctx, n) })
+	return l.withClient(func(c *localcluster.Client) error { return c.SetReplicationFactor(ctx, n) })
 }
 
 // Rebalance implements Target.
 func (l *Local) Rebalance(ctx context.Context) error {
-	return l.wish(func(c *localcluster.Client) error { return c.Rebalance(ctx) })
+	return l.withClient(func(c *localcluster.Client) error { return c.Rebalance(ctx) })
 }
 
-func (l *Local) wish(make func(*localcluster.Client) error) error {
+func (l *Local) withClient(request func(*localcluster.Client) error) error {
 	c, err := l.connect()
 	if err != nil {
 		return err
 	}
-	return asUnreachable(make(c))
+	return asUnreachable(request(c))
 }
 
 // NextName implements Target. For example, n4 follows n1, n2 and n3.
@@ -205,7 +205,7 @@ func (l *Local) NextName(o *Observation) string {
 }
 
 // NextToRemove implements Target. It returns the most recently added node, although any node can be removed.
-func (l *Local) LastToGo(o *Observation) string {
+func (l *Local) NextToRemove(o *Observation) string {
 	for i := len(o.Nodes) - 1; i >= 0; i-- {
 		if !o.Nodes[i].Leaving {
 			return o.Nodes[i].Name

@@ -17,10 +17,10 @@ import (
 const secureDir = "secure"
 
 // NewClient implements Target.
-func (l *Local) NewClient(address string) *rpc.Client { return l.asker.NewClient(address) }
+func (l *Local) NewClient(address string) *rpc.Client { return l.poller.NewClient(address) }
 
 // PasswordLocator is a Target that knows where the default user's password is stored.
-type PasswordKeeper interface {
+type PasswordLocator interface {
 	// PasswordCommand returns a shell command that prints the password, or "" if there is none.
 	PasswordCommand(ctx context.Context) string
 }
@@ -42,7 +42,7 @@ type Rotator interface {
 }
 
 // SavePassword replaces the stored password that Login returns. It does nothing if none is stored.
-func (l *Local) KeepPassword(password string) error {
+func (l *Local) SavePassword(password string) error {
 	file := filepath.Join(l.dir, secureDir, "password")
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -19,7 +19,7 @@ type Observation struct {
 	Namespace, Object string
 	At                time.Time
 	// Desired is the requested state, which may not have been reached.
-	Wanted Wanted
+	Desired DesiredState
 	// Record is the coordinator's record. If it cannot be read, it is nil and RecordErr says why.
 	Record    *coordinator.Record
 	RecordErr error
@@ -49,7 +49,7 @@ type Observation struct {
 }
 
 // DesiredState is the requested size of a cluster.
-type Wanted struct {
+type DesiredState struct {
 	Nodes             int
 	ReplicationFactor int
 	Partitions        int
@@ -76,27 +76,27 @@ type Node struct {
 	NotReady string // why the node is not ready; empty if ready or unknown
 
 	// PodUID is the UID of the node's pod. It changes whenever the pod is recreated, and is empty if there is no pod.
-	Life string
+	PodUID string
 	// Machine is the Kubernetes node that runs the pod, if any.
 	Machine string
 	// Volume is nil for a local node, and until volumes have been loaded.
 	Volume *Volume
 
 	// Status is the node's response. If the node did not respond, it is nil and Err says why.
-	Status *cluster.NodeStatus
-	Err    error
-	Asked  time.Time
+	Status   *cluster.NodeStatus
+	Err      error
+	PolledAt time.Time
 }
 
 // Volume describes a node's persistent volume in Kubernetes.
 type Volume struct {
-	Claim string // name of the claim
-	Class string // storage class, if any
-	Waits bool   // the claim has no volume yet
+	Claim   string // name of the claim
+	Class   string // storage class, if any
+	Unbound bool   // the claim has no volume yet
 	// Machine is the machine that the volume is local to, and Cordoned is true if that machine is unschedulable.
 	// Machine is empty if the volume can be attached elsewhere or its location is unknown.
-	Machine string
-	Closed  bool
+	Machine  string
+	Cordoned bool
 }
 
 // Up reports whether the node responded.
@@ -116,7 +116,7 @@ func (o *Observation) Node(name string) *Node {
 func (o *Observation) Ready() bool { return o.Available && o.Settled }
 
 // RestoreProgress returns the progress of a new cluster's restore, or nil if none is running.
-func (o *Observation) Restoring() *cluster.RestoreProgress {
+func (o *Observation) RestoreProgress() *cluster.RestoreProgress {
 	var nodes []*cluster.NodeStatus
 	for i := range o.Nodes {
 		nodes = append(nodes, o.Nodes[i].Status)
@@ -160,7 +160,7 @@ func (o *Observation) ReplicationFactor() int {
 	if o.Record != nil && o.Record.Map != nil {
 		return o.Record.Map.ReplicationFactor
 	}
-	return o.Wanted.ReplicationFactor
+	return o.Desired.ReplicationFactor
 }
 
 // Partition is the state of one partition, combined from the reports of all nodes.
@@ -172,32 +172,32 @@ type Partition struct {
 	Leader *Node
 	// Replicas lists the configured replicas in order of ID. It uses the leader's configuration or, without a leader,
 	// the newest one reported.
-	Copies []Copy
-	Keys   uint64 // the leader's count, or else the highest reported
-	Bytes  uint64
+	Replicas []Replica
+	Keys     uint64 // the leader's count, or else the highest reported
+	Bytes    uint64
 	// Reconfiguring is true while a membership change is in progress.
-	Changing bool
+	Reconfiguring bool
 }
 
 // Replica is one replica of a partition.
-type Copy struct {
-	Replica  uint64
-	Node     string
-	Learner  bool // still catching up; does not count toward a quorum
-	Answers  bool // its node responded and has the replica
-	Refused  string
-	Catching bool
+type Replica struct {
+	ID                uint64
+	Node              string
+	Learner           bool // still catching up; does not count toward a quorum
+	Responding        bool // its node responded and has the replica
+	QuarantineReason  string
+	ReceivingSnapshot bool
 	// Lag is the number of log entries by which the replica trails the leader, or -1 if unknown.
-	Behind int64
+	Lag int64
 }
 
 // HasQuorum reports whether a majority of voters is responding and not quarantined.
-func (p *Partition) Majority() bool {
+func (p *Partition) HasQuorum() bool {
 	voters, answering := 0, 0
-	for _, c := range p.Copies {
+	for _, c := range p.Replicas {
 		if !c.Learner {
 			voters++
-			if c.Answers && c.Refused == "" {
+			if c.Responding && c.QuarantineReason == "" {
 				answering++
 			}
 		}
@@ -206,7 +206,7 @@ func (p *Partition) Majority() bool {
 }
 
 // replicaReport is a replica's status and the node that reported it.
-type report struct {
+type replicaReport struct {
 	node *Node
 	*cluster.ReplicaStatus
 }
@@ -214,7 +214,7 @@ type report struct {
 // Partitions groups the nodes' reports by partition. It omits the children of pending splits, which have no slots yet.
 func (o *Observation) Partitions() []Partition {
 	ranges := o.ranges()
-	reports := make([][]report, len(ranges))
+	reports := make([][]replicaReport, len(ranges))
 	for i := range o.Nodes {
 		n := &o.Nodes[i]
 		if n.Status == nil {
@@ -222,7 +222,7 @@ func (o *Observation) Partitions() []Partition {
 		}
 		for j := range n.Status.Replicas {
 			if r := &n.Status.Replicas[j]; int(r.Partition) < len(reports) {
-				reports[r.Partition] = append(reports[r.Partition], report{n, r})
+				reports[r.Partition] = append(reports[r.Partition], replicaReport{n, r})
 			}
 		}
 	}
@@ -243,15 +243,15 @@ func (o *Observation) ranges() []ring.Range {
 	switch {
 	case o.Record != nil && o.Record.Map != nil:
 		return o.Record.Map.Ranges()
-	case o.Wanted.Partitions > 0:
-		return (&cluster.Map{Partitions: o.Wanted.Partitions}).Ranges()
+	case o.Desired.Partitions > 0:
+		return (&cluster.Map{Partitions: o.Desired.Partitions}).Ranges()
 	}
 	return nil
 }
 
-func (o *Observation) partition(id uint32, reports []report) Partition {
+func (o *Observation) partition(id uint32, reports []replicaReport) Partition {
 	p := Partition{ID: id}
-	var leader *report
+	var leader *replicaReport
 	var config *cluster.Config
 	for i, r := range reports {
 		p.Keys, p.Bytes = max(p.Keys, r.Keys), max(p.Bytes, r.Bytes)
@@ -269,28 +269,28 @@ func (o *Observation) partition(id uint32, reports []report) Partition {
 	if config == nil {
 		return p
 	}
-	p.Changing = config.Joint() || len(config.Learners) > 0
+	p.Reconfiguring = config.Joint() || len(config.Learners) > 0
 	for _, list := range [][]cluster.Replica{config.Voters, config.Outgoing, config.Learners} {
 		for _, r := range list {
-			if slices.ContainsFunc(p.Copies, func(c Copy) bool { return c.Replica == r.ID }) {
+			if slices.ContainsFunc(p.Replicas, func(c Replica) bool { return c.ID == r.ID }) {
 				continue
 			}
-			c := o.copyOf(r, reports, leader)
+			c := o.newReplica(r, reports, leader)
 			c.Learner = slices.Contains(config.Learners, r)
-			p.Copies = append(p.Copies, c)
+			p.Replicas = append(p.Replicas, c)
 		}
 	}
-	slices.SortFunc(p.Copies, func(a, b Copy) int { return cmp.Compare(a.Replica, b.Replica) })
+	slices.SortFunc(p.Replicas, func(a, b Replica) int { return cmp.Compare(a.ID, b.ID) })
 	return p
 }
 
-func (o *Observation) copyOf(r cluster.Replica, reports []report, leader *report) Copy {
-	c := Copy{Replica: r.ID, Node: o.NameOf(r.Node), Behind: -1}
+func (o *Observation) newReplica(r cluster.Replica, reports []replicaReport, leader *replicaReport) Replica {
+	c := Replica{ID: r.ID, Node: o.NameOf(r.Node), Lag: -1}
 	for _, own := range reports {
 		if own.ID == r.ID && own.node.Status.Node == r.Node {
-			c.Answers = true
-			if own.State == cluster.ReplicaRefused {
-				c.Refused = cmp.Or(own.Reason, "it is damaged")
+			c.Responding = true
+			if own.State == cluster.ReplicaQuarantined {
+				c.QuarantineReason = cmp.Or(own.Reason, "it is damaged")
 			}
 		}
 	}
@@ -299,8 +299,8 @@ func (o *Observation) copyOf(r cluster.Replica, reports []report, leader *report
 	}
 	for _, p := range leader.Progress {
 		if p.ID == r.ID {
-			c.Catching = p.Snapshot
-			c.Behind = int64(leader.LastIndex - min(p.Match, leader.LastIndex))
+			c.ReceivingSnapshot = p.Snapshot
+			c.Lag = int64(leader.LastIndex - min(p.Match, leader.LastIndex))
 		}
 	}
 	return c

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-func TestASummaryCountsEveryKeyOnceAndEveryCopyAtItsNode(t *testing.T) {
+func TestSummaryCounts(t *testing.T) {
 	s := targettest.Observe(4, 16, 3).Summarize()
 	require.EqualValues(t, 16*101, s.Keys)
 	require.EqualValues(t, 16*101*64, s.Bytes)
@@ -27,25 +27,25 @@ func TestASummaryCountsEveryKeyOnceAndEveryCopyAtItsNode(t *testing.T) {
 	require.Zero(t, s.Leaderless+s.Incomplete)
 }
 
-func TestANodeThatIsDownIsNoGoodCopy(t *testing.T) {
+func TestReplicaOnDownNodeIsUnhealthy(t *testing.T) {
 	o := targettest.Observe(3, 8, 3)
 	led := o.Summarize().Nodes[1].Leaders
-	targettest.Down(o, "n2")
+	targettest.SetDown(o, "n2")
 	s := o.Summarize()
 	require.Equal(t, "DOWN", s.Nodes[1].State)
 	require.Contains(t, s.Nodes[1].Problem, "connection refused")
 	require.Equal(t, led, s.Leaderless)
 	require.Equal(t, 8, s.Incomplete)
 	for _, p := range o.Partitions() {
-		require.True(t, p.Majority())
-		require.Equal(t, 2, p.Good())
-		require.Len(t, p.Copies, 3, "a copy that does not answer is still one that should be there")
+		require.True(t, p.HasQuorum())
+		require.Equal(t, 2, p.HealthyReplicas())
+		require.Len(t, p.Replicas, 3, "a copy that does not answer is still one that should be there")
 	}
-	targettest.Lead(o)
+	targettest.ElectLeaders(o)
 	require.Zero(t, o.Summarize().Leaderless)
 }
 
-func TestALaterTermOutranksAnEarlierLeader(t *testing.T) {
+func TestLeaderWithHighestTermWins(t *testing.T) {
 	o := targettest.Observe(3, 1, 3)
 	old := o.Partitions()[0].Leader.Name
 	for _, n := range o.Nodes {
@@ -60,11 +60,11 @@ func TestALaterTermOutranksAnEarlierLeader(t *testing.T) {
 	require.EqualValues(t, 400, o.Summarize().Lag)
 }
 
-func TestChangesTellWhatMoved(t *testing.T) {
+func TestChangesReportMovedReplicas(t *testing.T) {
 	before, after := targettest.Observe(4, 1, 3), targettest.Observe(4, 1, 3)
 	require.Empty(t, target.Changes(before, after))
 
-	targettest.Down(after, "n4")
+	targettest.SetDown(after, "n4")
 	for _, n := range after.Nodes { // move the second replica to n4
 		if r := targettest.Replica(after, n.Name, 0); r != nil {
 			r.Config.Index = 9
@@ -76,7 +76,7 @@ func TestChangesTellWhatMoved(t *testing.T) {
 		texts = append(texts, c.Text)
 	}
 	was := map[string]bool{}
-	for _, c := range before.Partitions()[0].Copies {
+	for _, c := range before.Partitions()[0].Replicas {
 		was[c.Node] = true
 	}
 	require.False(t, was["n4"], "the ring of this test leaves n4 out")
@@ -86,17 +86,17 @@ func TestChangesTellWhatMoved(t *testing.T) {
 	require.Regexp(t, `^Removed partition 0 from n[123]$`, texts[2])
 }
 
-func TestWhatIsLackingIsSaidWithItsPlace(t *testing.T) {
+func TestDegradedReason(t *testing.T) {
 	for name, test := range map[string]struct {
 		harm   func(o *target.Observation)
 		except string
 		want   string
 	}{
 		"nothing":              {func(*target.Observation) {}, "", ""},
-		"a node":               {func(o *target.Observation) { targettest.Down(o, "n3"); targettest.Lead(o) }, "", "8 partitions are degraded: the replica on n3 is missing because that node is down: dial tcp n3:7000: connect: connection refused"},
-		"the node that may go": {func(o *target.Observation) { targettest.Down(o, "n3"); targettest.Lead(o) }, "n3", ""},
-		"a copy is damaged":    {func(o *target.Observation) { targettest.Replica(o, "n2", 5).State = cluster.ReplicaRefused }, "n3", "1 partition is degraded: the replica on n2 is damaged"},
-		"an election runs":     {unled, "", "1 partition is degraded: no leader"},
+		"a node":               {func(o *target.Observation) { targettest.SetDown(o, "n3"); targettest.ElectLeaders(o) }, "", "8 partitions are degraded: the replica on n3 is missing because that node is down: dial tcp n3:7000: connect: connection refused"},
+		"the node that may go": {func(o *target.Observation) { targettest.SetDown(o, "n3"); targettest.ElectLeaders(o) }, "n3", ""},
+		"a copy is damaged":    {func(o *target.Observation) { targettest.Replica(o, "n2", 5).State = cluster.ReplicaQuarantined }, "n3", "1 partition is degraded: the replica on n2 is damaged"},
+		"an election runs":     {removeLeader, "", "1 partition is degraded: no leader"},
 		"a node fell behind": {func(o *target.Observation) {
 			for _, n := range o.Nodes {
 				if r := targettest.Replica(o, n.Name, 5); r.Role == cluster.RoleLeader {
@@ -109,47 +109,47 @@ func TestWhatIsLackingIsSaidWithItsPlace(t *testing.T) {
 			o := targettest.Observe(3, 8, 3)
 			test.harm(o)
 			if test.want == "" {
-				require.Empty(t, o.Lacking(test.except))
+				require.Empty(t, o.DegradedReason(test.except))
 				return
 			}
-			require.Contains(t, o.Lacking(test.except), test.want)
+			require.Contains(t, o.DegradedReason(test.except), test.want)
 		})
 	}
-	require.Equal(t, 2, targettest.Observe(3, 8, 3).Beside("n1"))
-	require.Equal(t, 0, targettest.Observe(3, 8, 1).Beside("n1"))
+	require.Equal(t, 2, targettest.Observe(3, 8, 3).MinOtherReplicas("n1"))
+	require.Equal(t, 0, targettest.Observe(3, 8, 1).MinOtherReplicas("n1"))
 }
 
 // TestObserveStableRetriesTransientStates checks that a brief unsettled state, such as one caused by a late status
 // response, is not reported.
-func TestAMomentOfDoubtIsNoNews(t *testing.T) {
+func TestObserveStableRetriesTransientStates(t *testing.T) {
 	looks := 0
 	look := func(context.Context) (*target.Observation, error) {
 		looks++
 		o := targettest.Observe(3, 8, 3)
 		o.Settled = looks != 1
 		if looks == 2 {
-			unled(o)
+			removeLeader(o)
 		}
 		return o, nil
 	}
-	o, err := target.Steady(t.Context(), look, target.Hasty)
+	o, err := target.ObserveStable(t.Context(), look, target.IsTransientlyUnready)
 	require.NoError(t, err)
 	require.Equal(t, 3, looks)
 	require.True(t, o.Settled)
 
 	looks = 0
-	o, err = target.Steady(t.Context(), func(ctx context.Context) (*target.Observation, error) {
+	o, err = target.ObserveStable(t.Context(), func(ctx context.Context) (*target.Observation, error) {
 		o, err := look(ctx)
 		o.Progress.MovesTotal = 5
 		return o, err
-	}, target.Hasty)
+	}, target.IsTransientlyUnready)
 	require.NoError(t, err)
 	require.False(t, o.Settled, "what has a reason is told at once")
 	require.Equal(t, 1, looks)
 }
 
 // removeLeader puts partition 5 in the middle of an election.
-func unled(o *target.Observation) {
+func removeLeader(o *target.Observation) {
 	for _, n := range o.Nodes {
 		if r := targettest.Replica(o, n.Name, 5); r.Role == cluster.RoleLeader {
 			r.Role, r.Progress = cluster.RoleCandidate, nil

@@ -7,8 +7,8 @@ import (
 )
 
 // RestoreOptions describe a new cluster to create from a backup.
-type Restore struct {
-	cluster.RestoreWish
+type RestoreOptions struct {
+	cluster.RestoreRequest
 	// Secret names the Secret with the credentials for the backup location. If it is empty, the pods' workload identity
 	// is used.
 	Secret string
@@ -26,7 +26,7 @@ type Restore struct {
 }
 
 // RestoreResult describes the source of a restored cluster.
-type Restored struct {
+type RestoreResult struct {
 	Backup  string // CLUSTERID/NAME
 	Cluster string // NAMESPACE/NAME of the original cluster; empty if not recorded
 	// ChangedSettings lists the spec fields that differ from the original cluster.
@@ -40,9 +40,9 @@ type Restored struct {
 type Restorer interface {
 	Target
 	// Manifest returns the object to create.
-	Manifest(ctx context.Context, r Restore) (any, error)
+	Manifest(ctx context.Context, r RestoreOptions) (any, error)
 	// Create creates the object. It returns ErrRefused if one with that name exists.
-	Make(ctx context.Context, manifest any) error
+	Create(ctx context.Context, manifest any) error
 	// RestoreResult returns the outcome of the restore.
-	Restored(ctx context.Context) (*Restored, error)
+	RestoreResult(ctx context.Context) (*RestoreResult, error)
 }

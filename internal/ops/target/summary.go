@@ -84,14 +84,14 @@ type NodeSummary struct {
 // Summarize computes the summary of o.
 func (o *Observation) Summarize() *Summary {
 	s := &Summary{
-		Cluster: o.Name, ClusterID: o.ClusterID(), NodesWanted: o.Wanted.Nodes,
-		ReplicationFactor: o.ReplicationFactor(), CopiesWanted: o.Wanted.ReplicationFactor,
-		VirtualNodes: o.Wanted.VirtualNodes,
+		Cluster: o.Name, ClusterID: o.ClusterID(), NodesWanted: o.Desired.Nodes,
+		ReplicationFactor: o.ReplicationFactor(), CopiesWanted: o.Desired.ReplicationFactor,
+		VirtualNodes: o.Desired.VirtualNodes,
 		Available:    o.Available, Settled: o.Settled, ObservedAt: o.At,
 		MovesDone: o.Progress.MovesDone, MovesTotal: o.Progress.MovesTotal,
 		BytesDone: o.Progress.BytesDone, BytesTotal: o.Progress.BytesTotal, ETASeconds: int(o.Progress.ETA.Seconds()),
 		Notes: o.Notes, Blocked: o.Blocked, Stale: o.Stale, Remedy: o.Remedy, Stopped: o.Stopped,
-		Backups: o.Backups, Restore: o.Restoring(),
+		Backups: o.Backups, Restore: o.RestoreProgress(),
 	}
 	if o.Record != nil && o.Record.Map != nil {
 		s.Epoch, s.Databases = o.Record.Map.Epoch, o.Record.Map.Databases
@@ -111,13 +111,13 @@ func (s *Summary) add(p *Partition) {
 	if p.Leader == nil {
 		s.Leaderless++
 	}
-	if p.Good() < min(s.ReplicationFactor, max(len(s.Nodes), 1)) {
+	if p.HealthyReplicas() < min(s.ReplicationFactor, max(len(s.Nodes), 1)) {
 		s.Incomplete++
 	}
-	for _, c := range p.Copies {
+	for _, c := range p.Replicas {
 		if i := slices.IndexFunc(s.Nodes, func(n NodeSummary) bool { return n.Name == c.Node }); i >= 0 && s.Nodes[i].Up {
-			s.Nodes[i].Lag = max(s.Nodes[i].Lag, c.Behind)
-			s.Lag = max(s.Lag, c.Behind)
+			s.Nodes[i].Lag = max(s.Nodes[i].Lag, c.Lag)
+			s.Lag = max(s.Lag, c.Lag)
 		}
 	}
 	if p.Leader != nil {
@@ -130,9 +130,9 @@ func (s *Summary) add(p *Partition) {
 }
 
 // HealthyReplicas returns the number of voters that are responding and neither quarantined nor receiving a snapshot.
-func (p *Partition) Good() (n int) {
-	for _, c := range p.Copies {
-		if c.Answers && !c.Learner && !c.Catching && c.Refused == "" {
+func (p *Partition) HealthyReplicas() (n int) {
+	for _, c := range p.Replicas {
+		if c.Responding && !c.Learner && !c.ReceivingSnapshot && c.QuarantineReason == "" {
 			n++
 		}
 	}

@@ -54,7 +54,7 @@ type Target interface {
 	// NextName returns the name that the next node would get.
 	NextName(o *Observation) string
 	// NextToRemove returns the node that scaling in by one would remove, or "" if there is none.
-	LastToGo(o *Observation) string
+	NextToRemove(o *Observation) string
 	Close() error
 }
 
@@ -72,7 +72,7 @@ type NewNode struct {
 // Admin is the read-only part of a node's admin service.
 type Admin interface {
 	cluster.KeyInspector
-	cluster.HeatInspector
+	cluster.HotKeyInspector
 	Status(ctx context.Context) (*cluster.NodeStatus, error)
 	UsersStatus(ctx context.Context) (*cluster.UsersStatus, error)
 }
@@ -89,18 +89,18 @@ func AdminOf(ctx context.Context, t Target, node string) (Admin, func(), error) 
 
 // Users returns the access control status from the first node that provides it, or nil if none does.
 func Users(ctx context.Context, t Target, o *Observation) *cluster.UsersStatus {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	for i := range o.Nodes {
 		if !o.Nodes[i].Up() {
 			continue
 		}
-		admin, free, err := AdminOf(ctx, t, o.Nodes[i].Name)
+		admin, release, err := AdminOf(ctx, t, o.Nodes[i].Name)
 		if err != nil {
 			continue
 		}
 		users, err := admin.UsersStatus(ctx)
-		free()
+		release()
 		if err == nil {
 			return users
 		}

@@ -12,39 +12,39 @@ import (
 
 // DegradedReason explains why some partitions are not fully replicated, or returns "" if all are. It ignores the
 // replicas on the node named except, so that callers can check whether that node is safe to remove.
-func (o *Observation) Lacking(except string) string {
-	lacks := map[string]int{} // number of partitions per problem
+func (o *Observation) DegradedReason(except string) string {
+	counts := map[string]int{} // number of partitions per problem
 	for _, p := range o.Partitions() {
-		if why := o.lack(&p, except); why != "" {
-			lacks[why]++
+		if why := o.partitionProblem(&p, except); why != "" {
+			counts[why]++
 		}
 	}
-	if len(lacks) == 0 {
+	if len(counts) == 0 {
 		return ""
 	}
 	// Report the problem that affects the most partitions.
-	worst := slices.MaxFunc(slices.Sorted(maps.Keys(lacks)), func(a, b string) int { return cmp.Compare(lacks[a], lacks[b]) })
-	if lacks[worst] == 1 {
+	worst := slices.MaxFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return cmp.Compare(counts[a], counts[b]) })
+	if counts[worst] == 1 {
 		return "1 partition is degraded: " + worst
 	}
-	return fmt.Sprintf("%d partitions are degraded: %s", lacks[worst], worst)
+	return fmt.Sprintf("%d partitions are degraded: %s", counts[worst], worst)
 }
 
-const nobodyLeads = "no leader"
+const reasonNoLeader = "no leader"
 
 // partitionProblem returns the first problem of p, or "". It returns reasonNoLeader only if there is no other problem.
-func (o *Observation) lack(p *Partition, except string) string {
+func (o *Observation) partitionProblem(p *Partition, except string) string {
 	voters := 0
-	for _, c := range p.Copies {
+	for _, c := range p.Replicas {
 		switch {
 		case c.Node == except:
-		case c.Learner || c.Catching:
+		case c.Learner || c.ReceivingSnapshot:
 			return "the replica on " + c.Node + " is still catching up"
-		case !c.Answers:
-			return "the replica on " + c.Node + " is missing because " + o.absence(c.Node)
-		case c.Refused != "":
+		case !c.Responding:
+			return "the replica on " + c.Node + " is missing because " + o.missingReason(c.Node)
+		case c.QuarantineReason != "":
 			return "the replica on " + c.Node + " is damaged"
-		case c.Behind > coordinator.DefaultCatchUpLag:
+		case c.Lag > coordinator.DefaultCatchUpLag:
 			return "the replica on " + c.Node + " is lagging"
 		}
 		if !c.Learner {
@@ -55,13 +55,13 @@ func (o *Observation) lack(p *Partition, except string) string {
 	case voters < wanted:
 		return fmt.Sprintf("only %d of %d replicas exist", voters, wanted)
 	case p.Leader == nil:
-		return nobodyLeads
+		return reasonNoLeader
 	}
 	return ""
 }
 
 // missingReason explains why a node's replicas are not responding.
-func (o *Observation) absence(node string) string {
+func (o *Observation) missingReason(node string) string {
 	switch n := o.Node(node); {
 	case n == nil:
 		return "that node no longer exists"
@@ -76,11 +76,11 @@ func (o *Observation) absence(node string) string {
 // MinOtherReplicas returns the smallest number of voters on other nodes among the partitions that node holds. If it is
 // 0, losing the node loses data; if it is 1, writes block without the node. For a node without replicas, it returns the
 // replication factor.
-func (o *Observation) Beside(node string) int {
+func (o *Observation) MinOtherReplicas(node string) int {
 	fewest := o.ReplicationFactor()
 	for _, p := range o.Partitions() {
-		others := slices.DeleteFunc(slices.Clone(p.Copies), func(c Copy) bool { return c.Node == node || c.Learner })
-		if len(others) < len(p.Copies) {
+		others := slices.DeleteFunc(slices.Clone(p.Replicas), func(c Replica) bool { return c.Node == node || c.Learner })
+		if len(others) < len(p.Replicas) {
 			fewest = min(fewest, len(others))
 		}
 	}

@@ -15,12 +15,12 @@ import (
 )
 
 // ScenarioResult records the effect of one scenario on the load.
-type Account struct {
-	Scenario string
-	Took     time.Duration
-	Phase    load.PhaseStats
-	Limit    Budget // limit on the longest pause
-	Verified load.Verification
+type ScenarioResult struct {
+	Scenario    string
+	Duration    time.Duration
+	Phase       load.PhaseStats
+	PauseBudget Budget // limit on the longest pause
+	Verified    load.Verification
 	// Wrong and Late count the incorrect replies and late writes seen during the scenario.
 	Wrong, Late uint64
 	// Moved is the number of replicas moved, or -1 if some leader could not be queried.
@@ -32,28 +32,28 @@ type Account struct {
 }
 
 // Recorder collects the scenario results of a run. It is safe for concurrent use.
-type Ledger struct {
-	mu       sync.Mutex
-	accounts []Account
+type Recorder struct {
+	mu      sync.Mutex
+	results []ScenarioResult
 }
 
 // UnderLoad runs a scenario and records its result. It asserts that no acknowledged write was lost, no reply was
 // incorrect, and no operation exceeded the limit.
-func (b *Ledger) UnderLoad(ctx context.Context, d *Demo, name string, limit Budget, scenario func()) {
+func (b *Recorder) UnderLoad(ctx context.Context, d *Cluster, name string, limit Budget, scenario func()) {
 	ginkgo.GinkgoHelper()
-	a := Account{Scenario: name, Limit: limit, Moved: -1}
-	began := time.Now()
-	stalls, err := StartStalls(d.env.Artifacts)
+	a := ScenarioResult{Scenario: name, PauseBudget: limit, Moved: -1}
+	start := time.Now()
+	stalls, err := StartStallMonitor(d.env.Artifacts)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	defer func() { // record failed scenarios too
-		a.Took = time.Since(began)
+		a.Duration = time.Since(start)
 		a.Stall = stalls.Stop()
 		b.add(a)
 	}()
 
 	before, err := d.Load.Stats(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	view, err := d.Look(ctx)
+	view, err := d.View(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	gomega.Expect(d.Load.Phase(ctx, name)).To(gomega.Succeed())
 	scenario()
@@ -70,60 +70,60 @@ func (b *Ledger) UnderLoad(ctx context.Context, d *Demo, name string, limit Budg
 	a.Phase = *phase
 	a.Wrong = after.Violations.Total() - before.Violations.Total()
 	a.Late = after.Late - before.Late
-	if v, err := d.Look(ctx); err == nil && len(v.Groups()) == len(view.Groups()) {
-		a.Moved = v.CopiesMade() - view.CopiesMade()
+	if v, err := d.View(ctx); err == nil && len(v.Groups()) == len(view.Groups()) {
+		a.Moved = v.ReplicasCreated() - view.ReplicasCreated()
 	}
 	a.Complete = true
 	a.expect(after)
 }
 
-func (a *Account) expect(s load.Stats) {
+func (a *ScenarioResult) expect(s load.Stats) {
 	ginkgo.GinkgoHelper()
 	gomega.Expect(a.Phase.Writes.Succeeded).NotTo(gomega.BeZero(), "acknowledged writes: without any, nothing was shown")
 	gomega.Expect(a.Verified.Read).To(gomega.Equal(a.Verified.Keys), "keys that could be read back: %s", a.Verified.LastError)
 	gomega.Expect(a.Verified.Lost).To(gomega.BeZero(), "acknowledged writes that are lost: %v", a.Verified.Samples)
 	gomega.Expect(a.Verified.Wrong).To(gomega.BeZero(), "keys with a value that was refused or never written: %v", a.Verified.Samples)
 	gomega.Expect(a.Wrong).To(gomega.BeZero(), "wrong answers on the way: %v", s.Violations.Samples)
-	if a.Limit.Limit == 0 {
+	if a.PauseBudget.Limit == 0 {
 		return
 	}
 	for kind, o := range map[string]load.OperationStats{"write": a.Phase.Writes, "read": a.Phase.Reads} {
-		gomega.Expect(o.Pause.Millis.Duration()).To(gomega.BeNumerically("<=", a.Limit.Limit),
+		gomega.Expect(o.Pause.Millis.Duration()).To(gomega.BeNumerically("<=", a.PauseBudget.Limit),
 			"the longest %s, which began at %s; the machine itself stood still for up to %s; its failed attempts: %q",
 			kind, o.Pause.At.Format("15:04:05.000"), a.Stall.Round(time.Millisecond), o.Pause.Setbacks)
 	}
 }
 
-func (b *Ledger) add(a Account) {
+func (b *Recorder) add(a ScenarioResult) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.accounts = append(b.accounts, a)
+	b.results = append(b.results, a)
 }
 
 // Print writes the results as a table.
-func (b *Ledger) Print(w io.Writer) error {
+func (b *Recorder) Print(w io.Writer) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprint(t, "scenario\ttook\twrites\treads\tkeys\tlost\twrong\tlate\tunknown\tlongest write\tlongest read\tlimit\tmachine stall\tmoved\t\n")
 	var writes, reads uint64
-	var unfinished []Account
+	var unfinished []ScenarioResult
 	lost := 0
-	for _, a := range b.accounts {
+	for _, a := range b.results {
 		if !a.Complete {
 			unfinished = append(unfinished, a)
 			continue
 		}
 		limit := "-"
-		if a.Limit.Limit > 0 {
-			limit = a.Limit.Limit.String()
+		if a.PauseBudget.Limit > 0 {
+			limit = a.PauseBudget.Limit.String()
 		}
 		moved := "?"
 		if a.Moved >= 0 {
 			moved = fmt.Sprint(a.Moved)
 		}
 		p := a.Phase
-		fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%s\t%s\t%s\t%s\t%s\t\n", a.Scenario, a.Took.Round(time.Second),
+		fmt.Fprintf(t, "%s\t%s\t%d\t%d\t%d\t%d\t%d\t%d\t%d\t%s\t%s\t%s\t%s\t%s\t\n", a.Scenario, a.Duration.Round(time.Second),
 			p.Writes.Succeeded, p.Reads.Succeeded, a.Verified.Acknowledged, a.Verified.Lost,
 			uint64(a.Verified.Wrong)+a.Wrong, uint64(a.Verified.Late)+a.Late, p.Writes.Unknown,
 			p.Writes.Pause.Millis.Duration().Round(time.Millisecond), p.Reads.Pause.Millis.Duration().Round(time.Millisecond), limit,
@@ -134,7 +134,7 @@ func (b *Ledger) Print(w io.Writer) error {
 		return err
 	}
 	for _, a := range unfinished {
-		fmt.Fprintf(w, "%s: failed after %s, before its account was taken\n", a.Scenario, a.Took.Round(time.Second))
+		fmt.Fprintf(w, "%s: failed after %s, before its account was taken\n", a.Scenario, a.Duration.Round(time.Second))
 	}
 	_, err := fmt.Fprintf(w, "%d writes acknowledged, %d reads, %d keys lost\n", writes, reads, lost)
 	return err

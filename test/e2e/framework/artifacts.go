@@ -13,18 +13,18 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-var unfitForFiles = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
+var unsafeFileChars = regexp.MustCompile(`[^A-Za-z0-9._-]+`)
 
 // Collect writes failure diagnostics to a subdirectory of Artifacts and returns its path. If an item cannot be fetched,
 // its file contains the error instead.
-func (e *Environment) Collect(ctx context.Context, name string, demo *Demo) (string, error) {
+func (e *Environment) Collect(ctx context.Context, name string, kv *Cluster) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	folder := filepath.Join(e.Artifacts, unfitForFiles.ReplaceAllString(name, "_"))
-	if err := os.MkdirAll(folder, 0o755); err != nil {
+	dir := filepath.Join(e.Artifacts, unsafeFileChars.ReplaceAllString(name, "_"))
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	c := &collection{folder: folder}
+	c := &collector{dir: dir}
 	for _, namespace := range []string{Namespace, OperatorNamespace} {
 		c.command(ctx, e, namespace+"-objects.txt", "--namespace", namespace, "get", "all,kvclusters,kvusers,kvbackups,pvc,pdb,configmaps,leases", "--output", "wide")
 		c.command(ctx, e, namespace+"-events.txt", "--namespace", namespace, "get", "events", "--sort-by=.lastTimestamp")
@@ -33,25 +33,25 @@ func (e *Environment) Collect(ctx context.Context, name string, demo *Demo) (str
 	}
 	c.command(ctx, e, "kvclusters.yaml", "--namespace", Namespace, "get", "kvclusters,kvusers,kvbackups,statefulsets", "--output", "yaml")
 	c.command(ctx, e, "machines.txt", "describe", "nodes")
-	if demo != nil {
-		c.nodes(ctx, demo)
+	if kv != nil {
+		c.nodes(ctx, kv)
 	}
-	return folder, c.err
+	return dir, c.err
 }
 
 // collector writes diagnostic files. It keeps the first error and continues.
-type collection struct {
-	folder string
-	err    error
+type collector struct {
+	dir string
+	err error
 }
 
-func (c *collection) write(name string, content []byte) {
-	if err := os.WriteFile(filepath.Join(c.folder, name), content, 0o644); err != nil && c.err == nil {
+func (c *collector) write(name string, content []byte) {
+	if err := os.WriteFile(filepath.Join(c.dir, name), content, 0o644); err != nil && c.err == nil {
 		c.err = err
 	}
 }
 
-func (c *collection) command(ctx context.Context, e *Environment, file string, args ...string) {
+func (c *collector) command(ctx context.Context, e *Environment, file string, args ...string) {
 	out, err := e.Kubectl(ctx, args...)
 	if err != nil {
 		out = err.Error()
@@ -60,7 +60,7 @@ func (c *collection) command(ctx context.Context, e *Environment, file string, a
 }
 
 // logs saves the log of every container, and the previous log of those that restarted.
-func (c *collection) logs(ctx context.Context, e *Environment, namespace string) {
+func (c *collector) logs(ctx context.Context, e *Environment, namespace string) {
 	var pods corev1.PodList
 	if err := e.Client.List(ctx, &pods, client.InNamespace(namespace)); err != nil {
 		c.write(namespace+"-logs.txt", []byte(err.Error()))
@@ -77,8 +77,8 @@ func (c *collection) logs(ctx context.Context, e *Environment, namespace string)
 }
 
 // nodes saves the status of each node and the load's statistics.
-func (c *collection) nodes(ctx context.Context, d *Demo) {
-	view, err := d.Look(ctx)
+func (c *collector) nodes(ctx context.Context, d *Cluster) {
+	view, err := d.View(ctx)
 	if err != nil {
 		c.write("nodes.txt", []byte(err.Error()))
 		return
@@ -99,7 +99,7 @@ func (c *collection) nodes(ctx context.Context, d *Demo) {
 	}
 }
 
-func (c *collection) json(name string, value any) {
+func (c *collector) json(name string, value any) {
 	b, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
 		b = fmt.Appendf(nil, "%v", err)

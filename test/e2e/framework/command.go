@@ -28,7 +28,7 @@ func (e *Environment) Kvctl(ctx context.Context, args ...string) (string, error)
 
 // OnNode runs a command in the container of a Kubernetes node. It blocks while the node is paused.
 func (e *Environment) OnNode(ctx context.Context, node string, command ...string) (string, error) {
-	frozen := e.frozen(node)
+	frozen := e.pauseLock(node)
 	frozen.RLock()
 	defer frozen.RUnlock()
 	return e.run(ctx, e.docker, append([]string{"exec", node}, command...)...)
@@ -47,7 +47,7 @@ func (e *Environment) run(ctx context.Context, program string, args ...string) (
 }
 
 // Step logs a scenario step, with a timestamp, in the Ginkgo report.
-func Say(format string, args ...any) {
+func Step(format string, args ...any) {
 	ginkgo.GinkgoHelper()
 	ginkgo.By(fmt.Sprintf(format, args...))
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // Cluster is the KVCluster under test.
-type Demo struct {
+type Cluster struct {
 	env  *Environment
 	Name string
 	// Load is the load running against the cluster; nil before StartLoad.
@@ -27,14 +27,14 @@ type Demo struct {
 }
 
 // NewCluster returns a handle for the named KVCluster. Call Apply to create it.
-func NewDemo(env *Environment, name string) *Demo { return &Demo{env: env, Name: name} }
+func NewCluster(env *Environment, name string) *Cluster { return &Cluster{env: env, Name: name} }
 
 // Key returns the cluster's namespace and name.
-func (d *Demo) Key() client.ObjectKey { return client.ObjectKey{Namespace: Namespace, Name: d.Name} }
+func (d *Cluster) Key() client.ObjectKey { return client.ObjectKey{Namespace: Namespace, Name: d.Name} }
 
 // Apply creates the KVCluster with 3 nodes, replication factor 3 and otherwise default settings, modified by edits. If
 // partitions is 0, the default is used.
-func (d *Demo) Apply(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) {
+func (d *Cluster) Apply(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) {
 	c := &v1alpha1.KVCluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name},
 		Spec: v1alpha1.KVClusterSpec{
@@ -53,20 +53,20 @@ func (d *Demo) Apply(ctx context.Context, partitions int32, edits ...func(*v1alp
 }
 
 // Get reads the KVCluster.
-func (d *Demo) Get(ctx context.Context) (*v1alpha1.KVCluster, error) {
+func (d *Cluster) Get(ctx context.Context) (*v1alpha1.KVCluster, error) {
 	c := &v1alpha1.KVCluster{}
 	return c, d.env.Client.Get(ctx, d.Key(), c)
 }
 
 // MustGet is like Get, but fails the spec on error.
-func (d *Demo) Current(ctx context.Context) *v1alpha1.KVCluster {
+func (d *Cluster) MustGet(ctx context.Context) *v1alpha1.KVCluster {
 	c, err := d.Get(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	return c
 }
 
 // UpdateSpec patches the spec and returns the API server's error, if any.
-func (d *Demo) Change(ctx context.Context, edit func(*v1alpha1.KVClusterSpec)) error {
+func (d *Cluster) UpdateSpec(ctx context.Context, edit func(*v1alpha1.KVClusterSpec)) error {
 	c, err := d.Get(ctx)
 	if err != nil {
 		return err
@@ -77,19 +77,19 @@ func (d *Demo) Change(ctx context.Context, edit func(*v1alpha1.KVClusterSpec)) e
 }
 
 // Scale runs `kubectl scale` and returns its output.
-func (d *Demo) Scale(ctx context.Context, nodes int) (string, error) {
+func (d *Cluster) Scale(ctx context.Context, nodes int) (string, error) {
 	return d.env.Kubectl(ctx, "--namespace", Namespace, "scale", "kvcluster/"+d.Name, "--replicas="+strconv.Itoa(nodes))
 }
 
 // MustScale is like Scale, but fails the spec on error.
-func (d *Demo) MustScale(ctx context.Context, nodes int) {
-	Say("kubectl scale kvcluster/%s --replicas=%d", d.Name, nodes)
+func (d *Cluster) MustScale(ctx context.Context, nodes int) {
+	Step("kubectl scale kvcluster/%s --replicas=%d", d.Name, nodes)
 	_, err := d.Scale(ctx, nodes)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 }
 
 // WaitAvailable waits for the Available condition.
-func (d *Demo) WaitAvailable(ctx context.Context, b Budget) {
+func (d *Cluster) WaitAvailable(ctx context.Context, b Budget) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		c, err := d.Get(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
@@ -99,7 +99,7 @@ func (d *Demo) WaitAvailable(ctx context.Context, b Budget) {
 
 // WaitRebalanced waits until the conditions of the current generation, the members, the StatefulSet and its pods all
 // match the spec.
-func (d *Demo) WaitRebalanced(ctx context.Context, b Budget) {
+func (d *Cluster) WaitRebalanced(ctx context.Context, b Budget) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		c, err := d.Get(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
@@ -129,9 +129,9 @@ func (d *Demo) WaitRebalanced(ctx context.Context, b Budget) {
 }
 
 // WaitReason waits until a condition is True with the given reason, and returns its message.
-func (d *Demo) WaitReason(ctx context.Context, b Budget, kind, reason string) (message string) {
+func (d *Cluster) WaitReason(ctx context.Context, b Budget, kind, reason string) (message string) {
 	Within(ctx, b, func(g gomega.Gomega) {
-		c := d.Current(ctx)
+		c := d.MustGet(ctx)
 		expectCondition(g, c, kind, metav1.ConditionTrue)
 		condition := meta.FindStatusCondition(c.Status.Conditions, kind)
 		g.Expect(condition.Reason).To(gomega.Equal(reason), condition.Message)
@@ -147,34 +147,34 @@ func expectCondition(g gomega.Gomega, c *v1alpha1.KVCluster, kind string, status
 }
 
 // StatefulSet reads the StatefulSet of the KVCluster.
-func (d *Demo) StatefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
+func (d *Cluster) StatefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
 	s := &appsv1.StatefulSet{}
 	return s, d.env.Client.Get(ctx, d.Key(), s)
 }
 
 // labels returns the selector for all objects of the KVCluster.
-func (d *Demo) labels() client.MatchingLabels {
+func (d *Cluster) labels() client.MatchingLabels {
 	return client.MatchingLabels{"app.kubernetes.io/name": "ringkv", "app.kubernetes.io/instance": d.Name}
 }
 
 // Pods returns the node pods, including terminating ones.
-func (d *Demo) Pods(ctx context.Context) ([]corev1.Pod, error) {
+func (d *Cluster) Pods(ctx context.Context) ([]corev1.Pod, error) {
 	var list corev1.PodList
 	err := d.env.Client.List(ctx, &list, client.InNamespace(Namespace), d.labels())
 	return list.Items, err
 }
 
 // Pod reads one pod.
-func (d *Demo) Pod(ctx context.Context, name string) (*corev1.Pod, error) {
+func (d *Cluster) Pod(ctx context.Context, name string) (*corev1.Pod, error) {
 	p := &corev1.Pod{}
 	return p, d.env.Client.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: name}, p)
 }
 
 // PodName returns the name of the pod with the given ordinal.
-func (d *Demo) PodName(ordinal int) string { return fmt.Sprintf("%s-%d", d.Name, ordinal) }
+func (d *Cluster) PodName(ordinal int) string { return fmt.Sprintf("%s-%d", d.Name, ordinal) }
 
 // Claims returns the nodes' volume claims, keyed by pod name.
-func (d *Demo) Claims(ctx context.Context) (map[string]*corev1.PersistentVolumeClaim, error) {
+func (d *Cluster) Claims(ctx context.Context) (map[string]*corev1.PersistentVolumeClaim, error) {
 	var list corev1.PersistentVolumeClaimList
 	if err := d.env.Client.List(ctx, &list, client.InNamespace(Namespace), d.labels()); err != nil {
 		return nil, err
@@ -187,7 +187,7 @@ func (d *Demo) Claims(ctx context.Context) (map[string]*corev1.PersistentVolumeC
 }
 
 // Delete deletes the KVCluster, if it exists, and waits until it and its pods are gone.
-func (d *Demo) Delete(ctx context.Context, options ...client.DeleteOption) {
+func (d *Cluster) Delete(ctx context.Context, options ...client.DeleteOption) {
 	c := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name}}
 	gomega.Expect(client.IgnoreNotFound(d.env.Client.Delete(ctx, c, options...))).To(gomega.Succeed())
 	Within(ctx, Deleted, func(g gomega.Gomega) {

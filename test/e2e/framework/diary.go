@@ -18,16 +18,16 @@ import (
 )
 
 // ChangeLog records the changes to a KVCluster.
-type Diary struct {
+type ChangeLog struct {
 	stop    context.CancelFunc
 	done    sync.WaitGroup
 	entries []string // read only after done.Wait
 }
 
 // RecordChanges records every change to the KVCluster until Stop is called.
-func (d *Demo) StartDiary(ctx context.Context) *Diary {
+func (d *Cluster) RecordChanges(ctx context.Context) *ChangeLog {
 	ctx, stop := context.WithCancel(ctx)
-	diary := &Diary{stop: stop}
+	diary := &ChangeLog{stop: stop}
 	before, err := d.Get(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	events, err := d.env.Client.Watch(ctx, &v1alpha1.KVClusterList{}, client.InNamespace(Namespace),
@@ -47,7 +47,7 @@ func (d *Demo) StartDiary(ctx context.Context) *Diary {
 				if !ok || event.Type == watch.Added && after.ResourceVersion == before.ResourceVersion {
 					continue
 				}
-				diary.entries = append(diary.entries, fmt.Sprintf("%s %s:\n%s", time.Now().Format("15:04:05.000"), event.Type, difference(before, after)))
+				diary.entries = append(diary.entries, fmt.Sprintf("%s %s:\n%s", time.Now().Format("15:04:05.000"), event.Type, diffYAML(before, after)))
 				before = after
 			}
 		}
@@ -56,14 +56,14 @@ func (d *Demo) StartDiary(ctx context.Context) *Diary {
 }
 
 // Stop stops recording and returns the entries.
-func (d *Diary) Stop() []string {
+func (d *ChangeLog) Stop() []string {
 	d.stop()
 	d.done.Wait()
 	return d.entries
 }
 
 // diffYAML lists the YAML lines that were removed and added.
-func difference(before, after *v1alpha1.KVCluster) string {
+func diffYAML(before, after *v1alpha1.KVCluster) string {
 	lines := func(c *v1alpha1.KVCluster) []string {
 		c = c.DeepCopy()
 		c.ManagedFields = nil

@@ -17,14 +17,14 @@ import (
 
 // NodePorts holds the addresses at which a client outside Kubernetes reaches a KVCluster and each of its nodes. They
 // are ports on the control plane node, which no scenario disrupts.
-type Entrances struct {
+type NodePorts struct {
 	service localcluster.Addresses
 	pods    []localcluster.Addresses // by ordinal
 }
 
 // ExposeNodePorts creates a NodePort Service for each of the given number of pods, which need not exist yet. The
 // KVCluster's own Service must be of type NodePort.
-func (d *Demo) Open(ctx context.Context, pods int) *Entrances {
+func (d *Cluster) ExposeNodePorts(ctx context.Context, pods int) *NodePorts {
 	var controls corev1.NodeList
 	gomega.Expect(d.env.Client.List(ctx, &controls, client.HasLabels{"node-role.kubernetes.io/control-plane"})).To(gomega.Succeed())
 	gomega.Expect(controls.Items).NotTo(gomega.BeEmpty(), "a control plane")
@@ -42,7 +42,7 @@ func (d *Demo) Open(ctx context.Context, pods int) *Entrances {
 
 	service := &corev1.Service{}
 	gomega.Expect(d.env.Client.Get(ctx, d.Key(), service)).To(gomega.Succeed())
-	e := &Entrances{service: at(service)}
+	e := &NodePorts{service: at(service)}
 	for n := range pods {
 		// As inside Kubernetes, a redirected client reaches the pod even if it is not ready.
 		s := &corev1.Service{
@@ -62,13 +62,13 @@ func (d *Demo) Open(ctx context.Context, pods int) *Entrances {
 }
 
 // Addresses returns the addresses of the Service, followed by those of the given number of pods.
-func (e *Entrances) Addresses(pods int) []localcluster.Addresses {
+func (e *NodePorts) Addresses(pods int) []localcluster.Addresses {
 	return append([]localcluster.Addresses{e.service}, e.pods[:pods]...)
 }
 
 // Resolve maps the address that a node announces to Redis Cluster clients to its external address, or "" if it has
 // none.
-func (e *Entrances) Reach(announced string) string {
+func (e *NodePorts) Resolve(announced string) string {
 	pod, _, _ := strings.Cut(announced, ".")
 	n, err := strconv.Atoi(pod[strings.LastIndex(pod, "-")+1:])
 	if err != nil || n >= len(e.pods) {

@@ -53,9 +53,9 @@ func NewEnvironment() (*Environment, error) {
 
 		PreviousImage: os.Getenv("RINGKV_PREVIOUS_IMAGE"),
 		S3Image:       os.Getenv("RINGKV_S3_IMAGE"),
-		kubectl:       fromEnvironment("KUBECTL", "kubectl"),
-		helm:          fromEnvironment("HELM", "helm"),
-		docker:        fromEnvironment("DOCKER", "docker"),
+		kubectl:       envOr("KUBECTL", "kubectl"),
+		helm:          envOr("HELM", "helm"),
+		docker:        envOr("DOCKER", "docker"),
 	}
 	if e.kubeconfig == "" || e.Image == "" {
 		return nil, fmt.Errorf("KUBECONFIG is %q and RINGKV_IMAGE is %q: both are needed; `make e2e` sets them", e.kubeconfig, e.Image)
@@ -65,7 +65,7 @@ func NewEnvironment() (*Environment, error) {
 		return nil, err
 	}
 	e.Root = filepath.Dir(filepath.Dir(here))
-	e.Artifacts = fromEnvironment("RINGKV_ARTIFACTS", filepath.Join(e.Root, "build", "e2e-artifacts"))
+	e.Artifacts = envOr("RINGKV_ARTIFACTS", filepath.Join(e.Root, "build", "e2e-artifacts"))
 
 	config, err := clientcmd.BuildConfigFromFlags("", e.kubeconfig)
 	if err != nil {
@@ -89,9 +89,9 @@ func NewEnvironment() (*Environment, error) {
 	return e, nil
 }
 
-func fromEnvironment(name, otherwise string) string {
+func envOr(name, fallback string) string {
 	if v := os.Getenv(name); v != "" {
 		return v
 	}
-	return otherwise
+	return fallback
 }

@@ -35,7 +35,7 @@ func (e *Environment) StopContainer(ctx context.Context, pod *corev1.Pod) (resum
 
 // PauseWorker freezes the container of a Kubernetes node, and everything in it, until resume is called.
 func (e *Environment) PauseWorker(ctx context.Context, worker string) (resume func(context.Context) error, err error) {
-	frozen := e.frozen(worker)
+	frozen := e.pauseLock(worker)
 	frozen.Lock()
 	if _, err := e.run(ctx, e.docker, "pause", worker); err != nil {
 		frozen.Unlock()
@@ -51,7 +51,7 @@ func (e *Environment) PauseWorker(ctx context.Context, worker string) (resume fu
 }
 
 // pauseLock returns the lock that is write-locked while a Kubernetes node is paused and cannot run commands.
-func (e *Environment) frozen(node string) *sync.RWMutex {
+func (e *Environment) pauseLock(node string) *sync.RWMutex {
 	lock, _ := e.paused.LoadOrStore(node, &sync.RWMutex{})
 	return lock.(*sync.RWMutex)
 }
@@ -66,17 +66,17 @@ func (e *Environment) StopKubelet(ctx context.Context, worker string) (start fun
 }
 
 // dropChain is the iptables chain to which DropTraffic adds its rules.
-const cuts = "RINGKV-CUTS"
+const dropChain = "RINGKV-CUTS"
 
 // DropTraffic drops packets from pods on the Kubernetes node source to pods on worker, until restore is called.
-func (e *Environment) Deafen(ctx context.Context, worker, to string) (listen func(context.Context) error, err error) {
+func (e *Environment) DropTraffic(ctx context.Context, worker, source string) (restore func(context.Context) error, err error) {
 	var node corev1.Node
-	if err := e.Client.Get(ctx, client.ObjectKey{Name: to}, &node); err != nil {
+	if err := e.Client.Get(ctx, client.ObjectKey{Name: source}, &node); err != nil {
 		return nil, err
 	}
-	rule := cuts + " --source " + node.Spec.PodCIDR + " --jump DROP"
+	rule := dropChain + " --source " + node.Spec.PodCIDR + " --jump DROP"
 	_, err = e.OnNode(ctx, worker, "sh", "-ec",
-		"iptables -w -N "+cuts+" 2>/dev/null && iptables -w -I FORWARD --jump "+cuts+"; iptables -w -A "+rule)
+		"iptables -w -N "+dropChain+" 2>/dev/null && iptables -w -I FORWARD --jump "+dropChain+"; iptables -w -A "+rule)
 	return func(ctx context.Context) error {
 		_, err := e.OnNode(ctx, worker, "sh", "-c", "iptables -w -D "+rule)
 		return err
@@ -84,7 +84,7 @@ func (e *Environment) Deafen(ctx context.Context, worker, to string) (listen fun
 }
 
 // ClearFaults undoes the node-level faults left behind by an interrupted run.
-func (e *Environment) Mend(ctx context.Context) error {
+func (e *Environment) ClearFaults(ctx context.Context) error {
 	workers, err := e.Workers(ctx)
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func (e *Environment) Mend(ctx context.Context) error {
 			_, err = e.run(ctx, e.docker, "unpause", w)
 		}
 		all = append(all, err)
-		_, err = e.OnNode(ctx, w, "sh", "-ec", "systemctl start kubelet; iptables -w -F "+cuts+" 2>/dev/null || true")
+		_, err = e.OnNode(ctx, w, "sh", "-ec", "systemctl start kubelet; iptables -w -F "+dropChain+" 2>/dev/null || true")
 		all = append(all, err)
 	}
 	return errors.Join(all...)

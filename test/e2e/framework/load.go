@@ -34,7 +34,7 @@ type Load struct {
 
 // StartLoad starts the load against the KVCluster's Service and waits until every key is written. The pod runs on the
 // control plane, which no scenario disrupts.
-func (d *Demo) StartLoad(ctx context.Context) {
+func (d *Cluster) StartLoad(ctx context.Context) {
 	l := &Load{env: d.env, pod: d.Name + "-load"}
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: l.pod, Labels: map[string]string{"app.kubernetes.io/name": "ringkv-load"}},
@@ -90,7 +90,7 @@ func (d *Demo) StartLoad(ctx context.Context) {
 }
 
 // StopLoad stops the load and discards its record of writes.
-func (d *Demo) StopLoad(ctx context.Context) {
+func (d *Cluster) StopLoad(ctx context.Context) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name + "-load"}}
 	gomega.Expect(client.IgnoreNotFound(d.env.Client.Delete(ctx, pod))).To(gomega.Succeed())
 	Within(ctx, Deleted, func(g gomega.Gomega) {
@@ -109,18 +109,18 @@ func (l *Load) Phase(ctx context.Context, name string) error {
 // Stats returns the load's statistics so far.
 func (l *Load) Stats(ctx context.Context) (load.Stats, error) {
 	var s load.Stats
-	return s, l.ask(ctx, "GET", "stats", &s)
+	return s, l.call(ctx, "GET", "stats", &s)
 }
 
 // Verify reads every key back.
 func (l *Load) Verify(ctx context.Context) (load.Verification, error) {
 	var v load.Verification
-	return v, l.ask(ctx, "POST", "verify", &v)
+	return v, l.call(ctx, "POST", "verify", &v)
 }
 
 // call sends a request to the load's control port. It fails if the load has exited, in which case the record of
 // acknowledged writes is lost.
-func (l *Load) ask(ctx context.Context, method, path string, into any) error {
+func (l *Load) call(ctx context.Context, method, path string, into any) error {
 	// The slowest request is a verification, which times out after a minute.
 	ctx, cancel := context.WithTimeout(ctx, 90*time.Second)
 	defer cancel()

@@ -16,10 +16,10 @@ import (
 )
 
 // NodeStatus fetches the status of the node in a pod directly from its peer port, bypassing the operator.
-func (d *Demo) NodeStatus(ctx context.Context, pod string) (s *cluster.NodeStatus, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerTime)
+func (d *Cluster) NodeStatus(ctx context.Context, pod string) (s *cluster.NodeStatus, err error) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	err = d.node(ctx, pod, func(n *rpc.Client) error {
+	err = d.callNode(ctx, pod, func(n *rpc.Client) error {
 		s, err = n.Status(ctx)
 		return err
 	})
@@ -31,7 +31,7 @@ func (d *Demo) NodeStatus(ctx context.Context, pod string) (s *cluster.NodeStatu
 
 // statusTimeout bounds a status request. The API server tries for 30s to reach a pod that just lost its network, and a
 // caller polling all nodes would meanwhile miss changes on the others.
-const answerTime = 3 * time.Second
+const statusTimeout = 3 * time.Second
 
 // proxy calls a port of a pod through the API server.
 func (e *Environment) proxy(ctx context.Context, method, pod string, port int, path string, query map[string]string) ([]byte, error) {
@@ -51,7 +51,7 @@ type View struct {
 }
 
 // View queries every node once.
-func (d *Demo) Look(ctx context.Context) (*View, error) {
+func (d *Cluster) View(ctx context.Context) (*View, error) {
 	pods, err := d.Pods(ctx)
 	if err != nil {
 		return nil, err
@@ -71,12 +71,12 @@ func (d *Demo) Look(ctx context.Context) (*View, error) {
 
 // MustView is like View, but requires every node to respond. It retries, because requests go through the API server,
 // which can fail even if the node is healthy.
-func (d *Demo) MustLook(ctx context.Context) *View {
+func (d *Cluster) MustView(ctx context.Context) *View {
 	ginkgo.GinkgoHelper()
 	var v *View
-	Within(ctx, AllAnswer, func(g gomega.Gomega) {
+	Within(ctx, AllNodesRespond, func(g gomega.Gomega) {
 		var err error
-		v, err = d.Look(ctx)
+		v, err = d.View(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(v.Errors).To(gomega.BeEmpty(), "nodes that do not answer")
 	})
@@ -85,11 +85,11 @@ func (d *Demo) MustLook(ctx context.Context) *View {
 
 // Placement returns the placement from a view in which every partition has a leader. It retries because nodes are
 // queried sequentially, so a partition may appear leaderless during a leadership transfer.
-func (d *Demo) Placement(ctx context.Context) []string {
+func (d *Cluster) Placement(ctx context.Context) []string {
 	ginkgo.GinkgoHelper()
 	var v *View
-	Within(ctx, AllAnswer, func(g gomega.Gomega) {
-		v = d.MustLook(ctx)
+	Within(ctx, AllNodesRespond, func(g gomega.Gomega) {
+		v = d.MustView(ctx)
 		g.Expect(v.Groups()).To(gomega.HaveLen(v.Partitions()), "partitions with a leader")
 	})
 	return v.Placement()
@@ -97,18 +97,18 @@ func (d *Demo) Placement(ctx context.Context) []string {
 
 // ExpectEqualReplicas waits until all replicas of each partition are at the same revision, and asserts that their
 // states match. There must be no concurrent writes.
-func (d *Demo) ExpectEqualCopies(ctx context.Context) {
+func (d *Cluster) ExpectEqualReplicas(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	for partition := range d.MustLook(ctx).Partitions() {
+	for partition := range d.MustView(ctx).Partitions() {
 		var hashes map[string]string // by pod
-		Within(ctx, CopiesEqual, func(g gomega.Gomega) {
+		Within(ctx, ReplicasEqual, func(g gomega.Gomega) {
 			pods, err := d.Pods(ctx)
 			g.Expect(err).NotTo(gomega.HaveOccurred())
 			hashes = map[string]string{}
 			revisions := map[uint64]bool{}
 			for _, p := range pods {
 				var s *cluster.StateStatus
-				g.Expect(d.node(ctx, p.Name, func(n *rpc.Client) (err error) {
+				g.Expect(d.callNode(ctx, p.Name, func(n *rpc.Client) (err error) {
 					s, err = n.PartitionState(ctx, uint32(partition))
 					return err
 				})).To(gomega.Succeed())
@@ -162,7 +162,7 @@ func (v *View) PodOf(id cluster.NodeID) string {
 }
 
 // LeaderCount returns the number of partitions led by the node in pod.
-func (v *View) Leaders(pod string) int {
+func (v *View) LeaderCount(pod string) int {
 	n := 0
 	if s := v.Statuses[pod]; s != nil {
 		for _, r := range s.Replicas {
@@ -178,7 +178,7 @@ func (v *View) Leaders(pod string) int {
 func (v *View) BusiestPod() string {
 	best := ""
 	for _, p := range v.Pods {
-		if n := v.Leaders(p.Name); n > 0 && (best == "" || n > v.Leaders(best)) {
+		if n := v.LeaderCount(p.Name); n > 0 && (best == "" || n > v.LeaderCount(best)) {
 			best = p.Name
 		}
 	}
@@ -187,7 +187,7 @@ func (v *View) BusiestPod() string {
 
 // ReplicasCreated returns the number of replicas ever created, excluding the initial three of each partition. It relies
 // on replica IDs never being reused. The difference between two views is the number of replicas moved in between.
-func (v *View) CopiesMade() int {
+func (v *View) ReplicasCreated() int {
 	n := 0
 	for _, g := range v.Groups() {
 		n += int(g.Config.NextReplicaID) - 1 - 3
@@ -196,7 +196,7 @@ func (v *View) CopiesMade() int {
 }
 
 // VoterCount returns the number of partitions in which the pod's node is a voter, according to the leaders.
-func (v *View) Copies(pod string) int {
+func (v *View) VoterCount(pod string) int {
 	s := v.Statuses[pod]
 	if s == nil {
 		return 0

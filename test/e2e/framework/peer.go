@@ -29,7 +29,7 @@ type peerPort struct {
 }
 
 // callNode invokes call with a client for the node in pod.
-func (d *Demo) node(ctx context.Context, pod string, call func(*rpc.Client) error) error {
+func (d *Cluster) callNode(ctx context.Context, pod string, call func(*rpc.Client) error) error {
 	p, err := d.peerPort(ctx, pod)
 	if err != nil {
 		return err
@@ -40,7 +40,7 @@ func (d *Demo) node(ctx context.Context, pod string, call func(*rpc.Client) erro
 	return err
 }
 
-func (d *Demo) peerPort(ctx context.Context, pod string) (*peerPort, error) {
+func (d *Cluster) peerPort(ctx context.Context, pod string) (*peerPort, error) {
 	d.ports.mu.Lock()
 	p := d.ports.open[pod]
 	d.ports.mu.Unlock()
@@ -89,7 +89,7 @@ func (p *peerPorts) drop(pod string, old *peerPort) {
 }
 
 // viewer returns the viewer certificate issued by the operator, or nil if there is none.
-func (d *Demo) viewer(ctx context.Context) (*pki.Identity, error) {
+func (d *Cluster) viewer(ctx context.Context) (*pki.Identity, error) {
 	secret := &corev1.Secret{}
 	err := d.env.Client.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: d.Name + "-viewer"}, secret)
 	if apierrors.IsNotFound(err) {

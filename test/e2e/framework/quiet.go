@@ -47,7 +47,7 @@ func (e *Environment) Versions(ctx context.Context) (map[string]string, error) {
 
 // watchedResources are written only by the operator or in reaction to its writes. Leases, nodes and tokens are excluded
 // because they are renewed periodically.
-var watched = []string{
+var watchedResources = []string{
 	"kvclusters", "statefulsets", "deployments", "pods", "services", "serviceaccounts", "configmaps", "secrets",
 	"persistentvolumeclaims", "persistentvolumes", "poddisruptionbudgets", "endpointslices", "events",
 }
@@ -77,7 +77,7 @@ func (e *Environment) Writes(ctx context.Context) (map[string]int, error) {
 			labels[pair[1]] = pair[2]
 		}
 		if !slices.Contains([]string{"APPLY", "PATCH", "PUT", "POST", "DELETE", "DELETECOLLECTION"}, labels["verb"]) ||
-			!slices.Contains(watched, labels["resource"]) || slices.Contains([]string{"token", "proxy"}, labels["subresource"]) {
+			!slices.Contains(watchedResources, labels["resource"]) || slices.Contains([]string{"token", "proxy"}, labels["subresource"]) {
 			continue
 		}
 		n, err := strconv.ParseFloat(match[2], 64)
@@ -145,7 +145,7 @@ func (e *Environment) WaitSettled(ctx context.Context) {
 			var pods corev1.PodList
 			g.Expect(e.Client.List(ctx, &pods, client.InNamespace(namespace))).To(gomega.Succeed())
 			for _, p := range pods.Items {
-				g.Expect(ready(&p)).To(gomega.BeTrue(), "%s is ready, as its kubelet sees it", p.Name)
+				g.Expect(isPodReady(&p)).To(gomega.BeTrue(), "%s is ready, as its kubelet sees it", p.Name)
 				g.Expect(time.Since(p.CreationTimestamp.Time)).To(gomega.BeNumerically(">", firstPodSync), "age of %s", p.Name)
 			}
 		}

@@ -9,27 +9,27 @@ import (
 )
 
 // WaitReplaced waits until old has been replaced by a ready pod of the same name.
-func (d *Demo) WaitReplaced(ctx context.Context, b Budget, old *corev1.Pod) {
+func (d *Cluster) WaitReplaced(ctx context.Context, b Budget, old *corev1.Pod) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		p, err := d.Pod(ctx, old.Name)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(p.UID).NotTo(gomega.Equal(old.UID), "the pod %s is still the old one", p.Name)
-		g.Expect(ready(p)).To(gomega.BeTrue(), "the pod %s is not ready", p.Name)
+		g.Expect(isPodReady(p)).To(gomega.BeTrue(), "the pod %s is not ready", p.Name)
 	})
 }
 
 // WaitRestarted waits until the pod's container has restarted and is ready.
-func (d *Demo) WaitRestarted(ctx context.Context, b Budget, old *corev1.Pod) {
+func (d *Cluster) WaitRestarted(ctx context.Context, b Budget, old *corev1.Pod) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		p, err := d.Pod(ctx, old.Name)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(p.UID).To(gomega.Equal(old.UID), "the pod %s was replaced", p.Name)
 		g.Expect(p.Status.ContainerStatuses[0].RestartCount).To(gomega.BeNumerically(">", old.Status.ContainerStatuses[0].RestartCount), "restarts of %s", p.Name)
-		g.Expect(ready(p)).To(gomega.BeTrue(), "the pod %s is not ready", p.Name)
+		g.Expect(isPodReady(p)).To(gomega.BeTrue(), "the pod %s is not ready", p.Name)
 	})
 }
 
-func ready(p *corev1.Pod) bool {
+func isPodReady(p *corev1.Pod) bool {
 	for _, c := range p.Status.Conditions {
 		if c.Type == corev1.PodReady {
 			return c.Status == corev1.ConditionTrue && p.DeletionTimestamp == nil

@@ -15,11 +15,11 @@ import (
 // may have stray replicas or exceed its bounded share.
 //
 // Zone spread takes precedence over balance, so if zones differ in size the bound applies within each zone.
-func (d *Demo) ExpectShape(ctx context.Context) {
-	c := d.Current(ctx)
+func (d *Cluster) ExpectTopology(ctx context.Context) {
+	c := d.MustGet(ctx)
 	zones, err := d.zones(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	v := d.MustLook(ctx)
+	v := d.MustView(ctx)
 	factor := int(c.Spec.ReplicationFactor)
 	gomega.Expect(v.Statuses).To(gomega.HaveLen(int(c.Spec.Nodes)), "nodes")
 
@@ -36,7 +36,7 @@ func (d *Demo) ExpectShape(ctx context.Context) {
 	for _, p := range v.Pods {
 		replicas := v.Statuses[p.Name].Replicas
 		held += len(replicas)
-		gomega.Expect(replicas).To(gomega.HaveLen(v.Copies(p.Name)), "replicas on %s: as many as the groups know of", p.Name)
+		gomega.Expect(replicas).To(gomega.HaveLen(v.VoterCount(p.Name)), "replicas on %s: as many as the groups know of", p.Name)
 	}
 	gomega.Expect(held).To(gomega.Equal(partitions*factor), "replicas on all nodes")
 	v.expectBalance(partitions*factor, zones)
@@ -66,19 +66,19 @@ func (v *View) expectBalance(copies int, zones map[string]string) {
 		if !even {
 			total = 0
 			for _, p := range pods {
-				total += v.Copies(p)
+				total += v.VoterCount(p)
 			}
 		}
 		average := float64(total) / float64(len(pods))
 		limit := int(math.Max(math.Ceil(average), math.Floor((1+loadBound)*average)))
 		for _, p := range pods {
-			gomega.Expect(v.Copies(p)).To(gomega.BeNumerically("<=", limit), "copies on %s (zone %q, average %.1f)", p, zone, average)
+			gomega.Expect(v.VoterCount(p)).To(gomega.BeNumerically("<=", limit), "copies on %s (zone %q, average %.1f)", p, zone, average)
 		}
 	}
 }
 
 // zones returns the zone of each scheduled pod, keyed by pod name.
-func (d *Demo) zones(ctx context.Context) (map[string]string, error) {
+func (d *Cluster) zones(ctx context.Context) (map[string]string, error) {
 	var nodes corev1.NodeList
 	if err := d.env.Client.List(ctx, &nodes); err != nil {
 		return nil, err

@@ -18,52 +18,52 @@ import (
 
 // Fixture manages the KVCluster shared by the scenarios. Each scenario inherits the cluster from the previous one, or
 // gets a fresh cluster if that one failed.
-type Stage struct {
+type Fixture struct {
 	env     *Environment
-	demo    *Demo
-	spoiled bool
+	cluster *Cluster
+	dirty   bool
 }
 
 // NewFixture returns a fixture without a cluster.
-func NewStage(env *Environment) *Stage { return &Stage{env: env} }
+func NewFixture(env *Environment) *Fixture { return &Fixture{env: env} }
 
 // Cluster returns the current KVCluster, or nil.
-func (s *Stage) Demo() *Demo { return s.demo }
+func (s *Fixture) Cluster() *Cluster { return s.cluster }
 
 // SetCluster sets the KVCluster for subsequent scenarios. Its load must be running.
-func (s *Stage) Put(demo *Demo) { s.demo = demo }
+func (s *Fixture) SetCluster(kv *Cluster) { s.cluster = kv }
 
 // MarkDirty makes the next scenario start with a new KVCluster.
-func (s *Stage) Spoil() { s.spoiled = true }
+func (s *Fixture) MarkDirty() { s.dirty = true }
 
 // Ready returns a converged KVCluster under load, with 3 nodes, replication factor 3 and a running operator. It reuses
 // the current cluster unless it is dirty.
-func (s *Stage) Ready(ctx context.Context) *Demo {
-	if s.demo != nil && !s.spoiled {
+func (s *Fixture) Ready(ctx context.Context) *Cluster {
+	if s.cluster != nil && !s.dirty {
 		s.env.Uncordon(ctx)
 		s.env.ensureOperator(ctx)
-		return s.demo
+		return s.cluster
 	}
-	demo := s.Renew(ctx, 0)
-	demo.StartLoad(ctx)
-	s.spoiled = false
-	return demo
+	kv := s.Recreate(ctx, 0)
+	kv.StartLoad(ctx)
+	s.dirty = false
+	return kv
 }
 
 // Recreate returns a new, converged KVCluster without load, created by Cluster.Apply. It is not reused by later
 // scenarios.
-func (s *Stage) Renew(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) *Demo {
-	s.Empty(ctx)
-	demo := NewDemo(s.env, "demo")
-	demo.Apply(ctx, partitions, edits...)
-	s.Put(demo)
-	s.Spoil()
-	demo.WaitRebalanced(ctx, Rebalanced)
-	return demo
+func (s *Fixture) Recreate(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) *Cluster {
+	s.Reset(ctx)
+	kv := NewCluster(s.env, "demo")
+	kv.Apply(ctx, partitions, edits...)
+	s.SetCluster(kv)
+	s.MarkDirty()
+	kv.WaitRebalanced(ctx, Rebalanced)
+	return kv
 }
 
 // Reset ensures that the operator is running and the namespace is empty.
-func (s *Stage) Empty(ctx context.Context) {
+func (s *Fixture) Reset(ctx context.Context) {
 	s.env.Uncordon(ctx)
 	s.env.ensureOperator(ctx)
 	s.Clear(ctx)
@@ -71,8 +71,8 @@ func (s *Stage) Empty(ctx context.Context) {
 }
 
 // Clear deletes the suite's namespace, including all KVClusters and their objects.
-func (s *Stage) Clear(ctx context.Context) {
-	s.demo, s.spoiled = nil, false
+func (s *Fixture) Clear(ctx context.Context) {
+	s.cluster, s.dirty = nil, false
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}}
 	if apierrors.IsNotFound(s.env.Client.Get(ctx, client.ObjectKeyFromObject(namespace), namespace)) {
 		return

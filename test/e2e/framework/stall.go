@@ -10,7 +10,7 @@ import (
 
 // StallMonitor measures stalls of the host machine, which also affect the Kubernetes nodes running on it as containers.
 // Stalls never fail a scenario, but a pause as long as a stall points to the machine rather than to ringkv.
-type Stalls struct {
+type StallMonitor struct {
 	mu      sync.Mutex
 	longest time.Duration
 	stop    context.CancelFunc
@@ -24,13 +24,13 @@ const (
 
 // StartStallMonitor measures timer delays, and the latency of small synced writes to a file in dir, until Stop is
 // called.
-func StartStalls(folder string) (*Stalls, error) {
-	file, err := os.CreateTemp(folder, "stall-")
+func StartStallMonitor(dir string) (*StallMonitor, error) {
+	file, err := os.CreateTemp(dir, "stall-")
 	if err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	s := &Stalls{stop: stop}
+	s := &StallMonitor{stop: stop}
 	s.done.Go(func() { s.watchTimer(ctx) })
 	s.done.Go(func() {
 		defer os.Remove(filepath.Clean(file.Name()))
@@ -41,7 +41,7 @@ func StartStalls(folder string) (*Stalls, error) {
 }
 
 // Stop ends the measurement and returns the longest stall.
-func (s *Stalls) Stop() time.Duration {
+func (s *StallMonitor) Stop() time.Duration {
 	s.stop()
 	s.done.Wait()
 	s.mu.Lock()
@@ -49,13 +49,13 @@ func (s *Stalls) Stop() time.Duration {
 	return s.longest
 }
 
-func (s *Stalls) saw(d time.Duration) {
+func (s *StallMonitor) observe(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.longest = max(s.longest, d)
 }
 
-func (s *Stalls) watchTimer(ctx context.Context) {
+func (s *StallMonitor) watchTimer(ctx context.Context) {
 	ticker := time.NewTicker(tick)
 	defer ticker.Stop()
 	for last := time.Now(); ; {
@@ -64,13 +64,13 @@ func (s *Stalls) watchTimer(ctx context.Context) {
 			return
 		case <-ticker.C:
 			now := time.Now()
-			s.saw(now.Sub(last) - tick)
+			s.observe(now.Sub(last) - tick)
 			last = now
 		}
 	}
 }
 
-func (s *Stalls) watchDisk(ctx context.Context, file *os.File) {
+func (s *StallMonitor) watchDisk(ctx context.Context, file *os.File) {
 	ticker := time.NewTicker(syncTick)
 	defer ticker.Stop()
 	for {
@@ -78,14 +78,14 @@ func (s *Stalls) watchDisk(ctx context.Context, file *os.File) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
-			began := time.Now()
-			if _, err := file.WriteAt([]byte(began.String()), 0); err != nil {
+			start := time.Now()
+			if _, err := file.WriteAt([]byte(start.String()), 0); err != nil {
 				return // the disk is full, which the scenarios will report
 			}
 			if err := file.Sync(); err != nil {
 				return
 			}
-			s.saw(time.Since(began))
+			s.observe(time.Since(start))
 		}
 	}
 }

@@ -35,13 +35,13 @@ func (e *Environment) startStore(ctx context.Context, name string, issuer pkix.N
 	const port = 9000
 	host := name + "." + Namespace + ".svc"
 	authority, certificate, key := serverCertificate(issuer, host)
-	about := metav1.ObjectMeta{Namespace: Namespace, Name: name, Labels: map[string]string{"app.kubernetes.io/name": "ringkv-" + name}}
-	secret := &corev1.Secret{ObjectMeta: about, StringData: map[string]string{"AWS_ACCESS_KEY_ID": "AKIASHOP", "AWS_SECRET_ACCESS_KEY": "only the nodes know it"}}
+	objectMeta := metav1.ObjectMeta{Namespace: Namespace, Name: name, Labels: map[string]string{"app.kubernetes.io/name": "ringkv-" + name}}
+	secret := &corev1.Secret{ObjectMeta: objectMeta, StringData: map[string]string{"AWS_ACCESS_KEY_ID": "AKIASHOP", "AWS_SECRET_ACCESS_KEY": "only the nodes know it"}}
 	if trusted {
 		secret.StringData["ca.crt"] = authority
 	}
-	service := &corev1.Service{ObjectMeta: about, Spec: corev1.ServiceSpec{Selector: about.Labels, Ports: []corev1.ServicePort{{Port: port}}}}
-	pod := &corev1.Pod{ObjectMeta: about, Spec: corev1.PodSpec{
+	service := &corev1.Service{ObjectMeta: objectMeta, Spec: corev1.ServiceSpec{Selector: objectMeta.Labels, Ports: []corev1.ServicePort{{Port: port}}}}
+	pod := &corev1.Pod{ObjectMeta: objectMeta, Spec: corev1.PodSpec{
 		RestartPolicy:                 corev1.RestartPolicyNever, // its data is in memory
 		AutomountServiceAccountToken:  ptr.To(false),
 		TerminationGracePeriodSeconds: ptr.To(int64(1)),
@@ -72,7 +72,7 @@ func (e *Environment) startStore(ctx context.Context, name string, issuer pkix.N
 }
 
 // Suspend suspends the load until resume is called. The load keeps its record of acknowledged writes.
-func (l *Load) Rest(ctx context.Context) (resume func(context.Context) error, err error) {
+func (l *Load) Suspend(ctx context.Context) (resume func(context.Context) error, err error) {
 	pod, err := l.env.Clientset.CoreV1().Pods(Namespace).Get(ctx, l.pod, metav1.GetOptions{})
 	if err != nil {
 		return nil, err

@@ -24,24 +24,24 @@ import (
 //
 // It polls the nodes directly and does not trust the operator. It has no false positives, but can miss a violation
 // between two polls.
-type Witness struct {
-	demo         *Demo
-	voters       int
-	ctx          context.Context
-	stop         context.CancelFunc
-	done         sync.WaitGroup
-	mu           sync.Mutex
-	looks        int
-	replicas     int32    // StatefulSet size as of the last checked event
-	lowered      []string // each removed pod and its observed state
-	violations   []error
-	maxViolation int
+type InvariantMonitor struct {
+	cluster       *Cluster
+	minVoters     int
+	ctx           context.Context
+	stop          context.CancelFunc
+	done          sync.WaitGroup
+	mu            sync.Mutex
+	polls         int
+	replicas      int32    // StatefulSet size as of the last checked event
+	removedPods   []string // each removed pod and its observed state
+	violations    []error
+	maxViolations int
 }
 
 // StartMonitor checks invariants until Stop is called. Every partition must keep at least the given number of voters.
-func (d *Demo) StartWitness(ctx context.Context, voters int) *Witness {
+func (d *Cluster) StartMonitor(ctx context.Context, voters int) *InvariantMonitor {
 	ctx, stop := context.WithCancel(ctx)
-	w := &Witness{demo: d, voters: voters, ctx: ctx, stop: stop, maxViolation: 20}
+	w := &InvariantMonitor{cluster: d, minVoters: voters, ctx: ctx, stop: stop, maxViolations: 20}
 	sets, err := d.env.Client.Watch(ctx, &appsv1.StatefulSetList{}, client.InNamespace(Namespace),
 		client.MatchingFieldsSelector{Selector: fields.OneTermEqualSelector("metadata.name", d.Name)})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred(), "watch the StatefulSet")
@@ -57,7 +57,7 @@ func (d *Demo) StartWitness(ctx context.Context, voters int) *Witness {
 			case event, ok := <-sets.ResultChan():
 				if !ok {
 					if ctx.Err() == nil {
-						w.violated(errors.New("the watch on the StatefulSet ended: the witness is blind"))
+						w.addViolation(errors.New("the watch on the StatefulSet ended: the witness is blind"))
 					}
 					return
 				}
@@ -65,8 +65,8 @@ func (d *Demo) StartWitness(ctx context.Context, voters int) *Witness {
 				if !ok {
 					continue
 				}
-				for n := w.judged() - 1; n >= *set.Spec.Replicas; n-- {
-					w.judgeRemoval(ctx, d.PodName(int(n)))
+				for n := w.checkedReplicas() - 1; n >= *set.Spec.Replicas; n-- {
+					w.checkRemoval(ctx, d.PodName(int(n)))
 				}
 				w.mu.Lock()
 				w.replicas = *set.Spec.Replicas
@@ -78,7 +78,7 @@ func (d *Demo) StartWitness(ctx context.Context, voters int) *Witness {
 	return w
 }
 
-func (w *Witness) judged() int32 {
+func (w *InvariantMonitor) checkedReplicas() int32 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.replicas
@@ -86,42 +86,42 @@ func (w *Witness) judged() int32 {
 
 // Stop waits until the current StatefulSet size has been checked, stops the monitor, and fails the spec if an invariant
 // was violated. It returns the removed pods.
-func (w *Witness) Stop() []string {
+func (w *InvariantMonitor) Stop() []string {
 	ginkgo.GinkgoHelper()
-	Within(w.ctx, Witnessed, func(g gomega.Gomega) {
-		set, err := w.demo.StatefulSet(w.ctx)
+	Within(w.ctx, RemovalsChecked, func(g gomega.Gomega) {
+		set, err := w.cluster.StatefulSet(w.ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(w.judged()).To(gomega.Equal(*set.Spec.Replicas), "replicas of the StatefulSet that the witness has judged")
+		g.Expect(w.checkedReplicas()).To(gomega.Equal(*set.Spec.Replicas), "replicas of the StatefulSet that the witness has judged")
 	})
-	w.look(w.ctx) // the change may have finished before the first tick
+	w.poll(w.ctx) // the change may have finished before the first tick
 	w.stop()
 	w.done.Wait()
-	gomega.Expect(w.looks).NotTo(gomega.BeZero(), "the witness saw nothing")
+	gomega.Expect(w.polls).NotTo(gomega.BeZero(), "the witness saw nothing")
 	gomega.Expect(errors.Join(w.violations...)).NotTo(gomega.HaveOccurred(), "promises that were broken on the way")
-	return w.lowered
+	return w.removedPods
 }
 
-func (w *Witness) violated(err error) {
+func (w *InvariantMonitor) addViolation(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.violations) < w.maxViolation {
+	if len(w.violations) < w.maxViolations {
 		w.violations = append(w.violations, fmt.Errorf("%s: %w", time.Now().Format("15:04:05.000"), err))
 	}
 }
 
 // checkRemoval runs as soon as the StatefulSet is scaled down past pod. No replica can be assigned to the node after
 // that, so any replica found on it means that the removal was premature.
-func (w *Witness) judgeRemoval(ctx context.Context, pod string) {
-	s, err := w.demo.NodeStatus(ctx, pod)
+func (w *InvariantMonitor) checkRemoval(ctx context.Context, pod string) {
+	s, err := w.cluster.NodeStatus(ctx, pod)
 	switch {
 	case err == nil && len(s.Replicas) > 0:
-		w.violated(fmt.Errorf("%s has to go and still holds %d replicas", pod, len(s.Replicas)))
+		w.addViolation(fmt.Errorf("%s has to go and still holds %d replicas", pod, len(s.Replicas)))
 	case err == nil:
-		w.saw(fmt.Sprintf("%s (held nothing)", pod))
+		w.recordRemoval(fmt.Sprintf("%s (held nothing)", pod))
 	default:
-		w.saw(fmt.Sprintf("%s (gone before it was asked)", pod))
+		w.recordRemoval(fmt.Sprintf("%s (gone before it was asked)", pod))
 	}
-	view, err := w.demo.Look(ctx)
+	view, err := w.cluster.View(ctx)
 	if err != nil {
 		return // inconclusive: the API server was busy
 	}
@@ -129,29 +129,29 @@ func (w *Witness) judgeRemoval(ctx context.Context, pod string) {
 		full := 0
 		for _, v := range g.Config.Voters {
 			if s != nil && v.Node == s.Node {
-				w.violated(fmt.Errorf("%s has to go and is a voter of partition %d", pod, p))
+				w.addViolation(fmt.Errorf("%s has to go and is a voter of partition %d", pod, p))
 			}
 			if view.PodOf(v.Node) != pod {
 				full++
 			}
 		}
-		if full < w.voters {
-			w.violated(fmt.Errorf("%s has to go and partition %d has %d voters without it, promised are %d", pod, p, full, w.voters))
+		if full < w.minVoters {
+			w.addViolation(fmt.Errorf("%s has to go and partition %d has %d voters without it, promised are %d", pod, p, full, w.minVoters))
 		}
 	}
 }
 
-func (w *Witness) saw(what string) {
+func (w *InvariantMonitor) recordRemoval(what string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.lowered = append(w.lowered, what)
+	w.removedPods = append(w.removedPods, what)
 }
 
-func (w *Witness) watchVoters(ctx context.Context) {
+func (w *InvariantMonitor) watchVoters(ctx context.Context) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {
-		w.look(ctx)
+		w.poll(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -161,34 +161,34 @@ func (w *Witness) watchVoters(ctx context.Context) {
 }
 
 // poll checks the current voters of all partitions.
-func (w *Witness) look(ctx context.Context) {
-	zones, err := w.demo.zones(ctx)
+func (w *InvariantMonitor) poll(ctx context.Context) {
+	zones, err := w.cluster.zones(ctx)
 	if err != nil {
 		return
 	}
-	view, err := w.demo.Look(ctx)
+	view, err := w.cluster.View(ctx)
 	if err != nil {
 		return
 	}
 	for p, g := range view.Groups() {
-		w.judgeVoters(view, p, g, zones)
+		w.checkVoters(view, p, g, zones)
 	}
 	w.mu.Lock()
-	w.looks++
+	w.polls++
 	w.mu.Unlock()
 }
 
-func (w *Witness) judgeVoters(view *View, p uint32, g *cluster.ReplicaStatus, zones map[string]string) {
-	if n := len(g.Config.Voters); n < w.voters {
-		w.violated(fmt.Errorf("partition %d has %d voters, promised are %d", p, n, w.voters))
+func (w *InvariantMonitor) checkVoters(view *View, p uint32, g *cluster.ReplicaStatus, zones map[string]string) {
+	if n := len(g.Config.Voters); n < w.minVoters {
+		w.addViolation(fmt.Errorf("partition %d has %d voters, promised are %d", p, n, w.minVoters))
 	}
 	for _, v := range g.Config.Voters {
 		if view.PodOf(v.Node) == "" {
 			return // a node did not respond, so its zone is unknown
 		}
 	}
-	want := min(w.voters, len(distinct(zones)))
+	want := min(w.minVoters, len(distinct(zones)))
 	if got := view.zonesOf(g.Config.Voters, zones); len(got) < want {
-		w.violated(fmt.Errorf("the voters of partition %d are in zones %v, promised are %d zones", p, got, want))
+		w.addViolation(fmt.Errorf("the voters of partition %d are in zones %v, promised are %d zones", p, got, want))
 	}
 }

@@ -33,7 +33,7 @@ type Server struct {
 	// Options addresses the bucket, with a directory of valid credentials.
 	Options bucket.Options
 	// Intercept, if not nil, is called before each request. It returns true if it has handled the request.
-	Before func(w http.ResponseWriter, r *http.Request) bool
+	Intercept func(w http.ResponseWriter, r *http.Request) bool
 
 	handler, unsigned http.Handler
 }
@@ -47,13 +47,13 @@ func New(t testing.TB) *Server {
 	server := httptest.NewServer(s)
 	t.Cleanup(server.Close)
 	s.Options = bucket.Options{URL: "s3://backups", Endpoint: server.URL, Credentials: t.TempDir()}
-	WriteKeys(t, s.Options.Credentials, SecretAccessKey)
+	WriteCredentials(t, s.Options.Credentials, SecretAccessKey)
 	return s
 }
 
 // ServeHTTP implements http.Handler, so that a test can offer the store at another address, or with TLS.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if s.Before == nil || !s.Before(w, r) {
+	if s.Intercept == nil || !s.Intercept(w, r) {
 		s.handler.ServeHTTP(w, r)
 	}
 }
@@ -95,7 +95,7 @@ func (b *backend) ListBucket(ctx context.Context, name string, prefix *gofakes3.
 // CountReads starts counting object downloads, and returns a function that reports the count.
 func (s *Server) CountReads() func() int {
 	var reads atomic.Int64
-	s.Before = func(_ http.ResponseWriter, r *http.Request) bool {
+	s.Intercept = func(_ http.ResponseWriter, r *http.Request) bool {
 		if r.Method == http.MethodGet && strings.Contains(strings.TrimPrefix(r.URL.Path, "/backups/"), "/") {
 			reads.Add(1)
 		}
@@ -105,17 +105,17 @@ func (s *Server) CountReads() func() int {
 }
 
 // ServeTruncated serves a request, but aborts the connection once the response exceeds after bytes.
-func (s *Server) Cut(w http.ResponseWriter, r *http.Request, after int) {
-	s.handler.ServeHTTP(&cut{ResponseWriter: w, left: after}, r)
+func (s *Server) ServeTruncated(w http.ResponseWriter, r *http.Request, after int) {
+	s.handler.ServeHTTP(&truncatingWriter{ResponseWriter: w, remaining: after}, r)
 }
 
-type cut struct {
+type truncatingWriter struct {
 	http.ResponseWriter
-	left int
+	remaining int
 }
 
-func (c *cut) Write(p []byte) (int, error) {
-	if c.left -= len(p); c.left < 0 {
+func (c *truncatingWriter) Write(p []byte) (int, error) {
+	if c.remaining -= len(p); c.remaining < 0 {
 		panic(http.ErrAbortHandler)
 	}
 	return c.ResponseWriter.Write(p)
@@ -129,8 +129,8 @@ func (s *Server) Open(t testing.TB) bucket.Bucket {
 }
 
 // WriteCredentials writes credentials to dir in the layout of a mounted Secret.
-func WriteKeys(t testing.TB, folder, secret string) {
+func WriteCredentials(t testing.TB, dir, secret string) {
 	for name, value := range map[string]string{"accessKeyID": AccessKeyID, "secretAccessKey": secret} {
-		require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(value+"\n"), 0o600))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(value+"\n"), 0o600))
 	}
 }

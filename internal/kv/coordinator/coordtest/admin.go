@@ -12,21 +12,21 @@ import (
 // admin is a client for whichever node occupies a member slot when a call arrives.
 type admin struct {
 	c    *Cluster
-	seat string
+	slot string
 }
 
 // errDown is returned by calls to a stopped node.
 var errDown = errors.New("connection refused")
 
 // invoke calls fn with the node running in the slot, subject to injected faults.
-func (a *admin) reach(ctx context.Context, call string, fn func(n *node) error) error {
+func (a *admin) invoke(ctx context.Context, call string, fn func(n *node) error) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
 	a.c.mu.Lock()
 	defer a.c.mu.Unlock()
 	arrive := func() error {
-		n := a.c.nodes[a.seat]
+		n := a.c.nodes[a.slot]
 		if n == nil || !n.up {
 			return errDown
 		}
@@ -35,10 +35,10 @@ func (a *admin) reach(ctx context.Context, call string, fn func(n *node) error) 
 	if a.c.Faults == nil {
 		return arrive()
 	}
-	switch a.c.Faults(a.seat, call) {
+	switch a.c.Faults(a.slot, call) {
 	case FaultLost:
 		return context.DeadlineExceeded
-	case FaultAnswerLost:
+	case FaultResponseLost:
 		_ = arrive() // the caller never sees the result
 		return context.DeadlineExceeded
 	case FaultLate:
@@ -52,7 +52,7 @@ func (a *admin) reach(ctx context.Context, call string, fn func(n *node) error) 
 
 // Status implements cluster.Admin.
 func (a *admin) Status(ctx context.Context) (status *cluster.NodeStatus, err error) {
-	err = a.reach(ctx, "Status", func(n *node) error {
+	err = a.invoke(ctx, "Status", func(n *node) error {
 		status = n.status()
 		return nil
 	})
@@ -65,7 +65,7 @@ func (a *admin) Status(ctx context.Context) (status *cluster.NodeStatus, err err
 // PublishMap implements cluster.Admin.
 func (a *admin) PublishMap(ctx context.Context, m *cluster.Map) error {
 	m = m.Clone()
-	return a.reach(ctx, "PublishMap", func(n *node) error {
+	return a.invoke(ctx, "PublishMap", func(n *node) error {
 		switch {
 		case n.m != nil && n.m.ClusterID != m.ClusterID:
 			return cluster.ErrWrongCluster
@@ -76,13 +76,13 @@ func (a *admin) PublishMap(ctx context.Context, m *cluster.Map) error {
 			n.beginRestore(m)
 			return nil
 		}
-		n.take(m)
+		n.applyMap(m)
 		return nil
 	})
 }
 
 // applyMap installs m on the node. The first map also creates the node's initial replicas.
-func (n *node) take(m *cluster.Map) {
+func (n *node) applyMap(m *cluster.Map) {
 	first := n.m == nil
 	n.m = m
 	for p := range m.Initial {
@@ -107,7 +107,7 @@ func (n *node) put(r *replica) {
 	r.g.replicas = append(r.g.replicas, r)
 }
 
-func (n *node) member(clusterID string) error {
+func (n *node) checkCluster(clusterID string) error {
 	if n.m == nil || n.m.ClusterID != clusterID {
 		return cluster.ErrWrongCluster
 	}
@@ -116,8 +116,8 @@ func (n *node) member(clusterID string) error {
 
 // CreateReplica implements cluster.Admin.
 func (a *admin) CreateReplica(ctx context.Context, q cluster.CreateReplica) error {
-	return a.reach(ctx, "CreateReplica", func(n *node) error {
-		if err := n.member(q.ClusterID); err != nil {
+	return a.invoke(ctx, "CreateReplica", func(n *node) error {
+		if err := n.checkCluster(q.ClusterID); err != nil {
 			return err
 		}
 		g := n.c.groups[groupKey{q.ClusterID, q.Partition}]
@@ -141,8 +141,8 @@ func (a *admin) CreateReplica(ctx context.Context, q cluster.CreateReplica) erro
 
 // ChangeConfig implements cluster.Admin.
 func (a *admin) ChangeConfig(ctx context.Context, q cluster.ChangeConfig) error {
-	return a.reach(ctx, "ChangeConfig", func(n *node) error {
-		g, err := n.leads(q.ClusterID, q.Partition)
+	return a.invoke(ctx, "ChangeConfig", func(n *node) error {
+		g, err := n.ledGroup(q.ClusterID, q.Partition)
 		if err != nil {
 			return err
 		}
@@ -150,18 +150,18 @@ func (a *admin) ChangeConfig(ctx context.Context, q cluster.ChangeConfig) error 
 		if g.pending() || g.splitting != nil || c.Joint() || c.Index != q.ExpectedIndex {
 			return cluster.ErrConflict
 		}
-		next, err := change(c, q)
+		next, err := applyConfigChange(c, q)
 		if err != nil {
 			return err
 		}
-		n.c.judgeChange(g, c, &next)
+		n.c.checkConfigChange(g, c, &next)
 		g.propose(next)
 		return nil
 	})
 }
 
 // applyConfigChange returns the configuration that results from applying q to c.
-func change(c *cluster.Config, q cluster.ChangeConfig) (cluster.Config, error) {
+func applyConfigChange(c *cluster.Config, q cluster.ChangeConfig) (cluster.Config, error) {
 	next := cluster.Config{Voters: slices.Clone(c.Voters), Learners: slices.Clone(c.Learners), NextReplicaID: c.NextReplicaID}
 	for _, r := range q.AddLearners {
 		if r.ID < next.NextReplicaID {
@@ -201,8 +201,8 @@ func change(c *cluster.Config, q cluster.ChangeConfig) (cluster.Config, error) {
 }
 
 // ledGroup returns the partition's group, or an error if the node is not its leader.
-func (n *node) leads(clusterID string, partition uint32) (*group, error) {
-	if err := n.member(clusterID); err != nil {
+func (n *node) ledGroup(clusterID string, partition uint32) (*group, error) {
+	if err := n.checkCluster(clusterID); err != nil {
 		return nil, err
 	}
 	r := n.replicas[partition]
@@ -217,8 +217,8 @@ func (n *node) leads(clusterID string, partition uint32) (*group, error) {
 
 // TransferLeader implements cluster.Admin.
 func (a *admin) TransferLeader(ctx context.Context, q cluster.TransferLeader) error {
-	return a.reach(ctx, "TransferLeader", func(n *node) error {
-		g, err := n.leads(q.ClusterID, q.Partition)
+	return a.invoke(ctx, "TransferLeader", func(n *node) error {
+		g, err := n.ledGroup(q.ClusterID, q.Partition)
 		if err != nil {
 			return err
 		}
@@ -237,12 +237,12 @@ func (a *admin) TransferLeader(ctx context.Context, q cluster.TransferLeader) er
 
 // RemoveReplica implements cluster.Admin.
 func (a *admin) RemoveReplica(ctx context.Context, q cluster.RemoveReplica) error {
-	return a.reach(ctx, "RemoveReplica", func(n *node) error {
-		if err := n.member(q.ClusterID); err != nil {
+	return a.invoke(ctx, "RemoveReplica", func(n *node) error {
+		if err := n.checkCluster(q.ClusterID); err != nil {
 			return err
 		}
 		if r := n.replicas[q.Partition]; r != nil && r.id == q.ID {
-			n.c.judgeRemoval(r)
+			n.c.checkReplicaRemoval(r)
 			r.gone = true
 			delete(n.replicas, q.Partition)
 		}
@@ -253,8 +253,8 @@ func (a *admin) RemoveReplica(ctx context.Context, q cluster.RemoveReplica) erro
 
 // ForceSoleVoter implements cluster.Admin.
 func (a *admin) ForceSoleVoter(ctx context.Context, q cluster.SoleVoter) error {
-	return a.reach(ctx, "ForceSoleVoter", func(n *node) error {
-		if err := n.member(q.ClusterID); err != nil {
+	return a.invoke(ctx, "ForceSoleVoter", func(n *node) error {
+		if err := n.checkCluster(q.ClusterID); err != nil {
 			return err
 		}
 		r := n.replicas[q.Partition]
@@ -269,7 +269,7 @@ func (a *admin) ForceSoleVoter(ctx context.Context, q cluster.SoleVoter) error {
 		if known.Index != q.ExpectedIndex || !isVoter(&known, r) || r.state != cluster.ReplicaRunning {
 			return cluster.ErrConflict
 		}
-		n.c.judgeSoleVoter(r)
+		n.c.checkSoleVoter(r)
 		g.history = append(g.history[:g.applied+1], cluster.Config{
 			Index: r.match + 1, Voters: []cluster.Replica{{ID: r.id, Node: n.id}}, NextReplicaID: g.config().NextReplicaID,
 		})
@@ -283,7 +283,7 @@ func (a *admin) ForceSoleVoter(ctx context.Context, q cluster.SoleVoter) error {
 
 // Drain implements cluster.Admin.
 func (a *admin) Drain(ctx context.Context) error {
-	return a.reach(ctx, "Drain", func(n *node) error {
+	return a.invoke(ctx, "Drain", func(n *node) error {
 		n.draining = true
 		for _, r := range n.replicas {
 			if r.g.leader != r {

@@ -41,10 +41,10 @@ type Cluster struct {
 	// RestoreSteps is how many Steps a node takes to load a backup; set it before use.
 	RestoreSteps int
 
-	giveUp     string // see ExpectReplacement
-	created    int    // number of replicas created by CreateReplica
-	violations []string
-	late       []func() // calls that arrive in a later Step
+	replacedSlot string // see ExpectReplacement
+	created      int    // number of replicas created by CreateReplica
+	violations   []string
+	late         []func() // calls that arrive in a later Step
 }
 
 // groupKey identifies a group. It includes the cluster ID because an abandoned bootstrap may leave groups behind.
@@ -92,20 +92,20 @@ const StepTime = 100 * time.Millisecond
 
 // AddNode starts an empty node in a member slot. If the slot already has a node, AddNode only restarts it if it is
 // stopped.
-func (c *Cluster) AddNode(seat, zone string) {
+func (c *Cluster) AddNode(slot, zone string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n := c.nodes[seat]; n != nil {
+	if n := c.nodes[slot]; n != nil {
 		n.start()
 		return
 	}
-	c.nodes[seat] = c.newNode(seat, zone)
+	c.nodes[slot] = c.newNode(slot, zone)
 }
 
-func (c *Cluster) newNode(seat, zone string) *node {
+func (c *Cluster) newNode(slot, zone string) *node {
 	c.ids++
 	return &node{
-		c: c, id: cluster.NodeID(fmt.Sprintf("%08x%032x", mix(c.ids)>>32, c.ids)), name: seat, zone: zone,
+		c: c, id: cluster.NodeID(fmt.Sprintf("%08x%032x", mix(c.ids)>>32, c.ids)), name: slot, zone: zone,
 		up: true, started: c.now, replicas: map[uint32]*replica{}, tombstones: map[uint32]uint64{},
 		diskTotal: 100 << 30, diskFree: 90 << 30, memory: 10 << 30, format: c.Format,
 	}
@@ -123,37 +123,37 @@ func mix(x uint64) uint64 {
 
 // RemoveNode deletes a node and its volume, as the operator deletes a pod and its claim. It records a violation if a
 // group still depends on the node.
-func (c *Cluster) RemoveNode(seat string) {
+func (c *Cluster) RemoveNode(slot string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n := c.nodes[seat]; n != nil {
-		if seat != c.giveUp {
-			c.judgeRemovedNode(n)
+	if n := c.nodes[slot]; n != nil {
+		if slot != c.replacedSlot {
+			c.checkNodeRemoval(n)
 		}
 		n.dropVolume()
-		delete(c.nodes, seat)
+		delete(c.nodes, slot)
 	}
 }
 
 // Stop stops the node but keeps its volume.
-func (c *Cluster) Stop(seat string) {
+func (c *Cluster) Stop(slot string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[seat].up = false
+	c.nodes[slot].up = false
 }
 
 // Start restarts a stopped node.
-func (c *Cluster) Start(seat string) {
+func (c *Cluster) Start(slot string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[seat].start()
+	c.nodes[slot].start()
 }
 
 // Undrain makes a drained node eligible for leadership again, as a restart does.
-func (c *Cluster) Undrain(seat string) {
+func (c *Cluster) Undrain(slot string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[seat].draining = false
+	c.nodes[slot].draining = false
 }
 
 func (n *node) start() {
@@ -164,19 +164,19 @@ func (n *node) start() {
 
 // ExpectReplacement declares that a slot's volume will be deleted deliberately, so removing its replicas from their
 // groups is not a violation.
-func (c *Cluster) GiveUp(seat string) {
+func (c *Cluster) ExpectReplacement(slot string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.giveUp = seat
+	c.replacedSlot = slot
 }
 
 // LoseVolume replaces the node in a slot with an empty node that has a new ID.
-func (c *Cluster) LoseVolume(seat string) {
+func (c *Cluster) LoseVolume(slot string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	old := c.nodes[seat]
+	old := c.nodes[slot]
 	old.dropVolume()
-	c.nodes[seat] = c.newNode(seat, old.zone)
+	c.nodes[slot] = c.newNode(slot, old.zone)
 }
 
 func (n *node) dropVolume() {
@@ -187,46 +187,46 @@ func (n *node) dropVolume() {
 }
 
 // Outdate marks a replica as waiting for its node to be upgraded.
-func (c *Cluster) Outdate(seat string, partition uint32) {
+func (c *Cluster) Outdate(slot string, partition uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r := c.nodes[seat].replicas[partition]; r != nil {
+	if r := c.nodes[slot].replicas[partition]; r != nil {
 		r.outdated = "apply entry 7: this build cannot execute it"
 	}
 }
 
 // SetBuild sets the highest format that a node can read and the revision of its user list.
-func (c *Cluster) SetBuild(seat string, format int, users uint64) {
+func (c *Cluster) SetBuild(slot string, format int, users uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[seat].format, c.nodes[seat].users = format, users
+	c.nodes[slot].format, c.nodes[slot].users = format, users
 }
 
 // Damage quarantines the node's replica of a partition, as if its log were corrupt. It does nothing if the node has no
 // such replica.
-func (c *Cluster) Damage(seat string, partition uint32) {
+func (c *Cluster) Damage(slot string, partition uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r := c.nodes[seat].replicas[partition]; r != nil {
-		r.state = cluster.ReplicaRefused
+	if r := c.nodes[slot].replicas[partition]; r != nil {
+		r.state = cluster.ReplicaQuarantined
 	}
 }
 
 // DamageIdentity is like Damage, but the replica's ID is lost as well.
-func (c *Cluster) DamageBeginning(seat string, partition uint32) {
-	c.Damage(seat, partition)
+func (c *Cluster) DamageIdentity(slot string, partition uint32) {
+	c.Damage(slot, partition)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if r := c.nodes[seat].replicas[partition]; r != nil {
+	if r := c.nodes[slot].replicas[partition]; r != nil {
 		r.id = 0
 	}
 }
 
 // SetCapacity sets the disk and memory sizes that a node reports, in bytes.
-func (c *Cluster) SetRoom(seat string, diskTotal, diskFree, memoryLimit uint64) {
+func (c *Cluster) SetCapacity(slot string, diskTotal, diskFree, memoryLimit uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n := c.nodes[seat]
+	n := c.nodes[slot]
 	n.diskTotal, n.diskFree, n.memory = diskTotal, diskFree, memoryLimit
 }
 
@@ -253,10 +253,10 @@ func (c *Cluster) SetBytes(partition uint32, bytes uint64) {
 }
 
 // SetLoad sets the key access rates that a node reports.
-func (c *Cluster) SetLoad(seat string, load []uint32) {
+func (c *Cluster) SetLoad(slot string, load []uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[seat].keyLoad = load
+	c.nodes[slot].keyLoad = load
 }
 
 // Created returns the number of replicas created by CreateReplica so far.
@@ -267,10 +267,10 @@ func (c *Cluster) Created() int {
 }
 
 // NodeID returns the ID of the node in a slot, or "" if there is none.
-func (c *Cluster) NodeID(seat string) cluster.NodeID {
+func (c *Cluster) NodeID(slot string) cluster.NodeID {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n := c.nodes[seat]; n != nil {
+	if n := c.nodes[slot]; n != nil {
 		return n.id
 	}
 	return ""
@@ -290,8 +290,8 @@ func (c *Cluster) step() {
 	for _, call := range late {
 		call()
 	}
-	for _, seat := range slices.Sorted(maps.Keys(c.nodes)) {
-		c.nodes[seat].load()
+	for _, slot := range slices.Sorted(maps.Keys(c.nodes)) {
+		c.nodes[slot].stepRestore()
 	}
 	for _, g := range c.sortedGroups() {
 		g.step()
@@ -316,4 +316,6 @@ func (c *Cluster) Run(ctx context.Context, interval time.Duration) {
 }
 
 // Dial returns an admin client for the node in a slot. It can be used as coordinator.Config.Dial.
-func (c *Cluster) Dial(seat coordinator.Seat) cluster.Admin { return &admin{c: c, seat: seat.Name} }
+func (c *Cluster) Dial(slot coordinator.MemberSlot) cluster.Admin {
+	return &admin{c: c, slot: slot.Name}
+}

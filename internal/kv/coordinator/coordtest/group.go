@@ -19,8 +19,8 @@ type group struct {
 	leader    *replica // nil during an election
 	replicas  []*replica
 	bytes     uint64
-	births    []birth // committed splits, in order
-	splitting *split  // proposed but not yet committed
+	splits    []committedSplit // committed splits, in order
+	splitting *split           // proposed but not yet committed
 }
 
 // replica is a simulated replica. It stays in its group's list after its volume is gone.

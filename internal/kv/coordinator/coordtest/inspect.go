@@ -16,26 +16,26 @@ func (c *Cluster) Placement(clusterID string) [][]string {
 		if g.key.clusterID != clusterID {
 			continue
 		}
-		var seats []string
+		var slots []string
 		for _, v := range g.config().Voters {
-			seat := v.Node.Short()
+			slot := v.Node.Short()
 			if r := g.find(v); r != nil {
-				seat = r.node.name
+				slot = r.node.name
 			}
 			if g.leader != nil && g.leader.id == v.ID {
-				seats = slices.Insert(seats, 0, seat)
+				slots = slices.Insert(slots, 0, slot)
 			} else {
-				seats = append(seats, seat)
+				slots = append(slots, slot)
 			}
 		}
-		out = append(out, seats)
+		out = append(out, slots)
 	}
 	return out
 }
 
 // ConvergenceProblems returns nil if the cluster is idle, consists only of the given member slots, and has the given
 // number of replicas of every partition. Otherwise it lists the differences.
-func (c *Cluster) Unsettled(clusterID string, seats []string, copies int) (problems []string) {
+func (c *Cluster) ConvergenceProblems(clusterID string, slots []string, copies int) (problems []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	bad := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
@@ -54,7 +54,7 @@ func (c *Cluster) Unsettled(clusterID string, seats []string, copies int) (probl
 		}
 		for _, v := range config.Voters {
 			r := g.find(v)
-			if r == nil || !r.alive() || r.match < g.committed || !slices.Contains(seats, r.node.name) {
+			if r == nil || !r.alive() || r.match < g.committed || !slices.Contains(slots, r.node.name) {
 				bad("partition %d: replica %d is not in order", p, v.ID)
 			}
 		}
@@ -68,7 +68,7 @@ func (c *Cluster) Unsettled(clusterID string, seats []string, copies int) (probl
 				bad("%s holds replica %d of partition %d for nothing", n.name, r.id, p)
 			}
 		}
-		if !slices.Contains(seats, n.name) {
+		if !slices.Contains(slots, n.name) {
 			bad("%s is still there", n.name)
 		}
 	}
@@ -80,7 +80,7 @@ func (c *Cluster) Lost() (partitions []uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, g := range c.sortedGroups() {
-		if !slices.ContainsFunc(g.config().Voters, func(v cluster.Replica) bool { return g.sound(v) }) {
+		if !slices.ContainsFunc(g.config().Voters, func(v cluster.Replica) bool { return g.inSync(v) }) {
 			partitions = append(partitions, g.key.partition)
 		}
 	}

@@ -33,14 +33,14 @@ func (c *Cluster) newestMap(g *group) (m *cluster.Map) {
 
 // inSync reports whether the replica is intact and within the catch-up lag of the commit index, whether or not its node
 // is running.
-func (g *group) sound(name cluster.Replica) bool {
+func (g *group) inSync(name cluster.Replica) bool {
 	r := g.find(name)
 	return r != nil && r.state == cluster.ReplicaRunning && r.match+coordinator.DefaultCatchUpLag >= g.committed
 }
 
 // checkConfigChange checks a membership change against invariant I4: neither the number of in-sync replicas nor the
 // zone spread may drop below both its previous value and what the newest map requires.
-func (c *Cluster) judgeChange(g *group, before, after *cluster.Config) {
+func (c *Cluster) checkConfigChange(g *group, before, after *cluster.Config) {
 	m := c.newestMap(g)
 	active, zones := 0, map[string]bool{}
 	for _, member := range m.Members {
@@ -50,15 +50,15 @@ func (c *Cluster) judgeChange(g *group, before, after *cluster.Config) {
 		}
 	}
 	rf := min(m.ReplicationFactor, active)
-	before = g.without(before, c.giveUp)
-	had, has := g.soundVoters(before), g.soundVoters(after)
+	before = g.without(before, c.replacedSlot)
+	had, has := g.inSyncVoters(before), g.inSyncVoters(after)
 	if has < min(had, rf) {
 		c.violate("partition %d: %d sound copies after a change, %d before, replication factor %d", g.key.partition, has, had, rf)
 	}
 	zoneOf := func(list []cluster.Replica) map[string]bool {
 		out := map[string]bool{}
 		for _, r := range list {
-			if g.sound(r) {
+			if g.inSync(r) {
 				out[g.find(r).node.zone] = true
 			}
 		}
@@ -70,15 +70,15 @@ func (c *Cluster) judgeChange(g *group, before, after *cluster.Config) {
 }
 
 // without returns a copy of c without the voter in the given member slot.
-func (g *group) without(c *cluster.Config, seat string) *cluster.Config {
+func (g *group) without(c *cluster.Config, slot string) *cluster.Config {
 	out := clone(*c)
-	out.Voters = slices.DeleteFunc(out.Voters, func(r cluster.Replica) bool { found := g.find(r); return found != nil && found.node.name == seat })
+	out.Voters = slices.DeleteFunc(out.Voters, func(r cluster.Replica) bool { found := g.find(r); return found != nil && found.node.name == slot })
 	return &out
 }
 
-func (g *group) soundVoters(c *cluster.Config) (n int) {
+func (g *group) inSyncVoters(c *cluster.Config) (n int) {
 	for _, r := range c.Voters {
-		if g.sound(r) {
+		if g.inSync(r) {
 			n++
 		}
 	}
@@ -86,7 +86,7 @@ func (g *group) soundVoters(c *cluster.Config) (n int) {
 }
 
 // checkReplicaRemoval checks the deletion of a replica against invariant I3: its data must be elsewhere.
-func (c *Cluster) judgeRemoval(r *replica) {
+func (c *Cluster) checkReplicaRemoval(r *replica) {
 	g := r.g
 	for i, config := range g.history[g.applied:] {
 		// Two coordinators can briefly disagree: one adds an empty replica as a learner while the other deletes it.
@@ -97,16 +97,16 @@ func (c *Cluster) judgeRemoval(r *replica) {
 			c.violate("partition %d: replica %d was deleted and is a member of its group", g.key.partition, r.id)
 		}
 	}
-	if r.state == cluster.ReplicaEmpty || r.state == cluster.ReplicaRefused {
+	if r.state == cluster.ReplicaEmpty || r.state == cluster.ReplicaQuarantined {
 		return
 	}
-	if !quorum(g.config(), g.sound) {
+	if !quorum(g.config(), g.inSync) {
 		c.violate("partition %d: replica %d was deleted and its group has no majority of sound copies", g.key.partition, r.id)
 	}
 }
 
 // checkSoleVoter checks a forced configuration against invariant I1: no acknowledged write is lost.
-func (c *Cluster) judgeSoleVoter(r *replica) {
+func (c *Cluster) checkSoleVoter(r *replica) {
 	g := r.g
 	if r.match < g.committed {
 		c.violate("partition %d: replica %d goes on alone without acknowledged writes", g.key.partition, r.id)
@@ -117,7 +117,7 @@ func (c *Cluster) judgeSoleVoter(r *replica) {
 }
 
 // checkNodeRemoval checks the removal of a node against invariant I3: its data must be elsewhere.
-func (c *Cluster) judgeRemovedNode(n *node) {
+func (c *Cluster) checkNodeRemoval(n *node) {
 	for _, r := range n.replicas {
 		c.violate("%s was removed with replica %d of partition %d on it", n.name, r.id, r.g.key.partition)
 	}
@@ -131,7 +131,7 @@ func (c *Cluster) judgeRemovedNode(n *node) {
 			}
 		}
 		m := c.newestMap(g)
-		if has := g.soundVoters(g.config()); m != nil && has < m.ReplicationFactor {
+		if has := g.inSyncVoters(g.config()); m != nil && has < m.ReplicationFactor {
 			c.violate("%s was removed while partition %d has %d sound copies of %d", n.name, g.key.partition, has, m.ReplicationFactor)
 		}
 	}

@@ -15,21 +15,21 @@ type split struct {
 
 // SplitPartition implements cluster.Admin.
 func (a *admin) SplitPartition(ctx context.Context, q cluster.SplitPartition) error {
-	return a.reach(ctx, "SplitPartition", func(n *node) error {
-		g, err := n.leads(q.ClusterID, q.Partition)
+	return a.invoke(ctx, "SplitPartition", func(n *node) error {
+		g, err := n.ledGroup(q.ClusterID, q.Partition)
 		if err != nil {
 			return err
 		}
 		c := g.config()
 		switch {
-		case q.Splits < len(g.births) || g.splitting != nil && g.splitting.into == q.Into:
+		case q.Splits < len(g.splits) || g.splitting != nil && g.splitting.into == q.Into:
 			return nil // already done or in progress
-		case q.Splits > len(g.births) || int(q.Into) >= n.m.Count():
+		case q.Splits > len(g.splits) || int(q.Into) >= n.m.Count():
 			return cluster.ErrInvalid
 		case g.splitting != nil || g.pending() || c.Joint() || len(c.Learners) > 0:
 			return cluster.ErrConflict
 		}
-		n.c.judgeSplit(g, q.Into)
+		n.c.checkSplit(g, q.Into)
 		g.last++
 		g.leader.match = g.last
 		g.splitting = &split{q.Into, g.last}
@@ -38,7 +38,7 @@ func (a *admin) SplitPartition(ctx context.Context, q cluster.SplitPartition) er
 }
 
 // checkSplit checks that the map of every live voter includes the child partition.
-func (c *Cluster) judgeSplit(g *group, into uint32) {
+func (c *Cluster) checkSplit(g *group, into uint32) {
 	for _, r := range g.replicas {
 		if r.alive() && isVoter(g.config(), r) && int(into) >= r.node.m.Count() {
 			c.violate("partition %d is split into one that %s does not know", g.key.partition, r.node.name)
@@ -47,7 +47,7 @@ func (c *Cluster) judgeSplit(g *group, into uint32) {
 }
 
 // committedSplit is a split whose log entry is committed.
-type birth struct {
+type committedSplit struct {
 	index  uint64
 	child  *group
 	voters []cluster.Replica
@@ -66,7 +66,7 @@ func (g *group) split() {
 	}
 	g.c.groups[child.key] = child
 	g.bytes -= child.bytes
-	g.births = append(g.births, birth{g.splitting.index, child, c.Voters})
+	g.splits = append(g.splits, committedSplit{g.splitting.index, child, c.Voters})
 	g.splitting = nil
 	for _, r := range g.replicas {
 		if r.alive() && isMember(g.config(), r) {
@@ -78,8 +78,8 @@ func (g *group) split() {
 
 // applySplits creates the node's replicas of child groups, unless a snapshot skipped the split entries.
 func (r *replica) applySplits() {
-	for r.splits < len(r.g.births) && r.g.births[r.splits].index <= r.match {
-		b := r.g.births[r.splits]
+	for r.splits < len(r.g.splits) && r.g.splits[r.splits].index <= r.match {
+		b := r.g.splits[r.splits]
 		r.splits++
 		p := b.child.key.partition
 		if !r.snapshot && slices.Contains(b.voters, r.name()) && r.node.replicas[p] == nil && r.id >= r.node.tombstones[p] {

@@ -12,7 +12,7 @@ func (n *node) status() *cluster.NodeStatus {
 		Node: n.id, Name: n.name, Version: "simulated", Started: cluster.MillisOf(n.started), Zone: n.zone,
 		PeerAddress: n.name + ":7000", RESPAddress: n.name + ":6379", ClusterAddress: n.name + ":6380", HTTPAddress: n.name + ":8080",
 		DiskTotal: n.diskTotal, DiskFree: n.diskFree, MemoryLimit: n.memory, Draining: n.draining, BatchFormat: n.format, UsersRevision: n.users,
-		Load: n.keyLoad, Replicas: []cluster.ReplicaStatus{}, BackupFormat: n.restore.format, Restore: n.restored(),
+		Load: n.keyLoad, Replicas: []cluster.ReplicaStatus{}, BackupFormat: n.restore.format, Restore: n.restoreProgress(),
 	}
 	if n.m != nil {
 		s.ClusterID, s.Epoch, s.Revision = n.m.ClusterID, n.m.Epoch, n.m.Revision
@@ -33,7 +33,7 @@ func (r *replica) status() cluster.ReplicaStatus {
 		Outdated: r.outdated, LastIndex: r.match, CommitIndex: min(r.match, g.committed), AppliedIndex: min(r.match, g.committed), FirstIndex: 1,
 	}
 	switch r.state {
-	case cluster.ReplicaRefused:
+	case cluster.ReplicaQuarantined:
 		s.Reason = "checksum mismatch in segment 7 at offset 4096"
 		return s
 	case cluster.ReplicaEmpty:

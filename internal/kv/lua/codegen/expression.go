@@ -129,8 +129,8 @@ func (f *function) arithmetic(e *ast.ArithmeticOpExpr) value {
 // fold computes an operation on two numeric constants.
 func (f *function) fold(operator string, left, right value) (value, bool) {
 	a, isNumber := left.constant.(vm.LNumber)
-	b, bothAre := right.constant.(vm.LNumber)
-	if !isNumber || !bothAre || b == 0 && operator == "/" {
+	b, rightIsNumber := right.constant.(vm.LNumber)
+	if !isNumber || !rightIsNumber || b == 0 && operator == "/" {
 		return value{}, false
 	}
 	n := f.runtime.Arithmetic[operator](float64(a), float64(b))

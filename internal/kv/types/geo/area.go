@@ -17,12 +17,12 @@ type area struct {
 }
 
 // contains returns the distance from the center to p and reports whether p is in the area.
-func (a *area) has(p point) (meters float64, ok bool) {
+func (a *area) contains(p point) (meters float64, ok bool) {
 	if !a.isBox {
 		meters = distance(a.center, p)
 		return meters, meters <= a.radius
 	}
-	if northward(a.center.latitude, p.latitude) > a.height/2 ||
+	if latitudeDistance(a.center.latitude, p.latitude) > a.height/2 ||
 		distance(point{a.center.longitude, p.latitude}, p) > a.width/2 {
 		return 0, false
 	}
@@ -30,9 +30,9 @@ func (a *area) has(p point) (meters float64, ok bool) {
 }
 
 // boundingRadius returns the radius in meters of the circle that encloses the area.
-func (a *area) reach() float64 {
+func (a *area) boundingRadius() float64 {
 	if a.isBox {
-		return math.Sqrt(times(a.width, a.width)+times(a.height, a.height)) / 2
+		return math.Sqrt(mul(a.width, a.width)+mul(a.height, a.height)) / 2
 	}
 	return a.radius
 }
@@ -44,41 +44,41 @@ type span struct{ from, to uint64 }
 // include little else.
 func (a *area) spans() []span {
 	// Add a margin for rounding errors.
-	angle := times(a.reach()/earthRadius, 1+1e-9) + 1e-9
-	up := degrees(angle)
-	south, north := max(-maxLatitude, a.center.latitude-up), min(maxLatitude, a.center.latitude+up)
+	angle := mul(a.boundingRadius()/earthRadius, 1+1e-9) + 1e-9
+	latDelta := degrees(angle)
+	south, north := max(-maxLatitude, a.center.latitude-latDelta), min(maxLatitude, a.center.latitude+latDelta)
 	west, east := -maxLongitude, maxLongitude
 	// Circles of latitude shrink toward the poles, so the same distance spans more degrees of longitude.
-	if far := math.Abs(a.center.latitude) + up; far < 89 {
-		if aside := up / cosine(radians(far)); aside < maxLongitude {
-			west, east = a.center.longitude-aside, a.center.longitude+aside
+	if far := math.Abs(a.center.latitude) + latDelta; far < 89 {
+		if lonDelta := latDelta / cosine(radians(far)); lonDelta < maxLongitude {
+			west, east = a.center.longitude-lonDelta, a.center.longitude+lonDelta
 		}
 	}
 	var out []span
 	if west < -maxLongitude {
-		out = cells(out, west+2*maxLongitude, maxLongitude, south, north)
+		out = appendCoveringSpans(out, west+2*maxLongitude, maxLongitude, south, north)
 		west = -maxLongitude
 	}
 	if east > maxLongitude {
-		out = cells(out, -maxLongitude, east-2*maxLongitude, south, north)
+		out = appendCoveringSpans(out, -maxLongitude, east-2*maxLongitude, south, north)
 		east = maxLongitude
 	}
-	return joined(cells(out, west, east, south, north))
+	return mergeSpans(appendCoveringSpans(out, west, east, south, north))
 }
 
 // edgeSpan covers points at the maximum longitude or latitude, whose scores are past the last cell.
-var edge = span{1 << (2 * coordinateBits), math.MaxUint64}
+var edgeSpan = span{1 << (2 * coordinateBits), math.MaxUint64}
 
 // maxCellsPerAxis limits the number of covering cells in each direction.
-const mostCells = 3
+const maxCellsPerAxis = 3
 
 // appendCoveringSpans appends the spans of the cells that cover a rectangle.
-func cells(out []span, west, east, south, north float64) []span {
+func appendCoveringSpans(out []span, west, east, south, north float64) []span {
 	for bits := coordinateBits; ; bits-- {
 		last := uint32(1)<<bits - 1
-		left, right := min(last, scale(west, maxLongitude, bits)), min(last, scale(east, maxLongitude, bits))
-		low, high := min(last, scale(south, maxLatitude, bits)), min(last, scale(north, maxLatitude, bits))
-		if right-left >= mostCells || high-low >= mostCells {
+		left, right := min(last, quantize(west, maxLongitude, bits)), min(last, quantize(east, maxLongitude, bits))
+		low, high := min(last, quantize(south, maxLatitude, bits)), min(last, quantize(north, maxLatitude, bits))
+		if right-left >= maxCellsPerAxis || high-low >= maxCellsPerAxis {
 			continue
 		}
 		shift := 2 * (coordinateBits - bits)
@@ -89,14 +89,14 @@ func cells(out []span, west, east, south, north float64) []span {
 			}
 		}
 		if right == last || high == last {
-			out = append(out, edge)
+			out = append(out, edgeSpan)
 		}
 		return out
 	}
 }
 
 // mergeSpans sorts spans and merges those that overlap or touch.
-func joined(spans []span) []span {
+func mergeSpans(spans []span) []span {
 	slices.SortFunc(spans, func(a, b span) int {
 		if a.from < b.from {
 			return -1
@@ -115,7 +115,7 @@ func joined(spans []span) []span {
 }
 
 // match is a member found by a search.
-type place struct {
+type match struct {
 	member []byte // aliases the store's memory
 	score  float64
 	point
@@ -125,23 +125,23 @@ type place struct {
 
 // find returns the members of set that are in the area, up to limit if it is positive. It stops early if the context
 // defers the command as too slow.
-func (a *area) find(c *command.Context, set *keyspace.SortedSet, limit int) (found []place) {
-	looked := 0
+func (a *area) find(c *command.Context, set *keyspace.SortedSet, limit int) (found []match) {
+	scanned := 0
 	for _, s := range a.spans() {
-		set.Each(set.Below(float64(s.from), false), func(member []byte, score float64) bool {
+		set.Each(set.CountBelowScore(float64(s.from), false), func(member []byte, score float64) bool {
 			if score >= float64(s.to) {
 				return false
 			}
-			if looked++; c.TakesLong(looked) {
+			if scanned++; c.ShouldOffload(scanned) {
 				return false
 			}
 			p := pointOf(score)
-			if meters, ok := a.has(p); ok {
-				found = append(found, place{member: member, score: score, point: p, meters: meters})
+			if meters, ok := a.contains(p); ok {
+				found = append(found, match{member: member, score: score, point: p, meters: meters})
 			}
 			return limit == 0 || len(found) < limit
 		})
-		if limit > 0 && len(found) == limit || c.TakesLong(looked) {
+		if limit > 0 && len(found) == limit || c.ShouldOffload(scanned) {
 			break
 		}
 	}

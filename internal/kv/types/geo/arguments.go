@@ -64,26 +64,26 @@ type search struct {
 
 	withCoordinates, withDistance, withHash bool
 
-	limit    int64 // 0 means no limit
-	any      bool  // stop at the first limit matches
-	sorted   bool
-	farFirst bool
+	limit      int64 // 0 means no limit
+	any        bool  // stop at the first limit matches
+	sorted     bool
+	descending bool
 
-	store     []byte // destination key; nil to reply with the result
-	distances bool   // store distances as the scores
+	store          []byte // destination key; nil to reply with the result
+	storeDistances bool   // store distances as the scores
 }
 
 // searchSyntax describes the options that a search command accepts.
-type form struct {
-	name   string // for error messages
-	shapes bool   // center and shape are options, as in GEOSEARCH
-	stores bool   // STORE and STOREDIST take a key, as in GEORADIUS
-	result bool   // the destination is positional, as in GEOSEARCHSTORE
+type searchSyntax struct {
+	name            string // for error messages
+	hasShapeOptions bool   // center and shape are options, as in GEOSEARCH
+	hasStoreOption  bool   // STORE and STOREDIST take a key, as in GEORADIUS
+	hasDestination  bool   // the destination is positional, as in GEOSEARCHSTORE
 }
 
 // parse parses all options. On failure it writes an error reply.
-func (s *search) parse(args [][]byte, f form, r *command.Reply) bool {
-	hasPlace, hasRadius := false, false
+func (s *search) parse(args [][]byte, f searchSyntax, r *command.Reply) bool {
+	hasLonLat, hasRadius := false, false
 	for i := 0; i < len(args); i++ {
 		left := len(args) - i - 1
 		switch arg := args[i]; {
@@ -96,9 +96,9 @@ func (s *search) parse(args [][]byte, f form, r *command.Reply) bool {
 		case command.Is(arg, "ANY"):
 			s.any = true
 		case command.Is(arg, "ASC"):
-			s.sorted, s.farFirst = true, false
+			s.sorted, s.descending = true, false
 		case command.Is(arg, "DESC"):
-			s.sorted, s.farFirst = true, true
+			s.sorted, s.descending = true, true
 		case command.Is(arg, "COUNT") && left >= 1:
 			var ok bool
 			if s.limit, ok = command.IntArg(args[i+1], r); !ok {
@@ -109,28 +109,28 @@ func (s *search) parse(args [][]byte, f form, r *command.Reply) bool {
 				return false
 			}
 			i++
-		case f.stores && left >= 1 && (command.Is(arg, "STORE") || command.Is(arg, "STOREDIST")):
-			s.store, s.distances = args[i+1], command.Is(arg, "STOREDIST")
+		case f.hasStoreOption && left >= 1 && (command.Is(arg, "STORE") || command.Is(arg, "STOREDIST")):
+			s.store, s.storeDistances = args[i+1], command.Is(arg, "STOREDIST")
 			i++
-		case f.result && command.Is(arg, "STOREDIST"):
-			s.distances = true
-		case f.shapes && left >= 1 && !hasPlace && command.Is(arg, "FROMMEMBER"):
+		case f.hasDestination && command.Is(arg, "STOREDIST"):
+			s.storeDistances = true
+		case f.hasShapeOptions && left >= 1 && !hasLonLat && command.Is(arg, "FROMMEMBER"):
 			s.member = args[i+1]
 			i++
-		case f.shapes && left >= 2 && s.member == nil && command.Is(arg, "FROMLONLAT"):
+		case f.hasShapeOptions && left >= 2 && s.member == nil && command.Is(arg, "FROMLONLAT"):
 			var ok bool
 			if s.center, ok = pointArgs(args[i+1:], r); !ok {
 				return false
 			}
-			hasPlace = true
+			hasLonLat = true
 			i += 2
-		case f.shapes && left >= 2 && !s.isBox && command.Is(arg, "BYRADIUS"):
+		case f.hasShapeOptions && left >= 2 && !s.isBox && command.Is(arg, "BYRADIUS"):
 			if !s.parseRadius(args[i+1:], r) {
 				return false
 			}
 			hasRadius = true
 			i += 2
-		case f.shapes && left >= 3 && !hasRadius && command.Is(arg, "BYBOX"):
+		case f.hasShapeOptions && left >= 3 && !hasRadius && command.Is(arg, "BYBOX"):
 			if !s.parseBox(args[i+1:], r) {
 				return false
 			}
@@ -140,25 +140,25 @@ func (s *search) parse(args [][]byte, f form, r *command.Reply) bool {
 			return false
 		}
 	}
-	return s.fits(f, hasPlace || s.member != nil, hasRadius || s.isBox, r)
+	return s.validate(f, hasLonLat || s.member != nil, hasRadius || s.isBox, r)
 }
 
 // validate checks the options for consistency. On failure it writes an error reply.
-func (s *search) fits(f form, hasCenter, hasShape bool, r *command.Reply) bool {
-	problem := ""
+func (s *search) validate(f searchSyntax, hasCenter, hasShape bool, r *command.Reply) bool {
+	errMsg := ""
 	switch {
-	case (s.store != nil || f.result) && (s.withDistance || s.withHash || s.withCoordinates):
-		problem = f.name + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
-	case f.shapes && !hasCenter:
-		problem = "exactly one of FROMMEMBER or FROMLONLAT can be specified for " + f.name
-	case f.shapes && !hasShape:
-		problem = "exactly one of BYRADIUS and BYBOX can be specified for " + f.name
+	case (s.store != nil || f.hasDestination) && (s.withDistance || s.withHash || s.withCoordinates):
+		errMsg = f.name + " is not compatible with WITHDIST, WITHHASH and WITHCOORD options"
+	case f.hasShapeOptions && !hasCenter:
+		errMsg = "exactly one of FROMMEMBER or FROMLONLAT can be specified for " + f.name
+	case f.hasShapeOptions && !hasShape:
+		errMsg = "exactly one of BYRADIUS and BYBOX can be specified for " + f.name
 	case s.any && s.limit == 0:
-		problem = "the ANY argument requires COUNT argument"
+		errMsg = "the ANY argument requires COUNT argument"
 	default:
 		return true
 	}
-	r.Error("ERR " + problem)
+	r.Error("ERR " + errMsg)
 	return false
 }
 
@@ -169,7 +169,7 @@ func (s *search) parseRadius(args [][]byte, r *command.Reply) (ok bool) {
 		return false
 	}
 	s.unit, ok = unitArg(args[1], r)
-	s.radius = times(radius, float64(s.unit))
+	s.radius = mul(radius, float64(s.unit))
 	return ok
 }
 
@@ -184,6 +184,6 @@ func (s *search) parseBox(args [][]byte, r *command.Reply) (ok bool) {
 		return false
 	}
 	s.unit, ok = unitArg(args[2], r)
-	s.isBox, s.width, s.height = true, times(width, float64(s.unit)), times(height, float64(s.unit))
+	s.isBox, s.width, s.height = true, mul(width, float64(s.unit)), mul(height, float64(s.unit))
 	return ok
 }

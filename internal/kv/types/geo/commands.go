@@ -12,26 +12,26 @@ import (
 
 // GEOADD key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]
 func add(c *command.Context, args [][]byte, r *command.Reply) {
-	var onlyNew, onlyOld, countChanged bool
-	places := args[2:]
-	for ; len(places) > 0; places = places[1:] {
-		if command.Is(places[0], "NX") {
+	var onlyNew, onlyExisting, countChanged bool
+	triples := args[2:]
+	for ; len(triples) > 0; triples = triples[1:] {
+		if command.Is(triples[0], "NX") {
 			onlyNew = true
-		} else if command.Is(places[0], "XX") {
-			onlyOld = true
-		} else if command.Is(places[0], "CH") {
+		} else if command.Is(triples[0], "XX") {
+			onlyExisting = true
+		} else if command.Is(triples[0], "CH") {
 			countChanged = true
 		} else {
 			break
 		}
 	}
-	if len(places) == 0 || len(places)%3 != 0 || onlyNew && onlyOld {
+	if len(triples) == 0 || len(triples)%3 != 0 || onlyNew && onlyExisting {
 		r.Error(command.ErrSyntax)
 		return
 	}
-	scores := make([]float64, 0, len(places)/3)
-	for i := 0; i < len(places); i += 3 {
-		p, ok := pointArgs(places[i:], r)
+	scores := make([]float64, 0, len(triples)/3)
+	for i := 0; i < len(triples); i += 3 {
+		p, ok := pointArgs(triples[i:], r)
 		if !ok {
 			return
 		}
@@ -43,8 +43,8 @@ func add(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	before, changed := set.Len(), 0
 	for i, score := range scores {
-		if set.Update(places[3*i+2], func(_ float64, isThere bool) (float64, bool) {
-			return score, isThere && !onlyNew || !isThere && !onlyOld
+		if set.Update(triples[3*i+2], func(_ float64, exists bool) (float64, bool) {
+			return score, exists && !onlyNew || !exists && !onlyExisting
 		}) {
 			changed++
 		}
@@ -90,7 +90,7 @@ func positions(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	r.Array(len(args) - 2)
 	for _, member := range args[2:] {
-		if score, isThere := set.Score(member); isThere {
+		if score, exists := set.Score(member); exists {
 			addPoint(r, pointOf(score))
 		} else {
 			r.NullArray()
@@ -106,7 +106,7 @@ func hashes(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	r.Array(len(args) - 2)
 	for _, member := range args[2:] {
-		if score, isThere := set.Score(member); isThere {
+		if score, exists := set.Score(member); exists {
 			r.Bulk(pointOf(score).geohash())
 		} else {
 			r.Null()
@@ -131,9 +131,9 @@ func distanceBetween(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	a, isThere := set.Score(args[2])
-	b, isThereToo := set.Score(args[3])
-	if !isThere || !isThereToo {
+	a, exists := set.Score(args[2])
+	b, otherExists := set.Score(args[3])
+	if !exists || !otherExists {
 		r.Null()
 		return
 	}
@@ -143,7 +143,7 @@ func distanceBetween(c *command.Context, args [][]byte, r *command.Reply) {
 // GEOSEARCH key FROM... BY... [options]
 func geoSearch(c *command.Context, args [][]byte, r *command.Reply) {
 	var s search
-	if set, ok := c.SortedSet(args[1], r); ok && s.parse(args[2:], form{name: "GEOSEARCH", shapes: true}, r) {
+	if set, ok := c.SortedSet(args[1], r); ok && s.parse(args[2:], searchSyntax{name: "GEOSEARCH", hasShapeOptions: true}, r) {
 		s.run(c, &set, r)
 	}
 }
@@ -151,13 +151,13 @@ func geoSearch(c *command.Context, args [][]byte, r *command.Reply) {
 // GEOSEARCHSTORE destination source FROM... BY... [options]
 func geoSearchStore(c *command.Context, args [][]byte, r *command.Reply) {
 	s := search{store: args[1]}
-	if set, ok := c.SortedSet(args[2], r); ok && s.parse(args[3:], form{name: "GEOSEARCHSTORE", shapes: true, result: true}, r) {
+	if set, ok := c.SortedSet(args[2], r); ok && s.parse(args[3:], searchSyntax{name: "GEOSEARCHSTORE", hasShapeOptions: true, hasDestination: true}, r) {
 		s.run(c, &set, r)
 	}
 }
 
 // GEORADIUS key longitude latitude radius unit [options]
-func around(stores bool) func(c *command.Context, args [][]byte, r *command.Reply) {
+func geoRadius(stores bool) func(c *command.Context, args [][]byte, r *command.Reply) {
 	return func(c *command.Context, args [][]byte, r *command.Reply) {
 		set, ok := c.SortedSet(args[1], r)
 		if !ok {
@@ -165,18 +165,18 @@ func around(stores bool) func(c *command.Context, args [][]byte, r *command.Repl
 		}
 		var s search
 		if s.center, ok = pointArgs(args[2:], r); ok && s.parseRadius(args[4:], r) &&
-			s.parse(args[6:], form{name: "STORE option in GEORADIUS", stores: stores}, r) {
+			s.parse(args[6:], searchSyntax{name: "STORE option in GEORADIUS", hasStoreOption: stores}, r) {
 			s.run(c, &set, r)
 		}
 	}
 }
 
 // GEORADIUSBYMEMBER key member radius unit [options]
-func aroundMember(stores bool) func(c *command.Context, args [][]byte, r *command.Reply) {
+func geoRadiusByMember(stores bool) func(c *command.Context, args [][]byte, r *command.Reply) {
 	return func(c *command.Context, args [][]byte, r *command.Reply) {
 		s := search{member: args[2]}
 		if set, ok := c.SortedSet(args[1], r); ok && s.parseRadius(args[3:], r) &&
-			s.parse(args[5:], form{name: "STORE option in GEORADIUS", stores: stores}, r) {
+			s.parse(args[5:], searchSyntax{name: "STORE option in GEORADIUS", hasStoreOption: stores}, r) {
 			s.run(c, &set, r)
 		}
 	}
@@ -184,39 +184,39 @@ func aroundMember(stores bool) func(c *command.Context, args [][]byte, r *comman
 
 // run executes the search, and replies with or stores the result.
 func (s *search) run(c *command.Context, set *keyspace.SortedSet, r *command.Reply) {
-	var found []place
+	var found []match
 	if set.Len() > 0 {
 		if s.member != nil {
-			score, isThere := set.Score(s.member)
-			if !isThere {
+			score, exists := set.Score(s.member)
+			if !exists {
 				r.Error("ERR could not decode requested zset member")
 				return
 			}
 			s.center = pointOf(score)
 		}
-		if found = s.inOrder(c, set); c.TakesLong(0) {
+		if found = s.orderedMatches(c, set); c.ShouldOffload(0) {
 			return
 		}
 	}
 	if s.store != nil {
-		s.keep(c, found, r)
+		s.storeResult(c, found, r)
 		return
 	}
 	s.reply(found, r)
 }
 
 // orderedMatches returns the members in the area, in reply order and truncated to the limit.
-func (s *search) inOrder(c *command.Context, set *keyspace.SortedSet) []place {
-	atOnce := 0
+func (s *search) orderedMatches(c *command.Context, set *keyspace.SortedSet) []match {
+	scanLimit := 0
 	if s.any {
-		atOnce = int(s.limit)
+		scanLimit = int(s.limit)
 	}
-	found := s.find(c, set, atOnce)
+	found := s.find(c, set, scanLimit)
 	if !s.sorted && (s.limit == 0 || s.any) {
-		s.order(found)
+		s.sortByCell(found)
 	} else {
-		slices.SortStableFunc(found, func(a, b place) int {
-			if s.farFirst {
+		slices.SortStableFunc(found, func(a, b match) int {
+			if s.descending {
 				a, b = b, a
 			}
 			return cmp.Compare(a.meters, b.meters)
@@ -228,7 +228,7 @@ func (s *search) inOrder(c *command.Context, set *keyspace.SortedSet) []place {
 	return found
 }
 
-func (s *search) reply(found []place, r *command.Reply) {
+func (s *search) reply(found []match, r *command.Reply) {
 	fields := 1
 	for _, with := range []bool{s.withDistance, s.withHash, s.withCoordinates} {
 		if with {
@@ -258,11 +258,11 @@ func (s *search) reply(found []place, r *command.Reply) {
 }
 
 // storeResult replaces the destination key with a sorted set of the matches.
-func (s *search) keep(c *command.Context, found []place, r *command.Reply) {
+func (s *search) storeResult(c *command.Context, found []match, r *command.Reply) {
 	result := keyspace.OpenSortedSet(c.Store, s.store, store.Item{})
 	for _, p := range found {
 		score := p.score
-		if s.distances {
+		if s.storeDistances {
 			score = p.meters / float64(s.unit)
 		}
 		result.Put(p.member, score)

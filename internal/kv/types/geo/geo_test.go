@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-func TestAnglesAreExact(t *testing.T) {
+func TestTrigonometryIsAccurate(t *testing.T) {
 	for x := -math.Pi; x <= math.Pi; x += 0.001 {
 		require.InDelta(t, math.Sin(x), sine(x), 5e-16, x)
 		if math.Abs(x) <= math.Pi/2 {
@@ -25,7 +25,7 @@ func TestAnglesAreExact(t *testing.T) {
 }
 
 // Searching only the covering spans must find as many members as testing every member.
-func TestNothingInTheAreaIsOverlooked(t *testing.T) {
+func TestSearchMatchesFullScan(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	anywhere := func() point {
 		p := point{r.Float64()*2*maxLongitude - maxLongitude, r.Float64()*2*maxLatitude - maxLatitude}
@@ -43,7 +43,7 @@ func TestNothingInTheAreaIsOverlooked(t *testing.T) {
 	for i := range 2000 {
 		set.Put([]byte{byte(i), byte(i >> 8)}, float64(anywhere().score(maxLatitude)))
 	}
-	most := 0
+	maxMatches := 0
 	for range 500 {
 		a := area{center: anywhere(), radius: math.Exp(r.Float64() * math.Log(math.Pi*earthRadius))}
 		if a.isBox = r.IntN(2) == 0; a.isBox {
@@ -51,13 +51,13 @@ func TestNothingInTheAreaIsOverlooked(t *testing.T) {
 		}
 		want := 0
 		set.Each(0, func(_ []byte, score float64) bool {
-			if _, ok := a.has(pointOf(score)); ok {
+			if _, ok := a.contains(pointOf(score)); ok {
 				want++
 			}
 			return true
 		})
 		require.Len(t, a.find(new(command.Context), &set, 0), want, "%+v", a)
-		most = max(most, want)
+		maxMatches = max(maxMatches, want)
 	}
-	require.Greater(t, most, 1000)
+	require.Greater(t, maxMatches, 1000)
 }

@@ -22,13 +22,13 @@ func (p point) isValid() bool {
 }
 
 // quantize maps a coordinate in [-bound, bound] to one of 2^bits steps.
-func scale(coordinate, most float64, bits int) uint32 {
-	return uint32(times((coordinate+most)/(2*most), float64(uint64(1)<<bits)))
+func quantize(coordinate, bound float64, bits int) uint32 {
+	return uint32(mul((coordinate+bound)/(2*bound), float64(uint64(1)<<bits)))
 }
 
 // score returns the interleaved bits of p, scaling the latitude over [-limit, limit].
 func (p point) score(limit float64) uint64 {
-	return spread(scale(p.longitude, maxLongitude, coordinateBits))<<1 | spread(scale(p.latitude, limit, coordinateBits))
+	return spread(quantize(p.longitude, maxLongitude, coordinateBits))<<1 | spread(quantize(p.latitude, limit, coordinateBits))
 }
 
 // scoreBits converts a score to its bits. It clamps the score, because ZADD can store any number.
@@ -37,14 +37,14 @@ func scoreBits(score float64) uint64 { return uint64(max(0, min(score, 1<<62))) 
 // pointOf returns the center of the cell that a score denotes.
 func pointOf(score float64) point {
 	bits := scoreBits(score)
-	return point{middle(gather(bits>>1), maxLongitude), middle(gather(bits), maxLatitude)}
+	return point{cellCenter(gather(bits>>1), maxLongitude), cellCenter(gather(bits), maxLatitude)}
 }
 
-func middle(step uint32, most float64) float64 {
+func cellCenter(step uint32, bound float64) float64 {
 	const steps = 1 << coordinateBits
-	low := times(float64(step)/steps, 2*most) - most
-	high := times((float64(step)+1)/steps, 2*most) - most
-	return max(-most, min(most, (low+high)/2))
+	low := mul(float64(step)/steps, 2*bound) - bound
+	high := mul((float64(step)+1)/steps, 2*bound) - bound
+	return max(-bound, min(bound, (low+high)/2))
 }
 
 // spread moves bit i of n to bit 2i.
@@ -72,21 +72,21 @@ func distance(a, b point) float64 {
 	lonA, lonB := radians(a.longitude), radians(b.longitude)
 	v := sine((lonB - lonA) / 2)
 	if v == 0 {
-		return northward(a.latitude, b.latitude)
+		return latitudeDistance(a.latitude, b.latitude)
 	}
 	latA, latB := radians(a.latitude), radians(b.latitude)
 	u := sine((latB - latA) / 2)
-	x := times(u, u) + times(times(times(cosine(latA), cosine(latB)), v), v)
-	return times(2*earthRadius, arcSine(min(1, math.Sqrt(x))))
+	x := mul(u, u) + mul(mul(mul(cosine(latA), cosine(latB)), v), v)
+	return mul(2*earthRadius, arcSine(min(1, math.Sqrt(x))))
 }
 
 // latitudeDistance returns the distance between two latitudes in meters.
-func northward(a, b float64) float64 {
-	return times(earthRadius, math.Abs(radians(b)-radians(a)))
+func latitudeDistance(a, b float64) float64 {
+	return mul(earthRadius, math.Abs(radians(b)-radians(a)))
 }
 
 // geohashAlphabet is the standard base-32 geohash alphabet.
-const letters = "0123456789bcdefghjkmnpqrstuvwxyz"
+const geohashAlphabet = "0123456789bcdefghjkmnpqrstuvwxyz"
 
 // geohash returns the 11-character geohash of p. The last character is always 0, because a score has only 52 bits.
 func (p point) geohash() []byte {
@@ -94,8 +94,8 @@ func (p point) geohash() []byte {
 	bits := p.score(poles) << 3
 	text := make([]byte, 11)
 	for i := range text {
-		text[i] = letters[bits>>(5*(len(text)-1-i))&31]
+		text[i] = geohashAlphabet[bits>>(5*(len(text)-1-i))&31]
 	}
-	text[10] = letters[0]
+	text[10] = geohashAlphabet[0]
 	return text
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
 )
 
-func TestASearchHasOneCenterAndOneShape(t *testing.T) {
+func TestSearchRequiresOneCenterAndShape(t *testing.T) {
 	const syntax = "-ERR syntax error"
 	catalogtest.Script(t,
 		"GEOADD k -73.98 40.76 a", ":1",
@@ -21,7 +21,7 @@ func TestASearchHasOneCenterAndOneShape(t *testing.T) {
 }
 
 // Unsorted results list the center cell first and then its neighbors, as in Redis.
-func TestWhatIsNotSortedComesAsInRedis(t *testing.T) {
+func TestUnsortedOrderMatchesRedis(t *testing.T) {
 	catalogtest.Script(t,
 		"GEOADD k 45 65 near -135 85 beyond", ":2",
 		"GEORADIUSBYMEMBER k near 5009431 m", "*2 $4 near $6 beyond",

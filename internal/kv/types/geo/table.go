@@ -13,9 +13,9 @@ const (
 	// format is the first batch format that supports these commands.
 	format = formats.Collections
 
-	shape   = "<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> "
-	options = "[WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]"
-	work    = "O(N+log(M)) for N members near the search area and M in total"
+	shapeSyntax      = "<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> "
+	optionsSyntax    = "[WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]"
+	searchComplexity = "O(N+log(M)) for N members near the search area and M in total"
 )
 
 // Commands lists the geospatial commands.
@@ -53,52 +53,52 @@ var Commands = []*command.Spec{
 		Summary: "Returns the great-circle distance between two members.",
 	},
 	{
-		Name: "geosearch", Syntax: "key " + shape + "[ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]", Arity: -7, Format: format,
+		Name: "geosearch", Syntax: "key " + shapeSyntax + "[ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]", Arity: -7, Format: format,
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      geoSearch,
-		Group:    "geo", Since: "6.2.0", Complexity: work,
+		Group:    "geo", Since: "6.2.0", Complexity: searchComplexity,
 		Summary: "Finds the members within a circle or rectangle centered on a coordinate or a member.",
 	},
 	{
-		Name: "geosearchstore", Syntax: "destination source " + shape + "[ASC | DESC] [COUNT count [ANY]] [STOREDIST]", Arity: -8, Format: format,
+		Name: "geosearchstore", Syntax: "destination source " + shapeSyntax + "[ASC | DESC] [COUNT count [ANY]] [STOREDIST]", Arity: -8, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.SourceAndDestination(command.KeyOW|command.KeyUpdate, command.KeyRO|command.KeyAccess),
 		Run:      geoSearchStore, Length: storeLength,
-		Group: "geo", Since: "6.2.0", Complexity: work,
+		Group: "geo", Since: "6.2.0", Complexity: searchComplexity,
 		Summary:    "Stores the result of GEOSEARCH in a destination key and returns its size.",
 		Difference: command.AcrossSlots,
 	},
 	{
-		Name: "georadius", Syntax: "key longitude latitude radius <M | KM | FT | MI> " + options + " [STORE key | STOREDIST key]", Arity: -6, Format: format,
+		Name: "georadius", Syntax: "key longitude latitude radius <M | KM | FT | MI> " + optionsSyntax + " [STORE key | STOREDIST key]", Arity: -6, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: keyAndStore(6),
-		Run:      around(true), Length: radiusLength,
-		Group: "geo", Since: "3.2.0", Complexity: work, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS"},
+		Run:      geoRadius(true), Length: radiusLength,
+		Group: "geo", Since: "3.2.0", Complexity: searchComplexity, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS"},
 		Summary: "Finds the members within a radius of a coordinate.",
 	},
 	{
-		Name: "georadius_ro", Syntax: "key longitude latitude radius <M | KM | FT | MI> " + options, Arity: -6, Format: format,
+		Name: "georadius_ro", Syntax: "key longitude latitude radius <M | KM | FT | MI> " + optionsSyntax, Arity: -6, Format: format,
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
-		Run:      around(false),
-		Group:    "geo", Since: "3.2.10", Complexity: work, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS"},
+		Run:      geoRadius(false),
+		Group:    "geo", Since: "3.2.10", Complexity: searchComplexity, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS"},
 		Summary: "GEORADIUS without STORE and STOREDIST.",
 	},
 	{
-		Name: "georadiusbymember", Syntax: "key member radius <M | KM | FT | MI> " + options + " [STORE key | STOREDIST key]", Arity: -5, Format: format,
+		Name: "georadiusbymember", Syntax: "key member radius <M | KM | FT | MI> " + optionsSyntax + " [STORE key | STOREDIST key]", Arity: -5, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: keyAndStore(5),
-		Run:      aroundMember(true), Length: radiusLength,
-		Group: "geo", Since: "3.2.0", Complexity: work, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS and FROMMEMBER"},
+		Run:      geoRadiusByMember(true), Length: radiusLength,
+		Group: "geo", Since: "3.2.0", Complexity: searchComplexity, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS and FROMMEMBER"},
 		Summary: "Finds the members within a radius of another member.",
 	},
 	{
-		Name: "georadiusbymember_ro", Syntax: "key member radius <M | KM | FT | MI> " + options, Arity: -5, Format: format,
+		Name: "georadiusbymember_ro", Syntax: "key member radius <M | KM | FT | MI> " + optionsSyntax, Arity: -5, Format: format,
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
-		Run:      aroundMember(false),
-		Group:    "geo", Since: "3.2.10", Complexity: work, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS and FROMMEMBER"},
+		Run:      geoRadiusByMember(false),
+		Group:    "geo", Since: "3.2.10", Complexity: searchComplexity, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS and FROMMEMBER"},
 		Summary: "GEORADIUSBYMEMBER without STORE and STOREDIST.",
 	},
 }
@@ -108,8 +108,8 @@ func keyAndStore(begin int) []command.KeySpec {
 	skip := map[string]int{"COUNT": 1}
 	return []command.KeySpec{
 		{Flags: command.KeyRO | command.KeyAccess, Begin: 1, Step: 1},
-		{Flags: command.KeyOW | command.KeyUpdate, Begin: begin, Step: 1, After: "STORE", Skip: skip, Told: true},
-		{Flags: command.KeyOW | command.KeyUpdate, Begin: begin, Step: 1, After: "STOREDIST", Skip: skip, Told: true},
+		{Flags: command.KeyOW | command.KeyUpdate, Begin: begin, Step: 1, After: "STORE", Skip: skip, Advertised: true},
+		{Flags: command.KeyOW | command.KeyUpdate, Begin: begin, Step: 1, After: "STOREDIST", Skip: skip, Advertised: true},
 	}
 }
 

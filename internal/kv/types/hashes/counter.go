@@ -19,8 +19,8 @@ func incrBy(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	n := int64(0)
-	f, there := h.Get(args[2])
-	if there {
+	f, found := h.Get(args[2])
+	if found {
 		if n, ok = command.ParseInt(f.Value); !ok {
 			r.Error("ERR hash value is not an integer")
 			return
@@ -53,8 +53,8 @@ func incrByFloat(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	value := command.LongDouble{}
-	f, there := h.Get(args[2])
-	if there {
+	f, found := h.Get(args[2])
+	if found {
 		if value, ok = command.ParseLongDouble(f.Value); !ok {
 			r.Error("ERR hash value is not a float")
 			return

@@ -29,11 +29,11 @@ func pExpireAt(c *command.Context, args [][]byte, r *command.Reply) {
 
 // Per-field reply codes of the expiration commands.
 const (
-	noField      = -2
-	neverExpires = -1
-	conditionNot = 0 // NX, XX, GT or LT prevented the change
-	changed      = 1
-	hasExpired   = 2 // the time is in the past
+	noField         = -2
+	noTTL           = -1
+	conditionNotMet = 0 // NX, XX, GT or LT prevented the change
+	expiryUpdated   = 1
+	fieldDeleted    = 2 // the time is in the past
 )
 
 func setExpiry(c *command.Context, args [][]byte, unit command.ExpireUnit, name string, r *command.Reply) {
@@ -45,35 +45,35 @@ func setExpiry(c *command.Context, args [][]byte, unit command.ExpireUnit, name 
 	if !ok {
 		return
 	}
-	allow, rest := condition(args[3:])
+	allow, rest := parseCondition(args[3:])
 	names, ok := fieldNames(rest, "ERR Parameter `numFields` should be greater than 0", r)
 	if !ok {
 		return
 	}
 	r.Array(len(names))
 	for _, name := range names {
-		f, there := h.Get(name)
+		f, found := h.Get(name)
 		switch {
-		case !there:
+		case !found:
 			r.Int(noField)
 		case !allow(f.ExpireAt, at):
-			r.Int(conditionNot)
+			r.Int(conditionNotMet)
 		default:
-			r.Int(letExpire(c, &h, f, at))
+			r.Int(expireField(c, &h, f, at))
 		}
 	}
 	h.Save()
 }
 
 // expireField sets a field's expiration time, or deletes the field if that time has passed. It returns the reply code.
-func letExpire(c *command.Context, h *keyspace.Hash, f keyspace.Field, at int64) int64 {
+func expireField(c *command.Context, h *keyspace.Hash, f keyspace.Field, at int64) int64 {
 	if at <= c.Now {
 		h.Delete(f.Name)
-		return hasExpired
+		return fieldDeleted
 	}
 	f.ExpireAt = at
 	h.Put(f)
-	return changed
+	return expiryUpdated
 }
 
 // maxExpireAt is the latest field expiration time that Redis accepts.
@@ -106,7 +106,7 @@ func fieldExpiry(c *command.Context, arg []byte, unit command.ExpireUnit, name s
 
 // parseCondition consumes an optional leading NX, XX, GT or LT. The returned function reports whether the expiration
 // time next may replace before, which is 0 if the field has no TTL.
-func condition(options [][]byte) (allow func(before, next int64) bool, rest [][]byte) {
+func parseCondition(options [][]byte) (allow func(before, next int64) bool, rest [][]byte) {
 	switch option := options[0]; {
 	case command.Is(option, "NX"):
 		allow = func(before, _ int64) bool { return before == 0 }
@@ -140,7 +140,7 @@ func fieldNames(args [][]byte, notPositive string, r *command.Reply) (names [][]
 	return names, true
 }
 
-const notPositive = "ERR Number of fields must be a positive integer"
+const errNumFields = "ERR Number of fields must be a positive integer"
 
 // HPERSIST key FIELDS numfields field [field ...]
 func persist(c *command.Context, args [][]byte, r *command.Reply) {
@@ -148,22 +148,22 @@ func persist(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	names, ok := fieldNames(args[2:], notPositive, r)
+	names, ok := fieldNames(args[2:], errNumFields, r)
 	if !ok {
 		return
 	}
 	r.Array(len(names))
 	for _, name := range names {
-		f, there := h.Get(name)
+		f, found := h.Get(name)
 		switch {
-		case !there:
+		case !found:
 			r.Int(noField)
 		case f.ExpireAt == 0:
-			r.Int(neverExpires)
+			r.Int(noTTL)
 		default:
 			f.ExpireAt = 0
 			h.Put(f)
-			r.Int(changed)
+			r.Int(expiryUpdated)
 		}
 	}
 	h.Save()
@@ -192,18 +192,18 @@ func timeToLive(c *command.Context, args [][]byte, since, unit int64, r *command
 	if !ok {
 		return
 	}
-	names, ok := fieldNames(args[2:], notPositive, r)
+	names, ok := fieldNames(args[2:], errNumFields, r)
 	if !ok {
 		return
 	}
 	r.Array(len(names))
 	for _, name := range names {
-		f, there := h.Get(name)
+		f, found := h.Get(name)
 		switch {
-		case !there:
+		case !found:
 			r.Int(noField)
 		case f.ExpireAt == 0:
-			r.Int(neverExpires)
+			r.Int(noTTL)
 		default:
 			r.Int((f.ExpireAt - since + unit - 1) / unit)
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-func TestFieldsExpireEachForItself(t *testing.T) {
+func TestFieldsExpireIndependently(t *testing.T) {
 	catalogtest.Script(t,
 		"HSET h a 1 b 2 c 3", ":3",
 		"HEXPIRE h 100 FIELDS 2 a z", "*2 :1 :-2",
@@ -40,7 +40,7 @@ func TestFieldsExpireEachForItself(t *testing.T) {
 	)
 }
 
-func TestNonsensicalExpiriesAreRefused(t *testing.T) {
+func TestInvalidExpiryArgsAreRejected(t *testing.T) {
 	catalogtest.Script(t,
 		"HEXPIRE h x FIELDS 1 a", "-ERR value is not an integer or out of range",
 		"HEXPIRE h -1 FIELDS 1 a", "-ERR invalid expire time, must be >= 0",
@@ -55,7 +55,7 @@ func TestNonsensicalExpiriesAreRefused(t *testing.T) {
 	)
 }
 
-func TestHGetExAndItsKin(t *testing.T) {
+func TestHGetExHSetExAndHGetDel(t *testing.T) {
 	catalogtest.Script(t,
 		"HSETEX h EX 10 FIELDS 2 a 1 b 2", ":1",
 		"HTTL h FIELDS 2 a b", "*2 :10 :10",
@@ -88,7 +88,7 @@ func TestHGetExAndItsKin(t *testing.T) {
 }
 
 // No command may return expired fields, in small or large hashes, before or after they are deleted.
-func TestWhatHasExpiredIsNotSeen(t *testing.T) {
+func TestExpiredFieldsAreHidden(t *testing.T) {
 	for _, others := range []int{1, 2000} {
 		c := catalogtest.NewContext()
 		run := func(line string) string { return catalogtest.Run(t, c, strings.Fields(line)...) }

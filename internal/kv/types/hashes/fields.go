@@ -26,7 +26,7 @@ func setFields(c *command.Context, args [][]byte, name string, r *command.Reply)
 		return 0, false
 	}
 	h, ok := c.Hash(args[1], r)
-	if !ok || !r.HasRoom(h.AtMost(), len(args)/2-1) {
+	if !ok || !r.HasRoom(h.LenUpperBound(), len(args)/2-1) {
 		return 0, false
 	}
 	for i := 2; i < len(args); i += 2 {
@@ -44,7 +44,7 @@ func setNX(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	if _, there := h.Get(args[2]); there {
+	if _, found := h.Get(args[2]); found {
 		r.Int(0)
 		return
 	}
@@ -55,7 +55,7 @@ func setNX(c *command.Context, args [][]byte, r *command.Reply) {
 
 // putOne sets a field and saves the hash. If the hash is at its size limit, it writes an error reply and returns false.
 func putOne(h *keyspace.Hash, f keyspace.Field, r *command.Reply) bool {
-	if !r.HasRoom(h.AtMost(), 1) {
+	if !r.HasRoom(h.LenUpperBound(), 1) {
 		return false
 	}
 	h.Put(f)
@@ -83,7 +83,7 @@ func addValues(h *keyspace.Hash, names [][]byte, r *command.Reply) bool {
 	from := len(r.Buf)
 	r.Array(len(names))
 	for _, name := range names {
-		if addValue(h, name, r); !r.Fits(from, fewer) {
+		if addValue(h, name, r); !r.Fits(from, replyTooLargeHint) {
 			return false
 		}
 	}
@@ -91,13 +91,13 @@ func addValues(h *keyspace.Hash, names [][]byte, r *command.Reply) bool {
 }
 
 // addValue appends a field's value, or null if it is missing, and returns the field.
-func addValue(h *keyspace.Hash, name []byte, r *command.Reply) (f keyspace.Field, there bool) {
-	if f, there = h.Get(name); there {
+func addValue(h *keyspace.Hash, name []byte, r *command.Reply) (f keyspace.Field, found bool) {
+	if f, found = h.Get(name); found {
 		r.Bulk(f.Value)
 	} else {
 		r.Null()
 	}
-	return f, there
+	return f, found
 }
 
 // HDEL key field [field ...]
@@ -122,7 +122,7 @@ func exists(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	if _, there := h.Get(args[2]); there {
+	if _, found := h.Get(args[2]); found {
 		r.Int(1)
 	} else {
 		r.Int(0)

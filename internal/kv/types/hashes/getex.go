@@ -13,13 +13,13 @@ func getDel(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	names, ok := fieldNames(args[2:], notPositive, r)
+	names, ok := fieldNames(args[2:], errNumFields, r)
 	if !ok || !canReply(&h, names, r) {
 		return
 	}
 	r.Array(len(names))
 	for _, name := range names {
-		if _, there := addValue(&h, name, r); there {
+		if _, found := addValue(&h, name, r); found {
 			h.Delete(name)
 		}
 	}
@@ -44,18 +44,18 @@ func getEx(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	o := options{name: "hgetex", otherwise: "PERSIST", perField: 1}
+	o := exOptions{name: "hgetex", ttlKeyword: "PERSIST", argsPerField: 1}
 	if !o.parse(c, args, r) || !canReply(&h, o.fields, r) {
 		return
 	}
 	r.Array(len(o.fields))
 	for _, name := range o.fields {
-		f, there := addValue(&h, name, r)
+		f, found := addValue(&h, name, r)
 		switch {
-		case !there:
+		case !found:
 		case o.expires:
-			letExpire(c, &h, f, o.expireAt)
-		case o.other && f.ExpireAt != 0:
+			expireField(c, &h, f, o.expireAt)
+		case o.hasTTLKeyword && f.ExpireAt != 0:
 			f.ExpireAt = 0
 			h.Put(f)
 		}
@@ -66,12 +66,12 @@ func getEx(c *command.Context, args [][]byte, r *command.Reply) {
 // HSETEX key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]
 // FIELDS numfields field value [field value ...]
 func setEx(c *command.Context, args [][]byte, r *command.Reply) {
-	o := options{name: "hsetex", otherwise: "KEEPTTL", perField: 2}
+	o := exOptions{name: "hsetex", ttlKeyword: "KEEPTTL", argsPerField: 2}
 	if !o.parse(c, args, r) {
 		return
 	}
 	h, ok := c.Hash(args[1], r)
-	if !ok || !r.HasRoom(h.AtMost(), len(o.fields)/2) {
+	if !ok || !r.HasRoom(h.LenUpperBound(), len(o.fields)/2) {
 		return
 	}
 	if !o.allow(&h) {
@@ -80,13 +80,13 @@ func setEx(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	for i := 0; i < len(o.fields); i += 2 {
 		f := keyspace.Field{Name: o.fields[i], Value: o.fields[i+1]}
-		if o.other {
+		if o.hasTTLKeyword {
 			before, _ := h.Get(f.Name)
 			f.ExpireAt = before.ExpireAt
 		}
 		h.Put(f)
 		if o.expires {
-			letExpire(c, &h, f, o.expireAt)
+			expireField(c, &h, f, o.expireAt)
 		}
 	}
 	h.Save()
@@ -94,33 +94,33 @@ func setEx(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // exOptions holds the options of HGETEX or HSETEX, which may appear in any order.
-type options struct {
-	name      string // command name
-	otherwise string // PERSIST or KEEPTTL, the alternative to an expiration time
-	perField  int    // 1 for HGETEX, 2 for HSETEX
+type exOptions struct {
+	name         string // command name
+	ttlKeyword   string // PERSIST or KEEPTTL, the alternative to an expiration time
+	argsPerField int    // 1 for HGETEX, 2 for HSETEX
 
-	expires  bool
-	expireAt int64
-	other    bool
+	expires       bool
+	expireAt      int64
+	hasTTLKeyword bool
 	// ifNone (FNX) requires that none of the fields exists, and ifAll (FXX) that all do.
 	ifNone, ifAll bool
 	fields        [][]byte
 }
 
 // parse parses the options. On failure it writes an error reply.
-func (o *options) parse(c *command.Context, args [][]byte, r *command.Reply) bool {
+func (o *exOptions) parse(c *command.Context, args [][]byte, r *command.Reply) bool {
 	for rest := args[2:]; len(rest) > 0; {
 		used := 0
-		switch unit, isSet := command.ExpireUnitOf(rest[0]), o.perField == 2; {
+		switch unit, isSet := command.ExpireUnitOf(rest[0]), o.argsPerField == 2; {
 		case command.Is(rest[0], "FIELDS"):
-			used = o.takeFields(rest, r)
+			used = o.parseFields(rest, r)
 		case unit != command.NoUnit:
-			used = o.takeTime(c, unit, rest, r)
-		case command.Is(rest[0], o.otherwise):
-			if used = 1; o.expires || o.other {
-				used = o.oneTime(r)
+			used = o.parseExpiry(c, unit, rest, r)
+		case command.Is(rest[0], o.ttlKeyword):
+			if used = 1; o.expires || o.hasTTLKeyword {
+				used = o.conflictError(r)
 			}
-			o.other = true
+			o.hasTTLKeyword = true
 		case isSet && (command.Is(rest[0], "FNX") || command.Is(rest[0], "FXX")):
 			if used = 1; o.ifNone || o.ifAll {
 				r.Error("ERR Only one of FXX or FNX arguments can be specified")
@@ -145,7 +145,7 @@ func (o *options) parse(c *command.Context, args [][]byte, r *command.Reply) boo
 
 // parseFields parses the FIELDS clause and returns the number of arguments consumed. Like parseExpiry, it writes an
 // error reply and returns 0 on failure.
-func (o *options) takeFields(args [][]byte, r *command.Reply) int {
+func (o *exOptions) parseFields(args [][]byte, r *command.Reply) int {
 	if o.fields != nil {
 		r.Error("ERR FIELDS keyword specified multiple times")
 		return 0
@@ -158,7 +158,7 @@ func (o *options) takeFields(args [][]byte, r *command.Reply) int {
 	if !ok {
 		return 0
 	}
-	used := 2 + int(n)*o.perField
+	used := 2 + int(n)*o.argsPerField
 	if used > len(args) {
 		r.Error("ERR wrong number of arguments")
 		return 0
@@ -167,9 +167,9 @@ func (o *options) takeFields(args [][]byte, r *command.Reply) int {
 	return used
 }
 
-func (o *options) takeTime(c *command.Context, unit command.ExpireUnit, args [][]byte, r *command.Reply) int {
-	if o.expires || o.other {
-		return o.oneTime(r)
+func (o *exOptions) parseExpiry(c *command.Context, unit command.ExpireUnit, args [][]byte, r *command.Reply) int {
+	if o.expires || o.hasTTLKeyword {
+		return o.conflictError(r)
 	}
 	if len(args) < 2 {
 		r.Error("ERR missing expire time")
@@ -182,15 +182,15 @@ func (o *options) takeTime(c *command.Context, unit command.ExpireUnit, args [][
 }
 
 // conflictError writes the error reply for conflicting expiration options and returns 0.
-func (o *options) oneTime(r *command.Reply) int {
-	r.Error("ERR Only one of EX, PX, EXAT, PXAT or " + o.otherwise + " arguments can be specified")
+func (o *exOptions) conflictError(r *command.Reply) int {
+	r.Error("ERR Only one of EX, PX, EXAT, PXAT or " + o.ttlKeyword + " arguments can be specified")
 	return 0
 }
 
 // allow reports whether the FNX or FXX condition, if any, holds.
-func (o *options) allow(h *keyspace.Hash) bool {
+func (o *exOptions) allow(h *keyspace.Hash) bool {
 	for i := 0; i < len(o.fields) && (o.ifNone || o.ifAll); i += 2 {
-		if _, there := h.Get(o.fields[i]); there != o.ifAll {
+		if _, found := h.Get(o.fields[i]); found != o.ifAll {
 			return false
 		}
 	}

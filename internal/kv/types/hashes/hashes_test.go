@@ -44,7 +44,7 @@ func TestFieldsAreSetAndRead(t *testing.T) {
 	)
 }
 
-func TestNumbersInFieldsCount(t *testing.T) {
+func TestHIncrBy(t *testing.T) {
 	catalogtest.Script(t,
 		"HINCRBY h n 5", ":5",
 		"HINCRBY h n -7", ":-2",
@@ -63,7 +63,7 @@ func TestNumbersInFieldsCount(t *testing.T) {
 }
 
 // Every hash command must reject a key of another type and leave it unchanged.
-func TestOtherTypesAreRefused(t *testing.T) {
+func TestWrongTypeIsRejected(t *testing.T) {
 	c := catalogtest.NewContext()
 	require.Equal(t, "+OK", catalogtest.Run(t, c, "SET", "k", "v"))
 	for _, spec := range catalog.Commands.All() {
@@ -83,7 +83,7 @@ func TestOtherTypesAreRefused(t *testing.T) {
 	require.Equal(t, "$1 v", catalogtest.Run(t, c, "GET", "k"))
 }
 
-func TestHashesAreKeptAsRedisWould(t *testing.T) {
+func TestHashEncodingMatchesRedis(t *testing.T) {
 	c := catalogtest.NewContext()
 	encoding := func() string {
 		h, ok := c.Hash([]byte("h"), new(command.Reply))
@@ -106,7 +106,7 @@ func TestHashesAreKeptAsRedisWould(t *testing.T) {
 }
 
 // A scan must return each field exactly once, in small and large hashes, while other fields are added and deleted.
-func TestAScanSeesEachFieldOnce(t *testing.T) {
+func TestScanReturnsEachFieldOnce(t *testing.T) {
 	for _, n := range []int{5, 3000} {
 		c := catalogtest.NewContext()
 		for i := range n {
@@ -139,7 +139,7 @@ func TestAScanSeesEachFieldOnce(t *testing.T) {
 }
 
 // A command whose reply is too large must fail without changing the hash.
-func TestALongReplyIsRefused(t *testing.T) {
+func TestOversizedReplyIsRejected(t *testing.T) {
 	c := catalogtest.NewContext()
 	value := make([]byte, command.MaxValueBytes)
 	require.NoError(t, catalog.Commands.Apply(c, append(catalogtest.Args("HSET h f"), value), new(command.Reply)))

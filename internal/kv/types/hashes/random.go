@@ -20,7 +20,7 @@ func randomField(c *command.Context, args [][]byte, r *command.Reply) {
 	case h.Len() == 0:
 		r.Null()
 	default:
-		_, f := newUrn(&h).draw()
+		_, f := newSampler(&h).draw()
 		r.Bulk(f.Name)
 	}
 }
@@ -39,26 +39,26 @@ func randomFields(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error("ERR value is out of range")
 		return
 	}
-	if h, ok := c.Hash(args[1], r); ok && !c.TakesLong(int(max(count, -count))) {
-		drawing{urn: newUrn(&h), withValues: withValues, r: r, from: len(r.Buf)}.fields(count)
+	if h, ok := c.Hash(args[1], r); ok && !c.ShouldOffload(int(max(count, -count))) {
+		sampleWriter{sampler: newSampler(&h), withValues: withValues, r: r, from: len(r.Buf)}.write(count)
 	}
 }
 
 // sampleWriter writes random fields to a reply that starts at offset from.
-type drawing struct {
-	urn
+type sampleWriter struct {
+	sampler
 	withValues bool
 	r          *command.Reply
 	from       int
 }
 
 // write appends up to count distinct fields or, if count is negative, -count fields that may repeat.
-func (d drawing) fields(count int64) {
+func (d sampleWriter) write(count int64) {
 	n := int64(d.h.Len())
 	switch {
 	case n == 0 || count == 0:
 		d.r.Array(0)
-	case count < 0 && !d.r.MayFit(-count, d.shortest(-count), fewer):
+	case count < 0 && !d.r.MayFit(-count, d.minFieldBytes(-count), replyTooLargeHint):
 	case count < 0:
 		d.begin(-count)
 		for more := true; more && count < 0; count++ {
@@ -67,18 +67,18 @@ func (d drawing) fields(count int64) {
 		}
 	case count <= n/4:
 		d.begin(count)
-		d.few(int(count))
+		d.sampleByRejection(int(count))
 	default:
 		d.begin(min(count, n))
-		d.many(int(min(count, n)), int(n))
+		d.sampleByScan(int(min(count, n)), int(n))
 	}
 }
 
 // minFieldBytes returns a lower bound on the reply size of each of count randomly drawn fields.
-func (d drawing) shortest(count int64) int {
-	return command.Shortest(count, d.h.Places(), func(place int) int {
-		switch f, lives := d.h.At(place); {
-		case !lives:
+func (d sampleWriter) minFieldBytes(count int64) int {
+	return command.Shortest(count, d.h.StoredLen(), func(index int) int {
+		switch f, live := d.h.At(index); {
+		case !live:
 			return command.MaxReplyBytes
 		case d.withValues:
 			return len(f.Name) + len(f.Value) + len("$0\r\n\r\n")
@@ -89,23 +89,23 @@ func (d drawing) shortest(count int64) int {
 }
 
 // sampleByRejection draws fields until it has count distinct ones.
-func (d drawing) few(count int) {
+func (d sampleWriter) sampleByRejection(count int) {
 	seen := make(map[int]struct{}, count)
 	for len(seen) < count {
-		place, f := d.draw()
-		if _, again := seen[place]; again {
+		index, f := d.draw()
+		if _, again := seen[index]; again {
 			continue
 		}
-		if seen[place] = struct{}{}; !d.add(f) {
+		if seen[index] = struct{}{}; !d.add(f) {
 			return
 		}
 	}
 }
 
 // sampleByScan selects count of the n fields in a single pass (Knuth's Algorithm S).
-func (d drawing) many(count, n int) {
+func (d sampleWriter) sampleByScan(count, n int) {
 	d.h.Each(func(f keyspace.Field) bool {
-		chosen := command.Below(rand.Uint64(), n) < count
+		chosen := command.UniformInt(rand.Uint64(), n) < count
 		n--
 		if chosen {
 			count--
@@ -114,7 +114,7 @@ func (d drawing) many(count, n int) {
 	})
 }
 
-func (d drawing) begin(count int64) {
+func (d sampleWriter) begin(count int64) {
 	if d.withValues && d.r.Proto < 3 {
 		count *= 2
 	}
@@ -122,7 +122,7 @@ func (d drawing) begin(count int64) {
 }
 
 // add appends a field and reports whether the reply is within the size limit.
-func (d drawing) add(f keyspace.Field) bool {
+func (d sampleWriter) add(f keyspace.Field) bool {
 	if d.withValues && d.r.Proto >= 3 {
 		d.r.Array(2)
 	}
@@ -130,34 +130,34 @@ func (d drawing) add(f keyspace.Field) bool {
 	if d.withValues {
 		d.r.Bulk(f.Value)
 	}
-	return d.r.Fits(d.from, fewer)
+	return d.r.Fits(d.from, replyTooLargeHint)
 }
 
 // sampler draws fields uniformly at random from a non-empty hash.
-type urn struct {
+type sampler struct {
 	h *keyspace.Hash
 	// liveIndexes lists the unexpired fields. It is set only if most fields have expired.
-	living []int
+	liveIndexes []int
 }
 
-func newUrn(h *keyspace.Hash) urn {
-	u := urn{h: h}
-	if h.Len() < h.Places()/2 {
-		u.living = h.Living()
+func newSampler(h *keyspace.Hash) sampler {
+	u := sampler{h: h}
+	if h.Len() < h.StoredLen()/2 {
+		u.liveIndexes = h.LiveIndexes()
 	}
 	return u
 }
 
 // draw returns a random unexpired field and its index.
-func (u urn) draw() (place int, f keyspace.Field) {
-	if u.living != nil {
-		place = u.living[rand.IntN(len(u.living))]
-		f, _ = u.h.At(place)
-		return place, f
+func (u sampler) draw() (index int, f keyspace.Field) {
+	if u.liveIndexes != nil {
+		index = u.liveIndexes[rand.IntN(len(u.liveIndexes))]
+		f, _ = u.h.At(index)
+		return index, f
 	}
-	for lives := false; !lives; {
-		place = rand.IntN(u.h.Places())
-		f, lives = u.h.At(place)
+	for live := false; !live; {
+		index = rand.IntN(u.h.StoredLen())
+		f, live = u.h.At(index)
 	}
-	return place, f
+	return index, f
 }

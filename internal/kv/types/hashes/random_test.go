@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
 )
 
-func TestRandomFieldsTakeTheOptionsOfRedis(t *testing.T) {
+func TestHRandFieldOptions(t *testing.T) {
 	catalogtest.Script(t,
 		"HRANDFIELD h", "$-1",
 		"HRANDFIELD h 5", "*0",
@@ -28,14 +28,14 @@ func TestRandomFieldsTakeTheOptionsOfRedis(t *testing.T) {
 }
 
 // Fields must be equally likely, regardless of the count and of how many other fields have expired.
-func TestFieldsHaveTheSameChance(t *testing.T) {
-	const living = 40
-	for _, over := range []int{0, 30, 300} {
+func TestHRandFieldIsUniform(t *testing.T) {
+	const live = 40
+	for _, expired := range []int{0, 30, 300} {
 		c := catalogtest.NewContext()
-		for i := range over {
+		for i := range expired {
 			catalogtest.Run(t, c, "HSETEX", "h", "PX", "1", "FIELDS", "1", fmt.Sprint("over", i), "v")
 		}
-		for i := range living {
+		for i := range live {
 			catalogtest.Run(t, c, "HSET", "h", fmt.Sprint("field", i), "v")
 		}
 		c.Now += 2
@@ -54,11 +54,11 @@ func TestFieldsHaveTheSameChance(t *testing.T) {
 					require.Len(t, once, n)
 				}
 			}
-			require.Len(t, drawn, living)
-			wanted := float64(rounds*n) / living
+			require.Len(t, drawn, live)
+			wanted := float64(rounds*n) / live
 			for field, times := range drawn {
 				// Allow eight standard deviations, for a false failure rate of about 1 in 10^13.
-				require.InDelta(t, wanted, times, 8*math.Sqrt(wanted), "%s of %d, %d over", field, count, over)
+				require.InDelta(t, wanted, times, 8*math.Sqrt(wanted), "%s of %d, %d over", field, count, expired)
 			}
 		}
 	}

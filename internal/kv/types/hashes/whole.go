@@ -6,12 +6,12 @@ import (
 )
 
 // replyTooLargeHint is the advice in the error for an oversized reply.
-const fewer = "read the hash with HSCAN, or ask for fewer fields"
+const replyTooLargeHint = "read the hash with HSCAN, or ask for fewer fields"
 
 // HGETALL key
 func getAll(c *command.Context, args [][]byte, r *command.Reply) {
 	h, ok := c.Hash(args[1], r)
-	if !ok || c.TakesLong(h.Places()) {
+	if !ok || c.ShouldOffload(h.StoredLen()) {
 		return
 	}
 	from := len(r.Buf)
@@ -19,7 +19,7 @@ func getAll(c *command.Context, args [][]byte, r *command.Reply) {
 	h.Each(func(f keyspace.Field) bool {
 		r.Bulk(f.Name)
 		r.Bulk(f.Value)
-		return r.Fits(from, fewer)
+		return r.Fits(from, replyTooLargeHint)
 	})
 }
 
@@ -35,20 +35,20 @@ func values(c *command.Context, args [][]byte, r *command.Reply) {
 
 func listAll(c *command.Context, key []byte, part func(keyspace.Field) []byte, r *command.Reply) {
 	h, ok := c.Hash(key, r)
-	if !ok || c.TakesLong(h.Places()) {
+	if !ok || c.ShouldOffload(h.StoredLen()) {
 		return
 	}
 	from := len(r.Buf)
 	r.Array(h.Len())
 	h.Each(func(f keyspace.Field) bool {
 		r.Bulk(part(f))
-		return r.Fits(from, fewer)
+		return r.Fits(from, replyTooLargeHint)
 	})
 }
 
 // HSCAN key cursor [MATCH pattern] [COUNT count] [NOVALUES]
 func scan(c *command.Context, args [][]byte, r *command.Reply) {
-	wanted, ok := command.ScanCursor(args[2], r)
+	opts, ok := command.ScanCursor(args[2], r)
 	if !ok {
 		return
 	}
@@ -57,23 +57,23 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	options, noValues := command.CutOption(args[3:], "NOVALUES")
-	if h.Exists() && !wanted.Options(options, r) {
+	if h.Exists() && !opts.Options(options, r) {
 		return
 	}
-	wanted.TakeAllIfCompact(c, h.EncodingBySettings())
-	if c.TakesLong(min(wanted.Count, h.AtMost())) {
+	opts.TakeAllIfCompact(c, h.EncodingBySettings())
+	if c.ShouldOffload(min(opts.Count, h.LenUpperBound())) {
 		return
 	}
-	found := c.Found()
-	next := h.Scan(wanted.Cursor, wanted.Count, func(f keyspace.Field) bool {
-		if !wanted.Matches(f.Name) {
+	found := c.NewScanResult()
+	next := h.Scan(opts.Cursor, opts.Count, func(f keyspace.Field) bool {
+		if !opts.Matches(f.Name) {
 			return true
 		}
 		found.Add(f.Name)
 		if !noValues {
 			found.Add(f.Value)
 		}
-		return !found.IsLong()
+		return !found.IsFull()
 	})
-	c.Scanned(next, &found, r)
+	c.ReplyScan(next, &found, r)
 }

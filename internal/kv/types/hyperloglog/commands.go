@@ -6,32 +6,32 @@ import (
 )
 
 const (
-	errNoCounter = "WRONGTYPE Key is not a valid HyperLogLog string value."
-	errDamaged   = "INVALIDOBJ Corrupted HLL object detected"
+	errNotHLL  = "WRONGTYPE Key is not a valid HyperLogLog string value."
+	errCorrupt = "INVALIDOBJ Corrupted HLL object detected"
 )
 
 // open returns the HyperLogLog stored at key. On failure it writes an error reply.
 func open(c *command.Context, key []byte, r *command.Reply) (it store.Item, ok bool) {
 	it, ok = c.String(key, r)
-	if ok && it.Exists() && !isCounter(it.Value) {
-		r.Error(errNoCounter)
+	if ok && it.Exists() && !isHLL(it.Value) {
+		r.Error(errNotHLL)
 		return it, false
 	}
 	return it, ok
 }
 
 // mergeKey merges the HyperLogLog stored at key into s. On failure it writes an error reply.
-func (s *sketch) takeKey(c *command.Context, key []byte, r *command.Reply) (it store.Item, ok bool) {
+func (s *sketch) mergeKey(c *command.Context, key []byte, r *command.Reply) (it store.Item, ok bool) {
 	it, ok = open(c, key, r)
 	if !ok || !it.Exists() {
 		return it, ok
 	}
 	var other sketch
-	if !other.read(it.Value) {
-		r.Error(errDamaged)
+	if !other.decode(it.Value) {
+		r.Error(errCorrupt)
 		return it, false
 	}
-	s.take(&other)
+	s.merge(&other)
 	return it, true
 }
 
@@ -50,8 +50,8 @@ func add(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	var s sketch
-	if it.Exists() && !s.read(it.Value) {
-		r.Error(errDamaged)
+	if it.Exists() && !s.decode(it.Value) {
+		r.Error(errCorrupt)
 		return
 	}
 	changed := !it.Exists()
@@ -66,7 +66,7 @@ func add(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	value := s.appendTo(c.Scratch(), true)
 	c.Store.Set(args[1], value, it.ExpireAt)
-	c.Keep(value)
+	c.KeepScratch(value)
 	r.Int(1)
 }
 
@@ -81,7 +81,7 @@ func addDense(c *command.Context, args [][]byte, it store.Item, r *command.Reply
 			continue
 		}
 		if changed == nil {
-			changed = c.Room(len(value))
+			changed = c.Buffer(len(value))
 			copy(changed, value)
 			value = changed
 		}
@@ -91,7 +91,7 @@ func addDense(c *command.Context, args [][]byte, it store.Item, r *command.Reply
 		r.Int(0)
 		return
 	}
-	changed[headerBytes-1] |= outdated
+	changed[headerBytes-1] |= staleCacheBit
 	c.Store.Set(args[1], changed, it.ExpireAt)
 	r.Int(1)
 }
@@ -107,18 +107,18 @@ func count(c *command.Context, args [][]byte, r *command.Reply) {
 			r.Int(0)
 			return
 		}
-		if estimate, current := estimateIn(it.Value); current {
+		if estimate, current := cachedEstimate(it.Value); current {
 			r.Int(int64(estimate))
 			return
 		}
 	}
-	const together = 64 // registers that cost as much as one collection element
-	if c.TakesLong((len(args) - 1) * registers / together) {
+	const registersPerElement = 64 // registers that cost as much as one collection element
+	if c.ShouldOffload((len(args) - 1) * registers / registersPerElement) {
 		return
 	}
 	var s sketch
 	for _, key := range args[1:] {
-		if _, ok := s.takeKey(c, key, r); !ok {
+		if _, ok := s.mergeKey(c, key, r); !ok {
 			return
 		}
 	}
@@ -128,20 +128,20 @@ func count(c *command.Context, args [][]byte, r *command.Reply) {
 // PFMERGE destkey [sourcekey [sourcekey ...]]
 func merge(c *command.Context, args [][]byte, r *command.Reply) {
 	var s sketch
-	maySparse, expireAt := true, int64(0)
+	allowSparse, expireAt := true, int64(0)
 	for i, key := range args[1:] {
-		it, ok := s.takeKey(c, key, r)
+		it, ok := s.mergeKey(c, key, r)
 		if !ok {
 			return
 		}
 		if i == 0 {
 			expireAt = it.ExpireAt
 		}
-		maySparse = maySparse && (!it.Exists() || it.Value[4] == sparse)
+		allowSparse = allowSparse && (!it.Exists() || it.Value[4] == sparse)
 	}
-	value := s.appendTo(c.Scratch(), maySparse)
+	value := s.appendTo(c.Scratch(), allowSparse)
 	c.Store.Set(args[1], value, expireAt)
-	c.Keep(value)
+	c.KeepScratch(value)
 	r.OK()
 }
 
@@ -154,32 +154,32 @@ func debug(c *command.Context, args [][]byte, r *command.Reply) {
 	case !it.Exists():
 		r.Error("ERR The specified key does not exist")
 		return
-	case !isCounter(it.Value):
-		r.Error(errNoCounter)
+	case !isHLL(it.Value):
+		r.Error(errNotHLL)
 		return
 	}
 	isSparse := it.Value[4] == sparse
-	switch what := args[1]; {
-	case command.Is(what, "ENCODING") && isSparse:
+	switch subcommand := args[1]; {
+	case command.Is(subcommand, "ENCODING") && isSparse:
 		r.Simple("sparse")
-	case command.Is(what, "ENCODING"):
+	case command.Is(subcommand, "ENCODING"):
 		r.Simple("dense")
-	case command.Is(what, "DECODE") && isSparse:
+	case command.Is(subcommand, "DECODE") && isSparse:
 		r.BulkString(describe(it.Value))
-	case command.Is(what, "DECODE"):
+	case command.Is(subcommand, "DECODE"):
 		r.Error("ERR HLL encoding is not sparse")
-	case command.Is(what, "GETREG"), command.Is(what, "TODENSE"):
+	case command.Is(subcommand, "GETREG"), command.Is(subcommand, "TODENSE"):
 		var s sketch
-		if !s.read(it.Value) {
-			r.Error(errDamaged)
+		if !s.decode(it.Value) {
+			r.Error(errCorrupt)
 			return
 		}
 		if isSparse {
 			value := s.appendTo(c.Scratch(), false)
 			c.Store.Set(args[2], value, it.ExpireAt)
-			c.Keep(value)
+			c.KeepScratch(value)
 		}
-		if command.Is(what, "TODENSE") {
+		if command.Is(subcommand, "TODENSE") {
 			if isSparse {
 				r.Int(1)
 			} else {
@@ -192,6 +192,6 @@ func debug(c *command.Context, args [][]byte, r *command.Reply) {
 			r.Int(int64(rank))
 		}
 	default:
-		r.Error("ERR Unknown PFDEBUG subcommand '" + string(command.CString(what)) + "'")
+		r.Error("ERR Unknown PFDEBUG subcommand '" + string(command.CString(subcommand)) + "'")
 	}
 }

@@ -19,35 +19,35 @@ import (
 //	01nnnnnn nnnnnnnn   n+1 zero registers
 //	1rrrrrnn            n+1 registers of rank r+1
 const (
-	magic       = "HYLL"
-	dense       = 0
-	sparse      = 1
-	headerBytes = 16
-	outdated    = 0x80 // in the last byte of the header
+	magic         = "HYLL"
+	dense         = 0
+	sparse        = 1
+	headerBytes   = 16
+	staleCacheBit = 0x80 // in the last byte of the header
 
 	registerBits = 6
 	denseBytes   = headerBytes + registers*registerBits/8
 	// maxSparseBytes is the default of the Redis setting hll-sparse-max-bytes.
-	longestSparse = 3000
+	maxSparseBytes = 3000
 
-	shortZeros = 64    // one-byte opcode
-	longZeros  = 16384 // two-byte opcode
-	sameRanks  = 4
-	sparseRank = 32
+	maxShortZeroRun = 64    // one-byte opcode
+	maxLongZeroRun  = 16384 // two-byte opcode
+	maxValueRun     = 4
+	maxSparseRank   = 32
 )
 
 // isHLL reports whether value has a valid HyperLogLog header and length.
-func isCounter(value []byte) bool {
+func isHLL(value []byte) bool {
 	return len(value) >= headerBytes && string(value[:4]) == magic && (value[4] == sparse || value[4] == dense && len(value) == denseBytes)
 }
 
 // cachedEstimate returns the estimate in the header and reports whether it is up to date.
-func estimateIn(value []byte) (estimate uint64, current bool) {
-	return binary.LittleEndian.Uint64(value[8:]), value[headerBytes-1]&outdated == 0
+func cachedEstimate(value []byte) (estimate uint64, current bool) {
+	return binary.LittleEndian.Uint64(value[8:]), value[headerBytes-1]&staleCacheBit == 0
 }
 
 // decode fills s from an encoded HyperLogLog. It returns false if the encoding is corrupt.
-func (s *sketch) read(value []byte) bool {
+func (s *sketch) decode(value []byte) bool {
 	body := value[headerBytes:]
 	if value[4] == dense {
 		for i := range s {
@@ -114,14 +114,14 @@ func setRank(body []byte, i int, rank byte) {
 
 func appendHeader(dst []byte, form byte) []byte {
 	dst = append(append(dst, magic...), form)
-	return append(dst, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, outdated)
+	return append(dst, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, staleCacheBit)
 }
 
 // appendTo appends the encoded sketch. It uses the sparse encoding if that is allowed, can represent all ranks, and
 // fits in maxSparseBytes.
-func (s *sketch) appendTo(dst []byte, maySparse bool) []byte {
+func (s *sketch) appendTo(dst []byte, allowSparse bool) []byte {
 	from := len(dst)
-	if maySparse {
+	if allowSparse {
 		if dst, ok := s.appendSparse(dst); ok {
 			return dst
 		}
@@ -138,9 +138,9 @@ func (s *sketch) appendSparse(dst []byte) (_ []byte, ok bool) {
 	from := len(dst)
 	dst = appendHeader(dst, sparse)
 	for i := 0; i < registers; {
-		rank, longest := s[i], longZeros
+		rank, longest := s[i], maxLongZeroRun
 		if rank > 0 {
-			longest = sameRanks
+			longest = maxValueRun
 		}
 		n := 1
 		for i+n < registers && n < longest && s[i+n] == rank {
@@ -148,16 +148,16 @@ func (s *sketch) appendSparse(dst []byte) (_ []byte, ok bool) {
 		}
 		i += n
 		switch {
-		case rank > sparseRank:
+		case rank > maxSparseRank:
 			return dst, false
 		case rank > 0:
 			dst = append(dst, 0x80|(rank-1)<<2|byte(n-1))
-		case n > shortZeros:
+		case n > maxShortZeroRun:
 			dst = append(dst, 0x40|byte((n-1)>>8), byte(n-1))
 		default:
 			dst = append(dst, byte(n-1))
 		}
-		if len(dst)-from > longestSparse {
+		if len(dst)-from > maxSparseBytes {
 			return dst, false
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAnEstimateIsNearTheTruth(t *testing.T) {
+func TestEstimateAccuracy(t *testing.T) {
 	var s sketch
 	require.Zero(t, s.estimate())
 	seen := 0
@@ -21,18 +21,18 @@ func TestAnEstimateIsNearTheTruth(t *testing.T) {
 	}
 }
 
-func TestBothFormsHaveAllRegisters(t *testing.T) {
+func TestEncodingRoundTrip(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for _, set := range []int{0, 1, 5, 500, registers} {
 		var s, again sketch
 		for range set {
-			s[r.IntN(registers)] = byte(1 + r.IntN(sparseRank))
+			s[r.IntN(registers)] = byte(1 + r.IntN(maxSparseRank))
 		}
-		for _, maySparse := range []bool{true, false} {
-			value := s.appendTo(nil, maySparse)
-			require.True(t, isCounter(value))
-			require.Equal(t, maySparse && set < registers, value[4] == sparse)
-			require.True(t, again.read(value))
+		for _, allowSparse := range []bool{true, false} {
+			value := s.appendTo(nil, allowSparse)
+			require.True(t, isHLL(value))
+			require.Equal(t, allowSparse && set < registers, value[4] == sparse)
+			require.True(t, again.decode(value))
 			require.Equal(t, s, again)
 		}
 	}
@@ -44,10 +44,10 @@ func FuzzRead(f *testing.F) {
 	f.Add([]byte("HYLL\x01\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x80\x7f"))
 	f.Fuzz(func(t *testing.T, value []byte) {
 		var s, again sketch
-		if !isCounter(value) || !s.read(value) {
+		if !isHLL(value) || !s.decode(value) {
 			return
 		}
-		require.True(t, again.read(s.appendTo(nil, true)))
+		require.True(t, again.decode(s.appendTo(nil, true)))
 		require.Equal(t, s, again)
 	})
 }

@@ -13,7 +13,7 @@ import (
 const (
 	indexBits = 14
 	registers = 1 << indexBits
-	throws    = 64 - indexBits // ranks range from 1 to rankBits+1
+	rankBits  = 64 - indexBits // ranks range from 1 to rankBits+1
 )
 
 // sketch holds the decoded registers of a HyperLogLog.
@@ -22,11 +22,11 @@ type sketch [registers]byte
 // rankOf returns an element's register index and rank.
 func rankOf(element []byte) (register int, rank byte) {
 	h := murmur(element)
-	return int(h % registers), byte(bits.TrailingZeros64(h>>indexBits|1<<throws)) + 1
+	return int(h % registers), byte(bits.TrailingZeros64(h>>indexBits|1<<rankBits)) + 1
 }
 
 // merge sets each register to the maximum of s and other.
-func (s *sketch) take(other *sketch) {
+func (s *sketch) merge(other *sketch) {
 	for i, rank := range other {
 		s[i] = max(s[i], rank)
 	}
@@ -35,16 +35,16 @@ func (s *sketch) take(other *sketch) {
 // estimate returns the approximate number of distinct elements. It uses Otmar Ertl's estimator, which needs no bias
 // correction for small or large cardinalities (arXiv:1702.01284, algorithm 6).
 func (s *sketch) estimate() uint64 {
-	var times [throws + 2]int // number of registers per rank
+	var histogram [rankBits + 2]int // number of registers per rank
 	for _, rank := range s {
-		times[min(rank, throws+1)]++
+		histogram[min(rank, rankBits+1)]++
 	}
 	const m = float64(registers)
-	z := m * tau((m-float64(times[throws+1]))/m)
-	for rank := throws; rank >= 1; rank-- {
-		z = (z + float64(times[rank])) / 2
+	z := m * tau((m-float64(histogram[rankBits+1]))/m)
+	for rank := rankBits; rank >= 1; rank-- {
+		z = (z + float64(histogram[rank])) / 2
 	}
-	z += m * sigma(float64(times[0])/m)
+	z += m * sigma(float64(histogram[0])/m)
 	return uint64(math.Round(m / (2 * math.Ln2) * m / z))
 }
 

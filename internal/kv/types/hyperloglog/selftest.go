@@ -8,9 +8,9 @@ import (
 
 // SelfTest checks the estimator's accuracy and both encodings on generated elements. It returns the first failure.
 func SelfTest() error {
-	const most = 100_000
+	const maxElements = 100_000
 	var s sketch
-	for n, check := 1, 10; n <= most; n++ {
+	for n, check := 1, 10; n <= maxElements; n++ {
 		i, rank := rankOf(strconv.AppendInt(nil, int64(n), 10))
 		s[i] = max(s[i], rank)
 		if n != check {
@@ -20,9 +20,9 @@ func SelfTest() error {
 		if off := math.Abs(float64(s.estimate())/float64(n) - 1); off > 0.05 {
 			return fmt.Errorf("the estimate for %d elements is off by %.1f %%", n, 100*off)
 		}
-		for _, maySparse := range []bool{true, false} {
+		for _, allowSparse := range []bool{true, false} {
 			var read sketch
-			if !read.read(s.appendTo(nil, maySparse)) || read != s {
+			if !read.decode(s.appendTo(nil, allowSparse)) || read != s {
 				return fmt.Errorf("a counter of %d elements is not read as it was written", n)
 			}
 		}

@@ -64,7 +64,7 @@ func copyKey(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // copyDatabase returns the database named by the last DB option of COPY.
-func copyTo(args [][]byte) (database int, ok bool) {
+func copyDatabase(args [][]byte) (database int, ok bool) {
 	for i := 3; i+1 < len(args); i++ {
 		if command.Is(args[i], "DB") {
 			i++
@@ -76,7 +76,7 @@ func copyTo(args [][]byte) (database int, ok bool) {
 
 // copyFormat returns the batch format that a COPY call requires. Databases other than 0 need format 4.
 func copyFormat(args [][]byte) int {
-	if database, _ := copyTo(args); database > 0 {
+	if database, _ := copyDatabase(args); database > 0 {
 		return formats.Databases
 	}
 	return formats.Base

@@ -17,19 +17,19 @@ func dump(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Null()
 		return
 	}
-	if it.Kind != store.String && c.TakesLong(int(it.Collection().Trees[0].Count)) {
+	if it.Kind != store.String && c.ShouldOffload(int(it.Collection().Trees[0].Count)) {
 		return
 	}
 	payload := appendDump(c, args[1], it, c.Scratch())
 	if len(payload) > command.MaxReplyBytes {
-		r.Error(tooLongToDump)
+		r.Error(errDumpTooLarge)
 		return
 	}
 	r.Bulk(payload)
-	c.Keep(payload)
+	c.KeepScratch(payload)
 }
 
-var tooLongToDump = fmt.Sprintf("ERR the payload would have more than %d MiB: read the elements in parts instead, with HSCAN, LRANGE, SSCAN, XRANGE or ZSCAN",
+var errDumpTooLarge = fmt.Sprintf("ERR the payload would have more than %d MiB: read the elements in parts instead, with HSCAN, LRANGE, SSCAN, XRANGE or ZSCAN",
 	command.MaxReplyBytes>>20)
 
 // appendDump appends the DUMP payload of an item. It stops early once the payload exceeds the reply size limit.
@@ -93,13 +93,13 @@ func appendHash(dst []byte, h *keyspace.Hash) []byte {
 	})
 	times := first != math.MaxInt64
 	if times {
-		dst = rdb.BeginTimes(dst, first, n)
+		dst = rdb.BeginHashWithTTLs(dst, first, n)
 	} else {
 		dst = rdb.Begin(dst, store.Hash, n)
 	}
 	h.Each(func(f keyspace.Field) bool {
 		if times {
-			dst = rdb.AppendTime(dst, f.ExpireAt, first)
+			dst = rdb.AppendFieldTTL(dst, f.ExpireAt, first)
 		}
 		dst = rdb.AppendString(rdb.AppendString(dst, f.Name), f.Value)
 		return len(dst)-from <= command.MaxReplyBytes

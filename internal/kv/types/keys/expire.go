@@ -152,19 +152,19 @@ func timeToLive(c *command.Context, key []byte, since, unit int64, r *command.Re
 }
 
 // expiredFieldBatch is the maximum number of expired hash fields deleted per call. Later calls delete the rest.
-const fieldsAtOnce = 1000
+const expiredFieldBatch = 1000
 
 // deleteExpired implements RINGKV.EXPIRE key [key ...], which deletes expired keys and expired hash fields.
 func deleteExpired(c *command.Context, args [][]byte, r *command.Reply) {
 	n := int64(0)
 	for _, key := range args[1:] {
 		switch it, found := c.Store.Get(key); {
-		case found && (it.Expired(c.Now) || keyspace.IsOver(c.Store, it, c.Now)):
+		case found && (it.Expired(c.Now) || keyspace.IsExpiredHash(c.Store, it, c.Now)):
 			c.Store.Expire(key)
 			n++
 		case it.Kind == store.Hash:
 			h := keyspace.OpenHash(c.Store, key, it, c.Now)
-			h.DropExpired(fieldsAtOnce)
+			h.DropExpired(expiredFieldBatch)
 			h.Save()
 		}
 	}

@@ -18,9 +18,9 @@ func DebugObject(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	payload := appendDump(c, args[2], it, c.Scratch())
-	c.Keep(payload)
+	c.KeepScratch(payload)
 	r.Simple("Value at:0x" + strconv.FormatUint(it.Version, 16) + " refcount:1 encoding:" + encodingOf(c, args[2], it) +
-		" serializedlength:" + strconv.Itoa(len(payload)-rdb.Frame) + " lru:0 lru_seconds_idle:0")
+		" serializedlength:" + strconv.Itoa(len(payload)-rdb.FrameBytes) + " lru:0 lru_seconds_idle:0")
 }
 
 const (
@@ -28,8 +28,8 @@ const (
 	embeddedBytes = 44
 	// Redis shares one object for each integer below sharedIntegers, and reports sharedIntegerRefCount references to
 	// it.
-	sharedIntegers      = 10_000
-	sharedIntegerRefers = 1<<31 - 1
+	sharedIntegers        = 10_000
+	sharedIntegerRefCount = 1<<31 - 1
 )
 
 // OBJECT ENCODING key. The reply is the encoding that Redis would choose for a newly set value.
@@ -39,7 +39,7 @@ func objectEncoding(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Null()
 		return
 	}
-	if it.Kind != store.String && c.Store.Documents(store.Settings) > 0 && c.TakesLong(int(it.Collection().Trees[0].Count)) {
+	if it.Kind != store.String && c.Store.MetadataCount(store.Settings) > 0 && c.ShouldOffload(int(it.Collection().Trees[0].Count)) {
 		return
 	}
 	r.BulkString(encodingOf(c, args[2], it))
@@ -85,7 +85,7 @@ func objectRefCount(c *command.Context, args [][]byte, r *command.Reply) {
 	case !it.Exists():
 		r.Null()
 	case it.Kind == store.String && integer && n >= 0 && n < sharedIntegers:
-		r.Int(sharedIntegerRefers)
+		r.Int(sharedIntegerRefCount)
 	default:
 		r.Int(1)
 	}

@@ -17,7 +17,7 @@ const randomTries = 4096
 // keys by those counts. The count includes expired keys that are not yet deleted.
 func randomKey(c *command.Context, _ [][]byte, r *command.Reply) {
 	key, found := anyKey(c)
-	if c.Partitions > 1 && !c.Whole {
+	if c.Partitions > 1 && !c.SinglePartition {
 		r.Array(2)
 		r.Int(int64(c.Store.Database(c.Database).Keys))
 	}
@@ -33,7 +33,7 @@ func anyKey(c *command.Context) (key []byte, found bool) {
 	if c.Store.Database(c.Database).Keys == 0 {
 		return nil, false
 	}
-	places := c.Store.Places()
+	places := c.Store.Positions()
 	for range randomTries {
 		if key, it, ok := c.Store.At(rand.Uint64N(places)); ok && !it.Expired(c.Now) && ring.Database(key) == c.Database {
 			return key, true

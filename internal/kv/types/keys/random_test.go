@@ -13,7 +13,7 @@ import (
 
 // requireDistribution draws keys and checks that each is drawn about as often as expected. It uses Chernoff bounds,
 // chosen so that a correct distribution fails with probability below one in a billion over all keys.
-func requireFair(t *testing.T, expected map[string]float64, draw func() string) {
+func requireDistribution(t *testing.T, expected map[string]float64, draw func() string) {
 	t.Helper()
 	draws := 0.0
 	for _, n := range expected {
@@ -35,7 +35,7 @@ func requireFair(t *testing.T, expected map[string]float64, draw func() string) 
 	}
 }
 
-func TestRandomKeysComeFromAllPartitionsByTheirSize(t *testing.T) {
+func TestRandomKeyWeightsPartitionsBySize(t *testing.T) {
 	for _, partitions := range []uint32{1, 16} {
 		t.Run(fmt.Sprint(partitions), func(t *testing.T) {
 			c := catalogtest.NewCluster(partitions)
@@ -60,7 +60,7 @@ func TestRandomKeysComeFromAllPartitionsByTheirSize(t *testing.T) {
 				}
 			}
 			require.Len(t, expected, 40)
-			requireFair(t, expected, func() string { return c.Do(catalogtest.Call(t, "RANDOMKEY")) })
+			requireDistribution(t, expected, func() string { return c.Do(catalogtest.Call(t, "RANDOMKEY")) })
 		})
 	}
 }
@@ -72,7 +72,7 @@ func TestRandomKeyIsFairAmongManyKeys(t *testing.T) {
 		c.Do(catalogtest.Call(t, fmt.Sprintf("SET %04d v", i)))
 		expected[fmt.Sprintf("$4\r\n%04d\r\n", i)] = 40
 	}
-	requireFair(t, expected, func() string { return c.Do(catalogtest.Call(t, "RANDOMKEY")) })
+	requireDistribution(t, expected, func() string { return c.Do(catalogtest.Call(t, "RANDOMKEY")) })
 }
 
 func TestRandomKeyFindsTheOneThatHasNotExpired(t *testing.T) {

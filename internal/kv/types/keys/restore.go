@@ -68,7 +68,7 @@ func restore(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error("ERR Invalid TTL value, must be >= 0")
 		return
 	}
-	if !rdb.IsSound(args[3]) {
+	if !rdb.VerifyChecksum(args[3]) {
 		r.Error("ERR DUMP payload version or checksum are wrong")
 		return
 	}

@@ -32,7 +32,7 @@ func do(c *command.Context, words ...string) string {
 	return string(call.Out.Buf)
 }
 
-func TestWhatIsDumpedIsRestored(t *testing.T) {
+func TestDumpRestoreRoundTrip(t *testing.T) {
 	c := catalogtest.NewContext()
 	for kind, payload := range map[string]string{
 		"string": payloadOf(store.String, 1, "hello"),
@@ -60,7 +60,7 @@ func TestWhatIsDumpedIsRestored(t *testing.T) {
 	}
 }
 
-func TestOddPayloadsAreRefusedBeforeAnythingChanges(t *testing.T) {
+func TestRestoreRejectsMalformedPayloads(t *testing.T) {
 	c := catalogtest.NewContext()
 	catalogtest.Run(t, c, "SET", "k", "v")
 	before := c.Store.Hash()
@@ -80,14 +80,14 @@ func TestOddPayloadsAreRefusedBeforeAnythingChanges(t *testing.T) {
 func TestFieldsThatHaveExpiredAreNotRestored(t *testing.T) {
 	c := catalogtest.NewContext()
 	catalogtest.Run(t, c, "SET", "k", "v")
-	b := rdb.BeginTimes(nil, catalogtest.Now, 1)
-	b = rdb.AppendString(rdb.AppendString(rdb.AppendTime(b, catalogtest.Now, catalogtest.Now), []byte("f")), []byte("v"))
+	b := rdb.BeginHashWithTTLs(nil, catalogtest.Now, 1)
+	b = rdb.AppendString(rdb.AppendString(rdb.AppendFieldTTL(b, catalogtest.Now, catalogtest.Now), []byte("f")), []byte("v"))
 	require.Equal(t, "+OK\r\n", do(c, "RESTORE", "k", "0", string(rdb.End(b, 0)), "REPLACE"))
 	require.Equal(t, "+none", catalogtest.Run(t, c, "TYPE", "k"))
 }
 
 // Old nodes restore only strings, and would reject a payload that new nodes accept.
-func TestOldNodesRestoreStringsAlone(t *testing.T) {
+func TestRestoreOfCollectionsNeedsNewerFormat(t *testing.T) {
 	for kind, format := range map[store.Kind]int{store.String: 1, store.List: 3} {
 		args := [][]byte{[]byte("RESTORE"), []byte("k"), []byte("0"), []byte(payloadOf(kind, 1, "a"))}
 		spec := catalog.Commands.Lookup(args[0])

@@ -56,26 +56,26 @@ func (o *scanOptions) isKind(it store.Item) bool {
 
 // maxScanVisits is roughly how many keys one SCAN call visits while skipping keys of other databases. Skipping avoids a
 // long series of empty pages when a small database shares a partition with a large one.
-const scanAtOnce = 10_000
+const maxScanVisits = 10_000
 
 // SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. Each call scans one partition. At the end of a partition, the
 // cursor moves to the next.
 func scan(c *command.Context, args [][]byte, r *command.Reply) {
-	place, ok := c.Cursor(args[1], r)
+	cursor, ok := c.Cursor(args[1], r)
 	if !ok {
 		return
 	}
 	o, ok := parseScanOptions(args[2:], r)
-	if !ok || c.TakesLong(int(min(o.count, int64(c.Store.Len())))) {
+	if !ok || c.ShouldOffload(int(min(o.count, int64(c.Store.Len())))) {
 		return
 	}
-	found, looked, others := 0, 0, 0
+	found, visited, others := 0, 0, 0
 	keys := r.Nested(c.Scratch())
-	count, next := int(min(o.count, math.MaxInt32)), place
-	for again := true; again; again = next != 0 && others > 0 && looked-others < count && looked < scanAtOnce {
+	count, next := int(min(o.count, math.MaxInt32)), cursor
+	for again := true; again; again = next != 0 && others > 0 && visited-others < count && visited < maxScanVisits {
 		next = c.Store.Scan(next, count, func(stored []byte, it store.Item) bool {
-			looked++
-			database, key := ring.Named(stored)
+			visited++
+			database, key := ring.ParseStoredKey(stored)
 			if database != c.Database {
 				others++
 				return true
@@ -88,7 +88,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 			return true
 		})
 	}
-	c.Keep(keys.Buf)
+	c.KeepScratch(keys.Buf)
 	r.Array(2)
 	var digits [20]byte
 	r.Bulk(strconv.AppendUint(digits[:0], c.CursorAfter(next), 10))
@@ -98,14 +98,14 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 
 // KEYS pattern
 func keys(c *command.Context, args [][]byte, r *command.Reply) {
-	if c.TakesLong(c.Store.Len()) {
+	if c.ShouldOffload(c.Store.Len()) {
 		return
 	}
 	all := string(args[1]) == "*"
 	found := 0
 	keys := r.Nested(c.Scratch())
 	collect := func(stored []byte, it store.Item) bool {
-		database, key := ring.Named(stored)
+		database, key := ring.ParseStoredKey(stored)
 		if database == c.Database && !it.Expired(c.Now) && (all || command.GlobMatch(args[1], key)) {
 			found++
 			keys.Bulk(key)
@@ -115,7 +115,7 @@ func keys(c *command.Context, args [][]byte, r *command.Reply) {
 	for next, there := uint64(0), c.Store.Database(c.Database).Keys > 0; there; there = next != 0 {
 		next = c.Store.Scan(next, 1000, collect)
 	}
-	c.Keep(keys.Buf)
+	c.KeepScratch(keys.Buf)
 	r.Array(found)
 	r.Join(&keys)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-func TestScanLeadsThroughAllPartitions(t *testing.T) {
+func TestScanCoversAllPartitions(t *testing.T) {
 	c := catalogtest.NewCluster(16)
 	want := map[string]bool{}
 	for i := range 1000 {
@@ -38,7 +38,7 @@ func TestScanLeadsThroughAllPartitions(t *testing.T) {
 
 // A read that visits many keys or elements must return without a reply, so that it can be rerun where it does not block
 // other clients.
-func TestWhatLooksAtManyKeysKeepsNobodyWaiting(t *testing.T) {
+func TestSlowReadsAreDeferred(t *testing.T) {
 	c := catalogtest.NewContext()
 	for i := range 5000 {
 		c.Store.Set(fmt.Appendf(nil, "key:%d", i), []byte("v"), 0)
@@ -62,9 +62,9 @@ func TestWhatLooksAtManyKeysKeepsNobodyWaiting(t *testing.T) {
 		"SSCAN set 0 COUNT 4000": true, "ZSCAN sorted 0 COUNT 4000": true, "HSCAN hash 0 COUNT 4000": true, "HSCAN hash 0": false,
 	} {
 		call := catalogtest.Call(t, line)
-		call.Brief = true
-		new(command.Contexts).Read(call, c.Store, catalogtest.Now, 0, 1, "")
-		require.Equal(t, takesLong, call.TakesLong, line)
+		call.Inline = true
+		new(command.ContextPool).Read(call, c.Store, catalogtest.Now, 0, 1, "")
+		require.Equal(t, takesLong, call.NeedsOffload, line)
 		require.Equal(t, takesLong, len(call.Out.Buf) == 0, line)
 	}
 }

@@ -23,24 +23,24 @@ func GetKeysInSlot(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	most, ok := command.IntArg(args[3], r)
+	limit, ok := command.IntArg(args[3], r)
 	if !ok {
 		return
 	}
-	if most < 0 {
+	if limit < 0 {
 		r.Error("ERR Invalid slot or number of keys")
 		return
 	}
 	found := int64(0)
 	keys := command.Reply{Buf: c.Scratch()}
-	if most > 0 {
+	if limit > 0 {
 		eachInSlot(c, slot, func(key []byte) bool {
 			keys.Bulk(key)
 			found++
-			return found < most
+			return found < limit
 		})
 	}
-	c.Keep(keys.Buf)
+	c.KeepScratch(keys.Buf)
 	r.Array(int(found))
 	r.Buf = append(r.Buf, keys.Buf...)
 }
@@ -50,7 +50,7 @@ func GetKeysInSlot(c *command.Context, args [][]byte, r *command.Reply) {
 func eachInSlot(c *command.Context, slot uint16, fn func(key []byte) bool) {
 	stopped := false
 	each := func(key []byte, it store.Item) bool {
-		database, name := ring.Named(key)
+		database, name := ring.ParseStoredKey(key)
 		stopped = !it.Expired(c.Now) && database == 0 && ring.Slot(name) == slot && !fn(name)
 		return !stopped
 	}

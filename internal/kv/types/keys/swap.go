@@ -21,36 +21,36 @@ import (
 // If both databases are in one partition, it performs all steps in a single command.
 
 var (
-	swapping      = swappingSpec("ringkv.swapdb", ring.Spread)
-	swappingWhole = swappingSpec("ringkv.swapdb.whole", ring.Whole)
-	swapLook      = &command.Spec{
+	swapCommand         = newSwapSpec("ringkv.swapdb", ring.Spread)
+	swapSinglePartition = newSwapSpec("ringkv.swapdb.whole", ring.Whole)
+	swapExport          = &command.Spec{
 		Name: "ringkv.swapdb.look", Arity: 4, Format: formats.Databases,
-		Flags: command.ReadOnly | command.Internal | command.Inner, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRO),
-		Run: lookAtDatabases,
+		Flags: command.ReadOnly | command.Internal | command.Nestable, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRO),
+		Run: exportDatabases,
 	}
-	swapFill = &command.Spec{
+	swapImport = &command.Spec{
 		Name: "ringkv.swapdb.fill", Arity: -4, Format: formats.Databases,
-		Flags: command.Write | command.DenyOOM | command.Internal | command.Inner, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
-		Run: fillDatabases,
+		Flags: command.Write | command.DenyOOM | command.Internal | command.Nestable, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
+		Run: importDatabases,
 	}
 )
 
 // SwapCommands lists the internal commands that implement SWAPDB.
-var Swapping = []*command.Spec{swapping, swappingWhole, swapLook, swapFill}
+var SwapCommands = []*command.Spec{swapCommand, swapSinglePartition, swapExport, swapImport}
 
-func swappingSpec(name string, layout ring.Layout) *command.Spec {
-	apart := func(args [][]byte) *command.Steps { return swapApart(layout, args) }
+func newSwapSpec(name string, layout ring.Layout) *command.Spec {
+	plan := func(args [][]byte) *command.Phases { return swapPhases(layout, args) }
 	return &command.Spec{
 		Name: name, Arity: -3, Format: formats.Databases,
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
-		KeySpecs: []command.KeySpec{{Flags: command.KeyRW | command.KeyUpdate, Begin: 3, Last: -1, Step: 1}},
-		Run:      func(c *command.Context, args [][]byte, r *command.Reply) { swap(c, apart, args, r) },
-		Apart:    apart,
-		Asked:    func(args [][]byte) [][]byte { return append([][]byte{[]byte("swapdb")}, args[1:3]...) },
+		KeySpecs:   []command.KeySpec{{Flags: command.KeyRW | command.KeyUpdate, Begin: 3, Last: -1, Step: 1}},
+		Run:        func(c *command.Context, args [][]byte, r *command.Reply) { swap(c, plan, args, r) },
+		Phases:     plan,
+		ClientArgs: func(args [][]byte) [][]byte { return append([][]byte{[]byte("swapdb")}, args[1:3]...) },
 	}
 }
 
-var errSwapTooLong = "ERR the two databases hold more than " + strconv.Itoa(command.MaxGathered>>20) +
+var errSwapTooLong = "ERR the two databases hold more than " + strconv.Itoa(command.MaxGatheredBytes>>20) +
 	" MiB, too much to be exchanged at one moment: have clients SELECT the other one, or MOVE the keys. Nothing has changed"
 
 // cannotSwap handles SWAPDB in transactions and scripts, where it is not translated to an internal command.
@@ -59,50 +59,50 @@ func cannotSwap(_ *command.Context, _ [][]byte, r *command.Reply) {
 }
 
 // parseDatabasePair parses two database numbers.
-func databasesIn(args [][]byte, r *command.Reply) (first, second int, ok bool) {
+func parseDatabasePair(args [][]byte, r *command.Reply) (first, second int, ok bool) {
 	if first, ok = command.DatabaseArg(args[0], "", r); ok {
 		second, ok = command.DatabaseArg(args[1], "", r)
 	}
 	return first, second, ok
 }
 
-func swap(c *command.Context, apart func([][]byte) *command.Steps, args [][]byte, r *command.Reply) {
-	steps := apart(append(args[:3:3], ring.Everything(0, 0)))
-	replies := make([][]byte, len(steps.Look))
-	for i, look := range steps.Look {
+func swap(c *command.Context, plan func([][]byte) *command.Phases, args [][]byte, r *command.Reply) {
+	steps := plan(append(args[:3:3], ring.WholePartitionKey(0, 0)))
+	replies := make([][]byte, len(steps.Reads))
+	for i, look := range steps.Reads {
 		var found command.Reply
-		lookAtDatabases(c, look, &found)
+		exportDatabases(c, look, &found)
 		replies[i] = found.Buf
 	}
-	for _, fill := range steps.Act(replies, r) {
-		fillDatabases(c, fill, new(command.Reply))
+	for _, fill := range steps.Writes(replies, r) {
+		importDatabases(c, fill, new(command.Reply))
 	}
 }
 
-func swapApart(layout ring.Layout, args [][]byte) *command.Steps {
+func swapPhases(layout ring.Layout, args [][]byte) *command.Phases {
 	var answer command.Reply
-	first, second, ok := databasesIn(args[1:], &answer)
+	first, second, ok := parseDatabasePair(args[1:], &answer)
 	if !ok {
-		return command.Refused(answer.Buf)
+		return command.Rejected(answer.Buf)
 	}
 	if first == second {
 		answer.OK()
-		return command.Refused(answer.Buf)
+		return command.Rejected(answer.Buf)
 	}
-	everything, steps := args[3:], &command.Steps{}
-	for _, all := range everything {
-		steps.Look = append(steps.Look, append([][]byte{[]byte(swapLook.Name), all}, args[1:3]...))
+	partitionKeys, steps := args[3:], &command.Phases{}
+	for _, all := range partitionKeys {
+		steps.Reads = append(steps.Reads, append([][]byte{[]byte(swapExport.Name), all}, args[1:3]...))
 	}
-	steps.Act = func(replies [][]byte, r *command.Reply) [][][]byte {
-		x := exchange{layout: layout, first: first, second: second, held: [2]*store.Store{store.New(0), store.New(0)}}
-		if !x.take(replies, r) {
+	steps.Writes = func(replies [][]byte, r *command.Reply) [][][]byte {
+		x := swapState{layout: layout, first: first, second: second, contents: [2]*store.Store{store.New(0), store.New(0)}}
+		if !x.load(replies, r) {
 			return nil
 		}
 		r.OK()
-		parcels := x.parcels(everything)
-		fills := make([][][]byte, len(everything))
-		for i, all := range everything {
-			fills[i] = append(append([][]byte{[]byte(swapFill.Name), all}, args[1:3]...), parcels[i][:]...)
+		payloads := x.export(partitionKeys)
+		fills := make([][][]byte, len(partitionKeys))
+		for i, all := range partitionKeys {
+			fills[i] = append(append([][]byte{[]byte(swapImport.Name), all}, args[1:3]...), payloads[i][:]...)
 		}
 		return fills
 	}
@@ -110,26 +110,26 @@ func swapApart(layout ring.Layout, args [][]byte) *command.Steps {
 }
 
 // swapState holds the exported contents of the two databases.
-type exchange struct {
+type swapState struct {
 	layout        ring.Layout
 	first, second int
-	held          [2]*store.Store
+	contents      [2]*store.Store
 }
 
 // load decodes the export replies. On failure it writes an error reply.
-func (x *exchange) take(replies [][]byte, r *command.Reply) bool {
+func (x *swapState) load(replies [][]byte, r *command.Reply) bool {
 	size := 0
 	for _, reply := range replies {
-		parcel, ok := command.Text(reply)
+		payload, ok := command.Text(reply)
 		if !ok {
 			r.Buf = append(r.Buf, reply...)
 			return false
 		}
-		if size += len(parcel); size > command.MaxGathered+command.MaxGathered/8 {
+		if size += len(payload); size > command.MaxGatheredBytes+command.MaxGatheredBytes/8 {
 			r.Error(errSwapTooLong)
 			return false
 		}
-		if _, err := store.Distribute(bytes.NewReader(parcel), x.holder, 0); err != nil {
+		if _, err := store.Distribute(bytes.NewReader(payload), x.storeFor, 0); err != nil {
 			r.Error("ERR " + err.Error())
 			return false
 		}
@@ -137,43 +137,43 @@ func (x *exchange) take(replies [][]byte, r *command.Reply) bool {
 	return true
 }
 
-func (x *exchange) holder(key []byte) *store.Store {
+func (x *swapState) storeFor(key []byte) *store.Store {
 	if ring.Database(key) == x.first {
-		return x.held[0]
+		return x.contents[0]
 	}
-	return x.held[1]
+	return x.contents[1]
 }
 
 // export renames every key into the other database and returns the payloads for each partition. partitionKeys
 // identifies the partitions in ascending slot order.
-func (x *exchange) parcels(everything [][]byte) [][2][]byte {
-	out := make([][2][]byte, len(everything))
+func (x *swapState) export(partitionKeys [][]byte) [][2][]byte {
+	out := make([][2][]byte, len(partitionKeys))
 	for i, database := range []int{x.second, x.first} {
 		var names [][]byte
-		each(x.held[i], func(key []byte, _ store.Item) bool {
+		eachKey(x.contents[i], func(key []byte, _ store.Item) bool {
 			names = append(names, bytes.Clone(key))
 			return true
 		})
-		shares := make([][][]byte, len(everything))
+		shares := make([][][]byte, len(partitionKeys))
 		for _, before := range names {
-			_, name := ring.Named(before)
-			after := x.layout.Stored(nil, database, name)
-			x.held[i].Rename(before, after)
-			at := len(everything) - 1
-			for at > 0 && ring.Slot(everything[at]) > ring.Slot(after) {
+			_, name := ring.ParseStoredKey(before)
+			after := x.layout.AppendStoredKey(nil, database, name)
+			x.contents[i].Rename(before, after)
+			at := len(partitionKeys) - 1
+			for at > 0 && ring.Slot(partitionKeys[at]) > ring.Slot(after) {
 				at--
 			}
 			shares[at] = append(shares[at], after)
 		}
 		for at := range shares {
-			out[at][i] = x.held[i].Pack(shares[at])
+			out[at][i] = x.contents[i].Export(shares[at])
 		}
 	}
 	return out
 }
 
 // eachKey calls f for each key until f returns false.
-func each(st *store.Store, f func(key []byte, it store.Item) bool) {
+func eachKey(st *store.Store, f func(key []byte, it store.Item) bool) {
 	for cursor, more := uint64(0), true; more; more = more && cursor != 0 {
 		cursor = st.Scan(cursor, 1000, func(key []byte, it store.Item) bool {
 			more = f(key, it)
@@ -182,47 +182,47 @@ func each(st *store.Store, f func(key []byte, it store.Item) bool) {
 	}
 }
 
-func lookAtDatabases(c *command.Context, args [][]byte, r *command.Reply) {
-	first, second, ok := databasesIn(args[2:], r)
+func exportDatabases(c *command.Context, args [][]byte, r *command.Reply) {
+	first, second, ok := parseDatabasePair(args[2:], r)
 	if !ok {
 		return
 	}
 	var keys [][]byte
 	size := int64(0)
 	if c.Store.Database(first).Keys+c.Store.Database(second).Keys > 0 {
-		each(c.Store, func(key []byte, it store.Item) bool {
+		eachKey(c.Store, func(key []byte, it store.Item) bool {
 			if in := ring.Database(key); (in == first || in == second) && !it.Expired(c.Now) {
 				keys = append(keys, key)
 				size += c.Store.SizeOf(key, it)
 			}
-			return size <= command.MaxGathered
+			return size <= command.MaxGatheredBytes
 		})
 	}
-	if size > command.MaxGathered {
+	if size > command.MaxGatheredBytes {
 		r.Error(errSwapTooLong)
 		return
 	}
-	r.Bulk(c.Store.Pack(keys))
+	r.Bulk(c.Store.Export(keys))
 }
 
-func fillDatabases(c *command.Context, args [][]byte, r *command.Reply) {
-	first, second, ok := databasesIn(args[2:], r)
+func importDatabases(c *command.Context, args [][]byte, r *command.Reply) {
+	first, second, ok := parseDatabasePair(args[2:], r)
 	if !ok {
 		return
 	}
 	c.Store.ClearDatabase(first)
 	c.Store.ClearDatabase(second)
 	before := c.Store.Revision()
-	for _, parcel := range args[4:] {
-		if err := c.Store.Unpack(parcel); err != nil {
+	for _, payload := range args[4:] {
+		if err := c.Store.Import(payload); err != nil {
 			r.Error("ERR " + err.Error())
 			return
 		}
 	}
-	if c.Fed != nil { // wake blocked clients
-		each(c.Store, func(key []byte, it store.Item) bool {
+	if c.OnKeyReady != nil { // wake blocked clients
+		eachKey(c.Store, func(key []byte, it store.Item) bool {
 			if it.Version > before {
-				c.Fed(key)
+				c.OnKeyReady(key)
 			}
 			return true
 		})

@@ -7,7 +7,7 @@ import (
 )
 
 // readableKeysNote documents how commands that list keys differ from Redis.
-const onlyReadable = "Returns only keys that the user has permission to read."
+const readableKeysNote = "Returns only keys that the user has permission to read."
 
 var (
 	nondeterministic = []string{"nondeterministic_output"}
@@ -160,7 +160,7 @@ var Commands = []*command.Spec{
 		Name: "copy", Syntax: "source destination [DB destination-db] [REPLACE]", Arity: -3,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.SourceAndDestination(command.KeyRO|command.KeyAccess, command.KeyOW|command.KeyUpdate),
-		Run:      copyKey, Length: copyLength, OtherDatabase: copyTo, LaterFormat: copyFormat,
+		Run:      copyKey, Length: copyLength, OtherDatabase: copyDatabase, OptionFormat: copyFormat,
 		Group: "generic", Since: "6.2.0", Complexity: "O(N) for a value of N bytes",
 		Summary:    "Copies a key's value and TTL to another key.",
 		Difference: command.AcrossSlots,
@@ -180,7 +180,7 @@ var Commands = []*command.Spec{
 		Name: "restore", Syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]", Arity: -4,
 		Flags: command.Write | command.DenyOOM, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyOW | command.KeyUpdate),
-		Run:      restore, Length: restoreLength, LaterFormat: restoreFormat,
+		Run:      restore, Length: restoreLength, OptionFormat: restoreFormat,
 		Group: "generic", Since: "2.6.0", Complexity: "O(N) for a value of N bytes",
 		Summary: "Creates a key from a DUMP payload.",
 		Difference: "Accepts payloads of any version. Module types fail with 'Bad data format'. IDLETIME and FREQ have no effect, " +
@@ -292,36 +292,36 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "randomkey", Arity: 1,
-		Flags: command.ReadOnly | command.WholeDatabase, Scope: command.Partitions, Merge: command.MergeRandom,
+		Flags: command.ReadOnly | command.DatabaseWide, Scope: command.Partitions, Merge: command.MergeRandom,
 		Run:   randomKey,
 		Group: "generic", Since: "1.0.0", Complexity: "O(P) for P partitions",
 		Summary:    "Returns the name of a randomly chosen key.",
 		Tips:       []string{"request_policy:all_shards", "response_policy:special", "nondeterministic_output"},
-		Difference: onlyReadable + " If only a tiny fraction of the keys is readable, it may find none.",
+		Difference: readableKeysNote + " If only a tiny fraction of the keys is readable, it may find none.",
 	},
 	{
 		Name: "scan", Syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]", Arity: -2,
-		Flags: command.ReadOnly | command.WholeDatabase, Scope: command.OnePartition,
+		Flags: command.ReadOnly | command.DatabaseWide, Scope: command.OnePartition,
 		Run:   scan,
 		Group: "generic", Since: "2.8.0", Complexity: "O(1) per call, O(N) for a full scan of N keys",
 		Summary: "Returns one page of key names. Start with cursor 0 and repeat until the returned cursor is 0.",
 		Tips:    []string{"nondeterministic_output", "request_policy:special", "response_policy:special"},
 		Difference: "Key order differs from Redis. A key that exists throughout the scan is returned exactly once, even if leaders " +
-			"change or replicas move. A cursor that SCAN did not return may be rejected. " + onlyReadable,
+			"change or replicas move. A cursor that SCAN did not return may be rejected. " + readableKeysNote,
 	},
 	{
 		Name: "keys", Syntax: "pattern", Arity: 2,
-		Flags: command.ReadOnly | command.WholeDatabase, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Partitions, Merge: command.MergeConcat,
+		Flags: command.ReadOnly | command.DatabaseWide, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Partitions, Merge: command.MergeConcat,
 		Run:   keys,
 		Group: "generic", Since: "1.0.0", Complexity: "O(N) for N keys in the cluster",
 		Summary: "Returns all keys in the database that match a pattern, in one reply. Use SCAN on large databases to avoid delaying " +
 			"other clients.",
 		Tips:       []string{"request_policy:all_shards", "nondeterministic_output_order"},
-		Difference: onlyReadable,
+		Difference: readableKeysNote,
 	},
 	{
 		Name: "dbsize", Arity: 1,
-		Flags: command.ReadOnly | command.Fast | command.WholeDatabase, Category: command.CategoryKeyspace, Scope: command.Partitions, Merge: command.MergeSum,
+		Flags: command.ReadOnly | command.Fast | command.DatabaseWide, Category: command.CategoryKeyspace, Scope: command.Partitions, Merge: command.MergeSum,
 		Run:   dbSize,
 		Group: "server", Since: "1.0.0", Complexity: "O(P) for P partitions",
 		Summary: "Returns the database's key count.",
@@ -329,7 +329,7 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "flushall", Syntax: "[ASYNC | SYNC]", Arity: -1,
-		Flags: command.Write | command.Whole, Category: command.CategoryKeyspace | command.CategoryDangerous,
+		Flags: command.Write | command.Atomic, Category: command.CategoryKeyspace | command.CategoryDangerous,
 		Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   flushAll,
 		Group: "server", Since: "1.0.0",
@@ -340,7 +340,7 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "flushdb", Syntax: "[ASYNC | SYNC]", Arity: -1,
-		Flags: command.Write | command.Whole | command.WholeDatabase, Category: command.CategoryKeyspace | command.CategoryDangerous,
+		Flags: command.Write | command.Atomic | command.DatabaseWide, Category: command.CategoryKeyspace | command.CategoryDangerous,
 		Scope: command.Partitions, Merge: command.MergeOK,
 		Run:   flushDatabase,
 		Group: "server", Since: "1.0.0", Complexity: "O(N) for N keys",
@@ -362,9 +362,9 @@ var Commands = []*command.Spec{
 	// versions would delete the other databases too.
 	{
 		Name: "ringkv.flushdb", Arity: -1, Format: formats.Databases,
-		Flags: command.Write | command.Whole | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
-		Run:   flushDatabase,
-		Asked: func(args [][]byte) [][]byte { return append([][]byte{[]byte("flushdb")}, args[1:]...) },
+		Flags: command.Write | command.Atomic | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
+		Run:        flushDatabase,
+		ClientArgs: func(args [][]byte) [][]byte { return append([][]byte{[]byte("flushdb")}, args[1:]...) },
 	},
 	// RINGKV.EXPIRE key [key ...] is proposed by the partition's leader.
 	{

@@ -8,17 +8,17 @@ import (
 )
 
 // endCommands maps each end of a list to its pop command, push command and LINDEX index.
-var words = map[End]struct{ pop, push, index string }{
+var endCommands = map[End]struct{ pop, push, index string }{
 	Left:  {"LPOP", "LPUSH", "0"},
 	Right: {"RPOP", "RPUSH", "-1"},
 }
 
 // movePhases implements Move for lists in different partitions.
-func moveApart(source, destination []byte, from, to End) *command.Steps {
+func movePhases(source, destination []byte, from, to End) *command.Phases {
 	args := func(word string, others ...[]byte) [][]byte { return append([][]byte{[]byte(word)}, others...) }
-	return &command.Steps{
-		Look: [][][]byte{args("LINDEX", source, []byte(words[from].index)), args("LLEN", destination)},
-		Act: func(replies [][]byte, r *command.Reply) [][][]byte {
+	return &command.Phases{
+		Reads: [][][]byte{args("LINDEX", source, []byte(endCommands[from].index)), args("LLEN", destination)},
+		Writes: func(replies [][]byte, r *command.Reply) [][][]byte {
 			element, found := command.Text(replies[0])
 			length, _, ok := command.ReplyHeader(replies[1], ':')
 			switch {
@@ -32,32 +32,32 @@ func moveApart(source, destination []byte, from, to End) *command.Steps {
 				return nil
 			}
 			r.Bulk(element)
-			return [][][]byte{args(words[from].pop, source), args(words[to].push, destination, element)}
+			return [][][]byte{args(endCommands[from].pop, source), args(endCommands[to].push, destination, element)}
 		},
 	}
 }
 
-func lMoveApart(args [][]byte) *command.Steps {
+func lMovePhases(args [][]byte) *command.Phases {
 	var r command.Reply
 	from, ok := EndArg(args[3], &r)
-	to, okToo := Left, false
+	to, toOK := Left, false
 	if ok {
-		to, okToo = EndArg(args[4], &r)
+		to, toOK = EndArg(args[4], &r)
 	}
-	if !okToo {
-		return command.Refused(r.Buf)
+	if !toOK {
+		return command.Rejected(r.Buf)
 	}
-	return moveApart(args[1], args[2], from, to)
+	return movePhases(args[1], args[2], from, to)
 }
 
-func rPopLPushApart(args [][]byte) *command.Steps { return moveApart(args[1], args[2], Right, Left) }
+func rPopLPushPhases(args [][]byte) *command.Phases { return movePhases(args[1], args[2], Right, Left) }
 
 // lMPopPhases implements LMPOP for lists in different partitions. It reads only the elements that it may pop.
-func lMPopApart(args [][]byte) *command.Steps {
-	var refusal command.Reply
-	keys, from, count, ok := PopManyArgs(args[1:], &refusal)
+func lMPopPhases(args [][]byte) *command.Phases {
+	var errReply command.Reply
+	keys, from, count, ok := PopManyArgs(args[1:], &errReply)
 	if !ok {
-		return command.Refused(refusal.Buf)
+		return command.Rejected(errReply.Buf)
 	}
 	first, last := 0, count-1
 	if from == Right {
@@ -66,7 +66,7 @@ func lMPopApart(args [][]byte) *command.Steps {
 	peek := func(key []byte) [][]byte {
 		return [][]byte{[]byte("LRANGE"), key, []byte(strconv.Itoa(first)), []byte(strconv.Itoa(last))}
 	}
-	return command.PopFromFirst(keys, peek, words[from].pop, func(elements [][]byte, r *command.Reply) int {
+	return command.PopFromFirst(keys, peek, endCommands[from].pop, func(elements [][]byte, r *command.Reply) int {
 		if from == Right {
 			slices.Reverse(elements)
 		}

@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-func TestAListIsPushedAndPoppedAtBothEnds(t *testing.T) {
+func TestPushAndPop(t *testing.T) {
 	catalogtest.Script(t,
 		"LPUSHX l a", ":0",
 		"RPUSHX l a", ":0",
@@ -40,7 +40,7 @@ func TestAListIsPushedAndPoppedAtBothEnds(t *testing.T) {
 	)
 }
 
-func TestAnElementMovesFromListToList(t *testing.T) {
+func TestMoveBetweenLists(t *testing.T) {
 	catalogtest.Script(t,
 		"RPOPLPUSH l m", "$-1",
 		"RPUSH l a b c", ":3",
@@ -59,7 +59,7 @@ func TestAnElementMovesFromListToList(t *testing.T) {
 	)
 }
 
-func TestElementsHavePlaces(t *testing.T) {
+func TestIndexedAccess(t *testing.T) {
 	catalogtest.Script(t,
 		"RPUSH l a b c d e", ":5",
 		"LINDEX l -1", "$1 e",
@@ -86,7 +86,7 @@ func TestElementsHavePlaces(t *testing.T) {
 	)
 }
 
-func TestElementsAreFoundByWhatTheyAre(t *testing.T) {
+func TestFindAndRemoveByValue(t *testing.T) {
 	catalogtest.Script(t,
 		"RPUSH l a b c 1 2 3 c c", ":8",
 		"LPOS l c", ":2",
@@ -111,7 +111,7 @@ func TestElementsAreFoundByWhatTheyAre(t *testing.T) {
 	)
 }
 
-func TestALongListRemembersThatItWasLong(t *testing.T) {
+func TestListEncodingHasHysteresis(t *testing.T) {
 	c := catalogtest.NewContext()
 	encoding := func() string {
 		l, ok := c.List([]byte("l"), new(command.Reply))

@@ -4,7 +4,7 @@ import "github.com/ringkv/ringkv/internal/kv/command"
 
 // Move pops an element from source, pushes it onto destination, which may be the same list, and replies with it. If a
 // key has another type, it writes an error reply. If source is empty, it writes nothing and returns false.
-func Move(c *command.Context, source, destination []byte, from, to End, r *command.Reply) (answered bool) {
+func Move(c *command.Context, source, destination []byte, from, to End, r *command.Reply) (replied bool) {
 	l, ok := c.List(source, r)
 	if !ok {
 		return true
@@ -18,13 +18,13 @@ func Move(c *command.Context, source, destination []byte, from, to End, r *comma
 	}
 	i := from.first(&l, 1)
 	element := append(c.Scratch(), l.At(i)...)
-	c.Keep(element)
+	c.KeepScratch(element)
 	l.Remove(i, 1)
 	if string(source) != string(destination) {
 		l.Save()
 		l, _ = c.List(destination, r) // reopen, because Save may have moved its data
 	}
-	l.Insert(to.newPlace(&l), element)
+	l.Insert(to.insertIndex(&l), element)
 	l.Save()
 	r.Bulk(element)
 	return true

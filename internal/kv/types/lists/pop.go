@@ -29,7 +29,7 @@ func EndArg(arg []byte, r *command.Reply) (e End, ok bool) {
 }
 
 // insertIndex returns the index of an element pushed at end e.
-func (e End) newPlace(l *keyspace.List) int {
+func (e End) insertIndex(l *keyspace.List) int {
 	if e == Right {
 		return l.Len()
 	}
@@ -46,11 +46,11 @@ func (e End) first(l *keyspace.List, n int) int {
 
 // PopMany removes up to count elements from the first non-empty list, and replies with its key and the elements. It returns
 // false and adds no reply if all lists are empty. An earlier key of another type causes an error reply.
-func PopMany(c *command.Context, keys [][]byte, from End, count int, r *command.Reply) (answered bool) {
+func PopMany(c *command.Context, keys [][]byte, from End, count int, r *command.Reply) (replied bool) {
 	return popFirst(c, keys, r, func(l *keyspace.List) { popMany(l, from, count, r) })
 }
 
-func popFirst(c *command.Context, keys [][]byte, r *command.Reply, pop func(l *keyspace.List)) (answered bool) {
+func popFirst(c *command.Context, keys [][]byte, r *command.Reply, pop func(l *keyspace.List)) (replied bool) {
 	for _, key := range keys {
 		l, ok := c.List(key, r)
 		if !ok {

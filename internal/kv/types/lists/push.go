@@ -14,14 +14,14 @@ func lPushX(c *command.Context, args [][]byte, r *command.Reply) { push(c, args,
 // RPUSHX key element [element ...]
 func rPushX(c *command.Context, args [][]byte, r *command.Reply) { push(c, args, Right, true, r) }
 
-func push(c *command.Context, args [][]byte, to End, onlyIfThere bool, r *command.Reply) {
+func push(c *command.Context, args [][]byte, to End, mustExist bool, r *command.Reply) {
 	l, ok := c.List(args[1], r)
 	if !ok || !r.HasRoom(l.Len(), len(args)-2) {
 		return
 	}
-	if l.Exists() || !onlyIfThere {
+	if l.Exists() || !mustExist {
 		for _, element := range args[2:] {
-			l.Insert(to.newPlace(&l), element)
+			l.Insert(to.insertIndex(&l), element)
 		}
 		l.Save()
 	}
@@ -44,7 +44,7 @@ func lInsert(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	at := -1
-	search(&l, args[3], whole(&l, false), func(i int) bool {
+	search(&l, args[3], fullRange(&l, false), func(i int) bool {
 		at = i
 		return false
 	})
@@ -74,7 +74,7 @@ func lSet(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	i, ok := place(&l, index)
+	i, ok := resolveIndex(&l, index)
 	if !ok {
 		r.Error("ERR index out of range")
 		return

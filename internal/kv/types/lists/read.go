@@ -10,7 +10,7 @@ import (
 
 // resolveIndex converts an index, which counts from the tail if negative, to an offset from the head, and reports
 // whether it is in range.
-func place(l *keyspace.List, index int64) (i int, there bool) {
+func resolveIndex(l *keyspace.List, index int64) (i int, found bool) {
 	n := int64(l.Len())
 	if index < 0 {
 		index += n
@@ -28,7 +28,7 @@ func rangeArgs(args [][]byte, r *command.Reply) (start, stop int64, ok bool) {
 }
 
 // resolveRange converts inclusive start and stop indexes to the offset of the first element and the number of elements.
-func between(l *keyspace.List, start, stop int64) (first, n int) {
+func resolveRange(l *keyspace.List, start, stop int64) (first, n int) {
 	length := int64(l.Len())
 	if start < 0 {
 		start = max(0, start+length)
@@ -44,25 +44,25 @@ func between(l *keyspace.List, start, stop int64) (first, n int) {
 }
 
 // searchRange is the part of a list to search: up to limit elements, starting at index from.
-type stretch struct {
-	from  int
-	back  bool // search toward the head
-	limit int
+type searchRange struct {
+	from    int
+	reverse bool // search toward the head
+	limit   int
 }
 
 // fullRange returns the range that covers l, starting at the tail if reverse is set.
-func whole(l *keyspace.List, back bool) stretch {
-	s := stretch{back: back, limit: math.MaxInt}
-	if back {
+func fullRange(l *keyspace.List, reverse bool) searchRange {
+	s := searchRange{reverse: reverse, limit: math.MaxInt}
+	if reverse {
 		s.from = l.Len() - 1
 	}
 	return s
 }
 
 // search calls f with the index of each occurrence of element, until f returns false.
-func search(l *keyspace.List, element []byte, where stretch, f func(i int) bool) {
+func search(l *keyspace.List, element []byte, where searchRange, f func(i int) bool) {
 	i, step, each := where.from, 1, l.Each
-	if where.back {
+	if where.reverse {
 		step, each = -1, l.EachBack
 	}
 	if i < 0 || i >= l.Len() {
@@ -100,7 +100,7 @@ func lIndex(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	if i, there := place(&l, index); there {
+	if i, found := resolveIndex(&l, index); found {
 		r.Bulk(l.At(i))
 	} else {
 		r.Null()
@@ -117,8 +117,8 @@ func lRange(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	first, n := between(&l, start, stop)
-	if c.TakesLong(n) {
+	first, n := resolveRange(&l, start, stop)
+	if c.ShouldOffload(n) {
 		return
 	}
 	begin := len(r.Buf)
@@ -134,17 +134,17 @@ func lRange(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // posOptions are the options of LPOS.
-type matching struct {
-	back bool // search from the tail
-	skip int64
+type posOptions struct {
+	reverse bool // search from the tail
+	skip    int64
 	// count is the number of matches to return, or 0 for all. array is set if COUNT was given.
 	count int64
 	array bool
 	limit int // maximum number of elements to compare
 }
 
-func matchingArgs(args [][]byte, r *command.Reply) (m matching, ok bool) {
-	m = matching{count: 1, limit: math.MaxInt}
+func parsePosOptions(args [][]byte, r *command.Reply) (m posOptions, ok bool) {
+	m = posOptions{count: 1, limit: math.MaxInt}
 	for ; len(args) > 1; args = args[2:] {
 		switch {
 		case command.Is(args[0], "RANK"):
@@ -156,7 +156,7 @@ func matchingArgs(args [][]byte, r *command.Reply) (m matching, ok bool) {
 				r.Error("ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list")
 				return m, false
 			}
-			m.back, m.skip = rank < 0, max(rank, -rank)-1
+			m.reverse, m.skip = rank < 0, max(rank, -rank)-1
 		case command.Is(args[0], "COUNT"):
 			if m.count, ok = command.IntBetween(args[1], 0, math.MaxInt64, "ERR COUNT can't be negative", r); !ok {
 				return m, false
@@ -184,16 +184,16 @@ func matchingArgs(args [][]byte, r *command.Reply) (m matching, ok bool) {
 
 // LPOS key element [RANK rank] [COUNT num-matches] [MAXLEN len]
 func lPos(c *command.Context, args [][]byte, r *command.Reply) {
-	m, ok := matchingArgs(args[3:], r)
+	m, ok := parsePosOptions(args[3:], r)
 	if !ok {
 		return
 	}
 	l, ok := c.List(args[1], r)
-	if !ok || c.TakesLong(min(m.limit, l.Len())) {
+	if !ok || c.ShouldOffload(min(m.limit, l.Len())) {
 		return
 	}
 	var found []int
-	where := whole(&l, m.back)
+	where := fullRange(&l, m.reverse)
 	where.limit = m.limit
 	search(&l, args[2], where, func(i int) bool {
 		if m.skip > 0 {

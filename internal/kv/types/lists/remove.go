@@ -18,8 +18,8 @@ func lTrim(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	if first, n := between(&l, start, stop); n < l.Len() {
-		l.Keep(first, n)
+	if first, n := resolveRange(&l, start, stop); n < l.Len() {
+		l.Trim(first, n)
 		l.Save()
 	}
 	r.OK()
@@ -51,30 +51,30 @@ type run struct{ from, n int }
 const maxRuns = 4096
 
 // remove deletes up to limit occurrences of element and returns the number deleted.
-func remove(l *keyspace.List, element []byte, back bool, limit int64) (removed int64) {
-	where := whole(l, back)
+func remove(l *keyspace.List, element []byte, reverse bool, limit int64) (removed int64) {
+	where := fullRange(l, reverse)
 	for before := int64(-1); before < removed && removed < limit; {
 		before = removed
 		var runs []run
 		search(l, element, where, func(i int) bool {
-			runs = extend(runs, i, back)
+			runs = extendRuns(runs, i, reverse)
 			removed++
 			return removed < limit && len(runs) <= maxRuns
 		})
-		where.from = takeOut(l, runs, back)
+		where.from = removeRuns(l, runs, reverse)
 	}
 	return removed
 }
 
 // extendRuns adds index i to the last run if it is adjacent, and otherwise starts a new run.
-func extend(runs []run, i int, back bool) []run {
+func extendRuns(runs []run, i int, reverse bool) []run {
 	if k := len(runs) - 1; k >= 0 {
 		last := &runs[k]
 		switch {
-		case back && i == last.from-1:
+		case reverse && i == last.from-1:
 			last.from, last.n = i, last.n+1
 			return runs
-		case !back && i == last.from+last.n:
+		case !reverse && i == last.from+last.n:
 			last.n++
 			return runs
 		}
@@ -83,19 +83,19 @@ func extend(runs []run, i int, back bool) []run {
 }
 
 // removeRuns deletes the runs and returns the index at which the search continues.
-func takeOut(l *keyspace.List, runs []run, back bool) (next int) {
+func removeRuns(l *keyspace.List, runs []run, reverse bool) (next int) {
 	if len(runs) == 0 {
 		return 0
 	}
 	last := runs[len(runs)-1]
-	if next = last.from + last.n; back {
+	if next = last.from + last.n; reverse {
 		next = last.from - 1
 	} else {
 		slices.Reverse(runs) // remove from the tail first so that the other indexes stay valid
 	}
 	for _, r := range runs {
 		l.Remove(r.from, r.n)
-		if !back {
+		if !reverse {
 			next -= r.n
 		}
 	}

@@ -65,7 +65,7 @@ var Commands = []*command.Spec{
 		Name: "lmpop", Syntax: "numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", Arity: -4, Format: format,
 		Flags: command.Write, Scope: command.Key,
 		KeySpecs: []command.KeySpec{{Flags: command.KeyRW | command.KeyAccess | command.KeyDelete, Begin: 1, Step: 1, ByCount: true}},
-		Run:      lMPop, Apart: lMPopApart,
+		Run:      lMPop, Phases: lMPopPhases,
 		Group: "list", Since: "7.0.0", Complexity: "O(N+M) for N keys and M elements",
 		Summary:    "Pops elements from the first non-empty list.",
 		Difference: command.AcrossSlots,
@@ -73,8 +73,8 @@ var Commands = []*command.Spec{
 	{
 		Name: "lmove", Syntax: "source destination <LEFT | RIGHT> <LEFT | RIGHT>", Arity: 5, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
-		KeySpecs: fromOneToOther,
-		Run:      lMove, Apart: lMoveApart,
+		KeySpecs: moveKeys,
+		Run:      lMove, Phases: lMovePhases,
 		Group: "list", Since: "6.2.0",
 		Summary:    "Moves an element from either end of a list to either end of the same or another list, and returns it.",
 		Difference: command.AcrossSlots,
@@ -82,8 +82,8 @@ var Commands = []*command.Spec{
 	{
 		Name: "rpoplpush", Syntax: "source destination", Arity: 3, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
-		KeySpecs: fromOneToOther,
-		Run:      rPopLPush, Apart: rPopLPushApart,
+		KeySpecs: moveKeys,
+		Run:      rPopLPush, Phases: rPopLPushPhases,
 		Group: "list", Since: "1.2.0", Deprecated: command.Deprecation{Since: "6.2.0", Instead: "LMOVE with RIGHT and LEFT"},
 		Summary:    "Moves the tail element of a list to the head of another list, and returns it.",
 		Difference: command.AcrossSlots,
@@ -111,7 +111,7 @@ var Commands = []*command.Spec{
 		Run:      lRange,
 		Group:    "list", Since: "1.0.0", Complexity: "O(log(N)+M) for M elements returned from a list of N",
 		Summary:    "Returns the elements between two indexes, inclusive.",
-		Difference: longReply,
+		Difference: replyLimitNote,
 	},
 	{
 		Name: "lpos", Syntax: "key element [RANK rank] [COUNT num-matches] [MAXLEN len]", Arity: -3, Format: format,
@@ -158,7 +158,7 @@ var Commands = []*command.Spec{
 	},
 }
 
-var fromOneToOther = command.SourceAndDestination(command.KeyRW|command.KeyAccess|command.KeyDelete, command.KeyRW|command.KeyInsert)
+var moveKeys = command.SourceAndDestination(command.KeyRW|command.KeyAccess|command.KeyDelete, command.KeyRW|command.KeyInsert)
 
 // replyLimitNote documents the reply size limit, which Redis does not have.
-var longReply = fmt.Sprintf("Replies are limited to %d MiB.", command.MaxReplyBytes>>20)
+var replyLimitNote = fmt.Sprintf("Replies are limited to %d MiB.", command.MaxReplyBytes>>20)

@@ -12,21 +12,21 @@ import (
 )
 
 // execution is the state of one script invocation.
-type run struct {
-	dialect  lua.Dialect
-	c        *command.Context
-	database int
-	reads    bool    // writes are rejected
-	refusal  []byte  // reply to commands that need memory; empty if memory is available
-	rights   *rights // nil allows everything
-	wrote    bool    // a write has been executed
-	strayed  bool    // the script needs a key or server that is unavailable here
-	grown    int64   // bytes that its commands may have added
-	names    []byte  // scratch buffer for stored key names
+type execution struct {
+	dialect     lua.Dialect
+	c           *command.Context
+	database    int
+	readOnly    bool         // writes are rejected
+	oomError    []byte       // reply to commands that need memory; empty if memory is available
+	permissions *permissions // nil allows everything
+	wrote       bool         // a write has been executed
+	needsRetry  bool         // the script needs a key or server that is unavailable here
+	grown       int64        // bytes that its commands may have added
+	nameBuf     []byte       // scratch buffer for stored key names
 
 	limits      Limits
 	published   int64 // bytes of queued pub/sub messages
-	isOutOfRoom bool  // allowedGrowth was exceeded; the script is rolled back
+	outOfMemory bool  // allowedGrowth was exceeded; the script is rolled back
 
 	needsServer bool // needsRetry was caused by a server query
 }
@@ -52,31 +52,31 @@ var errGrowth = "ERR a script may add " + strconv.Itoa(maxGrowth>>20) + " MiB: d
 
 // call executes a command on behalf of the script. It returns the command's cost in steps, excluding the cost of its
 // reply.
-func (x *run) call(args [][]byte, r *command.Reply) (steps int64) {
-	spec, problem := x.find(args)
-	if problem == "" && x.rights != nil {
-		problem = x.denied(spec, args)
+func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
+	spec, errMsg := x.lookupCommand(args)
+	if errMsg == "" && x.permissions != nil {
+		errMsg = x.checkPermissions(spec, args)
 	}
 	switch {
-	case problem != "":
-	case x.inquires(spec):
-		x.inquire(spec, args, r)
+	case errMsg != "":
+	case x.isServerQuery(spec):
+		x.queryServer(spec, args, r)
 		return 0
-	case x.moves(spec):
+	case x.isMove(spec):
 		if spec, args = x.move(spec, args, r); spec == nil {
 			return 0
 		}
 	case spec.Scope == command.Connection || spec.Group == "pubsub":
-		x.answer(spec, args, r)
+		x.runConnectionCommand(spec, args, r)
 		return 0
 	default:
-		x.names, problem = spec.Enter(x.c.Databases, x.database, args, x.names[:0])
+		x.nameBuf, errMsg = spec.QualifyKeys(x.c.Databases, x.database, args, x.nameBuf[:0])
 	}
-	if problem == "" {
-		problem = x.refuse(spec, args)
+	if errMsg == "" {
+		errMsg = x.checkRunnable(spec, args)
 	}
-	if problem != "" {
-		r.Error(problem)
+	if errMsg != "" {
+		r.Error(errMsg)
 		return 0
 	}
 	steps = x.cost(spec, args)
@@ -86,28 +86,28 @@ func (x *run) call(args [][]byte, r *command.Reply) (steps int64) {
 	}
 	from := len(r.Buf)
 	x.execute(spec, args, r)
-	x.strayed = x.strayed || spec.Reaching && spec.LacksKeys(r.Buf[from:])
-	if x.c.Fed != nil && spec.IsWrite() {
+	x.needsRetry = x.needsRetry || spec.MayAccessUndeclared && spec.NeedsNonLocalKeys(r.Buf[from:])
+	if x.c.OnKeyReady != nil && spec.IsWrite() {
 		for _, k := range spec.KeyArgs(args) {
-			x.c.Fed(args[k.Index])
+			x.c.OnKeyReady(args[k.Index])
 		}
 	}
 	return steps
 }
 
 // selectDatabase sets the database for subsequent commands.
-func (x *run) enter(database int) {
-	x.database, x.c.Database, x.c.Whole = database, database, x.c.Databases.IsWhole(database)
+func (x *execution) selectDatabase(database int) {
+	x.database, x.c.Database, x.c.SinglePartition = database, database, x.c.Databases.IsWhole(database)
 }
 
 // lookupCommand returns the command named by args, or an error reply if the script cannot call it.
-func (x *run) find(args [][]byte) (spec *command.Spec, problem string) {
+func (x *execution) lookupCommand(args [][]byte) (spec *command.Spec, errMsg string) {
 	spec = x.c.Table.Lookup(args[0])
 	if spec != nil && len(spec.Subcommands) > 0 && len(args) > 1 {
 		spec = spec.Subcommand(args[1])
 	}
 	switch {
-	case !x.knows(spec):
+	case !x.isKnown(spec):
 		return nil, errUnknown
 	case !spec.ArityOK(len(args)):
 		return nil, errArity
@@ -117,7 +117,7 @@ func (x *run) find(args [][]byte) (spec *command.Spec, problem string) {
 		return nil, errNoScript
 	case strings.HasPrefix(spec.Name, "xread") && mayBlock(args):
 		return nil, "ERR " + spec.Name + " command is not allowed with BLOCK option from scripts"
-	case x.reads && (spec.IsWrite() || x.moves(spec) || spec.Group == "pubsub" && !x.inquires(spec)):
+	case x.readOnly && (spec.IsWrite() || x.isMove(spec) || spec.Group == "pubsub" && !x.isServerQuery(spec)):
 		return nil, errReadOnly
 	}
 	return spec, ""
@@ -125,13 +125,13 @@ func (x *run) find(args [][]byte) (spec *command.Spec, problem string) {
 
 // isKnown reports whether a command is visible to the script. Commands newer than the format of the script's log entry
 // are hidden, because a replica running an older version would not execute them.
-func (x *run) knows(spec *command.Spec) bool {
+func (x *execution) isKnown(spec *command.Spec) bool {
 	return spec != nil && spec.Flags&command.Internal == 0 && spec.Format <= formatOf(x.dialect)
 }
 
 // checkPermissions returns an error reply if the user may not execute the command, and "" otherwise.
-func (x *run) denied(spec *command.Spec, args [][]byte) string {
-	if x.inquires(spec) {
+func (x *execution) checkPermissions(spec *command.Spec, args [][]byte) string {
+	if x.isServerQuery(spec) {
 		args = args[:1] // PUBSUB needs no channel permission
 	}
 	if x.dialect == lua.Legacy && spec.Name == "set" {
@@ -139,11 +139,11 @@ func (x *run) denied(spec *command.Spec, args [][]byte) string {
 		options := slices.DeleteFunc(slices.Clone(args[3:]), func(option []byte) bool { return command.Is(option, "IFEQ") })
 		args = slices.Concat(args[:3], options)
 	}
-	problem := x.rights.problem(spec, args)
-	if problem == "" && x.moves(spec) && !x.rights.mayChange(spec, args[1]) {
+	errMsg := x.permissions.check(spec, args)
+	if errMsg == "" && x.isMove(spec) && !x.permissions.mayChange(spec, args[1]) {
 		return "ERR ACL failure in script: No permissions to access a key"
 	}
-	return problem
+	return errMsg
 }
 
 // mayBlock reports whether an XREAD or XREADGROUP call has the BLOCK option.
@@ -161,29 +161,29 @@ func mayBlock(args [][]byte) bool {
 
 // checkRunnable returns an error reply if the command exceeds a memory limit or needs keys outside this partition, and
 // "" otherwise.
-func (x *run) refuse(spec *command.Spec, args [][]byte) string {
+func (x *execution) checkRunnable(spec *command.Spec, args [][]byte) string {
 	c := x.c
 	if spec.Flags&command.DenyOOM != 0 || spec.Flags&command.LegacyDenyOOM != 0 && x.dialect == lua.Legacy {
-		if len(x.refusal) > 0 && !x.wrote {
-			return string(x.refusal)
+		if len(x.oomError) > 0 && !x.wrote {
+			return string(x.oomError)
 		}
 		if x.grown += spec.Growth(c.Store, args) + int64(command.CommandSize(args)); x.grown > maxGrowth {
 			return errGrowth
 		}
-		if x.isOutOfRoom = x.grown > x.allowedGrowth(); x.isOutOfRoom {
-			return x.outOfRoom()
+		if x.outOfMemory = x.grown > x.allowedGrowth(); x.outOfMemory {
+			return x.oomReply()
 		}
 	}
 	if !spec.HasKeys() {
-		if pattern, ok := spec.NamesAsked(args); ok && !c.Whole {
-			if c.HasNames(pattern) {
+		if pattern, ok := spec.KeyPattern(args); ok && !c.SinglePartition {
+			if c.HasKeysMatching(pattern) {
 				return ""
 			}
-			x.strayed = true
-			return command.ErrElsewhere
+			x.needsRetry = true
+			return command.ErrNonLocalKey
 		}
-		wholeDatabase := c.Partitions > 1 && c.Whole && spec.Flags&command.WholeDatabase != 0 && c.Reaches(ring.Anchor(x.database))
-		if wholeDatabase || c.Partitions <= 1 && c.Reaches(nil) {
+		wholeDatabase := c.Partitions > 1 && c.SinglePartition && spec.Flags&command.DatabaseWide != 0 && c.CanAccess(ring.Anchor(x.database))
+		if wholeDatabase || c.Partitions <= 1 && c.CanAccess(nil) {
 			return ""
 		}
 		if x.dialect == lua.Legacy {
@@ -194,9 +194,9 @@ func (x *run) refuse(spec *command.Spec, args [][]byte) string {
 	for k := range spec.KeySpecs {
 		first, last, step := spec.KeySpecs[k].Find(args)
 		for i := first; i <= last; i += step {
-			if !c.Reaches(args[i]) {
-				x.strayed = true
-				return command.ErrElsewhere
+			if !c.CanAccess(args[i]) {
+				x.needsRetry = true
+				return command.ErrNonLocalKey
 			}
 		}
 	}
@@ -205,7 +205,7 @@ func (x *run) refuse(spec *command.Spec, args [][]byte) string {
 
 // cost estimates the cost of a command in script steps. Commands not flagged as fast are assumed to visit every element
 // of their keys.
-func (x *run) cost(spec *command.Spec, args [][]byte) int64 {
+func (x *execution) cost(spec *command.Spec, args [][]byte) int64 {
 	const perStep = 8
 	steps := int64(20)
 	if spec.IsWrite() {
@@ -218,7 +218,7 @@ func (x *run) cost(spec *command.Spec, args [][]byte) int64 {
 		first, last, step := spec.KeySpecs[k].Find(args)
 		for i := first; i <= last; i += step {
 			it, _ := x.c.Store.Get(args[i])
-			steps += elements(it) / perStep
+			steps += elementCount(it) / perStep
 		}
 	}
 	if !spec.HasKeys() {
@@ -228,7 +228,7 @@ func (x *run) cost(spec *command.Spec, args [][]byte) int64 {
 }
 
 // elementCount returns the number of elements in a large collection, and the length in bytes of any other value.
-func elements(it store.Item) int64 {
+func elementCount(it store.Item) int64 {
 	if it.Exists() && it.Kind != store.String {
 		if c := it.Collection(); c.IsLarge() {
 			return int64(c.Trees[0].Count)
@@ -238,7 +238,7 @@ func elements(it store.Item) int64 {
 }
 
 // runConnectionCommand executes the connection and pub/sub commands that are meaningful in a script.
-func (x *run) answer(spec *command.Spec, args [][]byte, r *command.Reply) {
+func (x *execution) runConnectionCommand(spec *command.Spec, args [][]byte, r *command.Reply) {
 	switch spec.Name {
 	case "ping":
 		if len(args) > 1 {
@@ -256,7 +256,7 @@ func (x *run) answer(spec *command.Spec, args [][]byte, r *command.Reply) {
 		r.BulkString(strconv.FormatInt(x.c.Now%1000*1000, 10))
 	case "select":
 		if n, ok := command.DatabaseArg(args[1], "", r); ok {
-			x.enter(n)
+			x.selectDatabase(n)
 			r.OK()
 		}
 	case "publish", "spublish":
@@ -267,13 +267,13 @@ func (x *run) answer(spec *command.Spec, args [][]byte, r *command.Reply) {
 }
 
 // allows implements redis.acl_check_cmd.
-func (x *run) allows(args [][]byte) (allowed, known bool) {
+func (x *execution) allows(args [][]byte) (allowed, known bool) {
 	spec := x.c.Table.Lookup(args[0])
 	if spec != nil && len(spec.Subcommands) > 0 && len(args) > 1 {
 		spec = spec.Subcommand(args[1])
 	}
-	if !x.knows(spec) || !spec.ArityOK(len(args)) {
+	if !x.isKnown(spec) || !spec.ArityOK(len(args)) {
 		return false, false
 	}
-	return x.rights == nil || x.denied(spec, args) == "", true
+	return x.permissions == nil || x.checkPermissions(spec, args) == "", true
 }

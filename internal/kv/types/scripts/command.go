@@ -25,9 +25,9 @@ import (
 //   - text: the script's source, or empty if the partition already stores it.
 //   - anchor: present only in single-partition databases, and counted in numkeys.
 const (
-	askedAt = 1 + iota
-	refusalAt
-	rightsAt
+	commandAt = 1 + iota
+	oomErrorAt
+	permissionsAt
 	nameAt
 	textAt
 	countAt
@@ -35,20 +35,20 @@ const (
 )
 
 // Caller describes the client and server on whose behalf a script runs.
-type Asker struct {
+type Caller struct {
 	Database int
 	// Databases records which databases are single-partition.
 	Databases ring.Layout
 	// Permissions are the user's encoded permissions. Nil allows everything.
-	Rights []byte
+	Permissions []byte
 	// InTransaction is set if the script is part of a transaction.
 	InTransaction bool
 	// AsWrite treats the script as a write unless it is declared read-only.
 	AsWrite bool
 	// IsReadOnlyFunction reports whether a function has the no-writes flag.
-	OnlyReads func(function string) bool
+	IsReadOnlyFunction func(function string) bool
 	// Cache holds the scripts known to the server.
-	Texts *Texts
+	Cache *SourceCache
 	// Format is the batch format that the cluster allows. It selects the dialect of Lua.
 	Format int
 	// Limits apply from format 5 on.
@@ -57,49 +57,49 @@ type Asker struct {
 
 // Command translates a client command that runs a script into the internal command. The keys in args must already be in
 // their stored form.
-func Command(spec *command.Spec, args [][]byte, by *Asker) (*command.Spec, [][]byte) {
-	name, text, before := args[1], []byte(nil), false
+func Command(spec *command.Spec, args [][]byte, caller *Caller) (*command.Spec, [][]byte) {
+	name, text, cached := args[1], []byte(nil), false
 	switch asked := spec.Name; {
 	case isFunction(asked):
 	case isDigest(asked):
 		name = bytes.ToLower(name)
-		text = by.Texts.find(name)
-		before = text != nil
+		text = caller.Cache.find(name)
+		cached = text != nil
 	default:
 		text = name
 		name = Digest(text)
-		before = by.Texts.keep(name, text)
+		cached = caller.Cache.put(name, text)
 		if len(text) == 0 {
-			text = empty
+			text = emptyScript
 		}
 	}
-	run, dialect := runName, dialectFor(by.Format)
+	run, dialect := runName, dialectFor(caller.Format)
 	switch {
-	case spec.Flags&command.ReadOnly != 0, onlyReads(dialect, text),
-		isFunction(spec.Name) && by.OnlyReads != nil && by.OnlyReads(string(name)):
+	case spec.Flags&command.ReadOnly != 0, declaresNoWrites(dialect, text),
+		isFunction(spec.Name) && caller.IsReadOnlyFunction != nil && caller.IsReadOnlyFunction(string(name)):
 		run = readName
 	// A script's first run is always a write, so that the partition stores the source for clients of other nodes.
-	case before && !by.InTransaction && !by.AsWrite && surelyReads(spec.Table(), dialect, text):
+	case cached && !caller.InTransaction && !caller.AsWrite && isProvablyReadOnly(spec.Table(), dialect, text):
 		run = readName
 	}
-	if by.InTransaction && len(text) > 0 {
+	if caller.InTransaction && len(text) > 0 {
 		name = nil // see cacheEvalScript
 	}
 	out := make([][]byte, fixedArgs, len(args)+fixedArgs)
-	out[0], out[askedAt], out[rightsAt] = []byte(run), mark(spec.Name, dialect), by.Rights
-	out[refusalAt], out[nameAt], out[textAt], out[countAt] = by.Limits.encode(dialect), name, text, args[2]
-	if n, ok := command.ParseInt(args[2]); ok && n >= 0 && n <= int64(len(args)-3) && by.Databases.IsWhole(by.Database) {
+	out[0], out[commandAt], out[permissionsAt] = []byte(run), withDialectSuffix(spec.Name, dialect), caller.Permissions
+	out[oomErrorAt], out[nameAt], out[textAt], out[countAt] = caller.Limits.encode(dialect), name, text, args[2]
+	if n, ok := command.ParseInt(args[2]); ok && n >= 0 && n <= int64(len(args)-3) && caller.Databases.IsWhole(caller.Database) {
 		out[countAt] = strconv.AppendInt(nil, n+1, 10)
-		out = append(out, ring.Anchor(by.Database))
+		out = append(out, ring.Anchor(caller.Database))
 	}
 	return spec.Table().Lookup(out[0]), append(out, args[3:]...)
 }
 
 // IsScriptCall reports whether a command runs a script or function. See Command.
-func Runs(spec *command.Spec) bool { return spec.Group == "scripting" && spec.HasKeys() }
+func IsScriptCall(spec *command.Spec) bool { return spec.Group == "scripting" && spec.HasKeys() }
 
 // declaresNoWrites reports whether a script has the no-writes flag.
-func onlyReads(d lua.Dialect, text []byte) bool {
+func declaresNoWrites(d lua.Dialect, text []byte) bool {
 	if !bytes.HasPrefix(text, []byte("#!")) {
 		return false
 	}
@@ -108,7 +108,7 @@ func onlyReads(d lua.Dialect, text []byte) bool {
 }
 
 // isProvablyReadOnly reports whether every command the script can call is statically known and only reads its keys.
-func surelyReads(table *command.Table, d lua.Dialect, text []byte) bool {
+func isProvablyReadOnly(table *command.Table, d lua.Dialect, text []byte) bool {
 	p, err := programs.script(d, text)
 	if err != nil {
 		return false
@@ -121,8 +121,8 @@ func surelyReads(table *command.Table, d lua.Dialect, text []byte) bool {
 }
 
 // mayCrossPartitions reports whether a script may need undeclared keys from other partitions.
-func reachesOut(run *command.Spec, args [][]byte) bool {
-	if rest := args[fixedArgs:]; len(rest) > 0 && ring.IsMarked(rest[0]) {
+func mayCrossPartitions(run *command.Spec, args [][]byte) bool {
+	if rest := args[fixedArgs:]; len(rest) > 0 && ring.HasDatabasePrefix(rest[0]) {
 		p, err := programs.script(dialectOf(args), args[textAt])
 		return err == nil && leavesDatabase(run.Table(), p) // the database is entirely in this partition
 	}
@@ -136,7 +136,7 @@ func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
 	if len(args[textAt]) == 0 || err == nil && leavesDatabase(run.Table(), p) {
 		return true
 	}
-	return err == nil && !p.Keeps(func(name string, areKeys []bool) bool {
+	return err == nil && !p.AllCalls(func(name string, areKeys []bool) bool {
 		spec := run.Table().Lookup([]byte(name))
 		switch {
 		case spec == nil:
@@ -146,25 +146,25 @@ func usesUndeclaredKeys(run *command.Spec, args [][]byte) bool {
 		case len(spec.KeySpecs) == 1 && spec.FirstKey == 1 && spec.LastKey == 1 && spec.Name != "move":
 			return len(areKeys) > 0 && areKeys[0]
 		}
-		return spec.HasKeys() && !spec.Reaching && !slices.Contains(areKeys, false)
+		return spec.HasKeys() && !spec.MayAccessUndeclared && !slices.Contains(areKeys, false)
 	})
 }
 
 // clientArgs reconstructs the arguments that the client sent.
-func asked(args [][]byte) [][]byte {
+func clientArgs(args [][]byte) [][]byte {
 	first := args[nameAt]
-	name, _ := askedFor(args)
+	name, _ := clientCommand(args)
 	if !isFunction(string(name)) && !isDigest(string(name)) {
 		first = args[textAt]
 	}
 	out := [][]byte{name, first, args[countAt]}
 	rest := args[fixedArgs:]
-	if len(rest) > 0 && ring.IsMarked(rest[0]) {
+	if len(rest) > 0 && ring.HasDatabasePrefix(rest[0]) {
 		n, _ := command.ParseInt(args[countAt])
 		out[2], rest = strconv.AppendInt(nil, n-1, 10), rest[1:]
 	}
 	for _, a := range rest {
-		_, name := ring.Named(a)
+		_, name := ring.ParseStoredKey(a)
 		out = append(out, name)
 	}
 	return out

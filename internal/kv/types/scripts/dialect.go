@@ -12,7 +12,7 @@ import (
 // it they use lua.Legacy. The dialect belongs to the command, not to the batch or the stored script: a command keeps
 // its dialect when it is forwarded, retried or part of a transaction, and a stored script is compiled for each dialect
 // that calls it.
-const standardMark = "/5"
+const standardSuffix = "/5"
 
 // dialectFor returns the dialect of new commands in a cluster that allows this batch format.
 func dialectFor(format int) lua.Dialect {
@@ -22,17 +22,17 @@ func dialectFor(format int) lua.Dialect {
 	return lua.Legacy
 }
 
-func mark(name string, d lua.Dialect) []byte {
+func withDialectSuffix(name string, d lua.Dialect) []byte {
 	if d == lua.Legacy {
 		return []byte(name)
 	}
-	return append(append(make([]byte, 0, len(name)+len(standardMark)), name...), standardMark...)
+	return append(append(make([]byte, 0, len(name)+len(standardSuffix)), name...), standardSuffix...)
 }
 
 // clientCommand returns the name of the client's command and the dialect, given the arguments of RINGKV.RUN or
 // RINGKV.LIBRARY.
-func askedFor(args [][]byte) (name []byte, d lua.Dialect) {
-	name, marked := bytes.CutSuffix(args[askedAt], []byte(standardMark))
+func clientCommand(args [][]byte) (name []byte, d lua.Dialect) {
+	name, marked := bytes.CutSuffix(args[commandAt], []byte(standardSuffix))
 	if marked {
 		return name, lua.Standard
 	}
@@ -40,7 +40,7 @@ func askedFor(args [][]byte) (name []byte, d lua.Dialect) {
 }
 
 func dialectOf(args [][]byte) lua.Dialect {
-	_, d := askedFor(args)
+	_, d := clientCommand(args)
 	return d
 }
 
@@ -60,10 +60,10 @@ func Load(spec *command.Spec, args [][]byte, format int) (*command.Spec, [][]byt
 	if dialectFor(format) == lua.Legacy {
 		return spec, args
 	}
-	return loading, append([][]byte{[]byte(loading.Name)}, args[1:]...)
+	return loadCommand, append([][]byte{[]byte(loadCommand.Name)}, args[1:]...)
 }
 
 // LibraryChange returns the arguments of RINGKV.LIBRARY for a FUNCTION command, in a cluster that allows this batch format.
 func LibraryChange(args [][]byte, format int) [][]byte {
-	return append([][]byte{mark("function", dialectFor(format))}, args[1:]...)
+	return append([][]byte{withDialectSuffix("function", dialectFor(format))}, args[1:]...)
 }

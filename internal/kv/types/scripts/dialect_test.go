@@ -51,7 +51,7 @@ func entryOf(format int, line ...string) [][]byte {
 	case "script":
 		_, args = scripts.Load(catalog.Commands.Executable(args), args, format)
 	default:
-		_, args = scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Asker{Format: format})
+		_, args = scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Caller{Format: format})
 	}
 	return args
 }
@@ -89,7 +89,7 @@ func TestTheCallSelectsTheDialectOfStoredCode(t *testing.T) {
 	}
 }
 
-func TestTheDialectDecidesWhatCanBeLoaded(t *testing.T) {
+func TestLoadCompilesInCallDialect(t *testing.T) {
 	r := replica{t, catalogtest.NewContext()}
 	const library = "#!lua name=l\nlocal goto = 7 redis.register_function('f', function() return goto end)"
 	require.Regexp(t, "^-ERR Error compiling", r.send(4, "script", "load", "local goto"))
@@ -99,7 +99,7 @@ func TestTheDialectDecidesWhatCanBeLoaded(t *testing.T) {
 	require.Equal(t, ":7", r.send(4, "fcall", "f", "0"), "from a node that has not heard of the new format yet")
 }
 
-func TestAFunctionThatOnlyTheLegacyDialectRegistersKeepsWorking(t *testing.T) {
+func TestLegacyOnlyFunctionRemainsCallable(t *testing.T) {
 	r := replica{t, catalogtest.NewContext()}
 	r.send(4, "function", "load", "#!lua name=l\nlocal t, name = {}, 'old' name = t.x and 'x'\n"+
 		"redis.register_function(name or 'new', function() return 1 end)")
@@ -116,11 +116,11 @@ func TestServerCommandsNeverRunInALogEntry(t *testing.T) {
 	require.Equal(t, "$1 1", catalogtest.Run(t, r.c, "GET", "n"))
 }
 
-func TestAScriptCannotCallWhatIsNewerThanItsEntry(t *testing.T) {
+func TestScriptCannotCallCommandsOfNewerFormat(t *testing.T) {
 	ok := func(_ *command.Context, _ [][]byte, r *command.Reply) { r.OK() }
 	table := command.NewTable([]*command.Spec{
 		{Name: "newer", Arity: 1, Format: 5, Scope: command.Key, Group: "string", Run: ok},
-		{Name: "older", Arity: -1, Scope: command.Key, Group: "string", Run: ok, LaterFormat: func(a [][]byte) int { return 3 + len(a) }},
+		{Name: "older", Arity: -1, Scope: command.Key, Group: "string", Run: ok, OptionFormat: func(a [][]byte) int { return 3 + len(a) }},
 	})
 	call := func(format int, arguments string) string {
 		c, args := catalogtest.NewContext(), entryOf(format, "eval", "return redis.pcall("+arguments+")", "0")
@@ -136,7 +136,7 @@ func TestAScriptCannotCallWhatIsNewerThanItsEntry(t *testing.T) {
 	require.Equal(t, "+OK", call(5, "'older', 'option'"))
 }
 
-func TestAnErrorThatAScriptCanStoreKeepsItsTextInOldEntries(t *testing.T) {
+func TestOldEntriesKeepLegacyErrorText(t *testing.T) {
 	r := replica{t, catalogtest.NewContext()}
 	r.c.Partitions = 2
 	const script = "return redis.pcall('flushall')"

@@ -22,12 +22,12 @@ const (
 
 // findFunction looks up a function. On failure it writes an error reply.
 func findFunction(st *store.Store, d lua.Dialect, name string, r *command.Reply) (p program, ok bool) {
-	library := st.Document(store.Libraries, functionPrefix+strings.ToLower(name))
+	library := st.Metadata(store.Libraries, functionPrefix+strings.ToLower(name))
 	if library == nil {
 		r.Error("ERR Function not found")
 		return p, false
 	}
-	code := st.Document(store.Libraries, string(library))
+	code := st.Metadata(store.Libraries, string(library))
 	for _, d := range [...]lua.Dialect{d, otherDialect(d)} { // see openStored
 		l, err := openLibrary(d, code)
 		if err != nil {
@@ -43,7 +43,7 @@ func findFunction(st *store.Store, d lua.Dialect, name string, r *command.Reply)
 
 // IsReadOnlyFunction reports whether a stored function has the no-writes flag. The caller must hold the store's read
 // lock.
-func OnlyReads(st *store.Store, function string) bool {
+func IsReadOnlyFunction(st *store.Store, function string) bool {
 	p, ok := findFunction(st, lua.Standard, function, new(command.Reply))
 	return ok && p.flags&lua.NoWrites != 0
 }
@@ -56,7 +56,7 @@ type library struct {
 
 // openLibrary compiles a library. The error text is suitable as a reply.
 func openLibrary(d lua.Dialect, code []byte) (*library, error) {
-	return get(&programs.libraries[d], code, func(code []byte) (*library, error) {
+	return getOrBuild(&programs.libraries[d], code, func(code []byte) (*library, error) {
 		p, err := d.CompileLibrary(code)
 		if err != nil {
 			return nil, err
@@ -88,7 +88,7 @@ type libraries map[string][]byte
 
 func allLibraries(st *store.Store) libraries {
 	all := libraries{}
-	for name, code := range st.EachDocument(store.Libraries) {
+	for name, code := range st.AllMetadata(store.Libraries) {
 		if name != "" && !strings.HasPrefix(name, functionPrefix) {
 			all[name] = code
 		}
@@ -103,7 +103,7 @@ func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, e
 		return "", err
 	}
 	name = opened.Name()
-	if _, there := l[name]; there && !replace {
+	if _, exists := l[name]; exists && !replace {
 		return "", fmt.Errorf("ERR Library '%s' already exists", name)
 	}
 	for other, code := range l {
@@ -126,7 +126,7 @@ func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, e
 
 // save replaces the stored libraries with l and increments the change sequence number.
 func (l libraries) save(st *store.Store, d lua.Dialect) error {
-	number, _ := tally(st, store.Libraries)
+	number, _ := readCounters(st, store.Libraries)
 	size := uint64(0)
 	for _, code := range l {
 		size += uint64(len(code))
@@ -134,18 +134,18 @@ func (l libraries) save(st *store.Store, d lua.Dialect) error {
 	if size > maxLibraryBytes {
 		return fmt.Errorf("ERR all libraries together may have %d MiB", maxLibraryBytes>>20)
 	}
-	clearShelf(st, store.Libraries)
+	clearNamespace(st, store.Libraries)
 	for _, name := range l.names() { // in a fixed order: in another dialect two libraries may register the same name
-		st.PutDocument(store.Libraries, name, l[name])
+		st.PutMetadata(store.Libraries, name, l[name])
 		opened, err := openStored(d, l[name])
 		if err != nil {
 			return err
 		}
 		for _, f := range opened.functions {
-			st.PutDocument(store.Libraries, functionPrefix+strings.ToLower(f.Name), []byte(name))
+			st.PutMetadata(store.Libraries, functionPrefix+strings.ToLower(f.Name), []byte(name))
 		}
 	}
-	setTally(st, store.Libraries, number+1, size)
+	writeCounters(st, store.Libraries, number+1, size)
 	return nil
 }
 
@@ -162,13 +162,13 @@ func changeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(err.Error())
 		return
 	}
-	r.Array(1 + 2*c.Store.Documents(store.Libraries))
+	r.Array(1 + 2*c.Store.MetadataCount(store.Libraries))
 	if name != "" {
 		r.BulkString(name)
 	} else {
 		r.OK()
 	}
-	for name, document := range c.Store.EachDocument(store.Libraries) {
+	for name, document := range c.Store.AllMetadata(store.Libraries) {
 		r.BulkString(name)
 		r.Bulk(document)
 	}
@@ -180,13 +180,13 @@ func (l libraries) change(d lua.Dialect, args [][]byte) (loaded string, err erro
 	case command.Is(change, "LOAD"):
 		return l.load(d, args)
 	case command.Is(change, "DELETE"):
-		if _, there := l[string(args[2])]; !there {
+		if _, exists := l[string(args[2])]; !exists {
 			return "", errText("Library not found")
 		}
 		delete(l, string(args[2]))
 		return "", nil
 	case command.Is(change, "FLUSH"):
-		if !flushes(args) {
+		if !isValidFlush(args) {
 			return "", errText("FUNCTION FLUSH only supports SYNC|ASYNC option")
 		}
 		clear(l)
@@ -220,7 +220,7 @@ func (l libraries) restore(d lua.Dialect, args [][]byte) error {
 	if !isFlush && !isReplace && !command.Is(policy, "APPEND") {
 		return errText("Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.")
 	}
-	if !rdb.IsSound(args[2]) {
+	if !rdb.VerifyChecksum(args[2]) {
 		return errText("DUMP payload version or checksum are wrong")
 	}
 	codes, ok := rdb.ReadLibraries(args[2])
@@ -242,21 +242,21 @@ func (l libraries) restore(d lua.Dialect, args [][]byte) error {
 }
 
 // installLibraries implements RINGKV.LIBRARIES [name entry ...], which installs the state returned by changeLibraries.
-func takeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
+func installLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 	r.OK()
 	docs := args[1:]
 	if len(docs)%2 != 0 {
 		return
 	}
-	before, _ := tally(c.Store, store.Libraries)
+	before, _ := readCounters(c.Store, store.Libraries)
 	for i := 0; i < len(docs); i += 2 {
 		if len(docs[i]) == 0 && binary.LittleEndian.Uint64(docs[i+1]) <= before {
 			return // this change or a later one is already installed
 		}
 	}
-	clearShelf(c.Store, store.Libraries)
+	clearNamespace(c.Store, store.Libraries)
 	for i := 0; i < len(docs); i += 2 {
-		c.Store.PutDocument(store.Libraries, string(docs[i]), docs[i+1])
+		c.Store.PutMetadata(store.Libraries, string(docs[i]), docs[i+1])
 	}
 }
 
@@ -308,11 +308,11 @@ func listFunctions(c *command.Context, args [][]byte, r *command.Reply) {
 	})
 	r.Array(len(names))
 	for _, name := range names {
-		describe(name, all[name], withCode, r)
+		replyLibrary(name, all[name], withCode, r)
 	}
 }
 
-func describe(name string, code []byte, withCode bool, r *command.Reply) {
+func replyLibrary(name string, code []byte, withCode bool, r *command.Reply) {
 	l, err := openStored(lua.Standard, code)
 	if err != nil { // it was compiled before it was stored
 		l = &library{}
@@ -357,7 +357,7 @@ func btoi(b bool) int {
 // FUNCTION STATS
 func functionStats(c *command.Context, _ [][]byte, r *command.Reply) {
 	libraries, functions := 0, 0
-	for name := range c.Store.EachDocument(store.Libraries) {
+	for name := range c.Store.AllMetadata(store.Libraries) {
 		switch {
 		case strings.HasPrefix(name, functionPrefix):
 			functions++

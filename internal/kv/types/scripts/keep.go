@@ -16,64 +16,64 @@ import (
 // prefixed with an 8-byte sequence number, and the older half is evicted when a limit is reached. These limits are part
 // of the replicated state machine, because all replicas must evict the same scripts.
 const (
-	maxEvaluated      = 500
-	maxEvaluatedBytes = 4 << 20
-	numberBytes       = 8
+	maxEvalScripts = 500
+	maxEvalBytes   = 4 << 20
+	seqBytes       = 8
 
 	// maxLoadedBytes limits the total size of scripts stored by SCRIPT LOAD.
 	maxLoadedBytes = 64 << 20
 )
 
 // emptyScript represents the empty script, because an empty text argument means that the source was omitted.
-var empty = []byte(" ")
+var emptyScript = []byte(" ")
 
 func lower(digest []byte) []byte { return bytes.ToLower(digest) }
 
 // findScript returns the source of a stored script, or nil.
-func find(st *store.Store, digest string) []byte {
+func findScript(st *store.Store, digest string) []byte {
 	if digest == "" {
 		return nil
 	}
-	if text := st.Document(store.Scripts, digest); text != nil {
+	if text := st.Metadata(store.Scripts, digest); text != nil {
 		return text
 	}
-	if kept := st.Document(store.Evaluated, digest); kept != nil {
-		return kept[numberBytes:]
+	if kept := st.Metadata(store.EvalScripts, digest); kept != nil {
+		return kept[seqBytes:]
 	}
 	return nil
 }
 
 // cacheEvalScript stores a script sent with EVAL. In a transaction the digest is empty and the script is not stored, so
 // the log carries its source every time.
-func keep(st *store.Store, digest, text []byte) {
-	if len(digest) == 0 || len(text) > maxEvaluatedBytes/4 || find(st, string(digest)) != nil {
+func cacheEvalScript(st *store.Store, digest, text []byte) {
+	if len(digest) == 0 || len(text) > maxEvalBytes/4 || findScript(st, string(digest)) != nil {
 		return
 	}
-	number, size := tally(st, store.Evaluated)
-	if st.Documents(store.Evaluated) > maxEvaluated || size+uint64(len(text)) > maxEvaluatedBytes {
-		size = dropOlder(st)
+	number, size := readCounters(st, store.EvalScripts)
+	if st.MetadataCount(store.EvalScripts) > maxEvalScripts || size+uint64(len(text)) > maxEvalBytes {
+		size = evictOlderHalf(st)
 	}
 	number++
-	st.PutDocument(store.Evaluated, string(digest), append(binary.LittleEndian.AppendUint64(nil, number), text...))
-	setTally(st, store.Evaluated, number, size+uint64(len(text)))
+	st.PutMetadata(store.EvalScripts, string(digest), append(binary.LittleEndian.AppendUint64(nil, number), text...))
+	writeCounters(st, store.EvalScripts, number, size+uint64(len(text)))
 }
 
 // evictOlderHalf deletes the older half of the EVAL scripts and returns the total size of the rest.
-func dropOlder(st *store.Store) (size uint64) {
+func evictOlderHalf(st *store.Store) (size uint64) {
 	type kept struct {
 		digest         string
 		number, length uint64
 	}
 	var all []kept
-	for digest, text := range st.EachDocument(store.Evaluated) {
+	for digest, text := range st.AllMetadata(store.EvalScripts) {
 		if digest != "" {
-			all = append(all, kept{digest, binary.LittleEndian.Uint64(text), uint64(len(text) - numberBytes)})
+			all = append(all, kept{digest, binary.LittleEndian.Uint64(text), uint64(len(text) - seqBytes)})
 		}
 	}
 	slices.SortFunc(all, func(a, b kept) int { return cmp.Compare(a.number, b.number) })
 	for i, k := range all {
 		if i < (len(all)+1)/2 {
-			st.PutDocument(store.Evaluated, k.digest, nil)
+			st.PutMetadata(store.EvalScripts, k.digest, nil)
 		} else {
 			size += k.length
 		}
@@ -83,15 +83,15 @@ func dropOlder(st *store.Store) (size uint64) {
 
 // readCounters returns a namespace's last sequence number and total size, which are stored in the entry with the empty
 // name.
-func tally(st *store.Store, shelf store.Shelf) (number, size uint64) {
-	if b := st.Document(shelf, ""); b != nil {
-		return binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[numberBytes:])
+func readCounters(st *store.Store, shelf store.Namespace) (number, size uint64) {
+	if b := st.Metadata(shelf, ""); b != nil {
+		return binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[seqBytes:])
 	}
 	return 0, 0
 }
 
-func setTally(st *store.Store, shelf store.Shelf, number, size uint64) {
-	st.PutDocument(shelf, "", binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, number), size))
+func writeCounters(st *store.Store, shelf store.Namespace, number, size uint64) {
+	st.PutMetadata(shelf, "", binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, number), size))
 }
 
 // loadIn returns a SCRIPT LOAD handler that compiles scripts in dialect d.
@@ -106,39 +106,39 @@ func load(c *command.Context, d lua.Dialect, text []byte, r *command.Reply) {
 		return
 	}
 	if len(text) == 0 {
-		text = empty
+		text = emptyScript
 	}
-	if c.Store.Document(store.Scripts, string(digest)) == nil {
-		number, size := tally(c.Store, store.Scripts)
+	if c.Store.Metadata(store.Scripts, string(digest)) == nil {
+		number, size := readCounters(c.Store, store.Scripts)
 		if size += uint64(len(text)); size > maxLoadedBytes {
 			r.Error(fmt.Sprintf("ERR more than %d MiB of scripts would be loaded: SCRIPT FLUSH unloads them, and EVAL needs no loading", maxLoadedBytes>>20))
 			return
 		}
-		c.Store.PutDocument(store.Scripts, string(digest), text)
-		setTally(c.Store, store.Scripts, number+1, size)
+		c.Store.PutMetadata(store.Scripts, string(digest), text)
+		writeCounters(c.Store, store.Scripts, number+1, size)
 	}
 	r.Bulk(digest)
 }
 
 // SCRIPT FLUSH [ASYNC | SYNC]
 func flush(c *command.Context, args [][]byte, r *command.Reply) {
-	if !flushes(args) {
+	if !isValidFlush(args) {
 		r.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		return
 	}
-	for _, shelf := range []store.Shelf{store.Scripts, store.Evaluated} {
-		clearShelf(c.Store, shelf)
+	for _, shelf := range []store.Namespace{store.Scripts, store.EvalScripts} {
+		clearNamespace(c.Store, shelf)
 	}
 	r.OK()
 }
 
-func flushes(args [][]byte) bool {
+func isValidFlush(args [][]byte) bool {
 	return len(args) == 2 || len(args) == 3 && (command.Is(args[2], "SYNC") || command.Is(args[2], "ASYNC"))
 }
 
-func clearShelf(st *store.Store, shelf store.Shelf) {
-	for name := range st.EachDocument(shelf) {
-		st.PutDocument(shelf, name, nil)
+func clearNamespace(st *store.Store, shelf store.Namespace) {
+	for name := range st.AllMetadata(shelf) {
+		st.PutMetadata(shelf, name, nil)
 	}
 }
 
@@ -146,7 +146,7 @@ func clearShelf(st *store.Store, shelf store.Shelf) {
 func exists(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Array(len(args) - 2)
 	for _, digest := range args[2:] {
-		if len(digest) == 0 || c.Store.Document(store.Scripts, string(lower(digest))) != nil {
+		if len(digest) == 0 || c.Store.Metadata(store.Scripts, string(lower(digest))) != nil {
 			r.Int(1)
 		} else {
 			r.Int(0)
@@ -156,7 +156,7 @@ func exists(c *command.Context, args [][]byte, r *command.Reply) {
 
 // SCRIPT SHOW sha1
 func show(c *command.Context, args [][]byte, r *command.Reply) {
-	text := find(c.Store, string(lower(args[2])))
+	text := findScript(c.Store, string(lower(args[2])))
 	if text == nil {
 		r.Error(noScript)
 		return

@@ -16,7 +16,7 @@ import (
 // evalInFormat runs a script with the given batch format and user permissions.
 func evalInFormat(c *command.Context, format int, rights, text string) string {
 	args := [][]byte{[]byte("eval"), []byte(text), []byte("0")}
-	spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Asker{Format: format, Rights: []byte(rights)})
+	spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Caller{Format: format, Permissions: []byte(rights)})
 	r := command.Reply{Proto: 2}
 	c.Table = catalog.Commands
 	c.Execute(spec, args, &r)

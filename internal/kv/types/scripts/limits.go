@@ -24,14 +24,14 @@ const (
 	// limit.
 	freeGrowth = 4 << 20
 	// minScriptMemory is the lower bound of a script's memory limit.
-	leastMemory = 8 << 20
+	minScriptMemory = 8 << 20
 )
 
 // LimitsFor returns the limits for a script, given the number of bytes by which the data may grow and the capacity of
 // the node's memory budget. A script gets half of each, because others may be running and because its log entry and the
 // values it overwrites also take memory.
 func LimitsFor(room, budget int64) Limits {
-	growth, memory := min(freeGrowth+max(room, 0)/2, maxGrowth), min(max(budget/2, leastMemory), lua.DefaultBytes)
+	growth, memory := min(freeGrowth+max(room, 0)/2, maxGrowth), min(max(budget/2, minScriptMemory), lua.DefaultBytes)
 	if growth == maxGrowth && memory == lua.DefaultBytes {
 		return Limits{}
 	}
@@ -58,7 +58,7 @@ func (l Limits) encode(d lua.Dialect) []byte {
 }
 
 // decodeLimits splits the oom-error argument into the limits and the error reply.
-func splitRefusal(arg []byte) (l Limits, refusal []byte) {
+func decodeLimits(arg []byte) (l Limits, refusal []byte) {
 	if len(arg) < limitsBytes || arg[0] != 0 {
 		return l, arg
 	}
@@ -75,7 +75,7 @@ func (l Limits) memoryBytes() int64 {
 
 // allowedGrowth returns the number of bytes the script may add before it is stopped. Scripts in one log entry share the
 // allowance, because their limits were computed from the same free memory.
-func (x *run) allowedGrowth() int64 {
+func (x *execution) allowedGrowth() int64 {
 	if x.limits.growth == 0 {
 		return maxGrowth
 	}
@@ -87,26 +87,26 @@ func (x *run) allowedGrowth() int64 {
 }
 
 // oomReply returns the error reply for a script that exceeds allowedGrowth.
-func (x *run) outOfRoom() string {
+func (x *execution) oomReply() string {
 	return fmt.Sprintf("%s The script added more than the %d MiB available, and its writes were rolled back.",
 		command.ErrOOM, x.allowedGrowth()>>20)
 }
 
 // execute executes a command. In the Standard dialect a read fails if its reply cannot fit into the script's memory.
-func (x *run) execute(spec *command.Spec, args [][]byte, r *command.Reply) {
+func (x *execution) execute(spec *command.Spec, args [][]byte, r *command.Reply) {
 	if x.dialect == lua.Legacy || spec.IsWrite() {
 		x.c.Execute(spec, args, r)
-	} else if most := x.limits.memoryBytes(); !x.c.ExecuteCapped(spec, args, r, int(most)) {
-		r.Error(fmt.Sprintf("ERR the reply would exceed the script memory limit of %d MiB: read less data per command", most>>20))
+	} else if limit := x.limits.memoryBytes(); !x.c.ExecuteCapped(spec, args, r, int(limit)) {
+		r.Error(fmt.Sprintf("ERR the reply would exceed the script memory limit of %d MiB: read less data per command", limit>>20))
 	}
 }
 
 // publish queues a message until the script has ended. In the Standard dialect, a script's messages must fit into half of its memory.
-func (x *run) publish(m command.Message, r *command.Reply) {
+func (x *execution) publish(m command.Message, r *command.Reply) {
 	const overhead = 64 // per-message bytes in addition to channel and payload
-	size, most := int64(len(m.Channel)+len(m.Text)+overhead), x.limits.memoryBytes()/2
-	if x.dialect != lua.Legacy && x.published > 0 && x.published+size > most {
-		r.Error(fmt.Sprintf("ERR a script can publish at most %d MiB: split the messages across several scripts", most>>20))
+	size, limit := int64(len(m.Channel)+len(m.Text)+overhead), x.limits.memoryBytes()/2
+	if x.dialect != lua.Legacy && x.published > 0 && x.published+size > limit {
+		r.Error(fmt.Sprintf("ERR a script can publish at most %d MiB: split the messages across several scripts", limit>>20))
 		return
 	}
 	x.published += size

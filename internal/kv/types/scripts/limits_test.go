@@ -21,12 +21,12 @@ func limited(format int, words ...string) *command.Call {
 	for _, w := range words {
 		args = append(args, []byte(w))
 	}
-	by := scripts.Asker{Format: format, Limits: scripts.LimitsFor(16<<20, 16<<20)}
-	spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &by)
+	caller := scripts.Caller{Format: format, Limits: scripts.LimitsFor(16<<20, 16<<20)}
+	spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &caller)
 	return command.NewCall(spec, args, 2)
 }
 
-func TestAScriptIsHeldToTheLimitsInItsEntry(t *testing.T) {
+func TestScriptLimitsComeFromLogEntry(t *testing.T) {
 	const fill = "local v = string.rep('x', 2^20) for i = 1, ARGV[1] do redis.pcall('SET', ARGV[2] .. i, v) end return 1"
 	ctx := &command.Context{Store: store.New(1), Partitions: 1}
 	apply := func(c *command.Call) string {
@@ -54,11 +54,11 @@ func TestAScriptIsHeldToTheLimitsInItsEntry(t *testing.T) {
 	require.Contains(t, apply(limited(5, "EVAL", mget, "0")), "exceed the script memory limit of 8 MiB")
 }
 
-func TestAReadOnlyScriptIsDeferredWhileItsMemoryIsTaken(t *testing.T) {
+func TestReadOnlyScriptIsDeferredWithoutMemory(t *testing.T) {
 	b, st := budget.New(1, func() uint64 { return 1 }), store.New(1)
 	var account command.Account
 	account.Init(b, budget.Replies)
-	var contexts command.Contexts
+	var contexts command.ContextPool
 	run := func(text string) (reply []byte, need int64, deferred bool) {
 		c := limited(5, "EVAL_RO", text, "0")
 		c.Charge(&account, true)

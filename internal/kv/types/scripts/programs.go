@@ -8,32 +8,32 @@ import (
 
 // programCache caches compiled programs by dialect and source. Compilation depends on nothing else, so all partitions
 // share the cache.
-type compiled struct {
-	scripts   [dialects]recent[*lua.Program]
-	libraries [dialects]recent[*library]
-	rights    recent[*rights]
+type programCache struct {
+	scripts   [dialects]generationalCache[*lua.Program]
+	libraries [dialects]generationalCache[*library]
+	rights    generationalCache[*permissions]
 	machines  sync.Pool
 }
 
 const dialects = lua.Standard + 1
 
 // programCacheBytes limits the source size of one cache generation.
-const compiledBytes = 16 << 20
+const programCacheBytes = 16 << 20
 
-var programs = &compiled{
-	scripts:   [dialects]recent[*lua.Program]{{limit: compiledBytes}, {limit: compiledBytes}},
-	libraries: [dialects]recent[*library]{{limit: compiledBytes}, {limit: compiledBytes}},
-	rights:    recent[*rights]{limit: 1 << 20},
+var programs = &programCache{
+	scripts:   [dialects]generationalCache[*lua.Program]{{limit: programCacheBytes}, {limit: programCacheBytes}},
+	libraries: [dialects]generationalCache[*library]{{limit: programCacheBytes}, {limit: programCacheBytes}},
+	rights:    generationalCache[*permissions]{limit: 1 << 20},
 	machines:  sync.Pool{New: func() any { return lua.New() }},
 }
 
 // script returns the compiled script. The error text is suitable as a reply.
-func (p *compiled) script(d lua.Dialect, text []byte) (*lua.Program, error) {
-	return get(&p.scripts[d], text, d.Compile)
+func (p *programCache) script(d lua.Dialect, text []byte) (*lua.Program, error) {
+	return getOrBuild(&p.scripts[d], text, d.Compile)
 }
 
 // getOrBuild returns the cached value for text, building and caching it on a miss.
-func get[V any](from *recent[V], text []byte, make func([]byte) (V, error)) (V, error) {
+func getOrBuild[V any](from *generationalCache[V], text []byte, make func([]byte) (V, error)) (V, error) {
 	if v, ok := from.get(text); ok {
 		return v, nil
 	}

@@ -10,7 +10,7 @@ import (
 // MayPublish reports whether a call made by Command may publish messages: its text or one of its arguments has the word publish.
 // If the call does not carry the text, as for a function, it returns withoutText.
 func MayPublish(spec *command.Spec, args [][]byte, withoutText bool) bool {
-	if !Runs(spec) || spec.Flags&command.Internal == 0 || !spec.IsWrite() {
+	if !IsScriptCall(spec) || spec.Flags&command.Internal == 0 || !spec.IsWrite() {
 		return false
 	}
 	text := args[textAt]
@@ -21,7 +21,7 @@ func MayPublish(spec *command.Spec, args [][]byte, withoutText bool) bool {
 // PublishInPartitionOf returns a script call that executes publish, a PUBLISH or SPUBLISH command, in the partition of
 // another script call. The caller must have checked the user's permissions. It returns false if the other call is
 // malformed.
-func PublishBeside(spec *command.Spec, args, publish [][]byte) (*command.Spec, [][]byte, bool) {
+func PublishInPartitionOf(spec *command.Spec, args, publish [][]byte) (*command.Spec, [][]byte, bool) {
 	keys, ok := command.ParseInt(args[countAt])
 	if !ok || keys < 0 || keys > int64(len(args)-fixedArgs) {
 		return nil, nil, false
@@ -31,6 +31,6 @@ func PublishBeside(spec *command.Spec, args, publish [][]byte) (*command.Spec, [
 		text = "return redis.call('spublish', ARGV[1], ARGV[2])"
 	}
 	out := slices.Concat(args[:fixedArgs+int(keys)], publish[1:])
-	out[askedAt], out[rightsAt], out[nameAt], out[textAt] = mark("eval", dialectOf(args)), nil, nil, []byte(text)
+	out[commandAt], out[permissionsAt], out[nameAt], out[textAt] = withDialectSuffix("eval", dialectOf(args)), nil, nil, []byte(text)
 	return spec, out, true
 }

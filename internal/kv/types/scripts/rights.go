@@ -10,7 +10,7 @@ import (
 // permissions are a user's permissions as recorded in the log entry, so that all replicas reach the same decision even
 // if the user changes later. The encoding is the user name followed by one line of ACL rules per selector. Commands are
 // listed individually, either as an allow list or as exceptions to +@all.
-type rights struct {
+type permissions struct {
 	user      string
 	selectors []selector
 }
@@ -28,17 +28,17 @@ type pattern struct {
 }
 
 // cachedPermissions parses encoded permissions. For empty text it returns nil, which allows everything.
-func rightsOf(text []byte) *rights {
+func cachedPermissions(text []byte) *permissions {
 	if len(text) == 0 {
 		return nil
 	}
-	r, _ := get(&programs.rights, text, func(text []byte) (*rights, error) { return parseRights(string(text)), nil })
+	r, _ := getOrBuild(&programs.rights, text, func(text []byte) (*permissions, error) { return parsePermissions(string(text)), nil })
 	return r
 }
 
-func parseRights(text string) *rights {
+func parsePermissions(text string) *permissions {
 	lines := strings.Split(text, "\n")
-	r := &rights{user: lines[0]}
+	r := &permissions{user: lines[0]}
 	for _, line := range lines[1:] {
 		s := selector{commands: map[string]bool{}}
 		for _, rule := range strings.Fields(line) {
@@ -65,43 +65,43 @@ func (s *selector) add(rule string) {
 }
 
 // check returns an error reply if the user may not execute the command, and "" otherwise.
-func (r *rights) problem(spec *command.Spec, args [][]byte) string {
-	problem := "User " + r.user + " has no permissions to run the '" + spec.FullName + "' command"
+func (r *permissions) check(spec *command.Spec, args [][]byte) string {
+	errMsg := "User " + r.user + " has no permissions to run the '" + spec.FullName + "' command"
 	for i := range r.selectors {
 		s := &r.selectors[i]
 		if s.commands[spec.FullName] == s.all {
 			continue
 		}
-		if s.mayUse(spec, args) {
+		if s.allowsArgs(spec, args) {
 			return ""
 		}
-		problem = "No permissions to access a key"
+		errMsg = "No permissions to access a key"
 	}
-	return "ERR ACL failure in script: " + problem
+	return "ERR ACL failure in script: " + errMsg
 }
 
 // mayChange reports whether the user may execute a command that reads and writes one key.
-func (r *rights) mayChange(spec *command.Spec, key []byte) bool {
-	return slices.ContainsFunc(r.selectors, func(s selector) bool { return s.commands[spec.FullName] != s.all && s.mayKey(key, true, true) })
+func (r *permissions) mayChange(spec *command.Spec, key []byte) bool {
+	return slices.ContainsFunc(r.selectors, func(s selector) bool { return s.commands[spec.FullName] != s.all && s.allowsKey(key, true, true) })
 }
 
-func (s *selector) mayUse(spec *command.Spec, args [][]byte) bool {
+func (s *selector) allowsArgs(spec *command.Spec, args [][]byte) bool {
 	switch {
 	case spec.Group == "pubsub":
 		return len(args) < 2 || s.mayPublish(args[1])
 	case spec.Scope == command.Connection:
 		return true
 	case !spec.HasKeys():
-		return s.mayAll(!spec.IsWrite(), spec.IsWrite())
+		return s.allowsAllKeys(!spec.IsWrite(), spec.IsWrite())
 	}
 	for i := range spec.KeySpecs {
-		if others := spec.KeySpecs[i].Others; others != nil && others(args) && !s.mayAll(true, false) {
+		if others := spec.KeySpecs[i].ReadsPatternKeys; others != nil && others(args) && !s.allowsAllKeys(true, false) {
 			return false
 		}
 		flags, first, last, step := spec.KeySpecs[i].Locate(args)
-		reads, writes := flags.Needs()
+		reads, writes := flags.Permissions()
 		for j := first; j <= last; j += step {
-			if !s.mayKey(args[j], reads, writes) {
+			if !s.allowsKey(args[j], reads, writes) {
 				return false
 			}
 		}
@@ -109,7 +109,7 @@ func (s *selector) mayUse(spec *command.Spec, args [][]byte) bool {
 	return true
 }
 
-func (s *selector) mayKey(key []byte, reads, writes bool) bool {
+func (s *selector) allowsKey(key []byte, reads, writes bool) bool {
 	for _, p := range s.keys {
 		if (p.reads || !reads) && (p.writes || !writes) && command.GlobMatch(p.text, key) {
 			return true
@@ -118,7 +118,7 @@ func (s *selector) mayKey(key []byte, reads, writes bool) bool {
 	return false
 }
 
-func (s *selector) mayAll(reads, writes bool) bool {
+func (s *selector) allowsAllKeys(reads, writes bool) bool {
 	for _, p := range s.keys {
 		if (p.reads || !reads) && (p.writes || !writes) && string(p.text) == "*" {
 			return true

@@ -26,33 +26,33 @@ type program struct {
 
 // RINGKV.RUN command oom-error permissions name text numkeys [anchor] [key ...] [arg ...]
 func execute(c *command.Context, args [][]byte, r *command.Reply) {
-	if c.TakesLong(math.MaxInt) {
+	if c.ShouldOffload(math.MaxInt) {
 		return
 	}
-	name, _ := askedFor(args)
+	name, _ := clientCommand(args)
 	asked := string(name)
 	p, ok := findProgram(c, asked, args, r)
 	if !ok {
 		return
 	}
-	keys, rest, ok := split(asked, args, r)
+	keys, rest, ok := splitKeys(asked, args, r)
 	if !ok {
 		return
 	}
-	x := &run{c: c, dialect: dialectOf(args), rights: rightsOf(args[rightsAt])}
-	x.limits, x.refusal = splitRefusal(args[refusalAt])
-	if len(keys) > 0 && ring.IsMarked(keys[0]) {
+	x := &execution{c: c, dialect: dialectOf(args), permissions: cachedPermissions(args[permissionsAt])}
+	x.limits, x.oomError = decodeLimits(args[oomErrorAt])
+	if len(keys) > 0 && ring.HasDatabasePrefix(keys[0]) {
 		x.database, keys = ring.Database(keys[0]), keys[1:]
 	}
 	onlyReads := strings.HasSuffix(asked, "_ro")
 	if !x.admit(p.flags, onlyReads, r) {
 		return
 	}
-	x.reads = x.reads || string(args[0]) == readName
+	x.readOnly = x.readOnly || string(args[0]) == readName
 	env := lua.Env{Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: maxSteps, Call: x.call, Allowed: x.allows}
 	env.Bytes, env.Budget = x.limits.memoryBytes(), r
 	for i, key := range keys {
-		_, env.Keys[i] = ring.Named(key)
+		_, env.Keys[i] = ring.ParseStoredKey(key)
 	}
 	if p.function == "" {
 		env.Name = string(nameOf(args))
@@ -64,17 +64,17 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 
 // runUnprepared runs a script call that was not translated by a server. It runs with all permissions and in the legacy
 // dialect, as such log entries always have.
-func direct(c *command.Context, args [][]byte, r *command.Reply) {
-	spec, run := Command(c.Table.Lookup(args[0]), args, &Asker{Database: c.Database, Databases: c.Databases})
+func runUnprepared(c *command.Context, args [][]byte, r *command.Reply) {
+	spec, run := Command(c.Table.Lookup(args[0]), args, &Caller{Database: c.Database, Databases: c.Databases})
 	spec.Run(c, run, r)
 }
 
 // run runs the program. Its effects are rolled back if it is stopped or needs a key from another partition.
-func (x *run) run(p program, env *lua.Env, r *command.Reply) {
+func (x *execution) run(p program, env *lua.Env, r *command.Reply) {
 	c := x.c
-	database, whole, messages, reply := c.Database, c.Whole, len(c.Messages), len(r.Buf)
+	database, whole, messages, reply := c.Database, c.SinglePartition, len(c.Messages), len(r.Buf)
 	c.InScript = true
-	x.enter(x.database)
+	x.selectDatabase(x.database)
 	machine := programs.machines.Get().(*lua.Machine)
 	var stopped *lua.Stopped
 	if p.function == "" {
@@ -84,20 +84,20 @@ func (x *run) run(p program, env *lua.Env, r *command.Reply) {
 	}
 	programs.machines.Put(machine)
 	r.ReleaseWork()
-	c.Database, c.Whole, c.InScript = database, whole, false
+	c.Database, c.SinglePartition, c.InScript = database, whole, false
 	switch {
-	case stopped != nil || x.strayed || x.isOutOfRoom:
+	case stopped != nil || x.needsRetry || x.outOfMemory:
 		c.Messages = c.Messages[:messages]
 		if x.wrote {
 			c.Store.Rollback()
 		}
-		if x.strayed {
+		if x.needsRetry {
 			r.Buf = r.Buf[:reply]
-			r.Error(x.strayReply())
+			r.Error(x.retryError())
 		}
-		if x.isOutOfRoom && !x.strayed {
+		if x.outOfMemory && !x.needsRetry {
 			r.Buf = r.Buf[:reply]
-			r.Error(x.outOfRoom())
+			r.Error(x.oomReply())
 		}
 	case x.wrote:
 		c.Store.Commit()
@@ -105,16 +105,16 @@ func (x *run) run(p program, env *lua.Env, r *command.Reply) {
 			c.AddGrown(x.grown)
 		}
 	}
-	if !x.strayed && command.IsElsewhere(r.Buf[reply:]) { // alter the script's own reply so that the node does not retry
+	if !x.needsRetry && command.IsNonLocalError(r.Buf[reply:]) { // alter the script's own reply so that the node does not retry
 		r.Buf = append(r.Buf[:len(r.Buf)-len("\r\n")], ".\r\n"...)
 	}
 }
 
-func (x *run) strayReply() string {
+func (x *execution) retryError() string {
 	if x.needsServer {
 		return command.ErrNeedsServer
 	}
-	return command.ErrElsewhere
+	return command.ErrNonLocalKey
 }
 
 // seed returns the seed for math.random. For a write it is the same on all replicas.
@@ -140,7 +140,7 @@ func findProgram(c *command.Context, asked string, args [][]byte, r *command.Rep
 	}
 	text := args[textAt]
 	if len(text) == 0 {
-		if text = find(c.Store, string(args[nameAt])); text == nil {
+		if text = findScript(c.Store, string(args[nameAt])); text == nil {
 			r.Error(noScript)
 			return p, false
 		}
@@ -152,13 +152,13 @@ func findProgram(c *command.Context, asked string, args [][]byte, r *command.Rep
 	}
 	p.flags = p.Program.Flags()
 	if len(args[textAt]) > 0 && string(args[0]) == runName {
-		keep(c.Store, args[nameAt], text)
+		cacheEvalScript(c.Store, args[nameAt], text)
 	}
 	return p, true
 }
 
 // splitKeys separates keys from other arguments. On failure it writes an error reply.
-func split(asked string, args [][]byte, r *command.Reply) (keys, rest [][]byte, ok bool) {
+func splitKeys(asked string, args [][]byte, r *command.Reply) (keys, rest [][]byte, ok bool) {
 	all := args[fixedArgs:]
 	switch n, isInt := command.ParseInt(args[countAt]); {
 	case !isInt && isFunction(asked):
@@ -176,20 +176,20 @@ func split(asked string, args [][]byte, r *command.Reply) (keys, rest [][]byte, 
 }
 
 // admit applies the script's declared flags and reports whether it may run. If not, it writes an error reply.
-func (x *run) admit(flags lua.Flags, onlyReads bool, r *command.Reply) bool {
-	x.reads = onlyReads
+func (x *execution) admit(flags lua.Flags, onlyReads bool, r *command.Reply) bool {
+	x.readOnly = onlyReads
 	if flags&lua.Declared == 0 {
 		return true
 	}
-	x.reads = x.reads || flags&lua.NoWrites != 0
+	x.readOnly = x.readOnly || flags&lua.NoWrites != 0
 	switch {
 	case flags&lua.NoWrites != 0:
 	case onlyReads:
 		r.Error("ERR Can not execute a script with write flag using *_ro command.")
 		return false
 	case flags&lua.AllowOOM != 0:
-		x.refusal = nil
-	case len(x.refusal) > 0:
+		x.oomError = nil
+	case len(x.oomError) > 0:
 		r.Error("OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'")
 		return false
 	}

@@ -17,14 +17,14 @@ import (
 
 const noScript = "-NOSCRIPT No matching script. Please use EVAL."
 
-func TestOnlyTheNewestScriptsOfEvalAreKept(t *testing.T) {
+func TestEvalCacheEvictsOldScripts(t *testing.T) {
 	c := catalogtest.NewContext()
 	text := func(i int) string { return fmt.Sprint("return ", i) }
 	digest := func(i int) string { return string(scripts.Digest([]byte(text(i)))) }
 	catalogtest.Run(t, c, "SCRIPT", "LOAD", text(-1))
 	for i := range 1200 {
 		require.Equal(t, fmt.Sprint(":", i), catalogtest.Run(t, c, "EVAL", text(i), "0"))
-		require.LessOrEqual(t, c.Store.Documents(store.Evaluated), 501)
+		require.LessOrEqual(t, c.Store.MetadataCount(store.EvalScripts), 501)
 	}
 	require.Equal(t, noScript, catalogtest.Run(t, c, "EVALSHA", digest(0), "0"))
 	require.Equal(t, ":1199", catalogtest.Run(t, c, "EVALSHA", digest(1199), "0"))
@@ -32,7 +32,7 @@ func TestOnlyTheNewestScriptsOfEvalAreKept(t *testing.T) {
 	require.Equal(t, ":-1", catalogtest.Run(t, c, "EVALSHA", digest(-1), "0"), "what was loaded stays")
 	catalogtest.Run(t, c, "SCRIPT", "FLUSH")
 	require.Equal(t, noScript, catalogtest.Run(t, c, "EVALSHA", digest(-1), "0"))
-	require.Zero(t, c.Store.Documents(store.Scripts)+c.Store.Documents(store.Evaluated))
+	require.Zero(t, c.Store.MetadataCount(store.Scripts)+c.Store.MetadataCount(store.EvalScripts))
 }
 
 // runOf returns the internal command for a client command.
@@ -41,10 +41,10 @@ func runOf(line ...string) (*command.Spec, [][]byte) {
 	for i, word := range line {
 		args[i] = []byte(word)
 	}
-	return scripts.Command(catalog.Commands.Lookup(args[0]), args, new(scripts.Asker))
+	return scripts.Command(catalog.Commands.Lookup(args[0]), args, new(scripts.Caller))
 }
 
-func TestTheLogHasATextOnce(t *testing.T) {
+func TestScriptSourceIsLoggedOnce(t *testing.T) {
 	c := catalogtest.NewContext()
 	text := "return redis.call('incr', KEYS[1])"
 	spec, args := runOf("eval", text, "1", "k")
@@ -58,12 +58,12 @@ func TestTheLogHasATextOnce(t *testing.T) {
 	require.NotContains(t, string(bytes.Join(short, nil)), text)
 	require.NoError(t, catalog.Commands.Apply(c, short, &r))
 	require.Equal(t, ":1\r\n:2\r\n", string(r.Buf))
-	asked, was := command.Asked(spec, args)
+	asked, was := command.ClientCommand(spec, args)
 	require.Equal(t, "eval", asked.FullName)
 	require.Equal(t, "eval "+text+" 1 k", string(bytes.Join(was, []byte(" "))))
 }
 
-func TestAllReplicasGetTheSame(t *testing.T) {
+func TestScriptsAreDeterministic(t *testing.T) {
 	lines := [][]string{
 		{"eval", "for i = 1, 20 do redis.call('zadd', KEYS[1], math.random(), i) end redis.call('set', 't', redis.call('time')[2])", "1", "z"},
 		{"eval", "local t = {} for k, v in pairs({a=1, b=2, c=3, d=4}) do t[#t+1] = k end redis.call('rpush', KEYS[1], unpack(t))", "1", "l"},
@@ -89,11 +89,11 @@ func TestAllReplicasGetTheSame(t *testing.T) {
 	require.Equal(t, hashes[0], hashes[1])
 }
 
-func TestRightsHoldInScripts(t *testing.T) {
+func TestScriptsEnforcePermissions(t *testing.T) {
 	c := catalogtest.NewContext()
 	ask := func(script string) string {
 		args := [][]byte{[]byte("eval"), []byte(script), []byte("0")}
-		spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Asker{Rights: []byte("joe\n~app:* %R~other:* &news +@all -flushall")})
+		spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Caller{Permissions: []byte("joe\n~app:* %R~other:* &news +@all -flushall")})
 		var r command.Reply
 		spec.Run(&command.Context{Store: c.Store, Now: c.Now, Partitions: 1, Table: spec.Table()}, args, &r)
 		return string(r.Buf)
@@ -120,7 +120,7 @@ func TestARestoredPartitionHasScriptsAndFunctions(t *testing.T) {
 	other := catalogtest.NewContext()
 	beside, err := store.Distribute(&b, func([]byte) *store.Store { return other.Store }, 0)
 	require.NoError(t, err)
-	beside.Share(other.Store)
+	beside.CopySharedTo(other.Store)
 	require.Equal(t, ":1", catalogtest.Run(t, other, "EVALSHA", string(scripts.Digest([]byte("return 1"))), "0"))
 	require.Equal(t, ":5", catalogtest.Run(t, other, "FCALL", "f", "0"))
 }

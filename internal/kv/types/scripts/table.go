@@ -13,9 +13,9 @@ const format = formats.Scripts
 const (
 	anyKey = command.KeyRW | command.KeyAccess | command.KeyUpdate
 
-	limits = "A script is limited to 15 million steps (about 250,000 writes), 64 MiB of memory and 512 MiB of added data. A script that " +
+	limitsNote = "A script is limited to 15 million steps (about 250,000 writes), 64 MiB of memory and 512 MiB of added data. A script that " +
 		"exceeds the step or memory limit is stopped and its writes are rolled back. "
-	places = "In database 0, a script is fastest if it declares its keys and they share a hash tag; if it accesses other keys, it is " +
+	keysNote = "In database 0, a script is fastest if it declares its keys and they share a hash tag; if it accesses other keys, it is " +
 		"rerun with those keys included. PUBLISH returns 0 in a script. "
 )
 
@@ -25,7 +25,7 @@ func runSpec(name, syntax, since, summary string, flags command.Flags, keys comm
 		Name: name, Syntax: syntax, Arity: -3, Format: format,
 		Flags: flags | command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys | command.Heavy, Scope: command.Key,
 		KeySpecs: []command.KeySpec{{Flags: keys, Begin: 2, Step: 1, ByCount: true}},
-		Run:      direct,
+		Run:      runUnprepared,
 		Group:    "scripting", Since: since, Complexity: "Depends on the script", Summary: summary, Difference: difference,
 	}
 }
@@ -34,7 +34,7 @@ const arguments = " numkeys [key [key ...]] [arg [arg ...]]"
 
 // Commands lists the scripting commands available to clients.
 var Commands = []*command.Spec{
-	runSpec("eval", "script"+arguments, "2.6.0", "Runs a Lua script atomically on the server.", command.MayWrite, anyKey, limits+places),
+	runSpec("eval", "script"+arguments, "2.6.0", "Runs a Lua script atomically on the server.", command.MayWrite, anyKey, limitsNote+keysNote),
 	runSpec("evalsha", "sha1"+arguments, "2.6.0", "Runs a cached script, identified by its SHA-1 digest.", command.MayWrite, anyKey,
 		"Scripts loaded with SCRIPT LOAD are available on every node until SCRIPT FLUSH. Scripts sent with EVAL are cached only on the "+
 			"node that received them, which keeps the most recent ones."),

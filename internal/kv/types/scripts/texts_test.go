@@ -8,13 +8,13 @@ import (
 )
 
 func TestScriptCacheStaysBoundedWhenOldScriptsAreReused(t *testing.T) {
-	texts, text := NewTexts(), make([]byte, 1<<20)
+	texts, text := NewSourceCache(), make([]byte, 1<<20)
 	for n := range 64 {
-		texts.keep([]byte(strconv.Itoa(n)), text)
+		texts.put([]byte(strconv.Itoa(n)), text)
 		for earlier := range n {
 			texts.find([]byte(strconv.Itoa(earlier)))
 		}
 		_, bytes := texts.Count()
-		require.LessOrEqual(t, bytes, 2*textBytes)
+		require.LessOrEqual(t, bytes, 2*sourceCacheBytes)
 	}
 }

@@ -3,12 +3,12 @@ package sets
 import "github.com/ringkv/ringkv/internal/kv/command"
 
 // movePhases implements SMOVE for sets in different partitions.
-func moveApart(args [][]byte) *command.Steps {
+func movePhases(args [][]byte) *command.Phases {
 	source, destination, member := args[1], args[2], args[3]
 	line := func(word string, others ...[]byte) [][]byte { return append([][]byte{[]byte(word)}, others...) }
-	return &command.Steps{
-		Look: [][][]byte{line("SCARD", source), line("SCARD", destination), line("SISMEMBER", source, member)},
-		Act: func(replies [][]byte, r *command.Reply) [][][]byte {
+	return &command.Phases{
+		Reads: [][][]byte{line("SCARD", source), line("SCARD", destination), line("SISMEMBER", source, member)},
+		Writes: func(replies [][]byte, r *command.Reply) [][][]byte {
 			for _, reply := range replies { // in order: empty source, errors, missing member
 				if string(reply) == ":0\r\n" && &reply[0] != &replies[1][0] || reply[0] == '-' {
 					r.Buf = append(r.Buf, reply...)

@@ -15,27 +15,33 @@ type combination func(sets []keyspace.Set, f func(member []byte) bool)
 
 // SINTER key [key ...]
 func inter(c *command.Context, args [][]byte, r *command.Reply) {
-	reply(c, args[1:], intersection, least, r)
+	replyCombined(c, args[1:], intersection, minSize, r)
 }
 
 // SUNION key [key ...]
 func union(c *command.Context, args [][]byte, r *command.Reply) {
-	reply(c, args[1:], eachOnce, total, r)
+	replyCombined(c, args[1:], eachDistinct, totalSize, r)
 }
 
 // SDIFF key [key ...]
 func diff(c *command.Context, args [][]byte, r *command.Reply) {
-	reply(c, args[1:], difference, total, r)
+	replyCombined(c, args[1:], difference, totalSize, r)
 }
 
 // SINTERSTORE destination key [key ...]
-func interStore(c *command.Context, args [][]byte, r *command.Reply) { keep(c, args, intersection, r) }
+func interStore(c *command.Context, args [][]byte, r *command.Reply) {
+	storeCombined(c, args, intersection, r)
+}
 
 // SUNIONSTORE destination key [key ...]
-func unionStore(c *command.Context, args [][]byte, r *command.Reply) { keep(c, args, allOf, r) }
+func unionStore(c *command.Context, args [][]byte, r *command.Reply) {
+	storeCombined(c, args, eachMember, r)
+}
 
 // SDIFFSTORE destination key [key ...]
-func diffStore(c *command.Context, args [][]byte, r *command.Reply) { keep(c, args, difference, r) }
+func diffStore(c *command.Context, args [][]byte, r *command.Reply) {
+	storeCombined(c, args, difference, r)
+}
 
 // SINTERCARD numkeys key [key ...] [LIMIT limit]
 func interCount(c *command.Context, args [][]byte, r *command.Reply) {
@@ -58,7 +64,7 @@ func interCount(c *command.Context, args [][]byte, r *command.Reply) {
 		}
 	}
 	sets, ok := open(c, args[2:2+n], r)
-	if !ok || c.TakesLong(least(sets)) {
+	if !ok || c.ShouldOffload(minSize(sets)) {
 		return
 	}
 	found := int64(0)
@@ -81,7 +87,7 @@ func open(c *command.Context, keys [][]byte, r *command.Reply) ([]keyspace.Set, 
 	return sets, true
 }
 
-func total(sets []keyspace.Set) (members int) {
+func totalSize(sets []keyspace.Set) (members int) {
 	for i := range sets {
 		members += sets[i].Len()
 	}
@@ -89,7 +95,7 @@ func total(sets []keyspace.Set) (members int) {
 }
 
 // minSize returns the size of the smallest set.
-func least(sets []keyspace.Set) int {
+func minSize(sets []keyspace.Set) int {
 	members := math.MaxInt
 	for i := range sets {
 		members = min(members, sets[i].Len())
@@ -98,9 +104,9 @@ func least(sets []keyspace.Set) int {
 }
 
 // replyCombined replies with a combination of sets. The members function estimates how many members it visits.
-func reply(c *command.Context, keys [][]byte, combine combination, members func([]keyspace.Set) int, r *command.Reply) {
+func replyCombined(c *command.Context, keys [][]byte, combine combination, members func([]keyspace.Set) int, r *command.Reply) {
 	sets, ok := open(c, keys, r)
-	if !ok || c.TakesLong(members(sets)) {
+	if !ok || c.ShouldOffload(members(sets)) {
 		return
 	}
 	n, fits := 0, true
@@ -108,20 +114,20 @@ func reply(c *command.Context, keys [][]byte, combine combination, members func(
 	combine(sets, func(member []byte) bool {
 		n++
 		found.Bulk(member)
-		fits = found.Fits(0, fewer)
+		fits = found.Fits(0, replyTooLargeHint)
 		return fits
 	})
 	if fits {
 		r.Set(n)
 	}
 	r.Join(&found)
-	c.Keep(found.Buf)
+	c.KeepScratch(found.Buf)
 }
 
 // storeCombined replaces the destination key's value with a combination of sets and replies with its size.
-func keep(c *command.Context, args [][]byte, combine combination, r *command.Reply) {
+func storeCombined(c *command.Context, args [][]byte, combine combination, r *command.Reply) {
 	sets, ok := open(c, args[2:], r)
-	if !ok || !r.HasRoom(0, total(sets)) {
+	if !ok || !r.HasRoom(0, totalSize(sets)) {
 		return
 	}
 	result := keyspace.OpenSet(c.Store, args[1], store.Item{})
@@ -154,7 +160,7 @@ func isInAll(sets []keyspace.Set, member []byte) bool {
 }
 
 // eachMember visits the members of all sets, including duplicates.
-func allOf(sets []keyspace.Set, f func(member []byte) bool) {
+func eachMember(sets []keyspace.Set, f func(member []byte) bool) {
 	more := true
 	for i := 0; i < len(sets) && more; i++ {
 		sets[i].Each(0, func(member []byte) bool {
@@ -165,13 +171,13 @@ func allOf(sets []keyspace.Set, f func(member []byte) bool) {
 }
 
 // eachDistinct visits each member of the union once.
-func eachOnce(sets []keyspace.Set, f func(member []byte) bool) {
+func eachDistinct(sets []keyspace.Set, f func(member []byte) bool) {
 	if len(sets) == 1 {
-		allOf(sets, f)
+		eachMember(sets, f)
 		return
 	}
 	seen := map[string]struct{}{}
-	allOf(sets, func(member []byte) bool {
+	eachMember(sets, func(member []byte) bool {
 		if _, again := seen[string(member)]; again {
 			return true
 		}

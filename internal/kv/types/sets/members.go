@@ -7,7 +7,7 @@ import (
 // SADD key member [member ...]
 func add(c *command.Context, args [][]byte, r *command.Reply) {
 	set, ok := c.Set(args[1], r)
-	if !ok || !r.HasRoom(set.AtMost(), len(args)-2) {
+	if !ok || !r.HasRoom(set.LenUpperBound(), len(args)-2) {
 		return
 	}
 	added := 0
@@ -54,7 +54,7 @@ func move(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Int(has(&from, args[3]))
 		return
 	}
-	if !r.HasRoom(to.AtMost(), 1) {
+	if !r.HasRoom(to.LenUpperBound(), 1) {
 		return
 	}
 	if !from.Remove(args[3]) {
@@ -95,7 +95,7 @@ func count(c *command.Context, args [][]byte, r *command.Reply) {
 
 // SMEMBERS key
 func members(c *command.Context, args [][]byte, r *command.Reply) {
-	if set, ok := c.Set(args[1], r); ok && !c.TakesLong(set.Len()) {
+	if set, ok := c.Set(args[1], r); ok && !c.ShouldOffload(set.Len()) {
 		from := len(r.Buf)
 		r.Set(set.Len())
 		addAll(&set, from, r)
@@ -104,24 +104,24 @@ func members(c *command.Context, args [][]byte, r *command.Reply) {
 
 // SSCAN key cursor [MATCH pattern] [COUNT count]
 func scan(c *command.Context, args [][]byte, r *command.Reply) {
-	wanted, ok := command.ScanCursor(args[2], r)
+	opts, ok := command.ScanCursor(args[2], r)
 	if !ok {
 		return
 	}
 	set, ok := c.Set(args[1], r)
-	if !ok || set.Exists() && !wanted.Options(args[3:], r) {
+	if !ok || set.Exists() && !opts.Options(args[3:], r) {
 		return
 	}
-	wanted.TakeAllIfCompact(c, set.EncodingBySettings())
-	if c.TakesLong(min(wanted.Count, set.AtMost())) {
+	opts.TakeAllIfCompact(c, set.EncodingBySettings())
+	if c.ShouldOffload(min(opts.Count, set.LenUpperBound())) {
 		return
 	}
-	found := c.Found()
-	next := set.Scan(wanted.Cursor, wanted.Count, func(member []byte) bool {
-		if wanted.Matches(member) {
+	found := c.NewScanResult()
+	next := set.Scan(opts.Cursor, opts.Count, func(member []byte) bool {
+		if opts.Matches(member) {
 			found.Add(member)
 		}
-		return !found.IsLong()
+		return !found.IsFull()
 	})
-	c.Scanned(next, &found, r)
+	c.ReplyScan(next, &found, r)
 }

@@ -28,7 +28,7 @@ func popOne(c *command.Context, key []byte, r *command.Reply) {
 	case !set.Exists():
 		r.Null()
 	default:
-		i := command.Below(c.Random(), set.Len())
+		i := command.UniformInt(c.Random(), set.Len())
 		r.Bulk(set.At(i))
 		set.RemoveAt(i)
 		set.Save()
@@ -48,13 +48,13 @@ func popMany(c *command.Context, key []byte, count int64, r *command.Reply) {
 		}
 		return
 	}
-	chosen := command.Choose(int(count), set.Len(), c.Random)
+	chosen := command.SampleIndexes(int(count), set.Len(), c.Random)
 	r.Set(len(chosen))
 	if !addChosen(&set, chosen, from, r) {
 		return
 	}
-	for gone, i := range chosen {
-		set.RemoveAt(i - gone)
+	for removed, i := range chosen {
+		set.RemoveAt(i - removed)
 	}
 	set.Save()
 }

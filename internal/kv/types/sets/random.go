@@ -34,17 +34,17 @@ func randomMember(c *command.Context, args [][]byte, r *command.Reply) {
 // repeat.
 func randomMembers(c *command.Context, key []byte, count int64, r *command.Reply) {
 	set, ok := c.Set(key, r)
-	if !ok || c.TakesLong(int(max(count, -count))) {
+	if !ok || c.ShouldOffload(int(max(count, -count))) {
 		return
 	}
 	from, n := len(r.Buf), set.Len()
 	switch {
 	case n == 0 || count == 0:
 		r.Array(0)
-	case count < 0 && !r.MayFit(-count, command.Shortest(-count, n, func(i int) int { return len(set.At(i)) }), fewer):
+	case count < 0 && !r.MayFit(-count, command.Shortest(-count, n, func(i int) int { return len(set.At(i)) }), replyTooLargeHint):
 	case count < 0:
 		r.Array(int(-count))
-		for ; count < 0 && r.Fits(from, fewer); count++ {
+		for ; count < 0 && r.Fits(from, replyTooLargeHint); count++ {
 			r.Bulk(set.At(rand.IntN(n)))
 		}
 	case count >= int64(n):
@@ -52,7 +52,7 @@ func randomMembers(c *command.Context, key []byte, count int64, r *command.Reply
 		addAll(&set, from, r)
 	default:
 		r.Array(int(count))
-		addChosen(&set, command.Choose(int(count), n, rand.Uint64), from, r)
+		addChosen(&set, command.SampleIndexes(int(count), n, rand.Uint64), from, r)
 	}
 }
 
@@ -60,7 +60,7 @@ func randomMembers(c *command.Context, key []byte, count int64, r *command.Reply
 // reply is within the size limit.
 func addChosen(set *keyspace.Set, chosen []int, from int, r *command.Reply) bool {
 	for _, i := range chosen {
-		if r.Bulk(set.At(i)); !r.Fits(from, fewer) {
+		if r.Bulk(set.At(i)); !r.Fits(from, replyTooLargeHint) {
 			return false
 		}
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // replyTooLargeHint is the advice in the error for an oversized reply.
-const fewer = "read the members with SSCAN, or ask for fewer of them"
+const replyTooLargeHint = "read the members with SSCAN, or ask for fewer of them"
 
 // has returns 1 if member is in set, and 0 otherwise.
 func has(set *keyspace.Set, member []byte) int64 {
@@ -22,7 +22,7 @@ func addAll(set *keyspace.Set, from int, r *command.Reply) (fits bool) {
 	fits = true
 	set.Each(0, func(member []byte) bool {
 		r.Bulk(member)
-		fits = r.Fits(from, fewer)
+		fits = r.Fits(from, replyTooLargeHint)
 		return fits
 	})
 	return fits

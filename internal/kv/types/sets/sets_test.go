@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-func TestMembersComeAndGo(t *testing.T) {
+func TestAddRemoveAndMove(t *testing.T) {
 	catalogtest.Script(t,
 		"SADD s a b a", ":2",
 		"SADD s b c", ":1",
@@ -65,7 +65,7 @@ func TestSetsAreCombined(t *testing.T) {
 	)
 }
 
-func TestScansAndRandomMembersComeOutOfTheSet(t *testing.T) {
+func TestScanAndRandomMembers(t *testing.T) {
 	c := catalogtest.NewContext()
 	for i := range 1000 {
 		catalogtest.Run(t, c, "SADD", "s", fmt.Sprint("member", i))

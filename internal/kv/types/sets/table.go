@@ -10,7 +10,7 @@ import (
 const format = formats.Collections
 
 // memberOrderNote documents how commands that return many members differ from Redis.
-const order = "Member order differs from Redis: integers are not sorted."
+const memberOrderNote = "Member order differs from Redis: integers are not sorted."
 
 // Commands lists the set commands.
 var Commands = []*command.Spec{
@@ -34,7 +34,7 @@ var Commands = []*command.Spec{
 		Name: "smove", Syntax: "source destination member", Arity: 4, Format: format,
 		Flags: command.Write | command.Fast, Scope: command.Key,
 		KeySpecs: command.SourceAndDestination(command.KeyRW|command.KeyAccess|command.KeyDelete, command.KeyRW|command.KeyInsert),
-		Run:      move, Apart: moveApart,
+		Run:      move, Phases: movePhases,
 		Group: "set", Since: "1.0.0",
 		Summary:    "Moves a member between two sets. Returns 1 if it was in the source.",
 		Difference: command.AcrossSlots,
@@ -71,7 +71,7 @@ var Commands = []*command.Spec{
 		Group:    "set", Since: "1.0.0", Complexity: "O(N) for N members",
 		Summary:    "Returns every member of a set. Use SSCAN for large sets.",
 		Tips:       []string{"nondeterministic_output_order"},
-		Difference: order,
+		Difference: memberOrderNote,
 	},
 	{
 		Name: "sscan", Syntax: "key cursor [MATCH pattern] [COUNT count]", Arity: -3, Format: format,
@@ -108,7 +108,7 @@ var Commands = []*command.Spec{
 		Group:    "set", Since: "1.0.0", Complexity: "O(N*M) for M sets and N members in the smallest",
 		Summary:    "Computes the intersection of sets.",
 		Tips:       []string{"nondeterministic_output_order"},
-		Difference: command.AcrossSlots + " " + order,
+		Difference: command.AcrossSlots + " " + memberOrderNote,
 	},
 	{
 		Name: "sintercard", Syntax: "numkeys key [key ...] [LIMIT limit]", Arity: -3, Format: format,
@@ -122,7 +122,7 @@ var Commands = []*command.Spec{
 	{
 		Name: "sinterstore", Syntax: "destination key [key ...]", Arity: -3, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
-		KeySpecs: intoFirst(command.KeyRW | command.KeyUpdate),
+		KeySpecs: storeKeySpecs(command.KeyRW | command.KeyUpdate),
 		Run:      interStore, Length: interLength,
 		Group: "set", Since: "1.0.0", Complexity: "O(N*M) for M sets and N members in the smallest",
 		Summary:    "Stores the result of SINTER in a destination key and returns its size.",
@@ -136,12 +136,12 @@ var Commands = []*command.Spec{
 		Group:    "set", Since: "1.0.0", Complexity: "O(N) for N members in all sets",
 		Summary:    "Computes the union of sets.",
 		Tips:       []string{"nondeterministic_output_order"},
-		Difference: command.AcrossSlots + " " + order,
+		Difference: command.AcrossSlots + " " + memberOrderNote,
 	},
 	{
 		Name: "sunionstore", Syntax: "destination key [key ...]", Arity: -3, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
-		KeySpecs: intoFirst(command.KeyOW | command.KeyUpdate),
+		KeySpecs: storeKeySpecs(command.KeyOW | command.KeyUpdate),
 		Run:      unionStore, Length: unionLength,
 		Group: "set", Since: "1.0.0", Complexity: "O(N) for N members in all sets",
 		Summary:    "Stores the result of SUNION in a destination key and returns its size.",
@@ -155,12 +155,12 @@ var Commands = []*command.Spec{
 		Group:    "set", Since: "1.0.0", Complexity: "O(N*M) for M sets and N members in the first",
 		Summary:    "Returns the members of the first set that are in none of the others.",
 		Tips:       []string{"nondeterministic_output_order"},
-		Difference: command.AcrossSlots + " " + order,
+		Difference: command.AcrossSlots + " " + memberOrderNote,
 	},
 	{
 		Name: "sdiffstore", Syntax: "destination key [key ...]", Arity: -3, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
-		KeySpecs: intoFirst(command.KeyOW | command.KeyUpdate),
+		KeySpecs: storeKeySpecs(command.KeyOW | command.KeyUpdate),
 		Run:      diffStore, Length: diffLength,
 		Group: "set", Since: "1.0.0", Complexity: "O(N*M) for M sets and N members in the first",
 		Summary:    "Stores the result of SDIFF in a destination key and returns its size.",
@@ -169,7 +169,7 @@ var Commands = []*command.Spec{
 }
 
 // storeKeySpecs describes a destination key at argument 1, followed by the source keys.
-func intoFirst(destination command.KeyFlags) []command.KeySpec {
+func storeKeySpecs(destination command.KeyFlags) []command.KeySpec {
 	return []command.KeySpec{
 		{Flags: destination, Begin: 1, Step: 1},
 		{Flags: command.KeyRO | command.KeyAccess, Begin: 2, Last: -1, Step: 1},

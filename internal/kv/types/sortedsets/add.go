@@ -8,9 +8,9 @@ import (
 
 // addOptions are the options of ZADD.
 type addOptions struct {
-	onlyNew, onlyOld       bool // NX, XX
-	onlyHigher, onlyLower  bool // GT, LT
-	countChanged, increase bool // CH, INCR
+	onlyNew, onlyExisting   bool // NX, XX
+	onlyHigher, onlyLower   bool // GT, LT
+	countChanged, increment bool // CH, INCR
 }
 
 // parse consumes leading options and returns the remaining arguments.
@@ -20,7 +20,7 @@ func (o *addOptions) parse(args [][]byte) (pairs [][]byte) {
 		case command.Is(arg, "NX"):
 			o.onlyNew = true
 		case command.Is(arg, "XX"):
-			o.onlyOld = true
+			o.onlyExisting = true
 		case command.Is(arg, "GT"):
 			o.onlyHigher = true
 		case command.Is(arg, "LT"):
@@ -28,7 +28,7 @@ func (o *addOptions) parse(args [][]byte) (pairs [][]byte) {
 		case command.Is(arg, "CH"):
 			o.countChanged = true
 		case command.Is(arg, "INCR"):
-			o.increase = true
+			o.increment = true
 		default:
 			return args[i:]
 		}
@@ -38,15 +38,15 @@ func (o *addOptions) parse(args [][]byte) (pairs [][]byte) {
 
 // validate returns an error reply if the options conflict with each other or with the number of remaining arguments,
 // and "" otherwise.
-func (o *addOptions) problem(pairs int) string {
+func (o *addOptions) validate(pairs int) string {
 	switch {
 	case pairs == 0 || pairs%2 != 0:
 		return command.ErrSyntax
-	case o.onlyNew && o.onlyOld:
+	case o.onlyNew && o.onlyExisting:
 		return "ERR XX and NX options at the same time are not compatible"
 	case o.onlyNew && (o.onlyHigher || o.onlyLower), o.onlyHigher && o.onlyLower:
 		return "ERR GT, LT, and/or NX options at the same time are not compatible"
-	case o.increase && pairs > 2:
+	case o.increment && pairs > 2:
 		return "ERR INCR option supports a single increment-element pair"
 	}
 	return ""
@@ -54,13 +54,13 @@ func (o *addOptions) problem(pairs int) string {
 
 // next returns a member's new score, given its old score if it exists, and reports whether the options allow the
 // update.
-func (o *addOptions) next(old float64, isThere bool, given float64) (score float64, allowed bool) {
+func (o *addOptions) next(old float64, exists bool, given float64) (score float64, allowed bool) {
 	switch {
-	case !isThere:
-		return given, !o.onlyOld
+	case !exists:
+		return given, !o.onlyExisting
 	case o.onlyNew:
 		return old, false
-	case o.increase:
+	case o.increment:
 		given += old
 	}
 	return given, (!o.onlyHigher || given > old) && (!o.onlyLower || given < old)
@@ -70,18 +70,18 @@ func (o *addOptions) next(old float64, isThere bool, given float64) (score float
 func zAdd(c *command.Context, args [][]byte, r *command.Reply) { add(c, args, addOptions{}, r) }
 
 // ZINCRBY key increment member
-func increaseBy(c *command.Context, args [][]byte, r *command.Reply) {
-	add(c, args, addOptions{increase: true}, r)
+func incrBy(c *command.Context, args [][]byte, r *command.Reply) {
+	add(c, args, addOptions{increment: true}, r)
 }
 
 func add(c *command.Context, args [][]byte, o addOptions, r *command.Reply) {
 	pairs := o.parse(args[2:])
-	if problem := o.problem(len(pairs)); problem != "" {
-		r.Error(problem)
+	if errMsg := o.validate(len(pairs)); errMsg != "" {
+		r.Error(errMsg)
 		return
 	}
-	var room [16]float64
-	scores := room[:0]
+	var buf [16]float64
+	scores := buf[:0]
 	for i := 0; i < len(pairs); i += 2 {
 		score, ok := scoreArg(pairs[i], command.ErrNotFloat, r)
 		if !ok {
@@ -95,8 +95,8 @@ func add(c *command.Context, args [][]byte, o addOptions, r *command.Reply) {
 	}
 	before, changed, allowed, score := set.Len(), 0, false, 0.0
 	for i, given := range scores {
-		isChanged := set.Update(pairs[2*i+1], func(old float64, isThere bool) (float64, bool) {
-			score, allowed = o.next(old, isThere, given)
+		isChanged := set.Update(pairs[2*i+1], func(old float64, exists bool) (float64, bool) {
+			score, allowed = o.next(old, exists, given)
 			return score, allowed && !math.IsNaN(score)
 		})
 		if isChanged {
@@ -105,11 +105,11 @@ func add(c *command.Context, args [][]byte, o addOptions, r *command.Reply) {
 	}
 	set.Save()
 	switch {
-	case o.increase && math.IsNaN(score):
+	case o.increment && math.IsNaN(score):
 		r.Error("ERR resulting score is not a number (NaN)")
-	case o.increase && !allowed:
+	case o.increment && !allowed:
 		r.Null()
-	case o.increase:
+	case o.increment:
 		r.Double(score)
 	case o.countChanged:
 		r.Int(int64(changed))

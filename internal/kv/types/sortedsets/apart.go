@@ -8,11 +8,11 @@ import (
 )
 
 // mPopPhases implements ZMPOP for keys in different partitions. It reads only the members that it may pop.
-func mPopApart(args [][]byte) *command.Steps {
-	var refusal command.Reply
-	keys, from, count, ok := PopManyArgs(args[1:], &refusal)
+func mPopPhases(args [][]byte) *command.Phases {
+	var errReply command.Reply
+	keys, from, count, ok := PopManyArgs(args[1:], &errReply)
 	if !ok {
-		return command.Refused(refusal.Buf)
+		return command.Rejected(errReply.Buf)
 	}
 	read, pop := "ZRANGE", "ZPOPMIN"
 	if from == Highest {

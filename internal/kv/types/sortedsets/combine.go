@@ -10,25 +10,25 @@ import (
 
 // ZUNION numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]
 func zUnion(c *command.Context, args [][]byte, r *command.Reply) {
-	replyCombined(c, args, combination{command: "zunion", of: union}, r)
+	replyCombined(c, args, combination{command: "zunion", compute: union}, r)
 }
 
 // ZINTER numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]
 func zInter(c *command.Context, args [][]byte, r *command.Reply) {
-	replyCombined(c, args, combination{command: "zinter", of: intersection}, r)
+	replyCombined(c, args, combination{command: "zinter", compute: intersection}, r)
 }
 
 // ZDIFF numkeys key [key ...] [WITHSCORES]
 func zDiff(c *command.Context, args [][]byte, r *command.Reply) {
-	replyCombined(c, args, combination{command: "zdiff", of: difference, unweighted: true}, r)
+	replyCombined(c, args, combination{command: "zdiff", compute: difference, unweighted: true}, r)
 }
 
 func replyCombined(c *command.Context, args [][]byte, b combination, r *command.Reply) {
-	if !b.parse(c, args[1:], r) || c.TakesLong(b.members()) {
+	if !b.parse(c, args[1:], r) || c.ShouldOffload(b.totalMembers()) {
 		return
 	}
 	result := b.result()
-	l := list(r, b.withScores)
+	l := newMemberWriter(r, b.withScores)
 	l.begin(len(result))
 	for _, e := range result {
 		if !l.add(e.member, e.score) {
@@ -39,39 +39,39 @@ func replyCombined(c *command.Context, args [][]byte, b combination, r *command.
 
 // ZUNIONSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]
 func unionStore(c *command.Context, args [][]byte, r *command.Reply) {
-	keepCombined(c, args, combination{command: "zunionstore", of: union}, r)
+	storeCombined(c, args, combination{command: "zunionstore", compute: union}, r)
 }
 
 // ZINTERSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]
 func interStore(c *command.Context, args [][]byte, r *command.Reply) {
-	keepCombined(c, args, combination{command: "zinterstore", of: intersection}, r)
+	storeCombined(c, args, combination{command: "zinterstore", compute: intersection}, r)
 }
 
 // ZDIFFSTORE destination numkeys key [key ...]
 func diffStore(c *command.Context, args [][]byte, r *command.Reply) {
-	keepCombined(c, args, combination{command: "zdiffstore", of: difference, unweighted: true}, r)
+	storeCombined(c, args, combination{command: "zdiffstore", compute: difference, unweighted: true}, r)
 }
 
-func keepCombined(c *command.Context, args [][]byte, b combination, r *command.Reply) {
+func storeCombined(c *command.Context, args [][]byte, b combination, r *command.Reply) {
 	b.stores = true
-	if !b.parse(c, args[2:], r) || !r.HasRoom(0, b.members()) {
+	if !b.parse(c, args[2:], r) || !r.HasRoom(0, b.totalMembers()) {
 		return
 	}
 	set := keyspace.OpenSortedSet(c.Store, args[1], store.Item{})
 	for _, e := range b.result() {
 		set.Put(e.member, e.score)
 	}
-	keep(c, args[1], &set, r)
+	storeResult(c, args[1], &set, r)
 }
 
 // ZINTERCARD numkeys key [key ...] [LIMIT limit]
 func interCount(c *command.Context, args [][]byte, r *command.Reply) {
 	b := combination{command: "zintercard", unweighted: true, counts: true}
-	if !b.parse(c, args[1:], r) || c.TakesLong(b.members()) {
+	if !b.parse(c, args[1:], r) || c.ShouldOffload(b.totalMembers()) {
 		return
 	}
 	n := int64(0)
-	b.eachInAll(func([]byte, float64) bool {
+	b.eachInIntersection(func([]byte, float64) bool {
 		n++
 		return n != b.limit
 	})
@@ -82,7 +82,7 @@ func interCount(c *command.Context, args [][]byte, r *command.Reply) {
 type combination struct {
 	command string
 	// compute returns the result, unsorted.
-	of func(b *combination) []scored
+	compute func(b *combination) []scoredMember
 	// These flags select the accepted options: unweighted rejects WEIGHTS and AGGREGATE, stores and counts reject
 	// WITHSCORES, and counts accepts LIMIT.
 	unweighted, stores, counts bool
@@ -140,9 +140,9 @@ func (b *combination) option(args [][]byte, r *command.Reply) int {
 		case command.Is(args[1], "SUM"):
 			b.aggregate = sum
 		case command.Is(args[1], "MIN"):
-			b.aggregate = lower
+			b.aggregate = minScore
 		case command.Is(args[1], "MAX"):
-			b.aggregate = higher
+			b.aggregate = maxScore
 		default:
 			r.Error(command.ErrSyntax)
 			return 0
@@ -163,7 +163,7 @@ func (b *combination) option(args [][]byte, r *command.Reply) int {
 }
 
 // totalMembers returns the sum of the sizes of all sources.
-func (b *combination) members() (n int) {
+func (b *combination) totalMembers() (n int) {
 	for i := range b.sources {
 		n += b.sources[i].len()
 	}

@@ -7,15 +7,15 @@ import (
 )
 
 // scoredMember is a member of a combination's result. The member aliases the store's memory.
-type scored struct {
+type scoredMember struct {
 	member []byte
 	score  float64
 }
 
 // result returns the combination's members, ordered by score and then by member.
-func (b *combination) result() []scored {
-	out := b.of(b)
-	slices.SortFunc(out, func(a, b scored) int {
+func (b *combination) result() []scoredMember {
+	out := b.compute(b)
+	slices.SortFunc(out, func(a, b scoredMember) int {
 		return cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.member, b.member))
 	})
 	return out
@@ -23,44 +23,44 @@ func (b *combination) result() []scored {
 
 // sortSourcesBySize puts the smallest sources first. This determines the order of score aggregation and reduces
 // lookups.
-func (b *combination) smallestFirst() {
+func (b *combination) sortSourcesBySize() {
 	slices.SortStableFunc(b.sources, func(a, b source) int { return cmp.Compare(a.len(), b.len()) })
 }
 
 // union returns the distinct members of all sources.
-func union(b *combination) (out []scored) {
-	b.smallestFirst()
-	places := map[string]int{}
+func union(b *combination) (out []scoredMember) {
+	b.sortSourcesBySize()
+	indexes := map[string]int{}
 	for i := range b.sources {
 		b.sources[i].each(func(member []byte, score float64) bool {
-			if at, again := places[string(member)]; again {
+			if at, again := indexes[string(member)]; again {
 				out[at].score = b.aggregate(out[at].score, score)
 				return true
 			}
-			places[string(member)] = len(out)
-			out = append(out, scored{member, score})
+			indexes[string(member)] = len(out)
+			out = append(out, scoredMember{member, score})
 			return true
 		})
 	}
 	return out
 }
 
-func intersection(b *combination) (out []scored) {
-	b.eachInAll(func(member []byte, score float64) bool {
-		out = append(out, scored{member, score})
+func intersection(b *combination) (out []scoredMember) {
+	b.eachInIntersection(func(member []byte, score float64) bool {
+		out = append(out, scoredMember{member, score})
 		return true
 	})
 	return out
 }
 
 // eachInIntersection calls f for each member common to all sources, until f returns false.
-func (b *combination) eachInAll(f func(member []byte, score float64) bool) {
-	b.smallestFirst()
+func (b *combination) eachInIntersection(f func(member []byte, score float64) bool) {
+	b.sortSourcesBySize()
 	others := b.sources[1:]
 	b.sources[0].each(func(member []byte, score float64) bool {
 		for i := range others {
-			another, isThere := others[i].score(member)
-			if !isThere {
+			another, exists := others[i].score(member)
+			if !exists {
 				return true
 			}
 			score = b.aggregate(score, another)
@@ -70,15 +70,15 @@ func (b *combination) eachInAll(f func(member []byte, score float64) bool) {
 }
 
 // difference returns the members of the first source that are in no other source.
-func difference(b *combination) (out []scored) {
+func difference(b *combination) (out []scoredMember) {
 	others := b.sources[1:]
 	b.sources[0].each(func(member []byte, score float64) bool {
 		for i := range others {
-			if _, isThere := others[i].score(member); isThere {
+			if _, exists := others[i].score(member); exists {
 				return true
 			}
 		}
-		out = append(out, scored{member, score})
+		out = append(out, scoredMember{member, score})
 		return true
 	})
 	return out

@@ -8,17 +8,17 @@ import (
 )
 
 // rangeKind specifies how the bounds of an interval are interpreted.
-type order uint8
+type rangeKind uint8
 
 const (
-	byRank order = iota
+	byRank rangeKind = iota
 	byScore
-	byName
+	byLex
 )
 
 // interval is a contiguous range of members.
 type interval struct {
-	by          order
+	by          rangeKind
 	start, stop int64 // inclusive ranks, for byRank
 	low, high   bound
 }
@@ -28,13 +28,13 @@ type bound struct {
 	score float64
 	name  []byte
 	// exclusive is set if members equal to the bound are outside the interval.
-	open bool
+	exclusive bool
 	// infinity is negative for "-", positive for "+", and 0 otherwise.
-	beyond int
+	infinity int
 }
 
 // parseInterval parses the two bounds of an interval. On failure it writes an error reply.
-func parseInterval(by order, low, high []byte, r *command.Reply) (v interval, ok bool) {
+func parseInterval(by rangeKind, low, high []byte, r *command.Reply) (v interval, ok bool) {
 	v.by = by
 	switch by {
 	case byRank:
@@ -47,8 +47,8 @@ func parseInterval(by order, low, high []byte, r *command.Reply) (v interval, ok
 			r.Error("ERR min or max is not a float")
 			return v, false
 		}
-	case byName:
-		if !v.low.parseName(low) || !v.high.parseName(high) {
+	case byLex:
+		if !v.low.parseLex(low) || !v.high.parseLex(high) {
 			r.Error("ERR min or max not valid string range item")
 			return v, false
 		}
@@ -60,7 +60,7 @@ func parseInterval(by order, low, high []byte, r *command.Reply) (v interval, ok
 func (b *bound) parseScore(arg []byte) bool {
 	arg = command.CString(arg)
 	if len(arg) > 0 && arg[0] == '(' {
-		b.open, arg = true, arg[1:]
+		b.exclusive, arg = true, arg[1:]
 	}
 	if len(arg) == 0 {
 		return true
@@ -71,50 +71,50 @@ func (b *bound) parseScore(arg []byte) bool {
 }
 
 // parseLex parses a lexicographic bound: "-", "+", "(member" or "[member".
-func (b *bound) parseName(arg []byte) bool {
+func (b *bound) parseLex(arg []byte) bool {
 	if len(arg) == 0 {
 		return false
 	}
 	switch arg[0] {
 	case '-', '+':
-		b.beyond = ',' - int(arg[0])
+		b.infinity = ',' - int(arg[0])
 		return len(command.CString(arg)) == 1
 	case '(', '[':
-		b.name, b.open = arg[1:], arg[0] == '('
+		b.name, b.exclusive = arg[1:], arg[0] == '('
 		return true
 	}
 	return false
 }
 
 // find returns the interval as a half-open range of indexes. If reverse is set, ranks count from the highest score.
-func (v *interval) find(set *keyspace.SortedSet, back bool) (from, to int) {
+func (v *interval) find(set *keyspace.SortedSet, reverse bool) (from, to int) {
 	switch v.by {
 	case byRank:
-		from, to = ranks(v.start, v.stop, int64(set.Len()))
-		if back {
+		from, to = rankRange(v.start, v.stop, int64(set.Len()))
+		if reverse {
 			from, to = set.Len()-to, set.Len()-from
 		}
 	case byScore:
-		from, to = set.Below(v.low.score, v.low.open), set.Below(v.high.score, !v.high.open)
-	case byName:
-		from, to = v.low.before(set, v.low.open), v.high.before(set, !v.high.open)
+		from, to = set.CountBelowScore(v.low.score, v.low.exclusive), set.CountBelowScore(v.high.score, !v.high.exclusive)
+	case byLex:
+		from, to = v.low.countBefore(set, v.low.exclusive), v.high.countBefore(set, !v.high.exclusive)
 	}
 	return from, max(from, to)
 }
 
 // countBefore returns the number of members below the bound, including those equal to it if inclusive is set.
-func (b *bound) before(set *keyspace.SortedSet, orAt bool) int {
+func (b *bound) countBefore(set *keyspace.SortedSet, inclusive bool) int {
 	switch {
-	case b.beyond < 0:
+	case b.infinity < 0:
 		return 0
-	case b.beyond > 0:
+	case b.infinity > 0:
 		return set.Len()
 	}
-	return set.Before(b.name, orAt)
+	return set.CountBeforeName(b.name, inclusive)
 }
 
 // rankRange converts inclusive ranks to a half-open range of indexes. Negative ranks count from the end.
-func ranks(start, stop, n int64) (from, to int) {
+func rankRange(start, stop, n int64) (from, to int) {
 	if start < 0 {
 		start = max(n+start, 0)
 	}

@@ -29,15 +29,17 @@ func scores(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // ZRANK key member [WITHSCORE]
-func rank(c *command.Context, args [][]byte, r *command.Reply) { place(c, args, "zrank", Lowest, r) }
+func rank(c *command.Context, args [][]byte, r *command.Reply) {
+	replyRank(c, args, "zrank", Lowest, r)
+}
 
 // ZREVRANK key member [WITHSCORE]
 func reverseRank(c *command.Context, args [][]byte, r *command.Reply) {
-	place(c, args, "zrevrank", Highest, r)
+	replyRank(c, args, "zrevrank", Highest, r)
 }
 
 // replyRank replies with a member's rank, counted from the given end.
-func place(c *command.Context, args [][]byte, name string, from End, r *command.Reply) {
+func replyRank(c *command.Context, args [][]byte, name string, from End, r *command.Reply) {
 	withScore := len(args) > 3
 	switch {
 	case len(args) > 4:
@@ -51,14 +53,14 @@ func place(c *command.Context, args [][]byte, name string, from End, r *command.
 	if !ok {
 		return
 	}
-	i, score, isThere := set.Rank(args[2])
+	i, score, exists := set.Rank(args[2])
 	if from == Highest {
 		i = set.Len() - 1 - i
 	}
 	switch {
-	case !isThere && withScore:
+	case !exists && withScore:
 		r.NullArray()
-	case !isThere:
+	case !exists:
 		r.Null()
 	case withScore:
 		r.Array(2)
@@ -71,7 +73,7 @@ func place(c *command.Context, args [][]byte, name string, from End, r *command.
 
 // ZSCAN key cursor [MATCH pattern] [COUNT count] [NOSCORES]
 func scan(c *command.Context, args [][]byte, r *command.Reply) {
-	wanted, ok := command.ScanCursor(args[2], r)
+	opts, ok := command.ScanCursor(args[2], r)
 	if !ok {
 		return
 	}
@@ -80,28 +82,28 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	options, noScores := command.CutOption(args[3:], "NOSCORES")
-	if set.Exists() && !wanted.Options(options, r) {
+	if set.Exists() && !opts.Options(options, r) {
 		return
 	}
 	appendScore := appendAllDigits
 	if set.Encoding() == "listpack" {
 		appendScore = command.AppendDouble
 	}
-	var room [32]byte
-	wanted.TakeAllIfCompact(c, set.EncodingBySettings())
-	if c.TakesLong(min(wanted.Count, set.AtMost())) {
+	var buf [32]byte
+	opts.TakeAllIfCompact(c, set.EncodingBySettings())
+	if c.ShouldOffload(min(opts.Count, set.LenUpperBound())) {
 		return
 	}
-	found := c.Found()
-	next := set.Scan(wanted.Cursor, wanted.Count, func(member []byte, score float64) bool {
-		if !wanted.Matches(member) {
+	found := c.NewScanResult()
+	next := set.Scan(opts.Cursor, opts.Count, func(member []byte, score float64) bool {
+		if !opts.Matches(member) {
 			return true
 		}
 		found.Add(member)
 		if !noScores {
-			found.Add(appendScore(room[:0], score))
+			found.Add(appendScore(buf[:0], score))
 		}
-		return !found.IsLong()
+		return !found.IsFull()
 	})
-	c.Scanned(next, &found, r)
+	c.ReplyScan(next, &found, r)
 }

@@ -19,19 +19,19 @@ const (
 // Pop removes one member from the given end of the first non-empty sorted set and replies with the key, member and
 // score. If it reaches a key of another type first, it writes an error reply. If all keys are empty, it writes nothing
 // and returns false.
-func Pop(c *command.Context, keys [][]byte, from End, r *command.Reply) (answered bool) {
+func Pop(c *command.Context, keys [][]byte, from End, r *command.Reply) (replied bool) {
 	return popFirst(c, keys, r, func(key []byte, set *keyspace.SortedSet) {
 		r.Array(3)
 		r.Key(key)
 		member, score := set.At(from.first(set, 1))
 		r.Bulk(member)
 		r.Double(score)
-		take(c, key, set, from.first(set, 1), 1)
+		removeRange(c, key, set, from.first(set, 1), 1)
 	})
 }
 
 // PopMany is like Pop but removes up to count members. It replies with the key and an array of member-score pairs.
-func PopMany(c *command.Context, keys [][]byte, from End, count int, r *command.Reply) (answered bool) {
+func PopMany(c *command.Context, keys [][]byte, from End, count int, r *command.Reply) (replied bool) {
 	return popFirst(c, keys, r, func(key []byte, set *keyspace.SortedSet) {
 		begin, n := len(r.Buf), min(count, set.Len())
 		r.Array(2)
@@ -41,15 +41,15 @@ func PopMany(c *command.Context, keys [][]byte, from End, count int, r *command.
 			r.Array(2)
 			r.Bulk(member)
 			r.Double(score)
-			return r.Fits(begin, fewer)
+			return r.Fits(begin, replyTooLargeHint)
 		})
 		if fits {
-			take(c, key, set, from.first(set, n), n)
+			removeRange(c, key, set, from.first(set, n), n)
 		}
 	})
 }
 
-func popFirst(c *command.Context, keys [][]byte, r *command.Reply, pop func(key []byte, set *keyspace.SortedSet)) (answered bool) {
+func popFirst(c *command.Context, keys [][]byte, r *command.Reply, pop func(key []byte, set *keyspace.SortedSet)) (replied bool) {
 	for _, key := range keys {
 		set, ok := c.SortedSet(key, r)
 		if !ok {
@@ -81,7 +81,7 @@ func (e End) each(set *keyspace.SortedSet, n int, f func(member []byte, score fl
 
 // walk calls f for the members with indexes in [from, to), in descending order if reverse is set, until f returns
 // false. It reports whether f never returned false.
-func walk(set *keyspace.SortedSet, from, to int, back bool, f func(member []byte, score float64) bool) (more bool) {
+func walk(set *keyspace.SortedSet, from, to int, reverse bool, f func(member []byte, score float64) bool) (more bool) {
 	left, more := to-from, true
 	if left <= 0 {
 		return true
@@ -91,7 +91,7 @@ func walk(set *keyspace.SortedSet, from, to int, back bool, f func(member []byte
 		more = f(member, score)
 		return more && left > 0
 	}
-	if back {
+	if reverse {
 		set.EachBack(to-1, next)
 	} else {
 		set.Each(from, next)
@@ -100,7 +100,7 @@ func walk(set *keyspace.SortedSet, from, to int, back bool, f func(member []byte
 }
 
 // removeRange removes n members starting at index i and saves the set.
-func take(c *command.Context, key []byte, set *keyspace.SortedSet, i, n int) {
+func removeRange(c *command.Context, key []byte, set *keyspace.SortedSet, i, n int) {
 	if n == set.Len() {
 		c.Store.Delete(key) // avoids visiting each member
 		return
@@ -133,7 +133,7 @@ func pop(c *command.Context, args [][]byte, from End, r *command.Reply) {
 		return
 	}
 	n := int(min(count, int64(set.Len())))
-	l := list(r, true)
+	l := newMemberWriter(r, true)
 	if len(args) == 2 && n == 1 { // a flat array, even in RESP3
 		r.Array(2)
 		member, score := set.At(from.first(&set, 1))
@@ -143,7 +143,7 @@ func pop(c *command.Context, args [][]byte, from End, r *command.Reply) {
 		return
 	}
 	if n > 0 {
-		take(c, args[1], &set, from.first(&set, n), n)
+		removeRange(c, args[1], &set, from.first(&set, n), n)
 	}
 }
 

@@ -59,14 +59,14 @@ func shortestMember(set *keyspace.SortedSet, count int64, withScores bool) int {
 // repeat.
 func randomMembers(c *command.Context, key []byte, count int64, withScores bool, r *command.Reply) {
 	set, ok := c.SortedSet(key, r)
-	if !ok || c.TakesLong(int(max(count, -count))) {
+	if !ok || c.ShouldOffload(int(max(count, -count))) {
 		return
 	}
-	l, n := list(r, withScores), set.Len()
+	l, n := newMemberWriter(r, withScores), set.Len()
 	switch {
 	case n == 0 || count == 0:
 		l.begin(0)
-	case count < 0 && !r.MayFit(-count, shortestMember(&set, -count, withScores), fewer):
+	case count < 0 && !r.MayFit(-count, shortestMember(&set, -count, withScores), replyTooLargeHint):
 	case count < 0:
 		l.begin(int(-count))
 		for ; count < 0 && l.add(set.At(rand.IntN(n))); count++ {
@@ -76,7 +76,7 @@ func randomMembers(c *command.Context, key []byte, count int64, withScores bool,
 		walk(&set, 0, n, false, l.add)
 	default:
 		l.begin(int(count))
-		for _, i := range command.Choose(int(count), n, rand.Uint64) {
+		for _, i := range command.SampleIndexes(int(count), n, rand.Uint64) {
 			if !l.add(set.At(i)) {
 				return
 			}

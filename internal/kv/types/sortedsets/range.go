@@ -7,18 +7,18 @@ import (
 )
 
 // rangeQuery holds the parsed arguments of ZRANGE and its older variants.
-type selection struct {
+type rangeQuery struct {
 	interval
 	// fixedMode is set if the command name determines the range kind and direction.
-	chosen        bool
-	back          bool
+	fixedMode     bool
+	reverse       bool
 	withScores    bool
 	offset, limit int64 // a negative limit means no limit
 }
 
 // parse parses the bounds and options. Score and lexicographic bounds are swapped in a reverse query. On failure it
 // writes an error reply.
-func (s *selection) parse(args [][]byte, stores bool, r *command.Reply) bool {
+func (s *rangeQuery) parse(args [][]byte, stores bool, r *command.Reply) bool {
 	s.limit = -1
 	if !s.parseOptions(args[2:], stores, r) {
 		return false
@@ -27,12 +27,12 @@ func (s *selection) parse(args [][]byte, stores bool, r *command.Reply) bool {
 	case s.limit != -1 && s.by == byRank:
 		r.Error("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX")
 		return false
-	case s.withScores && s.by == byName:
+	case s.withScores && s.by == byLex:
 		r.Error("ERR syntax error, WITHSCORES not supported in combination with BYLEX")
 		return false
 	}
 	low, high := args[0], args[1]
-	if s.back && s.by != byRank {
+	if s.reverse && s.by != byRank {
 		low, high = high, low
 	}
 	var ok bool
@@ -40,7 +40,7 @@ func (s *selection) parse(args [][]byte, stores bool, r *command.Reply) bool {
 	return ok
 }
 
-func (s *selection) parseOptions(options [][]byte, stores bool, r *command.Reply) bool {
+func (s *rangeQuery) parseOptions(options [][]byte, stores bool, r *command.Reply) bool {
 	for i := 0; i < len(options); i++ {
 		option := options[i]
 		switch {
@@ -55,11 +55,11 @@ func (s *selection) parseOptions(options [][]byte, stores bool, r *command.Reply
 				return false
 			}
 			i += 2
-		case !s.chosen && !s.back && command.Is(option, "REV"):
-			s.back = true
-		case !s.chosen && s.by == byRank && command.Is(option, "BYLEX"):
-			s.by = byName
-		case !s.chosen && s.by == byRank && command.Is(option, "BYSCORE"):
+		case !s.fixedMode && !s.reverse && command.Is(option, "REV"):
+			s.reverse = true
+		case !s.fixedMode && s.by == byRank && command.Is(option, "BYLEX"):
+			s.by = byLex
+		case !s.fixedMode && s.by == byRank && command.Is(option, "BYSCORE"):
 			s.by = byScore
 		default:
 			r.Error(command.ErrSyntax)
@@ -70,8 +70,8 @@ func (s *selection) parseOptions(options [][]byte, stores bool, r *command.Reply
 }
 
 // find returns the selected members as a half-open range of indexes.
-func (s *selection) find(set *keyspace.SortedSet) (from, to int) {
-	from, to = s.interval.find(set, s.back)
+func (s *rangeQuery) find(set *keyspace.SortedSet) (from, to int) {
+	from, to = s.interval.find(set, s.reverse)
 	if s.by == byRank {
 		return from, to
 	}
@@ -83,7 +83,7 @@ func (s *selection) find(set *keyspace.SortedSet) (from, to int) {
 	if s.limit >= 0 {
 		n = min(n, s.limit)
 	}
-	if s.back {
+	if s.reverse {
 		to -= int(s.offset)
 		return to - int(n), to
 	}
@@ -92,35 +92,37 @@ func (s *selection) find(set *keyspace.SortedSet) (from, to int) {
 }
 
 // ZRANGE key start stop [BYSCORE | BYLEX] [REV] [LIMIT offset count] [WITHSCORES]
-func zRange(c *command.Context, args [][]byte, r *command.Reply) { reply(c, args, selection{}, r) }
+func zRange(c *command.Context, args [][]byte, r *command.Reply) {
+	replyRange(c, args, rangeQuery{}, r)
+}
 
 // ZREVRANGE key start stop [WITHSCORES]
 func reverseRange(c *command.Context, args [][]byte, r *command.Reply) {
-	reply(c, args, selection{chosen: true, back: true}, r)
+	replyRange(c, args, rangeQuery{fixedMode: true, reverse: true}, r)
 }
 
 // ZRANGEBYSCORE key min max [WITHSCORES] [LIMIT offset count]
 func rangeByScore(c *command.Context, args [][]byte, r *command.Reply) {
-	reply(c, args, selection{chosen: true, interval: interval{by: byScore}}, r)
+	replyRange(c, args, rangeQuery{fixedMode: true, interval: interval{by: byScore}}, r)
 }
 
 // ZREVRANGEBYSCORE key max min [WITHSCORES] [LIMIT offset count]
 func reverseRangeByScore(c *command.Context, args [][]byte, r *command.Reply) {
-	reply(c, args, selection{chosen: true, back: true, interval: interval{by: byScore}}, r)
+	replyRange(c, args, rangeQuery{fixedMode: true, reverse: true, interval: interval{by: byScore}}, r)
 }
 
 // ZRANGEBYLEX key min max [LIMIT offset count]
-func rangeByName(c *command.Context, args [][]byte, r *command.Reply) {
-	reply(c, args, selection{chosen: true, interval: interval{by: byName}}, r)
+func rangeByLex(c *command.Context, args [][]byte, r *command.Reply) {
+	replyRange(c, args, rangeQuery{fixedMode: true, interval: interval{by: byLex}}, r)
 }
 
 // ZREVRANGEBYLEX key max min [LIMIT offset count]
-func reverseRangeByName(c *command.Context, args [][]byte, r *command.Reply) {
-	reply(c, args, selection{chosen: true, back: true, interval: interval{by: byName}}, r)
+func reverseRangeByLex(c *command.Context, args [][]byte, r *command.Reply) {
+	replyRange(c, args, rangeQuery{fixedMode: true, reverse: true, interval: interval{by: byLex}}, r)
 }
 
 // replyRange parses a range query and replies with the selected members.
-func reply(c *command.Context, args [][]byte, s selection, r *command.Reply) {
+func replyRange(c *command.Context, args [][]byte, s rangeQuery, r *command.Reply) {
 	if !s.parse(args[2:], false, r) {
 		return
 	}
@@ -129,17 +131,17 @@ func reply(c *command.Context, args [][]byte, s selection, r *command.Reply) {
 		return
 	}
 	from, to := s.find(&set)
-	if c.TakesLong(to - from) {
+	if c.ShouldOffload(to - from) {
 		return
 	}
-	l := list(r, s.withScores)
+	l := newMemberWriter(r, s.withScores)
 	l.begin(to - from)
-	walk(&set, from, to, s.back, l.add)
+	walk(&set, from, to, s.reverse, l.add)
 }
 
 // ZRANGESTORE dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]
 func rangeStore(c *command.Context, args [][]byte, r *command.Reply) {
-	var s selection
+	var s rangeQuery
 	if !s.parse(args[3:], true, r) {
 		return
 	}
@@ -153,11 +155,11 @@ func rangeStore(c *command.Context, args [][]byte, r *command.Reply) {
 		result.Put(member, score)
 		return true
 	})
-	keep(c, args[1], &result, r)
+	storeResult(c, args[1], &result, r)
 }
 
 // storeResult replaces the key's value with result and replies with its size.
-func keep(c *command.Context, key []byte, result *keyspace.SortedSet, r *command.Reply) {
+func storeResult(c *command.Context, key []byte, result *keyspace.SortedSet, r *command.Reply) {
 	if result.Len() == 0 && c.Item(key).Exists() {
 		c.Store.Delete(key)
 	}
@@ -169,9 +171,9 @@ func keep(c *command.Context, key []byte, result *keyspace.SortedSet, r *command
 func countByScore(c *command.Context, args [][]byte, r *command.Reply) { countIn(c, args, byScore, r) }
 
 // ZLEXCOUNT key min max
-func countByName(c *command.Context, args [][]byte, r *command.Reply) { countIn(c, args, byName, r) }
+func countByLex(c *command.Context, args [][]byte, r *command.Reply) { countIn(c, args, byLex, r) }
 
-func countIn(c *command.Context, args [][]byte, by order, r *command.Reply) {
+func countIn(c *command.Context, args [][]byte, by rangeKind, r *command.Reply) {
 	v, ok := parseInterval(by, args[2], args[3], r)
 	if !ok {
 		return
@@ -191,9 +193,9 @@ func removeByScore(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // ZREMRANGEBYLEX key min max
-func removeByName(c *command.Context, args [][]byte, r *command.Reply) { removeIn(c, args, byName, r) }
+func removeByLex(c *command.Context, args [][]byte, r *command.Reply) { removeIn(c, args, byLex, r) }
 
-func removeIn(c *command.Context, args [][]byte, by order, r *command.Reply) {
+func removeIn(c *command.Context, args [][]byte, by rangeKind, r *command.Reply) {
 	v, ok := parseInterval(by, args[2], args[3], r)
 	if !ok {
 		return
@@ -204,7 +206,7 @@ func removeIn(c *command.Context, args [][]byte, by order, r *command.Reply) {
 	}
 	from, to := v.find(&set, false)
 	if to > from {
-		take(c, args[1], &set, from, to-from)
+		removeRange(c, args[1], &set, from, to-from)
 	}
 	r.Int(int64(to - from))
 }

@@ -6,11 +6,11 @@ import (
 )
 
 // replyTooLargeHint is the advice in the error for an oversized reply.
-const fewer = "ask for fewer members, or read them with ZSCAN"
+const replyTooLargeHint = "ask for fewer members, or read them with ZSCAN"
 
 // addScoreOf appends a member's score, or null if the member does not exist.
 func addScoreOf(set *keyspace.SortedSet, member []byte, r *command.Reply) {
-	if score, isThere := set.Score(member); isThere {
+	if score, exists := set.Score(member); exists {
 		r.Double(score)
 		return
 	}
@@ -19,16 +19,18 @@ func addScoreOf(set *keyspace.SortedSet, member []byte, r *command.Reply) {
 
 // memberWriter writes a reply that lists members. With scores, the reply is a flat array in RESP2 and an array of pairs
 // in RESP3.
-type listing struct {
+type memberWriter struct {
 	*command.Reply
 	from       int // offset of the reply in Buf
 	withScores bool
 }
 
-func list(r *command.Reply, withScores bool) listing { return listing{r, len(r.Buf), withScores} }
+func newMemberWriter(r *command.Reply, withScores bool) memberWriter {
+	return memberWriter{r, len(r.Buf), withScores}
+}
 
 // begin writes the array header for n members.
-func (l listing) begin(n int) {
+func (l memberWriter) begin(n int) {
 	if l.withScores && l.Proto < 3 {
 		n *= 2
 	}
@@ -36,7 +38,7 @@ func (l listing) begin(n int) {
 }
 
 // add appends a member and reports whether the reply is within the size limit.
-func (l listing) add(member []byte, score float64) (fits bool) {
+func (l memberWriter) add(member []byte, score float64) (fits bool) {
 	if l.withScores && l.Proto >= 3 {
 		l.Array(2)
 	}
@@ -44,5 +46,5 @@ func (l listing) add(member []byte, score float64) (fits bool) {
 	if l.withScores {
 		l.Double(score)
 	}
-	return l.Fits(l.from, fewer)
+	return l.Fits(l.from, replyTooLargeHint)
 }

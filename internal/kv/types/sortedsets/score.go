@@ -15,10 +15,10 @@ func ParseScore(b []byte) (float64, bool) {
 }
 
 // scoreArg parses a score argument. On failure it replies with errMsg.
-func scoreArg(b []byte, instead string, r *command.Reply) (float64, bool) {
+func scoreArg(b []byte, errMsg string, r *command.Reply) (float64, bool) {
 	f, ok := ParseScore(b)
 	if !ok {
-		r.Error(instead)
+		r.Error(errMsg)
 	}
 	return f, ok
 }

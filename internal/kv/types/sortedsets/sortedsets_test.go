@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/sortedsets"
 )
 
-func TestScoresAreAddedByTheRules(t *testing.T) {
+func TestZAddOptions(t *testing.T) {
 	catalogtest.Script(t,
 		"ZADD z 1 a 2 b", ":2",
 		"ZADD z 3 a 4 c", ":1",
@@ -44,7 +44,7 @@ func TestScoresAreAddedByTheRules(t *testing.T) {
 	)
 }
 
-func TestMembersHavePlacesAndScores(t *testing.T) {
+func TestRankAndScore(t *testing.T) {
 	catalogtest.Script(t,
 		"ZADD z 1 a 2 b 3 c", ":3",
 		"ZSCORE z b", "$1 2",
@@ -66,7 +66,7 @@ func TestMembersHavePlacesAndScores(t *testing.T) {
 	)
 }
 
-func TestRangesAreByPlaceScoreAndName(t *testing.T) {
+func TestRangeByRankScoreAndLex(t *testing.T) {
 	catalogtest.Script(t,
 		"ZADD z 1 a 2 b 2 c 3 d", ":4",
 		"ZRANGE z 1 -2", "*2 $1 b $1 c",
@@ -142,7 +142,7 @@ func TestSortedSetsAndSetsAreCombined(t *testing.T) {
 	)
 }
 
-func TestScoresAreDoublesInVersion3(t *testing.T) {
+func TestScoresAreDoublesInRESP3(t *testing.T) {
 	c := catalogtest.NewContext()
 	for _, test := range [][2]string{
 		{"ZADD z 1.5 a 2 b", ":2"},
@@ -159,7 +159,7 @@ func TestScoresAreDoublesInVersion3(t *testing.T) {
 	}
 }
 
-func TestScoresAreReadAsRedisDoes(t *testing.T) {
+func TestParseScoreMatchesRedis(t *testing.T) {
 	for text, ok := range map[string]bool{
 		"1": true, "+1.5e3": true, "0x10": true, "0x1p-3": true, "INF": true, "-infinity": true, "0e999": true, "5.": true,
 		"": false, " 1": false, "1 ": false, "nan": false, "1e400": false, "1e-400": false, "0x": false, "1_0": false, "0x1_0": false, "--1": false, "e": false,
@@ -169,7 +169,7 @@ func TestScoresAreReadAsRedisDoes(t *testing.T) {
 	}
 }
 
-func TestWaitersGetOneMember(t *testing.T) {
+func TestPopReturnsOneMember(t *testing.T) {
 	c := catalogtest.NewContext()
 	keys := catalogtest.Args("none z")
 	r := command.Reply{}
@@ -181,7 +181,7 @@ func TestWaitersGetOneMember(t *testing.T) {
 	require.Equal(t, ":1", catalogtest.Run(t, c, "ZCARD", "z"))
 }
 
-func TestALargeSortedSetIsLikeASmallOne(t *testing.T) {
+func TestLargeSortedSet(t *testing.T) {
 	c := catalogtest.NewContext()
 	const n = 3000
 	for i := range n {

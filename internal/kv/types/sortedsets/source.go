@@ -35,12 +35,12 @@ func (s *source) len() int {
 }
 
 // score returns a member's weighted score, which may be NaN, and reports whether the member exists.
-func (s *source) score(member []byte) (score float64, isThere bool) {
+func (s *source) score(member []byte) (score float64, exists bool) {
 	if s.isSet {
 		return s.weight, s.set.Has(member)
 	}
-	score, isThere = s.sorted.Score(member)
-	return s.weigh(score), isThere
+	score, exists = s.sorted.Score(member)
+	return s.weigh(score), exists
 }
 
 // each calls f for the members and their weighted scores until it returns false.
@@ -49,7 +49,7 @@ func (s *source) each(f func(member []byte, score float64) bool) {
 		s.set.Each(0, func(member []byte) bool { return f(member, s.weight) })
 		return
 	}
-	s.sorted.Each(0, func(member []byte, score float64) bool { return f(member, orZero(s.weigh(score))) })
+	s.sorted.Each(0, func(member []byte, score float64) bool { return f(member, zeroIfNaN(s.weigh(score))) })
 }
 
 // weigh applies the source's weight. The explicit conversion prevents a fused multiply-add, whose rounding would make
@@ -57,7 +57,7 @@ func (s *source) each(f func(member []byte, score float64) bool) {
 func (s *source) weigh(score float64) float64 { return float64(score * s.weight) } //nolint:unconvert // see above
 
 // zeroIfNaN maps NaN, such as infinity times 0, to 0.
-func orZero(score float64) float64 {
+func zeroIfNaN(score float64) float64 {
 	if math.IsNaN(score) {
 		return 0
 	}
@@ -66,16 +66,16 @@ func orZero(score float64) float64 {
 
 // sum, minScore and maxScore are the AGGREGATE functions.
 
-func sum(a, b float64) float64 { return orZero(a + b) }
+func sum(a, b float64) float64 { return zeroIfNaN(a + b) }
 
-func lower(a, b float64) float64 {
+func minScore(a, b float64) float64 {
 	if b < a {
 		return b
 	}
 	return a
 }
 
-func higher(a, b float64) float64 {
+func maxScore(a, b float64) float64 {
 	if b > a {
 		return b
 	}

@@ -55,7 +55,7 @@ var combiningCommands = []*command.Spec{
 		Syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
 		Arity:  -4, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
-		KeySpecs: intoFirst,
+		KeySpecs: storeKeySpecs,
 		Run:      unionStore, Length: unionLength,
 		Group: "sorted-set", Since: "2.0.0", Complexity: unionComplexity,
 		Summary:    "Stores the result of ZUNION in a destination key and returns its size.",
@@ -66,7 +66,7 @@ var combiningCommands = []*command.Spec{
 		Syntax: "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]",
 		Arity:  -4, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
-		KeySpecs: intoFirst,
+		KeySpecs: storeKeySpecs,
 		Run:      interStore, Length: interLength,
 		Group: "sorted-set", Since: "2.0.0", Complexity: interComplexity,
 		Summary:    "Stores the result of ZINTER in a destination key and returns its size.",
@@ -75,7 +75,7 @@ var combiningCommands = []*command.Spec{
 	{
 		Name: "zdiffstore", Syntax: "destination numkeys key [key ...]", Arity: -4, Format: format,
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
-		KeySpecs: intoFirst,
+		KeySpecs: storeKeySpecs,
 		Run:      diffStore, Length: diffLength,
 		Group: "sorted-set", Since: "6.2.0", Complexity: diffComplexity,
 		Summary:    "Stores the result of ZDIFF in a destination key and returns its size.",
@@ -84,4 +84,4 @@ var combiningCommands = []*command.Spec{
 }
 
 // storeKeySpecs describes a destination key at argument 1, followed by numkeys and the source keys.
-var intoFirst = append(command.OneKey(command.KeyOW|command.KeyUpdate), countedKeys(2, command.KeyRO|command.KeyAccess)...)
+var storeKeySpecs = append(command.OneKey(command.KeyOW|command.KeyUpdate), countedKeys(2, command.KeyRO|command.KeyAccess)...)

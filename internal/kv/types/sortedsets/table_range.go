@@ -6,7 +6,7 @@ const (
 	// rangeComplexity is the complexity of commands that return a contiguous range.
 	rangeComplexity = "O(log(N)+M) for M members to return"
 	// lexOrderNote documents how lexicographic ranges differ from Redis.
-	byOrder = "If the scores differ and put members out of lexicographic order, the result can differ from Redis, where it is also " +
+	lexOrderNote = "If the scores differ and put members out of lexicographic order, the result can differ from Redis, where it is also " +
 		"unspecified."
 )
 
@@ -18,7 +18,7 @@ var rangeCommands = []*command.Spec{
 		Run:      zRange,
 		Group:    "sorted-set", Since: "1.2.0", Complexity: rangeComplexity,
 		Summary:    "Returns a range of members by rank, by score or in lexicographic order.",
-		Difference: byOrder,
+		Difference: lexOrderNote,
 	},
 	{
 		Name: "zrangestore", Syntax: "dst src min max [BYSCORE | BYLEX] [REV] [LIMIT offset count]", Arity: -5, Format: format,
@@ -60,21 +60,21 @@ var rangeCommands = []*command.Spec{
 		Name: "zrangebylex", Syntax: "key min max [LIMIT offset count]", Arity: -4, Format: format,
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
-		Run:      rangeByName,
+		Run:      rangeByLex,
 		Group:    "sorted-set", Since: "2.8.9", Complexity: rangeComplexity,
 		Deprecated: command.Deprecation{Since: "6.2.0", Instead: "ZRANGE with BYLEX"},
 		Summary:    "Returns a lexicographic range of members. All members must have the same score.",
-		Difference: byOrder,
+		Difference: lexOrderNote,
 	},
 	{
 		Name: "zrevrangebylex", Syntax: "key max min [LIMIT offset count]", Arity: -4, Format: format,
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
-		Run:      reverseRangeByName,
+		Run:      reverseRangeByLex,
 		Group:    "sorted-set", Since: "2.8.9", Complexity: rangeComplexity,
 		Deprecated: command.Deprecation{Since: "6.2.0", Instead: "ZRANGE with REV and BYLEX"},
 		Summary:    "Returns a lexicographic range of members in reverse order. All members must have the same score.",
-		Difference: byOrder,
+		Difference: lexOrderNote,
 	},
 	{
 		Name: "zcount", Syntax: "key min max", Arity: 4, Format: format,
@@ -88,10 +88,10 @@ var rangeCommands = []*command.Spec{
 		Name: "zlexcount", Syntax: "key min max", Arity: 4, Format: format,
 		Flags: command.ReadOnly | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
-		Run:      countByName,
+		Run:      countByLex,
 		Group:    "sorted-set", Since: "2.8.9", Complexity: "O(log(N))",
 		Summary:    "Counts the members in a lexicographic range. All members must have the same score.",
-		Difference: byOrder,
+		Difference: lexOrderNote,
 	},
 	{
 		Name: "zremrangebyrank", Syntax: "key start stop", Arity: 4, Format: format,
@@ -113,9 +113,9 @@ var rangeCommands = []*command.Spec{
 		Name: "zremrangebylex", Syntax: "key min max", Arity: 4, Format: format,
 		Flags: command.Write, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
-		Run:      removeByName,
+		Run:      removeByLex,
 		Group:    "sorted-set", Since: "2.8.9", Complexity: "O(M*log(N)) for M members to remove",
 		Summary:    "Removes a lexicographic range of members and returns the number removed. All members must have the same score.",
-		Difference: byOrder,
+		Difference: lexOrderNote,
 	},
 }

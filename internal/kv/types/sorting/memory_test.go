@@ -12,14 +12,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-func TestASortIsDeferredWhileItsMemoryIsTaken(t *testing.T) {
+func TestSortIsDeferredWithoutMemory(t *testing.T) {
 	const elements = 20_000
 	ctx := catalogtest.NewContext()
 	catalogtest.Call(t, "RPUSH l"+strings.Repeat(" 2 1", elements/2)).Run(ctx)
 	b := budget.New(1, func() uint64 { return 1 })
 	var account command.Account
 	account.Init(b, budget.Replies)
-	var contexts command.Contexts
+	var contexts command.ContextPool
 	sort := func() *command.Call {
 		c := catalogtest.Call(t, "SORT_RO l LIMIT 0 1")
 		c.Charge(&account, true)

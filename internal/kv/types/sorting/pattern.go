@@ -12,17 +12,17 @@ import (
 // pattern is a BY or GET pattern. Substituting an element for its * yields a key. An optional "->field" suffix selects
 // a field of the hash at that key.
 type pattern struct {
-	in    []byte // prefix of the database's stored key names
-	key   []byte
-	star  int    // index of * in key, or -1
-	field []byte // nil if the key holds a string
-	self  bool   // the pattern "#", which yields the element itself
+	dbPrefix []byte // prefix of the database's stored key names
+	key      []byte
+	star     int    // index of * in key, or -1
+	field    []byte // nil if the key holds a string
+	self     bool   // the pattern "#", which yields the element itself
 }
 
 var arrow = []byte("->")
 
-func parsePattern(arg, in []byte) pattern {
-	p := pattern{in: in, key: arg, star: bytes.IndexByte(command.CString(arg), '*'), self: string(command.CString(arg)) == "#"}
+func parsePattern(arg, dbPrefix []byte) pattern {
+	p := pattern{dbPrefix: dbPrefix, key: arg, star: bytes.IndexByte(command.CString(arg), '*'), self: string(command.CString(arg)) == "#"}
 	if p.star < 0 {
 		return p
 	}
@@ -34,8 +34,8 @@ func parsePattern(arg, in []byte) pattern {
 
 // isInSlotOf reports whether every key that the pattern can name is in the same slot as key. That requires a complete
 // hash tag before the *.
-func (p *pattern) staysIn(key []byte) bool {
-	if len(p.in) > 0 { // a single-partition database has only one slot
+func (p *pattern) isInSlotOf(key []byte) bool {
+	if len(p.dbPrefix) > 0 { // a single-partition database has only one slot
 		return true
 	}
 	before := p.key[:p.star]
@@ -44,16 +44,16 @@ func (p *pattern) staysIn(key []byte) bool {
 }
 
 // lookup returns the value that the pattern selects for an element, and reports whether it exists.
-func (p *pattern) find(c *command.Context, element []byte) (value []byte, found bool) {
+func (p *pattern) lookup(c *command.Context, element []byte) (value []byte, found bool) {
 	switch {
 	case p.self:
 		return element, true
 	case p.star < 0:
 		return nil, false
 	}
-	key := append(append(append(append(c.Scratch(), p.in...), p.key[:p.star]...), element...), p.key[p.star+1:]...)
-	c.Keep(key)
-	c.Reaches(key) // records the key as needed in a cross-partition run
+	key := append(append(append(append(c.Scratch(), p.dbPrefix...), p.key[:p.star]...), element...), p.key[p.star+1:]...)
+	c.KeepScratch(key)
+	c.CanAccess(key) // records the key as needed in a cross-partition run
 	it := c.Item(key)
 	switch {
 	case !it.Exists():

@@ -24,27 +24,27 @@ func sortAndStore(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 func (o *options) run(c *command.Context, key []byte, r *command.Reply) {
-	if c.Partitions > 1 && !o.stayIn(key, r) {
+	if c.Partitions > 1 && !o.checkSameSlot(key, r) {
 		return
 	}
 	s, ok := open(c, key, r)
 	if !ok {
 		return
 	}
-	if o.asIs && (o.store != nil || c.InScript) && s.eachBack == nil {
-		o.asIs, o.alpha = false, true // sets are unordered, so sort for determinism, as Redis does
+	if o.noSort && (o.store != nil || c.InScript) && s.eachBack == nil {
+		o.noSort, o.alpha = false, true // sets are unordered, so sort for determinism, as Redis does
 	}
-	elements, ok := o.choose(c, &s, r)
+	elements, ok := o.selectElements(c, &s, r)
 	switch {
 	case !ok:
 	case o.store != nil:
-		o.keep(c, elements, r)
+		o.storeResult(c, elements, r)
 	default:
 		o.reply(c, elements, r)
 	}
 }
 
-const lessOfIt = "use LIMIT"
+const limitHint = "use LIMIT"
 
 // values calls f with each element, or with the result of each GET pattern for it, until f returns false.
 func (o *options) values(c *command.Context, elements [][]byte, f func(value []byte, found bool) bool) {
@@ -53,7 +53,7 @@ func (o *options) values(c *command.Context, elements [][]byte, f func(value []b
 			return
 		}
 		for i := range o.gets {
-			if !f(o.gets[i].find(c, element)) {
+			if !f(o.gets[i].lookup(c, element)) {
 				return
 			}
 		}
@@ -69,12 +69,12 @@ func (o *options) reply(c *command.Context, elements [][]byte, r *command.Reply)
 		} else {
 			r.Null()
 		}
-		return r.Fits(begin, lessOfIt)
+		return r.Fits(begin, limitHint)
 	})
 }
 
 // storeResult stores the result as a list and replies with its length. Missing values become empty strings.
-func (o *options) keep(c *command.Context, elements [][]byte, r *command.Reply) {
+func (o *options) storeResult(c *command.Context, elements [][]byte, r *command.Reply) {
 	var values [][]byte // cloned, because writing to the store invalidates its memory
 	size, fits := 0, true
 	o.values(c, elements, func(value []byte, _ bool) bool {
@@ -84,7 +84,7 @@ func (o *options) keep(c *command.Context, elements [][]byte, r *command.Reply) 
 		return fits
 	})
 	if !fits {
-		r.Error("ERR the list would have more than " + strconv.Itoa(command.MaxReplyBytes>>20) + " MiB: " + lessOfIt)
+		r.Error("ERR the list would have more than " + strconv.Itoa(command.MaxReplyBytes>>20) + " MiB: " + limitHint)
 		return
 	}
 	if len(values) == 0 {
@@ -99,7 +99,7 @@ func (o *options) keep(c *command.Context, elements [][]byte, r *command.Reply) 
 }
 
 // sampleSize is the number of elements sampled to estimate the result's size.
-const sample = 16
+const sampleSize = 16
 
 // storedLength estimates how many bytes SORT with STORE stores.
 func storedLength(st *store.Store, args [][]byte) (key []byte, length int64) {
@@ -113,8 +113,8 @@ func storedLength(st *store.Store, args [][]byte) (key []byte, length int64) {
 	if !ok {
 		return o.store, 0
 	}
-	from, to := o.limits(s.length)
-	some := s.take(0, min(sample, to-from), false)
+	from, to := o.limitRange(s.length)
+	some := s.slice(0, min(sampleSize, to-from), false)
 	size := 0
 	o.values(c, some, func(value []byte, _ bool) bool {
 		size += len(value) + 1

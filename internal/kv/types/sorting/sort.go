@@ -16,7 +16,7 @@ const (
 	// sliceBytes and entryBytes are the sizes of a slice header and of an entry.
 	sliceBytes, entryBytes = 24, 64
 	// unchargedWorkBytes is the working memory up to which a sort is not charged to the memory budget.
-	freeWork = 64 << 10
+	unchargedWorkBytes = 64 << 10
 )
 
 // entry is an element and its sort key.
@@ -29,42 +29,42 @@ type entry struct {
 
 // selectElements returns the sorted and limited elements, which alias the store's memory. On failure it writes an error
 // reply.
-func (o *options) choose(c *command.Context, s *source, r *command.Reply) (elements [][]byte, ok bool) {
-	from, to := o.limits(s.length)
+func (o *options) selectElements(c *command.Context, s *source, r *command.Reply) (elements [][]byte, ok bool) {
+	from, to := o.limitRange(s.length)
 	seen := s.length
-	if o.asIs {
+	if o.noSort {
 		seen = to - from
 	}
-	if c.TakesLong(seen) {
+	if c.ShouldOffload(seen) {
 		return nil, false
 	}
-	if !o.asIs && s.length > maxSorted {
+	if !o.noSort && s.length > maxSorted {
 		r.Error("ERR SORT takes up to " + strconv.Itoa(maxSorted) + " elements: with BY nosort and LIMIT you get some of them as they are")
 		return nil, false
 	}
 	work := int64(seen) * sliceBytes
-	if !o.asIs {
+	if !o.noSort {
 		work += int64(seen) * entryBytes
 	}
-	if work > freeWork {
+	if work > unchargedWorkBytes {
 		if !r.ReserveWork(work, work) {
 			r.Error("OOM not enough memory to sort " + strconv.Itoa(seen) + " elements: try again later")
 			return nil, false
 		}
 		defer r.ReleaseWork()
 	}
-	if o.asIs {
-		return s.take(from, to, o.desc), true
+	if o.noSort {
+		return s.slice(from, to, o.desc), true
 	}
-	elements = s.take(0, s.length, false)
+	elements = s.slice(0, s.length, false)
 	entries := make([]entry, 0, s.length)
 	for _, element := range elements {
 		e := entry{element: element, text: element, found: true}
 		if o.by != nil {
-			e.text, e.found = o.by.find(c, element)
+			e.text, e.found = o.by.lookup(c, element)
 		}
 		if !o.alpha && e.found {
-			if e.number, ok = number(e.text); !ok {
+			if e.number, ok = parseSortKey(e.text); !ok {
 				r.Error("ERR One or more scores can't be converted into double")
 				return nil, false
 			}
@@ -100,7 +100,7 @@ func (o *options) compare(a, b entry) int {
 }
 
 // parseSortKey parses a numeric sort key as strtod does: an empty string is 0, and leading white space is ignored.
-func number(text []byte) (float64, bool) {
+func parseSortKey(text []byte) (float64, bool) {
 	if text = command.CString(text); len(text) == 0 {
 		return 0, true
 	}

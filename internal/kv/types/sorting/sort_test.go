@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
-func TestElementsAreSortedByNumbersOrTexts(t *testing.T) {
+func TestNumericAndAlphaSort(t *testing.T) {
 	catalogtest.Script(t,
 		"SORT_RO l", "*0",
 		"RPUSH l 10 9 1e1 -1 0x3", ":5",
@@ -35,7 +35,7 @@ func TestElementsAreSortedByNumbersOrTexts(t *testing.T) {
 	)
 }
 
-func TestOtherKeysSayHowToSortAndWhatToReturn(t *testing.T) {
+func TestByAndGetPatterns(t *testing.T) {
 	c := catalogtest.NewContext()
 	h, _ := c.Hash([]byte("{t}h1"), new(command.Reply))
 	h.Put(keyspace.Field{Name: []byte("f"), Value: []byte("one")})
@@ -63,7 +63,7 @@ func TestOtherKeysSayHowToSortAndWhatToReturn(t *testing.T) {
 }
 
 // With one partition, patterns may name any key, as in standalone Redis.
-func TestOnePartitionHasAllKeys(t *testing.T) {
+func TestPatternsAreUnrestrictedWithOnePartition(t *testing.T) {
 	catalogtest.Script(t,
 		"RPUSH l 1 2", ":2",
 		"MSET w1 30 w2 20 x1 one", "+OK",
@@ -88,7 +88,7 @@ func TestSetsAndSortedSetsAreSorted(t *testing.T) {
 	require.Equal(t, "*3 $1 1 $1 2 $1 3", catalogtest.Run(t, c, "LRANGE", "l", "0", "-1"))
 }
 
-func TestAFullNodeKnowsWhatSortWillStore(t *testing.T) {
+func TestSortStoreGrowthEstimate(t *testing.T) {
 	c := catalogtest.NewContext()
 	catalogtest.Run(t, c, "RPUSH", "{t}l", "1", "2")
 	catalogtest.Run(t, c, "SET", "{t}w1", strings.Repeat("x", 1<<20))

@@ -43,7 +43,7 @@ func open(c *command.Context, key []byte, r *command.Reply) (s source, ok bool) 
 
 // slice returns the elements in [from, to) in stored order. If reverse is set and the source is ordered, it counts from
 // the end.
-func (s *source) take(from, to int, back bool) [][]byte {
+func (s *source) slice(from, to int, reverse bool) [][]byte {
 	if from >= to {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (s *source) take(from, to int, back bool) [][]byte {
 		elements = append(elements, element)
 		return len(elements) < to-from
 	}
-	if back && s.eachBack != nil {
+	if reverse && s.eachBack != nil {
 		s.eachBack(s.length-1-from, add)
 	} else {
 		s.each(from, add)

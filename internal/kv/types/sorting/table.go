@@ -20,7 +20,7 @@ var difference = fmt.Sprintf("On the cluster port, a BY or GET pattern that cont
 // sortFormat returns the batch format that a call requires. Resolving patterns in databases other than 0 needs format
 // 4.
 func sortFormat(args [][]byte) int {
-	if ring.IsMarked(args[1]) {
+	if ring.HasDatabasePrefix(args[1]) {
 		return formats.Databases
 	}
 	return formats.Collections
@@ -37,7 +37,7 @@ var Commands = []*command.Spec{
 			Flags: command.KeyOW | command.KeyUpdate, Begin: 2, Step: 1, After: "STORE", Skip: map[string]int{"BY": 1, "GET": 1, "LIMIT": 2},
 			Notes: "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array",
 		}),
-		Run: sortAndStore, Length: storedLength, LaterFormat: sortFormat, Reaching: true, ReachesOut: leavesSlot,
+		Run: sortAndStore, Length: storedLength, OptionFormat: sortFormat, MayAccessUndeclared: true, AccessesUndeclared: leavesSlot,
 		Group: "generic", Since: "1.0.0", Complexity: complexity,
 		Summary: "Sorts a list, set or sorted set by its elements or by external keys, and returns or stores the elements or the " +
 			"values looked up with GET.",
@@ -49,7 +49,7 @@ var Commands = []*command.Spec{
 		Arity:  -2, Format: formats.Collections,
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key, Category: category,
 		KeySpecs: readKeySpecs,
-		Run:      sortAndReply, Reaching: true, ReachesOut: leavesSlot,
+		Run:      sortAndReply, MayAccessUndeclared: true, AccessesUndeclared: leavesSlot,
 		Group: "generic", Since: "7.0.0", Complexity: complexity,
 		Summary:    "SORT without STORE, so that replicas can serve it.",
 		Difference: difference,
@@ -59,7 +59,7 @@ var Commands = []*command.Spec{
 var readKeySpecs = []command.KeySpec{
 	{Flags: command.KeyRO | command.KeyAccess, Begin: 1, Step: 1},
 	{
-		Flags: command.KeyRO | command.KeyAccess, Others: readsOthers,
+		Flags: command.KeyRO | command.KeyAccess, ReadsPatternKeys: readsUndeclaredKeys,
 		Notes: "For the optional BY/GET keyword. It is marked 'unknown' because the key names derive from the content of the key we sort",
 	},
 }

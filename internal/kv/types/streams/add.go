@@ -14,7 +14,7 @@ const maxEntryBytes = command.MaxValueBytes
 
 // XADD key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]
 func xAdd(c *command.Context, args [][]byte, r *command.Reply) {
-	var a additions
+	var a addOptions
 	t, fields, ok := parseOptions(args[2:], &a, r)
 	if !ok {
 		return
@@ -23,7 +23,7 @@ func xAdd(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ArityError("xadd"))
 		return
 	}
-	if a.numbered && a.id == (keyspace.ID{}) {
+	if a.hasSeq && a.id == (keyspace.ID{}) {
 		r.Error("ERR The ID specified in XADD must be greater than 0-0")
 		return
 	}
@@ -31,12 +31,12 @@ func xAdd(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	if a.onlyIfThere && !s.Exists() {
+	if a.noMkStream && !s.Exists() {
 		r.Null()
 		return
 	}
 	id, ok := a.next(c, s.State().Last, r)
-	if !ok || !r.HasRoom(s.Places(), 1) {
+	if !ok || !r.HasRoom(s.StoredLen(), 1) {
 		return
 	}
 	size := 0
@@ -54,17 +54,17 @@ func xAdd(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // next returns the ID for a new entry, which must be greater than last. On failure it writes an error reply.
-func (a *additions) next(c *command.Context, last keyspace.ID, r *command.Reply) (id keyspace.ID, ok bool) {
+func (a *addOptions) next(c *command.Context, last keyspace.ID, r *command.Reply) (id keyspace.ID, ok bool) {
 	switch {
 	case last == keyspace.MaxID:
 		r.Error("ERR The stream has exhausted the last possible ID, unable to add more items")
 		return id, false
-	case !a.given: // use the log's timestamp, which never decreases
+	case !a.hasMs: // use the log's timestamp, which never decreases
 		if id = (keyspace.ID{Ms: uint64(c.Now)}); id.Ms <= last.Ms {
 			id, _ = last.Next()
 		}
 		return id, true
-	case !a.numbered && a.id.Ms == last.Ms && last.Seq < math.MaxUint64:
+	case !a.hasSeq && a.id.Ms == last.Ms && last.Seq < math.MaxUint64:
 		return keyspace.ID{Ms: last.Ms, Seq: last.Seq + 1}, true
 	case a.id.Compare(last) <= 0:
 		r.Error(errOldID)
@@ -136,7 +136,7 @@ func xSetID(c *command.Context, args [][]byte, r *command.Reply) {
 	case last.Compare(state.Deleted) < 0:
 		r.Error("ERR The ID specified in XSETID is smaller than current max_deleted_entry_id")
 		return
-	case s.Len() > 0 && last.Compare(s.Top()) < 0:
+	case s.Len() > 0 && last.Compare(s.LastEntryID()) < 0:
 		r.Error("ERR The ID specified in XSETID is smaller than the target stream top item")
 		return
 	case s.Len() > 0 && added >= 0 && int64(s.Len()) > added:

@@ -8,18 +8,18 @@ import (
 )
 
 // claimOptions selects the entries that a consumer claims and the delivery state to record for them.
-type claim struct {
-	idle      int64 // in milliseconds
-	delivered int64 // Unix milliseconds
-	count     int64 // -1 increments the current count
-	force     bool  // also claim entries that are not pending
-	justID    bool
-	last      keyspace.ID
+type claimOptions struct {
+	minIdle       int64 // in milliseconds
+	deliveryTime  int64 // Unix milliseconds
+	deliveryCount int64 // -1 increments the current count
+	force         bool  // also claim entries that are not pending
+	justID        bool
+	last          keyspace.ID
 }
 
 // parse parses XCLAIM options. On failure it writes an error reply.
-func (x *claim) parse(c *command.Context, options [][]byte, r *command.Reply) (ok bool) {
-	x.delivered, x.count = -1, -1
+func (x *claimOptions) parse(c *command.Context, options [][]byte, r *command.Reply) (ok bool) {
+	x.deliveryTime, x.deliveryCount = -1, -1
 	number := func(arg []byte, name string) (int64, bool) {
 		return command.IntBetween(arg, math.MinInt64, math.MaxInt64, "ERR Invalid "+name+" option argument for XCLAIM", r)
 	}
@@ -33,12 +33,12 @@ func (x *claim) parse(c *command.Context, options [][]byte, r *command.Reply) (o
 			x.justID = true
 			continue
 		case more && command.Is(options[0], "IDLE"):
-			x.delivered, ok = number(options[1], "IDLE")
-			x.delivered = c.Now - x.delivered
+			x.deliveryTime, ok = number(options[1], "IDLE")
+			x.deliveryTime = c.Now - x.deliveryTime
 		case more && command.Is(options[0], "TIME"):
-			x.delivered, ok = number(options[1], "TIME")
+			x.deliveryTime, ok = number(options[1], "TIME")
 		case more && command.Is(options[0], "RETRYCOUNT"):
-			x.count, ok = number(options[1], "RETRYCOUNT")
+			x.deliveryCount, ok = number(options[1], "RETRYCOUNT")
 		case more && command.Is(options[0], "LASTID"):
 			x.last, ok = idArg(options[1], r)
 		default:
@@ -50,8 +50,8 @@ func (x *claim) parse(c *command.Context, options [][]byte, r *command.Reply) (o
 		}
 		options = options[1:]
 	}
-	if x.delivered < 0 || x.delivered > c.Now {
-		x.delivered = c.Now
+	if x.deliveryTime < 0 || x.deliveryTime > c.Now {
+		x.deliveryTime = c.Now
 	}
 	return true
 }
@@ -66,7 +66,7 @@ func xClaim(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	x, options := claim{idle: idle}, args[5:]
+	x, options := claimOptions{minIdle: idle}, args[5:]
 	var ids []keyspace.ID
 	for ; len(options) > 0; options = options[1:] {
 		id, isID := parseID(options[0], 0, true)
@@ -82,22 +82,22 @@ func xClaim(c *command.Context, args [][]byte, r *command.Reply) {
 		g.Last = x.last
 		s.PutGroup(args[2], &g)
 	}
-	consumer := see(c, &s, &g, args[3])
+	consumer := touchConsumer(c, &s, &g, args[3])
 	claimed, n := command.Reply{}, 0
 	for _, id := range ids {
 		p, isPending := s.Pending(&g, id)
-		e, isThere := s.Get(id)
+		e, exists := s.Get(id)
 		switch {
-		case !isThere:
+		case !exists:
 			s.Acknowledge(&g, id) // the entry was deleted, so it is no longer pending
 			continue
-		case !isPending && !x.force, isPending && x.idle > 0 && c.Now-p.Delivered < x.idle, len(claimed.Buf) > readBytes:
+		case !isPending && !x.force, isPending && x.minIdle > 0 && c.Now-p.Delivered < x.minIdle, len(claimed.Buf) > maxReadBytes:
 			continue
 		case !isPending:
 			p = keyspace.Pending{ID: id, Count: 1}
 		}
-		x.add(&claimed, &e)
-		x.take(c, &s, &g, &consumer, args[3], p)
+		x.reply(&claimed, &e)
+		x.assign(c, &s, &g, &consumer, args[3], p)
 		n++
 	}
 	s.Save()
@@ -105,7 +105,7 @@ func xClaim(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Buf = append(r.Buf, claimed.Buf...)
 }
 
-func (x *claim) add(r *command.Reply, e *keyspace.StreamEntry) {
+func (x *claimOptions) reply(r *command.Reply, e *keyspace.StreamEntry) {
 	if x.justID {
 		addID(r, e.ID)
 	} else {
@@ -114,10 +114,10 @@ func (x *claim) add(r *command.Reply, e *keyspace.StreamEntry) {
 }
 
 // assign transfers a pending entry to the consumer.
-func (x *claim) take(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, name []byte, p keyspace.Pending) {
-	switch p.Delivered = x.delivered; {
-	case x.count >= 0:
-		p.Count = uint64(x.count)
+func (x *claimOptions) assign(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, name []byte, p keyspace.Pending) {
+	switch p.Delivered = x.deliveryTime; {
+	case x.deliveryCount >= 0:
+		p.Count = uint64(x.deliveryCount)
 	case !x.justID:
 		p.Count++
 	}
@@ -129,7 +129,7 @@ func (x *claim) take(c *command.Context, s *keyspace.Stream, g *keyspace.Group, 
 }
 
 // maxClaimCount is the largest COUNT that Redis accepts.
-const mostClaimed = math.MaxInt64 / 16
+const maxClaimCount = math.MaxInt64 / 16
 
 // XAUTOCLAIM key group consumer min-idle-time start [COUNT count] [JUSTID]
 func xAutoClaim(c *command.Context, args [][]byte, r *command.Reply) {
@@ -141,11 +141,11 @@ func xAutoClaim(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	x, count := claim{idle: idle, delivered: c.Now, count: -1}, int64(100)
+	x, count := claimOptions{minIdle: idle, deliveryTime: c.Now, deliveryCount: -1}, int64(100)
 	for options := args[6:]; len(options) > 0; options = options[1:] {
 		switch {
 		case len(options) > 1 && command.Is(options[0], "COUNT"):
-			if count, ok = command.IntBetween(options[1], 1, mostClaimed, "ERR COUNT must be > 0", r); !ok {
+			if count, ok = command.IntBetween(options[1], 1, maxClaimCount, "ERR COUNT must be > 0", r); !ok {
 				return
 			}
 			options = options[1:]
@@ -160,22 +160,22 @@ func xAutoClaim(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	consumer := see(c, &s, &g, args[3])
+	consumer := touchConsumer(c, &s, &g, args[3])
 	var taken []keyspace.Pending
 	var deleted []keyspace.ID
 	var next keyspace.ID
-	claimed, looks := command.Reply{}, int64(0)
+	claimed, scanned := command.Reply{}, int64(0)
 	s.EachPending(&g, start, func(p *keyspace.Pending) bool {
-		if looks/10 >= count || int64(len(taken)+len(deleted)) >= count || len(claimed.Buf) > readBytes {
+		if scanned/10 >= count || int64(len(taken)+len(deleted)) >= count || len(claimed.Buf) > maxReadBytes {
 			next = p.ID
 			return false
 		}
-		looks++
-		if e, isThere := s.Get(p.ID); !isThere {
+		scanned++
+		if e, exists := s.Get(p.ID); !exists {
 			deleted = append(deleted, p.ID)
-		} else if x.idle <= 0 || c.Now-p.Delivered >= x.idle {
+		} else if x.minIdle <= 0 || c.Now-p.Delivered >= x.minIdle {
 			taken = append(taken, *p)
-			x.add(&claimed, &e)
+			x.reply(&claimed, &e)
 		}
 		return true
 	})
@@ -183,7 +183,7 @@ func xAutoClaim(c *command.Context, args [][]byte, r *command.Reply) {
 		s.Acknowledge(&g, id)
 	}
 	for _, p := range taken {
-		x.take(c, &s, &g, &consumer, args[3], p)
+		x.assign(c, &s, &g, &consumer, args[3], p)
 	}
 	s.Save()
 	r.Array(3)

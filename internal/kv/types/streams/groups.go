@@ -8,35 +8,35 @@ import (
 )
 
 // subcommandError writes the error reply for a subcommand with invalid arguments.
-func notSo(args [][]byte, r *command.Reply) {
+func subcommandError(args [][]byte, r *command.Reply) {
 	r.Error("ERR unknown subcommand or wrong number of arguments for '" + string(command.CString(args[1])) + "'. Try " +
 		strings.ToUpper(string(args[0])) + " HELP.")
 }
 
 // groupOptions are the options of XGROUP CREATE and XGROUP SETID.
 type groupOptions struct {
-	make bool
-	read int64
+	mkStream    bool
+	entriesRead int64
 }
 
 func parseGroupOptions(args [][]byte, creates bool, r *command.Reply) (o groupOptions, ok bool) {
-	o.read = -1
+	o.entriesRead = -1
 	for options := args[5:]; len(options) > 0; {
 		switch {
 		case creates && command.Is(options[0], "MKSTREAM"):
-			o.make = true
+			o.mkStream = true
 			options = options[1:]
 		case len(options) > 1 && command.Is(options[0], "ENTRIESREAD"):
-			if o.read, ok = command.IntArg(options[1], r); !ok {
+			if o.entriesRead, ok = command.IntArg(options[1], r); !ok {
 				return o, false
 			}
-			if o.read < -1 {
+			if o.entriesRead < -1 {
 				r.Error("ERR value for ENTRIESREAD must be positive or -1")
 				return o, false
 			}
 			options = options[2:]
 		default:
-			notSo(args, r)
+			subcommandError(args, r)
 			return o, false
 		}
 	}
@@ -44,8 +44,8 @@ func parseGroupOptions(args [][]byte, creates bool, r *command.Reply) (o groupOp
 }
 
 // openForGroup opens the stream of an XGROUP subcommand. The stream must exist unless mayCreate is set.
-func openForGroup(c *command.Context, args [][]byte, mayMake bool, r *command.Reply) (s keyspace.Stream, ok bool) {
-	if s, ok = c.Stream(args[2], r); !ok || s.Exists() || mayMake {
+func openForGroup(c *command.Context, args [][]byte, mayCreate bool, r *command.Reply) (s keyspace.Stream, ok bool) {
+	if s, ok = c.Stream(args[2], r); !ok || s.Exists() || mayCreate {
 		return s, ok
 	}
 	r.Error("ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option " +
@@ -54,17 +54,17 @@ func openForGroup(c *command.Context, args [][]byte, mayMake bool, r *command.Re
 }
 
 // openExistingGroup is like openForGroup but also returns the group, which must exist.
-func openOldGroup(c *command.Context, args [][]byte, r *command.Reply) (s keyspace.Stream, g keyspace.Group, ok bool) {
+func openExistingGroup(c *command.Context, args [][]byte, r *command.Reply) (s keyspace.Stream, g keyspace.Group, ok bool) {
 	if s, ok = openForGroup(c, args, false, r); !ok {
 		return s, g, false
 	}
 	if g, ok = s.Group(args[3]); !ok {
-		noGroup(args[2], args[3], r)
+		noGroupError(args[2], args[3], r)
 	}
 	return s, g, ok
 }
 
-func noGroup(key, name []byte, r *command.Reply) {
+func noGroupError(key, name []byte, r *command.Reply) {
 	r.Error("NOGROUP No such consumer group '" + string(name) + "' for key name '" + string(command.KeyName(key)) + "'")
 }
 
@@ -74,17 +74,17 @@ func createGroup(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	s, ok := openForGroup(c, args, o.make, r)
+	s, ok := openForGroup(c, args, o.mkStream, r)
 	if !ok {
 		return
 	}
-	g := keyspace.Group{Last: s.State().Last, Read: o.read}
+	g := keyspace.Group{Last: s.State().Last, Read: o.entriesRead}
 	if string(args[4]) != "$" {
 		if g.Last, ok = idArg(args[4], r); !ok {
 			return
 		}
 	}
-	if _, isThere := s.Group(args[3]); isThere {
+	if _, exists := s.Group(args[3]); exists {
 		r.Error("BUSYGROUP Consumer Group name already exists")
 		return
 	}
@@ -99,7 +99,7 @@ func setGroupID(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	s, g, ok := openOldGroup(c, args, r)
+	s, g, ok := openExistingGroup(c, args, r)
 	if !ok {
 		return
 	}
@@ -110,7 +110,7 @@ func setGroupID(c *command.Context, args [][]byte, r *command.Reply) {
 			return
 		}
 	}
-	g.Last, g.Read = last, o.read
+	g.Last, g.Read = last, o.entriesRead
 	s.PutGroup(args[3], &g)
 	s.Save()
 	r.OK()
@@ -122,8 +122,8 @@ func destroyGroup(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	g, isThere := s.Group(args[3])
-	if !isThere {
+	g, exists := s.Group(args[3])
+	if !exists {
 		r.Int(0)
 		return
 	}
@@ -134,27 +134,27 @@ func destroyGroup(c *command.Context, args [][]byte, r *command.Reply) {
 
 // XGROUP CREATECONSUMER key group consumer
 func createConsumer(c *command.Context, args [][]byte, r *command.Reply) {
-	s, g, ok := openOldGroup(c, args, r)
+	s, g, ok := openExistingGroup(c, args, r)
 	if !ok {
 		return
 	}
-	if _, isThere := s.Consumer(&g, args[4]); isThere {
+	if _, exists := s.Consumer(&g, args[4]); exists {
 		r.Int(0)
 		return
 	}
-	see(c, &s, &g, args[4])
+	touchConsumer(c, &s, &g, args[4])
 	s.Save()
 	r.Int(1)
 }
 
 // XGROUP DELCONSUMER key group consumer
 func deleteConsumer(c *command.Context, args [][]byte, r *command.Reply) {
-	s, g, ok := openOldGroup(c, args, r)
+	s, g, ok := openExistingGroup(c, args, r)
 	if !ok {
 		return
 	}
 	pending := 0
-	if consumer, isThere := s.Consumer(&g, args[4]); isThere {
+	if consumer, exists := s.Consumer(&g, args[4]); exists {
 		pending = s.DropConsumer(&g, args[4], &consumer)
 		s.Save()
 	}
@@ -167,11 +167,11 @@ func xAck(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	g, isThere := keyspace.Group{}, false
+	g, exists := keyspace.Group{}, false
 	if s.Exists() {
-		g, isThere = s.Group(args[2])
+		g, exists = s.Group(args[2])
 	}
-	if !isThere {
+	if !exists {
 		r.Int(0)
 		return
 	}

@@ -12,12 +12,12 @@ import (
 const errID = "ERR Invalid stream ID specified as stream command argument"
 
 // maxIDLen is the maximum length of an ID argument, including leading zeros.
-const longestID = 127
+const maxIDLen = 127
 
 // parseID parses a stream ID, using defaultSeq if it has no sequence number. Unless strict is set, "-" and "+" denote
 // the lowest and highest IDs.
-func parseID(arg []byte, missing uint64, strict bool) (id keyspace.ID, ok bool) {
-	if len(arg) > longestID {
+func parseID(arg []byte, defaultSeq uint64, strict bool) (id keyspace.ID, ok bool) {
+	if len(arg) > maxIDLen {
 		return id, false
 	}
 	arg = command.CString(arg)
@@ -27,12 +27,12 @@ func parseID(arg []byte, missing uint64, strict bool) (id keyspace.ID, ok bool) 
 	if !strict && string(arg) == "+" {
 		return keyspace.MaxID, true
 	}
-	ms, seq, isWhole := bytes.Cut(arg, []byte("-"))
+	ms, seq, hasSeq := bytes.Cut(arg, []byte("-"))
 	if id.Ms, ok = parseNumber(ms); !ok {
 		return id, false
 	}
-	if !isWhole {
-		id.Seq = missing
+	if !hasSeq {
+		id.Seq = defaultSeq
 		return id, true
 	}
 	id.Seq, ok = parseNumber(seq)
@@ -71,12 +71,12 @@ func idArgs(args [][]byte, r *command.Reply) (ids []keyspace.ID, ok bool) {
 
 // startArg parses the start of an ID range, which a "(" prefix makes exclusive. On failure it writes an error reply.
 func startArg(arg []byte, r *command.Reply) (id keyspace.ID, ok bool) {
-	inside, isOpen := afterBracket(arg)
-	if id, ok = parseID(inside, 0, isOpen); !ok {
+	inside, exclusive := cutExclusive(arg)
+	if id, ok = parseID(inside, 0, exclusive); !ok {
 		r.Error(errID)
 		return id, false
 	}
-	if isOpen {
+	if exclusive {
 		if id, ok = id.Next(); !ok {
 			r.Error("ERR invalid start ID for the interval")
 		}
@@ -86,12 +86,12 @@ func startArg(arg []byte, r *command.Reply) (id keyspace.ID, ok bool) {
 
 // endArg is like startArg for the end of a range.
 func endArg(arg []byte, r *command.Reply) (id keyspace.ID, ok bool) {
-	inside, isOpen := afterBracket(arg)
-	if id, ok = parseID(inside, math.MaxUint64, isOpen); !ok {
+	inside, exclusive := cutExclusive(arg)
+	if id, ok = parseID(inside, math.MaxUint64, exclusive); !ok {
 		r.Error(errID)
 		return id, false
 	}
-	if isOpen {
+	if exclusive {
 		if id, ok = id.Previous(); !ok {
 			r.Error("ERR invalid end ID for the interval")
 		}
@@ -99,7 +99,7 @@ func endArg(arg []byte, r *command.Reply) (id keyspace.ID, ok bool) {
 	return id, ok
 }
 
-func afterBracket(arg []byte) (inside []byte, isOpen bool) {
+func cutExclusive(arg []byte) (inside []byte, exclusive bool) {
 	if len(arg) > 1 && arg[0] == '(' {
 		return arg[1:], true
 	}
@@ -107,6 +107,6 @@ func afterBracket(arg []byte) (inside []byte, isOpen bool) {
 }
 
 func addID(r *command.Reply, id keyspace.ID) {
-	var room [41]byte
-	r.Bulk(id.Append(room[:0]))
+	var buf [41]byte
+	r.Bulk(id.Append(buf[:0]))
 }

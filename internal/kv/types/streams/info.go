@@ -8,7 +8,7 @@ import (
 )
 
 // openExisting opens a stream that must exist. On failure it writes an error reply.
-func openOld(c *command.Context, key []byte, r *command.Reply) (s keyspace.Stream, ok bool) {
+func openExisting(c *command.Context, key []byte, r *command.Reply) (s keyspace.Stream, ok bool) {
 	if s, ok = c.Stream(key, r); ok && !s.Exists() {
 		r.Error(command.ErrNoSuchKey)
 		return s, false
@@ -22,7 +22,7 @@ func addNumber(r *command.Reply, name string, n int64) {
 }
 
 // addEntriesRead appends the number of entries that a group has read, or null if it is unknown.
-func addRead(r *command.Reply, g *keyspace.Group) {
+func addEntriesRead(r *command.Reply, g *keyspace.Group) {
 	r.BulkString("entries-read")
 	if g.Read < 0 {
 		r.Null()
@@ -38,13 +38,13 @@ func addNamedID(r *command.Reply, name string, id keyspace.ID) {
 
 // XINFO STREAM key [FULL [COUNT count]]
 func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
-	s, ok := openOld(c, args[2], r)
+	s, ok := openExisting(c, args[2], r)
 	if !ok {
 		return
 	}
 	options, count := args[3:], int64(10)
 	if n := len(options); n != 0 && (n != 1 && n != 3 || !command.Is(options[0], "FULL") || n == 3 && !command.Is(options[1], "COUNT")) {
-		notSo(args, r)
+		subcommandError(args, r)
 		return
 	}
 	if len(options) == 3 {
@@ -59,17 +59,17 @@ func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
 	if isFull && count == 0 {
 		count = math.MaxInt64
 	}
-	if isFull && c.TakesLong(int(min(count, int64(s.Places())))) {
+	if isFull && c.ShouldOffload(int(min(count, int64(s.StoredLen())))) {
 		return
 	}
 	begin := len(r.Buf)
 	r.Map(map[bool]int{false: 10, true: 9}[isFull])
 	state, first := s.State(), s.First()
-	gone := int64(state.Added) - int64(s.Len())
+	removed := int64(state.Added) - int64(s.Len())
 	nodes := int64(0)
 	if s.Len() > 0 { // the node count in Redis, assuming no XDEL
 		nodeEntries := int64(s.NodeEntries())
-		nodes = (gone%nodeEntries + int64(s.Len()) + nodeEntries - 1) / nodeEntries
+		nodes = (removed%nodeEntries + int64(s.Len()) + nodeEntries - 1) / nodeEntries
 	}
 	addNumber(r, "length", int64(s.Len()))
 	addNumber(r, "radix-tree-keys", nodes)
@@ -79,7 +79,7 @@ func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
 	addNumber(r, "entries-added", int64(state.Added))
 	addNamedID(r, "recorded-first-entry-id", first)
 	if isFull {
-		addAll(&s, count, r)
+		addFullInfo(&s, count, r)
 		r.Fits(begin, "use COUNT")
 		return
 	}
@@ -87,9 +87,9 @@ func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
 	for _, edge := range []struct {
 		name string
 		id   keyspace.ID
-	}{{"first-entry", first}, {"last-entry", s.Top()}} {
+	}{{"first-entry", first}, {"last-entry", s.LastEntryID()}} {
 		r.BulkString(edge.name)
-		if e, isThere := s.Get(edge.id); isThere {
+		if e, exists := s.Get(edge.id); exists {
 			addEntry(r, &e)
 		} else {
 			r.Null()
@@ -99,35 +99,35 @@ func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
 
 // collectArray appends an array of at most limit replies. The each callback writes one reply at a time, calls add after
 // each, and stops when add returns false.
-func list(r *command.Reply, most int64, each func(add func() (more bool), r *command.Reply)) {
+func collectArray(r *command.Reply, limit int64, each func(add func() (more bool), r *command.Reply)) {
 	replies, n := r.Nested(nil), int64(0)
 	each(func() bool {
 		n++
-		return n < most && replies.Len() <= command.MaxReplyBytes
+		return n < limit && replies.Len() <= command.MaxReplyBytes
 	}, &replies)
 	r.Array(int(n))
 	r.Join(&replies)
 }
 
 // addFullInfo appends the entries and groups for XINFO STREAM FULL. Lists of entries are truncated to count.
-func addAll(s *keyspace.Stream, count int64, r *command.Reply) {
+func addFullInfo(s *keyspace.Stream, count int64, r *command.Reply) {
 	r.BulkString("entries")
-	list(r, count, func(more func() bool, r *command.Reply) {
+	collectArray(r, count, func(more func() bool, r *command.Reply) {
 		s.Each(keyspace.ID{}, func(e *keyspace.StreamEntry) bool {
 			addEntry(r, e)
 			return more()
 		})
 	})
 	r.BulkString("groups")
-	list(r, math.MaxInt64, func(more func() bool, r *command.Reply) {
+	collectArray(r, math.MaxInt64, func(more func() bool, r *command.Reply) {
 		s.EachGroup(func(name []byte, g *keyspace.Group) bool {
 			r.Map(7)
 			r.BulkString("name")
 			r.Bulk(name)
 			addNamedID(r, "last-delivered-id", g.Last)
-			addRead(r, g)
+			addEntriesRead(r, g)
 			addLag(r, s, g)
-			addNumber(r, "pel-count", int64(s.Unacknowledged(g)))
+			addNumber(r, "pel-count", int64(s.NumPending(g)))
 			addPending(s, g, count, r)
 			addConsumers(s, g, count, r)
 			return more()
@@ -137,7 +137,7 @@ func addAll(s *keyspace.Stream, count int64, r *command.Reply) {
 
 func addPending(s *keyspace.Stream, g *keyspace.Group, count int64, r *command.Reply) {
 	r.BulkString("pending")
-	list(r, count, func(more func() bool, r *command.Reply) {
+	collectArray(r, count, func(more func() bool, r *command.Reply) {
 		s.EachPending(g, keyspace.ID{}, func(p *keyspace.Pending) bool {
 			r.Array(4)
 			addID(r, p.ID)
@@ -151,16 +151,16 @@ func addPending(s *keyspace.Stream, g *keyspace.Group, count int64, r *command.R
 
 func addConsumers(s *keyspace.Stream, g *keyspace.Group, count int64, r *command.Reply) {
 	r.BulkString("consumers")
-	list(r, math.MaxInt64, func(more func() bool, r *command.Reply) {
+	collectArray(r, math.MaxInt64, func(more func() bool, r *command.Reply) {
 		s.EachConsumer(g, func(name []byte, c *keyspace.Consumer) bool {
 			r.Map(5)
 			r.BulkString("name")
 			r.Bulk(name)
 			addNumber(r, "seen-time", c.Seen)
 			addNumber(r, "active-time", c.Active)
-			addNumber(r, "pel-count", int64(s.Owned(g, c)))
+			addNumber(r, "pel-count", int64(s.NumOwned(g, c)))
 			r.BulkString("pending")
-			list(r, count, func(more func() bool, r *command.Reply) {
+			collectArray(r, count, func(more func() bool, r *command.Reply) {
 				s.EachOwned(g, c, keyspace.ID{}, func(p *keyspace.Pending) bool {
 					r.Array(3)
 					addID(r, p.ID)
@@ -176,19 +176,19 @@ func addConsumers(s *keyspace.Stream, g *keyspace.Group, count int64, r *command
 
 // XINFO GROUPS key
 func infoGroups(c *command.Context, args [][]byte, r *command.Reply) {
-	s, ok := openOld(c, args[2], r)
+	s, ok := openExisting(c, args[2], r)
 	if !ok {
 		return
 	}
-	list(r, math.MaxInt64, func(more func() bool, r *command.Reply) {
+	collectArray(r, math.MaxInt64, func(more func() bool, r *command.Reply) {
 		s.EachGroup(func(name []byte, g *keyspace.Group) bool {
 			r.Map(6)
 			r.BulkString("name")
 			r.Bulk(name)
 			addNumber(r, "consumers", int64(s.Consumers(g)))
-			addNumber(r, "pending", int64(s.Unacknowledged(g)))
+			addNumber(r, "pending", int64(s.NumPending(g)))
 			addNamedID(r, "last-delivered-id", g.Last)
-			addRead(r, g)
+			addEntriesRead(r, g)
 			addLag(r, &s, g)
 			return more()
 		})
@@ -197,16 +197,16 @@ func infoGroups(c *command.Context, args [][]byte, r *command.Reply) {
 
 // XINFO CONSUMERS key group
 func infoConsumers(c *command.Context, args [][]byte, r *command.Reply) {
-	s, ok := openOld(c, args[2], r)
+	s, ok := openExisting(c, args[2], r)
 	if !ok {
 		return
 	}
-	g, isThere := s.Group(args[3])
-	if !isThere {
-		noGroup(args[2], args[3], r)
+	g, exists := s.Group(args[3])
+	if !exists {
+		noGroupError(args[2], args[3], r)
 		return
 	}
-	list(r, math.MaxInt64, func(more func() bool, r *command.Reply) {
+	collectArray(r, math.MaxInt64, func(more func() bool, r *command.Reply) {
 		s.EachConsumer(&g, func(name []byte, consumer *keyspace.Consumer) bool {
 			inactive := int64(-1)
 			if consumer.Active >= 0 {
@@ -215,7 +215,7 @@ func infoConsumers(c *command.Context, args [][]byte, r *command.Reply) {
 			r.Map(4)
 			r.BulkString("name")
 			r.Bulk(name)
-			addNumber(r, "pending", int64(s.Owned(&g, consumer)))
+			addNumber(r, "pending", int64(s.NumOwned(&g, consumer)))
 			addNumber(r, "idle", max(c.Now-consumer.Seen, 0))
 			addNumber(r, "inactive", inactive)
 			return more()

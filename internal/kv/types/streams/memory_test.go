@@ -13,7 +13,7 @@ import (
 )
 
 // A leader discards the reply and retries the read if its lease expired during the read.
-func TestAReadThatRunsAgainKeepsItsMemory(t *testing.T) {
+func TestRetriedReadKeepsMemoryReservation(t *testing.T) {
 	const entries, entryBytes = 10, 1 << 20
 	ctx := catalogtest.NewContext()
 	for range entries {
@@ -21,7 +21,7 @@ func TestAReadThatRunsAgainKeepsItsMemory(t *testing.T) {
 	}
 	account := command.Account{Window: budget.Unlimited}
 	account.Init(budget.New(1, func() uint64 { return 1 }), budget.Replies)
-	var contexts command.Contexts
+	var contexts command.ContextPool
 	c := catalogtest.Call(t, "XREAD STREAMS s 0")
 	c.Charge(&account, true)
 	for range 2 {

@@ -11,7 +11,7 @@ import (
 func xPending(c *command.Context, args [][]byte, r *command.Reply) {
 	if len(args) == 3 {
 		if s, g, ok := openGroup(c, args[1], args[2], "", r); ok {
-			sumUp(&s, &g, r)
+			pendingSummary(&s, &g, r)
 		}
 		return
 	}
@@ -48,14 +48,14 @@ func xPending(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	each := func(f func(*keyspace.Pending) bool) { s.EachPending(&g, first, f) }
 	if len(between) > 3 {
-		consumer, isThere := s.Consumer(&g, between[3])
-		if !isThere {
+		consumer, exists := s.Consumer(&g, between[3])
+		if !exists {
 			r.Array(0)
 			return
 		}
 		each = func(f func(*keyspace.Pending) bool) { s.EachOwned(&g, &consumer, first, f) }
 	}
-	if c.TakesLong(int(min(count, int64(s.Unacknowledged(&g))))) {
+	if c.ShouldOffload(int(min(count, int64(s.NumPending(&g))))) {
 		return
 	}
 	found, n := command.Reply{}, int64(0)
@@ -81,8 +81,8 @@ func xPending(c *command.Context, args [][]byte, r *command.Reply) {
 
 // pendingSummary replies with the number of a group's pending entries, their lowest and highest IDs, and the count per
 // consumer.
-func sumUp(s *keyspace.Stream, g *keyspace.Group, r *command.Reply) {
-	n := s.Unacknowledged(g)
+func pendingSummary(s *keyspace.Stream, g *keyspace.Group, r *command.Reply) {
+	n := s.NumPending(g)
 	r.Array(4)
 	r.Int(int64(n))
 	if n == 0 {
@@ -98,7 +98,7 @@ func sumUp(s *keyspace.Stream, g *keyspace.Group, r *command.Reply) {
 	addID(r, s.LastPending(g))
 	consumers, found := command.Reply{}, 0
 	s.EachConsumer(g, func(name []byte, consumer *keyspace.Consumer) bool {
-		if owned := s.Owned(g, consumer); owned > 0 {
+		if owned := s.NumOwned(g, consumer); owned > 0 {
 			consumers.Array(2)
 			consumers.Bulk(name)
 			consumers.BulkString(strconv.Itoa(owned))

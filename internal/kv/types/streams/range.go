@@ -33,7 +33,7 @@ func xRevRange(c *command.Context, args [][]byte, r *command.Reply) {
 	entriesBetween(c, args, args[3], args[2], true, r)
 }
 
-func entriesBetween(c *command.Context, args [][]byte, from, to []byte, back bool, r *command.Reply) {
+func entriesBetween(c *command.Context, args [][]byte, from, to []byte, reverse bool, r *command.Reply) {
 	first, ok := startArg(from, r)
 	if !ok {
 		return
@@ -64,11 +64,11 @@ func entriesBetween(c *command.Context, args [][]byte, from, to []byte, back boo
 		r.NullArray()
 		return
 	}
-	n := max(0, s.Before(last, true)-s.Before(first, false))
+	n := max(0, s.CountBefore(last, true)-s.CountBefore(first, false))
 	if count > 0 {
 		n = int(min(int64(n), count))
 	}
-	if c.TakesLong(n) {
+	if c.ShouldOffload(n) {
 		return
 	}
 	begin := len(r.Buf)
@@ -81,7 +81,7 @@ func entriesBetween(c *command.Context, args [][]byte, from, to []byte, back boo
 		n--
 		return r.Fits(begin, "read fewer entries at once, with COUNT") && n > 0
 	}
-	if back {
+	if reverse {
 		s.EachBack(last, add)
 	} else {
 		s.Each(first, add)

@@ -9,7 +9,7 @@ import (
 //
 // The handler replies null instead of blocking. Package node implements the blocking.
 func xRead(c *command.Context, args [][]byte, r *command.Reply) {
-	x, ok := parse(args, r)
+	x, ok := parseReadArgs(args, r)
 	if !ok {
 		return
 	}
@@ -25,7 +25,7 @@ func xRead(c *command.Context, args [][]byte, r *command.Reply) {
 		case string(id) == "+" && s.Len() == 0: // empty stream: wait for the next entry
 			after[i] = s.State().Last
 		case string(id) == "+":
-			after[i], _ = s.Top().Previous()
+			after[i], _ = s.LastEntryID().Previous()
 		case string(id) == ">":
 			r.Error("ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.")
 			return
@@ -40,22 +40,22 @@ func xRead(c *command.Context, args [][]byte, r *command.Reply) {
 
 // readAfter replies with the entries of each stream after the corresponding ID. Keys of other types are skipped.
 func readAfter(c *command.Context, keys [][]byte, after []keyspace.ID, count int, r *command.Reply) {
-	a := answer{Reply: r.Nested(c.Scratch())}
+	a := readReply{Reply: r.Nested(c.Scratch())}
 	for i, key := range keys {
 		s, ok := c.Stream(key, new(command.Reply))
-		if !ok || s.Top().Compare(after[i]) <= 0 || a.isFull() {
+		if !ok || s.LastEntryID().Compare(after[i]) <= 0 || a.isFull() {
 			continue
 		}
-		n := s.Len() - s.Before(after[i], true)
+		n := s.Len() - s.CountBefore(after[i], true)
 		if count > 0 {
 			n = min(n, count)
 		}
-		if c.TakesLong(n) {
+		if c.ShouldOffload(n) {
 			return
 		}
 		a.begin(key)
 		a.addAfter(&s, after[i], n, nil)
 	}
 	a.end(r)
-	c.Keep(a.Buf)
+	c.KeepScratch(a.Buf)
 }

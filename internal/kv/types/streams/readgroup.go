@@ -26,9 +26,9 @@ const inReadGroup = " in XREADGROUP with GROUP option"
 
 // touchConsumer returns a consumer, creating it if needed, and updates its seen time. A caller that modifies the result
 // must store it with PutConsumer.
-func see(c *command.Context, s *keyspace.Stream, g *keyspace.Group, name []byte) keyspace.Consumer {
-	consumer, isThere := s.Consumer(g, name)
-	if !isThere {
+func touchConsumer(c *command.Context, s *keyspace.Stream, g *keyspace.Group, name []byte) keyspace.Consumer {
+	consumer, exists := s.Consumer(g, name)
+	if !exists {
 		consumer.Active = -1
 	}
 	consumer.Seen = c.Now
@@ -40,7 +40,7 @@ func see(c *command.Context, s *keyspace.Stream, g *keyspace.Group, name []byte)
 //
 // The handler replies null instead of blocking.
 func xReadGroup(c *command.Context, args [][]byte, r *command.Reply) {
-	x, ok := parse(args, r)
+	x, ok := parseReadArgs(args, r)
 	if !ok {
 		return
 	}
@@ -53,31 +53,31 @@ func xReadGroup(c *command.Context, args [][]byte, r *command.Reply) {
 				"by specifying a proper ID, or use the > ID to get new messages. The " + id + " ID would just return an empty result set.")
 			return
 		}
-		if !isNew(x.ids[i]) {
+		if !isUndeliveredID(x.ids[i]) {
 			if _, ok := idArg(x.ids[i], r); !ok {
 				return
 			}
 		}
 	}
-	a := answer{Reply: command.Reply{Proto: r.Proto, Buf: c.Scratch()}}
+	a := readReply{Reply: command.Reply{Proto: r.Proto, Buf: c.Scratch()}}
 	for i, key := range x.keys {
 		s, g, _ := openGroup(c, key, x.group, "", r) // reopen, because a key may be repeated
-		consumer := see(c, &s, &g, x.consumer)
-		if isNew(x.ids[i]) {
+		consumer := touchConsumer(c, &s, &g, x.consumer)
+		if isUndeliveredID(x.ids[i]) {
 			x.deliver(c, &s, &g, &consumer, key, &a)
 		} else {
 			after, _ := parseID(x.ids[i], 0, true)
-			x.repeat(c, &s, &g, &consumer, key, after, &a)
+			x.redeliver(c, &s, &g, &consumer, key, after, &a)
 		}
 		s.Save()
 	}
 	a.end(r)
-	c.Keep(a.Buf)
+	c.KeepScratch(a.Buf)
 }
 
 // deliver sends a consumer entries that have not yet been delivered to its group.
-func (x *reading) deliver(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, key []byte, a *answer) {
-	n := s.Len() - s.Before(g.Last, true)
+func (x *readArgs) deliver(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, key []byte, a *readReply) {
+	n := s.Len() - s.CountBefore(g.Last, true)
 	if x.count > 0 {
 		n = min(n, x.count)
 	}
@@ -107,12 +107,12 @@ func (x *reading) deliver(c *command.Context, s *keyspace.Stream, g *keyspace.Gr
 }
 
 // redeliver sends a consumer its pending entries after an ID.
-func (x *reading) repeat(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, key []byte, after keyspace.ID, a *answer) {
+func (x *readArgs) redeliver(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, key []byte, after keyspace.ID, a *readReply) {
 	var again []keyspace.Pending
 	entries, n := command.Reply{Proto: a.Proto}, 0
 	from, _ := after.Next()
 	s.EachOwned(g, consumer, from, func(p *keyspace.Pending) bool {
-		if e, isThere := s.Get(p.ID); isThere {
+		if e, exists := s.Get(p.ID); exists {
 			addEntry(&entries, &e)
 			again = append(again, *p)
 		} else {
@@ -121,7 +121,7 @@ func (x *reading) repeat(c *command.Context, s *keyspace.Stream, g *keyspace.Gro
 			entries.NullArray()
 		}
 		n++
-		return n != x.count && len(a.Buf)+len(entries.Buf) <= readBytes
+		return n != x.count && len(a.Buf)+len(entries.Buf) <= maxReadBytes
 	})
 	a.begin(key)
 	a.Array(n)
@@ -136,7 +136,7 @@ func (x *reading) repeat(c *command.Context, s *keyspace.Stream, g *keyspace.Gro
 // addLag appends the number of entries not yet delivered to a group, or null if it is unknown.
 func addLag(r *command.Reply, s *keyspace.Stream, g *keyspace.Group) {
 	r.BulkString("lag")
-	if n, known := s.NotGot(g); known {
+	if n, known := s.Lag(g); known {
 		r.Int(n)
 	} else {
 		r.Null()
@@ -145,18 +145,18 @@ func addLag(r *command.Reply, s *keyspace.Stream, g *keyspace.Group) {
 
 // GroupOf returns the consumer group of a blocked XREADGROUP or probe call.
 func GroupOf(args [][]byte) []byte {
-	if string(args[0]) == lookName {
+	if string(args[0]) == probeName {
 		return args[2]
 	}
-	x, _ := parse(args, new(command.Reply))
+	x, _ := parseReadArgs(args, new(command.Reply))
 	return x.group
 }
 
 // Available estimates how many identical XREADGROUP calls could complete now, with either entries or an error.
-func Supply(c *command.Context, args [][]byte) (n int) {
+func Available(c *command.Context, args [][]byte) (n int) {
 	group, keys := GroupOf(args), args[1:2]
-	if string(args[0]) != lookName {
-		x, _ := parse(args, new(command.Reply))
+	if string(args[0]) != probeName {
+		x, _ := parseReadArgs(args, new(command.Reply))
 		keys = x.keys
 	}
 	for _, key := range keys {
@@ -164,7 +164,7 @@ func Supply(c *command.Context, args [][]byte) (n int) {
 		if !ok {
 			return math.MaxInt
 		}
-		n += s.Len() - s.Before(g.Last, true)
+		n += s.Len() - s.CountBefore(g.Last, true)
 	}
 	return n
 }

@@ -9,24 +9,24 @@ import (
 )
 
 // readArgs holds the parsed arguments of XREAD or XREADGROUP.
-type reading struct {
+type readArgs struct {
 	group, consumer []byte // XREADGROUP only
 	noAck           bool
 	count           int // 0 means no limit
 	// blocks is set by the BLOCK option. A block duration of 0 means no timeout.
-	waits bool
-	block int64 // milliseconds
+	blocks bool
+	block  int64 // milliseconds
 	// keys and ids are parallel slices.
 	keys, ids [][]byte
 }
 
 // parseReadArgs parses XREAD or XREADGROUP arguments. On failure it writes an error reply.
-func parse(args [][]byte, r *command.Reply) (x reading, ok bool) {
+func parseReadArgs(args [][]byte, r *command.Reply) (x readArgs, ok bool) {
 	name, inGroup := "xread", command.Is(args[0], "XREADGROUP")
 	if inGroup {
 		name = "xreadgroup"
 	}
-	fail := func(message string) (reading, bool) {
+	fail := func(message string) (readArgs, bool) {
 		r.Error(message)
 		return x, false
 	}
@@ -37,7 +37,7 @@ func parse(args [][]byte, r *command.Reply) (x reading, ok bool) {
 			if x.block, ok = blockArg(args[i], r); !ok {
 				return x, false
 			}
-			x.waits = true
+			x.blocks = true
 		case more > 0 && command.Is(args[i], "COUNT"):
 			i++
 			count, ok := command.IntArg(args[i], r)
@@ -90,13 +90,13 @@ func blockArg(arg []byte, r *command.Reply) (ms int64, ok bool) {
 }
 
 // BlockTimeout returns how long an XREAD or XREADGROUP call may block, or 0 if it does not block.
-func Pause(args [][]byte) time.Duration {
-	x, ok := parse(args, new(command.Reply))
-	if !ok || !x.waits {
+func BlockTimeout(args [][]byte) time.Duration {
+	x, ok := parseReadArgs(args, new(command.Reply))
+	if !ok || !x.blocks {
 		return 0
 	}
 	for _, id := range x.ids {
-		if x.group != nil && !isNew(id) {
+		if x.group != nil && !isUndeliveredID(id) {
 			return 0 // reading a consumer's pending entries never blocks
 		}
 	}
@@ -107,25 +107,25 @@ func Pause(args [][]byte) time.Duration {
 }
 
 // isUndeliveredID reports whether an ID argument selects the entries not yet delivered to the group.
-func isNew(arg []byte) bool {
+func isUndeliveredID(arg []byte) bool {
 	id, ok := parseID(arg, 0, true)
 	return string(arg) == ">" || ok && id == keyspace.MaxID
 }
 
 // maxReadBytes is the approximate size limit of a stream read's reply. The remaining entries are left for the next
 // read.
-const readBytes = 32 << 20
+const maxReadBytes = 32 << 20
 
 // readReply builds the reply to a read, with one element per stream that has entries.
-type answer struct {
+type readReply struct {
 	command.Reply
 	found int
 }
 
-func (a *answer) isFull() bool { return a.Len() > readBytes }
+func (a *readReply) isFull() bool { return a.Len() > maxReadBytes }
 
 // begin appends a stream's key. The caller must follow it with an array of entries.
-func (a *answer) begin(key []byte) {
+func (a *readReply) begin(key []byte) {
 	a.found++
 	if a.Proto < 3 {
 		a.Array(2)
@@ -133,7 +133,7 @@ func (a *answer) begin(key []byte) {
 	a.Key(key)
 }
 
-func (a *answer) end(r *command.Reply) {
+func (a *readReply) end(r *command.Reply) {
 	switch {
 	case a.found == 0:
 		r.NullArray()
@@ -147,7 +147,7 @@ func (a *answer) end(r *command.Reply) {
 
 // addAfter appends the n entries after id, which must exist, stopping early at maxReadBytes. If each is not nil, it is
 // called for every entry appended.
-func (a *answer) addAfter(s *keyspace.Stream, id keyspace.ID, n int, each func(*keyspace.StreamEntry)) {
+func (a *readReply) addAfter(s *keyspace.Stream, id keyspace.ID, n int, each func(*keyspace.StreamEntry)) {
 	from, _ := id.Next()
 	entries, added := a.Nested(nil), 0
 	s.Each(from, func(e *keyspace.StreamEntry) bool {
@@ -156,7 +156,7 @@ func (a *answer) addAfter(s *keyspace.Stream, id keyspace.ID, n int, each func(*
 			each(e)
 		}
 		added++
-		return added < n && a.Len()+entries.Len() <= readBytes
+		return added < n && a.Len()+entries.Len() <= maxReadBytes
 	})
 	a.Array(added)
 	a.Join(&entries)

@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-func TestEntriesAreInTheOrderOfTheirIDs(t *testing.T) {
+func TestStreamEntriesAreOrderedByID(t *testing.T) {
 	catalogtest.Script(t,
 		"XADD s 5 a 1 b 2", "$3 5-0",
 		"XADD s 5-* a 3 b 4", "$3 5-1",
@@ -50,7 +50,7 @@ func TestEntriesAreInTheOrderOfTheirIDs(t *testing.T) {
 }
 
 // The expected lengths are those of Redis with the same stream-node-max-entries.
-func TestRoughTrimmingTakesOutWholeNodes(t *testing.T) {
+func TestApproximateTrimRemovesWholeNodes(t *testing.T) {
 	c := catalogtest.NewContext()
 	for _, try := range []struct {
 		node         string
@@ -65,7 +65,7 @@ func TestRoughTrimmingTakesOutWholeNodes(t *testing.T) {
 		{"2", 3, "XTRIM s MAXLEN ~ 0 LIMIT 2", ":1"},
 		{"0", 250, "XTRIM s MAXLEN ~ 1", ":50"},
 	} {
-		c.Store.PutDocument(store.Settings, "stream-node-max-entries", []byte(try.node))
+		c.Store.PutMetadata(store.Settings, "stream-node-max-entries", []byte(try.node))
 		catalogtest.Run(t, c, "DEL", "s")
 		for range try.entries {
 			catalogtest.Run(t, c, "XADD", "s", "*", "f", "v")
@@ -75,7 +75,7 @@ func TestRoughTrimmingTakesOutWholeNodes(t *testing.T) {
 	}
 }
 
-func TestAGroupSharesEntries(t *testing.T) {
+func TestConsumerGroups(t *testing.T) {
 	catalogtest.Script(t,
 		"XGROUP CREATE s g $", "-ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.",
 		"XGROUP CREATE s g $ MKSTREAM", "+OK",

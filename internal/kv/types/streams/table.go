@@ -16,9 +16,9 @@ const format = formats.Streams
 var (
 	nondeterministic = []string{"nondeterministic_output"}
 
-	longReply = fmt.Sprintf("Replies are limited to %d MiB.", command.MaxReplyBytes>>20)
-	shortRead = fmt.Sprintf("A reply is truncated at about %d MiB; continue from its last ID.", readBytes>>20)
-	inNodes   = fmt.Sprintf("With ~, entries are trimmed in multiples of stream-node-max-entries (100 by default), as in Redis. "+
+	replyLimitNote    = fmt.Sprintf("Replies are limited to %d MiB.", command.MaxReplyBytes>>20)
+	truncatedReadNote = fmt.Sprintf("A reply is truncated at about %d MiB; continue from its last ID.", maxReadBytes>>20)
+	trimNote          = fmt.Sprintf("With ~, entries are trimmed in multiples of stream-node-max-entries (100 by default), as in Redis. "+
 		"An entry is limited to %d MiB.", maxEntryBytes>>20)
 )
 
@@ -26,7 +26,7 @@ var (
 // of IDs.
 func keysAfterStreams() []command.KeySpec {
 	return []command.KeySpec{{
-		Flags: command.KeyRO | command.KeyAccess, Begin: 1, Last: -1, Step: 1, After: "STREAMS", Half: true, Told: true,
+		Flags: command.KeyRO | command.KeyAccess, Begin: 1, Last: -1, Step: 1, After: "STREAMS", Paired: true, Advertised: true,
 		Skip: map[string]int{"COUNT": 1, "BLOCK": 1, "GROUP": 2},
 	}}
 }
@@ -46,7 +46,7 @@ var Commands = []*command.Spec{
 		Summary: "Appends an entry to a stream, creating the stream if needed, and returns the entry's ID. Optionally trims the " +
 			"oldest entries.",
 		Tips:       nondeterministic,
-		Difference: inNodes,
+		Difference: trimNote,
 	},
 	{
 		Name: "xtrim", Syntax: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]", Arity: -4, Format: format,
@@ -56,7 +56,7 @@ var Commands = []*command.Spec{
 		Group:    "stream", Since: "5.0.0", Complexity: "O(N) for N entries trimmed",
 		Summary:    "Trims a stream's oldest entries to a maximum length or a minimum ID. Returns the number removed.",
 		Tips:       nondeterministic,
-		Difference: inNodes,
+		Difference: trimNote,
 	},
 	{
 		Name: "xdel", Syntax: "key id [id ...]", Arity: -3, Format: format,
@@ -81,7 +81,7 @@ var Commands = []*command.Spec{
 		Run:      xRange,
 		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
 		Summary:    "Returns the entries between two IDs. Use - for the lowest ID, + for the highest, and a ( prefix to exclude an ID.",
-		Difference: longReply,
+		Difference: replyLimitNote,
 	},
 	{
 		Name: "xrevrange", Syntax: "key end start [COUNT count]", Arity: -4, Format: format,
@@ -90,30 +90,30 @@ var Commands = []*command.Spec{
 		Run:      xRevRange,
 		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
 		Summary:    "XRANGE in reverse order, newest entry first.",
-		Difference: longReply,
+		Difference: replyLimitNote,
 	},
 	{
 		Name: "xread", Syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]", Arity: -4, Format: format,
 		Flags: command.ReadOnly | command.Blocking, Category: command.CategoryStream | command.CategoryBlocking, Scope: command.Keys, Merge: command.MergeFound,
 		KeySpecs: keysAfterStreams(),
-		Run:      xRead, Pause: Pause,
+		Run:      xRead, BlockTimeout: BlockTimeout,
 		Group: "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
 		Summary: "Returns the entries after a given ID from each stream. $ means the current last ID, and + returns the last entry. " +
 			"BLOCK waits for new entries, indefinitely if 0.",
-		Difference: "Keys can be in any slots, except on the cluster port. " + shortRead,
+		Difference: "Keys can be in any slots, except on the cluster port. " + truncatedReadNote,
 	},
 	{
 		Name: "xreadgroup", Syntax: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
 		Arity: -7, Format: format,
 		Flags: command.Write | command.Blocking, Category: command.CategoryStream | command.CategoryBlocking, Scope: command.Keys, Merge: command.MergeFound,
 		KeySpecs: keysAfterStreams(),
-		Run:      xReadGroup, Pause: Pause, Wait: Pause, Awaits: store.Stream,
+		Run:      xReadGroup, BlockTimeout: BlockTimeout, Wait: BlockTimeout, Awaits: store.Stream,
 		Group: "stream", Since: "5.0.0", Complexity: "O(M*log(N)) for M entries returned from a stream of N",
 		Summary: "With the ID >, delivers entries that the consumer group has not yet received. With any other ID, returns the " +
 			"consumer's pending entries after that ID.",
 		Difference: "Keys can be in any slots, except on the cluster port. A client blocked on keys in several partitions receives " +
 			"entries from only one partition. " +
-			shortRead,
+			truncatedReadNote,
 	},
 	{
 		Name: "xack", Syntax: "key group id [id ...]", Arity: -4, Format: format,
@@ -142,7 +142,7 @@ var Commands = []*command.Spec{
 		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)) for each ID",
 		Summary:    "Transfers pending entries that have been idle for at least min-idle-time to a consumer.",
 		Tips:       nondeterministic,
-		Difference: shortRead,
+		Difference: truncatedReadNote,
 	},
 	{
 		Name: "xautoclaim", Syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]", Arity: -6, Format: format,
@@ -152,7 +152,7 @@ var Commands = []*command.Spec{
 		Group:    "stream", Since: "6.2.0", Complexity: "O(M*log(N)) for M entries scanned",
 		Summary:    "Scans pending entries from a start ID and claims the idle ones, like XCLAIM. Returns the cursor for the next call.",
 		Tips:       nondeterministic,
-		Difference: shortRead,
+		Difference: truncatedReadNote,
 	},
 	{
 		Name: "xsetid", Syntax: "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]", Arity: -3, Format: format,
@@ -254,5 +254,5 @@ var Commands = []*command.Spec{
 			},
 		},
 	},
-	lookSpec, lastSpec, tailSpec,
+	probeSpec, lastSpec, tailSpec,
 }

@@ -8,27 +8,27 @@ import (
 )
 
 // trimOptions selects the oldest entries that XTRIM and XADD remove, by maximum length or minimum ID.
-type trimming struct {
-	by       byte // 'l' for MAXLEN, 'i' for MINID, 0 for none
-	length   int64
-	from     keyspace.ID
-	roughly  bool  // the ~ option
-	limit    int64 // maximum entries to remove; 0 means no limit
-	hasLimit bool
+type trimOptions struct {
+	strategy    byte // 'l' for MAXLEN, 'i' for MINID, 0 for none
+	maxLen      int64
+	minID       keyspace.ID
+	approximate bool  // the ~ option
+	limit       int64 // maximum entries to remove; 0 means no limit
+	hasLimit    bool
 }
 
 // addOptions holds the ID and the non-trimming options of XADD.
-type additions struct {
-	onlyIfThere bool
-	id          keyspace.ID
-	given       bool // the ID's timestamp is explicit
-	numbered    bool // the ID's sequence number is explicit
+type addOptions struct {
+	noMkStream bool
+	id         keyspace.ID
+	hasMs      bool // the ID's timestamp is explicit
+	hasSeq     bool // the ID's sequence number is explicit
 }
 
 // parseOptions parses the options of XTRIM or, if a is not nil, the options and ID of XADD. It returns the remaining
 // arguments. On failure it writes an error reply.
-func parseOptions(args [][]byte, a *additions, r *command.Reply) (t trimming, rest [][]byte, ok bool) {
-	fail := func(message string) (trimming, [][]byte, bool) {
+func parseOptions(args [][]byte, a *addOptions, r *command.Reply) (t trimOptions, rest [][]byte, ok bool) {
+	fail := func(message string) (trimOptions, [][]byte, bool) {
 		r.Error(message)
 		return t, nil, false
 	}
@@ -40,16 +40,16 @@ options:
 		case a != nil && string(opt) == "*":
 			break options
 		case more > 0 && (command.Is(opt, "MAXLEN") || command.Is(opt, "MINID")):
-			if t.by != 0 {
+			if t.strategy != 0 {
 				return fail("ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
 			}
 			i++
 			if mark := string(command.CString(args[i])); more > 1 && (mark == "~" || mark == "=") {
-				t.roughly = mark == "~"
+				t.approximate = mark == "~"
 				i++
 			}
-			if t.by = 'l'; command.Is(opt, "MINID") {
-				t.by = 'i'
+			if t.strategy = 'l'; command.Is(opt, "MINID") {
+				t.strategy = 'i'
 			}
 			if !t.parseBound(args[i], r) {
 				return t, nil, false
@@ -64,7 +64,7 @@ options:
 			}
 			t.hasLimit = true
 		case a != nil && command.Is(opt, "NOMKSTREAM"):
-			a.onlyIfThere = true
+			a.noMkStream = true
 		case a != nil:
 			if !a.parseID(opt, r) {
 				return t, nil, false
@@ -75,22 +75,22 @@ options:
 		}
 	}
 	switch {
-	case t.limit > 0 && t.by == 0:
+	case t.limit > 0 && t.strategy == 0:
 		return fail("ERR syntax error, LIMIT cannot be used without specifying a trimming strategy")
-	case a == nil && t.by == 0:
+	case a == nil && t.strategy == 0:
 		return fail("ERR syntax error, XTRIM must be called with a trimming strategy")
-	case t.hasLimit && !t.roughly:
+	case t.hasLimit && !t.approximate:
 		return fail("ERR syntax error, LIMIT cannot be used without the special ~ option")
 	}
 	return t, args[min(i+1, len(args)):], true
 }
 
-func (t *trimming) parseBound(arg []byte, r *command.Reply) (ok bool) {
-	if t.by == 'i' {
-		t.from, ok = idArg(arg, r)
+func (t *trimOptions) parseBound(arg []byte, r *command.Reply) (ok bool) {
+	if t.strategy == 'i' {
+		t.minID, ok = idArg(arg, r)
 		return ok
 	}
-	if t.length, ok = command.IntArg(arg, r); ok && t.length < 0 {
+	if t.maxLen, ok = command.IntArg(arg, r); ok && t.maxLen < 0 {
 		r.Error("ERR The MAXLEN argument must be >= 0.")
 		return false
 	}
@@ -98,13 +98,13 @@ func (t *trimming) parseBound(arg []byte, r *command.Reply) (ok bool) {
 }
 
 // parseID parses the ID of a new entry, whose sequence number may be "*".
-func (a *additions) parseID(arg []byte, r *command.Reply) (ok bool) {
-	a.given, a.numbered = true, true
-	if n := len(arg); n > 1 && n <= longestID && string(arg[n-2:]) == "-*" {
-		arg, a.numbered = arg[:n-2], false
+func (a *addOptions) parseID(arg []byte, r *command.Reply) (ok bool) {
+	a.hasMs, a.hasSeq = true, true
+	if n := len(arg); n > 1 && n <= maxIDLen && string(arg[n-2:]) == "-*" {
+		arg, a.hasSeq = arg[:n-2], false
 	}
 	a.id, ok = parseID(arg, 0, true)
-	if !ok || !a.numbered && a.id.Seq != 0 {
+	if !ok || !a.hasSeq && a.id.Seq != 0 {
 		r.Error(errID)
 		return false
 	}
@@ -112,15 +112,15 @@ func (a *additions) parseID(arg []byte, r *command.Reply) (ok bool) {
 }
 
 // apply trims the stream and returns the number of entries removed.
-func (t *trimming) apply(s *keyspace.Stream) int {
+func (t *trimOptions) apply(s *keyspace.Stream) int {
 	n := 0
-	switch t.by {
+	switch t.strategy {
 	case 'l':
-		n = int(max(0, int64(s.Len())-t.length))
+		n = int(max(0, int64(s.Len())-t.maxLen))
 	case 'i':
-		n = s.Before(t.from, false)
+		n = s.CountBefore(t.minID, false)
 	}
-	if t.roughly {
+	if t.approximate {
 		n = t.wholeNodes(s, n)
 	}
 	s.DropFirst(n)
@@ -128,18 +128,18 @@ func (t *trimming) apply(s *keyspace.Stream) int {
 }
 
 // wholeNodes returns how many of the first n entries Redis would remove with ~, assuming no earlier XDEL.
-func (t *trimming) wholeNodes(s *keyspace.Stream, n int) (whole int) {
-	const mostNodes = 100 // applies without LIMIT
+func (t *trimOptions) wholeNodes(s *keyspace.Stream, n int) (whole int) {
+	const defaultMaxNodes = 100 // applies without LIMIT
 	nodeEntries, limit := s.NodeEntries(), int64(math.MaxInt64)
 	switch {
 	case t.limit > 0:
 		limit = t.limit
 	case !t.hasLimit:
-		limit = int64(mostNodes * nodeEntries)
+		limit = int64(defaultMaxNodes * nodeEntries)
 	}
-	gone := int(max(0, int64(s.State().Added)-int64(s.Len())))
+	removed := int(max(0, int64(s.State().Added)-int64(s.Len())))
 	for {
-		node := min(nodeEntries-(gone+whole)%nodeEntries, s.Len()-whole)
+		node := min(nodeEntries-(removed+whole)%nodeEntries, s.Len()-whole)
 		if node == 0 || whole+node > n || int64(whole+node) > limit {
 			return whole
 		}

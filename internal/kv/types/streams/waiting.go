@@ -14,15 +14,15 @@ import (
 
 // probeName is the internal command that nodes send on behalf of blocked XREADGROUP clients.
 
-const lookName = "ringkv.look.stream"
+const probeName = "ringkv.look.stream"
 
 // probeSpec is RINGKV.LOOK.STREAM key group, which blocks like XREADGROUP but consumes nothing.
-var lookSpec = &command.Spec{
-	Name: lookName, Arity: 3, Format: format, Flags: command.Write | command.Internal, Scope: command.Key,
+var probeSpec = &command.Spec{
+	Name: probeName, Arity: 3, Format: format, Flags: command.Write | command.Internal, Scope: command.Key,
 	KeySpecs: command.OneKey(command.KeyRO),
 	Awaits:   store.Stream, Wait: func([][]byte) time.Duration { return math.MaxInt64 },
 	Run: func(c *command.Context, args [][]byte, r *command.Reply) {
-		if Supply(c, args) > 0 {
+		if Available(c, args) > 0 {
 			r.Int(1)
 		} else {
 			r.Null()
@@ -32,8 +32,8 @@ var lookSpec = &command.Spec{
 
 // ProbeArgs returns a call that blocks until XREADGROUP with these arguments could complete on key. A client blocked on
 // keys in several partitions uses it to find the partition to read from.
-func LookArgs(args [][]byte, key []byte) (*command.Spec, [][]byte) {
-	return lookSpec, [][]byte{[]byte(lookName), key, GroupOf(args)}
+func ProbeArgs(args [][]byte, key []byte) (*command.Spec, [][]byte) {
+	return probeSpec, [][]byte{[]byte(probeName), key, GroupOf(args)}
 }
 
 // BlockingRead is the state of a blocking XREAD. Unlike XREADGROUP, XREAD consumes nothing, so it is not a write and
@@ -42,26 +42,26 @@ func LookArgs(args [][]byte, key []byte) (*command.Spec, [][]byte) {
 //  1. Resolve $ and + to the streams' last IDs, so that no entry is missed across leader changes.
 //  2. Read existing entries with a nonblocking XREAD.
 //  3. Long-poll the leader for new entries.
-type Read struct {
-	reading
+type BlockingRead struct {
+	readArgs
 	after [][]byte // per key, the ID after which entries are new
 }
 
 // NewBlockingRead returns a BlockingRead with a copy of args, which must be valid.
-func NewRead(args [][]byte) *Read {
+func NewBlockingRead(args [][]byte) *BlockingRead {
 	copied := make([][]byte, len(args))
 	for i, a := range args {
 		copied[i] = bytes.Clone(a)
 	}
-	x, _ := parse(copied, new(command.Reply))
-	return &Read{x, slices.Clone(x.ids)}
+	x, _ := parseReadArgs(copied, new(command.Reply))
+	return &BlockingRead{x, slices.Clone(x.ids)}
 }
 
 // Keys returns the keys of the call.
-func (x *Read) Keys() [][]byte { return x.keys }
+func (x *BlockingRead) Keys() [][]byte { return x.keys }
 
 // LastIDsCommand returns the command that fetches the streams' last IDs, or nil if all IDs are explicit.
-func (x *Read) Last() (spec *command.Spec, args [][]byte) {
+func (x *BlockingRead) LastIDsCommand() (spec *command.Spec, args [][]byte) {
 	if !slices.ContainsFunc(x.ids, isLast) {
 		return nil, nil
 	}
@@ -71,7 +71,7 @@ func (x *Read) Last() (spec *command.Spec, args [][]byte) {
 func isLast(id []byte) bool { return string(id) == "$" || string(id) == "+" }
 
 // SetLastIDs records the reply to LastIDsCommand and reports whether it was valid.
-func (x *Read) Learn(reply []byte) bool {
+func (x *BlockingRead) SetLastIDs(reply []byte) bool {
 	ids, ok := command.Elements(reply)
 	if !ok || len(ids) != len(x.ids) {
 		return false
@@ -89,14 +89,14 @@ func (x *Read) Learn(reply []byte) bool {
 }
 
 // NonblockingArgs returns the arguments of the equivalent XREAD without BLOCK.
-func (x *Read) Now() [][]byte {
+func (x *BlockingRead) NonblockingArgs() [][]byte {
 	args := [][]byte{[]byte("XREAD"), []byte("COUNT"), strconv.AppendInt(nil, int64(x.count), 10), []byte("STREAMS")}
 	return append(append(args, x.keys...), x.ids...)
 }
 
 // TailCommand returns the long poll for new entries in the keys with the given indexes. The leader replies after wait
 // even if there are none.
-func (x *Read) Tail(wait time.Duration, keys []int) (spec *command.Spec, args [][]byte) {
+func (x *BlockingRead) TailCommand(wait time.Duration, keys []int) (spec *command.Spec, args [][]byte) {
 	args = [][]byte{[]byte(tailSpec.Name), strconv.AppendInt(nil, wait.Milliseconds()+1, 10), strconv.AppendInt(nil, int64(x.count), 10)}
 	for _, i := range keys {
 		args = append(args, x.keys[i], x.after[i])
@@ -105,7 +105,7 @@ func (x *Read) Tail(wait time.Duration, keys []int) (spec *command.Spec, args []
 }
 
 // IsEmptyTail reports whether a reply to TailCommand contains no entries.
-func IsNothing(reply []byte) bool { return len(reply) > 0 && reply[0] == ':' }
+func IsEmptyTail(reply []byte) bool { return len(reply) > 0 && reply[0] == ':' }
 
 // lastSpec is RINGKV.STREAM.LAST key [key ...], which returns the last ID of each stream.
 var lastSpec = &command.Spec{
@@ -127,7 +127,7 @@ var lastSpec = &command.Spec{
 }
 
 // maxLongPoll limits how long a leader holds a long poll, because it is not notified when the client disconnects.
-const longestHold = time.Minute
+const maxLongPoll = time.Minute
 
 // tailSpec is RINGKV.STREAM.TAIL milliseconds count key id [key id ...], which returns the entries after each ID, or
 // the store's revision if there are none.
@@ -138,10 +138,10 @@ var tailSpec = &command.Spec{
 	Run:      tail,
 	Wait: func(args [][]byte) time.Duration {
 		ms, _ := command.ParseInt(args[1])
-		return min(time.Duration(min(max(ms, 0), longestHold.Milliseconds()))*time.Millisecond, longestHold)
+		return min(time.Duration(min(max(ms, 0), maxLongPoll.Milliseconds()))*time.Millisecond, maxLongPoll)
 	},
-	Held: &command.Held{
-		GoOn: func(c *command.Call) (revision uint64, ok bool) {
+	LongPoll: &command.LongPoll{
+		Continue: func(c *command.Call) (revision uint64, ok bool) {
 			n, _, ok := command.ReplyHeader(c.Out.Buf, ':')
 			if ok {
 				c.Out.Reset()

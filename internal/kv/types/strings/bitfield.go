@@ -49,7 +49,7 @@ func bitfield(c *command.Context, args [][]byte, r *command.Reply) {
 		readBitfields(it.Value, ops, r)
 		return
 	}
-	value := grown(c, it.Value, (end-1)>>3+1)
+	value := zeroExtend(c, it.Value, (end-1)>>3+1)
 	changed := len(value) > len(it.Value)
 	r.Array(len(ops))
 	for _, op := range ops {

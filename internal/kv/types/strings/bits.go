@@ -40,7 +40,7 @@ func setBit(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	value := grown(c, it.Value, offset>>3+1)
+	value := zeroExtend(c, it.Value, offset>>3+1)
 	at, mask := &value[offset>>3], byte(0x80>>(offset&7))
 	before := int64(0)
 	if *at&mask != 0 {
@@ -51,7 +51,7 @@ func setBit(c *command.Context, args [][]byte, r *command.Reply) {
 		*at |= mask
 	}
 	if before == bit && len(value) == len(it.Value) {
-		c.WroteSame()
+		c.MarkUnchanged()
 	}
 	c.Store.Set(args[1], value, it.ExpireAt)
 	r.Int(before)
@@ -111,7 +111,7 @@ func (b bitRange) clip(bytes int, byBit bool) bitRange {
 // takesLong reports whether reading the range is slow enough that the command must be deferred. One kilobyte counts as
 // one collection element.
 func (b bitRange) takesLong(c *command.Context) bool {
-	return c.TakesLong(int((b.last - b.first) >> 13))
+	return c.ShouldOffload(int((b.last - b.first) >> 13))
 }
 
 // bitUnit parses BYTE or BIT. On failure it writes an error reply.
@@ -284,7 +284,7 @@ func bitOp(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Int(0)
 		return
 	}
-	value := grown(c, c.Item(args[3]).Value, int64(longest))
+	value := zeroExtend(c, c.Item(args[3]).Value, int64(longest))
 	if combine == nil {
 		for i := range value {
 			value[i] = ^value[i]

@@ -7,12 +7,12 @@ import (
 // GET key
 func get(c *command.Context, args [][]byte, r *command.Reply) {
 	if it, ok := c.String(args[1], r); ok {
-		value(it.Value, it.Exists(), r)
+		replyValue(it.Value, it.Exists(), r)
 	}
 }
 
 // replyValue appends b, or null if found is false.
-func value(b []byte, found bool, r *command.Reply) {
+func replyValue(b []byte, found bool, r *command.Reply) {
 	if found {
 		r.Bulk(b)
 		return
@@ -26,7 +26,7 @@ func getDel(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	value(it.Value, it.Exists(), r)
+	replyValue(it.Value, it.Exists(), r)
 	if it.Exists() {
 		c.Store.Delete(args[1])
 	}
@@ -35,7 +35,7 @@ func getDel(c *command.Context, args [][]byte, r *command.Reply) {
 // GETSET key value
 func getSet(c *command.Context, args [][]byte, r *command.Reply) {
 	if it, ok := c.String(args[1], r); ok {
-		value(it.Value, it.Exists(), r)
+		replyValue(it.Value, it.Exists(), r)
 		c.Store.Set(args[1], args[2], 0)
 	}
 }
@@ -60,7 +60,7 @@ func getEx(c *command.Context, args [][]byte, r *command.Reply) {
 	case o.persist:
 		expireAt = 0
 	}
-	value(it.Value, it.Exists(), r)
+	replyValue(it.Value, it.Exists(), r)
 	if expireAt != it.ExpireAt {
 		c.SetString(args[1], it.Value, expireAt)
 	}

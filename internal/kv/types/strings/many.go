@@ -12,7 +12,7 @@ func mGet(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Array(len(args) - 1)
 	for _, key := range args[1:] {
 		it := c.Item(key)
-		value(it.Value, it.Exists() && it.Kind == store.String, r)
+		replyValue(it.Value, it.Exists() && it.Kind == store.String, r)
 	}
 }
 

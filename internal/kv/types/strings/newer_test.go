@@ -8,7 +8,7 @@ import (
 
 // Commands and options that Redis 7.0 does not have, so that the differential test
 // cannot compare them.
-func TestSetIfEqualIsThatOfValkey(t *testing.T) {
+func TestSetIfEqMatchesValkey(t *testing.T) {
 	catalogtest.Script(t,
 		"SET k v IFEQ v", "$-1",
 		"EXISTS k", ":0",
@@ -34,7 +34,7 @@ func TestSetIfEqualIsThatOfValkey(t *testing.T) {
 	)
 }
 
-func TestDelIfEqualIsThatOfValkey(t *testing.T) {
+func TestDelIfEqMatchesValkey(t *testing.T) {
 	catalogtest.Script(t,
 		"DELIFEQ k v", ":0",
 		"SET k v", "+OK",
@@ -47,7 +47,7 @@ func TestDelIfEqualIsThatOfValkey(t *testing.T) {
 	)
 }
 
-func TestMSetExIsThatOfRedis(t *testing.T) {
+func TestMSetExMatchesRedis(t *testing.T) {
 	catalogtest.Script(t,
 		"MSETEX 2 a 1 b 2 EX 100", ":1",
 		"TTL a", ":100",
@@ -81,7 +81,7 @@ func TestMSetExIsThatOfRedis(t *testing.T) {
 }
 
 // This is not a differential test, because redis-server would need gigabytes of memory for it.
-func TestAValueMayGrowNoLongerThanAClientCanSend(t *testing.T) {
+func TestValueSizeLimit(t *testing.T) {
 	catalogtest.Script(t,
 		"SETBIT k 536870911 1", ":0",
 		"STRLEN k", ":67108864",

@@ -15,10 +15,10 @@ func strLen(c *command.Context, args [][]byte, r *command.Reply) {
 // APPEND key value
 func appendValue(c *command.Context, args [][]byte, r *command.Reply) {
 	it, ok := c.String(args[1], r)
-	if !ok || it.Exists() && !fits(int64(len(it.Value)), len(args[2]), r) {
+	if !ok || it.Exists() && !checkLength(int64(len(it.Value)), len(args[2]), r) {
 		return
 	}
-	value := c.Room(len(it.Value) + len(args[2]))
+	value := c.Buffer(len(it.Value) + len(args[2]))
 	copy(value[copy(value, it.Value):], args[2])
 	c.Store.Set(args[1], value, it.ExpireAt)
 	r.Int(int64(len(value)))
@@ -75,18 +75,18 @@ func setRange(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Int(int64(len(it.Value)))
 		return
 	}
-	if !fits(offset, len(args[3]), r) {
+	if !checkLength(offset, len(args[3]), r) {
 		return
 	}
 	from, to := int(offset), int(offset)+len(args[3])
-	value := grown(c, it.Value, int64(to))
+	value := zeroExtend(c, it.Value, int64(to))
 	copy(value[from:to], args[3])
 	c.Store.Set(args[1], value, it.ExpireAt)
 	r.Int(int64(len(value)))
 }
 
 // checkLength reports whether a value of before+more bytes is within the size limit. If not, it writes an error reply.
-func fits(before int64, more int, r *command.Reply) bool {
+func checkLength(before int64, more int, r *command.Reply) bool {
 	if before > command.MaxValueBytes-int64(more) {
 		r.Error(command.ErrTooLong)
 		return false
@@ -96,8 +96,8 @@ func fits(before int64, more int, r *command.Reply) bool {
 
 // zeroExtend returns a copy of value, padded with zeros to at least length bytes. The copy is valid until the context's
 // buffer is reused.
-func grown(c *command.Context, value []byte, length int64) []byte {
-	b := c.Room(max(len(value), int(length)))
+func zeroExtend(c *command.Context, value []byte, length int64) []byte {
+	b := c.Buffer(max(len(value), int(length)))
 	clear(b[copy(b, value):])
 	return b
 }

@@ -15,33 +15,33 @@ type setOptions struct {
 }
 
 // setCommandKind identifies the command whose options are parsed.
-type setOptionsFor uint8
+type setCommandKind uint8
 
 const (
-	forSet setOptionsFor = iota
+	forSet setCommandKind = iota
 	forGetEx
 	forMSetEx
 )
 
 // parseSetOptions parses the options of SET, GETEX or MSETEX. If an option is repeated, the last one wins. Mutually
 // exclusive options are an error.
-func parseSetOptions(options [][]byte, whose setOptionsFor, r *command.Reply) (o setOptions, ok bool) {
+func parseSetOptions(options [][]byte, kind setCommandKind, r *command.Reply) (o setOptions, ok bool) {
 	for i := 0; i < len(options); i++ {
 		opt := options[i]
 		more := i+1 < len(options)
 		switch unit := command.ExpireUnitOf(opt); {
-		case whose != forGetEx && command.Is(opt, "NX") && !o.xx && !o.ifEq:
+		case kind != forGetEx && command.Is(opt, "NX") && !o.xx && !o.ifEq:
 			o.nx = true
-		case whose != forGetEx && command.Is(opt, "XX") && !o.nx && !o.ifEq:
+		case kind != forGetEx && command.Is(opt, "XX") && !o.nx && !o.ifEq:
 			o.xx = true
-		case whose == forSet && command.Is(opt, "IFEQ") && !o.nx && !o.xx && !o.ifEq && more:
+		case kind == forSet && command.Is(opt, "IFEQ") && !o.nx && !o.xx && !o.ifEq && more:
 			i++
 			o.ifEq, o.equal = true, options[i]
-		case whose == forSet && command.Is(opt, "GET"):
+		case kind == forSet && command.Is(opt, "GET"):
 			o.get = true
-		case whose != forGetEx && command.Is(opt, "KEEPTTL") && o.unit == command.NoUnit:
+		case kind != forGetEx && command.Is(opt, "KEEPTTL") && o.unit == command.NoUnit:
 			o.keepTTL = true
-		case whose == forGetEx && command.Is(opt, "PERSIST") && o.unit == command.NoUnit:
+		case kind == forGetEx && command.Is(opt, "PERSIST") && o.unit == command.NoUnit:
 			o.persist = true
 		case unit != command.NoUnit && !o.keepTTL && !o.persist && (o.unit == command.NoUnit || o.unit == unit) && more:
 			i++
@@ -78,7 +78,7 @@ func set(c *command.Context, args [][]byte, r *command.Reply) {
 		}
 	}
 	if o.get {
-		value(old.Value, old.Exists(), r)
+		replyValue(old.Value, old.Exists(), r)
 	}
 	found := old.Exists()
 	if o.nx && found || o.xx && !found || o.ifEq && !(found && bytes.Equal(old.Value, o.equal)) {

@@ -6,7 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
 )
 
-func TestSetTakesTheOptionsOfRedis(t *testing.T) {
+func TestSetOptions(t *testing.T) {
 	catalogtest.Script(t,
 		"GET k", "$-1",
 		"SET k v", "+OK",
@@ -44,7 +44,7 @@ func TestSetTakesTheOptionsOfRedis(t *testing.T) {
 	)
 }
 
-func TestGetExAndItsKin(t *testing.T) {
+func TestGetAndSetVariants(t *testing.T) {
 	catalogtest.Script(t,
 		"SET k v", "+OK",
 		"GETEX k", "$1 v",
@@ -72,7 +72,7 @@ func TestGetExAndItsKin(t *testing.T) {
 	)
 }
 
-func TestStringsAreCutAndJoined(t *testing.T) {
+func TestAppendAndRanges(t *testing.T) {
 	catalogtest.Script(t,
 		"APPEND k Hello", ":5",
 		"APPEND k World", ":10",
@@ -120,7 +120,7 @@ func TestCounters(t *testing.T) {
 	)
 }
 
-func TestFloatsAreThoseOfRedis(t *testing.T) {
+func TestIncrByFloatMatchesRedis(t *testing.T) {
 	catalogtest.Script(t,
 		"SET k 10.50", "+OK",
 		"INCRBYFLOAT k 0.1", "$4 10.6",

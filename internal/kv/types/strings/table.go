@@ -11,12 +11,12 @@ import (
 var Commands = slices.Concat(stringCommands, bitmapCommands)
 
 // maxLengthNote documents how commands that extend a value differ from Redis.
-const longest = "Values are limited to 64 MiB, like arguments; Redis allows 512 MiB."
+const maxLengthNote = "Values are limited to 64 MiB, like arguments; Redis allows 512 MiB."
 
 var stringCommands = []*command.Spec{
 	{
 		Name: "get", Syntax: "key", Arity: 2,
-		Flags: command.ReadOnly | command.Fast | command.Looks, Scope: command.Key,
+		Flags: command.ReadOnly | command.Fast | command.CountsHits, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      get,
 		Group:    "string", Since: "1.0.0",
@@ -87,7 +87,7 @@ var stringCommands = []*command.Spec{
 	},
 	{
 		Name: "mget", Syntax: "key [key ...]", Arity: -2,
-		Flags: command.ReadOnly | command.Fast | command.Looks, Scope: command.Keys, Merge: command.MergeByKey,
+		Flags: command.ReadOnly | command.Fast | command.CountsHits, Scope: command.Keys, Merge: command.MergeByKey,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      mGet,
 		Group:    "string", Since: "1.0.0", Complexity: "O(N) for N keys",
@@ -97,7 +97,7 @@ var stringCommands = []*command.Spec{
 	},
 	{
 		Name: "mset", Syntax: "key value [key value ...]", Arity: -3,
-		Flags: command.Write | command.DenyOOM | command.Whole, Scope: command.Keys, Merge: command.MergeOK,
+		Flags: command.Write | command.DenyOOM | command.Atomic, Scope: command.Keys, Merge: command.MergeOK,
 		KeySpecs: command.AllKeys(2, command.KeyOW|command.KeyUpdate),
 		Run:      mSet,
 		Group:    "string", Since: "1.0.1", Complexity: "O(N) for N keys",
@@ -119,7 +119,7 @@ var stringCommands = []*command.Spec{
 		Syntax: "numkeys key value [key value ...] [NX | XX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
 		Arity:  -4,
 		Flags:  command.Write | command.DenyOOM, Scope: command.Keys, Merge: command.MergeMin,
-		KeySpecs: msetexKeySpecs, Together: msetexIsConditional,
+		KeySpecs: msetexKeySpecs, KeysInterdependent: msetexIsConditional,
 		Run:   mSetEx,
 		Group: "string", Since: "8.4.0", Complexity: "O(N) for N keys",
 		Summary:    "Stores values under several keys with a shared expiration.",
@@ -159,7 +159,7 @@ var stringCommands = []*command.Spec{
 		Run:      appendValue,
 		Group:    "string", Since: "2.0.0", Complexity: "O(N) for a resulting value of N bytes",
 		Summary:    "Appends bytes to a value.",
-		Difference: longest,
+		Difference: maxLengthNote,
 	},
 	{
 		Name: "getrange", Syntax: "key start end", Arity: 4,
@@ -184,7 +184,7 @@ var stringCommands = []*command.Spec{
 		Run:      setRange, Length: setRangeLength,
 		Group: "string", Since: "2.2.0", Complexity: "O(N) for a resulting value of N bytes",
 		Summary:    "Overwrites part of a value starting at an offset, padding with zero bytes if needed.",
-		Difference: longest,
+		Difference: maxLengthNote,
 	},
 	{
 		Name: "incr", Syntax: "key", Arity: 2,
@@ -232,7 +232,7 @@ var stringCommands = []*command.Spec{
 var setKeySpecs = []command.KeySpec{{
 	Flags: command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags, Begin: 1, Step: 1,
 	Notes: "RW and ACCESS due to the optional `GET` argument",
-	Vary: func(args [][]byte) command.KeyFlags {
+	FlagsFor: func(args [][]byte) command.KeyFlags {
 		for _, arg := range args[3:] {
 			if command.Is(arg, "GET") || command.Is(arg, "IFEQ") {
 				return command.KeyRW | command.KeyAccess | command.KeyUpdate

@@ -10,7 +10,7 @@ var bitmapCommands = []*command.Spec{
 		Run:      setBit, Length: setBitLength,
 		Group: "bitmap", Since: "2.2.0", Complexity: "O(N) for a resulting value of N bytes",
 		Summary:    "Sets one bit to 0 or 1 and returns its previous value. A missing key starts as all zeros.",
-		Difference: longest,
+		Difference: maxLengthNote,
 	},
 	{
 		Name: "getbit", Syntax: "key offset", Arity: 3,
@@ -58,7 +58,7 @@ var bitmapCommands = []*command.Spec{
 		Run:      bitfield, Length: bitfieldLength,
 		Group: "bitmap", Since: "3.2.0", Complexity: "O(1) for each subcommand, plus O(N) for a resulting value of N bytes",
 		Summary:    "Reads, sets and increments integers of any width (up to 64 bits) inside a value.",
-		Difference: longest,
+		Difference: maxLengthNote,
 	},
 	{
 		Name: "bitfield_ro", Syntax: "key [GET encoding offset [GET encoding offset ...]]", Arity: -2,
@@ -74,7 +74,7 @@ var bitmapCommands = []*command.Spec{
 var bitfieldKeySpecs = []command.KeySpec{{
 	Flags: command.KeyRW | command.KeyAccess | command.KeyUpdate | command.KeyVariableFlags, Begin: 1, Step: 1,
 	Notes: "This command allows both access and modification of the key",
-	Vary: func(args [][]byte) command.KeyFlags {
+	FlagsFor: func(args [][]byte) command.KeyFlags {
 		for i := 2; i < len(args); {
 			switch {
 			case command.Is(args[i], "GET") && i+2 < len(args):

@@ -13,17 +13,17 @@ import (
 const format = formats.Collections
 
 const (
-	taken = command.KeyRW | command.KeyAccess | command.KeyDelete
+	popKeyFlags = command.KeyRW | command.KeyAccess | command.KeyDelete
 
-	anySlots = "Keys can be in any slots, except on the cluster port. A client blocked on keys in several partitions may be served after " +
+	crossSlotNote = "Keys can be in any slots, except on the cluster port. A client blocked on keys in several partitions may be served after " +
 		"clients that blocked later."
 )
 
 var (
 	// keysBeforeTimeout treats every argument but the last as a key.
-	keysBeforeTimeout = []command.KeySpec{{Flags: taken, Begin: 1, Last: -2, Step: 1}}
-	countedKeys       = []command.KeySpec{{Flags: taken, Begin: 2, Step: 1, ByCount: true}}
-	fromOneToOther    = []command.KeySpec{{Flags: taken, Begin: 1, Step: 1}, {Flags: command.KeyRW | command.KeyInsert, Begin: 2, Step: 1}}
+	keysBeforeTimeout = []command.KeySpec{{Flags: popKeyFlags, Begin: 1, Last: -2, Step: 1}}
+	countedKeys       = []command.KeySpec{{Flags: popKeyFlags, Begin: 2, Step: 1, ByCount: true}}
+	moveKeys          = []command.KeySpec{{Flags: popKeyFlags, Begin: 1, Step: 1}, {Flags: command.KeyRW | command.KeyInsert, Begin: 2, Step: 1}}
 )
 
 // Commands lists the blocking commands.
@@ -32,34 +32,34 @@ var Commands = []*command.Spec{
 		Name: "blpop", Syntax: "key [key ...] timeout", Arity: -3, Format: format,
 		Flags: command.Write | command.Blocking, Category: command.CategoryList | command.CategoryBlocking,
 		Scope: command.Key, KeySpecs: keysBeforeTimeout,
-		Run: first("lpop"), Wait: lastTimeout, Awaits: store.List,
+		Run: popFirst("lpop"), Wait: lastTimeout, Awaits: store.List,
 		Group: "list", Since: "2.0.0", Complexity: "O(N) for N keys",
 		Summary:    "Blocking LPOP on the first non-empty list. Waits up to timeout seconds, or indefinitely if timeout is 0.",
-		Difference: anySlots,
+		Difference: crossSlotNote,
 	},
 	{
 		Name: "brpop", Syntax: "key [key ...] timeout", Arity: -3, Format: format,
 		Flags: command.Write | command.Blocking, Category: command.CategoryList | command.CategoryBlocking,
 		Scope: command.Key, KeySpecs: keysBeforeTimeout,
-		Run: first("rpop"), Wait: lastTimeout, Awaits: store.List,
+		Run: popFirst("rpop"), Wait: lastTimeout, Awaits: store.List,
 		Group: "list", Since: "2.0.0", Complexity: "O(N) for N keys",
 		Summary:    "Blocking RPOP on the first non-empty list. Waits up to timeout seconds, or indefinitely if timeout is 0.",
-		Difference: anySlots,
+		Difference: crossSlotNote,
 	},
 	{
 		Name: "blmpop", Syntax: "timeout numkeys key [key ...] <LEFT | RIGHT> [COUNT count]", Arity: -5, Format: format,
 		Flags: command.Write | command.Blocking, Category: command.CategoryList | command.CategoryBlocking,
 		Scope: command.Key, KeySpecs: countedKeys,
-		Run: many("lmpop"), Wait: firstTimeout, Awaits: store.List,
+		Run: popMany("lmpop"), Wait: firstTimeout, Awaits: store.List,
 		Group: "list", Since: "7.0.0", Complexity: "O(N+M) for N keys and M elements",
 		Summary:    "Blocking LMPOP. Waits up to timeout seconds, or indefinitely if timeout is 0.",
-		Difference: anySlots,
+		Difference: crossSlotNote,
 	},
 	{
 		Name: "blmove", Syntax: "source destination <LEFT | RIGHT> <LEFT | RIGHT> timeout", Arity: 6, Format: format,
 		Flags: command.Write | command.DenyOOM | command.Blocking, Category: command.CategoryList | command.CategoryBlocking,
-		Scope: command.Key, KeySpecs: fromOneToOther,
-		Run: move("lmove"), Wait: lastTimeout, Awaits: store.List, Hasty: hasty("LMOVE"),
+		Scope: command.Key, KeySpecs: moveKeys,
+		Run: move("lmove"), Wait: lastTimeout, Awaits: store.List, NonBlockingArgs: nonblockingArgs("LMOVE"),
 		Group: "list", Since: "6.2.0",
 		Summary:    "Blocking LMOVE. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: command.AcrossSlots,
@@ -67,8 +67,8 @@ var Commands = []*command.Spec{
 	{
 		Name: "brpoplpush", Syntax: "source destination timeout", Arity: 4, Format: format,
 		Flags: command.Write | command.DenyOOM | command.Blocking, Category: command.CategoryList | command.CategoryBlocking,
-		Scope: command.Key, KeySpecs: fromOneToOther,
-		Run: move("rpoplpush"), Wait: lastTimeout, Awaits: store.List, Hasty: hasty("RPOPLPUSH"),
+		Scope: command.Key, KeySpecs: moveKeys,
+		Run: move("rpoplpush"), Wait: lastTimeout, Awaits: store.List, NonBlockingArgs: nonblockingArgs("RPOPLPUSH"),
 		Group: "list", Since: "2.2.0", Deprecated: command.Deprecation{Since: "6.2.0", Instead: "BLMOVE with RIGHT and LEFT"},
 		Summary:    "Blocking RPOPLPUSH. Waits up to timeout seconds, or indefinitely if timeout is 0.",
 		Difference: command.AcrossSlots,
@@ -77,27 +77,27 @@ var Commands = []*command.Spec{
 		Name: "bzpopmin", Syntax: "key [key ...] timeout", Arity: -3, Format: format,
 		Flags: command.Write | command.Fast | command.Blocking, Category: command.CategorySortedSet | command.CategoryBlocking,
 		Scope: command.Key, KeySpecs: keysBeforeTimeout,
-		Run: first("zpopmin"), Wait: lastTimeout, Awaits: store.SortedSet,
+		Run: popFirst("zpopmin"), Wait: lastTimeout, Awaits: store.SortedSet,
 		Group: "sorted-set", Since: "5.0.0", Complexity: "O(log(N)) for N members",
 		Summary:    "Blocking ZPOPMIN on the first non-empty sorted set. Waits up to timeout seconds, or indefinitely if timeout is 0.",
-		Difference: anySlots,
+		Difference: crossSlotNote,
 	},
 	{
 		Name: "bzpopmax", Syntax: "key [key ...] timeout", Arity: -3, Format: format,
 		Flags: command.Write | command.Fast | command.Blocking, Category: command.CategorySortedSet | command.CategoryBlocking,
 		Scope: command.Key, KeySpecs: keysBeforeTimeout,
-		Run: first("zpopmax"), Wait: lastTimeout, Awaits: store.SortedSet,
+		Run: popFirst("zpopmax"), Wait: lastTimeout, Awaits: store.SortedSet,
 		Group: "sorted-set", Since: "5.0.0", Complexity: "O(log(N)) for N members",
 		Summary:    "Blocking ZPOPMAX on the first non-empty sorted set. Waits up to timeout seconds, or indefinitely if timeout is 0.",
-		Difference: anySlots,
+		Difference: crossSlotNote,
 	},
 	{
 		Name: "bzmpop", Syntax: "timeout numkeys key [key ...] <MIN | MAX> [COUNT count]", Arity: -5, Format: format,
 		Flags: command.Write | command.Blocking, Category: command.CategorySortedSet | command.CategoryBlocking,
 		Scope: command.Key, KeySpecs: countedKeys,
-		Run: many("zmpop"), Wait: firstTimeout, Awaits: store.SortedSet,
+		Run: popMany("zmpop"), Wait: firstTimeout, Awaits: store.SortedSet,
 		Group: "sorted-set", Since: "7.0.0", Complexity: "O(K+M*log(N)) for K keys and M members popped from a sorted set of N",
 		Summary:    "Blocking ZMPOP. Waits up to timeout seconds, or indefinitely if timeout is 0.",
-		Difference: anySlots,
+		Difference: crossSlotNote,
 	},
 }

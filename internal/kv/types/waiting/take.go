@@ -5,7 +5,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-type run func(c *command.Context, args [][]byte, r *command.Reply)
+type handler func(c *command.Context, args [][]byte, r *command.Reply)
 
 // call executes the named nonblocking command.
 func call(c *command.Context, r *command.Reply, name string, args ...[]byte) {
@@ -14,16 +14,16 @@ func call(c *command.Context, r *command.Reply, name string, args ...[]byte) {
 
 // nonblockingArgs returns a function that rewrites a blocking call as the named nonblocking command, dropping the
 // trailing timeout.
-func hasty(name string) func(args [][]byte) [][]byte {
+func nonblockingArgs(name string) func(args [][]byte) [][]byte {
 	return func(args [][]byte) [][]byte { return append([][]byte{[]byte(name)}, args[1:len(args)-1]...) }
 }
 
 // popFirst returns the handler for a command like BLPOP key [key ...] timeout. It pops one element from the first
 // non-empty key and replies with the key and the element.
-func first(pop string) run {
+func popFirst(pop string) handler {
 	return func(c *command.Context, args [][]byte, r *command.Reply) {
 		last := len(args) - 1
-		if _, ok := timeout(args[last], r); !ok {
+		if _, ok := parseTimeout(args[last], r); !ok {
 			return
 		}
 		for _, key := range args[1:last] {
@@ -51,23 +51,23 @@ func first(pop string) run {
 
 // popMany returns the handler for a command like BLMPOP timeout numkeys key [key ...]. The timeout comes first, but
 // errors in the other arguments take precedence over an invalid timeout.
-func many(pop string) run {
+func popMany(pop string) handler {
 	return func(c *command.Context, args [][]byte, r *command.Reply) {
-		problem := command.Reply{}
-		if _, ok := timeout(args[1], &problem); ok {
+		errReply := command.Reply{}
+		if _, ok := parseTimeout(args[1], &errReply); ok {
 			call(c, r, pop, args[2:]...)
 			return
 		}
-		nowhere, other := command.Context{Store: store.New(0), Now: c.Now, Table: c.Table}, command.Reply{}
-		if call(&nowhere, &other, pop, args[2:]...); other.IsError() {
-			problem = other
+		emptyCtx, other := command.Context{Store: store.New(0), Now: c.Now, Table: c.Table}, command.Reply{}
+		if call(&emptyCtx, &other, pop, args[2:]...); other.IsError() {
+			errReply = other
 		}
-		r.Buf = append(r.Buf, problem.Buf...)
+		r.Buf = append(r.Buf, errReply.Buf...)
 	}
 }
 
 // move returns the handler for a command like BLMOVE source destination ... timeout.
-func move(as string) run {
+func move(as string) handler {
 	return func(c *command.Context, args [][]byte, r *command.Reply) {
 		last := len(args) - 1
 		for _, side := range args[3:last] {
@@ -76,7 +76,7 @@ func move(as string) run {
 				return
 			}
 		}
-		if _, ok := timeout(args[last], r); ok {
+		if _, ok := parseTimeout(args[last], r); ok {
 			call(c, r, as, args[1:last]...)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // parseTimeout parses a timeout in fractional seconds, where 0 means no timeout. On failure it writes an error reply.
-func timeout(arg []byte, r *command.Reply) (time.Duration, bool) {
+func parseTimeout(arg []byte, r *command.Reply) (time.Duration, bool) {
 	number, ok := command.ParseLongDouble(arg)
 	if !ok {
 		r.Error("ERR timeout is not a float or out of range")
@@ -41,11 +41,11 @@ func timeout(arg []byte, r *command.Reply) (time.Duration, bool) {
 
 // lastTimeout and firstTimeout return the timeout of a call with valid arguments.
 
-func lastTimeout(args [][]byte) time.Duration { return waitFor(args[len(args)-1]) }
+func lastTimeout(args [][]byte) time.Duration { return timeoutOf(args[len(args)-1]) }
 
-func firstTimeout(args [][]byte) time.Duration { return waitFor(args[1]) }
+func firstTimeout(args [][]byte) time.Duration { return timeoutOf(args[1]) }
 
-func waitFor(arg []byte) time.Duration {
-	d, _ := timeout(arg, new(command.Reply))
+func timeoutOf(arg []byte) time.Duration {
+	d, _ := parseTimeout(arg, new(command.Reply))
 	return d
 }

@@ -41,7 +41,7 @@ func names(t *testing.T, fs vfs.FS, dir string) []string {
 	return names
 }
 
-func TestACrashLosesWhatWasNotSynced(t *testing.T) {
+func TestCrashLosesUnsyncedData(t *testing.T) {
 	fs := crashfs.New()
 	require.NoError(t, fs.MkdirAll("/d/e"))
 	f := create(t, fs, "/d/e/a", "one")
@@ -57,7 +57,7 @@ func TestACrashLosesWhatWasNotSynced(t *testing.T) {
 	require.Equal(t, []string{"e"}, names(t, fs, "/d"))
 }
 
-func TestAKilledProcessLosesNothingButTheMachineStillCan(t *testing.T) {
+func TestKillKeepsUnsyncedDataUntilCrash(t *testing.T) {
 	fs := crashfs.New()
 	f := create(t, fs, "/a", "one")
 	require.NoError(t, f.SyncData())
@@ -80,7 +80,7 @@ func TestAKilledProcessLosesNothingButTheMachineStillCan(t *testing.T) {
 	require.Equal(t, "two", content(t, after.Crash(0, 1), "/a"))
 }
 
-func TestACrashMayKeepAnySectors(t *testing.T) {
+func TestCrashKeepsRandomSectors(t *testing.T) {
 	fs := crashfs.New()
 	f := create(t, fs, "/a", strings.Repeat("-", 4096))
 	require.NoError(t, f.SyncData())
@@ -98,7 +98,7 @@ func TestACrashMayKeepAnySectors(t *testing.T) {
 	require.Greater(t, len(seen), 10)
 }
 
-func TestARenameIsAtomicInACrash(t *testing.T) {
+func TestRenameIsAtomicAcrossCrash(t *testing.T) {
 	fs := crashfs.New()
 	create(t, fs, "/new", "new")
 	f := create(t, fs, "/old", "old")
@@ -120,7 +120,7 @@ func TestARenameIsAtomicInACrash(t *testing.T) {
 	}
 }
 
-func TestAFailedSyncLosesThePagesForGood(t *testing.T) {
+func TestFailedSyncMarksPagesClean(t *testing.T) {
 	fs := crashfs.New()
 	f := create(t, fs, "/a", "one")
 	require.NoError(t, f.SyncData())
@@ -136,7 +136,7 @@ func TestAFailedSyncLosesThePagesForGood(t *testing.T) {
 	require.Equal(t, "two", content(t, fs.Crash(0, 1), "/a"), "writing it again helps")
 }
 
-func TestAFullVolumeTakesWhatFits(t *testing.T) {
+func TestShortWriteOnFullVolume(t *testing.T) {
 	fs := crashfs.New()
 	fs.SetSize(10)
 	f := create(t, fs, "/a", "12345678")
@@ -147,7 +147,7 @@ func TestAFullVolumeTakesWhatFits(t *testing.T) {
 	put(t, f, "no room", 0) // overwriting needs no free space
 }
 
-func TestNothingSucceedsAfterTheStop(t *testing.T) {
+func TestOperationsFailAfterStop(t *testing.T) {
 	fs := crashfs.New()
 	f := create(t, fs, "/a", "x")
 	require.NoError(t, f.SyncData())
@@ -160,7 +160,7 @@ func TestNothingSucceedsAfterTheStop(t *testing.T) {
 	require.ErrorIs(t, f.SyncData(), crashfs.ErrStopped)
 }
 
-func TestFilesBehaveLikeFiles(t *testing.T) {
+func TestBehavesLikeOSFileSystem(t *testing.T) {
 	for name, fs := range map[string]vfs.FS{"crashfs": crashfs.New(), "os": vfs.OS{}} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()

@@ -7,8 +7,8 @@ import (
 
 // directory holds the current entries of a directory, its entries at the last sync, and the changes in between.
 type directory struct {
-	now     map[string]*node
-	synced  map[string]*node
+	current map[string]*inode
+	synced  map[string]*inode
 	changes []change
 }
 
@@ -16,14 +16,14 @@ type directory struct {
 type change struct {
 	set   string // name to link to node, or ""
 	unset string // name to unlink if it still refers to node or node is nil, or ""
-	node  *node
+	node  *inode
 }
 
 func newDirectory() *directory {
-	return &directory{now: map[string]*node{}, synced: map[string]*node{}}
+	return &directory{current: map[string]*inode{}, synced: map[string]*inode{}}
 }
 
-func (c change) apply(names map[string]*node) {
+func (c change) apply(names map[string]*inode) {
 	if c.set != "" {
 		names[c.set] = c.node
 	}
@@ -33,17 +33,17 @@ func (c change) apply(names map[string]*node) {
 }
 
 func (d *directory) change(c change) {
-	c.apply(d.now)
+	c.apply(d.current)
 	d.changes = append(d.changes, c)
 }
 
 func (d *directory) sync() {
-	d.synced = maps.Clone(d.now)
+	d.synced = maps.Clone(d.current)
 	d.changes = nil
 }
 
 // crash returns the entries that survive a crash.
-func (d *directory) crash(keep float64, rng *rand.Rand) map[string]*node {
+func (d *directory) crash(keep float64, rng *rand.Rand) map[string]*inode {
 	names := maps.Clone(d.synced)
 	for _, c := range d.changes {
 		if rng.Float64() < keep {

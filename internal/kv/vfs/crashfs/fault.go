@@ -42,7 +42,7 @@ type rule struct {
 	op   Op
 	name string // substring of the path; "" matches any
 	skip int    // number of matching operations that succeed first
-	only bool   // fail once rather than from then on
+	once bool   // fail once rather than from then on
 	err  error
 }
 
@@ -51,7 +51,7 @@ type rule struct {
 func (fs *FS) Fail(op Op, name string, n int, err error) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	fs.rules = append(fs.rules, &rule{op: op, name: name, skip: n - 1, only: true, err: err})
+	fs.rules = append(fs.rules, &rule{op: op, name: name, skip: n - 1, once: true, err: err})
 }
 
 // FailAll makes every operation of a kind on files whose path contains name
@@ -64,16 +64,16 @@ func (fs *FS) FailAll(op Op, name string, err error) {
 
 // Heal removes all faults injected by Fail and FailAll. It returns the number of faults from Fail that had not yet been
 // triggered.
-func (fs *FS) Heal() (ahead int) {
+func (fs *FS) Heal() (pending int) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	for _, r := range fs.rules {
-		if r.only {
-			ahead++
+		if r.once {
+			pending++
 		}
 	}
 	fs.rules = nil
-	return ahead
+	return pending
 }
 
 // StopAfter lets n more mutations succeed. Every operation after them returns ErrStopped.
@@ -119,7 +119,7 @@ func (fs *FS) begin(op Op, name string) error {
 			r.skip--
 			continue
 		}
-		if r.only {
+		if r.once {
 			fs.rules = append(fs.rules[:i:i], fs.rules[i+1:]...)
 		}
 		return &os.PathError{Op: op.String(), Path: name, Err: r.err}
@@ -139,7 +139,7 @@ func (fs *FS) Crash(keep float64, seed uint64) *FS {
 	rng := rand.New(rand.NewPCG(seed, seed))
 	after := New()
 	after.total = fs.total
-	copies := map[*node]*node{}
+	copies := map[*inode]*inode{}
 	for _, dir := range sortedKeys(fs.dirs) {
 		d := newDirectory()
 		names := fs.dirs[dir].crash(keep, rng)
@@ -148,7 +148,7 @@ func (fs *FS) Crash(keep float64, seed uint64) *FS {
 			if copies[n] == nil {
 				copies[n] = n.crash(keep, rng)
 			}
-			d.now[name] = copies[n]
+			d.current[name] = copies[n]
 		}
 		d.sync()
 		after.dirs[dir] = d
@@ -163,8 +163,8 @@ func (fs *FS) Kill() *FS {
 	defer fs.mu.Unlock()
 	after := New()
 	after.total = fs.total
-	copies := map[*node]*node{}
-	again := func(n *node) *node {
+	copies := map[*inode]*inode{}
+	cloneOnce := func(n *inode) *inode {
 		if n != nil && copies[n] == nil {
 			copies[n] = n.clone()
 		}
@@ -172,14 +172,14 @@ func (fs *FS) Kill() *FS {
 	}
 	for dir, d := range fs.dirs {
 		c := newDirectory()
-		for name, n := range d.now {
-			c.now[name] = again(n)
+		for name, n := range d.current {
+			c.current[name] = cloneOnce(n)
 		}
 		for name, n := range d.synced {
-			c.synced[name] = again(n)
+			c.synced[name] = cloneOnce(n)
 		}
 		for _, ch := range d.changes {
-			c.changes = append(c.changes, change{set: ch.set, unset: ch.unset, node: again(ch.node)})
+			c.changes = append(c.changes, change{set: ch.set, unset: ch.unset, node: cloneOnce(ch.node)})
 		}
 		after.dirs[dir] = c
 	}
@@ -188,12 +188,12 @@ func (fs *FS) Kill() *FS {
 
 // Flip simulates on-disk corruption by inverting one bit of a file and syncing the file.
 func (fs *FS) Flip(name string, off int64, bit uint) error {
-	return fs.rot(name, off, 1, func(p []byte) { p[0] ^= 1 << (bit & 7) })
+	return fs.corrupt(name, off, 1, func(p []byte) { p[0] ^= 1 << (bit & 7) })
 }
 
 // Zero simulates on-disk corruption by clearing n bytes of a file and syncing the file.
 func (fs *FS) Zero(name string, off, n int64) error {
-	return fs.rot(name, off, n, func(p []byte) { clear(p) })
+	return fs.corrupt(name, off, n, func(p []byte) { clear(p) })
 }
 
 // Truncate simulates on-disk corruption by truncating a file and syncing it.
@@ -208,7 +208,7 @@ func (fs *FS) Truncate(name string, size int64) error {
 	return fs.WriteFile(name, p[:size])
 }
 
-func (fs *FS) rot(name string, off, n int64, damage func([]byte)) error {
+func (fs *FS) corrupt(name string, off, n int64, damage func([]byte)) error {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	f, err := fs.lookup("damage", path.Clean(name))
@@ -251,10 +251,10 @@ func (fs *FS) WriteFile(name string, p []byte) error {
 	if err != nil {
 		return err
 	}
-	n := &node{}
+	n := &inode{}
 	n.write(p, 0)
 	n.sync()
-	d.now[base] = n
+	d.current[base] = n
 	d.sync()
 	return nil
 }

@@ -21,7 +21,7 @@ const (
 type page = *[pageSize]byte
 
 // inode holds a file's current content and its content at the last sync.
-type node struct {
+type inode struct {
 	size  int64
 	pages []page
 
@@ -36,7 +36,7 @@ type node struct {
 // file is an open file handle.
 type file struct {
 	fs       *FS
-	node     *node
+	node     *inode
 	name     string
 	readOnly bool
 	closed   bool
@@ -44,7 +44,7 @@ type file struct {
 
 var _ vfs.File = (*file)(nil)
 
-func (f *file) usable(op string) error {
+func (f *file) checkOpen(op string) error {
 	if f.closed {
 		return &os.PathError{Op: op, Path: f.name, Err: os.ErrClosed}
 	}
@@ -55,7 +55,7 @@ func (f *file) usable(op string) error {
 func (f *file) Close() error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
-	err := f.usable("close")
+	err := f.checkOpen("close")
 	f.closed = true
 	return err
 }
@@ -67,14 +67,14 @@ func (f *file) Size() (int64, error) {
 	if f.fs.stopped() {
 		return 0, ErrStopped
 	}
-	return f.node.size, f.usable("stat")
+	return f.node.size, f.checkOpen("stat")
 }
 
 // ReadAt implements vfs.File.
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
-	if err := f.usable("read"); err != nil {
+	if err := f.checkOpen("read"); err != nil {
 		return 0, err
 	}
 	if err := f.fs.begin(OpRead, f.name); err != nil {
@@ -93,12 +93,12 @@ func (f *file) WriteAt(p []byte, off int64) (int, error) {
 	if err := f.writable("write", OpWrite); err != nil {
 		return 0, err
 	}
-	room := f.node.size + max(0, f.fs.total-f.fs.used()) - off
-	if int64(len(p)) <= room {
+	available := f.node.size + max(0, f.fs.total-f.fs.used()) - off
+	if int64(len(p)) <= available {
 		f.node.write(p, off)
 		return len(p), nil
 	}
-	n := max(0, room)
+	n := max(0, available)
 	f.node.write(p[:n], off)
 	return int(n), &os.PathError{Op: "write", Path: f.name, Err: syscall.ENOSPC}
 }
@@ -124,12 +124,12 @@ func (f *file) Sync() error { return f.SyncData() }
 func (f *file) SyncData() error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
-	if err := f.usable("sync"); err != nil {
+	if err := f.checkOpen("sync"); err != nil {
 		return err
 	}
 	if err := f.fs.begin(OpSync, f.name); err != nil {
 		if !f.fs.stopped() {
-			f.node.forget()
+			f.node.failSync()
 		}
 		return err
 	}
@@ -138,7 +138,7 @@ func (f *file) SyncData() error {
 }
 
 func (f *file) writable(op string, kind Op) error {
-	if err := f.usable(op); err != nil {
+	if err := f.checkOpen(op); err != nil {
 		return err
 	}
 	if f.readOnly {
@@ -147,7 +147,7 @@ func (f *file) writable(op string, kind Op) error {
 	return f.fs.begin(kind, f.name)
 }
 
-func (n *node) read(p []byte, off int64) (int, error) {
+func (n *inode) read(p []byte, off int64) (int, error) {
 	if off >= n.size {
 		return 0, io.EOF
 	}
@@ -168,7 +168,7 @@ func (n *node) read(p []byte, off int64) (int, error) {
 	return want, nil
 }
 
-func (n *node) grow(size int64) {
+func (n *inode) grow(size int64) {
 	if size > n.size {
 		n.size = size
 		if need := int((size + pageSize - 1) / pageSize); need > len(n.pages) {
@@ -177,20 +177,20 @@ func (n *node) grow(size int64) {
 	}
 }
 
-func (n *node) write(p []byte, off int64) {
+func (n *inode) write(p []byte, off int64) {
 	n.grow(off + int64(len(p)))
 	for len(p) > 0 {
 		i, at := int(off/pageSize), int(off%pageSize)
 		part := p[:min(len(p), pageSize-at)]
 		if n.pages[i] != nil || !allZero(part) {
-			copy(n.own(i)[at:], part)
+			copy(n.writablePage(i)[at:], part)
 		}
 		p, off = p[len(part):], off+int64(len(part))
 	}
 }
 
 // writablePage marks page i dirty and returns it, copying it if it may be shared.
-func (n *node) own(i int) page {
+func (n *inode) writablePage(i int) page {
 	fresh := n.dirty[i]
 	if n.dirty == nil {
 		n.dirty = map[int]bool{}
@@ -208,7 +208,7 @@ func (n *node) own(i int) page {
 	return pg
 }
 
-func (n *node) sync() {
+func (n *inode) sync() {
 	n.syncedSize = n.size
 	for len(n.syncedPages) < len(n.pages) {
 		n.syncedPages = append(n.syncedPages, nil)
@@ -220,7 +220,7 @@ func (n *node) sync() {
 }
 
 // failSync simulates a failed sync, which marks the dirty pages clean without writing them.
-func (n *node) forget() {
+func (n *inode) failSync() {
 	if n.lost == nil {
 		n.lost = map[int]bool{}
 	}
@@ -231,8 +231,8 @@ func (n *node) forget() {
 }
 
 // clone returns an independent copy of the inode.
-func (n *node) clone() *node {
-	c := &node{
+func (n *inode) clone() *inode {
+	c := &inode{
 		size: n.size, pages: slices.Clone(n.pages), syncedSize: n.syncedSize, syncedPages: slices.Clone(n.syncedPages),
 		dirty: maps.Clone(n.dirty), lost: maps.Clone(n.lost),
 	}
@@ -246,8 +246,8 @@ func (n *node) clone() *node {
 }
 
 // crash returns the content that survives a crash.
-func (n *node) crash(keep float64, rng *rand.Rand) *node {
-	c := &node{size: n.syncedSize, pages: append([]page(nil), n.syncedPages...)}
+func (n *inode) crash(keep float64, rng *rand.Rand) *inode {
+	c := &inode{size: n.syncedSize, pages: append([]page(nil), n.syncedPages...)}
 	var unsynced []int
 	for i := range n.dirty {
 		unsynced = append(unsynced, i)

@@ -58,7 +58,7 @@ func (fs *FS) Create(name string) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &node{}
+	n := &inode{}
 	d.change(change{set: base, node: n})
 	return &file{fs: fs, node: n, name: name}, nil
 }
@@ -92,7 +92,7 @@ func (fs *FS) Remove(name string) error {
 		return err
 	}
 	if d, ok := fs.dirs[name]; ok {
-		if len(d.now) > 0 {
+		if len(d.current) > 0 {
 			return &os.PathError{Op: "remove", Path: name, Err: syscall.ENOTEMPTY}
 		}
 		delete(fs.dirs, name)
@@ -165,7 +165,7 @@ func (fs *FS) List(dir string) ([]string, error) {
 		return nil, &os.PathError{Op: "list", Path: dir, Err: os.ErrNotExist}
 	}
 	var names []string
-	for name := range d.now {
+	for name := range d.current {
 		names = append(names, name)
 	}
 	for sub := range fs.dirs {
@@ -242,7 +242,7 @@ func (fs *FS) SetSize(total int64) {
 func (fs *FS) used() int64 {
 	var sum int64
 	for _, d := range fs.dirs {
-		for _, n := range d.now {
+		for _, n := range d.current {
 			sum += n.size
 		}
 	}
@@ -258,12 +258,12 @@ func (fs *FS) parent(op, name string) (*directory, string, error) {
 	return d, base, nil
 }
 
-func (fs *FS) lookup(op, name string) (*node, error) {
+func (fs *FS) lookup(op, name string) (*inode, error) {
 	d, base, err := fs.parent(op, name)
 	if err != nil {
 		return nil, err
 	}
-	n := d.now[base]
+	n := d.current[base]
 	if n == nil {
 		return nil, &os.PathError{Op: op, Path: name, Err: os.ErrNotExist}
 	}

@@ -24,7 +24,7 @@ import (
 
 var generation = flag.Uint("golden", 0, "write the golden files of this new generation")
 
-const folder = "testdata/golden"
+const goldenDir = "testdata/golden"
 
 // Read calls read for the file "<generation>.<kind>" of every generation, and fails the test if there is none. If the
 // -golden flag is set, it first calls write to create the new generation's file.
@@ -32,7 +32,7 @@ func Read(t *testing.T, kind string, write func(t *testing.T) []byte, read func(
 	if *generation > 0 {
 		create(t, fmt.Sprintf("%d.%s", *generation, kind), write(t))
 	}
-	names, err := filepath.Glob(filepath.Join(folder, "*."+kind))
+	names, err := filepath.Glob(filepath.Join(goldenDir, "*."+kind))
 	require.NoError(t, err)
 	require.NotEmpty(t, names, "no golden file is called *.%s", kind)
 	for _, name := range names {
@@ -46,8 +46,8 @@ func Read(t *testing.T, kind string, write func(t *testing.T) []byte, read func(
 }
 
 func create(t *testing.T, name string, content []byte) {
-	require.NoError(t, os.MkdirAll(folder, 0o755))
-	f, err := os.OpenFile(filepath.Join(folder, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	require.NoError(t, os.MkdirAll(goldenDir, 0o755))
+	f, err := os.OpenFile(filepath.Join(goldenDir, name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
 	require.NoError(t, err, "a golden file is never written again: choose a new generation")
 	_, err = f.Write(content)
 	require.NoError(t, err)

@@ -16,7 +16,7 @@ import (
 )
 
 // startTimeout is how long a cluster may take to become ready.
-const readyWithin = time.Minute
+const startTimeout = time.Minute
 
 // Main implements a package's TestMain. It builds kvnode, starts a cluster shared by all tests, passes it to use once
 // it is ready, runs the tests and exits. options may create files in dir, which exists as long as the cluster; Main
@@ -71,13 +71,13 @@ func withCluster(options func(dir string) (localcluster.Options, error), fn func
 }
 
 func waitReady(c *localcluster.Cluster) error {
-	for end := time.Now().Add(readyWithin); ; {
+	for end := time.Now().Add(startTimeout); ; {
 		s := c.Status(context.Background())
 		switch {
 		case s.Ready():
 			return nil
 		case time.Now().After(end):
-			return fmt.Errorf("the cluster is not ready after %s: %+v", readyWithin, s)
+			return fmt.Errorf("the cluster is not ready after %s: %+v", startTimeout, s)
 		}
 		time.Sleep(20 * time.Millisecond) // poll interval
 	}

@@ -23,34 +23,34 @@ import (
 // backupAdmin manages the backups of a KVCluster. It reads their status from the nodes, but requests changes from the
 // operator through KVBackup objects, so a user with read-only access to the nodes can still be allowed to create
 // backups.
-type backups struct {
+type backupAdmin struct {
 	cluster.BackupAdmin // sends requests to the nodes
 	cluster             *Cluster
-	pause               time.Duration
+	pollInterval        time.Duration
 }
 
 // Backups implements target.Target.
 func (k *Cluster) Backups() cluster.BackupAdmin {
-	return &backups{BackupAdmin: target.NodeBackups(k), cluster: k, pause: 500 * time.Millisecond}
+	return &backupAdmin{BackupAdmin: target.NodeBackups(k), cluster: k, pollInterval: 500 * time.Millisecond}
 }
 
 // backupTimeout is how long to wait for the operator to act on a KVBackup.
-const backupPatience = time.Minute
+const backupTimeout = time.Minute
 
 // StartBackup implements cluster.BackupAdmin.
-func (b *backups) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
+func (b *backupAdmin) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
 	name := cmp.Or(r.Name, time.Now().UTC().Format("2006-01-02-150405"))
-	wish := objects.Backup(&v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: b.cluster.key.Namespace, Name: b.cluster.key.Name}}, name)
-	err := b.cluster.client.Create(ctx, wish)
+	kvBackup := objects.Backup(&v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: b.cluster.key.Namespace, Name: b.cluster.key.Name}}, name)
+	err := b.cluster.client.Create(ctx, kvBackup)
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return nil, fmt.Errorf("%w: backup %s already exists or is in progress (KVBackup %s): choose another name", target.ErrRefused, name, wish.Name)
+		return nil, fmt.Errorf("%w: backup %s already exists or is in progress (KVBackup %s): choose another name", target.ErrRefused, name, kvBackup.Name)
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), meta.IsNoMatchError(err):
 		return nil, fmt.Errorf("%w: %w", target.ErrRefused, err)
 	case err != nil:
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, backupPatience)
+	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	for {
 		if s, err := b.BackupsStatus(ctx); err == nil {
@@ -61,23 +61,23 @@ func (b *backups) StartBackup(ctx context.Context, r cluster.StartBackup) (*clus
 				return &cluster.BackupProgress{Name: name}, nil
 			}
 		}
-		if err := b.refusal(ctx, wish); err != nil {
-			return nil, errors.Join(err, client.IgnoreNotFound(b.cluster.client.Delete(ctx, wish))) // or it would run later
+		if err := b.failure(ctx, kvBackup); err != nil {
+			return nil, errors.Join(err, client.IgnoreNotFound(b.cluster.client.Delete(ctx, kvBackup))) // or it would run later
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("the operator has not started the backup yet: KVBackup %s is kept and will run when the operator is available", wish.Name)
-		case <-time.After(b.pause):
+			return nil, fmt.Errorf("the operator has not started the backup yet: KVBackup %s is kept and will run when the operator is available", kvBackup.Name)
+		case <-time.After(b.pollInterval):
 		}
 	}
 }
 
 // failure returns the reason why a backup cannot be created, or nil if it may still succeed.
-func (b *backups) refusal(ctx context.Context, wish *v1alpha1.KVBackup) error {
-	if err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(wish), wish); err != nil {
+func (b *backupAdmin) failure(ctx context.Context, kvBackup *v1alpha1.KVBackup) error {
+	if err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(kvBackup), kvBackup); err != nil {
 		return nil // retry on the next poll
 	}
-	ready := meta.FindStatusCondition(wish.Status.Conditions, v1alpha1.ConditionReady)
+	ready := meta.FindStatusCondition(kvBackup.Status.Conditions, v1alpha1.ConditionReady)
 	if ready == nil || ready.Status != metav1.ConditionFalse || slices.Contains([]string{"Running", "Waiting", "NotObserved"}, ready.Reason) {
 		return nil
 	}
@@ -85,70 +85,70 @@ func (b *backups) refusal(ctx context.Context, wish *v1alpha1.KVBackup) error {
 }
 
 // DeleteBackup implements cluster.BackupAdmin.
-func (b *backups) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
-	one, err := b.object(ctx, r.Name)
+func (b *backupAdmin) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
+	kvBackup, err := b.findKVBackup(ctx, r.Name)
 	if err != nil {
 		return err
 	}
 	force := map[string]string{objects.AnnotationDeleteBackup: "true"}
-	if err := b.cluster.merge(ctx, one, map[string]any{"metadata": map[string]any{"annotations": force}}); err != nil {
+	if err := b.cluster.mergePatch(ctx, kvBackup, map[string]any{"metadata": map[string]any{"annotations": force}}); err != nil {
 		return err
 	}
-	if err := b.cluster.client.Delete(ctx, one); client.IgnoreNotFound(err) != nil {
+	if err := b.cluster.client.Delete(ctx, kvBackup); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, backupPatience)
+	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	for {
-		if err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(one), one); apierrors.IsNotFound(err) {
+		if err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(kvBackup), kvBackup); apierrors.IsNotFound(err) {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("the operator has not deleted the backup yet, and will keep trying: see the status of KVBackup %s", one.Name)
-		case <-time.After(b.pause):
+			return fmt.Errorf("the operator has not deleted the backup yet, and will keep trying: see the status of KVBackup %s", kvBackup.Name)
+		case <-time.After(b.pollInterval):
 		}
 	}
 }
 
 // VerifyBackup implements cluster.BackupAdmin.
-func (b *backups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
+func (b *backupAdmin) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
 	name := r.Name
 	if name == "latest" {
 		s, err := b.BackupsStatus(ctx)
 		if err != nil {
 			return nil, err
 		}
-		newest := target.Newest(s)
+		newest := target.NewestBackup(s)
 		if newest == nil {
 			return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no complete backup yet"}
 		}
 		name = newest.Name
 	}
-	one, err := b.object(ctx, name)
+	kvBackup, err := b.findKVBackup(ctx, name)
 	if err != nil {
 		return nil, err
 	}
-	began := time.Now()
-	err = b.cluster.merge(ctx, one, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationVerify: "true"}}})
+	start := time.Now()
+	err = b.cluster.mergePatch(ctx, kvBackup, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationVerify: "true"}}})
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, backupPatience)
+	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	for {
-		err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(one), one)
-		answer, waits := one.Annotations[annotationVerify]
+		err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(kvBackup), kvBackup)
+		answer, waits := kvBackup.Annotations[annotationVerify]
 		if why, refused := strings.CutPrefix(answer, "refused: "); refused {
 			return nil, fmt.Errorf("%w: %s", target.ErrRefused, why)
 		}
 		if err == nil && !waits {
-			return &cluster.BackupProgress{Name: name, Verifying: true, Started: cluster.MillisOf(began)}, nil
+			return &cluster.BackupProgress{Name: name, Verifying: true, Started: cluster.MillisOf(start)}, nil
 		}
 		select {
 		case <-ctx.Done():
 			return nil, fmt.Errorf("the operator has not started verifying backup %s yet, and will do so when it can", name)
-		case <-time.After(b.pause):
+		case <-time.After(b.pollInterval):
 		}
 	}
 }
@@ -158,7 +158,7 @@ func (b *backups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*clu
 const annotationVerify = "ringkv.dev/verify"
 
 // findKVBackup returns the KVBackup object for the named backup.
-func (b *backups) object(ctx context.Context, name string) (*v1alpha1.KVBackup, error) {
+func (b *backupAdmin) findKVBackup(ctx context.Context, name string) (*v1alpha1.KVBackup, error) {
 	var all v1alpha1.KVBackupList
 	if err := b.cluster.client.List(ctx, &all, client.InNamespace(b.cluster.key.Namespace)); err != nil {
 		return nil, fmt.Errorf("%w: list the KVBackups: %w", target.ErrRefused, err)

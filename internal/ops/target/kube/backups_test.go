@@ -22,7 +22,7 @@ import (
 
 // fakeOperator returns interceptors that act on KVBackups immediately. If refuse is not empty, they reject creation and
 // verification with that reason.
-func operatorOf(p *pods, refuse string) interceptor.Funcs {
+func fakeOperator(p *fakePods, refuse string) interceptor.Funcs {
 	return interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 			b := o.(*v1alpha1.KVBackup)
@@ -59,13 +59,13 @@ func operatorOf(p *pods, refuse string) interceptor.Funcs {
 
 // TestBackupOperationsUseKVBackups checks that changes go through KVBackup objects, because the viewer certificate does
 // not allow requesting them from the nodes.
-func TestBackupsAreMadeByWhoMayMakeKVBackups(t *testing.T) {
-	seen := targettest.Observe(3, 16, 3)
-	kvc, record := demo(seen)
-	k, c, p := open(t, seen, "demo", kvc, record)
-	k.client = interceptor.NewClient(c.(client.WithWatch), operatorOf(p, ""))
+func TestBackupOperationsUseKVBackups(t *testing.T) {
+	observed := targettest.Observe(3, 16, 3)
+	kvc, record := demo(observed)
+	k, c, p := open(t, observed, "demo", kvc, record)
+	k.client = interceptor.NewClient(c.(client.WithWatch), fakeOperator(p, ""))
 	b := k.Backups()
-	b.(*backups).pause = time.Millisecond
+	b.(*backupAdmin).pollInterval = time.Millisecond
 	made, err := b.StartBackup(t.Context(), cluster.StartBackup{Name: "Before_Release"})
 	require.NoError(t, err)
 	require.Equal(t, "Before_Release", made.Name)
@@ -84,15 +84,15 @@ func TestBackupsAreMadeByWhoMayMakeKVBackups(t *testing.T) {
 	require.ErrorContains(t, b.DeleteBackup(t.Context(), cluster.NamedBackup{Name: "Before_Release"}), "backup Before_Release has no KVBackup")
 }
 
-func TestWhatTheOperatorRefusesIsSaidAndForgotten(t *testing.T) {
-	seen := targettest.Observe(3, 16, 3)
-	kvc, record := demo(seen)
-	k, c, p := open(t, seen, "demo", kvc, record, &v1alpha1.KVBackup{
+func TestRejectedBackupIsReportedAndDeleted(t *testing.T) {
+	observed := targettest.Observe(3, 16, 3)
+	kvc, record := demo(observed)
+	k, c, p := open(t, observed, "demo", kvc, record, &v1alpha1.KVBackup{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "nightly"}, Spec: v1alpha1.KVBackupSpec{Cluster: "demo", Backup: "nightly"},
 	})
-	k.client = interceptor.NewClient(c.(client.WithWatch), operatorOf(p, "BucketNotFound"))
+	k.client = interceptor.NewClient(c.(client.WithWatch), fakeOperator(p, "BucketNotFound"))
 	b := k.Backups()
-	b.(*backups).pause = time.Millisecond
+	b.(*backupAdmin).pollInterval = time.Millisecond
 	_, err := b.StartBackup(t.Context(), cluster.StartBackup{Name: "x"})
 	require.EqualError(t, err, "no bucket")
 	_, err = b.VerifyBackup(t.Context(), cluster.NamedBackup{Name: "latest"})
@@ -102,22 +102,22 @@ func TestWhatTheOperatorRefusesIsSaidAndForgotten(t *testing.T) {
 	require.Len(t, all.Items, 1, "it is not made some day later")
 }
 
-func TestANewClusterIsMadeOfABackup(t *testing.T) {
-	seen := targettest.Observe(3, 16, 3)
-	kvc, record := demo(seen)
+func TestCreateClusterFromBackup(t *testing.T) {
+	observed := targettest.Observe(3, 16, 3)
+	kvc, record := demo(observed)
 	kvc.Spec.Stopped = true
 	kvc.Spec.Backup = &v1alpha1.BackupSpec{BackupPlace: v1alpha1.BackupPlace{URL: "s3://acme/shop"}}
-	_, c, _ := open(t, seen, "demo", kvc, record)
+	_, c, _ := open(t, observed, "demo", kvc, record)
 	k, err := New(t.Context(), c, nil, "shop", "shop-b")
 	require.NoError(t, err)
 	at := time.Date(2026, 12, 21, 13, 3, 0, 0, time.UTC)
-	wish := target.Restore{
-		RestoreWish: cluster.RestoreWish{Place: cluster.BackupPlace{URL: "s3://acme/shop"}, At: cluster.MillisOf(at), ShiftExpiry: true},
-		Secret:      "shop-bucket", Nodes: 2, Storage: "20Gi", Like: "demo",
+	wish := target.RestoreOptions{
+		RestoreRequest: cluster.RestoreRequest{Place: cluster.BackupDestination{URL: "s3://acme/shop"}, At: cluster.MillisOf(at), ShiftExpiry: true},
+		Secret:         "shop-bucket", Nodes: 2, Storage: "20Gi", Like: "demo",
 	}
 	manifest, err := k.Manifest(t.Context(), wish)
 	require.NoError(t, err)
-	require.NoError(t, k.Make(t.Context(), manifest))
+	require.NoError(t, k.Create(t.Context(), manifest))
 	var made v1alpha1.KVCluster
 	require.NoError(t, c.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "shop-b"}, &made))
 	require.EqualValues(t, []int32{2, 2, 16}, []int32{made.Spec.Nodes, made.Spec.ReplicationFactor, made.Spec.Partitions})
@@ -128,7 +128,7 @@ func TestANewClusterIsMadeOfABackup(t *testing.T) {
 	require.Nil(t, made.Spec.Backup, "a trial makes no backups")
 	require.Empty(t, made.Annotations, "it has the settings of demo, not those of the backup")
 
-	told, err := k.Manifest(t.Context(), target.Restore{RestoreWish: wish.RestoreWish, Nodes: 5, MakeBackups: new(true)})
+	told, err := k.Manifest(t.Context(), target.RestoreOptions{RestoreRequest: wish.RestoreRequest, Nodes: 5, MakeBackups: new(true)})
 	require.NoError(t, err)
 	spec, settings := told.(*v1alpha1.KVCluster).Spec, told.(*v1alpha1.KVCluster).Annotations[objects.AnnotationRestoreSettings]
 	require.Equal(t, spec.Restore.BackupPlace, spec.Backup.BackupPlace, "it is backed up again")
@@ -137,8 +137,8 @@ func TestANewClusterIsMadeOfABackup(t *testing.T) {
 
 	again, err := k.Manifest(t.Context(), wish)
 	require.NoError(t, err)
-	require.ErrorIs(t, k.Make(t.Context(), again), target.ErrRefused)
-	for _, wrong := range []target.Restore{{Like: "nobody"}, {Storage: "much"}} {
+	require.ErrorIs(t, k.Create(t.Context(), again), target.ErrRefused)
+	for _, wrong := range []target.RestoreOptions{{Like: "nobody"}, {Storage: "much"}} {
 		_, err := k.Manifest(t.Context(), wrong)
 		require.ErrorIs(t, err, target.ErrRefused)
 	}

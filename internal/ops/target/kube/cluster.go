@@ -39,12 +39,12 @@ type Cluster struct {
 	client   client.Client
 	forward  Forwarder
 	key      types.NamespacedName
-	operator *operator
-	asker    target.Asker
+	operator *operatorMonitor
+	poller   target.StatusPoller
 
-	mu         sync.Mutex
-	forwards   map[portOf]*forward // guarded by mu
-	identified time.Time           // when the viewer certificate was last read; guarded by mu
+	mu               sync.Mutex
+	forwards         map[podPort]*forward // guarded by mu
+	identityLoadedAt time.Time            // when the viewer certificate was last read; guarded by mu
 }
 
 var _ target.Target = (*Cluster)(nil)
@@ -114,7 +114,7 @@ func New(ctx context.Context, c client.Client, f Forwarder, namespace, name stri
 }
 
 func newCluster(c client.Client, f Forwarder, key types.NamespacedName) *Cluster {
-	return &Cluster{client: c, forward: f, operator: newOperator(c, key.Namespace), key: key, forwards: make(map[portOf]*forward)}
+	return &Cluster{client: c, forward: f, operator: newOperatorMonitor(c, key.Namespace), key: key, forwards: make(map[podPort]*forward)}
 }
 
 func unreachable(format string, args ...any) error {
@@ -144,7 +144,7 @@ func (k *Cluster) get(ctx context.Context) (*v1alpha1.KVCluster, error) {
 
 // Close implements target.Target.
 func (k *Cluster) Close() error {
-	k.asker.Close()
+	k.poller.Close()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, f := range k.forwards {
@@ -166,7 +166,7 @@ func (k *Cluster) NextName(o *target.Observation) string {
 }
 
 // NextToRemove implements target.Target. It returns the last desired pod.
-func (k *Cluster) LastToGo(o *target.Observation) string {
+func (k *Cluster) NextToRemove(o *target.Observation) string {
 	for i := len(o.Nodes) - 1; i >= 0; i-- {
 		if !o.Nodes[i].Leaving {
 			return o.Nodes[i].Name

@@ -26,7 +26,7 @@ import (
 )
 
 // fakePods runs one HTTP server per node, standing in for forwarded pod ports.
-type pods struct {
+type fakePods struct {
 	backups *targettest.Backups // shared by all nodes
 	servers map[string]*httptest.Server
 	ended   map[string]chan struct{}
@@ -34,20 +34,20 @@ type pods struct {
 }
 
 // fakeNode responds with a fixed status.
-type node struct {
+type fakeNode struct {
 	cluster.Admin
 	status *cluster.NodeStatus
 }
 
-func (n node) Status(context.Context) (*cluster.NodeStatus, error) { return n.status, nil }
+func (n fakeNode) Status(context.Context) (*cluster.NodeStatus, error) { return n.status, nil }
 
-func startPods(t *testing.T, seen *target.Observation) *pods {
-	p := &pods{backups: targettest.NewBackups(), servers: map[string]*httptest.Server{}, ended: map[string]chan struct{}{}}
-	for i := range seen.Nodes {
+func startPods(t *testing.T, observed *target.Observation) *fakePods {
+	p := &fakePods{backups: targettest.NewBackups(), servers: map[string]*httptest.Server{}, ended: map[string]chan struct{}{}}
+	for i := range observed.Nodes {
 		name := objects.PodName("demo", i)
-		seen.Nodes[i].Status.Name = name
+		observed.Nodes[i].Status.Name = name
 		mux := http.NewServeMux()
-		mux.Handle("/admin/", rpc.NewHandler(node{status: seen.Nodes[i].Status}))
+		mux.Handle("/admin/", rpc.NewHandler(fakeNode{status: observed.Nodes[i].Status}))
 		mux.Handle("/admin/backups", rpc.NewBackupHandler(p.backups))
 		p.servers[name] = httptest.NewServer(mux)
 		p.ended[name] = make(chan struct{})
@@ -56,7 +56,7 @@ func startPods(t *testing.T, seen *target.Observation) *pods {
 	return p
 }
 
-func (p *pods) forward(_ context.Context, _, pod string, port int) (string, <-chan struct{}, func(), error) {
+func (p *fakePods) forward(_ context.Context, _, pod string, port int) (string, <-chan struct{}, func(), error) {
 	server := p.servers[pod]
 	if server == nil || port != objects.PortPeer {
 		return "", nil, nil, errors.New("no such pod")
@@ -77,12 +77,12 @@ func pod(i int) *corev1.Pod {
 }
 
 // demo returns a healthy KVCluster and the ConfigMap with its record.
-func demo(seen *target.Observation) (*v1alpha1.KVCluster, *corev1.ConfigMap) {
+func demo(observed *target.Observation) (*v1alpha1.KVCluster, *corev1.ConfigMap) {
 	kvc := &v1alpha1.KVCluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "demo", Generation: 4},
-		Spec:       v1alpha1.KVClusterSpec{Nodes: int32(len(seen.Nodes)), ReplicationFactor: 3, Partitions: 16, VirtualNodes: 128},
+		Spec:       v1alpha1.KVClusterSpec{Nodes: int32(len(observed.Nodes)), ReplicationFactor: 3, Partitions: 16, VirtualNodes: 128},
 		Status: v1alpha1.KVClusterStatus{
-			ObservedGeneration: 4, Nodes: int32(len(seen.Nodes)), ClusterID: "c1",
+			ObservedGeneration: 4, Nodes: int32(len(observed.Nodes)), ClusterID: "c1",
 			Conditions: []metav1.Condition{
 				{Type: v1alpha1.ConditionAvailable, Status: metav1.ConditionTrue},
 				{Type: v1alpha1.ConditionRebalanced, Status: metav1.ConditionTrue},
@@ -90,7 +90,7 @@ func demo(seen *target.Observation) (*v1alpha1.KVCluster, *corev1.ConfigMap) {
 			},
 		},
 	}
-	data, err := objects.RecordData(seen.Record)
+	data, err := objects.RecordData(observed.Record)
 	if err != nil {
 		panic(err) // encoding plain data cannot fail
 	}
@@ -98,10 +98,10 @@ func demo(seen *target.Observation) (*v1alpha1.KVCluster, *corev1.ConfigMap) {
 }
 
 // open returns a Cluster backed by a fake client that contains objs and a pod for each observed node.
-func open(t *testing.T, seen *target.Observation, name string, objs ...client.Object) (*Cluster, client.Client, *pods) {
+func open(t *testing.T, observed *target.Observation, name string, objs ...client.Object) (*Cluster, client.Client, *fakePods) {
 	t.Helper()
-	p := startPods(t, seen)
-	for i := range seen.Nodes {
+	p := startPods(t, observed)
+	for i := range observed.Nodes {
 		objs = append(objs, pod(i))
 	}
 	c := fake.NewClientBuilder().WithScheme(scheme()).WithObjects(objs...).WithStatusSubresource(&v1alpha1.KVCluster{}).Build()
@@ -111,10 +111,10 @@ func open(t *testing.T, seen *target.Observation, name string, objs ...client.Ob
 	return k, c, p
 }
 
-func TestAnObservationHasWhatOperatorAndNodesSay(t *testing.T) {
-	seen := targettest.Observe(4, 16, 3)
-	kvc, record := demo(seen)
-	k, _, p := open(t, seen, "", kvc, record)
+func TestObserveCombinesOperatorAndNodeStatus(t *testing.T) {
+	observed := targettest.Observe(4, 16, 3)
+	kvc, record := demo(observed)
+	k, _, p := open(t, observed, "", kvc, record)
 	require.Equal(t, "KVCluster shop/demo", k.String(), "the only one needs no name")
 	o, err := k.Observe(t.Context())
 	require.NoError(t, err)
@@ -138,11 +138,11 @@ func TestAnObservationHasWhatOperatorAndNodesSay(t *testing.T) {
 	require.EqualValues(t, 5, p.opened.Load(), "one that ended is made anew")
 }
 
-func TestWhatKubernetesKnowsOfAPodIsSaid(t *testing.T) {
-	seen := targettest.Observe(3, 16, 3)
-	kvc, record := demo(seen)
+func TestObserveReportsPodProblems(t *testing.T) {
+	observed := targettest.Observe(3, 16, 3)
+	kvc, record := demo(observed)
 	kvc.Spec.Nodes = 5
-	k, c, _ := open(t, seen, "demo", kvc, record)
+	k, c, _ := open(t, observed, "demo", kvc, record)
 	pending := pod(3)
 	pending.Status = corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{
 		{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: "Unschedulable", Message: "0/3 nodes are available"},
@@ -165,15 +165,15 @@ func TestWhatKubernetesKnowsOfAPodIsSaid(t *testing.T) {
 	require.True(t, o.Nodes[2].Up())
 }
 
-func TestWhatTheOperatorWaitsForIsSaid(t *testing.T) {
-	seen := targettest.Observe(3, 16, 3)
-	kvc, record := demo(seen)
+func TestObserveReportsOperatorProgress(t *testing.T) {
+	observed := targettest.Observe(3, 16, 3)
+	kvc, record := demo(observed)
 	eta := metav1.NewTime(time.Now().Add(time.Minute))
 	kvc.Status.Rebalance = v1alpha1.RebalanceStatus{Reason: "2 nodes joined", MovesDone: 1, MovesTotal: 5, Blocked: "waiting for demo-3", ETA: &eta}
 	kvc.Status.Conditions[1].Status = metav1.ConditionFalse
 	kvc.Status.Conditions = append(kvc.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: "NodeDown", Message: "demo-2 is down"})
 	kvc.Generation, kvc.CreationTimestamp = 5, metav1.NewTime(time.Now().Add(-time.Hour))
-	k, _, _ := open(t, seen, "demo", kvc, record)
+	k, _, _ := open(t, observed, "demo", kvc, record)
 	o, err := k.Observe(t.Context())
 	require.NoError(t, err)
 	require.False(t, o.Settled)
@@ -184,10 +184,10 @@ func TestWhatTheOperatorWaitsForIsSaid(t *testing.T) {
 	require.Contains(t, o.Stale, "the operator has not reconciled the spec")
 }
 
-func TestWishesChangeTheSpec(t *testing.T) {
-	seen := targettest.Observe(4, 16, 3)
-	kvc, record := demo(seen)
-	k, c, _ := open(t, seen, "demo", kvc, record)
+func TestScalingUpdatesSpec(t *testing.T) {
+	observed := targettest.Observe(4, 16, 3)
+	kvc, record := demo(observed)
+	k, c, _ := open(t, observed, "demo", kvc, record)
 	spec := func() (nodes, copies int32) {
 		var now v1alpha1.KVCluster
 		require.NoError(t, c.Get(t.Context(), client.ObjectKeyFromObject(kvc), &now))
@@ -196,7 +196,7 @@ func TestWishesChangeTheSpec(t *testing.T) {
 	o, err := k.Observe(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "demo-4", k.NextName(o))
-	require.Equal(t, "demo-3", k.LastToGo(o))
+	require.Equal(t, "demo-3", k.NextToRemove(o))
 	require.NoError(t, k.AddNode(t.Context(), target.NewNode{Name: "demo-4"}))
 	nodes, _ := spec()
 	require.EqualValues(t, 5, nodes)
@@ -217,10 +217,10 @@ func TestWishesChangeTheSpec(t *testing.T) {
 	require.EqualValues(t, []int32{3, 2}, []int32{nodes, copies}, "what is refused changes nothing")
 }
 
-func TestTwoWishesAtOnceAreBothGranted(t *testing.T) {
-	seen := targettest.Observe(3, 16, 3)
-	kvc, record := demo(seen)
-	k, c, _ := open(t, seen, "demo", kvc, record)
+func TestConcurrentSpecUpdates(t *testing.T) {
+	observed := targettest.Observe(3, 16, 3)
+	kvc, record := demo(observed)
+	k, c, _ := open(t, observed, "demo", kvc, record)
 	errs := make(chan error, 2)
 	go func() { errs <- k.SetReplicationFactor(t.Context(), 2) }()
 	go func() { errs <- k.AddNode(t.Context(), target.NewNode{Name: "demo-3"}) }()
@@ -230,9 +230,9 @@ func TestTwoWishesAtOnceAreBothGranted(t *testing.T) {
 	require.EqualValues(t, []int32{4, 2}, []int32{now.Spec.Nodes, now.Spec.ReplicationFactor})
 }
 
-func TestAClusterThatIsNotThereIsAClearError(t *testing.T) {
-	seen := targettest.Observe(0, 16, 1)
-	k, c, _ := open(t, seen, "none")
+func TestClusterNotFound(t *testing.T) {
+	observed := targettest.Observe(0, 16, 1)
+	k, c, _ := open(t, observed, "none")
 	_, err := k.Observe(t.Context())
 	require.ErrorIs(t, err, target.ErrUnreachable)
 	require.ErrorContains(t, err, "KVCluster none not found in namespace shop")
@@ -247,7 +247,7 @@ func TestAClusterThatIsNotThereIsAClearError(t *testing.T) {
 	require.ErrorIs(t, err, target.ErrUnreachable)
 }
 
-func TestWithoutAKubeconfigItSaysWhatToSet(t *testing.T) {
+func TestOpenWithoutKubeconfig(t *testing.T) {
 	t.Setenv("KUBECONFIG", t.TempDir()+"/none")
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	_, err := Open(t.Context(), Options{})

@@ -80,7 +80,7 @@ func podDialer(config *rest.Config, namespace, pod string) (httpstream.Dialer, e
 }
 
 // podPort identifies a port of a pod.
-type portOf struct {
+type podPort struct {
 	pod  string
 	port int
 }
@@ -116,8 +116,8 @@ func (k *Cluster) Address(ctx context.Context, node string, port target.Port) (s
 	if err != nil {
 		return "", err
 	}
-	key := portOf{node, number}
-	if f := k.alive(key); f != nil {
+	key := podPort{node, number}
+	if f := k.activeForward(key); f != nil {
 		return f.address, nil
 	}
 	address, ended, stop, err := k.forward(ctx, k.key.Namespace, node, number)
@@ -135,7 +135,7 @@ func (k *Cluster) Address(ctx context.Context, node string, port target.Port) (s
 }
 
 // activeForward returns the open forward for key, or nil. It discards a forward that has ended.
-func (k *Cluster) alive(key portOf) *forward {
+func (k *Cluster) activeForward(key podPort) *forward {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	f := k.forwards[key]

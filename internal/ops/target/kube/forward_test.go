@@ -70,7 +70,7 @@ func forwardStream(stream httpstream.Stream, replied <-chan struct{}, backend st
 }
 
 // startPongServer starts a server that replies +PONG to every request, and returns its address.
-func pong(t *testing.T) string {
+func startPongServer(t *testing.T) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { listener.Close() })
@@ -97,8 +97,8 @@ func pong(t *testing.T) string {
 	return listener.Addr().String()
 }
 
-func TestAPortOfAPodIsReachedThroughTheAPIServer(t *testing.T) {
-	config, paths := apiServer(t, pong(t))
+func TestPodForwarder(t *testing.T) {
+	config, paths := apiServer(t, startPongServer(t))
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	address, ended, stop, err := PodForwarder(config)(ctx, "shop", "demo-0", 6379)
@@ -124,7 +124,7 @@ func TestAPortOfAPodIsReachedThroughTheAPIServer(t *testing.T) {
 	require.Error(t, err, "nothing listens there any more")
 }
 
-func TestAPodThatIsNotThereIsAnError(t *testing.T) {
+func TestPodForwarderMissingPod(t *testing.T) {
 	config, _ := apiServer(t, "127.0.0.1:1")
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()

@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-var _ target.Keeper = (*Cluster)(nil)
+var _ target.Maintainer = (*Cluster)(nil)
 
 // annotationReplaceVolume on a pod requests an empty volume. The operator first waits for proof that all other replicas
 // are in sync. The annotation disappears with the pod.
@@ -27,7 +27,7 @@ const annotationReplaceVolume = "ringkv.dev/replace-volume"
 // ReplaceVolume implements target.Maintainer.
 func (k *Cluster) ReplaceVolume(ctx context.Context, node string) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: node}}
-	err := k.merge(ctx, pod, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationReplaceVolume: "true"}}})
+	err := k.mergePatch(ctx, pod, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationReplaceVolume: "true"}}})
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("%w: pod %s does not exist right now: try again after Kubernetes has created it", target.ErrRefused, node)
 	}
@@ -37,7 +37,7 @@ func (k *Cluster) ReplaceVolume(ctx context.Context, node string) error {
 // SetStopped implements target.Maintainer by setting spec.stopped.
 func (k *Cluster) SetStopped(ctx context.Context, stopped bool) error {
 	kvc := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: k.key.Name}}
-	err := k.merge(ctx, kvc, map[string]any{"spec": map[string]any{"stopped": stopped}})
+	err := k.mergePatch(ctx, kvc, map[string]any{"spec": map[string]any{"stopped": stopped}})
 	if err == nil && kvc.Spec.Stopped != stopped {
 		// The API server silently drops fields that the CRD does not define.
 		err = fmt.Errorf("%w: the installed KVCluster CRD does not support spec.stopped: upgrade the CRD and the operator", target.ErrRefused)
@@ -46,7 +46,7 @@ func (k *Cluster) SetStopped(ctx context.Context, stopped bool) error {
 }
 
 // mergePatch applies a JSON merge patch. It returns ErrRefused if the patch is invalid or forbidden.
-func (k *Cluster) merge(ctx context.Context, o client.Object, change map[string]any) error {
+func (k *Cluster) mergePatch(ctx context.Context, o client.Object, change map[string]any) error {
 	patch, err := json.Marshal(change)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (k *Cluster) merge(ctx context.Context, o client.Object, change map[string]
 }
 
 // Cordon implements target.Maintainer. It is equivalent to kubectl cordon.
-func (k *Cluster) CloseMachine(ctx context.Context, machine string) error {
+func (k *Cluster) Cordon(ctx context.Context, machine string) error {
 	var all corev1.NodeList
 	if err := k.client.List(ctx, &all); err != nil {
 		return fmt.Errorf("%w: list Kubernetes nodes: %w", target.ErrRefused, err)
@@ -68,7 +68,7 @@ func (k *Cluster) CloseMachine(ctx context.Context, machine string) error {
 	for i := range all.Items {
 		m := &all.Items[i]
 		names = append(names, m.Name)
-		if m.Name != machine && takesPods(m) {
+		if m.Name != machine && isSchedulable(m) {
 			others = append(others, m.Name)
 		}
 	}
@@ -78,12 +78,12 @@ func (k *Cluster) CloseMachine(ctx context.Context, machine string) error {
 	case len(others) == 0:
 		return fmt.Errorf("%w: no other Kubernetes node is schedulable: uncordon or add one first", target.ErrRefused)
 	}
-	return k.merge(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: machine}}, map[string]any{"spec": map[string]any{"unschedulable": true}})
+	return k.mergePatch(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: machine}}, map[string]any{"spec": map[string]any{"unschedulable": true}})
 }
 
 // isSchedulable reports whether pods can be scheduled on m. Only the control-plane taint is considered, because the
 // KVCluster may tolerate others.
-func takesPods(m *corev1.Node) bool {
+func isSchedulable(m *corev1.Node) bool {
 	return !m.Spec.Unschedulable &&
 		!slices.ContainsFunc(m.Spec.Taints, func(t corev1.Taint) bool { return t.Key == "node-role.kubernetes.io/control-plane" }) &&
 		slices.ContainsFunc(m.Status.Conditions, func(c corev1.NodeCondition) bool {
@@ -99,7 +99,7 @@ func (k *Cluster) Evict(ctx context.Context, node string) error {
 	case apierrors.IsNotFound(err):
 		return nil // already gone
 	case apierrors.IsTooManyRequests(err):
-		return fmt.Errorf("%w: %w", target.ErrNotNow, err)
+		return fmt.Errorf("%w: %w", target.ErrTryLater, err)
 	case apierrors.IsForbidden(err):
 		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}
@@ -107,12 +107,12 @@ func (k *Cluster) Evict(ctx context.Context, node string) error {
 }
 
 // AllClusters implements target.Maintainer.
-func (k *Cluster) Everywhere(ctx context.Context) ([]target.Keeper, error) {
+func (k *Cluster) AllClusters(ctx context.Context) ([]target.Maintainer, error) {
 	var all v1alpha1.KVClusterList
 	if err := k.client.List(ctx, &all); err != nil {
 		return nil, fmt.Errorf("%w: list the KVClusters of all namespaces: %w", target.ErrRefused, err)
 	}
-	var out []target.Keeper
+	var out []target.Maintainer
 	for i := range all.Items {
 		key := client.ObjectKeyFromObject(&all.Items[i])
 		if key == k.key {

@@ -38,12 +38,12 @@ func manager(replicas int32, args ...string) *appsv1.Deployment {
 }
 
 // inSecondNamespace moves o to the namespace of a second operator.
-func elsewhere(o client.Object) client.Object {
+func inSecondNamespace(o client.Object) client.Object {
 	o.SetNamespace("second")
 	return o
 }
 
-func TestNobodyWaitsForAnOperatorThatIsAwayWithoutBeingTold(t *testing.T) {
+func TestOperatorHealth(t *testing.T) {
 	now := time.Now()
 	for name, test := range map[string]struct {
 		objects []client.Object
@@ -59,7 +59,7 @@ func TestNobodyWaitsForAnOperatorThatIsAwayWithoutBeingTold(t *testing.T) {
 		"its place is unknown": {objects: []client.Object{lease(now.Add(-time.Hour))}, stale: "has not responded for", remedy: "its deployment in namespace ringkv-system"},
 		"it looks elsewhere":   {objects: []client.Object{lease(now), manager(2, "--leader-elect", "--namespaces=a,b")}, stale: "the operator does not watch namespace shop", remedy: "Helm value namespaces"},
 		"another one looks here": {objects: []client.Object{
-			lease(now), manager(2, "--namespaces=a,b"), elsewhere(lease(now.Add(-time.Second))), elsewhere(manager(2, "--namespaces=shop")),
+			lease(now), manager(2, "--namespaces=a,b"), inSecondNamespace(lease(now.Add(-time.Second))), inSecondNamespace(manager(2, "--namespaces=shop")),
 		}},
 		"it looks here":    {objects: []client.Object{lease(now), manager(2, "--namespaces=a,shop")}},
 		"it does not look": {objects: []client.Object{lease(now), manager(2)}, changed: true, stale: "the operator has not reconciled the spec since it was changed 60 minutes ago", remedy: "check the log of deployment ringkv"},
@@ -82,9 +82,9 @@ func TestNobodyWaitsForAnOperatorThatIsAwayWithoutBeingTold(t *testing.T) {
 				})
 			}
 			clock := now
-			op := &operator{client: c.Build(), namespace: "shop", clock: func() time.Time { clock = clock.Add(time.Second); return clock }, pause: func() {}}
+			op := &operatorMonitor{client: c.Build(), namespace: "shop", clock: func() time.Time { clock = clock.Add(time.Second); return clock }, sleep: func() {}}
 			o := new(target.Observation)
-			op.judge(t.Context(), kvc, o)
+			op.checkHealth(t.Context(), kvc, o)
 			if test.stale == "" {
 				require.Empty(t, o.Stale+o.Remedy)
 				return
@@ -97,18 +97,18 @@ func TestNobodyWaitsForAnOperatorThatIsAwayWithoutBeingTold(t *testing.T) {
 
 // TestOperatorHealthToleratesClockSkew checks that a manager that keeps renewing its lease counts as healthy even if
 // its clock is far behind.
-func TestClocksMayDiffer(t *testing.T) {
+func TestOperatorHealthToleratesClockSkew(t *testing.T) {
 	clock := time.Now()
 	behind := clock.Add(-time.Hour)
 	c := fake.NewClientBuilder().WithScheme(scheme()).WithObjects(lease(behind)).Build()
-	op := &operator{client: c, namespace: "shop", clock: func() time.Time { return clock }, pause: func() {
+	op := &operatorMonitor{client: c, namespace: "shop", clock: func() time.Time { return clock }, sleep: func() {
 		clock, behind = clock.Add(time.Second), behind.Add(time.Second)
 		l := lease(behind)
 		require.NoError(t, c.Patch(t.Context(), l, client.Merge))
 	}}
 	kvc, _ := demo(targettest.Observe(3, 16, 3))
 	o := new(target.Observation)
-	op.judge(t.Context(), kvc, o)
+	op.checkHealth(t.Context(), kvc, o)
 	require.Empty(t, o.Stale)
 }
 
@@ -140,15 +140,15 @@ func volume(i int, class, machine string) []client.Object {
 	}}
 }
 
-func TestAPodThatWaitsForItsVolumeSaysForWhich(t *testing.T) {
-	seen := targettest.Observe(3, 16, 3)
-	kvc, record := demo(seen)
+func TestObserveExplainsPendingVolumes(t *testing.T) {
+	observed := targettest.Observe(3, 16, 3)
+	kvc, record := demo(observed)
 	kvc.Spec.Nodes = 6
 	objs := []client.Object{kvc, record, machine("w1", false), machine("w2", true), &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "slow"}}}
 	objs = append(objs, volume(3, "gold", "")...)
 	objs = append(objs, volume(4, "slow", "")...)
 	objs = append(objs, volume(5, "slow", "w2")...)
-	k, c, _ := open(t, seen, "demo", objs...)
+	k, c, _ := open(t, observed, "demo", objs...)
 	for i, why := range []string{"pod has unbound immediate PersistentVolumeClaims. not found", "pod has unbound immediate PersistentVolumeClaims.", "1 node(s) didn't match PersistentVolume's node affinity"} {
 		pending := pod(i + 3)
 		pending.Status = corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{
@@ -161,15 +161,15 @@ func TestAPodThatWaitsForItsVolumeSaysForWhich(t *testing.T) {
 	require.Equal(t, "its volume claim data-demo-3 is pending: storage class gold does not exist", o.Nodes[3].Problem())
 	require.Contains(t, o.Nodes[4].Problem(), "its volume claim data-demo-4 is waiting for a volume of storage class slow: its pod is Pending")
 	require.Equal(t, "its volume (claim data-demo-5) is on machine w2, which is cordoned", o.Nodes[5].Problem())
-	require.Equal(t, &target.Volume{Claim: "data-demo-5", Class: "slow", Machine: "w2", Closed: true}, o.Nodes[5].Volume)
+	require.Equal(t, &target.Volume{Claim: "data-demo-5", Class: "slow", Machine: "w2", Cordoned: true}, o.Nodes[5].Volume)
 }
 
-func TestKeepingAClusterChangesWhatTheOperatorReads(t *testing.T) {
-	seen := targettest.Observe(3, 16, 3)
-	kvc, record := demo(seen)
+func TestMaintenanceOperations(t *testing.T) {
+	observed := targettest.Observe(3, 16, 3)
+	kvc, record := demo(observed)
 	other := kvc.DeepCopy()
 	other.Namespace, other.ResourceVersion = "other", ""
-	k, c, _ := open(t, seen, "demo", kvc, record, other, machine("w1", false), machine("w2", false))
+	k, c, _ := open(t, observed, "demo", kvc, record, other, machine("w1", false), machine("w2", false))
 	require.NoError(t, k.SetStopped(t.Context(), true))
 	require.NoError(t, c.Get(t.Context(), client.ObjectKeyFromObject(kvc), kvc))
 	require.True(t, kvc.Spec.Stopped)
@@ -183,14 +183,14 @@ func TestKeepingAClusterChangesWhatTheOperatorReads(t *testing.T) {
 	require.Equal(t, map[string]string{"ringkv.dev/replace-volume": "true"}, now.Annotations)
 	require.ErrorIs(t, k.ReplaceVolume(t.Context(), "demo-7"), target.ErrRefused)
 
-	require.ErrorContains(t, k.CloseMachine(t.Context(), "w9"), "Kubernetes node w9 not found; the nodes are w1, w2")
-	require.NoError(t, k.CloseMachine(t.Context(), "w1"))
+	require.ErrorContains(t, k.Cordon(t.Context(), "w9"), "Kubernetes node w9 not found; the nodes are w1, w2")
+	require.NoError(t, k.Cordon(t.Context(), "w1"))
 	w1 := &corev1.Node{}
 	require.NoError(t, c.Get(t.Context(), client.ObjectKey{Name: "w1"}, w1))
 	require.True(t, w1.Spec.Unschedulable)
-	require.ErrorContains(t, k.CloseMachine(t.Context(), "w2"), "no other Kubernetes node is schedulable")
+	require.ErrorContains(t, k.Cordon(t.Context(), "w2"), "no other Kubernetes node is schedulable")
 
-	all, err := k.Everywhere(t.Context())
+	all, err := k.AllClusters(t.Context())
 	require.NoError(t, err)
 	require.Len(t, all, 2)
 }

@@ -33,7 +33,7 @@ const (
 
 // Login implements target.Target. It reads the default user's password from its Secret.
 func (k *Cluster) Login(ctx context.Context) (respclient.Login, error) {
-	name, err := k.secretOf(ctx, access.DefaultName)
+	name, err := k.secretName(ctx, access.DefaultName)
 	if err != nil || name == "" {
 		return respclient.Login{}, err
 	}
@@ -49,7 +49,7 @@ func (k *Cluster) Login(ctx context.Context) (respclient.Login, error) {
 
 // PasswordCommand implements target.PasswordLocator.
 func (k *Cluster) PasswordCommand(ctx context.Context) string {
-	name, err := k.secretOf(ctx, access.DefaultName)
+	name, err := k.secretName(ctx, access.DefaultName)
 	if err != nil || name == "" {
 		return ""
 	}
@@ -63,7 +63,7 @@ func (k *Cluster) secret(ctx context.Context, name string) (*corev1.Secret, erro
 }
 
 // secretName returns the name of the Secret with a user's password, or "" if Kubernetes does not manage the user.
-func (k *Cluster) secretOf(ctx context.Context, user string) (string, error) {
+func (k *Cluster) secretName(ctx context.Context, user string) (string, error) {
 	if user == access.DefaultName {
 		kvc, err := k.get(ctx)
 		if err != nil || kvc.Spec.Access == nil {
@@ -84,7 +84,7 @@ func (k *Cluster) secretOf(ctx context.Context, user string) (string, error) {
 
 // Rotate implements target.Rotator.
 func (k *Cluster) Rotate(ctx context.Context, user, password string) (string, error) {
-	name, err := k.secretOf(ctx, user)
+	name, err := k.secretName(ctx, user)
 	if err != nil || name == "" {
 		return "", err
 	}
@@ -104,24 +104,24 @@ func (k *Cluster) Rotate(ctx context.Context, user, password string) (string, er
 			data[uriKey] = []byte(uri.String())
 		}
 	}
-	return "Secret " + name, k.merge(ctx, secret, map[string]any{"data": data})
+	return "Secret " + name, k.mergePatch(ctx, secret, map[string]any{"data": data})
 }
 
 // NewClient implements target.Target.
-func (k *Cluster) NewClient(address string) *rpc.Client { return k.asker.NewClient(address) }
+func (k *Cluster) NewClient(address string) *rpc.Client { return k.poller.NewClient(address) }
 
 // viewerCertMaxAge is how long the viewer certificate is cached. It is reloaded to pick up renewals.
-const viewerAge = time.Minute
+const viewerCertMaxAge = time.Minute
 
 // refreshIdentity loads the viewer certificate into the poller if the cluster uses peer TLS.
-func (k *Cluster) identify(ctx context.Context, kvc *v1alpha1.KVCluster) error {
+func (k *Cluster) refreshIdentity(ctx context.Context, kvc *v1alpha1.KVCluster) error {
 	mode := kvc.Status.PeerTLS.Mode
 	if mode == "" || mode == v1alpha1.PeerTLSDisabled {
-		k.asker.Show(nil, pki.Name{})
+		k.poller.SetIdentity(nil, pki.Name{})
 		return nil
 	}
 	k.mu.Lock()
-	fresh := time.Since(k.identified) < viewerAge
+	fresh := time.Since(k.identityLoadedAt) < viewerCertMaxAge
 	k.mu.Unlock()
 	if fresh {
 		return nil
@@ -135,9 +135,9 @@ func (k *Cluster) identify(ctx context.Context, kvc *v1alpha1.KVCluster) error {
 	if err != nil {
 		return errors.New("the certificate in Secret " + name + " cannot be used: delete the Secret, and the operator will recreate it")
 	}
-	k.asker.Show(i, pki.Name{Cluster: k.key.Name, Namespace: k.key.Namespace})
+	k.poller.SetIdentity(i, pki.Name{Cluster: k.key.Name, Namespace: k.key.Namespace})
 	k.mu.Lock()
-	k.identified = time.Now()
+	k.identityLoadedAt = time.Now()
 	k.mu.Unlock()
 	return nil
 }

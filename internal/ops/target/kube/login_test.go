@@ -28,11 +28,11 @@ func secretWith(name string, data map[string]string) *corev1.Secret {
 	return s
 }
 
-func TestThePasswordIsWhereTheKVClusterSays(t *testing.T) {
+func TestLoginAndRotateUseConfiguredSecret(t *testing.T) {
 	checkout := &v1alpha1.KVUser{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "checkout"}, Spec: v1alpha1.KVUserSpec{Cluster: "demo"}}
-	seen := targettest.Observe(3, 16, 3)
-	kvc, record := demo(seen)
-	k, c, _ := open(t, seen, "demo", kvc, record, checkout,
+	observed := targettest.Observe(3, 16, 3)
+	kvc, record := demo(observed)
+	k, c, _ := open(t, observed, "demo", kvc, record, checkout,
 		secretWith("demo-access", map[string]string{"username": "default", "password": "first\n", "uri": "redis://default:first@demo.shop.svc:6379"}),
 		secretWith("own", map[string]string{"password": "own"}), secretWith("checkout-kv", map[string]string{"password": "c"}))
 	ctx := t.Context()
@@ -83,7 +83,7 @@ func TestThePasswordIsWhereTheKVClusterSays(t *testing.T) {
 
 // TestObserveUsesViewerCertificate checks that mutual TLS works through a forwarded port, whose address differs from
 // the node's.
-func TestNodesThatAskForACertificateAreShownTheViewers(t *testing.T) {
+func TestObserveUsesViewerCertificate(t *testing.T) {
 	name, now := pki.Name{Cluster: "demo", Namespace: "shop"}, time.Now()
 	authority, err := pki.NewAuthority("demo", now)
 	require.NoError(t, err)
@@ -94,18 +94,18 @@ func TestNodesThatAskForACertificateAreShownTheViewers(t *testing.T) {
 		require.NoError(t, err)
 		return cert, key
 	}
-	seen := targettest.Observe(1, 16, 1)
+	observed := targettest.Observe(1, 16, 1)
 	cert, key := issue(pki.RoleViewer)
 	viewer := secretWith(objects.ViewerSecretName("demo"), map[string]string{"tls.crt": string(cert), "tls.key": string(key), "ca.crt": string(ca)})
-	kvc, record := demo(seen)
-	k, c, pods := open(t, seen, "demo", kvc, record, viewer)
+	kvc, record := demo(observed)
+	k, c, pods := open(t, observed, "demo", kvc, record, viewer)
 	cert, key = issue(pki.RoleNode)
 	node0, err := pki.ReadIdentity(cert, key, ca)
 	require.NoError(t, err)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		role, ok := pki.RoleOf(r.TLS, name)
 		require.True(t, ok && role == pki.RoleViewer)
-		rpc.NewHandler(node{status: seen.Nodes[0].Status}).ServeHTTP(w, r)
+		rpc.NewHandler(fakeNode{status: observed.Nodes[0].Status}).ServeHTTP(w, r)
 	}))
 	server.Listener = tls.NewListener(server.Listener, pki.ServerConfig(node0))
 	server.Start()
@@ -126,7 +126,7 @@ func TestNodesThatAskForACertificateAreShownTheViewers(t *testing.T) {
 	require.True(t, o.Nodes[0].Up())
 
 	require.NoError(t, c.Delete(t.Context(), viewer))
-	k.identified = time.Time{}
+	k.identityLoadedAt = time.Time{}
 	o, err = k.Observe(t.Context())
 	require.NoError(t, err)
 	require.ErrorContains(t, o.Nodes[0].Err, "Secret demo-viewer")

@@ -22,10 +22,10 @@ import (
 
 // Observe implements target.Target.
 func (k *Cluster) Observe(ctx context.Context) (*target.Observation, error) {
-	return target.Steady(ctx, k.look, target.Electing)
+	return target.ObserveStable(ctx, k.observeOnce, target.IsElecting)
 }
 
-func (k *Cluster) look(ctx context.Context) (*target.Observation, error) {
+func (k *Cluster) observeOnce(ctx context.Context) (*target.Observation, error) {
 	kvc, err := k.get(ctx)
 	if err != nil {
 		return nil, err
@@ -34,23 +34,23 @@ func (k *Cluster) look(ctx context.Context) (*target.Observation, error) {
 	if err := k.client.List(ctx, &pods, client.InNamespace(k.key.Namespace), client.MatchingLabelsSelector{Selector: objects.Selector(k.key.Name)}); err != nil {
 		return nil, unreachable("list the pods of %s: %w", k, err)
 	}
-	o := describe(kvc)
+	o := observationFromStatus(kvc)
 	o.Name, o.At = k.String(), time.Now()
 	o.Namespace, o.Object = k.key.Namespace, "kvcluster/"+k.key.Name
 	o.Nodes = nodesOf(kvc, pods.Items)
-	k.operator.judge(ctx, kvc, o)
+	k.operator.checkHealth(ctx, kvc, o)
 	if slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Err != nil }) && !o.Stopped {
 		k.explainVolumes(ctx, o)
 	}
-	if err := k.identify(ctx, kvc); err != nil {
+	if err := k.refreshIdentity(ctx, kvc); err != nil {
 		for i := range o.Nodes {
 			o.Nodes[i].Err = cmp.Or(o.Nodes[i].Err, err)
 		}
 	}
-	k.ask(ctx, o)
+	k.pollNodes(ctx, o)
 	for i := range o.Nodes {
-		if n := &o.Nodes[i]; n.Err != nil && n.NotReady == stopping {
-			n.Err = errors.New(stopping) // more informative than the request error
+		if n := &o.Nodes[i]; n.Err != nil && n.NotReady == podStopping {
+			n.Err = errors.New(podStopping) // more informative than the request error
 		}
 	}
 
@@ -64,13 +64,13 @@ func (k *Cluster) look(ctx context.Context) (*target.Observation, error) {
 }
 
 // pollNodes fetches the status of the nodes whose pods are running.
-func (k *Cluster) ask(ctx context.Context, o *target.Observation) {
-	excuses := map[string]error{}
+func (k *Cluster) pollNodes(ctx context.Context, o *target.Observation) {
+	podErrors := map[string]error{}
 	for i := range o.Nodes {
-		excuses[o.Nodes[i].Name] = o.Nodes[i].Err
+		podErrors[o.Nodes[i].Name] = o.Nodes[i].Err
 	}
-	k.asker.Ask(ctx, o.Nodes, func(ctx context.Context, node string) (string, error) {
-		if err := excuses[node]; err != nil {
+	k.poller.Poll(ctx, o.Nodes, func(ctx context.Context, node string) (string, error) {
+		if err := podErrors[node]; err != nil {
 			return "", err
 		}
 		return k.Address(ctx, node, target.Peer)
@@ -81,13 +81,13 @@ func (k *Cluster) ask(ctx context.Context, o *target.Observation) {
 const reasonStopped = "Stopped"
 
 // observationFromStatus builds an observation from the KVCluster's spec and status.
-func describe(kvc *v1alpha1.KVCluster) *target.Observation {
+func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 	s := &kvc.Status
 	is := func(condition string) bool { return meta.IsStatusConditionTrue(s.Conditions, condition) }
 	nodes, copies := int(cmp.Or(kvc.Spec.Nodes, 3)), int(cmp.Or(kvc.Spec.ReplicationFactor, coordinator.DefaultReplicationFactor))
 	o := &target.Observation{
 		Stopped: kvc.Spec.Stopped,
-		Wanted: target.Wanted{
+		Desired: target.DesiredState{
 			Nodes: nodes, ReplicationFactor: copies,
 			Partitions:   cmp.Or(int(kvc.Spec.Partitions), coordinator.EvenPartitions(nodes, copies)),
 			VirtualNodes: int(cmp.Or(kvc.Spec.VirtualNodes, coordinator.DefaultVirtualNodes)),
@@ -146,7 +146,7 @@ func nodesOf(kvc *v1alpha1.KVCluster, pods []corev1.Pod) []target.Node {
 		name := objects.PodName(kvc.Name, i)
 		host := objects.PodHost(kvc.Namespace, kvc.Name, name)
 		nodes[i] = target.Node{
-			Name: name, Zone: zones[name], Leaving: i >= wanted, Asked: time.Now(),
+			Name: name, Zone: zones[name], Leaving: i >= wanted, PolledAt: time.Now(),
 			Addresses: map[target.Port]string{
 				target.RESP: fmt.Sprintf("%s:%d", host, objects.PortRESP), target.Peer: fmt.Sprintf("%s:%d", host, objects.PortPeer),
 				target.HTTP: fmt.Sprintf("%s:%d", host, objects.PortHTTP), target.Metrics: fmt.Sprintf("%s:%d", host, objects.PortMetrics),
@@ -159,7 +159,7 @@ func nodesOf(kvc *v1alpha1.KVCluster, pods []corev1.Pod) []target.Node {
 }
 
 // podStopping is the NotReady reason of a node whose pod is being deleted.
-const stopping = "its pod is stopping"
+const podStopping = "its pod is stopping"
 
 // describePod fills in n from its pod, which may be nil. It sets n.Err if the node is not running and need not be
 // polled.
@@ -168,7 +168,7 @@ func describePod(n *target.Node, pod *corev1.Pod) {
 		n.Err = fmt.Errorf("pod %s does not exist", n.Name)
 		return
 	}
-	n.Life, n.Machine = string(pod.UID), pod.Spec.NodeName
+	n.PodUID, n.Machine = string(pod.UID), pod.Spec.NodeName
 	for _, c := range pod.Status.ContainerStatuses {
 		if c.Name != objects.ContainerName {
 			continue
@@ -178,7 +178,7 @@ func describePod(n *target.Node, pod *corev1.Pod) {
 			n.LastExit = fmt.Sprintf("%s, exit code %d", end.Reason, end.ExitCode)
 		}
 		if waiting := c.State.Waiting; waiting != nil {
-			n.Err = fmt.Errorf("its container is not running: %s", joined(waiting.Reason, waiting.Message))
+			n.Err = fmt.Errorf("its container is not running: %s", joinReason(waiting.Reason, waiting.Message))
 			return
 		}
 	}
@@ -186,23 +186,23 @@ func describePod(n *target.Node, pod *corev1.Pod) {
 		n.Err = fmt.Errorf("its pod is %s", pod.Status.Phase)
 		for _, c := range pod.Status.Conditions {
 			if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-				n.Err = fmt.Errorf("its pod is %s: %s", pod.Status.Phase, joined(c.Reason, c.Message))
+				n.Err = fmt.Errorf("its pod is %s: %s", pod.Status.Phase, joinReason(c.Reason, c.Message))
 			}
 		}
 		return
 	}
 	if pod.DeletionTimestamp != nil {
-		n.NotReady = stopping
+		n.NotReady = podStopping
 		return
 	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodReady && c.Status != corev1.ConditionTrue {
-			n.NotReady = "its pod is not ready: " + joined(c.Reason, c.Message)
+			n.NotReady = "its pod is not ready: " + joinReason(c.Reason, c.Message)
 		}
 	}
 }
 
-func joined(reason, message string) string {
+func joinReason(reason, message string) string {
 	if message == "" {
 		return reason
 	}

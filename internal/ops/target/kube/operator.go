@@ -24,64 +24,64 @@ const (
 	leaseName = "ringkv-operator.ringkv.dev"
 	// defaultOperatorNamespace is where the manual installs the operator. It is the only namespace checked if the user
 	// may not list leases in all namespaces.
-	usualNamespace = "ringkv-system"
+	defaultOperatorNamespace = "ringkv-system"
 
 	// leaseTimeout is how long a lease may go without renewal. The leader renews it every 2 seconds, and another
 	// manager takes over 15 seconds after the leader dies.
-	leasePatience = 20 * time.Second
+	leaseTimeout = 20 * time.Second
 	// renewalWait is how long to watch an apparently expired lease for a renewal, in case the local clock and the
 	// manager's differ.
-	renewalWithin = 5 * time.Second
+	renewalWait = 5 * time.Second
 	// refreshInterval is how long the operator's state is cached.
-	lookEvery = 5 * time.Second
+	refreshInterval = 5 * time.Second
 )
 
 // operatorMonitor tracks the health of the operator responsible for a namespace. If the user may not read the
 // operator's lease or Deployment, the monitor knows less, but never fails.
-type operator struct {
+type operatorMonitor struct {
 	client    client.Client
 	namespace string
 	clock     func() time.Time
-	pause     func() // waits between polls of an apparently expired lease
+	sleep     func() // waits between polls of an apparently expired lease
 
-	mu         sync.Mutex // guards the fields below
-	looked     time.Time
-	lease      *coordinationv1.Lease // nil if none is visible
-	renewed    time.Time             // last observed renewal, by the local clock
-	deployment *appsv1.Deployment    // nil if not visible
+	mu          sync.Mutex // guards the fields below
+	refreshedAt time.Time
+	lease       *coordinationv1.Lease // nil if none is visible
+	renewed     time.Time             // last observed renewal, by the local clock
+	deployment  *appsv1.Deployment    // nil if not visible
 }
 
-func newOperator(c client.Client, namespace string) *operator {
-	return &operator{client: c, namespace: namespace, clock: time.Now, pause: func() { time.Sleep(renewalWithin / 10) }}
+func newOperatorMonitor(c client.Client, namespace string) *operatorMonitor {
+	return &operatorMonitor{client: c, namespace: namespace, clock: time.Now, sleep: func() { time.Sleep(renewalWait / 10) }}
 }
 
 // refresh updates the cached state if it is older than refreshInterval.
-func (op *operator) look(ctx context.Context) {
-	if now := op.clock(); !op.looked.IsZero() && now.Sub(op.looked) < lookEvery {
+func (op *operatorMonitor) refresh(ctx context.Context) {
+	if now := op.clock(); !op.refreshedAt.IsZero() && now.Sub(op.refreshedAt) < refreshInterval {
 		return
 	}
 	if op.lease != nil {
-		op.renew(ctx)
+		op.reload(ctx)
 	}
 	if op.lease == nil {
 		op.find(ctx)
-		for until := op.clock().Add(renewalWithin); op.lease != nil && op.silent() > 0 && !op.scaledDown() && op.clock().Before(until) && ctx.Err() == nil; {
-			op.pause()
-			op.renew(ctx)
+		for until := op.clock().Add(renewalWait); op.lease != nil && op.unresponsiveFor() > 0 && !op.scaledDown() && op.clock().Before(until) && ctx.Err() == nil; {
+			op.sleep()
+			op.reload(ctx)
 		}
 	}
-	op.looked = op.clock()
+	op.refreshedAt = op.clock()
 }
 
 // find selects the operator for the namespace. If there are several, it prefers the most recently active one that
 // watches the namespace.
-func (op *operator) find(ctx context.Context) {
+func (op *operatorMonitor) find(ctx context.Context) {
 	leases := op.leases(ctx)
 	slices.SortFunc(leases, func(a, b coordinationv1.Lease) int { return renewedAt(&b).Compare(renewedAt(&a)) })
 	for i := range leases {
-		if d := op.deploymentIn(ctx, leases[i].Namespace); op.lease == nil || !op.leftOutBy(d) {
+		if d := op.deploymentIn(ctx, leases[i].Namespace); op.lease == nil || !op.isExcludedBy(d) {
 			op.lease, op.renewed, op.deployment = &leases[i], renewedAt(&leases[i]), d
-			if !op.leftOutBy(d) {
+			if !op.isExcludedBy(d) {
 				return
 			}
 		}
@@ -89,20 +89,20 @@ func (op *operator) find(ctx context.Context) {
 }
 
 // leases returns the leases of all operators visible to the user.
-func (op *operator) leases(ctx context.Context) []coordinationv1.Lease {
+func (op *operatorMonitor) leases(ctx context.Context) []coordinationv1.Lease {
 	var all coordinationv1.LeaseList
 	if err := op.client.List(ctx, &all, client.MatchingFields{"metadata.name": leaseName}); err == nil {
 		return all.Items
 	}
 	var usual coordinationv1.Lease
-	if err := op.client.Get(ctx, client.ObjectKey{Namespace: usualNamespace, Name: leaseName}, &usual); err != nil {
+	if err := op.client.Get(ctx, client.ObjectKey{Namespace: defaultOperatorNamespace, Name: leaseName}, &usual); err != nil {
 		return nil
 	}
 	return []coordinationv1.Lease{usual}
 }
 
 // deploymentIn returns the operator's Deployment in the given namespace, or nil.
-func (op *operator) deploymentIn(ctx context.Context, namespace string) *appsv1.Deployment {
+func (op *operatorMonitor) deploymentIn(ctx context.Context, namespace string) *appsv1.Deployment {
 	var found appsv1.DeploymentList
 	err := op.client.List(ctx, &found, client.InNamespace(namespace), client.MatchingLabels{objects.LabelName: objects.AppName, objects.LabelComponent: "manager"})
 	if err != nil || len(found.Items) != 1 {
@@ -112,7 +112,7 @@ func (op *operator) deploymentIn(ctx context.Context, namespace string) *appsv1.
 }
 
 // reload rereads the lease and the Deployment.
-func (op *operator) renew(ctx context.Context) {
+func (op *operatorMonitor) reload(ctx context.Context) {
 	lease := &coordinationv1.Lease{}
 	if err := op.client.Get(ctx, client.ObjectKeyFromObject(op.lease), lease); err != nil {
 		op.lease, op.deployment = nil, nil
@@ -129,45 +129,45 @@ func renewedAt(l *coordinationv1.Lease) time.Time {
 }
 
 // unresponsiveFor returns the time since the last lease renewal, or 0 if that is within leaseTimeout.
-func (op *operator) silent() time.Duration {
-	if since := op.clock().Sub(op.renewed); since > leasePatience {
+func (op *operatorMonitor) unresponsiveFor() time.Duration {
+	if since := op.clock().Sub(op.renewed); since > leaseTimeout {
 		return since
 	}
 	return 0
 }
 
 // scaledDown reports whether the operator's Deployment is scaled to zero.
-func (op *operator) scaledDown() bool {
+func (op *operatorMonitor) scaledDown() bool {
 	return op.deployment != nil && ptr.Deref(op.deployment.Spec.Replicas, 1) == 0
 }
 
 // checkHealth sets o.Stale and o.Remedy if no operator is reconciling kvc.
-func (op *operator) judge(ctx context.Context, kvc *v1alpha1.KVCluster, o *target.Observation) {
+func (op *operatorMonitor) checkHealth(ctx context.Context, kvc *v1alpha1.KVCluster, o *target.Observation) {
 	op.mu.Lock()
 	defer op.mu.Unlock()
-	op.look(ctx)
-	unseen := op.unseen(kvc)
+	op.refresh(ctx)
+	unseen := op.unreconciledFor(kvc)
 	switch {
-	case op.lease != nil && op.silent() > 0:
-		o.Stale = fmt.Sprintf("the operator has not responded for %s", words(op.silent()))
-		o.Remedy = "check " + op.where()
+	case op.lease != nil && op.unresponsiveFor() > 0:
+		o.Stale = fmt.Sprintf("the operator has not responded for %s", formatDuration(op.unresponsiveFor()))
+		o.Remedy = "check " + op.describe()
 		if op.scaledDown() {
-			o.Remedy = fmt.Sprintf("%s is scaled to 0: kubectl -n %s scale deployment/%[3]s --replicas=2", op.where(), op.deployment.Namespace, op.deployment.Name)
+			o.Remedy = fmt.Sprintf("%s is scaled to 0: kubectl -n %s scale deployment/%[3]s --replicas=2", op.describe(), op.deployment.Namespace, op.deployment.Name)
 		}
-	case op.lease != nil && op.leftOutBy(op.deployment):
+	case op.lease != nil && op.isExcludedBy(op.deployment):
 		o.Stale = fmt.Sprintf("the operator does not watch namespace %s", kvc.Namespace)
-		o.Remedy = fmt.Sprintf("add the namespace to --namespaces of %s (Helm value namespaces)", op.where())
+		o.Remedy = fmt.Sprintf("add the namespace to --namespaces of %s (Helm value namespaces)", op.describe())
 	case unseen > 0:
-		o.Stale = fmt.Sprintf("the operator has not reconciled the spec since it was changed %s ago", words(unseen))
+		o.Stale = fmt.Sprintf("the operator has not reconciled the spec since it was changed %s ago", formatDuration(unseen))
 		o.Remedy = "check that it is running: kubectl get pods -A -l app.kubernetes.io/name=ringkv,app.kubernetes.io/component=manager"
 		if op.lease != nil {
-			o.Remedy = fmt.Sprintf("the operator is running: check the log of %s, and that it watches namespace %s", op.where(), kvc.Namespace)
+			o.Remedy = fmt.Sprintf("the operator is running: check the log of %s, and that it watches namespace %s", op.describe(), kvc.Namespace)
 		}
 	}
 }
 
 // describe names the operator's Deployment for use in messages.
-func (op *operator) where() string {
+func (op *operatorMonitor) describe() string {
 	if op.deployment == nil {
 		return "its deployment in namespace " + op.lease.Namespace
 	}
@@ -175,7 +175,7 @@ func (op *operator) where() string {
 }
 
 // isExcludedBy reports whether d restricts the operator to a list of namespaces that omits op.namespace.
-func (op *operator) leftOutBy(d *appsv1.Deployment) bool {
+func (op *operatorMonitor) isExcludedBy(d *appsv1.Deployment) bool {
 	if d == nil {
 		return false
 	}
@@ -190,11 +190,11 @@ func (op *operator) leftOutBy(d *appsv1.Deployment) bool {
 }
 
 // reconcileTimeout is how long the operator may take to notice a spec change.
-const operatorPatience = 30 * time.Second
+const reconcileTimeout = 30 * time.Second
 
 // unreconciledFor returns how long a spec change has gone unobserved by the operator, or 0 if it has been observed or
 // is within reconcileTimeout.
-func (op *operator) unseen(kvc *v1alpha1.KVCluster) time.Duration {
+func (op *operatorMonitor) unreconciledFor(kvc *v1alpha1.KVCluster) time.Duration {
 	if kvc.Status.ObservedGeneration == kvc.Generation {
 		return 0
 	}
@@ -204,14 +204,14 @@ func (op *operator) unseen(kvc *v1alpha1.KVCluster) time.Duration {
 			changed = f.Time.Time
 		}
 	}
-	if since := op.clock().Sub(changed); since > operatorPatience {
+	if since := op.clock().Sub(changed); since > reconcileTimeout {
 		return since
 	}
 	return 0
 }
 
 // formatDuration formats d in a single coarse unit, such as "90 seconds" or "3 hours".
-func words(d time.Duration) string {
+func formatDuration(d time.Duration) string {
 	switch {
 	case d < 2*time.Minute:
 		return fmt.Sprintf("%d seconds", int(d.Seconds()))

@@ -23,7 +23,7 @@ import (
 var _ target.Restorer = (*Cluster)(nil)
 
 // Manifest implements target.Restorer.
-func (k *Cluster) Manifest(ctx context.Context, r target.Restore) (any, error) {
+func (k *Cluster) Manifest(ctx context.Context, r target.RestoreOptions) (any, error) {
 	kvc := &v1alpha1.KVCluster{
 		TypeMeta:   metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "KVCluster"},
 		ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: k.key.Name},
@@ -74,8 +74,8 @@ func (k *Cluster) Manifest(ctx context.Context, r target.Restore) (any, error) {
 	return kvc, nil
 }
 
-// Make implements target.Restorer.
-func (k *Cluster) Make(ctx context.Context, manifest any) error {
+// Create implements target.Restorer.
+func (k *Cluster) Create(ctx context.Context, manifest any) error {
 	err := k.client.Create(ctx, manifest.(client.Object))
 	switch {
 	case apierrors.IsAlreadyExists(err):
@@ -88,14 +88,14 @@ func (k *Cluster) Make(ctx context.Context, manifest any) error {
 	return err
 }
 
-// Restored implements target.Restorer.
-func (k *Cluster) Restored(ctx context.Context) (*target.Restored, error) {
+// RestoreResult implements target.Restorer.
+func (k *Cluster) RestoreResult(ctx context.Context) (*target.RestoreResult, error) {
 	kvc, err := k.get(ctx)
 	if err != nil {
 		return nil, err
 	}
 	status := ptr.Deref(kvc.Status.Restore, v1alpha1.RestoreStatus{})
-	out := &target.Restored{
+	out := &target.RestoreResult{
 		Backup: status.Backup, Cluster: status.Cluster, ChangedSettings: status.ChangedSettings, MakesBackups: kvc.Spec.Backup != nil,
 	}
 	for _, c := range status.Candidates {

@@ -20,7 +20,7 @@ import (
 
 // LoadVolumes implements target.Maintainer. Kubernetes nodes and persistent volumes are cluster-scoped; without
 // permission to read them, only claims and storage classes are filled in.
-func (k *Cluster) Volumes(ctx context.Context, o *target.Observation) error {
+func (k *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error {
 	var claims corev1.PersistentVolumeClaimList
 	err := k.client.List(ctx, &claims, client.InNamespace(k.key.Namespace), client.MatchingLabelsSelector{Selector: objects.Selector(k.key.Name)})
 	if err != nil {
@@ -38,7 +38,7 @@ func (k *Cluster) Volumes(ctx context.Context, o *target.Observation) error {
 			continue
 		}
 		n.Volume = &target.Volume{Claim: claim.Name, Class: ptr.Deref(claim.Spec.StorageClassName, "")}
-		if n.Volume.Waits = claim.Spec.VolumeName == ""; n.Volume.Waits {
+		if n.Volume.Unbound = claim.Spec.VolumeName == ""; n.Volume.Unbound {
 			continue
 		}
 		pv := &corev1.PersistentVolume{}
@@ -48,22 +48,22 @@ func (k *Cluster) Volumes(ctx context.Context, o *target.Observation) error {
 			}
 			return fmt.Errorf("read the volume of %s: %w", claim.Name, err)
 		}
-		if m := tiedTo(pv, machines.Items); m != nil {
-			n.Volume.Machine, n.Volume.Closed = m.Name, m.Spec.Unschedulable
+		if m := pinnedMachine(pv, machines.Items); m != nil {
+			n.Volume.Machine, n.Volume.Cordoned = m.Name, m.Spec.Unschedulable
 		}
 	}
 	return nil
 }
 
 // pinnedMachine returns the only machine that satisfies the volume's node affinity, or nil.
-func tiedTo(pv *corev1.PersistentVolume, machines []corev1.Node) *corev1.Node {
+func pinnedMachine(pv *corev1.PersistentVolume, machines []corev1.Node) *corev1.Node {
 	if pv.Spec.NodeAffinity == nil || pv.Spec.NodeAffinity.Required == nil {
 		return nil
 	}
 	var only *corev1.Node
 	for i := range machines {
 		m := &machines[i]
-		if !slices.ContainsFunc(pv.Spec.NodeAffinity.Required.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool { return fits(t, m) }) {
+		if !slices.ContainsFunc(pv.Spec.NodeAffinity.Required.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool { return matchesTerm(t, m) }) {
 			continue
 		}
 		if only != nil {
@@ -75,7 +75,7 @@ func tiedTo(pv *corev1.PersistentVolume, machines []corev1.Node) *corev1.Node {
 }
 
 // matchesTerm reports whether m satisfies all requirements of term.
-func fits(term corev1.NodeSelectorTerm, m *corev1.Node) bool {
+func matchesTerm(term corev1.NodeSelectorTerm, m *corev1.Node) bool {
 	meets := func(wants []corev1.NodeSelectorRequirement, has labels.Set) bool {
 		for _, w := range wants {
 			// Node selector operators are label selector operators with a different spelling.
@@ -98,7 +98,7 @@ var operators = map[corev1.NodeSelectorOperator]selection.Operator{
 // explainVolumes adds the claim and storage class to the errors of nodes that cannot start because of their volume. It
 // is best effort and omits whatever it cannot read.
 func (k *Cluster) explainVolumes(ctx context.Context, o *target.Observation) {
-	if k.Volumes(ctx, o) != nil {
+	if k.LoadVolumes(ctx, o) != nil {
 		return
 	}
 	for i := range o.Nodes {
@@ -108,7 +108,7 @@ func (k *Cluster) explainVolumes(ctx context.Context, o *target.Observation) {
 			continue
 		}
 		switch class := n.Volume.Class; {
-		case n.Volume.Machine != "" && n.Volume.Closed:
+		case n.Volume.Machine != "" && n.Volume.Cordoned:
 			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, which is cordoned", n.Volume.Claim, n.Volume.Machine)
 		case n.Volume.Machine != "":
 			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, where the pod cannot run: %w", n.Volume.Claim, n.Volume.Machine, n.Err)

@@ -18,7 +18,7 @@ func (k *Cluster) AddNode(ctx context.Context, n target.NewNode) error {
 	if n.Port != 0 || n.Address != "" || n.Zone != "" {
 		return fmt.Errorf("%w: Kubernetes chooses the zone and address of a pod: run addnode with only the name %s", target.ErrRefused, n.Name)
 	}
-	return k.change(ctx, func(kvc *v1alpha1.KVCluster) error {
+	return k.updateSpec(ctx, func(kvc *v1alpha1.KVCluster) error {
 		if next := objects.PodName(k.key.Name, int(kvc.Spec.Nodes)); n.Name != next {
 			return fmt.Errorf("%w: the next node of %s is %s, not %s", target.ErrRefused, k, next, n.Name)
 		}
@@ -29,7 +29,7 @@ func (k *Cluster) AddNode(ctx context.Context, n target.NewNode) error {
 
 // RemoveNode implements target.Target by decrementing spec.nodes.
 func (k *Cluster) RemoveNode(ctx context.Context, name string) error {
-	return k.change(ctx, func(kvc *v1alpha1.KVCluster) error {
+	return k.updateSpec(ctx, func(kvc *v1alpha1.KVCluster) error {
 		last := objects.PodName(k.key.Name, int(kvc.Spec.Nodes)-1)
 		if ordinal, ok := objects.Ordinal(k.key.Name, name); ok && ordinal >= int(kvc.Spec.Nodes) {
 			return fmt.Errorf("%w: %s is already outside spec.nodes", target.ErrRefused, name)
@@ -44,7 +44,7 @@ func (k *Cluster) RemoveNode(ctx context.Context, name string) error {
 
 // SetReplicationFactor implements target.Target.
 func (k *Cluster) SetReplicationFactor(ctx context.Context, n int) error {
-	return k.change(ctx, func(kvc *v1alpha1.KVCluster) error {
+	return k.updateSpec(ctx, func(kvc *v1alpha1.KVCluster) error {
 		kvc.Spec.ReplicationFactor = int32(n)
 		return nil
 	})
@@ -59,7 +59,7 @@ func (k *Cluster) Rebalance(ctx context.Context) error {
 
 // updateSpec applies edit to the spec and retries on conflict. Of two concurrent updates, either both succeed or the
 // second is rejected based on the result of the first.
-func (k *Cluster) change(ctx context.Context, edit func(*v1alpha1.KVCluster) error) error {
+func (k *Cluster) updateSpec(ctx context.Context, edit func(*v1alpha1.KVCluster) error) error {
 	err := retry.RetryOnConflict(retry.DefaultRetry, func() error {
 		kvc, err := k.get(ctx)
 		if err != nil {

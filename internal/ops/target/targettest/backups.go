@@ -22,7 +22,7 @@ func NewBackups() *Backups {
 	at := cluster.MillisOf(At)
 	const minute, day = 60_000, 24 * 60 * 60_000
 	return &Backups{Status: cluster.BackupsStatus{
-		Settings: cluster.Backups{Place: cluster.BackupPlace{URL: "file:///backups"}, Schedule: "0 3 * * *"},
+		Settings: cluster.Backups{Place: cluster.BackupDestination{URL: "file:///backups"}, Schedule: "0 3 * * *"},
 		Looked:   at, Next: at + day - 4*minute,
 		Backups: []cluster.Backup{
 			{Name: "half", ClusterID: "c1", Taken: at - minute, Incomplete: true},
@@ -72,6 +72,6 @@ func (b *Backups) DeleteBackup(_ context.Context, r cluster.NamedBackup) error {
 }
 
 // FindBackup implements cluster.BackupAdmin.
-func (b *Backups) FindBackup(context.Context, cluster.RestoreWish) (*cluster.FoundBackup, error) {
+func (b *Backups) FindBackup(context.Context, cluster.RestoreRequest) (*cluster.FoundBackup, error) {
 	return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "nothing is kept here"}
 }

@@ -11,27 +11,27 @@ import (
 )
 
 // Maintainer is a fake Kubernetes target that applies every request immediately.
-type Keeper struct {
+type Maintainer struct {
 	Target
 	// Others lists the other KVClusters.
-	Others []target.Keeper
+	Others []target.Maintainer
 
-	answers map[string]*cluster.NodeStatus // each node's status when it is up
+	statuses map[string]*cluster.NodeStatus // each node's status when it is up
 }
 
-var _ target.Keeper = (*Keeper)(nil)
+var _ target.Maintainer = (*Maintainer)(nil)
 
 // NewMaintainer gives every node in o a pod and a volume, assigned round-robin to machines m1, m2 and so on. If
 // localVolumes is true, the volumes cannot leave their machines.
-func NewKeeper(o *target.Observation, machines int, tied bool) *Keeper {
+func NewMaintainer(o *target.Observation, machines int, localVolumes bool) *Maintainer {
 	o.Namespace, o.Object = "shop", "kvcluster/demo"
-	k := &Keeper{Target: Target{Seen: o}, answers: map[string]*cluster.NodeStatus{}}
+	k := &Maintainer{Target: Target{Observation: o}, statuses: map[string]*cluster.NodeStatus{}}
 	for i := range o.Nodes {
 		n := &o.Nodes[i]
-		k.answers[n.Name] = n.Status
-		n.Life, n.Machine = n.Name+"-1", fmt.Sprintf("m%d", i%machines+1)
+		k.statuses[n.Name] = n.Status
+		n.PodUID, n.Machine = n.Name+"-1", fmt.Sprintf("m%d", i%machines+1)
 		n.Volume = &target.Volume{Claim: "data-" + n.Name, Class: "standard"}
-		if tied {
+		if localVolumes {
 			n.Volume.Machine = n.Machine
 		}
 	}
@@ -39,10 +39,10 @@ func NewKeeper(o *target.Observation, machines int, tied bool) *Keeper {
 }
 
 // reschedule gives n a new pod on a machine that is not cordoned.
-func (k *Keeper) move(n *target.Node) {
-	n.Life += "1"
-	for _, other := range k.Seen.Nodes {
-		if v := other.Volume; v != nil && !v.Closed && other.Machine != n.Machine {
+func (k *Maintainer) reschedule(n *target.Node) {
+	n.PodUID += "1"
+	for _, other := range k.Observation.Nodes {
+		if v := other.Volume; v != nil && !v.Cordoned && other.Machine != n.Machine {
 			n.Machine = other.Machine
 			return
 		}
@@ -50,22 +50,22 @@ func (k *Keeper) move(n *target.Node) {
 }
 
 // ReplaceVolume implements target.Maintainer.
-func (k *Keeper) ReplaceVolume(_ context.Context, node string) error {
-	if err := k.wish("replace %s", node); err != nil {
+func (k *Maintainer) ReplaceVolume(_ context.Context, node string) error {
+	if err := k.record("replace %s", node); err != nil {
 		return err
 	}
-	n := k.Seen.Node(node)
-	k.move(n)
+	n := k.Observation.Node(node)
+	k.reschedule(n)
 	if n.Volume.Machine != "" {
-		n.Volume.Machine, n.Volume.Closed = n.Machine, false
+		n.Volume.Machine, n.Volume.Cordoned = n.Machine, false
 	}
-	n.Status, n.Err = k.answers[node], nil // the node comes up even if it was down
-	rename(k.Seen, k.Seen.IDOf(node), cluster.NodeID(strings.Repeat(fmt.Sprintf("%02x", 0xa0+len(k.Wishes)), 20)))
+	n.Status, n.Err = k.statuses[node], nil // the node comes up even if it was down
+	replaceNodeID(k.Observation, k.Observation.IDOf(node), cluster.NodeID(strings.Repeat(fmt.Sprintf("%02x", 0xa0+len(k.Requests)), 20)))
 	return nil
 }
 
 // replaceNodeID changes a node's ID throughout o, as if the node had been rebuilt under the new ID.
-func rename(o *target.Observation, was, is cluster.NodeID) {
+func replaceNodeID(o *target.Observation, was, is cluster.NodeID) {
 	for i := range o.Record.Map.Members {
 		if m := &o.Record.Map.Members[i]; m.ID == was {
 			m.ID = is
@@ -92,47 +92,47 @@ func rename(o *target.Observation, was, is cluster.NodeID) {
 }
 
 // SetStopped implements target.Maintainer.
-func (k *Keeper) SetStopped(_ context.Context, stopped bool) error {
-	if err := k.wish("stopped %t", stopped); err != nil {
+func (k *Maintainer) SetStopped(_ context.Context, stopped bool) error {
+	if err := k.record("stopped %t", stopped); err != nil {
 		return err
 	}
-	k.Seen.Stopped = stopped
-	for i := range k.Seen.Nodes {
-		if n := &k.Seen.Nodes[i]; stopped {
-			n.Life = ""
+	k.Observation.Stopped = stopped
+	for i := range k.Observation.Nodes {
+		if n := &k.Observation.Nodes[i]; stopped {
+			n.PodUID = ""
 		} else {
-			n.Life = n.Name + "-2"
+			n.PodUID = n.Name + "-2"
 		}
 	}
 	return nil
 }
 
 // LoadVolumes implements target.Maintainer. The observation already has the volumes.
-func (k *Keeper) Volumes(context.Context, *target.Observation) error { return nil }
+func (k *Maintainer) LoadVolumes(context.Context, *target.Observation) error { return nil }
 
 // Cordon implements target.Maintainer.
-func (k *Keeper) CloseMachine(_ context.Context, machine string) error {
-	if err := k.wish("close %s", machine); err != nil {
+func (k *Maintainer) Cordon(_ context.Context, machine string) error {
+	if err := k.record("close %s", machine); err != nil {
 		return err
 	}
-	for i := range k.Seen.Nodes {
-		if n := &k.Seen.Nodes[i]; n.Machine == machine {
-			n.Volume.Closed = true
+	for i := range k.Observation.Nodes {
+		if n := &k.Observation.Nodes[i]; n.Machine == machine {
+			n.Volume.Cordoned = true
 		}
 	}
 	return nil
 }
 
 // Evict implements target.Maintainer.
-func (k *Keeper) Evict(_ context.Context, node string) error {
-	if err := k.wish("evict %s", node); err != nil {
+func (k *Maintainer) Evict(_ context.Context, node string) error {
+	if err := k.record("evict %s", node); err != nil {
 		return err
 	}
-	k.move(k.Seen.Node(node))
+	k.reschedule(k.Observation.Node(node))
 	return nil
 }
 
 // AllClusters implements target.Maintainer.
-func (k *Keeper) Everywhere(context.Context) ([]target.Keeper, error) {
-	return append([]target.Keeper{k}, k.Others...), nil
+func (k *Maintainer) AllClusters(context.Context) ([]target.Maintainer, error) {
+	return append([]target.Maintainer{k}, k.Others...), nil
 }

@@ -31,8 +31,8 @@ func NodeID(i int) cluster.NodeID {
 func Observe(nodes, partitions, copies int) *target.Observation {
 	o := &target.Observation{
 		Name: "the test cluster", At: At, Available: true, Settled: true,
-		Users:  &cluster.UsersStatus{Revision: 1, Mode: cluster.AccessRequired},
-		Wanted: target.Wanted{Nodes: nodes, ReplicationFactor: copies, Partitions: partitions, VirtualNodes: 128},
+		Users:   &cluster.UsersStatus{Revision: 1, Mode: cluster.AccessRequired},
+		Desired: target.DesiredState{Nodes: nodes, ReplicationFactor: copies, Partitions: partitions, VirtualNodes: 128},
 	}
 	m := &cluster.Map{
 		ClusterID: "c1", Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 128, ReplicationFactor: copies,
@@ -49,7 +49,7 @@ func Observe(nodes, partitions, copies int) *target.Observation {
 			DiskTotal: 100 << 30, DiskFree: 90 << 30, LogBytes: 64 << 20, MemoryUsed: 1 << 20, MemoryLimit: 1 << 30,
 		}
 		o.Nodes = append(o.Nodes, target.Node{
-			Name: name, Status: status, Asked: At,
+			Name: name, Status: status, PolledAt: At,
 			Addresses: map[target.Port]string{target.Peer: name + ":7000", target.RESP: name + ":6379"},
 		})
 		m.Members = append(m.Members, cluster.Member{ID: id, Name: name, State: cluster.MemberActive, PeerAddress: name + ":7000"})
@@ -89,13 +89,13 @@ func replica(p uint32, id uint64, voters []cluster.Replica) cluster.ReplicaStatu
 }
 
 // SetDown makes a node unresponsive, leaving the partitions it led without a leader.
-func Down(o *target.Observation, name string) {
+func SetDown(o *target.Observation, name string) {
 	n := o.Node(name)
 	n.Status, n.Err = nil, fmt.Errorf("dial tcp %s: connect: connection refused", n.Addresses[target.Peer])
 }
 
 // ElectLeaders promotes a replica of each leaderless partition, as an election would.
-func Lead(o *target.Observation) {
+func ElectLeaders(o *target.Observation) {
 	for _, p := range o.Partitions() {
 		if p.Leader != nil {
 			continue
@@ -104,7 +104,7 @@ func Lead(o *target.Observation) {
 			if r := Replica(o, o.Nodes[i].Name, p.ID); r != nil {
 				r.Role, r.Term, r.Leader = cluster.RoleLeader, 3, r.ID
 				for _, v := range r.Config.Voters {
-					up := Up(o, v.Node)
+					up := IsUp(o, v.Node)
 					r.Progress = append(r.Progress, cluster.Progress{ID: v.ID, Match: 500, Active: up})
 				}
 				break
@@ -114,7 +114,7 @@ func Lead(o *target.Observation) {
 }
 
 // IsUp reports whether the node with the given ID responds.
-func Up(o *target.Observation, id cluster.NodeID) bool {
+func IsUp(o *target.Observation, id cluster.NodeID) bool {
 	for i := range o.Nodes {
 		if s := o.Nodes[i].Status; s != nil && s.Node == id {
 			return true
@@ -139,59 +139,63 @@ func Replica(o *target.Observation, node string, p uint32) *cluster.ReplicaStatu
 
 // Target is a fake target that returns a fixed observation and records change requests.
 type Target struct {
-	Seen   *target.Observation
-	Wishes []string
-	Err    error // returned by every change request
-	Own    respclient.Login
-	Kept   cluster.BackupAdmin // returned by Backups
+	Observation *target.Observation
+	Requests    []string
+	Err         error // returned by every change request
+	StoredLogin respclient.Login
+	BackupAdmin cluster.BackupAdmin // returned by Backups
 }
 
 var _ target.Target = (*Target)(nil)
 
-func (t *Target) String() string { return t.Seen.Name }
+func (t *Target) String() string { return t.Observation.Name }
 
 // Observe implements target.Target.
-func (t *Target) Observe(context.Context) (*target.Observation, error) { return t.Seen, nil }
+func (t *Target) Observe(context.Context) (*target.Observation, error) { return t.Observation, nil }
 
 // Address implements target.Target.
 func (t *Target) Address(_ context.Context, node string, port target.Port) (string, error) {
-	if n := t.Seen.Node(node); n != nil && n.Addresses[port] != "" {
+	if n := t.Observation.Node(node); n != nil && n.Addresses[port] != "" {
 		return n.Addresses[port], nil
 	}
 	return "", fmt.Errorf("node %s has no %s port", node, port)
 }
 
 // Backups implements target.Target.
-func (t *Target) Backups() cluster.BackupAdmin { return t.Kept }
+func (t *Target) Backups() cluster.BackupAdmin { return t.BackupAdmin }
 
 // Login implements target.Target.
-func (t *Target) Login(context.Context) (respclient.Login, error) { return t.Own, nil }
+func (t *Target) Login(context.Context) (respclient.Login, error) { return t.StoredLogin, nil }
 
 // NewClient implements target.Target.
 func (t *Target) NewClient(address string) *rpc.Client { return rpc.NewClient(address) }
 
-func (t *Target) wish(format string, args ...any) error {
-	t.Wishes = append(t.Wishes, fmt.Sprintf(format, args...))
+func (t *Target) record(format string, args ...any) error {
+	t.Requests = append(t.Requests, fmt.Sprintf(format, args...))
 	return t.Err
 }
 
 // AddNode implements target.Target.
-func (t *Target) AddNode(_ context.Context, n target.NewNode) error { return t.wish("add %+v", n) }
+func (t *Target) AddNode(_ context.Context, n target.NewNode) error { return t.record("add %+v", n) }
 
 // RemoveNode implements target.Target.
-func (t *Target) RemoveNode(_ context.Context, name string) error { return t.wish("remove %s", name) }
+func (t *Target) RemoveNode(_ context.Context, name string) error { return t.record("remove %s", name) }
 
 // SetReplicationFactor implements target.Target.
-func (t *Target) SetReplicationFactor(_ context.Context, n int) error { return t.wish("copies %d", n) }
+func (t *Target) SetReplicationFactor(_ context.Context, n int) error {
+	return t.record("copies %d", n)
+}
 
 // Rebalance implements target.Target.
-func (t *Target) Rebalance(context.Context) error { return t.wish("rebalance") }
+func (t *Target) Rebalance(context.Context) error { return t.record("rebalance") }
 
 // NextName implements target.Target.
 func (t *Target) NextName(o *target.Observation) string { return target.NewLocal("").NextName(o) }
 
-// LastToGo implements target.Target.
-func (t *Target) LastToGo(o *target.Observation) string { return target.NewLocal("").LastToGo(o) }
+// NextToRemove implements target.Target.
+func (t *Target) NextToRemove(o *target.Observation) string {
+	return target.NewLocal("").NextToRemove(o)
+}
 
 // Close implements target.Target.
 func (t *Target) Close() error { return nil }
