@@ -19,7 +19,7 @@ func TestEveryMetricIsInTheManual(t *testing.T) {
 		{"internal/kv/resp/metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/resp/metrics_login.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/rpc/metrics.go", `Name: "(ringkv_[a-z_]+)"`, ""},
-		{"internal/kv/backup/keeper_metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
+		{"internal/kv/backup/manager_metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"cmd/manager/conditions.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kvnode/metrics.go", `Name: "(ringkv_[a-z_]+)"`, ""},
 	} {
