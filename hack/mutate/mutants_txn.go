@@ -1,7 +1,5 @@
 package main
 
-const steps = "internal/kv/command/together.go"
-
 var (
 	txnIsolation = killer{simTests, "TestCrossPartitionTransactionsAreAtomic"}
 	stepTests    = killer{"./internal/kv/command", "TestTwoPhaseStepsApplyOnce|TestStepsOfAbortedTransactionHaveNoEffect"}

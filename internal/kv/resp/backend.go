@@ -23,7 +23,7 @@ type Backend interface {
 	IsReadOnlyFunction(function string) bool
 	// Setting returns the value of a cluster-wide setting, or "" if no client has changed it.
 	Setting(name string) string
-	// Format returns the latest format of batches that all nodes know; see formats.Latest.
+	// Format returns the highest batch format that all nodes support; see package formats.
 	Format() int
 	// Layout reports which databases are stored in a single partition.
 	Layout() ring.Layout

@@ -13,7 +13,7 @@ import (
 
 // PubSub exchanges messages with the clients of other nodes. In production it is the node.
 type PubSub interface {
-	// RegisterSubscribers makes s receive the messages published on other nodes.
+	// SetSubscribers makes s receive the messages published on other nodes.
 	SetSubscribers(s node.Subscribers)
 	// Publish sends a message to the subscribers on all other nodes and calls done, on any goroutine, with the number
 	// of receivers. If there are no other nodes, it returns false and does not call done.
