@@ -2117,8 +2117,8 @@ spec:
                     type: string
                   time:
                     description: |-
-                      Target time for point-in-time recovery, such as 2026-12-21T14:03:00Z. Defaults to the time of
-                      the backup.
+                      Target time for point-in-time recovery, such as 2026-12-21T14:03:00Z. If unset, the cluster is
+                      restored to the latest restorable time or, if `backup` is set, to the time of that backup.
                     format: date-time
                     type: string
                   url:
