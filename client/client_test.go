@@ -81,7 +81,7 @@ func TestAWatchGoesOnWithoutAGapWhenItsNodeDies(t *testing.T) {
 	for change, err := range c.Watch(ctx, "n", client.AfterVersion(item.Version)) {
 		require.NoError(t, err)
 		want++
-		require.Equal(t, fmt.Sprint(want), string(change.Item.Value), "every sum comes, and once")
+		require.Equal(t, fmt.Sprint(want), string(change.Item.Value), "each increment is delivered exactly once")
 		if want == 100 {
 			nodes[2].kill(t)
 			killed = true
@@ -310,12 +310,12 @@ func TestAProxyWithHTTPSAndCredentials(t *testing.T) {
 	require.Equal(t, int64(1), requests.Load())
 	token = "moved"
 	_, err = c.Put(t.Context(), "by-proxy", []byte("w"))
-	require.ErrorIs(t, err, client.ErrOutcomeUnknown, "it was not followed")
+	require.ErrorIs(t, err, client.ErrOutcomeUnknown, "the redirect is not followed")
 	token = ""
 	_, err = c.Put(t.Context(), "by-proxy", []byte("w"))
 	require.ErrorIs(t, err, client.ErrUnavailable)
 	require.ErrorIs(t, err, refused)
-	require.Zero(t, unsigned.Load(), "without a header nothing is sent")
+	require.Zero(t, unsigned.Load(), "no request is sent without the header")
 	token = "right"
 	item, err := c.Get(ctx, "by-proxy")
 	require.NoError(t, err)

@@ -158,5 +158,5 @@ func TestAPasswordChangesWhileTheProgramRuns(t *testing.T) {
 	g.set(t, "default", "on", "resetpass", ">last")
 	_, err = kv.Put(ctx, "rotated", nil)
 	require.ErrorIs(t, err, client.ErrUnauthenticated)
-	require.Equal(t, before+1, asked, "once again, and not for ever")
+	require.Equal(t, before+1, asked, "the client retries only once")
 }

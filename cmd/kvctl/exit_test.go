@@ -14,7 +14,7 @@ import (
 func TestSimplifyCanceled(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	broken := fmt.Errorf("%w: GET /v1/keys: %w", keytrace.ErrNoNode, context.Canceled)
-	require.Equal(t, broken, simplifyCanceled(ctx, broken), "nobody stopped it")
+	require.Equal(t, broken, simplifyCanceled(ctx, broken), "the context was not canceled")
 	stop()
 	require.EqualError(t, simplifyCanceled(ctx, broken), "stopped")
 	unknown := fmt.Errorf("%w (%w)", keytrace.ErrUnknown, context.Canceled)

@@ -210,7 +210,7 @@ func TestShellCompletesRedisCommands(t *testing.T) {
 	}
 	var out strings.Builder
 	require.NoError(t, s.runLine(t.Context(), []string{"help"}, &out, io.Discard))
-	require.Contains(t, out.String(), "doctor", "help is a command of the shell")
+	require.Contains(t, out.String(), "doctor", "help is a shell command")
 }
 
 func TestCommandCompletion(t *testing.T) {

@@ -100,7 +100,7 @@ func TestVerifyReportsCorruptionAndAffectedPartitions(t *testing.T) {
 
 	out, err = runKvctl(t, "wal", "dump", dir)
 	require.ErrorIs(t, err, errReported)
-	require.Contains(t, out, "PUT apple 123", "what is behind the damage is still printed")
+	require.Contains(t, out, "PUT apple 123", "entries after the corruption are still printed")
 }
 
 func TestVerifyChangesNothing(t *testing.T) {

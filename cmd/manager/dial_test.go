@@ -89,7 +89,7 @@ func TestDialerReusesAndClosesIdleClients(t *testing.T) {
 	d.dial(owner, plaintextPeers, seat)
 	require.Same(t, first, d.clients[key])
 	d.closeIdle(first.used)
-	require.Len(t, d.clients, 1, "it was just used")
+	require.Len(t, d.clients, 1, "a recently used client stays open")
 	d.closeIdle(first.used.Add(time.Nanosecond))
 	require.Empty(t, d.clients)
 }

@@ -26,7 +26,7 @@ func TestInstallMethodsUseSameImage(t *testing.T) {
 		Image struct{ Repository, Tag string }
 	}](t, "charts/ringkv/values.yaml")
 	require.Equal(t, chart.Version, chart.AppVersion)
-	require.Empty(t, values.Image.Tag, "it follows the appVersion")
+	require.Empty(t, values.Image.Tag, "the tag defaults to appVersion")
 
 	kustomization := readManifest[struct {
 		Images []struct{ NewName, NewTag string }

@@ -23,7 +23,7 @@ func TestMutantsApplyAndCompile(t *testing.T) {
 	names := map[string]bool{}
 	var rounds []map[string][]edit
 	for _, m := range mutants {
-		require.False(t, names[m.name], "two mutants are called %s", m.name)
+		require.False(t, names[m.name], "duplicate mutant name %s", m.name)
 		names[m.name] = true
 		require.NotEmpty(t, m.killers, m.name)
 		require.NotEqual(t, m.old, m.new, m.name)

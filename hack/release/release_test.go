@@ -53,7 +53,7 @@ func TestAPushedImageStartsAsTheDockerfileSays(t *testing.T) {
 	second, err := os.ReadFile(filepath.Join(r.out, imageFile))
 	must(t, err)
 	if !bytes.Equal(first, second) {
-		t.Error("the image is another one each time")
+		t.Error("the image is not reproducible")
 	}
 
 	for _, processor := range []string{"amd64", "arm64"} { // as `docker load` names them
@@ -86,7 +86,7 @@ func TestAPushedImageStartsAsTheDockerfileSays(t *testing.T) {
 		}
 	}
 	if err := push(filepath.Join(r.out, imageFile), ""); err == nil {
-		t.Error("an image goes nowhere")
+		t.Error("push without a destination succeeded")
 	}
 }
 
@@ -107,7 +107,7 @@ func TestAVersionThatDisagreesIsFoundAndMended(t *testing.T) {
 	must(t, checkNumbers(source, "0.2.0-rc.1"))
 	err := checkNumbers(source, "0.1.0")
 	if err == nil {
-		t.Fatal("nothing disagrees")
+		t.Fatal("the version mismatch was not detected")
 	}
 	for _, file := range []string{"version.go", "Chart.yaml", "kustomization.yaml", "install.md", "make version VERSION=v0.1.0"} {
 		if !strings.Contains(err.Error(), file) {
@@ -115,18 +115,18 @@ func TestAVersionThatDisagreesIsFoundAndMended(t *testing.T) {
 		}
 	}
 	if n, err := numberIn(source); n != "0.2.0-rc.1" {
-		t.Errorf("the source has %q, %v", n, err)
+		t.Errorf("source version: got %q, %v", n, err)
 	}
 	chart, err := os.ReadFile(filepath.Join(source, "charts/ringkv/Chart.yaml"))
 	must(t, err)
 	if want := "apiVersion: v2\nversion: 0.2.0-rc.1\nappVersion: \"0.2.0-rc.1\"\nkubeVersion: \">=1.29.0-0\"\n"; string(chart) != want {
-		t.Errorf("the chart is %s", chart)
+		t.Errorf("unexpected chart: %s", chart)
 	}
 }
 
 func TestADebianPackageIsWhatWasPutIntoIt(t *testing.T) {
 	if _, err := exec.LookPath("dpkg-deb"); err != nil {
-		t.Skip("dpkg-deb makes it")
+		t.Skip("requires dpkg-deb")
 	}
 	source, err := filepath.Abs("../..")
 	must(t, err)
@@ -140,12 +140,12 @@ func TestADebianPackageIsWhatWasPutIntoIt(t *testing.T) {
 		must(t, err)
 	}
 	if !bytes.Equal(packages[0], packages[1]) {
-		t.Error("the package is another one each time")
+		t.Error("the package is not reproducible")
 	}
 	version, err := output(".", "dpkg-deb", "--field", made, "Version", "Architecture")
 	must(t, err)
 	if version != "Version: 0.2.0~rc.1\nArchitecture: arm64" {
-		t.Errorf("it says %s", version)
+		t.Errorf("unexpected version: %s", version)
 	}
 	list, err := output(".", "dpkg-deb", "--contents", made)
 	must(t, err)

@@ -115,7 +115,7 @@ func TestHandlerServesConsoleOnlyToBrowsers(t *testing.T) {
 	page := get(h, "/", browser)
 	require.Equal(t, http.StatusOK, page.Code)
 	require.Contains(t, page.Header().Get("Content-Security-Policy"), "default-src 'none'")
-	require.NotRegexp(t, `<style|<script>|style=|\son[a-z]+=`, page.Body.String(), "the policy refuses code and style within a page")
+	require.NotRegexp(t, `<style|<script>|style=|\son[a-z]+=`, page.Body.String(), "the CSP forbids inline scripts and styles")
 	files := regexp.MustCompile(`(?:href|src)="(/console/[^"]+)"`).FindAllStringSubmatch(page.Body.String(), -1)
 	require.NotEmpty(t, files)
 	for _, file := range files {
@@ -169,7 +169,7 @@ func TestOverviewOmitsUnchangedPartitions(t *testing.T) {
 	before := []Partition{{ID: 0, To: 99, Copies: []int{0}}, {ID: 1, From: 100, To: 199, Copies: []int{1}}}
 	o := &Overview{Partitions: before}
 	require.Equal(t, before, o.omitUnchanged(nil))
-	require.Equal(t, before, o.Partitions, "all at first")
+	require.Equal(t, before, o.Partitions, "the first overview lists all partitions")
 	moved := []Partition{before[0], {ID: 1, From: 100, To: 199, Copies: []int{2}}}
 	o = &Overview{Partitions: moved}
 	require.Equal(t, moved, o.omitUnchanged(before))
@@ -178,7 +178,7 @@ func TestOverviewOmitsUnchangedPartitions(t *testing.T) {
 	split := []Partition{before[0], {ID: 1, From: 100, To: 149, Copies: []int{1}}, {ID: 2, From: 150, To: 199, Copies: []int{1}}}
 	o = &Overview{Partitions: split}
 	o.omitUnchanged(before)
-	require.Equal(t, split, o.Partitions, "all when there are others")
+	require.Equal(t, split, o.Partitions, "all partitions are listed after a split")
 }
 
 func TestHotKeysAndHeatMap(t *testing.T) {
@@ -192,7 +192,7 @@ func TestHotKeysAndHeatMap(t *testing.T) {
 	start := time.Unix(1000, 0)
 	counted.Reads[7] = 5
 	log.sample(start)
-	require.Empty(t, log.after(0), "what was before is in no column")
+	require.Empty(t, log.after(0), "the first sample is only a baseline")
 	counted.Reads[7], counted.Writes[255] = 8, 1
 	log.sample(start.Add(heatInterval))
 	column := log.after(0)[0]
@@ -263,7 +263,7 @@ func TestHistorySample(t *testing.T) {
 	call("get", 5, 1e-6)
 	start := time.Unix(1000, 0)
 	h.sample(start)
-	require.Empty(t, h.since(0), "what was before is in no slot")
+	require.Empty(t, h.since(0), "the first sample is only a baseline")
 	call("get", 99, 1.5e-6)
 	call("set", 1, 1)
 	call("ping", 8, 1)

@@ -38,10 +38,10 @@ var _ = Describe("Access to a KVCluster", func() {
 		b.advanceClock(ctx, secretCacheTTL)
 	}
 
-	It("needs the password that the operator made, from the first moment", func(ctx context.Context) {
+	It("requires the generated password from the start", func(ctx context.Context) {
 		b.create(ctx, `{access: {}}`)
 		b.waitConverged(ctx)
-		Expect(mode(ctx)()).To(Equal(v1alpha1.AccessRequired), "who waited for Available can log in")
+		Expect(mode(ctx)()).To(Equal(v1alpha1.AccessRequired), "clients can log in as soon as the cluster is Available")
 		Expect(b.pod(ctx, 0).Spec.Containers[0].Args).To(ContainElement("--require-login"))
 		made := secret(ctx, "demo-access").Data
 		Expect(made["password"]).To(HaveLen(26))
@@ -50,7 +50,7 @@ var _ = Describe("Access to a KVCluster", func() {
 		Expect(b.kube.login("default", "")).To(BeFalse())
 		before := b.pods(ctx)
 
-		By("another password, beside the old one and then instead of it")
+		By("adding a second password, then removing the first")
 		next := "correct-horse-battery-staple"
 		changed(ctx, "demo-access", map[string]string{"password": next + "\n", "previousPassword": string(made["password"])})
 		Eventually(func() bool { return b.kube.login("default", next) }).Should(BeTrue())
@@ -61,14 +61,14 @@ var _ = Describe("Access to a KVCluster", func() {
 		Eventually(func() bool { return b.kube.login("default", string(made["password"])) }).Should(BeFalse())
 		Expect(b.kube.login("default", next)).To(BeTrue())
 
-		By("one that is too short")
+		By("setting a password that is too short")
 		changed(ctx, "demo-access", map[string]string{"password": "secret"})
 		message := b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CredentialsUnusable")
 		Expect(message).To(ContainSubstring("password in Secret demo-access has 6 characters: it must have at least 16"))
-		Expect(b.kube.login("default", next)).To(BeTrue(), "what was in force stays so")
+		Expect(b.kube.login("default", next)).To(BeTrue(), "the previous password remains valid")
 		changed(ctx, "demo-access", map[string]string{"password": next})
 
-		By("and back, without a word to the pods")
+		By("disabling authentication without restarting pods")
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access.Mode = v1alpha1.AccessOptional })
 		Eventually(mode(ctx)).Should(Equal(v1alpha1.AccessOptional))
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = nil })
@@ -77,11 +77,11 @@ var _ = Describe("Access to a KVCluster", func() {
 		Expect(b.pods(ctx)).To(Equal(before))
 		Expect(b.events.allWarnings()).To(HaveEach(ContainSubstring("CredentialsUnusable")))
 		for _, text := range b.events.notes {
-			Expect(text).NotTo(Or(ContainSubstring(next), ContainSubstring(string(made["password"]))), "events are for everybody")
+			Expect(text).NotTo(Or(ContainSubstring(next), ContainSubstring(string(made["password"]))), "events must not contain passwords")
 		}
 	})
 
-	It("lets users in that are declared, with their rights", func(ctx context.Context) {
+	It("admits declared users with their permissions", func(ctx context.Context) {
 		checkout := &v1alpha1.KVUser{
 			ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "checkout"},
 			Spec:       v1alpha1.KVUserSpec{Cluster: "demo", Rules: "~cart:* +@read +@write"},
@@ -114,15 +114,15 @@ var _ = Describe("Access to a KVCluster", func() {
 		Eventually(ready).Should(HavePrefix("False RulesInvalid: Error in ACL SETUSER modifier '+nosuch'"))
 		change("~cart:* nopass")
 		Eventually(ready).Should(HavePrefix("False RulesInvalid: Error in ACL SETUSER modifier 'nopass'"))
-		Expect(b.kube.login("checkout", password)).To(BeTrue(), "he keeps his old rights")
+		Expect(b.kube.login("checkout", password)).To(BeTrue(), "the user can still log in")
 		change("~cart:* +@read")
 		Eventually(ready).Should(HavePrefix("True InForce"))
 
 		Expect(api.Delete(ctx, checkout)).To(Succeed())
 		Eventually(func() error { return api.Get(ctx, client.ObjectKeyFromObject(checkout), checkout) }).ShouldNot(Succeed())
-		Expect(b.kube.login("checkout", password)).To(BeFalse(), "he is gone before his KVUser is")
+		Expect(b.kube.login("checkout", password)).To(BeFalse(), "the user is deleted before its KVUser")
 
-		By("a user whose KVCluster goes first")
+		By("deleting the KVCluster before its KVUser")
 		last := &v1alpha1.KVUser{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "last"}, Spec: v1alpha1.KVUserSpec{Cluster: "demo"}}
 		Expect(api.Create(ctx, last)).To(Succeed())
 		secret(ctx, "last-kv")
@@ -132,7 +132,7 @@ var _ = Describe("Access to a KVCluster", func() {
 		b.waitDeleted(ctx)
 	})
 
-	It("comes to a running cluster step by step", func(ctx context.Context) {
+	It("is enabled on a running cluster in stages", func(ctx context.Context) {
 		b.image = oldImage
 		b.stopOperator()
 		b.startOperator()
@@ -153,7 +153,7 @@ var _ = Describe("Access to a KVCluster", func() {
 		pods := b.pods(ctx)
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access.Mode = v1alpha1.AccessRequired })
 		Eventually(mode(ctx)).Should(Equal(v1alpha1.AccessRequired))
-		Consistently(func() any { return b.pods(ctx) }, time.Second, 100*time.Millisecond).Should(Equal(pods), "the nodes know their users")
+		Consistently(func() any { return b.pods(ctx) }, time.Second, 100*time.Millisecond).Should(Equal(pods), "no pod restarts")
 		Expect(b.kube.login("default", string(secret(ctx, "demo-access").Data["password"]))).To(BeTrue())
 	})
 })

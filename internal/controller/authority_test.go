@@ -53,15 +53,15 @@ func TestCARotationWaitsForAllNodes(t *testing.T) {
 	both := step(first, first)
 	require.Equal(t, first[corev1.TLSCertKey], both[corev1.TLSCertKey])
 	require.Equal(t, string(next.cert)+string(old.cert), string(both[objects.ClientCAKey]))
-	require.Equal(t, both, step(both, first), "one node does not trust the new one yet")
+	require.Equal(t, both, step(both, first), "one node does not trust the new CA yet")
 	signed := step(both, both)
 	require.NotEqual(t, first[corev1.TLSCertKey], signed[corev1.TLSCertKey])
-	require.True(t, both.trusts(signed, next.name) && signed.trusts(both, next.name), "nodes with either file know each other")
+	require.True(t, both.trusts(signed, next.name) && signed.trusts(both, next.name), "nodes at either stage trust each other")
 	require.False(t, first.trusts(signed, next.name))
-	require.Equal(t, signed, step(signed, both), "one node still shows the old certificate")
+	require.Equal(t, signed, step(signed, both), "one node still presents the old certificate")
 	alone := step(signed, signed)
 	require.Equal(t, string(next.cert), string(alone[objects.ClientCAKey]))
-	require.Equal(t, alone, step(alone, alone), "then there is nothing to do")
+	require.Equal(t, alone, step(alone, alone), "the rotation is complete")
 }
 
 func TestNodeCertRenewalSchedule(t *testing.T) {
@@ -90,7 +90,7 @@ func TestNodeCertRenewalSchedule(t *testing.T) {
 	late.now = late.now.Add(2 * nodeCertLifetime)
 	next, err := late.nextNodeCert(has, tlsReports{pods: 3})
 	require.NoError(t, err)
-	require.NotEqual(t, has, next, "the operator was away for too long, and reaches no node: it heals all the same")
+	require.NotEqual(t, has, next, "an expired certificate is renewed even if no node is reachable")
 }
 
 func TestPasswordRules(t *testing.T) {

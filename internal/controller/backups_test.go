@@ -42,7 +42,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 	}
 	const spec = `{backup: {url: "s3://acme/shop", secretName: bucket, log: {}}}`
 
-	It("are made when somebody asks for one, and go and come with their KVBackups", func(ctx context.Context) {
+	It("are created on demand and stay in sync with their KVBackups", func(ctx context.Context) {
 		Expect(api.Create(ctx, asked("early"))).To(Succeed())
 		Eventually(kvbackups(ctx)).Should(Equal(map[string]string{"early": "False NoSuchCluster"}))
 		b.create(ctx, spec)
@@ -63,9 +63,9 @@ var _ = Describe("Backups of a KVCluster", func() {
 		b.advanceClock(ctx, secretCacheTTL)
 		b.waitCondition(ctx, v1alpha1.ConditionBackedUp, "True Restorable")
 		Expect(b.get(ctx).Status.Backup.Last).NotTo(BeNil())
-		Expect(b.pods(ctx)).To(Equal(pods), "a Secret that comes late restarts nothing")
+		Expect(b.pods(ctx)).To(Equal(pods), "creating the Secret late restarts no pod")
 
-		By("reading it back")
+		By("verifying the backup")
 		early := asked("early")
 		Expect(api.Patch(ctx, early, client.RawPatch(types.MergePatchType, []byte(`{"metadata": {"annotations": {"ringkv.dev/verify": "now"}}}`)))).To(Succeed())
 		Eventually(func(g Gomega) {
@@ -74,7 +74,7 @@ var _ = Describe("Backups of a KVCluster", func() {
 			g.Expect(early.Annotations).To(BeEmpty())
 		}).Should(Succeed())
 
-		By("one that the schedule made, and one that somebody deletes in the place")
+		By("adding a scheduled backup and deleting one directly from the backup location")
 		b.kube.withBackups(func(p *fakeBackups) { p.addComplete(id, "Night_1") })
 		b.advanceClock(ctx, time.Minute)
 		Eventually(kvbackups(ctx)).Should(And(HaveLen(2), HaveKeyWithValue(HavePrefix("demo.night-1-"), "True Restorable")))
@@ -91,28 +91,28 @@ var _ = Describe("Backups of a KVCluster", func() {
 			}
 		}
 
-		By("a place that cannot be reached")
+		By("making the backup location unreachable")
 		b.kube.withBackups(func(p *fakeBackups) {
 			p.problem = &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "s3.example does not answer"}
 		})
 		b.advanceClock(ctx, time.Minute)
 		Expect(b.waitCondition(ctx, v1alpha1.ConditionBackedUp, "False BucketUnreachable")).To(HavePrefix("s3.example does not answer"))
-		Expect(conditionSummary(b.get(ctx), v1alpha1.ConditionDegraded)).To(Equal("False AsExpected"), "the cluster serves")
+		Expect(conditionSummary(b.get(ctx), v1alpha1.ConditionDegraded)).To(Equal("False AsExpected"), "the cluster is not degraded")
 		deleteAll()
-		Eventually(func() any { b.advanceClock(ctx, time.Minute); return kvbackups(ctx)() }).Should(BeEmpty(), "it does not hang")
+		Eventually(func() any { b.advanceClock(ctx, time.Minute); return kvbackups(ctx)() }).Should(BeEmpty(), "deletion does not block")
 		Expect(b.events.allReasons()).To(ContainElement("BackupKept"))
-		Consistently(func() any { b.advanceClock(ctx, time.Minute); return kvbackups(ctx)() }, "1s", "100ms").Should(BeEmpty(), "nobody knows that it is still there")
+		Consistently(func() any { b.advanceClock(ctx, time.Minute); return kvbackups(ctx)() }, "1s", "100ms").Should(BeEmpty(), "the remaining backup is not listed while the location is unreachable")
 
-		By("the place is back")
+		By("making the backup location reachable again")
 		b.kube.withBackups(func(p *fakeBackups) { p.problem = nil })
 		b.advanceClock(ctx, time.Minute)
-		Eventually(kvbackups(ctx)).Should(HaveLen(1), "what could not be deleted shows again")
+		Eventually(kvbackups(ctx)).Should(HaveLen(1), "the backup that could not be deleted reappears")
 		deleteAll()
 		Eventually(kvbackups(ctx)).Should(BeEmpty())
 		b.kube.withBackups(func(p *fakeBackups) { Expect(p.backups).To(BeEmpty()) })
 	})
 
-	It("outlive their KVCluster and their namespace, with one more before the volumes go", func(ctx context.Context) {
+	It("outlive their KVCluster and namespace, and include a final backup before volume deletion", func(ctx context.Context) {
 		b.allowDataLoss = true
 		b.create(ctx, `{backup: {url: "s3://acme/shop", final: true}, storage: {whenDeleted: Delete}}`)
 		id := b.waitConverged(ctx).Status.ClusterID
@@ -141,12 +141,12 @@ var _ = Describe("Backups of a KVCluster", func() {
 			Eventually(func() []string {
 				Expect(client.IgnoreNotFound(api.Get(ctx, client.ObjectKeyFromObject(&i), &i))).To(Succeed())
 				return i.Finalizers
-			}).Should(BeEmpty(), "without its KVCluster it holds nothing up")
+			}).Should(BeEmpty(), "finalizers are removed once the KVCluster is gone")
 			Expect(api.Delete(ctx, &i)).To(Succeed())
 		}
 		b.kube.withBackups(func(p *fakeBackups) { Expect(p.names()).To(Equal([]string{"night", last})) })
 
-		By("a cluster that goes with its namespace")
+		By("deleting a cluster together with its namespace")
 		b.collectGarbage(ctx)
 		b.create(ctx, `{backup: {url: "s3://acme/shop", final: true}, storage: {whenDeleted: Delete}}`)
 		id = b.waitConverged(ctx).Status.ClusterID
@@ -159,26 +159,26 @@ var _ = Describe("Backups of a KVCluster", func() {
 		b.kube.withBackups(func(p *fakeBackups) { Expect(p.names()).To(HaveLen(3)) })
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
 		b.waitDeleted(ctx)
-		Expect(b.events.allReasons()).To(ContainElement("LastBackupFailed"), "its pods go at once")
+		Expect(b.events.allReasons()).To(ContainElement("LastBackupFailed"), "the pods are deleted before the final backup can run")
 	})
 
-	It("are what a new cluster begins with, and it never begins without", func(ctx context.Context) {
+	It("are restored into a new cluster, which never starts empty instead", func(ctx context.Context) {
 		b.create(ctx, `{restore: {url: "s3://acme/shop", backup: night}}`)
 		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True BackupNotFound")).To(Equal("there is no backup night"))
-		b.kube.withNodeState(func(k *fakeKube) { Expect(k.maps).To(BeEmpty(), "there is no first map") })
+		b.kube.withNodeState(func(k *fakeKube) { Expect(k.maps).To(BeEmpty(), "the cluster must not be bootstrapped") })
 		b.kube.withBackups(func(p *fakeBackups) { p.addComplete("other", "night") })
 		b.advanceClock(ctx, backupRetryInterval)
 		c := b.waitConverged(ctx)
 		Expect(c.Status.Restore.Backup).To(Equal("other/night"))
 		Expect(b.events.allReasons()).To(ContainElement("RestoreBegins"))
 
-		By("another wish for a cluster that runs")
+		By("changing spec.restore on a running cluster")
 		c.Spec.Restore.Backup = "later"
 		err := api.Update(ctx, c)
 		Expect(apierrors.IsInvalid(err)).To(BeTrue(), "got %v", err)
 		Expect(err).To(MatchError(ContainSubstring("a cluster that has started cannot be restored in place")))
 
-		By("another wish for the data that it left")
+		By("changing spec.restore for the retained data")
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
 		b.waitDeleted(ctx)
 		b.collectGarbage(ctx)

@@ -55,7 +55,7 @@ var _ = Describe("TLS of a KVCluster", func() {
 		return out
 	}
 
-	It("waits for a Secret that can be used, and then comes pod by pod", func(ctx context.Context) {
+	It("waits for a valid Secret, then rolls out pod by pod", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		before := b.pods(ctx)
@@ -72,7 +72,7 @@ var _ = Describe("TLS of a KVCluster", func() {
 		says := func() string { return b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable") }
 		Eventually(says).Should(ContainSubstring("has no ca.crt"))
 		Expect(liveTLS(ctx)).To(BeNil())
-		Expect(b.pods(ctx)).To(Equal(before), "nothing is restarted for what could not start")
+		Expect(b.pods(ctx)).To(Equal(before), "an invalid Secret restarts no pod")
 
 		secret.Data[objects.ClientCAKey] = authority
 		Expect(api.Update(ctx, secret)).To(Succeed())
@@ -80,10 +80,10 @@ var _ = Describe("TLS of a KVCluster", func() {
 		b.waitConverged(ctx)
 		Expect(liveTLS(ctx)).To(Equal(tls))
 		Expect(ports(ctx)).To(ConsistOf(int32(6379), int32(6380), int32(8080), int32(6389), int32(6390), int32(8443)))
-		b.kube.set(func(k *fakeKube) { Expect(k.maxNotReady).To(Equal(1), "never two at a time") })
+		b.kube.set(func(k *fakeKube) { Expect(k.maxNotReady).To(Equal(1), "pods restart one at a time") })
 	})
 
-	It("stays as it is while its Secret is gone, and nothing is restarted", func(ctx context.Context) {
+	It("stays unchanged and restarts no pod while its Secret is missing", func(ctx context.Context) {
 		secret := newTLSSecret(b.ns, "demo-tls")
 		Expect(api.Create(ctx, secret)).To(Succeed())
 		b.create(ctx, `{tls: {secretName: demo-tls}}`)
@@ -103,15 +103,15 @@ var _ = Describe("TLS of a KVCluster", func() {
 		Expect(ports(ctx)).To(ConsistOf(int32(6379), int32(6380), int32(8080)))
 	})
 
-	DescribeTable("names what is wrong with a Secret", func(change func(*corev1.Secret), says string) {
+	DescribeTable("reports why a Secret is invalid", func(change func(*corev1.Secret), says string) {
 		secret := newTLSSecret("shop", "demo-tls")
 		change(secret)
 		Expect(validateTLSSecret(secret, v1alpha1.ClientAuthRequire)).To(ContainSubstring(says))
 	},
 		Entry("no certificate", func(s *corev1.Secret) { delete(s.Data, "tls.crt") }, "Secret demo-tls has no tls.crt: spec.tls requires tls.crt, tls.key, ca.crt"),
 		Entry("no key", func(s *corev1.Secret) { s.Data["tls.key"] = nil }, "has no tls.key"),
-		Entry("a certificate that is none", func(s *corev1.Secret) { s.Data["tls.crt"] = []byte("x") }, "cannot be used: load the certificate and key"),
-		Entry("the key of another", func(s *corev1.Secret) { s.Data["tls.key"] = newTLSSecret("shop", "other").Data["tls.key"] }, "does not match"),
-		Entry("authorities that are none", func(s *corev1.Secret) { s.Data["ca.crt"] = []byte("x") }, "the client CA certificates"),
+		Entry("an invalid certificate", func(s *corev1.Secret) { s.Data["tls.crt"] = []byte("x") }, "cannot be used: load the certificate and key"),
+		Entry("a mismatched key", func(s *corev1.Secret) { s.Data["tls.key"] = newTLSSecret("shop", "other").Data["tls.key"] }, "does not match"),
+		Entry("invalid CA certificates", func(s *corev1.Secret) { s.Data["ca.crt"] = []byte("x") }, "the client CA certificates"),
 	)
 })

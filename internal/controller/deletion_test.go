@@ -96,7 +96,7 @@ var _ = Describe("Deletion", func() {
 		Eventually(func() string { return password("demo-retained-password") }).Should(Equal(second))
 	})
 
-	It("in the foreground makes the final backup before it deletes the volumes", func(ctx context.Context) {
+	It("in the foreground takes the final backup before it deletes the volumes", func(ctx context.Context) {
 		b.allowDataLoss = true
 		b.create(ctx, final)
 		id := b.waitConverged(ctx).Status.ClusterID
@@ -114,7 +114,7 @@ var _ = Describe("Deletion", func() {
 		Expect(b.events.allReasons()).To(ContainElement("LastBackupMade"))
 	})
 
-	It("keeps the volumes whenever the final backup cannot be made", func(ctx context.Context) {
+	It("keeps the volumes whenever the final backup cannot be taken", func(ctx context.Context) {
 		kept := func(why string) {
 			GinkgoHelper()
 			Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
@@ -163,7 +163,7 @@ var _ = Describe("Deletion", func() {
 		b.startOperator()
 		Eventually(live).Should(HaveLen(3))
 		Expect(api.DeleteAllOf(ctx, &v1alpha1.KVBackup{}, client.InNamespace(b.ns))).To(Succeed())
-		Eventually(live).Should(HaveLen(3), "they come back")
+		Eventually(live).Should(HaveLen(3), "the KVBackups are recreated")
 		Expect(b.storedBackups()).To(HaveLen(3))
 		Expect(b.events.allWarnings()).To(ContainElement(ContainSubstring("the deletion includes the newest backup, wednesday")))
 

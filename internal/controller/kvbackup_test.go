@@ -107,14 +107,14 @@ func TestBackedUpCondition(t *testing.T) {
 func TestRestoredFrom(t *testing.T) {
 	m := &cluster.Map{Restore: &cluster.Restore{Place: cluster.BackupDestination{URL: "s3://acme"}, Backup: "id/night", Until: 7}}
 	desired := cluster.RestoreRequest{Place: m.Restore.Place}
-	require.True(t, restoredFrom(m, desired), "the newest one")
+	require.True(t, restoredFrom(m, desired), "the newest backup")
 	for backup, same := range map[string]bool{"night": true, "id/night": true, "other/night": false, "ight": false, "day": false} {
 		desired.Backup = backup
 		require.Equal(t, same, restoredFrom(m, desired), backup)
 	}
 	require.True(t, restoredFrom(m, cluster.RestoreRequest{Place: m.Restore.Place, At: 7}))
 	require.False(t, restoredFrom(m, cluster.RestoreRequest{Place: m.Restore.Place, At: 8}))
-	require.False(t, restoredFrom(&cluster.Map{}, cluster.RestoreRequest{}), "it began empty")
+	require.False(t, restoredFrom(&cluster.Map{}, cluster.RestoreRequest{}), "the cluster started empty")
 }
 
 func TestPodsHaveBackupMounts(t *testing.T) {
@@ -123,9 +123,9 @@ func TestPodsHaveBackupMounts(t *testing.T) {
 	}
 	s := newScope(&v1alpha1.KVCluster{}, noon)
 	s.pods = map[int]*corev1.Pod{0: newTestPod("demo-0", bucket), 1: newTestPod("demo-1")}
-	require.True(t, s.podsHaveBackupMounts(), "there are to be none")
+	require.True(t, s.podsHaveBackupMounts(), "no mounts are required")
 	s.kvc.Spec.Backup = &v1alpha1.BackupSpec{BackupPlace: v1alpha1.BackupPlace{URL: "s3://acme", SecretName: "bucket"}}
-	require.False(t, s.podsHaveBackupMounts(), "demo-1 is still to be replaced")
+	require.False(t, s.podsHaveBackupMounts(), "demo-1 has not been replaced yet")
 	s.pods[1] = newTestPod("demo-1", bucket)
 	require.True(t, s.podsHaveBackupMounts())
 	s.kvc.Spec.Backup.SecretName = "other"

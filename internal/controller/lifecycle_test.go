@@ -31,7 +31,7 @@ var _ = Describe("A KVCluster", func() {
 			Expect(m.State).To(Equal(v1alpha1.MemberActive))
 			Expect(m.Up).To(BeTrue())
 			Expect(m.Ready).To(BeTrue())
-			Expect(m.Replicas).To(BeEquivalentTo(partitions), "three copies on three nodes: each has all")
+			Expect(m.Replicas).To(BeEquivalentTo(partitions), "with three replicas on three nodes, each node has every partition")
 		}
 		key := func(name string) client.ObjectKey { return client.ObjectKey{Namespace: b.ns, Name: name} }
 		Expect(api.Get(ctx, key("demo"), &appsv1.StatefulSet{})).To(Succeed())
@@ -44,7 +44,7 @@ var _ = Describe("A KVCluster", func() {
 		Expect(b.events.allWarnings()).To(BeEmpty())
 	})
 
-	It("causes no writes while it is at rest, whatever wakes the operator", func(ctx context.Context) {
+	It("causes no writes while idle, whatever triggers reconciliation", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		// Wait for any last status write with the members' statistics.
@@ -77,13 +77,13 @@ var _ = Describe("A KVCluster", func() {
 		Consistently(func(g Gomega) {
 			var now appsv1.StatefulSet
 			g.Expect(api.Get(ctx, client.ObjectKeyFromObject(&sts), &now)).To(Succeed())
-			g.Expect(now.ResourceVersion).To(Equal(sts.ResourceVersion), "another default image restarts nothing")
+			g.Expect(now.ResourceVersion).To(Equal(sts.ResourceVersion), "a new default image restarts no pod")
 			g.Expect(b.get(ctx).ResourceVersion).To(Equal(version))
 			g.Expect(b.pods(ctx)).To(Equal(pods))
 		}, "3s", "200ms").Should(Succeed())
 	})
 
-	It("has its objects restored when somebody changes them", func(ctx context.Context) {
+	It("has its objects restored after external changes", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		svc := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo"}}
@@ -94,13 +94,13 @@ var _ = Describe("A KVCluster", func() {
 		Eventually(func(g Gomega) {
 			g.Expect(api.Get(ctx, client.ObjectKeyFromObject(svc), svc)).To(Succeed())
 			g.Expect(svc.Spec.Selector).To(HaveKeyWithValue("app.kubernetes.io/instance", "demo"))
-			g.Expect(svc.Labels).To(HaveKeyWithValue("mine", "stays"), "what is not the operator's is left alone")
+			g.Expect(svc.Labels).To(HaveKeyWithValue("mine", "stays"), "labels added by others are preserved")
 		}).Should(Succeed())
 		Expect(api.Delete(ctx, svc)).To(Succeed())
 		Eventually(func() error { return api.Get(ctx, client.ObjectKeyFromObject(svc), svc) }).Should(Succeed())
 	})
 
-	It("does not take over what belongs to somebody else", func(ctx context.Context) {
+	It("does not adopt objects that have another owner", func(ctx context.Context) {
 		theirs := &corev1.Service{
 			ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "demo"},
 			Spec:       corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 80}}},
@@ -115,7 +115,7 @@ var _ = Describe("A KVCluster", func() {
 		b.waitConverged(ctx)
 	})
 
-	It("takes up its data again after it was deleted and made anew (Retain)", func(ctx context.Context) {
+	It("reuses its data after it is deleted and recreated (Retain)", func(ctx context.Context) {
 		b.create(ctx, "")
 		id := b.waitConverged(ctx).Status.ClusterID
 		Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
@@ -123,13 +123,13 @@ var _ = Describe("A KVCluster", func() {
 		Expect(b.claims(ctx)).To(HaveLen(3))
 		var record corev1.ConfigMap
 		Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo-map"}, &record)).To(Succeed())
-		Expect(record.OwnerReferences).To(BeEmpty(), "else it would go with the KVCluster")
+		Expect(record.OwnerReferences).To(BeEmpty(), "otherwise it would be garbage collected with the KVCluster")
 		b.collectGarbage(ctx)
 		b.create(ctx, "")
 		Expect(b.waitConverged(ctx).Status.ClusterID).To(Equal(id))
 	})
 
-	It("leaves nothing behind when it is deleted and should not (Delete)", func(ctx context.Context) {
+	It("leaves nothing behind when it is deleted (Delete)", func(ctx context.Context) {
 		b.allowDataLoss = true
 		b.create(ctx, `{storage: {whenDeleted: Delete}}`)
 		b.waitConverged(ctx)
@@ -149,14 +149,14 @@ var _ = Describe("A KVCluster", func() {
 		b.waitPodsReplaced(ctx, before)
 		Expect(b.waitConverged(ctx).Status.Image).To(Equal("ringkv:three"))
 		b.kube.set(func(k *fakeKube) {
-			Expect(k.maxNotReady).To(Equal(1), "never two at a time")
+			Expect(k.maxNotReady).To(Equal(1), "pods restart one at a time")
 			Expect(k.restarts).To(Equal([]string{"demo-2", "demo-1", "demo-0"}))
 		})
-		Expect(b.events.allReasons()).To(ContainElements("PodRestarted", "CopiesMissing"), "whoever waits for Rebalanced waits for restarts, too")
+		Expect(b.events.allReasons()).To(ContainElements("PodRestarted", "CopiesMissing"), "waiting for Rebalanced also covers restarts")
 		Expect(b.events.allWarnings()).To(BeEmpty())
 	})
 
-	It("says why Kubernetes makes no pods", func(ctx context.Context) {
+	It("reports why Kubernetes cannot create its pods", func(ctx context.Context) {
 		b.kube.set(func(k *fakeKube) { k.quota = "exceeded quota: team, requested: cpu=1" })
 		b.create(ctx, "")
 		Eventually(func() string {
@@ -169,7 +169,7 @@ var _ = Describe("A KVCluster", func() {
 		b.waitConverged(ctx)
 	})
 
-	It("stops and keeps its data, and takes changes up when it starts", func(ctx context.Context) {
+	It("keeps its data while stopped and applies spec changes when it starts", func(ctx context.Context) {
 		b.create(ctx, `{failover: {onQuorumLoss: PromoteSurvivor}, replicationFactor: 2}`)
 		id := b.waitConverged(ctx).Status.ClusterID
 		stop := func(stopped bool) {
@@ -191,7 +191,7 @@ var _ = Describe("A KVCluster", func() {
 		}
 		stop(false)
 		Expect(b.waitConverged(ctx).Status.ClusterID).To(Equal(id))
-		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(2), "now it was made smaller, by proof")
+		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(2), "the scale-down completes after the start")
 		Expect(b.events.allWarnings()).To(BeEmpty())
 
 		stop(true)
@@ -201,7 +201,7 @@ var _ = Describe("A KVCluster", func() {
 		Expect(b.claims(ctx)).To(HaveLen(2))
 	})
 
-	It("does not stop while a copy is missing", func(ctx context.Context) {
+	It("does not stop while a replica is missing", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		b.kube.data.Damage("demo-1", 3)
@@ -212,7 +212,7 @@ var _ = Describe("A KVCluster", func() {
 		Expect(b.kube.data.ConvergenceProblems(b.get(ctx).Status.ClusterID, []string{"demo-0", "demo-1", "demo-2"}, 3)).NotTo(ContainElement(ContainSubstring("configuration")))
 	})
 
-	It("goes back from an image that does not run without touching the pods that do", func(ctx context.Context) {
+	It("rolls back a broken image without restarting healthy pods", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		before := b.pods(ctx)

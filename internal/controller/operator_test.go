@@ -69,7 +69,7 @@ func newTestEnv(ctx context.Context) *testEnv {
 		stop()
 		running.Wait()
 		if !b.allowDataLoss {
-			Expect(b.kube.data.Violations()).To(BeEmpty(), "nothing that must never be done was done")
+			Expect(b.kube.data.Violations()).To(BeEmpty(), "safety violations")
 		}
 	})
 	return b

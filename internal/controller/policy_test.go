@@ -37,7 +37,7 @@ func scaleTo(ctx context.Context, c client.Client, set *appsv1.StatefulSet, repl
 }
 
 var _ = Describe("The policy for StatefulSets of KVClusters", func() {
-	It("keeps people and autoscalers from scaling, changing and deleting them, and nobody else from anything", func(ctx context.Context) {
+	It("prevents users and autoscalers from scaling, changing or deleting them, and blocks nothing else", func(ctx context.Context) {
 		ns := newNamespace(ctx)
 		policy := &admissionv1.ValidatingAdmissionPolicy{}
 		raw, err := os.ReadFile("../../config/policy/statefulsets.yaml")
@@ -90,7 +90,7 @@ var _ = Describe("The policy for StatefulSets of KVClusters", func() {
 		}
 		Expect(admin.Delete(ctx, set)).To(MatchError(ContainSubstring("To delete the cluster, run: kubectl delete kvcluster/demo")))
 
-		By("letting through what does no harm")
+		By("allowing harmless changes")
 		restart := map[string]string{"kubectl.kubernetes.io/restartedAt": "now"}
 		Expect(change(admin, func(s *appsv1.StatefulSet) { s.Spec.Template.Annotations = restart })).To(Succeed(), "kubectl rollout restart")
 		Expect(change(admin, func(s *appsv1.StatefulSet) { s.Annotations = restart })).To(Succeed())
@@ -101,10 +101,10 @@ var _ = Describe("The policy for StatefulSets of KVClusters", func() {
 		other.ObjectMeta = metav1.ObjectMeta{Namespace: ns, Name: "other", Labels: map[string]string{"app.kubernetes.io/name": "other"}}
 		other.Spec.Selector.MatchLabels[objects.LabelName], other.Spec.Template.Labels[objects.LabelName] = "other", "other"
 		Expect(api.Create(ctx, other)).To(Succeed())
-		Expect(scaleTo(ctx, admin, other, 1)).To(Succeed(), "a StatefulSet of somebody else")
+		Expect(scaleTo(ctx, admin, other, 1)).To(Succeed(), "an unrelated StatefulSet")
 		Expect(admin.Delete(ctx, other)).To(Succeed())
 
-		By("letting the operator and Kubernetes do their work")
+		By("allowing the operator and Kubernetes controllers")
 		Expect(scaleTo(ctx, operator, set, 4)).To(Succeed())
 		dryRun := client.DryRunAll
 		Expect(operator.Delete(ctx, set, dryRun)).To(Succeed())

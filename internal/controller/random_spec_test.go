@@ -80,10 +80,10 @@ func setPath(object map[string]any, path string, value any) {
 	setPath(below, rest, value)
 }
 
-var _ = Describe("An odd spec", func() {
+var _ = Describe("A random spec", func() {
 	// Every KVCluster must either be rejected by the API server or be reconciled and given conditions. Set RINGKV_SEED
 	// to generate different specs.
-	It("is refused clearly or taken up, and harms no other", func(ctx context.Context) {
+	It("is either rejected clearly or reconciled, and affects no other cluster", func(ctx context.Context) {
 		b := &testEnv{ns: newNamespace(ctx), image: "ringkv:one"}
 		b.kube = newFakeKube(b.ns) // never started, so no pods are created
 		b.startOperator()
@@ -100,10 +100,10 @@ var _ = Describe("An odd spec", func() {
 				continue
 			}
 			Expect(apierrors.IsInvalid(err) || apierrors.IsBadRequest(err)).To(BeTrue(), "%s: %v", spec, err)
-			Expect(err.Error()).To(ContainSubstring("spec"), "%s: the refusal names the place", spec)
+			Expect(err.Error()).To(ContainSubstring("spec"), "%s: the error names the field", spec)
 		}
 		Expect(admitted).NotTo(BeEmpty())
-		Expect(len(admitted)).To(BeNumerically("<", 60), "some are refused")
+		Expect(len(admitted)).To(BeNumerically("<", 60), "some specs are rejected")
 		Expect(api.Create(ctx, parseCluster(b.ns, "plain", ""))).To(Succeed())
 		admitted["plain"] = ""
 		for name, spec := range admitted {

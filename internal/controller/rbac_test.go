@@ -12,9 +12,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-var _ = Describe("The operator's rights", func() {
+var _ = Describe("The operator's permissions", func() {
 	// The other specs run the operator with these permissions, which shows that they are sufficient.
-	It("end at what it does", func(ctx context.Context) {
+	It("are limited to what it needs", func(ctx context.Context) {
 		operator, err := client.NewWithWatch(operatorConfig, client.Options{Scheme: scheme})
 		Expect(err).NotTo(HaveOccurred())
 		ns := newNamespace(ctx)

@@ -41,7 +41,7 @@ var _ = Describe("The record of a cluster", func() {
 		ExpectWithOffset(1, open().Save(ctx, r)).To(Succeed())
 	}
 
-	It("is empty at first and comes back as it was saved", func(ctx context.Context) {
+	It("is initially empty and loads as it was saved", func(ctx context.Context) {
 		r, err := open().Load(ctx)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(r).To(Equal(&coordinator.Record{}))
@@ -59,15 +59,15 @@ var _ = Describe("The record of a cluster", func() {
 		b, err := two.Load(ctx)
 		Expect(err).NotTo(HaveOccurred())
 		Expect(runner.Save(ctx, a)).To(Succeed())
-		Expect(two.Save(ctx, b)).To(MatchError(cluster.ErrConflict), "both made the first")
+		Expect(two.Save(ctx, b)).To(MatchError(cluster.ErrConflict), "both stores tried to create the record")
 		b, err = two.Load(ctx)
-		Expect(err).NotTo(HaveOccurred(), "a conflict makes it read again")
+		Expect(err).NotTo(HaveOccurred(), "a conflict forces a reload")
 		a.ClusterID = "c1"
 		Expect(runner.Save(ctx, a)).To(Succeed())
 		Expect(two.Save(ctx, b)).To(MatchError(cluster.ErrConflict))
 	})
 
-	It("is not asked of the API server at every heartbeat, and yet not for ever", func(ctx context.Context) {
+	It("is cached until its TTL expires", func(ctx context.Context) {
 		s := open()
 		save(ctx)
 		first, err := s.Load(ctx)
@@ -83,13 +83,13 @@ var _ = Describe("The record of a cluster", func() {
 		Expect(again).To(Equal(&coordinator.Record{}))
 	})
 
-	It("must not be gone once the cluster was started", func(ctx context.Context) {
+	It("must exist once the cluster has been bootstrapped", func(ctx context.Context) {
 		kvc.Status.ClusterID = "c1"
 		_, err := open().Load(ctx)
 		Expect(err).To(MatchError(ContainSubstring("the record of cluster c1, is missing")))
 	})
 
-	DescribeTable("is refused", func(ctx context.Context, change func(*corev1.ConfigMap), message string) {
+	DescribeTable("is rejected", func(ctx context.Context, change func(*corev1.ConfigMap), message string) {
 		kvc.Status.ClusterID = "c1"
 		save(ctx)
 		cm := live(ctx)
@@ -98,15 +98,15 @@ var _ = Describe("The record of a cluster", func() {
 		_, err := open().Load(ctx)
 		Expect(err).To(MatchError(ContainSubstring(message)))
 	},
-		Entry("when it is damaged", func(cm *corev1.ConfigMap) { cm.Data["record.json"] = `{"clusterID":` }, "is damaged"),
+		Entry("when it is corrupt", func(cm *corev1.ConfigMap) { cm.Data["record.json"] = `{"clusterID":` }, "is damaged"),
 		Entry("when it is empty", func(cm *corev1.ConfigMap) { cm.Data = nil }, `has format ""`),
-		Entry("when it is of a later format", func(cm *corev1.ConfigMap) { cm.Data["format"] = "3" }, `has format "3"`),
-		Entry("when it is another cluster's", func(cm *corev1.ConfigMap) { cm.Data["record.json"] = `{"clusterID":"c2"}` }, `the record of cluster "c2"`),
-		Entry("when it goes with an earlier KVCluster", func(cm *corev1.ConfigMap) { cm.OwnerReferences = ownedBy("earlier") }, "belongs to KVCluster demo with UID earlier"),
-		Entry("when it is somebody else's", func(cm *corev1.ConfigMap) { cm.OwnerReferences, cm.Labels = nil, nil }, "belongs to another owner"),
+		Entry("when it has a newer format", func(cm *corev1.ConfigMap) { cm.Data["format"] = "3" }, `has format "3"`),
+		Entry("when it belongs to another cluster", func(cm *corev1.ConfigMap) { cm.Data["record.json"] = `{"clusterID":"c2"}` }, `the record of cluster "c2"`),
+		Entry("when an earlier KVCluster owns it", func(cm *corev1.ConfigMap) { cm.OwnerReferences = ownedBy("earlier") }, "belongs to KVCluster demo with UID earlier"),
+		Entry("when the operator did not create it", func(cm *corev1.ConfigMap) { cm.OwnerReferences, cm.Labels = nil, nil }, "belongs to another owner"),
 	)
 
-	It("is taken over when an earlier KVCluster left it on purpose", func(ctx context.Context) {
+	It("is adopted when an earlier KVCluster retained it", func(ctx context.Context) {
 		save(ctx)
 		kvc.UID = "the-next-one"
 		s := open()
@@ -120,7 +120,7 @@ var _ = Describe("The record of a cluster", func() {
 		Expect(s.inherited()).To(BeFalse())
 	})
 
-	It("loses the owner that an earlier release gave it", func(ctx context.Context) {
+	It("drops the owner reference that an earlier release set", func(ctx context.Context) {
 		save(ctx)
 		cm := live(ctx)
 		cm.OwnerReferences, cm.Annotations = ownedBy(kvc.UID), nil

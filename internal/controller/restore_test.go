@@ -71,7 +71,7 @@ var _ = Describe("A restore", func() {
 		return n
 	}
 
-	It("lists the clusters of a location and chooses none; a trial makes no backups", func(ctx context.Context) {
+	It("lists the clusters in a location without choosing one; a trial restore takes no backups", func(ctx context.Context) {
 		backedUp("first", "shop")
 		backedUp("second", "other")
 		b.kube.withBackups(func(p *fakeBackups) { p.slow = 1 })
@@ -80,7 +80,7 @@ var _ = Describe("A restore", func() {
 		Expect(b.get(ctx).Status.Restore.Candidates).To(HaveExactElements(
 			And(HaveField("ClusterID", "second"), HaveField("Name", b.ns+"/other"), HaveField("Keys", int64(1234))),
 			And(HaveField("ClusterID", "first"), HaveField("RestorableUntil", Not(BeNil())))))
-		b.kube.withNodeState(func(k *fakeKube) { Expect(k.maps).To(BeEmpty(), "there is no first map") })
+		b.kube.withNodeState(func(k *fakeKube) { Expect(k.maps).To(BeEmpty(), "the cluster must not be bootstrapped") })
 
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Restore.Cluster = "shop" })
 		Expect(restartsAfterStart(ctx)).To(BeZero())
@@ -101,7 +101,7 @@ var _ = Describe("A restore", func() {
 		Expect(b.pod(ctx, 0).Spec.Containers[0].Resources.Limits.Memory().String()).To(Equal("3Gi"))
 		size, _ := claimTemplate(b.statefulSet(ctx))
 		Expect(size.String()).To(Equal("20Gi"))
-		Expect(b.events.allReasons()).NotTo(ContainElement("VolumeGrows"), "not every storage class can do that")
+		Expect(b.events.allReasons()).NotTo(ContainElement("VolumeGrows"), "not every storage class supports volume expansion")
 	})
 
 	It("with StartEmpty starts empty only without a backup, and prefers retained volumes", func(ctx context.Context) {
@@ -151,7 +151,7 @@ var _ = Describe("A restore", func() {
 		Expect(b.pods(ctx)).To(Equal(pods))
 	})
 
-	It("does not ask nodes that would ignore the selected cluster", func(ctx context.Context) {
+	It("is not sent to nodes that would ignore the selected cluster", func(ctx context.Context) {
 		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = 0 })
 		backedUp("first", "shop")
 		b.create(ctx, `{nodes: 1, replicationFactor: 1, restore: {`+place+`, cluster: shop}}`)

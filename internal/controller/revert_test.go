@@ -28,7 +28,7 @@ var _ = Describe("A mistake in a KVCluster", func() {
 		}).Should(Succeed())
 	}
 
-	It("is taken back with spec.image, also if the cluster was made with it", func(ctx context.Context) {
+	It("in spec.image can be reverted, even if the cluster was created with it", func(ctx context.Context) {
 		b.kube.set(func(k *fakeKube) { k.badImages["ringkv:broken"] = true })
 		setImage := func(image string) {
 			GinkgoHelper()
@@ -45,13 +45,13 @@ var _ = Describe("A mistake in a KVCluster", func() {
 		setImage("ringkv:broken")
 		waitDegraded(ctx, "ImagePullBackOff")
 		setImage("")
-		Expect(b.waitConverged(ctx).Status.Image).To(Equal("ringkv:two"), "the last one that worked")
+		Expect(b.waitConverged(ctx).Status.Image).To(Equal("ringkv:two"), "the last working image")
 		after := b.pods(ctx)
 		Expect(after["demo-0"]).To(Equal(before["demo-0"]))
 		Expect(after["demo-1"]).To(Equal(before["demo-1"]))
 	})
 
-	It("in the class of the volumes can be mended until there are volumes", func(ctx context.Context) {
+	It("in the storage class can be corrected until volumes are provisioned", func(ctx context.Context) {
 		b.allowDataLoss = true // a node that never ran has no data to lose
 		wait := func(waitReason bool) {
 			b.kube.set(func(k *fakeKube) {
@@ -80,7 +80,7 @@ var _ = Describe("A mistake in a KVCluster", func() {
 		}
 		Eventually(func(g Gomega) { asks(g, "1Gi", nil) }).Should(Succeed())
 
-		By("deleting the KVCluster and making it again")
+		By("deleting and recreating the KVCluster")
 		gold := "gold"
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.StorageClassName = &gold })
 		Eventually(func(g Gomega) { asks(g, "1Gi", &gold) }).Should(Succeed())
@@ -94,7 +94,7 @@ var _ = Describe("A mistake in a KVCluster", func() {
 		b.waitConverged(ctx)
 	})
 
-	It("in the size of the volumes can be taken back if they did not get it", func(ctx context.Context) {
+	It("in the volume size can be reverted if the volumes were not expanded", func(ctx context.Context) {
 		b.create(ctx, "")
 		Expect(b.waitConverged(ctx).Status.StorageSize.String()).To(Equal("1Gi"))
 		resize := func(size string) {

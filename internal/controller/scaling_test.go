@@ -37,7 +37,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 	var b *testEnv
 	BeforeEach(func(ctx context.Context) { b = newTestEnv(ctx) })
 
-	It("grows and shrinks, and volumes go only with their proof", func(ctx context.Context) {
+	It("scales up and down, and deletes volumes only when they are proven unused", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		b.kube.data.Write(2000, 1<<20)
@@ -54,7 +54,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		Expect(b.events.allWarnings()).To(BeEmpty())
 	})
 
-	It("keeps the volumes of nodes that left when asked to, and takes them up again", func(ctx context.Context) {
+	It("retains the volumes of removed nodes on request and reuses them", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 4, storage: {whenScaled: Retain}}`)
 		b.waitConverged(ctx)
 		node := b.kube.data.NodeID("demo-3")
@@ -62,13 +62,13 @@ var _ = Describe("Scaling a KVCluster", func() {
 		b.waitConverged(ctx)
 		Consistently(func() []string { return b.claims(ctx) }, "1s", "100ms").Should(HaveLen(4))
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.WhenScaled = v1alpha1.Delete })
-		Consistently(func() []string { return b.claims(ctx) }, "1s", "100ms").Should(HaveLen(4), "what was kept on purpose stays")
+		Consistently(func() []string { return b.claims(ctx) }, "1s", "100ms").Should(HaveLen(4), "retained volumes are not deleted")
 		b.scale(ctx, 4)
 		b.waitConverged(ctx)
 		Expect(b.kube.data.NodeID("demo-3")).To(Equal(node))
 	})
 
-	It("follows a change of mind at any moment", func(ctx context.Context) {
+	It("can be reversed at any time", func(ctx context.Context) {
 		seed := GinkgoRandomSeed()
 		random := rand.New(rand.NewPCG(uint64(seed), 0))
 		b.create(ctx, "")
@@ -84,7 +84,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(3))
 	})
 
-	It("changes the number of copies while it runs", func(ctx context.Context) {
+	It("changes the replication factor online", func(ctx context.Context) {
 		b.create(ctx, `{replicationFactor: 1}`)
 		b.waitConverged(ctx)
 		for _, rf := range []int32{3, 2} {
@@ -98,7 +98,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		}
 	})
 
-	It("goes on where the last operator stopped", func(ctx context.Context) {
+	It("resumes where the previous operator stopped", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 5}`)
 		b.waitConverged(ctx)
 		b.kube.data.Write(20_000, 1<<20)
@@ -112,7 +112,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(3))
 	})
 
-	It("brings a StatefulSet that was scaled by hand back without harm", func(ctx context.Context) {
+	It("safely reverts manual scaling of the StatefulSet", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		nodes := []any{b.kube.data.NodeID("demo-0"), b.kube.data.NodeID("demo-1"), b.kube.data.NodeID("demo-2")}
@@ -131,7 +131,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		Expect([]any{b.kube.data.NodeID("demo-0"), b.kube.data.NodeID("demo-1"), b.kube.data.NodeID("demo-2")}).To(Equal(nodes))
 	})
 
-	It("gets its StatefulSet back when somebody deletes it, with all data", func(ctx context.Context) {
+	It("recreates a deleted StatefulSet without losing data", func(ctx context.Context) {
 		b.create(ctx, "")
 		id := b.waitConverged(ctx).Status.ClusterID
 		node := b.kube.data.NodeID("demo-1")
@@ -158,7 +158,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		Expect(b.kube.data.Created()).To(BeNumerically(">", made))
 	})
 
-	It("refuses to shrink onto disks without room, and says so", func(ctx context.Context) {
+	It("refuses to scale down without enough disk space and reports why", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 4}`)
 		b.waitConverged(ctx)
 		b.kube.data.Write(1000, 1<<30)
@@ -169,12 +169,12 @@ var _ = Describe("Scaling a KVCluster", func() {
 		Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True NotEnoughRoom")).To(ContainSubstring("disk"))
 		Expect(conditionSummary(b.get(ctx), v1alpha1.ConditionProgressing)).To(Equal("False NotEnoughRoom"))
 		Consistently(func() int { return len(b.pods(ctx)) }, "1s", "100ms").Should(Equal(4))
-		Expect(b.get(ctx).Spec.Nodes).To(BeEquivalentTo(3), "the wish is not rewritten")
+		Expect(b.get(ctx).Spec.Nodes).To(BeEquivalentTo(3), "the spec is not modified")
 		b.scale(ctx, 4)
 		b.waitConverged(ctx)
 	})
 
-	It("gives up a pod that never found a place", func(ctx context.Context) {
+	It("removes a pod that was never scheduled", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		b.kube.set(func(k *fakeKube) { k.unschedulable["demo-3"] = true })
@@ -185,7 +185,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		Eventually(func() []string { return b.claims(ctx) }).Should(HaveLen(3))
 	})
 
-	It("fills a node whose volume was lost again", func(ctx context.Context) {
+	It("rebuilds a node whose volume was lost", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		b.kube.data.Write(20_000, 1<<20) // enough data to make the rebuild slow
@@ -199,7 +199,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		Expect(c.Status.Members[1].Replicas).To(BeEquivalentTo(partitions))
 	})
 
-	It("replaces a volume when a pod asks for it, and tells at once when one goes by hand", func(ctx context.Context) {
+	It("replaces a volume on request and immediately reports a manually deleted one", func(ctx context.Context) {
 		b.create(ctx, `{replicationFactor: 1}`)
 		b.waitConverged(ctx)
 		ask := func(ordinal int) {
@@ -227,7 +227,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = 3 })
 		b.waitConverged(ctx)
-		By("an operator that died after it had deleted the claim")
+		By("simulating an operator crash after it deleted the claim")
 		b.stopOperator()
 		two := b.pod(ctx, 2).UID
 		ask(2)
@@ -238,7 +238,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		b.startOperator()
 		replaced(2, two)
 
-		By("a claim that is deleted by hand")
+		By("deleting a claim manually")
 		b.kube.data.ExpectReplacement("demo-0")
 		Expect(api.Delete(ctx, claim(0))).To(Succeed())
 		Expect(b.waitCondition(ctx, v1alpha1.ConditionRebalanced, "False CopiesMissing")).To(ContainSubstring("demo-0 is losing its volume"))
@@ -247,7 +247,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		replaced(0, zero.UID)
 	})
 
-	It("knows nothing and removes nothing while no node answers", func(ctx context.Context) {
+	It("reports an unknown state and removes nothing while no node responds", func(ctx context.Context) {
 		b.create(ctx, `{nodes: 5}`)
 		b.waitConverged(ctx)
 		b.partitioned.Store(true)
@@ -260,7 +260,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		for _, m := range c.Status.Members {
 			Expect(m.Up).To(BeFalse())
 			Expect(m.LastSeen).NotTo(BeNil())
-			Expect(m.Replicas).NotTo(BeZero(), "unknown is not empty")
+			Expect(m.Replicas).NotTo(BeZero(), "an unreachable node keeps its last known replica count")
 		}
 		Consistently(func() int { return len(b.pods(ctx)) }, "2s", "100ms").Should(Equal(5))
 		Expect(b.claims(ctx)).To(HaveLen(5))
@@ -268,7 +268,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		b.waitConverged(ctx)
 	})
 
-	It("starts nothing anew when its record is gone, and goes on when it is back", func(ctx context.Context) {
+	It("does not bootstrap again when its record is missing, and resumes when it is restored", func(ctx context.Context) {
 		b.create(ctx, "")
 		b.waitConverged(ctx)
 		b.stopOperator()
@@ -286,7 +286,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		b.waitConverged(ctx)
 	})
 
-	It("makes volumes larger where their class allows it", func(ctx context.Context) {
+	It("expands volumes if their storage class allows it", func(ctx context.Context) {
 		for name, expandable := range map[string]bool{"grows-" + b.ns: true, "fixed-" + b.ns: false} {
 			Expect(api.Create(ctx, &storagev1.StorageClass{
 				ObjectMeta: metav1.ObjectMeta{Name: name}, Provisioner: "test", AllowVolumeExpansion: ptr.To(expandable),
@@ -312,7 +312,7 @@ var _ = Describe("Scaling a KVCluster", func() {
 		b.waitConverged(ctx)
 	})
 
-	It("says when volumes cannot become larger", func(ctx context.Context) {
+	It("reports when volumes cannot be expanded", func(ctx context.Context) {
 		Expect(api.Create(ctx, &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "never-" + b.ns}, Provisioner: "test"})).To(Succeed())
 		b.create(ctx, fmt.Sprintf(`{storage: {storageClassName: never-%s}}`, b.ns))
 		b.waitConverged(ctx)

@@ -44,13 +44,13 @@ var _ = Describe("The schema of a KVCluster", func() {
 	var ns string
 	BeforeEach(func(ctx context.Context) { ns = newNamespace(ctx) })
 
-	It("completes an empty spec", func(ctx context.Context) {
+	It("sets defaults in an empty spec", func(ctx context.Context) {
 		Expect(api.Create(ctx, parseCluster(ns, "demo", ""))).To(Succeed())
 		var c v1alpha1.KVCluster
 		Expect(api.Get(ctx, client.ObjectKey{Namespace: ns, Name: "demo"}, &c)).To(Succeed())
 		Expect(c.Spec.Nodes).To(BeEquivalentTo(3))
 		Expect(c.Spec.ReplicationFactor).To(BeEquivalentTo(3))
-		Expect(c.Spec.Partitions).To(BeZero(), "as many as its nodes need")
+		Expect(c.Spec.Partitions).To(BeZero(), "the partition count is derived from the node count")
 		Expect(c.Spec.VirtualNodes).To(BeEquivalentTo(128))
 		Expect(c.Spec.Reads).To(Equal(v1alpha1.ReadLease))
 		Expect(c.Spec.Sync).To(Equal(v1alpha1.SyncAlways))
@@ -70,9 +70,9 @@ var _ = Describe("The schema of a KVCluster", func() {
 	},
 		Entry("one node", `{nodes: 1, replicationFactor: 1}`),
 		Entry("as many replicas as nodes", `{nodes: 7, replicationFactor: 7}`),
-		Entry("the most partitions", `{partitions: 1024}`),
+		Entry("the maximum number of partitions", `{partitions: 1024}`),
 		Entry("one partition", `{partitions: 1}`),
-		Entry("whole databases", `{databases: Whole}`),
+		Entry("single-partition databases", `{databases: Whole}`),
 		Entry("a size as a number", `{storage: {size: 1073741824}}`),
 		Entry("everything", `{nodes: 5, replicationFactor: 3, partitions: 128, virtualNodes: 64, reads: ReadIndex, sync: Interval,
 			compaction: {operations: 5000, bytes: 1Mi}, storage: {size: 10Gi, storageClassName: fast, whenScaled: Retain, whenDeleted: Delete},
@@ -84,10 +84,10 @@ var _ = Describe("The schema of a KVCluster", func() {
 			tls: {secretName: demo-tls, clientAuth: Require}, podLabels: {team: a}, podAnnotations: {b: c}}`),
 		Entry("backups", `{backup: {url: "s3://acme-backups/shop", endpoint: "https://s3.example", secretName: bucket, schedule: "*/15 0,12 1-7 JAN-mar 1-5/2", keep: {days: 0, atLeast: 1}, log: {every: 1m},
 			verify: Never, encryption: {kmsKey: alias/shop}, final: true}, serviceAccountAnnotations: {eks.amazonaws.com/role-arn: x}}`),
-		Entry("backups on a volume, when somebody asks for them", `{backup: {url: "file:///shop", volumeClaimName: shared, schedule: ""}}`),
+		Entry("on-demand backups on a volume", `{backup: {url: "file:///shop", volumeClaimName: shared, schedule: ""}}`),
 		Entry("a beginning", `{restore: {url: "s3://acme", backup: 0123/night, time: "2026-12-21T14:03:00Z", expiry: Shift}}`),
-		Entry("a collector of traces", `{otlpEndpoint: "http://collector.monitoring:4318"}`),
-		Entry("an outside address without a port", `{service: {outsideAddress: "kv-$(POD_NAME).example.com"}}`),
+		Entry("a trace collector", `{otlpEndpoint: "http://collector.monitoring:4318"}`),
+		Entry("an external address without a port", `{service: {outsideAddress: "kv-$(POD_NAME).example.com"}}`),
 	)
 
 	DescribeTable("refuses", func(ctx context.Context, spec, message string) {
@@ -99,46 +99,46 @@ var _ = Describe("The schema of a KVCluster", func() {
 		Entry("more replicas than nodes", `{nodes: 2}`, "each replica needs its own node"),
 		Entry("no replicas", `{replicationFactor: 0}`, "should be greater than or equal to 1"),
 		Entry("too many replicas", `{nodes: 9, replicationFactor: 8}`, "should be less than or equal to 7"),
-		Entry("partitions that are no power of two", `{partitions: 100}`, "Unsupported value: 100"),
+		Entry("a partition count that is not a power of two", `{partitions: 100}`, "Unsupported value: 100"),
 		Entry("too many partitions", `{partitions: 2048}`, "Unsupported value: 2048"),
 		Entry("a named backup that may be missing", `{restore: {url: "s3://acme", backup: night, ifNoBackup: StartEmpty}}`, "remove backup and time"),
-		Entry("databases in a way that there is not", `{databases: [0]}`, "databases"),
+		Entry("an invalid databases value", `{databases: [0]}`, "databases"),
 		Entry("no virtual nodes", `{virtualNodes: 0}`, "should be greater than or equal to 1"),
 		Entry("an unknown read mode", `{reads: Dirty}`, "Unsupported value"),
 		Entry("an unknown sync mode", `{sync: Never}`, "Unsupported value"),
-		Entry("compaction all the time", `{compaction: {bytes: 1Ki}}`, "compaction.bytes must be at least 64Ki"),
+		Entry("a tiny compaction threshold", `{compaction: {bytes: 1Ki}}`, "compaction.bytes must be at least 64Ki"),
 		Entry("a tiny volume", `{storage: {size: 10}}`, "storage.size must be at least 64Mi: a number without a unit means bytes"),
 		Entry("a memory limit without its unit", `{resources: {limits: {memory: 128}}}`, "resources.limits.memory must be at least 16Mi: a number without a unit means bytes"),
-		Entry("a memory limit in thousandths", `{resources: {limits: {memory: 512m}}}`, "resources.limits.memory must be at least 16Mi"),
+		Entry("a memory limit in millibytes", `{resources: {limits: {memory: 512m}}}`, "resources.limits.memory must be at least 16Mi"),
 		Entry("a memory request without its unit", `{resources: {requests: {memory: 128}}}`, "resources.requests.memory must be at least 1Mi"),
-		Entry("a pace without its unit", `{rebalance: {bytesPerSecond: 50}}`, "rebalance.bytesPerSecond must be 0 (no limit) or at least 1Ki"),
-		Entry("a size that is none", `{storage: {size: big}}`, "spec.storage.size"),
-		Entry("an unknown retention", `{storage: {whenScaled: Recycle}}`, "Unsupported value"),
-		Entry("a negative pace", `{rebalance: {bytesPerSecond: "-1"}}`, "must be 0 (no limit) or at least 1Ki"),
+		Entry("a rate without its unit", `{rebalance: {bytesPerSecond: 50}}`, "rebalance.bytesPerSecond must be 0 (no limit) or at least 1Ki"),
+		Entry("an invalid size", `{storage: {size: big}}`, "spec.storage.size"),
+		Entry("an unknown retention policy", `{storage: {whenScaled: Recycle}}`, "Unsupported value"),
+		Entry("a negative rate", `{rebalance: {bytesPerSecond: "-1"}}`, "must be 0 (no limit) or at least 1Ki"),
 		Entry("no concurrent moves", `{rebalance: {maxConcurrentMoves: 0}}`, "should be greater than or equal to 1"),
 		Entry("a load balancer class without a load balancer", `{service: {loadBalancerClass: a/b}}`, "requires service.type LoadBalancer"),
 		Entry("an unknown service type", `{service: {type: ExternalName}}`, "Unsupported value"),
 		Entry("one address for all pods", `{service: {clusterAddress: "kv.example.com:6380"}}`, "should match"),
-		Entry("one outside address for all pods", `{service: {outsideAddress: "kv.example.com"}}`, "should match"),
+		Entry("one external address for all pods", `{service: {outsideAddress: "kv.example.com"}}`, "should match"),
 		Entry("a collector without a scheme", `{otlpEndpoint: "collector:4317"}`, "should match"),
 		Entry("TLS without a Secret", `{tls: {clientAuth: None}}`, "spec.tls.secretName: Required value"),
-		Entry("a Secret that cannot be", `{tls: {secretName: "Demo TLS"}}`, "should match"),
+		Entry("an invalid Secret name", `{tls: {secretName: "Demo TLS"}}`, "should match"),
 		Entry("a Secret without a name", `{tls: {secretName: ""}}`, "should be at least 1 chars"),
-		Entry("an unknown way of asking clients", `{tls: {secretName: a, clientAuth: Maybe}}`, "Unsupported value"),
-		Entry("backups nowhere", `{backup: {}}`, "spec.backup.url: Required value"),
-		Entry("backups to a web page", `{backup: {url: "https://s3.example/acme"}}`, "url must be s3://BUCKET or s3://BUCKET/PREFIX, or file:///PATH"),
-		Entry("backups to a folder of nobody", `{backup: {url: "file:///shop"}}`, "a file:// url and volumeClaimName must be set together"),
-		Entry("a store with its bucket", `{backup: {url: "s3://acme", endpoint: "https://s3.example/acme"}}`, "endpoint must be a URL such as https://s3.example.com, without the bucket"),
+		Entry("an unknown client authentication mode", `{tls: {secretName: a, clientAuth: Maybe}}`, "Unsupported value"),
+		Entry("backups without a URL", `{backup: {}}`, "spec.backup.url: Required value"),
+		Entry("an HTTPS backup URL", `{backup: {url: "https://s3.example/acme"}}`, "url must be s3://BUCKET or s3://BUCKET/PREFIX, or file:///PATH"),
+		Entry("a file URL without a claim", `{backup: {url: "file:///shop"}}`, "a file:// url and volumeClaimName must be set together"),
+		Entry("an endpoint that includes the bucket", `{backup: {url: "s3://acme", endpoint: "https://s3.example/acme"}}`, "endpoint must be a URL such as https://s3.example.com, without the bucket"),
 		Entry("a schedule with seconds", `{backup: {url: "s3://acme", schedule: "0 0 3 * * *"}}`, "schedule must have five fields"),
-		Entry("a schedule in words", `{backup: {url: "s3://acme", schedule: "@daily"}}`, "schedule must have five fields"),
-		Entry("an hour that never comes", `{backup: {url: "s3://acme", schedule: "0 24 * * *"}}`, "hour 0-23"),
-		Entry("a log that is archived all the time", `{backup: {url: "s3://acme", log: {every: 10ms}}}`, "log.every must be between 2s and 1h"),
-		Entry("a beginning on a volume of nobody", `{restore: {url: "file:///shop"}}`, "a file:// url and volumeClaimName must be set together"),
+		Entry("a schedule macro", `{backup: {url: "s3://acme", schedule: "@daily"}}`, "schedule must have five fields"),
+		Entry("an hour out of range", `{backup: {url: "s3://acme", schedule: "0 24 * * *"}}`, "hour 0-23"),
+		Entry("a log archiving interval that is too short", `{backup: {url: "s3://acme", log: {every: 10ms}}}`, "log.every must be between 2s and 1h"),
+		Entry("a file restore URL without a volume claim", `{restore: {url: "file:///shop"}}`, "a file:// url and volumeClaimName must be set together"),
 		Entry("the operator's pod labels", `{podLabels: {app.kubernetes.io/instance: other}}`, "the operator uses them to select its pods"),
 		Entry("the operator's annotations", `{podAnnotations: {ringkv.dev/x: other}}`, "the operator uses these annotations"),
 	)
 
-	DescribeTable("refuses the name", func(ctx context.Context, name string) {
+	DescribeTable("rejects a name", func(ctx context.Context, name string) {
 		err := api.Create(ctx, parseCluster(ns, name, ""))
 		Expect(apierrors.IsInvalid(err)).To(BeTrue(), "got %v", err)
 		Expect(err.Error()).To(ContainSubstring("becomes part of DNS names"))
@@ -158,15 +158,15 @@ var _ = Describe("The schema of a KVCluster", func() {
 		Expect(apierrors.IsInvalid(err)).To(BeTrue(), "got %v", err)
 		Expect(err.Error()).To(ContainSubstring(message))
 	},
-		Entry("where databases lie", ``, `{databases: Whole}`, "databases cannot be changed after the cluster was created: create a new KVCluster"),
-		Entry("where databases lie by leaving it out", `{databases: Whole}`, ``, "databases cannot be changed"),
-		Entry("the class of a load balancer", `{service: {type: LoadBalancer, loadBalancerClass: a/b}}`, `{service: {type: LoadBalancer, loadBalancerClass: a/c}}`, "set type to ClusterIP and remove loadBalancerClass"),
-		Entry("the class of a load balancer from none", `{service: {type: LoadBalancer}}`, `{service: {type: LoadBalancer, loadBalancerClass: a/c}}`, "loadBalancerClass cannot be changed while service.type is LoadBalancer"),
-		Entry("TLS between nodes away from under a password", `{access: {}}`, `{access: {}, peerTLS: {mode: Disabled}}`, "remove access before you set peerTLS.mode to Disabled"),
+		Entry("the database layout", ``, `{databases: Whole}`, "databases cannot be changed after the cluster was created: create a new KVCluster"),
+		Entry("the database layout by omitting it", `{databases: Whole}`, ``, "databases cannot be changed"),
+		Entry("the load balancer class", `{service: {type: LoadBalancer, loadBalancerClass: a/b}}`, `{service: {type: LoadBalancer, loadBalancerClass: a/c}}`, "set type to ClusterIP and remove loadBalancerClass"),
+		Entry("the load balancer class from unset", `{service: {type: LoadBalancer}}`, `{service: {type: LoadBalancer, loadBalancerClass: a/c}}`, "loadBalancerClass cannot be changed while service.type is LoadBalancer"),
+		Entry("peer TLS to Disabled while access is set", `{access: {}}`, `{access: {}, peerTLS: {mode: Disabled}}`, "remove access before you set peerTLS.mode to Disabled"),
 		Entry("the nodes to fewer than the replicas", `{nodes: 5}`, `{nodes: 2}`, "each replica needs its own node"),
 	)
 
-	It("lets the volumes change until there are any", func(ctx context.Context) {
+	It("allows storage changes until volumes are provisioned", func(ctx context.Context) {
 		Expect(api.Create(ctx, parseCluster(ns, "demo", `{storage: {size: 2Gi, storageClassName: a}}`))).To(Succeed())
 		c := &v1alpha1.KVCluster{}
 		change := func(size string, class *string) error {
@@ -184,10 +184,10 @@ var _ = Describe("The schema of a KVCluster", func() {
 		}
 		Expect(change("1Gi", ptr.To("b"))).To(MatchError(ContainSubstring("storage.size may only grow: all volumes have 2Gi, and")))
 		Expect(change("10Ti", ptr.To("b"))).To(Succeed())
-		Expect(change("2Gi", ptr.To("b"))).To(Succeed(), "a size that was not granted can be taken back")
+		Expect(change("2Gi", ptr.To("b"))).To(Succeed(), "a size that was not granted can be reverted")
 	})
 
-	It("lets everything else change", func(ctx context.Context) {
+	It("allows all other changes", func(ctx context.Context) {
 		Expect(api.Create(ctx, parseCluster(ns, "demo", `{storage: {size: 1Gi}}`))).To(Succeed())
 		live := parseCluster(ns, "demo", "")
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(live), live)).To(Succeed())
@@ -198,7 +198,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 		Expect(api.Update(ctx, next)).To(Succeed())
 	})
 
-	It("holds for kubectl scale, with a message that says what to do", func(ctx context.Context) {
+	It("applies to kubectl scale, with an actionable message", func(ctx context.Context) {
 		Expect(api.Create(ctx, parseCluster(ns, "demo", `{nodes: 5}`))).To(Succeed())
 		c := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "demo"}}
 		scale := func(n int32) error {
@@ -213,7 +213,7 @@ var _ = Describe("The schema of a KVCluster", func() {
 		Expect(c.Spec.Nodes).To(BeEquivalentTo(4))
 	})
 
-	It("keeps every figure of the status", func(ctx context.Context) {
+	It("preserves every status value", func(ctx context.Context) {
 		Expect(api.Create(ctx, parseCluster(ns, "demo", ""))).To(Succeed())
 		c := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "demo"}}
 		Expect(api.Get(ctx, client.ObjectKeyFromObject(c), c)).To(Succeed())

@@ -73,13 +73,13 @@ func TestDownMemberKeepsStatsAndLastSeen(t *testing.T) {
 	require.Nil(t, up[0].LastSeen)
 	require.True(t, up[0].Ready)
 	require.Equal(t, v1alpha1.MemberActive, up[0].State)
-	require.Equal(t, v1alpha1.MemberLeaving, up[1].State, "a seat beyond what is wanted")
+	require.Equal(t, v1alpha1.MemberLeaving, up[1].State, "a member slot beyond the desired node count")
 
 	m := &s.result.Members[0]
 	m.Up, m.Leaders, m.Replicas, m.Keys, m.Bytes, m.Since = false, 0, 0, 0, 0, first
 	down := members(s, up)
 	require.Equal(t, first.Truncate(time.Second), down[0].LastSeen.Time)
-	require.EqualValues(t, 64, down[0].Replicas, "unknown is not empty")
+	require.EqualValues(t, 64, down[0].Replicas, "an unreachable node keeps its last known replica count")
 	require.EqualValues(t, 10, down[0].Keys)
 	require.Zero(t, down[0].Leaders)
 
@@ -104,7 +104,7 @@ func TestWrittenStatusOverridesStaleCache(t *testing.T) {
 	w := writtenStatus{}
 	require.Equal(t, runner, w.current(runner), "nothing was written yet")
 	w = writtenStatus{at: time.Now(), from: runner, to: two}
-	require.Equal(t, two, w.current(runner), "the cache is behind")
+	require.Equal(t, two, w.current(runner), "the cache is stale")
 	require.Equal(t, two, w.current(two))
-	require.Equal(t, three, w.current(three), "somebody else wrote")
+	require.Equal(t, three, w.current(three), "another client updated the object")
 }

@@ -67,7 +67,7 @@ var _ = BeforeSuite(func(ctx context.Context) {
 	api, err = client.New(apiConfig, client.Options{Scheme: scheme})
 	Expect(err).NotTo(HaveOccurred())
 
-	By("giving the operator its role")
+	By("granting the operator its role")
 	raw, err := os.ReadFile("../../config/rbac/role.yaml")
 	Expect(err).NotTo(HaveOccurred())
 	role := &rbacv1.ClusterRole{}

@@ -103,9 +103,9 @@ func TestProvisioningProblemNamesStorageClass(t *testing.T) {
 	atOnce := &storagev1.StorageClass{}
 	forPod := &storagev1.StorageClass{VolumeBindingMode: ptr.To(storagev1.VolumeBindingWaitForFirstConsumer)}
 	require.Contains(t, provisioningProblem(made(0, asIs), nil, now), "no volume yet, because StorageClass fast does not exist")
-	require.Empty(t, provisioningProblem(made(time.Second, asIs), atOnce, now), "it may still come")
+	require.Empty(t, provisioningProblem(made(time.Second, asIs), atOnce, now), "provisioning may still be in progress")
 	require.Contains(t, provisioningProblem(made(time.Hour, asIs), atOnce, now), "no volume from StorageClass fast after 2 minutes. `kubectl describe pvc --namespace shop`")
-	require.Empty(t, provisioningProblem(made(time.Hour, asIs), forPod, now), "it is the pod that waits")
+	require.Empty(t, provisioningProblem(made(time.Hour, asIs), forPod, now), "binding waits for the pod to be scheduled")
 	require.Contains(t, provisioningProblem(made(time.Hour, scheduled), forPod, now), "from StorageClass fast")
 	none := func(c *corev1.PersistentVolumeClaim) { c.Spec.StorageClassName = nil }
 	require.Empty(t, provisioningProblem(made(0, none), nil, now))
@@ -117,9 +117,9 @@ func TestSmallestGranted(t *testing.T) {
 	spec := &v1alpha1.KVClusterSpec{Nodes: 2, Storage: v1alpha1.StorageSpec{Size: resource.MustParse("2Gi")}}
 	claims := map[int]*corev1.PersistentVolumeClaim{0: newTestClaim("2Gi", "2Gi")}
 	before := resource.MustParse("1Gi")
-	require.Equal(t, before, smallestGranted(before, spec, claims), "one is missing")
+	require.Equal(t, before, smallestGranted(before, spec, claims), "one claim is missing")
 	claims[1] = newTestClaim("2Gi", "1Gi")
-	require.Equal(t, before, smallestGranted(before, spec, claims), "one is too small")
+	require.Equal(t, before, smallestGranted(before, spec, claims), "one claim is too small")
 	claims[1] = newTestClaim("2Gi", "3Gi")
 	require.Equal(t, spec.Storage.Size, smallestGranted(before, spec, claims))
 }

@@ -17,21 +17,21 @@ func TestGCPercentBoundsGarbage(t *testing.T) {
 		got := c.live / 100 * uint64(gcPercent(c.live))
 		require.InEpsilon(t, c.garbage, got, 0.1, "with %d MiB", c.live>>20)
 	}
-	require.Equal(t, 400, gcPercent(0), "a node without data collects seldom enough")
+	require.Equal(t, 400, gcPercent(0), "GC is infrequent on an empty node")
 }
 
 func TestMemoryIsReleasedAfterLoadEnds(t *testing.T) {
 	var l idleDetector
 	require.False(t, l.shouldRelease(minGarbage*4, 0), "under load")
 	require.True(t, l.shouldRelease(minGarbage*4+1000, 0))
-	require.False(t, l.shouldRelease(minGarbage*4+2000, 0), "it has just gone")
+	require.False(t, l.shouldRelease(minGarbage*4+2000, 0), "memory was just released")
 	for i := range uint64(100) { // an idle node keeps allocating a little
 		if l.shouldRelease(minGarbage*4+2000+i<<19, 0) {
 			require.Greater(t, i, uint64(30))
 			return
 		}
 	}
-	require.Fail(t, "never again")
+	require.Fail(t, "memory was never released again")
 }
 
 func TestMemoryIsNotReleasedDuringWrites(t *testing.T) {
@@ -40,5 +40,5 @@ func TestMemoryIsNotReleasedDuringWrites(t *testing.T) {
 	for i := range uint64(samples) {
 		require.False(t, l.shouldRelease(i*quietBytes/2, i*quietWrites), "look %d", i)
 	}
-	require.True(t, l.shouldRelease(samples*quietBytes/2, (samples-1)*quietWrites), "they have ended")
+	require.True(t, l.shouldRelease(samples*quietBytes/2, (samples-1)*quietWrites), "the writes have stopped")
 }

@@ -35,7 +35,7 @@ func TestCPUTimeIsMeasured(t *testing.T) {
 	var machine machineCPU
 	idle, err := machine.idle()
 	require.NoError(t, err)
-	require.Zero(t, idle, "since when?")
+	require.Zero(t, idle, "the first sample is only a baseline")
 	first, err := readProcessCPU()
 	require.NoError(t, err)
 	var last processCPU

@@ -18,6 +18,6 @@ func TestProfilesAreServedInPprofFormat(t *testing.T) {
 	for _, profile := range []string{"heap", "goroutine", "mutex", "block", "allocs"} {
 		w := get("/debug/pprof/" + profile)
 		require.Equal(t, http.StatusOK, w.Code, profile)
-		require.Equal(t, []byte{0x1f, 0x8b}, w.Body.Bytes()[:2], "%s is a gzip file, as go tool pprof reads it", profile)
+		require.Equal(t, []byte{0x1f, 0x8b}, w.Body.Bytes()[:2], "%s is gzipped, as go tool pprof expects", profile)
 	}
 }

@@ -17,7 +17,7 @@ func TestAcceptGracePeriodAppliesOnlyInKubernetes(t *testing.T) {
 	require.Positive(t, (&flags{bind: "0.0.0.0"}).acceptGracePeriod())
 	require.Positive(t, (&flags{bind: "10.244.1.7"}).acceptGracePeriod())
 	for _, bind := range []string{"127.0.0.1", "::1", "localhost"} {
-		require.Zero(t, (&flags{bind: bind}).acceptGracePeriod(), "a local cluster, whose Ctrl-C is to be quick")
+		require.Zero(t, (&flags{bind: bind}).acceptGracePeriod(), "a local cluster stops promptly on Ctrl-C")
 	}
 	require.NoError(t, os.Unsetenv("KUBERNETES_SERVICE_HOST"))
 	require.Zero(t, (&flags{bind: "0.0.0.0"}).acceptGracePeriod())

@@ -15,7 +15,7 @@ func TestRelaxTimersReexecsAtMostOnce(t *testing.T) {
 		return nil
 	}
 	require.NoError(t, relaxTimers(start))
-	require.LessOrEqual(t, starts, 1, "none under a real-time policy")
+	require.LessOrEqual(t, starts, 1, "at most one re-exec, and none under a real-time policy")
 	t.Setenv(reexecEnv, "1") // as in the re-executed process, whatever its slack
 	before := starts
 	require.NoError(t, relaxTimers(start))

@@ -191,7 +191,7 @@ func TestWatchedReloadsFiles(t *testing.T) {
 	require.Equal(t, pki.RoleNode, role)
 	ends := source.Identity().Expires()
 	write(pki.Name{Cluster: "other", Namespace: "shop"}, 2*time.Hour)
-	require.Equal(t, ends, source.Identity().Expires(), "what nobody would take is not taken")
+	require.Equal(t, ends, source.Identity().Expires(), "a certificate for another cluster is not loaded")
 }
 
 func TestParseName(t *testing.T) {

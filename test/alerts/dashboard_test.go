@@ -51,7 +51,7 @@ func TestTheDashboardAsksForMetricsThatExist(t *testing.T) {
 		require.NotEmpty(t, p.Targets, p.Title)
 		for _, target := range p.Targets {
 			query := fill.Replace(target.Expr)
-			require.NotContains(t, query, "$", "a variable that the dashboard does not have")
+			require.NotContains(t, query, "$", "the query uses an undefined dashboard variable")
 			requireMetrics(t, query)
 		}
 	}

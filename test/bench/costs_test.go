@@ -17,7 +17,7 @@ func TestContextSwitchesAreCounted(t *testing.T) {
 		return err == nil && after > before
 	}, time.Minute, time.Millisecond)
 	_, err = contextSwitches([]int{0})
-	require.NoError(t, err, "a process that has ended has no threads")
+	require.NoError(t, err, "an exited process is not an error")
 }
 
 func TestFormatQuantity(t *testing.T) {

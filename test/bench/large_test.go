@@ -13,9 +13,9 @@ func TestAppendLineExpandsPlaceholders(t *testing.T) {
 		return strings.Join(strings.Fields(string(appendLine(nil, line, "k", i, 100))), " ")
 	}
 	require.Equal(t, "*3 $4 HGET $1 k $16 0000000000000042", expand("HGET KEY ELEMENT", 42))
-	require.Equal(t, "*4 $6 LRANGE $1 k $2 90 $2 99", expand("LRANGE KEY INDEX END", 97), "ten are left")
+	require.Equal(t, "*4 $6 LRANGE $1 k $2 90 $2 99", expand("LRANGE KEY INDEX END", 97), "the range is clamped to the last ten elements")
 	require.Equal(t, "*3 $4 SADD $1 k $16 0000000000000142 *3 $4 SREM $1 k $16 0000000000000142", expand("SADD KEY OTHER; SREM KEY OTHER", 42),
-		"what was not there goes again")
+		"the added element is removed again")
 	require.Equal(t, "SADD and SREM", workloadTitle("SADD KEY OTHER; SREM KEY OTHER"))
 	require.Equal(t, "LRANGE of 10", workloadTitle("LRANGE KEY INDEX END"))
 }

@@ -151,7 +151,7 @@ func TestWorstSecondIgnoresPartialSeconds(t *testing.T) {
 	for i, n := range []float64{1, 100, 80, 120, 5} {
 		r.Timeline = append(r.Timeline, bench.Second{At: float64(i + 1), PerSecond: n})
 	}
-	require.InDelta(t, 80, worstSecond(r), 1e-9, "neither the warm-up nor what is left at the end")
+	require.InDelta(t, 80, worstSecond(r), 1e-9, "the warm-up and the final partial second are excluded")
 }
 
 func TestRunOrderRotates(t *testing.T) {

@@ -82,7 +82,7 @@ func prepare() error {
 
 func TestPromisesHoldUnderFaults(t *testing.T) {
 	if *budget == 0 {
-		t.Skip("takes long: run make chaos")
+		t.Skip("long-running: use make chaos")
 	}
 	c := newChaos(t)
 	c.runRounds(t)
@@ -91,7 +91,7 @@ func TestPromisesHoldUnderFaults(t *testing.T) {
 
 func TestNothingGrowsForever(t *testing.T) {
 	if *budget == 0 {
-		t.Skip("takes long: run make soak")
+		t.Skip("long-running: use make soak")
 	}
 	c := newChaos(t)
 	c.soak = true
@@ -152,7 +152,7 @@ func newChaos(t *testing.T) *chaos {
 		c.logf("%s", line)
 	}
 	if *complete {
-		require.Empty(t, c.caps.missingRequired(), "with -complete the test must be root, and have iproute2 and iptables")
+		require.Empty(t, c.caps.missingRequired(), "-complete requires root, iproute2 and iptables")
 	}
 	if c.caps.noSandbox == "" {
 		c.network, err = newNetwork(func(err error) { c.problem("the network: %v", err) })

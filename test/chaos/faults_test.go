@@ -15,9 +15,9 @@ func TestEveryFaultKindIsScheduledEarly(t *testing.T) {
 		seed, m := rand.Uint64(), &capabilities{}
 		pending := slices.Clone(allKinds)
 		for round := 1; len(pending) > 0; round++ {
-			require.LessOrEqual(t, round, 6, "seed %d: still owed: %d", seed, len(pending))
+			require.LessOrEqual(t, round, 6, "seed %d: %d fault kinds are still unscheduled", seed, len(pending))
 			for i, f := range schedule(seed, round, roundLength, m, false, pending) {
-				require.True(t, i == 0 || !losesData(f.kind), "seed %d: what takes data away comes when all is whole", seed)
+				require.True(t, i == 0 || !losesData(f.kind), "seed %d: a fault that loses data must be the first of its round", seed)
 				pending = slices.DeleteFunc(pending, func(k *faultKind) bool { return k == f.kind })
 			}
 		}

@@ -22,7 +22,7 @@ const mib = 1 << 20
 // request is wrongly rejected or resident memory exceeds a pod's limit.
 func TestLimitsHoldUnderPressure(t *testing.T) {
 	if *budget == 0 {
-		t.Skip("takes long: run make limits")
+		t.Skip("long-running: use make limits")
 	}
 	// 1 GiB is the smallest volume that the manual allows. It is meant for 341 MiB of data.
 	memoryFirst := []podSize{{1024 * mib, 2048 * mib}, {512 * mib, 1024 * mib}, {384 * mib, 1536 * mib}}

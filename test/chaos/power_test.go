@@ -56,7 +56,7 @@ func TestPowerLossDiscardsUnsyncedWrites(t *testing.T) {
 	require.NoError(t, d.losePower(0, 1))
 	names, err = files.List(dir)
 	require.NoError(t, err)
-	require.Equal(t, []string{"1.wal"}, names, "the rename and the lock's file were not synced")
+	require.Equal(t, []string{"1.wal"}, names, "the rename and the lock file were not synced")
 	g, err := files.OpenReadWrite(name)
 	require.NoError(t, err)
 	p := make([]byte, 4200)
@@ -72,7 +72,7 @@ func TestPowerLossDiscardsUnsyncedWrites(t *testing.T) {
 	require.NoError(t, err)
 	size, err := again.Size()
 	require.NoError(t, err)
-	require.EqualValues(t, 1, size, "a file that is made again is empty")
+	require.EqualValues(t, 1, size, "a recreated file starts empty")
 	require.NoError(t, again.Close())
 }
 

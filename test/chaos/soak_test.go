@@ -20,9 +20,9 @@ func samplesOf(heap func(round int) float64) []usage {
 
 func TestLeakCheckIgnoresWarmUp(t *testing.T) {
 	_, problems := checkGrowth(samplesOf(func(round int) float64 { return float64(min(round, 8)) * (30 << 20) }))
-	require.Empty(t, problems, "it grows at first, and then no more")
+	require.Empty(t, problems, "initial growth that levels off is not a leak")
 	_, problems = checkGrowth(samplesOf(func(round int) float64 { return 100<<20 + float64(round%2)*(40<<20) }))
-	require.Empty(t, problems, "it goes up and down")
+	require.Empty(t, problems, "fluctuation is not a leak")
 	table, problems := checkGrowth(samplesOf(func(round int) float64 { return 100<<20 + float64(round)*(4<<20) }))
 	require.Equal(t, []string{"heap goal grew from 146 to 242 MiB"}, problems)
 	require.Contains(t, table, "| heap goal | 146 MiB | 242 MiB | 206 MiB |")
@@ -61,7 +61,7 @@ func halfAnHour(leak func(u *usage, round float64)) []usage {
 
 func TestLeakIsDetectedWithinHalfAnHour(t *testing.T) {
 	_, problems := checkGrowth(measured)
-	require.Empty(t, problems, "a healthy run, though a short one")
+	require.Empty(t, problems, "a short healthy run")
 	_, problems = checkGrowth(halfAnHour(func(*usage, float64) {}))
 	require.Empty(t, problems, "a healthy run")
 	for what, leak := range map[string]func(u *usage, round float64){

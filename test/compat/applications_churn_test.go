@@ -12,7 +12,7 @@ var killLeaders = flag.Bool("kill-leaders", false, "have the applications work w
 // The node that the applications connect to is not killed, because reconnecting is the library's responsibility.
 func TestApplicationsLoseNothingWhenLeadersDie(t *testing.T) {
 	if nodes == nil || !*killLeaders {
-		t.Skip("runs with -args -kill-leaders, for a minute")
+		t.Skip("takes a minute: enable with -args -kill-leaders")
 	}
 	c := startApplications(t, plain.addresses()[0])
 	dead := make(chan struct{})

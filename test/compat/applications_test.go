@@ -161,7 +161,7 @@ func TestApplicationsRunOnRedis(t *testing.T) {
 
 func TestRedisApplicationsRunUnchanged(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	c := startApplications(t, plain.addresses()[0])
 	c.runRounds(singleRound)

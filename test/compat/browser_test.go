@@ -94,7 +94,7 @@ func (b *browser) await(within time.Duration, expression string) {
 	end := time.Now().Add(within)
 	for !evaluate[bool](b, "Boolean("+expression+")") {
 		if time.Now().After(end) {
-			require.Fail(b.t, "the page does not get there", "%s\nafter %s: %s\n%s", expression, within, evaluate[string](b, "document.body.innerText"), b.problems)
+			require.Fail(b.t, "timed out waiting for the page", "%s\nafter %s: %s\n%s", expression, within, evaluate[string](b, "document.body.innerText"), b.problems)
 		}
 		time.Sleep(20 * time.Millisecond) // poll interval
 	}

@@ -96,7 +96,7 @@ func (c *cachingReader) run(ctx context.Context, counters []*monotonicKey) {
 
 func TestCacheStalenessIsBoundedDuringFailover(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	connect := func(address string, option rueidis.ClientOption) rueidis.Client {
 		option.InitAddress, option.ForceSingleClient = []string{address}, true

@@ -61,10 +61,10 @@ func (w *worker) run(ctx context.Context) {
 
 // verify reads back every acknowledged write using the same client, which must have reconnected.
 func (w *worker) verify(t *testing.T) {
-	t.Logf("%d of %d writes acknowledged; refused: %v", len(w.acknowledged), w.attempts, w.errorCounts)
-	require.Empty(t, w.unexpected, "errors that do not come from a node's end")
+	t.Logf("%d of %d writes acknowledged; errors: %v", len(w.acknowledged), w.attempts, w.errorCounts)
+	require.Empty(t, w.unexpected, "errors not caused by a node shutdown")
 	before := len(w.acknowledged)
-	require.Eventually(t, func() bool { return w.step() == nil }, waitTimeout, 10*time.Millisecond, "the client does not come back")
+	require.Eventually(t, func() bool { return w.step() == nil }, waitTimeout, 10*time.Millisecond, "the client did not reconnect")
 	require.Greater(t, before, 20)
 	for _, i := range w.acknowledged {
 		value, err := w.get(w.key(i))
@@ -100,7 +100,7 @@ func restart(t *testing.T, i int, signal syscall.Signal) {
 
 func TestClientsLoseNoWritesDuringNodeRestarts(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	var workers []*worker
 	for _, k := range clientKinds {

@@ -105,7 +105,7 @@ func (c *redisCLI) close() {}
 
 func TestRedisCLIFindsBigKeysAndLoadsData(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	host, port, err := net.SplitHostPort(plain.addresses()[0])
 	require.NoError(t, err)
@@ -142,13 +142,13 @@ func TestRedisCLIFindsBigKeysAndLoadsData(t *testing.T) {
 			require.NoError(t, err)
 			found += strings.Count(string(out), "big:")
 		}
-		require.Equal(t, 1000, found, "every key once")
+		require.Equal(t, 1000, found, "each key is returned once")
 	}, waitTimeout, time.Second)
 }
 
 func TestRedisBenchmark(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	bench := redisTool(t, "redis-benchmark")
 	for _, p := range []port{plain, clustered} {

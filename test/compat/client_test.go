@@ -58,7 +58,7 @@ func newPrefix() string { return fmt.Sprintf("compat:%d:", prefixes.Add(1)) }
 
 func TestClientScenarios(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	for _, k := range clientKinds {
 		t.Run(k.String(), func(t *testing.T) {

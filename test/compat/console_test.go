@@ -22,7 +22,7 @@ var screenshotDir = flag.String("pictures", "", "write pictures of the console i
 // TestConsoleInBrowser drives the web console of the shared cluster in a real browser.
 func TestConsoleInBrowser(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	awaitLeaders(t)
 	axe, err := os.ReadFile("../../build/console/node_modules/axe-core/axe.min.js")
@@ -81,7 +81,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.click(".editor button.main")
 	b.await(waitTimeout, `document.querySelector(".detail .problem")?.textContent.includes("another client modified this key")`)
 	require.Equal(t, "theirs", client.Get(t.Context(), key).Val())
-	require.Equal(t, "mine", evaluate[string](b, `document.querySelector("textarea").value`), "what was typed stays")
+	require.Equal(t, "mine", evaluate[string](b, `document.querySelector("textarea").value`), "unsaved input is preserved")
 	b.click(".detail .problem button")
 	b.await(waitTimeout, `document.querySelector("textarea")?.value === "theirs"`)
 	b.enter("textarea", "mine")
@@ -100,7 +100,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	use()
 	b.open("#/heat", 1200, "light")
 	for end := time.Now().Add(waitTimeout); !evaluate[bool](b, `Boolean(document.querySelector("tbody")?.textContent.includes("console/cart"))`); use() {
-		require.True(t, time.Now().Before(end), "a key that many use is not shown as hot")
+		require.True(t, time.Now().Before(end), "a frequently used key is not shown as hot")
 	}
 	for _, page := range []struct{ name, ready string }{
 		{"heat", `document.querySelector(".heat .leader")`},
@@ -127,7 +127,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	require.ErrorContains(t, shop.Do(t.Context(), "ACL", "LIST").Err(), "NOPERM")
 	b.click("dialog button.main")
 	b.click(`[aria-label="New password: shop"] ~ .danger`)
-	require.NotNil(t, client.Do(t.Context(), "ACL", "GETUSER", "shop").Val(), "it asks first")
+	require.NotNil(t, client.Do(t.Context(), "ACL", "GETUSER", "shop").Val(), "deletion requires confirmation")
 	b.click(`[aria-label="New password: shop"] ~ .danger`)
 	b.await(waitTimeout, `!document.querySelector("tbody").textContent.includes("shop")`)
 	require.ErrorIs(t, client.Do(t.Context(), "ACL", "GETUSER", "shop").Err(), redis.Nil)
@@ -149,7 +149,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.click(".keys .leaf")
 	b.click(".elements button")
 	b.await(waitTimeout, `document.querySelector(".detail").textContent.includes("does not exist")`)
-	require.Zero(t, client.Exists(t.Context(), "console/raw").Val(), "its only element is deleted")
+	require.Zero(t, client.Exists(t.Context(), "console/raw").Val(), "deleting the last element deletes the key")
 	b.open("#/data?prefix=..", 1200, "light")
 	b.click(".keys .leaf")
 	b.await(waitTimeout, `document.querySelector("textarea")?.value === "dots"`)

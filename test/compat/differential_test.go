@@ -144,13 +144,13 @@ func (c *comparison) finish(ctx context.Context) error {
 // replies.
 func compare(t *testing.T, minReplies int, disturb func(ctx context.Context) error) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	seed := *differentialSeed
 	if seed == 0 {
 		seed = rand.Uint64()
 	}
-	t.Logf("seed %d: again with -differential-seed", seed)
+	t.Logf("seed %d: reproduce with -differential-seed", seed)
 	redis := startRedis(t)
 	run := rand.Uint32() // the cluster may hold keys from an earlier run
 	ctx, cancel := context.WithTimeout(t.Context(), 4*waitTimeout)
@@ -187,7 +187,7 @@ func compare(t *testing.T, minReplies int, disturb func(ctx context.Context) err
 	all.Wait()
 	require.NoError(t, err)
 	for _, c := range comparisons {
-		t.Logf("%s: %d replies compared, %d unknown outcomes, %d times MOVED", c.name, c.ours.replies, len(c.abandoned), c.ours.moved)
+		t.Logf("%s: %d replies compared, %d unknown outcomes, %d MOVED redirects", c.name, c.ours.replies, len(c.abandoned), c.ours.moved)
 	}
 }
 

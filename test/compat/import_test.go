@@ -129,7 +129,7 @@ func TestCutoverAppliesEveryChange(t *testing.T) {
 		c.awaitKey(t, "last")
 		conn := s.Conn()
 		require.NoError(t, conn.Set(t.Context(), "last", 2, 0).Err())
-		require.Zero(t, conn.Wait(t.Context(), 1, 200*time.Millisecond).Val(), "kvctl is no replica for WAIT")
+		require.Zero(t, conn.Wait(t.Context(), 1, 200*time.Millisecond).Val(), "WAIT does not count kvctl as a replica")
 		f.interrupt(t)
 
 		sendLines(t, s.Client, "XGROUP DESTROY three g", "FUNCTION DELETE dropped")

@@ -20,7 +20,7 @@ var omittedInfoFields = map[string]string{
 // Dashboards and exporters read INFO fields by name, and some fail if one is missing.
 func TestInfoHasRedisFields(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()

@@ -36,7 +36,7 @@ type dedicatedCluster struct {
 func startDedicatedCluster(t *testing.T, change ...func(*localcluster.Options)) *dedicatedCluster {
 	t.Helper()
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	program, err := buildKvctl()
 	require.NoError(t, err)

@@ -17,7 +17,7 @@ import (
 // stays open to unauthenticated clients.
 func TestClientsLogInWithURLsAndOptions(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()

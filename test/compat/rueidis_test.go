@@ -32,7 +32,7 @@ func (c rueidisClient) close() { c.Close() }
 
 func TestRueidisCachesUntilAnotherClientWrites(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	for _, p := range []port{plain, clustered} {
 		addresses := p.addresses()
@@ -52,7 +52,7 @@ func TestRueidisCachesUntilAnotherClientWrites(t *testing.T) {
 				require.Eventually(t, func() bool {
 					got, err := get(key).ToString()
 					return err == nil && got == value
-				}, tracking.Bound, time.Millisecond, "%v: %s is not told", p, key)
+				}, tracking.Bound, time.Millisecond, "%v: %s was not invalidated", p, key)
 			}
 			require.Eventually(t, func() bool { return get(key).IsCacheHit() }, tracking.Bound, time.Millisecond, "%v: %s is not cached", p, key)
 		}

@@ -90,7 +90,7 @@ func (k serverKind) startIn(t *testing.T, dir string, flags ...string) *realServ
 	require.Eventually(t, func() bool {
 		conn, err := net.Dial("tcp", s.address) // the client would log each failed attempt
 		return err == nil && conn.Close() == nil && s.Ping(t.Context()).Err() == nil
-	}, waitTimeout, 10*time.Millisecond, "%s does not start", k.name)
+	}, waitTimeout, 10*time.Millisecond, "%s did not start", k.name)
 	return s
 }
 

@@ -45,7 +45,7 @@ func waitAnnounced(t *testing.T, config *tls.Config, addresses []string) {
 
 func TestTLSClusterClientsAreRedirectedToSameListener(t *testing.T) {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	trusting := &tls.Config{RootCAs: authority.Pool()}
 	for name, addresses := range map[string][]string{

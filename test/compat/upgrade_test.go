@@ -50,7 +50,7 @@ const (
 // startReleased starts a cluster of a released version.
 func startReleased(t *testing.T, commit string) *upgrade {
 	if nodes == nil {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	dir := t.TempDir()
 	u := &upgrade{program: filepath.Join(dir, "kvnode"), hashes: map[revisionKey]string{}}
@@ -93,7 +93,7 @@ func (u *upgrade) roll(t *testing.T) {
 		require.Eventually(t, func() bool {
 			s := u.cluster.Status(t.Context())
 			return s.Nodes[i].Restarts > before.Restarts && s.Ready()
-		}, waitTimeout, 20*time.Millisecond, "%s does not come back", before.Name)
+		}, waitTimeout, 20*time.Millisecond, "%s did not rejoin", before.Name)
 	}
 }
 
@@ -136,7 +136,7 @@ func (c *counter) check(t *testing.T) {
 	require.NoError(t, err, text)
 	require.GreaterOrEqual(t, n, c.added, "%q", c.command)
 	require.LessOrEqual(t, n, c.added+c.unknown, "%q", c.command)
-	t.Logf("%q: %d added, %d unknown, longest pause %v, refused: %v", c.command, c.added, c.unknown, c.longestPause, c.refused)
+	t.Logf("%q: %d added, %d unknown, longest pause %v, rejected: %v", c.command, c.added, c.unknown, c.longestPause, c.refused)
 	c.disconnect("")
 }
 
@@ -223,12 +223,12 @@ func TestRollingUpgradeUnderLoad(t *testing.T) {
 	}
 	stopComparing := u.keepComparing(t)
 	u.roll(t)
-	require.Eventually(t, func() bool { return taken.Load() > 100 }, waitTimeout, 10*time.Millisecond, "new commands are still refused")
+	require.Eventually(t, func() bool { return taken.Load() > 100 }, waitTimeout, 10*time.Millisecond, "new commands are still rejected")
 	stop()
 	all.Wait()
 	stopComparing()
 
-	require.Zero(t, early.Load(), "a command was executed that a member does not know")
+	require.Zero(t, early.Load(), "a command was executed before all members supported it")
 	for i, c := range append(counters, newer...) {
 		c.check(t)
 		require.Positive(t, c.added)

@@ -46,7 +46,7 @@ func TestCommandsAndFlagsInPagesExist(t *testing.T) {
 			}
 		}
 	}
-	assert.Greater(t, checked, 20, "the pages show flags")
+	assert.Greater(t, checked, 20, "too few flags found in the pages")
 }
 
 // commandGroups are the commands that have subcommands.

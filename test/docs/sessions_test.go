@@ -44,7 +44,7 @@ func TestConsoleSessions(t *testing.T) {
 			s := startSession(t, filepath.Join(root, filepath.Dir(p.name)), path)
 			for i := 0; i < len(lines); {
 				command, ok := strings.CutPrefix(lines[i], "$ ")
-				require.True(t, ok, "%q follows no command", lines[i])
+				require.True(t, ok, "%q is not preceded by a command", lines[i])
 				var shown []string
 				for i++; i < len(lines) && !strings.HasPrefix(lines[i], "$ "); i++ {
 					shown = append(shown, lines[i])
@@ -134,7 +134,7 @@ func startSession(t *testing.T, pageDir, path string) *session {
 		select {
 		case <-closed:
 		case <-time.After(commandTimeout):
-			t.Errorf("programs of this page still run %s after they were told to stop", commandTimeout)
+			t.Errorf("this page's processes are still running %s after the stop signal", commandTimeout)
 		}
 		_ = syscall.Kill(-shell.Process.Pid, syscall.SIGKILL)
 		_ = shell.Wait()
@@ -181,5 +181,5 @@ func (s *session) run(command string, shown []string) {
 func (s *session) wait(offset int, pattern *regexp.Regexp, command string) {
 	s.t.Helper()
 	require.Eventually(s.t, func() bool { return pattern.MatchString(s.since(offset)) }, commandTimeout, 20*time.Millisecond,
-		"%q did not show what the page says", command)
+		"the output of %q differs from the page", command)
 }

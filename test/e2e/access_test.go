@@ -24,7 +24,7 @@ import (
 
 // accessSpecs tests authentication and authorization on the sample cluster, which starts with a single password.
 func accessSpecs() {
-	It("lets nobody in without a password, and a user no further than his rules", Label("access"), func(ctx SpecContext) {
+	It("requires a password and enforces each user's ACL rules", Label("access"), func(ctx SpecContext) {
 		fixture.Ready(ctx)
 		sample := []string{"--namespace", framework.Namespace, "--filename", "config/samples/single.yaml"}
 		_, err := env.Kubectl(ctx, append([]string{"apply"}, sample...)...)
@@ -95,7 +95,7 @@ func accessSpecs() {
 		framework.Within(ctx, framework.ConfigApplied, func(g Gomega) {
 			g.Expect(as("default", next).Get(ctx, "cart:1").Err()).To(Succeed())
 		})
-		Expect(as("default", first).Get(ctx, "cart:1").Err()).To(Succeed(), "applications have time")
+		Expect(as("default", first).Get(ctx, "cart:1").Err()).To(Succeed(), "the old password remains valid during rotation")
 		expectNoPasswordLeak(ctx, first, next, string(secret(ctx, "checkout-kv").Data["password"]))
 	}, SpecTimeout(6*time.Minute))
 }
@@ -116,7 +116,7 @@ func expectNoPasswordLeak(ctx context.Context, passwords ...string) {
 		for _, password := range passwords {
 			hash := sha256.Sum256([]byte(password))
 			for _, form := range []string{password, base64.StdEncoding.EncodeToString([]byte(password)), hex.EncodeToString(hash[:])} {
-				Expect(strings.Contains(shown, form)).To(BeFalse(), "kubectl %v shows one", where)
+				Expect(strings.Contains(shown, form)).To(BeFalse(), "kubectl %v exposes a password", where)
 			}
 		}
 	}
@@ -137,7 +137,7 @@ func setAccess(ctx context.Context, cluster *framework.Cluster, mode v1alpha1.Ac
 	framework.Within(ctx, framework.ConfigApplied, func(g Gomega) {
 		c, err := cluster.Get(ctx)
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(c.Status.PeerTLS.Mode).To(Equal(v1alpha1.PeerTLSRequired), "TLS between the nodes")
+		g.Expect(c.Status.PeerTLS.Mode).To(Equal(v1alpha1.PeerTLSRequired), "peer TLS mode")
 		g.Expect(c.Status.Access.Mode).To(Equal(mode))
 	})
 }

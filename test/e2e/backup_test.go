@@ -17,7 +17,7 @@ import (
 
 // backupSpecs tests recovery after everything but the backups is lost.
 func backupSpecs() {
-	It("takes everything with it when it is deleted with whenDeleted: Delete, and is back with every acknowledged write", Label("delete", "backup"), func(ctx SpecContext) {
+	It("is fully deleted with whenDeleted: Delete and restored with every acknowledged write", Label("delete", "backup"), func(ctx SpecContext) {
 		Expect(env.S3Image).NotTo(BeEmpty(), "RINGKV_S3_IMAGE is not set: `make e2e` builds it")
 		cluster := fixture.Ready(ctx)
 		DeferCleanup(func(SpecContext) { fixture.MarkDirty() })
@@ -80,7 +80,7 @@ func backupSpecs() {
 			Expect(cluster.MustGet(ctx).Status.Restore.Backup).To(HavePrefix(lost + "/"))
 			expectNoRestart(ctx, cluster)
 			Expect(resume(ctx)).To(Succeed())
-			Expect(memory).To(Equal("512Mi"), "the trial has the memory limit of the original")
+			Expect(memory).To(Equal("512Mi"), "the trial cluster has the memory limit of the original")
 		})
 	}, SpecTimeout(10*time.Minute))
 
@@ -132,7 +132,7 @@ func expectRemainingObjects(ctx context.Context, cluster *framework.Cluster, obj
 			"kvclusters,statefulsets,pods,services,pvc,pdb,configmaps,serviceaccounts,secrets", "--output=name", "--ignore-not-found",
 			"--selector=app.kubernetes.io/instance="+cluster.Name)
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(strings.Fields(left)).To(ConsistOf(objects), "objects that are left")
+		g.Expect(strings.Fields(left)).To(ConsistOf(objects), "remaining objects")
 	})
 }
 

@@ -31,7 +31,7 @@ const (
 
 // chaosSpecs runs the clients and history checks of test/chaos against Kubernetes-specific faults.
 func chaosSpecs() {
-	It("keeps its promises whatever fails", Label("chaos"), func(ctx SpecContext) {
+	It("keeps its guarantees under random faults", Label("chaos"), func(ctx SpecContext) {
 		cluster := fixture.Recreate(ctx, partitions, func(s *v1alpha1.KVClusterSpec) {
 			s.Nodes, s.Service.Type = chaosNodes, corev1.ServiceTypeNodePort
 		})
@@ -147,7 +147,7 @@ func (c *chaos) finish(ctx context.Context) {
 	report := c.report(judged)
 	AddReportEntry("chaos", report)
 	Expect(os.WriteFile(filepath.Join(env.Artifacts, "chaos.md"), []byte(report), 0o644)).To(Succeed())
-	Expect(c.problems).To(BeEmpty(), "promises that were broken, with -ginkgo.seed=%d", c.seed)
+	Expect(c.problems).To(BeEmpty(), "violated guarantees, with -ginkgo.seed=%d", c.seed)
 }
 
 func (c *chaos) report(judged clients.CheckStats) string {

@@ -70,13 +70,13 @@ func clientSpecs() {
 		Expect(status).To(Equal(http.StatusOK))
 
 		framework.Step("kubectl kv put, get, plan, doctor")
-		Expect(kvctl(ctx, cluster, "put", "from:kvctl", "123")).To(ContainSubstring(cluster.PodName(0)), "who holds the key")
+		Expect(kvctl(ctx, cluster, "put", "from:kvctl", "123")).To(ContainSubstring(cluster.PodName(0)), "a replica of the key is named")
 		Expect(kvctl(ctx, cluster, "get", "from:kvctl")).To(ContainSubstring("123"))
 		Expect(kvctl(ctx, cluster, "del", "from:kvctl")).NotTo(BeEmpty())
 		Expect(kvctl(ctx, cluster, "plan", "--nodes", "5")).To(ContainSubstring("move"))
 		Expect(cluster.MustGet(ctx).Spec.Nodes).To(BeEquivalentTo(3), "a plan changes nothing")
 		found, _ := env.Kvctl(ctx, "--namespace", framework.Namespace, "--cluster", cluster.Name, "doctor")
-		Expect(found).To(ContainSubstring("what to do"), "notes at least")
+		Expect(found).To(ContainSubstring("what to do"), "doctor reports at least one note")
 		for line := range strings.Lines(found) {
 			if strings.HasPrefix(line, "PROBLEM") { // the host's disk may be almost full
 				Expect(line).To(ContainSubstring("almost full"), found)

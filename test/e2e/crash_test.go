@@ -16,7 +16,7 @@ import (
 )
 
 func crashSpecs() {
-	It("goes on when a leader's pod is deleted", Label("crash"), func(ctx SpecContext) {
+	It("keeps serving when a leader's pod is deleted", Label("crash"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "5 leader's pod deleted", framework.MaxPause, func() {
 			victim := busiestPod(ctx, cluster)
@@ -28,7 +28,7 @@ func crashSpecs() {
 		})
 	}, SpecTimeout(6*time.Minute))
 
-	It("goes on when a leader's process is killed", Label("crash"), func(ctx SpecContext) {
+	It("keeps serving when a leader's process is killed", Label("crash"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "5 leader's kvnode killed (-9)", framework.MaxPause, func() {
 			victim := busiestPod(ctx, cluster)
@@ -40,7 +40,7 @@ func crashSpecs() {
 		})
 	}, SpecTimeout(6*time.Minute))
 
-	It("has everything that was acknowledged when all its processes are killed at once", Label("crash", "all"), func(ctx SpecContext) {
+	It("keeps every acknowledged write when all its processes are killed at once", Label("crash", "all"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "5 all kvnodes killed (-9)", framework.NoLimit, func() {
 			pods, err := cluster.Pods(ctx)
@@ -61,7 +61,7 @@ func crashSpecs() {
 		})
 	}, SpecTimeout(6*time.Minute))
 
-	It("has everything that was acknowledged when it is stopped and started", Label("crash", "all"), func(ctx SpecContext) {
+	It("keeps every acknowledged write when it is stopped and started", Label("crash", "all"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "5 stopped and started", framework.NoLimit, func() {
 			runMaintenance(ctx, cluster, "stop")
@@ -82,7 +82,7 @@ func runMaintenance(ctx context.Context, cluster *framework.Cluster, args ...str
 }
 
 func volumeLossSpecs() {
-	It("fills a node again whose volume is replaced", Label("volume"), func(ctx SpecContext) {
+	It("rebuilds a node whose volume is replaced", Label("volume"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "6 volume replaced", framework.MaxPause, func() {
 			victim := busiestPod(ctx, cluster)
@@ -99,11 +99,11 @@ func volumeLossSpecs() {
 			claims, err = cluster.Claims(ctx)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(claims).To(HaveKey(victim.Name))
-			Expect(claims[victim.Name].UID).NotTo(Equal(claim.UID), "the claim is a new one")
+			Expect(claims[victim.Name].UID).NotTo(Equal(claim.UID), "the claim was recreated")
 			after := cluster.MustView(ctx)
 			Expect(after.Statuses[victim.Name].Node).NotTo(Equal(lost), "the node is a new member")
 			Expect(after.PodOf(lost)).To(BeEmpty())
-			Expect(after.VoterCount(victim.Name)).To(Equal(after.Partitions()), "with as many nodes as replicas every node holds all")
+			Expect(after.VoterCount(victim.Name)).To(Equal(after.Partitions()), "the node has a replica of every partition")
 		})
 	}, SpecTimeout(8*time.Minute))
 }
@@ -127,7 +127,7 @@ func loseVolume(ctx context.Context, cluster *framework.Cluster, pod *corev1.Pod
 // busiestPod returns the pod whose node leads the most partitions.
 func busiestPod(ctx context.Context, cluster *framework.Cluster) *corev1.Pod {
 	name := cluster.MustView(ctx).BusiestPod()
-	Expect(name).NotTo(BeEmpty(), "a node that leads")
+	Expect(name).NotTo(BeEmpty(), "a node that leads a partition")
 	pod, err := cluster.Pod(ctx, name)
 	Expect(err).NotTo(HaveOccurred())
 	return pod

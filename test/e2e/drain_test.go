@@ -11,7 +11,7 @@ import (
 )
 
 func drainSpecs() {
-	It("serves while a worker is drained, and lets no second one be drained", Label("drain"), func(ctx SpecContext) {
+	It("serves while a worker is drained and blocks a second drain", Label("drain"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		first, second := workersWithOnePod(ctx, cluster)
 		DeferCleanup(func(ctx SpecContext) { env.Uncordon(ctx) }, NodeTimeout(time.Minute))

@@ -13,7 +13,7 @@ import (
 
 // fenceSpecs checks hack/kind/fence without sending anything beyond the cluster's own Docker network.
 func fenceSpecs() {
-	It("runs in a Kubernetes cluster that rejects traffic to the outside", Label("fence"), func(ctx SpecContext) {
+	It("runs in a Kubernetes cluster that rejects outbound traffic", Label("fence"), func(ctx SpecContext) {
 		if os.Getenv("RINGKV_KIND_FENCE") == "off" {
 			Skip("RINGKV_KIND_FENCE is off")
 		}
@@ -33,7 +33,7 @@ func fenceSpecs() {
 				Expect(err).NotTo(HaveOccurred())
 				return out
 			}
-			Expect(on("iptables", "-w", "-S", "FORWARD")).To(ContainSubstring("-A FORWARD -j RINGKV-FENCE"), "traffic of pods")
+			Expect(on("iptables", "-w", "-S", "FORWARD")).To(ContainSubstring("-A FORWARD -j RINGKV-FENCE"), "pod traffic")
 			rules := on("iptables", "-w", "-S", "RINGKV-FENCE")
 			Expect(rules).To(HaveSuffix("-A RINGKV-FENCE -j REJECT --reject-with icmp-port-unreachable"))
 			var exceptions []string
@@ -42,7 +42,7 @@ func fenceSpecs() {
 					exceptions = append(exceptions, strings.TrimPrefix(match, "-A RINGKV-FENCE "))
 				}
 			}
-			Expect(exceptions).To(ConsistOf(allowed), "the Service subnet is not among them")
+			Expect(exceptions).To(ConsistOf(allowed), "the Service subnet is not exempt")
 
 			// Without the rules, an unused address of the Docker network gives "No route to host".
 			network := netip.MustParsePrefix(strings.Fields(on("ip", "-4", "-brief", "address", "show", "eth0"))[2]).Masked()

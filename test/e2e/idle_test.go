@@ -24,8 +24,8 @@ func idleSpecs() {
 
 			after, err := env.Writes(ctx)
 			Expect(err).NotTo(HaveOccurred())
-			Expect(changes.Stop()).To(BeEmpty(), "changes of the KVCluster")
-			Expect(framework.Changes(writes, after)).To(BeEmpty(), "writes that the API server was asked for in %s", framework.IdleWindow.Limit)
+			Expect(changes.Stop()).To(BeEmpty(), "changes to the KVCluster")
+			Expect(framework.Changes(writes, after)).To(BeEmpty(), "API write requests in %s", framework.IdleWindow.Limit)
 			now, err := env.Versions(ctx)
 			Expect(err).NotTo(HaveOccurred())
 			Expect(framework.Changes(versions, now)).To(BeEmpty(), "objects that changed in %s", framework.IdleWindow.Limit)

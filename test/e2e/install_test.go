@@ -26,9 +26,9 @@ func installSpecs() {
 		cluster.WaitAvailable(ctx, framework.FirstAvailable)
 		cluster.WaitRebalanced(ctx, framework.Rebalanced)
 		cluster.ExpectTopology(ctx)
-		Expect(cluster.MustView(ctx).Partitions()).To(Equal(1), "each of its nodes has every key")
+		Expect(cluster.MustView(ctx).Partitions()).To(Equal(1), "a single partition, so every node has every key")
 
-		Expect(cluster.MustGet(ctx).Status.Selector).NotTo(BeEmpty(), "an autoscaler finds the pods by it")
+		Expect(cluster.MustGet(ctx).Status.Selector).NotTo(BeEmpty(), "autoscalers need the selector to find the pods")
 
 		framework.Step("SET and GET through the Service")
 		address, stop, err := env.PortForward(ctx, "service/"+cluster.Name, 6379)

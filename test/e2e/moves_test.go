@@ -15,6 +15,6 @@ func waitForMoves(ctx context.Context, cluster *framework.Cluster) {
 	framework.Within(ctx, framework.MovesBegin, func(g Gomega) {
 		now, err := cluster.View(ctx)
 		g.Expect(err).NotTo(HaveOccurred())
-		g.Expect(now.ReplicasCreated()).To(BeNumerically(">", before.ReplicasCreated()), "copies made")
+		g.Expect(now.ReplicasCreated()).To(BeNumerically(">", before.ReplicasCreated()), "replicas created")
 	})
 }

@@ -15,7 +15,7 @@ import (
 var managerKills = flag.Int("manager.kills", 6, "how often a manager is killed during scale events")
 
 func operatorFailureSpecs() {
-	It("works without its operator, and nothing moves when that returns", Label("operator"), func(ctx SpecContext) {
+	It("works without its operator and moves no replicas when it returns", Label("operator"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "8 no operator for a minute", framework.MaxPause, func() {
 			before := cluster.Placement(ctx)
@@ -43,7 +43,7 @@ func operatorFailureSpecs() {
 		})
 	}, SpecTimeout(8*time.Minute))
 
-	It("ends up the same when managers are killed at random moments of scale events", Label("operator", "kill"), func(ctx SpecContext) {
+	It("converges when managers are killed at random points during scaling", Label("operator", "kill"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		seed := uint64(GinkgoRandomSeed())
 		AddReportEntry("seed", fmt.Sprintf("%d (take it back with -ginkgo.seed=%d)", seed, seed))
@@ -58,7 +58,7 @@ func operatorFailureSpecs() {
 				framework.Wait(ctx, moment)
 				killed, err := env.KillLeader(ctx)
 				Expect(err).NotTo(HaveOccurred())
-				Expect(killed).NotTo(BeEmpty(), "a manager that leads")
+				Expect(killed).NotTo(BeEmpty(), "the leading manager")
 				cluster.WaitRebalanced(ctx, framework.Rebalanced)
 				cluster.ExpectTopology(ctx)
 				env.WaitForOperator(ctx)

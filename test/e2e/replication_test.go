@@ -21,7 +21,7 @@ func replicationSpecs() {
 				framework.Step("replicationFactor: %d", to)
 				Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = int32(to) })).To(Succeed())
 				cluster.WaitRebalanced(ctx, framework.Rebalanced)
-				Expect(monitor.Stop()).To(BeEmpty(), "pods that had to go")
+				Expect(monitor.Stop()).To(BeEmpty(), "removed pods")
 				cluster.ExpectTopology(ctx)
 			})
 			from = to

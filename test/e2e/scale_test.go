@@ -13,21 +13,21 @@ import (
 const maxMoveRatio = 1.05
 
 func scaleSpecs() {
-	It("grows from 3 to 5 nodes and shrinks back, moving no more than it must", Label("scale"), func(ctx SpecContext) {
+	It("scales from 3 to 5 nodes and back with minimal data movement", Label("scale"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "2 scale 3 -> 5", framework.MaxPause, func() {
 			before := cluster.MustView(ctx)
 			monitor := cluster.StartMonitor(ctx, 3)
 			cluster.MustScale(ctx, 5)
 			cluster.WaitRebalanced(ctx, framework.Rebalanced)
-			Expect(monitor.Stop()).To(BeEmpty(), "pods that had to go")
+			Expect(monitor.Stop()).To(BeEmpty(), "removed pods")
 			cluster.ExpectTopology(ctx)
 
 			after := cluster.MustView(ctx)
 			needed := after.VoterCount(cluster.PodName(3)) + after.VoterCount(cluster.PodName(4))
 			Expect(needed).NotTo(BeZero())
 			Expect(float64(after.ReplicasCreated()-before.ReplicasCreated())).To(BeNumerically("<=", maxMoveRatio*float64(needed)),
-				"copies that were moved, when the new nodes hold %d", needed)
+				"replicas moved, given that the new nodes hold %d", needed)
 		})
 		recorder.UnderLoad(ctx, cluster, "2 scale 5 -> 3", framework.MaxPause, func() {
 			before := cluster.MustView(ctx)
@@ -35,12 +35,12 @@ func scaleSpecs() {
 			monitor := cluster.StartMonitor(ctx, 3)
 			cluster.MustScale(ctx, 3)
 			cluster.WaitRebalanced(ctx, framework.Rebalanced)
-			Expect(monitor.Stop()).To(HaveLen(2), "pods that had to go")
+			Expect(monitor.Stop()).To(HaveLen(2), "removed pods")
 			cluster.ExpectTopology(ctx)
 
 			after := cluster.MustView(ctx)
 			Expect(float64(after.ReplicasCreated()-before.ReplicasCreated())).To(BeNumerically("<=", maxMoveRatio*float64(needed)),
-				"copies that were moved, when the nodes that left held %d", needed)
+				"replicas moved, given that the removed nodes held %d", needed)
 			framework.Within(ctx, framework.Deleted, func(g Gomega) {
 				claims, err := cluster.Claims(ctx)
 				g.Expect(err).NotTo(HaveOccurred())
@@ -49,7 +49,7 @@ func scaleSpecs() {
 		})
 	}, SpecTimeout(10*time.Minute))
 
-	It("follows a change of mind while moves run", Label("scale", "mind"), func(ctx SpecContext) {
+	It("reverses scaling while moves are in progress", Label("scale", "mind"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "3 scale 3 -> 5 -> 4 -> 3", framework.MaxPause, func() {
 			monitor := cluster.StartMonitor(ctx, 3)

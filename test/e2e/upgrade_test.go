@@ -34,7 +34,7 @@ func operatorUpgradeSpecs() {
 			Expect(err).NotTo(HaveOccurred())
 			env.WaitForOtherManagers(ctx, managers)
 			framework.Throughout(ctx, framework.NothingMoves, func(g Gomega) {
-				g.Expect(containerInstances(ctx, cluster)).To(Equal(before), "pods and their starts")
+				g.Expect(containerInstances(ctx, cluster)).To(Equal(before), "container instances")
 			})
 			cluster.WaitRebalanced(ctx, framework.PodReady)
 		})
@@ -43,9 +43,9 @@ func operatorUpgradeSpecs() {
 
 // nodeUpgradeSpecs runs last and creates its own KVCluster.
 func nodeUpgradeSpecs() {
-	It("upgrades its nodes one at a time from an earlier build with another format, and then gets a password", Label("upgrade", "access"), func(ctx SpecContext) {
+	It("upgrades its nodes one at a time from a version with an older format, then enables authentication", Label("upgrade", "access"), func(ctx SpecContext) {
 		if env.PreviousImage == "" {
-			Skip("RINGKV_PREVIOUS_IMAGE is not set: `make e2e` builds it where the history reaches back far enough")
+			Skip("RINGKV_PREVIOUS_IMAGE is not set: `make e2e` builds it if the Git history is deep enough")
 		}
 		cluster := fixture.Recreate(ctx, partitions, func(s *v1alpha1.KVClusterSpec) { s.Image = env.PreviousImage })
 		cluster.StartLoad(ctx)
@@ -79,7 +79,7 @@ func images(ctx context.Context, cluster *framework.Cluster) (out []string) {
 }
 
 func deletionSpecs() {
-	It("leaves its volumes when it is deleted, and finds all its data when it is made again", Label("delete"), func(ctx SpecContext) {
+	It("retains its volumes when it is deleted and recovers all data when it is recreated", Label("delete"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "10 deleted and made again", framework.NoLimit, func() {
 			claims, err := cluster.Claims(ctx)
@@ -89,7 +89,7 @@ func deletionSpecs() {
 			cluster.Delete(ctx)
 			left, err := cluster.Claims(ctx)
 			Expect(err).NotTo(HaveOccurred())
-			Expect(left).To(HaveLen(len(claims)), "volume claims that are left")
+			Expect(left).To(HaveLen(len(claims)), "remaining volume claims")
 			for pod, claim := range left {
 				Expect(claim.UID).To(Equal(claims[pod].UID))
 				Expect(claim.DeletionTimestamp).To(BeNil())

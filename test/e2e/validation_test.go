@@ -44,7 +44,7 @@ var invalidChanges = []invalidChange{
 }
 
 func validationSpecs() {
-	It("refuses what it cannot do, with a reason, and leaves the data alone", Label("refuse"), func(ctx SpecContext) {
+	It("rejects invalid changes with a reason and keeps its data", Label("refuse"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		recorder.UnderLoad(ctx, cluster, "9 bad wishes", framework.MaxPause, func() {
 			before := cluster.Placement(ctx)
@@ -55,13 +55,13 @@ func validationSpecs() {
 				Expect(err).To(HaveOccurred(), w.name)
 				Expect(err.Error()).To(ContainSubstring(w.reason), w.name)
 			}
-			Expect(cluster.MustGet(ctx).Generation).To(Equal(generation), "the spec is as it was")
+			Expect(cluster.MustGet(ctx).Generation).To(Equal(generation), "the spec is unchanged")
 			cluster.WaitRebalanced(ctx, framework.SpecRejected)
 			Expect(cluster.Placement(ctx)).To(Equal(before), "placement")
 		})
 	}, SpecTimeout(5*time.Minute))
 
-	It("brings the StatefulSet back when somebody scales it", Label("refuse", "statefulset"), func(ctx SpecContext) {
+	It("reverts manual scaling of the StatefulSet", Label("refuse", "statefulset"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		members := nodeIDs(ctx, cluster)
 		for _, step := range []struct{ name, replicas string }{
@@ -85,7 +85,7 @@ func validationSpecs() {
 				framework.Within(ctx, framework.PodReady, func(g Gomega) {
 					sts, err := cluster.StatefulSet(ctx)
 					g.Expect(err).NotTo(HaveOccurred())
-					g.Expect(sts.Status.ObservedGeneration).To(Equal(sts.Generation), "the StatefulSet's controller has seen it")
+					g.Expect(sts.Status.ObservedGeneration).To(Equal(sts.Generation), "the StatefulSet controller has observed the change")
 					g.Expect(sts.Status.ReadyReplicas).To(BeEquivalentTo(3), "ready pods")
 					view, err := cluster.View(ctx)
 					g.Expect(err).NotTo(HaveOccurred())
@@ -93,7 +93,7 @@ func validationSpecs() {
 					for _, p := range view.Pods {
 						g.Expect(p.DeletionTimestamp).To(BeNil(), p.Name+" is on its way out")
 					}
-					g.Expect(view.Errors).To(BeEmpty(), "nodes that do not answer")
+					g.Expect(view.Errors).To(BeEmpty(), "unreachable nodes")
 				})
 				cluster.WaitRebalanced(ctx, framework.PodReady)
 				Expect(cluster.Placement(ctx)).To(Equal(before), "placement")
@@ -106,7 +106,7 @@ func validationSpecs() {
 // volumeExpansionSpecs must run after all scenarios that need a healthy KVCluster. Volume sizes can only grow, so its
 // unsatisfiable change cannot be reverted.
 func volumeExpansionSpecs() {
-	It("says why volumes cannot grow where their class does not allow it, and goes on", Label("refuse", "grow"), func(ctx SpecContext) {
+	It("keeps serving and reports that its storage class cannot expand volumes", Label("refuse", "grow"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		claims, err := cluster.Claims(ctx)
 		Expect(err).NotTo(HaveOccurred())
@@ -114,7 +114,7 @@ func volumeExpansionSpecs() {
 			class := &storagev1.StorageClass{}
 			Expect(env.Client.Get(ctx, client.ObjectKey{Name: *claim.Spec.StorageClassName}, class)).To(Succeed())
 			if class.AllowVolumeExpansion != nil && *class.AllowVolumeExpansion {
-				Skip("the default storage class of this Kubernetes allows volumes to grow")
+				Skip("the default storage class allows volume expansion")
 			}
 		}
 		recorder.UnderLoad(ctx, cluster, "9 volumes that cannot grow", framework.MaxPause, func() {
@@ -125,7 +125,7 @@ func volumeExpansionSpecs() {
 				degraded := meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionDegraded)
 				g.Expect(degraded).NotTo(BeNil())
 				g.Expect(degraded.Status).To(Equal(metav1.ConditionTrue))
-				g.Expect(degraded.Message).To(ContainSubstring("class"), "the reason in words")
+				g.Expect(degraded.Message).To(ContainSubstring("class"), "the message explains the cause")
 			})
 			cluster.WaitAvailable(ctx, framework.SpecRejected)
 		})

@@ -96,7 +96,7 @@ func TestOneSpuriousAbortOnAbsentKeyIsAllowed(t *testing.T) {
 	}
 	require.Equal(t, Linearizable, Check([]*Operation{refused(1), newOp(3, 4, "+OK\r\n", "SET", "a", "2"), refused(5)}, checkTimeout))
 	require.Equal(t, Illegal, Check([]*Operation{refused(1), refused(3)}, checkTimeout))
-	require.Equal(t, Illegal, Check([]*Operation{refused(1), newOp(3, 4, "$1\r\n1\r\n", "GET", "a")}, checkTimeout), "it was executed")
+	require.Equal(t, Illegal, Check([]*Operation{refused(1), newOp(3, 4, "$1\r\n1\r\n", "GET", "a")}, checkTimeout), "the write applied")
 }
 
 func TestExplainEndsWithIllegalOperation(t *testing.T) {

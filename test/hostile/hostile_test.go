@@ -101,7 +101,7 @@ func TestPartialRequestsAndSlowWriters(t *testing.T) {
 			reply := make([]byte, len("+OK\r\n"))
 			_, err := io.ReadFull(conn, reply)
 			require.NoError(t, err)
-			require.Equal(t, "+OK\r\n", string(reply), "slow is not wrong")
+			require.Equal(t, "+OK\r\n", string(reply), "slow clients are still served")
 		}
 	})
 	requireMemoryBelow(t, before, 256<<20)
@@ -141,7 +141,7 @@ func TestTenThousandIdleConnections(t *testing.T) {
 	var limit syscall.Rlimit
 	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	if limit.Cur < connections+1000 {
-		t.Skipf("the system lets a process have %d open files: raise the limit (ulimit -Hn) to %d", limit.Cur, connections+1000)
+		t.Skipf("the open file limit is %d: raise it (ulimit -Hn) to %d", limit.Cur, connections+1000)
 	}
 	before := residentMemory(t)
 	idle := make([]net.Conn, 0, connections)

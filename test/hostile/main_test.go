@@ -72,7 +72,7 @@ func withTLS(dir string) ([]string, error) {
 // needNode skips the test with -short.
 func needNode(t *testing.T) {
 	if target == nil {
-		t.Skip("needs a kvnode process; -short")
+		t.Skip("starts a kvnode process; skipped with -short")
 	}
 }
 
@@ -113,8 +113,8 @@ func withHealthyClient(t *testing.T, fn func()) {
 	}()
 	fn()
 	close(stop)
-	require.NoError(t, <-served, "the client that behaves")
-	require.Positive(t, operations, "the client that behaves was served")
+	require.NoError(t, <-served, "the well-behaved client")
+	require.Positive(t, operations, "the well-behaved client was served")
 }
 
 // residentMemory returns the node's resident memory in bytes.
@@ -129,7 +129,7 @@ func residentMemory(t *testing.T) uint64 {
 			return uint64(n)
 		}
 	}
-	require.Fail(t, "the node does not say how much memory it holds")
+	require.Fail(t, "the node does not report its memory usage")
 	return 0
 }
 

@@ -51,7 +51,7 @@ func start(t *testing.T, flags ...string) *cluster {
 func startAt(t *testing.T, port int, flags ...string) *cluster {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	c := &cluster{t: t, dir: t.TempDir(), port: port, flags: flags}
 	t.Cleanup(func() {
@@ -107,7 +107,7 @@ func (c *cluster) stop() {
 	require.NoError(c.t, c.cmd.Process.Signal(os.Interrupt))
 	require.NoError(c.t, c.cmd.Wait())
 	for _, pid := range pids {
-		require.ErrorIs(c.t, syscall.Kill(pid, 0), syscall.ESRCH, "kvnode %d was left behind", pid)
+		require.ErrorIs(c.t, syscall.Kill(pid, 0), syscall.ESRCH, "kvnode %d is still running", pid)
 	}
 }
 

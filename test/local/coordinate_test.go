@@ -65,7 +65,7 @@ type composeCluster struct {
 func newComposeCluster(t *testing.T, nodes int) *composeCluster {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	base, err := localcluster.FreePort(nodes)
 	require.NoError(t, err)
@@ -114,7 +114,7 @@ func TestCoordinateExternallyManagedNodes(t *testing.T) {
 	require.Contains(t, c.mustKvctl("put", "apple", "123"), "-> ok, version 1 (leader)")
 	require.Contains(t, c.mustKvctl("status"), "3 of 3 nodes up")
 	c.mustKvctl("doctor")
-	require.Contains(t, c.mustKvctl("top", "--interval", "1ms", "-o", "json"), `"rates": {`, "the nodes say where their metrics are")
+	require.Contains(t, c.mustKvctl("top", "--interval", "1ms", "-o", "json"), `"rates": {`, "the nodes advertise their metrics addresses")
 
 	// Nodes serve without the coordinator, which resumes from its saved state.
 	c.coordinator.stop()
@@ -139,11 +139,11 @@ func TestCoordinateExternallyManagedNodes(t *testing.T) {
 	require.NotZero(t, c.status().Node("n4").Replicas)
 	c.mustKvctl("removenode", "n1")
 	require.Nil(t, c.status().Node("n1"))
-	require.NoError(t, c.nodes[0].cmd.Process.Signal(syscall.Signal(0)), "the process is not the coordinator's to stop")
+	require.NoError(t, c.nodes[0].cmd.Process.Signal(syscall.Signal(0)), "the coordinator must not stop a process that it did not start")
 	require.Equal(t, "apple -> 123\n", c.mustKvctl("get", "apple"))
 
 	_, err = c.kvctl("local")
-	require.Error(t, err, "a coordinator has the folder")
+	require.Error(t, err, "the directory is in use by a coordinator")
 	c.coordinator.stop()
 	out, err = c.kvctl("local")
 	require.Error(t, err)
@@ -157,7 +157,7 @@ func TestCoordinateExternallyManagedNodes(t *testing.T) {
 // flags.
 func TestComposeFileIsValid(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the programs")
+		t.Skip("requires the binaries")
 	}
 	content, err := os.ReadFile(filepath.Join("..", "..", "compose.yaml"))
 	require.NoError(t, err)
@@ -177,11 +177,11 @@ func TestComposeFileIsValid(t *testing.T) {
 		require.Equal(t, "unless-stopped", service.Restart, name)
 		require.Equal(t, ".", service.Build, name)
 		require.Equal(t, []string{"ALL"}, service.CapDrop, name)
-		require.Equal(t, []string{name + ":/data"}, service.Volumes, "its own named volume")
+		require.Equal(t, []string{name + ":/data"}, service.Volumes, "each node has its own named volume")
 		require.Contains(t, file.Volumes, name)
 		require.Contains(t, service.Command, "--dir=/data")
 		for _, port := range service.Ports {
-			require.Regexp(t, `^127\.0\.0\.1:\d+:\d+$`, port, "published to this machine only")
+			require.Regexp(t, `^127\.0\.0\.1:\d+:\d+$`, port, "ports are published on loopback only")
 			local := strings.Split(port, ":")[1]
 			require.False(t, published[local], "port %s is published twice", local)
 			published[local] = true
@@ -198,5 +198,5 @@ func TestComposeFileIsValid(t *testing.T) {
 	coordinator := file.Services["coordinator"]
 	require.Contains(t, coordinator.Command, "--seeds=n1:7000,n2:7000,n3:7000", "the names and the peer port of the nodes")
 	require.Equal(t, "/kvctl", coordinator.Healthcheck.Test[1])
-	require.True(t, published["6379"], "redis-cli finds a node without being told where")
+	require.True(t, published["6379"], "redis-cli reaches a node on the default port")
 }

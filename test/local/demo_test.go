@@ -11,7 +11,7 @@ import (
 
 func TestDemoLosesNothing(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
 	defer cancel()

@@ -80,7 +80,7 @@ func TestDumpRestoreRoundTrip(t *testing.T) {
 	changes := c.mustKvctl("restore-keys", "--prefix", "", "--at", "good", "--dry-run")
 	require.Regexp(t, `^changed cart\ndeleted jobs\nsince .* UTC, 1 key deleted and 1 changed; dry run: nothing was restored\n$`, changes)
 	require.Contains(t, c.mustKvctl("restore-keys", "--prefix", "", "--at", "latest"), "2 keys restored as of")
-	require.Equal(t, "new -> 1\n", c.mustKvctl("get", "new"), "what came later stays")
+	require.Equal(t, "new -> 1\n", c.mustKvctl("get", "new"), "keys written after the dump are kept")
 	c.mustKvctl("redis", "DEL", "new")
 	require.True(t, slices.Equal(before, dump()))
 	c.stop()

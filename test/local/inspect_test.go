@@ -42,7 +42,7 @@ func TestWatchStreamsClusterEvents(t *testing.T) {
 	c.mustKvctl("setreplica", "2")
 	await("Removed partition ")
 	require.NoError(t, cmd.Process.Signal(os.Interrupt))
-	require.NoError(t, cmd.Wait(), "Ctrl-C is how it ends")
+	require.NoError(t, cmd.Wait(), "Ctrl-C is a normal exit")
 	c.stop()
 }
 

@@ -86,14 +86,14 @@ func TestAllToolsReportSameKeyCount(t *testing.T) {
 			if len(wrong) == 0 {
 				return
 			}
-			require.Less(t, time.Since(startTime), waitTimeout/2, "%s: %d keys, and not %v", when, keys, wrong)
+			require.Less(t, time.Since(startTime), waitTimeout/2, "%s: want %d keys, got %v", when, keys, wrong)
 		}
 	}
 	agree("with all nodes")
 
 	var rows []struct{ Keys int }
 	require.NoError(t, json.Unmarshal([]byte(c.mustKvctl("top", "-o", "json")), &rows))
-	require.Equal(t, []struct{ Keys int }{{keys}, {keys}, {keys}}, rows, "every node has a copy of every key")
+	require.Equal(t, []struct{ Keys int }{{keys}, {keys}, {keys}}, rows, "every node has a replica of every key")
 
 	require.NoError(t, syscall.Kill(c.status().Nodes[1].PID, syscall.SIGKILL))
 	c.await("the node is down", func(s localcluster.Status) bool { return !s.Nodes[1].Up })

@@ -44,7 +44,7 @@ func TestLoadCommandPrintsReportOnStop(t *testing.T) {
 	case err := <-ended:
 		require.NoError(t, err, "%s%s", &errors, &out)
 	case <-time.After(waitTimeout):
-		require.Fail(t, "the load does not stop")
+		require.Fail(t, "the load did not stop")
 	}
 	var account load.Report
 	require.NoError(t, json.Unmarshal(out.Bytes(), &account), "%s", &out)

@@ -82,7 +82,7 @@ func TestRestartedClusterKeepsData(t *testing.T) {
 	end()
 	c.stop()
 	_, err := c.kvctl("show")
-	require.Error(t, err, "nothing runs")
+	require.Error(t, err, "no cluster is running")
 	c.start()
 	c.verify(l)
 	c.stop()

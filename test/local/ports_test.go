@@ -147,7 +147,7 @@ func (c *cluster) requirePorts(table string, callers ...caller) {
 	}
 	if runtime.GOOS == "linux" {
 		slices.Sort(ports)
-		require.Equal(c.t, slices.Compact(ports), listeningPorts(c.t, node.PID), "the ports of the process are those of the table")
+		require.Equal(c.t, slices.Compact(ports), listeningPorts(c.t, node.PID), "the process listens on exactly the documented ports")
 	}
 }
 

@@ -146,7 +146,7 @@ func testUndeclaredTracking(t *testing.T, addresses []string) {
 				key := fmt.Sprint("cached", n, database, i)
 				// A read may be invalidated needlessly, but not every time. Afterwards only the write can explain a message.
 				for tries, cached := 0, false; !cached; tries++ {
-					require.Less(t, tries, 10, "%s is always invalidated at once", key)
+					require.Less(t, tries, 10, "%s is always invalidated immediately", key)
 					reader.do(read(key)...)
 					reader.line("PUBLISH own" + id + " marker")
 					cached = true
@@ -172,7 +172,7 @@ func testClientIDs(t *testing.T, addresses []string) {
 	first, _ := strconv.Atoi(string(here.line("CLIENT ID").Text))
 	id := string(there.line("CLIENT ID").Text)
 	other, _ := strconv.Atoi(id)
-	require.Greater(t, max(first-other, other-first), 1000, "the nodes count in different ranges")
+	require.Greater(t, max(first-other, other-first), 1000, "the nodes assign client IDs from different ranges")
 	_, err := here.conn.Do(t.Context(), "CLIENT", "TRACKING", "ON", "REDIRECT", id)
 	require.ErrorContains(t, err, "does not exist")
 	require.Equal(t, "0", string(here.line("CLIENT KILL ID "+id+" SKIPME no").Text))

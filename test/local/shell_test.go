@@ -57,7 +57,7 @@ func TestPutGetDelReportEveryReplica(t *testing.T) {
 	require.Equal(t, photo, out)
 	out, code = c.exitCode("", "__complete", "get", "ap")
 	require.Zero(t, code)
-	require.Contains(t, out, "apple\n:4\n", "keys, and no files")
+	require.Contains(t, out, "apple\n:4\n", "completion offers keys, not files")
 	require.Regexp(t, `^\(integer\) 3[56]\d\d\n$`, c.mustKvctl("redis", "TTL", "bin"))
 
 	var result struct {
@@ -74,7 +74,7 @@ func TestPutGetDelReportEveryReplica(t *testing.T) {
 		require.False(t, replica.Status.Found, replica.Node)
 	}
 	_, code = c.exitCode("", "del", "apple")
-	require.Equal(t, 1, code, "there is none")
+	require.Equal(t, 1, code, "the key does not exist")
 	c.stop()
 }
 
@@ -101,7 +101,7 @@ func TestCommandsSkipDownNode(t *testing.T) {
 	require.Contains(t, c.mustKvctl("status"), "2 of 3 nodes up")
 	c.stop()
 	_, code = c.exitCode("", "status")
-	require.Equal(t, 3, code, "it does not run")
+	require.Equal(t, 3, code, "the cluster is not running")
 	_, code = c.exitCode("", "status", "--nonsense")
 	require.Equal(t, 2, code)
 }
@@ -206,7 +206,7 @@ func TestShellInteractive(t *testing.T) {
 	case err := <-ended:
 		require.NoError(t, err)
 	case <-time.After(waitTimeout):
-		t.Fatal("exit does not end the shell")
+		t.Fatal("exit did not end the shell")
 	}
 	c.stop()
 }

@@ -19,7 +19,7 @@ import (
 // newNode returns a kvnode process with ports starting at base and the extra flags in more.
 func newNode(t *testing.T, base int, more ...string) *process {
 	if testing.Short() {
-		t.Skip("needs real processes and some seconds")
+		t.Skip("slow: starts real processes")
 	}
 	port := func(offset int) string { return strconv.Itoa(base + offset) }
 	return &process{t: t, name: "kvnode", args: append([]string{"--drain-timeout", "1s",
@@ -48,7 +48,7 @@ func TestStandaloneNodeGrowsIntoCluster(t *testing.T) {
 	require.Contains(t, output[2], coordinate)
 	require.Contains(t, output[3], fmt.Sprintf("http://localhost:%d", base+3))
 	c := &cluster{t: t, dir: record, port: base}
-	require.NoError(t, c.redis(fmt.Sprintf("127.0.0.1:%d", base)).Set(t.Context(), "apple", "123", 0).Err(), "ready when it says so")
+	require.NoError(t, c.redis(fmt.Sprintf("127.0.0.1:%d", base)).Set(t.Context(), "apple", "123", 0).Err(), "ready means writable")
 
 	coordinator := &process{t: t, name: "kvctl", args: strings.Fields(coordinate)[1:]}
 	grown := &composeCluster{cluster: c, coordinator: coordinator}
@@ -72,7 +72,7 @@ func TestStandaloneNodeGrowsIntoCluster(t *testing.T) {
 
 func TestNodeStartupErrors(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the programs")
+		t.Skip("requires the binaries")
 	}
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -83,13 +83,13 @@ func TestKeyWatchSurvivesNodeCrashes(t *testing.T) {
 			seen = append(seen, change.Value)
 		}
 	}
-	require.Equal(t, acknowledged, seen, "each once, and in order")
+	require.Equal(t, acknowledged, seen, "each change is delivered once, in order")
 	watcher.stop()
 
 	at := slices.IndexFunc(changes, func(c keyChange) bool { return c.ResumeToken != "" })
 	again := c.watchKeys("--prefix", prefix, "--resume", changes[at].ResumeToken)
 	for _, change := range changes[at+1:] {
-		require.Equal(t, change.Value, again.next().Value, "it goes on where the other one ended")
+		require.Equal(t, change.Value, again.next().Value, "the second watch resumes where the first ended")
 	}
 	again.stop()
 

@@ -106,7 +106,7 @@ func run(t *testing.T, least time.Duration, nodes []localcluster.Addresses, rule
 	load := clients.NewMixed(cluster, rand.Uint64())
 	load.Rules = rules
 	for load.Summary.Answered < enough || len(load.Summary.Missing()) > 0 || time.Since(began) < least {
-		require.Less(t, time.Since(began), least+3*time.Minute, "%v; never worked: %q", load.Summary, load.Summary.Missing())
+		require.Less(t, time.Since(began), least+3*time.Minute, "%v; never succeeded: %q", load.Summary, load.Summary.Missing())
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		load.Run(ctx)
 		cancel()

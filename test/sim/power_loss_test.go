@@ -22,7 +22,7 @@ func TestPowerLossOfAllNodesWithSyncIntervalLosesOnlyLogTail(t *testing.T) {
 		require.Nil(t, r.Failure, "seed %d: %+v", seed, r.Failure)
 		cuts += r.Lost
 	}
-	require.Positive(t, cuts, "acknowledged writes were lost, as they may be")
+	require.Positive(t, cuts, "the test must provoke the permitted loss of acknowledged writes")
 }
 
 // TestSingleNodePowerLossWithSyncIntervalLosesNothing checks that no write is lost while the other nodes stay up.

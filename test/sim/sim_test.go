@@ -50,7 +50,8 @@ func TestClustersKeepInvariantsUnderRandomFaults(t *testing.T) {
 			silence[kind] = max(silence[kind], d)
 		}
 	}
-	t.Logf("seeds %d to %d: %v simulated in %v, %d faults, %d operations, %d looks at applied entries, longest recovery %v; longest without an answer, while things failed: %v",
+	t.Logf("seeds %d to %d: %v simulated in %v, %d faults, %d operations, "+
+		"%d checks of applied entries, longest recovery %v; longest unavailability during faults: %v",
 		first, first+uint64(runs)-1, simulated.Round(time.Second), time.Since(start).Round(time.Second), faults, operations, checks, recovery, silence)
 	t.Logf("mixed workload: %v", mixture)
 }
@@ -64,7 +65,7 @@ func requireNoFailure(t *testing.T, r Result) {
 	short := Shrink(r.Config, *shrink)
 	b, err := json.Marshal(short)
 	require.NoError(t, err)
-	t.Logf("the shortest schedule found (%d of %d faults); keep it in test/sim/testdata:\n%s", len(short.Faults), len(r.Config.Faults), b)
+	t.Logf("the shortest schedule found (%d of %d faults); save it in test/sim/testdata:\n%s", len(short.Faults), len(r.Config.Faults), b)
 	t.Fatalf("seed %d, at %v: %s\nAgain: go test ./test/sim -run '^%s$' -v -seed %d -mixed=%t",
 		r.Config.Seed, r.Failure.At, r.Failure.Message, t.Name(), r.Config.Seed, *onlyMixed)
 }

@@ -36,6 +36,6 @@ func TestUnrecoverableLossIsReportedAndNotServedEmpty(t *testing.T) {
 		for n := range 8 { // covers corruption of snapshots and of the log
 			lost += len(runUnrecoverableFault(t, copies, Fault{Kind: "rot", Machine: n / 4, N: 64*(14000+200*n) + n}))
 		}
-		require.Positive(t, lost, "%d copies: all of the rot was where it does no harm", copies)
+		require.Positive(t, lost, "%d replicas: none of the corruption caused data loss", copies)
 	}
 }

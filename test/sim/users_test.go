@@ -34,8 +34,8 @@ func TestRollingUpgradeWritesNoUnsupportedFormat(t *testing.T) {
 		}
 		r := Run(c)
 		require.Nil(t, r.Failure, "seed %d: %+v", seed+1, r.Failure)
-		require.Positive(t, r.ReplyGaps["HINCRBY"], "seed %d: two were answered", seed+1)
+		require.Positive(t, r.ReplyGaps["HINCRBY"], "seed %d: at least two HINCRBY commands must get a reply", seed+1)
 		letIn += r.LoginsAccepted
 	}
-	require.Positive(t, letIn, "in a run with many faults nobody may get in")
+	require.Positive(t, letIn, "at least one login must succeed across all runs")
 }

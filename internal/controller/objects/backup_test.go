@@ -17,9 +17,9 @@ func TestBackupMounts(t *testing.T) {
 	require.Equal(t, restore, RestoreMountsOf(live))
 
 	after := StatefulSetInput{Image: "one", Backup: backup, Live: live}
-	require.Equal(t, live.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after)).Spec.Template, "a restore that is done restarts nothing")
+	require.Equal(t, live.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after)).Spec.Template, "a completed restore restarts no pod")
 	after.Image = "two"
-	require.Equal(t, BackupMounts{}, RestoreMountsOf(convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after))), "pods that are replaced anyway do without")
+	require.Equal(t, BackupMounts{}, RestoreMountsOf(convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after))), "the next rollout drops the restore mounts")
 }
 
 func TestFinishedRestoreDoesNotRestartPods(t *testing.T) {

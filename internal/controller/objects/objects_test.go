@@ -32,7 +32,7 @@ func golden(t *testing.T, name string, obj any) {
 	}
 	want, err := os.ReadFile(file)
 	require.NoError(t, err)
-	require.Equal(t, string(want), string(got), "run with -update if this is meant")
+	require.Equal(t, string(want), string(got), "run with -update if the change is intended")
 }
 
 // defaultCluster returns a KVCluster with an empty spec, as defaulted by the API server.
@@ -137,9 +137,9 @@ func TestOperatorUpgradeKeepsPodTemplate(t *testing.T) {
 	for _, item := range after.Spec.Template.Spec.Volumes[0].Secret.Items {
 		keys = append(keys, item.Key)
 	}
-	require.Equal(t, []string{"tls.crt", "tls.key", "ca.crt"}, keys, "pods that are replaced anyway get the better template")
+	require.Equal(t, []string{"tls.crt", "tls.key", "ca.crt"}, keys, "the next rollout uses the new template")
 	in.Live = after
-	require.Equal(t, after.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(c, in)).Spec.Template, "and keep it")
+	require.Equal(t, after.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(c, in)).Spec.Template, "the new template is stable")
 }
 
 func TestLoadBalancerClassChangesViaClusterIP(t *testing.T) {
@@ -194,7 +194,7 @@ func TestSingleNodeHasNoDisruptionBudget(t *testing.T) {
 	c.Spec.Nodes, c.Spec.ReplicationFactor = 1, 1
 	require.Nil(t, DisruptionBudget(c))
 	c.Spec.Nodes = 2
-	require.NotNil(t, DisruptionBudget(c), "several nodes must not be drained at once even without copies")
+	require.NotNil(t, DisruptionBudget(c), "nodes must be drained one at a time even without replication")
 }
 
 func TestOperatorLabelsOverridePodLabels(t *testing.T) {

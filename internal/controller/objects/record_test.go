@@ -46,12 +46,12 @@ func TestLargestRecordFitsInConfigMap(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			data, err := RecordData(c.record)
 			require.NoError(t, err)
-			require.Equal(t, c.format, data["format"], "builds that know format 1 only can read what fits")
+			require.Equal(t, c.format, data["format"], "versions that support only format 1 can read records that fit in it")
 			size := 0
 			for _, v := range data {
 				size += len(v)
 			}
-			require.Less(t, size, 1<<19, "half of a ConfigMap stays free")
+			require.Less(t, size, 1<<19, "the record uses less than half of the ConfigMap size limit")
 			again, err := ReadRecord(&corev1.ConfigMap{Data: data})
 			require.NoError(t, err)
 			require.Equal(t, c.record, again)

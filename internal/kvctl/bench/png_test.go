@@ -63,7 +63,7 @@ func TestRasterTextAnchors(t *testing.T) {
 		c := newTestRaster(t)
 		c.text(500, 300, 20, anchor, "#000000", text)
 		left, top, right, bottom := painted(c)
-		require.InDelta(t, 300, bottom, 6, "letters that go below the line")
+		require.InDelta(t, 300, bottom, 6, "descenders extend below the baseline")
 		require.InDelta(t, 285, top, 3)
 		switch anchor {
 		case start:

@@ -87,7 +87,7 @@ func TestClusterModeRoutesByKey(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, o.Count, r.Operations)
 		require.Zero(t, r.Missing)
-		require.Zero(t, r.Redirected, "the map is right")
+		require.Zero(t, r.Redirected, "the slot map is current")
 		var keys int
 		for _, s := range c.servers {
 			require.NotEmpty(t, s.values)
@@ -114,9 +114,9 @@ func TestClusterModeFollowsMoved(t *testing.T) {
 	require.EqualValues(t, o.Count, r.Operations)
 	require.Zero(t, r.Failed)
 	require.NotZero(t, r.Redirected)
-	require.Less(t, r.Redirected, o.Count/4, "what was learned is remembered: there are 500 keys")
-	require.EqualValues(t, o.Count, sum(t, &r.Reads)+sum(t, &r.Writes), "each counts once")
-	require.EqualValues(t, 1, c.asked.Load(), "MOVED says enough")
+	require.Less(t, r.Redirected, o.Count/4, "redirects are cached: there are only 500 keys")
+	require.EqualValues(t, o.Count, sum(t, &r.Reads)+sum(t, &r.Writes), "each operation is counted once")
+	require.EqualValues(t, 1, c.asked.Load(), "MOVED does not trigger a slot map reload")
 }
 
 func TestClusterModeRefreshesSlotsAfterDisconnect(t *testing.T) {
@@ -139,7 +139,7 @@ func TestClusterModeRefreshesSlotsAfterDisconnect(t *testing.T) {
 	require.True(t, down.Load())
 	require.EqualValues(t, o.Count, r.Operations+r.Failed)
 	require.NotZero(t, r.Errors["connection"])
-	require.Less(t, r.Failed, o.Count/2, "who has the slots now is asked")
+	require.Less(t, r.Failed, o.Count/2, "requests go to the new owner of the slots")
 	require.Greater(t, c.asked.Load(), int32(1))
 }
 

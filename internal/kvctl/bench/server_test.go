@@ -153,7 +153,7 @@ func TestEveryCommandIsCountedOnce(t *testing.T) {
 		for _, second := range r.Timeline {
 			seconds += second.Reads + second.Writes
 		}
-		require.Equal(t, r.Operations, seconds, "the timeline has them all")
+		require.Equal(t, r.Operations, seconds, "the timeline includes every operation")
 		require.LessOrEqual(t, r.Reads.Latency.P50, r.Reads.Latency.P99)
 		require.LessOrEqual(t, r.Reads.Latency.P99, r.Reads.Latency.Max)
 	}
@@ -172,7 +172,7 @@ func TestFillWritesEveryKey(t *testing.T) {
 	}
 	r, err := Run(t.Context(), o, nil)
 	require.NoError(t, err)
-	require.Zero(t, r.Missing, "reads find what was filled in")
+	require.Zero(t, r.Missing, "reads find the prefilled keys")
 	require.NoError(t, Clean(t.Context(), o))
 	require.Empty(t, s.values)
 }
@@ -213,7 +213,7 @@ func TestFillTimesOutWhenServerStaysDown(t *testing.T) {
 	r, err := Run(t.Context(), o, nil)
 	require.NoError(t, err)
 	require.NotZero(t, r.Failed)
-	require.LessOrEqual(t, r.Failed, uint64(o.Connections*o.Pipeline), "no connection tries a second time")
+	require.LessOrEqual(t, r.Failed, uint64(o.Connections*o.Pipeline), "no connection retries")
 }
 
 // stall makes the server stop for a while at its 100th command.
@@ -256,7 +256,7 @@ func TestOpenLoopCountsQueueingDelay(t *testing.T) {
 	// Of the 500 commands due during the stall, all but those of the last 100 ms waited longer than 100 ms.
 	require.GreaterOrEqual(t, late(r), uint64(380))
 	// A closed loop sees one slow command per connection, plus noise on a busy machine.
-	require.Less(t, late(closedResult), late(r)/2, "the others were never asked for")
+	require.Less(t, late(closedResult), late(r)/2, "a closed loop sends no requests during the stall")
 	require.GreaterOrEqual(t, max(r.Reads.Latency.Max, r.Writes.Latency.Max), 490.0)
 }
 
@@ -275,7 +275,7 @@ func TestFailedCommandsAreCountedSeparately(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 2000, r.Operations+r.Failed)
 	require.EqualValues(t, 20, r.Errors["CLUSTERDOWN"])
-	require.EqualValues(t, 1, r.Errors["connection"], "and the connection is made anew")
+	require.EqualValues(t, 1, r.Errors["connection"], "the client reconnects after one error")
 	require.Equal(t, "CLUSTERDOWN no leader", r.ErrorSamples["CLUSTERDOWN"])
 }
 
@@ -288,10 +288,10 @@ func TestWarmupIsExcluded(t *testing.T) {
 	r, err := Run(t.Context(), open, nil)
 	require.NoError(t, err)
 	require.Equal(t, open.Count, r.Operations)
-	require.Equal(t, 500, s.commands["GET"]+s.commands["SET"], "200 became due before")
+	require.Equal(t, 500, s.commands["GET"]+s.commands["SET"], "200 commands were due during the warm-up")
 	r, err = Run(t.Context(), o, nil)
 	require.NoError(t, err)
-	require.Equal(t, o.Count, r.Operations, "nor in a closed loop")
+	require.Equal(t, o.Count, r.Operations, "a closed loop does not count the warm-up either")
 }
 
 func TestUnreachableServerIsAnError(t *testing.T) {

@@ -23,12 +23,12 @@ func TestPauseCountsForOverlappingPhases(t *testing.T) {
 	pause := func(name string) time.Duration { return s.Phase(name).Writes.Pause.Millis.Duration() }
 	require.Zero(t, pause("start"))
 	require.Equal(t, 1010*time.Millisecond, pause("kill"))
-	require.Equal(t, 900*time.Millisecond, pause("after"), "with its whole length")
+	require.Equal(t, 900*time.Millisecond, pause("after"), "the pause is counted in full")
 	require.Equal(t, 1010*time.Millisecond, s.Total.Writes.Pause.Millis.Duration())
 	require.Equal(t, at(990), s.Total.Writes.Pause.At)
-	require.Equal(t, Pause{Millis: 300, At: at(3700), Key: "k"}, s.Phase("after").Reads.Pause, "not over yet")
+	require.Equal(t, Pause{Millis: 300, At: at(3700), Key: "k"}, s.Phase("after").Reads.Pause, "a pending operation counts as a pause")
 	require.EqualValues(t, 3, s.Total.Writes.Succeeded)
-	require.EqualValues(t, 2, s.Phase("after").Writes.Succeeded, "counted where they ended")
+	require.EqualValues(t, 2, s.Phase("after").Writes.Succeeded, "operations count in the phase in which they end")
 }
 
 func TestGapIsTheTimeWithoutASuccessOfAnyWorker(t *testing.T) {

@@ -69,7 +69,7 @@ func TestParseValueRejectsForeignValues(t *testing.T) {
 		_, ok, _ := parseValue(bad, key, size, nil)
 		require.False(t, ok, "a flipped bit in byte %d", i)
 		_, ok, _ = parseValue(good[:i], key, size, nil)
-		require.False(t, ok, "cut at byte %d", i)
+		require.False(t, ok, "truncated at byte %d", i)
 	}
 	_, ok, _ = parseValue(append(good, 'x'), key, size, nil)
 	require.False(t, ok)

@@ -229,7 +229,7 @@ func TestNodeIsRemovedOnlyWhenRemovable(t *testing.T) {
 	wished := time.Now()
 	r.Rebalance()
 	s := r.waitFor(t, func(s *Status) bool { return s.ObservedAt.After(wished) }) // a pass without a proof
-	require.False(t, s.Ready(), "a node that is to leave is still there")
+	require.False(t, s.Ready(), "a leaving node is still a member")
 	require.True(t, alive(pid))
 	require.DirExists(t, filepath.Join(dir, "n2"))
 

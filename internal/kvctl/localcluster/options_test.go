@@ -26,5 +26,5 @@ func TestFreePortGivesNoPortTwice(t *testing.T) {
 	require.NoError(t, err)
 	require.GreaterOrEqual(t, many, one+blockPorts)
 	require.GreaterOrEqual(t, next, many+2*blockPorts)
-	require.NoError(t, checkPorts(one, "n1"), "its nodes can start")
+	require.NoError(t, checkPorts(one, "n1"), "the reserved ports are usable")
 }

@@ -70,7 +70,7 @@ func TestKilledProcessIsRestarted(t *testing.T) {
 	}
 	logged(t, p, "started", 4)
 	p.Stop()
-	require.Equal(t, 3, p.State().Restarts, "a stop is no reason to start again")
+	require.Equal(t, 3, p.State().Restarts, "a stopped process is not restarted")
 }
 
 func TestKilledNodeStaysDownWhenAskedTo(t *testing.T) {

@@ -58,7 +58,7 @@ func TestMissingBackupPreventsBootstrap(t *testing.T) {
 	c.planner = brain
 	err = c.Run(t.Context())
 	require.ErrorContains(t, err, "no cluster was created: there is no backup missing")
-	require.Zero(t, brain.spec.Partitions, "the coordinator was told nothing")
+	require.Zero(t, brain.spec.Partitions, "the coordinator received no spec")
 	require.NoError(t, c.Close())
 	require.NoFileExists(t, filepath.Join(o.Dir, stateFile))
 }

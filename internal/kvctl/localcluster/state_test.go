@@ -54,7 +54,7 @@ func TestInvalidChangesAreRejected(t *testing.T) {
 	} {
 		require.Error(t, err, name)
 	}
-	require.NoError(t, w.leave("n4"), "again does no harm")
+	require.NoError(t, w.leave("n4"), "leaving is idempotent")
 	require.Equal(t, before, w)
 }
 

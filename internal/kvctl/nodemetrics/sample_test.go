@@ -68,7 +68,7 @@ func TestCounterResetCountsFromZero(t *testing.T) {
 	require.Zero(t, r.Writes)
 	require.InDelta(t, 5, r.Syncs, 1e-9)
 	require.InDelta(t, 1, r.P99, 1e-9)
-	require.Zero(t, Between(sample(t, metrics(1, 1, 1, 1), 0), sample(t, metrics(1, 1, 1, 1), 1), kind).P99, "nothing happened")
+	require.Zero(t, Between(sample(t, metrics(1, 1, 1, 1), 0), sample(t, metrics(1, 1, 1, 1), 1), kind).P99, "no requests in between")
 	require.Equal(t, Rates{}, Between(sample(t, "", 5), sample(t, "", 5), kind))
 }
 
@@ -82,7 +82,7 @@ func TestParseRejectsInvalidInput(t *testing.T) {
 	redirect := httptest.NewServer(http.RedirectHandler(server.URL, http.StatusFound))
 	defer redirect.Close()
 	_, err = Read(t.Context(), strings.TrimPrefix(redirect.URL, "http://"))
-	require.ErrorContains(t, err, "302", "nobody else is asked")
+	require.ErrorContains(t, err, "302", "redirects are not followed")
 	server.Close()
 	_, err = Read(t.Context(), strings.TrimPrefix(server.URL, "http://"))
 	require.Error(t, err)

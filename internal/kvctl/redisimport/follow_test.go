@@ -75,7 +75,7 @@ func TestFollowSurvivesDisconnectsAndRestarts(t *testing.T) {
 		l := &Loader{Replace: true}
 		f, source, err := Follow(ctx, origin, l, s.options(), func() error { return nil }, io.Discard)
 		require.NoError(t, err)
-		require.Equal(t, round == 0, source != nil, "the first one begins")
+		require.Equal(t, round == 0, source != nil, "only the first round starts a full import")
 		if source != nil {
 			writeRandomly(t, conn, random, 100)
 			require.NoError(t, l.Load(source))

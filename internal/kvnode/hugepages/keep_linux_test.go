@@ -31,7 +31,7 @@ func inHugePages(t *testing.T) (huge, all int) {
 // TestOnlyResidentRangesAreCollapsed maps one fully resident region, and one in which every second page is resident.
 func TestOnlyResidentRangesAreCollapsed(t *testing.T) {
 	if !isSupported() {
-		t.Skip("Linux makes no huge pages here")
+		t.Skip("transparent huge pages are unavailable")
 	}
 	const size, page = minHeap, 4 << 10
 	for _, step := range []int{page, 2 * page} {
@@ -46,12 +46,12 @@ func TestOnlyResidentRangesAreCollapsed(t *testing.T) {
 	collapseHeap(func() bool { return true })
 	if enabled, _ := os.ReadFile(sysfsDir + "enabled"); !bytes.Contains(enabled, []byte("[always]")) { // otherwise the kernel creates some itself
 		huge, _ := inHugePages(t)
-		require.Equal(t, hugeBefore, huge, "it is told to stop")
+		require.Equal(t, hugeBefore, huge, "a canceled pass creates no huge pages")
 	}
 	collapseHeap(func() bool { return false })
 	huge, after := inHugePages(t)
-	require.Greater(t, huge, size>>10/2, "Linux may find no room for some")
-	require.Less(t, after-before, size>>10/16, "memory that was not used must not be taken")
+	require.Greater(t, huge, size>>10/2, "at least half is collapsed; Linux may fail to allocate the rest")
+	require.Less(t, after-before, size>>10/16, "untouched memory must not become resident")
 }
 
 func TestPassRunsAfterAllocationAndOnceMore(t *testing.T) {
@@ -67,5 +67,5 @@ func TestPassRunsAfterAllocationAndOnceMore(t *testing.T) {
 	} {
 		require.Equal(t, step.due, c.due(heap, step.allocated), "look %d", i)
 	}
-	require.False(t, new(passScheduler).due(minHeap/2, 100*minHeap), "a small heap is found quickly")
+	require.False(t, new(passScheduler).due(minHeap/2, 100*minHeap), "a small heap does not need huge pages")
 }

@@ -43,5 +43,5 @@ func TestEveryReasonHasAdvice(t *testing.T) {
 			return true
 		})
 	}
-	require.Greater(t, known, 30, "reasons are still where this test looks for them")
+	require.Greater(t, known, 30, "too few reasons found: have they moved?")
 }

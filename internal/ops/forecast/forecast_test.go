@@ -49,7 +49,7 @@ func requireConsistent(t *testing.T, f *Forecast) {
 		}
 	}
 	if f.CopiesAfter >= f.CopiesBefore {
-		require.Equal(t, f.Moves, moved, "what stays is at the same place")
+		require.Equal(t, f.Moves, moved, "all other replicas stay on their nodes")
 	}
 	require.EqualValues(t, 64*f.CopiesAfter*101, keys)
 	require.EqualValues(t, f.Bytes, incoming)
@@ -65,7 +65,7 @@ func TestScaleOutMovesOnlyNewNodesShare(t *testing.T) {
 	for _, n := range f.Nodes {
 		require.InDelta(t, 64*3/6, n.CopiesAfter, 5, n.Name)
 	}
-	require.Equal(t, f.Nodes[4].CopiesAfter+f.Nodes[5].CopiesAfter, f.Moves, "what stays, stays where it is")
+	require.Equal(t, f.Nodes[4].CopiesAfter+f.Nodes[5].CopiesAfter, f.Moves, "replicas move only to the new nodes")
 	require.Equal(t, map[string]int{"Balance": f.Moves}, f.ByCause)
 }
 

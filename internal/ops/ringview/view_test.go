@@ -30,7 +30,7 @@ func TestViewCoversWholeRing(t *testing.T) {
 	require.Equal(t, v.Keys, led)
 	require.Equal(t, 16383, v.Partitions[63].LastSlot)
 	for _, p := range v.Partitions {
-		require.Equal(t, p.Leader, p.Copies[0], "the leader is the first")
+		require.Equal(t, p.Leader, p.Copies[0], "the leader is listed first")
 	}
 }
 
@@ -59,7 +59,7 @@ func TestTerminalShowsLeadersAndDownNodes(t *testing.T) {
 	require.NoError(t, New(o).Terminal(&b, false))
 	picture, table, _ := strings.Cut(b.String(), "the test cluster")
 	require.Contains(t, picture, "A")
-	require.NotContains(t, picture, "B", "who does not answer leads nothing")
+	require.NotContains(t, picture, "B", "an unreachable node is not shown as a leader")
 	require.Contains(t, picture, "?", "partitions without a leader")
 	require.Regexp(t, `B  n2 +DOWN +128`, table)
 	require.NotContains(t, b.String(), "\x1b")

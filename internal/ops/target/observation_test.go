@@ -39,7 +39,7 @@ func TestReplicaOnDownNodeIsUnhealthy(t *testing.T) {
 	for _, p := range o.Partitions() {
 		require.True(t, p.HasQuorum())
 		require.Equal(t, 2, p.HealthyReplicas())
-		require.Len(t, p.Replicas, 3, "a copy that does not answer is still one that should be there")
+		require.Len(t, p.Replicas, 3, "an unreachable replica is still listed")
 	}
 	targettest.ElectLeaders(o)
 	require.Zero(t, o.Summarize().Leaderless)
@@ -144,7 +144,7 @@ func TestObserveStableRetriesTransientStates(t *testing.T) {
 		return o, err
 	}, target.IsTransientlyUnready)
 	require.NoError(t, err)
-	require.False(t, o.Settled, "what has a reason is told at once")
+	require.False(t, o.Settled, "a state with a known cause is returned immediately")
 	require.Equal(t, 1, looks)
 }
 

@@ -123,7 +123,7 @@ func (d *Cluster) WaitRebalanced(ctx context.Context, b Budget) {
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(pods).To(gomega.HaveLen(int(c.Spec.Nodes)), "pods")
 		for _, p := range pods {
-			g.Expect(p.DeletionTimestamp).To(gomega.BeNil(), "%s is on its way out", p.Name)
+			g.Expect(p.DeletionTimestamp).To(gomega.BeNil(), "%s is terminating", p.Name)
 		}
 	})
 }

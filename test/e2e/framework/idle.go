@@ -129,7 +129,7 @@ func (e *Environment) WaitSettled(ctx context.Context) {
 	var all v1alpha1.KVClusterList
 	gomega.Expect(e.Client.List(ctx, &all)).To(gomega.Succeed())
 	for _, c := range all.Items {
-		gomega.Expect(c.Namespace).To(gomega.Equal(Namespace), "namespace of %s: another KVCluster makes writes too", c.Name)
+		gomega.Expect(c.Namespace).To(gomega.Equal(Namespace), "namespace of %s: another KVCluster would also cause writes", c.Name)
 	}
 	var before map[string]int
 	settled := Settled
@@ -139,13 +139,13 @@ func (e *Environment) WaitSettled(ctx context.Context) {
 		now, err := e.Writes(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		before = now
-		g.Expect(last).NotTo(gomega.BeNil(), "look twice")
+		g.Expect(last).NotTo(gomega.BeNil(), "two samples are needed")
 		g.Expect(Changes(last, now)).To(gomega.BeEmpty(), "writes in ten seconds")
 		for _, namespace := range []string{Namespace, OperatorNamespace} {
 			var pods corev1.PodList
 			g.Expect(e.Client.List(ctx, &pods, client.InNamespace(namespace))).To(gomega.Succeed())
 			for _, p := range pods.Items {
-				g.Expect(isPodReady(&p)).To(gomega.BeTrue(), "%s is ready, as its kubelet sees it", p.Name)
+				g.Expect(isPodReady(&p)).To(gomega.BeTrue(), "the kubelet reports %s as ready", p.Name)
 				g.Expect(time.Since(p.CreationTimestamp.Time)).To(gomega.BeNumerically(">", firstPodSync), "age of %s", p.Name)
 			}
 		}

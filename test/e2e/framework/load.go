@@ -95,7 +95,7 @@ func (d *Cluster) StopLoad(ctx context.Context) {
 	gomega.Expect(client.IgnoreNotFound(d.env.Client.Delete(ctx, pod))).To(gomega.Succeed())
 	Within(ctx, Deleted, func(g gomega.Gomega) {
 		err := d.env.Client.Get(ctx, client.ObjectKeyFromObject(pod), pod)
-		g.Expect(apierrors.IsNotFound(err)).To(gomega.BeTrue(), "the pod of the load: %v", err)
+		g.Expect(apierrors.IsNotFound(err)).To(gomega.BeTrue(), "the load pod: %v", err)
 	})
 	d.Load = nil
 }

@@ -91,13 +91,13 @@ func (w *InvariantMonitor) Stop() []string {
 	Within(w.ctx, RemovalsChecked, func(g gomega.Gomega) {
 		set, err := w.cluster.StatefulSet(w.ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(w.checkedReplicas()).To(gomega.Equal(*set.Spec.Replicas), "replicas of the StatefulSet that the witness has judged")
+		g.Expect(w.checkedReplicas()).To(gomega.Equal(*set.Spec.Replicas), "StatefulSet replicas that the monitor has checked")
 	})
 	w.poll(w.ctx) // the change may have finished before the first tick
 	w.stop()
 	w.done.Wait()
-	gomega.Expect(w.polls).NotTo(gomega.BeZero(), "the witness saw nothing")
-	gomega.Expect(errors.Join(w.violations...)).NotTo(gomega.HaveOccurred(), "promises that were broken on the way")
+	gomega.Expect(w.polls).NotTo(gomega.BeZero(), "the monitor never polled")
+	gomega.Expect(errors.Join(w.violations...)).NotTo(gomega.HaveOccurred(), "invariant violations")
 	return w.removedPods
 }
 

@@ -78,7 +78,7 @@ func (d *Cluster) MustView(ctx context.Context) *View {
 		var err error
 		v, err = d.View(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(v.Errors).To(gomega.BeEmpty(), "nodes that do not answer")
+		g.Expect(v.Errors).To(gomega.BeEmpty(), "unreachable nodes")
 	})
 	return v
 }

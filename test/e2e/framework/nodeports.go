@@ -27,14 +27,14 @@ type NodePorts struct {
 func (d *Cluster) ExposeNodePorts(ctx context.Context, pods int) *NodePorts {
 	var controls corev1.NodeList
 	gomega.Expect(d.env.Client.List(ctx, &controls, client.HasLabels{"node-role.kubernetes.io/control-plane"})).To(gomega.Succeed())
-	gomega.Expect(controls.Items).NotTo(gomega.BeEmpty(), "a control plane")
+	gomega.Expect(controls.Items).NotTo(gomega.BeEmpty(), "control plane nodes")
 	addresses := controls.Items[0].Status.Addresses
 	i := slices.IndexFunc(addresses, func(a corev1.NodeAddress) bool { return a.Type == corev1.NodeInternalIP })
 	gomega.Expect(i).To(gomega.BeNumerically(">=", 0), "an address of the control plane")
 	at := func(s *corev1.Service) localcluster.Addresses {
 		port := map[int32]string{}
 		for _, p := range s.Spec.Ports {
-			gomega.Expect(p.NodePort).NotTo(gomega.BeZero(), "the Service %s has a port of the Kubernetes nodes for %d", s.Name, p.Port)
+			gomega.Expect(p.NodePort).NotTo(gomega.BeZero(), "the Service %s has a node port for %d", s.Name, p.Port)
 			port[p.Port] = net.JoinHostPort(addresses[i].Address, strconv.Itoa(int(p.NodePort)))
 		}
 		return localcluster.Addresses{RESP: port[6379], Cluster: port[6380], HTTP: port[8080]}

@@ -66,7 +66,7 @@ func (e *Environment) WaitForOperator(ctx context.Context) {
 	Within(ctx, OperatorLeads, func(g gomega.Gomega) {
 		d, err := e.manager(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(d.Status.ReadyReplicas).To(gomega.Equal(ptr.Deref(d.Spec.Replicas, 1)), "ready managers")
+		g.Expect(d.Status.ReadyReplicas).To(gomega.Equal(ptr.Deref(d.Spec.Replicas, 1)), "the leading manager")
 		leader, err := e.Leader(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(leader).NotTo(gomega.BeNil(), "a manager that leads")
@@ -92,7 +92,7 @@ func (e *Environment) WaitForOtherManagers(ctx context.Context, old []corev1.Pod
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		for _, p := range pods {
 			for _, o := range old {
-				g.Expect(p.UID).NotTo(gomega.Equal(o.UID), "the manager %s is one of the old ones", p.Name)
+				g.Expect(p.UID).NotTo(gomega.Equal(o.UID), "the manager %s has not been replaced", p.Name)
 			}
 		}
 	})

@@ -66,7 +66,7 @@ func (b *Recorder) UnderLoad(ctx context.Context, d *Cluster, name string, limit
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 
 	phase := after.Phase(name)
-	gomega.Expect(phase).NotTo(gomega.BeNil(), "the load's phase %q", name)
+	gomega.Expect(phase).NotTo(gomega.BeNil(), "load phase %q", name)
 	a.Phase = *phase
 	a.Wrong = after.Violations.Total() - before.Violations.Total()
 	a.Late = after.Late - before.Late
@@ -79,17 +79,17 @@ func (b *Recorder) UnderLoad(ctx context.Context, d *Cluster, name string, limit
 
 func (a *ScenarioResult) expect(s load.Stats) {
 	ginkgo.GinkgoHelper()
-	gomega.Expect(a.Phase.Writes.Succeeded).NotTo(gomega.BeZero(), "acknowledged writes: without any, nothing was shown")
+	gomega.Expect(a.Phase.Writes.Succeeded).NotTo(gomega.BeZero(), "acknowledged writes: without any, the test proves nothing")
 	gomega.Expect(a.Verified.Read).To(gomega.Equal(a.Verified.Keys), "keys that could be read back: %s", a.Verified.LastError)
-	gomega.Expect(a.Verified.Lost).To(gomega.BeZero(), "acknowledged writes that are lost: %v", a.Verified.Samples)
-	gomega.Expect(a.Verified.Wrong).To(gomega.BeZero(), "keys with a value that was refused or never written: %v", a.Verified.Samples)
-	gomega.Expect(a.Wrong).To(gomega.BeZero(), "wrong answers on the way: %v", s.Violations.Samples)
+	gomega.Expect(a.Verified.Lost).To(gomega.BeZero(), "lost acknowledged writes: %v", a.Verified.Samples)
+	gomega.Expect(a.Verified.Wrong).To(gomega.BeZero(), "keys with a value that was rejected or never written: %v", a.Verified.Samples)
+	gomega.Expect(a.Wrong).To(gomega.BeZero(), "incorrect replies during the run: %v", s.Violations.Samples)
 	if a.PauseBudget.Limit == 0 {
 		return
 	}
 	for kind, o := range map[string]load.OperationStats{"write": a.Phase.Writes, "read": a.Phase.Reads} {
 		gomega.Expect(o.Pause.Millis.Duration()).To(gomega.BeNumerically("<=", a.PauseBudget.Limit),
-			"the longest %s, which began at %s; the machine itself stood still for up to %s; its failed attempts: %q",
+			"the longest %s, which began at %s; the host itself stalled for up to %s; failed attempts: %q",
 			kind, o.Pause.At.Format("15:04:05.000"), a.Stall.Round(time.Millisecond), o.Pause.Setbacks)
 	}
 }

@@ -13,7 +13,7 @@ func (d *Cluster) WaitReplaced(ctx context.Context, b Budget, old *corev1.Pod) {
 	Within(ctx, b, func(g gomega.Gomega) {
 		p, err := d.Pod(ctx, old.Name)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(p.UID).NotTo(gomega.Equal(old.UID), "the pod %s is still the old one", p.Name)
+		g.Expect(p.UID).NotTo(gomega.Equal(old.UID), "the pod %s has not been replaced", p.Name)
 		g.Expect(isPodReady(p)).To(gomega.BeTrue(), "the pod %s is not ready", p.Name)
 	})
 }

@@ -29,14 +29,14 @@ func (d *Cluster) ExpectTopology(ctx context.Context) {
 	for p, g := range groups {
 		gomega.Expect(g.Config.Voters).To(gomega.HaveLen(factor), "voters of partition %d", p)
 		gomega.Expect(g.Config.Learners).To(gomega.BeEmpty(), "learners of partition %d", p)
-		gomega.Expect(g.Config.Outgoing).To(gomega.BeEmpty(), "old voters of partition %d", p)
+		gomega.Expect(g.Config.Outgoing).To(gomega.BeEmpty(), "outgoing voters of partition %d", p)
 		gomega.Expect(v.zonesOf(g.Config.Voters, zones)).To(gomega.HaveLen(min(factor, len(distinct(zones)))), "zones of partition %d", p)
 	}
 	held := 0
 	for _, p := range v.Pods {
 		replicas := v.Statuses[p.Name].Replicas
 		held += len(replicas)
-		gomega.Expect(replicas).To(gomega.HaveLen(v.VoterCount(p.Name)), "replicas on %s: as many as the groups know of", p.Name)
+		gomega.Expect(replicas).To(gomega.HaveLen(v.VoterCount(p.Name)), "replicas on %s must match the Raft configurations", p.Name)
 	}
 	gomega.Expect(held).To(gomega.Equal(partitions*factor), "replicas on all nodes")
 	v.expectBalance(partitions*factor, zones)
@@ -72,7 +72,7 @@ func (v *View) expectBalance(copies int, zones map[string]string) {
 		average := float64(total) / float64(len(pods))
 		limit := int(math.Max(math.Ceil(average), math.Floor((1+loadBound)*average)))
 		for _, p := range pods {
-			gomega.Expect(v.VoterCount(p)).To(gomega.BeNumerically("<=", limit), "copies on %s (zone %q, average %.1f)", p, zone, average)
+			gomega.Expect(v.VoterCount(p)).To(gomega.BeNumerically("<=", limit), "replicas on %s (zone %q, average %.1f)", p, zone, average)
 		}
 	}
 }

@@ -99,7 +99,7 @@ func TestRejectedBackupIsReportedAndDeleted(t *testing.T) {
 	require.ErrorContains(t, err, "BucketNotFound")
 	var all v1alpha1.KVBackupList
 	require.NoError(t, c.List(t.Context(), &all))
-	require.Len(t, all.Items, 1, "it is not made some day later")
+	require.Len(t, all.Items, 1, "the failed KVBackup is deleted so that it does not run later")
 }
 
 func TestCreateClusterFromBackup(t *testing.T) {
@@ -125,13 +125,13 @@ func TestCreateClusterFromBackup(t *testing.T) {
 	require.Equal(t, "20Gi", made.Spec.Storage.Size.String())
 	require.True(t, made.Spec.Restore.Time.Time.Equal(at))
 	require.Equal(t, v1alpha1.ExpiryShift, made.Spec.Restore.Expiry)
-	require.Nil(t, made.Spec.Backup, "a trial makes no backups")
+	require.Nil(t, made.Spec.Backup, "a trial restore takes no backups")
 	require.Empty(t, made.Annotations, "it has the settings of demo, not those of the backup")
 
 	told, err := k.Manifest(t.Context(), target.RestoreOptions{RestoreRequest: wish.RestoreRequest, Nodes: 5, MakeBackups: new(true)})
 	require.NoError(t, err)
 	spec, settings := told.(*v1alpha1.KVCluster).Spec, told.(*v1alpha1.KVCluster).Annotations[objects.AnnotationRestoreSettings]
-	require.Equal(t, spec.Restore.BackupPlace, spec.Backup.BackupPlace, "it is backed up again")
+	require.Equal(t, spec.Restore.BackupPlace, spec.Backup.BackupPlace, "backups go to the restore location")
 	require.Subset(t, strings.Split(settings, ","), []string{"backup", "resources", "storage.size"})
 	require.NotContains(t, strings.Split(settings, ","), "nodes")
 

@@ -115,7 +115,7 @@ func TestObserveCombinesOperatorAndNodeStatus(t *testing.T) {
 	observed := targettest.Observe(4, 16, 3)
 	kvc, record := demo(observed)
 	k, _, p := open(t, observed, "", kvc, record)
-	require.Equal(t, "KVCluster shop/demo", k.String(), "the only one needs no name")
+	require.Equal(t, "KVCluster shop/demo", k.String(), "the name is optional when there is only one cluster")
 	o, err := k.Observe(t.Context())
 	require.NoError(t, err)
 	require.True(t, o.Ready())
@@ -131,11 +131,11 @@ func TestObserveCombinesOperatorAndNodeStatus(t *testing.T) {
 
 	_, err = k.Observe(t.Context())
 	require.NoError(t, err)
-	require.EqualValues(t, 4, p.opened.Load(), "the ways to the pods stay open")
+	require.EqualValues(t, 4, p.opened.Load(), "port forwards are reused")
 	close(p.ended["demo-1"])
 	_, err = k.Observe(t.Context())
 	require.NoError(t, err)
-	require.EqualValues(t, 5, p.opened.Load(), "one that ended is made anew")
+	require.EqualValues(t, 5, p.opened.Load(), "a closed port forward is reopened")
 }
 
 func TestObserveReportsPodProblems(t *testing.T) {
@@ -156,7 +156,7 @@ func TestObserveReportsPodProblems(t *testing.T) {
 
 	o, err := k.Observe(t.Context())
 	require.NoError(t, err)
-	require.False(t, o.Settled, "there are fewer nodes than wanted")
+	require.False(t, o.Settled, "there are fewer nodes than desired")
 	require.Len(t, o.Nodes, 5)
 	require.Equal(t, "its container is not running: CrashLoopBackOff", o.Nodes[1].Problem())
 	require.Equal(t, "Error, exit code 2", o.Nodes[1].LastExit)
@@ -214,7 +214,7 @@ func TestScalingUpdatesSpec(t *testing.T) {
 		require.ErrorIs(t, refused, target.ErrRefused)
 	}
 	nodes, copies = spec()
-	require.EqualValues(t, []int32{3, 2}, []int32{nodes, copies}, "what is refused changes nothing")
+	require.EqualValues(t, []int32{3, 2}, []int32{nodes, copies}, "a rejected request changes nothing")
 }
 
 func TestConcurrentSpecUpdates(t *testing.T) {

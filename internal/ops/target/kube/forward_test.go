@@ -118,10 +118,10 @@ func TestPodForwarder(t *testing.T) {
 	select {
 	case <-ended:
 	case <-ctx.Done():
-		t.Fatal("the way does not end")
+		t.Fatal("the port forward did not stop")
 	}
 	_, err = respclient.Dial(ctx, address)
-	require.Error(t, err, "nothing listens there any more")
+	require.Error(t, err, "the port is closed")
 }
 
 func TestPodForwarderMissingPod(t *testing.T) {

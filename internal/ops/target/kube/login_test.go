@@ -66,7 +66,7 @@ func TestLoginAndRotateUseConfiguredSecret(t *testing.T) {
 	require.Equal(t, "first\n", string(s.Data["previousPassword"]))
 	require.Equal(t, "redis://default:second@demo.shop.svc:6379", string(s.Data["uri"]))
 	_, err = k.Rotate(ctx, "default", "third")
-	require.ErrorContains(t, err, "--finish", "the first one may still be in use")
+	require.ErrorContains(t, err, "--finish", "the first password may still be in use")
 	_, err = k.Rotate(ctx, "default", "")
 	require.NoError(t, err)
 	require.NoError(t, c.Get(ctx, client.ObjectKey{Namespace: "shop", Name: "demo-access"}, &s))
@@ -115,7 +115,7 @@ func TestObserveUsesViewerCertificate(t *testing.T) {
 
 	o, err := k.Observe(t.Context())
 	require.NoError(t, err)
-	require.False(t, o.Nodes[0].Up(), "the KVCluster does not speak of certificates")
+	require.False(t, o.Nodes[0].Up(), "the KVCluster does not configure certificates")
 	kvc, err = k.get(t.Context())
 	require.NoError(t, err)
 	kvc.Status.PeerTLS.Mode = v1alpha1.PeerTLSRequired
