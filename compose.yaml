@@ -4,14 +4,14 @@
 #   redis-cli set apple 123
 #   docker compose exec coordinator kvctl --dir /data status
 #
-# Everything is on named volumes and survives `docker compose down` and up again;
-# `docker compose down --volumes` deletes it. All ports are published to this machine only.
+# All data is on named volumes and survives `docker compose down`;
+# `docker compose down --volumes` deletes it. Ports are published on the loopback interface only.
 
 x-service: &service
   image: ringkv/ringkv:dev
   build: .
-  # The volumes that Docker makes belong to root, so the programs must be root; they
-  # have none of its rights.
+  # Docker creates volumes that belong to root, so the containers run as root, with all
+  # capabilities dropped.
   user: "0:0"
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
@@ -22,8 +22,8 @@ x-service: &service
 services:
   n1:
     <<: *service
-    # Clients of Redis Cluster are told to come to the announced address, which is one
-    # of this machine.
+    # Redis Cluster clients are redirected to the announced address, so it must be an address
+    # of the host.
     command: [/kvnode, --name=n1, --dir=/data, --advertise-host=n1, "--announce-cluster=127.0.0.1:6380", --drain-timeout=5s]
     ports: ["127.0.0.1:6379:6379", "127.0.0.1:6380:6380", "127.0.0.1:8080:8080", "127.0.0.1:9090:9090"]
     volumes: ["n1:/data"]
@@ -38,7 +38,7 @@ services:
     ports: ["127.0.0.1:6399:6379", "127.0.0.1:6400:6380", "127.0.0.1:8100:8080", "127.0.0.1:9092:9090"]
     volumes: ["n3:/data"]
 
-  # Decides which node holds what. The nodes serve without it, too.
+  # Assigns replicas to nodes. The nodes keep serving while it is down.
   coordinator:
     <<: *service
     command: [/kvctl, coordinate, --dir=/data, "--seeds=n1:7000,n2:7000,n3:7000", --replication-factor=3]

@@ -70,7 +70,7 @@ export class HeatMap {
     this.draw();
   }
 
-  /** A row's operations per second. @param {Row} row @param {number[]} counts by equal ranges of slots */
+  /** A row's operations per second. @param {Row} row @param {number[]} counts one per equal-sized slot range */
   rate(row, counts) {
     const range = slots / counts.length;
     let sum = 0;

@@ -7,7 +7,7 @@ import { bytes, count, hue, plural, rate } from "./format.js";
 
 const size = 400, centre = size / 2, outer = 160, depth = 72, slots = 16384;
 
-/** @param {number} part of the ring, clockwise from the top @param {number} radius */
+/** @param {number} part a fraction of the ring, clockwise from the top @param {number} radius */
 function on(part, radius) {
   const angle = 2 * Math.PI * part - Math.PI / 2;
   return `${(centre + radius * Math.cos(angle)).toFixed(1)} ${(centre + radius * Math.sin(angle)).toFixed(1)}`;
@@ -22,7 +22,7 @@ function arc(from, to, far, near) {
 
 /**
  * The bands as one path for each node and band.
- * @param {{from: number, to: number, leader: number, copies: number[]}[]} partitions from one slot to another
+ * @param {{from: number, to: number, leader: number, copies: number[]}[]} partitions from and to are slots
  */
 export function bands(partitions) {
   const number = Math.max(1, ...partitions.map((p) => p.copies.length));

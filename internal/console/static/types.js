@@ -41,7 +41,7 @@
  * @property {number} keys
  * @property {number} bytes
  * @property {Row[]} nodes
- * @property {Partition[]} partitions all of them; the node leaves them out if only some have changed
+ * @property {Partition[]} partitions the full list; omitted if only some partitions have changed
  * @property {Record<string, Partition>} [changed] by index in the previous list
  * @property {Moment[]} history
  */
@@ -67,8 +67,8 @@
 
 /**
  * @typedef {object} Heat
- * @property {number} seconds of a column
- * @property {{at: number, reads: number[], writes: number[]}[]} columns counts by equal ranges of slots
+ * @property {number} seconds the duration of a column
+ * @property {{at: number, reads: number[], writes: number[]}[]} columns counts per equal-sized slot range
  * @property {{id: number, firstSlot: number, lastSlot: number, leader?: string}[]} partitions
  * @property {string[]} nodes
  * @property {string[]} silent
@@ -91,7 +91,7 @@
 /**
  * @typedef {object} Backup
  * @property {string} name
- * @property {number} taken Unix milliseconds, as all times of backups
+ * @property {number} taken Unix milliseconds, like all backup times
  * @property {number} keys
  * @property {number} bytes
  * @property {number} stored

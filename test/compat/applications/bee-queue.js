@@ -1,4 +1,4 @@
-// Bee-Queue: jobs.
+// Bee-Queue: a job queue.
 
 import Queue from "bee-queue";
 import { address, jobs, rounds } from "./rounds.js";
@@ -7,7 +7,7 @@ const options = { redis: { url: address }, stallInterval: 1000, removeOnSuccess:
 const producer = new Queue("sums", { ...options, isWorker: false });
 const worker = new Queue("sums", { ...options, getEvents: false });
 const done = new Set();
-for (const queue of [producer, worker]) queue.on("error", () => {}); // connections come back
+for (const queue of [producer, worker]) queue.on("error", () => {}); // the client reconnects
 await Promise.all([producer.ready(), worker.ready()]);
 worker.process(5, async (job) => done.add(job.data.name).size);
 worker.checkStalledJobs(1000).catch(() => {});

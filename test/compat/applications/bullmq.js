@@ -8,8 +8,8 @@ const done = new Set();
 const queue = new Queue("mails", { connection });
 const events = new QueueEvents("mails", { connection });
 const worker = new Worker("mails", async (job) => `sent ${job.data.name}`, { connection, concurrency: 5, stalledInterval: 1000 });
-for (const part of [queue, events, worker]) part.on("error", () => {}); // connections come back
-// The worker itself does not say so if it lost its connection when it was done. These come from a stream.
+for (const part of [queue, events, worker]) part.on("error", () => {}); // the client reconnects
+// The worker emits no event if it loses its connection as a job completes. QueueEvents reads completions from a stream.
 events.on("completed", ({ returnvalue }) => done.add(returnvalue.replace("sent ", "")));
 await Promise.all([queue.waitUntilReady(), events.waitUntilReady(), worker.waitUntilReady()]);
 

@@ -1,4 +1,4 @@
-"""Caches, locks and limits of web applications in Python: django-redis, Flask-Caching, Lock of redis-py, limits."""
+"""Caches, locks and rate limits for Python web applications: django-redis, Flask-Caching, redis-py's Lock, and limits."""
 
 import threading
 
@@ -56,7 +56,7 @@ def use_locks(round):
         try:
             lock.release()
         except redis.RedisError:
-            pass  # released already, or it expires
+            pass  # the lock is already released, or will expire
 
     crowds = []
     visitors = [threading.Thread(target=visit) for _ in range(5)]
@@ -70,7 +70,7 @@ def use_locks(round):
 def use_limits(round):
     allowed = [again(lambda: limiter.hit(limits.parse("5/minute"), round)) for _ in range(10)]
     assert sum(allowed) <= 5 and not allowed[-1], allowed
-    again(counters.reset)  # a script that looks for the counters by their names
+    again(counters.reset)  # runs a script that finds the counters by key pattern
     assert again(lambda: limiter.hit(limits.parse("5/minute"), round))
 
 

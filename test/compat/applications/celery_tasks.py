@@ -1,4 +1,4 @@
-"""A Celery application: its worker runs from the command line, and the other end puts tasks into the queue."""
+"""A Celery application. The worker runs from the command line, and the producer enqueues tasks."""
 
 import os
 import subprocess

@@ -1,4 +1,4 @@
-// express-session with connect-redis: who logged in is known at every later visit.
+// express-session with connect-redis: a login persists across later requests.
 
 import { createServer } from "node:http";
 import { RedisStore } from "connect-redis";
@@ -7,7 +7,7 @@ import { createClient } from "redis";
 import { address, again, rounds } from "./rounds.js";
 
 const client = createClient({ url: address });
-client.on("error", () => {}); // connections come back
+client.on("error", () => {}); // the client reconnects
 await client.connect();
 const sessions = session({ store: new RedisStore({ client }), secret: "s", resave: false, saveUninitialized: false });
 const server = createServer((request, response) =>

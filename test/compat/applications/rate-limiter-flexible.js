@@ -1,11 +1,11 @@
-// rate-limiter-flexible: ten of thirty requests are let through.
+// rate-limiter-flexible: ten of thirty requests are allowed.
 
 import Redis from "ioredis";
 import { RateLimiterRedis } from "rate-limiter-flexible";
 import { address, again, rounds } from "./rounds.js";
 
 const client = new Redis(address, { enableOfflineQueue: true });
-client.on("error", () => {}); // connections come back
+client.on("error", () => {}); // the client reconnects
 const limiter = new RateLimiterRedis({ storeClient: client, keyPrefix: "limit", points: 10, duration: 60 });
 
 await rounds(async (round) => {
@@ -15,7 +15,7 @@ await rounds(async (round) => {
       await limiter.consume(round);
       allowed++;
     } catch (e) {
-      if (e instanceof Error) failed++; // counted perhaps, so perhaps one less comes through
+      if (e instanceof Error) failed++; // it may have been counted, so one fewer request may be allowed
     }
   };
   for (let i = 0; i < 3; i++) await Promise.all(Array.from({ length: 10 }, request));

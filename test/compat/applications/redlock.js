@@ -1,4 +1,4 @@
-// Redlock: a lock that lets one at a time.
+// Redlock: mutual exclusion.
 
 import Redis from "ioredis";
 import Redlock from "redlock";
@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { address, again, rounds } from "./rounds.js";
 
 const client = new Redis(address, { maxRetriesPerRequest: null });
-client.on("error", () => {}); // connections come back
+client.on("error", () => {}); // the client reconnects
 const locks = new Redlock([client], { retryCount: 100, retryDelay: 20, retryJitter: 10 });
 
 await rounds(async (round) => {
@@ -16,7 +16,7 @@ await rounds(async (round) => {
     if (++inside !== 1) throw new Error(`${inside} have the lock`);
     await sleep(2);
     inside--;
-    await lock.unlock().catch(() => {}); // it may have been released already, or expires
+    await lock.unlock().catch(() => {}); // the lock is already released, or will expire
   };
   await Promise.all(Array.from({ length: 5 }, visit));
 });

@@ -1,11 +1,11 @@
-// What the applications in JavaScript have in common. See application in applications_test.go.
+// Helpers shared by the JavaScript applications. See application in applications_test.go.
 
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 
 export const address = process.env.REDIS_URL;
 
-// again repeats an attempt as a user would, until it succeeds.
+// again retries an attempt until it succeeds.
 export async function again(attempt) {
   for (const end = Date.now() + 30_000; ; await sleep(50)) {
     try {
@@ -23,8 +23,8 @@ export async function until(condition, complaint) {
   }
 }
 
-// jobs has a queue do its work: add puts a job with a name into the queue, done has the names of those that ran.
-// What add accepted must run.
+// jobs exercises a queue. add enqueues a named job, and done contains the names of the completed jobs.
+// Every job that add accepted must run.
 export async function jobs(round, add, done) {
   const names = Array.from({ length: 20 }, (_, i) => `${round}-${i}`);
   await Promise.all(names.map((name) => again(() => add(name))));

@@ -1,4 +1,4 @@
-"""What the applications in Python have in common. See application in applications_test.go."""
+"""Helpers shared by the Python applications. See application in applications_test.go."""
 
 import os
 import sys
@@ -8,7 +8,7 @@ address = os.environ["REDIS_URL"]
 
 
 def again(attempt):
-    """Repeats an attempt as a user would, until it succeeds."""
+    """Retries an attempt until it succeeds."""
     end = time.monotonic() + 30
     while True:
         try:
@@ -20,8 +20,8 @@ def again(attempt):
 
 
 def jobs(round, add, result):
-    """Has a queue do its work: add puts a job with a name into it and returns a handle, of which result makes what the
-    job returned, None at first. What add accepted must run."""
+    """Exercises a queue. add enqueues a named job and returns a handle. result returns the job's result for a handle,
+    or None while the job is pending. Every job that add accepted must run."""
     waiting = {name: again(lambda: add(name)) for name in (f"{round}-{i}" for i in range(10))}
     end = time.monotonic() + 30
     while waiting:

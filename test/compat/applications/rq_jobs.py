@@ -1,4 +1,4 @@
-"""RQ: its worker runs from the command line, and the other end puts jobs into the queue."""
+"""An RQ application. The worker runs from the command line, and the producer enqueues jobs."""
 
 import subprocess
 import sys

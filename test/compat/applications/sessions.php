@@ -1,5 +1,5 @@
 <?php
-// Sessions of PHP, with its lock, as web servers keep them.
+// PHP sessions with session locking, as web servers use them.
 
 ini_set('session.save_handler', 'redis');
 ['host' => $host, 'port' => $port, 'path' => $path] = parse_url(getenv('REDIS_URL'));

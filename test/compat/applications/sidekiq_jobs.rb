@@ -1,4 +1,4 @@
-# Sidekiq: its server is a process of its own, which says on its output what it did.
+# Sidekiq. Its server is a separate process that prints the jobs it has completed.
 
 require "sidekiq"
 
@@ -22,7 +22,7 @@ at_exit { Process.kill(:KILL, server.pid) }
 done = Queue.new
 Thread.new { server.each_line { |line| done << line[/^did (\S+)/, 1] } }
 
-# again repeats an attempt as a user would, until it succeeds.
+# again retries an attempt until it succeeds.
 def again
   deadline = Time.now + 30
   begin

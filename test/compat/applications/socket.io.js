@@ -1,4 +1,4 @@
-// Socket.IO: two servers that share their rooms, and what clients of one say to those of the other.
+// Socket.IO: two servers share their rooms, and clients of one send messages to clients of the other.
 
 import { createServer } from "node:http";
 import { createAdapter } from "@socket.io/redis-adapter";
@@ -9,7 +9,7 @@ import { address, again, rounds, until } from "./rounds.js";
 
 async function serve() {
   const pub = createClient({ url: address }), sub = pub.duplicate();
-  for (const client of [pub, sub]) client.on("error", () => {}); // connections come back
+  for (const client of [pub, sub]) client.on("error", () => {}); // the client reconnects
   await Promise.all([pub.connect(), sub.connect()]);
   const http = createServer();
   const server = new Server(http, { adapter: createAdapter(pub, sub, { requestsTimeout: 1000 }) });
@@ -26,7 +26,7 @@ await new Promise((connected) => client.on("connect", connected));
 
 await rounds(async (round) => {
   await again(() => client.timeout(1000).emitWithAck("enter", round));
-  // A message reaches who listens: one that comes in between two connections is said again.
+  // A message that is published while a subscriber reconnects is lost, so it is sent again.
   for (let i = 0; i < 5; i++) {
     await until(async () => {
       other.server.to(round).emit("news", `${round}-${i}`);

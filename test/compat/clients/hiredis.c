@@ -16,7 +16,7 @@ static void check(int ok, const char *what) {
     }
 }
 
-/* connected makes a connection if there is none. */
+/* connected opens a connection if there is none. */
 static int connected(void) {
     struct timeval timeout = {10, 0};
     if (context != NULL && context->err == 0) return 1;

@@ -1,6 +1,6 @@
 """redis-py logs in: with a URL, with options, with a function, and with a wrong password.
 
-Arguments: the URL of a plain port and of a cluster port, with user and password in both."""
+Arguments: the URLs of a plain port and a cluster port, both with a username and password."""
 
 import sys
 from urllib.parse import unquote, urlsplit
@@ -25,9 +25,9 @@ for i in range(20):  # on all nodes
 try:
     redis.Redis(url.hostname, url.port, username=user, password="wrong").ping()
     sys.exit("a wrong password was taken")
-except redis.RedisError as e:  # of which kind depends on the version
+except redis.RedisError as e:  # the exception class depends on the version
     assert "invalid username-password" in str(e), e
-if hasattr(redis, "CredentialProvider"):  # from 4.4 on
+if hasattr(redis, "CredentialProvider"):  # since redis-py 4.4
 
     class Changing(redis.CredentialProvider):
         def get_credentials(self):

@@ -34,7 +34,7 @@ def scenario(r):
     if mode == "cluster":
         assert len(r.get_primaries()) == 3 and not r.get_replicas()
         assert len(r.keys(prefix + "scan:*", target_nodes=RedisCluster.PRIMARIES)) == 100
-        # A command on many keys, which the client splits.
+        # A multi-key command, which the client splits.
         assert r.delete(*[f"{prefix}scan:{i}" for i in range(10)]) == 10
         assert r.cluster_info(target_nodes=RedisCluster.RANDOM)["cluster_state"] == "ok"
         assert len(r.cluster_nodes()) == 3
@@ -58,7 +58,7 @@ def serve(r):
             else:
                 value = r.get(*args)
                 answer = "nil" if value is None else "value " + value
-        except Exception as e:  # whatever it is, the test judges it
+        except Exception as e:  # the Go test decides whether the error is acceptable
             answer = f"error {type(e).__name__} {e}".replace("\n", " ")
         print(answer, flush=True)
 

@@ -7,7 +7,7 @@ import { serve } from "./serve.js";
 const [mode, list, prefix] = process.argv.slice(2);
 const addresses = list.split(",").map((a) => ({ host: a.split(":")[0], port: Number(a.split(":")[1]) }));
 const client = mode === "cluster" ? new Cluster(addresses) : new Redis(addresses[0]);
-client.on("error", () => {}); // those of commands are what the test is about
+client.on("error", () => {}); // the test checks only command errors
 
 assert.equal(await client.ping(), "PONG");
 assert.equal(await client.set(`${prefix}k`, "v", "EX", 60), "OK");
@@ -20,7 +20,7 @@ const replies = await client.multi().incr(`${prefix}{t}a`).incr(`${prefix}{t}b`)
 assert.deepEqual(replies, [[null, 2], [null, 3]]);
 
 await Promise.all(Array.from({ length: 100 }, (_, i) => client.set(`${prefix}scan:${i}`, i)));
-const pipeline = client.pipeline(); // in a cluster all keys of a pipeline are one node's
+const pipeline = client.pipeline(); // in cluster mode, all keys of a pipeline must be on one node
 for (let i = 0; i < 100; i++) pipeline.incr(`${prefix}{p}`);
 assert.equal((await pipeline.exec()).at(-1)[1], 100);
 

@@ -1,5 +1,5 @@
 // ioredis and node-redis log in: with a URL, with options, and with a wrong password. Arguments:
-// the URL of a plain port and of a cluster port, with user and password in both.
+// the URLs of a plain port and a cluster port, both with a username and password.
 
 import assert from "node:assert";
 import { Cluster, Redis } from "ioredis";

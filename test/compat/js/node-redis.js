@@ -7,7 +7,7 @@ import { serve } from "./serve.js";
 const [mode, list, prefix] = process.argv.slice(2);
 const urls = list.split(",").map((a) => ({ url: `redis://${a}` }));
 const client = mode === "cluster" ? createCluster({ rootNodes: urls }) : createClient(urls[0]);
-client.on("error", () => {}); // those of commands are what the test is about
+client.on("error", () => {}); // the test checks only command errors
 await client.connect();
 
 assert.equal(await client.set(`${prefix}k`, "v", { EX: 60 }), "OK");

@@ -1,4 +1,4 @@
-// What both clients do after their scenario. See program in program_test.go.
+// The request loop that both clients run after their scenario. See program in program_test.go.
 
 import { createInterface } from "node:readline";
 
