@@ -31,7 +31,7 @@ func TestFailedLoginsBackOff(t *testing.T) {
 		ms := time.Millisecond
 		require.Equal(t, []time.Duration{0, 0, 0, 0, 0, 100 * ms, 200 * ms, 400 * ms, 800 * ms, 1600 * ms, 3200 * ms, 5000 * ms, 5000 * ms, 5000 * ms}, waits, same)
 		now = now.Add(2 * time.Minute)
-		require.Zero(t, fail(g, "192.0.2.1:4000", "app"), "it is forgotten after a minute")
+		require.Zero(t, fail(g, "192.0.2.1:4000", "app"), "failed logins are forgotten after a minute")
 	}
 }
 

@@ -13,7 +13,7 @@ func BenchmarkCheck(b *testing.B) {
 		b.Run(spec.Name, func(b *testing.B) {
 			for b.Loop() {
 				if u.Check(spec, args) != nil {
-					b.Fatal("it may")
+					b.Fatal("the command should be allowed")
 				}
 			}
 		})

@@ -149,10 +149,10 @@ func TestMatchingAKeyTakesABoundedNumberOfSteps(t *testing.T) {
 		p, long := newPattern(text, permRead), append(key[:len(key):len(key)], 'b')
 		require.True(t, p.matches(long[len(long)-200:]), "%.20s", text)
 		require.True(t, command.GlobMatch([]byte(text), long), "%.20s", text)
-		require.False(t, p.matches(long), "the search gives up before it reaches the match: %.20s", text)
+		require.False(t, p.matches(long), "matching must hit the step limit before it finds the match: %.20s", text)
 	}
 	p := newPattern("*:user:*", permRead)
-	require.True(t, p.matches(append(key, ":user:1"...)), "an ordinary pattern finds its place in a long name")
+	require.True(t, p.matches(append(key, ":user:1"...)), "an ordinary pattern still matches a long key")
 }
 
 // Permissions are derived from the command table, so every spec must declare its categories and key usage.
@@ -169,14 +169,14 @@ func TestEveryCommandDeclaresPermissions(t *testing.T) {
 		delete(categories, "@fast")
 		delete(categories, "@slow")
 		require.NotEmpty(t, categories, "%s needs a category", s.FullName)
-		require.Equal(t, s.Scope == command.Key || s.Scope == command.Keys, s.HasKeys(), "%s is about keys, or is not", s.FullName)
+		require.Equal(t, s.Scope == command.Key || s.Scope == command.Keys, s.HasKeys(), "%s: scope and key specs must agree", s.FullName)
 		allowed := permissions(0)
 		for _, k := range s.KeySpecs {
-			require.NotZero(t, k.Flags&(command.KeyRO|command.KeyRW|command.KeyOW|command.KeyRM), "%s says of a key what it does with it", s.FullName)
+			require.NotZero(t, k.Flags&(command.KeyRO|command.KeyRW|command.KeyOW|command.KeyRM), "%s: every key spec needs an access flag", s.FullName)
 			allowed |= requiredPermissions(k.Flags)
 		}
 		if s.HasKeys() && s.FullName != "xreadgroup" { // as in Redis, read permission suffices for XREADGROUP
-			require.Equal(t, s.IsWrite(), allowed&permWrite != 0, "%s changes keys, or does not", s.FullName)
+			require.Equal(t, s.IsWrite(), allowed&permWrite != 0, "%s: write flag and key specs must agree", s.FullName)
 		}
 	}
 }

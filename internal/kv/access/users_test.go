@@ -37,7 +37,7 @@ func TestClusterWithoutUsersIsOpen(t *testing.T) {
 	require.False(t, ok)
 	same, err := u.Apply(cluster.ChangeUsers{Mode: cluster.AccessOpen, Set: []cluster.SetUser{{Name: "default", Rules: []string{"nopass"}}}})
 	require.NoError(t, err)
-	require.Same(t, u, same, "it changes nothing")
+	require.Same(t, u, same, "a no-op change returns the same user list")
 }
 
 func TestClosedRejectsAllLogins(t *testing.T) {
@@ -177,7 +177,7 @@ func TestEncodeDecodeRoundTrip(t *testing.T) {
 	require.Nil(t, read.Anonymous())
 
 	later, err := Decode([]byte(`{"version":1,"revision":7,"mode":"Required","users":[{"name":"default","rules":["on","~*","+@all","-later","-@newer","-config|soon"]}]}`))
-	require.NoError(t, err, "names of a later build are kept")
+	require.NoError(t, err, "unknown names from a newer version are accepted")
 	require.Contains(t, string(later.Encode()), `"-later","-@newer","-config|soon"`)
 
 	for _, damaged := range []string{

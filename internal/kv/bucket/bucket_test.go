@@ -67,7 +67,7 @@ func TestFailedPutLeavesNoObject(t *testing.T) {
 func TestCreateDoesNotOverwrite(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
 		require.NoError(t, b.Create(t.Context(), "one", []byte("first")))
-		require.NoError(t, b.Create(t.Context(), "one", []byte("first")), "an answer that was lost is asked for again")
+		require.NoError(t, b.Create(t.Context(), "one", []byte("first")), "a retry with the same content succeeds")
 		require.ErrorIs(t, b.Create(t.Context(), "one", []byte("second")), bucket.ErrExists)
 		require.Equal(t, "first", string(content(t, b, "one")))
 	})
@@ -134,7 +134,7 @@ func TestObjectsAreListedByName(t *testing.T) {
 		for _, name := range all {
 			require.Equal(t, name, string(content(t, b, name)))
 			require.NoError(t, b.Delete(t.Context(), name))
-			require.NoError(t, b.Delete(t.Context(), name), "deleting twice is no error")
+			require.NoError(t, b.Delete(t.Context(), name), "deleting a missing object succeeds")
 		}
 		require.Empty(t, names(t, b, ""))
 		folders, err = b.ListDirs(t.Context(), "")
@@ -182,7 +182,7 @@ func TestMissingRootIsNotCreated(t *testing.T) {
 	require.ErrorIs(t, b.Put(t.Context(), "a", strings.NewReader("")), bucket.ErrNoBucket)
 	require.ErrorIs(t, b.Create(t.Context(), "a", nil), bucket.ErrNoBucket)
 	for _, prefix := range []string{"", "a/", "a/b"} {
-		require.ErrorIs(t, b.List(t.Context(), prefix, nil), bucket.ErrNoBucket, "it would look as if there were no backups")
+		require.ErrorIs(t, b.List(t.Context(), prefix, nil), bucket.ErrNoBucket, "a missing root must not look like an empty bucket")
 	}
 	_, err := b.ListDirs(t.Context(), "a/")
 	require.ErrorIs(t, err, bucket.ErrNoBucket)

@@ -137,7 +137,7 @@ func TestBucketRegionIsDetected(t *testing.T) {
 	b, err = bucket.OpenVia(s.Options, address, false)
 	require.NoError(t, err)
 	err = b.Create(t.Context(), "a", nil)
-	require.ErrorIs(t, err, bucket.ErrWrongRegion, "a configured region is not overruled")
+	require.ErrorIs(t, err, bucket.ErrWrongRegion, "detection must not override a configured region")
 	require.ErrorContains(t, err, "eu-west-1")
 }
 

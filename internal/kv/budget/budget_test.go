@@ -45,12 +45,12 @@ func TestLargeReservationsAreServedInOrderAfterACollection(t *testing.T) {
 	first := accountWith(t, b, 100*mib)
 	second, third := accountWith(t, b, 0), accountWith(t, b, 0)
 	secondDone, thirdDone := waitFor(second, 120*mib), waitFor(third, 20*mib)
-	require.Equal(t, 2, b.Waiting(), "the third would fit, but came later")
+	require.Equal(t, 2, b.Waiting(), "the third reservation fits, but must wait behind the second")
 	accountWith(t, b, mib).Close() // a small one overtakes
 
 	first.Close()
 	require.NoError(t, <-secondDone)
-	require.EqualValues(t, 1, collections.Load(), "what the first had is still resident until then")
+	require.EqualValues(t, 1, collections.Load(), "released memory is reusable only after a garbage collection")
 	require.Empty(t, thirdDone)
 	second.ReleaseAll()
 	require.NoError(t, <-thirdDone)

@@ -45,11 +45,11 @@ func TestFollowerIsProjectedAtLeaderSize(t *testing.T) {
 	l := New("a", 0)
 	l.Update(leading(0, 70*mib), Garbage{})
 	l.Receive(0, "b", Report{Name: "b", MemoryLimit: 64 * mib, Replicas: []Replica{follower(0, mib)}})
-	require.Equal(t, Refuse, outcome(l, 0, 0), "it lags")
+	require.Equal(t, Refuse, outcome(l, 0, 0), "a lagging follower is projected at the leader's size")
 	l.Receive(0, "b", Report{Name: "b", MemoryLimit: 64 * mib, Replicas: []Replica{follower(0, 70*mib)}})
 	_, freed := l.Update(leading(0, 60*mib), Garbage{})
 	require.True(t, freed)
-	require.Equal(t, Admit, outcome(l, 0, 0), "it has not applied the delete yet")
+	require.Equal(t, Admit, outcome(l, 0, 0), "a follower that has yet to apply a delete must not block writes")
 }
 
 func TestWritesInFlightAddUp(t *testing.T) {
@@ -59,7 +59,7 @@ func TestWritesInFlightAddUp(t *testing.T) {
 	require.Equal(t, Admit, l.Admit(0, grow, Urgency{}).Outcome)
 	require.Equal(t, Wait, l.Admit(0, grow, Urgency{}).Outcome)
 	l.Update(leading(0, 10*mib), Garbage{})
-	require.Equal(t, Admit, l.ReserveTxn(0, []Demand{grow}, Urgency{}).Outcome, "the first added nothing")
+	require.Equal(t, Admit, l.ReserveTxn(0, []Demand{grow}, Urgency{}).Outcome, "the first write completed without using its reservation")
 	require.Equal(t, Wait, l.Admit(0, grow, Urgency{}).Outcome)
 	l.ReleaseTxn([]Demand{grow})
 	l.Update(leading(0, 70*mib), Garbage{})

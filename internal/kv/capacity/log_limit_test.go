@@ -13,11 +13,11 @@ func TestLogLimit(t *testing.T) {
 	s := LogState{Written: 10 * mib, Appended: 11 * mib, Headroom: 2 * mib, Segment: 4 * mib, Truncatable: true, Fits: true}
 	l.Update(0, s)
 	require.False(t, l.Reached(12*mib-1))
-	require.True(t, l.Reached(12*mib), "queued bytes count against the room")
+	require.True(t, l.Reached(12*mib), "queued bytes count against the headroom")
 
 	s.Written, s.Appended, s.Headroom, s.Snapshotting = 12*mib, 12*mib, 0, true
 	l.Update(60*second, s)
-	require.True(t, l.Reached(12*mib), "a snapshot may take any time")
+	require.True(t, l.Reached(12*mib), "the limit holds for as long as a snapshot is running")
 
 	s.Snapshotting = false
 	l.Update(60*second+logStall-1, s)
@@ -33,5 +33,5 @@ func TestLogLimit(t *testing.T) {
 
 	s.Truncatable, s.Fits = true, false
 	l.Update(70*second, s)
-	require.False(t, l.Reached(100*mib), "only deletes help")
+	require.False(t, l.Reached(100*mib), "the limit is lifted if no snapshot fits, so that deletes can run")
 }

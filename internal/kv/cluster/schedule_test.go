@@ -25,6 +25,6 @@ func TestParseSchedule(t *testing.T) {
 	} {
 		_, err := ParseSchedule(text)
 		require.ErrorContains(t, err, want, "%q", text)
-		require.ErrorContains(t, err, `"0 3 * * *"`, "%q: what to write", text)
+		require.ErrorContains(t, err, `"0 3 * * *"`, "%q: the error should show a valid example", text)
 	}
 }

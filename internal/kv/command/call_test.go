@@ -88,7 +88,7 @@ func TestPartialWriteErrorIsNotRetriable(t *testing.T) {
 	} {
 		call := catalogtest.Call(t, test.line)
 		parts := c.Router.Route(nil, call)
-		require.Len(t, parts, 3, "the keys were chosen to lie in three partitions")
+		require.Len(t, parts, 3, "the keys must map to three partitions")
 		command.Gather(call, parts)
 		for i, p := range parts {
 			if e := test.fail(i); e != "" {

@@ -92,7 +92,7 @@ func FuzzCommands(f *testing.F) {
 				spec.Run(leader, args, &r)
 			}
 			rest, ok := oneReply(r.Buf)
-			require.True(t, ok && len(rest) == 0, "%q is answered by %q", args, r.Buf)
+			require.True(t, ok && len(rest) == 0, "%q must produce exactly one reply, got %q", args, r.Buf)
 			if spec != nil && spec.IsWrite() {
 				batch = command.AppendCommand(batch, args)
 				replies = append(replies, string(r.Buf))
@@ -121,17 +121,17 @@ func TestCommandTableIsValid(t *testing.T) {
 		require.Equal(t, id, s.ID)
 		require.NotEmpty(t, s.FullName)
 		require.NotZero(t, s.Arity, s.FullName)
-		require.Equal(t, s.Scope == command.Connection, s.Run == nil, "%s: connection commands are the server's", s.FullName)
+		require.Equal(t, s.Scope == command.Connection, s.Run == nil, "%s: only connection commands lack Run", s.FullName)
 		require.Equal(t, s.Scope == command.Key || s.Scope == command.Keys || s.Name == "watch" || s.Name == "move" || s.Name == "migrate" || strings.HasPrefix(s.Name, "ringkv.swapdb"), s.HasKeys() || s.Scope == command.Key && (s.Group == "scripting" || s.Name == "ringkv.settings"), "%s: keys", s.FullName)
 		if s.Scope != command.Connection {
-			require.True(t, s.IsWrite() != (s.Flags&command.ReadOnly != 0), "%s writes or reads", s.FullName)
+			require.True(t, s.IsWrite() != (s.Flags&command.ReadOnly != 0), "%s must be either a write or read-only", s.FullName)
 		}
-		require.Equal(t, s.Scope == command.Keys || s.Scope == command.Partitions, s.Merge != command.MergeNone, "%s: how replies are merged", s.FullName)
+		require.Equal(t, s.Scope == command.Keys || s.Scope == command.Partitions, s.Merge != command.MergeNone, "%s: exactly the multi-partition commands need Merge", s.FullName)
 		require.False(t, s.Flags&command.DenyOOM != 0 && !s.IsWrite(), s.FullName)
-		require.False(t, s.Length != nil && s.Flags&command.DenyOOM == 0, "%s may grow", s.FullName)
+		require.False(t, s.Length != nil && s.Flags&command.DenyOOM == 0, "%s can grow a value, so it needs DenyOOM", s.FullName)
 		if s.Flags&command.Internal == 0 {
 			if len(s.Subcommands) == 0 {
-				require.Equal(t, max(s.Arity, -s.Arity), requiredArguments(s), "%s: arguments that cannot be left out", s.FullName)
+				require.Equal(t, max(s.Arity, -s.Arity), requiredArguments(s), "%s: arity must match the required arguments", s.FullName)
 			}
 			require.NotEmpty(t, s.Summary, s.FullName)
 			require.NotEmpty(t, s.Since, s.FullName)

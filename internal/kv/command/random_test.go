@@ -19,7 +19,7 @@ func TestContextRandomIsUniform(t *testing.T) {
 		one.Begin(&b)
 		other.Begin(&b)
 		number := one.Random()
-		require.Equal(t, number, other.Random(), "all replicas choose the same")
+		require.Equal(t, number, other.Random(), "all replicas must draw the same number")
 		require.NotEqual(t, number, one.Random())
 		hits[command.UniformInt(number, n)]++
 	}

@@ -18,7 +18,7 @@ func TestReadSetIsKnownOnlyIfComplete(t *testing.T) {
 	require.Equal(t, sent, received)
 	for length := range encoded {
 		received.Decode(encoded[:length])
-		require.False(t, received.Known, "cut off after %d bytes", length)
+		require.False(t, received.Known, "truncated to %d bytes", length)
 	}
 	for i := range maxReadSetBytes / readSetOverhead {
 		sent.add([]byte(strconv.Itoa(i)))

@@ -38,7 +38,7 @@ func TestRedacted(t *testing.T) {
 	} {
 		args := bytes.Fields([]byte(line))
 		require.Equal(t, strings.ReplaceAll(want, "*", "(redacted)"), strings.ReplaceAll(string(bytes.Join(command.Redacted(args), []byte(" "))), "~(redacted)", "~*"), line)
-		require.Equal(t, line, string(bytes.Join(args, []byte(" "))), "the arguments themselves stay")
+		require.Equal(t, line, string(bytes.Join(args, []byte(" "))), "the original arguments must not be modified")
 	}
 }
 

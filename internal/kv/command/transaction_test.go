@@ -68,7 +68,7 @@ func TestTransactionIsDenyOOMOnlyIfItMayGrow(t *testing.T) {
 		require.Equal(t, want, spec.Name)
 	}
 	spec, args := new(command.Transaction).Command([]command.Watched{{Key: []byte("k")}})
-	require.Equal(t, "ringkv.execread", spec.Name, "only watched keys")
+	require.Equal(t, "ringkv.execread", spec.Name, "a transaction that only watches keys is a read")
 	require.Equal(t, "k", string(args[2]))
 }
 
@@ -122,10 +122,10 @@ func TestChangedWatchedKeyAbortsTransaction(t *testing.T) {
 			before := c.Store.Hash()
 			require.Equal(t, want, execTransaction(t, c, transactionOf(t, "SET x y"), watched))
 			if test.stops {
-				require.Equal(t, before, c.Store.Hash(), "nothing is executed")
+				require.Equal(t, before, c.Store.Hash(), "an aborted transaction changes nothing")
 			}
 			if !test.stops {
-				require.Equal(t, "*0 ", execTransaction(t, c, new(command.Transaction), watched), "watching alone is possible")
+				require.Equal(t, "*0 ", execTransaction(t, c, new(command.Transaction), watched), "an empty transaction with watched keys succeeds")
 			}
 		})
 	}
@@ -249,7 +249,7 @@ func FuzzTransaction(f *testing.F) {
 			} else if !spec.IsWrite() {
 				call := command.NewCall(spec, args, 2)
 				call.Run(a)
-				require.Zero(t, a.Store.Revision(), "a reading transaction writes nothing")
+				require.Zero(t, a.Store.Revision(), "a read-only transaction writes nothing")
 				two = call.Out
 			} else {
 				require.NoError(t, catalog.Commands.Apply(a, args, &two))

@@ -66,7 +66,7 @@ func TestTwoPhaseStepsApplyOnce(t *testing.T) {
 	catalogtest.Run(t, s.at[0], "SET", "a", "later")
 	require.Equal(t, "*-1\r\n", s.step(0)(p.Finish(first, id)))
 	require.Equal(t, "$5 later", s.get("a"))
-	require.Equal(t, "*1\r\n+OK\r\n", s.step(1)(command.Resolve(id)), "it is remembered")
+	require.Equal(t, "*1\r\n+OK\r\n", s.step(1)(command.Resolve(id)), "the primary keeps the commit record")
 	s.step(1)(command.DeleteRecords(command.KeepStatus, [][]byte{id}))
 	require.Equal(t, ":1\r\n", s.step(1)(command.Resolve(id)))
 }
@@ -93,7 +93,7 @@ func TestPlanGathersValues(t *testing.T) {
 		require.True(t, p.HandleLockReply(at, []byte(s.step(at.Partition)(p.Lock(at, &command.Lock{ID: id})))))
 	}
 	doers := p.PlanWrites()
-	require.Equal(t, []*command.Participant{p.Primary()}, doers, "the source has not changed")
+	require.Equal(t, []*command.Participant{p.Primary()}, doers, "the unchanged source needs no write")
 	s.step(1)(p.Finish(doers[0], id))
 	require.Equal(t, ":2\r\n", string(p.Reply()))
 	require.Equal(t, "*2 $1 y $1 x", catalogtest.Run(t, s.at[1], "LRANGE", "b", "0", "-1"))
@@ -107,5 +107,5 @@ func TestPlanGathersValues(t *testing.T) {
 	s.step(1)(p.Commit(id))
 	s.step(0)(p.Finish(p.Participants[0], id))
 	require.Equal(t, []string{"$-1", "$1 z"}, []string{s.get("aa"), s.get("bb")})
-	require.NotEqual(t, ":-1", catalogtest.Run(t, s.at[1], "PTTL", "bb"), "its time goes with it")
+	require.NotEqual(t, ":-1", catalogtest.Run(t, s.at[1], "PTTL", "bb"), "the TTL moves with the key")
 }

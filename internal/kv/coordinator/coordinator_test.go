@@ -35,7 +35,7 @@ func TestConvergesAfterCrashAtAnyStep(t *testing.T) {
 		for run(t, at, before) {
 			at++
 		}
-		require.Greater(t, at, 40, "the scenario makes that many changes at least")
+		require.Greater(t, at, 40, "the scenario has too few steps to crash at")
 	}
 }
 
@@ -163,7 +163,7 @@ func TestHeartbeatSignalsOnlyOnChange(t *testing.T) {
 					return
 				}
 			case <-deadline:
-				require.FailNow(t, "not woken", what)
+				require.FailNow(t, "the coordinator was not woken", what)
 			}
 		}
 	}
@@ -200,7 +200,7 @@ func TestSpecChangeInvalidatesCachedObservation(t *testing.T) {
 		w.co.SetSpec(w.spec)
 		r, err := w.co.Tick(t.Context())
 		require.NoError(t, err)
-		require.Equal(t, !isNew, r.Health.FullyRedundant(), "for the same wish the heartbeat has asked already")
+		require.Equal(t, !isNew, r.Health.FullyRedundant(), "only an unchanged spec reuses the heartbeat's observation")
 	}
 }
 
@@ -236,15 +236,15 @@ func TestProgressSurvivesRestartAndSpecChange(t *testing.T) {
 		}
 		if total == 0 {
 			total = r.Progress.MovesTotal
-			require.Equal(t, 12, total, "two joining nodes get 6 of 32 copies each")
+			require.Equal(t, 12, total, "two joining nodes get 6 of 32 replicas each")
 		}
 		require.Equal(t, total, r.Progress.MovesTotal)
-		require.GreaterOrEqual(t, r.Progress.MovesDone, done, "progress does not go back")
+		require.GreaterOrEqual(t, r.Progress.MovesDone, done, "progress must not decrease")
 		if done = r.Progress.MovesDone; done%3 == 0 {
 			w.restart()
 		}
 	}
-	require.Equal(t, total-1, done, "the last move ends in the pass that finds nothing left")
+	require.Equal(t, total-1, done, "the last move completes in the pass that converges")
 	require.Equal(t, 100, w.last.Progress.Percent)
 
 	w.setSpec(2, makeSlots(6)...)

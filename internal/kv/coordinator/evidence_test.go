@@ -34,7 +34,7 @@ var removalScenarios = []removalScenario{
 				}
 				w.passKeepingSlots()
 			}
-			require.FailNow(t, "no seat became removable")
+			require.FailNow(t, "no member slot became removable")
 			return coordinator.Input{}, 0, ""
 		},
 		removes: func(_ coordinator.Input, d coordinator.Decision, slot string) bool {
@@ -56,7 +56,7 @@ var removalScenarios = []removalScenario{
 				}
 				w.passKeepingSlots()
 			}
-			require.FailNow(t, "no member left")
+			require.FailNow(t, "no member was removed")
 			return coordinator.Input{}, 0, ""
 		},
 		removes: func(in coordinator.Input, d coordinator.Decision, slot string) bool {
@@ -78,7 +78,7 @@ var removalScenarios = []removalScenario{
 				}
 				w.passKeepingSlots()
 			}
-			require.FailNow(t, "no former copy was deleted")
+			require.FailNow(t, "no former replica was deleted")
 			return coordinator.Input{}, 0, ""
 		},
 		removes: func(_ coordinator.Input, d coordinator.Decision, slot string) bool {
@@ -125,7 +125,7 @@ func TestUnreliableEvidenceRemovesNothing(t *testing.T) {
 	for _, scenario := range removalScenarios {
 		t.Run(scenario.name, func(t *testing.T) {
 			in, _, slot := scenario.build(t)
-			require.True(t, scenario.removes(in, coordinator.Plan(in), slot), "the scene must remove something, or the test shows nothing")
+			require.True(t, scenario.removes(in, coordinator.Plan(in), slot), "precondition: the scenario removes something")
 			for name, mutate := range probeMutations {
 				t.Run("of the node itself: "+name, func(t *testing.T) {
 					in, _, slot := scenario.build(t)

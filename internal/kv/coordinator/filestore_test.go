@@ -30,7 +30,7 @@ func TestFileStoreRoundTrip(t *testing.T) {
 	require.Equal(t, r, again)
 	left, err := filepath.Glob(filepath.Join(filepath.Dir(path), "*"))
 	require.NoError(t, err)
-	require.Equal(t, []string{path}, left, "no temporary files stay behind")
+	require.Equal(t, []string{path}, left, "no temporary files remain")
 }
 
 func TestFileStoreRejectsStaleVersion(t *testing.T) {
@@ -40,7 +40,7 @@ func TestFileStoreRejectsStaleVersion(t *testing.T) {
 	second := first.Clone()
 	require.NoError(t, s.Save(t.Context(), first))
 	require.ErrorIs(t, s.Save(t.Context(), second), cluster.ErrConflict)
-	require.NoError(t, s.Save(t.Context(), first), "the one who saved last may save again")
+	require.NoError(t, s.Save(t.Context(), first), "the last writer has the current version")
 }
 
 func TestFileStoreRejectsCorruptRecord(t *testing.T) {

@@ -30,7 +30,7 @@ func TestFormatRaisedWhenAllMembersSupportIt(t *testing.T) {
 	for range 20 {
 		w.pass()
 	}
-	require.Zero(t, w.savedMap().BatchFormat, "who is silent may have gone back to an earlier build")
+	require.Zero(t, w.savedMap().BatchFormat, "an unreachable member may have been downgraded")
 	w.c.Start("n0")
 	w.runUntilConverged(100)
 	require.Equal(t, 2, w.savedMap().BatchFormat)
@@ -48,7 +48,7 @@ func TestNodeWithOldFormatCannotJoin(t *testing.T) {
 	}
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(100)
-	require.Equal(t, 2, w.savedMap().BatchFormat, "a new cluster has it from its first map")
+	require.Equal(t, 2, w.savedMap().BatchFormat, "a new cluster uses the format from its first map")
 	w.c.SetBuild("n3", 1, 0)
 	w.setSpec(3, makeSlots(4)...)
 	for range 20 {

@@ -156,7 +156,7 @@ func (w *harness) runUntilConverged(maxPasses int) coordinator.Result {
 			return r
 		}
 	}
-	require.FailNow(w.t, "not settled", "after %d passes: blocked %v, progress %+v, kept %v, notes %v, truth %v", maxPasses,
+	require.FailNow(w.t, "the cluster did not converge", "after %d passes: blocked %v, progress %+v, kept %v, notes %v, truth %v", maxPasses,
 		w.last.Blocked, w.last.Progress, w.last.Kept, w.last.Notes, w.c.ConvergenceProblems(w.last.ClusterID, w.wantedSlots(), w.spec.ReplicationFactor))
 	return coordinator.Result{}
 }

@@ -127,7 +127,7 @@ func TestClusterIsNeverReinitialized(t *testing.T) {
 		require.Equal(t, record.ClusterID, again.ClusterID)
 		require.Equal(t, record.Map.Initial, again.Map.Initial)
 		if kept == 0 {
-			require.Equal(t, record.Map, again.Map, "without a node that has the data nothing is changed")
+			require.Equal(t, record.Map, again.Map, "the map must not change if no node has the data")
 			require.Zero(t, w.c.Created())
 		}
 	}
@@ -177,7 +177,7 @@ func TestBlockedCreationReportsReason(t *testing.T) {
 				in.Spec.MemberSlots = append(in.Spec.MemberSlots, slot)
 				in.Observation[slot.Name] = coordinator.Probe{Status: empty(slot.Name), At: in.Now}
 			}
-			require.NotNil(t, coordinator.Plan(in).NextMap, "nothing is in the way before the change")
+			require.NotNil(t, coordinator.Plan(in).NextMap, "precondition: cluster creation is not blocked")
 			test.change(&in)
 			d := coordinator.Plan(in)
 			require.Nil(t, d.NextMap)

@@ -66,7 +66,7 @@ func TestLeaderTransferCooldown(t *testing.T) {
 		}
 	}
 	require.NotZero(t, moved)
-	require.LessOrEqual(t, moved, 4*10, "each of 4 partitions once in 2 s at most")
+	require.LessOrEqual(t, moved, 4*10, "at most one transfer per 2 s for each of 4 partitions")
 }
 
 func TestNoLeaderTransferToDrainingNode(t *testing.T) {
@@ -81,7 +81,7 @@ func TestNoLeaderTransferToDrainingNode(t *testing.T) {
 		w.pass()
 	}
 	require.Zero(t, w.last.Health.Leaders["n1"])
-	require.Equal(t, coordinator.ReasonWaiting, w.last.Blocked[0].Reason, "copies for n1 wait until it is done")
+	require.Equal(t, coordinator.ReasonWaiting, w.last.Blocked[0].Reason, "moves to n1 wait until it stops draining")
 	require.Contains(t, w.last.Blocked[0].Message, "n1 is delayed: the node is draining")
 	w.c.Stop("n1")
 	w.c.Start("n1")

@@ -26,7 +26,7 @@ func (w *harness) runUntilStep(ok func(coordinator.Step) bool) (coordinator.Inpu
 		}
 		w.passKeepingSlots()
 	}
-	require.FailNow(w.t, "the step never came")
+	require.FailNow(w.t, "the expected step was never planned")
 	return coordinator.Input{}, coordinator.Step{}
 }
 
@@ -141,7 +141,7 @@ func TestReplicaIDsAreNotReused(t *testing.T) {
 				return s.Create.ID
 			}
 		}
-		require.FailNow(t, "no replica is created")
+		require.FailNow(t, "no replica was created")
 		return 0
 	}
 	require.Equal(t, step.Create.ID+1, created())
@@ -222,7 +222,7 @@ func TestStalledMoveDoesNotBlockOthers(t *testing.T) {
 		held[nodes[0]]++
 	}
 	other := map[cluster.NodeID]string{w.c.NodeID("n2"): "n3", w.c.NodeID("n3"): "n2"}[target]
-	require.Equal(t, 4, held[other], "the other new node has its share")
+	require.Equal(t, 4, held[other], "the other new node gets its share of replicas")
 }
 
 // TestRebalanceEndsOnlyAfterCleanup checks that success is not reported while old replicas remain, since the
@@ -242,7 +242,7 @@ func TestRebalanceEndsOnlyAfterCleanup(t *testing.T) {
 			return
 		}
 	}
-	require.Fail(t, "the moves do not end")
+	require.Fail(t, "the rebalance did not finish")
 }
 
 // TestReplicaWithLostIDIsReplaced simulates a log whose beginning, and with it the replica ID, is lost.

@@ -33,17 +33,17 @@ func TestTLSIsRequiredOnceEveryMemberUsesIt(t *testing.T) {
 		}
 		return coordinator.Plan(in)
 	}
-	require.True(t, plan(nil, ready, ready).NextMap.Settings.RequirePeerTLS, "a new cluster has it from the start")
+	require.True(t, plan(nil, ready, ready).NextMap.Settings.RequirePeerTLS, "a new cluster requires TLS from the start")
 	first := plan(nil, ready, cluster.PeerTLSStatus{})
 	require.False(t, first.NextMap.Settings.RequirePeerTLS)
 	require.Contains(t, first.Notes, "TLS between nodes becomes mandatory once all nodes use it; waiting for n1")
 
 	m := first.NextMap
 	require.Nil(t, plan(m, ready, plain).NextMap)
-	require.Nil(t, plan(m, ready).NextMap, "who does not answer may have no certificate")
+	require.Nil(t, plan(m, ready).NextMap, "an unreachable member may have no certificate")
 	m = plan(m, ready, ready).NextMap
 	require.True(t, m.Settings.RequirePeerTLS)
-	require.Nil(t, plan(m, ready).NextMap, "it stays while a member is away")
+	require.Nil(t, plan(m, ready).NextMap, "TLS stays required while a member is unreachable")
 	spec.Settings.RequirePeerTLS = false
 	require.False(t, plan(m, ready, ready).NextMap.Settings.RequirePeerTLS)
 }

@@ -54,7 +54,7 @@ func TestPreviewPredictsMovesAndPlacement(t *testing.T) {
 			require.Equal(t, predicted.Decision.Remaining.Moves, moved)
 			holds := replicasByNode(after)
 			for id, copies := range replicasByNode(predicted) {
-				require.InDelta(t, copies, holds[id], 1, "who leads on the way decides about the odd one")
+				require.InDelta(t, copies, holds[id], 1, "leader changes may shift the placement by one replica")
 			}
 		})
 	}

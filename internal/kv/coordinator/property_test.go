@@ -64,7 +64,7 @@ type sequence struct {
 func (s *sequence) run(t *testing.T) {
 	t.Cleanup(func() {
 		if t.Failed() {
-			t.Logf("the last of the story:\n%s", strings.Join(s.history[max(0, len(s.history)-150):], "\n"))
+			t.Logf("most recent events:\n%s", strings.Join(s.history[max(0, len(s.history)-150):], "\n"))
 		}
 	})
 	s.zones = []string{"a", "b", "c"}[:1+s.rnd.IntN(3)]
@@ -201,7 +201,7 @@ func (s *sequence) runToCompletion() {
 		Ranges: record.Map.Ranges(), ReplicationFactor: s.w.spec.ReplicationFactor,
 	}))
 	copies := s.w.c.Created() - made
-	require.LessOrEqual(s.w.t, copies, least+least/20, "I5: copies made; the least possible is %d", least)
+	require.LessOrEqual(s.w.t, copies, least+least/20, "I5: too many replicas created; the minimum is %d", least)
 }
 
 func (s *sequence) pass() coordinator.Result {

@@ -44,7 +44,7 @@ func TestVolumeReplacementKeepsQuorum(t *testing.T) {
 			w.replace("n1", false)
 			for range 5 {
 				w.pass()
-				require.Equal(t, w.last.Health.Partitions, w.last.Health.Available, "the others go on")
+				require.Equal(t, w.last.Health.Partitions, w.last.Health.Available, "all partitions stay available")
 			}
 			w.runUntilConverged(200)
 			w.requireConverged()
@@ -65,7 +65,7 @@ func TestVolumeKeptWhileItsReplicasAreNeeded(t *testing.T) {
 		require.Len(t, d.Replacements, 1)
 		return coordinator.DescribeFailures(d.Replacements[0].Proof)
 	}
-	require.Empty(t, why(build(t, 3)), "the scene must allow it, or the test shows nothing")
+	require.Empty(t, why(build(t, 3)), "precondition: the replacement is allowed")
 	require.Contains(t, why(build(t, 1)), "raise replicationFactor first")
 	for name, c := range map[string]struct {
 		spoil func(t *testing.T, in *coordinator.Input)
@@ -133,11 +133,11 @@ func TestHealthReportsUnhealthyReplicasImmediately(t *testing.T) {
 		}
 	}
 	l.LastIndex += 1000
-	require.NotEmpty(t, coordinator.Plan(in).Health.Lacking, "the others are behind by their own word, too")
+	require.NotEmpty(t, coordinator.Plan(in).Health.Lacking, "the followers' own status also shows that they lag")
 	l.LastIndex -= 1000
 	h := coordinator.Plan(in).Health
-	require.False(t, h.FullyRedundant(), "nobody has proven it")
-	require.Empty(t, h.Lacking, "and nothing says that a copy is missing")
+	require.False(t, h.FullyRedundant(), "the new leader has not confirmed its followers yet")
+	require.Empty(t, h.Lacking, "there is no evidence of a missing replica")
 
 	w.c.Stop("n1")
 	h = w.pass().Health

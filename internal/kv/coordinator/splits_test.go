@@ -82,7 +82,7 @@ func TestNodeCatchesUpAfterMissedSplit(t *testing.T) {
 			for range 5 {
 				require.True(t, w.pass().Health.AllAvailable())
 			}
-			require.Equal(t, 8+splits, w.last.Health.Partitions, "no further ones while a node is away")
+			require.Equal(t, 8+splits, w.last.Health.Partitions, "no further splits while a node is down")
 			w.c.Start("n2")
 			w.runUntilConverged(200)
 			w.requireConverged()
@@ -90,7 +90,7 @@ func TestNodeCatchesUpAfterMissedSplit(t *testing.T) {
 			if name == "log" {
 				splits = 0
 			}
-			require.Equal(t, splits, w.c.Created(), "copies made")
+			require.Equal(t, splits, w.c.Created(), "replicas created")
 		})
 	}
 }
@@ -107,7 +107,7 @@ func TestThreeNodesGrowToThreeHundred(t *testing.T) {
 		for _, m := range w.last.Members {
 			require.InEpsilon(t, share, m.Replicas, 0.15, m.Name)
 		}
-		t.Logf("%d nodes: %d partitions, %d copies made", nodes, w.last.Health.Partitions, w.c.Created())
+		t.Logf("%d nodes: %d partitions, %d replicas created", nodes, w.last.Health.Partitions, w.c.Created())
 	}
 }
 
@@ -118,14 +118,14 @@ func TestLargePartitionsSplitUnlessDataIsInOneSlot(t *testing.T) {
 	w.runUntilConverged(20)
 	w.c.Write(1, 3<<30)
 	w.runUntilConverged(100)
-	require.Equal(t, 64, w.last.Health.Partitions, "each of 768 MiB")
+	require.Equal(t, 64, w.last.Health.Partitions, "partitions are split down to 768 MiB each")
 
 	for range 20 { // all of partition 5's data is in one slot
 		w.c.SetBytes(5, 3<<30)
 		w.c.SetBytes(64, 0)
 		w.pass()
 	}
-	require.Equal(t, 65, w.last.Health.Partitions, "it is tried once")
+	require.Equal(t, 65, w.last.Health.Partitions, "a partition with all data in one slot is split only once")
 }
 
 func TestHotPartitionsSplitUnlessOneKeyIsHot(t *testing.T) {
@@ -147,16 +147,16 @@ func TestHotPartitionsSplitUnlessOneKeyIsHot(t *testing.T) {
 	}
 	use(5*inPartition, 1, 200_000)
 	w.runUntilConverged(20)
-	require.Equal(t, 16, w.last.Health.Partitions, "a single key is hot")
+	require.Equal(t, 16, w.last.Health.Partitions, "splitting does not help a single hot key")
 	use(5*inPartition, inPartition, 9000)
 	w.runUntilConverged(20)
-	require.Equal(t, 16, w.last.Health.Partitions, "it is not worth it")
+	require.Equal(t, 16, w.last.Health.Partitions, "the load is too low to justify a split")
 
 	use(5*inPartition, inPartition, 100_000)
 	r := w.pass()
 	require.Contains(t, r.Progress.Splitting+strings.Join(r.Notes, "\n"), "their load is more than 3 times the average")
 	w.runUntilConverged(100)
-	require.Equal(t, 16+7, w.last.Health.Partitions, "it is in eight parts")
+	require.Equal(t, 16+7, w.last.Health.Partitions, "the hot partition is split into eight")
 }
 
 // TestBusyPartitionIsSplit starts with one partition, the default for three nodes with three replicas.
@@ -174,7 +174,7 @@ func TestBusyPartitionIsSplit(t *testing.T) {
 		}
 		w.runUntilConverged(100)
 		w.requireConverged()
-		require.Equal(t, step.partitions, w.last.Health.Partitions, "%d keys a second", 3*step.rate)
+		require.Equal(t, step.partitions, w.last.Health.Partitions, "%d keys per second", 3*step.rate)
 	}
 }
 
@@ -206,11 +206,11 @@ func TestSplitPreconditions(t *testing.T) {
 	w.spec.Partitions = 32
 	w.co.SetSpec(w.spec)
 	w.runUntilConverged(100)
-	require.Equal(t, 32, w.last.Health.Partitions, "somebody asks for more")
+	require.Equal(t, 32, w.last.Health.Partitions, "the spec requests more partitions")
 	w.spec.Partitions = 4
 	w.co.SetSpec(w.spec)
 	require.Empty(t, w.runUntilConverged(10).Blocked)
-	require.Equal(t, 32, w.last.Health.Partitions, "they never become fewer")
+	require.Equal(t, 32, w.last.Health.Partitions, "the partition count never decreases")
 }
 
 func TestInitialPartitionCount(t *testing.T) {
@@ -224,5 +224,5 @@ func TestInitialPartitionCount(t *testing.T) {
 		w.requireConverged()
 		require.Equal(t, c.partitions, w.last.Health.Partitions, "%+v", c)
 	}
-	require.Equal(t, 16, coordinator.InitialPartitions(3, 3, true), "a backup comes back in pieces")
+	require.Equal(t, 16, coordinator.InitialPartitions(3, 3, true), "a restore uses several partitions to load in parallel")
 }

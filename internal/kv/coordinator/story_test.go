@@ -39,8 +39,8 @@ func (s *story) compare(t *testing.T) {
 		return
 	}
 	want, err := os.ReadFile(path)
-	require.NoError(t, err, "write it with -update")
-	require.Equal(t, string(want), got, "compare with %s; if the change is wanted, write it anew with -update", path)
+	require.NoError(t, err, "create the golden file with -update")
+	require.Equal(t, string(want), got, "output differs from %s; if that is intended, rerun with -update", path)
 }
 
 // section starts a new section of the golden file.

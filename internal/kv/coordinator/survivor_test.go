@@ -35,7 +35,7 @@ func TestSurvivorPromotionRequiresProof(t *testing.T) {
 		return steps
 	}
 	forced := sole(build(t))
-	require.NotEmpty(t, forced, "the scene must force something, or the test shows nothing")
+	require.NotEmpty(t, forced, "precondition: the scenario promotes a survivor")
 	survivor := forced[0].MemberSlot
 	third := map[string]string{"n0": "n2", "n2": "n0"}[survivor]
 	partition := forced[0].Sole.Partition
@@ -135,5 +135,5 @@ func TestQuorumLossWaitsByDefault(t *testing.T) {
 		Reason:  coordinator.ReasonQuorumLost,
 		Message: "a majority of the replicas of partitions 0, 1, 2, 3 are lost or damaged: reattach one of the volumes, or see failover.onQuorumLoss",
 	})
-	require.Empty(t, w.c.Lost(), "what is left stays")
+	require.Empty(t, w.c.Lost(), "the surviving replicas are kept")
 }

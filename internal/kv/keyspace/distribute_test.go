@@ -164,7 +164,7 @@ func TestRepartitioningPreservesValues(t *testing.T) {
 		to := from.repartition(t, size, shift)
 		count := 0
 		for i, other := range from.repartition(t, size, shift) {
-			require.Equal(t, to[i].Hash(), other.Hash(), "all copies are the same")
+			require.Equal(t, to[i].Hash(), other.Hash(), "all replicas must be identical")
 			count += other.Len()
 		}
 		require.Equal(t, len(keys), count)
@@ -175,7 +175,7 @@ func TestRepartitioningPreservesValues(t *testing.T) {
 			require.Equal(t, want, back.describe(t, key, shift))
 		}
 		for _, st := range to {
-			require.False(t, st.Changes(st.Revision()-1, func(store.Change) bool { return true }), "nobody follows from before")
+			require.False(t, st.Changes(st.Revision()-1, func(store.Change) bool { return true }), "earlier changes are unavailable")
 			require.True(t, st.SetSince([]byte("not there"), st.Revision()-1))
 			require.False(t, st.SetSince([]byte("not there"), st.Revision()))
 		}

@@ -42,7 +42,7 @@ func TestEncodingsMatchRedis(t *testing.T) {
 	}
 	s := set("a", long)
 	s.Remove([]byte(long))
-	require.Equal(t, "hashtable", s.Encoding(), "it stays what it was")
+	require.Equal(t, "hashtable", s.Encoding(), "the encoding does not convert back")
 
 	z := OpenSortedSet(store.New(1), []byte("k"), store.Item{})
 	for i, m := range numbers(129) {

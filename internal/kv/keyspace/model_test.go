@@ -64,7 +64,7 @@ func (p *storePair) snapshotOrRestore() {
 		if p.snapshot != nil {
 			_, err := p.snapshot.WriteTo(&b)
 			require.NoError(p.t, err)
-			require.True(p.t, bytes.Equal(p.frozen, b.Bytes()), "a snapshot has changed")
+			require.True(p.t, bytes.Equal(p.frozen, b.Bytes()), "later writes modified the snapshot")
 			p.snapshot.Release()
 			p.snapshot = nil
 		}
@@ -415,7 +415,7 @@ func TestStreamMatchesModel(t *testing.T) {
 			s := OpenStream(st, []byte("k"), p.item(st, "k"))
 			g, _ := s.Group([]byte("g"))
 			s.DropGroup([]byte("g"), &g)
-			require.Equal(t, len(model), s.StoredLen(), "nothing of a group stays")
+			require.Equal(t, len(model), s.StoredLen(), "dropping a group removes all its records")
 			s.Save()
 		}
 		p.requireEmptyAfterDelete()

@@ -40,6 +40,6 @@ func TestSortedSetUpdate(t *testing.T) {
 	require.Equal(t, 250, s.CountBelowScore(4, true))
 	require.Zero(t, s.CountBelowScore(4, false))
 	require.False(t, s.Update([]byte("new"), func(float64, bool) (float64, bool) { return 1, false }))
-	require.False(t, s.Update([]byte("member1"), func(float64, bool) (float64, bool) { return 4, true }), "it has that score")
+	require.False(t, s.Update([]byte("member1"), func(float64, bool) (float64, bool) { return 4, true }), "the score is unchanged")
 	require.Equal(t, 250, s.Len())
 }

@@ -28,7 +28,7 @@ func TestStepLimit(t *testing.T) {
 		} {
 			t.Run(name, func(t *testing.T) {
 				require.Contains(t, eval(t, m, d, script, lua.Env{Steps: 200_000}), "-ERR Script stopped after 200000 steps")
-				require.Equal(t, ":1\r\n", eval(t, m, d, "return 1", lua.Env{}), "the machine goes on")
+				require.Equal(t, ":1\r\n", eval(t, m, d, "return 1", lua.Env{}), "the VM remains usable")
 			})
 		}
 	})
@@ -55,7 +55,7 @@ func TestMemoryLimit(t *testing.T) {
 			t.Run(name, func(t *testing.T) {
 				got := eval(t, m, d, script, lua.Env{Bytes: 4 << 20})
 				require.Contains(t, got[:min(len(got), 200)], "-ERR Script stopped because it needs more than 4 MiB of memory")
-				require.Equal(t, ":1\r\n", eval(t, m, d, "return 1", lua.Env{}), "the machine goes on")
+				require.Equal(t, ":1\r\n", eval(t, m, d, "return 1", lua.Env{}), "the VM remains usable")
 			})
 		}
 	})

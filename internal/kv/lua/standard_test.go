@@ -105,7 +105,7 @@ func TestCoroutinesAreLimitedAndEndWithTheScript(t *testing.T) {
 	require.Contains(t, eval(t, m, lua.Standard, suspended+"return coroutine.resume(coroutine.create(function() while true do end end))",
 		lua.Env{Steps: 100_000}), "stopped after 100000 steps")
 	for deadline := time.Now().Add(time.Minute); runtime.NumGoroutine() > goroutines; runtime.Gosched() {
-		require.True(t, time.Now().Before(deadline), "goroutines are left")
+		require.True(t, time.Now().Before(deadline), "coroutine goroutines leaked")
 	}
 }
 

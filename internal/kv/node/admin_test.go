@@ -27,7 +27,7 @@ func TestRemovedReplicaIDCannotBeReused(t *testing.T) {
 	require.NoError(t, create(5))
 	require.NoError(t, s.node.RemoveReplica(t.Context(), cluster.RemoveReplica{ClusterID: id, Partition: 0, ID: 5}))
 	require.Nil(t, s.node.replica(0))
-	require.ErrorIs(t, create(5), cluster.ErrConflict, "a late request")
+	require.ErrorIs(t, create(5), cluster.ErrConflict, "a delayed request must not recreate the replica")
 	s.stop()
 	s.start()
 	require.Nil(t, s.node.replica(0), "after a crash")
@@ -161,7 +161,7 @@ func TestLostWriteWithoutRequestIDIsNotResent(t *testing.T) {
 		return string(c.Wait())
 	}
 	require.Contains(t, forward("SET", "k", "v"), "-UNKNOWNRESULT")
-	require.Equal(t, "$-1\r\n", forward("GET", "k"), "a read is asked again")
+	require.Equal(t, "$-1\r\n", forward("GET", "k"), "a read is retried")
 }
 
 // On a full volume, mapMu is held until space is freed. Meanwhile the node must still report its status and expire
@@ -181,6 +181,6 @@ func TestStatusDoesNotBlockOnMapLock(t *testing.T) {
 	case err := <-done:
 		require.NoError(t, err)
 	case <-time.After(testTimeout):
-		t.Fatal("the node waits as well")
+		t.Fatal("Status or expireDepartedPeers blocked on mapMu")
 	}
 }

@@ -175,7 +175,7 @@ func TestAdvisedDeletesFreeFollowerVolumes(t *testing.T) {
 	require.Eventually(t, func() bool {
 		v := s.node.admission.ledger.Check(s.node.clock.Monotonic(), capacity.Demand{Growth: 12 * mib}, capacity.Urgency{})
 		return v.Outcome == capacity.Refuse
-	}, testTimeout, time.Millisecond, "the leader has heard")
+	}, testTimeout, time.Millisecond, "the leader should learn that a follower's volume is full")
 
 	value, keys, refusal := strings.Repeat("v", 64<<10), 0, ""
 	for ; refusal == ""; keys++ {
@@ -234,7 +234,7 @@ func TestSmallFollowerCatchesUpFromLongLog(t *testing.T) {
 			v := s.node.admission.ledger.Check(s.node.clock.Monotonic(), capacity.Demand{Growth: 12 * mib}, capacity.Urgency{})
 			return v.Outcome != capacity.Admit
 		})
-	}, testTimeout, 10*time.Millisecond, "its last report has expired")
+	}, testTimeout, 10*time.Millisecond, "the stopped follower's last report should expire")
 	for range 30 * 16 {
 		s.setDespiteSnapshots("0", value)
 	}

@@ -37,7 +37,7 @@ func TestAllBlockedStreamReadersGetEntry(t *testing.T) {
 	require.Equal(t, xreadReply(keys[0], "5-0", "v"), s.do("XREAD", "BLOCK", "0", "STREAMS", keys[0], "+"))
 	require.Equal(t, bulk("6-0"), s.do("XADD", keys[1], "6", "f", "w"))
 	require.Equal(t, "*2\r\n"+strings.TrimPrefix(xreadReply(keys[1], "6-0", "w"), "*1\r\n")+strings.TrimPrefix(xreadReply(keys[0], "5-0", "v"), "*1\r\n"),
-		s.do("XREAD", "BLOCK", "0", "STREAMS", keys[1], keys[0], "0", "0"), "in the order of the call")
+		s.do("XREAD", "BLOCK", "0", "STREAMS", keys[1], keys[0], "0", "0"), "streams are returned in argument order")
 	require.Equal(t, "*-1\r\n", s.do("XREAD", "BLOCK", "1", "STREAMS", keys[0], "$"))
 	require.Equal(t, "-ERR timeout is negative\r\n", s.do("XREAD", "BLOCK", "-1", "STREAMS", keys[0], "$"))
 	told := s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$")

@@ -34,9 +34,9 @@ func TestCatchUpAndRestartAfterCompaction(t *testing.T) {
 		require.Eventually(t, func() bool {
 			files, err := os.ReadDir(filepath.Join(s.dir, snapshotDir))
 			return err == nil && len(files) == 2 && strings.HasSuffix(files[0].Name(), ".snap")
-		}, testTimeout, 20*time.Millisecond, "a snapshot file for each partition, and no other")
+		}, testTimeout, 20*time.Millisecond, "expected exactly one snapshot file per partition")
 		for _, r := range s.node.allReplicas() {
-			require.Eventually(t, func() bool { return r.Status().AppliedIndex > 200 }, 10*time.Second, 20*time.Millisecond, "a follower learns of commits a moment later")
+			require.Eventually(t, func() bool { return r.Status().AppliedIndex > 200 }, 10*time.Second, 20*time.Millisecond, "every replica should apply the committed entries")
 		}
 	}
 	nodes[2].start()
@@ -49,7 +49,7 @@ func TestCatchUpAndRestartAfterCompaction(t *testing.T) {
 			}
 		}
 		return true
-	}, testTimeout, 20*time.Millisecond, "the one that was away has caught up, to the same state")
+	}, testTimeout, 20*time.Millisecond, "the restarted node should catch up to the same state")
 
 	for _, s := range nodes {
 		s.stop()
@@ -87,14 +87,14 @@ func TestWritesAreRejectedAtMemoryLimit(t *testing.T) {
 		return false
 	}, testTimeout, time.Millisecond)
 	require.Greater(t, written, 50)
-	require.Equal(t, bulk(value), nodes[0].do("GET", "key-0"), "reads go on")
-	require.Equal(t, ":1\r\n", nodes[0].do("DEL", "key-0"), "deletes go on")
+	require.Equal(t, bulk(value), nodes[0].do("GET", "key-0"), "reads still succeed")
+	require.Equal(t, ":1\r\n", nodes[0].do("DEL", "key-0"), "deletes still succeed")
 	n.admission.ledger.SetMemoryLimit(1) // so that the memory freed by the delete is not enough
 	require.Equal(t, "-"+command.ErrOOM+"\r\n", nodes[0].exec(nil, "DEL key-1", "SET key-1 v"))
-	require.Equal(t, "*2\r\n:1\r\n:0\r\n", nodes[0].exec(nil, "DEL key-1", "EXISTS key-1"), "a transaction that only deletes goes on")
+	require.Equal(t, "*2\r\n:1\r\n:0\r\n", nodes[0].exec(nil, "DEL key-1", "EXISTS key-1"), "a delete-only transaction succeeds")
 	n.admission.ledger.SetMemoryLimit(4 << 20)
 	require.Equal(t, "+OK\r\n", nodes[0].do("FLUSHALL"))
-	require.Eventually(t, func() bool { return nodes[0].do("SET", "k", "v") == "+OK\r\n" }, testTimeout, 20*time.Millisecond, "it heals by itself")
+	require.Eventually(t, func() bool { return nodes[0].do("SET", "k", "v") == "+OK\r\n" }, testTimeout, 20*time.Millisecond, "writes should resume")
 }
 
 // A short command can allocate megabytes. A burst of them must not all be admitted merely because none has been
@@ -121,7 +121,7 @@ func TestAdmissionAccountsForValueGrowth(t *testing.T) {
 	require.Positive(t, made)
 	require.LessOrEqual(t, made, 8)
 	again := command.NewCall(setBit, calls[0].Args, 2)
-	require.Less(t, demandOf(0, n.replica(0).Store(), again).Growth, int64(1<<10), "what is long enough does not grow")
+	require.Less(t, demandOf(0, n.replica(0).Store(), again).Growth, int64(1<<10), "a write within the current length needs no growth")
 	require.Equal(t, "+OK\r\n", nodes[0].do("FLUSHALL"))
-	require.Eventually(t, func() bool { return nodes[0].do("SETBIT", "k", "8388607", "1") == ":0\r\n" }, testTimeout, 20*time.Millisecond, "it heals by itself")
+	require.Eventually(t, func() bool { return nodes[0].do("SETBIT", "k", "8388607", "1") == ":0\r\n" }, testTimeout, 20*time.Millisecond, "writes should resume")
 }

@@ -58,7 +58,7 @@ func TestOversizedRemoteRepliesAreDeferred(t *testing.T) {
 	call, _ := s.doCharged(budget.Unlimited, mget(50)...)
 	size, need, deferred := call.Deferred()
 	require.True(t, deferred)
-	require.InDelta(t, 200*mib, size, mib, "the sum of all partitions")
+	require.InDelta(t, 200*mib, size, mib, "the size is summed over all partitions")
 	require.Equal(t, 2*size, need)
 
 	commands := [][]string{{"INCR", "n"}}

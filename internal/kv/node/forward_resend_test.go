@@ -86,7 +86,7 @@ func TestAmbiguousWriteIsReportedAsUnknown(t *testing.T) {
 		Call: newWatchRequest([]byte("k"), nil, 0).Call, Deadline: time.Minute.Nanoseconds(), Forwarding: &replica.Forwarding{ID: 1, Term: 7, LostTerm: 7},
 	}
 	n.retryOrFail(&view{routing: newRouting("self", 1, zeroClock)}, lost)
-	require.False(t, lost.Call.IsComplete(), "there was time left when it was asked")
+	require.False(t, lost.Call.IsComplete(), "the deadline had not passed when the retry was decided")
 	n.expireQueued(n.clock.Monotonic())
 	require.Contains(t, string(lost.Call.Wait()), "-"+command.UnknownResult)
 }

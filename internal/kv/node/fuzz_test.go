@@ -51,13 +51,13 @@ func FuzzClusterMap(f *testing.F) {
 		select {
 		case err = <-ended:
 		case <-time.After(time.Minute):
-			t.Fatal("the map is neither taken nor refused")
+			t.Fatal("the map was neither accepted nor rejected")
 		}
 		require.True(t, err == nil || errors.Is(err, cluster.ErrInvalid), "%v", err)
 		for range 2 {
 			status, e := n.Status(t.Context())
 			require.NoError(t, e)
-			require.Equal(t, err == nil, status.ClusterID != "", "a map that is refused leaves nothing")
+			require.Equal(t, err == nil, status.ClusterID != "", "a rejected map leaves no state behind")
 			require.NoError(t, n.Close())
 			n = open()
 		}

@@ -184,7 +184,7 @@ func TestVolumesOfAllVersionsAreServed(t *testing.T) {
 			s.start()
 			waitReady(t, s)
 			_, err := os.Stat(filepath.Join(s.dir, usersFile))
-			require.Equal(t, err == nil, s.canLogIn("golden", "golden password"), "there are users since generation 5")
+			require.Equal(t, err == nil, s.canLogIn("golden", "golden password"), "volumes store users since generation 5")
 			st := s.node.replica(operations.UsersPartition).Store()
 			st.RLock()
 			stored, _ := st.Users()

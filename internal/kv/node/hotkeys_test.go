@@ -70,7 +70,7 @@ func TestSlotCountsAreExactThenSampled(t *testing.T) {
 	for range many {
 		h.record(get, now)
 	}
-	require.InEpsilon(t, many, h.slots.Reads[place], 0.15, "eight times the usual error")
+	require.InEpsilon(t, many, h.slots.Reads[place], 0.15, "the tolerance is eight times the standard error")
 }
 
 func TestLoadIsAveragedOverWindow(t *testing.T) {
@@ -83,12 +83,12 @@ func TestLoadIsAveragedOverWindow(t *testing.T) {
 		h.rotateLoad(now)
 	}
 	h.rotateLoad(now)
-	require.Nil(t, h.currentLoad(now), "nobody knows yet")
+	require.Nil(t, h.currentLoad(now), "no load has been measured yet")
 	pass(5000)
 	require.EqualValues(t, 5000, h.currentLoad(now)[place])
 	h.slots.Reads[place] += 10_000 * 60
 	require.EqualValues(t, (5000*300+600_000)/360, h.currentLoad(now + int64(time.Minute))[place])
 	pass(0)
 	pass(0)
-	require.Nil(t, h.currentLoad(now), "it is little")
+	require.Nil(t, h.currentLoad(now), "negligible load is not reported")
 }

@@ -38,7 +38,7 @@ func TestLongReadDoesNotBlockSubmit(t *testing.T) {
 			select {
 			case <-wentOn:
 			case <-time.After(testTimeout):
-				t.Errorf("%s was executed while others waited", line)
+				t.Errorf("%s blocked Submit", line)
 			}
 			close(ended)
 		}
@@ -47,7 +47,7 @@ func TestLongReadDoesNotBlockSubmit(t *testing.T) {
 		<-ended
 		require.Equal(t, members, strings.Count(string(c.Out.Buf), "\r\nm"), line)
 		if line == "EXEC" {
-			require.Regexp(t, `^\*2\r\n:2000\r\n\*2000\r\n`, string(c.Out.Buf), "nothing is left of the first attempt")
+			require.Regexp(t, `^\*2\r\n:2000\r\n\*2000\r\n`, string(c.Out.Buf), "the reply has no output from the first attempt")
 		}
 	}
 }

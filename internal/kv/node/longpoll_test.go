@@ -84,7 +84,7 @@ func TestLongPollMissesNoChange(t *testing.T) {
 		woken := func(calls []*replica.Request) {
 			for _, c := range calls {
 				w, there := held[c]
-				require.True(t, there, "it was held")
+				require.True(t, there, "only a parked poll can be woken")
 				delete(held, c)
 				if first := firstFor(w, w.after); first != 0 {
 					require.Less(t, resumeRevision(t, c), first)
@@ -121,7 +121,7 @@ func TestLongPollMissesNoChange(t *testing.T) {
 			default:
 				woken(h.takeAffected(st))
 				for c, w := range held {
-					require.Zero(t, firstFor(w, w.after), "it should have been woken: %q", c.Call.Args)
+					require.Zero(t, firstFor(w, w.after), "the poll should have been woken: %q", c.Call.Args)
 				}
 			}
 			require.Len(t, h.calls, len(held))
@@ -138,14 +138,14 @@ func TestChangeBeforeParkingWakesPoll(t *testing.T) {
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "1"))
 	c := newWatchRequest([]byte("k"), nil, 1)
 	c.Deadline = s.node.clock.Monotonic() + (2 * testTimeout).Nanoseconds()
-	require.True(t, s.node.replica(0).ReadAny(c), "nothing to tell yet")
+	require.True(t, s.node.replica(0).ReadAny(c), "the poll runs before any change")
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "2"))
 	s.node.onReplicaOutcome(c, replica.Done)
 	select {
 	case <-c.Call.Done():
 		require.Contains(t, string(c.Call.Wait()), "$1\r\n2\r\n")
 	case <-time.After(30 * time.Second): // a missed wake-up would take a minute
-		t.Fatal("it sleeps")
+		t.Fatal("the poll was not woken")
 	}
 }
 
@@ -162,12 +162,12 @@ func TestLongPollIsParkedOnlyOnLeader(t *testing.T) {
 	c.Deadline = follower.node.clock.Monotonic() + (2 * testTimeout).Nanoseconds()
 	require.Eventually(t, func() bool { return follower.node.replica(0).ReadAny(c) }, testTimeout, time.Millisecond)
 	follower.node.onReplicaOutcome(c, replica.Done)
-	require.Eventually(t, func() bool { return follower.node.longPolls.count.Load() == 0 }, testTimeout, time.Millisecond, "it went to the leader")
+	require.Eventually(t, func() bool { return follower.node.longPolls.count.Load() == 0 }, testTimeout, time.Millisecond, "the poll should be forwarded to the leader")
 	require.Equal(t, "+OK\r\n", follower.do("SET", "k", "v"))
 	select {
 	case <-c.Call.Done():
 		require.Contains(t, string(c.Call.Wait()), "$1\r\nv\r\n")
 	case <-time.After(30 * time.Second): // a missed wake-up would take a minute
-		t.Fatal("it sleeps")
+		t.Fatal("the poll was not woken")
 	}
 }

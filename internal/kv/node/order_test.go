@@ -30,5 +30,5 @@ func TestPipelinedWritesKeepTheirOrderWhileLeadersChange(t *testing.T) {
 		require.Equal(t, bulk(fmt.Sprintf("%d-7", round)), s.do("GET", "k"))
 	}
 	changes.end()
-	require.Positive(t, changes.n.Load(), "no leadership was handed over: nothing was shown")
+	require.Positive(t, changes.n.Load(), "the test needs at least one leader change")
 }

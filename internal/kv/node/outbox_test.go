@@ -68,20 +68,20 @@ func TestIdleShardBatchesHeartbeatResponses(t *testing.T) {
 	require.Equal(t, 2, s.send("b", answer, heartbeat))
 	require.Zero(t, s.send("b", answer, answer))
 	require.Equal(t, 1, s.send("c", answer), "this node sends c no heartbeats")
-	require.Equal(t, 3, s.send("b", read), "a client waits for it")
+	require.Equal(t, 3, s.send("b", read), "a client is waiting for this message")
 
 	s.ticks += s.node.timing.HeartbeatTicks
 	require.Zero(t, s.send("b", answer))
 	s.ticks++
-	require.Equal(t, 1, s.send("b"), "it leads nothing any more that b follows")
+	require.Equal(t, 1, s.send("b"), "this node no longer leads a partition that b follows")
 
 	require.Equal(t, 1, s.send("b", heartbeat))
 	s.lastWriteTick = s.ticks
-	require.Equal(t, 1, s.send("b", answer), "a new leader may wait for it to send what is missing")
+	require.Equal(t, 1, s.send("b", answer), "a new leader may need the response to send missing entries")
 
 	s.ticks += idleTicks + 1
 	s.send("b")
-	require.Empty(t, s.out, "nodes may leave")
+	require.Empty(t, s.out, "idle queues are dropped, because nodes may leave")
 }
 
 func TestDeferredEntriesAreBatched(t *testing.T) {
@@ -92,20 +92,20 @@ func TestDeferredEntriesAreBatched(t *testing.T) {
 	}
 	s := newSender()
 	require.Zero(t, s.send("b", spare(1), spare(1)))
-	require.Equal(t, 3, s.send("b", messageOf(raftpb.MsgApp)), "nothing overtakes them")
+	require.Equal(t, 3, s.send("b", messageOf(raftpb.MsgApp)), "deferred entries are sent first")
 	require.Equal(t, 2, s.send("b", spare(maxDeferredBytes/2), spare(maxDeferredBytes/2)))
 
 	require.Zero(t, s.send("b", spare(1)))
 	s.time.now += deferDelay
 	require.Zero(t, s.send("b"))
-	require.Equal(t, 2, s.send("b", spare(1)), "the next one takes them along")
+	require.Equal(t, 2, s.send("b", spare(1)), "the next entry flushes the overdue ones")
 
 	require.Zero(t, s.send("b", spare(1)))
 	require.Len(t, s.time.timers, 1)
 	s.time.timers[0]()
-	require.Zero(t, s.send("b"), "that timer was for earlier ones")
+	require.Zero(t, s.send("b"), "the timer belongs to an earlier batch")
 	s.time.now += 2 * deferDelay
 	s.time.timers[1]()
-	require.Equal(t, 1, s.send("b"), "the needed voter is silent, so no further entry comes")
+	require.Equal(t, 1, s.send("b"), "the timer flushes the entry when no further one arrives")
 	require.Len(t, s.time.timers, 2)
 }

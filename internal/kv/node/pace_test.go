@@ -16,11 +16,11 @@ func TestPacerSleepsInProportionToWork(t *testing.T) {
 	}
 	work := func(d time.Duration) { now += d.Nanoseconds(); p.pause() }
 	work(workSlice / 2)
-	require.Empty(t, rests, "a slice is not over")
+	require.Empty(t, rests, "no sleep before a full work slice")
 	work(workSlice)
 	require.Equal(t, []time.Duration{workSlice * 3 / 2}, rests)
 	work(time.Minute)
-	require.Equal(t, maxPacerSleep, rests[1], "a disk that hangs is no reason to wait as long again")
+	require.Equal(t, maxPacerSleep, rests[1], "the sleep is capped after a disk stall")
 	hurry = true
 	work(time.Second)
 	require.Len(t, rests, 2)

@@ -66,7 +66,7 @@ func TestMessagesReachClientsOfAllNodesInOrder(t *testing.T) {
 		require.Eventually(t, func() bool { return s.publish("nobody", "") == 0 }, testTimeout, time.Millisecond)
 		s.node.SetSubscribers(listeners[i])
 	}
-	require.Eventually(t, func() bool { return nodes[2].publish("news", "first") == 2 }, testTimeout, time.Millisecond, "all are linked")
+	require.Eventually(t, func() bool { return nodes[2].publish("news", "first") == 2 }, testTimeout, time.Millisecond, "nodes should connect")
 	require.Equal(t, 1, nodes[0].publish("other", "x"))
 	require.Len(t, nodes[0].node.QuerySubscribers([][]byte{[]byte("?")}), 2)
 
@@ -103,7 +103,7 @@ func TestUnresponsivePeerDelaysPublishOnlyOnce(t *testing.T) {
 		start := time.Now()
 		require.Zero(t, nodes[0].publish("news", fmt.Sprint(i)))
 		if i > 0 {
-			require.Less(t, time.Since(start), publishTimeout/2, "nobody waits for it twice")
+			require.Less(t, time.Since(start), publishTimeout/2, "only the first publish waits for the unresponsive peer")
 		}
 	}
 	close(slow.slow)

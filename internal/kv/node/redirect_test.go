@@ -81,7 +81,7 @@ func TestClusterClientIsRedirectedToLeader(t *testing.T) {
 			leader := waitForLeader(t, nodes, p)
 			right := 0
 			for _, s := range nodes {
-				assert.Equal(t, "+OK\r\n", s.do("SET", key, "v"), "a plain client is served")
+				assert.Equal(t, "+OK\r\n", s.do("SET", key, "v"), "a non-cluster client is not redirected")
 				reply := s.doAsClusterClient("SET", key, "v")
 				if reply == "+OK\r\n" && s == leader {
 					right++

@@ -42,7 +42,7 @@ func TestStoppedNodeRejectsCallsImmediately(t *testing.T) {
 		case <-c.Done():
 			require.Contains(t, string(c.Wait()), "this node is stopping: the command was not executed")
 		case <-time.After(time.Minute):
-			t.Fatalf("%q was not answered", args)
+			t.Fatalf("%q got no reply", args)
 		}
 	}
 }

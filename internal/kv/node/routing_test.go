@@ -74,7 +74,7 @@ func TestOnChangeFiresOnce(t *testing.T) {
 
 func TestLeaderAnnouncementWakesEarlyCallers(t *testing.T) {
 	r := newRouting("self", 1, zeroClock)
-	require.True(t, r.update(newLeadership(2, 1, "a"), true), "the replica here knows before the leader can serve")
+	require.True(t, r.update(newLeadership(2, 1, "a"), true), "the local replica learns of the leader before it can serve")
 	woken := 0
 	wait := func() { r.onChange(0, func() { woken++ }) }
 	wait()
@@ -122,9 +122,9 @@ func TestSmallestMajority(t *testing.T) {
 		require.True(t, r.update(news, false))
 	}
 	with(0, 3)
-	require.Equal(t, 1, r.smallestMajority(), "nothing is known of the other partition")
+	require.Equal(t, 1, r.smallestMajority(), "the other partition's voters are unknown")
 	with(1, 5)
 	require.Equal(t, 2, r.smallestMajority())
 	with(0, 6)
-	require.Equal(t, 3, r.smallestMajority(), "now it is the one with five voters")
+	require.Equal(t, 3, r.smallestMajority(), "the partition with five voters is now the smallest")
 }

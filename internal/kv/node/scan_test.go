@@ -46,7 +46,7 @@ func TestScansMissNothingWhileLeadersChange(t *testing.T) {
 		}
 	}
 	changes.end()
-	require.Positive(t, changes.n.Load(), "no leadership was handed over: nothing was shown")
+	require.Positive(t, changes.n.Load(), "the test needs at least one leader change")
 	require.Greater(t, churn, 100)
 }
 

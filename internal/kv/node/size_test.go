@@ -51,5 +51,5 @@ func TestAnnouncedReplyExtendsDeadline(t *testing.T) {
 		}
 	}
 	require.InDelta(t, 2*time.Second, request.Deadline, float64(time.Millisecond))
-	require.Equal(t, 1, asking.forwards.count(), "the reply is still to come")
+	require.Equal(t, 1, asking.forwards.count(), "the request is still waiting for its reply")
 }

@@ -21,17 +21,17 @@ func TestForceSoleVoterKeepsAcknowledgedWrites(t *testing.T) {
 	config := status().Config
 	request := cluster.SoleVoter{ClusterID: survivor.node.clusterID(), Partition: 0, ID: status().ID, ExpectedIndex: config.Index}
 
-	require.ErrorIs(t, survivor.node.ForceSoleVoter(context.Background(), request), cluster.ErrConflict, "there is a leader")
+	require.ErrorIs(t, survivor.node.ForceSoleVoter(context.Background(), request), cluster.ErrConflict, "there is still a leader")
 	other.stop()
 	require.Eventually(t, func() bool { return status().Leader == 0 }, testTimeout, 10*time.Millisecond)
 	late := request
 	late.ExpectedIndex++
-	require.ErrorIs(t, survivor.node.ForceSoleVoter(context.Background(), late), cluster.ErrConflict, "for another configuration")
+	require.ErrorIs(t, survivor.node.ForceSoleVoter(context.Background(), late), cluster.ErrConflict, "the configuration index does not match")
 
 	require.NoError(t, survivor.node.ForceSoleVoter(context.Background(), request))
 	require.Eventually(t, func() bool { return status().Role == cluster.RoleLeader }, testTimeout, 10*time.Millisecond)
 	require.Equal(t, []cluster.Replica{{ID: request.ID, Node: survivor.node.ID()}}, status().Config.Voters)
-	require.Greater(t, status().Config.Index, config.Index, "a change made for the old configuration must not fit")
+	require.Greater(t, status().Config.Index, config.Index, "changes based on the old configuration must be rejected")
 	require.Equal(t, bulk("before"), survivor.do("GET", "k"))
 	require.Equal(t, "+OK\r\n", survivor.do("SET", "k", "alone"))
 

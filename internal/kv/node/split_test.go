@@ -149,7 +149,7 @@ func TestRecoveryMarksSplitEntryCommitted(t *testing.T) {
 	}
 	f := found(44, 40)
 	markSplitsCommitted(f)
-	require.Equal(t, uint64(40), f.Replicas[1].HardState.Commit, "the library ends the process if that is behind the log")
+	require.Equal(t, uint64(40), f.Replicas[1].HardState.Commit, "Raft panics if the commit index is past the end of the log")
 	waits, problem := awaitsParent(f.Replicas[4], f)
 	require.False(t, waits)
 	require.NotEmpty(t, problem)

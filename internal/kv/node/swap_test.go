@@ -64,7 +64,7 @@ func TestSwapDBIsAtomic(t *testing.T) {
 				}
 				slices.Sort(seen)
 				if strings.Join(seen, "") != bulk("0")+bulk("1")+bulk("2") {
-					t.Errorf("the databases hold %q", seen)
+					t.Errorf("the swap was not atomic: the databases contain %q", seen)
 				}
 				readCount.Add(1)
 			}
@@ -81,7 +81,7 @@ func TestSwapDBActsLikeWrite(t *testing.T) {
 	require.Equal(t, "+OK\r\n", nodes[0].do("SET", one, "v", "EX", "100"))
 	watched := nodes[1].watch(one, two)
 	require.Equal(t, "+OK\r\n", nodes[0].do("ringkv.swapdb", "1", "2"))
-	require.Equal(t, "*-1\r\n", nodes[1].exec(watched, "SET "+one+" x"), "the key was watched")
+	require.Equal(t, "*-1\r\n", nodes[1].exec(watched, "SET "+one+" x"), "the swap aborts a transaction that watches the key")
 	require.Equal(t, "+OK\r\n", nodes[0].do("ringkv.swapdb", "2", "2"))
 	require.Equal(t, "+OK\r\n", nodes[0].do("ringkv.swapdb", "0", "0"))
 	require.Equal(t, "$-1\r\n", nodes[2].do("GET", one))
@@ -99,7 +99,7 @@ func TestSwapDBActsLikeWrite(t *testing.T) {
 	require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(4, "k"), "stays"))
 	require.Contains(t, nodes[0].do("ringkv.swapdb", "3", "4"), "-ERR the two databases hold more than 32 MiB,")
 	require.Equal(t, bulk("stays"), nodes[0].do("GET", inDatabase(4, "k")))
-	require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(4, "k"), "free"), "nothing is locked")
+	require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(4, "k"), "free"), "a rejected swap leaves no locks")
 }
 
 // The coordinator fails during a swap. Before the commit point the swap has no effect; after it, the swap is completed.
@@ -129,7 +129,7 @@ func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 		}
 		nodes[2].stop()
 		for database, value := range values {
-			require.Equal(t, bulk(value), nodes[0].do("GET", inDatabase(database, "a")), "it waits for that long")
+			require.Equal(t, bulk(value), nodes[0].do("GET", inDatabase(database, "a")), "the read waits until the swap is resolved")
 			require.Equal(t, "+OK\r\n", nodes[1].do("SET", inDatabase(database, "b"), "x"))
 		}
 		require.Eventually(t, func() bool { return lockCount(nodes[:2]) == 0 }, testTimeout, retryAfter)

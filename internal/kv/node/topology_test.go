@@ -21,10 +21,10 @@ func requireFullCoverage(t *testing.T, topology *Topology) {
 	t.Helper()
 	next := 0
 	for i, r := range topology.Ranges {
-		require.Equal(t, next, int(r.First), "no hole")
+		require.Equal(t, next, int(r.First), "slot ranges must be contiguous")
 		require.LessOrEqual(t, r.First, r.Last)
 		if i > 0 {
-			require.NotEqual(t, topology.Ranges[i-1].Leader, r.Leader, "neighbours are one range")
+			require.NotEqual(t, topology.Ranges[i-1].Leader, r.Leader, "adjacent ranges with the same leader must be merged")
 		}
 		next = int(r.Last) + 1
 		for a := range command.Listener(command.NumListeners) {
@@ -64,7 +64,7 @@ func TestTopologyIsCachedUntilChange(t *testing.T) {
 	require.Same(t, second, n.Topology())
 	require.Greater(t, second.Epoch, first.Epoch)
 	require.False(t, n.view.Load().routing.update(newLeadership(3, 1, longID("b")), false))
-	require.Same(t, second, n.Topology(), "nothing new")
+	require.Same(t, second, n.Topology(), "a no-op update keeps the cached topology")
 }
 
 func TestTopologyCoversAllSlotsDuringElection(t *testing.T) {
@@ -73,7 +73,7 @@ func TestTopologyCoversAllSlotsDuringElection(t *testing.T) {
 	require.True(t, routing.update(newLeadership(3, 1, longID("b")), false))
 	before := n.Topology()
 	require.True(t, routing.update(newLeadership(4, 1, ""), true))
-	require.Same(t, before, n.Topology(), "the last leader stays")
+	require.Same(t, before, n.Topology(), "the last known leader is advertised during an election")
 	require.True(t, routing.update(newLeadership(4, 1, longID("c")), false))
 	after := n.Topology()
 	requireFullCoverage(t, after)
@@ -93,7 +93,7 @@ func TestLeaderWithoutEndpointIsNotAdvertised(t *testing.T) {
 	n.view.Store(n.newView(m, n.view.Load()))
 	topology := n.Topology()
 	requireFullCoverage(t, topology)
-	require.Equal(t, topology.Self, topology.Ranges[0].Leader, "it forwards what it is asked")
+	require.Equal(t, topology.Self, topology.Ranges[0].Leader, "the node advertises itself and forwards requests")
 }
 
 func TestTopologyAddressesMatchAudience(t *testing.T) {
@@ -140,7 +140,7 @@ func TestReplicaIsAdvertisedForUnreachableLeader(t *testing.T) {
 	peers.down = append(peers.down, longID("c"))
 	require.Equal(t, longID("a"), leader(), "itself")
 	peers.down = nil
-	require.Equal(t, longID("b"), leader(), "it is back")
+	require.Equal(t, longID("b"), leader(), "the leader is reachable again")
 }
 
 func TestSlotHealthDistinguishesElectionFromFailure(t *testing.T) {

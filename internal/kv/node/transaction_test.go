@@ -137,7 +137,7 @@ func TestTransactionsAreAtomicWhileLeadersChange(t *testing.T) {
 					return
 				}
 				if sum := parseBulkInt(t, string(parts[0])) + parseBulkInt(t, string(parts[1])); sum != total {
-					t.Errorf("the accounts hold %d: %q", sum, reply)
+					t.Errorf("wrong total balance %d: %q", sum, reply)
 				}
 				readCount.Add(1)
 			}
@@ -165,12 +165,12 @@ func TestTransactionsAreAtomicWhileLeadersChange(t *testing.T) {
 	clients.Wait()
 	changes.end()
 	n := int64(parseBulkInt(t, nodes[1].do("GET", "{x}n")))
-	t.Logf("%d counted, %d stopped by WATCH, %d unknown, %d looks, %d leader changes", counted.Load(), stopped.Load(), unknown.Load(), readCount.Load(), changes.n.Load())
+	t.Logf("%d committed, %d aborted by WATCH, %d unknown, %d reads, %d leader changes", counted.Load(), stopped.Load(), unknown.Load(), readCount.Load(), changes.n.Load())
 	require.GreaterOrEqual(t, n, counted.Load(), "no increment is lost")
-	require.LessOrEqual(t, n, counted.Load()+unknown.Load(), "none is made twice")
+	require.LessOrEqual(t, n, counted.Load()+unknown.Load(), "no increment is applied twice")
 	require.Positive(t, counted.Load())
-	require.Positive(t, stopped.Load(), "clients were in each other's way")
-	require.Positive(t, changes.n.Load(), "no leadership was handed over: nothing was shown")
+	require.Positive(t, stopped.Load(), "the test needs at least one WATCH conflict")
+	require.Positive(t, changes.n.Load(), "the test needs at least one leader change")
 }
 
 func TestOldFormatRejectsCrossSlotTxn(t *testing.T) {

@@ -50,7 +50,7 @@ func TestTxnWithKeyspaceWideCommands(t *testing.T) {
 		tx.Add(catalog.Commands.Lookup([]byte("set")), [][]byte{[]byte("set"), []byte("a"), []byte("1")}, 2)
 		tx.Add(catalog.Commands.Lookup([]byte("ringkv.run")), script(text), 2)
 		spec, args := tx.Command(nil)
-		require.Equal(t, strings.Contains(text, "ARGV"), spec.NodeCoordinated, "what stays with its keys is one entry of the log")
+		require.Equal(t, strings.Contains(text, "ARGV"), spec.NodeCoordinated, "a script that uses only declared keys needs no coordination")
 		require.Equal(t, reply, flattenReply(nodes[1].call(spec, args)), text)
 	}
 	watched := nodes[0].watch("a")

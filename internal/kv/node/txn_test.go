@@ -143,7 +143,7 @@ func TestCrossPartitionTransfersPreserveSum(t *testing.T) {
 					sum += parseBulkInt(t, string(p))
 				}
 				if sum != each*len(accounts) {
-					t.Errorf("the accounts hold %d: %q", sum, reply)
+					t.Errorf("wrong total balance %d: %q", sum, reply)
 				}
 				readCount.Add(1)
 			}
@@ -151,7 +151,7 @@ func TestCrossPartitionTransfersPreserveSum(t *testing.T) {
 	}
 	clients.Wait()
 	changes.end()
-	t.Logf("%d transfers, %d looks, %d leader changes", moved.Load(), readCount.Load(), changes.n.Load())
+	t.Logf("%d transfers, %d reads, %d leader changes", moved.Load(), readCount.Load(), changes.n.Load())
 	require.Positive(t, readCount.Load())
 	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
 }
@@ -183,7 +183,7 @@ func TestBlockingMoveAcrossPartitions(t *testing.T) {
 	waits.Client = new(command.Client)
 	nodes[0].node.Submit([]*command.Call{waits})
 	require.Eventually(t, waits.Client.IsBlocked, testTimeout, retryAfter)
-	require.Equal(t, "*2 :1 +OK", flattenReply(nodes[1].exec(nil, "LPUSH a x", "SET c 1")), "a transaction brings it")
+	require.Equal(t, "*2 :1 +OK", flattenReply(nodes[1].exec(nil, "LPUSH a x", "SET c 1")), "a transaction pushes the awaited element")
 	require.Equal(t, bulk("x"), string(waits.Wait()))
 	require.Equal(t, "*1 $1 x", flattenReply(nodes[2].do("LRANGE", "b", "0", "-1")))
 }
@@ -201,13 +201,13 @@ func TestLocksOfFailedCoordinatorAreReleased(t *testing.T) {
 	require.Equal(t, "*0\r\n", nodes[2].submitTo(at.Partition, command.NewCall(spec, args, 2)))
 	require.Positive(t, lockCount(nodes))
 	nodes[2].stop()
-	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "3", "b", "3"), "it waits for that long")
+	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "3", "b", "3"), "the write waits until the locks are released")
 	require.Equal(t, "*2 $1 3 $1 3", flattenReply(nodes[1].do("MGET", "a", "b")))
 	require.Eventually(t, func() bool { return lockCount(nodes[:2]) == 0 }, testTimeout, retryAfter)
 
 	plan.PlanWrites()
 	spec, args = plan.Commit([]byte("12345678"))
-	require.Equal(t, "-"+command.ErrAborted+"\r\n", nodes[0].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)), "it comes too late")
+	require.Equal(t, "-"+command.ErrAborted+"\r\n", nodes[0].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)), "a commit after the abort is rejected")
 }
 
 // submitTo executes a call on the given partition.

@@ -23,7 +23,7 @@ func TestScriptsAccessUndeclaredKeys(t *testing.T) {
 	nodes := startTxnCluster(t, 3, 8, 3)
 	count := `for _, k in ipairs(ARGV) do redis.call('INCR', k) end return redis.call('MGET', unpack(ARGV))`
 	require.Equal(t, "*4 $1 1 $1 1 $1 1 $1 1", nodes[0].script(count, "0", "a", "b", "c", "d"))
-	require.Equal(t, "*2 $1 2 $1 2", nodes[1].script(count, "1", "c", "a", "b"), "with a key that it does not need")
+	require.Equal(t, "*2 $1 2 $1 2", nodes[1].script(count, "1", "c", "a", "b"), "with an unused declared key")
 
 	// Writes made before the script reaches the undeclared key are not applied twice.
 	next := `local n = redis.call('INCR', KEYS[1]) return {n, redis.pcall('INCR', 'b' .. n)}`

@@ -60,7 +60,7 @@ func TestAcknowledgedUserChangeIsAppliedEverywhere(t *testing.T) {
 			require.True(t, s.canLogIn("ann", "secret-of-ann"), s.name)
 			require.Equal(t, before.Revision, heard[i])
 		}
-		require.Equal(t, before, by.changeUsers(setUser("ann", "on")), "nothing changes")
+		require.Equal(t, before, by.changeUsers(setUser("ann", "on")), "a no-op change keeps the revision")
 		after := nodes[(round+1)%len(nodes)].changeUsers(cluster.ChangeUsers{Delete: []string{"ann"}})
 		require.Equal(t, before.Revision+1, after.Revision)
 		for i, s := range nodes {
@@ -115,7 +115,7 @@ func TestUsersSurviveRestartWithoutPeers(t *testing.T) {
 	nodes[1].stop()
 	require.NoError(t, os.WriteFile(file, []byte("{"), 0o600))
 	nodes[1].start()
-	require.Equal(t, access.Closed(), nodes[1].node.Users(), "nobody knows who may come in")
+	require.Equal(t, access.Closed(), nodes[1].node.Users(), "a corrupt user list rejects all logins")
 	nodes[0].start()
 	require.Eventually(t, func() bool { return nodes[1].canLogIn("ann", "secret-of-ann") }, testTimeout, time.Millisecond)
 }
@@ -160,7 +160,7 @@ func TestRequireLoginRejectsAnonymousClients(t *testing.T) {
 	publish(t, m, s)
 	require.Nil(t, s.node.Users().Anonymous())
 	s.changeUsers(setUser("ann", "on", ">secret-of-ann"))
-	require.Nil(t, s.node.Users().Anonymous(), "who is added first opens the cluster to nobody else")
+	require.Nil(t, s.node.Users().Anonymous(), "adding the first user must not allow anonymous access")
 	waitReady(t, s)
 }
 
@@ -168,7 +168,7 @@ func TestUserChangesRequireSupportOnAllNodes(t *testing.T) {
 	t.Parallel()
 	nodes, m := startClusterWithFormat(t, 3, 0)
 	status, err := nodes[0].node.ChangeUsers(t.Context(), cluster.ChangeUsers{Mode: cluster.AccessOpen})
-	require.NoError(t, err, "nothing changes")
+	require.NoError(t, err, "a no-op change needs no format support")
 	require.Zero(t, status.Revision)
 	_, err = nodes[0].node.ChangeUsers(t.Context(), setUser("ann", "on"))
 	require.ErrorContains(t, err, "upgrade the coordinator")

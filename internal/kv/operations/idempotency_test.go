@@ -41,7 +41,7 @@ func TestIdempotentWriteExecutesOnce(t *testing.T) {
 				k := rapid.IntRange(0, len(all)-1).Draw(t, "which")
 				before := c.Store.Hash()
 				require.Equal(t, all[k].reply, runOnce(t, c, fmt.Sprint("key-", k), all[k].ops, all[k].atomic))
-				require.Equal(t, before, c.Store.Hash(), "nothing has changed")
+				require.Equal(t, before, c.Store.Hash(), "a retry changes nothing")
 				if rapid.Bool().Draw(t, "restored") {
 					p := c.Store.Snapshot()
 					var b bytes.Buffer
@@ -156,7 +156,7 @@ func FuzzWriteOnce(f *testing.F) {
 		var r, again command.Reply
 		require.NoError(t, table.Apply(first, args, &r))
 		size, ok := command.ReplySize(r.Buf)
-		require.True(t, ok && size == len(r.Buf), "%q is answered by %q", args, r.Buf)
+		require.True(t, ok && size == len(r.Buf), "%q must produce exactly one reply, got %q", args, r.Buf)
 		hash := first.Store.Hash()
 		p := first.Store.Snapshot()
 		var b bytes.Buffer

@@ -21,7 +21,7 @@ func TestNodeCursorEncodesStartTime(t *testing.T) {
 		time.Second: fineUnit, 59 * time.Minute: fineUnit, 2 * time.Hour: fineUnit,
 	} {
 		n := c.encode()
-		require.Less(t, n, uint64(1)<<53, "the integers of some clients end there")
+		require.Less(t, n, uint64(1)<<53, "some clients support only 53-bit integers")
 		next, begins, ok := ParseNodeCursor(strconv.AppendUint(nil, n, 10), start+after.Milliseconds())
 		require.True(t, !begins && ok)
 		require.Equal(t, []uint64{uint64(c.Partition), c.Position}, []uint64{uint64(next.Partition), next.Position})

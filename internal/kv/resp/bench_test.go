@@ -65,7 +65,7 @@ func TestServingAllocatesNothingPerCommand(t *testing.T) {
 			}
 			runtime.ReadMemStats(&after)
 			perCommand := float64(after.Mallocs-before.Mallocs) / float64(rounds*depth)
-			require.Less(t, perCommand, 0.1, "%s, %d in a pipeline", name, depth)
+			require.Less(t, perCommand, 0.1, "%s, pipeline depth %d", name, depth)
 		}
 	}
 }

@@ -62,7 +62,7 @@ func TestBlockedClient(t *testing.T) {
 		waitForBlocked(t, admin, "1")
 		admin.do("CLIENT UNBLOCK "+id+" ERROR", ":1\r\n")
 		c.expect("-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n")
-		require.NotContains(t, admin.roundTrip("SLOWLOG GET"), "BLPOP", "to wait is no work")
+		require.NotContains(t, admin.roundTrip("SLOWLOG GET"), "BLPOP", "blocked time does not count as execution time")
 
 		admin.do("CONFIG SET slowlog-log-slower-than 0", "+OK\r\n")
 		c.send("BLPOP q 0\r\n")
@@ -130,7 +130,7 @@ func TestUnblockWaitsForInFlightCommand(t *testing.T) {
 	id := string(bytes.TrimSpace([]byte(c.roundTrip("CLIENT ID")))[1:])
 	c.send("BLPOP q 0\r\n")
 	<-b.submitted
-	require.Contains(t, admin.roundTrip("CLIENT LIST ID "+id), "cmd=blpop", "others see it")
+	require.Contains(t, admin.roundTrip("CLIENT LIST ID "+id), "cmd=blpop", "other clients see the in-flight command")
 	admin.send("CLIENT UNBLOCK " + id + "\r\n")
 	time.AfterFunc(5*time.Millisecond, func() { close(b.release) })
 	admin.expect(":1\r\n")

@@ -33,7 +33,7 @@ func (memoryReportingBackend) Info() []InfoSection {
 // connections would exceed one process's open file limit.
 func TestServeAlone(t *testing.T) {
 	if os.Getenv(serveVariable) == "" {
-		t.Skip("it is run by TestTenThousandIdleClientsCostLittle")
+		t.Skip("helper process for TestTenThousandIdleClientsCostLittle")
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -47,7 +47,7 @@ func TestServeAlone(t *testing.T) {
 func TestTenThousandIdleClientsCostLittle(t *testing.T) {
 	const clients = 10_000
 	if limit, limited := mostConnections(); limited && limit < clients {
-		t.Skipf("the limit of open files allows %d connections, the test needs %d: raise it (ulimit -n)", limit, clients)
+		t.Skipf("the open file limit allows %d connections, but the test needs %d: raise it with ulimit -n", limit, clients)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -93,7 +93,7 @@ func TestTenThousandIdleClientsCostLittle(t *testing.T) {
 	require.Contains(t, busy.roundTrip("INFO clients"), "connected_clients:10000\r\n")
 	dial(t, address).expect("-ERR max number of clients reached\r\n")
 	each := (used() - before) / clients
-	t.Logf("%d bytes for each idle client", each)
+	t.Logf("%d bytes per idle client", each)
 	require.Less(t, each, 32<<10)
 	for i := range 1000 {
 		busy.do(fmt.Sprintf("SET k%d v", i), "+OK\r\n")

@@ -36,7 +36,7 @@ func startRedis(t *testing.T, options ...string) string {
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		require.NoError(t, cmd.Process.Kill())
-		require.Error(t, cmd.Wait(), "it was killed")
+		require.Error(t, cmd.Wait(), "Redis should exit with an error when killed")
 	})
 	require.Eventually(t, func() bool {
 		c, err := net.Dial("tcp", address)

@@ -17,7 +17,7 @@ func TestKeyspaceNotificationsNameOnlyReadableKeys(t *testing.T) {
 	deliver := func(channel, text string) int {
 		return s.subscriptions.Deliver(command.Message{Channel: []byte(channel), Text: []byte(text)})
 	}
-	require.Equal(t, 1, deliver("__keyspace@0__:secret", "set"), "only the administrator")
+	require.Equal(t, 1, deliver("__keyspace@0__:secret", "set"), "only the administrator may receive the event")
 	require.Zero(t, deliver("__keyevent@3__:set", "secret"))
 	require.Zero(t, deliver("__keyspace@0__:log", "set"))
 	require.Zero(t, deliver("__keyspace@0__:x__:cart:1", "set"))

@@ -57,7 +57,7 @@ func TestAnHTTPRequestExecutesNothing(t *testing.T) {
 	c.send("SET before 1\r\nPOST / HTTP/1.1\r\nSET x 1\r\n")
 	c.expect("+OK\r\n")
 	other.do("MGET before x", "*2\r\n$1\r\n1\r\n$-1\r\n") // earlier commands were executed, as in Redis
-	require.Equal(t, 1, strings.Count(log.String(), "HTTP request"), "once a minute is enough: %s", log)
+	require.Equal(t, 1, strings.Count(log.String(), "HTTP request"), "the warning is logged once per minute: %s", log)
 	require.NotContains(t, other.roundTrip("COMMAND LIST"), "post")
 	other.do("COMMAND INFO post host:", "*2\r\n$-1\r\n$-1\r\n")
 }

@@ -26,7 +26,7 @@ func TestEveryConnectionCommandHasAHandler(t *testing.T) {
 		}
 	}
 	for name := range handlers {
-		require.True(t, wanted[name], "%s has a handler and no entry in the table", name)
+		require.True(t, wanted[name], "%s has a handler but is not in the command table", name)
 		delete(wanted, name)
 	}
 	require.Empty(t, wanted, "commands without a handler")
@@ -59,7 +59,7 @@ func TestInfoShowsRequestedSections(t *testing.T) {
 	} {
 		require.Contains(t, all, want)
 	}
-	require.Equal(t, 1, strings.Count(all, "# Stats"), "sections of the backend are put into the server's")
+	require.Equal(t, 1, strings.Count(all, "# Stats"), "backend sections are merged into the server's")
 	byDefault := infoOf(t, c, "")
 	require.Contains(t, byDefault, "# Errorstats")
 	require.NotContains(t, byDefault, "# Commandstats")
@@ -239,7 +239,7 @@ func TestInfoShowsCachedCountsWithoutLeaders(t *testing.T) {
 	require.Equal(t, before, keyspaceOf(t, c))
 	down.Store(false)
 	older.Store(true)
-	require.Contains(t, keyspaceOf(t, c), "db0:keys=2,expires=1,", "nodes of an older build know DBSIZE")
+	require.Contains(t, keyspaceOf(t, c), "db0:keys=2,expires=1,", "older nodes are counted with DBSIZE")
 }
 
 // goroutinesIn returns how many goroutines are executing a function.

@@ -30,7 +30,7 @@ func TestReadsAreBatchedWithPrecedingWrites(t *testing.T) {
 	c.sendAsync(strings.Repeat("SELECT 1\r\nSET k 1\r\nGET k\r\nINCR k\r\nEXISTS k\r\nZADD z 1 a\r\nZSCORE z a\r\nSELECT 0\r\nGET k\r\n", times))
 	c.expect(strings.Repeat("+OK\r\n+OK\r\n$1\r\n1\r\n:2\r\n:1\r\n", 1) + ":1\r\n$1\r\n1\r\n+OK\r\n$-1\r\n" +
 		strings.Repeat("+OK\r\n+OK\r\n$1\r\n1\r\n:2\r\n:1\r\n:0\r\n$1\r\n1\r\n+OK\r\n$-1\r\n", times-1))
-	require.Less(t, b.n.Load(), int64(times/2), "there are 300 reads after writes of the same keys")
+	require.Less(t, b.n.Load(), int64(times/2), "the 300 reads should be batched with the preceding writes")
 	all := infoOf(t, c, "commandstats")
 	require.Contains(t, all, "cmdstat_get:calls=200,")
 	require.Contains(t, all, "cmdstat_zscore:calls=100,")

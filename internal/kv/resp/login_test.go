@@ -183,7 +183,7 @@ func TestFailedLoginsAreThrottledWithoutLockout(t *testing.T) {
 		})
 	}
 	guessing.Wait()
-	require.Greater(t, time.Since(startTime), firstLoginDelays, "eight failures")
+	require.Greater(t, time.Since(startTime), firstLoginDelays, "eight failed logins must be throttled")
 	startTime = time.Now()
 	right := dial(t, address)
 	right.do("AUTH secret\r\nPING", "+OK\r\n+PONG\r\n")

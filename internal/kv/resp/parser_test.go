@@ -47,7 +47,7 @@ func TestParserHandlesAnyChunking(t *testing.T) {
 	for _, size := range []int{1, 2, 3, 7, 100, 5000, 1 << 20} {
 		got, err := parseAll(input, func() int { return size }, 1<<20)
 		require.NoError(t, err)
-		require.Equal(t, want, got, "in pieces of %d", size)
+		require.Equal(t, want, got, "chunk size %d", size)
 	}
 }
 

@@ -177,7 +177,7 @@ func TestASubscriberIsNotIdleAndIsCounted(t *testing.T) {
 	require.Contains(t, talk.run(2, "b INFO clients"), "pubsub_clients:1\r\n")
 	require.Contains(t, talk.run(3, "b INFO stats"), "pubsub_channels:2\r\npubsub_patterns:0\r\npubsubshard_channels:0\r\n")
 	s.idleTimeout.Store(1)
-	require.Eventually(t, func() bool { return len(s.connections()) == 1 }, 10*time.Second, time.Millisecond, "the other is idle")
+	require.Eventually(t, func() bool { return len(s.connections()) == 1 }, 10*time.Second, time.Millisecond, "one client should time out")
 	require.True(t, s.connections()[0].isSubscribed())
 	s.idleTimeout.Store(0)
 	s.connections()[0].socket.Close()

@@ -118,5 +118,5 @@ func TestSoftOutputLimit(t *testing.T) {
 	require.True(t, limit.exceeded(101, 1, &since))
 	since = since.Add(-2 * time.Hour)
 	require.True(t, limit.exceeded(90, 1, &since))
-	require.False(t, limit.exceeded(90, 90, &since), "it has taken all in between")
+	require.False(t, limit.exceeded(90, 90, &since), "draining the output resets the soft limit timer")
 }

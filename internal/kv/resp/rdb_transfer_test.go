@@ -55,7 +55,7 @@ func TestSyncSendsCompleteRDBFile(t *testing.T) {
 	var c *client
 	answer := busy
 	for start := time.Now(); strings.HasPrefix(answer, busy); time.Sleep(time.Millisecond) {
-		require.Less(t, time.Since(start), 10*time.Second, "the server has to find out that the last client has left")
+		require.Less(t, time.Since(start), 10*time.Second, "the server should detect that the previous client disconnected")
 		c = dial(t, address)
 		c.send(request)
 		for range 4 {

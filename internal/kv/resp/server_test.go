@@ -137,7 +137,7 @@ func TestPipelinedCommandsTakeEffectInOrder(t *testing.T) {
 	}
 	c.send(in.String())
 	c.expect(want.String())
-	require.Greater(t, l.maxBatch.Load(), int32(20), "commands on different keys run together")
+	require.Greater(t, l.maxBatch.Load(), int32(20), "commands on different keys are batched")
 	require.Zero(t, l.inFlight.Load())
 }
 
@@ -347,7 +347,7 @@ func TestShutdownFinishesInFlightCommands(t *testing.T) {
 	busy.expect("+OK\r\n$-1\r\n")
 	busy.expectClosed()
 	require.NoError(t, <-down)
-	require.NoError(t, s.Serve(l), "a server that was shut down serves no more")
+	require.NoError(t, s.Serve(l), "Serve returns immediately after shutdown")
 }
 
 func TestShutdownHonorsContext(t *testing.T) {

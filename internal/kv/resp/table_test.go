@@ -97,7 +97,7 @@ func TestCommandTableMatchesRedis(t *testing.T) {
 		}
 		info, err := c.Do(context.Background(), "COMMAND", "INFO", s.FullName).Slice()
 		require.NoError(t, err)
-		require.NotNil(t, info[0], "%s: Redis does not know it", s.FullName)
+		require.NotNil(t, info[0], "%s is not a Redis command", s.FullName)
 		theirs := info[0].([]any)
 		require.Equal(t, []any{
 			s.FullName, int64(s.Arity), words(s.Flags.Names()), int64(s.FirstKey), int64(s.LastKey), int64(s.KeyStep),

@@ -280,7 +280,7 @@ func TestRandomTransactionsMatchRedis(t *testing.T) {
 				}
 			}
 		}
-		t.Logf("RESP%d: %d executed, %d stopped by WATCH", protocol, executed, aborted)
+		t.Logf("RESP%d: %d executed, %d aborted by WATCH", protocol, executed, aborted)
 		require.Greater(t, executed, rounds/100)
 		require.Greater(t, aborted, rounds/1000)
 	}

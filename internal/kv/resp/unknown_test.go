@@ -35,7 +35,7 @@ func TestUnsupportedCommandsAreUnknownAndDocumented(t *testing.T) {
 		missing := 0
 		for _, name := range names {
 			name, _, isSub := strings.Cut(name, "|")
-			require.True(t, documented[strings.ToUpper(name)], "docs/use/commands.md does not tell about %s", name)
+			require.True(t, documented[strings.ToUpper(name)], "docs/use/commands.md does not mention %s", name)
 			if isSub || catalog.Commands.Lookup([]byte(name)) != nil {
 				continue
 			}

@@ -29,10 +29,10 @@ func requireValid(t testing.TB, a Assignment, list []Member, partitions, rf int)
 	t.Helper()
 	require.Len(t, a, partitions)
 	for p, nodes := range a {
-		require.Len(t, nodes, min(rf, len(list)), "copies of partition %d", p)
+		require.Len(t, nodes, min(rf, len(list)), "replicas of partition %d", p)
 		for i, n := range nodes {
-			require.True(t, slices.ContainsFunc(list, func(m Member) bool { return m.ID == n }), "%s is a member", n)
-			require.NotContains(t, nodes[:i], n, "distinct nodes")
+			require.True(t, slices.ContainsFunc(list, func(m Member) bool { return m.ID == n }), "%s must be a member", n)
+			require.NotContains(t, nodes[:i], n, "replicas must be on distinct nodes")
 		}
 	}
 }
@@ -64,7 +64,7 @@ func requireBalanced(t testing.TB, a Assignment, list []Member, partitions, rf i
 	average := float64(partitions*min(rf, len(list))) / float64(len(list))
 	most := max(int(math.Ceil(average)), int(1.15*average))
 	for n, load := range loads(a) {
-		require.LessOrEqual(t, load, most, "copies on %s of %d nodes, %d partitions, RF %d", n, len(list), partitions, rf)
+		require.LessOrEqual(t, load, most, "replicas on %s of %d nodes, %d partitions, RF %d", n, len(list), partitions, rf)
 	}
 }
 
@@ -104,7 +104,7 @@ func TestKeyCountsAreWithinLoadBound(t *testing.T) {
 		}
 		average := float64(keys*rf) / float64(nodes)
 		for n, k := range held {
-			require.LessOrEqual(t, float64(k), 1.15*average, "keys on %s of %d", n, nodes)
+			require.LessOrEqual(t, float64(k), 1.15*average, "keys on %s of %d nodes", n, nodes)
 			worst = max(worst, float64(k)/average)
 		}
 	}
@@ -263,7 +263,7 @@ func requireMinimal(t testing.TB, before, after Assignment, list []Member, parti
 		shares += max(0, partitions*min(rf, len(list))/len(list)-load[m.ID])
 	}
 	least := max(missing, shares)
-	require.LessOrEqual(t, Moves(before, after), least+least/20, "moves; the least possible is %d (missing %d, shares %d)", least, missing, shares)
+	require.LessOrEqual(t, Moves(before, after), least+least/20, "too many moves; the minimum is %d (missing %d, shares %d)", least, missing, shares)
 }
 
 func TestReplanningAddsNoMoves(t *testing.T) {

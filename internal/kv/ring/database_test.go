@@ -16,7 +16,7 @@ func TestNonDefaultDatabaseMapsToOneSlot(t *testing.T) {
 		require.Equal(t, database, number)
 		require.Equal(t, "b{c}", string(key))
 	}
-	require.Len(t, slots, Databases-1, "each has its own")
+	require.Len(t, slots, Databases-1, "each database has its own slot")
 }
 
 func TestDatabase0KeysHaveNoPrefix(t *testing.T) {
@@ -36,6 +36,6 @@ func TestWholeLayoutMapsDatabase0ToOneSlot(t *testing.T) {
 	database, name := ParseStoredKey(b)
 	require.Zero(t, database)
 	require.Equal(t, "b{c}", string(name))
-	require.Equal(t, Slot([]byte("b{c}")), ClientSlot(b), "clients of Redis Cluster know nothing of it")
+	require.Equal(t, Slot([]byte("b{c}")), ClientSlot(b), "cluster clients see the standard slot")
 	require.Equal(t, Spread.AppendStoredKey(nil, 3, a), Whole.AppendStoredKey(nil, 3, a))
 }

@@ -33,15 +33,15 @@ func TestMovementMatchesMinCostFlow(t *testing.T) {
 		}
 		load := loads(after)
 		for m, member := range pl.ring.members {
-			require.GreaterOrEqual(t, load[member.ID], pl.floor[m], "%s has its share", member.ID)
-			require.LessOrEqual(t, load[member.ID], pl.bound[m], "%s is within its bound", member.ID)
+			require.GreaterOrEqual(t, load[member.ID], pl.floor[m], "%s must get its minimum share", member.ID)
+			require.LessOrEqual(t, load[member.ID], pl.bound[m], "%s must stay within its load bound", member.ID)
 		}
 		got := Moves(before, after)
-		require.LessOrEqual(t, got, optimum+max(1, optimum/20), "moves; an optimal flow needs %d", optimum)
+		require.LessOrEqual(t, got, optimum+max(1, optimum/20), "too many moves; the optimum is %d", optimum)
 		moves, least = moves+got, least+optimum
 	}
-	t.Logf("%d moves where %d were needed", moves, least)
-	require.LessOrEqual(t, moves, least+least/50, "2 %% in all")
+	t.Logf("%d moves, optimum %d", moves, least)
+	require.LessOrEqual(t, moves, least+least/50, "total moves must be within 2%% of the optimum")
 }
 
 func randomMembers(rnd *rand.Rand, zones []string) []Member {

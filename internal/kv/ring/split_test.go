@@ -26,5 +26,5 @@ func TestSplitPartitionsMoveOnlyToNewNodes(t *testing.T) {
 
 	in.Previous = nil
 	r := New(in.Members, 128)
-	require.Equal(t, r.PreferenceAt(512)[0], Assign(in)[16][0], "the point of a partition is that of its first slot")
+	require.Equal(t, r.PreferenceAt(512)[0], Assign(in)[16][0], "a partition's ring position is that of its first slot")
 }

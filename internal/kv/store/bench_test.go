@@ -49,9 +49,9 @@ func TestMemoryPerKey(t *testing.T) {
 			held += s.MemoryBytes()
 		}
 		heap := int64(after.HeapAlloc) - int64(before.HeapAlloc)
-		t.Logf("%d partitions: %d bytes per key held, %d of heap", partitions, held/keys, heap/keys)
+		t.Logf("%d partitions: %d bytes per key reported, %d on the heap", partitions, held/keys, heap/keys)
 		require.Less(t, held/keys, int64(130))
-		require.InEpsilon(t, heap, held, 0.03, "MemoryBytes tells what the process has")
+		require.InEpsilon(t, heap, held, 0.03, "MemoryBytes should match the heap growth")
 		runtime.KeepAlive(stores)
 	}
 }

@@ -54,7 +54,7 @@ func TestClearDatabaseKeepsOtherDatabases(t *testing.T) {
 	}
 	before := s.Revision()
 	s.ClearDatabase(2)
-	require.Equal(t, before, s.Revision(), "it had none")
+	require.Equal(t, before, s.Revision(), "clearing an empty database keeps the revision")
 	s.ClearDatabase(0)
 	require.Equal(t, before+1, s.Revision())
 	require.Zero(t, s.Database(0).Keys)
@@ -64,7 +64,7 @@ func TestClearDatabaseKeepsOtherDatabases(t *testing.T) {
 		_, exists := s.Get(inDatabase(min(i%5, 1), i))
 		require.Equal(t, i%5 > 0, exists)
 	}
-	require.True(t, s.SetSince(inDatabase(0, 0), 0), "who watched the key hears of it")
+	require.True(t, s.SetSince(inDatabase(0, 0), 0), "WATCH must see the cleared key as changed")
 	require.True(t, s.Changes(before, func(c Change) bool {
 		require.Equal(t, Change{Kind: ChangeClear, Revision: before + 1, Key: ring.Anchor(0), Value: []byte{}}, c)
 		return true

@@ -52,11 +52,11 @@ func TestSnapshotsOfAllFormatsAreRead(t *testing.T) {
 		}
 		format := binary.LittleEndian.Uint32(content[8:])
 		if format >= 2 {
-			require.True(t, s.SetSince([]byte("deleted"), 8), "deleted keys are remembered since format 2")
+			require.True(t, s.SetSince([]byte("deleted"), 8), "tombstones are stored since format 2")
 		}
 		fingerprint, reply, remembered := s.LookupReply(RequestID{1}, 4_102_444_800_000)
 		if format >= 3 {
-			require.True(t, remembered, "answers are remembered since format 3")
+			require.True(t, remembered, "idempotency records are stored since format 3")
 			require.Equal(t, Fingerprint{2}, fingerprint)
 			require.Equal(t, "answer", string(reply))
 		} else {
@@ -72,7 +72,7 @@ func TestSnapshotsOfAllFormatsAreRead(t *testing.T) {
 		}
 		again := New(1)
 		require.NoError(t, again.Restore(bytes.NewReader(snapshotBytes(t, s))))
-		require.Equal(t, s.Hash(), again.Hash(), "written in today's format")
+		require.Equal(t, s.Hash(), again.Hash(), "round trip through the current format")
 	})
 }
 
@@ -83,5 +83,5 @@ func TestRestoreRejectsNewerFormat(t *testing.T) {
 	err := New(1).Restore(bytes.NewReader(b))
 	require.ErrorIs(t, err, ErrNewerFormat)
 	require.ErrorContains(t, err, fmt.Sprintf("format %d, but this version supports up to %d: use the kvnode version that wrote it, or a newer one", snapshotFormat+1, snapshotFormat))
-	require.NotErrorIs(t, err, ErrCorrupt, "it is not damaged")
+	require.NotErrorIs(t, err, ErrCorrupt, "a newer format is not corruption")
 }

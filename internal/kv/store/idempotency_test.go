@@ -98,7 +98,7 @@ func TestIdempotencyRecordsKeptUntilExpiredOrEvicted(t *testing.T) {
 				a.reply = string(bytes.Repeat([]byte{byte(size) + a.id[0]}, size))
 				before := s.Hash()
 				s.RecordReply(a.id, a.fingerprint, []byte(a.reply), a.expireAt, now)
-				require.NotEqual(t, before, s.Hash(), "it is part of the state")
+				require.NotEqual(t, before, s.Hash(), "idempotency records are part of the state hash")
 				m = m.add(a, now)
 			}
 			check(s, m)
@@ -136,7 +136,7 @@ func TestIdempotencyRecordsAreNotKeys(t *testing.T) {
 		return true
 	})
 	require.True(t, s.Changes(before.revision, func(Change) bool {
-		t.Error("a watch would see it")
+		t.Error("an idempotency record was reported as a key change")
 		return true
 	}))
 }

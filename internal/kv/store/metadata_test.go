@@ -30,7 +30,7 @@ func TestMetadataIsReplicatedState(t *testing.T) {
 	restored := New(2)
 	require.NoError(t, restored.Restore(bytes.NewReader(b.Bytes())))
 	require.Equal(t, map[string][]byte{"a": []byte("first"), "b": []byte("second")}, maps.Collect(restored.AllMetadata(Scripts)))
-	require.NotNil(t, restored.Metadata(Libraries, "a"), "an empty document is one")
+	require.NotNil(t, restored.Metadata(Libraries, "a"), "an empty entry is preserved")
 	require.Nil(t, restored.Metadata(Libraries, "b"))
 
 	for _, name := range []string{"a", "b"} {

@@ -65,7 +65,7 @@ func requireInvariants(t require.TestingT, s *Store) {
 	for i := 0; i < len(x.directory); {
 		n := x.directory[i]
 		g := &x.segments[n]
-		require.False(t, seen[n], "segment %d has two places", n)
+		require.False(t, seen[n], "segment %d appears in two directory ranges", n)
 		seen[n] = true
 		span := 1 << (x.depth - g.depth)
 		require.Zero(t, i%span)

@@ -26,7 +26,7 @@ func TestInnerNodesHaveSeparatePages(t *testing.T) {
 	var visit func(id uint32, height uint8)
 	visit = func(id uint32, height uint8) {
 		if height == 0 {
-			require.False(t, pages[id/pageNodes], "leaf %d is among inner nodes", id)
+			require.False(t, pages[id/pageNodes], "leaf %d shares a page with inner nodes", id)
 			return
 		}
 		pages[id/pageNodes] = true

@@ -25,7 +25,7 @@ func TestEveryKeyHasOnePosition(t *testing.T) {
 			require.True(t, ok, key)
 		}
 		if keys > 100 {
-			require.Less(t, s.Positions(), uint64(20*keys), "few are empty while keys come and go")
+			require.Less(t, s.Positions(), uint64(20*keys), "too many positions are empty")
 		}
 	}
 	check(0)

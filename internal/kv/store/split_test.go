@@ -129,7 +129,7 @@ func TestSplitHalvesAreIndependent(t *testing.T) {
 			var after bytes.Buffer
 			_, err := frozen.WriteTo(&after)
 			require.NoError(t, err)
-			require.True(t, bytes.Equal(before.Bytes(), after.Bytes()), "the snapshot has changed")
+			require.True(t, bytes.Equal(before.Bytes(), after.Bytes()), "the split modified the snapshot")
 		}
 	})
 }
@@ -230,7 +230,7 @@ func TestSplitLargeStoreWithoutCopying(t *testing.T) {
 	}
 	require.Equal(t, []int{keys, keys / 2}, []int{count, expiring})
 	require.Equal(t, wholeData, data)
-	t.Logf("memory: %d bytes before, %d after; work of %d looks at a key", before, memory, work)
+	t.Logf("memory: %d bytes before, %d after; work: %d key visits", before, memory, work)
 	require.Less(t, float64(memory), 1.5*float64(before))
 	require.Less(t, work, 2*keys*rounds/4)
 }

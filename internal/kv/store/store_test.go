@@ -169,7 +169,7 @@ func TestMemoryIsBoundedUnderOverwrites(t *testing.T) {
 	}
 	require.Zero(t, s.Len())
 	require.Zero(t, s.Bytes())
-	require.Less(t, s.MemoryBytes(), int64(1<<20), "an emptied store is small")
+	require.Less(t, s.MemoryBytes(), int64(1<<20), "an emptied store releases its memory")
 }
 
 func TestOverwritingInPlaceTakesNoMemory(t *testing.T) {
@@ -191,7 +191,7 @@ func TestSnapshotMemoryIsCountedAndReleased(t *testing.T) {
 	}
 	require.Greater(t, s.MemoryBytes(), before+before/2)
 	s.Clear()
-	require.Greater(t, s.MemoryBytes(), before, "the snapshot still has it all")
+	require.Greater(t, s.MemoryBytes(), before, "the snapshot still pins the old data")
 	var b bytes.Buffer
 	_, err := p.WriteTo(&b)
 	require.NoError(t, err)
@@ -236,12 +236,12 @@ func TestExpiredScansOnlySegmentsWithExpiredKeys(t *testing.T) {
 	for i := range keys {
 		s.Set(benchKey(nil, i), []byte("v"), int64(1000+i))
 	}
-	require.False(t, s.Expired(1000, 100, func([]byte) { t.Fatal("nothing has expired") }))
+	require.False(t, s.Expired(1000, 100, func([]byte) { t.Fatal("no key should have expired") }))
 	got := map[string]bool{}
 	for more := true; more; {
 		n := 0
 		more = s.Expired(1100, 10, func(key []byte) { got[string(key)] = true; n++ })
-		require.LessOrEqual(t, n, 10+maxSlots, "one call is bounded")
+		require.LessOrEqual(t, n, 10+maxSlots, "the work per call is bounded")
 		if len(got) == 100 {
 			break
 		}
@@ -250,9 +250,9 @@ func TestExpiredScansOnlySegmentsWithExpiredKeys(t *testing.T) {
 	for k := range got {
 		s.Delete([]byte(k))
 	}
-	for s.Expired(1100, 10, func([]byte) { t.Fatal("deleted keys come back") }) {
+	for s.Expired(1100, 10, func([]byte) { t.Fatal("a deleted key was reported as expired") }) {
 	}
-	require.EqualValues(t, 1100, s.expiry.earliest, "exact after a round")
+	require.EqualValues(t, 1100, s.expiry.earliest, "the earliest expiry is exact after a full pass")
 }
 
 func snapshotBytes(t require.TestingT, s *Store) []byte {
@@ -277,7 +277,7 @@ func TestRestoreRejectsCorruption(t *testing.T) {
 	check := func(b []byte, what string) {
 		err := target.Restore(bytes.NewReader(b))
 		require.Error(t, err, what)
-		require.Equal(t, hash, target.Hash(), "%s: the store is as before", what)
+		require.Equal(t, hash, target.Hash(), "%s: a failed restore must leave the store unchanged", what)
 	}
 	for n := range good {
 		check(good[:n], fmt.Sprintf("cut at %d", n))

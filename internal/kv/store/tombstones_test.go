@@ -34,9 +34,9 @@ func TestSetSinceDetectsDeletedKey(t *testing.T) {
 			if lastSet[key] > since {
 				require.True(t, s.SetSince([]byte(key), since), "key %s was set at %d", key, lastSet[key])
 			} else if _, exists := s.Get([]byte(key)); exists {
-				require.False(t, s.SetSince([]byte(key), since), "key %s is there since %d", key, lastSet[key])
+				require.False(t, s.SetSince([]byte(key), since), "key %s is unchanged since %d", key, lastSet[key])
 			}
-			require.False(t, s.SetSince([]byte(key), s.Revision()), "nothing happened since")
+			require.False(t, s.SetSince([]byte(key), s.Revision()), "nothing changed after the current revision")
 		}
 	})
 }
@@ -62,7 +62,7 @@ func TestDeletingOldKeysCausesNoFalsePositives(t *testing.T) {
 			remembered++
 		}
 	}
-	require.Less(t, remembered, 20, "one key was cleared")
+	require.Less(t, remembered, 20, "clearing one key should cause few false positives")
 	require.True(t, s.SetSince([]byte("few"), revision))
 }
 

@@ -18,10 +18,10 @@ func TestGarbageIsNotLiveAndIsFreedWithoutWrites(t *testing.T) {
 	u := s.Usage()
 	require.True(t, u.Frozen)
 	require.InEpsilon(t, live, u.Live, 0.03)
-	require.Greater(t, u.Garbage, int64(keys/5*1000+keys*8), "the old records, and the copied index")
+	require.Greater(t, u.Garbage, int64(keys/5*1000+keys*8), "garbage includes the old records and the copied index")
 	snapshot.Release()
 
-	require.False(t, s.Usage().Compactable, "a sixth is tolerated by default")
+	require.False(t, s.Usage().Compactable, "one sixth garbage is below the default compaction threshold")
 	s.LimitGarbage(maxDivisor)
 	for s.Usage().Compactable {
 		s.Compact(1 << 20)

@@ -28,7 +28,7 @@ func TestUsersAreStateButNotKeys(t *testing.T) {
 	require.NotEqual(t, before, s.Hash())
 	require.Equal(t, 1, s.Len())
 	require.EqualValues(t, 1, s.Revision())
-	require.True(t, s.Changes(1, func(Change) bool { t.Fatal("users are no change of a key"); return false }))
+	require.True(t, s.Changes(1, func(Change) bool { t.Fatal("a user change was reported as a key change"); return false }))
 
 	frozen := s.Snapshot()
 	defer frozen.Release()

@@ -289,7 +289,7 @@ func TestOneInvalidationPerCachedRead(t *testing.T) {
 	withCache(t, tracking.Options{}, func(w *fakeCluster, _ *tracking.Tracker, c *cache) {
 		for n := range 20 {
 			for c.read("a"); c.invalidations > n; { // its state is uncertain until the first poll returns
-				t.Fatal("nothing has changed since the read")
+				t.Fatal("got an invalidation although the key has not changed")
 			}
 			time.Sleep(3 * time.Second)
 			require.Equal(t, n, c.invalidations)
@@ -299,7 +299,7 @@ func TestOneInvalidationPerCachedRead(t *testing.T) {
 			require.Equal(t, n+1, c.invalidations)
 			w.write(t, "a")
 			time.Sleep(100 * time.Millisecond)
-			require.Equal(t, n+1, c.invalidations, "it has not read the key again")
+			require.Equal(t, n+1, c.invalidations, "no further invalidation until the key is read again")
 		}
 	})
 }
@@ -377,14 +377,14 @@ func TestOwnWritesAreInvalidatedImmediately(t *testing.T) {
 			w.sleep(30 * time.Millisecond)
 		}
 		time.Sleep(100 * time.Millisecond)
-		require.Equal(t, 20, c.invalidations, "once each")
+		require.Equal(t, 20, c.invalidations, "one invalidation per write")
 
 		c.read("own")
 		call := c.client.Begin(nil, true)
 		call.Change([][]byte{[]byte("own")})
 		call.Executed(0, unchanged(w.context.Store.Revision()))
 		call.End(false)
-		require.Equal(t, 20, c.invalidations, "it has changed nothing")
+		require.Equal(t, 20, c.invalidations, "a no-op write invalidates nothing")
 
 		for n := range 3 { // consecutive flushes are not rate-limited
 			c.read("own")

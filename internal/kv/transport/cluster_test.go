@@ -237,7 +237,7 @@ func checkLeaks(t *testing.T) {
 				break
 			}
 		}
-		t.Errorf("%d goroutines are left:\n%s", len(left), strings.Join(left, "\n\n"))
+		t.Errorf("%d goroutines leaked:\n%s", len(left), strings.Join(left, "\n\n"))
 	})
 }
 

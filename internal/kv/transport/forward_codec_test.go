@@ -30,7 +30,7 @@ func TestRequestRoundTrip(t *testing.T) {
 		for i := range want {
 			before := len(payload)
 			payload = appendRequest(payload, &want[i])
-			require.LessOrEqual(t, len(payload)-before, requestSize(&want[i]), "requestSize is a bound")
+			require.LessOrEqual(t, len(payload)-before, requestSize(&want[i]), "requestSize must be an upper bound")
 		}
 		got, err := decodeRequests(payload, len(want))
 		require.NoError(t, err)
@@ -57,7 +57,7 @@ func TestReplyRoundTrip(t *testing.T) {
 		for i := range want {
 			before := len(payload)
 			payload = appendReply(payload, &want[i])
-			require.LessOrEqual(t, len(payload)-before, replySize(&want[i]), "replySize is a bound")
+			require.LessOrEqual(t, len(payload)-before, replySize(&want[i]), "replySize must be an upper bound")
 		}
 		got, err := decodeReplies(payload, len(want))
 		require.NoError(t, err)

@@ -121,7 +121,7 @@ func TestEveryForwardIsResolved(t *testing.T) {
 	for range rounds {
 		a.waitLinked(b)
 		gate.Lock()
-		require.Eventually(t, settled, waitTimeout, time.Millisecond, "requests that nobody resolves")
+		require.Eventually(t, settled, waitTimeout, time.Millisecond, "some requests were never resolved")
 		gate.Unlock()
 		pause := time.NewTimer(time.Duration(rng.IntN(20)) * time.Millisecond)
 		<-pause.C // inject faults at random points in a link's lifetime
@@ -147,8 +147,8 @@ func TestEveryForwardIsResolved(t *testing.T) {
 	}
 	close(stop)
 	running.Wait()
-	require.Eventually(t, settled, waitTimeout, time.Millisecond, "requests that nobody resolves")
-	t.Logf("answered %d, lost with a link %d, not sent %d", h.answered, h.lost, h.unsent)
+	require.Eventually(t, settled, waitTimeout, time.Millisecond, "some requests were never resolved")
+	t.Logf("%d answered, %d lost with a broken link, %d not sent", h.answered, h.lost, h.unsent)
 	require.NotZero(t, h.answered)
 	require.NotZero(t, h.lost)
 }

@@ -60,7 +60,7 @@ func goldenFrames(t *testing.T) []byte {
 // version gets a new golden file, and older files stay for as long as their version is supported.
 func TestFramesOfThisProtocolMatchGolden(t *testing.T) {
 	golden.Read(t, "frames-of-protocol-"+protocolVersion, goldenFrames, func(t *testing.T, content []byte) {
-		require.Equal(t, content, goldenFrames(t), "frames that earlier builds read are written")
+		require.Equal(t, content, goldenFrames(t), "frames must stay readable by earlier versions")
 		r := newFrameReader(bufio.NewReader(bytes.NewReader(content)))
 		seen := map[frameType]bool{}
 		for {
@@ -90,7 +90,7 @@ func TestFramesOfThisProtocolMatchGolden(t *testing.T) {
 				require.Equal(t, goldenLeaderships, got)
 			}
 		}
-		require.Len(t, seen, frameTypes-1, "a frame of every type")
+		require.Len(t, seen, frameTypes-1, "every frame type must be covered")
 	})
 }
 
@@ -98,7 +98,7 @@ func TestSnapshotStreamsOfThisProtocolMatchGolden(t *testing.T) {
 	body := bytes.Repeat([]byte("state"), 14_000)
 	write := func(t *testing.T) []byte { return encodeSnapshot(t, testHeader, body) }
 	golden.Read(t, "snapshot-of-protocol-"+protocolVersion, write, func(t *testing.T, content []byte) {
-		require.True(t, bytes.Equal(content, write(t)), "streams that earlier builds read are written")
+		require.True(t, bytes.Equal(content, write(t)), "snapshot streams must stay readable by earlier versions")
 		h, got, err := decodeSnapshot(bytes.NewReader(content))
 		require.NoError(t, err)
 		require.Equal(t, testHeader, h)

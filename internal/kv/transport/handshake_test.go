@@ -70,7 +70,7 @@ func TestWrongIdentityIsRejectedWithReason(t *testing.T) {
 			require.Empty(t, a.connected)
 			require.Empty(t, b.raft)
 			for _, log := range []string{logA.String(), logB.String()} {
-				require.Equal(t, 1, strings.Count(log, c.words), "one line, however often it is tried:\n%s", log)
+				require.Equal(t, 1, strings.Count(log, c.words), "repeated attempts are logged once:\n%s", log)
 			}
 		})
 	}
@@ -90,7 +90,7 @@ func TestSelfDialIsDetected(t *testing.T) {
 	checkLeaks(t)
 	a := newTestNode(t, 1)
 	a.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
-	require.Empty(t, a.Stats().Peers, "its own entry is no peer")
+	require.Empty(t, a.Stats().Peers, "a node is not its own peer")
 	require.Equal(t, http.StatusMisdirectedRequest, rawStatus(t, a, headers(map[string]string{headerFrom: string(a.id)})))
 }
 
@@ -102,7 +102,7 @@ func TestUnlistedMemberCanConnect(t *testing.T) {
 	b.waitFor("the message", func() bool { return len(b.raft) == 1 })
 	require.Contains(t, b.Stats().Peers, a.id)
 	a.Close()
-	require.Eventually(t, func() bool { return len(b.Stats().Peers) == 0 }, waitTimeout, time.Millisecond, "and then forgotten")
+	require.Eventually(t, func() bool { return len(b.Stats().Peers) == 0 }, waitTimeout, time.Millisecond, "the peer should be removed")
 }
 
 var attempts atomic.Uint64
@@ -177,7 +177,7 @@ func TestStreamsAreCapped(t *testing.T) {
 		require.Equal(t, http.StatusSwitchingProtocols, rawStatus(t, a, h))
 	}
 	require.Equal(t, http.StatusServiceUnavailable, rawStatus(t, a, headers(nil)))
-	require.Eventually(t, func() bool { return a.Stats().Streams == 0 }, waitTimeout, time.Millisecond, "the silent ones are cut")
+	require.Eventually(t, func() bool { return a.Stats().Streams == 0 }, waitTimeout, time.Millisecond, "idle streams should be closed")
 	require.Equal(t, http.StatusSwitchingProtocols, rawStatus(t, a, headers(nil)))
 }
 
@@ -206,7 +206,7 @@ func TestLargestClusterCanConnect(t *testing.T) {
 		if _, refused := a.admitInbound(nodeID(stranger)); refused != nil {
 			break
 		}
-		require.Less(t, stranger, 10*largest, "strangers are bounded")
+		require.Less(t, stranger, 10*largest, "the number of unlisted peers is bounded")
 	}
 	a.SetPeers(members)
 	enter(largest, 2*largest)
@@ -219,10 +219,10 @@ func TestNewInboundConnectionReplacesOld(t *testing.T) {
 	first, _ := rawStream(t, a, headers(nil))
 	second, status := rawStream(t, a, headers(nil))
 	require.Equal(t, http.StatusSwitchingProtocols, status)
-	require.Equal(t, http.StatusConflict, rawStatus(t, a, late), "an attempt that was given up is looked at late")
+	require.Equal(t, http.StatusConflict, rawStatus(t, a, late), "a delayed older attempt is rejected")
 	require.NoError(t, first.SetReadDeadline(time.Now().Add(waitTimeout)))
 	_, err := io.Copy(io.Discard, first)
-	require.NoError(t, err, "the old one is closed")
+	require.NoError(t, err, "the old connection should be closed")
 	payload := encodeAll(t, []Message{heartbeat(5)})
 	_, err = second.Write(sealed(frameRaft, 1, payload))
 	require.NoError(t, err)
@@ -253,7 +253,7 @@ func TestGarbageClosesOnlyItsConnection(t *testing.T) {
 			_, _ = conn.Write(bytes) // the node may close the connection meanwhile
 			require.NoError(t, conn.SetReadDeadline(time.Now().Add(waitTimeout)))
 			_, err := io.Copy(io.Discard, conn)
-			require.False(t, err != nil && isTimeout(err), "the connection is cut")
+			require.False(t, err != nil && isTimeout(err), "the connection should be closed")
 		})
 	}
 	a.check(func() {
@@ -339,7 +339,7 @@ func FuzzHandshake(f *testing.F) {
 		if refused != nil {
 			require.True(t, refused.status >= 400 && refused.status < 600)
 			require.NotEmpty(t, refused.reason)
-			require.Less(t, len(refused.reason), 1000, "what a stranger sends does not fill the log")
+			require.Less(t, len(refused.reason), 1000, "untrusted input must not flood the log")
 			return
 		}
 		require.Equal(t, []string{testCluster, string(nodeID(1))}, []string{clusterID, to})

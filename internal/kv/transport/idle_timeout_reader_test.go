@@ -39,5 +39,5 @@ func TestIdleTimeoutRetriesOnceAfterDeadline(t *testing.T) {
 	conn = &scriptedConn{results: []error{os.ErrDeadlineExceeded, os.ErrDeadlineExceeded}}
 	_, err = (&idleTimeoutReader{conn: conn, timeout: 8 * time.Second}).Read(make([]byte, 10))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded)
-	require.Equal(t, 8*time.Second, conn.waited, "both looks together")
+	require.Equal(t, 8*time.Second, conn.waited, "both attempts add up to the timeout")
 }

@@ -23,7 +23,7 @@ func request(id int) *ForwardRequest {
 func TestForwardFailsWithoutLink(t *testing.T) {
 	checkLeaks(t)
 	a, b := newTestNode(t, 1), newTestNode(t, 2)
-	require.ErrorIs(t, a.SendForward(b.id, request(1)), ErrNotConnected, "a node it never heard of")
+	require.ErrorIs(t, a.SendForward(b.id, request(1)), ErrNotConnected, "the peer is unknown")
 
 	// The outbound connection is not enough, because the reply needs the inbound one.
 	a.SetPeers(map[cluster.NodeID]string{b.id: b.address()})
@@ -55,7 +55,7 @@ func TestRestartedPeerIsReachedAtOnce(t *testing.T) {
 	b.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
 	a.waitLinked(b)
 	b.waitLinked(a)
-	t.Logf("linked again %v after the restarted node knew its peers", time.Since(start))
+	t.Logf("reconnected %v after the restarted node learned its peers", time.Since(start))
 	require.Equal(t, before+1, a.Stats().Peers[b.id].Connects)
 	a.waitFor("Connected again", func() bool { return len(a.connected) == 2 })
 }
@@ -70,7 +70,7 @@ func TestPeerIsDialedUntilItListens(t *testing.T) {
 	b.start(address)
 	start := time.Now()
 	a.waitFor("connection", func() bool { return len(a.connected) == 1 })
-	t.Logf("connected %v after the peer listened", time.Since(start))
+	t.Logf("connected %v after the peer started listening", time.Since(start))
 }
 
 func TestUnreachableIsCalledOncePerBreak(t *testing.T) {
@@ -94,7 +94,7 @@ func TestUnreachableIsCalledOncePerBreak(t *testing.T) {
 	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].Broken == 6 }, waitTimeout, time.Millisecond)
 	a.close()
 	require.Len(t, a.unreachable, 6)
-	require.Len(t, b.unreachable, 5, "what Close breaks is no news")
+	require.Len(t, b.unreachable, 5, "links broken by Close are not reported")
 }
 
 func TestBlackholedLinkIsDetected(t *testing.T) {
@@ -116,7 +116,7 @@ func TestBlackholedLinkIsDetected(t *testing.T) {
 				require.Eventually(t, func() bool { return !n.from.Linked(n.to.id) }, waitTimeout, time.Millisecond)
 				n.from.check(func() { require.NotEmpty(t, n.from.unreachable) })
 			}
-			t.Logf("noticed by both after %v", time.Since(start))
+			t.Logf("detected by both nodes after %v", time.Since(start))
 			require.ErrorIs(t, a.SendForward(b.id, request(1)), ErrNotConnected)
 
 			cut.setDrop(false, false)
@@ -203,7 +203,7 @@ func TestLargeRecordFitsBehindSmallOne(t *testing.T) {
 	put(50)
 	require.False(t, l.full())
 	put(1000)
-	require.True(t, l.full(), "and is the last")
+	require.True(t, l.full(), "the large record fills the queue")
 }
 
 func TestReplyBecomesUnknownWhenQueueIsFull(t *testing.T) {
@@ -277,7 +277,7 @@ func TestSetPeersUpdatesConnections(t *testing.T) {
 	a.SetPeers(map[cluster.NodeID]string{c.id: c.address(), b.id: b.address()})
 	b.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
 	a.waitLinked(b)
-	require.EqualValues(t, 1, a.Stats().Peers[c.id].Connects, "the others are left alone")
+	require.EqualValues(t, 1, a.Stats().Peers[c.id].Connects, "other peers are not reconnected")
 }
 
 func TestPeerIsDialedAtObservedAddress(t *testing.T) {

@@ -50,7 +50,7 @@ func encodeAll(t require.TestingT, msgs []Message) []byte {
 		var err error
 		b, err = appendRaft(b, &msgs[i])
 		require.NoError(t, err)
-		require.LessOrEqual(t, len(b)-before, raftSize(&msgs[i]), "raftSize is a bound")
+		require.LessOrEqual(t, len(b)-before, raftSize(&msgs[i]), "raftSize must be an upper bound")
 	}
 	return b
 }

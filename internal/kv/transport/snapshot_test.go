@@ -108,7 +108,7 @@ func TestSnapshotsOverLimitReturnErrBusy(t *testing.T) {
 			touched := false
 			body := readerFunc(func([]byte) (int, error) { touched = true; return 0, io.EOF })
 			require.ErrorIs(t, a.SendSnapshot(t.Context(), b.id, testHeader, body), ErrBusy)
-			require.False(t, touched, "the refusal came before the body went")
+			require.False(t, touched, "the snapshot is rejected before its body is read")
 			close(release)
 			require.NoError(t, <-done)
 			require.NoError(t, <-done)
@@ -152,7 +152,7 @@ func TestSnapshotRateIsSharedAndCanChange(t *testing.T) {
 	case err := <-third:
 		require.NoError(t, err)
 	case <-time.After(waitTimeout):
-		t.Fatal("a stream that waits does not see the new rate")
+		t.Fatal("a waiting stream did not pick up the new rate")
 	}
 }
 

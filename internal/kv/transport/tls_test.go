@@ -118,7 +118,7 @@ func TestCertificateExpiryKeepsConnections(t *testing.T) {
 
 	cut.closeAll()
 	require.Eventually(t, func() bool { return a.Stats().Peers[b.id].DialFailures > 0 }, waitTimeout, time.Millisecond)
-	require.False(t, a.Linked(b.id), "no connection begins with it, and none without TLS")
+	require.False(t, a.Linked(b.id), "no new connection with an expired certificate, and no plaintext fallback")
 	identity.renew(t, authority, time.Hour)
 	a.waitLinked(b)
 	require.Zero(t, a.Stats().Plain)

@@ -20,5 +20,5 @@ func TestLeavesShrinkAfterRemoval(t *testing.T) {
 	for _, body := range nodes.nodes {
 		held += cap(body)
 	}
-	require.Less(t, held, 2500*50*3/2, "full leaves took twice as much")
+	require.Less(t, held, 2500*50*3/2, "half-empty leaves should release memory")
 }

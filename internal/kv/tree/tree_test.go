@@ -72,7 +72,7 @@ func TestTreeMatchesSliceModel(t *testing.T) {
 					model = slices.Delete(model, from, from+n)
 					requireSameElements(t, tr, model)
 				}
-				require.Empty(t, s.nodes, "all nodes were given up")
+				require.Empty(t, s.nodes, "all nodes should be freed")
 			}
 		})
 	}
@@ -167,13 +167,13 @@ func requireSameElements(t *testing.T, tr *Tree, model [][]byte) {
 // checkStructure checks the structural invariants of a subtree.
 func checkStructure(t *testing.T, tr *Tree, id uint32, height uint8, count int) {
 	t.Helper()
-	require.Equal(t, height > 0, tr.Nodes.(*testNodes).inner[id], "it was taken as the other kind of node")
+	require.Equal(t, height > 0, tr.Nodes.(*testNodes).inner[id], "the node was allocated as the wrong kind")
 	if height == 0 {
 		l := leaf(tr.Nodes.Node(id))
 		require.Equal(t, count, l.len())
 		require.Positive(t, count)
 		require.Len(t, l, l.offsetOf(count))
-		require.False(t, l.isFull(tr.maxLeaf()), "a leaf has %d elements in %d bytes", l.len(), len(l))
+		require.False(t, l.isFull(tr.maxLeaf()), "overfull leaf: %d elements in %d bytes", l.len(), len(l))
 		return
 	}
 	n := inner(tr.Nodes.Node(id))

@@ -13,7 +13,7 @@ import (
 func newTestSyncer(t *testing.T) *syncer {
 	s, err := newSyncer()
 	if err != nil {
-		t.Skipf("no AIO here: %v", err)
+		t.Skipf("AIO is unavailable: %v", err)
 	}
 	return s
 }
@@ -112,6 +112,6 @@ func TestSlowDiskRarelyBlocksThread(t *testing.T) {
 	}
 	require.Less(t, blocked, 30)
 	async = nextAsyncSyncs(async, slowSyncDuration/10)
-	require.Zero(t, async, "it is fast again")
-	require.EqualValues(t, minAsyncSyncs, nextAsyncSyncs(async, 2*slowSyncDuration), "one that was slow among many fast ones")
+	require.Zero(t, async, "the disk is fast again")
+	require.EqualValues(t, minAsyncSyncs, nextAsyncSyncs(async, 2*slowSyncDuration), "an isolated slow sync starts at the minimum")
 }

@@ -93,7 +93,7 @@ func buildAndReplay(t testing.TB, steps ...step) string {
 	require.NoError(t, l.Close())
 	l, rec, err = Open(builderOptions(f.fs))
 	require.NoError(t, err)
-	require.Equal(t, found, describe(t, l, rec), "opened again")
+	require.Equal(t, found, describe(t, l, rec), "after reopening")
 	require.NoError(t, l.Close())
 	return found
 }

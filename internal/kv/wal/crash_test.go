@@ -52,7 +52,7 @@ func TestCrashAtAnyPointKeepsAcknowledgedWrites(t *testing.T) {
 					if c.lazy && keep < 1 {
 						h.acked = 0
 					}
-					t.Logf("stopped after %d operations, kept %g", stop, keep)
+					t.Logf("crashed after %d operations, keep probability %g", stop, keep)
 					checkCrash(t, fs.Crash(keep, seed+uint64(stop*10+i)), &h, keep, stop)
 					// The process is killed first, and the machine crashes during the following recovery.
 					checkCrash(t, fs.Kill(), &h, keep, stop)

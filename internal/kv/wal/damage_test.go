@@ -57,7 +57,7 @@ func TestCorruptionIsReportedOrHarmless(t *testing.T) {
 			continue
 		}
 		if rec.New {
-			require.Contains(t, fmt.Sprint(what), "removed", "the only segment")
+			require.Contains(t, fmt.Sprint(what), "removed", "the log may look new only if its only segment was removed")
 			require.NoError(t, l.Close())
 			continue
 		}
@@ -75,7 +75,7 @@ func TestCorruptionIsReportedOrHarmless(t *testing.T) {
 		}
 		require.NoError(t, l.Close())
 	}
-	t.Logf("%d files; somebody refused in %d of %d rounds, nobody in %d", len(files), quarantined, rounds, harmless)
+	t.Logf("%d files; replicas were quarantined in %d of %d rounds, none in %d", len(files), quarantined, rounds, harmless)
 	require.Positive(t, quarantined)
 	require.Positive(t, harmless)
 }

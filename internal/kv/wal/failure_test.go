@@ -42,8 +42,8 @@ func TestFailedWriteOrSyncIsFatal(t *testing.T) {
 				writes, syncs := fs.Count(crashfs.OpWrite), fs.Count(crashfs.OpSync)
 				s.log.Append(put(1, 3, 100), put(2, 1, 100))
 				require.ErrorIs(t, s.log.Close(), errno)
-				require.Equal(t, writes, fs.Count(crashfs.OpWrite), "written after a failure")
-				require.Equal(t, syncs, fs.Count(crashfs.OpSync), "synced after a failure")
+				require.Equal(t, writes, fs.Count(crashfs.OpWrite), "no writes after a failure")
+				require.Equal(t, syncs, fs.Count(crashfs.OpSync), "no syncs after a failure")
 				require.Equal(t, 4, s.acked)
 				for _, keep := range []float64{0, 1} {
 					require.NoError(t, recoverAndCheck(t, fs.Crash(keep, 1), &s.history).Close())
@@ -63,7 +63,7 @@ func TestOpenRewritesTailAfterFailedSync(t *testing.T) {
 	require.ErrorIs(t, s.log.Close(), syscall.EIO)
 
 	l := recoverAndCheck(t, fs, &s.history)
-	require.EqualValues(t, 1, l.Group(1).LastIndex(), "the pages can still be read")
+	require.EqualValues(t, 1, l.Group(1).LastIndex(), "the unsynced pages are still cached")
 	s.acked = len(s.writes) // the replica would now acknowledge the entry
 	require.NoError(t, recoverAndCheck(t, fs.Crash(0, 1), &s.history).Close())
 }
@@ -76,7 +76,7 @@ func TestFailedDirectorySyncIsFatal(t *testing.T) {
 	for i := uint64(1); ok && i < 100; i++ {
 		ok = s.do(put(1, i, 1000))
 	}
-	require.False(t, ok, "a segment was used whose name was not durable")
+	require.False(t, ok, "a segment was used before its directory entry was durable")
 	require.ErrorIs(t, s.log.Close(), syscall.EIO)
 	fs.Heal()
 	require.NoError(t, recoverAndCheck(t, fs.Crash(0, 1), &s.history).Close())
@@ -92,7 +92,7 @@ func TestFullVolumeRecoversAfterCompaction(t *testing.T) {
 	for !s.log.Full() {
 		index++
 		require.True(t, s.do(put(1, index, 1000)))
-		require.Less(t, index, uint64(1000), "the volume never gets full")
+		require.Less(t, index, uint64(1000), "the volume never filled up")
 	}
 	u := s.log.Usage()
 	require.EqualValues(t, capacity, u.Total)

@@ -23,8 +23,8 @@ func TestSegmentPreallocationIsPaced(t *testing.T) {
 		return k.filled.Load()
 	}
 	for range 2 {
-		require.Zero(t, filled(size/8-1), "a log that is hardly used needs no other file")
-		require.EqualValues(t, size/2, filled(size/2), "half of the way from an eighth to seven eighths")
+		require.Zero(t, filled(size/8-1), "a nearly empty segment needs no spare file")
+		require.EqualValues(t, size/2, filled(size/2), "halfway between 1/8 and 7/8 full")
 		require.Empty(t, k.prepared)
 		require.EqualValues(t, size, filled(size-size/8))
 		p, err := k.handOver(<-k.prepared)
@@ -32,7 +32,7 @@ func TestSegmentPreallocationIsPaced(t *testing.T) {
 		require.EqualValues(t, size, p.bytes)
 	}
 	require.Zero(t, filled(size/8-1))
-	require.EqualValues(t, size, filled(size), "the writer waits for it")
+	require.EqualValues(t, size, filled(size), "the writer is waiting for the spare file")
 }
 
 // TestSpareFileIsDeletedAfterFailedRename checks that the file is still tracked as the spare if its rename cannot be
@@ -44,8 +44,8 @@ func TestSpareFileIsDeletedAfterFailedRename(t *testing.T) {
 	k.spare = "/" + spareName
 	fs.Fail(crashfs.OpSyncDir, "", 1, syscall.ENOSPC)
 	k.paceFill(zeroChunk)
-	require.False(t, k.prepare(), "there is no room")
+	require.False(t, k.prepare(), "the volume is full")
 	files, err := fs.List("/")
 	require.NoError(t, err)
-	require.Empty(t, files, "a full volume needs the room")
+	require.Empty(t, files, "the spare file must be deleted to free space")
 }

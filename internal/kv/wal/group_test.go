@@ -86,7 +86,7 @@ func TestTerms(t *testing.T) {
 	g.dropThrough(12, 4)
 	require.Equal(t, []uint64{4, 7}, terms())
 	g.dropThrough(13, 8)
-	require.Equal(t, []uint64{8}, terms(), "what the snapshot says")
+	require.Equal(t, []uint64{8}, terms(), "the term comes from the snapshot")
 	g.dropThrough(13, 9)
 	require.Equal(t, []uint64{9}, terms())
 	require.EqualValues(t, 14, g.FirstIndex())

@@ -61,7 +61,7 @@ func TestOpenClearsCleanShutdownFlag(t *testing.T) {
 	require.NoError(t, l.Close())
 	l, rec, err = wal.Open(options(crashed))
 	require.NoError(t, err)
-	require.False(t, rec.Clean, "it was opened since")
+	require.False(t, rec.Clean, "the log was opened after the clean shutdown")
 	require.NoError(t, l.Close())
 }
 
@@ -72,7 +72,7 @@ func TestEmptyWriteSyncsEarlierWrites(t *testing.T) {
 	require.True(t, s.do(w))
 	before := s.log.Stats().Sync.Count
 	require.True(t, s.append(&wal.Write{Partition: 1, Replica: 1})())
-	require.Equal(t, before+1, s.log.Stats().Sync.Count, "what was not synced is now")
+	require.Equal(t, before+1, s.log.Stats().Sync.Count, "an empty write syncs earlier writes")
 	require.True(t, s.append(&wal.Write{Partition: 1, Replica: 1})())
 	require.Equal(t, before+1, s.log.Stats().Sync.Count, "there was nothing left to sync")
 	require.NoError(t, s.log.Close())
@@ -119,7 +119,7 @@ func TestVoteIsSyncedDespiteInterval(t *testing.T) {
 	commit := vote
 	commit.Commit = 1
 	require.True(t, s.do(&wal.Write{Partition: 1, Replica: 1, HardState: &commit}))
-	require.Zero(t, after().Replicas[1].Last, "entries and commit are left to it")
+	require.Zero(t, after().Replicas[1].Last, "entries and the commit index wait for the sync interval")
 
 	require.True(t, s.do(&wal.Write{Partition: 1, Replica: 1, Tombstone: 2}))
 	require.Nil(t, after().Replicas[1])
@@ -285,7 +285,7 @@ func TestAppendDoesNotAllocatePerWrite(t *testing.T) {
 	for range 100 {
 		round()
 	}
-	require.Less(t, testing.AllocsPerRun(100, round), 64.0, "allocations for 64 writes, those of the file system included")
+	require.Less(t, testing.AllocsPerRun(100, round), 64.0, "allocations for 64 writes, including the file system's")
 	require.NoError(t, s.log.Close())
 }
 

@@ -184,7 +184,7 @@ func (h *history) requirePrefix(t testing.TB, l *wal.Log, rec *wal.Recovery) int
 		}
 		differences = append(differences, fmt.Sprintf("after %d of %d writes (acknowledged %d): %s", i, len(h.writes), h.acked, d))
 	}
-	require.Failf(t, "the log is no prefix of what was appended", "%s\n%+v", differences, rec)
+	require.Failf(t, "the log is not a prefix of the appended writes", "%s\n%+v", differences, rec)
 	return 0
 }
 

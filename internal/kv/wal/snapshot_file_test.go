@@ -74,7 +74,7 @@ func TestSnapshotFileIsSyncedIncrementally(t *testing.T) {
 		require.NoError(t, err)
 		_, err = w.Write(make([]byte, 64<<10)) // the last block may still be buffered
 		require.NoError(t, err)
-		require.Greater(t, fs.Count(crashfs.OpSync), before, "every MiB is synced by itself")
+		require.Greater(t, fs.Count(crashfs.OpSync), before, "each MiB is synced separately")
 	}
 	_, _, err = w.Commit()
 	require.NoError(t, err)

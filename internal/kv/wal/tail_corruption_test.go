@@ -135,7 +135,7 @@ func (img *crashImage) recoveredWrites(t *testing.T, l *wal.Log, rec *wal.Recove
 	h := img.history
 	h.acked = min(h.acked, img.before)
 	n := h.requirePrefix(t, l, rec)
-	require.True(t, n >= min(img.all, img.history.acked) || len(rec.Quarantined) > 0 || rec.TornTail != nil, "something is lost, and nobody knows")
+	require.True(t, n >= min(img.all, img.history.acked) || len(rec.Quarantined) > 0 || rec.TornTail != nil, "data loss went unreported")
 	return n
 }
 
@@ -243,10 +243,10 @@ func TestLastBatchCorruptedAtEveryOffset(t *testing.T) {
 					}()
 				}
 			}
-			t.Logf("%d bytes; %d replicas refused; %d damages hid an acknowledged write", img.to-img.from, img.quarantined, hidden)
+			t.Logf("%d bytes; %d replicas quarantined; %d corruptions hid an acknowledged write", img.to-img.from, img.quarantined, hidden)
 			require.Equal(t, e.knownSynced, img.quarantined > 0)
 			open := e.name == "synced"
-			require.Equal(t, open, hidden > 0, "what a cut leaves open is where docs/inside/log-format.md says it is")
+			require.Equal(t, open, hidden > 0, "truncation may hide writes only as docs/inside/log-format.md describes")
 		})
 	}
 }
@@ -294,7 +294,7 @@ func (img *crashImage) check(t *testing.T, e crashScenario, fs *crashfs.FS, from
 	img.quarantined += len(quarantined)
 	if e.followed && to-from <= 512 {
 		for _, p := range quarantined {
-			require.True(t, touched[p], "partition %d lost nothing: %+v", p, rec.Quarantined[p])
+			require.True(t, touched[p], "partition %d is quarantined but lost nothing: %+v", p, rec.Quarantined[p])
 		}
 	}
 	img.history.requirePrefix(t, l, rec) // replicas that are not quarantined have all their data
@@ -315,7 +315,7 @@ func (img *crashImage) checkQuarantinePersists(t *testing.T, l *wal.Log, fs *cra
 	done := make(chan struct{})
 	for p := range rec.Quarantined {
 		_, err := l.Group(p).Entries(1, 2, 1)
-		require.Error(t, err, "a refused replica's entries are out of reach")
+		require.Error(t, err, "a quarantined replica's entries must be unreadable")
 		l.Append(&wal.Write{Partition: p, Replica: rec.Quarantined[p].Replica, HardState: &wal.HardState{Term: 9}})
 		l.Append(&wal.Write{Partition: p, Tombstone: 1000})
 		l.Append(&wal.Write{Partition: p, Replica: 1000, Create: []byte("new"), HardState: &wal.HardState{Term: 1}})

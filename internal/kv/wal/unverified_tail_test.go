@@ -90,7 +90,7 @@ func TestUnverifiedTailPersistsUntilVerified(t *testing.T) {
 		}
 		for _, keep := range []float64{0, 0.5, 1} {
 			l, unverified := openAndCheckTail(t, image.Crash(keep, uint64(stop)))
-			require.True(t, unverified, "stopped after %d operations, kept %g", stop, keep)
+			require.True(t, unverified, "crashed after %d operations, keep probability %g", stop, keep)
 			require.NoError(t, l.Close())
 		}
 	}
@@ -103,7 +103,7 @@ func TestUnverifiedTailPersistsUntilVerified(t *testing.T) {
 	}
 	require.NoError(t, l.Close())
 	l, unverified = openAndCheckTail(t, fs)
-	require.True(t, unverified, "after a stop in order")
+	require.True(t, unverified, "after a clean shutdown")
 	appendAndWait(t, l, oneEntry(3, 202))
 	crashed, unverified := openAndCheckTail(t, fs.Crash(1, 0))
 	require.True(t, unverified, "after a crash")
@@ -122,7 +122,7 @@ func TestVerifiedTailSurvivesRestart(t *testing.T) {
 	require.False(t, unverified)
 	appendAndWait(t, l, oneEntry(3, 2))
 	crashed, unverified := openAndCheckTail(t, fs.Crash(0, 0))
-	require.False(t, unverified, "nothing was cut")
+	require.False(t, unverified, "nothing was truncated")
 	require.NoError(t, crashed.Close())
 	require.NoError(t, l.Close())
 }

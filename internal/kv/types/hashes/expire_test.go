@@ -97,7 +97,7 @@ func TestExpiredFieldsAreHidden(t *testing.T) {
 		}
 		run("HSET h stays v")
 		c.Now += 1000
-		require.Equal(t, fmt.Sprint(":", others+1), run("HLEN h"), "a field lives through its last millisecond")
+		require.Equal(t, fmt.Sprint(":", others+1), run("HLEN h"), "a field is still visible at its expiry time")
 		c.Now++
 		look := func() {
 			for line, reply := range map[string]string{

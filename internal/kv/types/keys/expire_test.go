@@ -43,7 +43,7 @@ func TestExpiredKeysAreHiddenUntilTheyAreDeleted(t *testing.T) {
 	c := catalogtest.NewContext()
 	require.Equal(t, "+OK", catalogtest.Run(t, c, "SET", "k", "v", "PX", "10"))
 	c.Now = catalogtest.Now + 10
-	require.Equal(t, "$1 v", catalogtest.Run(t, c, "GET", "k"), "a key lives through its last millisecond")
+	require.Equal(t, "$1 v", catalogtest.Run(t, c, "GET", "k"), "a key is still visible at its expiry time")
 	c.Now = catalogtest.Now + 11
 	require.Equal(t, "$-1", catalogtest.Run(t, c, "GET", "k"))
 	require.Equal(t, ":0", catalogtest.Run(t, c, "EXISTS", "k"))

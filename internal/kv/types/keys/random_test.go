@@ -31,7 +31,7 @@ func requireDistribution(t *testing.T, expected map[string]float64, draw func() 
 		if n > 0 {
 			unlikely = n*math.Log(n/mean) - n + mean
 		}
-		require.Less(t, unlikely, deviation, "%s was drawn %g times, expected are %g", key, n, mean)
+		require.Less(t, unlikely, deviation, "%s was drawn %g times, expected %g", key, n, mean)
 	}
 }
 

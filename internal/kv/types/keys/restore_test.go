@@ -41,7 +41,7 @@ func TestDumpRestoreRoundTrip(t *testing.T) {
 		"hash":   payloadOf(store.Hash, 2, "f", "1", "g", ""),
 		"zset":   string(rdb.End(rdb.AppendScore(rdb.AppendString(rdb.Begin(nil, store.SortedSet, 1), []byte("m")), -1.5), 0)),
 	} {
-		require.Equal(t, "+OK\r\n", do(c, "RESTORE", "k", "0", payload, "REPLACE"), "over another type")
+		require.Equal(t, "+OK\r\n", do(c, "RESTORE", "k", "0", payload, "REPLACE"), "replacing a key of another type")
 		require.Equal(t, "+"+kind, catalogtest.Run(t, c, "TYPE", "k"))
 		require.Equal(t, ":-1", catalogtest.Run(t, c, "TTL", "k"))
 		var r command.Reply
@@ -56,7 +56,7 @@ func TestDumpRestoreRoundTrip(t *testing.T) {
 		require.Equal(t, string(r.Buf), do(c, "DUMP", "other"))
 		require.Equal(t, ":1", catalogtest.Run(t, c, "DEL", "other"))
 		require.Equal(t, "+OK\r\n", do(c, "RESTORE", "k", "1", payload, "REPLACE", "ABSTTL"))
-		require.Equal(t, ":0", catalogtest.Run(t, c, "EXISTS", "k"), "its time is over")
+		require.Equal(t, ":0", catalogtest.Run(t, c, "EXISTS", "k"), "the expiry time is in the past")
 	}
 }
 

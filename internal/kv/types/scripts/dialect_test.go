@@ -58,7 +58,7 @@ func entryOf(format int, line ...string) [][]byte {
 
 func TestOldEntriesReplayAsTheyRan(t *testing.T) {
 	r := replica{t, catalogtest.NewContext()}
-	require.Equal(t, ":0", r.send(5, "eval", miscompiled, "0"), "this also fills the cache of programs")
+	require.Equal(t, ":0", r.send(5, "eval", miscompiled, "0"), "this call also fills the program cache")
 	require.Equal(t, ":60", r.apply(toArgs("ringkv.run", "eval", "", "", "", miscompiled, "0")))
 	require.Equal(t, ":60", r.apply(toArgs("eval", miscompiled, "0")))
 	require.Equal(t, "$3 120", catalogtest.Run(t, r.c, "GET", "n"))
@@ -96,7 +96,7 @@ func TestLoadCompilesInCallDialect(t *testing.T) {
 	require.Regexp(t, "^-ERR Error compiling", r.send(4, "function", "load", library))
 	require.Regexp(t, `^\$40 `, r.send(5, "script", "load", "local goto"))
 	require.Regexp(t, `^\*`, r.send(5, "function", "load", library))
-	require.Equal(t, ":7", r.send(4, "fcall", "f", "0"), "from a node that has not heard of the new format yet")
+	require.Equal(t, ":7", r.send(4, "fcall", "f", "0"), "the caller has not learned of the new format yet")
 }
 
 func TestLegacyOnlyFunctionRemainsCallable(t *testing.T) {
@@ -111,7 +111,7 @@ func TestServerCommandsNeverRunInALogEntry(t *testing.T) {
 	const script = "redis.call('incr', 'n') return type(redis.pcall('info'))"
 	require.Equal(t, "-"+command.ErrNeedsServer, r.send(5, "eval", script, "0"))
 	require.Equal(t, ":0", catalogtest.Run(t, r.c, "EXISTS", "n"))
-	require.Equal(t, "$5 table", r.send(4, "eval", script, "0"), "an old entry got an error, and continued")
+	require.Equal(t, "$5 table", r.send(4, "eval", script, "0"), "in an old entry, the script gets an error and continues")
 	require.Contains(t, r.send(4, "eval", "return redis.call('move', 'n', 1)", "0"), "is about the server")
 	require.Equal(t, "$1 1", catalogtest.Run(t, r.c, "GET", "n"))
 }

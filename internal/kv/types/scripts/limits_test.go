@@ -36,15 +36,15 @@ func TestScriptLimitsComeFromLogEntry(t *testing.T) {
 	require.Regexp(t, `^-OOM .* more than the 12 MiB`, apply(limited(5, "EVAL", fill, "0", "13", "a")))
 	require.Zero(t, ctx.Store.Len())
 	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "7", "a")))
-	require.Regexp(t, `^-OOM`, apply(limited(5, "EVAL", fill, "0", "7", "b")), "the scripts of an entry share the room")
-	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "3", "c")), "a little is always allowed")
+	require.Regexp(t, `^-OOM`, apply(limited(5, "EVAL", fill, "0", "7", "b")), "scripts in one entry share the limit")
+	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "3", "c")), "small writes are always allowed")
 	ctx.Begin(&command.Batch{})
 	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "7", "b")))
-	require.Equal(t, ":1\r\n", apply(limited(4, "EVAL", fill, "0", "13", "d")), "earlier nodes would not stop it")
+	require.Equal(t, ":1\r\n", apply(limited(4, "EVAL", fill, "0", "13", "d")), "older nodes do not enforce the limit")
 
 	full := limited(5, "EVAL", "redis.call('DEL', 'a1') "+fill, "0", "13", "e")
 	full.Args = full.Spec.WhenFull(full.Args, command.ErrOOM)
-	require.Regexp(t, `^-OOM .* The script added`, apply(full), "a first delete does not lift the limit")
+	require.Regexp(t, `^-OOM .* The script added`, apply(full), "an initial delete does not lift the limit")
 
 	require.Contains(t, apply(limited(5, "EVAL", "return #string.rep('x', 9 * 2^20)", "0")), "more than 8 MiB of memory")
 	const publish = "local s = string.rep('x', 1e6) for i = 1, 5 do redis.call('PUBLISH', 'c', s) end return 1"

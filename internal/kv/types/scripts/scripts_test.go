@@ -29,7 +29,7 @@ func TestEvalCacheEvictsOldScripts(t *testing.T) {
 	require.Equal(t, noScript, catalogtest.Run(t, c, "EVALSHA", digest(0), "0"))
 	require.Equal(t, ":1199", catalogtest.Run(t, c, "EVALSHA", digest(1199), "0"))
 	require.Equal(t, ":1000", catalogtest.Run(t, c, "EVALSHA", strings.ToUpper(digest(1000)), "0"))
-	require.Equal(t, ":-1", catalogtest.Run(t, c, "EVALSHA", digest(-1), "0"), "what was loaded stays")
+	require.Equal(t, ":-1", catalogtest.Run(t, c, "EVALSHA", digest(-1), "0"), "explicitly loaded scripts are not evicted")
 	catalogtest.Run(t, c, "SCRIPT", "FLUSH")
 	require.Equal(t, noScript, catalogtest.Run(t, c, "EVALSHA", digest(-1), "0"))
 	require.Zero(t, c.Store.MetadataCount(store.Scripts)+c.Store.MetadataCount(store.EvalScripts))
@@ -49,7 +49,7 @@ func TestScriptSourceIsLoggedOnce(t *testing.T) {
 	text := "return redis.call('incr', KEYS[1])"
 	spec, args := runOf("eval", text, "1", "k")
 	short, takesAway := spec.Shorten(c.Store, args)
-	require.True(t, takesAway, "it may take the place of another script")
+	require.True(t, takesAway, "caching the script may evict another")
 	require.Contains(t, string(bytes.Join(short, nil)), text)
 	var r command.Reply
 	require.NoError(t, catalog.Commands.Apply(c, short, &r))
@@ -83,7 +83,7 @@ func TestScriptsAreDeterministic(t *testing.T) {
 		for args, ok := b.Next(nil); ok; args, ok = b.Next(args) {
 			require.NoError(t, catalog.Commands.Apply(c, args, new(command.Reply)))
 		}
-		require.Equal(t, ":20", catalogtest.Run(t, c, "ZCARD", "z"), "a script that is stopped changes nothing")
+		require.Equal(t, ":20", catalogtest.Run(t, c, "ZCARD", "z"), "an aborted script changes nothing")
 		hashes = append(hashes, c.Store.Hash())
 	}
 	require.Equal(t, hashes[0], hashes[1])

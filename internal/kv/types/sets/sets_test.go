@@ -138,5 +138,5 @@ func TestMembersArePoppedAtRandom(t *testing.T) {
 		}
 		require.Equal(t, ":37", catalogtest.Run(t, c, "SCARD", "s"))
 	}
-	require.Greater(t, len(first), 90, "each is as likely as the others")
+	require.Greater(t, len(first), 90, "all members should be equally likely")
 }

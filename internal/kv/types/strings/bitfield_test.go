@@ -19,6 +19,6 @@ func TestBitfieldNumbersAreTakenModuloTheirWidth(t *testing.T) {
 		require.True(t, ok)
 		storeBits(value, o, after)
 		require.Equal(t, o.wrap(o.operand), loadBits(value, o))
-		require.Equal(t, before, countBits(value, bitRange{0, o.offset - 1})+countBits(value, bitRange{o.offset + o.width, 159}), "the bits around")
+		require.Equal(t, before, countBits(value, bitRange{0, o.offset - 1})+countBits(value, bitRange{o.offset + o.width, 159}), "the surrounding bits must not change")
 	})
 }

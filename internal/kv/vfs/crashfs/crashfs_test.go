@@ -46,7 +46,7 @@ func TestCrashLosesUnsyncedData(t *testing.T) {
 	require.NoError(t, fs.MkdirAll("/d/e"))
 	f := create(t, fs, "/d/e/a", "one")
 	require.NoError(t, f.SyncData())
-	require.Empty(t, names(t, fs.Crash(0, 1), "/d/e"), "the name was not synced")
+	require.Empty(t, names(t, fs.Crash(0, 1), "/d/e"), "the directory entry was not synced")
 
 	require.NoError(t, fs.SyncDir("/d/e"))
 	put(t, f, "two, longer", 0)
@@ -89,7 +89,7 @@ func TestCrashKeepsRandomSectors(t *testing.T) {
 	seen := map[string]bool{}
 	for seed := range uint64(50) {
 		got := content(t, fs.Crash(0.5, seed), "/a")
-		require.Equal(t, got, content(t, fs.Crash(0.5, seed), "/a"), "a seed repeats")
+		require.Equal(t, got, content(t, fs.Crash(0.5, seed), "/a"), "the same seed gives the same result")
 		for i := 0; i < len(got); i += 512 {
 			require.Contains(t, []string{strings.Repeat("-", 512), strings.Repeat("+", 512)}, got[i:i+512])
 		}
@@ -128,12 +128,12 @@ func TestFailedSyncMarksPagesClean(t *testing.T) {
 	put(t, f, "two", 0)
 	fs.Fail(crashfs.OpSync, "a", 1, syscall.EIO)
 	require.ErrorIs(t, f.SyncData(), syscall.EIO)
-	require.NoError(t, f.SyncData(), "the second sync claims success")
-	require.Equal(t, "two", content(t, fs, "/a"), "and the page can still be read")
-	require.Equal(t, "one", content(t, fs.Crash(1, 1), "/a"), "but it is not on the disk")
+	require.NoError(t, f.SyncData(), "the second sync reports success")
+	require.Equal(t, "two", content(t, fs, "/a"), "the page is still cached")
+	require.Equal(t, "one", content(t, fs.Crash(1, 1), "/a"), "the page never reached the disk")
 	put(t, f, "two", 0)
 	require.NoError(t, f.SyncData())
-	require.Equal(t, "two", content(t, fs.Crash(0, 1), "/a"), "writing it again helps")
+	require.Equal(t, "two", content(t, fs.Crash(0, 1), "/a"), "rewriting the page makes it durable")
 }
 
 func TestShortWriteOnFullVolume(t *testing.T) {
@@ -182,7 +182,7 @@ func TestBehavesLikeOSFileSystem(t *testing.T) {
 			require.ErrorIs(t, err, io.EOF)
 			require.Equal(t, 1, n)
 			require.NoError(t, f.Preallocate(20000))
-			require.NoError(t, f.Preallocate(10), "never shrinks")
+			require.NoError(t, f.Preallocate(10), "preallocating less than the file size succeeds")
 			size, err = f.Size()
 			require.NoError(t, err)
 			require.EqualValues(t, 20000, size)
@@ -196,7 +196,7 @@ func TestBehavesLikeOSFileSystem(t *testing.T) {
 			require.Equal(t, []string{"g"}, got)
 			require.NoError(t, fs.Remove(dir+"/sub/g"))
 			_, err = f.ReadAt(p, 0)
-			require.NoError(t, err, "an open file outlives its name")
+			require.NoError(t, err, "an open file is readable after removal")
 			require.NoError(t, f.Close())
 
 			l, err := fs.Lock(dir + "/LOCK")
