@@ -191,6 +191,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/command # what a log may have
             - github.com/ringkv/ringkv/internal/kv/ring # which keys go where
+            - github.com/ringkv/ringkv/internal/kv/state
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs/golden
             - github.com/ringkv/ringkv/test/need
@@ -222,6 +223,15 @@ linters:
           files: ["**/internal/kv/capacity/**"]
           allow: [github.com/ringkv/ringkv/internal/kv/capacity]
           deny: *ours
+        state:
+          list-mode: lax
+          files: ["**/internal/kv/state/**", "!$test"] # only its tests import the command table
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/notify
+            - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/store
+          deny: *ours
         replica:
           list-mode: lax
           files: ["**/internal/kv/replica/**"]
@@ -232,8 +242,8 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/keyspace # what has expired of a hash
-            - github.com/ringkv/ringkv/internal/kv/notify
             - github.com/ringkv/ringkv/internal/kv/ring # which databases are whole
+            - github.com/ringkv/ringkv/internal/kv/state
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/types/streams # how clients wait for entries
             - github.com/ringkv/ringkv/internal/kv/vfs

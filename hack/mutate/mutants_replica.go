@@ -62,7 +62,7 @@ var replicaMutants = []mutant{
 	{
 		name: "expire by the replica's own clock", breaks: "all replicas execute a command with the same result",
 		file: "internal/kv/replica/apply.go", in: "func (r *Replica) applyBatch(",
-		old: "ctx.Begin(&batch)", new: "ctx.Begin(&batch); ctx.Now = r.now()",
+		old: "r.observeBatchTime(batch.Now)", new: "entry.Batch.Now = r.now(); r.observeBatchTime(batch.Now)",
 		killers: []killer{{replicaTests, "."}, {nodeTests, "Expir|Clock"}},
 	},
 	{

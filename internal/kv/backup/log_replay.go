@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -31,16 +32,8 @@ func (t *recoveryLog) replay(partition int, s *store.Store, plan *replayPlan) er
 
 func (t *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uint32, index uint64, slots ring.Range, splits int) error {
 	s.SetSlots(slots, splits)
-	r := &replay{
-		context: command.Context{
-			Store: s, Partition: partition, Partitions: max(uint32(len(t.manifest.Partitions)), partition+1), Databases: t.manifest.Databases,
-		},
-		slots:    slots,
-		applied:  index,
-		until:    int64(t.until),
-		end:      plan.ends[partition],
-		outcomes: plan.outcomes,
-	}
+	r := newReplay(s, partition, max(uint32(len(t.manifest.Partitions)), partition+1), t.manifest.Databases, int64(t.until))
+	r.slots, r.applied, r.end, r.outcomes = slots, index, plan.ends[partition], plan.outcomes
 	if err := t.replayParts(r); err != nil {
 		return err
 	}
@@ -68,14 +61,14 @@ func (t *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uin
 
 // mergeChild copies the keys of a split-off child back into its parent's store.
 func mergeChild(s, child *store.Store) error {
-	state := snapshotReader(child)
-	defer state.Close()
+	snapshot := snapshotReader(child)
+	defer snapshot.Close()
 	s.Lock()
 	defer s.Unlock()
 	for s.Prune(math.MaxInt) {
 	}
 	s.SetSlots(ring.AllSlots, 0)
-	if _, err := store.Distribute(state, func([]byte) *store.Store { return s }, 0); err != nil {
+	if _, err := store.Distribute(snapshot, func([]byte) *store.Store { return s }, 0); err != nil {
 		return err
 	}
 	s.StartAtRevision(max(s.Revision(), child.Revision()))
@@ -83,7 +76,7 @@ func mergeChild(s, child *store.Store) error {
 }
 
 func (t *recoveryLog) replayParts(r *replay) error {
-	partition := r.context.Partition
+	partition := r.partition
 	parts := t.parts[partition]
 	slices.SortFunc(parts, func(a, b spooledPart) int { return cmp.Compare(a.First, b.First) })
 	valid := validThrough(parts)
@@ -128,11 +121,14 @@ func validThrough(parts []spooledPart) map[uint64]uint64 {
 	return valid
 }
 
-// replay executes archived batches as a replica does.
+// replay applies a partition's archived log to its state machine.
 type replay struct {
-	context  command.Context
-	reply    command.Reply
-	args     [][]byte
+	machine    *state.Machine
+	store      *store.Store
+	partition  uint32
+	partitions uint32       // in the cluster, including the children so far
+	call       command.Call // receives all replies, which are not used
+
 	batch    []byte
 	applied  uint64
 	last     uint64 // later entries are skipped
@@ -142,6 +138,12 @@ type replay struct {
 	ended    bool            // the replay has reached the recovery point or end
 	slots    ring.Range      // the partition's current slots
 	children []splitChild
+}
+
+// newReplay returns a replay into s that ends at the time until, in Unix milliseconds.
+func newReplay(s *store.Store, partition, partitions uint32, databases ring.Layout, until int64) *replay {
+	machine := state.New(state.Config{Commands: catalog.Commands, Partition: partition, Partitions: partitions, Databases: databases})
+	return &replay{machine: machine, store: s, partition: partition, partitions: partitions, until: until}
 }
 
 // splitChild is a partition that was split off during the replay.
@@ -154,10 +156,11 @@ type splitChild struct {
 
 // split applies a partition split in the same way as a replica.
 func (r *replay) split(s *command.SplitRequest, at int64) {
-	lower, upper := r.slots.Halves()
-	r.children = append(r.children, splitChild{s.Into, cluster.Millis(at), upper, r.context.Store.Split(lower, upper, s.Into)})
+	child, lower, upper := state.Split(r.store, r.slots, s.Into)
+	r.children = append(r.children, splitChild{s.Into, cluster.Millis(at), upper, child})
 	r.slots = lower
-	r.context.Partitions = max(r.context.Partitions, s.Into+1)
+	r.partitions = max(r.partitions, s.Into+1)
+	r.machine.SetPartitions(r.partitions)
 }
 
 func (r *replay) applyPart(compressed io.Reader) error {
@@ -187,7 +190,7 @@ func (r *replay) finish(batches [][]byte) error {
 			return fmt.Errorf("finish a transaction: %w", err)
 		}
 	}
-	s := r.context.Store
+	s := r.store
 	s.Lock()
 	defer s.Unlock()
 	for key := range s.AllMetadata(store.Transactions) {
@@ -203,7 +206,7 @@ func (r *replay) recordOutcome(args [][]byte) {
 	}
 	txn := binary.LittleEndian.Uint64(args[1])
 	if _, wanted := r.outcomes[txn]; wanted {
-		d, decided := command.ParseCommitRecord(r.context.Store.Metadata(store.CommitRecords, string(args[1])))
+		d, decided := command.ParseCommitRecord(r.store.Metadata(store.CommitRecords, string(args[1])))
 		r.outcomes[txn] = r.outcomes[txn] || decided && d.Status != command.TxnAborted
 	}
 }
@@ -218,26 +221,24 @@ func (r *replay) apply() error {
 		r.ended = true
 		return nil
 	}
-	c := &r.context
-	c.Begin(&batch)
-	c.Store.Lock()
-	defer c.Store.Unlock()
-	for {
-		args, ok := batch.Next(r.args)
-		if !ok {
-			return nil
-		}
-		r.args = args
-		r.reply.Reset()
-		err := catalog.Commands.Apply(c, args, &r.reply)
-		c.Served, c.Unlocked, c.Messages = c.Served[:0], nil, nil
-		if err != nil {
-			return err
-		}
-		r.recordOutcome(args)
-		if c.Split != nil {
-			r.split(c.Split, batch.Now)
-			c.Split = nil
-		}
+	effects, err := r.machine.Apply(r.store, state.Entry{Batch: batch}, r)
+	if err != nil {
+		return err
 	}
+	if effects.Split != nil { // a restore has no clients, so the other effects do not matter
+		r.split(effects.Split, batch.Now)
+	}
+	return nil
 }
+
+// BeginEntry implements state.Observer.
+func (*replay) BeginEntry(*store.Store) {}
+
+// Call implements state.Observer.
+func (r *replay) Call(int) *command.Call { return &r.call }
+
+// Executed implements state.Observer.
+func (r *replay) Executed(_ int, res state.Result) { r.recordOutcome(res.Args) }
+
+// EndEntry implements state.Observer.
+func (*replay) EndEntry(*store.Store, []uint64) {}

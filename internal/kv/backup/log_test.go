@@ -33,11 +33,16 @@ type testCluster struct {
 	hashes   [2]map[cluster.Millis]uint64
 }
 
+// newLiveReplay returns an empty partition of a testCluster.
+func newLiveReplay(partition int) *replay {
+	return newReplay(store.New(uint64(partition)), uint32(partition), 2, "", 1<<62)
+}
+
 func newTestCluster(t *testing.T, location bucket.Bucket) *testCluster {
 	h := &testCluster{t: t, location: location, random: rand.New(rand.NewPCG(1, 2)), now: day, term: 1}
 	for i := range h.live {
-		h.live[i] = &replay{context: command.Context{Store: store.New(uint64(i)), Partition: uint32(i), Partitions: 2}, until: 1 << 62}
-		h.hashes[i] = map[cluster.Millis]uint64{at(day): h.live[i].context.Store.Hash()}
+		h.live[i] = newLiveReplay(i)
+		h.hashes[i] = map[cluster.Millis]uint64{at(day): h.live[i].store.Hash()}
 	}
 	return h
 }
@@ -59,7 +64,7 @@ func (h *testCluster) write(seconds int) {
 			h.batches[i] = append(h.batches[i], batch)
 			r.batch = batch
 			require.NoError(h.t, r.apply())
-			h.hashes[i][at(h.now)] = r.context.Store.Hash()
+			h.hashes[i][at(h.now)] = r.store.Hash()
 		}
 	}
 }
@@ -85,7 +90,7 @@ func (h *testCluster) randomWrite() [][]byte {
 func (h *testCluster) backUp(name string) *Manifest {
 	m := &Manifest{Format: Format, Name: name, ClusterID: clusterA, Attempt: "1", Taken: at(h.now), Partitions: make([]Partition, 2)}
 	for i, r := range h.live {
-		snapshot := r.context.Store.Snapshot()
+		snapshot := r.store.Snapshot()
 		size, crc, err := PutSnapshot(h.t.Context(), h.location, SnapshotObjectName(clusterA, name, "1", i), func(w io.Writer) error {
 			_, err := snapshot.WriteTo(w)
 			return err
@@ -263,11 +268,10 @@ func TestHigherTermSupersedesLostEntries(t *testing.T) {
 	h.backUp("first")
 	h.write(20)
 	h.archive("n3", 1, 1, 0)
-	kept, state := h.batches[0][:15:15], &replay{context: h.live[0].context, until: 1 << 62}
+	kept, state := h.batches[0][:15:15], newLiveReplay(0)
 	h.archive("n1", 0, 1, 18)
 	h.archive("n2", 0, 19, 0)
 
-	state.context.Store = store.New(0)
 	for _, batch := range kept {
 		if state.batch = batch; batch != nil {
 			require.NoError(t, state.apply())

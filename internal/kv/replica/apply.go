@@ -7,9 +7,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/state"
 )
 
 // apply executes committed entries in order and reports whether all of them were applied.
@@ -59,8 +59,8 @@ func (r *Replica) apply(entries []*raftpb.Entry) bool {
 	return true
 }
 
-// applyBatch executes the commands of one entry. The result is the same on all replicas; the proposer also replies to
-// the callers.
+// applyBatch applies one entry to the state machine and acts on its effects. The resulting state is the same on all
+// replicas; the proposer also replies to the callers.
 func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	batch, err := command.DecodeBatch(e.GetData())
 	if err != nil {
@@ -77,94 +77,37 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 			calls = p.calls
 		}
 	}
-	st := r.store.Load()
-	ctx := &r.context
-	ctx.Store = st
-	ctx.Begin(&batch)
-	if ctx.OnKeyReady = nil; len(r.waiters.all) > 0 {
-		ctx.OnKeyReady = r.waiters.signalKey
+	// Only the leader of the entry's term publishes, so a message is delivered at most once.
+	publishes := r.leading && e.GetTerm() == r.raftTerm
+	entry := state.Entry{Batch: batch, Notify: publishes}
+	if len(r.waiters.all) > 0 {
+		entry.OnKeyReady = r.waiters.signalKey
 	}
 	r.observeBatchTime(batch.Now)
-	n := 0
-	st.Lock()
-	r.served.track(st)
-	st.BeginChanges()
-	if r.leading && e.GetTerm() == r.raftTerm {
-		r.events.Begin(ctx)
-	}
-	before := st.Revision()
-	names := batch.RequestIDs()
-	for {
-		args, ok := batch.Next(r.args)
-		if !ok {
-			break
-		}
-		r.args = args
-		id, proto, named := names.At(n)
-		reply := &r.discard
-		reply.Proto = proto
-		reply.MarkUnread()
-		if n < len(calls) && calls[n] != nil {
-			reply = &calls[n].Call.Out
-			ctx.CollectReads(calls[n].Call.ReadSet())
-		}
-		reply.Reset()
-		before, served := st.Revision(), len(ctx.Served)
-		err = catalog.Commands.Apply(ctx, args, reply)
-		if ctx.CollectReads(nil); err != nil {
-			break
-		}
-		if ctx.Published && n < len(calls) && calls[n] != nil {
-			calls[n].Published = true
-		}
-		if n < len(calls) && calls[n] != nil && calls[n].Call.Observer != nil {
-			calls[n].Call.Observer.Executed(r.partition, ctx.ObservedRevisions(before))
-		}
-		if len(ctx.Served) > served {
-			id, named = ctx.Served[served], true
-		}
-		if named {
-			remembered := reply.Buf
-			if !reply.IsComplete() {
-				remembered = nil // treated like a reply too long to cache
-			}
-			r.replyCache.add(&cachedReply{id, before, st.Revision(), remembered}, r.clock)
-		}
-		n++
-	}
-	r.events.End()
-	r.served.add(ctx.Served, st.Revision())
-	ctx.Served = ctx.Served[:0]
-	split := ctx.Split
-	ctx.Split = nil
-	turned, unlocked := ctx.TxnProgressed, ctx.Unlocked
-	ctx.TxnProgressed, ctx.Unlocked = false, nil
-	st.Unlock()
+	r.observer = applyObserver{r: r, calls: calls}
+	effects, err := r.machine.Apply(r.store.Load(), entry, &r.observer)
 	if err != nil {
 		r.finishAll(calls, Unknown)
 		return err
 	}
-	r.compact.operations += int64(n)
+	r.compact.operations += int64(effects.Commands)
 	r.reportUsage()
-	if len(ctx.Messages) > 0 {
-		if r.leading && e.GetTerm() == r.raftTerm { // only the leader publishes, so at most once
-			r.host.Publish(ctx.Messages)
-		}
-		clear(ctx.Messages)
-		ctx.Messages = ctx.Messages[:0]
+	if publishes && len(effects.Messages) > 0 {
+		r.host.Publish(effects.Messages)
 	}
-	if split != nil {
-		r.split(split, batch.Proposer, e.GetIndex())
+	clear(effects.Messages)
+	if effects.Split != nil {
+		r.split(effects.Split, batch.Proposer, e.GetIndex())
 	}
 	r.finishAll(calls, Done)
 	r.serveSignaled()
-	if len(r.waiters.all) > 0 && (len(calls) < n || slices.Contains(calls, nil)) {
+	if len(r.waiters.all) > 0 && (len(calls) < effects.Commands || slices.Contains(calls, nil)) {
 		r.serveAll()
 	} else if r.waiters.grouped > 0 {
-		r.serveChanged(before)
+		r.serveChanged(effects.RevisionBefore)
 	}
-	if turned && r.leading {
-		r.unpark(unlocked)
+	if effects.TxnProgressed && r.leading {
+		r.unpark(effects.Unlocked)
 	}
 	r.host.Changed(r)
 	return nil

@@ -108,7 +108,7 @@ func (r *Replica) executeRead(c *command.Call, now int64) {
 func (r *Replica) advanceInFlight() {
 	before, since := r.reads.inFlightSince.Load(), int64(0)
 	if before != 0 && r.leading && r.proposals.applied < r.proposals.sequence {
-		since = max(before, r.context.Now)
+		since = max(before, r.machine.Now())
 	}
 	if since == before {
 		return

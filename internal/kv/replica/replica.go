@@ -13,10 +13,11 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/notify"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -108,10 +109,8 @@ type Replica struct {
 	lockQueue  lockQueue
 	served     servedWaiters
 	replyCache replyCache
-	events     notify.Notifier
-	context    command.Context
-	args       [][]byte      // of the command being applied
-	discard    command.Reply // sink for replies without a caller
+	machine    *state.Machine
+	observer   applyObserver // a field, so that applying an entry does not allocate it
 	reads      reads
 	compact    compaction
 	// frozen halts the replica while ForceSoleVoter persists its configuration.
@@ -265,7 +264,7 @@ func newReplica(o Options) *Replica {
 		incoming:        map[uint64]*incomingSnapshot{},
 		limits:          gateState{gate: o.Gate},
 		proposals:       proposals{pending: map[uint64]*proposal{}},
-		context:         command.Context{Partition: o.Partition, Databases: o.Databases},
+		machine:         state.New(state.Config{Commands: catalog.Commands, Partition: o.Partition, Databases: o.Databases}),
 		databases:       o.Databases,
 		shape:           initial,
 		initialShape:    initial,

@@ -305,7 +305,7 @@ func (r *Replica) install(in *incomingSnapshot) {
 		r.limits.loading.Store(true)
 		defer r.loadInstalled(in.ref.File)
 	}
-	r.served, r.context.Store = servedWaiters{}, nil // they would keep the old state in memory
+	r.served = servedWaiters{}                       // it would keep the old state in memory
 	in.store.SetSlots(r.shape.Slots, r.shape.Splits) // not shared yet, so no lock is needed
 	r.store.Store(in.store)
 	r.applied, r.appliedTerm, r.config, r.reported = h.Index, h.Term, h.Meta.Config, h.Meta.Config

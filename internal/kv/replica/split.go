@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
@@ -79,7 +80,7 @@ func (r *Replica) Split(req *cluster.SplitPartition) error {
 		return fmt.Errorf("partition %d: a membership change is in progress: %w", r.partition, cluster.ErrConflict)
 	case r.writesPaused():
 		return fmt.Errorf("partition %d: writes are paused: %w", r.partition, cluster.ErrConflict)
-	case !r.hasPruned():
+	case !state.IsPruned(r.store.Load()):
 		return fmt.Errorf("partition %d: still removing the keys that moved in the previous split: %w", r.partition, cluster.ErrConflict)
 	}
 	r.pause = &writePause{name: "split", until: r.clock.Monotonic() + splitPauseTimeout.Nanoseconds(), split: &pendingSplit{into: req.Into}}
@@ -123,11 +124,7 @@ func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
 		r.logger.Warn("skipped a split because the partition has changed", "into", s.Into, "splits", r.shape.Splits)
 		return
 	}
-	lower, upper := r.shape.Slots.Halves()
-	st := r.store.Load()
-	st.Lock()
-	half := st.Split(lower, upper, s.Into)
-	st.Unlock()
+	half, lower, upper := state.Split(r.store.Load(), r.shape.Slots, s.Into)
 	r.shape = Shape{Slots: lower, Splits: r.shape.Splits + 1, Last: s.Into}
 	r.SetPartitions(max(r.partitionCount.Load(), s.Into+1))
 	r.logger.Info("partition split", "index", index, "into", s.Into, "slots", fmt.Sprintf("%d-%d", upper.First, upper.End-1))
@@ -149,7 +146,7 @@ func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
 // SetPartitions sets the number of partitions in the cluster.
 func (r *Replica) SetPartitions(count uint32) {
 	r.partitionCount.Store(count)
-	r.context.Partitions = count
+	r.machine.SetPartitions(count)
 }
 
 // endSplit resumes writes after a split and sends the commit index at once, because the child needs the followers to

@@ -1,0 +1,10 @@
+// Package state implements the state machine of a partition. A Machine applies one log entry at a time to a store and
+// returns the entry's Effects. Replicas use it for committed entries, and restores for the archived log.
+//
+// Applying an entry is deterministic. Commands take their time and random numbers from the entry, so machines that apply
+// the same entries to equal stores end with equal stores.
+//
+// A Machine knows nothing of Raft and performs no I/O. Its owner decides which entries to apply, and acts on their
+// effects after the store is unlocked: for example, a leader publishes an entry's messages, while followers and restores
+// discard them.
+package state

@@ -1,0 +1,63 @@
+package state
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// Entry is a log entry to apply. Only Batch affects the store; the other fields may differ between replicas.
+type Entry struct {
+	Batch command.Batch
+	// Notify adds the keyspace notifications that the store's settings enable to Effects.Messages.
+	Notify bool
+	// OnKeyReady, if not nil, is called for each key to which a script or SWAPDB may have added elements. The store's
+	// write lock is held.
+	OnKeyReady func(key []byte)
+}
+
+// Effects describes what an entry did, and the work that it leaves to the machine's owner.
+type Effects struct {
+	// Commands is the number of commands executed.
+	Commands int
+	// RevisionBefore is the store's revision before the entry.
+	RevisionBefore uint64
+	// Messages holds the pub/sub messages to deliver. The next Apply reuses the slice, but not the messages' contents.
+	// The owner may clear it to free them earlier.
+	Messages []command.Message
+	// Split is the partition split that the entry requests, if any. The owner validates it and then calls Split.
+	Split *command.SplitRequest
+	// TxnProgressed is set if a step of a cross-partition transaction ran, so waiting calls may be able to proceed.
+	TxnProgressed bool
+	// Unlocked lists the keys that transactions unlocked. They alias the entry.
+	Unlocked [][]byte
+}
+
+// An Observer follows an entry command by command, and connects the commands to the calls that wait for them. Its
+// methods run under the store's write lock, so they must not block, lock the store or modify it.
+//
+// Commands are numbered from 0. The entry's list of request IDs does not count as a command.
+type Observer interface {
+	// BeginEntry is called before the first command.
+	BeginEntry(st *store.Store)
+	// Call returns the call that receives the reply and the read set of command i. If it returns nil, the machine
+	// builds the reply in its own buffer, and omits the results of very large reads.
+	Call(i int) *command.Call
+	// Executed is called after command i.
+	Executed(i int, r Result)
+	// EndEntry is called last, even if Apply fails. served lists the IDs of the blocking calls that received elements,
+	// and is valid only during the call.
+	EndEntry(st *store.Store, served []uint64)
+}
+
+// Result is the outcome of one command. Args and Reply are valid only during the call to Observer.Executed.
+type Result struct {
+	Args      [][]byte
+	Reply     *command.Reply
+	Revisions command.Revisions
+	// RequestID, if HasRequestID is set, identifies the forwarded write or the blocking call that the command completed.
+	// A retry of the request has the same ID.
+	RequestID    uint64
+	HasRequestID bool
+	// Published is set if a script in the command published a message.
+	Published bool
+}

@@ -1,0 +1,16 @@
+package state
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// Split divides a partition whose store owns the given slots. st keeps the lower half of the slots, and the returned
+// store, which belongs to the child partition into, takes the upper half.
+func Split(st *store.Store, slots ring.Range, into uint32) (child *store.Store, lower, upper ring.Range) {
+	lower, upper = slots.Halves()
+	st.Lock()
+	child = st.Split(lower, upper, into)
+	st.Unlock()
+	return child, lower, upper
+}
