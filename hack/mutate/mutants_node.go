@@ -33,7 +33,7 @@ var nodeMutants = []mutant{
 		name:   "drop a command on disconnect",
 		breaks: "if there is a leader, a command is executed even if its client disconnects immediately",
 		file:   "internal/kv/node/batch.go", in: "func (b *batch) add(",
-		old: "if b.node.rejectInvalid(p.Partition, p.Call) {", new: "if b.node.rejectInvalid(p.Partition, p.Call) || p.Call.Client.HasLeft() {",
+		old: "if b.node.rejectInvalid(p.Partition, p.Call) {", new: "if b.node.rejectInvalid(p.Partition, p.Call) || p.Call.Client.IsDisconnected() {",
 		killers: []killer{{nodeTests, "TestCommandRunsAfterClientDisconnects"}},
 	},
 	{
@@ -45,7 +45,7 @@ var nodeMutants = []mutant{
 	{
 		name: "require all partitions for readiness", breaks: "one partition without a leader does not remove nodes from the Service",
 		file: "internal/kv/node/ready.go", in: "func (n *Node) canServe(",
-		old: "leader == n.id || leader", new: "v.routing.known == v.routing.total() && leader",
+		old: "leader == n.id || leader", new: "v.routing.withLeader == v.routing.total() && leader",
 		killers: []killer{{nodeTests, "TestNodeIsReadyIfAnyPartitionIsServable"}},
 	},
 	{

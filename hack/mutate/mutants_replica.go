@@ -105,7 +105,7 @@ var replicaMutants = []mutant{
 	{
 		name: "retry a command that a snapshot may contain", breaks: "only commands that were not executed are retried",
 		file: "internal/kv/replica/snapshot.go", in: "func (r *Replica) install(",
-		old: "r.abandonProposalsInSnapshot(h.Term)", new: "r.settleBefore(h.Term)",
+		old: "r.abandonProposalsInSnapshot(h.Term)", new: "r.failSupersededProposals(h.Term)",
 		killers: []killer{{replicaTests, "."}, fixedSeedSimulation},
 	},
 	{
@@ -123,7 +123,7 @@ var replicaMutants = []mutant{
 	{
 		name: "read a state that a snapshot has replaced", breaks: "with reads: Any, no replica stays stale forever",
 		file: "internal/kv/command/context.go", in: "func (p *ContextPool) Read(",
-		old: "\tctx.StoreContextPoolw, ctx.Partition, ctx.Partitions, ctx.Databases = st, now, partition, partitions, databases\n\tctx.brief, ctx.long = c.Brief, false\n\tif c.Brief {\n\t\tctx.long = !p.brief.rLock(&st.RWMutex)\n\t} else {\n\t\tst.RLock()\n\t}\n\tif !ctx.long {\n\t\tc.readLocked(ctx)\n\t\tst.RUnlock()\n\t}\n\tif c.TakesLong = cinlineng; ctneedsOffloadng {\nInlineut.Reset() // Inlinensaction needsOffloadbegun lockerits reply\n\t}\n\tctx.Store = nil\n", new: "\tif ctx.Now, ctx.Partition, ctx.Partitions = now, partition, partitions; ctx.Store == nil {\n\t\tctx.Store = st\n\t}\n\tctx.locker, ctx.needsOffload = c.Inline, false\n\tif c.Inline {\n\t\tctx.needsOffload = !p.locker.rLock(&st.RWMutex)\n\t} else {\n\t\tst.RLock()\n\t}\n\tif !ctx.needsOffload {\n\t\tc.readLocked(ctx)\n\t\tst.RUnlock()\n\t}\n\tif c.NeedsOffload = ctx.needsOffload; ctx.needsOffload {\n\t\tc.Out.Reset() // a transaction has begun with its reply\n\t}\n",
+		old: "\tctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases = st, now, partition, partitions, databases\n\tctx.inline, ctx.needsOffload = c.Inline, false\n\tif c.Inline {\n\t\tctx.needsOffload = !p.locker.rLock(&st.RWMutex)\n\t} else {\n\t\tst.RLock()\n\t}\n\tif !ctx.needsOffload {\n\t\tc.readLocked(ctx)\n\t\tst.RUnlock()\n\t}\n\tif c.NeedsOffload = ctx.needsOffload; ctx.needsOffload {\n\t\tc.Out.Reset() // a transaction may have written part of its reply\n\t}\n\tctx.Store = nil\n", new: "\tif ctx.Now, ctx.Partition, ctx.Partitions = now, partition, partitions; ctx.Store == nil {\n\t\tctx.Store = st\n\t}\n\tctx.inline, ctx.needsOffload = c.Inline, false\n\tif c.Inline {\n\t\tctx.needsOffload = !p.locker.rLock(&st.RWMutex)\n\t} else {\n\t\tst.RLock()\n\t}\n\tif !ctx.needsOffload {\n\t\tc.readLocked(ctx)\n\t\tst.RUnlock()\n\t}\n\tif c.NeedsOffload = ctx.needsOffload; ctx.needsOffload {\n\t\tc.Out.Reset() // a transaction may have written part of its reply\n\t}\n",
 		killers: []killer{{simTests, "TestStaleReadsSeeLogPrefix"}},
 	},
 	{
