@@ -306,17 +306,25 @@ linters:
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
           deny: *ours
-        rpc:
+        admin:
           list-mode: lax
-          files: ["**/internal/kv/rpc/**"]
+          files: ["**/internal/kv/admin/**", "!$test"] # the operator imports it, so it must not depend on node or wal
           allow:
-            - github.com/ringkv/ringkv/internal/kv/rpc
+            - github.com/ringkv/ringkv/internal/kv/backup # snapshot calls between nodes
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/pki
+          deny: *ours
+        httpapi:
+          list-mode: lax
+          files: ["**/internal/kv/httpapi/**"]
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/httpapi
+            - github.com/ringkv/ringkv/internal/kv/admin
             - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
-            - github.com/ringkv/ringkv/internal/kv/backup # what nodes ask each other for them
+            - github.com/ringkv/ringkv/internal/kv/backup # its test cluster runs backup managers
             - github.com/ringkv/ringkv/internal/kv/bucket # where its tests have some
             - github.com/ringkv/ringkv/api/kv
-            - github.com/ringkv/ringkv/internal/pki
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
@@ -324,9 +332,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/node
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/kv/store # a fuzz test serves a single store
-            - github.com/ringkv/ringkv/internal/kv/replica # another sets the pace of a node
-            - github.com/ringkv/ringkv/internal/kv/wal # and the size of its log
-            - github.com/ringkv/ringkv/internal/kv/transport # a third opens a peer port
+            - github.com/ringkv/ringkv/internal/kv/wal # its tests set the log's segment size
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
@@ -359,6 +365,18 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
+          deny: *ours
+        manager:
+          list-mode: lax
+          files: ["**/cmd/manager/**"]
+          allow:
+            - github.com/ringkv/ringkv/api
+            - github.com/ringkv/ringkv/internal/controller
+            - github.com/ringkv/ringkv/internal/kv/admin
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/kv/coordinator
+            - github.com/ringkv/ringkv/internal/pki
+            - github.com/ringkv/ringkv/internal/version
           deny: *ours
         pki:
           list-mode: lax
@@ -393,7 +411,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/keyspace # a stream is built in memory
             - github.com/ringkv/ringkv/internal/kv/rdb
             - github.com/ringkv/ringkv/internal/kv/ring
-            - github.com/ringkv/ringkv/internal/kv/rpc # the JSON of the HTTP API
+            - github.com/ringkv/ringkv/internal/kv/httpapi # the JSON of the HTTP API
             - github.com/ringkv/ringkv/internal/kv/store
           deny: *ours
         redisimport:
@@ -426,7 +444,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/coordinator
             - github.com/ringkv/ringkv/internal/kv/ring
-            - github.com/ringkv/ringkv/internal/kv/rpc
+            - github.com/ringkv/ringkv/internal/kv/admin
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/respclient
             - github.com/ringkv/ringkv/internal/controller/objects # where the operator puts what: kube alone
@@ -535,7 +553,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/coordinator
             - github.com/ringkv/ringkv/internal/kv/ring # which databases are whole
-            - github.com/ringkv/ringkv/internal/kv/rpc
+            - github.com/ringkv/ringkv/internal/kv/admin
             - github.com/ringkv/ringkv/internal/kv/vfs
           deny: *ours
         client:

@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
 // guarded wraps a node with its own set of users.
@@ -52,7 +52,7 @@ func guard(t *testing.T) (*guarded, client.Options) {
 	g.users.Store(access.Open())
 	g.set(t, "default", "resetpass", ">first")
 	server := httptest.NewUnstartedServer(nil)
-	server.Config = rpc.NewAPIServer(g, nil)
+	server.Config = httpapi.NewAPIServer(g, nil)
 	server.EnableHTTP2 = true
 	server.StartTLS()
 	t.Cleanup(server.Close)
@@ -96,7 +96,7 @@ func TestAUserWhoMayNotSeeTheClusterNeedNot(t *testing.T) {
 	g, _ := guard(t)
 	g.set(t, "joe", "on", ">secret", "~joe:*", "+@all", "-cluster")
 	server := httptest.NewUnstartedServer(nil)
-	server.Config = rpc.NewAPIServer(g, nil)
+	server.Config = httpapi.NewAPIServer(g, nil)
 	server.Start()
 	defer server.Close()
 	kv, err := client.NewWithOptions(client.Options{Addresses: []string{server.Listener.Addr().String()}, User: "joe", Password: "secret"})

@@ -19,8 +19,8 @@ import (
 	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
@@ -86,7 +86,7 @@ func startCluster(nodes int) ([]*member, func()) {
 		}))
 		peers := http.NewServeMux()
 		peers.Handle("/peer/", m.node.Transport().Handler())
-		m.servers = []*http.Server{{Handler: peers}, rpc.NewAPIServer(m.node, nil)}
+		m.servers = []*http.Server{{Handler: peers}, httpapi.NewAPIServer(m.node, nil)}
 		m.servers[1].Handler = m.forgetful(m.servers[1].Handler)
 		go m.servers[0].Serve(m.peer) //nolint:errcheck // ends with Close
 		go m.servers[1].Serve(m.api)  //nolint:errcheck // ends with Close

@@ -20,9 +20,9 @@ import (
 	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
@@ -59,7 +59,7 @@ func NewServer(t testing.TB) *Server {
 		_ = listener.Close() // no connections were accepted
 		t.Fatalf("clienttest: start a node: %v", err)
 	}
-	api := rpc.NewAPIServer(n, nil)
+	api := httpapi.NewAPIServer(n, nil)
 	t.Cleanup(func() {
 		_ = api.Close() // any remaining clients belong to the finished test
 		_ = n.Close()   // the in-memory disk is discarded anyway

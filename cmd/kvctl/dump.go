@@ -16,9 +16,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -97,7 +97,7 @@ func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {
 	if d.api.database = 0; !d.isWholeCluster() {
 		return nil
 	}
-	var libraries []rpc.LibraryJSON
+	var libraries []httpapi.LibraryJSON
 	libraries, d.librariesErr = d.api.libraries(ctx)
 	for _, library := range libraries {
 		if err := json.NewEncoder(escape.JSONWriter(d.out)).Encode(library); err != nil {
@@ -199,7 +199,7 @@ func (d *dumper) noteStateless(line []byte) {
 }
 
 // libraries returns the cluster's function libraries.
-func (a *apiClient) libraries(ctx context.Context) ([]rpc.LibraryJSON, error) {
+func (a *apiClient) libraries(ctx context.Context) ([]httpapi.LibraryJSON, error) {
 	response, err := a.do(ctx, http.MethodGet, "/v1/functions", nil)
 	if isUnknownRoute(err) && a.at.IsZero() {
 		return a.librariesOfOldNode(ctx)
@@ -208,7 +208,7 @@ func (a *apiClient) libraries(ctx context.Context) ([]rpc.LibraryJSON, error) {
 		return nil, err
 	}
 	defer response.Body.Close()
-	var body rpc.LibrariesJSON
+	var body httpapi.LibrariesJSON
 	err = json.NewDecoder(response.Body).Decode(&body)
 	return body.Libraries, err
 }
@@ -219,7 +219,7 @@ func isUnknownRoute(err error) bool {
 	return refused && r.Status == http.StatusNotFound && r.Reason != "KEY_NOT_FOUND"
 }
 
-func (a *apiClient) librariesOfOldNode(ctx context.Context) (libraries []rpc.LibraryJSON, _ error) {
+func (a *apiClient) librariesOfOldNode(ctx context.Context) (libraries []httpapi.LibraryJSON, _ error) {
 	conn, err := a.session.connectRedis(ctx, a.target, "")
 	if err != nil {
 		return nil, err
@@ -241,7 +241,7 @@ func (a *apiClient) librariesOfOldNode(ctx context.Context) (libraries []rpc.Lib
 		return nil, errors.New("the reply to FUNCTION DUMP is corrupt")
 	}
 	for _, code := range codes {
-		libraries = append(libraries, rpc.NewLibraryJSON(rdb.LibraryEntry(code).Key, code))
+		libraries = append(libraries, httpapi.NewLibraryJSON(rdb.LibraryEntry(code).Key, code))
 	}
 	return libraries, nil
 }

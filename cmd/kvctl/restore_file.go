@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -209,7 +209,7 @@ func (r *dumpRestorer) writeBatches(ctx context.Context, queue <-chan *dumpfile.
 	names, elements, size := map[dumpfile.Name]bool{}, 0, 0
 	for record := range queue {
 		elements, size = elements+len(record.Elements), size+record.Size
-		if names[record.Name] || len(batch) == rpc.MaxRestoredKeys || elements > batchElements || size > batchBytes {
+		if names[record.Name] || len(batch) == httpapi.MaxRestoredKeys || elements > batchElements || size > batchBytes {
 			if err := r.writeBatch(ctx, batch); err != nil {
 				return err
 			}
@@ -225,10 +225,10 @@ func (r *dumpRestorer) writeBatch(ctx context.Context, batch []*dumpfile.Record)
 	if len(batch) == 0 || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	var request rpc.RestoreJSON
+	var request httpapi.RestoreJSON
 	keys := int64(0)
 	for _, k := range batch {
-		request.Keys = append(request.Keys, rpc.RestoredKey{
+		request.Keys = append(request.Keys, httpapi.RestoredKey{
 			DB: uint32(k.Name.DB), Key: []byte(k.Name.Key), Type: k.Type, Value: k.Value, Elements: k.Elements,
 			Continued: k.Continued, Expires: k.Expires,
 		})

@@ -17,7 +17,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -237,7 +237,7 @@ type keyChange struct {
 	ValueBase64 string    `json:"valueBase64,omitempty"` // if the value is not UTF-8
 	Type        string    `json:"type,omitempty"`        // hash, list, set or sorted_set; omitted for a string
 	// Elements holds the contents of a non-string value.
-	Elements []rpc.ElementJSON `json:"elements,omitempty"`
+	Elements []httpapi.ElementJSON `json:"elements,omitempty"`
 	// ValueOmitted is true if the value was too large to retain for watches or its elements have changed again. Use get
 	// to read it.
 	ValueOmitted bool       `json:"valueOmitted,omitempty"`
@@ -286,7 +286,7 @@ func encodeKeyChanges(encoder *json.Encoder, at time.Time, m *kvv1.WatchResponse
 		}
 		line.Key, line.KeyBase64 = textOrBase64(e.GetItem().GetKey())
 		line.Value, line.ValueBase64 = textOrBase64(e.GetItem().GetValue())
-		line.Type, line.Elements = typeOf(e.GetItem()), rpc.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements())
+		line.Type, line.Elements = typeOf(e.GetItem()), httpapi.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements())
 		if e.GetItem().GetExpireTime() != nil {
 			line.Expires = new(e.GetItem().GetExpireTime().AsTime())
 		}
@@ -307,7 +307,7 @@ func shownValue(e *kvv1.Event) (string, error) {
 	case of != "" && e.GetValueOmitted():
 		return "(a " + strings.ReplaceAll(of, "_", " ") + ": use get)", nil
 	case of != "":
-		b, err := json.Marshal(rpc.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements()))
+		b, err := json.Marshal(httpapi.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements()))
 		return printable(string(b)), err
 	case e.GetValueOmitted():
 		return "(too large for a watch: use get)", nil

@@ -14,9 +14,9 @@ import (
 
 	"github.com/ringkv/ringkv/internal/controller"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
@@ -39,7 +39,7 @@ type poolKey struct {
 }
 
 type pooledClient struct {
-	*rpc.Client
+	*admin.Client
 	peers atomic.Pointer[controller.Peers] // of the last caller
 	used  time.Time
 }
@@ -62,9 +62,9 @@ func (d *dialer) dial(owner types.NamespacedName, peers *controller.Peers, slot 
 		c = &pooledClient{}
 		if l.secure {
 			config := func() *tls.Config { p := c.peers.Load(); return pki.ClientConfig(p.Identity, p.Name) }
-			c.Client = rpc.NewTLSClient(l.address, config, func() bool { return l.plain })
+			c.Client = admin.NewTLSClient(l.address, config, func() bool { return l.plain })
 		} else {
-			c.Client = rpc.NewClient(l.address)
+			c.Client = admin.NewClient(l.address)
 		}
 		d.clients[l] = c
 	}
@@ -103,7 +103,7 @@ func (d *dialer) closeIdle(since time.Time) {
 // verifyingClient accepts a node's status only if the node advertises the pod's DNS name. The pod IP may be stale and
 // may have been reassigned to a pod with the same name in another namespace.
 type verifyingClient struct {
-	*rpc.Client
+	*admin.Client
 	host string
 }
 

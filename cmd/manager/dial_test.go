@@ -12,9 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/ringkv/ringkv/internal/controller"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
@@ -30,7 +30,7 @@ func (n fakeNode) Status(context.Context) (*cluster.NodeStatus, error) {
 
 func serve(t *testing.T, n fakeNode) (address string) {
 	t.Helper()
-	server := httptest.NewServer(rpc.NewHandler(n))
+	server := httptest.NewServer(admin.NewHandler(n))
 	t.Cleanup(server.Close)
 	return strings.TrimPrefix(server.URL, "http://")
 }
@@ -111,7 +111,7 @@ func TestDialAuthenticatesNodes(t *testing.T) {
 	require.NoError(t, err)
 	fake := fakeNode{address: "demo-1.demo-nodes.shop.svc:7000"}
 	serveAs := func(name string) string {
-		server := httptest.NewUnstartedServer(rpc.NewHandler(fake))
+		server := httptest.NewUnstartedServer(admin.NewHandler(fake))
 		server.TLS = pki.ServerConfig(newIdentity(t, authority, pki.RoleNode, name))
 		server.StartTLS()
 		t.Cleanup(server.Close)

@@ -25,6 +25,6 @@ var backupMutants = []mutant{
 		name: "finish a backup before its upload", breaks: "a backup exists only if it is complete",
 		file: "internal/kv/backup/snapshot_upload.go", in: "func (set *SnapshotSet) Upload(",
 		old: "stored == len(set.Partitions)", new: "stored > 0",
-		killers: []killer{{"./internal/kv/rpc", "TestBackupIsCompleteOrAbsent"}},
+		killers: []killer{{"./internal/kv/httpapi", "TestBackupIsCompleteOrAbsent"}},
 	},
 }

@@ -1,43 +1,43 @@
 package main
 
-const rpcTests = "./internal/kv/rpc"
+const httpapiTests = "./internal/kv/httpapi"
 
 // httpMutants each remove one authentication or authorization check from the HTTP and gRPC APIs.
 var httpMutants = []mutant{
 	{
 		name: "keep the permissions from login time", breaks: "user changes apply to HTTP requests in progress",
-		file: "internal/kv/rpc/auth.go", in: "func (s *service) currentUser(",
+		file: "internal/kv/httpapi/auth.go", in: "func (s *service) currentUser(",
 		old: "users.Current(client.user)", new: "client.user",
-		killers: []killer{{rpcTests, "TestWatchEndsWhenPermissionsChange"}},
+		killers: []killer{{httpapiTests, "TestWatchEndsWhenPermissionsChange"}},
 	},
 	{
 		name: "list unreadable keys over HTTP", breaks: "listings omit keys that the user may not read",
-		file: "internal/kv/rpc/page.go", in: "func (l *scanner) page(",
+		file: "internal/kv/httpapi/page.go", in: "func (l *scanner) page(",
 		old: "return !filter.allows(k.Key, k.Item.Type)", new: "return filter.user == nil",
-		killers: []killer{{rpcTests, "TestDumpReturnsOnlyReadableKeys"}},
+		killers: []killer{{httpapiTests, "TestDumpReturnsOnlyReadableKeys"}},
 	},
 	{
 		name: "watch unreadable keys", breaks: "watches omit keys that the user may not read",
-		file: "internal/kv/rpc/api_watch.go", in: "func (w *watch) eventsFrom(",
+		file: "internal/kv/httpapi/api_watch.go", in: "func (w *watch) eventsFrom(",
 		old: "!filter.allows(c.Key, c.Type)", new: "filter.user == nil",
-		killers: []killer{{rpcTests, "TestWatchEndsWhenPermissionsChange"}},
+		killers: []killer{{httpapiTests, "TestWatchEndsWhenPermissionsChange"}},
 	},
 	{
 		name: "authorize only the first operation", breaks: "a batch is executed only if all of its operations are allowed",
-		file: "internal/kv/rpc/api_batch.go", in: "func (s *service) newBatch(",
+		file: "internal/kv/httpapi/api_batch.go", in: "func (s *service) newBatch(",
 		old: "s.authorize(ctx, b.ops...)", new: "s.authorize(ctx, b.ops[:1]...)",
-		killers: []killer{{rpcTests, "TestPartlyUnauthorizedBatchExecutesNothing"}},
+		killers: []killer{{httpapiTests, "TestPartlyUnauthorizedBatchExecutesNothing"}},
 	},
 	{
 		name: "evaluate conditions before permissions", breaks: "a condition reveals nothing about keys that the user may not access",
-		file: "internal/kv/rpc/rest.go", in: "func (h *restHandler) key(",
+		file: "internal/kv/httpapi/rest.go", in: "func (h *restHandler) key(",
 		old: "h.service.authorize(r.Context(), op)", new: "h.service.authorize(r.Context())",
-		killers: []killer{{rpcTests, "TestPartlyUnauthorizedBatchExecutesNothing|TestUnauthorizedRequestRejectedBeforeBody"}},
+		killers: []killer{{httpapiTests, "TestPartlyUnauthorizedBatchExecutesNothing|TestUnauthorizedRequestRejectedBeforeBody"}},
 	},
 	{
 		name: "keep watches after a permission change", breaks: "a watch ends when its user's permissions change",
-		file: "internal/kv/rpc/auth_permissions.go", in: "func (w *watch) checkUserUnchanged(",
+		file: "internal/kv/httpapi/auth_permissions.go", in: "func (w *watch) checkUserUnchanged(",
 		old: "err != nil || now == w.user", new: "now != nil",
-		killers: []killer{{rpcTests, "TestWatchEndsWhenPermissionsChange"}},
+		killers: []killer{{httpapiTests, "TestWatchEndsWhenPermissionsChange"}},
 	},
 }

@@ -5,11 +5,11 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
 // locationOpener returns a function that opens backup locations using the credentials in a directory.
@@ -22,7 +22,7 @@ func newBackupManager(n *node.Node, o *node.Options, logger *slog.Logger) *backu
 	return backup.NewManager(backup.Options{
 		Host: n, OpenBackups: o.OpenBackups, OpenRestore: o.OpenRestore, Logger: logger, Version: o.Version,
 		Dial: func(clusterID string, m *cluster.Member) backup.Remote {
-			return rpc.NewPeer(clusterID, m, o.DialTLS, func() bool { return !n.RequiresPeerTLS() })
+			return admin.NewPeer(clusterID, m, o.DialTLS, func() bool { return !n.RequiresPeerTLS() })
 		},
 	})
 }
@@ -43,10 +43,10 @@ func startBackupManager(ctx context.Context, k *backup.Manager) (stop func()) {
 
 // serveBackups registers the backup endpoints for the coordinator, tools and other nodes.
 func serveBackups(mux *http.ServeMux, n *node.Node, k *backup.Manager) {
-	admin := rpc.NewBackupHandler(k)
-	mux.Handle("/admin/backups", admin)
-	mux.Handle("/admin/backups/", admin)
-	peers := rpc.NewSnapshotHandler(n, backup.LocalAdmin{Manager: k})
+	handler := admin.NewBackupHandler(k)
+	mux.Handle("/admin/backups", handler)
+	mux.Handle("/admin/backups/", handler)
+	peers := admin.NewSnapshotHandler(n, backup.LocalAdmin{Manager: k})
 	mux.Handle("/peer/backups", peers)
 	mux.Handle("/peer/backups/", peers)
 	mux.Handle("/peer/cuts/", peers)

@@ -10,24 +10,25 @@ import (
 
 	"github.com/ringkv/ringkv/internal/console"
 	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/resp"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
 // newConsole creates the web console and registers the endpoint from which other nodes fetch this node's report.
-func (f *flags) newConsole(n *node.Node, o *node.Options, redis *resp.Server, calls *rpc.Metrics, backups cluster.BackupAdmin, respPort int, audit *access.Audit, api http.Handler, peers *http.ServeMux) *console.Console {
+func (f *flags) newConsole(n *node.Node, o *node.Options, redis *resp.Server, calls *httpapi.Metrics, backups cluster.BackupAdmin, respPort int, audit *access.Audit, api http.Handler, peers *http.ServeMux) *console.Console {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(redis.Collector(), calls)
-	sessions := rpc.NewSessions(n.ID(), n, audit)
+	sessions := httpapi.NewSessions(n.ID(), n, audit)
 	namespace, object := f.kubernetesObject(os.Getenv("KUBERNETES_SERVICE_HOST") != "")
 	c := console.New(console.Options{
 		Node: n, Metrics: metrics, Kind: kindOf, Namespace: namespace, Object: object, RESPPort: respPort,
 		Dial: func(clusterID string, m *cluster.Member) console.Peer {
-			return rpc.NewPeer(clusterID, m, o.DialTLS, func() bool { return !n.RequiresPeerTLS() })
+			return admin.NewPeer(clusterID, m, o.DialTLS, func() bool { return !n.RequiresPeerTLS() })
 		},
 		Slow:   func() []console.SlowCommand { return slowCommands(redis) },
 		Logins: func() []console.Login { return consoleLogins(redis) },
@@ -38,7 +39,7 @@ func (f *flags) newConsole(n *node.Node, o *node.Options, redis *resp.Server, ca
 		Backups: backups.BackupsStatus,
 		Session: sessions, Authorize: sessions.Guard, Allowed: sessions.CanRun, API: api,
 	})
-	peers.Handle("/peer/console", rpc.NewReportHandler(n, c.Report))
+	peers.Handle("/peer/console", admin.NewReportHandler(n, c.Report))
 	return c
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -51,8 +51,8 @@ type historyView struct {
 	layout   ring.Layout
 }
 
-// At implements rpc.HistoryBackend.
-func (w *historyNode) At(ctx context.Context, at cluster.Millis) (rpc.HistoricalView, error) {
+// At implements httpapi.HistoryBackend.
+func (w *historyNode) At(ctx context.Context, at cluster.Millis) (httpapi.HistoricalView, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p, err := w.openState(ctx, at)
@@ -62,13 +62,13 @@ func (w *historyNode) At(ctx context.Context, at cluster.Millis) (rpc.Historical
 	return historyView{w, at, p.Manifest.Division(), p.Manifest.Databases}, nil
 }
 
-// Division implements rpc.Past.
+// Division implements httpapi.Past.
 func (p historyView) Division() *ring.SlotMap { return p.division }
 
-// Layout implements rpc.Past.
+// Layout implements httpapi.Past.
 func (p historyView) Layout() ring.Layout { return p.layout }
 
-// WithStore implements rpc.Past.
+// WithStore implements httpapi.Past.
 func (p historyView) WithStore(ctx context.Context, partition uint32, fn func(*store.Store)) error {
 	p.node.mu.Lock()
 	defer p.node.mu.Unlock()

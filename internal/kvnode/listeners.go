@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"github.com/ringkv/ringkv/internal/certificate"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 // listeners holds the node's open ports. Ports that are not enabled are nil.
@@ -108,7 +108,7 @@ func (l *listeners) resume() error {
 			listener = tls.NewListener(listener, l.certificate.Config())
 		}
 		if x == &l.https {
-			listener = rpc.ListenTLS(listener, l.certificate.Config())
+			listener = httpapi.ListenTLS(listener, l.certificate.Config())
 		}
 		*x = listener
 	}

@@ -19,10 +19,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/resp"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kvnode/hugepages"
 	"github.com/ringkv/ringkv/internal/version"
@@ -172,7 +173,7 @@ func run(ctx context.Context, f *flags) error {
 
 	mux := http.NewServeMux()
 	mux.Handle("/peer/", n.Transport().Handler())
-	mux.Handle("/admin/", rpc.NewHandler(n))
+	mux.Handle("/admin/", admin.NewHandler(n))
 	backups := newBackupManager(n, &options, logger)
 	serveBackups(mux, n, backups)
 	peerPort, peers, err := secure.serve(n, listeners.peer, mux, logger)
@@ -186,12 +187,12 @@ func run(ctx context.Context, f *flags) error {
 		MaxConnections: f.maxConnections, MaxBulkBytes: f.maxValueBytes, IdleTimeout: f.idleTimeout, EnableDebug: f.enableDebug,
 		WriteRDB: rdbWriter(backups), Budget: n.Budget(), DataHeadroom: n.Room,
 	})
-	api := rpc.NewAPIServer(&historyNode{Node: n, BackupAdmin: backups, open: options.OpenBackups, dir: f.dir}, audit)
-	calls := rpc.NewMetrics()
+	api := httpapi.NewAPIServer(&historyNode{Node: n, BackupAdmin: backups, open: options.OpenBackups, dir: f.dir}, audit)
+	calls := httpapi.NewMetrics()
 	traced, endTraces := f.traced(api.Handler, logger)
 	measured := calls.Measure(traced)
 	console := f.newConsole(n, &options, redis, calls, backups, listeners.resp.Addr().(*net.TCPAddr).Port, audit, measured, mux)
-	api.Handler = rpc.GuardBrowsers(console.Handler(measured), f.advertiseHost)
+	api.Handler = httpapi.GuardBrowsers(console.Handler(measured), f.advertiseHost)
 	go console.Run(ctx)
 	peer := f.server(peers)
 	health.serve(f.monitoringHandler(n, audit, metricsHandler(n, redis, calls, backups, listeners.certificate, secure)))
@@ -228,7 +229,7 @@ func run(ctx context.Context, f *flags) error {
 
 // server returns an HTTP server for the peer or metrics port.
 func (f *flags) server(h http.Handler) *http.Server {
-	return &http.Server{Handler: rpc.GuardBrowsers(h, f.advertiseHost), ReadHeaderTimeout: 5 * time.Second}
+	return &http.Server{Handler: httpapi.GuardBrowsers(h, f.advertiseHost), ReadHeaderTimeout: 5 * time.Second}
 }
 
 func shutdown(ctx context.Context, s *http.Server) error {

@@ -11,13 +11,13 @@ import (
 	"github.com/ringkv/ringkv/internal/certificate"
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/resp"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
 // metricsHandler serves the process's Prometheus metrics.
-func metricsHandler(n *node.Node, redis *resp.Server, api *rpc.Metrics, backups *backup.Manager, clients *certificate.Source, peers *peerTLS) http.Handler {
+func metricsHandler(n *node.Node, redis *resp.Server, api *httpapi.Metrics, backups *backup.Manager, clients *certificate.Source, peers *peerTLS) http.Handler {
 	r := prometheus.NewRegistry()
 	r.MustRegister(
 		collectors.NewGoCollector(),
@@ -47,14 +47,14 @@ func certificateExpiry(use string, expires func() time.Time) prometheus.Collecto
 // monitoringHandler serves health checks without authentication, and metrics and profiles as the flags configure.
 func (f *flags) monitoringHandler(n *node.Node, audit *access.Audit, metrics http.Handler) http.Handler {
 	if f.metricsLogin {
-		metrics = rpc.RequirePermission(metrics, n, audit, "INFO")
+		metrics = httpapi.RequirePermission(metrics, n, audit, "INFO")
 	}
-	health := rpc.NewHealthHandler(n, metrics)
+	health := httpapi.NewHealthHandler(n, metrics)
 	if !f.pprof {
 		return health
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/", health)
-	mux.Handle("/debug/pprof/", rpc.RequirePermission(profileHandler(), n, audit, "DEBUG"))
+	mux.Handle("/debug/pprof/", httpapi.RequirePermission(profileHandler(), n, audit, "DEBUG"))
 	return mux
 }

@@ -12,9 +12,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kv/transport"
 	"github.com/ringkv/ringkv/internal/pki"
 )
@@ -102,7 +102,7 @@ func (p *peerTLS) serve(n *node.Node, l net.Listener, h http.Handler, logger *sl
 		return l, h, nil
 	}
 	p.node.Store(n)
-	port := rpc.PeerPort{Name: p.name, RequireTLS: n.RequiresPeerTLS, Logger: logger}
+	port := admin.PeerPort{Name: p.name, RequireTLS: n.RequiresPeerTLS, Logger: logger}
 	return transport.Listen(l, pki.ServerConfig(p.source), logger), port.Guard(h), nil
 }
 

@@ -19,7 +19,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/version"
 )
 
@@ -84,7 +84,7 @@ func (f *flags) traced(api http.Handler, logger *slog.Logger) (traced http.Handl
 		logger.Warn("ignoring an invalid part of OTEL_RESOURCE_ATTRIBUTES", "error", err)
 	}
 	provider := sdktrace.NewTracerProvider(sdktrace.WithBatcher(otlptrace.NewUnstarted(c)), sdktrace.WithResource(res))
-	return rpc.Trace(provider.Tracer("ringkv"), api), provider.Shutdown
+	return httpapi.Trace(provider.Tracer("ringkv"), api), provider.Shutdown
 }
 
 // Start implements otlptrace.Client.

@@ -11,7 +11,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 func TestTracesGoToCollectorFromEnvironment(t *testing.T) {
@@ -27,7 +27,7 @@ func TestTracesGoToCollectorFromEnvironment(t *testing.T) {
 	t.Setenv("OTEL_EXPORTER_OTLP_HEADERS", "x-team=web%20shop")
 	t.Setenv("OTEL_RESOURCE_ATTRIBUTES", "service.name=shop")
 	api, end := (&flags{name: "n1"}).traced(http.NotFoundHandler(), slog.New(slog.DiscardHandler))
-	rpc.NewMetrics().Measure(api).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/size", nil))
+	httpapi.NewMetrics().Measure(api).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/v1/size", nil))
 	require.NoError(t, end(t.Context()))
 	r := <-arrived
 	require.Equal(t, "/otlp/v1/traces", r.URL.Path)

@@ -7,8 +7,8 @@ import (
 	"os"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
@@ -115,7 +115,7 @@ func recordBackupLatency(c *sampleSet, system string, result *bench.Result) {
 // takeBackup takes a backup and returns it with its duration.
 func takeBackup(ctx context.Context, s *ringkvServer) (*cluster.Backup, time.Duration, error) {
 	status := s.Status(ctx)
-	node := rpc.NewClient(status.Nodes[0].Peer)
+	node := admin.NewClient(status.Nodes[0].Peer)
 	defer node.Close()
 	startTime := time.Now()
 	progress, err := node.StartBackup(ctx, cluster.StartBackup{ClusterID: status.ClusterID})

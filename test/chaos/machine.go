@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
@@ -28,7 +28,7 @@ type machine struct {
 	kind      volumeKind
 	disk      *crashDisk // nil unless the volume can simulate a power loss
 	addrs     localcluster.Addresses
-	admin     *rpc.Client
+	admin     *admin.Client
 	leaving   atomic.Bool // the coordinator was asked to decommission it
 	corrupted atomic.Bool // its volume was corrupted in this round, so it may fail to start
 	failing   atomic.Bool // disk errors were injected in this round, so it is expected to exit
@@ -93,7 +93,7 @@ func (c *chaos) newMachine(number int) (*machine, error) {
 	if err != nil {
 		return nil, fmt.Errorf("volume of %s: %w", namespace(number), err)
 	}
-	m.admin = rpc.NewClient(m.addrs.Peer)
+	m.admin = admin.NewClient(m.addrs.Peer)
 	m.process.name = namespace(number)
 	m.logFile = filepath.Join(m.dir, "node.log")
 	port := func(at string) string { _, port, _ := net.SplitHostPort(at); return port }

@@ -19,7 +19,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
@@ -142,7 +142,7 @@ func (c *counter) check(t *testing.T) {
 
 // compare asserts that replicas at the same revision have the same hash, and reports whether all replicas of each
 // partition are at the same revision.
-func (u *upgrade) compare(ctx context.Context, t *testing.T, admins []*rpc.Client) bool {
+func (u *upgrade) compare(ctx context.Context, t *testing.T, admins []*admin.Client) bool {
 	converged := true
 	for p := range uint32(upgradePartitions) {
 		newest := uint64(0)
@@ -167,9 +167,9 @@ func (u *upgrade) compare(ctx context.Context, t *testing.T, admins []*rpc.Clien
 
 // keepComparing compares the replicas until the returned function is called, which then waits until all have the same state.
 func (u *upgrade) keepComparing(t *testing.T) (stop func()) {
-	admins := make([]*rpc.Client, len(u.nodes))
+	admins := make([]*admin.Client, len(u.nodes))
 	for i, node := range u.nodes {
-		admins[i] = rpc.NewClient(node.Peer)
+		admins[i] = admin.NewClient(node.Peer)
 		t.Cleanup(func() { admins[i].Close() })
 	}
 	ctx, cancel := context.WithCancel(t.Context())

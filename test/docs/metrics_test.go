@@ -18,7 +18,7 @@ func TestEveryMetricIsInTheManual(t *testing.T) {
 		{"internal/kv/node/metrics_budget.go", `desc\("([a-z_]+)"`, "ringkv_"},
 		{"internal/kv/resp/metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/resp/metrics_login.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
-		{"internal/kv/rpc/metrics.go", `Name: "(ringkv_[a-z_]+)"`, ""},
+		{"internal/kv/httpapi/metrics.go", `Name: "(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/backup/manager_metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"cmd/manager/conditions.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kvnode/metrics.go", `Name: "(ringkv_[a-z_]+)"`, ""},

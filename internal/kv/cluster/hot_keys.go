@@ -15,7 +15,7 @@ type HotKey struct {
 }
 
 // HotKeyInspector reports the keys that a node's clients access most. It is implemented by *node.Node and, over the
-// peer port, by *rpc.Client. Each command is counted by the node that received it from the client.
+// peer port, by *admin.Client. Each command is counted by the node that received it from the client.
 type HotKeyInspector interface {
 	// HotKeys returns the hottest keys first.
 	HotKeys(ctx context.Context) ([]HotKey, error)

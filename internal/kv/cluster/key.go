@@ -22,7 +22,7 @@ type KeyStatus struct {
 	ValueBytes int    `json:"valueBytes,omitempty"`
 }
 
-// KeyInspector reports a node's view of a key. It is implemented by *node.Node and, over the peer port, by *rpc.Client.
+// KeyInspector reports a node's view of a key. It is implemented by *node.Node and, over the peer port, by *admin.Client.
 type KeyInspector interface {
 	// Key returns the node's view of key. It returns ErrNotFound on a node that has no cluster yet.
 	Key(ctx context.Context, key []byte) (*KeyStatus, error)

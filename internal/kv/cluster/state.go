@@ -18,7 +18,7 @@ type StateStatus struct {
 }
 
 // StateInspector reports the fingerprints of a node's replicas. It is implemented by *node.Node and, over the peer
-// port, by *rpc.Client.
+// port, by *admin.Client.
 type StateInspector interface {
 	// PartitionState hashes every key of the partition, blocking writes meanwhile.
 	PartitionState(ctx context.Context, partition uint32) (*StateStatus, error)

@@ -228,7 +228,7 @@ type SoleVoter struct {
 }
 
 // Admin is the API that a node offers to the coordinator. It is implemented by *node.Node and, over the peer port, by
-// *rpc.Client. All calls are idempotent, honor ctx, and start a change without waiting for it to complete.
+// *admin.Client. All calls are idempotent, honor ctx, and start a change without waiting for it to complete.
 //
 // The errors are ErrConflict if the caller's view is stale, ErrNotLeader if the replica is not the leader,
 // ErrWrongCluster if ClusterID differs, ErrNotFound if the node has no such replica, and ErrInvalid for a request that

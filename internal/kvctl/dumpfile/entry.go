@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -22,7 +22,7 @@ func (r *Record) continueStream(more *Record) error {
 	for _, page := range more.State.Groups {
 		name, i := bytesOf(page.Name, page.NameBase64), -1
 		if r.State != nil {
-			i = slices.IndexFunc(r.State.Groups, func(g rpc.GroupJSON) bool { return bytes.Equal(bytesOf(g.Name, g.NameBase64), name) })
+			i = slices.IndexFunc(r.State.Groups, func(g httpapi.GroupJSON) bool { return bytes.Equal(bytesOf(g.Name, g.NameBase64), name) })
 		}
 		if i < 0 {
 			return more.WrapError(fmt.Errorf("the stream's first line has no group %q", name))
@@ -59,7 +59,7 @@ func (r *Record) Entry() (*rdb.Entry, error) {
 }
 
 func (r *Record) fill(s *keyspace.Stream) error {
-	given := cmp.Or(r.State, new(rpc.StreamJSON))
+	given := cmp.Or(r.State, new(httpapi.StreamJSON))
 	last, lastErr := parseID("lastId", cmp.Or(given.LastID, "0-0"))
 	deleted, deletedErr := parseID("maxDeletedId", cmp.Or(given.MaxDeletedID, "0-0"))
 	if err := cmp.Or(lastErr, deletedErr); err != nil {
@@ -93,7 +93,7 @@ func (r *Record) fill(s *keyspace.Stream) error {
 	return nil
 }
 
-func addGroup(s *keyspace.Stream, given *rpc.GroupJSON) error {
+func addGroup(s *keyspace.Stream, given *httpapi.GroupJSON) error {
 	last, err := parseID("lastDeliveredId", given.LastDeliveredID)
 	if err := cmp.Or(exactlyOne("name", given.Name, given.NameBase64), err); err != nil {
 		return err

@@ -12,8 +12,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 )
 
@@ -51,11 +51,11 @@ type Record struct {
 	Type string
 	// Value is a string's value or a library's code.
 	Value     []byte
-	Elements  []rpc.ElementJSON
+	Elements  []httpapi.ElementJSON
 	Continued bool
 	Expires   time.Time
 	// State is nil for a stream that was dumped without it.
-	State *rpc.StreamJSON
+	State *httpapi.StreamJSON
 
 	versioned bool
 }
@@ -70,19 +70,19 @@ func (r *Record) Expired(now time.Time) bool { return !r.Expires.IsZero() && !r.
 
 // line is the JSON form of a record.
 type line struct {
-	rpc.LibraryJSON
-	DB          int             `json:"db"`
-	Key         *string         `json:"key"`
-	KeyBase64   []byte          `json:"keyBase64"`
-	Type        string          `json:"type"`
-	Value       *string         `json:"value"`
-	ValueBase64 []byte          `json:"valueBase64"`
-	Elements    json.RawMessage `json:"elements"`
-	Continued   bool            `json:"continued"`
-	Expires     string          `json:"expires"`
-	Stream      *rpc.StreamJSON `json:"stream"`
-	Version     json.RawMessage `json:"version"`
-	Page        string          `json:"page"`
+	httpapi.LibraryJSON
+	DB          int                 `json:"db"`
+	Key         *string             `json:"key"`
+	KeyBase64   []byte              `json:"keyBase64"`
+	Type        string              `json:"type"`
+	Value       *string             `json:"value"`
+	ValueBase64 []byte              `json:"valueBase64"`
+	Elements    json.RawMessage     `json:"elements"`
+	Continued   bool                `json:"continued"`
+	Expires     string              `json:"expires"`
+	Stream      *httpapi.StreamJSON `json:"stream"`
+	Version     json.RawMessage     `json:"version"`
+	Page        string              `json:"page"`
 }
 
 func parse(number int, text []byte) (*Record, error) {
@@ -128,10 +128,10 @@ func (l *line) check(r *Record) (err error) {
 		return fmt.Errorf("type is %q: use hash, list, set, sorted_set or stream", l.Type)
 	case l.DB < 0 || l.DB >= ring.Databases:
 		return fmt.Errorf(`"db" is %d: use 0 to %d`, l.DB, ring.Databases-1)
-	case len(r.Name.Key) > rpc.MaxKeyBytes || ring.HasDatabasePrefix([]byte(r.Name.Key)):
-		return fmt.Errorf("the key is reserved or longer than %d bytes: copy it with export and import", rpc.MaxKeyBytes)
-	case len(r.Value) > rpc.MaxValueBytes:
-		return fmt.Errorf("the value is larger than %d bytes", rpc.MaxValueBytes)
+	case len(r.Name.Key) > httpapi.MaxKeyBytes || ring.HasDatabasePrefix([]byte(r.Name.Key)):
+		return fmt.Errorf("the key is reserved or longer than %d bytes: copy it with export and import", httpapi.MaxKeyBytes)
+	case len(r.Value) > httpapi.MaxValueBytes:
+		return fmt.Errorf("the value is larger than %d bytes", httpapi.MaxValueBytes)
 	case isCollection && len(r.Value) > 0:
 		return fmt.Errorf(`a %s has "elements", not a "value"`, r.Type)
 	case !isCollection && l.Continued:
@@ -180,7 +180,7 @@ func (r *Record) readElements(text json.RawMessage) error {
 	return nil
 }
 
-func checkElement(kind string, e *rpc.ElementJSON) error {
+func checkElement(kind string, e *httpapi.ElementJSON) error {
 	for _, field := range []struct {
 		name    string
 		present bool

@@ -14,9 +14,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/pki"
 )
@@ -48,7 +48,7 @@ type Cluster struct {
 	passwordSet bool         // the nodes have the password; used only by coordinate
 
 	clientsMu sync.Mutex
-	clients   map[string]*rpc.Client // by peer address; guarded by clientsMu
+	clients   map[string]*admin.Client // by peer address; guarded by clientsMu
 }
 
 // planner is the part of the coordinator that a Cluster uses.
@@ -99,7 +99,7 @@ func Open(o Options) (*Cluster, error) {
 		wakeup:    make(chan struct{}, 1),
 		processes: make(map[string]*process),
 		removing:  make(map[string]bool),
-		clients:   make(map[string]*rpc.Client),
+		clients:   make(map[string]*admin.Client),
 	}
 	if err := c.open(); err != nil {
 		return nil, errors.Join(err, lock.Close())

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
 // newCoordinator creates a coordinator that keeps its record and its log in the cluster directory.
@@ -52,7 +52,7 @@ func (s *recordStore) Save(ctx context.Context, r *coordinator.Record) error {
 }
 
 // client returns the shared admin client for a peer address.
-func (c *Cluster) client(address string) *rpc.Client {
+func (c *Cluster) client(address string) *admin.Client {
 	c.clientsMu.Lock()
 	defer c.clientsMu.Unlock()
 	client := c.clients[address]

@@ -10,8 +10,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 // TestMain makes the test binary act as kvnode if fakeNode is set in the environment, so that the supervisor is tested
@@ -57,10 +58,10 @@ func serveFake() {
 		fmt.Println(http.ListenAndServe("127.0.0.1:"+port, handler)) // ends with the process
 	}
 	mux := http.NewServeMux()
-	mux.Handle("/admin/", rpc.NewHandler(fakeAdmin{name: *name}))
-	mux.Handle("/admin/backups/", rpc.NewBackupHandler(fakeBackups{}))
+	mux.Handle("/admin/", admin.NewHandler(fakeAdmin{name: *name}))
+	mux.Handle("/admin/backups/", admin.NewBackupHandler(fakeBackups{}))
 	go serve(*peer, mux)
-	go serve(*metrics, rpc.NewHealthHandler(fakeHealth{}, nil))
+	go serve(*metrics, httpapi.NewHealthHandler(fakeHealth{}, nil))
 }
 
 // fakeAdmin reports one replica of partition 0 with 7 keys; n1 leads it.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
@@ -127,12 +127,12 @@ func (c *Cluster) openPeers() error {
 }
 
 // newClient returns an admin client for a node.
-func (c *Cluster) newClient(address string) *rpc.Client {
+func (c *Cluster) newClient(address string) *admin.Client {
 	p := c.options.Peers
 	if p == nil {
-		return rpc.NewClient(address)
+		return admin.NewClient(address)
 	}
-	return rpc.NewTLSClient(address, func() *tls.Config { return pki.ClientConfig(c.identity, p.Name) },
+	return admin.NewTLSClient(address, func() *tls.Config { return pki.ClientConfig(c.identity, p.Name) },
 		func() bool { return !p.Strict && !c.requiresTLS.Load() })
 }
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
 // backupTimeout bounds a backup request. The backup location may be slow to respond.
@@ -30,7 +30,7 @@ func NodeBackups(t Target) cluster.BackupAdmin { return &nodeBackups{target: t} 
 
 // BackupsStatus implements cluster.BackupAdmin.
 func (b *nodeBackups) BackupsStatus(ctx context.Context) (s *cluster.BackupsStatus, err error) {
-	err = b.callAny(ctx, true, func(ctx context.Context, c *rpc.Client) (err error) {
+	err = b.callAny(ctx, true, func(ctx context.Context, c *admin.Client) (err error) {
 		s, err = c.BackupsStatus(ctx)
 		return err
 	})
@@ -39,7 +39,7 @@ func (b *nodeBackups) BackupsStatus(ctx context.Context) (s *cluster.BackupsStat
 
 // StartBackup implements cluster.BackupAdmin.
 func (b *nodeBackups) StartBackup(ctx context.Context, r cluster.StartBackup) (p *cluster.BackupProgress, err error) {
-	err = b.callAny(ctx, false, func(ctx context.Context, c *rpc.Client) (err error) {
+	err = b.callAny(ctx, false, func(ctx context.Context, c *admin.Client) (err error) {
 		p, err = c.StartBackup(ctx, r)
 		return err
 	})
@@ -48,7 +48,7 @@ func (b *nodeBackups) StartBackup(ctx context.Context, r cluster.StartBackup) (p
 
 // VerifyBackup implements cluster.BackupAdmin.
 func (b *nodeBackups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (p *cluster.BackupProgress, err error) {
-	err = b.callAny(ctx, false, func(ctx context.Context, c *rpc.Client) (err error) {
+	err = b.callAny(ctx, false, func(ctx context.Context, c *admin.Client) (err error) {
 		p, err = c.VerifyBackup(ctx, r)
 		return err
 	})
@@ -57,12 +57,12 @@ func (b *nodeBackups) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (
 
 // DeleteBackup implements cluster.BackupAdmin.
 func (b *nodeBackups) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
-	return b.callAny(ctx, false, func(ctx context.Context, c *rpc.Client) error { return c.DeleteBackup(ctx, r) })
+	return b.callAny(ctx, false, func(ctx context.Context, c *admin.Client) error { return c.DeleteBackup(ctx, r) })
 }
 
 // FindBackup implements cluster.BackupAdmin.
 func (b *nodeBackups) FindBackup(ctx context.Context, r cluster.RestoreRequest) (f *cluster.FoundBackup, err error) {
-	err = b.callAny(ctx, true, func(ctx context.Context, c *rpc.Client) (err error) {
+	err = b.callAny(ctx, true, func(ctx context.Context, c *admin.Client) (err error) {
 		f, err = c.FindBackup(ctx, r)
 		return err
 	})
@@ -71,7 +71,7 @@ func (b *nodeBackups) FindBackup(ctx context.Context, r cluster.RestoreRequest) 
 
 // callAny tries the nodes in turn until one responds. A request that may have reached a node is retried only if it is
 // idempotent and failed with a transport error.
-func (b *nodeBackups) callAny(ctx context.Context, idempotent bool, call func(context.Context, *rpc.Client) error) error {
+func (b *nodeBackups) callAny(ctx context.Context, idempotent bool, call func(context.Context, *admin.Client) error) error {
 	if b.nodes == nil {
 		o, err := b.target.Observe(ctx)
 		if err != nil {
@@ -135,7 +135,7 @@ func (b *nodeBackups) selectNodes(o *Observation) {
 }
 
 // callNode calls one node. maybeSent is false if the request certainly did not reach it.
-func (b *nodeBackups) callNode(ctx context.Context, node string, call func(context.Context, *rpc.Client) error) (maybeSent bool, err error) {
+func (b *nodeBackups) callNode(ctx context.Context, node string, call func(context.Context, *admin.Client) error) (maybeSent bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
 	defer cancel()
 	address, err := b.target.Address(ctx, node, Peer)

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -17,7 +17,7 @@ import (
 const secureDir = "secure"
 
 // NewClient implements Target.
-func (l *Local) NewClient(address string) *rpc.Client { return l.poller.NewClient(address) }
+func (l *Local) NewClient(address string) *admin.Client { return l.poller.NewClient(address) }
 
 // PasswordLocator is a Target that knows where the default user's password is stored.
 type PasswordLocator interface {

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
@@ -19,9 +19,9 @@ const statusTimeout = 2 * time.Second
 // for concurrent use.
 type StatusPoller struct {
 	mu       sync.Mutex
-	identity *pki.Identity          // see SetIdentity; guarded by mu
-	cluster  pki.Name               // expected in node certificates; guarded by mu
-	clients  map[string]*rpc.Client // by address; guarded by mu
+	identity *pki.Identity            // see SetIdentity; guarded by mu
+	cluster  pki.Name                 // expected in node certificates; guarded by mu
+	clients  map[string]*admin.Client // by address; guarded by mu
 }
 
 // SetIdentity sets the client certificate for future requests; nil means none. Nodes that do not support TLS are still
@@ -65,11 +65,11 @@ func UnwrapURLError(err error) error {
 	return err
 }
 
-func (a *StatusPoller) client(address string) *rpc.Client {
+func (a *StatusPoller) client(address string) *admin.Client {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.clients == nil {
-		a.clients = make(map[string]*rpc.Client)
+		a.clients = make(map[string]*admin.Client)
 	}
 	c := a.clients[address]
 	if c == nil {
@@ -80,19 +80,19 @@ func (a *StatusPoller) client(address string) *rpc.Client {
 }
 
 // NewClient returns an uncached client for a node's peer port. The caller must close it.
-func (a *StatusPoller) NewClient(address string) *rpc.Client {
+func (a *StatusPoller) NewClient(address string) *admin.Client {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return a.newClientLocked(address)
 }
 
 // newClientLocked implements NewClient. The caller must hold mu.
-func (a *StatusPoller) newClientLocked(address string) *rpc.Client {
+func (a *StatusPoller) newClientLocked(address string) *admin.Client {
 	identity, cluster := a.identity, a.cluster
 	if identity == nil {
-		return rpc.NewClient(address)
+		return admin.NewClient(address)
 	}
-	return rpc.NewTLSClient(address, func() *tls.Config { return pki.ClientConfig(identity, cluster) }, func() bool { return true })
+	return admin.NewTLSClient(address, func() *tls.Config { return pki.ClientConfig(identity, cluster) }, func() bool { return true })
 }
 
 // Close closes the cached connections.

@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -40,7 +40,7 @@ type Target interface {
 	// Login returns the credentials stored for the cluster's owner, or the zero Login if there are none.
 	Login(ctx context.Context) (respclient.Login, error)
 	// NewClient returns a client for a node's peer port, at an address that Address returned.
-	NewClient(address string) *rpc.Client
+	NewClient(address string) *admin.Client
 	// Backups returns the interface for managing the cluster's backups.
 	Backups() cluster.BackupAdmin
 	// AddNode requests an additional node. It returns an error if the target does not allow choosing the given name or
@@ -95,11 +95,11 @@ func Users(ctx context.Context, t Target, o *Observation) *cluster.UsersStatus {
 		if !o.Nodes[i].Up() {
 			continue
 		}
-		admin, release, err := AdminOf(ctx, t, o.Nodes[i].Name)
+		client, release, err := AdminOf(ctx, t, o.Nodes[i].Name)
 		if err != nil {
 			continue
 		}
-		users, err := admin.UsersStatus(ctx)
+		users, err := client.UsersStatus(ctx)
 		release()
 		if err == nil {
 			return users

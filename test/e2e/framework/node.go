@@ -11,15 +11,15 @@ import (
 	"github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 )
 
 // NodeStatus fetches the status of the node in a pod directly from its peer port, bypassing the operator.
 func (d *Cluster) NodeStatus(ctx context.Context, pod string) (s *cluster.NodeStatus, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	err = d.callNode(ctx, pod, func(n *rpc.Client) error {
+	err = d.callNode(ctx, pod, func(n *admin.Client) error {
 		s, err = n.Status(ctx)
 		return err
 	})
@@ -108,7 +108,7 @@ func (d *Cluster) ExpectEqualReplicas(ctx context.Context) {
 			revisions := map[uint64]bool{}
 			for _, p := range pods {
 				var s *cluster.StateStatus
-				g.Expect(d.callNode(ctx, p.Name, func(n *rpc.Client) (err error) {
+				g.Expect(d.callNode(ctx, p.Name, func(n *admin.Client) (err error) {
 					s, err = n.PartitionState(ctx, uint32(partition))
 					return err
 				})).To(gomega.Succeed())

@@ -10,7 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/ops/target/kube"
 	"github.com/ringkv/ringkv/internal/pki"
 )
@@ -23,13 +23,13 @@ type peerPorts struct {
 }
 
 type peerPort struct {
-	*rpc.Client
+	*admin.Client
 	ended <-chan struct{}
 	stop  func()
 }
 
 // callNode invokes call with a client for the node in pod.
-func (d *Cluster) callNode(ctx context.Context, pod string, call func(*rpc.Client) error) error {
+func (d *Cluster) callNode(ctx context.Context, pod string, call func(*admin.Client) error) error {
 	p, err := d.peerPort(ctx, pod)
 	if err != nil {
 		return err
@@ -60,10 +60,10 @@ func (d *Cluster) peerPort(ctx context.Context, pod string) (*peerPort, error) {
 	if err != nil {
 		return nil, err
 	}
-	p = &peerPort{Client: rpc.NewClient(address), ended: ended, stop: stop}
+	p = &peerPort{Client: admin.NewClient(address), ended: ended, stop: stop}
 	if viewer != nil {
 		config := func() *tls.Config { return pki.ClientConfig(viewer, pki.Name{Cluster: d.Name, Namespace: Namespace}) }
-		p.Client = rpc.NewTLSClient(address, config, func() bool { return true })
+		p.Client = admin.NewTLSClient(address, config, func() bool { return true })
 	}
 	d.ports.mu.Lock()
 	before := d.ports.open[pod]

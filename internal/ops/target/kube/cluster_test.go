@@ -19,8 +19,8 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
@@ -47,8 +47,8 @@ func startPods(t *testing.T, observed *target.Observation) *fakePods {
 		name := objects.PodName("demo", i)
 		observed.Nodes[i].Status.Name = name
 		mux := http.NewServeMux()
-		mux.Handle("/admin/", rpc.NewHandler(fakeNode{status: observed.Nodes[i].Status}))
-		mux.Handle("/admin/backups", rpc.NewBackupHandler(p.backups))
+		mux.Handle("/admin/", admin.NewHandler(fakeNode{status: observed.Nodes[i].Status}))
+		mux.Handle("/admin/backups", admin.NewBackupHandler(p.backups))
 		p.servers[name] = httptest.NewServer(mux)
 		p.ended[name] = make(chan struct{})
 		t.Cleanup(p.servers[name].Close)

@@ -17,7 +17,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/access"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/pki"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -108,7 +108,7 @@ func (k *Cluster) Rotate(ctx context.Context, user, password string) (string, er
 }
 
 // NewClient implements target.Target.
-func (k *Cluster) NewClient(address string) *rpc.Client { return k.poller.NewClient(address) }
+func (k *Cluster) NewClient(address string) *admin.Client { return k.poller.NewClient(address) }
 
 // viewerCertMaxAge is how long the viewer certificate is cached. It is reloaded to pick up renewals.
 const viewerCertMaxAge = time.Minute

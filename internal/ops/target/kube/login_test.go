@@ -14,7 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 	"github.com/ringkv/ringkv/internal/pki"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -105,7 +105,7 @@ func TestObserveUsesViewerCertificate(t *testing.T) {
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		role, ok := pki.RoleOf(r.TLS, name)
 		require.True(t, ok && role == pki.RoleViewer)
-		rpc.NewHandler(fakeNode{status: observed.Nodes[0].Status}).ServeHTTP(w, r)
+		admin.NewHandler(fakeNode{status: observed.Nodes[0].Status}).ServeHTTP(w, r)
 	}))
 	server.Listener = tls.NewListener(server.Listener, pki.ServerConfig(node0))
 	server.Start()

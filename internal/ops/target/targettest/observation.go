@@ -7,10 +7,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/rpc"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -168,7 +168,7 @@ func (t *Target) Backups() cluster.BackupAdmin { return t.BackupAdmin }
 func (t *Target) Login(context.Context) (respclient.Login, error) { return t.StoredLogin, nil }
 
 // NewClient implements target.Target.
-func (t *Target) NewClient(address string) *rpc.Client { return rpc.NewClient(address) }
+func (t *Target) NewClient(address string) *admin.Client { return admin.NewClient(address) }
 
 func (t *Target) record(format string, args ...any) error {
 	t.Requests = append(t.Requests, fmt.Sprintf(format, args...))

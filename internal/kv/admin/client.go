@@ -1,0 +1,303 @@
+package admin
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/pki"
+)
+
+// maxResponseBytes limits a decompressed response. The status of a node with 16,384 replicas is much smaller.
+const maxResponseBytes = 64 << 20
+
+// Client implements cluster.Admin for a remote node. It does not trust the address, where any server may respond: it
+// follows no redirects, reads at most maxResponseBytes, and never quotes a response that is not from a node (see
+// remoteError).
+type Client struct {
+	base   string
+	path   string // prefix of all request paths
+	header http.Header
+	http   *http.Client
+	// compress is true if the node's last response advertised support for compressed requests.
+	compress atomic.Bool
+}
+
+var (
+	_ cluster.Admin          = (*Client)(nil)
+	_ cluster.KeyInspector   = (*Client)(nil)
+	_ cluster.StateInspector = (*Client)(nil)
+	_ cluster.UserAdmin      = (*Client)(nil)
+)
+
+// NewClient returns a client for the peer port at address (host:port). Calls are bounded by their context, and dialing
+// times out after two seconds.
+func NewClient(address string) *Client { return newClient("http", address, new(http.Transport)) }
+
+// NewTLSClient is like NewClient but uses TLS. It calls config (see pki.ClientConfig) for every connection. If the node
+// does not support TLS, the client falls back to plaintext only if plain is not nil and returns true.
+func NewTLSClient(address string, config func() *tls.Config, plain func() bool) *Client {
+	return newClient("https", address, &http.Transport{
+		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
+			defer cancel()
+			return pki.Dial(ctx, func(ctx context.Context) (net.Conn, error) { return dial(ctx, network, address) },
+				config(), plain != nil && plain())
+		},
+	})
+}
+
+const dialTimeout = 2 * time.Second
+
+func dial(ctx context.Context, network, address string) (net.Conn, error) {
+	return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
+}
+
+func newClient(scheme, address string, t *http.Transport) *Client {
+	t.DialContext, t.MaxIdleConnsPerHost, t.IdleConnTimeout = dial, 2, 30*time.Second
+	return &Client{
+		base: scheme + "://" + address,
+		path: "/admin/",
+		http: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+	}
+}
+
+// Close drops idle connections.
+func (c *Client) Close() { c.http.CloseIdleConnections() }
+
+// Status implements cluster.Admin.
+func (c *Client) Status(ctx context.Context) (*cluster.NodeStatus, error) {
+	var s cluster.NodeStatus
+	if err := c.do(ctx, http.MethodGet, "status", nil, &s); err != nil {
+		return nil, err
+	}
+	return &s, nil
+}
+
+// Key implements cluster.KeyInspector. The key may contain arbitrary bytes.
+func (c *Client) Key(ctx context.Context, key []byte) (*cluster.KeyStatus, error) {
+	var s cluster.KeyStatus
+	if err := c.do(ctx, http.MethodGet, "key?key="+url.QueryEscape(string(key)), nil, &s); err != nil {
+		return nil, err
+	}
+	return &s, nil
+}
+
+// HotKeys implements cluster.HotKeyInspector.
+func (c *Client) HotKeys(ctx context.Context) (keys []cluster.HotKey, err error) {
+	err = c.do(ctx, http.MethodGet, "hot-keys", nil, &keys)
+	return keys, err
+}
+
+// PartitionState implements cluster.StateInspector.
+func (c *Client) PartitionState(ctx context.Context, partition uint32) (*cluster.StateStatus, error) {
+	var s cluster.StateStatus
+	if err := c.do(ctx, http.MethodGet, fmt.Sprintf("state?partition=%d", partition), nil, &s); err != nil {
+		return nil, err
+	}
+	return &s, nil
+}
+
+// PublishMap implements cluster.Admin.
+func (c *Client) PublishMap(ctx context.Context, m *cluster.Map) error {
+	return c.do(ctx, http.MethodPost, "map", m, nil)
+}
+
+// CreateReplica implements cluster.Admin.
+func (c *Client) CreateReplica(ctx context.Context, r cluster.CreateReplica) error {
+	return c.do(ctx, http.MethodPost, "create-replica", r, nil)
+}
+
+// ChangeConfig implements cluster.Admin.
+func (c *Client) ChangeConfig(ctx context.Context, r cluster.ChangeConfig) error {
+	return c.do(ctx, http.MethodPost, "change-config", r, nil)
+}
+
+// TransferLeader implements cluster.Admin.
+func (c *Client) TransferLeader(ctx context.Context, r cluster.TransferLeader) error {
+	return c.do(ctx, http.MethodPost, "transfer-leader", r, nil)
+}
+
+// SplitPartition implements cluster.Admin.
+func (c *Client) SplitPartition(ctx context.Context, r cluster.SplitPartition) error {
+	return c.do(ctx, http.MethodPost, "split-partition", r, nil)
+}
+
+// RemoveReplica implements cluster.Admin.
+func (c *Client) RemoveReplica(ctx context.Context, r cluster.RemoveReplica) error {
+	return c.do(ctx, http.MethodPost, "remove-replica", r, nil)
+}
+
+// ForceSoleVoter implements cluster.Admin.
+func (c *Client) ForceSoleVoter(ctx context.Context, r cluster.SoleVoter) error {
+	return c.do(ctx, http.MethodPost, "force-sole-voter", r, nil)
+}
+
+// Drain implements cluster.Admin.
+func (c *Client) Drain(ctx context.Context) error {
+	return c.do(ctx, http.MethodPost, "drain", struct{}{}, nil)
+}
+
+// UsersStatus implements cluster.UserAdmin.
+func (c *Client) UsersStatus(ctx context.Context) (*cluster.UsersStatus, error) {
+	var s cluster.UsersStatus
+	if err := c.do(ctx, http.MethodGet, "users", nil, &s); err != nil {
+		return nil, err
+	}
+	return &s, nil
+}
+
+// ChangeUsers implements cluster.UserAdmin.
+func (c *Client) ChangeUsers(ctx context.Context, r cluster.ChangeUsers) (*cluster.UsersStatus, error) {
+	var s cluster.UsersStatus
+	if err := c.do(ctx, http.MethodPost, "users", r, &s); err != nil {
+		return nil, err
+	}
+	return &s, nil
+}
+
+func (c *Client) do(ctx context.Context, method, name string, body, into any) error {
+	var b []byte
+	compressed := false
+	if body != nil {
+		var err error
+		if b, err = json.Marshal(body); err != nil {
+			return err
+		}
+		if compressed = len(b) >= minCompressBytes && c.compress.Load(); compressed {
+			if b, err = compress(b); err != nil {
+				return err
+			}
+		}
+	}
+	req, err := http.NewRequestWithContext(ctx, method, c.base+c.path+name, bytes.NewReader(b))
+	if err != nil {
+		return err
+	}
+	maps.Copy(req.Header, c.header)
+	req.Header.Set("Content-Type", "application/json")
+	if compressed {
+		req.Header.Set("Content-Encoding", gzipCoding)
+	}
+	resp, err := c.http.Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	c.compress.Store(acceptsGzip(resp.Header))
+	b, err = io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1)) // read to EOF so that the connection is reused
+	switch {
+	case err != nil:
+		return err
+	case len(b) > maxResponseBytes:
+		return fmt.Errorf("%w: it exceeds %d MiB", errNotANode, maxResponseBytes>>20)
+	case resp.StatusCode != http.StatusOK:
+		return remoteError(resp, b)
+	case into == nil:
+		return nil
+	case json.Unmarshal(b, into) != nil:
+		return notANodeError(resp)
+	}
+	sanitize(reflect.ValueOf(into), maxText)
+	return nil
+}
+
+var errNotANode = errors.New("the response is not from a ringkv node")
+
+func notANodeError(resp *http.Response) error {
+	return fmt.Errorf("%w (status %d)", errNotANode, resp.StatusCode)
+}
+
+// remoteError reconstructs a node's error so that errors.Is works on it. Other servers also return JSON errors, so a
+// node is recognized by its Accept-Encoding response header.
+func remoteError(resp *http.Response, body []byte) error {
+	var e errorBody
+	if !acceptsGzip(resp.Header) || json.Unmarshal(body, &e) != nil || e.Error == "" {
+		return notANodeError(resp)
+	}
+	if e.Problem != nil {
+		sanitize(reflect.ValueOf(e.Problem), maxText)
+		return e.Problem
+	}
+	text := sanitizeText(e.Error, maxMessage)
+	for _, k := range errorKinds {
+		if k.name == e.Kind {
+			return &kindError{text: text, kind: k.err}
+		}
+	}
+	return errors.New(text)
+}
+
+// kindError is a remote error's message together with the sentinel error that it wraps.
+type kindError struct {
+	text string
+	kind error
+}
+
+func (e *kindError) Error() string { return e.text }
+func (e *kindError) Unwrap() error { return e.kind }
+
+// Strings from a node end up in logs, conditions and terminals, so their length in bytes is limited.
+const (
+	maxText = 256
+	// maxMessage is the limit for errors, which may quote a URL and an object store's response before the remedy.
+	maxMessage = 4096
+)
+
+// sanitize truncates the strings of a response to limit and makes them printable. Fields tagged `display:"long"` use
+// the limit maxMessage. Fields tagged `display:"-"` are machine-readable data and are left unchanged.
+func sanitize(v reflect.Value, limit int) {
+	switch v.Kind() {
+	case reflect.Pointer:
+		sanitize(v.Elem(), limit) // nil yields the zero Value, which is ignored
+	case reflect.Struct:
+		for i := range v.NumField() {
+			switch v.Type().Field(i).Tag.Get("display") {
+			case "-":
+			case "long":
+				sanitize(v.Field(i), maxMessage)
+			default:
+				sanitize(v.Field(i), limit)
+			}
+		}
+	case reflect.Slice:
+		for i := range v.Len() {
+			sanitize(v.Index(i), limit)
+		}
+	case reflect.String:
+		v.SetString(sanitizeText(v.String(), limit))
+	}
+}
+
+// sanitizeText truncates a string to limit bytes and replaces unprintable characters.
+func sanitizeText(s string, limit int) string {
+	const more = "..."
+	if len(s) > limit {
+		end := limit - len(more)
+		for !utf8.RuneStart(s[end]) && end > 0 {
+			end--
+		}
+		s = s[:end] + more
+	}
+	return strings.Map(func(r rune) rune {
+		if unicode.IsPrint(r) {
+			return r
+		}
+		return '?'
+	}, s)
+}

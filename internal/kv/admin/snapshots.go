@@ -1,0 +1,180 @@
+package admin
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// Backup calls between nodes also use the peer port: /peer/cuts/ serves the consistent snapshot calls of backup.Member,
+// and /peer/backups serves the active backup manager. These headers name the intended recipient, because an address may
+// have been reassigned to another node.
+const (
+	headerCluster = "Ringkv-Cluster"
+	headerTo      = "Ringkv-To"
+)
+
+// snapshotRequest identifies the snapshot that a call refers to.
+type snapshotRequest struct {
+	Cut string `json:"cut"`
+}
+
+// pauseDuration is how long writes were paused.
+type pauseDuration struct {
+	Nanoseconds time.Duration `json:"nanoseconds"`
+}
+
+// NewSnapshotHandler serves backup calls from other nodes. host takes part in snapshots, and b responds if it is the
+// active backup manager.
+func NewSnapshotHandler(host backup.Host, b cluster.BackupAdmin) http.Handler {
+	mux := http.NewServeMux()
+	routeBackups(mux, "/peer/backups", b)
+	mux.HandleFunc("GET /peer/cuts/led", func(w http.ResponseWriter, r *http.Request) {
+		led, err := host.LedPartitions(r.Context())
+		writeAdminResponse(w, led, err)
+	})
+	mux.HandleFunc("POST /peer/cuts/hold", queryHandler(func(ctx context.Context, q snapshotRequest) ([]backup.PartitionSnapshot, error) {
+		return host.PauseAndSnapshot(ctx, q.Cut)
+	}))
+	mux.HandleFunc("POST /peer/cuts/go-on", queryHandler(func(ctx context.Context, q snapshotRequest) (pauseDuration, error) {
+		d, err := host.ResumeWrites(ctx, q.Cut)
+		return pauseDuration{d}, err
+	}))
+	mux.HandleFunc("POST /peer/cuts/upload", commandHandler(host.UploadSnapshots))
+	mux.HandleFunc("POST /peer/cuts/look", queryHandler(func(ctx context.Context, q snapshotRequest) (*backup.UploadProgress, error) {
+		return host.UploadStatus(ctx, q.Cut)
+	}))
+	mux.HandleFunc("POST /peer/cuts/release", commandHandler(func(ctx context.Context, q snapshotRequest) error { return host.ReleaseSnapshots(ctx, q.Cut) }))
+	mux.HandleFunc("GET /peer/cuts/state", func(w http.ResponseWriter, r *http.Request) { serveState(w, r, host) })
+	return requireRecipient(host, mux)
+}
+
+// requireRecipient rejects calls that are addressed to another node or cluster.
+func requireRecipient(host backup.Host, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		m, _ := host.Cluster()
+		switch {
+		case m == nil || r.Header.Get(headerCluster) != m.ClusterID:
+			writeAdminResponse(w, nil, fmt.Errorf("the call is for cluster %.32q: %w", r.Header.Get(headerCluster), cluster.ErrWrongCluster))
+		case r.Header.Get(headerTo) != string(host.ID()):
+			writeAdminResponse(w, nil, fmt.Errorf("the call is for node %.40q, but this is node %s: %w",
+				r.Header.Get(headerTo), host.ID().Short(), cluster.ErrConflict))
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
+}
+
+// serveState streams a partition's snapshot. On failure it aborts the response, so the reader detects the truncation.
+func serveState(w http.ResponseWriter, r *http.Request, m backup.Member) {
+	partition, err := strconv.ParseUint(r.URL.Query().Get("partition"), 10, 32)
+	if err != nil {
+		writeAdminResponse(w, nil, fmt.Errorf("partition %q is not a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
+		return
+	}
+	state, err := m.OpenSnapshot(r.Context(), r.URL.Query().Get("cut"), uint32(partition))
+	if err != nil {
+		writeAdminResponse(w, nil, err)
+		return
+	}
+	defer state.Close()
+	advertiseGzip(w.Header())
+	w.Header().Set("Content-Type", "application/octet-stream")
+	if _, err := io.Copy(w, state); err != nil {
+		panic(http.ErrAbortHandler)
+	}
+}
+
+// Peer is a client for calls from one node to another.
+type Peer struct{ *Client }
+
+var _ backup.Remote = Peer{}
+
+// NewPeer returns a client for a cluster member. config provides the TLS configuration, and is nil if this node has no
+// certificate. plain reports whether falling back to plaintext is allowed.
+func NewPeer(clusterID string, m *cluster.Member, config func() *tls.Config, plain func() bool) Peer {
+	c := NewClient(m.PeerAddress)
+	if config != nil {
+		c = NewTLSClient(m.PeerAddress, config, plain)
+	}
+	c.path = "/peer/"
+	c.header = http.Header{headerCluster: {clusterID}, headerTo: {string(m.ID)}}
+	return Peer{c}
+}
+
+// LedPartitions implements backup.Member.
+func (p Peer) LedPartitions(ctx context.Context) ([]uint32, error) {
+	led, err := fetchJSON[[]uint32](ctx, p.Client, http.MethodGet, "cuts/led", nil)
+	if errors.Is(err, errNotANode) {
+		return nil, fmt.Errorf("it may run an older version that does not support backups: upgrade it (%w)", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return *led, nil
+}
+
+// PauseAndSnapshot implements backup.Member.
+func (p Peer) PauseAndSnapshot(ctx context.Context, cut string) ([]backup.PartitionSnapshot, error) {
+	frozen, err := fetchJSON[[]backup.PartitionSnapshot](ctx, p.Client, http.MethodPost, "cuts/hold", snapshotRequest{cut})
+	if err != nil {
+		return nil, err
+	}
+	return *frozen, nil
+}
+
+// ResumeWrites implements backup.Member.
+func (p Peer) ResumeWrites(ctx context.Context, cut string) (time.Duration, error) {
+	s, err := fetchJSON[pauseDuration](ctx, p.Client, http.MethodPost, "cuts/go-on", snapshotRequest{cut})
+	if err != nil {
+		return 0, err
+	}
+	return s.Nanoseconds, nil
+}
+
+// UploadSnapshots implements backup.Member.
+func (p Peer) UploadSnapshots(ctx context.Context, u backup.UploadRequest) error {
+	return p.do(ctx, http.MethodPost, "cuts/upload", u, nil)
+}
+
+// UploadStatus implements backup.Member.
+func (p Peer) UploadStatus(ctx context.Context, cut string) (*backup.UploadProgress, error) {
+	return fetchJSON[backup.UploadProgress](ctx, p.Client, http.MethodPost, "cuts/look", snapshotRequest{cut})
+}
+
+// ReleaseSnapshots implements backup.Member.
+func (p Peer) ReleaseSnapshots(ctx context.Context, cut string) error {
+	return p.do(ctx, http.MethodPost, "cuts/release", snapshotRequest{cut}, nil)
+}
+
+// OpenSnapshot implements backup.Member.
+func (p Peer) OpenSnapshot(ctx context.Context, cut string, partition uint32) (io.ReadCloser, error) {
+	query := url.Values{"cut": {cut}, "partition": {strconv.FormatUint(uint64(partition), 10)}}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.base+p.path+"cuts/state?"+query.Encode(), nil)
+	if err != nil {
+		return nil, err
+	}
+	req.Header = p.header.Clone()
+	resp, err := p.http.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode == http.StatusOK {
+		return resp.Body, nil
+	}
+	defer resp.Body.Close()
+	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminRequestBytes))
+	if err != nil {
+		return nil, err
+	}
+	return nil, remoteError(resp, b)
+}

@@ -1,0 +1,377 @@
+package httpapi
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"connectrpc.com/connect"
+
+	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+const (
+	defaultHeartbeat = 5 * time.Second
+	minHeartbeat     = 100 * time.Millisecond
+	// maxHeartbeat bounds how long a leader may be asked to wait for a change.
+	maxHeartbeat = time.Minute
+	// watchBytes is the approximate size limit of one poll's response.
+	watchBytes = 256 << 10
+	// watchGrace is added to a poll's timeout to allow for an election.
+	watchGrace = 5 * time.Second
+)
+
+// watch is a running Watch call. One goroutine per partition long-polls the partition's leader for changes after the
+// last revision it received. A poll is a linearizable read that is routed to the current leader, so an election only
+// delays it.
+//
+// A split appears as a change in the parent partition, after which the watch follows the child.
+type watch struct {
+	service   *service
+	request   *kvv1.WatchRequest
+	target    []byte       // the watched key or prefix, as a storage key
+	user      *access.User // the watching user, with its initial permissions
+	position  watchPosition
+	division  *ring.SlotMap                 // the partition layout that position refers to
+	stops     map[uint32]context.CancelFunc // by partition; each stops a polling goroutine
+	responded map[uint32]bool               // partitions that have responded since the last heartbeat
+	heartbeat time.Duration
+	results   chan pollResult
+}
+
+// pollResult is a partition's response to one poll.
+type pollResult struct {
+	partition uint32
+	changes   *operations.Changes
+	err       *connect.Error
+}
+
+// Watch implements the KV service.
+func (s *service) Watch(ctx context.Context, r *kvv1.WatchRequest, stream *connect.ServerStream[kvv1.WatchResponse]) error {
+	disableProxyBuffering(stream.ResponseHeader())
+	return s.watch(ctx, r, stream.Send)
+}
+
+// disableProxyBuffering asks proxies such as nginx to forward the response as it is written.
+func disableProxyBuffering(h http.Header) { h.Set("X-Accel-Buffering", "no") }
+
+// watch runs a watch until ctx ends or send fails.
+func (s *service) watch(ctx context.Context, r *kvv1.WatchRequest, send func(*kvv1.WatchResponse) error) error {
+	w, err := s.newWatch(r)
+	if err == nil {
+		w.user, err = s.authorizeWatch(ctx, r)
+	}
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if r.GetResumeToken() == nil {
+		if err := w.initPosition(ctx); err != nil {
+			return err
+		}
+	}
+	for p, revision := range w.position.revisions {
+		w.start(ctx, p, revision)
+	}
+	return w.run(ctx, send)
+}
+
+// start starts following a partition's changes after the given revision.
+func (w *watch) start(ctx context.Context, partition uint32, after uint64) {
+	ctx, stop := context.WithCancel(ctx)
+	w.stops[partition], w.position.revisions[partition] = stop, after
+	go w.follow(ctx, partition, after)
+}
+
+// newWatch validates a request and creates its watch.
+func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
+	t, ok := s.backend.Placement()
+	if !ok {
+		return nil, noCluster()
+	}
+	w := &watch{
+		service: s, request: r, heartbeat: defaultHeartbeat, results: make(chan pollResult),
+		stops: map[uint32]context.CancelFunc{}, responded: map[uint32]bool{},
+	}
+	if r.Heartbeat != nil {
+		if w.heartbeat = r.Heartbeat.AsDuration(); w.heartbeat < minHeartbeat || w.heartbeat > maxHeartbeat {
+			return nil, invalid("heartbeat is %v: use %v to %v", w.heartbeat, minHeartbeat, maxHeartbeat)
+		}
+	}
+	switch target := r.GetTarget().(type) {
+	case *kvv1.WatchRequest_Key:
+		if err := w.setTarget(target.Key); err != nil {
+			return nil, err
+		}
+	case *kvv1.WatchRequest_Prefix:
+		if err := w.setTarget(target.Prefix); err != nil {
+			return nil, err
+		}
+		if _, ok := r.GetStart().(*kvv1.WatchRequest_AfterVersion); ok {
+			return nil, invalid("after_version applies only to a single key, because each partition has its own revision: use " +
+				"resume_token with a prefix")
+		}
+	default:
+		return nil, invalid("no target is set: set key, or prefix (empty for all keys)")
+	}
+	w.locate(t)
+	if token := r.GetResumeToken(); token != nil {
+		if err := w.position.resume(token, t.Division); err != nil {
+			return nil, err
+		}
+	}
+	return w, nil
+}
+
+// locate finds the partitions that hold the watched keys.
+func (w *watch) locate(t *node.Placement) {
+	w.division, w.position = t.Division, watchPosition{cluster: t.Map.ClusterID, revisions: map[uint32]uint64{}}
+	for _, p := range t.Division.InOrder() {
+		if !w.isSinglePartition() || p == t.Partition(w.target) {
+			w.position.revisions[p] = operations.FromNow
+		}
+	}
+}
+
+// isSinglePartition reports whether all watched keys are in one partition.
+func (w *watch) isSinglePartition() bool {
+	_, isKey := w.request.GetTarget().(*kvv1.WatchRequest_Key)
+	return isKey || ring.IsWhole(w.target)
+}
+
+// setTarget sets the watched key or prefix.
+func (w *watch) setTarget(target []byte) (err *connect.Error) {
+	if err = checkKey(target); err == nil {
+		w.target, err = w.service.storageKey(w.request.GetDatabase(), target)
+	}
+	return err
+}
+
+// follow polls a partition for changes until ctx is done.
+func (w *watch) follow(ctx context.Context, partition uint32, after uint64) {
+	request := operations.ChangesRequest{Partition: partition, After: after, Prefix: w.target, Bytes: watchBytes}
+	if _, ok := w.request.GetTarget().(*kvv1.WatchRequest_Key); ok {
+		request.Key = append([]byte{}, w.target...)
+	}
+	for {
+		changes := w.pollAndDeliver(ctx, &request)
+		if changes == nil {
+			return
+		}
+		request.After, request.Wait = changes.Revision, w.heartbeat/2
+	}
+}
+
+// pollAndDeliver polls until it gets a result, delivers the result to the watch, and returns its changes. It returns
+// nil on error or when ctx is done. While the partition has no leader it retries, and the watch sends no heartbeats.
+func (w *watch) pollAndDeliver(ctx context.Context, r *operations.ChangesRequest) *operations.Changes {
+	for {
+		a := w.poll(ctx, r)
+		if a.err != nil && a.err.Code() == connect.CodeUnavailable {
+			select {
+			case <-time.After(minHeartbeat):
+				continue
+			case <-ctx.Done():
+				return nil
+			}
+		}
+		select {
+		case w.results <- a:
+			return a.changes
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// poll sends one request for changes.
+func (w *watch) poll(ctx context.Context, r *operations.ChangesRequest) pollResult {
+	ctx, cancel := context.WithTimeout(ctx, r.Wait+watchGrace)
+	defer cancel()
+	a := pollResult{partition: r.Partition}
+	spec, args := operations.ChangesArgs(r)
+	p := w.service.submit(ctx, spec, args, 0)
+	reply, err := p.wait()
+	if err != nil {
+		a.err = err
+		if err.Code() == connect.CodeDeadlineExceeded {
+			a.err = notExecuted(err.Message())
+		}
+		if p.call.IsComplete() {
+			a.err = watchError(p.call.Out.Buf, r, err)
+		}
+		return a
+	}
+	var derr error
+	if a.changes, derr = operations.DecodeChanges(reply); derr != nil {
+		a.err = malformedResponse(derr)
+	}
+	return a
+}
+
+// watchError translates the error replies that are specific to watches.
+func watchError(reply []byte, r *operations.ChangesRequest, err *connect.Error) *connect.Error {
+	if oldest, ok := operations.Compacted(reply); ok {
+		return apiError(connect.CodeOutOfRange, &kvv1.ErrorDetail{
+			Reason: kvv1.Reason_REASON_COMPACTED, OldestRevision: oldest, Partition: r.Partition,
+		}, "compacted: the changes in partition %d after revision %d are no longer available, and the oldest available revision is %d: "+
+			"read the keys again",
+			r.Partition, r.After, oldest)
+	}
+	if newest, ok := operations.Ahead(reply); ok {
+		return invalid("partition %d has not reached revision %d: the latest is %d", r.Partition, r.After, newest)
+	}
+	return err
+}
+
+// initPosition reads the current revision of every watched partition. It starts over if a partition splits meanwhile,
+// so the watch is guaranteed to see every later split.
+func (w *watch) initPosition(ctx context.Context) *connect.Error {
+	for {
+		for p := range w.position.revisions {
+			go w.pollAndDeliver(ctx, &operations.ChangesRequest{Partition: p, After: operations.FromNow})
+		}
+		for range w.position.revisions {
+			a, err := w.next(ctx)
+			if err != nil {
+				return err
+			}
+			w.position.revisions[a.partition] = a.changes.Revision
+		}
+		t, ok := w.service.backend.Placement()
+		if !ok || !w.wasSplit(t.Division) {
+			break
+		}
+		w.locate(t)
+	}
+	if start, ok := w.request.GetStart().(*kvv1.WatchRequest_AfterVersion); ok {
+		for p := range w.position.revisions {
+			w.position.revisions[p] = start.AfterVersion
+		}
+	}
+	return nil
+}
+
+// wasSplit reports whether a watched partition has split between the watch's layout and now.
+func (w *watch) wasSplit(now *ring.SlotMap) bool {
+	for p := range w.position.revisions {
+		if now.SplitCounts[p] != w.division.SplitCounts[p] {
+			return true
+		}
+	}
+	return false
+}
+
+// followSplit starts following the child of a split from its first revision, if it holds watched keys.
+func (w *watch) followSplit(ctx context.Context, parent uint32, split *store.Change) {
+	if w.isSinglePartition() {
+		// This node routed the poll, so it already knows about the split.
+		t, ok := w.service.backend.Placement()
+		if !ok || !slices.Contains(t.Division.Successors(split.Into, 0), t.Partition(w.target)) {
+			return
+		}
+		w.stops[parent]()
+		delete(w.position.revisions, parent)
+		delete(w.responded, parent)
+	}
+	w.start(ctx, split.Into, split.Revision)
+}
+
+// next waits for a poll result. It fails if the user's permissions change.
+func (w *watch) next(ctx context.Context) (pollResult, *connect.Error) {
+	for {
+		changed := w.service.usersChanged.wait() // subscribe before checking, so that no change is missed
+		if err := w.checkUserUnchanged(ctx); err != nil {
+			return pollResult{}, err
+		}
+		select {
+		case a := <-w.results:
+			if _, followed := w.position.revisions[a.partition]; !followed {
+				continue // the watched keys have moved to a child partition
+			}
+			if a.err == nil {
+				a.err = w.checkUserUnchanged(ctx)
+			}
+			return a, a.err
+		case <-changed:
+		case <-ctx.Done():
+			return pollResult{}, notExecuted("the watch was canceled")
+		case <-w.service.stopping:
+			return pollResult{}, notExecuted("this node is stopping: resume the watch on another node")
+		}
+	}
+}
+
+// run sends the partitions' changes to the client. While nothing changes it sends heartbeats, but only once every
+// partition has responded since the previous one.
+func (w *watch) run(ctx context.Context, send func(*kvv1.WatchResponse) error) error {
+	if err := send(&kvv1.WatchResponse{ResumeToken: w.position.token()}); err != nil {
+		return err
+	}
+	last := time.Now()
+	for {
+		a, aerr := w.next(ctx)
+		if aerr != nil {
+			return aerr
+		}
+		w.responded[a.partition] = true
+		events := w.eventsFrom(ctx, &a)
+		beat := len(w.responded) == len(w.position.revisions) && time.Since(last) >= w.heartbeat/2
+		if len(events) == 0 && !beat {
+			continue
+		}
+		if beat {
+			clear(w.responded)
+		}
+		last = time.Now()
+		if err := send(&kvv1.WatchResponse{Events: events, ResumeToken: w.position.token()}); err != nil {
+			return err
+		}
+	}
+}
+
+// eventsFrom advances the position and returns the changes that the user is permitted to see.
+func (w *watch) eventsFrom(ctx context.Context, a *pollResult) (events []*kvv1.Event) {
+	w.position.revisions[a.partition] = a.changes.Revision
+	filter := keyFilter{w.user, true}
+	for i := range a.changes.Changes {
+		c := &a.changes.Changes[i]
+		if c.Kind == store.ChangeSplit {
+			w.followSplit(ctx, a.partition, c)
+			continue
+		}
+		if kvv1.Event_Kind(c.Kind) != kvv1.Event_KIND_CLEAR && !filter.allows(c.Key, c.Type) {
+			continue
+		}
+		events = append(events, eventOf(a.partition, c))
+	}
+	return events
+}
+
+func eventOf(partition uint32, c *store.Change) *kvv1.Event {
+	e := &kvv1.Event{Kind: kvv1.Event_Kind(c.Kind), Partition: partition, Revision: c.Revision, ValueOmitted: c.Omitted}
+	if e.Kind == kvv1.Event_KIND_CLEAR {
+		return e
+	}
+	e.Item = &kvv1.KeyValue{Key: userKey(c.Key)}
+	if e.Kind != kvv1.Event_KIND_PUT {
+		return e
+	}
+	e.Item.Version, e.Item.ExpireTime, e.Item.Type = c.Revision, timeOf(c.ExpireAt), kvv1.Type(c.Type)
+	if c.Type == store.String {
+		e.Item.Value = c.Value
+		return e
+	}
+	found, err := operations.DecodeElements(&operations.OpResult{Type: c.Type, Value: c.Value})
+	if e.ValueOmitted = c.Omitted || err != nil || found.Next != 0; !e.ValueOmitted {
+		e.Item.Elements = elementsOf(found.Elements)
+	}
+	return e
+}

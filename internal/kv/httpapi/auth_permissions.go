@@ -1,0 +1,171 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+
+	"connectrpc.com/connect"
+
+	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// Each API call requires the permissions of the equivalent Redis command.
+
+// checkCommand returns why u may not run a Redis command, or nil.
+func checkCommand(u *access.User, words ...string) *access.Denied {
+	if u.Unrestricted() {
+		return nil
+	}
+	spec, args := redisCommand(words...)
+	denied, _ := errors.AsType[*access.Denied](u.Check(spec, args))
+	return denied
+}
+
+// checkOp returns why u may not execute op, or nil.
+func checkOp(u *access.User, op *operations.Op) (denied *access.Denied) {
+	key := string(userKey(op.Key))
+	switch op.Kind {
+	case operations.OpGet:
+		return checkCommand(u, "get", key)
+	case operations.OpPut:
+		denied = checkCommand(u, "set", key, "")
+	case operations.OpDelete:
+		denied = checkCommand(u, "del", key)
+	case operations.OpIncrement:
+		denied = checkCommand(u, "incrby", key, "1")
+	}
+	if denied == nil && op.Previous {
+		denied = checkCommand(u, "get", key)
+	}
+	return denied
+}
+
+// permissionError records a denial in the audit log and converts it to an API error. It returns nil if denied is nil.
+func (s *service) permissionError(ctx context.Context, denied *access.Denied) *connect.Error {
+	if denied == nil {
+		return nil
+	}
+	client, _ := ctx.Value(callerKey{}).(caller)
+	s.audit.Denied(denied, client.auditSource())
+	return apiError(connect.CodePermissionDenied, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOPERM}, "%s", strings.TrimPrefix(denied.Error(), "NOPERM "))
+}
+
+// authorize returns an error unless the caller may execute all of ops.
+func (s *service) authorize(ctx context.Context, ops ...operations.Op) *connect.Error {
+	u, err := s.currentUser(ctx)
+	if err != nil || u.Unrestricted() {
+		return err
+	}
+	for i := range ops {
+		if err := s.permissionError(ctx, checkOp(u, &ops[i])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// authorizeCommand returns an error if the caller may not run a Redis command.
+func (s *service) authorizeCommand(ctx context.Context, words ...string) *connect.Error {
+	u, err := s.currentUser(ctx)
+	if err != nil {
+		return err
+	}
+	return s.permissionError(ctx, checkCommand(u, words...))
+}
+
+// keyFilter selects the keys that a user may list or, if values is set, read.
+type keyFilter struct {
+	user   *access.User
+	values bool
+}
+
+// keyFilterFor returns a filter for the caller's current permissions, or an error if the caller may not list keys.
+// Permissions can change, so the filter must not be retained.
+func (s *service) keyFilterFor(ctx context.Context, values bool) (keyFilter, *connect.Error) {
+	u, err := s.currentUser(ctx)
+	if err == nil {
+		err = s.permissionError(ctx, checkCommand(u, "scan", "0"))
+	}
+	if err == nil && values {
+		err = s.permissionError(ctx, checkCommandAnyKey(u, "get"))
+	}
+	return keyFilter{u, values}, err
+}
+
+// checkCommandAnyKey returns why u may not run a command on any key at all, or nil.
+func checkCommandAnyKey(u *access.User, name string) *access.Denied {
+	if denied := checkCommand(u, name, ""); denied != nil && denied.Reason != access.ReasonKey {
+		return denied
+	}
+	return nil
+}
+
+func (s keyFilter) allows(key []byte, kind store.Kind) bool {
+	key = userKey(key)
+	switch {
+	case s.user.Unrestricted():
+		return true
+	case s.values && kind != store.String:
+		return checkElements(s.user, actionRead, kind, key) == nil
+	case s.values:
+		return checkCommand(s.user, "get", string(key)) == nil
+	}
+	return s.user.MayRead(key)
+}
+
+// authorizeWatch returns the calling user, and an error if the user may not start the watch.
+func (s *service) authorizeWatch(ctx context.Context, r *kvv1.WatchRequest) (*access.User, *connect.Error) {
+	if _, one := r.GetTarget().(*kvv1.WatchRequest_Key); !one {
+		all, err := s.keyFilterFor(ctx, true)
+		return all.user, err
+	}
+	u, err := s.currentUser(ctx)
+	if err == nil {
+		err = s.permissionError(ctx, checkCommand(u, "get", string(r.GetKey())))
+	}
+	return u, err
+}
+
+// checkUserUnchanged returns an error if the watch's user has been deleted or its permissions have changed, because the
+// events sent so far were filtered under the old permissions.
+func (w *watch) checkUserUnchanged(ctx context.Context) *connect.Error {
+	now, err := w.service.currentUser(ctx)
+	if err != nil || now == w.user {
+		return err
+	}
+	if now.Name() != w.user.Name() || !slices.Equal(now.Selectors(), w.user.Selectors()) {
+		return notExecuted("the user's permissions have changed: resume with a new watch")
+	}
+	w.user = now
+	return nil
+}
+
+// signal is a reusable broadcast notification.
+type signal struct {
+	mu sync.Mutex
+	c  chan struct{} // closed by send; nil if there are no waiters; guarded by mu
+}
+
+func (s *signal) wait() <-chan struct{} {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.c == nil {
+		s.c = make(chan struct{})
+	}
+	return s.c
+}
+
+func (s *signal) send() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.c != nil {
+		close(s.c)
+		s.c = nil
+	}
+}

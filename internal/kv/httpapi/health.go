@@ -1,0 +1,40 @@
+package httpapi
+
+import (
+	"fmt"
+	"net/http"
+)
+
+// Health provides a node's liveness and readiness, for kubelet probes.
+type Health interface {
+	// Healthy reports whether the process is working. If not, it is restarted.
+	Healthy() bool
+	// Ready reports whether the node can serve requests and, if not, why.
+	Ready() (ok bool, reason string)
+}
+
+// NewHealthHandler serves /healthz, /readyz and, if metrics is not nil, /metrics.
+func NewHealthHandler(h Health, metrics http.Handler) http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		if !h.Healthy() {
+			http.Error(w, "the event loops are not running", http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, "ok")
+	})
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if ok, reason := h.Ready(); !ok {
+			http.Error(w, reason, http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, "ok")
+	})
+	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintln(w, "/healthz  liveness\n/readyz   readiness\n/metrics  Prometheus metrics")
+	})
+	if metrics != nil {
+		mux.Handle("GET /metrics", metrics)
+	}
+	return mux
+}

@@ -1,0 +1,149 @@
+package httpapi
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"net/http"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+)
+
+// ndjsonType is the content type of responses with one JSON object per line.
+const ndjsonType = "application/x-ndjson"
+
+// itemJSON is the JSON form of a key and its value. Each is text if it is valid UTF-8, and base64 otherwise.
+type itemJSON struct {
+	Key         *string       `json:"key,omitempty"`
+	KeyBase64   []byte        `json:"keyBase64,omitempty"`
+	Type        string        `json:"type,omitempty"` // omitted for strings
+	Value       *string       `json:"value,omitempty"`
+	ValueBase64 []byte        `json:"valueBase64,omitempty"`
+	Length      uint64        `json:"length,omitempty"` // total number of elements
+	Elements    []ElementJSON `json:"elements,omitempty"`
+	Continued   bool          `json:"continued,omitempty"` // more elements of the previous line's key
+	Version     uint64        `json:"version,omitempty"`
+	ETag        string        `json:"etag,omitempty"` // the version, formatted for If-Match
+	Expires     string        `json:"expires,omitempty"`
+	// Page, on the last line, is the token for the next page.
+	Page string `json:"page,omitempty"`
+}
+
+// listLine is one line of a key listing.
+type listLine struct {
+	itemJSON
+	Stream *StreamJSON `json:"stream,omitempty"`
+}
+
+var listParameters = []string{"prefix", "values", "limit", "page", "consistency", "match", "type", "within", databaseParameter}
+
+// list streams keys, each as a line of JSON.
+func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
+	req, values, err := listRequest(r)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	options, err := scanOptionsOf(r.URL.Query())
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	if len(req.Prefix) == 0 {
+		req.Prefix = literalPrefix(options.pattern)
+	}
+	if r.Method == http.MethodHead {
+		w.Header().Set("Content-Type", ndjsonType)
+		return // there is no body, so skip the scan
+	}
+	req.Database = h.database
+	mode := keysOnly
+	if values {
+		mode = allValues
+	}
+	out := json.NewEncoder(w)
+	out.SetEscapeHTML(false)
+	started := false
+	var page []byte
+	scanErr := h.service.scan(r.Context(), req, mode, options, func(items []*kvv1.KeyValue, token []byte) error {
+		if !started {
+			started = true
+			w.Header().Set("Content-Type", ndjsonType)
+		}
+		page = token
+		for _, item := range items {
+			line := listLine{itemJSON: newItemJSON(item, values)}
+			if values && item.Type == kvv1.Type_TYPE_STREAM && !item.Continued {
+				if err := h.listStream(r.Context(), out, line, item.Key, req.Consistency); err != nil {
+					return err
+				}
+			} else if err := out.Encode(line); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	switch {
+	case scanErr != nil && !started:
+		writeError(w, scanErr)
+	case scanErr != nil:
+		panic(http.ErrAbortHandler) // a list that ends early must not look complete
+	case len(page) > 0:
+		_ = out.Encode(itemJSON{Page: base64.RawURLEncoding.EncodeToString(page)}) // fails only if the client has disconnected
+	}
+}
+
+func listRequest(r *http.Request) (req *kvv1.ScanRequest, values bool, err error) {
+	query := r.URL.Query()
+	req = &kvv1.ScanRequest{Prefix: []byte(query.Get("prefix"))}
+	consistency, cerr := consistencyOf(r)
+	if cerr != nil {
+		return nil, false, cerr
+	}
+	req.Consistency = consistency
+	if v := query.Get("values"); v != "" {
+		if values, err = strconv.ParseBool(v); err != nil {
+			return nil, false, invalid("values is %q: use true or false", v)
+		}
+	}
+	if v := query.Get("limit"); v != "" {
+		if req.Limit, err = strconv.ParseUint(v, 10, 64); err != nil {
+			return nil, false, invalid("limit is %q: use a positive number, or 0 for no limit", v)
+		}
+	}
+	if v := query.Get("page"); v != "" {
+		if req.PageToken, err = base64.RawURLEncoding.DecodeString(v); err != nil {
+			return nil, false, invalid("page is %q: use the token from the last line of the previous response", v)
+		}
+	}
+	return req, values, nil
+}
+
+func newItemJSON(item *kvv1.KeyValue, value bool) itemJSON {
+	l := itemJSON{Version: item.Version}
+	if item.Version != 0 { // a deleted key has no version
+		l.ETag = etag(item.Version)
+	}
+	l.Key, l.KeyBase64 = textOrBase64(item.Key)
+	switch {
+	case item.Type != kvv1.Type_TYPE_STRING:
+		l.Type, l.Elements, l.Continued = typeJSONName(item.Type), ElementsAsJSON(item.Type, item.Elements), item.Continued
+	case value:
+		l.Value, l.ValueBase64 = textOrBase64(item.Value)
+	}
+	if item.ExpireTime != nil {
+		l.Expires = item.ExpireTime.AsTime().Format(time.RFC3339Nano)
+	}
+	return l
+}
+
+// textOrBase64 returns b as a string if it is valid UTF-8, and otherwise as bytes, which JSON encodes as base64.
+func textOrBase64(b []byte) (*string, []byte) {
+	if utf8.Valid(b) {
+		s := string(b)
+		return &s, nil
+	}
+	return nil, b
+}

@@ -1,0 +1,202 @@
+package httpapi
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+
+	"connectrpc.com/connect"
+
+	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/operations"
+)
+
+// StreamJSON is a stream's state apart from its entries.
+type StreamJSON struct {
+	LastID       string      `json:"lastId,omitempty"`
+	MaxDeletedID string      `json:"maxDeletedId,omitempty"`
+	EntriesAdded uint64      `json:"entriesAdded,omitempty"`
+	Groups       []GroupJSON `json:"groups,omitempty"`
+}
+
+// GroupJSON is a consumer group or, in a continued line, a page of its pending entries.
+type GroupJSON struct {
+	Name            *string        `json:"name,omitempty"`
+	NameBase64      []byte         `json:"nameBase64,omitempty"`
+	LastDeliveredID string         `json:"lastDeliveredId,omitempty"`
+	EntriesRead     *int64         `json:"entriesRead,omitempty"`
+	Consumers       []ConsumerJSON `json:"consumers,omitempty"`
+	Pending         []PendingJSON  `json:"pending,omitempty"`
+}
+
+// ConsumerJSON is a consumer of a group.
+type ConsumerJSON struct {
+	Name       *string   `json:"name,omitempty"`
+	NameBase64 []byte    `json:"nameBase64,omitempty"`
+	Seen       time.Time `json:"seen,omitzero"`
+}
+
+// PendingJSON is an entry that was delivered and not acknowledged.
+type PendingJSON struct {
+	ID             string    `json:"id"`
+	Consumer       *string   `json:"consumer,omitempty"`
+	ConsumerBase64 []byte    `json:"consumerBase64,omitempty"`
+	Delivered      time.Time `json:"delivered,omitzero"`
+	Deliveries     uint64    `json:"deliveries"`
+}
+
+// listStream writes the first line of a stream with its state, and then its pending entries. It leaves both out if the user may
+// not read them.
+func (h *restHandler) listStream(ctx context.Context, out *json.Encoder, line listLine, name []byte, consistency kvv1.Consistency) error {
+	u, err := h.service.currentUser(ctx)
+	if err != nil {
+		return err
+	}
+	if checkCommand(u, "xinfo", "stream", string(name)) != nil || checkCommand(u, "xpending", string(name), "") != nil {
+		return out.Encode(line)
+	}
+	key, err := h.service.storageKey(h.database, name)
+	if err != nil {
+		return err
+	}
+	reader := streamReader{service: h.service, key: string(key), consistency: consistency}
+	info, err := reader.read(ctx, "xinfo", "stream", reader.key, "FULL", "COUNT", "1")
+	if err != nil {
+		return err
+	}
+	state := replyMap(info)
+	line.Stream = &StreamJSON{
+		LastID: string(replyBytes(state["last-generated-id"])), MaxDeletedID: string(replyBytes(state["max-deleted-entry-id"])),
+		EntriesAdded: uint64(replyInt(state["entries-added"])),
+	}
+	var withPending [][]byte
+	for _, reply := range replyArray(state["groups"]) {
+		group := replyMap(reply)
+		line.Stream.Groups = append(line.Stream.Groups, groupOf(group))
+		if replyInt(group["pel-count"]) > 0 {
+			withPending = append(withPending, replyBytes(group["name"]))
+		}
+	}
+	if err := out.Encode(line); err != nil {
+		return err
+	}
+	line.Elements, line.Continued = nil, true
+	for _, group := range withPending {
+		err := reader.eachPending(ctx, group, func(page GroupJSON) error {
+			line.Stream = &StreamJSON{Groups: []GroupJSON{page}}
+			return out.Encode(line)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func groupOf(info map[string][]byte) GroupJSON {
+	g := GroupJSON{LastDeliveredID: string(replyBytes(info["last-delivered-id"]))}
+	g.Name, g.NameBase64 = textOrBase64(replyBytes(info["name"]))
+	if read, _, known := command.ReplyHeader(info["entries-read"], ':'); known {
+		g.EntriesRead = &read
+	}
+	for _, reply := range replyArray(info["consumers"]) {
+		consumer := replyMap(reply)
+		c := ConsumerJSON{Seen: time.UnixMilli(replyInt(consumer["seen-time"])).UTC()}
+		c.Name, c.NameBase64 = textOrBase64(replyBytes(consumer["name"]))
+		g.Consumers = append(g.Consumers, c)
+	}
+	return g
+}
+
+// streamReader reads one stream with Redis commands, which all nodes of a mixed-version cluster support.
+type streamReader struct {
+	service     *service
+	key         string // the storage key
+	consistency kvv1.Consistency
+}
+
+// read returns the reply to a command, or nil if the stream or group has been deleted since it was listed.
+func (r streamReader) read(ctx context.Context, words ...string) ([]byte, *connect.Error) {
+	spec, args := redisCommand(words...)
+	reply, err := r.service.readPage(ctx, spec, args, r.consistency).wait()
+	if err != nil {
+		if message := strings.ToLower(err.Message()); strings.HasPrefix(message, "no such key") || strings.Contains(message, "wrong kind") {
+			return nil, nil
+		}
+	}
+	return reply, err
+}
+
+// eachPending calls f for each page of a group's pending entries.
+func (r streamReader) eachPending(ctx context.Context, group []byte, f func(GroupJSON) error) error {
+	for from := "-"; ; {
+		reply, err := r.read(ctx, "xpending", r.key, string(group), from, "+", strconv.Itoa(operations.PageElements))
+		if err != nil {
+			return err
+		}
+		now, page := r.service.now().UnixMilli(), GroupJSON{}
+		page.Name, page.NameBase64 = textOrBase64(group)
+		for _, entry := range replyArray(reply) {
+			parts := replyArray(entry) // ID, consumer, idle time, deliveries
+			if len(parts) != 4 {
+				return malformedResponse(nil)
+			}
+			p := PendingJSON{
+				ID: string(replyBytes(parts[0])), Delivered: time.UnixMilli(now - replyInt(parts[2])).UTC(),
+				Deliveries: uint64(replyInt(parts[3])),
+			}
+			p.Consumer, p.ConsumerBase64 = textOrBase64(replyBytes(parts[1]))
+			page.Pending, from = append(page.Pending, p), "("+p.ID
+		}
+		if len(page.Pending) == 0 {
+			return nil
+		}
+		if err := f(page); err != nil || len(page.Pending) < operations.PageElements {
+			return err
+		}
+	}
+}
+
+// redisCommand looks up a command of the catalog.
+func redisCommand(words ...string) (*command.Spec, [][]byte) {
+	args := make([][]byte, len(words))
+	for i, w := range words {
+		args[i] = []byte(w)
+	}
+	spec := catalog.Commands.Lookup(args[0])
+	if len(spec.Subcommands) > 0 {
+		spec = spec.Subcommand(args[1])
+	}
+	return spec, args
+}
+
+// The functions below decode RESP2 replies. They return the zero value for a missing one.
+
+func replyArray(reply []byte) [][]byte {
+	elements, _ := command.Elements(reply)
+	return elements
+}
+
+func replyMap(reply []byte) map[string][]byte {
+	fields, elements := map[string][]byte{}, replyArray(reply)
+	for i := 0; i+1 < len(elements); i += 2 {
+		fields[string(replyBytes(elements[i]))] = elements[i+1]
+	}
+	return fields
+}
+
+func replyBytes(reply []byte) []byte {
+	if n, _, ok := command.ReplyHeader(reply, '$'); !ok || n < 0 {
+		return nil
+	}
+	return command.BulkText(reply)
+}
+
+func replyInt(reply []byte) int64 {
+	n, _, _ := command.ReplyHeader(reply, ':')
+	return n
+}
