@@ -77,9 +77,9 @@ func (r *Reconciler) ensureFinalBackup(ctx context.Context, s *scope, record *co
 		r.event(s, corev1.EventTypeNormal, "LastBackupMade", "Delete", "backup %s in %s contains all writes acknowledged before %s",
 			made.Name, s.kvc.Spec.Backup.URL, formatTime(made.Taken))
 	case deletedParent != "":
-		// A terminating namespace accepts no new events, so only the operator's log can report this.
-		ctrl.LoggerFrom(ctx).Info("no final backup was taken: Kubernetes deletes the pods and volume claims together with the namespace",
-			"backups", s.kvc.Spec.Backup.URL)
+		// A terminating namespace rejects new events, so the operator's log reports this too.
+		ctrl.LoggerFrom(ctx).Info("no final backup was taken", "reason", failure, "backups", s.kvc.Spec.Backup.URL)
+		r.event(s, corev1.EventTypeWarning, "LastBackupFailed", "Delete", "no final backup was taken: %s", failure)
 	default:
 		r.event(s, corev1.EventTypeWarning, "LastBackupFailed", "Delete",
 			"the volumes are retained because no final backup was taken: %s. A new KVCluster with this name will reuse them", failure)
