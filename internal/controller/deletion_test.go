@@ -173,6 +173,16 @@ var _ = Describe("Deletion", func() {
 	})
 })
 
+func TestPruningDecisionSurvivesAPartialRelease(t *testing.T) {
+	kvc := &v1alpha1.KVCluster{Spec: v1alpha1.KVClusterSpec{Backup: &v1alpha1.BackupSpec{}}}
+	f := backupState{kvc: kvc, status: &cluster.BackupsStatus{Looked: 1, Backups: []cluster.Backup{{Name: "b", Taken: 2}, {Name: "a", Taken: 1}}}}
+	const reason = "the deletion includes the newest backup, b"
+	remaining := &v1alpha1.KVBackup{ObjectMeta: metav1.ObjectMeta{
+		Name: "a", DeletionTimestamp: &metav1.Time{}, Annotations: map[string]string{annotationKept: reason},
+	}}
+	NewWithT(t).Expect(decidePruning([]*v1alpha1.KVBackup{remaining}, f, time.Now())).To(Equal(pruneDecision{keepReason: reason}))
+}
+
 func TestPruningKeepsLastBackups(t *testing.T) {
 	kvc := &v1alpha1.KVCluster{Spec: v1alpha1.KVClusterSpec{Backup: &v1alpha1.BackupSpec{Keep: v1alpha1.BackupKeepSpec{AtLeast: 2}}}}
 	f := backupState{kvc: kvc, status: &cluster.BackupsStatus{Looked: 1, Backups: []cluster.Backup{

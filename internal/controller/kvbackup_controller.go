@@ -66,6 +66,9 @@ func (r *backupReconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctr
 		}
 	}
 	facts.pruning = decidePruning(mine, facts, r.Clock())
+	if err := r.recordKept(ctx, mine, facts.pruning); err != nil {
+		return ctrl.Result{}, err
+	}
 	for _, b := range mine {
 		shown[backupOf(b)] = true
 		again, err := r.reconcileBackup(ctx, b, facts)

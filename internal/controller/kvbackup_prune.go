@@ -1,8 +1,13 @@
 package controller
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
@@ -32,6 +37,7 @@ func decidePruning(all []*v1alpha1.KVBackup, f backupState, now time.Time) (p pr
 			continue
 		}
 		deleted[backupOf(b)], forced[backupOf(b)] = true, forcedDeletion(b)
+		p.keepReason = cmp.Or(p.keepReason, b.Annotations[annotationKept])
 		p.wait = max(p.wait, min(pruneWindow, b.DeletionTimestamp.Add(pruneWindow).Sub(now)))
 	}
 	var newest *cluster.Backup
@@ -54,6 +60,28 @@ func decidePruning(all []*v1alpha1.KVBackup, f backupState, now time.Time) (p pr
 		p.keepReason = fmt.Sprintf("the deletion would leave %d good backups, and spec.backup.keep.atLeast is %d", left, atLeast)
 	}
 	return p
+}
+
+// annotationKept on a deleted KVBackup holds the reason why its backup is kept.
+const annotationKept = "ringkv.dev/backup-kept"
+
+// recordKept stores a decision to keep backups on every deleted KVBackup, before any of them is released. A later pass may
+// see only some of them, because of a stale cache or a restart, and would take those for a harmless deletion.
+func (r *backupReconciler) recordKept(ctx context.Context, all []*v1alpha1.KVBackup, p pruneDecision) error {
+	if p.wait > 0 || p.keepReason == "" {
+		return nil
+	}
+	for _, b := range all {
+		if b.DeletionTimestamp == nil || b.Annotations[annotationKept] != "" {
+			continue
+		}
+		before := b.DeepCopy()
+		metav1.SetMetaDataAnnotation(&b.ObjectMeta, annotationKept, p.keepReason)
+		if err := r.Patch(ctx, b, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("record that the backup of KVBackup %s is kept: %w", b.Name, err)
+		}
+	}
+	return nil
 }
 
 func isRestorable(b *cluster.Backup) bool { return !b.Incomplete && b.Damage == "" }
