@@ -87,13 +87,7 @@ func (a *admission) MayApply(r *replica.Replica) bool {
 }
 
 // ReserveLog implements replica.Gate.
-func (a *admission) ReserveLog(bytes int64) bool {
-	if a.volume.logLimitReached() {
-		return false
-	}
-	a.volume.reserved.Add(bytes)
-	return true
-}
+func (a *admission) ReserveLog(bytes int64) bool { return a.volume.reserve(bytes) }
 
 // ReleaseLog implements replica.Gate.
 func (a *admission) ReleaseLog(bytes int64) { a.volume.reserved.Add(-bytes) }

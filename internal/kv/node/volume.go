@@ -32,16 +32,27 @@ type volume struct {
 	limit   capacity.LogLimit
 	// reserved is the size of the entries that followers have accepted and not yet given to the log.
 	reserved atomic.Int64
+	segment  int64
 }
 
 // open starts watching the log's volume. Until the first check, the log may grow by one segment.
 func (v *volume) open(now int64, log *wal.Log, ledger *capacity.Ledger, segment int64) {
-	v.log, v.ledger = log, ledger
+	v.log, v.ledger, v.segment = log, ledger, segment
 	v.limit.Update(now, capacity.LogState{Segment: segment, Fits: true})
 }
 
 // logLimitReached reports whether appends must wait for a snapshot. Any goroutine may call it.
 func (v *volume) logLimitReached() bool { return v.limit.Reached(v.log.Appended() + v.reserved.Load()) }
+
+// reserve reports whether a follower may accept entries of that size in this round, and counts them if so. A round becomes
+// one write, so it is limited to a segment: a larger write extends the file, and the log cannot recover if that fails.
+func (v *volume) reserve(bytes int64) bool {
+	if reserved := v.reserved.Load(); v.logLimitReached() || reserved > 0 && reserved+bytes > v.segment {
+		return false
+	}
+	v.reserved.Add(bytes)
+	return true
+}
 
 // check measures the volume. If space is tight it returns the partitions whose next snapshot frees some, best first.
 func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint32) {
@@ -68,7 +79,7 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 	v.log.Trim(plan.Trim)
 	v.log.LendReserve(holds && slack > 0 && slack < s.Ballast+s.Segment)
 	v.limit.Update(now, capacity.LogState{
-		Written: s.Written, Appended: v.log.Appended(), Headroom: plan.LogHeadroom, Segment: s.Segment,
+		Written: s.Written, Appended: v.log.Appended(), Headroom: plan.LogHeadroom - s.Retained, Segment: s.Segment,
 		Truncatable: holds, Fits: slack > 0, Snapshotting: snapshotting,
 	})
 	if !plan.Tight && !v.logLimitReached() {
