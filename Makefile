@@ -49,10 +49,10 @@ nightly: ## Run the long random tests for TIME each, then the fuzzers, the race 
 	$(MAKE) --keep-going sim mixed chaos soak limits fuzz-lua fuzz test-race mutate CHAOS_ARGS=-complete FUZZ_TIME=30s
 
 sim: ## Run the cluster simulation with new seeds, or from seed FIRST, for TIME; a failure prints its seed and a short schedule
-	go test ./test/sim -count=1 -timeout 0 -run Promises -v -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
+	go test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -v -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
 
 mixed: ## Run all kinds of operation at once on a few keys, and check the histories: for TIME in the simulation, then on real processes
-	go test ./test/sim -count=1 -timeout 0 -run Promises -v -mixed -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
+	go test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -v -mixed -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
 	go test ./test/mixed -count=1 -timeout 0 -run Clusters -v -budget '$(TIME)'
 
 fuzz: ## Fuzz every target for TIME, such as TIME=1m; failing inputs are saved in testdata
