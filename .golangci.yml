@@ -555,6 +555,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring # which databases are whole
             - github.com/ringkv/ringkv/internal/kv/admin
             - github.com/ringkv/ringkv/internal/kv/vfs
+            - github.com/ringkv/ringkv/internal/kv/httpapi # its tests serve the health checks
           deny: *ours
         client:
           list-mode: lax
