@@ -419,7 +419,7 @@ var serverCommands = []*command.Spec{
 		Flags:    command.Fast,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Group:    "generic", Since: "1.0.0",
-		Summary: "Moves a key to another database.",
+		Summary: "Transfers a key, with its expiry, from the selected database to the given one.",
 	},
 	{
 		Name: "debug", Arity: -2,
