@@ -12,6 +12,7 @@ linters:
     - errorlint
     - govet
     - ineffassign
+    - lll
     - misspell
     - nolintlint
     - revive
@@ -21,7 +22,15 @@ linters:
     generated: strict
     presets:
       - std-error-handling
+    rules:
+      - linters: [lll] # markers for controller-gen cannot be wrapped
+        source: '^\s*// \+'
+      - linters: [lll] # nor can JSON and binary fixtures, without hiding their structure
+        path: _test\.go$
+        source: '`|\\x[0-9a-f]{2}|x{14}'
   settings:
+    lll:
+      line-length: 140
     errcheck:
       exclude-functions: # these keep the first error for Flush, which returns it
         - (*bufio.Writer).Write
@@ -67,27 +76,50 @@ linters:
         ring:
           list-mode: lax
           files: ["**/internal/kv/ring/**"]
-          allow: [github.com/ringkv/ringkv/internal/kv/ring, github.com/ringkv/ringkv/internal/kv/vfs]
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/vfs
+            - github.com/ringkv/ringkv/test/seeds
+          deny: *ours
+        eviction:
+          list-mode: lax
+          files: ["**/internal/kv/eviction/**"]
+          allow: [github.com/ringkv/ringkv/internal/kv/ring]
           deny: *ours
         wal:
           list-mode: lax
           files: ["**/internal/kv/wal/**"]
-          allow: [github.com/ringkv/ringkv/internal/kv/wal, github.com/ringkv/ringkv/internal/kv/vfs]
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/wal
+            - github.com/ringkv/ringkv/internal/kv/vfs
+            - github.com/ringkv/ringkv/test/long
+            - github.com/ringkv/ringkv/test/seeds
+          deny: *ours
+        values:
+          list-mode: lax
+          files: ["**/internal/kv/values/**"]
+          allow: [github.com/ringkv/ringkv/internal/kv/values, github.com/ringkv/ringkv/internal/kv/vfs]
           deny: *ours
         store:
           list-mode: lax
           files: ["**/internal/kv/store/**"]
           allow:
+            - github.com/ringkv/ringkv/internal/kv/eviction
             - github.com/ringkv/ringkv/internal/kv/ring # which database a key is in
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/tree
+            - github.com/ringkv/ringkv/internal/kv/values
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/wyhash
+            - github.com/ringkv/ringkv/test/long
           deny: *ours
         tree:
           list-mode: lax
           files: ["**/internal/kv/tree/**"]
-          allow: [github.com/ringkv/ringkv/internal/kv/tree, github.com/ringkv/ringkv/internal/kv/wyhash]
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/tree
+            - github.com/ringkv/ringkv/internal/kv/wyhash
+            - github.com/ringkv/ringkv/test/long
           deny: *ours
         keyspace:
           list-mode: lax
@@ -97,11 +129,13 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/tree
             - github.com/ringkv/ringkv/internal/kv/vfs/golden
+            - github.com/ringkv/ringkv/test/long
           deny: *ours
         cluster:
           list-mode: lax
           files: ["**/internal/kv/cluster/**"]
           allow:
+            - github.com/ringkv/ringkv/internal/kv/eviction
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/vfs
@@ -118,6 +152,8 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/keyspace
+            - github.com/ringkv/ringkv/internal/kv/notify # a workspace captures events
+            - github.com/ringkv/ringkv/internal/kv/valuetype # a workspace filters SCAN by type
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs
@@ -130,12 +166,15 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/command # how replies are encoded
             - github.com/ringkv/ringkv/internal/kv/lua
             - github.com/ringkv/ringkv/test/need
+            - github.com/ringkv/ringkv/test/redistest
+            - github.com/ringkv/ringkv/test/long
           deny: *ours
         types:
           list-mode: lax
           # No type looks into another, but for the commands that wait for elements or sort them.
           files: ["**/internal/kv/types/**", "**/internal/kv/operations/**", "!**/types/waiting/**", "!**/types/sorting/**", "!$test"]
           allow:
+            - github.com/ringkv/ringkv/internal/kv/eviction
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/keyspace
             - github.com/ringkv/ringkv/internal/kv/lua # what scripts run in
@@ -144,6 +183,17 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/internal/kv/valuetype
+          deny: *ours
+        valuetype:
+          list-mode: lax
+          files: ["**/internal/kv/valuetype/**"]
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/internal/kv/keyspace
+            - github.com/ringkv/ringkv/internal/kv/rdb
+            - github.com/ringkv/ringkv/internal/kv/store
           deny: *ours
         rdb:
           list-mode: lax
@@ -159,11 +209,13 @@ linters:
           list-mode: lax
           files: ["**/internal/kv/catalog/**"]
           allow:
+            - github.com/ringkv/ringkv/internal/kv/formats
             - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/operations
             - github.com/ringkv/ringkv/internal/kv/store # its helpers for tests make one
             - github.com/ringkv/ringkv/internal/kv/types
+            - github.com/ringkv/ringkv/internal/kv/standby/steps
           deny: *ours
         access:
           list-mode: lax
@@ -174,6 +226,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/vfs
+            - github.com/ringkv/ringkv/test/seeds
           deny: *ours
         bucket:
           list-mode: lax
@@ -196,6 +249,43 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/vfs/golden
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/test/seeds
+          deny: *ours
+        changefeed:
+          list-mode: lax
+          files: ["**/internal/kv/changefeed/**", "!$test"] # its tests run clusters
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/backup
+            - github.com/ringkv/ringkv/internal/kv/bucket
+            - github.com/ringkv/ringkv/internal/kv/catalog
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/operations
+            - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/standby # where the log continues after a switchover
+            - github.com/ringkv/ringkv/internal/kv/state
+            - github.com/ringkv/ringkv/internal/kv/store
+          deny: *ours
+        standby:
+          list-mode: lax
+          files: ["**/internal/kv/standby/*.go", "!$test"] # its tests run clusters
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/backup
+            - github.com/ringkv/ringkv/internal/kv/bucket
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/standby/steps
+            - github.com/ringkv/ringkv/internal/kv/store
+          deny: *ours
+        standby-steps:
+          list-mode: lax
+          files: ["**/internal/kv/standby/steps/**"]
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/internal/kv/store
           deny: *ours
         notify:
           list-mode: lax
@@ -206,6 +296,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/keyspace # what became of a stream
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store
+            - github.com/ringkv/ringkv/internal/kv/valuetype
           deny: *ours
         tracking:
           list-mode: lax
@@ -234,21 +325,39 @@ linters:
           deny: *ours
         replica:
           list-mode: lax
-          files: ["**/internal/kv/replica/**"]
+          files: ["**/internal/kv/replica/*.go", "!$test"] # Raft only: it knows no commands, value types or hooks
           allow:
-            - github.com/ringkv/ringkv/internal/kv/replica
             - github.com/ringkv/ringkv/internal/kv/capacity
             - github.com/ringkv/ringkv/internal/kv/cluster
-            - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
-            - github.com/ringkv/ringkv/internal/kv/keyspace # what has expired of a hash
             - github.com/ringkv/ringkv/internal/kv/ring # which databases are whole
             - github.com/ringkv/ringkv/internal/kv/state
             - github.com/ringkv/ringkv/internal/kv/store
-            - github.com/ringkv/ringkv/internal/kv/types/streams # how clients wait for entries
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/wal
             - github.com/ringkv/ringkv/internal/kv/formats
+          deny: *ours
+        leader:
+          list-mode: lax
+          files: ["**/internal/kv/leader/*.go", "!$test"]
+          allow: [github.com/ringkv/ringkv/internal/kv/leader, github.com/ringkv/ringkv/internal/kv/replica]
+          deny: *ours
+        leader-hooks:
+          list-mode: lax
+          files: ["**/internal/kv/leader/*/*.go", "!$test"] # a hook declares an interface for what it needs from another
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/eviction
+            - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/types/keys # the command that evicts
+            - github.com/ringkv/ringkv/internal/kv/capacity
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/internal/kv/keyspace # expired hash fields
+            - github.com/ringkv/ringkv/internal/kv/replica
+            - github.com/ringkv/ringkv/internal/kv/state
+            - github.com/ringkv/ringkv/internal/kv/store
+            - github.com/ringkv/ringkv/internal/kv/types/streams # blocked consumer groups
           deny: *ours
         transport:
           list-mode: lax
@@ -258,12 +367,25 @@ linters:
             - github.com/ringkv/ringkv/internal/pki
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/vfs
+            - github.com/ringkv/ringkv/test/long
+            - github.com/ringkv/ringkv/test/ports
+            - github.com/ringkv/ringkv/test/seeds
+          deny: *ours
+        peer:
+          list-mode: lax
+          files: ["**/internal/kv/peer/**"]
+          allow: [github.com/ringkv/ringkv/internal/kv/cluster, github.com/ringkv/ringkv/internal/kv/transport]
           deny: *ours
         node:
           list-mode: lax
           files: ["**/internal/kv/node/**"]
           allow:
+            - github.com/ringkv/ringkv/internal/kv/types/keys # its golden volume has an eviction
+            - github.com/ringkv/ringkv/internal/kv/values
+            - github.com/ringkv/ringkv/internal/kv/eviction
+            - github.com/ringkv/ringkv/internal/kv/peer
             - github.com/ringkv/ringkv/internal/kv/node
+            - github.com/ringkv/ringkv/internal/kv/topology
             - github.com/ringkv/ringkv/internal/kv/capacity
             - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
@@ -273,20 +395,57 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/operations
+            - github.com/ringkv/ringkv/internal/kv/leader
             - github.com/ringkv/ringkv/internal/kv/replica
             - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/state
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/transport
             - github.com/ringkv/ringkv/internal/kv/types/streams # how clients wait for entries
+            - github.com/ringkv/ringkv/internal/kv/types/scripts # how much a script may add
+            - github.com/ringkv/ringkv/internal/prefixes # of commands that span slots
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/wal
             - github.com/ringkv/ringkv/test/need
+            - github.com/ringkv/ringkv/test/long
+            - github.com/ringkv/ringkv/internal/units
             - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/internal/kv/standby
+          deny: *ours
+        node-services:
+          list-mode: lax
+          files: ["**/internal/kv/node/*/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node$, desc: &narrow "a service declares an interface for what it needs"}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/backups, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/blocking, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/merges, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/primary, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/pubsub, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/role, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/tiering, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/txn, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/users, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/watches, desc: *narrow}
+        sentinel:
+          list-mode: lax
+          files: ["**/internal/kv/sentinel/**"]
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/topology
+          deny: *ours
+        topology:
+          list-mode: lax
+          files: ["**/internal/kv/topology/**"]
+          allow: [github.com/ringkv/ringkv/internal/kv/cluster, github.com/ringkv/ringkv/internal/kv/command]
           deny: *ours
         resp:
           list-mode: lax
           files: ["**/internal/kv/resp/**"]
           allow:
+            - github.com/ringkv/ringkv/internal/kv/sentinel
+            - github.com/ringkv/ringkv/internal/kv/eviction
             - github.com/ringkv/ringkv/internal/kv/resp
             - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
@@ -294,7 +453,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/operations
-            - github.com/ringkv/ringkv/internal/kv/node
+            - github.com/ringkv/ringkv/internal/kv/topology
             - github.com/ringkv/ringkv/internal/kv/notify # which events there are
             - github.com/ringkv/ringkv/internal/kv/tracking
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
@@ -305,6 +464,26 @@ linters:
             - github.com/ringkv/ringkv/internal/respclient # to whom keys migrate
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/test/redistest
+            - github.com/ringkv/ringkv/test/long
+            - github.com/ringkv/ringkv/test/seeds
+          deny: *ours
+        server:
+          list-mode: lax
+          files: ["**/internal/kv/server/**"]
+          allow:
+            - github.com/ringkv/ringkv/internal/kv
+            - github.com/ringkv/ringkv/internal/units
+            - github.com/ringkv/ringkv/internal/version
+            - github.com/ringkv/ringkv/api/kv # tests
+            - github.com/ringkv/ringkv/internal/respclient # tests
+            - github.com/ringkv/ringkv/client # tests
+            - github.com/ringkv/ringkv/test/long # tests
+          deny: *ours
+        nodetest:
+          list-mode: lax
+          files: ["**/internal/kv/nodetest/**"]
+          allow: [github.com/ringkv/ringkv/internal/kv, github.com/ringkv/ringkv/internal/tcp, github.com/ringkv/ringkv/test/ports]
           deny: *ours
         admin:
           list-mode: lax
@@ -319,6 +498,7 @@ linters:
           files: ["**/internal/kv/httpapi/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kv/httpapi
+            - github.com/ringkv/ringkv/internal/prefixes
             - github.com/ringkv/ringkv/internal/kv/admin
             - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
@@ -332,10 +512,11 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/node
             - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
             - github.com/ringkv/ringkv/internal/kv/store # a fuzz test serves a single store
-            - github.com/ringkv/ringkv/internal/kv/wal # its tests set the log's segment size
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/internal/kv/valuetype
+            - github.com/ringkv/ringkv/internal/kv/standby
           deny: *ours
         coordinator:
           list-mode: lax
@@ -347,11 +528,14 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/units
             - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/test/long
+            - github.com/ringkv/ringkv/test/seeds
           deny: *ours
         controller:
           list-mode: lax
           files: ["**/internal/controller/**"]
           allow:
+            - github.com/ringkv/ringkv/internal/kv/eviction
             - github.com/ringkv/ringkv/internal/controller
             - github.com/ringkv/ringkv/internal/kv/access
             - github.com/ringkv/ringkv/internal/certificate # whether nodes can serve with a Secret
@@ -365,7 +549,16 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/test/seeds
+            - github.com/ringkv/ringkv/test/long
           deny: *ours
+        reconcilers: # one package per resource kind; only package controller connects them
+          list-mode: lax
+          files: ["**/internal/controller/*/**"]
+          deny:
+            - {pkg: github.com/ringkv/ringkv/internal/controller/kvcluster, desc: declare an interface and connect it in controller.Setup}
+            - {pkg: github.com/ringkv/ringkv/internal/controller/kvuser, desc: declare an interface and connect it in controller.Setup}
+            - {pkg: github.com/ringkv/ringkv/internal/controller/kvbackup, desc: declare an interface and connect it in controller.Setup}
         manager:
           list-mode: lax
           files: ["**/cmd/manager/**"]
@@ -388,7 +581,11 @@ linters:
         load:
           list-mode: lax
           files: ["**/internal/kvctl/load/**"]
-          allow: [github.com/ringkv/ringkv/internal/kvctl/load, github.com/ringkv/ringkv/internal/respclient]
+          allow:
+            - github.com/ringkv/ringkv/internal/kvctl/load
+            - github.com/ringkv/ringkv/internal/respclient
+            - github.com/ringkv/ringkv/test/ports
+            - github.com/ringkv/ringkv/test/seeds
           deny: *ours
         respclient:
           list-mode: lax
@@ -413,6 +610,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/httpapi # the JSON of the HTTP API
             - github.com/ringkv/ringkv/internal/kv/store
+            - github.com/ringkv/ringkv/internal/kv/valuetype
           deny: *ours
         redisimport:
           list-mode: lax
@@ -431,6 +629,9 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/internal/kv/valuetype
+            - github.com/ringkv/ringkv/test/redistest
+            - github.com/ringkv/ringkv/internal/kv/types/streams # XADD IDMP as Redis logs it
           deny: *ours
         target:
           list-mode: lax
@@ -454,6 +655,12 @@ linters:
           list-mode: lax
           files: ["**/internal/kvctl/escape/**"]
           allow: [github.com/ringkv/ringkv/internal/kvctl/escape]
+          deny: *ours
+        prefixes:
+          list-mode: lax
+          files: ["**/internal/prefixes/**"]
+          allow:
+            - github.com/ringkv/ringkv/internal/prefixes
           deny: *ours
         units:
           list-mode: lax
@@ -548,6 +755,7 @@ linters:
           list-mode: lax
           files: ["**/internal/kvctl/localcluster/**"]
           allow:
+            - github.com/ringkv/ringkv/internal/tcp
             - github.com/ringkv/ringkv/internal/kvctl/localcluster
             - github.com/ringkv/ringkv/internal/pki
             - github.com/ringkv/ringkv/internal/kv/cluster
@@ -556,6 +764,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/admin
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/httpapi # its tests serve the health checks
+            - github.com/ringkv/ringkv/test/binaries # localtest
           deny: *ours
         client:
           list-mode: lax

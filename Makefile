@@ -6,6 +6,7 @@ E2E_TIMEOUT  ?= 60m
 E2E_ARGS     ?=
 BENCH        ?= .
 CHAOS_ARGS   ?=
+SIM_ARGS     ?=
 TIME         ?= 10m
 ROUNDS       ?= 3
 RUN          ?=
@@ -23,10 +24,16 @@ export CGO_ENABLED := 0
 export GOFLAGS     := $(sort -trimpath $(shell go env GOFLAGS))
 
 go_build    := go build -ldflags '-s -w'
-packages    := go list ./... | grep -v -e /test/e2e -e /test/compat
+
+# go test starts packages in the order given, so the slowest come first. Many tests mostly wait, so at least four packages, and
+# four tests in each, run at a time. The linter runs go vet.
+slow_packages := ./internal/controller ./test/sim ./test/local ./test/docs ./internal/kv/node
+packages      := go list $(slow_packages) ./... | grep -v -e /test/e2e -e /test/compat
+TEST_JOBS     ?= $(shell cpus=$$(getconf _NPROCESSORS_ONLN) && echo $$((cpus > 4 ? cpus : 4)))
+TEST_TIMEOUT  ?= 20m
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test nightly compat compat-packages console-packages sim mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test test-long nightly compat compat-long compat-packages console-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -42,14 +49,24 @@ demo: build ## Run a local cluster through growth, a crash and shrinking, under 
 
 test: ## Run the unit, crash, property and envtest suites (the first run also builds an API server: +8 minutes)
 	@assets=$$(hack/envtest) && export KUBEBUILDER_ASSETS="$$assets" RINGKV_SKIPPED="$$(mktemp)" && \
-	  trap 'sort "$$RINGKV_SKIPPED"; rm "$$RINGKV_SKIPPED"' EXIT && go test -timeout 20m $$($(packages))
+	  trap 'sort "$$RINGKV_SKIPPED"; rm "$$RINGKV_SKIPPED"' EXIT && \
+	  go test -vet=off -p $(TEST_JOBS) -parallel $(TEST_JOBS) -timeout '$(TEST_TIMEOUT)' $$($(packages))
 	go -C test/alerts test -count=1 .
 
-nightly: ## Run the long random tests for TIME each, then the fuzzers, the race detector and the mutants (about 3 hours; Linux, as root)
-	$(MAKE) --keep-going sim mixed chaos soak limits fuzz-lua fuzz test-race mutate CHAOS_ARGS=-complete FUZZ_TIME=30s
+test-long: ## Like test, but with the randomized and exhaustive tests at their full length (about 20 minutes)
+	RINGKV_LONG=1 $(MAKE) test TEST_TIMEOUT=60m
+
+nightly: ## Run the long random tests for TIME each, then the fuzzers, the race detector, the mutants and e2e-long (about 3 hours; Linux, as root)
+	$(MAKE) --keep-going test-long compat-long sim sim-standby sim-tiering mixed chaos soak limits fuzz-lua fuzz test-race mutate e2e-long CHAOS_ARGS=-complete FUZZ_TIME=30s
 
 sim: ## Run the cluster simulation with new seeds, or from seed FIRST, for TIME; a failure prints its seed and a short schedule
-	go test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -v -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
+	go test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -v -budget '$(TIME)' $(if $(FIRST),-first $(FIRST)) $(SIM_ARGS)
+
+sim-standby: ## Like sim, with a standby cluster, switchovers and failovers
+	$(MAKE) sim SIM_ARGS='-standby $(SIM_ARGS)'
+
+sim-tiering: ## Like sim, with so little memory that most values are cold
+	$(MAKE) sim SIM_ARGS='-tiering $(SIM_ARGS)'
 
 mixed: ## Run all kinds of operation at once on a few keys, and check the histories: for TIME in the simulation, then on real processes
 	go test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -v -mixed -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
@@ -75,7 +92,10 @@ limits: ## Hold unequal nodes near their memory and disk limits for TIME; fails 
 	go test ./test/chaos -count=1 -timeout 0 -run 'Limits/$(RUN)' -v -budget '$(TIME)' $(CHAOS_ARGS)
 
 compat: compat-packages console-packages ## Run the tests with redis-cli and client libraries of Go, Python, JavaScript and C, and applications made for Redis (2 minutes)
-	go test ./test/compat -count=1 -v
+	go test ./test/compat -count=1 -v -parallel 3
+
+compat-long: compat-packages ## Compare one partition with 16: random commands, events, applications and the test suite of Redis 7.0 (Debian)
+	RINGKV_LONG=1 go test ./test/compat -count=1 -v -timeout 90m -run 'Partition|AllCommands'
 
 compat-packages:
 	@mkdir -p build/compat && cmp -s test/compat/js/package-lock.json build/compat/package-lock.json || { \
@@ -87,7 +107,11 @@ console-packages: # the type checker for the console's JavaScript
 	  cp internal/console/package*.json build/console/ && \
 	  npm ci --prefix build/console --no-audit --no-fund --ignore-scripts || { rm -f build/console/package-lock.json; exit 1; }; }
 
-test-race: ## Run the data path's tests under the race detector, the long ones shortened
+gitops: ## Check config/gitops with the argocd and flux programs (needs micromamba)
+	@argocd=$$(hack/conda argocd-cli=3.4.3) && flux=$$(hack/conda flux=2.8.8) && assets=$$(hack/envtest) && \
+	PATH="$${argocd%/*}:$${flux%/*}:$$PATH" KUBEBUILDER_ASSETS="$$assets" go test ./internal/controller -count=1 -run 'ArgoCD|Flux' -gitops
+
+test-race: ## Run the data path's tests under the race detector
 	CGO_ENABLED=1 go test -race -short -timeout 20m ./internal/kv/... ./internal/kvctl/load/...
 
 lint: console-packages ## Check style, common mistakes and the allowed import directions
@@ -107,9 +131,10 @@ bench-peers: build ## Compare with Redis, Valkey and etcd, and update docs/perfo
 	@mkdir -p build/bench
 	go -C test/bench/etcd build -o '$(CURDIR)/build/bench/etcd-load' .
 	go build -o build/bench/bench ./test/bench
-	@etcd=$$(hack/tool etcd) && redis=$(REDIS) && valkey=$(VALKEY) && \
+	@etcd=$$(hack/tool etcd) && redis=$(REDIS) && valkey=$(VALKEY) && kvrocks= && fio= && \
+	$(if $(findstring tiering,$(ONLY)),kvrocks=$$(hack/conda kvrocks=2.14.0) && { fio=$$(command -v fio) || echo 'install fio to compare with the disk'; } &&) \
 	build/bench/bench -etcd "$$etcd" -etcd-load build/bench/etcd-load -redis "$$redis" -valkey "$$valkey" -only '$(ONLY)' -rounds '$(ROUNDS)' \
-	  $(if $(filter command environment,$(origin TIME)),-time '$(TIME)') $(BENCH_ARGS)
+	  -kvrocks "$$kvrocks" -fio "$$fio" $(if $(filter command environment,$(origin TIME)),-time '$(TIME)') $(BENCH_ARGS)
 
 ##@ When the code changes
 
@@ -123,13 +148,14 @@ generate: build ## Regenerate code, CRDs, the manager's role, the OpenAPI descri
 	"$$generator" object paths=./api/... && \
 	"$$generator" crd paths=./api/... output:crd:artifacts:config=config/crd/bases && \
 	"$$generator" rbac:roleName=ringkv-manager paths=./internal/controller/... output:rbac:artifacts:config=config/rbac
+	go run ./hack/trimcrd config/crd/bases/ringkv.dev_kvclusters.yaml
 	@mkdir -p charts/ringkv/crds charts/ringkv/files && cp config/crd/bases/*.yaml charts/ringkv/crds/ && cp config/rbac/role.yaml charts/ringkv/files/ && cp config/policy/statefulsets.yaml charts/ringkv/files/policy.yaml
 	go run ./hack/commands > docs/use/commands.md
 	go run ./hack/reference bin
 	go run ./hack/mutate -doc docs/inside/mutants.md
 
-golden: ## Write the golden files of a new format with this build: GENERATION=10
-	go test $$(git ls-files '*/golden_test.go' | grep ^internal/kv/ | xargs dirname | sed 's|^|./|') -count=1 -run 'OfAll|OfThisProtocol|NoField' -args -golden '$(GENERATION)'
+golden: ## Write the golden files of a new format with this build: GENERATION=14
+	go test $$(git grep -l golden.Read -- '*/golden_test.go' | xargs dirname | sed 's|^|./|') -count=1 -run 'OfAll|OfThisProtocol|NoField' -args -golden '$(GENERATION)'
 
 clean: ## Delete build output; the tool cache is kept
 	rm -rf bin build
@@ -185,6 +211,9 @@ e2e: kind-load ## Run the end-to-end suite on the kind cluster; E2E_ARGS go to g
 	@helm=$$(hack/tool helm) && kubectl=$$(hack/tool kubectl) && kind=$$(hack/tool kind) && previous=$$(hack/kind/previous '$(IMAGE)') && store=$$(hack/kind/s3) && \
 	KUBECONFIG='$(kind_config)' HELM="$$helm" KUBECTL="$$kubectl" KIND="$$kind" RINGKV_IMAGE='$(IMAGE)' RINGKV_PREVIOUS_IMAGE="$$previous" RINGKV_S3_IMAGE="$$store" \
 	go test ./test/e2e -count=1 -timeout '$(E2E_TIMEOUT)' -v -ginkgo.v $(E2E_ARGS)
+
+e2e-long: docker-engine ## Inject faults on the kind cluster for TIME, kill the operator during 20 scale events, and test tiering at full size
+	$(MAKE) e2e E2E_TIMEOUT=0 E2E_ARGS="-ginkgo.label-filter='chaos || kill || tiering' -ginkgo.timeout=24h -chaos.time=$(TIME) -manager.kills=20 -tiering.long"
 
 ##@ On the cluster that KUBECONFIG names
 

@@ -32,7 +32,9 @@ func DeleteOp(key string, options ...DeleteOption) Operation {
 
 // IncrementOp returns the batch operation that corresponds to [Client.Increment].
 func IncrementOp(key string, delta int64) Operation {
-	return Operation{key, &kvv1.Operation{Operation: &kvv1.Operation_Increment{Increment: &kvv1.IncrementRequest{Key: []byte(key), Delta: &delta}}}}
+	return Operation{
+		key, &kvv1.Operation{Operation: &kvv1.Operation_Increment{Increment: &kvv1.IncrementRequest{Key: []byte(key), Delta: &delta}}},
+	}
 }
 
 // Result is the result of one operation of a batch.
@@ -80,7 +82,9 @@ type outcome struct {
 }
 
 // attempt sends the batch to one node. It fails if any operation still lacks a final result.
-func (o *outcome) attempt(node kvv1connect.KVClient, ctx context.Context, request *kvv1.BatchRequest) (*kvv1.BatchResponse, error) { //nolint:revive // as the methods of the service
+//
+//nolint:revive // the parameter order matches a method expression such as KVClient.Batch
+func (o *outcome) attempt(node kvv1connect.KVClient, ctx context.Context, request *kvv1.BatchRequest) (*kvv1.BatchResponse, error) {
 	response, err := node.Batch(ctx, request)
 	if err != nil {
 		return nil, err

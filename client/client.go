@@ -122,20 +122,20 @@ type withHeader struct {
 }
 
 // RoundTrip implements http.RoundTripper.
-func (t withHeader) RoundTrip(r *http.Request) (*http.Response, error) {
+func (h withHeader) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
-	if err := t.add(r.Context(), r.Header); err != nil {
+	if err := h.add(r.Context(), r.Header); err != nil {
 		if r.Body != nil {
 			_ = r.Body.Close() // required by http.RoundTripper
 		}
 		return nil, notSentError{fmt.Errorf("build the request header: %w", err)}
 	}
-	return t.RoundTripper.RoundTrip(r)
+	return h.RoundTripper.RoundTrip(r)
 }
 
 // CloseIdleConnections forwards the call from http.Client to the underlying transport.
-func (t withHeader) CloseIdleConnections() {
-	(&http.Client{Transport: t.RoundTripper}).CloseIdleConnections()
+func (h withHeader) CloseIdleConnections() {
+	(&http.Client{Transport: h.RoundTripper}).CloseIdleConnections()
 }
 
 // Close closes the client's idle connections.
@@ -198,7 +198,8 @@ func (c *Client) Delete(ctx context.Context, key string, options ...DeleteOption
 // Increment adds delta to a decimal integer and returns the result. A missing key counts as 0. If it fails with
 // [ErrOverflow] or [ErrNotAnInteger], the value is unchanged.
 func (c *Client) Increment(ctx context.Context, key string, delta int64, options ...IncrementOption) (sum int64, err error) {
-	r, err := call(ctx, c, key, false, incrementRequest(key, delta, append([]IncrementOption{randomKey()}, options...)), kvv1connect.KVClient.Increment)
+	r, err := call(ctx, c, key, false, incrementRequest(key, delta, append([]IncrementOption{randomKey()}, options...)),
+		kvv1connect.KVClient.Increment)
 	return r.GetValue(), err
 }
 

@@ -17,13 +17,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/client"
+	"github.com/ringkv/ringkv/internal/kv/nodetest"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 )
 
 // Writers continue while a node is killed. Every error must report an unknown outcome, and every acknowledged write
 // must survive.
-func TestNothingThatWasAcknowledgedIsLostWhenANodeDies(t *testing.T) {
-	nodes, stop := startCluster(3)
-	defer stop()
+func TestNodeFailureLosesNoAcknowledgedWrite(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3)
 	ctx := testContext(t)
 	c := connectTo(t, nodes[0], nodes[1], nodes[2])
 	var written, after atomic.Int64
@@ -47,7 +49,7 @@ func TestNothingThatWasAcknowledgedIsLostWhenANodeDies(t *testing.T) {
 		})
 	}
 	require.Eventually(t, func() bool { return written.Load() > 100 }, time.Minute, time.Millisecond)
-	nodes[2].kill(t)
+	nodes[2].Stop()
 	down.Store(true)
 	wg.Wait()
 	for w, want := range acknowledged {
@@ -61,9 +63,9 @@ func TestNothingThatWasAcknowledgedIsLostWhenANodeDies(t *testing.T) {
 }
 
 // A watch must resume without a gap, whichever node was serving it.
-func TestAWatchGoesOnWithoutAGapWhenItsNodeDies(t *testing.T) {
-	nodes, stop := startCluster(3)
-	defer stop()
+func TestWatchResumesWithoutGapAfterNodeFailure(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3)
 	ctx := testContext(t)
 	c := connectTo(t, nodes[2], nodes[0], nodes[1])
 	first, err := c.Increment(ctx, "n", 1)
@@ -83,7 +85,7 @@ func TestAWatchGoesOnWithoutAGapWhenItsNodeDies(t *testing.T) {
 		want++
 		require.Equal(t, fmt.Sprint(want), string(change.Item.Value), "each increment is delivered exactly once")
 		if want == 100 {
-			nodes[2].kill(t)
+			nodes[2].Stop()
 			killed = true
 		}
 		if want > 300 {
@@ -96,9 +98,9 @@ func TestAWatchGoesOnWithoutAGapWhenItsNodeDies(t *testing.T) {
 }
 
 // No Increment may fail or execute twice, even though connections break with calls in flight.
-func TestACounterGrowsExactlyOnceWhileANodeDies(t *testing.T) {
-	nodes, stop := startCluster(3)
-	defer stop()
+func TestIncrementsExecuteOnceDuringNodeFailure(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3)
 	ctx := testContext(t)
 	c := connectTo(t, nodes[0], nodes[1], nodes[2])
 	const writers, counters, each = 8, 4, 100
@@ -116,7 +118,7 @@ func TestACounterGrowsExactlyOnceWhileANodeDies(t *testing.T) {
 		})
 	}
 	require.Eventually(t, func() bool { return done.Load() > writers*each/4 || t.Failed() }, time.Minute, time.Millisecond)
-	nodes[2].kill(t)
+	nodes[2].Stop()
 	wg.Wait()
 	for n := range counters {
 		item, err := c.Get(ctx, fmt.Sprint("n-", n))
@@ -126,12 +128,12 @@ func TestACounterGrowsExactlyOnceWhileANodeDies(t *testing.T) {
 }
 
 // The node executes the write but drops the response, so the client retries. The write must not execute again.
-func TestAWriteWhoseAnswerIsLostIsExecutedOnce(t *testing.T) {
-	nodes, stop := startCluster(1)
-	defer stop()
+func TestWriteWithLostResponseExecutesOnce(t *testing.T) {
+	t.Parallel()
+	lost := new(atomic.Int64)
+	nodes := nodetest.Start(t, nodetest.Options{Partitions: 8, Configure: func(n *nodetest.Node) { n.WrapAPI = dropResponses(lost) }})
 	ctx := testContext(t)
 	c := connectTo(t, nodes[0])
-	lost := &nodes[0].answersToLose
 	lost.Store(2)
 	version, err := c.Put(ctx, "k", []byte("7"), client.IfAbsent())
 	require.NoError(t, err)
@@ -166,9 +168,9 @@ func TestAWriteWhoseAnswerIsLostIsExecutedOnce(t *testing.T) {
 }
 
 // Steps in a leaderless partition are retried until it has a leader. The other steps must not execute again.
-func TestABatchIsSentAgainForTheStepsThatWereNotExecuted(t *testing.T) {
-	nodes, stop := startCluster(3)
-	defer stop()
+func TestBatchRetriesOnlyUnexecutedSteps(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 3)
 	ctx := testContext(t)
 	c := connectTo(t, nodes[0], nodes[1])
 	steps := make([]client.Operation, 40)
@@ -177,7 +179,7 @@ func TestABatchIsSentAgainForTheStepsThatWereNotExecuted(t *testing.T) {
 	}
 	for round := range int64(3) {
 		if round == 1 {
-			nodes[2].kill(t)
+			nodes[2].Stop()
 		}
 		results, err := c.Batch(ctx, steps...)
 		require.NoError(t, err)
@@ -188,7 +190,7 @@ func TestABatchIsSentAgainForTheStepsThatWereNotExecuted(t *testing.T) {
 	}
 }
 
-func TestAnIdempotencyKeyOfTheProgram(t *testing.T) {
+func TestCallerSuppliedIdempotencyKey(t *testing.T) {
 	ctx := testContext(t)
 	c, err := client.New(address)
 	require.NoError(t, err)
@@ -213,7 +215,7 @@ func TestAnIdempotencyKeyOfTheProgram(t *testing.T) {
 
 // A write that times out without a response has an unknown outcome. A read in the same situation is reported as not
 // executed.
-func TestAWriteThatNobodyAnsweredHasAnUnknownOutcome(t *testing.T) {
+func TestWriteWithoutResponseHasUnknownOutcome(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
@@ -241,11 +243,8 @@ func TestAWriteThatNobodyAnsweredHasAnUnknownOutcome(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }
 
-func TestWhatCannotBeReachedWasNotExecuted(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	c, err := client.New(l.Addr().String())
+func TestCallToUnreachableNodeIsNotExecuted(t *testing.T) {
+	c, err := client.New(fixture.Address(t))
 	require.NoError(t, err)
 	defer c.Close()
 	// If the deadline expires during an attempt, the outcome is unknown, so try again.
@@ -258,7 +257,7 @@ func TestWhatCannotBeReachedWasNotExecuted(t *testing.T) {
 }
 
 // A call canceled before it starts is reported as not executed, so the caller need not check the key.
-func TestACallThatWasGivenUpBeforeItBeganIsNotExecuted(t *testing.T) {
+func TestCallWithCanceledContextIsNotExecuted(t *testing.T) {
 	c, err := client.New(address)
 	require.NoError(t, err)
 	defer c.Close()
@@ -275,7 +274,7 @@ func TestACallThatWasGivenUpBeforeItBeganIsNotExecuted(t *testing.T) {
 }
 
 // All calls must go through the proxy, and a response that does not come from a node must fail the call.
-func TestAProxyWithHTTPSAndCredentials(t *testing.T) {
+func TestProxyWithHTTPSAndCredentials(t *testing.T) {
 	var requests, unsigned atomic.Int64
 	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	proxy := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -293,7 +292,8 @@ func TestAProxyWithHTTPSAndCredentials(t *testing.T) {
 	defer proxy.Close()
 	token, refused := "right", errors.New("no token")
 	c, err := client.NewWithOptions(client.Options{
-		Addresses: []string{proxy.Listener.Addr().String()}, TLS: proxy.Client().Transport.(*http.Transport).TLSClientConfig, Timeout: 500 * time.Millisecond,
+		Addresses: []string{proxy.Listener.Addr().String()}, TLS: proxy.Client().Transport.(*http.Transport).TLSClientConfig,
+		Timeout: 500 * time.Millisecond,
 		Header: func(_ context.Context, h http.Header) error {
 			if token == "" {
 				return refused
@@ -322,7 +322,7 @@ func TestAProxyWithHTTPSAndCredentials(t *testing.T) {
 	require.Equal(t, "v", string(item.Value))
 }
 
-func TestNewRefusesWhatIsNoAddress(t *testing.T) {
+func TestNewRejectsInvalidAddresses(t *testing.T) {
 	_, err := client.New()
 	require.ErrorContains(t, err, "no address")
 	_, err = client.New("localhost")

@@ -17,9 +17,9 @@ import (
 
 func TestEachDatabaseHasItsOwnKeys(t *testing.T) {
 	ctx := testContext(t)
-	nodes, stop := startCluster(3)
-	defer stop()
-	one, err := client.NewWithOptions(client.Options{Addresses: []string{nodes[0].api.Addr().String()}, Database: 1})
+	t.Parallel()
+	nodes := startCluster(t, 3)
+	one, err := client.NewWithOptions(client.Options{Addresses: []string{nodes[0].Options.HTTPAddress}, Database: 1})
 	require.NoError(t, err)
 	defer one.Close()
 	zero, two := one.Database(0), one.Database(2)
@@ -94,7 +94,7 @@ func (o *older) Put(context.Context, *kvv1.PutRequest) (*kvv1.PutResponse, error
 	return &kvv1.PutResponse{Version: 1}, nil
 }
 
-func TestNodesThatKnowNoDatabasesGetNothingForThem(t *testing.T) {
+func TestDatabaseCallsAreNotSentToOlderNodes(t *testing.T) {
 	node := new(older)
 	_, handler := kvv1connect.NewKVHandler(node)
 	server := httptest.NewUnstartedServer(handler)

@@ -51,7 +51,10 @@ func elementsOf(from []*kvv1.Element) []Element {
 	}
 	out := make([]Element, len(from))
 	for i, e := range from {
-		out[i] = Element{Name: string(e.GetName()), Value: e.GetValue(), Score: e.GetScore(), Expires: timeOf(e.GetExpireTime()), Fields: elementsOf(e.GetFields())}
+		out[i] = Element{
+			Name: string(e.GetName()), Value: e.GetValue(), Score: e.GetScore(), Expires: timeOf(e.GetExpireTime()),
+			Fields: elementsOf(e.GetFields()),
+		}
 	}
 	return out
 }
@@ -123,7 +126,8 @@ func (c *Client) getElements(ctx context.Context, request *kvv1.GetElementsReque
 
 func pageOf(r *kvv1.GetElementsResponse) Elements {
 	return Elements{
-		Elements: elementsOf(r.GetElements()), Type: r.GetType(), Length: r.GetLength(), Version: r.GetVersion(), Expires: timeOf(r.GetExpireTime()),
+		Elements: elementsOf(r.GetElements()), Type: r.GetType(), Length: r.GetLength(), Version: r.GetVersion(),
+		Expires: timeOf(r.GetExpireTime()),
 	}
 }
 
@@ -153,7 +157,9 @@ func At(i int64) PutElementsOption {
 
 // PutElements adds up to 10,000 elements to a collection of the given type, creating it if necessary. Fields and
 // members replace existing ones with the same name. It returns the number of new elements.
-func (c *Client) PutElements(ctx context.Context, key string, of Type, elements []Element, options ...PutElementsOption) (added uint64, err error) {
+func (c *Client) PutElements(
+	ctx context.Context, key string, of Type, elements []Element, options ...PutElementsOption,
+) (added uint64, err error) {
 	request := &kvv1.PutElementsRequest{Key: []byte(key), Type: of, IdempotencyKey: string(randomKey())}
 	for _, e := range elements {
 		m := &kvv1.Element{Name: []byte(e.Name), Value: e.Value, Score: e.Score}
@@ -185,7 +191,9 @@ func (c *Client) TakeElements(ctx context.Context, key string, start int64, coun
 	return Elements{Elements: elementsOf(r.GetElements()), Type: r.GetType(), Length: r.GetLength(), Version: r.GetVersion()}, err
 }
 
-func (c *Client) deleteElements(ctx context.Context, request *kvv1.DeleteElementsRequest, options []DeleteOption) (*kvv1.DeleteElementsResponse, error) {
+func (c *Client) deleteElements(
+	ctx context.Context, request *kvv1.DeleteElementsRequest, options []DeleteOption,
+) (*kvv1.DeleteElementsResponse, error) {
 	chosen := deleteRequest("", append([]DeleteOption{randomKey()}, options...))
 	request.IfVersion, request.IdempotencyKey = chosen.IfVersion, chosen.IdempotencyKey
 	return call(ctx, c, string(request.Key), false, request, kvv1connect.KVClient.DeleteElements)
@@ -204,14 +212,18 @@ func (c *Client) IncrementField(ctx context.Context, key, field string, delta in
 }
 
 // IncrementScore adds delta to the score of a [SortedSet] member and returns the result. A missing member starts at 0.
-func (c *Client) IncrementScore(ctx context.Context, key, member string, delta float64, options ...IncrementOption) (sum float64, err error) {
+func (c *Client) IncrementScore(
+	ctx context.Context, key, member string, delta float64, options ...IncrementOption,
+) (sum float64, err error) {
 	r, err := c.incrementElement(ctx, &kvv1.IncrementElementRequest{
 		Key: []byte(key), Name: []byte(member), By: &kvv1.IncrementElementRequest_Score{Score: delta},
 	}, options)
 	return r.GetElement().GetScore(), err
 }
 
-func (c *Client) incrementElement(ctx context.Context, request *kvv1.IncrementElementRequest, options []IncrementOption) (*kvv1.IncrementElementResponse, error) {
+func (c *Client) incrementElement(
+	ctx context.Context, request *kvv1.IncrementElementRequest, options []IncrementOption,
+) (*kvv1.IncrementElementResponse, error) {
 	request.IdempotencyKey = incrementRequest("", 0, append([]IncrementOption{randomKey()}, options...)).IdempotencyKey
 	return call(ctx, c, string(request.Key), false, request, kvv1connect.KVClient.IncrementElement)
 }

@@ -134,7 +134,9 @@ func translate(err error, read bool) error {
 		case connect.CodeInvalidArgument:
 			return because(ErrInvalid, err)
 		case connect.CodeUnimplemented:
-			return &failure{kind: ErrInvalid, says: "the node's version does not support this call: upgrade all nodes (" + e.Message() + ")", cause: err}
+			return &failure{
+				kind: ErrInvalid, says: "the node's version does not support this call: upgrade all nodes (" + e.Message() + ")", cause: err,
+			}
 		case connect.CodeUnauthenticated:
 			return because(ErrUnauthenticated, err)
 		case connect.CodePermissionDenied:

@@ -48,7 +48,7 @@ func (g *guarded) set(t *testing.T, name string, rules ...string) {
 
 // guard serves the examples' node with authentication. It uses TLS so that clients keep using this endpoint.
 func guard(t *testing.T) (*guarded, client.Options) {
-	g := &guarded{Node: single.node}
+	g := &guarded{Node: single.Node}
 	g.users.Store(access.Open())
 	g.set(t, "default", "resetpass", ">first")
 	server := httptest.NewUnstartedServer(nil)
@@ -56,10 +56,12 @@ func guard(t *testing.T) (*guarded, client.Options) {
 	server.EnableHTTP2 = true
 	server.StartTLS()
 	t.Cleanup(server.Close)
-	return g, client.Options{Addresses: []string{server.Listener.Addr().String()}, TLS: server.Client().Transport.(*http.Transport).TLSClientConfig}
+	return g, client.Options{
+		Addresses: []string{server.Listener.Addr().String()}, TLS: server.Client().Transport.(*http.Transport).TLSClientConfig,
+	}
 }
 
-func TestAClientLogsIn(t *testing.T) {
+func TestClientAuthenticates(t *testing.T) {
 	g, o := guard(t)
 	g.set(t, "joe", "on", ">secret", "~joe:*", "+@all")
 	ctx := testContext(t)
@@ -92,7 +94,7 @@ func TestAClientLogsIn(t *testing.T) {
 
 // A user without permission to read the topology can still use the client, because any node serves any key. Here the
 // topology would point to the same node's unauthenticated port.
-func TestAUserWhoMayNotSeeTheClusterNeedNot(t *testing.T) {
+func TestClientWorksWithoutTopologyPermission(t *testing.T) {
 	g, _ := guard(t)
 	g.set(t, "joe", "on", ">secret", "~joe:*", "+@all", "-cluster")
 	server := httptest.NewUnstartedServer(nil)
@@ -111,7 +113,7 @@ func TestAUserWhoMayNotSeeTheClusterNeedNot(t *testing.T) {
 }
 
 // Calls and watches must continue with the new password after a rotation.
-func TestAPasswordChangesWhileTheProgramRuns(t *testing.T) {
+func TestPasswordRotation(t *testing.T) {
 	g, o := guard(t)
 	ctx := testContext(t)
 	var password atomic.Pointer[string]

@@ -54,7 +54,9 @@ func (t *route) candidates(key string) []string {
 	defer t.mu.Unlock()
 	var out []string
 	if len(t.leaders) > 0 && key != "" {
-		i, _ := slices.BinarySearchFunc(t.leaders, uint32(ring.Slot([]byte(key))), func(l leader, slot uint32) int { return cmp.Compare(l.last, slot) })
+		i, _ := slices.BinarySearchFunc(t.leaders, uint32(ring.Slot([]byte(key))), func(l leader, slot uint32) int {
+			return cmp.Compare(l.last, slot)
+		})
 		if i < len(t.leaders) && t.leaders[i].address != "" {
 			out = append(out, t.leaders[i].address)
 		}

@@ -11,7 +11,8 @@ import (
 )
 
 // Scan iterates over the keys with the given prefix, without their values. A key that exists throughout the scan is
-// returned exactly once, except that some keys may be repeated if a node fails. The iteration ends after an error.
+// returned exactly once, except that some keys may be repeated if a node fails or partitions split or merge. The iteration
+// ends after an error.
 func (c *Client) Scan(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 	return pages(ctx, c, func(ctx context.Context, address string, page []byte) (*connect.ServerStreamForClient[kvv1.ScanResponse], error) {
 		return c.service(address, longestValue).Scan(ctx, about(c, &kvv1.ScanRequest{Prefix: []byte(prefix), PageToken: page}))
@@ -29,7 +30,8 @@ func (c *Client) Dump(ctx context.Context, prefix string) iter.Seq2[Item, error]
 // DumpAll is like [Client.Dump], but supports all types. A large collection is split across several items; see [Item].
 func (c *Client) DumpAll(ctx context.Context, prefix string) iter.Seq2[Item, error] {
 	return pages(ctx, c, func(ctx context.Context, address string, page []byte) (*connect.ServerStreamForClient[kvv1.DumpResponse], error) {
-		return c.service(address, longestValue).Dump(ctx, about(c, &kvv1.DumpRequest{Prefix: []byte(prefix), PageToken: page, WithElements: true}))
+		return c.service(address, longestValue).
+			Dump(ctx, about(c, &kvv1.DumpRequest{Prefix: []byte(prefix), PageToken: page, WithElements: true}))
 	})
 }
 
@@ -43,7 +45,9 @@ type message interface {
 func pages[M any, P interface {
 	*M
 	message
-}](ctx context.Context, c *Client, open func(context.Context, string, []byte) (*connect.ServerStreamForClient[M], error)) iter.Seq2[Item, error] {
+}](ctx context.Context, c *Client, open func(
+	context.Context, string, []byte,
+) (*connect.ServerStreamForClient[M], error)) iter.Seq2[Item, error] {
 	return func(yield func(Item, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()

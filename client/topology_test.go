@@ -24,9 +24,10 @@ func TestTopologyNamesNodesAndLeaders(t *testing.T) {
 	require.Equal(t, topology.Nodes[0].Name, topology.Partitions[7].Leader)
 }
 
-func TestChangesSayWhatTheyDid(t *testing.T) {
+func TestWritesReportTheirEffect(t *testing.T) {
 	for kind, want := range map[client.ChangeKind]client.Event{
-		client.Put: client.EventPut, client.Deleted: client.EventDelete, client.Expired: client.EventExpire, client.Cleared: client.EventClear, 99: "",
+		client.Put: client.EventPut, client.Deleted: client.EventDelete, client.Expired: client.EventExpire,
+		client.Cleared: client.EventClear, 99: "",
 	} {
 		require.Equal(t, want, client.Change{Kind: kind}.Event())
 	}

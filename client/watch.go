@@ -101,7 +101,9 @@ func (c *Client) watch(ctx context.Context, r *kvv1.WatchRequest, options []Watc
 
 // watchOnce reads from one node until the stream breaks or the caller stops, and keeps the resume token in r up to
 // date. It calls came for each message.
-func (c *Client) watchOnce(ctx context.Context, address string, r *kvv1.WatchRequest, came func(), yield func(Change) bool) (more bool, err error) {
+func (c *Client) watchOnce(
+	ctx context.Context, address string, r *kvv1.WatchRequest, came func(), yield func(Change) bool,
+) (more bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := c.service(address, longestValue).Watch(ctx, r)

@@ -14,6 +14,7 @@ jobs:
     timeout-minutes: 330
     container:
       image: buildpack-deps:bookworm
+      volumes: [/var/lib/docker] # the engine for kind cannot use the overlay file system of the container
       options: --privileged --init # the fault tests create network namespaces and mount tmpfs
     steps:
       - uses: actions/checkout@v4

@@ -22,6 +22,10 @@ type AccessSpec struct {
 	// +optional
 	SecretName string `json:"secretName,omitempty"`
 
+	// Additional labels and annotations for that Secret, if the operator created it.
+	// +optional
+	SecretMetadata Metadata `json:"secretMetadata,omitzero"`
+
 	// Whether the nodes' metrics endpoint requires authentication. Changing it triggers a rolling
 	// restart.
 	// Open: anyone can read the metrics.

@@ -32,6 +32,7 @@ type KVBackup struct {
 	Spec KVBackupSpec `json:"spec"`
 
 	// Most recently observed state of the backup.
+	// +kubebuilder:default={"observedGeneration":-1}
 	// +optional
 	Status KVBackupStatus `json:"status,omitzero"`
 }

@@ -8,6 +8,7 @@ import (
 // name of the KVUser is the username.
 //
 // +kubebuilder:object:root=true
+// +kubebuilder:metadata:labels="servicebinding.io/provisioned-service=true"
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:path=kvusers,singular=kvuser,shortName=kvu,categories=ringkv
 // +kubebuilder:printcolumn:name="Cluster",type=string,JSONPath=`.spec.cluster`,description="Name of the KVCluster"
@@ -26,6 +27,7 @@ type KVUser struct {
 	Spec KVUserSpec `json:"spec"`
 
 	// Most recently observed state of the user.
+	// +kubebuilder:default={"observedGeneration":-1}
 	// +optional
 	Status KVUserStatus `json:"status,omitzero"`
 }
@@ -55,14 +57,28 @@ type KVUserSpec struct {
 	// +optional
 	Rules string `json:"rules,omitempty"`
 
+	// Databases that the user may access. The list applies to all rules, including selectors, which then
+	// cannot contain `db=`, `alldbs` or `resetdbs`. If unset, only the rules limit the databases.
+	// +kubebuilder:validation:MinItems=1
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:Minimum=0
+	// +kubebuilder:validation:items:Maximum=15
+	// +listType=set
+	// +optional
+	Databases []int32 `json:"databases,omitempty"`
+
 	// Name of the Secret that holds the user's `password` and, during a rotation, `previousPassword`.
 	// Defaults to NAME-kv. If the Secret does not exist, the operator creates it with a random
-	// password and the connection details. Its keys are then username, password, host, port, uri and,
-	// if the cluster has spec.tls, ca.crt.
+	// password and the connection details. Its keys are then username, password, host, port, uri, type,
+	// provider and, if the cluster has spec.tls, ca.crt.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	SecretName string `json:"secretName,omitempty"`
+
+	// Additional labels and annotations for that Secret, if the operator created it.
+	// +optional
+	SecretMetadata Metadata `json:"secretMetadata,omitzero"`
 }
 
 // KVUserStatus is the observed state of a user.
@@ -81,6 +97,10 @@ type KVUserStatus struct {
 	// Name of the Secret that holds the user's password.
 	// +optional
 	SecretName string `json:"secretName,omitempty"`
+
+	// Secret that a ServiceBinding projects into a workload.
+	// +optional
+	Binding *Binding `json:"binding,omitempty"`
 
 	// Revision of the cluster's user list in which this user was applied.
 	// +optional

@@ -3,12 +3,17 @@ package v1alpha1
 import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
 // KVClusterSpec is the desired state of a cluster.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.replicationFactor) || !has(self.nodes) || self.replicationFactor <= self.nodes",message="each replica needs its own node: replicationFactor must not be larger than nodes (to use fewer nodes, lower replicationFactor first)"
 // +kubebuilder:validation:XValidation:rule="!has(self.access) || !has(self.peerTLS) || self.peerTLS.mode != 'Disabled'",message="access requires TLS between the nodes to protect passwords: remove access before you set peerTLS.mode to Disabled"
+// +kubebuilder:validation:XValidation:rule="!has(self.storage) || !has(self.storage.tiering) || !self.storage.tiering || has(self.resources) && has(self.resources.limits) && 'memory' in self.resources.limits",message="storage.tiering needs resources.limits.memory: it determines how much data stays in memory"
+// +kubebuilder:validation:XValidation:rule="!has(self.externalAccess) || !has(self.service) || !has(self.service.outsideAddress)",message="externalAccess and service.outsideAddress are mutually exclusive: move the host name to externalAccess.host"
+// +kubebuilder:validation:XValidation:rule="!has(self.tls) || !has(self.tls.generate) || self.tls.clientAuth != 'Require' || has(self.access)",message="tls.generate with clientAuth Require needs spec.access: the client certificates are stored in the Secrets with the passwords"
+// +kubebuilder:validation:XValidation:rule="!has(self.sentinel) || !has(self.sentinel.discoveryPort) || (self.sentinel.discoveryPort == 'TLS' ? has(self.tls) : !has(self.tls) || self.tls.plain != 'Refused')",message="sentinel.discoveryPort TLS requires spec.tls, and Plaintext requires that tls.plain is not Refused"
 type KVClusterSpec struct {
 	// Number of nodes. Each node is a pod with its own volume. `kubectl scale` sets this field. When
 	// it changes, data is rebalanced online, and a node is removed only after all of its data is on
@@ -19,6 +24,19 @@ type KVClusterSpec struct {
 	// +kubebuilder:validation:Maximum=500
 	// +optional
 	Nodes int32 `json:"nodes,omitempty"`
+
+	// If set, the number of nodes is `nodes` rounded up to a multiple of this value. Set it to the
+	// number of zones, so that an autoscaler adds and removes one node in every zone at a time.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=16
+	// +optional
+	NodesMultipleOf int32 `json:"nodesMultipleOf,omitempty"`
+
+	// If true, the operator stops reconciling the cluster: it does not apply spec changes, move data,
+	// replace pods or repair its objects. The nodes keep serving, the status is still updated, and
+	// the nodes' certificates are still renewed.
+	// +optional
+	Paused bool `json:"paused,omitempty"`
 
 	// If true, all pods are stopped, and the volumes and their data are kept. Clients cannot connect
 	// until you set it back to false.
@@ -36,18 +54,19 @@ type KVClusterSpec struct {
 
 	// Minimum number of partitions, a power of two. A partition is the unit of replication and
 	// rebalancing. If unset, the cluster starts with as many as its nodes need, and splits them
-	// automatically as nodes, data or load grow. Partitions are never merged, so a value below the
-	// current number has no effect.
+	// automatically as nodes, data or load grow. Partitions merge again when they are no longer
+	// needed, but never to fewer than the cluster was created with.
 	// +kubebuilder:validation:Enum=1;2;4;8;16;32;64;128;256;512;1024
 	// +optional
 	Partitions int32 `json:"partitions,omitempty"`
 
-	// How database 0 is stored. Cannot be changed after creation. Databases 1 to 15 are always stored
+	// How database 0 is stored. Databases 1 to 15 are always stored
 	// in a single partition each, where all operations are atomic, as on a standalone Redis server.
 	// Spread: database 0 is sharded across all nodes.
 	// Whole: database 0 is also stored in a single partition. Applications written for standalone
 	// Redis then need only a new address, but their data must fit on one node.
-	// +kubebuilder:default=Spread
+	// If unset, a new cluster is Spread and an existing one keeps its layout. When the value changes,
+	// commands in database 0 wait while its keys move.
 	// +optional
 	Databases DatabaseLayout `json:"databases,omitempty"`
 
@@ -78,6 +97,11 @@ type KVClusterSpec struct {
 	// +optional
 	Sync SyncMode `json:"sync,omitempty"`
 
+	// Which keys are deleted when memory is full. Changes take effect immediately. By default, no key is
+	// evicted. Eviction needs a memory limit in `resources`.
+	// +optional
+	Eviction *EvictionSpec `json:"eviction,omitempty"`
+
 	// Thresholds at which a partition's log is replaced by a snapshot. To limit snapshot writes, a
 	// partition with more than 16 MiB of data also waits until its log is half the size of the data
 	// above 16 MiB.
@@ -104,11 +128,18 @@ type KVClusterSpec struct {
 	// uses the operator's default image, and keeps that image when the operator is upgraded. If you
 	// remove this field later, the nodes run `status.fallbackImage`, the last image that worked on all
 	// of them. Removing the field therefore rolls back a failed upgrade. To roll back a completed
-	// upgrade, set the previous image. That works only if the upgrade did not raise the log format
-	// (event FormatRaised).
+	// upgrade, set the previous image. The operator refuses an image that cannot read the cluster's log
+	// format, so set `holdFormat` before you upgrade.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Image string `json:"image,omitempty"`
+
+	// Keeps the cluster's current log format, so that an upgrade can be rolled back. Set it before you
+	// change `image`, or at the same time. Commands that need a newer format are rejected until you
+	// finalize the upgrade by setting this field to false, which cannot be undone. By default, the
+	// format is raised as soon as all nodes support it.
+	// +optional
+	HoldFormat bool `json:"holdFormat,omitempty"`
 
 	// Secrets with credentials for pulling the image. Changing them triggers a rolling restart.
 	// +kubebuilder:validation:MaxItems=16
@@ -119,9 +150,9 @@ type KVClusterSpec struct {
 
 	// CPU and memory of each node. There is no default. In production, set at least the requests: pods
 	// without requests are evicted first, and are rejected in namespaces with a quota. Data can use
-	// three quarters of the memory limit. Beyond that, writes fail with an OOM error, while reads and
-	// deletes still work. Without a limit, data can use all the memory of the Kubernetes node.
-	// Changing this field triggers a rolling restart.
+	// three quarters of the memory limit. Beyond that, keys are evicted (see `eviction`) or writes fail
+	// with an OOM error, while reads and deletes still work. Without a limit, data can use all the memory
+	// of the Kubernetes node. Changing this field triggers a rolling restart.
 	// +kubebuilder:validation:XValidation:rule="!has(self.limits) || !('memory' in self.limits) || quantity(string(self.limits['memory'])).compareTo(quantity('16Mi')) >= 0",message="resources.limits.memory must be at least 16Mi: a number without a unit means bytes, and m means thousandths (write 512Mi, not 512 or 512m)"
 	// +kubebuilder:validation:XValidation:rule="!has(self.requests) || !('memory' in self.requests) || quantity(string(self.requests['memory'])).compareTo(quantity('1Mi')) >= 0 || quantity(string(self.requests['memory'])).compareTo(quantity('0')) == 0",message="resources.requests.memory must be at least 1Mi: a number without a unit means bytes, and m means thousandths (write 512Mi, not 512 or 512m)"
 	// +optional
@@ -131,10 +162,27 @@ type KVClusterSpec struct {
 	// +optional
 	Placement PlacementSpec `json:"placement,omitzero"`
 
+	// Security context, environment, volumes and additional containers of the pods. Changing them
+	// triggers a rolling restart.
+	// +optional
+	Pod PodSpec `json:"pod,omitzero"`
+
+	// Creates a Service for each node, named POD-ext, for Redis Cluster clients outside Kubernetes.
+	// Clients that connect through these Services are redirected to the addresses in
+	// status.members[].externalAddress. If spec.tls is set, they must use TLS. Adding or removing this
+	// field triggers a rolling restart; changing it does not.
+	// +optional
+	ExternalAccess *ExternalAccessSpec `json:"externalAccess,omitempty"`
+
 	// The Service that clients connect to. It has the same name as the KVCluster.
 	// +kubebuilder:default={}
 	// +optional
 	Service ServiceSpec `json:"service,omitzero"`
+
+	// Settings for Redis Sentinel clients. Most need none, because the nodes answer SENTINEL commands
+	// on the Redis ports. Changing this field triggers a rolling restart.
+	// +optional
+	Sentinel SentinelSpec `json:"sentinel,omitzero"`
 
 	// Enables TLS for clients on additional ports: 6389 for Redis clients, 6390 for Redis Cluster
 	// clients, and 8443 for HTTP and gRPC. The plaintext ports stay open unless `plain` is Refused.
@@ -172,6 +220,25 @@ type KVClusterSpec struct {
 	// +optional
 	Restore *RestoreSpec `json:"restore,omitempty"`
 
+	// Follow makes a new cluster the standby of a primary, unless restore is set. It never changes the role of an existing
+	// cluster: on a primary, it names the cluster to follow after a switchover.
+	//
+	// +optional
+	Follow *FollowSpec `json:"follow,omitempty"`
+
+	// Promote makes a standby the primary. `kubectl kv standby` sets it. Applying an old value again does nothing.
+	//
+	// +optional
+	Promote *PromoteSpec `json:"promote,omitempty"`
+
+	// MaxLoss makes a primary refuse writes while its standby is further behind, which limits what a failover can lose.
+	//
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=32
+	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('10s')",message="maxLoss must be at least 10s"
+	// +optional
+	MaxLoss *metav1.Duration `json:"maxLoss,omitempty"`
+
 	// URL of an OTLP/HTTP collector for traces of HTTP and gRPC calls, such as
 	// http://collector.monitoring:4318. Changing it triggers a rolling restart.
 	// +kubebuilder:validation:MaxLength=1024
@@ -197,6 +264,18 @@ type KVClusterSpec struct {
 	// +kubebuilder:validation:MaxProperties=64
 	// +optional
 	ServiceAccountAnnotations map[string]string `json:"serviceAccountAnnotations,omitempty"`
+
+	// Additional labels and annotations for all Secrets that the operator creates for the cluster,
+	// including those with private keys. To replicate only the password to other namespaces, use
+	// access.secretMetadata instead.
+	// +optional
+	SecretMetadata Metadata `json:"secretMetadata,omitzero"`
+}
+
+// DesiredNodes returns the number of nodes that the cluster should have: Nodes, rounded up to a multiple of NodesMultipleOf.
+func (s *KVClusterSpec) DesiredNodes() int32 {
+	step := max(s.NodesMultipleOf, 1)
+	return (s.Nodes + step - 1) / step * step
 }
 
 // ReadMode determines how reads are served.
@@ -259,11 +338,22 @@ type StorageSpec struct {
 	// +optional
 	Size resource.Quantity `json:"size,omitzero"`
 
-	// StorageClass of the volumes. If unset, the default StorageClass is used. It can be changed only
-	// until the cluster has started, and volumes that already exist keep their class.
+	// Whether to keep cold values on the volume, so that the data can be many times larger than memory.
+	// Keys stay in memory. Tiering needs a memory limit in `resources`. Changing this field triggers a
+	// rolling restart.
+	// +optional
+	Tiering bool `json:"tiering,omitempty"`
+
+	// StorageClass of the volumes. If unset, the default StorageClass is used. Changing it replaces
+	// the volumes one at a time, each rebuilt from the other nodes, which requires a replicationFactor
+	// of at least 2. If you remove the field, existing volumes keep their class.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	StorageClassName *string `json:"storageClassName,omitempty"`
+
+	// Additional labels and annotations for the PersistentVolumeClaims.
+	// +optional
+	ClaimMetadata Metadata `json:"claimMetadata,omitzero"`
 
 	// Whether to delete or retain the volume of a node that is removed by lowering `nodes`. In both
 	// cases, all of the node's data is moved to other nodes first.
@@ -370,12 +460,20 @@ type PlacementSpec struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerClass) || self.type == 'LoadBalancer'",message="service.loadBalancerClass requires service.type LoadBalancer"
 // +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerSourceRanges) || self.type == 'LoadBalancer'",message="service.loadBalancerSourceRanges requires service.type LoadBalancer"
 // +kubebuilder:validation:XValidation:rule="self.type != 'LoadBalancer' || oldSelf.type != 'LoadBalancer' || (has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass) && (!has(self.loadBalancerClass) || self.loadBalancerClass == oldSelf.loadBalancerClass))",message="service.loadBalancerClass cannot be changed while service.type is LoadBalancer: set type to ClusterIP and remove loadBalancerClass, then set both to the new values (this replaces the load balancer, so its address may change)"
+// +kubebuilder:validation:XValidation:rule="!has(self.nodePorts) || self.type != 'ClusterIP'",message="service.nodePorts requires service.type NodePort or LoadBalancer"
 type ServiceSpec struct {
 	// Type of the Service.
 	// +kubebuilder:default=ClusterIP
 	// +kubebuilder:validation:Enum=ClusterIP;NodePort;LoadBalancer
 	// +optional
 	Type corev1.ServiceType `json:"type,omitempty"`
+
+	// Fixed node ports by port name, such as `{resp: 30379}`. The names are resp, resp-cluster, http,
+	// resp-tls, cluster-tls, https and outside. Kubernetes chooses the ports that are not listed.
+	// +kubebuilder:validation:MaxProperties=7
+	// +kubebuilder:validation:XValidation:rule="self.all(k, k in ['resp', 'resp-cluster', 'http', 'resp-tls', 'cluster-tls', 'https', 'outside'] && self[k] >= 1 && self[k] <= 65535)",message="service.nodePorts maps the names resp, resp-cluster, http, resp-tls, cluster-tls, https and outside to port numbers"
+	// +optional
+	NodePorts map[string]int32 `json:"nodePorts,omitempty"`
 
 	// Annotations for the Service.
 	// +kubebuilder:validation:MaxProperties=64
@@ -431,6 +529,13 @@ type TLSSpec struct {
 	// +required
 	SecretName string `json:"secretName"`
 
+	// If set, the operator creates the Secret secretName and renews its certificate, which is valid
+	// for the cluster's Service, pods and external addresses. The certificate authority (CA) is in the
+	// Secret NAME-client-ca. With clientAuth Require, the operator also adds a client certificate to
+	// each password Secret that it created.
+	// +optional
+	Generate *GeneratedCertificate `json:"generate,omitempty"`
+
 	// Whether clients must present a certificate (mutual TLS).
 	// None: no client certificate is needed.
 	// Require: clients must present a certificate signed by a CA in the Secret's ca.crt.
@@ -446,6 +551,17 @@ type TLSSpec struct {
 	// +kubebuilder:default=Allowed
 	// +optional
 	Plain PlainPorts `json:"plain,omitempty"`
+}
+
+// GeneratedCertificate configures the certificate that the operator issues for the client ports.
+type GeneratedCertificate struct {
+	// Additional DNS names and IP addresses for the certificate, such as that of a load balancer.
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MaxLength=253
+	// +kubebuilder:validation:items:Pattern=`^(([*][.])?[A-Za-z0-9-]+([.][A-Za-z0-9-]+)*|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$`
+	// +listType=set
+	// +optional
+	Hosts []string `json:"hosts,omitempty"`
 }
 
 // PlainPorts determines whether the plaintext client ports accept connections.

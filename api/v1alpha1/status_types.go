@@ -15,8 +15,8 @@ type KVClusterStatus struct {
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 
-	// Available, Progressing, Rebalanced and Degraded are always present. BackedUp is present if
-	// spec.backup is set. A condition is Unknown if the operator cannot determine it.
+	// Ready, Reconciling, Stalled, Available, Progressing, Rebalanced and Degraded are always present.
+	// BackedUp is present if spec.backup is set. A condition is Unknown if the operator cannot determine it.
 	// +listType=map
 	// +listMapKey=type
 	// +optional
@@ -47,6 +47,10 @@ type KVClusterStatus struct {
 	// +optional
 	ReplicationFactor int32 `json:"replicationFactor,omitempty"`
 
+	// Current layout of database 0. It is unset while the condition DatabasesIgnored is present.
+	// +optional
+	Databases DatabaseLayout `json:"databases,omitempty"`
+
 	// Current target image of the nodes. During an upgrade, some pods still run the previous image.
 	// +optional
 	Image string `json:"image,omitempty"`
@@ -57,6 +61,10 @@ type KVClusterStatus struct {
 	// +optional
 	FallbackImage string `json:"fallbackImage,omitempty"`
 
+	// Log format that the nodes write. An image must be able to read it. See spec.holdFormat.
+	// +optional
+	LogFormat int32 `json:"logFormat,omitempty"`
+
 	// Size that all volumes have reached. spec.storage.size cannot be set lower.
 	// +optional
 	StorageSize resource.Quantity `json:"storageSize,omitzero"`
@@ -64,6 +72,10 @@ type KVClusterStatus struct {
 	// Authentication settings that the nodes have applied.
 	// +optional
 	Access AccessStatus `json:"access,omitzero"`
+
+	// The Secret of spec.access, which a ServiceBinding projects into a workload.
+	// +optional
+	Binding *Binding `json:"binding,omitempty"`
 
 	// State of TLS on the peer port.
 	// +optional
@@ -81,11 +93,22 @@ type KVClusterStatus struct {
 	// +optional
 	Restore *RestoreStatus `json:"restore,omitempty"`
 
+	// Standby is set if the cluster has, had or is a standby.
+	//
+	// +optional
+	Standby *StandbyStatus `json:"standby,omitempty"`
+
 	// All nodes, sorted by name. A pod that lost its volume is listed twice until its replicas are
 	// rebuilt: once as Lost, and once as the new node.
 	// +listType=atomic
 	// +optional
 	Members []MemberStatus `json:"members,omitempty"`
+}
+
+// Binding makes a resource a provisioned service, as defined by the Service Binding specification.
+type Binding struct {
+	// Name of the Secret.
+	Name string `json:"name"`
 }
 
 // RebalanceStatus is the progress of a rebalance.
@@ -127,6 +150,10 @@ type RebalanceStatus struct {
 	// Reason why moves are blocked. Empty if they are not.
 	// +optional
 	Blocked string `json:"blocked,omitempty"`
+
+	// Why the cluster has extra partitions, if it does.
+	// +optional
+	Merges string `json:"merges,omitempty"`
 }
 
 // MemberStatus is the observed state of a node.
@@ -152,6 +179,10 @@ type MemberStatus struct {
 	// Zone of the Kubernetes node that the pod runs on.
 	// +optional
 	Zone string `json:"zone,omitempty"`
+
+	// Address (host:port) of the node for clients outside Kubernetes, with spec.externalAccess.
+	// +optional
+	ExternalAddress string `json:"externalAddress,omitempty"`
 
 	// Whether the node responds to the operator.
 	// +optional
@@ -210,4 +241,18 @@ const (
 	// ConditionDegraded is True while the cluster has a problem that the operations in progress will
 	// not resolve.
 	ConditionDegraded = "Degraded"
+	// ConditionReconciling is True while the cluster is not ready, but may become so without
+	// intervention. At most one of ConditionReady, ConditionReconciling and ConditionStalled is True,
+	// which is how kstatus, and with it Helm and Flux, judge a resource.
+	ConditionReconciling = "Reconciling"
+	// ConditionStalled is True while the cluster cannot become ready without intervention.
+	ConditionStalled = "Stalled"
+	// ConditionUpgradePending is present while all nodes support a newer log format, and
+	// spec.holdFormat keeps them from using it.
+	ConditionUpgradePending = "UpgradePending"
+	// ConditionZonesUneven is present while a zone with fewer nodes limits the cluster's capacity.
+	ConditionZonesUneven = "ZonesUneven"
+	// ConditionDatabasesIgnored is present while spec.databases has no effect, because it has never
+	// matched the layout of the existing data.
+	ConditionDatabasesIgnored = "DatabasesIgnored"
 )

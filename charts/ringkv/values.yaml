@@ -94,6 +94,13 @@ resources:
   limits:
     memory: 512Mi
 
+# Environment variables of the operator, such as [{name: HTTPS_PROXY, value: "http://proxy:3128"}].
+env: []
+
+# Security context of the operator pods. By default, they run as the image's non-root user, or as the
+# user that OpenShift assigns, with the runtime's default seccomp profile.
+podSecurityContext: {}
+
 # Additional labels and annotations for the operator pods.
 podLabels: {}
 podAnnotations: {}

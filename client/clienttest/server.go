@@ -9,22 +9,13 @@
 package clienttest
 
 import (
-	"context"
-	"errors"
 	"log/slog"
-	"net"
-	"net/http"
 	"testing"
 	"time"
 
 	"github.com/ringkv/ringkv/client"
-	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
-	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/nodetest"
 	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
-	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
 // Server is a single-node cluster that starts out empty. Servers are independent, so parallel tests can each have their
@@ -34,11 +25,8 @@ type Server struct {
 	address string
 }
 
-// Sizes for a small data set.
-const (
-	partitions   = 4
-	segmentBytes = 1 << 20
-)
+// partitions is enough for a small data set.
+const partitions = 4
 
 // timing lets the node elect itself immediately, because it has no peers to wait for.
 var timing = replica.Timing{Tick: 5 * time.Millisecond, HeartbeatTicks: 1, ElectionTicks: 2, LeaseTicks: 2}
@@ -46,47 +34,10 @@ var timing = replica.Timing{Tick: 5 * time.Millisecond, HeartbeatTicks: 1, Elect
 // NewServer starts a server that stops when the test ends.
 func NewServer(t testing.TB) *Server {
 	t.Helper()
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatalf("clienttest: open a port: %v", err)
-	}
-	address := listener.Addr().String()
-	n, err := node.Open(node.Options{
-		FS: crashfs.New(), Dir: "/data", Name: "n1", PeerAddress: address, HTTPAddress: address, Shards: 1, Timing: timing,
-		Logger: slog.New(slog.DiscardHandler), Log: wal.Options{SegmentBytes: segmentBytes},
-	})
-	if err != nil {
-		_ = listener.Close() // no connections were accepted
-		t.Fatalf("clienttest: start a node: %v", err)
-	}
-	api := httpapi.NewAPIServer(n, nil)
-	t.Cleanup(func() {
-		_ = api.Close() // any remaining clients belong to the finished test
-		_ = n.Close()   // the in-memory disk is discarded anyway
-	})
-	if err := n.PublishMap(context.Background(), alone(n, address)); err != nil {
-		_ = listener.Close() // no connections were accepted
-		t.Fatalf("clienttest: create a cluster: %v", err)
-	}
-	go func() {
-		if err := api.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			panic(err)
-		}
-	}()
-	return &Server{t: t, address: address}
-}
-
-// alone returns the cluster map of a single-node cluster.
-func alone(n *node.Node, address string) *cluster.Map {
-	m := &cluster.Map{
-		ClusterID: cluster.NewClusterID(), Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 1, ReplicationFactor: 1,
-		Settings: cluster.DefaultSettings(), BatchFormat: formats.Latest,
-		Members: []cluster.Member{{ID: n.ID(), State: cluster.MemberActive, PeerAddress: address, HTTPAddress: address}},
-	}
-	for range partitions {
-		m.Initial = append(m.Initial, []cluster.Replica{{ID: 1, Node: n.ID()}})
-	}
-	return m
+	nodes := nodetest.Start(t, nodetest.Options{Partitions: partitions, Configure: func(n *nodetest.Node) {
+		n.Options.Shards, n.Options.Timing, n.Options.Logger = 1, timing, slog.New(slog.DiscardHandler)
+	}})
+	return &Server{t: t, address: nodes[0].Options.HTTPAddress}
 }
 
 // Address returns the server's host:port, for use in [client.Options] or with any HTTP or gRPC client.

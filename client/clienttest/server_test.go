@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/client/clienttest"
 )
 
-func TestAStoreIsEmptyWorksAndIsItsOwn(t *testing.T) {
+func TestServersStartEmptyAndAreIndependent(t *testing.T) {
 	one, other := clienttest.NewServer(t).Client(), clienttest.NewServer(t).Client()
 	_, err := one.Get(t.Context(), "apple")
 	require.ErrorIs(t, err, client.ErrNotFound)
@@ -29,8 +29,8 @@ func TestAStoreIsEmptyWorksAndIsItsOwn(t *testing.T) {
 	require.Zero(t, keys)
 }
 
-// TestAStoreLeavesNothingBehind starts many, as the tests of an application do.
-func TestAStoreLeavesNothingBehind(t *testing.T) {
+// TestServersLeakNoGoroutines starts many, as the tests of an application do.
+func TestServersLeakNoGoroutines(t *testing.T) {
 	before := runtime.NumGoroutine()
 	for range 10 {
 		t.Run("", func(t *testing.T) {

@@ -2,15 +2,18 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"sync"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -26,10 +29,18 @@ type apiClient struct {
 	// database is the database that requests apply to.
 	database int
 	at       time.Time // point in time for reads; zero means now
+	// endpoint, if not nil, receives the requests instead of the target's nodes.
+	endpoint *apiEndpoint
 
 	mu      sync.Mutex // also guards the session's login
 	address string     // current node; "" means pick one
 	attempt int
+}
+
+// apiEndpoint is an HTTP port.
+type apiEndpoint struct {
+	url    string
+	client *http.Client
 }
 
 // pooledHTTPClient is like noRedirectClient, but keeps enough idle connections for a restore.
@@ -46,12 +57,15 @@ type apiError struct {
 }
 
 // Error implements error.
-func (r *apiError) Error() string { return r.Message }
+func (e *apiError) Error() string { return e.Message }
 
 // isRetryable reports whether the request may succeed later or on another node.
-func (r *apiError) isRetryable() bool {
-	return r.Reason == "NOT_EXECUTED" || r.Reason == "OUTCOME_UNKNOWN" || r.Reason == "" && r.Status >= 500
+func (e *apiError) isRetryable() bool {
+	return e.Reason == "NOT_EXECUTED" && !e.isFromStandby() || e.Reason == "OUTCOME_UNKNOWN" || e.Reason == "" && e.Status >= 500
 }
+
+// isFromStandby reports whether the cluster has refused the request because it is not the primary.
+func (e *apiError) isFromStandby() bool { return strings.Contains(e.Message, command.NotPrimaryText) }
 
 // do sends a request, retrying on other nodes as needed. The caller must close the response body. Writes carry an
 // idempotency key, so they execute once even if several nodes receive them.
@@ -98,7 +112,8 @@ func (a *apiClient) try(ctx context.Context, method, path string, body []byte, k
 	if err != nil {
 		return nil, false, err
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+address+a.scopedPath(path), bytes.NewReader(body))
+	to := cmp.Or(a.endpoint, &apiEndpoint{"http://" + address, pooledHTTPClient})
+	request, err := http.NewRequestWithContext(ctx, method, to.url+a.scopedPath(path), bytes.NewReader(body))
 	if err != nil {
 		return nil, false, err
 	}
@@ -108,7 +123,7 @@ func (a *apiClient) try(ctx context.Context, method, path string, body []byte, k
 	if method != http.MethodGet {
 		request.Header.Set("Idempotency-Key", key)
 	}
-	response, err := pooledHTTPClient.Do(request)
+	response, err := to.client.Do(request)
 	if err != nil {
 		return nil, true, err
 	}

@@ -30,19 +30,19 @@ type waiter struct {
 
 // until polls the cluster until pending returns "", and returns the last observation. pending describes the remaining
 // work, which is printed when it changes.
-func (a *waiter) until(ctx context.Context, pending func(*target.Observation) string) (*target.Observation, error) {
+func (w *waiter) until(ctx context.Context, pending func(*target.Observation) string) (*target.Observation, error) {
 	var lastPrinted string
 	var printedAt, unreachableSince time.Time
 	for {
-		o, err := a.target.Observe(ctx)
+		o, err := w.target.Observe(ctx)
 		switch {
 		case ctx.Err() != nil:
-			return nil, errors.New("stopped waiting: " + a.cancelNote)
+			return nil, errors.New("stopped waiting: " + w.cancelNote)
 		case err != nil && unreachableSince.IsZero():
 			unreachableSince = time.Now()
-			fmt.Fprintln(a.out, "  cannot get the status right now:", err)
+			fmt.Fprintln(w.out, "  cannot get the status right now:", err)
 		case err != nil && time.Since(unreachableSince) > maxUnreachable:
-			return nil, fmt.Errorf("%w; %s", err, a.cancelNote)
+			return nil, fmt.Errorf("%w; %s", err, w.cancelNote)
 		case err == nil:
 			unreachableSince = time.Time{}
 			status := pending(o)
@@ -53,7 +53,7 @@ func (a *waiter) until(ctx context.Context, pending func(*target.Observation) st
 				return nil, errRecorded(err)
 			}
 			if status != lastPrinted && time.Since(printedAt) >= printInterval {
-				fmt.Fprintln(a.out, " ", status)
+				fmt.Fprintln(w.out, " ", status)
 				lastPrinted, printedAt = status, time.Now()
 			}
 		}

@@ -18,9 +18,12 @@ func newBackupCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
 		Short: "Create, list, verify and delete backups",
-		Long: `Create, list, verify and delete backups. Each backup is a consistent snapshot of the whole cluster, taken while the cluster keeps serving writes.
+		Long: paragraphs(`
+Create, list, verify and delete backups. Each backup is a consistent snapshot of the whole cluster, taken while the cluster keeps
+serving writes.
 
-The nodes store backups in the location set by "kvctl local --backup" or by spec.backup of the KVCluster. Use "kvctl restore" to create a new cluster from a backup.`,
+The nodes store backups in the location set by "kvctl local --backup" or by spec.backup of the KVCluster. Use "kvctl restore" to
+create a new cluster from a backup.`),
 		Example: `  kvctl backup now --name before-release
   kvctl backup ls
   kvctl backup verify`,
@@ -57,7 +60,10 @@ func (s *session) withBackups(out *output, run func(b *backupRun, args []string)
 		if err != nil {
 			return err
 		}
-		if b.status.Settings.Place.URL == "" {
+		if role := o.Standby(); b.status.Settings.Location.URL == "" && role != nil && role.Role != cluster.Primary {
+			return fmt.Errorf("%w: %s is not the primary, and only the primary takes backups: list them with backup ls --from", target.ErrRefused, t)
+		}
+		if b.status.Settings.Location.URL == "" {
 			return fmt.Errorf("%w: %s has no backup location: %s", target.ErrRefused, t, enableBackupsHint(o, b.program))
 		}
 		return run(b, args)
@@ -81,9 +87,11 @@ func newBackupNowCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "now",
 		Short: "Create a backup now",
-		Long: `Create a consistent backup while the cluster keeps serving writes, and wait for it to complete. Ctrl-C stops waiting but does not cancel the backup.
+		Long: paragraphs(`
+Create a consistent backup while the cluster keeps serving writes, and wait for it to complete. Ctrl-C stops waiting but does not
+cancel the backup.
 
-The retention policy applies to on-demand backups as it does to scheduled ones.`,
+The retention policy applies to on-demand backups as it does to scheduled ones.`),
 		Example: "  kvctl backup now --name before-release",
 		Args:    cobra.NoArgs,
 	}
@@ -122,9 +130,11 @@ func newBackupVerifyCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify [NAME|latest]",
 		Short: "Verify that a backup can be restored",
-		Long: `Read an entire backup and check that it can be restored. Without a name, verify the newest backup. The exit code is 1 if verification fails.
+		Long: paragraphs(`
+Read an entire backup and check that it can be restored. Without a name, verify the newest backup. The exit code is 1 if
+verification fails.
 
-One node reads the backup, a part at a time, and keeps serving clients.`,
+One node reads the backup, a part at a time, and keeps serving clients.`),
 		Example:           "  kvctl backup verify\n  kvctl backup verify before-release",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: firstArgOnly(s.backupNames),
@@ -167,7 +177,8 @@ One node reads the backup, a part at a time, and keeps serving clients.`,
 		case seen.Damage != "":
 			return errReported
 		case !done:
-			_, err = fmt.Fprintf(w, "backup %s is intact: %s, %s, as of %s\n", seen.Name, units.Plural(seen.Keys, "key"), units.Bytes(seen.Bytes), utc(seen.Taken))
+			_, err = fmt.Fprintf(w, "backup %s is intact: %s, %s, as of %s\n",
+				seen.Name, units.Plural(seen.Keys, "key"), units.Bytes(seen.Bytes), utc(seen.Taken))
 		}
 		return err
 	})
@@ -272,11 +283,13 @@ func newBackupListCommand(s *session) *cobra.Command {
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List backups and their recovery windows",
-		Long: `List the backups in the backup location, newest first.
+		Long: paragraphs(`
+List the backups in the backup location, newest first.
 
-With log archiving, you can restore to any point in time between a backup's TAKEN and RESTORABLE TO. VERIFIED is when the backup last passed verification.
+With log archiving, you can restore to any point in time between a backup's TAKEN and RESTORABLE TO. VERIFIED is when the backup
+last passed verification.
 
-With --from, no cluster is needed: the command reads the location directly and lists the clusters that have backups there.`,
+With --from, no cluster is needed: the command reads the location directly and lists the clusters that have backups there.`),
 		Example: `  kvctl backup ls
   kvctl backup ls --from s3://acme/shop
   kvctl backup ls --from s3://acme/shop --of web/shop`,
@@ -352,7 +365,7 @@ func printBackupSummary(w io.Writer, b *backupRun) error {
 		fmt.Fprintln(w, r.Name+" is "+what+p.text(r.Done, r.Total, now))
 	}
 	line := target.DescribeRestorable(s, now)
-	if s.Looked == 0 && len(s.Backups) == 0 {
+	if s.ListedAt == 0 && len(s.Backups) == 0 {
 		line = "the backup location has not been read yet"
 	} else if target.NewestBackup(s) == nil && s.Running == nil {
 		line += ": create one with " + b.program + "backup now"
@@ -365,7 +378,7 @@ func printBackupSummary(w io.Writer, b *backupRun) error {
 		fmt.Fprintln(w, "warning: "+warning)
 	} else if len(s.Others) > 0 {
 		fmt.Fprintf(w, "the location also has backups of %s: %sbackup ls --from '%s'\n",
-			units.Plural(len(s.Others), "other cluster"), b.program, &locationValue{s.Settings.Place})
+			units.Plural(len(s.Others), "other cluster"), b.program, &locationValue{s.Settings.Location})
 	}
 	if s.Problem != nil {
 		_, err := fmt.Fprintf(w, "%s: %s\n", s.Problem.Reason, s.Problem.Message)

@@ -15,20 +15,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
-const locationFormsHelp = "s3://BUCKET/PREFIX (add ?endpoint=https://HOST for stores other than AWS, and region=NAME if it is not detected) " +
+const locationFormsHelp = "s3://BUCKET/PREFIX (add ?endpoint=https://HOST for stores other than AWS, " +
+	"and region=NAME if it is not detected) " +
 	"or a directory such as file:///var/backups"
 
 // locationValue is a flag value for a backup location.
 type locationValue struct{ cluster.BackupDestination }
 
 // Set implements pflag.Value. Text that is not a URL is a local directory.
-func (p *locationValue) Set(text string) error {
+func (v *locationValue) Set(text string) error {
 	if text == "" {
 		return errors.New("expected " + locationFormsHelp)
 	}
 	if !strings.Contains(text, "://") {
-		folder, err := filepath.Abs(text)
-		p.BackupDestination = cluster.BackupDestination{URL: (&url.URL{Scheme: "file", Path: folder}).String()}
+		dirName, err := filepath.Abs(text)
+		v.BackupDestination = cluster.BackupDestination{URL: (&url.URL{Scheme: "file", Path: dirName}).String()}
 		return err
 	}
 	u, err := url.Parse(text)
@@ -44,33 +45,33 @@ func (p *locationValue) Set(text string) error {
 	if err != nil {
 		return errors.New("expected " + locationFormsHelp)
 	}
-	p.BackupDestination = cluster.BackupDestination{Endpoint: parts.Get("endpoint"), Region: parts.Get("region"), KMSKey: parts.Get("kmsKey")}
+	v.BackupDestination = cluster.BackupDestination{Endpoint: parts.Get("endpoint"), Region: parts.Get("region"), KMSKey: parts.Get("kmsKey")}
 	for name := range parts {
 		if u.Scheme == "file" || !slices.Contains([]string{"endpoint", "region", "kmsKey"}, name) {
 			return fmt.Errorf("unknown parameter %s=: expected %s", name, locationFormsHelp)
 		}
 	}
 	u.RawQuery = ""
-	p.URL = u.String()
+	v.URL = u.String()
 	return nil
 }
 
 // String implements pflag.Value.
-func (p *locationValue) String() string {
+func (v *locationValue) String() string {
 	parts := url.Values{}
-	for name, value := range map[string]string{"endpoint": p.Endpoint, "region": p.Region, "kmsKey": p.KMSKey} {
+	for name, value := range map[string]string{"endpoint": v.Endpoint, "region": v.Region, "kmsKey": v.KMSKey} {
 		if value != "" {
 			parts.Set(name, value)
 		}
 	}
 	if len(parts) == 0 {
-		return p.URL
+		return v.URL
 	}
-	return p.URL + "?" + parts.Encode()
+	return v.URL + "?" + parts.Encode()
 }
 
 // Type implements pflag.Value.
-func (p *locationValue) Type() string { return "URL" }
+func (v *locationValue) Type() string { return "URL" }
 
 // noBackups is the value of --backup that disables backups.
 const noBackups = "none"
@@ -87,16 +88,19 @@ type backupFlags struct {
 }
 
 func (f *backupFlags) register(flags *pflag.FlagSet, ownNodes bool) {
-	flags.StringVar(&f.location, "backup", "", "backup location: "+locationFormsHelp+`. It is saved in the cluster's directory with the other --backup flags; "none" disables backups`)
+	flags.StringVar(&f.location, "backup", "",
+		"backup location: "+locationFormsHelp+`. It is saved in the cluster's directory with the other --backup flags; "none" disables backups`)
 	flags.StringVar(&f.name, "backup-cluster-name", "", "cluster name recorded in backups (default: the last element of --dir)")
-	flags.StringVar(&f.schedule, "backup-schedule", "", `backup schedule in cron format, in UTC, such as "0 3 * * *" (default: only on demand, with kvctl backup now)`)
+	flags.StringVar(&f.schedule, "backup-schedule", "",
+		`backup schedule in cron format, in UTC, such as "0 3 * * *" (default: only on demand, with kvctl backup now)`)
 	flags.IntVar(&f.keepDays, "backup-keep-days", 0, "delete backups older than this many days; 0 keeps all")
 	flags.IntVar(&f.keepAtLeast, "backup-keep-at-least", 3, "minimum number of complete backups to keep, regardless of age")
 	durationVar(flags, &f.log, "backup-log", 0, "log archiving interval for point-in-time recovery; 0 disables archiving")
 	f.verify = enumFlag{"Never", []string{"Never", string(cluster.VerifyDaily), string(cluster.VerifyWeekly), string(cluster.VerifyMonthly)}}
 	flags.Var(&f.verify, "backup-verify", "how often to verify the newest backup: "+strings.Join(f.verify.allowed, ", "))
 	if ownNodes {
-		flags.StringVar(&f.credentials, "backup-credentials", "", "directory with the object store credentials, in the files accessKeyID and secretAccessKey (default: the standard AWS credential chain)")
+		flags.StringVar(&f.credentials, "backup-credentials", "", "directory with the object store credentials, "+
+			"in the files accessKeyID and secretAccessKey (default: the standard AWS credential chain)")
 	}
 }
 
@@ -119,7 +123,8 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 		return nil, fmt.Errorf("--backup %q: %w", f.location, err)
 	}
 	if f.keepDays < 0 || f.keepAtLeast < 0 || f.log < 0 || f.log%time.Second != 0 {
-		return nil, errors.New("--backup-keep-days, --backup-keep-at-least and --backup-log must not be negative, and --backup-log must be in whole seconds")
+		return nil,
+			errors.New("--backup-keep-days, --backup-keep-at-least and --backup-log must not be negative, and --backup-log must be in whole seconds")
 	}
 	if f.schedule != "" {
 		if _, err := cluster.ParseSchedule(f.schedule); err != nil {
@@ -128,7 +133,8 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 	}
 	b := &localcluster.Backups{Backups: cluster.Backups{
 		Identity: cluster.Identity{Name: f.name},
-		Place:    p.BackupDestination, Schedule: f.schedule, KeepDays: f.keepDays, KeepAtLeast: f.keepAtLeast, LogSeconds: int(f.log / time.Second),
+		Location: p.BackupDestination, Schedule: f.schedule, KeepDays: f.keepDays, KeepAtLeast: f.keepAtLeast,
+		LogSeconds: int(f.log / time.Second),
 	}}
 	if f.verify.value != "Never" {
 		b.Verify = cluster.VerifyInterval(f.verify.value)
@@ -144,7 +150,7 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 
 // nameAfterDirectory defaults the cluster name recorded in backups to the name of the cluster's directory.
 func nameAfterDirectory(o *localcluster.Options) error {
-	if b := o.Backups; b == nil || b.Place.URL == "" || b.Identity.Name != "" {
+	if b := o.Backups; b == nil || b.Location.URL == "" || b.Identity.Name != "" {
 		return nil
 	}
 	dir, err := filepath.Abs(o.Dir)

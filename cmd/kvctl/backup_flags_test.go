@@ -28,7 +28,7 @@ func TestParseBackupLocation(t *testing.T) {
 		require.NoError(t, again.Set(p.String()))
 		require.Equal(t, p, again)
 	}
-	for text, says := range map[string]string{
+	for text, wantText := range map[string]string{
 		"":                       "expected s3://BUCKET",
 		"gs://acme":              "expected s3://BUCKET",
 		"s3:///shop":             "expected s3://BUCKET",
@@ -37,7 +37,7 @@ func TestParseBackupLocation(t *testing.T) {
 		"s3://acme?secret=x":     "secret=: expected",
 		"file:///b?endpoint=h:1": "endpoint=: expected",
 	} {
-		require.ErrorContains(t, new(locationValue).Set(text), says, text)
+		require.ErrorContains(t, new(locationValue).Set(text), wantText, text)
 	}
 }
 
@@ -54,7 +54,7 @@ func TestBackupFlagValidation(t *testing.T) {
 		{args: []string{"--backup", "/b", "--backup-log", "0.5"}, wrong: "whole seconds"},
 		{args: []string{"--backup", "/b", "--backup-schedule", "0 0 3 * * *"}, wrong: "6 fields instead of five"},
 		{args: []string{"--backup", "/b", "--backup-log", "10", "--backup-verify", "Weekly", "--backup-keep-days", "7"}, want: &cluster.Backups{
-			Place: cluster.BackupDestination{URL: "file:///b"}, KeepDays: 7, KeepAtLeast: 3, LogSeconds: 10, Verify: cluster.VerifyWeekly,
+			Location: cluster.BackupDestination{URL: "file:///b"}, KeepDays: 7, KeepAtLeast: 3, LogSeconds: 10, Verify: cluster.VerifyWeekly,
 		}},
 	} {
 		var f backupFlags

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,9 +13,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/units"
 )
+
+const credentialsHelp = "directory with the files accessKeyID, secretAccessKey and, if needed, ca.crt " +
+	"(default: the standard AWS credential chain)"
 
 // locationFlags make "backup ls" read a location directly, without a cluster.
 type locationFlags struct {
@@ -27,8 +32,7 @@ func (f *locationFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Var(&f.from, "from", "read this backup location directly, without a cluster, and list the clusters in it: "+locationFormsHelp)
 	flags.StringVar(&f.of, "of", "", "with --from: list the backups of this cluster, given as ID, NAME or NAMESPACE/NAME")
-	flags.StringVar(&f.credentials, "credentials", "",
-		"with --from: directory with the files accessKeyID, secretAccessKey and, if needed, ca.crt (default: the standard AWS credential chain)")
+	flags.StringVar(&f.credentials, "credentials", "", "with --from: "+credentialsHelp)
 }
 
 // listOr returns a RunE that lists the location if one is given, and calls onCluster otherwise.
@@ -81,30 +85,45 @@ func (f *locationFlags) list(cmd *cobra.Command, out *output, all bool) error {
 // read returns the selected clusters and, if there is exactly one, its backups.
 func (f *locationFlags) read(cmd *cobra.Command) (l listedLocation, err error) {
 	defer showProgress(cmd.ErrOrStderr(), func() string { return "reading " + f.from.URL })()
-	place, err := backup.OpenLocation(f.from.BackupDestination, f.credentials)
+	location, err := backup.OpenLocation(f.from.BackupDestination, f.credentials)
 	if err != nil {
 		return l, err
 	}
-	if l.Clusters, err = backup.Sources(cmd.Context(), place, ""); err != nil {
-		return l, err
-	}
-	if f.of != "" {
-		l.Clusters = slices.DeleteFunc(l.Clusters, func(s cluster.BackupSource) bool { return !s.Matches(f.of) })
-		if len(l.Clusters) == 0 {
-			return l, fmt.Errorf("%s has no backup of cluster %s: omit --of to list its clusters", f.from.URL, f.of)
-		}
-	}
-	if len(l.Clusters) == 1 {
-		l.Backups, err = backup.List(cmd.Context(), place, l.Clusters[0].ClusterID)
+	if l.Clusters, err = f.clustersIn(cmd.Context(), location); len(l.Clusters) == 1 {
+		l.Backups, err = backup.List(cmd.Context(), location, l.Clusters[0].ClusterID)
 	}
 	return l, err
+}
+
+// clustersIn returns the clusters in a location that --of selects.
+func (f *locationFlags) clustersIn(ctx context.Context, location bucket.Bucket) ([]cluster.BackupSource, error) {
+	clusters, err := backup.Sources(ctx, location, "")
+	if err != nil {
+		return nil, err
+	}
+	return f.selectClusters(clusters)
+}
+
+// selectClusters returns the clusters that --of selects.
+func (f *locationFlags) selectClusters(clusters []cluster.BackupSource) ([]cluster.BackupSource, error) {
+	if f.of != "" {
+		clusters = slices.DeleteFunc(slices.Clone(clusters), func(s cluster.BackupSource) bool { return !s.Matches(f.of) })
+		if len(clusters) == 0 {
+			return nil, fmt.Errorf("%s has no backup of cluster %s: 'kvctl backup ls --from' without --of lists its clusters", f.from.URL, f.of)
+		}
+	}
+	return clusters, nil
 }
 
 func printSources(w io.Writer, sources []cluster.BackupSource, now time.Time) error {
 	t := new(table)
 	t.add("CLUSTER ID", "NAME", "BACKUPS", "KEYS", "RESTORABLE TO ("+now.Format("MST")+")", "RESTORED FROM")
 	for _, s := range sources {
-		t.add(s.ClusterID, cmp.Or(s.Identity.String(), "unknown"), strconv.Itoa(s.Backups), units.Count(s.Newest.Keys),
+		name := cmp.Or(s.Identity.String(), "unknown")
+		if s.SupersededBy != "" {
+			name += " (superseded)"
+		}
+		t.add(s.ClusterID, name, strconv.Itoa(s.Backups), units.Count(s.Newest.Keys),
 			localTime(max(s.Newest.Taken, s.Newest.RestorableTo), now), s.RestoredFrom)
 	}
 	return t.print(w, columnsOf(w))

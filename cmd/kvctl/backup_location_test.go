@@ -25,15 +25,15 @@ func TestListBackupLocationWithoutCluster(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, out, "has no complete backup")
 
-	place, err := backup.OpenLocation(cluster.BackupDestination{URL: "file://" + dir}, "")
+	location, err := backup.OpenLocation(cluster.BackupDestination{URL: "file://" + dir}, "")
 	require.NoError(t, err)
 	for id, name := range map[string]string{"id-1": "shop", "id-2": "trial"} {
 		m := &backup.Manifest{
 			Format: 1, Name: "nightly-" + name, ClusterID: id, Identity: cluster.Identity{Namespace: "web", Name: name},
 			Attempt: "a", Taken: 1000, Partitions: []backup.Partition{{Keys: 42}},
 		}
-		require.NoError(t, place.Create(t.Context(), backup.SnapshotObjectName(id, m.Name, "a", 0), nil))
-		require.NoError(t, m.Save(t.Context(), place))
+		require.NoError(t, location.Create(t.Context(), backup.SnapshotObjectName(id, m.Name, "a", 0), nil))
+		require.NoError(t, m.Save(t.Context(), location))
 	}
 	out, err = list()
 	require.NoError(t, err)

@@ -41,15 +41,22 @@ func newBenchCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench [HOST:PORT...]",
 		Short: "Measure throughput and latency",
-		Long: `Measure throughput and latency of the cluster, or of any Redis server at HOST:PORT.
+		Long: paragraphs(`
+Measure throughput and latency of the cluster, or of any Redis server at HOST:PORT.
 
-By default, each connection sends its next command as soon as it receives a reply (closed loop), which measures peak throughput. With --rate, commands are sent on a schedule regardless of how the server responds (open loop), and latency is measured from the scheduled time. To measure latency, use a rate well below peak throughput.
+By default, each connection sends its next command as soon as it receives a reply (closed loop), which measures peak throughput.
+With --rate, commands are sent on a schedule regardless of how the server responds (open loop), and latency is measured from the
+scheduled time. To measure latency, use a rate well below peak throughput.
 
-With --cluster-mode, each connection acts as a Redis Cluster client: it sends each command to the key's leader and follows MOVED redirects. HOST:PORT is then the cluster port of any node.
+With --cluster-mode, each connection acts as a Redis Cluster client: it sends each command to the key's leader and follows MOVED
+redirects. HOST:PORT is then the cluster port of any node.
 
-The benchmark writes its own keys under a unique prefix and deletes them at the end, even after Ctrl-C. If the cleanup fails, the keys expire an hour later. Before writing to a remote server, it asks for confirmation unless you pass --yes or run it from a script.
+The benchmark writes its own keys under a unique prefix and deletes them at the end, even after Ctrl-C. If the cleanup fails, the
+keys expire an hour later. Before writing to a remote server, it asks for confirmation unless you pass --yes or run it from a
+script.
 
-To reuse the same keys across runs, pass --keep to the first run and --no-fill to the others. The exit code is 1 if any command failed.`,
+To reuse the same keys across runs, pass --keep to the first run and --no-fill to the others. The exit code is 1 if any command
+failed.`),
 		Example: `  kvctl bench --duration 30s --svg bench.svg
   kvctl bench --rate 5000 --arrivals poisson --keys-distribution zipf
   kvctl bench --cluster-mode --connections 100
@@ -207,7 +214,9 @@ func (f *benchFlags) findNodes(ctx context.Context, s *session) error {
 
 // addresses returns the address of the given port on each node that is up. For the cluster port, reach maps each
 // advertised address to the one reachable from this machine.
-func (s *session) addresses(ctx context.Context, o *target.Observation, port target.Port) (all []string, reach map[string]string, err error) {
+func (s *session) addresses(
+	ctx context.Context, o *target.Observation, port target.Port,
+) (all []string, reach map[string]string, err error) {
 	if port == target.ClusterRESP {
 		reach = map[string]string{}
 	}

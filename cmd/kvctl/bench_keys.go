@@ -67,7 +67,8 @@ func (f *benchFlags) fill(cmd *cobra.Command) error {
 		if f.keep {
 			left = "are kept"
 		}
-		err = fmt.Errorf("interrupted while writing: %s of %s were written and %s", units.Count(written.Load()), units.Plural(o.Keys, "key"), left)
+		err = fmt.Errorf("interrupted while writing: %s of %s were written and %s",
+			units.Count(written.Load()), units.Plural(o.Keys, "key"), left)
 		// Writes of the following keys may have been in flight.
 		o.Keys = min(o.Keys, int(written.Load())+o.Connections*max(o.Pipeline, 16))
 	}
@@ -80,12 +81,15 @@ func (f *benchFlags) clean(cmd *cobra.Command) {
 	defer cancel()
 	if err := f.forAllKeys(ctx, cmd, bench.Clean, "deleting keys", new(atomic.Int64)); err != nil {
 		expiry := durationValue(f.options.TTL.Round(time.Minute))
-		fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "Some keys with the prefix %q could not be deleted. They expire within %s.\n%v\n", f.options.Prefix, &expiry, err)
+		fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "Some keys with the prefix %q could not be deleted. They expire within %s.\n%v\n",
+			f.options.Prefix, &expiry, err)
 	}
 }
 
 // forAllKeys runs work over all keys and shows its progress.
-func (f *benchFlags) forAllKeys(ctx context.Context, cmd *cobra.Command, work func(context.Context, bench.Options) error, what string, done *atomic.Int64) error {
+func (f *benchFlags) forAllKeys(
+	ctx context.Context, cmd *cobra.Command, work func(context.Context, bench.Options) error, what string, done *atomic.Int64,
+) error {
 	o := f.options
 	o.Progress = func(keys int) { done.Store(int64(keys)) }
 	defer showProgress(cmd.ErrOrStderr(), func() string {

@@ -91,7 +91,9 @@ func (a *apiClient) putElements(ctx context.Context, key, text string, ttl time.
 	in := json.NewDecoder(strings.NewReader(text))
 	in.DisallowUnknownFields()
 	if err := in.Decode(c); err != nil {
-		return nil, usageError{fmt.Errorf(`the value is not a collection in JSON: %w: expected, for example, {"type":"list","elements":[{"value":"a"}]}`, err)}
+		return nil, usageError{
+			fmt.Errorf(`the value is not a collection in JSON: %w: expected, for example, {"type":"list","elements":[{"value":"a"}]}`, err),
+		}
 	}
 	if c.Page != "" {
 		return nil, usageError{errors.New("the value is a truncated collection: use get --raw to print all elements")}

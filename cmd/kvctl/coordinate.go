@@ -23,16 +23,22 @@ func newCoordinateCommand(s *session) *cobra.Command {
 		peers   peerFlags
 		backups backupFlags
 		restore restoreFlags
+		follows followFlags
 		out     *enumFlag
 	)
 	cmd := &cobra.Command{
 		Use:   "coordinate --seeds NAME=HOST:PORT[,...]",
 		Short: "Run the coordinator for nodes that you start yourself",
-		Long: `Run the coordinator for nodes that you start yourself, without Kubernetes: in containers, as systemd services, or on several machines.
+		Long: paragraphs(`
+Run the coordinator for nodes that you start yourself, without Kubernetes: in containers, as systemd services, or on several
+machines.
 
---seeds lists the nodes of a new cluster, each with its name (kvnode --name) and peer address. If you omit NAME=, the host is used as the name. The cluster starts when all seeds are reachable and empty. After that, its state is stored in --dir and the seeds are ignored. While the coordinator is down, the nodes keep serving clients, but no data is rebalanced.
+--seeds lists the nodes of a new cluster, each with its name (kvnode --name) and peer address. If you omit NAME=, the host is used
+as the name. The cluster starts when all seeds are reachable and empty. After that, its state is stored in --dir and the seeds are
+ignored. While the coordinator is down, the nodes keep serving clients, but no data is rebalanced.
 
-Other kvctl commands find the cluster through the same --dir. addnode takes the peer address of the new node. After removenode, stop the drained node yourself.`,
+Other kvctl commands find the cluster through the same --dir. addnode takes the peer address of the new node. After removenode,
+stop the drained node yourself.`),
 		Example: `  kvctl coordinate --dir /data --seeds n1=n1:7000,n2=n2:7000,n3=n3:7000
   kvctl --dir /data addnode n4 n4:7000
   kvctl coordinate --dir /data --seeds n1=n1:7000 \
@@ -57,6 +63,9 @@ Other kvctl commands find the cluster through the same --dir. addnode takes the 
 			if options.Restore, err = restore.restore(cmd.Flags()); err != nil {
 				return usageError{err}
 			}
+			if err := follows.apply(cmd.Flags(), &options); err != nil {
+				return usageError{err}
+			}
 			level := slog.LevelInfo
 			if quiet {
 				level = slog.LevelWarn
@@ -68,14 +77,19 @@ Other kvctl commands find the cluster through the same --dir. addnode takes the 
 	}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&seeds, "seeds", nil, "the nodes of a new cluster, each as NAME=HOST:PORT or HOST:PORT (required)")
-	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0, "number of replicas of each partition in a new cluster (default 3, or the number of nodes if lower)")
-	flags.IntVar(&options.Partitions, "partitions", 0, "initial number of partitions in a new cluster, a power of two; they are split as the cluster grows (default: based on the number of nodes)")
+	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0,
+		"number of replicas of each partition in a new cluster (default 3, or the number of nodes if lower)")
+	flags.IntVar(&options.Partitions, "partitions", 0, "initial number of partitions in a new cluster, a power of two; they are split as "+
+		"the cluster grows (default: based on the number of nodes)")
 	flags.Var(&options.Databases, "databases", layoutUsage)
 	flags.IntVar(&options.VirtualNodes, "virtual-nodes", 128, "number of virtual nodes per node on the hash ring of a new cluster")
-	flags.Int64Var(&options.CompactionOperations, "compaction-operations", 0, "write a snapshot of a partition after this many operations; 0 means 100000")
+	flags.Int64Var(&options.CompactionOperations, "compaction-operations", 0,
+		"write a snapshot of a partition after this many operations; 0 means 100000")
 	peers.register(flags)
+	flags.BoolVar(&options.HoldFormat, "hold-format", false, holdFormatUsage)
 	backups.register(flags, false)
 	restore.register(flags, false)
+	follows.register(flags, false)
 	flags.BoolVarP(&quiet, "quiet", "q", false, "log only warnings and errors")
 	out = addressesFlag(cmd)
 	cobra.CheckErr(cmd.MarkFlagRequired("seeds"))
@@ -90,11 +104,13 @@ type peerFlags struct {
 }
 
 func (f *peerFlags) register(s *pflag.FlagSet) {
-	s.StringVar(&f.files.Cert, "peer-cert-file", "", "PEM file with the coordinator's certificate (role operator), as created by kvctl pki init; reloaded when it changes")
+	s.StringVar(&f.files.Cert, "peer-cert-file", "",
+		"PEM file with the coordinator's certificate (role operator), as created by kvctl pki init; reloaded when it changes")
 	s.StringVar(&f.files.Key, "peer-key-file", "", "PEM file with the private key for --peer-cert-file")
 	s.StringVar(&f.files.CA, "peer-ca-file", "", "PEM file with the CA certificates that sign node certificates")
 	s.StringVar(&f.name, "peer-name", "", "cluster name in the certificates, such as demo.shop")
-	s.BoolVar(&f.require, "require-peer-tls", false, "require TLS for all node connections; =false lets nodes return to plaintext (default: required once all nodes use TLS)")
+	s.BoolVar(&f.require, "require-peer-tls", false,
+		"require TLS for all node connections; =false lets nodes return to plaintext (default: required once all nodes use TLS)")
 }
 
 // peers returns the coordinator's peer TLS settings, or nil if none are given.

@@ -15,7 +15,10 @@ import (
 
 // newDataCommands returns the commands that read and write keys.
 func newDataCommands(s *session) []*cobra.Command {
-	about := []*cobra.Command{newPutCommand(s), newGetCommand(s), newDelCommand(s), newKeysCommand(s), newDumpCommand(s), newRestoreCommand(s), newRestoreKeysCommand(s)}
+	about := []*cobra.Command{
+		newPutCommand(s), newGetCommand(s), newDelCommand(s), newKeysCommand(s), newDumpCommand(s), newRestoreCommand(s),
+		newRestoreKeysCommand(s), newUsageCommand(s),
+	}
 	s.databaseFlag(about...)
 	return append(about, newImportCommand(s), newExportCommand(s), newRedisCommand(s))
 }
@@ -40,7 +43,9 @@ func (r *keyResult) fail(err error) {
 
 // withKey returns a RunE that locates the key in the first argument and calls run. If announce is true, it first prints
 // the key's replicas.
-func (s *session) withKey(out *output, announce bool, run func(*cobra.Command, *keytrace.Trace, []string) error) func(*cobra.Command, []string) error {
+func (s *session) withKey(
+	out *output, announce bool, run func(*cobra.Command, *keytrace.Trace, []string) error,
+) func(*cobra.Command, []string) error {
 	return s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if err := out.check(); err != nil {
 			return err
@@ -61,13 +66,17 @@ func newPutCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "put KEY [VALUE|-]",
 		Short: "Write a key and show the result on each replica",
-		Long: `Write a key and show the result on each replica.
+		Long: paragraphs(`
+Write a key and show the result on each replica.
 
-The value is the second argument, the contents of --file, or standard input if the argument is "-". Files and standard input are stored byte for byte, including any trailing newline, up to 64 MiB. To store a single dash, put it after "--".
+The value is the second argument, the contents of --file, or standard input if the argument is "-". Files and standard input are
+stored byte for byte, including any trailing newline, up to 64 MiB. To store a single dash, put it after "--".
 
-With --json, the value is a hash, list, set or sorted set in the format that "get --raw" prints: elements with a name, a value or a score. It replaces the key's previous value.
+With --json, the value is a hash, list, set or sorted set in the format that "get --raw" prints: elements with a name, a value or
+a score. It replaces the key's previous value.
 
-The write succeeds once a majority of replicas have it on disk. The command then waits up to five seconds to report on the others. VERSION counts the changes in the key's partition, so a write has the same version on every replica.`,
+The write succeeds once a majority of replicas have it on disk. The command then waits up to five seconds to report on the others.
+VERSION counts the changes in the key's partition, so a write has the same version on every replica.`),
 		Example: `  kvctl put apple 123
   kvctl put session:7 token --ttl 30m
   kvctl put photo --file photo.jpg
@@ -117,9 +126,11 @@ func newGetCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Read a key",
-		Long: `Read a key through the first of its replicas that responds. Any node returns the latest acknowledged value, unless the cluster is configured with "reads: Any". The exit code is 1 if the key does not exist.
+		Long: paragraphs(`
+Read a key through the first of its replicas that responds. Any node returns the latest acknowledged value, unless the cluster is
+configured with "reads: Any". The exit code is 1 if the key does not exist.
 
-Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,000 elements unless you pass --raw.`,
+Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,000 elements unless you pass --raw.`),
 		Example:           "  kvctl get apple\n  kvctl get photo --raw >photo.jpg",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: firstArgOnly(s.keyNames),
@@ -181,11 +192,15 @@ Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,
 
 func newDelCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:               "del KEY",
-		Short:             "Delete a key and show the result on each replica",
-		Long:              `Delete a key and show the result on each replica. The exit code is 1 if the key did not exist.`,
-		Example:           "  kvctl del apple",
-		Args:              cobra.ExactArgs(1),
+		Use:   "del {KEY | --prefix P}",
+		Short: "Delete a key, or all keys with a prefix",
+		Long: paragraphs(`
+Delete a key and show the result on each replica. The exit code is 1 if the key did not exist.
+
+With --prefix, delete all keys of one database that start with the prefix and that the user may read. The keys are deleted in
+batches while the cluster keeps serving clients, so keys that are created in the meantime may remain. On a terminal, the command
+asks for confirmation. If the cluster has backups, "restore-keys" can undo the deletion.`),
+		Example:           "  kvctl del apple\n  kvctl del --prefix cart: --dry-run\n  kvctl del --prefix cart: --db 2 --yes",
 		ValidArgsFunction: firstArgOnly(s.keyNames),
 	}
 	out := outputFlag(cmd, "json", "yaml")
@@ -211,6 +226,7 @@ func newDelCommand(s *session) *cobra.Command {
 		}
 		return delErr
 	})
+	s.addPrefixDeletion(cmd, out)
 	return cmd
 }
 
@@ -227,7 +243,8 @@ func newRedisCommand(s *session) *cobra.Command {
 	flags.SetInterspersed(false) // later arguments belong to the Redis command
 	node := flags.String("node", "", "node to send the command to (default: the first that responds)")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("node", s.nodeNames))
-	timeout := durationFlag(flags, "timeout", redisTimeout, "how long to wait for the reply; does not apply to blocking commands such as BLPOP")
+	timeout := durationFlag(flags, "timeout", redisTimeout,
+		"how long to wait for the reply; does not apply to blocking commands such as BLPOP")
 	stdin := flags.BoolP("stdin", "x", false, "read the last argument from standard input, byte for byte")
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if *stdin {

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -32,7 +34,33 @@ func (d *databaseValue) String() string { return strconv.Itoa(int(*d)) }
 func (d *databaseValue) Type() string { return "number" }
 
 const layoutUsage = "database layout of a new cluster: Spread (database 0 is sharded across all nodes; 1 to 15 use one partition each) " +
-	"or Whole (database 0 also uses one partition, for applications written for standalone Redis); cannot be changed later"
+	"or Whole (database 0 also uses one partition, for applications written for standalone Redis); change it with kvctl setdatabases"
+
+func newSetDatabasesCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "setdatabases LAYOUT",
+		Short: "Store database 0 in one partition, or spread it over all",
+		Long: paragraphs(`
+Change the database layout. With Whole, database 0 is stored in a single partition, like databases 1 to 15, so its transactions and
+scripts never span partitions. With Spread, it is sharded across all nodes.
+
+Commands in database 0 wait while its keys move, and the nodes need memory for a second copy of them. In Kubernetes, this command
+sets spec.databases.`),
+		Example:   "  kvctl setdatabases Whole",
+		Args:      cobra.ExactArgs(1),
+		ValidArgs: []string{ring.Spread.String(), ring.Whole.String()},
+	}
+	return s.changeCommand(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
+		var layout ring.Layout
+		if err := layout.Set(args[0]); err != nil {
+			return "", usageError{fmt.Errorf("%q is not a database layout: %w", args[0], err)}
+		}
+		if isStandby(cmd.Context(), t) {
+			return "", errors.New("nothing was changed: a standby has the database layout of its primary, so run the command there")
+		}
+		return fmt.Sprintf("Changing the database layout to %s...", layout), t.SetDatabases(cmd.Context(), layout)
+	})
+}
 
 // databaseFlag adds --db to the commands. In the shell, it defaults to the selected database.
 func (s *session) databaseFlag(commands ...*cobra.Command) {

@@ -30,9 +30,12 @@ func newDemoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a one-minute demo of scaling and failover",
-		Long: `Run a one-minute demo of scaling and failover.
+		Long: paragraphs(`
+Run a one-minute demo of scaling and failover.
 
-The demo starts three nodes on this machine, in a new directory, and writes keys. Under a load that checks every reply, it then adds two nodes, kills one with SIGKILL and removes one. Finally, it verifies every key and prints the result. The exit code is 1 if any data was lost or any reply was wrong.`,
+The demo starts three nodes on this machine, in a new directory, and writes keys. Under a load that checks every reply, it then
+adds two nodes, kills one with SIGKILL and removes one. Finally, it verifies every key and prints the result. The exit code is 1
+if any data was lost or any reply was wrong.`),
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}

@@ -30,13 +30,13 @@ type demo struct {
 	report  demoReport
 }
 
-func newDemo(f *demoFlags, c *localcluster.Cluster, folder target.Target, out, errOut io.Writer) *demo {
-	return &demo{flags: f, cluster: c, target: folder, out: out, errOut: errOut, report: demoReport{start: time.Now()}}
+func newDemo(f *demoFlags, c *localcluster.Cluster, dirName target.Target, out, errOut io.Writer) *demo {
+	return &demo{flags: f, cluster: c, target: dirName, out: out, errOut: errOut, report: demoReport{start: time.Now()}}
 }
 
 // stage runs one stage with a timeout.
-func (d *demo) stage(ctx context.Context, doing string, stage func(context.Context) error) error {
-	d.clear = showProgress(d.errOut, func() string { return doing })
+func (d *demo) stage(ctx context.Context, description string, stage func(context.Context) error) error {
+	d.clear = showProgress(d.errOut, func() string { return description })
 	defer d.clear()
 	ctx, cancel := context.WithTimeoutCause(ctx, d.flags.stageTimeout, fmt.Errorf("timed out after %s", d.flags.stageTimeout))
 	defer cancel()
@@ -235,11 +235,11 @@ func (m moveStats) String() string {
 func (d *demo) recordMoves(before *localcluster.Status) moveStats {
 	held := make(map[cluster.NodeID]map[uint32]uint64)
 	for _, n := range before.Nodes {
-		held[n.ID] = n.Copies
+		held[n.ID] = n.ReplicaKeys
 	}
 	var m moveStats
 	for _, n := range d.status.Nodes {
-		for partition, keys := range n.Copies {
+		for partition, keys := range n.ReplicaKeys {
 			if _, had := held[n.ID][partition]; !had {
 				m.partitions++
 				m.keys += keys
@@ -254,12 +254,12 @@ func (d *demo) recordMoves(before *localcluster.Status) moveStats {
 func since(t time.Time) string { return formatLatency(load.MillisOf(time.Since(t))) }
 
 // String formats the report for display.
-func (a *demoReport) String() string {
+func (r *demoReport) String() string {
 	var b strings.Builder
-	stats, v := a.final.Stats, a.final.Verification
+	stats, v := r.final.Stats, r.final.Verification
 	var longest load.Pause
 	var when string
-	for _, name := range a.phases {
+	for _, name := range r.phases {
 		if p := stats.Phase(name).LongestPause(); p.Millis > longest.Millis {
 			longest, when = p, name
 		}
@@ -268,9 +268,9 @@ func (a *demoReport) String() string {
 	fmt.Fprintf(&b, "lost            %d\n", v.Lost+v.Wrong)
 	fmt.Fprintf(&b, "replies checked %d reads and %d writes; %d wrong\n",
 		stats.Total.Reads.Succeeded+uint64(v.Read), stats.Total.Writes.Succeeded, stats.Violations.Total()+uint64(v.Lost+v.Wrong))
-	fmt.Fprintf(&b, "moved           %d replicas with %d keys\n", a.moved.partitions, a.moved.keys)
+	fmt.Fprintf(&b, "moved           %d replicas with %d keys\n", r.moved.partitions, r.moved.keys)
 	fmt.Fprintf(&b, "longest pause   %s, %s\n", formatLatency(longest.Millis), when)
-	fmt.Fprintf(&b, "took            %s\n", since(a.start))
+	fmt.Fprintf(&b, "took            %s\n", since(r.start))
 	for _, sample := range append(stats.Violations.Samples, v.Samples...) {
 		fmt.Fprintf(&b, "  %s\n", sample)
 	}

@@ -57,7 +57,7 @@ func printFindings(w io.Writer, o *target.Observation, findings []doctor.Finding
 		s := o.Summarize()
 		fmt.Fprintf(w, "%s is healthy: %s, %s with a leader and %s each\n",
 			o.Name, units.Plural(len(s.Nodes), "node"), units.Plural(s.Partitions, "partition"), units.Plural(s.ReplicationFactor, "replica"))
-		if b := o.Backups; b != nil && b.Settings.Place.URL != "" {
+		if b := o.Backups; b != nil && b.Settings.Location.URL != "" {
 			fmt.Fprintln(w, target.DescribeRestorable(b, o.At))
 		}
 	}

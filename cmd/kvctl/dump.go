@@ -30,23 +30,32 @@ func newDumpCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dump",
 		Short: "Print keys and their values as JSON lines",
-		Long: `Print keys of all types with their values, one JSON object per line, as input for "restore" or another program.
+		Long: paragraphs(`
+Print keys of all types with their values, one JSON object per line, as input for "restore" or another program.
 
-The dump covers all databases unless --db is given, and includes the consumer groups of streams. Without --db and --prefix, it also includes function libraries. Users and CONFIG SET settings are included only in backups.
+The dump covers all databases unless --db is given, and includes the consumer groups of streams. Without --db and --prefix, it
+also includes function libraries. Users and CONFIG SET settings are included only in backups.
 
-A dump is not a point-in-time snapshot. It contains every key that exists for the entire run, with a value that the key had during the run. If a node fails, the dump continues on another node, and some lines may be repeated.`,
+A dump is not a point-in-time snapshot. It contains every key that exists for the entire run, with a value that the key had during
+the run. If a node fails, the dump continues on another node, and some lines may be repeated.`),
 		Example: "  kvctl dump >all.json\n  kvctl dump --prefix session: | wc -l",
 		Args:    cobra.NoArgs,
 	}
 	prefix := cmd.Flags().String("prefix", "", "dump only keys with this prefix")
+	stale := cmd.Flags().Bool("stale", false, "allow stale data, which a standby requires")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		d, done := s.newDumper(cmd, t, *prefix, time.Time{}), func() {}
 		if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
 			done = showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(d.lines.Load(), "line") + " printed" })
 		}
+		d.stale = *stale
 		err := d.run(cmd.Context(), cmd.OutOrStdout())
-		if done(); err != nil {
+		done()
+		if refusal, refused := errors.AsType[*apiError](err); refused && refusal.isFromStandby() {
+			return errors.New("this cluster is not the primary, so its data may be stale: pass --stale to dump it anyway")
+		}
+		if err != nil {
 			return err
 		}
 		if d.isWholeCluster() {
@@ -65,6 +74,9 @@ type dumper struct {
 	api          *apiClient
 	prefix       string
 	allDatabases bool
+	stale        bool
+	// keep, if not nil, selects the lines of keys to print. The dump then has no libraries.
+	keep func(line []byte) (bool, error)
 
 	out   *bufio.Writer
 	lines atomic.Int64
@@ -72,24 +84,31 @@ type dumper struct {
 	stateless      int
 	statelessNames []string
 	librariesErr   error
+	denied         []int // databases that the user may not access
 }
 
 func (s *session) newDumper(cmd *cobra.Command, t target.Target, prefix string, at time.Time) *dumper {
-	return &dumper{api: &apiClient{session: s, target: t, database: s.databaseOf(cmd), at: at}, prefix: prefix, allDatabases: !s.hasDatabase(cmd)}
+	return &dumper{
+		api: &apiClient{session: s, target: t, database: s.databaseOf(cmd), at: at}, prefix: prefix, allDatabases: !s.hasDatabase(cmd),
+	}
 }
 
-func (d *dumper) isWholeCluster() bool { return d.allDatabases && d.prefix == "" }
+func (d *dumper) isWholeCluster() bool { return d.allDatabases && d.prefix == "" && d.keep == nil }
 
 // run writes everything that it can read. Call incomplete afterwards to find out what is missing.
 func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {
 	d.out = bufio.NewWriter(to)
 	defer func() { err = errors.Join(err, d.out.Flush()) }()
-	if err := d.writeKeys(ctx); err != nil || !d.allDatabases {
-		return err
+	if !d.allDatabases {
+		return d.writeKeys(ctx)
 	}
-	for d.api.database = 1; d.api.database < ring.Databases; d.api.database++ {
+	for d.api.database = 0; d.api.database < ring.Databases; d.api.database++ {
 		if err := d.writeKeys(ctx); hasOneDatabase(err) {
 			break
+		} else if isDatabaseDenied(err) {
+			d.denied = append(d.denied, d.api.database)
+		} else if err != nil && d.api.database == 0 {
+			return err
 		} else if err != nil {
 			return fmt.Errorf("database %d: %w", d.api.database, err)
 		}
@@ -98,9 +117,13 @@ func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {
 		return nil
 	}
 	var libraries []httpapi.LibraryJSON
-	libraries, d.librariesErr = d.api.libraries(ctx)
+	libraries, d.librariesErr = d.api.libraries(ctx, d.stale)
+	return writeLibraries(d.out, libraries)
+}
+
+func writeLibraries(to io.Writer, libraries []httpapi.LibraryJSON) error {
 	for _, library := range libraries {
-		if err := json.NewEncoder(escape.JSONWriter(d.out)).Encode(library); err != nil {
+		if err := json.NewEncoder(escape.JSONWriter(to)).Encode(library); err != nil {
 			return err
 		}
 	}
@@ -113,9 +136,19 @@ func hasOneDatabase(err error) bool {
 	return refused && (strings.HasPrefix(r.Message, "databases above 0") || strings.Contains(r.Message, `no parameter "db"`))
 }
 
+// isDatabaseDenied reports whether err means that the user is limited to other databases.
+func isDatabaseDenied(err error) bool {
+	r, refused := errors.AsType[*apiError](err)
+	return refused && r.Reason == "NOPERM" && strings.HasSuffix(r.Message, "access database")
+}
+
 // incomplete returns an error that names what the dump lacks, or nil.
 func (d *dumper) incomplete() error {
 	var missing []error
+	if len(d.denied) > 0 {
+		missing = append(missing, fmt.Errorf("the user may not access these databases, so they are missing: %s; select one with --db",
+			units.List(d.denied, ", ")))
+	}
 	if d.stateless > 0 {
 		missing = append(missing, fmt.Errorf("the consumer groups and state of %s are missing (%s): "+
 			"the user needs +xinfo and +xpending, and the nodes must run the same version as kvctl",
@@ -135,6 +168,9 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 	page := ""
 	for failures := 0; ; {
 		query := url.Values{"values": {"true"}, "prefix": {d.prefix}, "limit": {fmt.Sprint(dumpPageSize)}, "page": {page}}
+		if d.stale {
+			query.Set("consistency", "any")
+		}
 		response, err := d.api.do(ctx, http.MethodGet, "/v1/keys?"+query.Encode(), nil)
 		if err != nil {
 			return err
@@ -171,6 +207,13 @@ func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 			err := json.Unmarshal(line, &last)
 			return last.Page, err
 		}
+		if d.keep != nil {
+			if keep, err := d.keep(line); err != nil {
+				return "", err
+			} else if !keep {
+				continue
+			}
+		}
 		if d.allDatabases && d.api.database != 0 {
 			line = fmt.Appendf(nil, `{"db":%d,%s`, d.api.database, line[1:])
 		}
@@ -199,8 +242,12 @@ func (d *dumper) noteStateless(line []byte) {
 }
 
 // libraries returns the cluster's function libraries.
-func (a *apiClient) libraries(ctx context.Context) ([]httpapi.LibraryJSON, error) {
-	response, err := a.do(ctx, http.MethodGet, "/v1/functions", nil)
+func (a *apiClient) libraries(ctx context.Context, stale bool) ([]httpapi.LibraryJSON, error) {
+	path := "/v1/functions"
+	if stale {
+		path += "?consistency=any"
+	}
+	response, err := a.do(ctx, http.MethodGet, path, nil)
 	if isUnknownRoute(err) && a.at.IsZero() {
 		return a.librariesOfOldNode(ctx)
 	}
@@ -233,11 +280,11 @@ func (a *apiClient) librariesOfOldNode(ctx context.Context) (libraries []httpapi
 		return nil, err
 	}
 	var codes [][]byte
-	sound := rdb.VerifyChecksum(reply.Text)
-	if sound {
-		codes, sound = rdb.ReadLibraries(reply.Text)
+	valid := rdb.VerifyChecksum(reply.Text)
+	if valid {
+		codes, valid = rdb.ReadLibraries(reply.Text)
 	}
-	if !sound {
+	if !valid {
 		return nil, errors.New("the reply to FUNCTION DUMP is corrupt")
 	}
 	for _, code := range codes {

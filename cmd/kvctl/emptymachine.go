@@ -13,11 +13,18 @@ func newEmptyMachineCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "emptymachine MACHINE",
 		Short: "Move the cluster's pods and volumes off a Kubernetes node",
-		Long: `Cordon a machine (a Kubernetes node) and move the cluster's pods and volumes off it. Use this before you repair or remove the machine.
+		Long: paragraphs(`
+Cordon a machine (a Kubernetes node) and move the cluster's pods and volumes off it. Use this before you repair or remove the
+machine.
 
-Pods move one at a time, and only while all other replicas are in sync. If a pod's volume can be attached elsewhere, the pod is evicted, as with kubectl drain. A volume that is local to the machine is replaced by a new volume on another machine and rebuilt from the other nodes. In that case, kubectl drain alone would wait forever.
+Pods move one at a time, and only while all other replicas are in sync. If a pod's volume can be attached elsewhere, the pod is
+evicted, as with kubectl drain. A volume that is local to the machine is replaced by a new volume on another machine and rebuilt
+from the other nodes. In that case, kubectl drain alone would wait forever.
 
-The machine stays cordoned. Other workloads are not moved: run kubectl drain for those.`,
+If the machine is down, local volumes are replaced in the same way. Other volumes stay attached to it until you confirm that it is
+shut down; the command tells you how.
+
+The machine stays cordoned. Other workloads are not moved: run kubectl drain for those.`),
 		Example: "  kubectl kv emptymachine worker-2",
 		Args:    cobra.ExactArgs(1),
 	}
@@ -41,10 +48,10 @@ The machine stays cordoned. Other workloads are not moved: run kubectl drain for
 
 // emptyMachine cordons a machine and moves the nodes of all given clusters off it. It checks every cluster before it
 // changes anything.
-func (k *maintenance) emptyMachine(clusters []target.Maintainer, machine string) error {
+func (m *maintenance) emptyMachine(clusters []target.Maintainer, machine string) error {
 	var affected []*maintenance
 	for _, c := range clusters {
-		one := *k
+		one := *m
 		one.Maintainer = c
 		o, leaving, err := one.nodesOn(machine)
 		if err != nil {
@@ -52,6 +59,12 @@ func (k *maintenance) emptyMachine(clusters []target.Maintainer, machine string)
 		}
 		if len(leaving) == 0 {
 			continue
+		}
+		for _, n := range leaving {
+			if n.MachineDown && (n.Volume == nil || n.Volume.Machine != machine) {
+				return one.refuse("machine %s is not ready, so Kubernetes cannot stop %s or detach its volume. Make sure that the machine is shut "+
+					"down, then run: %s", machine, n.Name, target.OutOfServiceCommand(machine))
+			}
 		}
 		check := one.checkNodeRemovable
 		if v := leaving[0].Volume; v != nil && v.Machine == machine {
@@ -62,27 +75,28 @@ func (k *maintenance) emptyMachine(clusters []target.Maintainer, machine string)
 		}
 		affected = append(affected, &one)
 	}
-	if err := k.Cordon(k.cmd.Context(), machine); err != nil {
+	if err := m.Cordon(m.cmd.Context(), machine); err != nil {
 		return err
 	}
-	k.printf("machine %s cordoned", machine)
+	m.printf("machine %s cordoned", machine)
 	for _, one := range affected {
 		if err := one.drain(machine); err != nil {
 			return err
 		}
 	}
-	k.printf("no nodes remain on machine %s, and every partition is fully replicated. The machine stays cordoned; move its other pods with kubectl drain %[1]s", machine)
+	m.printf("no nodes remain on machine %s, and every partition is fully replicated. The machine stays cordoned; move its other pods "+
+		"with kubectl drain %[1]s", machine)
 	return nil
 }
 
 // nodesOn returns the nodes that run on the machine or have a volume local to it. Nodes that are down come first,
 // because no other node can be moved until they have recovered.
-func (k *maintenance) nodesOn(machine string) (*target.Observation, []*target.Node, error) {
-	o, err := k.observe()
+func (m *maintenance) nodesOn(machine string) (*target.Observation, []*target.Node, error) {
+	o, err := m.observe()
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := k.LoadVolumes(k.cmd.Context(), o); err != nil {
+	if err := m.LoadVolumes(m.cmd.Context(), o); err != nil {
 		return nil, nil, err
 	}
 	var down, up []*target.Node
@@ -100,18 +114,18 @@ func (k *maintenance) nodesOn(machine string) (*target.Observation, []*target.No
 }
 
 // drain moves the cluster's nodes off the machine, one at a time.
-func (k *maintenance) drain(machine string) error {
+func (m *maintenance) drain(machine string) error {
 	for {
-		o, nodes, err := k.nodesOn(machine)
+		o, nodes, err := m.nodesOn(machine)
 		if err != nil || len(nodes) == 0 {
 			return err
 		}
 		n := nodes[0]
-		k.printf("%s: moving %s, %d to go", k, n.Name, len(nodes))
+		m.printf("%s: moving %s, %d to go", m, n.Name, len(nodes))
 		if n.Volume != nil && n.Volume.Machine == machine {
-			err = k.replaceVolume(o, n.Name)
+			err = m.replaceVolume(o, n.Name)
 		} else {
-			err = k.evict(o, n.Name)
+			err = m.evict(o, n.Name)
 		}
 		if err != nil {
 			return fmt.Errorf("%w; %s is cordoned, run the same command to resume", err, machine)
@@ -120,18 +134,18 @@ func (k *maintenance) drain(machine string) error {
 }
 
 // evict moves a node whose volume can be attached to another machine.
-func (k *maintenance) evict(o *target.Observation, node string) error {
-	if err := k.checkNodeRemovable(o, node); err != nil {
+func (m *maintenance) evict(o *target.Observation, node string) error {
+	if err := m.checkNodeRemovable(o, node); err != nil {
 		return err
 	}
 	podUID, asked := o.Node(node).PodUID, false
 	var refused error
-	err := k.wait(node+" is still being moved, but the remaining nodes are not", func(o *target.Observation) string {
+	err := m.wait(node+" is still being moved, but the remaining nodes are not", func(o *target.Observation) string {
 		if n := o.Node(node); n == nil || n.PodUID != podUID {
 			return pendingWork(o)
 		}
 		if !asked {
-			err := k.Evict(k.cmd.Context(), node)
+			err := m.Evict(m.cmd.Context(), node)
 			switch {
 			case errors.Is(err, target.ErrTryLater):
 				return err.Error()

@@ -112,20 +112,20 @@ const helpColumns = 80
 // reflow rewraps the paragraphs of text to at most columns characters per line. Indented lines are left unchanged.
 func reflow(text string, columns int) string {
 	var out []string
-	room := 0 // columns left in the current line; 0 between paragraphs
+	remaining := 0 // columns left in the current line; 0 between paragraphs
 	for line := range strings.SplitSeq(text, "\n") {
 		if line == "" || line[0] == ' ' {
-			out, room = append(out, line), 0
+			out, remaining = append(out, line), 0
 			continue
 		}
 		for word := range strings.FieldsSeq(line) {
 			length := utf8.RuneCountInString(word)
-			if room > length {
+			if remaining > length {
 				out[len(out)-1] += " " + word
-				room -= length + 1
+				remaining -= length + 1
 				continue
 			}
-			out, room = append(out, word), columns-length
+			out, remaining = append(out, word), columns-length
 		}
 	}
 	return strings.Join(out, "\n")

@@ -24,9 +24,12 @@ func newExportCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export FILE|-",
 		Short: "Export all keys to a dump.rdb for Redis or Valkey",
-		Long: `Export a consistent snapshot of all databases and function libraries to a dump.rdb for Redis or Valkey. The cluster keeps serving clients. Users and CONFIG SET settings are included only in backups.
+		Long: paragraphs(`
+Export a consistent snapshot of all databases and function libraries to a dump.rdb for Redis or Valkey. The cluster keeps serving
+clients. Users and CONFIG SET settings are included only in backups.
 
-Redis 7.0 or later and Valkey load the file from their data directory at startup. If any hash has fields with a TTL, only Redis 7.4 or later can load the file, and the command reports this. In that case, use --valkey to write a file for Valkey 9 or later.`,
+Redis 7.0 or later and Valkey load the file from their data directory at startup. If any hash has fields with a TTL, only Redis
+7.4 or later can load the file, and the command reports this. In that case, use --valkey to write a file for Valkey 9 or later.`),
 		Example: `  kvctl export dump.rdb
   kvctl export - | gzip >shop.rdb.gz`,
 		Args: cobra.ExactArgs(1),
@@ -63,6 +66,7 @@ Redis 7.0 or later and Valkey load the file from their data directory at startup
 type exportStats struct {
 	keys, bytes atomic.Int64
 	libraries   atomic.Int64
+	redis8      atomic.Int64 // streams with the state of XADD IDMP or XNACK
 	fieldTTLs   atomic.Int64 // hashes with fields that expire
 }
 
@@ -100,7 +104,7 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		_ = read.CloseWithError(err) // never fails
 		checked <- err
 	}()
-	err = receiveFile(conn, io.MultiWriter(to, copied), valkey)
+	err = receiveFile(conn, io.MultiWriter(to, copied), valkey, func() { seen.redis8.Add(1) })
 	_ = copied.CloseWithError(err) // never fails
 	if checkErr := <-checked; err == nil {
 		err = checkErr
@@ -113,22 +117,30 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s: %s, %s.\n", name, contents, units.Bytes(uint64(seen.bytes.Load())))
 	}
 	if n := seen.fieldTTLs.Load(); n > 0 && !valkey {
-		fmt.Fprintf(cmd.ErrOrStderr(), "%s hashes have fields with a TTL, so only Redis 7.4 and later can load the file. For Valkey 9, use --valkey.\n",
+		fmt.Fprintf(cmd.ErrOrStderr(),
+			"%s hashes have fields with a TTL, so only Redis 7.4 and later can load the file. For Valkey 9, use --valkey.\n",
 			units.Count(n))
+	}
+	if n := seen.redis8.Load(); n > 0 && valkey {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Not included: the producer IDs and XNACK state of %s, which Valkey does not support. "+
+			"Released entries belong to the consumer with the empty name.\n", units.Plural(n, "stream"))
+	} else if n > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Only Redis 8.8 and later can load the file, because of XADD IDMP or XNACK in %s. "+
+			"For Valkey 9, use --valkey.\n", units.Plural(n, "stream"))
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), note)
 	return nil
 }
 
 // receiveFile copies the reply to SYNC, converting it if it is for Valkey.
-func receiveFile(conn *respclient.Conn, to io.Writer, valkey bool) error {
+func receiveFile(conn *respclient.Conn, to io.Writer, valkey bool, reduced func()) error {
 	if !valkey {
 		return redisimport.Receive(conn.Stream(), to)
 	}
 	in, out := io.Pipe()
 	defer in.Close()
 	go func() { out.CloseWithError(redisimport.Receive(conn.Stream(), out)) }()
-	return rdb.ConvertForValkey(to, in)
+	return rdb.ConvertForValkey(to, in, reduced)
 }
 
 func (x *exportStats) read(in io.Reader) error {
@@ -139,6 +151,9 @@ func (x *exportStats) read(in io.Reader) error {
 			x.libraries.Add(1)
 		} else if err == nil && !e.More {
 			x.keys.Add(1)
+			if e.HasRedis8State() {
+				x.redis8.Add(1)
+			}
 			if e.HasFieldTTLs() {
 				x.fieldTTLs.Add(1)
 			}

@@ -33,7 +33,8 @@ func durationFlag(flags *pflag.FlagSet, name string, value time.Duration, usage 
 // Set implements pflag.Value.
 func (d *durationValue) Set(text string) error {
 	parsed, err := time.ParseDuration(text)
-	if seconds, numberErr := strconv.ParseFloat(text, 64); err != nil && numberErr == nil && math.Abs(seconds) < math.MaxInt64/float64(time.Second) {
+	if seconds, numberErr := strconv.ParseFloat(text, 64); err != nil && numberErr == nil &&
+		math.Abs(seconds) < math.MaxInt64/float64(time.Second) {
 		parsed, err = time.Duration(seconds*float64(time.Second)), nil
 	}
 	if err != nil {
@@ -67,19 +68,19 @@ type enumFlag struct {
 }
 
 // Set implements pflag.Value.
-func (c *enumFlag) Set(text string) error {
-	if !slices.Contains(c.allowed, text) {
-		return fmt.Errorf("must be one of %s", strings.Join(c.allowed, ", "))
+func (f *enumFlag) Set(text string) error {
+	if !slices.Contains(f.allowed, text) {
+		return fmt.Errorf("must be one of %s", strings.Join(f.allowed, ", "))
 	}
-	c.value = text
+	f.value = text
 	return nil
 }
 
 // String implements pflag.Value.
-func (c *enumFlag) String() string { return c.value }
+func (f *enumFlag) String() string { return f.value }
 
 // Type implements pflag.Value.
-func (c *enumFlag) Type() string { return "string" }
+func (f *enumFlag) Type() string { return "string" }
 
 // flagTypeDescriptions describes the valid values of pflag's built-in types.
 var flagTypeDescriptions = map[string]string{

@@ -19,8 +19,12 @@ import (
 // followInterval is the time between observations while following a cluster.
 const followInterval = 200 * time.Millisecond
 
+// mergeReportInterval is how often a merge that has not ended is reported again.
+const mergeReportInterval = 10 * time.Second
+
 // errStoppedFollowing is returned when the user interrupts the wait.
-var errStoppedFollowing = errors.New("stopped waiting, but the change was accepted and continues; check its progress with the status command")
+var errStoppedFollowing = errors.New("stopped waiting, but the change was accepted and continues; " +
+	"check its progress with the status command")
 
 // follow prints the progress of a rebalance until the cluster reaches its desired state.
 func follow(ctx context.Context, t target.Target, before *target.Observation, w io.Writer) error {
@@ -46,7 +50,7 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 				units.Plural(s.Keys, "key"), s.ReplicationFactor, units.Duration(time.Since(start)))
 			return nil
 		}
-		key, line := activityLine(o)
+		key, line := activityLine(o, time.Since(start))
 		if key != currentKey {
 			currentKey, since = key, time.Now()
 		}
@@ -66,17 +70,37 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 
 // activityLine describes the cluster's current activity. key changes only when the line is worth printing again, which
 // for a progress bar is every 10%.
-func activityLine(o *target.Observation) (key, line string) {
-	p := o.Progress
+func activityLine(o *target.Observation, elapsed time.Duration) (key, line string) {
+	p, merges := o.Progress, mergeLine(o)
 	switch {
 	case len(o.Blocked) > 0:
 		line = "waiting: " + o.Blocked[0]
 	case p.MovesDone < p.MovesTotal:
 		return fmt.Sprintf("tenth %d", 10*p.MovesDone/p.MovesTotal), progressLine(o.Summarize())
+	case merges != "":
+		return fmt.Sprintf("%d partitions, %d", len(o.Partitions()), elapsed/mergeReportInterval), units.Duration(elapsed) + ": " + merges
 	case len(o.Notes) > 0:
 		line = o.Notes[0]
 	}
 	return line, line
+}
+
+// mergeLine describes the merges that are in progress, or returns "" if no partition is being merged.
+func mergeLine(o *target.Observation) string {
+	if o.Record == nil || o.Record.Map == nil {
+		return ""
+	}
+	m, partitions := o.Record.Map, o.Partitions()
+	merging, bytes := 0, uint64(0)
+	for _, p := range partitions {
+		if i := int(p.ID) - m.Partitions; i >= 0 && i < len(m.Splits) && m.Splits[i].Merge != 0 {
+			merging, bytes = merging+1, bytes+p.Bytes
+		}
+	}
+	if merging == 0 {
+		return ""
+	}
+	return fmt.Sprintf("merging %d of %d partitions (%s); Ctrl-C ends only the wait", merging, len(partitions), units.Bytes(bytes))
 }
 
 // printMoves prints node changes, followed by the added and removed replicas grouped by node.

@@ -3,10 +3,13 @@ package main
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
 func TestPrintMovesGroupsByNode(t *testing.T) {
@@ -26,4 +29,16 @@ func TestPrintMovesGroupsByNode(t *testing.T) {
 	b.Reset()
 	printMoves(&b, changes[2:3])
 	require.Equal(t, "[Rebalance] Copied partition 0 (200 keys) to n4\n", b.String())
+}
+
+func TestMergesAreReportedWhileTheyLast(t *testing.T) {
+	o := targettest.Observe(3, 3, 3)
+	o.Record.Map.Partitions, o.Record.Map.Splits = 1, []ring.Split{{Done: true}, {Parent: 1, Done: true, Merge: 5}}
+	o.Notes = []string{"partition 2 is being merged into partition 1"}
+	key, line := activityLine(o, time.Second)
+	require.Equal(t, "1s: merging 1 of 3 partitions (6.3 KiB); Ctrl-C ends only the wait", line)
+	soon, _ := activityLine(o, 2*time.Second)
+	require.Equal(t, key, soon)
+	later, _ := activityLine(o, time.Second+mergeReportInterval)
+	require.NotEqual(t, key, later)
 }

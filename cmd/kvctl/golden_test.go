@@ -18,7 +18,7 @@ import (
 
 var elapsedPattern = regexp.MustCompile(`after [0-9a-zµ.]+\n`)
 
-var update = flag.Bool("update", false, "write the golden files anew")
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // degradedCluster returns a cluster with one node down, another leaving, and moves in progress.
 func degradedCluster() *target.Observation {

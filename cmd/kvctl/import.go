@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -40,10 +41,12 @@ type importFlags struct {
 }
 
 // typesToSkip lists the type names that redisimport.TypeOf returns.
-var typesToSkip = []string{
-	"string", "hash", "list", "set", "zset", "stream", "module", "array", "function", "script", "expiring-set", "path-hash",
-	redisimport.IDMP,
-}
+var typesToSkip = func() (names []string) {
+	for _, t := range valuetype.All() {
+		names = append(names, t.Name)
+	}
+	return append(names, "module", "array", "function", "script", "expiring-set", "path-hash", redisimport.IDMP)
+}()
 
 // unknownType matches what redisimport.TypeOf returns for the types of newer servers.
 var unknownType = regexp.MustCompile(`^type-\d+$`)
@@ -53,13 +56,20 @@ func newImportCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE|DIR|-|redis://HOST:PORT",
 		Short: "Import data from Redis or Valkey",
-		Long: `Import keys and function libraries from Redis or Valkey. The source can be a dump.rdb, an append-only file or its directory, or a text file with one command per line. Files may be compressed with gzip, zstd or bzip2.
+		Long: paragraphs(`
+Import keys and function libraries from Redis or Valkey. The source can be a dump.rdb, an append-only file or its directory, or a
+text file with one command per line. Files may be compressed with gzip, zstd or bzip2.
 
-If the source is a running server (redis://HOST:PORT), the command copies a snapshot. For a Redis Cluster node, it copies all primaries. With --follow, it then replicates changes until you press Ctrl-C. With --cutover, it catches up, pauses writes on the source, compares keys, and tells you when to switch your clients.
+If the source is a running server (redis://HOST:PORT), the command copies a snapshot. For a Redis Cluster node, it copies all
+primaries. With --follow, it then replicates changes until you press Ctrl-C. With --cutover, it catches up, pauses writes on the
+source, compares keys, and tells you when to switch your clients.
 
-Either everything is imported, or the command lists what was not and fails. It checks the whole source first. If the source has unsupported data, such as module types, it writes nothing and names the flag that skips that data. Databases 0 to 15 keep their numbers.
+Either everything is imported, or the command lists what was not and fails. It checks the whole source first. If the source has
+unsupported data, such as module types, it writes nothing and names the flag that skips that data. Databases 0 to 15 keep their
+numbers.
 
-Existing keys in the cluster are not overwritten. If they differ from the source, the command lists them and fails, unless you pass --replace or --keep-existing. If the command is interrupted, run it again.`,
+Existing keys in the cluster are not overwritten. If they differ from the source, the command lists them and fails, unless you
+pass --replace or --keep-existing. If the command is interrupted, run it again.`),
 		Example: `  kvctl import dump.rdb --dry-run
   kvctl import dump.rdb --db 1=shop: --skip-types module
   kvctl import /var/lib/redis/appendonlydir
@@ -83,7 +93,8 @@ Existing keys in the cluster are not overwritten. If they differ from the source
 		"skip these types: string, hash, list, set, zset, stream, module, array, function; or idmp for the producer IDs of streams")
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
-	flags.BoolVar(&f.cutOver, "cutover", false, "from a server: replicate until caught up, then pause its writes so that you can switch clients")
+	flags.BoolVar(&f.cutOver, "cutover", false,
+		"from a server: replicate until caught up, then pause its writes so that you can switch clients")
 	durationVar(flags, &f.writePause, "hold", 30*time.Second, "how long --cutover pauses writes on the source")
 	flags.BoolVar(&f.scan, "scan", false, "from a server that does not allow replication: read key by key, which is not a consistent snapshot")
 	flags.BoolVar(&f.onlyNode, "only-node", false, "from a Redis Cluster: import only this node's slots")
@@ -187,9 +198,9 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.
 		return nil, err
 	}
 	printImportFindings(out, source, found)
-	if misfits := found.Blockers(); len(misfits) > 0 {
+	if blockers := found.Blockers(); len(blockers) > 0 {
 		fmt.Fprintf(out, "\nCannot be imported:\n")
-		for _, m := range misfits {
+		for _, m := range blockers {
 			fmt.Fprintf(out, "  %s.\n", m)
 		}
 		return nil, errors.New("nothing was written, because some data cannot be imported")
@@ -205,7 +216,8 @@ func (s *session) checkMultipleDatabases(ctx context.Context, found *redisimport
 	}
 	for _, database := range []string{"1", strconv.Itoa(s.database)} { // switch back, because the shell reuses the connection
 		if _, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"SELECT", database}); err != nil {
-			return fmt.Errorf("the source has keys in databases other than 0, which the cluster rejects: %w. Upgrade all nodes, or map the keys to database 0 with --db", err)
+			return fmt.Errorf("the source has keys in databases other than 0, which the cluster rejects: %w. Upgrade all nodes, "+
+				"or map the keys to database 0 with --db", err)
 		}
 	}
 	return nil
@@ -244,8 +256,8 @@ func printImportFindings(out io.Writer, source redisimport.Source, f *redisimpor
 		fmt.Fprintf(out, "; %s skipped as requested", units.Count(f.Skipped))
 	}
 	fmt.Fprintln(out, ".")
-	for _, remark := range source.Warnings() {
-		fmt.Fprintln(out, remark)
+	for _, warning := range source.Warnings() {
+		fmt.Fprintln(out, warning)
 	}
 	if f.Empty.Count > 0 {
 		fmt.Fprintf(out, "Skipped because they are empty, as in Redis: %s.\n", &f.Empty)

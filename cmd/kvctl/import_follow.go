@@ -31,8 +31,8 @@ const (
 type byteCounter struct{ atomic.Int64 }
 
 // Write implements io.Writer.
-func (r *byteCounter) Write(b []byte) (int, error) {
-	r.Add(int64(len(b)))
+func (c *byteCounter) Write(b []byte) (int, error) {
+	c.Add(int64(len(b)))
 	return len(b), nil
 }
 
@@ -44,12 +44,12 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	}
 	origin.OnlyNode = f.onlyNode
 	ctx := cmd.Context()
-	remarks, err := origin.Inspect(ctx, f.cutOver)
+	warnings, err := origin.Inspect(ctx, f.cutOver)
 	if err != nil {
 		return err
 	}
-	for _, remark := range remarks {
-		fmt.Fprintln(cmd.OutOrStdout(), remark)
+	for _, warning := range warnings {
+		fmt.Fprintln(cmd.OutOrStdout(), warning)
 	}
 	if f.scan {
 		return f.transfer(cmd, s, origin.String(), redisimport.Scan(ctx, origin))
@@ -90,7 +90,9 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 }
 
 // loadSnapshot checks and writes the initial snapshot of a replication.
-func (f *importFlags) loadSnapshot(cmd *cobra.Command, s *session, from string, loader *redisimport.Loader, source redisimport.Source) error {
+func (f *importFlags) loadSnapshot(
+	cmd *cobra.Command, s *session, from string, loader *redisimport.Loader, source redisimport.Source,
+) error {
 	found, err := f.check(cmd, from, source)
 	if err != nil {
 		return err
@@ -140,7 +142,8 @@ func (f *importFlags) checkOverwrite(cmd *cobra.Command, s *session, from string
 		}
 	}
 	if size > 0 {
-		return fmt.Errorf("the cluster already has %d keys, and any that also exist on %s would be overwritten: pass --replace to confirm", size, from)
+		return fmt.Errorf("the cluster already has %d keys, and any that also exist on %s would be overwritten: pass --replace to confirm",
+			size, from)
 	}
 	return nil
 }
@@ -155,7 +158,7 @@ func (f *importFlags) replicate(cmd *cobra.Command, from string, follower *redis
 	}
 	done := showProgress(cmd.ErrOrStderr(), status)
 	defer done()
-	for round, said := 0, time.Now(); ; round++ {
+	for round, lastReport := 0, time.Now(); ; round++ {
 		lag, keys, err := follower.Copy(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -167,8 +170,8 @@ func (f *importFlags) replicate(cmd *cobra.Command, from string, follower *redis
 		}
 		behind.Store(int64(lag))
 		copied.Add(int64(keys))
-		if !canDraw(cmd.ErrOrStderr()) && time.Since(said) > replicationLogInterval {
-			said = time.Now()
+		if !canDraw(cmd.ErrOrStderr()) && time.Since(lastReport) > replicationLogInterval {
+			lastReport = time.Now()
 			fmt.Fprintln(out, status())
 		}
 		select {

@@ -33,7 +33,7 @@ func (s *session) findKeys(ctx context.Context, t target.Target, database int, p
 	}
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	pattern := strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(prefix) + "*"
+	pattern := prefixPattern(prefix)
 	for cursor := "0"; len(keys) < limit; {
 		reply, err := conn.Do(ctx, "SCAN", cursor, "MATCH", pattern, "COUNT", "1000")
 		if err != nil || len(reply.Elements) != 2 {
@@ -134,7 +134,8 @@ const maxDisplayBytes = 4 << 10
 // displayValue formats a value for get, truncating long values on a terminal.
 func displayValue(w io.Writer, value []byte) string {
 	if len(value) > maxDisplayBytes && isTerminal(w) {
-		return fmt.Sprintf("%s... (%s in total; use --raw to print everything)", printable(string(value[:maxDisplayBytes])), units.Bytes(uint64(len(value))))
+		return fmt.Sprintf("%s... (%s in total; use --raw to print everything)",
+			printable(string(value[:maxDisplayBytes])), units.Bytes(uint64(len(value))))
 	}
 	return printable(string(value))
 }

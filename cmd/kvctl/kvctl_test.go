@@ -51,7 +51,10 @@ func TestBadInputGetsAClearError(t *testing.T) {
 		{[]string{"put", "k", "--file", "/no/such/file"}, "/no/such/file"},
 		{[]string{"local", "--kvnode", "/no/such/kvnode"}, "/no/such/kvnode"},
 		{[]string{"local", "--nodes", "0"}, "--nodes 0: must be at least 1"},
-		{[]string{"local", "--kvnode", "/bin/true", "--nodes", "2", "--replication-factor", "3"}, "replication factor 3 exceeds the number of nodes (2)"},
+		{
+			[]string{"local", "--kvnode", "/bin/true", "--nodes", "2", "--replication-factor", "3"},
+			"replication factor 3 exceeds the number of nodes (2)",
+		},
 		{[]string{"local", "--kvnode", "/bin/true", "--partitions", "48"}, "48 partitions: must be a power of two"},
 		{[]string{"local", "--kvnode", "/bin/true", "--port", "99999"}, "port 99999"},
 		{[]string{"local", "--kvnode", "/bin/true", "extra"}, `unexpected argument "extra"; usage: kvctl local [flags]`},
@@ -62,6 +65,11 @@ func TestBadInputGetsAClearError(t *testing.T) {
 		{[]string{"put", "--", "counter", "-5"}, "no cluster is running in " + dir},
 		{[]string{"put", "counter"}, "missing value: specify VALUE, --file FILE, or - for standard input"},
 		{[]string{"get"}, "wrong number of arguments: 0; usage: kvctl get KEY [flags]"},
+		{[]string{"del"}, "wrong number of arguments: 0"},
+		{[]string{"del", "--prefix", ""}, "--prefix must not be empty"},
+		{[]string{"del", "k", "--prefix", ""}, "specify either KEY or --prefix"},
+		{[]string{"del", "k", "--dry-run"}, "--dry-run requires --prefix"},
+		{[]string{"usage", "--depth", "0"}, "--depth 0: must be 1 to 16"},
 		{[]string{"watch", "--resume", "x"}, "specify either KEY or --prefix"},
 		{[]string{"watch", "k", "--resume", "!"}, `--resume "!": must be a token`},
 		{[]string{"watch", "--prefix", "k", "--after-version", "1"}, "--after-version requires KEY"},
@@ -127,8 +135,8 @@ func TestDurationDefaultsToSeconds(t *testing.T) {
 }
 
 func TestHelpFitsIntoATerminal(t *testing.T) {
-	var look func(*cobra.Command)
-	look = func(cmd *cobra.Command) {
+	var visit func(*cobra.Command)
+	visit = func(cmd *cobra.Command) {
 		var help strings.Builder
 		cmd.SetOut(&help)
 		require.NoError(t, cmd.Help())
@@ -136,11 +144,11 @@ func TestHelpFitsIntoATerminal(t *testing.T) {
 			require.LessOrEqual(t, utf8.RuneCountInString(line), helpColumns+1, "%s: %s", cmd.CommandPath(), line)
 		}
 		for _, c := range cmd.Commands() {
-			look(c)
+			visit(c)
 		}
 	}
 	for _, c := range newCommand(new(session)).Commands() {
-		look(c)
+		visit(c)
 	}
 }
 
@@ -161,7 +169,9 @@ func TestWideTableIsSplit(t *testing.T) {
 }
 
 func TestPrintReady(t *testing.T) {
-	s := &localcluster.Status{ClusterID: "c1", ReplicationFactor: 1, Nodes: []localcluster.Node{{Name: "n1", Addresses: localcluster.AddressesOf(7000, 0)}}}
+	s := &localcluster.Status{
+		ClusterID: "c1", ReplicationFactor: 1, Nodes: []localcluster.Node{{Name: "n1", Addresses: localcluster.AddressesOf(7000, 0)}},
+	}
 	var b strings.Builder
 	require.NoError(t, printReady(&b, "text", "data", s))
 	for _, want := range []string{
@@ -172,7 +182,8 @@ func TestPrintReady(t *testing.T) {
 	}
 	b.Reset()
 	require.NoError(t, printReady(&b, "", "data", s))
-	require.True(t, strings.HasPrefix(b.String(), `{"ready":true,"dir":"data","clusterID":"c1","nodes":[{"name":"n1","resp":"127.0.0.1:7000",`), b.String())
+	require.True(t, strings.HasPrefix(b.String(),
+		`{"ready":true,"dir":"data","clusterID":"c1","nodes":[{"name":"n1","resp":"127.0.0.1:7000",`), b.String())
 	require.NotContains(t, b.String(), "password")
 
 	dir := t.TempDir()
@@ -221,7 +232,9 @@ func TestCommandCompletion(t *testing.T) {
 
 func TestLoadReportDescribesFailures(t *testing.T) {
 	stats := load.Stats{Keys: 10}
-	stats.Total.Writes = load.OperationStats{Succeeded: 50, Unknown: 2, Pause: load.Pause{Millis: 1234, At: time.Unix(0, 0).UTC(), Setbacks: "after 1s: h:1: EOF"}}
+	stats.Total.Writes = load.OperationStats{
+		Succeeded: 50, Unknown: 2, Pause: load.Pause{Millis: 1234, At: time.Unix(0, 0).UTC(), Failures: "after 1s: h:1: EOF"},
+	}
 	lost := load.Violation{Fault: load.FaultOlder, Key: "k1", Address: "h:1", Expected: []uint64{4, 5}, Found: "(none)"}
 	v := &load.Verification{Acknowledged: 10, Read: 10, Keys: 10, Lost: 1, Samples: []load.Violation{lost}}
 	text := describeAccount(load.NewReport(stats, v))

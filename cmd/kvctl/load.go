@@ -36,13 +36,17 @@ func newLoadCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "load --addresses HOST:PORT[,HOST:PORT...]",
 		Short: "Generate load and check every reply",
-		Long: `Generate load on a cluster and check every reply.
+		Long: paragraphs(`
+Generate load on a cluster and check every reply.
 
-The command writes every key once, then reads and writes until --duration has passed or you press Ctrl-C. It then verifies every key, prints the result and deletes the keys. If a check failed, the keys are kept for inspection. The exit code is 1 if any reply was wrong, or if a key was lost or could not be read.
+The command writes every key once, then reads and writes until --duration has passed or you press Ctrl-C. It then verifies every
+key, prints the result and deletes the keys. If a check failed, the keys are kept for inspection. The exit code is 1 if any reply
+was wrong, or if a key was lost or could not be read.
 
 Before writing to a remote cluster, it asks for confirmation unless you pass --yes or run it from a script.
 
-With --control-port, another process can monitor and control the load over HTTP: GET /ready, GET /stats, POST /phase?name=NAME, POST /verify.`,
+With --control-port, another process can monitor and control the load over HTTP: GET /ready, GET /stats, POST /phase?name=NAME,
+POST /verify.`),
 		Example: `  kvctl load --addresses 127.0.0.1:7000,127.0.0.1:7010 --duration 30s
   kvctl load --addresses demo:6379 --rate 500 --json --control-port 8080`,
 		Args: cobra.NoArgs,
@@ -187,8 +191,8 @@ func describeAccount(a load.Report) string {
 		fmt.Fprintf(&b, "%-13s %d, %d attempts rejected, %d with an unknown outcome; p50 %s, p99 %s, p99.9 %s\n",
 			kind.name, o.Succeeded, o.Refused, o.Unknown, formatLatency(o.Latency.P50), formatLatency(o.Latency.P99), formatLatency(o.Latency.P999))
 		fmt.Fprintf(&b, "longest pause %s, from %s\n", formatLatency(o.Pause.Millis), o.Pause.At.Format("15:04:05.000"))
-		if o.Pause.Setbacks != "" {
-			fmt.Fprintf(&b, "  failures: %s\n", o.Pause.Setbacks)
+		if o.Pause.Failures != "" {
+			fmt.Fprintf(&b, "  failures: %s\n", o.Pause.Failures)
 		}
 	}
 	for _, sample := range slices.Concat(s.Violations.Samples, v.Samples, s.LateSamples) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
@@ -20,16 +21,25 @@ func newLocalCommand(dir *string) *cobra.Command {
 		verbose bool
 		backups backupFlags
 		restore restoreFlags
+		follows followFlags
 		out     *enumFlag
+		tiering bool
+		memory  string
 	)
 	cmd := &cobra.Command{
 		Use:   "local",
 		Short: "Run a cluster on this machine",
-		Long: `Run a cluster on this machine, in the foreground, until you press Ctrl-C or send SIGTERM.
+		Long: paragraphs(`
+Run a cluster on this machine, in the foreground, until you press Ctrl-C or send SIGTERM.
 
-The command starts kvnode processes, restarts them if they exit, and runs the coordinator. When all nodes are ready, it prints their addresses: as a table on a terminal, or as one line of JSON otherwise or with -o json. Nodes listen on the loopback address only. Node i (0, 1, 2, ...) uses --port + 10*i for Redis clients, and the next four ports for peers (+1), metrics and health checks (+2), HTTP (+3) and Redis Cluster clients (+4).
+The command starts kvnode processes, restarts them if they exit, and runs the coordinator. When all nodes are ready, it prints
+their addresses: as a table on a terminal, or as one line of JSON otherwise or with -o json. Nodes listen on the loopback address
+only. Node i (0, 1, 2, ...) uses --port + 10*i for Redis clients, and the next four ports for peers (+1), metrics and health
+checks (+2), HTTP (+3) and Redis Cluster clients (+4).
 
-All state is stored in --dir: each node's data in <node>/data and its log in <node>/node.log. Running the command again on the same directory restarts the same cluster, with the same data, nodes and replication factor. To change those, use kvctl addnode, removenode and setreplica.`,
+All state is stored in --dir: each node's data in <node>/data and its log in <node>/node.log. Running the command again on the
+same directory restarts the same cluster, with the same data, nodes and replication factor. To change those, use kvctl addnode,
+removenode and setreplica.`),
 		Example: `  kvctl local --nodes 3 --dir /tmp/kv
   kvctl local --nodes 5 --replication-factor 3 --port 9000
   kvctl --dir /tmp/kv addnode n4`,
@@ -45,10 +55,16 @@ All state is stored in --dir: each node's data in <node>/data and its log in <no
 			options.Dir = *dir
 			options.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: level}))
 			var err error
+			if options.NodeFlags, err = withMemoryFlags(options.NodeFlags, memory, tiering); err != nil {
+				return err
+			}
 			if options.Backups, err = backups.backups(cmd.Flags()); err != nil {
 				return usageError{err}
 			}
 			if options.Restore, err = restore.restore(cmd.Flags()); err != nil {
+				return usageError{err}
+			}
+			if err := follows.apply(cmd.Flags(), &options); err != nil {
 				return usageError{err}
 			}
 			if options.Binary, err = localcluster.FindBinary(binary); err != nil {
@@ -59,22 +75,48 @@ All state is stored in --dir: each node's data in <node>/data and its log in <no
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&options.Nodes, "nodes", 3, "number of nodes in a new cluster")
-	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0, "number of replicas of each partition in a new cluster (default 3, or the number of nodes if lower)")
-	flags.IntVar(&options.Partitions, "partitions", 0, "initial number of partitions in a new cluster, a power of two; they are split as the cluster grows (default: based on the number of nodes)")
+	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0,
+		"number of replicas of each partition in a new cluster (default 3, or the number of nodes if lower)")
+	flags.IntVar(&options.Partitions, "partitions", 0, "initial number of partitions in a new cluster, a power of two; they are split as "+
+		"the cluster grows (default: based on the number of nodes)")
 	flags.Var(&options.Databases, "databases", layoutUsage)
 	flags.IntVar(&options.VirtualNodes, "virtual-nodes", 128, "number of virtual nodes per node on the hash ring of a new cluster")
-	flags.Int64Var(&options.CompactionOperations, "compaction-operations", 0, "write a snapshot of a partition after this many operations; 0 means 100000")
+	flags.Int64Var(&options.CompactionOperations, "compaction-operations", 0,
+		"write a snapshot of a partition after this many operations; 0 means 100000")
 	flags.StringSliceVar(&options.Zones, "zones", nil, "zones for the nodes of a new cluster, assigned round-robin")
-	flags.BoolVar(&options.Secure, "secure", false, "require a password and certificates, which are stored in DIR/secure, where kvctl finds them; cannot be turned off later")
+	flags.BoolVar(&options.Secure, "secure", false,
+		"require a password and certificates, which are stored in DIR/secure, where kvctl finds them; cannot be turned off later")
 	flags.IntVar(&options.Port, "port", 7000, "first port; each node uses the first 5 ports of a block of 10")
 	flags.BoolVar(&options.NoRestart, "no-restart", false, "do not restart nodes that exit")
 	flags.StringVar(&binary, "kvnode", "", "path of the kvnode binary (default: next to kvctl, then in PATH, then kvctl itself)")
-	flags.StringArrayVar(&options.NodeFlags, "node-flag", nil, "flag to pass to every kvnode, such as --node-flag=--log-level=debug; can be repeated")
+	flags.StringVar(&memory, "memory-limit", "", "maximum memory for the data of each node, such as 256Mi (default: no limit)")
+	flags.BoolVar(&tiering, "tiering", false, "keep cold values on disk, so that the data may exceed --memory-limit")
+	flags.StringArrayVar(&options.NodeFlags, "node-flag", nil,
+		"flag to pass to every kvnode, such as --node-flag=--log-level=debug; can be repeated")
 	flags.BoolVarP(&verbose, "verbose", "v", false, "log the coordinator's actions")
+	flags.BoolVar(&options.HoldFormat, "hold-format", false, holdFormatUsage)
 	backups.register(flags, true)
 	restore.register(flags, true)
+	follows.register(flags, true)
 	out = addressesFlag(cmd)
 	return cmd
+}
+
+// withMemoryFlags puts the kvnode flags for --memory-limit and --tiering before the other node flags.
+func withMemoryFlags(nodeFlags []string, memoryLimit string, tiering bool) ([]string, error) {
+	if tiering && memoryLimit == "" {
+		return nil, errors.New("--tiering needs --memory-limit, such as --memory-limit 256Mi")
+	}
+	if tiering {
+		nodeFlags = append([]string{"--tiering"}, nodeFlags...)
+	}
+	if memoryLimit != "" {
+		if _, err := humanize.ParseBytes(memoryLimit); err != nil {
+			return nil, fmt.Errorf("--memory-limit is %q: use a size such as 256Mi", memoryLimit)
+		}
+		nodeFlags = append([]string{"--memory-limit=" + memoryLimit}, nodeFlags...)
+	}
+	return nodeFlags, nil
 }
 
 func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (err error) {
@@ -104,7 +146,8 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 	if err == nil {
 		err = printReady(cmd.OutOrStdout(), form, options.Dir, &status)
 		if warning := c.EarlierBackups(ctx); warning != "" {
-			fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "warning: %s. To restore it, use another --dir with --restore and --restore-cluster ID\n", warning)
+			fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "warning: %s. To restore it, use another --dir with --restore and --restore-cluster ID\n",
+				warning)
 		}
 	} else {
 		err = nil // stopped before it was ready; report Run's error
@@ -124,7 +167,8 @@ func warnIgnoredFlags(cmd *cobra.Command, c *localcluster.Cluster) {
 	}
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		if n, fixed := has[f.Name]; fixed && f.Value.String() != fmt.Sprint(n) {
-			fmt.Fprintf(cmd.ErrOrStderr(), "--%s %s is ignored: it applies only to a new cluster, and the existing cluster has %v\n", f.Name, f.Value, n)
+			fmt.Fprintf(cmd.ErrOrStderr(), "--%s %s is ignored: it applies only to a new cluster, and the existing cluster has %v\n", f.Name,
+				f.Value, n)
 		}
 	})
 }

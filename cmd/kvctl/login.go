@@ -26,9 +26,11 @@ type credentials struct {
 	noPrompt bool
 }
 
-func (i *credentials) register(flags *pflag.FlagSet) {
-	flags.StringVar(&i.user, "user", "", "user to authenticate as for key and user commands (default: RINGKV_USER, or else the cluster's default user)")
-	flags.StringVar(&i.passwordFile, "password-file", "", "file with the user's password (default: RINGKV_PASSWORD, the cluster's stored password, or a prompt)")
+func (c *credentials) register(flags *pflag.FlagSet) {
+	flags.StringVar(&c.user, "user", "",
+		"user to authenticate as for key and user commands (default: RINGKV_USER, or else the cluster's default user)")
+	flags.StringVar(&c.passwordFile, "password-file", "",
+		"file with the user's password (default: RINGKV_PASSWORD, the cluster's stored password, or a prompt)")
 }
 
 // noteUnusedUser prints a note if --user was given but the command never logged in.
@@ -44,17 +46,17 @@ func (s *session) noteUnusedUser(cmd *cobra.Command, _ []string) {
 }
 
 // explicitLogin returns the credentials from flags and environment variables.
-func (i *credentials) explicitLogin() (respclient.Login, error) {
-	l := respclient.Login{User: cmp.Or(i.user, os.Getenv("RINGKV_USER")), Password: os.Getenv("RINGKV_PASSWORD")}
-	if i.passwordFile == "" {
+func (c *credentials) explicitLogin() (respclient.Login, error) {
+	l := respclient.Login{User: cmp.Or(c.user, os.Getenv("RINGKV_USER")), Password: os.Getenv("RINGKV_PASSWORD")}
+	if c.passwordFile == "" {
 		return l, nil
 	}
-	b, err := os.ReadFile(i.passwordFile)
+	b, err := os.ReadFile(c.passwordFile)
 	if err != nil {
 		return l, usageError{fmt.Errorf("--password-file: %w", err)}
 	}
 	if l.Password = strings.TrimRight(string(b), "\r\n"); l.Password == "" {
-		return l, usageError{fmt.Errorf("--password-file: %s contains no password", i.passwordFile)}
+		return l, usageError{fmt.Errorf("--password-file: %s contains no password", c.passwordFile)}
 	}
 	return l, nil
 }

@@ -92,7 +92,9 @@ func TestLoginPrecedence(t *testing.T) {
 		{nil, []string{"joe", "secret"}, stored, "joe", "log in as joe: WRONGPASS"},
 		{[]string{"--password-file", "/no/such/file"}, nil, stored, "", "--password-file: open /no/such/file"},
 	} {
-		for _, command := range [][]string{{"redis", "SET", "k", "v"}, {"put", "k", "v"}, {"bench", "--count", "10", "--keys", "10", "--keep", "-q"}} {
+		for _, command := range [][]string{
+			{"redis", "SET", "k", "v"}, {"put", "k", "v"}, {"bench", "--count", "10", "--keys", "10", "--keep", "-q"},
+		} {
 			t.Run(strings.Join(append(test.args, command[0]), " "), func(t *testing.T) {
 				t.Setenv("RINGKV_USER", "")
 				t.Setenv("RINGKV_PASSWORD", "")

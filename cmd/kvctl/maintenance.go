@@ -25,7 +25,8 @@ func (s *session) maintenanceCommand(cmd *cobra.Command, localHint string, run f
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		k, ok := t.(target.Maintainer)
 		if !ok {
-			return fmt.Errorf("%w: %s works only in Kubernetes; for %s, %s", target.ErrRefused, cmd.Name(), t, strings.ReplaceAll(localHint, "PROGRAM ", s.program(cmd)))
+			return fmt.Errorf("%w: %s works only in Kubernetes; for %s, %s",
+				target.ErrRefused, cmd.Name(), t, strings.ReplaceAll(localHint, "PROGRAM ", s.program(cmd)))
 		}
 		return run(&maintenance{Maintainer: k, cmd: cmd, out: wrapOutput(cmd.OutOrStdout()), program: s.program(cmd), noWait: *noWait}, args)
 	})
@@ -41,17 +42,17 @@ type maintenance struct {
 	noWait  bool
 }
 
-func (k *maintenance) printf(format string, args ...any) { fmt.Fprintf(k.out, format+"\n", args...) }
+func (m *maintenance) printf(format string, args ...any) { fmt.Fprintf(m.out, format+"\n", args...) }
 
 // refuse returns an ErrRefused error that states that nothing was changed.
-func (k *maintenance) refuse(format string, args ...any) error {
+func (m *maintenance) refuse(format string, args ...any) error {
 	return fmt.Errorf("%w, nothing was changed: %s", target.ErrRefused, fmt.Sprintf(format, args...))
 }
 
 // observe returns the cluster's state, waiting briefly for elections in progress. It fails if no operator would apply a
 // change.
-func (k *maintenance) observe() (*target.Observation, error) {
-	o, err := target.ObserveStable(k.cmd.Context(), k.Observe, func(o *target.Observation) bool {
+func (m *maintenance) observe() (*target.Observation, error) {
+	o, err := target.ObserveStable(m.cmd.Context(), m.Observe, func(o *target.Observation) bool {
 		up := !slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return !n.Up() })
 		return up && o.DegradedReason("") != "" && o.Progress.MovesDone == o.Progress.MovesTotal
 	})
@@ -59,15 +60,15 @@ func (k *maintenance) observe() (*target.Observation, error) {
 		return nil, err
 	}
 	if err := staleError(o); err != nil {
-		return nil, k.refuse("%v", err)
+		return nil, m.refuse("%v", err)
 	}
 	return o, nil
 }
 
 // wait blocks until pending returns ""; see waiter.
-func (k *maintenance) wait(cancelNote string, pending func(*target.Observation) string) error {
-	a := waiter{target: k.Maintainer, out: k.out, cancelNote: cancelNote + "; " + k.program + "status shows the progress"}
-	_, err := a.until(k.cmd.Context(), pending)
+func (m *maintenance) wait(cancelNote string, pending func(*target.Observation) string) error {
+	a := waiter{target: m.Maintainer, out: m.out, cancelNote: cancelNote + "; " + m.program + "status shows the progress"}
+	_, err := a.until(m.cmd.Context(), pending)
 	return err
 }
 
@@ -75,37 +76,41 @@ func newReplaceVolumeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replacevolume NODE",
 		Short: "Replace a node's volume and rebuild it from other replicas",
-		Long: `Give a node a new, empty volume and rebuild its data from the other nodes. Use this when a volume is corrupt, reports I/O errors, or is on a machine that is being removed.
+		Long: paragraphs(`
+Give a node a new, empty volume and rebuild its data from the other nodes. Use this when a volume is corrupt, reports I/O errors,
+or is on a machine that is being removed.
 
-The operator deletes the old volume only after confirming that all other replicas of every partition are in sync. If another replica is missing, the command fails and changes nothing.`,
+The operator deletes the old volume only after confirming that all other replicas of every partition are in sync. If another
+replica is missing, the command fails and changes nothing.`),
 		Example:           "  kubectl kv replacevolume demo-1",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: firstArgOnly(s.nodeNames),
 	}
-	return s.maintenanceCommand(cmd, "add a node and remove this one: PROGRAM addnode, then PROGRAM removenode NODE", func(k *maintenance, args []string) error {
-		o, err := k.observe()
-		if err != nil {
-			return err
-		}
-		return k.replaceVolume(o, args[0])
-	})
+	return s.maintenanceCommand(cmd, "add a node and remove this one: PROGRAM addnode, then PROGRAM removenode NODE",
+		func(k *maintenance, args []string) error {
+			o, err := k.observe()
+			if err != nil {
+				return err
+			}
+			return k.replaceVolume(o, args[0])
+		})
 }
 
 // replaceVolume requests a new volume for node if o shows that this is safe, and waits for the rebuild.
-func (k *maintenance) replaceVolume(o *target.Observation, node string) error {
-	if err := k.checkVolumeRemovable(o, node); err != nil {
+func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
+	if err := m.checkVolumeRemovable(o, node); err != nil {
 		return err
 	}
 	start, podUID, was := time.Now(), o.Node(node).PodUID, o.IDOf(node)
-	if err := k.ReplaceVolume(k.cmd.Context(), node); err != nil {
+	if err := m.ReplaceVolume(m.cmd.Context(), node); err != nil {
 		return err
 	}
-	k.printf("Replacing the volume of %s. The operator deletes the old volume after confirming that all other replicas are in sync", node)
-	if k.noWait {
+	m.printf("Replacing the volume of %s. The operator deletes the old volume after confirming that all other replicas are in sync", node)
+	if m.noWait {
 		return nil
 	}
 	kept := false
-	err := k.wait(node+" still gets a new volume", func(o *target.Observation) string {
+	err := m.wait(node+" still gets a new volume", func(o *target.Observation) string {
 		n := o.Node(node)
 		switch {
 		case n == nil || n.PodUID == podUID:
@@ -124,35 +129,35 @@ func (k *maintenance) replaceVolume(o *target.Observation, node string) error {
 	case kept:
 		return fmt.Errorf("%s restarted with its old volume because its pod was replaced at the same time; run the command again", node)
 	}
-	k.printf("%s rebuilt: every partition is fully replicated again after %s", node, units.Duration(time.Since(start)))
+	m.printf("%s rebuilt: every partition is fully replicated again after %s", node, units.Duration(time.Since(start)))
 	return nil
 }
 
 // checkVolumeRemovable returns an error if the cluster currently needs the node's volume.
-func (k *maintenance) checkVolumeRemovable(o *target.Observation, node string) error {
-	if err := k.checkNodeRemovable(o, node); err != nil {
+func (m *maintenance) checkVolumeRemovable(o *target.Observation, node string) error {
+	if err := m.checkNodeRemovable(o, node); err != nil {
 		return err
 	}
 	if o.MinOtherReplicas(node) == 0 {
-		return k.refuse("%s has the only replica of some partitions; raise the replication factor first: %ssetreplica 3", node, k.program)
+		return m.refuse("%s has the only replica of some partitions; raise the replication factor first: %ssetreplica 3", node, m.program)
 	}
 	return nil
 }
 
 // checkNodeRemovable returns an error if the cluster currently needs the node.
-func (k *maintenance) checkNodeRemovable(o *target.Observation, node string) error {
+func (m *maintenance) checkNodeRemovable(o *target.Observation, node string) error {
 	if o.Node(node) == nil {
 		var names []string
 		for i := range o.Nodes {
 			names = append(names, o.Nodes[i].Name)
 		}
-		return k.refuse("node %s not found in %s; its nodes are %s", node, o.Name, strings.Join(names, ", "))
+		return m.refuse("node %s not found in %s; its nodes are %s", node, o.Name, strings.Join(names, ", "))
 	}
 	if o.Stopped {
-		return k.refuse("%s is stopped, and rebuilding a volume requires running nodes: %sstart", o.Name, k.program)
+		return m.refuse("%s is stopped, and rebuilding a volume requires running nodes: %sstart", o.Name, m.program)
 	}
 	if degraded := o.DegradedReason(node); degraded != "" {
-		return k.refuse("%s is still needed because %s; see %sdoctor", node, degraded, k.program)
+		return m.refuse("%s is still needed because %s; see %sdoctor", node, degraded, m.program)
 	}
 	return nil
 }
@@ -173,9 +178,12 @@ func pendingWork(o *target.Observation) string {
 
 // operatorStatus returns what the operator is waiting for as a message suffix, or "".
 func operatorStatus(o *target.Observation) string {
-	for _, said := range [][]string{o.Notes, o.Blocked} {
-		if len(said) > 0 {
-			return ": " + said[0]
+	if o.Paused {
+		return ": spec.paused is set, so the operator applies no changes until you set it to false"
+	}
+	for _, lastReport := range [][]string{o.Notes, o.Blocked} {
+		if len(lastReport) > 0 {
+			return ": " + lastReport[0]
 		}
 	}
 	return ""
@@ -197,36 +205,39 @@ func newStopCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stop",
 		Short: "Stop all nodes and keep the data",
-		Long:  `Stop all nodes by setting spec.stopped. The volumes and the cluster record are kept. Clients cannot connect until you run kubectl kv start.`,
-		Args:  cobra.NoArgs,
+		Long: paragraphs(`
+Stop all nodes by setting spec.stopped. The volumes and the cluster record are kept. Clients cannot connect until you run kubectl
+kv start.`),
+		Args: cobra.NoArgs,
 	}
-	return s.maintenanceCommand(cmd, "stop its kvctl local or kvctl coordinate with Ctrl-C, which keeps the data", func(k *maintenance, _ []string) error {
-		o, err := k.observe()
-		if err != nil {
-			return err
-		}
-		if degraded := o.DegradedReason(""); !o.Stopped && degraded != "" && o.Progress.MovesDone == o.Progress.MovesTotal {
-			return k.refuse("stopped nodes cannot rebuild missing replicas, and %s; see %sdoctor", degraded, k.program)
-		}
-		start := time.Now()
-		if err := k.SetStopped(k.cmd.Context(), true); err != nil {
-			return err
-		}
-		k.printf("Stopping %s. Its data is kept on the volumes", k)
-		if k.noWait {
-			return nil
-		}
-		err = k.wait("the nodes are still being stopped", func(o *target.Observation) string {
-			if pods := nodesWithPods(o); len(pods) > 0 {
-				return "waiting for pods to stop: " + strings.Join(pods, ", ") + operatorStatusSince(o, start)
+	return s.maintenanceCommand(cmd, "stop its kvctl local or kvctl coordinate with Ctrl-C, which keeps the data",
+		func(k *maintenance, _ []string) error {
+			o, err := k.observe()
+			if err != nil {
+				return err
 			}
-			return ""
+			if degraded := o.DegradedReason(""); !o.Stopped && degraded != "" && o.Progress.MovesDone == o.Progress.MovesTotal {
+				return k.refuse("stopped nodes cannot rebuild missing replicas, and %s; see %sdoctor", degraded, k.program)
+			}
+			start := time.Now()
+			if err := k.SetStopped(k.cmd.Context(), true); err != nil {
+				return err
+			}
+			k.printf("Stopping %s. Its data is kept on the volumes", k)
+			if k.noWait {
+				return nil
+			}
+			err = k.wait("the nodes are still being stopped", func(o *target.Observation) string {
+				if pods := nodesWithPods(o); len(pods) > 0 {
+					return "waiting for pods to stop: " + strings.Join(pods, ", ") + operatorStatusSince(o, start)
+				}
+				return ""
+			})
+			if err == nil {
+				k.printf("%s is stopped, and all data is kept on the volumes. To start it again: %sstart", k, k.program)
+			}
+			return err
 		})
-		if err == nil {
-			k.printf("%s is stopped, and all data is kept on the volumes. To start it again: %sstart", k, k.program)
-		}
-		return err
-	})
 }
 
 // nodesWithPods returns the names of the nodes that have a pod.

@@ -17,21 +17,26 @@ import (
 )
 
 func newPlanCommand(s *session) *cobra.Command {
-	var wish forecast.Change
+	var change forecast.Change
 	cmd := &cobra.Command{
 		Use:   "plan",
 		Short: "Preview the data moves that a change would cause",
-		Long: `Preview a change without applying it: how many replicas and bytes would move, what each node would store afterwards, and whether the change would be refused. Without flags, show the moves that are currently pending.
+		Long: paragraphs(`
+Preview a change without applying it: how many replicas and bytes would move, what each node would store afterwards, and whether
+the change would be refused. Without flags, show the moves that are currently pending.
 
-The plan is the one that the coordinator would make for the current state of the cluster. The exit code is 1 if the change would be refused.`,
-		Example: "  kvctl plan --nodes 5\n  kvctl plan --replication-factor 2\n  kvctl plan --remove n2",
+The plan is the one that the coordinator would make for the current state of the cluster. The exit code is 1 if the change would
+be refused.`),
+		Example: "  kvctl plan --nodes 6\n  kvctl plan --replication-factor 2\n  kvctl plan --remove n2",
 		Args:    cobra.NoArgs,
 	}
 	flags := cmd.Flags()
-	flags.IntVar(&wish.Nodes, "nodes", 0, "number of nodes; 0 keeps the current number")
-	flags.StringSliceVar(&wish.Add, "add", nil, "nodes to add, by name")
-	flags.StringSliceVar(&wish.Remove, "remove", nil, "nodes to remove, by name")
-	flags.IntVar(&wish.ReplicationFactor, "replication-factor", 0, "number of replicas of each partition; 0 keeps the current number")
+	flags.IntVar(&change.Nodes, "nodes", 0, "number of nodes; 0 keeps the current number")
+	flags.StringSliceVar(&change.Add, "add", nil, "nodes to add, by name")
+	flags.StringSliceVar(&change.Remove, "remove", nil, "nodes to remove, by name")
+	flags.IntVar(&change.ReplicationFactor, "replication-factor", 0, "number of replicas of each partition; 0 keeps the current number")
+	flags.StringSliceVar(&change.Zones, "zones", nil,
+		"zones of the new nodes, assigned round-robin (default: in Kubernetes, the zone with the fewest nodes; otherwise none)")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "add")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "remove")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("remove", s.nodeNames))
@@ -40,7 +45,7 @@ The plan is the one that the coordinator would make for the current state of the
 		if err := out.check(); err != nil {
 			return err
 		}
-		if wish.Nodes < 0 || wish.ReplicationFactor < 0 {
+		if change.Nodes < 0 || change.ReplicationFactor < 0 {
 			return usageError{errors.New("--nodes and --replication-factor must be at least 1")}
 		}
 		t, err := s.target(cmd.Context())
@@ -51,7 +56,7 @@ The plan is the one that the coordinator would make for the current state of the
 		if err != nil {
 			return err
 		}
-		f, err := forecast.Compute(t, o, wish)
+		f, err := forecast.Compute(t, o, change)
 		if err != nil {
 			return err
 		}
@@ -77,7 +82,7 @@ var causeDescriptions = map[string]string{
 }
 
 func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
-	fmt.Fprintf(w, "nodes     %s\nreplicas  %s\n", fromTo(f.NodesBefore, f.NodesAfter), fromTo(f.CopiesBefore, f.CopiesAfter))
+	fmt.Fprintf(w, "nodes     %s\nreplicas  %s\n", fromTo(f.NodesBefore, f.NodesAfter), fromTo(f.ReplicasBefore, f.ReplicasAfter))
 	if len(f.Refused) > 0 {
 		for _, r := range f.Refused {
 			fmt.Fprintln(w, "refused:", r)
@@ -94,7 +99,8 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 	}
 	fmt.Fprintf(w, "moves     %s, %s%s\n", units.Plural(f.Moves, "replica"), units.Bytes(f.Bytes), why)
 	if f.PartitionsAfter != f.PartitionsBefore {
-		fmt.Fprintf(w, "splits    %s instead of %d: %s\n", units.Plural(f.PartitionsAfter, "partition"), f.PartitionsBefore, strings.Join(f.SplitFor, ", and "))
+		fmt.Fprintf(w, "splits    %s instead of %d: %s\n", units.Plural(f.PartitionsAfter, "partition"), f.PartitionsBefore,
+			strings.Join(f.SplitFor, ", and "))
 	}
 	if f.Dropped > 0 {
 		fmt.Fprintf(w, "removes   %s, each after enough other replicas are in sync\n", units.Plural(f.Dropped, "replica"))
@@ -105,6 +111,8 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 	for _, n := range f.Nodes {
 		part := ""
 		switch {
+		case n.New && n.Zone != "":
+			part = "new, in " + n.Zone
 		case n.New:
 			part = "new"
 		case n.Leaves:
@@ -114,12 +122,15 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 		if n.DiskTotal == 0 {
 			disk = "unknown"
 		}
-		t.add(n.Name, fromTo(n.CopiesBefore, n.CopiesAfter),
+		t.add(n.Name, fromTo(n.ReplicasBefore, n.ReplicasAfter),
 			arrow(units.Count(n.KeysBefore), units.Count(n.KeysAfter)), arrow(units.Bytes(n.BytesBefore), units.Bytes(n.BytesAfter)),
 			units.Bytes(n.Incoming), disk, part)
 	}
 	if err := t.print(w, columnsOf(w)); err != nil {
 		return err
+	}
+	for _, warning := range f.Warnings {
+		fmt.Fprintf(w, "\nwarning: %s\n", warning)
 	}
 	if f.Example {
 		fmt.Fprintln(w, "\nNew nodes get their ring positions when they start, so these figures may\nchange by a few replicas.")

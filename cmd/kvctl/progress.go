@@ -17,17 +17,17 @@ type etaEstimator struct {
 }
 
 // text formats progress in bytes. A total of 0 means unknown.
-func (p *etaEstimator) text(done, total uint64, now time.Time) string {
-	if p.start.IsZero() || done < p.initial {
-		p.start, p.initial = now, done
+func (e *etaEstimator) text(done, total uint64, now time.Time) string {
+	if e.start.IsZero() || done < e.initial {
+		e.start, e.initial = now, done
 	}
 	if total == 0 {
 		return units.Bytes(done)
 	}
 	done = min(done, total)
 	text := fmt.Sprintf("%s, %s of %s", percent(done, total), units.Bytes(done), units.Bytes(total))
-	if took := now.Sub(p.start); took >= time.Second && done > p.initial {
-		left := time.Duration(float64(took) * float64(total-done) / float64(done-p.initial))
+	if took := now.Sub(e.start); took >= time.Second && done > e.initial {
+		left := time.Duration(float64(took) * float64(total-done) / float64(done-e.initial))
 		text += ", about " + units.Duration(left.Round(time.Second)) + " left"
 	}
 	return text
@@ -53,34 +53,34 @@ func newProgressReporter(w io.Writer, line string) *progressReporter {
 }
 
 // update reports the current activity and its progress in bytes.
-func (t *progressReporter) update(what string, done, total uint64) {
+func (p *progressReporter) update(what string, done, total uint64) {
 	now := time.Now()
-	line := what + ": " + t.eta.text(done, total, now)
-	t.line.Store(line)
+	line := what + ": " + p.eta.text(done, total, now)
+	p.line.Store(line)
 	tenth := int(10 * min(done, total) / max(total, 1))
-	if canDraw(t.w) || now.Sub(t.printedAt) < printInterval || what == t.lastPrinted && tenth == t.tenth {
+	if canDraw(p.w) || now.Sub(p.printedAt) < printInterval || what == p.lastPrinted && tenth == p.tenth {
 		return
 	}
-	fmt.Fprintln(t.w, line)
-	t.lastPrinted, t.tenth, t.printedAt = what, tenth, now
+	fmt.Fprintln(p.w, line)
+	p.lastPrinted, p.tenth, p.printedAt = what, tenth, now
 }
 
 // setStatus reports a status that has no numeric progress.
-func (t *progressReporter) setStatus(line string) {
-	t.line.Store(line)
-	if now := time.Now(); !canDraw(t.w) && line != t.lastPrinted && now.Sub(t.printedAt) >= printInterval {
-		fmt.Fprintln(t.w, line)
-		t.lastPrinted, t.printedAt = line, now
+func (p *progressReporter) setStatus(line string) {
+	p.line.Store(line)
+	if now := time.Now(); !canDraw(p.w) && line != p.lastPrinted && now.Sub(p.printedAt) >= printInterval {
+		fmt.Fprintln(p.w, line)
+		p.lastPrinted, p.printedAt = line, now
 	}
 }
 
 // updateRestore reports the progress of a new cluster's restore. It does nothing if r is nil.
-func (t *progressReporter) updateRestore(r *cluster.RestoreProgress) {
+func (p *progressReporter) updateRestore(r *cluster.RestoreProgress) {
 	switch {
 	case r == nil:
 	case r.Problem != nil:
-		t.setStatus("restore is blocked: " + r.Problem.Message)
+		p.setStatus("restore is blocked: " + r.Problem.Message)
 	default:
-		t.update("restoring", r.Done, r.Total)
+		p.update("restoring", r.Done, r.Total)
 	}
 }

@@ -83,7 +83,8 @@ func printWelcome(w io.Writer, dir string, s *localcluster.Status) error {
 	if file := passwordFile(dir); file != "" {
 		login = "REDISCLI_AUTH=$(cat " + file + ") "
 	}
-	_, err := fmt.Fprintf(w, "\nTry it in another terminal:\n  %sredis-cli %s set apple 123\n  %s shell\n\nWeb console: http://%s\n\nCtrl-C stops the cluster and keeps its data.\n",
+	_, err := fmt.Fprintf(w, "\nTry it in another terminal:\n  %sredis-cli %s set apple 123\n  %s shell\n\nWeb console: http://%s\n\n"+
+		"Ctrl-C stops the cluster and keeps its data.\n",
 		login, redisCLIFlags(s.Nodes[0].RESP), program, s.Nodes[0].HTTP)
 	return err
 }

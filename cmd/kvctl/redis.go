@@ -19,7 +19,9 @@ const redisTimeout = 10 * time.Second
 
 // sendRedis sends a command to the named node, or to the first reachable one if node is empty. A timeout of 0 waits
 // indefinitely. The shell reuses the connection, which preserves state from MULTI, SELECT and AUTH.
-func (s *session) sendRedis(ctx context.Context, t target.Target, node string, timeout time.Duration, words []string) (*respclient.Reply, error) {
+func (s *session) sendRedis(
+	ctx context.Context, t target.Target, node string, timeout time.Duration, words []string,
+) (*respclient.Reply, error) {
 	conn := s.takeRedis(node)
 	if conn == nil {
 		var err error

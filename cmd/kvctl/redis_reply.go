@@ -17,7 +17,8 @@ import (
 
 // plainTextCommands reply with multi-line text that is printed without quotes.
 var plainTextCommands = []string{
-	"INFO", "LOLWUT", "CLIENT LIST", "CLIENT INFO", "CLUSTER INFO", "CLUSTER NODES", "LATENCY DOCTOR", "LATENCY GRAPH", "MEMORY DOCTOR", "MEMORY MALLOC-STATS",
+	"INFO", "LOLWUT", "CLIENT LIST", "CLIENT INFO", "CLUSTER INFO", "CLUSTER NODES", "LATENCY DOCTOR", "LATENCY GRAPH", "MEMORY DOCTOR",
+	"MEMORY MALLOC-STATS",
 }
 
 // printReply prints a reply in the style of redis-cli.

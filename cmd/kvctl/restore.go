@@ -20,11 +20,19 @@ func newRestoreCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore --from LOCATION --to NAME | FILE|-",
 		Short: "Create a cluster from a backup, or load keys from a dump",
-		Long: `Create a new cluster, of any size, from a backup. The original cluster does not have to exist and is never modified. Without --backup or --time, it restores the newest backup and replays the archived log to its end, including any accidental deletion. The new cluster serves clients once all data is restored.
+		Long: paragraphs(`
+Create a new cluster, of any size, from a backup. The original cluster does not have to exist and is never modified. Without
+--backup or --time, it restores the newest backup and replays the archived log to its end, including any accidental deletion. The
+new cluster serves clients once all data is restored.
 
-If the location has backups of several clusters, the command lists them and restores nothing until you select one with --from-cluster. The new cluster gets the size, resources and other settings recorded in the backup. Backups are enabled for it only if it has the original's namespace and name, or with --make-backups.
+If the location has backups of several clusters, the command lists them and restores nothing until you select one with
+--from-cluster. The new cluster gets the size, resources and other settings recorded in the backup. Backups are enabled for it
+only if it has the original's namespace and name, or with --make-backups.
 
-With FILE, load keys into an existing cluster from the output of "dump" or of "GET /v1/keys?values=true" in the HTTP API. The file may also be a single JSON array, and is validated in full before anything is written. Keys in the file are overwritten; other keys are not changed. Streams are restored with their consumer groups, and function libraries are replaced. Expiry times are preserved, and expired keys are skipped. If the command fails, some keys may already be written: run it again.`,
+With FILE, load keys into an existing cluster from the output of "dump" or of "GET /v1/keys?values=true" in the HTTP API. The file
+may also be a single JSON array, and is validated in full before anything is written. Keys in the file are overwritten; other keys
+are not changed. Streams are restored with their consumer groups, and function libraries are replaced. Expiry times are preserved,
+and expired keys are skipped. If the command fails, some keys may already be written: run it again.`),
 		Example: `  kubectl kv -n shop restore --from s3://acme/shop --secret shop-s3 --to shop
   kubectl kv -n shop restore --from s3://acme --like a --to b --time 14:03
   kvctl restore all.json
@@ -68,44 +76,51 @@ type clusterRestore struct {
 	target.RestoreOptions
 }
 
-func (f *clusterRestore) register(cmd *cobra.Command) {
+func (r *clusterRestore) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
-	flags.Var(&f.from, "from", "backup location: "+locationFormsHelp)
-	flags.StringVar(&f.Cluster, "from-cluster", "", "source cluster, if the location has backups of several: NAME, NAMESPACE/NAME or a cluster ID")
-	flags.BoolVar(&f.makeBackups, "make-backups", false, "Kubernetes: enable backups for the new cluster (default: only if it has the original's name)")
-	flags.StringVar(&f.to, "to", "", "name of the new cluster")
-	flags.StringVar(&f.Backup, "backup", "", "name of the backup to restore, without later writes unless a time is given "+
+	flags.Var(&r.from, "from", "backup location: "+locationFormsHelp)
+	flags.StringVar(&r.Cluster, "from-cluster", "",
+		"source cluster, if the location has backups of several: NAME, NAMESPACE/NAME or a cluster ID")
+	flags.BoolVar(&r.makeBackups, "make-backups", false,
+		"Kubernetes: enable backups for the new cluster (default: only if it has the original's name)")
+	flags.StringVar(&r.to, "to", "", "name of the new cluster")
+	flags.StringVar(&r.Backup, "backup", "", "name of the backup to restore, without later writes unless a time is given "+
 		"(default: the newest backup and the archived log after it)")
-	flags.Var(&f.at, "time", "restore to this point in time: "+timeFormsHelp)
-	flags.BoolVar(&f.shift, "shift-expiry", false, "give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
-	flags.IntVar(&f.Nodes, "nodes", 0, "number of nodes (default: as recorded in the backup, or 3)")
-	flags.StringVar(&f.Secret, "secret", "", "Kubernetes: Secret with the object store credentials (default: the pods' workload identity)")
-	flags.StringVar(&f.Claim, "claim", "", "Kubernetes: PersistentVolumeClaim that contains the backups, if --from is a directory")
-	flags.StringVar(&f.Storage, "storage", "", "Kubernetes: size of each volume, such as 20Gi")
-	flags.StringVar(&f.Like, "like", "", "Kubernetes: copy the spec of this KVCluster, then apply the other flags")
-	flags.BoolVar(&f.dryRun, "dry-run", false, "Kubernetes: print the KVCluster without creating it")
-	f.names = []string{"from", "from-cluster", "make-backups", "to", "backup", "time", "shift-expiry", "nodes", "secret", "claim", "storage", "like", "dry-run"}
-	f.wait = waitFlag(cmd)
+	flags.Var(&r.at, "time", "restore to this point in time: "+timeFormsHelp)
+	flags.BoolVar(&r.shift, "shift-expiry", false,
+		"give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
+	flags.IntVar(&r.Nodes, "nodes", 0, "number of nodes (default: as recorded in the backup, or 3)")
+	flags.StringVar(&r.Secret, "secret", "", "Kubernetes: Secret with the object store credentials (default: the pods' workload identity)")
+	flags.StringVar(&r.Claim, "claim", "", "Kubernetes: PersistentVolumeClaim that contains the backups, if --from is a directory")
+	flags.StringVar(&r.Storage, "storage", "", "Kubernetes: size of each volume, such as 20Gi")
+	flags.StringVar(&r.Like, "like", "", "Kubernetes: copy the spec of this KVCluster, then apply the other flags")
+	flags.BoolVar(&r.dryRun, "dry-run", false, "Kubernetes: print the KVCluster without creating it")
+	r.names = []string{
+		"from", "from-cluster", "make-backups", "to", "backup", "time", "shift-expiry", "nodes", "secret", "claim", "storage", "like", "dry-run",
+	}
+	r.wait = waitFlag(cmd)
 }
 
-func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
-	if f.to == "" {
+func (r *clusterRestore) run(cmd *cobra.Command, s *session) error {
+	if r.to == "" {
 		return usageError{errors.New("specify the name of the new cluster: --to NAME")}
 	}
-	if f.Nodes < 0 {
-		return usageError{fmt.Errorf("--nodes %d: must be at least 1", f.Nodes)}
+	if r.Nodes < 0 {
+		return usageError{fmt.Errorf("--nodes %d: must be at least 1", r.Nodes)}
 	}
-	f.RestoreRequest = cluster.RestoreRequest{Place: f.from.BackupDestination, Cluster: f.Cluster, Backup: f.Backup, At: f.at.millis(), ShiftExpiry: f.shift}
+	r.RestoreRequest = cluster.RestoreRequest{
+		Location: r.from.BackupDestination, Cluster: r.Cluster, Backup: r.Backup, At: r.at.millis(), ShiftExpiry: r.shift,
+	}
 	if cmd.Flags().Changed("make-backups") {
-		f.MakeBackups = &f.makeBackups
+		r.MakeBackups = &r.makeBackups
 	}
 	if !s.inKubernetes() {
-		return fmt.Errorf("%w: to restore a local cluster, start it with --restore:\n  %s", target.ErrRefused, f.localCommand())
+		return fmt.Errorf("%w: to restore a local cluster, start it with --restore:\n  %s", target.ErrRefused, r.localCommand())
 	}
 	if s.inShell {
 		return usageError{errors.New("the shell works on a single cluster: run restore outside the shell")}
 	}
-	if err := s.flags.Set("cluster", f.to); err != nil { // point the session at the new cluster
+	if err := s.flags.Set("cluster", r.to); err != nil { // point the session at the new cluster
 		return err
 	}
 	t, err := s.target(cmd.Context())
@@ -116,12 +131,12 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 	if !ok {
 		return fmt.Errorf("%w: %s cannot be created from a backup", target.ErrRefused, t)
 	}
-	manifest, err := k.Manifest(cmd.Context(), f.RestoreOptions)
+	manifest, err := k.Manifest(cmd.Context(), r.RestoreOptions)
 	if err != nil {
 		return err
 	}
 	w := cmd.OutOrStdout()
-	if f.dryRun {
+	if r.dryRun {
 		b, err := yaml.Marshal(manifest)
 		if err == nil {
 			_, err = w.Write(b)
@@ -131,9 +146,9 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 	if err := k.Create(cmd.Context(), manifest); err != nil {
 		return err
 	}
-	fmt.Fprintf(wrapOutput(w), "Creating %s from %s\n", t, f.describeSource())
-	if !*f.wait {
-		if f.MakeBackups == nil {
+	fmt.Fprintf(wrapOutput(w), "Creating %s from %s\n", t, r.describeSource())
+	if !*r.wait {
+		if r.MakeBackups == nil {
 			fmt.Fprintln(wrapOutput(w), "Backups are enabled only if the backup records the same namespace and name; otherwise, set spec.backup.")
 		}
 		return nil
@@ -142,39 +157,39 @@ func (f *clusterRestore) run(cmd *cobra.Command, s *session) error {
 }
 
 // describeSource describes the selected backup for display.
-func (f *clusterRestore) describeSource() string {
+func (r *clusterRestore) describeSource() string {
 	text := "the newest backup"
-	if f.Backup != "" {
-		text = "backup " + f.Backup
+	if r.Backup != "" {
+		text = "backup " + r.Backup
 	}
-	if f.Cluster != "" {
-		text += " of " + f.Cluster
+	if r.Cluster != "" {
+		text += " of " + r.Cluster
 	}
-	text += " in " + f.from.URL
-	if at := f.RestoreRequest.At; at != 0 {
+	text += " in " + r.from.URL
+	if at := r.RestoreRequest.At; at != 0 {
 		text += ", as of " + utc(at)
-	} else if f.Backup == "" {
+	} else if r.Backup == "" {
 		text += ", and any archived log after it"
 	}
 	return text
 }
 
 // localCommand returns the equivalent kvctl local command.
-func (f *clusterRestore) localCommand() string {
-	words := []string{"kvctl", "local", "--dir", f.to, "--restore", f.from.String()}
-	if f.Nodes != 0 {
-		words = append(words, "--nodes", strconv.Itoa(f.Nodes))
+func (r *clusterRestore) localCommand() string {
+	words := []string{"kvctl", "local", "--dir", r.to, "--restore", r.from.String()}
+	if r.Nodes != 0 {
+		words = append(words, "--nodes", strconv.Itoa(r.Nodes))
 	}
-	if f.Cluster != "" {
-		words = append(words, "--restore-cluster", f.Cluster)
+	if r.Cluster != "" {
+		words = append(words, "--restore-cluster", r.Cluster)
 	}
-	if f.Backup != "" {
-		words = append(words, "--restore-backup", f.Backup)
+	if r.Backup != "" {
+		words = append(words, "--restore-backup", r.Backup)
 	}
-	if f.at.typed != "" {
-		words = append(words, "--restore-time", f.at.at.UTC().Format(time.RFC3339))
+	if r.at.typed != "" {
+		words = append(words, "--restore-time", r.at.at.UTC().Format(time.RFC3339))
 	}
-	if f.shift {
+	if r.shift {
 		words = append(words, "--restore-shift-expiry")
 	}
 	for i, word := range words {
@@ -195,7 +210,9 @@ var permanentRestoreFailures = []string{
 // awaitRestore waits until the new cluster serves the restored data.
 func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 	start, why, p := time.Now(), "", new(etaEstimator)
-	a := waiter{target: t, out: wrapOutput(cmd.OutOrStdout()), cancelNote: "the restore continues; " + s.program(cmd) + "status shows the progress"}
+	a := waiter{
+		target: t, out: wrapOutput(cmd.OutOrStdout()), cancelNote: "the restore continues; " + s.program(cmd) + "status shows the progress",
+	}
 	o, err := a.until(cmd.Context(), func(o *target.Observation) string {
 		for _, blocked := range o.Blocked {
 			if reason, _, _ := strings.Cut(blocked, ": "); slices.Contains(permanentRestoreFailures, reason) {
@@ -223,7 +240,8 @@ func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 			withCandidates(why, restored.Candidates), o.Namespace, o.Object)
 	}
 	fmt.Fprint(wrapOutput(cmd.OutOrStdout()), describeRestored(restored))
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is ready with %s, after %s\n", t, units.Plural(o.Summarize().Keys, "key"), units.Duration(time.Since(start)))
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is ready with %s, after %s\n",
+		t, units.Plural(o.Summarize().Keys, "key"), units.Duration(time.Since(start)))
 	return err
 }
 

@@ -29,7 +29,8 @@ func (f *restoreFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 	flags.StringVar(&f.backup, "restore-backup", "", "name of the backup to restore, without later writes unless a time is given "+
 		"(default: the newest backup and the archived log after it)")
 	flags.Var(&f.at, "restore-time", "restore to this point in time: "+timeFormsHelp)
-	flags.BoolVar(&f.shift, "restore-shift-expiry", false, "give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
+	flags.BoolVar(&f.shift, "restore-shift-expiry", false,
+		"give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
 	if ownNodes {
 		flags.StringVar(&f.credentials, "restore-credentials", "", "like --backup-credentials, for the --restore location")
 	}
@@ -47,7 +48,7 @@ func (f *restoreFlags) restore(flags *pflag.FlagSet) (_ *localcluster.Restore, e
 		return nil, orphanErr
 	}
 	r := &localcluster.Restore{RestoreRequest: cluster.RestoreRequest{
-		Place: f.from.BackupDestination, Cluster: f.cluster, IfExists: f.ifExists, Backup: f.backup, At: f.at.millis(), ShiftExpiry: f.shift,
+		Location: f.from.BackupDestination, Cluster: f.cluster, IfExists: f.ifExists, Backup: f.backup, At: f.at.millis(), ShiftExpiry: f.shift,
 	}}
 	if f.credentials != "" {
 		r.Credentials, err = filepath.Abs(f.credentials)

@@ -26,13 +26,17 @@ func newRestoreKeysCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore-keys --prefix P --at TIME",
 		Short: "Restore keys to an earlier point in time",
-		Long: `Restore the keys with a given prefix to an earlier point in time, from the cluster's own backups. Keys deleted since then are recreated, modified keys are reverted, and keys created later are kept. The cluster keeps serving clients.
+		Long: paragraphs(`
+Restore the keys with a given prefix to an earlier point in time, from the cluster's own backups. Keys deleted since then are
+recreated, modified keys are reverted, and keys created later are kept. The cluster keeps serving clients.
 
-The command covers all databases unless --db is given, and includes the consumer groups of streams. With --prefix "" and without --db, it also restores function libraries.
+The command covers all databases unless --db is given, and includes the consumer groups of streams. With --prefix "" and without
+--db, it also restores function libraries.
 
-A key whose earlier value would have expired by now cannot be restored. If such a key exists now, the command lists it and fails after restoring the others. Pass --expired delete or --expired keep to decide.
+A key whose earlier value would have expired by now cannot be restored. If such a key exists now, the command lists it and fails
+after restoring the others. Pass --expired delete or --expired keep to decide.
 
-With --dry-run, it only lists the keys that it would restore.`,
+With --dry-run, it only lists the keys that it would restore.`),
 		Example: `  kvctl restore-keys --prefix cart: --at 14:03 --dry-run
   kvctl restore-keys --prefix cart: --at 14:03`,
 		Args: cobra.NoArgs,
@@ -175,10 +179,10 @@ func (r *keyRestorer) list(what string, name dumpfile.Name) {
 // keepDifferent removes unchanged keys from past, and counts the deleted and changed keys that remain.
 func (r *keyRestorer) keepDifferent(past, current dumpfile.Digests) (deleted, changed int) {
 	for _, name := range slices.SortedFunc(maps.Keys(past), byName) {
-		has, there := current[name]
+		has, exists := current[name]
 		what := "changed"
 		switch {
-		case !there:
+		case !exists:
 			deleted++
 			what = "deleted"
 		case has != past[name]:

@@ -13,9 +13,11 @@ import (
 
 func newRingCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:     "ring",
-		Short:   "Draw the hash ring, with leaders and key distribution",
-		Long:    `Draw the hash ring on the terminal or as an SVG image. It shows each node's virtual nodes, each partition's leader and replicas, and the distribution of keys.`,
+		Use:   "ring",
+		Short: "Draw the hash ring, with leaders and key distribution",
+		Long: paragraphs(`
+Draw the hash ring on the terminal or as an SVG image. It shows each node's virtual nodes, each partition's leader and replicas,
+and the distribution of keys.`),
 		Example: "  kvctl ring\n  kvctl ring --svg ring.svg",
 		Args:    cobra.NoArgs,
 	}

@@ -15,6 +15,7 @@ const (
 	groupChange      = "change"
 	groupUsers       = "users"
 	groupMaintenance = "keep"
+	groupUpgrade     = "upgrade"
 	groupBackup      = "backup"
 	groupRun         = "run"
 	groupLoad        = "load"
@@ -46,9 +47,11 @@ func newCommand(s *session) *cobra.Command {
 // addClusterCommands adds the commands that are also available in the shell.
 func addClusterCommands(root *cobra.Command, s *session) {
 	addGroup(root, groupData, "Keys:", newDataCommands(s)...)
-	addGroup(root, groupInspect, "Inspect a cluster:", append(newInspectCommands(s), newStatusCommand(s), newTopCommand(s), newWatchCommand(s), newPlanCommand(s), newRingCommand(s), newDoctorCommand(s), newUICommand(s))...)
+	addGroup(root, groupInspect, "Inspect a cluster:", append(newInspectCommands(s), newStatusCommand(s), newTopCommand(s), newWatchCommand(s),
+		newPlanCommand(s), newRingCommand(s), newDoctorCommand(s), newUICommand(s))...)
 	addGroup(root, groupChange, "Scale a cluster:", s.withOperatorCheck(newChangeCommands(s))...)
-	addGroup(root, groupBackup, "Backups:", newBackupCommand(s))
+	addGroup(root, groupUpgrade, "Upgrades:", newUpgradeCommand(s))
+	addGroup(root, groupBackup, "Backups:", newBackupCommand(s), newChangesCommand(s), newStandbyCommand(s))
 	addGroup(root, groupUsers, "Users:", newUserCommand(s), newACLCommand(s))
 	addGroup(root, groupMaintenance, "Maintenance (Kubernetes only):", newMaintenanceCommands(s)...)
 	addGroup(root, groupLoad, "Benchmarking and debugging:", newBenchCommand(s), newWALCommand())

@@ -73,7 +73,9 @@ func (s *session) target(ctx context.Context) (target.Target, error) {
 	case !s.inKubernetes():
 		s.open = target.NewLocal(s.dir)
 	case s.flags.Changed("dir"):
-		return nil, usageError{errors.New("--dir selects a local cluster and cannot be combined with --namespace, --cluster, --kubeconfig or --context")}
+		return nil, usageError{
+			errors.New("--dir selects a local cluster and cannot be combined with --namespace, --cluster, --kubeconfig or --context"),
+		}
 	default:
 		done := showProgress(os.Stderr, func() string { return "finding the cluster in Kubernetes" })
 		c, err := kube.Open(ctx, s.kube)

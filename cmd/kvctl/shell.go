@@ -28,13 +28,18 @@ func newShellCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "shell",
 		Short: "Open an interactive shell with history and completion",
-		Long: `Open an interactive shell with history and completion.
+		Long: paragraphs(`
+Open an interactive shell with history and completion.
 
-Type kvctl commands without the leading "kvctl"; "help" lists them. Anything else is sent to the cluster as a Redis command, so "SET apple 123" works as in redis-cli. Uppercase command names are always treated as Redis commands.
+Type kvctl commands without the leading "kvctl"; "help" lists them. Anything else is sent to the cluster as a Redis command, so
+"SET apple 123" works as in redis-cli. Uppercase command names are always treated as Redis commands.
 
-Tab completes commands, flags, nodes and keys. After a Redis command, press Tab twice to see its arguments. Ctrl-R searches the history, Ctrl-C stops the running command, and "exit" or Ctrl-D leaves the shell. Commands that contain passwords are not saved in the history.
+Tab completes commands, flags, nodes and keys. After a Redis command, press Tab twice to see its arguments. Ctrl-R searches the
+history, Ctrl-C stops the running command, and "exit" or Ctrl-D leaves the shell. Commands that contain passwords are not saved in
+the history.
 
-Quote arguments that contain spaces. Double quotes support escapes such as \n and \x00. When reading from a pipe or a file, the shell runs one command per line and exits with 1 if any of them failed.`,
+Quote arguments that contain spaces. Double quotes support escapes such as \n and \x00. When reading from a pipe or a file, the
+shell runs one command per line and exits with 1 if any of them failed.`),
 		Example: `  kvctl shell
   printf 'put apple 123\nget apple\n' | kvctl shell`,
 		Args: cobra.NoArgs,

@@ -74,16 +74,16 @@ func printNodes(out io.Writer, s *target.Summary, wide bool) error {
 
 func printStats(out io.Writer, s *target.Summary) error {
 	var up int
-	var copies, bytes, log uint64
+	var replicas, bytes, log uint64
 	for _, n := range s.Nodes {
 		if n.Up {
 			up++
 		}
-		copies += n.Keys
+		replicas += n.Keys
 		bytes += n.Bytes
 		log += n.LogBytes
 	}
-	average := copies / uint64(max(len(s.Nodes), 1))
+	average := replicas / uint64(max(len(s.Nodes), 1))
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	row := func(name, format string, args ...any) { fmt.Fprintf(t, name+"\t"+format+"\n", args...) }
 	row("cluster", "%s", s.ClusterID)
@@ -97,7 +97,7 @@ func printStats(out io.Writer, s *target.Summary) error {
 	row("settled", "%t", s.Settled)
 	row("moves", "%d of %d done", s.MovesDone, s.MovesTotal)
 	row("keys", "%d", s.Keys)
-	row("keys in replicas", "%d, %d on average per node", copies, average)
+	row("keys in replicas", "%d, %d on average per node", replicas, average)
 	row("data", "%s, %s across all replicas", units.Bytes(s.Bytes), units.Bytes(bytes))
 	row("logs", "%s on disk", units.Bytes(log))
 	return t.Flush()

@@ -19,11 +19,13 @@ func newStatusCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show an overview of the cluster",
-		Long: `Show an overview of the cluster: node health, leaders, key distribution, replication lag and rebalancing progress.
+		Long: paragraphs(`
+Show an overview of the cluster: node health, leaders, key distribution, replication lag and rebalancing progress.
 
-LEADERS and REPLICAS count partitions. LOG is the size of the node's write-ahead log, FREE is its free disk space, and LAG is the number of log entries by which its slowest replica is behind.
+LEADERS and REPLICAS count partitions. LOG is the size of the node's write-ahead log, FREE is its free disk space, and LAG is the
+number of log entries by which its slowest replica is behind.
 
-With -o json or -o yaml, the output is the same as that of show.`,
+With -o json or -o yaml, the output is the same as that of show.`),
 		Args: cobra.NoArgs,
 	}
 	out := outputFlag(cmd, "json", "yaml")
@@ -77,8 +79,8 @@ const screenWidth = 80
 func nodeTable(s *target.Summary) string {
 	for _, gap := range []int{2, 1} {
 		table := nodeColumns(s, gap, 0)
-		if room := screenWidth - width(table); room >= 0 {
-			return nodeColumns(s, gap, min(room, 10))
+		if remaining := screenWidth - width(table); remaining >= 0 {
+			return nodeColumns(s, gap, min(remaining, 10))
 		}
 	}
 	return nodeColumns(s, 1, 0)
@@ -150,13 +152,19 @@ func stateLines(s *target.Summary) (lines []string) {
 	case !s.Settled && len(lines) == 0 && len(s.Blocked) == 0:
 		add("not in the desired state yet: the coordinator is reconciling")
 	}
+	if s.Merges != "" && !s.Stopped {
+		add("%s", s.Merges)
+	}
 	for _, b := range s.Blocked {
 		if strings.HasPrefix(b, "NodesDown: ") && nodesUp(s) < len(s.Nodes) {
 			continue // the node list already shows each problem
 		}
 		add("blocked: %s", b)
 	}
-	if b := s.Backups; b != nil && b.Settings.Place.URL != "" {
+	if s.Standby != nil {
+		add("role: %s", target.DescribeStandby(s.Standby))
+	}
+	if b := s.Backups; b != nil && b.Settings.Location.URL != "" {
 		add("%s", target.DescribeRestorable(b, s.ObservedAt))
 		if b.Problem != nil {
 			add("backups: %s: %s", b.Problem.Reason, b.Problem.Message)

@@ -24,10 +24,10 @@ var timeLayouts = []string{
 const timeFormsHelp = "14:03, 14:03:20, \"2026-12-21 14:03\" (local time), 2026-12-21T13:03:00Z, or 10m for ten minutes ago"
 
 // Set implements pflag.Value.
-func (m *timeFlag) Set(text string) error {
+func (f *timeFlag) Set(text string) error {
 	now := time.Now()
-	if m.now != nil {
-		now = m.now()
+	if f.now != nil {
+		now = f.now()
 	}
 	at, ok := parseTime(strings.TrimSpace(text), now)
 	switch {
@@ -36,7 +36,7 @@ func (m *timeFlag) Set(text string) error {
 	case at.After(now):
 		return fmt.Errorf("%s is in the future", at.Format(time.RFC3339))
 	}
-	m.at, m.typed = at, text
+	f.at, f.typed = at, text
 	return nil
 }
 
@@ -66,17 +66,17 @@ func parseTime(text string, now time.Time) (time.Time, bool) {
 }
 
 // String implements pflag.Value.
-func (m *timeFlag) String() string { return m.typed }
+func (f *timeFlag) String() string { return f.typed }
 
 // Type implements pflag.Value.
-func (m *timeFlag) Type() string { return "time" }
+func (f *timeFlag) Type() string { return "time" }
 
 // millis returns the time in Unix milliseconds, or 0 if the flag was not set.
-func (m *timeFlag) millis() cluster.Millis {
-	if m.at.IsZero() {
+func (f *timeFlag) millis() cluster.Millis {
+	if f.at.IsZero() {
 		return 0
 	}
-	return cluster.MillisOf(m.at)
+	return cluster.MillisOf(f.at)
 }
 
 // utc formats m in UTC, so that the user can check how a time was interpreted.

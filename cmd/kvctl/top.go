@@ -172,17 +172,20 @@ func (v *topView) show(w io.Writer, o *target.Observation, live bool) error {
 	}
 	fmt.Fprintln(&b)
 	t := &table{alignRight: true}
-	t.add("NODE", "STATE", "LEADERS", "CLIENTS", "READS/s", "WRITES/s", "ERRORS/s", "P50", "P99", "SYNCS/s", "SYNC", "LOG/s", "IN/s", "OUT/s", "DATA", "LAG")
+	t.add("NODE", "STATE", "LEADERS", "CLIENTS", "READS/s", "WRITES/s", "ERRORS/s", "P50", "P99", "SYNCS/s", "SYNC", "LOG/s", "IN/s", "OUT/s",
+		"DATA", "LAG")
 	var total nodemetrics.Rates
 	for _, n := range s.Nodes {
 		figures := slices.Repeat([]string{"-"}, 11)
 		if r, known := v.rates[n.Name]; known {
 			figures = rateColumns(&r)
-			total.Clients, total.Reads, total.Writes, total.Errors = total.Clients+r.Clients, total.Reads+r.Reads, total.Writes+r.Writes, total.Errors+r.Errors
+			total.Clients, total.Reads, total.Writes, total.Errors = total.Clients+r.Clients, total.Reads+r.Reads, total.Writes+
+				r.Writes, total.Errors+r.Errors
 			total.Syncs, total.LogBytes = total.Syncs+r.Syncs, total.LogBytes+r.LogBytes
 			total.InBytes, total.OutBytes = total.InBytes+r.InBytes, total.OutBytes+r.OutBytes
 		}
-		t.add(slices.Concat([]string{n.Name, n.State, strconv.Itoa(n.Leaders)}, figures, []string{units.Bytes(n.Bytes), strconv.FormatInt(n.Lag, 10)})...)
+		t.add(slices.Concat([]string{n.Name, n.State, strconv.Itoa(n.Leaders)}, figures,
+			[]string{units.Bytes(n.Bytes), strconv.FormatInt(n.Lag, 10)})...)
 	}
 	t.add(slices.Concat([]string{"all", "", ""}, rateColumns(&total), []string{"", ""})...)
 	if err := t.print(&b, columnsOf(w)); err != nil {

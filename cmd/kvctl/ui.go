@@ -24,9 +24,11 @@ func newUICommand(s *session) *cobra.Command {
 		Use:     "ui",
 		Aliases: []string{"console"},
 		Short:   "Open the web console in your browser",
-		Long: `Open the cluster's web console in your browser and print its URL.
+		Long: paragraphs(`
+Open the cluster's web console in your browser and print its URL.
 
-In Kubernetes, the command forwards a local port to the nodes until you press Ctrl-C. The URL stays the same when pods are replaced, and is reachable only from this machine.`,
+In Kubernetes, the command forwards a local port to the nodes until you press Ctrl-C. The URL stays the same when pods are
+replaced, and is reachable only from this machine.`),
 		Example: "  kvctl ui\n  kubectl kv -n shop ui --no-browser --port 8080",
 		Args:    cobra.NoArgs,
 	}
@@ -53,8 +55,8 @@ In Kubernetes, the command forwards a local port to the nodes until you press Ct
 		if !*noBrowser && openBrowser(url) != nil {
 			fmt.Fprintln(cmd.ErrOrStderr(), "Could not start a browser. Open the URL manually.")
 		}
-		if keeper, ok := t.(target.PasswordLocator); ok {
-			if show := keeper.PasswordCommand(cmd.Context()); show != "" {
+		if locator, ok := t.(target.PasswordLocator); ok {
+			if show := locator.PasswordCommand(cmd.Context()); show != "" {
 				fmt.Fprintln(cmd.ErrOrStderr(), "The console requires a login. To print the password of the default user, run:\n  "+show)
 			}
 		}
@@ -77,7 +79,7 @@ type consoleProxy struct {
 }
 
 // serve accepts connections until ctx is done.
-func (w *consoleProxy) serve(ctx context.Context, from net.Listener) error {
+func (p *consoleProxy) serve(ctx context.Context, from net.Listener) error {
 	defer context.AfterFunc(ctx, func() { _ = from.Close() })()
 	for {
 		browser, err := from.Accept()
@@ -89,7 +91,7 @@ func (w *consoleProxy) serve(ctx context.Context, from net.Listener) error {
 		}
 		go func() {
 			defer browser.Close()
-			node, err := w.dial(ctx)
+			node, err := p.dial(ctx)
 			if err != nil {
 				return // the browser reports the failed connection
 			}
@@ -105,21 +107,21 @@ func (w *consoleProxy) serve(ctx context.Context, from net.Listener) error {
 }
 
 // dial connects to the current node, failing over to another if necessary.
-func (w *consoleProxy) dial(ctx context.Context) (conn net.Conn, err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
+func (p *consoleProxy) dial(ctx context.Context) (conn net.Conn, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	dialer := net.Dialer{Timeout: time.Second}
 	for range 5 {
-		if w.address == "" {
-			if w.address, err = httpAddress(ctx, w.target, w.attempt); err != nil {
+		if p.address == "" {
+			if p.address, err = httpAddress(ctx, p.target, p.attempt); err != nil {
 				return nil, err
 			}
-			w.attempt++
+			p.attempt++
 		}
-		if conn, err = dialer.DialContext(ctx, "tcp", w.address); err == nil {
+		if conn, err = dialer.DialContext(ctx, "tcp", p.address); err == nil {
 			return conn, nil
 		}
-		w.address = ""
+		p.address = ""
 	}
 	return nil, err
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -27,11 +28,14 @@ func newUserCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user",
 		Short: "Manage users and their permissions",
-		Long: `Manage users and their permissions. Changes are applied on all nodes before the command returns.
+		Long: paragraphs(`
+Manage users and their permissions. Changes are applied on all nodes before the command returns.
 
-Rules use the syntax of Redis ACL SETUSER: ~cart:* allows keys with the prefix cart:, %R~price:* allows read-only access, and +@read and -flushall allow and deny commands. Quote the rules, and put -- before a rule that starts with a dash, such as -flushall.
+Rules use the syntax of Redis ACL SETUSER: ~cart:* allows keys with the prefix cart:, %R~price:* allows read-only access, and
++@read and -flushall allow and deny commands. Quote the rules, and put -- before a rule that starts with a dash, such as
+-flushall.
 
-Setting the first password of the default user enables authentication: from then on, all clients must log in.`,
+Setting the first password of the default user enables authentication: from then on, all clients must log in.`),
 		Example: `  kvctl user add shop '~cart:*' +@read +@write +@connection -@dangerous
   kvctl user list`,
 	}
@@ -124,7 +128,8 @@ func newUserListCommand(s *session) *cobra.Command {
 // rejectPasswordRules returns an error if any rule contains a password or hash.
 func rejectPasswordRules(rules []string) error {
 	if slices.ContainsFunc(rules, func(r string) bool { return r != "" && strings.ContainsRune("<>#!", rune(r[0])) }) {
-		return usageError{errors.New("passwords on the command line are visible to other users, so kvctl generates one; to set your own, run ACL SETUSER in kvctl shell")}
+		return usageError{errors.New(
+			"passwords on the command line are visible to other users, so kvctl generates one; to set your own, run ACL SETUSER in kvctl shell")}
 	}
 	return nil
 }
@@ -139,7 +144,8 @@ func newUserAddCommand(s *session) *cobra.Command {
 	return &cobra.Command{
 		Use:   "add NAME [RULE...]",
 		Short: "Add a user and print its password",
-		Long: `Add a user and print its randomly generated password. Without rules, the user can run all commands except administrative ones: ` + strings.Join(defaultRules, " ") + `.
+		Long: `Add a user and print its randomly generated password. Without rules, the user can run all commands except administrative ones: ` +
+			strings.Join(defaultRules, " ") + `.
 
 Only the password is written to standard output, so a script can capture it: kvctl user add shop >password`,
 		Example: `  kvctl user add shop
@@ -153,13 +159,14 @@ Only the password is written to standard output, so a script can capture it: kvc
 			if len(rules) == 0 {
 				rules = defaultRules
 			}
-			if there, err := s.acl(cmd.Context(), t, "ACL", "GETUSER", name); err != nil {
+			if exists, err := s.acl(cmd.Context(), t, "ACL", "GETUSER", name); err != nil {
 				return err
-			} else if !there.Null {
+			} else if !exists.Null {
 				return fmt.Errorf("user %s already exists: change its rules with %suser set", printable(name), s.program(cmd))
 			}
 			password := rand.Text()
-			if _, err := s.acl(cmd.Context(), t, slices.Concat([]string{"ACL", "SETUSER", name, "reset", "on", ">" + password}, rules)...); err != nil {
+			if _, err := s.acl(cmd.Context(), t,
+				slices.Concat([]string{"ACL", "SETUSER", name, "reset", "on", ">" + password}, rules)...); err != nil {
 				return err
 			}
 			warnOfAdminPermissions(cmd.ErrOrStderr(), s.program(cmd), name, rules)
@@ -174,7 +181,9 @@ func newUserSetCommand(s *session) *cobra.Command {
 		Use:               "set NAME RULE...",
 		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Change a user's rules",
-		Long:              `Change a user's rules. Each rule is added to the existing ones. "resetkeys" clears the key patterns, "-@all" revokes all commands, and "off" disables the user.`,
+		Long: paragraphs(`
+Change a user's rules. Each rule is added to the existing ones. "resetkeys" clears the key patterns, "-@all" revokes all commands,
+and "off" disables the user.`),
 		Example: `  kvctl user set shop '~stock:*'
   kvctl user set shop off`,
 		Args: cobra.MinimumNArgs(2),
@@ -212,11 +221,15 @@ func newUserRotateCommand(s *session) *cobra.Command {
 		Use:               "rotate NAME",
 		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Rotate a user's password",
-		Long: `Add a new password for a user and print it. The old password stays valid, so applications can switch one at a time.
+		Long: paragraphs(`
+Add a new password for a user and print it. The old password stays valid, so applications can switch one at a time.
 
-"kvctl user list" shows which clients are still connected with an old password. When all have switched, run this command with --finish. It reads the password to keep from standard input and revokes all others, including tokens. Open connections are not closed; use "kvctl user kick" for that.
+"kvctl user list" shows which clients are still connected with an old password. When all have switched, run this command with
+--finish. It reads the password to keep from standard input and revokes all others, including tokens. Open connections are not
+closed; use "kvctl user kick" for that.
 
-In Kubernetes, the passwords of the default user and of KVUsers are stored in Secrets. For these users, the command updates the Secret and neither prints nor reads a password.`,
+In Kubernetes, the passwords of the default user and of KVUsers are stored in Secrets. For these users, the command updates the
+Secret once the nodes accept the new password, and neither prints nor reads a password.`),
 		Example: `  kvctl user rotate shop >password
   kvctl user rotate shop --finish <password`,
 		Args: cobra.ExactArgs(1),
@@ -255,7 +268,7 @@ In Kubernetes, the passwords of the default user and of KVUsers are stored in Se
 
 // rotateInSecret rotates a password stored in a Kubernetes Secret. It returns false if the user has no such Secret.
 func (s *session) rotateInSecret(cmd *cobra.Command, t target.Target, name string, finish bool) (done bool, err error) {
-	keeper, ok := t.(target.Rotator)
+	locator, ok := t.(target.Rotator)
 	if !ok {
 		return false, nil
 	}
@@ -263,18 +276,67 @@ func (s *session) rotateInSecret(cmd *cobra.Command, t target.Target, name strin
 	if finish {
 		password = ""
 	}
-	where, err := keeper.Rotate(cmd.Context(), name, password)
+	where, err := locator.Rotate(cmd.Context(), name, password, func() error { return s.awaitPassword(cmd, t, name, password) })
 	if err != nil || where == "" {
 		return false, err
 	}
 	w := wrapOutput(cmd.OutOrStdout())
 	if finish {
+		if o, err := t.Observe(cmd.Context()); err == nil && staleError(o) != nil {
+			return true, fmt.Errorf("the old password is still valid: %w", errRecorded(staleError(o)))
+		}
 		fmt.Fprintf(w, "%s now has only the new password. The old one is revoked within a minute\n", where)
 		return true, s.printOldLogins(cmd.Context(), w, t, name)
 	}
-	fmt.Fprintf(w, "%s has a new password, which takes effect within a minute. The old one remains valid.\n", where)
+	fmt.Fprintf(w, "%s has a new password, which all responding nodes accept. The old one remains valid.\n", where)
+	if o, err := t.Observe(cmd.Context()); err == nil {
+		for _, n := range o.Nodes {
+			if !n.Up() {
+				fmt.Fprintf(w, "%s is not responding. It receives the password when it is back.\n", n.Name)
+			}
+		}
+	}
 	fmt.Fprintf(w, "When all applications have reloaded it, run: %suser rotate %s --finish\n", s.program(cmd), name)
 	return true, nil
+}
+
+// passwordTimeout is how long the operator may take to send a new password to the nodes. It rereads Secrets every 30 seconds.
+const passwordTimeout = 2 * time.Minute
+
+// awaitPassword waits until all running nodes accept a user's new password.
+func (s *session) awaitPassword(cmd *cobra.Command, t target.Target, name, password string) error {
+	ctx, cancel := context.WithTimeout(cmd.Context(), passwordTimeout)
+	defer cancel()
+	if _, err := s.passwordsOf(ctx, t, name); err != nil {
+		return err
+	}
+	sum, stored := sha256.Sum256([]byte(password)), false
+	var stale error
+	w := waiter{target: t, out: wrapOutput(cmd.OutOrStdout()), cancelNote: "the password is unchanged"}
+	_, err := w.until(ctx, func(o *target.Observation) string {
+		if !stored {
+			if stale = staleError(o); stale != nil {
+				return ""
+			}
+			hashes, _ := s.passwordsOf(ctx, t, name) // retried with the next observation
+			stored = slices.Contains(hashes, hex.EncodeToString(sum[:]))
+			return "waiting for the operator to send the new password to the nodes" + operatorStatus(o)
+		}
+		revisions := map[uint64]bool{}
+		for _, n := range o.Nodes {
+			if n.Up() {
+				revisions[n.Status.UsersRevision] = true
+			}
+		}
+		if len(revisions) != 1 {
+			return "waiting for all nodes to apply the new password"
+		}
+		return ""
+	})
+	if stale != nil {
+		return fmt.Errorf("the password is unchanged: %w", stale)
+	}
+	return err
 }
 
 // finishRotation revokes all of a user's passwords except the one read from standard input.
@@ -326,8 +388,10 @@ func newUserTokenCommand(s *session) *cobra.Command {
 		Use:               "token NAME",
 		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Create a token for HTTP and gRPC clients",
-		Long:              `Create and print a token for clients that send "Authorization: Bearer TOKEN". The token is an additional password that identifies the user and has the user's permissions.`,
-		Args:              cobra.ExactArgs(1),
+		Long: paragraphs(`
+Create and print a token for clients that send "Authorization: Bearer TOKEN". The token is an additional password that identifies
+the user and has the user's permissions.`),
+		Args: cobra.ExactArgs(1),
 		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 			if _, err := s.passwordsOf(cmd.Context(), t, args[0]); err != nil {
 				return err
@@ -382,9 +446,9 @@ func newACLCommand(s *session) *cobra.Command {
 Other subcommands are sent to the cluster as the Redis ACL command, for example: kvctl acl whoami`,
 		Example: `  kvctl acl dryrun shop SET cart:7 x`,
 		Args:    cobra.MinimumNArgs(1),
-		ValidArgsFunction: func(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+		ValidArgsFunction: func(cmd *cobra.Command, args []string, started string) ([]string, cobra.ShellCompDirective) {
 			if len(args) == 1 && strings.EqualFold(args[0], "dryrun") {
-				return s.userNames(cmd, args, begun)
+				return s.userNames(cmd, args, started)
 			}
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		},

@@ -30,7 +30,7 @@ func warnOfAdminPermissions(w io.Writer, program, name string, rules []string) {
 	for _, command := range disruptiveCommands {
 		parent, sub, _ := strings.Cut(command, " ")
 		spec := catalog.Commands.Lookup([]byte(parent)).Subcommand([]byte(sub))
-		if !named("+"+spec.FullName) && users.User("probe").Check(spec, [][]byte{[]byte(parent), []byte(sub)}) == nil {
+		if !named("+"+spec.FullName) && users.User("probe").Check(0, spec, [][]byte{[]byte(parent), []byte(sub)}) == nil {
 			allowed = append(allowed, command)
 		}
 	}

@@ -27,7 +27,8 @@ func runAsDefault(t *testing.T, server *authServer, line string) string {
 
 func TestDisruptiveRulesPrintWarning(t *testing.T) {
 	server := new(authServer)
-	require.Contains(t, runAsDefault(t, server, "user set joe ~cart:* +@read +@connection"), "joe can run CLIENT KILL, CLIENT PAUSE, CLIENT LIST,")
+	require.Contains(t, runAsDefault(t, server, "user set joe ~cart:* +@read +@connection"),
+		"joe can run CLIENT KILL, CLIENT PAUSE, CLIENT LIST,")
 	require.Contains(t, runAsDefault(t, server, "user set joe +@all"), "ACL SETUSER")
 	for _, rules := range []string{
 		"+@connection -@admin", "+@all -@dangerous --color never", "+@admin", "+client|kill", "-- +@read -get", "-@all +@read -@slow +get",

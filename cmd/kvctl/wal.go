@@ -18,17 +18,22 @@ func newWALCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "wal",
 		Short: "Inspect a node's write-ahead log",
-		Long: `Inspect a node's write-ahead log.
+		Long: paragraphs(`
+Inspect a node's write-ahead log.
 
-DIR is the node's data directory (its --dir) or the log directory inside it. These commands are read-only. If the node is running, its newest records may appear incomplete.`,
+DIR is the node's data directory (its --dir) or the log directory inside it. These commands are read-only. If the node is running,
+its newest records may appear incomplete.`),
 	}
-	var places, all bool
+	var offsets, all bool
 	dump := &cobra.Command{
 		Use:   "dump DIR",
 		Short: "Print the commands in a log",
-		Long: `Print the commands in a log, one per line and in log order, as PUT key value and DEL key. Other commands are printed by name. Keys and values with special characters are quoted.
+		Long: paragraphs(`
+Print the commands in a log, one per line and in log order, as PUT key value and DEL key. Other commands are printed by name. Keys
+and values with special characters are quoted.
 
-Lines that start with # describe the log itself. Older changes are in the snapshot files and no longer in the log. The last entries may not be committed.`,
+Lines that start with # describe the log itself. Older changes are in the snapshot files and no longer in the log. The last
+entries may not be committed.`),
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -36,18 +41,18 @@ Lines that start with # describe the log itself. Older changes are in the snapsh
 			if err != nil {
 				return err
 			}
-			out, at := bufio.NewWriter(cmd.OutOrStdout()), newReadProgress(l)
+			out, progress := bufio.NewWriter(cmd.OutOrStdout()), newReadProgress(l)
 			if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
-				defer showProgress(cmd.ErrOrStderr(), at.String)()
+				defer showProgress(cmd.ErrOrStderr(), progress.String)()
 			}
-			err = dumpLog(out, l, at, places, all)
+			err = dumpLog(out, l, progress, offsets, all)
 			if flushed := out.Flush(); err == nil {
 				err = flushed
 			}
 			return err
 		},
 	}
-	dump.Flags().BoolVarP(&places, "places", "p", false, "prefix each line with its position: segment, offset, partition, term and index")
+	dump.Flags().BoolVarP(&offsets, "places", "p", false, "prefix each line with its position: segment, offset, partition, term and index")
 	dump.Flags().BoolVarP(&all, "all", "a", false, "also print records without commands")
 	cmd.AddCommand(dump, newWALVerifyCommand())
 	return cmd
@@ -72,7 +77,7 @@ func findLog(dir string) (logDirs, error) {
 }
 
 // dumpLog prints the contents of the log. It returns errReported if any of it is corrupt.
-func dumpLog(out io.Writer, l logDirs, at *readProgress, places, all bool) error {
+func dumpLog(out io.Writer, l logDirs, progress *readProgress, offsets, all bool) error {
 	var damaged bool
 	for item, err := range wal.Dump(vfs.OS{}, l.log) {
 		if err != nil {
@@ -84,9 +89,9 @@ func dumpLog(out io.Writer, l logDirs, at *readProgress, places, all bool) error
 			continue
 		}
 		r := &item.Record
-		at.reached(r.Segment)
+		progress.reached(r.Segment)
 		prefix := ""
-		if places {
+		if offsets {
 			prefix = recordPosition(r) + " "
 		}
 		lines, err := commandLines(r)

@@ -82,14 +82,14 @@ func quoted(word []byte) string {
 }
 
 func recordPosition(r *wal.Record) string {
-	place := fmt.Sprintf("segment %d offset %d", r.Segment, r.Offset)
+	location := fmt.Sprintf("segment %d offset %d", r.Segment, r.Offset)
 	if r.Partition != wal.NodePartition {
-		place += fmt.Sprintf(" partition %d", r.Partition)
+		location += fmt.Sprintf(" partition %d", r.Partition)
 	}
 	if r.Type == wal.TypeEntry {
-		place += fmt.Sprintf(" term %d index %d", r.Term, r.Index)
+		location += fmt.Sprintf(" term %d index %d", r.Term, r.Index)
 	}
-	return place
+	return location
 }
 
 // describeRecord describes a record that has no commands.

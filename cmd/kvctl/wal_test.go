@@ -53,8 +53,8 @@ func TestDumpPrintsPutAndDel(t *testing.T) {
 		"DEL x", "DEL y", `DEL "a b"`, "INCRBY n 5", `PUT empty ""`,
 		"RINGKV.USERS.SET 0 1 2 (redacted)",
 	}, "\n") + "\n"
-	for _, place := range []string{dir, filepath.Join(dir, "log")} {
-		out, err := runKvctl(t, "wal", "dump", place)
+	for _, location := range []string{dir, filepath.Join(dir, "log")} {
+		out, err := runKvctl(t, "wal", "dump", location)
 		require.NoError(t, err)
 		require.Equal(t, want, out)
 	}
@@ -143,7 +143,10 @@ func TestVerifyReadsSnapshotsToo(t *testing.T) {
 	done := make(chan struct{})
 	log.Append(
 		&wal.Write{Partition: 3, Replica: 1, Create: []byte("first configuration")},
-		&wal.Write{Partition: 3, Replica: 1, Snapshot: &wal.SnapshotRef{File: "p3-5", Index: 5, Term: 1, Size: size, CRC: crc}, Done: func() { close(done) }},
+		&wal.Write{
+			Partition: 3, Replica: 1, Snapshot: &wal.SnapshotRef{File: "p3-5", Index: 5, Term: 1, Size: size, CRC: crc},
+			Done: func() { close(done) },
+		},
 	)
 	<-done
 	require.NoError(t, log.Close())

@@ -19,9 +19,12 @@ func newWALVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify DIR",
 		Short: "Check a log and its snapshots for corruption",
-		Long: `Check a log and its snapshots for corruption. The command reports each damaged location and the partitions that the node would refuse to load as a result. It is read-only. DIR is the data directory of a stopped node.
+		Long: paragraphs(`
+Check a log and its snapshots for corruption. The command reports each damaged location and the partitions that the node would
+refuse to load as a result. It is read-only. DIR is the data directory of a stopped node.
 
-The exit code is 1 if anything is damaged. An incomplete write at the end of the log is normal after a crash and does not count as damage.`,
+The exit code is 1 if anything is damaged. An incomplete write at the end of the log is normal after a crash and does not count as
+damage.`),
 		ValidArgsFunction: completeDirs,
 		Example:           "  kvctl wal verify ringkv-data/n1",
 		Args:              cobra.ExactArgs(1),
@@ -158,12 +161,15 @@ func (v *verifyResult) count(l logDirs, at *readProgress) error {
 
 func (v *verifyResult) print(w io.Writer) {
 	fmt.Fprintf(w, "node %s: %s, %s, %s with %s, %s, %s\n", v.NodeID, units.Plural(v.Segments, "segment"), units.Plural(v.Records, "record"),
-		units.Plural(v.Entries, "entry"), units.Plural(v.Commands, "command"), units.Plural(v.Replicas, "replica"), units.Plural(v.Snapshots, "snapshot"))
+		units.Plural(v.Entries, "entry"), units.Plural(v.Commands, "command"), units.Plural(v.Replicas, "replica"),
+		units.Plural(v.Snapshots, "snapshot"))
 	if v.Torn != nil {
 		fmt.Fprintf(w, "segment %d offset %d, %d bytes: the end of the log, %s\n", v.Torn.Segment, v.Torn.Offset, v.Torn.Bytes, v.Torn.Reason)
 	}
 	for _, d := range v.Damage {
-		fmt.Fprintln(w, describeDamage(&wal.DumpItem{Damage: &wal.Damage{Segment: d.Segment, Offset: d.Offset, Bytes: d.Bytes, Reason: d.Reason}}))
+		fmt.Fprintln(w, describeDamage(&wal.DumpItem{
+			Damage: &wal.Damage{Segment: d.Segment, Offset: d.Offset, Bytes: d.Bytes, Reason: d.Reason},
+		}))
 	}
 	for _, text := range v.Undecodable {
 		fmt.Fprintln(w, text)

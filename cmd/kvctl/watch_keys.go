@@ -17,6 +17,8 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -78,18 +80,18 @@ func (f *keyWatchFlags) request(args []string) (*kvv1.WatchRequest, error) {
 }
 
 // watchKeys prints key changes until ctx is done, followed by the token for resuming.
-func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Target, r *kvv1.WatchRequest, form string) error {
-	out, errOut, begun := cmd.OutOrStdout(), cmd.ErrOrStderr(), false
+func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Target, r *kvv1.WatchRequest, format string) error {
+	out, errOut, started := cmd.OutOrStdout(), cmd.ErrOrStderr(), false
 	encoder := json.NewEncoder(escape.JSONWriter(out))
 	w := &keyWatch{target: t, request: r, login: func(ctx context.Context) (respclient.Login, error) { return s.login(ctx, t) }}
 	w.onRetry = func(err error) { fmt.Fprintf(errOut, "connection lost (%v): trying another node\n", err) }
 	w.print = func(m *kvv1.WatchResponse) error {
-		now, first := time.Now(), !begun
-		begun = true
+		now, first := time.Now(), !started
+		started = true
 		switch {
-		case form == "json" && first && len(m.GetEvents()) == 0:
+		case format == "json" && first && len(m.GetEvents()) == 0:
 			return encoder.Encode(keyChange{At: now, Kind: "begin", ResumeToken: encodeToken(m.GetResumeToken())})
-		case form == "json":
+		case format == "json":
 			return encodeKeyChanges(encoder, now, m)
 		case first:
 			fmt.Fprintln(errOut, "watching; press Ctrl-C to stop")
@@ -102,7 +104,7 @@ func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Tar
 		return nil
 	}
 	err := w.run(ctx)
-	if token := r.GetResumeToken(); form != "json" && err == nil && begun {
+	if token := r.GetResumeToken(); format != "json" && (err == nil || isNotPrimary(err)) && started {
 		fmt.Fprintf(errOut, "to continue from here: --resume %s\n", encodeToken(token))
 	}
 	if e, ok := errors.AsType[*connect.Error](err); ok {
@@ -132,7 +134,7 @@ func (w *keyWatch) run(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return nil
-		case !isRetryable(err):
+		case !isRetryable(err), isNotPrimary(err) && isStandby(ctx, w.target):
 			return err
 		case !reported:
 			w.onRetry(err)
@@ -144,6 +146,18 @@ func (w *keyWatch) run(ctx context.Context) error {
 		case <-time.After(retryInterval):
 		}
 	}
+}
+
+func isNotPrimary(err error) bool { return strings.Contains(err.Error(), command.NotPrimaryText) }
+
+// isStandby reports whether the cluster is known not to be the primary. A node that has just started has no timeline yet.
+func isStandby(ctx context.Context, t target.Target) bool {
+	o, err := t.Observe(ctx)
+	if err != nil {
+		return false
+	}
+	s := o.Standby()
+	return s != nil && s.Timeline > 0 && s.Role != cluster.Primary
 }
 
 // errNoNodeResponds is retryable, because nodes may recover.
@@ -258,14 +272,23 @@ var kindNames = map[kvv1.Event_Kind][2]string{
 
 // printKeyChange prints a change as text.
 func printKeyChange(w io.Writer, at time.Time, e *kvv1.Event) error {
+	text, err := describeKeyChange(e, "get")
+	if err == nil {
+		_, err = fmt.Fprintln(w, at.Format("15:04:05.000"), text)
+	}
+	return err
+}
+
+// describeKeyChange formats a change. reader is the command that shows an omitted value.
+func describeKeyChange(e *kvv1.Event, reader string) (string, error) {
 	text := kindNames[e.GetKind()][1]
 	switch e.GetKind() {
 	case kvv1.Event_KIND_CLEAR:
 		text += fmt.Sprintf(" all keys of partition %d", e.GetPartition())
 	case kvv1.Event_KIND_PUT:
-		value, err := shownValue(e)
+		value, err := shownValue(e, reader)
 		if err != nil {
-			return err
+			return "", err
 		}
 		text += fmt.Sprintf(" %s = %s, version %d", printable(string(e.GetItem().GetKey())), value, e.GetRevision())
 		if e.GetItem().GetExpireTime() != nil {
@@ -274,22 +297,13 @@ func printKeyChange(w io.Writer, at time.Time, e *kvv1.Event) error {
 	default:
 		text += " " + printable(string(e.GetItem().GetKey()))
 	}
-	_, err := fmt.Fprintln(w, at.Format("15:04:05.000"), text)
-	return err
+	return text, nil
 }
 
 // encodeKeyChanges writes a line of JSON for each change of a message.
 func encodeKeyChanges(encoder *json.Encoder, at time.Time, m *kvv1.WatchResponse) error {
 	for i, e := range m.GetEvents() {
-		line := keyChange{
-			At: at, Kind: kindNames[e.GetKind()][0], ValueOmitted: e.GetValueOmitted(), Partition: new(e.GetPartition()), Revision: e.GetRevision(),
-		}
-		line.Key, line.KeyBase64 = textOrBase64(e.GetItem().GetKey())
-		line.Value, line.ValueBase64 = textOrBase64(e.GetItem().GetValue())
-		line.Type, line.Elements = typeOf(e.GetItem()), httpapi.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements())
-		if e.GetItem().GetExpireTime() != nil {
-			line.Expires = new(e.GetItem().GetExpireTime().AsTime())
-		}
+		line := keyChangeOf(at, e)
 		if i == len(m.GetEvents())-1 {
 			line.ResumeToken = encodeToken(m.GetResumeToken())
 		}
@@ -300,13 +314,26 @@ func encodeKeyChanges(encoder *json.Encoder, at time.Time, m *kvv1.WatchResponse
 	return nil
 }
 
+func keyChangeOf(at time.Time, e *kvv1.Event) keyChange {
+	line := keyChange{
+		At: at, Kind: kindNames[e.GetKind()][0], ValueOmitted: e.GetValueOmitted(), Partition: new(e.GetPartition()), Revision: e.GetRevision(),
+	}
+	line.Key, line.KeyBase64 = textOrBase64(e.GetItem().GetKey())
+	line.Value, line.ValueBase64 = textOrBase64(e.GetItem().GetValue())
+	line.Type, line.Elements = typeOf(e.GetItem()), httpapi.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements())
+	if e.GetItem().GetExpireTime() != nil {
+		line.Expires = new(e.GetItem().GetExpireTime().AsTime())
+	}
+	return line
+}
+
 // shownValue formats the value of a put event for display.
-func shownValue(e *kvv1.Event) (string, error) {
-	of := typeOf(e.GetItem())
+func shownValue(e *kvv1.Event, reader string) (string, error) {
+	typeName := typeOf(e.GetItem())
 	switch {
-	case of != "" && e.GetValueOmitted():
-		return "(a " + strings.ReplaceAll(of, "_", " ") + ": use get)", nil
-	case of != "":
+	case typeName != "" && e.GetValueOmitted():
+		return "(a " + strings.ReplaceAll(typeName, "_", " ") + ": use " + reader + ")", nil
+	case typeName != "":
 		b, err := json.Marshal(httpapi.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements()))
 		return printable(string(b)), err
 	case e.GetValueOmitted():

@@ -32,15 +32,15 @@ func rawOutput(w io.Writer) io.Writer {
 }
 
 // Write implements io.Writer.
-func (p wrapWriter) Write(b []byte) (int, error) {
-	if _, err := p.File.WriteString(wrapLines(string(b), p.columns)); err != nil {
+func (w wrapWriter) Write(b []byte) (int, error) {
+	if _, err := w.File.WriteString(wrapLines(string(b), w.columns)); err != nil {
 		return 0, err
 	}
 	return len(b), nil
 }
 
 // WriteString implements io.StringWriter. It overrides the method of the embedded file, which would bypass wrapping.
-func (p wrapWriter) WriteString(text string) (int, error) { return p.Write([]byte(text)) }
+func (w wrapWriter) WriteString(text string) (int, error) { return w.Write([]byte(text)) }
 
 var (
 	// linePrefix matches the part of a line that determines the hanging indent: a tag, a first column, or leading
@@ -78,4 +78,23 @@ func wrapLines(text string, columns int) string {
 		out.WriteString(rest[end:])
 	}
 	return out.String()
+}
+
+// paragraphs joins the lines of each paragraph of a help text, so that they can be wrapped to the terminal's width.
+// Indented lines are kept.
+func paragraphs(text string) string {
+	var b strings.Builder
+	inParagraph := false
+	for line := range strings.SplitSeq(strings.TrimPrefix(text, "\n"), "\n") {
+		isProse := line != "" && line[0] != ' ' && line[0] != '\t'
+		switch {
+		case inParagraph && isProse:
+			b.WriteByte(' ')
+		case b.Len() > 0:
+			b.WriteByte('\n')
+		}
+		b.WriteString(line)
+		inParagraph = isProse
+	}
+	return b.String()
 }

@@ -1,4 +1,4 @@
-// Command kvnode is one node of a ringkv cluster, or a store of its own.
+// Command kvnode runs one node of a ringkv cluster, or a standalone single-node cluster.
 package main
 
 import "github.com/ringkv/ringkv/internal/kvnode"

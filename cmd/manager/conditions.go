@@ -18,7 +18,8 @@ type statusCollector struct{ clusters client.Reader }
 // The label is kvcluster_namespace because Prometheus sets "namespace" to that of the operator's pod.
 var (
 	condition = prometheus.NewDesc("ringkv_kvcluster_condition",
-		"Status of each KVCluster condition: 1 is True, 0 is False and -1 is Unknown.", []string{"kvcluster_namespace", "kvcluster", "condition"}, nil)
+		"Status of each KVCluster condition: 1 is True, 0 is False and -1 is Unknown.",
+		[]string{"kvcluster_namespace", "kvcluster", "condition"}, nil)
 	wantedNodes = prometheus.NewDesc("ringkv_kvcluster_nodes",
 		"Desired number of nodes of the KVCluster; 0 while it is stopped.", []string{"kvcluster_namespace", "kvcluster"}, nil)
 	readyNodes = prometheus.NewDesc("ringkv_kvcluster_nodes_ready",
@@ -46,7 +47,7 @@ func (c statusCollector) Collect(ch chan<- prometheus.Metric) {
 		for _, has := range kvc.Status.Conditions {
 			ch <- prometheus.MustNewConstMetric(condition, prometheus.GaugeValue, value[has.Status], kvc.Namespace, kvc.Name, has.Type)
 		}
-		wanted, ready := kvc.Spec.Nodes, 0
+		wanted, ready := kvc.Spec.DesiredNodes(), 0
 		if kvc.Spec.Stopped {
 			wanted = 0
 		}

@@ -17,7 +17,7 @@ import (
 type fakeClusterCache []v1alpha1.KVCluster
 
 func (c fakeClusterCache) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
-	panic("nobody asks for one")
+	panic("unexpected call")
 }
 
 func (c fakeClusterCache) List(_ context.Context, list client.ObjectList, _ ...client.ListOption) error {
@@ -28,11 +28,14 @@ func (c fakeClusterCache) List(_ context.Context, list client.ObjectList, _ ...c
 func TestStatusCollector(t *testing.T) {
 	shop := v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "web", Name: "shop"}}
 	shop.Status.Conditions = []metav1.Condition{
-		{Type: "Available", Status: metav1.ConditionTrue}, {Type: "BackedUp", Status: metav1.ConditionFalse}, {Type: "Degraded", Status: metav1.ConditionUnknown},
+		{Type: "Available", Status: metav1.ConditionTrue}, {Type: "BackedUp", Status: metav1.ConditionFalse},
+		{Type: "Degraded", Status: metav1.ConditionUnknown},
 	}
 	shop.Spec.Nodes = 3
 	shop.Status.Members = []v1alpha1.MemberStatus{{Name: "shop-0", Ready: true}, {Name: "shop-1"}, {Name: "shop-2", Ready: true}}
-	old := v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "web", Name: "old"}, Spec: v1alpha1.KVClusterSpec{Nodes: 3, Stopped: true}}
+	old := v1alpha1.KVCluster{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "web", Name: "old"}, Spec: v1alpha1.KVClusterSpec{Nodes: 3, Stopped: true},
+	}
 	registry := prometheus.NewRegistry()
 	require.NoError(t, registry.Register(statusCollector{fakeClusterCache{shop, old}}))
 	found, err := registry.Gather()

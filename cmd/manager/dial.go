@@ -12,7 +12,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/ringkv/ringkv/internal/controller"
+	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -40,14 +40,14 @@ type poolKey struct {
 
 type pooledClient struct {
 	*admin.Client
-	peers atomic.Pointer[controller.Peers] // of the last caller
+	peers atomic.Pointer[nodeclient.Peers] // of the last caller
 	used  time.Time
 }
 
 func newDialer() *dialer { return &dialer{clients: map[poolKey]*pooledClient{}} }
 
 // dial returns a client for the admin service of the node in a slot. It does not connect.
-func (d *dialer) dial(owner types.NamespacedName, peers *controller.Peers, slot coordinator.MemberSlot) cluster.Admin {
+func (d *dialer) dial(owner types.NamespacedName, peers *nodeclient.Peers, slot coordinator.MemberSlot) cluster.Admin {
 	switch {
 	case slot.PeerAddress == "":
 		return unreachableNode{errNoAddress}
@@ -133,6 +133,9 @@ func (n unreachableNode) CreateReplica(context.Context, cluster.CreateReplica) e
 func (n unreachableNode) ChangeConfig(context.Context, cluster.ChangeConfig) error     { return n.err }
 func (n unreachableNode) TransferLeader(context.Context, cluster.TransferLeader) error { return n.err }
 func (n unreachableNode) SplitPartition(context.Context, cluster.SplitPartition) error { return n.err }
-func (n unreachableNode) RemoveReplica(context.Context, cluster.RemoveReplica) error   { return n.err }
-func (n unreachableNode) ForceSoleVoter(context.Context, cluster.SoleVoter) error      { return n.err }
-func (n unreachableNode) Drain(context.Context) error                                  { return n.err }
+
+// ChangeLayout implements cluster.Admin.
+func (n unreachableNode) ChangeLayout(context.Context, cluster.ChangeLayout) error   { return n.err }
+func (n unreachableNode) RemoveReplica(context.Context, cluster.RemoveReplica) error { return n.err }
+func (n unreachableNode) ForceSoleVoter(context.Context, cluster.SoleVoter) error    { return n.err }
+func (n unreachableNode) Drain(context.Context) error                                { return n.err }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/ringkv/ringkv/internal/controller"
+	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
@@ -37,13 +37,13 @@ func serve(t *testing.T, n fakeNode) (address string) {
 
 var (
 	owner          = types.NamespacedName{Namespace: "shop", Name: "demo"}
-	plaintextPeers = &controller.Peers{Plain: true} // a cluster without peer TLS
+	plaintextPeers = &nodeclient.Peers{Plain: true} // a cluster without peer TLS
 )
 
 func TestDialVerifiesNodeHostname(t *testing.T) {
 	for name, c := range map[string]struct {
-		says string
-		want string // part of the error; empty for none
+		wantText string
+		want     string // part of the error; empty for none
 	}{
 		"itself":               {"demo-1.demo-nodes.shop.svc:7000", ""},
 		"another pod":          {"demo-2.demo-nodes.shop.svc:7000", "is named"},
@@ -52,7 +52,7 @@ func TestDialVerifiesNodeHostname(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDialer()
-			address := serve(t, fakeNode{address: c.says})
+			address := serve(t, fakeNode{address: c.wantText})
 			status, err := d.dial(owner, plaintextPeers, coordinator.MemberSlot{Name: "demo-1", PeerAddress: address}).Status(t.Context())
 			if c.want == "" {
 				require.NoError(t, err)
@@ -82,11 +82,11 @@ func TestDialWithoutAddressFailsAllCalls(t *testing.T) {
 
 func TestDialerReusesAndClosesIdleClients(t *testing.T) {
 	d := newDialer()
-	seat := coordinator.MemberSlot{Name: "demo-1", PeerAddress: net.JoinHostPort("127.0.0.1", "1")}
-	d.dial(owner, plaintextPeers, seat)
-	key := poolKey{owner: owner, address: seat.PeerAddress, plain: true}
+	slot := coordinator.MemberSlot{Name: "demo-1", PeerAddress: net.JoinHostPort("127.0.0.1", "1")}
+	d.dial(owner, plaintextPeers, slot)
+	key := poolKey{owner: owner, address: slot.PeerAddress, plain: true}
 	first := d.clients[key]
-	d.dial(owner, plaintextPeers, seat)
+	d.dial(owner, plaintextPeers, slot)
 	require.Same(t, first, d.clients[key])
 	d.closeIdle(first.used)
 	require.Len(t, d.clients, 1, "a recently used client stays open")
@@ -120,16 +120,16 @@ func TestDialAuthenticatesNodes(t *testing.T) {
 	operator := newIdentity(t, authority, pki.RoleOperator, "demo")
 	own, other, plain := serveAs("demo"), serveAs("other"), serve(t, fake)
 	for name, c := range map[string]struct {
-		peers   controller.Peers
+		peers   nodeclient.Peers
 		address string
 		want    string // part of the error; empty for none
 	}{
-		"a node":                               {controller.Peers{Identity: operator}, own, ""},
-		"another cluster's, same authority":    {controller.Peers{Identity: operator, Plain: true}, other, "node.demo.shop.ringkv.internal"},
-		"no TLS, where it is needed":           {controller.Peers{Identity: operator}, plain, "TLS"},
-		"no TLS, while the cluster gets it":    {controller.Peers{Identity: operator, Plain: true}, plain, ""},
-		"without a certificate where needed":   {controller.Peers{}, own, "no certificate"},
-		"without TLS where there never was it": {controller.Peers{Plain: true}, plain, ""},
+		"a node":                               {nodeclient.Peers{Identity: operator}, own, ""},
+		"another cluster's, same authority":    {nodeclient.Peers{Identity: operator, Plain: true}, other, "node.demo.shop.ringkv.internal"},
+		"plaintext when TLS is required":       {nodeclient.Peers{Identity: operator}, plain, "TLS"},
+		"plaintext while TLS is being enabled": {nodeclient.Peers{Identity: operator, Plain: true}, plain, ""},
+		"no certificate when one is required":  {nodeclient.Peers{}, own, "no certificate"},
+		"plaintext on a cluster without TLS":   {nodeclient.Peers{Plain: true}, plain, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.peers.Name = pki.Name{Cluster: "demo", Namespace: "shop"}

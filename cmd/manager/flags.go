@@ -30,9 +30,11 @@ func (f *flags) register(set *pflag.FlagSet) {
 	set.IntVar(&f.concurrency, "concurrency", 8, "number of KVClusters to reconcile concurrently")
 	set.BoolVar(&f.manageSecrets, "manage-secrets", true, "create missing Secrets for certificates and passwords")
 	set.BoolVar(&f.leaderElect, "leader-elect", false, "enable leader election; required when more than one manager runs")
-	set.StringVar(&f.leaderElectionNamespace, "leader-election-namespace", "", "namespace of the leader election lease; the pod's namespace if empty")
+	set.StringVar(&f.leaderElectionNamespace, "leader-election-namespace", "",
+		"namespace of the leader election lease; the pod's namespace if empty")
 	set.StringVar(&f.metricsAddress, "metrics-address", ":8080", "listen address of /metrics; 0 disables it")
-	set.BoolVar(&f.metricsSecure, "metrics-secure", false, "serve /metrics over TLS, and only to clients that Kubernetes RBAC allows to get that path")
+	set.BoolVar(&f.metricsSecure, "metrics-secure", false,
+		"serve /metrics over TLS, and only to clients that Kubernetes RBAC allows to get that path")
 	set.StringVar(&f.healthAddress, "health-address", ":8081", "listen address of /healthz and /readyz")
 	set.StringVar(&f.logFormat, "log-format", "json", "log format: json or text")
 	set.StringVar(&f.logLevel, "log-level", "info", "log level: debug, info, warn or error")

@@ -83,14 +83,12 @@ func run(config *rest.Config, f *flags) error {
 		return fmt.Errorf("register the condition metrics: %w", err)
 	}
 	nodes := newDialer()
-	r := &controller.Reconciler{
-		Client:       mgr.GetClient(),
-		Reader:       mgr.GetAPIReader(),
+	options := controller.Options{
 		Events:       mgr.GetEventRecorder("ringkv-operator"),
 		Dial:         nodes.dial,
-		DefaultImage: f.defaultImage, ManageSecrets: f.manageSecrets, Namespace: ownNamespace(),
+		DefaultImage: f.defaultImage, ManageSecrets: f.manageSecrets, Namespace: ownNamespace(), Concurrency: f.concurrency,
 	}
-	if err := r.SetupWithManager(mgr, f.concurrency); err != nil {
+	if err := controller.Setup(mgr, options); err != nil {
 		return err
 	}
 	if err := mgr.Add(manager.RunnableFunc(nodes.run)); err != nil {

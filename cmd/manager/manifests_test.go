@@ -1,6 +1,7 @@
 package main
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/api/validation"
 	"sigs.k8s.io/yaml"
 )
 
@@ -66,7 +68,9 @@ func (s schema) undescribed(path string) (out []string) {
 		if field.Description == "" && path+name != ".metadata" {
 			out = append(out, path+name)
 		}
-		out = append(out, field.undescribed(path+name+".")...)
+		if path != ".spec.pod." { // these have Kubernetes types; see hack/trimcrd
+			out = append(out, field.undescribed(path+name+".")...)
+		}
 	}
 	if s.Items != nil {
 		out = append(out, s.Items.undescribed(path)...)
@@ -86,5 +90,14 @@ func TestAllCRDFieldsHaveDescriptions(t *testing.T) {
 		all := crd.Spec.Versions[0].Schema.OpenAPIV3Schema
 		require.Contains(t, all.Properties, "spec")
 		require.Empty(t, all.undescribed("."), kind)
+	}
+}
+
+// Client-side `kubectl apply` stores the whole manifest as JSON in an annotation.
+func TestCRDsFitClientSideApply(t *testing.T) {
+	for _, kind := range []string{"kvclusters", "kvusers", "kvbackups"} {
+		b, err := json.Marshal(readManifest[any](t, "config/crd/bases/ringkv.dev_"+kind+".yaml"))
+		require.NoError(t, err)
+		require.Less(t, len(b), validation.TotalAnnotationSizeLimitB, kind)
 	}
 }

@@ -51,12 +51,15 @@ func newAuthFilter(config *rest.Config, client *http.Client) (metricsserver.Filt
 }
 
 // authorize authenticates and authorizes a request. It returns the HTTP status, which is 200 if access is allowed.
-func authorize(ctx context.Context, authn authentication.TokenReviewsGetter, authz authorization.SubjectAccessReviewsGetter, r *http.Request) (status int, err error) {
+func authorize(
+	ctx context.Context, authn authentication.TokenReviewsGetter, authz authorization.SubjectAccessReviewsGetter, r *http.Request,
+) (status int, err error) {
 	kind, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	if token = strings.TrimSpace(token); !strings.EqualFold(kind, "Bearer") || token == "" {
 		return http.StatusUnauthorized, nil
 	}
-	sender, err := authn.TokenReviews().Create(ctx, &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}, metav1.CreateOptions{})
+	sender, err := authn.TokenReviews().
+		Create(ctx, &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}, metav1.CreateOptions{})
 	if err != nil {
 		return 0, err
 	}

@@ -30,7 +30,8 @@ func fakeAuthAPI(w http.ResponseWriter, r *http.Request) {
 		var review authorizationv1.SubjectAccessReview
 		_ = json.NewDecoder(r.Body).Decode(&review) // on failure, access is denied
 		asked := review.Spec.NonResourceAttributes
-		review.Status.Allowed = review.Spec.User == "prometheus" && asked != nil && *asked == authorizationv1.NonResourceAttributes{Path: "/metrics", Verb: "get"}
+		review.Status.Allowed = review.Spec.User == "prometheus" && asked != nil &&
+			*asked == authorizationv1.NonResourceAttributes{Path: "/metrics", Verb: "get"}
 		answer = review
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -45,8 +46,10 @@ func TestMetricsAuthFilter(t *testing.T) {
 	metrics, err := filter(logr.Discard(), http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }))
 	require.NoError(t, err)
 	for authorization, want := range map[string]int{
-		"": http.StatusUnauthorized, "Basic cHJvbWV0aGV1czp4": http.StatusUnauthorized, "Bearer ": http.StatusUnauthorized, "Bearer stranger": http.StatusUnauthorized,
-		"Bearer joe": http.StatusForbidden, "Bearer prometheus": http.StatusOK, "bearer prometheus": http.StatusOK, "Bearer no answer": http.StatusServiceUnavailable,
+		"": http.StatusUnauthorized, "Basic cHJvbWV0aGV1czp4": http.StatusUnauthorized, "Bearer ": http.StatusUnauthorized,
+		"Bearer stranger": http.StatusUnauthorized,
+		"Bearer joe":      http.StatusForbidden, "Bearer prometheus": http.StatusOK, "bearer prometheus": http.StatusOK,
+		"Bearer no answer": http.StatusServiceUnavailable,
 	} {
 		r := httptest.NewRequest(http.MethodGet, "/metrics", nil)
 		r.Header.Set("Authorization", authorization)

@@ -31,9 +31,7 @@ spec:
       serviceAccountName: ringkv-manager
       terminationGracePeriodSeconds: 30
       securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
+        runAsNonRoot: true # the image's user, or the one that OpenShift assigns
         seccompProfile:
           type: RuntimeDefault
       containers:

@@ -17,6 +17,7 @@ metadata:
   name: ringkv-view
   labels:
     rbac.authorization.k8s.io/aggregate-to-view: "true"
+    servicebinding.io/controller: "true"
 rules:
   - apiGroups: [ringkv.dev]
     resources: [kvclusters, kvclusters/status, kvclusters/scale, kvusers, kvusers/status, kvbackups, kvbackups/status]

@@ -31,8 +31,10 @@ func main() {
 
 // groups lists the COMMAND DOCS groups in page order.
 var groups = []struct{ name, title string }{
-	{"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hash", "Hashes"}, {"list", "Lists"}, {"set", "Sets"}, {"sorted-set", "Sorted sets"}, {"stream", "Streams"}, {"geo", "Geospatial"}, {"hyperloglog", "HyperLogLog"}, {"generic", "Keys"},
-	{"transactions", "Transactions"}, {"pubsub", "Pub/sub"}, {"connection", "Connection"}, {"server", "Server"}, {"scripting", "Scripts"}, {"cluster", "Cluster"},
+	{"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hash", "Hashes"}, {"list", "Lists"}, {"set", "Sets"}, {"sorted-set", "Sorted sets"},
+	{"stream", "Streams"}, {"geo", "Geospatial"}, {"hyperloglog", "HyperLogLog"}, {"generic", "Keys"},
+	{"transactions", "Transactions"}, {"pubsub", "Pub/sub"}, {"connection", "Connection"}, {"server", "Server"}, {"scripting", "Scripts"},
+	{"cluster", "Cluster"},
 }
 
 func writeGroup(write func(...string), g struct{ name, title string }) {

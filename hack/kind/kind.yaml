@@ -8,6 +8,14 @@ kubeadmConfigPatches:
   - |
     kind: ClusterConfiguration
     apiVersion: kubeadm.k8s.io/v1beta4
+    # There is only one of each. On a busy machine they would lose their leases, and restart with a backoff of minutes.
+    controllerManager:
+      extraArgs:
+        - {name: enable-hostpath-provisioner, value: "true"}
+        - {name: leader-elect, value: "false"}
+        - {name: horizontal-pod-autoscaler-sync-period, value: 2s} # tests would wait 15s for each decision
+    scheduler:
+      extraArgs: [{name: leader-elect, value: "false"}]
     etcd:
       local:
         extraArgs: # the cluster is thrown away, and its disk is the one that our nodes' logs are synced to

@@ -19,8 +19,8 @@ import (
 )
 
 func main() {
-	only := flag.String("run", "", "take the mutants whose name matches this regular expression")
-	doc := flag.String("doc", "", "try none, but write the table of all mutants into this page, between its two marks")
+	only := flag.String("run", "", "run only the mutants whose name matches this regular expression")
+	doc := flag.String("doc", "", "write the table of mutants between the markers of this page instead of running them")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
@@ -58,12 +58,12 @@ func run(ctx context.Context, only string) error {
 			survivors++
 		}
 	}
-	fmt.Printf("%d mutants in %.0f s, %d live\n", len(results), time.Since(start).Seconds(), survivors)
+	fmt.Printf("%d mutants in %.0f s, %d survived\n", len(results), time.Since(start).Seconds(), survivors)
 	switch {
 	case len(results) == 0:
 		return fmt.Errorf("no mutant's name matches %q", only)
 	case survivors > 0:
-		return fmt.Errorf("%d mutants live: the tests that should notice them are missing", survivors)
+		return fmt.Errorf("%d mutants survived: add tests that detect them", survivors)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ func (m *mutant) locate(content string) (from, to int, err error) {
 	part, start := content, 0
 	if m.in != "" {
 		if strings.Count(content, "\n"+m.in) != 1 {
-			return 0, 0, fmt.Errorf("%s does not have %q once", m.file, m.in)
+			return 0, 0, fmt.Errorf("%s must contain %q exactly once", m.file, m.in)
 		}
 		start = strings.Index(content, "\n"+m.in) + 1
 		end := strings.Index(content[start:], "\n}\n")
@@ -40,7 +40,7 @@ func (m *mutant) locate(content string) (from, to int, err error) {
 		part = content[start : start+end]
 	}
 	if n := strings.Count(part, m.old); n != 1 {
-		return 0, 0, fmt.Errorf("%s has the text to replace %d times and not once in %q: adapt the mutant to the code:\n%s", m.file, n, m.in, m.old)
+		return 0, 0, fmt.Errorf("%s contains the text to replace %d times instead of once in %q; update the mutant:\n%s", m.file, n, m.in, m.old)
 	}
 	from = start + strings.Index(part, m.old)
 	return from, from + len(m.old), nil

@@ -3,13 +3,18 @@ package main
 import "slices"
 
 // mutants lists all mutants in table order.
-var mutants = slices.Concat(logMutants, replicaMutants, splitMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants, usersMutants, accessMutants, operatorMutants, txnMutants, httpMutants, backupMutants, trackingMutants)
+var mutants = slices.Concat(
+	logMutants, replicaMutants, splitMutants, mergeMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants, usersMutants,
+	accessMutants, layoutMutants, standbyMutants,
+	operatorMutants, txnMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants,
+)
 
 // The test packages that detect most mutants.
 const (
 	walTests     = "./internal/kv/wal"
 	storeTests   = "./internal/kv/store"
 	replicaTests = "./internal/kv/replica"
+	waitersTests = "./internal/kv/leader/waiters"
 	nodeTests    = "./internal/kv/node"
 	simTests     = "./test/sim"
 )

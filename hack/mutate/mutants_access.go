@@ -4,7 +4,7 @@ package main
 var accessMutants = []mutant{
 	{
 		name: "serve an unauthenticated client", breaks: "no data is returned or changed before authentication",
-		file: "internal/kv/resp/login.go", in: "func (c *conn) denies(",
+		file: "internal/kv/resp/login.go", in: "func (c *conn) deniesIn(",
 		old: "known != nil && known.Flags&command.NoAuth != 0", new: "known != nil",
 		killers: []killer{{respTests, "TestCommandsRequireLogin"}},
 	},
@@ -29,7 +29,7 @@ var accessMutants = []mutant{
 	{
 		name: "list unreadable keys", breaks: "KEYS, SCAN and RANDOMKEY return only keys that the user may read",
 		file: "internal/kv/resp/key_listing.go", in: "func appendReadableKeys(",
-		old: "user.MayRead(bulkValue(name))", new: "user != nil",
+		old: "user.MayRead(database, bulkValue(name))", new: "user != nil",
 		killers: []killer{{respTests, "TestKeyListingsOmitUnreadableKeys"}},
 	},
 	{

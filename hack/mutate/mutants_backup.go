@@ -1,5 +1,7 @@
 package main
 
+const backupTests = "./internal/kv/backup"
+
 // backupMutants violate the invariants of backups.
 var backupMutants = []mutant{
 	{
@@ -18,13 +20,49 @@ var backupMutants = []mutant{
 	{
 		name: "resume writes without proving leadership", breaks: "no other leader accepts writes during the backup pause",
 		file: "internal/kv/replica/pause.go", in: "func (r *Replica) confirmLeadership(",
-		old: "r.fastPath != nil || ok", new: "r.fastPath != nil || true || ok",
+		old: "r.lease.isValid(r.clock) || ", new: "true || ",
 		killers: []killer{{replicaTests, "."}},
 	},
 	{
 		name: "finish a backup before its upload", breaks: "a backup exists only if it is complete",
 		file: "internal/kv/backup/snapshot_upload.go", in: "func (set *SnapshotSet) Upload(",
-		old: "stored == len(set.Partitions)", new: "stored > 0",
+		old: "stored == len(set.Existing())", new: "stored > 0",
 		killers: []killer{{"./internal/kv/httpapi", "TestBackupIsCompleteOrAbsent"}},
+	},
+	{
+		name: "collect the layers of a complete backup", breaks: "deleting a backup leaves the others intact",
+		file: "internal/kv/backup/layer.go", in: "func (m *Manifest) eachLayerObject(",
+		old: "range p.Layers", new: "range p.Layers[max(len(p.Layers)-1, 0):]",
+		killers: []killer{{backupTests, "TestLayersLiveAsLongAsTheirBackups"}},
+	},
+	{
+		name: "collect the layers of a running backup", breaks: "the base of a running backup may be deleted",
+		file: "internal/kv/backup/layer_collect.go", in: "func claimLayers(",
+		old: "attempts[attemptOf(name)] = true", new: "",
+		killers: []killer{{backupTests, "TestRunningBackupKeepsItsLayers"}},
+	},
+	{
+		name: "collect layers after one listing", breaks: "a backup may start while layers are collected",
+		file: "internal/kv/backup/layer_collect.go", in: "func CollectLayers(",
+		old: "pass < 2", new: "pass < 1",
+		killers: []killer{{backupTests, "TestCollectorSeesAClaimThatOvertakesItsListing"}},
+	},
+	{
+		name: "build on a damaged layer", breaks: "the backup after a damaged one is intact",
+		file: "internal/kv/backup/layer_catalog.go", in: "func chooseBase(",
+		old: ` && all[i].Damage == ""`, new: "",
+		killers: []killer{{backupTests, "TestBackupDoesNotBuildOnADamagedLayer"}},
+	},
+	{
+		name: "copy a piece of a layer from the wrong offset", breaks: "layers reproduce the snapshot",
+		file: "internal/kv/backup/delta/patch.go", in: "func (p *patchWriter) copyRange(",
+		old: " || offset > p.at && p.copied > 0", new: "",
+		killers: []killer{{backupTests + "/delta", "TestPatchHasOnlyWhatChanged"}},
+	},
+	{
+		name: "upload a layer in the order of the index", breaks: "a backup from a new leader uploads only what has changed",
+		file: "internal/kv/node/backups/upload.go", in: "func (sn *Snapshots) UploadSnapshots(",
+		old: "s.frozen.Sort()", new: "_ = s",
+		killers: []killer{{"./internal/kv/node/tiering", "TestSecondBackupFromAnotherReplica"}},
 	},
 }

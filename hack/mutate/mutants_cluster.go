@@ -17,18 +17,16 @@ var clusterMutants = []mutant{
 		killers: []killer{{coordinatorTests, "TestUnreliableEvidenceRemovesNothing"}},
 	},
 	{
-		name:    "remove a node before its replicas have moved",
-		breaks:  "a node is removed only when every partition is fully replicated elsewhere",
-		file:    "internal/kv/coordinator/proof.go",
-		old:     "removalPredicates = []predicate{slotUnwanted, respondsAsItself, notInMap, hasCurrentMap, hasNoReplicas, notInAnyGroup, allVotersRespond, everyPartitionFull, enoughMembersRemain}",
-		new:     "removalPredicates = []predicate{slotUnwanted, respondsAsItself, notInMap, hasCurrentMap, hasNoReplicas, notInAnyGroup, allVotersRespond, enoughMembersRemain}",
+		name:   "remove a node before its replicas have moved",
+		breaks: "a node is removed only when every partition is fully replicated elsewhere",
+		file:   "internal/kv/coordinator/proof.go",
+		old:    "allVotersRespond, everyPartitionFull,\n\t\tenoughMembersRemain", new: "allVotersRespond, enoughMembersRemain",
 		killers: []killer{{coordinatorTests, "TestUnreliableEvidenceRemovesNothing"}},
 	},
 	{
 		name: "remove a node without its confirmation", breaks: "a node is removed only when it reports that it holds no data",
-		file:    "internal/kv/coordinator/proof.go",
-		old:     "removalPredicates = []predicate{slotUnwanted, respondsAsItself, notInMap, hasCurrentMap, hasNoReplicas, notInAnyGroup,",
-		new:     "removalPredicates = []predicate{slotUnwanted, respondsAsItself, notInMap, hasCurrentMap, notInAnyGroup,",
+		file: "internal/kv/coordinator/proof.go",
+		old:  "notInMap, hasCurrentMap, hasNoReplicas,", new: "notInMap, hasCurrentMap,",
 		killers: []killer{{coordinatorTests, "TestNodeWithReplicasIsNotRemoved"}},
 	},
 	{
@@ -76,7 +74,8 @@ var clusterMutants = []mutant{
 	{
 		name: "bootstrap a cluster twice", breaks: "an existing cluster is never restarted on empty volumes",
 		file: "internal/kv/coordinator/plan.go", in: "func Plan(",
-		old: "case !p.initialized():", new: `case !p.initialized() || !slices.ContainsFunc(p.sortedNodes(), func(n *node) bool { return n.status.ClusterID != "" }):`,
+		old:     "case !p.initialized():",
+		new:     `case !p.initialized() || !slices.ContainsFunc(p.sortedNodes(), func(n *node) bool { return n.status.ClusterID != "" }):`,
 		killers: []killer{{coordinatorTests, "TestClusterIsNeverReinitialized|TestStoryAllVolumesLost"}},
 	},
 }

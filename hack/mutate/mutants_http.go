@@ -12,7 +12,7 @@ var httpMutants = []mutant{
 	},
 	{
 		name: "list unreadable keys over HTTP", breaks: "listings omit keys that the user may not read",
-		file: "internal/kv/httpapi/page.go", in: "func (l *scanner) page(",
+		file: "internal/kv/httpapi/page.go", in: "func (s *scanner) page(",
 		old: "return !filter.allows(k.Key, k.Item.Type)", new: "return filter.user == nil",
 		killers: []killer{{httpapiTests, "TestDumpReturnsOnlyReadableKeys"}},
 	},
@@ -31,7 +31,7 @@ var httpMutants = []mutant{
 	{
 		name: "evaluate conditions before permissions", breaks: "a condition reveals nothing about keys that the user may not access",
 		file: "internal/kv/httpapi/rest.go", in: "func (h *restHandler) key(",
-		old: "h.service.authorize(r.Context(), op)", new: "h.service.authorize(r.Context())",
+		old: "h.service.authorizeIn(r.Context(), h.database, op)", new: "h.service.authorize(r.Context())",
 		killers: []killer{{httpapiTests, "TestPartlyUnauthorizedBatchExecutesNothing|TestUnauthorizedRequestRejectedBeforeBody"}},
 	},
 	{

@@ -83,19 +83,19 @@ var logMutants = []mutant{
 	},
 	{
 		name: "delete a needed segment", breaks: "entries stay in the log until a snapshot covers them",
-		file: "internal/kv/wal/file_manager.go", in: "func (k *fileManager) removeSegments(",
+		file: "internal/kv/wal/file_manager.go", in: "func (m *fileManager) removeSegments(",
 		old: "oldest = min(oldest, uint64(s))", new: "_ = s",
 		killers: []killer{{walTests, "TestCrashAtAnyPointKeepsAcknowledgedWrites|TestCompactedSegmentsAreDeleted"}},
 	},
 	{
 		name: "recycle a segment before its rename is durable", breaks: "the log survives a crash while a segment is recycled",
-		file: "internal/kv/wal/file_manager.go", in: "func (k *fileManager) recycleOrDelete(",
-		old: "errors.Join(k.opts.FS.Rename(name, spare), k.opts.FS.SyncDir(k.opts.Dir))", new: "k.opts.FS.Rename(name, spare)",
+		file: "internal/kv/wal/file_manager.go", in: "func (m *fileManager) recycleOrDelete(",
+		old: "errors.Join(m.opts.FS.Rename(name, spare), m.opts.FS.SyncDir(m.opts.Dir))", new: "m.opts.FS.Rename(name, spare)",
 		killers: []killer{{walTests, "TestCrashAtAnyPointKeepsAcknowledgedWrites|TestObsoleteSegmentsAreRecycled"}},
 	},
 	{
 		name: "recycle a segment that is being read", breaks: "a reader of old entries can finish after they become obsolete",
-		file: "internal/kv/wal/file_manager.go", in: "func (k *fileManager) recycleOrDelete(",
+		file: "internal/kv/wal/file_manager.go", in: "func (m *fileManager) recycleOrDelete(",
 		old: "!noReaders || ", new: "",
 		killers: []killer{{walTests, "TestSegmentWithReaderIsNotRecycled"}},
 	},
@@ -115,7 +115,14 @@ var logMutants = []mutant{
 		name: "rename a snapshot without syncing its directory", breaks: "a snapshot that the log refers to exists after a crash",
 		file: "internal/kv/wal/snapshot_file.go", in: "func (w *SnapshotWriter) Commit(",
 		old: "if err := w.fs.SyncDir(w.dir); err != nil {", new: "if err := error(nil); err != nil {",
-		killers: []killer{{walTests, "FuzzSnapshotFile|TestBadSnapshotQuarantinesOnlyItsReplica|TestCrashAtAnyPointKeepsAcknowledgedWrites|TestSnapshotFileCorruptionIsDetected|TestSnapshotFileRoundTrip|TestOldSnapshotKeptUntilNewOneIsDurable|TestSnapshotFileIsSyncedIncrementally|TestUnreferencedSnapshotFilesAreDeleted"}},
+		killers: []killer{
+			{
+				walTests,
+				"FuzzSnapshotFile|TestBadSnapshotQuarantinesOnlyItsReplica|TestCrashAtAnyPointKeepsAcknowledgedWrites|" +
+					"TestSnapshotFileCorruptionIsDetected|TestSnapshotFileRoundTrip|TestOldSnapshotKeptUntilNewOneIsDurable|" +
+					"TestSnapshotFileIsSyncedIncrementally|TestUnreferencedSnapshotFilesAreDeleted",
+			},
+		},
 	},
 	{
 		name: "restore a state without its checksum", breaks: "a corrupt state is not served",

@@ -19,8 +19,8 @@ var nodeMutants = []mutant{
 	{
 		name:   "retry a write with an unknown outcome",
 		breaks: "a write forwarded to a failed node is resent only if it has a request ID in the log",
-		file:   "internal/kv/node/forward.go", in: "func (n *Node) forwardLost(",
-		old: "n.handleOutcome(c, replica.Unknown)", new: "n.handleOutcome(c, replica.NotExecuted)",
+		file:   "internal/kv/node/router/forward.go", in: "func (r *Router) forwardLost(",
+		old: "r.handleOutcome(c, replica.Unknown)", new: "r.handleOutcome(c, replica.NotExecuted)",
 		killers: []killer{{nodeTests, "TestLostWriteWithoutRequestIDIsNotResent"}},
 	},
 	{
@@ -32,32 +32,33 @@ var nodeMutants = []mutant{
 	{
 		name:   "drop a command on disconnect",
 		breaks: "if there is a leader, a command is executed even if its client disconnects immediately",
-		file:   "internal/kv/node/batch.go", in: "func (b *batch) add(",
-		old: "if b.node.rejectInvalid(p.Partition, p.Call) {", new: "if b.node.rejectInvalid(p.Partition, p.Call) || p.Call.Client.IsDisconnected() {",
+		file:   "internal/kv/node/router/batch.go", in: "func (b *batch) add(",
+		old:     "if b.router.rejectInvalid(p.Partition, p.Call) {",
+		new:     "if b.router.rejectInvalid(p.Partition, p.Call) || p.Call.Client.IsDisconnected() {",
 		killers: []killer{{nodeTests, "TestCommandRunsAfterClientDisconnects"}},
 	},
 	{
 		name: "miss a client's disconnect", breaks: "the node detects closed connections, including TLS connections",
-		file: "internal/kv/resp/goroutine_driver.go", in: "func (a *goroutineDriver) run(",
-		old: "if hungUp(a.socket) {", new: "if false && hungUp(a.socket) {",
+		file: "internal/kv/resp/goroutine_driver.go", in: "func (d *goroutineDriver) run(",
+		old: "if hungUp(d.socket) {", new: "if false && hungUp(d.socket) {",
 		killers: []killer{{respTests, "TestBackendSeesClientDisconnect"}},
 	},
 	{
 		name: "require all partitions for readiness", breaks: "one partition without a leader does not remove nodes from the Service",
 		file: "internal/kv/node/ready.go", in: "func (n *Node) canServe(",
-		old: "leader == n.id || leader", new: "v.routing.withLeader == v.routing.total() && leader",
+		old: "\tfor p := range", new: "\tif missing, _ := v.Leaders.Leaderless(); missing > 0 {\n\t\treturn false\n\t}\n\tfor p := range",
 		killers: []killer{{nodeTests, "TestNodeIsReadyIfAnyPartitionIsServable"}},
 	},
 	{
 		name: "use one timeout for all sizes", breaks: "the timeout grows with the size of the value",
-		file: "internal/kv/node/size.go", in: "func transferTime(",
+		file: "internal/kv/peer/interim.go", in: "func TransferTime(",
 		old: "time.Duration(bytes) * time.Second", new: "0 * time.Duration(bytes) * time.Second",
 		killers: []killer{{nodeTests, "TestLargeValueExtendsDeadline"}},
 	},
 	{
 		name: "account for memory only periodically", breaks: "a write succeeds immediately after FLUSHALL at the memory limit",
 		file: "internal/kv/replica/apply.go", in: "func (r *Replica) applyBatch(",
-		old: "r.reportUsage()", new: "",
+		old: "r.reportApplied()", new: "",
 		killers: []killer{{nodeTests, "TestFreedMemoryIsReusableImmediately"}},
 	},
 	{
@@ -69,13 +70,14 @@ var nodeMutants = []mutant{
 	{
 		name: "remove a current member", breaks: "a delayed request does not remove a replica that is a member again",
 		file: "internal/kv/node/admin.go", in: "func checkNotMember(",
-		old: "without != 0 && ", new: "false && ",
+		old: "removedAt != 0 && ", new: "false && ",
 		killers: []killer{{nodeTests, "TestRemoveReplicaRejectsStaleConfig"}},
 	},
 	{
 		name: "forget a replica before its tombstone is durable", breaks: "a removed replica does not reappear after a crash",
 		file: "internal/kv/node/admin.go", in: "func (n *Node) RemoveReplica(",
-		old: "if err := n.writeAndWait(&wal.Write{Partition: req.Partition, Replica: req.ID, Tombstone: req.ID + 1}); err != nil {", new: "if err := error(nil); err != nil {",
+		old:     "if err := n.writeAndWait(&wal.Write{Partition: req.Partition, Replica: req.ID, Tombstone: req.ID + 1}); err != nil {",
+		new:     "if err := error(nil); err != nil {",
 		killers: []killer{{nodeTests, "TestRemovedReplicaIDCannotBeReused"}},
 	},
 	{
@@ -87,7 +89,7 @@ var nodeMutants = []mutant{
 	{
 		name: "accept an older map", breaks: "a node never reverts to an earlier membership",
 		file: "internal/kv/node/clustermap.go", in: "func (n *Node) PublishMap(",
-		old: "m.Revision <= have.m.Revision && member.Joined", new: "m.Revision == have.m.Revision && member.Joined",
+		old: "m.Revision <= have.Map.Revision && member.Joined", new: "m.Revision == have.Map.Revision && member.Joined",
 		killers: []killer{{nodeTests, "TestOlderMapIsIgnored"}},
 	},
 	{
@@ -104,28 +106,44 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "MOVED off by one", breaks: "a cluster client is redirected to the leader of the requested slot",
-		file: "internal/kv/node/redirect.go", in: "func (n *Node) movedError(",
+		file: "internal/kv/node/router/redirect.go", in: "func (r *Router) movedError(",
 		old: `fmt.Sprintf("MOVED %d %s:%d", slot, to.Host, to.Port)`, new: `fmt.Sprintf("MOVED %d %s:%d", slot+1, to.Host, to.Port)`,
 		killers: []killer{{nodeTests, "TestClusterClientIsRedirectedToLeader"}},
 	},
 	{
 		name:   "redirect to a failed node",
 		breaks: "while there is no leader, a cluster client waits instead of being redirected in a loop",
-		file:   "internal/kv/node/redirect.go", in: "func (n *Node) redirect(",
-		old: "case !n.transport.Linked(leader):", new: "case false:",
+		file:   "internal/kv/node/router/redirect.go", in: "func (r *Router) redirect(",
+		old: "case !r.mux.Linked(leader):", new: "case false:",
 		killers: []killer{{nodeTests, "TestRedirectWaitsForNewLeader"}},
 	},
 	{
 		name: "skip a frame's CRC", breaks: "a flipped bit between nodes is detected",
 		file: "internal/kv/transport/frame.go", in: "func (fr *frameReader) next(",
 		old: "got != f.crc {", new: "got != f.crc && false {",
-		killers: []killer{{transportTests, "FuzzFrameReader|TestInvalidFrameHeaders|TestEncodeAndDeliverRoundTrip|TestFrameRoundTrip|TestFramesOfThisProtocolMatchGolden|TestPartialFrameTimesOut|TestUnaliasedMessagesDoNotReferenceFrame|TestQueuedMessagesShareFrames"}},
+		killers: []killer{
+			{
+				transportTests,
+				"FuzzFrameReader|TestInvalidFrameHeaders|TestEncodeAndDeliverRoundTrip|TestFrameRoundTrip|TestFramesOfThisProtocolMatchGolden|" +
+					"TestPartialFrameTimesOut|TestUnaliasedMessagesDoNotReferenceFrame|TestQueuedMessagesShareFrames",
+			},
+		},
 	},
 	{
 		name: "end a snapshot stream early", breaks: "a truncated snapshot transfer is rejected",
 		file: "internal/kv/transport/snapshot_format.go", in: "func (d *snapshotDecoder) end(",
 		old: "if size != d.size || total != d.total {", new: "if false {",
-		killers: []killer{{transportTests, "FuzzSnapshotStream|TestEncodedSnapshotIsCompleteOrFails|TestCloseEndsSnapshotsOnBothSides|TestCorruptSnapshotStreamFails|TestSnapshotTransfer|TestReorderedOrMissingChunksAreDetected|TestSnapshotContextCancellation|TestSnapshotReceiverErrorReachesSender|TestSnapshotSourceErrorReachesBothSides|TestSnapshotRateIsSharedAndCanChange|TestSnapshotStreamRoundTrip|TestSnapshotEncoderPropagatesSourceError|TestSnapshotStreamsOfThisProtocolMatchGolden|TestPartiallyReadSnapshotFails|TestSnapshotsAreRefusedLikeStreams|TestSnapshotsOverLimitReturnErrBusy|TestStalledSnapshotTimesOut"}},
+		killers: []killer{
+			{
+				transportTests,
+				"FuzzSnapshotStream|TestEncodedSnapshotIsCompleteOrFails|TestCloseEndsSnapshotsOnBothSides|TestCorruptSnapshotStreamFails|" +
+					"TestSnapshotTransfer|TestReorderedOrMissingChunksAreDetected|TestSnapshotContextCancellation|" +
+					"TestSnapshotReceiverErrorReachesSender|TestSnapshotSourceErrorReachesBothSides|TestSnapshotRateIsSharedAndCanChange|" +
+					"TestSnapshotStreamRoundTrip|TestSnapshotEncoderPropagatesSourceError|TestSnapshotStreamsOfThisProtocolMatchGolden|" +
+					"TestPartiallyReadSnapshotFails|TestSnapshotsAreRefusedLikeStreams|TestSnapshotsOverLimitReturnErrBusy|" +
+					"TestStalledSnapshotTimesOut",
+			},
+		},
 	},
 	{
 		name: "accept a peer from another cluster", breaks: "nodes of different clusters do not connect",
@@ -165,19 +183,19 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "omit idempotency records from a snapshot", breaks: "a write that is retried after a restart is not executed again",
-		file: "internal/kv/store/restore.go", in: "func (m *idempotencyLog) load(",
-		old: "m.add(id, fingerprint, reply, expireAt)", new: "_, _, _ = id, fingerprint, reply",
+		file: "internal/kv/store/restore.go", in: "func (l *idempotencyLog) load(",
+		old: "l.add(id, fingerprint, reply, expireAt)", new: "_, _, _ = id, fingerprint, reply",
 		killers: []killer{{storeTests, "TestIdempotencyRecordsKeptUntilExpiredOrEvicted"}},
 	},
 	{
 		name: "miss a change before a watch blocks", breaks: "a change just before a watch starts waiting still wakes it",
-		file: "internal/kv/node/longpoll.go", in: "func (n *Node) parkLongPoll(",
-		old: "missed := st.Revision() != seen", new: "missed := false",
+		file: "internal/kv/node/blocking/longpoll.go", in: "func (svc *Service) ParkLongPoll(",
+		old: "missed := r.State().Revision() != seen", new: "missed := false",
 		killers: []killer{{nodeTests, "TestChangeBeforeParkingWakesPoll"}},
 	},
 	{
 		name: "hold a watch at a follower", breaks: "watches wait at the leader, which sees every change first",
-		file: "internal/kv/node/longpoll.go", in: "func (n *Node) parkLongPoll(",
+		file: "internal/kv/node/blocking/longpoll.go", in: "func (svc *Service) ParkLongPoll(",
 		old: "case !leading:", new: "case !leading && false:",
 		killers: []killer{{nodeTests, "TestLongPollIsParkedOnlyOnLeader"}},
 	},
@@ -197,7 +215,13 @@ var nodeMutants = []mutant{
 		name: "expire idempotency records immediately", breaks: "an idempotency record is kept for a day, if there is space",
 		file: "internal/kv/store/idempotency.go", in: "func (s *Store) LookupReply(",
 		old: "if a.expireAt() < now {", new: "if a.expireAt() < now+3_600_000 {",
-		killers: []killer{{storeTests, "TestIdempotencyRecordsKeptUntilExpiredOrEvicted|TestIdempotencyRecordsAreNotKeys|TestSnapshotWithoutIdempotencyRecordsUsesOlderFormat"}, {operationTests, "TestIdempotentWriteExecutesOnce|TestIdempotencyKeyExpires|TestReusedIdempotencyKeyIsRejected"}},
+		killers: []killer{
+			{
+				storeTests,
+				"TestIdempotencyRecordsKeptUntilExpiredOrEvicted|TestIdempotencyRecordsAreNotKeys|" +
+					"TestSnapshotWithoutIdempotencyRecordsUsesOlderFormat",
+			}, {operationTests, "TestIdempotentWriteExecutesOnce|TestIdempotencyKeyExpires|TestReusedIdempotencyKeyIsRejected"},
+		},
 	},
 	{
 		name: "accept clients without a certificate", breaks: "a client must present a certificate from the CA",
@@ -225,8 +249,8 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "fail to wake a watch", breaks: "a watch is notified of every matching change immediately",
-		file: "internal/kv/node/longpoll_set.go", in: "func (h *pollSet) takeAffected(",
-		old: "maps.Copy(concerned, h.keys[string(ch.Key)])", new: `maps.Copy(concerned, h.keys[""])`,
-		killers: []killer{{nodeTests, "TestChangeWakesOnlyAffectedPolls|TestLongPollMissesNoChange"}},
+		file: "internal/kv/node/blocking/longpoll_set.go", in: "func (s *pollSet) takeAffected(",
+		old: "maps.Copy(affected, s.keys[string(ch.Key)])", new: `maps.Copy(affected, s.keys[""])`,
+		killers: []killer{{nodeTests + "/blocking", "TestChangeWakesOnlyAffectedPolls|TestLongPollMissesNoChange"}},
 	},
 }

@@ -8,7 +8,9 @@ var recoveryMutants = []mutant{
 		name: "ignore a truncated log", breaks: "a replica with a truncated log verifies it",
 		file: "internal/kv/replica/replica.go", in: "func New(",
 		old: "recovered != nil && recovered.TailUnverified", new: "recovered != nil && recovered.TailUnverified && false",
-		killers: []killer{{replicaTests, "TestNoVotesWithoutRecoveryTarget|TestTailRecoverySkipsLostReplicas|TestLeaderlessTailRecoveryNeedsTwoRounds"}},
+		killers: []killer{
+			{replicaTests, "TestNoVotesWithoutRecoveryTarget|TestTailRecoverySkipsLostReplicas|TestLeaderlessTailRecoveryNeedsTwoRounds"},
+		},
 	},
 	{
 		name: "ignore a zeroed last batch", breaks: "a replica detects that it may have lost its last entries",
@@ -18,15 +20,15 @@ var recoveryMutants = []mutant{
 	},
 	{
 		name: "vote with an unverified log", breaks: "an unverified replica does not vote until it knows the recovery target",
-		file: "internal/kv/replica/tail_recovery.go", in: "func (r *Replica) withholdsVote(",
-		old: "return !d.hasTarget || ", new: "return d.hasTarget && ",
+		file: "internal/kv/replica/tail_recovery.go", in: "func (tr *tailRecovery) withholdsVote(",
+		old: "return !tr.hasTarget || ", new: "return tr.hasTarget && ",
 		killers: []killer{{replicaTests, "TestNoVotesWithoutRecoveryTarget"}},
 	},
 	{
 		name:   "vote below the recovery target",
 		breaks: "an unverified replica votes only for candidates with every entry that it may have acknowledged",
-		file:   "internal/kv/replica/tail_recovery.go", in: "func (r *Replica) withholdsVote(",
-		old: " || !position{m.GetLogTerm(), m.GetIndex()}.atLeast(d.target)", new: "",
+		file:   "internal/kv/replica/tail_recovery.go", in: "func (tr *tailRecovery) withholdsVote(",
+		old: " || !position{m.GetLogTerm(), m.GetIndex()}.atLeast(tr.target)", new: "",
 		killers: []killer{{replicaTests, "TestLeaderLogSetsRecoveryTarget"}},
 	},
 	{
@@ -63,8 +65,8 @@ var recoveryMutants = []mutant{
 	{
 		name:   "end log verification too early",
 		breaks: "verification ends only when the replica has every entry that it may have acknowledged",
-		file:   "internal/kv/replica/tail_recovery.go", in: "func (r *Replica) maybeEndTailRecovery(",
-		old: "d.hasTarget && d.durable.atLeast(d.target)", new: "d.hasTarget",
+		file:   "internal/kv/replica/tail_recovery.go", in: "func (tr *tailRecovery) maybeEnd(",
+		old: "tr.hasTarget && tr.durable.atLeast(tr.target)", new: "tr.hasTarget",
 		killers: []killer{{replicaTests, "TestLeaderLogSetsRecoveryTarget"}},
 	},
 	{
@@ -76,7 +78,8 @@ var recoveryMutants = []mutant{
 	{
 		name: "skip an entry in a newer format", breaks: "a replica applies nothing after an entry that it cannot execute",
 		file: "internal/kv/replica/apply.go", in: "func (r *Replica) apply(",
-		old: "if isUnsupported(err) {\n\t\t\t\t\t\tr.stallOnUnsupported(err)\n", new: "if isUnsupported(err) {\n\t\t\t\t\t\tr.applied = e.GetIndex()\n\t\t\t\t\t\tcontinue\n",
+		old:     "if isUnsupported(err) {\n\t\t\t\t\t\tr.stallOnUnsupported(err)\n",
+		new:     "if isUnsupported(err) {\n\t\t\t\t\t\tr.applied = e.GetIndex()\n\t\t\t\t\t\tcontinue\n",
 		killers: []killer{{replicaTests, "TestUnsupportedEntryStallsReplica"}},
 	},
 	{
@@ -88,7 +91,7 @@ var recoveryMutants = []mutant{
 	{
 		name: "replace a replica that needs a newer version", breaks: "the coordinator keeps such a replica and does not make it leader",
 		file: "internal/kv/coordinator/group.go", in: "func (g *group) outdated(",
-		old: ` && reported.Outdated != ""`, new: ` && false`,
+		old: ` && reported.Unsupported != ""`, new: ` && false`,
 		killers: []killer{{coordinatorTests, "TestReplicaAwaitingUpgradeIsKept"}},
 	},
 	{
@@ -106,8 +109,8 @@ var recoveryMutants = []mutant{
 	},
 	{
 		name: "reuse the name of a received snapshot", breaks: "deleting an obsolete snapshot does not delete another snapshot's file",
-		file: "internal/kv/replica/snapshot.go", in: "func (r *Replica) ReceiveSnapshot(",
-		old: "uint64(r.clock.WallMillis())<<8+r.received.Add(1)", new: "r.received.Add(1)",
+		file: "internal/kv/replica/snapshot.go", in: "func (r *Replica) uniqueNumber(",
+		old: "uint64(r.clock.WallMillis())<<8 + r.received.Add(1)", new: "r.received.Add(1)",
 		killers: []killer{{replicaTests, "TestDuplicateSnapshotKeepsInstalledFile"}, fixedSeedSimulation},
 	},
 	{

@@ -5,7 +5,8 @@ var replicaMutants = []mutant{
 	{
 		name: "acknowledge before the commit", breaks: "a write is acknowledged only when a majority has it",
 		file: "internal/kv/replica/propose.go", in: "func (r *Replica) proposeOrReturn(",
-		old: "&proposal{term: r.raftTerm, calls: calls}", new: "&proposal{term: r.raftTerm}\n\tr.finishAll(calls, Done)",
+		old:     "&proposal{term: r.raftTerm, calls: calls, scripts: scripts}",
+		new:     "&proposal{term: r.raftTerm, scripts: scripts}\n\tr.finishAll(calls, Done)",
 		killers: []killer{{replicaTests, "."}, {nodeTests, "TestAnyNodeServesAnyKey"}},
 	},
 	{
@@ -30,8 +31,8 @@ var replicaMutants = []mutant{
 	},
 	{
 		name: "skip the sync of a single replica", breaks: "a single replica acknowledges a write only when it is on stable storage",
-		file: "internal/kv/replica/single_voter.go", in: "func (a *fastPath) append(",
-		old: "r.host.Write(&a.write)", new: "a.write.NoSync = true\n\tr.host.Write(&a.write)",
+		file: "internal/kv/replica/single_voter.go", in: "func (f *fastPath) append(",
+		old: "r.host.Write(&f.write)", new: "f.write.NoSync = true\n\tr.host.Write(&f.write)",
 		killers: []killer{{replicaTests, "."}, fixedSeedSimulation},
 	},
 	{
@@ -51,7 +52,9 @@ var replicaMutants = []mutant{
 		name: "apply twice after a snapshot", breaks: "an entry is executed once",
 		file: "internal/kv/replica/replica.go", in: "func New(",
 		old: "r.applied, r.appliedTerm, r.reported = s.Index, s.Term", new: "r.applied, r.appliedTerm, r.reported = max(s.Index, 2)-1, s.Term",
-		killers: []killer{{replicaTests, "."}, {nodeTests, "TestCatchUpAndRestartAfterCompaction|TestVolumesOfAllVersionsAreServed"}, fixedSeedSimulation},
+		killers: []killer{
+			{replicaTests, "."}, {nodeTests, "TestCatchUpAndRestartAfterCompaction|TestVolumesOfAllVersionsAreServed"}, fixedSeedSimulation,
+		},
 	},
 	{
 		name: "return another request's reply", breaks: "a client receives the reply to its own command",
@@ -62,19 +65,19 @@ var replicaMutants = []mutant{
 	{
 		name: "expire by the replica's own clock", breaks: "all replicas execute a command with the same result",
 		file: "internal/kv/replica/apply.go", in: "func (r *Replica) applyBatch(",
-		old: "r.observeBatchTime(batch.Now)", new: "entry.Batch.Now = r.now(); r.observeBatchTime(batch.Now)",
+		old: "r.time.observe(batch.Now)", new: "entry.Batch.Now = r.time.now(); r.time.observe(batch.Now)",
 		killers: []killer{{replicaTests, "."}, {nodeTests, "Expir|Clock"}},
 	},
 	{
 		name: "revive an expired key", breaks: "an expired key stays expired under a leader whose clock is behind",
-		file: "internal/kv/replica/read.go", in: "func (r *Replica) notBeforeLog(",
-		old: "max(wallMillis, r.lastBatchTime.Load())", new: "wallMillis",
+		file: "internal/kv/replica/log_time.go", in: "func (t *logTime) clamp(",
+		old: "max(wallMillis, t.latest.Load())", new: "wallMillis",
 		killers: []killer{{replicaTests, "."}, {nodeTests, "Expir|Clock"}},
 	},
 	{
 		name: "omit the timestamp from a snapshot", breaks: "an expired key stays expired on a replica that starts from a snapshot",
 		file: "internal/kv/replica/snapshot.go", in: "func (r *Replica) snapshotMeta(",
-		old: ", Newest: r.lastBatchTime.Load()", new: "",
+		old: ", Newest: r.time.latest.Load()", new: "",
 		killers: []killer{{replicaTests, "."}},
 	},
 	{
@@ -86,7 +89,7 @@ var replicaMutants = []mutant{
 	{
 		name:   "follow a group that lost committed entries",
 		breaks: "a leader never counts an entry as replicated on a replica that lacks it",
-		file:   "internal/kv/replica/divergence.go", in: "func (r *Replica) checkMatchesCommitted(",
+		file:   "internal/kv/replica/divergence.go", in: "func (c committedLog) check(",
 		old: "case err != nil || have == term:", new: "default:",
 		killers: []killer{{simTests, "TestPowerLossOfAllNodesWithSyncIntervalLosesOnlyLogTail"}},
 	},
@@ -122,15 +125,26 @@ var replicaMutants = []mutant{
 	},
 	{
 		name: "read a state that a snapshot has replaced", breaks: "with reads: Any, no replica stays stale forever",
-		file: "internal/kv/command/context.go", in: "func (p *ContextPool) Read(",
-		old: "\tctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases = st, now, partition, partitions, databases\n\tctx.inline, ctx.needsOffload = c.Inline, false\n\tif c.Inline {\n\t\tctx.needsOffload = !p.locker.rLock(&st.RWMutex)\n\t} else {\n\t\tst.RLock()\n\t}\n\tif !ctx.needsOffload {\n\t\tc.readLocked(ctx)\n\t\tst.RUnlock()\n\t}\n\tif c.NeedsOffload = ctx.needsOffload; ctx.needsOffload {\n\t\tc.Out.Reset() // a transaction may have written part of its reply\n\t}\n\tctx.Store = nil\n", new: "\tif ctx.Now, ctx.Partition, ctx.Partitions = now, partition, partitions; ctx.Store == nil {\n\t\tctx.Store = st\n\t}\n\tctx.inline, ctx.needsOffload = c.Inline, false\n\tif c.Inline {\n\t\tctx.needsOffload = !p.locker.rLock(&st.RWMutex)\n\t} else {\n\t\tst.RLock()\n\t}\n\tif !ctx.needsOffload {\n\t\tc.readLocked(ctx)\n\t\tst.RUnlock()\n\t}\n\tif c.NeedsOffload = ctx.needsOffload; ctx.needsOffload {\n\t\tc.Out.Reset() // a transaction may have written part of its reply\n\t}\n",
+		file: "internal/kv/replica/replica.go",
+		old:  "*state.Store { return r.store.Load() }", new: `*state.Store {
+	first, _ := firstStates.LoadOrStore(r, r.store.Load())
+	return first.(*state.Store)
+}
+
+var firstStates sync.Map`,
 		killers: []killer{{simTests, "TestStaleReadsSeeLogPrefix"}},
 	},
 	{
 		name: "grant a lease without a quorum", breaks: "a lease requires a majority",
 		file: "internal/kv/replica/lease.go", in: "func (r *Replica) quorumAck(",
 		old: "ackTimes[(len(ackTimes)-1)/2]", new: "ackTimes[len(ackTimes)-1]",
-		killers: []killer{{replicaTests, "TestLeaseEndsDuringSuspend|TestJointLeaseNeedsBothQuorums|TestLeaseNeedsQuorumAndExpiresBeforeVotes|TestLeaseCountsFromSendTimeInCurrentTerm|TestTwoVoterLeaseNeedsBothVoters"}},
+		killers: []killer{
+			{
+				replicaTests,
+				"TestLeaseEndsDuringSuspend|TestJointLeaseNeedsBothQuorums|TestLeaseNeedsQuorumAndExpiresBeforeVotes|" +
+					"TestLeaseCountsFromSendTimeInCurrentTerm|TestTwoVoterLeaseNeedsBothVoters",
+			},
+		},
 	},
 	{
 		name:   "ignore the joint quorum for a lease",
@@ -142,7 +156,7 @@ var replicaMutants = []mutant{
 	{
 		name: "vote during a lease", breaks: "a voter does not help to replace a leader whose lease depends on it",
 		file: "internal/kv/replica/vote_lease.go", in: "func (r *Replica) mayVote(",
-		old: "r.ticks-r.failover.heardAt < r.failover.leaseTicks", new: "r.ticks-r.failover.heardAt+1 < r.failover.leaseTicks",
+		old: "r.ticks-r.failover.lastContact < r.failover.leaseTicks", new: "r.ticks-r.failover.lastContact+1 < r.failover.leaseTicks",
 		killers: []killer{{replicaTests, "TestVoterWithholdsVoteOnlyDuringLease"}},
 	},
 	{
@@ -182,7 +196,13 @@ var replicaMutants = []mutant{
 		name: "omit the drift margin of a lease", breaks: "a lease expires before the voters' clocks allow another election",
 		file: "internal/kv/replica/lease.go", in: "func (r *Replica) renewLease(",
 		old: "base + duration - duration/driftDivisor", new: "base + duration",
-		killers: []killer{{replicaTests, "TestLeaseEndsDuringSuspend|TestJointLeaseNeedsBothQuorums|TestLeaseNeedsQuorumAndExpiresBeforeVotes|TestLeaseCountsFromSendTimeInCurrentTerm"}},
+		killers: []killer{
+			{
+				replicaTests,
+				"TestLeaseEndsDuringSuspend|TestJointLeaseNeedsBothQuorums|TestLeaseNeedsQuorumAndExpiresBeforeVotes|" +
+					"TestLeaseCountsFromSendTimeInCurrentTerm",
+			},
+		},
 	},
 	{
 		name: "start a lease at the response", breaks: "a lease starts when the heartbeat was sent",
@@ -243,7 +263,7 @@ var replicaMutants = []mutant{
 	{
 		name: "keep a lease across a suspend", breaks: "a leader whose machine was suspended does not return stale data",
 		file: "internal/kv/replica/lease.go", in: "func (l *lease) clockJumped(",
-		old: "apart.Abs() > clockJumpTolerance", new: "apart.Abs() > time.Hour",
+		old: "drift.Abs() > clockJumpTolerance", new: "drift.Abs() > time.Hour",
 		killers: []killer{{replicaTests, "TestLeaseEndsDuringSuspend"}, {simTests, "TestLeaderPausedDuringReadServesNoStaleData"}},
 	},
 	{
@@ -255,7 +275,7 @@ var replicaMutants = []mutant{
 	{
 		name:   "underestimate a write's age after a suspend",
 		breaks: "a resent write is executed once, even if its node was suspended and its clock was set",
-		file:   "internal/kv/replica/dedup.go", in: "func ageOf(",
+		file:   "internal/kv/replica/forwarding.go", in: "func ageOf(",
 		old: "return -distantPast", new: "return max(monotonic, wall)",
 		killers: []killer{{replicaTests, "TestWriteAgeIncludesSuspension"}},
 	},
@@ -292,14 +312,14 @@ var replicaMutants = []mutant{
 	},
 	{
 		name: "skip retry deduplication", breaks: "a write that is resent after its leader failed is executed once",
-		file: "internal/kv/replica/dedup.go", in: "func (r *Replica) deduplicate(",
-		old: "r.replyCache.find(s.ID)", new: "cachedReply{}, false",
-		killers: []killer{{replicaTests, "TestRetriedWriteExecutesOnce"}},
+		file: "internal/kv/leader/dedup/dedup.go", in: "func (f *Filter) Deduplicate(",
+		old: "f.cache.find(s.ID)", new: "cachedReply{}, false",
+		killers: []killer{{"./internal/kv/leader/dedup", "TestRetriedWriteExecutesOnce"}},
 	},
 	{
 		name: "execute a write meant for another term", breaks: "a resent write is not duplicated when its first attempt arrives late",
-		file: "internal/kv/replica/dedup.go", in: "func (r *Replica) encodeRequestIDs(",
+		file: "internal/kv/replica/forwarding.go", in: "func (r *Replica) encodeRequestIDs(",
 		old: "c.Forwarding.Term != r.raftTerm", new: "false",
-		killers: []killer{{replicaTests, "TestRetriedWriteExecutesOnce"}},
+		killers: []killer{{"./internal/kv/leader/dedup", "TestRetriedWriteExecutesOnce"}},
 	},
 }

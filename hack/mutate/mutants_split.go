@@ -12,9 +12,26 @@ var splitMutants = []mutant{
 		killers: splitKillers,
 	},
 	{
+		name: "overtake a write that a split rejected", breaks: "the commands of a connection take effect in order while their partition splits",
+		file: "internal/kv/command/split.go", in: "func (c *Call) ChecksSplits(", old: "c.Ordered || ", new: "",
+		killers: []killer{{nodeTests, "TestNoCallOvertakesOneThatASplitRejected"}},
+	},
+	{
+		name: "replay with the current partitions", breaks: "an entry has the same effect whatever cluster map the node has",
+		file: "internal/kv/command/context.go", in: "func (c *Context) SetStore(",
+		old: "st.OwnsAllSlots()", new: "partitions <= 1",
+		killers: []killer{{"./internal/kv/state", "TestWritesDoNotDependOnTheClusterMap"}},
+	},
+	{
 		name: "truncate a log that a child needs", breaks: "a partition retains its log as long as a child partition needs it",
 		file: "internal/kv/replica/snapshot.go", in: "func (r *Replica) maybeCompact(",
 		old: "len(r.pendingChildren) > 0 || ", new: "",
 		killers: splitKillers,
+	},
+	{
+		name: "retry a transaction at the parent", breaks: "a transaction or script in flight during a split follows its keys",
+		file: "internal/kv/node/router/split.go", in: "func (v *View) isStaleRoute(",
+		old: "return spec.AnyKey(", new: "return false && spec.AnyKey(",
+		killers: []killer{{nodeTests, "TestInternalCommandsFollowTheirKeysAfterSplit"}},
 	},
 }

@@ -1,35 +1,41 @@
 package main
 
+const workspaceTests = "./internal/kv/command/workspace"
+
 var (
 	txnIsolation = killer{simTests, "TestCrossPartitionTransactionsAreAtomic"}
-	stepTests    = killer{"./internal/kv/command", "TestTwoPhaseStepsApplyOnce|TestStepsOfAbortedTransactionHaveNoEffect"}
+	stepTests    = killer{"./internal/kv/command/twophase", "TestTwoPhaseStepsApplyOnce|TestStepsOfAbortedTransactionHaveNoEffect"}
 )
 
 // txnMutants break cross-partition transactions.
 var txnMutants = []mutant{
 	{
 		name: "commit an aborted transaction", breaks: "an aborted transaction takes effect in no partition",
-		file: "internal/kv/command/two_phase.go", in: "func runCommit(", old: "case c.Store.Metadata(store.CommitRecords, string(id)) != nil:", new: "case false:",
+		file: "internal/kv/command/twophase/steps.go", in: "func runCommit(",
+		old: "case c.Store.Metadata(store.CommitRecords, string(id)) != nil:", new: "case false:",
 		killers: []killer{stepTests},
 	},
 	{
 		name: "finish a transaction twice", breaks: "each participant executes its part of a transaction once",
-		file: "internal/kv/command/two_phase.go", in: "func runFinish(", old: "!holdsLock(c.Store, id, keys[0])", new: "false",
+		file: "internal/kv/command/twophase/steps.go", in: "func runFinish(", old: "!command.HoldsLock(c.Store, id, keys[0])", new: "false",
 		killers: []killer{stepTests},
 	},
 	{
 		name: "read a locked key", breaks: "no client sees part of a cross-partition transaction",
-		file: "internal/kv/command/context.go", in: "func (c *Call) readLocked(", old: "c.blockedByLock(st, partition)", new: "c.blockedByLock(st, partition) && false",
+		file: "internal/kv/command/context.go", in: "func (c *Call) readLocked(", old: "c.blockedByLock(st, partition)",
+		new:     "c.blockedByLock(st, partition) && false",
 		killers: []killer{txnIsolation},
 	},
 	{
 		name: "write a locked key", breaks: "keys that a cross-partition transaction has read do not change until it ends",
-		file: "internal/kv/replica/lock_queue.go", in: "func (r *Replica) conflictsWithLock(", old: "return waits || comes || p.allKeys || command.IsLocked(st, key, own)", new: "return (waits || comes || p.allKeys || command.IsLocked(st, key, own)) && own != nil",
+		file: "internal/kv/leader/lockqueue/queue.go", in: "func (q *Queue) conflictsWithLock(",
+		old:     "return waits || pending || q.allKeys || command.IsLocked(st, key, own)",
+		new:     "return (waits || pending || q.allKeys || command.IsLocked(st, key, own)) && own != nil",
 		killers: []killer{txnIsolation},
 	},
 	{
 		name: "write an undeclared key that is locked", breaks: "a script waits for transaction locks on keys that it does not declare",
-		file: "internal/kv/replica/lock_queue.go", in: "func touchesAnyKey(", old: " || c.Spec.UsesUndeclaredKeys(c.Args)", new: "",
+		file: "internal/kv/leader/lockqueue/queue.go", in: "func touchesAnyKey(", old: " || c.Spec.UsesUndeclaredKeys(c.Args)", new: "",
 		killers: []killer{{nodeTests, "TestUndeclaredKeys"}},
 	},
 	{
@@ -39,17 +45,97 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "overtake a write that waits for a lock", breaks: "the writes of a pipeline take effect in order",
-		file: "internal/kv/replica/lock_queue.go", in: "func (r *Replica) conflictsWithLock(", old: "behind && call.Ordered", new: "behind && false",
+		file: "internal/kv/leader/lockqueue/queue.go", in: "func (q *Queue) conflictsWithLock(", old: "behind && call.Ordered",
+		new:     "behind && false",
 		killers: []killer{{nodeTests, "TestPipelinedWrites"}},
 	},
 	{
 		name: "swap databases without locking", breaks: "no client sees a partial SWAPDB",
-		file: "internal/kv/command/partition_lock.go", in: "func lockOn(", old: "return st.Metadata(store.Transactions, partitionLockName)", new: "return nil",
+		file: "internal/kv/command/partition_lock.go", in: "func lockOn(", old: "return st.Metadata(store.Transactions, partitionLockName)",
+		new:     "return nil",
 		killers: []killer{{nodeTests, "TestSwapDBIsAtomic"}},
 	},
 	{
+		name: "commit an execution on stale keys", breaks: "a cross-partition script takes effect as if it had run under its locks",
+		file: "internal/kv/node/txn/group.go", in: "func (g *group) attempt(", old: "_, unchanged := g.lock(r.Keys); unchanged",
+		new:     "granted, _ := g.lock(r.Keys); granted",
+		killers: []killer{{nodeTests, "TestAScriptKeepsItsLocks"}},
+	},
+	{
+		name: "answer a read-only script without validation", breaks: "a read-only script sees all partitions at one instant",
+		file: "internal/kv/node/txn/group.go", in: "func (g *group) validate(", old: "unchanged = unchanged && same", new: "_ = same",
+		killers: []killer{{nodeTests, "TestAReadOnlyScriptSeesOneInstant"}},
+	},
+	{
+		name: "assume that a lost commit has failed", breaks: "a cross-partition script takes effect once",
+		file: "internal/kv/node/txn/group.go", in: "func (g *group) commit(", old: "isErrorKind(reply, command.UnknownResult)", new: "false",
+		killers: []killer{{nodeTests, "TestAScriptRunsOnce"}},
+	},
+	{
+		name: "wait for an older transaction", breaks: "transactions that lock keys in any order do not deadlock",
+		file: "internal/kv/command/lock.go", in: "func (l *Lock) MayWaitFor(", old: "l.Age < holder.Age", new: "l.Age != holder.Age",
+		killers: []killer{{nodeTests, "TestOlderTransactionsWin"}},
+	},
+	{
+		name: "let a fetch wait for any lock", breaks: "fetches do not deadlock",
+		file: "internal/kv/command/twophase/lock_set.go", old: " && holder.Gate == binary.LittleEndian.Uint32(gate)", new: "",
+		killers: []killer{{nodeTests, "TestAFetchWaitsOnly"}},
+	},
+	{
+		name: "bring back a key that expired during a script", breaks: "a key that a client has seen expired stays expired",
+		file: "internal/kv/command/twophase/check.go", in: "func isCurrent(", old: "!it.Expired(c.Now) && ", new: "",
+		killers: []killer{{workspaceTests, "TestCheckFindsEveryChange"}},
+	},
+	{
+		name: "replay a command at the participant's time", breaks: "participants repeat what a script did in its workspace",
+		file: "internal/kv/command/twophase/replay.go", old: "c.Now = now", new: "_ = now",
+		killers: []killer{{workspaceTests, "TestCallsBehaveAsInOnePartition"}},
+	},
+	{
+		name: "replay SPOP with other random numbers", breaks: "participants repeat what a script did in its workspace",
+		file: "internal/kv/command/workspace/log.go", in: "func (x *execution) runInOnePartition(", old: "c.HasDrawnRandom()", new: "false",
+		killers: []killer{{workspaceTests, "TestParticipantsPop"}},
+	},
+	{
+		name: "log the writes of a stopped script", breaks: "a script that is rolled back changes no partition",
+		file: "internal/kv/command/workspace/log.go", old: "x.log.truncate(x.script.entries)", new: "",
+		killers: []killer{{workspaceTests, "TestCallsBehaveAsInOnePartition"}},
+	},
+	{
+		name: "ignore a write by an earlier call of the group", breaks: "WATCH sees the writes of calls that commit together with it",
+		file: "internal/kv/command/workspace/keys.go", in: "func (x *execution) hasChanged(",
+		old: "x.store.SetSince(w.Key, store.PartialRevision) || ", new: "",
+		killers: []killer{{workspaceTests, "TestWatchSeesChanges"}},
+	},
+	{
+		name: "restore a transaction without its last lock", breaks: "point-in-time recovery replays a script on the state that it saw",
+		file: "internal/kv/backup/txn_resolve.go", in: "func newTransaction(", old: "own.lock = s", new: "_ = s",
+		killers: []killer{{"./internal/kv/backup", "TestTransactionIsNotRestoredWithoutItsLastLock"}},
+	},
+	{
+		name: "run a pipeline in all partitions at once", breaks: "the commands of a connection take effect in order across partitions",
+		file: "internal/kv/node/router/pipeline.go", in: "func (r *Router) stageLength(", old: " || partition != first",
+		new:     " || partition != first && false",
+		killers: []killer{{nodeTests, "TestPipelinesKeepTheirOrder"}},
+	},
+	{
+		name: "split MGET and DEL by partition", breaks: "a command with several keys is atomic",
+		file: "internal/kv/command/route.go", in: "func (r *Router) route(", old: " || c.Atomic", new: "",
+		killers: []killer{{nodeTests, "TestMultiKeyCommandsAreAtomic"}},
+	},
+	{
+		name: "reorder a pipeline in a split", breaks: "the commands of a connection take effect in order while their partition splits",
+		file: "internal/kv/node/router/split.go", in: "func (r *Router) rerouteAfterSplit(", old: "r.isSequential(call) && ", new: "false && ",
+		killers: []killer{{nodeTests, "TestCallsThatWereRoutedBeforeASplit"}},
+	},
+	{
+		name: "start a transaction before an earlier write to its keys", breaks: "a client's writes to a key take effect in order",
+		file: "internal/kv/node/router/pipeline.go", in: "func independentLength(", old: " || used && isTxn", new: " || used && false",
+		killers: []killer{{nodeTests, "TestATransactionDoesNotOvertake"}},
+	},
+	{
 		name: "freeze in the middle of a transaction", breaks: "a backup contains all or none of a cross-partition transaction",
-		file: "internal/kv/replica/pause.go", in: "func (r *Replica) advancePause(", old: " || r.hasLocks()", new: "",
+		file: "internal/kv/replica/pause.go", in: "func (r *Replica) advancePause(", old: " || r.State().HasLocks()", new: "",
 		killers: []killer{txnIsolation},
 	},
 }

@@ -23,8 +23,8 @@ var typesMutants = []mutant{
 	},
 	{
 		name: "modify elements during a snapshot", breaks: "a snapshot contains the elements of a single instant",
-		file: "internal/kv/store/nodes.go", in: "func (s *treeNodes) Edit(",
-		old: "if s.index.snapshots == 0 && s.index.splitEpoch == 0 && s.undo == nil {", new: "if true {",
+		file: "internal/kv/store/nodes.go", in: "func (t *treeNodes) Edit(",
+		old: "if t.index.snapshots == 0 && t.index.splitEpoch == 0 && t.undo == nil {", new: "if true {",
 		killers: []killer{{keyspaceTests, "TestHashWithExpiryMatchesModel|TestListMatchesModel|TestSetMatchesModel|TestStreamMatchesModel"}},
 	},
 	{
@@ -48,9 +48,10 @@ var typesMutants = []mutant{
 	},
 	{
 		name: "delete expired fields outside the log", breaks: "all replicas delete an expired field at the same log position",
-		file: "internal/kv/replica/expiry.go", in: "func (e *sweepResult) find(",
-		old: "e.count += h.NumExpired()", new: "e.count += h.NumExpired()\n\t\t\th.DropExpired(expiryBatch)\n\t\t\th.Save()",
-		killers: []killer{{replicaTests, "TestFieldExpiryUsesNewerFormat"}},
+		file: "internal/kv/leader/expiry/expiry.go", in: "func (r *sweepResult) find(",
+		old:     "r.count += expired",
+		new:     "r.count += expired\n\t\t\th := keyspace.OpenHash(st, key, it, r.now)\n\t\t\th.DropExpired(expiryBatch)\n\t\t\th.Save()",
+		killers: []killer{{"./internal/kv/leader/expiry", "TestFieldExpiryUsesNewerFormat"}},
 	},
 	{
 		name:   "keep the random state between commands",
@@ -61,26 +62,44 @@ var typesMutants = []mutant{
 	},
 	{
 		name: "serve the newest blocked client", breaks: "the client that has waited longest gets the element",
-		file: "internal/kv/replica/wait.go", in: "func compareWaiters(",
+		file: "internal/kv/leader/waiters/index.go", in: "func compareWaiters(",
 		old: "cmp.Compare(a.Wait.Start, b.Wait.Start)", new: "cmp.Compare(b.Wait.Start, a.Wait.Start)",
-		killers: []killer{{replicaTests, "TestOldestWaiterIsServedFirst"}},
+		killers: []killer{{waitersTests, "TestOldestWaiterIsServedFirst"}},
 	},
 	{
 		name: "serve a blocked client again after a failover", breaks: "a blocking command gets one element, even across a leader change",
-		file: "internal/kv/replica/waiters.go", in: "func (r *Replica) knownUnserved(",
-		old: "if r.served.has(w.ID) {", new: "if false {",
-		killers: []killer{{replicaTests, "TestNewLeaderKnowsServedWaiters"}},
+		file: "internal/kv/leader/waiters/waiters.go", in: "func (s *Set) knownUnserved(",
+		old: "if s.served.has(w.Wait.ID) {", new: "if false {",
+		killers: []killer{{waitersTests, "TestNewLeaderKnowsServedWaiters"}},
+	},
+	{
+		name: "serve a blocked client whose key is locked", breaks: "a blocking command waits for transaction locks on all of its keys",
+		file: "internal/kv/leader/waiters/batch.go", in: "func (s *Set) isLocked(",
+		old: "s.locks.Blocks(w.Request, after)", new: "false",
+		killers: []killer{{waitersTests, "TestWaiterRunsAfterItsKeysAreUnlocked"}},
+	},
+	{
+		name: "pop a key that is reserved", breaks: "a client that is blocked on several partitions is served before later commands",
+		file: "internal/kv/leader/waiters/reservations.go", in: "func (s *Set) Delays(",
+		old: "s.conflicts(c)", new: "false",
+		killers: []killer{{waitersTests, "TestKeyIsReservedUntilCalledClientsHavePopped"}},
+	},
+	{
+		name: "overtake a client that was called", breaks: "clients that are blocked on several partitions are served in order",
+		file: "internal/kv/leader/waiters/turns.go", in: "func (s *Set) isBehind(",
+		old: "s.watches == 0 && len(s.behind) == 0", new: "s.watches >= 0",
+		killers: []killer{{waitersTests, "TestKeyIsReservedUntilCalledClientsHavePopped"}},
 	},
 	{
 		name: "miss an element that arrives during a retry", breaks: "no client stays blocked while an element is available",
-		file: "internal/kv/replica/waiters.go", in: "func (ws *waiters) wasSignaled(",
-		old: "l.signaledAt > c.Wait.triedAt", new: "false",
+		file: "internal/kv/leader/waiters/index.go", in: "func (w *waiter) wasSignaled(",
+		old: "q.signaledAt > w.triedAt", new: "false",
 		killers: []killer{{simTests, "TestBlockingPopsDeliverEachElementOnce"}},
 	},
 	{
 		name: "keep the waits of a lost connection", breaks: "no element is popped for the clients of a failed node",
-		file: "internal/kv/node/blocking_remote.go", in: "func (n *Node) releasePeerWaiters(",
-		old: "return ok && o.from == to", new: "return ok && o.from == to && false",
+		file: "internal/kv/node/blocking/service.go", in: "func (svc *Service) PeerDown(",
+		old: "router.ForwardedBy(c) == id", new: "router.ForwardedBy(c) == id && false",
 		killers: []killer{{nodeTests, "TestWaitersOfStoppedNodeConsumeNothing"}},
 	},
 }

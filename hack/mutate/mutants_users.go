@@ -5,19 +5,19 @@ package main
 var usersMutants = []mutant{
 	{
 		name: "acknowledge a user change too early", breaks: "a user change is applied on all connected nodes before it is acknowledged",
-		file: "internal/kv/node/users_sync.go", in: "func (n *Node) nodesBehindUsers(",
+		file: "internal/kv/node/users/sync.go", in: "func (s *Service) nodesBehind(",
 		old: "if !confirmed {", new: "if !confirmed && false {",
 		killers: []killer{{simTests, "TestDeletedUsersCannotLogIn"}},
 	},
 	{
 		name: "lose the users in a restart", breaks: "a restarted node knows the users without contacting a peer",
-		file: "internal/kv/node/users.go", in: "func (n *Node) saveUsers(",
-		old: "if !n.users.unsaved {", new: "if true {",
+		file: "internal/kv/node/users/service.go", in: "func (s *Service) save(",
+		old: "if !s.unsaved {", new: "if true {",
 		killers: []killer{{nodeTests, "TestUsersSurviveRestartWithoutPeers"}},
 	},
 	{
 		name: "accept logins on a new node too early", breaks: "a joining node rejects logins until it has the user list",
-		file: "internal/kv/node/users.go", in: "func (n *Node) expectUsers(",
+		file: "internal/kv/node/users/service.go", in: "func (s *Service) Expect(",
 		old: "if m.HasUsers &&", new: "if false &&",
 		killers: []killer{{nodeTests, "TestNewNodeRejectsLoginsUntilUsersArrive"}},
 	},
@@ -31,6 +31,8 @@ var usersMutants = []mutant{
 		name: "write a format that old members cannot read", breaks: "a new format is used only when all members can read it",
 		file: "internal/kv/coordinator/format.go", in: "func (p *planner) commonFormat(",
 		old: "if n == nil || n.status.BatchFormat <= 1 {", new: "if n != nil && n.status.BatchFormat <= 1 { continue }; if n == nil {",
-		killers: []killer{{"./internal/kv/coordinator", "TestFormatRaisedWhenAllMembersSupportIt"}, {simTests, "TestRollingUpgradeWritesNoUnsupportedFormat"}},
+		killers: []killer{
+			{"./internal/kv/coordinator", "TestFormatRaisedWhenAllMembersSupportIt"}, {simTests, "TestRollingUpgradeWritesNoUnsupportedFormat"},
+		},
 	},
 }

@@ -1,69 +1,128 @@
 package main
 
 import (
-	"cmp"
+	"go/ast"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
-const root = "../.."
+const (
+	root   = "../.."
+	module = "github.com/ringkv/ringkv"
+)
 
-// TestMutantsApplyAndCompile keeps the mutants in sync with the code. To save time, it compiles mutants together unless
-// they overlap. The slower `make mutate` checks that the tests detect them.
-func TestMutantsApplyAndCompile(t *testing.T) {
-	type edit struct {
-		from, to int
-		text     string
-	}
+// TestMutantsApplyAndTypeCheck keeps the mutants in sync with the code. The slower `make mutate` checks that the tests
+// detect them.
+func TestMutantsApplyAndTypeCheck(t *testing.T) {
+	c := newChecker(t)
 	names := map[string]bool{}
-	var rounds []map[string][]edit
 	for _, m := range mutants {
 		require.False(t, names[m.name], "duplicate mutant name %s", m.name)
 		names[m.name] = true
-		require.NotEmpty(t, m.killers, m.name)
 		require.NotEqual(t, m.old, m.new, m.name)
-		b, err := os.ReadFile(filepath.Join(root, m.file))
+		content, err := m.apply(root)
 		require.NoError(t, err, m.name)
-		from, to, err := m.locate(string(b))
-		require.NoError(t, err, m.name)
-		round := slices.IndexFunc(rounds, func(files map[string][]edit) bool {
-			return !slices.ContainsFunc(files[m.file], func(e edit) bool { return from < e.to && e.from < to })
-		})
-		if round < 0 {
-			round, rounds = len(rounds), append(rounds, map[string][]edit{})
-		}
-		rounds[round][m.file] = append(rounds[round][m.file], edit{from, to, m.new})
+		require.NoError(t, c.check(m.file, content), m.name)
 	}
-	for _, files := range rounds {
-		o, err := newOverlay()
-		require.NoError(t, err)
-		defer o.remove()
-		args := []string{"build", "", "-o", os.DevNull}
-		for file, edits := range files {
-			b, err := os.ReadFile(filepath.Join(root, file))
-			require.NoError(t, err)
-			content := string(b)
-			slices.SortFunc(edits, func(a, b edit) int { return cmp.Compare(b.from, a.from) }) // back to front, to keep offsets valid
-			for _, e := range edits {
-				content = content[:e.from] + e.text + content[e.to:]
+}
+
+func TestTypeCheckRejectsABrokenMutant(t *testing.T) {
+	m := mutants[0]
+	m.new += " + undefinedName"
+	content, err := m.apply(root)
+	require.NoError(t, err)
+	require.Error(t, newChecker(t).check(m.file, content))
+}
+
+func TestKillersNameExistingTests(t *testing.T) {
+	declaration := regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+	tests := map[string][]string{}
+	for _, m := range mutants {
+		require.NotEmpty(t, m.killers, m.name)
+		for _, k := range m.killers {
+			if tests[k.dir] == nil {
+				files, err := filepath.Glob(filepath.Join(root, k.dir, "*_test.go"))
+				require.NoError(t, err)
+				for _, file := range files {
+					b, err := os.ReadFile(file)
+					require.NoError(t, err)
+					for _, match := range declaration.FindAllSubmatch(b, -1) {
+						tests[k.dir] = append(tests[k.dir], string(match[1]))
+					}
+				}
 			}
-			require.NoError(t, o.replace(filepath.Join(root, file), content))
-			if dir := "./" + filepath.ToSlash(filepath.Dir(file)); !slices.Contains(args, dir) {
-				args = append(args, dir)
+			topLevel, _, _ := strings.Cut(k.tests, "/")
+			require.True(t, slices.ContainsFunc(tests[k.dir], regexp.MustCompile(topLevel).MatchString),
+				"%s: no test of %s matches %s", m.name, k.dir, k.tests)
+		}
+	}
+}
+
+// checker type-checks a mutated package against the compiled form of its unmodified dependencies. That takes
+// milliseconds, where building a mutant takes seconds.
+type checker struct {
+	fileSet  *token.FileSet
+	importer types.Importer
+	sources  map[string][]string // file names by import path
+	parsed   map[string]*ast.File
+}
+
+func newChecker(t *testing.T) *checker {
+	args := []string{"list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}\t{{join .GoFiles \" \"}}"}
+	for _, m := range mutants {
+		args = append(args, path.Join(module, path.Dir(m.file)))
+	}
+	cmd := exec.CommandContext(t.Context(), "go", args...)
+	cmd.Stderr = t.Output()
+	out, err := cmd.Output()
+	require.NoError(t, err)
+
+	c := &checker{fileSet: token.NewFileSet(), sources: map[string][]string{}, parsed: map[string]*ast.File{}}
+	exports := map[string]string{}
+	for line := range strings.Lines(string(out)) {
+		fields := strings.Split(line, "\t")
+		exports[fields[0]], c.sources[fields[0]] = fields[1], strings.Fields(fields[2])
+	}
+	c.importer = importer.ForCompiler(c.fileSet, "gc", func(importPath string) (io.ReadCloser, error) {
+		return os.Open(exports[importPath])
+	})
+	return c
+}
+
+// check type-checks the package of file, with content in place of the file's own.
+func (c *checker) check(file, content string) error {
+	mutated, err := parser.ParseFile(c.fileSet, file, content, parser.SkipObjectResolution)
+	if err != nil {
+		return err
+	}
+	files, importPath := []*ast.File{mutated}, path.Join(module, path.Dir(file))
+	for _, name := range c.sources[importPath] {
+		if name == path.Base(file) {
+			continue
+		}
+		name = filepath.Join(root, path.Dir(file), name)
+		if c.parsed[name] == nil {
+			if c.parsed[name], err = parser.ParseFile(c.fileSet, name, nil, parser.SkipObjectResolution); err != nil {
+				return err
 			}
 		}
-		args[1], err = o.flag()
-		require.NoError(t, err)
-		cmd := exec.CommandContext(t.Context(), "go", args...)
-		cmd.Dir = root
-		out, err := cmd.CombinedOutput()
-		require.NoError(t, err, "%s", out)
+		files = append(files, c.parsed[name])
 	}
+	_, err = (&types.Config{Importer: c.importer}).Check(importPath, c.fileSet, files, nil)
+	return err
 }
 
 func TestFailingTestName(t *testing.T) {

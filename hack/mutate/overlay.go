@@ -16,7 +16,7 @@ type overlay struct {
 func newOverlay() (*overlay, error) {
 	dir, err := os.MkdirTemp("", "mutate")
 	if err != nil {
-		return nil, fmt.Errorf("make a folder for changed files: %w", err)
+		return nil, fmt.Errorf("create the overlay directory: %w", err)
 	}
 	return &overlay{dir: dir, replaced: map[string]string{}}, nil
 }

@@ -19,11 +19,11 @@ func table(mutants []mutant) string {
 	for _, m := range mutants {
 		var killers []string
 		for _, k := range m.killers {
-			folder := "`" + strings.TrimPrefix(k.dir, "./") + "`"
+			dirName := "`" + strings.TrimPrefix(k.dir, "./") + "`"
 			if k.tests != "." {
-				folder = "`" + k.tests + "` in " + folder
+				dirName = "`" + k.tests + "` in " + dirName
 			}
-			killers = append(killers, folder)
+			killers = append(killers, dirName)
 		}
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", m.name, m.breaks, strings.ReplaceAll(strings.Join(killers, ", or "), "|", `\|`))
 	}
@@ -39,7 +39,7 @@ func writeTable(page string, mutants []mutant) error {
 	before, rest, begins := strings.Cut(string(b), tableBegins)
 	_, after, ends := strings.Cut(rest, tableEnds)
 	if !begins || !ends {
-		return fmt.Errorf("%s has no %s and %s", page, strings.TrimSpace(tableBegins), strings.TrimSpace(tableEnds))
+		return fmt.Errorf("%s lacks the markers %s and %s", page, strings.TrimSpace(tableBegins), strings.TrimSpace(tableEnds))
 	}
 	return os.WriteFile(page, []byte(before+tableBegins+table(mutants)+tableEnds+after), 0o644)
 }

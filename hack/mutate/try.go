@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -15,19 +16,23 @@ type result struct {
 	*mutant
 	killer string // the test that detected it; "" if it survived
 	dir    string // package directory of that test
+	long   bool   // the test detected it only at its full length; see test/long
 }
 
 func (r result) String() string {
 	if r.killer == "" {
 		return "LIVES: " + r.breaks
 	}
+	if r.long {
+		return "killed by " + r.killer + " in " + r.dir + ", but only at full length"
+	}
 	return "killed by " + r.killer + " in " + r.dir
 }
 
 // testTimeout stops a test that a mutant causes to hang.
-const testTimeout = "3m"
+const testTimeout = "5m"
 
-// try runs the mutant's killers until one of them fails.
+// try runs the mutant's killers until one of them fails: first as make test runs them, and then at their full length.
 func (m *mutant) try(ctx context.Context, root string) (result, error) {
 	r := result{mutant: m}
 	content, err := m.apply(root)
@@ -46,9 +51,21 @@ func (m *mutant) try(ctx context.Context, root string) (result, error) {
 	if err != nil {
 		return r, err
 	}
+	if r, err = m.runKillers(ctx, root, changed, false); err != nil || r.killer != "" {
+		return r, err
+	}
+	return m.runKillers(ctx, root, changed, true)
+}
+
+func (m *mutant) runKillers(ctx context.Context, root, overlayFlag string, long bool) (result, error) {
+	r := result{mutant: m, long: long}
 	for _, k := range m.killers {
-		cmd := exec.CommandContext(ctx, "go", "test", changed, "-vet=off", "-count=1", "-failfast", "-v", "-timeout", testTimeout, "-run", k.tests, k.dir)
-		cmd.Dir = root
+		cmd := exec.CommandContext(ctx, "go", "test", overlayFlag, "-vet=off", "-count=1", "-failfast", "-v", "-timeout", testTimeout,
+			"-run", k.tests, k.dir)
+		cmd.Dir, cmd.Env = root, append(os.Environ(), "RINGKV_LONG=0")
+		if long {
+			cmd.Env = append(cmd.Env, "RINGKV_LONG=1")
+		}
 		out, err := cmd.CombinedOutput()
 		var failed *exec.ExitError
 		switch {

@@ -35,7 +35,10 @@ Deleting a KVBackup [deletes its backup](restore.md#deleting-kvbackups).
 `
 
 // kubernetesFields lists the fields that have a Kubernetes type. The Kubernetes documentation describes their subfields.
-var kubernetesFields = []string{"resources", "affinity", "tolerations", "topologySpreadConstraints", "imagePullSecrets", "conditions", "clients", "metrics"}
+var kubernetesFields = []string{
+	"resources", "affinity", "tolerations", "topologySpreadConstraints", "imagePullSecrets", "conditions", "clients", "metrics",
+	"securityContext", "containerSecurityContext", "env", "envFrom", "volumes", "volumeMounts", "initContainers", "sidecars",
+}
 
 // fieldsPage renders the API reference from the CRDs in a directory.
 func fieldsPage(definitions string) (string, error) {

@@ -28,7 +28,10 @@ func fromDisk(name string, mode int64, path string) (file, error) {
 func writeTar(w io.Writer, made time.Time, files []file) error {
 	t := tar.NewWriter(w)
 	for _, f := range files {
-		header := &tar.Header{Name: f.name, Mode: f.mode, Uid: f.owner, Gid: f.owner, ModTime: made, Size: int64(len(f.content)), Typeflag: tar.TypeReg, Format: tar.FormatPAX}
+		header := &tar.Header{
+			Name: f.name, Mode: f.mode, Uid: f.owner, Gid: f.owner, ModTime: made, Size: int64(len(f.content)), Typeflag: tar.TypeReg,
+			Format: tar.FormatPAX,
+		}
 		switch {
 		case f.target != "":
 			header.Typeflag, header.Linkname = tar.TypeSymlink, f.target
@@ -62,8 +65,8 @@ func writeArchive(path string, made time.Time, files []file) error {
 	return out.Close()
 }
 
-// place writes files under root with their exact modes, regardless of the umask.
-func place(root string, files []file) error {
+// writeFiles writes files under root with their exact modes, regardless of the umask.
+func writeFiles(root string, files []file) error {
 	for _, f := range files {
 		path := filepath.Join(root, f.name)
 		for dir := filepath.Dir(path); dir != filepath.Dir(root); dir = filepath.Dir(dir) {

@@ -155,7 +155,9 @@ func (r *release) imageFor(p platform, config v1.Config) (v1.Image, error) {
 	if image, err = mutate.ConfigFile(image, about); err != nil {
 		return nil, err
 	}
-	return mutate.Append(image, mutate.Addendum{Layer: layer, History: v1.History{Created: v1.Time{Time: r.made}, CreatedBy: "ringkv " + r.version}})
+	return mutate.Append(image, mutate.Addendum{
+		Layer: layer, History: v1.History{Created: v1.Time{Time: r.made}, CreatedBy: "ringkv " + r.version},
+	})
 }
 
 // configOf returns the image configuration of a Dockerfile. It supports only the instructions that the project's
@@ -181,7 +183,7 @@ func configOf(dockerfile string) (v1.Config, error) {
 		case "", "FROM", "COPY": // handled by imageFor
 		default:
 			if !strings.HasPrefix(instruction, "#") {
-				return config, fmt.Errorf("teach hack/release what %s in the Dockerfile means", instruction)
+				return config, fmt.Errorf("hack/release does not support the Dockerfile instruction %s", instruction)
 			}
 		}
 	}
@@ -195,7 +197,7 @@ func configOf(dockerfile string) (v1.Config, error) {
 // latest.
 func push(archive, repository string) error {
 	if repository == "" {
-		return errors.New("say where the image goes: make push IMAGE=" + imageName)
+		return errors.New("specify the repository: make release-push IMAGE=" + imageName)
 	}
 	dir, err := os.MkdirTemp("", "ringkv-push-")
 	if err != nil {
@@ -214,7 +216,7 @@ func push(archive, repository string) error {
 		return err
 	}
 	if len(list.Manifests) != 1 {
-		return fmt.Errorf("%s has %d images: want one", archive, len(list.Manifests))
+		return fmt.Errorf("%s has %d images, expected one", archive, len(list.Manifests))
 	}
 	index, err := all.ImageIndex(list.Manifests[0].Digest)
 	if err != nil {
@@ -249,7 +251,7 @@ func unpack(archive, dir string) error {
 	for t := tar.NewReader(in); ; {
 		header, err := t.Next()
 		if errors.Is(err, io.EOF) {
-			return place(dir, files)
+			return writeFiles(dir, files)
 		}
 		if err != nil {
 			return err

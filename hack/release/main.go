@@ -17,7 +17,7 @@ import (
 	"strings"
 )
 
-const usage = "usage: release make|set|push [flags]; --help after one of them lists its flags"
+const usage = "usage: release make|set|push [flags]; use --help after a subcommand to list its flags"
 
 // versionForm matches a semantic version tag.
 var versionForm = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
@@ -40,16 +40,17 @@ func run(arguments []string) error {
 	var (
 		flags   = flag.NewFlagSet("release "+arguments[0], flag.ContinueOnError)
 		version = flags.String("version", "", "the version, such as v0.1.0 (default: the tag of the last commit)")
-		out     = flags.String("out", filepath.Join(top, "build", "release"), "folder for the files")
+		out     = flags.String("out", filepath.Join(top, "build", "release"), "output directory")
 		key     = flags.String("key", "", "file with an SSH key that signs the checksums")
 		image   = flags.String("image", "", "repository for the image, such as ghcr.io/ringkv/ringkv")
-		check   = flags.Bool("check", false, "make only what this machine can run, of the version that the source has, and nothing that needs other tools")
+		check   = flags.Bool("check", false,
+			"build only for this platform, with the version in the source, and skip artifacts that need other tools")
 	)
 	if err := flags.Parse(arguments[1:]); err != nil {
 		return err
 	}
 	if flags.NArg() > 0 {
-		return fmt.Errorf("%q is no flag; %s", flags.Arg(0), usage)
+		return fmt.Errorf("unexpected argument %q; %s", flags.Arg(0), usage)
 	}
 	if arguments[0] == "push" {
 		return push(filepath.Join(*out, imageFile), *image)
@@ -63,11 +64,11 @@ func run(arguments []string) error {
 	}
 	if *version == "" && arguments[0] == "make" {
 		if *version, err = output(top, "git", "describe", "--exact-match", "--tags", "HEAD"); err != nil {
-			return errors.New("the last commit has no tag: say which version this is, as in make release VERSION=v0.1.0")
+			return errors.New("the last commit has no tag: specify a version, such as make release VERSION=v0.1.0")
 		}
 	}
 	if !versionForm.MatchString(*version) {
-		return fmt.Errorf("version %q: want one such as v0.1.0 or v0.2.0-rc.1", *version)
+		return fmt.Errorf("version %q: must look like v0.1.0 or v0.2.0-rc.1", *version)
 	}
 	switch arguments[0] {
 	case "make":

@@ -73,16 +73,16 @@ func checkNumbers(top, want string) error {
 		}
 		found := w.form.FindAllSubmatch(text, -1)
 		if len(found) == 0 && w.form != named {
-			wrong = append(wrong, fmt.Errorf("%s has no version where one belongs", w.file))
+			wrong = append(wrong, fmt.Errorf("%s lacks the expected version field", w.file))
 		}
 		for _, f := range found {
 			if string(f[1]) != want {
-				wrong = append(wrong, fmt.Errorf("%s says %s, not %s", w.file, f[1], want))
+				wrong = append(wrong, fmt.Errorf("%s has version %s, expected %s", w.file, f[1], want))
 			}
 		}
 	}
 	if len(wrong) > 0 {
-		wrong = append(wrong, fmt.Errorf("`make version VERSION=v%s` writes it everywhere; commit that first", want))
+		wrong = append(wrong, fmt.Errorf("run `make version VERSION=v%s` and commit the result first", want))
 	}
 	return errors.Join(wrong...)
 }

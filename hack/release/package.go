@@ -17,8 +17,8 @@ var completions = []struct{ shell, name, debian string }{
 
 // pack builds an archive for each platform, and a Debian package for each Linux architecture.
 func (r *release) pack() error {
-	if !r.makes(own) {
-		return fmt.Errorf("a release is made on a machine that it is for, and this is %s", own)
+	if !r.builds(own) {
+		return fmt.Errorf("a release must be built on one of its target platforms, not on %s", own)
 	}
 	texts := make([][]byte, len(completions))
 	for i, c := range completions {
@@ -77,10 +77,10 @@ func (r *release) plugin() error {
 }
 
 // below returns a copy of files with their names prefixed by a directory.
-func below(folder string, files []file) []file {
+func below(dirName string, files []file) []file {
 	out := make([]file, len(files))
 	for i, f := range files {
-		f.name = folder + f.name
+		f.name = dirName + f.name
 		out[i] = f
 	}
 	return out
@@ -118,15 +118,16 @@ func (r *release) debian(p platform, files []file) error {
 		return err
 	}
 	// A tilde sorts before the release: 0.2.0~rc.1 is older than 0.2.0.
-	control = []byte(strings.NewReplacer("VERSION", strings.Replace(r.number(), "-", "~", 1), "ARCHITECTURE", p.processor, "SIZE", fmt.Sprint(size/1024)).Replace(string(control)))
+	control = []byte(strings.NewReplacer("VERSION", strings.Replace(r.number(), "-", "~", 1), "ARCHITECTURE", p.processor, "SIZE",
+		fmt.Sprint(size/1024)).Replace(string(control)))
 	root := filepath.Join(r.work, "deb-"+p.processor)
-	if err := place(root, append(files, file{name: "DEBIAN/control", mode: 0o644, content: control})); err != nil {
+	if err := writeFiles(root, append(files, file{name: "DEBIAN/control", mode: 0o644, content: control})); err != nil {
 		return err
 	}
 	cmd := exec.Command("dpkg-deb", "--root-owner-group", "-Zgzip", "--build", root, filepath.Join(r.out, "ringkv_"+p.processor+".deb"))
 	cmd.Env = append(os.Environ(), fmt.Sprintf("SOURCE_DATE_EPOCH=%d", r.made.Unix()))
 	if text, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w (Debian's package dpkg has it)\n%s", cmd, err, text)
+		return fmt.Errorf("%s: %w (install the Debian package dpkg)\n%s", cmd, err, text)
 	}
 	return nil
 }

@@ -64,11 +64,11 @@ func (r *release) make() (err error) {
 		{"versions in the source", func() error { return checkNumbers(r.source, r.number()) }},
 		{"programs", r.build},
 		{"archives and packages", r.pack},
-		{"plugin of kubectl", r.plugin},
+		{"kubectl plugin", r.plugin},
 		{"container image", r.image},
 		{"chart and manifests", r.manifests},
 		{"bundle for the Operator Lifecycle Manager", r.bundle},
-		{"what the programs consist of", r.consistsOf},
+		{"SBOMs", r.consistsOf},
 		{"checksums", r.checksums},
 	}
 	for _, step := range steps {
@@ -138,7 +138,7 @@ func (r *release) build() error {
 				return err
 			}
 			if info.Main.Version != r.version {
-				return fmt.Errorf("%s for %s says that it is %s, not %s", name, p, info.Main.Version, r.version)
+				return fmt.Errorf("%s for %s reports version %s, expected %s", name, p, info.Main.Version, r.version)
 			}
 		}
 		r.programs[p] = dir
@@ -165,7 +165,8 @@ func (r *release) consistsOf() error {
 		}
 		for _, program := range programs {
 			list := filepath.Join(r.out, program.Name()+"_"+p.String()+".cdx.json")
-			if _, err := output(r.work, tool, "bin", "-json", "-std", "-noserial", "-notimestamp", "-output", list, filepath.Join(r.programs[p], program.Name())); err != nil {
+			if _, err := output(r.work, tool, "bin", "-json", "-std", "-noserial", "-notimestamp", "-output", list,
+				filepath.Join(r.programs[p], program.Name())); err != nil {
 				return err
 			}
 		}
@@ -198,4 +199,4 @@ func (r *release) checksums() error {
 	return err
 }
 
-func (r *release) makes(p platform) bool { return slices.Contains(r.platforms, p) }
+func (r *release) builds(p platform) bool { return slices.Contains(r.platforms, p) }

@@ -37,10 +37,11 @@ func write(t *testing.T, files map[string]string) string {
 	return dir
 }
 
-func TestAPushedImageStartsAsTheDockerfileSays(t *testing.T) {
+func TestPushedImageMatchesDockerfile(t *testing.T) {
 	dockerfile, err := os.ReadFile("../../Dockerfile")
 	must(t, err)
-	r := &release{version: "v1.2.3", made: noon, out: t.TempDir(), work: t.TempDir(), source: write(t, map[string]string{"Dockerfile": string(dockerfile)}),
+	r := &release{version: "v1.2.3", made: noon, out: t.TempDir(), work: t.TempDir(),
+		source:   write(t, map[string]string{"Dockerfile": string(dockerfile)}),
 		programs: map[platform]string{}, platforms: []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "arm64"}}}
 	for _, p := range r.platforms {
 		r.programs[p] = write(t, map[string]string{"kvctl": "a", "kvnode": p.processor, "manager": "c"})
@@ -80,7 +81,8 @@ func TestAPushedImageStartsAsTheDockerfileSays(t *testing.T) {
 		config, err := image.ConfigFile()
 		must(t, err)
 		c := config.Config
-		if config.Architecture != processor || c.User != "65532:65532" || strings.Join(c.Cmd, " ") != "/kvnode --bind=0.0.0.0" || strings.Join(c.Env, " ") != "PATH=/" ||
+		if config.Architecture != processor || c.User != "65532:65532" || strings.Join(c.Cmd, " ") != "/kvnode --bind=0.0.0.0" ||
+			strings.Join(c.Env, " ") != "PATH=/" ||
 			c.Labels["org.opencontainers.image.title"] != "ringkv" || c.Labels["org.opencontainers.image.version"] != "1.2.3" {
 			t.Errorf("%s: %+v", processor, config)
 		}
@@ -90,7 +92,7 @@ func TestAPushedImageStartsAsTheDockerfileSays(t *testing.T) {
 	}
 }
 
-func TestAVersionThatDisagreesIsFoundAndMended(t *testing.T) {
+func TestVersionMismatchIsDetectedAndFixed(t *testing.T) {
 	source := write(t, map[string]string{
 		"internal/version/version.go":       `const Number = "0.1.0"`,
 		"charts/ringkv/Chart.yaml":          "apiVersion: v2\nversion: 0.1.0\nappVersion: \"0.1.0\"\nkubeVersion: \">=1.29.0-0\"\n",
@@ -124,7 +126,7 @@ func TestAVersionThatDisagreesIsFoundAndMended(t *testing.T) {
 	}
 }
 
-func TestADebianPackageIsWhatWasPutIntoIt(t *testing.T) {
+func TestDebianPackageContents(t *testing.T) {
 	if _, err := exec.LookPath("dpkg-deb"); err != nil {
 		t.Skip("requires dpkg-deb")
 	}
@@ -135,7 +137,9 @@ func TestADebianPackageIsWhatWasPutIntoIt(t *testing.T) {
 	var packages [2][]byte
 	for i := range packages {
 		r.work = t.TempDir()
-		must(t, r.debian(platform{"linux", "arm64"}, []file{{name: "usr/bin/kvctl", mode: 0o755, content: []byte("a program")}, {name: "usr/bin/kubectl-kv", target: "kvctl"}}))
+		must(t, r.debian(platform{"linux", "arm64"}, []file{
+			{name: "usr/bin/kvctl", mode: 0o755, content: []byte("a program")}, {name: "usr/bin/kubectl-kv", target: "kvctl"},
+		}))
 		packages[i], err = os.ReadFile(made)
 		must(t, err)
 	}
@@ -149,18 +153,22 @@ func TestADebianPackageIsWhatWasPutIntoIt(t *testing.T) {
 	}
 	list, err := output(".", "dpkg-deb", "--contents", made)
 	must(t, err)
-	for _, line := range []string{"-rwxr-xr-x root/root", "./usr/bin/kubectl-kv -> kvctl", "./lib/systemd/system/ringkv.service", "./etc/default/ringkv"} {
+	for _, line := range []string{
+		"-rwxr-xr-x root/root", "./usr/bin/kubectl-kv -> kvctl", "./lib/systemd/system/ringkv.service", "./etc/default/ringkv",
+	} {
 		if !strings.Contains(list, line) {
 			t.Errorf("%s is not in\n%s", line, list)
 		}
 	}
 }
 
-func TestThePluginOfKubectlComesFromTheRelease(t *testing.T) {
+func TestKubectlPluginComesFromRelease(t *testing.T) {
 	source, err := filepath.Abs("../..")
 	must(t, err)
 	r := &release{version: "v1.2.3", made: noon, out: t.TempDir(), source: source, platforms: []platform{{"darwin", "arm64"}}}
-	must(t, writeArchive(filepath.Join(r.out, "ringkv_darwin_arm64.tar.gz"), noon, []file{{name: "kvctl", mode: 0o755, content: []byte("a program")}}))
+	must(t, writeArchive(filepath.Join(r.out, "ringkv_darwin_arm64.tar.gz"), noon, []file{
+		{name: "kvctl", mode: 0o755, content: []byte("a program")},
+	}))
 	must(t, r.plugin())
 	manifest, err := os.ReadFile(filepath.Join(r.out, "kv.yaml"))
 	must(t, err)

@@ -52,8 +52,28 @@ func (s *Source) Config() *tls.Config {
 	}
 }
 
-// Expires returns the expiry time of the current certificate.
-func (s *Source) Expires() time.Time { return s.config.Current().Certificates[0].Leaf.NotAfter }
+// Expires returns the earliest expiry time in the current certificate chain.
+func (s *Source) Expires() time.Time { return s.firstToExpire().NotAfter }
+
+// RenewBy returns the time after which a renewal of the current certificate chain is overdue.
+func (s *Source) RenewBy() time.Time { return RenewBy(s.firstToExpire()) }
+
+func (s *Source) firstToExpire() *x509.Certificate {
+	chain := s.config.Current().Certificates[0]
+	first := chain.Leaf
+	for _, der := range chain.Certificate[1:] {
+		if c, err := x509.ParseCertificate(der); err == nil && c.NotAfter.Before(first.NotAfter) {
+			first = c
+		}
+	}
+	return first
+}
+
+// RenewBy returns the time after which the renewal of c is overdue: when a tenth of its lifetime is left, but at most 30
+// days. Issuers renew earlier; cert-manager does so with a third left by default.
+func RenewBy(c *x509.Certificate) time.Time {
+	return c.NotAfter.Add(-min(c.NotAfter.Sub(c.NotBefore)/10, 30*24*time.Hour))
+}
 
 // PEM holds the contents of Files. ClientCA is nil if clients need no certificate.
 type PEM struct{ Cert, Key, ClientCA []byte }

@@ -115,25 +115,25 @@ func newCollector(c *Console) *collector {
 }
 
 // current returns a snapshot that is no older than pollInterval.
-func (l *collector) current(ctx context.Context) *snapshot {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.latest != nil && time.Since(l.latest.at) < pollInterval*9/10 {
-		return l.latest
+func (col *collector) current(ctx context.Context) *snapshot {
+	col.mu.Lock()
+	defer col.mu.Unlock()
+	if col.latest != nil && time.Since(col.latest.at) < pollInterval*9/10 {
+		return col.latest
 	}
-	next := l.collect(context.WithoutCancel(ctx)) // other viewers share the result
-	if next.prev = l.latest; next.prev != nil {
+	next := col.collect(context.WithoutCancel(ctx)) // other viewers share the result
+	if next.prev = col.latest; next.prev != nil {
 		next.prev.prev = nil
 	}
-	l.latest = next
+	col.latest = next
 	return next
 }
 
 // members returns the cluster map and its members. Before there is a map, it returns nil and only this node.
-func (l *collector) members() (*cluster.Map, []cluster.Member) {
-	m, _ := l.console.options.Node.Cluster()
+func (col *collector) members() (*cluster.Map, []cluster.Member) {
+	m, _ := col.console.options.Node.Cluster()
 	if m == nil {
-		return nil, []cluster.Member{{ID: l.console.options.Node.ID(), State: cluster.MemberActive}}
+		return nil, []cluster.Member{{ID: col.console.options.Node.ID(), State: cluster.MemberActive}}
 	}
 	members := slices.DeleteFunc(slices.Clone(m.Members), func(m cluster.Member) bool { return m.State == cluster.MemberLost })
 	slices.SortFunc(members, func(a, b cluster.Member) int { return byName(a.Name, b.Name) })
@@ -144,14 +144,16 @@ func (l *collector) members() (*cluster.Map, []cluster.Member) {
 func byName(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) }
 
 // queryAll queries the nodes in parallel and calls handle for each response, concurrently.
-func (l *collector) queryAll(ctx context.Context, nodes []*peerConn, query func(*peerConn) url.Values, handle func(i int, r *Report, err error)) {
+func (col *collector) queryAll(
+	ctx context.Context, nodes []*peerConn, query func(*peerConn) url.Values, handle func(i int, r *Report, err error),
+) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
 	var all sync.WaitGroup
 	for i, node := range nodes {
 		all.Go(func() {
 			if node.Peer == nil {
-				r, err := l.console.Report(ctx, query(node))
+				r, err := col.console.Report(ctx, query(node))
 				handle(i, r, err)
 				return
 			}
@@ -166,26 +168,26 @@ func (l *collector) queryAll(ctx context.Context, nodes []*peerConn, query func(
 	all.Wait()
 }
 
-// dial returns connections to the members and closes those to former members. l.mu must be held.
-func (l *collector) dial(m *cluster.Map, members []cluster.Member) []*peerConn {
+// dial returns connections to the members and closes those to former members. col.mu must be held.
+func (col *collector) dial(m *cluster.Map, members []cluster.Member) []*peerConn {
 	nodes := make([]*peerConn, len(members))
 	next := make(map[cluster.NodeID]*peerConn, len(members))
 	for i := range members {
-		nodes[i] = l.peer(m, &members[i])
+		nodes[i] = col.peer(m, &members[i])
 		next[members[i].ID] = nodes[i]
 	}
-	for id, gone := range l.peers {
+	for id, gone := range col.peers {
 		if next[id] == nil && gone.Peer != nil {
 			gone.Close()
 		}
 	}
-	l.peers = next
+	col.peers = next
 	return nodes
 }
 
-// peer returns the connection to a member. Its Peer is nil for the local node. l.mu must be held.
-func (l *collector) peer(m *cluster.Map, member *cluster.Member) *peerConn {
-	known := l.peers[member.ID]
+// peer returns the connection to a member. Its Peer is nil for the local node. col.mu must be held.
+func (col *collector) peer(m *cluster.Map, member *cluster.Member) *peerConn {
+	known := col.peers[member.ID]
 	if known != nil && known.address == member.PeerAddress {
 		return known
 	}
@@ -193,18 +195,18 @@ func (l *collector) peer(m *cluster.Map, member *cluster.Member) *peerConn {
 		known.Close()
 	}
 	next := &peerConn{address: member.PeerAddress}
-	if member.ID != l.console.options.Node.ID() {
-		next.Peer = l.console.options.Dial(m.ClusterID, member)
+	if member.ID != col.console.options.Node.ID() {
+		next.Peer = col.console.options.Dial(m.ClusterID, member)
 	}
 	return next
 }
 
-// collect polls the nodes and returns a new snapshot. l.mu must be held.
-func (l *collector) collect(ctx context.Context) *snapshot {
-	m, members := l.members()
+// collect polls the nodes and returns a new snapshot. col.mu must be held.
+func (col *collector) collect(ctx context.Context) *snapshot {
+	m, members := col.members()
 	s := &snapshot{at: time.Now(), slots: map[string][]Slot{}}
 	o := &target.Observation{
-		Name: l.console.options.Object, Namespace: l.console.options.Namespace, Object: l.console.options.Object, At: s.at,
+		Name: col.console.options.Object, Namespace: col.console.options.Namespace, Object: col.console.options.Object, At: s.at,
 		Desired: target.DesiredState{Nodes: len(members)}, Nodes: make([]target.Node, len(members)),
 	}
 	if m != nil {
@@ -214,7 +216,9 @@ func (l *collector) collect(ctx context.Context) *snapshot {
 	for i := range members {
 		o.Nodes[i] = target.Node{
 			Name: members[i].Name, Zone: members[i].Zone, Leaving: members[i].State == cluster.MemberLeaving, PolledAt: s.at, PodUID: "unknown",
-			Addresses: map[target.Port]string{target.RESP: members[i].RESPAddress, target.HTTP: members[i].HTTPAddress, target.Peer: members[i].PeerAddress},
+			Addresses: map[target.Port]string{
+				target.RESP: members[i].RESPAddress, target.HTTP: members[i].HTTPAddress, target.Peer: members[i].PeerAddress,
+			},
 		}
 	}
 	query := func(d *peerConn) url.Values {
@@ -224,8 +228,8 @@ func (l *collector) collect(ctx context.Context) *snapshot {
 		}
 		return url.Values{"part": {partState}, "since": {strconv.FormatInt(since, 10)}}
 	}
-	nodes := l.dial(m, members)
-	l.queryAll(ctx, nodes, query, func(i int, r *Report, err error) {
+	nodes := col.dial(m, members)
+	col.queryAll(ctx, nodes, query, func(i int, r *Report, err error) {
 		n := &o.Nodes[i]
 		if err != nil || r == nil || r.Status == nil {
 			n.Err = cmp.Or(err, errNoStatus)

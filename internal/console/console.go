@@ -27,7 +27,7 @@ type Node interface {
 	// Ready reports whether the node can serve requests, and if not, why.
 	Ready() (ok bool, reason string)
 	// Cluster returns the latest cluster map, or nil if there is none yet. The caller must not modify it.
-	Cluster() (m *cluster.Map, keeper cluster.NodeID)
+	Cluster() (m *cluster.Map, manager cluster.NodeID)
 	HotKeys(ctx context.Context) ([]cluster.HotKey, error)
 	SlotHeat() cluster.SlotHeat
 	UsersStatus(ctx context.Context) (*cluster.UsersStatus, error)
@@ -89,7 +89,10 @@ const Path = "/console/"
 
 // New returns a Console. It records history only while Run is running.
 func New(o Options) *Console {
-	c := &Console{options: o, history: &history{metrics: o.Metrics, kind: o.Kind}, heatLog: &heatLog{count: o.Node.SlotHeat}, routes: http.NewServeMux(), done: make(chan struct{})}
+	c := &Console{
+		options: o, history: &history{metrics: o.Metrics, kind: o.Kind}, heatLog: &heatLog{count: o.Node.SlotHeat}, routes: http.NewServeMux(),
+		done: make(chan struct{}),
+	}
 	c.collector = newCollector(c)
 	static, err := fs.Sub(embedded, "static")
 	if err != nil {

@@ -26,34 +26,38 @@ type fakeNode struct {
 	notReady error
 }
 
-func (h *fakeNode) ID() cluster.NodeID { return "a" }
+func (n *fakeNode) ID() cluster.NodeID { return "a" }
 
-func (h *fakeNode) Status(context.Context) (*cluster.NodeStatus, error) {
+func (n *fakeNode) Status(context.Context) (*cluster.NodeStatus, error) {
 	return nodeStatus("a", 1, "a", "b"), nil
 }
 
-func (h *fakeNode) Ready() (bool, string) {
-	if h.notReady != nil {
-		return false, h.notReady.Error()
+func (n *fakeNode) Ready() (bool, string) {
+	if n.notReady != nil {
+		return false, n.notReady.Error()
 	}
 	return true, ""
 }
 
-func (h *fakeNode) Cluster() (*cluster.Map, cluster.NodeID) { return h.m, "" }
+func (n *fakeNode) Cluster() (*cluster.Map, cluster.NodeID) { return n.m, "" }
 
-func (h *fakeNode) SlotHeat() cluster.SlotHeat { return cluster.SlotHeat{} }
+func (n *fakeNode) SlotHeat() cluster.SlotHeat { return cluster.SlotHeat{} }
 
-func (h *fakeNode) HotKeys(context.Context) ([]cluster.HotKey, error) {
+func (n *fakeNode) HotKeys(context.Context) ([]cluster.HotKey, error) {
 	return []cluster.HotKey{{Key: []byte("cart"), Reads: 5, Writes: 2}, {Key: []byte("stock"), Reads: 6}}, nil
 }
 
-func (h *fakeNode) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
-	return &cluster.UsersStatus{Mode: cluster.AccessRequired, Users: []cluster.UserStatus{{Name: "default", Enabled: true, Passwords: 1, Rules: "~* +@all"}}}, nil
+func (n *fakeNode) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
+	return &cluster.UsersStatus{
+		Mode: cluster.AccessRequired, Users: []cluster.UserStatus{{Name: "default", Enabled: true, Passwords: 1, Rules: "~* +@all"}},
+	}, nil
 }
 
 // nodeStatus returns the status of a node with a replica of the only partition, which node "a" leads.
 func nodeStatus(id cluster.NodeID, replica uint64, members ...cluster.NodeID) *cluster.NodeStatus {
-	r := cluster.ReplicaStatus{Partition: 0, ID: replica, State: cluster.ReplicaRunning, Role: cluster.RoleFollower, Term: 1, Keys: 7, Config: cluster.Config{Index: 1}}
+	r := cluster.ReplicaStatus{
+		Partition: 0, ID: replica, State: cluster.ReplicaRunning, Role: cluster.RoleFollower, Term: 1, Keys: 7, Config: cluster.Config{Index: 1},
+	}
 	for i, m := range members {
 		r.Config.Voters = append(r.Config.Voters, cluster.Replica{ID: uint64(i + 1), Node: m})
 		if id == "a" {
@@ -61,17 +65,19 @@ func nodeStatus(id cluster.NodeID, replica uint64, members ...cluster.NodeID) *c
 			r.Progress = append(r.Progress, cluster.Progress{ID: uint64(i + 1), Active: true})
 		}
 	}
-	return &cluster.NodeStatus{Node: id, Name: "n-" + string(id), ClusterID: "c", Revision: 1, Version: "v1", UsersRevision: 1, Replicas: []cluster.ReplicaStatus{r}}
+	return &cluster.NodeStatus{
+		Node: id, Name: "n-" + string(id), ClusterID: "c", Revision: 1, Version: "v1", UsersRevision: 1, Replicas: []cluster.ReplicaStatus{r},
+	}
 }
 
 // fakePeer is a remote node. It responds unless down is set.
 type fakePeer struct{ down error }
 
-func (n *fakePeer) Close() {}
+func (p *fakePeer) Close() {}
 
-func (n *fakePeer) Report(_ context.Context, _ url.Values, into any) error {
-	if n.down != nil {
-		return n.down
+func (p *fakePeer) Report(_ context.Context, _ url.Values, into any) error {
+	if p.down != nil {
+		return p.down
 	}
 	*into.(*Report) = Report{
 		Status: nodeStatus("b", 2, "a", "b"), HotKeys: []cluster.HotKey{{Key: []byte("stock"), Writes: 9}},
@@ -84,9 +90,12 @@ func newTestHandler(t *testing.T, h *fakeNode, n *fakePeer) http.Handler {
 	t.Helper()
 	teapot := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
 	c := New(Options{
-		Node: h, Dial: func(string, *cluster.Member) Peer { return n }, Metrics: prometheus.NewRegistry(), Kind: func(string) string { return "" },
-		Slow: func() []SlowCommand { return nil }, Logins: func() []Login { return nil }, TransferStats: func() TransferStats { return TransferStats{} }, Session: teapot, API: teapot, Authorize: func(next http.Handler, _ ...string) http.Handler { return next },
-		Allowed: func(context.Context, ...string) bool { return true },
+		Node: h, Dial: func(string, *cluster.Member) Peer { return n }, Metrics: prometheus.NewRegistry(),
+		Kind: func(string) string { return "" },
+		Slow: func() []SlowCommand { return nil }, Logins: func() []Login { return nil },
+		TransferStats: func() TransferStats { return TransferStats{} }, Session: teapot, API: teapot,
+		Authorize: func(next http.Handler, _ ...string) http.Handler { return next },
+		Allowed:   func(context.Context, ...string) bool { return true },
 	})
 	return c.Handler(teapot)
 }
@@ -150,32 +159,32 @@ func firstOverview(t *testing.T, h http.Handler) (o Overview) {
 
 func TestHealthSummary(t *testing.T) {
 	o := firstOverview(t, newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{}))
-	require.Equal(t, "good", o.Mood)
-	require.Equal(t, "All 2 nodes are up, and every partition has 2 replicas.", o.Sentence)
+	require.Equal(t, "good", o.Severity)
+	require.Equal(t, "All 2 nodes are up, and every partition has 2 replicas.", o.Summary)
 	require.Equal(t, "n-a", o.Node)
-	require.Equal(t, []int{0, 1}, o.Partitions[0].Copies)
+	require.Equal(t, []int{0, 1}, o.Partitions[0].Replicas)
 
 	o = firstOverview(t, newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{down: errors.New("connection refused")}))
-	require.Equal(t, "bad", o.Mood)
-	require.Equal(t, "Node n-b is down. All keys are still available.", o.Sentence)
+	require.Equal(t, "bad", o.Severity)
+	require.Equal(t, "Node n-b is down. All keys are still available.", o.Summary)
 	require.Contains(t, o.Findings[0].What, "n-b is down: connection refused")
 
 	o = firstOverview(t, newTestHandler(t, &fakeNode{notReady: errors.New("waiting")}, nil))
-	require.Equal(t, "busy", o.Mood)
-	require.Equal(t, "This node is waiting to join a cluster.", o.Sentence)
+	require.Equal(t, "busy", o.Severity)
+	require.Equal(t, "This node is waiting to join a cluster.", o.Summary)
 }
 
 func TestOverviewOmitsUnchangedPartitions(t *testing.T) {
-	before := []Partition{{ID: 0, To: 99, Copies: []int{0}}, {ID: 1, From: 100, To: 199, Copies: []int{1}}}
+	before := []Partition{{ID: 0, To: 99, Replicas: []int{0}}, {ID: 1, From: 100, To: 199, Replicas: []int{1}}}
 	o := &Overview{Partitions: before}
 	require.Equal(t, before, o.omitUnchanged(nil))
 	require.Equal(t, before, o.Partitions, "the first overview lists all partitions")
-	moved := []Partition{before[0], {ID: 1, From: 100, To: 199, Copies: []int{2}}}
+	moved := []Partition{before[0], {ID: 1, From: 100, To: 199, Replicas: []int{2}}}
 	o = &Overview{Partitions: moved}
 	require.Equal(t, moved, o.omitUnchanged(before))
 	require.Nil(t, o.Partitions)
 	require.Equal(t, map[int]Partition{1: moved[1]}, o.Changed)
-	split := []Partition{before[0], {ID: 1, From: 100, To: 149, Copies: []int{1}}, {ID: 2, From: 150, To: 199, Copies: []int{1}}}
+	split := []Partition{before[0], {ID: 1, From: 100, To: 149, Replicas: []int{1}}, {ID: 2, From: 150, To: 199, Replicas: []int{1}}}
 	o = &Overview{Partitions: split}
 	o.omitUnchanged(before)
 	require.Equal(t, split, o.Partitions, "all partitions are listed after a split")
@@ -205,8 +214,10 @@ func TestHotKeysAndHeatMap(t *testing.T) {
 func TestUsersIncludeLogins(t *testing.T) {
 	w := get(newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{}), "/console/api/users", "*/*")
 	require.Equal(t, http.StatusOK, w.Code, w.Body.String())
-	require.JSONEq(t, `{"revision": 0, "mode": "Required", "users": [{"name": "default", "enabled": true, "passwords": 1, "rules": "~* +@all"}],
-		"logins": [{"user": "default", "clients": 2, "oldHosts": ["10.0.0.9"]}], "silent": [], "mayChange": true, "program": "kvctl "}`, w.Body.String())
+	require.JSONEq(t,
+		`{"revision": 0, "mode": "Required", "users": [{"name": "default", "enabled": true, "passwords": 1, "rules": "~* +@all"}],
+		"logins": [{"user": "default", "clients": 2, "oldHosts": ["10.0.0.9"]}], "silent": [], "mayChange": true, "program": "kvctl "}`,
+		w.Body.String())
 }
 
 func TestPlanListsCommands(t *testing.T) {
@@ -232,7 +243,8 @@ func TestEstimateDuration(t *testing.T) {
 	const big = 10 << 30
 	copied := TransferStats{}
 	c := New(Options{
-		Node: &fakeNode{m: twoNodeMap()}, Dial: func(string, *cluster.Member) Peer { return &fakePeer{} }, Metrics: prometheus.NewRegistry(), Kind: func(string) string { return "" },
+		Node: &fakeNode{m: twoNodeMap()}, Dial: func(string, *cluster.Member) Peer { return &fakePeer{} }, Metrics: prometheus.NewRegistry(),
+		Kind:          func(string) string { return "" },
 		TransferStats: func() TransferStats { return copied }, Authorize: func(next http.Handler, _ ...string) http.Handler { return next },
 		Allowed: func(context.Context, ...string) bool { return true },
 		Session: http.NotFoundHandler(), API: http.NotFoundHandler(),
@@ -252,7 +264,8 @@ func TestEstimateDuration(t *testing.T) {
 
 func TestHistorySample(t *testing.T) {
 	r := prometheus.NewRegistry()
-	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ringkv_resp_command_seconds", Buckets: []float64{1e-6, 2e-6, 4e-6}}, []string{"command"})
+	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ringkv_resp_command_seconds", Buckets: []float64{1e-6, 2e-6, 4e-6}},
+		[]string{"command"})
 	r.MustRegister(seconds)
 	h := &history{metrics: r, kind: func(c string) string { return map[string]string{"get": "read", "set": "write"}[c] }}
 	call := func(command string, times int, took float64) {
@@ -271,7 +284,8 @@ func TestHistorySample(t *testing.T) {
 	require.Equal(t, []Slot{{At: 1000, Reads: 99, Writes: 1, Times: Histogram{0, 99, 0, 1}}}, h.since(0))
 	require.InDelta(t, 0.002, h.since(0)[0].Times.quantile(0.99), 1e-9)
 
-	calls := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ringkv_api_call_seconds", Buckets: []float64{.0005, .001}}, []string{"protocol", "call"})
+	calls := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ringkv_api_call_seconds", Buckets: []float64{.0005, .001}},
+		[]string{"protocol", "call"})
 	r.MustRegister(calls)
 	calls.WithLabelValues("grpc", "Put").Observe(.0004)
 	require.Contains(t, h.commands(), CommandTimes{Name: "grpc Put", Calls: 1, Times: Histogram{0, 0, 0, 0, 0, 0, 0, 0, 0, 1}})

@@ -45,7 +45,8 @@ func (h *heatLog) sample(now time.Time) {
 	defer h.mu.Unlock()
 	if h.prev != nil {
 		h.columns = append(h.columns, HeatColumn{
-			At: now.Add(-heatInterval / 2).Truncate(heatInterval).Unix(), Reads: difference(&counted.Reads, &h.prev.Reads), Writes: difference(&counted.Writes, &h.prev.Writes),
+			At: now.Add(-heatInterval / 2).Truncate(heatInterval).Unix(), Reads: difference(&counted.Reads, &h.prev.Reads),
+			Writes: difference(&counted.Writes, &h.prev.Writes),
 		})
 		h.columns = h.columns[max(0, len(h.columns)-maxHeatColumns):]
 	}

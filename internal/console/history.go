@@ -30,29 +30,29 @@ type Slot struct {
 // lower bucket.
 type Histogram []uint64
 
-func (t *Histogram) add(bucket int, n uint64) {
-	for len(*t) <= bucket {
-		*t = append(*t, 0)
+func (h *Histogram) add(bucket int, n uint64) {
+	for len(*h) <= bucket {
+		*h = append(*h, 0)
 	}
-	(*t)[bucket] += n
+	(*h)[bucket] += n
 }
 
-func (t *Histogram) addAll(other Histogram) {
+func (h *Histogram) addAll(other Histogram) {
 	for i, n := range other {
 		if n > 0 {
-			t.add(i, n)
+			h.add(i, n)
 		}
 	}
 }
 
 // quantile returns an upper bound for the q-quantile in milliseconds, or 0 if the histogram is empty.
-func (t Histogram) quantile(q float64) float64 {
+func (h Histogram) quantile(q float64) float64 {
 	total := uint64(0)
-	for _, n := range t {
+	for _, n := range h {
 		total += n
 	}
 	left := q * float64(total)
-	for i, n := range t {
+	for i, n := range h {
 		if left -= float64(n); total > 0 && left <= 0 {
 			return float64(uint64(1)<<i) / 1e3
 		}

@@ -21,14 +21,14 @@ type CommandStats struct {
 }
 
 // gather requests a part of the Report from all nodes. silent names the nodes that did not respond.
-func (l *collector) gather(ctx context.Context, query url.Values) (reports map[string]*Report, silent []string) {
-	l.mu.Lock()
-	m, members := l.members()
-	nodes := l.dial(m, members)
-	l.mu.Unlock()
+func (col *collector) gather(ctx context.Context, query url.Values) (reports map[string]*Report, silent []string) {
+	col.mu.Lock()
+	m, members := col.members()
+	nodes := col.dial(m, members)
+	col.mu.Unlock()
 	reports, silent = map[string]*Report{}, []string{}
 	var mu sync.Mutex
-	l.queryAll(ctx, nodes, func(*peerConn) url.Values { return query }, func(i int, r *Report, err error) {
+	col.queryAll(ctx, nodes, func(*peerConn) url.Values { return query }, func(i int, r *Report, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		if err != nil {

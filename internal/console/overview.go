@@ -22,14 +22,15 @@ type Overview struct {
 	Version  string `json:"version"`
 	RESPPort int    `json:"respPort"`
 	At       int64  `json:"at"` // Unix milliseconds
-	// Mood is "good", "bad", or "busy" during a transition that needs no intervention.
-	Mood     string           `json:"mood"`
-	Sentence string           `json:"sentence"`
-	Findings []doctor.Finding `json:"findings"`
-	Copies   int              `json:"copies"`
-	Keys     uint64           `json:"keys"`  // not counting replicas
-	Bytes    uint64           `json:"bytes"` // of keys and values
-	Nodes    []NodeRow        `json:"nodes"`
+	// Severity is "good", "bad", or "busy" during a transition that needs no intervention.
+	Severity          string           `json:"mood"`
+	Summary           string           `json:"sentence"`
+	Findings          []doctor.Finding `json:"findings"`
+	Standby           string           `json:"standby,omitempty"` // the role and the replication lag
+	ReplicationFactor int              `json:"copies"`
+	Keys              uint64           `json:"keys"`  // not counting replicas
+	Bytes             uint64           `json:"bytes"` // of keys and values
+	Nodes             []NodeRow        `json:"nodes"`
 	// Partitions is sorted by slot. A watch sends the full list once and then only Changed, keyed by index in that
 	// list, until the set of partitions changes.
 	Partitions []Partition       `json:"partitions,omitempty"`
@@ -40,16 +41,16 @@ type Overview struct {
 
 // NodeRow is a row of the node table.
 type NodeRow struct {
-	Name    string `json:"name"`
-	State   string `json:"state"`
-	Zone    string `json:"zone,omitempty"`
-	HTTP    string `json:"http,omitempty"` // HTTP address, which also serves the console
-	Problem string `json:"problem,omitempty"`
-	Version string `json:"version,omitempty"`
-	Leads   int    `json:"leads"`
-	Copies  int    `json:"copies"`
-	Keys    uint64 `json:"keys"`
-	Bytes   uint64 `json:"bytes"`
+	Name     string `json:"name"`
+	State    string `json:"state"`
+	Zone     string `json:"zone,omitempty"`
+	HTTP     string `json:"http,omitempty"` // HTTP address, which also serves the console
+	Problem  string `json:"problem,omitempty"`
+	Version  string `json:"version,omitempty"`
+	Leads    int    `json:"leads"`
+	Replicas int    `json:"copies"`
+	Keys     uint64 `json:"keys"`
+	Bytes    uint64 `json:"bytes"`
 
 	MemoryUsed  uint64 `json:"memoryUsed"`
 	MemoryLimit uint64 `json:"memoryLimit"`
@@ -63,14 +64,14 @@ type NodeRow struct {
 
 // Partition is an arc of the ring.
 type Partition struct {
-	ID     int    `json:"id"`
-	From   int    `json:"from"`   // first slot
-	To     int    `json:"to"`     // last slot
-	Leader int    `json:"leader"` // index in Overview.Nodes; -1 if there is no leader
-	Copies []int  `json:"copies"` // the leader first; -1 for a node that is gone
-	Keys   uint64 `json:"keys"`
-	Bytes  uint64 `json:"bytes"`
-	Lag    int64  `json:"lag"`
+	ID       int    `json:"id"`
+	From     int    `json:"from"`   // first slot
+	To       int    `json:"to"`     // last slot
+	Leader   int    `json:"leader"` // index in Overview.Nodes; -1 if there is no leader
+	Replicas []int  `json:"copies"` // the leader first; -1 for a node that is gone
+	Keys     uint64 `json:"keys"`
+	Bytes    uint64 `json:"bytes"`
+	Lag      int64  `json:"lag"`
 	// Writes is the number of writes per second since the previous poll.
 	Writes float64 `json:"writes"`
 }
@@ -85,19 +86,24 @@ type HistoryPoint struct {
 	P99    float64 `json:"p99"`
 }
 
-func (l *collector) overview(ctx context.Context, since int64) *Overview {
-	s := l.current(ctx)
-	o, options := s.observation, &l.console.options
+func (col *collector) overview(ctx context.Context, since int64) *Overview {
+	s := col.current(ctx)
+	o, options := s.observation, &col.console.options
 	view := ringview.New(o)
 	out := &Overview{
-		Cluster: options.Object, RESPPort: options.RESPPort, At: s.at.UnixMilli(), Copies: view.Copies, Keys: view.Keys, Bytes: view.Bytes,
+		Cluster: options.Object, RESPPort: options.RESPPort, At: s.at.UnixMilli(), ReplicationFactor: view.ReplicationFactor, Keys: view.Keys,
+		Bytes: view.Bytes,
 		Nodes: []NodeRow{}, Partitions: []Partition{}, History: mergeHistory(s.slots, since),
+	}
+	if status := o.Standby(); status != nil {
+		out.Standby = target.DescribeStandby(status)
 	}
 	partitions := o.Partitions()
 	for i, n := range o.Summarize().Nodes {
 		row := NodeRow{
-			Name: n.Name, State: n.State, Zone: n.Zone, HTTP: n.HTTP, Problem: n.Problem, Version: n.Version, Leads: n.Leaders, Copies: n.Replicas,
-			Keys: n.Keys, Bytes: n.Bytes, MemoryUsed: n.MemoryUsed, MemoryLimit: n.MemoryLimit, DiskFree: n.DiskFree, DiskTotal: n.DiskTotal, Lag: n.Lag,
+			Name: n.Name, State: n.State, Zone: n.Zone, HTTP: n.HTTP, Problem: n.Problem, Version: n.Version, Leads: n.Leaders, Replicas: n.Replicas,
+			Keys: n.Keys, Bytes: n.Bytes, MemoryUsed: n.MemoryUsed, MemoryLimit: n.MemoryLimit, DiskFree: n.DiskFree,
+			DiskTotal: n.DiskTotal, Lag: n.Lag,
 		}
 		if slots := s.slots[n.Name]; n.Up && len(slots) > 0 {
 			last := slots[len(slots)-1]
@@ -109,16 +115,19 @@ func (l *collector) overview(ctx context.Context, since int64) *Overview {
 		out.Nodes = append(out.Nodes, row)
 	}
 	rates := writeRates(s)
-	place := func(name string) int {
+	indexOf := func(name string) int {
 		return slices.IndexFunc(out.Nodes, func(n NodeRow) bool { return n.Name == name })
 	}
 	for i, p := range view.Partitions {
 		if p.LastSlot < p.FirstSlot {
 			continue // it has no slots yet
 		}
-		arc := Partition{ID: p.ID, From: p.FirstSlot, To: p.LastSlot, Leader: place(p.Leader), Copies: []int{}, Keys: p.Keys, Bytes: p.Bytes, Writes: math.Round(10*rates[p.ID]) / 10}
-		for _, name := range p.Copies {
-			arc.Copies = append(arc.Copies, place(name))
+		arc := Partition{
+			ID: p.ID, From: p.FirstSlot, To: p.LastSlot, Leader: indexOf(p.Leader), Replicas: []int{}, Keys: p.Keys, Bytes: p.Bytes,
+			Writes: math.Round(10*rates[p.ID]) / 10,
+		}
+		for _, name := range p.Replicas {
+			arc.Replicas = append(arc.Replicas, indexOf(name))
 		}
 		for _, c := range partitions[i].Replicas {
 			arc.Lag = max(arc.Lag, c.Lag)
@@ -126,10 +135,10 @@ func (l *collector) overview(ctx context.Context, since int64) *Overview {
 		out.Partitions = append(out.Partitions, arc)
 	}
 	slices.SortFunc(out.Partitions, func(a, b Partition) int { return a.From - b.From })
-	out.Findings = append([]doctor.Finding{}, doctor.Examine(o, l.console.commandPrefix())...)
-	out.Mood, out.Sentence = summarizeHealth(o, partitions)
-	if out.Mood == "good" && !doctor.Healthy(out.Findings) {
-		out.Mood, out.Sentence = "bad", "The cluster is available, but needs attention."
+	out.Findings = append([]doctor.Finding{}, doctor.Examine(o, col.console.commandPrefix())...)
+	out.Severity, out.Summary = summarizeHealth(o, partitions)
+	if out.Severity == "good" && !doctor.Healthy(out.Findings) {
+		out.Severity, out.Summary = "bad", "The cluster is available, but needs attention."
 	}
 	return out
 }
@@ -152,7 +161,7 @@ func (o *Overview) omitUnchanged(before []Partition) []Partition {
 }
 
 // summarizeHealth describes the cluster's state in a sentence, giving priority to what clients notice.
-func summarizeHealth(o *target.Observation, partitions []target.Partition) (mood, sentence string) {
+func summarizeHealth(o *target.Observation, partitions []target.Partition) (severity, sentence string) {
 	down, leaderless, electing := []string{}, 0, 0
 	for i := range o.Nodes {
 		if !o.Nodes[i].Up() {
@@ -179,7 +188,8 @@ func summarizeHealth(o *target.Observation, partitions []target.Partition) (mood
 	case o.Record == nil:
 		return "busy", "This node is waiting to join a cluster."
 	case leaderless > 0 && electing == leaderless:
-		return "bad", fmt.Sprintf("%sFailover is in progress for %.0f%% of partitions. It usually takes about a second.", downPrefix, 100*float64(leaderless)/float64(len(partitions)))
+		return "bad", fmt.Sprintf("%sFailover is in progress for %.0f%% of partitions. It usually takes about a second.",
+			downPrefix, 100*float64(leaderless)/float64(len(partitions)))
 	case leaderless == len(partitions):
 		return "bad", downPrefix + "All partitions are unavailable."
 	case leaderless > 0:
@@ -243,8 +253,9 @@ func mergeHistory(nodes map[string][]Slot, since int64) []HistoryPoint {
 	out := make([]HistoryPoint, 0, len(sums))
 	for _, s := range sums {
 		out = append(out, HistoryPoint{
-			At: s.At, Reads: float64(s.Reads) / slotDuration.Seconds(), Writes: float64(s.Writes) / slotDuration.Seconds(), Failed: float64(s.Failed) / slotDuration.Seconds(),
-			P50: s.Times.quantile(0.5), P99: s.Times.quantile(0.99),
+			At: s.At, Reads: float64(s.Reads) / slotDuration.Seconds(), Writes: float64(s.Writes) / slotDuration.Seconds(),
+			Failed: float64(s.Failed) / slotDuration.Seconds(),
+			P50:    s.Times.quantile(0.5), P99: s.Times.quantile(0.99),
 		})
 	}
 	slices.SortFunc(out, func(a, b HistoryPoint) int { return cmp.Compare(a.At, b.At) })

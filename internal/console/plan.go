@@ -46,11 +46,13 @@ func (c *Console) plan(w http.ResponseWriter, r *http.Request) {
 	nodes, ok := number("nodes", maxPlanNodes)
 	copies, ok2 := number("copies", 7)
 	if !ok || !ok2 {
-		http.Error(w, fmt.Sprintf("the node count must be from 1 to %d, and the replication factor from 1 to 7", maxPlanNodes), http.StatusBadRequest)
+		http.Error(w, fmt.Sprintf("the node count must be from 1 to %d, and the replication factor from 1 to 7", maxPlanNodes),
+			http.StatusBadRequest)
 		return
 	}
 	o := c.collector.current(r.Context()).observation
-	f, err := forecast.Compute(sequentialNames{}, o, forecast.Change{Nodes: nodes, ReplicationFactor: copies})
+	hideKeys := !c.options.Allowed(r.Context(), "slowlog", "get") // the right that hot keys need
+	f, err := forecast.Compute(sequentialNames{}, o, forecast.Change{Nodes: nodes, ReplicationFactor: copies, HideKeys: hideKeys})
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return
@@ -70,9 +72,9 @@ func placementsOf(f *forecast.Forecast) []partitionPlacement {
 
 // commandsFor returns the shell commands that carry out a plan.
 func commandsFor(program string, o *target.Observation, f *forecast.Forecast) (commands []string) {
-	copies := fmt.Sprintf("%ssetreplica %d", program, f.CopiesAfter)
+	copies := fmt.Sprintf("%ssetreplica %d", program, f.ReplicasAfter)
 	commands = []string{}
-	if f.CopiesAfter < f.CopiesBefore { // first, because fewer nodes may not support the old factor
+	if f.ReplicasAfter < f.ReplicasBefore { // first, because fewer nodes may not support the old factor
 		commands = append(commands, copies)
 	}
 	if o.Object != "" && f.NodesAfter != f.NodesBefore {
@@ -81,7 +83,7 @@ func commandsFor(program string, o *target.Observation, f *forecast.Forecast) (c
 	if o.Object == "" {
 		commands = append(commands, nodeCommands(program, f)...)
 	}
-	if f.CopiesAfter > f.CopiesBefore {
+	if f.ReplicasAfter > f.ReplicasBefore {
 		commands = append(commands, copies)
 	}
 	return commands

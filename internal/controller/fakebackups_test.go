@@ -20,16 +20,16 @@ type fakeBackups struct {
 }
 
 // addComplete adds a complete backup and ends any running one.
-func (p *fakeBackups) addComplete(clusterID, name string) {
-	p.running = nil
-	p.backups = append(p.backups, cluster.Backup{
+func (f *fakeBackups) addComplete(clusterID, name string) {
+	f.running = nil
+	f.backups = append(f.backups, cluster.Backup{
 		Name: name, ClusterID: clusterID, Taken: cluster.MillisOf(time.Now()), Keys: 1234, Bytes: 3 << 20, Stored: 1 << 20, Version: "simulated",
-		Identity: p.settings[clusterID].Identity,
+		Identity: f.settings[clusterID].Identity,
 	})
 }
 
-func (p *fakeBackups) names() (out []string) {
-	for _, b := range p.backups {
+func (f *fakeBackups) names() (out []string) {
+	for _, b := range f.backups {
 		out = append(out, b.Name)
 	}
 	return out
@@ -63,7 +63,7 @@ func (n *fakeNode) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, e
 		if p.problem == nil {
 			p.scannedAt = cluster.MillisOf(time.Now())
 		}
-		s.Problem, s.Running, s.Looked = p.problem, p.running, p.scannedAt
+		s.Problem, s.Running, s.ListedAt = p.problem, p.running, p.scannedAt
 		for _, other := range p.sources() {
 			if other.Earlier = other.Identity == s.Settings.Identity; other.ClusterID != clusterID {
 				s.Others = append(s.Others, other)
@@ -130,7 +130,9 @@ func (n *fakeNode) FindBackup(ctx context.Context, desired cluster.RestoreReques
 			p.slow--
 			return context.DeadlineExceeded
 		}
-		sources := slices.DeleteFunc(p.sources(), func(s cluster.BackupSource) bool { return desired.Cluster != "" && !s.Matches(desired.Cluster) })
+		sources := slices.DeleteFunc(p.sources(), func(s cluster.BackupSource) bool {
+			return desired.Cluster != "" && !s.Matches(desired.Cluster)
+		})
 		switch {
 		case len(sources) == 0 && desired.IfExists:
 			found.None = true
@@ -141,7 +143,10 @@ func (n *fakeNode) FindBackup(ctx context.Context, desired cluster.RestoreReques
 		for _, b := range p.backups {
 			if len(sources) == 1 && b.ClusterID == sources[0].ClusterID && (desired.Backup == "" || desired.Backup == b.Name) {
 				found.Backup, found.Spec = b, p.settings[b.ClusterID].Spec
-				found.Restore = cluster.Restore{Place: desired.Place, Backup: b.ClusterID + "/" + b.Name}
+				found.Restore = cluster.Restore{Location: desired.Location, Backup: b.ClusterID + "/" + b.Name}
+				if desired.Standby {
+					found.Restore.Standby = &cluster.StandbyStart{Partitions: 4}
+				}
 			}
 		}
 		if found.Backup.Name == "" {
@@ -161,8 +166,8 @@ func (n *fakeNode) ListLocation(ctx context.Context, _ cluster.ListLocation) (*c
 }
 
 // sources returns the clusters that have backups, most recent first.
-func (p *fakeBackups) sources() (out []cluster.BackupSource) {
-	for _, b := range slices.Backward(p.backups) {
+func (f *fakeBackups) sources() (out []cluster.BackupSource) {
+	for _, b := range slices.Backward(f.backups) {
 		if !slices.ContainsFunc(out, func(s cluster.BackupSource) bool { return s.ClusterID == b.ClusterID }) {
 			out = append(out, cluster.BackupSource{ClusterID: b.ClusterID, Identity: b.Identity, Newest: b, Backups: 1})
 		}

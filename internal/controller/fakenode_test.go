@@ -1,13 +1,16 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -22,7 +25,7 @@ type fakeNode struct {
 	cluster.Admin
 	kube  *fakeKube
 	pod   string
-	peers *Peers // how the operator connects
+	peers *nodeclient.Peers // how the operator connects
 }
 
 var errRefused = errors.New("this port needs a certificate of the cluster")
@@ -41,21 +44,18 @@ func (n *fakeNode) checkPeerTLS(ctx context.Context) (cluster.PeerTLSStatus, err
 		env[e.Name] = e.Value
 	}
 	if i := slices.IndexFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == "peer-tls" }); i >= 0 {
-		secret := &corev1.Secret{}
-		if err := api.Get(ctx, client.ObjectKey{Namespace: n.kube.ns, Name: spec.Volumes[i].Secret.SecretName}, secret); err != nil {
-			return out, err
-		}
-		mine, err := certBundle(secret.Data).identity()
+		mine, err := n.kube.mountedIdentity(ctx, spec.Volumes[i].Secret.SecretName)
 		if err != nil {
 			return out, err
 		}
 		out = cluster.PeerTLSStatus{Ready: true, Required: settings.RequirePeerTLS || env["RINGKV_REQUIRE_PEER_TLS"] == "true",
 			Expires: cluster.MillisOf(mine.Expires()), Authorities: mine.Authorities()}
-		if n.peers.Identity != nil {
-			theirs := n.peers.Identity
+		theirs := n.peers.Identity
+		if _, checked := n.kube.identities.Load(theirs); theirs != nil && !checked {
 			if err := theirs.Check(n.peers.Name, pki.RoleOperator, theirs.Expires()); err != nil {
 				return out, err
 			}
+			n.kube.identities.Store(theirs, theirs)
 		}
 	}
 	if out.Required && n.peers.Identity == nil || !out.Ready && !n.peers.Plain {
@@ -74,9 +74,12 @@ func (n *fakeNode) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 		return nil, err
 	}
 	n.kube.withNodeState(func(k *fakeKube) {
-		s.UsersRevision = k.users.Revision()
+		s.UsersRevision, s.Standby = k.users.Revision(), k.standby
 		if spec := k.nodes[n.pod]; len(spec.Containers) > 0 && spec.Containers[0].Image != oldImage {
-			s.BackupFormat, s.BatchFormat = 1, max(s.BatchFormat, k.batchFormat)
+			s.BackupFormat, s.BatchFormat = 1, cmp.Or(k.imageFormats[spec.Containers[0].Image], max(s.BatchFormat, k.batchFormat))
+		}
+		if k.memoryFull {
+			s.MemoryUsed, s.MemoryLimit, s.HasEvictionPolicy = 1<<30-100, 1<<30, k.evicts
 		}
 	})
 	return s, nil
@@ -125,6 +128,11 @@ func (k *fakeKube) login(name, password string) (ok bool) {
 	return ok
 }
 
+func (k *fakeKube) rulesOf(name string) (rules string) {
+	k.withNodeState(func(k *fakeKube) { rules = strings.Join(k.users.User(name).Rules(), " ") })
+	return rules
+}
+
 var _ cluster.UserAdmin = (*fakeNode)(nil)
 
 // environment returns the environment variables of a pod's kvnode container.
@@ -138,4 +146,27 @@ func environment(pod *corev1.Pod) map[string]string {
 		}
 	}
 	return out
+}
+
+// mountedIdentity returns the identity in a Secret. Like a kubelet, it sees changes with a short delay.
+func (k *fakeKube) mountedIdentity(ctx context.Context, name string) (*pki.Identity, error) {
+	secret, key := &corev1.Secret{}, client.ObjectKey{Namespace: k.ns, Name: name}
+	if informers.Get(ctx, key, secret) != nil {
+		if err := api.Get(ctx, key, secret); err != nil {
+			return nil, err
+		}
+	}
+	if i, ok := k.identities.Load(secret.ResourceVersion); ok {
+		return i.(*pki.Identity), nil
+	}
+	i, err := identityOf(secret)
+	if err == nil {
+		k.identities.Store(secret.ResourceVersion, i)
+	}
+	return i, err
+}
+
+// identityOf parses a TLS Secret.
+func identityOf(s *corev1.Secret) (*pki.Identity, error) {
+	return pki.ReadIdentity(s.Data[corev1.TLSCertKey], s.Data[corev1.TLSPrivateKeyKey], s.Data[objects.ClientCAKey])
 }

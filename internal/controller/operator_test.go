@@ -4,12 +4,16 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
+	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"testing"
 	"time"
 
-	. "github.com/onsi/ginkgo/v2"
+	"github.com/go-logr/logr"
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -29,6 +33,7 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
@@ -37,87 +42,109 @@ import (
 
 // testEnv is a namespace with its own fake Kubernetes and operator.
 type testEnv struct {
-	ns            string
-	kube          *fakeKube
-	image         string       // the operator's default
-	writes        atomic.Int64 // the operator's API writes, excluding events
-	partitioned   atomic.Bool  // if true, the operator cannot reach any node
-	events        eventLog
-	noSecrets     bool               // the operator may not create Secrets
-	allowDataLoss bool               // the spec loses data on purpose
-	clockOffset   atomic.Int64       // added to the operator's clock, in nanoseconds
-	stop          context.CancelFunc // stops the operator
-	done          chan struct{}
+	*apiTest
+	kube           *fakeKube
+	image          string       // the operator's default
+	writes         atomic.Int64 // the operator's API writes, excluding events
+	earlyEvictions atomic.Int64 // evictions requested before the disruption controller had seen the budget
+	partitioned    atomic.Bool  // if true, the operator cannot reach any node
+	stallRepairs   atomic.Bool  // if true, the nodes create no replicas
+	events         eventLog
+	noSecrets      bool         // the operator may not create Secrets
+	allowDataLoss  bool         // the spec loses data on purpose
+	clockOffset    atomic.Int64 // added to the operator's clock, in nanoseconds
+	stopOperator   func()
 }
 
-func newTestEnv(ctx context.Context) *testEnv {
-	b := &testEnv{ns: newNamespace(ctx), image: "ringkv:one"}
-	b.kube = newFakeKube(b.ns)
-	b.kube.data.Faults = func(string, string) coordtest.Fault {
-		if b.partitioned.Load() {
-			return coordtest.FaultLost
-		}
-		return coordtest.FaultNone
-	}
+// podGrace is how long the operator waits before it reports a problem with a pod.
+const podGrace = 10 * time.Second
+
+// newTestEnv makes t parallel and starts a fake Kubernetes and an operator in a new namespace.
+func newTestEnv(t *testing.T) (context.Context, *testEnv) {
+	t.Helper()
+	ctx, b := newEnvWithoutPods(t)
 	background, stop := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { b.kube.run(background) })
+	running.Go(func() { b.kube.run(background, t) })
 	running.Go(func() { b.kube.data.Run(background, 20*time.Millisecond) })
-	b.startOperator()
-	DeferCleanup(func() {
+	t.Cleanup(func() {
 		b.stopOperator()
 		stop()
 		running.Wait()
 		if !b.allowDataLoss {
-			Expect(b.kube.data.Violations()).To(BeEmpty(), "safety violations")
+			b.Expect(b.kube.data.Violations()).To(BeEmpty(), "safety violations")
 		}
 	})
-	return b
+	return ctx, b
+}
+
+// newEnvWithoutPods is like newTestEnv, but does not start the fake Kubernetes.
+func newEnvWithoutPods(t *testing.T) (context.Context, *testEnv) {
+	t.Helper()
+	ctx, test := newAPITest(t)
+	b := &testEnv{apiTest: test, image: "ringkv:one", kube: newFakeKube(test.ns)}
+	b.kube.data.Faults = func(_, call string) coordtest.Fault {
+		if b.partitioned.Load() || b.stallRepairs.Load() && call == "CreateReplica" {
+			return coordtest.FaultLost
+		}
+		return coordtest.FaultNone
+	}
+	b.startOperator()
+	t.Cleanup(func() {
+		b.stopOperator()
+		if t.Failed() {
+			t.Logf("the operator's log and events:\n%s", &b.events)
+		}
+	})
+	return ctx, b
 }
 
 // startOperator starts a manager that watches only the test's namespace.
-func (b *testEnv) startOperator() {
-	GinkgoHelper()
+func (e *testEnv) startOperator() {
+	e.t.Helper()
 	mgr, err := ctrl.NewManager(operatorConfig, ctrl.Options{
-		Scheme:     scheme,
-		Metrics:    metricsserver.Options{BindAddress: "0"},
-		Cache:      cache.Options{DefaultNamespaces: map[string]cache.Config{b.ns: {}}, ByObject: map[client.Object]cache.ByObject{}},
-		Controller: config.Controller{SkipNameValidation: ptr.To(true)},
+		Scheme:         scheme,
+		Logger:         logr.FromSlogHandler(slog.NewTextHandler(&e.events, nil)),
+		MapperProvider: func(*rest.Config, *http.Client) (meta.RESTMapper, error) { return api.RESTMapper(), nil },
+		Metrics:        metricsserver.Options{BindAddress: "0"},
+		Cache:          cache.Options{DefaultNamespaces: map[string]cache.Config{e.ns: {}}, ByObject: map[client.Object]cache.ByObject{}},
+		Controller:     config.Controller{SkipNameValidation: ptr.To(true)},
 		NewClient: func(c *rest.Config, o client.Options) (client.Client, error) {
 			inner, err := client.NewWithWatch(c, o)
 			if err != nil {
 				return nil, err
 			}
-			return b.countingClient(inner), nil
+			return e.countingClient(inner), nil
 		},
 	})
-	Expect(err).NotTo(HaveOccurred())
-	r := &Reconciler{
-		Client: mgr.GetClient(), Reader: mgr.GetAPIReader(), Events: &b.events, DefaultImage: b.image,
-		Clock: func() time.Time { return time.Now().Add(time.Duration(b.clockOffset.Load())) },
-		Dial: func(_ types.NamespacedName, peers *Peers, slot coordinator.MemberSlot) cluster.Admin {
-			return &fakeNode{Admin: b.kube.data.Dial(slot), kube: b.kube, pod: slot.Name, peers: peers}
+	e.Expect(err).NotTo(HaveOccurred())
+	e.Expect(Setup(mgr, Options{
+		Events: &e.events, DefaultImage: e.image, ManageSecrets: !e.noSecrets, Concurrency: 2,
+		Clock: func() time.Time { return time.Now().Add(time.Duration(e.clockOffset.Load())) },
+		Dial: func(_ types.NamespacedName, peers *nodeclient.Peers, slot coordinator.MemberSlot) cluster.Admin {
+			return &fakeNode{Admin: e.kube.data.Dial(slot), kube: e.kube, pod: slot.Name, peers: peers}
 		},
-		ManageSecrets: !b.noSecrets,
-	}
-	Expect(r.SetupWithManager(mgr, 2)).To(Succeed())
+	})).To(Succeed())
+	started := func() int { return strings.Count(e.events.String(), `msg="Starting workers"`) }
+	before := started()
 	ctx, stop := context.WithCancel(context.Background())
-	b.stop, b.done = stop, make(chan struct{})
-	go func() {
-		defer GinkgoRecover()
-		defer close(b.done)
-		Expect(mgr.Start(ctx)).To(Succeed())
-	}()
+	var running sync.WaitGroup
+	running.Go(func() {
+		if err := mgr.Start(ctx); err != nil {
+			e.t.Errorf("the operator failed: %v", err)
+		}
+	})
+	e.stopOperator = func() {
+		defer running.Wait()
+		defer stop()
+		// controller-runtime can deadlock if a manager is stopped while a controller is being added to it.
+		e.Eventually(started).WithPolling(20*time.Millisecond).Should(BeNumerically(">=", before+3), "controllers that have started")
+	}
 }
 
-func (b *testEnv) stopOperator() {
-	b.stop()
-	Eventually(b.done).Should(BeClosed())
-}
-
-// countingClient wraps a client to count its writes in b.writes.
-func (b *testEnv) countingClient(inner client.WithWatch) client.Client {
-	count := func(err error) error { b.writes.Add(1); return err }
+// countingClient wraps a client to count its writes in e.writes.
+func (e *testEnv) countingClient(inner client.WithWatch) client.Client {
+	count := func(err error) error { e.writes.Add(1); return err }
 	return interceptor.NewClient(inner, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 			return count(c.Create(ctx, o, opts...))
@@ -134,10 +161,16 @@ func (b *testEnv) countingClient(inner client.WithWatch) client.Client {
 		Delete: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.DeleteOption) error {
 			return count(c.Delete(ctx, o, opts...))
 		},
-		SubResourcePatch: func(ctx context.Context, c client.Client, sub string, o client.Object, p client.Patch, opts ...client.SubResourcePatchOption) error {
+		SubResourcePatch: func(ctx context.Context, c client.Client, sub string, o client.Object, p client.Patch,
+			opts ...client.SubResourcePatchOption) error {
 			return count(c.SubResource(sub).Patch(ctx, o, p, opts...))
 		},
-		SubResourceCreate: func(ctx context.Context, c client.Client, sub string, o, body client.Object, opts ...client.SubResourceCreateOption) error {
+		SubResourceCreate: func(ctx context.Context, c client.Client, sub string, o, body client.Object,
+			opts ...client.SubResourceCreateOption) error {
+			budget := &policyv1.PodDisruptionBudget{}
+			if api.Get(ctx, e.key("demo-nodes"), budget) == nil && budget.Status.ObservedGeneration < budget.Generation {
+				e.earlyEvictions.Add(1)
+			}
 			return count(c.SubResource(sub).Create(ctx, o, body, opts...))
 		},
 	})
@@ -147,53 +180,64 @@ func (b *testEnv) countingClient(inner client.WithWatch) client.Client {
 const partitions = 16
 
 // create creates the KVCluster "demo".
-func (b *testEnv) create(ctx context.Context, spec string) {
-	GinkgoHelper()
-	c := parseCluster(b.ns, "demo", cmp.Or(spec, "{}"))
-	Expect(unstructured.SetNestedField(c.Object, int64(partitions), "spec", "partitions")).To(Succeed())
-	Expect(api.Create(ctx, c)).To(Succeed())
+func (e *testEnv) create(ctx context.Context, spec string) {
+	e.t.Helper()
+	c := e.parseCluster("demo", cmp.Or(spec, "{}"))
+	e.Expect(unstructured.SetNestedField(c.Object, int64(partitions), "spec", "partitions")).To(Succeed())
+	e.Expect(api.Create(ctx, c)).To(Succeed())
 }
 
 // get returns the KVCluster "demo".
-func (b *testEnv) get(ctx context.Context) *v1alpha1.KVCluster {
-	GinkgoHelper()
+func (e *testEnv) get(ctx context.Context) *v1alpha1.KVCluster {
+	e.t.Helper()
 	c := &v1alpha1.KVCluster{}
-	Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo"}, c)).To(Succeed())
+	e.Expect(api.Get(ctx, e.key("demo"), c)).To(Succeed())
 	return c
 }
 
 // updateSpec edits the spec, retrying on conflicts.
-func (b *testEnv) updateSpec(ctx context.Context, edit func(spec *v1alpha1.KVClusterSpec)) {
-	GinkgoHelper()
-	Eventually(func() error {
-		c := b.get(ctx)
+func (e *testEnv) updateSpec(ctx context.Context, edit func(spec *v1alpha1.KVClusterSpec)) {
+	e.t.Helper()
+	e.Eventually(func() error {
+		c := e.get(ctx)
 		edit(&c.Spec)
 		return api.Update(ctx, c)
 	}).Should(Succeed())
 }
 
-func (b *testEnv) scale(ctx context.Context, nodes int32) {
-	GinkgoHelper()
-	b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Nodes = nodes })
+func (e *testEnv) scale(ctx context.Context, nodes int32) {
+	e.t.Helper()
+	e.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Nodes = nodes })
 }
 
 // waitConverged waits until the cluster matches its spec and no work is in progress.
-func (b *testEnv) waitConverged(ctx context.Context) *v1alpha1.KVCluster {
-	GinkgoHelper()
-	var c *v1alpha1.KVCluster
-	Eventually(func(g Gomega) {
-		c = b.get(ctx)
+func (e *testEnv) waitConverged(ctx context.Context) *v1alpha1.KVCluster {
+	e.t.Helper()
+	return e.waitFor(ctx, func(g Gomega, c *v1alpha1.KVCluster) {
 		g.Expect(c.Status.ObservedGeneration).To(Equal(c.Generation))
 		g.Expect(conditionSummary(c, v1alpha1.ConditionAvailable)).To(Equal("True AllPartitionsAvailable"))
 		g.Expect(conditionSummary(c, v1alpha1.ConditionProgressing)).To(Equal("False Complete"))
 		g.Expect(conditionSummary(c, v1alpha1.ConditionRebalanced)).To(Equal("True Balanced"))
 		g.Expect(conditionSummary(c, v1alpha1.ConditionDegraded)).To(Equal("False AsExpected"))
-		g.Expect(c.Status.Nodes).To(Equal(c.Spec.Nodes))
-		g.Expect(c.Status.ReadyNodes).To(Equal(c.Spec.Nodes))
-		g.Expect(c.Status.Members).To(HaveLen(int(c.Spec.Nodes)))
+		g.Expect(conditionSummary(c, v1alpha1.ConditionReady)).To(Equal("True Complete"))
+		g.Expect(c.Status.Nodes).To(Equal(c.Spec.DesiredNodes()))
+		g.Expect(c.Status.ReadyNodes).To(Equal(c.Spec.DesiredNodes()))
+		g.Expect(c.Status.Members).To(HaveLen(int(c.Spec.DesiredNodes())))
 		g.Expect(c.Status.ReplicationFactor).To(Equal(c.Spec.ReplicationFactor))
 		g.Expect(c.Status.Rebalance.Progress).To(Equal("100%"))
-	}).Should(Succeed())
+	})
+}
+
+// waitFor waits until the KVCluster passes check, and returns it. It polls the cache and confirms with the API server.
+func (e *testEnv) waitFor(ctx context.Context, check func(Gomega, *v1alpha1.KVCluster)) (c *v1alpha1.KVCluster) {
+	e.t.Helper()
+	e.Eventually(func(g Gomega) {
+		for _, reader := range []client.Reader{informers, api} {
+			c = &v1alpha1.KVCluster{}
+			g.Expect(reader.Get(ctx, e.key("demo"), c)).To(Succeed())
+			check(g, c)
+		}
+	}).WithPolling(50 * time.Millisecond).Should(Succeed())
 	return c
 }
 
@@ -207,17 +251,17 @@ func conditionSummary(c *v1alpha1.KVCluster, conditionType string) string {
 }
 
 // waitCondition waits for a condition's status and reason, and returns its message.
-func (b *testEnv) waitCondition(ctx context.Context, conditionType, want string) string {
-	GinkgoHelper()
-	Eventually(func() string { return conditionSummary(b.get(ctx), conditionType) }).Should(Equal(want))
-	return meta.FindStatusCondition(b.get(ctx).Status.Conditions, conditionType).Message
+func (e *testEnv) waitCondition(ctx context.Context, conditionType, want string) string {
+	e.t.Helper()
+	c := e.waitFor(ctx, func(g Gomega, c *v1alpha1.KVCluster) { g.Expect(conditionSummary(c, conditionType)).To(Equal(want)) })
+	return meta.FindStatusCondition(c.Status.Conditions, conditionType).Message
 }
 
 // claims lists the names of the volume claims.
-func (b *testEnv) claims(ctx context.Context) []string {
-	GinkgoHelper()
+func (e *testEnv) claims(ctx context.Context) []string {
+	e.t.Helper()
 	var list corev1.PersistentVolumeClaimList
-	Expect(api.List(ctx, &list, client.InNamespace(b.ns))).To(Succeed())
+	e.Expect(api.List(ctx, &list, client.InNamespace(e.ns))).To(Succeed())
 	names := []string{}
 	for _, c := range list.Items {
 		names = append(names, c.Name)
@@ -226,17 +270,17 @@ func (b *testEnv) claims(ctx context.Context) []string {
 }
 
 // pod returns the pod with that ordinal.
-func (b *testEnv) pod(ctx context.Context, ordinal int) *corev1.Pod {
-	GinkgoHelper()
+func (e *testEnv) pod(ctx context.Context, ordinal int) *corev1.Pod {
+	e.t.Helper()
 	pod := &corev1.Pod{}
-	Expect(api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: objects.PodName("demo", ordinal)}, pod)).To(Succeed())
+	e.Expect(api.Get(ctx, e.key(objects.PodName("demo", ordinal)), pod)).To(Succeed())
 	return pod
 }
 
-func (b *testEnv) pods(ctx context.Context) map[string]types.UID {
-	GinkgoHelper()
+func (e *testEnv) pods(ctx context.Context) map[string]types.UID {
+	e.t.Helper()
 	var list corev1.PodList
-	Expect(api.List(ctx, &list, client.InNamespace(b.ns))).To(Succeed())
+	e.Expect(api.List(ctx, &list, client.InNamespace(e.ns), client.MatchingLabels{objects.LabelComponent: "node"})).To(Succeed())
 	out := map[string]types.UID{}
 	for _, p := range list.Items {
 		out[p.Name] = p.UID
@@ -245,10 +289,10 @@ func (b *testEnv) pods(ctx context.Context) map[string]types.UID {
 }
 
 // waitPodsReplaced waits until there are three pods, none of which is in before.
-func (b *testEnv) waitPodsReplaced(ctx context.Context, before map[string]types.UID) {
-	GinkgoHelper()
-	Eventually(func(g Gomega) {
-		after := b.pods(ctx)
+func (e *testEnv) waitPodsReplaced(ctx context.Context, before map[string]types.UID) {
+	e.t.Helper()
+	e.Eventually(func(g Gomega) {
+		after := e.pods(ctx)
 		g.Expect(after).To(HaveLen(3))
 		for name, uid := range before {
 			g.Expect(after[name]).NotTo(Equal(uid))
@@ -256,12 +300,26 @@ func (b *testEnv) waitPodsReplaced(ctx context.Context, before map[string]types.
 	}).Should(Succeed())
 }
 
-// eventLog collects events.
+// eventLog collects events and the operator's log.
 type eventLog struct {
 	mu       sync.Mutex
 	reasons  []string
 	warnings []string
 	notes    []string
+	log      strings.Builder
+}
+
+// Write implements io.Writer.
+func (l *eventLog) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.log.Write(p)
+}
+
+func (l *eventLog) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.log.String()
 }
 
 // Eventf implements events.EventRecorder.
@@ -270,6 +328,7 @@ func (l *eventLog) Eventf(_, _ runtime.Object, eventType, reason, _, note string
 	defer l.mu.Unlock()
 	l.reasons = append(l.reasons, reason)
 	l.notes = append(l.notes, fmt.Sprintf(note, args...))
+	fmt.Fprintf(&l.log, "%s event %s: %s\n", time.Now().Format(time.StampMilli), reason, l.notes[len(l.notes)-1])
 	if eventType != corev1.EventTypeNormal {
 		l.warnings = append(l.warnings, reason+": "+fmt.Sprintf(note, args...))
 	}
@@ -289,30 +348,30 @@ func (l *eventLog) allReasons() []string {
 }
 
 // waitDeleted waits until the KVCluster is deleted.
-func (b *testEnv) waitDeleted(ctx context.Context) {
-	GinkgoHelper()
-	Eventually(func() bool {
-		err := api.Get(ctx, client.ObjectKey{Namespace: b.ns, Name: "demo"}, &v1alpha1.KVCluster{})
+func (e *testEnv) waitDeleted(ctx context.Context) {
+	e.t.Helper()
+	e.Eventually(func() bool {
+		err := api.Get(ctx, e.key("demo"), &v1alpha1.KVCluster{})
 		return apierrors.IsNotFound(err)
 	}).Should(BeTrue())
 }
 
 // collectGarbage deletes the dependents of a deleted KVCluster, because envtest has no garbage collector.
-func (b *testEnv) collectGarbage(ctx context.Context) {
-	GinkgoHelper()
+func (e *testEnv) collectGarbage(ctx context.Context) {
+	e.t.Helper()
 	for _, o := range []client.Object{&corev1.Service{}, &corev1.ServiceAccount{}, &corev1.Secret{}, &policyv1.PodDisruptionBudget{}} {
-		Expect(api.DeleteAllOf(ctx, o, client.InNamespace(b.ns), client.MatchingLabels{"app.kubernetes.io/instance": "demo"})).To(Succeed())
+		e.Expect(api.DeleteAllOf(ctx, o, client.InNamespace(e.ns), client.MatchingLabels{"app.kubernetes.io/instance": "demo"})).To(Succeed())
 	}
 }
 
 // advanceClock advances the operator's clock and triggers a reconcile pass.
-func (b *testEnv) advanceClock(ctx context.Context, d time.Duration) {
-	GinkgoHelper()
-	b.clockOffset.Add(int64(d))
-	pod := b.pod(ctx, 0)
+func (e *testEnv) advanceClock(ctx context.Context, d time.Duration) {
+	e.t.Helper()
+	e.clockOffset.Add(int64(d))
+	pod := e.pod(ctx, 0)
 	was := pod.DeepCopy()
-	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, "test/wake", fmt.Sprint(b.clockOffset.Load()))
-	Expect(client.IgnoreNotFound(api.Patch(ctx, pod, client.MergeFrom(was)))).To(Succeed())
+	metav1.SetMetaDataAnnotation(&pod.ObjectMeta, "test/wake", fmt.Sprint(e.clockOffset.Load()))
+	e.Expect(client.IgnoreNotFound(api.Patch(ctx, pod, client.MergeFrom(was)))).To(Succeed())
 }
 
 // sleepOneSecond sleeps for a second, or until ctx is canceled.
@@ -321,4 +380,11 @@ func sleepOneSecond(ctx context.Context) {
 	case <-ctx.Done():
 	case <-time.After(time.Second):
 	}
+}
+
+// reconcileOnce waits for a complete reconcile pass that starts after the call.
+func (e *testEnv) reconcileOnce(ctx context.Context) {
+	e.t.Helper()
+	e.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.MaxConcurrentMoves++ })
+	e.waitFor(ctx, func(g Gomega, c *v1alpha1.KVCluster) { g.Expect(c.Status.ObservedGeneration).To(Equal(c.Generation)) })
 }

@@ -20,7 +20,10 @@ import (
 )
 
 // newConsole creates the web console and registers the endpoint from which other nodes fetch this node's report.
-func (f *flags) newConsole(n *node.Node, o *node.Options, redis *resp.Server, calls *httpapi.Metrics, backups cluster.BackupAdmin, respPort int, audit *access.Audit, api http.Handler, peers *http.ServeMux) *console.Console {
+func (f *flags) newConsole(
+	n *node.Node, o *node.Options, redis *resp.Server, calls *httpapi.Metrics, backups cluster.BackupAdmin, respPort int, audit *access.Audit,
+	api http.Handler, peers *http.ServeMux,
+) *console.Console {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(redis.Collector(), calls)
 	sessions := httpapi.NewSessions(n.ID(), n, audit)
@@ -39,7 +42,7 @@ func (f *flags) newConsole(n *node.Node, o *node.Options, redis *resp.Server, ca
 		Backups: backups.BackupsStatus,
 		Session: sessions, Authorize: sessions.Guard, Allowed: sessions.CanRun, API: api,
 	})
-	peers.Handle("/peer/console", admin.NewReportHandler(n, c.Report))
+	peers.Handle("/peer/console", admin.NewReportHandler(n.Backups(), c.Report))
 	return c
 }
 
@@ -60,7 +63,8 @@ func consoleLogins(redis *resp.Server) (out []console.Login) {
 // callKinds classifies HTTP and gRPC methods. It omits methods that block or stream.
 var callKinds = map[string]string{
 	"Get": "read", "GetElements": "read", "Scan": "read", "Size": "read",
-	"Put": "write", "Delete": "write", "Increment": "write", "PutElements": "write", "DeleteElements": "write", "IncrementElement": "write", "Batch": "write",
+	"Put": "write", "Delete": "write", "Increment": "write", "PutElements": "write", "DeleteElements": "write", "IncrementElement": "write",
+	"Batch": "write",
 }
 
 // kindOf classifies a command as "read", "write" or "". name is a full command name such as "config|get", or a protocol

@@ -17,8 +17,10 @@ import (
 
 	"github.com/ringkv/ringkv/internal/certificate"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/eviction"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
 // flags holds a node's startup configuration. Settings that can change at run time come from the cluster map.
@@ -34,17 +36,25 @@ type flags struct {
 	announceOutside     string
 	respTLSPort         int
 	clusterTLSPort      int
+	sentinel            sentinelFlags
 	httpsPort           int
 	httpsPortSet        func() bool // whether --https-port was set
 	tls                 certificate.Files
 	peers               peerFlags
 	backupCredentials   string
 	restoreCredentials  string
+	followCredentials   string
+	followLogin         string
 	awaitRestore        bool
 	requireLogin        bool
+	extraPasswordFile   string
 	metricsLogin        bool
 	metricsPort         int
 	memoryLimit         int64
+	tiering             bool
+	tieringLimit        int64
+	evictionPolicy      eviction.Policy
+	evictionDatabases   eviction.Overrides
 	maxConnections      int
 	maxValueBytes       int
 	idleTimeout         time.Duration
@@ -53,6 +63,7 @@ type flags struct {
 	pprof               bool
 	otlpEndpoint        string
 	watchHistory        int
+	logSegmentBytes     int64
 	commandTimeout      time.Duration
 	drainTimeout        time.Duration
 	logFormat, logLevel string
@@ -60,6 +71,8 @@ type flags struct {
 	databases ring.Layout // layout of a newly bootstrapped cluster
 	single    bool        // bootstrap a cluster; validate sets the default
 	singleSet func() bool // whether --single-node was set explicitly
+
+	checkFormat int
 }
 
 const (
@@ -71,50 +84,89 @@ const (
 
 func (f *flags) register(s *pflag.FlagSet) {
 	s.StringVar(&f.dir, "dir", "", "data directory; an empty directory creates a new node (default \""+defaultDir+"\")")
-	s.BoolVar(&f.single, "single-node", false, "start a new node as a single-node cluster, which can be expanded later (default: true unless --dir, --name, --advertise-host or --zone is set)")
+	s.BoolVar(&f.single, "single-node", false, "start a new node as a single-node cluster, which can be expanded later (default: "+
+		"true unless --dir, --name, --advertise-host or --zone is set)")
 	f.singleSet = func() bool { return s.Changed("single-node") }
-	s.Var(&f.databases, "databases", "database layout of a new single-node cluster: Spread (database 0 is sharded across all partitions; 1 to 15 use one each) "+
-		"or Whole (database 0 also uses one partition, for applications written for standalone Redis); cannot be changed later")
-	s.StringVar(&f.name, "name", "", "name of this node in the cluster, such as the pod name (default: the host name, or n1 for a standalone node)")
+	s.Var(&f.databases, "databases",
+		"database layout of a new single-node cluster: Spread (database 0 is sharded across all partitions; 1 to 15 use one each) "+
+			"or Whole (database 0 also uses one partition, for applications written for standalone Redis); change it with kvctl setdatabases")
+	s.StringVar(&f.name, "name", "",
+		"name of this node in the cluster, such as the pod name (default: the host name, or n1 for a standalone node)")
 	s.StringVar(&f.zone, "zone", "", "failure zone of this node; replicas are spread across zones")
 	s.StringVar(&f.bind, "bind", "", "address to listen on (default: all addresses, or 127.0.0.1 for a standalone node without --dir)")
-	s.StringVar(&f.plainBind, "plain-bind", "", "listen address of the plaintext client ports; set it to localhost to make remote clients use TLS (default: same as --bind)")
-	s.StringVar(&f.advertiseHost, "advertise-host", "", "host name or IP address that other nodes and clients use to reach this node (default: same as --bind)")
+	s.StringVar(&f.plainBind, "plain-bind", "",
+		"listen address of the plaintext client ports; set it to localhost to make remote clients use TLS (default: same as --bind)")
+	s.StringVar(&f.advertiseHost, "advertise-host", "",
+		"host name or IP address that other nodes and clients use to reach this node (default: same as --bind)")
 	s.IntVar(&f.respPort, "resp-port", 6379, "port for Redis clients; every node serves every key")
 	s.IntVar(&f.clusterPort, "cluster-port", 6380, "port for Redis Cluster clients, which are redirected to each key's leader")
-	s.StringVar(&f.announceCluster, "announce-cluster", "", "host:port advertised to Redis Cluster clients for this node (default: the advertised host and the cluster port)")
-	s.StringVar(&f.announceOutside, "announce-outside", "", "host or host:port advertised to Redis Cluster clients on the outside port; enables that port")
-	s.IntVar(&f.outsidePort, "outside-port", 6381, "port for Redis Cluster clients that cannot reach the cluster port; uses TLS if a certificate is configured")
-	s.StringVar(&f.tls.Cert, "tls-cert-file", "", "PEM file with the server certificate; enables the TLS ports and is reloaded when it changes")
+	s.StringVar(&f.announceCluster, "announce-cluster", "",
+		"host:port advertised to Redis Cluster clients for this node (default: the advertised host and the cluster port)")
+	s.StringVar(&f.announceOutside, "announce-outside", "",
+		"host or host:port advertised to Redis Cluster clients on the outside port; enables that port")
+	s.IntVar(&f.outsidePort, "outside-port", 6381,
+		"port for Redis Cluster clients that cannot reach the cluster port; uses TLS if a certificate is configured")
+	s.StringVar(&f.tls.Cert, "tls-cert-file", "",
+		"PEM file with the server certificate; enables the TLS ports and is reloaded when it changes")
 	s.StringVar(&f.tls.Key, "tls-key-file", "", "PEM file with the private key for --tls-cert-file")
-	s.StringVar(&f.tls.ClientCA, "tls-client-ca-file", "", "PEM file with the CA certificates for verifying client certificates (default: client certificates are not required)")
+	s.StringVar(&f.tls.ClientCA, "tls-client-ca-file", "",
+		"PEM file with the CA certificates for verifying client certificates (default: client certificates are not required)")
 	s.IntVar(&f.respTLSPort, "resp-tls-port", 6389, "port for Redis clients with TLS")
 	s.IntVar(&f.clusterTLSPort, "cluster-tls-port", 6390, "port for Redis Cluster clients with TLS")
 	s.IntVar(&f.httpsPort, "https-port", 8443, "port for HTTP and gRPC clients with TLS")
 	f.httpsPortSet = func() bool { return s.Changed("https-port") }
+	f.sentinel.register(s)
 	s.IntVar(&f.httpPort, "http-port", 8080, "port for HTTP and gRPC clients; every node serves every key")
 	s.IntVar(&f.peerPort, "peer-port", 7000, "port for other nodes and the coordinator")
 	f.peers.register(s)
-	s.StringVar(&f.backupCredentials, "backup-credentials", "", "directory with the credentials for the backup bucket, one file per key as in a mounted Secret; reloaded when they change "+
-		"(default: from the environment, the pod's workload identity or the instance role)")
-	s.StringVar(&f.restoreCredentials, "restore-credentials", "", "directory with the credentials for the bucket that a new cluster is restored from")
+	s.StringVar(&f.backupCredentials, "backup-credentials", "",
+		"directory with the credentials for the backup bucket, one file per key as in a mounted Secret; reloaded when they change "+
+			"(default: from the environment, the pod's workload identity or the instance role)")
+	s.StringVar(&f.restoreCredentials, "restore-credentials", "",
+		"directory with the credentials for the bucket that a new cluster is restored from")
+	s.StringVar(&f.followCredentials, "follow-credentials", "",
+		"directory with the credentials for the backup location of the primary that a standby follows (default: --backup-credentials)")
+	s.StringVar(&f.followLogin, "follow-login", "", "directory with the files user, password and ca.crt for the HTTP port of that primary")
 	s.BoolVar(&f.awaitRestore, "await-restore", false, "reply LOADING until the node has joined a cluster; for nodes started for a restore")
-	s.BoolVar(&f.requireLogin, "require-login", false, "reject clients until the node has received the cluster's users; for new clusters that require authentication from the start")
+	s.BoolVar(&f.requireLogin, "require-login", false,
+		"reject clients until the node has received the cluster's users; for new clusters that require authentication from the start")
+	s.StringVar(&f.extraPasswordFile, "extra-password-file", "",
+		"file with a further password of the default user, valid while the file exists; for a standby, whose users cannot be changed")
 	s.BoolVar(&f.metricsLogin, "metrics-login", false, "require a password or token for /metrics, from a user who is allowed to run INFO")
 	s.IntVar(&f.metricsPort, "metrics-port", 9090, "port for /metrics, /healthz and /readyz")
-	sizeVar(s, &f.memoryLimit, "memory-limit", 0, "maximum memory for data, such as 6Gi; -1 means no limit (default: 75% of the container's or systemd unit's memory limit, if there is one)")
-	s.IntVar(&f.maxConnections, "max-connections", 10_000, "maximum number of Redis client connections; can be changed with CONFIG SET maxclients")
-	sizeVar(s, &f.maxValueBytes, "max-value-bytes", command.MaxValueBytes, "maximum size of a Redis command argument, and therefore of a value; 1 MiB to 64 MiB")
-	s.DurationVar(&f.idleTimeout, "idle-timeout", 0, "close Redis connections that are idle for this long, such as 5m; can be changed with CONFIG SET timeout (default: never)")
+	sizeVar(s, &f.memoryLimit, "memory-limit", 0, "maximum memory for data, such as 6Gi; -1 means no limit (default: "+
+		"75% of the container's or systemd unit's memory limit, if there is one)")
+	s.BoolVar(&f.tiering, "tiering", false, "keep cold values on the volume, so that the data may exceed the memory limit")
+	sizeVar(s, &f.tieringLimit, "tiering-limit", 0, "maximum size of the values on the volume, such as 100Gi (default: as much as the "+
+		"volume has space for)")
+	s.Var(&f.evictionPolicy, "maxmemory-policy", "which keys to evict when memory is full, such as allkeys-lfu; use the same value on all "+
+		"nodes; can be changed with CONFIG SET maxmemory-policy")
+	s.Var(&f.evictionDatabases, "maxmemory-policy-databases", "databases with an eviction policy of their own, such as 1=noeviction; use "+
+		"the same value on all nodes; can be changed with CONFIG SET maxmemory-policy-databases")
+	s.IntVar(&f.maxConnections, "max-connections", 10_000,
+		"maximum number of Redis client connections; can be changed with CONFIG SET maxclients")
+	sizeVar(s, &f.maxValueBytes, "max-value-bytes", command.MaxValueBytes,
+		"maximum size of a Redis command argument, and therefore of a value; 1 MiB to 64 MiB")
+	s.DurationVar(&f.idleTimeout, "idle-timeout", 0,
+		"close Redis connections that are idle for this long, such as 5m; can be changed with CONFIG SET timeout (default: never)")
 	s.BoolVar(&f.auditLogins, "audit-logins", false, "log successful logins as well as failed ones")
 	s.BoolVar(&f.enableDebug, "enable-debug-command", false, "allow DEBUG ERROR, LOG, OBJECT, PROTOCOL and SLEEP")
-	s.BoolVar(&f.pprof, "pprof", false, "serve CPU, memory and lock profiles under /debug/pprof/ on the metrics port; with authentication enabled, requires permission to run DEBUG")
-	s.StringVar(&f.otlpEndpoint, "otlp-endpoint", "", "OTLP/HTTP collector for traces of HTTP and gRPC calls, such as http://collector:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT; if unset, tracing is off)")
+	s.BoolVar(&f.pprof, "pprof", false, "serve CPU, memory and lock profiles under /debug/pprof/ on the metrics port; "+
+		"with authentication enabled, requires permission to run DEBUG")
+	s.StringVar(&f.otlpEndpoint, "otlp-endpoint", "", "OTLP/HTTP collector for traces of HTTP and gRPC calls, "+
+		"such as http://collector:4318 (default: OTEL_EXPORTER_OTLP_ENDPOINT; if unset, tracing is off)")
 	sizeVar(s, &f.watchHistory, "watch-history", 256<<10, "memory per partition for recent changes, from which interrupted watches resume")
-	s.DurationVar(&f.commandTimeout, "command-timeout", node.DefaultCallTimeout, "how long a command waits for its partition to have a leader; client timeouts should be longer than this")
-	s.DurationVar(&f.drainTimeout, "drain-timeout", 20*time.Second, "how long to wait at shutdown for leadership transfer and for in-flight commands")
+	// For tests that start many nodes: a new node first writes two segments, which are usually 64 MiB each.
+	sizeVar(s, &f.logSegmentBytes, "log-segment-size", 0, "size of a log segment; 0 derives it from the size of the volume")
+	s.Lookup("log-segment-size").Hidden = true
+	s.DurationVar(&f.commandTimeout, "command-timeout", node.DefaultCallTimeout,
+		"how long a command waits for its partition to have a leader; client timeouts should be longer than this")
+	s.DurationVar(&f.drainTimeout, "drain-timeout", 20*time.Second,
+		"how long to wait at shutdown for leadership transfer and for in-flight commands")
+	s.IntVar(&f.checkFormat, "check-format", 0, "exit without starting a node: with status 0 if this version can read the given log format")
 	s.StringVar(&f.logFormat, "log-format", "text", "log format: text or json")
-	s.StringVar(&f.logLevel, "log-level", "", "log level: debug, info, warn or error (default: info; a standalone node omits per-partition events)")
+	s.StringVar(&f.logLevel, "log-level", "",
+		"log level: debug, info, warn or error (default: info; a standalone node omits per-partition events)")
 }
 
 // fromEnvironment sets the flags that were not given from RINGKV_<NAME>.
@@ -160,6 +212,9 @@ func (f *flags) validate() error {
 	if f.maxValueBytes < minMaxValueBytes || f.maxValueBytes > command.MaxValueBytes {
 		return fmt.Errorf("--max-value-bytes is %d: use %d to %d", f.maxValueBytes, minMaxValueBytes, command.MaxValueBytes)
 	}
+	if f.tieringLimit < 0 || f.tieringLimit > 0 && !f.tiering {
+		return fmt.Errorf("--tiering-limit is %d: use a positive size, together with --tiering", f.tieringLimit)
+	}
 	if f.idleTimeout < 0 {
 		return fmt.Errorf("--idle-timeout is %s: use 0 or more", f.idleTimeout)
 	}
@@ -188,14 +243,18 @@ func (f *flags) validate() error {
 	if (f.tls.Cert == "") != (f.tls.Key == "") || f.tls.ClientCA != "" && f.tls.Cert == "" {
 		return errors.New("TLS requires both --tls-cert-file and --tls-key-file")
 	}
+	if err := f.sentinel.validate(f.tls.Cert != ""); err != nil {
+		return err
+	}
 	if err := f.peers.validate(); err != nil {
 		return err
 	}
 	if _, err := newCollector(f.otlpEndpoint, nil); err != nil {
 		return err
 	}
-	for name, port := range map[string]int{"resp": f.respPort, "cluster": f.clusterPort, "http": f.httpPort, "peer": f.peerPort, "metrics": f.metricsPort,
-		"outside": f.outsidePort, "resp-tls": f.respTLSPort, "cluster-tls": f.clusterTLSPort, "https": f.httpsPort} {
+	for name, port := range map[string]int{"resp": f.respPort, "cluster": f.clusterPort, "http": f.httpPort, "peer": f.peerPort,
+		"metrics": f.metricsPort,
+		"outside": f.outsidePort, "resp-tls": f.respTLSPort, "cluster-tls": f.clusterTLSPort, "https": f.httpsPort, "sentinel": f.sentinel.port} {
 		if port < 0 || port > math.MaxUint16 {
 			return fmt.Errorf("--%s-port is %d: use a number from 0 to 65535 (0 picks a free port)", name, port)
 		}
@@ -287,7 +346,7 @@ func (f *flags) loggers() (program, nodeLogger *slog.Logger) {
 	return program, program
 }
 
-// configureMemory returns the memory limit for data, and sets the garbage collector's limit from the container's.
+// configureMemory returns the memory limit for data. It sets the garbage collector's limit from the container's, and sizes the caches.
 func (f *flags) configureMemory() (uint64, error) {
 	container, err := cgroupMemory(os.DirFS("/"))
 	if err != nil {
@@ -296,12 +355,13 @@ func (f *flags) configureMemory() (uint64, error) {
 	if container > 0 && os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(int64(container / 10 * 9))
 	}
-	switch {
-	case f.memoryLimit > 0:
-		return uint64(f.memoryLimit), nil
-	case f.memoryLimit < 0:
-		return 0, nil
-	default:
-		return container / 4 * 3, nil
+	limit := container / 4 * 3
+	if f.memoryLimit != 0 {
+		limit = uint64(max(f.memoryLimit, 0))
 	}
+	if f.tiering && limit == 0 {
+		return 0, errors.New("--tiering needs a memory limit: set --memory-limit, or run in a container that has one")
+	}
+	scripts.ScaleCaches(int64(limit))
+	return limit, nil
 }

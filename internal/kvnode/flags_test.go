@@ -12,7 +12,9 @@ func TestCheckAnnouncedRejectsUnusableAddresses(t *testing.T) {
 	for _, good := range []string{"kv-0.example.com:6380", "127.0.0.1:1", "[::1]:65535"} {
 		require.NoError(t, checkAnnounced("announce-cluster", good), good)
 	}
-	for _, bad := range []string{":6380", "kv-0", "kv-0:", "kv-0:0", "kv-0:65536", "kv 0:1", "kv-0:6380 x", "kv-0,kv-1:1", "a@b:1", "::1:6380"} {
+	for _, bad := range []string{
+		":6380", "kv-0", "kv-0:", "kv-0:0", "kv-0:65536", "kv 0:1", "kv-0:6380 x", "kv-0,kv-1:1", "a@b:1", "::1:6380",
+	} {
 		require.ErrorContains(t, checkAnnounced("announce-cluster", bad), "use host:port", bad)
 	}
 }
@@ -65,6 +67,9 @@ func TestInvalidFlagErrorsDescribeExpectedValue(t *testing.T) {
 		"--drain-timeout=20": `--drain-timeout "20": must be a duration such as 500ms, 30s or 5m`,
 		"--pprof=maybe":      `--pprof "maybe": must be true or false`,
 		"--dirr=x":           "unknown flag: --dirr; see kvnode --help",
+
+		"--maxmemory-policy-databases=16=noeviction": `--maxmemory-policy-databases "16=noeviction": must be a list such as ` +
+			"1=noeviction,2=volatile-ttl, with databases from 0 to 15",
 	} {
 		cmd := rootCommand()
 		cmd.SetArgs([]string{given})
@@ -73,12 +78,14 @@ func TestInvalidFlagErrorsDescribeExpectedValue(t *testing.T) {
 	t.Setenv("RINGKV_MEMORY_LIMIT", "all")
 	cmd := rootCommand()
 	cmd.SetArgs([]string{"--dir=" + t.TempDir()})
-	require.EqualError(t, cmd.Execute(), `environment variable RINGKV_MEMORY_LIMIT: --memory-limit "all": must be a size such as 512Mi or 2Gi, or a number of bytes`)
+	require.EqualError(t, cmd.Execute(),
+		`environment variable RINGKV_MEMORY_LIMIT: --memory-limit "all": must be a size such as 512Mi or 2Gi, or a number of bytes`)
 }
 
 func TestSizeFlagAcceptsUnits(t *testing.T) {
 	for given, want := range map[string]int64{
-		"2147483648": 2 << 30, "2Gi": 2 << 30, "2GiB": 2 << 30, "512mi": 512 << 20, "1.5G": 1_500_000_000, "1 GB": 1e9, "0": 0, "-1": -1, "0x40000000": 1 << 30, "1_000_000": 1e6,
+		"2147483648": 2 << 30, "2Gi": 2 << 30, "2GiB": 2 << 30, "512mi": 512 << 20, "1.5G": 1_500_000_000, "1 GB": 1e9, "0": 0, "-1": -1,
+		"0x40000000": 1 << 30, "1_000_000": 1e6,
 	} {
 		var f flags
 		s := pflag.NewFlagSet("kvnode", pflag.ContinueOnError)

@@ -2,7 +2,9 @@ package kvnode
 
 import (
 	"context"
+	"math"
 	"os"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"sync/atomic"
@@ -35,24 +37,74 @@ func gcPercent(live uint64) int {
 	return int(garbage * 100 / max(live, minGarbage/4))
 }
 
+const (
+	// programBytes is the memory that Go's limit does not count: the resident part of the executable, and a margin.
+	programBytes = 30 << 20
+	// minHeapSlack is the room above the live heap that keeps the garbage collector from running continuously.
+	minHeapSlack = 12 << 20
+	// minAllocation is the room for new objects that goalFloor leaves between two collections.
+	minAllocation = 6 << 20
+	// goalMargin leaves room for programBytes and for a late collection within the 64 MiB that the manual promises.
+	goalMargin = 24 << 20
+)
+
+// heapLimit returns the argument for debug.SetMemoryLimit. ceiling is the limit at startup, normally nine tenths of the container's. In
+// a small container, the last tenth cannot hold the executable, so the limit is lower while the live heap allows that.
+func heapLimit(ceiling, live int64) int64 {
+	return min(ceiling, max(ceiling-max(0, programBytes-ceiling/9), live+minHeapSlack))
+}
+
+// heapGoal returns a limit for the heap that applies even outside a container. Only a node with tiering has one, because reading cold
+// values makes garbage so fast that the heap overshoots. It is the size of the container that has this data limit, plus a margin.
+func heapGoal(tiering bool, dataLimit uint64) int64 {
+	if !tiering {
+		return math.MaxInt64
+	}
+	return int64(dataLimit/3*4) + goalMargin
+}
+
+// goalFloor returns the limit that replaces a lower heapGoal, at which the garbage collector would run continuously. Go's limit also
+// covers the overhead, and the runtime keeps 3% of it unused.
+func goalFloor(live, overhead int64) int64 {
+	return live + max(minHeapSlack, live/garbageDivisor, overhead+live/32+minAllocation)
+}
+
+// heapOverhead returns the runtime's memory that is neither objects nor free pages: gaps between objects, stacks and metadata.
+func heapOverhead() int64 {
+	s := []metrics.Sample{
+		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
+	}
+	metrics.Read(s)
+	return int64(s[0].Value.Uint64() - s[1].Value.Uint64() - s[2].Value.Uint64() - s[3].Value.Uint64())
+}
+
+// usualHeapLimit returns the limit that heapLimit keeps while the live heap allows that, or 0 if the runtime has no limit.
+func usualHeapLimit() int64 {
+	if ceiling := debug.SetMemoryLimit(-1); ceiling != math.MaxInt64 {
+		return heapLimit(ceiling, 0)
+	}
+	return 0
+}
+
 // idleDetector detects the end of a load.
 type idleDetector struct{ seen, released, writes uint64 }
 
 // shouldRelease reports whether much was allocated since it last returned true, and the node has been quiet since the
 // previous call. Its arguments are the cumulative bytes allocated and log writes.
-func (l *idleDetector) shouldRelease(allocated, writes uint64) bool {
-	quiet := allocated-l.seen < quietBytes && writes-l.writes < quietWrites
-	l.seen, l.writes = allocated, writes
-	if !quiet || allocated-l.released < minGarbage {
+func (d *idleDetector) shouldRelease(allocated, writes uint64) bool {
+	quiet := allocated-d.seen < quietBytes && writes-d.writes < quietWrites
+	d.seen, d.writes = allocated, writes
+	if !quiet || allocated-d.released < minGarbage {
 		return false
 	}
-	l.released = allocated
+	d.released = allocated
 	return true
 }
 
 // tuneGC adapts the garbage collector to the size of the live heap until ctx ends, and releases memory after a load. It
-// does nothing if GOGC is set.
-func tuneGC(ctx context.Context, running *atomic.Pointer[node.Node]) {
+// does nothing if GOGC is set. The heap stays below goal unless the live heap needs more.
+func tuneGC(ctx context.Context, running *atomic.Pointer[node.Node], goal int64) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
@@ -60,9 +112,18 @@ func tuneGC(ctx context.Context, running *atomic.Pointer[node.Node]) {
 	defer ticker.Stop()
 	sample := []metrics.Sample{{Name: liveHeapBytes}, {Name: allocatedBytes}}
 	var load idleDetector
-	for set := 0; ; {
+	ceiling := debug.SetMemoryLimit(-1)
+	defer debug.SetMemoryLimit(ceiling)
+	collected := make(chan struct{}, 1)
+	signalAfterGC(collected)
+	for set, limit, ticked := 0, ceiling, true; ; {
 		metrics.Read(sample)
-		if n := running.Load(); n != nil && load.shouldRelease(sample[1].Value.Uint64(), n.Log().Stats().Writes) {
+		live := int64(sample[0].Value.Uint64())
+		if want := min(heapLimit(ceiling, live), max(goal, goalFloor(live, heapOverhead()))); want != limit {
+			debug.SetMemoryLimit(want)
+			limit = want
+		}
+		if n := running.Load(); ticked && n != nil && load.shouldRelease(sample[1].Value.Uint64(), n.Log().Stats().Writes) {
 			n.Log().EvictCache()
 			debug.FreeOSMemory()
 		}
@@ -75,6 +136,15 @@ func tuneGC(ctx context.Context, running *atomic.Pointer[node.Node]) {
 		case <-ctx.Done():
 			return
 		case <-ticker.C:
+			ticked = true
+		case <-collected: // a small heap can grow several times over between two ticks
+			ticked = false
+			signalAfterGC(collected)
 		}
 	}
+}
+
+// signalAfterGC sends to a buffered channel after the next garbage collection.
+func signalAfterGC(c chan<- struct{}) {
+	runtime.AddCleanup(new(*byte), func(c chan<- struct{}) { c <- struct{}{} }, c)
 }

@@ -1,7 +1,10 @@
 package kvnode
 
 import (
+	"math"
+	"runtime"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -41,4 +44,41 @@ func TestMemoryIsNotReleasedDuringWrites(t *testing.T) {
 		require.False(t, l.shouldRelease(i*quietBytes/2, i*quietWrites), "look %d", i)
 	}
 	require.True(t, l.shouldRelease(samples*quietBytes/2, (samples-1)*quietWrites), "the writes have stopped")
+}
+
+func TestOnlyTieringSetsAHeapGoal(t *testing.T) {
+	require.EqualValues(t, 152<<20, heapGoal(true, 96<<20))
+	require.EqualValues(t, int64(math.MaxInt64), heapGoal(false, 96<<20))
+}
+
+func TestHeapAboveItsGoalHasRoomToAllocate(t *testing.T) {
+	const mib = 1 << 20
+	require.Positive(t, heapOverhead())
+	for _, overhead := range []int64{0, 21 * mib, 100 * mib} {
+		const live = 63 * mib
+		collectsAt := (goalFloor(live, overhead) - overhead) / 100 * 97 // as in the runtime's pacer
+		require.Greater(t, collectsAt, int64(live+4*mib))
+	}
+}
+
+func TestHeapLimitLeavesRoomForTheExecutable(t *testing.T) {
+	const mib = 1 << 20
+	const small, large = 128 * mib / 10 * 9, 1024 * mib / 10 * 9
+	require.InDelta(t, 128*mib-programBytes, heapLimit(small, 50*mib), mib)
+	require.EqualValues(t, 95*mib+minHeapSlack, heapLimit(small, 95*mib))
+	require.EqualValues(t, small, heapLimit(small, 110*mib))
+	require.EqualValues(t, large, heapLimit(large, 50*mib))
+	require.EqualValues(t, int64(math.MaxInt64), heapLimit(math.MaxInt64, 50*mib), "no limit")
+}
+
+func TestEachCollectionCanBeAwaited(t *testing.T) {
+	collected := make(chan struct{}, 1)
+	for range 3 {
+		signalAfterGC(collected)
+		require.Eventually(t, func() bool {
+			runtime.GC()
+			return len(collected) == 1
+		}, time.Minute, time.Millisecond)
+		<-collected
+	}
 }

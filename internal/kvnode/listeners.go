@@ -18,12 +18,14 @@ type listeners struct {
 	resp, cluster, http, peer, metrics net.Listener
 	outside, respTLS, clusterTLS       net.Listener
 	https                              net.Listener
+	sentinel                           net.Listener
+	sentinelTLS                        bool                // sentinel uses TLS
 	certificate                        *certificate.Source // nil if no port uses TLS
 }
 
 // served returns the listeners that are served only after the log has been replayed.
 func (l *listeners) served() []*net.Listener {
-	return []*net.Listener{&l.resp, &l.cluster, &l.http, &l.peer, &l.outside, &l.respTLS, &l.clusterTLS, &l.https}
+	return []*net.Listener{&l.resp, &l.cluster, &l.http, &l.peer, &l.outside, &l.respTLS, &l.clusterTLS, &l.https, &l.sentinel}
 }
 
 func (l *listeners) close() {
@@ -36,7 +38,7 @@ func (l *listeners) close() {
 
 // listen opens all ports, so that a port conflict is reported immediately.
 func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
-	l := &listeners{}
+	l := &listeners{sentinelTLS: f.sentinel.tls}
 	secure := f.tls.Cert != ""
 	if secure {
 		var err error
@@ -51,14 +53,15 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 		name   string
 		wanted bool
 	}{{&l.resp, f.respPort, "resp", true}, {&l.cluster, f.clusterPort, "cluster", true}, {&l.http, f.httpPort, "http", true},
-		{&l.peer, f.peerPort, "peer", true}, {&l.metrics, f.metricsPort, "metrics", true}, {&l.outside, f.outsidePort, "outside", f.announceOutside != ""},
+		{&l.peer, f.peerPort, "peer", true}, {&l.metrics, f.metricsPort, "metrics", true},
+		{&l.outside, f.outsidePort, "outside", f.announceOutside != ""},
 		{&l.respTLS, f.respTLSPort, "resp-tls", secure}, {&l.clusterTLS, f.clusterTLSPort, "cluster-tls", secure},
-		{&l.https, f.httpsPort, "https", secure}} {
+		{&l.https, f.httpsPort, "https", secure}, {&l.sentinel, f.sentinel.port, "sentinel", f.sentinel.portSet()}} {
 		if !x.wanted {
 			continue
 		}
 		bind := f.bind
-		if x.to == &l.resp || x.to == &l.cluster || x.to == &l.http || x.to == &l.outside && !secure {
+		if x.to == &l.resp || x.to == &l.cluster || x.to == &l.http || x.to == &l.outside && !secure || x.to == &l.sentinel && !l.sentinelTLS {
 			bind = f.plainBind
 		}
 		listener, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(x.port)))
@@ -104,7 +107,7 @@ func (l *listeners) resume() error {
 		if err != nil {
 			return fmt.Errorf("reopen a port that was free at startup: %w", err)
 		}
-		if l.certificate != nil && (x == &l.outside || x == &l.respTLS || x == &l.clusterTLS) {
+		if l.certificate != nil && (x == &l.outside || x == &l.respTLS || x == &l.clusterTLS || x == &l.sentinel && l.sentinelTLS) {
 			listener = tls.NewListener(listener, l.certificate.Config())
 		}
 		if x == &l.https {

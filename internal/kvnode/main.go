@@ -4,6 +4,7 @@
 package kvnode
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -19,12 +21,17 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/access"
-	"github.com/ringkv/ringkv/internal/kv/admin"
+	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/resp"
+	"github.com/ringkv/ringkv/internal/kv/server"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/wal"
 	"github.com/ringkv/ringkv/internal/kvnode/hugepages"
 	"github.com/ringkv/ringkv/internal/version"
 )
@@ -78,6 +85,9 @@ instead of dashes: RINGKV_RESP_PORT=7777.`,
 			if err := fromEnvironment(cmd.Flags()); err != nil {
 				return usageError{err}
 			}
+			if f.checkFormat > 0 {
+				return checkFormat(f.checkFormat)
+			}
 			if err := f.validate(); err != nil {
 				return usageError{err}
 			}
@@ -91,6 +101,15 @@ instead of dashes: RINGKV_RESP_PORT=7777.`,
 	f.register(cmd.Flags())
 	cmd.Flags().SortFlags = false // the most used flags are registered first
 	return cmd
+}
+
+// checkFormat implements --check-format. The operator runs it before it changes the image of a cluster, and recognizes
+// the words "log formats up to".
+func checkFormat(format int) error {
+	if format > formats.Latest {
+		return fmt.Errorf("version %s reads log formats up to %d, not %d", version.OfProgram(), formats.Latest, format)
+	}
+	return nil
 }
 
 // run serves until ctx ends, then stops gracefully. Leadership is transferred first, so that clients see only a leader
@@ -110,8 +129,9 @@ func run(ctx context.Context, f *flags) error {
 	if err != nil {
 		return err
 	}
+	heap := usualHeapLimit() // before tuneGC changes the limit
 	var running atomic.Pointer[node.Node]
-	go tuneGC(ctx, &running)
+	go tuneGC(ctx, &running, heapGoal(f.tiering, limit))
 	isReclaiming := func() bool {
 		n := running.Load()
 		return n != nil && n.IsReclaiming()
@@ -134,15 +154,20 @@ func run(ctx context.Context, f *flags) error {
 		PeerAddress: f.advertised(listeners.peer), RESPAddress: f.advertised(listeners.resp),
 		ClusterAddress: f.announced(listeners.cluster), HTTPAddress: f.advertised(listeners.http),
 		ClusterTLSAddress: f.advertised(listeners.clusterTLS), OutsideAddress: f.announcedOutside(listeners.outside),
+		RESPTLSAddress: f.advertised(listeners.respTLS), SentinelAddress: f.advertised(listeners.sentinel),
 		MetricsAddress: f.advertised(listeners.metrics),
 		MemoryLimit:    limit, HistoryBytes: f.watchHistory, CallTimeout: f.commandTimeout, Logger: nodeLogger, Version: version.OfProgram(),
+		EvictionPolicy: f.evictionPolicy.String(), EvictionDatabases: f.evictionDatabases.String(), HeapLimit: heap,
+		Tiering: f.tiering, TieringLimit: f.tieringLimit,
 		Fatal: func(err error) {
 			// The log can no longer be trusted and nothing more may be acknowledged, so exit immediately.
 			logger.Error("write-ahead log failed, exiting", "error", err)
 			os.Exit(1)
 		},
-		RequirePeerTLS: f.peers.require, RequireLogin: f.requireLogin,
+		Log:            wal.Options{SegmentBytes: f.logSegmentBytes},
+		RequirePeerTLS: f.peers.require, RequireLogin: f.requireLogin, ExtraPassword: passwordReader(f.extraPasswordFile),
 		OpenBackups: locationOpener(f.backupCredentials), OpenRestore: locationOpener(f.restoreCredentials),
+		OpenFollow: locationOpener(cmp.Or(f.followCredentials, f.backupCredentials)), FollowLogin: f.followLogin,
 	}
 	secure.configure(&options)
 	n, err := openNode(ctx, options, f.volumeLockTimeout(), logger)
@@ -171,23 +196,19 @@ func run(ctx context.Context, f *flags) error {
 		f.printBanner(os.Stdout, n, listeners)
 	}
 
-	mux := http.NewServeMux()
-	mux.Handle("/peer/", n.Transport().Handler())
-	mux.Handle("/admin/", admin.NewHandler(n))
-	backups := newBackupManager(n, &options, logger)
-	serveBackups(mux, n, backups)
+	audit := access.NewAudit(logger)
+	audit.LogLogins = f.auditLogins
+	servers := server.New(n, server.Options{
+		Node: &options, Audit: audit, Logger: logger, SentinelMasters: f.sentinel.masters,
+		RESP: resp.Options{
+			MaxConnections: f.maxConnections, MaxBulkBytes: f.maxValueBytes, IdleTimeout: f.idleTimeout, EnableDebug: f.enableDebug,
+		},
+	})
+	mux, redis, api, backups := servers.Peer, servers.RESP, servers.API, servers.Backups
 	peerPort, peers, err := secure.serve(n, listeners.peer, mux, logger)
 	if err != nil {
 		return errors.Join(err, n.Close())
 	}
-	audit := access.NewAudit(logger)
-	audit.LogLogins = f.auditLogins
-	redis := resp.New(resp.Options{
-		Backend: backend{n}, Cluster: n, PubSub: n, Access: n, Audit: audit, Logger: logger, Version: version.OfProgram(),
-		MaxConnections: f.maxConnections, MaxBulkBytes: f.maxValueBytes, IdleTimeout: f.idleTimeout, EnableDebug: f.enableDebug,
-		WriteRDB: rdbWriter(backups), Budget: n.Budget(), DataHeadroom: n.Room,
-	})
-	api := httpapi.NewAPIServer(&historyNode{Node: n, BackupAdmin: backups, open: options.OpenBackups, dir: f.dir}, audit)
 	calls := httpapi.NewMetrics()
 	traced, endTraces := f.traced(api.Handler, logger)
 	measured := calls.Measure(traced)
@@ -196,7 +217,7 @@ func run(ctx context.Context, f *flags) error {
 	go console.Run(ctx)
 	peer := f.server(peers)
 	health.serve(f.monitoringHandler(n, audit, metricsHandler(n, redis, calls, backups, listeners.certificate, secure)))
-	stopBackups := startBackupManager(ctx, backups)
+	stopBackups := servers.RunBackups(ctx)
 	go func() { serve("peers", peer.Serve(peerPort)) }()
 	go func() { serve("HTTP clients", api.Serve(listeners.http)) }()
 	if l := listeners.https; l != nil {
@@ -212,6 +233,9 @@ func run(ctx context.Context, f *flags) error {
 	if l := listeners.respTLS; l != nil {
 		go func() { serve("redis clients with TLS", redis.Serve(l)) }()
 	}
+	if l := listeners.sentinel; l != nil {
+		go func() { serve("sentinel clients", servers.Sentinel.Serve(l)) }()
+	}
 	if l := listeners.clusterTLS; l != nil {
 		go func() { serve("redis cluster clients with TLS", redis.ServeCluster(l, command.ListenerInternalTLS)) }()
 	}
@@ -224,7 +248,15 @@ func run(ctx context.Context, f *flags) error {
 	stopBackups()
 	closeCtx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
+	if servers.Sentinel != nil {
+		_ = servers.Sentinel.Shutdown(closeCtx) // its clients lose nothing if they are cut off
+	}
 	return errors.Join(err, n.Close(), shutdown(closeCtx, api), endTraces(closeCtx), shutdown(closeCtx, metrics), shutdown(closeCtx, peer))
+}
+
+// locationOpener returns a function that opens backup locations using the credentials in a directory.
+func locationOpener(credentials string) func(cluster.BackupDestination) (bucket.Bucket, error) {
+	return func(p cluster.BackupDestination) (bucket.Bucket, error) { return backup.OpenLocation(p, credentials) }
 }
 
 // server returns an HTTP server for the peer or metrics port.
@@ -244,4 +276,15 @@ func shutdown(ctx context.Context, s *http.Server) error {
 // disk anyway.
 func needsSingleCPUForPeers(n *node.Node) bool {
 	return n != nil && n.HasPeers() && runtime.GOMAXPROCS(0) == 1
+}
+
+// passwordReader returns a function that reads a password from a file, or nil if name is empty. A missing file has no password.
+func passwordReader(name string) func() string {
+	if name == "" {
+		return nil
+	}
+	return func() string {
+		content, _ := os.ReadFile(name)
+		return strings.TrimRight(string(content), "\r\n")
+	}
 }

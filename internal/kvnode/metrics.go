@@ -17,7 +17,9 @@ import (
 )
 
 // metricsHandler serves the process's Prometheus metrics.
-func metricsHandler(n *node.Node, redis *resp.Server, api *httpapi.Metrics, backups *backup.Manager, clients *certificate.Source, peers *peerTLS) http.Handler {
+func metricsHandler(
+	n *node.Node, redis *resp.Server, api *httpapi.Metrics, backups *backup.Manager, clients *certificate.Source, peers *peerTLS,
+) http.Handler {
 	r := prometheus.NewRegistry()
 	r.MustRegister(
 		collectors.NewGoCollector(),
@@ -28,20 +30,33 @@ func metricsHandler(n *node.Node, redis *resp.Server, api *httpapi.Metrics, back
 		backups.Collector(),
 	)
 	if clients != nil {
-		r.MustRegister(certificateExpiry("clients", clients.Expires))
+		r.MustRegister(certificateMetrics("clients", func() expiring { return clients })...)
 	}
 	if peers != nil {
-		r.MustRegister(certificateExpiry("peers", func() time.Time { return peers.source.Identity().Expires() }))
+		r.MustRegister(certificateMetrics("peers", func() expiring { return peers.source.Identity() })...)
 	}
 	return promhttp.HandlerFor(r, promhttp.HandlerOpts{})
 }
 
-// certificateExpiry returns a gauge of the time until a certificate expires.
-func certificateExpiry(use string, expires func() time.Time) prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "ringkv_certificate_expiry_seconds", Help: "Seconds until the certificate expires, by use. Negative if it has expired.",
-		ConstLabels: prometheus.Labels{"use": use},
-	}, func() float64 { return time.Until(expires()).Seconds() })
+// expiring is a certificate with its chain.
+type expiring interface {
+	Expires() time.Time
+	RenewBy() time.Time
+}
+
+// certificateMetrics returns gauges of the time until the current certificate expires, and until its renewal is overdue.
+func certificateMetrics(use string, current func() expiring) []prometheus.Collector {
+	labels := prometheus.Labels{"use": use}
+	return []prometheus.Collector{
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "ringkv_certificate_expiry_seconds", ConstLabels: labels,
+			Help: "Seconds until the certificate or a CA in its chain expires, by use. Negative if it has expired.",
+		}, func() float64 { return time.Until(current().Expires()).Seconds() }),
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "ringkv_certificate_renewal_seconds", ConstLabels: labels,
+			Help: "Seconds until the renewal of the certificate is overdue, by use. Negative in the last tenth of its lifetime, at most 30 days.",
+		}, func() float64 { return time.Until(current().RenewBy()).Seconds() }),
+	}
 }
 
 // monitoringHandler serves health checks without authentication, and metrics and profiles as the flags configure.

@@ -27,11 +27,14 @@ type peerFlags struct {
 }
 
 func (f *peerFlags) register(s *pflag.FlagSet) {
-	s.StringVar(&f.files.Cert, "peer-cert-file", "", "PEM file with this node's peer certificate, as created by kvctl pki init; reloaded when it changes")
+	s.StringVar(&f.files.Cert, "peer-cert-file", "",
+		"PEM file with this node's peer certificate, as created by kvctl pki init; reloaded when it changes")
 	s.StringVar(&f.files.Key, "peer-key-file", "", "PEM file with the private key for --peer-cert-file")
-	s.StringVar(&f.files.CA, "peer-ca-file", "", "PEM file with the CA certificates that sign the certificates of nodes, the coordinator and tools")
+	s.StringVar(&f.files.CA, "peer-ca-file", "",
+		"PEM file with the CA certificates that sign the certificates of nodes, the coordinator and tools")
 	s.StringVar(&f.name, "peer-name", "", "cluster name in the certificates, such as demo.shop")
-	s.BoolVar(&f.require, "require-peer-tls", false, "require a certificate from all nodes and coordinators (default: required once the coordinator has confirmed that all have one)")
+	s.BoolVar(&f.require, "require-peer-tls", false,
+		"require a certificate from all nodes and coordinators (default: required once the coordinator has confirmed that all have one)")
 }
 
 func (f *peerFlags) validate() error {
@@ -86,6 +89,7 @@ func (p *peerTLS) status() cluster.PeerTLSStatus {
 	i := p.source.Identity()
 	s := cluster.PeerTLSStatus{
 		Ready: i.Check(p.name, pki.RoleNode, time.Now()) == nil, Expires: cluster.MillisOf(i.Expires()), Authorities: i.Authorities(),
+		RenewBy: cluster.MillisOf(i.RenewBy()),
 	}
 	if n := p.node.Load(); n != nil {
 		s.Required, s.Plain = n.RequiresPeerTLS(), n.Transport().Stats().Plain
@@ -97,7 +101,8 @@ func (p *peerTLS) status() cluster.PeerTLSStatus {
 func (p *peerTLS) serve(n *node.Node, l net.Listener, h http.Handler, logger *slog.Logger) (net.Listener, http.Handler, error) {
 	if p == nil {
 		if n.RequiresPeerTLS() {
-			return nil, nil, errors.New("this cluster requires TLS between nodes: start this node with --peer-cert-file, --peer-key-file, --peer-ca-file and --peer-name, as before")
+			return nil, nil, errors.New("this cluster requires TLS between nodes: start this node with --peer-cert-file, --peer-key-file, " +
+				"--peer-ca-file and --peer-name, as before")
 		}
 		return l, h, nil
 	}

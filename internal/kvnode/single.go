@@ -86,10 +86,10 @@ func (f *flags) initCluster(ctx context.Context, n *node.Node, logger *slog.Logg
 		n.AwaitRestore()
 	}
 	own := newSingleNodeCluster(f.dir)
-	switch t, joined := n.Placement(); {
+	switch _, joined := n.Placement(); {
 	case joined:
-		if f.databases != ring.Spread && f.databases != t.Map.Databases {
-			logger.Warn("--databases is ignored: it applies only to a new cluster", "databases", t.Map.Databases)
+		if f.databases != ring.Spread && f.databases != n.Layout() {
+			logger.Warn("--databases is ignored: it applies only to a new cluster", "databases", n.Layout())
 		}
 		go own.update(ctx, n, f.name, logger)
 	case f.single:
@@ -147,7 +147,8 @@ func (s singleNodeCluster) coordinate(ctx context.Context, n *node.Node, name st
 	}
 	spec := coordinator.Spec{
 		MemberSlots:       []coordinator.MemberSlot{{Name: name, Wanted: true}},
-		ReplicationFactor: 1, Partitions: coordinator.EvenPartitions(1, 1), Databases: databases, VirtualNodes: coordinator.DefaultVirtualNodes, Settings: cluster.DefaultSettings(),
+		ReplicationFactor: 1, Partitions: coordinator.EvenPartitions(1, 1), Databases: databases, VirtualNodes: coordinator.DefaultVirtualNodes,
+		Settings: cluster.DefaultSettings(),
 	}
 	if m := record.Map; m != nil {
 		spec.Partitions, spec.VirtualNodes, spec.Settings = m.Partitions, m.VirtualNodes, m.Settings

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -68,6 +69,18 @@ func openNode(ctx context.Context, o node.Options, lockTimeout time.Duration, lo
 			return nil, errStoppedEarly
 		}
 	}
+}
+
+// humanBytes formats a size like the _human fields of INFO.
+func humanBytes(n uint64) string {
+	if n < 1024 {
+		return strconv.FormatUint(n, 10) + "B"
+	}
+	f, units := float64(n)/1024, "KMGTPE"
+	for f >= 1024 {
+		f, units = f/1024, units[1:]
+	}
+	return strconv.FormatFloat(f, 'f', 2, 64) + units[:1]
 }
 
 // dirSize returns the total size of the files under dir.

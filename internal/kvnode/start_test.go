@@ -18,7 +18,9 @@ func TestPortsRefuseConnectionsDuringLogReplay(t *testing.T) {
 	var f flags
 	s := pflag.NewFlagSet("kvnode", pflag.ContinueOnError)
 	f.register(s)
-	require.NoError(t, s.Parse([]string{"--bind=127.0.0.1", "--resp-port=0", "--cluster-port=0", "--http-port=0", "--peer-port=0", "--metrics-port=0"}))
+	require.NoError(t, s.Parse([]string{
+		"--bind=127.0.0.1", "--resp-port=0", "--cluster-port=0", "--http-port=0", "--peer-port=0", "--metrics-port=0",
+	}))
 	l, err := f.listen(slog.New(slog.DiscardHandler))
 	require.NoError(t, err)
 	defer func() { l.close() }()
@@ -84,7 +86,9 @@ func TestPlainBindRestrictsPlaintextPorts(t *testing.T) {
 	var f flags
 	s := pflag.NewFlagSet("kvnode", pflag.ContinueOnError)
 	f.register(s)
-	require.NoError(t, s.Parse([]string{"--dir=x", "--plain-bind=localhost", "--resp-port=0", "--cluster-port=0", "--http-port=0", "--peer-port=0", "--metrics-port=0"}))
+	require.NoError(t, s.Parse([]string{
+		"--dir=x", "--plain-bind=localhost", "--resp-port=0", "--cluster-port=0", "--http-port=0", "--peer-port=0", "--metrics-port=0",
+	}))
 	require.NoError(t, f.validate())
 	l, err := f.listen(slog.New(slog.DiscardHandler))
 	require.NoError(t, err)

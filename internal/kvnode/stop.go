@@ -70,7 +70,7 @@ func stopGracefully(n *node.Node, redis *resp.Server, api *http.Server, logger *
 		logger.Warn("client connections were closed forcibly", "error", err)
 	}
 	// No other node will archive the partitions that could not be handed over.
-	if led, _ := n.LedPartitions(context.Background()); archived && len(led) > 0 {
+	if led, _ := n.Backups().LedPartitions(context.Background()); archived && len(led) > 0 {
 		archive(n, logger)
 	}
 	logger.Info("stopped")

@@ -4,6 +4,7 @@ import (
 	"os"
 	"runtime"
 	"time"
+	"unsafe"
 
 	"golang.org/x/sys/unix"
 )
@@ -16,6 +17,15 @@ const timerSlack = 4 * time.Millisecond
 
 // reexecEnv is the environment variable that marks the re-executed process.
 const reexecEnv = "RINGKV_STARTED_AGAIN"
+
+// parentDeathSignal is the signal that the parent asked the kernel to send when it dies, as kvctl local does. Only the
+// main thread has it, and packages are initialized on that thread.
+var parentDeathSignal = threadParentDeathSignal()
+
+func threadParentDeathSignal() (signal int32) {
+	_, _, _ = unix.RawSyscall(unix.SYS_PRCTL, unix.PR_GET_PDEATHSIG, uintptr(unsafe.Pointer(&signal)), 0) // 0 means none
+	return signal
+}
 
 // relaxTimers sets timerSlack for all threads of the process. Threads inherit the slack from their creator and sysmon
 // starts before main, so the program must re-execute itself. It does so at most once, whatever the result: for threads
@@ -37,6 +47,10 @@ func relaxTimers(start func(program string, arguments, environment []string) err
 	}
 	self, err := os.Executable()
 	if err != nil {
+		return err
+	}
+	// This thread becomes the main thread of the new program, and need not be the current one.
+	if err := unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(parentDeathSignal), 0, 0, 0); err != nil {
 		return err
 	}
 	return start(self, os.Args, append(os.Environ(), reexecEnv+"=1"))

@@ -2,16 +2,20 @@ package kvnode
 
 import (
 	"slices"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 )
 
 func TestRelaxTimersReexecsAtMostOnce(t *testing.T) {
+	defer func(was int32) { parentDeathSignal = was }(parentDeathSignal)
+	parentDeathSignal = int32(syscall.SIGCONT) // harmless
 	starts := 0
 	start := func(_ string, _, environment []string) error {
 		starts++
 		require.True(t, slices.Contains(environment, reexecEnv+"=1"))
+		require.Equal(t, parentDeathSignal, threadParentDeathSignal(), "the node must still die with its supervisor")
 		return nil
 	}
 	require.NoError(t, relaxTimers(start))

@@ -58,7 +58,10 @@ func newCollector(endpoint string, logger *slog.Logger) (*collector, error) {
 	if !complete {
 		u = u.JoinPath("v1/traces")
 	}
-	c := &collector{url: u.String(), redactedURL: u.Redacted(), headers: http.Header{"Content-Type": {"application/x-protobuf"}}, client: &http.Client{Timeout: 10 * time.Second}, logger: logger}
+	c := &collector{
+		url: u.String(), redactedURL: u.Redacted(), headers: http.Header{"Content-Type": {"application/x-protobuf"}},
+		client: &http.Client{Timeout: 10 * time.Second}, logger: logger,
+	}
 	for _, name := range []string{"OTEL_EXPORTER_OTLP_HEADERS", "OTEL_EXPORTER_OTLP_TRACES_HEADERS"} {
 		for header := range strings.SplitSeq(os.Getenv(name), ",") {
 			key, value, ok := strings.Cut(header, "=")
@@ -78,7 +81,8 @@ func (f *flags) traced(api http.Handler, logger *slog.Logger) (traced http.Handl
 	}
 	// OTEL_TRACES_SAMPLER sets the sampling rate, and OTEL_RESOURCE_ATTRIBUTES adds attributes.
 	res, err := resource.New(context.Background(), resource.WithAttributes(
-		attribute.String("service.name", "ringkv"), attribute.String("service.instance.id", f.name), attribute.String("service.version", version.OfProgram()),
+		attribute.String("service.name", "ringkv"), attribute.String("service.instance.id", f.name),
+		attribute.String("service.version", version.OfProgram()),
 	), resource.WithFromEnv())
 	if err != nil {
 		logger.Warn("ignoring an invalid part of OTEL_RESOURCE_ATTRIBUTES", "error", err)

@@ -74,6 +74,23 @@ func (a *Authority) Expires() time.Time { return a.certificate.NotAfter }
 // Issue returns a PEM-encoded certificate and key for a role in cluster n. The certificate expires after lifetime, or
 // with the CA if that is sooner.
 func (a *Authority) Issue(role Role, n Name, lifetime time.Duration, now time.Time) (certPEM, keyPEM []byte, err error) {
+	template := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "ringkv " + string(role)}, DNSNames: []string{n.DNS(role)},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
+	if role == RoleNode { // nodes are also servers
+		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
+	}
+	return a.sign(template, lifetime, now)
+}
+
+// Signed reports whether this CA signed a certificate.
+func (a *Authority) Signed(c *x509.Certificate) bool {
+	return c.CheckSignatureFrom(a.certificate) == nil
+}
+
+// sign completes a template with a new key and a validity period, and signs it.
+func (a *Authority) sign(template *x509.Certificate, lifetime time.Duration, now time.Time) (certPEM, keyPEM []byte, err error) {
 	if !now.Before(a.certificate.NotAfter) {
 		return nil, nil, fmt.Errorf("the CA expired at %s: create a new one", a.certificate.NotAfter.UTC().Format(time.RFC3339))
 	}
@@ -85,14 +102,8 @@ func (a *Authority) Issue(role Role, n Name, lifetime time.Duration, now time.Ti
 	if notAfter.After(a.certificate.NotAfter) {
 		notAfter = a.certificate.NotAfter
 	}
-	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "ringkv " + string(role)}, DNSNames: []string{n.DNS(role)},
-		NotBefore: now.Add(-clockSkewAllowance), NotAfter: notAfter, BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
-	}
-	if role == RoleNode { // nodes are also servers
-		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
-	}
+	template.NotBefore, template.NotAfter = now.Add(-clockSkewAllowance), notAfter
+	template.BasicConstraintsValid, template.KeyUsage = true, x509.KeyUsageDigitalSignature
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), a.key)
 	if err != nil {
 		return nil, nil, fmt.Errorf("create a certificate: %w", err)

@@ -1,6 +1,7 @@
 package pki
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -22,6 +23,8 @@ type Identity struct {
 	certificate tls.Certificate
 	authorities []*x509.Certificate
 	pool        *x509.CertPool // of authorities
+	// firstToExpire is the certificate that limits the identity: its own, or that of a CA in its chain.
+	firstToExpire *x509.Certificate
 }
 
 // Source provides the current identity of the process. It is consulted for every new connection, so certificates can be
@@ -52,11 +55,50 @@ func ReadIdentity(certPEM, keyPEM, caPEM []byte) (*Identity, error) {
 	if len(i.authorities) == 0 {
 		return nil, errors.New("load the CA certificates: no PEM certificate found")
 	}
+	i.firstToExpire = firstToExpire(pair.Leaf, append(i.intermediates(), i.authorities...))
 	return i, nil
 }
 
-// Expires returns the expiry time of the certificate.
-func (i *Identity) Expires() time.Time { return i.certificate.Leaf.NotAfter }
+// intermediates returns the certificates that are sent after the identity's own.
+func (i *Identity) intermediates() (out []*x509.Certificate) {
+	for _, der := range i.certificate.Certificate[1:] {
+		if c, err := x509.ParseCertificate(der); err == nil { // a malformed certificate cannot complete the chain
+			out = append(out, c)
+		}
+	}
+	return out
+}
+
+// firstToExpire returns the certificate that expires first in the longest-lived chain from c through issuers. There can
+// be several chains, because a CA can be renewed with the same key.
+func firstToExpire(c *x509.Certificate, issuers []*x509.Certificate) *x509.Certificate {
+	if bytes.Equal(c.RawIssuer, c.RawSubject) && c.IsCA {
+		return c // a root
+	}
+	var best *x509.Certificate
+	for n, issuer := range issuers {
+		if !bytes.Equal(c.RawIssuer, issuer.RawSubject) || c.CheckSignatureFrom(issuer) != nil {
+			continue
+		}
+		if first := firstToExpire(issuer, slices.Concat(issuers[:n], issuers[n+1:])); best == nil || first.NotAfter.After(best.NotAfter) {
+			best = first
+		}
+	}
+	if best != nil && best.NotAfter.Before(c.NotAfter) {
+		return best
+	}
+	return c
+}
+
+// Expires returns the time when the certificate or a CA in its chain expires, whichever is first. Some issuers, such as
+// cert-manager, sign certificates that outlive their CA.
+func (i *Identity) Expires() time.Time { return i.firstToExpire.NotAfter }
+
+// CAExpiresFirst reports whether Expires is the expiry time of a CA.
+func (i *Identity) CAExpiresFirst() bool { return i.firstToExpire != i.certificate.Leaf }
+
+// RenewBy returns the time after which a renewal is overdue; see certificate.RenewBy.
+func (i *Identity) RenewBy() time.Time { return certificate.RenewBy(i.firstToExpire) }
 
 // Authorities returns the sorted, hex-encoded SHA-256 fingerprints of the trusted CAs.
 func (i *Identity) Authorities() []string {
@@ -85,15 +127,13 @@ func (i *Identity) Check(n Name, role Role, now time.Time) error {
 		uses = append(uses, x509.ExtKeyUsageServerAuth)
 	}
 	intermediates := x509.NewCertPool()
-	for _, der := range i.certificate.Certificate[1:] {
-		if c, err := x509.ParseCertificate(der); err == nil { // a malformed certificate cannot complete the chain
-			intermediates.AddCert(c)
-		}
+	for _, c := range i.intermediates() {
+		intermediates.AddCert(c)
 	}
 	for _, use := range uses {
 		_, err := leaf.Verify(x509.VerifyOptions{
 			Roots: i.pool, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{use},
-			CurrentTime: leaf.NotBefore.Add(leaf.NotAfter.Sub(leaf.NotBefore) / 2), // the validity period is checked below
+			CurrentTime: leaf.NotBefore.Add(i.Expires().Sub(leaf.NotBefore) / 2), // the validity period is checked below
 		})
 		switch invalid, ok := errors.AsType[x509.CertificateInvalidError](err); {
 		case ok && invalid.Reason == x509.IncompatibleUsage:
@@ -102,21 +142,30 @@ func (i *Identity) Check(n Name, role Role, now time.Time) error {
 			return fmt.Errorf("the certificate is not signed by a trusted CA: %w", err)
 		}
 	}
-	if now.Before(leaf.NotBefore) || now.After(leaf.NotAfter) {
-		return &ValidityError{NotBefore: leaf.NotBefore, NotAfter: leaf.NotAfter, Now: now}
+	if now.Before(leaf.NotBefore) || now.After(i.Expires()) {
+		return &ValidityError{NotBefore: leaf.NotBefore, NotAfter: i.Expires(), Now: now, CA: i.CAExpiresFirst()}
 	}
 	return nil
 }
 
-// ValidityError reports that a certificate is expired or not yet valid.
-type ValidityError struct{ NotBefore, NotAfter, Now time.Time }
+// ValidityError reports that a certificate or its CA is expired or not yet valid.
+type ValidityError struct {
+	NotBefore, NotAfter, Now time.Time
+	CA                       bool // NotAfter is the expiry time of a CA
+}
 
 func (e *ValidityError) Error() string {
 	now := e.Now.UTC().Format(time.RFC3339)
 	if e.Now.Before(e.NotBefore) {
-		return fmt.Sprintf("the certificate is not valid until %s, and the current time is %s: check the clock", e.NotBefore.UTC().Format(time.RFC3339), now)
+		return fmt.Sprintf("the certificate is not valid until %s, and the current time is %s: check the clock",
+			e.NotBefore.UTC().Format(time.RFC3339), now)
 	}
-	return fmt.Sprintf("the certificate expired at %s, and the current time is %s: renew it, or check the clock", e.NotAfter.UTC().Format(time.RFC3339), now)
+	what := "the certificate"
+	if e.CA {
+		what = "the certificate's CA"
+	}
+	return fmt.Sprintf("%s expired at %s, and the current time is %s: renew it, or check the clock", what,
+		e.NotAfter.UTC().Format(time.RFC3339), now)
 }
 
 // Files names the PEM files of an identity.

@@ -26,7 +26,8 @@ type Name struct{ Cluster, Namespace string }
 func ParseName(text string) (Name, error) {
 	cluster, namespace, _ := strings.Cut(text, ".")
 	if !isLabel(cluster) || !isLabel(namespace) {
-		return Name{}, fmt.Errorf("%q is not a valid cluster name: use CLUSTER.NAMESPACE with lowercase letters, digits and dashes, such as demo.shop", text)
+		return Name{},
+			fmt.Errorf("%q is not a valid cluster name: use CLUSTER.NAMESPACE with lowercase letters, digits and dashes, such as demo.shop", text)
 	}
 	return Name{cluster, namespace}, nil
 }

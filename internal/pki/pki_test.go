@@ -73,7 +73,7 @@ func handshake(t *testing.T, client, server *pki.Identity) (role pki.Role, err e
 }
 
 func TestHandshakeVerifiesCANameAndValidity(t *testing.T) {
-	ours, strange, next := newAuthority(t), newAuthority(t), newAuthority(t)
+	ours, foreign, next := newAuthority(t), newAuthority(t), newAuthority(t)
 	now, lastWeek := time.Now(), time.Now().Add(-7*24*time.Hour)
 	bank := pki.Name{Cluster: "demo", Namespace: "bank"}
 	node := newIdentity(t, ours, pki.RoleNode, demo, now, ours, next)
@@ -82,17 +82,17 @@ func TestHandshakeVerifiesCANameAndValidity(t *testing.T) {
 		role           pki.Role
 		err            string
 	}{
-		"a node":                    {node, node, pki.RoleNode, ""},
-		"an operator":               {newIdentity(t, ours, pki.RoleOperator, demo, now, ours), node, pki.RoleOperator, ""},
-		"a viewer":                  {newIdentity(t, ours, pki.RoleViewer, demo, now, ours), node, pki.RoleViewer, ""},
-		"a node of another cluster": {newIdentity(t, ours, pki.RoleNode, bank, now, ours), node, "", ""},
-		"a node of a new authority": {newIdentity(t, next, pki.RoleNode, demo, now, ours, next), node, pki.RoleNode, ""},
-		"a client of strangers":     {newIdentity(t, strange, pki.RoleNode, demo, now, ours), node, "", "unknown authority"},
-		"a client that has ended":   {newIdentity(t, ours, pki.RoleNode, demo, lastWeek, ours), node, "", "expired"},
-		"the server is another's":   {node, newIdentity(t, ours, pki.RoleNode, bank, now, ours), "", "not node.demo.shop.ringkv.internal"},
-		"the server is an operator": {node, newIdentity(t, ours, pki.RoleOperator, demo, now, ours), "", "not node.demo.shop.ringkv.internal"},
-		"the server is a stranger":  {node, newIdentity(t, strange, pki.RoleNode, demo, now, ours), "", "unknown authority"},
-		"the server has ended":      {node, newIdentity(t, ours, pki.RoleNode, demo, lastWeek, ours), "", "expired"},
+		"a node":                     {node, node, pki.RoleNode, ""},
+		"an operator":                {newIdentity(t, ours, pki.RoleOperator, demo, now, ours), node, pki.RoleOperator, ""},
+		"a viewer":                   {newIdentity(t, ours, pki.RoleViewer, demo, now, ours), node, pki.RoleViewer, ""},
+		"a node of another cluster":  {newIdentity(t, ours, pki.RoleNode, bank, now, ours), node, "", ""},
+		"a node with a new CA":       {newIdentity(t, next, pki.RoleNode, demo, now, ours, next), node, pki.RoleNode, ""},
+		"client from an unknown CA":  {newIdentity(t, foreign, pki.RoleNode, demo, now, ours), node, "", "unknown authority"},
+		"expired client certificate": {newIdentity(t, ours, pki.RoleNode, demo, lastWeek, ours), node, "", "expired"},
+		"server of another cluster":  {node, newIdentity(t, ours, pki.RoleNode, bank, now, ours), "", "not node.demo.shop.ringkv.internal"},
+		"the server is an operator":  {node, newIdentity(t, ours, pki.RoleOperator, demo, now, ours), "", "not node.demo.shop.ringkv.internal"},
+		"server from an unknown CA":  {node, newIdentity(t, foreign, pki.RoleNode, demo, now, ours), "", "unknown authority"},
+		"expired server certificate": {node, newIdentity(t, ours, pki.RoleNode, demo, lastWeek, ours), "", "expired"},
 	} {
 		role, err := handshake(t, c.client, c.server)
 		if c.err == "" {
@@ -142,16 +142,19 @@ func newIdentityWithNames(t *testing.T, a *pki.Authority, names []string) *pki.I
 }
 
 func TestIdentityCheckErrors(t *testing.T) {
-	ours, strange := newAuthority(t), newAuthority(t)
+	ours, foreign := newAuthority(t), newAuthority(t)
 	now := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 	i := newIdentity(t, ours, pki.RoleNode, demo, now, ours)
 	require.NoError(t, i.Check(demo, pki.RoleNode, now))
-	require.ErrorContains(t, i.Check(demo, pki.RoleViewer, now), "must have the DNS name viewer.demo.shop.ringkv.internal and no name of another role; it has: node.demo.shop.ringkv.internal")
-	require.ErrorContains(t, newIdentity(t, ours, pki.RoleNode, demo, now, strange).Check(demo, pki.RoleNode, now), "not signed by a trusted CA")
+	require.ErrorContains(t, i.Check(demo, pki.RoleViewer, now),
+		"must have the DNS name viewer.demo.shop.ringkv.internal and no name of another role; it has: node.demo.shop.ringkv.internal")
+	require.ErrorContains(t, newIdentity(t, ours, pki.RoleNode, demo, now, foreign).Check(demo, pki.RoleNode, now),
+		"not signed by a trusted CA")
 	err := i.Check(demo, pki.RoleNode, now.Add(48*time.Hour))
 	require.ErrorAs(t, err, new(*pki.ValidityError))
 	require.ErrorContains(t, err, "expired at 2030-01-03T03:04:05Z, and the current time is 2030-01-04T03:04:05Z")
-	require.ErrorContains(t, i.Check(demo, pki.RoleNode, now.Add(-48*time.Hour)), "not valid until 2030-01-02T02:04:05Z, and the current time is 2029-12-31")
+	require.ErrorContains(t, i.Check(demo, pki.RoleNode, now.Add(-48*time.Hour)),
+		"not valid until 2030-01-02T02:04:05Z, and the current time is 2029-12-31")
 
 	_, _, err = ours.Issue(pki.RoleNode, demo, time.Hour, now.AddDate(20, 0, 0))
 	require.ErrorContains(t, err, "the CA expired")

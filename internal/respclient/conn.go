@@ -3,6 +3,7 @@ package respclient
 import (
 	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"time"
@@ -50,6 +51,16 @@ func (c *Conn) Do(ctx context.Context, words ...string) (*Reply, error) {
 		return nil, c.wrapError(ctx, err)
 	}
 	return &c.reply, c.reply.Err()
+}
+
+// DisableOrdering lets the connection's pipelined commands for different partitions run concurrently. It is not an error if the
+// server does not know CLIENT NO-ORDER or the user may not run it, because the commands are then only slower.
+func (c *Conn) DisableOrdering(ctx context.Context) error {
+	_, err := c.Do(ctx, "CLIENT", "NO-ORDER", "ON")
+	if _, refused := errors.AsType[ServerError](err); refused {
+		return nil
+	}
+	return err
 }
 
 // wrapError adds the server's address to err, and substitutes the context's error if ctx has ended.

@@ -65,7 +65,9 @@ func TestErrorReplyIsServerError(t *testing.T) {
 }
 
 func TestMalformedReplyIsProtocolError(t *testing.T) {
-	for _, response := range []string{"HTTP/1.1 400 Bad Request\r\n", "$x\r\n", "$-2\r\n", "$3\r\nabcde", "*9999999999\r\n", "\r\n", "+OK\n", strings.Repeat("*1\r\n", 1000)} {
+	for _, response := range []string{
+		"HTTP/1.1 400 Bad Request\r\n", "$x\r\n", "$-2\r\n", "$3\r\nabcde", "*9999999999\r\n", "\r\n", "+OK\n", strings.Repeat("*1\r\n", 1000),
+	} {
 		_, err := dialFakeServer(t, response).Do(t.Context(), "GET", "k")
 		require.ErrorIs(t, err, ErrProtocol, "%q", response)
 		require.Equal(t, strings.HasPrefix(response, "HTTP"), strings.Contains(err.Error(), "this is an HTTP port"), err)

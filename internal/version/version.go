@@ -3,7 +3,7 @@ package version
 
 import "runtime/debug"
 
-// Number is that of the release that this source becomes, or that it follows. `make version`
+// Number is the version being released from this source, or else the last release. `make version`
 // sets it, here and wherever else a version is written.
 const Number = "0.1.0"
 

@@ -36,18 +36,19 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 		after       time.Duration
 		want        string // expected summary; empty if the alert must not fire
 	}{
-		{"the operator says so", "RingkvUnavailable", "load 1m\n" + condition + `"Available"} 0x90`, 2 * time.Minute,
+		{"reported by the operator", "RingkvUnavailable", "load 1m\n" + condition + `"Available"} 0x90`, 2 * time.Minute,
 			"KVCluster web/shop has unavailable partitions: bring its nodes back up"},
 		{"an election", "RingkvUnavailable", "load 1m\n" + condition + `"Available"} 1 0 1x90`, 2 * time.Minute, ""},
-		{"it is stopped", "RingkvUnavailable", "load 1m\n" + condition + `"Available"} 0x90
+		{"stopped", "RingkvUnavailable", "load 1m\n" + condition + `"Available"} 0x90
   ringkv_kvcluster_nodes{kvcluster_namespace="web", kvcluster="shop"} 0x90`, 2 * time.Minute, ""},
-		{"all nodes say so, and no operator is there", "RingkvUnavailable", `load 1m
+		{"reported by all nodes, without an operator", "RingkvUnavailable", `load 1m
   ringkv_leaderless_partitions{namespace="web", pod="shop-0"} 3x90
-  ringkv_leaderless_partitions{namespace="web", pod="shop-1"} 3x90`, 2 * time.Minute, "KVCluster web/shop has unavailable partitions: bring its nodes back up"},
-		{"one node is cut off", "RingkvUnavailable", `load 1m
+  ringkv_leaderless_partitions{namespace="web", pod="shop-1"} 3x90`, 2 * time.Minute,
+			"KVCluster web/shop has unavailable partitions: bring its nodes back up"},
+		{"one node is isolated", "RingkvUnavailable", `load 1m
   ringkv_leaderless_partitions{namespace="web", pod="shop-0"} 3x90
   ringkv_leaderless_partitions{namespace="web", pod="shop-1"} 0x90`, 2 * time.Minute, ""},
-		{"all nodes are down, and none was in Kubernetes", "RingkvUnavailable", `load 1m
+		{"all nodes are down, outside Kubernetes", "RingkvUnavailable", `load 1m
   ringkv_nodes{job="ringkv", instance="a", namespace="web", pod="shop-0"} 2x10
   up{job="ringkv", instance="a", namespace="web", pod="shop-0"} 1x10 0x80
   up{job="ringkv", instance="b", namespace="web", pod="shop-1"} 0x90
@@ -58,74 +59,113 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
   up{job="ringkv", instance="a", namespace="web", pod="shop-0"} 1x10 0x80
   up{job="ringkv", instance="b", namespace="web", pod="shop-1"} 1x90`, 30 * time.Minute, ""},
 		{"a full volume", "RingkvWritesRefused", `load 1m
-  ringkv_disk_full{namespace="web", pod="shop-0"} 1x90`, 3 * time.Minute, "KVCluster web/shop is rejecting writes: add memory or expand its volumes"},
+  ringkv_disk_full{namespace="web", pod="shop-0"} 1x90`, 3 * time.Minute,
+			"KVCluster web/shop is rejecting writes: add memory or expand its volumes"},
 		{"full memory", "RingkvWritesRefused", `load 1m
   ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 100x90
-  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 3 * time.Minute, "KVCluster web/shop is rejecting writes: add memory or expand its volumes"},
+  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 3 * time.Minute,
+			"KVCluster web/shop is rejecting writes: add memory or expand its volumes"},
 		{"almost full memory", "RingkvWritesRefused", `load 1m
   ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 99x90
   ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 3 * time.Minute, ""},
 		{"values that do not fit", "RingkvWritesRefused", `load 1m
   ringkv_resp_errors_total{namespace="web", pod="shop-0", error="OOM"} 0+5x90`, 10 * time.Minute,
 			"KVCluster web/shop is rejecting writes: add memory or expand its volumes"},
-		{"errors of clients", "RingkvWritesRefused", `load 1m
+		{"client errors", "RingkvWritesRefused", `load 1m
   ringkv_resp_errors_total{namespace="web", pod="shop-0", error="WRONGTYPE"} 0+5x90`, 10 * time.Minute, ""},
-		{"the operator says so", "RingkvDegraded", "load 1m\n" + condition + `"Degraded"} 1x90`, 6 * time.Minute,
+		{"reported by the operator", "RingkvDegraded", "load 1m\n" + condition + `"Degraded"} 1x90`, 6 * time.Minute,
 			"KVCluster web/shop is degraded and needs attention"},
-		{"a copy is missing, and no operator is there", "RingkvDegraded", `load 1m
-  ringkv_underreplicated_partitions{namespace="web", pod="shop-0"} 0x20 4x90`, 30 * time.Minute, "KVCluster web/shop is degraded and needs attention"},
+		{"missing replica, without an operator", "RingkvDegraded", `load 1m
+  ringkv_underreplicated_partitions{namespace="web", pod="shop-0"} 0x20 4x90`, 30 * time.Minute,
+			"KVCluster web/shop is degraded and needs attention"},
 		{"a node restarts", "RingkvDegraded", `load 1m
   ringkv_underreplicated_partitions{namespace="web", pod="shop-0"} 4 4 4 0x90`, 6 * time.Minute, ""},
 		{"nine tenths", "RingkvMemoryFilling", `load 1m
   ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 90x90
-  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A node of KVCluster web/shop has 90% of its data memory in use: add nodes or memory"},
+  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute,
+			"A node of KVCluster web/shop has 90% of its data memory in use: add nodes or memory"},
+		{"tiering at work", "RingkvMemoryFilling", `load 1m
+  ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 86x90
+  ringkv_tier_key_bytes{namespace="web", pod="shop-0"} 50x90
+  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, ""},
+		{"keys that tiering cannot move", "RingkvMemoryFilling", `load 1m
+  ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 92x90
+  ringkv_tier_key_bytes{namespace="web", pod="shop-0"} 90x90
+  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute,
+			"A node of KVCluster web/shop has 92% of its data memory in use: add nodes or memory"},
+		{"value files near their limit", "RingkvVolumeFilling", `load 1m
+  ringkv_tier_bytes{namespace="web", pod="shop-0", state="live"} 45x90
+  ringkv_tier_limit_bytes{namespace="web", pod="shop-0"} 50x90
+  ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 50x90
+  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute,
+			"A volume of KVCluster web/shop has only 10% of its capacity left: increase storage.size"},
+		{"a full cache", "RingkvMemoryFilling", `load 1m
+  ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 98x90
+  ringkv_memory_evictable_bytes{namespace="web", pod="shop-0"} 50x90
+  ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, ""},
 		{"no limit", "RingkvMemoryFilling", `load 1m
   ringkv_memory_used_bytes{namespace="web", pod="shop-0"} 90x90
   ringkv_memory_limit_bytes{namespace="web", pod="shop-0"} 0x90`, 20 * time.Minute, ""},
 		{"a tenth is left", "RingkvVolumeFilling", `load 1m
   ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 10x90
-  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A volume of KVCluster web/shop has only 10% of its capacity left: increase storage.size"},
+  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute,
+			"A volume of KVCluster web/shop has only 10% of its capacity left: increase storage.size"},
 		{"the next snapshot barely fits", "RingkvVolumeFilling", `load 1m
   ringkv_disk_data_bytes{namespace="web", pod="shop-0"} 36x90
   ringkv_disk_data_limit_bytes{namespace="web", pod="shop-0"} 40x90
   ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 50x90
-  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, "A volume of KVCluster web/shop has only 10% of its capacity left: increase storage.size"},
+  ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute,
+			"A volume of KVCluster web/shop has only 10% of its capacity left: increase storage.size"},
 		{"a fifth is left", "RingkvVolumeFilling", `load 1m
   ringkv_disk_free_bytes{namespace="web", pod="shop-0"} 20x90
   ringkv_disk_total_bytes{namespace="web", pod="shop-0"} 100x90`, 20 * time.Minute, ""},
 		{"100 ms", "RingkvDiskSlow", `load 1m
   ringkv_log_syncs_total{namespace="web", pod="shop-0"} 0+10x90
-  ringkv_log_sync_seconds_total{namespace="web", pod="shop-0"} 0+1x90`, 30 * time.Minute, "A disk of KVCluster web/shop takes 100ms per fsync on average: check the storage"},
-		{"nobody writes", "RingkvDiskSlow", `load 1m
+  ringkv_log_sync_seconds_total{namespace="web", pod="shop-0"} 0+1x90`, 30 * time.Minute,
+			"A disk of KVCluster web/shop takes 100ms per fsync on average: check the storage"},
+		{"no writes", "RingkvDiskSlow", `load 1m
   ringkv_log_syncs_total{namespace="web", pod="shop-0"} 10x90
   ringkv_log_sync_seconds_total{namespace="web", pod="shop-0"} 9x90`, 30 * time.Minute, ""},
 		{"a day is left", "RingkvCertificateEnds", `load 1m
   ringkv_certificate_expiry_seconds{namespace="web", pod="shop-0", use="clients"} 86400x90`, 70 * time.Minute,
 			"The certificate for clients of KVCluster web/shop expires in 1d 0h 0m 0s: renew its Secret"},
+		{"a short-lived certificate is renewed in time", "RingkvCertificateEnds", `load 1m
+  ringkv_certificate_expiry_seconds{namespace="web", pod="shop-0", use="clients"} 43200x90
+  ringkv_certificate_renewal_seconds{namespace="web", pod="shop-0", use="clients"} 34560x90`, 70 * time.Minute, ""},
 		{"a month is left", "RingkvCertificateEnds", `load 1m
   ringkv_certificate_expiry_seconds{namespace="web", pod="shop-0", use="clients"} 2592000x90`, 70 * time.Minute, ""},
-		{"the operator says so", "RingkvNotBackedUp", "load 1m\n" + condition + `"BackedUp"} 0x90`, 20 * time.Minute, "KVCluster web/shop has missing, outdated or damaged backups"},
-		{"the first one is made", "RingkvNotBackedUp", "load 1m\n" + condition + `"BackedUp"} 0x10 1x90`, 20 * time.Minute, ""},
+		{"reported by the operator", "RingkvNotBackedUp", "load 1m\n" + condition + `"BackedUp"} 0x90`, 20 * time.Minute,
+			"KVCluster web/shop has missing, outdated or damaged backups"},
+		{"first backup in progress", "RingkvNotBackedUp", "load 1m\n" + condition + `"BackedUp"} 0x10 1x90`, 20 * time.Minute, ""},
 		{"27 hours", "RingkvBackupTooOld", `load 5m
-  ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-0"} 3600x400`, 28 * time.Hour, "Writes to KVCluster web/shop in the last 1d 3h 0m 0s are not backed up: take a backup"},
-		{"another node looks after them now", "RingkvBackupTooOld", `load 5m
+  ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-0"} 3600x400`, 28 * time.Hour,
+			"Writes to KVCluster web/shop in the last 1d 3h 0m 0s are not backed up: take a backup"},
+		{"another node is the backup manager", "RingkvBackupTooOld", `load 5m
   ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-0"} 3600x400
   ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-1"} 90000x400`, 28 * time.Hour, ""},
 		{"no node has read the bucket", "RingkvBackupsUnreadable", `load 1m
   ringkv_backups_enabled{namespace="web", pod="shop-0"} 1x90`, 20 * time.Minute,
 			"KVCluster web/shop cannot read its backup location and is not taking backups: check the bucket"},
-		{"another node has", "RingkvBackupsUnreadable", `load 1m
+		{"another node has read the bucket", "RingkvBackupsUnreadable", `load 1m
   ringkv_backups_enabled{namespace="web", pod="shop-0"} 1x90
   ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-1"} 0x90`, 20 * time.Minute, ""},
 		{"backups are off", "RingkvBackupsUnreadable", `load 1m
   ringkv_backups_enabled{namespace="web", pod="shop-0"} 0x90`, 20 * time.Minute, ""},
+		{"ten minutes behind", "RingkvStandbyBehind", `load 1m
+  ringkv_standby_lag_seconds{namespace="web", pod="shop-0"} 600x90`, 20 * time.Minute,
+			"KVCluster web/shop reports a standby that is 10m 0s behind: check both clusters"},
+		{"one node is cut off", "RingkvStandbyBehind", `load 1m
+  ringkv_standby_lag_seconds{namespace="web", pod="shop-0"} 600x90
+  ringkv_standby_lag_seconds{namespace="web", pod="shop-1"} 1x90`, 20 * time.Minute, ""},
 		{"ten days", "RingkvBackupNotVerified", `load 5m
-  ringkv_backup_last_verified_timestamp_seconds{namespace="web", pod="shop-0"} 3600x3000`, 241 * time.Hour, "No backup of KVCluster web/shop has been verified for 10d 0h 0m 0s: verify the latest backup"},
-		{"none was, nor is to be", "RingkvBackupNotVerified", `load 5m
+  ringkv_backup_last_verified_timestamp_seconds{namespace="web", pod="shop-0"} 3600x3000`, 241 * time.Hour,
+			"No backup of KVCluster web/shop has been verified for 10d 0h 0m 0s: verify the latest backup"},
+		{"verification is disabled", "RingkvBackupNotVerified", `load 5m
   ringkv_backup_last_verified_timestamp_seconds{namespace="web", pod="shop-0"} 0x3000`, 241 * time.Hour, ""},
-		{"nobody tells of conditions", "RingkvOperatorAway", `load 1m
-  ringkv_map_epoch{namespace="web", pod="shop-0", container="kvnode"} 1x90`, 20 * time.Minute, "The ringkv operator reports no metrics: check that it is running and that Prometheus scrapes it"},
-		{"a local cluster has none", "RingkvOperatorAway", `load 1m
+		{"no condition metrics", "RingkvOperatorAway", `load 1m
+  ringkv_map_epoch{namespace="web", pod="shop-0", container="kvnode"} 1x90`, 20 * time.Minute,
+			"The ringkv operator reports no metrics: check that it is running and that Prometheus scrapes it"},
+		{"local cluster", "RingkvOperatorAway", `load 1m
   ringkv_map_epoch{namespace="web", pod="shop-0"} 1x90`, 20 * time.Minute, ""},
 	} {
 		t.Run(c.alert+"/"+c.name, func(t *testing.T) {

@@ -32,7 +32,7 @@ func readDashboard(t *testing.T) (d dashboard) {
 	return d
 }
 
-func TestTheDashboardAsksForMetricsThatExist(t *testing.T) {
+func TestDashboardQueriesExistingMetrics(t *testing.T) {
 	d := readDashboard(t)
 	var variables []string
 	for _, v := range d.Templating.List {
@@ -66,14 +66,22 @@ func TestTheDashboardNamesWhatIsWrong(t *testing.T) {
 `
 	for _, c := range []struct{ name, title, series, want string }{
 		{"a node is down", "Nodes down", two + `ringkv_nodes{namespace="web", pod="shop-2"} 3x10`, "shop-2"},
-		{"all are there", "Nodes down", two + `ringkv_nodes{namespace="web", pod="shop-2"} 3x30`, "none"},
-		{"one was removed", "Nodes down", strings.ReplaceAll(two, " 3x30", " 3x10 2x20") + `ringkv_nodes{namespace="web", pod="shop-2"} 3x10`, "none"},
+		{"all are up", "Nodes down", two + `ringkv_nodes{namespace="web", pod="shop-2"} 3x30`, "none"},
+		{
+			"one was removed", "Nodes down",
+			strings.ReplaceAll(two, " 3x30", " 3x10 2x20") + `ringkv_nodes{namespace="web", pod="shop-2"} 3x10`, "none",
+		},
 		{"all are down", "Nodes down", "load 1m\n" + `ringkv_nodes{namespace="web", pod="shop-0"} 1x10`, "shop-0"},
-		{"nothing fires", "Alerts", two + `ALERTS{alertname="RingkvDegraded", alertstate="pending", kvcluster_namespace="web", kvcluster="shop"} 1x30`, "none"},
-		{"the cluster's", "Alerts", two + `ALERTS{alertname="RingkvDegraded", alertstate="firing", kvcluster_namespace="web", kvcluster="shop"} 1x30
+		{
+			"nothing fires", "Alerts", two +
+				`ALERTS{alertname="RingkvDegraded", alertstate="pending", kvcluster_namespace="web", kvcluster="shop"} 1x30`, "none",
+		},
+		{"the cluster's", "Alerts", two +
+			`ALERTS{alertname="RingkvDegraded", alertstate="firing", kvcluster_namespace="web", kvcluster="shop"} 1x30
   ALERTS{alertname="RingkvDiskSlow", alertstate="firing", namespace="web", kvcluster="shop"} 1x30
   ALERTS{alertname="RingkvOperatorAway", alertstate="firing"} 1x30
-  ALERTS{alertname="RingkvMemoryFilling", alertstate="firing", namespace="web", kvcluster="other"} 1x30`, "RingkvDegraded RingkvDiskSlow RingkvOperatorAway"},
+  ALERTS{alertname="RingkvMemoryFilling", alertstate="firing", namespace="web", kvcluster="other"} 1x30`,
+			"RingkvDegraded RingkvDiskSlow RingkvOperatorAway"},
 	} {
 		t.Run(c.title+"/"+c.name, func(t *testing.T) {
 			panels := readDashboard(t).Panels
@@ -104,12 +112,13 @@ func evaluate(t *testing.T, expr, series string) promql.Vector {
 }
 
 // Idle series must not produce NaN, because Grafana draws no lines at all if any value is NaN.
-func TestNothingThatRestsEmptiesAGraph(t *testing.T) {
+func TestIdleSeriesProduceNoNaN(t *testing.T) {
 	series := "load 1m"
 	for _, name := range []string{
 		`ringkv_resp_command_seconds_bucket{le="0.1", command="get"`, `ringkv_resp_command_seconds_bucket{le="+Inf", command="get"`,
 		`ringkv_api_call_seconds_bucket{le="0.1", call="Get"`, `ringkv_api_call_seconds_bucket{le="+Inf", call="Get"`,
-		`ringkv_resp_key_hits_total{kind="any"`, `ringkv_resp_key_misses_total{kind="any"`, `ringkv_log_syncs_total{kind="any"`, `ringkv_log_sync_seconds_total{kind="any"`,
+		`ringkv_resp_key_hits_total{kind="any"`, `ringkv_resp_key_misses_total{kind="any"`, `ringkv_log_syncs_total{kind="any"`,
+		`ringkv_log_sync_seconds_total{kind="any"`,
 		`ringkv_memory_used_bytes{kind="any"`,
 	} {
 		series += "\n" + name + `, namespace="web", pod="shop-0"} 7x30`

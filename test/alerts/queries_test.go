@@ -54,7 +54,8 @@ func requireMetrics(t *testing.T, query string) {
 			return nil
 		}
 		asked++
-		if !strings.HasPrefix(selector.Name, "process_") && selector.Name != "ALERTS" && selector.Name != "up" { // provided by the Go client and by Prometheus
+		if !strings.HasPrefix(selector.Name, "process_") && selector.Name != "ALERTS" && selector.Name != "up" {
+			// provided by the Go client and by Prometheus
 			name := regexp.MustCompile(`_seconds_(bucket|count|sum)$`).ReplaceAllString(selector.Name, "_seconds")
 			require.Contains(t, manual, "`"+name+"`", query)
 		}
@@ -69,7 +70,8 @@ func TestEveryAlertSaysWhatToDo(t *testing.T) {
 		requireMetrics(t, r.Expr)
 		require.Contains(t, []string{"critical", "warning"}, r.Labels["severity"], r.Alert)
 		require.True(t, strings.HasPrefix(r.Annotations["description"], "Run: kubectl "), r.Alert)
-		require.Equal(t, "https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#"+strings.ToLower(r.Alert), r.Annotations["runbook_url"])
+		require.Equal(t, "https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#"+strings.ToLower(r.Alert),
+			r.Annotations["runbook_url"])
 		require.Contains(t, runbook, "\n## "+r.Alert+"\n")
 	}
 }

@@ -33,7 +33,9 @@ func loaded(t *testing.T, text string) storage.Queryable {
 		}
 		all = append(all, storage.NewListSeries(name, samples))
 	}
-	return &storage.MockQueryable{MockQuerier: &storage.MockQuerier{SelectMockFunction: func(_ bool, _ *storage.SelectHints, matchers ...*labels.Matcher) storage.SeriesSet {
+	return &storage.MockQueryable{MockQuerier: &storage.MockQuerier{SelectMockFunction: func(
+		_ bool, _ *storage.SelectHints, matchers ...*labels.Matcher,
+	) storage.SeriesSet {
 		found := &seriesSet{}
 		for _, s := range all {
 			fits := true

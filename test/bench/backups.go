@@ -57,7 +57,9 @@ func (r *run) backUpAndRestore(ctx context.Context, c *sampleSet) error {
 	}
 	defer os.RemoveAll(dir)
 	location := cluster.BackupDestination{URL: "file://" + dir}
-	s, err := r.startCluster(ctx, ringkv, localcluster.Options{Nodes: 3, ReplicationFactor: 3, Backups: &localcluster.Backups{Backups: cluster.Backups{Place: location}}})
+	s, err := r.startCluster(ctx, ringkv, localcluster.Options{
+		Nodes: 3, ReplicationFactor: 3, Backups: &localcluster.Backups{Backups: cluster.Backups{Location: location}},
+	})
 	if err != nil {
 		return err
 	}
@@ -67,7 +69,9 @@ func (r *run) backUpAndRestore(ctx context.Context, c *sampleSet) error {
 		return err
 	}
 	startTime := time.Now()
-	restored, err := r.startCluster(ctx, "ringkv-restored", localcluster.Options{Nodes: 3, ReplicationFactor: 3, Restore: &localcluster.Restore{RestoreRequest: cluster.RestoreRequest{Place: location}}})
+	restored, err := r.startCluster(ctx, "ringkv-restored", localcluster.Options{
+		Nodes: 3, ReplicationFactor: 3, Restore: &localcluster.Restore{RestoreRequest: cluster.RestoreRequest{Location: location}},
+	})
 	if err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
@@ -120,7 +124,7 @@ func takeBackup(ctx context.Context, s *ringkvServer) (*cluster.Backup, time.Dur
 	startTime := time.Now()
 	progress, err := node.StartBackup(ctx, cluster.StartBackup{ClusterID: status.ClusterID})
 	if err != nil {
-		return nil, 0, fmt.Errorf("begin a backup: %w", err)
+		return nil, 0, fmt.Errorf("start a backup: %w", err)
 	}
 	for {
 		now, err := node.BackupsStatus(ctx)

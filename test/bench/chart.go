@@ -124,7 +124,10 @@ type logScale struct{ low, high, from, to float64 }
 // newLogScale returns a scale that covers values, extended to whole powers of base.
 func newLogScale(values []float64, base, from, to float64) logScale {
 	low, high := slices.Min(values), slices.Max(values)
-	s := logScale{low: math.Pow(base, math.Floor(math.Log(low)/math.Log(base))), high: math.Pow(base, math.Ceil(math.Log(high)/math.Log(base))), from: from, to: to}
+	s := logScale{
+		low: math.Pow(base, math.Floor(math.Log(low)/math.Log(base))), high: math.Pow(base, math.Ceil(math.Log(high)/math.Log(base))),
+		from: from, to: to,
+	}
 	if s.high <= s.low {
 		s.high = s.low * base
 	}

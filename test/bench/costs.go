@@ -44,7 +44,7 @@ const otherBuild = "the other build"
 // run throughout, and are measured in turn.
 func measureCosts(ctx context.Context, r *run) error {
 	c := newSampleSet(costs)
-	type contestant struct {
+	type candidateBuild struct {
 		name string
 		server
 	}
@@ -53,14 +53,15 @@ func measureCosts(ctx context.Context, r *run) error {
 		return err
 	}
 	defer bare.stop()
-	all := []contestant{{minimalServer, bare}}
+	all := []candidateBuild{{minimalServer, bare}}
 	for _, build := range []struct{ name, program string }{{ringkv, r.kvnode}, {otherBuild, r.otherKvnode}} {
 		if build.program == "" {
 			continue
 		}
 		with := *r
 		with.kvnode = build.program
-		s, err := with.startCluster(ctx, "costs-"+strings.ReplaceAll(build.name, " ", "-"), localcluster.Options{Nodes: 3, ReplicationFactor: 3, Partitions: r.partitions})
+		s, err := with.startCluster(ctx, "costs-"+strings.ReplaceAll(build.name, " ", "-"),
+			localcluster.Options{Nodes: 3, ReplicationFactor: 3, Partitions: r.partitions})
 		if err != nil {
 			return err
 		}
@@ -68,7 +69,7 @@ func measureCosts(ctx context.Context, r *run) error {
 		if err := r.fill(ctx, s); err != nil {
 			return err
 		}
-		all = append(all, contestant{build.name, s})
+		all = append(all, candidateBuild{build.name, s})
 	}
 	for _, w := range costWorkloads {
 		for round := range r.rounds {

@@ -18,7 +18,8 @@ type etcdStatus struct {
 }
 
 func (s *etcdServer) status(ctx context.Context, member int) (*etcdStatus, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.clients[member]+"/v3/maintenance/status", strings.NewReader("{}"))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+s.clients[member]+"/v3/maintenance/status",
+		strings.NewReader("{}"))
 	if err != nil {
 		return nil, err
 	}

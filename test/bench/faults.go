@@ -152,7 +152,9 @@ func measureDrain(ctx context.Context, r *run) error {
 		c.addRow(r.results, comparison{Work: w + longestGap, Unit: "ms", Worst: true}, "")
 	}
 	c.addRow(r.results, comparison{Work: rejoin + failedCommands, Unit: countUnit, Worst: true}, "")
-	c.addRow(r.results, comparison{Work: shutdownAllClients + failedCommands, Unit: countUnit, Worst: true, Note: "on connections that the node closed"}, "")
+	c.addRow(r.results, comparison{
+		Work: shutdownAllClients + failedCommands, Unit: countUnit, Worst: true, Note: "on connections that the node closed",
+	}, "")
 	return nil
 }
 

@@ -64,10 +64,22 @@ type largeKind struct {
 const smallSize = 10_000
 
 var largeKinds = []largeKind{
-	{"hash", "HSET", []string{elementWord, newWord}, []string{"HGET KEY ELEMENT", "HSET KEY ELEMENT NEW", "HSET KEY OTHER NEW; HDEL KEY OTHER"}},
-	{"list", "RPUSH", []string{elementWord}, []string{"LINDEX KEY INDEX", "LSET KEY INDEX NEW", "LRANGE KEY INDEX END", "LRANGE KEY 0 9", "LPUSH KEY NEW; LPOP KEY", "RPUSH KEY NEW; RPOP KEY"}},
+	{
+		"hash", "HSET", []string{elementWord, newWord}, []string{
+			"HGET KEY ELEMENT", "HSET KEY ELEMENT NEW", "HSET KEY OTHER NEW; HDEL KEY OTHER",
+		},
+	},
+	{
+		"list", "RPUSH", []string{elementWord}, []string{
+			"LINDEX KEY INDEX", "LSET KEY INDEX NEW", "LRANGE KEY INDEX END", "LRANGE KEY 0 9", "LPUSH KEY NEW; LPOP KEY", "RPUSH KEY NEW; RPOP KEY",
+		},
+	},
 	{"set", "SADD", []string{elementWord}, []string{"SISMEMBER KEY ELEMENT", "SADD KEY OTHER; SREM KEY OTHER"}},
-	{"sorted set", "ZADD", []string{nearWord, elementWord}, []string{"ZADD KEY SCORE ELEMENT", "ZRANK KEY ELEMENT", "ZRANGE KEY INDEX END", "ZINCRBY KEY 1 ELEMENT", "ZADD KEY SCORE OTHER; ZREM KEY OTHER"}},
+	{
+		"sorted set", "ZADD", []string{nearWord, elementWord}, []string{
+			"ZADD KEY SCORE ELEMENT", "ZRANK KEY ELEMENT", "ZRANGE KEY INDEX END", "ZINCRBY KEY 1 ELEMENT", "ZADD KEY SCORE OTHER; ZREM KEY OTHER",
+		},
+	},
 }
 
 // workloadTitle returns the name of a workload in the report.
@@ -212,12 +224,7 @@ func (r *run) startRedisWithoutRewrite(ctx context.Context) (*redisServer, error
 	if err != nil {
 		return nil, err
 	}
-	conn, err := respclient.Dial(ctx, s.address)
-	if err == nil {
-		defer conn.Close()
-		_, err = conn.Do(ctx, "CONFIG", "SET", "auto-aof-rewrite-percentage", "0")
-	}
-	if err != nil {
+	if err := send(ctx, s, "CONFIG", "SET", "auto-aof-rewrite-percentage", "0"); err != nil {
 		s.stop()
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
@@ -113,23 +114,27 @@ func (r *run) write(ctx context.Context, s server, o bench.Options) error {
 
 // redisLoad holds the parameters of a redis-benchmark run.
 type redisLoad struct {
-	test        string // set or get
+	test        string // set, get, or a command with spaces between its words
 	connections int
 	pipeline    int
 	keys        int
 	valueBytes  int
 }
 
-// calibrationCommands is the number of commands in the calibration run.
-const calibrationCommands = 20_000
+// The calibration run is limited to a number of commands and of bytes.
+const (
+	calibrationCommands = 20_000
+	calibrationBytes    = 128 << 20
+)
 
 // benchmark runs redis-benchmark for about the given time, and returns the throughput and the p99 in milliseconds.
 // redis-benchmark takes a number of commands, not a duration, so a short run calibrates that number.
 func (l redisLoad) benchmark(ctx context.Context, address string, about time.Duration) (rate, p99 float64, err error) {
-	if rate, _, err = l.count(ctx, address, calibrationCommands); err != nil {
+	least := min(calibrationCommands, calibrationBytes/l.valueBytes)
+	if rate, _, err = l.count(ctx, address, least); err != nil {
 		return 0, 0, err
 	}
-	return l.count(ctx, address, max(int(rate*about.Seconds()), calibrationCommands))
+	return l.count(ctx, address, max(int(rate*about.Seconds()), least))
 }
 
 // count runs redis-benchmark for n commands.
@@ -138,9 +143,13 @@ func (l redisLoad) count(ctx context.Context, address string, n int) (rate, p99 
 	if err != nil {
 		return 0, 0, err
 	}
-	cmd := exec.CommandContext(ctx, "redis-benchmark", "-h", host, "-p", port, "-t", l.test, "-n", strconv.Itoa(n), "-r", strconv.Itoa(l.keys),
-		"-d", strconv.Itoa(l.valueBytes), "-c", strconv.Itoa(l.connections), "-P", strconv.Itoa(l.pipeline), "--csv")
-	out, err := cmd.Output()
+	args := []string{"-h", host, "-p", port, "-n", strconv.Itoa(n), "-r", strconv.Itoa(l.keys),
+		"-d", strconv.Itoa(l.valueBytes), "-c", strconv.Itoa(l.connections), "-P", strconv.Itoa(l.pipeline), "--csv"}
+	words := strings.Fields(l.test)
+	if len(words) == 1 {
+		args = append(args, "-t")
+	}
+	out, err := exec.CommandContext(ctx, "redis-benchmark", append(args, words...)...).Output()
 	if err != nil {
 		return 0, 0, fmt.Errorf("redis-benchmark: %w: %s", err, out)
 	}

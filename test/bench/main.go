@@ -26,15 +26,22 @@ type settings struct {
 	maxKeys     int
 	// scaleKeys is the number of keys in the splits and scale groups.
 	scaleKeys int
+	// cacheMiB is the memory limit in the cache and eviction groups.
+	cacheMiB int
+	// tieringMiB is the memory limit in the tiering group.
+	tieringMiB int
 	// collection limits the large group to one type; empty means all.
 	collection string
 
 	kvnode, etcd, etcdLoad string // binaries
 	redis, valkey          string // binaries
+	kvrocks, fio           string // binaries
 	otherKvnode            string // a second kvnode binary
 	partitions             int    // 0 means the default
 	dir                    string // data and logs; on the disk that is to be measured
 	docs                   string // the manual's directory
+	npm                    string // the directory with node_modules
+	port                   int    // the first port of ringkv clusters; 0 selects free ones
 }
 
 func main() {
@@ -48,13 +55,16 @@ func main() {
 		os.Exit(exitStatus(serveProxy(os.Args[2], os.Args[3])))
 	}
 	var s settings
-	flag.StringVar(&s.only, "only", "", "comma-separated groups to measure: "+strings.Join(groupNames(), " ")+" (default: all but "+strings.Join(optionalGroupNames(), " ")+")")
+	flag.StringVar(&s.only, "only", "",
+		"comma-separated groups to measure: "+strings.Join(groupNames(), " ")+" (default: all but "+strings.Join(optionalGroupNames(), " ")+")")
 	flag.IntVar(&s.rounds, "rounds", 3, "number of times to start and measure each system")
 	flag.DurationVar(&s.time, "time", 2*time.Second, "duration of each throughput measurement")
 	flag.IntVar(&s.kills, "kills", 20, "number of leaders to kill in each system")
 	flag.IntVar(&s.restartKeys, "restart-keys", 5_000_000, "number of keys in the restart group")
 	flag.IntVar(&s.maxKeys, "memory-keys", 10_000_000, "largest number of keys in the memory group")
 	flag.IntVar(&s.scaleKeys, "scale-keys", 1_000_000, "number of keys in the splits and scale groups")
+	flag.IntVar(&s.cacheMiB, "cache-mib", 64, "memory limit in the cache and eviction groups, in MiB; the traces scale with it")
+	flag.IntVar(&s.tieringMiB, "tiering-mib", 128, "memory limit in the tiering group, in MiB; the data is ten times as large")
 	flag.StringVar(&s.collection, "collection", "", "limit the large group to one type: hash, list, set or 'sorted set'")
 	flag.StringVar(&s.kvnode, "kvnode", "bin/kvnode", "path of kvnode")
 	flag.StringVar(&s.otherKvnode, "beside", "", "path of a second kvnode to compare with in the costs group")
@@ -63,8 +73,12 @@ func main() {
 	flag.StringVar(&s.etcdLoad, "etcd-load", "", "path of the load generator in test/bench/etcd")
 	flag.StringVar(&s.redis, "redis", "redis-server", "path of redis-server")
 	flag.StringVar(&s.valkey, "valkey", "", "path of valkey-server; if empty, Valkey is not measured")
+	flag.StringVar(&s.kvrocks, "kvrocks", "", "path of kvrocks for the tiering group; if empty, Kvrocks is not measured")
+	flag.StringVar(&s.fio, "fio", "", "path of fio for the tiering group; if empty, the disk is not measured")
 	flag.StringVar(&s.dir, "dir", "build/bench", "directory for data, logs and the full report, on the disk to measure")
 	flag.StringVar(&s.docs, "docs", "docs", "directory of the manual")
+	flag.StringVar(&s.npm, "npm", "build/compat", "directory in which BullMQ is installed")
+	flag.IntVar(&s.port, "port", 0, "first port of the ringkv cluster, for groups that run only one at a time; 0 selects free ports")
 	render := flag.Bool("render", false, "regenerate the page from the stored results, without measuring")
 	flag.Parse()
 	if *render {
@@ -97,16 +111,22 @@ type group struct {
 // groups lists all groups in execution order.
 var groups = []group{
 	{name: "rf1", measure: measureOneNode},
+	{name: commandsGroup, measure: measureCommands},
 	{name: "rf3", measure: measureThreeNodes},
 	{name: layouts, measure: measureLayouts},
+	{name: spanning, measure: measureSpanning},
 	{name: types, measure: measureTypes},
 	{name: applications, measure: measureApplications},
 	{name: "secure", measure: measureSecure},
 	{name: "backups", measure: measureBackups},
+	{name: standbyGroup, measure: measureStandby, optional: true},
 	{name: limits, measure: measureLimits, optional: true},
 	{name: costs, measure: measureCosts, optional: true},
 	{name: "forward", measure: measureForwarding, optional: true},
 	{name: "memory", measure: measureMemory},
+	{name: cacheGroup, measure: measureFullCache},
+	{name: evictionGroup, measure: measureEviction, optional: true},
+	{name: tieringGroup, measure: measureTiering, optional: true},
 	{name: "restart", measure: measureRestart},
 	{name: "pauses", measure: measurePauses, optional: true},
 	{name: "kills", measure: measureKills},
@@ -167,8 +187,8 @@ func (s *settings) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.rounds < 1 || s.time <= 0 || s.kills < 1 || s.restartKeys < 1 || s.maxKeys < 1 || s.scaleKeys < 1 {
-		return errors.New("rounds, time, kills and keys must be positive")
+	if s.rounds < 1 || s.time <= 0 || s.kills < 1 || s.restartKeys < 1 || s.maxKeys < 1 || min(s.scaleKeys, s.cacheMiB, s.tieringMiB) < 1 {
+		return errors.New("rounds, time, kills, keys and memory limits must be positive")
 	}
 	if s.collection != "" && !slices.ContainsFunc(largeKinds, func(k largeKind) bool { return k.name == s.collection }) {
 		return fmt.Errorf("unknown collection type %q: choose hash, list, set or 'sorted set'", s.collection)

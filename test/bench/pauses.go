@@ -131,7 +131,8 @@ func measurePauses(ctx context.Context, r *run) error {
 		c.addRow(r.results, row, row.Work)
 	}
 	for _, what := range []string{": longest", p999Suffix} {
-		c.addRow(r.results, comparison{Work: steadyPause.work + what, Unit: "ms", Worst: true, Peer: minimalServer, Note: at}, steadyPause.work+what)
+		c.addRow(r.results, comparison{Work: steadyPause.work + what, Unit: "ms", Worst: true, Peer: minimalServer, Note: at},
+			steadyPause.work+what)
 	}
 	for _, what := range []string{": longest", p999Suffix} {
 		c.addRow(r.results, comparison{Work: low.work + what, Unit: "ms", Peer: etcdCluster}, low.work+what)

@@ -38,13 +38,13 @@ func (r *run) startProxy(ctx context.Context, s server) (*proxy, error) {
 	return t, nil
 }
 
-func (t *proxy) addresses() []string { return []string{t.address} }
+func (p *proxy) addresses() []string { return []string{p.address} }
 
-func (t *proxy) stop() {
-	if t.process != nil {
-		t.process.kill()
+func (p *proxy) stop() {
+	if p.process != nil {
+		p.process.kill()
 	}
-	t.server.stop()
+	p.server.stop()
 }
 
 // serveProxy runs the proxy. It returns only on an error.

@@ -327,7 +327,9 @@ func measureForwarding(ctx context.Context, r *run) error {
 }
 
 // compareForwarding measures workloads at a server that forwards them, and at the leader.
-func (r *run) compareForwarding(ctx context.Context, c *sampleSet, system string, round int, workloads []workload, wrong, right server) error {
+func (r *run) compareForwarding(
+	ctx context.Context, c *sampleSet, system string, round int, workloads []workload, wrong, right server,
+) error {
 	for _, w := range workloads {
 		direct := w
 		direct.routing = leader
@@ -341,8 +343,8 @@ func (r *run) compareForwarding(ctx context.Context, c *sampleSet, system string
 	return nil
 }
 
-func (c *sampleSet) addForwarding(to *results, workloads []workload, note string) {
+func (s *sampleSet) addForwarding(to *results, workloads []workload, note string) {
 	for _, w := range workloads {
-		c.addRow(to, comparison{Work: w.name + p50Suffix, Unit: "ms", Peer: atLeader, Note: note}, w.name+p50Suffix)
+		s.addRow(to, comparison{Work: w.name + p50Suffix, Unit: "ms", Peer: atLeader, Note: note}, w.name+p50Suffix)
 	}
 }

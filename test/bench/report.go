@@ -37,17 +37,23 @@ type topic struct {
 // topics are in the order in which they are printed.
 var topics = []topic{
 	{group: "rf1", title: "One node", published: true},
+	{group: commandsGroup, title: "Large values, scripts and ranges on one node", published: true},
 	{group: "rf3", title: "Three nodes with three replicas", published: true},
 	{group: layouts, title: "Sixteen partitions compared with one", published: true},
+	{group: spanning, title: "Commands that span partitions", published: true},
 	{group: types, title: "Hashes, lists, sets and sorted sets", published: true, except: "pipeline 16"},
 	{group: applications, title: "Scripts, streams, pub/sub and transactions", published: true, except: "pipeline 16"},
 	{group: "secure", title: "TLS between nodes", published: true},
 	{group: "kills", title: "Failover after a leader crashes", published: true},
 	{group: "drain", title: "Graceful restart of a node", published: true},
 	{group: "restart", title: "Startup time", published: true},
+	{group: evictionGroup, title: "Cache misses", published: true},
+	{group: cacheGroup, title: "Writing to a full cache", published: true},
+	{group: tieringGroup, title: "Data larger than memory", published: true},
 	{group: splits, title: "Splitting one partition into sixteen", published: true},
 	{group: scale, title: "Scaling from three nodes to nine", published: true},
 	{group: "backups", title: "Backup and restore", published: true},
+	{group: standbyGroup, title: "A standby cluster", published: true},
 	{group: "memory", title: "Memory per key", published: true},
 	{group: "idle", title: "Idle CPU usage", published: true},
 	{group: limits, title: "Upper bound of the machine"},
@@ -175,7 +181,7 @@ func provenance(rows []comparison, current string) string {
 	}
 	text := "Measured at commit " + strings.Join(commits, " and ")
 	if len(versions) > 0 {
-		text += ", with " + strings.Join(versions, " and ")
+		text += ", with " + strings.Join(versions, ", ")
 	}
 	if !slices.Equal(cpus, []string{current}) {
 		text += ", on " + strings.Join(cpus, " and ")

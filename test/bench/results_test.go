@@ -140,7 +140,9 @@ func TestParseBenchmark(t *testing.T) {
 	rate, p99, err := parseBenchmark([]byte(head + `"SET","11494.25","3.869","0.048","0.391","13.031","35.231","35.423"` + "\n"))
 	require.NoError(t, err)
 	require.Equal(t, []float64{11494.25, 35.231}, []float64{rate, p99})
-	for _, bad := range []string{"", "Could not connect", head, head + `"SET","x","0","0","0","0","1","0"`, `"test","other"` + "\n" + `"SET","1"`} {
+	for _, bad := range []string{
+		"", "Could not connect", head, head + `"SET","x","0","0","0","0","1","0"`, `"test","other"` + "\n" + `"SET","1"`,
+	} {
 		_, _, err := parseBenchmark([]byte(bad))
 		require.ErrorContains(t, err, "redis-benchmark printed", bad)
 	}

@@ -30,10 +30,12 @@ func (r *run) startCluster(ctx context.Context, dirName string, o localcluster.O
 	if o.Dir, err = r.emptyDir(dirName); err != nil {
 		return nil, err
 	}
-	if o.Port, err = localcluster.FreePort(max(o.Nodes, scaledNodes)); err != nil {
-		return nil, err
+	if o.Port = r.port; o.Port == 0 {
+		if o.Port, err = localcluster.FreePort(max(o.Nodes, scaledNodes)); err != nil {
+			return nil, err
+		}
 	}
-	o.Binary, o.RestartDelay, o.NodeFlags = r.kvnode, 500*time.Millisecond, []string{"--log-level=warn"}
+	o.Binary, o.RestartDelay, o.NodeFlags = r.kvnode, 500*time.Millisecond, append(o.NodeFlags, "--log-level=warn")
 	s := &ringkvServer{options: o}
 	if err := s.start(); err != nil {
 		return nil, err
@@ -125,7 +127,7 @@ func (s *ringkvServer) route(o *bench.Options, target routing) {
 func (s *ringkvServer) pids() (pids []int, err error) {
 	for _, n := range s.nodes() {
 		if n.PID == 0 {
-			err = fmt.Errorf("node %s does not run: %s", n.Name, n.LastExit)
+			err = fmt.Errorf("node %s is not running: %s", n.Name, n.LastExit)
 		}
 		pids = append(pids, n.PID)
 	}

@@ -29,22 +29,22 @@ func newSampleSet(group string) *sampleSet {
 }
 
 // record stores and prints one round's value.
-func (c *sampleSet) record(system, work, unit string, value float64) {
-	if c.values[system] == nil {
-		c.values[system] = map[string][]float64{}
+func (s *sampleSet) record(system, work, unit string, value float64) {
+	if s.values[system] == nil {
+		s.values[system] = map[string][]float64{}
 	}
-	c.values[system][work] = append(c.values[system][work], value)
-	fmt.Printf("%5.0fs  %-28s %-52s %s\n", time.Since(c.start).Seconds(), system, work, formatQuantity(value, unit))
+	s.values[system][work] = append(s.values[system][work], value)
+	fmt.Printf("%5.0fs  %-28s %-52s %s\n", time.Since(s.start).Seconds(), system, work, formatQuantity(value, unit))
 }
 
 // ringkv is the default subject.
 const ringkv = "ringkv"
 
 // addRow creates a row from the subject's values for a workload and the peer's values for theirWork.
-func (c *sampleSet) addRow(to *results, row comparison, theirWork string) {
-	row.Group, row.Ours = cmp.Or(row.Group, c.group), c.values[c.subject][row.Work]
+func (s *sampleSet) addRow(to *results, row comparison, theirWork string) {
+	row.Group, row.Ours = cmp.Or(row.Group, s.group), s.values[s.subject][row.Work]
 	if row.Peer != "" {
-		row.Theirs = c.values[row.Peer][theirWork]
+		row.Theirs = s.values[row.Peer][theirWork]
 	}
 	if len(row.Ours) > 0 {
 		to.add(row)

@@ -96,7 +96,9 @@ func (r *run) fillSmall(ctx context.Context, s *ringkvServer, work string, keys 
 
 // worstLatencies runs intervals of reads and writes until enough returns true, and returns the worst latencies. A
 // failed command or a missing key is an error.
-func (r *run) worstLatencies(ctx context.Context, s *ringkvServer, addresses []string, keys int, enough func() bool) (map[string]float64, error) {
+func (r *run) worstLatencies(
+	ctx context.Context, s *ringkvServer, addresses []string, keys int, enough func() bool,
+) (map[string]float64, error) {
 	o := loadOptions(addresses, 50)
 	o.Keys, o.MinValueBytes, o.MaxValueBytes = keys, smallValue, smallValue
 	o.ReadFraction, o.Rate, o.Pipeline, o.Duration, o.Timeout = 0.5, scaleRate, 64, scaleInterval, 10*time.Second
@@ -112,7 +114,8 @@ func (r *run) worstLatencies(ctx context.Context, s *ringkvServer, addresses []s
 		}
 		p99, status := max(result.Reads.Latency.P99, result.Writes.Latency.P99), s.Status(ctx)
 		worst[worstP99Suffix], worst[maxLatencySuffix] = max(worst[worstP99Suffix], p99), max(worst[maxLatencySuffix], maxLatency(result))
-		fmt.Printf("  %d partitions, %d of %d moves; p99 %.0f ms, longest %.0f ms\n", partitionCount(&status), status.MovesDone, status.MovesTotal, p99, maxLatency(result))
+		fmt.Printf("  %d partitions, %d of %d moves; p99 %.0f ms, longest %.0f ms\n",
+			partitionCount(&status), status.MovesDone, status.MovesTotal, p99, maxLatency(result))
 	}
 	return worst, nil
 }
@@ -121,7 +124,7 @@ func (r *run) worstLatencies(ctx context.Context, s *ringkvServer, addresses []s
 func partitionCount(status *localcluster.Status) int {
 	all := map[uint32]uint64{}
 	for _, n := range status.Nodes {
-		maps.Copy(all, n.Copies)
+		maps.Copy(all, n.ReplicaKeys)
 	}
 	return len(all)
 }

@@ -8,9 +8,11 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
 // server is a running store.
@@ -56,9 +58,42 @@ func checkHasKey(ctx context.Context, address, key string) error {
 	return err
 }
 
+// send runs one command on a new connection.
+func send(ctx context.Context, s server, words ...string) error {
+	conn, err := respclient.Dial(ctx, s.addresses()[0])
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = conn.Do(ctx, words...)
+	return err
+}
+
+// commandsField is the field of INFO stats that counts the commands.
+const commandsField = "total_commands_processed"
+
+// infoField returns a numeric field from a section of INFO.
+func infoField(ctx context.Context, address, section, name string) (float64, error) {
+	conn, err := respclient.Dial(ctx, address)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	reply, err := conn.Do(ctx, "INFO", section)
+	if err != nil {
+		return 0, err
+	}
+	_, rest, found := strings.Cut(string(reply.Text), "\n"+name+":")
+	if !found {
+		return 0, fmt.Errorf("INFO %s has no field %s", section, name)
+	}
+	value, _, _ := strings.Cut(rest, "\r")
+	return strconv.ParseFloat(value, 64)
+}
+
 // freeAddress returns an unused loopback address.
 func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := tcp.Listen("127.0.0.1:0")
 	if err != nil {
 		return "", err
 	}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
@@ -19,7 +21,11 @@ const (
 	newWord        = "NEW"        // a random, fresh value
 	scoreWord      = "SCORE"      // a random score
 	valueWord      = "VALUE"      // the load's value, of any length
+	anyKeySuffix   = "#"          // at the end of a word: a random number below keys
 )
+
+// If unorderedCommand precedes a typedCommand, the connection sends CLIENT NO-ORDER ON.
+const unorderedCommand = "unordered"
 
 // typedCommand is a command template that a load sends instead of GET and SET.
 type typedCommand []string
@@ -29,6 +35,13 @@ func (t typedCommand) dial(ctx context.Context, address string) (bench.Connectio
 	conn, err := respclient.Dial(ctx, address)
 	if err != nil {
 		return nil, err
+	}
+	if t[0] == unorderedCommand {
+		if _, err := conn.Do(ctx, "CLIENT", "NO-ORDER", "ON"); err != nil {
+			conn.Close()
+			return nil, err
+		}
+		t = t[1:]
 	}
 	confirmed := t[0] == confirmedCommand
 	if confirmed {
@@ -55,6 +68,9 @@ func (t typedCommand) appendTo(dst, key, value []byte) []byte {
 		case scoreWord:
 			dst = fmt.Appendf(dst, "$6\r\n%d\r\n", 100_000+rand.IntN(900_000))
 		default:
+			if prefix, found := strings.CutSuffix(word, anyKeySuffix); found {
+				word = prefix + strconv.Itoa(rand.IntN(keys))
+			}
 			dst = respclient.AppendBulk(dst, word)
 		}
 	}

@@ -73,7 +73,7 @@ func checkWaitAOF(reply *respclient.Reply, replicas int) error {
 		return err
 	}
 	if len(reply.Elements) != 2 {
-		return fmt.Errorf("WAITAOF answers with %d elements", len(reply.Elements))
+		return fmt.Errorf("WAITAOF returned %d elements", len(reply.Elements))
 	}
 	here, err1 := strconv.Atoi(string(reply.Elements[0].Text))
 	there, err2 := strconv.Atoi(string(reply.Elements[1].Text))

@@ -5,11 +5,10 @@ package chaos
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
-	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -19,21 +18,23 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/test/binaries"
 	"github.com/ringkv/ringkv/test/clients"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 var (
-	budget   = flag.Duration("budget", 0, "how long faults go on; 0 skips the tests that take long")
-	seedFlag = flag.Uint64("seed", 0, "decides about the faults; 0 takes a new one")
-	complete = flag.Bool("complete", false, "fail if a kind of fault never came; go on for up to twice the budget for it")
+	budget   = flag.Duration("budget", 0, "how long to inject faults; 0 skips the long tests")
+	seedFlag = flag.Uint64("seed", 0, "seed of the fault schedule; 0 uses RINGKV_SEED or picks a new one")
+	complete = flag.Bool("complete", false, "fail if a kind of fault was never injected, after extending the run to at most twice the budget")
 	prebuilt = flag.String("binaries", "", "test kvnode and kvctl in this directory, an absolute path, instead of building them")
 )
 
 // outputDir holds a run's report, logs and volumes.
 const outputDir = "../../build/chaos"
 
-// binaries returns the directory of the binaries under test.
-func binaries() string { return cmp.Or(*prebuilt, filepath.Join(outputDir, "bin")) }
+// binDir returns the directory of the binaries under test.
+func binDir() string { return cmp.Or(*prebuilt, filepath.Join(outputDir, "bin")) }
 
 // sandboxError is the reason why the sandbox is unavailable, if it is.
 var sandboxError error
@@ -72,12 +73,15 @@ func prepare() error {
 	if err := os.RemoveAll(outputDir); err != nil || *prebuilt != "" {
 		return err
 	}
-	cmd := exec.Command("go", "build", "-o", "build/chaos/bin/", "./cmd/kvnode", "./cmd/kvctl")
-	cmd.Dir = filepath.Join("..", "..")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
+	// A run restarts nodes for a long time. Hard links keep its binaries when the shared ones are rebuilt.
+	shared, err := binaries.Dir()
+	if err != nil {
+		return err
 	}
-	return nil
+	own := filepath.Join(outputDir, "bin")
+	return errors.Join(os.MkdirAll(own, 0o755),
+		os.Link(filepath.Join(shared, "kvnode"), filepath.Join(own, "kvnode")),
+		os.Link(filepath.Join(shared, "kvctl"), filepath.Join(own, "kvctl")))
 }
 
 func TestPromisesHoldUnderFaults(t *testing.T) {
@@ -123,7 +127,7 @@ func (c *chaos) runRounds(t *testing.T) {
 	loaded.Wait()
 	for _, k := range c.pendingKinds() {
 		if *complete {
-			c.problem("the fault %q never came", k.name)
+			c.problem("the fault %q was never injected", k.name)
 		}
 	}
 }
@@ -137,17 +141,17 @@ func (c *chaos) wantsAnotherRound() bool {
 func newChaos(t *testing.T) *chaos {
 	dir, err := filepath.Abs(outputDir)
 	require.NoError(t, err)
-	programs, err := filepath.Abs(binaries())
+	programs, err := filepath.Abs(binDir())
 	require.NoError(t, err)
 	c := &chaos{
 		seed: *seedFlag, dir: dir, binaries: programs, counts: map[string]int{}, numbers: map[int]bool{}, states: map[stateKey]string{},
 		startTime: time.Now(), print: func(line string) { fmt.Println(line) },
 	}
 	if c.seed == 0 {
-		c.seed = rand.Uint64()
+		c.seed = seeds.Pick(t)
 	}
 	c.caps = probeCapabilities(sandboxError, filepath.Join(dir, "try"))
-	c.logf("seed %d: again with -seed %d", c.seed, c.seed)
+	c.logf("seed %d: reproduce with -seed %d", c.seed, c.seed)
 	for _, line := range c.caps.missing() {
 		c.logf("%s", line)
 	}
@@ -181,7 +185,7 @@ func (c *chaos) finish(t *testing.T, usage string) {
 			c.problem("%v", err)
 		}
 	}
-	c.logf("judging the histories")
+	c.logf("checking the histories")
 	report := c.report(c.load.Check(), usage)
 	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "report.md"), []byte(report), 0o644))
 	fmt.Println(report)

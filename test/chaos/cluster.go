@@ -46,15 +46,15 @@ type chaos struct {
 	usage       []usage // in a soak test, one sample per round
 	soak        bool    // soak test: the initial nodes are never restarted or removed
 
-	mu              sync.Mutex
-	machines        []*machine          // guarded by mu
-	starting        int                 // machines being created; guarded by mu
-	numbers         map[int]bool        // machine numbers in use; guarded by mu
-	problems        []string            // invariant violations; guarded by mu
-	counts          map[string]int      // event counts for the report; guarded by mu
-	states          map[stateKey]string // state hashes; guarded by mu
-	compared        int                 // state comparisons made; guarded by mu
-	addedPartitions int                 // partitions created by splits; guarded by mu
+	mu             sync.Mutex
+	machines       []*machine          // guarded by mu
+	starting       int                 // machines being created; guarded by mu
+	numbers        map[int]bool        // machine numbers in use; guarded by mu
+	problems       []string            // invariant violations; guarded by mu
+	counts         map[string]int      // event counts for the report; guarded by mu
+	states         map[stateKey]string // state hashes; guarded by mu
+	compared       int                 // state comparisons made; guarded by mu
+	mostPartitions int                 // the highest number of partitions; guarded by mu
 }
 
 type stateKey struct {
@@ -146,7 +146,7 @@ func (c *chaos) start(ctx context.Context) error {
 		},
 	}
 	c.coordinator.onUnexpectedExit = func(how string) {
-		c.problem("the coordinator ended by itself (%s): %s", how, lastLines(c.coordinator.logFile, 3))
+		c.problem("the coordinator exited unexpectedly (%s): %s", how, lastLines(c.coordinator.logFile, 3))
 	}
 	if err := c.coordinator.run(); err != nil {
 		return err
@@ -186,7 +186,7 @@ func (c *chaos) awaitHealthy(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("not whole %v after the faults ended: %s", recoveryTimeout, why)
+			return fmt.Errorf("not healthy %v after the faults ended: %s", recoveryTimeout, why)
 		case <-time.After(200 * time.Millisecond):
 		}
 	}
@@ -210,7 +210,7 @@ func (c *chaos) unhealthyReason(ctx context.Context, since time.Time) string {
 		return "the coordinator: " + err.Error()
 	case !status.ObservedAt.After(since):
 		// An idle coordinator refreshes its status only on a change, so trigger a pass.
-		return fmt.Sprintf("the coordinator has not looked yet (asked to: error %v)", control.Rebalance(ctx))
+		return fmt.Sprintf("the coordinator has not observed the cluster yet (wake-up error: %v)", control.Rebalance(ctx))
 	case !status.Ready():
 		return fmt.Sprintf("the coordinator: available %v, settled %v; %s", status.Available, status.Settled,
 			strings.Join(append(status.Blocked, status.Notes...), "; "))
@@ -218,6 +218,7 @@ func (c *chaos) unhealthyReason(ctx context.Context, since time.Time) string {
 	if err := c.removeDecommissioned(&status); err != nil {
 		c.problem("%v", err)
 	}
+	hosted := map[uint32]bool{} // merges leave gaps in the numbers
 	leaders, applied := map[uint32]*cluster.ReplicaStatus{}, map[cluster.Replica]map[uint32]uint64{}
 	for _, m := range c.currentMachines() {
 		s, err := m.admin.Status(ctx)
@@ -232,18 +233,23 @@ func (c *chaos) unhealthyReason(ctx context.Context, since time.Time) string {
 			if applied[key] == nil {
 				applied[key] = map[uint32]uint64{}
 			}
-			applied[key][r.Partition] = r.AppliedIndex
+			applied[key][r.Partition], hosted[r.Partition] = r.AppliedIndex, true
 			if r.Role == cluster.RoleLeader && len(r.Progress) > 0 && (leaders[r.Partition] == nil || leaders[r.Partition].Term < r.Term) {
 				leaders[r.Partition] = &r
 			}
 		}
 	}
 	c.mu.Lock()
-	for p := range leaders {
-		c.addedPartitions = max(c.addedPartitions, int(p)+1-partitions)
-	}
+	c.mostPartitions = max(c.mostPartitions, len(hosted))
 	c.mu.Unlock()
-	for p := range c.partitions() {
+	expected := partitions
+	for _, l := range leaders {
+		expected += l.Splits
+	}
+	if len(hosted) != expected {
+		return fmt.Sprintf("the nodes have %d partitions, but the splits that the leaders report make %d", len(hosted), expected)
+	}
+	for p := range hosted {
 		l := leaders[p]
 		switch {
 		case l == nil:
@@ -260,18 +266,30 @@ func (c *chaos) unhealthyReason(ctx context.Context, since time.Time) string {
 	return ""
 }
 
-// partitions returns the current number of partitions.
-func (c *chaos) partitions() uint32 {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return uint32(partitions + c.addedPartitions)
+// hostedPartitions returns the partitions that have a replica on some machine.
+func (c *chaos) hostedPartitions(ctx context.Context) (map[uint32]bool, error) {
+	hosted := map[uint32]bool{}
+	for _, m := range c.currentMachines() {
+		s, err := m.admin.Status(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", m.name, err)
+		}
+		for i := range s.Replicas {
+			hosted[s.Replicas[i].Partition] = true
+		}
+	}
+	return hosted, nil
 }
 
 // compareReplicas fetches every replica's state hash and compares it with all hashes seen so far for the same revision.
 // It describes a partition whose replicas are at different revisions, or returns "" if there is none.
 func (c *chaos) compareReplicas(ctx context.Context) string {
+	hosted, err := c.hostedPartitions(ctx)
+	if err != nil {
+		return err.Error()
+	}
 	divergence := ""
-	for p := range c.partitions() {
+	for p := range hosted {
 		seen := map[stateKey]int{}
 		for _, m := range c.currentMachines() {
 			s, err := m.admin.PartitionState(ctx, p)
@@ -291,7 +309,7 @@ func (c *chaos) compareReplicas(ctx context.Context) string {
 			}
 			c.mu.Unlock()
 			if known && was != s.Hash {
-				c.problem("%s has another state of partition %d at revision %d than others", m.name, p, s.Revision)
+				c.problem("%s has diverged from the other replicas of partition %d at revision %d", m.name, p, s.Revision)
 			}
 		}
 		if len(seen) != 1 {
@@ -312,7 +330,7 @@ func (c *chaos) awaitConvergence(ctx context.Context) error {
 		}
 		select {
 		case <-ctx.Done():
-			return errors.New("copies do not become equal: " + why)
+			return errors.New("replicas did not converge: " + why)
 		case <-time.After(200 * time.Millisecond):
 		}
 	}

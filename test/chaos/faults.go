@@ -66,11 +66,12 @@ var processKinds = []*faultKind{
 		wait()
 		return nil
 	}},
-	{name: "stop of a leader for longer than its lease", weight: 6, soakSafe: true, inject: func(c *chaos, f fault, m *machine, wait func()) error {
-		defer c.leaderOf(uint32(f.n%partitions), m).pause()()
-		wait()
-		return nil
-	}},
+	{name: "stop of a leader for longer than its lease", weight: 6, soakSafe: true,
+		inject: func(c *chaos, f fault, m *machine, wait func()) error {
+			defer c.leaderOf(uint32(f.n%partitions), m).pause()()
+			wait()
+			return nil
+		}},
 	{name: "kill -9 of the coordinator", weight: 3, soakSafe: true, inject: func(c *chaos, _ fault, _ *machine, wait func()) error {
 		release, err := c.coordinator.hold(syscall.SIGKILL)
 		if err != nil {

@@ -37,26 +37,27 @@ var diskKinds = []*faultKind{
 	{name: "power loss everywhere", weight: 2, supported: supportsPowerLoss, inject: func(c *chaos, f fault, _ *machine, wait func()) error {
 		return powerLoss(c.currentMachines(), f, wait)
 	}},
-	{name: "power loss at a disk operation", weight: 4, supported: supportsPowerLoss, inject: func(c *chaos, f fault, _ *machine, wait func()) error {
-		m := c.pick(f, hasVolumeKind(volumeCrashFS))
-		if m == nil {
-			return errNotApplicable
-		}
-		m.failing.Store(true)
-		files := m.disk.fs()
-		files.StopAfter(f.n % 100)
-		for limit := time.Now().Add(3 * time.Second); !files.Stopped() && time.Now().Before(limit); {
-			time.Sleep(10 * time.Millisecond)
-		}
-		stopped := files.Stopped()
-		if err := powerLoss([]*machine{m}, f, wait); err != nil {
-			return err
-		}
-		if !stopped {
-			return errNotApplicable // the node was idle, so the power failed between operations
-		}
-		return nil
-	}},
+	{name: "power loss at a disk operation", weight: 4, supported: supportsPowerLoss,
+		inject: func(c *chaos, f fault, _ *machine, wait func()) error {
+			m := c.pick(f, hasVolumeKind(volumeCrashFS))
+			if m == nil {
+				return errNotApplicable
+			}
+			m.failing.Store(true)
+			files := m.disk.fs()
+			files.StopAfter(f.n % 100)
+			for limit := time.Now().Add(3 * time.Second); !files.Stopped() && time.Now().Before(limit); {
+				time.Sleep(10 * time.Millisecond)
+			}
+			stopped := files.Stopped()
+			if err := powerLoss([]*machine{m}, f, wait); err != nil {
+				return err
+			}
+			if !stopped {
+				return errNotApplicable // the node was idle, so the power failed between operations
+			}
+			return nil
+		}},
 	{name: "failing sync", weight: 2, supported: supportsPowerLoss, inject: func(c *chaos, f fault, _ *machine, wait func()) error {
 		m := c.pick(f, hasVolumeKind(volumeCrashFS))
 		if m == nil {
@@ -96,6 +97,7 @@ func hasVolumeKind(kind volumeKind) func(*machine) bool {
 // fill occupies all free space on the machine's volume until wait returns, as another user of the disk might.
 func (m *machine) fill(wait func()) error {
 	name := filepath.Join(m.volume, "filler")
+	m.filled.Store(true)
 	m.volumeMu.Lock()
 	err := func() error {
 		if m.removed {

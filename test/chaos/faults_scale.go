@@ -65,10 +65,10 @@ var scaleKinds = []*faultKind{
 			return control.SetReplicationFactor(ctx, factor)
 		})
 		if err != nil {
-			c.logf("the replication factor stays: %v", err)
+			c.logf("the replication factor is unchanged: %v", err)
 			return errNotApplicable
 		}
-		c.logf("the replication factor is to be %d", factor)
+		c.logf("setting the replication factor to %d", factor)
 		return nil
 	}},
 }
@@ -119,7 +119,7 @@ func (c *chaos) removeDecommissioned(status *localcluster.Status) error {
 		c.mu.Lock()
 		delete(c.numbers, m.number)
 		c.mu.Unlock()
-		c.logf("%s is gone", m.name)
+		c.logf("%s was removed", m.name)
 	}
 	return nil
 }

@@ -3,16 +3,18 @@
 package chaos
 
 import (
-	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 func TestEveryFaultKindIsScheduledEarly(t *testing.T) {
+	random := seeds.Rand(t)
 	for range 200 {
-		seed, m := rand.Uint64(), &capabilities{}
+		seed, m := random.Uint64(), &capabilities{}
 		pending := slices.Clone(allKinds)
 		for round := 1; len(pending) > 0; round++ {
 			require.LessOrEqual(t, round, 6, "seed %d: %d fault kinds are still unscheduled", seed, len(pending))
@@ -25,7 +27,7 @@ func TestEveryFaultKindIsScheduledEarly(t *testing.T) {
 }
 
 func TestScheduleIsDeterministic(t *testing.T) {
-	m := &capabilities{noFUSE: "there is none"}
+	m := &capabilities{noFUSE: "not available"}
 	for round := range 5 {
 		faults := schedule(7, round, roundLength, m, round%2 == 0, processKinds)
 		require.NotEmpty(t, faults)
@@ -42,13 +44,13 @@ func faultStrings(faults []fault) (lines []string) {
 }
 
 func TestScheduleOmitsUnsupportedFaults(t *testing.T) {
-	m := &capabilities{noSandbox: "there is none"}
+	seed, m := seeds.Pick(t), &capabilities{noSandbox: "not available"}
 	for round := range 20 {
-		for _, f := range schedule(rand.Uint64(), round, roundLength, m, true, nil) {
+		for _, f := range schedule(seed, round, roundLength, m, true, nil) {
 			require.True(t, f.kind.soakSafe)
 			require.True(t, f.kind.supported == nil || f.kind.supported(m), f.kind.name)
 		}
 	}
 	require.Equal(t, []string{m.noSandbox}, m.missingRequired())
-	require.Empty(t, (&capabilities{noFUSE: "there is none"}).missingRequired())
+	require.Empty(t, (&capabilities{noFUSE: "not available"}).missingRequired())
 }

@@ -92,7 +92,7 @@ func startPods(t *testing.T, name string, sizes []podSize, partitions int) (pods
 	o := localcluster.Options{Dir: filepath.Join(dir, "coordinator"), ReplicationFactor: len(sizes), Partitions: partitions}
 	for i, size := range sizes {
 		at := localcluster.AddressesOf(base, i)
-		p, err := startPod(filepath.Join(binaries(), "kvnode"), filepath.Join(dir, namespace(i+1)), at, size, func(how string) { t.Error(how) })
+		p, err := startPod(filepath.Join(binDir(), "kvnode"), filepath.Join(dir, namespace(i+1)), at, size, func(how string) { t.Error(how) })
 		require.NoError(t, err)
 		t.Cleanup(func() { assert.NoError(t, p.remove()) })
 		pods, o.Seeds = append(pods, p), append(o.Seeds, localcluster.NewNode{Name: p.name, Address: at.Peer})

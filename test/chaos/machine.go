@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -32,6 +33,7 @@ type machine struct {
 	leaving   atomic.Bool // the coordinator was asked to decommission it
 	corrupted atomic.Bool // its volume was corrupted in this round, so it may fail to start
 	failing   atomic.Bool // disk errors were injected in this round, so it is expected to exit
+	filled    atomic.Bool // its volume was filled in this round
 
 	volumeMu sync.Mutex // held while the volume is modified
 	removed  bool       // it was taken away; guarded by volumeMu
@@ -41,7 +43,7 @@ type machine struct {
 type volumeKind string
 
 const (
-	volumeDir     volumeKind = "folder"
+	volumeDir     volumeKind = "directory"
 	volumeTmpfs   volumeKind = "tmpfs"
 	volumeCrashFS volumeKind = "power"
 )
@@ -108,8 +110,9 @@ func (c *chaos) newMachine(number int) (*machine, error) {
 
 // Expected consequences of faults, which the report counts.
 const (
-	countVolumeReplaced  = "nodes that refused a damaged volume and got an empty one"
-	countDiskFailureExit = "nodes that ended because their disk failed"
+	countVolumeReplaced  = "nodes whose damaged volume was replaced"
+	countDiskFailureExit = "nodes that exited because their disk failed"
+	countFullVolumeExit  = "starts of a new node that failed because its volume was full"
 )
 
 // nodeDied handles an unexpected exit, and reports a problem unless an injected fault explains it.
@@ -120,19 +123,29 @@ func (c *chaos) nodeDied(m *machine, how string) {
 		c.problem("%s panicked (%s): %s", m.name, how, all)
 	case m.failing.Load() && strings.Contains(recent, syscall.EIO.Error()):
 		// The exit may come long after the fault: the node may have been paused, or restarted on the failing disk.
-		c.logf("%s ended, as it has to (%s): %s", m.name, how, last)
+		c.logf("%s exited as expected (%s): %s", m.name, how, last)
 		c.count(countDiskFailureExit)
+	case m.filled.Load() && strings.Contains(lastLines(m.logFile, 1), syscall.ENOSPC.Error()) && m.isNew():
+		// Only a node that has run before has space in reserve. This one must start when the volume has space again.
+		c.logf("%s cannot initialize its full volume (%s): %s", m.name, how, last)
+		c.count(countFullVolumeExit)
 	case m.corrupted.Load():
 		// The node reports that its log is beyond repair. The other replicas have the data, so replace the volume as an
 		// administrator would.
-		c.logf("%s does not start from its damaged volume (%s), and gets an empty one: %s", m.name, how, last)
+		c.logf("%s does not start from its damaged volume (%s), which is replaced: %s", m.name, how, last)
 		c.count(countVolumeReplaced)
 		if err := m.wipe(); err != nil && !m.failing.Load() { // on a failing disk, the next exit retries
 			c.problem("%s: %v", m.name, err)
 		}
 	default:
-		c.problem("%s ended by itself (%s): %s", m.name, how, last)
+		c.problem("%s exited unexpectedly (%s): %s", m.name, how, last)
 	}
+}
+
+// isNew reports whether the node on the machine's volume has not joined the cluster yet.
+func (m *machine) isNew() bool {
+	_, err := os.Stat(filepath.Join(m.volume, "data", "map.json"))
+	return errors.Is(err, os.ErrNotExist)
 }
 
 // wipe empties the machine's volume. Its process must be down.

@@ -134,7 +134,8 @@ func (n *network) throttle(node int, rate string) (end func()) {
 		return func() {}
 	}
 	n.shaped[node] = true
-	n.reportError(command("tc", "-n", namespace(node), "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "16kb", "latency", "500ms"))
+	n.reportError(command("tc", "-n", namespace(node), "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", rate, "burst", "16kb",
+		"latency", "500ms"))
 	return func() {
 		n.mu.Lock()
 		defer n.mu.Unlock()

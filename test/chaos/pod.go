@@ -44,7 +44,7 @@ func startPod(binary, dir string, at localcluster.Addresses, size podSize, died 
 	p.name, p.logFile = filepath.Base(dir), filepath.Join(dir, "node.log")
 	p.launch = func(start func() error) error { return start() }
 	p.onUnexpectedExit = func(how string) {
-		died(fmt.Sprintf("%s ended by itself (%s): %s", p.name, how, lastLines(p.logFile, 5)))
+		died(fmt.Sprintf("%s exited unexpectedly (%s): %s", p.name, how, lastLines(p.logFile, 5)))
 	}
 	p.args = []string{
 		"env", fmt.Sprint("GOMEMLIMIT=", size.memory/10*9),
@@ -60,7 +60,7 @@ func (p *pod) takePeak() (int64, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.cmd == nil {
-		return 0, fmt.Errorf("%s does not run", p.name)
+		return 0, fmt.Errorf("%s is not running", p.name)
 	}
 	proc := fmt.Sprintf("/proc/%d/", p.cmd.Process.Pid)
 	status, err := os.ReadFile(proc + "status")

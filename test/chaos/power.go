@@ -248,7 +248,9 @@ func (n *inode) Mkdir(ctx context.Context, name string, _ uint32, out *fuse.Entr
 }
 
 // Create implements fs.NodeCreater.
-func (n *inode) Create(ctx context.Context, name string, _, _ uint32, out *fuse.EntryOut) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
+func (n *inode) Create(
+	ctx context.Context, name string, _, _ uint32, out *fuse.EntryOut,
+) (*fs.Inode, fs.FileHandle, uint32, syscall.Errno) {
 	file, err := n.disk.fs().Create(n.child(name))
 	if err != nil {
 		return nil, nil, 0, errno(err)

@@ -130,7 +130,7 @@ func (p *process) terminate(signal syscall.Signal) error {
 			_ = cmd.Process.Kill()
 			<-ended
 		}
-		return fmt.Errorf("%s had not ended %v after signal %d", p.name, stopTimeout, signal)
+		return fmt.Errorf("%s had not exited %v after signal %d", p.name, stopTimeout, signal)
 	}
 	<-ended
 	return nil

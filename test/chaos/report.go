@@ -14,15 +14,17 @@ import (
 func (c *chaos) report(judged clients.CheckStats, usage string) string {
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
-	line("# A run of the chaos test\n")
-	line("Seed %d, %v: %d nodes, replication factor %d, %d partitions, which became %d.\n", c.seed, c.now().Round(time.Second), nodes, replicas, partitions, c.partitions())
+	line("# Chaos test report\n")
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	line("Seed %d, %v: %d nodes, replication factor %d, %d partitions, which became up to %d.\n",
+		c.seed, c.now().Round(time.Second), nodes, replicas, partitions, c.mostPartitions)
 	for _, m := range c.caps.missing() {
 		line("- %s", m)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
 	if len(c.problems) == 0 {
-		line("**No promise was broken.** %d histories with %d operations are linearizable, every key was read back, and copies agreed %d times.\n",
+		line("**No invariant was violated.** %d histories with %d operations are linearizable, every key was read back, "+
+			"and replicas agreed %d times.\n",
 			judged.Histories, judged.Operations, c.compared)
 	} else {
 		line("## Broken promises\n")
@@ -43,7 +45,7 @@ func (c *chaos) report(judged clients.CheckStats, usage string) string {
 		line("- %s: %d", followed, c.counts[followed])
 	}
 	if usage != "" {
-		line("\n## What the nodes use\n\n%s", usage)
+		line("\n## Resource usage\n\n%s", usage)
 	}
 	return b.String()
 }

@@ -36,6 +36,7 @@ func (c *chaos) round(ctx context.Context, number int) bool {
 	for _, m := range c.currentMachines() {
 		m.corrupted.Store(false)
 		m.failing.Store(false)
+		m.filled.Store(false)
 	}
 	if err := c.mixed.Check(ctx); err != nil {
 		c.problem("%v", err)
@@ -54,7 +55,7 @@ func (c *chaos) round(ctx context.Context, number int) bool {
 		}
 		c.usage = append(c.usage, u)
 	}
-	c.logf("whole %.1f s after the last fault", time.Since(healed).Seconds())
+	c.logf("healthy %.1f s after the last fault", time.Since(healed).Seconds())
 	return true
 }
 
@@ -69,7 +70,7 @@ func (c *chaos) inject(f fault, m *machine, end time.Time) {
 	err := f.kind.inject(c, f, m, func() { time.Sleep(time.Until(until)) })
 	switch {
 	case errors.Is(err, errNotApplicable):
-		c.logf("%s, %s: it had nothing to work on", f.kind.name, m.name)
+		c.logf("%s, %s: no target was available", f.kind.name, m.name)
 		return
 	case err != nil:
 		c.problem("%s, %s: %v", f.kind.name, m.name, err)

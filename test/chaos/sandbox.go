@@ -76,28 +76,28 @@ type capabilities struct {
 }
 
 // missing describes which faults are skipped, and why.
-func (m *capabilities) missing() []string {
+func (c *capabilities) missing() []string {
 	var lines []string
 	add := func(what, why string) {
 		if why != "" {
 			lines = append(lines, fmt.Sprintf("left out: %s: %s", what, why))
 		}
 	}
-	add("cuts, loss, slow links, full disks, power loss", m.noSandbox)
-	if m.noSandbox != "" {
+	add("network partitions, packet loss, slow links, full disks, power loss", c.noSandbox)
+	if c.noSandbox != "" {
 		return lines
 	}
-	add("cuts and loss", m.noFilter)
-	add("slow links", m.noShaping)
-	add("disks that run full", m.noTmpfs)
-	add("power loss and failing syncs (test/sim has them, without the operating system)", m.noFUSE)
+	add("network partitions and packet loss", c.noFilter)
+	add("slow links", c.noShaping)
+	add("full disks", c.noTmpfs)
+	add("power loss and failing syncs (test/sim has them, without the operating system)", c.noFUSE)
 	return lines
 }
 
 // missingRequired returns the reasons for the missing features that -complete requires, which are those available to
 // root on any Linux. FUSE and queueing disciplines are optional because some kernels lack them.
-func (m *capabilities) missingRequired() []string {
-	return slices.DeleteFunc([]string{m.noSandbox, m.noFilter, m.noTmpfs}, func(why string) bool { return why == "" })
+func (c *capabilities) missingRequired() []string {
+	return slices.DeleteFunc([]string{c.noSandbox, c.noFilter, c.noTmpfs}, func(why string) bool { return why == "" })
 }
 
 // probeCapabilities tries each feature once. dir is a scratch directory for mounts.

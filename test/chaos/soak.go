@@ -110,7 +110,8 @@ func checkGrowth(samples []usage) (table string, problems []string) {
 	for _, g := range growthLimits {
 		before, after := average(early, g.of), average(late, g.of)
 		allowed := before*(1+g.share) + g.amount
-		fmt.Fprintf(&b, "| %s | %.0f %s | %.0f %s | %.0f %s |\n", g.name, before/g.unit, g.suffix, after/g.unit, g.suffix, allowed/g.unit, g.suffix)
+		fmt.Fprintf(&b, "| %s | %.0f %s | %.0f %s | %.0f %s |\n",
+			g.name, before/g.unit, g.suffix, after/g.unit, g.suffix, allowed/g.unit, g.suffix)
 		if after > allowed {
 			problems = append(problems, fmt.Sprintf("%s grew from %.0f to %.0f %s", g.name, before/g.unit, after/g.unit, g.suffix))
 		}

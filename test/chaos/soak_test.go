@@ -13,7 +13,9 @@ import (
 func samplesOf(heap func(round int) float64) []usage {
 	var samples []usage
 	for i := range 40 {
-		samples = append(samples, usage{at: time.Duration(i) * time.Minute, resident: 500 << 20, heap: heap(i), files: 200, goroutines: 600, disk: 1 << 30})
+		samples = append(samples, usage{
+			at: time.Duration(i) * time.Minute, resident: 500 << 20, heap: heap(i), files: 200, goroutines: 600, disk: 1 << 30,
+		})
 	}
 	return samples
 }

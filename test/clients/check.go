@@ -44,7 +44,8 @@ func (l *Load) checkGroups(groups []*group) {
 				case history.Illegal:
 					problem = fmt.Sprintf("the history of the keys {%s} is not linearizable:\n%s", g.tag, history.Explain(g.operations, 10*time.Second))
 				case history.Undecided:
-					problem = fmt.Sprintf("the history of the keys {%s} (%d operations, %d unknown) could not be judged in %v", g.tag, len(g.operations), g.unknowns, searchTimeout)
+					problem = fmt.Sprintf("the history of the keys {%s} (%d operations, %d unknown) could not be checked in %v",
+						g.tag, len(g.operations), g.unknowns, searchTimeout)
 				}
 				if problem != "" {
 					l.cluster.Problem("%s", problem)

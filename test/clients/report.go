@@ -29,7 +29,7 @@ func (l *Load) Report(faults []string) string {
 	for _, why := range slices.Sorted(maps.Keys(l.refused)) {
 		line("- %s: %d", why, l.refused[why])
 	}
-	line("\n## Faults, and the longest time without a success while they were in force\n")
+	line("\n## Faults, and the longest time without a success during each\n")
 	line("| fault | times | %s |", strings.Join(operations, " | "))
 	line("|---|---|%s", strings.Repeat("---|", len(operations)))
 	for _, fault := range faults {

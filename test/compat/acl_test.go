@@ -31,7 +31,10 @@ func TestClientsLogInOnEveryNode(t *testing.T) {
 		options, err := redis.ParseURL(login.String())
 		require.NoError(t, err)
 		clients = append(clients, redis.NewClient(options))
-		require.Equal(t, name+"\n", (&redisCLI{path: redisTool(t, "redis-cli"), addresses: []string{address}, flags: []string{"--no-auth-warning", "-u", login.String()}}).must(t, "acl", "whoami"))
+		require.Equal(t, name+"\n",
+			(&redisCLI{
+				path: redisTool(t, "redis-cli"), addresses: []string{address}, flags: []string{"--no-auth-warning", "-u", login.String()},
+			}).must(t, "acl", "whoami"))
 
 		wrong := redis.NewClient(&redis.Options{Addr: address, Username: name, Password: "wrong", MaxRetries: -1})
 		require.ErrorContains(t, wrong.Ping(ctx).Err(), "WRONGPASS")
@@ -45,7 +48,9 @@ func TestClientsLogInOnEveryNode(t *testing.T) {
 		}
 		require.ErrorContains(t, c.FlushAll(ctx).Err(), "NOPERM")
 	}
-	other, err := rueidis.NewClient(rueidis.ClientOption{InitAddress: clustered.addresses(), DisableCache: true, Username: name, Password: password})
+	other, err := rueidis.NewClient(rueidis.ClientOption{
+		InitAddress: clustered.addresses(), DisableCache: true, Username: name, Password: password,
+	})
 	require.NoError(t, err)
 	require.Equal(t, "v", first(other.Do(ctx, other.B().Get().Key(prefix+"a").Build()).ToString()))
 	other.Close()

@@ -25,8 +25,8 @@ type goApplication struct {
 	stop func()
 }
 
-func (r goApplication) round(name string) error { return r.do(name) }
-func (r goApplication) close()                  { r.stop() }
+func (a goApplication) round(name string) error { return a.do(name) }
+func (a goApplication) close()                  { a.stop() }
 
 // goRedisApplication returns an application that uses a go-redis client.
 func goRedisApplication(t *testing.T, url string, do func(c *redis.Client, name string) error) runningApplication {
@@ -135,7 +135,7 @@ func openRedsync(t *testing.T, url string) runningApplication {
 					return
 				}
 				if n := holders.Add(1); n != 1 {
-					errs[i] = fmt.Errorf("%d have the lock", n)
+					errs[i] = fmt.Errorf("%d clients hold the lock", n)
 				}
 				time.Sleep(time.Millisecond) // the critical section
 				holders.Add(-1)

@@ -5,10 +5,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/redistest"
 )
 
 // application is a program built on an unmodified Redis library and configured only with an address.
@@ -61,9 +64,7 @@ func debian(file string, packages ...string) func(*testing.T, string) runningApp
 	interpreter := map[string]string{".py": "/usr/bin/python3", ".rb": "ruby", ".php": "php"}[filepath.Ext(file)]
 	return func(t *testing.T, url string) runningApplication {
 		for _, p := range packages {
-			if exec.Command("dpkg", "--status", p).Run() != nil {
-				skipMissing(t, "the Debian package %s is not installed", p)
-			}
+			needDebianPackage(t, p)
 		}
 		return startScripted(t, url, "applications", interpreter, file)
 	}
@@ -95,7 +96,7 @@ type applicationGroup struct {
 	rounds  int
 }
 
-func startApplications(t *testing.T, address string) *applicationGroup {
+func startApplications(t *testing.T, address string, applications []application) *applicationGroup {
 	c := &applicationGroup{workers: map[string]runningApplication{}, failed: map[string]error{}}
 	for _, a := range applications {
 		t.Run("open "+a.name, func(t *testing.T) {
@@ -106,19 +107,19 @@ func startApplications(t *testing.T, address string) *applicationGroup {
 }
 
 // runRounds makes every application run rounds until stop is closed. Each runs at least one.
-func (c *applicationGroup) runRounds(stop <-chan struct{}) {
+func (g *applicationGroup) runRounds(stop <-chan struct{}) {
 	var all sync.WaitGroup
 	var mu sync.Mutex
-	for name, w := range c.workers {
+	for name, w := range g.workers {
 		all.Go(func() {
 			for done := false; !done; {
 				mu.Lock()
-				c.rounds++
-				round := fmt.Sprint("round", c.rounds)
+				g.rounds++
+				round := fmt.Sprint("round", g.rounds)
 				mu.Unlock()
 				if err := w.round(round); err != nil {
 					mu.Lock()
-					c.failed[name] = fmt.Errorf("%s: %w", round, err)
+					g.failed[name] = fmt.Errorf("%s: %w", round, err)
 					mu.Unlock()
 					return
 				}
@@ -134,13 +135,13 @@ func (c *applicationGroup) runRounds(stop <-chan struct{}) {
 }
 
 // closeAndCheck closes the applications and reports each result as a subtest.
-func (c *applicationGroup) closeAndCheck(t *testing.T) {
-	t.Logf("%d rounds", c.rounds)
+func (g *applicationGroup) closeAndCheck(t *testing.T) {
+	t.Logf("%d rounds", g.rounds)
 	for _, a := range applications {
-		if w := c.workers[a.name]; w != nil {
+		if w := g.workers[a.name]; w != nil {
 			t.Run(a.name, func(t *testing.T) {
 				w.close()
-				require.NoError(t, c.failed[a.name])
+				require.NoError(t, g.failed[a.name])
 			})
 		}
 	}
@@ -154,7 +155,7 @@ var singleRound = func() <-chan struct{} {
 }()
 
 func TestApplicationsRunOnRedis(t *testing.T) {
-	c := startApplications(t, startRedis(t))
+	c := startApplications(t, redistest.Start(t), applications)
 	c.runRounds(singleRound)
 	c.closeAndCheck(t)
 }
@@ -163,7 +164,36 @@ func TestRedisApplicationsRunUnchanged(t *testing.T) {
 	if nodes == nil {
 		t.Skip("slow: starts real processes")
 	}
-	c := startApplications(t, plain.addresses()[0])
+	c := startApplications(t, plain.addresses()[0], applications)
 	c.runRounds(singleRound)
 	c.closeAndCheck(t)
+}
+
+// The scripts of job queues use many keys, which span partitions in database 0.
+func TestJobQueuesRunOn16Partitions(t *testing.T) {
+	needLong(t)
+	queues := slices.DeleteFunc(slices.Clone(applications), func(a application) bool { return a.database == 0 })
+	c := startApplications(t, startPartitioned(t, 16).address, inDatabase0(queues))
+	c.runRounds(singleRound)
+	c.closeAndCheck(t)
+}
+
+func TestApplicationsRunOnOnePartition(t *testing.T) {
+	needLong(t)
+	c := startApplications(t, startPartitioned(t, 1).address, inDatabase0(slices.Clone(applications)))
+	c.runRounds(singleRound)
+	c.closeAndCheck(t)
+}
+
+func inDatabase0(applications []application) []application {
+	for i := range applications {
+		applications[i].database = 0
+	}
+	return applications
+}
+
+func needDebianPackage(t *testing.T, name string) {
+	if exec.Command("dpkg", "--status", name).Run() != nil {
+		skipMissing(t, "the Debian package %s is not installed", name)
+	}
 }

@@ -38,8 +38,10 @@ func openBrowser(t *testing.T, base string) *browser {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 8*waitTimeout) // allow for a busy machine
 	t.Cleanup(cancel)
-	ctx, stop := chromedp.NewExecAllocator(ctx, chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.Headless, chromedp.DisableGPU, chromedp.NoFirstRun,
-		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-background-networking", true), chromedp.Flag("disable-component-update", true),
+	ctx, stop := chromedp.NewExecAllocator(ctx, chromedp.ExecPath(path), chromedp.UserDataDir(t.TempDir()), chromedp.Headless,
+		chromedp.DisableGPU, chromedp.NoFirstRun,
+		chromedp.Flag("disable-quic", true), chromedp.Flag("disable-background-networking", true),
+		chromedp.Flag("disable-component-update", true),
 		chromedp.Flag("disable-sync", true), chromedp.Flag("no-sandbox", os.Getuid() == 0))
 	t.Cleanup(stop)
 	ctx, end := chromedp.NewContext(ctx)
@@ -94,7 +96,8 @@ func (b *browser) await(within time.Duration, expression string) {
 	end := time.Now().Add(within)
 	for !evaluate[bool](b, "Boolean("+expression+")") {
 		if time.Now().After(end) {
-			require.Fail(b.t, "timed out waiting for the page", "%s\nafter %s: %s\n%s", expression, within, evaluate[string](b, "document.body.innerText"), b.problems)
+			require.Fail(b.t, "timed out waiting for the page", "%s\nafter %s: %s\n%s", expression, within,
+				evaluate[string](b, "document.body.innerText"), b.problems)
 		}
 		time.Sleep(20 * time.Millisecond) // poll interval
 	}
@@ -103,7 +106,9 @@ func (b *browser) await(within time.Duration, expression string) {
 // open loads a page with the given viewport width and color scheme.
 func (b *browser) open(page string, width int64, scheme string) {
 	b.t.Helper()
-	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}}})
+	_, err := chromedp.Call(b.ctx, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: scheme}},
+	})
 	require.NoError(b.t, err)
 	require.NoError(b.t, chromedp.Do(b.ctx, chromedp.EmulateViewport(width, 860), chromedp.Navigate(b.base+"/"+page)))
 }
@@ -129,7 +134,8 @@ func (b *browser) checkAccessibility(axe, page string) {
 	if !evaluate[bool](b, "Boolean(window.axe)") {
 		evaluate[any](b, axe+"\n;undefined")
 	}
-	found := evaluate[string](b, `axe.run(document).then((r) => r.violations.map((v) => v.id + ": " + v.help + "\n" + v.nodes.map((n) => "  " + n.html.slice(0, 200) + " " + n.failureSummary).join("\n")).join("\n"))`)
+	found := evaluate[string](b, `axe.run(document).then((r) => r.violations.map((v) => v.id + ": " + v.help + "\n`+
+		`" + v.nodes.map((n) => "  " + n.html.slice(0, 200) + " " + n.failureSummary).join("\n")).join("\n"))`)
 	assert.Empty(b.t, found, page)
 	assert.LessOrEqual(b.t, evaluate[int](b, "document.documentElement.scrollWidth - innerWidth"), 0, "%s is wider than the screen", page)
 }

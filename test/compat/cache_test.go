@@ -30,24 +30,24 @@ type ackedCount struct {
 
 // minVisible returns the lowest value that a read starting at the given time may see: the last one acknowledged more
 // than tracking.Bound earlier.
-func (c *monotonicKey) minVisible(read time.Time) (value int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for i := len(c.acked) - 1; i >= 0; i-- {
-		if c.acked[i].at.Add(tracking.Bound).Before(read) {
-			return c.acked[i].value
+func (k *monotonicKey) minVisible(read time.Time) (value int64) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for i := len(k.acked) - 1; i >= 0; i-- {
+		if k.acked[i].at.Add(tracking.Bound).Before(read) {
+			return k.acked[i].value
 		}
 	}
 	return 0
 }
 
-func (c *monotonicKey) incrementLoop(ctx context.Context, writer rueidis.Client) {
+func (k *monotonicKey) incrementLoop(ctx context.Context, writer rueidis.Client) {
 	for ctx.Err() == nil {
-		value, err := writer.Do(ctx, writer.B().Incr().Key(c.key).Build()).AsInt64()
+		value, err := writer.Do(ctx, writer.B().Incr().Key(k.key).Build()).AsInt64()
 		if err == nil {
-			c.mu.Lock()
-			c.acked = append(c.acked, ackedCount{value, time.Now()})
-			c.mu.Unlock()
+			k.mu.Lock()
+			k.acked = append(k.acked, ackedCount{value, time.Now()})
+			k.mu.Unlock()
 		}
 		time.Sleep(rand.N(300 * time.Millisecond)) // so that most reads hit the cache
 	}
@@ -88,7 +88,8 @@ func (c *cachingReader) run(ctx context.Context, counters []*monotonicKey) {
 			c.hits++
 		}
 		if least := counter.minVisible(start); value < least && !frozen {
-			c.staleReads = append(c.staleReads, fmt.Sprintf("%s is %d, %d was acknowledged more than %v before", counter.key, value, least, tracking.Bound))
+			c.staleReads = append(c.staleReads,
+				fmt.Sprintf("%s is %d, %d was acknowledged more than %v before", counter.key, value, least, tracking.Bound))
 		}
 		time.Sleep(100 * time.Microsecond)
 	}

@@ -10,14 +10,13 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 // allowedErrors matches the errors that a client may report while nodes die: connection failures, timeouts, and replies
 // saying that the command was not executed or has an unknown outcome. Redirect loops and protocol errors are not
 // allowed.
-var allowedErrors = regexp.MustCompile(`(?i)connect|closed|reset|refused|EOF|broken pipe|time[d ]*out|CLUSTERDOWN|UNKNOWNRESULT|max retries per request`)
+var allowedErrors = regexp.MustCompile(`(?i)connect|closed|reset|refused|EOF|broken pipe|time[d ]*out|CLUSTERDOWN|UNKNOWNRESULT|max ` +
+	`retries per request`)
 
 // worker writes a new key with every operation while nodes die.
 type worker struct {
@@ -81,10 +80,16 @@ func restartAllNodes(t *testing.T, signal syscall.Signal) {
 	}
 }
 
-// awaitLeaders waits until every node leads a partition again, as later tests expect.
+// awaitLeaders waits until leadership is balanced again, and so has stopped moving. Until then, KEYS and DBSIZE on the cluster ports of
+// all nodes can cover a partition twice or not at all.
 func awaitLeaders(t *testing.T) {
 	require.Eventually(t, func() bool {
-		return !slices.ContainsFunc(nodes.Status(t.Context()).Nodes, func(n localcluster.Node) bool { return n.Leaders == 0 })
+		s, total := nodes.Status(t.Context()), 0
+		var counts []int
+		for _, n := range s.Nodes {
+			counts, total = append(counts, n.Leaders), total+n.Leaders
+		}
+		return total == s.Partitions && slices.Max(counts)-slices.Min(counts) <= 1
 	}, waitTimeout, 100*time.Millisecond)
 }
 

@@ -60,6 +60,7 @@ func TestClientScenarios(t *testing.T) {
 	if nodes == nil {
 		t.Skip("slow: starts real processes")
 	}
+	awaitLeaders(t)
 	for _, k := range clientKinds {
 		t.Run(k.String(), func(t *testing.T) {
 			prefix := newPrefix()

@@ -17,7 +17,7 @@ import (
 )
 
 // screenshotDir is the output directory for the manual's screenshots. If empty, none are taken.
-var screenshotDir = flag.String("pictures", "", "write pictures of the console into this folder")
+var screenshotDir = flag.String("pictures", "", "write screenshots of the console into this directory")
 
 // TestConsoleInBrowser drives the web console of the shared cluster in a real browser.
 func TestConsoleInBrowser(t *testing.T) {
@@ -65,7 +65,8 @@ func TestConsoleInBrowser(t *testing.T) {
 	// A user who may not view the cluster status is told which permission is missing, and gets a link to the Data page.
 	require.NoError(t, client.Do(t.Context(), "ACL", "SETUSER", user, "-info").Err())
 	b.open("", 1200, "light")
-	b.await(waitTimeout, `document.querySelector("#sentence")?.textContent.includes("with the rule +info") && document.querySelector("main a[href='#/data']")`)
+	b.await(waitTimeout,
+		`document.querySelector("#sentence")?.textContent.includes("with the rule +info") && document.querySelector("main a[href='#/data']")`)
 	require.NoError(t, client.Do(t.Context(), "ACL", "SETUSER", user, "+info").Err())
 
 	b.open("#/data?prefix=console:", 360, "dark")
@@ -99,11 +100,12 @@ func TestConsoleInBrowser(t *testing.T) {
 	}
 	use()
 	b.open("#/heat", 1200, "light")
-	for end := time.Now().Add(waitTimeout); !evaluate[bool](b, `Boolean(document.querySelector("tbody")?.textContent.includes("console/cart"))`); use() {
+	for end := time.Now().Add(waitTimeout); !evaluate[bool](b,
+		`Boolean(document.querySelector("tbody")?.textContent.includes("console/cart"))`); use() {
 		require.True(t, time.Now().Before(end), "a frequently used key is not shown as hot")
 	}
 	for _, page := range []struct{ name, ready string }{
-		{"heat", `document.querySelector(".heat .leader")`},
+		{"heat", `document.querySelector(".heat .leader")`}, {"memory", `document.querySelector(".usage tbody th")`},
 		{"plan", `document.querySelectorAll(".rings .copy").length === 6`}, {"latency", `document.querySelector("tbody th")`},
 		{"users", `document.querySelector("tbody")?.textContent.includes("` + user + `")`},
 		{"backups", `document.querySelector("h2")?.textContent.includes("not configured")`}, {"", healthy},
@@ -121,7 +123,9 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.click("form button.main")
 	b.await(waitTimeout, `document.querySelector("dialog .secret")`)
 	b.checkAccessibility(string(axe), "a new password")
-	shop := redis.NewClient(&redis.Options{Addr: server.RESP, Username: "shop", Password: evaluate[string](b, `document.querySelector("dialog .secret").textContent`)})
+	shop := redis.NewClient(&redis.Options{
+		Addr: server.RESP, Username: "shop", Password: evaluate[string](b, `document.querySelector("dialog .secret").textContent`),
+	})
 	defer shop.Close()
 	require.ErrorIs(t, shop.Get(t.Context(), "console/none").Err(), redis.Nil)
 	require.ErrorContains(t, shop.Do(t.Context(), "ACL", "LIST").Err(), "NOPERM")
@@ -187,7 +191,10 @@ func takeScreenshots(t *testing.T, dir, address, console string) {
 	for _, p := range []struct {
 		name, page, scheme string
 		width              int64
-	}{{"overview", "#/", "light", 1100}, {"dark", "#/", "dark", 1100}, {"phone", "#/", "dark", 360}, {"plan", "#/plan?nodes=5", "light", 1100}, {"heat", "#/heat", "light", 1100}} {
+	}{
+		{"overview", "#/", "light", 1100}, {"dark", "#/", "dark", 1100}, {"phone", "#/", "dark", 360}, {"plan", "#/plan?nodes=5", "light", 1100},
+		{"heat", "#/heat", "light", 1100},
+	} {
 		b.open(p.page, p.width, p.scheme)
 		b.await(waitTimeout, `document.querySelector("table tbody th")`)
 		save(p.name)

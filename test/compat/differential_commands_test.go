@@ -1,18 +1,19 @@
 package compat
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
 	"strings"
 )
 
-// commandGenerator generates random commands on the keys of one slot. It avoids commands whose replies may legitimately
+// commandGenerator generates random commands on a few keys. It avoids commands whose replies may legitimately
 // differ between Redis and ringkv, and prefers those whose loss or duplication is visible later. internal/kv/resp
 // compares all commands and their options.
 type commandGenerator struct {
 	*rand.Rand
-	tag string // hash tag of all keys
+	tag string // hash tag of all keys; if empty, each key has its own
 }
 
 // expiryBase is far in the future, so that no key expires during the comparison.
@@ -28,7 +29,7 @@ func (c *commandGenerator) keys() (all []string) {
 	return all
 }
 
-func (c *commandGenerator) named(name string) string { return name + "{" + c.tag + "}" }
+func (c *commandGenerator) named(name string) string { return name + "{" + cmp.Or(c.tag, name) + "}" }
 
 // key returns a key that usually holds a string.
 func (c *commandGenerator) key() string { return c.named(keyNames[c.IntN(4)]) }
@@ -116,7 +117,8 @@ func (c *commandGenerator) command() []string {
 
 // collectionCommand returns a hash, list, set or sorted set command. It avoids commands with unordered replies.
 func (c *commandGenerator) collectionCommand() []string {
-	hash, list, set, scores, e := c.collectionKey("hash"), c.collectionKey("list"), c.collectionKey("set"), c.collectionKey("scores"), c.element()
+	hash, list, set, scores, e := c.collectionKey("hash"), c.collectionKey("list"), c.collectionKey("set"),
+		c.collectionKey("scores"), c.element()
 	list2, set2, scores2, side := c.collectionKey("list"), c.collectionKey("set"), c.collectionKey("scores"), pick(c, "LEFT", "RIGHT")
 	return pick(c,
 		func() []string { return []string{"HSET", hash, e, c.value(), c.element(), c.value()} },

@@ -3,41 +3,18 @@ package compat
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net"
-	"os/exec"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/redistest"
+	"github.com/ringkv/ringkv/test/seeds"
 )
-
-var differentialSeed = flag.Uint64("differential-seed", 0, "seed of the commands that are compared with Redis; 0: a random one")
-
-// startRedis runs a real redis-server until the test ends.
-func startRedis(t *testing.T) (address string) {
-	path, err := exec.LookPath("redis-server")
-	if err != nil {
-		skipMissing(t, "redis-server is not installed (Debian package redis-server)")
-	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	address = l.Addr().String()
-	_, port, err := net.SplitHostPort(address)
-	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	cmd := exec.Command(path, "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir())
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	return address
-}
 
 // comparison sends the same commands to ringkv and Redis, on private keys, and compares the replies.
 //
@@ -61,7 +38,8 @@ type unknownOutcome struct {
 
 func newComparison(name string, ours []string, theirs string, random *rand.Rand) *comparison {
 	c := &comparison{
-		name: name, ours: &conversation{addresses: ours}, theirs: &conversation{addresses: []string{theirs}}, commands: commandGenerator{Rand: random},
+		name: name, ours: &conversation{addresses: ours}, theirs: &conversation{addresses: []string{theirs}},
+		commands: commandGenerator{Rand: random},
 	}
 	c.newKeyGroup()
 	return c
@@ -121,7 +99,8 @@ func (c *comparison) check(ctx context.Context, o *unknownOutcome) error {
 		case err != nil:
 			return err
 		case now != o.before && now != o.after:
-			return fmt.Errorf("after %.300q, whose outcome was unknown\nours:          %.300q\nRedis without: %.300q\nRedis with:    %.300q", o.command, now, o.before, o.after)
+			return fmt.Errorf("after %.300q, whose outcome was unknown\nours:          %.300q\nRedis without: %.300q\nRedis with:    %.300q",
+				o.command, now, o.before, o.after)
 		default:
 			return nil
 		}
@@ -146,12 +125,8 @@ func compare(t *testing.T, minReplies int, disturb func(ctx context.Context) err
 	if nodes == nil {
 		t.Skip("slow: starts real processes")
 	}
-	seed := *differentialSeed
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("seed %d: reproduce with -differential-seed", seed)
-	redis := startRedis(t)
+	seed := seeds.Pick(t)
+	redis := redistest.Start(t)
 	run := rand.Uint32() // the cluster may hold keys from an earlier run
 	ctx, cancel := context.WithTimeout(t.Context(), 4*waitTimeout)
 	defer cancel()
@@ -206,6 +181,7 @@ func TestRepliesMatchRedisDuringFailover(t *testing.T) {
 		}
 		return nil
 	})
+	awaitLeaders(t)
 }
 
 // restartNode signals a node and waits until it has restarted and the cluster is ready.

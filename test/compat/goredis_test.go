@@ -15,19 +15,19 @@ import (
 // goRedis is github.com/redis/go-redis/v9.
 type goRedis struct{ redis.UniversalClient }
 
-func (c goRedis) set(key, value string) error {
-	return c.Set(context.Background(), key, value, 0).Err()
+func (r goRedis) set(key, value string) error {
+	return r.Set(context.Background(), key, value, 0).Err()
 }
 
-func (c goRedis) get(key string) (string, error) {
-	value, err := c.Get(context.Background(), key).Result()
+func (r goRedis) get(key string) (string, error) {
+	value, err := r.Get(context.Background(), key).Result()
 	if errors.Is(err, redis.Nil) {
 		return "", nil
 	}
 	return value, err
 }
 
-func (c goRedis) close() { _ = c.Close() }
+func (r goRedis) close() { _ = r.Close() }
 
 func openGoRedis(t *testing.T, addresses []string, prefix string) client {
 	c := redis.NewClient(&redis.Options{Addr: addresses[0]})

@@ -91,6 +91,7 @@ func requireWritable(t *testing.T, s *realServer) {
 }
 
 func TestImportCopiesAllData(t *testing.T) {
+	t.Parallel()
 	c := startDedicatedCluster(t)
 	eachServer(t, func(t *testing.T, kind serverKind) {
 		s := kind.start(t, "--appendonly", "yes", "--appendfsync", "always", "--appendfilename", "my file.aof")
@@ -109,6 +110,7 @@ func TestImportCopiesAllData(t *testing.T) {
 }
 
 func TestCutoverAppliesEveryChange(t *testing.T) {
+	t.Parallel()
 	c := startDedicatedCluster(t)
 	eachServer(t, func(t *testing.T, kind serverKind) {
 		c.wipe(t)
@@ -149,6 +151,7 @@ func TestCutoverAppliesEveryChange(t *testing.T) {
 }
 
 func TestFollowReplicaThenCutOverPrimary(t *testing.T) {
+	t.Parallel()
 	c, primary := startDedicatedCluster(t), redis70.start(t)
 	replica := redis70.start(t, "--replicaof", "127.0.0.1", primary.port)
 	awaitInfo(t, replica, "master_link_status:up")
@@ -171,6 +174,7 @@ func TestFollowReplicaThenCutOverPrimary(t *testing.T) {
 }
 
 func TestImportReportsUnsupportedRedis8Features(t *testing.T) {
+	t.Parallel()
 	c, s := startDedicatedCluster(t), redis88.start(t, "--appendonly", "yes", "--appendfsync", "always")
 	sendLines(t, s.Client, "XADD s 1-1 a b", "XADD s 2-1 a b", "XADD s 3-1 a b", "XGROUP CREATE s g 0", "XREADGROUP GROUP g c STREAMS s >")
 	f := startFollowing(t, c, s.url())
@@ -190,20 +194,25 @@ func TestImportReportsUnsupportedRedis8Features(t *testing.T) {
 		require.Equal(t, want, dataOf(t, c.address), "%v", from)
 		c.wipe(t)
 	}
-	out = c.kvctlFails(t, "import", s.dir, "--skip-types", "array,module")
-	require.Contains(t, out, `affects 1 key: "s". Import a snapshot instead`)
-	require.Empty(t, dataOf(t, c.address))
+	c.kvctl(t, "import", s.dir, "--skip-types", "array,module")
+	require.Equal(t, want, dataOf(t, c.address))
 }
 
 func TestImportFailsUnlessEverythingArrives(t *testing.T) {
-	c, s := startDedicatedCluster(t), redis88.start(t)
-	sendLines(t, s.Client, "XADD s IDMP producer 1 * a b", "SET k source", "SAVE")
-	for _, from := range [][]string{{filepath.Join(s.dir, "dump.rdb")}, {s.url(), "--scan"}, {s.url(), "--cutover"}} {
-		require.Contains(t, c.kvctlFails(t, append([]string{"import"}, from...)...), `XADD IDMP in 1 key: "s"`)
+	t.Parallel()
+	c, s := startDedicatedCluster(t), redis88.start(t, "--appendonly", "yes", "--appendfsync", "always")
+	sendLines(t, s.Client, "XADD s IDMP producer 1 * a b",
+		"XCFGSET s IDMP-DURATION 9999", "XADD s IDMP producer 2 * a b", "SET k source", "SAVE")
+	retry := []any{"XADD", "s", "IDMP", "producer", "2", "*", "a", "b"}
+	first := s.Do(t.Context(), retry...).Val()
+	for _, from := range [][]string{{filepath.Join(s.dir, "dump.rdb")}, {s.dir}, {s.url(), "--scan"}, {s.url(), "--cutover"}} {
+		c.kvctl(t, append([]string{"import"}, from...)...)
+		require.Equal(t, first, c.Do(t.Context(), retry...).Val(), "%v", from)
+		c.wipe(t)
 	}
-	require.Empty(t, dataOf(t, c.address))
 	args := []string{"import", s.url(), "--skip-types", "idmp"}
 	c.kvctl(t, args...)
+	require.Contains(t, fmt.Sprint(c.Do(t.Context(), "XINFO", "STREAM", "s").Val()), "iids-tracked 0")
 	require.Contains(t, c.kvctl(t, args...), "2 keys already existed with the same value")
 	require.NoError(t, c.Set(t.Context(), "k", "other", 0).Err())
 	require.Contains(t, c.kvctlFails(t, args...), `different value or expiry time: 1 key: "k"`)
@@ -216,7 +225,22 @@ func TestImportFailsUnlessEverythingArrives(t *testing.T) {
 	require.Equal(t, "source", c.Get(t.Context(), "k").Val())
 }
 
+func TestStreamsWithRedis8StateAreExported(t *testing.T) {
+	t.Parallel()
+	c := startDedicatedCluster(t)
+	sendLines(t, c.Client, "XADD s 1-1 a b", "XGROUP CREATE s g 0", "XNACK s g FAIL IDS 1 1-1 FORCE", "XADD s IDMP producer 1 * a b")
+	for kind, flags := range map[serverKind][]string{redis88: nil, valkey91: {"--valkey"}} {
+		dir := t.TempDir()
+		require.Contains(t, c.kvctl(t, append([]string{"export", filepath.Join(dir, "dump.rdb")}, flags...)...), "1 stream")
+		s := kind.startIn(t, dir)
+		require.EqualValues(t, 2, s.XLen(t.Context(), "s").Val())
+		require.Contains(t, fmt.Sprint(s.Do(t.Context(), "XPENDING", "s", "g").Val()), "[1 1-1 1-1")
+		require.Equal(t, kind == redis88, strings.Contains(fmt.Sprint(s.Do(t.Context(), "XINFO", "STREAM", "s").Val()), "iids-tracked 1"))
+	}
+}
+
 func TestLargeStreamsAreImportedInParts(t *testing.T) {
+	t.Parallel()
 	c, s := startDedicatedCluster(t), redis70.start(t)
 	const fill = `for i = 1, tonumber(ARGV[1]) do redis.call('XADD', KEYS[1], i .. '-1', 'f', string.rep('x', ARGV[2]) .. i) end return 1`
 	require.NoError(t, s.Eval(t.Context(), fill, []string{"long"}, 700, 100_000).Err())
@@ -228,6 +252,7 @@ func TestLargeStreamsAreImportedInParts(t *testing.T) {
 }
 
 func TestImportSuggestsScanWithoutReplication(t *testing.T) {
+	t.Parallel()
 	c, s := startDedicatedCluster(t), redis70.start(t, "--rename-command", "PSYNC", "")
 	require.Contains(t, c.kvctlFails(t, "import", s.url()), "use --scan")
 }
@@ -249,6 +274,7 @@ func startRedisCluster(t *testing.T, kind serverKind) (a, b *realServer) {
 }
 
 func TestImportRedisCluster(t *testing.T) {
+	t.Parallel()
 	c := startDedicatedCluster(t)
 	eachServer(t, func(t *testing.T, kind serverKind) {
 		a, b := startRedisCluster(t, kind)

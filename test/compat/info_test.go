@@ -4,17 +4,17 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/test/redistest"
 )
 
 // omittedInfoFields maps the Redis 7.0 INFO fields that ringkv omits to the reason.
 var omittedInfoFields = map[string]string{
-	"atomicvar_api": "is about C",
-	"gcc_version":   "is about C; see go_version",
+	"atomicvar_api": "is specific to C",
+	"gcc_version":   "is specific to C; see go_version",
 }
 
 // Dashboards and exporters read INFO fields by name, and some fail if one is missing.
@@ -26,14 +26,12 @@ func TestInfoHasRedisFields(t *testing.T) {
 	defer cancel()
 	// fields returns the set of field names, each prefixed with its section.
 	fields := func(address string) map[string]bool {
-		var c *respclient.Conn
-		require.Eventually(t, func() bool { // Redis may still be starting
-			var err error
-			c, err = respclient.Dial(ctx, address)
-			return err == nil
-		}, waitTimeout, 10*time.Millisecond)
+		c, err := respclient.Dial(ctx, address)
+		require.NoError(t, err)
 		defer c.Close()
-		_, err := c.Do(ctx, "SET", "info{1}", "v", "EX", "100")
+		_, err = c.Do(ctx, "PING") // INFO lists the commands that have run, and redistest has sent this one
+		require.NoError(t, err)
+		_, err = c.Do(ctx, "SET", "info{1}", "v", "EX", "100")
 		require.NoError(t, err)
 		reply, err := c.Do(ctx, "INFO", "everything")
 		require.NoError(t, err)
@@ -51,7 +49,7 @@ func TestInfoHasRedisFields(t *testing.T) {
 		return found
 	}
 	ours := fields(plain.addresses()[0])
-	for name := range fields(startRedis(t)) {
+	for name := range fields(redistest.Start(t)) {
 		_, field, _ := strings.Cut(name, " ")
 		require.Equal(t, omittedInfoFields[field] == "", ours[name], name)
 	}

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -16,15 +15,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
-
-// buildKvctl builds kvctl once, in the same directory as kvnode.
-var buildKvctl = sync.OnceValues(func() (string, error) {
-	path := filepath.Join(filepath.Dir(kvnodePath), "kvctl")
-	if out, err := exec.Command("go", "build", "-o", path, "github.com/ringkv/ringkv/cmd/kvctl").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build kvctl: %w\n%s", err, out)
-	}
-	return path, nil
-})
 
 // dedicatedCluster is a cluster for a single test, with a client for database 0.
 type dedicatedCluster struct {
@@ -38,12 +28,12 @@ func startDedicatedCluster(t *testing.T, change ...func(*localcluster.Options)) 
 	if nodes == nil {
 		t.Skip("slow: starts real processes")
 	}
-	program, err := buildKvctl()
-	require.NoError(t, err)
+	program := filepath.Join(filepath.Dir(kvnodePath), "kvctl")
 	o := localcluster.Options{Dir: filepath.Join(t.TempDir(), "cluster"), Binary: kvnodePath, Nodes: 1, Partitions: 4}
 	for _, f := range change {
 		f(&o)
 	}
+	var err error
 	o.Port, err = localcluster.FreePort(o.Nodes)
 	require.NoError(t, err)
 	local, err := localcluster.Open(o)

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/certificate/certtest"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster/localtest"
+	"github.com/ringkv/ringkv/test/binaries"
 )
 
 // waitTimeout bounds any single wait.
@@ -53,8 +54,9 @@ func (p port) addresses() (out []string) {
 }
 
 func TestMain(m *testing.M) {
+	binaries.UseSmallSegments()
 	localtest.Main(m, func(dir string) (o localcluster.Options, err error) {
-		kvnodePath = filepath.Join(dir, "kvnode")
+		kvnodePath = filepath.Join(binaries.MustDir(), "kvnode")
 		if authority, err = certtest.NewAuthority(); err != nil {
 			return o, err
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/test/redistest"
 )
 
 // TestOwnWritesInvalidateAsInRedis checks that a client's write invalidates a key that it read earlier, even in the
@@ -20,7 +21,7 @@ func TestOwnWritesInvalidateAsInRedis(t *testing.T) {
 	if nodes == nil {
 		t.Skip("needs real processes")
 	}
-	redis := startRedis(t)
+	redis := redistest.Start(t)
 	require.Eventually(t, func() bool {
 		conn, err := net.Dial("tcp", redis)
 		return err == nil && conn.Close() == nil
@@ -72,7 +73,8 @@ func countInvalidations(t *testing.T, address, key, last string, commands [][]st
 		}
 	}
 	out := respclient.AppendCommand(nil, "HELLO", "3")
-	for _, words := range append([][]string{{"CLIENT", "TRACKING", "ON"}, {"GET", last}}, append(commands, []string{"ECHO", "all was done"})...) {
+	for _, words := range append([][]string{{"CLIENT", "TRACKING", "ON"}, {"GET", last}},
+		append(commands, []string{"ECHO", "all was done"})...) {
 		out = respclient.AppendCommand(out, words...)
 	}
 	_, err = conn.Write(out)

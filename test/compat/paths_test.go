@@ -77,9 +77,10 @@ func writeDump(t *testing.T, contents string) string {
 
 // TestEveryExportPathPreservesAllData sends one cluster's data through every export and import path.
 func TestEveryExportPathPreservesAllData(t *testing.T) {
+	t.Parallel()
 	location := cluster.BackupDestination{URL: "file://" + t.TempDir()}
 	source, other := startDedicatedCluster(t, func(o *localcluster.Options) {
-		o.Backups = &localcluster.Backups{Backups: cluster.Backups{Place: location, LogSeconds: 1}}
+		o.Backups = &localcluster.Backups{Backups: cluster.Backups{Location: location, LogSeconds: 1}}
 	}), startDedicatedCluster(t)
 	source.kvctl(t, "backup", "now", "--name", "empty")
 	fillCluster(t, source)
@@ -91,7 +92,7 @@ func TestEveryExportPathPreservesAllData(t *testing.T) {
 
 	restored := func(restore cluster.RestoreRequest) func(*testing.T) string {
 		return func(t *testing.T) string {
-			restore.Place = location
+			restore.Location = location
 			c := startDedicatedCluster(t, func(o *localcluster.Options) { o.Restore = &localcluster.Restore{RestoreRequest: restore} })
 			require.Eventually(t, func() bool { return c.Ping(t.Context()).Err() == nil }, waitTimeout, 10*time.Millisecond)
 			require.Equal(t, source.ACLList(t.Context()).Val(), c.ACLList(t.Context()).Val())

@@ -56,37 +56,37 @@ func openProgram(t *testing.T, cmd *exec.Cmd) client {
 	return c
 }
 
-func (c *program) call(line string) (string, error) {
-	watchdog := time.AfterFunc(waitTimeout, c.kill)
+func (p *program) call(line string) (string, error) {
+	watchdog := time.AfterFunc(waitTimeout, p.kill)
 	defer watchdog.Stop()
-	if _, err := io.WriteString(c.in, line+"\n"); err != nil {
-		return "", fmt.Errorf("the program has ended: %w", err)
+	if _, err := io.WriteString(p.in, line+"\n"); err != nil {
+		return "", fmt.Errorf("the program has exited: %w", err)
 	}
-	if !c.out.Scan() {
-		return "", errors.New("the program ended without an answer")
+	if !p.out.Scan() {
+		return "", errors.New("the program exited without a response")
 	}
-	kind, rest, _ := strings.Cut(c.out.Text(), " ")
+	kind, rest, _ := strings.Cut(p.out.Text(), " ")
 	if kind == "error" {
 		return "", errors.New(rest)
 	}
 	return rest, nil
 }
 
-func (c *program) set(key, value string) error {
-	_, err := c.call("set " + key + " " + value)
+func (p *program) set(key, value string) error {
+	_, err := p.call("set " + key + " " + value)
 	return err
 }
 
-func (c *program) get(key string) (string, error) { return c.call("get " + key) }
+func (p *program) get(key string) (string, error) { return p.call("get " + key) }
 
 // kill kills the program and its children.
-func (c *program) kill() { _ = syscall.Kill(-c.cmd.Process.Pid, syscall.SIGKILL) }
+func (p *program) kill() { _ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) }
 
-func (c *program) close() {
-	_ = c.in.Close()
-	watchdog := time.AfterFunc(5*time.Second, c.kill)
+func (p *program) close() {
+	_ = p.in.Close()
+	watchdog := time.AfterFunc(5*time.Second, p.kill)
 	defer watchdog.Stop()
-	_ = c.cmd.Wait()
+	_ = p.cmd.Wait()
 }
 
 // python runs redis-py with Debian's interpreter, which has the package installed.

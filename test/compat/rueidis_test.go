@@ -96,7 +96,8 @@ func openRueidis(t *testing.T, addresses []string, prefix string) client {
 	require.Len(t, scanned, 100)
 
 	require.NoError(t, c.Dedicated(func(d rueidis.DedicatedClient) error {
-		replies := d.DoMulti(ctx, d.B().Multi().Build(), d.B().Incr().Key(prefix+"{t}").Build(), d.B().Incr().Key(prefix+"{t}").Build(), d.B().Exec().Build())
+		replies := d.DoMulti(ctx, d.B().Multi().Build(), d.B().Incr().Key(prefix+"{t}").Build(), d.B().Incr().Key(prefix+"{t}").Build(),
+			d.B().Exec().Build())
 		n, err := replies[3].AsIntSlice()
 		require.Equal(t, []int64{1, 2}, n)
 		return err

@@ -1,16 +1,15 @@
 package compat
 
 import (
-	"cmp"
 	"net"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/ports"
+	"github.com/ringkv/ringkv/test/redistest"
 )
 
 // serverKind is a release of Redis or Valkey that the tests run.
@@ -46,13 +45,7 @@ func (k serverKind) path(t *testing.T) string {
 		}
 		return path
 	}
-	userCache := cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(os.Getenv("HOME"), ".cache"))
-	cache := cmp.Or(os.Getenv("RINGKV_CACHE"), filepath.Join(userCache, "ringkv"))
-	path := filepath.Join(cache, "conda", k.program+"-"+k.version, "bin", k.program)
-	if _, err := os.Stat(path); err != nil {
-		skipMissing(t, "%s is not installed: install micromamba and run hack/redis-servers", k.name)
-	}
-	return path
+	return redistest.Release(t, k.program, k.version)
 }
 
 // realServer is a running Redis or Valkey, with a client for database 0.
@@ -72,34 +65,19 @@ func (k serverKind) start(t *testing.T, flags ...string) *realServer {
 // startIn runs a server until the test ends, and returns when it has loaded the files in dir.
 func (k serverKind) startIn(t *testing.T, dir string, flags ...string) *realServer {
 	t.Helper()
-	s := &realServer{port: unusedPort(t), dir: dir}
-	s.address = net.JoinHostPort("127.0.0.1", s.port)
-	cmd := exec.Command(k.path(t), append([]string{
-		"--port", s.port, "--bind", "127.0.0.1", "--dir", dir, "--logfile", "server.log", "--save", "", "--repl-diskless-sync-delay", "0",
-	}, flags...)...)
-	require.NoError(t, cmd.Start())
+	s := &realServer{dir: dir, address: redistest.StartWith(t, redistest.Options{Program: k.path(t), Dir: dir, Flags: flags})}
+	_, s.port, _ = net.SplitHostPort(s.address)
 	s.Client = redis.NewClient(&redis.Options{Addr: s.address, Protocol: 2, ReadTimeout: waitTimeout, WriteTimeout: waitTimeout})
-	t.Cleanup(func() {
-		_ = s.Close()
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		if log, err := os.ReadFile(filepath.Join(dir, "server.log")); err == nil && t.Failed() {
-			t.Logf("end of the log of %s:\n%s", k.name, log[max(len(log)-1000, 0):])
-		}
-	})
-	require.Eventually(t, func() bool {
-		conn, err := net.Dial("tcp", s.address) // the client would log each failed attempt
-		return err == nil && conn.Close() == nil && s.Ping(t.Context()).Err() == nil
-	}, waitTimeout, 10*time.Millisecond, "%s did not start", k.name)
+	t.Cleanup(func() { _ = s.Close() })
 	return s
 }
 
 func unusedPort(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	reserved, err := ports.Reserve()
 	require.NoError(t, err)
-	defer l.Close()
-	_, port, err := net.SplitHostPort(l.Addr().String())
+	t.Cleanup(reserved.Release)
+	_, port, err := net.SplitHostPort(reserved.Address)
 	require.NoError(t, err)
 	return port
 }

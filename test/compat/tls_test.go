@@ -39,7 +39,7 @@ func waitAnnounced(t *testing.T, config *tls.Config, addresses []string) {
 				n := s.Nodes[0]
 				return !slices.Contains(addresses, net.JoinHostPort(n.Endpoint, fmt.Sprint(n.TLSPort)))
 			})
-		}, waitTimeout, 20*time.Millisecond, "what %s says", address)
+		}, waitTimeout, 20*time.Millisecond, "the reply of %s", address)
 	}
 }
 
@@ -61,7 +61,7 @@ func TestTLSClusterClientsAreRedirectedToSameListener(t *testing.T) {
 			goRedisScenario(t, c, newPrefix())
 			require.NoError(t, c.ForEachMaster(ctx, func(_ context.Context, node *redis.Client) error {
 				if address := node.Options().Addr; !slices.Contains(addresses, address) {
-					return fmt.Errorf("%s is none of %v", address, addresses)
+					return fmt.Errorf("%s is not one of %v", address, addresses)
 				}
 				return nil
 			}))

@@ -48,7 +48,7 @@ const (
 )
 
 // startReleased starts a cluster of a released version.
-func startReleased(t *testing.T, commit string) *upgrade {
+func startReleased(t *testing.T, commit string, edits ...func(*localcluster.Options)) *upgrade {
 	if nodes == nil {
 		t.Skip("slow: starts real processes")
 	}
@@ -63,9 +63,14 @@ func startReleased(t *testing.T, commit string) *upgrade {
 	require.NoError(t, os.Symlink(released, u.program))
 	port, err := localcluster.FreePort(3)
 	require.NoError(t, err)
-	u.cluster, err = localcluster.Open(localcluster.Options{
-		Nodes: 3, Partitions: upgradePartitions, Dir: filepath.Join(dir, "cluster"), Port: port, Binary: u.program, RestartDelay: 100 * time.Millisecond,
-	})
+	options := localcluster.Options{
+		Nodes: 3, Partitions: upgradePartitions, Dir: filepath.Join(dir,
+			"cluster"), Port: port, Binary: u.program, RestartDelay: 100 * time.Millisecond,
+	}
+	for _, edit := range edits {
+		edit(&options)
+	}
+	u.cluster, err = localcluster.Open(options)
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
@@ -82,9 +87,12 @@ func startReleased(t *testing.T, commit string) *upgrade {
 }
 
 // roll restarts the nodes one at a time with the current binary.
-func (u *upgrade) roll(t *testing.T) {
+func (u *upgrade) roll(t *testing.T) { u.rollTo(t, kvnodePath) }
+
+// rollTo restarts the nodes one at a time with the given binary.
+func (u *upgrade) rollTo(t *testing.T, binary string) {
 	next := u.program + ".next"
-	require.NoError(t, os.Symlink(kvnodePath, next))
+	require.NoError(t, os.Symlink(binary, next))
 	require.NoError(t, os.Rename(next, u.program))
 	for i := range u.nodes {
 		before := u.cluster.Status(t.Context()).Nodes[i]
@@ -191,11 +199,12 @@ func (u *upgrade) keepComparing(t *testing.T) (stop func()) {
 // unsupportedCommand matches the rejection of a command that is newer than the released version, by that version or by
 // the current one in a mixed cluster.
 var unsupportedCommand = regexp.MustCompile(`^\(error\) ERR (unknown command|'\w+' can be used when all nodes run a build that knows it|` +
-	`'\w+' is unavailable until every node runs a version that supports it)`)
+	`(option \w+ of )?'\w+' is unavailable until every node runs a version that supports it)`)
 
 // TestRollingUpgradeUnderLoad checks that clients see no errors or long pauses, that replicas never diverge, and that
 // new commands are rejected until the last node is upgraded.
 func TestRollingUpgradeUnderLoad(t *testing.T) {
+	t.Parallel()
 	u := startReleased(t, releaseOfFormat1)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -246,7 +255,9 @@ func TestRollingUpgradeUnderLoad(t *testing.T) {
 
 // The release of format 4 miscompiles "x = a and b". Replicas must agree on its result before, during and after the upgrade.
 func TestRollingUpgradeSwitchesLuaCompilerAtomically(t *testing.T) {
-	const script = `local x = 'stale' x = ARGV[2] and 'b' redis.call('SET', KEYS[2], tostring(x)) return redis.call('INCRBY', KEYS[1], ARGV[1])`
+	t.Parallel()
+	const script = `local x = 'stale' x = ARGV[2] and 'b' redis.call('SET', KEYS[2], tostring(x)) return redis.call('INCRBY', ` +
+		`KEYS[1], ARGV[1])`
 	u := startReleased(t, releaseOfFormat4)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -282,5 +293,51 @@ func TestRollingUpgradeSwitchesLuaCompilerAtomically(t *testing.T) {
 	for _, c := range counters {
 		c.check(t)
 		require.Empty(t, c.refused)
+	}
+}
+
+// With the format held, everything that the current version writes, including snapshots, is readable by the last release.
+func TestHeldUpgradeRollsBack(t *testing.T) {
+	t.Parallel()
+	u := startReleased(t, releaseOfFormat4, func(o *localcluster.Options) { o.HoldFormat, o.CompactionOperations = true, 100 })
+	released, err := os.Readlink(u.program)
+	require.NoError(t, err)
+	var addresses []string
+	for _, node := range u.nodes {
+		addresses = append(addresses, node.RESP)
+	}
+	counters := []*counter{
+		{command: []string{"INCRBY", "string"}, read: []string{"GET", "string"}},
+		{command: []string{"HINCRBY", "hash", "field"}, read: []string{"HGET", "hash", "field"}},
+		{command: []string{"EVAL", "return redis.call('INCRBY', KEYS[1], ARGV[1])", "1", "script"}, read: []string{"GET", "script"}},
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	defer stop()
+	var all sync.WaitGroup
+	var writes atomic.Int64
+	for i, c := range counters {
+		c.addresses = slices.Concat(addresses[i:], addresses[:i])
+		all.Go(func() { c.run(ctx, func() { writes.Add(1) }) })
+	}
+	stopComparing := u.keepComparing(t)
+	for _, binary := range []string{kvnodePath, released} {
+		u.rollTo(t, binary)
+		enough := writes.Load() + 1000 // for snapshots
+		require.Eventually(t, func() bool { return writes.Load() > enough }, waitTimeout, 10*time.Millisecond)
+	}
+	stop()
+	all.Wait()
+	stopComparing()
+	for _, c := range counters {
+		c.check(t)
+		require.Empty(t, c.refused)
+	}
+	for _, node := range u.nodes {
+		a := admin.NewClient(node.Peer)
+		status, err := a.Status(t.Context())
+		a.Close()
+		require.NoError(t, err)
+		require.Equal(t, 4, status.BatchFormat)
+		require.Empty(t, status.Problems)
 	}
 }

@@ -35,7 +35,8 @@ func TestCommandsAndFlagsInPagesExist(t *testing.T) {
 				program, rest := strings.Fields(strings.Replace(m[1], "kubectl kv", "kvctl", 1))[0], trailerPattern.ReplaceAllString(m[2], "")
 				name := program + " " + subcommand(program, rest)
 				if _, asked := help[name]; !asked {
-					out, err := exec.Command(filepath.Join(binDir, program), append(strings.Fields(subcommand(program, rest)), "--help")...).CombinedOutput()
+					out, err := exec.Command(filepath.Join(binDir, program), append(strings.Fields(subcommand(program, rest)), "--help")...).
+						CombinedOutput()
 					assert.NoError(t, err, "%s shows %q: %s", p.name, line, out)
 					help[name] = string(out)
 				}
@@ -50,7 +51,7 @@ func TestCommandsAndFlagsInPagesExist(t *testing.T) {
 }
 
 // commandGroups are the commands that have subcommands.
-var commandGroups = map[string]bool{"backup": true, "user": true, "pki": true, "wal": true}
+var commandGroups = map[string]bool{"backup": true, "user": true, "pki": true, "standby": true, "wal": true}
 
 // subcommand returns the first kvctl argument that is neither a flag nor a flag's value. For a command group it
 // includes the next argument.

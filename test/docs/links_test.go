@@ -34,7 +34,8 @@ func TestLinksResolve(t *testing.T) {
 }
 
 func TestLinksInMessagesResolve(t *testing.T) {
-	found, err := exec.Command("git", "-C", root, "grep", "--untracked", "-hoE", manualURL.String(), "--", "*.go", "*.yaml", "*.txt", "*.tpl").Output()
+	found, err := exec.Command("git", "-C", root, "grep", "--untracked", "-hoE", manualURL.String(), "--", "*.go", "*.yaml", "*.txt", "*.tpl").
+		Output()
 	require.NoError(t, err, "git grep fails if it finds no link")
 	for _, m := range manualURL.FindAllStringSubmatch(string(found), -1) {
 		requireTarget(t, "a message", m[1], strings.TrimPrefix(m[2], "#"))

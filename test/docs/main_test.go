@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/binaries"
 )
 
 // root is the repository root, and binDir the directory of the binaries built from it.
@@ -18,21 +20,13 @@ var root, binDir string
 
 func TestMain(m *testing.M) {
 	var err error
-	if root, err = filepath.Abs(filepath.Join("..", "..")); err == nil {
-		binDir, err = os.MkdirTemp("", "ringkv-test-docs-")
-	}
-	if err == nil {
-		build := exec.Command("go", "build", "-o", binDir, "./cmd/kvnode", "./cmd/kvctl")
-		build.Dir, build.Stdout, build.Stderr = root, os.Stderr, os.Stderr
-		err = build.Run()
-	}
-	if err != nil {
+	if root, err = filepath.Abs(filepath.Join("..", "..")); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
-	code := m.Run()
-	os.RemoveAll(binDir)
-	os.Exit(code)
+	binDir = binaries.MustDir()
+	binaries.UseSmallSegments()
+	m.Run()
 }
 
 // page is a Markdown file, named by its path relative to root.

@@ -17,14 +17,14 @@ import (
 
 // backupSpecs tests recovery after everything but the backups is lost.
 func backupSpecs() {
-	It("is fully deleted with whenDeleted: Delete and restored with every acknowledged write", Label("delete", "backup"), func(ctx SpecContext) {
+	It("is deleted with its volumes and restored with every acknowledged write", Label("delete", "backup"), func(ctx SpecContext) {
 		Expect(env.S3Image).NotTo(BeEmpty(), "RINGKV_S3_IMAGE is not set: `make e2e` builds it")
 		cluster := fixture.Ready(ctx)
 		DeferCleanup(func(SpecContext) { fixture.MarkDirty() })
 		location := env.StartStore(ctx)
 
-		recorder.UnderLoad(ctx, cluster, "13 backed up", framework.MaxPause, func() {
-			framework.Step("spec.backup")
+		recorder.UnderLoad(ctx, cluster, "backed up", framework.MaxPause, func() {
+			framework.Step("set spec.backup")
 			Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
 				s.Backup = &v1alpha1.BackupSpec{BackupPlace: location, Final: true}
 				s.Storage.WhenDeleted = v1alpha1.Delete
@@ -35,21 +35,10 @@ func backupSpecs() {
 				g.Expect(pods).To(HaveEach(HaveField("Spec.Volumes", ContainElement(HaveField("Name", "backup-credentials")))))
 			})
 			cluster.WaitRebalanced(ctx, framework.Rebalanced)
-			framework.Step("a KVBackup")
-			asked := &v1alpha1.KVBackup{
-				ObjectMeta: metav1.ObjectMeta{Namespace: framework.Namespace, Name: "under-load"}, Spec: v1alpha1.KVBackupSpec{Cluster: cluster.Name},
-			}
-			Expect(env.Client.Create(ctx, asked)).To(Succeed())
-			framework.Within(ctx, framework.BackupComplete, func(g Gomega) {
-				g.Expect(env.Client.Get(ctx, client.ObjectKeyFromObject(asked), asked)).To(Succeed())
-				g.Expect(meta.IsStatusConditionTrue(asked.Status.Conditions, v1alpha1.ConditionReady)).To(BeTrue(), "%v", asked.Status.Conditions)
-				c := cluster.MustGet(ctx)
-				g.Expect(meta.IsStatusConditionTrue(c.Status.Conditions, v1alpha1.ConditionBackedUp)).To(BeTrue(), "%v", c.Status.Conditions)
-			})
-			Expect(asked.Status.Keys).To(BeNumerically(">", 0))
+			createBackup(ctx, cluster, "under-load", framework.BackupComplete)
 		})
 
-		recorder.UnderLoad(ctx, cluster, "13 deleted with its volumes and restored", framework.NoLimit, func() {
+		recorder.UnderLoad(ctx, cluster, "deleted with its volumes and restored", framework.NoLimit, func() {
 			resume, err := cluster.Load.Suspend(ctx) // writes made during deletion would be lost
 			Expect(err).NotTo(HaveOccurred())
 			lost := cluster.MustGet(ctx).Status.ClusterID
@@ -61,17 +50,14 @@ func backupSpecs() {
 			AddReportEntry("kubectl get kvbackups", backups)
 			Expect(backups).To(ContainSubstring("under-load"), "backups outlive their KVCluster")
 
-			memory := tryRestore(ctx, location)
+			var memory string
+			framework.Concurrently(
+				func() { memory = tryRestore(ctx, location) },
+				func() { expectEarlierBackups(ctx, cluster, location, lost) },
+				func() { expectPublicRoots(ctx) },
+			)
 
-			framework.Step("apply a manifest without spec.restore")
-			cluster.Apply(ctx, 0, oneNode, func(s *v1alpha1.KVClusterSpec) {
-				s.Backup = &v1alpha1.BackupSpec{BackupPlace: location, Schedule: new("")}
-			})
-			Expect(cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionEarlierBackups, "EarlierBackupsFound")).To(ContainSubstring(lost))
-			cluster.Delete(ctx)
-			expectRemainingObjects(ctx, cluster)
-
-			framework.Step("apply one that restores if there is a backup, with 4 nodes and %d partitions", 2*partitions)
+			framework.Step("apply a manifest that restores if there is a backup, with 4 nodes and %d partitions", 2*partitions)
 			cluster.Apply(ctx, 2*partitions, func(s *v1alpha1.KVClusterSpec) {
 				s.Nodes, s.Restore = 4, &v1alpha1.RestoreSpec{BackupPlace: location, IfNoBackup: v1alpha1.IfNoBackupStartEmpty}
 			})
@@ -83,15 +69,46 @@ func backupSpecs() {
 			Expect(memory).To(Equal("512Mi"), "the trial cluster has the memory limit of the original")
 		})
 	}, SpecTimeout(10*time.Minute))
+}
 
-	It("has the public root certificates in its image", Label("backup", "roots"), func(ctx SpecContext) {
-		fixture.Reset(ctx)
-		location := env.StartUntrustedStore(ctx)
-		probe := framework.NewCluster(env, "roots")
-		probe.Apply(ctx, 0, oneNode, func(s *v1alpha1.KVClusterSpec) { s.Restore = &v1alpha1.RestoreSpec{BackupPlace: location} })
-		Expect(probe.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionDegraded, "CertificateUntrusted")).
-			To(ContainSubstring("unknown authority (possibly because of"), "Go adds this only if it has a root named %q", framework.PublicRoot)
-	}, SpecTimeout(4*time.Minute))
+// createBackup creates a KVBackup and waits until it is complete.
+func createBackup(ctx context.Context, cluster *framework.Cluster, name string, b framework.Budget) {
+	framework.Step("create a KVBackup")
+	request := &v1alpha1.KVBackup{
+		ObjectMeta: metav1.ObjectMeta{Namespace: framework.Namespace, Name: name},
+		Spec:       v1alpha1.KVBackupSpec{Cluster: cluster.Name},
+	}
+	Expect(env.Client.Create(ctx, request)).To(Succeed())
+	framework.Within(ctx, b, func(g Gomega) {
+		g.Expect(env.Client.Get(ctx, client.ObjectKeyFromObject(request), request)).To(Succeed())
+		g.Expect(meta.IsStatusConditionTrue(request.Status.Conditions, v1alpha1.ConditionReady)).To(BeTrue(), "%v", request.Status.Conditions)
+		c := cluster.MustGet(ctx)
+		g.Expect(meta.IsStatusConditionTrue(c.Status.Conditions, v1alpha1.ConditionBackedUp)).To(BeTrue(), "%v", c.Status.Conditions)
+	})
+	Expect(request.Status.Keys).To(BeNumerically(">", 0))
+}
+
+// expectEarlierBackups recreates a deleted cluster empty, expects a warning about the backups of its predecessor, and deletes it.
+func expectEarlierBackups(ctx context.Context, cluster *framework.Cluster, location v1alpha1.BackupPlace, lostID string) {
+	framework.Step("apply a manifest without spec.restore")
+	cluster.Apply(ctx, 0, oneNode, func(s *v1alpha1.KVClusterSpec) {
+		s.Backup = &v1alpha1.BackupSpec{BackupPlace: location, Schedule: new("")}
+	})
+	message := cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionEarlierBackups, "EarlierBackupsFound")
+	Expect(message).To(ContainSubstring(lostID))
+	cluster.Delete(ctx)
+	expectRemainingObjects(ctx, cluster)
+}
+
+// expectPublicRoots checks that the image trusts the public root certificates.
+func expectPublicRoots(ctx context.Context) {
+	framework.Step("restore from a store with an untrusted certificate")
+	location := env.StartUntrustedStore(ctx)
+	probe := framework.NewCluster(env, "roots")
+	probe.Apply(ctx, 0, oneNode, func(s *v1alpha1.KVClusterSpec) { s.Restore = &v1alpha1.RestoreSpec{BackupPlace: location} })
+	Expect(probe.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionDegraded, "CertificateUntrusted")).
+		To(ContainSubstring("unknown authority (possibly because of"), "Go adds this only if it has a root named %q", framework.PublicRoot)
+	probe.Delete(ctx)
 }
 
 const foreground = client.PropagationPolicy(metav1.DeletePropagationForeground)

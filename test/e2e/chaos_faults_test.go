@@ -25,19 +25,24 @@ type fault struct {
 
 // faultKind describes how to inject one kind of fault.
 type faultKind struct {
-	name string
-	// begin injects the fault. The returned end function undoes it, and is nil if the fault is instantaneous or heals
-	// by itself.
-	begin func(ctx context.Context, c *chaos, f fault) (end func(context.Context) error, err error)
+	name  string
+	begin injector
 }
 
+// injector injects a fault. The returned function undoes it, and is nil if the fault is instantaneous or heals by itself.
+type injector func(ctx context.Context, c *chaos, f fault) (undo, error)
+
+type undo = func(context.Context) error
+
 // volumeLoss destroys data, so it comes first in a round, while the cluster is healthy.
-var volumeLoss = &faultKind{"volume lost", onPod(func(ctx context.Context, c *chaos, p *corev1.Pod) error { return loseVolume(ctx, c.demo, p) })}
+var volumeLoss = &faultKind{"volume lost", onPod(func(ctx context.Context, c *chaos, p *corev1.Pod) error {
+	return loseVolume(ctx, c.cluster, p)
+})}
 
 var faultKinds = []*faultKind{
 	volumeLoss,
 	{"kvnode killed (-9)", onPod(func(ctx context.Context, _ *chaos, p *corev1.Pod) error { return env.Signal(ctx, p, "SIGKILL") })},
-	{"kvnode stopped for longer than its lease", func(ctx context.Context, c *chaos, f fault) (func(context.Context) error, error) {
+	{"kvnode suspended for longer than its lease", func(ctx context.Context, c *chaos, f fault) (undo, error) {
 		p, err := c.pod(ctx, f)
 		if err != nil {
 			return nil, err
@@ -45,19 +50,19 @@ var faultKinds = []*faultKind{
 		return env.StopContainer(ctx, p)
 	}},
 	{"pod deleted", onPod(func(ctx context.Context, _ *chaos, p *corev1.Pod) error { return env.Client.Delete(ctx, p) })},
-	{"pod deleted by force", onPod(func(ctx context.Context, _ *chaos, p *corev1.Pod) error {
+	{"pod force-deleted", onPod(func(ctx context.Context, _ *chaos, p *corev1.Pod) error {
 		return env.Client.Delete(ctx, p, client.GracePeriodSeconds(0))
 	})},
-	{"worker paused", onWorkers(func(ctx context.Context, w []string) (func(context.Context) error, error) {
+	{"worker paused", onWorkers(func(ctx context.Context, w []string) (undo, error) {
 		return env.PauseWorker(ctx, w[0])
 	})},
-	{"kubelet stopped", onWorkers(func(ctx context.Context, w []string) (func(context.Context) error, error) {
+	{"kubelet stopped", onWorkers(func(ctx context.Context, w []string) (undo, error) {
 		return env.StopKubelet(ctx, w[0])
 	})},
-	{"pods of one worker do not hear those of another", onWorkers(func(ctx context.Context, w []string) (func(context.Context) error, error) {
+	{"one-way partition between two workers", onWorkers(func(ctx context.Context, w []string) (undo, error) {
 		return env.DropTraffic(ctx, w[0], w[1])
 	})},
-	{"no network between the pods of two workers", onWorkers(func(ctx context.Context, w []string) (func(context.Context) error, error) {
+	{"partition between two workers", onWorkers(func(ctx context.Context, w []string) (undo, error) {
 		one, err := env.DropTraffic(ctx, w[0], w[1])
 		if err != nil {
 			return nil, err
@@ -68,25 +73,25 @@ var faultKinds = []*faultKind{
 		}
 		return func(ctx context.Context) error { return errors.Join(one(ctx), other(ctx)) }, nil
 	})},
-	{"leading manager killed (-9)", func(ctx context.Context, _ *chaos, _ fault) (func(context.Context) error, error) {
+	{"leading manager killed (-9)", func(ctx context.Context, _ *chaos, _ fault) (undo, error) {
 		killed, err := env.KillLeader(ctx)
 		if err == nil && killed == "" {
-			err = errors.New("no manager leads")
+			err = errors.New("no manager holds the lease")
 		}
 		return nil, err
 	}},
 	{"kubectl scale up and back", scaleTo(maxChaosNodes)},
 	{"kubectl scale down and back", scaleTo(chaosNodes - 1)},
-	{"rolling restart", func(ctx context.Context, c *chaos, f fault) (func(context.Context) error, error) {
-		return nil, c.demo.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
+	{"rolling restart", func(ctx context.Context, c *chaos, f fault) (undo, error) {
+		return nil, c.cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
 			s.PodAnnotations = map[string]string{"restart": strconv.Itoa(f.n)}
 		})
 	}},
 }
 
 // onPod builds an instantaneous fault that affects one pod.
-func onPod(hit func(ctx context.Context, c *chaos, p *corev1.Pod) error) func(context.Context, *chaos, fault) (func(context.Context) error, error) {
-	return func(ctx context.Context, c *chaos, f fault) (func(context.Context) error, error) {
+func onPod(hit func(ctx context.Context, c *chaos, p *corev1.Pod) error) injector {
+	return func(ctx context.Context, c *chaos, f fault) (undo, error) {
 		p, err := c.pod(ctx, f)
 		if err != nil {
 			return nil, err
@@ -96,8 +101,8 @@ func onPod(hit func(ctx context.Context, c *chaos, p *corev1.Pod) error) func(co
 }
 
 // onWorkers builds a fault that affects Kubernetes nodes. begin receives the workers in random order.
-func onWorkers(begin func(ctx context.Context, workers []string) (func(context.Context) error, error)) func(context.Context, *chaos, fault) (func(context.Context) error, error) {
-	return func(ctx context.Context, _ *chaos, f fault) (func(context.Context) error, error) {
+func onWorkers(begin func(ctx context.Context, workers []string) (undo, error)) injector {
+	return func(ctx context.Context, _ *chaos, f fault) (undo, error) {
 		workers, err := env.Workers(ctx)
 		if err != nil {
 			return nil, err
@@ -107,11 +112,11 @@ func onWorkers(begin func(ctx context.Context, workers []string) (func(context.C
 	}
 }
 
-func scaleTo(nodes int) func(context.Context, *chaos, fault) (func(context.Context) error, error) {
-	return func(ctx context.Context, c *chaos, _ fault) (func(context.Context) error, error) {
-		_, err := c.demo.Scale(ctx, nodes)
+func scaleTo(nodes int) injector {
+	return func(ctx context.Context, c *chaos, _ fault) (undo, error) {
+		_, err := c.cluster.Scale(ctx, nodes)
 		return func(ctx context.Context) error {
-			_, err := c.demo.Scale(ctx, chaosNodes)
+			_, err := c.cluster.Scale(ctx, chaosNodes)
 			return err
 		}, err
 	}
@@ -119,7 +124,7 @@ func scaleTo(nodes int) func(context.Context, *chaos, fault) (func(context.Conte
 
 // pod selects the fault's target among the pods with a running container.
 func (c *chaos) pod(ctx context.Context, f fault) (*corev1.Pod, error) {
-	pods, err := c.demo.Pods(ctx)
+	pods, err := c.cluster.Pods(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -128,7 +133,7 @@ func (c *chaos) pod(ctx context.Context, f fault) (*corev1.Pod, error) {
 		return p.DeletionTimestamp != nil || len(s) == 0 || s[0].State.Running == nil
 	})
 	if len(pods) == 0 {
-		return nil, errors.New("no pod runs")
+		return nil, errors.New("no pod is running")
 	}
 	return &pods[f.n%len(pods)], nil
 }
@@ -152,7 +157,7 @@ func schedule(seed uint64, round int) []fault {
 	at := time.Second
 	for _, k := range order {
 		faults = append(faults, fault{kind: k, at: at, duration: between(2*time.Second, 15*time.Second), n: random.IntN(1 << 20)})
-		at += between(time.Second, 10*time.Second)
+		at += between(time.Second, 7*time.Second)
 	}
 	return faults
 }
@@ -168,7 +173,7 @@ func (c *chaos) inject(ctx context.Context, f fault) {
 		end, err = f.kind.begin(ctx, c, f)
 		return err
 	}); err != nil {
-		c.problem("the fault %q could not be made: %v", f.kind.name, err)
+		c.problem("cannot inject the fault %q: %v", f.kind.name, err)
 		return
 	}
 	from := c.now()
@@ -177,7 +182,7 @@ func (c *chaos) inject(ctx context.Context, f fault) {
 		framework.Wait(ctx, f.duration)
 		// Undo the fault even if the run is canceled, so that the cluster can be inspected.
 		if err := retry(context.WithoutCancel(ctx), end); err != nil {
-			c.problem("the fault %q could not be ended: %v", f.kind.name, err)
+			c.problem("cannot undo the fault %q: %v", f.kind.name, err)
 		}
 	}
 	c.load.Outages.RecordFault(f.kind.name, from, c.now())

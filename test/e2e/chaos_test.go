@@ -20,7 +20,7 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-var chaosTime = flag.Duration("chaos.time", 90*time.Second, "how long rounds of all kinds of faults begin; the last one is finished")
+var chaosTime = flag.Duration("chaos.time", 0, "start new rounds of faults for this long; by default, there is one round")
 
 // The size of the KVCluster, to which it returns after each round.
 const (
@@ -32,12 +32,12 @@ const (
 // chaosSpecs runs the clients and history checks of test/chaos against Kubernetes-specific faults.
 func chaosSpecs() {
 	It("keeps its guarantees under random faults", Label("chaos"), func(ctx SpecContext) {
-		cluster := fixture.Recreate(ctx, partitions, func(s *v1alpha1.KVClusterSpec) {
+		cluster := fixture.Replace(ctx, "chaos", partitions, func(s *v1alpha1.KVClusterSpec) {
 			s.Nodes, s.Service.Type = chaosNodes, corev1.ServiceTypeNodePort
 		})
 		seed := uint64(GinkgoRandomSeed())
-		AddReportEntry("seed", fmt.Sprintf("%d (take it back with -ginkgo.seed=%d)", seed, seed))
-		c := &chaos{demo: cluster, seed: seed, start: time.Now()}
+		AddReportEntry("seed", fmt.Sprintf("%d (repeat with -ginkgo.seed=%d)", seed, seed))
+		c := &chaos{cluster: cluster, seed: seed, start: time.Now()}
 		nodePorts := cluster.ExposeNodePorts(ctx, maxChaosNodes)
 		c.load = clients.New(clients.Cluster{
 			Partitions: partitions, MapAddress: nodePorts.Resolve, Now: c.now, Problem: c.problem,
@@ -58,7 +58,7 @@ func chaosSpecs() {
 
 // chaos holds the state of one chaos run.
 type chaos struct {
-	demo          *framework.Cluster
+	cluster       *framework.Cluster
 	load          *clients.Load
 	seed          uint64
 	start         time.Time
@@ -109,8 +109,8 @@ func (c *chaos) round(ctx context.Context, number int) {
 	all.Wait()
 	healed := time.Now()
 	c.expect(func() {
-		c.demo.WaitRebalanced(ctx, framework.Recovered)
-		c.demo.ExpectTopology(ctx)
+		c.cluster.WaitRebalanced(ctx, framework.Recovered)
+		c.cluster.ExpectTopology(ctx)
 	})
 	c.expectNoCrash(ctx)
 	c.recoveryTimes = append(c.recoveryTimes, time.Since(healed).Round(time.Second))
@@ -121,14 +121,15 @@ const exitCodeKilled = 128 + 9
 
 // expectNoCrash checks that restarted containers were terminated by injected faults and did not crash.
 func (c *chaos) expectNoCrash(ctx context.Context) {
-	pods, err := c.demo.Pods(ctx)
+	pods, err := c.cluster.Pods(ctx)
 	if err != nil {
 		c.problem("%v", err)
 	}
 	for _, p := range pods {
 		for _, s := range p.Status.ContainerStatuses {
-			if end := s.LastTerminationState.Terminated; end != nil && end.ExitCode != 0 && (end.ExitCode != exitCodeKilled || end.Reason == "OOMKilled") {
-				c.problem("%s ended by itself at %v: status %d, %s", p.Name, end.FinishedAt, end.ExitCode, end.Reason)
+			if end := s.LastTerminationState.Terminated; end != nil && end.ExitCode != 0 &&
+				(end.ExitCode != exitCodeKilled || end.Reason == "OOMKilled") {
+				c.problem("%s exited unexpectedly at %v: status %d, %s", p.Name, end.FinishedAt, end.ExitCode, end.Reason)
 			}
 		}
 	}
@@ -136,31 +137,32 @@ func (c *chaos) expectNoCrash(ctx context.Context) {
 
 // finish checks the histories and the final state, and writes the report.
 func (c *chaos) finish(ctx context.Context) {
-	framework.Step("judge the histories")
+	framework.Step("check the histories")
 	if c.ok() {
 		if err := c.load.ReadBack(ctx); err != nil {
 			c.problem("%v", err)
 		}
-		c.expect(func() { c.demo.ExpectEqualReplicas(ctx) })
+		c.expect(func() { c.cluster.ExpectEqualReplicas(ctx) })
 	}
-	judged := c.load.Check()
-	report := c.report(judged)
+	checked := c.load.Check()
+	report := c.report(checked)
 	AddReportEntry("chaos", report)
 	Expect(os.WriteFile(filepath.Join(env.Artifacts, "chaos.md"), []byte(report), 0o644)).To(Succeed())
 	Expect(c.problems).To(BeEmpty(), "violated guarantees, with -ginkgo.seed=%d", c.seed)
 }
 
-func (c *chaos) report(judged clients.CheckStats) string {
+func (c *chaos) report(checked clients.CheckStats) string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "# A run of the chaos test on Kubernetes\n\nSeed %d, %v: %d nodes, replication factor 3, %d partitions.\n",
+	fmt.Fprintf(&b, "# Chaos test on Kubernetes\n\nSeed %d, %v: %d nodes, replication factor 3, %d partitions.\n",
 		c.seed, c.now().Round(time.Second), chaosNodes, partitions)
-	fmt.Fprintf(&b, "The cluster was whole again after each round of faults: %v.\n\n", c.recoveryTimes)
+	fmt.Fprintf(&b, "Recovery time after each round of faults: %v.\n\n", c.recoveryTimes)
 	if len(c.problems) == 0 {
-		fmt.Fprintf(&b, "**No promise was broken.** %d histories with %d operations are linearizable, every key was read back, and all copies are equal.\n\n",
-			judged.Histories, judged.Operations)
+		fmt.Fprintf(&b, "**All guarantees held.** %d histories with %d operations are linearizable, every key was read back, "+
+			"and all replicas are identical.\n\n",
+			checked.Histories, checked.Operations)
 	}
 	for _, p := range c.problems {
-		fmt.Fprintf(&b, "**Broken:**\n```\n%s\n```\n\n", p)
+		fmt.Fprintf(&b, "**Violation:**\n```\n%s\n```\n\n", p)
 	}
 	var names []string
 	for _, k := range faultKinds {

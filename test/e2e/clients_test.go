@@ -21,7 +21,7 @@ func clientSpecs() {
 	It("serves cluster clients, HTTP and kubectl kv", Label("clients"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 
-		framework.Step("a client of Redis Cluster, by the names that the nodes announce")
+		framework.Step("connect a cluster client to the announced addresses")
 		addresses := map[string]string{}
 		for i := range 3 {
 			address, stop, err := env.PortForward(ctx, "pod/"+cluster.PodName(i), 6380)
@@ -37,7 +37,7 @@ func clientSpecs() {
 			Dialer: func(ctx context.Context, network, name string) (net.Conn, error) {
 				address, ok := addresses[name]
 				if !ok {
-					return nil, fmt.Errorf("the cluster names %q, which is none of its pods", name)
+					return nil, fmt.Errorf("the cluster announced %q, which is not one of its pods", name)
 				}
 				return new(net.Dialer).DialContext(ctx, network, address)
 			}})
@@ -50,13 +50,13 @@ func clientSpecs() {
 			Expect(client.Del(ctx, fmt.Sprintf("cluster:%d", i)).Result()).To(BeEquivalentTo(1))
 		}
 
-		framework.Step("the same from inside of Kubernetes, through the Service's name")
+		framework.Step("connect from inside Kubernetes, through the Service's DNS name")
 		out, err := env.Kubectl(ctx, "--namespace", framework.Namespace, "exec", cluster.PodName(0), "--",
 			"kvctl", "bench", "--quiet", "--count", "500", "--keys", "100", "--connections", "4", "--prefix", "bench:",
 			fmt.Sprintf("%s.%s.svc:6379", cluster.Name, framework.Namespace))
 		Expect(err).NotTo(HaveOccurred(), out)
 
-		framework.Step("curl")
+		framework.Step("use the HTTP API")
 		address, stop, err := env.PortForward(ctx, "service/"+cluster.Name, 8080)
 		Expect(err).NotTo(HaveOccurred())
 		defer stop()

@@ -3,6 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -10,15 +11,19 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
 func crashSpecs() {
 	It("keeps serving when a leader's pod is deleted", Label("crash"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
-		recorder.UnderLoad(ctx, cluster, "5 leader's pod deleted", framework.MaxPause, func() {
+		recorder.UnderLoad(ctx, cluster, "leader's pod deleted", framework.MaxPause, func() {
 			victim := busiestPod(ctx, cluster)
 			framework.Step("delete the pod %s", victim.Name)
 			Expect(env.Client.Delete(ctx, victim)).To(Succeed())
@@ -30,9 +35,9 @@ func crashSpecs() {
 
 	It("keeps serving when a leader's process is killed", Label("crash"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
-		recorder.UnderLoad(ctx, cluster, "5 leader's kvnode killed (-9)", framework.MaxPause, func() {
+		recorder.UnderLoad(ctx, cluster, "leader's kvnode killed (-9)", framework.MaxPause, func() {
 			victim := busiestPod(ctx, cluster)
-			framework.Step("kill -9 the kvnode of %s", victim.Name)
+			framework.Step("kill kvnode in %s", victim.Name)
 			Expect(env.Signal(ctx, victim, "SIGKILL")).To(Succeed())
 			cluster.WaitRestarted(ctx, framework.ContainerRestarted, victim)
 			cluster.WaitRebalanced(ctx, framework.PodReady)
@@ -40,9 +45,21 @@ func crashSpecs() {
 		})
 	}, SpecTimeout(6*time.Minute))
 
+	// This replaces the pods between the two kills. The kubelet would delay the second restart of a container.
+	It("keeps every acknowledged write when it is stopped and started", Label("crash", "all"), func(ctx SpecContext) {
+		cluster := fixture.Ready(ctx)
+		recorder.UnderLoad(ctx, cluster, "stopped and started", framework.NoLimit, func() {
+			runMaintenance(ctx, cluster, "stop")
+			Expect(cluster.Pods(ctx)).To(BeEmpty(), "pods of a stopped cluster")
+			runMaintenance(ctx, cluster, "start")
+			cluster.WaitRebalanced(ctx, framework.AllPodsReady)
+			cluster.ExpectTopology(ctx)
+		})
+	}, SpecTimeout(8*time.Minute))
+
 	It("keeps every acknowledged write when all its processes are killed at once", Label("crash", "all"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
-		recorder.UnderLoad(ctx, cluster, "5 all kvnodes killed (-9)", framework.NoLimit, func() {
+		recorder.UnderLoad(ctx, cluster, "all kvnodes killed (-9)", framework.NoLimit, func() {
 			pods, err := cluster.Pods(ctx)
 			Expect(err).NotTo(HaveOccurred())
 			framework.Step("kill -9 all %d kvnodes", len(pods))
@@ -60,17 +77,6 @@ func crashSpecs() {
 			cluster.ExpectTopology(ctx)
 		})
 	}, SpecTimeout(6*time.Minute))
-
-	It("keeps every acknowledged write when it is stopped and started", Label("crash", "all"), func(ctx SpecContext) {
-		cluster := fixture.Ready(ctx)
-		recorder.UnderLoad(ctx, cluster, "5 stopped and started", framework.NoLimit, func() {
-			runMaintenance(ctx, cluster, "stop")
-			Expect(cluster.Pods(ctx)).To(BeEmpty(), "pods of a stopped cluster")
-			runMaintenance(ctx, cluster, "start")
-			cluster.WaitRebalanced(ctx, framework.AllPodsReady)
-			cluster.ExpectTopology(ctx)
-		})
-	}, SpecTimeout(8*time.Minute))
 }
 
 // runMaintenance runs a kubectl kv maintenance command, which blocks until the operation completes.
@@ -82,9 +88,9 @@ func runMaintenance(ctx context.Context, cluster *framework.Cluster, args ...str
 }
 
 func volumeLossSpecs() {
-	It("rebuilds a node whose volume is replaced", Label("volume"), func(ctx SpecContext) {
+	It("rebuilds a node whose volume is replaced, and blocks drains until then", Label("volume"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
-		recorder.UnderLoad(ctx, cluster, "6 volume replaced", framework.MaxPause, func() {
+		recorder.UnderLoad(ctx, cluster, "volume replaced", framework.MaxPause, func() {
 			victim := busiestPod(ctx, cluster)
 			before := cluster.MustView(ctx)
 			lost := before.Statuses[victim.Name].Node
@@ -92,7 +98,15 @@ func volumeLossSpecs() {
 			Expect(err).NotTo(HaveOccurred())
 			claim := claims[victim.Name]
 
-			runMaintenance(ctx, cluster, "replacevolume", victim.Name)
+			limitCopying(ctx, cluster, ptr.To(resource.MustParse("1Ki")))
+			var replaced sync.WaitGroup
+			defer replaced.Wait()
+			replaced.Go(func() {
+				defer GinkgoRecover()
+				runMaintenance(ctx, cluster, "replacevolume", victim.Name)
+			})
+			expectDrainsBlocked(ctx, cluster, victim)
+			replaced.Wait()
 			cluster.WaitRebalanced(ctx, framework.VolumeReplaced)
 			cluster.ExpectTopology(ctx)
 
@@ -106,6 +120,33 @@ func volumeLossSpecs() {
 			Expect(after.VoterCount(victim.Name)).To(Equal(after.Partitions()), "the node has a replica of every partition")
 		})
 	}, SpecTimeout(8*time.Minute))
+}
+
+// limitCopying sets the rate at which replicas are copied, or removes the limit.
+func limitCopying(ctx context.Context, cluster *framework.Cluster, bytesPerSecond *resource.Quantity) {
+	Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Rebalance.BytesPerSecond = bytesPerSecond })).To(Succeed())
+}
+
+// expectDrainsBlocked checks that no other node can be drained while the successor of a pod is ready but not filled. It then lets
+// the copying run at full speed.
+func expectDrainsBlocked(ctx context.Context, cluster *framework.Cluster, old *corev1.Pod) {
+	defer limitCopying(ctx, cluster, nil)
+	framework.Within(ctx, framework.PodReady, func(g Gomega) {
+		pod, err := cluster.Pod(ctx, old.Name)
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(pod.UID).NotTo(Equal(old.UID))
+		budget := &policyv1.PodDisruptionBudget{}
+		g.Expect(env.Client.Get(ctx, client.ObjectKey{Namespace: old.Namespace, Name: cluster.Name + "-nodes"}, budget)).To(Succeed())
+		g.Expect(budget.Status.CurrentHealthy).To(BeEquivalentTo(3))
+	})
+	pods, err := cluster.Pods(ctx)
+	Expect(err).NotTo(HaveOccurred())
+	other := pods[slices.IndexFunc(pods, func(p corev1.Pod) bool { return p.Name != old.Name })].Spec.NodeName
+	framework.Step("kubectl drain %s is refused while %s is being filled", other, old.Name)
+	defer env.Uncordon(ctx)
+	out, err := env.Drain(ctx, other, 3*time.Second, "app.kubernetes.io/instance="+cluster.Name)
+	Expect(err).To(HaveOccurred())
+	Expect(out).To(ContainSubstring("disruption budget"))
 }
 
 // loseVolume deletes a pod with its volume claim.

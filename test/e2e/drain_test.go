@@ -15,16 +15,15 @@ func drainSpecs() {
 		cluster := fixture.Ready(ctx)
 		first, second := workersWithOnePod(ctx, cluster)
 		DeferCleanup(func(ctx SpecContext) { env.Uncordon(ctx) }, NodeTimeout(time.Minute))
-		recorder.UnderLoad(ctx, cluster, "7 worker drained", framework.MaxPause, func() {
+		recorder.UnderLoad(ctx, cluster, "worker drained", framework.MaxPause, func() {
 			framework.Step("kubectl drain %s", first)
-			_, err := env.Kubectl(ctx, "drain", first, "--ignore-daemonsets", "--delete-emptydir-data", "--timeout="+framework.Drained.Limit.String())
+			_, err := env.Drain(ctx, first, framework.Drained.Limit)
 			Expect(err).NotTo(HaveOccurred())
 
 			// The volume is on the drained worker, so its node stays down until the worker returns. No other node may
 			// be evicted in the meantime.
 			framework.Step("kubectl drain %s is refused", second)
-			out, err := env.Kubectl(ctx, "drain", second, "--ignore-daemonsets", "--delete-emptydir-data",
-				"--pod-selector=app.kubernetes.io/instance="+cluster.Name, "--timeout=10s")
+			out, err := env.Drain(ctx, second, 5*time.Second, "app.kubernetes.io/instance="+cluster.Name)
 			Expect(err).To(HaveOccurred(), "draining a second worker")
 			Expect(out).To(ContainSubstring("disruption budget"))
 			cluster.WaitAvailable(ctx, framework.PodReady)

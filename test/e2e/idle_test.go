@@ -10,17 +10,21 @@ import (
 )
 
 func idleSpecs() {
-	It("causes no API writes once it has converged", Label("rest"), func(ctx SpecContext) {
+	It("causes no API writes once it has converged", Label("idle", "rest"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		cluster.WaitRebalanced(ctx, framework.Rebalanced)
 		env.WaitSettled(ctx)
-		recorder.UnderLoad(ctx, cluster, "11 at rest for a minute", framework.MaxPause, func() {
+		recorder.UnderLoad(ctx, cluster, "idle for a minute", framework.MaxPause, func() {
 			changes := cluster.RecordChanges(ctx)
 			versions, err := env.Versions(ctx)
 			Expect(err).NotTo(HaveOccurred())
 			writes, err := env.Writes(ctx)
 			Expect(err).NotTo(HaveOccurred())
-			framework.Wait(ctx, framework.IdleWindow.Limit)
+			framework.Throughout(ctx, framework.IdleWindow, func(g Gomega) {
+				c, err := cluster.Get(ctx)
+				g.Expect(err).NotTo(HaveOccurred())
+				g.Expect(c.Status.ReadyNodes).To(BeEquivalentTo(3))
+			})
 
 			after, err := env.Writes(ctx)
 			Expect(err).NotTo(HaveOccurred())

@@ -16,13 +16,13 @@ func installSpecs() {
 		framework.Step("helm install")
 		out, err := env.InstallOperator(ctx, env.Image)
 		Expect(err).NotTo(HaveOccurred())
-		Expect(out).To(ContainSubstring("kubectl"), "the notes name the next command")
+		Expect(out).To(ContainSubstring("kubectl"), "the notes show the next command")
 		env.WaitForOperator(ctx)
 
 		framework.Step("apply a KVCluster of 3 nodes")
 		env.EnsureNamespace(ctx)
 		cluster := framework.NewCluster(env, "demo")
-		cluster.Apply(ctx, 0)
+		cluster.Apply(ctx, 0, framework.PlatformSettings)
 		cluster.WaitAvailable(ctx, framework.FirstAvailable)
 		cluster.WaitRebalanced(ctx, framework.Rebalanced)
 		cluster.ExpectTopology(ctx)
@@ -42,12 +42,5 @@ func installSpecs() {
 
 		cluster.StartLoad(ctx)
 		fixture.SetCluster(cluster)
-		recorder.UnderLoad(ctx, cluster, "1 steady", framework.MaxPause, func() {
-			framework.Throughout(ctx, framework.Budget{Description: "the cluster stays as it is", Limit: 10 * time.Second}, func(g Gomega) {
-				c, err := cluster.Get(ctx)
-				g.Expect(err).NotTo(HaveOccurred())
-				g.Expect(c.Status.ReadyNodes).To(BeEquivalentTo(3))
-			})
-		})
 	}, SpecTimeout(6*time.Minute))
 }

@@ -8,10 +8,12 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-// waitForMoves waits until another replica has been created, so that the caller's next step happens mid-rebalance.
-func waitForMoves(ctx context.Context, cluster *framework.Cluster) {
+// scaleUntilMoving scales the cluster and waits until another replica has been created, so that the caller's next step happens
+// mid-rebalance. It counts the replicas first, because the moves may start before kubectl returns.
+func scaleUntilMoving(ctx context.Context, cluster *framework.Cluster, nodes int) {
 	before, err := cluster.View(ctx)
 	Expect(err).NotTo(HaveOccurred())
+	cluster.MustScale(ctx, nodes)
 	framework.Within(ctx, framework.MovesBegin, func(g Gomega) {
 		now, err := cluster.View(ctx)
 		g.Expect(err).NotTo(HaveOccurred())

@@ -21,6 +21,9 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 	"github.com/onsi/gomega/format"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
@@ -69,24 +72,35 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 		fixture.MarkDirty()
 	}, NodeTimeout(2*time.Minute))
 
+	// idleSpecs needs pods that are two minutes old, so the scenarios before it restart none of the first three.
 	fenceSpecs()
 	installSpecs()
+	rotationSpec := accessSpecs()
 	clientSpecs()
-	accessSpecs()
+	invalidChangeSpecs()
 	scaleSpecs()
+	rotationSpec()
 	replicationSpecs()
+	externalAccessSpecs()
+	arbitraryUserSpecs()
+	idleSpecs()
 	crashSpecs()
 	volumeLossSpecs()
+	storageClassSpecs()
+	autoscalerSpecs()
 	drainSpecs()
+	statefulSetSpecs()
 	operatorFailureSpecs()
-	validationSpecs()
-	idleSpecs()
-	operatorUpgradeSpecs()
 	volumeExpansionSpecs()
 	deletionSpecs()
 	backupSpecs()
+	standbySpecs()
+	evictionSpecs()
+	tieringSpecs()
+	queueSpecs()
 	chaosSpecs()
 	nodeUpgradeSpecs()
+	helmWaitSpecs()
 })
 
 // removeAll removes everything that the suite creates.
@@ -94,18 +108,20 @@ func removeAll(ctx context.Context) {
 	Expect(env.ClearFaults(ctx)).To(Succeed())
 	env.Uncordon(ctx)
 	fixture.Clear(ctx)
+	class := &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: otherStorageClass}}
+	Expect(client.IgnoreNotFound(env.Client.Delete(ctx, class))).To(Succeed())
 	if env.OperatorInstalled(ctx) {
 		_, err := env.Helm(ctx, "uninstall", "ringkv", "--namespace", framework.OperatorNamespace, "--wait")
 		Expect(err).NotTo(HaveOccurred())
 	}
 }
 
-var _ = ReportAfterSuite("accounts", func(_ Report) {
+var _ = ReportAfterSuite("results", func(_ Report) {
 	var table bytes.Buffer
 	Expect(recorder.Print(&table)).To(Succeed())
 	fmt.Printf("\n%s\n", table.String())
 	if env == nil {
 		return
 	}
-	Expect(os.WriteFile(filepath.Join(env.Artifacts, "accounts.txt"), table.Bytes(), 0o644)).To(Succeed())
+	Expect(os.WriteFile(filepath.Join(env.Artifacts, "results.txt"), table.Bytes(), 0o644)).To(Succeed())
 })

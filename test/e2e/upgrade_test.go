@@ -3,7 +3,7 @@ package e2e
 import (
 	"context"
 	"fmt"
-	"strings"
+	"path/filepath"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -13,59 +13,74 @@ import (
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
-func operatorUpgradeSpecs() {
-	It("restarts no node when the operator is upgraded", Label("upgrade"), func(ctx SpecContext) {
-		cluster := fixture.Ready(ctx)
-		// Retag the same image. The operator treats it as a new version with a new default node image.
-		repository, tag, _ := strings.Cut(env.Image, ":")
-		next := repository + ":" + tag + "-next"
-		Expect(env.TagImage(ctx, next)).To(Succeed())
-		DeferCleanup(func(ctx SpecContext) {
-			_, err := env.InstallOperator(ctx, env.Image)
-			Expect(err).NotTo(HaveOccurred())
-		}, NodeTimeout(3*time.Minute))
+// nodeUpgradeSpecs creates its own KVCluster.
+func nodeUpgradeSpecs() {
+	It("upgrades its nodes from the last release, rolls back, finalizes, then enables authentication", Label("upgrade", "access"),
+		func(ctx SpecContext) {
+			if env.PreviousImage == "" {
+				Skip("RINGKV_PREVIOUS_IMAGE is not set: `make e2e` builds it if the Git history is deep enough")
+			}
+			cluster := fixture.Replace(ctx, "upgraded", partitions, func(s *v1alpha1.KVClusterSpec) { s.Image = env.PreviousImage })
+			cluster.StartLoad(ctx)
+			Expect(images(ctx, cluster)).To(HaveEach(env.PreviousImage))
 
-		recorder.UnderLoad(ctx, cluster, "10 operator upgraded", framework.MaxPause, func() {
-			before := containerInstances(ctx, cluster)
-			managers, err := env.ManagerPods(ctx)
-			Expect(err).NotTo(HaveOccurred())
-			framework.Step("helm upgrade to %s", next)
-			_, err = env.InstallOperator(ctx, next)
-			Expect(err).NotTo(HaveOccurred())
-			env.WaitForOtherManagers(ctx, managers)
-			framework.Throughout(ctx, framework.NothingMoves, func(g Gomega) {
-				g.Expect(containerInstances(ctx, cluster)).To(Equal(before), "container instances")
+			recorder.UnderLoad(ctx, cluster, "nodes upgraded", framework.MaxPause, func() {
+				format := cluster.MustGet(ctx).Status.LogFormat
+				changeImage(ctx, cluster, env.Image, true, "Ready")
+				cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionUpgradePending, "FormatHeld")
+				changeImage(ctx, cluster, env.PreviousImage, true, "Progressing=false")
+				Expect(cluster.MustGet(ctx).Status.LogFormat).To(Equal(format))
+				changeImage(ctx, cluster, env.Image, true, "Ready")
+				runMaintenance(ctx, cluster, "upgrade", "finalize")
+
+				framework.Step("the old image is refused")
+				before := containerInstances(ctx, cluster)
+				Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = env.PreviousImage })).To(Succeed())
+				cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionStalled, "ImageTooOld")
+				changeImage(ctx, cluster, env.Image, false, "Ready")
+				Expect(containerInstances(ctx, cluster)).To(Equal(before))
+				cluster.WaitRebalanced(ctx, framework.Rebalanced)
+				cluster.ExpectTopology(ctx)
+				setAccess(ctx, cluster, v1alpha1.AccessOptional)
 			})
-			cluster.WaitRebalanced(ctx, framework.PodReady)
-		})
-	}, SpecTimeout(6*time.Minute))
+			framework.Step("restart the load with the password")
+			cluster.StopLoad(ctx)
+			cluster.StartLoad(ctx)
+			recorder.UnderLoad(ctx, cluster, "authentication required", framework.MaxPause, func() {
+				setAccess(ctx, cluster, v1alpha1.AccessRequired)
+			})
+		}, SpecTimeout(15*time.Minute))
 }
 
-// nodeUpgradeSpecs runs last and creates its own KVCluster.
-func nodeUpgradeSpecs() {
-	It("upgrades its nodes one at a time from a version with an older format, then enables authentication", Label("upgrade", "access"), func(ctx SpecContext) {
-		if env.PreviousImage == "" {
-			Skip("RINGKV_PREVIOUS_IMAGE is not set: `make e2e` builds it if the Git history is deep enough")
-		}
-		cluster := fixture.Recreate(ctx, partitions, func(s *v1alpha1.KVClusterSpec) { s.Image = env.PreviousImage })
-		cluster.StartLoad(ctx)
-		Expect(images(ctx, cluster)).To(HaveEach(env.PreviousImage))
+// changeImage changes the image as the manual describes, and checks that the wait for the condition does not end early.
+func changeImage(ctx context.Context, cluster *framework.Cluster, image string, holdFormat bool, condition string) {
+	GinkgoHelper()
+	framework.Step("change the image to %s and wait for %s", image, condition)
+	patch := fmt.Sprintf(`{"spec": {"holdFormat": %t, "image": %q}}`, holdFormat, image)
+	for _, args := range [][]string{
+		{"patch", "--type", "merge", "--patch", patch},
+		{"wait", "--for=condition=" + condition, "--timeout=" + framework.Rebalanced.Limit.String()},
+	} {
+		_, err := env.Kubectl(ctx, append(args, "--namespace", framework.Namespace, "kvcluster/"+cluster.Name)...)
+		Expect(err).NotTo(HaveOccurred())
+	}
+	Expect(images(ctx, cluster)).To(HaveEach(image))
+}
 
-		recorder.UnderLoad(ctx, cluster, "11 nodes upgraded", framework.MaxPause, func() {
-			framework.Step("upgrade the nodes to %s", env.Image)
-			Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = env.Image })).To(Succeed())
-			framework.Within(ctx, framework.Rebalanced, func(g Gomega) { g.Expect(images(ctx, cluster)).To(HaveEach(env.Image)) })
-			cluster.WaitRebalanced(ctx, framework.Rebalanced)
-			cluster.ExpectTopology(ctx)
-			setAccess(ctx, cluster, v1alpha1.AccessOptional)
-		})
-		framework.Step("give the applications the password")
-		cluster.StopLoad(ctx)
-		cluster.StartLoad(ctx)
-		recorder.UnderLoad(ctx, cluster, "12 closed with a password", framework.MaxPause, func() {
-			setAccess(ctx, cluster, v1alpha1.AccessRequired)
-		})
-	}, SpecTimeout(8*time.Minute))
+// helmWaitSpecs installs a chart with a KVCluster of its own. The release is deleted with the namespace.
+func helmWaitSpecs() {
+	It("makes helm --wait fail while it cannot start, and succeed once it serves", Label("helm"), func(ctx SpecContext) {
+		fixture.Prepare(ctx)
+		helm := func(args ...string) error {
+			_, err := env.Helm(ctx, append(args, "--namespace", framework.Namespace)...)
+			return err
+		}
+		chart, err := filepath.Abs("testdata/chart")
+		Expect(err).NotTo(HaveOccurred())
+		Expect(helm("install", "cache", chart, "--wait", "--timeout=5s", "--set=os=none")).To(MatchError(ContainSubstring("not ready")))
+		Expect(helm("upgrade", "cache", chart, "--wait", "--timeout="+framework.PodReady.Limit.String(), "--set=os=linux")).To(Succeed())
+		Expect(framework.NewCluster(env, "cache").MustGet(ctx).Status.ReadyNodes).To(BeEquivalentTo(1))
+	}, SpecTimeout(6*time.Minute))
 }
 
 // images returns the container image of each node pod.
@@ -81,7 +96,7 @@ func images(ctx context.Context, cluster *framework.Cluster) (out []string) {
 func deletionSpecs() {
 	It("retains its volumes when it is deleted and recovers all data when it is recreated", Label("delete"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
-		recorder.UnderLoad(ctx, cluster, "10 deleted and made again", framework.NoLimit, func() {
+		recorder.UnderLoad(ctx, cluster, "deleted and recreated", framework.NoLimit, func() {
 			claims, err := cluster.Claims(ctx)
 			Expect(err).NotTo(HaveOccurred())
 			ids := nodeIDs(ctx, cluster)
@@ -95,8 +110,8 @@ func deletionSpecs() {
 				Expect(claim.DeletionTimestamp).To(BeNil())
 			}
 
-			framework.Step("make it again")
-			cluster.Apply(ctx, partitions)
+			framework.Step("recreate it")
+			cluster.Apply(ctx, keptPartitions, framework.PlatformSettings)
 			cluster.WaitRebalanced(ctx, framework.AllPodsReady)
 			Expect(nodeIDs(ctx, cluster)).To(Equal(ids), "the same nodes on the same volumes")
 			cluster.ExpectTopology(ctx)

@@ -6,6 +6,7 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
+	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -19,7 +20,7 @@ import (
 // invalidChange is a spec change that must be rejected with an error containing reason.
 type invalidChange struct {
 	name   string
-	apply  func(ctx context.Context, demo *framework.Cluster) error
+	apply  func(ctx context.Context, cluster *framework.Cluster) error
 	reason string
 }
 
@@ -28,25 +29,26 @@ func change(edit func(*v1alpha1.KVClusterSpec)) func(context.Context, *framework
 }
 
 var invalidChanges = []invalidChange{
-	{"more replicas than nodes", change(func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = 5 }), "replicationFactor must not be larger than nodes"},
+	{"more replicas than nodes", change(func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = 5 }),
+		"replicationFactor must not be larger than nodes"},
 	{"kubectl scale below the replication factor", func(ctx context.Context, cluster *framework.Cluster) error {
 		_, err := cluster.Scale(ctx, 2)
 		return err
 	}, "lower replicationFactor first"},
-	{"kubectl scale to nothing", func(ctx context.Context, cluster *framework.Cluster) error {
+	{"kubectl scale to zero", func(ctx context.Context, cluster *framework.Cluster) error {
 		_, err := cluster.Scale(ctx, 0)
 		return err
 	}, "greater than or equal to 1"},
 	{"smaller volumes", change(func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse("512Mi") }), "may only grow"},
-	{"a number of partitions that is no power of two", change(func(s *v1alpha1.KVClusterSpec) { s.Partitions = 12 }), "spec.partitions"},
-	{"another storage class", change(func(s *v1alpha1.KVClusterSpec) { s.Storage.StorageClassName = new("other") }), "storageClassName cannot be changed"},
+	{"an invalid partition count", change(func(s *v1alpha1.KVClusterSpec) { s.Partitions = 12 }), "spec.partitions"},
+	{"a reserved volume name", change(func(s *v1alpha1.KVClusterSpec) { s.Pod.Volumes = []corev1.Volume{{Name: "data"}} }), "pod.volumes"},
 	{"an unknown read mode", change(func(s *v1alpha1.KVClusterSpec) { s.Reads = "Dirty" }), "spec.reads"},
 }
 
-func validationSpecs() {
+func invalidChangeSpecs() {
 	It("rejects invalid changes with a reason and keeps its data", Label("refuse"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
-		recorder.UnderLoad(ctx, cluster, "9 bad wishes", framework.MaxPause, func() {
+		recorder.UnderLoad(ctx, cluster, "invalid changes", framework.MaxPause, func() {
 			before := cluster.Placement(ctx)
 			generation := cluster.MustGet(ctx).Generation
 			for _, w := range invalidChanges {
@@ -60,13 +62,15 @@ func validationSpecs() {
 			Expect(cluster.Placement(ctx)).To(Equal(before), "placement")
 		})
 	}, SpecTimeout(5*time.Minute))
+}
 
+func statefulSetSpecs() {
 	It("reverts manual scaling of the StatefulSet", Label("refuse", "statefulset"), func(ctx SpecContext) {
 		cluster := fixture.Ready(ctx)
 		members := nodeIDs(ctx, cluster)
 		for _, step := range []struct{ name, replicas string }{
-			{"9 kubectl scale sts to 2", "2"},
-			{"9 kubectl scale sts to 5", "5"},
+			{"kubectl scale sts to 2", "2"},
+			{"kubectl scale sts to 5", "5"},
 		} {
 			recorder.UnderLoad(ctx, cluster, step.name, framework.MaxPause, func() {
 				before := cluster.Placement(ctx)
@@ -74,7 +78,8 @@ func validationSpecs() {
 				_, err := env.Kubectl(ctx, scale...)
 				Expect(err).To(MatchError(ContainSubstring("kubectl scale kvcluster/" + cluster.Name)))
 				// Without the admission policy, the request succeeds. Simulate that by impersonating the operator.
-				_, err = env.Kubectl(ctx, append(scale, "--as=system:serviceaccount:"+framework.OperatorNamespace+":ringkv", "--as-group=system:masters")...)
+				_, err = env.Kubectl(ctx, append(scale, "--as=system:serviceaccount:"+framework.OperatorNamespace+":ringkv",
+					"--as-group=system:masters")...)
 				Expect(err).NotTo(HaveOccurred())
 				framework.Within(ctx, framework.StatefulSetRepaired, func(g Gomega) {
 					sts, err := cluster.StatefulSet(ctx)
@@ -91,7 +96,7 @@ func validationSpecs() {
 					g.Expect(err).NotTo(HaveOccurred())
 					g.Expect(view.Pods).To(HaveLen(3))
 					for _, p := range view.Pods {
-						g.Expect(p.DeletionTimestamp).To(BeNil(), p.Name+" is on its way out")
+						g.Expect(p.DeletionTimestamp).To(BeNil(), p.Name+" is terminating")
 					}
 					g.Expect(view.Errors).To(BeEmpty(), "unreachable nodes")
 				})
@@ -117,7 +122,7 @@ func volumeExpansionSpecs() {
 				Skip("the default storage class allows volume expansion")
 			}
 		}
-		recorder.UnderLoad(ctx, cluster, "9 volumes that cannot grow", framework.MaxPause, func() {
+		recorder.UnderLoad(ctx, cluster, "volume expansion refused", framework.MaxPause, func() {
 			Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.Size = resource.MustParse("2Gi") })).To(Succeed())
 			framework.Within(ctx, framework.SpecRejected, func(g Gomega) {
 				c, err := cluster.Get(ctx)

@@ -44,26 +44,28 @@ func TestCheckDetectsNonLinearizableHistories(t *testing.T) {
 		"a stale read": {Illegal, []*Operation{
 			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 4, "+OK\r\n", "SET", "a", "2"), newOp(5, 6, "$1\r\n1\r\n", "GET", "a"),
 		}},
-		"a read beside a write": {Linearizable, []*Operation{
+		"a read concurrent with a write": {Linearizable, []*Operation{
 			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 9, "+OK\r\n", "SET", "a", "2"), newOp(5, 6, "$1\r\n1\r\n", "GET", "a"),
 		}},
-		"an unknown write that comes late": {Linearizable, []*Operation{
+		"an unknown write that is applied late": {Linearizable, []*Operation{
 			unknown(newOp(1, 2, "", "SET", "a", "1")), newOp(3, 4, "+OK\r\n", "SET", "a", "2"), newOp(5, 6, "$1\r\n1\r\n", "GET", "a"),
 		}},
-		"an unknown write that comes twice": {Illegal, []*Operation{
+		"an unknown write that is applied twice": {Illegal, []*Operation{
 			unknown(newOp(1, 2, "", "INCRBY", "a", "5")), newOp(3, 4, "$2\r\n10\r\n", "GET", "a"),
 		}},
-		"an unknown write that is known to have come, and is not seen": {Illegal, []*Operation{
+		"an applied unknown write that is not visible": {Illegal, []*Operation{
 			appliedBy(2, newOp(1, 0, "", "SET", "a", "1")), newOp(3, 4, "$-1\r\n", "GET", "a"),
 		}},
-		"a refused write that was done": {Illegal, []*Operation{
+		"a rejected write that was applied": {Illegal, []*Operation{
 			refused(newOp(1, 2, "", "SET", "a", "1")), newOp(3, 4, "$1\r\n1\r\n", "GET", "a"),
 		}},
-		"a comparison that held": {Linearizable, []*Operation{
-			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 4, "+OK\r\n", "SET", "a", "2", "IFEQ", "1"), newOp(5, 6, "$-1\r\n", "SET", "a", "3", "IFEQ", "1"),
+		"a successful compare-and-set": {Linearizable, []*Operation{
+			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 4, "+OK\r\n", "SET", "a", "2", "IFEQ", "1"),
+			newOp(5, 6, "$-1\r\n", "SET", "a", "3", "IFEQ", "1"),
 		}},
-		"a comparison that two won": {Illegal, []*Operation{
-			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 9, "+OK\r\n", "SET", "a", "2", "IFEQ", "1"), newOp(3, 9, "+OK\r\n", "SET", "a", "3", "IFEQ", "1"),
+		"a compare-and-set with two winners": {Illegal, []*Operation{
+			newOp(1, 2, "+OK\r\n", "SET", "a", "1"), newOp(3, 9, "+OK\r\n", "SET", "a", "2", "IFEQ", "1"),
+			newOp(3, 9, "+OK\r\n", "SET", "a", "3", "IFEQ", "1"),
 		}},
 	} {
 		require.Equal(t, c.want, Check(c.operations, checkTimeout), name)

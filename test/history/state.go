@@ -104,7 +104,7 @@ func Execute(s State, command []string) (reply string, next State) {
 	case "RESTORE":
 		return "", State(command[1])
 	}
-	panic("history: what does " + command[0] + " mean?")
+	panic("history: unknown command " + command[0])
 }
 
 func set(s State, command []string) (reply string, next State) {

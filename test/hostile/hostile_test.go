@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"strings"
 	"syscall"
@@ -13,20 +12,22 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // TestGarbageOnEveryPort sends each protocol's opening bytes, followed by random data, to every port.
 func TestGarbageOnEveryPort(t *testing.T) {
 	needNode(t)
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	rng := rand.New(rand.NewPCG(seed, 1))
+	rng := seeds.Rand(t)
 	before := residentMemory(t)
 	withHealthyClient(t, func() {
 		for name, address := range ports() {
 			for _, begin := range []string{
-				"", "*3\r\n$3\r\nSET\r\n", "GET / HTTP/1.1\r\nHost: x\r\n\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
-				"POST /admin/map HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n", "POST /kv.v1.KV/Put HTTP/1.1\r\nHost: x\r\nContent-Type: application/proto\r\nContent-Length: 100000\r\n\r\n",
+				"", "*3\r\n$3\r\nSET\r\n", "GET / HTTP/1.1\r\nHost: x\r\n\r\n", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n",
+				"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03",
+				"POST /admin/map HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n",
+				"POST /kv.v1.KV/Put HTTP/1.1\r\nHost: x\r\nContent-Type: application/proto\r\nContent-Length: 100000\r\n\r\n",
 				"GET /peer/stream HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: ringkv-peer\r\nRingkv-Protocol: 1\r\n\r\n",
 				"POST /peer/snapshot HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n",
 			} {
@@ -40,7 +41,8 @@ func TestGarbageOnEveryPort(t *testing.T) {
 					err = conn.(*net.TCPConn).CloseWrite()
 				}
 				// The node may close the connection as soon as it sees invalid input.
-				require.True(t, err == nil || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ENOTCONN), "%s: %v", name, err)
+				require.True(t, err == nil || errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.ENOTCONN),
+					"%s: %v", name, err)
 				_, err = io.Copy(io.Discard, conn)
 				require.True(t, err == nil || errors.Is(err, syscall.ECONNRESET), "%s: the connection is not closed: %v", name, err)
 				require.NoError(t, conn.Close())
@@ -57,10 +59,14 @@ func TestHugeLengths(t *testing.T) {
 	withHealthyClient(t, func() {
 		for _, c := range []struct{ address, text string }{
 			{target.RESP, "*2147483647\r\n"}, {target.RESP, "*1048576\r\n$1\r\nx\r\n"}, {target.RESP, "*2\r\n$3\r\nGET\r\n$67108864\r\nx"},
-			{target.RESP, "*9223372036854775807\r\n$"}, {target.RESP, "*1\r\n$99999999999999999999\r\n"}, {target.Cluster, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$67108864\r\n"},
+			{target.RESP, "*9223372036854775807\r\n$"}, {target.RESP, "*1\r\n$99999999999999999999\r\n"},
+			{target.Cluster, "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$67108864\r\n"},
 			{target.HTTP, "POST /kv.v1.KV/Put HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 1099511627776\r\n\r\n{"},
 			{target.HTTP, "PUT /v1/keys/k HTTP/1.1\r\nHost: x\r\nContent-Length: 1099511627776\r\n\r\nvalue"},
-			{target.HTTP, "POST /kv.v1.KV/Scan HTTP/1.1\r\nHost: x\r\nContent-Type: application/grpc\r\nContent-Length: 5\r\n\r\n\x00\xff\xff\xff\xff"},
+			{
+				target.HTTP,
+				"POST /kv.v1.KV/Scan HTTP/1.1\r\nHost: x\r\nContent-Type: application/grpc\r\nContent-Length: 5\r\n\r\n\x00\xff\xff\xff\xff",
+			},
 			{target.Peer, "POST /admin/map HTTP/1.1\r\nHost: x\r\nContent-Length: 1099511627776\r\n\r\n{"},
 			{target.Peer, "POST /peer/snapshot HTTP/1.1\r\nHost: x\r\nContent-Length: 1099511627776\r\n\r\n\xff\xff\xff\xff"},
 		} {

@@ -59,7 +59,9 @@ func withTLS(dir string) ([]string, error) {
 	}
 	tlsAddrs = localcluster.AddressesOf(base, 1)
 	flags := []string{"--tls-cert-file=" + files.Cert, "--tls-key-file=" + files.Key}
-	for flag, address := range map[string]string{"--resp-tls-port=": tlsAddrs.RESP, "--cluster-tls-port=": tlsAddrs.Cluster, "--https-port=": tlsAddrs.HTTP} {
+	for flag, address := range map[string]string{
+		"--resp-tls-port=": tlsAddrs.RESP, "--cluster-tls-port=": tlsAddrs.Cluster, "--https-port=": tlsAddrs.HTTP,
+	} {
 		_, port, err := net.SplitHostPort(address)
 		if err != nil {
 			return nil, err

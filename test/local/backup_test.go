@@ -11,6 +11,7 @@ import (
 // With one replica, a moved partition's last entries are only on the node that it leaves. The archive interval is longer than the
 // test, so they are archived at the move and at shutdown, or not at all.
 func TestArchiveSurvivesMoveAndShutdown(t *testing.T) {
+	t.Parallel()
 	backups := t.TempDir()
 	c := start(t, "--nodes", "1", "--partitions", "4", "--backup", backups, "--backup-log", "60s")
 	client := c.redis(fmt.Sprintf("127.0.0.1:%d", c.port))
@@ -30,6 +31,7 @@ func TestArchiveSurvivesMoveAndShutdown(t *testing.T) {
 }
 
 func TestRestoreKeysNamesKeysWhoseEarlierValueHasExpired(t *testing.T) {
+	t.Parallel()
 	c := start(t, "--nodes", "1", "--backup", t.TempDir())
 	client := c.redis(fmt.Sprintf("127.0.0.1:%d", c.port))
 	var name string

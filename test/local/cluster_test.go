@@ -21,6 +21,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kvctl/load"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/test/long"
 )
 
 // cluster is a running `kvctl local` process.
@@ -113,7 +114,7 @@ func (c *cluster) stop() {
 
 // pids returns the process IDs of the running nodes.
 func (c *cluster) pids() (pids []int) {
-	for _, n := range c.status().Nodes {
+	for _, n := range c.pollStatus().Nodes {
 		if n.PID != 0 {
 			pids = append(pids, n.PID)
 		}
@@ -142,12 +143,22 @@ func (c *cluster) status() localcluster.Status {
 	return s
 }
 
+// pollStatus is like status, but does not start kvctl, which takes too much CPU time for polling.
+func (c *cluster) pollStatus() localcluster.Status {
+	c.t.Helper()
+	client, err := localcluster.Connect(c.dir)
+	require.NoError(c.t, err)
+	s, err := client.Status(c.t.Context())
+	require.NoError(c.t, err)
+	return s
+}
+
 // await waits until the cluster status satisfies condition.
 func (c *cluster) await(what string, condition func(localcluster.Status) bool) localcluster.Status {
 	c.t.Helper()
 	var s localcluster.Status
 	require.Eventually(c.t, func() bool {
-		s = c.status()
+		s = c.pollStatus()
 		return condition(s)
 	}, waitTimeout, 50*time.Millisecond, what)
 	return s
@@ -157,7 +168,7 @@ func (c *cluster) await(what string, condition func(localcluster.Status) bool) l
 // leaderless during a transfer.
 func (c *cluster) awaitReady() localcluster.Status {
 	c.t.Helper()
-	return c.await("all is as wanted", localcluster.Status.Ready)
+	return c.await("the cluster converges", localcluster.Status.Ready)
 }
 
 func (c *cluster) addresses() (addresses []string) {
@@ -178,7 +189,7 @@ func (c *cluster) redis(address string) *redis.Client {
 // every reply was correct and no write was lost.
 func (c *cluster) withLoad() (l *load.Load, end func() load.Stats) {
 	c.t.Helper()
-	l, err := load.New(load.Options{Addresses: c.addresses(), Keys: 2000, Rate: 1000, ReadFraction: 0.5})
+	l, err := load.New(load.Options{Addresses: c.addresses(), Keys: long.Pick(500, 2000), Rate: long.Pick(400.0, 1000), ReadFraction: 0.5})
 	require.NoError(c.t, err)
 	ctx, cancel := context.WithCancel(c.t.Context())
 	filling, done := context.WithTimeout(ctx, waitTimeout)

@@ -25,6 +25,7 @@ type process struct {
 	t    *testing.T
 	name string
 	args []string
+	dir  string // the working directory; empty means the test's
 	cmd  *exec.Cmd
 	out  *bufio.Reader
 	log  bytes.Buffer
@@ -32,8 +33,8 @@ type process struct {
 
 func (p *process) start() {
 	p.t.Helper()
-	p.cmd = exec.Command(filepath.Join(binaries, p.name), p.args...)
-	p.cmd.Stderr = &p.log
+	p.cmd = exec.Command(filepath.Join(binDir, p.name), p.args...)
+	p.cmd.Dir, p.cmd.Stderr = p.dir, &p.log
 	out, err := p.cmd.StdoutPipe()
 	require.NoError(p.t, err)
 	p.out = bufio.NewReader(out)
@@ -105,6 +106,7 @@ func (c *composeCluster) awaitCoordinator() {
 }
 
 func TestCoordinateExternallyManagedNodes(t *testing.T) {
+	t.Parallel()
 	c := newComposeCluster(t, 4)
 	c.coordinator.start() // start order does not matter
 	for _, n := range c.nodes[:3] {
@@ -156,6 +158,7 @@ func TestCoordinateExternallyManagedNodes(t *testing.T) {
 // TestComposeFileIsValid checks that the services in compose.yaml are consistent and that the binaries accept their
 // flags.
 func TestComposeFileIsValid(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("requires the binaries")
 	}
@@ -188,7 +191,7 @@ func TestComposeFileIsValid(t *testing.T) {
 		}
 		// Help is printed only if all flags parse.
 		words := append([]string{}, service.Command[1:]...)
-		out, err := exec.Command(filepath.Join(binaries, filepath.Base(service.Command[0])), append(words, "--help")...).CombinedOutput()
+		out, err := exec.Command(filepath.Join(binDir, filepath.Base(service.Command[0])), append(words, "--help")...).CombinedOutput()
 		require.NoError(t, err, "%s: %s", name, out)
 		if name != "coordinator" {
 			require.Contains(t, service.Command, "--name="+name)

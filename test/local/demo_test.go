@@ -10,6 +10,7 @@ import (
 )
 
 func TestDemoLosesNothing(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("slow: starts real processes")
 	}

@@ -15,6 +15,7 @@ import (
 
 // TestDumpRestoreRoundTrip covers keys of several types, and the dump format of versions that supported only strings.
 func TestDumpRestoreRoundTrip(t *testing.T) {
+	t.Parallel()
 	c := start(t, "--nodes", "1", "--backup", t.TempDir())
 	older := `{"key":"a/b ?","value":"text","version":7,"etag":"\"7\""}
 {"keyBase64":"AP8=","valueBase64":"/w==","version":1,"expires":"2100-01-01T00:00:30Z"}
@@ -34,7 +35,8 @@ func TestDumpRestoreRoundTrip(t *testing.T) {
 	require.Contains(t, out, "PUT jobs = (list, 2,500 elements) -> ok")
 	c.mustKvctl("redis", "HSET", "cart", "apple", "3")
 	c.mustKvctl("redis", "ZADD", "board", "2.5", "ann", "-inf", "bob")
-	require.Regexp(t, `^cart -> \{"key":"cart","type":"hash","length":1,.*"elements":\[\{"name":"apple","value":"3"\}\]\}\n$`, c.mustKvctl("get", "cart"))
+	require.Regexp(t, `^cart -> \{"key":"cart","type":"hash","length":1,.*"elements":\[\{"name":"apple","value":"3"\}\]\}\n$`,
+		c.mustKvctl("get", "cart"))
 
 	// Restored keys get new versions.
 	versionFields := regexp.MustCompile(`,"version":\d+,"etag":"\\"\d+\\""`)

@@ -18,6 +18,7 @@ import (
 )
 
 func TestWatchStreamsClusterEvents(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	cmd := exec.Command(kvctl(), "--dir", c.dir, "watch")
 	shown := new(screen)
@@ -26,7 +27,8 @@ func TestWatchStreamsClusterEvents(t *testing.T) {
 	t.Cleanup(func() { _ = cmd.Process.Kill() })
 	await := func(want string) {
 		t.Helper()
-		require.Eventually(t, func() bool { return strings.Contains(shown.String(), want) }, waitTimeout, 20*time.Millisecond, "%s: %s", want, shown)
+		require.Eventually(t, func() bool { return strings.Contains(shown.String(), want) }, waitTimeout, 20*time.Millisecond,
+			"%s: %s", want, shown)
 	}
 	// Events before the watch's first poll are not reported, so kill the node until one is.
 	for done := false; !done; {
@@ -47,6 +49,7 @@ func TestWatchStreamsClusterEvents(t *testing.T) {
 }
 
 func TestTopShowsNodeRates(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	_, end := c.withLoad()
 	var rows []struct {
@@ -55,7 +58,8 @@ func TestTopShowsNodeRates(t *testing.T) {
 	}
 	require.Eventually(t, func() bool {
 		require.NoError(t, json.Unmarshal([]byte(c.mustKvctl("top", "-o", "json")), &rows))
-		return len(rows) == 3 && rows[0].Rates != nil && rows[0].Rates.Reads > 10 && rows[0].Rates.Writes > 10 && rows[0].Rates.Syncs > 0 && rows[0].Rates.P99Millis > 0
+		return len(rows) == 3 && rows[0].Rates != nil && rows[0].Rates.Reads > 10 && rows[0].Rates.Writes > 10 && rows[0].Rates.Syncs > 0 &&
+			rows[0].Rates.P99Millis > 0
 	}, waitTimeout, 10*time.Millisecond, "%+v", rows)
 	require.Contains(t, c.mustKvctl("top"), "WRITES/s")
 	end()
@@ -63,6 +67,7 @@ func TestTopShowsNodeRates(t *testing.T) {
 }
 
 func TestPlanRingAndBenchWorkOnARunningCluster(t *testing.T) {
+	t.Parallel()
 	c := start(t, "--partitions", "16")
 	var forecast struct {
 		Moves           int
@@ -99,7 +104,7 @@ func TestPlanRingAndBenchWorkOnARunningCluster(t *testing.T) {
 	content, err = os.ReadFile(file)
 	require.NoError(t, err)
 	require.Equal(t, "image/png", http.DetectContentType(content))
-	c.await("the keys that were to stay are counted, and the others are gone", func(s localcluster.Status) bool { return s.Keys == 1000 })
+	c.await("only the unexpired keys are counted", func(s localcluster.Status) bool { return s.Keys == 1000 })
 	require.Contains(t, c.mustKvctl("stats"), "keys                1000")
 	c.stop()
 }

@@ -69,6 +69,7 @@ func (c *cluster) keyCounts() map[string]int {
 }
 
 func TestAllToolsReportSameKeyCount(t *testing.T) {
+	t.Parallel()
 	c := start(t, "--no-restart")
 	const keys = 1200
 	pipe := c.redis(c.nodes[0].RESP).Pipeline()

@@ -18,6 +18,7 @@ import (
 )
 
 func TestLoadCommandPrintsReportOnStop(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	control, err := localcluster.FreePort(1)
 	require.NoError(t, err)

@@ -20,6 +20,7 @@ import (
 const maxPause = 15 * time.Second
 
 func TestEveryNodeServesEveryKey(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	require.Len(t, c.nodes, 3)
 	for i, n := range c.nodes {
@@ -39,7 +40,7 @@ func TestEveryNodeServesEveryKey(t *testing.T) {
 	}
 	require.ErrorIs(t, c.redis(c.nodes[0].RESP).Get(ctx, "none").Err(), redis.Nil)
 	// Followers apply committed entries slightly after the leader.
-	c.await("three copies of every key are counted on three nodes", func(s localcluster.Status) bool {
+	c.await("three replicas of every key are counted on three nodes", func(s localcluster.Status) bool {
 		return s.Keys == 100 && !slices.ContainsFunc(s.Nodes, func(n localcluster.Node) bool { return n.Keys != 100 })
 	})
 	require.Contains(t, c.mustKvctl("stats"), "replication factor  3")
@@ -47,12 +48,13 @@ func TestEveryNodeServesEveryKey(t *testing.T) {
 }
 
 func TestKilledNodeRestartsWithoutDataLoss(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	l, end := c.withLoad()
 	for i, n := range c.status().Nodes {
 		l.Phase("kill " + n.Name)
 		require.NoError(t, syscall.Kill(n.PID, syscall.SIGKILL))
-		c.await("n is back", func(s localcluster.Status) bool { return s.Nodes[i].Restarts == 1 && s.Nodes[i].Up && s.Ready() })
+		c.await(n.Name+" has restarted", func(s localcluster.Status) bool { return s.Nodes[i].Restarts == 1 && s.Nodes[i].Up && s.Ready() })
 	}
 	stats := end()
 	for _, p := range stats.Phases {
@@ -62,7 +64,8 @@ func TestKilledNodeRestartsWithoutDataLoss(t *testing.T) {
 	c.stop()
 }
 
-func TestNoRestartLeavesANodeDownAndTheOthersServe(t *testing.T) {
+func TestClusterServesWhileNodeStaysDown(t *testing.T) {
+	t.Parallel()
 	c := start(t, "--no-restart", "--kvnode", kvctl()) // the kvctl binary can also run as a node
 	l, end := c.withLoad()
 	victim := c.status().Nodes[0]
@@ -77,6 +80,7 @@ func TestNoRestartLeavesANodeDownAndTheOthersServe(t *testing.T) {
 }
 
 func TestRestartedClusterKeepsData(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	l, end := c.withLoad()
 	end()
@@ -89,6 +93,7 @@ func TestRestartedClusterKeepsData(t *testing.T) {
 }
 
 func TestAllProcessesKilledAtOnceLoseNothing(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	l, end := c.withLoad()
 	before := l.Stats().Total.Writes.Succeeded
@@ -107,6 +112,7 @@ func TestAllProcessesKilledAtOnceLoseNothing(t *testing.T) {
 }
 
 func TestClusterGrowsAndShrinksUnderLoad(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	l, end := c.withLoad()
 
@@ -123,7 +129,7 @@ func TestClusterGrowsAndShrinksUnderLoad(t *testing.T) {
 	for _, n := range s.Nodes {
 		replicas += n.Replicas
 	}
-	require.Equal(t, 2*s.Partitions, replicas)
+	require.Equal(t, 2*16, replicas, "four nodes have 16 partitions")
 
 	l.Phase("removenode")
 	gone := *s.Node("n1")

@@ -3,45 +3,26 @@ package local
 
 import (
 	"flag"
-	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/ringkv/ringkv/test/binaries"
 )
 
-// binaries is the directory of the binaries under test; empty with -short.
-var binaries string
+// binDir is the directory of the binaries under test; empty with -short.
+var binDir string
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	if testing.Short() {
-		os.Exit(m.Run())
+	if !testing.Short() {
+		binDir = binaries.MustDir()
+		binaries.UseSmallSegments()
 	}
-	dir, err := os.MkdirTemp("", "ringkv-test-local-")
-	if err == nil {
-		binaries, err = dir, build(dir)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	code := m.Run()
-	os.RemoveAll(dir)
-	os.Exit(code)
-}
-
-func build(dir string) error {
-	cmd := exec.Command("go", "build", "-o", dir, "./cmd/kvnode", "./cmd/kvctl")
-	cmd.Dir = filepath.Join("..", "..")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", cmd, err, out)
-	}
-	return nil
+	m.Run()
 }
 
 // waitTimeout bounds any single wait.
 const waitTimeout = time.Minute
 
-func kvctl() string { return filepath.Join(binaries, "kvctl") }
+func kvctl() string { return filepath.Join(binDir, "kvctl") }

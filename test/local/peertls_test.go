@@ -15,6 +15,7 @@ import (
 // TestEnableAndDisablePeerTLSOnline restarts the nodes one by one. The coordinator must require TLS automatically once
 // all nodes support it, and clients must notice only the restarts.
 func TestEnableAndDisablePeerTLSOnline(t *testing.T) {
+	t.Parallel()
 	c := newComposeCluster(t, 3)
 	var plain [][]string
 	for i, n := range c.nodes {

@@ -69,6 +69,7 @@ type caller struct {
 }
 
 func TestSecuredNodePortsRequireAuthentication(t *testing.T) {
+	t.Parallel()
 	port, flags := allPortFlags(t)
 	c := startAt(t, port, append(flags, "--secure", "--node-flag=--metrics-login")...)
 	secure := filepath.Join(c.dir, "secure")
@@ -86,17 +87,18 @@ func TestSecuredNodePortsRequireAuthentication(t *testing.T) {
 	require.NoError(t, err)
 	cert, key, err := authority.Issue(pki.RoleNode, pki.Name{Cluster: "another", Namespace: "local"}, time.Hour, time.Now())
 	require.NoError(t, err)
-	stranger, err := pki.ReadIdentity(cert, key, read("ca.crt"))
+	outsider, err := pki.ReadIdentity(cert, key, read("ca.crt"))
 	require.NoError(t, err)
 
 	c.mustKvctl("redis", "ACL", "SETUSER", "reader", "on", ">reader-password", "~*", "+@read", "+@connection")
 	c.requirePorts(securedPorts, caller{}, caller{user: "default", password: "wrong"}, caller{user: "reader", password: "reader-password"},
 		caller{user: "default", password: strings.TrimSpace(string(read("password")))},
-		caller{identity: stranger}, with(pki.RoleNode), with(pki.RoleViewer), with(pki.RoleOperator))
+		caller{identity: outsider}, with(pki.RoleNode), with(pki.RoleViewer), with(pki.RoleOperator))
 	c.stop()
 }
 
 func TestOpenNodePortsAcceptAllClients(t *testing.T) {
+	t.Parallel()
 	port, flags := allPortFlags(t)
 	c := startAt(t, port, flags...)
 	c.requirePorts(openPorts, caller{}, caller{user: "default", password: "whatever"})

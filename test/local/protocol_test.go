@@ -27,33 +27,33 @@ func dialRESP(t *testing.T, address string) respConn {
 }
 
 // do sends commands as one pipeline, and returns the last reply.
-func (w respConn) do(commands ...[]string) (last *respclient.Reply) {
-	w.t.Helper()
+func (c respConn) do(commands ...[]string) (last *respclient.Reply) {
+	c.t.Helper()
 	var pipeline []byte
 	for _, words := range commands {
 		pipeline = respclient.AppendCommand(pipeline, words...)
 	}
-	require.NoError(w.t, w.conn.Write(pipeline))
+	require.NoError(c.t, c.conn.Write(pipeline))
 	for _, words := range commands {
-		last = w.read()
-		require.NoError(w.t, last.Err(), "%q", words)
+		last = c.read()
+		require.NoError(c.t, last.Err(), "%q", words)
 	}
 	return last
 }
 
-func (w respConn) line(line string) *respclient.Reply { return w.do(strings.Fields(line)) }
+func (c respConn) line(line string) *respclient.Reply { return c.do(strings.Fields(line)) }
 
-func (w respConn) read() *respclient.Reply {
-	w.t.Helper()
+func (c respConn) read() *respclient.Reply {
+	c.t.Helper()
 	reply := new(respclient.Reply)
-	require.NoError(w.t, w.conn.Read(reply))
+	require.NoError(c.t, c.conn.Read(reply))
 	return reply
 }
 
 // message returns the text of the next message, or the first key of an invalidation.
-func (w respConn) message() string {
-	w.t.Helper()
-	payload := w.read().Elements[2]
+func (c respConn) message() string {
+	c.t.Helper()
+	payload := c.read().Elements[2]
 	if len(payload.Elements) > 0 {
 		payload = payload.Elements[0]
 	}
@@ -61,8 +61,10 @@ func (w respConn) message() string {
 }
 
 func TestConnectionsBehaveAlikeAtEveryNode(t *testing.T) {
+	t.Parallel()
 	for _, partitions := range []string{"1", "16"} {
 		t.Run(partitions+" partitions", func(t *testing.T) {
+			t.Parallel()
 			c := start(t, "--partitions", partitions)
 			c.awaitReady()
 			t.Run("messages arrive in order", func(t *testing.T) { testMessageOrder(t, c.addresses()) })

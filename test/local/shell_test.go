@@ -33,6 +33,7 @@ func (c *cluster) exitCode(stdin string, args ...string) (string, int) {
 }
 
 func TestPutGetDelReportEveryReplica(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	out, code := c.exitCode("", "put", "apple", "123")
 	require.Zero(t, code, out)
@@ -79,6 +80,7 @@ func TestPutGetDelReportEveryReplica(t *testing.T) {
 }
 
 func TestCommandsSkipDownNode(t *testing.T) {
+	t.Parallel()
 	c := start(t, "--no-restart")
 	c.mustKvctl("put", "apple", "123")
 	var traced struct{ Asked string }
@@ -107,6 +109,7 @@ func TestCommandsSkipDownNode(t *testing.T) {
 }
 
 func TestShellRunsPipedInput(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	out, code := c.exitCode(`
 # the examples of the manual
@@ -166,6 +169,7 @@ func (s *screen) String() string {
 }
 
 func TestShellInteractive(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	cmd := exec.Command(kvctl(), "--dir", c.dir, "shell")
 	cmd.Env = append(cmd.Environ(), "TERM=xterm", "XDG_CACHE_HOME="+t.TempDir())

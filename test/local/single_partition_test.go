@@ -14,6 +14,7 @@ import (
 // TestSinglePartitionDatabaseBehavesLikeStandaloneRedis runs multi-key commands on unrelated keys, through every node
 // and through a Redis Cluster client.
 func TestSinglePartitionDatabaseBehavesLikeStandaloneRedis(t *testing.T) {
+	t.Parallel()
 	c := start(t, "--databases", "Whole", "--partitions", "8")
 	ctx := t.Context()
 	cluster := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{c.clusterAddress(2)}, MaxRedirects: 2})
@@ -27,7 +28,8 @@ func TestSinglePartitionDatabaseBehavesLikeStandaloneRedis(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, client.FlushDB(ctx).Err())
 			require.NoError(t, client.MSet(ctx, "a", "1", "b", "2", "c", "3").Err())
-			script := "local n = 0 for _, k in ipairs(redis.call('KEYS', '*')) do n = n + redis.call('GET', k) end redis.call('SET', 'sum:' .. n, n) return n"
+			script := "local n = 0 for _, k in ipairs(redis.call('KEYS', '*')) do n = n + redis.call('GET', k) end redis.call('SET', 'sum:' .. " +
+				"n, n) return n"
 			sum, err := client.Eval(ctx, script, []string{"a"}).Int()
 			require.NoError(t, err)
 			require.Equal(t, 6, sum)
@@ -65,6 +67,26 @@ func TestSinglePartitionDatabaseBehavesLikeStandaloneRedis(t *testing.T) {
 	require.NoError(t, one.Do(ctx, "SWAPDB", 0, 1).Err())
 	require.Contains(t, c.mustKvctl("get", "a", "--db", "1"), "a -> 2")
 	require.Zero(t, one.DBSize(ctx).Val())
+}
+
+// Only kvctl setdatabases changes the layout of an existing cluster, whatever the flags of a restart.
+func TestSetDatabasesChangesTheLayoutAndFlagsDoNot(t *testing.T) {
+	t.Parallel()
+	c := start(t, "--databases", "Whole", "--nodes", "1", "--partitions", "4")
+	restart := func(flags ...string) {
+		c.stop()
+		c.flags = flags
+		c.start()
+		c.awaitReady()
+	}
+	c.mustKvctl("put", "a", "1")
+	restart()
+	require.Contains(t, c.mustKvctl("stats"), "Whole")
+	c.mustKvctl("setdatabases", "Spread")
+	require.NotContains(t, c.mustKvctl("stats"), "Whole")
+	restart("--databases", "Whole")
+	require.NotContains(t, c.mustKvctl("stats"), "Whole")
+	require.Contains(t, c.mustKvctl("get", "a"), "a -> 1")
 }
 
 // clusterAddress returns a node's address for Redis Cluster clients.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -29,18 +28,19 @@ func newNode(t *testing.T, base int, more ...string) *process {
 // TestStandaloneNodeGrowsIntoCluster checks that kvnode accepts writes without --dir or a coordinator, and that kvctl
 // coordinate can then adopt its state and add a node without losing data.
 func TestStandaloneNodeGrowsIntoCluster(t *testing.T) {
+	t.Parallel()
 	base, err := localcluster.FreePort(2)
 	require.NoError(t, err)
-	t.Chdir(t.TempDir())
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	require.NoError(t, err)
 	alone := newNode(t, base)
+	alone.dir = dir
 	alone.start()
 	output := make([]string, 4)
 	for i := range output {
 		output[i], err = alone.out.ReadString('\n')
 		require.NoError(t, err, "%s", &alone.log)
 	}
-	dir, err := os.Getwd()
-	require.NoError(t, err)
 	record := filepath.Join(dir, "kvnode-data", "coordinator")
 	require.Contains(t, output[0], filepath.Join(dir, "kvnode-data"))
 	require.Contains(t, output[1], fmt.Sprintf("redis-cli -p %d", base))
@@ -55,6 +55,7 @@ func TestStandaloneNodeGrowsIntoCluster(t *testing.T) {
 	coordinator.start()
 	grown.awaitCoordinator()
 	second := newNode(t, base+10, "--dir", "n2", "--name", "n2", "--bind", "127.0.0.1")
+	second.dir = dir
 	second.start()
 	c.mustKvctl("addnode", "n2", fmt.Sprintf("127.0.0.1:%d", base+11))
 	c.mustKvctl("setreplica", "2")
@@ -62,7 +63,7 @@ func TestStandaloneNodeGrowsIntoCluster(t *testing.T) {
 
 	alone.stop()
 	alone.start() // it must rejoin with its old identity, not bootstrap a new cluster
-	c.await("both are there", localcluster.Status.Ready)
+	c.await("both nodes are up", localcluster.Status.Ready)
 	require.Equal(t, "apple -> 123\n", c.mustKvctl("get", "apple"))
 	coordinator.stop()
 	for _, n := range []*process{alone, second} {
@@ -71,6 +72,7 @@ func TestStandaloneNodeGrowsIntoCluster(t *testing.T) {
 }
 
 func TestNodeStartupErrors(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("requires the binaries")
 	}
@@ -80,9 +82,9 @@ func TestNodeStartupErrors(t *testing.T) {
 	port := strconv.Itoa(taken.Addr().(*net.TCPAddr).Port)
 	free := []string{"--cluster-port=0", "--peer-port=0", "--metrics-port=0", "--http-port=0", "--bind=127.0.0.1"}
 	for _, c := range []struct {
-		args []string
-		code int
-		says string
+		args     []string
+		code     int
+		wantText string
 	}{
 		{append([]string{"--dir", t.TempDir(), "--resp-port", port}, free...), 1, "port " + port + " is in use: choose another with --resp-port"},
 		{append([]string{"--dir", "/proc/nowhere", "--resp-port=0"}, free...), 1, "create the data directory"},
@@ -90,12 +92,12 @@ func TestNodeStartupErrors(t *testing.T) {
 		{[]string{"--max-connections=0"}, 2, "use 1 or more"},
 		{[]string{"data"}, 2, `unexpected argument "data"`},
 	} {
-		cmd := exec.Command(filepath.Join(binaries, "kvnode"), c.args...)
+		cmd := exec.Command(filepath.Join(binDir, "kvnode"), c.args...)
 		cmd.Dir = t.TempDir()
 		var output bytes.Buffer
 		cmd.Stderr = &output
 		require.Error(t, cmd.Run(), "%v", c.args)
 		require.Equal(t, c.code, cmd.ProcessState.ExitCode(), "%v: %s", c.args, &output)
-		require.Contains(t, output.String(), c.says)
+		require.Contains(t, output.String(), c.wantText)
 	}
 }

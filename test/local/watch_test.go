@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// keyWatcher is a running `kvctl watch -o json` process that watches keys.
+// keyWatcher is a running kvctl process that prints changes to keys as JSON.
 type keyWatcher struct {
 	t     *testing.T
 	cmd   *exec.Cmd
@@ -23,13 +23,18 @@ type keyWatcher struct {
 }
 
 func (c *cluster) watchKeys(args ...string) *keyWatcher {
-	w := &keyWatcher{t: c.t, cmd: exec.CommandContext(c.t.Context(), kvctl(), append([]string{"--dir", c.dir, "watch", "-o", "json"}, args...)...)}
+	w := c.startWatcher(append([]string{"watch", "-o", "json"}, args...)...)
+	require.Equal(c.t, "begin", w.next().Kind)
+	return w
+}
+
+func (c *cluster) startWatcher(args ...string) *keyWatcher {
+	w := &keyWatcher{t: c.t, cmd: exec.CommandContext(c.t.Context(), kvctl(), append([]string{"--dir", c.dir}, args...)...)}
 	out, err := w.cmd.StdoutPipe()
 	require.NoError(c.t, err)
 	w.cmd.Stderr = os.Stderr
 	require.NoError(c.t, w.cmd.Start())
 	w.lines = bufio.NewScanner(out)
-	require.Equal(c.t, "begin", w.next().Kind)
 	return w
 }
 
@@ -49,6 +54,7 @@ func (w *keyWatcher) stop() {
 
 // TestKeyWatchSurvivesNodeCrashes writes increasing values to one key while each node is killed in turn.
 func TestKeyWatchSurvivesNodeCrashes(t *testing.T) {
+	t.Parallel()
 	const prefix, key, end = "{w}", "{w}counter", "{w}end" // same partition, so events are ordered
 	c := start(t)
 	watcher := c.watchKeys("--prefix", prefix)
@@ -67,7 +73,7 @@ func TestKeyWatchSurvivesNodeCrashes(t *testing.T) {
 			if nodes[n%3].Set(t.Context(), key, value, 0).Err() == nil { // on error the outcome is unknown
 				acknowledged = append(acknowledged, value)
 			}
-			s := c.status()
+			s := c.pollStatus()
 			return s.Nodes[i].Up && s.Nodes[i].PID != before.PID && s.Ready()
 		}, waitTimeout, 10*time.Millisecond)
 	}

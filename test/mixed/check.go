@@ -26,7 +26,7 @@ func (s *KeySet) Check(rules Rules, summary *Summary) error {
 			return fmt.Errorf("a client got an error that is not meant for it: %v", o)
 		}
 	}
-	ordered := newSearch(s, rules, rules.ordered)
+	ordered := newSearch(s, rules, func(_, _ *operation) bool { return true })
 	switch ordered.run() {
 	case history.Linearizable:
 		return nil

@@ -57,19 +57,20 @@ func TestCheckClassifiesHistories(t *testing.T) {
 		"lost update": {[]*operation{op(0, 1, 2, "DECRBY k:3 -1", "1"), op(1, 1, 2, "DECRBY k:3 -2", "2")}, broken},
 		"stale read":  {[]*operation{op(0, 1, 2, "SET k:0 v", "OK"), op(1, 3, 4, "GET k:0", "nil")}, "the model answers v"},
 		"torn write":  {[]*operation{op(0, 1, 4, "MSET k:0 v k:1 w", "OK"), op(1, 2, 3, "GET k:0;GET k:1", "[v nil]")}, broken},
+		"torn MGET":   {[]*operation{op(0, 1, 4, "MSET k:0 v k:1 w", "OK"), op(1, 2, 3, "MGET k:0 k:1", "[v nil]")}, broken},
 
 		"reordered within a partition": {flags("{a}:0", "{a}:1"), "Suspect: client"},
-		"reordered across partitions":  {flags("{a}:0", "{b}:1"), map[bool]string{true: "out of order"}[orderAcrossPartitions]},
+		"reordered across partitions":  {flags("{a}:0", "{b}:1"), "out of order"},
 
 		"commit although a watched key changed": {watched("SET k:0 v"), "a watched key has changed"},
 		"commit after another key changed":      {watched("SET k:1 w"), ""},
 
-		"short TTL expires":       {expired("5", "nil"), ""},
-		"long TTL expires":        {expired(longTTLMillis, "nil"), broken},
-		"expired key returns":     {expired("5", "v"), broken},
-		"unknown write is late":   {lateWrite(history.Unknown, ""), ""},
-		"refused write is made":   {lateWrite(history.Refused, "-CLUSTERDOWN no leader"), broken},
-		"internal error is shown": {lateWrite(history.Refused, "-HELD a backup is being made"), "not meant for it"},
+		"short TTL expires":         {expired("5", "nil"), ""},
+		"long TTL expires":          {expired(longTTLMillis, "nil"), broken},
+		"expired key returns":       {expired("5", "v"), broken},
+		"unknown write is late":     {lateWrite(history.Unknown, ""), ""},
+		"rejected write is applied": {lateWrite(history.Refused, "-CLUSTERDOWN no leader"), broken},
+		"internal error is shown":   {lateWrite(history.Refused, "-HELD a backup is being made"), "not meant for it"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := newKeySet("k", rand.New(rand.NewPCG(1, 1)))

@@ -17,7 +17,7 @@
 //
 // # What the model leaves open
 //
-//   - MGET and WATCH of several keys are one read per key, as the manual says of commands outside MULTI.
+//   - WATCH of several keys starts to watch each at a different instant.
 //   - A blocking pop of several keys may take from any of them, and one that times out says nothing about its keys.
 //   - EXEC may always abort after WATCH. It may commit only if no watched key has changed.
 //   - A key with a short TTL may expire at any time, and one with a long TTL never does. The simulation's "expiry"

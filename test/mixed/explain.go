@@ -53,7 +53,7 @@ func (s *search) explainOrder() string {
 	const window = 30 // steps
 	type pair struct{ first, second *operation }
 	waived, seen := map[pair]bool{}, map[*operation]bool{}
-	ordered := func(a, b *operation) bool { return !waived[pair{a, b}] && s.rules.ordered(a, b) }
+	ordered := func(a, b *operation) bool { return !waived[pair{a, b}] }
 	var lines []string
 	tried := 0
 	for _, st := range slices.Concat(s.ending(window)) {

@@ -38,6 +38,8 @@ type generator struct {
 	client int
 	random *rand.Rand
 	serial *int
+
+	forRedis7 bool
 }
 
 func (g *generator) chance(percent int) bool { return g.random.IntN(100) < percent }
@@ -95,8 +97,8 @@ func (g *generator) watchedTransaction() [][]*operation {
 }
 
 func (g *generator) plain(command []string) *operation {
-	if command[0] == "DEL" || command[0] == "EXISTS" {
-		command = command[:2] // with several keys they are atomic only in a transaction or script
+	if command[0] == "MSET" && g.chance(40) && !g.forRedis7 {
+		command = append([]string{"MSETEX", "2"}, command[1:]...)
 	}
 	return &operation{client: g.client, calls: []*call{{commands: [][]string{command}}}}
 }
@@ -157,7 +159,8 @@ func (g *generator) command(read, mayBlock bool) []string {
 	}
 	other := g.sibling(key)
 	if g.chance(15) {
-		return g.oneOf([]string{"DEL", key, other}, []string{"RENAME", key, other}, []string{"COPY", key, other, "REPLACE"})
+		remove := g.oneOf([]string{"DEL", key}, []string{"DEL", key, other}, []string{"UNLINK", key, other})
+		return g.oneOf(remove, remove, []string{"RENAME", key, other}, []string{"COPY", key, other, "REPLACE"})
 	}
 	switch t {
 	case stringKey:
@@ -194,14 +197,14 @@ func readAll(t keyType, key string) []string {
 
 func (g *generator) read(key string) []string {
 	switch t := keyTypes[indexOf(key)]; {
-	case g.chance(70):
+	case g.chance(60):
 		return readAll(t, key)
 	case t == streamKey:
 		return []string{"XLEN", key}
 	case t == setKey:
 		return []string{"SINTERCARD", "2", key, g.sibling(key)}
-	case t == listKey:
-		return []string{"EXISTS", key, g.sibling(key)}
+	case t == listKey || g.chance(20):
+		return g.oneOf([]string{"EXISTS", key, g.sibling(key)}, []string{"TOUCH", key, g.sibling(key)})
 	}
 	return []string{"MGET", key, g.sibling(key)}
 }

@@ -25,7 +25,7 @@ const keyCount = 10
 // keyTypes are the types of a key set's keys. The keys of one type are adjacent.
 var keyTypes = [keyCount]keyType{stringKey, stringKey, stringKey, counterKey, counterKey, listKey, listKey, setKey, setKey, streamKey}
 
-// A key's name has a colon, which no other argument has, and ends with the key's index.
+// isKey reports whether word is a key. Only key names have a colon, and each ends with the key's index.
 func isKey(word string) bool { return strings.Contains(word, ":") }
 func indexOf(key string) int { return int(key[len(key)-1] - '0') }
 
@@ -96,6 +96,9 @@ const Clients = 5
 // Workload generates requests on its current key set. The zero value is ready to use, and it is safe for concurrent
 // use.
 type Workload struct {
+	// ForRedis7 omits the commands that Redis 7.0 lacks.
+	ForRedis7 bool
+
 	mu       sync.Mutex
 	sets     []*KeySet // the last one is current
 	setCount int       // key sets created so far
@@ -111,7 +114,7 @@ func (w *Workload) Next(client int, random *rand.Rand) *Request {
 		w.sets = append(w.sets, newKeySet(fmt.Sprintf("m%d", w.setCount), random))
 	}
 	set := w.sets[len(w.sets)-1]
-	g := generator{set: set, client: client, random: random, serial: &w.serial}
+	g := generator{set: set, client: client, random: random, serial: &w.serial, forRedis7: w.ForRedis7}
 	return &Request{set: set, pipelines: g.request()}
 }
 

@@ -130,6 +130,10 @@ func (s *state) stringCommand(c []string) (reply string, known bool) {
 	case "MSET":
 		s.key(c[1]).set(c[2], nil)
 		return s.key(c[3]).set(c[4], nil), true
+	case "MSETEX": // of two keys, without options
+		s.key(c[2]).set(c[3], nil)
+		s.key(c[4]).set(c[5], nil)
+		return "1", true
 	case "MSETNX":
 		free := !s.key(c[1]).exists && !s.key(c[3]).exists
 		if free {
@@ -182,13 +186,13 @@ func (e *entry) set(value string, option []string) string {
 
 func (s *state) keyCommand(c []string) (reply string, known bool) {
 	switch c[0] {
-	case "EXISTS", "DEL":
+	case "EXISTS", "TOUCH", "DEL", "UNLINK":
 		found := 0
 		for _, key := range c[1:] {
 			if s.key(key).exists {
 				found++
 			}
-			if c[0] == "DEL" {
+			if c[0] == "DEL" || c[0] == "UNLINK" {
 				s.key(key).update()
 			}
 		}

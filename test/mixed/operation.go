@@ -122,18 +122,6 @@ func (o *operation) keys() (keys []string) {
 	return keys
 }
 
-// declaredKeys returns the keys that the server can see without running a script.
-func (o *operation) declaredKeys() (keys []string) {
-	for _, c := range o.calls {
-		if c.script != nil {
-			keys = append(keys, c.script.declared...)
-		} else {
-			keys = append(keys, c.keys()...)
-		}
-	}
-	return keys
-}
-
 // plain returns the command of an operation that is neither a script nor a MULTI, or else nil.
 func (o *operation) plain() []string {
 	if o.multi || o.calls[0].script != nil {
@@ -142,7 +130,7 @@ func (o *operation) plain() []string {
 	return o.calls[0].commands[0]
 }
 
-var readCommands = []string{"GET", "MGET", "EXISTS", "LRANGE", "SCARD", "SINTERCARD", "XLEN", "XRANGE", "WATCH"}
+var readCommands = []string{"GET", "MGET", "EXISTS", "TOUCH", "LRANGE", "SCARD", "SINTERCARD", "XLEN", "XRANGE", "WATCH"}
 
 func isWrite(command []string) bool { return !slices.Contains(readCommands, command[0]) }
 

@@ -3,21 +3,19 @@ package mixed_test
 import (
 	"context"
 	"flag"
-	"math/rand/v2"
-	"net"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
-	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/test/binaries"
 	"github.com/ringkv/ringkv/test/clients"
+	"github.com/ringkv/ringkv/test/long"
 	"github.com/ringkv/ringkv/test/mixed"
-	"github.com/ringkv/ringkv/test/need"
+	"github.com/ringkv/ringkv/test/redistest"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 var (
@@ -28,18 +26,8 @@ var (
 
 // TestRedisFitsTheModel guards against false alarms by checking that the model accepts the behavior of a real Redis.
 func TestRedisFitsTheModel(t *testing.T) {
-	program := need.Program(t, "redis-server", "redis-server")
-	at := localcluster.AddressesOf(basePort(t, 1), 0)
-	host, number, err := net.SplitHostPort(at.RESP)
-	require.NoError(t, err)
-	server := exec.CommandContext(t.Context(), program, "--bind", host, "--port", number, "--save", "", "--dir", t.TempDir())
-	require.NoError(t, server.Start())
-	t.Cleanup(func() { _ = server.Wait() }) // it is killed
-	require.Eventually(t, func() bool {
-		conn, err := respclient.Dial(t.Context(), at.RESP)
-		return err == nil && conn.Close() == nil
-	}, time.Minute, 10*time.Millisecond)
-	run(t, 0, []localcluster.Addresses{at}, mixed.Rules{Partition: func(string) uint32 { return 0 }, ExpiryIsFinal: true})
+	at := localcluster.Addresses{RESP: redistest.Start(t)}
+	run(t, 0, []localcluster.Addresses{at}, mixed.Rules{ExpiryIsFinal: true, Redis7: true})
 }
 
 // TestClustersFitTheModel runs the workload at full speed and without faults, which the chaos test adds at a slower pace.
@@ -47,11 +35,12 @@ func TestClustersFitTheModel(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts real processes")
 	}
+	binaries.UseSmallSegments()
 	binary := *kvnode
 	if binary == "" {
-		binary = filepath.Join(t.TempDir(), "kvnode")
-		out, err := exec.Command("go", "build", "-o", binary, "../../cmd/kvnode").CombinedOutput()
-		require.NoError(t, err, "%s", out)
+		dir, err := binaries.Dir()
+		require.NoError(t, err)
+		binary = filepath.Join(dir, "kvnode")
 	}
 	shapes := []struct {
 		name              string
@@ -60,8 +49,7 @@ func TestClustersFitTheModel(t *testing.T) {
 	for _, c := range shapes {
 		t.Run(c.name, func(t *testing.T) {
 			nodes := startCluster(t, localcluster.Options{Nodes: c.nodes, Partitions: c.partitions, Binary: binary})
-			partition := func(key string) uint32 { return ring.Partition(ring.Slot([]byte(key)), c.partitions) }
-			run(t, *budget/time.Duration(len(shapes)), nodes, mixed.Rules{Partition: partition, ExpiryIsFinal: c.partitions == 1})
+			run(t, *budget/time.Duration(len(shapes)), nodes, mixed.Rules{ExpiryIsFinal: c.partitions == 1})
 		})
 	}
 }
@@ -98,15 +86,16 @@ func startCluster(t *testing.T, o localcluster.Options) (nodes []localcluster.Ad
 // run keeps the servers under load until enough operations of every kind have been checked and the minimum duration has
 // elapsed.
 func run(t *testing.T, least time.Duration, nodes []localcluster.Addresses, rules mixed.Rules) {
-	const enough = 3000
-	began := time.Now()
+	enough := long.Pick(1000, 3000)
+	startedAt := time.Now()
 	cluster := clients.Cluster{
-		Addresses: func() []localcluster.Addresses { return nodes }, Now: func() time.Duration { return time.Since(began) }, Problem: t.Fatalf,
+		Addresses: func() []localcluster.Addresses { return nodes }, Now: func() time.Duration { return time.Since(startedAt) },
+		Problem: t.Fatalf,
 	}
-	load := clients.NewMixed(cluster, rand.Uint64())
+	load := clients.NewMixed(cluster, seeds.Pick(t))
 	load.Rules = rules
-	for load.Summary.Answered < enough || len(load.Summary.Missing()) > 0 || time.Since(began) < least {
-		require.Less(t, time.Since(began), least+3*time.Minute, "%v; never succeeded: %q", load.Summary, load.Summary.Missing())
+	for load.Summary.Answered < enough || len(load.Summary.Missing()) > 0 || time.Since(startedAt) < least {
+		require.Less(t, time.Since(startedAt), least+3*time.Minute, "%v; never succeeded: %q", load.Summary, load.Summary.Missing())
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		load.Run(ctx)
 		cancel()

@@ -79,10 +79,6 @@ func split(o *operation, guarding map[*operation]bool) (steps []*step) {
 				steps = append(steps, &step{choices: [][]*call{single("WATCH", key)}, watches: true})
 			}
 		}
-	case command[0] == "MGET" && len(o.elements) == len(command)-1:
-		for i, key := range command[1:] {
-			steps = append(steps, &step{choices: [][]*call{single("GET", key)}, reply: o.elements[i]})
-		}
 	case command[0] == "BLPOP":
 		s := &step{reply: o.reply}
 		for _, key := range command[1 : len(command)-1] {

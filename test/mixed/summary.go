@@ -24,6 +24,7 @@ var features = [...]struct {
 }{
 	{"pipeline", func(o *operation) bool { return len(o.predecessors) > 0 }},
 	{"multi-key command", func(o *operation) bool { return o.plain() != nil && o.writes() && len(o.keys()) > 1 }},
+	{"multi-key read", func(o *operation) bool { return slices.Contains(o.plain(), "MGET") }},
 	{"MULTI", func(o *operation) bool { return o.multi && o.writes() }},
 	{"commit after WATCH", func(o *operation) bool { return o.watch != nil && o.reply != replyNil }},
 	{"abort after WATCH", func(o *operation) bool { return o.watch != nil && o.reply == replyNil }},

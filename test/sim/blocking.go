@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // blockingLoad is the workload of blocking pops and the pushes that feed them. Every element is pushed once and every
@@ -33,8 +34,8 @@ type blockingCall struct {
 	abandoned bool   // the client disconnected before the reply
 }
 
-func (x *blockingCall) String() string {
-	return fmt.Sprintf("%.4f: %s on %s -> %q", time.Duration(x.sent).Seconds(), strings.Join(x.args, " "), x.process.m.name, x.reply)
+func (c *blockingCall) String() string {
+	return fmt.Sprintf("%.4f: %s on %s -> %q", time.Duration(c.sent).Seconds(), strings.Join(c.args, " "), c.process.m.name, c.reply)
 }
 
 // push is one pushed element and the reply to the push.
@@ -64,29 +65,29 @@ func (c *clients) nextBlocking(client int, random *rand.Rand, p *process, schedu
 }
 
 // push pushes an element to a shared queue or to a client's own queue if that is empty.
-func (s *blockingLoad) push(client int, random *rand.Rand, p *process, scheduleNext func()) {
+func (b *blockingLoad) push(client int, random *rand.Rand, p *process, scheduleNext func()) {
 	if random.IntN(2) == 0 {
-		s.pushOwn(ownQueue(client+1+random.IntN(2)), p, scheduleNext)
+		b.pushOwn(ownQueue(client+1+random.IntN(2)), p, scheduleNext)
 		return
 	}
 	queue := sharedList(random.IntN(sharedQueues))
 	if random.IntN(3) == 0 {
 		queue = sharedSet(random.IntN(sharedQueues))
 	}
-	s.pushTo(queue, random.IntN(2) == 0, p, scheduleNext)
+	b.pushTo(queue, random.IntN(2) == 0, p, scheduleNext)
 }
 
-func (s *blockingLoad) pushOwn(queue string, p *process, done func()) {
-	if p.node == nil || len(s.queues.elements[queue]) > 0 {
+func (b *blockingLoad) pushOwn(queue string, p *process, done func()) {
+	if p.node == nil || len(b.queues.elements[queue]) > 0 {
 		done()
 		return
 	}
-	s.pushTo(queue, false, p, done)
+	b.pushTo(queue, false, p, done)
 }
 
-func (s *blockingLoad) pushTo(queue string, left bool, p *process, done func()) {
-	x := &push{element: fmt.Sprintf("%d-%d", len(s.pushes)%10, len(s.pushes))}
-	s.pushes = append(s.pushes, x)
+func (b *blockingLoad) pushTo(queue string, left bool, p *process, done func()) {
+	x := &push{element: fmt.Sprintf("%d-%d", len(b.pushes)%10, len(b.pushes))}
+	b.pushes = append(b.pushes, x)
 	args := []string{"RPUSH", queue, x.element}
 	switch {
 	case isSet(queue):
@@ -94,37 +95,37 @@ func (s *blockingLoad) pushTo(queue string, left bool, p *process, done func()) 
 	case left:
 		args[0] = "LPUSH"
 	}
-	s.w.clients.request(p, catalog.Commands.Lookup([]byte(args[0])), bytesOf(args), done, func(reply string) {
+	b.w.clients.request(p, catalog.Commands.Lookup([]byte(args[0])), bytesOf(args), done, func(reply string) {
 		x.reply = reply
 		done()
 	})
 }
 
-func (s *blockingLoad) wait(client int, random *rand.Rand, p *process, scheduleNext func()) {
-	x := &blockingCall{process: p, sent: s.w.now}
-	timeout := fmt.Sprintf("0e%d", len(s.calls)) // zero, so it blocks forever
+func (b *blockingLoad) wait(client int, random *rand.Rand, p *process, scheduleNext func()) {
+	x := &blockingCall{process: p, sent: b.w.now}
+	timeout := fmt.Sprintf("0e%d", len(b.calls)) // zero, so it blocks forever
 	if random.IntN(4) == 0 {
-		x.mustEnd, timeout = true, fmt.Sprintf("%d.%03d%06d", random.IntN(3), random.IntN(1000), len(s.calls))
+		x.mustEnd, timeout = true, fmt.Sprintf("%d.%03d%06d", random.IntN(3), random.IntN(1000), len(b.calls))
 	}
 	x.args = blockingArgs(client, random, timeout)
-	s.calls = append(s.calls, x)
+	b.calls = append(b.calls, x)
 
 	call := command.NewCall(catalog.Commands.Lookup([]byte(x.args[0])), bytesOf(x.args), 2)
 	call.Client = new(command.Client)
 	call.OnComplete = func(call *command.Call) {
 		if !p.dead && !p.m.fs.Stopped() {
 			x.reply = string(call.Out.Buf)
-			s.w.addToTrace(uint64(s.w.now), uint64(len(x.reply)))
+			b.w.addToTrace(uint64(b.w.now), uint64(len(x.reply)))
 		}
 	}
-	s.w.after(0, p, func() { p.node.Submit([]*command.Call{call}) })
-	if q := s.w.machines[random.IntN(len(s.w.machines))].process; x.args[1] == ownQueue(client) && q != nil {
+	b.w.after(0, p, func() { p.submit(call) })
+	if q := b.w.machines[random.IntN(len(b.w.machines))].process; x.args[1] == ownQueue(client) && q != nil {
 		// Race a push with the call's check for an empty queue.
-		s.w.after(between(random, 0, 10*time.Millisecond), nil, func() { s.pushOwn(ownQueue(client), q, func() {}) })
+		b.w.after(between(random, 0, 10*time.Millisecond), nil, func() { b.pushOwn(ownQueue(client), q, func() {}) })
 	}
 	if end := between(random, 10*time.Millisecond, 4*time.Second); random.IntN(8) == 0 {
 		leaves := random.IntN(2) == 0
-		s.w.after(end, p, func() {
+		b.w.after(end, p, func() {
 			if x.abandoned = leaves && x.reply == ""; x.abandoned {
 				call.Client.Disconnect()
 			} else if call.Client.Unblock() {
@@ -132,16 +133,16 @@ func (s *blockingLoad) wait(client int, random *rand.Rand, p *process, scheduleN
 			}
 		})
 	}
-	s.continueAfter(x, scheduleNext)
+	b.continueAfter(x, scheduleNext)
 }
 
 // continueAfter calls scheduleNext once x has ended or its node has gone down.
-func (s *blockingLoad) continueAfter(x *blockingCall, scheduleNext func()) {
+func (b *blockingLoad) continueAfter(x *blockingCall, scheduleNext func()) {
 	if x.reply != "" || x.abandoned || x.process.dead {
 		scheduleNext()
 		return
 	}
-	s.w.after(5*time.Millisecond, nil, func() { s.continueAfter(x, scheduleNext) })
+	b.w.after(5*time.Millisecond, nil, func() { b.continueAfter(x, scheduleNext) })
 }
 
 // blockingArgs returns a random blocking command on one or more queues, which may be in different partitions.
@@ -171,99 +172,100 @@ func timeoutOf(args []string) string {
 }
 
 // check accounts for every element once the cluster has recovered and the load has stopped.
-func (s *blockingLoad) check() {
+func (b *blockingLoad) check() {
 	got := map[string]*blockingCall{}
-	for _, x := range s.calls {
-		s.checkReply(x)
+	for _, x := range b.calls {
+		b.checkReply(x)
 		if x.reply == "" && !x.abandoned && !x.process.dead {
-			s.checkWaiting(x)
+			b.checkWaiting(x)
 		}
 		for _, e := range elementsIn(x.reply) {
 			if got[e] != nil {
-				s.w.fail("an element was handed out twice:\n  %v\n  %v", got[e], x)
+				b.w.fail("an element was popped twice:\n  %v\n  %v", got[e], x)
 			}
 			got[e] = x
 		}
 	}
-	if !s.w.oracle.sawAllEntries {
+	if !b.w.oracle.sawAllEntries {
 		return
 	}
-	for _, x := range s.pushes {
-		if times := s.queues.pushed[x.element]; times > 1 || times == 0 && strings.HasPrefix(x.reply, ":") {
-			s.w.fail("the element %s, whose push was answered %q, is in the log %d times", x.element, x.reply, times)
+	for _, x := range b.pushes {
+		if times := b.queues.pushed[x.element]; times > 1 || times == 0 && strings.HasPrefix(x.reply, ":") {
+			b.w.fail("the element %s, whose push returned %q, is in the log %d times", x.element, x.reply, times)
 		}
 	}
-	for key, elements := range s.queues.elements {
-		if n := s.length(key); n != len(elements) {
-			s.w.fail("%s has %d elements, and the log says %d: %q", key, n, len(elements), elements)
+	for key, elements := range b.queues.elements {
+		if n := b.length(key); n != len(elements) {
+			b.w.fail("%s has %d elements, but the log implies %d: %q", key, n, len(elements), elements)
 		}
 	}
 }
 
 // loggedReplies returns the replies that the log implies for x, or nil if the oracle missed entries.
-func (s *blockingLoad) loggedReplies(x *blockingCall) []string {
-	if !s.w.oracle.sawAllEntries {
+func (b *blockingLoad) loggedReplies(x *blockingCall) []string {
+	if !b.w.oracle.sawAllEntries {
 		return nil
 	}
-	return s.queues.popReplies[timeoutOf(x.args)]
+	return b.queues.popReplies[timeoutOf(x.args)]
 }
 
 // checkReply compares a call's reply with the log.
-func (s *blockingLoad) checkReply(x *blockingCall) {
-	took := s.loggedReplies(x)
+func (b *blockingLoad) checkReply(x *blockingCall) {
+	took := b.loggedReplies(x)
 	switch {
 	case len(took) > 1:
-		s.w.fail("a call took elements %d times, %q: %v", len(took), took, x)
-	case !s.w.oracle.sawAllEntries || x.reply == "" || x.abandoned || strings.HasPrefix(x.reply, "-UNKNOWNRESULT"):
+		b.w.fail("a call popped elements %d times, %q: %v", len(took), took, x)
+	case !b.w.oracle.sawAllEntries || x.reply == "" || x.abandoned || strings.HasPrefix(x.reply, "-UNKNOWNRESULT"):
 		// There is nothing to compare: the log is incomplete or the client does not know the outcome.
 	case len(elementsIn(x.reply)) == 0 && len(took) == 1:
-		s.w.fail("an element is lost: a call took %q: %v", took, x)
+		b.w.fail("an element is lost: a call popped %q: %v", took, x)
 	case len(elementsIn(x.reply)) > 0 && (len(took) == 0 || took[0] != x.reply):
-		s.w.fail("a call took %q by the log, and was told otherwise: %v", took, x)
+		b.w.fail("a call popped %q according to the log, but got a different reply: %v", took, x)
 	}
 }
 
 // checkWaiting verifies that a call that is still blocked has reason to be.
-func (s *blockingLoad) checkWaiting(x *blockingCall) {
+func (b *blockingLoad) checkWaiting(x *blockingCall) {
 	switch {
 	case x.mustEnd:
-		s.w.fail("a call waits on after its time: %v", x)
-	case len(s.loggedReplies(x)) > 0:
-		s.w.fail("a call took an element, and its client waits on: %v", x)
+		b.w.fail("a call is still blocked after its timeout: %v", x)
+	case len(b.loggedReplies(x)) > 0:
+		b.w.fail("a call popped an element, but its client is still blocked: %v", x)
 	}
 	spec := catalog.Commands.Lookup([]byte(x.args[0]))
 	for _, k := range spec.KeyArgs(bytesOf(x.args)) {
-		if key := x.args[k.Index]; k.Flags&command.KeyDelete != 0 && s.length(key) > 0 {
-			s.w.fail("a call waits beside %d elements of %s: %v", s.length(key), key, x)
+		if key := x.args[k.Index]; k.Flags&command.KeyDelete != 0 && b.length(key) > 0 {
+			b.w.fail("a call is blocked although there are %d elements in %s: %v", b.length(key), key, x)
 		}
 	}
 }
 
 // length returns the length of a queue on the first running replica of its partition.
-func (s *blockingLoad) length(key string) int {
-	partition, name := s.w.partitionOf(key), "LLEN"
+func (b *blockingLoad) length(key string) int {
+	partition, name := b.w.partitionOf(key), "LLEN"
 	if isSet(key) {
 		name = "ZCARD"
 	}
-	i := slices.IndexFunc(s.w.machines, func(m *machine) bool { return m.running() != nil && m.process.replicaOf(partition) != nil })
+	i := slices.IndexFunc(b.w.machines, func(m *machine) bool { return m.running() != nil && m.process.replicaOf(partition) != nil })
 	if i < 0 {
-		s.w.fail("nobody has partition %d", partition)
+		b.w.fail("no node has partition %d", partition)
 		return 0
 	}
-	call := command.NewCall(catalog.Commands.Lookup([]byte(name)), bytesOf([]string{name, key}), 2)
-	st := s.w.machines[i].process.replicaOf(partition).Store()
-	call.Splits = st.Splits()
-	new(command.ContextPool).Read(call, st, 0, partition, uint32(s.w.config.Partitions), ring.Spread)
+	call := command.NewCall(catalog.Commands.Lookup([]byte(name)), [][]byte{[]byte(name), b.w.layouts.stored(key)}, 2)
+	b.w.machines[i].process.replicaOf(partition).State().View(func(st *store.Store) {
+		call.Splits = st.Splits()
+		new(command.ContextPool).Read(call, st, 0, partition, uint32(b.w.config.Partitions), ring.Spread)
+	})
 	n, err := strconv.Atoi(strings.Trim(string(call.Out.Buf), ":\r\n"))
 	if err != nil {
-		s.w.fail("%s %s is answered %q", name, key, call.Out.Buf)
+		b.w.fail("%s %s returned %q", name, key, call.Out.Buf)
 	}
 	return n
 }
 
 // successfulPops returns the number of calls that returned elements.
-func (s *blockingLoad) successfulPops() (n int) {
-	for _, x := range s.calls {
+func (b *blockingLoad) successfulPops() (n int) {
+	for _, x := range b.calls {
 		if len(elementsIn(x.reply)) > 0 {
 			n++
 		}

@@ -30,11 +30,8 @@ func (o *operation) toHistory() *history.Operation {
 	return h
 }
 
-// loggedAfter reports whether o follows other, either in the same partition's log or in the log of a child partition,
-// which has a higher number.
-func (o *operation) loggedAfter(other *operation) bool {
-	return o.partition > other.partition || o.partition == other.partition && o.index > other.index
-}
+// knowsLogOrder reports whether loggedAfter is reliable. It is not if the oracle may have missed a change of layout.
+func (c *clients) knowsLogOrder() bool { return !c.w.config.Layouts || c.w.oracle.sawAllEntries }
 
 // check verifies the clients' operations against the log and checks each key's history for linearizability.
 func (c *clients) check() {
@@ -47,7 +44,8 @@ func (c *clients) check() {
 		switch {
 		case o.timesLogged > 1 && !o.idempotent:
 			c.w.fail("a write was executed %d times: %v", o.timesLogged, o)
-		case o.write && o.outcome == answered && o.reply != history.NotMet && o.timesLogged == 0 && c.w.oracle.sawAllEntries && !c.w.oracle.powerLoss.mayHaveLost(o):
+		case o.write && o.outcome == answered && o.reply != history.NotMet && o.timesLogged == 0 && c.w.oracle.sawAllEntries &&
+			!c.w.oracle.powerLoss.mayHaveLost(o):
 			c.w.fail("an acknowledged write is in no log: %v", o)
 		case o.write && o.outcome == rejected && o.timesLogged > 0:
 			c.w.fail("a write that was refused was executed: %v", o)
@@ -55,14 +53,18 @@ func (c *clients) check() {
 		if o.low > 0 && !c.w.oracle.sawAllEntries {
 			continue // expiry can only be checked with the timestamps of all entries
 		}
-		if o.prev != nil && o.timesLogged > 0 && o.prev.timesLogged > 0 && o.prev.loggedAfter(o) {
+		if o.prev != nil && c.knowsLogOrder() && o.timesLogged > 0 && o.prev.timesLogged > 0 && c.w.loggedAfter(o.prev, o) {
 			c.w.fail("a pipelined write overtook the one before it:\n  %v\n  %v", o.prev, o)
+		}
+		if c.w.config.Layouts && o.reply == history.NotMet && o.guard == "" {
+			continue // a change of layout counts as a change of the watched keys that do not exist
 		}
 		h := o.toHistory()
 		switch {
 		case o.outcome == answered:
 		case o.lost || o.timesLogged > 0 && o.call < c.w.oracle.powerLoss.at:
 			h.AppliedBy = c.w.oracle.powerLoss.at - 1 // no in-flight write outlived the power loss
+		case o.write && o.timesLogged > 0 && !c.knowsLogOrder():
 		case o.write && o.timesLogged > 0:
 			h.AppliedBy = c.latestEffectTime(o)
 		case o.write && !c.w.oracle.sawAllEntries && o.outcome != rejected:
@@ -83,7 +85,7 @@ func (c *clients) check() {
 func (c *clients) latestEffectTime(o *operation) int64 {
 	at := int64(math.MaxInt64)
 	for _, x := range c.ops[o.id:] {
-		if x.key == o.key && x.routingKey == o.routingKey && x.outcome == answered && x.timesLogged > 0 && x.loggedAfter(o) {
+		if x.key == o.key && x.routingKey == o.routingKey && x.outcome == answered && x.timesLogged > 0 && c.w.loggedAfter(x, o) {
 			at = min(at, x.ret)
 		}
 	}
@@ -98,7 +100,7 @@ type expiringValue struct {
 }
 
 // bulk returns the reply to GET.
-func (s expiringValue) bulk() string { return history.Bulk(s.value) }
+func (v expiringValue) bulk() string { return history.Bulk(v.value) }
 
 // timedStep is the model's step function for an operation on an expiring key.
 func (o *operation) timedStep(before any) (fits bool, next any) {

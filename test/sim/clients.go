@@ -18,6 +18,8 @@ import (
 // unique ID that is visible in its log entry, so the log shows which writes with an unknown outcome were applied, and
 // that none was applied twice.
 type clients struct {
+	cachedBytes int // see Result.CachedBytes
+
 	w       *world
 	ops     []*operation
 	byToken map[string]*operation
@@ -40,22 +42,23 @@ const (
 // the leader resumes, so the result must be current as of then. This is stricter than linearizability, and exercises
 // the lease check that follows the read.
 type operation struct {
-	id          int
-	client      int
-	key         string
-	args        []string
-	spec        *command.Spec // if nil, args is sent
-	raw         [][]byte      // sent instead of args if spec is set
-	write       bool
-	call        int64
-	ret         int64
-	outcome     outcome
-	reply       string
-	timesLogged int        // number of times it appears in the log
-	index       uint64     // its position in the log
-	partition   uint32     // the partition whose log contains it
-	prev        *operation // the preceding write in the same pipeline
-	routingKey  string     // a key in the partition that logs it; "" means key
+	layoutChanges int // in its partition, before it was logged
+	id            int
+	client        int
+	key           string
+	args          []string
+	spec          *command.Spec // if nil, args is sent
+	raw           [][]byte      // sent instead of args if spec is set
+	write         bool
+	call          int64
+	ret           int64
+	outcome       outcome
+	reply         string
+	timesLogged   int        // number of times it appears in the log
+	index         uint64     // its position in the log
+	partition     uint32     // the partition whose log contains it
+	prev          *operation // the preceding write in the same pipeline
+	routingKey    string     // a key in the partition that logs it; "" means key
 
 	// Overrides for the history, which otherwise gets args and the raw reply.
 	commands        [][]string
@@ -191,7 +194,7 @@ func (c *clients) submit(p *process, batch []*operation, done func()) {
 			p.pauseInRead, p.pauseCountdown, p.pauseAfterClockRead = false, 1, true
 			p.onResume = func() { batch[0].call = c.w.now }
 		}
-		p.node.Submit(calls)
+		p.submit(calls...)
 	})
 	// After a timeout the client moves on, but a late reply is still recorded.
 	timeout := between(c.w.random("patience"), 200*time.Millisecond, 6*time.Second)

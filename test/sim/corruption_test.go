@@ -6,14 +6,16 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/long"
 )
 
 // TestReplicaWithLostLogTailDoesNotElectStaleLeader briefly isolates one replica, corrupts the log tail of one of the
 // two that have the newest writes, and then isolates the other.
 func TestReplicaWithLostLogTailDoesNotElectStaleLeader(t *testing.T) {
-	for seed := range uint64(2) {
+	for seed := range long.Pick[uint64](1, 2) {
 		random := rand.New(rand.NewPCG(seed, 1))
-		c := Config{Seed: seed, Machines: 3, Partitions: 1, Replicas: 3, Duration: 3 * time.Minute}
+		c := Config{Seed: seed, Machines: 3, Partitions: 1, Replicas: 3, Duration: long.Pick(100*time.Second, 3*time.Minute)}
 		for at := warmUp; at < c.Duration; at += 12 * time.Second {
 			order := random.Perm(3)
 			rot := at + between(random, 20*time.Millisecond, 250*time.Millisecond)

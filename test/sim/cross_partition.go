@@ -1,16 +1,20 @@
 package sim
 
 import (
+	"bytes"
+	"encoding/binary"
 	"math/rand/v2"
 	"regexp"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // crossPartitionKeys is the number of keys that cross-partition transactions use. Every writing transaction also sets
-// lastKey, so the last partition is always the primary and its log orders the transactions.
+// lastKey, so the log of the last partition orders the transactions.
 const crossPartitionKeys = 4
 
 func crossPartitionKey(i int) string { return "wide" + strconv.Itoa(i) }
@@ -25,11 +29,15 @@ func (w *world) lastKey() string {
 	}
 }
 
-// spansPartitions reports whether keys belong to more than one partition.
+// spansPartitions reports whether keys belong to more than one partition, and always will.
 func (w *world) spansPartitions(keys ...string) bool {
 	seen := map[uint32]bool{}
 	for _, key := range keys {
-		seen[w.partitionOf(key)] = true
+		if w.config.Merges {
+			seen[ring.Partition(ring.Slot([]byte(key)), w.config.Partitions)] = true
+		} else {
+			seen[w.partitionOf(key)] = true
+		}
 	}
 	return len(seen) > 1
 }
@@ -73,7 +81,8 @@ func (c *clients) nextCrossPartition(client int, random *rand.Rand, p *process, 
 		o = c.newOp(client, last, "MOVE", true)
 		id := o.args[2]
 		o.setTransaction(nil, append(move(id), []string{"SET", last, mark(id)})...)
-		if scripted && c.w.spansPartitions(crossPartitionKey(from), crossPartitionKey(to), last) { // a single-partition script is logged differently
+		if scripted && !c.w.config.Layouts && c.w.spansPartitions(crossPartitionKey(from), crossPartitionKey(to), last) {
+			// a single-partition script is logged differently
 			o.wrapInScript()
 		}
 	case 8:
@@ -104,32 +113,64 @@ func (c *clients) nextCrossPartition(client int, random *rand.Rand, p *process, 
 
 // txnTracker follows cross-partition transactions through the logs to determine which steps take effect.
 type txnTracker struct {
-	locked map[string]bool // by partition and ID
-	ended  map[string]bool // committed or aborted, by ID
+	locked map[string]bool   // by partition, ID and key
+	ended  map[string]bool   // committed or aborted, by ID
+	staged map[string][]byte // the commands that RINGKV.REPLAY would execute, by partition and ID
 }
 
 var markPattern = regexp.MustCompile(`#(\d+)#`)
 
-// execute processes a logged command. It returns the transaction's mark if the command takes effect, or "".
-func (t *txnTracker) execute(partition uint32, args [][]byte) string {
+// execute processes a logged command. If it takes effect, it returns the marks of the transactions that it commits.
+func (t *txnTracker) execute(partition uint32, args [][]byte) (marks []string, effect bool) {
 	if len(args) < 2 {
-		return ""
+		return nil, false
 	}
 	id := string(args[1])
-	here := strconv.Itoa(int(partition)) + " " + id
-	effect := false
+	participant := strconv.Itoa(int(partition)) + " " + id
+	// After a merge, a repeated FINISH for the child can reach a parent that had locked other keys.
+	setLocked := func(locked bool) (firstWasLocked bool) {
+		for i, key := range args[4:] {
+			name := participant + command.LockName(key)
+			firstWasLocked = firstWasLocked || i == 0 && t.locked[name]
+			t.locked[name] = locked
+		}
+		return firstWasLocked
+	}
 	switch string(args[0]) {
 	case "ringkv.lock", "ringkv.lockmore":
-		t.locked[here] = true
+		setLocked(true)
+		t.staged[participant] = append(t.staged[participant], stagedCommands(args)...)
+		return nil, false
 	case "ringkv.settle":
 		t.ended[id] = true
-	case "ringkv.decide", "ringkv.decidemore", "ringkv.commit", "ringkv.commitmore":
+	case "ringkv.decide", "ringkv.decidemore", "ringkv.trydecide", "ringkv.trydecidemore", "ringkv.commit", "ringkv.commitmore":
 		effect, t.ended[id] = !t.ended[id], true
 	case "ringkv.finish":
-		effect, t.locked[here] = t.locked[here], false
+		effect = setLocked(false)
 	}
-	if m := markPattern.FindSubmatch(args[min(3, len(args)-1)]); effect && m != nil {
-		return string(m[1])
+	if !effect {
+		return nil, false
 	}
-	return ""
+	commands := args[min(3, len(args)-1)]
+	if bytes.Contains(commands, []byte("ringkv.replay")) {
+		commands = t.staged[participant]
+	}
+	delete(t.staged, participant)
+	for _, m := range markPattern.FindAllSubmatch(commands, -1) {
+		marks = append(marks, string(m[1]))
+	}
+	return marks, true
+}
+
+// stagedCommands returns the block of commands that a LOCK stages, if any.
+func stagedCommands(lock [][]byte) []byte {
+	program, _ := catalog.Commands.Lookup(lock[0]).Program(lock)
+	step, _ := program.Next(nil) // step[0] is the reply's protocol version
+	if len(step) != 5 || string(step[1]) != "ringkv.stage" {
+		return nil
+	}
+	if value, _ := binary.Uvarint(step[2]); value < twophase.FirstReplayed {
+		return nil
+	}
+	return step[4]
 }

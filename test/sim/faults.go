@@ -21,6 +21,11 @@ type Fault struct {
 	Peer    int           `json:"peer,omitempty"`
 	For     time.Duration `json:"for,omitempty"`
 	N       int           `json:"n,omitempty"`
+	// Merge, if not 0, delays the fault until the next merge has reached that stage; see mergeStage.
+	Merge mergeStage `json:"merge,omitempty"`
+	// With two clusters, OnStandby selects the one that is not the primary at the time, and Step is for stepCrash.
+	OnStandby bool   `json:"onStandby,omitempty"`
+	Step      string `json:"step,omitempty"`
 }
 
 // String formats the fault as a line of a schedule.
@@ -47,16 +52,7 @@ var faultKinds = []faultKind{
 		}
 		w.restart(m, f.For)
 	}, false, true},
-	{"crash at a disk operation", 8, func(w *world, f Fault, m *machine) {
-		m.fs.StopAfter(f.N % 40)
-		w.after(f.For, nil, func() {
-			if m.process != nil && m.fs.Stopped() {
-				m.process.crash(0.5)
-			}
-			m.fs.StopAfter(1 << 40)
-			m.start()
-		})
-	}, false, true},
+	{"crash at a disk operation", 8, func(w *world, f Fault, m *machine) { w.crashAfterOperations(m, f.N%40, f.For) }, false, true},
 	{"power loss of all", 2, func(w *world, f Fault, _ *machine) {
 		if f.N%2 == 0 {
 			w.losePower(f)
@@ -224,6 +220,9 @@ var faultKinds = []faultKind{
 			})
 		}
 	}, false, false},
+	{fileCrash, 0, func(_ *world, f Fault, m *machine) { m.tiering.trap = &f }, false, true},
+	{valueFileDamage, 0, (*world).damageValueFile, true, true},
+	{tieringSwitching, 0, (*world).switchTiering, false, false},
 }
 
 // generateSchedule derives a fault schedule from c.Seed.
@@ -245,7 +244,16 @@ func generateSchedule(c Config) []Fault {
 		if random.IntN(8) == 0 {
 			f.For *= 4
 		}
+		if c.Merges && random.IntN(6) > 0 {
+			f.Merge = mergeStarted + mergeStage(random.IntN(int(mergeAbsorbed)))
+		}
 		out = append(out, f)
+	}
+	if c.Tiering {
+		addTieringFaults(c.Seed, out)
+	}
+	if c.Standby != nil {
+		spreadFaults(c.Seed, out)
 	}
 	return out
 }
@@ -279,7 +287,20 @@ func (w *world) inject(f Fault) {
 		k.inject(w, f, m)
 		return
 	}
-	w.fail("no fault is called %q", f.Kind)
+	w.fail("unknown fault %q", f.Kind)
+}
+
+// crashAfterOperations stops m's disk after n more changes, and restarts the machine after d.
+func (w *world) crashAfterOperations(m *machine, n int, d time.Duration) {
+	m.fs.StopAfter(n)
+	w.after(d, nil, func() {
+		if m.process != nil && m.fs.Stopped() {
+			m.process.exit()
+		}
+		m.fs.StopAfter(1 << 40)
+		m.killAtStop = false
+		m.start()
+	})
 }
 
 // otherVolumeLost reports whether a machine other than m is waiting for its volume to be replaced.

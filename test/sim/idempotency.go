@@ -53,14 +53,14 @@ func (c *clients) attempt(o *operation, random *rand.Rand, times int, done func(
 func (c *clients) recordAttemptReply(o *operation, reply string) {
 	switch {
 	case strings.HasPrefix(reply, "-KEYREUSED"):
-		c.w.fail("a write with an idempotency key that was only sent again is answered %q: %v", reply, o)
+		c.w.fail("a resent write with an idempotency key returned %q: %v", reply, o)
 	case strings.HasPrefix(reply, "-"):
 	case o.outcome == pending:
 		o.firstReply = reply
 		o.complete(c.w.now, c.toIntegerReply(o, reply))
 		c.w.addToTrace(uint64(o.id), uint64(o.outcome))
 	case o.firstReply != reply:
-		c.w.fail("a write with an idempotency key is answered %q and then %q: %v", o.firstReply, reply, o)
+		c.w.fail("a write with an idempotency key returned %q and then %q: %v", o.firstReply, reply, o)
 	}
 }
 
@@ -68,7 +68,7 @@ func (c *clients) recordAttemptReply(o *operation, reply string) {
 func (c *clients) toIntegerReply(o *operation, reply string) string {
 	results, err := operations.DecodeResults([]byte(reply))
 	if err != nil || len(results) != 1 || results[0].Status != operations.OpDone {
-		c.w.fail("an increment is answered %q: %v", reply, o)
+		c.w.fail("an increment returned %q: %v", reply, o)
 		return reply
 	}
 	return fmt.Sprintf(":%s\r\n", results[0].Value)

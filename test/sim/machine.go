@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -24,13 +25,15 @@ type machine struct {
 	name         string
 	fs           *crashfs.FS
 	process      *process
-	removed      bool             // it has left the cluster permanently
-	leaving      bool             // it is being decommissioned
-	wipe         bool             // replace the volume before the next start
-	clockRate    float64          // speed of the monotonic clock
-	clockOffset  int64            // wall clock offset in milliseconds
-	diskSlowdown int64            // disk latency multiplier
-	oldVersion   bool             // it runs an earlier version
+	removed      bool    // it has left the cluster permanently
+	leaving      bool    // it is being decommissioned
+	wipe         bool    // replace the volume before the next start
+	clockRate    float64 // speed of the monotonic clock
+	clockOffset  int64   // wall clock offset in milliseconds
+	diskSlowdown int64   // disk latency multiplier
+	oldVersion   bool    // it runs an earlier version
+	killAtStop   bool    // when its disk stops, only the process dies
+	tiering      machineTiering
 	ids          []cluster.NodeID // every node that has run here, oldest first
 }
 
@@ -48,6 +51,7 @@ type process struct {
 	pending   bool                 // the log has asked for a call to work
 	workID    int                  // invalidates previously scheduled calls to work
 	transport *simTransport
+	managers  *managers // nil unless the run has two clusters
 
 	pausedUntil         int64 // the process does not run until after this simulated time
 	pauseCountdown      int   // clock reads until the next pause; 0 means never
@@ -82,14 +86,23 @@ func (m *machine) start() {
 	m.process = p
 	m.fs.StopAfter(1 << 40)
 	p.run(func() {
-		n, err := node.Open(node.Options{
-			FS: m.fs, Dir: dataDir, Name: m.name, PeerAddress: m.name, RESPAddress: m.name,
+		o := node.Options{
+			FS: m.fs, Dir: dataDir, Name: m.name, PeerAddress: m.name, RESPAddress: m.name, MemoryLimit: m.memoryLimit(),
 			Shards: 2, Driver: p, OpenRestore: m.w.openBackup, Logger: m.w.logger(m.name), Fatal: p.fatal,
+			TransferBlockBytes: m.w.config.blockBytes(),
+			MergeFragmentBytes: 2 << 10,
 			Log: wal.Options{
 				SegmentBytes: m.w.config.Segment, TailBytes: 16 << 10, ReserveBytes: 2 * m.w.config.Segment,
 				Clock: p.clockTime, Manual: p.logHasWork,
 			},
-		})
+		}
+		if m.w.config.Tiering {
+			m.configureTiering(&o)
+		}
+		if m.w.site != nil {
+			o.OpenBackups, o.OpenFollow = p.openBucket, p.openBucket
+		}
+		n, err := node.Open(o)
 		if err != nil {
 			if !m.fs.Stopped() {
 				m.w.logf("%s cannot start: %v", m.name, err)
@@ -97,12 +110,16 @@ func (m *machine) start() {
 			}
 			panic(processExit{p})
 		}
-		p.node = n
+		if p.node = n; m.w.site != nil {
+			p.startManagers(&o)
+		}
 		if len(m.ids) == 0 || m.ids[len(m.ids)-1] != n.ID() {
 			m.ids = append(m.ids, n.ID())
 		}
 		m.w.logf("%s started as %s", m.name, n.ID().Short())
-		m.w.oracle.inspectProcess(p)
+		if !m.fs.Stopped() {
+			m.w.oracle.inspectProcess(p)
+		}
 	})
 }
 
@@ -122,7 +139,7 @@ func (p *process) run(fn func()) {
 			e, ok := v.(processExit)
 			switch {
 			case ok && e.p == p:
-				p.crash(0.5)
+				p.exit()
 			case ok:
 				panic(v)
 			default:
@@ -130,10 +147,18 @@ func (p *process) run(fn func()) {
 				p.kill()
 			}
 		} else if !p.dead && p.m.fs.Stopped() {
-			p.crash(0.5)
+			p.exit()
 		}
 	}()
 	fn()
+}
+
+// exit ends a process whose disk has stopped or failed.
+func (p *process) exit() {
+	if p.m.killAtStop && p.m.fs.Stopped() {
+		p.kill()
+	}
+	p.crash(0.5)
 }
 
 // crash ends the process and discards unsynced writes. keep is the probability that an unsynced sector survives anyway.
@@ -161,6 +186,7 @@ func (p *process) finish(fs *crashfs.FS) {
 		t.abandon()
 	}
 	p.w.network.disconnect(p)
+	p.stopManagers()
 }
 
 // Monotonic implements replica.Clock. Clock reads are the points at which a process can be paused in the middle of an
@@ -173,7 +199,7 @@ func (p *process) Monotonic() int64 {
 // Both implements replica.DualClock.
 func (p *process) Both() (monotonic, wall int64) {
 	monotonic, wall = p.monotonic(), p.wall()
-	if p.pauseCountdown > 0 {
+	if p.pauseCountdown > 0 && !p.w.bridge.isYielding() {
 		if p.pauseCountdown--; p.pauseCountdown == 0 {
 			p.pause()
 			if !p.pauseAfterClockRead {
@@ -191,7 +217,8 @@ func (p *process) monotonic() int64 {
 
 func (p *process) wall() int64 { return epoch*1e6 + p.w.now + p.m.clockOffset*1e6 }
 
-// pause stops the process in the middle of an event, like SIGSTOP, while the rest of the simulation continues.
+// pause stops the process in the middle of an event, like SIGSTOP, while the rest of the simulation continues. Only one process at
+// a time can be stopped in that way.
 func (p *process) pause() {
 	w := p.w
 	until := w.now + int64(p.pauseFor)
@@ -203,8 +230,8 @@ func (p *process) pause() {
 	}
 	resumed := p.onResume
 	p.onResume = nil
-	if w.inPause {
-		return // another process is paused mid-event, so this one pauses after its event
+	if w.inPause || !canUnwind() {
+		return // it pauses after its event
 	}
 	task := w.task
 	w.logf("%s is stopped for %v", p.m.name, p.pauseFor)
@@ -218,6 +245,12 @@ func (p *process) pause() {
 	if p.dead {
 		panic(processExit{p})
 	}
+}
+
+// canUnwind reports whether a processExit would reach the simulator. It would not from a goroutine that the node has started, such
+// as the one that executes a cross-partition script.
+func canUnwind() bool {
+	return !bytes.Contains(debug.Stack(), []byte("\ncreated by github.com/ringkv/ringkv/internal/"))
 }
 
 // WallMillis implements replica.Clock.
@@ -300,7 +333,7 @@ func (p *process) Await(done <-chan struct{}) {
 			p.workNow()
 		}
 	}
-	panic(fmt.Sprintf("%s waits for something that does not come", p.m.name))
+	panic(fmt.Sprintf("%s is deadlocked", p.m.name))
 }
 
 // logHasWork is called by the log. It schedules work after a simulated disk latency.
@@ -349,6 +382,13 @@ type task struct {
 func (p *process) Background(fn func()) {
 	d := between(p.w.random("schedule "+p.m.name), 10*time.Microsecond, 5*time.Millisecond)
 	p.w.after(d*time.Duration(max(1, p.m.diskSlowdown)), p, func() { p.startTask(fn) })
+}
+
+// Sleep implements node.Driver. It must be called from a task.
+func (p *process) Sleep(d time.Duration) {
+	t := p.w.task
+	p.AfterFunc(d, t.resume)
+	t.park()
 }
 
 func (p *process) startTask(fn func()) {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/resp"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -82,7 +83,7 @@ func (m *mixedLoad) readBack() {
 
 func (m *mixedLoad) check() {
 	for _, set := range m.sets {
-		if err := set.Check(mixed.Rules{Partition: m.w.partitionOf}, &m.summary); err != nil {
+		if err := set.Check(mixed.Rules{}, &m.summary); err != nil {
 			m.w.fail("mixed workload: %v", err)
 			return
 		}
@@ -95,7 +96,7 @@ func (m *mixedLoad) send(p *process, request *mixed.Request, done func(answered 
 	pipeline := request.Send(time.Duration(m.w.now))
 	m.w.after(0, p, func() {
 		if m.servers[p] == nil {
-			m.servers[p] = resp.New(resp.Options{Backend: backend{p.node}, Budget: p.node.Budget()})
+			m.servers[p] = resp.New(resp.Options{Backend: backend{p.node, p}, Budget: p.node.Budget()})
 		}
 		c.session = m.servers[p].NewSession(c, func() { c.proceedIn(20 * time.Microsecond) })
 		c.send(pipeline)
@@ -130,7 +131,7 @@ func (c *connection) Write(replies []byte) (int, error) {
 	for _, err := in.Peek(1); err == nil; _, err = in.Peek(1) {
 		var reply respclient.Reply
 		if !more || reply.Read(in) != nil {
-			w.fail("%s sent something that is no reply to a command: %q", c.p.m.name, replies)
+			w.fail("%s sent an unsolicited reply: %q", c.p.m.name, replies)
 			return len(replies), nil
 		}
 		more = c.request.Receive(time.Duration(w.now), &reply)
@@ -158,12 +159,27 @@ func (c *connection) close() {
 	}
 	answered := c.request.Close()
 	c.request = nil
-	c.p.w.after(0, c.p, func() { c.session.Close() })
+	c.p.w.after(0, c.p, c.closeSession)
 	c.done(answered)
 }
 
-// backend adapts a node to the Redis server. The workload needs none of the methods here.
-type backend struct{ *node.Node }
+// closeSession must run as the server's process.
+func (c *connection) closeSession() {
+	if c.session == nil { // a process that was stopped resumes its events in any order
+		c.p.w.after(time.Millisecond, c.p, c.closeSession)
+		return
+	}
+	c.session.Close()
+}
+
+// backend adapts a node to the Redis server. The workload needs only Submit.
+type backend struct {
+	*node.Node
+	p *process
+}
+
+// Submit implements resp.Backend.
+func (b backend) Submit(calls []*command.Call) { b.p.submit(calls...) }
 
 // Info implements resp.Backend.
 func (backend) Info() []resp.InfoSection { return nil }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/test/long"
 	"github.com/ringkv/ringkv/test/mixed"
 )
 
@@ -16,6 +17,7 @@ var onlyMixed = flag.Bool("mixed", false, "give every new seed the mixed workloa
 // withMixed adds the mixed workload to every second seed. Random does not, so that the fixed seeds of other tests keep
 // producing the runs they were chosen for.
 func withMixed(c Config) Config {
+	c.SmallBlocks = c.Seed%3 != 0
 	if *onlyMixed {
 		c.Mixed, c.Loads, c.Interval, c.Segment = true, nil, false, 0
 		c.Splits = c.Splits || c.Seed%3 == 0
@@ -49,7 +51,8 @@ func TestMixedWorkloadIsStrictlySerializable(t *testing.T) {
 // TestMixedWorkloadIsDeterministic fails if the Redis server uses a goroutine, timer or random source that the
 // simulation does not control.
 func TestMixedWorkloadIsDeterministic(t *testing.T) {
-	c := Config{Seed: 1, Machines: 4, Partitions: 4, Replicas: 3, Duration: 20 * time.Second, FaultEvery: time.Second, Mixed: true}
+	c := Config{Seed: 1, Machines: 4, Partitions: 4, Replicas: 3, FaultEvery: time.Second, Mixed: true}
+	c.Duration = long.Pick(8*time.Second, 20*time.Second)
 	a, b := Run(c), Run(c)
 	require.Nil(t, a.Failure, "%+v", a.Failure)
 	require.Positive(t, a.Mixed.Answered)

@@ -287,14 +287,14 @@ func (t *simTransport) SendForwardReply(to cluster.NodeID, reply *transport.Forw
 }
 
 // SendLeaderships implements node.Transport.
-func (t *simTransport) SendLeaderships(to cluster.NodeID, news []cluster.Leadership) {
+func (t *simTransport) SendLeaderships(to cluster.NodeID, updates []cluster.Leadership) {
 	ids := []cluster.NodeID{to}
 	if to == "" {
 		ids = slices.Sorted(maps.Keys(t.peers))
 	}
 	for _, id := range ids {
 		if s := t.open(id); s != nil {
-			for _, f := range transport.EncodeLeaderships(news) {
+			for _, f := range transport.EncodeLeaderships(updates) {
 				s.send(f, false)
 			}
 		}

@@ -45,8 +45,8 @@ func (w *world) startOperator(name string) *operator {
 	o.c = coordinator.New(coordinator.Config{
 		Store: operatorStore{o}, Dial: func(s coordinator.MemberSlot) cluster.Admin { return adminClient{o: o, machine: s.Name} },
 		Clock: func() time.Time { return time.UnixMilli(epoch + w.now/1e6) }, Sequential: true, CallTimeout: time.Hour,
-		NewClusterID: func() string { return fmt.Sprintf("%016x", ids.Uint64()) }, Logger: w.logger(name),
-		Limits: coordinator.Limits{DisableSplits: !w.config.Splits}, // some checks take their order from a single log
+		NewClusterID: func() string { return fmt.Sprintf("%016x", ids.Uint64()) }, Logger: w.logger(w.name + name),
+		Limits: w.limits(),
 	})
 	w.operators = append(w.operators, o)
 	w.after(between(w.random(name), 0, 500*time.Millisecond), nil, o.pass)
@@ -120,14 +120,15 @@ func (o *operator) deliver(c *adminCall) {
 		if w.network.blocked(o.name, c.machine) {
 			return
 		}
-		w.after(0, p, func() {
+		serve := func() {
 			err := c.do(context.Background(), p.node)
 			w.after(replyDelay, nil, func() {
 				if !w.network.blocked(c.machine, o.name) {
 					answer(err)
 				}
 			})
-		})
+		}
+		w.after(0, p, func() { p.startTask(serve) }) // the removal of a replica may wait for its log to be read
 	})
 }
 
@@ -139,60 +140,65 @@ type adminClient struct {
 
 var _ cluster.Admin = adminClient{}
 
-func (r adminClient) call(do func(ctx context.Context, a cluster.Admin) error) error {
-	if r.o.dead {
+func (ac adminClient) call(do func(ctx context.Context, a cluster.Admin) error) error {
+	if ac.o.dead {
 		return errOperatorGone
 	}
-	c := &adminCall{machine: r.machine, do: do, reply: make(chan error)}
-	r.o.calls <- c
+	c := &adminCall{machine: ac.machine, do: do, reply: make(chan error)}
+	ac.o.calls <- c
 	return <-c.reply
 }
 
 // Status implements cluster.Admin.
-func (r adminClient) Status(context.Context) (*cluster.NodeStatus, error) {
+func (ac adminClient) Status(context.Context) (*cluster.NodeStatus, error) {
 	var s *cluster.NodeStatus
-	err := r.call(func(ctx context.Context, a cluster.Admin) (err error) { s, err = a.Status(ctx); return err })
+	err := ac.call(func(ctx context.Context, a cluster.Admin) (err error) { s, err = a.Status(ctx); return err })
 	if err != nil {
 		return nil, err
 	}
-	if r.o.w.machine(r.machine).oldVersion {
+	if ac.o.w.machine(ac.machine).oldVersion {
 		s.BatchFormat = 0
 	}
 	return s, nil
 }
 
 // PublishMap implements cluster.Admin.
-func (r adminClient) PublishMap(_ context.Context, m *cluster.Map) error {
+func (ac adminClient) PublishMap(_ context.Context, m *cluster.Map) error {
 	m = m.Clone()
-	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.PublishMap(ctx, m) })
+	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.PublishMap(ctx, m) })
 }
 
 // CreateReplica implements cluster.Admin.
-func (r adminClient) CreateReplica(_ context.Context, q cluster.CreateReplica) error {
-	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.CreateReplica(ctx, q) })
+func (ac adminClient) CreateReplica(_ context.Context, q cluster.CreateReplica) error {
+	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.CreateReplica(ctx, q) })
 }
 
 // ChangeConfig implements cluster.Admin.
-func (r adminClient) ChangeConfig(_ context.Context, q cluster.ChangeConfig) error {
-	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.ChangeConfig(ctx, q) })
+func (ac adminClient) ChangeConfig(_ context.Context, q cluster.ChangeConfig) error {
+	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.ChangeConfig(ctx, q) })
 }
 
 // TransferLeader implements cluster.Admin.
-func (r adminClient) TransferLeader(_ context.Context, q cluster.TransferLeader) error {
-	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.TransferLeader(ctx, q) })
+func (ac adminClient) TransferLeader(_ context.Context, q cluster.TransferLeader) error {
+	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.TransferLeader(ctx, q) })
+}
+
+// ChangeLayout implements cluster.Admin.
+func (ac adminClient) ChangeLayout(_ context.Context, q cluster.ChangeLayout) error {
+	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.ChangeLayout(ctx, q) })
 }
 
 // SplitPartition implements cluster.Admin.
-func (r adminClient) SplitPartition(_ context.Context, q cluster.SplitPartition) error {
-	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.SplitPartition(ctx, q) })
+func (ac adminClient) SplitPartition(_ context.Context, q cluster.SplitPartition) error {
+	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.SplitPartition(ctx, q) })
 }
 
 // RemoveReplica implements cluster.Admin.
-func (r adminClient) RemoveReplica(_ context.Context, q cluster.RemoveReplica) error {
-	o := r.o.w.oracle
-	return r.call(func(ctx context.Context, a cluster.Admin) error {
+func (ac adminClient) RemoveReplica(_ context.Context, q cluster.RemoveReplica) error {
+	o := ac.o.w.oracle
+	return ac.call(func(ctx context.Context, a cluster.Admin) error {
 		err := a.RemoveReplica(ctx, q)
-		if n := r.o.w.machine(r.machine).running(); err == nil && n != nil {
+		if n := ac.o.w.machine(ac.machine).running(); err == nil && n != nil {
 			k := nodePartitionKey{n.ID(), q.Partition}
 			o.removed[k] = max(o.removed[k], q.ID)
 		}
@@ -201,12 +207,14 @@ func (r adminClient) RemoveReplica(_ context.Context, q cluster.RemoveReplica) e
 }
 
 // ForceSoleVoter implements cluster.Admin.
-func (r adminClient) ForceSoleVoter(_ context.Context, q cluster.SoleVoter) error {
-	return r.call(func(ctx context.Context, a cluster.Admin) error { return a.ForceSoleVoter(ctx, q) })
+func (ac adminClient) ForceSoleVoter(_ context.Context, q cluster.SoleVoter) error {
+	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.ForceSoleVoter(ctx, q) })
 }
 
 // Drain implements cluster.Admin.
-func (r adminClient) Drain(context.Context) error { return errors.New("nobody drains from here") }
+func (ac adminClient) Drain(context.Context) error {
+	return errors.New("the simulated coordinator does not drain nodes")
+}
 
 // recordStore holds the record that all coordinators share. It never loses a write.
 type recordStore struct {
@@ -234,7 +242,7 @@ func (s operatorStore) Save(_ context.Context, r *coordinator.Record) error {
 	case s.o.dead:
 		return errOperatorGone
 	case r.Version != strconv.Itoa(st.version):
-		return fmt.Errorf("somebody else has written: %w", cluster.ErrConflict)
+		return fmt.Errorf("concurrent write: %w", cluster.ErrConflict)
 	}
 	st.version++
 	r.Version = strconv.Itoa(st.version)
@@ -246,11 +254,14 @@ func (s operatorStore) Save(_ context.Context, r *coordinator.Record) error {
 func (w *world) spec() coordinator.Spec {
 	s := coordinator.Spec{
 		ReplicationFactor: w.replicas, Partitions: w.config.Partitions, VirtualNodes: 32,
-		Settings: cluster.DefaultSettings(), Restore: w.backup.restoreSpec(),
+		Settings: cluster.DefaultSettings(), Restore: w.backup.restoreSpec(), Databases: w.layouts.wanted, ChangeDatabases: true,
 	}
 	s.Settings.CompactionOperations = 300
 	s.Settings.CompactionBytes = w.config.Segment
-	if w.config.Splits {
+	if w.config.Cache {
+		s.Settings.Eviction.Policy = "volatile-lfu"
+	}
+	if w.config.Splits && !w.wantsMerges() {
 		s.MinPartitions = 4 * w.config.Partitions
 	}
 	if w.config.Interval {
@@ -264,6 +275,7 @@ func (w *world) spec() coordinator.Spec {
 			s.MemberSlots = append(s.MemberSlots, coordinator.MemberSlot{Name: m.name, PeerAddress: m.name, Wanted: !m.leaving})
 		}
 	}
+	w.site.configure(&s)
 	return s
 }
 
@@ -271,7 +283,7 @@ func (w *world) spec() coordinator.Spec {
 func (w *world) afterPass(o *operator) {
 	for _, r := range o.last.Removable {
 		if m := w.machine(r.MemberSlot); m != nil && m.leaving && !m.removed {
-			w.logf("%s leaves the cluster for good", m.name)
+			w.logf("%s is removed from the cluster", m.name)
 			m.removed = true
 			if m.process != nil {
 				m.process.kill()

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -14,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
@@ -29,6 +29,7 @@ type oracle struct {
 	configIndexes   map[uint32]uint64             // index of the newest configuration seen
 	states          map[stateKey]uint64           // state hash by revision
 	times           map[uint32]int64              // timestamp of the newest applied batch, in Unix milliseconds
+	origins         map[uint32]splitOrigin        // by child partition
 	seen            map[*replica.Replica]*replicaCursor
 	txns            txnTracker
 	powerLoss       powerLoss
@@ -74,9 +75,11 @@ type replicaCursor struct{ applied, revision uint64 }
 
 func newOracle(w *world) *oracle {
 	return &oracle{
-		w: w, sawAllEntries: true, leaders: map[termKey]uint64{}, replicaNodes: map[replicaKey]cluster.NodeID{}, removed: map[nodePartitionKey]uint64{},
-		logs: map[uint32]map[uint64]entry{}, last: map[uint32]uint64{}, configIndexes: map[uint32]uint64{}, states: map[stateKey]uint64{}, times: map[uint32]int64{}, seen: map[*replica.Replica]*replicaCursor{},
-		txns: txnTracker{locked: map[string]bool{}, ended: map[string]bool{}},
+		w: w, sawAllEntries: true, leaders: map[termKey]uint64{}, replicaNodes: map[replicaKey]cluster.NodeID{},
+		removed: map[nodePartitionKey]uint64{},
+		logs:    map[uint32]map[uint64]entry{}, last: map[uint32]uint64{}, configIndexes: map[uint32]uint64{}, states: map[stateKey]uint64{},
+		times: map[uint32]int64{}, seen: map[*replica.Replica]*replicaCursor{}, origins: map[uint32]splitOrigin{},
+		txns: txnTracker{locked: map[string]bool{}, ended: map[string]bool{}, staged: map[string][]byte{}},
 	}
 }
 
@@ -108,7 +111,7 @@ func (o *oracle) checkPlacement(p *process, partition uint32, id uint64) {
 	}
 	o.replicaNodes[k] = p.node.ID()
 	if gone := o.removed[nodePartitionKey{p.node.ID(), partition}]; id <= gone {
-		o.w.fail("replica %d of partition %d is back on %s, which had removed %d", id, partition, p.m.name, gone)
+		o.w.fail("replica %d of partition %d reappeared on %s, which had removed %d", id, partition, p.m.name, gone)
 	}
 }
 
@@ -171,7 +174,8 @@ func (o *oracle) checkMatchIndexes() {
 				continue
 			}
 			if has, err := c.log.Term(p.Match); err == nil && has != wanted {
-				o.w.fail("replica %d of partition %d has confirmed entry %d of term %d, but has one of term %d", p.ID, l.status.Partition, p.Match, wanted, has)
+				o.w.fail("replica %d of partition %d has acknowledged entry %d of term %d, but has one of term %d",
+					p.ID, l.status.Partition, p.Match, wanted, has)
 			}
 		}
 	}
@@ -183,7 +187,7 @@ func (o *oracle) inspectProcess(p *process) {
 		s := r.Status()
 		if s.State == cluster.ReplicaQuarantined {
 			if !o.allowQuarantine {
-				o.w.fail("%s refuses replica %d of partition %d: %s", p.m.name, r.ID(), r.Partition(), s.Reason)
+				o.w.fail("%s quarantined replica %d of partition %d: %s", p.m.name, r.ID(), r.Partition(), s.Reason)
 			}
 			continue
 		}
@@ -193,7 +197,10 @@ func (o *oracle) inspectProcess(p *process) {
 			o.checkPlacement(p, r.Partition(), r.ID())
 		}
 		if n := r.Dropped(); n > 0 && !o.damaged {
-			o.w.fail("%s dropped %d messages for partition %d that no working replica sends", p.m.name, n, r.Partition())
+			o.w.fail("%s dropped %d invalid messages for partition %d", p.m.name, n, r.Partition())
+		}
+		if st := r.State(); o.w.site != nil && st.Access() == store.Following && st.HasLocks() {
+			o.w.fail("%s shows partition %d of a standby in the middle of a transaction", p.m.name, r.Partition())
 		}
 		o.observeConfig(&s)
 		v := o.seen[r]
@@ -246,7 +253,8 @@ func (o *oracle) checkEntries(p *process, r *replica.Replica, v *replicaCursor, 
 				known = false
 			}
 			if known && !was.same(now) {
-				o.w.fail("%s applied another entry %d of partition %d (term %d) than others (term %d)", p.m.name, e.Index, r.Partition(), now.term, was.term)
+				o.w.fail("%s applied a different entry %d of partition %d (term %d) than the other replicas (term %d)",
+					p.m.name, e.Index, r.Partition(), now.term, was.term)
 			}
 			if !known {
 				now.ops = o.recordOps(r.Partition(), e)
@@ -278,47 +286,69 @@ func (o *oracle) recordOps(partition uint32, e wal.Entry) (ops []*operation) {
 		o.w.fail("entry %d of partition %d has format %d, which not all nodes can read", e.Index, partition, e.Data[0])
 	}
 	if batch.Now > o.w.maxWallMillis() {
-		o.w.fail("entry %d of partition %d is of %d, but no clock shows more than %d", e.Index, partition, batch.Now, o.w.maxWallMillis())
+		o.w.fail("entry %d of partition %d has timestamp %d, but no clock is later than %d", e.Index, partition, batch.Now, o.w.maxWallMillis())
 	}
 	if batch.Now < o.times[partition] && e.Index > o.last[partition] {
-		o.w.fail("entry %d of partition %d is of %d, but one before it of %d", e.Index, partition, batch.Now, o.times[partition])
+		o.w.fail("entry %d of partition %d has timestamp %d, but an earlier one has %d", e.Index, partition, batch.Now, o.times[partition])
 	}
 	o.times[partition] = max(o.times[partition], batch.Now)
+	o.recordReshape(partition, e.Index, batch)
+	o.w.layouts.recordSplit(partition, batch)
 	for n := uint64(0); ; n++ {
 		args, ok := batch.Next(nil)
 		if !ok {
 			return ops
 		}
 		o.w.blocking.queues.execute(args)
-		if op := o.w.clients.byToken[cmp.Or(o.txns.execute(partition, args), token(args))]; op != nil {
-			ops = append(ops, op)
-			if op.timesLogged++; op.timesLogged == 1 {
-				op.partition, op.index, op.entryTime = partition, e.Index<<20+n, batch.Now
+		tokens, committed := o.txns.execute(partition, args)
+		if committed {
+			o.w.layouts.recordCommit(partition, args)
+		}
+		if len(tokens) == 0 {
+			tokens = []string{token(args)}
+		}
+		for _, name := range tokens {
+			if op := o.w.clients.byToken[name]; op != nil {
+				ops = append(ops, op)
+				if op.timesLogged++; op.timesLogged == 1 {
+					op.partition, op.index, op.entryTime = partition, e.Index<<20+n, batch.Now
+					op.layoutChanges = o.w.layouts.applied[partition]
+					o.w.layouts.writtenAt[op.key] = max(o.w.layouts.writtenAt[op.key], batch.Now)
+				}
 			}
 		}
 	}
 }
 
+// coldHashInterval is the number of revisions between two hashes of a store with tiering, which is far larger than the others.
+const coldHashInterval = 16
+
 func (o *oracle) checkState(p *process, r *replica.Replica, v *replicaCursor) {
 	if o.powerLoss.at > 0 {
 		return // a replica that kept entries the others lost is not detected immediately
 	}
-	st := r.Store()
-	st.RLock()
-	defer st.RUnlock()
-	if st.Revision() == v.revision {
-		return
+	if p.m.tiering.damaged {
+		return // the node has to find the damage without the oracle
 	}
-	v.revision = st.Revision()
-	users, _ := st.Users()
-	k, hash := stateKey{r.Partition(), v.revision, users, st.MetadataHash()}, st.Hash()
-	if was, known := o.states[k]; known && was != hash {
-		o.w.fail("%s has another state of partition %d at revision %d than others", p.m.name, r.Partition(), v.revision)
-	}
-	o.states[k] = hash
+	r.State().View(func(st *store.Store) {
+		if st.Revision() == v.revision || o.w.config.Tiering && st.Revision()%coldHashInterval != 0 {
+			return
+		}
+		v.revision = st.Revision()
+		users, _ := st.Users()
+		k := stateKey{r.Partition(), v.revision, users, st.MetadataHash()}
+		hash, ok := p.m.hashOf(st)
+		if !ok {
+			return
+		}
+		if was, known := o.states[k]; known && was != hash {
+			o.w.fail("%s has diverged from the other replicas of partition %d at revision %d", p.m.name, r.Partition(), v.revision)
+		}
+		o.states[k] = hash
+	})
 }
 
-// divergence describes a difference between the replicas of a partition, or returns "" if there is none.
+// divergence describes a difference between the replicas of a partition, or returns "" if they are equal.
 func (o *oracle) divergence() string {
 	type content struct{ revision, hash uint64 }
 	contents := map[uint32]content{}
@@ -330,12 +360,14 @@ func (o *oracle) divergence() string {
 			if r.Status().State != cluster.ReplicaRunning {
 				continue
 			}
-			st := r.Store()
-			st.RLock()
-			now := content{st.Revision(), st.Hash()}
-			st.RUnlock()
+			var now content
+			r.State().View(func(st *store.Store) {
+				now.revision = st.Revision()
+				now.hash, _ = m.hashOf(st)
+			})
 			if was, known := contents[r.Partition()]; known && was != now {
-				return fmt.Sprintf("copies of partition %d have revisions %d and %d, and states %x and %x", r.Partition(), was.revision, now.revision, was.hash, now.hash)
+				return fmt.Sprintf("replicas of partition %d have revisions %d and %d, and states %x and %x",
+					r.Partition(), was.revision, now.revision, was.hash, now.hash)
 			}
 			contents[r.Partition()] = now
 		}
@@ -373,13 +405,19 @@ func (o *oracle) unhealthyReason() string {
 		if m.running() == nil {
 			return m.name + " is down"
 		}
+		if m.tiering.damaged {
+			return m.name + " may have a damaged value file"
+		}
 		for _, r := range m.process.node.Replicas() {
 			s := r.Status()
 			if s.State != cluster.ReplicaRunning {
 				return fmt.Sprintf("replica %d of partition %d on %s is %s", s.ID, s.Partition, m.name, s.State)
 			}
-			if s.Doubtful {
-				return fmt.Sprintf("replica %d of partition %d on %s does not know whether it has forgotten something", s.ID, s.Partition, m.name)
+			if o.w.slotMap().IsMerged(s.Partition) {
+				return fmt.Sprintf("replica %d of the merged partition %d on %s has not been deleted", s.ID, s.Partition, m.name)
+			}
+			if s.UnverifiedTail {
+				return fmt.Sprintf("replica %d of partition %d on %s has an unverified log tail", s.ID, s.Partition, m.name)
 			}
 			applied[replicaKey{s.Partition, s.ID}] = s.AppliedIndex
 			if s.Role == cluster.RoleLeader && len(s.Progress) > 0 && (leaders[s.Partition] == nil || leaders[s.Partition].Term < s.Term) {
@@ -387,7 +425,7 @@ func (o *oracle) unhealthyReason() string {
 			}
 		}
 	}
-	for p := range uint32(o.w.partitions()) {
+	for _, p := range o.w.slotMap().InOrder() {
 		l := leaders[p]
 		switch {
 		case l == nil:

@@ -44,7 +44,10 @@ func (o *oracle) preparePowerLoss() bool {
 	o.inspect()
 	// A sync starts within one interval, measured on a slightly slow clock, and then takes time to complete.
 	lag := 1100*time.Millisecond + 2*maxSyncLatency*time.Duration(slowest)
-	o.powerLoss = powerLoss{at: o.w.now, since: o.w.now - int64(lag), terms: map[uint32]uint64{}, truncatedAt: map[uint32]uint64{}, firstNewIndex: map[uint32]uint64{}, lostEntries: map[entryKey]entry{}}
+	o.powerLoss = powerLoss{
+		at: o.w.now, since: o.w.now - int64(lag), terms: map[uint32]uint64{}, truncatedAt: map[uint32]uint64{},
+		firstNewIndex: map[uint32]uint64{}, lostEntries: map[entryKey]entry{},
+	}
 	for p, log := range o.logs {
 		for _, e := range log {
 			o.powerLoss.terms[p] = max(o.powerLoss.terms[p], e.term)
@@ -103,7 +106,7 @@ func (o *oracle) truncate(partition uint32, from uint64) {
 		delete(log, i)
 	}
 	o.last[partition] = min(o.last[partition], from-1)
-	o.w.logf("partition %d goes on from entry %d after the power loss", partition, from)
+	o.w.logf("partition %d continues from entry %d after the power loss", partition, from)
 }
 
 // recordPowerLoss adds an operation to each key's history that resets the key to the result of the writes that survived

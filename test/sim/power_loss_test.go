@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/long"
 )
 
 // TestPowerLossOfAllNodesWithSyncIntervalLosesOnlyLogTail kills processes one by one, so that nodes sync at different
@@ -13,12 +15,13 @@ import (
 // one may have a longer log.
 func TestPowerLossOfAllNodesWithSyncIntervalLosesOnlyLogTail(t *testing.T) {
 	cuts := 0
-	for seed := range uint64(8) {
-		r := Run(Config{Seed: seed, Machines: 3, Partitions: 4, Replicas: 3, Interval: true, Segment: largeSegment, Duration: 12 * time.Second, Faults: []Fault{
-			{At: 4*time.Second + time.Duration(seed)*70*time.Millisecond, Kind: "kill", Machine: 0, For: 50 * time.Millisecond},
-			{At: 5*time.Second + time.Duration(seed)*130*time.Millisecond, Kind: "kill", Machine: 1, For: 50 * time.Millisecond},
-			{At: 7*time.Second + time.Duration(seed)*190*time.Millisecond, Kind: "power loss of all", For: 3 * time.Second},
-		}})
+	for seed := range long.Pick[uint64](3, 8) {
+		r := Run(Config{Seed: seed, Machines: 3, Partitions: 4, Replicas: 3, Interval: true, Segment: largeSegment, Duration: 12 * time.Second,
+			Faults: []Fault{
+				{At: 4*time.Second + time.Duration(seed)*70*time.Millisecond, Kind: "kill", Machine: 0, For: 50 * time.Millisecond},
+				{At: 5*time.Second + time.Duration(seed)*130*time.Millisecond, Kind: "kill", Machine: 1, For: 50 * time.Millisecond},
+				{At: 7*time.Second + time.Duration(seed)*190*time.Millisecond, Kind: "power loss of all", For: 3 * time.Second},
+			}})
 		require.Nil(t, r.Failure, "seed %d: %+v", seed, r.Failure)
 		cuts += r.Lost
 	}
@@ -28,9 +31,9 @@ func TestPowerLossOfAllNodesWithSyncIntervalLosesOnlyLogTail(t *testing.T) {
 // TestSingleNodePowerLossWithSyncIntervalLosesNothing checks that no write is lost while the other nodes stay up.
 // Replicas that lost acknowledged entries are rebuilt.
 func TestSingleNodePowerLossWithSyncIntervalLosesNothing(t *testing.T) {
-	for seed := range uint64(3) {
+	for seed := range long.Pick[uint64](1, 3) {
 		random := rand.New(rand.NewPCG(seed, 2))
-		c := Config{Seed: seed, Machines: 3, Partitions: 4, Replicas: 3, Interval: true, Duration: time.Minute}
+		c := Config{Seed: seed, Machines: 3, Partitions: 4, Replicas: 3, Interval: true, Duration: long.Pick(30*time.Second, time.Minute)}
 		for at := warmUp; at < c.Duration; at += 15 * time.Second {
 			c.Faults = append(c.Faults, Fault{
 				At: at + between(random, 0, time.Second), Kind: "power loss of one", Machine: random.IntN(3), N: random.IntN(3), For: 3 * time.Second,

@@ -38,6 +38,7 @@ func elementsIn(reply string) []string {
 
 // execute applies a logged command to the model.
 func (q *queueModel) execute(args [][]byte) {
+	args = clientNames(args)
 	switch name := strings.ToUpper(string(args[0])); name {
 	case "LPUSH", "RPUSH":
 		if element := string(args[2]); isElement(element) {
@@ -52,6 +53,7 @@ func (q *queueModel) execute(args [][]byte) {
 	case "RINGKV.TAKE":
 		program, _ := catalog.Commands.Lookup(args[0]).Program(args)
 		inner, _ := program.Next(nil)
+		inner = clientNames(inner)
 		words := make([]string, len(inner)-1) // inner[0] is the reply's protocol version
 		for i := range words {
 			words[i] = string(inner[i+1])

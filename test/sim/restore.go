@@ -45,10 +45,11 @@ func (w *world) createBackup() {
 		p := backup.Partition{Revision: s.Revision(), Keys: uint64(s.Len()), Bytes: uint64(s.Bytes())}
 		snapshot := s.Snapshot()
 		var err error
-		p.Size, p.CRC, err = backup.PutSnapshot(context.Background(), k, backup.SnapshotObjectName("old", backupName, "a", i), func(to io.Writer) error {
-			_, err := snapshot.WriteTo(to)
-			return err
-		})
+		p.Size, p.CRC, err = backup.PutSnapshot(context.Background(), k, backup.SnapshotObjectName("old", backupName, "a", i),
+			func(to io.Writer) error {
+				_, err := snapshot.WriteTo(to)
+				return err
+			})
 		if err != nil {
 			panic(err) // in-memory writes cannot fail
 		}
@@ -62,34 +63,34 @@ func (w *world) createBackup() {
 }
 
 // Put implements bucket.Bucket.
-func (k *memBackup) Put(_ context.Context, name string, body io.Reader) (err error) {
-	k.objects[name], err = io.ReadAll(body)
+func (b *memBackup) Put(_ context.Context, name string, body io.Reader) (err error) {
+	b.objects[name], err = io.ReadAll(body)
 	return err
 }
 
 // Create implements bucket.Bucket.
-func (k *memBackup) Create(_ context.Context, name string, body []byte) error {
-	k.objects[name] = body
+func (b *memBackup) Create(_ context.Context, name string, body []byte) error {
+	b.objects[name] = body
 	return nil
 }
 
 // Get implements bucket.Bucket.
-func (k *memBackup) Get(_ context.Context, name string) (io.ReadCloser, error) {
-	if k.random.IntN(10) == 0 {
-		return nil, errors.New("the bucket is away")
+func (b *memBackup) Get(_ context.Context, name string) (io.ReadCloser, error) {
+	if b.random.IntN(10) == 0 {
+		return nil, errors.New("the bucket is unavailable")
 	}
-	return io.NopCloser(bytes.NewReader(k.objects[name])), nil
+	return io.NopCloser(bytes.NewReader(b.objects[name])), nil
 }
 
 // String implements bucket.Bucket.
-func (k *memBackup) String() string { return "memory" }
+func (b *memBackup) String() string { return "memory" }
 
 // openBackup gives a node access to the bucket.
 func (w *world) openBackup(cluster.BackupDestination) (bucket.Bucket, error) { return w.backup, nil }
 
 // restoreSpec returns the restore request for the coordinator, or nil if there is no backup.
-func (k *memBackup) restoreSpec() *cluster.Restore {
-	if k == nil {
+func (b *memBackup) restoreSpec() *cluster.Restore {
+	if b == nil {
 		return nil
 	}
 	return &cluster.Restore{Backup: "old/" + backupName}
@@ -97,31 +98,32 @@ func (k *memBackup) restoreSpec() *cluster.Restore {
 
 // check verifies that every replica has its keys from the backup, and that no new write reused a version of the source
 // cluster.
-func (k *memBackup) check() {
-	if k == nil {
+func (b *memBackup) check() {
+	if b == nil {
 		return
 	}
 	found := 0
-	for _, m := range k.w.machines {
+	for _, m := range b.w.machines {
 		if m.running() == nil {
 			continue
 		}
 		for _, r := range m.process.node.Replicas() {
-			r.Store().Scan(0, 1<<20, func(key []byte, it store.Item) bool {
-				want, old := k.values[string(key)]
+			check := func(key []byte, it store.Item) bool {
+				want, old := b.values[string(key)]
 				switch {
 				case old && string(it.Value) != want:
-					k.w.fail("%s has %q for %s of the backup", m.name, it.Value, key)
+					b.w.fail("%s has %q for %s of the backup", m.name, it.Value, key)
 				case old:
 					found++
-				case it.Version < k.revision+1<<40:
-					k.w.fail("%s was written with version %d, which can name a value of the old cluster", key, it.Version)
+				case it.Version < b.revision+1<<40:
+					b.w.fail("%s was written with version %d, which the old cluster may have used", key, it.Version)
 				}
 				return true
-			})
+			}
+			r.State().View(func(st *store.Store) { st.Scan(0, 1<<20, check) })
 		}
 	}
-	if want := len(k.values) * k.w.replicas; found != want {
-		k.w.fail("%d copies of keys of the backup are there, not %d", found, want)
+	if want := len(b.values) * b.w.replicas; found != want {
+		b.w.fail("found %d replicas of keys from the backup, expected %d", found, want)
 	}
 }

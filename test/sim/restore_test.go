@@ -9,10 +9,7 @@ import (
 // TestRestoreFromBackupUnderFaults restores a cluster while machines, coordinators and the bucket fail from the very
 // start.
 func TestRestoreFromBackupUnderFaults(t *testing.T) {
-	first := uint64(time.Now().UnixNano()) % 1e12
-	if *seed != 0 {
-		first = *seed
-	}
+	first := firstSeed()
 	limit := *budget / 8
 	for start, n := time.Now(), uint64(0); n == 0 || *seed == 0 && time.Since(start) < limit; n++ {
 		c := Random(first + n)
@@ -21,7 +18,9 @@ func TestRestoreFromBackupUnderFaults(t *testing.T) {
 		c.Faults = generateSchedule(c)
 		random := rand.New(rand.NewPCG(c.Seed, 7))
 		for at := time.Duration(0); at < warmUp; at += between(random, time.Millisecond, time.Second) {
-			kind := []string{"crash", "crash at a disk operation", "kill", "coordinator crash", "second coordinator", "power loss of all"}[random.IntN(6)]
+			kind := []string{
+				"crash", "crash at a disk operation", "kill", "coordinator crash", "second coordinator", "power loss of all",
+			}[random.IntN(6)]
 			c.Faults = append(c.Faults, Fault{
 				At: at, Kind: kind, Machine: random.IntN(16), N: random.IntN(1 << 20), For: between(random, time.Millisecond, time.Second),
 			})

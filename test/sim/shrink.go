@@ -4,7 +4,7 @@ import "time"
 
 // Shrink searches for a shorter fault schedule that still fails and returns c with that schedule. It runs for about
 // budget at most.
-func Shrink(c Config, budget time.Duration) Config {
+func Shrink(c Config, budget time.Duration, run func(Config) Result) Config {
 	if c.Faults == nil {
 		c.Faults = generateSchedule(c)
 	}
@@ -15,7 +15,7 @@ func Shrink(c Config, budget time.Duration) Config {
 		for at := 0; at < len(c.Faults) && time.Now().Before(deadline); {
 			try := c
 			try.Faults = append(append([]Fault{}, c.Faults[:at]...), c.Faults[min(len(c.Faults), at+size):]...)
-			if Run(try).Failure != nil {
+			if run(try).Failure != nil {
 				c, shorter = try, true
 			} else {
 				at += size

@@ -3,10 +3,10 @@ package sim
 import (
 	"cmp"
 	"fmt"
-	"hash/fnv"
 	"io"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
@@ -45,12 +45,34 @@ type Config struct {
 	Cuts bool `json:",omitempty"`
 	// Splits splits partitions until there are four times as many as at the start.
 	Splits bool `json:",omitempty"`
+	// Merges, with Splits, alternates between that many partitions and the initial number.
+	Merges bool `json:",omitempty"`
+	// Layouts keeps changing the layout of database 0.
+	Layouts bool `json:",omitempty"`
+	// Cache gives the nodes memory limits, and fills a database that has an eviction policy.
+	Cache bool `json:",omitempty"`
+	// Tiering gives the nodes so little memory that most values are cold.
+	Tiering bool `json:",omitempty"`
+	// SmallBlocks makes transactions stage even short values in several blocks.
+	SmallBlocks bool `json:",omitempty"`
 	// Restored starts the cluster from a backup.
 	Restored bool `json:",omitempty"`
+	// Standby adds a second cluster. It replaces the usual clients with pairLoad.
+	Standby *Standby `json:",omitempty"`
 	// Faults is the fault schedule. If nil, one is derived from Seed.
 	Faults []Fault
 	// Log, if not nil, receives a human-readable event log.
 	Log io.Writer `json:"-"`
+}
+
+func (c *Config) blockBytes() int {
+	if c.SmallBlocks && c.Layouts { // the simulation extends no deadlines, so all of database 0 must move within one
+		return 1 << 10
+	}
+	if c.SmallBlocks {
+		return 4
+	}
+	return 0
 }
 
 // Failure is an invariant violation.
@@ -61,6 +83,8 @@ type Failure struct {
 
 // Result is the outcome of a run.
 type Result struct {
+	// CachedBytes is the size of the acknowledged writes to the cache; see Config.Cache.
+	CachedBytes    int
 	Config         Config // includes the fault schedule
 	Failure        *Failure
 	Trace          uint64 // hash of all events; equal for identical runs
@@ -72,13 +96,19 @@ type Result struct {
 	Answered       int
 	Lost           int // acknowledged writes legitimately lost in a power loss
 	Checks         int // applied indexes that were compared
+	LayoutChanges  int
 	Snapshots      int // completed snapshots
+	Merges         int // completed partition merges
 	LoginsAccepted int
 	LoginsRejected int
 	BlockingPops   int                   // blocking calls that returned elements
 	Blocked        []coordinator.Blocked // the coordinator's final blockers
 	Recovery       time.Duration         // time from the last fault to full health
 	Mixed          mixed.Summary
+	Standby        StandbyResult
+	Tiering        TieringResult
+	// MergeFaults counts the faults that took effect at each stage of a merge.
+	MergeFaults [mergeAbsorbed]int
 	// ReplyGaps is the longest interval between successful replies for each kind of operation.
 	ReplyGaps map[string]time.Duration
 }
@@ -126,43 +156,43 @@ func Run(c Config) Result {
 		c.Faults = generateSchedule(c)
 	}
 	c.Segment = cmp.Or(c.Segment, smallSegment)
-	w := &world{config: c, replicas: c.Replicas, trace: fnv.New64a(), streams: map[string]*rand.Rand{}, log: c.Log}
-	defer w.seedCryptoRand()()
-	w.network = &network{w: w, blockedUntil: map[[2]string]int64{}}
-	w.clients = &clients{w: w, byToken: map[string]*operation{}, versions: map[version]string{}}
-	w.oracle = newOracle(w)
-	w.users = &users{w: w, deletedAt: map[string]int64{}, connectedSince: map[string]int64{}}
-	w.blocking = &blockingLoad{w: w, queues: newQueues()}
-	w.mixed = &mixedLoad{w: w}
-	w.store = &recordStore{record: &coordinator.Record{}}
+	e := newEngine(&c)
+	defer e.seedCryptoRand()()
+	if c.Standby != nil {
+		return runPair(c, e)
+	}
+	w := newWorld(c, e, "")
 	if c.Restored {
 		w.createBackup()
 	}
-	for range c.Machines {
-		m := w.addMachine()
-		m.oldVersion = c.Old
-		m.start()
-	}
+	w.startMachines()
 	w.startOperator("operator")
 	w.oracle.watch()
 	w.clients.start()
 	w.clients.startTransactors()
 	w.clients.startWorkloads()
-	w.watchers = &watchers{w: w, changes: map[stateKey]string{}}
+	w.watchers = &watchers{w: w, changes: map[stateKey]string{}, mergedAt: map[stateKey]bool{}}
 	w.watchers.start()
 	if c.Cuts {
 		w.startSnapshotter()
+	}
+	if c.Layouts {
+		w.layouts.next()
+	}
+	if c.Tiering {
+		w.nextBallast(0, &w.clients.stopped)
 	}
 	if c.Mixed {
 		w.mixed.start()
 	}
 	for _, f := range c.Faults {
-		w.at(int64(f.At), nil, func() { w.inject(f) })
+		w.at(int64(f.At), nil, func() { w.layouts.inject(f) })
 	}
 	w.runUntil(int64(c.Duration))
 	recovery := w.heal()
 	w.clients.stopped = true
 	w.runUntil(w.now + int64(25*time.Second)) // longer than any call's timeout
+	w.checkAnswered()
 	w.mixed.readBack()
 	w.oracle.inspect()
 	w.awaitConvergence()
@@ -176,12 +206,14 @@ func Run(c Config) Result {
 		w.backup.check()
 		w.mixed.check()
 	}
-	failure, blocked := w.failure, w.blocked()
+	failure, blocked, tiering := w.failure, w.blocked(), w.tieringResult()
 	w.drain()
 	r := Result{
 		Config: c, Failure: failure, Trace: w.trace.Sum64(), Simulated: time.Duration(w.now), Events: w.count, Faults: w.faults, Pauses: w.pauses,
-		Operations: len(w.clients.ops), Checks: w.oracle.checks, LoginsAccepted: w.users.accepted, LoginsRejected: w.users.rejected, Snapshots: w.snapshotter.count(), BlockingPops: w.blocking.successfulPops(), Recovery: recovery, Blocked: blocked, ReplyGaps: w.clients.longestReplyGaps(),
-		Mixed: w.mixed.summary,
+		Operations: len(w.clients.ops), Checks: w.oracle.checks, LoginsAccepted: w.users.accepted, LoginsRejected: w.users.rejected,
+		Snapshots: w.snapshotter.count(), BlockingPops: w.blocking.successfulPops(), Recovery: recovery, Blocked: blocked,
+		ReplyGaps: w.clients.longestReplyGaps(), LayoutChanges: w.layouts.latest().Count, Tiering: tiering,
+		Mixed: w.mixed.summary, CachedBytes: w.clients.cachedBytes, Merges: w.slotMap().Merges(), MergeFaults: w.merges.faults,
 	}
 	for _, o := range w.clients.ops {
 		if o.outcome == answered {
@@ -196,7 +228,7 @@ func Run(c Config) Result {
 
 // partitionOf returns the partition of key according to the coordinator's map.
 func (w *world) partitionOf(key string) uint32 {
-	slot := ring.Slot([]byte(key))
+	slot := ring.Slot(w.layouts.stored(key))
 	if m := w.store.record.Map; m != nil && len(m.Splits) > 0 {
 		for p, slots := range m.Ranges() {
 			if slots.Has(slot) {
@@ -207,21 +239,20 @@ func (w *world) partitionOf(key string) uint32 {
 	return ring.Partition(slot, w.config.Partitions)
 }
 
-// partitions returns the current number of partitions.
-func (w *world) partitions() int {
+// slotMap returns the partitions according to the coordinator's map.
+func (w *world) slotMap() *ring.SlotMap {
 	if m := w.store.record.Map; m != nil {
-		return m.Division().Partitions()
+		return m.SlotMap()
 	}
-	return w.config.Partitions
+	return ring.NewSlotMap(w.config.Partitions, nil)
 }
 
 // recoveryTimeout is how long the cluster may take to recover after the last fault is injected. It allows for long
 // faults to end and for replicas to be rebuilt one at a time.
 const recoveryTimeout = 3 * time.Minute
 
-// heal ends all faults, waits until the cluster is healthy and serving, and returns how long that took.
-func (w *world) heal() time.Duration {
-	from := w.now
+// endFaults repairs the network and the disks, and makes sure that there is a coordinator.
+func (w *world) endFaults() {
 	clear(w.network.blockedUntil)
 	w.network.dropRate, w.network.reorderRate = 0, 0
 	for _, m := range w.machines {
@@ -235,18 +266,26 @@ func (w *world) heal() time.Duration {
 	if len(w.operators) == 0 {
 		w.startOperator("operator-at-last")
 	}
-	why := ""
-	for w.failure == nil && w.now-from < int64(recoveryTimeout) {
-		for _, m := range w.machines {
-			if m.process != nil && m.process.dead {
-				m.process = nil
-			}
-			if m.process == nil {
-				m.start()
-			}
+}
+
+// restartAll starts the machines that are down.
+func (w *world) restartAll() {
+	for _, m := range w.machines {
+		if m.process != nil && m.process.dead {
+			m.process = nil
 		}
+		m.start()
+	}
+}
+
+// heal ends all faults, waits until the cluster is healthy and serving, and returns how long that took.
+func (w *world) heal() time.Duration {
+	from, why := w.now, ""
+	w.endFaults()
+	for w.failure == nil && w.now-from < int64(recoveryTimeout) {
+		w.restartAll()
 		w.runUntil(w.now + int64(500*time.Millisecond))
-		if why = w.oracle.unhealthyReason(); why != "" {
+		if why = cmp.Or(w.oracle.unhealthyReason(), w.unmergedReason()); why != "" {
 			if w.config.Beyond && w.reportsDataLoss() {
 				w.checkIntactPartitions()
 				return time.Duration(w.now - from)
@@ -260,13 +299,13 @@ func (w *world) heal() time.Duration {
 				return time.Duration(w.now - from)
 			}
 		}
-		why = "no call is answered"
+		why = "no call succeeds"
 	}
 	if len(w.operators) > 0 {
 		last := &w.operators[len(w.operators)-1].last
-		why += fmt.Sprintf("; the coordinator's map has revision %d, and it says: %s %q", last.Revision, last.Progress.Splitting, last.Notes)
+		why += fmt.Sprintf("; the coordinator's map has revision %d, and it reports: %s %q", last.Revision, last.Progress.Splitting, last.Notes)
 	}
-	w.fail("not whole again %v after the last fault: %s", recoveryTimeout, why)
+	w.fail("not healthy %v after the last fault: %s", recoveryTimeout, why)
 	return time.Duration(w.now - from)
 }
 
@@ -297,7 +336,7 @@ func (w *world) checkIntactPartitions() {
 	}
 	for p, copies := range w.oracle.runningReplicas() {
 		if copies == w.replicas && !served[p] {
-			w.fail("partition %d has all its copies and takes no writes", p)
+			w.fail("partition %d is fully replicated but accepts no writes", p)
 		}
 	}
 }
@@ -332,7 +371,7 @@ func (w *world) drain() {
 func (w *world) addMachine() *machine {
 	random := w.random("machines")
 	m := &machine{
-		w: w, name: fmt.Sprintf("n%d", len(w.machines)), fs: crashfs.New(), diskSlowdown: 1,
+		w: w, name: cmp.Or(w.name, "n") + strconv.Itoa(len(w.machines)), fs: crashfs.New(), diskSlowdown: 1,
 		// Any two clocks drift apart by at most 10%, the most that leases tolerate.
 		clockRate: 0.955 + 0.09*random.Float64(), clockOffset: random.Int64N(2000) - 1000,
 	}

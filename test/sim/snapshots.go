@@ -6,11 +6,13 @@ import (
 	"errors"
 	"io"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
 // snapshotter periodically takes a consistent snapshot of the cluster, as a backup does. The snapshot code makes
@@ -41,90 +43,90 @@ func (w *world) startSnapshotter() {
 	w.snapshotter.scheduleNext()
 }
 
-func (c *snapshotter) scheduleNext() {
-	c.w.after(between(c.w.random("cuts"), 100*time.Millisecond, 2*time.Second), nil, c.next)
+func (s *snapshotter) scheduleNext() {
+	s.w.after(between(s.w.random("cuts"), 100*time.Millisecond, 2*time.Second), nil, s.next)
 }
 
 // next attempts a snapshot while several clients write continuously.
-func (c *snapshotter) next() {
-	if c.w.clients.stopped {
+func (s *snapshotter) next() {
+	if s.w.clients.stopped {
 		return
 	}
-	c.attempts++
-	c.current = c.attempts
+	s.attempts++
+	s.current = s.attempts
 	for i := range snapshotWriters {
-		c.write(c.current, clientCount+i)
+		s.write(s.current, clientCount+i)
 	}
-	c.w.after(10*time.Millisecond, nil, c.try)
+	s.w.after(10*time.Millisecond, nil, s.try)
 }
 
 const snapshotWriters = 3
 
 // write issues back-to-back writes until the given snapshot attempt ends.
-func (c *snapshotter) write(cut, client int) {
-	random := c.w.random("cut writers")
-	m := c.w.machines[random.IntN(len(c.w.machines))]
-	if cut != c.current {
+func (s *snapshotter) write(cut, client int) {
+	random := s.w.random("cut writers")
+	m := s.w.machines[random.IntN(len(s.w.machines))]
+	if cut != s.current {
 		return
 	}
 	if m.process == nil || m.process.node == nil {
-		c.w.after(time.Millisecond, nil, func() { c.write(cut, client) })
+		s.w.after(time.Millisecond, nil, func() { s.write(cut, client) })
 		return
 	}
-	o := c.w.clients.newKeyOp(client, random.IntN(keyCount), 0, true, 5)
-	c.w.clients.submit(m.process, []*operation{o}, func() {
+	o := s.w.clients.newKeyOp(client, random.IntN(keyCount), 0, true, 5)
+	s.w.clients.submit(m.process, []*operation{o}, func() {
 		if o.outcome == rejected { // a rejection may take no simulated time
-			c.w.after(time.Millisecond, nil, func() { c.write(cut, client) })
+			s.w.after(time.Millisecond, nil, func() { s.write(cut, client) })
 			return
 		}
-		c.write(cut, client)
+		s.write(cut, client)
 	})
 }
 
-func (c *snapshotter) try() {
+func (s *snapshotter) try() {
 	cutter := backup.Snapshotter{Sequential: true, Cluster: func() (int, []backup.Peer) {
 		var nodes []backup.Peer
-		for _, m := range c.w.machines {
-			nodes = append(nodes, backup.Peer{Member: snapshotMember{c, m.name}, Name: m.name})
+		for _, m := range s.w.machines {
+			nodes = append(nodes, backup.Peer{Member: snapshotMember{s, m.name}, Name: m.name})
 		}
-		return c.w.config.Partitions, nodes
+		return s.w.config.Partitions, nodes
 	}, Splits: func() []ring.Split {
-		if m := c.w.store.record.Map; m != nil {
+		if m := s.w.store.record.Map; m != nil {
 			return m.Splits
 		}
 		return nil
 	}}
 	go func() {
 		cut, err := cutter.TryTake(context.Background())
-		c.results <- snapshotResult{cut, err}
+		s.results <- snapshotResult{cut, err}
 	}()
-	c.proceed()
+	s.proceed()
 }
 
 // proceed runs the snapshot goroutine until it makes its next call or finishes.
-func (c *snapshotter) proceed() {
+func (s *snapshotter) proceed() {
 	select {
-	case call := <-c.calls:
-		c.deliver(call)
-	case end := <-c.results:
-		c.current = 0
+	case call := <-s.calls:
+		s.deliver(call)
+	case end := <-s.results:
+		s.current = 0
 		if end.err == nil {
-			c.record(end.cut)
+			s.record(end.cut)
 		}
-		c.scheduleNext()
+		s.scheduleNext()
 	}
 }
 
 // deliver sends a call and its reply over the simulated network.
-func (c *snapshotter) deliver(call *snapshotCall) {
-	w, random := c.w, c.w.random("cuts")
+func (s *snapshotter) deliver(call *snapshotCall) {
+	w, random := s.w, s.w.random("cuts")
 	const self = "cutter"
 	answered := false
 	answer := func(err error) {
 		if !answered {
 			answered = true
 			call.reply <- err
-			c.proceed()
+			s.proceed()
 		}
 	}
 	delay := func() time.Duration { return between(random, 100*time.Microsecond, 4*time.Millisecond) }
@@ -160,7 +162,7 @@ func (m snapshotMember) call(do func(p *process, reply func())) error {
 
 // LedPartitions implements backup.Member.
 func (m snapshotMember) LedPartitions(ctx context.Context) (led []uint32, err error) {
-	callErr := m.call(func(p *process, reply func()) { led, err = p.node.LedPartitions(ctx); reply() })
+	callErr := m.call(func(p *process, reply func()) { led, err = p.node.Backups().LedPartitions(ctx); reply() })
 	return led, errors.Join(callErr, err)
 }
 
@@ -172,7 +174,7 @@ func (m snapshotMember) PauseAndSnapshot(_ context.Context, cut string) ([]backu
 	}
 	var a answer // a late reply is ignored
 	callErr := m.call(func(p *process, reply func()) {
-		p.node.PauseWritesAsync(cut, func(frozen []backup.PartitionSnapshot, err error) { a = answer{frozen, err}; reply() })
+		p.node.Backups().PauseWritesAsync(cut, func(frozen []backup.PartitionSnapshot, err error) { a = answer{frozen, err}; reply() })
 	})
 	return a.frozen, errors.Join(callErr, a.err)
 }
@@ -182,21 +184,21 @@ func (m snapshotMember) ResumeWrites(_ context.Context, cut string) (time.Durati
 	var paused time.Duration
 	var err error
 	callErr := m.call(func(p *process, reply func()) {
-		p.node.ResumeWritesAsync(cut, func(d time.Duration, e error) { paused, err = d, e; reply() })
+		p.node.Backups().ResumeWritesAsync(cut, func(d time.Duration, e error) { paused, err = d, e; reply() })
 	})
 	return paused, errors.Join(callErr, err)
 }
 
 // ReleaseSnapshots implements backup.Member.
 func (m snapshotMember) ReleaseSnapshots(ctx context.Context, cut string) error {
-	return m.call(func(p *process, reply func()) { _ = p.node.ReleaseSnapshots(ctx, cut); reply() })
+	return m.call(func(p *process, reply func()) { _ = p.node.Backups().ReleaseSnapshots(ctx, cut); reply() })
 }
 
 // OpenSnapshot implements backup.Member. It is called on the simulation's goroutine.
 func (m snapshotMember) OpenSnapshot(ctx context.Context, cut string, partition uint32) (r io.ReadCloser, err error) {
 	err = errDown
 	if p := m.c.w.machine(m.name).process; p != nil && p.node != nil {
-		p.run(func() { r, err = p.node.OpenSnapshot(ctx, cut, partition) })
+		p.run(func() { r, err = p.node.Backups().OpenSnapshot(ctx, cut, partition) })
 	}
 	return r, err
 }
@@ -210,10 +212,13 @@ func (snapshotMember) UploadStatus(context.Context, string) (*backup.UploadProgr
 }
 
 // record compares a snapshot with the states observed on replicas and records each partition's index.
-func (c *snapshotter) record(cut *backup.SnapshotSet) {
+func (s *snapshotter) record(cut *backup.SnapshotSet) {
 	ends := map[uint32]uint64{}
-	for p, known := range cut.Partitions {
-		ends[uint32(p)] = known.Index
+	for p := range cut.Partitions {
+		ends[uint32(p)] = math.MaxUint64 // if it is merged, its parent has all its writes
+	}
+	for _, p := range cut.Existing() {
+		ends[uint32(p)] = cut.Partitions[p].Index
 		r, err := cut.Open(context.Background(), p)
 		if err != nil {
 			continue // the node has gone down since
@@ -224,57 +229,60 @@ func (c *snapshotter) record(cut *backup.SnapshotSet) {
 			err = st.Restore(bytes.NewReader(content))
 		}
 		r.Close()
+		if err != nil && (s.w.tiering.Damaged > 0 || strings.Contains(err.Error(), crashfs.ErrStopped.Error())) {
+			continue // a fault has made a cold value unreadable
+		}
 		if err != nil {
-			c.w.fail("the frozen state of partition %d cannot be read: %v", p, err)
+			s.w.fail("the frozen state of partition %d cannot be read: %v", p, err)
 			return
 		}
 		if st.MetadataCount(store.Transactions) > 0 {
-			c.w.fail("partition %d was frozen in the middle of a transaction", p)
+			s.w.fail("partition %d was frozen in the middle of a transaction", p)
 			return
 		}
 		users, _ := st.Users()
-		if c.w.oracle.powerLoss.at > 0 {
+		if s.w.oracle.powerLoss.at > 0 {
 			continue // see checkState
 		}
-		if hash, known := c.w.oracle.states[stateKey{uint32(p), st.Revision(), users, st.MetadataHash()}]; known && hash != st.Hash() {
-			c.w.fail("the frozen state of partition %d at revision %d is not that of any copy", p, st.Revision())
+		if hash, known := s.w.oracle.states[stateKey{uint32(p), st.Revision(), users, st.MetadataHash()}]; known && hash != st.Hash() {
+			s.w.fail("the frozen state of partition %d at revision %d matches no replica", p, st.Revision())
 		}
 	}
-	for _, m := range c.w.machines {
+	for _, m := range s.w.machines {
 		if p := m.process; p != nil && p.node != nil {
-			p.run(func() { _ = p.node.ReleaseSnapshots(context.Background(), cut.Name) })
+			p.run(func() { _ = p.node.Backups().ReleaseSnapshots(context.Background(), cut.Name) })
 		}
 	}
-	c.taken = append(c.taken, ends)
-	c.w.logf("cut %d: %v", len(c.taken), ends)
+	s.taken = append(s.taken, ends)
+	s.w.logf("cut %d: %v", len(s.taken), ends)
 }
 
 // count returns the number of completed snapshots.
-func (c *snapshotter) count() int {
-	if c == nil {
+func (s *snapshotter) count() int {
+	if s == nil {
 		return 0
 	}
-	return len(c.taken)
+	return len(s.taken)
 }
 
 // check verifies that every snapshot is consistent: if it contains a write, it must also contain every write that was
 // acknowledged before that write began.
-func (c *snapshotter) check() {
-	if c == nil || c.w.oracle.powerLoss.at > 0 || !c.w.oracle.sawAllEntries {
+func (s *snapshotter) check() {
+	if s == nil || s.w.oracle.powerLoss.at > 0 || !s.w.oracle.sawAllEntries {
 		return // the log positions of some writes are unknown
 	}
-	for n, ends := range c.taken {
+	for n, ends := range s.taken {
 		var missing *operation // the earliest acknowledged write that is missing
 		acknowledged := int64(math.MaxInt64)
 		has := func(o *operation) bool { return o.index>>20 <= ends[o.partition] }
-		for _, o := range c.w.clients.ops {
+		for _, o := range s.w.clients.ops {
 			if o.write && o.timesLogged == 1 && o.outcome == answered && !has(o) && o.ret < acknowledged {
 				missing, acknowledged = o, o.ret
 			}
 		}
-		for _, o := range c.w.clients.ops {
+		for _, o := range s.w.clients.ops {
 			if o.write && o.timesLogged == 1 && has(o) && o.call > acknowledged {
-				c.w.fail("cut %d %v lacks a write that was acknowledged at %v before another one began at %v that it has:\n  %v\n  %v",
+				s.w.fail("backup %d %v lacks a write that was acknowledged at %v, but has one that began later, at %v:\n  %v\n  %v",
 					n+1, ends, time.Duration(acknowledged), time.Duration(o.call), missing, o)
 				return
 			}

@@ -7,10 +7,7 @@ import (
 
 // TestPartitionsSplitUnderFaults runs new seeds in which every partition is split twice under load and faults.
 func TestPartitionsSplitUnderFaults(t *testing.T) {
-	first := uint64(time.Now().UnixNano()) % 1e12
-	if *seed != 0 {
-		first = *seed
-	}
+	first := firstSeed()
 	runs, start := 0, time.Now()
 	for ; runs == 0 || *seed == 0 && time.Since(start) < *budget/3; runs++ {
 		c := splitConfig(first + uint64(runs))

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -50,7 +49,7 @@ func (c *clients) submitStaleRead(p *process, tag string, last bool) {
 	c.w.after(0, p, func() {
 		var here *replica.Replica
 		if placement, ok := p.node.Placement(); ok { // other nodes may learn of a split before this one
-			here = p.replicaOf(placement.Partition([]byte(tag)))
+			here = p.replicaOf(placement.Partition(p.node.Layout().Convert([]byte(tag))))
 		}
 		submitting := true
 		call.OnComplete = func(call *command.Call) {
@@ -60,12 +59,12 @@ func (c *clients) submitStaleRead(p *process, tag string, last bool) {
 			read.repliedAt, read.reply = c.w.now, string(call.Out.Buf)
 			if submitting { // a synchronous reply comes from the local replica
 				if read.from = here; here == nil || here.Status().State == cluster.ReplicaEmpty {
-					c.w.fail("%s has no copy that it could answer from: %v", p.m.name, read)
+					c.w.fail("%s has no replica to serve the read from: %v", p.m.name, read)
 				}
 			}
 			c.staleReads = append(c.staleReads, read)
 		}
-		p.node.Submit([]*command.Call{call})
+		p.submit(call)
 		submitting = false
 	})
 }
@@ -97,7 +96,7 @@ func (c *clients) submitFinalStaleReads() {
 	}
 	c.w.runUntil(c.w.now + int64(5*time.Second))
 	if answered = len(c.staleReads) - answered; answered != requested {
-		c.w.fail("all is well, but %d of %d reads that any replica may answer are answered", answered, requested)
+		c.w.fail("the cluster is healthy, but only %d of %d stale reads succeeded", answered, requested)
 	}
 }
 
@@ -114,7 +113,10 @@ func (c *clients) checkStaleReads() {
 	for i := range pairCount {
 		tag := pairTag(i)
 		slices.SortFunc(transfers[tag], func(a, b *operation) int {
-			return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.index, b.index))
+			if c.w.loggedAfter(b, a) {
+				return -1
+			}
+			return 1
 		})
 		sum := 0
 		prefixLens[tag] = map[int]int{0: 0}
@@ -126,7 +128,7 @@ func (c *clients) checkStaleReads() {
 	newest := map[*replica.Replica]*operation{} // the latest transfer seen on each replica, in any pair
 	for _, r := range c.staleReads {
 		if !r.decode() {
-			c.w.fail("any replica may be behind, but not in between: %v", r)
+			c.w.fail("a replica returned a partial transaction: %v", r)
 			continue
 		}
 		if !c.w.oracle.sawAllEntries {
@@ -137,15 +139,16 @@ func (c *clients) checkStaleReads() {
 		before := newest[r.from]
 		switch {
 		case !known:
-			c.w.fail("a replica shows what was never there: %v", r)
+			c.w.fail("a replica returned a value that was never written: %v", r)
 		case prefixLen > 0 && shown[prefixLen-1].call > r.repliedAt:
-			c.w.fail("a replica shows what was only asked for later: %v", r)
-		case before != nil && len(missing) > 0 && !missing[0].loggedAfter(before):
-			c.w.fail("a replica goes back: it has shown the second of these, and now not the first:\n  %v\n  %v\n  %v", missing[0], before, r)
+			c.w.fail("a replica returned a write from the future: %v", r)
+		case before != nil && len(missing) > 0 && !c.w.loggedAfter(missing[0], before):
+			c.w.fail("a replica's reads went backwards: it returned the second of these, and now lacks the first:\n  %v\n  %v\n  %v",
+				missing[0], before, r)
 		case r.final && len(missing) > 0:
-			c.w.fail("a replica that has nothing to wait for shows transfer %d of %d: %v", prefixLen, len(transfers[r.tag]), r)
+			c.w.fail("a caught-up replica returned transfer %d of %d: %v", prefixLen, len(transfers[r.tag]), r)
 		}
-		if prefixLen > 0 && r.from != nil && (before == nil || shown[prefixLen-1].loggedAfter(before)) {
+		if prefixLen > 0 && r.from != nil && (before == nil || c.w.loggedAfter(shown[prefixLen-1], before)) {
 			newest[r.from] = shown[prefixLen-1]
 		}
 	}

@@ -8,12 +8,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/test/long"
 )
 
 // TestStaleReadsSeeLogPrefix runs stale reads while some replicas stay down long enough to need a snapshot and others
 // lose their volume and are rebuilt.
 func TestStaleReadsSeeLogPrefix(t *testing.T) {
-	for seed := range uint64(6) { // some seeds read a replica both before and after the snapshot
+	for seed := range long.Pick[uint64](1, 6) { // some seeds read a replica both before and after the snapshot
 		c := Config{Seed: seed, Machines: 3, Partitions: 1, Replicas: 3, Duration: 100 * time.Second, Loads: []string{"any"}}
 		for i, at := 0, warmUp; at < c.Duration; i, at = i+1, at+12*time.Second {
 			c.Faults = append(c.Faults, Fault{At: at, Kind: []string{"kill", "kill", "lost volume"}[i%3], Machine: i, For: 8 * time.Second})
@@ -34,16 +35,18 @@ func TestCheckStaleReads(t *testing.T) {
 	last.final, early.repliedAt = true, 20
 	for want, reads := range map[string][]*staleRead{
 		"":                    {read(a, 0, 1, -1), read(a, 0, 4, -4), read(b, 0, 1, -1), read(nil, 1, 2, -2), read(nil, 0, 1, -1)},
-		"not in between":      {read(a, 0, 1, 0)},
-		"never there":         {read(a, 0, 3, -3)},
-		"asked for later":     {early},
-		"goes back":           {read(a, 1, 2, -2), {tag: pairTag(0), repliedAt: 100, from: a, reply: "*2\r\n$-1\r\n$-1\r\n"}},
-		"nothing to wait for": {last},
+		"partial transaction": {read(a, 0, 1, 0)},
+		"never written":       {read(a, 0, 3, -3)},
+		"from the future":     {early},
+		"went backwards":      {read(a, 1, 2, -2), {tag: pairTag(0), repliedAt: 100, from: a, reply: "*2\r\n$-1\r\n$-1\r\n"}},
+		"caught-up replica":   {last},
 	} {
-		w := &world{oracle: &oracle{sawAllEntries: true}}
+		w := &world{engine: &engine{}, oracle: &oracle{sawAllEntries: true}}
 		c := &clients{w: w, staleReads: reads}
 		for i, pair := range []int{0, 1, 0} { // the third transfer is the second on its pair
-			c.ops = append(c.ops, &operation{id: i + 1, key: pairTag(pair), args: []string{"TRANSFER"}, call: int64(i+1) * 10, timesLogged: 1, index: uint64(i + 1)})
+			c.ops = append(c.ops, &operation{
+				id: i + 1, key: pairTag(pair), args: []string{"TRANSFER"}, call: int64(i+1) * 10, timesLogged: 1, index: uint64(i + 1),
+			})
 		}
 		c.checkStaleReads()
 		if want == "" {

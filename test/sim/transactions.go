@@ -154,7 +154,7 @@ func (c *clients) request(p *process, spec *command.Spec, args [][]byte, onTimeo
 			c.w.after(0, nil, func() { onReply(reply) })
 		}
 	}
-	c.w.after(0, p, func() { p.node.Submit([]*command.Call{call}) })
+	c.w.after(0, p, func() { p.submit(call) })
 	c.w.after(8*time.Second, nil, func() {
 		if !finished {
 			finished = true

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/test/long"
 )
 
 // runUnrecoverableFault injects f into a cluster with fewer than three replicas and returns the coordinator's final
@@ -20,7 +21,7 @@ func runUnrecoverableFault(t *testing.T, replicas int, f Fault) []coordinator.Bl
 		Seed: uint64(replicas), Machines: 3, Partitions: 4, Replicas: replicas, Duration: 12 * time.Second, Beyond: true,
 		Faults: []Fault{{At: 8 * time.Second, Kind: "graceful restart", Machine: f.Machine, For: time.Second}, f},
 	})
-	require.Nil(t, r.Failure, "%d copies, %v: %+v", replicas, f, r.Failure)
+	require.Nil(t, r.Failure, "%d replicas, %v: %+v", replicas, f, r.Failure)
 	require.Equal(t, 2, r.Faults)
 	for _, b := range r.Blocked {
 		require.Equal(t, map[int]coordinator.Reason{1: coordinator.ReasonDataLost, 2: coordinator.ReasonQuorumLost}[replicas], b.Reason)
@@ -30,12 +31,12 @@ func runUnrecoverableFault(t *testing.T, replicas int, f Fault) []coordinator.Bl
 }
 
 func TestUnrecoverableLossIsReportedAndNotServedEmpty(t *testing.T) {
-	for copies := 1; copies <= 2; copies++ {
-		require.Len(t, runUnrecoverableFault(t, copies, Fault{Kind: "lost volume"}), 1)
+	for replicas := 1; replicas <= 2; replicas++ {
+		require.Len(t, runUnrecoverableFault(t, replicas, Fault{Kind: "lost volume"}), 1)
 		lost := 0
-		for n := range 8 { // covers corruption of snapshots and of the log
-			lost += len(runUnrecoverableFault(t, copies, Fault{Kind: "rot", Machine: n / 4, N: 64*(14000+200*n) + n}))
+		for n := 0; n < 8; n += long.Pick(3, 1) { // covers corruption of snapshots and of the log
+			lost += len(runUnrecoverableFault(t, replicas, Fault{Kind: "rot", Machine: n / 4, N: 64*(14000+200*n) + n}))
 		}
-		require.Positive(t, lost, "%d replicas: none of the corruption caused data loss", copies)
+		require.Positive(t, lost, "%d replicas: none of the corruption caused data loss", replicas)
 	}
 }

@@ -80,7 +80,7 @@ func (c *clients) nextUsers(client int, random *rand.Rand, p *process, scheduleN
 
 // recordDeletion records an acknowledged deletion and checks that the running nodes reject the user.
 func (u *users) recordDeletion(name string, requested int64) {
-	u.w.logf("%s is deleted, asked for at %v", name, time.Duration(requested))
+	u.w.logf("%s is deleted, as requested at %v", name, time.Duration(requested))
 	u.current, u.deletedAt[name] = "", requested
 	for _, m := range u.w.machines {
 		if m.running() != nil {
@@ -105,7 +105,7 @@ func (u *users) checkLogin(p *process, name string) {
 	u.accepted++
 	since, connected := u.connectedSince[p.m.name]
 	if requested, deleted := u.deletedAt[name]; deleted && connected && since < requested && u.w.oracle.powerLoss.at == 0 {
-		u.w.fail("%s lets %s in, who is deleted: that was asked for at %v, and it is connected since %v",
+		u.w.fail("%s admits the deleted user %s: the deletion was requested at %v, and the node has been connected since %v",
 			p.m.name, name, time.Duration(requested), time.Duration(since))
 	}
 }
@@ -142,7 +142,7 @@ func (u *users) divergence() string {
 			continue
 		}
 		if now := n.Users().Revision(); i > 0 && revision != now && revision != 0 {
-			return m.name + " has other users than those before it"
+			return m.name + " has a different user list than the previous nodes"
 		} else if now > 0 {
 			revision = now
 		}

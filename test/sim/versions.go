@@ -43,7 +43,9 @@ func (c *clients) nextVersion(client int, random *rand.Rand, p *process, schedul
 			scheduleNext()
 			return
 		}
-		name, met, op := "PUTIF", "+OK\r\n", operations.Op{Kind: operations.OpPut, IfVersion: seen.Version, HasVersion: seen.Found, IfAbsent: !seen.Found}
+		name, met, op := "PUTIF", "+OK\r\n", operations.Op{
+			Kind: operations.OpPut, IfVersion: seen.Version, HasVersion: seen.Found, IfAbsent: !seen.Found,
+		}
 		if seen.Found && random.IntN(3) == 0 {
 			name, met, op.Kind = "DELETEIF", ":1\r\n", operations.OpDelete
 		}
@@ -64,7 +66,7 @@ func (c *clients) nextVersion(client int, random *rand.Rand, p *process, schedul
 				return met
 			case operations.OpConditionNotMet:
 				if result.Found == seen.Found && result.Version == seen.Version {
-					c.w.fail("a condition is not met by the version %d that it names: %v", seen.Version, o)
+					c.w.fail("a condition on the current version %d failed: %v", seen.Version, o)
 				}
 				return history.NotMet
 			default:

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -16,6 +18,8 @@ type watchers struct {
 	w *world
 	// changes is the change that a watcher received for each revision.
 	changes map[stateKey]string
+	// mergedAt holds the revisions of merges, after which a partition may skip revisions.
+	mergedAt map[stateKey]bool
 	// missed is set if some changes were no longer available.
 	missed   bool
 	requests int
@@ -26,17 +30,17 @@ const watcherCount = 2
 func (ws *watchers) start() {
 	for i := range watcherCount {
 		for p := range uint32(ws.w.config.Partitions) {
-			ws.w.after(time.Duration(i)*time.Millisecond, nil, func() { ws.next(i, p, 0) })
+			ws.w.after(time.Duration(i)*time.Millisecond, nil, func() { ws.next(i, p, 0, ring.Spread) })
 		}
 	}
 }
 
 // next requests the changes after a revision.
-func (ws *watchers) next(watcher int, partition uint32, after uint64) {
+func (ws *watchers) next(watcher int, partition uint32, after uint64, layout ring.Layout) {
 	random := ws.w.random("watcher " + strconv.Itoa(watcher))
 	p := ws.w.machines[random.IntN(len(ws.w.machines))].process
 	later := func(after uint64) {
-		ws.w.after(between(random, time.Millisecond, 200*time.Millisecond), nil, func() { ws.next(watcher, partition, after) })
+		ws.w.after(between(random, time.Millisecond, 200*time.Millisecond), nil, func() { ws.next(watcher, partition, after, layout) })
 	}
 	if p == nil || p.node == nil {
 		later(after)
@@ -47,56 +51,78 @@ func (ws *watchers) next(watcher int, partition uint32, after uint64) {
 		size = 1 << 20 // let every watcher catch up at the end
 	}
 	spec, args := operations.ChangesArgs(&operations.ChangesRequest{
-		Partition: partition, After: after, Wait: between(random, 0, 3*time.Second), Bytes: size,
+		Partition: partition, After: after, Wait: between(random, 0, 3*time.Second), Bytes: size, Prefix: layout.Convert(nil),
 	})
 	ws.requests++
 	ws.w.clients.request(p, spec, args, func() { later(after) }, func(reply string) {
-		switch {
+		switch change, moved := command.ParseLayoutError([]byte(reply)); {
+		case moved:
+			layout = change.Layout
+			ws.mergedAt[stateKey{partition: partition, revision: change.Revision}] = true // it skips revisions too
+			later(max(after, change.Revision))
+		case strings.HasPrefix(reply, "-COMPACTED") && ws.w.config.Layouts:
+			ws.missed = true // it cannot tell the layout of the oldest change
+		case operations.HasNoHistory([]byte(reply)) && ws.w.slotMap().IsMerged(partition):
+			ws.missed = true
 		case strings.HasPrefix(reply, "-COMPACTED"):
 			ws.missed = true
 			words := strings.Fields(reply)
 			oldest, err := strconv.ParseUint(words[len(words)-1], 10, 64)
 			if err != nil || oldest <= after+1 {
-				ws.w.fail("a watcher of partition %d that has revision %d is told %q", partition, after, reply)
+				ws.w.fail("a watcher of partition %d at revision %d received %q", partition, after, reply)
 			}
 			later(oldest - 1) // the oldest revision may not have been written yet
 		case strings.HasPrefix(reply, "-AHEAD") && ws.w.oracle.powerLoss.at > 0:
 			later(0)
 		case strings.HasPrefix(reply, "-AHEAD"):
-			ws.w.fail("a watcher of partition %d was told of revision %d, and now: %q", partition, after, reply)
+			ws.w.fail("a watcher of partition %d received revision %d, and then: %q", partition, after, reply)
 		case strings.HasPrefix(reply, "-"):
 			later(after)
 		default:
-			later(ws.checkReply(watcher, partition, after, reply))
+			if revision, ended := ws.checkReply(watcher, partition, after, layout, reply); !ended {
+				later(revision)
+			}
 		}
 	})
 }
 
-// checkReply checks a batch of changes and returns the revision to resume from.
-func (ws *watchers) checkReply(watcher int, partition uint32, after uint64, reply string) uint64 {
+// checkReply checks a batch of changes and returns the revision to resume from, or whether the partition
+// was merged and has no more.
+func (ws *watchers) checkReply(
+	watcher int, partition uint32, after uint64, layout ring.Layout, reply string,
+) (revision uint64, ended bool) {
 	c, err := operations.DecodeChanges([]byte(reply))
 	if err != nil {
-		ws.w.fail("a watcher of partition %d is told %q: %v", partition, reply, err)
-		return after
+		ws.w.fail("a watcher of partition %d received %q: %v", partition, reply, err)
+		return after, false
 	}
-	if c.Revision != after+uint64(len(c.Changes)) {
-		ws.w.fail("a watcher of partition %d that has revision %d is told %d changes up to %d", partition, after, len(c.Changes), c.Revision)
-	}
+	last, maySkip := after, ws.mergedAt[stateKey{partition: partition, revision: after}]
 	for i := range c.Changes {
 		ch := &c.Changes[i]
-		if ch.Revision != after+1+uint64(i) {
-			ws.w.fail("a watcher of partition %d that has revision %d is told of revision %d next", partition, after+uint64(i), ch.Revision)
+		ch.Key = ring.Spread.Convert(ch.Key)
+		if ch.Revision != last+1 && !(maySkip && ch.Revision > last) {
+			ws.w.fail("a watcher of partition %d at revision %d received revision %d next", partition, last, ch.Revision)
+		}
+		last, maySkip, ended = ch.Revision, ch.Kind == store.ChangeMerge, ch.Kind == store.ChangeHandover
+		if maySkip {
+			ws.mergedAt[stateKey{partition: partition, revision: last}] = true
 		}
 		if ch.Kind == store.ChangeSplit {
-			ws.w.after(0, nil, func() { ws.next(watcher, ch.Into, ch.Revision) })
+			ws.w.after(0, nil, func() { ws.next(watcher, ch.Into, ch.Revision, layout) })
+		}
+		if ch.Omitted && ch.Type == store.String { // a parent keeps longer values of an absorbed child than the child did
+			continue
 		}
 		k, now := stateKey{partition: partition, revision: ch.Revision}, changeText(ch)
 		if was, known := ws.changes[k]; known && was != now {
-			ws.w.fail("watchers of partition %d are told of two revisions %d: %s and %s", partition, ch.Revision, was, now)
+			ws.w.fail("watchers of partition %d received two different revisions %d: %s and %s", partition, ch.Revision, was, now)
 		}
 		ws.changes[k] = now
 	}
-	return c.Revision
+	if c.Revision != last && !(maySkip && c.Revision > last) {
+		ws.w.fail("a watcher of partition %d at revision %d received %d changes up to %d", partition, after, len(c.Changes), c.Revision)
+	}
+	return c.Revision, ended
 }
 
 // changeText returns the part of a change that must be the same for all watchers. It omits a collection's elements,
@@ -123,7 +149,7 @@ func (ws *watchers) check(ops []*operation) {
 		}
 		text := changeText(&store.Change{Kind: store.ChangeSet, Key: []byte(o.key), Value: []byte(o.args[2])})
 		if times[text] != 1 {
-			ws.w.fail("watchers were told %d times of an acknowledged write: %v", times[text], o)
+			ws.w.fail("watchers received an acknowledged write %d times: %v", times[text], o)
 		}
 	}
 }

@@ -28,6 +28,9 @@ var workloads = []workload{
 
 // startWorkloads starts the clients of the workloads enabled for this run.
 func (c *clients) startWorkloads() {
+	if c.w.config.Cache {
+		c.nextCacheWrite(0)
+	}
 	client := clientCount + transactorCount
 	for _, l := range workloads {
 		for range l.clients {

@@ -277,6 +277,8 @@ paths:
       tags: [plain]
       operationId: listFunctions
       description: Returns the function libraries.
+      parameters:
+        - {name: consistency, in: query, schema: {enum: [any]}, description: "Allows any replica to serve the read, so the result may be stale."}
       responses:
         "200":
           description: The libraries.
@@ -336,6 +338,43 @@ paths:
                     type: array
                     items: {type: [integer, "null"]}
                     description: "One size per key, in request order. Null if the key does not exist or the user is not allowed to read it."
+        default: {$ref: "#/components/responses/failure"}
+  /v1/usage:
+    get:
+      tags: [plain]
+      operationId: usage
+      description: "Measures the memory of a database by key prefix. Counts the keys on which the user may run SCAN and MEMORY USAGE."
+      parameters:
+        - {name: prefix, in: query, schema: {type: string}, description: "Measure only keys with this prefix, and group them by what follows it."}
+        - {name: separator, in: query, schema: {type: string, default: ":"}, description: "The text that ends a prefix."}
+        - {name: depth, in: query, schema: {type: integer, minimum: 1, maximum: 16, default: 1}, description: "The number of separators in a prefix."}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 20}, description: "The number of prefixes to return."}
+        - {name: within, in: query, schema: {type: string, default: 10s}, description: "After this time, estimate the result from the keys measured so far."}
+        - *database
+      responses:
+        "200":
+          description: "One JSON object per line: progress, and then the result. A response without a line that has done set is incomplete."
+          content:
+            application/x-ndjson:
+              schema:
+                type: object
+                properties:
+                  scanned: {type: number, description: "The fraction of the database that was measured. Below 1, all numbers are estimates."}
+                  keys: {type: integer}
+                  bytes: {type: integer}
+                  done: {type: boolean}
+                  omitted: {type: boolean, description: "There are more prefixes than those listed."}
+                  truncated: {type: boolean, description: "There were too many prefixes to count them all, so the numbers of a prefix may be too low."}
+                  prefixes:
+                    type: array
+                    description: "The largest prefixes. Keys without a further separator have the prefix of the request."
+                    items:
+                      type: object
+                      properties:
+                        prefix: {type: string}
+                        prefixBase64: {type: string, description: "Replaces prefix if it is not valid UTF-8."}
+                        keys: {type: integer}
+                        bytes: {type: integer}
         default: {$ref: "#/components/responses/failure"}
   /v1/size:
     get:
@@ -507,6 +546,17 @@ components:
         maxDeletedId: {type: string}
         entriesAdded: {type: integer}
         groups: {type: array, items: {$ref: "#/components/schemas/consumerGroup"}}
+        idempotency:
+          type: object
+          description: "The state of XADD IDMP. Absent if the stream has not used it."
+          properties:
+            seconds: {type: integer}
+            maxMessages: {type: integer}
+            added: {type: integer}
+            duplicates: {type: integer}
+            messages:
+              type: array
+              items: {type: object, properties: {producerBase64: {type: string}, idBase64: {type: string}, entry: {type: string}}}
     consumerGroup:
       type: object
       properties:
@@ -527,6 +577,7 @@ components:
               consumerBase64: {type: string}
               delivered: {type: string, format: date-time}
               deliveries: {type: integer}
+              released: {type: boolean, description: "Whether XNACK has released the entry, which then has no consumer."}
     backupProgress:
       type: object
       description: "The progress of a running backup or verification."

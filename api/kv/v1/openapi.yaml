@@ -168,6 +168,10 @@ components:
                 type: integer
               id:
                 type: string
+              released:
+                description: Whether XNACK has released the entry, which then has
+                  no consumer.
+                type: boolean
             type: object
           type: array
       type: object
@@ -1131,6 +1135,29 @@ components:
           items:
             $ref: '#/components/schemas/consumerGroup'
           type: array
+        idempotency:
+          description: The state of XADD IDMP. Absent if the stream has not used it.
+          properties:
+            added:
+              type: integer
+            duplicates:
+              type: integer
+            maxMessages:
+              type: integer
+            messages:
+              items:
+                properties:
+                  entry:
+                    type: string
+                  idBase64:
+                    type: string
+                  producerBase64:
+                    type: string
+                type: object
+              type: array
+            seconds:
+              type: integer
+          type: object
         lastId:
           type: string
         maxDeletedId:
@@ -1453,7 +1480,8 @@ paths:
     post:
       description: |-
         Scan streams keys without their values, in no particular order. A key that exists throughout the scan is
-        returned exactly once. Scan, Dump and Watch omit keys that the user is not allowed to read.
+        returned once, but may be repeated if partitions split or merge. Scan, Dump and Watch omit keys that the
+        user is not allowed to read.
 
         The response is a stream: see https://connectrpc.com/docs/protocol#streaming-rpcs.
       operationId: KV_Scan
@@ -2159,6 +2187,13 @@ paths:
     get:
       description: Returns the function libraries.
       operationId: listFunctions
+      parameters:
+      - description: Allows any replica to serve the read, so the result may be stale.
+        in: query
+        name: consistency
+        schema:
+          enum:
+          - any
       responses:
         "200":
           content:
@@ -2919,6 +2954,13 @@ paths:
     get:
       description: Returns the function libraries at an earlier point in time.
       operationId: listPastFunctions
+      parameters:
+      - description: Allows any replica to serve the read, so the result may be stale.
+        in: query
+        name: consistency
+        schema:
+          enum:
+          - any
       responses:
         "200":
           content:
@@ -3255,6 +3297,101 @@ paths:
               schema:
                 $ref: '#/components/schemas/kv.v1.SizeResponse'
           description: The number of keys.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+  /v1/usage:
+    get:
+      description: Measures the memory of a database by key prefix. Counts the keys
+        on which the user may run SCAN and MEMORY USAGE.
+      operationId: usage
+      parameters:
+      - description: Measure only keys with this prefix, and group them by what follows
+          it.
+        in: query
+        name: prefix
+        schema:
+          type: string
+      - description: The text that ends a prefix.
+        in: query
+        name: separator
+        schema:
+          default: ':'
+          type: string
+      - description: The number of separators in a prefix.
+        in: query
+        name: depth
+        schema:
+          default: 1
+          maximum: 16
+          minimum: 1
+          type: integer
+      - description: The number of prefixes to return.
+        in: query
+        name: limit
+        schema:
+          default: 20
+          maximum: 1000
+          minimum: 1
+          type: integer
+      - description: After this time, estimate the result from the keys measured so
+          far.
+        in: query
+        name: within
+        schema:
+          default: 10s
+          type: string
+      - description: The database number.
+        in: query
+        name: db
+        schema:
+          default: 0
+          maximum: 15
+          minimum: 0
+          type: integer
+      responses:
+        "200":
+          content:
+            application/x-ndjson:
+              schema:
+                properties:
+                  bytes:
+                    type: integer
+                  done:
+                    type: boolean
+                  keys:
+                    type: integer
+                  omitted:
+                    description: There are more prefixes than those listed.
+                    type: boolean
+                  prefixes:
+                    description: The largest prefixes. Keys without a further separator
+                      have the prefix of the request.
+                    items:
+                      properties:
+                        bytes:
+                          type: integer
+                        keys:
+                          type: integer
+                        prefix:
+                          type: string
+                        prefixBase64:
+                          description: Replaces prefix if it is not valid UTF-8.
+                          type: string
+                      type: object
+                    type: array
+                  scanned:
+                    description: The fraction of the database that was measured. Below
+                      1, all numbers are estimates.
+                    type: number
+                  truncated:
+                    description: There were too many prefixes to count them all, so
+                      the numbers of a prefix may be too low.
+                    type: boolean
+                type: object
+          description: 'One JSON object per line: progress, and then the result. A
+            response without a line that has done set is incomplete.'
         default:
           $ref: '#/components/responses/failure'
       tags:

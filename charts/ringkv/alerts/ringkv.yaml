@@ -27,7 +27,7 @@ groups:
         expr: |-
           max by (namespace, kvcluster) (label_replace(
             ringkv_disk_full == 1
-            or ringkv_memory_used_bytes >= (ringkv_memory_limit_bytes > 0)
+            or (ringkv_memory_used_bytes - ringkv_memory_evictable_bytes or ringkv_memory_used_bytes) >= (ringkv_memory_limit_bytes > 0)
             or sum by (namespace, pod) (rate(ringkv_resp_errors_total{error=~"OOM|DISKFULL"}[5m])) > 0,
             "kvcluster", "$1", "pod", "(.+)-[0-9]+"
           ))
@@ -50,7 +50,12 @@ groups:
           description: "Run: kubectl kv doctor --namespace {{ $labels.kvcluster_namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvdegraded
       - alert: RingkvMemoryFilling
-        expr: max by (namespace, kvcluster) (label_replace(ringkv_memory_used_bytes / (ringkv_memory_limit_bytes > 0), "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0.85
+        expr: |-
+          max by (namespace, kvcluster) (label_replace(
+            (ringkv_memory_used_bytes - ringkv_memory_evictable_bytes or ringkv_memory_used_bytes) / (ringkv_memory_limit_bytes > 0)
+            unless (ringkv_memory_used_bytes < 0.9 * ringkv_memory_limit_bytes and ringkv_tier_key_bytes),
+            "kvcluster", "$1", "pod", "(.+)-[0-9]+"
+          )) > 0.85
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -60,7 +65,8 @@ groups:
       - alert: RingkvVolumeFilling
         expr: >-
           min by (namespace, kvcluster) (label_replace(
-            (1 - ringkv_disk_data_bytes / (ringkv_disk_data_limit_bytes > 0) < ringkv_disk_free_bytes / ringkv_disk_total_bytes)
+            (1 - ringkv_tier_bytes{state="live"} / ignoring (state) (ringkv_tier_limit_bytes > 0) < 0.15)
+            or (1 - ringkv_disk_data_bytes / (ringkv_disk_data_limit_bytes > 0) < ringkv_disk_free_bytes / ringkv_disk_total_bytes)
             or ringkv_disk_free_bytes / ringkv_disk_total_bytes,
           "kvcluster", "$1", "pod", "(.+)-[0-9]+")) < 0.15
         for: 15m
@@ -78,7 +84,7 @@ groups:
           description: "Run: kubectl kv top --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvdiskslow
       - alert: RingkvCertificateEnds
-        expr: min by (namespace, kvcluster, use) (label_replace(ringkv_certificate_expiry_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) < 7 * 86400
+        expr: min by (namespace, kvcluster, use) (label_replace(ringkv_certificate_expiry_seconds unless ringkv_certificate_renewal_seconds > 0, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) < 7 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:
@@ -115,6 +121,14 @@ groups:
           summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} cannot read its backup location and is not taking backups: check the bucket"
           description: "Run: kubectl kv backup ls --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvbackupsunreadable
+      - alert: RingkvStandbyBehind
+        expr: min by (namespace, kvcluster) (label_replace(ringkv_standby_lag_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 120
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} reports a standby that is {{ $value | humanizeDuration }} behind: check both clusters"
+          description: "Run: kubectl kv standby status --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvstandbybehind
       - alert: RingkvBackupNotVerified
         expr: time() - (max by (namespace, kvcluster) (label_replace(ringkv_backup_last_verified_timestamp_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0) > 9 * 86400
         for: 5m

@@ -104,6 +104,8 @@ spec:
                 instead'
               rule: self == oldSelf
           status:
+            default:
+              observedGeneration: -1
             description: Most recently observed state of the backup.
             properties:
               backup:

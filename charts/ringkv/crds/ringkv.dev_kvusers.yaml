@@ -4,6 +4,8 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     controller-gen.kubebuilder.io/version: v0.23.0
+  labels:
+    servicebinding.io/provisioned-service: "true"
   name: kvusers.ringkv.dev
 spec:
   group: ringkv.dev
@@ -75,6 +77,19 @@ spec:
                 x-kubernetes-validations:
                 - message: 'cluster cannot be changed: create a new KVUser instead'
                   rule: self == oldSelf
+              databases:
+                description: |-
+                  Databases that the user may access. The list applies to all rules, including selectors, which then
+                  cannot contain `db=`, `alldbs` or `resetdbs`. If unset, only the rules limit the databases.
+                items:
+                  format: int32
+                  maximum: 15
+                  minimum: 0
+                  type: integer
+                maxItems: 16
+                minItems: 1
+                type: array
+                x-kubernetes-list-type: set
               rules:
                 description: |-
                   Permissions of the user as Redis ACL rules, such as "~cart:* +@read +@write +@connection
@@ -82,12 +97,40 @@ spec:
                   has no permissions.
                 maxLength: 16384
                 type: string
+              secretMetadata:
+                description: Additional labels and annotations for that Secret, if
+                  the operator created it.
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: Additional annotations.
+                    maxProperties: 64
+                    type: object
+                    x-kubernetes-validations:
+                    - message: 'annotations must not contain ringkv.dev/*: the operator
+                        uses these annotations'
+                      rule: self.all(k, !k.startsWith('ringkv.dev/'))
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: Additional labels.
+                    maxProperties: 64
+                    type: object
+                    x-kubernetes-validations:
+                    - message: 'labels must not contain ringkv.dev/* or the app.kubernetes.io
+                        labels name, instance, component and managed-by: the operator
+                        sets them'
+                      rule: self.all(k, !k.startsWith('ringkv.dev/') && !(k in ['app.kubernetes.io/name',
+                        'app.kubernetes.io/instance', 'app.kubernetes.io/component',
+                        'app.kubernetes.io/managed-by']))
+                type: object
               secretName:
                 description: |-
                   Name of the Secret that holds the user's `password` and, during a rotation, `previousPassword`.
                   Defaults to NAME-kv. If the Secret does not exist, the operator creates it with a random
-                  password and the connection details. Its keys are then username, password, host, port, uri and,
-                  if the cluster has spec.tls, ca.crt.
+                  password and the connection details. Its keys are then username, password, host, port, uri, type,
+                  provider and, if the cluster has spec.tls, ca.crt.
                 maxLength: 253
                 minLength: 1
                 type: string
@@ -95,8 +138,19 @@ spec:
             - cluster
             type: object
           status:
+            default:
+              observedGeneration: -1
             description: Most recently observed state of the user.
             properties:
+              binding:
+                description: Secret that a ServiceBinding projects into a workload.
+                properties:
+                  name:
+                    description: Name of the Secret.
+                    type: string
+                required:
+                - name
+                type: object
               conditions:
                 description: |-
                   The Ready condition is True if the user can authenticate on all nodes and has the permissions in

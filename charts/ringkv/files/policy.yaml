@@ -36,8 +36,12 @@ spec:
   validations:
     - expression: request.operation != 'DELETE' || variables.byOperator || variables.byKubernetes || variables.inDeletedNamespace
       messageExpression: "'this StatefulSet is managed by a KVCluster, and deleting it would stop all nodes. To delete the cluster, run: kubectl delete ' + variables.kvcluster"
-    - expression: "!variables.scales || variables.byOperator || object.spec.replicas == oldObject.spec.replicas"
-      messageExpression: "'this StatefulSet is managed by a KVCluster, which must move data off a node before stopping it. To scale it, run: kubectl scale ' + variables.kvcluster + ' --replicas=' + string(object.spec.replicas)"
+    # A Scale object omits spec.replicas when it is 0.
+    - expression: "!variables.scales || variables.byOperator || object.spec.?replicas.orValue(0) == oldObject.spec.?replicas.orValue(0)"
+      messageExpression: >-
+        'this StatefulSet is managed by a KVCluster, which must move data off a node before stopping it. ' + (object.spec.?replicas.orValue(0) == 0
+        ? 'To stop all nodes, set spec.stopped: kubectl edit ' + variables.kvcluster
+        : 'To scale it, run: kubectl scale ' + variables.kvcluster + ' --replicas=' + string(object.spec.replicas))
     - expression: >-
         request.operation == 'DELETE' || variables.scales || variables.byOperator ||
         (object.spec.replicas == oldObject.spec.replicas &&

@@ -155,6 +155,7 @@ metadata:
   labels:
     {{- include "ringkv.labels" . | nindent 4 }}
     rbac.authorization.k8s.io/aggregate-to-view: "true"
+    servicebinding.io/controller: "true"
 rules:
   - apiGroups: [ringkv.dev]
     resources: [kvclusters, kvclusters/status, kvclusters/scale, kvusers, kvusers/status, kvbackups, kvbackups/status]

@@ -4,6 +4,8 @@ kind: CustomResourceDefinition
 metadata:
   annotations:
     controller-gen.kubebuilder.io/version: v0.23.0
+  labels:
+    servicebinding.io/provisioned-service: "true"
   name: kvclusters.ringkv.dev
 spec:
   group: ringkv.dev
@@ -42,6 +44,11 @@ spec:
     - description: 'Authentication mode: Required, Optional or Open'
       jsonPath: .status.access.mode
       name: Access
+      type: string
+    - description: Role in the replication to a standby
+      jsonPath: .status.standby.role
+      name: Role
+      priority: 1
       type: string
     - description: Reason of the Degraded condition
       jsonPath: .status.conditions[?(@.type=="Degraded")].reason
@@ -119,6 +126,34 @@ spec:
                     - Optional
                     - Required
                     type: string
+                  secretMetadata:
+                    description: Additional labels and annotations for that Secret,
+                      if the operator created it.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'annotations must not contain ringkv.dev/*: the
+                            operator uses these annotations'
+                          rule: self.all(k, !k.startsWith('ringkv.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'labels must not contain ringkv.dev/* or the app.kubernetes.io
+                            labels name, instance, component and managed-by: the operator
+                            sets them'
+                          rule: self.all(k, !k.startsWith('ringkv.dev/') && !(k in
+                            ['app.kubernetes.io/name', 'app.kubernetes.io/instance',
+                            'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))
+                    type: object
                   secretName:
                     description: |-
                       Name of the Secret that holds the password of the user "default", which has full access. Its
@@ -300,17 +335,168 @@ spec:
                     type: integer
                 type: object
               databases:
-                default: Spread
                 description: |-
-                  How database 0 is stored. Cannot be changed after creation. Databases 1 to 15 are always stored
+                  How database 0 is stored. Databases 1 to 15 are always stored
                   in a single partition each, where all operations are atomic, as on a standalone Redis server.
                   Spread: database 0 is sharded across all nodes.
                   Whole: database 0 is also stored in a single partition. Applications written for standalone
                   Redis then need only a new address, but their data must fit on one node.
+                  If unset, a new cluster is Spread and an existing one keeps its layout. When the value changes,
+                  commands in database 0 wait while its keys move.
                 enum:
                 - Spread
                 - Whole
                 type: string
+              eviction:
+                description: |-
+                  Which keys are deleted when memory is full. Changes take effect immediately. By default, no key is
+                  evicted. Eviction needs a memory limit in `resources`.
+                properties:
+                  databases:
+                    description: |-
+                      Databases with a policy of their own. If unset, clients can choose them with CONFIG SET
+                      maxmemory-policy-databases.
+                    items:
+                      description: DatabaseEviction is the eviction policy of one
+                        database.
+                      properties:
+                        number:
+                          description: Number of the database, as in SELECT.
+                          format: int32
+                          maximum: 15
+                          minimum: 0
+                          type: integer
+                        policy:
+                          description: Policy of the database.
+                          enum:
+                          - noeviction
+                          - allkeys-lfu
+                          - allkeys-lru
+                          - allkeys-lrm
+                          - allkeys-random
+                          - volatile-lfu
+                          - volatile-lru
+                          - volatile-lrm
+                          - volatile-random
+                          - volatile-ttl
+                          type: string
+                      required:
+                      - number
+                      - policy
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - number
+                    x-kubernetes-list-type: map
+                  policy:
+                    description: |-
+                      Policy of the databases that are not listed in `databases`. Use allkeys-lfu for most caches.
+                      If unset, clients can choose it with CONFIG SET maxmemory-policy, and the default is noeviction.
+                    enum:
+                    - noeviction
+                    - allkeys-lfu
+                    - allkeys-lru
+                    - allkeys-lrm
+                    - allkeys-random
+                    - volatile-lfu
+                    - volatile-lru
+                    - volatile-lrm
+                    - volatile-random
+                    - volatile-ttl
+                    type: string
+                type: object
+              externalAccess:
+                description: |-
+                  Creates a Service for each node, named POD-ext, for Redis Cluster clients outside Kubernetes.
+                  Clients that connect through these Services are redirected to the addresses in
+                  status.members[].externalAddress. If spec.tls is set, they must use TLS. Adding or removing this
+                  field triggers a rolling restart; changing it does not.
+                properties:
+                  firstNodePort:
+                    description: Node port of pod 0. Pod N uses this port plus N.
+                      If unset, Kubernetes chooses the ports.
+                    format: int32
+                    maximum: 65535
+                    minimum: 1
+                    type: integer
+                  host:
+                    description: |-
+                      Host name or IPv4 address that the nodes announce, without a port. $(POD_NAME) is replaced with
+                      the name of the pod. Defaults to the address of the load balancer, or with type NodePort to the
+                      IP address of the pod's Kubernetes node.
+                    maxLength: 253
+                    type: string
+                    x-kubernetes-validations:
+                    - message: externalAccess.host must be a host name or IPv4 address
+                        without a port, such as $(POD_NAME).kv.example.com
+                      rule: self.matches('^([A-Za-z0-9.-]|[$][(]POD_NAME[)])+$')
+                  loadBalancerClass:
+                    description: |-
+                      Load balancer implementation, as in the Service field of the same name. Changing it recreates
+                      the Services.
+                    maxLength: 253
+                    type: string
+                  loadBalancerSourceRanges:
+                    description: Client IP ranges that the load balancers accept,
+                      such as 10.0.0.0/8. If unset, they accept all.
+                    items:
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  serviceMetadata:
+                    description: |-
+                      Additional labels and annotations for the Services. $(POD_NAME) in a value is replaced with the
+                      name of the pod.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'annotations must not contain ringkv.dev/*: the
+                            operator uses these annotations'
+                          rule: self.all(k, !k.startsWith('ringkv.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'labels must not contain ringkv.dev/* or the app.kubernetes.io
+                            labels name, instance, component and managed-by: the operator
+                            sets them'
+                          rule: self.all(k, !k.startsWith('ringkv.dev/') && !(k in
+                            ['app.kubernetes.io/name', 'app.kubernetes.io/instance',
+                            'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))
+                    type: object
+                  type:
+                    description: |-
+                      Type of the Services.
+                      NodePort: each node has its own port on the Kubernetes nodes.
+                      LoadBalancer: each node has its own load balancer, on port 6381.
+                    enum:
+                    - NodePort
+                    - LoadBalancer
+                    type: string
+                required:
+                - type
+                type: object
+                x-kubernetes-validations:
+                - message: externalAccess.firstNodePort requires externalAccess.type
+                    NodePort
+                  rule: '!has(self.firstNodePort) || self.type == ''NodePort'''
+                - message: externalAccess.loadBalancerClass and loadBalancerSourceRanges
+                    require externalAccess.type LoadBalancer
+                  rule: self.type == 'LoadBalancer' || !(has(self.loadBalancerClass)
+                    || has(self.loadBalancerSourceRanges))
+                - message: 'each load balancer has its own address: externalAccess.host
+                    must contain $(POD_NAME)'
+                  rule: self.type != 'LoadBalancer' || !has(self.host) || self.host.contains('$(POD_NAME)')
               failover:
                 default: {}
                 description: Behavior when a partition loses its quorum.
@@ -329,14 +515,80 @@ spec:
                     - PromoteSurvivor
                     type: string
                 type: object
+              follow:
+                description: |-
+                  Follow makes a new cluster the standby of a primary, unless restore is set. It never changes the role of an existing
+                  cluster: on a primary, it names the cluster to follow after a switchover.
+                properties:
+                  address:
+                    description: Address is the URL of the primary's HTTP port, from
+                      which the standby streams the log directly.
+                    maxLength: 512
+                    type: string
+                    x-kubernetes-validations:
+                    - message: address must be a URL such as https://shop.east.example.com:8443
+                      rule: self.matches('^https?://[^/?#@ ]+/?$')
+                  cluster:
+                    description: 'Cluster selects the primary if the location has
+                      backups of several clusters: an ID, NAME or NAMESPACE/NAME.'
+                    maxLength: 320
+                    type: string
+                  endpoint:
+                    description: Endpoint is the address of an S3-compatible store
+                      other than AWS.
+                    maxLength: 512
+                    type: string
+                    x-kubernetes-validations:
+                    - message: endpoint must be a URL such as https://s3.example.com,
+                        without the bucket
+                      rule: self.matches('^https?://[^/?# ]+/?$')
+                  loginSecretName:
+                    description: LoginSecretName is a Secret with the keys user, password
+                      and ca.crt for the address. Each is optional.
+                    maxLength: 253
+                    type: string
+                  region:
+                    description: Region is the bucket's region, if it is not detected.
+                    maxLength: 64
+                    type: string
+                  secretName:
+                    description: SecretName is a Secret with credentials for the bucket.
+                      The default is spec.backup.secretName.
+                    maxLength: 253
+                    type: string
+                  url:
+                    description: URL is the primary's spec.backup.url. The primary
+                      must set spec.backup.log.
+                    maxLength: 1024
+                    type: string
+                    x-kubernetes-validations:
+                    - message: url must be s3://BUCKET or s3://BUCKET/PREFIX
+                      rule: self.matches('^s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?$')
+                type: object
+                x-kubernetes-validations:
+                - message: set url to the primary's backup location, address to its
+                    HTTP port, or both
+                  rule: has(self.url) || has(self.address)
+                - message: endpoint, region, secretName and cluster require url
+                  rule: has(self.url) || !(has(self.endpoint) || has(self.region)
+                    || has(self.secretName) || has(self.cluster))
+                - message: loginSecretName requires address
+                  rule: has(self.address) || !has(self.loginSecretName)
+              holdFormat:
+                description: |-
+                  Keeps the cluster's current log format, so that an upgrade can be rolled back. Set it before you
+                  change `image`, or at the same time. Commands that need a newer format are rejected until you
+                  finalize the upgrade by setting this field to false, which cannot be undone. By default, the
+                  format is raised as soon as all nodes support it.
+                type: boolean
               image:
                 description: |-
                   Container image of the nodes. Changing it triggers a rolling upgrade. If unset, a new cluster
                   uses the operator's default image, and keeps that image when the operator is upgraded. If you
                   remove this field later, the nodes run `status.fallbackImage`, the last image that worked on all
                   of them. Removing the field therefore rolls back a failed upgrade. To roll back a completed
-                  upgrade, set the previous image. That works only if the upgrade did not raise the log format
-                  (event FormatRaised).
+                  upgrade, set the previous image. The operator refuses an image that cannot read the cluster's log
+                  format, so set `holdFormat` before you upgrade.
                 maxLength: 512
                 type: string
               imagePullSecrets:
@@ -363,6 +615,14 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              maxLoss:
+                description: MaxLoss makes a primary refuse writes while its standby
+                  is further behind, which limits what a failover can lose.
+                maxLength: 32
+                type: string
+                x-kubernetes-validations:
+                - message: maxLoss must be at least 10s
+                  rule: duration(self) >= duration('10s')
               networkPolicy:
                 description: |-
                   If set, the operator creates a NetworkPolicy for the pods. Some network plugins do not enforce
@@ -661,6 +921,14 @@ spec:
                 maximum: 500
                 minimum: 1
                 type: integer
+              nodesMultipleOf:
+                description: |-
+                  If set, the number of nodes is `nodes` rounded up to a multiple of this value. Set it to the
+                  number of zones, so that an autoscaler adds and removes one node in every zone at a time.
+                format: int32
+                maximum: 16
+                minimum: 1
+                type: integer
               otlpEndpoint:
                 description: |-
                   URL of an OTLP/HTTP collector for traces of HTTP and gRPC calls, such as
@@ -672,8 +940,8 @@ spec:
                 description: |-
                   Minimum number of partitions, a power of two. A partition is the unit of replication and
                   rebalancing. If unset, the cluster starts with as many as its nodes need, and splits them
-                  automatically as nodes, data or load grow. Partitions are never merged, so a value below the
-                  current number has no effect.
+                  automatically as nodes, data or load grow. Partitions merge again when they are no longer
+                  needed, but never to fewer than the cluster was created with.
                 enum:
                 - 1
                 - 2
@@ -688,6 +956,12 @@ spec:
                 - 1024
                 format: int32
                 type: integer
+              paused:
+                description: |-
+                  If true, the operator stops reconciling the cluster: it does not apply spec changes, move data,
+                  replace pods or repair its objects. The nodes keep serving, the status is still updated, and
+                  the nodes' certificates are still renewed.
+                type: boolean
               peerTLS:
                 description: |-
                   Mutual TLS between the nodes, and between the nodes and the operator. New clusters have it by
@@ -1894,6 +2168,2703 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                 type: object
+              pod:
+                description: |-
+                  Security context, environment, volumes and additional containers of the pods. Changing them
+                  triggers a rolling restart.
+                properties:
+                  containerSecurityContext:
+                    description: |-
+                      Security context of the kvnode container. It replaces the default, which has a read-only root
+                      file system, no capabilities and no privilege escalation.
+                    properties:
+                      allowPrivilegeEscalation:
+                        type: boolean
+                      appArmorProfile:
+                        properties:
+                          localhostProfile:
+                            type: string
+                          type:
+                            type: string
+                        required:
+                        - type
+                        type: object
+                      capabilities:
+                        properties:
+                          add:
+                            items:
+                              type: string
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          drop:
+                            items:
+                              type: string
+                            type: array
+                            x-kubernetes-list-type: atomic
+                        type: object
+                      privileged:
+                        type: boolean
+                      procMount:
+                        type: string
+                      readOnlyRootFilesystem:
+                        type: boolean
+                      runAsGroup:
+                        format: int64
+                        type: integer
+                      runAsNonRoot:
+                        type: boolean
+                      runAsUser:
+                        format: int64
+                        type: integer
+                      seLinuxOptions:
+                        properties:
+                          level:
+                            type: string
+                          role:
+                            type: string
+                          type:
+                            type: string
+                          user:
+                            type: string
+                        type: object
+                      seccompProfile:
+                        properties:
+                          localhostProfile:
+                            type: string
+                          type:
+                            type: string
+                        required:
+                        - type
+                        type: object
+                      windowsOptions:
+                        properties:
+                          gmsaCredentialSpec:
+                            type: string
+                          gmsaCredentialSpecName:
+                            type: string
+                          hostProcess:
+                            type: boolean
+                          runAsUserName:
+                            type: string
+                        type: object
+                    type: object
+                  env:
+                    description: |-
+                      Additional environment variables of the kvnode container, such as GOGC, HTTPS_PROXY, or
+                      RINGKV_MAX_CONNECTIONS for the flag --max-connections.
+                    items:
+                      properties:
+                        name:
+                          type: string
+                        value:
+                          type: string
+                        valueFrom:
+                          properties:
+                            configMapKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  default: ""
+                                  type: string
+                                optional:
+                                  type: boolean
+                              required:
+                              - key
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            fieldRef:
+                              properties:
+                                apiVersion:
+                                  type: string
+                                fieldPath:
+                                  type: string
+                              required:
+                              - fieldPath
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            fileKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                optional:
+                                  default: false
+                                  type: boolean
+                                path:
+                                  type: string
+                                volumeName:
+                                  type: string
+                              required:
+                              - key
+                              - path
+                              - volumeName
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            resourceFieldRef:
+                              properties:
+                                containerName:
+                                  type: string
+                                divisor:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                  x-kubernetes-int-or-string: true
+                                resource:
+                                  type: string
+                              required:
+                              - resource
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            secretKeyRef:
+                              properties:
+                                key:
+                                  type: string
+                                name:
+                                  default: ""
+                                  type: string
+                                optional:
+                                  type: boolean
+                              required:
+                              - key
+                              type: object
+                              x-kubernetes-map-type: atomic
+                          type: object
+                      required:
+                      - name
+                      type: object
+                    maxItems: 128
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                    x-kubernetes-validations:
+                    - message: 'pod.env must not set POD_NAME, RINGKV_SINGLE_NODE,
+                        or the variables that the operator derives from peerTLS, access,
+                        sentinel, backup, restore and otlpEndpoint: set those fields
+                        instead'
+                      rule: self.all(e, !e.name.startsWith('RINGKV_PEER_') && !e.name.startsWith('RINGKV_SENTINEL_')
+                        && !(e.name in ['POD_NAME', 'RINGKV_REQUIRE_PEER_TLS', 'RINGKV_METRICS_LOGIN',
+                        'RINGKV_AWAIT_RESTORE', 'RINGKV_BACKUP_CREDENTIALS', 'RINGKV_RESTORE_CREDENTIALS',
+                        'RINGKV_OTLP_ENDPOINT', 'RINGKV_SINGLE_NODE']))
+                  envFrom:
+                    description: ConfigMaps and Secrets whose keys become environment
+                      variables of the kvnode container.
+                    items:
+                      properties:
+                        configMapRef:
+                          properties:
+                            name:
+                              default: ""
+                              type: string
+                            optional:
+                              type: boolean
+                          type: object
+                          x-kubernetes-map-type: atomic
+                        prefix:
+                          type: string
+                        secretRef:
+                          properties:
+                            name:
+                              default: ""
+                              type: string
+                            optional:
+                              type: boolean
+                          type: object
+                          x-kubernetes-map-type: atomic
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  initContainers:
+                    description: Containers that run before kvnode starts. They can
+                      mount the node's volume, which is named data.
+                    items:
+                      properties:
+                        args:
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        command:
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        env:
+                          items:
+                            properties:
+                              name:
+                                type: string
+                              value:
+                                type: string
+                              valueFrom:
+                                properties:
+                                  configMapKeyRef:
+                                    properties:
+                                      key:
+                                        type: string
+                                      name:
+                                        default: ""
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                    required:
+                                    - key
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  fieldRef:
+                                    properties:
+                                      apiVersion:
+                                        type: string
+                                      fieldPath:
+                                        type: string
+                                    required:
+                                    - fieldPath
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  fileKeyRef:
+                                    properties:
+                                      key:
+                                        type: string
+                                      optional:
+                                        default: false
+                                        type: boolean
+                                      path:
+                                        type: string
+                                      volumeName:
+                                        type: string
+                                    required:
+                                    - key
+                                    - path
+                                    - volumeName
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  resourceFieldRef:
+                                    properties:
+                                      containerName:
+                                        type: string
+                                      divisor:
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                        x-kubernetes-int-or-string: true
+                                      resource:
+                                        type: string
+                                    required:
+                                    - resource
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  secretKeyRef:
+                                    properties:
+                                      key:
+                                        type: string
+                                      name:
+                                        default: ""
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                    required:
+                                    - key
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                type: object
+                            required:
+                            - name
+                            type: object
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - name
+                          x-kubernetes-list-type: map
+                        envFrom:
+                          items:
+                            properties:
+                              configMapRef:
+                                properties:
+                                  name:
+                                    default: ""
+                                    type: string
+                                  optional:
+                                    type: boolean
+                                type: object
+                                x-kubernetes-map-type: atomic
+                              prefix:
+                                type: string
+                              secretRef:
+                                properties:
+                                  name:
+                                    default: ""
+                                    type: string
+                                  optional:
+                                    type: boolean
+                                type: object
+                                x-kubernetes-map-type: atomic
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        image:
+                          type: string
+                        imagePullPolicy:
+                          type: string
+                        lifecycle:
+                          properties:
+                            postStart:
+                              properties:
+                                exec:
+                                  properties:
+                                    command:
+                                      items:
+                                        type: string
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                  type: object
+                                httpGet:
+                                  properties:
+                                    host:
+                                      type: string
+                                    httpHeaders:
+                                      items:
+                                        properties:
+                                          name:
+                                            type: string
+                                          value:
+                                            type: string
+                                        required:
+                                        - name
+                                        - value
+                                        type: object
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                    path:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                    protocol:
+                                      type: string
+                                    scheme:
+                                      type: string
+                                  required:
+                                  - port
+                                  type: object
+                                sleep:
+                                  properties:
+                                    seconds:
+                                      format: int64
+                                      type: integer
+                                  required:
+                                  - seconds
+                                  type: object
+                                tcpSocket:
+                                  properties:
+                                    host:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                  required:
+                                  - port
+                                  type: object
+                              type: object
+                            preStop:
+                              properties:
+                                exec:
+                                  properties:
+                                    command:
+                                      items:
+                                        type: string
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                  type: object
+                                httpGet:
+                                  properties:
+                                    host:
+                                      type: string
+                                    httpHeaders:
+                                      items:
+                                        properties:
+                                          name:
+                                            type: string
+                                          value:
+                                            type: string
+                                        required:
+                                        - name
+                                        - value
+                                        type: object
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                    path:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                    protocol:
+                                      type: string
+                                    scheme:
+                                      type: string
+                                  required:
+                                  - port
+                                  type: object
+                                sleep:
+                                  properties:
+                                    seconds:
+                                      format: int64
+                                      type: integer
+                                  required:
+                                  - seconds
+                                  type: object
+                                tcpSocket:
+                                  properties:
+                                    host:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                  required:
+                                  - port
+                                  type: object
+                              type: object
+                            stopSignal:
+                              type: string
+                          type: object
+                        livenessProbe:
+                          properties:
+                            exec:
+                              properties:
+                                command:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              type: object
+                            failureThreshold:
+                              format: int32
+                              type: integer
+                            grpc:
+                              properties:
+                                mode:
+                                  type: string
+                                port:
+                                  format: int32
+                                  type: integer
+                                service:
+                                  default: ""
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            httpGet:
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  items:
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                    required:
+                                    - name
+                                    - value
+                                    type: object
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                protocol:
+                                  type: string
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            initialDelaySeconds:
+                              format: int32
+                              type: integer
+                            periodSeconds:
+                              format: int32
+                              type: integer
+                            successThreshold:
+                              format: int32
+                              type: integer
+                            tcpSocket:
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                              type: object
+                            terminationGracePeriodSeconds:
+                              format: int64
+                              type: integer
+                            timeoutSeconds:
+                              format: int32
+                              type: integer
+                          type: object
+                        name:
+                          type: string
+                        ports:
+                          items:
+                            properties:
+                              containerPort:
+                                format: int32
+                                type: integer
+                              hostIP:
+                                type: string
+                              hostPort:
+                                format: int32
+                                type: integer
+                              name:
+                                type: string
+                              protocol:
+                                default: TCP
+                                type: string
+                            required:
+                            - containerPort
+                            type: object
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - containerPort
+                          - protocol
+                          x-kubernetes-list-type: map
+                        readinessProbe:
+                          properties:
+                            exec:
+                              properties:
+                                command:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              type: object
+                            failureThreshold:
+                              format: int32
+                              type: integer
+                            grpc:
+                              properties:
+                                mode:
+                                  type: string
+                                port:
+                                  format: int32
+                                  type: integer
+                                service:
+                                  default: ""
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            httpGet:
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  items:
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                    required:
+                                    - name
+                                    - value
+                                    type: object
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                protocol:
+                                  type: string
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            initialDelaySeconds:
+                              format: int32
+                              type: integer
+                            periodSeconds:
+                              format: int32
+                              type: integer
+                            successThreshold:
+                              format: int32
+                              type: integer
+                            tcpSocket:
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                              type: object
+                            terminationGracePeriodSeconds:
+                              format: int64
+                              type: integer
+                            timeoutSeconds:
+                              format: int32
+                              type: integer
+                          type: object
+                        resizePolicy:
+                          items:
+                            properties:
+                              resourceName:
+                                type: string
+                              restartPolicy:
+                                type: string
+                            required:
+                            - resourceName
+                            - restartPolicy
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        resources:
+                          properties:
+                            claims:
+                              items:
+                                properties:
+                                  name:
+                                    type: string
+                                  request:
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                              type: array
+                              x-kubernetes-list-map-keys:
+                              - name
+                              x-kubernetes-list-type: map
+                            limits:
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                x-kubernetes-int-or-string: true
+                              type: object
+                            requests:
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                x-kubernetes-int-or-string: true
+                              type: object
+                          type: object
+                        restartPolicy:
+                          type: string
+                        restartPolicyRules:
+                          items:
+                            properties:
+                              action:
+                                type: string
+                              exitCodes:
+                                properties:
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      format: int32
+                                      type: integer
+                                    type: array
+                                    x-kubernetes-list-type: set
+                                required:
+                                - operator
+                                type: object
+                            required:
+                            - action
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        securityContext:
+                          properties:
+                            allowPrivilegeEscalation:
+                              type: boolean
+                            appArmorProfile:
+                              properties:
+                                localhostProfile:
+                                  type: string
+                                type:
+                                  type: string
+                              required:
+                              - type
+                              type: object
+                            capabilities:
+                              properties:
+                                add:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                drop:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              type: object
+                            privileged:
+                              type: boolean
+                            procMount:
+                              type: string
+                            readOnlyRootFilesystem:
+                              type: boolean
+                            runAsGroup:
+                              format: int64
+                              type: integer
+                            runAsNonRoot:
+                              type: boolean
+                            runAsUser:
+                              format: int64
+                              type: integer
+                            seLinuxOptions:
+                              properties:
+                                level:
+                                  type: string
+                                role:
+                                  type: string
+                                type:
+                                  type: string
+                                user:
+                                  type: string
+                              type: object
+                            seccompProfile:
+                              properties:
+                                localhostProfile:
+                                  type: string
+                                type:
+                                  type: string
+                              required:
+                              - type
+                              type: object
+                            windowsOptions:
+                              properties:
+                                gmsaCredentialSpec:
+                                  type: string
+                                gmsaCredentialSpecName:
+                                  type: string
+                                hostProcess:
+                                  type: boolean
+                                runAsUserName:
+                                  type: string
+                              type: object
+                          type: object
+                        startupProbe:
+                          properties:
+                            exec:
+                              properties:
+                                command:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              type: object
+                            failureThreshold:
+                              format: int32
+                              type: integer
+                            grpc:
+                              properties:
+                                mode:
+                                  type: string
+                                port:
+                                  format: int32
+                                  type: integer
+                                service:
+                                  default: ""
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            httpGet:
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  items:
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                    required:
+                                    - name
+                                    - value
+                                    type: object
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                protocol:
+                                  type: string
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            initialDelaySeconds:
+                              format: int32
+                              type: integer
+                            periodSeconds:
+                              format: int32
+                              type: integer
+                            successThreshold:
+                              format: int32
+                              type: integer
+                            tcpSocket:
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                              type: object
+                            terminationGracePeriodSeconds:
+                              format: int64
+                              type: integer
+                            timeoutSeconds:
+                              format: int32
+                              type: integer
+                          type: object
+                        stdin:
+                          type: boolean
+                        stdinOnce:
+                          type: boolean
+                        terminationMessagePath:
+                          type: string
+                        terminationMessagePolicy:
+                          type: string
+                        tty:
+                          type: boolean
+                        volumeDevices:
+                          items:
+                            properties:
+                              devicePath:
+                                type: string
+                              name:
+                                type: string
+                            required:
+                            - devicePath
+                            - name
+                            type: object
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - devicePath
+                          x-kubernetes-list-type: map
+                        volumeMounts:
+                          items:
+                            properties:
+                              bindMountOptions:
+                                items:
+                                  type: string
+                                type: array
+                                x-kubernetes-list-type: set
+                              mountPath:
+                                type: string
+                              mountPropagation:
+                                type: string
+                              name:
+                                type: string
+                              readOnly:
+                                type: boolean
+                              recursiveReadOnly:
+                                type: string
+                              subPath:
+                                type: string
+                              subPathExpr:
+                                type: string
+                            required:
+                            - mountPath
+                            - name
+                            type: object
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - mountPath
+                          x-kubernetes-list-type: map
+                        workingDir:
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                    x-kubernetes-validations:
+                    - message: each of pod.initContainers needs an image, and a name
+                        other than kvnode
+                      rule: self.all(c, c.name != 'kvnode' && has(c.image))
+                  securityContext:
+                    description: |-
+                      Security context of the pods. It replaces the default, which runs as user and group 65532, or
+                      on OpenShift as the user that the platform assigns. Set fsGroup unless the platform does: the
+                      nodes access their volumes and Secrets through that group.
+                    properties:
+                      appArmorProfile:
+                        properties:
+                          localhostProfile:
+                            type: string
+                          type:
+                            type: string
+                        required:
+                        - type
+                        type: object
+                      fsGroup:
+                        format: int64
+                        type: integer
+                      fsGroupChangePolicy:
+                        type: string
+                      runAsGroup:
+                        format: int64
+                        type: integer
+                      runAsNonRoot:
+                        type: boolean
+                      runAsUser:
+                        format: int64
+                        type: integer
+                      seLinuxChangePolicy:
+                        type: string
+                      seLinuxOptions:
+                        properties:
+                          level:
+                            type: string
+                          role:
+                            type: string
+                          type:
+                            type: string
+                          user:
+                            type: string
+                        type: object
+                      seccompProfile:
+                        properties:
+                          localhostProfile:
+                            type: string
+                          type:
+                            type: string
+                        required:
+                        - type
+                        type: object
+                      supplementalGroups:
+                        items:
+                          format: int64
+                          type: integer
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      supplementalGroupsPolicy:
+                        type: string
+                      sysctls:
+                        items:
+                          properties:
+                            name:
+                              type: string
+                            value:
+                              type: string
+                          required:
+                          - name
+                          - value
+                          type: object
+                        type: array
+                        x-kubernetes-list-type: atomic
+                      windowsOptions:
+                        properties:
+                          gmsaCredentialSpec:
+                            type: string
+                          gmsaCredentialSpecName:
+                            type: string
+                          hostProcess:
+                            type: boolean
+                          runAsUserName:
+                            type: string
+                        type: object
+                    type: object
+                  sidecars:
+                    description: Containers that run next to kvnode. A pod is ready
+                      only while its sidecars are.
+                    items:
+                      properties:
+                        args:
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        command:
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        env:
+                          items:
+                            properties:
+                              name:
+                                type: string
+                              value:
+                                type: string
+                              valueFrom:
+                                properties:
+                                  configMapKeyRef:
+                                    properties:
+                                      key:
+                                        type: string
+                                      name:
+                                        default: ""
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                    required:
+                                    - key
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  fieldRef:
+                                    properties:
+                                      apiVersion:
+                                        type: string
+                                      fieldPath:
+                                        type: string
+                                    required:
+                                    - fieldPath
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  fileKeyRef:
+                                    properties:
+                                      key:
+                                        type: string
+                                      optional:
+                                        default: false
+                                        type: boolean
+                                      path:
+                                        type: string
+                                      volumeName:
+                                        type: string
+                                    required:
+                                    - key
+                                    - path
+                                    - volumeName
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  resourceFieldRef:
+                                    properties:
+                                      containerName:
+                                        type: string
+                                      divisor:
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                        x-kubernetes-int-or-string: true
+                                      resource:
+                                        type: string
+                                    required:
+                                    - resource
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  secretKeyRef:
+                                    properties:
+                                      key:
+                                        type: string
+                                      name:
+                                        default: ""
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                    required:
+                                    - key
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                type: object
+                            required:
+                            - name
+                            type: object
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - name
+                          x-kubernetes-list-type: map
+                        envFrom:
+                          items:
+                            properties:
+                              configMapRef:
+                                properties:
+                                  name:
+                                    default: ""
+                                    type: string
+                                  optional:
+                                    type: boolean
+                                type: object
+                                x-kubernetes-map-type: atomic
+                              prefix:
+                                type: string
+                              secretRef:
+                                properties:
+                                  name:
+                                    default: ""
+                                    type: string
+                                  optional:
+                                    type: boolean
+                                type: object
+                                x-kubernetes-map-type: atomic
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        image:
+                          type: string
+                        imagePullPolicy:
+                          type: string
+                        lifecycle:
+                          properties:
+                            postStart:
+                              properties:
+                                exec:
+                                  properties:
+                                    command:
+                                      items:
+                                        type: string
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                  type: object
+                                httpGet:
+                                  properties:
+                                    host:
+                                      type: string
+                                    httpHeaders:
+                                      items:
+                                        properties:
+                                          name:
+                                            type: string
+                                          value:
+                                            type: string
+                                        required:
+                                        - name
+                                        - value
+                                        type: object
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                    path:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                    protocol:
+                                      type: string
+                                    scheme:
+                                      type: string
+                                  required:
+                                  - port
+                                  type: object
+                                sleep:
+                                  properties:
+                                    seconds:
+                                      format: int64
+                                      type: integer
+                                  required:
+                                  - seconds
+                                  type: object
+                                tcpSocket:
+                                  properties:
+                                    host:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                  required:
+                                  - port
+                                  type: object
+                              type: object
+                            preStop:
+                              properties:
+                                exec:
+                                  properties:
+                                    command:
+                                      items:
+                                        type: string
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                  type: object
+                                httpGet:
+                                  properties:
+                                    host:
+                                      type: string
+                                    httpHeaders:
+                                      items:
+                                        properties:
+                                          name:
+                                            type: string
+                                          value:
+                                            type: string
+                                        required:
+                                        - name
+                                        - value
+                                        type: object
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                    path:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                    protocol:
+                                      type: string
+                                    scheme:
+                                      type: string
+                                  required:
+                                  - port
+                                  type: object
+                                sleep:
+                                  properties:
+                                    seconds:
+                                      format: int64
+                                      type: integer
+                                  required:
+                                  - seconds
+                                  type: object
+                                tcpSocket:
+                                  properties:
+                                    host:
+                                      type: string
+                                    port:
+                                      anyOf:
+                                      - type: integer
+                                      - type: string
+                                      x-kubernetes-int-or-string: true
+                                  required:
+                                  - port
+                                  type: object
+                              type: object
+                            stopSignal:
+                              type: string
+                          type: object
+                        livenessProbe:
+                          properties:
+                            exec:
+                              properties:
+                                command:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              type: object
+                            failureThreshold:
+                              format: int32
+                              type: integer
+                            grpc:
+                              properties:
+                                mode:
+                                  type: string
+                                port:
+                                  format: int32
+                                  type: integer
+                                service:
+                                  default: ""
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            httpGet:
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  items:
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                    required:
+                                    - name
+                                    - value
+                                    type: object
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                protocol:
+                                  type: string
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            initialDelaySeconds:
+                              format: int32
+                              type: integer
+                            periodSeconds:
+                              format: int32
+                              type: integer
+                            successThreshold:
+                              format: int32
+                              type: integer
+                            tcpSocket:
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                              type: object
+                            terminationGracePeriodSeconds:
+                              format: int64
+                              type: integer
+                            timeoutSeconds:
+                              format: int32
+                              type: integer
+                          type: object
+                        name:
+                          type: string
+                        ports:
+                          items:
+                            properties:
+                              containerPort:
+                                format: int32
+                                type: integer
+                              hostIP:
+                                type: string
+                              hostPort:
+                                format: int32
+                                type: integer
+                              name:
+                                type: string
+                              protocol:
+                                default: TCP
+                                type: string
+                            required:
+                            - containerPort
+                            type: object
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - containerPort
+                          - protocol
+                          x-kubernetes-list-type: map
+                        readinessProbe:
+                          properties:
+                            exec:
+                              properties:
+                                command:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              type: object
+                            failureThreshold:
+                              format: int32
+                              type: integer
+                            grpc:
+                              properties:
+                                mode:
+                                  type: string
+                                port:
+                                  format: int32
+                                  type: integer
+                                service:
+                                  default: ""
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            httpGet:
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  items:
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                    required:
+                                    - name
+                                    - value
+                                    type: object
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                protocol:
+                                  type: string
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            initialDelaySeconds:
+                              format: int32
+                              type: integer
+                            periodSeconds:
+                              format: int32
+                              type: integer
+                            successThreshold:
+                              format: int32
+                              type: integer
+                            tcpSocket:
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                              type: object
+                            terminationGracePeriodSeconds:
+                              format: int64
+                              type: integer
+                            timeoutSeconds:
+                              format: int32
+                              type: integer
+                          type: object
+                        resizePolicy:
+                          items:
+                            properties:
+                              resourceName:
+                                type: string
+                              restartPolicy:
+                                type: string
+                            required:
+                            - resourceName
+                            - restartPolicy
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        resources:
+                          properties:
+                            claims:
+                              items:
+                                properties:
+                                  name:
+                                    type: string
+                                  request:
+                                    type: string
+                                required:
+                                - name
+                                type: object
+                              type: array
+                              x-kubernetes-list-map-keys:
+                              - name
+                              x-kubernetes-list-type: map
+                            limits:
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                x-kubernetes-int-or-string: true
+                              type: object
+                            requests:
+                              additionalProperties:
+                                anyOf:
+                                - type: integer
+                                - type: string
+                                pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                x-kubernetes-int-or-string: true
+                              type: object
+                          type: object
+                        restartPolicy:
+                          type: string
+                        restartPolicyRules:
+                          items:
+                            properties:
+                              action:
+                                type: string
+                              exitCodes:
+                                properties:
+                                  operator:
+                                    type: string
+                                  values:
+                                    items:
+                                      format: int32
+                                      type: integer
+                                    type: array
+                                    x-kubernetes-list-type: set
+                                required:
+                                - operator
+                                type: object
+                            required:
+                            - action
+                            type: object
+                          type: array
+                          x-kubernetes-list-type: atomic
+                        securityContext:
+                          properties:
+                            allowPrivilegeEscalation:
+                              type: boolean
+                            appArmorProfile:
+                              properties:
+                                localhostProfile:
+                                  type: string
+                                type:
+                                  type: string
+                              required:
+                              - type
+                              type: object
+                            capabilities:
+                              properties:
+                                add:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                drop:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              type: object
+                            privileged:
+                              type: boolean
+                            procMount:
+                              type: string
+                            readOnlyRootFilesystem:
+                              type: boolean
+                            runAsGroup:
+                              format: int64
+                              type: integer
+                            runAsNonRoot:
+                              type: boolean
+                            runAsUser:
+                              format: int64
+                              type: integer
+                            seLinuxOptions:
+                              properties:
+                                level:
+                                  type: string
+                                role:
+                                  type: string
+                                type:
+                                  type: string
+                                user:
+                                  type: string
+                              type: object
+                            seccompProfile:
+                              properties:
+                                localhostProfile:
+                                  type: string
+                                type:
+                                  type: string
+                              required:
+                              - type
+                              type: object
+                            windowsOptions:
+                              properties:
+                                gmsaCredentialSpec:
+                                  type: string
+                                gmsaCredentialSpecName:
+                                  type: string
+                                hostProcess:
+                                  type: boolean
+                                runAsUserName:
+                                  type: string
+                              type: object
+                          type: object
+                        startupProbe:
+                          properties:
+                            exec:
+                              properties:
+                                command:
+                                  items:
+                                    type: string
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                              type: object
+                            failureThreshold:
+                              format: int32
+                              type: integer
+                            grpc:
+                              properties:
+                                mode:
+                                  type: string
+                                port:
+                                  format: int32
+                                  type: integer
+                                service:
+                                  default: ""
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            httpGet:
+                              properties:
+                                host:
+                                  type: string
+                                httpHeaders:
+                                  items:
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                    required:
+                                    - name
+                                    - value
+                                    type: object
+                                  type: array
+                                  x-kubernetes-list-type: atomic
+                                path:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                                protocol:
+                                  type: string
+                                scheme:
+                                  type: string
+                              required:
+                              - port
+                              type: object
+                            initialDelaySeconds:
+                              format: int32
+                              type: integer
+                            periodSeconds:
+                              format: int32
+                              type: integer
+                            successThreshold:
+                              format: int32
+                              type: integer
+                            tcpSocket:
+                              properties:
+                                host:
+                                  type: string
+                                port:
+                                  anyOf:
+                                  - type: integer
+                                  - type: string
+                                  x-kubernetes-int-or-string: true
+                              required:
+                              - port
+                              type: object
+                            terminationGracePeriodSeconds:
+                              format: int64
+                              type: integer
+                            timeoutSeconds:
+                              format: int32
+                              type: integer
+                          type: object
+                        stdin:
+                          type: boolean
+                        stdinOnce:
+                          type: boolean
+                        terminationMessagePath:
+                          type: string
+                        terminationMessagePolicy:
+                          type: string
+                        tty:
+                          type: boolean
+                        volumeDevices:
+                          items:
+                            properties:
+                              devicePath:
+                                type: string
+                              name:
+                                type: string
+                            required:
+                            - devicePath
+                            - name
+                            type: object
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - devicePath
+                          x-kubernetes-list-type: map
+                        volumeMounts:
+                          items:
+                            properties:
+                              bindMountOptions:
+                                items:
+                                  type: string
+                                type: array
+                                x-kubernetes-list-type: set
+                              mountPath:
+                                type: string
+                              mountPropagation:
+                                type: string
+                              name:
+                                type: string
+                              readOnly:
+                                type: boolean
+                              recursiveReadOnly:
+                                type: string
+                              subPath:
+                                type: string
+                              subPathExpr:
+                                type: string
+                            required:
+                            - mountPath
+                            - name
+                            type: object
+                          type: array
+                          x-kubernetes-list-map-keys:
+                          - mountPath
+                          x-kubernetes-list-type: map
+                        workingDir:
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                    x-kubernetes-validations:
+                    - message: each of pod.sidecars needs an image, and a name other
+                        than kvnode
+                      rule: self.all(c, c.name != 'kvnode' && has(c.image))
+                  volumeMounts:
+                    description: Additional volume mounts of the kvnode container.
+                    items:
+                      properties:
+                        bindMountOptions:
+                          items:
+                            type: string
+                          type: array
+                          x-kubernetes-list-type: set
+                        mountPath:
+                          type: string
+                        mountPropagation:
+                          type: string
+                        name:
+                          type: string
+                        readOnly:
+                          type: boolean
+                        recursiveReadOnly:
+                          type: string
+                        subPath:
+                          type: string
+                        subPathExpr:
+                          type: string
+                      required:
+                      - mountPath
+                      - name
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - mountPath
+                    x-kubernetes-list-type: map
+                    x-kubernetes-validations:
+                    - message: 'pod.volumeMounts must not use /, /data, /tls, /peer-tls,
+                        /backups, /backup-credentials, /restore, /restore-credentials,
+                        /follow-credentials or /follow-login: the operator uses these
+                        paths'
+                      rule: self.all(m, !m.mountPath.startsWith('/data/') && !(m.mountPath
+                        in ['/', '/data', '/tls', '/peer-tls', '/backups', '/backup-credentials',
+                        '/follow-credentials', '/follow-login', '/restore', '/restore-credentials']))
+                  volumes:
+                    description: Additional volumes of the pods.
+                    items:
+                      properties:
+                        awsElasticBlockStore:
+                          properties:
+                            fsType:
+                              type: string
+                            partition:
+                              format: int32
+                              type: integer
+                            readOnly:
+                              type: boolean
+                            volumeID:
+                              type: string
+                          required:
+                          - volumeID
+                          type: object
+                        azureDisk:
+                          properties:
+                            cachingMode:
+                              type: string
+                            diskName:
+                              type: string
+                            diskURI:
+                              type: string
+                            fsType:
+                              default: ext4
+                              type: string
+                            kind:
+                              type: string
+                            readOnly:
+                              default: false
+                              type: boolean
+                          required:
+                          - diskName
+                          - diskURI
+                          type: object
+                        azureFile:
+                          properties:
+                            readOnly:
+                              type: boolean
+                            secretName:
+                              type: string
+                            shareName:
+                              type: string
+                          required:
+                          - secretName
+                          - shareName
+                          type: object
+                        cephfs:
+                          properties:
+                            monitors:
+                              items:
+                                type: string
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            path:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            secretFile:
+                              type: string
+                            secretRef:
+                              properties:
+                                name:
+                                  default: ""
+                                  type: string
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            user:
+                              type: string
+                          required:
+                          - monitors
+                          type: object
+                        cinder:
+                          properties:
+                            fsType:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            secretRef:
+                              properties:
+                                name:
+                                  default: ""
+                                  type: string
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            volumeID:
+                              type: string
+                          required:
+                          - volumeID
+                          type: object
+                        configMap:
+                          properties:
+                            defaultMode:
+                              format: int32
+                              type: integer
+                            defaultUser:
+                              format: int64
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    format: int32
+                                    type: integer
+                                  path:
+                                    type: string
+                                  user:
+                                    format: int64
+                                    type: integer
+                                required:
+                                - key
+                                - path
+                                type: object
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            name:
+                              default: ""
+                              type: string
+                            optional:
+                              type: boolean
+                          type: object
+                          x-kubernetes-map-type: atomic
+                        csi:
+                          properties:
+                            driver:
+                              type: string
+                            fsType:
+                              type: string
+                            nodePublishSecretRef:
+                              properties:
+                                name:
+                                  default: ""
+                                  type: string
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            readOnly:
+                              type: boolean
+                            volumeAttributes:
+                              additionalProperties:
+                                type: string
+                              type: object
+                          required:
+                          - driver
+                          type: object
+                        downwardAPI:
+                          properties:
+                            defaultMode:
+                              format: int32
+                              type: integer
+                            defaultUser:
+                              format: int64
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  fieldRef:
+                                    properties:
+                                      apiVersion:
+                                        type: string
+                                      fieldPath:
+                                        type: string
+                                    required:
+                                    - fieldPath
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  mode:
+                                    format: int32
+                                    type: integer
+                                  path:
+                                    type: string
+                                  resourceFieldRef:
+                                    properties:
+                                      containerName:
+                                        type: string
+                                      divisor:
+                                        anyOf:
+                                        - type: integer
+                                        - type: string
+                                        pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                        x-kubernetes-int-or-string: true
+                                      resource:
+                                        type: string
+                                    required:
+                                    - resource
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  user:
+                                    format: int64
+                                    type: integer
+                                required:
+                                - path
+                                type: object
+                              type: array
+                              x-kubernetes-list-type: atomic
+                          type: object
+                        emptyDir:
+                          properties:
+                            medium:
+                              type: string
+                            mode:
+                              format: int32
+                              type: integer
+                            sizeLimit:
+                              anyOf:
+                              - type: integer
+                              - type: string
+                              pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                              x-kubernetes-int-or-string: true
+                          type: object
+                        ephemeral:
+                          properties:
+                            volumeClaimTemplate:
+                              properties:
+                                metadata:
+                                  type: object
+                                spec:
+                                  properties:
+                                    accessModes:
+                                      items:
+                                        type: string
+                                      type: array
+                                      x-kubernetes-list-type: atomic
+                                    dataSource:
+                                      properties:
+                                        apiGroup:
+                                          type: string
+                                        kind:
+                                          type: string
+                                        name:
+                                          type: string
+                                      required:
+                                      - kind
+                                      - name
+                                      type: object
+                                      x-kubernetes-map-type: atomic
+                                    dataSourceRef:
+                                      properties:
+                                        apiGroup:
+                                          type: string
+                                        kind:
+                                          type: string
+                                        name:
+                                          type: string
+                                        namespace:
+                                          type: string
+                                      required:
+                                      - kind
+                                      - name
+                                      type: object
+                                    resources:
+                                      properties:
+                                        limits:
+                                          additionalProperties:
+                                            anyOf:
+                                            - type: integer
+                                            - type: string
+                                            pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                            x-kubernetes-int-or-string: true
+                                          type: object
+                                        requests:
+                                          additionalProperties:
+                                            anyOf:
+                                            - type: integer
+                                            - type: string
+                                            pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                            x-kubernetes-int-or-string: true
+                                          type: object
+                                      type: object
+                                    selector:
+                                      properties:
+                                        matchExpressions:
+                                          items:
+                                            properties:
+                                              key:
+                                                type: string
+                                              operator:
+                                                type: string
+                                              values:
+                                                items:
+                                                  type: string
+                                                type: array
+                                                x-kubernetes-list-type: atomic
+                                            required:
+                                            - key
+                                            - operator
+                                            type: object
+                                          type: array
+                                          x-kubernetes-list-type: atomic
+                                        matchLabels:
+                                          additionalProperties:
+                                            type: string
+                                          type: object
+                                      type: object
+                                      x-kubernetes-map-type: atomic
+                                    storageClassName:
+                                      type: string
+                                    volumeAttributesClassName:
+                                      type: string
+                                    volumeMode:
+                                      type: string
+                                    volumeName:
+                                      type: string
+                                  type: object
+                              required:
+                              - spec
+                              type: object
+                          type: object
+                        fc:
+                          properties:
+                            fsType:
+                              type: string
+                            lun:
+                              format: int32
+                              type: integer
+                            readOnly:
+                              type: boolean
+                            targetWWNs:
+                              items:
+                                type: string
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            wwids:
+                              items:
+                                type: string
+                              type: array
+                              x-kubernetes-list-type: atomic
+                          type: object
+                        flexVolume:
+                          properties:
+                            driver:
+                              type: string
+                            fsType:
+                              type: string
+                            options:
+                              additionalProperties:
+                                type: string
+                              type: object
+                            readOnly:
+                              type: boolean
+                            secretRef:
+                              properties:
+                                name:
+                                  default: ""
+                                  type: string
+                              type: object
+                              x-kubernetes-map-type: atomic
+                          required:
+                          - driver
+                          type: object
+                        flocker:
+                          properties:
+                            datasetName:
+                              type: string
+                            datasetUUID:
+                              type: string
+                          type: object
+                        gcePersistentDisk:
+                          properties:
+                            fsType:
+                              type: string
+                            partition:
+                              format: int32
+                              type: integer
+                            pdName:
+                              type: string
+                            readOnly:
+                              type: boolean
+                          required:
+                          - pdName
+                          type: object
+                        gitRepo:
+                          properties:
+                            directory:
+                              type: string
+                            repository:
+                              type: string
+                            revision:
+                              type: string
+                          required:
+                          - repository
+                          type: object
+                        glusterfs:
+                          properties:
+                            endpoints:
+                              type: string
+                            path:
+                              type: string
+                            readOnly:
+                              type: boolean
+                          required:
+                          - endpoints
+                          - path
+                          type: object
+                        hostPath:
+                          properties:
+                            path:
+                              type: string
+                            type:
+                              type: string
+                          required:
+                          - path
+                          type: object
+                        image:
+                          properties:
+                            pullPolicy:
+                              type: string
+                            reference:
+                              type: string
+                          type: object
+                        iscsi:
+                          properties:
+                            chapAuthDiscovery:
+                              type: boolean
+                            chapAuthSession:
+                              type: boolean
+                            fsType:
+                              type: string
+                            initiatorName:
+                              type: string
+                            iqn:
+                              type: string
+                            iscsiInterface:
+                              default: default
+                              type: string
+                            lun:
+                              format: int32
+                              type: integer
+                            portals:
+                              items:
+                                type: string
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            readOnly:
+                              type: boolean
+                            secretRef:
+                              properties:
+                                name:
+                                  default: ""
+                                  type: string
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            targetPortal:
+                              type: string
+                          required:
+                          - iqn
+                          - lun
+                          - targetPortal
+                          type: object
+                        name:
+                          type: string
+                        nfs:
+                          properties:
+                            path:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            server:
+                              type: string
+                          required:
+                          - path
+                          - server
+                          type: object
+                        persistentVolumeClaim:
+                          properties:
+                            claimName:
+                              type: string
+                            readOnly:
+                              type: boolean
+                          required:
+                          - claimName
+                          type: object
+                        photonPersistentDisk:
+                          properties:
+                            fsType:
+                              type: string
+                            pdID:
+                              type: string
+                          required:
+                          - pdID
+                          type: object
+                        portworxVolume:
+                          properties:
+                            fsType:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            volumeID:
+                              type: string
+                          required:
+                          - volumeID
+                          type: object
+                        projected:
+                          properties:
+                            defaultMode:
+                              format: int32
+                              type: integer
+                            defaultUser:
+                              format: int64
+                              type: integer
+                            sources:
+                              items:
+                                properties:
+                                  clusterTrustBundle:
+                                    properties:
+                                      labelSelector:
+                                        properties:
+                                          matchExpressions:
+                                            items:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                operator:
+                                                  type: string
+                                                values:
+                                                  items:
+                                                    type: string
+                                                  type: array
+                                                  x-kubernetes-list-type: atomic
+                                              required:
+                                              - key
+                                              - operator
+                                              type: object
+                                            type: array
+                                            x-kubernetes-list-type: atomic
+                                          matchLabels:
+                                            additionalProperties:
+                                              type: string
+                                            type: object
+                                        type: object
+                                        x-kubernetes-map-type: atomic
+                                      name:
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                      path:
+                                        type: string
+                                      signerName:
+                                        type: string
+                                      user:
+                                        format: int64
+                                        type: integer
+                                    required:
+                                    - path
+                                    type: object
+                                  configMap:
+                                    properties:
+                                      items:
+                                        items:
+                                          properties:
+                                            key:
+                                              type: string
+                                            mode:
+                                              format: int32
+                                              type: integer
+                                            path:
+                                              type: string
+                                            user:
+                                              format: int64
+                                              type: integer
+                                          required:
+                                          - key
+                                          - path
+                                          type: object
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                      name:
+                                        default: ""
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  downwardAPI:
+                                    properties:
+                                      items:
+                                        items:
+                                          properties:
+                                            fieldRef:
+                                              properties:
+                                                apiVersion:
+                                                  type: string
+                                                fieldPath:
+                                                  type: string
+                                              required:
+                                              - fieldPath
+                                              type: object
+                                              x-kubernetes-map-type: atomic
+                                            mode:
+                                              format: int32
+                                              type: integer
+                                            path:
+                                              type: string
+                                            resourceFieldRef:
+                                              properties:
+                                                containerName:
+                                                  type: string
+                                                divisor:
+                                                  anyOf:
+                                                  - type: integer
+                                                  - type: string
+                                                  pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
+                                                  x-kubernetes-int-or-string: true
+                                                resource:
+                                                  type: string
+                                              required:
+                                              - resource
+                                              type: object
+                                              x-kubernetes-map-type: atomic
+                                            user:
+                                              format: int64
+                                              type: integer
+                                          required:
+                                          - path
+                                          type: object
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                    type: object
+                                  podCertificate:
+                                    properties:
+                                      certificateChainPath:
+                                        type: string
+                                      credentialBundlePath:
+                                        type: string
+                                      keyPath:
+                                        type: string
+                                      keyType:
+                                        type: string
+                                      maxExpirationSeconds:
+                                        format: int32
+                                        type: integer
+                                      signerName:
+                                        type: string
+                                      user:
+                                        format: int64
+                                        type: integer
+                                      userAnnotations:
+                                        additionalProperties:
+                                          type: string
+                                        type: object
+                                    required:
+                                    - keyType
+                                    - signerName
+                                    type: object
+                                  secret:
+                                    properties:
+                                      items:
+                                        items:
+                                          properties:
+                                            key:
+                                              type: string
+                                            mode:
+                                              format: int32
+                                              type: integer
+                                            path:
+                                              type: string
+                                            user:
+                                              format: int64
+                                              type: integer
+                                          required:
+                                          - key
+                                          - path
+                                          type: object
+                                        type: array
+                                        x-kubernetes-list-type: atomic
+                                      name:
+                                        default: ""
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                    type: object
+                                    x-kubernetes-map-type: atomic
+                                  serviceAccountToken:
+                                    properties:
+                                      audience:
+                                        type: string
+                                      expirationSeconds:
+                                        format: int64
+                                        type: integer
+                                      path:
+                                        type: string
+                                      user:
+                                        format: int64
+                                        type: integer
+                                    required:
+                                    - path
+                                    type: object
+                                type: object
+                              type: array
+                              x-kubernetes-list-type: atomic
+                          type: object
+                        quobyte:
+                          properties:
+                            group:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            registry:
+                              type: string
+                            tenant:
+                              type: string
+                            user:
+                              type: string
+                            volume:
+                              type: string
+                          required:
+                          - registry
+                          - volume
+                          type: object
+                        rbd:
+                          properties:
+                            fsType:
+                              type: string
+                            image:
+                              type: string
+                            keyring:
+                              default: /etc/ceph/keyring
+                              type: string
+                            monitors:
+                              items:
+                                type: string
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            pool:
+                              default: rbd
+                              type: string
+                            readOnly:
+                              type: boolean
+                            secretRef:
+                              properties:
+                                name:
+                                  default: ""
+                                  type: string
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            user:
+                              default: admin
+                              type: string
+                          required:
+                          - image
+                          - monitors
+                          type: object
+                        scaleIO:
+                          properties:
+                            fsType:
+                              default: xfs
+                              type: string
+                            gateway:
+                              type: string
+                            protectionDomain:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            secretRef:
+                              properties:
+                                name:
+                                  default: ""
+                                  type: string
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            sslEnabled:
+                              type: boolean
+                            storageMode:
+                              default: ThinProvisioned
+                              type: string
+                            storagePool:
+                              type: string
+                            system:
+                              type: string
+                            volumeName:
+                              type: string
+                          required:
+                          - gateway
+                          - secretRef
+                          - system
+                          type: object
+                        secret:
+                          properties:
+                            defaultMode:
+                              format: int32
+                              type: integer
+                            defaultUser:
+                              format: int64
+                              type: integer
+                            items:
+                              items:
+                                properties:
+                                  key:
+                                    type: string
+                                  mode:
+                                    format: int32
+                                    type: integer
+                                  path:
+                                    type: string
+                                  user:
+                                    format: int64
+                                    type: integer
+                                required:
+                                - key
+                                - path
+                                type: object
+                              type: array
+                              x-kubernetes-list-type: atomic
+                            optional:
+                              type: boolean
+                            secretName:
+                              type: string
+                          type: object
+                        storageos:
+                          properties:
+                            fsType:
+                              type: string
+                            readOnly:
+                              type: boolean
+                            secretRef:
+                              properties:
+                                name:
+                                  default: ""
+                                  type: string
+                              type: object
+                              x-kubernetes-map-type: atomic
+                            volumeName:
+                              type: string
+                            volumeNamespace:
+                              type: string
+                          type: object
+                        vsphereVolume:
+                          properties:
+                            fsType:
+                              type: string
+                            storagePolicyID:
+                              type: string
+                            storagePolicyName:
+                              type: string
+                            volumePath:
+                              type: string
+                          required:
+                          - volumePath
+                          type: object
+                      required:
+                      - name
+                      type: object
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-map-keys:
+                    - name
+                    x-kubernetes-list-type: map
+                    x-kubernetes-validations:
+                    - message: 'pod.volumes must not be named data, tls, peer-tls,
+                        backups, backup-credentials, restore, restore-credentials,
+                        follow-credentials or follow-login: the operator uses these
+                        names'
+                      rule: self.all(v, !(v.name in ['data', 'tls', 'peer-tls', 'backups',
+                        'backup-credentials', 'restore', 'restore-credentials', 'follow-credentials',
+                        'follow-login']))
+                type: object
               podAnnotations:
                 additionalProperties:
                   type: string
@@ -1918,6 +4889,28 @@ spec:
                     uses them to select its pods'
                   rule: self.all(k, !k.startsWith('ringkv.dev/') && !(k in ['app.kubernetes.io/name',
                     'app.kubernetes.io/instance', 'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))
+              promote:
+                description: Promote makes a standby the primary. `kubectl kv standby`
+                  sets it. Applying an old value again does nothing.
+                properties:
+                  mode:
+                    description: Mode is Switchover, which needs the primary and loses
+                      nothing, or Failover, which loses the writes that the standby
+                      lacks.
+                    enum:
+                    - Switchover
+                    - Failover
+                    type: string
+                  timeline:
+                    description: Timeline must be status.standby.timeline plus 1.
+                      With any other value the request does nothing.
+                    format: int64
+                    minimum: 2
+                    type: integer
+                required:
+                - mode
+                - timeline
+                type: object
               reads:
                 default: Lease
                 description: |-
@@ -1979,9 +4972,9 @@ spec:
                 description: |-
                   CPU and memory of each node. There is no default. In production, set at least the requests: pods
                   without requests are evicted first, and are rejected in namespaces with a quota. Data can use
-                  three quarters of the memory limit. Beyond that, writes fail with an OOM error, while reads and
-                  deletes still work. Without a limit, data can use all the memory of the Kubernetes node.
-                  Changing this field triggers a rolling restart.
+                  three quarters of the memory limit. Beyond that, keys are evicted (see `eviction`) or writes fail
+                  with an OOM error, while reads and deletes still work. Without a limit, data can use all the memory
+                  of the Kubernetes node. Changing this field triggers a rolling restart.
                 properties:
                   claims:
                     description: |-
@@ -2155,6 +5148,62 @@ spec:
                 - message: endpoint, region and secretName require an s3:// url
                   rule: '!self.url.startsWith(''file:'') || (!has(self.endpoint) &&
                     !has(self.region) && !has(self.secretName))'
+              secretMetadata:
+                description: |-
+                  Additional labels and annotations for all Secrets that the operator creates for the cluster,
+                  including those with private keys. To replicate only the password to other namespaces, use
+                  access.secretMetadata instead.
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: Additional annotations.
+                    maxProperties: 64
+                    type: object
+                    x-kubernetes-validations:
+                    - message: 'annotations must not contain ringkv.dev/*: the operator
+                        uses these annotations'
+                      rule: self.all(k, !k.startsWith('ringkv.dev/'))
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: Additional labels.
+                    maxProperties: 64
+                    type: object
+                    x-kubernetes-validations:
+                    - message: 'labels must not contain ringkv.dev/* or the app.kubernetes.io
+                        labels name, instance, component and managed-by: the operator
+                        sets them'
+                      rule: self.all(k, !k.startsWith('ringkv.dev/') && !(k in ['app.kubernetes.io/name',
+                        'app.kubernetes.io/instance', 'app.kubernetes.io/component',
+                        'app.kubernetes.io/managed-by']))
+                type: object
+              sentinel:
+                description: |-
+                  Settings for Redis Sentinel clients. Most need none, because the nodes answer SENTINEL commands
+                  on the Redis ports. Changing this field triggers a rolling restart.
+                properties:
+                  discoveryPort:
+                    description: |-
+                      Opens port 26379, which tells clients the nodes' addresses without a login and serves no data.
+                      Plaintext: it sends clients to port 6379.
+                      TLS: it uses the certificate of spec.tls, and sends clients to port 6389.
+                    enum:
+                    - Plaintext
+                    - TLS
+                    type: string
+                  masterNames:
+                    description: |-
+                      Master names that SENTINEL MASTERS lists, for clients such as redis-py that look for their name
+                      there. Defaults to mymaster. The other SENTINEL commands accept any name.
+                    items:
+                      maxLength: 128
+                      pattern: ^[A-Za-z0-9._:-]+$
+                      type: string
+                    maxItems: 32
+                    type: array
+                    x-kubernetes-list-type: set
+                type: object
               service:
                 default: {}
                 description: The Service that clients connect to. It has the same
@@ -2202,6 +5251,21 @@ spec:
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
+                  nodePorts:
+                    additionalProperties:
+                      format: int32
+                      type: integer
+                    description: |-
+                      Fixed node ports by port name, such as `{resp: 30379}`. The names are resp, resp-cluster, http,
+                      resp-tls, cluster-tls, https and outside. Kubernetes chooses the ports that are not listed.
+                    maxProperties: 7
+                    type: object
+                    x-kubernetes-validations:
+                    - message: service.nodePorts maps the names resp, resp-cluster,
+                        http, resp-tls, cluster-tls, https and outside to port numbers
+                      rule: self.all(k, k in ['resp', 'resp-cluster', 'http', 'resp-tls',
+                        'cluster-tls', 'https', 'outside'] && self[k] >= 1 && self[k]
+                        <= 65535)
                   outsideAddress:
                     description: |-
                       Additional address for Redis Cluster clients that cannot reach the pods directly, such as
@@ -2235,6 +5299,8 @@ spec:
                     || (has(self.loadBalancerClass) == has(oldSelf.loadBalancerClass)
                     && (!has(self.loadBalancerClass) || self.loadBalancerClass ==
                     oldSelf.loadBalancerClass))
+                - message: service.nodePorts requires service.type NodePort or LoadBalancer
+                  rule: '!has(self.nodePorts) || self.type != ''ClusterIP'''
               serviceAccountAnnotations:
                 additionalProperties:
                   type: string
@@ -2253,6 +5319,33 @@ spec:
                 default: {}
                 description: Persistent volume of each node.
                 properties:
+                  claimMetadata:
+                    description: Additional labels and annotations for the PersistentVolumeClaims.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Additional annotations.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'annotations must not contain ringkv.dev/*: the
+                            operator uses these annotations'
+                          rule: self.all(k, !k.startsWith('ringkv.dev/'))
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Additional labels.
+                        maxProperties: 64
+                        type: object
+                        x-kubernetes-validations:
+                        - message: 'labels must not contain ringkv.dev/* or the app.kubernetes.io
+                            labels name, instance, component and managed-by: the operator
+                            sets them'
+                          rule: self.all(k, !k.startsWith('ringkv.dev/') && !(k in
+                            ['app.kubernetes.io/name', 'app.kubernetes.io/instance',
+                            'app.kubernetes.io/component', 'app.kubernetes.io/managed-by']))
+                    type: object
                   size:
                     anyOf:
                     - type: integer
@@ -2271,10 +5364,17 @@ spec:
                         0
                   storageClassName:
                     description: |-
-                      StorageClass of the volumes. If unset, the default StorageClass is used. It can be changed only
-                      until the cluster has started, and volumes that already exist keep their class.
+                      StorageClass of the volumes. If unset, the default StorageClass is used. Changing it replaces
+                      the volumes one at a time, each rebuilt from the other nodes, which requires a replicationFactor
+                      of at least 2. If you remove the field, existing volumes keep their class.
                     maxLength: 253
                     type: string
+                  tiering:
+                    description: |-
+                      Whether to keep cold values on the volume, so that the data can be many times larger than memory.
+                      Keys stay in memory. Tiering needs a memory limit in `resources`. Changing this field triggers a
+                      rolling restart.
+                    type: boolean
                   whenDeleted:
                     default: Retain
                     description: |-
@@ -2325,6 +5425,24 @@ spec:
                     - None
                     - Require
                     type: string
+                  generate:
+                    description: |-
+                      If set, the operator creates the Secret secretName and renews its certificate, which is valid
+                      for the cluster's Service, pods and external addresses. The certificate authority (CA) is in the
+                      Secret NAME-client-ca. With clientAuth Require, the operator also adds a client certificate to
+                      each password Secret that it created.
+                    properties:
+                      hosts:
+                        description: Additional DNS names and IP addresses for the
+                          certificate, such as that of a load balancer.
+                        items:
+                          maxLength: 253
+                          pattern: ^(([*][.])?[A-Za-z0-9-]+([.][A-Za-z0-9-]+)*|[0-9A-Fa-f]*:[0-9A-Fa-f]*:[0-9A-Fa-f:.]*)$
+                          type: string
+                        maxItems: 64
+                        type: array
+                        x-kubernetes-list-type: set
+                    type: object
                   plain:
                     default: Allowed
                     description: |-
@@ -2369,7 +5487,25 @@ spec:
                 remove access before you set peerTLS.mode to Disabled'
               rule: '!has(self.access) || !has(self.peerTLS) || self.peerTLS.mode
                 != ''Disabled'''
+            - message: 'storage.tiering needs resources.limits.memory: it determines
+                how much data stays in memory'
+              rule: '!has(self.storage) || !has(self.storage.tiering) || !self.storage.tiering
+                || has(self.resources) && has(self.resources.limits) && ''memory''
+                in self.resources.limits'
+            - message: 'externalAccess and service.outsideAddress are mutually exclusive:
+                move the host name to externalAccess.host'
+              rule: '!has(self.externalAccess) || !has(self.service) || !has(self.service.outsideAddress)'
+            - message: 'tls.generate with clientAuth Require needs spec.access: the
+                client certificates are stored in the Secrets with the passwords'
+              rule: '!has(self.tls) || !has(self.tls.generate) || self.tls.clientAuth
+                != ''Require'' || has(self.access)'
+            - message: sentinel.discoveryPort TLS requires spec.tls, and Plaintext
+                requires that tls.plain is not Refused
+              rule: '!has(self.sentinel) || !has(self.sentinel.discoveryPort) || (self.sentinel.discoveryPort
+                == ''TLS'' ? has(self.tls) : !has(self.tls) || self.tls.plain != ''Refused'')'
           status:
+            default:
+              observedGeneration: -1
             description: Most recently observed state of the cluster.
             properties:
               access:
@@ -2409,6 +5545,16 @@ spec:
                     format: date-time
                     type: string
                 type: object
+              binding:
+                description: The Secret of spec.access, which a ServiceBinding projects
+                  into a workload.
+                properties:
+                  name:
+                    description: Name of the Secret.
+                    type: string
+                required:
+                - name
+                type: object
               clusterID:
                 description: |-
                   Random ID, assigned when the cluster first starts. Once it is set, the cluster never
@@ -2416,8 +5562,8 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  Available, Progressing, Rebalanced and Degraded are always present. BackedUp is present if
-                  spec.backup is set. A condition is Unknown if the operator cannot determine it.
+                  Ready, Reconciling, Stalled, Available, Progressing, Rebalanced and Degraded are always present.
+                  BackedUp is present if spec.backup is set. A condition is Unknown if the operator cannot determine it.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -2476,6 +5622,13 @@ spec:
                 x-kubernetes-list-map-keys:
                 - type
                 x-kubernetes-list-type: map
+              databases:
+                description: Current layout of database 0. It is unset while the condition
+                  DatabasesIgnored is present.
+                enum:
+                - Spread
+                - Whole
+                type: string
               epoch:
                 description: Version of the cluster's membership. It increases when
                   nodes join or leave.
@@ -2491,6 +5644,11 @@ spec:
                 description: Current target image of the nodes. During an upgrade,
                   some pods still run the previous image.
                 type: string
+              logFormat:
+                description: Log format that the nodes write. An image must be able
+                  to read it. See spec.holdFormat.
+                format: int32
+                type: integer
               members:
                 description: |-
                   All nodes, sorted by name. A pod that lost its volume is listed twice until its replicas are
@@ -2508,6 +5666,10 @@ spec:
                         have the exact size.
                       format: int64
                       type: integer
+                    externalAddress:
+                      description: Address (host:port) of the node for clients outside
+                        Kubernetes, with spec.externalAccess.
+                      type: string
                     keys:
                       description: Approximate number of keys on this node. The metrics
                         have the exact number.
@@ -2609,6 +5771,9 @@ spec:
                     description: Estimated completion time, based on the current rate.
                     format: date-time
                     type: string
+                  merges:
+                    description: Why the cluster has extra partitions, if it does.
+                    type: string
                   movesDone:
                     description: Number of completed moves.
                     format: int32
@@ -2709,6 +5874,29 @@ spec:
               selector:
                 description: Label selector for the pods, used by autoscalers.
                 type: string
+              standby:
+                description: Standby is set if the cluster has, had or is a standby.
+                properties:
+                  peer:
+                    description: Peer is the ID of the other cluster.
+                    type: string
+                  role:
+                    description: Role is Primary, Standby or Superseded.
+                    type: string
+                  supersededAt:
+                    description: SupersededAt is the time after which the writes of
+                      a superseded cluster are not in its successor.
+                    format: date-time
+                    type: string
+                  timeline:
+                    description: Timeline starts at 1, and every promotion increments
+                      it.
+                    format: int64
+                    type: integer
+                required:
+                - role
+                - timeline
+                type: object
               storageSize:
                 anyOf:
                 - type: integer
@@ -2724,11 +5912,6 @@ spec:
             use at most 52 lower-case letters, digits and ''-'', and start with a
             letter'
           rule: self.metadata.name.size() <= 52 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
-        - message: 'storage.storageClassName cannot be changed after the cluster has
-            started: volumes keep their class'
-          rule: '!has(oldSelf.status) || !has(oldSelf.status.clusterID) || (has(self.spec.storage.storageClassName)
-            == has(oldSelf.spec.storage.storageClassName) && (!has(self.spec.storage.storageClassName)
-            || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName))'
         - message: 'storage.size may only grow: volumes cannot shrink'
           messageExpression: '''storage.size may only grow: all volumes have '' +
             string(oldSelf.status.storageSize) + '', and volumes cannot shrink'''
@@ -2741,11 +5924,6 @@ spec:
             || (has(self.spec.restore.ifNoBackup) && self.spec.restore.ifNoBackup
             == ''StartEmpty'') || (has(oldSelf.spec.restore) && self.spec.restore
             == oldSelf.spec.restore)'
-        - fieldPath: .spec.databases
-          message: 'databases cannot be changed after the cluster was created: create
-            a new KVCluster with the new value and copy the data with spec.restore'
-          rule: self.spec.databases == oldSelf.spec.databases || (has(oldSelf.spec.restore)
-            && (!has(oldSelf.status) || !has(oldSelf.status.clusterID)))
     served: true
     storage: true
     subresources:

@@ -30,17 +30,17 @@ type Authority struct {
 func NewAuthority() (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("make the authority's key: %w", err)
+		return nil, fmt.Errorf("generate the CA key: %w", err)
 	}
 	a := &Authority{key: key}
 	template := a.template("test authority")
 	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
 	if err != nil {
-		return nil, fmt.Errorf("make the authority's certificate: %w", err)
+		return nil, fmt.Errorf("create the CA certificate: %w", err)
 	}
 	if a.certificate, err = x509.ParseCertificate(der); err != nil {
-		return nil, fmt.Errorf("read the authority's certificate: %w", err)
+		return nil, fmt.Errorf("parse the CA certificate: %w", err)
 	}
 	return a, nil
 }
@@ -65,7 +65,7 @@ func (a *Authority) Pool() *x509.CertPool {
 func (a *Authority) Issue(name string, hosts ...string) (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("make a key: %w", err)
+		return tls.Certificate{}, fmt.Errorf("generate a key: %w", err)
 	}
 	template := a.template(name)
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
@@ -78,7 +78,7 @@ func (a *Authority) Issue(name string, hosts ...string) (tls.Certificate, error)
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, &key.PublicKey, a.key)
 	if err != nil {
-		return tls.Certificate{}, fmt.Errorf("make a certificate: %w", err)
+		return tls.Certificate{}, fmt.Errorf("create a certificate: %w", err)
 	}
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, nil
 }
@@ -99,7 +99,10 @@ func (a *Authority) Write(dir, name string, hosts ...string) (certificate.Files,
 	for _, f := range []struct {
 		path, kind string
 		der        []byte
-	}{{files.Cert, "CERTIFICATE", issued.Certificate[0]}, {files.Key, "EC PRIVATE KEY", key}, {files.ClientCA, "CERTIFICATE", a.certificate.Raw}} {
+	}{
+		{files.Cert, "CERTIFICATE", issued.Certificate[0]}, {files.Key, "EC PRIVATE KEY", key},
+		{files.ClientCA, "CERTIFICATE", a.certificate.Raw},
+	} {
 		if err := os.WriteFile(f.path, pem.EncodeToMemory(&pem.Block{Type: f.kind, Bytes: f.der}), 0o600); err != nil {
 			return files, err
 		}

@@ -16,13 +16,14 @@ const onTheWay = 100; // replication lag, in log entries, that is normal under w
 export function overviewPage(into, signal) {
   const sentence = h("h1", { id: "sentence", "aria-live": "polite" }, "Loading cluster status…");
   const mood = h("section", { class: "mood", "aria-labelledby": "sentence" }, sentence);
+  const standby = h("p", { class: "hint", hidden: true });
   const findings = h("ul", { class: "findings", "aria-label": "Findings" });
   const ring = new Ring();
   const traffic = new Chart("Throughput (ops/s)", [{ name: "reads", of: (m) => m.reads }, { name: "writes", of: (m) => m.writes }], rate);
   const times = new Chart("Latency", [{ name: "p50", of: (m) => m.p50 }, { name: "p99", of: (m) => m.p99 }], millis);
   const rows = h("tbody");
   const foot = h("p", { class: "hint" });
-  into.append(mood, findings, h("div", { class: "pictures" },
+  into.append(mood, standby, findings, h("div", { class: "pictures" },
     h("section", { class: "card", "aria-label": "Hash ring" }, ring.element),
     h("section", { class: "card charts", "aria-label": "Last 15 minutes" }, traffic.element, times.element),
   ), h("section", { class: "card" }, h("h2", {}, "Nodes"), h("table", { class: "cards" }, h("thead", {}, h("tr", {},
@@ -40,6 +41,8 @@ export function overviewPage(into, signal) {
     last = o;
     mood.dataset.mood = o.mood;
     if (sentence.textContent !== o.sentence) sentence.textContent = o.sentence; // otherwise screen readers repeat it
+    standby.hidden = !o.standby;
+    standby.textContent = o.standby ? `Role: ${o.standby}` : "";
     const told = JSON.stringify(o.findings);
     if (told !== seen) {
       seen = told;

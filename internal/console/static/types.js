@@ -33,6 +33,7 @@
  * @property {string} cluster
  * @property {string} version
  * @property {number} respPort
+ * @property {string} [standby]
  * @property {number} at
  * @property {"good" | "busy" | "bad"} mood
  * @property {string} sentence
@@ -130,6 +131,7 @@
  * @property {number} bytes
  * @property {number} dropped
  * @property {string[]} [refused]
+ * @property {string[]} [warnings]
  * @property {PlannedNode[]} nodes
  * @property {{from: number, to: number, before: number[], after: number[]}[]} partitions
  * @property {string[]} commands

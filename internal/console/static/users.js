@@ -121,7 +121,7 @@ function editRules(u, act) {
     h("div", { class: "row" }, h("button", {
       type: "button", class: "main",
       onclick: async () => {
-        const rules = ["resetkeys", "resetchannels", "clearselectors", "-@all", ...text.value.split(/\s+/).filter(Boolean)];
+        const rules = ["resetkeys", "resetchannels", "alldbs", "clearselectors", "-@all", ...text.value.split(/\s+/).filter(Boolean)];
         if (await act(u.name, () => send("POST", at(u.name), { rules }), problem)) box.close();
       },
     }, "Save"), h("button", { type: "button", onclick: () => box.close() }, "Cancel")));

@@ -51,19 +51,19 @@ var (
 
 // mount adds the mounts to a pod. The Secret is optional, so the pod starts without it; the kubelet adds the files once
 // it exists and keeps them up to date.
-func (p BackupMounts) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, d mountPoints) {
-	if p.SecretName != "" {
+func (m BackupMounts) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, d mountPoints) {
+	if m.SecretName != "" {
 		spec.WithVolumes(corev1ac.Volume().WithName(d.credentials).
-			WithSecret(corev1ac.SecretVolumeSource().WithSecretName(p.SecretName).WithDefaultMode(0o440).WithOptional(true)))
+			WithSecret(corev1ac.SecretVolumeSource().WithSecretName(m.SecretName).WithDefaultMode(0o440).WithOptional(true)))
 		ctr.WithVolumeMounts(corev1ac.VolumeMount().WithName(d.credentials).WithMountPath("/" + d.credentials).WithReadOnly(true)).
 			WithEnv(env(d.variable, "/"+d.credentials))
 	}
-	if p.ClaimName != "" {
+	if m.ClaimName != "" {
 		spec.WithVolumes(corev1ac.Volume().WithName(d.volume).
-			WithPersistentVolumeClaim(corev1ac.PersistentVolumeClaimVolumeSource().WithClaimName(p.ClaimName)))
+			WithPersistentVolumeClaim(corev1ac.PersistentVolumeClaimVolumeSource().WithClaimName(m.ClaimName)))
 		ctr.WithVolumeMounts(corev1ac.VolumeMount().WithName(d.volume).WithMountPath("/" + d.volume).WithReadOnly(d.readOnly))
 	}
-	if p.AwaitRestore {
+	if m.AwaitRestore {
 		ctr.WithEnv(env(awaitRestoreVariable, "true"))
 	}
 }
@@ -105,11 +105,11 @@ func BackupURL(url string) string { return onVolume(url, backupMountPoints) }
 func RestoreURL(url string) string { return onVolume(url, restoreMountPoints) }
 
 func onVolume(url string, d mountPoints) string {
-	folder, ok := strings.CutPrefix(url, "file://")
+	dirName, ok := strings.CutPrefix(url, "file://")
 	if !ok {
 		return url
 	}
-	return "file://" + path.Join("/"+d.volume, path.Clean("/"+folder)) // Clean keeps ".." from escaping the volume
+	return "file://" + path.Join("/"+d.volume, path.Clean("/"+dirName)) // Clean keeps ".." from escaping the volume
 }
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)

@@ -17,9 +17,11 @@ func TestBackupMounts(t *testing.T) {
 	require.Equal(t, restore, RestoreMountsOf(live))
 
 	after := StatefulSetInput{Image: "one", Backup: backup, Live: live}
-	require.Equal(t, live.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after)).Spec.Template, "a completed restore restarts no pod")
+	require.Equal(t, live.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after)).Spec.Template,
+		"a completed restore restarts no pod")
 	after.Image = "two"
-	require.Equal(t, BackupMounts{}, RestoreMountsOf(convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after))), "the next rollout drops the restore mounts")
+	require.Equal(t, BackupMounts{}, RestoreMountsOf(convert[appsv1.StatefulSet](StatefulSet(defaultCluster(), after))),
+		"the next rollout drops the restore mounts")
 }
 
 func TestFinishedRestoreDoesNotRestartPods(t *testing.T) {
@@ -32,7 +34,8 @@ func TestFinishedRestoreDoesNotRestartPods(t *testing.T) {
 
 func TestFileURLCannotEscapeVolume(t *testing.T) {
 	for url, want := range map[string]string{
-		"s3://acme/shop": "s3://acme/shop", "file:///": "file:///backups", "file:///a/b/": "file:///backups/a/b", "file:///../data": "file:///backups/data",
+		"s3://acme/shop": "s3://acme/shop", "file:///": "file:///backups",
+		"file:///a/b/": "file:///backups/a/b", "file:///../data": "file:///backups/data",
 	} {
 		require.Equal(t, want, BackupURL(url))
 	}

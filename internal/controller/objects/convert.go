@@ -23,6 +23,9 @@ func convert[T any](in any) *T {
 	return out
 }
 
+// convertAll is like convert, for each element of a list.
+func convertAll[T, From any](in []From) []*T { return *convert[[]*T](in) }
+
 // Owner returns the controller reference to a KVCluster.
 func Owner(c *v1alpha1.KVCluster) *metav1ac.OwnerReferenceApplyConfiguration {
 	return metav1ac.OwnerReference().

@@ -1,6 +1,7 @@
 package objects
 
 import (
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
 	metav1ac "k8s.io/client-go/applyconfigurations/meta/v1"
@@ -16,7 +17,7 @@ import (
 // partitions at once. Pods that are not ready may be evicted only while the others are healthy (the API's default),
 // because a node that is still replaying its log may be needed for a quorum.
 func DisruptionBudget(c *v1alpha1.KVCluster) *policyv1ac.PodDisruptionBudgetApplyConfiguration {
-	if c.Spec.Nodes <= 1 {
+	if c.Spec.DesiredNodes() <= 1 {
 		return nil
 	}
 	return policyv1ac.PodDisruptionBudget(DisruptionBudgetName(c.Name), c.Namespace).
@@ -25,6 +26,20 @@ func DisruptionBudget(c *v1alpha1.KVCluster) *policyv1ac.PodDisruptionBudgetAppl
 		WithSpec(policyv1ac.PodDisruptionBudgetSpec().
 			WithMaxUnavailable(intstr.FromInt32(1)).
 			WithSelector(metav1ac.LabelSelector().WithMatchLabels(SelectorLabels(c.Name))))
+}
+
+// ClosedDisruptionBudget is like DisruptionBudget, but allows no ready pod to be evicted. It is for a cluster that lacks
+// replicas, because a pod is ready before its replicas are in sync. If evictUnready is true, pods that are not ready can be evicted.
+func ClosedDisruptionBudget(c *v1alpha1.KVCluster, evictUnready bool) *policyv1ac.PodDisruptionBudgetApplyConfiguration {
+	budget := DisruptionBudget(c)
+	if budget == nil {
+		return nil
+	}
+	budget.Spec.WithMaxUnavailable(intstr.FromInt32(0))
+	if evictUnready {
+		budget.Spec.WithUnhealthyPodEvictionPolicy(policyv1.AlwaysAllow)
+	}
+	return budget
 }
 
 // ServiceAccount returns the pods' service account. The pods do not use the API server, so it has no permissions and

@@ -22,6 +22,8 @@ const (
 	PortRESPTLS    = 6389 // like PortRESP; with spec.tls
 	PortClusterTLS = 6390 // like PortCluster; with spec.tls
 	PortHTTPS      = 8443 // like PortHTTP; with spec.tls
+
+	PortSentinel = 26379 // discovery for Sentinel clients; with sentinel.discoveryPort
 )
 
 // The labels that the operator sets on every object it creates.
@@ -71,6 +73,9 @@ func RecordName(cluster string) string { return cluster + "-map" }
 // AuthorityName returns the name of the Secret with the operator-managed CA. No pod mounts it.
 func AuthorityName(cluster string) string { return cluster + "-ca" }
 
+// ClientAuthorityName returns the name of the Secret with the CA for spec.tls.generate. No pod mounts it.
+func ClientAuthorityName(cluster string) string { return cluster + "-client-ca" }
+
 // PeerSecretName returns the name of the Secret with the operator-managed node certificate.
 func PeerSecretName(cluster string) string { return cluster + "-peer" }
 
@@ -91,7 +96,7 @@ func ClaimName(cluster string, ordinal int) string {
 	return volumeName + "-" + PodName(cluster, ordinal)
 }
 
-// Ordinal parses the ordinal from a pod name. It returns false if the name is not that of one of the cluster's pods.
+// Ordinal parses the ordinal from a pod name. It returns false if the name does not belong to one of the cluster's pods.
 func Ordinal(cluster, pod string) (int, bool) {
 	digits, ok := strings.CutPrefix(pod, cluster+"-")
 	if !ok {

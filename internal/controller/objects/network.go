@@ -55,7 +55,8 @@ func networkPort(port int32) *networkingv1ac.NetworkPolicyPortApplyConfiguration
 	return networkingv1ac.NetworkPolicyPort().WithProtocol(corev1.ProtocolTCP).WithPort(intstr.FromInt32(port))
 }
 
-func from(rule *networkingv1ac.NetworkPolicyIngressRuleApplyConfiguration, peers []networkingv1.NetworkPolicyPeer) *networkingv1ac.NetworkPolicyIngressRuleApplyConfiguration {
+func from(rule *networkingv1ac.NetworkPolicyIngressRuleApplyConfiguration,
+	peers []networkingv1.NetworkPolicyPeer) *networkingv1ac.NetworkPolicyIngressRuleApplyConfiguration {
 	for _, p := range peers {
 		rule.WithFrom(convert[networkingv1ac.NetworkPolicyPeerApplyConfiguration](p))
 	}

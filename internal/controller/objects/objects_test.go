@@ -75,8 +75,9 @@ func fullCluster() *v1alpha1.KVCluster {
 		Metrics: []networkingv1.NetworkPolicyPeer{{IPBlock: &networkingv1.IPBlock{CIDR: "10.0.0.0/8"}}},
 	}
 	c.Spec.Placement = v1alpha1.PlacementSpec{
-		NodeSelector:      map[string]string{"disk": "nvme"},
-		Tolerations:       []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpEqual, Value: "kv", Effect: corev1.TaintEffectNoSchedule}},
+		NodeSelector: map[string]string{"disk": "nvme"},
+		Tolerations: []corev1.Toleration{{Key: "dedicated", Operator: corev1.TolerationOpEqual, Value: "kv",
+			Effect: corev1.TaintEffectNoSchedule}},
 		PriorityClassName: "high",
 		Affinity: &corev1.Affinity{PodAntiAffinity: &corev1.PodAntiAffinity{
 			RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{
@@ -95,7 +96,8 @@ func fullCluster() *v1alpha1.KVCluster {
 func TestObjectsMatchGoldenFiles(t *testing.T) {
 	for name, c := range map[string]*v1alpha1.KVCluster{"plain": defaultCluster(), "rich": fullCluster()} {
 		t.Run(name, func(t *testing.T) {
-			in := StatefulSetInput{Replicas: c.Spec.Nodes, Image: "ghcr.io/ringkv/ringkv:v1", TLS: c.Spec.TLS, VolumeSize: resource.MustParse("1Gi"), VolumeClass: c.Spec.Storage.StorageClassName}
+			in := StatefulSetInput{Replicas: c.Spec.Nodes, Image: "ghcr.io/ringkv/ringkv:v1", TLS: c.Spec.TLS,
+				VolumeSize: resource.MustParse("1Gi"), VolumeClass: c.Spec.Storage.StorageClassName}
 			golden(t, name+"-statefulset", StatefulSet(c, in))
 			golden(t, name+"-headless-service", HeadlessService(c))
 			golden(t, name+"-client-service", ClientService(c, nil))
@@ -166,6 +168,8 @@ func TestRuntimeSettingsDoNotRestartPods(t *testing.T) {
 	c.Spec.Failover.OnQuorumLoss = v1alpha1.QuorumLossPromoteSurvivor
 	c.Spec.Rebalance = v1alpha1.RebalanceSpec{MaxConcurrentMoves: 9, Paused: true}
 	c.Spec.Service.Type = corev1.ServiceTypeNodePort
+	c.Spec.Paused, c.Spec.NodesMultipleOf = true, 3
+	c.Spec.SecretMetadata.Labels, c.Spec.Storage.ClaimMetadata.Labels = map[string]string{"a": "b"}, map[string]string{"a": "b"}
 	in.Replicas = 9
 	require.Equal(t, before, StatefulSet(c, in).Spec.Template)
 }

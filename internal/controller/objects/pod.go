@@ -2,7 +2,7 @@ package objects
 
 import (
 	"fmt"
-	"maps"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -11,9 +11,6 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
-
-// nonRootID is the user and group ID that nodes run as.
-const nonRootID = 65532
 
 // A stopping node first transfers its leaderships, within drainSeconds. The rest of graceSeconds is for closing its
 // log.
@@ -24,30 +21,20 @@ const (
 
 // podTemplate builds the given version of the pod template.
 func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f templateVersion) *corev1ac.PodTemplateSpecApplyConfiguration {
-	labels := maps.Clone(c.Spec.PodLabels)
-	if labels == nil {
-		labels = map[string]string{}
-	}
-	maps.Copy(labels, Labels(c))
-
 	ctr := container(c, in.Image)
 	spec := corev1ac.PodSpec().
 		WithServiceAccountName(ServiceAccountName(c.Name)).
 		WithAutomountServiceAccountToken(false).
 		WithEnableServiceLinks(false).
 		WithTerminationGracePeriodSeconds(graceSeconds).
-		WithSecurityContext(corev1ac.PodSecurityContext().
-			WithRunAsNonRoot(true).
-			WithRunAsUser(nonRootID).
-			WithRunAsGroup(nonRootID).
-			WithFSGroup(nonRootID).
-			WithFSGroupChangePolicy(corev1.FSGroupChangeOnRootMismatch).
-			WithSeccompProfile(corev1ac.SeccompProfile().WithType(corev1.SeccompProfileTypeRuntimeDefault)))
+		WithSecurityContext(podSecurityContext(c.Spec.Pod.SecurityContext, in.AssignedIDs))
 	if in.TLS != nil {
 		serveTLS(spec, ctr, in.TLS, f)
 	}
+	serveSentinel(ctr, c.Spec.Sentinel, in.TLS != nil)
 	in.Backup.mount(spec, ctr, backupMountPoints)
 	in.Restore.mount(spec, ctr, restoreMountPoints)
+	mountFollow(c.Spec.Follow, spec, ctr)
 	if in.Security != nil {
 		in.Security.mount(spec, ctr, PeerName(c.Namespace, c.Name))
 	}
@@ -55,15 +42,17 @@ func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f templateVersion) 
 		spec.WithImagePullSecrets(corev1ac.LocalObjectReference().WithName(s.Name))
 	}
 	applyPlacement(spec, c)
+	customize(spec, ctr, &c.Spec.Pod)
 	template := corev1ac.PodTemplateSpec().
-		WithLabels(labels).
+		WithLabels(c.Spec.PodLabels).
+		WithLabels(Labels(c)).
 		WithAnnotations(c.Spec.PodAnnotations).
 		WithSpec(spec)
 	if in.Security != nil {
 		template.WithAnnotations(map[string]string{annotationTemplate: digest(template, ctr)})
 		in.Security.applyStartupRestrictions(ctr)
 	}
-	spec.WithContainers(ctr)
+	spec.Containers = slices.Insert(spec.Containers, 0, *ctr) // kubectl logs and exec default to the first
 	return template
 }
 
@@ -111,12 +100,15 @@ func container(c *v1alpha1.KVCluster, image string) *corev1ac.ContainerApplyConf
 	if address := c.Spec.Service.ClusterAddress; address != "" {
 		ctr.WithArgs("--announce-cluster=" + address)
 	}
-	if address := c.Spec.Service.OutsideAddress; address != "" {
+	if address := outsideAddress(c); address != "" {
 		ctr.WithArgs("--announce-outside="+address, fmt.Sprintf("--outside-port=%d", PortOutside)).
 			WithPorts(containerPort("outside", PortOutside))
 	}
 	if c.Spec.OTLPEndpoint != "" {
 		ctr.WithEnv(env("RINGKV_OTLP_ENDPOINT", c.Spec.OTLPEndpoint)) // older versions ignore it
+	}
+	if c.Spec.Storage.Tiering {
+		ctr.WithEnv(env("RINGKV_TIERING", "true")) // older versions ignore it
 	}
 	if r := c.Spec.Resources; len(r.Limits)+len(r.Requests)+len(r.Claims) > 0 {
 		ctr.WithResources(convert[corev1ac.ResourceRequirementsApplyConfiguration](r))

@@ -21,14 +21,16 @@ import (
 //	format   key                        used
 //	1        record.json                if the record fits
 //	2        record.json.gz, in Base64  otherwise
+//	3        either                     if partitions have merged; see coordinator.Record.HasMerges
 //
-// A version that supports only format 1 rejects format 2 by its number.
+// A version rejects later formats by their number.
 const (
 	recordFormat = "format"
 	formatOne    = "1"
 	recordKey    = "record.json"
 	formatTwo    = "2"
 	packedKey    = "record.json.gz"
+	formatThree  = "3"
 
 	// maxUncompressedSize leaves some of a ConfigMap's 1,048,576 bytes for other writers.
 	maxUncompressedSize = 1_000_000
@@ -42,8 +44,12 @@ func RecordData(r *coordinator.Record) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode the record: %w", err)
 	}
+	plainFormat, packedFormat := formatOne, formatTwo
+	if r.HasMerges() {
+		plainFormat, packedFormat = formatThree, formatThree
+	}
 	if len(plain) <= maxUncompressedSize {
-		return map[string]string{recordFormat: formatOne, recordKey: string(plain)}, nil
+		return map[string]string{recordFormat: plainFormat, recordKey: string(plain)}, nil
 	}
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
@@ -51,21 +57,21 @@ func RecordData(r *coordinator.Record) (map[string]string, error) {
 	if err := errors.Join(err, w.Close()); err != nil {
 		return nil, fmt.Errorf("compress the record: %w", err)
 	}
-	return map[string]string{recordFormat: formatTwo, packedKey: base64.StdEncoding.EncodeToString(packed.Bytes())}, nil
+	return map[string]string{recordFormat: packedFormat, packedKey: base64.StdEncoding.EncodeToString(packed.Bytes())}, nil
 }
 
 // ReadRecord decodes the record in a ConfigMap.
 func ReadRecord(cm *corev1.ConfigMap) (*coordinator.Record, error) {
 	plain := []byte(cm.Data[recordKey])
-	switch format := cm.Data[recordFormat]; format {
-	case formatOne:
-	case formatTwo:
+	switch format := cm.Data[recordFormat]; {
+	case format == formatOne, format == formatThree && len(plain) > 0:
+	case format == formatTwo, format == formatThree:
 		var err error
 		if plain, err = unpack(cm.Data[packedKey]); err != nil {
 			return nil, fmt.Errorf("ConfigMap %s is damaged: %w", cm.Name, err)
 		}
 	default:
-		return nil, fmt.Errorf("ConfigMap %s has format %q; this version supports formats %s and %s", cm.Name, format, formatOne, formatTwo)
+		return nil, fmt.Errorf("ConfigMap %s has format %q; this version supports formats %s to %s", cm.Name, format, formatOne, formatThree)
 	}
 	r := &coordinator.Record{}
 	if err := json.Unmarshal(plain, r); err != nil {

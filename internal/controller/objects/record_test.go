@@ -10,12 +10,14 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // newLargeRecord returns the record of a cluster with the longest possible names.
 func newLargeRecord(nodes, partitions, replicationFactor int) *coordinator.Record {
 	name, namespace := strings.Repeat("n", 52), strings.Repeat("s", 63)
-	r := &coordinator.Record{ClusterID: cluster.NewClusterID(), Initialized: true, Map: &cluster.Map{Partitions: partitions, Settings: cluster.DefaultSettings()}}
+	r := &coordinator.Record{ClusterID: cluster.NewClusterID(), Initialized: true,
+		Map: &cluster.Map{Partitions: partitions, Settings: cluster.DefaultSettings()}}
 	for i := range nodes {
 		pod := PodName(name, i)
 		host := PodHost(namespace, name, pod)
@@ -59,4 +61,14 @@ func TestLargestRecordFitsInConfigMap(t *testing.T) {
 	}
 	_, err := ReadRecord(&corev1.ConfigMap{Data: map[string]string{"format": "2", "record.json.gz": "H4sI"}})
 	require.ErrorContains(t, err, "is damaged")
+}
+
+func TestEarlierVersionsRejectARecordWithMerges(t *testing.T) {
+	want := &coordinator.Record{Map: &cluster.Map{Partitions: 1, Splits: []ring.Split{{Done: true, Merge: 7, Merged: true}}}}
+	data, err := RecordData(want)
+	require.NoError(t, err)
+	require.Equal(t, "3", data["format"])
+	got, err := ReadRecord(&corev1.ConfigMap{Data: data})
+	require.NoError(t, err)
+	require.Equal(t, want, got)
 }

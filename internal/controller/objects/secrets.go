@@ -22,26 +22,47 @@ const (
 	uriKey              = "uri"
 )
 
+// The keys that the Service Binding specification defines, in addition to host, port, uri, username and password.
+const (
+	BindingTypeKey       = "type"
+	bindingProviderKey   = "provider"
+	ClientCertificateKey = "certificates"
+	ClientPrivateKeyKey  = "private-key"
+)
+
+// Binding returns status.binding for a Secret with a password. It is nil if the Secret is nil or has no type entry, which the
+// specification requires.
+func Binding(secret *corev1.Secret) *v1alpha1.Binding {
+	if secret == nil || len(secret.Data[BindingTypeKey]) == 0 {
+		return nil
+	}
+	return &v1alpha1.Binding{Name: secret.Name}
+}
+
 // Secret returns a Secret owned by a KVCluster. The caller sets its name.
 func Secret(c *v1alpha1.KVCluster, kind corev1.SecretType, data map[string][]byte) *corev1.Secret {
-	return &corev1.Secret{
+	secret := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
 			Labels:          Labels(c),
 			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(c, v1alpha1.GroupVersion.WithKind("KVCluster"))},
 		},
 		Type: kind, Data: data,
 	}
+	SetCustomMetadata(secret, c.Spec.SecretMetadata)
+	return secret
 }
 
 // UserSecret returns a Secret owned by a KVUser. The caller sets its name.
 func UserSecret(u *v1alpha1.KVUser, data map[string][]byte) *corev1.Secret {
-	return &corev1.Secret{
+	secret := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
 			Labels:          map[string]string{LabelName: AppName, LabelInstance: u.Spec.Cluster, LabelComponent: "user", LabelManagedBy: Manager},
 			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(u, v1alpha1.GroupVersion.WithKind("KVUser"))},
 		},
 		Type: corev1.SecretTypeOpaque, Data: data,
 	}
+	SetCustomMetadata(secret, u.Spec.SecretMetadata)
+	return secret
 }
 
 // Credentials returns the Secret data that an application needs to connect to a KVCluster as user. authority is the CA
@@ -56,6 +77,7 @@ func Credentials(c *v1alpha1.KVCluster, user, password string, authority []byte)
 	data := map[string][]byte{
 		usernameKey: []byte(user), PasswordKey: []byte(password),
 		hostKey: []byte(host), portKey: []byte(strconv.Itoa(port)), uriKey: []byte(uri.String()),
+		BindingTypeKey: []byte("redis"), bindingProviderKey: []byte(AppName),
 	}
 	if len(authority) > 0 {
 		data[ClientCAKey] = authority

@@ -50,8 +50,8 @@ func PeerName(namespace, cluster string) string { return cluster + "." + namespa
 
 // mount mounts the node certificate. The kubelet keeps the files up to date, and the node checks them for every new
 // connection.
-func (g *Security) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, name string) {
-	secret := corev1ac.SecretVolumeSource().WithSecretName(g.PeerSecret).WithDefaultMode(0o440)
+func (s *Security) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, name string) {
+	secret := corev1ac.SecretVolumeSource().WithSecretName(s.PeerSecret).WithDefaultMode(0o440)
 	for _, key := range []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey, ClientCAKey} {
 		secret.WithItems(corev1ac.KeyToPath().WithKey(key).WithPath(key))
 	}
@@ -64,20 +64,20 @@ func (g *Security) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac
 			env("RINGKV_PEER_CA_FILE", peerDir+"/"+ClientCAKey),
 			env(envPeerName, name),
 		)
-	if g.MetricsLogin {
+	if s.MetricsLogin {
 		ctr.WithEnv(env(envMetricsLogin, "true"))
 	}
-	if g.AllowPlain {
+	if s.AllowPlain {
 		ctr.WithEnv(env(envRequirePeerTLS, "false"))
 	}
 }
 
 // applyStartupRestrictions makes a node reject peers and clients until it has learned which ones to accept.
-func (g *Security) applyStartupRestrictions(ctr *corev1ac.ContainerApplyConfiguration) {
-	if g.RequirePeerTLS {
+func (s *Security) applyStartupRestrictions(ctr *corev1ac.ContainerApplyConfiguration) {
+	if s.RequirePeerTLS {
 		ctr.WithEnv(env(envRequirePeerTLS, "true"))
 	}
-	if g.RequireLogin {
+	if s.RequireLogin {
 		ctr.WithArgs(argumentNeedsLogin)
 	}
 }
@@ -126,9 +126,8 @@ func IsPodCurrent(set *appsv1.StatefulSet, pod *corev1.Pod) bool {
 		return true
 	}
 	wanted := set.Spec.Template.Annotations
-	const restarted = "kubectl.kubernetes.io/restartedAt" // kubectl rollout restart
 	return wanted[annotationTemplate] != "" && wanted[annotationTemplate] == pod.Annotations[annotationTemplate] &&
-		wanted[restarted] == pod.Annotations[restarted]
+		wanted[AnnotationRestartedAt] == pod.Annotations[AnnotationRestartedAt]
 }
 
 // RejectedLoginFlag reports whether a pod exited because its version does not support --require-login.

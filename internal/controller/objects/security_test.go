@@ -36,8 +36,8 @@ func TestIsPodCurrentIgnoresStartupSettings(t *testing.T) {
 	for name, g := range map[string]*Security{
 		"another certificate": {PeerSecret: "company"},
 		"guarded metrics":     {PeerSecret: "demo-peer", MetricsLogin: true},
-		"the way back":        {PeerSecret: "demo-peer", AllowPlain: true},
-		"no guard":            nil,
+		"disabling TLS":       {PeerSecret: "demo-peer", AllowPlain: true},
+		"no security":         nil,
 	} {
 		require.False(t, IsPodCurrent(statefulSetWithSecurity(g), pod), name)
 	}

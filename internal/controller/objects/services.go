@@ -2,6 +2,7 @@ package objects
 
 import (
 	"maps"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -36,13 +37,25 @@ func HeadlessService(c *v1alpha1.KVCluster) *corev1ac.ServiceApplyConfiguration 
 // Service type first, so in that case the result is a ClusterIP Service for one pass.
 func ClientService(c *v1alpha1.KVCluster, live *corev1.Service) *corev1ac.ServiceApplyConfiguration {
 	desired := c.Spec.Service
-	if live != nil && live.Spec.Type == corev1.ServiceTypeLoadBalancer && desired.LoadBalancerClass != nil && !ptr.Equal(live.Spec.LoadBalancerClass, desired.LoadBalancerClass) {
+	if live != nil && live.Spec.Type == corev1.ServiceTypeLoadBalancer && desired.LoadBalancerClass != nil &&
+		!ptr.Equal(live.Spec.LoadBalancerClass, desired.LoadBalancerClass) {
 		desired.Type, desired.LoadBalancerClass, desired.LoadBalancerSourceRanges = corev1.ServiceTypeClusterIP, nil, nil
+	}
+	ports := clientPorts(c)
+	if tls := c.Spec.TLS; tls != nil && tls.Plain == v1alpha1.PlainRefused {
+		ports = slices.DeleteFunc(ports, func(p *corev1ac.ServicePortApplyConfiguration) bool {
+			return *p.Port == PortRESP || *p.Port == PortHTTP || *p.Port == PortCluster
+		})
+	}
+	for _, port := range ports {
+		if fixed := desired.NodePorts[*port.Name]; fixed != 0 && serviceType(desired) != corev1.ServiceTypeClusterIP {
+			port.WithNodePort(fixed)
+		}
 	}
 	spec := corev1ac.ServiceSpec().
 		WithType(serviceType(desired)).
 		WithSelector(SelectorLabels(c.Name)).
-		WithPorts(clientPorts(c)...)
+		WithPorts(ports...)
 	if desired.LoadBalancerClass != nil {
 		spec.WithLoadBalancerClass(*desired.LoadBalancerClass)
 	}
@@ -68,10 +81,14 @@ func clientPorts(c *v1alpha1.KVCluster) []*corev1ac.ServicePortApplyConfiguratio
 		servicePort("resp-cluster", PortCluster),
 	}
 	if c.Spec.TLS != nil {
-		ports = append(ports, servicePort("resp-tls", PortRESPTLS), servicePort("cluster-tls", PortClusterTLS), servicePort("https", PortHTTPS))
+		ports = append(ports,
+			servicePort("resp-tls", PortRESPTLS), servicePort("cluster-tls", PortClusterTLS), servicePort("https", PortHTTPS))
 	}
-	if c.Spec.Service.OutsideAddress != "" {
+	if outsideAddress(c) != "" {
 		ports = append(ports, servicePort("outside", PortOutside))
+	}
+	if c.Spec.Sentinel.DiscoveryPort != "" {
+		ports = append(ports, servicePort("sentinel", PortSentinel))
 	}
 	return ports
 }

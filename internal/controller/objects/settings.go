@@ -32,7 +32,7 @@ type spec = v1alpha1.KVClusterSpec
 // objects, which may be gone, and settings that control what code runs, its permissions, or who can reach it: write
 // access to a bucket must not grant that control.
 var restorable = map[string]func(to, from *spec){
-	SettingNodes:        func(to, from *spec) { to.Nodes = from.Nodes },
+	SettingNodes:        func(to, from *spec) { to.Nodes = from.DesiredNodes() },
 	"replicationFactor": func(to, from *spec) { to.ReplicationFactor = from.ReplicationFactor },
 	"partitions":        func(to, from *spec) { to.Partitions = from.Partitions },
 	"databases":         func(to, from *spec) { to.Databases = from.Databases },
@@ -40,6 +40,7 @@ var restorable = map[string]func(to, from *spec){
 	"reads":             func(to, from *spec) { to.Reads = from.Reads },
 	"sync":              func(to, from *spec) { to.Sync = from.Sync },
 	"compaction":        func(to, from *spec) { to.Compaction = from.Compaction },
+	"eviction":          func(to, from *spec) { to.Eviction = from.Eviction },
 	"failover":          func(to, from *spec) { to.Failover = from.Failover },
 	"rebalance":         func(to, from *spec) { to.Rebalance = from.Rebalance },
 	"resources": func(to, from *spec) {
@@ -49,6 +50,9 @@ var restorable = map[string]func(to, from *spec){
 		if from.Storage.Size.Cmp(to.Storage.Size) > 0 {
 			to.Storage.Size = from.Storage.Size
 		}
+	},
+	"storage.tiering": func(to, from *spec) { // it sorts after the resources, which it needs
+		to.Storage.Tiering = to.Storage.Tiering || from.Storage.Tiering && !to.Resources.Limits.Memory().IsZero()
 	},
 	SettingBackup: func(to, from *spec) { // the policy, not the location
 		if to.Backup != nil && from.Backup != nil {
@@ -106,9 +110,12 @@ func ChangedSettings(a, b *v1alpha1.KVClusterSpec) []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-// withoutState leaves out the fields that are requests rather than settings.
+// withoutState leaves out the fields that are requests rather than settings, and spec.pod, whose environment
+// variables may hold credentials.
 func withoutState(s *spec) *spec {
 	out := *s
-	out.Restore, out.Stopped, out.Rebalance.Paused = nil, false, false
+	out.Restore, out.Stopped, out.Paused, out.Rebalance.Paused = nil, false, false, false
+	out.Follow, out.Promote = nil, nil
+	out.Pod, out.Databases = v1alpha1.PodSpec{}, cmp.Or(s.Databases, v1alpha1.DatabasesSpread)
 	return &out
 }

@@ -4,12 +4,16 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	appsv1ac "k8s.io/client-go/applyconfigurations/apps/v1"
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
 	metav1ac "k8s.io/client-go/applyconfigurations/meta/v1"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
+
+// AnnotationRestartedAt is the annotation that kubectl rollout restart sets on the pod template.
+const AnnotationRestartedAt = "kubectl.kubernetes.io/restartedAt"
 
 // StatefulSetInput holds the inputs to StatefulSet other than the KVCluster.
 type StatefulSetInput struct {
@@ -29,6 +33,10 @@ type StatefulSetInput struct {
 	// StatefulSet was created. A nil class selects the default.
 	VolumeSize  resource.Quantity
 	VolumeClass *string
+	// AssignedIDs is true if the platform assigns the user and group IDs of pods, as OpenShift does.
+	AssignedIDs bool
+	// RestartedAt is the value of AnnotationRestartedAt, or empty to leave it to kubectl. spec.podAnnotations takes precedence.
+	RestartedAt string
 	// Live is the existing StatefulSet, or nil.
 	Live *appsv1.StatefulSet
 }
@@ -39,6 +47,10 @@ type StatefulSetInput struct {
 // partitions. The StatefulSet never deletes volumes (Retain, regardless of the KVCluster's policy): anyone might scale
 // or delete it, and only the operator has proof that a volume is empty.
 func StatefulSet(c *v1alpha1.KVCluster, in StatefulSetInput) *appsv1ac.StatefulSetApplyConfiguration {
+	pod := template(c, in)
+	if _, set := pod.Annotations[AnnotationRestartedAt]; !set && in.RestartedAt != "" {
+		pod.WithAnnotations(map[string]string{AnnotationRestartedAt: in.RestartedAt})
+	}
 	return appsv1ac.StatefulSet(StatefulSetName(c.Name), c.Namespace).
 		WithLabels(Labels(c)).
 		WithOwnerReferences(Owner(c)).
@@ -51,7 +63,7 @@ func StatefulSet(c *v1alpha1.KVCluster, in StatefulSetInput) *appsv1ac.StatefulS
 				WithWhenScaled(appsv1.RetainPersistentVolumeClaimRetentionPolicyType).
 				WithWhenDeleted(appsv1.RetainPersistentVolumeClaimRetentionPolicyType)).
 			WithSelector(metav1ac.LabelSelector().WithMatchLabels(SelectorLabels(c.Name))).
-			WithTemplate(template(c, in)).
+			WithTemplate(pod).
 			WithVolumeClaimTemplates(volumeClaim(c, in)))
 }
 
@@ -63,6 +75,14 @@ func volumeClaim(c *v1alpha1.KVCluster, in StatefulSetInput) *corev1ac.Persisten
 	if in.VolumeClass != nil {
 		spec.WithStorageClassName(*in.VolumeClass)
 	}
+	// Some provisioners read a claim's metadata when it is created, so the template has the metadata as of its own creation.
+	var metadata metav1.ObjectMeta
+	if in.Live != nil && len(in.Live.Spec.VolumeClaimTemplates) > 0 {
+		metadata = in.Live.Spec.VolumeClaimTemplates[0].ObjectMeta
+	} else {
+		SetCustomMetadata(&metadata, c.Spec.Storage.ClaimMetadata)
+	}
 	claim := &corev1ac.PersistentVolumeClaimApplyConfiguration{}
-	return claim.WithName(volumeName).WithLabels(SelectorLabels(c.Name)).WithSpec(spec)
+	return claim.WithName(volumeName).WithLabels(metadata.Labels).WithLabels(SelectorLabels(c.Name)).
+		WithAnnotations(metadata.Annotations).WithSpec(spec)
 }

@@ -3,6 +3,7 @@ package objects
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -27,7 +28,8 @@ const (
 // directory, because the kubelet does not update subPath mounts; the node checks the files for every new connection.
 // Other keys of the Secret are not mounted. The private key is readable only by the node's group, which is the pod's
 // fsGroup.
-func serveTLS(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, tls *v1alpha1.TLSSpec, f templateVersion) {
+func serveTLS(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration,
+	tls *v1alpha1.TLSSpec, f templateVersion) {
 	secret := corev1ac.SecretVolumeSource().WithSecretName(tls.SecretName).WithDefaultMode(0o440)
 	if f >= versionNeededKeys {
 		for _, key := range requiredTLSKeys(tls.ClientAuth) {
@@ -63,9 +65,27 @@ func requiredTLSKeys(auth v1alpha1.ClientAuth) []string {
 	return keys
 }
 
+// CertificateHosts returns the names that the certificate of spec.tls.generate needs, apart from those of spec.externalAccess.
+func CertificateHosts(c *v1alpha1.KVCluster) []string {
+	service, pods := ServiceName(c.Name)+"."+c.Namespace, PodHost(c.Namespace, c.Name, "*")
+	hosts := []string{
+		ServiceName(c.Name), service, service + ".svc", service + ".svc.cluster.local", pods, pods + ".cluster.local",
+		"localhost", "127.0.0.1", // for kubectl port-forward
+	}
+	for _, address := range []string{c.Spec.Service.ClusterAddress, c.Spec.Service.OutsideAddress} {
+		for ordinal := 0; address != "" && ordinal < int(c.Spec.DesiredNodes()); ordinal++ {
+			host, _, _ := strings.Cut(address, ":")
+			hosts = append(hosts, strings.ReplaceAll(host, podNameVar, PodName(c.Name, ordinal)))
+		}
+	}
+	return append(hosts, c.Spec.TLS.Generate.Hosts...)
+}
+
 // TLSOf returns the TLS settings in a StatefulSet's pod template, or nil if there are none.
-func TLSOf(set *appsv1.StatefulSet) *v1alpha1.TLSSpec {
-	pod := set.Spec.Template.Spec
+func TLSOf(set *appsv1.StatefulSet) *v1alpha1.TLSSpec { return TLSOfPod(&set.Spec.Template.Spec) }
+
+// TLSOfPod returns the TLS settings of a pod, or nil if it has none.
+func TLSOfPod(pod *corev1.PodSpec) *v1alpha1.TLSSpec {
 	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == tlsVolume && v.Secret != nil })
 	if i < 0 {
 		return nil

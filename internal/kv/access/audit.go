@@ -43,7 +43,7 @@ type Entry struct {
 	Count   int
 	Reason  Reason
 	Context string // "toplevel", "multi" or the protocol
-	Object  string // the command or key
+	Object  string // the command, key, channel or database
 	User    string
 	Client  string // as CLIENT LIST describes it
 	Created time.Time
@@ -75,8 +75,9 @@ const (
 // NewAudit returns an empty Audit that writes to logger.
 func NewAudit(logger *slog.Logger) *Audit {
 	return &Audit{
-		logger: logger.With("audit", true), logLimiter: rate.NewLimiter(linesPerSecond, linesPerSecond), throttle: loginThrottle{seed: maphash.MakeSeed()},
-		logins: map[Login]uint64{}, denied: map[Reason]uint64{},
+		logger: logger.With("audit", true), logLimiter: rate.NewLimiter(linesPerSecond, linesPerSecond),
+		throttle: loginThrottle{seed: maphash.MakeSeed()},
+		logins:   map[Login]uint64{}, denied: map[Reason]uint64{},
 	}
 }
 
@@ -160,6 +161,9 @@ func (a *Audit) record(d *Denied, from Source) {
 	}
 	if d.Reason == ReasonChannel {
 		e.Object = truncate(d.Channel)
+	}
+	if d.Database != "" {
+		e.Object = d.Database
 	}
 	e.Updated = e.Created
 	a.mu.Lock()

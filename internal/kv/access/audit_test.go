@@ -29,7 +29,9 @@ func TestFailedLoginsBackOff(t *testing.T) {
 			waits = append(waits, fail(g, address, name))
 		}
 		ms := time.Millisecond
-		require.Equal(t, []time.Duration{0, 0, 0, 0, 0, 100 * ms, 200 * ms, 400 * ms, 800 * ms, 1600 * ms, 3200 * ms, 5000 * ms, 5000 * ms, 5000 * ms}, waits, same)
+		require.Equal(t, []time.Duration{
+			0, 0, 0, 0, 0, 100 * ms, 200 * ms, 400 * ms, 800 * ms, 1600 * ms, 3200 * ms, 5000 * ms, 5000 * ms, 5000 * ms,
+		}, waits, same)
 		now = now.Add(2 * time.Minute)
 		require.Zero(t, fail(g, "192.0.2.1:4000", "app"), "failed logins are forgotten after a minute")
 	}

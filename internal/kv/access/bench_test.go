@@ -12,7 +12,7 @@ func BenchmarkCheck(b *testing.B) {
 		spec := catalog.Commands.Lookup(args[0])
 		b.Run(spec.Name, func(b *testing.B) {
 			for b.Loop() {
-				if u.Check(spec, args) != nil {
+				if u.Check(0, spec, args) != nil {
 					b.Fatal("the command should be allowed")
 				}
 			}

@@ -1,24 +1,39 @@
 package access
 
+import "cmp"
+
 // Reason is the cause of a denial, as shown by ACL LOG.
 type Reason string
 
 // The reasons.
 const (
-	ReasonCommand Reason = "command"
-	ReasonKey     Reason = "key"
-	ReasonChannel Reason = "channel"
-	ReasonAuth    Reason = "auth" // a login failed
+	ReasonCommand  Reason = "command"
+	ReasonKey      Reason = "key"
+	ReasonChannel  Reason = "channel"
+	ReasonDatabase Reason = "database"
+	ReasonAuth     Reason = "auth" // a login failed
 )
+
+// stage orders reasons by how far the check of a selector got.
+func (r Reason) stage() int {
+	switch r {
+	case ReasonDatabase:
+		return 0
+	case ReasonCommand:
+		return 1
+	}
+	return 2
+}
 
 // Denied describes why a request was denied.
 type Denied struct {
-	User    string
-	Reason  Reason
-	Command string // the command's full name
-	Key     string // for ReasonKey
-	Channel string // for ReasonChannel
-	AllKeys bool   // for ReasonKey: the command needs access to all keys
+	User     string
+	Reason   Reason
+	Command  string // the command's full name
+	Key      string // for ReasonKey
+	Channel  string // for ReasonChannel
+	Database string // for ReasonDatabase, if an argument of the command names the database
+	AllKeys  bool   // for ReasonKey: the command needs access to all keys
 }
 
 // Error returns the message for the client, which does not name the key.
@@ -31,6 +46,8 @@ func (d *Denied) Error() string {
 		return "NOPERM No permissions to access a key"
 	case ReasonChannel:
 		return "NOPERM No permissions to access a channel"
+	case ReasonDatabase:
+		return "NOPERM No permissions to access database"
 	}
 	return "NOPERM " + d.Detail()
 }
@@ -42,6 +59,8 @@ func (d *Denied) Detail() string {
 		return "User " + d.User + " has no permissions to run the '" + d.Command + "' command"
 	case d.Reason == ReasonChannel:
 		return "User " + d.User + " has no permissions to access the '" + d.Channel + "' channel"
+	case d.Reason == ReasonDatabase:
+		return "User " + d.User + " has no permissions to access database " + cmp.Or(d.Database, d.Command)
 	case d.AllKeys:
 		return "User " + d.User + " has no permissions to access all keys, which '" + d.Command + "' changes"
 	}

@@ -1,8 +1,9 @@
 package access
 
 import (
-	"slices"
 	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
 // redisCommands lists the commands and subcommands of Redis 8.8 and Valkey 9.1 that ringkv lacks. Rules may name them,
@@ -26,8 +27,8 @@ var redisCategories = []string{
 
 // isModuleCommand reports whether a name belongs to one of the modules that come with Redis 8, such as json.get.
 func isModuleCommand(name string) bool {
-	module, rest, _ := strings.Cut(name, ".")
-	return rest != "" && isWord(rest) && slices.Contains([]string{"json", "ft", "ts", "bf", "cf", "cms", "topk", "tdigest"}, module)
+	_, rest, _ := strings.Cut(name, ".")
+	return isWord(rest) && command.ModuleOf(name) != ""
 }
 
 const redisNames = `
@@ -38,8 +39,7 @@ pfmerge pfselftest restore-asking script|debug,kill,load xack
 xadd xautoclaim xclaim xdel xgroup|create,createconsumer,delconsumer,destroy,help,setid
 xinfo|consumers,groups,help,stream xlen xpending xrange xread xreadgroup xrevrange xsetid xtrim
 arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan
-arseek arset client|capa,import-source clusterscan commandlog|get,help,len,reset delex hotkeys|get,help,reset,start,stop
-cluster|cancelslotmigrations,flushslot,getslotmigrations,migrateslots,migration,slot-stats,syncslots increx trimslots
+arseek arset client|import-source clusterscan commandlog|get,help,len,reset hotkeys|get,help,reset,start,stop
+cluster|cancelslotmigrations,flushslot,getslotmigrations,migrateslots,migration,slot-stats,syncslots trimslots
 vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim
-xackdel xcfgset xdelex xidmprecord xnack
 `

@@ -17,7 +17,7 @@ func TestACLListOfNewerServersIsAccepted(t *testing.T) {
 	}
 	require.Equal(t, rulesOf("on", "+get"), rulesOf("on", "alldbs", "+get"))
 	for _, rule := range []string{"db=1,2", "resetdbs", "(db=0 +get)"} {
-		require.Contains(t, rulesOf(rule), "permissions apply to all databases", rule)
+		require.NoError(t, newUser("u").applyRules(strings.Fields(rule), false), rule)
 	}
 	require.Contains(t, rulesOf("+nosuch.command"), problemUnknown)
 }

@@ -23,7 +23,9 @@ func TestRestoredUsersHaveNoOwner(t *testing.T) {
 	require.True(t, login(same, "default", "old"))
 	require.True(t, login(same, "checkout", "secret"))
 	require.True(t, login(same, "anybody", ""))
-	taken, err := same.Apply(cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "default", Owner: "KVCluster shop/other", Rules: []string{"resetpass", ">new"}}}})
+	taken, err := same.Apply(cluster.ChangeUsers{
+		Set: []cluster.SetUser{{Name: "default", Owner: "KVCluster shop/other", Rules: []string{"resetpass", ">new"}}},
+	})
 	require.NoError(t, err, "another cluster may take over a restored user")
 	require.True(t, login(taken, "default", "new"))
 

@@ -34,7 +34,7 @@ const (
 	problemAllKeys     = "~* already allows all keys, so another pattern has no effect: use resetkeys first"
 	problemAllChannels = "&* already allows all channels, so another pattern has no effect: use resetchannels first"
 	problemFirstArg    = "a rule can name a command or a subcommand, but not its arguments"
-	problemDatabases   = "permissions apply to all databases: remove db= and resetdbs, or restrict the user with key patterns"
+	problemDatabase    = "The provided database ID is out of range"
 	problemText        = "a rule must be valid UTF-8; use ? in a pattern to match any byte"
 )
 
@@ -58,7 +58,7 @@ func ParsePermissions(text string) ([]string, error) {
 	for _, r := range rules {
 		word := strings.ToLower(r)
 		if isPassword(r) || slices.Contains([]string{"on", "off", "nopass", "resetpass", "reset"}, word) {
-			return nil, &RuleError{RedactRules([]string{r})[0], "only command, key and channel permissions are allowed here"}
+			return nil, &RuleError{RedactRules([]string{r})[0], "only command, key, channel and database permissions are allowed here"}
 		}
 	}
 	return rules, newUser("").applyRules(rules, false)
@@ -93,6 +93,7 @@ func (u *User) applyRules(rules []string, fromDocument bool) error {
 		return invalidf("a user can have at most %d rules: use patterns and categories", maxRules)
 	}
 	u.unrestricted = slices.ContainsFunc(u.selectors, func(s selector) bool { return s.allowsAll() })
+	u.hasDatabaseRules = slices.ContainsFunc(u.selectors, func(s selector) bool { return s.databases.rule != "" })
 	return nil
 }
 
@@ -179,9 +180,8 @@ func (u *User) applyPassword(kind byte, password string) string {
 	return ""
 }
 
-// apply applies one command, key or channel rule. It returns a description of the problem if the rule is invalid, or
-// "".
-func (s *selector) apply(rule string, fromDocument bool) string {
+// apply applies one command, key, channel or database rule. It returns a description of the problem if the rule is invalid, or "".
+func (s *selector) apply(rule string, fromDocument bool) (problem string) {
 	switch strings.ToLower(rule) {
 	case "~*", "allkeys":
 		s.allKeys, s.patterns = true, nil
@@ -195,14 +195,12 @@ func (s *selector) apply(rule string, fromDocument bool) string {
 		s.allCommands, s.commands = true, nil
 	case "-@all", "nocommands":
 		s.allCommands, s.commands = false, nil
-	case "alldbs": // Valkey's default, and always true here
-	case "resetdbs":
-		return problemDatabases
 	case "":
 		return problemSyntax
 	default:
-		if strings.HasPrefix(strings.ToLower(rule), "db=") {
-			return problemDatabases
+		if isDatabaseRule(rule) {
+			s.databases, problem = parseDatabaseRule(rule)
+			return problem
 		}
 		switch rule[0] {
 		case '~', '%':
@@ -263,7 +261,8 @@ func (s *selector) applyChannels(text string) string {
 // applyCommand adds a rule for a command, subcommand or category. It supersedes earlier rules for the same name or its
 // subcommands.
 func (s *selector) applyCommand(sign byte, name string, fromDocument bool) string {
-	if problem := validateCommandRule(sign, name); problem != "" && (!fromDocument || problem != problemUnknown || !isWord(name) || name == "") {
+	if problem := validateCommandRule(sign, name); problem != "" &&
+		(!fromDocument || problem != problemUnknown || !isWord(name) || name == "") {
 		return problem
 	}
 	s.commands = slices.DeleteFunc(s.commands, func(r string) bool { return r[1:] == name || strings.HasPrefix(r[1:], name+"|") })

@@ -1,10 +1,8 @@
 package access
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -12,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // rulesOf applies rules to a new user and returns the ACL LIST output or the error.
@@ -23,7 +22,7 @@ func rulesOf(rules ...string) string {
 	return strings.Join(u.Rules(), " ")
 }
 
-// The expected values are those of Redis 7.2.11, except for the wording of some errors.
+// The expected values come from Redis 7.2.11, except for the wording of some errors.
 func TestRulesMatchRedis(t *testing.T) {
 	const none = "off sanitize-payload resetchannels -@all"
 	for rules, want := range map[string]string{
@@ -46,35 +45,37 @@ func TestRulesMatchRedis(t *testing.T) {
 		"on nopass skip-sanitize-payload": "on nopass skip-sanitize-payload resetchannels -@all",
 		"on nopass ~* +@all &* reset":     none,
 		">x nopass":                       "off nopass sanitize-payload resetchannels -@all",
-		"nopass >x":                       "off sanitize-payload #2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881 resetchannels -@all",
-		">x <x >x resetpass":              none,
-		"+nosuch":                         "Error in ACL SETUSER modifier '+nosuch': " + problemUnknown,
-		"+@nosuch":                        "Error in ACL SETUSER modifier '+@nosuch': " + problemUnknown,
-		"+config|nosuch":                  "Error in ACL SETUSER modifier '+config|nosuch': " + problemUnknown,
-		"+ringkv.read":                    "Error in ACL SETUSER modifier '+ringkv.read': " + problemUnknown,
-		"-select|0":                       "Error in ACL SETUSER modifier '-select|0': " + problemUnknown,
-		"+config|get|x":                   "Error in ACL SETUSER modifier '+config|get|x': " + problemFirstArg,
-		"+get|":                           "Error in ACL SETUSER modifier '+get|': " + problemSyntax,
-		"foo":                             "Error in ACL SETUSER modifier 'foo': " + problemSyntax,
-		")":                               "Error in ACL SETUSER modifier ')': " + problemSyntax,
-		"(on)":                            "Error in ACL SETUSER modifier '(on)': " + problemSyntax,
-		"%~a":                             "Error in ACL SETUSER modifier '%~a': " + problemSyntax,
-		"%X~a":                            "Error in ACL SETUSER modifier '%X~a': " + problemSyntax,
-		"%R":                              "Error in ACL SETUSER modifier '%R': " + problemSyntax,
-		"~* ~a":                           "Error in ACL SETUSER modifier '~a': " + problemAllKeys,
-		"&* &a":                           "Error in ACL SETUSER modifier '&a': " + problemAllChannels,
-		"(+get ~x":                        "Error in ACL SETUSER modifier '(+get ~x': the parenthesis is not closed",
-		"#abc":                            "Error in ACL SETUSER modifier '#(redacted)': " + problemHash,
-		"!abc":                            "Error in ACL SETUSER modifier '!(redacted)': " + problemHash,
-		"<secret":                         "Error in ACL SETUSER modifier '<(redacted)': " + problemNoSuch,
-		">":                               "Error in ACL SETUSER modifier '>(redacted)': " + problemEmpty,
+		"nopass >x": "off sanitize-payload #2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881 " +
+			"resetchannels -@all",
+		">x <x >x resetpass": none,
+		"+nosuch":            "Error in ACL SETUSER modifier '+nosuch': " + problemUnknown,
+		"+@nosuch":           "Error in ACL SETUSER modifier '+@nosuch': " + problemUnknown,
+		"+config|nosuch":     "Error in ACL SETUSER modifier '+config|nosuch': " + problemUnknown,
+		"+ringkv.read":       "Error in ACL SETUSER modifier '+ringkv.read': " + problemUnknown,
+		"-select|0":          "Error in ACL SETUSER modifier '-select|0': " + problemUnknown,
+		"+config|get|x":      "Error in ACL SETUSER modifier '+config|get|x': " + problemFirstArg,
+		"+get|":              "Error in ACL SETUSER modifier '+get|': " + problemSyntax,
+		"foo":                "Error in ACL SETUSER modifier 'foo': " + problemSyntax,
+		")":                  "Error in ACL SETUSER modifier ')': " + problemSyntax,
+		"(on)":               "Error in ACL SETUSER modifier '(on)': " + problemSyntax,
+		"%~a":                "Error in ACL SETUSER modifier '%~a': " + problemSyntax,
+		"%X~a":               "Error in ACL SETUSER modifier '%X~a': " + problemSyntax,
+		"%R":                 "Error in ACL SETUSER modifier '%R': " + problemSyntax,
+		"~* ~a":              "Error in ACL SETUSER modifier '~a': " + problemAllKeys,
+		"&* &a":              "Error in ACL SETUSER modifier '&a': " + problemAllChannels,
+		"(+get ~x":           "Error in ACL SETUSER modifier '(+get ~x': the parenthesis is not closed",
+		"#abc":               "Error in ACL SETUSER modifier '#(redacted)': " + problemHash,
+		"!abc":               "Error in ACL SETUSER modifier '!(redacted)': " + problemHash,
+		"<secret":            "Error in ACL SETUSER modifier '<(redacted)': " + problemNoSuch,
+		">":                  "Error in ACL SETUSER modifier '>(redacted)': " + problemEmpty,
 		"#e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855": "Error in ACL SETUSER modifier '#(redacted)': " + problemEmpty,
 		"~\xff": "Error in ACL SETUSER modifier '~\xff': " + problemText,
 	} {
 		require.Equal(t, want, rulesOf(strings.Fields(rules)...), rules)
 	}
 	require.Equal(t, "Error in ACL SETUSER modifier '~a b': Syntax error", rulesOf("~a b"))
-	require.Contains(t, rulesOf(strings.Fields(strings.Repeat(">x >y ", 8)+">1 >2 >3 >4 >5 >6 >7 >8 >9 >10 >11 >12 >13 >14 >15")...), "16 passwords")
+	require.Contains(t, rulesOf(strings.Fields(strings.Repeat(">x >y ", 8)+">1 >2 >3 >4 >5 >6 >7 >8 >9 >10 >11 >12 >13 >14 >15")...),
+		"16 passwords")
 	require.Contains(t, rulesOf(strings.Fields(strings.Repeat("(~a) ", 128))...), "256 rules")
 }
 
@@ -87,7 +88,7 @@ func TestSortByPatternRequiresAllKeys(t *testing.T) {
 			"SORT_RO {a}l": false, "SORT_RO {a}l BY nosort GET #": false, "SORT_RO {a}l BY {a}w*": true, "SORT_RO {a}l GET {a}w*->f": true,
 		} {
 			call := catalogtest.Call(t, line)
-			denied := u.Explain(call.Spec, call.Args)
+			denied := u.Explain(0, call.Spec, call.Args)
 			require.Equal(t, allowed || !others, denied == nil, "%s: %s", rules, line)
 			require.True(t, denied == nil || denied.AllKeys)
 		}
@@ -108,7 +109,8 @@ func TestParsePermissionsRejectsPasswords(t *testing.T) {
 // FuzzRulesMakeTheSameUserAgain checks that applying a user's ACL LIST output to a new user yields an equal user.
 func FuzzRulesMakeTheSameUserAgain(f *testing.F) {
 	for _, seed := range []string{
-		"on >p ~a* %R~b +@read -get (+set %W~c &x)", "nopass allkeys allcommands -config|set +select|0", "( ~(a) +get|x )", "skip-sanitize-payload &* +@all -@all", "%rW~~ -@all|x",
+		"on >p ~a* %R~b +@read -get (+set %W~c &x)",
+		"nopass allkeys allcommands -config|set +select|0", "( ~(a) +get|x )", "skip-sanitize-payload &* +@all -@all", "%rW~~ -@all|x",
 	} {
 		f.Add(seed)
 	}
@@ -125,9 +127,7 @@ func FuzzRulesMakeTheSameUserAgain(f *testing.F) {
 
 // The fast paths for exact and prefix patterns must agree with the general glob matcher.
 func TestPatternsMatchAsInRedis(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	random := rand.New(rand.NewPCG(seed, 0))
+	random := seeds.Rand(t)
 	text := func(letters string, most int) string {
 		b := make([]byte, random.IntN(most))
 		for i := range b {
@@ -145,7 +145,9 @@ func TestPatternsMatchAsInRedis(t *testing.T) {
 // A client that chooses key names must not be able to keep a node busy matching them against its user's patterns.
 func TestMatchingAKeyTakesABoundedNumberOfSteps(t *testing.T) {
 	key := []byte(strings.Repeat("a", 64<<10))
-	for _, text := range []string{"*" + strings.Repeat("a", 100) + "b", "*" + strings.Repeat("?", 100) + "b", "*[" + strings.Repeat("b", 100) + "]"} {
+	for _, text := range []string{
+		"*" + strings.Repeat("a", 100) + "b", "*" + strings.Repeat("?", 100) + "b", "*[" + strings.Repeat("b", 100) + "]",
+	} {
 		p, long := newPattern(text, permRead), append(key[:len(key):len(key)], 'b')
 		require.True(t, p.matches(long[len(long)-200:]), "%.20s", text)
 		require.True(t, command.GlobMatch([]byte(text), long), "%.20s", text)
@@ -172,7 +174,8 @@ func TestEveryCommandDeclaresPermissions(t *testing.T) {
 		require.Equal(t, s.Scope == command.Key || s.Scope == command.Keys, s.HasKeys(), "%s: scope and key specs must agree", s.FullName)
 		allowed := permissions(0)
 		for _, k := range s.KeySpecs {
-			require.NotZero(t, k.Flags&(command.KeyRO|command.KeyRW|command.KeyOW|command.KeyRM), "%s: every key spec needs an access flag", s.FullName)
+			require.NotZero(t, k.Flags&(command.KeyRO|command.KeyRW|command.KeyOW|command.KeyRM), "%s: every key spec needs an access flag",
+				s.FullName)
 			allowed |= requiredPermissions(k.Flags)
 		}
 		if s.HasKeys() && s.FullName != "xreadgroup" { // as in Redis, read permission suffices for XREADGROUP

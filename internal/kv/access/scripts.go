@@ -18,7 +18,7 @@ func (u *User) ScriptPermissions() []byte {
 	lines := []string{u.name}
 	for i := range u.selectors {
 		s := &u.selectors[i]
-		lines = append(lines, strings.Join(slices.Concat(s.keyRules(), s.channelRules(), s.scriptCommandRules()), " "))
+		lines = append(lines, strings.Join(slices.Concat(s.keyRules(), s.channelRules(), s.databases.rules(), s.scriptCommandRules()), " "))
 	}
 	return []byte(strings.Join(lines, "\n"))
 }

@@ -8,12 +8,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// selector is a set of command, key and channel permissions. A request must be allowed entirely by one selector.
+// selector is a set of command, key, channel and database permissions. A request must be allowed entirely by one selector.
 type selector struct {
 	patterns    []pattern // key patterns; empty if allKeys is set
 	allKeys     bool
 	channels    []string // channel patterns; empty if allChannels is set
 	allChannels bool
+	databases   databaseLimit
 	// commands holds the rules that follow +@all or -@all, such as "+get", "-config|set" and "+@read". Only the last
 	// rule for each name is kept.
 	commands    []string
@@ -36,7 +37,7 @@ func (s *selector) rules() []string {
 	if !s.allChannels {
 		channels = append([]string{"resetchannels"}, channels...)
 	}
-	return slices.Concat(s.keyRules(), channels, s.commandRules())
+	return slices.Concat(s.keyRules(), channels, s.databases.rules(), s.commandRules())
 }
 
 func (s *selector) keyRules() []string {
@@ -68,9 +69,12 @@ func (s *selector) commandRules() []string {
 	return append([]string{"-@all"}, s.commands...)
 }
 
-// check returns the reason why a command is denied, or "" if it is allowed. For ReasonKey it also returns the index of
-// the offending argument, or 0 if the command needs all keys.
-func (s *selector) check(spec *command.Spec, args [][]byte) (Reason, int) {
+// check returns the reason why a command is denied in a database, or "" if it is allowed. It also returns the index of the
+// offending argument, or 0 if there is none, as when the command needs all keys.
+func (s *selector) check(database int, spec *command.Spec, args [][]byte) (Reason, int) {
+	if denied, at := spec.UsesDatabases(s.databases.denied, database, args); denied {
+		return ReasonDatabase, at
+	}
 	if !s.mayRun(spec, args) {
 		return ReasonCommand, 0
 	}
@@ -141,14 +145,14 @@ func (s *selector) mayUseAllKeys(need permissions) bool {
 	return s.allKeys || slices.ContainsFunc(s.patterns, func(p pattern) bool { return p.perms&need != 0 && p.text == "*" })
 }
 
-// allowsAll reports whether the selector allows all commands, keys and channels.
+// allowsAll reports whether the selector allows all commands, keys, channels and databases.
 func (s *selector) allowsAll() bool {
 	for id := range catalog.Commands.NumSpecs() {
 		if !s.has(id) {
 			return false
 		}
 	}
-	return s.allKeys && s.allChannels
+	return s.allKeys && s.allChannels && s.databases.denied == 0
 }
 
 func (s *selector) has(id int) bool { return s.allowed[id>>6]&(1<<(id&63)) != 0 }
@@ -189,7 +193,7 @@ var singleKeys = func() []singleKey {
 	of := make([]singleKey, catalog.Commands.NumSpecs())
 	for id := range of {
 		spec := catalog.Commands.ByID(id)
-		if len(spec.KeySpecs) != 1 || spec.KeySpecs[0].ReadsPatternKeys != nil || spec.Flags&command.Internal != 0 {
+		if len(spec.KeySpecs) != 1 || spec.KeySpecs[0].ReadsPatternKeys != nil || spec.Flags&command.Internal != 0 || spec.Name == "move" {
 			continue
 		}
 		if k := spec.KeySpecs[0]; k.Last == 0 && !k.ByCount {

@@ -31,14 +31,14 @@ type loginThrottle struct {
 }
 
 // failed records a failed login and returns how long to delay the reply.
-func (g *loginThrottle) failed(address, name string, now time.Time) time.Duration {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return max(g.count("address "+network(address), now), g.count("user "+name, now))
+func (t *loginThrottle) failed(address, name string, now time.Time) time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return max(t.count("address "+network(address), now), t.count("user "+name, now))
 }
 
-func (g *loginThrottle) count(what string, now time.Time) time.Duration {
-	p := &g.buckets[maphash.String(g.seed, what)%uint64(len(g.buckets))]
+func (t *loginThrottle) count(what string, now time.Time) time.Duration {
+	p := &t.buckets[maphash.String(t.seed, what)%uint64(len(t.buckets))]
 	if now.Unix()-p.last > int64(failureWindow/time.Second) {
 		p.failures = 0
 	}

@@ -40,7 +40,8 @@ type User struct {
 	// since is the revision at which the user's earlier logins were last invalidated; see Users.Current.
 	since uint64
 
-	unrestricted bool
+	unrestricted     bool
+	hasDatabaseRules bool
 }
 
 // newUser returns a user in the initial state of ACL SETUSER: disabled and without permissions.
@@ -58,7 +59,7 @@ func (u *User) Enabled() bool { return u.enabled }
 // NeedsPassword reports whether logging in as the user requires a correct password.
 func (u *User) NeedsPassword() bool { return !u.noPassword }
 
-// Unrestricted reports whether the user may run all commands on all keys and channels.
+// Unrestricted reports whether the user may run all commands on all keys, channels and databases.
 func (u *User) Unrestricted() bool { return u.unrestricted }
 
 // allowsAnonymous reports whether any client may log in as the user.
@@ -146,7 +147,7 @@ func (u *User) Flags() []string {
 }
 
 // Selector is what one selector allows, as ACL GETUSER shows it.
-type Selector struct{ Commands, Keys, Channels string }
+type Selector struct{ Commands, Keys, Channels, Databases string }
 
 // Selectors returns the user's root permissions followed by those of each parenthesized selector.
 func (u *User) Selectors() []Selector {
@@ -155,24 +156,25 @@ func (u *User) Selectors() []Selector {
 		s := &u.selectors[i]
 		out[i] = Selector{
 			Commands: strings.Join(s.commandRules(), " "), Keys: strings.Join(s.keyRules(), " "), Channels: strings.Join(s.channelRules(), " "),
+			Databases: s.databases.String(),
 		}
 	}
 	return out
 }
 
-// Check returns nil if the user may execute a command, and a *Denied otherwise. The arity must have been checked.
-func (u *User) Check(spec *command.Spec, args [][]byte) error {
+// Check returns nil if the user may execute a command in a database, and a *Denied otherwise. The arity must have been checked.
+func (u *User) Check(database int, spec *command.Spec, args [][]byte) error {
 	if u.unrestricted && spec.Flags&command.Internal == 0 {
 		return nil
 	}
 	if k := singleKeys[spec.ID]; k.index > 0 {
 		for i := range u.selectors {
-			if s := &u.selectors[i]; s.has(spec.ID) && s.mayUse(args[k.index], k.need) {
+			if s := &u.selectors[i]; s.has(spec.ID) && !s.databases.denied.Has(database) && s.mayUse(args[k.index], k.need) {
 				return nil
 			}
 		}
 	}
-	if d := u.Explain(spec, args); d != nil {
+	if d := u.Explain(database, spec, args); d != nil {
 		return d
 	}
 	return nil
@@ -180,23 +182,26 @@ func (u *User) Check(spec *command.Spec, args [][]byte) error {
 
 // Explain returns the reason why a command is denied, or nil if it is allowed. As in Redis, it reports the reason from the
 // selector whose check got furthest.
-func (u *User) Explain(spec *command.Spec, args [][]byte) *Denied {
+func (u *User) Explain(database int, spec *command.Spec, args [][]byte) *Denied {
 	if spec.Flags&command.NoAuth != 0 {
 		return nil
 	}
-	worst, furthest := ReasonCommand, 0
-	if spec.Flags&command.Internal == 0 {
-		for i := range u.selectors {
-			reason, at := u.selectors[i].check(spec, args)
-			if reason == "" {
-				return nil
-			}
-			if reason != ReasonCommand && at >= furthest {
-				worst, furthest = reason, at
-			}
+	if spec.Flags&command.Internal != 0 {
+		return &Denied{User: u.name, Reason: ReasonCommand, Command: spec.FullName}
+	}
+	worst, furthest := ReasonDatabase, 0
+	for i := range u.selectors {
+		switch reason, at := u.selectors[i].check(database, spec, args); {
+		case reason == "":
+			return nil
+		case reason.stage() > worst.stage(), reason.stage() == worst.stage() && at >= furthest:
+			worst, furthest = reason, at
 		}
 	}
 	d := &Denied{User: u.name, Reason: worst, Command: spec.FullName}
+	if d.Reason == ReasonDatabase && furthest > 0 {
+		d.Database = string(args[furthest])
+	}
 	if d.Reason == ReasonKey {
 		if d.AllKeys = furthest == 0; !d.AllKeys {
 			d.Key = string(args[furthest])
@@ -208,9 +213,10 @@ func (u *User) Explain(spec *command.Spec, args [][]byte) *Denied {
 	return d
 }
 
-// MayRead reports whether the user has read permission on key, and so may learn that it exists.
-func (u *User) MayRead(key []byte) bool {
-	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.mayUse(key, permRead) })
+// MayRead reports whether the user has read permission on a key of a database, and so may learn that it exists.
+func (u *User) MayRead(database int, key []byte) bool {
+	return u.unrestricted ||
+		slices.ContainsFunc(u.selectors, func(s selector) bool { return !s.databases.denied.Has(database) && s.mayUse(key, permRead) })
 }
 
 // MayUseChannel reports whether the user may receive the messages of a channel or channel pattern.
@@ -218,7 +224,8 @@ func (u *User) MayUseChannel(channel []byte, isPattern bool) bool {
 	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.mayUseChannel(channel, isPattern) })
 }
 
-// MayReadAll reports whether the user may read every possible key through a command that has no key arguments.
+// MayReadAll reports whether the user may read every possible key of every database through a command that has no key arguments.
 func (u *User) MayReadAll(spec *command.Spec) bool {
-	return u.unrestricted || slices.ContainsFunc(u.selectors, func(s selector) bool { return s.has(spec.ID) && s.mayUseAllKeys(permRead) })
+	return u.unrestricted ||
+		slices.ContainsFunc(u.selectors, func(s selector) bool { return s.has(spec.ID) && s.databases.denied == 0 && s.mayUseAllKeys(permRead) })
 }

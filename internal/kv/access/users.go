@@ -22,6 +22,8 @@ type Users struct {
 	byName   map[string]*User
 	// anonymous is the user for unauthenticated clients, or nil if a login is required.
 	anonymous *User
+	// extraPassword may be nil; see WithExtraPassword.
+	extraPassword func() string
 }
 
 // Provider provides access to the user list of a cluster. In production it is implemented by the node.
@@ -38,7 +40,9 @@ var (
 	// anonymousDefault is the user for unauthenticated clients if logins are optional but the default user has a password.
 	anonymousDefault = newDefault()
 	open             = (&Users{mode: cluster.AccessOpen, byName: map[string]*User{DefaultName: newDefault()}}).resolveAnonymous()
-	closed           = (&Users{mode: cluster.AccessRequired, byName: map[string]*User{DefaultName: newDefault("resetpass")}}).resolveAnonymous()
+	closed           = (&Users{
+		mode: cluster.AccessRequired, byName: map[string]*User{DefaultName: newDefault("resetpass")},
+	}).resolveAnonymous()
 )
 
 // newDefault returns the default user, which has all permissions and no password unless rules override that.
@@ -86,6 +90,17 @@ func (u *Users) resolveAnonymous() *Users {
 	return u
 }
 
+// WithExtraPassword returns a list whose default user also accepts the result of password, unless that is empty. It is neither encoded
+// nor passed on by Apply.
+func (u *Users) WithExtraPassword(password func() string) *Users {
+	if password == nil {
+		return u
+	}
+	extended := *u
+	extended.extraPassword = password
+	return &extended
+}
+
 // Login returns the named user if the password is correct. It takes the same time whatever the cause of a failure. In
 // an Open cluster the default user accepts any password, so that clients that still send a former password keep
 // working.
@@ -98,6 +113,12 @@ func (u *Users) Login(name, password string) (*User, bool) {
 	sent, match := sha256.Sum256([]byte(password)), 0
 	for i := range hashes {
 		match |= subtle.ConstantTimeCompare(sent[:], hashes[i][:])
+	}
+	if u.extraPassword != nil {
+		extra := u.extraPassword()
+		if sum := sha256.Sum256([]byte(extra)); extra != "" && name == DefaultName {
+			match |= subtle.ConstantTimeCompare(sent[:], sum[:])
+		}
 	}
 	switch {
 	case user == nil:
@@ -147,6 +168,16 @@ func (u *Users) Status() *cluster.UsersStatus {
 // logins once that user has a password or is disabled, and becomes Open again when the user is enabled without a
 // password.
 func (u *Users) Apply(c cluster.ChangeUsers) (*Users, error) {
+	return u.apply(c, func(a, b string) bool { return a == b })
+}
+
+// ApplyAfterPromotion is Apply for a cluster that has taken over from another. Its resources may change the users that their counterparts
+// in the other cluster own.
+func (u *Users) ApplyAfterPromotion(c cluster.ChangeUsers) (*Users, error) {
+	return u.apply(c, areCounterparts)
+}
+
+func (u *Users) apply(c cluster.ChangeUsers, sameOwner ownerMatch) (*Users, error) {
 	next := &Users{revision: u.revision + 1, mode: u.mode, byName: maps.Clone(u.byName)}
 	switch c.Mode {
 	case "":
@@ -156,12 +187,12 @@ func (u *Users) Apply(c cluster.ChangeUsers) (*Users, error) {
 		return nil, invalidf("unknown access mode %.20q: use Open, Optional or Required", c.Mode)
 	}
 	for _, name := range c.Delete {
-		if err := next.remove(name, c); err != nil {
+		if err := next.remove(name, c, sameOwner); err != nil {
 			return nil, err
 		}
 	}
 	for _, s := range c.Set {
-		if err := next.set(s); err != nil {
+		if err := next.set(s, sameOwner); err != nil {
 			return nil, err
 		}
 	}
@@ -180,26 +211,26 @@ func (u *Users) Apply(c cluster.ChangeUsers) (*Users, error) {
 	return next.resolveAnonymous(), nil
 }
 
-func (u *Users) remove(name string, c cluster.ChangeUsers) error {
+func (u *Users) remove(name string, c cluster.ChangeUsers, sameOwner ownerMatch) error {
 	user := u.byName[name]
 	switch {
 	case user == nil:
 		return nil
 	case name == DefaultName:
 		return invalidf("The 'default' user cannot be removed")
-	case user.owner != "" && user.owner != c.By &&
-		!slices.ContainsFunc(c.Set, func(s cluster.SetUser) bool { return s.Name == name && s.Owner == user.owner }):
+	case user.owner != "" && !sameOwner(user.owner, c.By) &&
+		!slices.ContainsFunc(c.Set, func(s cluster.SetUser) bool { return s.Name == name && sameOwner(s.Owner, user.owner) }):
 		return ownedError(user)
 	}
 	delete(u.byName, name)
 	return nil
 }
 
-func (u *Users) set(s cluster.SetUser) error {
+func (u *Users) set(s cluster.SetUser, sameOwner ownerMatch) error {
 	before := u.byName[s.Name]
 	user := newUser(s.Name)
 	if before != nil {
-		if before.owner != "" && before.owner != s.Owner {
+		if before.owner != "" && !sameOwner(before.owner, s.Owner) {
 			return ownedError(before)
 		}
 		user = before.clone()
@@ -254,3 +285,15 @@ func (e conflictError) Error() string { return string(e) }
 
 // Unwrap returns cluster.ErrConflict.
 func (e conflictError) Unwrap() error { return cluster.ErrConflict }
+
+// ownerMatch reports whether two owners, such as "KVUser shop/checkout", stand for the same resource.
+type ownerMatch func(a, b string) bool
+
+// areCounterparts is the ownerMatch for a promoted standby. It has the users of its former primary, which may have been in another
+// namespace and had another name.
+func areCounterparts(a, b string) bool {
+	kind, _, _ := strings.Cut(a, " ")
+	_, name, _ := strings.Cut(a, "/")
+	return a == b || kind == "KVCluster" && strings.HasPrefix(b, "KVCluster ") ||
+		kind == "KVUser" && strings.HasPrefix(b, "KVUser ") && strings.HasSuffix(b, "/"+name)
+}

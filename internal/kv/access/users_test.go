@@ -61,7 +61,10 @@ func TestAccessModes(t *testing.T) {
 		none, wrong, own bool
 	}{
 		{cluster.ChangeUsers{}, cluster.AccessOpen, true, true, true},
-		{cluster.ChangeUsers{Mode: "Optional", Set: []cluster.SetUser{{Name: "default", Rules: []string{">right"}}}}, cluster.AccessOptional, true, false, true},
+		{
+			cluster.ChangeUsers{Mode: "Optional", Set: []cluster.SetUser{{Name: "default", Rules: []string{">right"}}}}, cluster.AccessOptional,
+			true, false, true,
+		},
 		{cluster.ChangeUsers{Mode: "Required"}, cluster.AccessRequired, false, false, true},
 		{cluster.ChangeUsers{Mode: "Open"}, cluster.AccessOpen, true, true, true},
 		{cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "default", Rules: []string{"nopass"}}}}, cluster.AccessOpen, true, true, true},
@@ -115,7 +118,9 @@ func TestLoginEndsWhenUserIsDeletedOrDisabled(t *testing.T) {
 }
 
 func TestApplyIsAtomic(t *testing.T) {
-	u, err := withUsers(t, Open(), "u on >a").Apply(cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "checkout", Rules: []string{"on", ">x"}, Owner: "KVUser shop/checkout"}}})
+	u, err := withUsers(t, Open(), "u on >a").Apply(cluster.ChangeUsers{
+		Set: []cluster.SetUser{{Name: "checkout", Rules: []string{"on", ">x"}, Owner: "KVUser shop/checkout"}},
+	})
 	require.NoError(t, err)
 	for _, c := range []struct {
 		change cluster.ChangeUsers
@@ -124,13 +129,22 @@ func TestApplyIsAtomic(t *testing.T) {
 	}{
 		{cluster.ChangeUsers{Mode: "Closed"}, `unknown access mode "Closed": use Open, Optional or Required`, cluster.ErrInvalid},
 		{cluster.ChangeUsers{Delete: []string{"u", "default"}}, "The 'default' user cannot be removed", cluster.ErrInvalid},
-		{cluster.ChangeUsers{Delete: []string{"u", "checkout"}}, "user 'checkout' is managed by KVUser shop/checkout: change it there", cluster.ErrConflict},
+		{
+			cluster.ChangeUsers{Delete: []string{"u", "checkout"}}, "user 'checkout' is managed by KVUser shop/checkout: change it there",
+			cluster.ErrConflict,
+		},
 		{cluster.ChangeUsers{Delete: []string{"u"}, Set: []cluster.SetUser{{Name: "checkout", Rules: []string{"+get"}}}},
 			"user 'checkout' is managed by KVUser shop/checkout: change it there", cluster.ErrConflict},
 		{cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "new"}, {Name: "u", Rules: []string{"+get", "+nosuch"}}}},
 			"Error in ACL SETUSER modifier '+nosuch': Unknown command or category name in ACL", cluster.ErrInvalid},
-		{cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "a b"}}}, "Usernames can't contain spaces, control characters or invalid UTF-8", cluster.ErrInvalid},
-		{cluster.ChangeUsers{Set: []cluster.SetUser{{Name: strings.Repeat("n", 129)}}}, "a username must be 1 to 128 bytes long", cluster.ErrInvalid},
+		{
+			cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "a b"}}}, "Usernames can't contain spaces, control characters or invalid UTF-8",
+			cluster.ErrInvalid,
+		},
+		{
+			cluster.ChangeUsers{Set: []cluster.SetUser{{Name: strings.Repeat("n", 129)}}}, "a username must be 1 to 128 bytes long",
+			cluster.ErrInvalid,
+		},
 	} {
 		next, err := u.Apply(c.change)
 		require.Nil(t, next)
@@ -150,7 +164,10 @@ func TestApplyIsAtomic(t *testing.T) {
 func TestStatusHasNoPasswordsAndNoHashes(t *testing.T) {
 	u := withUsers(t, Open(), "app on >planted-password ~app:* +@read (%R~price:* +get)")
 	require.Equal(t, &cluster.UsersStatus{Revision: 1, Mode: "Open", Users: []cluster.UserStatus{
-		{Name: "app", Enabled: true, Passwords: 1, Rules: "on sanitize-payload ~app:* resetchannels -@all +@read (%R~price:* resetchannels -@all +get)"},
+		{
+			Name: "app", Enabled: true, Passwords: 1,
+			Rules: "on sanitize-payload ~app:* resetchannels -@all +@read (%R~price:* resetchannels -@all +get)",
+		},
 		{Name: "default", Enabled: true, Rules: "on nopass sanitize-payload ~* &* +@all"},
 	}}, u.Status())
 }

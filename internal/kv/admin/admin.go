@@ -99,6 +99,7 @@ func NewHandler(a cluster.Admin) http.Handler {
 	mux.HandleFunc("POST /admin/create-replica", commandHandler(a.CreateReplica))
 	mux.HandleFunc("POST /admin/change-config", commandHandler(a.ChangeConfig))
 	mux.HandleFunc("POST /admin/transfer-leader", commandHandler(a.TransferLeader))
+	mux.HandleFunc("POST /admin/change-layout", commandHandler(a.ChangeLayout))
 	mux.HandleFunc("POST /admin/split-partition", commandHandler(a.SplitPartition))
 	mux.HandleFunc("POST /admin/remove-replica", commandHandler(a.RemoveReplica))
 	mux.HandleFunc("POST /admin/force-sole-voter", commandHandler(a.ForceSoleVoter))

@@ -23,40 +23,43 @@ type fakeAdmin struct {
 	requests []any
 }
 
-func (s *fakeAdmin) record(v any) error { s.requests = append(s.requests, v); return s.err }
+func (a *fakeAdmin) record(v any) error { a.requests = append(a.requests, v); return a.err }
 
-func (s *fakeAdmin) Status(context.Context) (*cluster.NodeStatus, error) { return &s.status, s.err }
-func (s *fakeAdmin) PublishMap(_ context.Context, m *cluster.Map) error  { return s.record(*m) }
-func (s *fakeAdmin) CreateReplica(_ context.Context, r cluster.CreateReplica) error {
-	return s.record(r)
+func (a *fakeAdmin) Status(context.Context) (*cluster.NodeStatus, error) { return &a.status, a.err }
+func (a *fakeAdmin) PublishMap(_ context.Context, m *cluster.Map) error  { return a.record(*m) }
+func (a *fakeAdmin) CreateReplica(_ context.Context, r cluster.CreateReplica) error {
+	return a.record(r)
 }
-func (s *fakeAdmin) ChangeConfig(_ context.Context, r cluster.ChangeConfig) error { return s.record(r) }
-func (s *fakeAdmin) TransferLeader(_ context.Context, r cluster.TransferLeader) error {
-	return s.record(r)
+func (a *fakeAdmin) ChangeConfig(_ context.Context, r cluster.ChangeConfig) error { return a.record(r) }
+func (a *fakeAdmin) TransferLeader(_ context.Context, r cluster.TransferLeader) error {
+	return a.record(r)
 }
-func (s *fakeAdmin) RemoveReplica(_ context.Context, r cluster.RemoveReplica) error {
-	return s.record(r)
+func (a *fakeAdmin) RemoveReplica(_ context.Context, r cluster.RemoveReplica) error {
+	return a.record(r)
 }
-func (s *fakeAdmin) SplitPartition(_ context.Context, r cluster.SplitPartition) error {
-	return s.record(r)
+func (a *fakeAdmin) SplitPartition(_ context.Context, r cluster.SplitPartition) error {
+	return a.record(r)
 }
-func (s *fakeAdmin) ForceSoleVoter(_ context.Context, r cluster.SoleVoter) error { return s.record(r) }
-func (s *fakeAdmin) Drain(context.Context) error                                 { return s.record("drain") }
+func (a *fakeAdmin) ChangeLayout(_ context.Context, r cluster.ChangeLayout) error {
+	return a.record(r)
+}
+func (a *fakeAdmin) ForceSoleVoter(_ context.Context, r cluster.SoleVoter) error { return a.record(r) }
+func (a *fakeAdmin) Drain(context.Context) error                                 { return a.record("drain") }
 
-func (s *fakeAdmin) Key(_ context.Context, key []byte) (*cluster.KeyStatus, error) {
-	return &cluster.KeyStatus{Node: "n", Found: true, Version: 7}, s.record(string(key))
-}
-
-func (s *fakeAdmin) PartitionState(_ context.Context, partition uint32) (*cluster.StateStatus, error) {
-	return &cluster.StateStatus{Node: "n", Partition: partition, Hash: "00ff"}, s.record(partition)
-}
-
-func (s *fakeAdmin) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
-	return &cluster.UsersStatus{Revision: 6}, s.err
+func (a *fakeAdmin) Key(_ context.Context, key []byte) (*cluster.KeyStatus, error) {
+	return &cluster.KeyStatus{Node: "n", Found: true, Version: 7}, a.record(string(key))
 }
 
-func (s *fakeAdmin) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
-	return &cluster.UsersStatus{Revision: 7, Mode: c.Mode}, s.record(c)
+func (a *fakeAdmin) PartitionState(_ context.Context, partition uint32) (*cluster.StateStatus, error) {
+	return &cluster.StateStatus{Node: "n", Partition: partition, Hash: "00ff"}, a.record(partition)
+}
+
+func (a *fakeAdmin) UsersStatus(context.Context) (*cluster.UsersStatus, error) {
+	return &cluster.UsersStatus{Revision: 6}, a.err
+}
+
+func (a *fakeAdmin) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
+	return &cluster.UsersStatus{Revision: 7, Mode: c.Mode}, a.record(c)
 }
 
 func serve(t *testing.T, s *fakeAdmin) *Client {
@@ -75,7 +78,9 @@ func TestAdminCallsRoundTrip(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, &s.status, got)
 
-	m := cluster.Map{ClusterID: "c", Revision: 4, Partitions: 1, Initial: [][]cluster.Replica{{{ID: 1, Node: "n"}}}, Members: []cluster.Member{{ID: "n"}}}
+	m := cluster.Map{
+		ClusterID: "c", Revision: 4, Partitions: 1, Initial: [][]cluster.Replica{{{ID: 1, Node: "n"}}}, Members: []cluster.Member{{ID: "n"}},
+	}
 	want := []any{
 		m,
 		cluster.CreateReplica{ClusterID: "c", Partition: 1, ID: 2},
@@ -97,7 +102,9 @@ func TestAdminCallsRoundTrip(t *testing.T) {
 
 func TestSequentialCallsReuseConnection(t *testing.T) {
 	var connections atomic.Int32
-	srv := httptest.NewUnstartedServer(NewHandler(&fakeAdmin{status: cluster.NodeStatus{Node: "n", Replicas: make([]cluster.ReplicaStatus, 300)}}))
+	srv := httptest.NewUnstartedServer(NewHandler(&fakeAdmin{
+		status: cluster.NodeStatus{Node: "n", Replicas: make([]cluster.ReplicaStatus, 300)},
+	}))
 	srv.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		if state == http.StateNew {
 			connections.Add(1)

@@ -133,6 +133,11 @@ func (c *Client) TransferLeader(ctx context.Context, r cluster.TransferLeader) e
 	return c.do(ctx, http.MethodPost, "transfer-leader", r, nil)
 }
 
+// ChangeLayout implements cluster.Admin.
+func (c *Client) ChangeLayout(ctx context.Context, r cluster.ChangeLayout) error {
+	return c.do(ctx, http.MethodPost, "change-layout", r, nil)
+}
+
 // SplitPartition implements cluster.Admin.
 func (c *Client) SplitPartition(ctx context.Context, r cluster.SplitPartition) error {
 	return c.do(ctx, http.MethodPost, "split-partition", r, nil)

@@ -20,11 +20,16 @@ func TestClientNeitherFollowsNorQuotesNonNodes(t *testing.T) {
 	endless, err := compress(bytes.Repeat([]byte(" "), maxResponseBytes+1))
 	require.NoError(t, err)
 	for path, c := range map[string]struct {
-		answer http.HandlerFunc
-		says   string
+		answer   http.HandlerFunc
+		wantText string
 	}{
-		"text":            {func(w http.ResponseWriter, _ *http.Request) { http.Error(w, secret, http.StatusInternalServerError) }, "not from a ringkv node (status 500)"},
-		"text that is OK": {func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(secret)) }, "not from a ringkv node (status 200)"},
+		"text": {
+			func(w http.ResponseWriter, _ *http.Request) { http.Error(w, secret, http.StatusInternalServerError) },
+			"not from a ringkv node (status 500)",
+		},
+		"plain text with status 200": {
+			func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(secret)) }, "not from a ringkv node (status 200)",
+		},
 		"others' JSON": {func(w http.ResponseWriter, _ *http.Request) {
 			http.Error(w, `{"error":"`+secret+`"}`, http.StatusForbidden)
 		}, "not from a ringkv node (status 403)"},
@@ -32,7 +37,7 @@ func TestClientNeitherFollowsNorQuotesNonNodes(t *testing.T) {
 			require.NotEqual(t, "/secret", r.URL.Path)
 			http.Redirect(w, r, "/secret", http.StatusFound)
 		}, "not from a ringkv node (status 302)"},
-		"unpacked it is long": {func(w http.ResponseWriter, _ *http.Request) {
+		"too long after decompression": {func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Encoding", "gzip")
 			_, _ = w.Write(endless)
 		}, "exceeds 64 MiB"},
@@ -40,7 +45,7 @@ func TestClientNeitherFollowsNorQuotesNonNodes(t *testing.T) {
 		srv := httptest.NewServer(c.answer)
 		client := NewClient(strings.TrimPrefix(srv.URL, "http://"))
 		_, err := client.Status(t.Context())
-		require.ErrorContains(t, err, c.says, path)
+		require.ErrorContains(t, err, c.wantText, path)
 		require.NotContains(t, err.Error(), secret, path)
 		client.Close()
 		srv.Close()

@@ -16,9 +16,9 @@ import (
 
 // largeMap returns a map with 300 Kubernetes pods and 1,024 partitions of three replicas each.
 func largeMap() *cluster.Map {
-	const nodes, partitions, copies = 300, 1024, 3
+	const nodes, partitions, replicaCount = 300, 1024, 3
 	m := &cluster.Map{ClusterID: string(cluster.NewNodeID()), Epoch: 17, Revision: 42, Partitions: partitions,
-		VirtualNodes: 128, ReplicationFactor: copies, Settings: cluster.DefaultSettings()}
+		VirtualNodes: 128, ReplicationFactor: replicaCount, Settings: cluster.DefaultSettings()}
 	for i := range nodes {
 		host := fmt.Sprintf("production-%d.production-nodes.shop.svc.cluster.local", i)
 		m.Members = append(m.Members, cluster.Member{ID: cluster.NewNodeID(), Name: fmt.Sprintf("production-%d", i), State: cluster.MemberActive,
@@ -27,7 +27,7 @@ func largeMap() *cluster.Map {
 	}
 	for p := range partitions {
 		var replicas []cluster.Replica
-		for c := range copies {
+		for c := range replicaCount {
 			replicas = append(replicas, cluster.Replica{ID: uint64(c + 1), Node: m.Members[(p*7919+c*104729)%nodes].ID})
 		}
 		m.Initial = append(m.Initial, replicas)
@@ -44,14 +44,14 @@ type recordingHandler struct {
 	old      bool
 }
 
-func (s *recordingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (h *recordingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b, _ := io.ReadAll(r.Body)
-	s.sent, s.encoding = len(b), r.Header.Get("Content-Encoding")
+	h.sent, h.encoding = len(b), r.Header.Get("Content-Encoding")
 	r.Body = io.NopCloser(bytes.NewReader(b))
-	if s.old {
+	if h.old {
 		w = noGzipWriter{w}
 	}
-	s.Handler.ServeHTTP(w, r)
+	h.Handler.ServeHTTP(w, r)
 }
 
 // noGzipWriter removes the Accept-Encoding header from a response.
@@ -79,7 +79,7 @@ func TestLargeMapIsCompressed(t *testing.T) {
 	require.Equal(t, []any{*m}, node.requests)
 
 	require.NoError(t, c.Drain(t.Context()))
-	require.Empty(t, w.encoding, "a short request is not worth it")
+	require.Empty(t, w.encoding, "a short request is not compressed")
 }
 
 func TestNoCompressionUnlessAdvertised(t *testing.T) {
@@ -117,10 +117,10 @@ func TestInvalidCompressedBodiesAreRejected(t *testing.T) {
 		coding string
 		body   []byte
 	}{
-		"not compressed":      {gzipCoding, []byte("{}")},
-		"cut":                 {gzipCoding, bomb[:len(bomb)/2]},
-		"too long in the end": {gzipCoding, bomb},
-		"another coding":      {"br", []byte("{}")},
+		"not compressed":               {gzipCoding, []byte("{}")},
+		"cut":                          {gzipCoding, bomb[:len(bomb)/2]},
+		"too long after decompression": {gzipCoding, bomb},
+		"another coding":               {"br", []byte("{}")},
 	} {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodPost, srv.URL+"/admin/map", bytes.NewReader(request.body))
 		require.NoError(t, err)

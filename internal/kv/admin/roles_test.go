@@ -42,7 +42,8 @@ func TestPeerPortAuthorizesByRole(t *testing.T) {
 	require.NoError(t, err)
 	address := listener.Addr().String()
 	go func() {
-		_ = server.Serve(transport.Listen(listener, pki.ServerConfig(identity(t, authority, pki.RoleNode, shop)), port.Logger)) // until the test ends
+		// until the test ends
+		_ = server.Serve(transport.Listen(listener, pki.ServerConfig(identity(t, authority, pki.RoleNode, shop)), port.Logger))
 	}()
 	defer server.Close()
 
@@ -73,7 +74,7 @@ func TestPeerPortAuthorizesByRole(t *testing.T) {
 		if required {
 			require.Equal(t, []int{400, 400, 400, 400, 400}, status("http", nil))
 			_, err := NewClient(address).Status(t.Context())
-			require.ErrorContains(t, err, "requires TLS", "an older kvctl shows it to people")
+			require.ErrorContains(t, err, "requires TLS", "an older kvctl prints this text")
 		} else {
 			require.Equal(t, []int{200, 200, 200, 200, 200}, status("http", nil))
 		}
@@ -83,7 +84,9 @@ func TestPeerPortAuthorizesByRole(t *testing.T) {
 func TestUserAdminRoundTrip(t *testing.T) {
 	s := &fakeAdmin{}
 	c := serve(t, s)
-	change := cluster.ChangeUsers{ClusterID: "c", Mode: cluster.AccessRequired, Set: []cluster.SetUser{{Name: "a", Rules: []string{"on", ">b"}}}, Delete: []string{"z"}}
+	change := cluster.ChangeUsers{
+		ClusterID: "c", Mode: cluster.AccessRequired, Set: []cluster.SetUser{{Name: "a", Rules: []string{"on", ">b"}}}, Delete: []string{"z"},
+	}
 	got, err := c.ChangeUsers(t.Context(), change)
 	require.NoError(t, err)
 	require.Equal(t, []any{change}, s.requests)

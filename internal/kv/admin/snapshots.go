@@ -25,7 +25,7 @@ const (
 
 // snapshotRequest identifies the snapshot that a call refers to.
 type snapshotRequest struct {
-	Cut string `json:"cut"`
+	SetName string `json:"cut"`
 }
 
 // pauseDuration is how long writes were paused.
@@ -43,17 +43,19 @@ func NewSnapshotHandler(host backup.Host, b cluster.BackupAdmin) http.Handler {
 		writeAdminResponse(w, led, err)
 	})
 	mux.HandleFunc("POST /peer/cuts/hold", queryHandler(func(ctx context.Context, q snapshotRequest) ([]backup.PartitionSnapshot, error) {
-		return host.PauseAndSnapshot(ctx, q.Cut)
+		return host.PauseAndSnapshot(ctx, q.SetName)
 	}))
 	mux.HandleFunc("POST /peer/cuts/go-on", queryHandler(func(ctx context.Context, q snapshotRequest) (pauseDuration, error) {
-		d, err := host.ResumeWrites(ctx, q.Cut)
+		d, err := host.ResumeWrites(ctx, q.SetName)
 		return pauseDuration{d}, err
 	}))
 	mux.HandleFunc("POST /peer/cuts/upload", commandHandler(host.UploadSnapshots))
 	mux.HandleFunc("POST /peer/cuts/look", queryHandler(func(ctx context.Context, q snapshotRequest) (*backup.UploadProgress, error) {
-		return host.UploadStatus(ctx, q.Cut)
+		return host.UploadStatus(ctx, q.SetName)
 	}))
-	mux.HandleFunc("POST /peer/cuts/release", commandHandler(func(ctx context.Context, q snapshotRequest) error { return host.ReleaseSnapshots(ctx, q.Cut) }))
+	mux.HandleFunc("POST /peer/cuts/release", commandHandler(func(ctx context.Context, q snapshotRequest) error {
+		return host.ReleaseSnapshots(ctx, q.SetName)
+	}))
 	mux.HandleFunc("GET /peer/cuts/state", func(w http.ResponseWriter, r *http.Request) { serveState(w, r, host) })
 	return requireRecipient(host, mux)
 }
@@ -124,8 +126,8 @@ func (p Peer) LedPartitions(ctx context.Context) ([]uint32, error) {
 }
 
 // PauseAndSnapshot implements backup.Member.
-func (p Peer) PauseAndSnapshot(ctx context.Context, cut string) ([]backup.PartitionSnapshot, error) {
-	frozen, err := fetchJSON[[]backup.PartitionSnapshot](ctx, p.Client, http.MethodPost, "cuts/hold", snapshotRequest{cut})
+func (p Peer) PauseAndSnapshot(ctx context.Context, name string) ([]backup.PartitionSnapshot, error) {
+	frozen, err := fetchJSON[[]backup.PartitionSnapshot](ctx, p.Client, http.MethodPost, "cuts/hold", snapshotRequest{name})
 	if err != nil {
 		return nil, err
 	}
@@ -133,8 +135,8 @@ func (p Peer) PauseAndSnapshot(ctx context.Context, cut string) ([]backup.Partit
 }
 
 // ResumeWrites implements backup.Member.
-func (p Peer) ResumeWrites(ctx context.Context, cut string) (time.Duration, error) {
-	s, err := fetchJSON[pauseDuration](ctx, p.Client, http.MethodPost, "cuts/go-on", snapshotRequest{cut})
+func (p Peer) ResumeWrites(ctx context.Context, name string) (time.Duration, error) {
+	s, err := fetchJSON[pauseDuration](ctx, p.Client, http.MethodPost, "cuts/go-on", snapshotRequest{name})
 	if err != nil {
 		return 0, err
 	}
@@ -147,19 +149,24 @@ func (p Peer) UploadSnapshots(ctx context.Context, u backup.UploadRequest) error
 }
 
 // UploadStatus implements backup.Member.
-func (p Peer) UploadStatus(ctx context.Context, cut string) (*backup.UploadProgress, error) {
-	return fetchJSON[backup.UploadProgress](ctx, p.Client, http.MethodPost, "cuts/look", snapshotRequest{cut})
+func (p Peer) UploadStatus(ctx context.Context, name string) (*backup.UploadProgress, error) {
+	return fetchJSON[backup.UploadProgress](ctx, p.Client, http.MethodPost, "cuts/look", snapshotRequest{name})
 }
 
 // ReleaseSnapshots implements backup.Member.
-func (p Peer) ReleaseSnapshots(ctx context.Context, cut string) error {
-	return p.do(ctx, http.MethodPost, "cuts/release", snapshotRequest{cut}, nil)
+func (p Peer) ReleaseSnapshots(ctx context.Context, name string) error {
+	return p.do(ctx, http.MethodPost, "cuts/release", snapshotRequest{name}, nil)
 }
 
 // OpenSnapshot implements backup.Member.
-func (p Peer) OpenSnapshot(ctx context.Context, cut string, partition uint32) (io.ReadCloser, error) {
-	query := url.Values{"cut": {cut}, "partition": {strconv.FormatUint(uint64(partition), 10)}}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.base+p.path+"cuts/state?"+query.Encode(), nil)
+func (p Peer) OpenSnapshot(ctx context.Context, name string, partition uint32) (io.ReadCloser, error) {
+	query := url.Values{"cut": {name}, "partition": {strconv.FormatUint(uint64(partition), 10)}}
+	return p.stream(ctx, http.MethodGet, "cuts/state?"+query.Encode(), nil)
+}
+
+// stream makes a call whose response may be large.
+func (p Peer) stream(ctx context.Context, method, name string, body io.Reader) (io.ReadCloser, error) {
+	req, err := http.NewRequestWithContext(ctx, method, p.base+p.path+name, body)
 	if err != nil {
 		return nil, err
 	}

@@ -101,7 +101,7 @@ func TestBackupRoundTrip(t *testing.T) {
 
 func TestFailedSnapshotLeavesNoObject(t *testing.T) {
 	b := openDirBucket(t, t.TempDir())
-	broken := errors.New("the store was given up")
+	broken := errors.New("the store was discarded")
 	_, _, err := PutSnapshot(t.Context(), b, "state", func(w io.Writer) error {
 		_, err := w.Write(make([]byte, 1<<20))
 		return errors.Join(err, broken)
@@ -202,26 +202,31 @@ func TestFindSelectsRequestedBackup(t *testing.T) {
 	save(t, b, clusterB, "empty", day.Add(26*time.Hour), 0)
 
 	for name, test := range map[string]struct {
-		wish   cluster.RestoreRequest
-		want   string
-		reason cluster.BackupReason
-		words  string
+		request cluster.RestoreRequest
+		want    string
+		reason  cluster.BackupReason
+		words   string
 	}{
-		"the newest is empty": {wish: cluster.RestoreRequest{Cluster: clusterB}, reason: cluster.BackupNotFound,
+		"the newest is empty": {request: cluster.RestoreRequest{Cluster: clusterB}, reason: cluster.BackupNotFound,
 			words: "or choose one of " + clusterB + "/tuesday, "},
-		"and is wanted":    {wish: cluster.RestoreRequest{Backup: "empty"}, want: clusterB + "/empty"},
-		"one name":         {wish: cluster.RestoreRequest{Backup: "monday"}, want: clusterA + "/monday"},
-		"whole name":       {wish: cluster.RestoreRequest{Backup: clusterA + "/tuesday"}, want: clusterA + "/tuesday"},
-		"its very moment":  {wish: cluster.RestoreRequest{Cluster: clusterA, At: at(day)}, want: clusterA + "/monday"},
-		"two of that name": {wish: cluster.RestoreRequest{Backup: "tuesday"}, reason: cluster.BackupNotFound, words: clusterB + "/tuesday, " + clusterA + "/tuesday"},
-		"no such":          {wish: cluster.RestoreRequest{Backup: "sunday"}, reason: cluster.BackupNotFound, words: clusterA + "/monday"},
-		"not covered": {wish: cluster.RestoreRequest{Cluster: clusterA, At: at(day.Add(time.Hour))}, reason: cluster.BackupNotCovered,
+		"empty backup by name":   {request: cluster.RestoreRequest{Backup: "empty"}, want: clusterB + "/empty"},
+		"one name":               {request: cluster.RestoreRequest{Backup: "monday"}, want: clusterA + "/monday"},
+		"whole name":             {request: cluster.RestoreRequest{Backup: clusterA + "/tuesday"}, want: clusterA + "/tuesday"},
+		"exact time of a backup": {request: cluster.RestoreRequest{Cluster: clusterA, At: at(day)}, want: clusterA + "/monday"},
+		"ambiguous name": {
+			request: cluster.RestoreRequest{Backup: "tuesday"}, reason: cluster.BackupNotFound,
+			words: clusterB + "/tuesday, " + clusterA + "/tuesday",
+		},
+		"no such": {
+			request: cluster.RestoreRequest{Backup: "sunday"}, reason: cluster.BackupNotFound, words: clusterA + "/monday",
+		},
+		"not covered": {request: cluster.RestoreRequest{Cluster: clusterA, At: at(day.Add(time.Hour))}, reason: cluster.BackupNotCovered,
 			words: "choose 2026-12-20T03:00:00Z (backup monday), or 2026-12-21T03:00:00Z (backup tuesday)"},
-		"too early": {wish: cluster.RestoreRequest{Cluster: clusterA, At: 1}, reason: cluster.BackupNotCovered,
+		"too early": {request: cluster.RestoreRequest{Cluster: clusterA, At: 1}, reason: cluster.BackupNotCovered,
 			words: "choose 2026-12-20T03:00:00Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found, m, err := Find(t.Context(), b, test.wish)
+			found, m, err := Find(t.Context(), b, test.request)
 			if test.reason != "" {
 				require.Equal(t, test.reason, reasonOf(t, err))
 				require.ErrorContains(t, err, test.words)
@@ -235,7 +240,7 @@ func TestFindSelectsRequestedBackup(t *testing.T) {
 		})
 	}
 	_, _, err := Find(t.Context(), openDirBucket(t, t.TempDir()), cluster.RestoreRequest{})
-	require.Equal(t, cluster.BackupNotFound, reasonOf(t, err), "an empty place")
+	require.Equal(t, cluster.BackupNotFound, reasonOf(t, err), "an empty location")
 }
 
 func TestNewestIntactBackupNeverExpires(t *testing.T) {
@@ -256,10 +261,12 @@ func TestNewestIntactBackupNeverExpires(t *testing.T) {
 	}{
 		"by age":                    {14, 1, []cluster.Backup{backup("a", 1), backup("b", 13), backup("c", 14)}, []string{"c"}},
 		"never":                     {0, 1, []cluster.Backup{backup("a", 1), backup("b", 1000)}, nil},
-		"the last one":              {14, 0, []cluster.Backup{backup("a", 30), backup("b", 40)}, []string{"b"}},
+		"the last backup is kept":   {14, 0, []cluster.Backup{backup("a", 30), backup("b", 40)}, []string{"b"}},
 		"at least three":            {14, 3, []cluster.Backup{backup("a", 1), backup("b", 30), backup("c", 40), backup("d", 50)}, []string{"d"}},
 		"damaged ones do not count": {14, 1, []cluster.Backup{backup("a", 1, damaged), backup("b", 30), backup("c", 40)}, []string{"c"}},
-		"half ones go after a day":  {14, 1, []cluster.Backup{backup("a", 0, incomplete), backup("b", 1, incomplete), backup("c", 2)}, []string{"b"}},
+		"incomplete backups are deleted after a day": {
+			14, 1, []cluster.Backup{backup("a", 0, incomplete), backup("b", 1, incomplete), backup("c", 2)}, []string{"b"},
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
@@ -277,7 +284,7 @@ func TestCheckName(t *testing.T) {
 	}
 	for _, name := range []string{"", "latest", ".", "..", ".x", "a/b", "a b", "ä", string(make([]byte, 64))} {
 		require.Error(t, CheckName(name), name)
-		require.NoError(t, Delete(context.Background(), nil, clusterA, name), "there is none")
+		require.NoError(t, Delete(context.Background(), nil, clusterA, name), "deleting a missing backup succeeds")
 	}
 }
 

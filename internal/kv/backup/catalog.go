@@ -31,6 +31,8 @@ type Catalog struct {
 	logHasGap bool
 	// logSize is the size of the log archived since the newest backup.
 	logSize int64
+	// layersSize is the size of the newest backup's layers, including those that earlier backups uploaded.
+	layersSize int64
 }
 
 // cachedObject is a cached manifest or verification record.
@@ -42,7 +44,8 @@ type cachedObject struct {
 // catalogEntry is a backup with its manifest, which is nil if it is missing or unreadable.
 type catalogEntry struct {
 	cluster.Backup
-	manifest *Manifest
+	manifest     *Manifest
+	verification verificationRecord
 }
 
 func backupsOf(all []catalogEntry) []cluster.Backup {
@@ -67,38 +70,38 @@ func List(ctx context.Context, b bucket.Bucket, clusterID string) ([]cluster.Bac
 
 // List returns all backups, including incomplete ones, newest first. It checks each manifest against the objects that
 // exist.
-func (s *Catalog) List(ctx context.Context) ([]cluster.Backup, error) {
-	all, err := s.describeAll(ctx)
+func (c *Catalog) List(ctx context.Context) ([]cluster.Backup, error) {
+	all, err := c.describeAll(ctx)
 	if err == nil {
-		err = s.scanLog(ctx, all)
+		err = c.scanLog(ctx, all)
 	}
 	return backupsOf(all), err
 }
 
 // describeAll is like List, but does not scan the archived log.
-func (s *Catalog) describeAll(ctx context.Context) ([]catalogEntry, error) {
-	folders, err := s.objects(ctx, s.clusterID+"/backups/")
+func (c *Catalog) describeAll(ctx context.Context) ([]catalogEntry, error) {
+	dirNames, err := c.objects(ctx, c.clusterID+"/backups/")
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(s.cache, func(object string, _ cachedObject) bool {
-		name, _, _ := strings.Cut(strings.TrimPrefix(object, s.clusterID+"/backups/"), "/")
-		return folders[name] == nil
+	maps.DeleteFunc(c.cache, func(object string, _ cachedObject) bool {
+		name, _, _ := strings.Cut(strings.TrimPrefix(object, c.clusterID+"/backups/"), "/")
+		return dirNames[name] == nil
 	})
-	return s.describeEach(ctx, slices.Collect(maps.Keys(folders)), func(_ context.Context, name string) (map[string]bucket.Object, error) {
-		return folders[name], nil
+	return c.describeEach(ctx, slices.Collect(maps.Keys(dirNames)), func(_ context.Context, name string) (map[string]bucket.Object, error) {
+		return dirNames[name], nil
 	})
 }
 
 // describeSome is like describeAll, but only for the named backups.
-func (s *Catalog) describeSome(ctx context.Context, names []string) ([]catalogEntry, error) {
-	return s.describeEach(ctx, names, func(ctx context.Context, name string) (map[string]bucket.Object, error) {
-		folders, err := s.objects(ctx, backupDir(s.clusterID, name))
-		return folders[name], err
+func (c *Catalog) describeSome(ctx context.Context, names []string) ([]catalogEntry, error) {
+	return c.describeEach(ctx, names, func(ctx context.Context, name string) (map[string]bucket.Object, error) {
+		dirNames, err := c.objects(ctx, backupDir(c.clusterID, name))
+		return dirNames[name], err
 	})
 }
 
-func (s *Catalog) describeEach(
+func (c *Catalog) describeEach(
 	ctx context.Context, names []string, objectsOf func(ctx context.Context, name string) (map[string]bucket.Object, error),
 ) ([]catalogEntry, error) {
 	all := make([]catalogEntry, len(names))
@@ -107,11 +110,11 @@ func (s *Catalog) describeEach(
 		if err != nil || len(objects) == 0 {
 			return err
 		}
-		backup, m, err := s.describe(ctx, name, objects)
+		entry, err := c.describe(ctx, name, objects)
 		if errors.Is(err, bucket.ErrNotFound) {
 			return nil // deleted since it was listed
 		}
-		all[i] = catalogEntry{backup, m}
+		all[i] = entry
 		return err
 	})
 	if err != nil {
@@ -119,12 +122,15 @@ func (s *Catalog) describeEach(
 	}
 	all = slices.DeleteFunc(all, func(d catalogEntry) bool { return d.Name == "" })
 	slices.SortFunc(all, func(a, b catalogEntry) int { return newestFirst(a.Backup, b.Backup) })
+	if err := c.describeLayers(ctx, all); err != nil {
+		return nil, err
+	}
 	return all, nil
 }
 
 // scanLog sets each backup's RestorableTo from the archived log. backups must be sorted newest first.
-func (s *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
-	s.logHasGap, s.logSize = false, 0
+func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
+	c.logHasGap, c.logSize, c.layersSize = false, 0, 0
 	var oldest, newest *Manifest
 	for _, b := range backups {
 		oldest, newest = cmp.Or(b.manifest, oldest), cmp.Or(newest, b.manifest)
@@ -132,16 +138,17 @@ func (s *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 	if newest == nil {
 		return nil
 	}
-	if err := s.archive.scan(ctx, oldest.Taken, newest); err != nil {
+	newest.eachLayerObject(func(_ string, _ layerPart, sum ObjectSum) { c.layersSize += sum.Size })
+	if err := c.archive.scan(ctx, oldest.Taken, newest); err != nil {
 		return err
 	}
 	for i := range backups {
 		if m := backups[i].manifest; m != nil {
-			backups[i].RestorableTo, _ = s.archive.restorableTo(m)
+			backups[i].RestorableTo, _ = c.archive.restorableTo(m)
 		}
 	}
-	_, s.logHasGap = s.archive.restorableTo(newest)
-	s.logSize = s.archive.bytesAfter(newest.Taken)
+	_, c.logHasGap = c.archive.restorableTo(newest)
+	c.logSize = c.archive.bytesAfter(newest.Taken)
 	return nil
 }
 
@@ -150,89 +157,92 @@ func newestFirst(a, b cluster.Backup) int {
 }
 
 // objects lists the objects under prefix, keyed by backup name and then by object name.
-func (s *Catalog) objects(ctx context.Context, prefix string) (map[string]map[string]bucket.Object, error) {
-	folders := map[string]map[string]bucket.Object{}
-	err := s.bucket.List(ctx, prefix, func(o bucket.Object) error {
-		s.progress()
-		name, _, is := strings.Cut(strings.TrimPrefix(o.Name, s.clusterID+"/backups/"), "/")
+func (c *Catalog) objects(ctx context.Context, prefix string) (map[string]map[string]bucket.Object, error) {
+	dirNames := map[string]map[string]bucket.Object{}
+	err := c.bucket.List(ctx, prefix, func(o bucket.Object) error {
+		c.progress()
+		name, _, is := strings.Cut(strings.TrimPrefix(o.Name, c.clusterID+"/backups/"), "/")
 		if !is {
 			return nil
 		}
-		if folders[name] == nil {
-			folders[name] = map[string]bucket.Object{}
+		if dirNames[name] == nil {
+			dirNames[name] = map[string]bucket.Object{}
 		}
-		folders[name][o.Name] = o
+		dirNames[name][o.Name] = o
 		return nil
 	})
-	return folders, err
+	return dirNames, err
 }
 
-func (s *Catalog) describe(ctx context.Context, name string, objects map[string]bucket.Object) (cluster.Backup, *Manifest, error) {
-	backup := cluster.Backup{Name: name, ClusterID: s.clusterID, Taken: earliest(objects)}
+func (c *Catalog) describe(ctx context.Context, name string, objects map[string]bucket.Object) (catalogEntry, error) {
+	backup := catalogEntry{Backup: cluster.Backup{Name: name, ClusterID: c.clusterID, Taken: earliest(objects)}}
 	for _, o := range objects {
 		backup.Stored += uint64(o.Size)
 	}
-	manifest, ok := objects[backupDir(s.clusterID, name)+manifestFile]
+	manifest, ok := objects[backupDir(c.clusterID, name)+manifestFile]
 	if !ok {
 		backup.Incomplete = true
-		return backup, nil, nil
+		return backup, nil
 	}
-	content, err := s.read(ctx, manifest)
+	content, err := c.read(ctx, manifest)
 	if err != nil {
-		return backup, nil, err
+		return backup, err
 	}
-	m, err := parseManifest(content, s.clusterID, name)
+	m, err := parseManifest(content, c.clusterID, name)
 	if err != nil {
 		backup.Damage = err.Error()
-		return backup, nil, nil
+		return backup, nil
 	}
 	backup.Taken, backup.RestorableTo, backup.Identity = m.Taken, m.Taken, m.Identity
-	backup.Version, backup.Partitions = m.Version, len(m.Partitions)
+	backup.Version, backup.Partitions = m.Version, m.SlotMap().Partitions()
 	for _, p := range m.Partitions {
 		backup.Keys += p.Keys
 		backup.Bytes += p.Bytes
 	}
-	if o, ok := objects[backupDir(s.clusterID, name)+verifiedFile]; ok {
-		if content, err = s.read(ctx, o); err != nil {
-			return backup, nil, err
+	if o, ok := objects[backupDir(c.clusterID, name)+verifiedFile]; ok {
+		if content, err = c.read(ctx, o); err != nil {
+			return backup, err
 		}
 		var v verificationRecord
 		if json.Unmarshal(content, &v) == nil {
-			backup.Verified, backup.Damage = v.At, v.Damage
+			backup.Verified, backup.Damage, backup.verification = v.At, v.Damage, v
 		}
 	}
 	if damage := findMissingSnapshot(m, objects); damage != "" {
 		backup.Damage = damage
 	}
-	return backup, m, nil
+	backup.manifest = m
+	return backup, nil
 }
 
 // read returns the content of a small object, from the cache if the object is unchanged.
-func (s *Catalog) read(ctx context.Context, o bucket.Object) ([]byte, error) {
-	s.mu.Lock()
-	k := s.cache[o.Name]
-	s.mu.Unlock()
+func (c *Catalog) read(ctx context.Context, o bucket.Object) ([]byte, error) {
+	c.mu.Lock()
+	k := c.cache[o.Name]
+	c.mu.Unlock()
 	if k.content != nil && k.object == o {
 		return k.content, nil
 	}
-	content, err := readObject(ctx, s.bucket, o.Name)
+	content, err := readObject(ctx, c.bucket, o.Name)
 	if err != nil {
 		return nil, err
 	}
-	s.progress()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.cache[o.Name] = cachedObject{object: o, content: content}
+	c.progress()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.cache[o.Name] = cachedObject{object: o, content: content}
 	return content, nil
 }
 
 // findMissingSnapshot describes the first snapshot that is missing or has the wrong size. It returns "" if there is
 // none.
 func findMissingSnapshot(m *Manifest, objects map[string]bucket.Object) string {
+	slotMap := m.SlotMap()
 	for i, p := range m.Partitions {
 		name := SnapshotObjectName(m.ClusterID, m.Name, m.Attempt, i)
 		o, ok := objects[name]
 		switch {
+		case slotMap.IsMerged(uint32(i)), len(p.Layers) > 0:
 		case !ok:
 			return name + " is missing"
 		case o.Size != p.Size:
@@ -255,36 +265,36 @@ func earliest(objects map[string]bucket.Object) cluster.Millis {
 // NeedsBase reports whether the archived log needs a new base backup regardless of the schedule: there is no intact
 // backup, the log has a gap, or the log is larger than the backup and would slow down a restore. It must be called
 // after List.
-func (s *Catalog) NeedsBase(backups []cluster.Backup) bool {
+func (c *Catalog) NeedsBase(backups []cluster.Backup) bool {
 	i := slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete && b.Damage == "" })
-	return i < 0 || s.logHasGap || s.logSize > max(minLogSizeForBase, int64(backups[i].Stored))
+	return i < 0 || c.logHasGap || c.logSize > max(minLogSizeForBase, int64(backups[i].Stored), c.layersSize)
 }
 
 // minLogSizeForBase is the log size below which size alone never triggers a base backup.
 const minLogSizeForBase = 256 << 20
 
 // CompactLog deletes the log that none of the backups needs, merges small objects and updates the summary.
-func (s *Catalog) CompactLog(ctx context.Context, backups []cluster.Backup) error {
+func (c *Catalog) CompactLog(ctx context.Context, backups []cluster.Backup) error {
 	for _, b := range slices.Backward(backups) {
 		if !b.Incomplete {
-			return compactor{s.bucket, s.clusterID}.compact(ctx, b.Taken)
+			return compactor{c.bucket, c.clusterID}.compact(ctx, b.Taken)
 		}
 	}
 	return nil
 }
 
-// Delete removes a backup, complete or not.
+// Delete removes a backup, complete or not. Its layers remain until CollectLayers is called.
 func Delete(ctx context.Context, b bucket.Bucket, clusterID, name string) error {
 	if CheckName(name) != nil {
 		return nil // no backup can have this name
 	}
-	folder := backupDir(clusterID, name)
+	dirName := backupDir(clusterID, name)
 	// Delete the manifest first, so that a partly deleted backup counts as incomplete.
-	if err := b.Delete(ctx, folder+manifestFile); err != nil {
+	if err := b.Delete(ctx, dirName+manifestFile); err != nil {
 		return err
 	}
 	var names []string
-	err := b.List(ctx, folder, func(o bucket.Object) error {
+	err := b.List(ctx, dirName, func(o bucket.Object) error {
 		names = append(names, o.Name)
 		return nil
 	})

@@ -32,7 +32,7 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 	if found.Damage != "" {
 		return nil, nil, damaged(found.Name, "%s", found.Damage)
 	}
-	restore := cluster.Restore{Place: req.Place, Backup: found.ClusterID + "/" + found.Name, Keys: found.Keys, Bytes: found.Bytes}
+	restore := cluster.Restore{Location: req.Location, Backup: found.ClusterID + "/" + found.Name, Keys: found.Keys, Bytes: found.Bytes}
 	target := req.At
 	if target == 0 && req.Backup == "" {
 		target = found.RestorableTo // the latest restorable time

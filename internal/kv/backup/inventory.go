@@ -45,9 +45,9 @@ func loadInventories(ctx context.Context, b bucket.Bucket, clusterIDs []string) 
 
 // namesNear returns the names of the backups that may be the last one before at. If at is 0, it returns the newest
 // backups and the oldest one.
-func (v *inventory) namesNear(at cluster.Millis) []string {
+func (inv *inventory) namesNear(at cluster.Millis) []string {
 	var dated, other []string
-	for _, name := range v.names {
+	for _, name := range inv.names {
 		if _, err := time.Parse(nameLayout, name); err == nil {
 			dated = append(dated, name)
 		} else {
@@ -65,46 +65,46 @@ func (v *inventory) namesNear(at cluster.Millis) []string {
 }
 
 // candidates returns the backup most likely to match req, with RestorableTo set.
-func (v *inventory) candidates(ctx context.Context, req cluster.RestoreRequest) (some []catalogEntry, err error) {
-	switch name := strings.TrimPrefix(req.Backup, v.catalog.clusterID+"/"); {
-	case namesBackup(req) && !slices.Contains(v.names, name):
+func (inv *inventory) candidates(ctx context.Context, req cluster.RestoreRequest) (some []catalogEntry, err error) {
+	switch name := strings.TrimPrefix(req.Backup, inv.catalog.clusterID+"/"); {
+	case namesBackup(req) && !slices.Contains(inv.names, name):
 		return nil, nil
 	case namesBackup(req):
-		if some, err = v.catalog.describeSome(ctx, []string{name}); err != nil {
+		if some, err = inv.catalog.describeSome(ctx, []string{name}); err != nil {
 			return nil, err
 		}
-		return some, v.catalog.scanLog(ctx, some)
+		return some, inv.catalog.scanLog(ctx, some)
 	case req.At != 0:
-		if some, err = v.catalog.describeSome(ctx, v.namesNear(req.At)); err != nil {
+		if some, err = inv.catalog.describeSome(ctx, inv.namesNear(req.At)); err != nil {
 			return nil, err
 		}
 	default:
-		some = slices.Clone(v.recent)
+		some = slices.Clone(inv.recent)
 	}
 	best := slices.IndexFunc(some, func(d catalogEntry) bool {
 		return !d.Incomplete && d.Damage == "" && (req.At == 0 || d.Taken <= req.At)
 	})
 	// An empty backup is chosen by default only if all backups are empty, which this sample cannot show.
 	if best < 0 || req.At == 0 && some[best].Keys == 0 {
-		return v.allBackups(ctx, req)
+		return inv.allBackups(ctx, req)
 	}
-	return some[best : best+1], v.catalog.scanLog(ctx, some[best:best+1])
+	return some[best : best+1], inv.catalog.scanLog(ctx, some[best:best+1])
 }
 
 // allBackups returns all backups, with RestorableTo set.
-func (v *inventory) allBackups(ctx context.Context, _ cluster.RestoreRequest) ([]catalogEntry, error) {
-	all, err := v.catalog.describeAll(ctx)
+func (inv *inventory) allBackups(ctx context.Context, _ cluster.RestoreRequest) ([]catalogEntry, error) {
+	all, err := inv.catalog.describeAll(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return all, v.catalog.scanLog(ctx, all)
+	return all, inv.catalog.scanLog(ctx, all)
 }
 
 // source summarizes the cluster without reading the archived log. ok is false if the cluster has no complete backup.
-func (v *inventory) source() (s cluster.BackupSource, newest *catalogEntry, ok bool) {
-	s = cluster.BackupSource{ClusterID: v.catalog.clusterID, Backups: len(v.names)}
-	for i := range v.recent {
-		d := &v.recent[i]
+func (inv *inventory) source() (s cluster.BackupSource, newest *catalogEntry, ok bool) {
+	s = cluster.BackupSource{ClusterID: inv.catalog.clusterID, Backups: len(inv.names)}
+	for i := range inv.recent {
+		d := &inv.recent[i]
 		if d.Incomplete {
 			s.Backups--
 			continue

@@ -168,16 +168,16 @@ func (b *largeBucket) List(ctx context.Context, prefix string, each func(bucket.
 }
 
 func (b *largeBucket) ListDirs(ctx context.Context, prefix string) ([]string, error) {
-	folders := map[string]bool{}
+	dirNames := map[string]bool{}
 	for hour := b.start; prefix == logDir(clusterA) && !hour.After(b.ended); hour = hour.Add(time.Hour) {
-		folders[hour.Format(hourLayout)] = true
+		dirNames[hour.Format(hourLayout)] = true
 	}
 	for _, o := range b.objects(prefix) {
-		if folder, _, is := strings.Cut(o.Name[len(prefix):], "/"); is {
-			folders[folder] = true
+		if dirName, _, is := strings.Cut(o.Name[len(prefix):], "/"); is {
+			dirNames[dirName] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(folders)), b.request(ctx, prefix, len(folders))
+	return slices.Sorted(maps.Keys(dirNames)), b.request(ctx, prefix, len(dirNames))
 }
 
 // findQuickly is Find with limits on requests and on simulated time.
@@ -208,7 +208,7 @@ func TestFindingABackupInAMonthOfArchiveTakesFewRequests(t *testing.T) {
 				past := b.start.Add(200*time.Hour + 30*time.Minute)
 				found := b.findQuickly(t, cluster.RestoreRequest{At: at(past)})
 				require.Equal(t, at(past), found.Restore.Until)
-				require.Equal(t, at(b.start.Add(past.Sub(b.start).Truncate(every[1]))), found.Backup.Taken, "the last backup before it")
+				require.Equal(t, at(b.start.Add(past.Sub(b.start).Truncate(every[1]))), found.Backup.Taken, "the latest earlier backup is used")
 
 				require.Equal(t, at(b.start), b.findQuickly(t, cluster.RestoreRequest{Backup: b.start.Format(nameLayout)}).Backup.Taken)
 			})
@@ -220,9 +220,9 @@ func TestRestoreReadsOnlyNeededLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLargeBucket(t, 30, 10*time.Second, 24*time.Hour)
 		m := load(t, b, b.start.AddDate(0, 0, 1).Format(nameLayout))
-		trail, err := fetchRecoveryLog(t.Context(), b, m, m.Taken+600_000, t.TempDir(), []int{0})
+		archived, err := fetchRecoveryLog(t.Context(), b, m, m.Taken+600_000, t.TempDir(), []int{0})
 		require.NoError(t, err)
-		require.NoError(t, trail.Close())
+		require.NoError(t, archived.Close())
 		require.Less(t, b.requests.Load(), int64(500), "ten minutes before the backup, and eleven after it")
 	})
 }
@@ -254,7 +254,9 @@ func TestSummaryRecordsOldGaps(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, cat.CompactLog(t.Context(), backups))
 		require.Less(t, b.requests.Load()-before, int64(12), "nothing is read twice")
-		require.Equal(t, []cluster.Millis{at(b.ended), at(gap.Add(-b.interval))}, []cluster.Millis{backups[0].RestorableTo, backups[1].RestorableTo})
+		require.Equal(t, []cluster.Millis{at(b.ended), at(gap.Add(-b.interval))}, []cluster.Millis{
+			backups[0].RestorableTo, backups[1].RestorableTo,
+		})
 	})
 }
 
@@ -275,10 +277,11 @@ type fakeHost struct {
 	m *cluster.Map
 }
 
-func (fakeHost) ID() cluster.NodeID                        { return "n1" }
-func (h fakeHost) Cluster() (*cluster.Map, cluster.NodeID) { return h.m, "n1" }
-func (fakeHost) HasMemoryFor(uint64) bool                  { return true }
-func (fakeHost) Pace() func()                              { return func() {} }
+func (fakeHost) ID() cluster.NodeID                                    { return "n1" }
+func (h fakeHost) Cluster() (*cluster.Map, cluster.NodeID)             { return h.m, "n1" }
+func (fakeHost) ReserveMemory(context.Context, uint64) (func(), error) { return func() {}, nil }
+func (fakeHost) HasMemoryFor(uint64) bool                              { return true }
+func (fakeHost) Pace() func()                                          { return func() {} }
 
 func newTestManager(b bucket.Bucket, m *cluster.Map) *Manager {
 	open := func(cluster.BackupDestination) (bucket.Bucket, error) { return b, nil }
@@ -291,7 +294,9 @@ func TestTheScheduleAndExpiryDoNotDependOnTheArchive(t *testing.T) {
 			b := newLargeBucket(t, 30, 10*time.Second, 24*time.Hour)
 			b.logFails.Store(logFails)
 			m := &cluster.Map{ClusterID: clusterA, Partitions: 4}
-			m.Settings.Backups = cluster.Backups{Place: cluster.BackupDestination{URL: "s3://old"}, Schedule: "0 3 * * *", KeepDays: 25, LogSeconds: 10}
+			m.Settings.Backups = cluster.Backups{
+				Location: cluster.BackupDestination{URL: "s3://old"}, Schedule: "0 3 * * *", KeepDays: 25, LogSeconds: 10,
+			}
 			k := newTestManager(b, m)
 			ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 			defer cancel()

@@ -139,9 +139,9 @@ func (a *archive) readBackwards(ctx context.Context, hours []*hourDir, newest *M
 
 // hasAllPartitions reports whether the objects read so far include a log part for every partition of m.
 func hasAllPartitions(hours []*hourDir, m *Manifest) bool {
-	division := m.Division()
+	slotMap := m.SlotMap()
 	for p := range uint32(len(m.Partitions)) {
-		if division.Exists(p) && !slices.ContainsFunc(hours, func(h *hourDir) bool { return len(h.coverage.ranges[p]) > 0 }) {
+		if slotMap.Exists(p) && !slices.ContainsFunc(hours, func(h *hourDir) bool { return len(h.coverage.ranges[p]) > 0 }) {
 			return false
 		}
 	}

@@ -23,7 +23,7 @@ const (
 	// mergeThreshold is the size below which objects are merged. Busy nodes write larger ones.
 	mergeThreshold = 1 << 20
 	// targetMergedSize is the approximate size of a merged object, which is assembled in memory.
-	targetMergedSize = 32 << 20
+	targetMergedSize = 8 << 20
 )
 
 // summarySaveInterval is how often the summary is saved while many hours are being added.
@@ -37,33 +37,33 @@ type compactor struct {
 
 // compact deletes the hours that no backup taken at or after oldest needs. It then merges and summarizes the hours
 // sealed since the last run.
-func (a compactor) compact(ctx context.Context, oldest cluster.Millis) error {
-	hours, err := a.bucket.ListDirs(ctx, logDir(a.clusterID))
+func (c compactor) compact(ctx context.Context, oldest cluster.Millis) error {
+	hours, err := c.bucket.ListDirs(ctx, logDir(c.clusterID))
 	if err != nil {
 		return err
 	}
 	needed, _ := slices.BinarySearch(hours, firstHour(oldest))
-	return errors.Join(a.remove(ctx, hours[:needed]), a.summarize(ctx, hours[needed:]))
+	return errors.Join(c.remove(ctx, hours[:needed]), c.summarize(ctx, hours[needed:]))
 }
 
-func (a compactor) remove(ctx context.Context, hours []string) error {
+func (c compactor) remove(ctx context.Context, hours []string) error {
 	for _, hour := range hours {
-		objects, err := listHour(ctx, a.bucket, a.clusterID, hour)
+		objects, err := listHour(ctx, c.bucket, c.clusterID, hour)
 		if err != nil {
 			return err
 		}
-		if err := a.deleteAll(ctx, slices.Collect(maps.Keys(objects))); err != nil {
+		if err := c.deleteAll(ctx, slices.Collect(maps.Keys(objects))); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (a compactor) summarize(ctx context.Context, hours []string) error {
+func (c compactor) summarize(ctx context.Context, hours []string) error {
 	if len(hours) == 0 {
 		return nil
 	}
-	s, err := loadSummary(ctx, a.bucket, a.clusterID)
+	s, err := loadSummary(ctx, c.bucket, c.clusterID)
 	if err != nil {
 		return err
 	}
@@ -71,12 +71,12 @@ func (a compactor) summarize(ctx context.Context, hours []string) error {
 	hours = slices.DeleteFunc(hours, func(hour string) bool { return hour <= s.through || !isSealed(hour) })
 	saved := time.Now()
 	for i, name := range hours {
-		h, err := a.compactHour(ctx, name)
+		h, err := c.compactHour(ctx, name)
 		if err != nil {
 			return err
 		}
 		if s.add(h); i == len(hours)-1 || time.Since(saved) > summarySaveInterval {
-			if err := s.save(ctx, a.bucket, a.clusterID); err != nil {
+			if err := s.save(ctx, c.bucket, c.clusterID); err != nil {
 				return err
 			}
 			saved = time.Now()
@@ -87,22 +87,22 @@ func (a compactor) summarize(ctx context.Context, hours []string) error {
 
 // compactHour merges the small objects of an hour (about a thousand for three nodes) and reads the coverage of the
 // result.
-func (a compactor) compactHour(ctx context.Context, name string) (*hourDir, error) {
+func (c compactor) compactHour(ctx context.Context, name string) (*hourDir, error) {
 	h := newHourDir(name)
-	if err := h.list(ctx, a.bucket, a.clusterID); err != nil {
+	if err := h.list(ctx, c.bucket, c.clusterID); err != nil {
 		return nil, err
 	}
 	for _, group := range h.mergeGroups() {
 		h.stale = true
 		// Leave a damaged object in place: most of it may be usable.
-		if err := a.mergeGroup(ctx, group); err != nil && !errors.Is(err, errBadLog) {
+		if err := c.mergeGroup(ctx, group); err != nil && !errors.Is(err, errBadLog) {
 			return nil, err
 		}
 	}
-	if err := h.list(ctx, a.bucket, a.clusterID); err != nil {
+	if err := h.list(ctx, c.bucket, c.clusterID); err != nil {
 		return nil, err
 	}
-	err := concurrently(ctx, h.unread(), func(ctx context.Context, _ int, object string) error { return h.readIndex(ctx, a.bucket, object) })
+	err := concurrently(ctx, h.unread(), func(ctx context.Context, _ int, object string) error { return h.readIndex(ctx, c.bucket, object) })
 	if err == nil && h.stale {
 		err = fmt.Errorf("the objects of %s changed while they were being read", name)
 	}
@@ -135,38 +135,38 @@ func (h *hourDir) mergeGroups() [][]string {
 }
 
 // mergeGroup replaces several objects with one. If it is interrupted, some entries are stored twice, which is harmless.
-func (a compactor) mergeGroup(ctx context.Context, names []string) error {
-	parts, version, err := a.readAll(ctx, names)
+func (c compactor) mergeGroup(ctx context.Context, names []string) error {
+	parts, version, err := c.readAll(ctx, names)
 	if err != nil {
 		return err
 	}
 	merged, entries := joinParts(parts)
 	to := strings.TrimSuffix(names[0], mergedSuffix)
 	to = to[:strings.LastIndexByte(to, '/')+len("/04-05.000")] + mergedSuffix
-	if err := putLog(ctx, a.bucket, to, logIndex{Version: version, Parts: merged}, entries); err != nil {
+	if err := putLog(ctx, c.bucket, to, logIndex{Version: version, Parts: merged}, entries); err != nil {
 		return err
 	}
-	return a.deleteAll(ctx, slices.DeleteFunc(names, func(name string) bool { return name == to }))
+	return c.deleteAll(ctx, slices.DeleteFunc(names, func(name string) bool { return name == to }))
 }
 
 // deleteAll deletes objects concurrently.
-func (a compactor) deleteAll(ctx context.Context, names []string) error {
+func (c compactor) deleteAll(ctx context.Context, names []string) error {
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(maxConcurrentDownloads)
 	for _, name := range names {
-		work.Go(func() error { return a.bucket.Delete(ctx, name) })
+		work.Go(func() error { return c.bucket.Delete(ctx, name) })
 	}
 	return work.Wait()
 }
 
 // readAll returns the parts of the named objects in unspecified order, and the highest version that wrote any of them.
-func (a compactor) readAll(ctx context.Context, names []string) (parts []compressedPart, version string, err error) {
+func (c compactor) readAll(ctx context.Context, names []string) (parts []compressedPart, version string, err error) {
 	var mu sync.Mutex
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(maxConcurrentDownloads)
 	for _, name := range names {
 		work.Go(func() error {
-			of, by, err := a.readParts(ctx, name)
+			of, by, err := c.readParts(ctx, name)
 			mu.Lock()
 			defer mu.Unlock()
 			parts, version = append(parts, of...), max(version, by)
@@ -177,8 +177,8 @@ func (a compactor) readAll(ctx context.Context, names []string) (parts []compres
 	return parts, version, err
 }
 
-func (a compactor) readParts(ctx context.Context, name string) (parts []compressedPart, version string, err error) {
-	index, r, err := openLog(ctx, a.bucket, name)
+func (c compactor) readParts(ctx context.Context, name string) (parts []compressedPart, version string, err error) {
+	index, r, err := openLog(ctx, c.bucket, name)
 	if err != nil {
 		return nil, "", err
 	}
@@ -211,7 +211,8 @@ func joinParts(parts []compressedPart) ([]LogPart, io.Reader) {
 		if n := len(joined); n > 0 && joined[n-1].isContinuedBy(p.LogPart) {
 			before := &joined[n-1]
 			before.Last, before.Through = max(before.Last, p.Last), max(before.Through, p.Through)
-			before.Size, before.Made = before.Size+p.Size, append(before.Made, p.Made...)
+			before.Size, before.Children = before.Size+p.Size, append(before.Children, p.Children...)
+			before.Frozen = before.Frozen || p.Frozen
 			continue
 		}
 		joined = append(joined, p.LogPart)

@@ -26,8 +26,11 @@ type indexRange struct {
 
 // add records a log part.
 func (c coverage) add(p LogPart) {
+	if p.Frozen {
+		p.Through = frozenThrough
+	}
 	c.addRange(p.Partition, indexRange{p.First, p.Last, p.Through})
-	for _, m := range p.Made {
+	for _, m := range p.Children {
 		c.splitAt[m.Partition] = m.At
 	}
 }
@@ -93,6 +96,7 @@ func (c coverage) partitionReach(m *Manifest, d *ring.SlotMap, partition uint32)
 		return through, gap, true
 	}
 	made, exists := c.splitAt[partition]
+	exists = exists && !d.IsMerged(partition)
 	if exists {
 		_, through, gap = c.contiguousFrom(partition, initialIndex, made)
 	}
@@ -102,7 +106,7 @@ func (c coverage) partitionReach(m *Manifest, d *ring.SlotMap, partition uint32)
 // restorableTo returns the latest time to which all partitions of a backup can be recovered, and whether the log has a
 // gap that requires a new backup.
 func (c coverage) restorableTo(m *Manifest) (through cluster.Millis, gap bool) {
-	partitions, d := map[uint32]bool{}, m.Division()
+	partitions, d := map[uint32]bool{}, m.SlotMap()
 	for p := range m.Partitions {
 		partitions[uint32(p)] = true
 	}

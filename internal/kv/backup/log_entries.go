@@ -13,6 +13,33 @@ import (
 // maxBatchSize is the size limit of a log entry.
 const maxBatchSize = 1 << 30
 
+// partReader streams one part of a log object. It keeps the object's error, which a decoder would report as corruption.
+type partReader struct {
+	r    io.Reader
+	left int64
+	err  error
+}
+
+func (p *partReader) Read(b []byte) (n int, _ error) {
+	switch {
+	case p.err != nil:
+	case p.left <= 0:
+		return 0, io.EOF
+	default:
+		n, p.err = p.r.Read(b[:min(int64(len(b)), p.left)])
+		p.left -= int64(n)
+	}
+	return n, p.err
+}
+
+// finish skips the rest of the part, and returns the first error in reading it. That is io.EOF if the object ends within the part.
+func (p *partReader) finish() error {
+	if _, err := io.Copy(io.Discard, p); err != nil || p.left <= 0 {
+		return err
+	}
+	return io.EOF
+}
+
 // eachEntry calls visit for the entries of a compressed log part until it returns false or an error. The batch is valid only
 // during the call.
 func eachEntry(compressed io.Reader, visit func(index uint64, batch []byte) (more bool, err error)) error {

@@ -62,14 +62,16 @@ type LogPart struct {
 	// First and Last are inclusive entry indexes. The part is empty if First > Last.
 	First uint64 `json:"first"`
 	Last  uint64 `json:"last"`
-	// Term is the term of entry Last. Entries of a higher term supersede those of a lower one, because a log that is
+	// Term is the term of entry Last. Entries of a higher term supersede entries of a lower one, because a log that is
 	// not synced on every write can lose its tail and continue with different entries.
 	Term uint64 `json:"term"`
 	// Through is a time such that every write acknowledged before it has an index of at most Last.
 	Through cluster.Millis `json:"through"`
 	Size    int64          `json:"size"` // compressed size of the entries
-	// Made lists the partitions that these entries split off.
-	Made []SplitChild `json:"made,omitempty"`
+	// Children lists the partitions that these entries split off.
+	Children []SplitChild `json:"made,omitempty"`
+	// Frozen is set if the partition was frozen for a merge by entry Last. Its keys never change afterwards.
+	Frozen bool `json:"frozen,omitempty"`
 }
 
 // SplitChild is a partition created by a split. Its log starts after initialIndex.
@@ -95,62 +97,68 @@ type LogBuilder struct {
 
 // NewLogBuilder returns an empty LogBuilder.
 func NewLogBuilder() (*LogBuilder, error) {
-	encoder, err := newEncoder(nil)
+	encoder, err := newEncoder(nil, compressionWindow)
 	return &LogBuilder{encoder: encoder}, err
 }
 
 // Begin starts a partition's part at index first.
-func (s *LogBuilder) Begin(partition uint32, first uint64) {
-	s.parts = append(s.parts, LogPart{Partition: partition, First: first})
-	s.partStart, s.newest = s.compressed.Len(), 0
-	s.encoder.Reset(&s.compressed)
+func (lb *LogBuilder) Begin(partition uint32, first uint64) {
+	lb.parts = append(lb.parts, LogPart{Partition: partition, First: first})
+	lb.partStart, lb.newest = lb.compressed.Len(), 0
+	lb.encoder.Reset(&lb.compressed)
 }
 
 // Add adds a committed entry that has commands.
-func (s *LogBuilder) Add(index uint64, batch []byte) error {
+func (lb *LogBuilder) Add(index uint64, batch []byte) error {
 	b, err := command.DecodeBatch(batch)
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", index, err)
 	}
-	s.newest = cluster.Millis(b.Now)
+	lb.newest = cluster.Millis(b.Now)
 	if into, ok := b.SplitChild(); ok {
-		p := &s.parts[len(s.parts)-1]
-		p.Made = append(p.Made, SplitChild{into, s.newest})
+		p := &lb.parts[len(lb.parts)-1]
+		p.Children = append(p.Children, SplitChild{into, lb.newest})
+	}
+	if m := b.MergeStep(); m != nil && m.Step == command.MergeFreeze {
+		lb.MarkFrozen()
 	}
 	head := binary.AppendUvarint(binary.AppendUvarint(nil, index), uint64(len(batch)))
-	s.size += len(head) + len(batch)
-	if _, err := s.encoder.Write(head); err != nil {
+	lb.size += len(head) + len(batch)
+	if _, err := lb.encoder.Write(head); err != nil {
 		return err
 	}
-	_, err = s.encoder.Write(batch)
+	_, err = lb.encoder.Write(batch)
 	return err
 }
 
+// MarkFrozen sets LogPart.Frozen in the current part.
+func (lb *LogBuilder) MarkFrozen() { lb.parts[len(lb.parts)-1].Frozen = true }
+
 // End finishes the current part at the given index and term. through is the leader's value for LogPart.Through, or 0 if
 // the log has further entries that were not added.
-func (s *LogBuilder) End(last, term uint64, through cluster.Millis) error {
-	p := &s.parts[len(s.parts)-1]
+func (lb *LogBuilder) End(last, term uint64, through cluster.Millis) error {
+	p := &lb.parts[len(lb.parts)-1]
 	p.Last, p.Term, p.Through = last, term, through
-	if s.newest == 0 { // without entries, not even an empty zstd frame is written
+	if lb.newest == 0 { // without entries, not even an empty zstd frame is written
 		return nil
 	}
 	if through == 0 {
-		p.Through = s.newest - 1 // a partition's timestamps never decrease, but may repeat
+		p.Through = lb.newest - 1 // a partition's timestamps never decrease, but may repeat
 	}
-	err := s.encoder.Close()
-	p.Size = int64(s.compressed.Len() - s.partStart)
+	err := lb.encoder.Close()
+	p.Size = int64(lb.compressed.Len() - lb.partStart)
 	return err
 }
 
 // Size returns the uncompressed size of the entries in bytes.
-func (s *LogBuilder) Size() int { return s.size }
+func (lb *LogBuilder) Size() int { return lb.size }
 
 // Parts returns the parts added so far.
-func (s *LogBuilder) Parts() []LogPart { return s.parts }
+func (lb *LogBuilder) Parts() []LogPart { return lb.parts }
 
 // Put uploads the object under a name derived from node and now.
-func (s *LogBuilder) Put(ctx context.Context, b bucket.Bucket, clusterID, node, version string, now time.Time) error {
-	return putLog(ctx, b, logName(clusterID, node, now), logIndex{Version: version, Parts: s.parts}, &s.compressed)
+func (lb *LogBuilder) Put(ctx context.Context, b bucket.Bucket, clusterID, node, version string, now time.Time) error {
+	return putLog(ctx, b, logName(clusterID, node, now), logIndex{Version: version, Parts: lb.parts}, &lb.compressed)
 }
 
 func logName(clusterID, node string, now time.Time) string {
@@ -158,15 +166,24 @@ func logName(clusterID, node string, now time.Time) string {
 }
 
 func putLog(ctx context.Context, b bucket.Bucket, name string, index logIndex, entries io.Reader) error {
-	content, err := json.Marshal(index)
+	head, err := encodeIndex(index)
 	if err != nil {
 		return err
+	}
+	return b.Put(ctx, name, io.MultiReader(bytes.NewReader(head), entries))
+}
+
+// encodeIndex returns the part of a log object that precedes the entries.
+func encodeIndex(index logIndex) ([]byte, error) {
+	content, err := json.Marshal(index)
+	if err != nil {
+		return nil, err
 	}
 	head := append(make([]byte, 0, logHeader+len(content)), logMagic...)
 	head = binary.LittleEndian.AppendUint32(head, logFormat)
 	head = binary.LittleEndian.AppendUint32(head, uint32(len(content)))
 	head = binary.LittleEndian.AppendUint32(head, crc32.Checksum(content, castagnoli))
-	return b.Put(ctx, name, io.MultiReader(bytes.NewReader(append(head, content...)), entries))
+	return append(head, content...), nil
 }
 
 // openLog returns a log object's index and a reader for its entries, which the caller must close.

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -25,46 +26,49 @@ type replayPlan struct {
 }
 
 // replay brings a partition's state forward to the recovery point, including the keys that splits have moved since the backup.
-func (t *recoveryLog) replay(partition int, s *store.Store, plan *replayPlan) error {
-	p := &t.manifest.Partitions[partition]
-	return t.replayFrom(s, plan, uint32(partition), p.Index, t.division.Ranges[partition], p.Splits)
+func (l *recoveryLog) replay(partition int, s *store.Store, plan *replayPlan) (*lineage, error) {
+	p := &l.manifest.Partitions[partition]
+	return l.replayFrom(s, plan, uint32(partition), p.Index, l.slotMap.Ranges[partition], p.Splits)
 }
 
-func (t *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uint32, index uint64, slots ring.Range, splits int) error {
+func (l *recoveryLog) replayFrom(
+	s *store.Store, plan *replayPlan, partition uint32, index uint64, slots ring.Range, splits int,
+) (*lineage, error) {
 	s.SetSlots(slots, splits)
-	r := newReplay(s, partition, max(uint32(len(t.manifest.Partitions)), partition+1), t.manifest.Databases, int64(t.until))
+	r := newReplay(s, partition, max(uint32(len(l.manifest.Partitions)), partition+1), l.manifest.Databases, int64(l.until))
 	r.slots, r.applied, r.end, r.outcomes = slots, index, plan.ends[partition], plan.outcomes
-	if err := t.replayParts(r); err != nil {
-		return err
+	if err := l.replayParts(r); err != nil {
+		return nil, err
 	}
 	if err := r.finish(plan.finishes[partition]); err != nil {
-		return err
+		return nil, err
 	}
 	for _, child := range r.children {
-		if _, through, _ := t.coverage.contiguousFrom(child.partition, initialIndex, child.at); through < t.until {
-			return damaged(t.manifest.Name, "its archived log does not reach %s: partition %d, which was split from partition "+
+		if _, through, _ := l.coverage.contiguousFrom(child.partition, initialIndex, child.at); through < l.until {
+			return nil, damaged(l.manifest.Name, "its archived log does not reach %s: partition %d, which was split from partition "+
 				"%d, is missing",
-				formatTime(t.until), child.partition, partition)
+				formatTime(l.until), child.partition, partition)
 		}
-		if err := t.replayFrom(child.store, plan, child.partition, initialIndex, child.slots, 0); err != nil {
-			return err
+		if _, err := l.replayFrom(child.store, plan, child.partition, initialIndex, child.slots, 0); err != nil {
+			return nil, err
 		}
 	}
 	for _, child := range r.children {
+		if slices.Contains(r.absorbed, child.partition) {
+			continue // it was replayed only for the outcomes of its transactions
+		}
 		if err := mergeChild(s, child.store); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	s.SetSlots(slots, splits)
-	return nil
+	return &lineage{store: s, frozen: r.frozen, absorbed: r.absorbed}, nil
 }
 
 // mergeChild copies the keys of a split-off child back into its parent's store.
 func mergeChild(s, child *store.Store) error {
 	snapshot := snapshotReader(child)
 	defer snapshot.Close()
-	s.Lock()
-	defer s.Unlock()
 	for s.Prune(math.MaxInt) {
 	}
 	s.SetSlots(ring.AllSlots, 0)
@@ -75,9 +79,9 @@ func mergeChild(s, child *store.Store) error {
 	return nil
 }
 
-func (t *recoveryLog) replayParts(r *replay) error {
+func (l *recoveryLog) replayParts(r *replay) error {
 	partition := r.partition
-	parts := t.parts[partition]
+	parts := l.parts[partition]
 	slices.SortFunc(parts, func(a, b spooledPart) int { return cmp.Compare(a.First, b.First) })
 	valid := validThrough(parts)
 	for _, p := range parts {
@@ -85,13 +89,13 @@ func (t *recoveryLog) replayParts(r *replay) error {
 			continue
 		}
 		if p.First > r.applied+1 {
-			if through, _, _ := t.coverage.partitionReach(t.manifest, t.division, partition); through >= t.until {
+			if through, _, _ := l.coverage.partitionReach(l.manifest, l.slotMap, partition); through >= l.until {
 				return nil // the gap is after the recovery point
 			}
-			return t.gapError(partition)
+			return l.gapError(partition)
 		}
 		if p.Size > 0 && r.last > r.applied {
-			if err := r.applyPart(t.file.section(p.offset, p.Size)); err != nil {
+			if err := r.applyPart(l.file.section(p.offset, p.Size)); err != nil {
 				return fmt.Errorf("partition %d: %w", partition, err)
 			}
 		}
@@ -124,7 +128,8 @@ func validThrough(parts []spooledPart) map[uint64]uint64 {
 // replay applies a partition's archived log to its state machine.
 type replay struct {
 	machine    *state.Machine
-	store      *store.Store
+	state      *state.Store
+	store      *store.Store // the content of state, which no other goroutine uses
 	partition  uint32
 	partitions uint32       // in the cluster, including the children so far
 	call       command.Call // receives all replies, which are not used
@@ -138,12 +143,14 @@ type replay struct {
 	ended    bool            // the replay has reached the recovery point or end
 	slots    ring.Range      // the partition's current slots
 	children []splitChild
+	frozen   bool // see lineage
+	absorbed []uint32
 }
 
 // newReplay returns a replay into s that ends at the time until, in Unix milliseconds.
 func newReplay(s *store.Store, partition, partitions uint32, databases ring.Layout, until int64) *replay {
 	machine := state.New(state.Config{Commands: catalog.Commands, Partition: partition, Partitions: partitions, Databases: databases})
-	return &replay{machine: machine, store: s, partition: partition, partitions: partitions, until: until}
+	return &replay{machine: machine, state: state.NewStore(s), store: s, partition: partition, partitions: partitions, until: until}
 }
 
 // splitChild is a partition that was split off during the replay.
@@ -156,7 +163,7 @@ type splitChild struct {
 
 // split applies a partition split in the same way as a replica.
 func (r *replay) split(s *command.SplitRequest, at int64) {
-	child, lower, upper := state.Split(r.store, r.slots, s.Into)
+	child, lower, upper := r.state.Split(r.slots, s.Into)
 	r.children = append(r.children, splitChild{s.Into, cluster.Millis(at), upper, child})
 	r.slots = lower
 	r.partitions = max(r.partitions, s.Into+1)
@@ -191,8 +198,6 @@ func (r *replay) finish(batches [][]byte) error {
 		}
 	}
 	s := r.store
-	s.Lock()
-	defer s.Unlock()
 	for key := range s.AllMetadata(store.Transactions) {
 		s.PutMetadata(store.Transactions, key, nil)
 	}
@@ -206,8 +211,8 @@ func (r *replay) recordOutcome(args [][]byte) {
 	}
 	txn := binary.LittleEndian.Uint64(args[1])
 	if _, wanted := r.outcomes[txn]; wanted {
-		d, decided := command.ParseCommitRecord(r.store.Metadata(store.CommitRecords, string(args[1])))
-		r.outcomes[txn] = r.outcomes[txn] || decided && d.Status != command.TxnAborted
+		d, decided := twophase.ParseCommitRecord(r.store.Metadata(store.CommitRecords, string(args[1])))
+		r.outcomes[txn] = r.outcomes[txn] || decided && d.Status != twophase.TxnAborted
 	}
 }
 
@@ -221,24 +226,24 @@ func (r *replay) apply() error {
 		r.ended = true
 		return nil
 	}
-	effects, err := r.machine.Apply(r.store, state.Entry{Batch: batch}, r)
+	before := r.store.Bytes()
+	effects, err := r.machine.Apply(r.state, state.Entry{Batch: batch}, r)
 	if err != nil {
 		return err
 	}
+	r.state.FreeDeleted()
+	r.store.Relieve(int(max(r.store.Bytes()-before, 0)))
 	if effects.Split != nil { // a restore has no clients, so the other effects do not matter
 		r.split(effects.Split, batch.Now)
 	}
+	if effects.Merge != nil {
+		return r.merge(effects.Merge)
+	}
 	return nil
 }
-
-// BeginEntry implements state.Observer.
-func (*replay) BeginEntry(*store.Store) {}
 
 // Call implements state.Observer.
 func (r *replay) Call(int) *command.Call { return &r.call }
 
 // Executed implements state.Observer.
 func (r *replay) Executed(_ int, res state.Result) { r.recordOutcome(res.Args) }
-
-// EndEntry implements state.Observer.
-func (*replay) EndEntry(*store.Store, []uint64) {}

@@ -25,7 +25,7 @@ func TestRestoreIncludesPartitionSplitAfterBackup(t *testing.T) {
 	}
 	h.archiveEntries(0, 1, 1)
 	h.archiveEntries(1, 1, 1, set(low, "1"), set(high, "1"), command.Split(command.SplitRequest{Into: 2}), set(low, "2"))
-	require.Equal(t, at(second(3)), restorableTo(), "what the new partition wrote is missing")
+	require.Equal(t, at(second(3)), restorableTo(), "the child partition's writes are missing")
 	h.archiveEntries(2, 2, 4, set(high, "2"), set(high, "3"))
 	require.Equal(t, at(second(9)), restorableTo())
 
@@ -42,7 +42,7 @@ func TestRestoreIncludesPartitionSplitAfterBackup(t *testing.T) {
 	}
 	cat, backups := h.list()
 	require.NoError(t, cat.CompactLog(t.Context(), backups))
-	require.Equal(t, at(second(9)), restorableTo(), "also when objects were joined")
+	require.Equal(t, at(second(9)), restorableTo(), "also after compaction")
 }
 
 // keysIn returns a key for each half of the slots of the second of two partitions.
@@ -63,17 +63,17 @@ func set(key, value string) [][]byte { return [][]byte{[]byte("SET"), []byte(key
 func second(n int) time.Time { return day.Add(time.Duration(n) * time.Second) }
 
 // archiveEntries archives the given entries of a partition, with timestamps one second apart.
-func (h *testCluster) archiveEntries(partition uint32, first uint64, start int, entries ...[][]byte) {
+func (c *testCluster) archiveEntries(partition uint32, first uint64, start int, entries ...[][]byte) {
 	s, err := NewLogBuilder()
-	require.NoError(h.t, err)
+	require.NoError(c.t, err)
 	s.Begin(partition, first)
 	for i, args := range entries {
 		batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, uint64(i), second(start+i).UnixMilli()), args)
 		command.SetFormat(batch, formats.Latest)
-		require.NoError(h.t, s.Add(first+uint64(i), batch))
+		require.NoError(c.t, s.Add(first+uint64(i), batch))
 	}
-	require.NoError(h.t, s.End(first+uint64(len(entries))-1, 1, at(second(9))))
-	require.NoError(h.t, s.Put(h.t.Context(), h.location, clusterA, fmt.Sprint("n", partition), "v0.3.0", second(9)))
+	require.NoError(c.t, s.End(first+uint64(len(entries))-1, 1, at(second(9))))
+	require.NoError(c.t, s.Put(c.t.Context(), c.location, clusterA, fmt.Sprint("n", partition), "v0.3.0", second(9)))
 }
 
 func TestArchivesOfEarlierBuildsWithASplit(t *testing.T) {

@@ -24,11 +24,11 @@ const summaryFormat = 1
 
 // storedSummary is the JSON form of a summary. Its tags are part of the stored format.
 type storedSummary struct {
-	Format  int              `json:"format"`
-	Through string           `json:"through"`
-	Sizes   map[string]int64 `json:"sizes"`
-	Ranges  []storedRange    `json:"ranges"`
-	Made    []SplitChild     `json:"made,omitempty"`
+	Format   int              `json:"format"`
+	Through  string           `json:"through"`
+	Sizes    map[string]int64 `json:"sizes"`
+	Ranges   []storedRange    `json:"ranges"`
+	Children []SplitChild     `json:"made,omitempty"`
 }
 
 type storedRange struct {
@@ -53,7 +53,7 @@ func loadSummary(ctx context.Context, b bucket.Bucket, clusterID string) (*summa
 		for _, r := range stored.Ranges {
 			s.coverage.addRange(r.Partition, indexRange{r.First, r.Last, r.Through})
 		}
-		for _, m := range stored.Made {
+		for _, m := range stored.Children {
 			s.coverage.splitAt[m.Partition] = m.At
 		}
 	}
@@ -68,7 +68,7 @@ func (s *summary) save(ctx context.Context, b bucket.Bucket, clusterID string) e
 		}
 	}
 	for _, partition := range slices.Sorted(maps.Keys(s.coverage.splitAt)) {
-		stored.Made = append(stored.Made, SplitChild{partition, s.coverage.splitAt[partition]})
+		stored.Children = append(stored.Children, SplitChild{partition, s.coverage.splitAt[partition]})
 	}
 	content, err := json.Marshal(stored)
 	if err != nil {

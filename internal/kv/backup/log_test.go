@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -48,36 +50,36 @@ func newTestCluster(t *testing.T, location bucket.Bucket) *testCluster {
 }
 
 // write advances time one second at a time, and usually writes a batch to each partition.
-func (h *testCluster) write(seconds int) {
+func (c *testCluster) write(seconds int) {
 	for range seconds {
-		h.now = h.now.Add(time.Second)
-		for i, r := range h.live {
-			if h.random.IntN(5) == 0 {
-				h.batches[i] = append(h.batches[i], nil) // a leader or membership change
+		c.now = c.now.Add(time.Second)
+		for i, r := range c.live {
+			if c.random.IntN(5) == 0 {
+				c.batches[i] = append(c.batches[i], nil) // a leader or membership change
 				continue
 			}
-			batch := command.AppendBatchHeader(nil, 1, uint64(len(h.batches[i])), h.now.UnixMilli())
-			for range h.random.IntN(4) + 1 {
-				batch = command.AppendCommand(batch, h.randomWrite())
+			batch := command.AppendBatchHeader(nil, 1, uint64(len(c.batches[i])), c.now.UnixMilli())
+			for range c.random.IntN(4) + 1 {
+				batch = command.AppendCommand(batch, c.randomWrite())
 			}
 			command.SetFormat(batch, formats.Latest)
-			h.batches[i] = append(h.batches[i], batch)
+			c.batches[i] = append(c.batches[i], batch)
 			r.batch = batch
-			require.NoError(h.t, r.apply())
-			h.hashes[i][at(h.now)] = r.store.Hash()
+			require.NoError(c.t, r.apply())
+			c.hashes[i][at(c.now)] = r.store.Hash()
 		}
 	}
 }
 
-func (h *testCluster) randomWrite() [][]byte {
-	key := fmt.Sprintf("%d", h.random.IntN(20))
+func (c *testCluster) randomWrite() [][]byte {
+	key := fmt.Sprintf("%d", c.random.IntN(20))
 	writes := []string{
-		"SET string" + key + " " + strings.Repeat("x", h.random.IntN(200)), "INCR number" + key, "DEL string" + key,
-		"PEXPIREAT number" + key + " " + fmt.Sprint(h.now.UnixMilli()+100_000), "SADD set" + key + " a b c d e", "SPOP set" + key,
+		"SET string" + key + " " + strings.Repeat("x", c.random.IntN(200)), "INCR number" + key, "DEL string" + key,
+		"PEXPIREAT number" + key + " " + fmt.Sprint(c.now.UnixMilli()+100_000), "SADD set" + key + " a b c d e", "SPOP set" + key,
 		"RPUSH list" + key + " 1 2 3", "LPOP list" + key, "HSET hash" + key + " f v", "ZADD sorted" + key + " 1 a 2 b",
 	}
 	var args [][]byte
-	for word := range strings.FieldsSeq(writes[h.random.IntN(len(writes))]) {
+	for word := range strings.FieldsSeq(writes[c.random.IntN(len(writes))]) {
 		args = append(args, []byte(word))
 	}
 	if len(args) == 2 && string(args[0]) == "SET" {
@@ -87,69 +89,71 @@ func (h *testCluster) randomWrite() [][]byte {
 }
 
 // backUp takes a backup at the current time.
-func (h *testCluster) backUp(name string) *Manifest {
-	m := &Manifest{Format: Format, Name: name, ClusterID: clusterA, Attempt: "1", Taken: at(h.now), Partitions: make([]Partition, 2)}
-	for i, r := range h.live {
+func (c *testCluster) backUp(name string) *Manifest {
+	m := &Manifest{Format: Format, Name: name, ClusterID: clusterA, Attempt: "1", Taken: at(c.now), Partitions: make([]Partition, 2)}
+	for i, r := range c.live {
 		snapshot := r.store.Snapshot()
-		size, crc, err := PutSnapshot(h.t.Context(), h.location, SnapshotObjectName(clusterA, name, "1", i), func(w io.Writer) error {
+		size, crc, err := PutSnapshot(c.t.Context(), c.location, SnapshotObjectName(clusterA, name, "1", i), func(w io.Writer) error {
 			_, err := snapshot.WriteTo(w)
 			return err
 		})
-		require.NoError(h.t, err)
-		m.Partitions[i] = Partition{Index: uint64(len(h.batches[i])), Revision: snapshot.Revision(), Keys: uint64(snapshot.Len()), Size: size, CRC: crc}
+		require.NoError(c.t, err)
+		m.Partitions[i] = Partition{
+			Index: uint64(len(c.batches[i])), Revision: snapshot.Revision(), Keys: uint64(snapshot.Len()), Size: size, CRC: crc,
+		}
 		snapshot.Release()
 	}
-	require.NoError(h.t, m.Save(h.t.Context(), h.location))
+	require.NoError(c.t, m.Save(c.t.Context(), c.location))
 	return m
 }
 
 // archive writes entries first through last of a partition as one log object from node. If last is 0, it archives up to
 // the newest entry and sets Through.
-func (h *testCluster) archive(node string, partition int, first, last uint64) {
+func (c *testCluster) archive(node string, partition int, first, last uint64) {
 	s, err := NewLogBuilder()
-	require.NoError(h.t, err)
+	require.NoError(c.t, err)
 	s.Begin(uint32(partition), first)
 	through := cluster.Millis(0)
 	if last == 0 {
-		last, through = uint64(len(h.batches[partition])), at(h.now)
+		last, through = uint64(len(c.batches[partition])), at(c.now)
 	}
 	for i := first; i <= last; i++ {
-		if batch := h.batches[partition][i-1]; batch != nil {
-			require.NoError(h.t, s.Add(i, batch))
+		if batch := c.batches[partition][i-1]; batch != nil {
+			require.NoError(c.t, s.Add(i, batch))
 		}
 	}
-	require.NoError(h.t, s.End(last, h.term, through))
-	require.NoError(h.t, s.Put(h.t.Context(), h.location, clusterA, node, "v0.3.0", h.now))
+	require.NoError(c.t, s.End(last, c.term, through))
+	require.NoError(c.t, s.Put(c.t.Context(), c.location, clusterA, node, "v0.3.0", c.now))
 }
 
-func (h *testCluster) list() (*Catalog, []cluster.Backup) {
-	cat := NewCatalog(h.location, clusterA)
-	backups, err := cat.List(h.t.Context())
-	require.NoError(h.t, err)
+func (c *testCluster) list() (*Catalog, []cluster.Backup) {
+	cat := NewCatalog(c.location, clusterA)
+	backups, err := cat.List(c.t.Context())
+	require.NoError(c.t, err)
 	return cat, backups
 }
 
 // hashAt returns a partition's hash at the given time.
-func (h *testCluster) hashAt(partition int, target cluster.Millis) uint64 {
+func (c *testCluster) hashAt(partition int, target cluster.Millis) uint64 {
 	for ; target >= at(day); target-- {
-		if hash, ok := h.hashes[partition][target]; ok {
+		if hash, ok := c.hashes[partition][target]; ok {
 			return hash
 		}
 	}
-	h.t.Fatalf("nothing is known of %d", target)
+	c.t.Fatalf("no state was recorded for %d", target)
 	return 0
 }
 
-func (h *testCluster) requireRestoresAt(target cluster.Millis) {
-	h.t.Helper()
-	past, err := At(h.t.Context(), h.location, target, h.t.TempDir(), clusterA)
-	require.NoError(h.t, err)
+func (c *testCluster) requireRestoresAt(target cluster.Millis) {
+	c.t.Helper()
+	past, err := At(c.t.Context(), c.location, target, c.t.TempDir(), clusterA)
+	require.NoError(c.t, err)
 	defer past.Close()
-	require.NoError(h.t, past.Fetch(h.t.Context(), []int{0, 1}))
-	for i := range h.live {
-		s, err := past.Store(h.t.Context(), i)
-		require.NoError(h.t, err)
-		require.Equal(h.t, h.hashAt(i, target), s.Hash(), "partition %d at %s", i, target)
+	require.NoError(c.t, past.Fetch(c.t.Context(), []int{0, 1}))
+	for i := range c.live {
+		s, err := past.Store(c.t.Context(), i)
+		require.NoError(c.t, err)
+		require.Equal(c.t, c.hashAt(i, target), s.Hash(), "partition %d at %s", i, target)
 	}
 }
 
@@ -173,7 +177,7 @@ func TestRestoreToEveryPointInTime(t *testing.T) {
 	}
 	found, _, err := Find(t.Context(), h.location, cluster.RestoreRequest{})
 	require.NoError(t, err)
-	require.Equal(t, end, found.Restore.Until, "the newest moment is wanted if none is named")
+	require.Equal(t, end, found.Restore.Until, "the default is the latest recovery point")
 	_, err = At(t.Context(), h.location, end+1, t.TempDir(), clusterA)
 	require.Equal(t, cluster.BackupNotCovered, reasonOf(t, err))
 	require.ErrorContains(t, err, "to "+formatTime(end))
@@ -184,7 +188,35 @@ func TestRestoreToEveryPointInTime(t *testing.T) {
 	require.NoError(t, err)
 	s := store.New(0)
 	require.NoError(t, s.Restore(r))
-	require.Equal(t, h.hashAt(1, end), s.Hash(), "as a stream, and without Fetch")
+	require.Equal(t, h.hashAt(1, end), s.Hash(), "streamed, without Fetch")
+}
+
+func TestGapInTheArchivedLogIsLogged(t *testing.T) {
+	synctest.Test(t, testGapIsLogged) // on the real clock, the archive's hour is long over and would not be listed again
+}
+
+func testGapIsLogged(t *testing.T) {
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
+	h.backUp("first")
+	h.write(20)
+	h.archive("n1", 0, 1, 10)
+	h.archive("n1", 1, 1, 0)
+	m := &cluster.Map{ClusterID: clusterA, Partitions: 2}
+	m.Settings.Backups = cluster.Backups{Location: cluster.BackupDestination{URL: "s3://b"}, LogSeconds: 10}
+	var out strings.Builder
+	k := newTestManager(h.location, m)
+	k.opts.Logger = slog.New(slog.NewTextHandler(&out, nil))
+	defer k.deactivate()
+	warnings := func() int {
+		require.NoError(t, k.syncActive().refresh(t.Context()))
+		return strings.Count(out.String(), "the archived log has a gap")
+	}
+	require.Zero(t, warnings())
+
+	h.now = h.now.Add(time.Second)
+	h.archive("n1", 0, 12, 0)
+	require.Equal(t, 1, warnings())
+	require.Equal(t, 1, warnings(), "it is logged once")
 }
 
 func TestRestoreDoesNotCrossLogGap(t *testing.T) {
@@ -201,7 +233,7 @@ func TestRestoreDoesNotCrossLogGap(t *testing.T) {
 	h.now = h.now.Add(time.Second)
 	h.archive("n1", 0, 12, 0)
 	cat, backups = h.list()
-	require.True(t, cat.NeedsBase(backups), "the 11th entry will never come")
+	require.True(t, cat.NeedsBase(backups), "the 11th entry can no longer be archived")
 	require.Less(t, backups[0].RestorableTo, tenth)
 	h.requireRestoresAt(backups[0].RestorableTo)
 
@@ -308,7 +340,7 @@ func TestDamagedLogObjectIsAGap(t *testing.T) {
 			cat := NewCatalog(h.location, clusterA)
 			_, err = cat.List(t.Context())
 			require.NoError(t, err)
-			require.NoError(t, cat.CompactLog(t.Context(), backups), "it is left alone")
+			require.NoError(t, cat.CompactLog(t.Context(), backups), "compaction leaves it unchanged")
 			past := OpenPointInTime(h.location, load(t, h.location, "first"), backups[0].RestorableTo, t.TempDir())
 			_, err = past.Store(t.Context(), 0)
 			require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))

@@ -17,11 +17,19 @@ type Host interface {
 	ID() cluster.NodeID
 	// Cluster returns the latest cluster map, or nil if there is none yet, and the ID of the node whose manager should
 	// be active, or "" if there is none.
-	Cluster() (m *cluster.Map, keeper cluster.NodeID)
-	// HasMemoryFor reports whether the node can allocate this many more bytes.
+	Cluster() (m *cluster.Map, manager cluster.NodeID)
+	// HasMemoryFor reports whether the node can allocate this many more bytes, if necessary after evicting keys.
 	HasMemoryFor(bytes uint64) bool
+	// ReserveMemory waits until this many bytes are free, and keeps the cache out of them until release is called. Callers check
+	// HasMemoryFor first, so that nothing is evicted in vain.
+	ReserveMemory(ctx context.Context, bytes uint64) (release func(), err error)
 	// Pace returns a function that background work calls between small steps to yield to client requests.
 	Pace() (rest func())
+}
+
+// TieredHost is a Host that may hold more data than fits into its memory.
+type TieredHost interface {
+	IsTiered() bool
 }
 
 // Remote is a client for another node. Its BackupAdmin methods succeed only if that node's manager is active.
@@ -38,8 +46,12 @@ type Options struct {
 	Dial func(clusterID string, m *cluster.Member) Remote
 	// OpenBackups and OpenRestore open a location with the backup and the restore credentials, respectively.
 	OpenBackups, OpenRestore func(cluster.BackupDestination) (bucket.Bucket, error)
-	Logger                   *slog.Logger
-	Version                  string // version of this binary
+	// IsStandby, if not nil, reports whether the cluster is not the primary, and so takes no backups.
+	IsStandby func() bool
+	// FindPrimary serves the requests with cluster.RestoreRequest.Standby.
+	FindPrimary func(context.Context, cluster.RestoreRequest) (*cluster.FoundBackup, error)
+	Logger      *slog.Logger
+	Version     string // version of this binary
 }
 
 // Manager manages the backups of a cluster. Every node has one, but only the manager on the leader of partition 0 is
@@ -84,103 +96,107 @@ func NewManager(o Options) *Manager {
 const tickInterval = time.Second
 
 // Run performs scheduled work until ctx is canceled.
-func (k *Manager) Run(ctx context.Context) {
+func (mgr *Manager) Run(ctx context.Context) {
 	ticker := time.NewTicker(tickInterval)
 	defer ticker.Stop()
 	for {
-		if o := k.syncActive(); o != nil {
+		if o := mgr.syncActive(); o != nil {
 			o.tick(ctx)
 		}
 		select {
 		case <-ctx.Done():
-			if o := k.deactivate(); o != nil {
+			if o := mgr.deactivate(); o != nil {
 				o.tasks.Wait()
 			}
 			return
 		case <-ticker.C:
-		case <-k.wake:
+		case <-mgr.wake:
 		}
 	}
 }
 
 // wakeUp makes Run check for work immediately.
-func (k *Manager) wakeUp() {
+func (mgr *Manager) wakeUp() {
 	select {
-	case k.wake <- struct{}{}:
+	case mgr.wake <- struct{}{}:
 	default:
 	}
 }
 
 // backupsEnabled reports whether the cluster has a backup location and is not being restored. m may be nil.
 func backupsEnabled(m *cluster.Map) bool {
-	return m != nil && m.Settings.Backups.Place.URL != "" && (m.Restore == nil || m.Restore.Finished)
+	return m != nil && m.Settings.Backups.Location.URL != "" && (m.Restore == nil || m.Restore.Finished)
 }
+
+func (mgr *Manager) isStandby() bool { return mgr.opts.IsStandby != nil && mgr.opts.IsStandby() }
 
 // syncActive activates or deactivates the manager according to the cluster map. It returns nil unless backups are
 // enabled and this node is responsible for them.
-func (k *Manager) syncActive() *activeManager {
-	m, managerID := k.opts.Host.Cluster()
-	if !backupsEnabled(m) || managerID != k.opts.Host.ID() {
-		k.deactivate()
+func (mgr *Manager) syncActive() *activeManager {
+	m, managerID := mgr.opts.Host.Cluster()
+	if !backupsEnabled(m) || managerID != mgr.opts.Host.ID() || mgr.isStandby() {
+		mgr.deactivate()
 		return nil
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if o := k.active; o != nil {
-		if o.settings.Place == m.Settings.Backups.Place {
+	mgr.mu.Lock()
+	defer mgr.mu.Unlock()
+	if o := mgr.active; o != nil {
+		if o.settings.Location == m.Settings.Backups.Location {
 			o.setSettings(m.Settings.Backups)
 			return o
 		}
 		o.cancel()
 	}
-	k.active = newActiveManager(k, m)
-	return k.active
+	mgr.active = newActiveManager(mgr, m)
+	return mgr.active
 }
 
 // deactivate cancels and returns the active state, if any. The next active manager restarts an interrupted backup.
-func (k *Manager) deactivate() *activeManager {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	o := k.active
-	if k.active = nil; o != nil {
+func (mgr *Manager) deactivate() *activeManager {
+	mgr.mu.Lock()
+	defer mgr.mu.Unlock()
+	o := mgr.active
+	if mgr.active = nil; o != nil {
 		o.cancel()
 	}
 	return o
 }
 
 // members returns the partition count and the nodes that may take part in a snapshot set.
-func (k *Manager) members() (partitions int, nodes []Peer) {
-	m, _ := k.opts.Host.Cluster()
+func (mgr *Manager) members() (partitions int, nodes []Peer) {
+	m, _ := mgr.opts.Host.Cluster()
 	if m == nil {
 		return 0, nil
 	}
 	for i := range m.Members {
 		member := &m.Members[i]
 		switch {
-		case member.ID == k.opts.Host.ID():
-			nodes = append(nodes, Peer{Member: k.opts.Host, Name: member.Name})
+		case member.ID == mgr.opts.Host.ID():
+			nodes = append(nodes, Peer{Member: mgr.opts.Host, Name: member.Name})
 		case member.State != cluster.MemberLost:
-			nodes = append(nodes, Peer{Member: k.remote(m, member), Name: member.Name})
+			nodes = append(nodes, Peer{Member: mgr.Remote(m, member), Name: member.Name})
 		}
 	}
 	return m.Partitions, nodes
 }
 
-// remote returns the client for another node. Clients are cached until the node's address changes.
-func (k *Manager) remote(m *cluster.Map, member *cluster.Member) Remote {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for id, d := range k.remotes {
+// Remote returns the client for another node. Clients are cached until the node's address changes.
+func (mgr *Manager) Remote(m *cluster.Map, member *cluster.Member) Remote {
+	mgr.mu.Lock()
+	defer mgr.mu.Unlock()
+	for id, d := range mgr.remotes {
 		if m.Member(id) == nil || id == member.ID && d.address != member.PeerAddress {
 			d.Close()
-			delete(k.remotes, id)
+			delete(mgr.remotes, id)
 		}
 	}
-	if _, known := k.remotes[member.ID]; !known {
-		k.remotes[member.ID] = remoteConn{address: member.PeerAddress, Remote: k.opts.Dial(m.ClusterID, member)}
+	if _, known := mgr.remotes[member.ID]; !known {
+		mgr.remotes[member.ID] = remoteConn{address: member.PeerAddress, Remote: mgr.opts.Dial(m.ClusterID, member)}
 	}
-	return k.remotes[member.ID].Remote
+	return mgr.remotes[member.ID].Remote
 }
 
 // Snapshot takes a consistent snapshot of the whole cluster. It works on any node. The caller must close the result.
-func (k *Manager) Snapshot(ctx context.Context) (*SnapshotSet, error) { return k.snapshotter.Take(ctx) }
+func (mgr *Manager) Snapshot(ctx context.Context) (*SnapshotSet, error) {
+	return mgr.snapshotter.Take(ctx)
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
@@ -46,7 +47,7 @@ type activeManager struct {
 	cancel    context.CancelFunc
 
 	refreshedOnce chan struct{} // closed after the first refresh
-	refreshMu     sync.Mutex    // held during a refresh
+	refreshMu     ioMutex       // held during a refresh
 	catalog       *Catalog      // guarded by refreshMu
 	nextOthers    time.Time     // when to list the other clusters again; guarded by refreshMu
 	restored      bool          // the cluster was restored from a backup
@@ -57,6 +58,7 @@ type activeManager struct {
 	lastRefresh    time.Time        // when backups was listed; zero if never
 	nextRefresh    time.Time
 	needsBase      bool                   // the archived log needs a base backup, regardless of the schedule
+	gapAfter       cluster.Millis         // the backup for which a gap in the log was last reported
 	listProblem    *cluster.BackupProblem // why the last refresh failed
 	logProblem     *cluster.BackupProblem // why the last refresh could not read the archived log
 	others         []cluster.BackupSource // the other clusters in the location
@@ -67,52 +69,64 @@ type activeManager struct {
 	retryAt        time.Time              // no operation starts automatically before this time
 	backoff        time.Duration          // the delay that produced retryAt
 
+	layersAreCollected atomic.Bool // see collectLayers
+
 	tasks sync.WaitGroup // background operations
 }
 
+// ioMutex is a mutex that is held during requests to the bucket. Simulated time cannot pass while a goroutine waits for a sync.Mutex.
+type ioMutex chan struct{}
+
+func (m ioMutex) Lock()   { m <- struct{}{} }
+func (m ioMutex) Unlock() { <-m }
+
 func newActiveManager(k *Manager, m *cluster.Map) *activeManager {
-	o := &activeManager{manager: k, clusterID: m.ClusterID, since: time.Now(), settings: m.Settings.Backups, refreshedOnce: make(chan struct{})}
+	o := &activeManager{
+		manager: k, clusterID: m.ClusterID, since: time.Now(), settings: m.Settings.Backups, refreshedOnce: make(chan struct{}),
+		refreshMu: make(ioMutex, 1),
+	}
 	o.restored = m.Restore != nil
 	o.ctx, o.cancel = context.WithCancel(context.Background())
 	return o
 }
 
-func (o *activeManager) setSettings(s cluster.Backups) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.settings = s
+func (am *activeManager) setSettings(s cluster.Backups) {
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	am.settings = s
 }
 
 // open opens the backup location.
-func (o *activeManager) open() (bucket.Bucket, error) {
-	o.mu.Lock()
-	location := o.settings.Place
-	o.mu.Unlock()
-	return o.manager.opts.OpenBackups(location)
+func (am *activeManager) open() (bucket.Bucket, error) {
+	am.mu.Lock()
+	location := am.settings.Location
+	am.mu.Unlock()
+	return am.manager.opts.OpenBackups(location)
 }
 
 // tick performs the work that is due. Only Run calls it.
-func (o *activeManager) tick(ctx context.Context) {
-	o.mu.Lock()
-	due := !time.Now().Before(o.nextRefresh)
-	o.mu.Unlock()
+func (am *activeManager) tick(ctx context.Context) {
+	am.mu.Lock()
+	due := !time.Now().Before(am.nextRefresh)
+	am.mu.Unlock()
 	if due {
-		first := o.isFirstRefresh()
-		if o.refresh(ctx) != nil {
+		first := am.isFirstRefresh()
+		if am.refresh(ctx) != nil {
 			return
 		}
-		o.removeExpired(ctx)
-		o.maybeCompactLog()
+		am.removeExpired(ctx)
+		am.collectLayers(ctx)
+		am.maybeCompactLog()
 		if first {
-			o.restartInterrupted(ctx)
+			am.restartInterrupted(ctx)
 		}
 	}
-	o.startDueOperation(ctx)
+	am.startDueOperation(ctx)
 }
 
-func (o *activeManager) isFirstRefresh() bool {
+func (am *activeManager) isFirstRefresh() bool {
 	select {
-	case <-o.refreshedOnce:
+	case <-am.refreshedOnce:
 		return false
 	default:
 		return true
@@ -120,46 +134,60 @@ func (o *activeManager) isFirstRefresh() bool {
 }
 
 // refresh reloads the list of backups from the location.
-func (o *activeManager) refresh(ctx context.Context) error {
-	o.refreshMu.Lock()
-	defer o.refreshMu.Unlock()
-	if o.isFirstRefresh() {
-		defer close(o.refreshedOnce)
+func (am *activeManager) refresh(ctx context.Context) error {
+	am.refreshMu.Lock()
+	defer am.refreshMu.Unlock()
+	if am.isFirstRefresh() {
+		defer close(am.refreshedOnce)
 	}
-	all, err := o.list(ctx)
+	all, err := am.list(ctx)
 	var logErr error
 	if err == nil {
-		logErr = o.scanLog(ctx, all)
-		o.listOthers(ctx)
+		logErr = am.scanLog(ctx, all)
+		am.listOthers(ctx)
 	}
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return ctx.Err() // the caller canceled
 	}
 	backups := backupsOf(all)
-	o.mu.Lock()
-	defer o.mu.Unlock()
+	am.mu.Lock()
+	defer am.mu.Unlock()
 	if err != nil {
 		problem := ProblemOf(err)
-		if o.listProblem == nil || o.listProblem.Reason != problem.Reason {
-			o.manager.opts.Logger.Error("failed to read the backup location; will retry", "reason", problem.Reason, "error", problem.Message)
+		if am.listProblem == nil || am.listProblem.Reason != problem.Reason {
+			am.manager.opts.Logger.Error("failed to read the backup location; will retry", "reason", problem.Reason, "error", problem.Message)
 		}
-		o.manager.counts.inc(problem.Reason)
-		o.listProblem, o.nextRefresh = problem, time.Now().Add(minRetryDelay)
+		am.manager.counts.inc(problem.Reason)
+		am.listProblem, am.nextRefresh = problem, time.Now().Add(minRetryDelay)
 		return problem
 	}
-	if o.logProblem = nil; logErr != nil {
-		o.logProblem = &cluster.BackupProblem{
+	if am.logProblem = nil; logErr != nil {
+		am.logProblem = &cluster.BackupProblem{
 			Reason: cluster.BackupLogBehind, Message: "the archived log cannot be read: " + ProblemOf(logErr).Message,
 		}
-		o.manager.counts.inc(cluster.BackupLogBehind)
-		keepRestorableTo(backups, o.backups)
+		am.manager.counts.inc(cluster.BackupLogBehind)
+		keepRestorableTo(backups, am.backups)
 	}
-	o.backups, o.listProblem, o.lastRefresh = backups, nil, time.Now()
+	am.backups, am.listProblem, am.lastRefresh = backups, nil, time.Now()
+	am.reportGap()
 	newest := newestComplete(backups)
-	lately := newest >= 0 && o.lastRefresh.Sub(timeOf(backups[newest].Taken)) < minBaseInterval
-	o.needsBase = o.settings.LogSeconds > 0 && !lately && o.catalog.NeedsBase(backups)
-	o.nextRefresh = o.lastRefresh.Add(refreshInterval)
+	recent := newest >= 0 && am.lastRefresh.Sub(timeOf(backups[newest].Taken)) < minBaseInterval
+	am.needsBase = am.settings.LogSeconds > 0 && !recent && am.catalog.NeedsBase(backups)
+	am.nextRefresh = am.lastRefresh.Add(refreshInterval)
 	return nil
+}
+
+// reportGap logs a gap in the archived log once. The caller holds mu and refreshMu.
+func (am *activeManager) reportGap() {
+	newest := newestComplete(am.backups)
+	if !am.catalog.logHasGap || newest < 0 || am.backups[newest].Taken == am.gapAfter {
+		return
+	}
+	b := am.backups[newest]
+	am.gapAfter = b.Taken
+	am.manager.opts.Logger.Warn("the archived log has a gap, because a node had to delete entries before they were archived; "+
+		"later times cannot be restored until the next backup, which starts automatically",
+		"backup", b.Name, "restorableTo", timeOf(b.RestorableTo))
 }
 
 // keepRestorableTo carries each backup's RestorableTo over from an earlier listing.
@@ -175,214 +203,215 @@ func keepRestorableTo(backups, earlier []cluster.Backup) {
 
 // list reads the manifests, which is all that scheduling and expiry need. It times out only if the bucket stops
 // responding. After a failure the bucket is reopened, to pick up new credentials.
-func (o *activeManager) list(ctx context.Context) ([]catalogEntry, error) {
-	if o.catalog == nil {
-		location, err := o.open()
+func (am *activeManager) list(ctx context.Context) ([]catalogEntry, error) {
+	if am.catalog == nil {
+		location, err := am.open()
 		if err != nil {
 			return nil, err
 		}
-		o.catalog = NewCatalog(location, o.clusterID)
+		am.catalog = NewCatalog(location, am.clusterID)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	watchdog := time.AfterFunc(refreshTimeout, func() { cancel(context.DeadlineExceeded) })
 	defer watchdog.Stop()
-	o.catalog.progress = func() { watchdog.Reset(refreshTimeout) }
-	all, err := o.catalog.describeAll(ctx)
+	am.catalog.progress = func() { watchdog.Reset(refreshTimeout) }
+	all, err := am.catalog.describeAll(ctx)
 	if errors.Is(err, context.Canceled) {
-		err = fmt.Errorf("%s: %w", o.catalog.bucket, context.Cause(ctx))
+		err = fmt.Errorf("%s: %w", am.catalog.bucket, context.Cause(ctx))
 	}
 	if err != nil {
-		o.catalog = nil
+		am.catalog = nil
 	}
 	return all, err
 }
 
 // scanLog determines how far the archived log extends each backup. Objects read before a timeout stay cached for the
 // next refresh.
-func (o *activeManager) scanLog(ctx context.Context, all []catalogEntry) error {
+func (am *activeManager) scanLog(ctx context.Context, all []catalogEntry) error {
 	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
-	return o.catalog.scanLog(ctx, all)
+	return am.catalog.scanLog(ctx, all)
 }
 
 // listOthers lists the other clusters in the location, if that is due.
-func (o *activeManager) listOthers(ctx context.Context) {
-	if time.Now().Before(o.nextOthers) {
+func (am *activeManager) listOthers(ctx context.Context) {
+	if time.Now().Before(am.nextOthers) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, othersTimeout)
 	defer cancel()
-	others, err := Sources(ctx, o.catalog.bucket, o.clusterID)
+	others, err := Sources(ctx, am.catalog.bucket, am.clusterID)
 	if err != nil {
-		o.nextOthers = time.Now().Add(maxRetryDelay)
-		o.manager.opts.Logger.Warn("failed to list the other clusters in the backup location", "error", err)
+		am.nextOthers = time.Now().Add(maxRetryDelay)
+		am.manager.opts.Logger.Warn("failed to list the other clusters in the backup location", "error", err)
 		return
 	}
-	o.nextOthers = time.Now().Add(othersInterval)
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.others = others
+	am.nextOthers = time.Now().Add(othersInterval)
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	am.others = others
 }
 
 // requestRefresh schedules an immediate refresh.
-func (o *activeManager) requestRefresh() {
-	o.mu.Lock()
-	o.nextRefresh = time.Time{}
-	o.mu.Unlock()
-	o.manager.wakeUp()
+func (am *activeManager) requestRefresh() {
+	am.mu.Lock()
+	am.nextRefresh = time.Time{}
+	am.mu.Unlock()
+	am.manager.wakeUp()
 }
 
 // startDueOperation starts a backup or a verification if one is due.
-func (o *activeManager) startDueOperation(ctx context.Context) {
+func (am *activeManager) startDueOperation(ctx context.Context) {
 	now := time.Now()
-	o.mu.Lock()
-	busy := o.running != nil || now.Before(o.retryAt) || o.listProblem != nil || !now.Before(o.nextRefresh)
-	needed := o.needsBase
-	next, verify := nextBackup(&o.settings, o.backups, o.since), toVerify(&o.settings, o.backups, now)
+	am.mu.Lock()
+	busy := am.running != nil || now.Before(am.retryAt) || am.listProblem != nil || !now.Before(am.nextRefresh)
+	needed := am.needsBase
+	next, verify := nextBackup(&am.settings, am.backups, am.since), toVerify(&am.settings, am.backups, now)
 	var b cluster.Backup
 	if verify >= 0 {
-		b = o.backups[verify]
+		b = am.backups[verify]
 	}
-	o.mu.Unlock()
+	am.mu.Unlock()
 	switch {
 	case busy:
 	case needed || !next.IsZero() && !next.After(now):
-		_, _ = o.startBackup(ctx, startMarker{}) // failures are reported in the status
+		_, _ = am.startBackup(ctx, startMarker{}) // failures are reported in the status
 	case verify >= 0:
-		_, _ = o.startVerifying(ctx, b)
+		_, _ = am.startVerifying(ctx, b)
 	}
 }
 
 // removeExpired deletes expired backups.
-func (o *activeManager) removeExpired(ctx context.Context) {
+func (am *activeManager) removeExpired(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
 	defer cancel()
-	o.mu.Lock()
-	expired := Expired(o.backups, o.settings, time.Now())
-	if o.running != nil {
-		expired = slices.DeleteFunc(expired, func(b cluster.Backup) bool { return b.Name == o.running.Name })
+	am.mu.Lock()
+	expired := Expired(am.backups, am.settings, time.Now())
+	if am.running != nil {
+		expired = slices.DeleteFunc(expired, func(b cluster.Backup) bool { return b.Name == am.running.Name })
 	}
-	o.mu.Unlock()
+	am.mu.Unlock()
 	for _, b := range expired {
-		if err := o.delete(ctx, b.Name); err != nil {
-			o.manager.opts.Logger.Warn("failed to delete an old backup; will retry", "name", b.Name, "error", err)
+		if err := am.delete(ctx, b.Name); err != nil {
+			am.manager.opts.Logger.Warn("failed to delete an old backup; will retry", "name", b.Name, "error", err)
 			return
 		}
-		o.manager.opts.Logger.Info("old backup deleted", "name", b.Name, "taken", timeOf(b.Taken).UTC(), "incomplete", b.Incomplete)
+		am.manager.opts.Logger.Info("old backup deleted", "name", b.Name, "taken", timeOf(b.Taken).UTC(), "incomplete", b.Incomplete)
 	}
 }
 
 // maybeCompactLog starts Catalog.CompactLog in the background if it is due. Compaction resumes where the last run
 // stopped, even if that was on another node.
-func (o *activeManager) maybeCompactLog() {
-	o.refreshMu.Lock()
-	cat := o.catalog
-	o.refreshMu.Unlock()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if cat == nil || o.compacting || time.Since(o.lastCompaction) < compactInterval {
+func (am *activeManager) maybeCompactLog() {
+	am.refreshMu.Lock()
+	cat := am.catalog
+	am.refreshMu.Unlock()
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	if cat == nil || am.compacting || time.Since(am.lastCompaction) < compactInterval {
 		return
 	}
-	o.compacting, o.lastCompaction = true, time.Now()
-	backups := slices.Clone(o.backups)
-	o.tasks.Go(func() {
-		if err := cat.CompactLog(o.ctx, backups); err != nil && o.ctx.Err() == nil {
-			o.manager.opts.Logger.Warn("failed to clean up the archived log; will retry", "error", err)
+	am.compacting, am.lastCompaction = true, time.Now()
+	backups := slices.Clone(am.backups)
+	am.tasks.Go(func() {
+		if err := cat.CompactLog(am.ctx, backups); err != nil && am.ctx.Err() == nil {
+			am.manager.opts.Logger.Warn("failed to clean up the archived log; will retry", "error", err)
 		}
-		o.mu.Lock()
-		defer o.mu.Unlock()
-		o.compacting = false
+		am.mu.Lock()
+		defer am.mu.Unlock()
+		am.compacting = false
 	})
 }
 
-func (o *activeManager) delete(ctx context.Context, name string) error {
-	defer o.requestRefresh()
-	location, err := o.open()
+func (am *activeManager) delete(ctx context.Context, name string) error {
+	defer am.requestRefresh()
+	defer am.layersAreCollected.Store(false)
+	location, err := am.open()
 	if err != nil {
 		return err
 	}
-	if err := Delete(ctx, location, o.clusterID, name); err != nil {
+	if err := Delete(ctx, location, am.clusterID, name); err != nil {
 		return err
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.backups = slices.DeleteFunc(slices.Clone(o.backups), func(b cluster.Backup) bool { return b.Name == name })
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	am.backups = slices.DeleteFunc(slices.Clone(am.backups), func(b cluster.Backup) bool { return b.Name == name })
 	return nil
 }
 
 // deleteOnRequest deletes a backup at a user's request.
-func (o *activeManager) deleteOnRequest(ctx context.Context, name string) error {
-	o.mu.Lock()
-	running := o.running != nil && o.running.Name == name
-	ok := slices.ContainsFunc(o.backups, func(b cluster.Backup) bool { return b.Name == name })
-	o.mu.Unlock()
+func (am *activeManager) deleteOnRequest(ctx context.Context, name string) error {
+	am.mu.Lock()
+	running := am.running != nil && am.running.Name == name
+	ok := slices.ContainsFunc(am.backups, func(b cluster.Backup) bool { return b.Name == name })
+	am.mu.Unlock()
 	switch {
 	case running:
 		return fmt.Errorf("backup %s is in use by another operation: wait for it to finish: %w", name, cluster.ErrConflict)
 	case !ok:
 		return fmt.Errorf("backup %s does not exist: %w", name, cluster.ErrNotFound)
 	}
-	if err := o.delete(ctx, name); err != nil {
+	if err := am.delete(ctx, name); err != nil {
 		return ProblemOf(err)
 	}
-	o.manager.opts.Logger.Info("backup deleted on request", "name", name)
+	am.manager.opts.Logger.Info("backup deleted on request", "name", name)
 	return nil
 }
 
 // lookup returns the complete backup with the given name, which may be "latest".
-func (o *activeManager) lookup(name string) (cluster.Backup, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	i := slices.IndexFunc(o.backups, func(b cluster.Backup) bool { return b.Name == name })
+func (am *activeManager) lookup(name string) (cluster.Backup, error) {
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	i := slices.IndexFunc(am.backups, func(b cluster.Backup) bool { return b.Name == name })
 	if name == latest {
-		i = newestComplete(o.backups)
+		i = newestComplete(am.backups)
 	}
 	switch {
 	case i < 0 && name == latest:
 		return cluster.Backup{}, fmt.Errorf("there is no backup yet: %w", cluster.ErrNotFound)
 	case i < 0:
 		return cluster.Backup{}, fmt.Errorf("backup %s does not exist: %w", name, cluster.ErrNotFound)
-	case o.backups[i].Incomplete:
+	case am.backups[i].Incomplete:
 		return cluster.Backup{}, fmt.Errorf("backup %s is incomplete and cannot be restored: %w", name, cluster.ErrConflict)
 	}
-	return o.backups[i], nil
+	return am.backups[i], nil
 }
 
 // status returns the known backups, the running operation and the most important problem.
-func (o *activeManager) status() *cluster.BackupsStatus {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	s := &cluster.BackupsStatus{Settings: o.settings, Backups: slices.Clone(o.backups), Problem: cmp.Or(o.listProblem, o.lastFailure)}
-	s.Others = slices.Clone(o.others)
-	if !o.restored {
-		markEarlier(s.Others, o.settings.Identity, o.backups)
+func (am *activeManager) status() *cluster.BackupsStatus {
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	s := &cluster.BackupsStatus{Settings: am.settings, Backups: slices.Clone(am.backups), Problem: cmp.Or(am.listProblem, am.lastFailure)}
+	s.Others = slices.Clone(am.others)
+	if !am.restored {
+		markEarlier(s.Others, am.settings.Identity, am.backups)
 	}
-	if !o.lastRefresh.IsZero() {
-		s.Looked = cluster.MillisOf(o.lastRefresh)
+	if !am.lastRefresh.IsZero() {
+		s.ListedAt = cluster.MillisOf(am.lastRefresh)
 	}
-	if o.running != nil {
-		running := *o.running
+	if am.running != nil {
+		running := *am.running
 		s.Running = &running
 	}
-	if next := nextBackup(&o.settings, o.backups, o.since); !next.IsZero() {
+	if next := nextBackup(&am.settings, am.backups, am.since); !next.IsZero() {
 		s.Next = cluster.MillisOf(next)
 	}
-	good := newestIntact(o.backups)
+	good := newestIntact(am.backups)
 	if good >= 0 {
-		s.ArchivedTo = o.backups[good].RestorableTo
+		s.ArchivedTo = am.backups[good].RestorableTo
 	}
-	complete := newestComplete(o.backups)
+	complete := newestComplete(am.backups)
 	switch {
 	case s.Problem != nil:
 	case complete >= 0 && complete != good:
-		s.Problem = damageProblem(o.backups, complete, good)
-	case s.Next != 0 && o.lastRefresh.Sub(timeOf(s.Next)) > maxScheduleDelay:
+		s.Problem = damageProblem(am.backups, complete, good)
+	case s.Next != 0 && am.lastRefresh.Sub(timeOf(s.Next)) > maxScheduleDelay:
 		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupMissed, Message: fmt.Sprintf(
 			"the backup scheduled for %s UTC is overdue", timeOf(s.Next).UTC().Format(time.DateTime))}
-	case o.logProblem != nil:
-		s.Problem = o.logProblem
-	case good >= 0 && o.settings.LogSeconds > 0 && o.lastRefresh.Sub(timeOf(s.ArchivedTo)) > maxLogLag:
+	case am.logProblem != nil:
+		s.Problem = am.logProblem
+	case good >= 0 && am.settings.LogSeconds > 0 && am.lastRefresh.Sub(timeOf(s.ArchivedTo)) > maxLogLag:
 		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupLogBehind, Message: fmt.Sprintf(
 			"the log is archived only up to %s: see the node logs for the cause", timeOf(s.ArchivedTo).UTC().Format(time.DateTime))}
 	}

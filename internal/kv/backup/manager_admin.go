@@ -27,9 +27,9 @@ func forward[A any](ctx context.Context, k *Manager, call func(context.Context, 
 		if managerID == k.opts.Host.ID() {
 			result, err = call(ctx, LocalAdmin{k})
 		} else if member := m.Member(managerID); member != nil {
-			result, err = call(ctx, k.remote(m, member))
+			result, err = call(ctx, k.Remote(m, member))
 		}
-		if !isRetryable(err) || time.Now().After(until) {
+		if !IsRetryable(err) || time.Now().After(until) {
 			return result, err
 		}
 		select {
@@ -40,8 +40,8 @@ func forward[A any](ctx context.Context, k *Manager, call func(context.Context, 
 	}
 }
 
-// isRetryable reports whether err means that the request had no effect and may soon succeed on another node.
-func isRetryable(err error) bool {
+// IsRetryable reports whether err means that the request had no effect and may soon succeed on another node.
+func IsRetryable(err error) bool {
 	if dial, ok := errors.AsType[*net.OpError](err); ok && dial.Op == "dial" {
 		return true
 	}
@@ -49,29 +49,29 @@ func isRetryable(err error) bool {
 }
 
 // BackupsStatus implements cluster.BackupAdmin.
-func (k *Manager) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
-	return forward(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupsStatus, error) {
+func (mgr *Manager) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
+	return forward(ctx, mgr, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupsStatus, error) {
 		return a.BackupsStatus(ctx)
 	})
 }
 
 // StartBackup implements cluster.BackupAdmin.
-func (k *Manager) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
-	return forward(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupProgress, error) {
+func (mgr *Manager) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
+	return forward(ctx, mgr, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupProgress, error) {
 		return a.StartBackup(ctx, r)
 	})
 }
 
 // VerifyBackup implements cluster.BackupAdmin.
-func (k *Manager) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
-	return forward(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupProgress, error) {
+func (mgr *Manager) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
+	return forward(ctx, mgr, func(ctx context.Context, a cluster.BackupAdmin) (*cluster.BackupProgress, error) {
 		return a.VerifyBackup(ctx, r)
 	})
 }
 
 // DeleteBackup implements cluster.BackupAdmin.
-func (k *Manager) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
-	_, err := forward(ctx, k, func(ctx context.Context, a cluster.BackupAdmin) (struct{}, error) {
+func (mgr *Manager) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
+	_, err := forward(ctx, mgr, func(ctx context.Context, a cluster.BackupAdmin) (struct{}, error) {
 		return struct{}{}, a.DeleteBackup(ctx, r)
 	})
 	return err
@@ -79,9 +79,12 @@ func (k *Manager) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error
 
 // FindBackup implements cluster.BackupAdmin. It runs on any node. If ctx is canceled, the search continues and a later
 // call gets its result.
-func (k *Manager) FindBackup(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
-	return k.searches.wait(ctx, r, func(ctx context.Context) (*cluster.FoundBackup, error) {
-		location, err := k.opts.OpenRestore(r.Place)
+func (mgr *Manager) FindBackup(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
+	return mgr.searches.wait(ctx, r, func(ctx context.Context) (*cluster.FoundBackup, error) {
+		if r.Standby && mgr.opts.FindPrimary != nil {
+			return mgr.opts.FindPrimary(ctx, r)
+		}
+		location, err := mgr.opts.OpenRestore(r.Location)
 		if err != nil {
 			return nil, ProblemOf(err)
 		}
@@ -94,12 +97,12 @@ func (k *Manager) FindBackup(ctx context.Context, r cluster.RestoreRequest) (*cl
 }
 
 // ListLocation implements cluster.BackupLister.
-func (k *Manager) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.BackupLocation, error) {
-	open := k.opts.OpenBackups
+func (mgr *Manager) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.BackupLocation, error) {
+	open := mgr.opts.OpenBackups
 	if r.ForRestore {
-		open = k.opts.OpenRestore
+		open = mgr.opts.OpenRestore
 	}
-	location, err := open(r.Place)
+	location, err := open(r.Location)
 	if err != nil {
 		return nil, ProblemOf(err)
 	}
@@ -113,36 +116,40 @@ func (k *Manager) ListLocation(ctx context.Context, r cluster.ListLocation) (*cl
 // LocalAdmin serves requests forwarded by other nodes. It returns cluster.ErrNotLeader if the manager is not active.
 type LocalAdmin struct{ *Manager }
 
-func (k LocalAdmin) requireActive() (*activeManager, error) {
-	m, managerID := k.opts.Host.Cluster()
+func (a LocalAdmin) requireActive() (*activeManager, error) {
+	m, managerID := a.opts.Host.Cluster()
 	switch {
-	case m == nil || managerID != k.opts.Host.ID():
+	case m == nil || managerID != a.opts.Host.ID():
 		return nil, fmt.Errorf("another node is the backup manager: %w", cluster.ErrNotLeader)
-	case m.Settings.Backups.Place.URL == "":
+	case m.Settings.Backups.Location.URL == "":
 		return nil, errNoLocation
+	case a.isStandby():
+		return nil, errStandby
 	}
 	if m.Restore != nil && !m.Restore.Finished {
 		return nil, fmt.Errorf("this cluster is still being restored: try again when the restore has finished: %w", cluster.ErrConflict)
 	}
-	if o := k.syncActive(); o != nil {
+	if o := a.syncActive(); o != nil {
 		return o, nil
 	}
 	return nil, fmt.Errorf("this node is no longer the backup manager: %w", cluster.ErrNotLeader)
 }
 
+var errStandby = fmt.Errorf("this cluster is not the primary, and only the primary takes backups: %w", cluster.ErrConflict)
+
 var errNoLocation = fmt.Errorf("this cluster has no backup location: set spec.backup in its KVCluster, or start it with --backup: %w",
 	cluster.ErrInvalid)
 
 // BackupsStatus implements cluster.BackupAdmin.
-func (k LocalAdmin) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
-	o, err := k.requireActive()
-	if errors.Is(err, errNoLocation) {
+func (a LocalAdmin) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
+	o, err := a.requireActive()
+	if errors.Is(err, errNoLocation) || errors.Is(err, errStandby) {
 		return &cluster.BackupsStatus{}, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	k.wakeUp()
+	a.wakeUp()
 	select {
 	case <-o.refreshedOnce:
 	case <-ctx.Done(): // the status shows that no refresh has completed
@@ -152,8 +159,8 @@ func (k LocalAdmin) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, 
 }
 
 // StartBackup implements cluster.BackupAdmin.
-func (k LocalAdmin) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
-	o, err := k.activeFor(r.ClusterID)
+func (a LocalAdmin) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
+	o, err := a.activeFor(r.ClusterID)
 	if err != nil {
 		return nil, err
 	}
@@ -166,8 +173,8 @@ func (k LocalAdmin) StartBackup(ctx context.Context, r cluster.StartBackup) (*cl
 }
 
 // VerifyBackup implements cluster.BackupAdmin.
-func (k LocalAdmin) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
-	o, err := k.activeFor(r.ClusterID)
+func (a LocalAdmin) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*cluster.BackupProgress, error) {
+	o, err := a.activeFor(r.ClusterID)
 	if err != nil {
 		return nil, err
 	}
@@ -182,8 +189,8 @@ func (k LocalAdmin) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (*c
 }
 
 // DeleteBackup implements cluster.BackupAdmin.
-func (k LocalAdmin) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
-	o, err := k.activeFor(r.ClusterID)
+func (a LocalAdmin) DeleteBackup(ctx context.Context, r cluster.NamedBackup) error {
+	o, err := a.activeFor(r.ClusterID)
 	if err != nil {
 		return err
 	}
@@ -197,8 +204,8 @@ func (k LocalAdmin) DeleteBackup(ctx context.Context, r cluster.NamedBackup) err
 }
 
 // activeFor is like requireActive, but also checks the cluster ID.
-func (k LocalAdmin) activeFor(clusterID string) (*activeManager, error) {
-	o, err := k.requireActive()
+func (a LocalAdmin) activeFor(clusterID string) (*activeManager, error) {
+	o, err := a.requireActive()
 	if err == nil && o.clusterID != clusterID {
 		err = fmt.Errorf("this node belongs to cluster %q, but the request is for %q: %w", o.clusterID, clusterID, cluster.ErrWrongCluster)
 	}

@@ -42,7 +42,7 @@ var (
 )
 
 // Collector returns a collector for the backup metrics.
-func (k *Manager) Collector() prometheus.Collector { return collector{k} }
+func (mgr *Manager) Collector() prometheus.Collector { return collector{mgr} }
 
 type collector struct{ k *Manager }
 
@@ -61,7 +61,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	c.k.counts.mu.Unlock()
 	enabled := 0.0
-	if m, _ := c.k.opts.Host.Cluster(); backupsEnabled(m) {
+	if m, _ := c.k.opts.Host.Cluster(); backupsEnabled(m) && !c.k.isStandby() {
 		enabled = 1
 	}
 	ch <- prometheus.MustNewConstMetric(descEnabled, prometheus.GaugeValue, enabled)
@@ -72,7 +72,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	s := o.status()
-	if s.Looked == 0 {
+	if s.ListedAt == 0 {
 		return // zero gauges would suggest that there are no backups
 	}
 	verified, running, complete, stored := cluster.Millis(0), 0.0, 0, uint64(0)

@@ -4,6 +4,9 @@
 //	CLUSTERID/backups/NAME/manifest.json             written last; a backup without it is incomplete
 //	CLUSTERID/backups/NAME/ATTEMPT/00007.state.zst   the snapshot of partition 7
 //	CLUSTERID/backups/NAME/verified.json             time and result of the last verification
+//	CLUSTERID/backups/NAME/ATTEMPT/claim.json        the layers that a running backup needs: see layer_collect.go
+//	CLUSTERID/layers/ATTEMPT/00007.data.zst          in place of a snapshot, with tiering: see layer.go
+//	CLUSTERID/layers/ATTEMPT/00007.index.zst
 //	CLUSTERID/log/HOUR/...                           the archived log: see log_object.go
 //	CLUSTERID/log-summary.json                       coverage of the sealed hours: see log_summary.go
 package backup
@@ -15,15 +18,33 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-// Format is the newest supported backup format. Later formats are rejected with an explicit error. Backups of clusters
-// that never split a partition use format 1.
-const Format = 2
+// Format is the newest supported backup format. Later formats are rejected with an explicit error. A backup uses the
+// oldest format that can describe it: 2 adds splits, 3 merges, and 4 layers.
+const Format = 4
+
+// formatFor returns the format of a backup with the given splits and partitions.
+func formatFor(splits []ring.Split, partitions []Partition) int {
+	switch {
+	case hasLayers(partitions):
+		return 4
+	case slices.ContainsFunc(splits, func(s ring.Split) bool { return s.Merged }):
+		return 3
+	case len(splits) > 0:
+		return 2
+	}
+	return 1
+}
+
+func hasLayers(partitions []Partition) bool {
+	return slices.ContainsFunc(partitions, func(p Partition) bool { return len(p.Layers) > 0 })
+}
 
 // Manifest describes the contents of a backup. Its JSON tags are part of the stored format: fields may be added, but
 // never renamed or redefined.
@@ -37,6 +58,8 @@ type Manifest struct {
 	Spec     string           `json:"spec,omitempty"`
 	// RestoredFrom is the ID of the cluster from whose backup this cluster was restored.
 	RestoredFrom string `json:"restoredFrom,omitempty"`
+	// Lineage is the cluster's Map.Lineage, if that is not its own ID.
+	Lineage string `json:"lineage,omitempty"`
 	// Attempt is the directory that holds the snapshots. A backup may be attempted several times, but only one attempt
 	// can save the manifest.
 	Attempt string `json:"attempt"`
@@ -45,16 +68,16 @@ type Manifest struct {
 	Taken cluster.Millis `json:"taken"`
 	// BatchFormat is the cluster's log format, which a binary must support to restore the backup.
 	BatchFormat int `json:"batchFormat"`
-	// Databases records which databases are single-partition.
+	// Databases records which databases are single-partition in the snapshots.
 	Databases ring.Layout `json:"databases,omitempty"`
-	// Partitions is indexed by partition number.
+	// Partitions is indexed by partition number. A merged partition has a zero entry and no snapshot.
 	Partitions []Partition `json:"partitions"`
 	// Splits lists the splits that created the last len(Splits) partitions.
 	Splits []ring.Split `json:"splits,omitempty"`
 }
 
-// Division returns the assignment of slots to partitions at the time of the backup.
-func (m *Manifest) Division() *ring.SlotMap {
+// SlotMap returns the assignment of slots to partitions at the time of the backup.
+func (m *Manifest) SlotMap() *ring.SlotMap {
 	return ring.NewSlotMap(len(m.Partitions)-len(m.Splits), m.Splits)
 }
 
@@ -70,9 +93,15 @@ type Partition struct {
 	Bytes    uint64 `json:"bytes"` // of keys and values
 	// Splits is the number of times the partition had been split.
 	Splits int `json:"splits,omitempty"`
+	// Merge is the number of the last merge in which it had absorbed a child.
+	Merge uint64 `json:"merge,omitempty"`
+	// LayoutChange is the latest change of the database layout, which is the same in all partitions.
+	LayoutChange ring.LayoutChange `json:"layoutChange,omitzero"`
 	// Size and CRC are the length and CRC-32C of the stored object.
 	Size int64  `json:"size"`
 	CRC  uint32 `json:"crc"`
+	// Layers, if any, describe the snapshot instead of that object. The oldest is first.
+	Layers []Layer `json:"layers,omitempty"`
 }
 
 const (

@@ -31,17 +31,17 @@ const (
 	// crashed the manager.
 	maxAttempts  = 3
 	resumeWindow = time.Hour
-	// maxSnapshotsPerBackup bounds the snapshot sets taken for one backup while nodes restart.
-	maxSnapshotsPerBackup = 5
+	// maxSnapshotsPerBackup bounds the snapshot sets taken for one backup while nodes restart or run out of memory.
+	maxSnapshotsPerBackup = 8
 
 	cleanTimeout = 30 * time.Second
 )
 
 // startBackup starts a backup in the background. It first writes the start marker, so that writes are not paused for a
 // backup that cannot be stored.
-func (o *activeManager) startBackup(ctx context.Context, b startMarker) (*cluster.BackupProgress, error) {
+func (am *activeManager) startBackup(ctx context.Context, b startMarker) (*cluster.BackupProgress, error) {
 	now := time.Now()
-	if b.Name == "" && o.isNameTaken(now.UTC().Format(nameLayout)) { // default names have a resolution of one second
+	if b.Name == "" && am.isNameTaken(now.UTC().Format(nameLayout)) { // default names have a resolution of one second
 		time.Sleep(time.Until(now.Truncate(time.Second).Add(time.Second)))
 		now = time.Now()
 	}
@@ -52,13 +52,13 @@ func (o *activeManager) startBackup(ctx context.Context, b startMarker) (*cluste
 	if b.Name == "" {
 		b.Name = now.UTC().Format(nameLayout)
 	}
-	return o.startTask(ctx, cluster.BackupProgress{Name: b.Name, Started: cluster.MillisOf(now)}, func() (task, error) {
-		location, err := o.open()
+	return am.startTask(ctx, cluster.BackupProgress{Name: b.Name, Started: cluster.MillisOf(now)}, func() (task, error) {
+		location, err := am.open()
 		if err != nil {
 			return nil, err
 		}
-		folder := backupDir(o.clusterID, b.Name)
-		switch _, err = readObject(ctx, location, folder+manifestFile); {
+		dirName := backupDir(am.clusterID, b.Name)
+		switch _, err = readObject(ctx, location, dirName+manifestFile); {
 		case err == nil:
 			return nil, fmt.Errorf("a backup named %s already exists: choose another name, or delete it first: %w",
 				b.Name, cluster.ErrConflict)
@@ -70,134 +70,144 @@ func (o *activeManager) startBackup(ctx context.Context, b startMarker) (*cluste
 			return nil, err
 		}
 		return func(ctx context.Context) error {
-			err := o.runBackup(ctx, location, b.Name)
-			for try := 1; errors.Is(err, errNodeLost) && try < maxSnapshotsPerBackup; try++ {
-				o.manager.opts.Logger.Warn("retrying the backup with a new snapshot", "name", b.Name, "error", err)
-				err = o.runBackup(ctx, location, b.Name)
+			err := am.runBackup(ctx, location, b.Name)
+			for try := 1; (errors.Is(err, errNodeLost) || errors.Is(err, errNeedsRoom)) && try < maxSnapshotsPerBackup; try++ {
+				am.manager.opts.Logger.Warn("retrying the backup with a new snapshot", "name", b.Name, "error", err)
+				err = am.runBackup(ctx, location, b.Name)
 			}
 			if err != nil && ctx.Err() == nil {
-				o.cleanUpFailed(location, b.Name, marker)
+				am.cleanUpFailed(location, b.Name, marker)
 			}
 			return err
-		}, location.Put(ctx, folder+startMarkerFile, strings.NewReader(string(marker)))
+		}, location.Put(ctx, dirName+startMarkerFile, strings.NewReader(string(marker)))
 	})
 }
 
-func (o *activeManager) isNameTaken(name string) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.ContainsFunc(o.backups, func(b cluster.Backup) bool { return b.Name == name })
+func (am *activeManager) isNameTaken(name string) bool {
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	return slices.ContainsFunc(am.backups, func(b cluster.Backup) bool { return b.Name == name })
 }
 
 // task is a backup or verification that runs in the background.
 type task func(ctx context.Context) error
 
 // startTask runs the task returned by prepare in the background. It fails if another task is running or prepare fails.
-func (o *activeManager) startTask(ctx context.Context, p cluster.BackupProgress, prepare func() (task, error)) (*cluster.BackupProgress, error) {
-	o.mu.Lock()
-	if r := o.running; r != nil {
-		o.mu.Unlock()
+func (am *activeManager) startTask(
+	ctx context.Context, p cluster.BackupProgress, prepare func() (task, error),
+) (*cluster.BackupProgress, error) {
+	am.mu.Lock()
+	if r := am.running; r != nil {
+		am.mu.Unlock()
 		doing := "created"
 		if r.Verifying {
 			doing = "verified"
 		}
 		return nil, fmt.Errorf("backup %s is being %s: try again when it has finished: %w", r.Name, doing, cluster.ErrConflict)
 	}
-	o.running = &p
+	am.running = &p
 	result := p
-	o.mu.Unlock()
+	am.mu.Unlock()
 	do, err := prepare()
 	if err != nil {
 		if !errors.Is(err, cluster.ErrConflict) {
 			err = ProblemOf(err)
 		}
-		o.finishTask(ctx, &p, err)
+		am.finishTask(ctx, &p, err)
 		return nil, err
 	}
-	o.tasks.Go(func() {
-		err := do(o.ctx)
-		_ = o.refresh(o.ctx) // refresh first, so that the result is visible once the task is done
-		o.finishTask(o.ctx, &p, err)
+	am.tasks.Go(func() {
+		err := do(am.ctx)
+		_ = am.refresh(am.ctx) // refresh first, so that the result is visible once the task is done
+		am.finishTask(am.ctx, &p, err)
 	})
 	return &result, nil
 }
 
 // finishTask records the outcome of a task and updates the backoff.
-func (o *activeManager) finishTask(ctx context.Context, p *cluster.BackupProgress, err error) {
-	defer o.requestRefresh()
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.running = nil
+func (am *activeManager) finishTask(ctx context.Context, p *cluster.BackupProgress, err error) {
+	defer am.requestRefresh()
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	am.running = nil
+	am.layersAreCollected.Store(false)
 	switch {
 	case err == nil:
-		o.lastFailure, o.retryAt, o.backoff = nil, time.Time{}, 0
+		am.lastFailure, am.retryAt, am.backoff = nil, time.Time{}, 0
 	case ctx.Err() != nil || errors.Is(err, cluster.ErrConflict): // not a backup failure
-		o.manager.opts.Logger.Info("backup operation interrupted", "name", p.Name, "error", err)
+		am.manager.opts.Logger.Info("backup operation interrupted", "name", p.Name, "error", err)
 	default:
 		problem := ProblemOf(err)
-		o.backoff = min(max(minRetryDelay, 2*o.backoff), maxRetryDelay)
-		o.lastFailure, o.retryAt = problem, time.Now().Add(o.backoff)
-		o.manager.counts.inc(problem.Reason)
-		o.manager.opts.Logger.Error("backup operation failed",
+		am.backoff = min(max(minRetryDelay, 2*am.backoff), maxRetryDelay)
+		am.lastFailure, am.retryAt = problem, time.Now().Add(am.backoff)
+		am.manager.counts.inc(problem.Reason)
+		am.manager.opts.Logger.Error("backup operation failed",
 			"name", p.Name, "verifying", p.Verifying, "reason", problem.Reason, "error", problem.Message)
 	}
 }
 
 // setProgress updates the progress of the running task.
-func (o *activeManager) setProgress(done, total uint64) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if o.running != nil {
-		o.running.Done, o.running.Total = done, total
+func (am *activeManager) setProgress(done, total uint64) {
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	if am.running != nil {
+		am.running.Done, am.running.Total = done, total
 	}
 }
 
 // runBackup takes a snapshot set, uploads it, and saves the manifest.
-func (o *activeManager) runBackup(ctx context.Context, location bucket.Bucket, name string) error {
+func (am *activeManager) runBackup(ctx context.Context, location bucket.Bucket, name string) error {
 	start := time.Now()
-	set, err := o.manager.snapshotter.Take(ctx)
+	set, err := am.manager.snapshotter.Take(ctx)
 	if err != nil {
 		return err
 	}
 	defer set.Close()
 	m := &Manifest{
-		Format: 1, Name: name, ClusterID: o.clusterID, Attempt: set.Name, Version: o.manager.opts.Version,
+		Name: name, ClusterID: am.clusterID, Attempt: set.Name, Version: am.manager.opts.Version,
 		Taken: set.Taken, Partitions: set.Partitions, Splits: set.Splits,
-	}
-	if len(m.Splits) > 0 {
-		m.Format = Format
 	}
 	keys, total := uint64(0), uint64(0)
 	for _, p := range m.Partitions {
 		keys += p.Keys
 		total += p.Bytes
 	}
-	o.manager.opts.Logger.Info("backup: all partitions are frozen", "name", name, "keys", keys, "bytes", total, "stood", set.PauseDuration)
-	o.setProgress(0, total)
-	o.mu.Lock()
-	to := UploadRequest{Place: o.settings.Place, ClusterID: o.clusterID, Backup: name, Attempt: set.Name}
-	o.mu.Unlock()
-	if err := set.Upload(ctx, to, func(done uint64) { o.setProgress(done, total) }); err != nil {
+	am.manager.opts.Logger.Info("backup: all partitions are frozen", "name", name, "keys", keys, "bytes", total, "stood", set.PauseDuration)
+	am.setProgress(0, total)
+	am.mu.Lock()
+	to := UploadRequest{Location: am.settings.Location, ClusterID: am.clusterID, Backup: name, Attempt: set.Name}
+	am.mu.Unlock()
+	if to.Layers, err = am.requestLayers(ctx, location, set, &to); err != nil {
 		return err
 	}
-	// The current map's format is at least that of any entry written before the snapshots.
-	now, _ := o.manager.opts.Host.Cluster()
-	m.BatchFormat, m.Databases = now.Format(), now.Databases
+	if err := set.Upload(ctx, to, func(done uint64) { am.setProgress(done, total) }); err != nil {
+		return err
+	}
+	if err := requireLayers(ctx, location, m); err != nil {
+		return err
+	}
+	m.Format = formatFor(m.Splits, m.Partitions)
+	// The current map's format is at least the format of any entry written before the snapshots.
+	now, _ := am.manager.opts.Host.Cluster()
+	m.BatchFormat, m.Databases = now.Format(), m.Partitions[0].LayoutChange.Or(now.Databases)
+	if now.BeganAsStandby() {
+		m.Lineage = now.Lineage()
+	}
 	m.Identity, m.Spec = now.Settings.Backups.Identity, now.Settings.Backups.Spec
 	if now.Restore != nil {
 		m.RestoredFrom, _, _ = strings.Cut(now.Restore.Backup, "/")
 	}
-	if err := o.commit(ctx, location, m); err != nil {
+	if err := am.commit(ctx, location, m); err != nil {
 		return err
 	}
-	o.manager.opts.Logger.Info("backup completed",
+	am.manager.opts.Logger.Info("backup completed",
 		"name", name, "place", location.String(), "keys", keys, "bytes", total, "took", time.Since(start).Round(time.Millisecond))
 	return nil
 }
 
 // commit saves the manifest. If the previous manager was only disconnected, it may have completed the same backup, in
 // which case its attempt wins.
-func (o *activeManager) commit(ctx context.Context, location bucket.Bucket, m *Manifest) error {
+func (am *activeManager) commit(ctx context.Context, location bucket.Bucket, m *Manifest) error {
 	err := m.Save(ctx, location)
 	attempt := m.Attempt
 	if err != nil {
@@ -208,7 +218,7 @@ func (o *activeManager) commit(ctx context.Context, location bucket.Bucket, m *M
 		attempt = other.Attempt
 	}
 	if err := removeOtherAttempts(ctx, location, m, attempt); err != nil {
-		o.manager.opts.Logger.Warn("failed to delete the leftovers of earlier attempts; they remain until the backup is deleted",
+		am.manager.opts.Logger.Warn("failed to delete the leftovers of earlier attempts; they remain until the backup is deleted",
 			"name", m.Name, "error", err)
 	}
 	return nil
@@ -217,9 +227,9 @@ func (o *activeManager) commit(ctx context.Context, location bucket.Bucket, m *M
 // removeOtherAttempts deletes the snapshots of all attempts except the given one.
 func removeOtherAttempts(ctx context.Context, location bucket.Bucket, m *Manifest, attempt string) error {
 	var others []string
-	folder := backupDir(m.ClusterID, m.Name)
-	err := location.List(ctx, folder, func(object bucket.Object) error {
-		if of, _, isState := strings.Cut(object.Name[len(folder):], "/"); isState && of != attempt {
+	dirName := backupDir(m.ClusterID, m.Name)
+	err := location.List(ctx, dirName, func(object bucket.Object) error {
+		if of, _, isState := strings.Cut(object.Name[len(dirName):], "/"); isState && of != attempt {
 			others = append(others, object.Name)
 		}
 		return nil
@@ -231,11 +241,11 @@ func removeOtherAttempts(ctx context.Context, location bucket.Bucket, m *Manifes
 }
 
 // cleanUpFailed deletes the objects of a failed backup. Any that remain expire after incompleteRetention.
-func (o *activeManager) cleanUpFailed(location bucket.Bucket, name string, note []byte) {
-	ctx, cancel := context.WithTimeout(o.ctx, cleanTimeout)
+func (am *activeManager) cleanUpFailed(location bucket.Bucket, name string, note []byte) {
+	ctx, cancel := context.WithTimeout(am.ctx, cleanTimeout)
 	defer cancel()
-	if err := deleteFailed(ctx, location, o.clusterID, name, note); err != nil {
-		o.manager.opts.Logger.Warn("failed to delete the leftovers of a failed backup; will retry after a day", "name", name, "error", err)
+	if err := deleteFailed(ctx, location, am.clusterID, name, note); err != nil {
+		am.manager.opts.Logger.Warn("failed to delete the leftovers of a failed backup; will retry after a day", "name", name, "error", err)
 	}
 }
 
@@ -259,49 +269,58 @@ func deleteFailed(ctx context.Context, b bucket.Bucket, clusterID, name string, 
 }
 
 // restartInterrupted restarts the backup that the previous manager left unfinished, if any.
-func (o *activeManager) restartInterrupted(ctx context.Context) {
-	o.mu.Lock()
-	backups := slices.Clone(o.backups)
-	o.mu.Unlock()
+func (am *activeManager) restartInterrupted(ctx context.Context) {
+	am.mu.Lock()
+	backups := slices.Clone(am.backups)
+	am.mu.Unlock()
 	if len(backups) == 0 || !backups[0].Incomplete {
 		return
 	}
-	location, err := o.open()
+	location, err := am.open()
 	if err != nil {
 		return
 	}
-	marker, err := readObject(ctx, location, backupDir(o.clusterID, backups[0].Name)+startMarkerFile)
+	marker, err := readObject(ctx, location, backupDir(am.clusterID, backups[0].Name)+startMarkerFile)
 	var b startMarker
 	if err != nil || json.Unmarshal(marker, &b) != nil || b.Attempts >= maxAttempts || time.Since(timeOf(b.At)) > resumeWindow {
 		return
 	}
 	b.Name = backups[0].Name
-	o.manager.opts.Logger.Info("restarting a backup because the previous backup manager stopped or lost leadership",
+	am.manager.opts.Logger.Info("restarting a backup because the previous backup manager stopped or lost leadership",
 		"name", b.Name, "attempt", b.Attempts+1)
-	_, _ = o.startBackup(ctx, b) // failures are reported in the status
+	_, _ = am.startBackup(ctx, b) // failures are reported in the status
 }
 
 // startVerifying starts verifying a backup in the background.
-func (o *activeManager) startVerifying(ctx context.Context, b cluster.Backup) (*cluster.BackupProgress, error) {
+func (am *activeManager) startVerifying(ctx context.Context, b cluster.Backup) (*cluster.BackupProgress, error) {
 	p := cluster.BackupProgress{Name: b.Name, Verifying: true, Started: cluster.MillisOf(time.Now()), Total: b.Bytes}
-	return o.startTask(ctx, p, func() (task, error) {
-		location, err := o.open()
+	return am.startTask(ctx, p, func() (task, error) {
+		location, err := am.open()
 		if err != nil {
 			return nil, err
 		}
-		m, err := Load(ctx, location, o.clusterID, b.Name)
+		m, err := Load(ctx, location, am.clusterID, b.Name)
 		if err != nil {
 			return nil, err
 		}
 		largest := slices.MaxFunc(m.Partitions, func(a, b Partition) int { return int(int64(a.Bytes) - int64(b.Bytes)) })
 		// Allow for the store's overhead on top of keys and values.
-		if need := largest.Bytes + largest.Bytes/2; !o.manager.opts.Host.HasMemoryFor(need) {
+		need, count := largest.Bytes+largest.Bytes/2, loadAndCount
+		if host, ok := am.manager.opts.Host.(TieredHost); ok && host.IsTiered() || hasLayers(m.Partitions) {
+			need, count = 0, scanAndCount
+		}
+		if !am.manager.opts.Host.HasMemoryFor(need) {
 			return nil, &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
-				"cannot verify backup %s: its largest partition needs %d bytes of memory, more than this node has free", b.Name, need)}
+				"cannot verify backup %s: its largest partition needs %d bytes of memory, more than this node has free or can evict", b.Name, need)}
 		}
 		return func(ctx context.Context) error {
-			throttled := pacedBucket{location, o.manager.opts.Host.Pace()}
-			return Verify(ctx, throttled, m, func(done uint64) { o.setProgress(done, b.Bytes) })
+			release, err := am.manager.opts.Host.ReserveMemory(ctx, need)
+			if err != nil {
+				return err
+			}
+			defer release()
+			throttled := pacedBucket{location, am.manager.opts.Host.Pace()}
+			return verifyWith(ctx, throttled, m, count, func(done uint64) { am.setProgress(done, b.Bytes) })
 		}, nil
 	})
 }

@@ -15,12 +15,13 @@ import (
 // PointInTime is the state of a cluster at a recovery point, read one partition at a time from a backup and the
 // archived log. It must be closed. It is not safe for concurrent use.
 type PointInTime struct {
-	Manifest *Manifest
-	bucket   bucket.Bucket
-	until    cluster.Millis // recovery point; 0 for the backup alone
-	dir      string
-	log      *recoveryLog // nil unless Fetch was called
-	resolved *resolution  // shared by all partitions; computed on first use
+	Manifest    *Manifest
+	bucket      bucket.Bucket
+	until       cluster.Millis // recovery point; 0 for the backup alone
+	dir         string
+	log         *recoveryLog        // nil unless Fetch was called
+	resolved    *resolution         // shared by all partitions; computed on first use
+	storeSource func() *store.Store // see SetNewStore
 }
 
 // OpenPointInTime opens the backup m, recovered up to until. The archived log is downloaded to a file in dir, which may
@@ -47,6 +48,9 @@ func At(ctx context.Context, b bucket.Bucket, at cluster.Millis, dir string, clu
 	return OpenPointInTime(b, m, at, dir), nil
 }
 
+// SetNewStore sets the function that creates the stores to load partitions into. It may be nil.
+func (p *PointInTime) SetNewStore(f func() *store.Store) { p.storeSource = f }
+
 // Partitions returns the number of partitions in the backup.
 func (p *PointInTime) Partitions() int { return len(p.Manifest.Partitions) }
 
@@ -64,8 +68,17 @@ func (p *PointInTime) Fetch(ctx context.Context, partitions []int) error {
 // Store returns the state of a partition. Transactions are atomic across the stores of all partitions.
 func (p *PointInTime) Store(ctx context.Context, partition int) (*store.Store, error) {
 	if p.until <= p.Manifest.Taken {
-		return p.base(ctx, partition)
+		return loadPartition(ctx, p.bucket, p.Manifest, partition, p.newStore())
 	}
+	s, hasOthers, err := p.followMerges(ctx, partition)
+	if err == nil && hasOthers {
+		restrict(s, p.Manifest.SlotMap().Ranges[partition], p.Manifest.Partitions[partition].Splits)
+	}
+	return s, err
+}
+
+// recoverLineage replays a partition of the backup up to the recovery point.
+func (p *PointInTime) recoverLineage(ctx context.Context, partition int) (*lineage, error) {
 	t, release, err := p.logFor(ctx, partition)
 	if err != nil {
 		return nil, err
@@ -105,27 +118,38 @@ func (p *PointInTime) logFor(ctx context.Context, partition int) (t *recoveryLog
 	return t, func() { _ = t.Close() }, err
 }
 
-func (p *PointInTime) replay(ctx context.Context, t *recoveryLog, partition int, plan *replayPlan) (*store.Store, error) {
-	s, err := p.base(ctx, partition)
+func (p *PointInTime) replay(ctx context.Context, t *recoveryLog, partition int, plan *replayPlan) (*lineage, error) {
+	s, err := loadPartition(ctx, p.bucket, p.Manifest, partition, p.newStore())
 	if err != nil {
 		return nil, err
 	}
-	if err := t.replay(partition, s, plan); err != nil {
+	l, err := t.replay(partition, s, plan)
+	if err != nil {
 		return nil, classifyReadError(p.Manifest, partition, err)
 	}
-	return s, nil
+	return l, nil
 }
 
-// base loads a partition's snapshot from the backup.
-func (p *PointInTime) base(ctx context.Context, partition int) (*store.Store, error) {
-	r, err := OpenSnapshot(ctx, p.bucket, p.Manifest, partition)
+// LoadPartition loads a partition's snapshot from a backup.
+func LoadPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int) (*store.Store, error) {
+	return loadPartition(ctx, b, m, partition, store.New(0))
+}
+
+func (p *PointInTime) newStore() *store.Store {
+	if p.storeSource == nil {
+		return store.New(0)
+	}
+	return p.storeSource()
+}
+
+func loadPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int, s *store.Store) (*store.Store, error) {
+	r, err := OpenSnapshot(ctx, b, m, partition)
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	s := store.New(0)
 	if err := s.Restore(r); err != nil {
-		return nil, classifyReadError(p.Manifest, partition, err)
+		return nil, classifyReadError(m, partition, err)
 	}
 	return s, nil
 }
@@ -157,11 +181,11 @@ func (p *PointInTime) Open(ctx context.Context, partition int) (io.ReadCloser, e
 // snapshotReader streams a snapshot of s. The caller must not use s afterwards.
 func snapshotReader(s *store.Store) io.ReadCloser {
 	r, w := io.Pipe()
-	s.Lock()
 	snapshot := s.Snapshot()
-	s.Unlock()
 	go func() {
 		_, err := snapshot.WriteTo(w)
+		snapshot.Release()
+		s.CloseFiles()
 		_ = w.CloseWithError(err) // nil yields io.EOF
 	}()
 	return r

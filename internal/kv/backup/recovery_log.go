@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,8 +13,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -24,20 +25,26 @@ import (
 type recoveryLog struct {
 	bucket     bucket.Bucket
 	manifest   *Manifest
-	division   *ring.SlotMap // slot assignment in the backup
+	slotMap    *ring.SlotMap // slot assignment in the backup
 	until      cluster.Millis
 	partitions []int // wanted backup partitions, sorted; later children are always wanted
 	file       *scratchFile
-	objects    []string // names of the objects read
+	objects    []string      // names of the objects read
+	decoders   chan struct{} // has an element for each object that is being decompressed
 
 	mu       sync.Mutex               // guards the fields below during fetch
 	parts    map[uint32][]spooledPart // of all partitions; the file has only the wanted partitions' entries
 	coverage coverage
 	steps    stepSpool
-	splits   []step
-	hasTxns  bool  // a wanted partition takes part in a cross-partition transaction
-	tooNew   error // set if a part has a newer format
+	reshapes []step // splits and merges
+	hasTxns  bool   // a wanted partition takes part in a cross-partition transaction
+	tooNew   error  // set if a part has a newer format
+	// changesLayout is set if the log has a change of the database layout, which may be after the recovery point.
+	changesLayout bool
 }
+
+// maxDecoders bounds the memory of a download. Objects are streamed, but decompressing one takes about 3 MiB.
+const maxDecoders = 4
 
 type spooledPart struct {
 	LogPart
@@ -45,14 +52,16 @@ type spooledPart struct {
 }
 
 // fetchRecoveryLog downloads the log of the given partitions to a temporary file in dir.
-func fetchRecoveryLog(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, dir string, partitions []int) (*recoveryLog, error) {
+func fetchRecoveryLog(
+	ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, dir string, partitions []int,
+) (*recoveryLog, error) {
 	file, err := newScratchFile(dir)
 	if err != nil {
 		return nil, err
 	}
 	t := &recoveryLog{
-		bucket: b, manifest: m, division: m.Division(), until: until, partitions: slices.Sorted(slices.Values(partitions)), file: file,
-		parts: map[uint32][]spooledPart{}, coverage: newCoverage(), steps: stepSpool{file: file},
+		bucket: b, manifest: m, slotMap: m.SlotMap(), until: until, partitions: slices.Sorted(slices.Values(partitions)), file: file,
+		parts: map[uint32][]spooledPart{}, coverage: newCoverage(), steps: stepSpool{file: file}, decoders: make(chan struct{}, maxDecoders),
 	}
 	if err = t.fetch(ctx); err == nil {
 		err = t.check(t.wantedPartitions())
@@ -65,14 +74,14 @@ func fetchRecoveryLog(ctx context.Context, b bucket.Bucket, m *Manifest, until c
 
 // fetch reads objects in chronological order until the recovery point is covered. The set of objects does not depend on
 // the wanted partitions, so all nodes see the same transactions.
-func (t *recoveryLog) fetch(ctx context.Context) error {
-	hours, err := hoursSince(ctx, t.bucket, t.manifest.ClusterID, t.manifest.Taken)
+func (l *recoveryLog) fetch(ctx context.Context) error {
+	hours, err := hoursSince(ctx, l.bucket, l.manifest.ClusterID, l.manifest.Taken)
 	if err != nil {
 		return err
 	}
-	first := logPrefix(t.manifest.ClusterID, t.manifest.Taken-maxSkewMillis)
+	first := logPrefix(l.manifest.ClusterID, l.manifest.Taken-maxSkewMillis)
 	for _, hour := range hours {
-		objects, err := listHour(ctx, t.bucket, t.manifest.ClusterID, hour)
+		objects, err := listHour(ctx, l.bucket, l.manifest.ClusterID, hour)
 		if err != nil {
 			return err
 		}
@@ -81,10 +90,10 @@ func (t *recoveryLog) fetch(ctx context.Context) error {
 			return name < first && !strings.HasSuffix(name, mergedSuffix)
 		})
 		for some := range slices.Chunk(names, 4*maxConcurrentDownloads) {
-			if t.canStopBefore(some[0]) {
+			if l.canStopBefore(some[0]) {
 				return nil
 			}
-			if err := t.readObjects(ctx, some); err != nil {
+			if err := l.readObjects(ctx, some); err != nil {
 				return err
 			}
 		}
@@ -94,76 +103,76 @@ func (t *recoveryLog) fetch(ctx context.Context) error {
 
 // canStopBefore reports whether next and all later objects can be skipped. Entries are archived some time after they
 // are written, so object names alone cannot decide this.
-func (t *recoveryLog) canStopBefore(next string) bool {
-	through, _ := t.coverage.restorableTo(t.manifest)
-	return through >= t.until+lookAhead || through >= t.until && next > logPrefix(t.manifest.ClusterID, t.until+lookAhead+maxSkewMillis)
+func (l *recoveryLog) canStopBefore(next string) bool {
+	through, _ := l.coverage.restorableTo(l.manifest)
+	return through >= l.until+lookAhead || through >= l.until && next > logPrefix(l.manifest.ClusterID, l.until+lookAhead+maxSkewMillis)
 }
 
-func (t *recoveryLog) readObjects(ctx context.Context, names []string) error {
+func (l *recoveryLog) readObjects(ctx context.Context, names []string) error {
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(maxConcurrentDownloads)
 	for _, name := range names {
-		number := uint32(len(t.objects))
-		t.objects = append(t.objects, name)
-		work.Go(func() error { return t.readObject(ctx, name, number) })
+		number := uint32(len(l.objects))
+		l.objects = append(l.objects, name)
+		work.Go(func() error { return l.readObject(ctx, name, number) })
 	}
 	return work.Wait()
 }
 
 // allPartitions returns the backup's partitions, and the ones that splits created before the recovery point.
-func (t *recoveryLog) allPartitions() (all []uint32) {
-	for p := range t.manifest.Partitions {
+func (l *recoveryLog) allPartitions() (all []uint32) {
+	for p := range l.manifest.Partitions {
 		all = append(all, uint32(p))
 	}
-	for p, at := range t.coverage.splitAt {
-		if at < t.until {
+	for p, at := range l.coverage.splitAt {
+		if at < l.until {
 			all = append(all, p)
 		}
 	}
 	return all
 }
 
-func (t *recoveryLog) wantedPartitions() []uint32 {
-	return slices.DeleteFunc(t.allPartitions(), func(p uint32) bool {
-		_, wanted := t.baseIndex(p)
+func (l *recoveryLog) wantedPartitions() []uint32 {
+	return slices.DeleteFunc(l.allPartitions(), func(p uint32) bool {
+		_, wanted := l.baseIndex(p)
 		return !wanted
 	})
 }
 
 // check returns an error unless the logs of the given partitions reach the recovery point.
-func (t *recoveryLog) check(partitions []uint32) error {
+func (l *recoveryLog) check(partitions []uint32) error {
 	for _, p := range partitions {
-		if through, _, exists := t.coverage.partitionReach(t.manifest, t.division, p); !exists || through >= t.until {
+		if through, _, exists := l.coverage.partitionReach(l.manifest, l.slotMap, p); !exists || through >= l.until {
 			continue
 		}
-		if t.tooNew != nil {
-			return tooNew(t.manifest.Name, t.manifest.Version, t.tooNew.Error())
+		if l.tooNew != nil {
+			return tooNew(l.manifest.Name, l.manifest.Version, l.tooNew.Error())
 		}
-		return t.gapError(p)
+		return l.gapError(p)
 	}
 	return nil
 }
 
 // gapError is the error for a partition whose log does not reach the recovery point.
-func (t *recoveryLog) gapError(partition uint32) error {
-	through, _ := t.coverage.restorableTo(t.manifest)
-	return damaged(t.manifest.Name, "the archived log of partition %d has a gap before %s; the latest time that can be restored is %s",
-		partition, formatTime(t.until), formatTime(through))
+func (l *recoveryLog) gapError(partition uint32) error {
+	through, _ := l.coverage.restorableTo(l.manifest)
+	return damaged(l.manifest.Name, "the archived log of partition %d has a gap before %s; the latest time that can be restored is %s",
+		partition, formatTime(l.until), formatTime(through))
 }
 
 // baseIndex returns the index after which a partition's replay starts, and whether the partition is wanted.
-func (t *recoveryLog) baseIndex(partition uint32) (index uint64, wanted bool) {
-	if int(partition) >= len(t.manifest.Partitions) || !t.division.Exists(partition) {
+func (l *recoveryLog) baseIndex(partition uint32) (index uint64, wanted bool) {
+	if int(partition) >= len(l.manifest.Partitions) || !l.slotMap.Exists(partition) {
 		return initialIndex, true // its parent is not known yet
 	}
-	_, wanted = slices.BinarySearch(t.partitions, int(partition))
-	return t.manifest.Partitions[partition].Index, wanted
+	_, wanted = slices.BinarySearch(l.partitions, int(partition))
+	return l.manifest.Partitions[partition].Index, wanted
 }
 
 // readObject reads one log object. Missing or damaged parts are skipped, and show up as a gap unless another object has
 // their entries.
-func (t *recoveryLog) readObject(ctx context.Context, name string, number uint32) error {
-	index, r, err := openLog(ctx, t.bucket, name)
+func (l *recoveryLog) readObject(ctx context.Context, name string, number uint32) error {
+	index, r, err := openLog(ctx, l.bucket, name)
 	if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) {
 		return nil
 	}
@@ -171,12 +180,10 @@ func (t *recoveryLog) readObject(ctx context.Context, name string, number uint32
 		return err
 	}
 	defer r.Close()
-	var compressed bytes.Buffer
+	l.decoders <- struct{}{}
+	defer func() { <-l.decoders }()
 	for _, p := range index.Parts {
-		compressed.Reset()
-		if _, err = io.CopyN(&compressed, r, p.Size); err == nil {
-			err = t.addPart(p, compressed.Bytes(), number)
-		}
+		err = l.addPart(p, &partReader{r: r, left: p.Size}, number)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
@@ -187,43 +194,50 @@ func (t *recoveryLog) readObject(ctx context.Context, name string, number uint32
 	return nil
 }
 
-func (t *recoveryLog) addPart(p LogPart, compressed []byte, object uint32) (err error) {
-	after, wanted := t.baseIndex(p.Partition)
-	if p.Last < after {
-		return nil
+// addPart reads a part to its end. It returns io.EOF if the object ends earlier.
+func (l *recoveryLog) addPart(p LogPart, compressed *partReader, object uint32) (err error) {
+	after, wanted := l.baseIndex(p.Partition)
+	if p.Last < after || l.slotMap.IsMerged(p.Partition) {
+		return compressed.finish()
+	}
+	part := spooledPart{LogPart: p}
+	if wanted {
+		part.offset = l.file.reserve(max(p.Size, 0))
+		compressed.r = io.TeeReader(compressed.r, io.NewOffsetWriter(l.file.file, part.offset))
 	}
 	var steps []step
-	parseErr := eachStep(p, bytes.NewReader(compressed), func(s step, _ []byte, _ [][]byte) {
+	changesLayout := false
+	parseErr := eachStep(p, compressed, func(s step, _ []byte, args [][]byte) {
+		changesLayout = changesLayout || s.kind == stepDecide && twophase.ChangesLayout(catalog.Commands.Lookup(args[0]), args)
 		s.object = object
 		steps = append(steps, s)
 	})
-	part := spooledPart{LogPart: p}
-	if wanted && parseErr == nil {
-		if part.offset, err = t.file.append(compressed); err != nil {
-			return err
-		}
+	if err := compressed.finish(); err != nil {
+		return err
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if errors.Is(parseErr, command.ErrUnsupportedFormat) {
-		t.tooNew = parseErr
+		l.tooNew = parseErr
 	}
 	if parseErr == nil {
-		t.parts[p.Partition] = append(t.parts[p.Partition], part)
-		t.coverage.add(p)
-		err = t.addSteps(steps, wanted)
+		l.parts[p.Partition] = append(l.parts[p.Partition], part)
+		l.coverage.add(p)
+		l.changesLayout = l.changesLayout || changesLayout
+		err = l.addSteps(steps, wanted)
 	}
 	return err
 }
 
-func (t *recoveryLog) addSteps(steps []step, wanted bool) error {
+func (l *recoveryLog) addSteps(steps []step, wanted bool) error {
 	for i := range steps {
-		if steps[i].kind == stepSplit {
-			t.splits = append(t.splits, steps[i])
+		if kind := steps[i].kind; kind == stepSplit || kind == stepFreeze || kind == stepAbsorb {
+			l.reshapes = append(l.reshapes, steps[i])
+			l.hasTxns = l.hasTxns || wanted && kind == stepAbsorb // the child's transactions can shorten this log
 			continue
 		}
-		t.hasTxns = t.hasTxns || wanted
-		if err := t.steps.add(&steps[i]); err != nil {
+		l.hasTxns = l.hasTxns || wanted
+		if err := l.steps.add(&steps[i]); err != nil {
 			return err
 		}
 	}
@@ -231,4 +245,4 @@ func (t *recoveryLog) addSteps(steps []step, wanted bool) error {
 }
 
 // Close deletes the temporary file.
-func (t *recoveryLog) Close() error { return t.file.file.Close() }
+func (l *recoveryLog) Close() error { return l.file.file.Close() }

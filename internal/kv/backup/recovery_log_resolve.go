@@ -1,9 +1,9 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -17,30 +17,37 @@ import (
 type executor func(ctx context.Context, partition int, txns map[uint64]bool) error
 
 // resolve computes a transactionally consistent state at the recovery point; see txn_resolve.go.
-func (t *recoveryLog) resolve(ctx context.Context, execute executor) (*resolution, error) {
-	if err := t.check(t.allPartitions()); err != nil {
+func (l *recoveryLog) resolve(ctx context.Context, execute executor) (*resolution, error) {
+	if err := l.check(l.allPartitions()); err != nil {
 		return nil, err
 	}
-	isValid := t.validSteps()
-	r := &resolver{until: t.until, splits: map[uint32]step{}, executed: map[uint64]bool{}, ends: map[uint32]uint64{}}
+	isValid := l.validSteps()
+	r := &resolver{until: l.until, splits: map[uint32]step{}, executed: map[uint64]bool{}, ends: map[uint32]uint64{}}
 	r.through = func(partition uint32) cluster.Millis {
-		through, _, _ := t.coverage.partitionReach(t.manifest, t.division, partition)
+		through, _, _ := l.coverage.partitionReach(l.manifest, l.slotMap, partition)
 		return through
 	}
-	for _, s := range t.splits {
-		if isValid(&s) && s.detail > s.partition { // a child is numbered higher than all earlier partitions
+	r.freezes = map[uint32]step{}
+	for _, s := range l.reshapes {
+		switch {
+		case !isValid(&s):
+		case s.kind == stepFreeze:
+			r.freezes[s.partition] = s
+		case s.kind == stepAbsorb:
+			r.absorbs = append(r.absorbs, s)
+		case s.detail > s.partition: // a child is numbered higher than all earlier partitions
 			r.splits[s.detail] = s
 		}
 	}
 	for {
-		if err := cmp.Or(ctx.Err(), r.pass(func(visit func([]step)) error { return t.steps.each(isValid, visit) })); err != nil {
+		if err := cmp.Or(ctx.Err(), r.pass(func(visit func([]step)) error { return l.steps.each(isValid, visit) })); err != nil {
 			return nil, err
 		}
 		if r.changed {
 			continue
 		}
 		if len(r.inDoubt) == 0 {
-			finishes, err := t.finishes(ctx, r.unfinished)
+			finishes, err := l.finishes(ctx, r.unfinished)
 			return &resolution{ends: r.ends, finishes: finishes}, err
 		}
 		byRoot := map[uint32]map[uint64]bool{}
@@ -52,8 +59,8 @@ func (t *recoveryLog) resolve(ctx context.Context, execute executor) (*resolutio
 			byRoot[root][s.txn] = false
 		}
 		for root, txns := range byRoot {
-			if int(root) >= len(t.manifest.Partitions) {
-				return nil, damaged(t.manifest.Name, "its archived log lacks the split that created partition %d", root)
+			if int(root) >= len(l.manifest.Partitions) {
+				return nil, damaged(l.manifest.Name, "its archived log lacks the split that created partition %d", root)
 			}
 			if err := execute(ctx, int(root), txns); err != nil {
 				return nil, err
@@ -64,15 +71,15 @@ func (t *recoveryLog) resolve(ctx context.Context, execute executor) (*resolutio
 }
 
 // validSteps returns a filter for the steps that follow the backup without a gap and were not overwritten in a later term.
-func (t *recoveryLog) validSteps() func(*step) bool {
+func (l *recoveryLog) validSteps() func(*step) bool {
 	type bounds struct {
 		after, last uint64
 		byTerm      map[uint64]uint64
 	}
 	valid := map[uint32]bounds{}
-	for partition, parts := range t.parts {
-		after, _ := t.baseIndex(partition)
-		last, _, _ := t.coverage.contiguousFrom(partition, after, 0)
+	for partition, parts := range l.parts {
+		after, _ := l.baseIndex(partition)
+		last, _, _ := l.coverage.contiguousFrom(partition, after, 0)
 		valid[partition] = bounds{after, last, validThrough(parts)}
 	}
 	return func(s *step) bool {
@@ -83,7 +90,7 @@ func (t *recoveryLog) validSteps() func(*step) bool {
 
 // finishes returns, by partition, the batches that complete unfinished transactions. Their commands are in the DECIDE entries,
 // which are downloaded again because few of them are needed.
-func (t *recoveryLog) finishes(ctx context.Context, open []unfinished) (map[uint32][][]byte, error) {
+func (l *recoveryLog) finishes(ctx context.Context, open []unfinished) (map[uint32][][]byte, error) {
 	slices.SortFunc(open, func(a, b unfinished) int {
 		return cmp.Or(cmp.Compare(a.decide.time, b.decide.time), cmp.Compare(a.decide.txn, b.decide.txn))
 	})
@@ -96,7 +103,7 @@ func (t *recoveryLog) finishes(ctx context.Context, open []unfinished) (map[uint
 	}
 	batches := make([][]byte, len(open))
 	for object, byTxn := range byObject {
-		err := t.eachStepIn(ctx, t.objects[object], func(s step, batch []byte, args [][]byte) {
+		err := l.eachStepIn(ctx, l.objects[object], func(s step, batch []byte, args [][]byte) {
 			if s.kind != stepDecide {
 				return
 			}
@@ -111,7 +118,7 @@ func (t *recoveryLog) finishes(ctx context.Context, open []unfinished) (map[uint
 	finishes := map[uint32][][]byte{}
 	for i, u := range open {
 		if batches[i] == nil {
-			return nil, damaged(t.manifest.Name, "entry %d of partition %d has no commands for partition %d",
+			return nil, damaged(l.manifest.Name, "entry %d of partition %d has no commands for partition %d",
 				u.decide.index, u.decide.partition, u.lock.partition)
 		}
 		finishes[u.lock.partition] = append(finishes[u.lock.partition], batches[i])
@@ -131,18 +138,18 @@ func finishBatch(u *unfinished, format int, decide [][]byte) []byte {
 	return nil
 }
 
-func (t *recoveryLog) eachStepIn(ctx context.Context, object string, visit func(s step, batch []byte, args [][]byte)) error {
-	index, r, err := openLog(ctx, t.bucket, object)
+func (l *recoveryLog) eachStepIn(ctx context.Context, object string, visit func(s step, batch []byte, args [][]byte)) error {
+	index, r, err := openLog(ctx, l.bucket, object)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
 	for _, p := range index.Parts {
-		compressed, err := io.ReadAll(io.LimitReader(r, p.Size))
-		if err != nil {
+		compressed := &partReader{r: r, left: p.Size}
+		_ = eachStep(p, compressed, visit) // the caller detects a missing step
+		if err := compressed.finish(); err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
-		_ = eachStep(p, bytes.NewReader(compressed), visit) // the caller detects a missing step
 	}
 	return nil
 }

@@ -30,6 +30,8 @@ type Restorer struct {
 	slots, old *ring.SlotMap
 	databases  ring.Layout
 	revision   uint64
+	// logChangesLayout is set by ReadLog if the layout at the recovery point may not be the backup's.
+	logChangesLayout bool
 }
 
 // A restored cluster starts at a revision far above the original's, so that a version that a client remembers from the
@@ -55,8 +57,11 @@ func BeginRestore(ctx context.Context, location bucket.Bucket, first *cluster.Ma
 		return nil, tooNew(name, m.Version, fmt.Sprintf("its log has format %d, and this version supports up to %d",
 			m.BatchFormat, formats.Latest))
 	}
-	r := &Restorer{source: OpenPointInTime(location, m, first.Restore.Until, dir), manifest: m, restore: *first.Restore, partitions: first.Partitions, databases: first.Databases}
-	r.slots, r.old = ring.NewSlotMap(first.Partitions, nil), m.Division()
+	r := &Restorer{
+		source: OpenPointInTime(location, m, first.Restore.Until, dir), manifest: m, restore: *first.Restore, partitions: first.Partitions,
+		databases: first.Databases,
+	}
+	r.slots, r.old = ring.NewSlotMap(first.Partitions, nil), m.SlotMap()
 	for _, p := range m.Partitions {
 		r.revision = max(r.revision, p.Revision)
 	}
@@ -67,14 +72,24 @@ func BeginRestore(ctx context.Context, location bucket.Bucket, first *cluster.Ma
 }
 
 // ReadLog downloads the archived log for the given new partitions, which must be sorted. It does nothing unless the
-// recovery point is after the backup.
+// recovery point is after the backup. It may change the Groups.
 func (r *Restorer) ReadLog(ctx context.Context, partitions []uint32) error {
 	var old []int
 	for _, group := range r.Groups(partitions) {
 		old = append(old, r.sources(group[0])...)
 	}
-	return r.source.Fetch(ctx, old)
+	if err := r.source.Fetch(ctx, old); err != nil || r.source.log == nil || !r.source.log.changesLayout || r.mayMoveKeys() {
+		return err
+	}
+	err := r.source.Close()
+	if r.source.log, r.logChangesLayout = nil, true; err != nil {
+		return err
+	}
+	return r.ReadLog(ctx, partitions) // now of all partitions
 }
+
+// SetNewStore sets the function that creates the stores to restore into, and those in which the archived log is replayed. It may be nil.
+func (r *Restorer) SetNewStore(f func() *store.Store) { r.source.SetNewStore(f) }
 
 // Close deletes the downloaded log.
 func (r *Restorer) Close() error { return r.source.Close() }
@@ -86,11 +101,14 @@ func (r *Restorer) hasLog() bool { return r.restore.Until > r.manifest.Taken }
 // of the two clusters.
 func (r *Restorer) layoutChanged() bool { return r.databases != r.manifest.Databases }
 
+// mayMoveKeys reports whether any partition of the backup may hold keys of database 0 for any new partition.
+func (r *Restorer) mayMoveKeys() bool { return r.layoutChanged() || r.logChangesLayout }
+
 // sources returns the partitions of the backup that hold the keys of a new partition.
 func (r *Restorer) sources(partition uint32) (old []int) {
 	slots := r.slots.Ranges[partition]
 	for _, p := range r.old.InOrder() {
-		if r.layoutChanged() || r.old.Ranges[p].First < slots.End && slots.First < r.old.Ranges[p].End {
+		if r.mayMoveKeys() || r.old.Ranges[p].First < slots.End && slots.First < r.old.Ranges[p].End {
 			old = append(old, int(p))
 		}
 	}
@@ -153,7 +171,7 @@ func (r *Restorer) Newest(partition uint32) (at cluster.Millis) {
 func (r *Restorer) Load(ctx context.Context, group []uint32, read func(bytes int) error) ([]*store.Store, error) {
 	stores := make([]*store.Store, len(group))
 	for i := range stores {
-		stores[i] = store.New(0)
+		stores[i] = r.source.newStore()
 	}
 	for _, old := range r.sources(group[0]) {
 		if err := r.loadOne(ctx, old, group, stores, read); err != nil {
@@ -161,6 +179,7 @@ func (r *Restorer) Load(ctx context.Context, group []uint32, read func(bytes int
 		}
 	}
 	for _, s := range stores {
+		s.ForgetLayoutChange()
 		s.StartAtRevision(r.revision)
 	}
 	return stores, nil
@@ -179,7 +198,7 @@ func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores 
 		slot := ring.Slot(key)
 		keys++
 		wrongPartition = wrongPartition || !r.old.Ranges[old].Has(slot)
-		if database, name := ring.ParseStoredKey(key); database == 0 && r.layoutChanged() {
+		if database, name := ring.ParseStoredKey(key); database == 0 && r.mayMoveKeys() {
 			keyBuf = r.databases.AppendStoredKey(keyBuf[:0], database, name)
 			key, slot = keyBuf, ring.Slot(keyBuf)
 		}
@@ -218,10 +237,10 @@ type progressReader struct {
 }
 
 // Read implements io.Reader.
-func (w *progressReader) Read(p []byte) (int, error) {
-	n, err := w.r.Read(p)
+func (r *progressReader) Read(p []byte) (int, error) {
+	n, err := r.r.Read(p)
 	if err == nil {
-		err = w.onRead(n)
+		err = r.onRead(n)
 	}
 	return n, err
 }

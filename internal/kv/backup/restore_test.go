@@ -41,7 +41,10 @@ func saveKeys(t testing.TB, b bucket.Bucket, partitions, keys, valueBytes int) *
 // saveStores writes a backup with one partition for each store.
 func saveStores(t testing.TB, b bucket.Bucket, stores []*store.Store, databases ring.Layout) *Manifest {
 	partitions := len(stores)
-	m := &Manifest{Format: Format, Name: "keys", ClusterID: clusterA, Attempt: "a", BatchFormat: 1, Databases: databases, Partitions: make([]Partition, partitions)}
+	m := &Manifest{
+		Format: Format, Name: "keys", ClusterID: clusterA, Attempt: "a", BatchFormat: 1, Databases: databases,
+		Partitions: make([]Partition, partitions),
+	}
 	for i, s := range stores {
 		snapshot := s.Snapshot()
 		size, crc, err := PutSnapshot(t.Context(), b, SnapshotObjectName(clusterA, "keys", "a", i), func(w io.Writer) error {
@@ -131,17 +134,17 @@ func TestRestoredClusterUsesDistinctVersions(t *testing.T) {
 		require.Greater(t, stores[0].Revision(), m.Partitions[0].Revision+1<<40)
 		seen[stores[0].Revision()] = true
 	}
-	require.Len(t, seen, 2, "two clusters of one backup give different versions")
+	require.Len(t, seen, 2, "two clusters restored from one backup assign different versions")
 }
 
 func TestRestoreFailureReasons(t *testing.T) {
 	for name, test := range map[string]struct {
-		reason cluster.BackupReason
-		spoil  func(location, state string, m *Manifest) error
+		reason  cluster.BackupReason
+		corrupt func(location, state string, m *Manifest) error
 	}{
-		"a state is missing": {cluster.BackupDamaged, func(_, state string, _ *Manifest) error { return os.Remove(state) }},
-		"a state is damaged": {cluster.BackupDamaged, func(_, state string, _ *Manifest) error { return os.Truncate(state, 100) }},
-		"the log is of a later build": {cluster.BackupTooNew, func(location, _ string, m *Manifest) error {
+		"snapshot is missing": {cluster.BackupDamaged, func(_, state string, _ *Manifest) error { return os.Remove(state) }},
+		"snapshot is corrupt": {cluster.BackupDamaged, func(_, state string, _ *Manifest) error { return os.Truncate(state, 100) }},
+		"log has a newer format": {cluster.BackupTooNew, func(location, _ string, m *Manifest) error {
 			m.BatchFormat = 1000
 			content, err := json.Marshal(m)
 			return errors.Join(err, os.WriteFile(filepath.Join(location, clusterA, "backups", "keys", manifestFile), content, 0o600))
@@ -151,7 +154,7 @@ func TestRestoreFailureReasons(t *testing.T) {
 			dir := t.TempDir()
 			location := openDirBucket(t, dir)
 			m := saveKeys(t, location, 4, 1000, 10)
-			require.NoError(t, test.spoil(dir, filepath.Join(dir, SnapshotObjectName(clusterA, "keys", "a", 2)), m))
+			require.NoError(t, test.corrupt(dir, filepath.Join(dir, SnapshotObjectName(clusterA, "keys", "a", 2)), m))
 			_, err := loadAll(t, location, initialMap("c", 1))
 			require.Equal(t, test.reason, reasonOf(t, err))
 		})

@@ -14,9 +14,9 @@ func TestFailedAttemptKeepsTheBackupOfAnotherManager(t *testing.T) {
 		objects map[string]string
 		want    int
 	}{
-		"only this attempt":    {map[string]string{startMarkerFile: "ours", "a/0": "state"}, 0},
-		"restarted by another": {map[string]string{startMarkerFile: "theirs", "a/0": "state", "b/0": "state"}, 3},
-		"completed by another": {map[string]string{startMarkerFile: "ours", "b/0": "state", manifestFile: "{}"}, 3},
+		"only this attempt":            {map[string]string{startMarkerFile: "ours", "a/0": "state"}, 0},
+		"restarted by another manager": {map[string]string{startMarkerFile: "theirs", "a/0": "state", "b/0": "state"}, 3},
+		"completed by another manager": {map[string]string{startMarkerFile: "ours", "b/0": "state", manifestFile: "{}"}, 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b, dir := openDirBucket(t, t.TempDir()), backupDir("c1", "nightly")

@@ -32,11 +32,11 @@ func TestManagerScheduleAndStatus(t *testing.T) {
 		verify  int
 		reason  cluster.BackupReason
 	}{
-		{"none yet: at once", nil, 0, hours(0), hours(-1), -1, ""},
-		{"half a backup is none", []cluster.Backup{child}, 0, hours(0), hours(-1), -1, ""},
-		{"made, and to be read back", []cluster.Backup{complete("b", hours(0))}, 0, hours(1), hours(24), 0, ""},
-		{"another one was read back lately", []cluster.Backup{complete("b", hours(0)), verified}, 0, hours(1), hours(24), -1, ""},
-		{"and a week ago", []cluster.Backup{complete("b", hours(145)), verified}, 0, hours(146), hours(168), 0, ""},
+		{"first backup starts immediately", nil, 0, hours(0), hours(-1), -1, ""},
+		{"incomplete backup does not count", []cluster.Backup{child}, 0, hours(0), hours(-1), -1, ""},
+		{"new backup is verified", []cluster.Backup{complete("b", hours(0))}, 0, hours(1), hours(24), 0, ""},
+		{"another backup was verified recently", []cluster.Backup{complete("b", hours(0)), verified}, 0, hours(1), hours(24), -1, ""},
+		{"last verification was a week ago", []cluster.Backup{complete("b", hours(145)), verified}, 0, hours(146), hours(168), 0, ""},
 		{"missed", []cluster.Backup{verified}, 0, hours(2), hours(0), -1, cluster.BackupMissed},
 		{"damaged", []cluster.Backup{damaged, verified}, 0, hours(1), hours(24), -1, cluster.BackupDamaged},
 		{"the log is archived", []cluster.Backup{logged}, 10, hours(2).Add(time.Minute), hours(24), 0, ""},

@@ -25,9 +25,12 @@ func newScratchFile(dir string) (*scratchFile, error) {
 	return &scratchFile{file: file}, nil
 }
 
+// reserve returns the offset of size bytes that the caller may write.
+func (s *scratchFile) reserve(size int64) (offset int64) { return s.end.Add(size) - size }
+
 // append stores data and returns its offset.
 func (s *scratchFile) append(data []byte) (offset int64, err error) {
-	offset = s.end.Add(int64(len(data))) - int64(len(data))
+	offset = s.reserve(int64(len(data)))
 	_, err = s.file.WriteAt(data, offset)
 	return offset, err
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	mrand "math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -20,6 +19,8 @@ import (
 // PartitionSnapshot describes the snapshot of one partition that a node holds for a snapshot set.
 type PartitionSnapshot struct {
 	Number uint32 `json:"number"` // partition number
+	// Tiered is set if the node keeps cold values on its volume.
+	Tiered bool `json:"tiered,omitempty"`
 	Partition
 }
 
@@ -28,7 +29,8 @@ type Member interface {
 	// LedPartitions returns the partitions that the node leads.
 	LedPartitions(ctx context.Context) ([]uint32, error)
 	// PauseAndSnapshot pauses writes to the partitions that the node leads, waits for in-flight writes, and snapshots
-	// the partitions. Writes resume on ResumeWrites, or after MaxWritePause.
+	// the partitions. Writes resume on ResumeWrites, or after MaxWritePause. While the node evicts keys to make room
+	// for the snapshots, the error is a *cluster.BackupProblem with the reason BackupInsufficientCapacity.
 	PauseAndSnapshot(ctx context.Context, cut string) ([]PartitionSnapshot, error)
 	// ResumeWrites resumes writes and returns how long they were paused. An error means that the snapshots may not be
 	// consistent with each other.
@@ -66,10 +68,12 @@ type Peer struct {
 type Snapshotter struct {
 	// Cluster returns the number of partitions and the nodes that may lead some.
 	Cluster func() (partitions int, nodes []Peer)
-	// Splits returns the splits in the cluster map. A nil function means that there are none.
+	// Splits returns the splits in the cluster map. A nil function means no splits.
 	Splits func() []ring.Split
 	// Sequential makes calls to nodes one at a time, for simulations.
 	Sequential bool
+	// Purpose says what the snapshot sets are for.
+	Purpose Purpose
 }
 
 // SnapshotSet is a consistent snapshot of all partitions, held in the memory of their leaders. It must be closed.
@@ -83,8 +87,9 @@ type SnapshotSet struct {
 	Partitions []Partition
 	Splits     []ring.Split
 
-	owners []snapshotOwner
-	stop   context.CancelFunc // stops keepAlive
+	isTiered bool // see PartitionSnapshot.Tiered
+	owners   []snapshotOwner
+	stop     context.CancelFunc // stops keepAlive
 }
 
 // snapshotOwner is a node and the partitions whose snapshots it holds.
@@ -96,11 +101,11 @@ type snapshotOwner struct {
 var errNoCluster = fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
 
 // Take takes a snapshot set and keeps it alive until it is closed. It retries for several seconds while a partition has
-// no leader.
-func (c *Snapshotter) Take(ctx context.Context) (*SnapshotSet, error) {
+// no leader, and while a node makes room for its snapshots.
+func (s *Snapshotter) Take(ctx context.Context) (*SnapshotSet, error) {
 	for try := 1; ; try++ {
-		set, err := c.TryTake(ctx)
-		switch {
+		set, err := s.TryTake(ctx)
+		switch problem := (*cluster.BackupProblem)(nil); {
 		case err == nil:
 			ctx, cancel := context.WithCancel(context.Background())
 			set.stop = cancel
@@ -110,11 +115,15 @@ func (c *Snapshotter) Take(ctx context.Context) (*SnapshotSet, error) {
 			return nil, ctx.Err()
 		case errors.Is(err, errNoCluster):
 			return nil, err
+		case errors.As(err, &problem) && problem.Reason == cluster.BackupInsufficientCapacity:
+			try-- // a node is evicting keys, and limits the time for that itself
 		case try >= maxSnapshotAttempts:
 			return nil, fmt.Errorf("could not pause writes in all partitions at the same time after %d attempts: %s", try, oneLine(err))
 		}
+		var jitter [1]byte
+		rand.Read(jitter[:]) // never fails, and a simulation can seed it
 		select {
-		case <-time.After(snapshotRetryDelay/2 + mrand.N(snapshotRetryDelay)):
+		case <-time.After(snapshotRetryDelay/2 + snapshotRetryDelay/256*time.Duration(jitter[0])):
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
@@ -123,30 +132,30 @@ func (c *Snapshotter) Take(ctx context.Context) (*SnapshotSet, error) {
 
 // TryTake makes one attempt to take a snapshot set, which requires the leaders of all partitions to take part. It sends
 // no keep-alives, so the nodes release the snapshots unless they are accessed.
-func (c *Snapshotter) TryTake(ctx context.Context) (*SnapshotSet, error) {
-	partitions, nodes := c.Cluster()
+func (s *Snapshotter) TryTake(ctx context.Context) (*SnapshotSet, error) {
+	partitions, nodes := s.Cluster()
 	if partitions == 0 {
 		return nil, errNoCluster
 	}
-	leaders, err := c.leaders(ctx, partitions, nodes)
+	leaders, err := s.leaders(ctx, partitions, nodes)
 	if err != nil {
 		return nil, err
 	}
-	set := &SnapshotSet{Name: newName(), owners: leaders}
-	if c.Splits != nil {
-		set.Splits = slices.Clone(c.Splits())
+	set := &SnapshotSet{Name: string(s.Purpose) + newName(), owners: leaders}
+	if s.Splits != nil {
+		set.Splits = slices.Clone(s.Splits())
 	}
 	set.Partitions = make([]Partition, partitions+len(set.Splits))
-	snapshots, err := c.pauseAndSnapshot(ctx, set)
+	snapshots, err := s.pauseAndSnapshot(ctx, set)
 	if err == nil {
 		err = set.record(snapshots)
 	}
 	if err == nil {
 		set.Taken = cluster.MillisOf(time.Now())
-		err = c.resumeWrites(ctx, set)
+		err = s.resumeWrites(ctx, set)
 	}
 	if err != nil {
-		c.release(set)
+		s.release(set)
 		return nil, err
 	}
 	return set, nil
@@ -161,11 +170,11 @@ func newName() string {
 
 // leaders returns the nodes that lead partitions. Checking this first avoids pausing writes when some partition cannot
 // take part, and establishes the connections before the pause.
-func (c *Snapshotter) leaders(ctx context.Context, partitions int, nodes []Peer) ([]snapshotOwner, error) {
+func (s *Snapshotter) leaders(ctx context.Context, partitions int, nodes []Peer) ([]snapshotOwner, error) {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	led := make([][]uint32, len(nodes))
-	errs := c.fanOut(len(nodes), func(i int) (err error) { led[i], err = nodes[i].LedPartitions(ctx); return err })
+	errs := s.fanOut(len(nodes), func(i int) (err error) { led[i], err = nodes[i].LedPartitions(ctx); return err })
 	var leaders []snapshotOwner
 	for i, n := range nodes {
 		if len(led[i]) > 0 {
@@ -212,11 +221,11 @@ func withNodeNames(nodes []Peer, errs []error) (out []error) {
 }
 
 // pauseAndSnapshot calls PauseAndSnapshot on all leaders.
-func (c *Snapshotter) pauseAndSnapshot(ctx context.Context, set *SnapshotSet) ([][]PartitionSnapshot, error) {
+func (s *Snapshotter) pauseAndSnapshot(ctx context.Context, set *SnapshotSet) ([][]PartitionSnapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, MaxWritePause)
 	defer cancel()
 	snapshots := make([][]PartitionSnapshot, len(set.owners))
-	errs := c.fanOut(len(set.owners), func(i int) (err error) {
+	errs := s.fanOut(len(set.owners), func(i int) (err error) {
 		snapshots[i], err = set.owners[i].PauseAndSnapshot(ctx, set.Name)
 		return err
 	})
@@ -228,7 +237,7 @@ func (set *SnapshotSet) record(snapshots [][]PartitionSnapshot) error {
 	lists := make([][]uint32, len(snapshots))
 	for i, list := range snapshots {
 		for _, f := range list {
-			lists[i] = append(lists[i], f.Number)
+			lists[i], set.isTiered = append(lists[i], f.Number), set.isTiered || f.Tiered
 			if int(f.Number) < len(set.Partitions) {
 				set.Partitions[f.Number] = f.Partition
 			}
@@ -238,17 +247,41 @@ func (set *SnapshotSet) record(snapshots [][]PartitionSnapshot) error {
 	if err := set.resolveSplits(); err != nil {
 		return err
 	}
-	return checkOneLeaderEach(len(set.Partitions), lists)
+	var merged []uint32 // they must have no snapshot
+	for i, s := range set.Splits {
+		if s.Merged {
+			merged = append(merged, uint32(len(set.Partitions)-len(set.Splits)+i))
+		}
+	}
+	return checkOneLeaderEach(len(set.Partitions), append(lists, merged))
 }
 
-// resolveSplits marks the splits that the parent partitions have applied, and drops trailing splits that are still
+// Existing returns the numbers of the partitions that have a snapshot, which are all but the merged ones.
+func (set *SnapshotSet) Existing() (partitions []int) {
+	slotMap := ring.NewSlotMap(len(set.Partitions)-len(set.Splits), set.Splits)
+	for p := range set.Partitions {
+		if !slotMap.IsMerged(uint32(p)) {
+			partitions = append(partitions, p)
+		}
+	}
+	return partitions
+}
+
+// resolveSplits marks the splits and merges that the parent partitions have applied, and drops trailing splits that are still
 // pending, since their children have no data yet.
 func (set *SnapshotSet) resolveSplits() error {
 	first, times, last := len(set.Partitions)-len(set.Splits), map[uint32]int{}, 0
+	lastMerge := map[uint32]uint64{}
 	for i := range set.Splits {
 		s := &set.Splits[i]
-		times[s.Parent]++
-		if s.Done = set.Partitions[s.Parent].Splits >= times[s.Parent]; s.Done {
+		// The map may not know yet that a merge is complete.
+		if s.Merged = s.Merged || s.Merge != 0 && set.Partitions[s.Parent].Merge == s.Merge; !s.Merged {
+			times[s.Parent]++
+			s.Done = set.Partitions[s.Parent].Splits >= times[s.Parent]
+		} else {
+			lastMerge[s.Parent] = max(lastMerge[s.Parent], s.Merge)
+		}
+		if s.Done {
 			last = i + 1
 		}
 	}
@@ -256,17 +289,20 @@ func (set *SnapshotSet) resolveSplits() error {
 		if set.Partitions[p].Splits > times[uint32(p)] {
 			return fmt.Errorf("partition %d was just split", p)
 		}
+		if set.Partitions[p].Merge > lastMerge[uint32(p)] {
+			return fmt.Errorf("partition %d has just absorbed another", p)
+		}
 	}
 	set.Splits, set.Partitions = set.Splits[:last], set.Partitions[:first+last]
 	return nil
 }
 
 // resumeWrites resumes writes on all nodes. It must be called only after all of them have taken their snapshots.
-func (c *Snapshotter) resumeWrites(ctx context.Context, set *SnapshotSet) error {
+func (s *Snapshotter) resumeWrites(ctx context.Context, set *SnapshotSet) error {
 	ctx, cancel := context.WithTimeout(ctx, memberTimeout)
 	defer cancel()
 	pauses := make([]time.Duration, len(set.owners))
-	errs := c.fanOut(len(set.owners), func(i int) (err error) {
+	errs := s.fanOut(len(set.owners), func(i int) (err error) {
 		pauses[i], err = set.owners[i].ResumeWrites(ctx, set.Name)
 		return err
 	})
@@ -276,18 +312,18 @@ func (c *Snapshotter) resumeWrites(ctx context.Context, set *SnapshotSet) error 
 
 // release tells the nodes to free their snapshots, even if the caller's context is canceled. Nodes that miss the call
 // free them after SnapshotIdleTimeout.
-func (c *Snapshotter) release(set *SnapshotSet) {
+func (s *Snapshotter) release(set *SnapshotSet) {
 	ctx, cancel := context.WithTimeout(context.Background(), memberTimeout)
 	defer cancel()
-	c.fanOut(len(set.owners), func(i int) error { return set.owners[i].ReleaseSnapshots(ctx, set.Name) })
+	s.fanOut(len(set.owners), func(i int) error { return set.owners[i].ReleaseSnapshots(ctx, set.Name) })
 }
 
-// fanOut calls fn for 0 to n-1, concurrently unless c.Sequential is set, and returns the results.
-func (c *Snapshotter) fanOut(n int, fn func(i int) error) []error {
+// fanOut calls fn for 0 to n-1, concurrently unless s.Sequential is set, and returns the results.
+func (s *Snapshotter) fanOut(n int, fn func(i int) error) []error {
 	errs := make([]error, n)
 	var calls sync.WaitGroup
 	for i := range n {
-		if c.Sequential {
+		if s.Sequential {
 			errs[i] = fn(i)
 			continue
 		}

@@ -11,11 +11,13 @@ import (
 
 // UploadRequest tells a node where to upload the snapshots of a set.
 type UploadRequest struct {
-	Cut       string                    `json:"cut"`
-	Place     cluster.BackupDestination `json:"place"`
+	SetName   string                    `json:"cut"`
+	Location  cluster.BackupDestination `json:"place"`
 	ClusterID string                    `json:"clusterID"`
 	Backup    string                    `json:"backup"`
 	Attempt   string                    `json:"attempt"`
+	// Layers is set for an incremental backup.
+	Layers *LayerRequest `json:"layers,omitempty"`
 }
 
 // Object returns the object name for a partition's snapshot.
@@ -28,6 +30,8 @@ type UploadProgress struct {
 	Done    uint64                 `json:"done"` // bytes of keys and values
 	Stored  []StoredSnapshot       `json:"stored,omitempty"`
 	Problem *cluster.BackupProblem `json:"problem,omitempty"` // set if the upload failed
+	// Retry is set with a Problem if the node lacked memory, and will evict keys to make room for the next snapshot set.
+	Retry bool `json:"retry,omitempty"`
 }
 
 // StoredSnapshot describes a partition snapshot that has been uploaded.
@@ -35,11 +39,16 @@ type StoredSnapshot struct {
 	Number uint32 `json:"number"`
 	Size   int64  `json:"size"`
 	CRC    uint32 `json:"crc"`
+	// Layers is set instead of Size and CRC for an incremental backup.
+	Layers []Layer `json:"layers,omitempty"`
 }
 
 // errNodeLost means that a node stopped or restarted and lost its snapshots. A retry with a new snapshot set may
 // succeed.
 var errNodeLost = errors.New("the backup's snapshots were lost with node")
+
+// errNeedsRoom marks a problem for which UploadProgress.Retry was set.
+var errNeedsRoom = errors.New("the node evicts keys before the next attempt")
 
 const (
 	minPollInterval = 20 * time.Millisecond
@@ -48,10 +57,10 @@ const (
 	nodeLostTimeout = 20 * time.Second
 )
 
-// Upload makes all nodes upload their snapshots, waits for them to finish, and fills in the sizes and checksums in
-// Partitions. It periodically calls progress with the number of key and value bytes uploaded.
+// Upload makes all nodes upload their snapshots, waits for them to finish, and fills in the sizes, checksums and
+// layers in Partitions. It periodically calls progress with the number of key and value bytes processed.
 func (set *SnapshotSet) Upload(ctx context.Context, u UploadRequest, progress func(done uint64)) error {
-	u.Cut = set.Name
+	u.SetName = set.Name
 	for _, h := range set.owners {
 		err := withTimeout(ctx, func(ctx context.Context) error { return h.UploadSnapshots(ctx, u) })
 		if errors.As(err, new(*cluster.BackupProblem)) {
@@ -88,12 +97,13 @@ func (set *SnapshotSet) Upload(ctx context.Context, u UploadRequest, progress fu
 			stored += len(state.Stored)
 			for _, s := range state.Stored {
 				if int(s.Number) < len(set.Partitions) {
-					set.Partitions[s.Number].Size, set.Partitions[s.Number].CRC = s.Size, s.CRC
+					p := &set.Partitions[s.Number]
+					p.Size, p.CRC, p.Layers = s.Size, s.CRC, s.Layers
 				}
 			}
 		}
 		progress(done)
-		if stored == len(set.Partitions) {
+		if stored == len(set.Existing()) {
 			return nil
 		}
 	}
@@ -102,10 +112,13 @@ func (set *SnapshotSet) Upload(ctx context.Context, u UploadRequest, progress fu
 // pollUpload returns a node's upload progress.
 func (set *SnapshotSet) pollUpload(ctx context.Context, h snapshotOwner) (state *UploadProgress, err error) {
 	err = withTimeout(ctx, func(ctx context.Context) error { state, err = h.UploadStatus(ctx, set.Name); return err })
-	if err == nil && state.Problem != nil {
-		return nil, state.Problem
+	switch {
+	case err != nil || state.Problem == nil:
+		return state, err
+	case state.Retry:
+		return nil, fmt.Errorf("%w; %w", state.Problem, errNeedsRoom)
 	}
-	return state, err
+	return nil, state.Problem
 }
 
 func withTimeout(ctx context.Context, call func(context.Context) error) error {

@@ -39,6 +39,11 @@ func sourcesOf(ctx context.Context, inventories []*inventory) ([]cluster.BackupS
 			}
 			s.Newest.RestorableTo, _ = log.restorableTo(m)
 		}
+		if len(inventories) > 1 {
+			if last := LastSuccession(ctx, v.catalog.bucket, s.ClusterID); last.Failover {
+				s.SupersededBy = last.Primary
+			}
+		}
 		sources[i] = s
 		return nil
 	})

@@ -54,33 +54,33 @@ func TestARestoreNeverGuessesTheCluster(t *testing.T) {
 	)
 	for name, test := range map[string]struct {
 		backups []backupSpec
-		wish    req
+		request req
 		want    string // a cluster ID, a reason, or none
 	}{
-		"the only one":             {single, req{}, "a"},
-		"the only one, unnamed":    {old[:1], req{IfExists: true}, "a"},
-		"another name":             {single, req{Cluster: "blog"}, "BackupNotFound"},
-		"after a trial":            {trial, req{}, "SeveralClusters"},
-		"a time after a trial":     {trial, req{At: at(day.Add(time.Hour))}, "SeveralClusters"},
-		"by name":                  {trial, req{Cluster: "shop"}, "a"},
-		"by namespace and name":    {trial, req{Cluster: "web/trial"}, "b"},
-		"another namespace":        {trial, req{Cluster: "test/shop"}, "BackupNotFound"},
-		"a backup of another":      {trial, req{Cluster: "b", Backup: "a/" + day.Format(nameLayout)}, "BackupNotFound"},
-		"recovered, not selected":  {recovered, req{}, "SeveralClusters"},
-		"recovered twice":          {recovered, req{Cluster: "shop"}, "c"},
-		"before the recovery":      {recovered, req{Cluster: "shop", At: at(day)}, "a"},
-		"a drill with the name":    {drill, req{Cluster: "shop"}, "SeveralClusters"},
-		"started empty":            {reapplied, req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
-		"by ID":                    {reapplied, req{Cluster: "a"}, "a"},
-		"unnamed":                  {old, req{}, "SeveralClusters"},
-		"unnamed may be the one":   {old[:1], req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
-		"nothing yet":              {nil, req{Cluster: "shop", IfExists: true}, none},
-		"only others":              {trial, req{Cluster: "blog", IfExists: true}, none},
-		"a time that is not there": {single, req{At: 1, IfExists: true}, "NotCovered"},
-		"a name that is not there": {single, req{Backup: "typo", IfExists: true}, "BackupNotFound"},
+		"the only one":                     {single, req{}, "a"},
+		"the only one, unnamed":            {old[:1], req{IfExists: true}, "a"},
+		"another name":                     {single, req{Cluster: "blog"}, "BackupNotFound"},
+		"after a trial":                    {trial, req{}, "SeveralClusters"},
+		"a time after a trial":             {trial, req{At: at(day.Add(time.Hour))}, "SeveralClusters"},
+		"by name":                          {trial, req{Cluster: "shop"}, "a"},
+		"by namespace and name":            {trial, req{Cluster: "web/trial"}, "b"},
+		"another namespace":                {trial, req{Cluster: "test/shop"}, "BackupNotFound"},
+		"backup of another cluster":        {trial, req{Cluster: "b", Backup: "a/" + day.Format(nameLayout)}, "BackupNotFound"},
+		"recovered, not selected":          {recovered, req{}, "SeveralClusters"},
+		"recovered twice":                  {recovered, req{Cluster: "shop"}, "c"},
+		"before the recovery":              {recovered, req{Cluster: "shop", At: at(day)}, "a"},
+		"trial restore with the same name": {drill, req{Cluster: "shop"}, "SeveralClusters"},
+		"started empty":                    {reapplied, req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
+		"by ID":                            {reapplied, req{Cluster: "a"}, "a"},
+		"unnamed":                          {old, req{}, "SeveralClusters"},
+		"unnamed cluster is ambiguous":     {old[:1], req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
+		"nothing yet":                      {nil, req{Cluster: "shop", IfExists: true}, none},
+		"only others":                      {trial, req{Cluster: "blog", IfExists: true}, none},
+		"time not covered":                 {single, req{At: 1, IfExists: true}, "NotCovered"},
+		"unknown name":                     {single, req{Backup: "typo", IfExists: true}, "BackupNotFound"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			switch found, _, err := Find(t.Context(), saveAll(t, test.backups...), test.wish); {
+			switch found, _, err := Find(t.Context(), saveAll(t, test.backups...), test.request); {
 			case err != nil:
 				require.EqualValues(t, test.want, reasonOf(t, err), "%v", err)
 			case found.None:
@@ -111,7 +111,9 @@ func TestANewClusterReportsEarlierBackups(t *testing.T) {
 	b := saveAll(t, backupSpec{"a", "shop", "", 0}, backupSpec{"b", "blog", "", 1})
 	status := func(id, name string, restore *cluster.Restore) *cluster.BackupsStatus {
 		m := &cluster.Map{ClusterID: id, Restore: restore}
-		m.Settings.Backups = cluster.Backups{Place: cluster.BackupDestination{URL: "s3://b"}, Identity: cluster.Identity{Namespace: "web", Name: name}}
+		m.Settings.Backups = cluster.Backups{
+			Location: cluster.BackupDestination{URL: "s3://b"}, Identity: cluster.Identity{Namespace: "web", Name: name},
+		}
 		o := newTestManager(b, m).syncActive()
 		defer o.cancel()
 		require.NoError(t, o.refresh(t.Context()))
@@ -128,7 +130,7 @@ func TestANewClusterReportsEarlierBackups(t *testing.T) {
 
 func TestEnabledMetricWithUnreadableBucket(t *testing.T) {
 	m := &cluster.Map{ClusterID: clusterA}
-	m.Settings.Backups.Place.URL = "file:///missing"
+	m.Settings.Backups.Location.URL = "file:///missing"
 	k := newTestManager(openDirBucket(t, filepath.Join(t.TempDir(), "missing")), m)
 	require.Error(t, k.syncActive().refresh(t.Context()))
 	defer k.deactivate()

@@ -37,7 +37,7 @@ type transaction struct {
 	participants []participant
 }
 
-// participant holds a partition's lock step and the step that released the lock, which is nil if it is not in the
+// participant holds a partition's last lock step and the step that released the lock, which is nil if it is not in the
 // archive.
 type participant struct{ lock, end *step }
 
@@ -54,6 +54,8 @@ func newTransaction(steps []step) *transaction {
 		case s.kind == stepLock:
 			if own == nil {
 				t.participants = append(t.participants, participant{lock: s})
+			} else if own.end == nil {
+				own.lock = s // the transaction locked more keys, and needs them all
 			}
 		case own != nil && own.end == nil: // any other FINISH finds no lock and does nothing
 			own.end = s
@@ -89,8 +91,10 @@ func (t *transaction) outcome() (committed, known bool) {
 
 // resolver applies the rules above.
 type resolver struct {
-	until  cluster.Millis
-	splits map[uint32]step // by the partition that they create
+	until   cluster.Millis
+	splits  map[uint32]step // by the partition that they create
+	freezes map[uint32]step // by partition
+	absorbs []step
 	// through returns the time up to which a partition's log was read.
 	through func(partition uint32) cluster.Millis
 	// executed holds the outcomes found by replaying the primary partition.
@@ -123,6 +127,7 @@ func (r *resolver) endBefore(s *step) { r.ends[s.partition], r.changed = s.index
 // pass checks all transactions once.
 func (r *resolver) pass(each func(visit func([]step)) error) error {
 	r.changed, r.unfinished, r.inDoubt = false, nil, nil
+	r.cutMerges()
 	return each(func(steps []step) {
 		if t := newTransaction(steps); r.replayed(t.decide) {
 			r.checkDecided(t)

@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 )
 
 // stepKind is the role of a logged command in two-phase commit; see package command.
@@ -20,6 +21,8 @@ const (
 	stepFinish                      // a FINISH that executes commands
 	stepRelease                     // a FINISH that only unlocks
 	stepSplit                       // not part of a transaction; detail: the new partition
+	stepFreeze                      // not part of a transaction
+	stepAbsorb                      // not part of a transaction; detail: the merged child
 )
 
 // step is a command of a cross-partition transaction in the archived log.
@@ -74,6 +77,15 @@ func eachStep(p LogPart, compressed io.Reader, visit func(s step, batch []byte, 
 			visit(s, payload, nil)
 			return true, nil
 		}
+		if m := batch.MergeStep(); m != nil {
+			if m.Step != command.MergeDecline {
+				if s.kind, s.detail = stepFreeze, m.Child; m.Step == command.MergeAbsorb {
+					s.kind = stepAbsorb
+				}
+				visit(s, payload, nil)
+			}
+			return true, nil
+		}
 		for ; ; s.position++ {
 			next, ok := batch.Next(args)
 			if !ok {
@@ -120,7 +132,7 @@ func (s *step) parse(args [][]byte) bool {
 
 // finishCommands returns the FINISH commands that a DECIDE or COMMIT carries for the other participants.
 func finishCommands(decide [][]byte) [][][]byte {
-	return (&command.CommitRecord{Secondaries: decide[2]}).SecondaryCommands()
+	return (&twophase.CommitRecord{Secondaries: decide[2]}).SecondaryCommands()
 }
 
 func firstKeySum(args [][]byte) uint32 {
@@ -145,20 +157,20 @@ type stepSpool struct {
 	}
 }
 
-func (p *stepSpool) add(s *step) error {
-	shard := &p.shards[(s.txn*0x9e3779b97f4a7c15)>>56%spoolShards]
+func (ss *stepSpool) add(s *step) error {
+	shard := &ss.shards[(s.txn*0x9e3779b97f4a7c15)>>56%spoolShards]
 	if shard.rest = s.appendTo(shard.rest); len(shard.rest) < spoolBlock {
 		return nil
 	}
-	offset, err := p.file.append(shard.rest)
+	offset, err := ss.file.append(shard.rest)
 	shard.blocks, shard.rest = append(shard.blocks, offset), shard.rest[:0]
 	return err
 }
 
 // each calls visit with the steps of each transaction, leaving out those that keep rejects.
-func (p *stepSpool) each(keep func(*step) bool, visit func([]step)) error {
+func (ss *stepSpool) each(keep func(*step) bool, visit func([]step)) error {
 	block := make([]byte, spoolBlock)
-	for i := range p.shards {
+	for i := range ss.shards {
 		byTxn := map[uint64][]step{}
 		take := func(b []byte) {
 			for record := range slices.Chunk(b, stepSize) {
@@ -167,13 +179,13 @@ func (p *stepSpool) each(keep func(*step) bool, visit func([]step)) error {
 				}
 			}
 		}
-		for _, offset := range p.shards[i].blocks {
-			if _, err := io.ReadFull(p.file.section(offset, spoolBlock), block); err != nil {
+		for _, offset := range ss.shards[i].blocks {
+			if _, err := io.ReadFull(ss.file.section(offset, spoolBlock), block); err != nil {
 				return err
 			}
 			take(block)
 		}
-		take(p.shards[i].rest)
+		take(ss.shards[i].rest)
 		for _, steps := range byTxn {
 			visit(steps)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -96,56 +97,56 @@ func (b *bank) transfer(keys []string, amounts ...int) *transfer {
 	return &transfer{b, binary.LittleEndian.AppendUint64(nil, b.nextID), keys, amounts}
 }
 
-func (x *transfer) step(name string, about []byte, i int, writes bool) [][]byte {
+func (t *transfer) step(name string, about []byte, i int, writes bool) [][]byte {
 	var program command.Transaction
-	if writes && x.amounts[i] != 0 {
-		args := words(fmt.Sprint("INCRBY ", x.keys[i], " ", x.amounts[i]))
+	if writes && t.amounts[i] != 0 {
+		args := words(fmt.Sprint("INCRBY ", t.keys[i], " ", t.amounts[i]))
 		program.Add(catalog.Commands.Lookup(args[0]), args, 2)
 	}
 	_, args := program.Command(nil)
-	return [][]byte{[]byte(name), x.id, about, args[1], []byte(x.keys[i])}
+	return [][]byte{[]byte(name), t.id, about, args[1], []byte(t.keys[i])}
 }
 
-func (x *transfer) last() int { return len(x.keys) - 1 }
+func (t *transfer) last() int { return len(t.keys) - 1 }
 
-func (x *transfer) lock(i int) {
-	about := append(binary.LittleEndian.AppendUint32(nil, partitionOf(x.keys[x.last()])), 0)
-	x.log(partitionOf(x.keys[i]), x.step("ringkv.lock", about, i, false))
+func (t *transfer) lock(i int) {
+	about := append(binary.LittleEndian.AppendUint32(nil, partitionOf(t.keys[t.last()])), 0)
+	t.log(partitionOf(t.keys[i]), t.step("ringkv.lock", about, i, false))
 }
 
-func (x *transfer) decide(name string) {
+func (t *transfer) decide(name string) {
 	var others []byte
-	for i := range x.last() {
-		others = command.AppendCommand(others, x.step("ringkv.finish", nil, i, true))
+	for i := range t.last() {
+		others = command.AppendCommand(others, t.step("ringkv.finish", nil, i, true))
 	}
-	x.log(partitionOf(x.keys[x.last()]), x.step(name, others, x.last(), true))
+	t.log(partitionOf(t.keys[t.last()]), t.step(name, others, t.last(), true))
 }
 
-func (x *transfer) finish(i int) {
-	x.log(partitionOf(x.keys[i]), x.step("ringkv.finish", nil, i, true))
+func (t *transfer) finish(i int) {
+	t.log(partitionOf(t.keys[i]), t.step("ringkv.finish", nil, i, true))
 }
-func (x *transfer) release(i int) {
-	x.log(partitionOf(x.keys[i]), x.step("ringkv.finish", nil, i, false))
+func (t *transfer) release(i int) {
+	t.log(partitionOf(t.keys[i]), t.step("ringkv.finish", nil, i, false))
 }
 
-func (x *transfer) abort() {
-	_, args := command.Resolve(x.id)
-	x.log(partitionOf(x.keys[x.last()]), args)
+func (t *transfer) abort() {
+	_, args := twophase.Resolve(t.id)
+	t.log(partitionOf(t.keys[t.last()]), args)
 }
 
 // steps returns the transaction's log entries in order, for a randomly chosen outcome.
-func (x *transfer) steps(random *rand.Rand) (steps []func()) {
-	name, locked, end := "ringkv.decide", x.last(), x.finish
+func (t *transfer) steps(random *rand.Rand) (steps []func()) {
+	name, locked, end := "ringkv.decide", t.last(), t.finish
 	if random.IntN(2) == 0 {
-		name, locked = "ringkv.commit", len(x.keys)
+		name, locked = "ringkv.commit", len(t.keys)
 	}
 	for i := range locked {
-		steps = append(steps, func() { x.lock(i) })
+		steps = append(steps, func() { t.lock(i) })
 	}
 	if random.IntN(5) == 0 { // the decision comes too late
-		steps, end = append(steps, x.abort), x.release
+		steps, end = append(steps, t.abort), t.release
 	}
-	steps = append(steps, func() { x.decide(name) })
+	steps = append(steps, func() { t.decide(name) })
 	for i := range locked {
 		steps = append(steps, func() { end(i) })
 	}
@@ -261,6 +262,23 @@ func TestDecidedTransactionIsRestored(t *testing.T) {
 		balances, _ := b.balances(until)
 		require.Equal(t, want, balances)
 	}
+}
+
+// A participant replays commands, so the restored state must include everything up to its last lock.
+func TestTransactionIsNotRestoredWithoutItsLastLock(t *testing.T) {
+	b := newBank(t)
+	x := b.transfer([]string{accountIn(0), accountIn(3)}, -5, 5)
+	x.lock(0)
+	firstLock := b.now
+	b.now += 100
+	x.lock(0)
+	b.skew[3] = -200
+	x.decide("ringkv.commit")
+	x.finish(0)
+	b.now += 1000
+	b.archive(b.now)
+	balances, _ := b.balances(firstLock)
+	require.Empty(t, balances)
 }
 
 func TestSingleWriterTransactionNeedsNoDecide(t *testing.T) {

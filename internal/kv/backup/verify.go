@@ -5,28 +5,38 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // verificationRecord is the stored result of a backup's last verification.
 type verificationRecord struct {
 	At     cluster.Millis `json:"at"`
 	Damage string         `json:"damage,omitempty"`
+	// Layer is the name of the object that is damaged, if other backups may share it.
+	Layer string `json:"layer,omitempty"`
 }
 
 // Verify loads each partition of a backup in turn, checks it against the manifest, and stores the result in the backup
 // location. Errors other than damage leave the stored result unchanged. progress is called with the number of key and
 // value bytes read so far.
 func Verify(ctx context.Context, b bucket.Bucket, m *Manifest, progress func(done uint64)) error {
+	return verifyWith(ctx, b, m, loadAndCount, progress)
+}
+
+func verifyWith(ctx context.Context, b bucket.Bucket, m *Manifest, count counter, progress func(done uint64)) error {
 	done := uint64(0)
+	slotMap := m.SlotMap()
 	for i, p := range m.Partitions {
-		err := verifyPartition(ctx, b, m, i)
+		if slotMap.IsMerged(uint32(i)) {
+			continue
+		}
+		err := verifyPartition(ctx, b, m, i, count)
 		if problem := (*cluster.BackupProblem)(nil); errors.As(err, &problem) && problem.Reason == cluster.BackupDamaged {
-			return errors.Join(err, saveVerification(ctx, b, m, problem.Message))
+			return errors.Join(err, saveVerification(ctx, b, m, problem.Message, findCorruptLayer(ctx, b, m, i)))
 		}
 		if err != nil {
 			return err
@@ -34,28 +44,46 @@ func Verify(ctx context.Context, b bucket.Bucket, m *Manifest, progress func(don
 		done += p.Bytes
 		progress(done)
 	}
-	return saveVerification(ctx, b, m, "")
+	return saveVerification(ctx, b, m, "", "")
 }
 
-func verifyPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int) error {
-	r, err := OpenSnapshot(ctx, b, m, partition)
+func verifyPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int, count counter) error {
+	keys, revision, err := count(func(use func(io.Reader) error) error {
+		r, err := OpenSnapshot(ctx, b, m, partition)
+		if err != nil {
+			return err
+		}
+		defer r.Close()
+		return use(r)
+	})
 	if err != nil {
-		return err
-	}
-	defer r.Close()
-	s := store.New(0)
-	if err := s.Restore(r); err != nil {
 		return classifyReadError(m, partition, err)
 	}
-	if want := m.Partitions[partition]; uint64(s.Len()) != want.Keys || s.Revision() != want.Revision {
+	if want := m.Partitions[partition]; keys != want.Keys || revision != want.Revision {
 		return damaged(m.Name, "partition %d has %d keys at revision %d, expected %d keys at revision %d",
-			partition, s.Len(), s.Revision(), want.Keys, want.Revision)
+			partition, keys, revision, want.Keys, want.Revision)
 	}
 	return nil
 }
 
-func saveVerification(ctx context.Context, b bucket.Bucket, m *Manifest, damage string) error {
-	content, err := json.Marshal(verificationRecord{At: cluster.MillisOf(time.Now()), Damage: damage})
+// findCorruptLayer returns the name of a layer's object that does not match its checksum, or "".
+func findCorruptLayer(ctx context.Context, b bucket.Bucket, m *Manifest, partition int) string {
+	for _, l := range m.Partitions[partition].Layers {
+		name := l.objectName(m.ClusterID, partition, dataPart)
+		r, err := openObject(ctx, b, m.Name, name, l.Data)
+		if err == nil {
+			_, err = io.Copy(io.Discard, r)
+			_ = r.Close() // it was only read
+		}
+		if isUnusable(err) {
+			return name
+		}
+	}
+	return ""
+}
+
+func saveVerification(ctx context.Context, b bucket.Bucket, m *Manifest, damage, layer string) error {
+	content, err := json.Marshal(verificationRecord{At: cluster.MillisOf(time.Now()), Damage: damage, Layer: layer})
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ import (
 func forEachBackend(t *testing.T, test func(t *testing.T, b bucket.Bucket)) {
 	t.Run("folder", func(t *testing.T) { test(t, openDir(t, t.TempDir())) })
 	t.Run("S3", func(t *testing.T) { test(t, buckettest.New(t).Open(t)) })
-	t.Run("folder in S3", func(t *testing.T) {
+	t.Run("S3 prefix", func(t *testing.T) {
 		s := buckettest.New(t)
 		s.Options.URL += "/of/shop/"
 		test(t, s.Open(t))
@@ -125,21 +125,21 @@ func TestObjectsAreListedByName(t *testing.T) {
 		require.Equal(t, []string{"a/b/1", "a/b/10"}, names(t, b, "a/b/1"))
 		require.Empty(t, names(t, b, "b/"))
 
-		folders, err := b.ListDirs(t.Context(), "")
+		dirNames, err := b.ListDirs(t.Context(), "")
 		require.NoError(t, err)
-		require.Equal(t, []string{"a b", "a-b", "a", "ä"}, folders)
-		folders, err = b.ListDirs(t.Context(), "a/")
+		require.Equal(t, []string{"a b", "a-b", "a", "ä"}, dirNames)
+		dirNames, err = b.ListDirs(t.Context(), "a/")
 		require.NoError(t, err)
-		require.Equal(t, []string{"b"}, folders)
+		require.Equal(t, []string{"b"}, dirNames)
 		for _, name := range all {
 			require.Equal(t, name, string(content(t, b, name)))
 			require.NoError(t, b.Delete(t.Context(), name))
 			require.NoError(t, b.Delete(t.Context(), name), "deleting a missing object succeeds")
 		}
 		require.Empty(t, names(t, b, ""))
-		folders, err = b.ListDirs(t.Context(), "")
+		dirNames, err = b.ListDirs(t.Context(), "")
 		require.NoError(t, err)
-		require.Empty(t, folders)
+		require.Empty(t, dirNames)
 	})
 }
 
@@ -223,13 +223,16 @@ func TestS3ErrorsAreClassified(t *testing.T) {
 		want   error
 		words  string
 	}{
-		"no bucket":     {func(s *buckettest.Server) { s.Options.URL = "s3://other" }, bucket.ErrNoBucket, "s3://other at http://"},
-		"wrong secret":  {func(s *buckettest.Server) { buckettest.WriteCredentials(t, s.Options.Credentials, "wrong") }, bucket.ErrAccessDenied, buckettest.AccessKeyID},
-		"no keys":       {func(s *buckettest.Server) { s.Options.Credentials = t.TempDir() }, bucket.ErrAccessDenied, "AWS_ACCESS_KEY_ID"},
-		"no Secret":     {func(s *buckettest.Server) { s.Options.Credentials += "/none" }, bucket.ErrAccessDenied, "/none"},
-		"expired":       {func(s *buckettest.Server) { s.Intercept = answer(403, "InvalidToken") }, bucket.ErrAccessDenied, "InvalidToken"},
-		"quota of Ceph": {func(s *buckettest.Server) { s.Intercept = answer(403, "QuotaExceeded") }, bucket.ErrFull, ""},
-		"full":          {func(s *buckettest.Server) { s.Intercept = answer(507, "Whatever") }, bucket.ErrFull, ""},
+		"no bucket": {func(s *buckettest.Server) { s.Options.URL = "s3://other" }, bucket.ErrNoBucket, "s3://other at http://"},
+		"wrong secret": {
+			func(s *buckettest.Server) { buckettest.WriteCredentials(t, s.Options.Credentials, "wrong") }, bucket.ErrAccessDenied,
+			buckettest.AccessKeyID,
+		},
+		"no keys":    {func(s *buckettest.Server) { s.Options.Credentials = t.TempDir() }, bucket.ErrAccessDenied, "AWS_ACCESS_KEY_ID"},
+		"no Secret":  {func(s *buckettest.Server) { s.Options.Credentials += "/none" }, bucket.ErrAccessDenied, "/none"},
+		"expired":    {func(s *buckettest.Server) { s.Intercept = answer(403, "InvalidToken") }, bucket.ErrAccessDenied, "InvalidToken"},
+		"Ceph quota": {func(s *buckettest.Server) { s.Intercept = answer(403, "QuotaExceeded") }, bucket.ErrFull, ""},
+		"full":       {func(s *buckettest.Server) { s.Intercept = answer(507, "Whatever") }, bucket.ErrFull, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := buckettest.New(t)
@@ -320,7 +323,9 @@ func TestInvalidOptionsSuggestFix(t *testing.T) {
 		require.ErrorContains(t, err, words, url)
 		require.NotContains(t, err.Error(), "hu")
 	}
-	for _, endpoint := range []string{"s3.example", "s3.example:9000", "https://", "https://s3.example/backups", "https://a:hush@s3.example", "ftp://s3.example"} {
+	for _, endpoint := range []string{
+		"s3.example", "s3.example:9000", "https://", "https://s3.example/backups", "https://a:hush@s3.example", "ftp://s3.example",
+	} {
 		_, err := bucket.Open(bucket.Options{URL: "s3://acme", Endpoint: endpoint, Credentials: t.TempDir()})
 		require.ErrorContains(t, err, "use https://HOST", endpoint)
 		require.NotContains(t, err.Error(), "hush")

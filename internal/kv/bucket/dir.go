@@ -37,32 +37,32 @@ func openDir(host, root string, o Options) (Bucket, error) {
 	return &dirBucket{root: filepath.FromSlash(root)}, nil
 }
 
-func (f *dirBucket) String() string { return "file://" + filepath.ToSlash(f.root) }
+func (b *dirBucket) String() string { return "file://" + filepath.ToSlash(b.root) }
 
-func (f *dirBucket) Put(ctx context.Context, name string, body io.Reader) error {
-	return f.wrapError(name, f.write(ctx, name, body, os.Rename))
+func (b *dirBucket) Put(ctx context.Context, name string, body io.Reader) error {
+	return b.wrapError(name, b.write(ctx, name, body, os.Rename))
 }
 
-func (f *dirBucket) Create(ctx context.Context, name string, body []byte) error {
-	err := f.write(ctx, name, bytes.NewReader(body), renameNoReplace)
+func (b *dirBucket) Create(ctx context.Context, name string, body []byte) error {
+	err := b.write(ctx, name, bytes.NewReader(body), renameNoReplace)
 	if errors.Is(err, fs.ErrExist) {
-		if existing, readErr := os.ReadFile(f.path(name)); readErr == nil && bytes.Equal(existing, body) {
+		if existing, readErr := os.ReadFile(b.path(name)); readErr == nil && bytes.Equal(existing, body) {
 			return nil
 		}
 	}
-	return f.wrapError(name, err)
+	return b.wrapError(name, err)
 }
 
 // write writes body to a temporary file, and moves it into place with rename.
-func (f *dirBucket) write(ctx context.Context, name string, body io.Reader, rename func(from, to string) error) error {
+func (b *dirBucket) write(ctx context.Context, name string, body io.Reader, rename func(from, to string) error) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
 	// A missing root means that the volume is not mounted. Creating it would put the data on the wrong file system.
-	if _, err := os.Stat(f.root); err != nil {
+	if _, err := os.Stat(b.root); err != nil {
 		return err
 	}
-	tmpDir := filepath.Join(f.root, tempDir)
+	tmpDir := filepath.Join(b.root, tempDir)
 	if err := mkdirAllSynced(tmpDir); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (f *dirBucket) write(ctx context.Context, name string, body io.Reader, rena
 		_ = os.Remove(from)
 		return err
 	}
-	if err := moveTo(f.path(name), from, rename); err != nil {
+	if err := moveTo(b.path(name), from, rename); err != nil {
 		_ = os.Remove(from)
 		return err
 	}
@@ -163,26 +163,26 @@ func syncDir(name string) error {
 	return errors.Join(err, dir.Close())
 }
 
-func (f *dirBucket) Get(_ context.Context, name string) (io.ReadCloser, error) {
+func (b *dirBucket) Get(_ context.Context, name string) (io.ReadCloser, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	file, err := os.Open(f.path(name))
+	file, err := os.Open(b.path(name))
 	if err != nil {
-		return nil, f.wrapError(name, err)
+		return nil, b.wrapError(name, err)
 	}
 	return file, nil
 }
 
-func (f *dirBucket) Delete(_ context.Context, name string) error {
+func (b *dirBucket) Delete(_ context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	p := f.path(name)
-	if err := f.wrapError(name, os.Remove(p)); err != nil && !errors.Is(err, ErrNotFound) {
+	p := b.path(name)
+	if err := b.wrapError(name, os.Remove(p)); err != nil && !errors.Is(err, ErrNotFound) {
 		return err
 	}
-	for p = filepath.Dir(p); p != f.root; p = filepath.Dir(p) {
+	for p = filepath.Dir(p); p != b.root; p = filepath.Dir(p) {
 		if os.Remove(p) != nil {
 			break // not empty
 		}
@@ -190,14 +190,14 @@ func (f *dirBucket) Delete(_ context.Context, name string) error {
 	return nil
 }
 
-func (f *dirBucket) List(ctx context.Context, prefix string, each func(Object) error) error {
+func (b *dirBucket) List(ctx context.Context, prefix string, each func(Object) error) error {
 	dir := prefix[:strings.LastIndexByte(prefix, '/')+1]
-	return f.list(ctx, dir, prefix, each)
+	return b.list(ctx, dir, prefix, each)
 }
 
 // list visits the objects under dir, which is empty or ends with a slash.
-func (f *dirBucket) list(ctx context.Context, dir, prefix string, each func(Object) error) error {
-	names, err := f.names(dir)
+func (b *dirBucket) list(ctx context.Context, dir, prefix string, each func(Object) error) error {
+	names, err := b.names(dir)
 	if err != nil {
 		return err
 	}
@@ -207,9 +207,9 @@ func (f *dirBucket) list(ctx context.Context, dir, prefix string, each func(Obje
 			continue
 		}
 		if strings.HasSuffix(name, "/") {
-			err = f.list(ctx, name, prefix, each)
+			err = b.list(ctx, name, prefix, each)
 		} else {
-			err = f.visit(name, each)
+			err = b.visit(name, each)
 		}
 		if err = errors.Join(err, ctx.Err()); err != nil {
 			return err
@@ -218,21 +218,21 @@ func (f *dirBucket) list(ctx context.Context, dir, prefix string, each func(Obje
 	return nil
 }
 
-func (f *dirBucket) visit(name string, each func(Object) error) error {
-	info, err := os.Stat(f.path(name))
+func (b *dirBucket) visit(name string, each func(Object) error) error {
+	info, err := os.Stat(b.path(name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // deleted concurrently
 	}
 	if err != nil {
-		return f.wrapError(name, err)
+		return b.wrapError(name, err)
 	}
 	return each(Object{Name: name, Size: info.Size(), Modified: info.ModTime()})
 }
 
 // names returns the entries of dir, with a trailing slash on subdirectories so that they sort like full object names.
-func (f *dirBucket) names(dir string) ([]string, error) {
-	entries, err := os.ReadDir(f.path(dir))
-	if err = f.wrapError(dir, err); errors.Is(err, ErrNotFound) {
+func (b *dirBucket) names(dir string) ([]string, error) {
+	entries, err := os.ReadDir(b.path(dir))
+	if err = b.wrapError(dir, err); errors.Is(err, ErrNotFound) {
 		return nil, nil
 	}
 	if err != nil {
@@ -252,24 +252,24 @@ func (f *dirBucket) names(dir string) ([]string, error) {
 	return names, nil
 }
 
-func (f *dirBucket) ListDirs(_ context.Context, prefix string) ([]string, error) {
-	names, err := f.names(prefix)
+func (b *dirBucket) ListDirs(_ context.Context, prefix string) ([]string, error) {
+	names, err := b.names(prefix)
 	if err != nil {
 		return nil, err
 	}
-	var folders []string
+	var dirNames []string
 	for _, name := range names {
-		if folder, is := strings.CutSuffix(name, "/"); is {
-			folders = append(folders, folder)
+		if dirName, is := strings.CutSuffix(name, "/"); is {
+			dirNames = append(dirNames, dirName)
 		}
 	}
-	return folders, nil
+	return dirNames, nil
 }
 
-func (f *dirBucket) path(name string) string { return filepath.Join(f.root, filepath.FromSlash(name)) }
+func (b *dirBucket) path(name string) string { return filepath.Join(b.root, filepath.FromSlash(name)) }
 
 // wrapError maps a file system error to one of the package's errors.
-func (f *dirBucket) wrapError(name string, err error) error {
+func (b *dirBucket) wrapError(name string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -280,16 +280,16 @@ func (f *dirBucket) wrapError(name string, err error) error {
 	case errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS):
 		kind = ErrAccessDenied
 	case errors.Is(err, fs.ErrExist):
-		return fmt.Errorf("%s: %w: %s", f, ErrExists, name)
+		return fmt.Errorf("%s: %w: %s", b, ErrExists, name)
 	case errors.Is(err, fs.ErrNotExist):
-		if _, rootErr := os.Stat(f.root); rootErr != nil {
-			return fmt.Errorf("%s: %w: the directory does not exist", f, ErrNoBucket)
+		if _, rootErr := os.Stat(b.root); rootErr != nil {
+			return fmt.Errorf("%s: %w: the directory does not exist", b, ErrNoBucket)
 		}
-		return fmt.Errorf("%s: %w: %s", f, ErrNotFound, name)
+		return fmt.Errorf("%s: %w: %s", b, ErrNotFound, name)
 	default:
 		return err
 	}
-	return fmt.Errorf("%s: %w: %w", f, kind, err)
+	return fmt.Errorf("%s: %w: %w", b, kind, err)
 }
 
 // readerWithContext fails reads once its context is canceled.

@@ -45,14 +45,14 @@ func Open(o Options) (Bucket, error) {
 		return nil, fmt.Errorf("%q has a query or fragment: remove everything from the ? or #, and set the endpoint and region with "+
 			"their own options", o.URL)
 	}
-	folder := strings.TrimSuffix(u.Path, "/")
-	if folder != "" && path.Clean(folder) != folder {
+	dirName := strings.TrimSuffix(u.Path, "/")
+	if dirName != "" && path.Clean(dirName) != dirName {
 		return nil, fmt.Errorf("the path of %q must not contain double slashes or dot segments", o.URL)
 	}
 	if u.Scheme == "file" {
-		return openDir(u.Host, folder, o)
+		return openDir(u.Host, dirName, o)
 	}
-	return openS3(u.Host, strings.TrimPrefix(folder, "/"), o, newTransport())
+	return openS3(u.Host, strings.TrimPrefix(dirName, "/"), o, newTransport())
 }
 
 const urlUsage = "use s3://BUCKET/PREFIX (with an endpoint, unless the store is AWS S3) or file:///DIRECTORY"

@@ -35,13 +35,13 @@ type s3 struct {
 	encryption  encrypt.ServerSide
 }
 
-func openS3(bucket, folder string, o Options, transport *http.Transport) (Bucket, error) {
+func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucket, error) {
 	if err := s3utils.CheckValidBucketNameStrict(bucket); err != nil {
 		return nil, fmt.Errorf("%q has no valid bucket name (%w): use s3://BUCKET/PREFIX", o.URL, err)
 	}
-	s := &s3{bucket: bucket, displayName: strings.TrimSuffix("s3://"+bucket+"/"+folder, "/")}
-	if folder != "" {
-		s.prefix = folder + "/"
+	s := &s3{bucket: bucket, displayName: strings.TrimSuffix("s3://"+bucket+"/"+dirName, "/")}
+	if dirName != "" {
+		s.prefix = dirName + "/"
 	}
 	host, secure := "s3.amazonaws.com", true
 	if o.Endpoint != "" {
@@ -102,7 +102,7 @@ func (s *s3) Put(ctx context.Context, name string, body io.Reader) error {
 	source := &errorTrackingReader{r: body}
 	var first bytes.Buffer
 	_, err := io.CopyN(&first, source, maxSinglePutSize)
-	isSmall := err == io.EOF //nolint:errorlint // an end that is wrapped is somebody else's error
+	isSmall := err == io.EOF //nolint:errorlint // a wrapped io.EOF is a read error, not the end of the input
 	switch {
 	case isSmall:
 		err = s.put(ctx, name, first.Bytes(), s.options())
@@ -122,10 +122,10 @@ type errorTrackingReader struct {
 	err error
 }
 
-func (s *errorTrackingReader) Read(p []byte) (int, error) {
-	n, err := s.r.Read(p)
+func (r *errorTrackingReader) Read(p []byte) (int, error) {
+	n, err := r.r.Read(p)
 	if err != nil && err != io.EOF { //nolint:errorlint // the end is never wrapped
-		s.err = err
+		r.err = err
 		err = fmt.Errorf("read the data to upload: %w", err)
 	}
 	return n, err
@@ -202,14 +202,14 @@ func (s *s3) List(ctx context.Context, prefix string, each func(Object) error) e
 }
 
 func (s *s3) ListDirs(ctx context.Context, prefix string) ([]string, error) {
-	var folders []string
+	var dirNames []string
 	err := s.list(ctx, prefix, false, func(o minio.ObjectInfo) error {
-		if folder, is := strings.CutSuffix(o.Key[len(s.prefix+prefix):], "/"); is {
-			folders = append(folders, folder)
+		if dirName, is := strings.CutSuffix(o.Key[len(s.prefix+prefix):], "/"); is {
+			dirNames = append(dirNames, dirName)
 		}
 		return nil
 	})
-	return folders, err
+	return dirNames, err
 }
 
 func (s *s3) list(ctx context.Context, prefix string, recursive bool, each func(minio.ObjectInfo) error) error {

@@ -13,9 +13,9 @@ import (
 )
 
 // credentialsOf returns the credentials in a directory, or those from the environment if it is "".
-func credentialsOf(folder string) *credentials.Credentials {
-	if folder != "" {
-		return credentials.New(secretDir(folder))
+func credentialsOf(dirName string) *credentials.Credentials {
+	if dirName != "" {
+		return credentials.New(secretDir(dirName))
 	}
 	return credentials.New(&wrappingProvider{Provider: defaultProvider()})
 }
@@ -31,8 +31,8 @@ var (
 	tokenFileNames     = []string{"sessiontoken"}
 )
 
-func (f secretDir) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
-	files, err := f.read()
+func (d secretDir) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+	files, err := d.read()
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("%w: %w", ErrAccessDenied, err)
 	}
@@ -43,20 +43,21 @@ func (f secretDir) RetrieveWithCredContext(*credentials.CredContext) (credential
 		SignerType:      credentials.SignatureV4,
 	}
 	if v.AccessKeyID == "" || v.SecretAccessKey == "" {
-		return v, fmt.Errorf("%w: %s (the Secret, if it is mounted there) needs the keys accessKeyID and secretAccessKey, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-			ErrAccessDenied, string(f))
+		return v, fmt.Errorf("%w: %s (the Secret, if it is mounted there) needs the keys accessKeyID and secretAccessKey, "+
+			"or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
+			ErrAccessDenied, string(d))
 	}
 	return v, nil
 }
 
 // Retrieve implements credentials.Provider.
-func (f secretDir) Retrieve() (credentials.Value, error) { return f.RetrieveWithCredContext(nil) }
+func (d secretDir) Retrieve() (credentials.Value, error) { return d.RetrieveWithCredContext(nil) }
 
 // IsExpired implements credentials.Provider.
-func (f secretDir) IsExpired() bool { return true }
+func (d secretDir) IsExpired() bool { return true }
 
-func (f secretDir) read() (map[string]string, error) {
-	dir := string(f)
+func (d secretDir) read() (map[string]string, error) {
+	dir := string(d)
 	// The kubelet updates all files atomically by swapping this symlink. Resolve it once to read a consistent set.
 	if data, err := filepath.EvalSymlinks(filepath.Join(dir, "..data")); err == nil {
 		dir = data
@@ -115,8 +116,8 @@ func awsFile() string {
 // wrappingProvider wraps a provider's errors in ErrAccessDenied, with an explanation.
 type wrappingProvider struct{ credentials.Provider }
 
-func (f *wrappingProvider) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
-	v, err := f.Provider.RetrieveWithCredContext(c)
+func (p *wrappingProvider) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
+	v, err := p.Provider.RetrieveWithCredContext(c)
 	if err != nil {
 		err = fmt.Errorf("%w: no credentials were found in the environment or through the identity of this pod or machine: %w",
 			ErrAccessDenied, err)

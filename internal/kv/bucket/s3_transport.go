@@ -46,12 +46,12 @@ func dial(ctx context.Context, network, address string) (net.Conn, error) {
 // idleTimeoutConn is a connection that fails after idleTimeout without traffic.
 type idleTimeoutConn struct{ net.Conn }
 
-func (a *idleTimeoutConn) Read(p []byte) (int, error) {
-	return withIdleDeadline(a, a.Conn.Read, p)
+func (c *idleTimeoutConn) Read(p []byte) (int, error) {
+	return withIdleDeadline(c, c.Conn.Read, p)
 }
 
-func (a *idleTimeoutConn) Write(p []byte) (int, error) {
-	return withIdleDeadline(a, a.Conn.Write, p)
+func (c *idleTimeoutConn) Write(p []byte) (int, error) {
+	return withIdleDeadline(c, c.Conn.Write, p)
 }
 
 // withIdleDeadline extends the deadline and calls op. It extends both directions, because a read for the response is
@@ -83,8 +83,8 @@ type caTransport struct {
 }
 
 // RoundTrip implements http.RoundTripper.
-func (a *caTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	t, err := a.transport()
+func (c *caTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	t, err := c.transport()
 	if err != nil {
 		if r.Body != nil {
 			_ = r.Body.Close()
@@ -94,25 +94,25 @@ func (a *caTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.RoundTrip(r)
 }
 
-func (a *caTransport) transport() (*http.Transport, error) {
-	pem, err := os.ReadFile(a.file)
+func (c *caTransport) transport() (*http.Transport, error) {
+	pem, err := os.ReadFile(c.file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if bytes.Equal(pem, a.pem) {
-		return a.current, nil
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if bytes.Equal(pem, c.pem) {
+		return c.current, nil
 	}
 	roots, err := x509.SystemCertPool()
 	if err != nil {
 		return nil, err
 	}
 	if len(pem) > 0 && !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s contains no PEM certificate", a.file)
+		return nil, fmt.Errorf("%s contains no PEM certificate", c.file)
 	}
-	a.current.CloseIdleConnections()
-	a.pem, a.current = pem, a.base.Clone()
-	a.current.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
-	return a.current, nil
+	c.current.CloseIdleConnections()
+	c.pem, c.current = pem, c.base.Clone()
+	c.current.TLSClientConfig = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
+	return c.current, nil
 }

@@ -20,15 +20,16 @@ type Kind uint8
 const (
 	Replies   Kind   = iota // to this node's clients, and the memory of the scripts that produce them
 	Forwarded               // replies to other nodes
-	Requests                // request bodies and commands queued by MULTI
+	Requests                // request bodies, commands queued by MULTI, and the keys of WATCH
 	Backlog                 // pub/sub, MONITOR and invalidation messages that clients have not read
 	Tracking                // the table of client-side caching
+	Watches                 // subscriptions and the fixed cost of open watches; the changes that a watch reads are Replies
 	Kinds     = iota        // number of kinds
 )
 
 // String returns the name used in metrics and INFO.
 func (k Kind) String() string {
-	return [Kinds]string{"replies", "forwarded", "requests", "backlog", "tracking"}[k]
+	return [Kinds]string{"replies", "forwarded", "requests", "backlog", "tracking", "watches"}[k]
 }
 
 const (
@@ -94,6 +95,17 @@ func (b *Budget) UsedFor(k Kind) int64 { return b.byKind[k].Load() }
 
 // Available returns the bytes that are not reserved; it is negative while the budget is overdrawn.
 func (b *Budget) Available() int64 { return b.Capacity() - b.Used() }
+
+// MayKeep reports whether a consumer that could not wait may keep the n bytes that it has reserved by force. A small reservation may
+// overdraw the budget, as with TryOverdraw. A large one leaves garbage that cannot be collected in time, so other reservations
+// must not exceed half of the budget. Its own size does not count, because then a retry could never succeed.
+func (b *Budget) MayKeep(n int64) bool {
+	capacity := b.Capacity()
+	if n >= largeBytes {
+		return b.Used()-n <= capacity/2
+	}
+	return b.Used() <= capacity+capacity/8
+}
 
 // Waiting returns the number of reservations that wait for memory.
 func (b *Budget) Waiting() int { return int(b.waiting.Load()) }

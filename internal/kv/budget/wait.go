@@ -48,13 +48,13 @@ type waiter struct {
 // Wait reserves n more bytes as soon as they are available, and then calls done with nil. It calls done with a *Refusal
 // if they can never fit or are not available within MaxWait. done runs once, on any goroutine, possibly before Wait
 // returns, and must not block.
-func (h *Account) Wait(n int64, done func(error)) {
-	b := h.budget
-	if h.TryReserve(n) {
+func (a *Account) Wait(n int64, done func(error)) {
+	b := a.budget
+	if a.TryReserve(n) {
 		done(nil)
 		return
 	}
-	w := &waiter{account: h, n: n, done: done}
+	w := &waiter{account: a, n: n, done: done}
 	b.mu.Lock()
 	w.timer = time.AfterFunc(b.maxWait, func() {
 		b.mu.Lock()

@@ -34,10 +34,12 @@ type Disk struct {
 
 // Files is a measurement of a volume, in bytes.
 type Files struct {
-	// Capacity is the free space plus all files of the node.
+	// Capacity is the free space plus all files of the node, except for Values.
 	Capacity int64
+	// Values is the size of the value files, and ValueReserve the space that their cleaner needs.
+	Values, ValueReserve int64
 	// Snapshots is the size of the current snapshots. Log is the size of the segments needed until a replica writes a
-	// new snapshot, and Retained that of the segments that could be deleted now.
+	// new snapshot, and Retained is the size of the segments that could be deleted now.
 	Snapshots, Log, Retained int64
 	// Segment and Ballast are the log's settings.
 	Segment, Ballast int64
@@ -64,15 +66,36 @@ type Plan struct {
 // one.
 func (f Files) SnapshotSpace() int64 { return f.Capacity - f.Snapshots - f.Log - f.Segment }
 
-// Plan returns the limits of the volume. largest is the data of the node's largest replica.
-func (v *Volume) Plan(now int64, f Files, largest int64) Plan {
+// DataSpace is Disk.DataLimit for this measurement alone, plus ValueReserve.
+func (f Files) DataSpace() int64 {
+	return f.Capacity - f.Ballast - (spareSegments+minLogSegments)*f.Segment - f.Capacity/minLogShare
+}
+
+// SnapshotRound computes the space that it takes to replace the snapshots of all replicas, one at a time. The replicas share the
+// log, so it may not shrink before the last one is done. The zero value has no replicas.
+type SnapshotRound struct {
+	growth  int64 // by how much the new snapshots exceed the current ones
+	overlap int64 // the most that is stored twice while one is being replaced
+}
+
+// Add adds a replica with that much data, whose current snapshot has the given size.
+func (r *SnapshotRound) Add(data, snapshot int64) {
+	r.growth, r.overlap = r.growth+max(data-snapshot, 0), max(r.overlap, min(data, snapshot))
+}
+
+// Bytes returns the space that the round needs in addition to the current snapshots.
+func (r *SnapshotRound) Bytes() int64 { return r.growth + r.overlap }
+
+// Plan returns the limits of the volume. round is the space for new snapshots; see SnapshotRound.
+func (v *Volume) Plan(now int64, f Files, round int64) Plan {
 	if now-v.since >= capacityWindow/2 {
 		v.highest, v.next, v.since = v.next, 0, now
 	}
-	v.highest, v.next = max(v.highest, f.Capacity), max(v.next, f.Capacity)
-	usable := v.highest - f.Ballast - spareSegments*f.Segment
-	d := Disk{Known: true, DataLimit: coarse(usable - minLogSegments*f.Segment - v.highest/minLogShare)}
-	headroom := usable - f.Snapshots - largest - f.Log
+	v.highest, v.next = max(v.highest, f.Capacity+f.Values), max(v.next, f.Capacity+f.Values)
+	capacity := v.highest - f.Values // the value files may have grown since
+	usable := capacity - f.ValueReserve - f.Ballast - spareSegments*f.Segment
+	d := Disk{Known: true, DataLimit: coarse(usable - minLogSegments*f.Segment - capacity/minLogShare)}
+	headroom := usable - f.Snapshots - round - f.Log
 	if d.Tight = f.Full || headroom < f.Log; d.Tight && !f.Full {
 		d.LogHeadroom = max(headroom, 0)
 	}

@@ -8,12 +8,15 @@
 //
 //   - Refuse, if the live data of a node that holds the partition has reached its memory limit, or if a new snapshot
 //     would no longer fit on its volume.
-//   - Wait, if capacity is about to be freed or is not known yet: expired keys are being deleted, earlier writes are
-//     in flight, a snapshot pins garbage, or the log is being compacted.
+//   - Wait, if capacity is about to be freed or is not known yet: keys are being expired or evicted (eviction.go),
+//     earlier writes are in flight, a snapshot pins garbage, or the log is being compacted.
 //   - Admit.
 //
-// Each node manages its own garbage (garbage.go) and does not report it. A node without a recent report, because it is
-// down or runs an earlier release, imposes no limit.
+// A write that needs a large part of the headroom is first announced to the other leaders (claim.go). Large
+// cross-partition commits take turns (commits.go).
+//
+// Each node manages its own garbage (garbage.go) and does not report it. The memory limit of a node that is down still
+// applies (absent.go). A node that runs an earlier release sends no reports, and imposes no limit.
 //
 // The package has no goroutines and no clock. Times are monotonic nanoseconds unless stated otherwise.
 package capacity

@@ -44,12 +44,16 @@ type Usage struct {
 	Live, Garbage int64
 	Peak          int64 // of Live
 	Limit         int64 // 0: none
+	Evictable     int64 // the part of Live that eviction can free
 }
 
 // heap keeps the totals of this node's replicas.
 type heap struct {
 	Usage
 	footprint           atomic.Int64 // Live plus Garbage
+	held                int64        // see hold.go
+	tiering             tiering      // see tier.go
+	runtimeLimit        int64        // see cache_space.go
 	frozen, compactable int          // numbers of replicas
 	// If throttled is set, throttling began at throttledAt with throttledFrom bytes of garbage.
 	throttled                  bool
@@ -61,6 +65,7 @@ type heap struct {
 func (h *heap) add(r *localReplica, sign int) {
 	h.Live += int64(sign) * r.Live
 	h.Garbage += int64(sign) * r.garbage.Bytes
+	h.Evictable += int64(sign) * r.Eviction.Bytes
 	if r.garbage.Frozen {
 		h.frozen += sign
 	}
@@ -73,9 +78,16 @@ func (h *heap) add(r *localReplica, sign int) {
 func (h *heap) publish() {
 	h.Peak, h.throttled = max(h.Peak, h.Live), h.throttled && h.frozen > 0
 	h.footprint.Store(h.Live + h.Garbage)
+	h.publishSpill()
 }
 
-func (h *heap) allowance() int64 { return max(h.Limit-h.Live, h.Limit/minGarbageShare, 8) }
+func (h *heap) allowance() int64 {
+	free := h.Limit - h.Live - h.held
+	if h.Evictable > 0 {
+		free = h.cacheGarbage(free)
+	}
+	return max(free, h.Limit/minGarbageShare, 8)
+}
 
 func (h *heap) isAbove(eighths int64) bool { return h.Limit > 0 && h.Garbage > h.allowance()/8*eighths }
 
@@ -105,7 +117,10 @@ func (h *heap) shouldThrottle(now int64) bool {
 }
 
 // isExhausted reports whether the process is close to an OOM kill. A container has 4/3 of the limit.
-func (h *heap) isExhausted() bool { return h.Limit > 0 && h.Live+h.Garbage > h.Limit+h.Limit/6 }
+func (h *heap) isExhausted() bool { return h.Limit > 0 && h.Live+h.Garbage+h.held > h.Limit+h.Limit/6 }
+
+// isCompact reports whether there is no garbage that should be freed now.
+func (h *heap) isCompact() bool { return h.compactable == 0 || !h.isAbove(collectAbove) }
 
 // Usage returns the memory of this node's replicas.
 func (l *Ledger) Usage() Usage {
@@ -129,7 +144,7 @@ func (l *Ledger) MayApply(now int64) bool {
 func (l *Ledger) MaySnapshot() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.self.Disk.Tight || l.heap.compactable == 0 || !l.heap.isAbove(collectAbove)
+	return l.self.Disk.Tight || l.heap.isCompact()
 }
 
 // SnapshotsAreUrgent reports whether writes are waiting, or soon will be, for open snapshots to finish.

@@ -27,15 +27,19 @@ type Ledger struct {
 	heap        heap
 	replicas    map[uint32]*localReplica
 	txnReserved map[uint32]int64 // by partition; see ReserveTxn
+	txnLogged   int64            // see ReserveTxnLog
+	commits     commits
 	self        node
 	nodes       []*node // self, then the peers by ID
 
 	// stale is set if the projections are out of date.
 	stale bool
 	// credit is how many bytes can be admitted to any partition without consulting the projections.
-	credit     int64
-	nearlyFull bool
-	periodAt   int64 // start of the logPeriod
+	credit          int64
+	projectedCredit int64 // credit as of the last projection
+	claim           claim
+	nearlyFull      bool
+	periodAt        int64 // start of the logPeriod
 
 	sent   []byte // the last report
 	sentAt int64
@@ -55,13 +59,16 @@ type node struct {
 	id         string
 	reportedAt int64
 	logged     int64 // bytes admitted in this logPeriod
+	// absent is set once the report has expired. assigned then lists the node's partitions. See absent.go.
+	absent   bool
+	assigned []uint32
 	projection
 }
 
 // New returns the ledger for the named node. A memoryLimit of 0 means no limit.
 func New(name string, memoryLimit int64) *Ledger {
 	l := &Ledger{replicas: map[uint32]*localReplica{}, txnReserved: map[uint32]int64{}, stale: true}
-	l.self.Name, l.nodes = name, []*node{&l.self}
+	l.self.Name, l.self.OwnLimit, l.nodes = name, memoryLimit, []*node{&l.self}
 	l.SetMemoryLimit(memoryLimit)
 	return l
 }
@@ -71,6 +78,7 @@ func (l *Ledger) SetMemoryLimit(bytes int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.self.MemoryLimit, l.heap.Limit, l.stale, l.credit = bytes, bytes, true, 0
+	l.self.CacheMargin = l.heap.cacheMargin()
 }
 
 // SetDisk changes the limits of this node's volume.
@@ -92,7 +100,7 @@ func (l *Ledger) Update(r Replica, g Garbage) (p Pressure, freed bool) {
 		own = &localReplica{}
 		l.replicas[r.Partition] = own
 	}
-	if r != own.Replica {
+	if r.Eviction = own.Eviction; r != own.Replica {
 		l.stale = true
 	}
 	if released := max(own.Reserved-r.Reserved, 0); r.Live-own.Live > released {
@@ -133,36 +141,53 @@ func (l *Ledger) Replicas() []Replica {
 func (l *Ledger) refreshLocalReplicas() {
 	list := l.self.Replicas[:0]
 	for _, own := range l.replicas {
-		list = append(list, own.Replica)
+		r := own.Replica
+		r.Reserved += l.claimed(r.Partition)
+		list = append(list, r)
 	}
 	slices.SortFunc(list, func(a, b Replica) int { return cmp.Compare(a.Partition, b.Partition) })
-	l.self.Replicas = list
+	l.self.Replicas, l.self.Tier.Spillable = list, l.heap.spillable()
 }
 
-// Receive records the report of a peer.
-func (l *Ledger) Receive(now int64, from string, r Report) {
+// Receive records the report of a peer. It returns true if the peer waits for an answer, which Announce sends.
+func (l *Ledger) Receive(now int64, from string, r Report) (answer bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	i, known := slices.BinarySearchFunc(l.nodes[1:], from, func(n *node, id string) int { return cmp.Compare(n.id, id) })
-	if i++; !known {
+	i, known := l.findPeer(from)
+	if !known {
 		l.nodes = slices.Insert(l.nodes, i, &node{id: from})
 	}
 	n := l.nodes[i]
-	if !known || r.Disk.Tight || r.MemoryLimit != n.MemoryLimit {
+	answer = r.Claim != 0 && r.Claim != n.Claim
+	if !known || n.absent || answer || r.Disk.Tight || r.MemoryLimit != n.MemoryLimit || r.Tier.Spillable < n.Tier.Spillable {
 		l.credit = 0
 	}
-	n.Report, n.reportedAt, l.stale = r, now, true
+	answer = answer || r.LastTicket > l.self.LastTicket
+	l.self.LastTicket = max(l.self.LastTicket, r.LastTicket)
+	n.Report, n.reportedAt, l.stale, l.urgent = r, now, true, l.urgent || answer
+	n.absent = false
+	l.learnAbsent(r.Absent)
+	return answer
 }
 
-// Tick forgets peers that have stopped reporting, and renews the projections. Call it every 100 ms.
+// findPeer returns the index in l.nodes that a peer has, or would have.
+func (l *Ledger) findPeer(id string) (i int, known bool) {
+	i, known = slices.BinarySearchFunc(l.nodes[1:], id, func(n *node, id string) int { return cmp.Compare(n.id, id) })
+	return i + 1, known
+}
+
+// Tick drops the reports that have expired, and renews the projections. Call it every 100 ms.
 func (l *Ledger) Tick(now int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.nodes = slices.DeleteFunc(l.nodes, func(n *node) bool {
-		gone := n != &l.self && now-n.reportedAt > reportTTL
-		l.stale = l.stale || gone || n.inFlight > 0
-		return gone
+		expired := n != &l.self && !n.absent && now-n.reportedAt > reportTTL
+		l.stale = l.stale || expired || n.inFlight > 0
+		return expired && !n.markAbsent()
 	})
+	if l.claim.id != 0 && now-l.claim.renewed > claimTTL {
+		l.setClaim(claim{})
+	}
 	if now-l.periodAt >= logPeriod*9/10 {
 		l.periodAt = now
 		for _, n := range l.nodes {
@@ -182,12 +207,16 @@ func (l *Ledger) Announce(now int64, send func(report []byte)) {
 	}
 	l.urgent = false
 	l.refreshLocalReplicas()
+	l.acknowledgeClaims()
+	l.listAbsent()
 	report := l.self.Encode()
-	if bytes.Equal(report, l.sent) && !l.self.Disk.Tight && now-l.sentAt < reportInterval {
+	// Peers forget the writes in flight after reportFresh, and a large write can take longer.
+	repeat := l.self.Disk.Tight || slices.ContainsFunc(l.self.Replicas, func(r Replica) bool { return r.Reserved >= minClaim })
+	if bytes.Equal(report, l.sent) && !repeat && now-l.sentAt < reportInterval {
 		return
 	}
 	for _, own := range l.replicas {
-		if size := own.Data + own.Reserved; size != own.reported {
+		if size := own.Data + own.Reserved + l.claimed(own.Partition); size != own.reported {
 			own.reported, l.stale = size, true
 		}
 	}

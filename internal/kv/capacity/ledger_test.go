@@ -26,6 +26,7 @@ func outcome(l *Ledger, now int64, partition uint32) Outcome {
 	return l.Check(now, Demand{Partition: partition, Payload: 100}, Urgency{Since: 1000}).Outcome
 }
 
+// The follower was started without a limit of its own; see absent_test.go.
 func TestFullFollowerBlocksItsPartitionsUntilReportExpires(t *testing.T) {
 	l := New("a", 0)
 	l.Update(leading(0, 10*mib), Garbage{})

@@ -30,7 +30,7 @@ type LogLimit struct {
 type LogState struct {
 	// Written is the position up to which the measurement of the volume includes the log. Appended also counts the queue.
 	Written, Appended int64
-	// Headroom is Plan.Room, and Segment the size of a log segment.
+	// Headroom is Plan.LogHeadroom, and Segment the size of a log segment.
 	Headroom, Segment int64
 	// Truncatable is set if a snapshot would free a segment, Fits if the volume has space for that snapshot, and
 	// Snapshotting while the node writes one.

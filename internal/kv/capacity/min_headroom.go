@@ -9,7 +9,7 @@ func (l *Ledger) MinHeadroom() int64 {
 	defer l.mu.Unlock()
 	headroom := int64(math.MaxInt64)
 	if own := l.heap.Usage; own.Limit > 0 {
-		headroom = own.Limit - own.Live
+		headroom = own.Limit - own.Live + l.heap.spillable()
 	}
 	for _, n := range l.nodes {
 		if n.MemoryLimit > 0 && n != &l.self {
@@ -17,4 +17,17 @@ func (l *Ledger) MinHeadroom() int64 {
 		}
 	}
 	return headroom
+}
+
+// AllSpill reports whether every node has tiering, and space for more values on its volume.
+func (l *Ledger) AllSpill() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	spills := func(t Tier) bool { return t.Enabled && !t.Full }
+	for _, n := range l.nodes {
+		if n.MemoryLimit > 0 && !spills(n.Tier) {
+			return false
+		}
+	}
+	return spills(l.self.Tier)
 }

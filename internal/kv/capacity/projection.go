@@ -8,12 +8,17 @@ import (
 // projection is a node's usage once it has caught up with the leaders of its partitions.
 type projection struct {
 	partitions    []uint32 // those it replicates, sorted
-	memory        int64
+	memory, cold  int64
 	data, largest int64 // on disk: of all replicas, and of the largest
 	inFlight      int64 // admitted by any leader and not yet applied there
 	unreported    int64 // growth of locally led partitions that has not been reported yet
 	leaders       int64 // number of nodes that lead its partitions
 	due           int64 // see Replica.Due
+	// precedingInFlight is the part of inFlight that nodes whose names sort before this node's have admitted or claimed.
+	precedingInFlight int64
+	// evictable is the part of memory that eviction can free, and evictionWeight the sum of its partitions' weights.
+	evictable, evictionWeight int64
+	evicts                    bool // a database has an eviction policy
 }
 
 // leader is a partition's leader replica and its node.
@@ -38,8 +43,11 @@ func (l *Ledger) project(now int64) {
 			}
 		}
 	}
-	l.stale, l.credit, l.nearlyFull = false, math.MaxInt64/2, false
+	l.stale, l.credit, l.nearlyFull, l.commits.share = false, math.MaxInt64/2, false, math.MaxInt64/2
 	for _, n := range l.nodes {
+		if n.absent {
+			l.mirrorReplicas(n, leaders)
+		}
 		l.projectNode(now, n, leaders)
 		for _, g := range n.gauges() {
 			if g.limited {
@@ -47,10 +55,14 @@ func (l *Ledger) project(now int64) {
 				l.nearlyFull = l.nearlyFull || g.used >= g.limit-g.limit/16
 			}
 		}
+		if budget := n.budget(); budget > 0 {
+			l.commits.share = min(l.commits.share, budget/commitShares/int64(len(l.nodes)))
+		}
 		if n.Disk.Tight {
 			l.credit = min(l.credit, 0)
 		}
 	}
+	l.projectedCredit = l.credit
 }
 
 func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
@@ -64,11 +76,15 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 		}
 		if lead, ok := leaders[r.Partition]; ok && r.Member {
 			if r.Splits == lead.Splits { // otherwise only one of them still includes the other half
-				r.Live, r.Data, r.Estimated = liveAt(&r, lead.Data), lead.Data, r.Estimated || lead.Estimated
+				n.follow(&r, lead.Replica)
+				r.Estimated, r.Eviction = r.Estimated || lead.Estimated, lead.Eviction
 			}
 			p.due = min(p.due, lead.Due)
 			if now-lead.node.reportedAt < reportFresh {
 				p.inFlight += lead.Reserved
+				if lead.node.Name < l.self.Name && lead.Reserved >= minClaim {
+					p.precedingInFlight += lead.Reserved
+				}
 			}
 			if lead.node == &l.self {
 				p.unreported += max(0, lead.Data+lead.Reserved-l.replicas[r.Partition].reported)
@@ -77,13 +93,18 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 				seen = append(seen, lead.node)
 			}
 		}
+		if r.Member {
+			p.evictable, p.evictionWeight = p.evictable+r.Eviction.Bytes, p.evictionWeight+r.Eviction.weight()
+			p.evicts = p.evicts || r.Eviction.Enabled
+		}
 		if r.Estimated {
 			p.due = 0 // a write waits for the exact size before it is refused
 		}
 		p.memory, p.data, p.largest = p.memory+r.Live, p.data+r.Data, max(p.largest, r.Data)
+		p.cold += r.Cold
 	}
 	slices.Sort(p.partitions)
-	p.leaders = int64(len(seen))
+	p.leaders, p.memory = int64(len(seen)), n.retained(p.memory)
 	n.projection = p
 }
 
@@ -104,7 +125,9 @@ func (p *projection) replicates(partition uint32) bool {
 type gauge struct {
 	resource    Resource
 	limited     bool
+	evicts      bool // a database has an eviction policy
 	used, limit int64
+	evictable   int64 // the part of used that eviction can free
 	weight      int64 // how many times a new byte may count
 }
 
@@ -112,9 +135,13 @@ func (n *node) storage() gauge {
 	return gauge{resource: Storage, limited: n.Disk.Known, used: n.data + n.largest, limit: n.Disk.DataLimit, weight: 2}
 }
 
-func (n *node) gauges() [2]gauge {
-	return [2]gauge{n.storage(), {resource: Memory, limited: n.MemoryLimit > 0, used: n.memory, limit: n.MemoryLimit, weight: 1}}
+func (n *node) memoryGauge() gauge {
+	return gauge{
+		resource: Memory, limited: n.MemoryLimit > 0, used: n.memory, limit: n.MemoryLimit, evicts: n.evicts, evictable: n.evictable, weight: 1,
+	}
 }
+
+func (n *node) gauges() [2]gauge { return [2]gauge{n.storage(), n.memoryGauge()} }
 
 // Headroom returns how many more bytes of live data fit in memory on the fullest node that replicates the partition. It
 // is negative if a node is over its limit, and math.MaxInt64 if none has a limit.

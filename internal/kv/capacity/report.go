@@ -3,6 +3,7 @@ package capacity
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 )
 
 // Report describes a node's capacity to its peers.
@@ -11,6 +12,20 @@ type Report struct {
 	MemoryLimit int64 // 0: none
 	Disk        Disk
 	Replicas    []Replica
+	// Claim identifies the node's claim, or is 0. SeenClaims acknowledges the claims of its peers. See claim.go.
+	Claim      int64
+	SeenClaims []int64
+	// Held is the memory that the node has set aside. See hold.go.
+	Held int64
+	// Ticket is the node's position in the queue of large commits, or 0. LastTicket is the highest that it has seen. See commits.go.
+	Ticket, LastTicket int64
+	// CacheMargin is the additional memory that eviction keeps free. See cache_space.go.
+	CacheMargin int64
+	// OwnLimit is the memory limit that the node was started with. Unlike MemoryLimit, clients cannot change it.
+	OwnLimit int64
+	// Absent lists the peers that have stopped reporting. See absent.go.
+	Absent []AbsentNode
+	Tier   Tier
 }
 
 // Replica is the size of one replica, in bytes.
@@ -20,6 +35,8 @@ type Replica struct {
 	Member, Leader bool
 	// Data is about the size of a snapshot; Live is the memory in use, without garbage.
 	Data, Live int64
+	// Cold is the size of the data in value files, which Data and Live exclude.
+	Cold int64
 	// Reserved is the size of the writes that the leader has admitted and not yet applied.
 	Reserved int64
 	// Due is the earliest time, in milliseconds since the Unix epoch, at which the replica may shrink without a write.
@@ -28,11 +45,30 @@ type Replica struct {
 	Splits int
 	// Estimated is set shortly after a split, while Data and Live may be too high.
 	Estimated bool
+	// Eviction is set by Ledger.SetEviction, and ignored by Ledger.Update.
+	Eviction Eviction
 }
 
 // The encoding is the magic, the length of the name, the name, and varints: memory limit, disk flags, data limit, log
-// room, number of replicas, and six for each replica. Later versions may append fields.
-const reportMagic = "RKVROOM1"
+// headroom, number of replicas, and six for each replica. If there are claims, claimsTag follows, then the claim and the number
+// and IDs of the seen claims. If eviction is enabled, evictionTag follows, then two varints for each replica.
+// If memory is held, heldTag and its size follow.
+// Once a ticket has been drawn, ticketsTag follows, then Ticket and LastTicket.
+// If there is a cache margin, marginTag and its size follow.
+// If the node was started with a limit, ownLimitTag and that limit follow. If peers are absent, absentTag and their number follow,
+// then the ID, name and limit of each. With tiering or cold data, tierTag follows, then its flags, the spillable memory, the cold
+// limit and the cold size of each replica. Later versions may append fields.
+const (
+	reportMagic = "RKVROOM1"
+	claimsTag   = 1
+	evictionTag = 2
+	heldTag     = 3
+	ticketsTag  = 4
+	marginTag   = 5
+	ownLimitTag = 6
+	absentTag   = 7
+	tierTag     = 8
+)
 
 // The flags of a replica are Member, Leader and Estimated, from the lowest bit up, and then Splits.
 const estimatedBit, splitsShift = 1 << 2, 3
@@ -42,7 +78,7 @@ const maxReportedSize = 1 << 50
 
 // Encode returns the wire form of the report.
 func (r *Report) Encode() []byte {
-	b := append(binary.AppendVarint([]byte(reportMagic), int64(len(r.Name))), r.Name...)
+	b := appendText([]byte(reportMagic), r.Name)
 	put := func(values ...int64) {
 		for _, v := range values {
 			b = binary.AppendVarint(b, v)
@@ -56,7 +92,45 @@ func (r *Report) Encode() []byte {
 		}
 		put(int64(p.Partition), bits, p.Data, p.Live, p.Reserved, p.Due)
 	}
+	if r.Claim != 0 || len(r.SeenClaims) > 0 {
+		put(claimsTag, r.Claim, int64(len(r.SeenClaims)))
+		put(r.SeenClaims...)
+	}
+	if slices.ContainsFunc(r.Replicas, func(p Replica) bool { return p.Eviction.Enabled }) {
+		put(evictionTag)
+		for _, p := range r.Replicas {
+			put(p.Eviction.Bytes, p.Eviction.Turnover)
+		}
+	}
+	if r.Held > 0 {
+		put(heldTag, r.Held)
+	}
+	if r.LastTicket != 0 {
+		put(ticketsTag, r.Ticket, r.LastTicket)
+	}
+	if r.CacheMargin > 0 {
+		put(marginTag, r.CacheMargin)
+	}
+	if r.OwnLimit > 0 {
+		put(ownLimitTag, r.OwnLimit)
+	}
+	if len(r.Absent) > 0 {
+		put(absentTag, int64(len(r.Absent)))
+		for _, a := range r.Absent {
+			b = binary.AppendVarint(appendText(appendText(b, a.ID), a.Name), a.OwnLimit)
+		}
+	}
+	if r.Tier.Enabled || slices.ContainsFunc(r.Replicas, func(p Replica) bool { return p.Cold > 0 }) {
+		put(tierTag, flags(r.Tier.Enabled, r.Tier.Full), r.Tier.Spillable, r.Tier.ColdLimit)
+		for _, p := range r.Replicas {
+			put(p.Cold)
+		}
+	}
 	return b
+}
+
+func appendText(b []byte, text string) []byte {
+	return append(binary.AppendVarint(b, int64(len(text))), text...)
 }
 
 func flags(first, second bool) (bits int64) {
@@ -78,11 +152,16 @@ func Decode(b []byte) (r Report, ok bool) {
 		return v
 	}
 	size := func() int64 { return min(max(next(), 0), maxReportedSize) }
-	length := size()
-	if !ok || length > int64(len(b)) {
+	text := func() (s string) {
+		length := size()
+		if ok = ok && length <= int64(len(b)); ok {
+			s, b = string(b[:length]), b[length:]
+		}
+		return s
+	}
+	if r.Name = text(); !ok {
 		return Report{}, false
 	}
-	r.Name, b = string(b[:length]), b[length:]
 	r.MemoryLimit = size()
 	bits := next()
 	r.Disk = Disk{Known: bits&1 != 0, Tight: bits&2 != 0, DataLimit: min(max(next(), -maxReportedSize), maxReportedSize), LogHeadroom: size()}
@@ -92,6 +171,45 @@ func Decode(b []byte) (r Report, ok bool) {
 			Partition: partition, Member: bits&1 != 0, Leader: bits&2 != 0, Data: size(), Live: size(), Reserved: size(), Due: next(),
 			Splits: int(bits >> splitsShift), Estimated: bits&estimatedBit != 0,
 		})
+	}
+	has := func(tag int64) (found bool) {
+		b, found = bytes.CutPrefix(b, binary.AppendVarint(nil, tag))
+		return found
+	}
+	if has(claimsTag) {
+		r.Claim = next()
+		for n := size(); n > 0 && ok; n-- {
+			r.SeenClaims = append(r.SeenClaims, next())
+		}
+	}
+	if has(evictionTag) {
+		for i := range r.Replicas {
+			r.Replicas[i].Eviction = Eviction{Enabled: true, Bytes: size(), Turnover: size()}
+		}
+	}
+	if has(heldTag) {
+		r.Held = size()
+	}
+	if has(ticketsTag) {
+		r.Ticket, r.LastTicket = size(), size()
+	}
+	if has(marginTag) {
+		r.CacheMargin = size()
+	}
+	if has(ownLimitTag) {
+		r.OwnLimit = size()
+	}
+	if has(absentTag) {
+		for n := size(); n > 0 && ok; n-- {
+			r.Absent = append(r.Absent, AbsentNode{ID: text(), Name: text(), OwnLimit: size()})
+		}
+	}
+	if has(tierTag) {
+		bits := next()
+		r.Tier = Tier{Enabled: bits&1 != 0, Full: bits&2 != 0, Spillable: size(), ColdLimit: size()}
+		for i := range r.Replicas {
+			r.Replicas[i].Cold = size()
+		}
 	}
 	return r, ok
 }

@@ -6,7 +6,9 @@ package catalog
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/standby/steps"
 	"github.com/ringkv/ringkv/internal/kv/types/geo"
 	"github.com/ringkv/ringkv/internal/kv/types/hashes"
 	"github.com/ringkv/ringkv/internal/kv/types/hyperloglog"
@@ -25,12 +27,13 @@ import (
 var Commands = command.NewTable(
 	strings.Commands, hashes.Commands, lists.Commands, sets.Commands, sortedsets.Commands, sorting.Commands, waiting.Commands, keys.Commands,
 	hyperloglog.Commands, geo.Commands, streams.Commands, scripts.Commands,
-	connectionCommands, transactionCommands, pubsubCommands, serverCommands, clusterCommands, foreignCommands,
-	command.TransactionCommands, command.DatabaseCommands, command.TwoPhaseCommands, command.SplitCommands, command.BlockingCommands, operations.Commands, scripts.Internal, keys.SwapCommands,
+	connectionCommands, transactionCommands, pubsubCommands, serverCommands, clusterCommands, sentinelCommands, foreignCommands,
+	command.TransactionCommands, command.DatabaseCommands, twophase.Commands, command.SplitCommands, command.BlockingCommands,
+	operations.Commands, scripts.Internal, keys.SwapCommands, steps.Commands,
 )
 
-// anytimeFlags holds the flags of commands that need neither data nor a password.
-const anytimeFlags = command.Loading | command.Stale | command.Fast | command.NoScript | command.AllowBusy
+// connectionFlags holds the flags of commands that need neither data nor a password.
+const connectionFlags = command.Loading | command.Stale | command.Fast | command.NoScript | command.AllowBusy
 
 // adminFlags holds the flags of most commands that inspect or configure the server.
 const adminFlags = command.Admin | command.NoScript | command.Loading | command.Stale

@@ -7,16 +7,14 @@ import (
 
 var clusterCommands = []*command.Spec{
 	{
-		Name: "asking", Arity: 1,
+		Name: "asking", Arity: 1, Group: "cluster",
 		Flags: command.Fast | command.ClusterOnly, Category: command.CategoryConnection,
-		Group: "cluster", Since: "3.0.0",
-		Summary: "Accepted for clients that follow ASK redirects. ringkv never sends one.",
+		Docs: command.Docs{Since: "3.0.0", Summary: "Accepted for clients that follow ASK redirects. ringkv never sends one."},
 	},
 	{
-		Name: "cluster", Arity: -2,
-		Flags: command.ClusterOnly,
-		Group: "cluster", Since: "3.0.0",
-		Summary:     "Reports the cluster topology: slots, nodes and their state.",
+		Name: "cluster", Arity: -2, Group: "cluster",
+		Flags:       command.ClusterOnly,
+		Docs:        command.Docs{Since: "3.0.0", Summary: "Reports the cluster topology: slots, nodes and their state."},
 		Subcommands: append(clusterQueries, clusterChanges...),
 	},
 }
@@ -25,93 +23,118 @@ var clusterQueries = []*command.Spec{
 	{
 		Name: "slots", Arity: 2,
 		Flags: command.Stale | command.ClusterOnly,
-		Since: "3.0.0", Complexity: "O(N) for N slot ranges", Deprecated: command.Deprecation{Since: "7.0.0", Instead: "CLUSTER SHARDS"},
-		Summary: "Lists the slot ranges and the nodes that serve them.",
-		Tips:    []string{"nondeterministic_output"},
+		Docs: command.Docs{
+			Since: "3.0.0", Complexity: "O(N) for N slot ranges",
+			Deprecated: command.Deprecation{Since: "7.0.0", Instead: "CLUSTER SHARDS"},
+			Summary:    "Lists the slot ranges and the nodes that serve them.",
+			Tips:       []string{"nondeterministic_output"},
+		},
 	},
 	{
 		Name: "shards", Arity: 2,
 		Flags: command.Stale | command.ClusterOnly,
-		Since: "7.0.0", Complexity: "O(N) for N slot ranges",
-		Summary: "Lists the shards with their slots, and each node's role and health.",
-		Tips:    []string{"nondeterministic_output"},
+		Docs: command.Docs{
+			Since: "7.0.0", Complexity: "O(N) for N slot ranges",
+			Summary: "Lists the shards with their slots, and each node's role and health.",
+			Tips:    []string{"nondeterministic_output"},
+		},
 	},
 	{
 		Name: "nodes", Arity: 2,
 		Flags: command.Stale | command.ClusterOnly,
-		Since: "3.0.0", Complexity: "O(N) for N slot ranges",
-		Summary: "Returns one line per node, with its address, role, state and slots.",
-		Tips:    []string{"nondeterministic_output"},
+		Docs: command.Docs{
+			Since: "3.0.0", Complexity: "O(N) for N slot ranges",
+			Summary: "Returns one line per node, with its address, role, state and slots.",
+			Tips:    []string{"nondeterministic_output"},
+		},
 	},
 	{
 		Name: "info", Arity: 2,
 		Flags: command.Stale | command.ClusterOnly,
-		Since: "3.0.0", Complexity: "O(N) for N slot ranges",
-		Summary: "Reports whether all slots are served, and the number of nodes.",
-		Tips:    []string{"nondeterministic_output"},
+		Docs: command.Docs{
+			Since: "3.0.0", Complexity: "O(N) for N slot ranges",
+			Summary: "Reports whether all slots are served, and the number of nodes.",
+			Tips:    []string{"nondeterministic_output"},
+		},
 	},
-	{Name: "myid", Arity: 2, Flags: command.Stale | command.ClusterOnly, Since: "3.0.0", Summary: "Returns this node's ID."},
+	{
+		Name: "myid", Arity: 2, Flags: command.Stale | command.ClusterOnly,
+		Docs: command.Docs{Since: "3.0.0", Summary: "Returns this node's ID."},
+	},
 	{
 		Name: "myshardid", Arity: 2,
-		Flags:   command.Stale | command.ClusterOnly,
-		Since:   "7.2.0",
-		Summary: "Returns the ID of this node's shard.",
-		Tips:    []string{"nondeterministic_output"},
-	},
-	{
-		Name: "keyslot", Syntax: "key", Arity: 3,
 		Flags: command.Stale | command.ClusterOnly,
-		Since: "3.0.0", Complexity: "O(N) for a key of N bytes",
-		Summary: "Computes a key's hash slot.",
+		Docs:  command.Docs{Since: "7.2.0", Summary: "Returns the ID of this node's shard.", Tips: []string{"nondeterministic_output"}},
 	},
 	{
-		Name: "countkeysinslot", Syntax: "slot", Arity: 3,
+		Name: "keyslot", Arity: 3,
+		Flags: command.Stale,
+		Docs:  command.Docs{Syntax: "key", Since: "3.0.0", Complexity: "O(N) for a key of N bytes", Summary: "Computes a key's hash slot."},
+	},
+	{
+		Name: "countkeysinslot", Arity: 3,
 		Flags: command.ReadOnly | command.ClusterOnly, Scope: command.Slot,
-		Run:   keys.CountKeysInSlot,
-		Since: "3.0.0", Complexity: "O(N) for N keys in the partition",
-		Summary: "Counts the keys in a slot.",
+		Run: keys.CountKeysInSlot,
+		Docs: command.Docs{
+			Syntax: "slot",
+			Since:  "3.0.0", Complexity: "O(N) for N keys in the partition",
+			Summary: "Counts the keys in a slot.",
+		},
 	},
 	{
-		Name: "getkeysinslot", Syntax: "slot count", Arity: 4,
+		Name: "getkeysinslot", Arity: 4,
 		Flags: command.ReadOnly | command.ClusterOnly, Scope: command.Slot,
-		Run:   keys.GetKeysInSlot,
-		Since: "3.0.0", Complexity: "O(N) for N keys in the partition",
-		Summary: "Returns up to count key names from a slot.",
-		Tips:    []string{"nondeterministic_output"},
+		Run: keys.GetKeysInSlot,
+		Docs: command.Docs{
+			Syntax: "slot count",
+			Since:  "3.0.0", Complexity: "O(N) for N keys in the partition",
+			Summary: "Returns up to count key names from a slot.",
+			Tips:    []string{"nondeterministic_output"},
+		},
 	},
 	{
-		Name: "replicas", Syntax: "node-id", Arity: 3,
+		Name: "replicas", Arity: 3,
 		Flags: command.Admin | command.Stale | command.ClusterOnly,
-		Since: "5.0.0", Complexity: "O(N) for N nodes",
-		Summary: "Lists a node's replicas.",
-		Tips:    []string{"nondeterministic_output"},
+		Docs: command.Docs{
+			Syntax: "node-id",
+			Since:  "5.0.0", Complexity: "O(N) for N nodes",
+			Summary: "Lists a node's replicas.",
+			Tips:    []string{"nondeterministic_output"},
+		},
 	},
 	{
-		Name: "slaves", Syntax: "node-id", Arity: 3,
+		Name: "slaves", Arity: 3,
 		Flags: command.Admin | command.Stale | command.ClusterOnly,
-		Since: "3.0.0", Complexity: "O(N) for N nodes", Deprecated: command.Deprecation{Since: "5.0.0", Instead: "CLUSTER REPLICAS"},
-		Summary: "Deprecated alias of CLUSTER REPLICAS.",
-		Tips:    []string{"nondeterministic_output"},
+		Docs: command.Docs{
+			Syntax: "node-id",
+			Since:  "3.0.0", Complexity: "O(N) for N nodes", Deprecated: command.Deprecation{Since: "5.0.0", Instead: "CLUSTER REPLICAS"},
+			Summary: "Deprecated alias of CLUSTER REPLICAS.",
+			Tips:    []string{"nondeterministic_output"},
+		},
 	},
 	{
 		Name: "links", Arity: 2,
 		Flags: command.Stale | command.ClusterOnly,
-		Since: "7.0.0", Complexity: "O(N) for N nodes",
-		Summary: "Lists this node's peer connections with their age and unsent bytes.",
-		Tips:    []string{"nondeterministic_output"},
+		Docs: command.Docs{
+			Since: "7.0.0", Complexity: "O(N) for N nodes",
+			Summary: "Lists this node's peer connections with their age and unsent bytes.",
+			Tips:    []string{"nondeterministic_output"},
+		},
 	},
 	{
-		Name: "count-failure-reports", Syntax: "node-id", Arity: 3,
+		Name: "count-failure-reports", Arity: 3,
 		Flags: command.Admin | command.Stale | command.ClusterOnly,
-		Since: "3.0.0", Complexity: "O(N) for N nodes",
-		Summary: "Counts the nodes that report a given node as failed.",
-		Tips:    []string{"nondeterministic_output"},
+		Docs: command.Docs{
+			Syntax: "node-id",
+			Since:  "3.0.0", Complexity: "O(N) for N nodes",
+			Summary: "Counts the nodes that report a given node as failed.",
+			Tips:    []string{"nondeterministic_output"},
+		},
 	},
 	{
 		Name: "help", Arity: 2,
-		Flags:   command.Loading | command.Stale | command.ClusterOnly,
-		Since:   "5.0.0",
-		Summary: "Describes each subcommand.",
+		Flags: command.Loading | command.Stale | command.ClusterOnly,
+		Docs:  command.Docs{Since: "5.0.0", Summary: "Describes each subcommand."},
 	},
 }
 
@@ -132,13 +155,19 @@ var clusterChanges = []*command.Spec{
 	clusterChange("reset", "[HARD | SOFT]", -2, "3.0.0", "Resets the node's cluster membership."),
 	clusterChange("saveconfig", "", 2, "3.0.0", "Saves the node's cluster configuration."),
 	clusterChange("set-config-epoch", "config-epoch", 3, "3.0.0", "Sets the configuration epoch of a new node."),
-	clusterChange("setslot", "slot <IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE>", -4, "3.0.0", "Moves a hash slot to another node."),
+	clusterChange("setslot", "slot <IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE>", -4, "3.0.0",
+		"Moves a hash slot to another node."),
 }
 
 func clusterChange(name, syntax string, arity int, since, summary string) *command.Spec {
 	return &command.Spec{
-		Name: name, Syntax: syntax, Arity: arity, Since: since, Summary: summary,
-		Flags:      command.Admin | command.Stale | command.NoAsyncLoading | command.ClusterOnly,
-		Difference: "Always fails: the coordinator manages nodes, slots and replicas.",
+		Name: name, Arity: arity,
+		Flags: command.Admin | command.Stale | command.NoAsyncLoading | command.ClusterOnly,
+		Docs: command.Docs{
+			Syntax:     syntax,
+			Since:      since,
+			Summary:    summary,
+			Difference: "Always fails: the coordinator manages nodes, slots and replicas.",
+		},
 	}
 }

@@ -15,8 +15,8 @@ type BackupDestination struct {
 
 // Backups holds a cluster's backup settings.
 type Backups struct {
-	// Place has an empty URL if backups are disabled.
-	Place BackupDestination `json:"place,omitzero"`
+	// Location has an empty URL if backups are disabled.
+	Location BackupDestination `json:"place,omitzero"`
 	// Schedule is a five-field cron expression in UTC, or empty for on-demand backups only.
 	Schedule string `json:"schedule,omitempty"`
 	// A backup is deleted when it is older than KeepDays (0: never) and there are KeepAtLeast newer complete backups.
@@ -85,7 +85,7 @@ type Backup struct {
 	Taken Millis `json:"taken"`
 	Keys  uint64 `json:"keys"`
 	Bytes uint64 `json:"bytes"` // of keys and values
-	// Stored is the size in the backup location, in bytes.
+	// Stored is the size in the backup location, in bytes. Data that incremental backups share counts towards the oldest of them.
 	Stored     uint64 `json:"stored"`
 	Partitions int    `json:"partitions"`
 	Version    string `json:"version"` // of the node that took it
@@ -111,8 +111,8 @@ type BackupProgress struct {
 // not from what was uploaded.
 type BackupsStatus struct {
 	Settings Backups `json:"settings,omitzero"`
-	// Looked is when the location was last read, or 0 if not since the current backup manager became active.
-	Looked Millis `json:"looked,omitempty"`
+	// ListedAt is when the location was last read, or 0 if not since the current backup manager became active.
+	ListedAt Millis `json:"looked,omitempty"`
 	// Backups of this cluster, the newest first, incomplete ones included.
 	Backups []Backup        `json:"backups,omitempty"`
 	Running *BackupProgress `json:"running,omitempty"`
@@ -140,7 +140,7 @@ type NamedBackup struct {
 }
 
 // BackupAdmin is the backup API for the coordinator and tools. Any node serves it, regardless of which one is the
-// backup manager. Errors are those of Admin, or a *BackupProblem.
+// backup manager. Errors are the same as for Admin, or a *BackupProblem.
 type BackupAdmin interface {
 	BackupsStatus(ctx context.Context) (*BackupsStatus, error)
 	// StartBackup returns the backup's name once it has started. It returns ErrConflict if another backup is running.
@@ -155,7 +155,7 @@ type BackupAdmin interface {
 
 // RestoreRequest selects the backup from which a new cluster is initialized.
 type RestoreRequest struct {
-	Place BackupDestination `json:"place"`
+	Location BackupDestination `json:"place"`
 	// Cluster selects whose backups are restored: a cluster ID, NAME or NAMESPACE/NAME. It is required if the location has
 	// several clusters and Backup does not identify one. Of clusters with the same name, one that was restored from another
 	// after that one's last write replaces it; otherwise the ID is required.
@@ -170,6 +170,10 @@ type RestoreRequest struct {
 	At Millis `json:"at,omitempty"`
 	// ShiftExpiry gives keys the TTL that they had left at that time.
 	ShiftExpiry bool `json:"shiftExpiry,omitempty"`
+	// Standby asks for the start of a standby. Its primary is the one in Location that Cluster selects, or the one at Address. A
+	// version without standbys ignores it, so callers must check Restore.Standby.
+	Standby bool   `json:"standby,omitempty"`
+	Address string `json:"address,omitempty" display:"long"`
 }
 
 // FoundBackup is a resolved RestoreRequest.
@@ -185,7 +189,7 @@ type FoundBackup struct {
 // Restore specifies a cluster's initial data. It is part of the first map, and every node derives the same state from
 // it.
 type Restore struct {
-	Place BackupDestination `json:"place"`
+	Location BackupDestination `json:"place"`
 	// Backup is CLUSTERID/NAME.
 	Backup string `json:"backup"`
 	// Until is the time up to which the archived log is replayed, or 0 for no replay.
@@ -199,8 +203,26 @@ type Restore struct {
 	// OwnUsers is set if the cluster's first step is to get its own password. Until then, logins as the default user
 	// and as users without a password are rejected.
 	OwnUsers bool `json:"ownUsers,omitempty"`
+	// Standby is set if the cluster begins as a standby. It is never modified.
+	Standby *StandbyStart `json:"standby,omitempty"`
 	// Finished is set once all nodes have restored their data and are serving.
 	Finished bool `json:"finished,omitempty"`
+}
+
+// RestoredBytes estimates the size of restored data: keys, values and an index entry per key.
+func RestoredBytes(keys, bytes uint64) uint64 { return bytes + 16*keys }
+
+// MemoryLimit estimates the memory limit that a node needs to load that many keys and bytes of data, with a margin of 1/marginShare.
+// A standby gets no margin, because it has to hold a primary of the same size that is full, as a cache always is.
+func (r *Restore) MemoryLimit(keys, bytes uint64, tiered bool, marginShare uint64) uint64 {
+	memory := RestoredBytes(keys, bytes)
+	if tiered {
+		memory = min(TieredMemory(keys, memory), memory)
+	}
+	if r.Standby != nil {
+		return memory
+	}
+	return memory + memory/marginShare
 }
 
 // RestoreProgress is a node's progress on the restore in its first map.
@@ -210,8 +232,8 @@ type RestoreProgress struct {
 	Total     uint64         `json:"total"`               // 0: not known yet
 	Finished  bool           `json:"finished,omitempty"`  // all data is on the node's volume
 	Problem   *BackupProblem `json:"problem,omitempty"`   // the node keeps retrying
-	// Copies lists the node's restored replicas once it has finished.
-	Copies []RestoredReplica `json:"copies,omitempty"`
+	// Replicas lists the node's restored replicas once it has finished.
+	Replicas []RestoredReplica `json:"copies,omitempty"`
 }
 
 // RestoredReplica identifies the initial state of a restored replica. All replicas of a partition have the same hash.

@@ -28,6 +28,8 @@ type BackupSource struct {
 	Identity Identity `json:"identity,omitzero"`
 	// RestoredFrom is the ID of the cluster whose backup this one started with.
 	RestoredFrom string `json:"restoredFrom,omitempty"`
+	// SupersededBy is the ID of the standby that has taken over from this cluster by a failover. It is set only among several sources.
+	SupersededBy string `json:"supersededBy,omitempty"`
 	// Backups counts the complete backups, the oldest of which was taken at Oldest.
 	Backups int    `json:"backups"`
 	Oldest  Millis `json:"oldest"`
@@ -39,7 +41,7 @@ type BackupSource struct {
 
 // ListLocation asks which clusters have backups in a location.
 type ListLocation struct {
-	Place BackupDestination `json:"place"`
+	Location BackupDestination `json:"place"`
 	// ForRestore uses the node's restore credentials instead of its backup credentials.
 	ForRestore bool `json:"forRestore,omitempty"`
 }
@@ -68,6 +70,9 @@ func (s *BackupSource) String() string {
 	if s.RestoredFrom != "" {
 		name += ", restored from " + s.RestoredFrom
 	}
+	if s.SupersededBy != "" {
+		name += ", superseded by " + s.SupersededBy
+	}
 	keys := fmt.Sprintf("%d keys", s.Newest.Keys)
 	if s.Newest.Keys == 1 {
 		keys = "1 key"
@@ -89,5 +94,5 @@ func (s *BackupsStatus) EarlierBackups() string {
 		return ""
 	}
 	return fmt.Sprintf("this cluster started empty, but %s has backups of an earlier cluster: %s",
-		s.Settings.Place.URL, strings.Join(earlier, "; "))
+		s.Settings.Location.URL, strings.Join(earlier, "; "))
 }

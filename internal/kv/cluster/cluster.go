@@ -11,6 +11,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/eviction"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -72,6 +73,14 @@ type Settings struct {
 	RequirePeerTLS bool `json:"requirePeerTLS,omitempty"`
 	// Backups holds the backup settings.
 	Backups Backups `json:"backups,omitzero"`
+	// Eviction holds the eviction settings that clients cannot change.
+	Eviction eviction.Settings `json:"eviction,omitzero"`
+	// Follow names the primary. It has an effect only while the cluster is a standby, and never changes its role.
+	Follow Follow `json:"follow,omitzero"`
+	// Promote asks a standby to take over.
+	Promote Promotion `json:"promote,omitzero"`
+	// MaxLossSeconds, if not 0, makes a primary refuse writes while its standby is further behind.
+	MaxLossSeconds int `json:"maxLossSeconds,omitempty"`
 }
 
 // DefaultSettings returns the default cluster settings.
@@ -109,6 +118,10 @@ type Member struct {
 	ClusterTLSAddress string `json:"clusterTLSAddress,omitempty"`
 	OutsideAddress    string `json:"outsideAddress,omitempty"`
 	HTTPAddress       string `json:"httpAddress,omitempty"`
+	// RESPTLSAddress is RESPAddress with TLS, and SentinelAddress serves only Sentinel discovery. Each is empty if the node
+	// does not serve it.
+	RESPTLSAddress  string `json:"respTLSAddress,omitempty"`
+	SentinelAddress string `json:"sentinelAddress,omitempty"`
 	// BatchFormat is the node's last reported NodeStatus.BatchFormat, so that error messages can name the nodes that
 	// need an upgrade.
 	BatchFormat int `json:"batchFormat,omitempty"`
@@ -135,13 +148,16 @@ type Map struct {
 	Revision uint64 `json:"revision"`
 	// Partitions is the initial number of partitions, a power of two. Count also includes those created by splits.
 	Partitions int `json:"partitions"`
-	// Splits lists the splits that create the additional partitions, by partition number. Entries are never removed.
+	// Splits lists the splits that create the additional partitions, by partition number. Entries are never removed,
+	// even after a merge.
 	Splits []ring.Split `json:"splits,omitempty"`
-	// Databases identifies the single-partition databases. It never changes.
-	Databases         ring.Layout `json:"databases,omitempty"`
-	VirtualNodes      int         `json:"virtualNodes"`
-	ReplicationFactor int         `json:"replicationFactor"`
-	Settings          Settings    `json:"settings"`
+	// Databases is the initial database layout, which log entries assume until the first change. See Layout.
+	Databases ring.Layout `json:"databases,omitempty"`
+	// LayoutChange is the latest change of the layout that a node has reported. The partitions are the source of truth.
+	LayoutChange      ring.LayoutChange `json:"layoutChange,omitzero"`
+	VirtualNodes      int               `json:"virtualNodes"`
+	ReplicationFactor int               `json:"replicationFactor"`
+	Settings          Settings          `json:"settings"`
 	// BatchFormat is the highest batch and snapshot format that leaders may write; 0 means 1. The coordinator raises it
 	// once every member can read the next format (NodeStatus.BatchFormat), and never lowers it.
 	BatchFormat int `json:"batchFormat,omitempty"`
@@ -151,7 +167,8 @@ type Map struct {
 	Restore *Restore `json:"restore,omitempty"`
 	Members []Member `json:"members"` // sorted by ID
 	// Initial is the initial configuration of each original partition, indexed by partition. It is written once, when
-	// the cluster is created, and prevents two coordinators from bootstrapping a partition differently.
+	// the cluster is created, and prevents two coordinators from bootstrapping a partition differently. For a cluster that began
+	// as a standby, it also has the children of the primary's splits, and is empty for those that had no slots.
 	Initial [][]Replica `json:"initial"`
 }
 
@@ -161,11 +178,11 @@ func (m *Map) Format() int { return max(m.BatchFormat, 1) }
 // Count returns the number of partitions, including those of pending splits.
 func (m *Map) Count() int { return m.Partitions + len(m.Splits) }
 
-// Division returns the assignment of slots to partitions.
-func (m *Map) Division() *ring.SlotMap { return ring.NewSlotMap(m.Partitions, m.Splits) }
+// SlotMap returns the assignment of slots to partitions.
+func (m *Map) SlotMap() *ring.SlotMap { return ring.NewSlotMap(m.Partitions, m.Splits) }
 
 // Ranges returns the slots of each partition.
-func (m *Map) Ranges() []ring.Range { return m.Division().Ranges }
+func (m *Map) Ranges() []ring.Range { return m.SlotMap().Ranges }
 
 // Member returns the member with that ID, or nil.
 func (m *Map) Member(id NodeID) *Member {
@@ -204,6 +221,8 @@ type Leadership struct {
 	ConfIndex uint64    `json:"confIndex"`
 	Leader    Replica   `json:"leader"`
 	Voters    []Replica `json:"voters"`
+	// Merged is the child that the partition has absorbed last, or 0.
+	Merged uint32 `json:"merged,omitempty"`
 }
 
 // Millis is a point in time as milliseconds since the Unix epoch.

@@ -22,6 +22,7 @@ type wireTypes struct {
 	TransferLeader TransferLeader
 	RemoveReplica  RemoveReplica
 	SoleVoter      SoleVoter
+	ChangeLayout   ChangeLayout
 	ChangeUsers    ChangeUsers
 	UsersStatus    UsersStatus
 	BackupsStatus  BackupsStatus
@@ -29,6 +30,8 @@ type wireTypes struct {
 	NamedBackup    NamedBackup
 	RestoreWish    RestoreRequest
 	FoundBackup    FoundBackup
+	StandbyRequest StandbyRequest
+	StandbyResult  StandbyResult
 }
 
 // fill sets every field of v to a nonzero value, so that none is omitted from the JSON.
@@ -48,6 +51,8 @@ func fill(v reflect.Value) {
 		v.SetString("text")
 	case reflect.Bool:
 		v.SetBool(true)
+	case reflect.Float64:
+		v.SetFloat(0.5)
 	case reflect.Int, reflect.Int64:
 		v.SetInt(-7)
 	case reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:

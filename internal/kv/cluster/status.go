@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // DiskFullPrefix begins the NodeStatus.Problems entry of a node that refuses writes because its volume is almost full.
@@ -14,13 +16,13 @@ type NodeStatus struct {
 	Name string `json:"name"`
 	// ClusterID is empty on a node that belongs to no cluster yet.
 	ClusterID string `json:"clusterID,omitempty"`
-	// Epoch and Revision are those of the map that the node holds; 0 if none.
+	// Epoch and Revision identify the map that the node holds; 0 without a map.
 	Epoch    uint64 `json:"epoch"`
 	Revision uint64 `json:"revision"`
 	Version  string `json:"version"` // of the kvnode build
 	Started  Millis `json:"started"`
 
-	// The addresses are as in Member, plus that of the metrics endpoint.
+	// The addresses are as in Member, plus the metrics address.
 	Zone              string `json:"zone,omitempty"`
 	PeerAddress       string `json:"peerAddress"`
 	RESPAddress       string `json:"respAddress"`
@@ -28,13 +30,23 @@ type NodeStatus struct {
 	ClusterTLSAddress string `json:"clusterTLSAddress,omitempty"`
 	OutsideAddress    string `json:"outsideAddress,omitempty"`
 	HTTPAddress       string `json:"httpAddress,omitempty"`
-	MetricsAddress    string `json:"metricsAddress,omitempty"`
+	// RESPTLSAddress is RESPAddress with TLS, and SentinelAddress serves only Sentinel discovery. Each is empty if the node
+	// does not serve it.
+	RESPTLSAddress  string `json:"respTLSAddress,omitempty"`
+	SentinelAddress string `json:"sentinelAddress,omitempty"`
+	MetricsAddress  string `json:"metricsAddress,omitempty"`
 
-	DiskTotal   uint64 `json:"diskTotal"` // bytes
-	DiskFree    uint64 `json:"diskFree"`
-	LogBytes    uint64 `json:"logBytes"`
-	MemoryUsed  uint64 `json:"memoryUsed"` // bytes of data held
-	MemoryLimit uint64 `json:"memoryLimit"`
+	DiskTotal  uint64 `json:"diskTotal"` // bytes
+	DiskFree   uint64 `json:"diskFree"`
+	LogBytes   uint64 `json:"logBytes"`
+	MemoryUsed uint64 `json:"memoryUsed"` // bytes of data held
+	// MemoryEvictable is the part of MemoryUsed that the eviction policies allow to delete.
+	MemoryEvictable uint64 `json:"memoryEvictable,omitempty"`
+	// HasEvictionPolicy is set if the policy of any database allows eviction.
+	HasEvictionPolicy bool   `json:"hasEvictionPolicy,omitempty"`
+	MemoryLimit       uint64 `json:"memoryLimit"`
+	// Tier is nil unless the node has tiering or value files.
+	Tier *TierStatus `json:"tier,omitempty"`
 	// DiskData is the size of a snapshot of all replicas. At DiskDataLimit writes are refused, because the next snapshot
 	// would not fit. Both are 0 from nodes that do not know them.
 	DiskData      uint64 `json:"diskData,omitempty"`
@@ -52,16 +64,29 @@ type NodeStatus struct {
 	RequiresLogin bool `json:"requiresLogin,omitempty"`
 	// BackupFormat is the highest backup format that this version can restore, or 0 for none.
 	BackupFormat int `json:"backupFormat,omitempty"`
-	// Restore is the progress of the restore specified in the node's map, or nil if there is none.
+	// Restore is the progress of the restore specified in the node's map, or nil without a restore.
 	Restore *RestoreProgress `json:"restore,omitempty"`
 	// Load is the number of keys per second that this node's clients access in each of the HeatRanges slot ranges,
 	// averaged over a few minutes. It is omitted under low load.
 	Load []uint32 `json:"load,omitempty"`
+	// MultiSlot describes the recent commands of this node's clients. It is nil if there were none.
+	MultiSlot *MultiSlotTraffic `json:"multiSlot,omitempty"`
+	// LayoutChange is the latest change of the database layout that the node knows of, and LayoutAttempt its own latest attempt at one.
+	LayoutChange  ring.LayoutChange `json:"layoutChange,omitzero"`
+	LayoutAttempt LayoutAttempt     `json:"layoutAttempt,omitzero"`
+	// Standby is nil unless the cluster has, had or is a standby.
+	Standby *StandbyStatus `json:"standby,omitempty"`
 	// Problems are human-readable descriptions of faults, such as a full disk (see DiskFullPrefix) or a corrupt log.
 	Problems []string `json:"problems,omitempty"`
 
 	// Replicas on this node, sorted by partition.
 	Replicas []ReplicaStatus `json:"replicas"`
+}
+
+// MemoryFull reports whether the node is so close to its memory limit that writes to its partitions fail with OOM. A write
+// is rejected before it reaches the limit, so usage stays slightly below it.
+func (s *NodeStatus) MemoryFull() bool {
+	return s.MemoryLimit > 0 && s.MemoryRetained() >= s.MemoryLimit-s.MemoryLimit/50
 }
 
 // PeerTLSStatus is the TLS state of a node's peer port.
@@ -70,8 +95,10 @@ type PeerTLSStatus struct {
 	Ready bool `json:"ready,omitempty"`
 	// Required is set if the node rejects clients without a certificate.
 	Required bool `json:"required,omitempty"`
-	// Expires is when the node's certificate expires.
+	// Expires is when the node's certificate or its CA expires.
 	Expires Millis `json:"expires,omitempty"`
+	// RenewBy is when the renewal of that certificate becomes overdue. Older versions omit it.
+	RenewBy Millis `json:"renewBy,omitempty"`
 	// Authorities are the hexadecimal SHA-256 fingerprints of the trusted CAs.
 	Authorities []string `json:"authorities,omitempty"`
 	// Plain is the number of connections with peers that have no TLS.
@@ -116,20 +143,26 @@ type ReplicaStatus struct {
 	CommitIndex  uint64 `json:"commitIndex"`
 	AppliedIndex uint64 `json:"appliedIndex"`
 	Keys         uint64 `json:"keys"`
-	Bytes        uint64 `json:"bytes"` // of keys and values
+	Bytes        uint64 `json:"bytes"`               // of keys and values
+	Evictable    uint64 `json:"evictable,omitempty"` // the part of Bytes that may be evicted
+	Cold         uint64 `json:"cold,omitempty"`      // the part of Bytes that is in value files
 	// Revision is incremented by every applied write.
 	Revision uint64 `json:"revision,omitempty"`
 
-	// Splits is the number of times that the partition has been split.
+	// Splits is the number of times that the partition has been split, not counting merged splits.
 	Splits int `json:"splits,omitempty"`
+	// Merge is the number of the last merge in which the partition absorbed a child; see ring.Split.Merge.
+	Merge uint64 `json:"merge,omitempty"`
+	// Declined is the number of the last merge into its parent that the partition has declined.
+	Declined uint64 `json:"declined,omitempty"`
 	// Config is the configuration that this replica has applied.
 	Config Config `json:"config"`
-	// Doubtful is set if the node's log tail was truncated, so that the replica may have lost acknowledged entries. It
+	// UnverifiedTail is set if the node's log tail was truncated, so that the replica may have lost acknowledged entries. It
 	// withholds its vote until it has verified the tail.
-	Doubtful bool `json:"doubtful,omitempty"`
-	// Outdated describes a log entry in a format that this version does not support. The replica is intact, keeps its
+	UnverifiedTail bool `json:"doubtful,omitempty"`
+	// Unsupported describes a log entry in a format that this version does not support. The replica is intact, keeps its
 	// log and votes, but does not serve or lead until the node is upgraded.
-	Outdated string `json:"outdated,omitempty"`
+	Unsupported string `json:"outdated,omitempty"`
 
 	// Progress is the leader's view of all replicas. It is reported only by a leader that has heard from a quorum
 	// within an election timeout; a status without it proves nothing about the group.
@@ -242,9 +275,16 @@ type Admin interface {
 	ChangeConfig(ctx context.Context, r ChangeConfig) error
 	TransferLeader(ctx context.Context, r TransferLeader) error
 	SplitPartition(ctx context.Context, r SplitPartition) error
+	ChangeLayout(ctx context.Context, r ChangeLayout) error
 	RemoveReplica(ctx context.Context, r RemoveReplica) error
 	ForceSoleVoter(ctx context.Context, r SoleVoter) error
 	// Drain transfers all of the node's leaderships and returns when it has none or ctx is done. It is the first step
 	// of a graceful shutdown.
 	Drain(ctx context.Context) error
+}
+
+// MemoryRetained returns the memory of the data that cannot be evicted.
+// With tiering, it also excludes the values that can move to the volume.
+func (s *NodeStatus) MemoryRetained() uint64 {
+	return min(s.MemoryUsed-min(s.MemoryEvictable, s.MemoryUsed), s.unspillable())
 }

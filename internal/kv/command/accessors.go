@@ -12,10 +12,21 @@ import (
 // expired, or if all its fields have expired.
 func (c *Context) Item(key []byte) store.Item {
 	it, _ := c.Store.Get(key)
+	return c.ifLive(key, it)
+}
+
+// Head is like Item, but omits a cold value; see store.Store.Head.
+func (c *Context) Head(key []byte) store.Item {
+	it, _ := c.Store.Head(key)
+	return c.ifLive(key, it)
+}
+
+func (c *Context) ifLive(key []byte, it store.Item) store.Item {
 	if c.inFlightSince != 0 || c.checkLocks {
 		c.checkExpiry(key, it)
 	}
-	if it.Expired(c.Now) || keyspace.IsExpiredHash(c.Store, it, c.Now) {
+	if !it.Exists() || it.Expired(c.Now) || keyspace.IsExpiredHash(c.Store, it, c.Now) {
+		c.misses++
 		return store.Item{}
 	}
 	return it
@@ -51,6 +62,9 @@ func (c *Context) String(key []byte, r *Reply) (it store.Item, ok bool) {
 	case it.Expired(c.Now):
 		c.checkExpiry(key, it)
 		it = store.Item{}
+		c.misses++
+	case !it.Exists():
+		c.misses++
 	case it.Kind != store.String:
 		return c.item(key, store.String, r)
 	}

@@ -14,15 +14,17 @@ import (
 // the read runs again into a buffer of exactly that size. Otherwise it is deferred: its reply is an error, and its
 // Allowance tells the caller how much to reserve before retrying the call.
 //
-// A write cannot be retried, so its reply is charged even if that overdraws the budget. A read inside a write, as in a
-// transaction, gets an error in place of a reply that does not fit. None of this changes the effects of a write.
+// A write cannot be retried, so its reply may overdraw the budget, within the limits of write_reply.go. A read inside a write,
+// as in a transaction, gets an error in place of a reply that does not fit. None of this changes the effects of a write.
 
 const (
 	// maxUnchargedReply is the size up to which a reply is not charged.
 	maxUnchargedReply = 1 << 10
 	// smallReply is the size up to which a reply does not queue behind other reservations. The reply to a read inside a
-	// write is never dropped below this size, so that all replicas store the same CommitRecord.
-	smallReply = maxStoredReply
+	// write is never dropped below this size, so that all replicas store the same commit record.
+	smallReply = MaxStoredReply
+	// MaxStoredReply is the size up to which a commit record holds the reply of its transaction.
+	MaxStoredReply = 64 << 10
 )
 
 // Account tracks the memory of the replies to one client. Its owner may modify it only while none of its calls is in
@@ -105,9 +107,12 @@ func (c *Call) ChargeTo(a *Allowance) { c.Out.allowance = a }
 // call or its parts are executed. a may be nil.
 func (a *Allowance) WillCopy() {
 	if a != nil {
-		a.copies = 2
+		a.copies = max(a.copies, 2)
 	}
 }
+
+// WillExpand is WillCopy for a copy that takes up to three times the space, such as JSON.
+func (a *Allowance) WillExpand() { a.copies = 4 }
 
 // Restart releases the memory reserved by earlier attempts at the call. a may be nil.
 func (a *Allowance) Restart() {
@@ -265,7 +270,7 @@ func (c *Call) Receive(partition uint32, reply []byte) {
 		c.Defer(partition, size)
 		return
 	default:
-		reply = c.withoutLongReads(reply, a)
+		reply = c.withoutLongReplies(reply, a)
 		a.reserve(int64(len(reply))*int64(a.copies), true)
 	}
 	c.Out.Take(reply)
@@ -284,28 +289,39 @@ func (c *Call) Adopt(reply []byte) {
 	c.Finish()
 }
 
-// withoutLongReads returns the reply to a non-repeatable call with the long replies to its reads replaced by errors.
-func (c *Call) withoutLongReads(reply []byte, a *Allowance) []byte {
+// withoutLongReplies returns the reply to a non-repeatable call, with errors in place of the long parts that may be omitted.
+func (c *Call) withoutLongReplies(reply []byte, a *Allowance) []byte {
 	var out Reply
-	if c.Spec.Program == nil {
-		if !c.Spec.hasDroppableReply() {
-			return reply
+	b, refusal := a.account.Budget(), ""
+	exhausted := b.Used() > b.Capacity()/2 // otherwise the reply does not fit because of its own size
+	replace := func(spec *Spec, args [][]byte, part []byte) bool {
+		switch {
+		case spec.hasDroppableReply() && len(part) > maxUnchargedReply:
+			if refusal == "" {
+				refusal = a.oomError(int64(len(reply)))
+			}
+			out.Error(refusal)
+		case exhausted && spec.hasDiscardableReply(args, len(part), 0):
+			out.Error(ErrReplyDiscarded)
+		default:
+			return false
 		}
-		out.Error(a.oomError(int64(len(reply))))
-		return out.Buf
+		return true
+	}
+	if c.Spec.Program == nil {
+		if replace(c.Spec, c.Args, reply) {
+			return out.Buf
+		}
+		return reply
 	}
 	elements, ok := Elements(reply)
 	if !ok {
 		return reply
 	}
-	refusal, i := a.oomError(int64(len(reply))), 0
+	i := 0
 	out.Array(len(elements))
-	c.Spec.forEachCommand(c.Args, func(spec *Spec, _ [][]byte) {
-		switch {
-		case i >= len(elements):
-		case spec.hasDroppableReply() && len(elements[i]) > maxUnchargedReply:
-			out.Error(refusal)
-		default:
+	c.Spec.forEachCommand(c.Args, func(spec *Spec, args [][]byte) {
+		if i < len(elements) && !replace(spec, args, elements[i]) {
 			out.Raw(elements[i])
 		}
 		i++

@@ -16,8 +16,17 @@ func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 	if spec == nil || !spec.IsWrite() {
 		return fmt.Errorf("%.64q with %d arguments is not a write command in this version: %w", args[0], len(args)-1, ErrNotApplicable)
 	}
-	c.Table, c.hasRead, c.Published = t, false, false
-	c.Execute(spec, args, r)
+	c.Table, c.hasRead, c.Published, c.growth.deferred = t, false, false, false
+	from, stored := len(r.Buf), c.Store.Bytes()
+	switch {
+	case c.growth.limited && spec.IsDeferrable(args):
+		c.executeDeferrable(spec, args, r)
+	case spec.Name == "sort": // it is a read unless it has STORE, and then its reply is short
+		c.ExecuteWithin(spec, args, r)
+	default:
+		c.Execute(spec, args, r)
+	}
+	c.limitWriteReply(spec, args, r, from, stored)
 	return nil
 }
 
@@ -25,8 +34,16 @@ func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 func (c *Context) Execute(spec *Spec, args [][]byte, r *Reply) {
 	from := len(r.Buf)
 	c.recordRead(spec, args)
+	c.recordUses(spec, args)
 	revision, commands := c.Store.Revision(), c.Store.Commands()
-	spec.Run(c, args, r)
+	switch {
+	case c.countsLookups(spec):
+		c.runCounted(spec, args, r)
+	case c.Workspace != nil:
+		c.Workspace.Run(c, spec, args, r)
+	default:
+		spec.Run(c, args, r)
+	}
 	if c.Store.Revision() != revision && c.Store.Commands() == commands && !c.unchanged { // otherwise nested commands were counted
 		c.Store.CountCommand()
 	}
@@ -62,7 +79,8 @@ func (t *Table) canRun(program *Spec, args [][]byte) bool {
 			return false
 		}
 		spec := t.Executable(args[1:])
-		ok = spec != nil && (spec.Flags&Internal == 0 || isDatabaseWrapper(spec) || spec.ClientArgs != nil || spec.Flags&program.Flags&Nestable != 0 && spec.Program == nil) &&
+		ok = spec != nil && (spec.Flags&Internal == 0 || isDatabaseWrapper(spec) || spec.ClientArgs != nil ||
+			spec.Flags&program.Flags&Nestable != 0 && spec.Program == nil) &&
 			(spec.FitsTransaction() || program.NodeCoordinated || program.Flags&Nestable != 0) && (program.IsWrite() || !spec.IsWrite())
 	}
 	return false
@@ -83,6 +101,10 @@ func (s *Spec) forEachCommand(args [][]byte, f func(spec *Spec, args [][]byte)) 
 // Run runs the call's command and writes the reply to c.Out without completing the call. The caller must hold the
 // store's lock.
 func (c *Call) Run(ctx *Context) {
-	ctx.Table = c.Spec.table
-	c.Spec.Run(ctx, c.Args, &c.Out)
+	ctx.Table, ctx.Lookups = c.Spec.table, Lookups{} // a read with a long reply runs twice
+	if ctx.countsLookups(c.Spec) {
+		ctx.runCounted(c.Spec, c.Args, &c.Out)
+	} else {
+		c.Spec.Run(ctx, c.Args, &c.Out)
+	}
 }

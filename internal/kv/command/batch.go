@@ -16,7 +16,7 @@ import (
 //	| argc | len | arg | len | arg | ... |     per command; argc and len are
 //	+------+-----+-----+-----+-----+-----+     unsigned varints, argc at least 1
 //
-// The commands extend to the end of the payload. All formats share this layout; a later format only adds commands. A
+// The commands extend to the end of the payload. All formats share this layout, but see CompressBatch. A
 // version that does not support a batch's format stops before the batch rather than diverge from the other replicas.
 const batchHeader = 1 + 8 + 8 + 8
 
@@ -51,6 +51,11 @@ func (s *Spec) NeededFormat(args [][]byte) int {
 	return needed
 }
 
+// Allows reports whether the running command may use an option that a batch format introduced. The log also contains calls that
+// an older version rejected for that option, and they must fail in the same way when they are replayed. A nil context allows
+// everything.
+func (c *Context) Allows(format int) bool { return c == nil || c.Format == 0 || c.Format >= format }
+
 // AppendCommand appends a command to a batch, copying its arguments. args[0] is the command name.
 func AppendCommand(dst []byte, args [][]byte) []byte {
 	return appendArgs(binary.AppendUvarint(dst, uint64(len(args))), args)
@@ -77,25 +82,34 @@ func CommandSize(args [][]byte) int { //nolint:revive // the size of a command, 
 type Batch struct {
 	Proposer, Seq uint64
 	Now           int64
+	Format        int
 	rest          []byte
 }
 
-// DecodeBatch validates a payload and returns a Batch that aliases it. Errors wrap ErrBadBatch or ErrUnsupportedFormat.
+// DecodeBatch validates a payload and returns a Batch that may alias it. Errors wrap ErrBadBatch or ErrUnsupportedFormat.
 func DecodeBatch(payload []byte) (Batch, error) {
 	if len(payload) == 0 || payload[0] <= formats.Latest && len(payload) < batchHeader {
 		return Batch{}, fmt.Errorf("%d bytes, but the header needs %d: %w", len(payload), batchHeader, ErrBadBatch)
 	}
 	if payload[0] > formats.Latest {
-		return Batch{}, fmt.Errorf("batch has format %d, but this version supports up to %d: %w", payload[0], formats.Latest, ErrUnsupportedFormat)
+		return Batch{}, fmt.Errorf("batch has format %d, but this version supports up to %d: %w",
+			payload[0], formats.Latest, ErrUnsupportedFormat)
 	}
 	if payload[0] == 0 {
 		return Batch{}, fmt.Errorf("format %d: %w", payload[0], ErrBadBatch)
 	}
 	b := Batch{
+		Format:   int(payload[0]),
 		Proposer: binary.LittleEndian.Uint64(payload[1:]),
 		Seq:      binary.LittleEndian.Uint64(payload[9:]),
 		Now:      int64(binary.LittleEndian.Uint64(payload[17:])),
 		rest:     payload[batchHeader:],
+	}
+	if b.Format >= formats.CompressedBatches && len(b.rest) > 0 && b.rest[0] == compressedMarker {
+		var err error
+		if b.rest, err = decompressCommands(b.rest[1:]); err != nil {
+			return Batch{}, err
+		}
 	}
 	if _, err := countCommands(b.rest); err != nil {
 		return Batch{}, err
@@ -140,4 +154,18 @@ func (b *Batch) Next(args [][]byte) ([][]byte, bool) {
 	}
 	b.rest = rest
 	return args, true
+}
+
+// DecodeCommands returns the commands encoded by AppendCommand, or nil if they are malformed. They alias the input.
+func DecodeCommands(encoded []byte) (commands [][][]byte) {
+	if _, err := countCommands(encoded); err != nil {
+		return nil
+	}
+	for b := (Batch{rest: encoded}); ; {
+		args, more := b.Next(nil)
+		if !more {
+			return commands
+		}
+		commands = append(commands, args)
+	}
 }

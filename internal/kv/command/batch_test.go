@@ -1,7 +1,9 @@
 package command_test
 
 import (
+	"encoding/hex"
 	"errors"
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -22,6 +24,12 @@ func TestBatchRoundTrip(t *testing.T) {
 			before := len(b)
 			b = command.AppendCommand(b, args)
 			require.LessOrEqual(t, len(b)-before, command.CommandSize(args))
+		}
+		if rapid.Bool().Draw(t, "compressed") {
+			plain := len(b)
+			command.SetFormat(b, formats.CompressedBatches)
+			b = command.CompressBatch(b)
+			require.LessOrEqual(t, len(b), plain)
 		}
 		batch, err := command.DecodeBatch(b)
 		require.NoError(t, err)
@@ -45,7 +53,51 @@ func TestBatchRoundTrip(t *testing.T) {
 	})
 }
 
+// compressedSteps holds the commands in stepsToCompress, and uses all of the dictionary.
+const compressedSteps = "00d10115000720303132333435363738368500111604001f468f000d1c14056a6f623a310d063aa2000d230838001946ac00" +
+	"0d1c3a390014636f6d6d6974193900000d2000100d0019c90d4020380000056a6f623a31"
+
+var stepsToCompress = [][][]byte{
+	catalogtest.Args("ringkv.names 012345678"),
+	{[]byte("ringkv.lock"), []byte("12345678"), nil, []byte("\x00\x04\x01\x02\x0cringkv.check\x071234567\x05job:1"), []byte("job:1")},
+	{[]byte("ringkv.finish"), []byte("12345678"), nil, []byte("\x00\x03\x01\x02\x0cringkv.clock\x071234567"), []byte("job:1")},
+	{[]byte("ringkv.commit"), []byte("12345678"), nil, nil, []byte("job:1")},
+	{[]byte("ringkv.trydecide"), []byte("12345678"), nil, nil, []byte("job:1")},
+}
+
+func compressedBatch(commands [][][]byte) []byte {
+	b := command.AppendBatchHeader(nil, 1, 2, 3)
+	for _, args := range commands {
+		b = command.AppendCommand(b, args)
+	}
+	command.SetFormat(b, formats.CompressedBatches)
+	return command.CompressBatch(b)
+}
+
+func TestCompressedBatchesKeepTheirMeaning(t *testing.T) {
+	block, err := hex.DecodeString(compressedSteps)
+	require.NoError(t, err)
+	stored := append(compressedBatch(nil), block...)
+	for _, payload := range [][]byte{stored, compressedBatch(stepsToCompress)} {
+		require.Less(t, len(payload), 150, "the commands have more than 200 bytes")
+		batch, err := command.DecodeBatch(payload)
+		require.NoError(t, err)
+		for _, want := range stepsToCompress {
+			args, _ := batch.Next(nil)
+			require.Equal(t, fmt.Sprintf("%q", want), fmt.Sprintf("%q", args))
+		}
+	}
+	_, err = command.DecodeBatch(stored[:len(stored)-1])
+	require.ErrorIs(t, err, command.ErrBadBatch)
+	_, err = command.DecodeBatch(append(compressedBatch(nil), 0, 0xff, 0xff, 0xff, 0xff, 0x07)) // claims to hold 2 GiB
+	require.ErrorIs(t, err, command.ErrBadBatch)
+	command.SetFormat(stored, formats.CompressedBatches-1)
+	_, err = command.DecodeBatch(stored)
+	require.ErrorIs(t, err, command.ErrBadBatch)
+}
+
 func FuzzDecodeBatch(f *testing.F) {
+	f.Add(compressedBatch(stepsToCompress))
 	f.Add(command.AppendCommand(command.AppendBatchHeader(nil, 1, 2, 3), catalogtest.Args("SET k v")))
 	f.Add(command.AppendCommand(command.AppendBatchHeader(nil, 1, 2, 3), [][]byte{nil}))
 	f.Fuzz(func(t *testing.T, payload []byte) {
@@ -65,7 +117,9 @@ func FuzzDecodeBatch(f *testing.F) {
 			again = command.AppendCommand(again, args)
 		}
 		// A varint can be written longer than needed, never shorter.
-		require.LessOrEqual(t, len(again), len(payload))
+		if header := len(compressedBatch(nil)); len(payload) == header || payload[header] != 0 { // not compressed
+			require.LessOrEqual(t, len(again), len(payload))
+		}
 	})
 }
 

@@ -3,6 +3,8 @@ package command
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // Call is one invocation of a command. It travels from the server through the node and carries the reply back. A Call
@@ -14,6 +16,10 @@ type Call struct {
 	Args [][]byte
 	// ReadAny allows any replica to serve a read, which may then be stale.
 	ReadAny bool
+	// NoTouch keeps a read from counting as a use of its keys, for eviction.
+	NoTouch bool
+	// OnStandby allows a cluster that is not the primary to serve a read.
+	OnStandby bool
 	// Cluster marks a call from a Redis Cluster client. All keys must be in one slot, a node that does not lead the
 	// slot replies with a redirect, and a call without keys applies to the partitions that the node leads.
 	Cluster bool
@@ -21,9 +27,9 @@ type Call struct {
 	Listener Listener
 	// Client is the client waiting for the reply, or nil if the caller never disconnects early.
 	Client *Client
-	// Witness, if set, is notified when the call is executed. It also rules out stale reads.
+	// Observer, if set, is notified when the call is executed. It also rules out stale reads.
 	Observer Observer
-	// Trail, if set, is called with the partition and leader that the call is routed to; leader is "" while there is
+	// OnRoute, if set, is called with the partition and leader that the call is routed to; leader is "" while there is
 	// none. It must not block, and may be called after the client has given up.
 	OnRoute func(partition uint32, leader string)
 	// Deadline bounds the wait for a leader. Zero selects the node's default.
@@ -34,10 +40,14 @@ type Call struct {
 	// Inline marks a read that runs on a goroutine shared with other clients. If the read would be slow, it returns
 	// immediately without a reply and sets NeedsOffload, and the caller runs it again on a goroutine that may block.
 	Inline, NeedsOffload bool
+	// Loads holds the cold values of a read between its attempts; see Missed.
+	Loads *store.Loads
+	// WasCold reports that a read has waited for cold values on this node.
+	WasCold bool
 	// Locked reports that a read was not executed because a cross-partition transaction has locked one of its keys.
 	Locked bool
 	// InFlightSince is a lower bound on the timestamps of the writes that the leader has proposed but not applied, or 0
-	// if there are none. A read of a key that has expired since then is also reported as Locked. FirstTried is when
+	// without such writes. A read of a key that has expired since then is also reported as Locked. FirstTried is when
 	// that first happened to the call. Both are in milliseconds since the Unix epoch.
 	InFlightSince, FirstTried int64
 	// Splits is the partition's split count as known to the router. WrongPartition reports that a read was not executed
@@ -48,14 +58,39 @@ type Call struct {
 	// to the same partition, and an ordered read reports the state it saw in ReadAt.
 	Ordered bool
 	ReadAt  Position
+	// Sequential marks a call of a pipeline that must take effect after the earlier ones, in whichever partitions. Rerouted reports
+	// that a split made the router send it again, so later reads may have overtaken it.
+	Sequential, Rerouted bool
+	// Atomic makes a command with Spec.IsAtomicOnRequest run as a transaction if its keys span partitions.
+	Atomic bool
+	// WithoutLocks makes a cross-partition call fail with ErrLocked if it would have to take locks (a read) or wait for them (a write).
+	WithoutLocks bool
+	// AvoidsWaiters makes a write with WithoutLocks also fail with ErrLocked if a client is blocked on one of its keys.
+	AvoidsWaiters bool
+	// Admitted marks a write whose client has been blocked. It was accepted then, so it is served even if memory has run out since.
+	Admitted bool
+	// Layout lets the call survive a change of the database layout.
+	Layout LayoutState
 	// OnComplete, if set, is called by Complete or Finish instead of waking a
 	// waiter. It must not block.
 	OnComplete func(*Call)
 
-	allowance Allowance // see Charge
-	state     atomic.Uint32
-	wake      chan struct{}
+	beforeFinish func(*Call) // see BeforeFinish
+	allowance    Allowance   // see Charge
+	state        atomic.Uint32
+	wake         chan struct{}
 }
+
+// NeedsCapacity reports whether the call is refused if memory or disk space has run out.
+func (c *Call) NeedsCapacity() bool { return c.Spec.Flags&DenyOOM != 0 && !c.Admitted }
+
+// PipelineOrderSetting is the cluster setting that selects whether Call.Sequential and Call.Atomic are honored, and the others are its
+// values.
+const (
+	PipelineOrderSetting = "pipeline-order"
+	OrderByConnection    = "connection" // the default
+	OrderByPartition     = "partition"
+)
 
 // Position identifies a revision of a partition's state.
 type Position struct {
@@ -74,7 +109,8 @@ type Client struct {
 
 	disconnected     atomic.Bool
 	blockingDisabled atomic.Bool
-	unblock          atomic.Pointer[func()] // nil unless the client is blocked
+	unblock          atomic.Pointer[func()] // nil unless the client is blocked, or about to be
+	preparing        atomic.Bool            // see PrepareToBlock
 }
 
 // Disconnect records that the client no longer waits for replies.
@@ -95,6 +131,29 @@ func (c *Client) IsDisconnected() bool { return c != nil && c.disconnected.Load(
 // Block marks the client as blocked in a call. Calling end must make that call complete promptly. Block(nil) clears the
 // mark.
 func (c *Client) Block(end func()) {
+	if end != nil {
+		c.ConfirmBlocked()
+	}
+	c.setUnblock(end)
+}
+
+// PrepareToBlock is like Block for a call that has not yet taken its place in all wait queues. The call can be ended, but the client
+// does not count as blocked until ConfirmBlocked.
+func (c *Client) PrepareToBlock(end func()) {
+	if c != nil && c.unblock.Load() == nil {
+		c.preparing.Store(true)
+	}
+	c.setUnblock(end)
+}
+
+// ConfirmBlocked completes PrepareToBlock.
+func (c *Client) ConfirmBlocked() {
+	if c != nil {
+		c.preparing.Store(false)
+	}
+}
+
+func (c *Client) setUnblock(end func()) {
 	switch {
 	case c == nil:
 	case end == nil:
@@ -117,7 +176,7 @@ func (c *Client) Unblock() bool {
 }
 
 // IsBlocked reports whether the client is blocked in a call.
-func (c *Client) IsBlocked() bool { return c.unblock.Load() != nil }
+func (c *Client) IsBlocked() bool { return c.unblock.Load() != nil && !c.preparing.Load() }
 
 // Listener identifies the port through which a Redis Cluster client connected. The client is given the address of the
 // same port on every node.
@@ -149,8 +208,10 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Spec, c.Args = spec, args
 	c.Inline, c.NeedsOffload, c.Locked, c.Splits, c.WrongPartition = false, false, false, 0, false
 	c.ReadAny, c.Cluster, c.Listener, c.Client, c.Deadline, c.OnComplete = false, false, ListenerInternal, nil, time.Time{}, nil
-	c.Observer, c.OnRoute = nil, nil
-	c.Ordered, c.ReadAt, c.FirstTried = false, Position{}, 0
+	c.Observer, c.OnRoute, c.NoTouch, c.OnStandby, c.Layout = nil, nil, false, false, LayoutState{}
+	c.Sequential, c.Rerouted, c.Atomic, c.WithoutLocks, c.AvoidsWaiters = false, false, false, false, false
+	c.Ordered, c.ReadAt, c.FirstTried, c.Loads, c.WasCold = false, Position{}, 0, nil, false
+	c.Admitted = false
 	c.Out = Reply{Buf: c.Out.Buf[:0], Proto: proto}
 	if c.wake == nil {
 		c.wake = make(chan struct{}, 1)
@@ -165,12 +226,32 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 // Repeat prepares a complete call to be submitted again. Its reply is dropped.
 func (c *Call) Repeat() {
 	c.Inline, c.NeedsOffload, c.Locked, c.Splits, c.WrongPartition = false, false, false, 0, false
-	c.Out, c.ReadAt, c.FirstTried = Reply{Proto: c.Out.Proto}, Position{}, 0
+	c.Out, c.ReadAt, c.FirstTried, c.Rerouted, c.Loads = Reply{Proto: c.Out.Proto}, Position{}, 0, false, nil
 	c.state.Store(pending)
+}
+
+// BeforeFinish makes Finish call f once the reply is final, before the call's owner learns of it. f must not block. Only the
+// call's current executor may call BeforeFinish.
+func (c *Call) BeforeFinish(f func(*Call)) {
+	if earlier := c.beforeFinish; earlier != nil {
+		c.beforeFinish = func(c *Call) {
+			f(c)
+			earlier(c)
+		}
+		return
+	}
+	c.beforeFinish = f
 }
 
 // Finish completes the call with the reply in Out. It must be called exactly once, from any goroutine.
 func (c *Call) Finish() {
+	if f := c.Layout.OnRejected; f != nil && IsLayoutError(c.Out.Buf) && f(c) {
+		return
+	}
+	if f := c.beforeFinish; f != nil {
+		c.beforeFinish = nil
+		f(c)
+	}
 	if f := c.OnComplete; f != nil {
 		c.state.Store(complete)
 		f(c)

@@ -45,7 +45,8 @@ func TestMergedRepliesMatchSinglePartition(t *testing.T) {
 		key := rapid.Custom(func(t *rapid.T) string { return fmt.Sprintf("k%d", rapid.IntRange(0, 30).Draw(t, "k")) })
 		for range rapid.IntRange(1, 20).Draw(t, "commands") {
 			keys := rapid.SliceOfN(key, 1, 10).Draw(t, "keys")
-			line := rapid.SampledFrom([]string{"MSET", "MGET", "DEL", "UNLINK", "EXISTS", "TOUCH", "MSETEX", "DBSIZE", "FLUSHALL", "GET"}).Draw(t, "name")
+			line := rapid.SampledFrom([]string{"MSET", "MGET", "DEL", "UNLINK", "EXISTS", "TOUCH", "MSETEX", "DBSIZE", "FLUSHALL", "GET"}).
+				Draw(t, "name")
 			switch line {
 			case "MSET":
 				for i, k := range keys {
@@ -111,7 +112,8 @@ func TestInvalidCallIsRejectedBeforeSplitting(t *testing.T) {
 func TestInterdependentKeysRequireOneSlot(t *testing.T) {
 	c := catalogtest.NewCluster(16)
 	for _, line := range []string{
-		"MSETNX a 1 b 2", "MSETEX 2 a 1 b 2 NX", "MSETEX 2 a 1 b 2 EX 10 xx", "RENAME a b", "RENAMENX a b", "COPY a b", "LCS a b", "BITOP OR a b", "BITOP OR a a b",
+		"MSETNX a 1 b 2", "MSETEX 2 a 1 b 2 NX", "MSETEX 2 a 1 b 2 EX 10 xx", "RENAME a b", "RENAMENX a b", "COPY a b", "LCS a b", "BITOP OR a b",
+		"BITOP OR a a b",
 	} {
 		require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", c.Do(catalogtest.Call(t, line)), line)
 	}

@@ -36,7 +36,8 @@ var categoryNames = []struct {
 }{
 	{CategoryKeyspace, "@keyspace"}, {categoryRead, "@read"}, {categoryWrite, "@write"},
 	{CategorySet, "@set"}, {CategorySortedSet, "@sortedset"}, {CategoryList, "@list"}, {CategoryHash, "@hash"},
-	{CategoryString, "@string"}, {CategoryBitmap, "@bitmap"}, {CategoryHyperLogLog, "@hyperloglog"}, {CategoryGeo, "@geo"}, {CategoryStream, "@stream"}, {CategoryPubSub, "@pubsub"},
+	{CategoryString, "@string"}, {CategoryBitmap, "@bitmap"}, {CategoryHyperLogLog, "@hyperloglog"}, {CategoryGeo, "@geo"},
+	{CategoryStream, "@stream"}, {CategoryPubSub, "@pubsub"},
 	{CategoryAdmin, "@admin"}, {categoryFast, "@fast"}, {categorySlow, "@slow"},
 	{CategoryBlocking, "@blocking"}, {CategoryDangerous, "@dangerous"}, {CategoryConnection, "@connection"},
 	{CategoryTransaction, "@transaction"}, {CategoryScripting, "@scripting"},

@@ -53,8 +53,10 @@ func TestNoOpWritesAreNotCounted(t *testing.T) {
 		line    string
 		changes uint64
 	}{
-		{"SET k 1", 1}, {"SETNX k 2", 0}, {"SETBIT b 0 0", 1}, {"SETBIT b 0 0", 0}, {"SETBIT b 0 1", 1}, {"SETBIT b 90 0", 1}, {"BITFIELD b SET i5 0 0", 1},
-		{"BITFIELD b SET i5 0 0", 0}, {"DEL none", 0}, {"RPUSH l a b c", 1}, {"LMOVE l m LEFT LEFT", 1}, {"LPOP none", 0}, {"EVAL redis.call('get','k') 0", 0},
+		{"SET k 1", 1}, {"SETNX k 2", 0}, {"SETBIT b 0 0", 1}, {"SETBIT b 0 0", 0}, {"SETBIT b 0 1", 1}, {"SETBIT b 90 0", 1},
+		{"BITFIELD b SET i5 0 0", 1},
+		{"BITFIELD b SET i5 0 0", 0}, {"DEL none", 0}, {"RPUSH l a b c", 1}, {"LMOVE l m LEFT LEFT", 1}, {"LPOP none", 0},
+		{"EVAL redis.call('get','k') 0", 0},
 		{"EVAL redis.call('incr','k')redis.call('get','k')redis.call('del','k') 0", 2},
 	} {
 		line := catalogtest.Args(try.line)

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"math/rand/v2"
 	"sync"
 
@@ -16,10 +15,16 @@ type Context struct {
 	// Now is the time in milliseconds since the Unix epoch. For a write it is
 	// the leader's, taken from the batch by Begin.
 	Now int64
+	// Format is the format of the batch or script that is running, or 0 outside the log. See Allows.
+	Format int
 	// Partition is the store's partition, and Partitions the total number of partitions.
 	Partition, Partitions uint32
+	// HasAllSlots is set if the store belongs to the only partition with slots; see SetStore.
+	HasAllSlots bool
 	// Databases specifies which databases of the cluster are single-partition.
 	Databases ring.Layout
+	// LayoutChange is the store's latest change of layout, which overrides the cluster's initial Databases; see SetStore.
+	LayoutChange ring.LayoutChange
 	// Database is the database that DatabaseWide commands operate on; stored keys encode their own database.
 	// SinglePartition is set if this partition holds all of that database.
 	Database        int
@@ -33,7 +38,7 @@ type Context struct {
 	// InLegacyScript is set if that script is in a batch of a format before 5, so commands must reply as they did in
 	// that format.
 	InLegacyScript bool
-	// Fed, if set, is called for each key to which a script may have added elements.
+	// OnKeyReady, if set, is called for each key to which a script may have added elements.
 	OnKeyReady func(key []byte)
 	// Messages holds the messages published by commands. The context's owner delivers them if it was the leader at the
 	// time, and clears the slice.
@@ -43,8 +48,29 @@ type Context struct {
 	// Executed, if set, is called after each command that Execute ran, with its reply.
 	Executed func(spec *Spec, args [][]byte, reply []byte)
 
+	// Workspace is set if the store is a temporary one that holds copies of keys from several partitions.
+	Workspace Workspace
+	// Equivalents is set by a write in a Workspace whose parts would do more in their partitions than it has done, as for a truncated
+	// XREADGROUP. It holds single-key commands with the same effect. The workspace clears it.
+	Equivalents [][][]byte
+	// ServerQueries, if set, lets scripts call commands that describe the server.
+	ServerQueries *ServerQueries
+
+	// CountsLookups is set if commands add to Lookups, which only one replica may do. The context's owner clears Lookups.
+	CountsLookups bool
+	Lookups       Lookups
+
 	// Split is the partition split requested by a command, if any. The context's owner clears it.
 	Split *SplitRequest
+	// Merge is the step of a partition merge requested by a command, if any. The context's owner clears it.
+	Merge *MergeRequest
+	// CopyFrozen is set when a command has completed the copy of a child partition. The context's owner clears it.
+	CopyFrozen bool
+	// ReplayChild applies log entries of a child partition to its copy. It is nil unless the context applies a log.
+	ReplayChild func(entries [][]byte) error
+	// ReplayPrimary applies a batch from the log of a primary cluster to the store. It is nil unless the context applies the
+	// partition's own log.
+	ReplayPrimary func(Batch) error
 
 	// TxnProgressed is set when a step of a cross-partition transaction has run, so waiting calls may be able to
 	// proceed. Unlocked lists the keys that were unlocked; they alias the command's arguments. The context's owner
@@ -54,13 +80,6 @@ type Context struct {
 
 	scanned uint32 // the partition named by the last cursor passed to Cursor
 
-	gathered map[string]struct{} // see CanAccess
-	missing  [][]byte            // see CanAccess
-	listed   map[string]struct{} // see HasKeysMatching
-	unlisted [][]byte            // see HasKeysMatching
-
-	serverQueries *ServerQueries // see QueryServer
-
 	inline, needsOffload bool // see ShouldOffload
 
 	// checkLocks is set while a read runs in a partition that has transaction locks. hitLock is set when the read
@@ -68,15 +87,22 @@ type Context struct {
 	checkLocks, hitLock bool
 	inFlightSince       int64 // see Call.InFlightSince
 
+	isRead, noTouch bool // the context belongs to a ContextPool; see Call.NoTouch
+	misses          int  // lookups of the running command that found no key
+
 	unchanged bool // see MarkUnchanged
+	nonLocal  bool // see MarkNonLocal
 
 	hasRead bool // see recordRead
 	readAt  uint64
 	reads   *ReadSet // see CollectReads
 
-	grown int64 // see Grown
+	grown  int64         // see Grown
+	growth growthAccount // see LimitGrowth
 
-	random rand.PCG // see Random
+	random   rand.PCG // see Random
+	choices  rand.PCG // see Choice
+	hasDrawn bool     // see HasDrawnRandom
 	// scratch is a reusable buffer for building values.
 	scratch []byte
 }
@@ -100,15 +126,9 @@ func (c *Context) SetString(key, value []byte, expireAt int64) {
 }
 
 // CanAccess reports whether key can be accessed in this store, which is not the case if it belongs to another partition.
-// In a gathered store, a key that has not been fetched is recorded as missing and treated as absent; the current
-// attempt is then discarded and repeated with that key.
 func (c *Context) CanAccess(key []byte) bool {
-	if c.gathered != nil {
-		if _, here := c.gathered[string(key)]; !here && key != nil {
-			c.gathered[string(key)] = struct{}{}
-			c.missing = append(c.missing, bytes.Clone(key))
-		}
-		return key != nil
+	if c.Workspace != nil {
+		return key != nil && c.Workspace.Load(key)
 	}
 	if c.checkLocks && blocksRead(c.Store, c.Partition, key) {
 		c.hitLock = true
@@ -117,8 +137,17 @@ func (c *Context) CanAccess(key []byte) bool {
 	return c.Partitions <= 1 || c.Store.Owns(key)
 }
 
-// IsGathered reports whether the store is a temporary one that holds copies of keys from several partitions.
-func (c *Context) IsGathered() bool { return c.gathered != nil }
+// SetStore makes the context run commands on the store of its partition. partitions comes from the node's cluster map, which may be
+// older or newer than the entry that is applied. Only the store's slots therefore decide whether there are other partitions, and
+// nothing that a command writes may depend on their number. The caller must hold the store's lock.
+func (c *Context) SetStore(st *store.Store, partitions uint32) {
+	c.Store, c.Partitions, c.HasAllSlots = st, partitions, st.OwnsAllSlots()
+	c.LayoutChange = st.LayoutChange()
+	c.Databases = c.LayoutChange.Or(c.Databases)
+	if !c.HasAllSlots {
+		c.Partitions = max(partitions, c.Partition+1, 2)
+	}
+}
 
 // Grown returns the number of bytes that large scripts have added since the start of the batch.
 func (c *Context) Grown() int64 { return c.grown }
@@ -164,34 +193,30 @@ func (c *Context) ShouldOffload(elements int) bool {
 // ContextPool is a pool of contexts that lets reads run without allocating. The zero value is ready to use, and it is safe
 // for concurrent use.
 type ContextPool struct {
-	pool   sync.Pool
-	locker timedLocker
+	pool sync.Pool
 }
 
-// Read runs a read under the store's read lock and writes the reply to c.Out without completing the call. now is in
-// milliseconds since the Unix epoch. If a cross-partition transaction has locked one of the keys, or the partition has
-// split since the call was routed, Read only sets Call.Locked or Call.WrongPartition.
+// Read runs a read and writes the reply to c.Out without completing the call. now is in milliseconds since the Unix epoch.
+// If a cross-partition transaction has locked one of the keys, or the partition has split since the call was routed, Read
+// only sets Call.Locked or Call.WrongPartition. It does not lock the store; for a shared store, use state.Store.Read.
 func (p *ContextPool) Read(c *Call, st *store.Store, now int64, partition, partitions uint32, databases ring.Layout) {
 	ctx, ok := p.pool.Get().(*Context)
 	if !ok {
 		ctx = new(Context)
 	}
-	ctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases = st, now, partition, partitions, databases
-	ctx.inline, ctx.needsOffload = c.Inline, false
-	if c.Inline {
-		ctx.needsOffload = !p.locker.rLock(&st.RWMutex)
-	} else {
-		st.RLock()
+	ctx.Now, ctx.Partition, ctx.Databases = now, partition, databases
+	if ctx.SetStore(st, partitions); ctx.LayoutChange.Count > 0 {
+		ctx.Now = max(now, st.LayoutTime()) // the caller may have read its clock before the change was applied
 	}
-	if !ctx.needsOffload {
-		c.readLocked(ctx)
-		st.RUnlock()
-	}
+	ctx.inline, ctx.needsOffload, ctx.isRead, ctx.noTouch = c.Inline, false, true, c.NoTouch
+	ctx.CountsLookups = true
+	c.readLocked(ctx)
 	if c.NeedsOffload = ctx.needsOffload; ctx.needsOffload {
 		c.Out.Reset() // a transaction may have written part of its reply
 	}
-	ctx.Store = nil
-	p.pool.Put(ctx)
+	if ctx.Store = nil; !st.Missed() { // otherwise a command may have been interrupted
+		p.pool.Put(ctx)
+	}
 }
 
 // readLocked runs a read while the caller holds the lock of the context's store.
@@ -200,11 +225,24 @@ func (c *Call) readLocked(ctx *Context) {
 	if c.WrongPartition = ctx.Partitions > 1 && c.IsWrongPartition(st); c.WrongPartition {
 		return
 	}
+	if access := st.Access(); access != store.Writable && c.stoppedByAccess(access) {
+		return
+	}
 	if c.Locked = st.MetadataCount(store.Transactions) > 0 && c.blockedByLock(st, partition); !c.Locked {
-		ctx.checkLocks, ctx.hitLock = !c.ReadAny && st.MetadataCount(store.Transactions) > 0, false
+		if c.IsWrongLayout(ctx.LayoutChange) {
+			c.Out.LayoutError(ctx.LayoutChange)
+			return
+		}
+		ctx.checkLocks, ctx.hitLock = c.respectsLocks() && st.MetadataCount(store.Transactions) > 0, false
 		ctx.CollectReads(c.ReadSet())
 		ctx.inFlightSince = c.InFlightSince
-		c.runRead(ctx)
+		if c.runRead(ctx); st.Missed() {
+			return
+		}
+		if !ctx.needsOffload && !ctx.hitLock {
+			ctx.recordUses(c.Spec, c.Args)
+			st.CountLookups(ctx.Lookups.Hits, ctx.Lookups.Misses)
+		}
 		ctx.CollectReads(nil)
 		c.ReadAt = Position{Known: true, Partition: partition, Revision: st.Revision()}
 		if c.Locked = ctx.hitLock; c.Locked {

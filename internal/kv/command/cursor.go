@@ -59,3 +59,39 @@ func ParseCursor(arg []byte) (uint64, bool) {
 	n, err := strconv.ParseUint(string(arg), 10, 64)
 	return n, err == nil
 }
+
+// A merge moves keys into a partition that a scan may have passed. The cursors that clients get therefore carry the number
+// of merges so far, modulo stampCount, above the partition number, and a scan starts over when that number changes.
+const (
+	stampShift = CursorBits + 14
+	stampCount = 113 // fits in 7 bits, and divides no difference between two numbers of partitions that are powers of two
+)
+
+// StampCursor adds the number of merges to a cursor. The end of a scan remains 0.
+func StampCursor(cursor uint64, merges int) uint64 {
+	if cursor == 0 {
+		return 0
+	}
+	return cursor | uint64(merges%stampCount)<<stampShift
+}
+
+// UnstampCursor undoes StampCursor, or returns the start of a scan if the number of merges differs. It returns an invalid
+// cursor unchanged.
+func UnstampCursor(arg []byte, merges int) []byte {
+	n, ok := ParseCursor(arg)
+	switch stamp := n >> stampShift; {
+	case !ok || stamp >= stampCount || merges == 0:
+		return arg
+	case stamp != uint64(merges%stampCount):
+		n = 0
+	}
+	return strconv.AppendUint(nil, WithoutStamp(n), 10)
+}
+
+// WithoutStamp returns the partition number and the position of a cursor.
+func WithoutStamp(cursor uint64) uint64 { return cursor & (1<<stampShift - 1) }
+
+// IsStaleCursor reports whether a scan starts over at a cursor.
+func IsStaleCursor(cursor uint64, merges int) bool {
+	return cursor != 0 && cursor>>stampShift != uint64(merges%stampCount)
+}

@@ -105,10 +105,6 @@ func ClientCommand(spec *Spec, args [][]byte) (*Spec, [][]byte) {
 	if isDatabaseWrapper(spec) {
 		return spec.table.Executable(args[2:]), args[2:]
 	}
-	if spec == moveSpec {
-		database, name := ring.ParseStoredKey(args[2])
-		return spec.table.byName["move"], [][]byte{[]byte("move"), name, strconv.AppendInt(nil, int64(database), 10)}
-	}
 	if spec.ClientArgs != nil {
 		args = spec.ClientArgs(args)
 		asked := spec.table.Lookup(args[0])
@@ -137,7 +133,11 @@ func unqualifyKeys(args [][]byte) [][]byte {
 func runInDatabase(c *Context, args [][]byte, r *Reply) {
 	database, whole := c.Database, c.SinglePartition
 	c.Database, c.SinglePartition = ring.Database(args[1]), true
-	c.Execute(c.Table.Executable(args[2:]), args[2:], r)
+	spec := c.Table.Executable(args[2:])
+	if pattern, ok := spec.KeyPattern(args[2:]); ok {
+		c.HasKeysMatching(spec, pattern) // a workspace has to load them
+	}
+	c.Execute(spec, args[2:], r)
 	c.Database, c.SinglePartition = database, whole
 }
 
@@ -146,13 +146,41 @@ var moveSpec = &Spec{
 	Name: "ringkv.move", Arity: 3, Format: formats.Databases,
 	Flags: Write | Internal, Scope: Key, KeySpecs: SourceAndDestination(KeyRW|KeyAccess|KeyDelete, KeyOW|KeyInsert),
 	Run: func(c *Context, args [][]byte, r *Reply) {
-		if !c.Item(args[1]).Exists() || c.Item(args[2]).Exists() {
+		if !c.Head(args[1]).Exists() || c.Head(args[2]).Exists() {
 			r.Int(0)
 			return
 		}
 		c.Store.Rename(args[1], args[2])
 		r.Int(1)
 	},
+	ClientArgs: func(args [][]byte) [][]byte {
+		database, name := ring.ParseStoredKey(args[2])
+		return [][]byte{[]byte("move"), name, strconv.AppendInt(nil, int64(database), 10)}
+	},
+}
+
+// SwapDatabases parses the arguments of a client's SWAPDB. On failure it writes an error reply.
+func SwapDatabases(args [][]byte, r *Reply) (databases [2]int, ok bool) {
+	for i, which := range []string{"first", "second"} {
+		if databases[i], ok = DatabaseArg(args[1+i], "ERR invalid "+which+" DB index", r); !ok {
+			break
+		}
+	}
+	return databases, ok
+}
+
+// ErrNestedSwap is the reply to a SWAPDB that has not been converted to an internal command.
+const ErrNestedSwap = "ERR SWAPDB cannot be part of a transaction or a script"
+
+// ErrNestedMove is the reply to a transaction for which NestsMove is true, before formats.NestedMove.
+const ErrNestedMove = "ERR 'move' in a transaction is unavailable until every node runs a version that supports it"
+
+// NestsMove reports whether a command is a program that contains RINGKV.MOVE.
+func (s *Spec) NestsMove(args [][]byte) (found bool) {
+	if s.Program != nil {
+		s.forEachCommand(args, func(nested *Spec, _ [][]byte) { found = found || nested == moveSpec })
+	}
+	return found
 }
 
 // Move returns the command that moves a key from one database into another.

@@ -21,10 +21,5 @@
 // Semantics and error messages follow Redis 7.2. Deviations are recorded in Spec.Difference, from which
 // docs/use/commands.md is generated.
 //
-// # Adding a data type
-//
-//   - Add a store.Kind, and an accessor in package keyspace.
-//   - Create a package next to types/strings with a Commands table, and register it in package catalog.
-//   - Add its group to groupCategories, and extend the generic commands in types/keys: TYPE,
-//     OBJECT ENCODING, DUMP, RESTORE and COPY.
+// To add a data type, see package valuetype.
 package command

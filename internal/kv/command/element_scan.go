@@ -87,17 +87,17 @@ type ScanResult struct {
 func (c *Context) NewScanResult() ScanResult { return ScanResult{replies: Reply{Buf: c.Scratch()}} }
 
 // Add appends one part of an element, such as a field or its value, unless the reply is already too long.
-func (f *ScanResult) Add(part []byte) {
-	if f.replies.IsError() {
+func (r *ScanResult) Add(part []byte) {
+	if r.replies.IsError() {
 		return
 	}
-	f.n++
-	f.replies.Bulk(part)
-	f.replies.Fits(0, "scan with NOVALUES, and ask for the long values one by one")
+	r.n++
+	r.replies.Bulk(part)
+	r.replies.Fits(0, "scan with NOVALUES, and ask for the long values one by one")
 }
 
 // IsFull reports whether the reply is large enough that the remaining elements should be left to the next call.
-func (f *ScanResult) IsFull() bool { return len(f.replies.Buf) > maxScanReply }
+func (r *ScanResult) IsFull() bool { return len(r.replies.Buf) > maxScanReply }
 
 // ReplyScan writes the reply to a scan: the next cursor and the elements found.
 func (c *Context) ReplyScan(next uint64, f *ScanResult, r *Reply) {

@@ -24,10 +24,11 @@ const (
 	ErrCursor        = "ERR invalid cursor"
 	ErrCrossSlot     = "CROSSSLOT Keys in request don't hash to the same slot"
 	// ErrCrossSlotPlain is ErrCrossSlot with advice for clients that can select a database.
-	ErrCrossSlotPlain = ErrCrossSlot + ": give the keys the same {hash tag}, or use a single-partition database (SELECT 1, or a new " +
-		"cluster with spec.databases: Whole)"
+	ErrCrossSlotPlain = ErrCrossSlot + ": give the keys the same {hash tag}, or use a single-partition database (SELECT 1, or " +
+		"spec.databases: Whole)"
 	// ErrNonLocalKey is the reply of a script that accesses a key in another partition when its keys cannot be gathered.
-	ErrNonLocalKey = "ERR Script attempted to access a non local key in a cluster node: name all keys in KEYS, or use a database that is whole, as SELECT 1 does"
+	ErrNonLocalKey = "ERR Script attempted to access a non local key in a cluster node: name all keys in KEYS, " +
+		"or use a database that is whole, as SELECT 1 does"
 	// ErrNonLocalKeysFragment appears in the errors of other commands that need undeclared keys.
 	ErrNonLocalKeysFragment = "its keys may lie in other partitions"
 	ErrOOM                  = "OOM command not allowed when used memory > 'maxmemory'."
@@ -90,7 +91,7 @@ func KeyName(stored []byte) []byte {
 // NeedsNonLocalKeys reports whether reply says that the command had no effect because it needs undeclared keys from other
 // partitions. Scripts can return arbitrary errors, so for them the entire reply must match.
 func (s *Spec) NeedsNonLocalKeys(reply []byte) bool {
-	if s.Group == "scripting" {
+	if s.Group == "scripting" || s.Program != nil {
 		return IsNonLocalError(reply)
 	}
 	return len(reply) > 0 && reply[0] == '-' && bytes.Contains(reply, []byte(ErrNonLocalKeysFragment))

@@ -21,14 +21,17 @@ type fanoutCommand struct {
 	parts []Part
 }
 
-// add appends a command. It returns false if the command cannot be split because its keys are interdependent and in
+// NewFanout returns an empty Fanout.
+func NewFanout(r *Router) *Fanout { return &Fanout{router: r} }
+
+// Add appends a command. It returns false if the command cannot be split because its keys are interdependent and in
 // different partitions.
-func (s *Fanout) add(spec *Spec, args [][]byte, proto uint8) bool {
+func (f *Fanout) Add(spec *Spec, args [][]byte, proto uint8) bool {
 	call := NewCall(spec, args, proto)
-	partition, one := s.router.onePartition(spec, args)
+	partition, one := f.router.OnePartition(spec, args)
 	parts := []Part{{Partition: partition, Call: call}}
-	if all := s.router.affectedPartitions(spec, args); len(all) > 0 {
-		if parts[0].Partition = all[0]; spec.Scope == Partitions && s.router.Partitions > 1 && spec.Phases == nil {
+	if all := f.router.AffectedPartitions(spec, args); len(all) > 0 {
+		if parts[0].Partition = all[0]; spec.Scope == Partitions && f.router.Partitions > 1 && spec.Phases == nil {
 			parts = nil
 			for _, p := range all {
 				parts = append(parts, Part{Partition: p, Call: call.NewPart(args)})
@@ -41,31 +44,49 @@ func (s *Fanout) add(spec *Spec, args [][]byte, proto uint8) bool {
 			return false
 		}
 		if _, last, step := spec.KeyRange(args); last+step <= len(args) { // otherwise the receiving partition rejects it
-			parts = s.router.splitKeys(nil, call)
+			parts = f.router.splitKeys(nil, call)
 		}
 	}
 	for _, p := range parts {
-		share := s.programFor(p.Partition)
+		share := f.programFor(p.Partition)
 		share.commands.Add(spec, p.Call.Args, proto)
 		share.calls = append(share.calls, p.Call)
 	}
-	s.commands = append(s.commands, fanoutCommand{call, parts})
+	f.commands = append(f.commands, fanoutCommand{call, parts})
 	return true
 }
 
-// programFor returns the program of a partition, creating it if necessary.
-func (s *Fanout) programFor(partition uint32) *partitionProgram {
-	i, found := slices.BinarySearchFunc(s.programs, partition, func(s *partitionProgram, p uint32) int { return int(s.partition) - int(p) })
-	if !found {
-		s.programs = slices.Insert(s.programs, i, &partitionProgram{partition: partition})
-	}
-	return s.programs[i]
+// AddTo appends a command for one partition, and returns the call that receives its reply. Replies omits it.
+func (f *Fanout) AddTo(partition uint32, spec *Spec, args [][]byte) *Call {
+	call, share := NewCall(spec, args, 2), f.programFor(partition)
+	share.commands.Add(spec, args, 2)
+	share.calls = append(share.calls, call)
+	return call
 }
 
-// of returns the program of a partition, or nil. s may be nil.
-func (s *Fanout) of(partition uint32) *partitionProgram {
-	if s != nil {
-		for _, share := range s.programs {
+// Prepend inserts a command before the commands of each partition that has any. Replies omits it.
+func (f *Fanout) Prepend(spec *Spec, args [][]byte) {
+	var first Transaction
+	first.Add(spec, args, 2)
+	for _, share := range f.programs {
+		share.commands.commands = slices.Concat(first.commands, share.commands.commands)
+		share.calls = slices.Insert(share.calls, 0, NewCall(spec, args, 2))
+	}
+}
+
+// programFor returns the program of a partition, creating it if necessary.
+func (f *Fanout) programFor(partition uint32) *partitionProgram {
+	i, found := slices.BinarySearchFunc(f.programs, partition, func(f *partitionProgram, p uint32) int { return int(f.partition) - int(p) })
+	if !found {
+		f.programs = slices.Insert(f.programs, i, &partitionProgram{partition: partition})
+	}
+	return f.programs[i]
+}
+
+// of returns the program of a partition, or nil. f may be nil.
+func (f *Fanout) of(partition uint32) *partitionProgram {
+	if f != nil {
+		for _, share := range f.programs {
 			if share.partition == partition {
 				return share
 			}
@@ -74,25 +95,55 @@ func (s *Fanout) of(partition uint32) *partitionProgram {
 	return nil
 }
 
-// setReplies distributes the program's reply to its calls, and reports whether the reply was well formed.
-func (s *partitionProgram) setReplies(reply []byte) bool {
-	if s == nil {
+// Commands returns the encoded commands of a partition, for EncodeProgram. f may be nil.
+func (f *Fanout) Commands(partition uint32) []byte {
+	if p := f.of(partition); p != nil {
+		return p.commands.commands
+	}
+	return nil
+}
+
+// Calls returns the calls of a partition, in order. f may be nil.
+func (f *Fanout) Calls(partition uint32) []*Call {
+	if p := f.of(partition); p != nil {
+		return p.calls
+	}
+	return nil
+}
+
+// SetReplies distributes the reply to a partition's program to its calls, and reports whether the reply was well formed. f may
+// be nil.
+func (f *Fanout) SetReplies(partition uint32, reply []byte) bool {
+	return f.of(partition).setReplies(reply)
+}
+
+func (p *partitionProgram) setReplies(reply []byte) bool {
+	if p == nil {
 		return true
 	}
 	elements, ok := Elements(reply)
-	if !ok || len(elements) != len(s.calls) {
+	if !ok || len(elements) != len(p.calls) {
 		return false
 	}
 	for i, e := range elements {
-		s.calls[i].Out.Buf = e[:len(e):len(e)]
+		p.calls[i].Out.Buf = e[:len(e):len(e)]
 	}
 	return true
 }
 
-// replies returns the merged reply of each command, in order. All programs must have received their replies.
-func (s *Fanout) replies() [][]byte {
-	out := make([][]byte, len(s.commands))
-	for i, c := range s.commands {
+// NeedsReplies reports whether Replies depends on the reply to a partition's program. It does unless the program has only parts of
+// split commands that reply OK. A command that was not split has no other source for its reply, and may have failed.
+func (f *Fanout) NeedsReplies(partition uint32) bool {
+	return slices.ContainsFunc(f.commands, func(c fanoutCommand) bool {
+		isImplied := c.call.Spec.Merge == MergeOK && c.parts[0].Call != c.call
+		return !isImplied && slices.ContainsFunc(c.parts, func(p Part) bool { return p.Partition == partition })
+	})
+}
+
+// Replies returns the merged reply of each command, in order. The programs for which NeedsReplies is true must have their replies.
+func (f *Fanout) Replies() [][]byte {
+	out := make([][]byte, len(f.commands))
+	for i, c := range f.commands {
 		if c.parts[0].Call != c.call {
 			mergeReplies(c.call, c.parts)
 		}

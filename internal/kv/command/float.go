@@ -34,6 +34,7 @@ func ParseLongDouble(b []byte) (LongDouble, bool) {
 	}
 	if Is(digits, "INF") && len(digits) == 3 || Is(digits, "INFINITY") && len(digits) == 8 {
 		d.infinite = true
+		d.f.SetInf(b[0] == '-')
 		return d, true
 	}
 	base := 10
@@ -152,7 +153,31 @@ func (d LongDouble) Plus(e LongDouble) (LongDouble, bool) {
 }
 
 // Sign returns -1, 0 or 1 according to the sign of d. It returns 0 if d is infinite.
-func (d LongDouble) Sign() int { return d.f.Sign() }
+func (d LongDouble) Sign() int {
+	if d.infinite {
+		return 0
+	}
+	return d.f.Sign()
+}
+
+// IsInf reports whether d is infinite.
+func (d LongDouble) IsInf() bool { return d.infinite }
+
+// Compare returns -1, 0 or 1 if d is less than, equal to or greater than e.
+func (d LongDouble) Compare(e LongDouble) int { return d.f.Cmp(&e.f) }
+
+// Negated returns -d.
+func (d LongDouble) Negated() (n LongDouble) {
+	n.f.Neg(&d.f)
+	n.infinite = d.infinite
+	return n
+}
+
+// MaxLongDouble returns the largest finite LongDouble.
+func MaxLongDouble() (d LongDouble) {
+	d.f.SetMantExp(new(big.Float).SetUint64(1<<longDoubleBits-1), maxExponent-longDoubleBits)
+	return d
+}
 
 // Text formats d with at most 17 fractional digits and no exponent.
 func (d LongDouble) Text() []byte {

@@ -63,7 +63,8 @@ func mayTakeMegabytes(spec *command.Spec, args [][]byte) bool {
 func FuzzCommands(f *testing.F) {
 	for _, line := range []string{
 		"SET\xffk\xffv\xffEX\xff10\xfeGET\xffk\xfeGETEX\xffk\xffPERSIST", "INCRBYFLOAT\xffk\xff1e10\xfeAPPEND\xffk\xffx\xfeKEYS\xff[*",
-		"MSET\xffa\xff1\xffb\xff2\xfeMGET\xffa\xffb\xfeSCAN\xff0\xffCOUNT\xff5\xfeDEL\xffa", "SETRANGE\xffk\xff5\xffx\xfeGETRANGE\xffk\xff0\xff-1",
+		"MSET\xffa\xff1\xffb\xff2\xfeMGET\xffa\xffb\xfeSCAN\xff0\xffCOUNT\xff5\xfeDEL\xffa",
+		"SETRANGE\xffk\xff5\xffx\xfeGETRANGE\xffk\xff0\xff-1",
 		"SETBIT\xffk\xff7\xff1\xfeGETBIT\xffk\xff7\xfeBITCOUNT\xffk\xff0\xff-1\xffBIT\xfeBITPOS\xffk\xff1\xfeBITOP\xffNOT\xffj\xffk",
 		"BITFIELD\xffk\xffOVERFLOW\xffSAT\xffINCRBY\xffi5\xff#1\xff100\xffSET\xffu63\xff3\xff-1\xffGET\xffu8\xff0\xfeBITFIELD_RO\xffk\xffGET\xffi64\xff1",
 		"MSETNX\xffa\xff1\xfeMSETEX\xff1\xffa\xff2\xffXX\xffKEEPTTL\xfeSET\xffa\xff3\xffIFEQ\xff2\xfeDELIFEQ\xffa\xff3",
@@ -122,11 +123,14 @@ func TestCommandTableIsValid(t *testing.T) {
 		require.NotEmpty(t, s.FullName)
 		require.NotZero(t, s.Arity, s.FullName)
 		require.Equal(t, s.Scope == command.Connection, s.Run == nil, "%s: only connection commands lack Run", s.FullName)
-		require.Equal(t, s.Scope == command.Key || s.Scope == command.Keys || s.Name == "watch" || s.Name == "move" || s.Name == "migrate" || strings.HasPrefix(s.Name, "ringkv.swapdb"), s.HasKeys() || s.Scope == command.Key && (s.Group == "scripting" || s.Name == "ringkv.settings"), "%s: keys", s.FullName)
+		require.Equal(t, s.Scope == command.Key || s.Scope == command.Keys || s.Name == "watch" || s.Name == "move" || s.Name == "migrate" ||
+			strings.HasPrefix(s.Name, "ringkv.swapdb"),
+			s.HasKeys() || s.Scope == command.Key && (s.Group == "scripting" || s.Name == "ringkv.settings"), "%s: keys", s.FullName)
 		if s.Scope != command.Connection {
 			require.True(t, s.IsWrite() != (s.Flags&command.ReadOnly != 0), "%s must be either a write or read-only", s.FullName)
 		}
-		require.Equal(t, s.Scope == command.Keys || s.Scope == command.Partitions, s.Merge != command.MergeNone, "%s: exactly the multi-partition commands need Merge", s.FullName)
+		require.Equal(t, s.Scope == command.Keys || s.Scope == command.Partitions, s.Merge != command.MergeNone,
+			"%s: exactly the multi-partition commands need Merge", s.FullName)
 		require.False(t, s.Flags&command.DenyOOM != 0 && !s.IsWrite(), s.FullName)
 		require.False(t, s.Length != nil && s.Flags&command.DenyOOM == 0, "%s can grow a value, so it needs DenyOOM", s.FullName)
 		if s.Flags&command.Internal == 0 {

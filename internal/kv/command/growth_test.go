@@ -51,3 +51,22 @@ func TestGrowthEstimate(t *testing.T) {
 		require.InDelta(t, want, command.NewCall(spec, args, 2).Growth(c.Store), 100, "in a transaction: %s", line)
 	}
 }
+
+func TestATransactionGrowsEachValueOnce(t *testing.T) {
+	c := catalogtest.NewContext()
+	for lines, want := range map[string]int64{
+		"SETBIT j 79999 1; SETBIT j 79998 1; SETRANGE j 9000 x": 10_000,
+		"SETBIT j 79999 1; SETRANGE j 19999 x":                  20_000,
+		"SETBIT j 79999 1; SETBIT k 79999 1":                    20_000,
+		"SETBIT j 79999 1; RENAME j k; SETBIT j 79999 1":        20_000,
+		"SETBIT j 79999 1; SETBIT j 79998 1; COPY j k":          20_000,
+	} {
+		var tx command.Transaction
+		for line := range strings.SplitSeq(lines, "; ") {
+			call := catalogtest.Call(t, line)
+			tx.Add(call.Spec, call.Args, 2)
+		}
+		spec, args := tx.Command(nil)
+		require.InDelta(t, want, command.NewCall(spec, args, 2).Growth(c.Store), 200, lines)
+	}
+}

@@ -1,5 +1,7 @@
 package command
 
+import "slices"
+
 // KeySpec locates some of a command's keys among its arguments and describes how the command uses them. As in Redis 7
 // key specifications, the search starts at an index and covers a range or a counted number of keys.
 type KeySpec struct {
@@ -21,7 +23,7 @@ type KeySpec struct {
 	Advertised bool
 	// Paired is set if the keys that follow After are themselves followed by one argument per key, as in XREAD.
 	Paired bool
-	// Others, if set, reports whether the command reads keys whose names are derived from stored values, as SORT BY
+	// ReadsPatternKeys, if set, reports whether the command reads keys whose names are derived from stored values, as SORT BY
 	// does. That requires read permission on all keys. Such a spec matches no arguments.
 	ReadsPatternKeys func(args [][]byte) bool
 	// Notes are shown by COMMAND INFO.
@@ -230,4 +232,17 @@ func AllKeys(step int, flags KeyFlags) []KeySpec {
 // SourceAndDestination is a source key at argument 1 and a destination key at argument 2.
 func SourceAndDestination(source, destination KeyFlags) []KeySpec {
 	return []KeySpec{{Flags: source, Begin: 1, Step: 1}, {Flags: destination, Begin: 2, Step: 1}}
+}
+
+// SingleKeyArgs returns the arguments of a command on a list of keys, such as BLPOP or XREADGROUP, with all keys but the i-th removed.
+func (s *Spec) SingleKeyArgs(args [][]byte, i int) [][]byte {
+	first, last, _ := s.KeyRange(args)
+	single := append(slices.Clone(args[:first]), args[first+i])
+	if s.KeySpecs[0].Paired {
+		return append(single, args[last+1+i])
+	}
+	if k := s.KeySpecs[0]; k.ByCount {
+		single[k.Begin] = []byte("1")
+	}
+	return append(single, args[last+1:]...)
 }

@@ -32,7 +32,9 @@ func TestRoutingUsesAllKeySpecs(t *testing.T) {
 		{"zunionstore {a}1 3 {a}2 {b}3", counted, []int{1}, false},
 	} {
 		args := catalogtest.Args(test.line)
-		spec := &command.Spec{Name: string(args[0]), Group: "generic", Arity: -2, Scope: command.Key, KeySpecs: []command.KeySpec{read, test.spec}}
+		spec := &command.Spec{
+			Name: string(args[0]), Group: "generic", Arity: -2, Scope: command.Key, KeySpecs: []command.KeySpec{read, test.spec},
+		}
 		command.NewTable([]*command.Spec{spec})
 		var keys []int
 		for _, k := range spec.KeyArgs(args) {

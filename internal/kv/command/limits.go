@@ -63,3 +63,9 @@ var replyTooLong = "ERR the reply would have more than " + strconv.Itoa(MaxReply
 
 // ErrReplyTooLong replaces a reply longer than MaxReplyBytes if the command has no more specific advice.
 var ErrReplyTooLong = replyTooLong + "read fewer keys at once, or use a pipeline"
+
+// MaxGatheredBytes limits the total size of the values that a cross-partition call can gather.
+const MaxGatheredBytes = 32 << 20
+
+// ErrSwapTooLarge is the start of the reply to a SWAPDB whose databases exceed MaxGatheredBytes.
+var ErrSwapTooLarge = "ERR the two databases hold more than " + strconv.Itoa(MaxGatheredBytes>>20) + " MiB"

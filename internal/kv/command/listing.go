@@ -1,6 +1,11 @@
 package command
 
-import "bytes"
+import (
+	"fmt"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
+)
 
 var matchAll = []byte("*")
 
@@ -23,14 +28,43 @@ func (s *Spec) KeyPattern(args [][]byte) (pattern []byte, ok bool) {
 	return nil, false
 }
 
-// HasKeysMatching reports whether the store holds all keys of database 0 that match pattern. In a gathered store, a pattern
-// whose keys have not been fetched is recorded, and the call is repeated with those keys.
-func (c *Context) HasKeysMatching(pattern []byte) bool {
-	if c.gathered == nil {
+// HasKeysMatching reports whether the store holds all keys of the current database that match a command's pattern.
+func (c *Context) HasKeysMatching(spec *Spec, pattern []byte) bool {
+	if c.Workspace == nil {
 		return c.Partitions <= 1
 	}
-	if _, listed := c.listed[string(pattern)]; !listed {
-		c.unlisted = append(c.unlisted, bytes.Clone(pattern))
+	if c.SinglePartition {
+		pattern = append(ring.Anchor(c.Database), pattern...)
 	}
-	return true
+	return c.Workspace.LoadMatching(spec, pattern)
+}
+
+// ListKeys returns the call that lists the keys for Workspace.LoadMatching.
+func (t *Table) ListKeys(pattern []byte) *Call {
+	database, local := ring.ParseStoredKey(pattern)
+	spec, args := t.byName["keys"], [][]byte{[]byte("keys"), local}
+	if ring.IsWhole(pattern) {
+		spec, args = InDatabase(database, spec, args)
+	}
+	return NewCall(spec, args, 2)
+}
+
+// ListedKeys returns the stored names of the keys in the reply to ListKeys, or false if the reply is an error.
+func ListedKeys(pattern, reply []byte) (keys [][]byte, ok bool) {
+	keys, ok = Elements(reply)
+	for i := range keys {
+		name, _ := Text(keys[i])
+		keys[i] = slices.Concat(ring.Prefix(pattern), name)
+	}
+	return keys, ok
+}
+
+// TooManyMatches returns the error reply for a pattern that matches more keys than a plan may gather.
+func TooManyMatches(pattern []byte, limit int) string {
+	advice := "use a single-partition database (SELECT 1)"
+	if ring.IsWhole(pattern) {
+		advice = "access other databases in a separate transaction"
+	}
+	_, local := ring.ParseStoredKey(pattern)
+	return fmt.Sprintf("ERR more than %d keys match '%s': %s", limit, local, advice)
 }

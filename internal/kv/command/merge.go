@@ -19,11 +19,11 @@ func mergeReplies(c *Call, parts []Part) {
 	for _, p := range parts {
 		size += len(p.Call.Out.Buf)
 	}
-	if size > maxEncodedReply && !c.Spec.IsWrite() {
+	if size > maxEncodedReply && !c.Spec.IsWrite() && c.Spec.Merge != MergeFound { // which ends the reply early
 		out.Error(ErrReplyTooLong)
 		return
 	}
-	if size > maxUnchargedReply {
+	if size > maxUnchargedReply && c.Spec.Merge != MergeFound {
 		out.Buf = slices.Grow(out.Buf, size+headRoom) // this copy was charged to the parts
 	}
 	var ok bool
@@ -76,6 +76,10 @@ func mergeErrors(c *Call, parts []Part) bool {
 	if first == nil {
 		return false
 	}
+	if IsLayoutError(first.Out.Buf) {
+		c.Out.Buf = append(c.Out.Buf, first.Out.Buf...)
+		return true
+	}
 	message := strings.TrimRight(string(first.Out.Buf[1:]), "\r\n")
 	kind, _, _ := strings.Cut(message, " ")
 	if c.Spec.IsWrite() && failed < len(parts) {
@@ -117,16 +121,18 @@ func mergeMin(out *Reply, parts []Part) bool {
 }
 
 // mergeRandom picks the key of one part, weighted by key count. Each part's reply holds its key count and one key or null.
+// The count is missing if the part was merged from several after a split, or if its leader does not know of a split yet.
 func mergeRandom(out *Reply, parts []Part) bool {
 	total := int64(0)
 	var chosen []byte
 	for _, p := range parts {
-		elements, rest, ok := ReplyHeader(p.Call.Out.Buf, '*')
-		if !ok || elements != 2 {
-			return false
+		n, key := int64(1), p.Call.Out.Buf
+		if elements, rest, ok := ReplyHeader(key, '*'); ok {
+			if n, key, ok = ReplyHeader(rest, ':'); !ok || elements != 2 || n < 0 {
+				return false
+			}
 		}
-		n, key, ok := ReplyHeader(rest, ':')
-		if !ok || n < 0 {
+		if len(key) == 0 || key[0] != '$' && key[0] != '_' {
 			return false
 		}
 		if n == 0 || key[0] == '_' || string(key) == "$-1\r\n" {
@@ -251,7 +257,15 @@ func mergeFound(c *Call, parts []Part) bool {
 		c.Out.NullArray()
 		return true
 	}
-	all = slices.DeleteFunc(all, func(b []byte) bool { return b == nil })
+	size := 0
+	all = slices.DeleteFunc(all, func(b []byte) bool {
+		if b == nil || size > MaxStreamReadBytes && !c.Spec.IsWrite() { // as in one partition, the other streams are left for the next read
+			return true
+		}
+		size += len(b)
+		return false
+	})
+	c.Out.Buf = slices.Grow(c.Out.Buf, size+headRoom)
 	if c.Out.Proto >= 3 {
 		c.Out.Map(len(all))
 	} else {

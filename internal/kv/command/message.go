@@ -7,6 +7,14 @@ type Message struct {
 	Sharded bool
 }
 
+// Subscribers is the set of local pub/sub clients. It must be safe for concurrent use.
+type Subscribers interface {
+	// Deliver sends m to the matching subscribers and returns the number of deliveries. It must not retain m.
+	Deliver(m Message) (clients int)
+	// Query answers a PUBSUB subcommand, given its arguments, for the local clients.
+	Query(query [][]byte) (reply []byte)
+}
+
 // Publish queues a copy of m for delivery after the command has been executed.
 func (c *Context) Publish(m Message) {
 	m.Channel, m.Text = append([]byte(nil), m.Channel...), append([]byte(nil), m.Text...)

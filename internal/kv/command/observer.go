@@ -8,6 +8,13 @@ type Observer interface {
 	Executed(partition uint32, at Revisions)
 }
 
+// TxnObserver is an Observer that is also notified for each partition in which a cross-partition transaction commits.
+type TxnObserver interface {
+	Observer
+	// NeedsOwnRevisions reports whether the revisions must not include the writes of other calls, as they do in a group commit.
+	NeedsOwnRevisions() bool
+}
+
 // Revisions holds the revision of a partition's state before a call, at its first read, and after it. For a read-only
 // call all three are equal. For a write that read nothing, or read only after its last change, Seen equals After.
 type Revisions struct{ Before, Seen, After uint64 }
@@ -22,7 +29,7 @@ type RevisionRecorder struct {
 // ReadSet implements ReadSetObserver.
 func (r *RevisionRecorder) ReadSet() *ReadSet { return r.Reads }
 
-// Executed implements Witness.
+// Executed implements Observer.
 func (r *RevisionRecorder) Executed(_ uint32, at Revisions) { r.Revisions = at }
 
 // recordRead tracks the revision and the keys that commands read. It is called for every command, including nested ones.

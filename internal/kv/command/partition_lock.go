@@ -2,7 +2,6 @@ package command
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -12,7 +11,8 @@ import (
 // locking ring.WholePartitionKey. The name is the same in all partitions.
 var partitionLockName = string(ring.WholePartitionKey(0, 0))
 
-func lockName(key []byte) string {
+// LockName returns the name under which the lock on key is stored.
+func LockName(key []byte) string {
 	if ring.IsWholePartitionKey(key) {
 		return partitionLockName
 	}
@@ -21,8 +21,11 @@ func lockName(key []byte) string {
 
 // lockOn returns the encoded lock on key or on the whole partition, or nil if there is neither.
 func lockOn(st *store.Store, key []byte) []byte {
-	if document := st.Metadata(store.Transactions, lockName(key)); document != nil {
+	if document := st.Metadata(store.Transactions, LockName(key)); document != nil {
 		return document
+	}
+	if l, _ := ParseLock(st.Metadata(store.Transactions, partitionLockName)); l.Databases != 0 && l.Databases>>ring.Database(key)&1 == 0 {
+		return nil
 	}
 	return st.Metadata(store.Transactions, partitionLockName)
 }
@@ -32,9 +35,12 @@ func LocksPartition(s *Spec, args [][]byte) bool {
 	return s.Step == StepLock && slices.ContainsFunc(args[4:], ring.IsWholePartitionKey)
 }
 
-// affectedPartitions returns the partitions that a command operates on as a whole, regardless of its keys, or nil if there are
+// IsSwap reports whether the command is the internal form of SWAPDB.
+func (s *Spec) IsSwap() bool { return s.Scope == Partitions && s.Phases != nil }
+
+// AffectedPartitions returns the partitions that a command operates on as a whole, regardless of its keys, or nil if there are
 // none.
-func (r *Router) affectedPartitions(spec *Spec, args [][]byte) (partitions []uint32) {
+func (r *Router) AffectedPartitions(spec *Spec, args [][]byte) (partitions []uint32) {
 	switch {
 	case spec.Scope == OnePartition:
 		at, _ := cursorPartition(args[1], r.Partitions) // any partition rejects an invalid cursor
@@ -45,44 +51,11 @@ func (r *Router) affectedPartitions(spec *Spec, args [][]byte) (partitions []uin
 		partitions, _ = r.partitionsOf(args[1:3], new(Reply))
 		return partitions
 	}
-	return r.allPartitions()
+	return r.AllPartitions()
 }
 
-// addPartitionLocks adds a partition lock for every partition that one of the commands operates on as a whole. If the
-// commands run on gathered keys rather than in place, they see only those keys; see KeyPattern.
-func (p *Plan) addPartitionLocks(commands []*Call, inPlace bool) (locks bool, errMsg string) {
-	for _, c := range commands {
-		partitions := p.router.affectedPartitions(c.Spec, c.Args)
-		if _, listed := c.Spec.KeyPattern(c.Args); !inPlace && !listed && len(partitions) > 0 {
-			asked, _ := ClientCommand(c.Spec, c.Args)
-			if asked.FullName == "swapdb" {
-				return false, "ERR SWAPDB must be the only command in its transaction"
-			}
-			return false, "ERR '" + strings.ReplaceAll(asked.FullName, "|", " ") + "' affects all keys, and another command combines " +
-				"values from several partitions: " +
-				"use separate transactions, or a single-partition database (SELECT 1)"
-		}
-		if inPlace {
-			for _, partition := range partitions {
-				p.participant(partition).addKey(p.router.partitionLockKey(partition))
-				locks = true
-			}
-		}
-	}
-	if len(p.Participants) == 0 { // a plan needs at least one participant
-		p.participant(p.router.Partition(p.router.Slot(nil))).addKey(nil)
-	}
-	return locks, ""
-}
-
-// needsGathering reports whether a command must run on gathered keys. KEYS does because it is slow: the keys are listed
-// before any lock is taken.
-func (c *Call) needsGathering() bool {
-	return c.Spec.Name == "keys" || c.Spec.AccessesUndeclared != nil && c.Spec.AccessesUndeclared(c.Spec, c.Args)
-}
-
-// allPartitions returns all existing partitions.
-func (r *Router) allPartitions() (partitions []uint32) {
+// AllPartitions returns all existing partitions.
+func (r *Router) AllPartitions() (partitions []uint32) {
 	for p := range r.Partitions {
 		if r.exists(p) {
 			partitions = append(partitions, p)
@@ -100,7 +73,7 @@ func (r *Router) partitionsOf(databases [][]byte, out *Reply) (partitions []uint
 		case !ok:
 			return nil, false
 		case !r.Databases.IsWhole(database):
-			partitions = append(partitions, r.allPartitions()...)
+			partitions = append(partitions, r.AllPartitions()...)
 		default:
 			partitions = append(partitions, r.Partition(r.Slot(ring.Anchor(database))))
 		}
@@ -123,15 +96,15 @@ func (r *Router) routeDatabases(dst []Part, c *Call) []Part {
 		c.Fail("ERR SWAPDB is unavailable until every node runs a version that supports it")
 		return dst
 	}
-	c.Args = r.withPartitionLockKeys(c.Args, partitions)
+	c.Args = r.WithPartitionLockKeys(c.Args, partitions)
 	return append(dst, Part{Partition: MultiPartition, Call: c})
 }
 
-// withPartitionLockKeys returns the arguments of a two-database call followed by the lock keys of the given partitions.
-func (r *Router) withPartitionLockKeys(args [][]byte, partitions []uint32) [][]byte {
+// WithPartitionLockKeys returns the arguments of a two-database call followed by the lock keys of the given partitions.
+func (r *Router) WithPartitionLockKeys(args [][]byte, partitions []uint32) [][]byte {
 	args = slices.Clip(args[:3])
 	for _, p := range partitions {
-		args = append(args, r.partitionLockKey(p))
+		args = append(args, r.PartitionLockKey(p))
 	}
 	return args
 }

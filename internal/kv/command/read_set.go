@@ -45,9 +45,6 @@ func (s *Spec) RunsUndeclaredScript(args [][]byte) (runs bool) {
 	return runs
 }
 
-// Gathers reports whether the commands run on the coordinating node, on copies of keys that are known in advance.
-func (p *Plan) Gathers() bool { return p.gather }
-
 // CollectReads empties a set, and makes scripts add the keys that they read to it. nil ends the collection.
 func (c *Context) CollectReads(s *ReadSet) {
 	if c.reads = s; s != nil {

@@ -21,10 +21,17 @@ func (r *Reply) Reset() { r.Buf, r.skipped, r.dropped = r.Buf[:0], 0, 0 }
 // IsError reports whether the reply begins with an error.
 func (r *Reply) IsError() bool { return len(r.Buf) > 0 && r.Buf[0] == '-' }
 
-func (r *Reply) head(kind byte, n int) {
-	r.Buf = append(r.Buf, kind)
-	r.Buf = strconv.AppendInt(r.Buf, int64(n), 10)
-	r.crlf()
+func (r *Reply) head(kind byte, n int) { r.Buf = appendHead(r.Buf, kind, n) }
+
+// appendHead avoids strconv for the lengths of most elements.
+func appendHead(b []byte, kind byte, n int) []byte {
+	switch u := uint(n); {
+	case u < 10:
+		return append(b, kind, '0'+byte(u), '\r', '\n')
+	case u < 100:
+		return append(b, kind, '0'+byte(u/10), '0'+byte(u%10), '\r', '\n')
+	}
+	return append(strconv.AppendInt(append(b, kind), int64(n), 10), '\r', '\n')
 }
 
 // aggregate begins a reply that has n elements.
@@ -65,9 +72,7 @@ func (r *Reply) Bulk(b []byte) {
 	if !r.hasRoom(int64(len(b)), len(b)+2) {
 		return
 	}
-	r.head('$', len(b))
-	r.Buf = append(r.Buf, b...)
-	r.crlf()
+	r.Buf = append(append(appendHead(r.Buf, '$', len(b)), b...), '\r', '\n')
 }
 
 // Key adds the database-local name of a stored key.

@@ -18,7 +18,7 @@ const (
 type growthPolicy uint8
 
 const (
-	growAlways    growthPolicy = iota // a write's reply, which is never omitted
+	growAlways    growthPolicy = iota // a write's reply, which is built whole; see write_reply.go
 	growIfAllowed                     // a read's reply, limited by the allowance
 	growMeasured                      // likewise, but a long reply is measured, then built by a second run
 	growGranted                       // the second run
@@ -44,6 +44,9 @@ func (r *Reply) MarkUnread() {
 		r.Buf = nil
 	}
 }
+
+// AllowOverdraft sets whether the replies to reads within a write may exceed the memory budget; see Lock.Overdraws.
+func (r *Reply) AllowOverdraft(allowed bool) { r.overdraws = allowed }
 
 // IsComplete reports whether no part of the reply was replaced by an error because of its size.
 func (r *Reply) IsComplete() bool { return r.dropped == 0 }
@@ -113,6 +116,8 @@ func (r *Reply) grow(n int) bool {
 		}
 		return true
 	case r.growth == growMeasured && need > r.doublingLimit():
+	case r.growth == growIfAllowed && r.resizeToPrepaid(need):
+		return true
 	case r.resize(r.nextSize(need), r.growth == growAlways || r.growth == growGranted ||
 		r.growth == growIfAllowed && (need <= smallReply || r.overdraws)):
 		return true
@@ -121,9 +126,9 @@ func (r *Reply) grow(n int) bool {
 	return false
 }
 
-// skipsUnread reports whether a string of about n bytes can be skipped because no client waits for the reply and the
+// SkipsUnread reports whether a string of about n bytes can be skipped because no client waits for the reply and the
 // string is far too long to keep. If so, it counts the bytes as skipped, and the caller need not build the string.
-func (r *Reply) skipsUnread(n int64) bool {
+func (r *Reply) SkipsUnread(n int64) bool {
 	if r.growth != growIfAllowed || r.limit != maxUnreadReply || n < 4*maxUnreadReply {
 		return false
 	}
@@ -135,8 +140,11 @@ func (r *Reply) skipsUnread(n int64) bool {
 // so that values of equal size leave room for the short replies and errors that follow them.
 func (r *Reply) nextSize(need int) int {
 	size := max(need+headRoom, 2*cap(r.Buf)+cap(r.Buf)/16)
-	if r.growth != growAlways {
-		size = min(size, r.maxSize())
+	switch {
+	case r.growth != growAlways:
+		return min(size, r.maxSize())
+	case cap(r.Buf) > maxDoublingSize: // the buffer is not limited by the budget, so it wastes less
+		return max(need+headRoom, cap(r.Buf)+cap(r.Buf)/4)
 	}
 	return size
 }
@@ -173,6 +181,13 @@ func (r *Reply) resize(size int, force bool) bool {
 	return true
 }
 
+// resizeToPrepaid moves the reply into a buffer as large as the memory that its deferred call has waited for, if that holds need
+// bytes. Doubling would exceed that memory, and the call would be deferred again and again while other calls wait.
+func (r *Reply) resizeToPrepaid(need int) bool {
+	size := int(min(r.allowance.account.credit.Load()/int64(r.allowance.copies), int64(r.maxSize())))
+	return size >= need && r.resize(size, false)
+}
+
 func (r *Reply) uncharge() {
 	if r.charged > 0 {
 		r.allowance.release(r.charged)
@@ -195,7 +210,7 @@ func (c *Call) runRead(ctx *Context) {
 func (c *Call) finishRead(ctx *Context) {
 	r, a := &c.Out, c.Out.allowance
 	size := r.Len()
-	if ctx.needsOffload {
+	if ctx.needsOffload || ctx.Store.Missed() {
 		r.skipped = 0
 		return
 	}
@@ -231,10 +246,9 @@ func (c *Call) finishRead(ctx *Context) {
 	}
 }
 
-// hasDroppableReply reports whether the command's reply can be obtained again, so that replacing it with an error loses
-// nothing.
+// hasDroppableReply reports whether the command changes nothing when it has a long reply, so that an OOM error can replace the reply.
 func (s *Spec) hasDroppableReply() bool {
-	return !s.IsWrite() || s.Name == "getex" || s.IsLoggedRead()
+	return !s.IsWrite() || s.Name == "sort" || s.IsLoggedRead()
 }
 
 // ExecuteWithin is Execute for one command of a transaction. Inside a write, an error replaces a reply that does not fit.
@@ -246,18 +260,15 @@ func (c *Context) ExecuteWithin(spec *Spec, args [][]byte, r *Reply) {
 		c.Execute(spec, args, r)
 		return
 	}
-	from := len(r.Buf)
 	if !spec.hasDroppableReply() {
-		if c.Execute(spec, args, r); len(r.Buf) > maxWriteReply && len(r.Buf)-from > maxUnchargedReply {
-			r.drop(from, "ERR the command was executed, but its reply was discarded: the replies of a transaction are limited to "+
-				strconv.Itoa(maxWriteReply>>20)+" MiB")
-		}
+		c.executeWriteWithin(spec, args, r)
 		return
 	}
+	from := len(r.Buf)
 	r.growth, r.start = growIfAllowed, from
 	c.Execute(spec, args, r)
 	r.growth = growAlways
-	if r.skipped == 0 {
+	if r.skipped == 0 || c.Store.Missed() {
 		return
 	}
 	a, size := r.allowance, r.Len()

@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -111,7 +112,7 @@ func TestCommitRecordOmitsIncompleteReply(t *testing.T) {
 		args := append([][]byte{[]byte("ringkv.decide"), []byte("12345678"), nil}, program[1:]...)
 		require.NoError(t, catalog.Commands.Apply(&command.Context{Store: st, Partitions: 1}, args, &r))
 		require.Equal(t, isFollower, len(r.Buf) < 1000)
-		d, ok := command.ParseCommitRecord(st.Metadata(store.CommitRecords, "12345678"))
+		d, ok := twophase.ParseCommitRecord(st.Metadata(store.CommitRecords, "12345678"))
 		require.True(t, ok)
 		require.Empty(t, d.Reply)
 	}
@@ -131,4 +132,37 @@ func TestXREADIsMeasuredBeforeItIsBuilt(t *testing.T) {
 	require.True(t, deferred)
 	require.Greater(t, size, int64(30<<20))
 	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(8<<20))
+}
+
+func TestDumpIsDeferredBeforeItsPayloadIsBuilt(t *testing.T) {
+	st, b := storeAfter(t, "SETRANGE big 8388607 x"), fullNodeBudget()
+	b.Add(budget.Replies, b.Capacity())
+	var account command.Account
+	account.Init(b, budget.Replies)
+	c := callOfLine("DUMP big", 2)
+	c.Charge(&account, true)
+	new(command.ContextPool).Read(c, st, 1, 0, 1, ring.Spread)
+	_, need, deferred := c.Deferred()
+	require.True(t, deferred)
+	require.GreaterOrEqual(t, need, int64(16<<20))
+}
+
+// A cross-partition read builds its reply in one run, as a transaction does.
+func TestAReadWithinATransactionFitsTheMemoryThatItWaitedFor(t *testing.T) {
+	st, b := storeAfter(t, "RPUSH l"+strings.Repeat(" "+strings.Repeat("x", 1000), 1100)), fullNodeBudget()
+	b.Add(budget.Replies, b.Capacity())
+	var account command.Account
+	account.Init(b, budget.Replies)
+	run := func() *command.Call {
+		c := callOfLine("LRANGE l 0 -1", 2)
+		c.Charge(&account, true)
+		(&command.Context{Store: st, Partitions: 1}).ExecuteWithin(c.Spec, c.Args, &c.Out)
+		return c
+	}
+	_, need, deferred := run().Deferred()
+	require.True(t, deferred)
+	account.Reset()
+	account.Force(need + 1024)
+	account.Prepay()
+	require.Greater(t, len(run().Out.Buf), 1100*1000)
 }

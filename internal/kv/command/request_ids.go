@@ -57,12 +57,12 @@ func (b *Batch) RequestIDs() RequestIDs {
 
 // At returns the request ID of the write at index and the protocol version of its reply. It must be called for each
 // index in order.
-func (n *RequestIDs) At(index int) (id uint64, proto uint8, ok bool) {
-	at, size := binary.Uvarint(n.rest)
-	if size <= 0 || at>>1 != uint64(index) || len(n.rest) < size+8 {
+func (r *RequestIDs) At(index int) (id uint64, proto uint8, ok bool) {
+	at, size := binary.Uvarint(r.rest)
+	if size <= 0 || at>>1 != uint64(index) || len(r.rest) < size+8 {
 		return 0, 0, false
 	}
-	id = binary.LittleEndian.Uint64(n.rest[size:])
-	n.rest = n.rest[size+8:]
+	id = binary.LittleEndian.Uint64(r.rest[size:])
+	r.rest = r.rest[size+8:]
 	return id, 2 + uint8(at&1), true
 }

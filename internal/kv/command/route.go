@@ -15,41 +15,43 @@ type Router struct {
 	Partitions uint32
 	// Databases specifies which databases are single-partition.
 	Databases ring.Layout
-	// CrossPartition enables cross-partition transactions; see two_phase.go. Without it, calls that need one fail with
+	// CrossPartition enables cross-partition transactions; see package twophase. Without it, calls that need one fail with
 	// CROSSSLOT, as they always do for cluster clients.
 	CrossPartition bool
+	// Workspaces is set if those transactions can run in workspaces.
+	Workspaces bool
 	// Slot returns a key's slot, and Partition the partition of a slot.
 	Slot      func(key []byte) uint16
 	Partition func(slot uint16) uint32
-	// Division maps partitions to slot ranges. It is nil if no partition has ever split.
-	Division *ring.SlotMap
+	// SlotMap maps partitions to slot ranges. It is nil if no partition has ever split.
+	SlotMap *ring.SlotMap
 }
 
 // splitsOf returns the split count of a partition.
 func (r *Router) splitsOf(partition uint32) int {
-	if r.Division == nil {
+	if r.SlotMap == nil {
 		return 0
 	}
-	return r.Division.SplitCounts[partition]
+	return r.SlotMap.SplitCounts[partition]
 }
 
 // exists reports whether a partition owns any slots.
 func (r *Router) exists(partition uint32) bool {
-	return r.Division == nil || r.Division.Exists(partition)
+	return r.SlotMap == nil || r.SlotMap.Exists(partition)
 }
 
-// partitionLockKey returns the pseudo-key that locks a whole partition.
-func (r *Router) partitionLockKey(partition uint32) []byte {
+// PartitionLockKey returns the pseudo-key that locks a whole partition.
+func (r *Router) PartitionLockKey(partition uint32) []byte {
 	first := int(partition) * (ring.Slots / int(r.Partitions))
-	if r.Division != nil {
-		first = r.Division.Ranges[partition].First
+	if r.SlotMap != nil {
+		first = r.SlotMap.Ranges[partition].First
 	}
 	return ring.WholePartitionKey(uint16(first), r.splitsOf(partition))
 }
 
 // StampSplits sets Call.Splits in each part to the split count that the router knows for its partition.
 func (r *Router) StampSplits(parts []Part) {
-	if r.Division == nil {
+	if r.SlotMap == nil {
 		return
 	}
 	for _, p := range parts {
@@ -107,7 +109,7 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 		if p, ok := r.commonPartition(c); ok {
 			return append(dst, Part{Partition: p, Call: c})
 		}
-		if r.CrossPartition && c.Spec.Flags&Atomic != 0 && !c.Cluster {
+		if r.CrossPartition && (c.Spec.Flags&Atomic != 0 || c.Atomic || c.Spec.ChecksAllKeys && r.Workspaces) && !c.Cluster {
 			return append(dst, Part{Partition: MultiPartition, Call: c})
 		}
 		return r.splitKeys(dst, c)
@@ -126,7 +128,7 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 		}
 		return append(dst, Part{Partition: r.Partition(r.Databases.DefaultDatabaseSlot(slot)), Call: c})
 	case Partitions:
-		if r.Partitions == 1 {
+		if r.Partitions == 1 && c.Spec.Merge != MergeRandom { // a leader that knows of a split adds its key count
 			return append(dst, Part{Call: c})
 		}
 		if c.Spec.Phases != nil {
@@ -146,6 +148,19 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 	return dst
 }
 
+// MaxStreamReadBytes is the approximate size limit of a stream read's reply. The remaining entries are left for the next read.
+const MaxStreamReadBytes = 32 << 20
+
+// IsAtomicOnRequest reports whether a call, such as MGET or DEL, may have Call.Atomic. Without it, each partition runs its share alone.
+func (s *Spec) IsAtomicOnRequest(args [][]byte) bool {
+	if s.Scope != Keys || s.Flags&(Atomic|Internal) != 0 || s.Flags&Blocking != 0 && (s.IsWrite() || s.MayBlock(args)) ||
+		s.KeysInterdependent != nil && s.KeysInterdependent(args) {
+		return false
+	}
+	first, last, _ := s.KeyRange(args)
+	return first < last
+}
+
 // crossSlot returns the CROSSSLOT error appropriate for the call's client.
 func crossSlot(c *Call) string {
 	if c.Cluster {
@@ -156,7 +171,7 @@ func crossSlot(c *Call) string {
 
 // routeSlots routes a call whose keys are interdependent and in different slots.
 func (r *Router) routeSlots(dst []Part, c *Call) []Part {
-	partition, one := r.onePartition(c.Spec, c.Args)
+	partition, one := r.OnePartition(c.Spec, c.Args)
 	switch {
 	case c.Cluster:
 		c.Fail(crossSlot(c))
@@ -172,8 +187,8 @@ func (r *Router) routeSlots(dst []Part, c *Call) []Part {
 	return append(dst, Part{Partition: MultiPartition, Call: c})
 }
 
-// onePartition returns the partition of all keys of a command, or false if there are several.
-func (r *Router) onePartition(spec *Spec, args [][]byte) (partition uint32, ok bool) {
+// OnePartition returns the partition of all keys of a command, or false if there are several.
+func (r *Router) OnePartition(spec *Spec, args [][]byte) (partition uint32, ok bool) {
 	found := false
 	different := spec.AnyKey(args, func(key []byte) bool {
 		p := r.Partition(r.Slot(key))
@@ -274,7 +289,8 @@ func (r *Router) splitKeys(dst []Part, c *Call) []Part {
 // NewPart returns a call for a part of c.
 func (c *Call) NewPart(args [][]byte) *Call {
 	p := NewCall(c.Spec, args, c.Out.Proto)
-	p.ReadAny, p.Deadline, p.Observer, p.Ordered = c.ReadAny, c.Deadline, c.Observer, c.Ordered
+	p.ReadAny, p.NoTouch, p.Deadline, p.Observer, p.Ordered = c.ReadAny, c.NoTouch, c.Deadline, c.Observer, c.Ordered
+	p.Layout.Changes, p.OnStandby = c.Layout.Changes, c.OnStandby
 	p.ChargeTo(c.Allowance())
 	return p
 }
@@ -315,8 +331,8 @@ func SlotArg(arg []byte, r *Reply) (uint16, bool) {
 
 // scanOwner returns the partition that serves a scan positioned at the given partition, which may not exist yet.
 func (r *Router) scanOwner(partition uint32) uint32 {
-	if r.Division == nil {
+	if r.SlotMap == nil {
 		return partition
 	}
-	return r.Division.CurrentOwner(partition)
+	return r.SlotMap.CurrentOwner(partition)
 }

@@ -37,7 +37,8 @@ func TestRedacted(t *testing.T) {
 		"ringkv.users.set 0 1 2 document":    "ringkv.users.set 0 1 2 *",
 	} {
 		args := bytes.Fields([]byte(line))
-		require.Equal(t, strings.ReplaceAll(want, "*", "(redacted)"), strings.ReplaceAll(string(bytes.Join(command.Redacted(args), []byte(" "))), "~(redacted)", "~*"), line)
+		require.Equal(t, strings.ReplaceAll(want, "*", "(redacted)"),
+			strings.ReplaceAll(string(bytes.Join(command.Redacted(args), []byte(" "))), "~(redacted)", "~*"), line)
 		require.Equal(t, line, string(bytes.Join(args, []byte(" "))), "the original arguments must not be modified")
 	}
 }

@@ -41,7 +41,7 @@ func (q *ServerQueries) Answer(client *Client) {
 // QueryServer appends the reply to a server query. It returns false if the reply is not available, or not yet; the script
 // must then be rolled back.
 func (c *Context) QueryServer(spec *Spec, args [][]byte, r *Reply) bool {
-	q := c.serverQueries
+	q := c.ServerQueries
 	if q == nil {
 		return false
 	}

@@ -26,6 +26,8 @@ type Spec struct {
 	OptionFormat func(args [][]byte) int
 	Flags        Flags
 	Scope        Scope
+	// Group is the command's group in COMMAND DOCS. It implies an ACL category.
+	Group string
 	// Category, if nonzero, overrides the ACL category implied by the command's group.
 	Category Category
 	// KeySpecs describes which arguments are keys.
@@ -35,9 +37,6 @@ type Spec struct {
 	// FirstKey, LastKey and KeyStep describe the keys as a single range and are derived from KeySpecs. FirstKey is 0 if
 	// there is no such range. A negative LastKey counts from the end, -1 being the last argument.
 	FirstKey, LastKey, KeyStep int
-	// Together, if set, reports whether the keys of a call with Scope Keys depend on each other, in which case the call
-	// is routed as if its scope were Key.
-	KeysInterdependent func(args [][]byte) bool
 	// Merge specifies how the replies of several partitions are merged.
 	Merge Merge
 	// Run executes the command on one partition; nil for Connection scope. The arity has been
@@ -47,66 +46,99 @@ type Spec struct {
 	// arguments. It is called with the store's lock held.
 	Length func(st *store.Store, args [][]byte) (key []byte, length int64)
 	// Shorten, if set, removes from a call the data that the state already contains, so that it need not be written to
-	// the log. takesAway reports that the call may remove such data, on which other shortened calls rely. It is called
+	// the log. invalidates reports that the call may remove such data, on which other shortened calls rely. It is called
 	// with the store's lock held.
-	Shorten func(st *store.Store, args [][]byte) (short [][]byte, takesAway bool)
+	Shorten func(st *store.Store, args [][]byte) (short [][]byte, invalidates bool)
 	// WhenFull, if set, lets a node that is out of memory execute a DenyOOM command anyway. It returns arguments that
 	// pass this condition to the command, along with the error that other commands get.
 	WhenFull func(args [][]byte, refusal string) [][]byte
-	// MayAccessUndeclared is set if the command may access undeclared keys. If one is in another partition, the command has no
-	// effect and replies ErrNonLocalKey, and the caller can retry it on gathered keys.
-	MayAccessUndeclared bool
-	// AccessesUndeclared, if set along with MayAccessUndeclared, reports whether the arguments of a call indicate such an
-	// access.
-	AccessesUndeclared func(s *Spec, args [][]byte) bool
-	// Undeclared, if set, reports whether a call may use keys that it does not declare, in any partition.
-	Undeclared func(s *Spec, args [][]byte) bool
-	// NodeCoordinated marks a program whose commands use undeclared keys in any partition. No single partition can execute it,
-	// so a node coordinates it.
-	NodeCoordinated bool
-	// Asked, if set, returns the client's original arguments for an internal command.
+	// StoresArguments, if set, reports whether a call of a command without DenyOOM may store its arguments. Such a call works on
+	// a full node, because queue consumers depend on it, but is refused once a node is well above its memory limit.
+	StoresArguments func(args [][]byte) bool
+	// ClientArgs, if set, returns the client's original arguments for an internal command.
 	ClientArgs func(args [][]byte) [][]byte
-	// Wait, if set, returns how long a call may wait for results. Only the leader serves such a command.
-	Wait func(args [][]byte) time.Duration
-	// Held, if set, describes how a read with Wait is held until it has results.
-	LongPoll *LongPoll
 	// TargetsPartition marks an internal command that addresses a partition rather than keys. It is executed only if the
 	// router's split count for the partition is current.
 	TargetsPartition bool
-	// BlockTimeout is set for a command that blocks only with certain arguments. It returns the timeout of a call, or 0 if the
-	// call does not block.
-	BlockTimeout func(args [][]byte) time.Duration
-	// Awaits is the type of the keys from which a write with Wait takes elements. Run itself never blocks; it replies
-	// null.
-	Awaits store.Kind
 	// OtherDatabase, if set, returns the database that a call specifies for its second key, if any.
 	OtherDatabase func(args [][]byte) (database int, ok bool)
-	// Apart, if set, describes how to execute a cross-partition call without gathering its values.
-	Phases func(args [][]byte) *Phases
-	// Step is the role of an internal command in a cross-partition transaction.
-	Step Step
-	// NonBlockingArgs is set for a blocking write that moves elements to another key. It returns the arguments of the
-	// non-blocking equivalent.
-	NonBlockingArgs func(args [][]byte) [][]byte
 	// Program, if set, returns the commands that a call consists of, or false if the arguments are malformed. Each
 	// command is preceded by a one-byte argument with the protocol version of its reply; see Transaction.
 	Program func(args [][]byte) (commands Batch, ok bool)
 	// Subcommands lists the subcommands of a container command.
 	Subcommands []*Spec
 
-	// Syntax describes the arguments in the notation of the Redis documentation (see Arguments). It is empty if there
-	// are none.
+	BlockingHooks
+	CrossPartitionHooks
+	LayoutHooks
+	Docs
+
+	usesKeys      bool   // the command counts as a use of its keys, for eviction
+	ignoresValues bool   // see IgnoresValues
+	countsLookups bool   // see Lookups
+	table         *Table // the table that the spec belongs to
+}
+
+// BlockingHooks describes how a command waits for data. It is zero for a command that never waits.
+type BlockingHooks struct {
+	// Wait, if set, returns how long a call may wait for results. Only the leader serves such a command.
+	Wait func(args [][]byte) time.Duration
+	// BlockTimeout is set for a command that blocks only with certain arguments. It returns the timeout of a call, or 0 if the
+	// call does not block.
+	BlockTimeout func(args [][]byte) time.Duration
+	// Awaits is the type of the keys from which a write with Wait takes elements. Run itself never blocks; it replies null.
+	Awaits store.Kind
+	// NonBlockingArgs is set for a blocking write that moves elements to another key. It returns the arguments of the
+	// non-blocking equivalent.
+	NonBlockingArgs func(args [][]byte) [][]byte
+	// LongPoll, if set, describes how a read with Wait is held until it has results.
+	LongPoll *LongPoll
+}
+
+// CrossPartitionHooks describes how a command runs if its keys are in several partitions. With the zero value, Scope alone decides:
+// the call is split by partition, or runs on a gathered copy of its keys.
+type CrossPartitionHooks struct {
+	// KeysInterdependent, if set, reports whether the keys of a call with Scope Keys depend on each other, in which case the call
+	// is routed as if its scope were Key.
+	KeysInterdependent func(args [][]byte) bool
+	// ChecksAllKeys marks a write with Scope Keys that has no effect if any key causes an error. It runs in a workspace if it can, and
+	// is split by partition otherwise.
+	ChecksAllKeys bool
+	// MayAccessUndeclared is set if the command may access undeclared keys. If one is in another partition, the command has no
+	// effect and replies ErrNonLocalKey, and the caller can retry it on gathered keys.
+	MayAccessUndeclared bool
+	// AccessesUndeclared, if set along with MayAccessUndeclared, reports whether the arguments of a call indicate such an access.
+	AccessesUndeclared func(s *Spec, args [][]byte) bool
+	// Inconclusive, if set along with AccessesUndeclared, reports whether a call may need other partitions although that returns false.
+	Inconclusive func(args [][]byte) bool
+	// Undeclared, if set, reports whether a call may use keys that it does not declare, in any partition.
+	Undeclared func(s *Spec, args [][]byte) bool
+	// NodeCoordinated marks a program whose commands use undeclared keys in any partition. No single partition can execute it,
+	// so a node coordinates it.
+	NodeCoordinated bool
+	// Phases, if set, describes how to execute a cross-partition call without gathering its values.
+	Phases func(args [][]byte) *Phases
+	// Step is the role of an internal command in a cross-partition transaction.
+	Step Step
+	// NoWait makes a step fail with ErrLocked instead of waiting for a lock.
+	NoWait bool
+	// WaitsFor, if set, reports whether a fetch waits for a lock on one of its keys.
+	WaitsFor func(args [][]byte, holder Lock) bool
+}
+
+// Docs describes a command for COMMAND DOCS, COMMAND INFO and the manual. It has no effect on execution.
+type Docs struct {
+	// Syntax describes the arguments in the notation of the Redis documentation (see Spec.Arguments). It is empty without any.
 	Syntax string
+	// Since is the Redis or Valkey version that introduced the command.
+	Since string
 	// Complexity is the time complexity on the leader. Empty means O(1).
 	Complexity string
-	// Group, Since and Summary are for COMMAND DOCS; Tips for COMMAND INFO.
-	Group, Since, Summary string
-	Tips                  []string
-	Deprecated            Deprecation // set if Redis has deprecated the command
+	Deprecated Deprecation // set if Redis has deprecated the command
+	Summary    string
+	Tips       []string // for COMMAND INFO
 	// Difference documents how and why the command differs from Redis 7.2. It is empty if it does not.
 	Difference string
-
-	table *Table // the table that the spec belongs to
 }
 
 // Deprecation holds the Redis version that deprecated a command, and its replacement. Both are empty if the command is
@@ -172,8 +204,9 @@ var flagNames = []struct {
 	name string
 }{
 	{Write, "write"}, {ReadOnly, "readonly"}, {DenyOOM, "denyoom"}, {Admin, "admin"},
-	{PubSub, "pubsub"}, {NoScript, "noscript"}, {Blocking, "blocking"}, {Loading, "loading"}, {Stale, "stale"}, {SkipMonitor, "skip_monitor"}, {Fast, "fast"},
-	{NoAuth, "no_auth"}, {NoMandatoryKeys, "no_mandatory_keys"}, {NoAsyncLoading, "no_async_loading"}, {MovableKeys, "movablekeys"}, {NoMulti, "no_multi"}, {SkipSlowlog, "skip_slowlog"},
+	{PubSub, "pubsub"}, {NoScript, "noscript"}, {Blocking, "blocking"}, {Loading, "loading"}, {Stale, "stale"},
+	{SkipMonitor, "skip_monitor"}, {Fast, "fast"}, {NoAuth, "no_auth"}, {NoMandatoryKeys, "no_mandatory_keys"},
+	{NoAsyncLoading, "no_async_loading"}, {MovableKeys, "movablekeys"}, {NoMulti, "no_multi"}, {SkipSlowlog, "skip_slowlog"},
 	{AllowBusy, "allow_busy"},
 }
 
@@ -196,7 +229,7 @@ const (
 	// Connection commands are answered by the server from its own state.
 	Connection Scope = iota
 	// Key commands have interdependent keys. For cluster clients the keys must be in one slot, or the reply is
-	// CROSSSLOT; for other clients see two_phase.go.
+	// CROSSSLOT; for other clients see package twophase.
 	Key
 	// Keys commands treat each key independently, so a call is split by partition.
 	Keys
@@ -257,5 +290,5 @@ func (s *Spec) Subcommand(name []byte) *Spec {
 // Values of Spec.Difference shared by commands of several types.
 const (
 	AcrossSlots   = "Atomic across slots. On the cluster port, keys in different slots fail with CROSSSLOT, as in Redis Cluster."
-	EachPartition = "Keys can be in any slots. Atomic within each partition, but across partitions only inside MULTI."
+	EachPartition = "Keys can be in any slots. Atomic across partitions, unless the client has sent CLIENT NO-ORDER ON."
 )

@@ -10,7 +10,7 @@ import (
 
 // A partition hands half of its slots to a child partition through an entry in its log; see replica/split.go. A router
 // may not know of the split yet, so each call carries the split count known to its router, and a replica executes the
-// call only if the count matches. Internal commands are checked by their keys instead.
+// call only if the count matches. Internal commands are checked by their keys instead, unless they are for all partitions.
 
 // SplitRequest holds the arguments of RINGKV.SPLIT.
 type SplitRequest struct {
@@ -32,8 +32,8 @@ var splitSpec = &Spec{
 	},
 }
 
-// SplitCommands lists the internal commands that split a partition.
-var SplitCommands = []*Spec{splitSpec}
+// SplitCommands lists the internal commands that split and merge partitions.
+var SplitCommands = []*Spec{splitSpec, mergeSpec, copySpecs[0], copySpecs[1]}
 
 // Split returns the command that splits a partition.
 func Split(s SplitRequest) [][]byte {
@@ -57,20 +57,48 @@ func (b Batch) SplitChild() (partition uint32, ok bool) {
 	return uint32(into), err == nil
 }
 
-// ChecksSplits reports whether calls of the command carry their partition's split count.
-func (s *Spec) ChecksSplits() bool { return s.Flags&(Internal|Nestable) == 0 || s.TargetsPartition }
+// ChecksSplits reports whether the call is rejected after any split of its partition, even if its keys have not moved. That
+// includes every call of a pipeline, which would otherwise overtake an earlier call that the split rejected.
+func (c *Call) ChecksSplits() bool {
+	s := c.Spec
+	return c.Ordered || s.Flags&(Internal|Nestable) == 0 || s.TargetsPartition || s.Scope == Partitions
+}
 
-// IsWrongPartition reports whether a split may have moved some of the call's keys out of this partition. The caller must hold
-// the store's read lock.
+// IsTxnRequest reports whether the coordinator of a cross-partition transaction sends the command to a participant that
+// it has chosen. Such a call cannot follow its keys to another partition; the transaction starts over instead.
+func (s *Spec) IsTxnRequest() bool {
+	return s.Flags&Nestable != 0 && (s.Step != NoStep || !s.IsWrite())
+}
+
+// IsForCommitRecords reports whether the command reads or deletes commit records, and accesses no keys.
+func (s *Spec) IsForCommitRecords() bool { return s.Flags&Priority != 0 && s.Scope == OnePartition }
+
+// IsWrongPartition reports whether a split or merge may have changed which of the call's keys are in this partition.
+// The caller must hold the store's read lock.
 func (c *Call) IsWrongPartition(st *store.Store) bool {
 	splits := st.Splits()
-	if c.Spec.ChecksSplits() {
+	if c.ChecksSplits() {
 		return c.Splits != splits
 	}
-	return splits > 0 && c.Spec.AnyKey(c.Args, func(key []byte) bool {
+	if splits == store.Frozen {
+		// Commit records must stay accessible: the parent cannot absorb the partition while a lock waits for one.
+		return !c.Spec.IsForCommitRecords()
+	}
+	return c.Spec.AnyKey(c.Args, func(key []byte) bool {
 		if ring.IsWholePartitionKey(key) {
 			return ring.SplitsOf(key) != splits
 		}
-		return !st.Owns(key)
+		return splits > 0 && !st.Owns(key)
 	})
+}
+
+// SplitRequest returns the split that the batch holds, or nil.
+func (b Batch) SplitRequest() *SplitRequest {
+	into, ok := b.SplitChild()
+	if !ok {
+		return nil
+	}
+	args, _ := b.Next(nil)
+	splits, _ := strconv.Atoi(string(args[2]))
+	return &SplitRequest{Into: into, Splits: splits}
 }

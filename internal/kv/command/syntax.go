@@ -53,15 +53,19 @@ var typesByName = map[string]ArgumentType{
 	"stop": IntegerArgument, "rank": IntegerArgument, "num-matches": IntegerArgument, "lpos len": IntegerArgument,
 	"unix-time-seconds": UnixTimeArgument, "unix-time-milliseconds": UnixTimeArgument, "pattern": PatternArgument,
 	"blpop timeout": DoubleArgument, "brpop timeout": DoubleArgument, "blmpop timeout": DoubleArgument, "blmove timeout": DoubleArgument,
-	"brpoplpush timeout": DoubleArgument, "bzpopmin timeout": DoubleArgument, "bzpopmax timeout": DoubleArgument, "bzmpop timeout": DoubleArgument,
-	"limit": IntegerArgument, "weight": IntegerArgument, "score": DoubleArgument,
+	"brpoplpush timeout": DoubleArgument, "bzpopmin timeout": DoubleArgument, "bzpopmax timeout": DoubleArgument,
+	"bzmpop timeout": DoubleArgument,
+	"limit":          IntegerArgument, "weight": IntegerArgument, "score": DoubleArgument,
 	"zrange start": StringArgument, "zrange stop": StringArgument, "zcount min": DoubleArgument, "zcount max": DoubleArgument,
-	"zrangebyscore min": DoubleArgument, "zrangebyscore max": DoubleArgument, "zrevrangebyscore min": DoubleArgument, "zrevrangebyscore max": DoubleArgument,
+	"zrangebyscore min": DoubleArgument, "zrangebyscore max": DoubleArgument, "zrevrangebyscore min": DoubleArgument,
+	"zrevrangebyscore max": DoubleArgument,
 	"zremrangebyscore min": DoubleArgument, "zremrangebyscore max": DoubleArgument,
 	"longitude": DoubleArgument, "latitude": DoubleArgument, "radius": DoubleArgument, "width": DoubleArgument, "height": DoubleArgument,
 	"xrange start": StringArgument, "xrange end": StringArgument, "xrevrange start": StringArgument, "xrevrange end": StringArgument,
 	"xpending start": StringArgument, "xpending end": StringArgument, "xautoclaim start": StringArgument,
 	"xpending min-idle-time": IntegerArgument, "xclaim ms": IntegerArgument, "entries-added": IntegerArgument, "entries-read": IntegerArgument,
+	"integer": IntegerArgument, "float": DoubleArgument, "numids": IntegerArgument, "xreadgroup min-idle-time": IntegerArgument,
+	"idmp-duration": IntegerArgument, "idmp-maxsize": IntegerArgument,
 	"incrbyfloat increment": DoubleArgument, "setbit value": IntegerArgument, "bitfield value": IntegerArgument,
 }
 
@@ -107,7 +111,8 @@ func (s *Spec) findKeys(a *Argument, position int) int {
 		if k.ByCount {
 			first, last = k.Begin+1, -1
 		}
-		if !k.IsUnpositioned() && a.Type == StringArgument && position >= first && (position-first)%k.Step == 0 && (position <= last || k.Last < 0 || k.ByCount) {
+		if !k.IsUnpositioned() && a.Type == StringArgument && position >= first && (position-first)%k.Step == 0 &&
+			(position <= last || k.Last < 0 || k.ByCount) {
 			a.Type, a.KeySpec = KeyArgument, i
 		}
 	}
@@ -120,7 +125,8 @@ func (s *Spec) findOptionalKey(a *Argument, position int) {
 		s.findOptionalKey(&a.Arguments[i], position)
 	}
 	for i, k := range s.KeySpecs {
-		if k.After != "" && k.After == a.Token || k.ByCount && k.Begin+1 == position && a.Name == "key" || !k.IsUnpositioned() && k.Begin == position && k.Last < 0 && a.Type == StringArgument {
+		if k.After != "" && k.After == a.Token || k.ByCount && k.Begin+1 == position && a.Name == "key" ||
+			!k.IsUnpositioned() && k.Begin == position && k.Last < 0 && a.Type == StringArgument {
 			a.Type, a.KeySpec = KeyArgument, i
 		}
 		if k.ReadsPatternKeys != nil && a.Type == PatternArgument {

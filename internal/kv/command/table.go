@@ -8,6 +8,7 @@ import (
 // Table is an immutable set of commands. Create one with NewTable.
 type Table struct {
 	byName  map[string]*Spec
+	short   shortNames
 	byID    []*Spec
 	visible []*Spec
 }
@@ -38,12 +39,14 @@ func (t *Table) add(s *Spec) {
 		t.register(sub)
 	}
 	t.byName[s.Name] = s
+	t.short.add(s)
 	if s.Flags&Internal == 0 {
 		t.visible = append(t.visible, s)
 	}
 }
 
 func (t *Table) register(s *Spec) {
+	s.deriveUses()
 	if errMsg := s.validate(); errMsg != "" {
 		panic(fmt.Sprintf("command: '%s': %s", s.FullName, errMsg))
 	}
@@ -74,6 +77,10 @@ func (s *Spec) validate() string {
 // Lookup returns the command with the given name, ignoring case, or nil. It finds internal commands but not
 // subcommands.
 func (t *Table) Lookup(name []byte) *Spec {
+	if len(name) <= maxShortName {
+		slot, _ := t.short.find(name)
+		return slot.spec
+	}
 	if len(name) > maxNameLength {
 		return nil
 	}
@@ -111,6 +118,10 @@ func (t *Table) Resolve(args [][]byte, r *Reply) *Spec {
 }
 
 func unknownCommand(args [][]byte, r *Reply) {
+	if message := moduleError(clip(args[0], 128)); message != "" {
+		r.Error(message)
+		return
+	}
 	var b strings.Builder
 	for _, a := range Redacted(args)[1:] {
 		if b.Len() >= 128 {

@@ -28,12 +28,12 @@ func TakeArgs(id uint64, c *Call) [][]byte {
 	return args
 }
 
-// BlockingCommands lists the internal commands behind TakeArgs, AwaitKeyArgs and AppendRequestIDs.
-var BlockingCommands = []*Spec{takeSpec, awaitListSpec, awaitSortedSetSpec, requestIDsSpec}
+// BlockingCommands lists the internal commands behind TakeArgs, AwaitKeyArgs, AwaitServedArgs, AppendRequestIDs and GrowthLimit.
+var BlockingCommands = []*Spec{takeSpec, awaitListSpec, awaitSortedSetSpec, awaitServedSpec, requestIDsSpec, growthLimitSpec}
 
 var takeSpec = &Spec{
-	Name: "ringkv.take", Arity: -4, Format: formats.Collections, Flags: Write | Internal, Scope: Key, KeySpecs: AllKeys(3, KeyRW),
-	Run: runTake, Program: takeProgram,
+	Name: "ringkv.take", Arity: -4, Format: formats.Collections, Flags: Write | Internal, Scope: Key,
+	KeySpecs: []KeySpec{{Flags: KeyRW, Begin: 3, Last: -1, Step: 1}}, Run: runTake, Program: takeProgram,
 }
 
 // takeProgram returns the command nested in a RINGKV.TAKE.
@@ -81,7 +81,6 @@ var (
 func awaitKeySpec(name string, kind store.Kind) *Spec {
 	return &Spec{
 		Name: name, Arity: 2, Format: formats.Collections, Flags: Write | Internal, Scope: Key, KeySpecs: OneKey(KeyRO),
-		Awaits: kind, Wait: func([][]byte) time.Duration { return math.MaxInt64 },
 		Run: func(c *Context, args [][]byte, r *Reply) {
 			if it := c.Item(args[1]); it.Exists() && it.Kind == kind {
 				r.Int(1)
@@ -89,5 +88,6 @@ func awaitKeySpec(name string, kind store.Kind) *Spec {
 				r.Null()
 			}
 		},
+		BlockingHooks: BlockingHooks{Wait: func([][]byte) time.Duration { return math.MaxInt64 }, Awaits: kind},
 	}
 }

@@ -3,16 +3,15 @@ package command_test
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // transactionOf builds a transaction from command lines.
@@ -80,16 +79,16 @@ func TestChangedWatchedKeyAbortsTransaction(t *testing.T) {
 		stops         bool
 	}{
 		{name: "nothing happened", before: []string{"SET k v"}},
-		{name: "nothing happened to an absent key"},
+		{name: "absent key is unchanged"},
 		{name: "read", before: []string{"SET k v"}, after: []string{"GET k", "GETEX k", "TTL k"}},
 		{name: "set", before: []string{"SET k v"}, after: []string{"SET k v"}, stops: true},
 		{name: "created", after: []string{"SET k v"}, stops: true},
 		{name: "deleted", before: []string{"SET k v"}, after: []string{"DEL k"}, stops: true},
-		{name: "came and went", after: []string{"SET k v", "DEL k"}, stops: true},
-		{name: "came and expired", after: []string{"SET k v PX 5"}, later: 10, stops: true},
-		{name: "came, expired and was removed", after: []string{"SET k v PX 5"}, later: 10, stops: true},
-		{name: "came and was flushed", after: []string{"SET k v", "FLUSHALL"}, stops: true},
-		{name: "went and came", before: []string{"SET k v"}, after: []string{"DEL k", "SET k v"}, stops: true},
+		{name: "created and deleted", after: []string{"SET k v", "DEL k"}, stops: true},
+		{name: "created and expired", after: []string{"SET k v PX 5"}, later: 10, stops: true},
+		{name: "created, expired and reclaimed", after: []string{"SET k v PX 5"}, later: 10, stops: true},
+		{name: "created and flushed", after: []string{"SET k v", "FLUSHALL"}, stops: true},
+		{name: "deleted and recreated", before: []string{"SET k v"}, after: []string{"DEL k", "SET k v"}, stops: true},
 		{name: "flushed", before: []string{"SET k v"}, after: []string{"FLUSHALL"}, stops: true},
 		{name: "an absent key, flushed", before: []string{"SET o v"}, after: []string{"FLUSHALL"}},
 		{name: "expiry changed", before: []string{"SET k v"}, after: []string{"EXPIRE k 100"}, stops: true},
@@ -132,7 +131,9 @@ func TestChangedWatchedKeyAbortsTransaction(t *testing.T) {
 }
 
 func TestTransactionNeedsOneSlot(t *testing.T) {
-	router := command.Router{Partitions: 16, Slot: func(key []byte) uint16 { return uint16(key[0]) }, Partition: func(slot uint16) uint32 { return uint32(slot) % 16 }}
+	router := command.Router{Partitions: 16, Slot: func(key []byte) uint16 { return uint16(key[0]) }, Partition: func(slot uint16) uint32 {
+		return uint32(slot) % 16
+	}}
 	for _, test := range []struct {
 		lines   []string
 		watched string
@@ -202,9 +203,7 @@ func TestUnsupportedTransactionIsNotApplied(t *testing.T) {
 // A transaction that cannot be applied would stop every replica of its partition, so anything that a client can queue,
 // valid or not, must be applicable.
 func TestAnyQueuedCommandCanBeApplied(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	rng := rand.New(rand.NewPCG(seed, 0))
+	rng := seeds.Rand(t)
 	odd := []string{"", "0", "1", "-1", "2", "9223372036854775807", "x", "k", "{k}", "NX", "EX", "GET", "\xff\x00", "u8", "AND"}
 	var specs []*command.Spec
 	for id := range catalog.Commands.NumSpecs() {

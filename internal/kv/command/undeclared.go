@@ -12,7 +12,7 @@ import (
 //
 //   - A write waits at the leader until the partition has no locks at all. The leader decides this before the entry
 //     exists, so replicas of every version apply the same log with the same result.
-//   - As part of a cross-partition transaction, it locks its whole partition (Plan.lockUndeclared).
+//   - As part of a cross-partition transaction, it locks its whole partition (see twophase.Plan).
 //   - A read runs immediately, and is discarded and retried if it encounters a locked key (Context.CanAccess).
 
 // UsesUndeclaredKeys reports whether a call may read or write keys that are not among its key arguments.
@@ -28,19 +28,6 @@ func (s *Spec) UsesUndeclaredKeys(args [][]byte) bool {
 		return uses
 	}
 	return slices.ContainsFunc(s.KeySpecs, func(k KeySpec) bool { return k.ReadsPatternKeys != nil && k.ReadsPatternKeys(args) })
-}
-
-// lockUndeclared adds a lock on the whole partition for each command that runs in its own partition and may use undeclared
-// keys there. It reports whether it added any.
-func (p *Plan) lockUndeclared(commands []*Call) (added bool) {
-	for _, c := range commands {
-		if c.Spec.HasKeys() && c.Spec.UsesUndeclaredKeys(c.Args) {
-			partition, _ := p.router.onePartition(c.Spec, c.Args)
-			p.participant(partition).addKey(p.router.partitionLockKey(partition))
-			added = true
-		}
-	}
-	return added
 }
 
 // blocksRead reports whether a read of key must wait for a transaction that may have committed in its primary partition

@@ -48,6 +48,8 @@ type Coordinator struct {
 
 	passMu    sync.Mutex // serializes passes; guards the fields below
 	hints     Hints
+	traffic   trafficWarnings
+	recent    recentSteps
 	movesLeft int // moves left after the last pass; negative before the first
 	// cached is the last heartbeat's observation, until a pass consumes it. It saves the pass that the heartbeat
 	// triggers from waiting for an unresponsive node a second time.
@@ -79,8 +81,9 @@ func New(config Config) *Coordinator {
 		config.NewClusterID = cluster.NewClusterID
 	}
 	return &Coordinator{
-		config:    config,
-		observer:  &observer{dial: config.Dial, clock: config.Clock, timeout: config.CallTimeout, sequential: config.Sequential, known: map[string]liveness{}},
+		config: config,
+		observer: &observer{dial: config.Dial, clock: config.Clock, timeout: config.CallTimeout, sequential: config.Sequential,
+			known: map[string]liveness{}},
 		changed:   make(chan struct{}, 1),
 		movesLeft: -1,
 		hints:     Hints{Transferred: map[uint32]time.Time{}, MinReplicaID: map[uint32]uint64{}},
@@ -173,6 +176,25 @@ func (c *Coordinator) Plan(ctx context.Context) (Decision, error) {
 	return Plan(c.input(spec, record, c.observer.observe(ctx, spec.MemberSlots))), nil
 }
 
+// Observe is like Tick, but changes nothing: it neither saves the record nor executes a step.
+func (c *Coordinator) Observe(ctx context.Context) (Result, error) {
+	c.passMu.Lock()
+	defer c.passMu.Unlock()
+	record, err := c.config.Store.Load(ctx)
+	if err != nil {
+		return Result{}, fmt.Errorf("load the cluster record: %w", err)
+	}
+	spec := c.currentSpec()
+	in := c.input(spec, record, c.observe(ctx, spec))
+	if err := ctx.Err(); err != nil {
+		return Result{At: in.Now}, err
+	}
+	d := Plan(in)
+	result := c.result(in, d, nil)
+	result.Progress, _ = progress(record.Rebalance, d.Remaining, c.movesLeft, !d.Health.AllAvailable(), in.Now)
+	return result, nil
+}
+
 // Tick runs one pass: it polls all nodes, plans, saves the record if the map changed, and executes the steps. It takes
 // at most a few call timeouts and is safe to interrupt at any point.
 //
@@ -184,7 +206,8 @@ func (c *Coordinator) Tick(ctx context.Context) (Result, error) {
 	spec := c.currentSpec()
 	record, err := c.config.Store.Load(ctx)
 	if err != nil {
-		return Result{At: c.config.Clock(), Blocked: []Blocked{{ReasonRecordUnreadable, err.Error()}}}, fmt.Errorf("load the cluster record: %w", err)
+		return Result{At: c.config.Clock(), Blocked: []Blocked{{ReasonRecordUnreadable, err.Error()}}}, fmt.Errorf("load the cluster record: %w",
+			err)
 	}
 	in := c.input(spec, record, c.observe(ctx, spec))
 	if err := ctx.Err(); err != nil {
@@ -215,6 +238,7 @@ func (c *Coordinator) planAndSaveRecord(ctx context.Context, in *Input) (Decisio
 		d := Plan(*in)
 		events = append(events, d.Events...)
 		if d.NextMap == nil && !d.MarkInitialized {
+			c.hints.recordMerges(&d, in.Now)
 			return d, events, nil
 		}
 		record := in.Record.Clone()
@@ -249,12 +273,13 @@ func (c *Coordinator) saveRebalance(ctx context.Context, record *Record, totals 
 func (c *Coordinator) result(in Input, d Decision, events []Event) Result {
 	r := Result{
 		At: in.Now, Converged: d.Converged, Health: d.Health, Members: d.Members, Blocked: d.Blocked,
-		Removable: d.Removable, Kept: d.Kept, Replacements: d.Replacements, Notes: d.Notes, Events: events,
+		Removable: d.Removable, Kept: d.Kept, Replacements: d.Replacements, Notes: d.Notes, Merges: d.Merges,
+		Events:      c.traffic.dropRepeated(events, in.Now),
 		Initialized: in.Record.Initialized,
 	}
 	if m := in.Record.Map; m != nil {
 		r.ClusterID, r.Epoch, r.Revision = m.ClusterID, m.Epoch, m.Revision
-		r.ReplicationFactor, r.Partitions = m.ReplicationFactor, d.Health.Partitions
+		r.ReplicationFactor, r.Partitions, r.Format = m.ReplicationFactor, d.Health.Partitions, m.Format()
 	}
 	return r
 }
@@ -264,7 +289,7 @@ func (c *Coordinator) requeueAfter(d Decision) time.Duration {
 	switch {
 	case d.Converged && len(d.Steps) == 0:
 		return 0
-	case len(d.Steps) > 0 || d.Remaining.Active > 0 || d.Remaining.Cleanups > 0 || d.Remaining.Splits > 0:
+	case len(d.Steps) > 0 || d.Remaining.Active > 0 || d.Remaining.Cleanups > 0 || d.Remaining.Splits > 0 || d.Remaining.Merges > 0:
 		return c.config.PassInterval
 	}
 	return c.config.HeartbeatInterval
@@ -276,6 +301,8 @@ func (c *Coordinator) log(r Result) {
 	}
 	for _, s := range r.Done {
 		switch {
+		case s.Err == nil && c.recent.add(s.Step, r.At):
+			c.config.Logger.Debug("step repeated", "step", s.Step.String())
 		case s.Err == nil:
 			c.config.Logger.Info("step done", "step", s.Step.String(), "why", s.Step.Note)
 		case errors.Is(s.Err, cluster.ErrConflict) || errors.Is(s.Err, cluster.ErrNotLeader):

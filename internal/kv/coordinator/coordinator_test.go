@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // TestConvergesAfterCrashAtAnyStep checks invariant I7. It repeats one scaling scenario, crashing the coordinator just
@@ -85,7 +86,7 @@ func TestUnresponsiveNodeCausesNoMoves(t *testing.T) {
 }
 
 func TestConcurrentCoordinatorsAreSafe(t *testing.T) {
-	base := seed(t)
+	base := seeds.Pick(t)
 	for i := range uint64(30) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
 			rnd := random(base, i)
@@ -180,9 +181,9 @@ func TestHeartbeatSignalsOnlyOnChange(t *testing.T) {
 		}
 	}
 	c.Stop("n2")
-	wait("to see that n2 is gone", func(r coordinator.Result) bool { return !r.Converged })
+	wait("detect that n2 is down", func(r coordinator.Result) bool { return !r.Converged })
 	c.Start("n2")
-	wait("to see that n2 is back", func(r coordinator.Result) bool { return r.Converged })
+	wait("detect that n2 is up", func(r coordinator.Result) bool { return r.Converged })
 	cancel()
 	<-done
 }

@@ -45,6 +45,10 @@ type Hints struct {
 	// MinReplicaID is the smallest replica ID to try for a partition, after a node rejected a smaller one as already
 	// used.
 	MinReplicaID map[uint32]uint64
+	// SurplusSince records since when each partition has been in Decision.Surplus without interruption.
+	SurplusSince map[uint32]time.Time
+	// MergingSince is like SurplusSince for Decision.Merging.
+	MergingSince map[uint32]time.Time
 }
 
 // Limits are the thresholds of a plan.
@@ -64,6 +68,10 @@ type Limits struct {
 	LargePartition uint64
 	// DisableSplits prevents all splits, regardless of size.
 	DisableSplits bool
+	// MergeDelay is how long a split must have been unnecessary before it is undone.
+	MergeDelay time.Duration
+	// IgnoreNodeCount makes the number of partitions independent of the number of nodes, for simulations.
+	IgnoreNodeCount bool
 }
 
 // Default values for Limits.
@@ -73,6 +81,7 @@ const (
 	DefaultLeaderBalanceDelay = 5 * time.Second
 	DefaultTransferCooldown   = 30 * time.Second
 	DefaultMaxTransfers       = 8
+	DefaultMergeDelay         = 30 * time.Second
 	// DefaultLargePartition is small enough to send as a snapshot within seconds.
 	DefaultLargePartition = 1 << 30
 )
@@ -83,6 +92,7 @@ func (l Limits) withDefaults() Limits {
 	l.LeaderBalanceDelay = cmp.Or(l.LeaderBalanceDelay, DefaultLeaderBalanceDelay)
 	l.TransferCooldown = cmp.Or(l.TransferCooldown, DefaultTransferCooldown)
 	l.MaxTransfers = cmp.Or(l.MaxTransfers, DefaultMaxTransfers)
+	l.MergeDelay = cmp.Or(l.MergeDelay, DefaultMergeDelay)
 	l.LargePartition = cmp.Or(l.LargePartition, DefaultLargePartition)
 	return l
 }
@@ -94,6 +104,12 @@ type Decision struct {
 	NextMap *cluster.Map
 	// SplitFor lists the reasons for the splits that NextMap adds.
 	SplitFor []string
+	// Surplus lists the child partitions that are no longer needed. They are merged if that lasts for Limits.MergeDelay.
+	Surplus []uint32
+	// Merging lists the child partitions whose merge has started.
+	Merging []uint32
+	// Merges explains why the cluster has more partitions than its nodes need, if it does.
+	Merges string
 	// MarkInitialized is true when all initial members have confirmed the initial map. The caller must save it in the
 	// record and plan again. Steps is empty.
 	MarkInitialized bool
@@ -128,24 +144,25 @@ type Reason string
 
 // Values of Blocked.Reason.
 const (
-	ReasonInvalidSpec      Reason = "InvalidSpec"      // the spec fails validation
-	ReasonPartitionsFixed  Reason = "PartitionsFixed"  // more partitions requested, but the nodes cannot split
-	ReasonTooFewNodes      Reason = "TooFewNodes"      // fewer nodes requested than the replication factor
-	ReasonWaitingForNodes  Reason = "WaitingForNodes"  // requested nodes have not responded yet
-	ReasonNotEnoughRoom    Reason = "NotEnoughRoom"    // the receiving nodes lack disk space or memory
-	ReasonDataLost         Reason = "DataLost"         // all replicas of a partition are lost
-	ReasonQuorumLost       Reason = "QuorumLost"       // a majority of a group is permanently lost
-	ReasonUnavailable      Reason = "Unavailable"      // some groups currently have no leader
-	ReasonNodeUnknown      Reason = "NodeUnknown"      // a node does not respond, or its status is invalid
-	ReasonForeignData      Reason = "ForeignData"      // a node belongs to another cluster, or to one with no record
-	ReasonStaleRecord      Reason = "StaleRecord"      // a node has a newer map than the record
-	ReasonBuildTooOld      Reason = "BuildTooOld"      // a node cannot read the cluster's format
-	ReasonWaiting          Reason = "Waiting"          // moves are waiting for an unhealthy node or replica
-	ReasonPaused           Reason = "Paused"           // moves are paused
-	ReasonReplicaRefused   Reason = "ReplicaRefused"   // a damaged replica cannot be replaced yet
-	ReasonRestoring        Reason = "Restoring"        // a backup is being restored; failures use a cluster.BackupReason
-	ReasonCopiesDiffer     Reason = "CopiesDiffer"     // restored replicas of a partition differ
-	ReasonRecordUnreadable Reason = "RecordUnreadable" // the store failed (only from Tick)
+	ReasonInvalidSpec        Reason = "InvalidSpec"        // the spec fails validation
+	ReasonPartitionsFixed    Reason = "PartitionsFixed"    // more partitions requested, but the nodes cannot split
+	ReasonTooFewNodes        Reason = "TooFewNodes"        // fewer nodes requested than the replication factor
+	ReasonWaitingForNodes    Reason = "WaitingForNodes"    // requested nodes have not responded yet
+	ReasonNotEnoughRoom      Reason = "NotEnoughRoom"      // the receiving nodes lack disk space or memory
+	ReasonDataLost           Reason = "DataLost"           // all replicas of a partition are lost
+	ReasonQuorumLost         Reason = "QuorumLost"         // a majority of a group is permanently lost
+	ReasonUnavailable        Reason = "Unavailable"        // some groups currently have no leader
+	ReasonNodeUnknown        Reason = "NodeUnknown"        // a node does not respond, or its status is invalid
+	ReasonForeignData        Reason = "ForeignData"        // a node belongs to another cluster, or to one with no record
+	ReasonStaleRecord        Reason = "StaleRecord"        // a node has a newer map than the record
+	ReasonBuildTooOld        Reason = "BuildTooOld"        // a node cannot read the cluster's format
+	ReasonWaiting            Reason = "Waiting"            // moves are waiting for an unhealthy node or replica
+	ReasonPaused             Reason = "Paused"             // moves are paused
+	ReasonReplicaRefused     Reason = "ReplicaRefused"     // a damaged replica cannot be replaced yet
+	ReasonRestoring          Reason = "Restoring"          // a backup is being restored; failures use a cluster.BackupReason
+	ReasonCopiesDiffer       Reason = "CopiesDiffer"       // restored replicas of a partition differ
+	ReasonDatabasesUnchanged Reason = "DatabasesUnchanged" // the database layout cannot be changed
+	ReasonRecordUnreadable   Reason = "RecordUnreadable"   // the store failed (only from Tick)
 )
 
 // Blocked is an obstacle to reaching the desired state, suitable for a status condition.
@@ -178,8 +195,11 @@ type Remaining struct {
 	ByCause map[Cause]int
 	Active  int // moves in progress
 	Splits  int // partitions to be split; more may follow
+	Merges  int // merges in progress, until the replicas of the child are deleted
 	// Splitting describes the outstanding splits and their reason. It is empty if there are none.
 	Splitting string
+	// Layout describes the outstanding change of the database layout. It is empty if no change is pending.
+	Layout string
 	// Cleanups counts surplus replicas that must be removed from their groups or deleted from nodes.
 	Cleanups int
 }
@@ -196,6 +216,9 @@ type Health struct {
 	Lacking map[string]int
 	// Leaders counts the partitions led, by member slot.
 	Leaders map[string]int
+	// Colocated counts, by MemberSlot.Machine, the partitions that have so many replicas on that machine that they would
+	// lose their quorum with it. It is nil if there are none.
+	Colocated map[string]int
 }
 
 // AllAvailable reports whether every partition has a leader with a quorum.

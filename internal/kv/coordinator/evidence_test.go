@@ -16,15 +16,15 @@ import (
 type removalScenario struct {
 	name string
 	// build returns the input, and the partition and member slot affected by the removal.
-	build func(t *testing.T) (in coordinator.Input, partition uint32, seat string)
+	build func(t *testing.T) (in coordinator.Input, partition uint32, slot string)
 	// removes reports whether the decision removes something from the member slot, or from any slot if the name is
 	// empty.
-	removes func(in coordinator.Input, d coordinator.Decision, seat string) bool
+	removes func(in coordinator.Input, d coordinator.Decision, slot string) bool
 }
 
 var removalScenarios = []removalScenario{
 	{
-		name: "a seat may go",
+		name: "member slot is removable",
 		build: func(t *testing.T) (coordinator.Input, uint32, string) {
 			w := scaledIn(t)
 			for range 200 {
@@ -42,7 +42,7 @@ var removalScenarios = []removalScenario{
 		},
 	},
 	{
-		name: "a member may leave the map",
+		name: "member is removed from the map",
 		build: func(t *testing.T) (coordinator.Input, uint32, string) {
 			w := scaledIn(t)
 			for range 200 {
@@ -66,7 +66,7 @@ var removalScenarios = []removalScenario{
 		},
 	},
 	{
-		name: "a former copy may be deleted",
+		name: "former replica is deleted",
 		build: func(t *testing.T) (coordinator.Input, uint32, string) {
 			w := scaledIn(t)
 			for range 200 {
@@ -100,23 +100,23 @@ func scaledIn(t *testing.T) *harness {
 }
 
 // input returns the Input that a pass would use now.
-func (w *harness) input() coordinator.Input {
-	record, err := w.store.Load(w.t.Context())
-	require.NoError(w.t, err)
-	in := coordinator.Input{Spec: w.spec, Record: record, Now: w.c.Now(), Observation: coordinator.Observation{}}
-	for _, slot := range w.spec.MemberSlots {
+func (h *harness) input() coordinator.Input {
+	record, err := h.store.Load(h.t.Context())
+	require.NoError(h.t, err)
+	in := coordinator.Input{Spec: h.spec, Record: record, Now: h.c.Now(), Observation: coordinator.Observation{}}
+	for _, slot := range h.spec.MemberSlots {
 		a := coordinator.Probe{At: in.Now, UpSince: in.Now.Add(-time.Minute)}
-		a.Status, a.Err = w.c.Dial(slot).Status(w.t.Context())
+		a.Status, a.Err = h.c.Dial(slot).Status(h.t.Context())
 		in.Observation[slot.Name] = a
 	}
 	return in
 }
 
 // passKeepingSlots runs a pass without deleting removable member slots.
-func (w *harness) passKeepingSlots() {
-	_, err := w.co.Tick(w.t.Context())
-	require.NoError(w.t, err)
-	w.c.Step()
+func (h *harness) passKeepingSlots() {
+	_, err := h.co.Tick(h.t.Context())
+	require.NoError(h.t, err)
+	h.c.Step()
 }
 
 // TestUnreliableEvidenceRemovesNothing makes the evidence in each scenario missing, partial, stale or contradictory,
@@ -127,7 +127,7 @@ func TestUnreliableEvidenceRemovesNothing(t *testing.T) {
 			in, _, slot := scenario.build(t)
 			require.True(t, scenario.removes(in, coordinator.Plan(in), slot), "precondition: the scenario removes something")
 			for name, mutate := range probeMutations {
-				t.Run("of the node itself: "+name, func(t *testing.T) {
+				t.Run("node status: "+name, func(t *testing.T) {
 					in, _, slot := scenario.build(t)
 					a := in.Observation[slot]
 					mutate(&in, &a)
@@ -140,7 +140,7 @@ func TestUnreliableEvidenceRemovesNothing(t *testing.T) {
 				})
 			}
 			for name, mutate := range partitionMutations {
-				t.Run("of a partition: "+name, func(t *testing.T) {
+				t.Run("partition status: "+name, func(t *testing.T) {
 					in, partition, slot := scenario.build(t)
 					mutate(t, &in, partition, slot)
 					d := coordinator.Plan(in)
@@ -148,14 +148,14 @@ func TestUnreliableEvidenceRemovesNothing(t *testing.T) {
 				})
 			}
 			for name, mutate := range membershipMutations {
-				t.Run("of the node in a partition: "+name, func(t *testing.T) {
+				t.Run("replica status: "+name, func(t *testing.T) {
 					in, partition, slot := scenario.build(t)
 					mutate(t, &in, partition, slot)
 					require.False(t, scenario.removes(in, coordinator.Plan(in), slot))
 				})
 			}
 			for name, mutate := range recordMutations {
-				t.Run("of the record: "+name, func(t *testing.T) {
+				t.Run("record: "+name, func(t *testing.T) {
 					in, _, _ := scenario.build(t)
 					mutate(&in)
 					require.False(t, scenario.removes(in, coordinator.Plan(in), ""))
@@ -167,55 +167,55 @@ func TestUnreliableEvidenceRemovesNothing(t *testing.T) {
 
 // probeMutations invalidate the probe of the node affected by the removal.
 var probeMutations = map[string]func(in *coordinator.Input, a *coordinator.Probe){
-	"not asked":               func(_ *coordinator.Input, a *coordinator.Probe) { *a = coordinator.Probe{} },
-	"error":                   func(_ *coordinator.Input, a *coordinator.Probe) { a.Err = errors.New("timeout") },
-	"no status":               func(_ *coordinator.Input, a *coordinator.Probe) { a.Status = nil },
-	"too old":                 func(in *coordinator.Input, a *coordinator.Probe) { a.At = in.Now.Add(-time.Minute) },
-	"never asked in time":     func(_ *coordinator.Input, a *coordinator.Probe) { a.At = time.Time{} },
-	"from the future":         func(in *coordinator.Input, a *coordinator.Probe) { a.At = in.Now.Add(time.Hour) },
-	"no node ID":              func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Node = "" },
-	"another name":            func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Name = "n0" },
-	"another cluster":         func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.ClusterID = "other" },
-	"no cluster but a map":    func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.ClusterID = "" },
-	"an older epoch":          func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Epoch-- },
-	"a newer epoch":           func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Epoch++ },
-	"a newer revision":        func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Revision++ },
-	"a replica without an ID": func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Replicas = []cluster.ReplicaStatus{{}} },
-	"a replica that cannot be": func(_ *coordinator.Input, a *coordinator.Probe) {
+	"not asked":                func(_ *coordinator.Input, a *coordinator.Probe) { *a = coordinator.Probe{} },
+	"error":                    func(_ *coordinator.Input, a *coordinator.Probe) { a.Err = errors.New("timeout") },
+	"no status":                func(_ *coordinator.Input, a *coordinator.Probe) { a.Status = nil },
+	"too old":                  func(in *coordinator.Input, a *coordinator.Probe) { a.At = in.Now.Add(-time.Minute) },
+	"no probe time":            func(_ *coordinator.Input, a *coordinator.Probe) { a.At = time.Time{} },
+	"from the future":          func(in *coordinator.Input, a *coordinator.Probe) { a.At = in.Now.Add(time.Hour) },
+	"no node ID":               func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Node = "" },
+	"another name":             func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Name = "n0" },
+	"another cluster":          func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.ClusterID = "other" },
+	"map without a cluster ID": func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.ClusterID = "" },
+	"an older epoch":           func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Epoch-- },
+	"a newer epoch":            func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Epoch++ },
+	"a newer revision":         func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Revision++ },
+	"a replica without an ID":  func(_ *coordinator.Input, a *coordinator.Probe) { a.Status.Replicas = []cluster.ReplicaStatus{{}} },
+	"invalid replica": func(_ *coordinator.Input, a *coordinator.Probe) {
 		a.Status.Replicas = []cluster.ReplicaStatus{{Partition: 99, ID: 1}}
 	},
-	"one partition twice": func(_ *coordinator.Input, a *coordinator.Probe) {
+	"duplicate partition": func(_ *coordinator.Input, a *coordinator.Probe) {
 		list := append(a.Status.Replicas, cluster.ReplicaStatus{Partition: 1, ID: 1})
 		a.Status.Replicas = append(list, list[0])
 	},
-	"the identity of another": func(in *coordinator.Input, a *coordinator.Probe) {
+	"another node's identity": func(in *coordinator.Input, a *coordinator.Probe) {
 		a.Status.Node = in.Observation["n0"].Status.Node
 	},
 }
 
 // partitionMutations invalidate the evidence about one partition.
 var partitionMutations = map[string]func(t *testing.T, in *coordinator.Input, partition uint32, slot string){
-	"its leader does not answer": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"leader is unreachable": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		slot, _ := leader(t, in, p)
 		in.Observation[slot] = coordinator.Probe{Err: errors.New("timeout"), At: in.Now}
 	},
-	"its leader answered too long ago": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"leader's status is stale": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		slot, _ := leader(t, in, p)
 		a := in.Observation[slot]
 		a.At = in.Now.Add(-time.Minute)
 		in.Observation[slot] = a
 	},
-	"a voter does not answer": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"voter is unreachable": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		slot, _ := follower(t, in, p)
 		in.Observation[slot] = coordinator.Probe{Err: errors.New("timeout"), At: in.Now}
 	},
-	"a voter that leads nothing does not answer": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"follower is unreachable": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		slot, _ := follower(t, in, p)
 		moveLeadershipAway(t, in, slot)
 		require.True(t, coordinator.Plan(*in).Health.AllAvailable())
 		in.Observation[slot] = coordinator.Probe{Err: errors.New("timeout"), At: in.Now}
 	},
-	"nobody reports it": func(_ *testing.T, in *coordinator.Input, p uint32, slot string) {
+	"no node reports it": func(_ *testing.T, in *coordinator.Input, p uint32, slot string) {
 		for name, a := range in.Observation {
 			if name != slot {
 				a.Status.Replicas = slices.DeleteFunc(a.Status.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == p })
@@ -226,15 +226,15 @@ var partitionMutations = map[string]func(t *testing.T, in *coordinator.Input, pa
 		_, r := leader(t, in, p)
 		r.Role, r.Progress = cluster.RoleCandidate, nil
 	},
-	"a leader without a quorum's word": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"leader not confirmed by a quorum": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		_, r := leader(t, in, p)
 		r.Progress = nil
 	},
-	"a leader that is no voter": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"leader is not a voter": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		_, r := leader(t, in, p)
 		r.Config.Voters = slices.DeleteFunc(r.Config.Voters, func(v cluster.Replica) bool { return v.ID == r.ID })
 	},
-	"a later leader without a quorum's word": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"newer leader not confirmed by a quorum": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		_, l := leader(t, in, p)
 		_, f := follower(t, in, p)
 		f.Role, f.Term = cluster.RoleLeader, l.Term+1
@@ -254,24 +254,24 @@ var partitionMutations = map[string]func(t *testing.T, in *coordinator.Input, pa
 		_, f := follower(t, in, p)
 		progress(l, f.ID).Active = false
 	},
-	"a voter that is behind": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"voter is lagging": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		_, l := leader(t, in, p)
 		_, f := follower(t, in, p)
 		l.LastIndex += 100_000
 		progress(l, l.ID).Match = l.LastIndex
 		progress(l, f.ID).Match = 0
 	},
-	"a voter that is sent a snapshot": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"voter is receiving a snapshot": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		_, l := leader(t, in, p)
 		_, f := follower(t, in, p)
 		progress(l, f.ID).Snapshot = true
 	},
-	"a voter that the leader says nothing of": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"leader reports no progress for a voter": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		_, l := leader(t, in, p)
 		_, f := follower(t, in, p)
 		l.Progress = slices.DeleteFunc(l.Progress, func(x cluster.Progress) bool { return x.ID == f.ID })
 	},
-	"a change under way": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
+	"configuration change in progress": func(t *testing.T, in *coordinator.Input, p uint32, _ string) {
 		_, l := leader(t, in, p)
 		l.Config.Outgoing = slices.Clone(l.Config.Voters)
 	},
@@ -279,11 +279,11 @@ var partitionMutations = map[string]func(t *testing.T, in *coordinator.Input, pa
 
 // membershipMutations make a partition's configuration include the node affected by the removal.
 var membershipMutations = map[string]func(t *testing.T, in *coordinator.Input, partition uint32, slot string){
-	"the node among its learners": func(t *testing.T, in *coordinator.Input, p uint32, slot string) {
+	"node is a learner": func(t *testing.T, in *coordinator.Input, p uint32, slot string) {
 		_, l := leader(t, in, p)
 		l.Config.Learners = append(l.Config.Learners, replicaInSlot(in, p, slot))
 	},
-	"the node among its voters": func(t *testing.T, in *coordinator.Input, p uint32, slot string) {
+	"node is a voter": func(t *testing.T, in *coordinator.Input, p uint32, slot string) {
 		_, l := leader(t, in, p)
 		l.Config.Voters = append(l.Config.Voters, replicaInSlot(in, p, slot))
 		l.Progress = append(l.Progress, cluster.Progress{ID: replicaInSlot(in, p, slot).ID, Active: true, Match: l.LastIndex})
@@ -292,23 +292,26 @@ var membershipMutations = map[string]func(t *testing.T, in *coordinator.Input, p
 
 // unsafeOrphans are replicas that are not in their group's configuration but must not be deleted.
 var unsafeOrphans = map[string]func(l *cluster.ReplicaStatus, r *cluster.ReplicaStatus){
-	"that knows a later configuration": func(l, r *cluster.ReplicaStatus) {
+	"has a newer configuration": func(l, r *cluster.ReplicaStatus) {
 		r.Config = l.Config
 		r.Config.Index++
 	},
-	"that knows of later commits":         func(l, r *cluster.ReplicaStatus) { r.CommitIndex = l.CommitIndex + 1 },
-	"with an ID that is still to be used": func(l, r *cluster.ReplicaStatus) { r.ID = l.Config.NextReplicaID },
-	"that says it leads, in the same term": func(l, r *cluster.ReplicaStatus) {
+	"has a higher commit index": func(l, r *cluster.ReplicaStatus) { r.CommitIndex = l.CommitIndex + 1 },
+	"has an unallocated ID":     func(l, r *cluster.ReplicaStatus) { r.ID = l.Config.NextReplicaID },
+	"claims leadership in the same term": func(l, r *cluster.ReplicaStatus) {
 		r.State, r.Role, r.Term = cluster.ReplicaRunning, cluster.RoleLeader, l.Term
 	},
-	"that says it leads, in a later term": func(l, r *cluster.ReplicaStatus) {
+	"claims leadership in a later term": func(l, r *cluster.ReplicaStatus) {
 		r.State, r.Role, r.Term = cluster.ReplicaRunning, cluster.RoleLeader, l.Term+1
 	},
-	"that runs, in a later configuration": func(l, r *cluster.ReplicaStatus) {
+	"is running in a newer configuration": func(l, r *cluster.ReplicaStatus) {
 		r.State, r.Config = cluster.ReplicaRunning, l.Config
 		r.Config.Index++
 	},
-	"that is damaged, in a partition whose leader is silent": func(l, r *cluster.ReplicaStatus) { r.State = cluster.ReplicaQuarantined; l.Progress = nil },
+	"is quarantined and the leader reports no progress": func(l, r *cluster.ReplicaStatus) {
+		r.State = cluster.ReplicaQuarantined
+		l.Progress = nil
+	},
 }
 
 func TestOrphanReplicaKeptWithoutProof(t *testing.T) {
@@ -337,15 +340,15 @@ func TestOrphanReplicaKeptWithoutProof(t *testing.T) {
 
 // recordMutations invalidate the coordinator's own state.
 var recordMutations = map[string]func(in *coordinator.Input){
-	"an older map than the nodes have": func(in *coordinator.Input) { in.Record.Map.Revision-- },
-	"an older epoch":                   func(in *coordinator.Input) { in.Record.Map.Epoch-- },
-	"another cluster":                  func(in *coordinator.Input) { in.Record.Map.ClusterID = "other" },
-	"none at all":                      func(in *coordinator.Input) { in.Record = &coordinator.Record{} },
-	"nil":                              func(in *coordinator.Input) { in.Record = nil },
-	"not initialized":                  func(in *coordinator.Input) { in.Record.Initialized = false },
-	"a spec that contradicts itself":   func(in *coordinator.Input) { in.Spec.ReplicationFactor = 0 },
-	"no observation":                   func(in *coordinator.Input) { in.Observation = nil },
-	"no seats":                         func(in *coordinator.Input) { in.Spec.MemberSlots = nil },
+	"older map than the nodes have": func(in *coordinator.Input) { in.Record.Map.Revision-- },
+	"an older epoch":                func(in *coordinator.Input) { in.Record.Map.Epoch-- },
+	"another cluster":               func(in *coordinator.Input) { in.Record.Map.ClusterID = "other" },
+	"empty":                         func(in *coordinator.Input) { in.Record = &coordinator.Record{} },
+	"nil":                           func(in *coordinator.Input) { in.Record = nil },
+	"not initialized":               func(in *coordinator.Input) { in.Record.Initialized = false },
+	"invalid spec":                  func(in *coordinator.Input) { in.Spec.ReplicationFactor = 0 },
+	"no observation":                func(in *coordinator.Input) { in.Observation = nil },
+	"no seats":                      func(in *coordinator.Input) { in.Spec.MemberSlots = nil },
 }
 
 // TestNodeWithReplicasIsNotRemoved covers a replica that no group depends on, such as one that was created but never

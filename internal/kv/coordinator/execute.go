@@ -1,12 +1,14 @@
 package coordinator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
@@ -66,20 +68,33 @@ func (c *Coordinator) updateHints(in Input, r StepResult) {
 	}
 }
 
+// recordMerges updates the times since which partitions have been surplus or merging.
+func (h *Hints) recordMerges(d *Decision, now time.Time) {
+	update := func(before map[uint32]time.Time, partitions []uint32) map[uint32]time.Time {
+		since := make(map[uint32]time.Time, len(partitions))
+		for _, p := range partitions {
+			since[p] = cmp.Or(before[p], now)
+		}
+		return since
+	}
+	h.SurplusSince, h.MergingSince = update(h.SurplusSince, d.Surplus), update(h.MergingSince, d.Merging)
+}
+
 // needsTick records the fingerprint of d and reports whether it changed or d has work to do.
 func (c *Coordinator) needsTick(d Decision) bool {
 	f := fingerprint(d)
 	c.lastMu.Lock()
 	defer c.lastMu.Unlock()
-	news := f != c.lastFingerprint || len(d.Steps) > 0 || d.NextMap != nil || d.MarkInitialized
+	changed := f != c.lastFingerprint || len(d.Steps) > 0 || d.NextMap != nil || d.MarkInitialized
 	c.lastFingerprint = f
-	return news
+	return changed
 }
 
 // fingerprint encodes the parts of d that appear in status, except for values that change continuously.
 func fingerprint(d Decision) string {
 	var b strings.Builder
 	fmt.Fprint(&b, d.Converged, d.Blocked, d.Remaining.Moves, d.Remaining.Active, d.Remaining.Cleanups, d.Remaining.Splits, d.Health)
+	fmt.Fprint(&b, d.Remaining.Merges, d.Surplus, d.Merges)
 	for _, m := range d.Members {
 		fmt.Fprint(&b, m.Name, m.Node, m.State, m.Zone, m.Up, m.Since, m.Version, m.Epoch, m.Replicas, m.Leaders, m.Draining, m.Problems)
 	}

@@ -25,12 +25,16 @@ func NewFileStore(path string) *FileStore { return &FileStore{path: path} }
 
 // fileRecord is the content of the file.
 type fileRecord struct {
-	Format  int     `json:"format"` // always fileFormat
+	Format  int     `json:"format"`
 	Version uint64  `json:"version"`
 	Record  *Record `json:"record"`
 }
 
-const fileFormat = 1
+// The formats of the file; see Record.HasMerges.
+const (
+	formatWithoutMerges = 1
+	fileFormat          = 2
+)
 
 // Load implements Store.
 func (s *FileStore) Load(context.Context) (*Record, error) {
@@ -51,7 +55,7 @@ func (s *FileStore) load() (*Record, error) {
 	if err := json.Unmarshal(b, &f); err != nil {
 		return nil, fmt.Errorf("the coordinator's record %s is damaged: %w", s.path, err)
 	}
-	if f.Format != fileFormat || f.Record == nil {
+	if f.Format < formatWithoutMerges || f.Format > fileFormat || f.Record == nil {
 		return nil, fmt.Errorf("the coordinator's record %s has format %d, but this binary supports %d: use the version that wrote it, "+
 			"or a newer one", s.path, f.Format, fileFormat)
 	}
@@ -74,7 +78,11 @@ func (s *FileStore) Save(_ context.Context, r *Record) error {
 	if err != nil {
 		return fmt.Errorf("save the coordinator's record: version %q: %w", r.Version, err)
 	}
-	b, err := json.MarshalIndent(fileRecord{Format: fileFormat, Version: version + 1, Record: r}, "", "  ")
+	format := formatWithoutMerges
+	if r.HasMerges() {
+		format = fileFormat
+	}
+	b, err := json.MarshalIndent(fileRecord{Format: format, Version: version + 1, Record: r}, "", "  ")
 	if err != nil {
 		return fmt.Errorf("save the coordinator's record: %w", err)
 	}

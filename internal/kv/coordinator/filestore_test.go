@@ -45,11 +45,11 @@ func TestFileStoreRejectsStaleVersion(t *testing.T) {
 
 func TestFileStoreRejectsCorruptRecord(t *testing.T) {
 	for name, content := range map[string]string{
-		"empty":             "",
-		"cut off":           `{"format":1,"version":3,"rec`,
-		"no record":         `{"format":1,"version":3}`,
-		"of a later format": `{"format":2,"version":3,"record":{"initialized":true}}`,
-		"something else":    `[]`,
+		"empty":          "",
+		"cut off":        `{"format":1,"version":3,"rec`,
+		"no record":      `{"format":1,"version":3}`,
+		"newer format":   `{"format":3,"version":3,"record":{"initialized":true}}`,
+		"something else": `[]`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "record.json")

@@ -11,6 +11,7 @@ import (
 //
 //	all members respond and all support a newer format       the map's format is raised
 //	a member does not respond, or lacks the newer format     the format is unchanged
+//	Spec.HoldFormat is set                                   the format is unchanged
 //	a node does not support the map's format                 the node may not join
 //
 // The format is never lowered, because data may already be stored in it. See docs/inside/log-format.md.
@@ -18,7 +19,7 @@ import (
 // updateFormat raises the map's format if possible. It also records that users exist, so that a node that joins later
 // does not accept unauthenticated clients before it has received the user list.
 func (p *planner) updateFormat(next *cluster.Map) {
-	if format := p.commonFormat(next); format > next.Format() {
+	if format := p.commonFormat(next); format > next.Format() && !p.spec.HoldFormat {
 		next.BatchFormat = format
 		p.event("FormatRaised", "all nodes now support log format %d and may write it: older versions can no longer join", format)
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
-func (w *harness) savedMap() *cluster.Map {
-	record, err := w.store.Load(w.t.Context())
-	require.NoError(w.t, err)
+func (h *harness) savedMap() *cluster.Map {
+	record, err := h.store.Load(h.t.Context())
+	require.NoError(h.t, err)
 	return record.Map
 }
 
@@ -38,6 +38,27 @@ func TestFormatRaisedWhenAllMembersSupportIt(t *testing.T) {
 	w.runUntilConverged(100)
 	require.Equal(t, 2, w.savedMap().BatchFormat)
 	require.Zero(t, w.savedMap().Member(w.c.NodeID("n1")).BatchFormat)
+}
+
+func TestHeldFormatIsRaisedOnlyWhenReleased(t *testing.T) {
+	spec := smallSpec()
+	spec.HoldFormat = true
+	w := newHarness(t, spec)
+	w.setSpec(3, makeSlots(3)...)
+	run := func(format int) int {
+		for _, s := range makeSlots(3) {
+			w.c.SetBuild(s.Name, format, 0)
+		}
+		w.runUntilConverged(100)
+		w.requireConverged()
+		return w.savedMap().BatchFormat
+	}
+	require.Equal(t, 2, run(2), "a new cluster starts with the format of its nodes")
+	require.Equal(t, 2, run(3))
+	require.Equal(t, 2, run(2), "the nodes can be rolled back")
+	w.spec.HoldFormat = false
+	w.setSpec(3, makeSlots(3)...)
+	require.Equal(t, 3, run(3))
 }
 
 func TestNodeWithOldFormatCannotJoin(t *testing.T) {

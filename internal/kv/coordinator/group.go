@@ -9,12 +9,14 @@ import (
 
 // group is the observed state of one partition's Raft group.
 type group struct {
-	v          *view
-	partition  uint32
-	slots      ring.Range
-	parent     *group          // the group this one was split from; nil for an initial partition
-	splitIndex int             // number of earlier splits of the parent
-	reports    []replicaReport // replicas on nodes with a valid probe, sorted by member slot
+	v           *view
+	partition   uint32
+	slots       ring.Range
+	parent      *group          // the group this one was split from; nil for an initial partition
+	splitIndex  int             // number of earlier splits of the parent that are not merged
+	splitSlots  ring.Range      // the parent's slots before the split
+	mergeBefore uint64          // number of the parent's last merge before the split, or 0
+	reports     []replicaReport // replicas on nodes with a valid probe, sorted by member slot
 	// leader is the confirmed leader: a quorum has responded to it within an election timeout, and no replica claims
 	// leadership in a later term. It is nil if unknown.
 	leader *replicaReport
@@ -94,6 +96,18 @@ func (g *group) findLeader() {
 	g.leader = claim
 }
 
+// evictable returns the part of bytes that can be evicted to make room on a node. It is 0 if the partition alone exceeds the
+// node's limit, because a new replica loads all of it first. On a node with tiering, it is the part that can stay on the volume.
+func (g *group) evictable(on *node) uint64 {
+	if on != nil && on.status.HasTiering() {
+		return g.bytes() - g.memoryOn(on)
+	}
+	if g.leader == nil || on == nil || g.leader.Bytes > on.status.MemoryLimit {
+		return 0
+	}
+	return min(g.leader.Evictable, g.leader.Bytes)
+}
+
 // bytes returns the partition's data size as reported by the leader or, without a leader, the largest size reported.
 func (g *group) bytes() (n uint64) {
 	if g.leader != nil {
@@ -103,6 +117,25 @@ func (g *group) bytes() (n uint64) {
 		n = max(n, r.Bytes)
 	}
 	return n
+}
+
+// memoryOn estimates the memory that a replica needs on a node.
+func (g *group) memoryOn(n *node) uint64 {
+	if g.leader == nil || !n.status.HasTiering() {
+		return g.bytes()
+	}
+	return min(cluster.TieredMemory(g.leader.Keys, g.leader.Bytes), g.leader.Bytes)
+}
+
+// coldWeight is how many cold bytes count as one towards Limits.LargePartition, because they cost no memory and are not in local snapshots.
+const coldWeight = 8
+
+// weight returns the size that decides whether the partition is large.
+func (g *group) weight() uint64 {
+	if g.leader == nil {
+		return g.bytes()
+	}
+	return max(g.leader.Bytes-min(g.leader.Cold, g.leader.Bytes), g.leader.Bytes/coldWeight)
 }
 
 // inSync reports whether the leader sees the replica as active and caught up.
@@ -151,7 +184,7 @@ func (g *group) outdated(r cluster.Replica) bool {
 		return false
 	}
 	reported := g.replicaOn(n)
-	return reported != nil && reported.ID == r.ID && reported.Outdated != ""
+	return reported != nil && reported.ID == r.ID && reported.Unsupported != ""
 }
 
 // fullyReplicated reports whether the group has a confirmed leader and rf voters, all in sync, and is not in a joint

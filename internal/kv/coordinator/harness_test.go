@@ -5,10 +5,9 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 	"time"
 
@@ -19,26 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
 )
 
-var (
-	seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0 takes RINGKV_SEED or a new one")
-	update   = flag.Bool("update", false, "write the golden files anew")
-)
-
-// seed returns the seed to use and prints it, so that a failure can be replayed
-// with -seed or RINGKV_SEED.
-func seed(t testing.TB) uint64 {
-	seed := *seedFlag
-	if env := os.Getenv("RINGKV_SEED"); seed == 0 && env != "" {
-		var err error
-		seed, err = strconv.ParseUint(env, 10, 64)
-		require.NoError(t, err)
-	}
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
-	t.Logf("seed %d", seed)
-	return seed
-}
+var update = flag.Bool("update", false, "rewrite the golden files")
 
 // harness runs a coordinator that can crash against a simulated cluster, and deletes removable member slots as the
 // operator would.
@@ -55,6 +35,7 @@ type harness struct {
 	cancel      context.CancelFunc
 	crashes     int
 	logf        func(format string, args ...any) // may be nil
+	logger      *slog.Logger                     // for the coordinator; may be nil
 	last        coordinator.Result
 	removed     []string
 }
@@ -66,103 +47,106 @@ func newHarness(t testing.TB, spec coordinator.Spec) *harness {
 }
 
 // restart replaces the coordinator with a new one. Only the record survives.
-func (w *harness) restart() {
+func (h *harness) restart() {
 	ids := 0
-	w.co = coordinator.New(coordinator.Config{
-		Store: crashStore{w}, Clock: w.c.Now, Sequential: true,
-		Dial:         func(s coordinator.MemberSlot) cluster.Admin { return crashAdmin{w.c.Dial(s), w} },
+	h.co = coordinator.New(coordinator.Config{
+		Store: crashStore{h}, Clock: h.c.Now, Sequential: true, Logger: h.logger,
+		Dial:         func(s coordinator.MemberSlot) cluster.Admin { return crashAdmin{h.c.Dial(s), h} },
 		Limits:       coordinator.Limits{LeaderBalanceDelay: time.Second, TransferCooldown: 2 * time.Second},
-		NewClusterID: func() string { ids++; return fmt.Sprintf("c%d-%d", w.crashes, ids) },
+		NewClusterID: func() string { ids++; return fmt.Sprintf("c%d-%d", h.crashes, ids) },
 	})
-	w.co.SetSpec(w.spec)
+	h.co.SetSpec(h.spec)
 }
 
 // setSpec sets the replication factor and the wanted member slots. Other existing slots stay in the spec as unwanted.
-func (w *harness) setSpec(rf int, memberSlots ...coordinator.MemberSlot) {
-	w.spec.ReplicationFactor = rf
-	old := w.spec.MemberSlots
-	w.spec.MemberSlots = nil
+func (h *harness) setSpec(rf int, memberSlots ...coordinator.MemberSlot) {
+	h.spec.ReplicationFactor = rf
+	old := h.spec.MemberSlots
+	h.spec.MemberSlots = nil
 	for _, s := range memberSlots {
 		s.Wanted = true
-		w.spec.MemberSlots = append(w.spec.MemberSlots, s)
-		w.c.AddNode(s.Name, s.Zone)
+		h.spec.MemberSlots = append(h.spec.MemberSlots, s)
+		h.c.AddNode(s.Name, s.Zone)
 	}
 	for _, s := range old {
 		if !slices.ContainsFunc(memberSlots, func(x coordinator.MemberSlot) bool { return x.Name == s.Name }) {
 			s.Wanted = false
-			w.spec.MemberSlots = append(w.spec.MemberSlots, s)
+			h.spec.MemberSlots = append(h.spec.MemberSlots, s)
 		}
 	}
-	w.co.SetSpec(w.spec)
+	h.co.SetSpec(h.spec)
 }
 
 // pass runs one Tick, deletes removable member slots, and steps the simulation.
-func (w *harness) pass() coordinator.Result {
-	ctx, cancel := context.WithCancel(w.t.Context())
-	w.cancel = cancel
+func (h *harness) pass() coordinator.Result {
+	ctx, cancel := context.WithCancel(h.t.Context())
+	h.cancel = cancel
 	defer cancel()
-	r, err := w.co.Tick(ctx)
-	w.report(r)
+	r, err := h.co.Tick(ctx)
+	h.report(r)
 	switch {
 	case ctx.Err() != nil: // crashed
-		w.crashes++
-		w.crashIn = -1
-		w.restart()
+		h.crashes++
+		h.crashIn = -1
+		h.restart()
 	case err != nil:
-		require.NoError(w.t, err)
+		require.NoError(h.t, err)
 	default:
-		w.last = r
-		w.removeSlots(r.Removable)
+		h.last = r
+		h.removeSlots(r.Removable)
 	}
-	w.c.Step()
-	require.Empty(w.t, w.c.Violations())
+	h.c.Step()
+	require.Empty(h.t, h.c.Violations())
 	return r
 }
 
-func (w *harness) report(r coordinator.Result) {
-	if w.logf == nil {
+func (h *harness) report(r coordinator.Result) {
+	if h.logf == nil {
 		return
 	}
 	for _, e := range r.Events {
-		w.logf("* %s: %s", e.Reason, e.Message)
+		h.logf("* %s: %s", e.Reason, e.Message)
 	}
 	for _, s := range r.Done {
 		if s.Err != nil {
-			w.logf("  %s (%s): %v", s.Step, s.Step.Note, s.Err)
+			h.logf("  %s (%s): %v", s.Step, s.Step.Note, s.Err)
 		} else {
-			w.logf("  %s (%s)", s.Step, s.Step.Note)
+			h.logf("  %s (%s)", s.Step, s.Step.Note)
 		}
 	}
 }
 
-func (w *harness) removeSlots(removable []coordinator.Removal) {
+func (h *harness) removeSlots(removable []coordinator.Removal) {
 	for _, r := range removable {
-		require.True(w.t, coordinator.Proven(r.Proof))
-		if w.logf != nil {
-			w.logf("- %s is deleted: %s", r.MemberSlot, coordinator.Describe(r.Proof))
+		require.True(h.t, coordinator.Proven(r.Proof))
+		if h.logf != nil {
+			h.logf("- %s is deleted: %s", r.MemberSlot, coordinator.Describe(r.Proof))
 		}
-		w.c.RemoveNode(r.MemberSlot)
-		w.removed = append(w.removed, r.MemberSlot)
-		w.spec.MemberSlots = slices.DeleteFunc(slices.Clone(w.spec.MemberSlots), func(s coordinator.MemberSlot) bool { return s.Name == r.MemberSlot })
-		w.co.SetSpec(w.spec)
+		h.c.RemoveNode(r.MemberSlot)
+		h.removed = append(h.removed, r.MemberSlot)
+		h.spec.MemberSlots = slices.DeleteFunc(slices.Clone(h.spec.MemberSlots), func(s coordinator.MemberSlot) bool {
+			return s.Name == r.MemberSlot
+		})
+		h.co.SetSpec(h.spec)
 	}
 }
 
 // runUntilConverged runs passes until the coordinator reports convergence and no slots remain to be deleted.
-func (w *harness) runUntilConverged(maxPasses int) coordinator.Result {
-	w.t.Helper()
+func (h *harness) runUntilConverged(maxPasses int) coordinator.Result {
+	h.t.Helper()
 	for range maxPasses {
-		if r := w.pass(); r.Converged && len(r.Removable) == 0 {
+		if r := h.pass(); r.Converged && len(r.Removable) == 0 {
 			return r
 		}
 	}
-	require.FailNow(w.t, "the cluster did not converge", "after %d passes: blocked %v, progress %+v, kept %v, notes %v, truth %v", maxPasses,
-		w.last.Blocked, w.last.Progress, w.last.Kept, w.last.Notes, w.c.ConvergenceProblems(w.last.ClusterID, w.wantedSlots(), w.spec.ReplicationFactor))
+	require.FailNow(h.t, "the cluster did not converge", "after %d passes: blocked %v, progress %+v, kept %v, notes %v, truth %v", maxPasses,
+		h.last.Blocked, h.last.Progress, h.last.Kept, h.last.Notes,
+		h.c.ConvergenceProblems(h.last.ClusterID, h.wantedSlots(), h.spec.ReplicationFactor))
 	return coordinator.Result{}
 }
 
-func (w *harness) wantedSlots() (names []string) {
-	for _, s := range w.spec.MemberSlots {
+func (h *harness) wantedSlots() (names []string) {
+	for _, s := range h.spec.MemberSlots {
 		if s.Wanted {
 			names = append(names, s.Name)
 		}
@@ -171,10 +155,10 @@ func (w *harness) wantedSlots() (names []string) {
 }
 
 // requireConverged checks that the simulated cluster really matches the spec.
-func (w *harness) requireConverged() {
-	w.t.Helper()
-	require.Empty(w.t, w.c.ConvergenceProblems(w.last.ClusterID, w.wantedSlots(), w.spec.ReplicationFactor))
-	require.Empty(w.t, w.c.Lost())
+func (h *harness) requireConverged() {
+	h.t.Helper()
+	require.Empty(h.t, h.c.ConvergenceProblems(h.last.ClusterID, h.wantedSlots(), h.spec.ReplicationFactor))
+	require.Empty(h.t, h.c.Lost())
 }
 
 // makeSlots returns n member slots named n0, n1, ..., assigned to the zones round-robin.
@@ -193,16 +177,16 @@ var errCrashed = errors.New("the coordinator died")
 
 // injectCrash counts a change and crashes the coordinator if it is due. It reports whether the change should still be
 // applied.
-func (w *harness) injectCrash() (applied bool, err error) {
-	if w.crashIn < 0 {
+func (h *harness) injectCrash() (applied bool, err error) {
+	if h.crashIn < 0 {
 		return true, nil
 	}
-	w.crashIn--
-	if w.crashIn >= 0 {
+	h.crashIn--
+	if h.crashIn >= 0 {
 		return true, nil
 	}
-	w.cancel()
-	return !w.crashBefore, errCrashed
+	h.cancel()
+	return !h.crashBefore, errCrashed
 }
 
 type crashStore struct{ w *harness }
@@ -263,6 +247,10 @@ func (a crashAdmin) ForceSoleVoter(ctx context.Context, q cluster.SoleVoter) err
 
 func (a crashAdmin) SplitPartition(ctx context.Context, q cluster.SplitPartition) error {
 	return a.do(func() error { return a.Admin.SplitPartition(context.WithoutCancel(ctx), q) })
+}
+
+func (a crashAdmin) ChangeLayout(ctx context.Context, q cluster.ChangeLayout) error {
+	return a.do(func() error { return a.Admin.ChangeLayout(context.WithoutCancel(ctx), q) })
 }
 
 func random(seed, stream uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, stream)) }

@@ -69,16 +69,10 @@ func (p *planner) initialMap() *cluster.Map {
 	default:
 		m.Partitions = legacyPartitionCount
 	}
-	for _, nodes := range ring.Assign(ring.AssignInput{
-		Members: ringMembers(m.Members), VirtualNodes: m.VirtualNodes,
-		Partitions: m.Partitions, ReplicationFactor: m.ReplicationFactor,
-	}) {
-		var replicas []cluster.Replica
-		for i, id := range nodes {
-			replicas = append(replicas, cluster.Replica{ID: uint64(i + 1), Node: cluster.NodeID(id)})
-		}
-		m.Initial = append(m.Initial, replicas)
+	if m.BeganAsStandby() {
+		startAsStandby(m)
 	}
+	assignInitial(m)
 	return m
 }
 
@@ -146,8 +140,11 @@ func updateMember(member *cluster.Member, n *node) {
 	member.Zone = cmp.Or(n.slot.Zone, n.status.Zone)
 	member.PeerAddress = cmp.Or(n.status.PeerAddress, n.slot.PeerAddress)
 	member.RESPAddress = n.status.RESPAddress
+	member.RESPTLSAddress = n.status.RESPTLSAddress
+	member.SentinelAddress = n.status.SentinelAddress
 	member.ClusterAddress = n.status.ClusterAddress
-	member.ClusterTLSAddress, member.OutsideAddress = n.status.ClusterTLSAddress, n.status.OutsideAddress
+	member.ClusterTLSAddress = n.status.ClusterTLSAddress
+	member.OutsideAddress = cmp.Or(n.slot.OutsideAddress, n.status.OutsideAddress)
 	member.HTTPAddress = n.status.HTTPAddress
 	member.BatchFormat = n.status.BatchFormat
 }

@@ -138,30 +138,30 @@ func TestBlockedCreationReportsReason(t *testing.T) {
 		return &cluster.NodeStatus{Node: cluster.NodeID("id-of-" + name), Name: name}
 	}
 	for name, test := range map[string]struct {
-		change func(in *coordinator.Input)
-		reason coordinator.Reason
-		says   string
+		change   func(in *coordinator.Input)
+		reason   coordinator.Reason
+		wantText string
 	}{
 		"no seats": {func(in *coordinator.Input) { in.Spec.MemberSlots = nil },
 			coordinator.ReasonTooFewNodes, "0 nodes are requested"},
-		"fewer nodes than copies": {func(in *coordinator.Input) { in.Spec.ReplicationFactor = 4 },
+		"fewer nodes than replicas": {func(in *coordinator.Input) { in.Spec.ReplicationFactor = 4 },
 			coordinator.ReasonTooFewNodes, "replication factor 4"},
 		"no copies": {func(in *coordinator.Input) { in.Spec.ReplicationFactor = 0 },
 			coordinator.ReasonInvalidSpec, "at least 1"},
-		"partitions are no power of two": {func(in *coordinator.Input) { in.Spec.Partitions = 48 },
+		"partition count is not a power of two": {func(in *coordinator.Input) { in.Spec.Partitions = 48 },
 			coordinator.ReasonInvalidSpec, "power of two"},
 		"no virtual nodes": {func(in *coordinator.Input) { in.Spec.VirtualNodes = 0 },
 			coordinator.ReasonInvalidSpec, "virtual nodes"},
-		"a seat twice": {func(in *coordinator.Input) { in.Spec.MemberSlots[1].Name = "n0" },
+		"duplicate member slot": {func(in *coordinator.Input) { in.Spec.MemberSlots[1].Name = "n0" },
 			coordinator.ReasonInvalidSpec, "n0 is listed twice"},
-		"a seat without a name": {func(in *coordinator.Input) { in.Spec.MemberSlots[1].Name = "" },
+		"unnamed member slot": {func(in *coordinator.Input) { in.Spec.MemberSlots[1].Name = "" },
 			coordinator.ReasonInvalidSpec, "no name"},
-		"a node does not answer": {func(in *coordinator.Input) {
+		"unreachable node": {func(in *coordinator.Input) {
 			in.Observation["n1"] = coordinator.Probe{Err: errors.New("refused"), At: in.Now}
 		}, coordinator.ReasonWaitingForNodes, "waiting for n1"},
 		"a node of another cluster": {func(in *coordinator.Input) { in.Observation["n1"].Status.ClusterID = "other" },
 			coordinator.ReasonForeignData, "belongs to cluster other"},
-		"data before there is a cluster": {func(in *coordinator.Input) {
+		"data before bootstrap": {func(in *coordinator.Input) {
 			in.Observation["n1"].Status.Replicas = []cluster.ReplicaStatus{{Partition: 1, ID: 1}}
 		}, coordinator.ReasonWaitingForNodes, "waiting for n1"},
 		"one node at two addresses": {func(in *coordinator.Input) {
@@ -184,7 +184,7 @@ func TestBlockedCreationReportsReason(t *testing.T) {
 			require.Empty(t, d.Steps)
 			require.NotEmpty(t, d.Blocked)
 			require.Equal(t, test.reason, d.Blocked[0].Reason)
-			require.Contains(t, d.Blocked[0].Message, test.says)
+			require.Contains(t, d.Blocked[0].Message, test.wantText)
 		})
 	}
 }

@@ -46,8 +46,13 @@ func (l *load) of(slots ring.Range) (all, most float64) {
 
 // isHot reports whether g has far more load than average and splitting would divide it.
 func (l *load) isHot(g *group) bool {
+	return l.exceedsAndDivisible(g, l.hotRate(len(g.v.groups)))
+}
+
+// hotRate returns the load at which one of that many partitions is hot.
+func (l *load) hotRate(partitions int) float64 {
 	everything, _ := l.of(ring.AllSlots)
-	return l.exceedsAndDivisible(g, max(minHotRate, hotLoadFactor*everything/float64(len(g.v.groups))))
+	return max(minHotRate, hotLoadFactor*everything/float64(partitions))
 }
 
 // isBusy reports whether g has so much load that its halves should have different leaders.

@@ -32,6 +32,8 @@ func (p *planner) nextMap() *cluster.Map {
 	p.dropMembers(next)
 	p.updateFormat(next)
 	p.updateSplits(next)
+	p.updateMerges(next)
+	p.updateLayout(next)
 	p.finishRestore(next)
 	sortMembers(next)
 	epoch := !slices.EqualFunc(p.m.Members, next.Members, func(a, b cluster.Member) bool {
@@ -41,7 +43,8 @@ func (p *planner) nextMap() *cluster.Map {
 		next.Epoch++
 	} else if slices.Equal(p.m.Members, next.Members) && p.m.Settings == next.Settings &&
 		p.m.ReplicationFactor == next.ReplicationFactor && p.m.VirtualNodes == next.VirtualNodes &&
-		p.m.BatchFormat == next.BatchFormat && p.m.HasUsers == next.HasUsers && slices.Equal(p.m.Splits, next.Splits) && restoreFinished(p.m) == restoreFinished(next) {
+		p.m.BatchFormat == next.BatchFormat && p.m.HasUsers == next.HasUsers && slices.Equal(p.m.Splits, next.Splits) &&
+		restoreFinished(p.m) == restoreFinished(next) && p.m.LayoutChange == next.LayoutChange {
 		return nil
 	}
 	next.Revision++

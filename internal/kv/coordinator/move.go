@@ -119,11 +119,11 @@ func (p *planner) startMoves(active int, unknown []uint32) int {
 
 func (p *planner) newMove(g *group, want []cluster.NodeID) *move {
 	mv := &move{group: g, p: p, want: want}
-	sound, leaving := 0, false
+	healthy, leaving := 0, false
 	for _, r := range g.config.Voters {
 		broken := g.brokenReason(r) != ""
 		if !broken {
-			sound++
+			healthy++
 		}
 		if !slices.Contains(want, r.Node) || broken && len(g.config.Voters) > len(want) {
 			mv.extra = append(mv.extra, r)
@@ -138,9 +138,9 @@ func (p *planner) newMove(g *group, want []cluster.NodeID) *move {
 		}
 	}
 	switch {
-	case sound < len(g.config.Voters) || p.halfRepaired(g):
+	case healthy < len(g.config.Voters) || p.halfRepaired(g):
 		mv.cause = CauseRepair
-	case sound < len(want):
+	case healthy < len(want):
 		mv.cause = CauseReplication
 	case leaving:
 		mv.cause = CauseScaleIn
@@ -242,7 +242,8 @@ func (mv *move) promote(learner cluster.Replica) {
 		if mv.transferLeadership() {
 			return
 		}
-		mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}}, fmt.Sprintf("%s has caught up and will take over from %s", target, mv.p.displayName(old.Node)))
+		mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}},
+			fmt.Sprintf("%s has caught up and will take over from %s", target, mv.p.displayName(old.Node)))
 		return
 	}
 	mv.change(cluster.ChangeConfig{Promote: []uint64{learner.ID}, Remove: []uint64{old.ID}}, fmt.Sprintf("%s has caught up and replaces %s",
@@ -344,7 +345,8 @@ func (mv *move) transferLeadership() bool {
 	mv.p.partitionStep(mv.partition, Step{
 		MemberSlot: mv.leader.node.slot.Name,
 		Leader:     &cluster.TransferLeader{ClusterID: mv.p.m.ClusterID, Partition: mv.partition, To: to.ID},
-		Note:       fmt.Sprintf("%s transfers leadership to %s before its replica is removed", mv.leader.node.slot.Name, mv.p.displayName(to.Node)),
+		Note: fmt.Sprintf("%s transfers leadership to %s before its replica is removed",
+			mv.leader.node.slot.Name, mv.p.displayName(to.Node)),
 	})
 	return true
 }

@@ -15,37 +15,37 @@ func (mv *move) tryStart() bool {
 		return false
 	}
 	target := mv.target()
-	slot := mv.p.displayName(target)
+	name := mv.p.displayName(target)
 	if voter := onNode(mv.config.Voters, target); voter != nil {
 		return mv.removeBrokenVoter(*voter)
 	}
 	if reason := mv.delayReason(); reason != "" {
-		mv.p.wait("partition %d: the new replica on %s is delayed: %s", mv.partition, slot, reason)
+		mv.p.wait("partition %d: the new replica on %s is delayed: %s", mv.partition, name, reason)
 		return false
 	}
 	n := mv.p.nodes[target]
 	switch {
 	case mv.p.isBeingReplaced(target):
-		mv.p.wait("partition %d: the new replica on %s is waiting for the node's new volume", mv.partition, slot)
+		mv.p.wait("partition %d: the new replica on %s is waiting for the node's new volume", mv.partition, name)
 		return false
 	case n == nil:
-		mv.p.wait("partition %d: the new replica on %s is delayed: the node is not responding", mv.partition, slot)
+		mv.p.wait("partition %d: the new replica on %s is delayed: the node is not responding", mv.partition, name)
 		return false
 	case !mv.p.hasCurrentEpoch(n) || !mv.p.hasCurrentEpoch(mv.leader.node):
 		return false // they have not received the latest map yet
 	case n.status.Draining:
-		mv.p.wait("partition %d: the new replica on %s is delayed: the node is draining", mv.partition, slot)
+		mv.p.wait("partition %d: the new replica on %s is delayed: the node is draining", mv.partition, name)
 		return false
 	}
 	if mv.replicaOn(n) != nil {
 		return false // the old replica must be deleted first; see planCleanups
 	}
-	if problem := capacityProblem(n.status, mv.bytes()); problem != "" {
-		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) needs a replica on %s: %s", mv.partition, units.Bytes(mv.bytes()), slot, problem)
+	if problem := capacityProblem(n.status, mv.bytes(), mv.evictable(n)); problem != "" {
+		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) needs a replica on %s: %s", mv.partition, units.Bytes(mv.bytes()), name, problem)
 		return false
 	}
 	return mv.p.partitionStep(mv.partition, Step{
-		MemberSlot: slot,
+		MemberSlot: name,
 		Create:     &cluster.CreateReplica{ClusterID: mv.p.m.ClusterID, Partition: mv.partition, ID: mv.nextID()},
 		Note:       mv.stepNote(target),
 	})
@@ -104,14 +104,14 @@ func (mv *move) addLearner() {
 }
 
 func (mv *move) stepNote(target cluster.NodeID) string {
-	slot := mv.p.displayName(target)
+	name := mv.p.displayName(target)
 	switch mv.cause {
 	case CauseRepair:
-		return fmt.Sprintf("%s gets a replica to replace a lost one", slot)
+		return fmt.Sprintf("%s gets a replica to replace a lost one", name)
 	case CauseReplication:
-		return fmt.Sprintf("%s gets an additional replica: the replication factor is %d", slot, mv.p.m.ReplicationFactor)
+		return fmt.Sprintf("%s gets an additional replica: the replication factor is %d", name, mv.p.m.ReplicationFactor)
 	case CauseScaleIn:
-		return fmt.Sprintf("%s takes over from a leaving node", slot)
+		return fmt.Sprintf("%s takes over from a leaving node", name)
 	}
-	return fmt.Sprintf("%s gets its share of replicas", slot)
+	return fmt.Sprintf("%s gets its share of replicas", name)
 }

@@ -10,10 +10,10 @@ import (
 )
 
 // runUntilStep runs passes until a plan has a step that ok accepts, and returns that plan's input and the step.
-func (w *harness) runUntilStep(ok func(coordinator.Step) bool) (coordinator.Input, coordinator.Step) {
-	w.t.Helper()
+func (h *harness) runUntilStep(ok func(coordinator.Step) bool) (coordinator.Input, coordinator.Step) {
+	h.t.Helper()
 	for range 300 {
-		in := w.input()
+		in := h.input()
 		d := coordinator.Plan(in)
 		if d.NextMap != nil {
 			in.Record.Map = d.NextMap // as a pass does
@@ -24,14 +24,16 @@ func (w *harness) runUntilStep(ok func(coordinator.Step) bool) (coordinator.Inpu
 				return in, s
 			}
 		}
-		w.passKeepingSlots()
+		h.passKeepingSlots()
 	}
-	require.FailNow(w.t, "the expected step was never planned")
+	require.FailNow(h.t, "the expected step was never planned")
 	return coordinator.Input{}, coordinator.Step{}
 }
 
 // mutateVoter modifies the leader's view of a follower that the change does not remove.
-func mutateVoter(t *testing.T, in *coordinator.Input, change *cluster.ChangeConfig, mutate func(l *cluster.ReplicaStatus, p *cluster.Progress)) {
+func mutateVoter(
+	t *testing.T, in *coordinator.Input, change *cluster.ChangeConfig, mutate func(l *cluster.ReplicaStatus, p *cluster.Progress),
+) {
 	_, l := leader(t, in, change.Partition)
 	for _, v := range l.Config.Voters {
 		if v.ID != l.ID && (len(change.Remove) == 0 || v.ID != change.Remove[0]) {
@@ -43,7 +45,7 @@ func mutateVoter(t *testing.T, in *coordinator.Input, change *cluster.ChangeConf
 }
 
 var replicaFaults = map[string]func(l *cluster.ReplicaStatus, p *cluster.Progress){
-	"does not answer": func(_ *cluster.ReplicaStatus, p *cluster.Progress) { p.Active = false },
+	"inactive": func(_ *cluster.ReplicaStatus, p *cluster.Progress) { p.Active = false },
 	"is behind": func(l *cluster.ReplicaStatus, p *cluster.Progress) {
 		l.LastIndex += 10_000
 		for i := range l.Progress {
@@ -51,12 +53,12 @@ var replicaFaults = map[string]func(l *cluster.ReplicaStatus, p *cluster.Progres
 		}
 		p.Match = l.LastIndex - 10_000
 	},
-	"has nothing yet, of a short log": func(_ *cluster.ReplicaStatus, p *cluster.Progress) { p.Match = 0 },
-	"lacks what the log begins with": func(l *cluster.ReplicaStatus, p *cluster.Progress) {
+	"empty, with a short log": func(_ *cluster.ReplicaStatus, p *cluster.Progress) { p.Match = 0 },
+	"behind the start of the log": func(l *cluster.ReplicaStatus, p *cluster.Progress) {
 		l.FirstIndex = l.LastIndex
 		p.Match = l.LastIndex - 2
 	},
-	"is sent a snapshot": func(_ *cluster.ReplicaStatus, p *cluster.Progress) { p.Snapshot = true },
+	"receiving a snapshot": func(_ *cluster.ReplicaStatus, p *cluster.Progress) { p.Snapshot = true },
 }
 
 func TestHealthyVoterKeptWhileAnotherIsUnhealthy(t *testing.T) {
@@ -64,10 +66,10 @@ func TestHealthyVoterKeptWhileAnotherIsUnhealthy(t *testing.T) {
 		rf   int
 		step func(coordinator.Step) bool
 	}{
-		"it is to be replaced": {3, func(s coordinator.Step) bool {
+		"replica is being replaced": {3, func(s coordinator.Step) bool {
 			return s.Change != nil && len(s.Change.Promote) > 0 && len(s.Change.Remove) > 0
 		}},
-		"it is one too many": {2, func(s coordinator.Step) bool {
+		"surplus replica": {2, func(s coordinator.Step) bool {
 			return s.Change != nil && len(s.Change.Promote) == 0 && len(s.Change.Remove) > 0
 		}},
 	} {

@@ -12,7 +12,9 @@ import (
 
 // TestTLSIsRequiredOnceEveryMemberUsesIt checks that requiring TLS never cuts off a member.
 func TestTLSIsRequiredOnceEveryMemberUsesIt(t *testing.T) {
-	spec := coordinator.Spec{MemberSlots: makeSlots(2), ReplicationFactor: 1, Partitions: 4, VirtualNodes: 8, Settings: cluster.DefaultSettings()}
+	spec := coordinator.Spec{
+		MemberSlots: makeSlots(2), ReplicationFactor: 1, Partitions: 4, VirtualNodes: 8, Settings: cluster.DefaultSettings(),
+	}
 	spec.Settings.RequirePeerTLS = true
 	for i := range spec.MemberSlots {
 		spec.MemberSlots[i].Wanted = true

@@ -59,7 +59,9 @@ func (p *planner) reconcile() {
 	p.planSplits()
 	p.planMoves()
 	p.planCleanups()
+	p.planMerges()
 	p.planSurvivors()
+	p.planLayout()
 	p.planLeaders()
 	p.planRemovals()
 	p.planReplacements()
@@ -70,7 +72,8 @@ func (p *planner) converged() bool {
 	if len(p.Steps) > 0 && slices.ContainsFunc(p.Steps, func(s Step) bool { return !s.Balance }) {
 		return false
 	}
-	if len(p.rejected) > 0 || len(p.Blocked) > 0 || p.Remaining.Moves > 0 || p.Remaining.Splits > 0 || p.Remaining.Cleanups > 0 || len(p.Kept) > 0 || len(p.Replacements) > 0 {
+	if len(p.rejected) > 0 || len(p.Blocked) > 0 || p.Remaining.Moves > 0 || p.Remaining.Splits > 0 || p.Remaining.Merges > 0 ||
+		p.Remaining.Cleanups > 0 || len(p.Kept) > 0 || len(p.Replacements) > 0 || p.Remaining.Layout != "" {
 		return false
 	}
 	for _, g := range p.groups {
@@ -164,6 +167,12 @@ func (p *planner) fillStatus() {
 		}
 		for _, slot := range g.unhealthyVoters() {
 			p.Health.Lacking[slot]++
+		}
+		if machine := g.majorityMachine(); machine != "" {
+			if p.Health.Colocated == nil {
+				p.Health.Colocated = map[string]int{}
+			}
+			p.Health.Colocated[machine]++
 		}
 		if g.leader == nil {
 			continue

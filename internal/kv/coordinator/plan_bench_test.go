@@ -17,13 +17,13 @@ func BenchmarkPlanLargeCluster(b *testing.B) {
 	for range 4 {
 		w.pass()
 	}
-	resting := w.input()
-	require.True(b, coordinator.Plan(resting).Converged)
+	converged := w.input()
+	require.True(b, coordinator.Plan(converged).Converged)
 	w.setSpec(3, makeSlots(310, "a", "b", "c")...)
 	w.pass()
 	moving := w.input()
 	require.NotZero(b, coordinator.Plan(moving).Remaining.Moves)
-	for name, in := range map[string]coordinator.Input{"resting": resting, "moving": moving} {
+	for name, in := range map[string]coordinator.Input{"resting": converged, "moving": moving} {
 		b.Run(fmt.Sprintf("%s/nodes=%d", name, len(in.Spec.MemberSlots)), func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {

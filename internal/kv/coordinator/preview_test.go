@@ -16,7 +16,7 @@ func TestPreviewPredictsMovesAndPlacement(t *testing.T) {
 		"more copies":  func(w *harness) { w.setSpec(4, makeSlots(5)...) },
 		"more nodes":   func(w *harness) { w.setSpec(3, makeSlots(7)...) },
 		"nothing new":  func(*harness) {},
-		"more nodes, for which partitions are split": func(w *harness) {
+		"scale-out with splits": func(w *harness) {
 			w.c.Format = canSplit
 			for _, slot := range w.spec.MemberSlots {
 				w.c.SetBuild(slot.Name, canSplit, 0)
@@ -53,8 +53,8 @@ func TestPreviewPredictsMovesAndPlacement(t *testing.T) {
 			}
 			require.Equal(t, predicted.Decision.Remaining.Moves, moved)
 			holds := replicasByNode(after)
-			for id, copies := range replicasByNode(predicted) {
-				require.InDelta(t, copies, holds[id], 1, "leader changes may shift the placement by one replica")
+			for id, replicas := range replicasByNode(predicted) {
+				require.InDelta(t, replicas, holds[id], 1, "leader changes may shift the placement by one replica")
 			}
 		})
 	}

@@ -72,7 +72,10 @@ var (
 	// replacedPredicates must hold to remove a lost member from the map.
 	replacedPredicates = []predicate{otherNodeResponds, notInAnyGroup, allVotersRespond, everyPartitionFull}
 	// removalPredicates must hold to delete a member slot and its volume.
-	removalPredicates = []predicate{slotUnwanted, respondsAsItself, notInMap, hasCurrentMap, hasNoReplicas, notInAnyGroup, allVotersRespond, everyPartitionFull, enoughMembersRemain}
+	removalPredicates = []predicate{
+		slotUnwanted, respondsAsItself, notInMap, hasCurrentMap, hasNoReplicas, notInAnyGroup, allVotersRespond, everyPartitionFull,
+		enoughMembersRemain,
+	}
 )
 
 var slotUnwanted = predicate{"SeatUnwanted", func(s subject) (string, bool) {
@@ -210,7 +213,10 @@ func orphanProof(p *planner, g *group, r replicaReport) []Check {
 	holdsData := r.State != cluster.ReplicaEmpty && r.State != cluster.ReplicaQuarantined
 	return []Check{
 		{"LeaderProven", true, fmt.Sprintf("%s leads in term %d", g.leader.node.slot.Name, g.leader.Term)},
-		{"CurrentMap", p.hasCurrentEpoch(r.node) && p.hasCurrentEpoch(g.leader.node), fmt.Sprintf("both have the cluster map of epoch %d", p.m.Epoch)},
+		{
+			"CurrentMap", p.hasCurrentEpoch(r.node) && p.hasCurrentEpoch(g.leader.node),
+			fmt.Sprintf("both have the cluster map of epoch %d", p.m.Epoch),
+		},
 		{"NotJoint", !g.config.Joint(), "no membership change is in progress"},
 		{"NotInTheGroup", !g.inConfig(r), fmt.Sprintf("the leader's configuration does not include replica %d", r.ID)},
 		{"NotNewer", r.Config.Index <= g.config.Index && r.CommitIndex <= g.leader.CommitIndex, "the leader is at least as up to date as " +

@@ -12,18 +12,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // TestRandomChangesConverge randomly changes the cluster's size, zones and replication factor while the coordinator
 // crashes between arbitrary steps. It checks invariants I3, I4, I5 and I7; coordtest validates every call. A quarter of
-// the sequences allow splits. Half also drop and delay calls, stop nodes and damage volumes. With -short, a tenth of
-// the sequences run.
+// the sequences allow splits. Half also drop and delay calls, stop nodes and damage volumes.
 func TestRandomChangesConverge(t *testing.T) {
-	sequences := 1000
-	if testing.Short() {
-		sequences = 100
-	}
-	base := seed(t)
+	sequences := long.Pick(40, 1000)
+	base := seeds.Pick(t)
 	for kind, name := range []string{"crashes", "crashes and faults"} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -200,8 +198,8 @@ func (s *sequence) runToCompletion() {
 		Previous: before, Members: members, VirtualNodes: 16,
 		Ranges: record.Map.Ranges(), ReplicationFactor: s.w.spec.ReplicationFactor,
 	}))
-	copies := s.w.c.Created() - made
-	require.LessOrEqual(s.w.t, copies, least+least/20, "I5: too many replicas created; the minimum is %d", least)
+	replicas := s.w.c.Created() - made
+	require.LessOrEqual(s.w.t, replicas, least+least/20, "I5: too many replicas created; the minimum is %d", least)
 }
 
 func (s *sequence) pass() coordinator.Result {

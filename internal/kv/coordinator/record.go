@@ -2,9 +2,11 @@ package coordinator
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // Record is the coordinator's durable state.
@@ -38,6 +40,12 @@ func (r *Record) Clone() *Record {
 		c.Rebalance = &rebalance
 	}
 	return &c
+}
+
+// HasMerges reports whether the map lists a merge. Stores then use a format that earlier versions reject, because those would
+// take merged partitions for lost ones, and drop the merges when they save the record.
+func (r *Record) HasMerges() bool {
+	return r.Map != nil && slices.ContainsFunc(r.Map.Splits, func(s ring.Split) bool { return s.Merge != 0 })
 }
 
 // Store persists the record: in a file for local clusters, in a ConfigMap on Kubernetes.

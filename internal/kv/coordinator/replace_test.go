@@ -12,18 +12,18 @@ import (
 )
 
 // replace requests or cancels the replacement of a member slot's volume.
-func (w *harness) replace(slot string, wanted bool) {
-	w.spec.MemberSlots = slices.Clone(w.spec.MemberSlots)
-	for i := range w.spec.MemberSlots {
-		w.spec.MemberSlots[i].Replace = wanted && w.spec.MemberSlots[i].Name == slot
+func (h *harness) replace(slot string, wanted bool) {
+	h.spec.MemberSlots = slices.Clone(h.spec.MemberSlots)
+	for i := range h.spec.MemberSlots {
+		h.spec.MemberSlots[i].Replace = wanted && h.spec.MemberSlots[i].Name == slot
 	}
-	w.co.SetSpec(w.spec)
-	w.c.ExpectReplacement(slot)
+	h.co.SetSpec(h.spec)
+	h.c.ExpectReplacement(slot)
 }
 
 func TestVolumeReplacementKeepsQuorum(t *testing.T) {
 	for _, c := range []struct{ nodes, copies int }{{3, 3}, {2, 2}, {3, 2}} {
-		t.Run(fmt.Sprintf("%d copies on %d nodes", c.copies, c.nodes), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d replicas on %d nodes", c.copies, c.nodes), func(t *testing.T) {
 			w := newHarness(t, smallSpec())
 			w.setSpec(c.copies, makeSlots(c.nodes)...)
 			w.runUntilConverged(100)
@@ -53,9 +53,9 @@ func TestVolumeReplacementKeepsQuorum(t *testing.T) {
 }
 
 func TestVolumeKeptWhileItsReplicasAreNeeded(t *testing.T) {
-	build := func(t *testing.T, copies int) coordinator.Input {
+	build := func(t *testing.T, replicas int) coordinator.Input {
 		w := newHarness(t, smallSpec())
-		w.setSpec(copies, makeSlots(3)...)
+		w.setSpec(replicas, makeSlots(3)...)
 		w.runUntilConverged(100)
 		w.replace("n1", true)
 		return w.input()
@@ -68,14 +68,14 @@ func TestVolumeKeptWhileItsReplicasAreNeeded(t *testing.T) {
 	require.Empty(t, why(build(t, 3)), "precondition: the replacement is allowed")
 	require.Contains(t, why(build(t, 1)), "raise replicationFactor first")
 	for name, c := range map[string]struct {
-		spoil func(t *testing.T, in *coordinator.Input)
-		says  string
+		corrupt  func(t *testing.T, in *coordinator.Input)
+		wantText string
 	}{
-		"another node is away": {func(_ *testing.T, in *coordinator.Input) {
+		"another node is down": {func(_ *testing.T, in *coordinator.Input) {
 			in.Observation["n2"] = coordinator.Probe{At: in.Now}
 		}, "n2 is not responding"},
 		"another node stops": {func(_ *testing.T, in *coordinator.Input) { in.Observation["n2"].Status.Draining = true }, "n2 is stopping"},
-		"another copy is behind": {func(t *testing.T, in *coordinator.Input) {
+		"another replica is lagging": {func(t *testing.T, in *coordinator.Input) {
 			_, l := leader(t, in, 0)
 			for i, r := range l.Config.Voters {
 				if r.Node != in.Observation["n1"].Status.Node && r.ID != l.ID {
@@ -92,8 +92,8 @@ func TestVolumeKeptWhileItsReplicasAreNeeded(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			in := build(t, 3)
-			c.spoil(t, &in)
-			require.Contains(t, why(in), c.says)
+			c.corrupt(t, &in)
+			require.Contains(t, why(in), c.wantText)
 		})
 	}
 }
@@ -150,11 +150,11 @@ func TestProbeGapResetsDowntime(t *testing.T) {
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(100)
 	w.c.Stop("n1")
-	away := func() time.Time { return w.pass().Members[1].Since }
-	first := away()
-	require.Equal(t, first, away())
+	downSince := func() time.Time { return w.pass().Members[1].Since }
+	first := downSince()
+	require.Equal(t, first, downSince())
 	for range int(time.Minute / (100 * time.Millisecond)) {
 		w.c.Step()
 	}
-	require.Greater(t, away().Sub(first), time.Minute)
+	require.Greater(t, downSince().Sub(first), time.Minute)
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -15,6 +16,9 @@ import (
 //
 // The initial map's Restore carries over to any map that replaces it, so neither a spec change nor a lost node can make
 // the cluster start empty.
+
+// restoreMargin leaves a tenth of a node's memory limit free, because the sizes of the partitions are not known yet.
+const restoreMargin = 9
 
 // initialRestore returns the Restore field for the initial map.
 func (p *planner) initialRestore() *cluster.Restore {
@@ -39,21 +43,25 @@ func (p *planner) canRestore(m *cluster.Map) bool {
 	if m.Restore == nil {
 		return true
 	}
-	copies := map[cluster.NodeID]uint64{}
+	replicas := map[cluster.NodeID]uint64{}
 	for _, initial := range m.Initial {
 		for _, r := range initial {
-			copies[r.Node]++
+			replicas[r.Node]++
 		}
 	}
 	can := true
 	for _, member := range m.Members {
 		n := p.nodes[member.ID]
-		share := restoredBytes(m.Restore) * copies[member.ID] / uint64(m.Partitions)
-		if n.status.BackupFormat == 0 {
+		part := func(all uint64) uint64 { return all * replicas[member.ID] / uint64(m.SlotMap().Partitions()) }
+		share := part(restoredBytes(m.Restore))
+		limit := m.Restore.MemoryLimit(part(m.Restore.Keys), part(m.Restore.Bytes), n.status.HasTiering(), restoreMargin)
+		exempt := share - min(limit*9/10, share) // capacityProblem applies the same margin to what remains
+		if n.status.BackupFormat == 0 || m.BeganAsStandby() && n.status.BatchFormat < formats.Standby {
 			p.blockOldBuild(n)
 			can = false
-		} else if problem := capacityProblem(n.status, share); problem != "" && can {
-			p.block(ReasonNotEnoughRoom, "the backup has %s of data, and %s would get %s of it: %s; %s", units.Bytes(restoredBytes(m.Restore)), member.Name, units.Bytes(share), problem, capacityAdvice(m, n.status))
+		} else if problem := capacityProblem(n.status, share, exempt); problem != "" && can {
+			p.block(ReasonNotEnoughRoom, "the backup has %s of data, and %s would get %s of it: %s; %s",
+				units.Bytes(restoredBytes(m.Restore)), member.Name, units.Bytes(share), problem, capacityAdvice(m, n.status))
 			can = false
 		}
 	}
@@ -64,8 +72,8 @@ func (p *planner) blockOldBuild(n *node) {
 	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot restore backups: upgrade it", n.slot.Name, n.status.Version)
 }
 
-// restoredBytes estimates the size of one replica of the whole backup: keys, values and an index entry per key.
-func restoredBytes(r *cluster.Restore) uint64 { return r.Bytes + 16*r.Keys }
+// restoredBytes estimates the size of one replica of the whole backup.
+func restoredBytes(r *cluster.Restore) uint64 { return cluster.RestoredBytes(r.Keys, r.Bytes) }
 
 // capacityAdvice suggests how many nodes of the given size the restore needs.
 func capacityAdvice(m *cluster.Map, like *cluster.NodeStatus) string {
@@ -73,16 +81,18 @@ func capacityAdvice(m *cluster.Map, like *cluster.NodeStatus) string {
 	if like.MemoryLimit > 0 {
 		capacity = like.MemoryLimit / 10 * 9
 	}
-	if disk := like.DiskFree / 2; like.DiskTotal > 0 && (capacity == 0 || disk < capacity) {
+	if bytes := restoredBytes(m.Restore); like.HasTiering() && bytes > 0 {
+		capacity = min(capacity*(bytes/max(cluster.TieredMemory(m.Restore.Keys, bytes), 1)), capacity+like.Tier.FileLimit)
+	} else if disk := like.DiskFree / 2; like.DiskTotal > 0 && (capacity == 0 || disk < capacity) {
 		capacity = disk
 	}
-	partitions := uint64(m.Partitions)
-	copies := capacity * partitions / restoredBytes(m.Restore) // replicas that fit on one node
-	if copies == 0 {
+	partitions := uint64(m.SlotMap().Partitions())
+	replicas := capacity * partitions / restoredBytes(m.Restore) // replicas that fit on one node
+	if replicas == 0 {
 		return "give the nodes more capacity"
 	}
 	return fmt.Sprintf("use %d nodes of this size, or give the nodes more capacity",
-		(partitions*uint64(m.ReplicationFactor)+copies-1)/copies)
+		(partitions*uint64(m.ReplicationFactor)+replicas-1)/replicas)
 }
 
 // isLoading reports whether n is restoring the initial map's backup.
@@ -118,13 +128,13 @@ func (p *planner) reportRestore(waiting []string) {
 // isRestored reports whether a majority of each partition's replicas has been restored, and all with identical
 // contents. If not, it adds a Blocked entry.
 func (p *planner) isRestored() bool {
-	hash, copies := map[uint32]string{}, map[uint32]int{}
+	hash, replicas := map[uint32]string{}, map[uint32]int{}
 	for _, n := range p.sortedNodes() {
 		if n.status.Restore == nil || n.status.Restore.ClusterID != p.m.ClusterID {
 			continue
 		}
-		for _, c := range n.status.Restore.Copies {
-			if copies[c.Partition]++; copies[c.Partition] > 1 && hash[c.Partition] != c.Hash {
+		for _, c := range n.status.Restore.Replicas {
+			if replicas[c.Partition]++; replicas[c.Partition] > 1 && hash[c.Partition] != c.Hash {
 				p.block(ReasonCopiesDiffer, "the replica of partition %d restored on %s differs from the other replicas, so the cluster "+
 					"will not serve requests: delete and recreate the cluster; the backup is unchanged", c.Partition, n.slot.Name)
 				return false
@@ -133,7 +143,7 @@ func (p *planner) isRestored() bool {
 		}
 	}
 	for partition, initial := range p.m.Initial {
-		if copies[uint32(partition)] <= len(initial)/2 {
+		if len(initial) > 0 && replicas[uint32(partition)] <= len(initial)/2 {
 			p.block(ReasonDataLost, "a volume was lost while restoring backup %s, and too few replicas of partition %d remain: delete "+
 				"and recreate the cluster; the backup is unchanged", p.m.Restore.Backup, partition)
 			return false

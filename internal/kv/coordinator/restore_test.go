@@ -12,39 +12,43 @@ import (
 
 func restoreSpec() coordinator.Spec {
 	spec := smallSpec()
-	spec.Restore = &cluster.Restore{Place: cluster.BackupDestination{URL: "s3://backups/shop"}, Backup: "c0/before-release", Keys: 1 << 20, Bytes: 1 << 30}
+	spec.Restore = &cluster.Restore{
+		Location: cluster.BackupDestination{URL: "s3://backups/shop"}, Backup: "c0/before-release", Keys: 1 << 20, Bytes: 1 << 30,
+	}
 	return spec
 }
 
-func (w *harness) enableRestore(nodes int) {
+func (h *harness) enableRestore(nodes int) {
 	for i := range nodes {
-		w.c.SetRestore(fmt.Sprintf("n%d", i), 1, nil)
+		h.c.SetRestore(fmt.Sprintf("n%d", i), 1, nil)
 	}
 }
 
 func TestStoryRestore(t *testing.T) {
 	s := newStory(t, restoreSpec())
 	s.c.RestoreSteps = 5
-	s.section("three nodes begin with a backup; the build of one does not know how")
+	s.section("restore into three nodes; one node's version does not support restores")
 	s.setSpec(3, makeSlots(3)...)
 	s.enableRestore(2)
 	s.pass()
 	s.summarize()
-	s.section("it is upgraded")
+	s.section("that node is upgraded")
 	s.enableRestore(3)
 	for range 3 {
 		s.pass()
 		s.summarize()
 	}
-	s.section("one is refused by the bucket, and nobody wants a backup any more")
-	s.c.SetRestore("n1", 1, &cluster.BackupProblem{Reason: cluster.BackupCredentialsRefused, Message: "the credentials for s3://backups/shop were refused"})
+	s.section("the bucket rejects one node, and the restore is removed from the spec")
+	s.c.SetRestore("n1", 1, &cluster.BackupProblem{
+		Reason: cluster.BackupCredentialsRefused, Message: "the credentials for s3://backups/shop were refused",
+	})
 	s.spec.Restore = nil
 	s.setSpec(3, makeSlots(3)...)
 	for range 5 {
 		s.pass()
 	}
 	s.summarize()
-	s.section("it is let in")
+	s.section("the bucket accepts the node")
 	s.enableRestore(3)
 	s.converge()
 }
@@ -52,12 +56,12 @@ func TestStoryRestore(t *testing.T) {
 func TestStoryRestoreOntoAVolumeThatIsReplaced(t *testing.T) {
 	s := newStory(t, restoreSpec())
 	s.c.RestoreSteps = 3
-	s.section("three nodes begin with a backup")
+	s.section("restore into three nodes")
 	s.setSpec(3, makeSlots(3)...)
 	s.enableRestore(3)
 	s.pass()
 	s.pass()
-	s.section("n2 loses its volume; the wish has no backup any more")
+	s.section("n2 loses its volume; the spec no longer has a restore")
 	s.c.LoseVolume("n2")
 	s.enableRestore(3)
 	s.spec.Restore = nil
@@ -71,12 +75,12 @@ func TestStoryRestoreOntoAVolumeThatIsReplaced(t *testing.T) {
 func TestStoryRestoreWithoutRoom(t *testing.T) {
 	s := newStory(t, restoreSpec())
 	s.spec.Restore.Bytes = 11 << 30
-	s.section("three nodes of 10 GiB, three copies of 11 GiB")
+	s.section("three nodes of 10 GiB, three replicas of 11 GiB")
 	s.setSpec(3, makeSlots(3)...)
 	s.enableRestore(3)
 	s.pass()
 	s.summarize()
-	s.section("as many nodes as it says")
+	s.section("scale to the suggested number of nodes")
 	s.setSpec(3, makeSlots(4)...)
 	s.enableRestore(4)
 	s.converge()
@@ -131,7 +135,7 @@ func TestVolumeLostDuringRestoreIsReported(t *testing.T) {
 	w.setSpec(1, makeSlots(2)...)
 	w.enableRestore(2)
 	w.pass()
-	w.c.SetRestore("n1", 1, &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "no way to the bucket"})
+	w.c.SetRestore("n1", 1, &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "the bucket is unreachable"})
 	for range 4 {
 		w.pass()
 	}

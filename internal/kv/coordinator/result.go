@@ -12,6 +12,7 @@ type Result struct {
 	// ReplicationFactor is the factor in effect, which differs from the spec's if that was rejected.
 	ReplicationFactor int
 	Partitions        int
+	Format            int // the log format in the map; 0 before the first map
 
 	Converged bool
 	Health    Health
@@ -24,6 +25,8 @@ type Result struct {
 	Notes        []string
 	Events       []Event
 	Progress     Progress
+	// Merges is the same as Decision.Merges.
+	Merges string
 	// Done lists the steps executed in this pass, with their errors.
 	Done []StepResult
 	// RequeueAfter is the suggested delay until the next pass. Zero means that none is needed until Coordinator.Changed
@@ -55,6 +58,10 @@ type Progress struct {
 	// Splits counts partitions that are still to be split, and Splitting describes them.
 	Splits    int
 	Splitting string
+	// Merges counts the partitions that are being merged, or whose replicas are being deleted after a merge.
+	Merges int
+	// Layout describes the outstanding change of the database layout, if any.
+	Layout string
 }
 
 // progress compares the remaining work with the saved rebalance totals. It also returns the totals to save, or nil if
@@ -62,6 +69,8 @@ type Progress struct {
 // number of moves that remained after the last pass, or negative if unknown.
 func progress(saved *Rebalance, r Remaining, left int, unavailable bool, now time.Time) (Progress, *Rebalance) {
 	p := Progress{Percent: 100, ByCause: r.ByCause, Running: r.Active, Cleanups: r.Cleanups, Splits: r.Splits, Splitting: r.Splitting}
+	p.Merges = r.Merges
+	p.Layout = r.Layout
 	if r.Moves == 0 && (!unavailable || saved == nil) {
 		return p, nil
 	}

@@ -15,6 +15,11 @@ type MemberSlot struct {
 	PeerAddress string // host:port of the node's peer port
 	// Zone is the slot's zone. If empty, the zone that the node reports is used.
 	Zone string
+	// OutsideAddress is the host:port to announce to cluster clients on the outside port. If empty, the address that the
+	// node reports is used.
+	OutsideAddress string
+	// Machine is the host that runs the node, if known. It does not affect placement; see Health.Colocated.
+	Machine string
 	// Wanted is false if the slot still exists but its node should leave. Keep the slot in the spec until it has been
 	// reported as removable and deleted: an unlisted slot is not polled, so its state is unknown.
 	Wanted bool
@@ -54,10 +59,11 @@ type Spec struct {
 	// MinPartitions, for tests, forces at least this many partitions (a power of two), regardless of cluster size and
 	// of whether the nodes report support for splits.
 	MinPartitions int
-	// Databases specifies which databases are single-partition. It is fixed when the cluster is created.
-	Databases    ring.Layout
-	VirtualNodes int
-	Settings     cluster.Settings
+	// Databases specifies which databases are single-partition. It applies to an existing cluster only with ChangeDatabases.
+	Databases       ring.Layout
+	ChangeDatabases bool
+	VirtualNodes    int
+	Settings        cluster.Settings
 	// MaxConcurrentMoves limits the moves in progress; 0 means DefaultMaxConcurrentMoves.
 	MaxConcurrentMoves int
 	// Paused prevents new balancing and scale-in moves. Moves in progress finish, and missing replicas are still
@@ -67,6 +73,8 @@ type Spec struct {
 	// QuorumLossAfter is how long one coordinator must see a node continuously down before OnQuorumLoss applies; 0
 	// means DefaultQuorumLossAfter.
 	QuorumLossAfter time.Duration
+	// HoldFormat keeps the log format from being raised, so that upgraded nodes can be rolled back.
+	HoldFormat bool
 	// Restore, if not nil, is the backup that a new cluster starts from. It is copied into the initial map and ignored
 	// afterwards.
 	Restore *cluster.Restore

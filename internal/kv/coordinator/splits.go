@@ -18,17 +18,16 @@ import (
 //	the child partition has a leader          the map marks the split as done
 //
 // The child starts on the same nodes as its parent and then moves like any other partition. Until the parent has split,
-// the child exists only in the map. Partitions are never merged.
+// the child exists only in the map. merges.go undoes splits.
 
 // minLeadersPerNode is how many partitions each node should lead when work is spread over nodes. With fewer, a
 // difference of one partition unbalances the load. With more, fewer writes are batched into each log entry.
 const minLeadersPerNode = 4
 
-// EvenPartitions returns the number of partitions, a power of two, that spreads load evenly over the nodes. If there
-// are several nodes and each replicates every key, a write costs all of them about the same, and a single partition is
-// cheapest.
+// EvenPartitions returns the number of partitions, a power of two, that spreads load evenly over the nodes. If each
+// node holds every key, a write costs all of them about the same, and a single partition is cheapest.
 func EvenPartitions(nodes, copies int) int {
-	if 1 < nodes && nodes <= copies {
+	if nodes <= copies {
 		return 1
 	}
 	return sharedPartitions(nodes)
@@ -73,7 +72,7 @@ func (p *planner) updateSplits(next *cluster.Map) {
 			pending++
 		}
 	}
-	if p.splitsDisabledReason(next) != "" || p.splitsDelayedReason() != "" {
+	if p.isStandby() || p.splitsDisabledReason(next) != "" || p.splitsDelayedReason() != "" {
 		return
 	}
 	budget := p.spec.MaxConcurrentMoves - pending - p.reconfiguringCount()
@@ -83,7 +82,7 @@ func (p *planner) updateSplits(next *cluster.Map) {
 		if budget <= 0 {
 			break
 		}
-		if !w.isStable() || isSplitting(next, w.partition) {
+		if !w.isStable() || isChangingSlots(next, w.partition) {
 			continue
 		}
 		budget--
@@ -93,7 +92,9 @@ func (p *planner) updateSplits(next *cluster.Map) {
 		from[w.why], into[w.why] = append(from[w.why], w.partition), append(into[w.why], uint32(next.Count()))
 		next.Splits = append(next.Splits, ring.Split{Parent: w.partition})
 	}
-	p.SplitFor = reasons
+	if p.SplitFor = reasons; len(reasons) > 0 {
+		p.warnOfTraffic(next)
+	}
 	for _, why := range reasons {
 		p.event("PartitionSplit", "splitting half of %s into %s: %s", formatPartitions(from[why]), formatPartitions(into[why]), why)
 	}
@@ -144,20 +145,25 @@ func (p *planner) absentMemberReason() string {
 	return ""
 }
 
+// wantedPartitions returns the least number of equal partitions that the cluster should have, and the reason.
+func (p *planner) wantedPartitions() (count int, why string) {
+	even := EvenPartitions(len(p.active), p.spec.ReplicationFactor)
+	if asked := max(p.spec.Partitions, p.spec.MinPartitions); asked > even || p.limits.IgnoreNodeCount {
+		return max(asked, 1), fmt.Sprintf("at least %d partitions are requested", asked)
+	}
+	return even, fmt.Sprintf("%d nodes need %d partitions for an even load", len(p.active), even)
+}
+
 // splitCandidates returns the partitions that should be split, in decreasing order of slot count and then data size.
 func (p *planner) splitCandidates() (candidates []splitCandidate) {
-	even, shared := EvenPartitions(len(p.active), p.spec.ReplicationFactor), sharedPartitions(len(p.active))
-	why := fmt.Sprintf("%d nodes need %d partitions for an even load", len(p.active), even)
-	if asked := max(p.spec.Partitions, p.spec.MinPartitions); asked > even {
-		even, why = asked, fmt.Sprintf("at least %d partitions are requested", asked)
-	}
-	load := p.load()
+	even, why := p.wantedPartitions()
+	shared, load := sharedPartitions(len(p.active)), p.load()
 	for _, g := range p.groups {
 		switch {
 		case g.slots.Len() <= 1:
 		case g.slots.Len() > ring.Slots/even:
 			candidates = append(candidates, splitCandidate{g, why})
-		case g.bytes() > p.limits.LargePartition && p.splitWouldDivideData(g):
+		case g.weight() > p.limits.LargePartition && p.splitWouldDivideData(g):
 			candidates = append(candidates, splitCandidate{g, fmt.Sprintf("they hold more than %s of data", units.Bytes(p.limits.LargePartition))})
 		case g.slots.Len() > ring.Slots/shared && load.isBusy(g):
 			candidates = append(candidates, splitCandidate{g, fmt.Sprintf("their keys are accessed more than %d times per second", busyLeaderRate)})
@@ -193,10 +199,10 @@ func (p *planner) reconfiguringCount() (n int) {
 	return n
 }
 
-// isSplitting reports whether the partition is the parent or child of an unfinished split.
-func isSplitting(m *cluster.Map, partition uint32) bool {
+// isChangingSlots reports whether the partition is the parent or child of an unfinished split or merge.
+func isChangingSlots(m *cluster.Map, partition uint32) bool {
 	for i, s := range m.Splits {
-		if !s.Done && (s.Parent == partition || m.Partitions+i == int(partition)) {
+		if (!s.Done || s.Merge != 0 && !s.Merged) && (s.Parent == partition || m.Partitions+i == int(partition)) {
 			return true
 		}
 	}
@@ -205,14 +211,19 @@ func isSplitting(m *cluster.Map, partition uint32) bool {
 
 // isStable reports whether the group is fully replicated and no replica is being added or removed.
 func (g *group) isStable() bool {
-	return g.fullyReplicated(g.v.targetReplicas()) && len(g.config.Learners) == 0 && !slices.ContainsFunc(g.reports, func(r replicaReport) bool {
-		return r.State == cluster.ReplicaEmpty
-	})
+	return g.fullyReplicated(g.v.targetReplicas()) && len(g.config.Learners) == 0 &&
+		!slices.ContainsFunc(g.reports, func(r replicaReport) bool {
+			return r.State == cluster.ReplicaEmpty
+		})
 }
 
 // planSplits sends split requests to the leaders of the parent partitions. Balancing moves wait for the splits, because
 // smaller partitions balance with less data movement.
 func (p *planner) planSplits() {
+	if p.isStandby() {
+		p.splitting = len(p.pendingSplits) > 0
+		return
+	}
 	absent, behind := p.absentMemberReason(), p.anyMemberHasOldMap()
 	for _, g := range p.pendingSplits {
 		switch {
@@ -263,10 +274,19 @@ func (p *planner) anyMemberHasOldMap() bool {
 // resolveSplits separates existing partitions from the children of pending splits, and assigns each its slot range.
 func (v *view) resolveSplits(all []*group) {
 	v.groups = all[:v.m.Partitions:v.m.Partitions]
-	splits, times := slices.Clone(v.m.Splits), map[uint32]int{}
+	splits, times, lastMerge := slices.Clone(v.m.Splits), map[uint32]int{}, map[uint32]uint64{}
+	for p, slots := range ring.NewSlotMap(v.m.Partitions, nil).Ranges {
+		all[p].slots = slots
+	}
 	for i := range splits {
 		s, g := &splits[i], all[v.m.Partitions+i]
-		g.parent, g.splitIndex = all[s.Parent], times[s.Parent]
+		if g.parent = all[s.Parent]; s.Merged {
+			// It was merged before any later split of the parent that is not merged itself.
+			v.merged, lastMerge[s.Parent] = append(v.merged, g), max(lastMerge[s.Parent], s.Merge)
+			continue
+		}
+		g.splitIndex, g.mergeBefore, g.splitSlots = times[s.Parent], lastMerge[s.Parent], g.parent.slots
+		g.parent.slots, g.slots = g.splitSlots.Halves()
 		times[s.Parent]++
 		s.Done = s.Done || g.splitApplied() && !g.awaitsFirstLeader()
 		if s.Done {
@@ -287,7 +307,12 @@ func (v *view) resolveSplits(all []*group) {
 
 // splitApplied reports whether any node has applied the split that creates g.
 func (g *group) splitApplied() bool {
-	return len(g.reports) > 0 || slices.ContainsFunc(g.parent.reports, func(r replicaReport) bool { return r.Splits > g.splitIndex })
+	return len(g.reports) > 0 || g.parent.anyReport(func(r replicaReport) bool { return g.isSplitOffIn(r.ReplicaStatus) })
+}
+
+// isSplitOffIn reports whether a replica of the parent has applied the split that creates g.
+func (g *group) isSplitOffIn(parent *cluster.ReplicaStatus) bool {
+	return parent.Merge > g.mergeBefore || parent.Merge == g.mergeBefore && parent.Splits > g.splitIndex
 }
 
 // awaitsFirstLeader reports whether g runs on a majority of its parent's nodes but has no leader yet. This normally
@@ -308,7 +333,7 @@ func (g *group) splitPendingOn(n *node) bool {
 		return false
 	}
 	r := g.parent.replicaOn(n)
-	return r != nil && r.State == cluster.ReplicaRunning && r.Splits <= g.splitIndex
+	return r != nil && r.State == cluster.ReplicaRunning && !g.isSplitOffIn(r)
 }
 
 // ranges returns the slots of the groups.

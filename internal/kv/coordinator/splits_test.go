@@ -20,17 +20,17 @@ func TestStoryGrowsFromThreeToNine(t *testing.T) {
 	s.section("three nodes in three zones")
 	s.setSpec(3, makeSlots(3, "a", "b", "c")...)
 	s.converge()
-	s.section("nine nodes are wanted (who takes which map is left out)")
+	s.section("scale to nine nodes (map distribution is omitted)")
 	s.setSpec(3, makeSlots(9, "a", "b", "c")...)
 	for s.last.Health.Partitions < 64 || s.last.Progress.Splits > 0 {
 		s.pass()
 	}
 	s.summarize()
 	s.section("copies move (left out)")
-	tell := s.logf
+	logf := s.logf
 	s.logf = nil
 	s.runUntilConverged(500)
-	s.logf = tell
+	s.logf = logf
 	s.summarize()
 	s.section("some calm time later")
 	s.balanceLeaders()
@@ -215,7 +215,7 @@ func TestSplitPreconditions(t *testing.T) {
 
 func TestInitialPartitionCount(t *testing.T) {
 	for _, c := range []struct{ nodes, copies, format, partitions int }{
-		{3, 3, canSplit, 1}, {1, 1, canSplit, 4}, {3, 2, canSplit, 16}, {9, 3, canSplit, 64}, {3, 3, canSplit - 1, 64},
+		{3, 3, canSplit, 1}, {1, 1, canSplit, 1}, {3, 2, canSplit, 16}, {9, 3, canSplit, 64}, {3, 3, canSplit - 1, 64},
 	} {
 		w := newHarness(t, coordinator.Spec{VirtualNodes: 32})
 		w.c.Format = c.format

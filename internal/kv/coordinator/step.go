@@ -20,6 +20,7 @@ type Step struct {
 	Remove *cluster.RemoveReplica
 	Sole   *cluster.SoleVoter
 	Split  *cluster.SplitPartition
+	Layout *cluster.ChangeLayout
 
 	// Proof justifies a Remove or Sole request.
 	Proof []Check
@@ -42,6 +43,8 @@ func (s Step) Do(ctx context.Context, node cluster.Admin) error {
 		return node.RemoveReplica(ctx, *s.Remove)
 	case s.Sole != nil:
 		return node.ForceSoleVoter(ctx, *s.Sole)
+	case s.Layout != nil:
+		return node.ChangeLayout(ctx, *s.Layout)
 	case s.Split != nil:
 		return node.SplitPartition(ctx, *s.Split)
 	}
@@ -73,6 +76,8 @@ func (s Step) String() string {
 		return fmt.Sprintf("%s: partition %d: delete replica %d", s.MemberSlot, s.Remove.Partition, s.Remove.ID)
 	case s.Sole != nil:
 		return fmt.Sprintf("%s: partition %d: make %d the only voter", s.MemberSlot, s.Sole.Partition, s.Sole.ID)
+	case s.Layout != nil:
+		return fmt.Sprintf("%s: change the database layout to %s", s.MemberSlot, s.Layout.Databases)
 	case s.Split != nil:
 		return fmt.Sprintf("%s: partition %d: split half of its slots into partition %d", s.MemberSlot, s.Split.Partition, s.Split.Into)
 	}

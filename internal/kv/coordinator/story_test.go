@@ -63,7 +63,8 @@ func (s *story) converge() {
 
 // summarize records the cluster's current state.
 func (s *story) summarize() {
-	s.logf("= epoch %d, replication factor %d, %d of %d partitions full", s.last.Epoch, s.last.ReplicationFactor, s.last.Health.Full, s.last.Health.Partitions)
+	s.logf("= epoch %d, replication factor %d, %d of %d partitions full",
+		s.last.Epoch, s.last.ReplicationFactor, s.last.Health.Full, s.last.Health.Partitions)
 	count := map[string]int{}
 	for _, nodes := range s.c.Placement(s.last.ClusterID) {
 		for _, n := range nodes {
@@ -102,7 +103,7 @@ func TestStoryScaleOutThreeToFive(t *testing.T) {
 	s.section("three nodes in three zones")
 	s.setSpec(3, makeSlots(3, "a", "b", "c")...)
 	s.converge()
-	s.section("five nodes are wanted")
+	s.section("scale to five nodes")
 	s.setSpec(3, makeSlots(5, "a", "b", "c")...)
 	s.converge()
 	s.section("some calm time later")
@@ -114,7 +115,7 @@ func TestStoryScaleInFiveToThree(t *testing.T) {
 	s.section("five nodes")
 	s.setSpec(3, makeSlots(5)...)
 	s.converge()
-	s.section("three nodes are wanted")
+	s.section("scale to three nodes")
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
 }
@@ -124,40 +125,40 @@ func TestStoryChangeOfMindWhileMoving(t *testing.T) {
 	s.section("three nodes")
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
-	s.section("five are wanted")
+	s.section("scale to five nodes")
 	s.setSpec(3, makeSlots(5)...)
 	for range 4 {
 		s.pass()
 	}
-	s.section("no: four, while copies are on their way")
+	s.section("scale to four nodes while replicas are moving")
 	s.setSpec(3, makeSlots(4)...)
 	for range 4 {
 		s.pass()
 	}
-	s.section("no: three after all")
+	s.section("scale back to three nodes")
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
 }
 
 func TestStoryReplicationFactorOneToThreeToTwo(t *testing.T) {
 	s := newStory(t, smallSpec())
-	s.section("three nodes, one copy of everything")
+	s.section("three nodes, one replica")
 	s.setSpec(1, makeSlots(3)...)
 	s.converge()
-	s.section("three copies are wanted")
+	s.section("set the replication factor to three")
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
-	s.section("two copies are wanted")
+	s.section("set the replication factor to two")
 	s.setSpec(2, makeSlots(3)...)
 	s.converge()
 }
 
 func TestStoryOneCopyMovesWithoutAGap(t *testing.T) {
 	s := newStory(t, smallSpec())
-	s.section("one node, one copy")
+	s.section("one node, one replica")
 	s.setSpec(1, makeSlots(1)...)
 	s.converge()
-	s.section("two nodes are wanted")
+	s.section("scale to two nodes")
 	s.setSpec(1, makeSlots(2)...)
 	s.converge()
 }
@@ -173,7 +174,7 @@ func TestStoryVolumeLost(t *testing.T) {
 		s.pass()
 	}
 	s.summarize()
-	s.section("n1 comes back on an empty volume, as another node")
+	s.section("n1 returns with an empty volume and a new identity")
 	s.c.LoseVolume("n1")
 	s.converge()
 }
@@ -183,7 +184,7 @@ func TestStoryReplicaRefused(t *testing.T) {
 	s.section("three nodes")
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
-	s.section("bit rot on n2: it refuses its copy of partition 1")
+	s.section("bit rot on n2: its replica of partition 1 is quarantined")
 	s.c.Damage("n2", 1)
 	s.converge()
 }
@@ -199,10 +200,10 @@ func TestStoryRefusedWishes(t *testing.T) {
 		}
 		s.summarize()
 	}
-	s.section("two nodes are wanted: fewer than copies")
+	s.section("scale to two nodes: fewer than the replication factor")
 	s.setSpec(3, makeSlots(2)...)
 	refused()
-	s.section("five copies on three nodes")
+	s.section("five replicas on three nodes")
 	s.setSpec(5, makeSlots(3)...)
 	refused()
 	s.section("other partitions")
@@ -210,17 +211,17 @@ func TestStoryRefusedWishes(t *testing.T) {
 	s.setSpec(3, makeSlots(3)...)
 	refused()
 	s.spec.Partitions = 4
-	s.section("the wish is taken back")
+	s.section("the change is reverted")
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
 }
 
 func TestStoryNoRoomForWhatALeavingNodeHolds(t *testing.T) {
 	s := newStory(t, smallSpec())
-	s.section("three nodes with one copy of everything")
+	s.section("three nodes with one replica")
 	s.setSpec(1, makeSlots(3)...)
 	s.converge()
-	s.section("one node is wanted; the disks are nearly full")
+	s.section("scale to one node; the disks are nearly full")
 	s.c.Write(100, 30<<30)
 	for _, slot := range s.spec.MemberSlots {
 		s.c.SetCapacity(slot.Name, 100<<30, 10<<30, 0)
@@ -236,7 +237,7 @@ func TestStoryNoRoomForWhatALeavingNodeHolds(t *testing.T) {
 		s.pass()
 	}
 	s.summarize()
-	s.section("now there is room")
+	s.section("there is enough capacity")
 	s.c.SetCapacity("n0", 900<<30, 800<<30, 256<<30)
 	s.converge()
 }
@@ -246,7 +247,7 @@ func TestStoryAllVolumesLost(t *testing.T) {
 	s.section("three nodes")
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
-	s.section("all come back empty")
+	s.section("all nodes return with empty volumes")
 	for _, slot := range makeSlots(3) {
 		s.c.LoseVolume(slot.Name)
 	}
@@ -261,7 +262,7 @@ func TestStoryPausedStillRepairs(t *testing.T) {
 	s.section("three nodes")
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
-	s.section("paused; five nodes are wanted")
+	s.section("paused; scale to five nodes")
 	s.spec.Paused = true
 	s.setSpec(3, makeSlots(5)...)
 	for range 5 {
@@ -274,7 +275,7 @@ func TestStoryPausedStillRepairs(t *testing.T) {
 		s.pass()
 	}
 	s.summarize()
-	s.section("not paused any more")
+	s.section("resumed")
 	s.spec.Paused = false
 	s.setSpec(3, makeSlots(5)...)
 	s.converge()
@@ -285,7 +286,7 @@ func TestStorySurvivorOfTwo(t *testing.T) {
 	spec.OnQuorumLoss = coordinator.QuorumLossPromoteSurvivor
 	spec.QuorumLossAfter = 1e9
 	s := newStory(t, spec)
-	s.section("two nodes, two copies; survivors may go on alone after a second")
+	s.section("two nodes, two replicas; a survivor is promoted after one second")
 	s.setSpec(2, makeSlots(2)...)
 	s.converge()
 	s.section("n1 stops")

@@ -106,7 +106,7 @@ func (p *planner) survivorProof(g *group, r replicaReport) []Check {
 		}
 	}
 	otherName := p.displayName(other.Node)
-	away, gone := p.isVoterGone(g, other)
+	reason, gone := p.isVoterGone(g, other)
 	silent, newer := "", ""
 	for _, member := range p.m.Members {
 		if member.ID == other.Node || member.State == cluster.MemberLost {
@@ -126,7 +126,7 @@ func (p *planner) survivorProof(g *group, r replicaReport) []Check {
 		{"VoterOfTwo", len(c.Voters) == 2 && findReplica(c.Voters, r.ID) != nil, "it is one of two voters"},
 		{"NotJoint", !c.Joint(), "no membership change is in progress"},
 		{"CurrentMap", p.hasCurrentEpoch(r.node), fmt.Sprintf("%s has the cluster map of epoch %d", r.node.slot.Name, p.m.Epoch)},
-		{"OtherIsGone", gone, fmt.Sprintf("%s %s", otherName, away)},
+		{"OtherIsGone", gone, fmt.Sprintf("%s %s", otherName, reason)},
 		{"EverybodyAnswers", silent == "", fmt.Sprintf("all other members must respond, to rule out a later configuration (%s)", silent)},
 		{"NobodyKnowsBetter", newer == "", fmt.Sprintf("no other member may hold the partition in a later configuration (%s)", newer)},
 	}
@@ -146,7 +146,7 @@ func (p *planner) isVoterGone(g *group, other cluster.Replica) (string, bool) {
 	if !asked || answer.DownSince.IsZero() {
 		return "was not queried", false
 	}
-	away := p.in.Now.Sub(answer.DownSince)
+	reason := p.in.Now.Sub(answer.DownSince)
 	return fmt.Sprintf("has been unreachable for %s; the threshold is %s",
-		away.Round(1e9), p.spec.QuorumLossAfter), away >= p.spec.QuorumLossAfter
+		reason.Round(1e9), p.spec.QuorumLossAfter), reason >= p.spec.QuorumLossAfter
 }

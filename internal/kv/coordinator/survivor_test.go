@@ -50,27 +50,29 @@ func TestSurvivorPromotionRequiresProof(t *testing.T) {
 		return nil
 	}
 	for name, mutate := range map[string]func(in *coordinator.Input){
-		"the policy says wait": func(in *coordinator.Input) { in.Spec.OnQuorumLoss = coordinator.QuorumLossWait },
-		"no policy":            func(in *coordinator.Input) { in.Spec.OnQuorumLoss = "" },
-		"away for too short a time": func(in *coordinator.Input) {
+		"policy is to wait": func(in *coordinator.Input) { in.Spec.OnQuorumLoss = coordinator.QuorumLossWait },
+		"no policy":         func(in *coordinator.Input) { in.Spec.OnQuorumLoss = "" },
+		"down for too short a time": func(in *coordinator.Input) {
 			a := in.Observation["n1"]
 			a.DownSince = in.Now.Add(-time.Minute)
 			in.Observation["n1"] = a
 		},
-		"not known since when": func(in *coordinator.Input) {
+		"outage start is unknown": func(in *coordinator.Input) {
 			in.Observation["n1"] = coordinator.Probe{Err: errors.New("refused"), At: in.Now}
 		},
 		"never asked": func(in *coordinator.Input) { delete(in.Observation, "n1") },
-		"the third node does not answer": func(in *coordinator.Input) {
+		"third node is unreachable": func(in *coordinator.Input) {
 			in.Observation[third] = coordinator.Probe{Err: errors.New("refused"), At: in.Now, DownSince: in.Now.Add(-time.Hour)}
 		},
 		"the third node has a later configuration": func(in *coordinator.Input) {
 			status := in.Observation[third].Status
 			config := replica(in, survivor).Config
 			config.Index++
-			status.Replicas = append(status.Replicas, cluster.ReplicaStatus{Partition: partition, ID: 9, State: cluster.ReplicaRunning, Config: config})
+			status.Replicas = append(status.Replicas, cluster.ReplicaStatus{
+				Partition: partition, ID: 9, State: cluster.ReplicaRunning, Config: config,
+			})
 		},
-		"the survivor answers too late": func(in *coordinator.Input) {
+		"survivor's status is stale": func(in *coordinator.Input) {
 			a := in.Observation[survivor]
 			a.At = in.Now.Add(-time.Hour)
 			in.Observation[survivor] = a
@@ -90,7 +92,7 @@ func TestSurvivorPromotionRequiresProof(t *testing.T) {
 			c := &replica(in, survivor).Config
 			c.Voters = append(c.Voters, cluster.Replica{ID: 50, Node: in.Observation[third].Status.Node})
 		},
-		"a joint change": func(in *coordinator.Input) {
+		"joint configuration": func(in *coordinator.Input) {
 			c := &replica(in, survivor).Config
 			c.Outgoing = c.Voters
 		},
@@ -132,8 +134,9 @@ func TestQuorumLossWaitsByDefault(t *testing.T) {
 		w.pass()
 	}
 	require.Contains(t, w.last.Blocked, coordinator.Blocked{
-		Reason:  coordinator.ReasonQuorumLost,
-		Message: "a majority of the replicas of partitions 0, 1, 2, 3 are lost or damaged: reattach one of the volumes, or see failover.onQuorumLoss",
+		Reason: coordinator.ReasonQuorumLost,
+		Message: "a majority of the replicas of partitions 0, 1, 2, 3 are lost or damaged: reattach one of the volumes, " +
+			"or see failover.onQuorumLoss",
 	})
 	require.Empty(t, w.c.Lost(), "the surviving replicas are kept")
 }

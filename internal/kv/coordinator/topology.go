@@ -95,11 +95,12 @@ func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
 		Previous: previous, Members: ringMembers(w.staying), VirtualNodes: next.VirtualNodes,
 		Ranges: p.ranges(), ReplicationFactor: w.replicationFactor,
 	})
-	incoming := map[cluster.NodeID]uint64{}
+	incoming, evictable := map[cluster.NodeID]uint64{}, map[cluster.NodeID]uint64{}
 	for i, nodes := range after {
 		for _, id := range nodes {
 			if !slices.Contains(previous[i], id) {
 				incoming[cluster.NodeID(id)] += p.groups[i].bytes()
+				evictable[cluster.NodeID(id)] += p.groups[i].evictable(p.nodes[cluster.NodeID(id)])
 			}
 		}
 	}
@@ -113,7 +114,7 @@ func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
 			return &Blocked{ReasonNodeUnknown, fmt.Sprintf("%s would receive %s of data but has not reported its free capacity; waiting "+
 				"for it to respond", member.Name, units.Bytes(bytes))}
 		}
-		if problem := capacityProblem(n.status, bytes); problem != "" {
+		if problem := capacityProblem(n.status, bytes, evictable[member.ID]); problem != "" {
 			return &Blocked{ReasonNotEnoughRoom, fmt.Sprintf("%s would receive %s of data: %s; keep more nodes, lower the replication "+
 				"factor, or give the nodes more capacity", member.Name, units.Bytes(bytes), problem)}
 		}
@@ -122,13 +123,31 @@ func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
 }
 
 // capacityProblem returns why a node cannot store the given additional bytes of keys and values, or "". The disk needs
-// twice that much, for the snapshot and the log. Memory use must stay within 90% of the limit.
-func capacityProblem(s *cluster.NodeStatus, bytes uint64) string {
+// twice that much, for the snapshot and the log. Memory use must stay within 90% of the limit, apart from data that
+// can be evicted. That includes the evictable part of bytes.
+func capacityProblem(s *cluster.NodeStatus, bytes, evictable uint64) string {
+	if s.HasTiering() {
+		return tieredCapacityProblem(s, bytes, bytes-evictable)
+	}
 	if disk := 2 * bytes; s.DiskTotal > 0 && disk > s.DiskFree {
 		return fmt.Sprintf("its disk has %s free and %s are needed", units.Bytes(s.DiskFree), units.Bytes(disk))
 	}
-	if limit := s.MemoryLimit / 10 * 9; s.MemoryLimit > 0 && s.MemoryUsed+bytes > limit {
-		return fmt.Sprintf("it holds %s in memory and its limit is %s", units.Bytes(s.MemoryUsed), units.Bytes(limit))
+	if limit := s.MemoryLimit / 10 * 9; s.MemoryLimit > 0 && s.MemoryRetained()+bytes-evictable > limit {
+		return fmt.Sprintf("it holds %s in memory and its limit is %s", units.Bytes(s.MemoryRetained()), units.Bytes(limit))
+	}
+	return ""
+}
+
+// tieredCapacityProblem is capacityProblem for a node with tiering, on which the additional bytes need the given memory.
+func tieredCapacityProblem(s *cluster.NodeStatus, bytes, memory uint64) string {
+	limit := s.MemoryLimit / 10 * 9
+	if s.MemoryRetained()+memory > limit {
+		return fmt.Sprintf("its keys would need %s of memory even with tiering, and its limit is %s",
+			units.Bytes(s.MemoryRetained()+memory), units.Bytes(limit))
+	}
+	free := s.Tier.FileLimit - min(s.Tier.ColdBytes, s.Tier.FileLimit)
+	if spilled := s.MemoryUsed + bytes - min(limit, s.MemoryUsed+bytes); spilled > free {
+		return fmt.Sprintf("its volume has space for %s of values and %s are needed", units.Bytes(free), units.Bytes(spilled))
 	}
 	return ""
 }

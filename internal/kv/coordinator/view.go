@@ -21,6 +21,7 @@ type view struct {
 	rejected      map[string]rejection     // by member slot: why its probe is not valid
 	groups        []*group                 // existing partitions, in order; empty without a map
 	pendingSplits []*group                 // child partitions of unfinished splits
+	merged        []*group                 // partitions that were merged into their parents
 	active        []cluster.Member         // members that the ring assigns replicas to
 	member        map[cluster.NodeID]*cluster.Member
 }

@@ -9,7 +9,7 @@
 package formats
 
 // Latest is the highest format that this version reads.
-const Latest = 5
+const Latest = 6
 
 // Base has strings, expiry and the key commands.
 const Base = 1
@@ -59,4 +59,40 @@ const (
 	SettingsList = 5
 	// RestoreSelection marks nodes that honor the cluster and ifExists fields of a restore. Older nodes ignore them.
 	RestoreSelection = 5
+)
+
+// Format 6.
+const (
+	// Merges lets partitions merge.
+	Merges = 6
+	// GrowthLimits lets a leader limit the data that the scripts of an entry add.
+	GrowthLimits = 6
+	// Redis8 adds the commands and options of Redis 8.2 to 8.8 and Valkey 9.1, in scripts too, and the stream state that they need.
+	Redis8 = 6
+	// Workspaces lets a coordinator fetch parts of keys, lock keys as it discovers them, and log commands instead of values.
+	Workspaces = 6
+	// CompressedBatches lets a leader compress the commands of a batch.
+	CompressedBatches = 6
+	// Eviction adds the eviction of keys, and lets a forwarded read say that it does not count as a use.
+	Eviction = 6
+	// DatabaseRules limits users to databases, in the user list and in the permissions of scripts.
+	DatabaseRules = 6
+	// OrderedListings gives KEYS and SCAN in scripts the same order and pages on every replica.
+	OrderedListings = 6
+	// NestedMove lets the log hold a MOVE as part of a transaction.
+	NestedMove = 6
+	// LayoutChanges lets the layout of database 0 change, and adds the number of changes to forwarded commands.
+	LayoutChanges = 6
+	// ExactKeepTTL makes SET with KEEPTTL keep a key in the millisecond of its expiry. Entries of earlier formats delete it.
+	ExactKeepTTL = 6
+	// TentativeTransactions lets a partition roll back a transaction whose script needs another partition.
+	TentativeTransactions = 6
+	// ProportionalSteps charges a script for the elements that a command visits, instead of for all elements of its keys.
+	ProportionalSteps = 6
+	// UniformBatches gives every batch the cluster's format, even if its commands need less.
+	UniformBatches = 6
+	// Standby adds the commands that replicate a cluster to a standby cluster.
+	Standby = 6
+	// IncrementalBackups lets a cluster with tiering store its backups as layers.
+	IncrementalBackups = 6
 )

@@ -3,6 +3,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"crypto/tls"
 	"io"
 	"log/slog"
@@ -39,7 +40,8 @@ func newAPI(s *service) http.Handler {
 	path, kv := kvv1connect.NewKVHandler(s, connect.WithReadMaxBytes(maxRequestBytes), connect.WithInterceptors(outcomeInterceptor{}),
 		countingCodecs(), budgetedGzip(memory))
 	plain := &restHandler{service: s}
-	api := s.requireAuth(withinBudget(memory, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	pageTimeout := cmp.Or(s.pageTimeout, stallTimeout)
+	api := s.requireAuth(s.withReplication(withinBudget(memory, pageTimeout, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, path) {
 			if strings.HasPrefix(r.Header.Get("Content-Type"), "application/json") {
 				r.Body = readCloser{admin.SkipBOM(r.Body), r.Body}
@@ -48,7 +50,7 @@ func newAPI(s *service) http.Handler {
 			return
 		}
 		plain.ServeHTTP(w, r)
-	})))
+	}))))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/openapi.yaml" && (r.Method == http.MethodGet || r.Method == http.MethodHead) {
 			w.Header().Set("Content-Type", "application/yaml")

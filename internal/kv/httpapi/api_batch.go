@@ -113,7 +113,7 @@ func (s *service) newBatch(ctx context.Context, r *kvv1.BatchRequest) (*batch, *
 		return nil, err
 	}
 	var err *connect.Error
-	b.once, err = idempotencyFor(ctx, r.GetIdempotencyKey(), b.ops, r.GetAtomic())
+	b.once, err = s.idempotencyFor(ctx, r.GetIdempotencyKey(), b.ops, r.GetAtomic())
 	return b, err
 }
 

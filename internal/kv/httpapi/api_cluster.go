@@ -8,7 +8,7 @@ import (
 
 // Cluster implements the KV service.
 func (s *service) Cluster(ctx context.Context, _ *kvv1.ClusterRequest) (*kvv1.ClusterResponse, error) {
-	if err := s.authorizeCommand(ctx, "cluster", "slots"); err != nil {
+	if err := s.authorizeCommand(ctx, anyDatabase, "cluster", "slots"); err != nil {
 		return nil, err
 	}
 	t, ok := s.backend.Placement()
@@ -19,7 +19,7 @@ func (s *service) Cluster(ctx context.Context, _ *kvv1.ClusterRequest) (*kvv1.Cl
 	out := &kvv1.ClusterResponse{
 		ClusterId: m.ClusterID, Epoch: m.Epoch, MapRevision: m.Revision, NodeId: string(s.backend.ID()),
 		ReplicationFactor: uint32(m.ReplicationFactor), VirtualNodes: uint32(m.VirtualNodes),
-		Databases: uint32(t.Databases()), WholeDatabases: m.Databases.IsWhole(0),
+		Databases: uint32(t.Databases()), WholeDatabases: t.LayoutChange.Or(m.Databases).IsWhole(0),
 	}
 	for _, member := range m.Members {
 		out.Members = append(out.Members, &kvv1.Member{
@@ -28,8 +28,8 @@ func (s *service) Cluster(ctx context.Context, _ *kvv1.ClusterRequest) (*kvv1.Cl
 		})
 	}
 	preferred := t.Preferred()
-	for _, p := range t.Division.InOrder() {
-		l, slots := &t.Leaders[p], t.Division.Ranges[p]
+	for _, p := range t.SlotMap.InOrder() {
+		l, slots := &t.Leaders[p], t.SlotMap.Ranges[p]
 		partition := &kvv1.Partition{
 			FirstSlot: uint32(slots.First), LastSlot: uint32(slots.End - 1),
 			Leader: string(l.Leader.Node), Preferred: preferred[p],

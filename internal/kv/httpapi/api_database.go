@@ -45,6 +45,11 @@ func userKey(stored []byte) []byte {
 	return name
 }
 
+// splitKey returns the database of a storage key, and the name that clients use for the key.
+func splitKey(stored []byte) (database uint32, name string) {
+	return uint32(ring.Database(stored)), string(userKey(stored))
+}
+
 // databaseOf returns the database of an operation, which defaults to that of its batch.
 func databaseOf(o *kvv1.Operation, batch uint32) uint32 {
 	return cmp.Or(o.GetGet().GetDatabase(), o.GetPut().GetDatabase(), o.GetDelete().GetDatabase(), o.GetIncrement().GetDatabase(), batch)

@@ -11,6 +11,7 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // GetElements implements the KV service.
@@ -24,26 +25,26 @@ func (s *service) GetElements(ctx context.Context, r *kvv1.GetElementsRequest) (
 
 func (s *service) getElements(ctx context.Context, r *kvv1.GetElementsRequest) (*kvv1.GetElementsResponse, *connect.Error) {
 	query, err := elementsQuery(r)
-	if err == nil {
-		err = s.authorizeElements(ctx, actionRead, store.String, r.GetKey())
-	}
 	if err != nil {
 		return nil, err
 	}
 	key, err := s.storageKey(r.GetDatabase(), r.GetKey())
+	if err == nil {
+		err = s.authorizeElements(ctx, actionRead, store.String, key)
+	}
 	if err != nil {
 		return nil, err
 	}
 	result, found, err := s.readElements(ctx, key, query, r.GetConsistency(), r.GetNames()...)
 	if err == nil { // authorize for the actual type before returning any data
-		err = s.authorizeElements(ctx, actionRead, result.Type, r.GetKey())
+		err = s.authorizeElements(ctx, actionRead, result.Type, key)
 	}
 	switch {
 	case err != nil:
 		return nil, err
-	case len(r.GetNames()) > 0 && result.Type == store.List:
-		return nil, invalid("the key holds a list, whose elements have no names: use start")
-	case r.GetStart() != 0 && !hasOrder(result.Type):
+	case len(r.GetNames()) > 0 && !valuetype.Of(result.Type).Has(valuetype.NamePart):
+		return nil, invalid("the key holds a %s, whose elements have no names: use start", typeName(result.Type))
+	case r.GetStart() != 0 && !valuetype.Of(result.Type).Ordered:
 		return nil, invalid("the key holds a %s, which is unordered: start applies only to lists, sorted sets and streams",
 			typeName(result.Type))
 	}
@@ -122,11 +123,11 @@ func (s *service) PutElements(ctx context.Context, r *kvv1.PutElementsRequest) (
 	}
 	switch place := r.GetPlace().(type) {
 	case *kvv1.PutElementsRequest_Before:
-		op.Place, op.At = operations.InsertBefore, place.Before
+		op.Mode, op.At = operations.InsertBefore, place.Before
 	case *kvv1.PutElementsRequest_At:
-		op.Place, op.At = operations.Overwrite, place.At
+		op.Mode, op.At = operations.Overwrite, place.At
 	}
-	if op.Place != operations.InsertAtEnd && (op.Type != store.List || op.Replace) {
+	if op.Mode != operations.InsertAtEnd && (op.Type != store.List || op.Replace) {
 		return nil, invalid("before and at apply only to an existing list: omit them")
 	}
 	if op.IfAbsent && op.HasVersion {
@@ -162,10 +163,10 @@ func (s *service) DeleteElements(ctx context.Context, r *kvv1.DeleteElementsRequ
 	switch {
 	case err != nil:
 		return nil, err
-	case r.Start != nil && result.Found && !hasOrder(result.Type):
+	case r.Start != nil && result.Found && !valuetype.Of(result.Type).Ordered:
 		return nil, invalid("the key holds a %s, which is unordered: use names", typeName(result.Type))
-	case r.Start == nil && result.Type == store.List:
-		return nil, invalid("the key holds a list, whose elements have no names: use start")
+	case r.Start == nil && valuetype.Of(result.Type).IsCollection() && !valuetype.Of(result.Type).Has(valuetype.NamePart):
+		return nil, invalid("the key holds a %s, whose elements have no names: use start", typeName(result.Type))
 	}
 	return &kvv1.DeleteElementsResponse{
 		Deleted: changed.Changed, Elements: elementsOf(changed.Elements), Length: changed.Length, Version: result.Version,
@@ -241,7 +242,8 @@ func (s *service) changeElements(ctx context.Context, r elementsChange, op opera
 // elementsToPut validates and converts the elements of a request.
 func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.Error) {
 	kind := store.Kind(r.GetType())
-	if kind == store.String || kind > store.SortedSet {
+	t := valuetype.Of(kind)
+	if t == nil || !t.Writable {
 		return nil, invalid("invalid type %s: specify a hash, list, set or sorted set", typeJSONName(r.GetType()))
 	}
 	if n := len(r.GetElements()); n == 0 || n > operations.MaxElements {
@@ -255,7 +257,7 @@ func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.E
 				return nil, invalid("element %d: invalid expiration time", i)
 			}
 		}
-		if extra := unsupportedField(kind, &out[i]); extra != "" {
+		if extra := unsupportedField(t, &out[i]); extra != "" {
 			return nil, invalid("element %d: a %s has no %s", i, typeName(kind), extra)
 		}
 		bytes += len(e.GetName()) + len(e.GetValue())
@@ -267,17 +269,17 @@ func elementsToPut(r *kvv1.PutElementsRequest) ([]operations.Element, *connect.E
 }
 
 // unsupportedField names a field of e that the type does not support, or returns "".
-func unsupportedField(kind store.Kind, e *operations.Element) string {
+func unsupportedField(t *valuetype.Type, e *operations.Element) string {
 	switch {
-	case kind == store.List && len(e.Name) > 0:
+	case !t.Has(valuetype.NamePart) && len(e.Name) > 0:
 		return "names"
-	case kind != store.List && kind != store.Hash && len(e.Value) > 0:
+	case !t.Has(valuetype.ValuePart) && len(e.Value) > 0:
 		return "values, only names"
-	case kind != store.SortedSet && e.Score != 0:
+	case !t.Has(valuetype.ScorePart) && e.Score != 0:
 		return "scores"
 	case math.IsNaN(e.Score):
 		return "NaN scores"
-	case kind != store.Hash && e.ExpireAt != 0:
+	case !t.Has(valuetype.ExpiryPart) && e.ExpireAt != 0:
 		return "per-element expiration"
 	}
 	return ""
@@ -295,13 +297,9 @@ func elementsOf(elements []operations.Element) []*kvv1.Element {
 	return out
 }
 
-func hasOrder(kind store.Kind) bool {
-	return kind == store.List || kind == store.SortedSet || kind == store.Stream
-}
-
 // typeName returns the name of a type for error messages.
 func typeName(kind store.Kind) string {
-	return strings.ReplaceAll(typeJSONName(kvv1.Type(kind)), "_", " ")
+	return strings.ReplaceAll(valuetype.Of(kind).JSONName, "_", " ")
 }
 
 // typeJSONName returns the name of a type in JSON.

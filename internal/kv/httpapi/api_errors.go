@@ -56,6 +56,8 @@ var replyErrors = []struct {
 }{
 	{command.UnknownResult, connect.CodeAborted, kvv1.Reason_REASON_OUTCOME_UNKNOWN},
 	{command.ClusterDown, connect.CodeUnavailable, kvv1.Reason_REASON_NOT_EXECUTED},
+	{command.NotPrimary, connect.CodeUnavailable, kvv1.Reason_REASON_NOT_EXECUTED},
+	{command.NoStandby, connect.CodeUnavailable, kvv1.Reason_REASON_NOT_EXECUTED},
 	{command.NotLoaded, connect.CodeUnavailable, kvv1.Reason_REASON_NOT_EXECUTED},
 	{"OOM", connect.CodeResourceExhausted, kvv1.Reason_REASON_OUT_OF_MEMORY},
 	{"DISKFULL", connect.CodeResourceExhausted, kvv1.Reason_REASON_DISK_FULL},

@@ -1,13 +1,16 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"math"
 
 	"connectrpc.com/connect"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -55,8 +58,8 @@ const (
 )
 
 // valueBytes returns the limit on inline values per fetch.
-func (c scanMode) valueBytes() int {
-	if c == keysOnly {
+func (m scanMode) valueBytes() int {
+	if m == keysOnly {
 		return 0
 	}
 	return scanValueBytes
@@ -68,7 +71,7 @@ func (s *service) scan(ctx context.Context, r scanRequest, mode scanMode, o scan
 	if err := checkKey(r.GetPrefix()); err != nil {
 		return err
 	}
-	if _, err := s.keyFilterFor(ctx, mode != keysOnly); err != nil {
+	if _, err := s.keyFilterFor(ctx, r.GetDatabase(), mode != keysOnly); err != nil {
 		return err
 	}
 	prefix, err := s.storageKey(r.GetDatabase(), r.GetPrefix())
@@ -78,6 +81,13 @@ func (s *service) scan(ctx context.Context, r scanRequest, mode scanMode, o scan
 	at, err := readPageToken(r.GetPageToken(), prefix)
 	if err != nil {
 		return err
+	}
+	stamp := s.layoutStamp(r.GetDatabase())
+	if t, ok := s.backend.Placement(); ok && at.cursor>>command.CursorBits >= uint64(t.Map.Count()) {
+		at.stamp = stamp // no layout has such a cursor, so the scan reports it instead of starting over
+	}
+	if at.stamp != stamp {
+		at = scanPosition{stamp: stamp}
 	}
 	l := scanner{service: s, ctx: ctx, request: r, options: o, prefix: prefix, valueBytes: mode.valueBytes()}
 	for sent := uint64(0); ; {
@@ -89,14 +99,20 @@ func (s *service) scan(ctx context.Context, r scanRequest, mode scanMode, o scan
 		if err != nil {
 			return err
 		}
+		if now := s.layoutStamp(r.GetDatabase()); now != at.stamp { // keys have moved to partitions that the scan has passed
+			at = scanPosition{stamp: now}
+			continue
+		}
+		done := next == scanPosition{}
+		next.stamp = at.stamp
+		sent += uint64(len(keys))
 		items, err := s.itemsOf(ctx, keys, mode, r.GetConsistency(), func(items []*kvv1.KeyValue) error {
 			return send(items, pageToken(prefix, at))
 		})
 		if err != nil {
 			return err
 		}
-		sent += uint64(len(keys))
-		done := next == scanPosition{} || r.GetLimit() > 0 && sent >= r.GetLimit() || o.expired()
+		done = done || r.GetLimit() > 0 && sent >= r.GetLimit() || o.expired()
 		if len(items) > 0 || done {
 			if err := send(items, pageToken(prefix, next)); err != nil {
 				return err
@@ -109,43 +125,80 @@ func (s *service) scan(ctx context.Context, r scanRequest, mode scanMode, o scan
 	}
 }
 
-// itemsOf converts scanned keys to items. Values that were not returned inline are instead fetched and sent
-// immediately, each in its own message.
+// layoutStamp returns the command.LayoutStamp for a scan of a database.
+func (s *service) layoutStamp(database uint32) uint64 {
+	if t, ok := s.backend.Placement(); ok && database == 0 {
+		return command.LayoutStamp(t.LayoutChange.Count)
+	}
+	return 0
+}
+
+// itemsOf converts scanned keys to items. If some values were not returned inline, it instead sends the other items, and then
+// fetches and sends those values, each in its own messages.
 func (s *service) itemsOf(ctx context.Context, keys []operations.ScannedKey, mode scanMode, consistency kvv1.Consistency,
 	send func([]*kvv1.KeyValue) error) ([]*kvv1.KeyValue, *connect.Error) {
-	var items []*kvv1.KeyValue
+	items, omitted, err := inlineItems(keys, mode)
+	if err != nil || len(omitted) == 0 {
+		return items, err
+	}
+	// A request is charged for one page at a time, so nothing may refer to this one when the next is read.
+	clear(keys)
+	if len(items) > 0 {
+		if err := send(items); err != nil {
+			return nil, connect.NewError(connect.CodeCanceled, err)
+		}
+	}
+	for _, k := range omitted {
+		if k.kind == store.String {
+			err = s.sendValue(ctx, k.key, consistency, send)
+		} else {
+			err = s.sendElements(ctx, k, consistency, send)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+// omittedValue is a scanned key whose value did not fit in the page.
+type omittedValue struct {
+	key  []byte // a copy, which does not keep the page in memory
+	kind store.Kind
+}
+
+// inlineItems returns the items that are complete in a page, and the keys of the others.
+func inlineItems(keys []operations.ScannedKey, mode scanMode) (items []*kvv1.KeyValue, omitted []omittedValue, _ *connect.Error) {
 	for i := range keys {
 		k := &keys[i]
-		item := itemOf(k.Key, &k.Item)
+		item, complete := itemOf(k.Key, &k.Item), k.HasValue
 		switch {
 		case mode == keysOnly:
-			item.Value = nil
+			item.Value, complete = nil, true
 		case k.Item.Type != store.String && mode == stringsOnly:
-			return nil, wrongType("the key %q holds a %s: set with_elements to dump it (an older client may need an upgrade), or choose "+
+			return nil, nil, wrongType("the key %q holds a %s: set with_elements to dump it (an older client may need an upgrade), or choose "+
 				"a prefix that excludes it",
 				item.Key, typeName(k.Item.Type))
-		case k.Item.Type != store.String:
-			item.Value = nil
-			all, err := s.loadElements(ctx, k, item, consistency, send)
+		case k.Item.Type != store.String && k.HasValue:
+			found, err := operations.DecodeElements(&k.Item)
 			if err != nil {
-				return nil, err
+				return nil, nil, malformedResponse(err)
 			}
-			if !all {
-				continue
-			}
-		case !k.HasValue:
-			if err := s.sendValue(ctx, k.Key, consistency, send); err != nil {
-				return nil, err
-			}
-			continue
+			item.Value, item.Elements, complete = nil, elementsOf(found.Elements), found.Next == 0
 		}
-		items = append(items, item)
+		if complete {
+			items = append(items, item)
+		} else {
+			omitted = append(omitted, omittedValue{key: bytes.Clone(k.Key), kind: k.Item.Type})
+		}
 	}
-	return items, nil
+	return items, omitted, nil
 }
 
 // sendValue fetches a string and sends it.
-func (s *service) sendValue(ctx context.Context, key []byte, consistency kvv1.Consistency, send func([]*kvv1.KeyValue) error) *connect.Error {
+func (s *service) sendValue(
+	ctx context.Context, key []byte, consistency kvv1.Consistency, send func([]*kvv1.KeyValue) error,
+) *connect.Error {
 	spec, args := operations.ReadArgs(key)
 	item, err := s.readPage(ctx, spec, args, consistency).item(key)
 	if err != nil && (err.Code() == connect.CodeNotFound || detailOf(err).GetReason() == kvv1.Reason_REASON_WRONG_TYPE) {
@@ -154,13 +207,13 @@ func (s *service) sendValue(ctx context.Context, key []byte, consistency kvv1.Co
 	if err != nil {
 		return err
 	}
-	return s.sendIfPermitted(ctx, item, send)
+	return s.sendIfPermitted(ctx, key, item, send)
 }
 
-// sendIfPermitted sends an item in its own message if the caller's current permissions allow it.
-func (s *service) sendIfPermitted(ctx context.Context, item *kvv1.KeyValue, send func([]*kvv1.KeyValue) error) *connect.Error {
-	filter, err := s.keyFilterFor(ctx, true)
-	if err != nil || !filter.allows(item.Key, store.Kind(item.Type)) {
+// sendIfPermitted sends the item of a storage key in its own message if the caller's current permissions allow it.
+func (s *service) sendIfPermitted(ctx context.Context, key []byte, item *kvv1.KeyValue, send func([]*kvv1.KeyValue) error) *connect.Error {
+	filter, err := s.keyFilterFor(ctx, uint32(ring.Database(key)), true)
+	if err != nil || !filter.allows(key, store.Kind(item.Type)) {
 		return err
 	}
 	if err := send([]*kvv1.KeyValue{item}); err != nil {
@@ -169,33 +222,23 @@ func (s *service) sendIfPermitted(ctx context.Context, item *kvv1.KeyValue, send
 	return nil
 }
 
-// loadElements sets item's elements if the scan returned all of them inline. Otherwise it fetches and sends them, one
-// page per message, and returns false.
-func (s *service) loadElements(ctx context.Context, k *operations.ScannedKey, item *kvv1.KeyValue, consistency kvv1.Consistency,
-	send func([]*kvv1.KeyValue) error) (all bool, _ *connect.Error) {
-	if k.HasValue {
-		found, err := operations.DecodeElements(&k.Item)
-		if err != nil {
-			return false, malformedResponse(err)
-		}
-		if found.Next == 0 {
-			item.Elements = elementsOf(found.Elements)
-			return true, nil
-		}
-	}
+// sendElements fetches the elements of a collection and sends them, one page per message.
+func (s *service) sendElements(
+	ctx context.Context, k omittedValue, consistency kvv1.Consistency, send func([]*kvv1.KeyValue) error,
+) *connect.Error {
 	for query := (operations.ElementsQuery{Count: operations.PageElements, Unordered: true}); ; {
-		result, found, err := s.readElements(ctx, k.Key, query, consistency)
+		result, found, err := s.readElements(ctx, k.key, query, consistency)
 		if err != nil && (err.Code() == connect.CodeNotFound || detailOf(err).GetReason() == kvv1.Reason_REASON_WRONG_TYPE) ||
-			err == nil && result.Type != k.Item.Type {
-			return false, nil // deleted or recreated since the scan saw it
+			err == nil && result.Type != k.kind {
+			return nil // deleted or recreated since the scan saw it
 		}
 		if err != nil {
-			return false, err
+			return err
 		}
-		page := itemOf(k.Key, result)
+		page := itemOf(k.key, result)
 		page.Value, page.Elements, page.Continued = nil, elementsOf(found.Elements), query.From != 0
-		if err := s.sendIfPermitted(ctx, page, send); err != nil || found.Next == 0 {
-			return false, err
+		if err := s.sendIfPermitted(ctx, k.key, page, send); err != nil || found.Next == 0 {
+			return err
 		}
 		query.From = int64(found.Next)
 	}

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -32,6 +33,8 @@ const (
 
 // service implements the KV service on a node.
 type service struct {
+	pageTimeout time.Duration // 0: stallTimeout
+
 	backend Backend
 	// access provides the users and their permissions. If nil, everything is allowed.
 	access access.Provider
@@ -40,6 +43,8 @@ type service struct {
 	usersChanged signal
 	// stopping is closed on shutdown, to end long-lived streams.
 	stopping chan struct{}
+	// usageScans is the number of running requests for memory usage by prefix.
+	usageScans atomic.Int32
 }
 
 var _ kvv1connect.KVHandler = (*service)(nil)
@@ -49,10 +54,10 @@ func (s *service) Get(ctx context.Context, r *kvv1.GetRequest) (*kvv1.GetRespons
 	if err := checkKey(r.GetKey()); err != nil {
 		return nil, err
 	}
-	if err := s.authorize(ctx, operations.Op{Kind: operations.OpGet, Key: r.GetKey()}); err != nil {
-		return nil, err
-	}
 	key, err := s.storageKey(r.GetDatabase(), r.GetKey())
+	if err == nil {
+		err = s.authorize(ctx, operations.Op{Kind: operations.OpGet, Key: key})
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +156,7 @@ func (s *service) write(ctx context.Context, database uint32, op operations.Op, 
 	if err := s.authorize(ctx, ops...); err != nil {
 		return nil, err
 	}
-	name, err := idempotencyFor(ctx, key, ops, false)
+	name, err := s.idempotencyFor(ctx, key, ops, false)
 	if err != nil {
 		return nil, err
 	}
@@ -168,25 +173,34 @@ func (s *service) write(ctx context.Context, database uint32, op operations.Op, 
 
 // Size implements the KV service.
 func (s *service) Size(ctx context.Context, r *kvv1.SizeRequest) (*kvv1.SizeResponse, error) {
-	if err := s.authorizeCommand(ctx, "dbsize"); err != nil {
+	if err := s.authorizeCommand(ctx, r.GetDatabase(), "dbsize"); err != nil {
 		return nil, err
 	}
 	if _, err := s.storageKey(r.GetDatabase(), nil); err != nil {
 		return nil, err
 	}
-	spec, args := catalog.Commands.Lookup([]byte("dbsize")), [][]byte{[]byte("dbsize")}
-	if r.GetDatabase() > 0 {
-		spec, args = command.InDatabase(int(r.GetDatabase()), spec, args)
-	}
-	reply, err := s.submit(ctx, spec, args, 0).wait()
+	keys, err := s.databaseSize(ctx, r.GetDatabase())
 	if err != nil {
 		return nil, err
 	}
+	return &kvv1.SizeResponse{Keys: keys}, nil
+}
+
+// databaseSize returns the number of keys in a database, without checking permissions.
+func (s *service) databaseSize(ctx context.Context, database uint32) (uint64, *connect.Error) {
+	spec, args := catalog.Commands.Lookup([]byte("dbsize")), [][]byte{[]byte("dbsize")}
+	if database > 0 {
+		spec, args = command.InDatabase(int(database), spec, args)
+	}
+	reply, err := s.submit(ctx, spec, args, 0).wait()
+	if err != nil {
+		return 0, err
+	}
 	keys, derr := operations.DecodeInt(reply)
 	if derr != nil {
-		return nil, malformedResponse(derr)
+		return 0, malformedResponse(derr)
 	}
-	return &kvv1.SizeResponse{Keys: uint64(keys)}, nil
+	return uint64(keys), nil
 }
 
 func checkKey(key []byte) *connect.Error {

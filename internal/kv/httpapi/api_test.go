@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -26,7 +26,7 @@ func requireFailure(t *testing.T, err error, code connect.Code, reason kvv1.Reas
 	var e *connect.Error
 	require.ErrorAs(t, err, &e)
 	require.Equal(t, code, e.Code(), e.Message())
-	d := detailOf(e)
+	d := httpapi.DetailOf(e)
 	require.NotNil(t, d, e.Message())
 	require.Equal(t, reason, d.Reason, e.Message())
 	return d
@@ -69,10 +69,10 @@ func TestVersionsSurviveRestartOfAllNodes(t *testing.T) {
 	written, err := nodes[0].kv.Put(ctx, put("k", "v"))
 	require.NoError(t, err)
 	for _, s := range nodes {
-		s.stop()
+		s.Stop()
 	}
 	for _, s := range nodes {
-		s.start()
+		s.Start()
 	}
 	got, err := nodes[2].kv.Get(ctx, get("k"))
 	require.NoError(t, err)
@@ -117,7 +117,8 @@ func TestConditionalWrites(t *testing.T) {
 	first, err := s.kv.Put(ctx, with(put("k", "1"), absent))
 	require.NoError(t, err)
 	_, err = s.kv.Put(ctx, with(put("k", "2"), absent))
-	require.Equal(t, first.Version, requireFailure(t, err, connect.CodeFailedPrecondition, kvv1.Reason_REASON_CONDITION_NOT_MET).CurrentVersion)
+	require.Equal(t, first.Version,
+		requireFailure(t, err, connect.CodeFailedPrecondition, kvv1.Reason_REASON_CONDITION_NOT_MET).CurrentVersion)
 
 	second, err := s.kv.Put(ctx, with(put("k", "2"), func(r *kvv1.PutRequest) { r.ReturnPrevious = true }))
 	require.NoError(t, err)
@@ -140,7 +141,7 @@ func TestConditionalWrites(t *testing.T) {
 
 	third, err := s.kv.Put(ctx, put("k", "3"))
 	require.NoError(t, err)
-	require.Greater(t, third.Version, second.Version, "a version must not come back")
+	require.Greater(t, third.Version, second.Version, "a version must not be reused")
 }
 
 func TestKeyExpiresAfterTTL(t *testing.T) {
@@ -228,7 +229,10 @@ func TestAtomicBatchIsAllOrNothing(t *testing.T) {
 	requireFailure(t, err, connect.CodeNotFound, kvv1.Reason_REASON_KEY_NOT_FOUND)
 
 	// A cross-partition batch is atomic too, including when it is retried.
-	wide := &kvv1.BatchRequest{Atomic: true, IdempotencyKey: "once", Operations: []*kvv1.Operation{putOf(put("a", "1")), putOf(put("b", "2")), incrementOf("b"), getOf("c")}}
+	wide := &kvv1.BatchRequest{
+		Atomic: true, IdempotencyKey: "once",
+		Operations: []*kvv1.Operation{putOf(put("a", "1")), putOf(put("b", "2")), incrementOf("b"), getOf("c")},
+	}
 	for range 2 {
 		done, err = s.kv.Batch(ctx, wide)
 		require.NoError(t, err)
@@ -278,7 +282,7 @@ func TestPagedDumpReturnsEveryKeyOnce(t *testing.T) {
 	require.NoError(t, err)
 	for i := range 3 { // too large to be returned inline
 		key := fmt.Sprintf("p/long-%d", i)
-		want[key] = strings.Repeat(strconv.Itoa(i), scanValueBytes+1)
+		want[key] = strings.Repeat(strconv.Itoa(i), httpapi.ScanValueBytes+1)
 		_, err := nodes[1].kv.Put(ctx, put(key, want[key]))
 		require.NoError(t, err)
 	}
@@ -327,7 +331,7 @@ func TestClusterReportsPartitionLeaders(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, c.Members, 3)
 	require.Len(t, c.Partitions, 8)
-	require.Equal(t, string(nodes[0].node.ID()), c.NodeId)
+	require.Equal(t, string(nodes[0].Node.ID()), c.NodeId)
 	next := uint32(0)
 	for _, p := range c.Partitions {
 		require.Equal(t, next, p.FirstSlot)
@@ -341,10 +345,10 @@ func TestClusterReportsPartitionLeaders(t *testing.T) {
 func TestWriteWithoutQuorumFailsBeforeDeadline(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3, 1, 3)
-	nodes[1].stop()
-	nodes[2].stop()
+	nodes[1].Stop()
+	nodes[2].Stop()
 	leaderless := func() bool {
-		placement, _ := nodes[0].node.Placement()
+		placement, _ := nodes[0].Node.Placement()
 		return placement.Leaders[0].Leader.Node == ""
 	}
 	require.Eventually(t, leaderless, time.Minute, 10*time.Millisecond)
@@ -354,7 +358,7 @@ func TestWriteWithoutQuorumFailsBeforeDeadline(t *testing.T) {
 		defer cancel()
 		_, err := nodes[0].kv.Put(ctx, put("k", "v"))
 		var e *connect.Error
-		return errors.As(err, &e) && e.Code() == connect.CodeUnavailable && detailOf(e).GetReason() == kvv1.Reason_REASON_NOT_EXECUTED
+		return errors.As(err, &e) && e.Code() == connect.CodeUnavailable && httpapi.DetailOf(e).GetReason() == kvv1.Reason_REASON_NOT_EXECUTED
 	}, time.Minute, time.Millisecond)
 }
 
@@ -362,20 +366,18 @@ func TestWriteWithoutQuorumFailsBeforeDeadline(t *testing.T) {
 func TestCanceledWriteIsNotExecutedLater(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 2, 1, 2)
-	nodes[1].stop()
+	nodes[1].Stop()
 	require.Eventually(t, func() bool {
-		placement, _ := nodes[0].node.Placement()
+		placement, _ := nodes[0].Node.Placement()
 		return placement.Leaders[0].Leader.Node == ""
 	}, time.Minute, 10*time.Millisecond)
 	ctx, cancel := context.WithCancel(t.Context())
-	op, err := putOp(put("k", "old"))
+	wait, err := httpapi.SubmitPut(ctx, nodes[0].Node, put("k", "old"))
 	require.Nil(t, err)
-	spec, args := operations.WriteArgs([]operations.Op{op}, false, nil)
-	waiting := (&service{backend: nodes[0].node}).submit(ctx, spec, args, 0)
 	cancel()
-	_, err = waiting.wait()
+	err = wait()
 	requireFailure(t, err, connect.CodeAborted, kvv1.Reason_REASON_OUTCOME_UNKNOWN)
-	nodes[1].start()
+	nodes[1].Start()
 	_, absent := nodes[0].kv.Put(t.Context(), with(put("k", "new"), func(r *kvv1.PutRequest) { r.IfAbsent = true }))
 	require.NoError(t, absent)
 }
@@ -384,7 +386,7 @@ func TestInvalidRequestErrors(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 2, 1)[0], context.Background()
 	version := uint64(1)
-	long := strings.Repeat("k", MaxKeyBytes+1)
+	long := strings.Repeat("k", httpapi.MaxKeyBytes+1)
 	for name, err := range map[string]error{
 		"bytes": second(s.kv.Get(ctx, get(long))),
 		"mutually exclusive": second(s.kv.Put(ctx, with(put("k", ""), func(r *kvv1.PutRequest) {
@@ -402,8 +404,8 @@ func TestInvalidRequestErrors(t *testing.T) {
 	}
 	for want, r := range map[string]*kvv1.ScanRequest{
 		"invalid page_token": {PageToken: []byte("nonsense")},
-		"another prefix":     {PageToken: pageToken([]byte("a"), scanPosition{cursor: 5})},
-		"invalid cursor":     {PageToken: pageToken(nil, scanPosition{cursor: math.MaxUint64})},
+		"another prefix":     {PageToken: httpapi.PageToken([]byte("a"), 5)},
+		"invalid cursor":     {PageToken: httpapi.PageToken(nil, math.MaxUint64)},
 		"the limit is 6553":  {Prefix: []byte(long)},
 	} {
 		stream, err := s.kv.Scan(ctx, r)

@@ -3,13 +3,14 @@ package httpapi
 import (
 	"context"
 	"net/http"
-	"slices"
+	"strings"
 	"time"
 
 	"connectrpc.com/connect"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/ring"
@@ -31,25 +32,34 @@ const (
 // last revision it received. A poll is a linearizable read that is routed to the current leader, so an election only
 // delays it.
 //
-// A split appears as a change in the parent partition, after which the watch follows the child.
+// A split appears as a change in the parent partition, after which the watch follows the child. A merge appears in both
+// partitions. To keep each key's changes in order, the watch suspends the parent there until the child's changes have ended.
 type watch struct {
 	service   *service
 	request   *kvv1.WatchRequest
 	target    []byte       // the watched key or prefix, as a storage key
 	user      *access.User // the watching user, with its initial permissions
 	position  watchPosition
-	division  *ring.SlotMap                 // the partition layout that position refers to
+	slotMap   *ring.SlotMap                 // the partition layout that position refers to
 	stops     map[uint32]context.CancelFunc // by partition; each stops a polling goroutine
 	responded map[uint32]bool               // partitions that have responded since the last heartbeat
+	suspended map[uint32]bool               // parents that wait for the end of a merged child
 	heartbeat time.Duration
 	results   chan pollResult
+	memory    watchMemory
+
+	layoutChanges int             // the number of layout changes when the watch started
+	drained       map[uint32]bool // see followLayout
 }
 
 // pollResult is a partition's response to one poll.
 type pollResult struct {
+	ctx       context.Context // done once the watch has stopped following the partition
 	partition uint32
 	changes   *operations.Changes
 	err       *connect.Error
+	moved     *ring.LayoutChange // set if the partition has no more changes in the watch's layout
+	reply     *command.Account   // holds the memory of changes until it is closed; nil without a budget
 }
 
 // Watch implements the KV service.
@@ -70,6 +80,10 @@ func (s *service) watch(ctx context.Context, r *kvv1.WatchRequest, send func(*kv
 	if err != nil {
 		return err
 	}
+	if err := w.memory.open(ctx, len(w.position.revisions)); err != nil {
+		return err
+	}
+	defer w.memory.close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if r.GetResumeToken() == nil {
@@ -98,7 +112,8 @@ func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 	}
 	w := &watch{
 		service: s, request: r, heartbeat: defaultHeartbeat, results: make(chan pollResult),
-		stops: map[uint32]context.CancelFunc{}, responded: map[uint32]bool{},
+		stops: map[uint32]context.CancelFunc{}, responded: map[uint32]bool{}, suspended: map[uint32]bool{},
+		drained: map[uint32]bool{},
 	}
 	if r.Heartbeat != nil {
 		if w.heartbeat = r.Heartbeat.AsDuration(); w.heartbeat < minHeartbeat || w.heartbeat > maxHeartbeat {
@@ -121,9 +136,10 @@ func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 	default:
 		return nil, invalid("no target is set: set key, or prefix (empty for all keys)")
 	}
+	w.chooseLayout(t)
 	w.locate(t)
 	if token := r.GetResumeToken(); token != nil {
-		if err := w.position.resume(token, t.Division); err != nil {
+		if err := w.position.resume(token, t.SlotMap); err != nil {
 			return nil, err
 		}
 	}
@@ -132,8 +148,8 @@ func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 
 // locate finds the partitions that hold the watched keys.
 func (w *watch) locate(t *node.Placement) {
-	w.division, w.position = t.Division, watchPosition{cluster: t.Map.ClusterID, revisions: map[uint32]uint64{}}
-	for _, p := range t.Division.InOrder() {
+	w.slotMap, w.position = t.SlotMap, watchPosition{cluster: t.Map.Lineage(), revisions: map[uint32]uint64{}}
+	for _, p := range t.SlotMap.InOrder() {
 		if !w.isSinglePartition() || p == t.Partition(w.target) {
 			w.position.revisions[p] = operations.FromNow
 		}
@@ -161,51 +177,71 @@ func (w *watch) follow(ctx context.Context, partition uint32, after uint64) {
 		request.Key = append([]byte{}, w.target...)
 	}
 	for {
-		changes := w.pollAndDeliver(ctx, &request)
-		if changes == nil {
+		revision, ok := w.pollAndDeliver(ctx, &request)
+		if !ok {
 			return
 		}
-		request.After, request.Wait = changes.Revision, w.heartbeat/2
+		request.After, request.Wait = revision, w.heartbeat/2
 	}
 }
 
-// pollAndDeliver polls until it gets a result, delivers the result to the watch, and returns its changes. It returns
-// nil on error or when ctx is done. While the partition has no leader it retries, and the watch sends no heartbeats.
-func (w *watch) pollAndDeliver(ctx context.Context, r *operations.ChangesRequest) *operations.Changes {
+// pollAndDeliver polls until it gets a result, delivers the result to the watch, and returns the revision that it covers. It
+// returns false on error or when ctx is done. While the partition has no leader or the node has no memory for the changes, it
+// retries, and the watch sends no heartbeats.
+func (w *watch) pollAndDeliver(ctx context.Context, r *operations.ChangesRequest) (revision uint64, ok bool) {
 	for {
 		a := w.poll(ctx, r)
-		if a.err != nil && a.err.Code() == connect.CodeUnavailable {
+		a.ctx = ctx
+		if a.err != nil && strings.Contains(a.err.Message(), command.NotPrimaryText) { // only another cluster can continue the watch
+			a.err = notExecuted(command.NotPrimaryText + ", and serves no watches: watch the primary cluster")
+		} else if a.err != nil && (a.err.Code() == connect.CodeUnavailable || a.err.Code() == connect.CodeResourceExhausted) {
+			a.release()
 			select {
 			case <-time.After(minHeartbeat):
 				continue
 			case <-ctx.Done():
-				return nil
+				return 0, false
 			}
 		}
 		select {
 		case w.results <- a:
-			return a.changes
+			if a.err != nil || a.moved != nil {
+				return 0, false
+			}
+			return a.changes.Revision, true
 		case <-ctx.Done():
-			return nil
+			a.release()
+			return 0, false
 		}
 	}
 }
 
-// poll sends one request for changes.
+// poll sends one request for changes. The caller must release the result.
 func (w *watch) poll(ctx context.Context, r *operations.ChangesRequest) pollResult {
 	ctx, cancel := context.WithTimeout(ctx, r.Wait+watchGrace)
 	defer cancel()
-	a := pollResult{partition: r.Partition}
+	a := pollResult{partition: r.Partition, reply: w.memory.newReply()}
 	spec, args := operations.ChangesArgs(r)
-	p := w.service.submit(ctx, spec, args, 0)
+	p := w.service.readCharged(ctx, a.reply, func() *command.Call { return newCall(ctx, spec, args, 0) })
 	reply, err := p.wait()
 	if err != nil {
 		a.err = err
 		if err.Code() == connect.CodeDeadlineExceeded {
 			a.err = notExecuted(err.Message())
 		}
-		if p.call.IsComplete() {
-			a.err = watchError(p.call.Out.Buf, r, err)
+		if !p.call.IsComplete() {
+			return a
+		}
+		switch change, moved := command.ParseLayoutError(p.call.Out.Buf); {
+		case !moved:
+			a.err = watchError(p.call.Out.Buf, r, a.err)
+			if t, ok := w.service.backend.Placement(); ok && t.SlotMap.IsMerged(r.Partition) && operations.HasNoHistory(p.call.Out.Buf) {
+				a.changes, a.err = mergedResult(r)
+			}
+		case r.After == operations.FromNow:
+			a.err = notExecuted("the database layout is changing")
+		default:
+			a.err, a.moved, a.changes = nil, &change, &operations.Changes{Revision: r.After}
 		}
 		return a
 	}
@@ -214,6 +250,15 @@ func (w *watch) poll(ctx context.Context, r *operations.ChangesRequest) pollResu
 		a.err = malformedResponse(derr)
 	}
 	return a
+}
+
+// mergedResult is the result of polling a merged partition whose changes are gone.
+func mergedResult(r *operations.ChangesRequest) (*operations.Changes, *connect.Error) {
+	if r.After == operations.FromNow {
+		return &operations.Changes{}, nil // initPosition starts over
+	}
+	return nil, apiError(connect.CodeOutOfRange, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_COMPACTED, Partition: r.Partition},
+		"compacted: partition %d was merged into another, and its changes are no longer available: read the keys again", r.Partition)
 }
 
 // watchError translates the error replies that are specific to watches.
@@ -240,15 +285,16 @@ func (w *watch) initPosition(ctx context.Context) *connect.Error {
 		}
 		for range w.position.revisions {
 			a, err := w.next(ctx)
-			if err != nil {
+			if a.release(); err != nil {
 				return err
 			}
 			w.position.revisions[a.partition] = a.changes.Revision
 		}
 		t, ok := w.service.backend.Placement()
-		if !ok || !w.wasSplit(t.Division) {
+		if !ok || !w.wasSplit(t.SlotMap) && t.LayoutChange.Count == w.layoutChanges {
 			break
 		}
+		w.chooseLayout(t)
 		w.locate(t)
 	}
 	if start, ok := w.request.GetStart().(*kvv1.WatchRequest_AfterVersion); ok {
@@ -259,10 +305,10 @@ func (w *watch) initPosition(ctx context.Context) *connect.Error {
 	return nil
 }
 
-// wasSplit reports whether a watched partition has split between the watch's layout and now.
+// wasSplit reports whether a watched partition has split or merged between the watch's layout and now.
 func (w *watch) wasSplit(now *ring.SlotMap) bool {
 	for p := range w.position.revisions {
-		if now.SplitCounts[p] != w.division.SplitCounts[p] {
+		if now.SplitCounts[p] != w.slotMap.SplitCounts[p] || now.Merges() != w.slotMap.Merges() {
 			return true
 		}
 	}
@@ -274,17 +320,35 @@ func (w *watch) followSplit(ctx context.Context, parent uint32, split *store.Cha
 	if w.isSinglePartition() {
 		// This node routed the poll, so it already knows about the split.
 		t, ok := w.service.backend.Placement()
-		if !ok || !slices.Contains(t.Division.Successors(split.Into, 0), t.Partition(w.target)) {
+		if !ok || !t.SlotMap.InitialRange(split.Into).Has(ring.Slot(w.target)) {
 			return
 		}
-		w.stops[parent]()
-		delete(w.position.revisions, parent)
-		delete(w.responded, parent)
+		w.drop(parent)
 	}
+	w.memory.addPartition()
 	w.start(ctx, split.Into, split.Revision)
 }
 
-// next waits for a poll result. It fails if the user's permissions change.
+// followHandover continues in the parent after the last change of a merged child.
+func (w *watch) followHandover(ctx context.Context, child uint32, handover *store.Change) {
+	w.drop(child)
+	parent := handover.Into
+	if revision, followed := w.position.revisions[parent]; !followed {
+		w.start(ctx, parent, operations.ResumeRevision(handover))
+	} else if w.suspended[parent] {
+		delete(w.suspended, parent)
+		w.start(ctx, parent, revision)
+	}
+}
+
+// drop stops following a partition.
+func (w *watch) drop(partition uint32) {
+	w.stops[partition]()
+	delete(w.position.revisions, partition)
+	delete(w.responded, partition)
+}
+
+// next waits for a poll result, which the caller must release. It fails if the user's permissions change.
 func (w *watch) next(ctx context.Context) (pollResult, *connect.Error) {
 	for {
 		changed := w.service.usersChanged.wait() // subscribe before checking, so that no change is missed
@@ -293,8 +357,9 @@ func (w *watch) next(ctx context.Context) (pollResult, *connect.Error) {
 		}
 		select {
 		case a := <-w.results:
-			if _, followed := w.position.revisions[a.partition]; !followed {
-				continue // the watched keys have moved to a child partition
+			if a.ctx.Err() != nil {
+				a.release()
+				continue // the watched keys have moved, or the partition is suspended
 			}
 			if a.err == nil {
 				a.err = w.checkUserUnchanged(ctx)
@@ -319,19 +384,27 @@ func (w *watch) run(ctx context.Context, send func(*kvv1.WatchResponse) error) e
 	for {
 		a, aerr := w.next(ctx)
 		if aerr != nil {
+			a.release()
 			return aerr
+		}
+		if a.moved != nil {
+			a.release()
+			w.followLayout(ctx, a.partition, *a.moved)
+			continue
 		}
 		w.responded[a.partition] = true
 		events := w.eventsFrom(ctx, &a)
-		beat := len(w.responded) == len(w.position.revisions) && time.Since(last) >= w.heartbeat/2
-		if len(events) == 0 && !beat {
+		heartbeat := len(w.responded) == len(w.position.revisions) && time.Since(last) >= w.heartbeat/2
+		if len(events) == 0 && !heartbeat {
+			a.release()
 			continue
 		}
-		if beat {
+		if heartbeat {
 			clear(w.responded)
 		}
 		last = time.Now()
-		if err := send(&kvv1.WatchResponse{Events: events, ResumeToken: w.position.token()}); err != nil {
+		err := w.memory.whileSending(func() error { return send(&kvv1.WatchResponse{Events: events, ResumeToken: w.position.token()}) })
+		if a.release(); err != nil {
 			return err
 		}
 	}
@@ -343,19 +416,38 @@ func (w *watch) eventsFrom(ctx context.Context, a *pollResult) (events []*kvv1.E
 	filter := keyFilter{w.user, true}
 	for i := range a.changes.Changes {
 		c := &a.changes.Changes[i]
-		if c.Kind == store.ChangeSplit {
-			w.followSplit(ctx, a.partition, c)
+		if c.Kind.MovesKeys() {
+			if !w.followMove(ctx, a.partition, c) {
+				break
+			}
 			continue
 		}
 		if kvv1.Event_Kind(c.Kind) != kvv1.Event_KIND_CLEAR && !filter.allows(c.Key, c.Type) {
 			continue
 		}
-		events = append(events, eventOf(a.partition, c))
+		events = append(events, EventOf(a.partition, c))
 	}
 	return events
 }
 
-func eventOf(partition uint32, c *store.Change) *kvv1.Event {
+// followMove handles a split, merge or handover, and reports whether the partition's later changes come next.
+func (w *watch) followMove(ctx context.Context, partition uint32, c *store.Change) (proceed bool) {
+	_, followsOther := w.position.revisions[c.Into]
+	switch {
+	case c.Kind == store.ChangeSplit:
+		w.followSplit(ctx, partition, c)
+	case c.Kind == store.ChangeHandover:
+		w.followHandover(ctx, partition, c)
+	case followsOther:
+		w.stops[partition]()
+		w.suspended[partition], w.position.revisions[partition] = true, c.Revision-1
+	}
+	_, followed := w.position.revisions[partition]
+	return followed && !w.suspended[partition]
+}
+
+// EventOf converts a change in a partition to its form in the API.
+func EventOf(partition uint32, c *store.Change) *kvv1.Event {
 	e := &kvv1.Event{Kind: kvv1.Event_Kind(c.Kind), Partition: partition, Revision: c.Revision, ValueOmitted: c.Omitted}
 	if e.Kind == kvv1.Event_KIND_CLEAR {
 		return e

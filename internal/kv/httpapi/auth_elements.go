@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"connectrpc.com/connect"
@@ -10,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // elementsAction is a kind of access to the elements of a key.
@@ -22,26 +22,23 @@ const (
 	actionIncrement
 )
 
-// elementCommands holds the equivalent Redis command for each type and action. The key is inserted after the command
-// name.
-var elementCommands = map[store.Kind][][]string{
-	store.Hash:      {{"hgetall"}, {"hset", "", ""}, {"hdel", ""}, {"hincrby", "", "1"}},
-	store.List:      {{"lrange", "0", "-1"}, {"rpush", ""}, {"lpop"}, {"lset", "0", ""}},
-	store.Set:       {{"smembers"}, {"sadd", ""}, {"srem", ""}, {"sadd", ""}},
-	store.SortedSet: {{"zrange", "0", "-1"}, {"zadd", "1", ""}, {"zrem", ""}, {"zincrby", "1", ""}},
-	store.Stream:    {{"xrange", "-", "+"}, {"xadd", "*", "", ""}, {"xdel", "0-1"}, {"xadd", "*", "", ""}},
+// command returns the equivalent Redis command for a type, without the key.
+func (a elementsAction) command(t *valuetype.Type) []string {
+	c := &t.Commands
+	return [...][]string{actionRead: c.Read, actionPut: c.Put, actionDelete: c.Delete, actionIncrement: c.Increment}[a]
 }
 
-// checkElements returns why u may not perform the action on the key's elements, or nil. Pass store.String if the type
+// checkElements returns why u may not perform the action on a storage key's elements, or nil. Pass store.String if the type
 // is not known yet; permission for any collection type then suffices.
 func checkElements(u *access.User, action elementsAction, kind store.Kind, key []byte) (denied *access.Denied) {
-	kinds := []store.Kind{kind}
+	types := []*valuetype.Type{valuetype.Of(kind)}
 	if kind == store.String {
-		kinds = slices.Sorted(maps.Keys(elementCommands))
+		types = valuetype.Collections()
 	}
-	for _, k := range kinds {
-		words := elementCommands[k][action]
-		if denied = checkCommand(u, slices.Concat(words[:1], []string{string(userKey(key))}, words[1:])...); denied == nil {
+	database, name := splitKey(key)
+	for _, t := range types {
+		words := action.command(t)
+		if denied = checkCommand(u, database, slices.Concat(words[:1], []string{name}, words[1:])...); denied == nil {
 			return nil
 		}
 	}
@@ -81,11 +78,12 @@ func (s *service) authorizeChange(ctx context.Context, key []byte, op *operation
 	if denied == nil && op.Previous {
 		denied = checkElements(u, actionRead, op.Type, key)
 	}
+	database, name := splitKey(key)
 	if denied == nil && op.Replace {
-		denied = checkCommand(u, "del", string(userKey(key)))
+		denied = checkCommand(u, database, "del", name)
 	}
 	if denied == nil && op.TTL > 0 {
-		denied = checkCommand(u, "expire", string(userKey(key)), "1")
+		denied = checkCommand(u, database, "expire", name, "1")
 	}
 	return s.permissionError(ctx, denied)
 }
@@ -100,9 +98,9 @@ func (s *service) typeToDelete(ctx context.Context, u *access.User, key []byte) 
 	if err.Code() != connect.CodeNotFound {
 		return store.String, err
 	}
-	for _, kind := range slices.Sorted(maps.Keys(elementCommands)) {
-		if checkElements(u, actionDelete, kind, key) == nil {
-			return kind, nil
+	for _, t := range valuetype.Collections() {
+		if checkElements(u, actionDelete, t.Kind, key) == nil {
+			return t.Kind, nil
 		}
 	}
 	return store.String, err

@@ -12,36 +12,40 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // Each API call requires the permissions of the equivalent Redis command.
 
-// checkCommand returns why u may not run a Redis command, or nil.
-func checkCommand(u *access.User, words ...string) *access.Denied {
+// anyDatabase is the database in which commands that use none are checked.
+const anyDatabase = 0
+
+// checkCommand returns why u may not run a Redis command in a database, or nil.
+func checkCommand(u *access.User, database uint32, words ...string) *access.Denied {
 	if u.Unrestricted() {
 		return nil
 	}
 	spec, args := redisCommand(words...)
-	denied, _ := errors.AsType[*access.Denied](u.Check(spec, args))
+	denied, _ := errors.AsType[*access.Denied](u.Check(int(database), spec, args))
 	return denied
 }
 
-// checkOp returns why u may not execute op, or nil.
+// checkOp returns why u may not execute op, whose key is a storage key, or nil.
 func checkOp(u *access.User, op *operations.Op) (denied *access.Denied) {
-	key := string(userKey(op.Key))
+	database, key := splitKey(op.Key)
 	switch op.Kind {
 	case operations.OpGet:
-		return checkCommand(u, "get", key)
+		return checkCommand(u, database, "get", key)
 	case operations.OpPut:
-		denied = checkCommand(u, "set", key, "")
+		denied = checkCommand(u, database, "set", key, "")
 	case operations.OpDelete:
-		denied = checkCommand(u, "del", key)
+		denied = checkCommand(u, database, "del", key)
 	case operations.OpIncrement:
-		denied = checkCommand(u, "incrby", key, "1")
+		denied = checkCommand(u, database, "incrby", key, "1")
 	}
 	if denied == nil && op.Previous {
-		denied = checkCommand(u, "get", key)
+		denied = checkCommand(u, database, "get", key)
 	}
 	return denied
 }
@@ -53,7 +57,8 @@ func (s *service) permissionError(ctx context.Context, denied *access.Denied) *c
 	}
 	client, _ := ctx.Value(callerKey{}).(caller)
 	s.audit.Denied(denied, client.auditSource())
-	return apiError(connect.CodePermissionDenied, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOPERM}, "%s", strings.TrimPrefix(denied.Error(), "NOPERM "))
+	return apiError(connect.CodePermissionDenied, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOPERM}, "%s",
+		strings.TrimPrefix(denied.Error(), "NOPERM "))
 }
 
 // authorize returns an error unless the caller may execute all of ops.
@@ -70,13 +75,21 @@ func (s *service) authorize(ctx context.Context, ops ...operations.Op) *connect.
 	return nil
 }
 
-// authorizeCommand returns an error if the caller may not run a Redis command.
-func (s *service) authorizeCommand(ctx context.Context, words ...string) *connect.Error {
+// authorizeIn is authorize for an operation whose key is the client's name for a key of the given database.
+func (s *service) authorizeIn(ctx context.Context, database uint32, op operations.Op) (err *connect.Error) {
+	if op.Key, err = s.storageKey(database, op.Key); err != nil {
+		return err
+	}
+	return s.authorize(ctx, op)
+}
+
+// authorizeCommand returns an error if the caller may not run a Redis command in a database.
+func (s *service) authorizeCommand(ctx context.Context, database uint32, words ...string) *connect.Error {
 	u, err := s.currentUser(ctx)
 	if err != nil {
 		return err
 	}
-	return s.permissionError(ctx, checkCommand(u, words...))
+	return s.permissionError(ctx, checkCommand(u, database, words...))
 }
 
 // keyFilter selects the keys that a user may list or, if values is set, read.
@@ -87,47 +100,47 @@ type keyFilter struct {
 
 // keyFilterFor returns a filter for the caller's current permissions, or an error if the caller may not list keys.
 // Permissions can change, so the filter must not be retained.
-func (s *service) keyFilterFor(ctx context.Context, values bool) (keyFilter, *connect.Error) {
+func (s *service) keyFilterFor(ctx context.Context, database uint32, values bool) (keyFilter, *connect.Error) {
 	u, err := s.currentUser(ctx)
 	if err == nil {
-		err = s.permissionError(ctx, checkCommand(u, "scan", "0"))
+		err = s.permissionError(ctx, checkCommand(u, database, "scan", "0"))
 	}
 	if err == nil && values {
-		err = s.permissionError(ctx, checkCommandAnyKey(u, "get"))
+		err = s.permissionError(ctx, checkCommandAnyKey(u, database, "get"))
 	}
 	return keyFilter{u, values}, err
 }
 
 // checkCommandAnyKey returns why u may not run a command on any key at all, or nil.
-func checkCommandAnyKey(u *access.User, name string) *access.Denied {
-	if denied := checkCommand(u, name, ""); denied != nil && denied.Reason != access.ReasonKey {
+func checkCommandAnyKey(u *access.User, database uint32, name ...string) *access.Denied {
+	if denied := checkCommand(u, database, append(slices.Clip(name), "")...); denied != nil && denied.Reason != access.ReasonKey {
 		return denied
 	}
 	return nil
 }
 
-func (s keyFilter) allows(key []byte, kind store.Kind) bool {
-	key = userKey(key)
+// allows reports whether the filter selects a storage key.
+func (f keyFilter) allows(key []byte, kind store.Kind) bool {
 	switch {
-	case s.user.Unrestricted():
+	case f.user.Unrestricted():
 		return true
-	case s.values && kind != store.String:
-		return checkElements(s.user, actionRead, kind, key) == nil
-	case s.values:
-		return checkCommand(s.user, "get", string(key)) == nil
+	case f.values && kind != store.String:
+		return checkElements(f.user, actionRead, kind, key) == nil
+	case f.values:
+		return checkOp(f.user, &operations.Op{Kind: operations.OpGet, Key: key}) == nil
 	}
-	return s.user.MayRead(key)
+	return f.user.MayRead(ring.ParseStoredKey(key))
 }
 
 // authorizeWatch returns the calling user, and an error if the user may not start the watch.
 func (s *service) authorizeWatch(ctx context.Context, r *kvv1.WatchRequest) (*access.User, *connect.Error) {
 	if _, one := r.GetTarget().(*kvv1.WatchRequest_Key); !one {
-		all, err := s.keyFilterFor(ctx, true)
+		all, err := s.keyFilterFor(ctx, r.GetDatabase(), true)
 		return all.user, err
 	}
 	u, err := s.currentUser(ctx)
 	if err == nil {
-		err = s.permissionError(ctx, checkCommand(u, "get", string(r.GetKey())))
+		err = s.permissionError(ctx, checkCommand(u, r.GetDatabase(), "get", string(r.GetKey())))
 	}
 	return u, err
 }

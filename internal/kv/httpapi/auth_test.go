@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bufio"
@@ -24,6 +24,7 @@ import (
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
 )
 
@@ -36,11 +37,11 @@ type userBackend struct {
 	audit     *access.Audit
 }
 
-func (k *userBackend) Users() *access.Users          { return k.users.Load() }
-func (k *userBackend) OnUsers(f func(*access.Users)) { k.listeners = append(k.listeners, f) }
+func (b *userBackend) Users() *access.Users          { return b.users.Load() }
+func (b *userBackend) OnUsers(f func(*access.Users)) { b.listeners = append(b.listeners, f) }
 
-func (k *userBackend) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
-	next, err := k.Users().Apply(c)
+func (b *userBackend) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
+	next, err := b.Users().Apply(c)
 	if err != nil {
 		return nil, err
 	}
@@ -48,27 +49,29 @@ func (k *userBackend) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cl
 	if next, err = access.Decode(next.Encode()); err != nil {
 		return nil, err
 	}
-	k.users.Store(next)
-	for _, f := range k.listeners {
+	b.users.Store(next)
+	for _, f := range b.listeners {
 		f(next)
 	}
 	return next.Status(), nil
 }
 
 // setUser creates an enabled user with the given rules, whose password is its name.
-func (k *userBackend) setUser(name string, rules ...string) {
-	k.t.Helper()
-	_, err := k.ChangeUsers(k.t.Context(), cluster.ChangeUsers{Set: []cluster.SetUser{{Name: name, Rules: append([]string{"reset", "on", ">" + name}, rules...)}}})
-	require.NoError(k.t, err)
+func (b *userBackend) setUser(name string, rules ...string) {
+	b.t.Helper()
+	_, err := b.ChangeUsers(b.t.Context(), cluster.ChangeUsers{
+		Set: []cluster.SetUser{{Name: name, Rules: append([]string{"reset", "on", ">" + name}, rules...)}},
+	})
+	require.NoError(b.t, err)
 }
 
 // startWithUsers starts a node that supports users and initially requires no login.
 func startWithUsers(t *testing.T) (*testNode, *userBackend) {
 	s := startCluster(t, 1, 4, 1)[0]
-	k := &userBackend{Node: s.node, t: t, audit: access.NewAudit(slog.New(slog.DiscardHandler))}
+	k := &userBackend{Node: s.Node, t: t, audit: access.NewAudit(slog.New(slog.DiscardHandler))}
 	k.users.Store(access.Open())
 	server := httptest.NewUnstartedServer(nil)
-	server.Config = NewAPIServer(k, k.audit)
+	server.Config = httpapi.NewAPIServer(k, k.audit)
 	server.Start()
 	t.Cleanup(server.Close)
 	s.api = server.Listener.Addr().String()
@@ -106,6 +109,7 @@ func putOpOf(key, value string) *kvv1.Operation {
 // TestPermissionsApplyToEveryCallAndProtocol checks each call as each user over REST, Connect, gRPC and gRPC-Web. It
 // fails if a service method is missing from the table.
 func TestPermissionsApplyToEveryCallAndProtocol(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	k.setUser("all", "~*", "+@all")
 	k.setUser("reader", "%R~app:*", "+get", "+scan", "+dbsize", "+cluster|slots", "+hgetall")
@@ -114,7 +118,8 @@ func TestPermissionsApplyToEveryCallAndProtocol(t *testing.T) {
 	k.setUser("off", "~*", "+@all", "off")
 	k.setUser("default", "~*", "+@all")
 	callers := []struct{ name, authorization string }{
-		{"all", basic("all", "all")}, {"reader", basic("reader", "reader")}, {"writer", basic("writer", "writer")}, {"other", basic("other", "other")},
+		{"all", basic("all", "all")}, {"reader", basic("reader", "reader")}, {"writer", basic("writer", "writer")},
+		{"other", basic("other", "other")},
 		{"nobody", ""}, {"scheme", "Digest x"}, {"wrong", basic("all", "x")}, {"off", basic("off", "off")}, {"unknown", basic("unknown", "x")},
 	}
 	calls := map[string]struct {
@@ -122,7 +127,10 @@ func TestPermissionsApplyToEveryCallAndProtocol(t *testing.T) {
 		rest string // the equivalent REST request, if any
 		may  string // which of the first four callers are permitted
 	}{
-		"Get": {func(kv kvv1connect.KVClient, ctx context.Context) error { return second(kv.Get(ctx, get("app:k"))) }, "GET /v1/keys/app:k", "all reader"},
+		"Get": {
+			func(kv kvv1connect.KVClient, ctx context.Context) error { return second(kv.Get(ctx, get("app:k"))) },
+			"GET /v1/keys/app:k", "all reader",
+		},
 		"Put": {func(kv kvv1connect.KVClient, ctx context.Context) error {
 			return second(kv.Put(ctx, put("app:k", "v")))
 		}, "PUT /v1/keys/app:k", "all writer"},
@@ -166,7 +174,7 @@ func TestPermissionsApplyToEveryCallAndProtocol(t *testing.T) {
 	}
 	methods := kvv1.File_kv_v1_kv_proto.Services().ByName("KV").Methods()
 	for i := range methods.Len() {
-		require.Contains(t, calls, string(methods.Get(i).Name()), "which rights does it need?")
+		require.Contains(t, calls, string(methods.Get(i).Name()), "every method needs a permission test")
 	}
 
 	h2c := &http.Transport{Protocols: new(http.Protocols)}
@@ -222,11 +230,12 @@ func TestPermissionsApplyToEveryCallAndProtocol(t *testing.T) {
 		}
 	}
 	resp, _ := s.http("GET", "/openapi.yaml", "")
-	require.Equal(t, http.StatusOK, resp.StatusCode, "it says nothing")
+	require.Equal(t, http.StatusOK, resp.StatusCode, "this response reveals no data")
 }
 
 // TestOpenClusterAcceptsAnyCredentials checks that invalid credentials are ignored while the cluster is open.
 func TestOpenClusterAcceptsAnyCredentials(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	for _, revision := range []int{0, 1} {
 		for _, authorization := range []string{"", "nonsense", "Basic x", basic("default", "x"), basic("joe", "x"), "Bearer a.b.c"} {
@@ -236,19 +245,20 @@ func TestOpenClusterAcceptsAnyCredentials(t *testing.T) {
 		k.setUser("joe", "~joe:*", "+@all")
 	}
 	resp, _ := s.http("PUT", "/v1/keys/k", "v", "Authorization: "+basic("joe", "joe"))
-	require.Equal(t, http.StatusForbidden, resp.StatusCode, "who says who he is has his own rights")
+	require.Equal(t, http.StatusForbidden, resp.StatusCode, "an authenticated client has its own permissions")
 
 	_, err := k.ChangeUsers(t.Context(), cluster.ChangeUsers{Mode: cluster.AccessOptional})
 	require.NoError(t, err)
 	resp, _ = s.http("PUT", "/v1/keys/k", "v")
 	require.Equal(t, http.StatusOK, resp.StatusCode)
 	resp, _ = s.http("PUT", "/v1/keys/k", "v", "Authorization: "+basic("joe", "x"))
-	require.Equal(t, http.StatusUnauthorized, resp.StatusCode, "Optional checks the logins that there are")
+	require.Equal(t, http.StatusUnauthorized, resp.StatusCode, "Optional verifies credentials that are sent")
 }
 
 // TestNodeWithoutUserListIsUnavailable checks that such a node does not tell clients that their passwords are wrong,
 // although it cannot verify any.
 func TestNodeWithoutUserListIsUnavailable(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	k.users.Store(access.Closed())
 	for _, authorization := range []string{"", basic("default", "x")} {
@@ -258,6 +268,7 @@ func TestNodeWithoutUserListIsUnavailable(t *testing.T) {
 }
 
 func TestTokenAndPasswordOnlyLogin(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	token := access.NewToken("a.user")
 	k.setUser("a.user", "~*", "+@all", ">"+token)
@@ -273,6 +284,7 @@ func TestTokenAndPasswordOnlyLogin(t *testing.T) {
 
 // TestUnauthorizedRequestRejectedBeforeBody sends only the headers and expects a response.
 func TestUnauthorizedRequestRejectedBeforeBody(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	k.setUser("default", "~*", "+@all")
 	k.setUser("joe", "~joe:*", "+@all")
@@ -292,6 +304,7 @@ func TestUnauthorizedRequestRejectedBeforeBody(t *testing.T) {
 
 // TestFailedLoginsAreThrottled also checks that failures are counted in the node's shared audit log.
 func TestFailedLoginsAreThrottled(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	k.setUser("default", "~*", "+@all")
 	k.setUser("joe", "~joe:*", "+@all")
@@ -305,11 +318,14 @@ func TestFailedLoginsAreThrottled(t *testing.T) {
 	s.http("GET", "/v1/keys/k", "", "Authorization: "+basic("joe", "joe"))
 	s.http("GET", "/v1/size", "")
 	logins, denied := k.audit.Counts()
-	require.Equal(t, map[access.Login]uint64{{User: "default", Result: "failed"}: 7, {User: "default", Result: "ok"}: 1, {User: "joe", Result: "ok"}: 1}, logins)
+	require.Equal(t, map[access.Login]uint64{
+		{User: "default", Result: "failed"}: 7, {User: "default", Result: "ok"}: 1, {User: "joe", Result: "ok"}: 1,
+	}, logins)
 	require.Equal(t, map[access.Reason]uint64{access.ReasonAuth: 7, access.ReasonKey: 1, "login": 1}, denied)
 }
 
 func TestPartlyUnauthorizedBatchExecutesNothing(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	k.setUser("default", "~*", "+@all")
 	k.setUser("joe", "~joe:*", "%W~drop:*", "+@all")
@@ -330,13 +346,14 @@ func TestPartlyUnauthorizedBatchExecutesNothing(t *testing.T) {
 	for _, key := range []string{"k", "none"} {
 		for _, method := range []string{"PUT", "DELETE"} {
 			resp, _ := s.http(method, "/v1/keys/"+key, "", "If-Match: *", "Authorization: "+basic("joe", "joe"))
-			require.Equal(t, http.StatusForbidden, resp.StatusCode, "it must not tell whether there is %s", key)
+			require.Equal(t, http.StatusForbidden, resp.StatusCode, "the status must not reveal whether %s exists", key)
 		}
 	}
 }
 
 // TestDumpReturnsOnlyReadableKeys checks that all readable keys and no others are returned, for several page sizes.
 func TestDumpReturnsOnlyReadableKeys(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	var ops []*kvv1.Operation
 	for i := range 2000 {
@@ -375,6 +392,7 @@ func TestDumpReturnsOnlyReadableKeys(t *testing.T) {
 
 // TestWatchEndsWhenPermissionsChange also checks that the watch can resume under the new permissions.
 func TestWatchEndsWhenPermissionsChange(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	k.setUser("default", "~*", "+@all")
 	k.setUser("joe", "~joe:*", "+@all")
@@ -426,16 +444,18 @@ func TestWatchEndsWhenPermissionsChange(t *testing.T) {
 }
 
 func TestAPIServerOverTLS(t *testing.T) {
+	t.Parallel()
 	s, _ := startWithUsers(t)
 	certified := httptest.NewTLSServer(http.NotFoundHandler()) // for its certificate
 	defer certified.Close()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	own := &tls.Config{Certificates: certified.TLS.Certificates}
-	server := NewAPIServer(s.node, nil)
+	server := httpapi.NewAPIServer(s.Node, nil)
 	served := make(chan error, 1)
 	go func() {
-		served <- server.Serve(ListenTLS(l, &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return own, nil }}))
+		served <- server.Serve(httpapi.ListenTLS(l,
+			&tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return own, nil }}))
 	}()
 	for version, force := range map[int]bool{1: false, 2: true} {
 		trusting := certified.Client().Transport.(*http.Transport).Clone()

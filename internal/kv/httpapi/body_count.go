@@ -73,9 +73,9 @@ type countedJSON struct {
 }
 
 // Read implements io.Reader.
-func (r *countedJSON) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
-	if tooMany := r.counter.count(p[:n]); tooMany != nil {
+func (j *countedJSON) Read(p []byte) (int, error) {
+	n, err := j.Reader.Read(p)
+	if tooMany := j.counter.count(p[:n]); tooMany != nil {
 		return 0, tooMany
 	}
 	return n, err

@@ -41,9 +41,9 @@ const (
 
 // NewSessions returns the session store for a node. The cookie name includes the node ID, because nodes on one host
 // share cookies.
-func NewSessions(id cluster.NodeID, keeper access.Provider, audit *access.Audit) *Sessions {
+func NewSessions(id cluster.NodeID, provider access.Provider, audit *access.Audit) *Sessions {
 	return &Sessions{
-		service: &service{access: keeper, audit: audit}, cookie: "ringkv-" + id.Short(), now: time.Now, open: map[string]*session{},
+		service: &service{access: provider, audit: audit}, cookie: "ringkv-" + id.Short(), now: time.Now, open: map[string]*session{},
 	}
 }
 
@@ -170,7 +170,7 @@ func (s *Sessions) Guard(next http.Handler, words ...string) http.Handler {
 		ctx := context.WithValue(r.Context(), callerKey{}, caller{user: s.userOf(r), address: r.RemoteAddr, plaintext: r.TLS == nil})
 		_, err := s.service.currentUser(ctx)
 		if err == nil && len(words) > 0 {
-			err = s.service.authorizeCommand(ctx, words...)
+			err = s.service.authorizeCommand(ctx, anyDatabase, words...)
 		}
 		if err != nil {
 			status := http.StatusForbidden
@@ -187,5 +187,5 @@ func (s *Sessions) Guard(next http.Handler, words ...string) http.Handler {
 // CanRun reports whether the user of a request that passed Guard may run a Redis command.
 func (s *Sessions) CanRun(ctx context.Context, words ...string) bool {
 	user, err := s.service.currentUser(ctx)
-	return err == nil && checkCommand(user, words...) == nil
+	return err == nil && checkCommand(user, anyDatabase, words...) == nil
 }

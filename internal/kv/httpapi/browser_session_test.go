@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"io"
@@ -10,21 +10,23 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 // TestSessionCookieLogin checks that a session has the user's current permissions and is valid only under the console
 // path.
 func TestSessionCookieLogin(t *testing.T) {
 	_, k := startWithUsers(t)
-	api := NewAPIServer(k, k.audit).Handler
-	sessions, now := NewSessions("0123456789", k, k.audit), time.Now()
-	sessions.now = func() time.Time { return now }
+	api := httpapi.NewAPIServer(k, k.audit).Handler
+	sessions, now := httpapi.NewSessions("0123456789", k, k.audit), time.Now()
+	sessions.SetClock(func() time.Time { return now })
 	mux := http.NewServeMux()
-	mux.Handle(ConsolePath+"api/session", sessions)
-	mux.Handle(ConsolePath+"api/v1/", sessions.Guard(http.StripPrefix(ConsolePath+"api", api)))
-	mux.Handle(ConsolePath+"api/info", sessions.Guard(http.NotFoundHandler(), "info"))
+	mux.Handle(httpapi.ConsolePath+"api/session", sessions)
+	mux.Handle(httpapi.ConsolePath+"api/v1/", sessions.Guard(http.StripPrefix(httpapi.ConsolePath+"api", api)))
+	mux.Handle(httpapi.ConsolePath+"api/info", sessions.Guard(http.NotFoundHandler(), "info"))
 	mux.Handle("/v1/", api)
-	server := httptest.NewServer(GuardBrowsers(mux, ""))
+	server := httptest.NewServer(httpapi.GuardBrowsers(mux, ""))
 	defer server.Close()
 	jar, err := cookiejar.New(nil)
 	require.NoError(t, err)
@@ -41,8 +43,8 @@ func TestSessionCookieLogin(t *testing.T) {
 		defer resp.Body.Close()
 		b, err := io.ReadAll(resp.Body)
 		require.NoError(t, err)
-		if strings.HasPrefix(path, ConsolePath) {
-			require.Empty(t, resp.Header.Get("WWW-Authenticate"), "the browser would ask with a form of its own")
+		if strings.HasPrefix(path, httpapi.ConsolePath) {
+			require.Empty(t, resp.Header.Get("WWW-Authenticate"), "the browser would show its own login dialog")
 		}
 		return resp.StatusCode, string(b)
 	}
@@ -51,7 +53,7 @@ func TestSessionCookieLogin(t *testing.T) {
 		code, _ := action(method, path, body, headers...)
 		return code
 	}
-	const session, key = ConsolePath + "api/session", ConsolePath + "api/v1/keys/a/k"
+	const session, key = httpapi.ConsolePath + "api/session", httpapi.ConsolePath + "api/v1/keys/a/k"
 
 	require.Equal(t, http.StatusCreated, status("PUT", key, "open"), "an open cluster needs no login")
 	_, client := action("GET", session, "")
@@ -60,7 +62,8 @@ func TestSessionCookieLogin(t *testing.T) {
 	k.setUser("eve")
 	_, client = action("GET", session, "")
 	require.JSONEq(t, `{"needed":false,"possible":true}`, client)
-	require.Equal(t, http.StatusUnauthorized, status("POST", session, `{"user":"eve","password":"wrong"}`), "also where nobody has to")
+	require.Equal(t, http.StatusUnauthorized, status("POST", session, `{"user":"eve","password":"wrong"}`),
+		"credentials are verified even if login is optional")
 
 	k.setUser("default")
 	k.setUser("ada", "~a/*", "+get", "+set")
@@ -74,20 +77,20 @@ func TestSessionCookieLogin(t *testing.T) {
 	require.JSONEq(t, `{"user":"ada","needed":false}`, client)
 	_, value := action("GET", key, "")
 	require.Equal(t, "open", value)
-	require.Equal(t, http.StatusForbidden, status("GET", ConsolePath+"api/v1/keys/b", ""))
-	require.Equal(t, http.StatusForbidden, status("GET", ConsolePath+"api/info", ""))
-	require.Equal(t, http.StatusUnauthorized, status("GET", "/v1/keys/a/k", ""), "the cookie is the console's")
+	require.Equal(t, http.StatusForbidden, status("GET", httpapi.ConsolePath+"api/v1/keys/b", ""))
+	require.Equal(t, http.StatusForbidden, status("GET", httpapi.ConsolePath+"api/info", ""))
+	require.Equal(t, http.StatusUnauthorized, status("GET", "/v1/keys/a/k", ""), "the cookie is valid only for console requests")
 	require.Equal(t, http.StatusForbidden, status("PUT", key, "x", "Origin", "http://evil.example"))
-	const user = ConsolePath + "api/v1/users/mallory"
-	require.Equal(t, http.StatusForbidden, status("POST", user, `{"newPassword": true}`), "ada may not")
+	const user = httpapi.ConsolePath + "api/v1/users/mallory"
+	require.Equal(t, http.StatusForbidden, status("POST", user, `{"newPassword": true}`), "ada lacks the permission")
 	k.setUser("ada", "~a/*", "+get", "+set", "+acl")
 	require.Equal(t, http.StatusForbidden, status("POST", user, `{"newPassword": true}`, "Origin", "http://evil.example"))
 	require.Equal(t, http.StatusCreated, status("POST", user, `{"newPassword": true}`))
 
 	k.setUser("ada", "~a/*", "+get")
-	require.Equal(t, http.StatusForbidden, status("PUT", key, "x"), "rights are those of the moment")
-	now = now.Add(sessionIdleTimeout + time.Second)
-	require.Equal(t, http.StatusUnauthorized, status("GET", key, ""), "nobody was there for an hour")
+	require.Equal(t, http.StatusForbidden, status("PUT", key, "x"), "permission changes apply to open sessions")
+	now = now.Add(httpapi.SessionIdleTimeout + time.Second)
+	require.Equal(t, http.StatusUnauthorized, status("GET", key, ""), "the session expires after an idle hour")
 	require.Equal(t, http.StatusOK, status("POST", session, `{"user":"ada","password":"ada"}`))
 	require.Equal(t, http.StatusNoContent, status("DELETE", session, ""))
 	require.Equal(t, http.StatusUnauthorized, status("GET", key, ""))

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -11,13 +11,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 func TestRESTDatabaseParameter(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 8, 1)[0]
 	for _, db := range []string{"", "db=1", "db=15"} {
-		for path, body := range map[string]string{"/v1/keys/k?": "value " + db, "/v1/elements/h?": `{"type":"set","elements":[{"name":"of ` + db + `"}]}`} {
+		for path, body := range map[string]string{
+			"/v1/keys/k?": "value " + db, "/v1/elements/h?": `{"type":"set","elements":[{"name":"of ` + db + `"}]}`,
+		} {
 			resp, reply := s.http("PUT", path+db, body, "If-None-Match: *")
 			require.Less(t, resp.StatusCode, 300, reply)
 		}
@@ -39,7 +42,7 @@ func TestRESTDatabaseParameter(t *testing.T) {
 			_, reply = s.http("GET", "/v1/keys?limit=1&"+db+page, "")
 			page = ""
 			for line := range strings.Lines(reply) {
-				var l itemJSON
+				var l httpapi.ItemJSON
 				require.NoError(t, json.Unmarshal([]byte(line), &l))
 				if l.Key != nil {
 					found++
@@ -95,6 +98,7 @@ func TestCrossDatabaseBatchIsAtomic(t *testing.T) {
 }
 
 func TestKeyPermissionsApplyInEveryDatabase(t *testing.T) {
+	t.Parallel()
 	s, k := startWithUsers(t)
 	k.setUser("app", "on", ">a", "~app:*", "+@all")
 	k.setUser("root", "on", ">r", "~*", "+@all")

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 func names(words ...string) (out []*kvv1.Element) {
@@ -41,7 +42,10 @@ func TestRESTElements(t *testing.T) {
 	nodes := startCluster(t, 2, 4, 2)
 	for i, c := range []struct{ method, path, body, answer string }{
 		{"POST", "/cart", `{"type":"hash","elements":[{"name":"apple","value":"3"},{"name":"pear","value":""}]}`, `{"added":2,"length":2}`},
-		{"POST", "/cart", `{"type":"hash","elements":[{"nameBase64":"/w==","valueBase64":"AP8="},{"name":"pear","value":"1"}]}`, `{"added":1,"length":3}`},
+		{
+			"POST", "/cart", `{"type":"hash","elements":[{"nameBase64":"/w==","valueBase64":"AP8="},{"name":"pear","value":"1"}]}`,
+			`{"added":1,"length":3}`,
+		},
 		{"POST", "/cart?name=apple&add=-5", "", `{"element":{"name":"apple","value":"-2"}}`},
 		{"GET", "/cart?name=apple&name=plum&name=%ff", "",
 			`{"key":"cart","type":"hash","length":3,"elements":[{"name":"apple","value":"-2"},{"nameBase64":"/w==","valueBase64":"AP8="}]}`},
@@ -54,14 +58,23 @@ func TestRESTElements(t *testing.T) {
 		{"POST", "/jobs", `{"type":"list","elements":[{"value":"a"},{"value":"b"},{"value":"c"}]}`, `{"added":3,"length":3}`},
 		{"POST", "/jobs?before=0", `{"type":"list","elements":[{"value":"1"},{"value":"2"}]}`, `{"added":2,"length":5}`},
 		{"POST", "/jobs?at=-2", `{"type":"list","elements":[{"value":"B"}]}`, `{"added":0,"length":5}`},
-		{"GET", "/jobs?start=1&limit=3", "", `{"key":"jobs","type":"list","length":5,"elements":[{"value":"2"},{"value":"a"},{"value":"B"}],"page":"AQQAAAAAAAAA"}`},
+		{
+			"GET", "/jobs?start=1&limit=3", "",
+			`{"key":"jobs","type":"list","length":5,"elements":[{"value":"2"},{"value":"a"},{"value":"B"}],"page":"AQQAAAAAAAAA"}`,
+		},
 		{"GET", "/jobs?start=1&limit=3&page=AQQAAAAAAAAA", "", `{"key":"jobs","type":"list","length":5,"elements":[{"value":"c"}]}`},
 		{"DELETE", "/jobs?start=0&count=2&return=true", "", `{"deleted":2,"elements":[{"value":"1"},{"value":"2"}],"length":3}`},
 		{"DELETE", "/jobs?start=-1&return=true", "", `{"deleted":1,"elements":[{"value":"c"}],"length":2}`},
 
-		{"POST", "/board", `{"type":"sorted_set","elements":[{"name":"ann","score":2.5},{"name":"bob","score":"-inf"},{"name":"cy","score":7}]}`, `{"added":3,"length":3}`},
+		{
+			"POST", "/board", `{"type":"sorted_set","elements":[{"name":"ann","score":2.5},{"name":"bob","score":"-inf"},{"name":"cy","score":7}]}`,
+			`{"added":3,"length":3}`,
+		},
 		{"POST", "/board?name=ann&score=10", "", `{"element":{"name":"ann","score":12.5}}`},
-		{"GET", "/board?start=-2", "", `{"key":"board","type":"sorted_set","length":3,"elements":[{"name":"cy","score":7},{"name":"ann","score":12.5}]}`},
+		{
+			"GET", "/board?start=-2", "",
+			`{"key":"board","type":"sorted_set","length":3,"elements":[{"name":"cy","score":7},{"name":"ann","score":12.5}]}`,
+		},
 		{"DELETE", "/board?start=0&return=1", "", `{"deleted":1,"elements":[{"name":"bob","score":"-inf"}],"length":2}`},
 	} {
 		_, body := nodes[i%2].http(c.method, "/v1/elements"+c.path, c.body)
@@ -74,7 +87,7 @@ func TestRESTElements(t *testing.T) {
 		require.JSONEq(t, c.answer, string(short), "%s %s", c.method, c.path)
 	}
 	nodes[0].http("PUT", "/v1/keys/text", "a string")
-	for path, says := range map[string]string{
+	for path, wantText := range map[string]string{
 		"GET /v1/keys/jobs":              "the key holds a list: use GetElements, PutElements or /v1/elements/",
 		"POST /v1/keys/jobs?add=1":       "the key holds a list",
 		"GET /v1/elements/text":          "the key holds a string: use Get, Put or /v1/keys/",
@@ -85,7 +98,8 @@ func TestRESTElements(t *testing.T) {
 		"DELETE /v1/elements/board?from": "use name, start, count, return",
 		"POST /v1/elements/jobs":         `expected JSON such as`,
 		"PATCH /v1/elements/jobs":        "PUT",
-		`POST /v1/elements/jobs {"type":"hash","elements":[{"name":"a"}]}`:                 "the key holds a list, but this operation requires a hash",
+		`POST /v1/elements/jobs {"type":"hash","elements":[{"name":"a"}]}`: "the key holds a list, " +
+			"but this operation requires a hash",
 		`POST /v1/elements/jobs {"type":"list","elements":[{"name":"a"}]}`:                 "element 0: a list has no names",
 		`POST /v1/elements/jobs?at=9 {"type":"list","elements":[{"value":"a"}]}`:           "index is out of range",
 		`POST /v1/elements/jobs {"type":"string","elements":[{"value":"a"}]}`:              "use hash, list, set or sorted_set",
@@ -97,7 +111,7 @@ func TestRESTElements(t *testing.T) {
 		target, body, _ := strings.Cut(rest, " ")
 		resp, reply := nodes[0].http(method, target, body)
 		require.GreaterOrEqual(t, resp.StatusCode, 400, path)
-		require.Contains(t, reply, says, path)
+		require.Contains(t, reply, wantText, path)
 	}
 }
 
@@ -110,14 +124,14 @@ func TestSetExpiryOnAnyType(t *testing.T) {
 	for _, c := range []struct {
 		ttl     string
 		expires bool
-	}{{"1h", true}, {"90", true}, {never, false}, {never, false}} {
+	}{{"1h", true}, {"90", true}, {httpapi.Never, false}, {httpapi.Never, false}} {
 		for _, key := range []string{"text?", "cart?db=3&"} {
 			response, reply := s.http("POST", "/v1/keys/"+key+"ttl="+c.ttl, "", `Idempotency-Key: "a"`)
 			require.Equal(t, http.StatusNoContent, response.StatusCode, reply)
 		}
 		response, text := s.http("GET", "/v1/keys/text", "")
 		require.Equal(t, "a string", text)
-		require.Equal(t, c.expires, response.Header.Get(expireHeader) != "", c.ttl)
+		require.Equal(t, c.expires, response.Header.Get(httpapi.ExpireHeader) != "", c.ttl)
 		_, cart := s.http("GET", "/v1/elements/cart?db=3", "")
 		require.Contains(t, cart, `"elements":[{"name":"apple","value":"3"}]`)
 		require.Equal(t, c.expires, strings.Contains(cart, `"expires"`), c.ttl)
@@ -155,7 +169,7 @@ func TestListDumpAndWatchReportTypes(t *testing.T) {
 	require.Contains(t, body, `{"key":"list","type":"list","elements":[{"value":"a"},{"value":""},{"value":"a"}],"version":`)
 	found, keys := 0, map[string]int{}
 	for _, line := range strings.Split(strings.TrimSpace(body), "\n") {
-		var l itemJSON
+		var l httpapi.ItemJSON
 		require.NoError(t, json.Unmarshal([]byte(line), &l))
 		if keys[*l.Key]++; *l.Key == "long" {
 			found += len(l.Elements)
@@ -191,7 +205,9 @@ func TestElementChangesAreIdempotent(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
 	for range 2 {
-		_, err := s.kv.PutElements(ctx, with(putElements("jobs", kvv1.Type_TYPE_LIST, values("a")...), func(r *kvv1.PutElementsRequest) { r.IdempotencyKey = "1" }))
+		_, err := s.kv.PutElements(ctx, with(putElements("jobs", kvv1.Type_TYPE_LIST, values("a")...), func(r *kvv1.PutElementsRequest) {
+			r.IdempotencyKey = "1"
+		}))
 		require.NoError(t, err)
 	}
 	take := &kvv1.DeleteElementsRequest{Key: []byte("jobs"), Start: new(int64(0)), ReturnElements: true, IdempotencyKey: "2"}
@@ -223,7 +239,7 @@ func TestReadAndDeleteStreamEntries(t *testing.T) {
 	s := startCluster(t, 1, 1, 1)[0]
 	for _, line := range []string{"XADD s 1-1 a 1 b 2", "XADD s 2-0 a 3", "XADD s 3-0 a 4"} {
 		c := catalogtest.Call(t, line)
-		s.node.Submit([]*command.Call{c})
+		s.Node.Submit([]*command.Call{c})
 		require.NotEqual(t, byte('-'), c.Wait()[0], "%s: %s", line, c.Out.Buf)
 	}
 	const first, second = `{"name":"1-1","fields":[{"name":"a","value":"1"},{"name":"b","value":"2"}]}`, `{"name":"2-0","fields":[{"name":"a","value":"3"}]}`

@@ -24,26 +24,24 @@ type singleStoreBackend struct {
 	context command.Context
 }
 
-func (o *singleStoreBackend) ID() cluster.NodeID { return "fuzz" }
+func (b *singleStoreBackend) ID() cluster.NodeID { return "fuzz" }
 
-func (o *singleStoreBackend) Submit(calls []*command.Call) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+func (b *singleStoreBackend) Submit(calls []*command.Call) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	for _, c := range calls {
-		o.context.Store.Lock()
-		c.Run(&o.context)
-		o.context.Store.Unlock()
+		c.Run(&b.context)
 		c.Finish()
 	}
 }
 
-func (o *singleStoreBackend) Layout() ring.Layout { return ring.Spread }
+func (b *singleStoreBackend) Layout() ring.Layout { return ring.Spread }
 
-func (o *singleStoreBackend) Placement() (*node.Placement, bool) {
+func (b *singleStoreBackend) Placement() (*node.Placement, bool) {
 	return &node.Placement{
-		Division: ring.NewSlotMap(1, nil),
-		Map:      &cluster.Map{ClusterID: "fuzz", Partitions: 1, ReplicationFactor: 1, VirtualNodes: 1},
-		Leaders:  make([]cluster.Leadership, 1),
+		SlotMap: ring.NewSlotMap(1, nil),
+		Map:     &cluster.Map{ClusterID: "fuzz", Partitions: 1, ReplicationFactor: 1, VirtualNodes: 1},
+		Leaders: make([]cluster.Leadership, 1),
 	}, true
 }
 
@@ -51,7 +49,8 @@ func (o *singleStoreBackend) Placement() (*node.Placement, bool) {
 // JSON if it is declared as such.
 func FuzzRequests(f *testing.F) {
 	f.Add("POST", "/kv.v1.KV/Put", "application/json", []byte(`{"key":"aw==","value":"dg==","ttl":"1s"}`))
-	f.Add("POST", "/kv.v1.KV/Batch", "application/json", []byte(`{"atomic":true,"operations":[{"get":{"key":"aw=="}},{"increment":{"key":"aw==","delta":"-1"}}]}`))
+	f.Add("POST", "/kv.v1.KV/Batch", "application/json",
+		[]byte(`{"atomic":true,"operations":[{"get":{"key":"aw=="}},{"increment":{"key":"aw==","delta":"-1"}}]}`))
 	f.Add("POST", "/kv.v1.KV/Get", "application/proto", []byte{0x0a, 0x01, 'k'})
 	f.Add("POST", "/kv.v1.KV/Dump", "application/connect+json", []byte("\x00\x00\x00\x00\x02{}"))
 	f.Add("POST", "/kv.v1.KV/Scan", "application/grpc", []byte("\x00\x00\x00\x00\x00"))

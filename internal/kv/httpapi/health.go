@@ -13,7 +13,7 @@ type Health interface {
 	Ready() (ok bool, reason string)
 }
 
-// NewHealthHandler serves /healthz, /readyz and, if metrics is not nil, /metrics.
+// NewHealthHandler serves /healthz, /readyz, /writable and, if metrics is not nil, /metrics.
 func NewHealthHandler(h Health, metrics http.Handler) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
@@ -30,8 +30,17 @@ func NewHealthHandler(h Health, metrics http.Handler) http.Handler {
 		}
 		fmt.Fprintln(w, "ok")
 	})
+	if primary, ok := h.(interface{ Writable() (bool, string) }); ok {
+		mux.HandleFunc("GET /writable", func(w http.ResponseWriter, _ *http.Request) {
+			if ok, reason := primary.Writable(); !ok {
+				http.Error(w, reason, http.StatusServiceUnavailable)
+				return
+			}
+			fmt.Fprintln(w, "ok")
+		})
+	}
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintln(w, "/healthz  liveness\n/readyz   readiness\n/metrics  Prometheus metrics")
+		fmt.Fprintln(w, "/healthz  liveness\n/readyz   readiness\n/writable ready, and in the primary cluster\n/metrics  Prometheus metrics")
 	})
 	if metrics != nil {
 		mux.Handle("GET /metrics", metrics)

@@ -10,10 +10,10 @@ import (
 
 // RequirePermission passes a request to next only if its user may run the named command. It authenticates like the HTTP
 // API. A cluster without users accepts every request.
-func RequirePermission(next http.Handler, keeper access.Provider, audit *access.Audit, name string) http.Handler {
+func RequirePermission(next http.Handler, provider access.Provider, audit *access.Audit, name string) http.Handler {
 	args := [][]byte{[]byte(name)}
 	spec := catalog.Commands.Lookup(args[0])
-	s := &service{access: keeper, audit: audit}
+	s := &service{access: provider, audit: audit}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		client, err := s.authenticate(r)
 		if err != nil {
@@ -25,7 +25,7 @@ func RequirePermission(next http.Handler, keeper access.Provider, audit *access.
 			writeError(w, err)
 			return
 		}
-		if err := user.Check(spec, args); err != nil {
+		if err := user.Check(anyDatabase, spec, args); err != nil {
 			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}

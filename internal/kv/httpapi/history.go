@@ -24,8 +24,8 @@ type HistoryBackend interface {
 
 // HistoricalView is the state of a cluster at an earlier time.
 type HistoricalView interface {
-	// Division returns the assignment of slots to partitions at that time.
-	Division() *ring.SlotMap
+	// SlotMap returns the assignment of slots to partitions at that time.
+	SlotMap() *ring.SlotMap
 	// Layout reports which databases were single-partition.
 	Layout() ring.Layout
 	// WithStore calls look with the partition's contents. The store is read-only and valid only until look returns.
@@ -100,28 +100,26 @@ func (b *historicalBackend) run(c *command.Call) {
 		c.Fail("ERR " + err.Error())
 		return
 	}
-	division := past.Division()
-	partitions, owners := len(division.Ranges), ring.Owners(division.Ranges)
+	slotMap := past.SlotMap()
+	partitions, owners := len(slotMap.Ranges), ring.Owners(slotMap.Ranges)
 	router := command.Router{
 		Partitions: uint32(partitions), Databases: past.Layout(), Slot: ring.Slot,
 		Partition: func(slot uint16) uint32 { return uint32(owners[slot]) },
 	}
-	if division.Partitions() < partitions {
-		router.Division = division
+	if slotMap.Partitions() < partitions {
+		router.SlotMap = slotMap
 	}
 	parts := router.Route(nil, c)
 	command.Gather(c, parts)
 	for _, part := range parts {
 		run := func(s *store.Store) {
-			s.RLock()
-			defer s.RUnlock()
 			part.Call.Run(&command.Context{
 				Store: s, Now: int64(b.at), Partition: part.Partition, Partitions: uint32(partitions), Databases: past.Layout(),
 			})
 		}
 		if prefix := scanPrefix(c); ring.IsWhole(prefix) && router.Partition(ring.Slot(prefix)) != part.Partition {
 			empty := store.New(0) // the database is in another partition, so this one need not be downloaded
-			empty.SetSlots(division.Ranges[part.Partition], 0)
+			empty.SetSlots(slotMap.Ranges[part.Partition], 0)
 			run(empty)
 		} else if err := past.WithStore(b.ctx, part.Partition, run); err != nil {
 			part.Call.Fail("ERR " + err.Error())

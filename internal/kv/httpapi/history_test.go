@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -24,66 +25,65 @@ type fakeHistory struct {
 	layout ring.Layout
 }
 
-func (h *fakeHistory) At(_ context.Context, at cluster.Millis) (HistoricalView, error) {
+func (h *fakeHistory) At(_ context.Context, at cluster.Millis) (httpapi.HistoricalView, error) {
 	if at != h.at {
 		return nil, errors.New("that moment is not covered")
 	}
 	return h, nil
 }
 
-func (h *fakeHistory) Division() *ring.SlotMap { return ring.NewSlotMap(len(h.parts), nil) }
+func (h *fakeHistory) SlotMap() *ring.SlotMap { return ring.NewSlotMap(len(h.parts), nil) }
 
 func (h *fakeHistory) Layout() ring.Layout { return h.layout }
 
-func (h *fakeHistory) WithStore(_ context.Context, partition uint32, look func(*store.Store)) error {
-	look(h.parts[partition])
+func (h *fakeHistory) WithStore(_ context.Context, partition uint32, visit func(*store.Store)) error {
+	visit(h.parts[partition])
 	return nil
 }
 
 // TestHistoricalReadsUseCurrentPermissions checks that a historical read uses the partition layout and expiry times of
 // that moment, but the caller's current permissions.
 func TestHistoricalReadsUseCurrentPermissions(t *testing.T) {
+	t.Parallel()
 	_, k := startWithUsers(t)
 	k.setUser("all", "~*", "+@all")
 	k.setUser("reader", "%R~app:*", "+get", "+scan")
 	k.setUser("default", "off")
-	const moment = "2026-12-21T14:03:00Z"
+	const instant = "2026-12-21T14:03:00Z"
 	h := &fakeHistory{userBackend: k, at: 1_797_861_780_000, parts: [2]*store.Store{store.New(1), store.New(1)}}
 	for _, s := range h.parts { // write to both, since either may own a key's slot
-		s.Lock()
 		s.Set([]byte("app:1"), []byte("then"), int64(h.at)+1)
 		s.Set([]byte("app:over"), []byte("x"), int64(h.at)-1)
 		s.Set([]byte("secret"), []byte("s"), 0)
 		s.Set(ring.Spread.AppendStoredKey(nil, 9, []byte("app:1")), []byte("of 9"), 0)
-		s.Unlock()
 	}
-	server := httptest.NewServer(NewAPIServer(h, nil).Handler)
+	server := httptest.NewServer(httpapi.NewAPIServer(h, nil).Handler)
 	t.Cleanup(server.Close)
 	// At that time, database 0 may have been single-partition.
 	whole := &fakeHistory{userBackend: k, at: h.at, parts: [2]*store.Store{store.New(1), store.New(1)}, layout: ring.Whole}
 	whole.parts[0].Set(ring.Whole.AppendStoredKey(nil, 0, []byte("app:1")), []byte("in one piece"), 0)
-	other := httptest.NewServer(NewAPIServer(whole, nil).Handler)
+	other := httptest.NewServer(httpapi.NewAPIServer(whole, nil).Handler)
 	t.Cleanup(other.Close)
 	for _, test := range []struct {
 		method, path, user string
 		status             int
 		body               string
 	}{
-		{"GET", moment + "/keys/app:1", "all", 200, "then"},
-		{"GET", moment + "/keys/app:over", "all", 404, "no such key"},
-		{"GET", moment + "/keys/app:1", "reader", 200, "then"},
-		{"GET", moment + "/keys/secret", "reader", 403, "key"},
-		{"GET", moment + "/keys/secret", "", 401, ""},
-		{"GET", "whole/" + moment + "/keys/app:1", "reader", 200, "in one piece"},
-		{"GET", "whole/" + moment + "/keys?values=true", "reader", 200, `"key":"app:1","value":"in one piece"`},
-		{"GET", moment + "/keys?values=true", "reader", 200, `"value":"then"`},
-		{"GET", moment + "/keys/app:1?db=9", "reader", 200, "of 9"},
-		{"GET", moment + "/keys?db=9&values=true", "reader", 200, `"key":"app:1","value":"of 9"`},
-		{"GET", moment + "/elements/app:1", "all", 412, "string"},
+		{"GET", instant + "/keys/app:1", "all", 200, "then"},
+		{"GET", instant + "/keys/app:over", "all", 404, "no such key"},
+		{"GET", instant + "/keys/app:1", "reader", 200, "then"},
+		{"GET", instant + "/keys/secret", "reader", 403, "key"},
+		{"GET", instant + "/keys/secret", "", 401, ""},
+		{"GET", "whole/" + instant + "/keys/app:1", "reader", 200, "in one piece"},
+		{"GET", "whole/" + instant + "/keys?values=true", "reader", 200, `"key":"app:1","value":"in one piece"`},
+		{"GET", instant + "/keys?values=true", "reader", 200, `"value":"then"`},
+		{"GET", instant + "/keys/app:1?db=9", "reader", 200, "of 9"},
+		{"GET", instant + "/keys?db=9&values=true", "reader", 200, `"key":"app:1","value":"of 9"`},
+		{"GET", instant + "/elements/app:1", "all", 412, "string"},
 		{"GET", "2026-12-21T14:04:00Z/keys/app:1", "all", 400, "that moment is not covered"},
 		{"GET", "yesterday/keys/app:1", "all", 400, "followed by a timestamp"},
-		{"GET", moment + "/watch", "all", 400, "only keys, elements and functions"},
-		{"PUT", moment + "/keys/app:1", "all", 405, ""},
+		{"GET", instant + "/watch", "all", 400, "only keys, elements and functions"},
+		{"PUT", instant + "/keys/app:1", "all", 405, ""},
 	} {
 		url := server.URL
 		path, isWhole := strings.CutPrefix(test.path, "whole/")

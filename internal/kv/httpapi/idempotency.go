@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"strings"
 
 	"connectrpc.com/connect"
@@ -18,10 +19,18 @@ const (
 )
 
 // idempotencyFor returns the deduplication identity for a write of ops, or nil if the request has no idempotency key.
-func idempotencyFor(ctx context.Context, field string, ops []operations.Op, atomic bool) (*operations.Idempotency, *connect.Error) {
+func (s *service) idempotencyFor(
+	ctx context.Context, field string, ops []operations.Op, atomic bool,
+) (*operations.Idempotency, *connect.Error) {
 	key, err := requestIdempotencyKey(ctx, field)
 	if key == "" {
 		return nil, err
+	}
+	if t, ok := s.backend.Placement(); ok { // the fingerprint must not change with the layout
+		ops = slices.Clone(ops)
+		for i := range ops {
+			ops[i].Key = t.Map.Databases.Convert(ops[i].Key)
+		}
 	}
 	return operations.NewIdempotency(key, ops, atomic), nil
 }

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 // TestIdempotentWriteReplaysResponse checks that any node replays the original response, including a failed condition.
@@ -58,7 +59,7 @@ func TestIdempotentWriteReplaysResponse(t *testing.T) {
 	requireFailure(t, err, connect.CodeInvalidArgument, kvv1.Reason_REASON_KEY_REUSED)
 	size, err := nodes[0].kv.Size(ctx, &kvv1.SizeRequest{})
 	require.NoError(t, err)
-	require.Zero(t, size.Keys, "what is remembered is no key")
+	require.Zero(t, size.Keys, "idempotency records do not count as keys")
 }
 
 // TestBatchIdempotencyKeyCoversAllOperations uses a batch that spans partitions.
@@ -127,13 +128,14 @@ func TestIdempotencyKeyHeader(t *testing.T) {
 		require.Equal(t, int64(1), added.Value)
 	}
 
-	for _, bad := range []string{`"open`, `"a"b`, `"a\b"`, "é", `""`, "", strings.Repeat("x", MaxIdempotencyKeyBytes+1)} {
+	for _, bad := range []string{`"open`, `"a"b`, `"a\b"`, "é", `""`, "", strings.Repeat("x", httpapi.MaxIdempotencyKeyBytes+1)} {
 		for method, path := range map[string]string{"PUT": "/v1/keys/k", "DELETE": "/v1/keys/k", "POST": "/v1/keys/k?add=1"} {
 			resp, body := s.http(method, path, "1", "Idempotency-Key: "+bad)
 			require.Equal(t, http.StatusBadRequest, resp.StatusCode, "%s %q: %s", method, bad, body)
 		}
 	}
-	resp, body := s.http("POST", "/kv.v1.KV/Increment", `{"key":"bQ==","idempotencyKey":"x"}`, "Content-Type: application/json", "Idempotency-Key: y")
+	resp, body := s.http("POST", "/kv.v1.KV/Increment", `{"key":"bQ==","idempotencyKey":"x"}`, "Content-Type: application/json",
+		"Idempotency-Key: y")
 	require.Equal(t, http.StatusBadRequest, resp.StatusCode)
 	require.Contains(t, body, "set only one")
 }
@@ -146,12 +148,12 @@ func TestCounterGrowsExactlyOnceAcrossFailovers(t *testing.T) {
 	nodes := startCluster(t, 3, 1, 3)
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	placement, _ := nodes[0].node.Placement()
+	placement, _ := nodes[0].Node.Placement()
 	m := placement.Map.Clone()
 	m.Revision++
 	m.Settings.CompactionOperations = 25
 	for _, s := range nodes {
-		require.NoError(t, s.node.PublishMap(ctx, m))
+		require.NoError(t, s.Node.PublishMap(ctx, m))
 	}
 	// repeat sends a request until it has succeeded twice, and compares the responses.
 	repeat := func(request *kvv1.IncrementRequest, from int) *kvv1.IncrementResponse {
@@ -162,7 +164,7 @@ func TestCounterGrowsExactlyOnceAcrossFailovers(t *testing.T) {
 			done()
 			switch {
 			case ctx.Err() != nil:
-				t.Error("no node answers")
+				t.Error("no node responded")
 				return nil
 			case err != nil:
 				continue
@@ -170,7 +172,7 @@ func TestCounterGrowsExactlyOnceAcrossFailovers(t *testing.T) {
 				reply = response
 			default:
 				if reply.Value != response.Value || reply.Version != response.Version {
-					t.Errorf("%s was answered %d, and then %d", request.IdempotencyKey, reply.Value, response.Value)
+					t.Errorf("%s returned %d, and then %d", request.IdempotencyKey, reply.Value, response.Value)
 				}
 				return reply
 			}
@@ -196,18 +198,18 @@ func TestCounterGrowsExactlyOnceAcrossFailovers(t *testing.T) {
 		target := answered.Load() + 30
 		require.Eventually(t, func() bool { return answered.Load() >= target }, 2*time.Minute, time.Millisecond)
 		leader := leaderOf(t, nodes)
-		leader.stop()
+		leader.Stop()
 		target = answered.Load() + 30
-		require.Eventually(t, func() bool { return answered.Load() >= target }, 2*time.Minute, time.Millisecond, "the others go on")
-		leader.start()
+		require.Eventually(t, func() bool { return answered.Load() >= target }, 2*time.Minute, time.Millisecond, "the other nodes keep serving")
+		leader.Start()
 	}
 	stop.Store(true)
 	wg.Wait()
 	for _, s := range nodes {
-		s.stop()
+		s.Stop()
 	}
 	for _, s := range nodes {
-		s.start()
+		s.Start()
 	}
 	seen := map[int64]bool{}
 	for w := range writers {
@@ -229,7 +231,7 @@ func leaderOf(t *testing.T, nodes []*testNode) *testNode {
 	var leader *testNode
 	require.Eventually(t, func() bool {
 		for _, s := range nodes {
-			if p, ok := s.node.Placement(); ok && p.Leaders[0].Leader.Node == s.node.ID() {
+			if p, ok := s.Node.Placement(); ok && p.Leaders[0].Leader.Node == s.Node.ID() {
 				leader = s
 			}
 		}

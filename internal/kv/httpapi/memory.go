@@ -61,8 +61,9 @@ func (m *requestMemory) Value(key any) any {
 	return m.Context.Value(key)
 }
 
-// withinBudget charges the bodies of requests, and the replies to reads and batches, to the budget.
-func withinBudget(b *budget.Budget, next http.Handler) http.Handler {
+// withinBudget charges the bodies of requests, and the replies to reads and batches, to the budget. pageTimeout is how long a
+// client may take to read a page while others wait for its memory.
+func withinBudget(b *budget.Budget, pageTimeout time.Duration, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		kind := r.Header.Get("Content-Type")
 		m := &requestMemory{
@@ -71,10 +72,13 @@ func withinBudget(b *budget.Budget, next http.Handler) http.Handler {
 		}
 		m.body.Init(b, budget.Requests)
 		m.replies.Init(b, budget.Replies)
-		m.replies.Window = budget.Unlimited
+		m.pages.outer.Init(b, budget.Replies)
+		m.replies.Window, m.pages.timeout = budget.Unlimited, pageTimeout
+		m.pages.isJSON = strings.HasPrefix(kind, "application/connect+json")
 		defer m.drain(r.ProtoMajor)
 		defer m.body.Close()
 		defer m.replies.Close()
+		defer m.pages.outer.Close()
 		defer m.pages.close()
 		r = r.WithContext(m)
 		r.Body = m
@@ -190,11 +194,25 @@ func (m *requestMemory) limitResponse() {
 // read executes a read-only call, which must be the request's only call in flight. If the reply is deferred for lack of
 // memory, read reserves the memory and retries.
 func (s *service) read(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) pendingCall {
-	m := memoryOf(ctx)
+	var replies *command.Account
+	if m := memoryOf(ctx); m != nil {
+		replies = &m.replies
+	}
+	return s.readCharged(ctx, replies, func() *command.Call { return newCall(ctx, spec, args, consistency) })
+}
+
+// readCharged is like read, but charges the reply to an account that no other call is using. replies may be nil.
+func (s *service) readCharged(ctx context.Context, replies *command.Account, newCall func() *command.Call) pendingCall {
 	var since time.Time
 	for {
-		call := newCall(ctx, spec, args, consistency)
-		m.charge(call, true)
+		call := newCall()
+		if replies != nil {
+			call.Charge(replies, true)
+			call.Allowance().WillCopy() // into the response
+			if m := memoryOf(ctx); m != nil && m.pages.isJSON && replies == &m.replies {
+				call.Allowance().WillExpand()
+			}
+		}
 		p := s.send(ctx, call)
 		select {
 		case <-call.Done():
@@ -205,17 +223,17 @@ func (s *service) read(ctx context.Context, spec *command.Spec, args [][]byte, c
 		if !deferred || !since.IsZero() && time.Since(since) > budget.MaxWait {
 			return p
 		}
-		m.replies.Reset()
+		replies.Reset()
 		if since.IsZero() {
 			since = time.Now()
 		} else {
 			time.Sleep(retryDelay)
 		}
-		if reserve(ctx, &m.replies.Account, need+replySlack) != nil {
+		if reserve(ctx, &replies.Account, need+replySlack) != nil {
 			return p // the reply is an out-of-memory error
 		}
 		p.span.End()
-		m.replies.Prepay()
+		replies.Prepay()
 	}
 }
 

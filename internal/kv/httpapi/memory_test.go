@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bytes"
@@ -19,10 +19,11 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 func TestElementsAreCountedBeforeTheyAreParsed(t *testing.T) {
-	handler := NewAPIServer(startCluster(t, 1, 1, 1)[0].node, nil).Handler
+	handler := httpapi.NewAPIServer(startCluster(t, 1, 1, 1)[0].Node, nil).Handler
 	empty := strings.Repeat("{},", 1<<20) + "{}"
 	for _, test := range []struct{ path, kind, body string }{
 		{"/v1/elements/k", "application/json", `{"type":"list","elements":[` + empty + `]}`},
@@ -44,18 +45,9 @@ func TestElementsAreCountedBeforeTheyAreParsed(t *testing.T) {
 	}
 }
 
-func TestJSONCounterCountsOnlyArrayElements(t *testing.T) {
-	var c jsonCounter
-	for _, b := range []byte(`{"a":"[,\",[\\","b":[{"c":1,"d":2},"x,y"],"e":3}`) {
-		require.NoError(t, c.count([]byte{b}))
-	}
-	require.Equal(t, 2, c.elements)
-	require.ErrorIs(t, c.count(bytes.Repeat([]byte("["), 101)), errTooDeep)
-}
-
 // budgetedBackend is a backend with a memory budget of 16 MiB.
 type budgetedBackend struct {
-	Backend
+	httpapi.Backend
 	budget *budget.Budget
 }
 
@@ -65,7 +57,7 @@ func TestBodiesAndRepliesStayWithinTheBudget(t *testing.T) {
 	t.Parallel()
 	s, ctx := startCluster(t, 1, 1, 1)[0], context.Background()
 	b := budget.New(1, func() uint64 { return 1 })
-	server := httptest.NewServer(NewAPIServer(budgetedBackend{s.node, b}, nil).Handler)
+	server := httptest.NewServer(httpapi.NewAPIServer(budgetedBackend{s.Node, b}, nil).Handler)
 	defer server.Close()
 	released := func() { require.Eventually(t, func() bool { return b.Used() == 0 }, time.Minute, time.Millisecond) }
 	large, tooLarge := put("k", strings.Repeat("v", 3<<20)), put("huge", strings.Repeat("v", 9<<20))

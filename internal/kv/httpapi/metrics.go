@@ -119,7 +119,8 @@ func callOf(r *http.Request) (protocol, call string) {
 			path = usersResource
 		}
 		if call, known := map[string]string{
-			keysPath: "Scan", "/v1/watch": watchCall, "/v1/size": "Size", "/v1/cluster": "Cluster", usersResource: "Users", backupsResource: "Backups",
+			keysPath: "Scan", "/v1/watch": watchCall, "/v1/size": "Size", "/v1/cluster": "Cluster", usersResource: "Users",
+			backupsResource: "Backups",
 			restoreResource: "Restore", functionsResource: "Functions", memoryUsageResource: "MemoryUsage",
 		}[path]; known {
 			return "http", call
@@ -129,7 +130,9 @@ func callOf(r *http.Request) (protocol, call string) {
 }
 
 func callOn(method, get, put, del, post string) string {
-	if call, known := map[string]string{http.MethodGet: get, http.MethodHead: get, http.MethodPut: put, http.MethodDelete: del, http.MethodPost: post}[method]; known {
+	if call, known := map[string]string{
+		http.MethodGet: get, http.MethodHead: get, http.MethodPut: put, http.MethodDelete: del, http.MethodPost: post,
+	}[method]; known {
 		return call
 	}
 	return "other"

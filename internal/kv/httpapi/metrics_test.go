@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 // collectMetrics returns a collector's values, keyed by name and labels.
@@ -41,9 +42,9 @@ func collectMetrics(t *testing.T, c prometheus.Collector) map[string]float64 {
 // error, and that a watch ended by its client does not.
 func TestMetricsCountCallsInEveryProtocol(t *testing.T) {
 	t.Parallel()
-	s, m := startCluster(t, 1, 4, 1)[0], NewMetrics()
+	s, m := startCluster(t, 1, 4, 1)[0], httpapi.NewMetrics()
 	server := httptest.NewUnstartedServer(nil)
-	server.Config = NewAPIServer(s.node, nil)
+	server.Config = httpapi.NewAPIServer(s.Node, nil)
 	server.Config.Handler = m.Measure(server.Config.Handler)
 	server.Start()
 	t.Cleanup(server.Close)
@@ -61,7 +62,8 @@ func TestMetricsCountCallsInEveryProtocol(t *testing.T) {
 	_, err = s.kv.Put(ctx, with(put("k", "w"), func(r *kvv1.PutRequest) { r.IfAbsent = true }))
 	require.Error(t, err)
 	require.Error(t, firstStreamError(s.kv.Watch(ctx, &kvv1.WatchRequest{})))
-	require.Error(t, firstStreamError(kvv1connect.NewKVClient(http.DefaultClient, s.url(""), connect.WithGRPCWeb()).Watch(ctx, &kvv1.WatchRequest{})))
+	require.Error(t, firstStreamError(kvv1connect.NewKVClient(http.DefaultClient, s.url(""), connect.WithGRPCWeb()).
+		Watch(ctx, &kvv1.WatchRequest{})))
 	conn, err := grpc.NewClient(s.api, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	require.NoError(t, err)
 	defer conn.Close()

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"maps"
@@ -15,6 +15,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 type object = map[string]any
@@ -40,17 +41,17 @@ func openAPIDocument(t *testing.T) (d object) {
 func TestOpenAPIMatchesRoutes(t *testing.T) {
 	t.Parallel()
 	_, k := startWithUsers(t)
-	server := httptest.NewServer(NewAPIServer(&fakeHistory{userBackend: k}, nil).Handler)
+	server := httptest.NewServer(httpapi.NewAPIServer(&fakeHistory{userBackend: k}, nil).Handler)
 	t.Cleanup(server.Close)
 	// ask sends an invalid request and returns the server's error.
 	ask := func(method, path string) (responseHead, string) {
 		path = strings.NewReplacer("{key}", "k", "{name}", "n", "{time}", "2026-12-21T14:03:00Z").Replace(path)
 		return (&testNode{t: t, api: server.Listener.Addr().String()}).http(method, path, "")
 	}
-	ofKeys := []string{keysPath + "/{key}", elementsPath + "/{key}", keysPath + "/", elementsPath + "/"}
-	served := append(slices.Collect(maps.Keys(resources)), ofKeys...)
-	for _, path := range append(ofKeys, keysPath, functionsResource) {
-		served = append(served, historyPath+"{time}"+strings.TrimPrefix(path, "/v1"))
+	ofKeys := []string{httpapi.KeysPath + "/{key}", httpapi.ElementsPath + "/{key}", httpapi.KeysPath + "/", httpapi.ElementsPath + "/"}
+	served := append(slices.Collect(maps.Keys(httpapi.Resources)), ofKeys...)
+	for _, path := range append(ofKeys, httpapi.KeysPath, httpapi.FunctionsResource) {
+		served = append(served, httpapi.HistoryPath+"{time}"+strings.TrimPrefix(path, "/v1"))
 	}
 	paths := at(t, openAPIDocument(t), "paths")
 	described := slices.DeleteFunc(slices.Collect(maps.Keys(paths)), func(path string) bool { return !strings.HasPrefix(path, "/v1/") })
@@ -77,8 +78,8 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 				known = append(known, "key")
 			}
 			slices.Sort(known)
-			operation, there := of[strings.ToLower(method)].(object)
-			require.True(t, there, "%s %s is not described", method, path)
+			operation, exists := of[strings.ToLower(method)].(object)
+			require.True(t, exists, "%s %s is not described", method, path)
 			require.ElementsMatch(t, slices.Compact(known), queryOf(of, operation), "%s %s", method, path)
 		}
 		for name := range of {
@@ -115,24 +116,27 @@ func TestOpenAPIMatchesJSONFields(t *testing.T) {
 		of        any
 		never     []string // fields that this response never sets
 	}{
-		"element":         {at(t, schemas, "element", "properties"), ElementJSON{}, nil},
-		"collection":      {at(t, schemas, "collection", "properties"), itemJSON{}, []string{"value", "valueBase64", "continued"}},
-		"changedElements": {at(t, schemas, "changedElements", "properties"), changedElements{}, nil},
-		"a list":          {reply(keysPath, "get", "200", ndjsonType), listLine{}, []string{"length"}},
-		"a stream":        {at(t, schemas, "stream", "properties"), StreamJSON{}, nil},
-		"a group":         {at(t, schemas, "consumerGroup", "properties"), GroupJSON{}, nil},
-		"a restored key":  {at(t, schemas, "restoredKey", "properties"), RestoredKey{}, nil},
-		"a watch":         {reply("/v1/watch", "get", "200", ndjsonType), watchLine{}, []string{"length", "continued", "page"}},
-		"memory usage":    {reply(memoryUsageResource, "post", "200", json), memoryUsageResponse{}, nil},
-		"a write":         {reply(keysPath+"/{key}", "post", "200", json), writeResult{}, nil},
-		"an error":        {at(t, d, "components", "responses", "failure", "content", json, "schema", "properties"), errorJSON{}, nil},
+		"element":         {at(t, schemas, "element", "properties"), httpapi.ElementJSON{}, nil},
+		"collection":      {at(t, schemas, "collection", "properties"), httpapi.ItemJSON{}, []string{"value", "valueBase64", "continued"}},
+		"changedElements": {at(t, schemas, "changedElements", "properties"), httpapi.ChangedElements{}, nil},
+		"a list":          {reply(httpapi.KeysPath, "get", "200", httpapi.NDJSONType), httpapi.ListLine{}, []string{"length"}},
+		"a stream":        {at(t, schemas, "stream", "properties"), httpapi.StreamJSON{}, nil},
+		"a group":         {at(t, schemas, "consumerGroup", "properties"), httpapi.GroupJSON{}, nil},
+		"a restored key":  {at(t, schemas, "restoredKey", "properties"), httpapi.RestoredKey{}, nil},
+		"a watch":         {reply("/v1/watch", "get", "200", httpapi.NDJSONType), httpapi.WatchLine{}, []string{"length", "continued", "page"}},
+		"memory usage":    {reply(httpapi.MemoryUsageResource, "post", "200", json), httpapi.MemoryUsageResponse{}, nil},
+		"usage":           {reply("/v1/usage", "get", "200", httpapi.NDJSONType), httpapi.UsageJSON{}, nil},
+		"a write":         {reply(httpapi.KeysPath+"/{key}", "post", "200", json), httpapi.WriteResult{}, nil},
+		"an error":        {at(t, d, "components", "responses", "failure", "content", json, "schema", "properties"), httpapi.ErrorJSON{}, nil},
 		"users":           {users, cluster.UsersStatus{}, nil},
 		"a user":          {at(t, users, "users", "items", "properties"), cluster.UserStatus{}, nil},
-		"a changed user":  {reply("/v1/users/{name}", "post", "201", json), changedUser{}, nil},
-		"a change":        {at(t, paths, "/v1/users/{name}", "post", "requestBody", "content", json, "schema", "properties"), userChange{}, nil},
-		"backups":         {backups, cluster.BackupsStatus{}, nil},
-		"a backup":        {at(t, backups, "backups", "items", "properties"), cluster.Backup{}, nil},
-		"progress":        {at(t, schemas, "backupProgress", "properties"), cluster.BackupProgress{}, nil},
+		"a changed user":  {reply("/v1/users/{name}", "post", "201", json), httpapi.ChangedUser{}, nil},
+		"a change": {
+			at(t, paths, "/v1/users/{name}", "post", "requestBody", "content", json, "schema", "properties"), httpapi.UserChange{}, nil,
+		},
+		"backups":  {backups, cluster.BackupsStatus{}, nil},
+		"a backup": {at(t, backups, "backups", "items", "properties"), cluster.Backup{}, nil},
+		"progress": {at(t, schemas, "backupProgress", "properties"), cluster.BackupProgress{}, nil},
 	} {
 		require.ElementsMatch(t, slices.Collect(maps.Keys(c.described)), fieldsOf(reflect.TypeOf(c.of), c.never), name)
 	}
@@ -151,19 +155,19 @@ func fieldsOf(of reflect.Type, never []string) (names []string) {
 // TestOpenAPIHasNoAccidentalKeys catches commas in unquoted YAML text, which would end the value and start a new key.
 func TestOpenAPIHasNoAccidentalKeys(t *testing.T) {
 	t.Parallel()
-	var look func(in string, v any)
-	look = func(in string, v any) {
+	var visit func(in string, v any)
+	visit = func(in string, v any) {
 		switch v := v.(type) {
 		case object:
 			for name, below := range v {
 				require.NotContains(t, name, " ", in)
-				look(in+" "+name, below)
+				visit(in+" "+name, below)
 			}
 		case []any:
 			for _, below := range v {
-				look(in, below)
+				visit(in, below)
 			}
 		}
 	}
-	look("openapi.yaml", openAPIDocument(t))
+	visit("openapi.yaml", openAPIDocument(t))
 }

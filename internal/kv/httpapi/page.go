@@ -8,7 +8,10 @@ import (
 	"slices"
 
 	"connectrpc.com/connect"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // scanPosition is the position of a scan. Nodes can resume only at cursors, which may be several hundred keys apart. To
@@ -20,6 +23,7 @@ type scanPosition struct {
 	within bool
 	until  uint64
 	after  uint64 // hash of the last key that was sent
+	stamp  uint64 // the command.LayoutStamp of the cursors, which do not contain it
 }
 
 // A page token encodes a scanPosition and the prefix that it belongs to:
@@ -38,7 +42,7 @@ const (
 )
 
 func pageToken(prefix []byte, p scanPosition) []byte {
-	if p == (scanPosition{}) {
+	if p == (scanPosition{stamp: p.stamp}) {
 		return nil
 	}
 	format := byte(cursorFormat)
@@ -46,7 +50,7 @@ func pageToken(prefix []byte, p scanPosition) []byte {
 		format = withinFormat
 	}
 	b := binary.LittleEndian.AppendUint32([]byte{format}, prefixHash(prefix))
-	b = binary.LittleEndian.AppendUint64(b, p.cursor)
+	b = binary.LittleEndian.AppendUint64(b, p.cursor|p.stamp)
 	if p.within {
 		b = binary.LittleEndian.AppendUint64(b, p.until)
 		b = binary.LittleEndian.AppendUint64(b, p.after)
@@ -60,10 +64,12 @@ func readPageToken(token, prefix []byte) (p scanPosition, err *connect.Error) {
 		return p, nil
 	case !(len(token) == cursorBytes && token[0] == cursorFormat || len(token) == withinBytes && token[0] == withinFormat):
 		return p, invalid("invalid page_token: pass it unchanged, or omit it to start over")
-	case binary.LittleEndian.Uint32(token[1:]) != prefixHash(prefix):
+	case !slices.Contains([]uint32{prefixHash(ring.Spread.Convert(prefix)), prefixHash(ring.Whole.Convert(prefix))},
+		binary.LittleEndian.Uint32(token[1:])):
 		return p, invalid("page_token belongs to another prefix")
 	}
 	p.cursor = binary.LittleEndian.Uint64(token[5:])
+	p.cursor, p.stamp = p.cursor&^command.LayoutStampMask, p.cursor&command.LayoutStampMask
 	if token[0] == withinFormat {
 		p.within, p.until, p.after = true, binary.LittleEndian.Uint64(token[13:]), binary.LittleEndian.Uint64(token[21:])
 		if !cursorBefore(p.cursor, p.until) {
@@ -102,9 +108,9 @@ type scanner struct {
 }
 
 // fetch returns about count keys starting at cursor, and the next cursor.
-func (l *scanner) fetch(cursor uint64, count, valueBytes int) ([]operations.ScannedKey, uint64, *connect.Error) {
-	spec, args := operations.ScanArgs(cursor, l.prefix, count, valueBytes)
-	reply, err := l.service.readPage(l.ctx, spec, args, l.request.GetConsistency()).wait()
+func (s *scanner) fetch(cursor uint64, count, valueBytes int) ([]operations.ScannedKey, uint64, *connect.Error) {
+	spec, args := operations.ScanArgs(cursor, s.prefix, count, valueBytes)
+	reply, err := s.service.readPage(s.ctx, spec, args, s.request.GetConsistency()).wait()
 	if err != nil {
 		return nil, 0, err
 	}
@@ -117,20 +123,23 @@ func (l *scanner) fetch(cursor uint64, count, valueBytes int) ([]operations.Scan
 
 // page fetches up to limit keys that the caller may see, starting at the given position. It also returns the next
 // position.
-func (l *scanner) page(at scanPosition, limit uint64) ([]operations.ScannedKey, scanPosition, *connect.Error) {
-	keys, until, err := l.fetch(at.cursor, int(min(limit, scanKeys)), l.valueBytes)
+func (s *scanner) page(at scanPosition, limit uint64) ([]operations.ScannedKey, scanPosition, *connect.Error) {
+	keys, until, err := s.fetch(at.cursor, int(min(limit, scanKeys)), s.valueBytes)
 	if err != nil {
 		return nil, scanPosition{}, err
 	}
 	if at.within {
-		if keys, err = l.alignTo(at.until, keys, until); err != nil {
+		if keys, err = s.alignTo(at.until, keys, until); err != nil {
 			return nil, scanPosition{}, err
+		}
+		if s.startsOver(at) {
+			return s.page(scanPosition{}, limit)
 		}
 		until = at.until
 		keys = slices.DeleteFunc(keys, func(k operations.ScannedKey) bool { return keyHash(k) <= at.after })
 	}
-	keys = slices.DeleteFunc(keys, l.options.excludes)
-	filter, err := l.service.keyFilterFor(l.ctx, l.valueBytes > 0)
+	keys = slices.DeleteFunc(keys, s.options.excludes)
+	filter, err := s.service.keyFilterFor(s.ctx, s.request.GetDatabase(), s.valueBytes > 0)
 	if err != nil {
 		return nil, scanPosition{}, err
 	}
@@ -149,11 +158,20 @@ func (l *scanner) page(at scanPosition, limit uint64) ([]operations.ScannedKey, 
 	return keys[:limit], scanPosition{cursor: at.cursor, within: true, until: until, after: last}, nil
 }
 
+// startsOver reports whether partitions have merged since a position was issued. Historical reads see no merges.
+func (s *scanner) startsOver(at scanPosition) bool {
+	if _, historical := s.service.backend.(*historicalBackend); historical {
+		return false
+	}
+	t, ok := s.service.backend.Placement()
+	return ok && command.IsStaleCursor(max(at.cursor, at.until), t.SlotMap.Merges())
+}
+
 // alignTo extends or trims a fetch that stopped at the cursor ended, so that it stops at until. Where a fetch stops
 // depends on how many keys the node has at the time.
-func (l *scanner) alignTo(until uint64, keys []operations.ScannedKey, ended uint64) ([]operations.ScannedKey, *connect.Error) {
+func (s *scanner) alignTo(until uint64, keys []operations.ScannedKey, ended uint64) ([]operations.ScannedKey, *connect.Error) {
 	for ended != 0 && cursorBefore(ended, until) {
-		more, next, err := l.fetch(ended, 1, l.valueBytes)
+		more, next, err := s.fetch(ended, 1, s.valueBytes)
 		if err != nil {
 			return nil, err
 		}
@@ -161,7 +179,7 @@ func (l *scanner) alignTo(until uint64, keys []operations.ScannedKey, ended uint
 	}
 	beyond := map[string]bool{}
 	for from := until; from != 0 && cursorBefore(from, ended); {
-		more, next, err := l.fetch(from, 1, 0)
+		more, next, err := s.fetch(from, 1, 0)
 		if err != nil {
 			return nil, err
 		}

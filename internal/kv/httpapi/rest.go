@@ -36,6 +36,7 @@ import (
 //	GET    /v1/functions          lists the function libraries
 //	GET    /v1/past/{time}/...    point-in-time reads of keys, elements and functions, from backups
 //	POST   /v1/memory-usage       returns the memory usage of many keys
+//	GET    /v1/usage              measures memory by key prefix, as NDJSON; ?prefix= ?separator= ?depth= ?limit= ?within=
 //	GET    /v1/size
 //	GET    /v1/cluster
 //	GET    /v1/users              lists the users
@@ -154,7 +155,7 @@ func (h *restHandler) key(w http.ResponseWriter, r *http.Request, key []byte) {
 		return
 	}
 	// Authorize before reading the body or evaluating conditions against the key.
-	if err := h.service.authorize(r.Context(), op); err != nil {
+	if err := h.service.authorizeIn(r.Context(), h.database, op); err != nil {
 		writeError(w, err)
 		return
 	}
@@ -298,5 +299,7 @@ func errorOf(err error) errorJSON {
 
 func methodNotAllowed(w http.ResponseWriter, r *http.Request, allowed string) {
 	w.Header().Set("Allow", allowed)
-	writeJSON(w, http.StatusMethodNotAllowed, errorJSON{Code: "unimplemented", Reason: "INVALID", Message: r.Method + " is not allowed on this path: use " + allowed})
+	writeJSON(w, http.StatusMethodNotAllowed, errorJSON{
+		Code: "unimplemented", Reason: "INVALID", Message: r.Method + " is not allowed on this path: use " + allowed,
+	})
 }

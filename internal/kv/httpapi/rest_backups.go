@@ -13,7 +13,7 @@ const backupsResource = "/v1/backups"
 
 // backupAdmin returns the backend's backup service if the caller may run the given Redis command.
 func (h *restHandler) backupAdmin(r *http.Request, permission string) (cluster.BackupAdmin, *connect.Error) {
-	if err := h.service.authorizeCommand(r.Context(), permission); err != nil {
+	if err := h.service.authorizeCommand(r.Context(), anyDatabase, permission); err != nil {
 		return nil, err
 	}
 	admin, ok := h.service.backend.(cluster.BackupAdmin)

@@ -67,7 +67,9 @@ const maxConditionalAttempts = 100
 
 // writeConditionally calls write with the version that the key must have, or nil if there is no such requirement. If
 // several versions match, it reads the key's current version and retries on conflict.
-func (h *restHandler) writeConditionally(ctx context.Context, key []byte, cond condition, write func(version *uint64) *connect.Error) *connect.Error {
+func (h *restHandler) writeConditionally(
+	ctx context.Context, key []byte, cond condition, write func(version *uint64) *connect.Error,
+) *connect.Error {
 	if version := cond.singleVersion(); version != nil || !cond.hasIfMatch {
 		return write(version)
 	}

@@ -19,6 +19,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 const elementsPath = "/v1/elements"
@@ -63,19 +64,23 @@ func parseScore(text string) (float64, error) {
 
 // ElementsAsJSON converts elements of the given type to their JSON form.
 func ElementsAsJSON(of kvv1.Type, elements []*kvv1.Element) []ElementJSON {
+	t := valuetype.Of(store.Kind(of))
+	if t == nil { // a type of a newer node
+		return nil
+	}
 	out := make([]ElementJSON, len(elements))
 	for i, e := range elements {
 		l := &out[i]
-		if of != kvv1.Type_TYPE_LIST {
+		if t.Has(valuetype.NamePart) {
 			l.Name, l.NameBase64 = textOrBase64(e.Name)
 		}
-		if of == kvv1.Type_TYPE_LIST || of == kvv1.Type_TYPE_HASH {
+		if t.Has(valuetype.ValuePart) {
 			l.Value, l.ValueBase64 = textOrBase64(e.Value)
 		}
-		if of == kvv1.Type_TYPE_SORTED_SET {
+		if t.Has(valuetype.ScorePart) {
 			l.Score = new(score(e.Score))
 		}
-		if of == kvv1.Type_TYPE_STREAM {
+		if t.Has(valuetype.FieldsPart) {
 			l.Fields = ElementsAsJSON(kvv1.Type_TYPE_HASH, e.Fields)
 		}
 		if e.ExpireTime != nil {
@@ -86,24 +91,24 @@ func ElementsAsJSON(of kvv1.Type, elements []*kvv1.Element) []ElementJSON {
 }
 
 // message converts the element to its protobuf form.
-func (l *ElementJSON) message() (*kvv1.Element, error) {
-	e := &kvv1.Element{Name: l.NameBase64, Value: l.ValueBase64}
-	if l.Name != nil && l.NameBase64 != nil || l.Value != nil && l.ValueBase64 != nil {
+func (j *ElementJSON) message() (*kvv1.Element, error) {
+	e := &kvv1.Element{Name: j.NameBase64, Value: j.ValueBase64}
+	if j.Name != nil && j.NameBase64 != nil || j.Value != nil && j.ValueBase64 != nil {
 		return nil, errors.New("set either text or base64, not both")
 	}
-	if l.Name != nil {
-		e.Name = []byte(*l.Name)
+	if j.Name != nil {
+		e.Name = []byte(*j.Name)
 	}
-	if l.Value != nil {
-		e.Value = []byte(*l.Value)
+	if j.Value != nil {
+		e.Value = []byte(*j.Value)
 	}
-	if l.Score != nil {
-		e.Score = float64(*l.Score)
+	if j.Score != nil {
+		e.Score = float64(*j.Score)
 	}
-	if l.Expires != "" {
-		at, err := time.Parse(time.RFC3339Nano, l.Expires)
+	if j.Expires != "" {
+		at, err := time.Parse(time.RFC3339Nano, j.Expires)
 		if err != nil {
-			return nil, fmt.Errorf("expires is %q: use a timestamp such as 2030-01-31T12:00:00Z", l.Expires)
+			return nil, fmt.Errorf("expires is %q: use a timestamp such as 2030-01-31T12:00:00Z", j.Expires)
 		}
 		e.ExpireTime = timestamppb.New(at)
 	}
@@ -146,7 +151,7 @@ func (h *restHandler) elements(w http.ResponseWriter, r *http.Request, key []byt
 	writeJSON(w, http.StatusOK, response)
 }
 
-func (l itemJSON) version() uint64        { return l.Version }
+func (j itemJSON) version() uint64        { return j.Version }
 func (c changedElements) version() uint64 { return c.Version }
 
 func (h *restHandler) getElements(r *http.Request, key []byte) (any, *connect.Error) {
@@ -264,7 +269,8 @@ func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) 
 		return nil, invalid("%v", err)
 	}
 	if err != nil {
-		return nil, bodyError(err, invalid(`invalid request body: %v: expected JSON such as {"type":"hash","elements":[{"name":"colour","value":"red"}]}`, err))
+		return nil, bodyError(err,
+			invalid(`invalid request body: %v: expected JSON such as {"type":"hash","elements":[{"name":"colour","value":"red"}]}`, err))
 	}
 	if r.Method == http.MethodPut && (body.Continued || body.Page != "") {
 		return nil, invalid("the body is one page of a larger collection: PUT the first page without its page field, and POST the others")
@@ -274,11 +280,11 @@ func elementsInBody(r *http.Request) (*kvv1.PutElementsRequest, *connect.Error) 
 
 // putRequest converts the type and elements of a JSON body.
 func putRequest(kind string, elements []ElementJSON) (*kvv1.PutElementsRequest, *connect.Error) {
-	of, known := kvv1.Type_value["TYPE_"+strings.ToUpper(kind)]
-	if !known || store.Kind(of) == store.String {
+	t := valuetype.ByJSONName(strings.ToLower(kind))
+	if t == nil || !t.IsCollection() {
 		return nil, invalid("type is %q: use hash, list, set or sorted_set", kind)
 	}
-	req := &kvv1.PutElementsRequest{Type: kvv1.Type(of), Elements: make([]*kvv1.Element, len(elements))}
+	req := &kvv1.PutElementsRequest{Type: kvv1.Type(t.Kind), Elements: make([]*kvv1.Element, len(elements))}
 	for i := range elements {
 		var err error
 		if req.Elements[i], err = elements[i].message(); err != nil {
@@ -334,7 +340,9 @@ func (h *restHandler) addToElement(r *http.Request, key []byte) (any, *connect.E
 	if query.Has("score") {
 		of = kvv1.Type_TYPE_SORTED_SET
 	}
-	return changedElements{Element: &ElementsAsJSON(of, []*kvv1.Element{done.Element})[0], Version: done.Version, ETag: etag(done.Version)}, nil
+	return changedElements{
+		Element: &ElementsAsJSON(of, []*kvv1.Element{done.Element})[0], Version: done.Version, ETag: etag(done.Version),
+	}, nil
 }
 
 func (h *restHandler) deleteElements(r *http.Request, key []byte) (any, *connect.Error) {
@@ -375,7 +383,9 @@ func (h *restHandler) deleteElements(r *http.Request, key []byte) (any, *connect
 	if derr != nil {
 		return nil, asConnect(derr)
 	}
-	response := changedElements{Deleted: &done.Deleted, Elements: ElementsAsJSON(done.Type, done.Elements), Length: &done.Length, Version: done.Version}
+	response := changedElements{
+		Deleted: &done.Deleted, Elements: ElementsAsJSON(done.Type, done.Elements), Length: &done.Length, Version: done.Version,
+	}
 	if done.Version != 0 {
 		response.ETag = etag(done.Version)
 	}

@@ -24,7 +24,7 @@ func (h *restHandler) setExpiry(w http.ResponseWriter, r *http.Request, key []by
 		command, permission = []string{"persist"}, []string{"persist", string(key)}
 	}
 	if err == nil {
-		err = h.service.authorizeCommand(r.Context(), permission...)
+		err = h.service.authorizeCommand(r.Context(), h.database, permission...)
 	}
 	if err == nil {
 		key, err = h.service.storageKey(h.database, key)

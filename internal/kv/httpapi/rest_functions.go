@@ -1,6 +1,11 @@
 package httpapi
 
-import "net/http"
+import (
+	"net/http"
+
+	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+)
 
 const functionsResource = "/v1/functions"
 
@@ -23,6 +28,15 @@ func NewLibraryJSON(name, code []byte) LibraryJSON {
 	return l
 }
 
+func mayScanAnyDatabase(u *access.User) bool {
+	for database := range uint32(ring.Databases) {
+		if checkCommand(u, database, "scan", "0") == nil {
+			return true
+		}
+	}
+	return false
+}
+
 // functions lists the libraries. A user who may list keys but not libraries is refused only if there are any, so that a dump
 // fails only if it is incomplete.
 func (h *restHandler) functions(w http.ResponseWriter, r *http.Request) {
@@ -32,15 +46,20 @@ func (h *restHandler) functions(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	denied := checkCommand(u, "function", "list")
-	if denied != nil && checkCommand(u, "scan", "0") != nil {
+	consistency, err := consistencyOf(r)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	denied := checkCommand(u, anyDatabase, "function", "list")
+	if denied != nil && !mayScanAnyDatabase(u) {
 		writeError(w, h.service.permissionError(ctx, denied))
 		return
 	}
 	spec, args := redisCommand("ringkv.scripts", "function", "list", "WITHCODE")
 	var reply []byte
 	if t, ok := h.service.backend.Placement(); !ok || t.Databases() > 1 { // functions and databases need the same batch format
-		reply, err = h.service.submit(ctx, spec, args, 0).wait()
+		reply, err = h.service.submit(ctx, spec, args, consistency).wait()
 	}
 	for _, library := range replyArray(reply) {
 		fields := replyMap(library)

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"net/http"
 	"strconv"
 	"time"
@@ -63,8 +62,7 @@ func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 	if values {
 		mode = allValues
 	}
-	out := json.NewEncoder(w)
-	out.SetEscapeHTML(false)
+	out := newLineWriter(r.Context(), w)
 	started := false
 	var page []byte
 	scanErr := h.service.scan(r.Context(), req, mode, options, func(items []*kvv1.KeyValue, token []byte) error {
@@ -74,12 +72,16 @@ func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 		}
 		page = token
 		for _, item := range items {
-			line := listLine{itemJSON: newItemJSON(item, values)}
-			if values && item.Type == kvv1.Type_TYPE_STREAM && !item.Continued {
-				if err := h.listStream(r.Context(), out, line, item.Key, req.Consistency); err != nil {
-					return err
-				}
-			} else if err := out.Encode(line); err != nil {
+			var err error
+			switch line := (listLine{itemJSON: newItemJSON(item, false)}); {
+			case values && item.Type == kvv1.Type_TYPE_STRING:
+				err = out.encodeWithValue(&line, &line.itemJSON, item.Value)
+			case values && item.Type == kvv1.Type_TYPE_STREAM && !item.Continued:
+				err = h.listStream(r.Context(), out, line, item.Key, req.Consistency)
+			default:
+				err = out.encode(line)
+			}
+			if err != nil {
 				return err
 			}
 		}
@@ -91,7 +93,7 @@ func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 	case scanErr != nil:
 		panic(http.ErrAbortHandler) // a list that ends early must not look complete
 	case len(page) > 0:
-		_ = out.Encode(itemJSON{Page: base64.RawURLEncoding.EncodeToString(page)}) // fails only if the client has disconnected
+		_ = out.encode(itemJSON{Page: base64.RawURLEncoding.EncodeToString(page)}) // fails only if the client has disconnected
 	}
 }
 

@@ -6,9 +6,6 @@ import (
 	"net/http"
 
 	"connectrpc.com/connect"
-
-	"github.com/ringkv/ringkv/internal/kv/access"
-	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
 const (
@@ -51,7 +48,7 @@ func (s *service) memoryUsage(ctx context.Context, database uint32, keys [][]byt
 	if err != nil {
 		return nil, err
 	}
-	if denied := checkCommand(user, "memory", "usage", ""); denied != nil && denied.Reason != access.ReasonKey {
+	if denied := checkCommandAnyKey(user, database, "memory", "usage"); denied != nil {
 		return nil, s.permissionError(ctx, denied)
 	}
 	stored := make([][]byte, len(keys))
@@ -63,21 +60,5 @@ func (s *service) memoryUsage(ctx context.Context, database uint32, keys [][]byt
 			return nil, err
 		}
 	}
-	calls := map[int]pendingCall{}
-	for i, key := range keys {
-		if checkCommand(user, "memory", "usage", string(key)) == nil {
-			spec, args := redisCommand("memory", "usage", string(stored[i]))
-			calls[i] = s.submit(ctx, spec, args, 0)
-		}
-	}
-	sizes := make([]*int64, len(keys))
-	for i, call := range calls {
-		reply, failed := call.wait()
-		if failed != nil {
-			err = failed
-		} else if size, missing := operations.DecodeInt(reply); missing == nil {
-			sizes[i] = &size
-		}
-	}
-	return sizes, err
+	return s.sizesOf(ctx, stored)
 }

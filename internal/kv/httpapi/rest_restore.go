@@ -46,7 +46,8 @@ func (h *restHandler) restore(w http.ResponseWriter, r *http.Request) {
 	in := json.NewDecoder(&countedJSON{Reader: http.MaxBytesReader(nil, r.Body, maxRequestBytes)})
 	in.DisallowUnknownFields()
 	if err := in.Decode(&body); err != nil {
-		writeError(w, bodyError(err, invalid(`invalid request body: %v: expected JSON such as {"keys":[{"keyBase64":"aw==","valueBase64":"dg=="}]}`, err)))
+		writeError(w, bodyError(err,
+			invalid(`invalid request body: %v: expected JSON such as {"keys":[{"keyBase64":"aw==","valueBase64":"dg=="}]}`, err)))
 		return
 	}
 	if len(body.Keys) > MaxRestoredKeys {
@@ -86,7 +87,7 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 		if len(k.Elements) > 0 || k.Continued || len(k.Value) > MaxValueBytes {
 			return invalid("a string must have a value of at most %d bytes and no elements", MaxValueBytes)
 		}
-		if err := s.authorizeCommand(ctx, "set", string(k.Key), ""); err != nil {
+		if err := s.authorizeCommand(ctx, k.DB, "set", string(k.Key), ""); err != nil {
 			return err
 		}
 		spec, args := redisCommand("set")
@@ -98,7 +99,7 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 	}
 	put, err := putRequest(k.Type, k.Elements)
 	if err == nil && expires {
-		err = s.authorizeCommand(ctx, "expire", string(k.Key), "1")
+		err = s.authorizeCommand(ctx, k.DB, "expire", string(k.Key), "1")
 	}
 	if err != nil {
 		return err

@@ -1,8 +1,8 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
-	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
@@ -21,6 +21,24 @@ type StreamJSON struct {
 	MaxDeletedID string      `json:"maxDeletedId,omitempty"`
 	EntriesAdded uint64      `json:"entriesAdded,omitempty"`
 	Groups       []GroupJSON `json:"groups,omitempty"`
+	// Idempotency is nil for a stream that has not used XADD IDMP.
+	Idempotency *IdempotencyJSON `json:"idempotency,omitempty"`
+}
+
+// IdempotencyJSON is the state of XADD IDMP.
+type IdempotencyJSON struct {
+	Seconds     uint64        `json:"seconds"`
+	MaxMessages uint64        `json:"maxMessages"`
+	Added       uint64        `json:"added,omitempty"`
+	Duplicates  uint64        `json:"duplicates,omitempty"`
+	Messages    []MessageJSON `json:"messages,omitempty"`
+}
+
+// MessageJSON links a producer's ID for a message to the entry that it added.
+type MessageJSON struct {
+	Producer []byte `json:"producerBase64"`
+	ID       []byte `json:"idBase64"`
+	Entry    string `json:"entry"`
 }
 
 // GroupJSON is a consumer group or, in a continued line, a page of its pending entries.
@@ -47,17 +65,20 @@ type PendingJSON struct {
 	ConsumerBase64 []byte    `json:"consumerBase64,omitempty"`
 	Delivered      time.Time `json:"delivered,omitzero"`
 	Deliveries     uint64    `json:"deliveries"`
+	// Released is set for an entry that XNACK has released. It has no consumer and no delivery time.
+	Released bool `json:"released,omitempty"`
 }
 
 // listStream writes the first line of a stream with its state, and then its pending entries. It leaves both out if the user may
 // not read them.
-func (h *restHandler) listStream(ctx context.Context, out *json.Encoder, line listLine, name []byte, consistency kvv1.Consistency) error {
+func (h *restHandler) listStream(ctx context.Context, out lineWriter, line listLine, name []byte, consistency kvv1.Consistency) error {
 	u, err := h.service.currentUser(ctx)
 	if err != nil {
 		return err
 	}
-	if checkCommand(u, "xinfo", "stream", string(name)) != nil || checkCommand(u, "xpending", string(name), "") != nil {
-		return out.Encode(line)
+	if checkCommand(u, h.database, "xinfo", "stream", string(name)) != nil ||
+		checkCommand(u, h.database, "xpending", string(name), "") != nil {
+		return out.encode(line)
 	}
 	key, err := h.service.storageKey(h.database, name)
 	if err != nil {
@@ -73,22 +94,25 @@ func (h *restHandler) listStream(ctx context.Context, out *json.Encoder, line li
 		LastID: string(replyBytes(state["last-generated-id"])), MaxDeletedID: string(replyBytes(state["max-deleted-entry-id"])),
 		EntriesAdded: uint64(replyInt(state["entries-added"])),
 	}
+	if line.Stream.Idempotency, err = reader.idempotency(ctx, state); err != nil {
+		return err
+	}
 	var withPending [][]byte
 	for _, reply := range replyArray(state["groups"]) {
 		group := replyMap(reply)
 		line.Stream.Groups = append(line.Stream.Groups, groupOf(group))
 		if replyInt(group["pel-count"]) > 0 {
-			withPending = append(withPending, replyBytes(group["name"]))
+			withPending = append(withPending, bytes.Clone(replyBytes(group["name"])))
 		}
 	}
-	if err := out.Encode(line); err != nil {
+	if err := out.encode(line); err != nil {
 		return err
 	}
 	line.Elements, line.Continued = nil, true
 	for _, group := range withPending {
 		err := reader.eachPending(ctx, group, func(page GroupJSON) error {
 			line.Stream = &StreamJSON{Groups: []GroupJSON{page}}
-			return out.Encode(line)
+			return out.encode(line)
 		})
 		if err != nil {
 			return err
@@ -122,13 +146,29 @@ type streamReader struct {
 // read returns the reply to a command, or nil if the stream or group has been deleted since it was listed.
 func (r streamReader) read(ctx context.Context, words ...string) ([]byte, *connect.Error) {
 	spec, args := redisCommand(words...)
-	reply, err := r.service.readPage(ctx, spec, args, r.consistency).wait()
+	reply, err := r.service.readDetail(ctx, spec, args, r.consistency).wait()
 	if err != nil {
 		if message := strings.ToLower(err.Message()); strings.HasPrefix(message, "no such key") || strings.Contains(message, "wrong kind") {
 			return nil, nil
 		}
 	}
 	return reply, err
+}
+
+// idempotency returns the state of XADD IDMP, or nil if the stream's XINFO has none.
+func (r streamReader) idempotency(ctx context.Context, info map[string][]byte) (*IdempotencyJSON, *connect.Error) {
+	if info["idmp-duration"] == nil {
+		return nil, nil
+	}
+	number := func(name string) uint64 { return uint64(replyInt(info[name])) }
+	x := &IdempotencyJSON{
+		Seconds: number("idmp-duration"), MaxMessages: number("idmp-maxsize"), Added: number("iids-added"), Duplicates: number("iids-duplicates"),
+	}
+	reply, err := r.read(ctx, "ringkv.stream.messages", r.key)
+	for words := replyArray(reply); len(words) >= 3; words = words[3:] {
+		x.Messages = append(x.Messages, MessageJSON{replyBytes(words[0]), replyBytes(words[1]), string(replyBytes(words[2]))})
+	}
+	return x, err
 }
 
 // eachPending calls f for each page of a group's pending entries.
@@ -149,7 +189,11 @@ func (r streamReader) eachPending(ctx context.Context, group []byte, f func(Grou
 				ID: string(replyBytes(parts[0])), Delivered: time.UnixMilli(now - replyInt(parts[2])).UTC(),
 				Deliveries: uint64(replyInt(parts[3])),
 			}
-			p.Consumer, p.ConsumerBase64 = textOrBase64(replyBytes(parts[1]))
+			if p.Released = replyInt(parts[2]) < 0; p.Released {
+				p.Delivered = time.Time{}
+			} else {
+				p.Consumer, p.ConsumerBase64 = textOrBase64(replyBytes(parts[1]))
+			}
 			page.Pending, from = append(page.Pending, p), "("+p.ID
 		}
 		if len(page.Pending) == 0 {

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bufio"
@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/test/need"
 )
 
@@ -65,7 +66,7 @@ func TestRESTKeys(t *testing.T) {
 		resp, _ = s.http("PUT", "/v1/keys/t?ttl="+ttl, "x")
 		require.Contains(t, []int{http.StatusCreated, http.StatusOK}, resp.StatusCode)
 		resp, _ = s.http("GET", "/v1/keys/t", "")
-		require.NotEmpty(t, resp.Header.Get(expireHeader))
+		require.NotEmpty(t, resp.Header.Get(httpapi.ExpireHeader))
 	}
 	_, body = s.http("POST", "/v1/keys/n?add=5", "")
 	require.Contains(t, strings.ReplaceAll(body, " ", ""), `"value":"5"`)
@@ -147,7 +148,7 @@ func TestKeyAsQueryParameter(t *testing.T) {
 		require.Equal(t, http.StatusCreated, resp.StatusCode, body)
 		resp, body = s.http("GET", at, "")
 		require.Equal(t, "of "+key, body)
-		require.NotEmpty(t, resp.Header.Get(expireHeader))
+		require.NotEmpty(t, resp.Header.Get(httpapi.ExpireHeader))
 		resp, _ = s.http("GET", "/v1/elements/?key="+key, "")
 		require.Equal(t, http.StatusPreconditionFailed, resp.StatusCode)
 		_, body = s.http("DELETE", at, "")
@@ -166,7 +167,7 @@ func TestInvalidRESTRequestErrors(t *testing.T) {
 		method, path string
 		header       string
 		status       int
-		says         string
+		wantText     string
 	}{
 		{"PUT", "/v1/keys/k?ttl=soon", "", 400, "ttl is"},
 		{"PUT", "/v1/keys/k?ttl=-1", "", 400, "millisecond"},
@@ -199,10 +200,10 @@ func TestInvalidRESTRequestErrors(t *testing.T) {
 	} {
 		resp, body := s.http(c.method, c.path, "", c.header)
 		require.Equal(t, c.status, resp.StatusCode, "%s %s: %s", c.method, c.path, body)
-		require.Contains(t, body, c.says)
+		require.Contains(t, body, c.wantText)
 		require.True(t, json.Valid([]byte(body)), body)
 	}
-	resp, body := s.http("PUT", "/v1/keys/k", strings.Repeat("x", MaxValueBytes+1))
+	resp, body := s.http("PUT", "/v1/keys/k", strings.Repeat("x", httpapi.MaxValueBytes+1))
 	require.Equal(t, 400, resp.StatusCode)
 	require.Contains(t, body, "more than")
 }
@@ -251,10 +252,12 @@ func TestRESTWatch(t *testing.T) {
 		}
 		require.Equal(t, "put w/1 after", line.Kind+" "+line.Key+" "+line.Value)
 	}
-	for query, says := range map[string]string{"": "no target", "key=k&prefix=p": "mutually exclusive", "key=k&after=x": "after is", "key=k&resume=%25": "resume is"} {
+	for query, wantText := range map[string]string{
+		"": "no target", "key=k&prefix=p": "mutually exclusive", "key=k&after=x": "after is", "key=k&resume=%25": "resume is",
+	} {
 		resp, body := nodes[0].http("GET", "/v1/watch?"+query, "")
 		require.Equal(t, http.StatusBadRequest, resp.StatusCode, body)
-		require.Contains(t, body, says)
+		require.Contains(t, body, wantText)
 	}
 }
 

@@ -41,7 +41,7 @@ type changedUser struct {
 }
 
 func (h *restHandler) users(w http.ResponseWriter, r *http.Request) {
-	if err := h.service.authorizeCommand(r.Context(), "acl", "list"); err != nil {
+	if err := h.service.authorizeCommand(r.Context(), anyDatabase, "acl", "list"); err != nil {
 		writeError(w, err)
 		return
 	}
@@ -60,7 +60,7 @@ func (h *restHandler) changeUser(w http.ResponseWriter, r *http.Request) {
 		err = invalid("users have no versions: omit If-Match")
 	}
 	if err == nil {
-		err = h.service.authorizeCommand(r.Context(), "acl", "setuser", name)
+		err = h.service.authorizeCommand(r.Context(), anyDatabase, "acl", "setuser", name)
 	}
 	var change userChange
 	if err == nil {
@@ -71,12 +71,13 @@ func (h *restHandler) changeUser(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	response, status, rules := changedUser{Name: name}, http.StatusOK, change.Rules
-	switch keeper := h.service.access; {
-	case keeper == nil: // changeUsers reports the error
-	case keeper.Users().User(name) == nil:
+	switch provider := h.service.access; {
+	case provider == nil: // changeUsers reports the error
+	case provider.Users().User(name) == nil:
 		status, rules = http.StatusCreated, append([]string{"on"}, rules...)
 	case cond.absent:
-		writeError(w, apiError(connect.CodeFailedPrecondition, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID}, "user %s already exists", name))
+		writeError(w, apiError(connect.CodeFailedPrecondition, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID},
+			"user %s already exists", name))
 		return
 	}
 	if change.NewPassword {
@@ -93,7 +94,7 @@ func (h *restHandler) changeUser(w http.ResponseWriter, r *http.Request) {
 
 func (h *restHandler) deleteUser(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("name")
-	err := h.service.authorizeCommand(r.Context(), "acl", "deluser", name)
+	err := h.service.authorizeCommand(r.Context(), anyDatabase, "acl", "deluser", name)
 	existed := h.service.access != nil && h.service.access.Users().User(name) != nil
 	if err == nil {
 		err = h.changeUsers(r.Context(), cluster.ChangeUsers{Delete: []string{name}})
@@ -124,7 +125,8 @@ func (h *restHandler) changeUsers(ctx context.Context, change cluster.ChangeUser
 	}
 	client, _ := ctx.Value(callerKey{}).(caller)
 	for _, u := range change.Set {
-		s.audit.Changed("a user was changed", change.By, status.Revision, "user", u.Name, "rules", access.RedactedRulesString(u.Rules), "address", client.address)
+		s.audit.Changed("a user was changed", change.By, status.Revision, "user", u.Name, "rules", access.RedactedRulesString(u.Rules), "address",
+			client.address)
 	}
 	if len(change.Delete) > 0 {
 		s.audit.Changed("users were deleted", change.By, status.Revision, "users", change.Delete, "address", client.address)

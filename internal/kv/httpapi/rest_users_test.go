@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 func TestRESTUserManagement(t *testing.T) {
@@ -20,7 +21,7 @@ func TestRESTUserManagement(t *testing.T) {
 	k.setUser("default")
 	admin := "Authorization: " + basic("admin", "admin")
 	const shop = "/v1/users/shop"
-	change := func(status int, body string) (changed changedUser) {
+	change := func(status int, body string) (changed httpapi.ChangedUser) {
 		t.Helper()
 		response, reply := s.http("POST", shop, body, admin)
 		require.Equal(t, status, response.StatusCode, reply)
@@ -33,10 +34,10 @@ func TestRESTUserManagement(t *testing.T) {
 	}
 
 	first := change(http.StatusCreated, `{"rules": ["~shop:*", "+get"], "newPassword": true}`)
-	require.Equal(t, http.StatusNotFound, status("GET", "/v1/keys/shop:1", first.Password), "he is on")
+	require.Equal(t, http.StatusNotFound, status("GET", "/v1/keys/shop:1", first.Password), "the user is enabled")
 	second := change(http.StatusOK, `{"newPassword": true}`)
 	require.Equal(t, http.StatusNotFound, status("GET", "/v1/keys/shop:1", second.Password))
-	require.Equal(t, http.StatusNotFound, status("GET", "/v1/keys/shop:1", first.Password), "applications change over one after the other")
+	require.Equal(t, http.StatusNotFound, status("GET", "/v1/keys/shop:1", first.Password), "the old password stays valid during a rotation")
 	_, users := s.http("GET", "/v1/users", "", admin)
 	require.Contains(t, users, `{"name":"shop","enabled":true,"passwords":2,"rules":"on `)
 	require.NotContains(t, users, first.Password)
@@ -51,7 +52,7 @@ func TestRESTUserManagement(t *testing.T) {
 	for _, c := range []struct {
 		method, path, body, header string
 		status                     int
-		says                       string
+		wantText                   string
 	}{
 		{"POST", shop, `{"rules": []}`, "If-None-Match: *", 412, "user shop already exists"},
 		{"POST", shop, `{"rules": []}`, "If-Match: *", 400, "no versions"},
@@ -65,14 +66,14 @@ func TestRESTUserManagement(t *testing.T) {
 	} {
 		response, body := s.http(c.method, c.path, c.body, admin, c.header)
 		require.Equal(t, c.status, response.StatusCode, body)
-		require.Contains(t, body, c.says)
+		require.Contains(t, body, c.wantText)
 	}
 
 	change(http.StatusOK, `{"rules": ["off"]}`)
 	require.Equal(t, http.StatusUnauthorized, status("GET", "/v1/keys/shop:1", first.Password))
-	for _, there := range []bool{true, false} {
+	for _, exists := range []bool{true, false} {
 		_, body := s.http("DELETE", shop, "", admin)
-		require.JSONEq(t, fmt.Sprintf(`{"deleted": %t}`, there), body)
+		require.JSONEq(t, fmt.Sprintf(`{"deleted": %t}`, exists), body)
 	}
 }
 
@@ -101,14 +102,14 @@ func TestRESTBackupsRequirePermission(t *testing.T) {
 	k.setUser("admin", "~*", "+@all")
 	k.setUser("reader", "+lastsave")
 	k.setUser("default")
-	server := httptest.NewServer(NewAPIServer(&fakeBackupAdmin{userBackend: k}, nil).Handler)
+	server := httptest.NewServer(httpapi.NewAPIServer(&fakeBackupAdmin{userBackend: k}, nil).Handler)
 	t.Cleanup(server.Close)
 	s.api = server.Listener.Addr().String()
 	placement, _ := k.Placement()
 	for _, c := range []struct {
 		method, body, user string
 		status             int
-		says               string
+		wantText           string
 	}{
 		{"POST", "", "reader", 403, "bgsave"},
 		{"POST", `{"nam": "x"}`, "admin", 400, "expected JSON such as"},
@@ -118,6 +119,6 @@ func TestRESTBackupsRequirePermission(t *testing.T) {
 	} {
 		response, body := s.http(c.method, "/v1/backups", c.body, "Authorization: "+basic(c.user, c.user))
 		require.Equal(t, c.status, response.StatusCode, body)
-		require.Contains(t, body, c.says)
+		require.Contains(t, body, c.wantText)
 	}
 }

@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"encoding/base64"
-	"encoding/json"
 	"net/http"
 	"strconv"
 	"strings"
@@ -36,26 +35,15 @@ func (h *restHandler) watch(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", ndjsonType)
 		return // do not start an endless stream
 	}
-	out := json.NewEncoder(w)
-	out.SetEscapeHTML(false)
+	out := newLineWriter(r.Context(), w)
 	started := false
 	watchErr := h.service.watch(r.Context(), req, func(m *kvv1.WatchResponse) error {
 		if !started {
 			started = true
 			w.Header().Set("Content-Type", ndjsonType)
 		}
-		changes := make([]watchLine, 0, len(m.Events)+1)
-		for _, e := range m.Events {
-			changes = append(changes, newWatchLine(e))
-		}
-		if len(changes) == 0 {
-			changes = append(changes, watchLine{})
-		}
-		changes[len(changes)-1].Resume = base64.RawURLEncoding.EncodeToString(m.ResumeToken)
-		for i := range changes {
-			if err := out.Encode(&changes[i]); err != nil {
-				return err
-			}
+		if err := writeChanges(out, m); err != nil {
+			return err
 		}
 		return http.NewResponseController(w).Flush()
 	})
@@ -63,7 +51,7 @@ func (h *restHandler) watch(w http.ResponseWriter, r *http.Request) {
 		writeError(w, watchErr)
 		return
 	}
-	_ = out.Encode(errorOf(watchErr)) // the client may have disconnected
+	_ = out.encode(errorOf(watchErr)) // the client may have disconnected
 }
 
 func watchRequest(r *http.Request) (*kvv1.WatchRequest, *connect.Error) {
@@ -93,13 +81,32 @@ func watchRequest(r *http.Request) (*kvv1.WatchRequest, *connect.Error) {
 	return req, nil
 }
 
-func newWatchLine(e *kvv1.Event) watchLine {
-	c := watchLine{
-		Kind:         strings.ToLower(strings.TrimPrefix(e.Kind.String(), "KIND_")),
-		ValueOmitted: e.ValueOmitted, Partition: e.Partition, Revision: e.Revision,
+// writeChanges writes a line for each change, or one line for a heartbeat.
+func writeChanges(out lineWriter, m *kvv1.WatchResponse) error {
+	resume := base64.RawURLEncoding.EncodeToString(m.ResumeToken)
+	if len(m.Events) == 0 {
+		return out.encode(watchLine{Resume: resume})
 	}
-	if e.Item != nil {
-		c.itemJSON = newItemJSON(e.Item, e.Kind == kvv1.Event_KIND_PUT && !e.ValueOmitted)
+	for i, e := range m.Events {
+		line := watchLine{
+			Kind:         strings.ToLower(strings.TrimPrefix(e.Kind.String(), "KIND_")),
+			ValueOmitted: e.ValueOmitted, Partition: e.Partition, Revision: e.Revision,
+		}
+		if e.Item != nil {
+			line.itemJSON = newItemJSON(e.Item, false)
+		}
+		if i == len(m.Events)-1 {
+			line.Resume = resume
+		}
+		var err error
+		if e.Item != nil && e.Item.Type == kvv1.Type_TYPE_STRING && e.Kind == kvv1.Event_KIND_PUT && !e.ValueOmitted {
+			err = out.encodeWithValue(&line, &line.itemJSON, e.Item.Value)
+		} else {
+			err = out.encode(&line)
+		}
+		if err != nil {
+			return err
+		}
 	}
-	return c
+	return nil
 }

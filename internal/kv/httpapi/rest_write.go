@@ -122,7 +122,8 @@ func (h *restHandler) add(w http.ResponseWriter, r *http.Request, key []byte) {
 		writeError(w, rerr)
 		return
 	}
-	response, err := h.service.Increment(r.Context(), &kvv1.IncrementRequest{Database: h.database, Key: key, Delta: &delta, IdempotencyKey: once})
+	response, err := h.service.Increment(r.Context(),
+		&kvv1.IncrementRequest{Database: h.database, Key: key, Delta: &delta, IdempotencyKey: once})
 	if err != nil {
 		writeError(w, err)
 		return

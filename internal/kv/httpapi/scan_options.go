@@ -7,6 +7,7 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // scanOptions filter a scan and bound its duration. The node that serves the request applies them, so the other nodes
@@ -23,14 +24,11 @@ func scanOptionsOf(query url.Values) (o scanOptions, _ error) {
 		return o, invalid("match is %d bytes long: the limit is %d", len(o.pattern), MaxKeyBytes)
 	}
 	if v := query.Get("type"); v != "" {
-		for number := range kvv1.Type_name {
-			if t := kvv1.Type(number); typeJSONName(t) == v {
-				o.only = &t
-			}
+		t := valuetype.ByJSONName(v)
+		if t == nil {
+			return o, invalid("type is %q: use %s", v, valuetype.JSONNames(valuetype.All()))
 		}
-		if o.only == nil {
-			return o, invalid("type is %q: use string, hash, list, set, sorted_set or stream", v)
-		}
+		o.only = new(kvv1.Type(t.Kind))
 	}
 	if v := query.Get("within"); v != "" {
 		d, err := time.ParseDuration(v)

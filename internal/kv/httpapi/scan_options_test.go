@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/json"
@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
 )
 
 func TestListFiltersByPatternAndType(t *testing.T) {
@@ -56,7 +58,7 @@ func TestListFiltersByPatternAndType(t *testing.T) {
 	require.GreaterOrEqual(t, pages, 4, "each page ends after one step of the scan, even without a key")
 
 	for query, want := range map[string]string{
-		"type=zset": "sorted_set", "within=1": "500ms", "within=-1s": "positive", "match=" + strings.Repeat("*", MaxKeyBytes+1): "limit",
+		"type=zset": "sorted_set", "within=1": "500ms", "within=-1s": "positive", "match=" + strings.Repeat("*", httpapi.MaxKeyBytes+1): "limit",
 	} {
 		head, body := s.http("GET", "/v1/keys?"+query, "")
 		require.Equal(t, http.StatusBadRequest, head.StatusCode, body)
@@ -72,7 +74,7 @@ func TestMemoryUsageOfManyKeys(t *testing.T) {
 	s.http("PUT", "/v1/keys/c?db=3", "v")
 	const abc = `{"keysBase64":["YQ==","Yg==","Yw=="]}`
 	sizes := func(query string, headers ...string) []int {
-		head, body := s.http("POST", memoryUsageResource+query, abc, headers...)
+		head, body := s.http("POST", httpapi.MemoryUsageResource+query, abc, headers...)
 		require.Equal(t, http.StatusOK, head.StatusCode, body)
 		var r struct{ Bytes []int } // null becomes 0
 		require.NoError(t, json.Unmarshal([]byte(body), &r))
@@ -88,11 +90,11 @@ func TestMemoryUsageOfManyKeys(t *testing.T) {
 	k.setUser("reader", "~b", "+@read")
 	require.Equal(t, []int{0, all[1], 0}, sizes("", "Authorization: "+basic("reader", "reader")))
 	k.setUser("getter", "~*", "+get")
-	head, body := s.http("POST", memoryUsageResource, abc, "Authorization: "+basic("getter", "getter"))
+	head, body := s.http("POST", httpapi.MemoryUsageResource, abc, "Authorization: "+basic("getter", "getter"))
 	require.Equal(t, http.StatusForbidden, head.StatusCode, body)
 
-	for _, bad := range []string{``, `{"keys":["a"]}`, `{"keysBase64":[""` + strings.Repeat(`,""`, maxMemoryUsageKeys) + `]}`} {
-		head, body := s.http("POST", memoryUsageResource, bad)
+	for _, bad := range []string{``, `{"keys":["a"]}`, `{"keysBase64":[""` + strings.Repeat(`,""`, httpapi.MaxMemoryUsageKeys) + `]}`} {
+		head, body := s.http("POST", httpapi.MemoryUsageResource, bad)
 		require.Equal(t, http.StatusBadRequest, head.StatusCode, body)
 	}
 }

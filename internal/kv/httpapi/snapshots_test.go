@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -19,22 +19,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
-	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/nodetest"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
-
-// do runs a command on a node.
-func (s *testNode) do(args ...string) string {
-	raw := make([][]byte, len(args))
-	for i, a := range args {
-		raw[i] = []byte(a)
-	}
-	c := command.NewCall(catalog.Commands.Lookup(raw[0]), raw, 2)
-	s.node.Submit([]*command.Call{c})
-	return string(c.Wait())
-}
 
 // contentOf returns all keys and values in a snapshot.
 func contentOf(t *testing.T, cut *backup.SnapshotSet) map[string]string {
@@ -73,7 +61,7 @@ func TestSnapshotIsConsistentAcrossPartitions(t *testing.T) {
 		writing.Go(func() {
 			for n := 1; !stop.Load(); n++ {
 				for i := range keys {
-					if reply := nodes[(c+i)%len(nodes)].do("SET", key(c, i), strconv.Itoa(n)); reply != "+OK\r\n" {
+					if reply := nodes[(c+i)%len(nodes)].Do("SET", key(c, i), strconv.Itoa(n)); reply != "+OK\r\n" {
 						t.Errorf("SET: %q", reply)
 						return
 					}
@@ -81,10 +69,10 @@ func TestSnapshotIsConsistentAcrossPartitions(t *testing.T) {
 			}
 		})
 	}
-	require.Eventually(t, func() bool { return nodes[0].do("GET", key(clients-1, keys-1)) != "$-1\r\n" }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return nodes[0].Do("GET", key(clients-1, keys-1)) != "$-1\r\n" }, time.Minute, time.Millisecond)
 	longest := time.Duration(0)
 	for i := range 20 {
-		cut, err := nodes[i%len(nodes)].backups.Snapshot(context.Background())
+		cut, err := nodes[i%len(nodes)].Server.Backups.Snapshot(context.Background())
 		require.NoError(t, err)
 		longest = max(longest, cut.PauseDuration)
 		content := contentOf(t, cut)
@@ -100,7 +88,7 @@ func TestSnapshotIsConsistentAcrossPartitions(t *testing.T) {
 			require.GreaterOrEqual(t, numbers[keys-1], numbers[0]-1, "client %d: %v", c, numbers)
 		}
 	}
-	t.Logf("writes stood still for %v at most", longest)
+	t.Logf("the longest write pause was %v", longest)
 }
 
 // backupCluster is a cluster that stores backups in a local directory.
@@ -141,55 +129,56 @@ func (b faultyBucket) Create(ctx context.Context, name string, body []byte) erro
 }
 
 func newBackupCluster(t *testing.T, settings cluster.Backups) *backupCluster {
-	s := &backupCluster{t: t, nodes: startCluster(t, 3, 4, 3)}
-	settings.Place.URL = "file://" + filepath.ToSlash(t.TempDir())
+	s := &backupCluster{t: t}
+	settings.Location.URL = "file://" + filepath.ToSlash(t.TempDir())
 	open := func(p cluster.BackupDestination) (bucket.Bucket, error) {
 		b, err := backup.OpenLocation(p, "")
 		return faultyBucket{b, s}, err
 	}
 	var err error
-	s.location, err = backup.OpenLocation(settings.Place, "")
+	s.location, err = backup.OpenLocation(settings.Location, "")
 	require.NoError(t, err)
-	known, _ := s.nodes[0].node.Cluster()
-	m := known.Clone()
-	m.Revision++
-	m.Settings.Backups = settings
-	s.id = m.ClusterID
-	for _, member := range s.nodes {
-		member.open = open
-		require.NoError(t, member.node.PublishMap(context.Background(), m))
-	}
+	s.nodes = startClusterWith(t, nodetest.Options{
+		Nodes: 3, Partitions: 4,
+		Configure: func(n *nodetest.Node) {
+			n.Options.OpenBackups, n.Options.OpenRestore, n.ManualBackups = open, open, true
+		},
+		EditMap: func(m *cluster.Map) { s.id, m.Settings.Backups = m.ClusterID, settings },
+	})
 	return s
 }
 
 // runManagers runs the backup managers of all nodes until stop is called.
-func (s *backupCluster) runManagers() (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var managers sync.WaitGroup
-	for _, member := range s.nodes {
-		managers.Go(func() { member.backups.Run(ctx) })
+func (c *backupCluster) runManagers() (stop func()) {
+	var stops []func()
+	for _, member := range c.nodes {
+		stops = append(stops, member.Server.RunBackups(context.Background()))
 	}
 	return func() {
-		cancel()
-		managers.Wait()
+		var stopping sync.WaitGroup
+		for _, stop := range stops {
+			stopping.Go(stop)
+		}
+		stopping.Wait()
 	}
 }
 
 // waitIdle waits until no backup is running and returns the status.
-func (s *backupCluster) waitIdle() (status *cluster.BackupsStatus) {
-	s.t.Helper()
-	require.Eventually(s.t, func() bool {
+func (c *backupCluster) waitIdle() (status *cluster.BackupsStatus) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool {
 		var err error
-		status, err = s.nodes[1].backups.BackupsStatus(context.Background())
-		require.NoError(s.t, err)
+		status, err = c.nodes[1].Server.Backups.BackupsStatus(context.Background())
+		require.NoError(c.t, err)
 		return status.Running == nil
 	}, time.Minute, 5*time.Millisecond)
 	return status
 }
 
 func TestBackupCreateVerifyDeleteThroughAnyNode(t *testing.T) {
+	t.Parallel()
 	s := newBackupCluster(t, cluster.Backups{Schedule: "0 3 * * *", KeepDays: 7, KeepAtLeast: 1, Verify: cluster.VerifyWeekly})
-	require.Equal(t, "+OK\r\n", s.nodes[0].do("SET", "apple", "1"))
+	require.Equal(t, "+OK\r\n", s.nodes[0].Do("SET", "apple", "1"))
 	defer s.runManagers()()
 	ctx := context.Background()
 
@@ -197,47 +186,48 @@ func TestBackupCreateVerifyDeleteThroughAnyNode(t *testing.T) {
 	require.Eventually(t, func() bool {
 		status = s.waitIdle()
 		return len(status.Backups) == 1 && status.Backups[0].Verified != 0
-	}, time.Minute, 10*time.Millisecond, "the first one is made at once, and read back")
+	}, time.Minute, 10*time.Millisecond, "the first backup is taken and verified immediately")
 	first := status.Backups[0]
 	require.Nil(t, status.Problem)
 	require.EqualValues(t, 1, first.Keys)
 	require.Equal(t, first.Taken, status.ArchivedTo)
 	require.Greater(t, status.Next, first.Taken)
 
-	require.Equal(t, "+OK\r\n", s.nodes[0].do("SET", "pear", "2"))
+	require.Equal(t, "+OK\r\n", s.nodes[0].Do("SET", "pear", "2"))
 	for i, member := range s.nodes {
 		name := fmt.Sprintf("by-%d", i)
-		_, err := member.backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: name})
+		_, err := member.Server.Backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: name})
 		require.NoError(t, err)
 		status = s.waitIdle()
 		require.Equal(t, name, status.Backups[0].Name)
 		require.EqualValues(t, 2, status.Backups[0].Keys)
-		_, err = member.backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: name})
+		_, err = member.Server.Backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: name})
 		require.ErrorIs(t, err, cluster.ErrConflict)
 	}
-	_, err := s.nodes[0].backups.StartBackup(ctx, cluster.StartBackup{ClusterID: "another"})
+	_, err := s.nodes[0].Server.Backups.StartBackup(ctx, cluster.StartBackup{ClusterID: "another"})
 	require.ErrorIs(t, err, cluster.ErrWrongCluster)
-	_, err = s.nodes[0].backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: "../x"})
+	_, err = s.nodes[0].Server.Backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.id, Name: "../x"})
 	require.ErrorIs(t, err, cluster.ErrInvalid)
 
-	_, err = s.nodes[2].backups.VerifyBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "latest"})
+	_, err = s.nodes[2].Server.Backups.VerifyBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "latest"})
 	require.NoError(t, err)
 	status = s.waitIdle()
 	require.NotZero(t, status.Backups[0].Verified)
-	require.NoError(t, s.nodes[2].backups.DeleteBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "by-1"}))
+	require.NoError(t, s.nodes[2].Server.Backups.DeleteBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "by-1"}))
 	require.Len(t, s.waitIdle().Backups, 3)
-	require.ErrorIs(t, s.nodes[0].backups.DeleteBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "by-1"}), cluster.ErrNotFound)
+	require.ErrorIs(t, s.nodes[0].Server.Backups.DeleteBackup(ctx, cluster.NamedBackup{ClusterID: s.id, Name: "by-1"}), cluster.ErrNotFound)
 
-	found, err := s.nodes[1].backups.FindBackup(ctx, cluster.RestoreRequest{Place: status.Settings.Place})
+	found, err := s.nodes[1].Server.Backups.FindBackup(ctx, cluster.RestoreRequest{Location: status.Settings.Location})
 	require.NoError(t, err)
 	require.Equal(t, s.id+"/by-2", found.Restore.Backup)
 }
 
 // TestBackupIsCompleteOrAbsent fails the write, or stops the backup managers, at each object in turn.
 func TestBackupIsCompleteOrAbsent(t *testing.T) {
+	t.Parallel()
 	s := newBackupCluster(t, cluster.Backups{})
 	for i := range 20 {
-		require.Equal(t, "+OK\r\n", s.nodes[0].do("SET", strconv.Itoa(i), "v"))
+		require.Equal(t, "+OK\r\n", s.nodes[0].Do("SET", strconv.Itoa(i), "v"))
 	}
 	isComplete := func(name string) bool {
 		backups, err := backup.List(context.Background(), s.location, s.id)
@@ -260,7 +250,7 @@ func TestBackupIsCompleteOrAbsent(t *testing.T) {
 		if strings.HasSuffix(object, ".zst") {
 			restarted.Do(func() {
 				for _, member := range s.nodes {
-					require.NoError(t, member.node.ReleaseSnapshots(context.Background(), path.Base(path.Dir(object))))
+					require.NoError(t, member.Node.Backups().ReleaseSnapshots(context.Background(), path.Base(path.Dir(object))))
 				}
 			})
 		}
@@ -268,7 +258,7 @@ func TestBackupIsCompleteOrAbsent(t *testing.T) {
 	}
 	s.beforeWrite.Store(&forget)
 	stop := s.runManagers()
-	_, err := s.nodes[0].backups.StartBackup(context.Background(), cluster.StartBackup{ClusterID: s.id, Name: "restarted"})
+	_, err := s.nodes[0].Server.Backups.StartBackup(context.Background(), cluster.StartBackup{ClusterID: s.id, Name: "restarted"})
 	require.NoError(t, err)
 	require.Nil(t, s.waitIdle().Problem)
 	require.True(t, isComplete("restarted"))
@@ -289,18 +279,19 @@ func TestBackupIsCompleteOrAbsent(t *testing.T) {
 				return fmt.Errorf("no room: %w", bucket.ErrFull)
 			}
 			s.beforeWrite.Store(&before)
-			_, err := s.nodes[0].backups.StartBackup(context.Background(), cluster.StartBackup{ClusterID: s.id, Name: name})
+			_, err := s.nodes[0].Server.Backups.StartBackup(context.Background(), cluster.StartBackup{ClusterID: s.id, Name: name})
 			if stopManagers {
 				require.NoError(t, err)
 				require.Eventually(t, func() bool {
-					status, err := s.nodes[0].backups.BackupsStatus(context.Background())
+					status, err := s.nodes[0].Server.Backups.BackupsStatus(context.Background())
 					require.NoError(t, err)
 					return objects.Load() >= int64(at) || status.Running == nil
 				}, time.Minute, time.Millisecond)
 				stop() // stop all managers, so that none takes over
 				s.beforeWrite.Store(nil)
 				stop = s.runManagers()
-				require.Eventually(t, func() bool { return s.waitIdle() != nil && isComplete(name) }, time.Minute, 5*time.Millisecond, "made again by the next keeper")
+				require.Eventually(t, func() bool { return s.waitIdle() != nil && isComplete(name) }, time.Minute, 5*time.Millisecond,
+					"the next backup manager repeats the backup")
 				stop()
 				if objects.Load() < int64(at) {
 					break
@@ -329,13 +320,13 @@ func TestBackupIsCompleteOrAbsent(t *testing.T) {
 func TestPeerCallsCheckRecipient(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3, 1, 3)
-	m, _ := nodes[0].node.Cluster()
-	member := *m.Member(nodes[1].node.ID())
+	m, _ := nodes[0].Node.Cluster()
+	member := *m.Member(nodes[1].Node.ID())
 	_, err := admin.NewPeer(m.ClusterID, &member, nil, nil).LedPartitions(context.Background())
 	require.NoError(t, err)
 	_, err = admin.NewPeer("another", &member, nil, nil).LedPartitions(context.Background())
 	require.ErrorIs(t, err, cluster.ErrWrongCluster)
-	member.PeerAddress = nodes[2].peer
+	member.PeerAddress = nodes[2].Options.PeerAddress
 	_, err = admin.NewPeer(m.ClusterID, &member, nil, nil).LedPartitions(context.Background())
 	require.ErrorIs(t, err, cluster.ErrConflict)
 }

@@ -47,7 +47,8 @@ func Trace(tracer trace.Tracer, api http.Handler) http.Handler {
 // isServerError reports whether code indicates a server fault rather than a client error.
 func isServerError(code connect.Code) bool {
 	switch code {
-	case connect.CodeUnavailable, connect.CodeAborted, connect.CodeInternal, connect.CodeUnknown, connect.CodeDeadlineExceeded, connect.CodeResourceExhausted:
+	case connect.CodeUnavailable, connect.CodeAborted, connect.CodeInternal, connect.CodeUnknown, connect.CodeDeadlineExceeded,
+		connect.CodeResourceExhausted:
 		return true
 	}
 	return false

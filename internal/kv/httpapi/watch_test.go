@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/operations"
 )
 
 func watchKey(key string) *kvv1.WatchRequest {
@@ -34,14 +34,14 @@ type watcher struct {
 }
 
 // watch starts a watch and returns once it is established.
-func (s *testNode) watch(r *kvv1.WatchRequest) *watcher {
-	s.t.Helper()
+func (n *testNode) watch(r *kvv1.WatchRequest) *watcher {
+	n.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
-	s.t.Cleanup(cancel)
-	stream, err := s.kv.Watch(ctx, r)
-	require.NoError(s.t, err)
-	s.t.Cleanup(func() { stream.Close() })
-	w := &watcher{t: s.t, stream: stream}
+	n.t.Cleanup(cancel)
+	stream, err := n.kv.Watch(ctx, r)
+	require.NoError(n.t, err)
+	n.t.Cleanup(func() { stream.Close() })
+	w := &watcher{t: n.t, stream: stream}
 	w.receive()
 	return w
 }
@@ -145,17 +145,19 @@ func TestWatchIsExactlyOnceAcrossLeaderChanges(t *testing.T) {
 		}
 	}
 	require.NoError(t, <-done)
-	require.Greater(t, terms(nodes[0]), before+2, "no leadership was handed over: nothing was shown")
+	require.Greater(t, terms(nodes[0]), before+2, "the test needs at least one leadership transfer")
 	for key := range values {
 		got, err := nodes[1].kv.Get(ctx, get(key))
 		require.NoError(t, err)
-		require.Equal(t, string(got.Item.Value), strconv.Itoa(values[key]))
+		for string(got.Item.Value) != strconv.Itoa(values[key]) { // its partition may be behind the one that had the last write
+			check(w.next(1))
+		}
 	}
 }
 
 // terms returns the sum of the terms that a node knows.
 func terms(s *testNode) (sum uint64) {
-	placement, _ := s.node.Placement()
+	placement, _ := s.Node.Placement()
 	for _, l := range placement.Leaders {
 		sum += l.Term
 	}
@@ -175,18 +177,18 @@ func changeLeaders(nodes []*testNode) {
 // transferAll starts a leadership transfer for every partition.
 func transferAll(nodes []*testNode) {
 	for _, s := range nodes {
-		status, err := s.node.Status(context.Background())
+		status, err := s.Node.Status(context.Background())
 		if err != nil {
 			continue
 		}
-		placement, _ := s.node.Placement()
+		placement, _ := s.Node.Placement()
 		for _, r := range status.Replicas {
 			if r.Role != cluster.RoleLeader {
 				continue
 			}
 			for _, v := range r.Config.Voters {
 				if v.ID != r.ID {
-					_ = s.node.TransferLeader(context.Background(), cluster.TransferLeader{
+					_ = s.Node.TransferLeader(context.Background(), cluster.TransferLeader{
 						ClusterID: placement.Map.ClusterID, Partition: r.Partition, To: v.ID,
 					})
 					break
@@ -268,12 +270,12 @@ func TestWatchHasNoGapWhilePartitionMoves(t *testing.T) {
 		old := replicaOf(t, from)
 		target, id := nodes[to], old.Config.NextReplicaID
 		clusterID := clusterIDOf(from)
-		require.NoError(t, target.node.CreateReplica(ctx, cluster.CreateReplica{ClusterID: clusterID, ID: id}))
+		require.NoError(t, target.Node.CreateReplica(ctx, cluster.CreateReplica{ClusterID: clusterID, ID: id}))
 		change := func(c cluster.ChangeConfig) {
 			c.ClusterID, c.ExpectedIndex = clusterID, replicaOf(t, from).Config.Index
-			require.NoError(t, from.node.ChangeConfig(ctx, c))
+			require.NoError(t, from.Node.ChangeConfig(ctx, c))
 		}
-		change(cluster.ChangeConfig{AddLearners: []cluster.Replica{{ID: id, Node: target.node.ID()}}})
+		change(cluster.ChangeConfig{AddLearners: []cluster.Replica{{ID: id, Node: target.Node.ID()}}})
 		write(20)
 		require.Eventually(t, func() bool {
 			leader := replicaOf(t, from)
@@ -287,17 +289,17 @@ func TestWatchHasNoGapWhilePartitionMoves(t *testing.T) {
 		change(cluster.ChangeConfig{Promote: []uint64{id}})
 		write(20)
 		require.Eventually(t, func() bool {
-			_ = from.node.TransferLeader(ctx, cluster.TransferLeader{ClusterID: clusterID, To: id})
-			placement, _ := target.node.Placement()
-			return placement.Leaders[0].Leader.Node == target.node.ID()
+			_ = from.Node.TransferLeader(ctx, cluster.TransferLeader{ClusterID: clusterID, To: id})
+			placement, _ := target.Node.Placement()
+			return placement.Leaders[0].Leader.Node == target.Node.ID()
 		}, time.Minute, 50*time.Millisecond)
 		write(20)
 		require.Eventually(t, func() bool {
 			config := replicaOf(t, target).Config
-			_ = target.node.ChangeConfig(ctx, cluster.ChangeConfig{ClusterID: clusterID, ExpectedIndex: config.Index, Remove: []uint64{old.ID}})
+			_ = target.Node.ChangeConfig(ctx, cluster.ChangeConfig{ClusterID: clusterID, ExpectedIndex: config.Index, Remove: []uint64{old.ID}})
 			return len(config.Voters) == 1
 		}, time.Minute, 50*time.Millisecond)
-		require.NoError(t, from.node.RemoveReplica(ctx, cluster.RemoveReplica{ClusterID: clusterID, ID: old.ID}))
+		require.NoError(t, from.Node.RemoveReplica(ctx, cluster.RemoveReplica{ClusterID: clusterID, ID: old.ID}))
 		write(20)
 	}
 }
@@ -351,38 +353,16 @@ func TestWatchContinuesAcrossSplits(t *testing.T) {
 	require.Len(t, partitions, 4)
 }
 
-// split splits a partition and waits until all nodes know the child's leader.
-func split(t *testing.T, nodes []*testNode, parent uint32) {
-	t.Helper()
-	placement, _ := nodes[0].node.Placement()
-	m, times := placement.Map.Clone(), placement.Division.SplitCounts[parent]
-	into := uint32(m.Count())
-	m.Revision++
-	m.Splits = append(m.Splits, ring.Split{Parent: parent})
-	for _, s := range nodes {
-		require.NoError(t, s.node.PublishMap(context.Background(), m))
-	}
-	require.Eventually(t, func() bool {
-		known := true
-		for _, s := range nodes { // succeeds only on the leader
-			_ = s.node.SplitPartition(context.Background(), cluster.SplitPartition{ClusterID: m.ClusterID, Partition: parent, Into: into, Splits: times})
-			placement, _ := s.node.Placement()
-			known = known && placement.Leaders[into].Leader.Node != ""
-		}
-		return known
-	}, time.Minute, 10*time.Millisecond)
-}
-
 // replicaOf returns the status of a node's replica of partition 0.
 func replicaOf(t *testing.T, s *testNode) cluster.ReplicaStatus {
-	status, err := s.node.Status(context.Background())
+	status, err := s.Node.Status(context.Background())
 	require.NoError(t, err)
 	require.Len(t, status.Replicas, 1)
 	return status.Replicas[0]
 }
 
 func clusterIDOf(s *testNode) string {
-	placement, _ := s.node.Placement()
+	placement, _ := s.Node.Placement()
 	return placement.Map.ClusterID
 }
 
@@ -403,15 +383,19 @@ func TestInvalidWatchErrors(t *testing.T) {
 	s, ctx := startCluster(t, 1, 2, 1)[0], context.Background()
 	token := s.watch(watchPrefix("")).token
 	for want, r := range map[string]*kvv1.WatchRequest{
-		"no target":            {},
-		"after_version":        with(watchPrefix("p"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: 1} }),
-		"invalid resume_token": with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: []byte("x")} }),
-		"another key":          with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: token} }),
-		"heartbeat is":         with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Heartbeat = durationpb.New(time.Millisecond) }),
-		"another cluster": with(watchKey("k"), func(r *kvv1.WatchRequest) {
-			r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: append([]byte{positionFormat}, make([]byte, 8)...)}
+		"no target":     {},
+		"after_version": with(watchPrefix("p"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: 1} }),
+		"invalid resume_token": with(watchKey("k"), func(r *kvv1.WatchRequest) {
+			r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: []byte("x")}
 		}),
-		"has not reached revision 99": with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: 99} }),
+		"another key":  with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: token} }),
+		"heartbeat is": with(watchKey("k"), func(r *kvv1.WatchRequest) { r.Heartbeat = durationpb.New(time.Millisecond) }),
+		"another cluster": with(watchKey("k"), func(r *kvv1.WatchRequest) {
+			r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: operations.ResumeToken{}.Encode()}
+		}),
+		"has not reached revision 99": with(watchKey("k"), func(r *kvv1.WatchRequest) {
+			r.Start = &kvv1.WatchRequest_AfterVersion{AfterVersion: 99}
+		}),
 	} {
 		stream, err := s.kv.Watch(ctx, r)
 		require.NoError(t, err)

@@ -23,64 +23,64 @@ type collection struct {
 
 // open initializes a zero accessor for a key that is missing or has the given kind. Accessors are large, so they are
 // initialized in place.
-func (o *collection) open(st *store.Store, key []byte, kind store.Kind, it store.Item) {
-	o.st, o.key, o.kind = st, key, kind
+func (c *collection) open(st *store.Store, key []byte, kind store.Kind, it store.Item) {
+	c.st, c.key, c.kind = st, key, kind
 	if it.Exists() {
-		o.exists, o.expireAt = true, it.ExpireAt
-		o.c.Read(it)
+		c.exists, c.expireAt = true, it.ExpireAt
+		c.c.Read(it)
 	}
-	o.elements.packed, o.elements.large = o.c.Packed, o.c.IsLarge()
-	o.elements.tree = st.Tree(kind, 0, o.c.Trees[0])
+	c.elements.packed, c.elements.large = c.c.Packed, c.c.IsLarge()
+	c.elements.tree = st.Tree(key, kind, 0, c.c.Trees[0])
 	if kind != store.SortedSet && kind != store.Stream {
-		o.elements.bufferSource = st
+		c.elements.bufferSource = st
 	}
 }
 
 // Exists reports whether the key existed when the accessor was opened or last saved.
-func (o *collection) Exists() bool { return o.exists }
+func (c *collection) Exists() bool { return c.exists }
 
 // Mark returns five type-specific bits that are stored with the key. They are 0 for a new key.
-func (o *collection) Mark() uint8 { return o.c.TypeFlags }
+func (c *collection) Mark() uint8 { return c.c.TypeFlags }
 
 // SetMark sets the bits returned by Mark.
-func (o *collection) SetMark(mark uint8) {
-	if o.c.TypeFlags != mark {
-		o.c.TypeFlags, o.changed = mark, true
+func (c *collection) SetMark(mark uint8) {
+	if c.c.TypeFlags != mark {
+		c.c.TypeFlags, c.changed = mark, true
 	}
 }
 
 // LenUpperBound returns an upper bound on the number of elements, without the cost of counting packed ones.
-func (o *collection) LenUpperBound() int {
-	if o.elements.large {
-		return o.elements.len()
+func (c *collection) LenUpperBound() int {
+	if c.elements.large {
+		return c.elements.len()
 	}
-	return len(o.elements.packed)
+	return len(c.elements.packed)
 }
 
 // Save writes the modifications, if any, to the store as a single change of the key. It invalidates slices that the
 // accessor returned earlier.
-func (o *collection) Save() {
-	if !o.changed {
+func (c *collection) Save() {
+	if !c.changed {
 		return
 	}
-	o.changed = false
-	if o.elements.len() == 0 {
-		if o.exists {
-			o.st.DeleteEmpty(o.key)
+	c.changed = false
+	if c.elements.len() == 0 {
+		if c.exists {
+			c.st.DeleteEmpty(c.key)
 		}
-		o.exists = false
-		o.releaseBuffer(nil)
+		c.exists = false
+		c.releaseBuffer(nil)
 		return
 	}
-	o.c.Packed, o.c.Trees[0] = o.elements.packed, o.elements.tree.Root
-	o.st.Put(o.key, o.kind, &o.c, o.expireAt)
-	o.exists = true
-	o.releaseBuffer(o.c.Packed)
+	c.c.Packed, c.c.Trees[0] = c.elements.packed, c.elements.tree.Root
+	c.st.Put(c.key, c.kind, &c.c, c.expireAt)
+	c.exists = true
+	c.releaseBuffer(c.c.Packed)
 }
 
 // releaseBuffer returns a borrowed edit buffer to the store and continues with packed, which holds the same elements.
-func (o *collection) releaseBuffer(packed tree.Elements) {
-	if e := &o.elements; e.owned && e.bufferSource != nil {
+func (c *collection) releaseBuffer(packed tree.Elements) {
+	if e := &c.elements; e.owned && e.bufferSource != nil {
 		e.bufferSource.PutBuffer(e.packed)
 		e.packed, e.owned = packed, false
 	}

@@ -28,12 +28,12 @@ type settingsReader struct {
 	changed bool
 }
 
-func (p *settingsReader) setting(name string) int {
-	n, err := strconv.Atoi(string(p.st.Metadata(store.Settings, name)))
+func (r *settingsReader) setting(name string) int {
+	n, err := strconv.Atoi(string(r.st.Metadata(store.Settings, name)))
 	if err != nil {
 		return EncodingDefaults[name]
 	}
-	p.changed = true
+	r.changed = true
 	return n
 }
 

@@ -38,7 +38,8 @@ func TestEncodingsMatchRedis(t *testing.T) {
 		{"listpack", []string{long[:64]}},
 		{"hashtable", []string{long}},
 	} {
-		require.Equal(t, test.encoding, set(test.members...).Encoding(), "%d members, the last one %q", len(test.members), test.members[len(test.members)-1])
+		require.Equal(t, test.encoding, set(test.members...).Encoding(), "%d members, the last one %q",
+			len(test.members), test.members[len(test.members)-1])
 	}
 	s := set("a", long)
 	s.Remove([]byte(long))

@@ -30,7 +30,7 @@ const timeBytes = 8
 // fields have expired.
 func OpenHash(st *store.Store, key []byte, it store.Item, now int64) (h Hash) {
 	h.open(st, key, store.Hash, it)
-	h.now, h.expiries = now, st.Tree(store.Hash, 1, h.c.Trees[1])
+	h.now, h.expiries = now, st.Tree(key, store.Hash, 1, h.c.Trees[1])
 	return h
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/test/long"
 )
 
 // storePair holds two stores that receive the same operations. The second is occasionally rebuilt from a snapshot, like a
@@ -93,12 +94,7 @@ func (p *storePair) name() []byte {
 	return fmt.Appendf(nil, "name%d", n)
 }
 
-func steps() int {
-	if testing.Short() {
-		return 1000
-	}
-	return 5000
-}
+func steps() int { return long.Pick(1000, 5000) }
 
 func TestListMatchesModel(t *testing.T) {
 	for seed := range uint64(3) {

@@ -95,6 +95,64 @@ func TestRollbackRestoresState(t *testing.T) {
 	}
 }
 
+// An inner rollback must match never having made its changes, and an outer one must also undo committed inner changes.
+func TestNestedRollback(t *testing.T) {
+	for seed := range uint64(8) {
+		p := newPair(t, seed)
+		mutate := func() {
+			for range p.random.IntN(12) {
+				randomMutation(p.random, p.a)
+			}
+		}
+		for range 20 {
+			mutate()
+			outer := p.a.Hash()
+			p.a.Begin()
+			for range 3 {
+				mutate()
+				inner := p.a.Hash()
+				p.a.Begin()
+				if mutate(); p.random.IntN(2) == 0 {
+					p.a.Commit()
+					continue
+				}
+				p.a.Rollback()
+				require.Equal(t, inner, p.a.Hash())
+			}
+			if mutate(); p.random.IntN(3) == 0 {
+				p.a.Commit()
+			} else {
+				p.a.Rollback()
+				require.Equal(t, outer, p.a.Hash())
+			}
+		}
+		p.b = restored(t, p.a)
+		for i := range 6 {
+			p.a.Delete(fmt.Appendf(nil, "key%d", i))
+		}
+		p.requireEmptyAfterDelete()
+	}
+}
+
+func TestLogicalSizeIsTheSameOnAllReplicas(t *testing.T) {
+	st, random, differing := store.New(1), rand.New(rand.NewPCG(1, 2)), 0
+	for range 40 {
+		for range 10 {
+			randomMutation(random, st)
+		}
+		other := restored(t, st)
+		st.Scan(0, 100, func(key []byte, it store.Item) bool {
+			same, _ := other.Get(key)
+			require.Equal(t, st.LogicalSizeOf(key, it), other.LogicalSizeOf(key, same))
+			if st.SizeOf(key, it) != other.SizeOf(key, same) {
+				differing++
+			}
+			return true
+		})
+	}
+	require.Positive(t, differing, "the replicas should have divided some collection differently")
+}
+
 func restored(t *testing.T, from *store.Store) *store.Store {
 	var b bytes.Buffer
 	s := from.Snapshot()

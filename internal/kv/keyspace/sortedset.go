@@ -20,7 +20,7 @@ type SortedSet struct {
 // OpenSortedSet opens a key that holds a sorted set, or does not exist.
 func OpenSortedSet(st *store.Store, key []byte, it store.Item) (s SortedSet) {
 	s.open(st, key, store.SortedSet, it)
-	s.members = st.Tree(store.SortedSet, 1, s.c.Trees[1])
+	s.members = st.Tree(key, store.SortedSet, 1, s.c.Trees[1])
 	return s
 }
 

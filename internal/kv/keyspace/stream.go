@@ -13,7 +13,7 @@ import (
 // The key's record starts with a head element, which holds counters (see appendNumber) and the field names that most
 // entries share. The remaining elements are, in this order:
 //
-//	0 ...             consumer group state; see stream_group.go
+//	0 ...             consumer groups and producers; see stream_group.go and stream_idempotency.go
 //	ID 0 values       an entry with the shared field names
 //	ID n fields       an entry with n other fields, as names and values
 type Stream struct {
@@ -251,15 +251,21 @@ func (s *Stream) LastEntryID() (id ID) {
 
 // Delete removes an entry and reports whether it existed.
 func (s *Stream) Delete(id ID) bool {
+	existed := s.Trim(id)
+	if existed && id.Compare(s.state.Deleted) > 0 {
+		s.state.Deleted = id
+	}
+	return existed
+}
+
+// Trim is like Delete, but does not raise StreamState.Deleted.
+func (s *Stream) Trim(id ID) bool {
 	var buf [20]byte
 	if !(prefixIndex{&s.elements}).remove(appendID(buf[:0], id)) {
 		return false
 	}
 	s.length--
 	s.changed = true
-	if id.Compare(s.state.Deleted) > 0 {
-		s.state.Deleted = id
-	}
 	return true
 }
 

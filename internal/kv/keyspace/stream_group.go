@@ -5,11 +5,12 @@ import "bytes"
 // Consumer group elements start with a zero byte, so they sort before all entries, followed by a tag. Each group and
 // consumer has a number by which other elements refer to it:
 //
-//	tagGroup         name               a group: its number, Last, Read+1
+//	tagGroup         name               a group: its number, Last, Read+1, and 1 if it is indexed
 //	tagConsumer      group name         a consumer: its number, Seen, Active+1
 //	tagConsumerName  group consumer     the consumer's name
-//	tagPending       group ID           a pending entry: owner, delivery time, delivery count
+//	tagPending       group ID           a pending entry: owner, delivery time, delivery count, and its order if indexed
 //	tagOwned         group consumer ID  an index of pending entries by consumer
+//	tagByTime        group time order   an index of pending entries by delivery time: the ID; see stream_claim.go
 //
 // To preserve sort order, a name is terminated by the bytes 0 1, and a zero byte in it is escaped as 0 255.
 const (
@@ -18,6 +19,13 @@ const (
 	tagConsumerName
 	tagPending
 	tagOwned
+	tagByTime
+
+	// See stream_idempotency.go.
+	tagIdempotency
+	tagMessage
+	tagMessageByProducer
+	tagMessageByAge
 )
 
 // Group is a consumer group.
@@ -25,13 +33,14 @@ type Group struct {
 	// Last is the ID of the last entry delivered to the group.
 	Last ID
 	// Read is the number of entries up to Last, counted from the first ever added, or -1 if unknown.
-	Read   int64
-	number uint64 // 0 until the group is stored
+	Read    int64
+	number  uint64 // 0 until the group is stored
+	indexed bool   // see IndexByTime
 }
 
 // Consumer is a member of a consumer group.
 type Consumer struct {
-	// Seen is the time of the consumer's last attempted read, and Active that of its last successful one, or -1 if
+	// Seen is the time of the consumer's last attempted read, and Active the time of its last successful read, or -1 if
 	// there was none. Both are in milliseconds since the Unix epoch.
 	Seen, Active int64
 	number       uint64
@@ -44,7 +53,8 @@ type Pending struct {
 	// deliveries.
 	Delivered int64
 	Count     uint64
-	owner     uint64
+	owner     uint64 // 0 if the entry is released
+	order     uint64 // position among the entries with the same delivery time, in an indexed group
 }
 
 func keyOf(kind byte, numbers ...uint64) []byte {
@@ -65,13 +75,13 @@ func appendName(dst, name []byte) []byte {
 }
 
 // name consumes and unescapes a name.
-func (b *numberReader) name() []byte {
-	end := bytes.Index(*b, []byte{0, 1})
+func (r *numberReader) name() []byte {
+	end := bytes.Index(*r, []byte{0, 1})
 	if end < 0 {
-		end = len(*b)
+		end = len(*r)
 	}
-	name := []byte(*b)[:end:end]
-	*b = (*b)[min(end+2, len(*b)):]
+	name := []byte(*r)[:end:end]
+	*r = (*r)[min(end+2, len(*r)):]
 	if bytes.IndexByte(name, 0) >= 0 {
 		name = bytes.ReplaceAll(name, []byte{0, 0xff}, []byte{0})
 	}
@@ -126,7 +136,7 @@ func (s *Stream) count(prefix []byte) int {
 }
 
 func groupOf(b numberReader) Group {
-	return Group{number: b.next(), Last: b.id(), Read: int64(b.next()) - 1}
+	return Group{number: b.next(), Last: b.id(), Read: int64(b.next()) - 1, indexed: b.next() != 0}
 }
 
 // Group returns the named group and whether it exists.
@@ -144,12 +154,16 @@ func (s *Stream) PutGroup(name []byte, g *Group) {
 		s.lastNumber++
 		g.number = s.lastNumber
 	}
-	s.put(appendName(keyOf(tagGroup), name), g.number, g.Last.Ms, g.Last.Seq, uint64(g.Read+1))
+	numbers := []uint64{g.number, g.Last.Ms, g.Last.Seq, uint64(g.Read + 1), 1}
+	if !g.indexed {
+		numbers = numbers[:4]
+	}
+	s.put(appendName(keyOf(tagGroup), name), numbers...)
 }
 
 // DropGroup removes a group with its consumers and pending entries.
 func (s *Stream) DropGroup(name []byte, g *Group) {
-	for _, kind := range []byte{tagConsumer, tagConsumerName, tagPending, tagOwned} {
+	for _, kind := range []byte{tagConsumer, tagConsumerName, tagPending, tagOwned, tagByTime} {
 		s.removePrefix(keyOf(kind, g.number))
 	}
 	s.remove(appendName(keyOf(tagGroup), name))
@@ -194,18 +208,20 @@ func (s *Stream) PutConsumer(g *Group, name []byte, c *Consumer) {
 
 // DropConsumer removes a consumer and its pending entries, and returns the number of those entries.
 func (s *Stream) DropConsumer(g *Group, name []byte, c *Consumer) (pending int) {
-	var ids []ID
+	var owned []Pending
 	s.EachOwned(g, c, ID{}, func(p *Pending) bool {
-		ids = append(ids, p.ID)
+		owned = append(owned, *p)
 		return true
 	})
-	for _, id := range ids {
-		s.remove(keyOf(tagPending, g.number, id.Ms, id.Seq))
+	for i := range owned {
+		p := &owned[i]
+		s.remove(keyOf(tagPending, g.number, p.ID.Ms, p.ID.Seq))
+		s.unindex(g, p)
 	}
 	s.removePrefix(keyOf(tagOwned, g.number, c.number))
 	s.remove(keyOf(tagConsumerName, g.number, c.number))
 	s.remove(appendName(keyOf(tagConsumer, g.number), name))
-	return len(ids)
+	return len(owned)
 }
 
 // Consumers returns the number of consumers in a group.
@@ -221,28 +237,47 @@ func (s *Stream) EachConsumer(g *Group, f func(name []byte, c *Consumer) bool) {
 	})
 }
 
-// Owner returns the name of the consumer that owns a pending entry.
+// Owner returns the name of the consumer that owns a pending entry, or nil if the entry is released.
 func (s *Stream) Owner(g *Group, p *Pending) []byte {
 	name, _ := s.find(keyOf(tagConsumerName, g.number, p.owner))
 	return name
+}
+
+func pendingOf(id ID, b numberReader) Pending {
+	return Pending{ID: id, owner: b.next(), Delivered: int64(b.next()), Count: b.next(), order: b.next()}
 }
 
 // Pending returns the group's pending entry with the given ID and whether it exists.
 func (s *Stream) Pending(g *Group, id ID) (p Pending, exists bool) {
 	b, exists := s.find(keyOf(tagPending, g.number, id.Ms, id.Seq))
 	if exists {
-		p = Pending{ID: id, owner: b.next(), Delivered: int64(b.next()), Count: b.next()}
+		p = pendingOf(id, b)
 	}
 	return p, exists
 }
 
 // Deliver records p as pending for consumer c, taking it from its previous owner if necessary.
 func (s *Stream) Deliver(g *Group, c *Consumer, p Pending) {
-	if old, exists := s.Pending(g, p.ID); exists && old.owner != c.number {
-		s.remove(keyOf(tagOwned, g.number, old.owner, p.ID.Ms, p.ID.Seq))
+	p.owner = c.number
+	s.putPending(g, p)
+}
+
+func (s *Stream) putPending(g *Group, p Pending) {
+	if old, exists := s.Pending(g, p.ID); exists {
+		if old.owner != p.owner {
+			s.remove(keyOf(tagOwned, g.number, old.owner, p.ID.Ms, p.ID.Seq))
+		}
+		s.unindex(g, &old)
 	}
-	s.put(keyOf(tagPending, g.number, p.ID.Ms, p.ID.Seq), c.number, uint64(p.Delivered), p.Count)
-	s.put(keyOf(tagOwned, g.number, c.number, p.ID.Ms, p.ID.Seq))
+	key := keyOf(tagPending, g.number, p.ID.Ms, p.ID.Seq)
+	if g.indexed {
+		s.put(key, p.owner, uint64(p.Delivered), p.Count, s.index(g, &p))
+	} else {
+		s.put(key, p.owner, uint64(p.Delivered), p.Count)
+	}
+	if !p.IsReleased() {
+		s.put(keyOf(tagOwned, g.number, p.owner, p.ID.Ms, p.ID.Seq))
+	}
 }
 
 // Acknowledge removes an entry from the group's pending entries and reports whether it was pending.
@@ -251,6 +286,7 @@ func (s *Stream) Acknowledge(g *Group, id ID) bool {
 	if exists {
 		s.remove(keyOf(tagPending, g.number, id.Ms, id.Seq))
 		s.remove(keyOf(tagOwned, g.number, p.owner, id.Ms, id.Seq))
+		s.unindex(g, &p)
 	}
 	return exists
 }
@@ -266,7 +302,8 @@ func (s *Stream) NumOwned(g *Group, c *Consumer) int {
 // EachPending calls f for each pending entry of a group with an ID of at least from, until f returns false.
 func (s *Stream) EachPending(g *Group, from ID, f func(*Pending) bool) {
 	s.eachWithPrefix(keyOf(tagPending, g.number), keyOf(tagPending, g.number, from.Ms, from.Seq), func(b numberReader) bool {
-		p := Pending{ID: b.id(), owner: b.next(), Delivered: int64(b.next()), Count: b.next()}
+		id := b.id()
+		p := pendingOf(id, b)
 		return f(&p)
 	})
 }

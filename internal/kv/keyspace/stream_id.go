@@ -74,24 +74,24 @@ func appendID(dst []byte, id ID) []byte { return appendNumber(appendNumber(dst, 
 // numberReader decodes an element from the front. Reading past the end yields 0.
 type numberReader []byte
 
-func (b *numberReader) next() (n uint64) {
-	if len(*b) == 0 {
+func (r *numberReader) next() (n uint64) {
+	if len(*r) == 0 {
 		return 0
 	}
-	first := int((*b)[0])
-	*b = (*b)[1:]
+	first := int((*r)[0])
+	*r = (*r)[1:]
 	if first <= maxShort+1 {
 		return uint64(max(first-1, 0))
 	}
-	size := min(first-maxShort-1, len(*b))
-	for _, digit := range (*b)[:size] {
+	size := min(first-maxShort-1, len(*r))
+	for _, digit := range (*r)[:size] {
 		n = n<<8 | uint64(digit)
 	}
-	*b = (*b)[size:]
+	*r = (*r)[size:]
 	return n
 }
 
-func (b *numberReader) id() ID {
-	ms := b.next()
-	return ID{ms, b.next()}
+func (r *numberReader) id() ID {
+	ms := r.next()
+	return ID{ms, r.next()}
 }

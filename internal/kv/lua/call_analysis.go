@@ -22,7 +22,9 @@ type callAnalysis struct {
 }
 
 // callGlobals are the global variables through which a script can reach redis.call.
-var callGlobals = map[string]bool{"redis": true, "server": true, "_G": true, "getfenv": true, "setfenv": true, "load": true, "loadstring": true}
+var callGlobals = map[string]bool{
+	"redis": true, "server": true, "_G": true, "getfenv": true, "setfenv": true, "load": true, "loadstring": true,
+}
 
 // expression records e but not its subexpressions, which the analyzer visits separately.
 func (c *callAnalysis) expression(e ast.Expr) {

@@ -31,11 +31,14 @@ func TestCommandsFindsStaticCalls(t *testing.T) {
 
 func TestCommandsUnknownForDynamicCalls(t *testing.T) {
 	for _, text := range []string{
-		"return redis.call(ARGV[1], KEYS[1])", "return redis.call('G' .. 'ET', KEYS[1])", "return redis['call']('GET', KEYS[1]), redis[ARGV[1]]('DEL', 'k')",
-		"local r = redis; r.call('DEL', 'k')", "return pcall(redis.call, 'DEL', 'k')", "return _G.redis.call('DEL', 'k')", "return _G['red' .. 'is'].call('DEL', 'k')",
+		"return redis.call(ARGV[1], KEYS[1])", "return redis.call('G' .. 'ET', KEYS[1])",
+		"return redis['call']('GET', KEYS[1]), redis[ARGV[1]]('DEL', 'k')",
+		"local r = redis; r.call('DEL', 'k')", "return pcall(redis.call, 'DEL', 'k')", "return _G.redis.call('DEL', 'k')",
+		"return _G['red' .. 'is'].call('DEL', 'k')",
 		"return getfenv().redis.call('DEL', 'k')", "return loadstring(ARGV[1])()", "return load(function() return nil end)", "setfenv(1, {})",
 		"local c = redis.call; local d = c; d('DEL', 'k')", "local c = redis.call; return c(ARGV[1])", "local t = {redis.call}; t[1]('DEL', 'k')",
-		"local c; c = redis.call; c('DEL', 'k')", "local c = redis.call; return pcall(c, 'DEL', 'k')", "return redis:call('DEL')", "local c = redis.call or 1; c('DEL', 'k')",
+		"local c; c = redis.call; c('DEL', 'k')", "local c = redis.call; return pcall(c, 'DEL', 'k')", "return redis:call('DEL')",
+		"local c = redis.call or 1; c('DEL', 'k')",
 		"local function f(c) c('DEL', 'k') end f(redis.call)", "for _, c in pairs(redis) do c('DEL', 'k') end", "return redis.call()",
 		"local c = redis.call; local function f() return c end; f()('DEL', 'k')",
 	} {

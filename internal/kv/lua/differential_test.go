@@ -7,24 +7,21 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/lua"
-	"github.com/ringkv/ringkv/test/need"
+	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/redistest"
 )
 
 var (
 	firstSeed    = flag.Uint64("lua-seed", 1, "seed of the first generated program")
-	programCount = flag.Uint64("lua-programs", 1000, "number of generated programs to compare with Redis")
+	programCount = flag.Uint64("lua-programs", long.Pick[uint64](300, 1000), "number of generated programs to compare with Redis")
 )
 
 // redisServer is a connection to a real Redis.
@@ -34,23 +31,8 @@ type redisServer struct {
 }
 
 func startRedis(t *testing.T) *redisServer {
-	program := need.Program(t, "redis-server", "redis-server")
-	dir, err := os.MkdirTemp("", "lua-") // the path of t.TempDir can be too long for a socket
+	conn, err := net.Dial("tcp", redistest.Start(t))
 	require.NoError(t, err)
-	socket := filepath.Join(dir, "redis.sock")
-	cmd := exec.Command(program, "--port", "0", "--unixsocket", socket, "--save", "", "--dir", dir)
-	cmd.Env = append(os.Environ(), "LC_ALL=C") // strings compare by their bytes
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-		_ = os.RemoveAll(dir)
-	})
-	var conn net.Conn
-	require.Eventually(t, func() bool {
-		conn, err = net.Dial("unix", socket)
-		return err == nil
-	}, time.Minute, 10*time.Millisecond)
 	t.Cleanup(func() { _ = conn.Close() })
 	return &redisServer{conn, bufio.NewReader(conn)}
 }

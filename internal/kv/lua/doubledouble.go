@@ -51,9 +51,10 @@ func (x doubleDouble) sqrt() doubleDouble {
 	return twoSum(r, rest.high/(2*r))
 }
 
+// scaled multiplies x by a power of 2, which is exact.
 func (x doubleDouble) scaled(by float64) doubleDouble {
 	return doubleDouble{float64(x.high * by), float64(x.low * by)}
-} // by is a power of 2
+}
 
 var (
 	one    = doubleDouble{1, 0}
@@ -110,15 +111,15 @@ func exp(x float64) float64 {
 }
 
 func log(x float64) float64 {
-	if word, ok := logSpecial(x); ok {
-		return word
+	if special, ok := logSpecial(x); ok {
+		return special
 	}
 	return logOf(x).high
 }
 
 func log10(x float64) float64 {
-	if word, ok := logSpecial(x); ok {
-		return word
+	if special, ok := logSpecial(x); ok {
+		return special
 	}
 	return logOf(x).div(ln10).high
 }

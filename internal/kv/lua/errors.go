@@ -112,9 +112,9 @@ func raisedAt(err error) string {
 	if !ok {
 		return ""
 	}
-	place, ok := strings.CutPrefix(problem.StackTrace, "at ")
+	position, ok := strings.CutPrefix(problem.StackTrace, "at ")
 	if !ok {
 		return ""
 	}
-	return place
+	return position
 }

@@ -87,45 +87,45 @@ sizes:
 }
 
 // append formats argument n with the given conversion letter and appends it to out.
-func (l formatSpec) append(L *vm.LState, out []byte, letter byte, n int) []byte {
+func (fs formatSpec) append(L *vm.LState, out []byte, letter byte, n int) []byte {
 	switch letter {
 	case 'c':
 		c := argNumber(L, n)
 		if math.Abs(c) >= 1<<31 {
 			c = 0
 		}
-		return l.pad(out, "", cutAtNUL(string([]byte{byte(toInteger(c))})))
+		return fs.pad(out, "", cutAtNUL(string([]byte{byte(toInteger(c))})))
 	case 'd', 'i':
 		i := argInteger(L, n)
 		magnitude := uint64(i)
 		if i < 0 {
 			magnitude = -magnitude
 		}
-		return l.integer(out, l.sign(i < 0), strconv.FormatUint(magnitude, 10))
+		return fs.integer(out, fs.sign(i < 0), strconv.FormatUint(magnitude, 10))
 	case 'u':
-		return l.integer(out, "", strconv.FormatUint(toUnsigned(argNumber(L, n)), 10))
+		return fs.integer(out, "", strconv.FormatUint(toUnsigned(argNumber(L, n)), 10))
 	case 'o':
 		digits := strconv.FormatUint(toUnsigned(argNumber(L, n)), 8)
-		if l.alternate && digits[0] != '0' {
+		if fs.alternate && digits[0] != '0' {
 			digits = "0" + digits
 		}
-		return l.integer(out, "", digits)
+		return fs.integer(out, "", digits)
 	case 'x', 'X':
-		return l.hexadecimal(out, letter, toUnsigned(argNumber(L, n)))
+		return fs.hexadecimal(out, letter, toUnsigned(argNumber(L, n)))
 	case 'e', 'E', 'f', 'g', 'G':
-		return l.float(out, letter, argNumber(L, n))
+		return fs.float(out, letter, argNumber(L, n))
 	case 'q':
 		return quote(out, argString(L, n))
 	case 's':
 		s := argString(L, n)
-		if l.precision < 0 && len(s) >= 100 {
+		if fs.precision < 0 && len(s) >= 100 {
 			return append(out, s...)
 		}
 		s = cutAtNUL(s)
-		if l.precision >= 0 && l.precision < len(s) {
-			s = s[:l.precision]
+		if fs.precision >= 0 && fs.precision < len(s) {
+			s = s[:fs.precision]
 		}
-		return l.pad(out, "", s)
+		return fs.pad(out, "", s)
 	}
 	fail(L, "invalid option '%%%c' to 'format'", letter)
 	return nil
@@ -136,64 +136,64 @@ func cutAtNUL(s string) string {
 	return s
 }
 
-func (l formatSpec) sign(negative bool) string {
+func (fs formatSpec) sign(negative bool) string {
 	switch {
 	case negative:
 		return "-"
-	case l.plus:
+	case fs.plus:
 		return "+"
-	case l.blank:
+	case fs.blank:
 		return " "
 	}
 	return ""
 }
 
-func (l formatSpec) hexadecimal(out []byte, letter byte, n uint64) []byte {
+func (fs formatSpec) hexadecimal(out []byte, letter byte, n uint64) []byte {
 	digits, prefix := strconv.FormatUint(n, 16), ""
-	if l.alternate && n != 0 {
+	if fs.alternate && n != 0 {
 		prefix = "0x"
 	}
 	if letter == 'X' {
 		digits, prefix = strings.ToUpper(digits), strings.ToUpper(prefix)
 	}
-	return l.integer(out, prefix, digits)
+	return fs.integer(out, prefix, digits)
 }
 
-func (l formatSpec) integer(out []byte, prefix, digits string) []byte {
-	if l.precision >= 0 {
-		l.zero = false
-		if l.precision == 0 && digits == "0" {
+func (fs formatSpec) integer(out []byte, prefix, digits string) []byte {
+	if fs.precision >= 0 {
+		fs.zero = false
+		if fs.precision == 0 && digits == "0" {
 			digits = ""
 		}
-		digits = strings.Repeat("0", max(l.precision-len(digits), 0)) + digits
+		digits = strings.Repeat("0", max(fs.precision-len(digits), 0)) + digits
 	}
-	return l.pad(out, prefix, digits)
+	return fs.pad(out, prefix, digits)
 }
 
-func (l formatSpec) float(out []byte, letter byte, f float64) []byte {
-	precision := l.precision
+func (fs formatSpec) float(out []byte, letter byte, f float64) []byte {
+	precision := fs.precision
 	if precision < 0 {
 		precision = 6
 	}
 	if letter|0x20 == 'g' && precision == 0 {
 		precision = 1
 	}
-	sign := l.sign(math.Signbit(f))
+	sign := fs.sign(math.Signbit(f))
 	if word := formatNonFinite(f); word != "" {
-		l.zero = false
+		fs.zero = false
 		if sign = ""; word == "inf" {
-			sign = l.sign(false)
+			sign = fs.sign(false)
 		}
 		if isUpper(letter) {
 			word = strings.ToUpper(word)
 		}
-		return l.pad(out, sign, word)
+		return fs.pad(out, sign, word)
 	}
 	text := strconv.FormatFloat(math.Abs(f), letter, precision, 64)
-	if l.alternate {
+	if fs.alternate {
 		text = withPoint(text, letter, precision)
 	}
-	return l.pad(out, sign, text)
+	return fs.pad(out, sign, text)
 }
 
 // withPoint implements the # flag: it forces a decimal point and, for %g, keeps trailing zeros.
@@ -213,13 +213,13 @@ func withPoint(text string, letter byte, precision int) string {
 }
 
 // pad appends prefix and text, padded to the width with spaces or with zeros after the prefix.
-func (l formatSpec) pad(out []byte, prefix, text string) []byte {
-	missing := max(l.width-len(prefix)-len(text), 0)
+func (fs formatSpec) pad(out []byte, prefix, text string) []byte {
+	missing := max(fs.width-len(prefix)-len(text), 0)
 	switch {
-	case l.left:
+	case fs.left:
 		out = append(append(out, prefix...), text...)
 		return append(out, strings.Repeat(" ", missing)...)
-	case l.zero:
+	case fs.zero:
 		out = append(out, prefix...)
 		out = append(out, strings.Repeat("0", missing)...)
 		return append(out, text...)

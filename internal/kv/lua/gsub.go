@@ -54,7 +54,7 @@ func (m *Machine) stringGsub(L *vm.LState) int {
 }
 
 // expand appends template to out, replacing %1 to %9 with captures and %0 with the whole match.
-func (t *matcher) expand(out []byte, template string, start, end int) []byte {
+func (m *matcher) expand(out []byte, template string, start, end int) []byte {
 	for {
 		i := strings.IndexByte(template, escape)
 		if i < 0 {
@@ -70,24 +70,24 @@ func (t *matcher) expand(out []byte, template string, start, end int) []byte {
 		case !isDigit(c):
 			out = append(out, c)
 		case c == '0':
-			out = append(out, t.s[start:end]...)
+			out = append(out, m.s[start:end]...)
 		default:
-			t.pushCapture(int(c)-'1', start, end)
-			text, _ := asString(t.L.Get(-1))
-			t.L.Pop(1)
+			m.pushCapture(int(c)-'1', start, end)
+			text, _ := asString(m.L.Get(-1))
+			m.L.Pop(1)
 			out = append(out, text...)
 		}
 	}
 }
 
 // appendReplacement appends the value that a replacement function or table yields for a match.
-func (t *matcher) appendReplacement(out []byte, replacement vm.LValue, start, end int) []byte {
-	L := t.L
+func (m *matcher) appendReplacement(out []byte, replacement vm.LValue, start, end int) []byte {
+	L := m.L
 	if replacement.Type() == vm.LTFunction {
 		L.Push(replacement)
-		L.Call(t.pushCaptures(start, end, true), 1)
+		L.Call(m.pushCaptures(start, end, true), 1)
 	} else {
-		t.pushCapture(0, start, end)
+		m.pushCapture(0, start, end)
 		key := L.Get(-1)
 		L.Pop(1)
 		L.Push(L.GetTable(replacement, key))
@@ -95,7 +95,7 @@ func (t *matcher) appendReplacement(out []byte, replacement vm.LValue, start, en
 	v := L.Get(-1)
 	L.Pop(1)
 	if vm.LVIsFalse(v) {
-		return append(out, t.s[start:end]...)
+		return append(out, m.s[start:end]...)
 	}
 	text, ok := asString(v)
 	if !ok {

@@ -48,7 +48,8 @@ func scriptHeader(text string) (Flags, int, error) {
 
 var validName = regexp.MustCompile(`^[a-zA-Z0-9_]+$`)
 
-var errInvalidName = redisErrorf("Library names can only contain letters, numbers, or underscores(_) and must be at least one character long")
+var errInvalidName = redisErrorf("Library names can only contain letters, numbers, or underscores(_) and must be at least one " +
+	"character long")
 
 // libraryHeader parses a library's shebang line, such as "#!lua name=mylib".
 func libraryHeader(text string) (name string, end int, err error) {

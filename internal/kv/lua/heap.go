@@ -54,7 +54,7 @@ func (m *Machine) measureMemory() (bytes, steps int64) {
 
 // registers adds the values in all registers of L. gopher-lua addresses registers relative to the running function and
 // does not expose the bottom of the stack, so the loop runs until the lookup panics.
-func (c *heapWalker) registers(L *vm.LState) {
+func (w *heapWalker) registers(L *vm.LState) {
 	frame, ok := L.GetStack(0)
 	if !ok {
 		return
@@ -69,65 +69,65 @@ func (c *heapWalker) registers(L *vm.LState) {
 	}()
 	for n := L.GetTop(); ; n-- {
 		_, v := L.GetLocal(frame, n)
-		c.add(v)
+		w.add(v)
 	}
 }
 
-func (c *heapWalker) add(v vm.LValue) {
-	c.steps++
+func (w *heapWalker) add(v vm.LValue) {
+	w.steps++
 	switch v := v.(type) {
 	case vm.LString:
 		if len(v) > sharedStringLen {
-			if _, again := c.seenStrings[string(v)]; again {
+			if _, again := w.seenStrings[string(v)]; again {
 				return
 			}
-			c.seenStrings[string(v)] = struct{}{}
+			w.seenStrings[string(v)] = struct{}{}
 		}
-		c.bytes += int64(len(v)) + stringBytes
+		w.bytes += int64(len(v)) + stringBytes
 	case vm.LNumber:
-		c.bytes += 8
+		w.bytes += 8
 	case *vm.LTable, *vm.LFunction, *vm.LUserData, *vm.LState:
-		if _, again := c.seen[v]; !again {
-			c.seen[v] = struct{}{}
-			c.queue = append(c.queue, v)
+		if _, again := w.seen[v]; !again {
+			w.seen[v] = struct{}{}
+			w.queue = append(w.queue, v)
 		}
 	}
 }
 
-func (c *heapWalker) scan(v vm.LValue) {
+func (w *heapWalker) scan(v vm.LValue) {
 	switch v := v.(type) {
 	case *vm.LTable:
 		listed := v.MaxN()
-		c.bytes += tableBytes + int64(listed)*slotBytes
-		c.add(v.Metatable)
+		w.bytes += tableBytes + int64(listed)*slotBytes
+		w.add(v.Metatable)
 		v.ForEach(func(key, value vm.LValue) {
 			if n, ok := key.(vm.LNumber); !ok || n < 1 || int(n) > listed || vm.LNumber(int(n)) != n {
-				c.bytes += fieldBytes
-				c.add(key)
+				w.bytes += fieldBytes
+				w.add(key)
 			}
-			c.add(value)
+			w.add(value)
 		})
 	case *vm.LFunction:
-		c.bytes += otherBytes
+		w.bytes += otherBytes
 		for _, cell := range v.Upvalues {
 			if cell != nil {
-				c.add(cell.Value())
+				w.add(cell.Value())
 			}
 		}
 		if v.Env != nil {
-			c.add(v.Env)
+			w.add(v.Env)
 		}
 	case *vm.LState:
-		c.bytes += 4 * otherBytes
+		w.bytes += 4 * otherBytes
 		co := coroutineOf(v)
 		if co.body != nil {
-			c.add(co.body)
+			w.add(co.body)
 		}
 		if co.stack != nil {
-			c.bytes += coroutineBytes
-			c.registers(co.stack)
+			w.bytes += coroutineBytes
+			w.registers(co.stack)
 		}
 	default:
-		c.bytes += otherBytes
+		w.bytes += otherBytes
 	}
 }

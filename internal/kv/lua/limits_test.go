@@ -22,9 +22,10 @@ func TestStepLimit(t *testing.T) {
 			"replacements":     "local s = string.rep('a', 10000) while true do s:gsub('a', '%0') end",
 			"sorting":          "local t = {} for i = 1, 1000 do t[i] = i end while true do table.sort(t, function(a, b) return a > b end) end",
 			"length of a list": "local t = {} t[1000000] = 1 t[1000000] = nil while true do local n = #t end",
-			"metatables":       "local t = setmetatable({}, {__index = function(t, k) return t[k + 1] end}) while true do pcall(function() return t[1] end) end",
-			"commands":         "while true do redis.call('get', 'x') end",
-			"copies":           "local s = string.rep('a', 1e6) while true do s:upper() end",
+			"metatables": "local t = setmetatable({}, {__index = function(t, k) return t[k + 1] end}) while true do pcall(function() " +
+				"return t[1] end) end",
+			"commands": "while true do redis.call('get', 'x') end",
+			"copies":   "local s = string.rep('a', 1e6) while true do s:upper() end",
 		} {
 			t.Run(name, func(t *testing.T) {
 				require.Contains(t, eval(t, m, d, script, lua.Env{Steps: 200_000}), "-ERR Script stopped after 200000 steps")
@@ -38,19 +39,19 @@ func TestMemoryLimit(t *testing.T) {
 	eachDialect(t, func(t *testing.T, d lua.Dialect) {
 		m := lua.New()
 		for name, script := range map[string]string{
-			"one text":         "return string.rep('x', 1e9)",
-			"doubled":          "local s = 'x' while true do s = s .. s end",
-			"many texts":       "local t = {} while true do t[#t+1] = string.rep('x', 1000) .. #t end",
-			"tables":           "local t while true do t = {next = t} end",
-			"closures":         "local f while true do local g = f f = function() return g end end",
-			"sparse":           "local t = {} for i = 1, 1000 do t[i] = {} t[i][1000000] = 1 end",
-			"constructors":     "local t = {} for i = 1, 1000 do t[i] = {[1000000 - i] = 1} end",
-			"held by a frame":  "local function f(s, ...) return f(s .. 'x', s, ...) .. 'x' end return f(string.rep('x', 1e6))",
-			"json":             "local t = {string.rep('x', 1e6)} for i = 1, 9 do t = {t, t} end return cjson.encode(t)",
-			"msgpack":          "local t = {string.rep('x', 1e6)} for i = 1, 9 do t = {t, t} end return cmsgpack.pack(t)",
-			"a reply":          "local t = {string.rep('x', 1e6)} for i = 1, 9 do t = {t, t} end return t",
-			"a long argument":  "local s = string.rep('x', 1e6) redis.call(s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s)",
-			"caught and tried": "while true do pcall(string.rep, 'x', 1e9) end",
+			"one text":                 "return string.rep('x', 1e9)",
+			"doubled":                  "local s = 'x' while true do s = s .. s end",
+			"many texts":               "local t = {} while true do t[#t+1] = string.rep('x', 1000) .. #t end",
+			"tables":                   "local t while true do t = {next = t} end",
+			"closures":                 "local f while true do local g = f f = function() return g end end",
+			"sparse":                   "local t = {} for i = 1, 1000 do t[i] = {} t[i][1000000] = 1 end",
+			"constructors":             "local t = {} for i = 1, 1000 do t[i] = {[1000000 - i] = 1} end",
+			"held by a frame":          "local function f(s, ...) return f(s .. 'x', s, ...) .. 'x' end return f(string.rep('x', 1e6))",
+			"json":                     "local t = {string.rep('x', 1e6)} for i = 1, 9 do t = {t, t} end return cjson.encode(t)",
+			"msgpack":                  "local t = {string.rep('x', 1e6)} for i = 1, 9 do t = {t, t} end return cmsgpack.pack(t)",
+			"a reply":                  "local t = {string.rep('x', 1e6)} for i = 1, 9 do t = {t, t} end return t",
+			"a long argument":          "local s = string.rep('x', 1e6) redis.call(s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s, s)",
+			"error caught and retried": "while true do pcall(string.rep, 'x', 1e9) end",
 		} {
 			t.Run(name, func(t *testing.T) {
 				got := eval(t, m, d, script, lua.Env{Bytes: 4 << 20})

@@ -47,7 +47,7 @@ type Env struct {
 // script state carries over between runs.
 type Machine struct {
 	dialect Dialect      // the dialect it was built for
-	stacks  []*vm.LState // the main stack, then those of protected calls
+	stacks  []*vm.LState // the main stack, then one for each protected call
 	level   int          // number of stacks in use
 	env     *Env
 	meter   meter

@@ -68,25 +68,25 @@ type Budget interface {
 	ReserveWork(more, most int64) bool
 }
 
-func (t *meter) start(steps, bytes int64, budget Budget, measure func() (bytes, steps int64)) {
-	*t = meter{machine: t.machine, maxSteps: steps, maxBytes: bytes, measure: measure, measureAt: bytes / bytesPerStep}
-	if t.reserveAt = math.MaxInt64; budget != nil {
-		t.budget, t.reserveAt = budget, firstReservation/usualStepBytes
+func (m *meter) start(steps, bytes int64, budget Budget, measure func() (bytes, steps int64)) {
+	*m = meter{machine: m.machine, maxSteps: steps, maxBytes: bytes, measure: measure, measureAt: bytes / bytesPerStep}
+	if m.reserveAt = math.MaxInt64; budget != nil {
+		m.budget, m.reserveAt = budget, firstReservation/usualStepBytes
 	}
-	t.checkAt = min(t.maxSteps, t.measureAt, t.reserveAt)
+	m.checkAt = min(m.maxSteps, m.measureAt, m.reserveAt)
 }
 
 // reserve extends the reservation to cover the script's estimated usage and reports whether the script may continue.
-func (t *meter) reserve() bool {
-	most := t.maxBytes + t.maxBytes/2 // allow for garbage from growing tables and strings
-	for t.steps >= t.reserveAt {
-		covered := max(t.reserved, firstReservation)
+func (m *meter) reserve() bool {
+	most := m.maxBytes + m.maxBytes/2 // allow for garbage from growing tables and strings
+	for m.steps >= m.reserveAt {
+		covered := max(m.reserved, firstReservation)
 		total := min(4*covered, most)
-		if !t.budget.ReserveWork(total-t.reserved, most) {
+		if !m.budget.ReserveWork(total-m.reserved, most) {
 			return false
 		}
-		if t.reserved, t.reserveAt = total, t.reserveAt+(total-covered)/usualStepBytes; total == most {
-			t.reserveAt = math.MaxInt64
+		if m.reserved, m.reserveAt = total, m.reserveAt+(total-covered)/usualStepBytes; total == most {
+			m.reserveAt = math.MaxInt64
 		}
 	}
 	return true
@@ -99,77 +99,77 @@ var closedChan = func() <-chan struct{} {
 }()
 
 // Done counts a step and returns a closed channel if the script must stop.
-func (t *meter) Done() <-chan struct{} {
-	if t.steps++; t.steps < t.checkAt {
+func (m *meter) Done() <-chan struct{} {
+	if m.steps++; m.steps < m.checkAt {
 		return nil
 	}
-	if t.checkLimits(0) {
+	if m.checkLimits(0) {
 		return nil
 	}
 	return closedChan
 }
 
 // chargeSteps adds steps and reports whether the script may continue.
-func (t *meter) chargeSteps(steps int64) bool {
-	t.steps += steps
-	return t.steps < t.checkAt || t.checkLimits(0)
+func (m *meter) chargeSteps(steps int64) bool {
+	m.steps += steps
+	return m.steps < m.checkAt || m.checkLimits(0)
 }
 
 // chargeBytes charges for a string before it is allocated and reports whether the script may continue.
-func (t *meter) chargeBytes(bytes int64) bool {
-	if bytes > t.maxBytes {
-		t.stop(&Stopped{Bytes: t.maxBytes})
+func (m *meter) chargeBytes(bytes int64) bool {
+	if bytes > m.maxBytes {
+		m.stop(&Stopped{Bytes: m.maxBytes})
 		return false
 	}
-	t.measureAt -= bytes / bytesPerStep
-	t.reserveAt -= bytes / usualStepBytes
-	t.checkAt = min(t.checkAt, t.measureAt, t.reserveAt)
-	return t.steps < t.checkAt || t.checkLimits(bytes)
+	m.measureAt -= bytes / bytesPerStep
+	m.reserveAt -= bytes / usualStepBytes
+	m.checkAt = min(m.checkAt, m.measureAt, m.reserveAt)
+	return m.steps < m.checkAt || m.checkLimits(bytes)
 }
 
 // checkLimits is the slow path of the limit checks. It reports whether the script may continue and allocate more bytes.
-func (t *meter) checkLimits(more int64) bool {
-	if t.stopped != nil {
+func (m *meter) checkLimits(more int64) bool {
+	if m.stopped != nil {
 		return false
 	}
-	if t.steps >= t.maxSteps {
-		t.stop(&Stopped{Steps: t.maxSteps})
+	if m.steps >= m.maxSteps {
+		m.stop(&Stopped{Steps: m.maxSteps})
 		return false
 	}
-	if !t.reserve() {
-		t.stop(&Stopped{Bytes: t.maxBytes})
+	if !m.reserve() {
+		m.stop(&Stopped{Bytes: m.maxBytes})
 		return false
 	}
-	if t.steps >= t.measureAt {
-		held, steps := t.measure()
-		held += t.buffers + more
-		t.steps += steps
-		if held > t.maxBytes {
-			t.stop(&Stopped{Bytes: t.maxBytes})
+	if m.steps >= m.measureAt {
+		held, steps := m.measure()
+		held += m.buffers + more
+		m.steps += steps
+		if held > m.maxBytes {
+			m.stop(&Stopped{Bytes: m.maxBytes})
 			return false
 		}
 		// Leave a minimum interval, so that a script near its limit is not measured constantly.
-		t.measureAt = t.steps + max(t.maxBytes-held, t.maxBytes/8)/bytesPerStep
+		m.measureAt = m.steps + max(m.maxBytes-held, m.maxBytes/8)/bytesPerStep
 	}
-	t.checkAt = min(t.maxSteps, t.measureAt, t.reserveAt)
+	m.checkAt = min(m.maxSteps, m.measureAt, m.reserveAt)
 	return true
 }
 
-func (t *meter) stop(why *Stopped) {
-	t.stopped = why
-	t.checkAt = 0 // every later step calls checkLimits
+func (m *meter) stop(why *Stopped) {
+	m.stopped = why
+	m.checkAt = 0 // every later step calls checkLimits
 }
 
 // Err returns the reason the script was stopped, or nil.
-func (t *meter) Err() error {
-	if t.stopped == nil {
+func (m *meter) Err() error {
+	if m.stopped == nil {
 		return nil
 	}
-	return t.stopped
+	return m.stopped
 }
 
 // Deadline implements context.Context. Scripts have no time limit.
-func (t *meter) Deadline() (time.Time, bool) { return time.Time{}, false }
+func (m *meter) Deadline() (time.Time, bool) { return time.Time{}, false }
 
 // Value implements context.Context.
-func (t *meter) Value(any) any { return nil }
+func (m *meter) Value(any) any { return nil }

@@ -159,7 +159,7 @@ func appendPrecise(dst []byte, f float64, digits int) []byte {
 }
 
 // formatNonFinite returns C's spelling of NaN or an infinity, and "" for a finite number. The sign of NaN depends on
-// the CPU, so it is fixed to that of 0/0 on x86.
+// the CPU, so it is fixed to the sign that 0/0 has on x86.
 func formatNonFinite(f float64) string {
 	switch {
 	case math.IsNaN(f):

@@ -146,58 +146,58 @@ type replyWriter struct {
 	counted int // reply bytes already charged for
 }
 
-func (a *replyWriter) value(v vm.LValue, depth int) {
-	a.m.chargeSteps(a.L, 1)
+func (w *replyWriter) value(v vm.LValue, depth int) {
+	w.m.chargeSteps(w.L, 1)
 	if depth > maxReplyDepth {
-		a.reply.Error("ERR reached lua stack limit")
+		w.reply.Error("ERR reached lua stack limit")
 		return
 	}
-	if written := len(a.reply.Buf) - a.counted; written > 1<<16 { // charge for the output in batches
-		a.m.chargeBuffer(a.L, written)
-		a.counted = len(a.reply.Buf)
+	if written := len(w.reply.Buf) - w.counted; written > 1<<16 { // charge for the output in batches
+		w.m.chargeBuffer(w.L, written)
+		w.counted = len(w.reply.Buf)
 	}
 	switch v := v.(type) {
 	case vm.LString:
-		a.reply.BulkString(string(v))
+		w.reply.BulkString(string(v))
 	case vm.LNumber:
-		a.reply.Int(toInteger(float64(v)))
+		w.reply.Int(toInteger(float64(v)))
 	case vm.LBool:
 		switch {
-		case a.m.respVersion >= 3:
-			a.reply.Bool(bool(v))
+		case w.m.respVersion >= 3:
+			w.reply.Bool(bool(v))
 		case bool(v):
-			a.reply.Int(1)
+			w.reply.Int(1)
 		default:
-			a.reply.Null()
+			w.reply.Null()
 		}
 	case *vm.LTable:
-		if !a.special(v, depth) {
-			a.list(v, depth)
+		if !w.special(v, depth) {
+			w.list(v, depth)
 		}
 	default:
-		a.reply.Null()
+		w.reply.Null()
 	}
 }
 
 // special writes t if it represents a reply other than an array, such as {err=...}, and reports whether it did.
-func (a *replyWriter) special(t *vm.LTable, depth int) bool {
+func (w *replyWriter) special(t *vm.LTable, depth int) bool {
 	if text, ok := asString(t.RawGetString("err")); ok {
-		a.reply.Error(text)
+		w.reply.Error(text)
 		return true
 	}
 	if text, ok := asString(t.RawGetString("ok")); ok {
-		a.reply.Simple(oneLine(text))
+		w.reply.Simple(oneLine(text))
 		return true
 	}
 	if f, ok := t.RawGetString("double").(vm.LNumber); ok {
-		a.reply.Double(float64(f))
+		w.reply.Double(float64(f))
 		return true
 	}
 	if text, ok := asString(t.RawGetString("big_number")); ok {
-		if a.reply.Proto < 3 {
-			a.reply.BulkString(oneLine(text))
+		if w.reply.Proto < 3 {
+			w.reply.BulkString(oneLine(text))
 		} else {
-			a.reply.Buf = append(append(append(a.reply.Buf, '('), oneLine(text)...), "\r\n"...)
+			w.reply.Buf = append(append(append(w.reply.Buf, '('), oneLine(text)...), "\r\n"...)
 		}
 		return true
 	}
@@ -205,21 +205,21 @@ func (a *replyWriter) special(t *vm.LTable, depth int) bool {
 		format, okFormat := asString(verbatim.RawGetString("format"))
 		text, okText := asString(verbatim.RawGetString("string"))
 		if okFormat && okText {
-			a.verbatim(format, text)
+			w.verbatim(format, text)
 			return true
 		}
 	}
 	if entries, ok := t.RawGetString("map").(*vm.LTable); ok {
-		a.reply.Map(a.count(entries))
-		a.m.each(a.L, entries, func(key, value vm.LValue) {
-			a.value(key, depth+1)
-			a.value(value, depth+1)
+		w.reply.Map(w.count(entries))
+		w.m.each(w.L, entries, func(key, value vm.LValue) {
+			w.value(key, depth+1)
+			w.value(value, depth+1)
 		})
 		return true
 	}
 	if members, ok := t.RawGetString("set").(*vm.LTable); ok {
-		a.reply.Set(a.count(members))
-		a.m.each(a.L, members, func(key, _ vm.LValue) { a.value(key, depth+1) })
+		w.reply.Set(w.count(members))
+		w.m.each(w.L, members, func(key, _ vm.LValue) { w.value(key, depth+1) })
 		return true
 	}
 	return false
@@ -235,33 +235,33 @@ func oneLine(text string) string {
 	return string(b)
 }
 
-func (a *replyWriter) count(t *vm.LTable) int {
+func (w *replyWriter) count(t *vm.LTable) int {
 	n := 0
-	a.m.each(a.L, t, func(_, _ vm.LValue) { n++ })
+	w.m.each(w.L, t, func(_, _ vm.LValue) { n++ })
 	return n
 }
 
 // verbatim writes a verbatim string with its three-letter format.
-func (a *replyWriter) verbatim(format, text string) {
-	if a.reply.Proto < 3 {
-		a.reply.BulkString(text)
+func (w *replyWriter) verbatim(format, text string) {
+	if w.reply.Proto < 3 {
+		w.reply.BulkString(text)
 		return
 	}
 	format = (format + "   ")[:3]
-	b := strconv.AppendInt(append(a.reply.Buf, '='), int64(len(text)+4), 10)
+	b := strconv.AppendInt(append(w.reply.Buf, '='), int64(len(text)+4), 10)
 	b = append(append(append(b, "\r\n"...), format...), ':')
-	a.reply.Buf = append(append(b, text...), "\r\n"...)
+	w.reply.Buf = append(append(b, text...), "\r\n"...)
 }
 
 // list writes the elements of t up to the first nil as an array.
-func (a *replyWriter) list(t *vm.LTable, depth int) {
+func (w *replyWriter) list(t *vm.LTable, depth int) {
 	n := 0
 	for t.RawGet(vm.LNumber(n+1)) != vm.LNil {
 		n++
 	}
-	a.reply.Array(n)
+	w.reply.Array(n)
 	for i := 1; i <= n; i++ {
-		a.value(t.RawGet(vm.LNumber(i)), depth+1)
+		w.value(t.RawGet(vm.LNumber(i)), depth+1)
 	}
 }
 
@@ -281,8 +281,8 @@ func (m *Machine) writeError(err error, reply *command.Reply, name string) {
 	if text == "" {
 		text = "ERR unknown error"
 	}
-	if place := raisedAt(err); place != "" {
-		text += " script: " + name + ", on " + place + "."
+	if position := raisedAt(err); position != "" {
+		text += " script: " + name + ", on " + position + "."
 	}
 	reply.Error(text)
 }

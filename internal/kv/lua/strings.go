@@ -184,29 +184,29 @@ func (m *Machine) search(L *vm.LState, isFind bool) int {
 
 // pushCaptures pushes all captures and returns their number. If there are none and whole is set, it pushes the whole
 // match.
-func (t *matcher) pushCaptures(start, end int, whole bool) int {
-	n := t.level
+func (m *matcher) pushCaptures(start, end int, whole bool) int {
+	n := m.level
 	if n == 0 && whole {
 		n = 1
 	}
 	for i := range n {
-		t.pushCapture(i, start, end)
+		m.pushCapture(i, start, end)
 	}
 	return n
 }
 
-func (t *matcher) pushCapture(i, start, end int) {
+func (m *matcher) pushCapture(i, start, end int) {
 	switch {
-	case i >= t.level && i == 0:
-		t.m.pushSubstring(t.L, t.s[start:end])
-	case i >= t.level:
-		fail(t.L, "invalid capture index")
-	case t.captures[i].length == openCapture:
-		fail(t.L, "unfinished capture")
-	case t.captures[i].length == positionCapture:
-		t.L.Push(vm.LNumber(t.captures[i].start + 1))
+	case i >= m.level && i == 0:
+		m.m.pushSubstring(m.L, m.s[start:end])
+	case i >= m.level:
+		fail(m.L, "invalid capture index")
+	case m.captures[i].length == openCapture:
+		fail(m.L, "unfinished capture")
+	case m.captures[i].length == positionCapture:
+		m.L.Push(vm.LNumber(m.captures[i].start + 1))
 	default:
-		t.m.pushSubstring(t.L, t.captured(i))
+		m.m.pushSubstring(m.L, m.captured(i))
 	}
 }
 

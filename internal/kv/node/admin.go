@@ -8,8 +8,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
@@ -19,18 +19,22 @@ var _ cluster.Admin = (*Node)(nil)
 func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	s := &cluster.NodeStatus{
 		Node: n.id, Name: n.opts.Name, ClusterID: n.membership.Load().ClusterID, Version: n.opts.Version,
-		Started: cluster.MillisOf(n.started), Zone: n.opts.Zone,
+		Started: cluster.MillisOf(n.rt.Started), Zone: n.opts.Zone,
 		PeerAddress: n.opts.PeerAddress, RESPAddress: n.opts.RESPAddress,
+		RESPTLSAddress: n.opts.RESPTLSAddress, SentinelAddress: n.opts.SentinelAddress,
 		ClusterAddress: n.opts.ClusterAddress, ClusterTLSAddress: n.opts.ClusterTLSAddress, OutsideAddress: n.opts.OutsideAddress,
 		HTTPAddress: n.opts.HTTPAddress, MetricsAddress: n.opts.MetricsAddress,
 		MemoryUsed: uint64(n.admission.ledger.Usage().Live), MemoryLimit: n.MemoryLimit(),
-		Draining: n.draining.Load(), BatchFormat: formats.Latest, UsersRevision: n.Users().Revision(),
-		RequiresLogin: n.opts.RequireLogin, Load: n.keyStats.currentLoad(n.clock.Monotonic()),
+		MemoryEvictable: uint64(n.admission.ledger.Usage().Evictable), Tier: n.tiering.Status(),
+		HasEvictionPolicy: n.admission.ledger.HasEvictionPolicy(),
+		Draining:          n.draining.Load(), BatchFormat: formats.Latest, UsersRevision: n.Users().Revision(),
+		RequiresLogin: n.opts.RequireLogin, Load: n.keyStats.CurrentLoad(n.clock.Monotonic()), MultiSlot: n.keyStats.MultiSlotTraffic(),
 	}
-	if v := n.view.Load(); v != nil {
-		s.Epoch, s.Revision = v.m.Epoch, v.m.Revision
+	if v := n.router.View(); v != nil {
+		s.Epoch, s.Revision, s.LayoutChange, s.LayoutAttempt = v.Map.Epoch, v.Map.Revision, v.Layout, n.layoutChanger.Attempt()
 	}
 	n.addRestoreStatus(s)
+	s.Standby = n.role.Status()
 	if n.opts.PeerTLS != nil {
 		s.PeerTLS = n.opts.PeerTLS()
 	}
@@ -42,16 +46,19 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 		s.Problems = append(s.Problems, fmt.Sprintf("%s (%d of %d MiB free): writes are refused; %s",
 			cluster.DiskFullPrefix, usage.Free>>20, usage.Total>>20, advice))
 	}
+	if problem := n.admission.absentProblem(); problem != "" {
+		s.Problems = append(s.Problems, problem)
+	}
 	var outdated []cluster.ReplicaStatus
-	for _, r := range n.allReplicas() {
+	for _, r := range n.replicas.All() {
 		rs := r.Status()
 		s.Replicas = append(s.Replicas, rs)
 		switch {
 		case rs.State == cluster.ReplicaQuarantined:
 			s.Problems = append(s.Problems, fmt.Sprintf("the replica of partition %d is quarantined: %s", rs.Partition, rs.Reason))
-		case rs.Outdated != "":
+		case rs.Unsupported != "":
 			outdated = append(outdated, rs)
-		case rs.Doubtful && rs.Leader == 0:
+		case rs.UnverifiedTail && rs.Leader == 0:
 			s.Problems = append(s.Problems, fmt.Sprintf("the replica of partition %d may be missing its latest writes, and will not vote "+
 				"until all other replicas have responded", rs.Partition))
 		}
@@ -61,40 +68,29 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	if len(outdated) > 0 {
 		s.Problems = append(s.Problems, fmt.Sprintf("kvnode %s is too old for the log of partition %d and %d more: upgrade it to at "+
 			"least the version of the other nodes; the replicas are intact and will then resume (%s)",
-			n.opts.Version, outdated[0].Partition, len(outdated)-1, outdated[0].Outdated))
+			n.opts.Version, outdated[0].Partition, len(outdated)-1, outdated[0].Unsupported))
 	}
 	return s, nil
 }
 
-// checkClusterID returns an error unless the node belongs to the cluster with the given ID.
-func (n *Node) checkClusterID(id string) error {
-	have := n.clusterID()
-	if have == "" {
-		return fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
-	}
-	if have != id {
-		return fmt.Errorf("this node belongs to cluster %q, but the request is for %q: %w", have, id, cluster.ErrWrongCluster)
-	}
-	return nil
-}
-
 // CreateReplica implements cluster.Admin.
 func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error {
-	if err := n.checkClusterID(req.ClusterID); err != nil {
+	if err := n.router.CheckClusterID(req.ClusterID); err != nil {
 		return err
 	}
-	if req.ID == 0 || req.ID > cluster.MaxReplicaID || int(req.Partition) >= n.view.Load().m.Count() {
+	if req.ID == 0 || req.ID > cluster.MaxReplicaID || int(req.Partition) >= n.router.View().Map.Count() {
 		return fmt.Errorf("partition %d (of %d) or replica ID %d (1 to %d) is out of range: %w",
-			req.Partition, n.view.Load().m.Count(), req.ID, uint64(cluster.MaxReplicaID), cluster.ErrInvalid)
+			req.Partition, n.router.View().Map.Count(), req.ID, uint64(cluster.MaxReplicaID), cluster.ErrInvalid)
 	}
 	n.mapMu.Lock()
 	defer n.mapMu.Unlock()
-	n.replicasMu.RLock()
-	have, smallest, unborn := n.replicas[req.Partition], n.tombstones[req.Partition], n.pendingChildren[req.Partition]
-	n.replicasMu.RUnlock()
+	n.replicas.mu.RLock()
+	have, smallest := n.replicas.byPartition[req.Partition], n.replicas.tombstones[req.Partition]
+	pending := n.replicas.pendingChildren[req.Partition]
+	n.replicas.mu.RUnlock()
 	switch {
-	case unborn != nil:
-		return fmt.Errorf("partition %d: replica %d is waiting for a pending split: %w", req.Partition, unborn.Replica, cluster.ErrConflict)
+	case pending != nil:
+		return fmt.Errorf("partition %d: replica %d is waiting for a pending split: %w", req.Partition, pending.Replica, cluster.ErrConflict)
 	case have != nil && have.ID() == req.ID:
 		return nil
 	case have != nil:
@@ -115,7 +111,7 @@ func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error
 
 // withReplica runs fn on the shard goroutine that owns the local replica of partition p.
 func (n *Node) withReplica(clusterID string, p uint32, fn func(*replica.Replica) error) error {
-	if err := n.checkClusterID(clusterID); err != nil {
+	if err := n.router.CheckClusterID(clusterID); err != nil {
 		return err
 	}
 	r := n.replica(p)
@@ -123,9 +119,9 @@ func (n *Node) withReplica(clusterID string, p uint32, fn func(*replica.Replica)
 		return fmt.Errorf("partition %d: %w", p, cluster.ErrNotFound)
 	}
 	var err error
-	s := n.shardOf(p)
+	s := n.replicas.shardOf(p)
 	if !s.do(func() { err = fn(r); s.touch(r) }) {
-		return errStopping
+		return service.ErrStopping
 	}
 	return err
 }
@@ -143,19 +139,22 @@ func (n *Node) TransferLeader(_ context.Context, req cluster.TransferLeader) err
 // RemoveReplica implements cluster.Admin. The tombstone is on stable storage
 // before the replica is forgotten.
 func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) error {
-	if err := n.checkClusterID(req.ClusterID); err != nil {
+	if err := n.router.CheckClusterID(req.ClusterID); err != nil {
 		return err
 	}
-	if err := n.awaitArchive(ctx, req.Partition); err != nil {
+	if err := n.archiver.AwaitRelease(ctx, req.Partition); err != nil {
+		return err
+	}
+	if err := n.role.AwaitRelease(ctx, req.Partition); err != nil {
 		return err
 	}
 	n.mapMu.Lock()
 	defer n.mapMu.Unlock()
 	r := n.replica(req.Partition)
 	if r == nil {
-		n.replicasMu.RLock()
-		defer n.replicasMu.RUnlock()
-		if n.pendingChildren[req.Partition] != nil {
+		n.replicas.mu.RLock()
+		defer n.replicas.mu.RUnlock()
+		if n.replicas.pendingChildren[req.Partition] != nil {
 			return fmt.Errorf("partition %d: its replica is waiting for a pending split: %w", req.Partition, cluster.ErrConflict)
 		}
 		return nil
@@ -166,7 +165,7 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 	if err := checkNotMember(r, req.ConfIndex); err != nil {
 		return err
 	}
-	s := n.shardOf(req.Partition)
+	s := n.replicas.shardOf(req.Partition)
 	retainedForChild := false
 	s.do(func() {
 		if retainedForChild = r.HasPendingChildren(); retainedForChild {
@@ -182,23 +181,24 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 	if err := n.writeAndWait(&wal.Write{Partition: req.Partition, Replica: req.ID, Tombstone: req.ID + 1}); err != nil {
 		return err
 	}
-	n.replicasMu.Lock()
-	delete(n.replicas, req.Partition)
-	n.tombstones[req.Partition] = req.ID + 1
-	n.replicasMu.Unlock()
+	n.replicas.mu.Lock()
+	delete(n.replicas.byPartition, req.Partition)
+	n.replicas.tombstones[req.Partition] = req.ID + 1
+	n.replicas.mu.Unlock()
 	n.releaseParentLog(req.Partition)
 	n.admission.ledger.Remove(req.Partition)
+	r.ReleaseFiles()
 	n.logger.Info("replica removed", "partition", req.Partition, "replica", req.ID)
 	return nil
 }
 
 // checkNotMember returns an error if r is a member of a configuration later than the one that removed it, whose index
-// is without. An index of 0 means unknown and skips the check.
-func checkNotMember(r *replica.Replica, without uint64) error {
-	if config := r.Status().Config; without != 0 && config.Index > without && config.Has(r.ID()) {
+// is removedAt. An index of 0 means unknown and skips the check.
+func checkNotMember(r *replica.Replica, removedAt uint64) error {
+	if config := r.Status().Config; removedAt != 0 && config.Index > removedAt && config.Has(r.ID()) {
 		return fmt.Errorf("partition %d: replica %d was removed in configuration %d, but is a member of the later configuration %d on "+
 			"this node: %w",
-			r.Partition(), r.ID(), without, config.Index, cluster.ErrConflict)
+			r.Partition(), r.ID(), removedAt, config.Index, cluster.ErrConflict)
 	}
 	return nil
 }
@@ -211,26 +211,18 @@ func (n *Node) ForceSoleVoter(_ context.Context, req cluster.SoleVoter) error {
 
 // ClusterSettings returns the cluster settings that this node has applied.
 func (n *Node) ClusterSettings() cluster.Settings {
-	if v := n.view.Load(); v != nil {
-		return v.m.Settings
+	if v := n.router.View(); v != nil {
+		return v.Map.Settings
 	}
 	return cluster.DefaultSettings()
 }
 
 // Format returns the latest batch format that all nodes support, or 0 before the node has joined a cluster.
 func (n *Node) Format() int {
-	if v := n.view.Load(); v != nil {
-		return v.m.Format()
+	if v := n.router.View(); v != nil {
+		return v.Map.Format()
 	}
 	return 0
-}
-
-// Layout returns which databases are single-partition. Before the node has joined a cluster, all of them are empty.
-func (n *Node) Layout() ring.Layout {
-	if v := n.view.Load(); v != nil {
-		return v.m.Databases
-	}
-	return ring.Spread
 }
 
 // MemoryLimit returns the memory limit for data in bytes; 0 means no limit.

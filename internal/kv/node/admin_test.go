@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/peer"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
@@ -20,9 +21,18 @@ func TestRemovedReplicaIDCannotBeReused(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 2, 1, 1)
 	s := nodes[1] // has no replica yet
-	id := nodes[0].node.clusterID()
+	id := nodes[0].node.router.ClusterID()
 	create := func(replicaID uint64) error {
-		return s.node.CreateReplica(t.Context(), cluster.CreateReplica{ClusterID: id, Partition: 0, ID: replicaID})
+		result := make(chan error, 1)
+		go func() {
+			result <- s.node.CreateReplica(t.Context(), cluster.CreateReplica{ClusterID: id, Partition: 0, ID: replicaID})
+		}()
+		select {
+		case err := <-result:
+			return err
+		case <-time.After(testTimeout): // the log never acknowledges a write of a removed replica
+			return errors.New("CreateReplica did not return")
+		}
 	}
 	require.NoError(t, create(5))
 	require.NoError(t, s.node.RemoveReplica(t.Context(), cluster.RemoveReplica{ClusterID: id, Partition: 0, ID: 5}))
@@ -39,8 +49,8 @@ func TestRemovedReplicaIDCannotBeReused(t *testing.T) {
 func TestRemoveReplicaWithUnknownID(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 2, 1, 1)[1]
-	s.node.addReplica(replica.NewQuarantined(s.node.replicaOptions(0, 0), "a test"))
-	id := s.node.clusterID()
+	s.node.replicas.add(replica.NewQuarantined(s.node.replicaOptions(0, 0), "a test"))
+	id := s.node.router.ClusterID()
 	create := cluster.CreateReplica{ClusterID: id, Partition: 0, ID: 5}
 	require.ErrorIs(t, s.node.CreateReplica(t.Context(), create), cluster.ErrConflict)
 	require.NoError(t, s.node.RemoveReplica(t.Context(), cluster.RemoveReplica{ClusterID: id, Partition: 0}))
@@ -51,7 +61,7 @@ func TestRemoveReplicaWithUnknownID(t *testing.T) {
 func TestMaxReplicaIDIsRejected(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
-	id := s.node.clusterID()
+	id := s.node.router.ClusterID()
 	err := s.node.CreateReplica(t.Context(), cluster.CreateReplica{ClusterID: id, Partition: 0, ID: math.MaxUint64})
 	require.ErrorIs(t, err, cluster.ErrInvalid)
 	require.ErrorContains(t, err, "replica ID 18446744073709551615 (1 to 18446744073709551613) is out of range")
@@ -73,11 +83,13 @@ func TestRemoveReplicaRejectsStaleConfig(t *testing.T) {
 	config := func() cluster.Config { return s.node.replica(0).Status().Config }
 	before := config().Index
 	require.NoError(t, s.node.ChangeConfig(t.Context(), cluster.ChangeConfig{
-		ClusterID: s.node.clusterID(), ExpectedIndex: before, AddLearners: []cluster.Replica{{ID: 2, Node: nodes[1].node.ID()}},
+		ClusterID: s.node.router.ClusterID(), ExpectedIndex: before, AddLearners: []cluster.Replica{{ID: 2, Node: nodes[1].node.ID()}},
 	}))
 	require.Eventually(t, func() bool { return config().Index > before }, testTimeout, time.Millisecond)
 	remove := func(without uint64) error {
-		return s.node.RemoveReplica(t.Context(), cluster.RemoveReplica{ClusterID: s.node.clusterID(), Partition: 0, ID: 1, ConfIndex: without})
+		return s.node.RemoveReplica(t.Context(), cluster.RemoveReplica{
+			ClusterID: s.node.router.ClusterID(), Partition: 0, ID: 1, ConfIndex: without,
+		})
 	}
 	require.ErrorIs(t, remove(before), cluster.ErrConflict)
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "v"))
@@ -110,14 +122,14 @@ func TestImplausibleMapIsRejected(t *testing.T) {
 			m.Members = []cluster.Member{{ID: cluster.NewNodeID(), Name: "n1", State: cluster.MemberActive}}
 		},
 	} {
-		m := nodes[0].node.view.Load().m.Clone()
+		m := nodes[0].node.router.View().Map.Clone()
 		m.Revision++
 		change(m)
 		err := nodes[0].node.PublishMap(t.Context(), m)
 		require.ErrorIs(t, err, cluster.ErrInvalid)
 		require.ErrorContains(t, err, reason)
 	}
-	m := nodes[0].node.view.Load().m.Clone()
+	m := nodes[0].node.router.View().Map.Clone()
 	m.Revision, m.Members = 1<<32, m.Members[1:]
 	require.NoError(t, nodes[0].node.PublishMap(t.Context(), m))
 }
@@ -126,7 +138,7 @@ func TestOlderMapIsIgnored(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 2, 2, 2)
 	m := testMap(nodes, 2, 2)
-	m.ClusterID = nodes[0].node.clusterID()
+	m.ClusterID = nodes[0].node.router.ClusterID()
 	newer := m.Clone()
 	newer.Epoch, newer.Revision = 5, 9
 	older := m.Clone()
@@ -136,13 +148,15 @@ func TestOlderMapIsIgnored(t *testing.T) {
 	status, err := nodes[0].node.Status(t.Context())
 	require.NoError(t, err)
 	require.EqualValues(t, 9, status.Revision)
-	require.Len(t, nodes[0].node.view.Load().m.Members, 2)
+	require.Len(t, nodes[0].node.router.View().Map.Members, 2)
 }
 
 // A node that started without its log could vote against its earlier promises.
 func TestOpenFailsIfLogIsLost(t *testing.T) {
 	t.Parallel()
-	s := startCluster(t, 1, 1, 1)[0]
+	s := startNodeOnDisk(t, "n1")
+	publish(t, testMap([]*testNode{s}, 1, 1), s)
+	waitReady(t, s)
 	s.stop()
 	require.NoError(t, os.RemoveAll(filepath.Join(s.dir, logDir)))
 	_, err := Open(Options{FS: vfs.OS{}, Dir: s.dir, Logger: slog.New(slog.DiscardHandler)})
@@ -156,8 +170,7 @@ func TestLostWriteWithoutRequestIDIsNotResent(t *testing.T) {
 	forward := func(args ...string) string {
 		c := s.newCall(args...)
 		request := &replica.Request{Call: c, Deadline: s.node.clock.Monotonic() + time.Minute.Nanoseconds()}
-		s.node.forwards.put(1, forwarded{request: request, to: "another"})
-		s.node.Unreachable("another")
+		s.node.router.OnLost(peer.Call{To: "another", State: request})
 		return string(c.Wait())
 	}
 	require.Contains(t, forward("SET", "k", "v"), "-UNKNOWNRESULT")
@@ -174,13 +187,13 @@ func TestStatusDoesNotBlockOnMapLock(t *testing.T) {
 	done := make(chan error, 1)
 	go func() {
 		_, err := s.node.Status(t.Context())
-		s.node.expireDepartedPeers()
+		s.node.peers.Tick(s.node.clock.Monotonic())
 		done <- err
 	}()
 	select {
 	case err := <-done:
 		require.NoError(t, err)
 	case <-time.After(testTimeout):
-		t.Fatal("Status or expireDepartedPeers blocked on mapMu")
+		t.Fatal("Status or Tick blocked on mapMu")
 	}
 }

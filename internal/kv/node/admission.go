@@ -2,21 +2,22 @@ package node
 
 import (
 	"fmt"
+	"log/slog"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/node/router"
+	"github.com/ringkv/ringkv/internal/kv/peer"
 	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
 // admissionRetry is the interval at which a write that waits for capacity is checked again.
 const admissionRetry = 10 * time.Millisecond
-
-// A capacity report travels as the reply to a request that was never sent, which earlier releases ignore.
-const reportID = 0
 
 // admission keeps the replicas of every partition within their memory and disk limits: it admits, delays or refuses
 // writes just before the leader proposes them. Package capacity makes the decisions.
@@ -24,53 +25,119 @@ type admission struct {
 	ledger *capacity.Ledger
 	volume *volume
 	clock  replica.Clock
-	// broadcast sends a reply to every peer, and hasPeers reports whether there are any.
-	broadcast func(*transport.ForwardReply)
+	name   string // of this node
+	// broadcast sends a notice to every peer, and hasPeers reports whether there are any.
+	broadcast func(peer.Notice, []byte)
 	hasPeers  func() bool
 	// wake schedules a flush of a replica, and afterFunc runs a function after a delay.
 	wake      func(*replica.Replica)
 	afterFunc func(time.Duration, func())
 
+	// countProposed counts admitted writes against the log limit until the replica's shard has appended them.
+	countProposed func(r *replica.Replica, bytes int64)
+	// format returns the batch format that the cluster allows.
+	format func() int
+	// spill starts spilling values if the node needs that. It is nil without tiering.
+	spill func()
+
 	waking sync.Map // replicas with a pending wake-up timer
+	full   fullnessLog
+	waited atomic.Int64 // nanoseconds, summed over the writes
 }
 
 var _ replica.Gate = (*admission)(nil)
 
 func newAdmission(n *Node) *admission {
+	ledger := capacity.New(n.opts.Name, int64(n.opts.MemoryLimit))
+	ledger.SetHeapLimit(n.opts.HeapLimit)
 	return &admission{
-		ledger: capacity.New(n.opts.Name, int64(n.opts.MemoryLimit)), clock: n.clock, hasPeers: n.HasPeers, afterFunc: n.afterFunc,
-		wake:      func(r *replica.Replica) { n.shardOf(r.Partition()).Wake(r) },
-		broadcast: n.replyToAll, volume: &n.volume,
+		ledger: ledger, clock: n.clock, hasPeers: n.HasPeers, afterFunc: n.rt.AfterFunc,
+		wake:      func(r *replica.Replica) { n.replicas.shardOf(r.Partition()).Wake(r) },
+		broadcast: n.notifyMembers, volume: &n.volume, format: n.Format, name: n.opts.Name, full: fullnessLog{logger: n.logger},
+		countProposed: func(r *replica.Replica, bytes int64) { n.replicas.shardOf(r.Partition()).countProposed(bytes) },
 	}
 }
 
-// tick runs every housekeepingInterval.
-func (a *admission) tick(now int64) {
+// tick runs every housekeepingInterval. v is nil until the node has joined a cluster.
+func (a *admission) tick(now int64, v *router.View) {
+	if v != nil {
+		a.ledger.PlaceAbsent(func(id string, previous []uint32) ([]uint32, bool) {
+			return placementOf(v, cluster.NodeID(id), previous)
+		})
+	}
 	a.ledger.Tick(now)
 	a.announce(now)
+	a.full.update(now, a.ledger.FullNode(now))
+}
+
+// placementOf returns the partitions in which a node votes, and whether it may return with its volume. A partition whose voters are
+// unknown stays as in previous.
+func placementOf(v *router.View, id cluster.NodeID, previous []uint32) (partitions []uint32, isMember bool) {
+	for p := range uint32(v.Leaders.Count()) {
+		voters := v.Leaders.Leadership(p).Voters
+		votes := slices.ContainsFunc(voters, func(r cluster.Replica) bool { return r.Node == id })
+		if votes || len(voters) == 0 && slices.Contains(previous, p) {
+			partitions = append(partitions, p)
+		}
+	}
+	return partitions, slices.ContainsFunc(v.Map.Members, func(m cluster.Member) bool { return m.ID == id && m.State != cluster.MemberLost })
+}
+
+// absentProblem returns the entry for NodeStatus.Problems if the limit of a node that is down blocks writes, or "".
+func (a *admission) absentProblem() string {
+	if v := a.ledger.FullNode(a.clock.Monotonic()); v.Absent {
+		return "writes are refused because of another node. " + absentAdvice(v)
+	}
+	return ""
+}
+
+func absentAdvice(v capacity.Verdict) string {
+	return fmt.Sprintf("Node %s is down, and would use %s of its %s limit when it returns: start it with more memory, remove it, "+
+		"or delete keys.", v.Node, mebibytes(v.Used+v.Growth), mebibytes(v.Limit))
+}
+
+// fullnessLog logs when writes start and stop being refused for lack of memory.
+type fullnessLog struct {
+	logger *slog.Logger
+	full   bool
+	fullAt int64 // when a node was last seen full
+}
+
+// fullnessQuiet is how long memory must be available before that is logged, so that a node at its limit logs one line.
+const fullnessQuiet = int64(5 * time.Second)
+
+func (l *fullnessLog) update(now int64, v capacity.Verdict) {
+	switch {
+	case v.Outcome == capacity.Refuse:
+		if !l.full {
+			l.logger.Warn("refusing writes: a node has reached its memory limit; reads and deletes still work",
+				"fullNode", v.Node, "down", v.Absent, "used", mebibytes(v.Used), "limit", mebibytes(v.Limit))
+		}
+		l.full, l.fullAt = true, now
+	case l.full && now-l.fullAt >= fullnessQuiet:
+		l.full = false
+		l.logger.Info("accepting writes again: memory is available")
+	}
 }
 
 func (a *admission) announce(now int64) {
-	a.ledger.Announce(now, func(report []byte) {
-		a.broadcast(&transport.ForwardReply{ID: reportID, Status: transport.ForwardOK, Reply: report})
-	})
+	a.ledger.Announce(now, func(report []byte) { a.broadcast(peer.CapacityReport, report) })
 }
 
-// receive handles a peer's capacity report. It returns false if the reply is not one.
-func (a *admission) receive(from string, reply *transport.ForwardReply) bool {
-	if reply.ID != reportID {
-		return false
+// receive handles a peer's capacity report.
+func (a *admission) receive(from cluster.NodeID, body []byte) {
+	report, ok := capacity.Decode(body)
+	if now := a.clock.Monotonic(); ok && a.ledger.Receive(now, string(from), report) {
+		a.announce(now)
 	}
-	report, ok := capacity.Decode(reply.Reply)
-	if ok {
-		a.ledger.Receive(a.clock.Monotonic(), from, report)
-	}
-	return ok
 }
 
 // Account implements replica.Gate.
 func (a *admission) Account(size capacity.Replica, garbage capacity.Garbage) capacity.Pressure {
 	pressure, freed := a.ledger.Update(size, garbage)
+	if a.spill != nil {
+		a.spill()
+	}
 	if freed {
 		a.announce(a.clock.Monotonic())
 	}
@@ -107,75 +174,10 @@ func (a *admission) wakeLater(r *replica.Replica) {
 	}
 }
 
-// needsCapacity reports whether a write can be rejected for lack of memory or disk space. Deletes cannot, and neither
-// can a write that an earlier leader may have executed.
-func needsCapacity(c *replica.Request) bool {
-	return c.Call.Spec.Flags&command.DenyOOM != 0 && !c.MayHaveExecuted()
-}
-
-func demandOf(partition uint32, st *store.Store, c *command.Call) capacity.Demand {
-	d := capacity.Demand{Partition: partition, Payload: int64(command.CommandSize(c.Args))}
-	if c.Spec.MayGrow() {
-		st.RLock()
-		d.Growth = c.Growth(st)
-		st.RUnlock()
-	}
-	return d
-}
-
-// Admit implements replica.Gate.
-func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) (result replica.Admission) {
-	partition, st := r.Partition(), r.Store()
-	for _, c := range writes {
-		if needsCapacity(c) {
-			d := demandOf(partition, st, c.Call)
-			result.Bytes += d.Payload + d.Growth
-		}
-	}
-	mayAppend := !a.volume.logLimitReached()
-	if mayAppend && (result.Bytes == 0 || a.ledger.TryReserve(partition, result.Bytes)) {
-		result.Admitted = writes
-		return result
-	}
-	now, wall := a.clock.Monotonic(), a.clock.WallMillis()
-	result = replica.Admission{Admitted: writes[:0]}
-	for _, c := range writes {
-		c.Delay.Begin(now, wall, c.Deadline)
-		// A transaction's coordinator has already waited for capacity, and holds locks.
-		decides := c.Call.Spec.Step == command.StepDecide || c.Call.Spec.Step == command.StepCommit
-		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
-		needsSnapshot := !mayAppend && !decides && !c.Delay.Urgency(now).Overdue
-		if (len(result.Waiting) > 0 || needsSnapshot) && !isPriority(c) {
-			result.Waiting = append(result.Waiting, c)
-			continue
-		}
-		var v capacity.Verdict
-		if needsCapacity(c) {
-			d := demandOf(partition, st, c.Call)
-			if v = a.ledger.Admit(now, d, c.Delay.Urgency(now)); v.Outcome == capacity.Admit {
-				result.Bytes += d.Payload + d.Growth
-			}
-		}
-		switch {
-		case v.Outcome == capacity.Wait && !decides:
-			result.Waiting = append(result.Waiting, c)
-		case v.Outcome == capacity.Refuse && a.refuse(c.Call, v):
-			result.Refused = append(result.Refused, c)
-		default:
-			result.Admitted = append(result.Admitted, c)
-		}
-	}
-	if len(result.Waiting) > 0 {
-		a.announce(now)
-		a.wakeLater(r)
-	}
-	return result
-}
-
 // refuse sets the call's error reply and returns true. A script is not refused: it runs, and fails if it tries to add
 // data.
 func (a *admission) refuse(c *command.Call, v capacity.Verdict) bool {
-	if c.Spec.WhenFull != nil {
+	if c.Spec.WhenFull != nil && v.Resource != capacity.Entry {
 		c.Args = c.Spec.WhenFull(c.Args, a.message(v))
 		return false
 	}
@@ -186,7 +188,7 @@ func (a *admission) refuse(c *command.Call, v capacity.Verdict) bool {
 
 // refuseEarly refuses a write before it is queued, for a leader whose log is full and may not take another entry.
 func (a *admission) refuseEarly(partition uint32, c *command.Call) bool {
-	if c.Spec.Flags&command.DenyOOM == 0 {
+	if !c.NeedsCapacity() {
 		return false
 	}
 	v := a.ledger.Check(a.clock.Monotonic(), capacity.Demand{Partition: partition}, capacity.Urgency{Since: a.clock.WallMillis()})
@@ -201,9 +203,22 @@ func (a *admission) message(v capacity.Verdict) string {
 	case v.Resource == capacity.Log:
 		return fmt.Sprintf("DISKFULL the volume of node %s has no space for the log until a snapshot is written: try again, or enlarge "+
 			"the volume; reads and deletes still work", v.Node)
+	case v.Resource == capacity.Entry:
+		return fmt.Sprintf("DISKFULL the volume of node %s has no space for a write of %s: send less data per command, "+
+			"delete data in smaller batches, or enlarge the volume", v.Node, mebibytes(v.Growth))
+	case v.Resource == capacity.Commit:
+		return fmt.Sprintf("OOM the command writes %s to several partitions, and node %s has memory for %s: it was not executed; "+
+			"write less data in one call, or give the keys a common {hash tag}", mebibytes(v.Growth), v.Node, mebibytes(v.Limit))
 	case v.Resource == capacity.Pinned:
 		return fmt.Sprintf("%s Node %s is writing a snapshot that holds %s, and its limit is %s: try again.",
 			command.ErrOOM, v.Node, mebibytes(v.Used), mebibytes(v.Limit))
+	case v.Evicting:
+		return fmt.Sprintf("%s timed out evicting keys to make room on node %s: the command was not executed", command.ClusterDown, v.Node)
+	case v.CannotSpill:
+		return fmt.Sprintf("DISKFULL node %s has no space for more values on its volume, and its memory is full: delete data, or enlarge "+
+			"the volume; reads and deletes still work", v.Node)
+	case v.Absent:
+		return command.ErrOOM + " " + absentAdvice(v)
 	case !a.hasPeers():
 		return command.ErrOOM // exactly as Redis
 	case v.Used < v.Limit:

@@ -14,8 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
@@ -40,7 +43,7 @@ func (s *testNode) pipeline(n int, args func(i int) []string) (refusal string) {
 // limitMemory sets a node's memory limit and waits until all nodes know it.
 func limitMemory(t *testing.T, small *testNode, bytes int64, all ...*testNode) {
 	small.node.admission.ledger.SetMemoryLimit(bytes)
-	partition := small.node.allReplicas()[0].Partition()
+	partition := small.node.replicas.All()[0].Partition()
 	for _, s := range all {
 		require.Eventually(t, func() bool {
 			return s.node.admission.ledger.Headroom(s.node.clock.Monotonic(), partition) <= bytes
@@ -114,6 +117,7 @@ func TestExpiredKeysAndDeletedCollectionsCauseNoRefusal(t *testing.T) {
 	require.Equal(t, ":3145729\r\n", s.do(large...))
 }
 
+// The limit is set at run time, as with CONFIG SET maxmemory, so it does not outlast the node.
 func TestFullFollowerBlocksWritesUntilItStops(t *testing.T) {
 	t.Parallel()
 	const limit = 8 * mib
@@ -132,6 +136,40 @@ func TestFullFollowerBlocksWritesUntilItStops(t *testing.T) {
 	require.Eventually(t, func() bool { return others[0].do("COPY", "0", "more") == ":1\r\n" }, testTimeout, 100*time.Millisecond)
 }
 
+func TestANodeThatIsDownCanHoldWhatItsPeersAccept(t *testing.T) {
+	t.Parallel()
+	const limit = 8 * mib
+	nodes := startCluster(t, 3, 1, 3)
+	small, others := followerOf(nodes)
+	small.stopAndWaitForPeers(others...)
+	small.memoryLimit = limit
+	small.start()
+	waitReady(t, nodes...)
+	limitMemory(t, small, limit, nodes...)
+	small.stopAndWaitForPeers(others...)
+
+	s := others[0]
+	require.Eventually(t, func() bool {
+		return strings.Contains(s.do("SETRANGE", "large", strconv.Itoa(limit), "x"), "Node "+small.name+" is down")
+	}, testTimeout, 100*time.Millisecond)
+	require.Contains(t, s.pipeline(20, func(i int) []string { return []string{"SETRANGE", strconv.Itoa(i), "1000000", "x"} }), "-OOM ")
+	require.Equal(t, ":1\r\n", s.do("DEL", "0"))
+	small.start()
+	require.Eventually(t, func() bool { return hash(small, 0) == hash(s, 0) }, testTimeout, 20*time.Millisecond)
+	require.LessOrEqual(t, small.node.admission.ledger.Usage().Peak, int64(limit))
+
+	view := *s.node.router.View()
+	view.Map = view.Map.Clone()
+	for i := range view.Map.Members {
+		view.Map.Members[i].State = cluster.MemberLost
+	}
+	_, mayReturn := placementOf(&view, small.node.id, nil)
+	require.False(t, mayReturn, "the limit of a lost node no longer applies")
+	partitions, mayReturn := placementOf(&view, "removed", []uint32{0})
+	require.False(t, mayReturn)
+	require.Empty(t, partitions)
+}
+
 // Keys a to d belong to four partitions.
 func TestTxnNeedsCapacityOnAllParticipants(t *testing.T) {
 	t.Parallel()
@@ -142,17 +180,19 @@ func TestTxnNeedsCapacityOnAllParticipants(t *testing.T) {
 	require.Contains(t, s.exec(nil, "SETRANGE a 3000000 x", "SETRANGE b 3000000 x", "SETRANGE c 3000000 x"), oom)
 	require.Equal(t, ":0\r\n", s.do("EXISTS", "a", "b", "c"))
 	require.Equal(t, "*2 :3000001 :3000001", flattenReply(s.exec(nil, "SETRANGE a 3000000 x", "SETRANGE b 3000000 x")))
-	require.Eventually(t, func() bool { return s.node.admission.ledger.Headroom(s.node.clock.Monotonic(), 0) < 3*mib }, testTimeout, time.Millisecond)
+	require.Eventually(t, func() bool { return s.node.admission.ledger.Headroom(s.node.clock.Monotonic(), 0) < 3*mib }, testTimeout,
+		time.Millisecond)
 	require.Contains(t, s.do("COPY", "a", "c"), oom)
 	require.Contains(t, s.script("redis.call('SET', KEYS[2], redis.call('GET', KEYS[1]))", "2", "a", "c"), oom)
 
 	small.node.admission.ledger.SetMemoryLimit(1)
 	for _, s := range nodes {
-		require.Eventually(t, func() bool { return s.node.admission.ledger.Headroom(s.node.clock.Monotonic(), 0) < 0 }, testTimeout, time.Millisecond)
+		require.Eventually(t, func() bool { return s.node.admission.ledger.Headroom(s.node.clock.Monotonic(), 0) < 0 }, testTimeout,
+			time.Millisecond)
 	}
 	require.Contains(t, s.script("return redis.call('MSET', KEYS[1], 1, KEYS[2], 2)", "2", "c", "d"), oom)
 	require.Equal(t, ":2", s.script("return redis.call('DEL', KEYS[1], KEYS[2])", "2", "a", "b"), "a script may still delete")
-	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, service.RetryAfter)
 }
 
 func TestAdvisedDeletesFreeFollowerVolumes(t *testing.T) {
@@ -177,19 +217,22 @@ func TestAdvisedDeletesFreeFollowerVolumes(t *testing.T) {
 		return v.Outcome == capacity.Refuse
 	}, testTimeout, time.Millisecond, "the leader should learn that a follower's volume is full")
 
+	// A volume's capacity is measured while its files change, so a single refusal near the limit may be temporary.
 	value, keys, refusal := strings.Repeat("v", 64<<10), 0, ""
-	for ; refusal == ""; keys++ {
+	fixture.WaitFor(t, "a follower to report that its volume is full", func() bool {
 		require.Less(t, keys, 24*16)
-		refusal = s.pipeline(1, func(int) []string { return []string{"SET", strconv.Itoa(keys), value} })
-	}
-	require.Greater(t, keys, 7*16)
+		if refusal = s.pipeline(1, func(int) []string { return []string{"SET", strconv.Itoa(keys), value} }); refusal == "" {
+			keys++
+		}
+		return strings.Contains(refusal, "delete at least") && slices.ContainsFunc([]*testNode{first, second}, func(f *testNode) bool {
+			status, err := f.node.Status(context.Background())
+			return err == nil && strings.Contains(refusal, f.name) && strings.Contains(strings.Join(status.Problems, ""), "delete at least")
+		})
+	})
+	require.GreaterOrEqual(t, keys, 7*16)
 	asked := regexp.MustCompile(`^-DISKFULL the volume of node (` + first.name + `|` + second.name + `) .* delete at least (\d+) MiB`).
 		FindStringSubmatch(refusal)
 	require.NotNil(t, asked, refusal)
-	require.Eventually(t, func() bool {
-		status, err := first.node.Status(context.Background())
-		return err == nil && strings.Contains(strings.Join(status.Problems, ""), "delete at least")
-	}, testTimeout, 10*time.Millisecond)
 	mebibytes, _ := strconv.Atoi(asked[2])
 	require.Empty(t, s.pipeline(mebibytes*16, func(i int) []string { return []string{"DEL", strconv.Itoa(i)} }))
 	for range 24 * 16 { // the size of the volumes
@@ -280,4 +323,23 @@ func TestLowMemoryFollowerCatchesUpFromSnapshot(t *testing.T) {
 	require.False(t, lagging.node.admission.Fits(lagging.node.log.Group(0).Snapshot().Size))
 	write("c")
 	require.Eventually(t, func() bool { return hash(lagging, 0) == hash(others[0], 0) }, testTimeout, 20*time.Millisecond)
+}
+
+// Queue consumers need these commands on a full node, so they lack DenyOOM.
+func TestScriptsAndConsumersCannotFillANodeWithoutBound(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("x", 100_000)
+	for _, args := range []func(name string) []string{
+		func(name string) []string { return []string{"ringkv.script", "load", "return '" + name + "'"} },
+		func(name string) []string { return []string{"XREADGROUP", "GROUP", "g", name, "STREAMS", "x", ">"} },
+		func(name string) []string { return []string{"XAUTOCLAIM", "x", "g", name, "0", "0"} },
+	} {
+		s := startLatestCluster(t, 1, 1, 1)[0]
+		limitMemory(t, s, 4*mib, s)
+		require.Equal(t, "+OK\r\n", s.do("XGROUP", "CREATE", "x", "g", "0", "MKSTREAM"))
+		for i := 0; !strings.HasPrefix(s.do(args(strconv.Itoa(i)+long)...), "-OOM"); i++ {
+			require.Less(t, i, 50, args("")[0])
+		}
+		require.Equal(t, "*-1\r\n", s.do("XREADGROUP", "GROUP", "g", "worker", "STREAMS", "x", ">"))
+	}
 }

@@ -13,7 +13,9 @@ import (
 // BenchmarkSubmit measures commands from Submit to their reply on a single node: routing, proposal, log write,
 // fdatasync and apply for SET; lease check and lookup for GET. The batch size is the pipeline depth.
 func BenchmarkSubmit(b *testing.B) {
-	nodes := startCluster(b, 1, 64, 1)
+	nodes := []*testNode{startNodeOnDisk(b, "n1")}
+	publish(b, testMap(nodes, 64, 1), nodes...)
+	waitReady(b, nodes...)
 	for _, name := range []string{"SET", "GET"} {
 		for _, batch := range []int{1, 16, 256} {
 			b.Run(fmt.Sprintf("%s/batch=%d", name, batch), func(b *testing.B) { benchmarkSubmit(b, nodes[0], name, batch) })

@@ -18,7 +18,7 @@ func TestWaitersOfStoppedNodeConsumeNothing(t *testing.T) {
 		other = nodes[1]
 	}
 	waiting := func() (n int) {
-		leader.node.shardOf(0).do(func() {
+		leader.node.replicas.shardOf(0).do(func() {
 			leader.node.replica(0).ReturnWaits(func(*replica.Request) bool { n++; return false })
 		})
 		return n

@@ -25,7 +25,8 @@ func TestAllBlockedStreamReadersGetEntry(t *testing.T) {
 	keys := []string{keyOf(0, 4), keyOf(1, 4), keyOf(2, 4)}
 	var waiting []*command.Call
 	for _, s := range nodes {
-		waiting = append(waiting, s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$"), s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "+"),
+		waiting = append(waiting, s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$"),
+			s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "+"),
 			s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[1], keys[0], keys[2], "$", "0", "9"))
 	}
 	require.Equal(t, bulk("5-0"), nodes[0].do("XADD", keys[0], "5", "f", "v"))
@@ -36,22 +37,47 @@ func TestAllBlockedStreamReadersGetEntry(t *testing.T) {
 	s := nodes[1]
 	require.Equal(t, xreadReply(keys[0], "5-0", "v"), s.do("XREAD", "BLOCK", "0", "STREAMS", keys[0], "+"))
 	require.Equal(t, bulk("6-0"), s.do("XADD", keys[1], "6", "f", "w"))
-	require.Equal(t, "*2\r\n"+strings.TrimPrefix(xreadReply(keys[1], "6-0", "w"), "*1\r\n")+strings.TrimPrefix(xreadReply(keys[0], "5-0", "v"), "*1\r\n"),
+	require.Equal(t, "*2\r\n"+strings.TrimPrefix(xreadReply(keys[1], "6-0", "w"), "*1\r\n")+
+		strings.TrimPrefix(xreadReply(keys[0], "5-0", "v"), "*1\r\n"),
 		s.do("XREAD", "BLOCK", "0", "STREAMS", keys[1], keys[0], "0", "0"), "streams are returned in argument order")
 	require.Equal(t, "*-1\r\n", s.do("XREAD", "BLOCK", "1", "STREAMS", keys[0], "$"))
 	require.Equal(t, "-ERR timeout is negative\r\n", s.do("XREAD", "BLOCK", "-1", "STREAMS", keys[0], "$"))
-	told := s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$")
-	require.True(t, told.Client.Unblock())
-	require.Equal(t, "*-1\r\n", string(told.Wait()))
+	blocked := s.startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$")
+	require.True(t, blocked.Client.Unblock())
+	require.Equal(t, "*-1\r\n", string(blocked.Wait()))
 
 	leader := leaderOf(t, 0, nodes...)
 	others := slices.DeleteFunc(slices.Clone(nodes), func(s *testNode) bool { return s == leader })
-	waiting = []*command.Call{others[0].startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$"), others[1].startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$")}
+	waiting = []*command.Call{
+		others[0].startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$"),
+		others[1].startBlocked("XREAD", "BLOCK", "0", "STREAMS", keys[0], "$"),
+	}
 	leader.stopAndWaitForPeers(others...)
 	require.Equal(t, bulk("7-0"), others[1].do("XADD", keys[0], "7", "f", "x"))
 	for _, c := range waiting {
 		require.Equal(t, xreadReply(keys[0], "7-0", "x"), string(c.Wait()))
 	}
+}
+
+// A blocked read with CLAIM gets an entry that is released, or becomes idle while nothing is written.
+func TestBlockedGroupReadClaimsEntries(t *testing.T) {
+	t.Parallel()
+	nodes := startLatestCluster(t, 2, 2, 2)
+	a, b := keyOf(0, 2), keyOf(1, 2)
+	for _, key := range []string{a, b} {
+		require.Equal(t, "+OK\r\n", nodes[0].do("XGROUP", "CREATE", key, "g", "$", "MKSTREAM"))
+	}
+	read := func(options string) []string { return strings.Fields("XREADGROUP GROUP g c BLOCK 0 " + options) }
+	require.Equal(t, bulk("1-0"), nodes[0].do("XADD", a, "1", "f", "v"))
+	require.Contains(t, nodes[0].do(read("STREAMS "+a+" >")...), "1-0")
+	plain := nodes[0].startBlocked(read("STREAMS " + a + " >")...)
+	for _, streams := range []string{a + " >", b + " " + a + " > >"} {
+		released := nodes[1].startBlocked(read("CLAIM 100000000 STREAMS " + streams)...)
+		require.Equal(t, ":1\r\n", nodes[0].do("XNACK", a, "g", "FAIL", "IDS", "1", "1"))
+		require.Contains(t, string(released.Wait()), "1-0")
+		require.Contains(t, nodes[1].do(read("CLAIM 200 STREAMS "+streams)...), "1-0")
+	}
+	require.False(t, plain.IsComplete())
 }
 
 // In each group, the entry goes to the consumer that has been blocked longest.
@@ -96,7 +122,7 @@ func TestEachGroupGetsAnEntryOnce(t *testing.T) {
 	}
 }
 
-func TestNoEntryIsLostOrDoubledWhileLeadersChange(t *testing.T) {
+func TestNoEntryIsLostOrDuplicatedWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const entries, workers = 200, 9
 	nodes := startLatestCluster(t, 3, 1, 3)

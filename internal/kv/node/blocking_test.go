@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -11,7 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
 // startLatestCluster starts a cluster with the latest batch format, in which all commands are available.
@@ -43,7 +48,7 @@ func popped(key, element string) string { return "*2\r\n" + bulk(key) + bulk(ele
 func leaderOf(t testing.TB, partition uint32, nodes ...*testNode) *testNode {
 	var leader *testNode
 	require.Eventually(t, func() bool {
-		id := nodes[0].node.view.Load().routing.leader(partition)
+		id := nodes[0].node.router.View().Leaders.Leader(partition)
 		i := slices.IndexFunc(nodes, func(s *testNode) bool { return s.node.ID() == id })
 		if i >= 0 {
 			leader = nodes[i]
@@ -97,9 +102,9 @@ func TestBlockedCallTimeoutUnblockAndDisconnect(t *testing.T) {
 	for _, s := range startLatestCluster(t, 2, 1, 2) {
 		require.Equal(t, "*-1\r\n", s.do("BLPOP", "k", "0.001"))
 		require.Equal(t, "-ERR timeout is negative\r\n", s.do("BLPOP", "k", "-1"))
-		told, left := s.startBlocked("BLPOP", "k", "0"), s.startBlocked("BRPOPLPUSH", "k", "k", "0")
-		require.True(t, told.Client.Unblock())
-		require.Equal(t, "*-1\r\n", string(told.Wait()))
+		blocked, left := s.startBlocked("BLPOP", "k", "0"), s.startBlocked("BRPOPLPUSH", "k", "k", "0")
+		require.True(t, blocked.Client.Unblock())
+		require.Equal(t, "*-1\r\n", string(blocked.Wait()))
 		left.Client.Disconnect()
 		left.Wait()
 		require.Equal(t, ":1\r\n", s.do("RPUSH", "k", "v"))
@@ -123,6 +128,54 @@ func TestWrongTypeDoesNotUnblock(t *testing.T) {
 	require.Equal(t, ":1\r\n", s.do("RPUSH", "k", "e"))
 	require.Equal(t, "-"+command.ErrWrongType+"\r\n", string(waiting.Wait()))
 	require.Equal(t, ":1\r\n", s.do("LLEN", "k"))
+}
+
+func TestWrongTypeEndsAWaitAcrossPartitions(t *testing.T) {
+	t.Parallel()
+	s, a, b := startLatestCluster(t, 1, 2, 1)[0], keyOf(0, 2), keyOf(1, 2)
+	const wrongType = "-" + command.ErrWrongType + "\r\n"
+	require.Equal(t, "+OK\r\n", s.do("SET", b, "v"))
+	waiting := s.startBlocked("BLMOVE", a, b, "LEFT", "LEFT", "0")
+	require.Equal(t, ":1\r\n", s.do("RPUSH", a, "e"))
+	require.Equal(t, wrongType, fixture.Reply(t, waiting))
+	require.Equal(t, ":1\r\n", s.do("LLEN", a))
+
+	// The type of the source does not end the wait, even if it changes between the wakeup and the move.
+	require.Equal(t, ":2\r\n", s.do("DEL", a, b))
+	waiting = s.startBlocked("BLMOVE", a, b, "LEFT", "LEFT", "0")
+	require.Equal(t, ":1, +OK", repliesOf(s.startPipeline(true, "RPUSH "+a+" e", "SET "+a+" v")))
+	require.Equal(t, "*2\r\n:1\r\n:1\r\n", s.exec(nil, "DEL "+a, "RPUSH "+a+" e"))
+	require.Equal(t, bulk("e"), fixture.Reply(t, waiting))
+
+	s.do("DEL", a, b)
+	for _, key := range []string{a, b} {
+		require.Equal(t, "+OK\r\n", s.do("XGROUP", "CREATE", key, "g", "0", "MKSTREAM"))
+	}
+	waiting = s.startBlocked("XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", a, b, ">", ">")
+	require.Equal(t, "+OK\r\n", s.do("SET", b, "v"))
+	require.Equal(t, wrongType, fixture.Reply(t, waiting))
+}
+
+// A pop can reach a leader just before its deadline, for example after a merge has delayed it. Its node waits for the result.
+func TestForwardedPopIsAnsweredAfterItsDeadline(t *testing.T) {
+	t.Parallel()
+	nodes, key := startStoppedCluster(t, 2, 2), keyOf(1, 2)
+	s := nodes[0]
+	if leaderOf(t, 1, nodes...) == s {
+		s = nodes[1]
+	}
+	require.Equal(t, ":1\r\n", s.do("RPUSH", key, "job"))
+	holder, held := s.requestLock(key, 20)
+	require.True(t, twophase.IsExecuted(held.Wait()))
+	pop, now := s.newCall("BRPOP", key, "1"), s.node.clock.Monotonic()
+	deadline := now + (10 * time.Millisecond).Nanoseconds()
+	s.node.router.Route(&replica.Request{Call: pop, Partition: 1, Deadline: deadline, Wait: &replica.Wait{ID: 1, Until: now}})
+	other := s.newCall("PERSIST", key)
+	s.node.router.Route(&replica.Request{Call: other, Partition: 1, Deadline: deadline})
+	s.advance(20 * time.Millisecond)
+	require.Contains(t, fixture.Reply(t, other), command.UnknownResult, "the node has noticed the deadline")
+	s.route(holder.Release()[0]).Wait()
+	require.Equal(t, popped(key, "job"), fixture.Reply(t, pop))
 }
 
 func TestBlockingPopAcrossPartitions(t *testing.T) {
@@ -169,6 +222,33 @@ func TestBlockedCallsSurviveFailover(t *testing.T) {
 	require.Equal(t, ":0\r\n", others[0].do("EXISTS", "jobs"))
 }
 
+// The replicas of a new partition have no record of the pops before the split, but this pop was sent after it.
+func TestLostPopIsRepeatedInANewPartition(t *testing.T) {
+	t.Parallel()
+	nodes := startTxnCluster(t, 3, 1, 3)
+	require.Equal(t, ":3\r\n", nodes[0].do("RPUSH", "a", "0", "1", "2"))
+	split(t, 0, nodes...)
+	moveLeader(t, 1, nodes...)
+	id := uint64(0)
+	losePop := func(s *testNode) string {
+		id++
+		wait := &replica.Wait{ID: id, Until: math.MaxInt64}
+		pop := &replica.Request{Call: s.newCall("BLPOP", "a", "0"), Partition: 1, Deadline: math.MaxInt64, Wait: wait}
+		wait.MarkSent(1, s.node.clock)
+		s.node.router.OnLost(peer.Call{To: "another", State: pop})
+		return fixture.Reply(t, pop.Call)
+	}
+	for i, s := range nodes {
+		reply := losePop(s)
+		// On a slow machine, a pop can be older than the replica was at its election.
+		for n := 0; n < 10 && strings.Contains(reply, command.UnknownResult); n++ {
+			moveLeader(t, 1, nodes...)
+			reply = losePop(s)
+		}
+		require.Equal(t, popped("a", fmt.Sprint(i)), reply)
+	}
+}
+
 // waitPastMillis waits until the wall clock has moved past milli.
 func waitPastMillis(milli int64) {
 	for time.Now().UnixMilli() == milli {
@@ -179,15 +259,15 @@ func waitPastMillis(milli int64) {
 // moveLeader transfers a partition's leadership to another node.
 func moveLeader(t testing.TB, partition uint32, nodes ...*testNode) {
 	from := leaderOf(t, partition, nodes...)
-	s := from.node.shardOf(partition)
+	s := from.node.replicas.shardOf(partition)
 	require.Eventually(t, func() bool { // a busy follower may not take over immediately
 		s.do(func() { from.node.replica(partition).TransferToBestVoter() })
-		leader := from.node.view.Load().routing.leader(partition)
+		leader := from.node.router.View().Leaders.Leader(partition)
 		return leader != "" && leader != from.node.ID()
 	}, testTimeout, 50*time.Millisecond)
 }
 
-func TestNoElementIsLostOrDoubledWhileLeadersChange(t *testing.T) {
+func TestNoElementIsLostOrDuplicatedWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const elements, workers = 300, 12
 	nodes := startLatestCluster(t, 3, 1, 3)

@@ -2,13 +2,14 @@ package node
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Division returns the assignment of slots to partitions, or nil before the node has joined a cluster.
-func (n *Node) Division() *ring.SlotMap {
-	if v := n.view.Load(); v != nil {
-		return v.division
+// SlotMap returns the assignment of slots to partitions, or nil before the node has joined a cluster.
+func (n *Node) SlotMap() *ring.SlotMap {
+	if v := n.router.View(); v != nil {
+		return v.SlotMap
 	}
 	return nil
 }
@@ -19,21 +20,32 @@ func (n *Node) Reached(partition uint32) uint64 {
 	if r == nil {
 		return 0
 	}
-	st := r.Store()
-	st.RLock()
-	defer st.RUnlock()
-	return st.Revision()
+	return r.State().Revision()
 }
 
 // Commands returns the number of commands that have modified the local replicas since they were opened.
 func (n *Node) Commands() (commands uint64) {
-	for _, r := range n.allReplicas() {
-		st := r.Store()
-		st.RLock()
-		commands += st.Commands()
-		st.RUnlock()
+	for _, r := range n.replicas.All() {
+		r.State().View(func(st *store.Store) { commands += st.Commands() })
 	}
 	return commands
+}
+
+// TakeLookups returns and resets the keyspace hits and misses of the commands that this node has executed. Unless wait is
+// set, it leaves those of a busy replica for the next call.
+func (n *Node) TakeLookups(wait bool) (hits, misses uint64) {
+	hits, misses = n.txns.TakeLookups()
+	for _, r := range n.replicas.All() {
+		view := r.State().TryView
+		if wait {
+			view = r.State().View
+		}
+		view(func(st *store.Store) {
+			found, missed := st.TakeLookups()
+			hits, misses = hits+found, misses+missed
+		})
+	}
+	return hits, misses
 }
 
 // Setting returns a cluster setting that clients can change, or "" if it is unset. Every partition stores the settings,
@@ -46,16 +58,17 @@ func (n *Node) Setting(name string) (value string) {
 // ViewStore calls f with the store of a local replica, preferably a leader, to read metadata that all partitions share.
 // It does nothing if the node has no replicas.
 func (n *Node) ViewStore(f func(st *store.Store)) {
-	var found *store.Store
-	for _, r := range n.allReplicas() {
-		found = r.Store()
-		if _, leading := r.Leadership(); leading {
+	var found *state.Store
+	for _, r := range n.replicas.All() {
+		if r.IsFrozen() && found != nil {
+			continue // it receives no more changes
+		}
+		found = r.State()
+		if _, leading := r.Leadership(); leading && !r.IsFrozen() {
 			break
 		}
 	}
 	if found != nil {
-		found.RLock()
-		defer found.RUnlock()
-		f(found)
+		found.View(f)
 	}
 }

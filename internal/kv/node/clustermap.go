@@ -5,55 +5,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path"
 	"slices"
-	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
-
-// view is a cluster map with the routing state derived from it. It is replaced as a whole when a newer map arrives.
-type view struct {
-	m         *cluster.Map
-	restoring bool // a backup is being restored, so no clients are served
-	router    command.Router
-	routing   *routing // lives as long as the node
-	// division is the assignment of slots to partitions as known to this node.
-	division *ring.SlotMap
-}
-
-// newView builds the view for m, reusing the routing table of last if it is not nil.
-func (n *Node) newView(m *cluster.Map, last *view) *view {
-	v := &view{m: m, restoring: m.Restore != nil && !m.Restore.Finished, router: command.Router{
-		Partitions:     uint32(m.Count()),
-		Databases:      m.Databases,
-		CrossPartition: m.Format() >= formats.Transactions,
-		Slot:           ring.Slot,
-		Partition:      func(slot uint16) uint32 { return ring.Partition(slot, m.Partitions) },
-	}}
-	if last != nil {
-		v.routing = last.routing
-		v.routing.grow(m.Count())
-	} else {
-		v.routing = newRouting(n.id, m.Count(), n.clock.Monotonic)
-	}
-	v.division = divisionOf(m, v.routing)
-	if len(m.Splits) > 0 {
-		owners := ring.Owners(v.division.Ranges)
-		v.router.Division = v.division
-		v.router.Partition = func(slot uint16) uint32 { return uint32(owners[slot]) }
-	}
-	v.routing.setDivision(v.division)
-	return v
-}
 
 // checkMap returns an error if m is malformed.
 func checkMap(m *cluster.Map) error {
@@ -65,11 +27,11 @@ func checkMap(m *cluster.Map) error {
 	case !m.Databases.IsKnown():
 		return fmt.Errorf("the cluster map has database layout %q, which this version does not support: run the same version as the "+
 			"other nodes: %w", m.Databases, cluster.ErrInvalid)
-	case len(m.Initial) != p:
+	case len(m.Initial) != p && (!m.BeganAsStandby() || len(m.Initial) < p || len(m.Initial) > m.Count()):
 		return fmt.Errorf("the cluster map has %d initial configurations for %d partitions: %w", len(m.Initial), p, cluster.ErrInvalid)
 	}
 	for p, initial := range m.Initial {
-		if err := checkInitial(initial); err != nil {
+		if err := checkInitial(initial); err != nil && (p < m.Partitions || len(initial) > 0) {
 			return fmt.Errorf("the initial configuration of partition %d: %w: %w", p, err, cluster.ErrInvalid)
 		}
 	}
@@ -111,8 +73,8 @@ const maxRevisionGap = 1 << 32
 // checkNextMap returns an error if m is not a plausible successor of the node's current map and replicas.
 func (n *Node) checkNextMap(m *cluster.Map) error {
 	var have uint64
-	if v := n.view.Load(); v != nil {
-		have = v.m.Revision
+	if v := n.router.View(); v != nil {
+		have = v.Map.Revision
 	}
 	if m.Revision > have && m.Revision-have > maxRevisionGap {
 		return fmt.Errorf("the cluster map has revision %d, too far ahead of this node's revision %d (each change adds one): %w",
@@ -122,7 +84,7 @@ func (n *Node) checkNextMap(m *cluster.Map) error {
 		return fmt.Errorf("the cluster map has no members: %w", cluster.ErrInvalid)
 	}
 	members := 0
-	for _, r := range n.allReplicas() {
+	for _, r := range n.replicas.All() {
 		config := r.Status().Config
 		for _, set := range [][]cluster.Replica{config.Voters, config.Outgoing, config.Learners} {
 			for _, member := range set {
@@ -148,26 +110,26 @@ func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 	}
 	n.mapMu.Lock()
 	defer n.mapMu.Unlock()
-	have, member := n.view.Load(), n.membership.Load()
+	have, member := n.router.View(), n.membership.Load()
 	switch {
 	case member.ClusterID != "" && member.ClusterID != m.ClusterID:
 		return fmt.Errorf("this node belongs to cluster %s, but the cluster map is for %s: %w",
 			member.ClusterID, m.ClusterID, cluster.ErrWrongCluster)
-	case have != nil && m.Revision <= have.m.Revision && member.Joined:
+	case have != nil && m.Revision <= have.Map.Revision && member.Joined:
 		return nil
-	case have != nil && m.Partitions != have.m.Partitions:
-		return fmt.Errorf("the number of partitions cannot change from %d to %d: %w", have.m.Partitions, m.Partitions, cluster.ErrInvalid)
+	case have != nil && m.Partitions != have.Map.Partitions:
+		return fmt.Errorf("the number of partitions cannot change from %d to %d: %w", have.Map.Partitions, m.Partitions, cluster.ErrInvalid)
 	}
 	if err := n.checkNextMap(m); err != nil {
 		return err
 	}
 	if have != nil {
-		m = mergeMonotonicFields(have.m, m)
+		m = mergeMonotonicFields(have.Map, m)
 	}
-	if !member.Joined && m.Restore != nil && n.hasInitialReplicas(m) {
-		return n.beginRestore(m)
+	if !member.Joined && n.restorer.IsNeeded(m) {
+		return n.restorer.Begin(m)
 	}
-	n.expectUsers(m)
+	n.users.Expect(m)
 	// Record the cluster ID in the log before writing the map file, so that a map file without this record proves that
 	// the log was lost (see Open).
 	if member.ClusterID == "" {
@@ -200,8 +162,11 @@ func mergeMonotonicFields(have, m *cluster.Map) *cluster.Map {
 			next.Splits = append(next.Splits, s)
 		}
 		next.Splits[i].Done = next.Splits[i].Done || s.Done
+		if s.Merged {
+			next.Splits[i] = s
+		}
 	}
-	next.Databases = have.Databases
+	next.Databases, next.LayoutChange = have.Databases, have.LayoutChange.Latest(m.LayoutChange)
 	if next.Restore == nil || have.Restore != nil && have.Restore.Finished {
 		next.Restore = have.Restore
 	}
@@ -214,7 +179,7 @@ func (n *Node) join(m *cluster.Map) error {
 	var writes []*wal.Write
 	for p, initial := range m.Initial {
 		for _, rep := range initial {
-			if rep.Node != n.id || n.hasEverHosted(uint32(p)) {
+			if rep.Node != n.id || n.replicas.hasEverHosted(uint32(p)) {
 				continue
 			}
 			w, err := replica.Create(uint32(p), rep.ID, initial)
@@ -236,7 +201,7 @@ func (n *Node) completeJoin(m *cluster.Map, writes []*wal.Write, states map[uint
 	if err := n.writeMembership(membership{ClusterID: m.ClusterID, Joined: true}); err != nil {
 		return err
 	}
-	n.view.Store(n.newView(m, nil))
+	n.router.SetMap(m)
 	for _, w := range writes {
 		o := n.replicaOptions(w.Partition, w.Replica)
 		o.State = states[w.Partition]
@@ -248,13 +213,6 @@ func (n *Node) completeJoin(m *cluster.Map, writes []*wal.Write, states map[uint
 	}
 	n.logger.Info("joined the cluster", "cluster", m.ClusterID, "replicas", len(writes))
 	return nil
-}
-
-// hasEverHosted reports whether this node has, or has ever had, a replica of p.
-func (n *Node) hasEverHosted(p uint32) bool {
-	n.replicasMu.RLock()
-	defer n.replicasMu.RUnlock()
-	return n.replicas[p] != nil || n.tombstones[p] > 0
 }
 
 func (n *Node) writeMembership(m membership) error {
@@ -278,28 +236,17 @@ func (n *Node) writeAndWait(ws ...*wal.Write) error {
 	ws[len(ws)-1].Done = func() { close(done) }
 	n.log.Append(ws...)
 	if !n.await(done) {
-		return errStopping
+		return service.ErrStopping
 	}
 	return nil
 }
 
-var errStopping = errors.New("the node is stopping")
-
 // applyMap installs m as the current map and updates peers, settings and routing.
 func (n *Node) applyMap(m *cluster.Map) {
-	n.viewMu.Lock()
-	last := n.view.Load()
-	next := n.newView(m, last)
-	if last != nil {
-		n.fenceNewSplits(last, next)
-	}
-	n.view.Store(next)
-	n.viewMu.Unlock()
-	if last != nil {
-		n.recordDepartedPeers(last.m, m)
-	}
-	n.setPeers(m)
-	for _, s := range n.shards {
+	n.router.SetMap(m)
+	n.peers.setMap(m)
+	n.role.SetMap(m)
+	for _, s := range n.replicas.shards {
 		s.post(event{fn: func() {
 			for _, r := range s.inOrder {
 				r.SetSettings(m.Settings)
@@ -309,60 +256,6 @@ func (n *Node) applyMap(m *cluster.Map) {
 	}
 	n.log.SetSync(syncOf(m))
 	n.transport.SetSnapshotRate(m.Settings.SnapshotBytesPerSecond)
-}
-
-// departedPeerGrace is how long connections to a node are kept after it is removed from the map. Its clients reconnect
-// elsewhere only when it exits, and until then it forwards their commands.
-const departedPeerGrace = time.Minute
-
-// departedPeer is a node that was recently removed from the map.
-type departedPeer struct {
-	address string
-	until   int64 // monotonic
-}
-
-// recordDepartedPeers records the members that were removed between two maps. mapMu must be held.
-func (n *Node) recordDepartedPeers(before, after *cluster.Map) {
-	for _, m := range before.Members {
-		if m.ID != n.id && m.State != cluster.MemberLost && after.Member(m.ID) == nil {
-			n.departed[m.ID] = departedPeer{address: m.PeerAddress, until: n.clock.Monotonic() + departedPeerGrace.Nanoseconds()}
-		}
-	}
-}
-
-// peers returns the addresses of all nodes that this one connects to. mapMu must be held.
-func (n *Node) peers(m *cluster.Map) map[cluster.NodeID]string {
-	peers := map[cluster.NodeID]string{}
-	for id, f := range n.departed {
-		peers[id] = f.address
-	}
-	for _, member := range m.Members {
-		if member.ID != n.id {
-			peers[member.ID] = member.PeerAddress
-		}
-	}
-	return peers
-}
-
-// setPeers connects to the members of m and to recently departed nodes. mapMu must be held.
-func (n *Node) setPeers(m *cluster.Map) {
-	peers := n.peers(m)
-	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(peers)), func(id cluster.NodeID) bool { return id == n.id })
-	n.users.peers.Store(&ids)
-	n.transport.SetPeers(peers)
-}
-
-// expireDepartedPeers disconnects from departed nodes whose grace period has ended.
-func (n *Node) expireDepartedPeers() {
-	if !n.mapMu.TryLock() {
-		return // do not block the other housekeeping tasks
-	}
-	defer n.mapMu.Unlock()
-	before := len(n.departed)
-	maps.DeleteFunc(n.departed, func(_ cluster.NodeID, f departedPeer) bool { return n.clock.Monotonic() > f.until })
-	if len(n.departed) != before {
-		n.setPeers(n.view.Load().m)
-	}
 }
 
 // loadMap returns the map on the volume, or nil if there is none.

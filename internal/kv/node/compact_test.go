@@ -2,7 +2,6 @@ package node
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // TestCatchUpAndRestartAfterCompaction writes enough for several snapshots, with one node down for most of the writes.
@@ -32,11 +32,12 @@ func TestCatchUpAndRestartAfterCompaction(t *testing.T) {
 	write(100, 600)
 	for _, s := range nodes[:2] {
 		require.Eventually(t, func() bool {
-			files, err := os.ReadDir(filepath.Join(s.dir, snapshotDir))
-			return err == nil && len(files) == 2 && strings.HasSuffix(files[0].Name(), ".snap")
+			files, err := s.fs.List(filepath.Join(s.dir, snapshotDir))
+			return err == nil && len(files) == 2 && strings.HasSuffix(files[0], ".snap")
 		}, testTimeout, 20*time.Millisecond, "expected exactly one snapshot file per partition")
-		for _, r := range s.node.allReplicas() {
-			require.Eventually(t, func() bool { return r.Status().AppliedIndex > 200 }, 10*time.Second, 20*time.Millisecond, "every replica should apply the committed entries")
+		for _, r := range s.node.replicas.All() {
+			require.Eventually(t, func() bool { return r.Status().AppliedIndex > 200 }, 10*time.Second, 20*time.Millisecond,
+				"every replica should apply the committed entries")
 		}
 	}
 	nodes[2].start()
@@ -63,11 +64,9 @@ func TestCatchUpAndRestartAfterCompaction(t *testing.T) {
 	}
 }
 
-func hash(s *testNode, p uint32) uint64 {
-	st := s.node.replica(p).Store()
-	st.RLock()
-	defer st.RUnlock()
-	return st.Hash()
+func hash(s *testNode, p uint32) (sum uint64) {
+	s.node.replica(p).State().View(func(st *store.Store) { sum = st.Hash() })
+	return sum
 }
 
 func TestWritesAreRejectedAtMemoryLimit(t *testing.T) {
@@ -94,7 +93,8 @@ func TestWritesAreRejectedAtMemoryLimit(t *testing.T) {
 	require.Equal(t, "*2\r\n:1\r\n:0\r\n", nodes[0].exec(nil, "DEL key-1", "EXISTS key-1"), "a delete-only transaction succeeds")
 	n.admission.ledger.SetMemoryLimit(4 << 20)
 	require.Equal(t, "+OK\r\n", nodes[0].do("FLUSHALL"))
-	require.Eventually(t, func() bool { return nodes[0].do("SET", "k", "v") == "+OK\r\n" }, testTimeout, 20*time.Millisecond, "writes should resume")
+	require.Eventually(t, func() bool { return nodes[0].do("SET", "k", "v") == "+OK\r\n" }, testTimeout, 20*time.Millisecond,
+		"writes should resume")
 }
 
 // A short command can allocate megabytes. A burst of them must not all be admitted merely because none has been
@@ -107,7 +107,8 @@ func TestAdmissionAccountsForValueGrowth(t *testing.T) {
 	setBit := catalog.Commands.Lookup([]byte("SETBIT"))
 	var calls []*command.Call
 	for i := range 100 {
-		calls = append(calls, command.NewCall(setBit, [][]byte{[]byte("SETBIT"), fmt.Appendf(nil, "key-%d", i), []byte("8388607"), []byte("1")}, 2))
+		calls = append(calls, command.NewCall(setBit,
+			[][]byte{[]byte("SETBIT"), fmt.Appendf(nil, "key-%d", i), []byte("8388607"), []byte("1")}, 2))
 	}
 	n.Submit(calls)
 	made := 0
@@ -121,7 +122,8 @@ func TestAdmissionAccountsForValueGrowth(t *testing.T) {
 	require.Positive(t, made)
 	require.LessOrEqual(t, made, 8)
 	again := command.NewCall(setBit, calls[0].Args, 2)
-	require.Less(t, demandOf(0, n.replica(0).Store(), again).Growth, int64(1<<10), "a write within the current length needs no growth")
+	require.Less(t, demandOf(0, n.replica(0).State(), again).Growth, int64(1<<10), "a write within the current length needs no growth")
 	require.Equal(t, "+OK\r\n", nodes[0].do("FLUSHALL"))
-	require.Eventually(t, func() bool { return nodes[0].do("SETBIT", "k", "8388607", "1") == ":0\r\n" }, testTimeout, 20*time.Millisecond, "writes should resume")
+	require.Eventually(t, func() bool { return nodes[0].do("SETBIT", "k", "8388607", "1") == ":0\r\n" }, testTimeout, 20*time.Millisecond,
+		"writes should resume")
 }

@@ -1,33 +1,36 @@
-// Package node implements a kvnode process. A node owns a volume with the log and the replicas on it, routes every
-// command to the leader of its partition, and reports its status to the coordinator. It makes no placement decisions,
-// and does not need the coordinator to serve clients, elect leaders or restart.
+// Package node implements a kvnode process. A node owns a volume with the write-ahead log and the replicas on it, runs
+// those replicas, and reports its status to the coordinator. It makes no placement decisions, and does not need the
+// coordinator to serve clients, elect leaders or restart.
+//
+// # Services
+//
+// Everything that clients see is implemented by services, which Node.wire connects. None of them has access to the Node;
+// see package service.
+//
+//	router     takes each call to the leaders of its partitions, and retries it
+//	txn        cross-partition transactions, with two-phase commit
+//	blocking   blocking pops and long polls
+//	pubsub     carries messages between nodes
+//	users      replicates the user list
+//	backups    snapshots for backups, log archiving and restore
+//	primary    chooses the node that Sentinel clients use
+//	keystats   hot keys and load
+//	stall      keeps a long command from causing elections and timeouts
+//
+// They call the same service on other nodes through package peer.
 //
 // # The write path
 //
 // A write travels from a connection to the disks of a majority and back:
 //
-//	resp                     reads commands and submits them in batches
-//	Node.Submit              splits a call into one part per partition
-//	 batch.add               collects writes for partitions that this node leads
-//	 batch.send
-//	  writeOrder.admit       queues a write if earlier ones await a leader
-//	  Node.propose           rejects a write that follows a rejected one
-//	   Replica.Submit        appends to the replica's queue
-//	shard.round              processes the events for its replicas
-//	 Replica.Flush           proposes the queue as one entry
-//	 shard.flush             passes entries to the log and messages to peers
-//	wal                      one write and one sync for all partitions
-//	Replica.apply            executes the commands once they are committed
+//	resp                       reads commands and submits them in batches
+//	Router.Submit              finds the leader; package router has the details
+//	 Replica.Submit            appends to the leader's queue, and wakes its shard
+//	shard.round                processes the events for its replicas
+//	 Replica.Flush             proposes the queue as one entry
+//	 shard.flush               passes entries to the log and messages to peers
+//	wal                        one write and one sync for all partitions
+//	Replica.apply              executes the commands once they are committed
 //	 shard.Finish
-//	  Node.onReplicaOutcome
-//	   Node.handleOutcome    replies or retries
-//	    Node.reply           completes the client's call
-//
-// If another node leads the partition, the write goes through Node.send and Node.forward instead of the batch. The
-// leader receives it in Node.Forward and continues at Node.propose. Its Node.handleOutcome sends the reply back to
-// Node.ForwardReply on the first node. If there is no leader, the write is queued (Node.retryOrFail) until one is
-// elected, its deadline passes or its client disconnects.
-//
-// A leader with a lease answers reads immediately (Node.tryLeaseRead). Other reads follow the write path, but bypass
-// the log.
+//	  Router.OnReplicaOutcome  replies or retries
 package node

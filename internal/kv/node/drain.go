@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
@@ -17,19 +18,19 @@ const maxConcurrentTransfers = 2
 // forwarded here and have stopped sending more, so the node can exit without affecting them.
 func (n *Node) Drain(ctx context.Context) error {
 	n.draining.Store(true)
-	for calm := false; ; {
-		before := n.rejectedForwards.Load()
+	for idle := false; ; {
+		before := n.router.RejectedForwards()
 		busy := n.transferLeaderships()
-		if calm && !busy {
+		if idle && !busy {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("this node still leads partitions or serves requests from other nodes: %w", ctx.Err())
 		case <-n.stopped:
-			return errStopping
+			return service.ErrStopping
 		case <-time.After(n.timing.Tick):
-			calm = !busy && n.rejectedForwards.Load() == before
+			idle = !busy && n.router.RejectedForwards() == before
 		}
 	}
 }
@@ -37,7 +38,7 @@ func (n *Node) Drain(ctx context.Context) error {
 // transferLeaderships starts a few leadership transfers on each shard. It reports whether any are in progress, or any
 // writes are waiting for the next leader to resolve their outcome.
 func (n *Node) transferLeaderships() (busy bool) {
-	for _, s := range n.shards {
+	for _, s := range n.replicas.shards {
 		s.do(func() {
 			busy = s.transferLeaderships() || slices.ContainsFunc(s.inOrder, (*replica.Replica).HasUnresolvedProposals) || busy
 		})
@@ -48,7 +49,7 @@ func (n *Node) transferLeaderships() (busy bool) {
 // transferLeaderships starts transfers up to the limit and reports whether any are in progress. It is called again
 // whenever one completes. It proceeds round-robin, so that a partition without a willing successor does not block the
 // others.
-func (s *shard) transferLeaderships() (underWay bool) {
+func (s *shard) transferLeaderships() (inProgress bool) {
 	count := 0
 	for _, r := range s.inOrder {
 		if r.IsTransferringLeadership() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/transport"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -19,7 +20,7 @@ type Transport interface {
 	Send(to cluster.NodeID, msgs []transport.Message)
 	SendForward(to cluster.NodeID, req *transport.ForwardRequest) error
 	SendForwardReply(to cluster.NodeID, reply *transport.ForwardReply)
-	SendLeaderships(to cluster.NodeID, news []cluster.Leadership)
+	SendLeaderships(to cluster.NodeID, updates []cluster.Leadership)
 	SendSnapshot(ctx context.Context, to cluster.NodeID, header transport.SnapshotHeader, body io.Reader) error
 	Linked(to cluster.NodeID) bool
 	Stats() transport.Stats
@@ -31,12 +32,11 @@ type Transport interface {
 // its own, so one goroutine can run many nodes.
 type Driver interface {
 	replica.Clock
-	// AfterFunc runs fn once, when d has passed on the monotonic clock.
-	AfterFunc(d time.Duration, fn func())
+	service.Scheduler
+	// RoundTripper reaches the HTTP ports of other clusters.
+	http.RoundTripper
 	// Loop runs round after each call of wake, and at least once per period.
 	Loop(period time.Duration, round func()) (wake func())
-	// Background runs fn later; fn may block in Transport.SendSnapshot.
-	Background(fn func())
 	// Await runs the node's loops and its log until done is closed.
 	Await(done <-chan struct{})
 	// Transport connects a node with its peers.
@@ -47,25 +47,7 @@ type Driver interface {
 func (n *Node) Log() *wal.Log { return n.log }
 
 // Replicas returns the local replicas sorted by partition.
-func (n *Node) Replicas() []*replica.Replica { return n.allReplicas() }
-
-// afterFunc runs fn once, after d.
-func (n *Node) afterFunc(d time.Duration, fn func()) {
-	if n.opts.Driver != nil {
-		n.opts.Driver.AfterFunc(d, fn)
-		return
-	}
-	time.AfterFunc(d, fn)
-}
-
-// background runs fn on a goroutine that Close waits for.
-func (n *Node) background(fn func()) {
-	if n.opts.Driver != nil {
-		n.opts.Driver.Background(fn)
-		return
-	}
-	n.tasks.Go(fn)
-}
+func (n *Node) Replicas() []*replica.Replica { return n.replicas.All() }
 
 // await waits until done is closed. It returns false if the node stops first.
 func (n *Node) await(done <-chan struct{}) bool {
@@ -82,16 +64,16 @@ func (n *Node) await(done <-chan struct{}) bool {
 
 // startDriven registers the node's loops with its driver.
 func (n *Node) startDriven() {
-	for _, s := range n.shards {
+	for _, s := range n.replicas.shards {
 		s.wakeUp = n.opts.Driver.Loop(n.timing.Tick, func() { s.round() })
 		s.wakeUp()
 	}
-	n.wakeHousekeeping = n.opts.Driver.Loop(housekeepingInterval, n.runHousekeeping)
+	n.rt.WakeHousekeeping = n.opts.Driver.Loop(housekeepingInterval, n.runHousekeeping)
 }
 
 // stopDriven closes the shards of a node with a driver. The driver must not call the node afterwards.
 func (n *Node) stopDriven() {
-	for _, s := range n.shards {
+	for _, s := range n.replicas.shards {
 		s.close()
 	}
 	close(n.stopped)

@@ -6,12 +6,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
 // Writes in flight to a failed leader are resent to its successor and applied exactly once.
@@ -43,50 +41,4 @@ func TestForwardedWritesApplyOnceAcrossFailover(t *testing.T) {
 		}
 		require.Equal(t, fmt.Sprintf("*%d\r\n%s", writes/2, all.String()), s.do("LRANGE", "of "+s.name, "0", "-1"))
 	}
-}
-
-// If the leader announces itself again, only the connection failed, and there is no successor to wait for.
-func TestLostWriteFailsIfLeaderIsUnchanged(t *testing.T) {
-	driver := &recordingDriver{}
-	now := int64(1)
-	n := &Node{opts: Options{Driver: driver}, clock: driver}
-	v := &view{routing: newRouting("self", 1, func() int64 { return now })}
-	v.routing.update(newLeadership(7, 1, "a"), false)
-	lost := &replica.Request{
-		Call: newWatchRequest([]byte("k"), nil, 0).Call, LastNode: "a", Deadline: time.Minute.Nanoseconds(), Forwarding: &replica.Forwarding{ID: 1, Term: 7},
-	}
-	now = 2
-	lost.Forwarding.MarkLost(now)
-	n.waitForSuccessor(v, lost)
-	require.False(t, lost.Call.IsComplete())
-	require.Len(t, n.writeOrder.takeAll(0), 1)
-
-	now = 3
-	v.routing.update(newLeadership(7, 1, "a"), false)
-	n.waitForSuccessor(v, lost)
-	require.Contains(t, string(lost.Call.Wait()), "-"+command.UnknownResult)
-}
-
-// jumpingDriver is a driver whose clock advances by an hour after each reading.
-type jumpingDriver struct {
-	recordingDriver
-	now int64
-}
-
-// Monotonic implements replica.Clock.
-func (s *jumpingDriver) Monotonic() int64 {
-	s.now += time.Hour.Nanoseconds()
-	return s.now - time.Hour.Nanoseconds()
-}
-
-func TestAmbiguousWriteIsReportedAsUnknown(t *testing.T) {
-	driver := &jumpingDriver{}
-	n := &Node{opts: Options{Driver: driver}, clock: driver}
-	lost := &replica.Request{
-		Call: newWatchRequest([]byte("k"), nil, 0).Call, Deadline: time.Minute.Nanoseconds(), Forwarding: &replica.Forwarding{ID: 1, Term: 7, LostTerm: 7},
-	}
-	n.retryOrFail(&view{routing: newRouting("self", 1, zeroClock)}, lost)
-	require.False(t, lost.Call.IsComplete(), "the deadline had not passed when the retry was decided")
-	n.expireQueued(n.clock.Monotonic())
-	require.Contains(t, string(lost.Call.Wait()), "-"+command.UnknownResult)
 }

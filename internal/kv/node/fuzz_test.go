@@ -41,7 +41,8 @@ func FuzzClusterMap(f *testing.F) {
 		}
 		n := open()
 		var m cluster.Map
-		if json.Unmarshal([]byte(strings.ReplaceAll(string(content), "SELF", string(n.ID()))), &m) != nil || len(m.Members) > 100 || m.Partitions > 64 {
+		if json.Unmarshal([]byte(strings.ReplaceAll(string(content), "SELF", string(n.ID()))), &m) != nil || len(m.Members) > 100 ||
+			m.Partitions > 64 {
 			require.NoError(t, n.Close())
 			return
 		}

@@ -13,11 +13,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/eviction"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/types/keys"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -49,11 +53,16 @@ var goldenWrites = [][]string{
 // goldenTyped covers the types added in generation 6.
 var goldenTyped = [][]string{
 	{"HSET", "{h}small", "a", "1", "b", "2"}, {"HINCRBY", "{h}small", "a", "4"}, {"HEXPIREAT", "{h}small", "4102444800", "FIELDS", "1", "b"},
-	{"HDEL", "{h}small", "c"}, largeCommand("HSET", "{h}large", 2), {"HSET", "{h}large", "2", "two"}, {"HPEXPIREAT", "{h}large", "4102444800000", "FIELDS", "1", "4"},
-	{"RPUSH", "{l}small", "a", "b", "c"}, {"LPOP", "{l}small"}, {"LSET", "{l}small", "0", "B"}, largeCommand("RPUSH", "{l}large", 1), {"LTRIM", "{l}large", "10", "-10"},
-	{"LMOVE", "{l}large", "{l}small", "LEFT", "RIGHT"}, {"SADD", "{s}small", "a", "b", "c", "d"}, {"SPOP", "{s}small"}, largeCommand("SADD", "{s}large", 1),
-	{"SPOP", "{s}large", "7"}, {"SDIFFSTORE", "{s}difference", "{s}large", "{s}small"}, {"ZADD", "{z}small", "1.5", "a", "-2", "b", "inf", "c"},
-	{"ZINCRBY", "{z}small", "4", "b"}, largeCommand("ZADD", "{z}large", 2), {"ZPOPMIN", "{z}large", "3"}, {"ZRANGESTORE", "{z}some", "{z}large", "5", "50"},
+	{"HDEL", "{h}small", "c"}, largeCommand("HSET", "{h}large", 2), {"HSET", "{h}large", "2", "two"},
+	{"HPEXPIREAT", "{h}large", "4102444800000", "FIELDS", "1", "4"},
+	{"RPUSH", "{l}small", "a", "b", "c"}, {"LPOP", "{l}small"}, {"LSET", "{l}small", "0", "B"}, largeCommand("RPUSH", "{l}large", 1),
+	{"LTRIM", "{l}large", "10", "-10"},
+	{"LMOVE", "{l}large", "{l}small", "LEFT", "RIGHT"}, {"SADD", "{s}small", "a", "b", "c", "d"}, {"SPOP", "{s}small"},
+	largeCommand("SADD", "{s}large", 1),
+	{"SPOP", "{s}large", "7"}, {"SDIFFSTORE", "{s}difference", "{s}large", "{s}small"},
+	{"ZADD", "{z}small", "1.5", "a", "-2", "b", "inf", "c"},
+	{"ZINCRBY", "{z}small", "4", "b"}, largeCommand("ZADD", "{z}large", 2), {"ZPOPMIN", "{z}large", "3"},
+	{"ZRANGESTORE", "{z}some", "{z}large", "5", "50"},
 	{"RENAME", "{s}difference", "{s}renamed"}, {"COPY", "{z}large", "{z}copy", "REPLACE"}, {"PEXPIREAT", "{z}copy", "4102444800002"},
 }
 
@@ -99,7 +108,42 @@ var goldenFormat5 = [][]string{
 	{"ringkv.amongany", "LRANGE", "{l}small", "0", "-1"},
 }
 
+// goldenRedis8 has calls that store the stream state of format 6, or depend on a hash function.
+var goldenRedis8 = [][]string{
+	{"XADD", "{x}claims", "IDMPAUTO", "producer", "*", "field", "value"}, {"XCFGSET", "{x}claims", "IDMP-DURATION", "86400"},
+	{"XADD", "{x}claims", "IDMPAUTO", "producer", "*", "field", "value"},
+	{"XADD", "{x}stream", "9000000000000-*", "field", "value"}, {"XNACK", "{x}stream", "group", "FATAL", "IDS", "1", "9000000000000", "FORCE"},
+	{"INCREX", "{x}bounded", "BYFLOAT", "0.7", "UBOUND", "1", "SATURATE"}, {"SET", "{x}digest", "1"},
+	{"SET", "{x}digest", "2", "IFDEQ", "65cd25028f98f158"},
+	{"ringkv.run", "eval/6", "", "", "", "return redis.call('INCREX', KEYS[1])", "1", "{x}scripted"},
+	{
+		"ringkv.run", "eval/6", "", "golden\n~* db=0,2 +@all", "", "return redis.call('SET', KEYS[1], redis.pcall('SELECT', 1).err)",
+		"1", "{x}limited",
+	},
+}
+
+var goldenRedis8Reads = [][]string{
+	{"XLEN", "{x}claims"}, {"DUMP", "{x}claims"}, {"XPENDING", "{x}stream", "group", "9000000000000", "9000000000000-0", "1"},
+	{"MGET", "{x}bounded", "{x}digest", "{x}scripted", "{x}limited"},
+}
+
 var goldenFormat5Reads = [][]string{{"MGET", "{x}legacy", "{x}standard"}}
+
+// goldenWorkspaces spans partitions. Since generation 10 the log has these commands instead of their results.
+var goldenWorkspaces = [][]string{
+	{"SADD", "{a}pool", "1", "2", "3", "4", "5", "6"},
+	{"ringkv.run", "eval/5", "", "", "", "return redis.call('XADD', '{b}popped', '*', 'member', redis.call('SPOP', '{a}pool'))", "0"},
+	{"SUNIONSTORE", "{c}union", "{a}pool", "{s}large"},
+	{"COPY", "{z}large", "{a}staged", "REPLACE"}, {"SETRANGE", "{a}long", "9000", "end"}, {"RENAME", "{a}long", "{b}staged"},
+	{"COPY", "{z}large", inDatabase(7, "large"), "REPLACE"}, {"SET", inDatabase(12, "small"), "v"}, {"ringkv.swapdb", "7", "12"},
+	{"RENAME", inDatabase(12, "large"), "{a}swapped"}, {"RENAME", inDatabase(7, "small"), "{b}swapped"},
+}
+
+var goldenWorkspacesReads = [][]string{
+	{"SMEMBERS", "{a}pool"}, {"XRANGE", "{b}popped", "-", "+"}, {"SMEMBERS", "{c}union"},
+	{"ZRANGE", "{a}staged", "0", "-1", "WITHSCORES"}, {"GETRANGE", "{b}staged", "8999", "-1"},
+	{"ZCARD", "{a}swapped"}, {"GET", "{b}swapped"},
+}
 
 // largeCommand returns a command that adds 600 elements, enough to need a tree, with the given number of arguments
 // each.
@@ -112,9 +156,12 @@ func largeCommand(name, key string, arguments int) []string {
 }
 
 var goldenTypedReads = [][]string{
-	{"HGETALL", "{h}small"}, {"HPEXPIRETIME", "{h}small", "FIELDS", "1", "b"}, {"HGETALL", "{h}large"}, {"HPEXPIRETIME", "{h}large", "FIELDS", "1", "4"},
-	{"LRANGE", "{l}small", "0", "-1"}, {"LRANGE", "{l}large", "0", "-1"}, {"SMEMBERS", "{s}small"}, {"SMEMBERS", "{s}large"}, {"SMEMBERS", "{s}renamed"},
-	{"ZRANGE", "{z}small", "0", "-1", "WITHSCORES"}, {"ZRANGE", "{z}large", "0", "-1", "WITHSCORES"}, {"ZRANGE", "{z}some", "0", "-1"}, {"ZCARD", "{z}copy"},
+	{"HGETALL", "{h}small"}, {"HPEXPIRETIME", "{h}small", "FIELDS", "1", "b"}, {"HGETALL", "{h}large"},
+	{"HPEXPIRETIME", "{h}large", "FIELDS", "1", "4"},
+	{"LRANGE", "{l}small", "0", "-1"}, {"LRANGE", "{l}large", "0", "-1"}, {"SMEMBERS", "{s}small"}, {"SMEMBERS", "{s}large"},
+	{"SMEMBERS", "{s}renamed"},
+	{"ZRANGE", "{z}small", "0", "-1", "WITHSCORES"}, {"ZRANGE", "{z}large", "0", "-1", "WITHSCORES"}, {"ZRANGE", "{z}some", "0", "-1"},
+	{"ZCARD", "{z}copy"},
 	{"PEXPIRETIME", "{z}copy"}, {"ZRANK", "{z}large", "2100"}, {"SISMEMBER", "{s}large", "7"}, {"TYPE", "{h}large"},
 }
 
@@ -126,10 +173,10 @@ var goldenReads = [][]string{
 }
 
 // goldenVolume returns the volume of a single-node cluster with four partitions, one of which has been split. Each has
-// a snapshot followed by log entries.
+// a snapshot followed by log entries. Another has split and merged, and its snapshot has a copy of the child.
 func goldenVolume(t *testing.T) []byte {
 	s := newTestNode(t, filepath.Join(t.TempDir(), "n1"))
-	s.log = smallLog
+	s.log, s.blockBytes = smallLog, 6<<10
 	s.start()
 	m := testMap([]*testNode{s}, 4, 1)
 	m.Settings.CompactionOperations, m.BatchFormat = 60, formats.Latest
@@ -142,20 +189,32 @@ func goldenVolume(t *testing.T) []byte {
 		}
 		require.Eventually(t, func() bool {
 			files, err := filepath.Glob(filepath.Join(s.dir, snapshotDir, "*.snap"))
-			return err == nil && len(files) == 4+round
+			return err == nil && len(files) == 4+2*round
 		}, testTimeout, 20*time.Millisecond)
-		for _, w := range slices.Concat(goldenWrites, goldenTyped, goldenLater, goldenFormat5) {
+		for _, w := range slices.Concat(goldenWrites, goldenTyped, goldenLater, goldenWorkspaces, goldenFormat5, goldenRedis8) {
 			require.NotContains(t, s.doGolden(w), "-ERR", w)
 		}
 		once := []operations.Op{{Kind: operations.OpIncrement, Key: []byte("{e}once"), Delta: 1}}
 		s.call(operations.WriteArgs(once, false, operations.NewIdempotency("golden", once, false)))
 		if round == 0 {
 			split(t, 2, s)
+			split(t, 3, s)
+			copySnapshot(t, s, 3, 5, s.node.router.Map().Revision+1)
 		}
 	}
 	require.Equal(t, "*2\r\n+OK\r\n:7\r\n", s.exec(s.watch("{e}transaction"), "SET {e}transaction 5", "INCRBY {e}transaction 2"))
-	s.call(operations.WriteArgs([]operations.Op{{Kind: operations.OpPut, Key: []byte("{e}api"), Value: []byte("put"), IfAbsent: true}}, true, nil))
-	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads, goldenFormat5Reads)
+	s.call(operations.WriteArgs([]operations.Op{{Kind: operations.OpPut, Key: []byte("{e}api"), Value: []byte("put"), IfAbsent: true}},
+		true, nil))
+	s.changeLayout(ring.Whole)
+	require.Regexp(t, `^:\d`, s.do("ringkv.run", "eval/6", "", "", "", "return redis.call('APPEND', '{a}1', '?')", "0"))
+	s.changeLayout(ring.Spread)
+	staged := "redis.call('SET', '{b}replayed', 'v') return redis.call('APPEND', '{a}replayed', ('x'):rep(200000))" // since generation 16
+	require.Equal(t, ":200000\r\n", s.do(latestScript(staged)...))
+	moved := s.moveInTransaction()
+	s.evict("many-7")
+	merge(t, 5, s)
+	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads, goldenWorkspacesReads, goldenFormat5Reads, goldenRedis8Reads)
+	reads = append(reads, []string{"GET", moved}, []string{"STRLEN", "{a}replayed"}, []string{"GET", "{b}replayed"})
 	for i := range 400 {
 		reads = append(reads, []string{"GET", fmt.Sprintf("many-%d", i)})
 	}
@@ -169,6 +228,33 @@ func goldenVolume(t *testing.T) []byte {
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, goldenReplies), b, 0o644))
 	return golden.Pack(t, dir)
+}
+
+// moveInTransaction logs a transaction that moves a key from database 1 to database 0 within one partition, and returns the key.
+func (s *testNode) moveInTransaction() (key string) {
+	router := s.node.router.View().Keys
+	for i := 0; key == "" || router.Partition(router.Slot([]byte(key))) != router.Partition(router.Slot(ring.Anchor(1))); i++ {
+		key = fmt.Sprint("moved-", i)
+	}
+	from, tx := []byte(inDatabase(1, key)), new(command.Transaction)
+	tx.Add(catalog.Commands.Lookup([]byte("SET")), [][]byte{[]byte("SET"), from, []byte("v")}, 2)
+	move := [][]byte{[]byte("ringkv.move"), from, []byte(key)}
+	tx.Add(catalog.Commands.Lookup(move[0]), move, 2)
+	require.Equal(s.t, "*2\r\n+OK\r\n:1\r\n", s.call(tx.Command(nil)))
+	return key
+}
+
+// evict logs the eviction of a key, as a leader does when memory is full.
+func (s *testNode) evict(key string) {
+	router := s.node.router.View().Keys
+	victims := store.Victims{Keys: [][]byte{[]byte(key)}}
+	s.node.replica(router.Partition(router.Slot([]byte(key)))).State().View(func(st *store.Store) {
+		it, found := st.Get([]byte(key))
+		require.True(s.t, found, key)
+		victims.Versions = append(victims.Versions, it.Version)
+	})
+	args := keys.EvictArgs(eviction.Settings{}, &victims)
+	require.Equal(s.t, ":1\r\n", s.call(catalog.Commands.Lookup(args[0]), args))
 }
 
 func TestVolumesOfAllVersionsAreServed(t *testing.T) {
@@ -185,10 +271,7 @@ func TestVolumesOfAllVersionsAreServed(t *testing.T) {
 			waitReady(t, s)
 			_, err := os.Stat(filepath.Join(s.dir, usersFile))
 			require.Equal(t, err == nil, s.canLogIn("golden", "golden password"), "volumes store users since generation 5")
-			st := s.node.replica(operations.UsersPartition).Store()
-			st.RLock()
-			stored, _ := st.Users()
-			st.RUnlock()
+			stored, _ := s.node.replica(operations.UsersPartition).State().Users()
 			require.Equal(t, s.node.Users().Revision(), stored)
 			status, err := s.node.Status(t.Context())
 			require.NoError(t, err)
@@ -235,7 +318,7 @@ func TestOpenRejectsNewerSnapshotFormat(t *testing.T) {
 }
 
 func TestOpenRejectsNewerIdentityFormat(t *testing.T) {
-	s := startTestNode(t, "n1")
+	s := startNodeOnDisk(t, "n1")
 	later := identity{FormatVersion: formatVersion + 1, NodeID: s.node.ID()}
 	s.stop()
 	require.NoError(t, writeJSON(vfs.OS{}, s.dir, identityFile, later))

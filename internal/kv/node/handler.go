@@ -7,6 +7,7 @@ import (
 	"io"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/peer"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
@@ -15,56 +16,48 @@ var _ transport.Handler = (*Node)(nil)
 
 // Raft implements transport.Handler.
 func (n *Node) Raft(from cluster.NodeID, msgs []transport.Message) {
-	byShard := make([][]event, len(n.shards))
+	byShard := make([][]event, len(n.replicas.shards))
 	for i := range msgs {
-		s := int(msgs[i].Partition) % len(n.shards)
+		s := int(msgs[i].Partition) % len(n.replicas.shards)
 		byShard[s] = append(byShard[s], event{from: from, msg: &msgs[i]})
 	}
 	for s, es := range byShard {
 		if len(es) > 0 {
-			n.shards[s].post(es...)
+			n.replicas.shards[s].post(es...)
 		}
 	}
+}
+
+// Forward implements transport.Handler.
+func (n *Node) Forward(from cluster.NodeID, req *transport.ForwardRequest) {
+	n.mux.DispatchRequest(from, req)
+}
+
+// ForwardReply implements transport.Handler.
+func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) {
+	n.mux.DispatchReply(from, reply)
 }
 
 // Leaderships implements transport.Handler.
-func (n *Node) Leaderships(_ cluster.NodeID, news []cluster.Leadership) {
-	v := n.view.Load()
+func (n *Node) Leaderships(_ cluster.NodeID, updates []cluster.Leadership) {
+	v := n.router.View()
 	if v == nil {
 		return
 	}
-	for _, l := range news {
-		n.updateLeader(v, l, false)
+	for _, l := range updates {
+		n.router.UpdateLeader(v, l, false)
 	}
 }
 
-// Connected implements transport.Handler. It tells the reconnected peer which partitions this node leads.
-func (n *Node) Connected(to cluster.NodeID) {
-	var news []cluster.Leadership
-	for _, r := range n.allReplicas() {
-		if l, leading := r.Leadership(); leading {
-			news = append(news, l)
-		}
-	}
-	if len(news) > 0 {
-		n.transport.SendLeaderships(to, news)
-	}
-}
+// Connected implements transport.Handler.
+func (n *Node) Connected(to cluster.NodeID) { n.announcer.announceTo(to) }
 
 // Unreachable implements transport.Handler.
 func (n *Node) Unreachable(to cluster.NodeID) {
-	for _, f := range append(n.forwards.takeByNode(to), n.blockedForwards.takeByNode(to)...) {
-		n.forwardLost(f)
-	}
-	n.users.sync.forgetPeer(to)
-	n.dropPeerMessages(to)
-	for _, s := range n.shards {
-		s.post(event{fn: func() {
-			for _, r := range s.inOrder {
-				r.PeerUnreachable(to)
-			}
-			n.releasePeerWaiters(s, to)
-		}})
+	n.mux.PeerDown(to)
+	n.replicas.PostAll(func(r *replica.Replica) { r.PeerUnreachable(to) })
+	for _, s := range n.services {
+		s.PeerDown(to)
 	}
 }
 
@@ -79,6 +72,18 @@ func (n *Node) Snapshot(_ context.Context, from cluster.NodeID, h transport.Snap
 		return fmt.Errorf("decode the snapshot metadata: %w", err)
 	}
 	return r.ReceiveSnapshot(from, replica.SnapshotHeader{
-		Partition: h.Partition, From: h.From, To: h.To, RaftTerm: h.RaftTerm, Term: h.Term, Index: h.Index, Meta: meta,
+		Partition: h.Partition, From: h.From, To: h.To, RaftTerm: h.RaftTerm, Term: h.Term, Index: h.Index, Meta: meta, History: h.History,
+		Cold: h.Cold,
 	}, body)
+}
+
+// notifyMembers sends a notice to every other member of the cluster.
+func (n *Node) notifyMembers(notice peer.Notice, body []byte) {
+	if v := n.router.View(); v != nil {
+		for _, m := range v.Map.Members {
+			if m.ID != n.id {
+				n.mux.Notify(m.ID, notice, body)
+			}
+		}
+	}
 }

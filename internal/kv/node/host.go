@@ -1,15 +1,16 @@
 package node
 
 import (
-	"context"
 	"encoding/json"
 	"errors"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/transport"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -19,14 +20,20 @@ var _ replica.Host = (*shard)(nil)
 
 // SendSnapshot implements replica.Host.
 func (s *shard) SendSnapshot(to cluster.NodeID, h replica.SnapshotHeader, body io.ReadCloser, done func(error)) {
-	s.node.background(func() {
+	if m := s.node.router.Map(); m == nil || m.Format() < formats.Merges {
+		h.History = nil // the receiver may run an earlier release
+	}
+	s.node.rt.Background(func() {
 		defer body.Close()
-		ctx, cancel := s.node.context()
+		ctx, cancel := s.node.rt.Context()
 		defer cancel()
+		isLearner := slices.ContainsFunc(h.Meta.Config.Learners, func(r cluster.Replica) bool { return r.ID == h.To })
+		s.node.archiver.AwaitArchived(ctx, h.Partition, isLearner)
 		meta, err := json.Marshal(h.Meta)
 		if err == nil {
 			err = s.node.transport.SendSnapshot(ctx, to, transport.SnapshotHeader{
 				Partition: h.Partition, From: h.From, To: h.To, RaftTerm: h.RaftTerm, Term: h.Term, Index: h.Index, Meta: meta,
+				History: h.History, Cold: h.Cold,
 			}, body)
 		}
 		if errors.Is(err, transport.ErrBusy) {
@@ -38,19 +45,6 @@ func (s *shard) SendSnapshot(to cluster.NodeID, h replica.SnapshotHeader, body i
 		}
 		done(err)
 	})
-}
-
-// context returns a context that is canceled when the node stops.
-func (n *Node) context() (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(context.Background())
-	go func() {
-		select {
-		case <-n.stopping:
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	return ctx, cancel
 }
 
 // busyPause is the minimum backoff when all snapshot send slots are taken.
@@ -66,49 +60,53 @@ func (s *shard) Post(r *replica.Replica, fn func()) { s.post(event{r: r, fn: fn}
 func (s *shard) Wake(r *replica.Replica) { s.post(event{r: r}) }
 
 // Background implements replica.Host.
-func (s *shard) Background(fn func()) { s.node.background(fn) }
+func (s *shard) Background(fn func()) { s.node.rt.Background(fn) }
 
 // Finish implements replica.Host.
-func (s *shard) Finish(c *replica.Request, o replica.Outcome) { s.node.onReplicaOutcome(c, o) }
+func (s *shard) Finish(c *replica.Request, o replica.Outcome) { s.node.router.OnReplicaOutcome(c, o) }
 
 // Publish implements replica.Host.
-func (s *shard) Publish(messages []command.Message) { s.node.PublishAll(messages) }
+func (s *shard) Publish(messages []command.Message) { s.node.pubsub.PublishAll(messages) }
 
 // Changed implements replica.Host.
-func (s *shard) Changed(r *replica.Replica) { s.node.wakeAffectedPolls(r) }
+func (s *shard) Changed(r *replica.Replica) { s.node.blocking.OnChange(r) }
 
 // LeadershipChanged implements replica.Host.
 func (s *shard) LeadershipChanged(r *replica.Replica) { s.node.leadershipChanged(r) }
 
 // Lost implements replica.Host.
 func (s *shard) Lost(id cluster.NodeID) bool {
-	v := s.node.view.Load()
+	v := s.node.router.View()
 	if v == nil {
 		return false
 	}
-	m := v.m.Member(id)
+	m := v.Map.Member(id)
 	return m != nil && m.State == cluster.MemberLost
 }
+
+// Format implements replica.Host.
+func (s *shard) Format() int { return s.node.Format() }
 
 // leadershipChanged updates the routing table with a local replica's view of its leader. If the replica is the leader,
 // it also announces that to all peers.
 func (n *Node) leadershipChanged(r *replica.Replica) {
-	v := n.view.Load()
+	v := n.router.View()
 	if v == nil {
 		return
 	}
-	news, leading := r.Leadership()
-	if news.Leader.Node == n.id && !leading {
-		news.Leader = cluster.Replica{} // elected, but not yet able to serve
+	updates, leading := r.Leadership()
+	if updates.Leader.Node == n.id && !leading {
+		updates.Leader = cluster.Replica{} // elected, but not yet able to serve
 	}
-	n.updateLeader(v, news, true)
+	n.router.UpdateLeader(v, updates, true)
 	if leading {
-		n.archive.tenures.begin(r.Partition())
-		n.transport.SendLeaderships("", []cluster.Leadership{news})
+		n.announcer.announce(updates)
 	}
 	if n.draining.Load() {
-		s := n.shardOf(r.Partition())
+		s := n.replicas.shardOf(r.Partition())
 		s.post(event{fn: func() { s.transferLeaderships() }})
 	}
-	n.wakeAllPolls(r.Partition())
+	for _, s := range n.services {
+		s.LeaderChanged(r.Partition(), leading)
+	}
 }

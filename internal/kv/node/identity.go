@@ -18,6 +18,7 @@ const formatVersion = 1
 const (
 	identityFile = "node.json"
 	mapFile      = "map.json"
+	usersFile    = "access.json"
 	lockFile     = "LOCK"
 )
 
@@ -117,4 +118,20 @@ func writeJSON(fs vfs.FS, dir, name string, v any) error {
 		return fmt.Errorf("write %s: %w", path.Join(dir, name), err)
 	}
 	return nil
+}
+
+// jsonFile is a JSON document in the data directory. It implements users.Storage.
+type jsonFile struct {
+	fs        vfs.FS
+	dir, name string
+}
+
+func (f jsonFile) Load() ([]byte, error) {
+	var document json.RawMessage
+	err := readJSON(f.fs, path.Join(f.dir, f.name), &document)
+	return document, err
+}
+
+func (f jsonFile) Save(document []byte) error {
+	return writeJSON(f.fs, f.dir, f.name, json.RawMessage(document))
 }

@@ -22,7 +22,7 @@ func TestReplicasReportSameKeyVersion(t *testing.T) {
 	}
 	// The follower learns of the commit shortly after the leader.
 	require.Eventually(t, func() bool {
-		copies, leaders := 0, 0
+		replicas, leaders := 0, 0
 		for _, s := range nodes {
 			got := inspect(s)
 			if got.Replica == 0 {
@@ -30,13 +30,13 @@ func TestReplicasReportSameKeyVersion(t *testing.T) {
 				continue
 			}
 			if got.Found && got.Version == 2 && got.ValueBytes == 3 {
-				copies++
+				replicas++
 			}
 			if got.Role == cluster.RoleLeader {
 				leaders++
 			}
 		}
-		return copies == 2 && leaders == 1
+		return replicas == 2 && leaders == 1
 	}, testTimeout, 10*time.Millisecond)
 
 	require.Equal(t, ":1\r\n", nodes[2].do("DEL", "apple"))

@@ -33,17 +33,17 @@ func TestLongReadDoesNotBlockSubmit(t *testing.T) {
 	spec, args := transaction.Command(nil)
 	calls["EXEC"] = command.NewCall(spec, args, 2)
 	for line, c := range calls {
-		wentOn, ended := make(chan struct{}), make(chan struct{})
+		resumed, ended := make(chan struct{}), make(chan struct{})
 		c.OnComplete = func(*command.Call) {
 			select {
-			case <-wentOn:
+			case <-resumed:
 			case <-time.After(testTimeout):
 				t.Errorf("%s blocked Submit", line)
 			}
 			close(ended)
 		}
 		s.node.Submit([]*command.Call{c})
-		close(wentOn)
+		close(resumed)
 		<-ended
 		require.Equal(t, members, strings.Count(string(c.Out.Buf), "\r\nm"), line)
 		if line == "EXEC" {

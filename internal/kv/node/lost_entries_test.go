@@ -24,7 +24,7 @@ func TestReplicaThatLostAckedEntriesIsQuarantined(t *testing.T) {
 	}
 	require.Eventually(t, func() bool {
 		status := follower.node.replica(0).Status()
-		follower.node.shardOf(0).post(event{from: leader.node.id, msg: &transport.Message{
+		follower.node.replicas.shardOf(0).post(event{from: leader.node.id, msg: &transport.Message{
 			Partition: 0,
 			Raft: &raftpb.Message{
 				Type: raftpb.MsgHeartbeat.Enum(), To: new(follower.node.replica(0).ID()), From: new(leader.node.replica(0).ID()),
@@ -33,7 +33,34 @@ func TestReplicaThatLostAckedEntriesIsQuarantined(t *testing.T) {
 		}})
 		return status.State == cluster.ReplicaQuarantined
 	}, testTimeout, 10*time.Millisecond)
-	require.Contains(t, follower.node.replica(0).Status().Reason, "was confirmed")
+	require.Contains(t, follower.node.replica(0).Status().Reason, "was acknowledged")
 	require.NotEqual(t, cluster.ReplicaQuarantined, follower.node.replica(1).Status().State)
 	require.Equal(t, bulk("v"), follower.do("GET", "k"))
+}
+
+// A replica whose log was truncated votes only once all voters have told it where their logs end. A node that skipped a split has never
+// created its voter of the child, so the child could never elect a leader again if that node did not respond for it.
+func TestNodeAnswersTailQueryForReplicaThatItNeverHad(t *testing.T) {
+	t.Parallel()
+	n := startCluster(t, 1, 1, 1)[0].node
+	n.replicas.mu.Lock()
+	n.replicas.tombstones[2] = 4
+	n.replicas.mu.Unlock()
+	const tailQuery, tailResponse raftpb.MessageType = 100, 101
+	for partition, want := range map[uint32][]raftpb.MessageType{1: {tailResponse}, 2: nil} {
+		var got []raftpb.MessageType
+		s := n.replicas.shardOf(partition)
+		s.do(func() {
+			query := &raftpb.Message{Type: tailQuery.Enum(), From: new(uint64(1)), To: new(uint64(3)), Context: make([]byte, 8)}
+			s.handle(&event{from: "peer", msg: &transport.Message{Partition: partition, Raft: query}})
+			for _, o := range s.out {
+				for _, m := range o.messages {
+					if m.Partition == partition {
+						got = append(got, m.Raft.GetType())
+					}
+				}
+			}
+		})
+		require.Equal(t, want, got, "partition %d", partition)
+	}
 }

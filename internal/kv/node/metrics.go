@@ -25,6 +25,7 @@ var (
 	descData       = desc("data_bytes", "Bytes of keys and values in the replicas on this node.")
 	descMemory     = desc("memory_used_bytes", "Memory used by the data.")
 	descGarbage    = desc("memory_garbage_bytes", "Memory held by overwritten and deleted data that has not been freed yet.")
+	descWriteWait  = desc("write_wait_seconds_total", "Time for which writes have waited for memory or disk space, summed over the writes.")
 	descDiskData   = desc("disk_data_bytes", "Size of a snapshot of all replicas.")
 	descDiskLimit  = desc("disk_data_limit_bytes", "Data size at which writes are rejected, to leave space for the next snapshot.")
 	descMemLimit   = desc("memory_limit_bytes", "Memory limit for the data; 0 means no limit.")
@@ -78,7 +79,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	count := map[kind]int{}
 	var keys, led, data, behind, invalid, lag uint64
 	wanted, underReplicated := c.n.desiredReplicas(), 0
-	for _, r := range c.n.allReplicas() {
+	for _, r := range c.n.replicas.All() {
 		s := r.Status()
 		count[kind{s.State, s.Role}]++
 		keys += s.Keys
@@ -109,8 +110,13 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	memory := c.n.admission.ledger.Usage()
 	gauge(descMemory, float64(memory.Live))
 	gauge(descGarbage, float64(memory.Garbage))
+	ch <- prometheus.MustNewConstMetric(descWriteWait, prometheus.CounterValue, time.Duration(c.n.admission.waited.Load()).Seconds())
 	gauge(descMemLimit, float64(memory.Limit))
 	collectBudget(c.n.budget, ch)
+	c.n.eviction.collect(ch)
+	c.n.tiering.Collect(ch)
+	c.collectTransactions(ch)
+	collectStandby(c.n.role.Status(), ch)
 	usage := c.n.log.Usage()
 	gauge(descLog, float64(usage.Log))
 	gauge(descDiskFree, float64(usage.Free))
@@ -137,9 +143,10 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descConnected, float64(connected))
 	counter(descDropped, float64(dropped))
 	counter(descInvalid, float64(invalid))
-	counter(descPublished, float64(c.n.pubsub.sent.Load()))
-	counter(descReceived, float64(c.n.pubsub.received.Load()))
-	counter(descLost, float64(c.n.pubsub.dropped.Load()))
+	messages := c.n.pubsub.Stats()
+	counter(descPublished, float64(messages.Sent))
+	counter(descReceived, float64(messages.Received))
+	counter(descLost, float64(messages.Dropped))
 	counter(descSnapSent, float64(net.SnapshotsSent))
 	counter(descSnapBytes, float64(net.SnapshotBytesSent))
 	full := 0.0
@@ -148,33 +155,33 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	gauge(descDiskFull, full)
 	if c.n.Users().Revision() > 0 {
-		gauge(descUsersAge, time.Duration(c.n.clock.Monotonic()-c.n.users.lastConfirmed.Load()).Seconds())
+		gauge(descUsersAge, c.n.users.Age().Seconds())
 	}
-	gauge(descForwards, float64(c.n.forwards.count()))
-	if v := c.n.view.Load(); v != nil {
-		gauge(descEpoch, float64(v.m.Epoch))
-		gauge(descRevision, float64(v.m.Revision))
+	gauge(descForwards, float64(c.n.router.PendingForwards()))
+	if v := c.n.router.View(); v != nil {
+		gauge(descEpoch, float64(v.Map.Epoch))
+		gauge(descRevision, float64(v.Map.Revision))
 		lost := func(m cluster.Member) bool { return m.State == cluster.MemberLost }
-		gauge(descNodes, float64(len(slices.DeleteFunc(slices.Clone(v.m.Members), lost))))
-		gauge(descPartitions, float64(v.division.Partitions()))
-		leaderless, _ := v.routing.leaderless()
+		gauge(descNodes, float64(len(slices.DeleteFunc(slices.Clone(v.Map.Members), lost))))
+		gauge(descPartitions, float64(v.SlotMap.Partitions()))
+		leaderless, _ := v.Leaders.Leaderless()
 		gauge(descLeaderless, float64(leaderless))
 	}
 }
 
 // desiredReplicas returns the number of replicas that a partition should have.
 func (n *Node) desiredReplicas() int {
-	v := n.view.Load()
+	v := n.router.View()
 	if v == nil {
 		return 0
 	}
 	nodes := 0
-	for i := range v.m.Members {
-		if v.m.Members[i].State == cluster.MemberActive {
+	for i := range v.Map.Members {
+		if v.Map.Members[i].State == cluster.MemberActive {
 			nodes++
 		}
 	}
-	return min(v.m.ReplicationFactor, nodes)
+	return min(v.Map.ReplicationFactor, nodes)
 }
 
 // inSyncVoters returns the number of voters that the leader considers active and not in need of a snapshot, and the lag
@@ -190,4 +197,21 @@ func inSyncVoters(leader *cluster.ReplicaStatus) (copies int, slowest uint64) {
 		}
 	}
 	return copies, slowest
+}
+
+var (
+	descRole       = desc("standby_role", "Always 1, labeled with the cluster's role; reported only if it has or is a standby.", "role")
+	descTimeline   = desc("standby_timeline", "Number of the timeline, which every switchover and failover increments.")
+	descStandbyLag = desc("standby_lag_seconds", "Age of the standby's consistent point, as this cluster knows it.")
+)
+
+func collectStandby(s *cluster.StandbyStatus, ch chan<- prometheus.Metric) {
+	if s == nil || s.Timeline == 0 {
+		return
+	}
+	ch <- prometheus.MustNewConstMetric(descRole, prometheus.GaugeValue, 1, string(s.Role))
+	ch <- prometheus.MustNewConstMetric(descTimeline, prometheus.GaugeValue, float64(s.Timeline))
+	if s.HasLag() {
+		ch <- prometheus.MustNewConstMetric(descStandbyLag, prometheus.GaugeValue, s.LagSeconds)
+	}
 }

@@ -6,9 +6,11 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// sumOf returns the sum of a gauge over the nodes.
+// sumOf returns the sum of a gauge or counter over the nodes.
 func sumOf(t *testing.T, name string, nodes ...*testNode) (sum float64) {
 	for _, s := range nodes {
 		registry := prometheus.NewPedanticRegistry()
@@ -18,7 +20,7 @@ func sumOf(t *testing.T, name string, nodes ...*testNode) (sum float64) {
 		for _, f := range families {
 			for _, m := range f.GetMetric() {
 				if f.GetName() == "ringkv_"+name {
-					sum += m.GetGauge().GetValue()
+					sum += m.GetGauge().GetValue() + m.GetCounter().GetValue()
 				}
 			}
 		}
@@ -43,4 +45,29 @@ func TestUnderReplicationMetrics(t *testing.T) {
 	nodes[2].start()
 	becomes("underreplicated_partitions", 0, nodes...)
 	becomes("replication_lag_entries", 0, nodes...)
+}
+
+func TestTransactionMetrics(t *testing.T) {
+	t.Parallel()
+	s, key := startStoppedCluster(t, 1, 2)[0], keyOf(1, 2)
+	holder, held := s.requestLock(key, 20)
+	held.Wait()
+	c := s.newCall("MSET", keyOf(0, 2), "1", key, "1")
+	s.node.Submit([]*command.Call{c})
+	retries := func() float64 { return sumOf(t, "cross_partition_retries_total", s) }
+	require.Eventually(t, func() bool { return retries() > 0 }, testTimeout, time.Millisecond)
+	write := s.newCall("INCR", key)
+	s.node.Submit([]*command.Call{write})
+	s.awaitParked(key)
+	s.advance(time.Second)
+	s.route(holder.Release()[0])
+	require.Equal(t, "+OK\r\n", string(c.Wait()))
+	write.Wait()
+	require.EqualValues(t, 1, sumOf(t, "multi_slot_commands_total", s))
+	require.EqualValues(t, 1, sumOf(t, "cross_partition_transactions_total", s))
+	require.GreaterOrEqual(t, sumOf(t, "lock_waits_total", s), 1.0)
+	require.GreaterOrEqual(t, sumOf(t, "lock_wait_seconds_total", s), 1.0)
+	status, err := s.node.Status(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 1, status.MultiSlot.SpanningCommands(2))
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"io"
 	"log/slog"
-	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,7 +12,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/node/backups"
+	"github.com/ringkv/ringkv/internal/kv/node/blocking"
+	"github.com/ringkv/ringkv/internal/kv/node/keystats"
+	"github.com/ringkv/ringkv/internal/kv/node/primary"
+	"github.com/ringkv/ringkv/internal/kv/node/pubsub"
+	"github.com/ringkv/ringkv/internal/kv/node/role"
+	"github.com/ringkv/ringkv/internal/kv/node/router"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
+	"github.com/ringkv/ringkv/internal/kv/node/tiering"
+	"github.com/ringkv/ringkv/internal/kv/node/txn"
+	"github.com/ringkv/ringkv/internal/kv/node/users"
+	"github.com/ringkv/ringkv/internal/kv/peer"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -24,6 +34,7 @@ import (
 const (
 	logDir      = "log"
 	snapshotDir = "snapshots"
+	valuesDir   = "values"
 )
 
 // DefaultCallTimeout is longer than an election and shorter than the default timeouts of common clients: Jedis 2 s,
@@ -42,20 +53,37 @@ type Options struct {
 	PeerAddress, RESPAddress, ClusterAddress, HTTPAddress, MetricsAddress string
 	// Addresses of the optional ports for cluster clients; empty if not served.
 	ClusterTLSAddress, OutsideAddress string
+	// Addresses of the optional standard port with TLS and of the optional Sentinel port; empty if not served.
+	RESPTLSAddress, SentinelAddress string
 	// MemoryLimit is the memory limit for data in bytes; 0 means no limit.
 	MemoryLimit uint64
+	// Tiering moves cold values to the volume to stay within MemoryLimit. TieringLimit, unless it is 0, bounds the size of their files.
+	Tiering      bool
+	TieringLimit int64
+	// MinSpillBytes, unless it is 0, is the length from which a value may be spilled. Tests lower it.
+	MinSpillBytes int
+	// HeapLimit is the memory that the Go runtime may use; 0 means no limit. A cache evicts early enough to stay below it.
+	HeapLimit int64
+	// EvictionPolicy applies until the cluster map or a client sets one. Empty means noeviction.
+	EvictionPolicy string
+	// EvictionDatabases is like EvictionPolicy, for the databases with a policy of their own; see eviction.ParseOverrides.
+	EvictionDatabases string
 	// HistoryBytes is the amount of recent changes that each partition keeps in memory for watches. The default is 256
 	// KiB.
 	HistoryBytes int
+	// MergeFragmentBytes is as in merges.Config. Tests lower it.
+	MergeFragmentBytes int
 	// CallTimeout is how long a command may wait for a leader and a quorum. The default is DefaultCallTimeout. Client
 	// timeouts should be longer.
 	CallTimeout time.Duration
 	// RequireLogin rejects all clients until the node has a user list. Otherwise a cluster without users accepts every
 	// client.
 	RequireLogin bool
-	Timing       replica.Timing
-	Logger       *slog.Logger
-	Version      string
+	// ExtraPassword may be nil; see access.Users.WithExtraPassword.
+	ExtraPassword func() string
+	Timing        replica.Timing
+	Logger        *slog.Logger
+	Version       string
 	// Log holds the log options that the node does not set itself: sizes, clock and mode.
 	Log wal.Options
 	// DialTLS is called for the TLS configuration of each outgoing peer connection. If it is nil, the node has no
@@ -68,9 +96,18 @@ type Options struct {
 	// OpenBackups opens the location that backups are written to, and OpenRestore the one that the cluster is restored
 	// from. Either is nil if the node has no access to it.
 	OpenBackups, OpenRestore func(cluster.BackupDestination) (bucket.Bucket, error)
+	// OpenFollow opens the backup location of the primary that the cluster follows as a standby, and FollowLogin is as in
+	// standby.Access.Login.
+	OpenFollow  func(cluster.BackupDestination) (bucket.Bucket, error)
+	FollowLogin string
 	// Shards is the number of shards. The default is one per two CPUs, which leaves the rest for connections, the log
 	// and peers.
 	Shards int
+	// TransferBlockBytes is the size of the blocks in which a transaction sends a larger value to another partition. The default is
+	// 256 KiB.
+	TransferBlockBytes int
+	// Clock, if not nil, replaces the system's clocks in a test.
+	Clock replica.Clock
 	// Driver, if not nil, runs the node in a simulation.
 	Driver Driver
 	// Fatal is called once if the log becomes unwritable. It must terminate the process.
@@ -79,74 +116,61 @@ type Options struct {
 
 // Node is a cluster member, or a node waiting to join a cluster.
 type Node struct {
-	opts        Options
-	fs          vfs.FS
-	dir         string
-	id          cluster.NodeID
-	logger      *slog.Logger
-	clock       replica.Clock
-	random      *rand.Rand // owned by housekeeping, as is nextGossip
-	nextGossip  int64      // monotonic; 0 before the first pass
-	timing      replica.Timing
-	callTimeout time.Duration
-	started     time.Time
+	opts   Options
+	fs     vfs.FS
+	dir    string
+	id     cluster.NodeID
+	logger *slog.Logger
+	clock  replica.Clock
+	timing replica.Timing
+	rt     *service.Runtime
 
-	lock             io.Closer
-	log              *wal.Log
-	transport        Transport
-	shards           []*shard
-	viewMu           sync.Mutex // held while view is replaced
-	view             atomic.Pointer[view]
-	topology         atomic.Pointer[builtTopology]
-	admission        *admission
-	volume           volume
-	budget           *budget.Budget
-	stalls           stalls
-	forwards         forwardTable
-	blockedForwards  forwardTable // blocking commands that wait on other nodes
-	nextBlockedCheck int64        // monotonic time of their next check; owned by housekeeping
-	// leadersChanged is set if a leader has changed since blockedForwards was last checked.
-	leadersChanged atomic.Bool
-	validator      command.ContextPool // validates arguments against emptyStore
-	writeOrder     writeOrder
-	sequence       atomic.Uint64 // numbers calls in arrival order
-	rejections     rejections
-	txnRecovery    txnRecovery
-	overdraft      overdraft
-	longPolls      longPolls
-	snapshotSets   snapshotSets
-	archive        archive
-	users          users
-	pubsub         pubsub
-	restore        restore
-	keyStats       keyStats
-	newChildren    newChildren
+	lock        io.Closer
+	log         *wal.Log
+	transport   Transport
+	replicas    *replicaSet
+	admission   *admission
+	replayOrder *replica.ReplayOrder
+	eviction    *Eviction
+	tiering     *tiering.Service // nil without tiering and value files
+	volume      volume
+	budget      *budget.Budget
+
+	// The services; see wire.
+	services      []service.Service
+	mux           *peer.Mux
+	router        *router.Router
+	blocking      *blocking.Service
+	txns          *txn.Service
+	layoutChanger *txn.LayoutChanger
+	layoutRepair  *txn.LayoutRepairer
+	pubsub        *pubsub.Service
+	users         *users.Service
+	snapshots     *backups.Snapshots
+	archiver      *backups.Archiver
+	restorer      *backups.Restorer
+	role          *role.Service
+	stalls        *stall.Tracker
+	keyStats      *keystats.Stats
+	primary       *primary.Service
+	peers         *peerSet
+	announcer     *announcer
 
 	// mapMu is held while a map is applied or a replica is added or removed. That can take long, because on a full
 	// volume the log waits for space.
 	mapMu      sync.Mutex
-	membership atomic.Pointer[membership]      // stored with mapMu held
-	departed   map[cluster.NodeID]departedPeer // guarded by mapMu
+	membership atomic.Pointer[membership] // stored with mapMu held
 
-	replicasMu      sync.RWMutex
-	replicas        map[uint32]*replica.Replica // guarded by replicasMu
-	tombstones      map[uint32]uint64           // smallest allowed replica ID; guarded by replicasMu
-	pendingChildren map[uint32]*wal.Replica     // see awaitsParent; guarded by replicasMu
+	newChildren newChildren
+	draining    atomic.Bool
+	compacting  atomic.Bool  // set while a replica writes a snapshot
+	lastTick    atomic.Int64 // monotonic time of the last tick of shard 0
+	lastServed  atomic.Int64 // monotonic time at which canServe was last true; 0 if never
 
-	draining         atomic.Bool
-	rejectedForwards atomic.Uint64 // forwarded requests answered as not executed
-	// compacting is set while a replica writes a snapshot.
-	compacting atomic.Bool
-	lastTick   atomic.Int64 // monotonic time of the last tick of shard 0
-	lastServed atomic.Int64 // monotonic time at which canServe was last true; 0 if never
+	housekeepingCh chan struct{}
 
-	wakeHousekeeping func() // triggers a housekeeping pass
-	housekeepingCh   chan struct{}
-
-	stopping chan struct{} // closed when Close begins
-	stopped  chan struct{} // closed when the shards have exited
-	closing  sync.Once
-	tasks    sync.WaitGroup
+	stopped chan struct{} // closed when the shards have exited
+	closing sync.Once
 }
 
 // systemClock implements replica.Clock with the operating system's clocks.
@@ -168,39 +192,12 @@ func (c systemClock) Both() (monotonic, wall int64) {
 
 // HasPeers reports whether the cluster has other nodes.
 func (n *Node) HasPeers() bool {
-	v := n.view.Load()
-	return v != nil && len(v.m.Members) > 1
-}
-
-func (n *Node) shardOf(p uint32) *shard { return n.shards[int(p)%len(n.shards)] }
-
-// addReplica registers a replica and assigns it to its shard.
-func (n *Node) addReplica(r *replica.Replica) {
-	n.replicasMu.Lock()
-	n.replicas[r.Partition()] = r
-	n.replicasMu.Unlock()
-	s := n.shardOf(r.Partition())
-	s.post(event{r: r, fn: func() { s.add(r) }})
+	v := n.router.View()
+	return v != nil && len(v.Map.Members) > 1
 }
 
 // replica returns the replica of a partition on this node, or nil.
-func (n *Node) replica(p uint32) *replica.Replica {
-	n.replicasMu.RLock()
-	defer n.replicasMu.RUnlock()
-	return n.replicas[p]
-}
-
-// allReplicas returns the local replicas sorted by partition.
-func (n *Node) allReplicas() []*replica.Replica {
-	n.replicasMu.RLock()
-	out := make([]*replica.Replica, 0, len(n.replicas))
-	for _, r := range n.replicas {
-		out = append(out, r)
-	}
-	n.replicasMu.RUnlock()
-	slices.SortFunc(out, func(a, b *replica.Replica) int { return int(a.Partition()) - int(b.Partition()) })
-	return out
-}
+func (n *Node) replica(p uint32) *replica.Replica { return n.replicas.Get(p) }
 
 func (n *Node) run() {
 	if n.opts.Driver != nil {
@@ -208,10 +205,10 @@ func (n *Node) run() {
 		return
 	}
 	var shards sync.WaitGroup
-	for _, s := range n.shards {
+	for _, s := range n.replicas.shards {
 		shards.Go(s.run)
 	}
-	n.tasks.Go(n.housekeepingLoop)
+	n.rt.Background(n.housekeepingLoop)
 	go func() {
 		shards.Wait()
 		close(n.stopped)
@@ -221,14 +218,6 @@ func (n *Node) run() {
 // ID returns the node's identity.
 func (n *Node) ID() cluster.NodeID { return n.id }
 
-// clusterID returns the cluster that the node belongs to, or "".
-func (n *Node) clusterID() string {
-	if v := n.view.Load(); v != nil {
-		return v.m.ClusterID
-	}
-	return ""
-}
-
 // Transport returns the node's peer transport. Its handler must be served on the peer port.
 func (n *Node) Transport() Transport { return n.transport }
 
@@ -236,34 +225,18 @@ func (n *Node) Transport() Transport { return n.transport }
 func (n *Node) Close() error {
 	var err error
 	n.closing.Do(func() {
-		close(n.stopping)
+		n.rt.Stop()
 		if n.opts.Driver != nil {
 			n.stopDriven()
 		}
 		<-n.stopped
-		n.tasks.Wait()
+		n.rt.Wait()
 		n.transport.Close()
-		all := func(forwarded) bool { return true }
-		for _, f := range append(n.forwards.takeAll(all), n.blockedForwards.takeAll(all)...) {
-			n.forwardLost(f)
-		}
-		for _, c := range n.takeLongPolls() {
-			n.handleOutcome(c, replica.NotExecuted)
-		}
-		for _, c := range n.writeOrder.drain() {
-			n.retryOrFail(n.view.Load(), c) // fails the call, since the node is stopping
+		n.mux.Close()
+		for _, s := range n.services {
+			s.Close()
 		}
 		err = errors.Join(n.log.Close(), n.lock.Close())
 	})
 	return err
-}
-
-// isStopping reports whether Close has been called.
-func (n *Node) isStopping() bool {
-	select {
-	case <-n.stopping:
-		return true
-	default:
-		return false
-	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -15,76 +14,81 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
-	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
-// testTimeout is longer than any operation takes on a busy machine.
-const testTimeout = time.Minute
+const testTimeout = fixture.Timeout
 
-// testNode is one node of a test cluster, on the loopback interface.
+// testNode is a node of a test cluster for tests that use this package's internals. Other tests use package nodetest.
 type testNode struct {
 	t        testing.TB
 	name     string
 	dir      string
-	port     int
-	listener net.Listener // kept open until the first start, to reserve the port
+	peer     string
+	listener net.Listener
 	log      wal.Options
-	fs       vfs.FS // nil means the real file system
+	fs       vfs.FS
 	node     *Node
 	http     *http.Server
 
+	clock        replica.Clock
 	callTimeout  time.Duration
+	blockBytes   int
 	memoryLimit  uint64
 	requireLogin bool
 	openRestore  func(cluster.BackupDestination) (bucket.Bucket, error)
 	openBackups  func(cluster.BackupDestination) (bucket.Bucket, error)
+
+	mergeFragment int
 }
 
+// startTestNode starts a node with an in-memory file system.
 func startTestNode(t testing.TB, name string) *testNode {
+	s := newTestNode(t, "/"+name)
+	s.fs = crashfs.New()
+	s.start()
+	return s
+}
+
+// startNodeOnDisk is like startTestNode, but the node uses the real file system.
+func startNodeOnDisk(t testing.TB, name string) *testNode {
 	s := newTestNode(t, filepath.Join(t.TempDir(), name))
 	s.start()
 	return s
 }
 
-// newTestNode returns a node that is named after its directory and not yet started.
+// newTestNode returns a node on the real file system that is named after its directory and not yet started.
 func newTestNode(t testing.TB, dir string) *testNode {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	s := &testNode{t: t, name: filepath.Base(dir), dir: dir, port: l.Addr().(*net.TCPAddr).Port, listener: l}
+	s := &testNode{t: t, name: filepath.Base(dir), dir: dir, peer: fixture.Address(t), fs: vfs.OS{}, log: fixture.Log}
 	t.Cleanup(s.stop)
 	return s
 }
 
-func (s *testNode) address() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(s.port)) }
+func (s *testNode) address() string { return s.peer }
 
 func (s *testNode) clusterAddress() string { return s.name + ".kv:6380" }
 
 func (s *testNode) start() {
-	if s.log.SegmentBytes == 0 {
-		s.log.SegmentBytes, s.log.RetainBytes = 1<<20, 64<<20 // preallocating a large segment takes half a second
-	}
 	n, err := Open(Options{
-		FS: cmp.Or[vfs.FS](s.fs, vfs.OS{}), Dir: s.dir, Name: s.name, PeerAddress: s.address(), RESPAddress: s.name + ":6379", ClusterAddress: s.clusterAddress(), Log: s.log, RequireLogin: s.requireLogin, OpenRestore: s.openRestore, OpenBackups: s.openBackups,
-		MemoryLimit: s.memoryLimit,
-		CallTimeout: cmp.Or(s.callTimeout, testTimeout), // elections can be slow on a busy machine
-		Logger:      slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn})),
+		FS: s.fs, Dir: s.dir, Name: s.name, PeerAddress: s.address(), RESPAddress: s.name + ":6379", ClusterAddress: s.clusterAddress(),
+		Log: s.log, RequireLogin: s.requireLogin, OpenRestore: s.openRestore, OpenBackups: s.openBackups,
+		MemoryLimit: s.memoryLimit, Timing: fixture.Timing, Clock: s.clock, Logger: fixture.Logger(s.t),
+		TransferBlockBytes: s.blockBytes,
+		MergeFragmentBytes: s.mergeFragment,
+		CallTimeout:        cmp.Or(s.callTimeout, testTimeout), // elections can be slow on a busy machine
 	})
 	require.NoError(s.t, err)
-	l := s.listener
-	if s.listener = nil; l == nil {
-		require.Eventually(s.t, func() bool { // the port may be in use briefly
-			l, err = net.Listen("tcp", s.address())
-			return err == nil
-		}, testTimeout, time.Millisecond, "%s", s.address())
-	}
+	s.listener = fixture.Listen(s.t, s.peer)
 	mux := http.NewServeMux()
 	mux.Handle("/peer/", n.Transport().Handler())
 	s.node, s.http = n, &http.Server{Handler: mux}
-	go s.http.Serve(l) //nolint:errcheck // ends with Close
+	go s.http.Serve(s.listener) //nolint:errcheck // ends with Close
 }
 
 // stop stops the node without draining it, like a crash.
@@ -92,6 +96,7 @@ func (s *testNode) stop() {
 	if s.node == nil {
 		return
 	}
+	s.listener.Close() // the server may not have registered it yet
 	s.http.Close()
 	require.NoError(s.t, s.node.Close())
 	s.node = nil
@@ -119,29 +124,20 @@ func startCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
 }
 
 func testMap(nodes []*testNode, partitions, rf int) *cluster.Map {
-	m := &cluster.Map{
-		ClusterID: cluster.NewClusterID(), Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 128,
-		ReplicationFactor: rf, Settings: cluster.DefaultSettings(),
-	}
-	for _, s := range nodes {
-		m.Members = append(m.Members, cluster.Member{ID: s.node.ID(), Name: s.name, State: cluster.MemberActive,
-			PeerAddress: s.address(), ClusterAddress: s.clusterAddress()})
-	}
-	m.Initial = assignReplicas(nodes, partitions, rf)
-	return m
+	return fixture.NewMap(membersOf(nodes), partitions, rf)
 }
 
-// assignReplicas assigns the initial replicas to the nodes round-robin.
 func assignReplicas(nodes []*testNode, partitions, rf int) [][]cluster.Replica {
-	var out [][]cluster.Replica
-	for p := range partitions {
-		var initial []cluster.Replica
-		for i := range rf {
-			initial = append(initial, cluster.Replica{ID: uint64(i + 1), Node: nodes[(p+i)%len(nodes)].node.ID()})
-		}
-		out = append(out, initial)
+	return fixture.AssignReplicas(membersOf(nodes), partitions, rf)
+}
+
+func membersOf(nodes []*testNode) (members []cluster.Member) {
+	for _, s := range nodes {
+		members = append(members, cluster.Member{
+			ID: s.node.ID(), Name: s.name, State: cluster.MemberActive, PeerAddress: s.address(), ClusterAddress: s.clusterAddress(),
+		})
 	}
-	return out
+	return members
 }
 
 func publish(t testing.TB, m *cluster.Map, nodes ...*testNode) {
@@ -156,7 +152,7 @@ func waitReady(t testing.TB, nodes ...*testNode) {
 	t.Helper()
 	require.Eventually(t, func() bool {
 		for _, s := range nodes {
-			missing, _ := s.node.view.Load().routing.leaderless()
+			missing, _ := s.node.router.View().Leaders.Leaderless()
 			if ok, _ := s.node.Ready(); !ok || missing > 0 {
 				return false
 			}
@@ -174,24 +170,11 @@ func (s *testNode) doAsClusterClient(args ...string) string {
 	return s.submit(c)
 }
 
-func (s *testNode) newCall(args ...string) *command.Call {
-	raw := make([][]byte, len(args))
-	for i, a := range args {
-		raw[i] = []byte(a)
-	}
-	spec := catalog.Commands.Executable(raw)
-	require.NotNil(s.t, spec, args[0])
-	return command.NewCall(spec, raw, 2)
-}
+func (s *testNode) newCall(args ...string) *command.Call { return fixture.NewCall(s.t, args...) }
 
 func (s *testNode) submit(c *command.Call) string {
 	s.node.Submit([]*command.Call{c})
-	select {
-	case <-c.Done():
-	case <-time.After(2 * testTimeout):
-		s.t.Fatalf("%q was not answered", c.Args)
-	}
-	return string(c.Wait())
+	return fixture.Reply(s.t, c)
 }
 
 func bulk(v string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(v), v) }
@@ -253,7 +236,7 @@ func TestWriteRejectedWithoutQuorumIsNeverApplied(t *testing.T) {
 	t.Parallel()
 	nodes := startCluster(t, 3, 1, 3)
 	for _, s := range nodes {
-		s.node.callTimeout = 3 * time.Second
+		s.node.rt.CallTimeout = 3 * time.Second
 	}
 	nodes[1].stop()
 	nodes[2].stop()

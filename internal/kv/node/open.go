@@ -14,11 +14,17 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/leader"
+	"github.com/ringkv/ringkv/internal/kv/leader/evictor"
+	"github.com/ringkv/ringkv/internal/kv/node/backups"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/transport"
+	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
@@ -49,45 +55,43 @@ func Open(o Options) (*Node, error) {
 	crand.Read(seed[:]) // never fails
 	random := rand.New(rand.NewChaCha8(seed))
 	n := &Node{
-		opts: o, fs: o.FS, dir: o.Dir, logger: o.Logger, clock: systemClock{base: time.Now()}, random: random,
-		timing: o.Timing, callTimeout: o.CallTimeout,
-		forwards:        forwardTable{next: random.Uint64(), pending: map[uint64]forwarded{}},
-		blockedForwards: forwardTable{pending: map[uint64]forwarded{}},
-		rejections:      rejections{from: map[rejectionKey]bool{}},
-		keyStats:        keyStats{rate: sampleRate},
-		longPolls:       longPolls{partitions: map[uint32]*pollSet{}},
-		snapshotSets:    snapshotSets{open: map[string]*snapshotSet{}},
-		replicas:        map[uint32]*replica.Replica{},
-		tombstones:      map[uint32]uint64{},
-		pendingChildren: map[uint32]*wal.Replica{},
-		departed:        map[cluster.NodeID]departedPeer{},
-		housekeepingCh:  make(chan struct{}, 1),
-		stopping:        make(chan struct{}), stopped: make(chan struct{}),
+		opts: o, fs: o.FS, dir: o.Dir, logger: o.Logger, clock: systemClock{base: time.Now()},
+		timing: o.Timing, rt: service.NewRuntime(o.Driver),
+		replicas:       newReplicaSet(),
+		replayOrder:    replica.NewReplayOrder(int64(o.MemoryLimit)),
+		housekeepingCh: make(chan struct{}, 1),
+		stopped:        make(chan struct{}),
 	}
-	n.wakeHousekeeping = n.signalHousekeeping
-	n.users.peers.Store(new([]cluster.NodeID))
-	n.users.sync.peers = map[cluster.NodeID]*usersPeer{}
-	n.pubsub.queries.open = map[uint64]chan<- []byte{}
-	n.pubsub.inbox.wake = make(chan struct{}, 1)
 	if o.Driver != nil {
 		n.clock = o.Driver
+	} else if o.Clock != nil {
+		n.clock = o.Clock
 	}
+	n.rt.Name, n.rt.Clock, n.rt.Timing, n.rt.CallTimeout = o.Name, n.clock, o.Timing, o.CallTimeout
+	n.rt.WakeHousekeeping = n.signalHousekeeping
 	n.admission = newAdmission(n)
-	n.budget = budget.New(o.MemoryLimit, n.admission.ledger.Footprint)
-	n.started = time.UnixMilli(n.clock.WallMillis())
-	if err := n.open(); err != nil {
+	n.eviction = newEviction(n)
+	n.budget = budget.New(o.MemoryLimit, n.admission.ledger.Unlendable)
+	n.rt.Started = time.UnixMilli(n.clock.WallMillis())
+	if err := n.open(random); err != nil {
+		if n.tiering != nil {
+			n.tiering.Close()
+		}
 		if n.log != nil {
 			n.log.Close() // it may still be preallocating files
 		}
 		if n.lock != nil {
 			n.lock.Close()
 		}
+		if vfs.IsOutOfSpace(err) {
+			return nil, fmt.Errorf("%w: enlarge the volume or remove other files from it", err)
+		}
 		return nil, err
 	}
 	return n, nil
 }
 
-func (n *Node) open() error {
+func (n *Node) open(random *rand.Rand) error {
 	if err := n.fs.MkdirAll(n.dir); err != nil {
 		return fmt.Errorf("create the data directory: %w", err)
 	}
@@ -101,13 +105,10 @@ func (n *Node) open() error {
 	}
 	n.id = id.NodeID
 	n.logger = n.logger.With("node", n.id.Short())
+	n.rt.ID, n.rt.Logger = n.id, n.logger
 	m, err := n.loadMap()
 	if err != nil {
 		return err
-	}
-	n.loadUsers()
-	if m != nil {
-		n.expectUsers(m)
 	}
 	options := n.logOptions(m)
 	log, found, err := wal.Open(options)
@@ -116,6 +117,9 @@ func (n *Node) open() error {
 	}
 	n.log = log
 	n.volume.open(n.clock.Monotonic(), log, n.admission.ledger, options.SegmentBytes)
+	if err := n.openTiering(options.SegmentBytes); err != nil {
+		return err
+	}
 	var member membership
 	if found.Meta != nil {
 		if err := json.Unmarshal(found.Meta, &member); err != nil {
@@ -127,18 +131,21 @@ func (n *Node) open() error {
 		return fmt.Errorf("%s has a cluster map, but its log has no cluster membership record, so the log was lost: wipe the volume so "+
 			"that the node rejoins as a new node", n.dir)
 	}
-	n.stalls.clock, n.stalls.broadcast, n.stalls.extend = n.clock, n.replyToAll, n.extendForwards
-	if n.opts.Driver == nil {
-		n.stalls.interval = time.Duration(n.timing.HeartbeatTicks) * n.timing.Tick
+	peers := transport.Config{
+		Self: n.id, ClusterID: func() string { return n.router.ClusterID() },
+		Handler: n, Logger: n.logger, TLS: n.opts.DialTLS, RequireTLS: n.RequiresPeerTLS,
 	}
-	peers := transport.Config{Self: n.id, ClusterID: n.clusterID, Handler: n, Logger: n.logger, TLS: n.opts.DialTLS, RequireTLS: n.RequiresPeerTLS}
 	if n.opts.Driver != nil {
 		n.transport = n.opts.Driver.Transport(peers)
 	} else {
 		n.transport = transport.New(peers)
 	}
 	for range n.opts.Shards {
-		n.shards = append(n.shards, newShard(n))
+		n.replicas.shards = append(n.replicas.shards, newShard(n))
+	}
+	n.wire(random)
+	if m != nil {
+		n.users.Expect(m)
 	}
 	if err := n.recoverReplicas(found, m); err != nil {
 		return err
@@ -147,14 +154,20 @@ func (n *Node) open() error {
 	return n.finishJoin(m)
 }
 
+// The cache of recent log entries is neither data nor part of the budget, so it takes at most 1/logCacheShare of the memory limit.
+const logCacheShare, minLogCache = 48, 1 << 20
+
 // logOptions returns Options.Log with the remaining fields filled in.
 func (n *Node) logOptions(m *cluster.Map) wal.Options {
 	o := n.opts.Log
 	o.FS, o.Dir, o.SnapshotDir = n.fs, path.Join(n.dir, logDir), path.Join(n.dir, snapshotDir)
 	o.NodeID, o.Sync, o.Logger, o.Fatal = string(n.id), syncOf(m), n.logger, n.opts.Fatal
-	o.KeepForArchive = archivingEnabled(m) && n.opts.OpenBackups != nil
+	o.KeepForArchive = backups.ArchivingEnabled(m) && n.opts.OpenBackups != nil
 	if o.SegmentBytes == 0 {
 		o.SegmentBytes = segmentBytes(n.fs, n.dir)
+	}
+	if limit := n.opts.MemoryLimit; o.TailBytes == 0 && limit > 0 {
+		o.TailBytes = int64(min(max(limit/logCacheShare, minLogCache), wal.DefaultTailBytes))
 	}
 	if o.ReserveBytes == 0 {
 		o.ReserveBytes = o.SegmentBytes + minSegmentBytes // one more segment, for deletes
@@ -165,10 +178,10 @@ func (n *Node) logOptions(m *cluster.Map) wal.Options {
 // recoverReplicas opens the replicas found in the log.
 func (n *Node) recoverReplicas(found *wal.Recovery, m *cluster.Map) error {
 	if m != nil && n.membership.Load().Joined {
-		n.view.Store(n.newView(m, nil))
+		n.router.SetMap(m)
 	}
 	for p, id := range found.Tombstones {
-		n.tombstones[p] = id
+		n.replicas.tombstones[p] = id
 	}
 	if found.TornTail != nil {
 		n.logger.Warn("truncated an incomplete write at the end of the log", "segment", found.TornTail.Segment,
@@ -187,25 +200,25 @@ func (n *Node) recoverReplicas(found *wal.Recovery, m *cluster.Map) error {
 	}
 	for p, refusal := range found.Quarantined {
 		reason := fmt.Sprintf("log segment %d is damaged at offset %d: %s", refusal.Segment, refusal.Offset, refusal.Reason)
-		n.addReplica(replica.NewQuarantined(n.replicaOptions(p, refusal.Replica), reason))
+		n.replicas.add(replica.NewQuarantined(n.replicaOptions(p, refusal.Replica), reason))
 	}
 	markSplitsCommitted(found)
 	for _, p := range slices.Sorted(maps.Keys(found.Replicas)) {
-		if n.replicas[p] != nil {
+		if n.replicas.byPartition[p] != nil {
 			continue
 		}
-		n.restore.recordInitialState(p, found.Replicas[p].Create)
+		n.restorer.RecordInitialState(p, found.Replicas[p].Create)
 		rec := found.Replicas[p]
-		if v := n.view.Load(); v != nil && int(p) < v.m.Count() {
-			v.routing.mayHaveLed(p)
+		if v := n.router.View(); v != nil && int(p) < v.Map.Count() {
+			v.Leaders.MayHaveLed(p)
 		}
-		waits, problem := awaitsParent(rec, found)
+		waits, problem := awaitsParent(p, found)
 		switch {
 		case waits:
-			n.pendingChildren[p] = rec
+			n.replicas.pendingChildren[p] = rec
 			continue
 		case problem != "":
-			n.addReplica(replica.NewQuarantined(n.replicaOptions(p, rec.Replica), problem))
+			n.replicas.add(replica.NewQuarantined(n.replicaOptions(p, rec.Replica), problem))
 			continue
 		}
 		if err := n.openReplica(p, rec.Replica, rec); err != nil {
@@ -233,17 +246,29 @@ func (n *Node) finishJoin(m *cluster.Map) error {
 
 func (n *Node) replicaOptions(p uint32, id uint64) replica.Options {
 	settings, partitions, slots, databases := cluster.DefaultSettings(), uint32(0), ring.Range{}, ring.Spread
-	if v := n.view.Load(); v != nil {
-		settings, partitions, databases = v.m.Settings, uint32(v.m.Count()), v.m.Databases
-		if int(p) < v.m.Partitions {
-			slots = ring.NewSlotMap(v.m.Partitions, nil).Ranges[p]
+	if v := n.router.View(); v != nil {
+		settings, partitions, databases = v.Map.Settings, uint32(v.Map.Count()), v.Map.Databases
+		if int(p) < v.Map.Partitions {
+			slots = ring.NewSlotMap(v.Map.Partitions, nil).Ranges[p]
 		}
 	}
 	return replica.Options{
-		Partition: p, Partitions: partitions, Slots: slots, Databases: databases, ID: id, Node: n.id, Host: n.shardOf(p), Clock: n.clock, Log: n.log.Group(p), FS: n.fs,
+		Partition: p, Partitions: partitions, Slots: slots, Databases: databases, ID: id, Node: n.id,
+		Host: n.replicas.shardOf(p), Clock: n.clock, Log: n.log.Group(p), FS: n.fs,
 		SnapshotDir: path.Join(n.dir, snapshotDir), Seed: n.seed(p), Logger: n.logger, Timing: n.timing, Settings: settings,
-		HistoryBytes: n.opts.HistoryBytes, Gate: n.admission,
+		HistoryBytes: n.opts.HistoryBytes, Gate: n.admission, ReplayOrder: n.replayOrder, Commands: catalog.Commands,
+		SendWindow: sendWindow(n.opts.MemoryLimit, partitions), Tiering: n.replicaTiering(),
+		Hooks: func(l *replica.Leader) replica.Hooks { return leader.Hooks(l).With(evictor.New(l, n.eviction)) },
 	}
+}
+
+// While a follower catches up, the entries in flight are in memory on both nodes, as neither data nor part of the budget. The
+// partitions therefore share 1/sendWindowShare of the memory limit.
+const sendWindowShare = 48
+
+// sendWindow returns replica.Options.SendWindow.
+func sendWindow(memoryLimit uint64, partitions uint32) uint64 {
+	return memoryLimit / sendWindowShare / uint64(max(partitions, 1))
 }
 
 // seed returns the key of a partition's hash function. It is the same on every replica and unknown to clients, so they
@@ -269,6 +294,6 @@ func (n *Node) startReplica(o replica.Options, rec *wal.Replica) error {
 		n.logger.Error("replica quarantined", "partition", o.Partition, "replica", o.ID, "error", err)
 		r = replica.NewQuarantined(o, err.Error())
 	}
-	n.addReplica(r)
+	n.replicas.add(r)
 	return nil
 }

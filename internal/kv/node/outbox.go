@@ -84,7 +84,7 @@ func (s *shard) sendDue() {
 		}
 		if o.bytes > 0 && !s.deferTimerSet {
 			s.deferTimerSet = true
-			s.node.afterFunc(2*deferDelay, func() { s.post(event{fn: s.flushDeferred}) })
+			s.node.rt.AfterFunc(2*deferDelay, func() { s.post(event{fn: s.flushDeferred}) })
 		}
 		return len(o.messages) == 0 && s.ticks-o.lastActiveTick > idleTicks // the node may have left
 	})

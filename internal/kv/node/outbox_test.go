@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
@@ -25,8 +26,8 @@ type manualClock struct {
 	timers []func()
 }
 
-func (h *manualClock) Monotonic() int64                     { return int64(h.now) }
-func (h *manualClock) AfterFunc(_ time.Duration, fn func()) { h.timers = append(h.timers, fn) }
+func (c *manualClock) Monotonic() int64                     { return int64(c.now) }
+func (c *manualClock) AfterFunc(_ time.Duration, fn func()) { c.timers = append(c.timers, fn) }
 
 type sink struct {
 	Transport
@@ -37,7 +38,7 @@ func (s *sink) Send(_ cluster.NodeID, messages []transport.Message) { s.sent += 
 
 func newSender() *sender {
 	s := &sender{}
-	s.shard = newShard(&Node{timing: replica.DefaultTiming(), transport: &s.sink, clock: &s.time, opts: Options{Driver: &s.time}})
+	s.shard = newShard(&Node{timing: replica.DefaultTiming(), transport: &s.sink, clock: &s.time, rt: service.NewRuntime(&s.time)})
 	return s
 }
 
@@ -85,22 +86,22 @@ func TestIdleShardBatchesHeartbeatResponses(t *testing.T) {
 }
 
 func TestDeferredEntriesAreBatched(t *testing.T) {
-	spare := func(bytes int) replica.Message {
+	deferred := func(bytes int) replica.Message {
 		m := messageOf(raftpb.MsgApp)
 		m.Deferrable, m.Raft.Entries = true, []*raftpb.Entry{{Data: make([]byte, bytes)}}
 		return m
 	}
 	s := newSender()
-	require.Zero(t, s.send("b", spare(1), spare(1)))
+	require.Zero(t, s.send("b", deferred(1), deferred(1)))
 	require.Equal(t, 3, s.send("b", messageOf(raftpb.MsgApp)), "deferred entries are sent first")
-	require.Equal(t, 2, s.send("b", spare(maxDeferredBytes/2), spare(maxDeferredBytes/2)))
+	require.Equal(t, 2, s.send("b", deferred(maxDeferredBytes/2), deferred(maxDeferredBytes/2)))
 
-	require.Zero(t, s.send("b", spare(1)))
+	require.Zero(t, s.send("b", deferred(1)))
 	s.time.now += deferDelay
 	require.Zero(t, s.send("b"))
-	require.Equal(t, 2, s.send("b", spare(1)), "the next entry flushes the overdue ones")
+	require.Equal(t, 2, s.send("b", deferred(1)), "the next entry flushes the overdue ones")
 
-	require.Zero(t, s.send("b", spare(1)))
+	require.Zero(t, s.send("b", deferred(1)))
 	require.Len(t, s.time.timers, 1)
 	s.time.timers[0]()
 	require.Zero(t, s.send("b"), "the timer belongs to an earlier batch")

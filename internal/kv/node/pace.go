@@ -12,11 +12,11 @@ const (
 // pacer throttles background work by sleeping for a multiple of the time worked, including disk waits. This leaves at
 // least half of a CPU and of the disk's time to other work, which is delayed by at most one slice.
 type pacer struct {
-	ratio int          // sleep time per unit of work time
-	now   func() int64 // monotonic, nanoseconds
-	sleep func(time.Duration)
-	hurry func() bool // reports whether to skip the pause because clients are waiting for the work
-	since int64       // start of the current slice
+	ratio  int          // sleep time per unit of work time
+	now    func() int64 // monotonic, nanoseconds
+	sleep  func(time.Duration)
+	urgent func() bool // reports whether to skip the pause because clients are waiting for the work
+	since  int64       // start of the current slice
 }
 
 func (p *pacer) pause() {
@@ -24,7 +24,7 @@ func (p *pacer) pause() {
 	if worked < workSlice {
 		return
 	}
-	if !p.hurry() {
+	if !p.urgent() {
 		p.sleep(min(worked*time.Duration(p.ratio), maxPacerSleep))
 	}
 	p.since = p.now()
@@ -39,8 +39,8 @@ func (n *Node) newPacer(times int) (rest func()) {
 	if n.opts.Driver != nil {
 		return func() {}
 	}
-	hurry := func() bool { return n.admission.ledger.SnapshotsAreUrgent() || n.isStopping() }
-	p := &pacer{ratio: times, now: n.clock.Monotonic, sleep: time.Sleep, hurry: hurry}
+	urgent := func() bool { return n.admission.ledger.SnapshotsAreUrgent() || n.rt.IsStopping() }
+	p := &pacer{ratio: times, now: n.clock.Monotonic, sleep: time.Sleep, urgent: urgent}
 	p.since = p.now()
 	return p.pause
 }

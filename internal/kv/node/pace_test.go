@@ -8,20 +8,20 @@ import (
 )
 
 func TestPacerSleepsInProportionToWork(t *testing.T) {
-	now, hurry := int64(0), false
-	var rests []time.Duration
+	now, urgent := int64(0), false
+	var sleeps []time.Duration
 	p := &pacer{ratio: 1,
-		now: func() int64 { return now }, hurry: func() bool { return hurry },
-		sleep: func(d time.Duration) { now += d.Nanoseconds(); rests = append(rests, d) },
+		now: func() int64 { return now }, urgent: func() bool { return urgent },
+		sleep: func(d time.Duration) { now += d.Nanoseconds(); sleeps = append(sleeps, d) },
 	}
 	work := func(d time.Duration) { now += d.Nanoseconds(); p.pause() }
 	work(workSlice / 2)
-	require.Empty(t, rests, "no sleep before a full work slice")
+	require.Empty(t, sleeps, "no sleep before a full work slice")
 	work(workSlice)
-	require.Equal(t, []time.Duration{workSlice * 3 / 2}, rests)
+	require.Equal(t, []time.Duration{workSlice * 3 / 2}, sleeps)
 	work(time.Minute)
-	require.Equal(t, maxPacerSleep, rests[1], "the sleep is capped after a disk stall")
-	hurry = true
+	require.Equal(t, maxPacerSleep, sleeps[1], "the sleep is capped after a disk stall")
+	urgent = true
 	work(time.Second)
-	require.Len(t, rests, 2)
+	require.Len(t, sleeps, 2)
 }

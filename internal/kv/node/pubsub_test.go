@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/node/pubsub"
 )
 
 // listener is a subscriber to one channel.
@@ -33,7 +34,7 @@ func (l *listener) Deliver(m command.Message) int {
 	return 1
 }
 
-func (l *listener) Query(question [][]byte) []byte { return append([]byte(l.channel), question[0]...) }
+func (l *listener) Query(query [][]byte) []byte { return append([]byte(l.channel), query[0]...) }
 
 func (l *listener) all() []string {
 	l.mu.Lock()
@@ -44,16 +45,16 @@ func (l *listener) all() []string {
 // publish publishes a message and returns the number of receivers on other nodes.
 func (s *testNode) publish(channel, text string) int {
 	clients := make(chan int, 1)
-	room := []byte(channel + text) // overwritten below: Publish must not retain it
-	if !s.node.Publish(command.Message{Channel: room[:len(channel)], Text: room[len(channel):]}, func(n int) { clients <- n }) {
+	buf := []byte(channel + text) // overwritten below: Publish must not retain it
+	if !s.node.Publish(command.Message{Channel: buf[:len(channel)], Text: buf[len(channel):]}, func(n int) { clients <- n }) {
 		return 0
 	}
-	clear(room)
+	clear(buf)
 	select {
 	case n := <-clients:
 		return n
 	case <-time.After(testTimeout):
-		s.t.Fatal("nobody said how many clients got a message")
+		s.t.Fatal("PUBLISH did not return a subscriber count")
 		return 0
 	}
 }
@@ -76,7 +77,7 @@ func TestMessagesReachClientsOfAllNodesInOrder(t *testing.T) {
 	for i := range 20_000 {
 		text := fmt.Sprint(i)
 		if i%5000 == 0 {
-			text += strings.Repeat("x", 2*maxBatchBytes)
+			text += strings.Repeat("x", 2<<20) // more than fits into one request
 		}
 		expected = append(expected, text)
 		counted.Add(1)
@@ -84,8 +85,8 @@ func TestMessagesReachClientsOfAllNodesInOrder(t *testing.T) {
 	}
 	counted.Wait()
 	for _, l := range listeners[:2] {
-		heard := l.all()
-		require.Equal(t, expected, heard[len(heard)-len(expected):])
+		received := l.all()
+		require.Equal(t, expected, received[len(received)-len(expected):])
 	}
 	require.Len(t, listeners[0].all(), before+len(expected))
 
@@ -103,7 +104,7 @@ func TestUnresponsivePeerDelaysPublishOnlyOnce(t *testing.T) {
 		start := time.Now()
 		require.Zero(t, nodes[0].publish("news", fmt.Sprint(i)))
 		if i > 0 {
-			require.Less(t, time.Since(start), publishTimeout/2, "only the first publish waits for the unresponsive peer")
+			require.Less(t, time.Since(start), pubsub.Timeout/2, "only the first publish waits for the unresponsive peer")
 		}
 	}
 	close(slow.slow)
@@ -120,11 +121,11 @@ func TestPublishAllReachesEveryNode(t *testing.T) {
 		s.node.SetSubscribers(listeners[i])
 	}
 	require.Eventually(t, func() bool { return nodes[1].publish("news", "linked") == 2 }, testTimeout, time.Millisecond)
-	nodes[1].node.PublishAll([]command.Message{{Channel: []byte("news"), Text: []byte("from a script")}})
+	nodes[1].node.pubsub.PublishAll([]command.Message{{Channel: []byte("news"), Text: []byte("from a script")}})
 	for _, l := range listeners {
 		require.Eventually(t, func() bool {
-			heard := l.all()
-			return len(heard) > 0 && heard[len(heard)-1] == "from a script"
+			received := l.all()
+			return len(received) > 0 && received[len(received)-1] == "from a script"
 		}, testTimeout, time.Millisecond)
 	}
 }

@@ -6,12 +6,14 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/node/router"
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
 // Healthy reports whether the event loops are running.
 func (n *Node) Healthy() bool {
-	return n.clock.Monotonic()-n.lastTick.Load() < maxStall.Nanoseconds()
+	return n.clock.Monotonic()-n.lastTick.Load() < stall.Max.Nanoseconds()
 }
 
 // electionGrace is how long a node stays ready after it becomes unable to serve. Elections and leadership transfers
@@ -23,41 +25,43 @@ const electionGrace = 3 * time.Second
 // so it is no reason to avoid this one. An isolated node that leads nothing is not ready, because the others may be
 // fully available.
 func (n *Node) Ready() (bool, string) {
-	v := n.view.Load()
+	v := n.router.View()
 	switch {
-	case n.isRestoring(v):
-		return false, n.restoreMessage()
+	case n.router.IsRestoring(v):
+		return false, n.restorer.Describe(n.router.Map())
 	case v == nil:
 		return false, "waiting to join a cluster"
 	case n.draining.Load():
 		return false, "stopping: transferring leadership"
-	case n.waitsForUsers():
+	case n.users.IsWaiting():
 		return false, "waiting for the user list: logins are rejected until it arrives"
+	case n.role != nil && n.role.IsChecking():
+		return false, "checking whether a standby has taken over"
 	case n.canServe(v) || n.servedRecently():
 		return true, ""
 	}
-	missing, _ := v.routing.leaderless()
+	missing, _ := v.Leaders.Leaderless()
 	return false, fmt.Sprintf("this node cannot serve any key: %d of %d partitions have no known leader, and the leaders of the others "+
 		"are unreachable",
-		missing, v.routing.total())
+		missing, v.Leaders.Active())
 }
 
 // canServe reports whether this node can execute or forward commands for some partition, or may serve reads without a
 // leader.
-func (n *Node) canServe(v *view) bool {
-	for p := range v.routing.count() {
-		if leader := v.routing.leader(uint32(p)); leader == n.id || leader != "" && n.transport.Linked(leader) {
+func (n *Node) canServe(v *router.View) bool {
+	for p := range v.Leaders.Count() {
+		if leader := v.Leaders.Leader(uint32(p)); leader == n.id || leader != "" && n.transport.Linked(leader) {
 			return true
 		}
 	}
-	return v.m.Settings.Reads == cluster.ReadsAny && slices.ContainsFunc(n.allReplicas(), func(r *replica.Replica) bool {
+	return v.Map.Settings.Reads == cluster.ReadsAny && slices.ContainsFunc(n.replicas.All(), func(r *replica.Replica) bool {
 		return r.Status().State == cluster.ReplicaRunning
 	})
 }
 
 // updateLastServed records now if the node can serve.
 func (n *Node) updateLastServed(now int64) {
-	if v := n.view.Load(); v != nil && n.canServe(v) {
+	if v := n.router.View(); v != nil && n.canServe(v) {
 		n.lastServed.Store(now)
 	}
 }
@@ -65,4 +69,12 @@ func (n *Node) updateLastServed(now int64) {
 func (n *Node) servedRecently() bool {
 	last := n.lastServed.Load()
 	return last != 0 && n.clock.Monotonic()-last < electionGrace.Nanoseconds()
+}
+
+// Writable is like Ready, but also requires that the cluster is the primary and accepts writes.
+func (n *Node) Writable() (bool, string) {
+	if ready, reason := n.Ready(); !ready {
+		return false, reason
+	}
+	return n.role.IsWritable()
 }

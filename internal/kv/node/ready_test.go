@@ -7,6 +7,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/node/router"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/users"
+	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
 // stubTransport is a transport that only reports which peers are connected.
@@ -16,7 +21,7 @@ type stubTransport struct {
 }
 
 // Linked implements Transport.
-func (l stubTransport) Linked(to cluster.NodeID) bool { return l.up[to] }
+func (s stubTransport) Linked(to cluster.NodeID) bool { return s.up[to] }
 
 // If every node were unready, the Service would have no endpoints, and even healthy partitions would be unavailable.
 func TestNodeIsReadyIfAnyPartitionIsServable(t *testing.T) {
@@ -28,25 +33,28 @@ func TestNodeIsReadyIfAnyPartitionIsServable(t *testing.T) {
 		served   time.Duration
 		reason   string // expected reason if not ready
 	}{
-		"another node leads all":                {leaders: [2]cluster.NodeID{"b", "b"}, up: map[cluster.NodeID]bool{"b": true}},
-		"one of two partitions has no leader":   {leaders: [2]cluster.NodeID{"b", ""}, up: map[cluster.NodeID]bool{"b": true}},
-		"it leads something, and is cut off":    {leaders: [2]cluster.NodeID{"self", "b"}},
-		"it has just started":                   {reason: "2 of 2 partitions have no known leader"},
-		"it leads nothing, and is cut off":      {leaders: [2]cluster.NodeID{"b", ""}, reason: "this node cannot serve any key: 1 of 2 partitions"},
-		"there was a leader a moment ago":       {served: now - time.Second},
-		"there has been no leader for a minute": {served: now - time.Minute, reason: "this node cannot serve any key"},
-		"it stops":                              {leaders: [2]cluster.NodeID{"self", "self"}, draining: true, reason: "stopping"},
+		"another node leads all partitions":   {leaders: [2]cluster.NodeID{"b", "b"}, up: map[cluster.NodeID]bool{"b": true}},
+		"one of two partitions has no leader": {leaders: [2]cluster.NodeID{"b", ""}, up: map[cluster.NodeID]bool{"b": true}},
+		"isolated leader":                     {leaders: [2]cluster.NodeID{"self", "b"}},
+		"just started":                        {reason: "2 of 2 partitions have no known leader"},
+		"isolated follower":                   {leaders: [2]cluster.NodeID{"b", ""}, reason: "this node cannot serve any key: 1 of 2 partitions"},
+		"leader was lost recently":            {served: now - time.Second},
+		"no leader for a minute":              {served: now - time.Minute, reason: "this node cannot serve any key"},
+		"it stops":                            {leaders: [2]cluster.NodeID{"self", "self"}, draining: true, reason: "stopping"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			clock := &stoppedClock{now: now}
 			n := &Node{id: "self", clock: clock, transport: stubTransport{up: c.up}}
-			v := &view{m: &cluster.Map{Partitions: 2}, routing: newRouting("self", 2, clock.Monotonic)}
+			n.users = users.New(users.Config{Mux: peer.NewMux(nil, 0), Storage: jsonFile{crashfs.New(), "/", usersFile}})
+			n.router = router.New(router.Config{Runtime: &service.Runtime{ID: "self", Clock: clock}, Mux: peer.NewMux(nil, 0)})
+			n.router.SetMap(&cluster.Map{Partitions: 2})
 			for p, leader := range c.leaders {
 				if leader != "" {
-					require.True(t, v.routing.update(cluster.Leadership{Partition: uint32(p), Term: 1, Leader: cluster.Replica{ID: 1, Node: leader}}, false))
+					updates := cluster.Leadership{Partition: uint32(p), Term: 1, Leader: cluster.Replica{ID: 1, Node: leader}}
+					n.router.UpdateLeader(n.router.View(), updates, false)
+					require.Equal(t, leader, n.router.Leader(uint32(p)))
 				}
 			}
-			n.view.Store(v)
 			n.draining.Store(c.draining)
 			n.lastServed.Store(int64(c.served))
 			ready, reason := n.Ready()

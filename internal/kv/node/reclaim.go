@@ -18,7 +18,7 @@ func (n *Node) IsReclaiming() bool { return !n.newChildren.isQuiet(n.clock.Monot
 func (s *shard) keepReclaiming() {
 	if s.isReclaiming = s.reclaim(); s.isReclaiming {
 		s.node.newChildren.markBusy(s.node.clock.Monotonic())
-		s.node.afterFunc(reclaimPause, func() { s.post(event{fn: s.keepReclaiming}) })
+		s.node.rt.AfterFunc(reclaimPause, func() { s.post(event{fn: s.keepReclaiming}) })
 	}
 }
 

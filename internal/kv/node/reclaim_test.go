@@ -22,15 +22,11 @@ func TestMemoryIsReclaimedIncrementally(t *testing.T) {
 		}
 		require.Equal(t, "+OK\r\n", s.do(args...))
 	}
-	shard := s.node.shards[0]
+	shard := s.node.replicas.shards[0]
 	shard.do(func() {
 		for _, r := range shard.inOrder {
-			st := r.Store()
-			st.Lock()
 			first := int(r.Partition()) * ring.Slots / partitions
-			lower, upper := ring.Range{First: first, End: first + ring.Slots/partitions}.Halves()
-			st.Split(lower, upper, partitions)
-			st.Unlock()
+			r.State().Split(ring.Range{First: first, End: first + ring.Slots/partitions}, partitions)
 		}
 		turns := 0
 		for left := true; left; turns++ {
@@ -38,7 +34,7 @@ func TestMemoryIsReclaimedIncrementally(t *testing.T) {
 			shard.reclaim()
 			left = false
 			for _, r := range shard.inOrder {
-				left = left || !r.Store().IsPruned()
+				left = left || !r.State().IsPruned()
 			}
 		}
 		require.Greater(t, turns, 2)

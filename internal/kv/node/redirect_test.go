@@ -32,7 +32,7 @@ func waitForLeader(t *testing.T, nodes []*testNode, p uint32) *testNode {
 	return found
 }
 
-func (n *Node) leads(p uint32) bool { return n.view.Load().routing.leader(p) == n.id }
+func (n *Node) leads(p uint32) bool { return n.router.View().Leaders.Leader(p) == n.id }
 
 // keyOf returns a key of a partition.
 func keyOf(p uint32, partitions int) string {
@@ -45,9 +45,9 @@ func keyOf(p uint32, partitions int) string {
 
 // transferLeader moves a partition's leadership and waits until both nodes know.
 func transferLeader(t *testing.T, from, to *testNode, p uint32) {
-	v := from.node.view.Load()
+	v := from.node.router.View()
 	var replica uint64
-	for _, r := range v.m.Initial[p] {
+	for _, r := range v.Map.Initial[p] {
 		if r.Node == to.node.id {
 			replica = r.ID
 		}
@@ -57,7 +57,7 @@ func transferLeader(t *testing.T, from, to *testNode, p uint32) {
 			return true
 		}
 		// Rejected until the target is known to have caught up.
-		_ = from.node.TransferLeader(context.Background(), cluster.TransferLeader{ClusterID: v.m.ClusterID, Partition: p, To: replica})
+		_ = from.node.TransferLeader(context.Background(), cluster.TransferLeader{ClusterID: v.Map.ClusterID, Partition: p, To: replica})
 		return false
 	}, testTimeout, 20*time.Millisecond)
 }

@@ -14,7 +14,7 @@ func TestCallToClosedReplicaIsNotExecuted(t *testing.T) {
 	t.Parallel()
 	member := startCluster(t, 1, 1, 1)[0]
 	require.Equal(t, "+OK\r\n", member.do("SET", "k", "v"))
-	r, s := member.node.replica(0), member.node.shardOf(0)
+	r, s := member.node.replica(0), member.node.replicas.shardOf(0)
 	s.do(func() {
 		r.Close()
 		s.remove(r)

@@ -38,7 +38,8 @@ func createTestBackup(t *testing.T, partitions int) *testBackup {
 	publish(t, m, s)
 	waitReady(t, s)
 	s.changeUsers(cluster.ChangeUsers{Mode: cluster.AccessRequired, Set: []cluster.SetUser{
-		{Name: "default", Owner: "KVCluster shop/old", Rules: []string{"resetpass", ">old"}}, {Name: "ann", Rules: []string{"on", ">secret", "+@all", "~*"}},
+		{Name: "default", Owner: "KVCluster shop/old", Rules: []string{"resetpass", ">old"}},
+		{Name: "ann", Rules: []string{"on", ">secret", "+@all", "~*"}},
 	}})
 	reads := slices.Concat(goldenReads, goldenTypedReads)
 	for _, w := range slices.Concat(goldenWrites, goldenTyped) {
@@ -53,32 +54,34 @@ func createTestBackup(t *testing.T, partitions int) *testBackup {
 	for _, r := range reads {
 		k.seen = append(k.seen, exchange{Command: r, Reply: []byte(s.do(r...))})
 	}
-	k.restore = cluster.Restore{Place: cluster.BackupDestination{URL: "file://" + k.dir}, Backup: m.ClusterID + "/first"}
-	place, err := openDirectory(k.restore.Place)
+	k.restore = cluster.Restore{Location: cluster.BackupDestination{URL: "file://" + k.dir}, Backup: m.ClusterID + "/first"}
+	location, err := openDirectory(k.restore.Location)
 	require.NoError(t, err)
 	backedUp := &backup.Manifest{
-		Format: backup.Format, Name: "first", ClusterID: m.ClusterID, Version: "v1", Attempt: "a", Taken: cluster.MillisOf(time.Now()), BatchFormat: m.BatchFormat,
+		Format: backup.Format, Name: "first", ClusterID: m.ClusterID, Version: "v1", Attempt: "a", Taken: cluster.MillisOf(time.Now()),
+		BatchFormat: m.BatchFormat,
 	}
-	for p, r := range s.node.allReplicas() {
-		st := r.Store()
-		st.Lock()
-		snapshot, part := st.Snapshot(), backup.Partition{Revision: st.Revision(), Keys: uint64(st.Len()), Bytes: uint64(st.Bytes())}
-		st.Unlock()
-		part.Size, part.CRC, err = backup.PutSnapshot(t.Context(), place, backup.SnapshotObjectName(m.ClusterID, "first", "a", p), func(w io.Writer) error {
-			_, err := snapshot.WriteTo(w)
-			return err
-		})
+	for p, r := range s.node.replicas.All() {
+		snapshot := r.State().Snapshot()
+		part := backup.Partition{Revision: snapshot.Revision, Keys: uint64(snapshot.Keys), Bytes: uint64(snapshot.Bytes)}
+		part.Size, part.CRC, err = backup.PutSnapshot(t.Context(), location, backup.SnapshotObjectName(m.ClusterID, "first", "a", p),
+			func(w io.Writer) error {
+				_, err := snapshot.WriteTo(w)
+				return err
+			})
 		require.NoError(t, err)
 		snapshot.Release()
 		backedUp.Partitions = append(backedUp.Partitions, part)
 	}
-	require.NoError(t, backedUp.Save(t.Context(), place))
+	require.NoError(t, backedUp.Save(t.Context(), location))
 	s.stop()
 	return k
 }
 
 // newRestoreNodes returns new nodes that can restore the backup, and their initial map.
-func (k *testBackup) newRestoreNodes(t *testing.T, nodeCount, partitions int, open func(cluster.BackupDestination) (bucket.Bucket, error)) ([]*testNode, *cluster.Map) {
+func (b *testBackup) newRestoreNodes(
+	t *testing.T, nodeCount, partitions int, open func(cluster.BackupDestination) (bucket.Bucket, error),
+) ([]*testNode, *cluster.Map) {
 	var nodes []*testNode
 	for i := range nodeCount {
 		s := newTestNode(t, filepath.Join(t.TempDir(), fmt.Sprintf("n%d", i+1)))
@@ -87,7 +90,7 @@ func (k *testBackup) newRestoreNodes(t *testing.T, nodeCount, partitions int, op
 		nodes = append(nodes, s)
 	}
 	m := testMap(nodes, partitions, min(nodeCount, 3))
-	m.BatchFormat, m.Restore = formats.Latest, &k.restore
+	m.BatchFormat, m.Restore = formats.Latest, &b.restore
 	return nodes, m
 }
 
@@ -109,7 +112,7 @@ func (s *testNode) waitRestored(m *cluster.Map) *cluster.RestoreProgress {
 func finishRestore(t *testing.T, m *cluster.Map, nodes ...*testNode) {
 	hashes := map[uint32]string{}
 	for _, s := range nodes {
-		for _, c := range s.waitRestored(m).Copies {
+		for _, c := range s.waitRestored(m).Replicas {
 			if hashes[c.Partition] == "" {
 				hashes[c.Partition] = c.Hash
 			}
@@ -132,8 +135,8 @@ func finishRestore(t *testing.T, m *cluster.Map, nodes ...*testNode) {
 	waitReady(t, nodes...)
 }
 
-func (k *testBackup) requireServed(t *testing.T, s *testNode) {
-	for _, e := range k.seen {
+func (b *testBackup) requireServed(t *testing.T, s *testNode) {
+	for _, e := range b.seen {
 		want, got := string(e.Reply), s.do(e.Command...)
 		if e.Command[0] == "HGETALL" || e.Command[0] == "SMEMBERS" {
 			want, got = sortedLines(want), sortedLines(got) // the order is unspecified
@@ -187,7 +190,7 @@ type brokenBucket struct {
 // Get implements bucket.Bucket.
 func (b *brokenBucket) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	if b.reads.Add(-1) == 0 {
-		return nil, errors.New("the bucket has had enough")
+		return nil, errors.New("injected bucket failure")
 	}
 	return b.Bucket.Get(ctx, name)
 }
@@ -214,7 +217,7 @@ func TestInterruptedRestoreStartsOver(t *testing.T) {
 		return status.Restore.Problem
 	}
 	require.Eventually(t, func() bool { return problem() != nil }, testTimeout, time.Millisecond)
-	require.Contains(t, problem().Message, "the bucket has had enough")
+	require.Contains(t, problem().Message, "injected bucket failure")
 	require.Contains(t, s.do("GET", "many-1"), "-LOADING ")
 	s.stop()
 	s.start()

@@ -24,7 +24,7 @@ func TestScansMissNothingWhileLeadersChange(t *testing.T) {
 	}
 	changes := startLeaderChurn(nodes, partitions)
 	scans, churn := 0, 0
-	for ; scans < 3 || changes.shouldContinue(); scans++ {
+	for ; scans < 3 || churn <= 100 || changes.shouldContinue(); scans++ {
 		clear(found)
 		for cursor, calls := "0", 0; ; calls++ {
 			reply := nodes[calls%3].do("SCAN", cursor, "COUNT", "20", "MATCH", "stays-*")
@@ -47,7 +47,6 @@ func TestScansMissNothingWhileLeadersChange(t *testing.T) {
 	}
 	changes.end()
 	require.Positive(t, changes.n.Load(), "the test needs at least one leader change")
-	require.Greater(t, churn, 100)
 }
 
 // One SCAN returns all of a small database, however many partitions it has. For a large one, it returns about COUNT

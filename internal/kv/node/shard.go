@@ -22,7 +22,7 @@ type shard struct {
 	wake  chan struct{} // holds one token when the inbox is not empty
 	// wakeUp replaces wake if the node has a driver.
 	wakeUp func()
-	// heartbeats are repeated while the goroutine is stalled; see stall.go.
+	// heartbeats are repeated while the goroutine is stalled; see package stall.
 	heartbeats heartbeats
 
 	// Owned by the goroutine.
@@ -33,6 +33,7 @@ type shard struct {
 	touched            []*replica.Replica
 	touchedByPartition []*replica.Replica // the members of touched, indexed by partition
 	writes             []*wal.Write
+	proposed           int64     // see countProposed
 	out                []*outbox // sorted by node ID
 	// deferTimerSet is true while a timer for flushDeferred is pending.
 	deferTimerSet bool
@@ -40,7 +41,7 @@ type shard struct {
 	ticks         int
 	lastWriteTick int
 	lastTick      int64
-	stalled       int64 // how much of stalls.elapsed has been added to the deadlines of the replicas' calls
+	stalled       map[uint32]int64 // by partition: how much of stalls.Elapsed has been added to the deadlines of its calls
 	// Round-robin positions in inOrder: the last replica considered for a leadership transfer, and the one that is
 	// reclaiming memory.
 	transferCursor, reclaimCursor int
@@ -56,7 +57,7 @@ type event struct {
 }
 
 func newShard(n *Node) *shard {
-	return &shard{node: n, wake: make(chan struct{}, 1)}
+	return &shard{node: n, wake: make(chan struct{}, 1), stalled: map[uint32]int64{}}
 }
 
 // post queues events; any goroutine may call it.
@@ -97,7 +98,7 @@ func (s *shard) grow(partition uint32) {
 // add makes the shard the owner of r.
 func (s *shard) add(r *replica.Replica) {
 	s.grow(r.Partition())
-	s.replicas[r.Partition()] = r
+	s.replicas[r.Partition()], s.stalled[r.Partition()] = r, s.node.stalls.Elapsed(r.Partition())
 	s.rebuildInOrder()
 }
 
@@ -105,6 +106,13 @@ func (s *shard) add(r *replica.Replica) {
 func (s *shard) remove(r *replica.Replica) {
 	s.replicas[r.Partition()] = nil
 	s.rebuildInOrder()
+}
+
+// forEach calls fn for each of the shard's replicas, in partition order.
+func (s *shard) forEach(fn func(*replica.Replica)) {
+	for _, r := range s.inOrder {
+		fn(r)
+	}
 }
 
 // rebuildInOrder recomputes inOrder from replicas.
@@ -123,11 +131,11 @@ func (s *shard) run() {
 	tick := s.node.timing.Tick
 	timer := time.NewTimer(tick)
 	defer timer.Stop()
-	watchdog := s.node.stalls.watch(s.repeatHeartbeats)
-	defer watchdog.stop()
+	watchdog := s.node.stalls.Watch(s.repeatHeartbeats)
+	defer watchdog.Stop()
 	for {
 		select {
-		case <-s.node.stopping:
+		case <-s.node.rt.Stopping():
 			s.close()
 			return
 		case <-s.wake:
@@ -138,7 +146,7 @@ func (s *shard) run() {
 		}
 		if s.round() {
 			timer.Reset(tick)
-			watchdog.reset()
+			watchdog.Reset()
 		}
 	}
 }
@@ -166,10 +174,9 @@ func (s *shard) round() (ticked bool) {
 	if now := s.node.clock.Monotonic(); now-s.lastTick >= s.node.timing.Tick.Nanoseconds() {
 		s.lastTick, ticked = now, true
 		s.ticks++
-		stalled := s.node.stalls.elapsed() - s.stalled
-		s.stalled += stalled
 		for _, r := range s.inOrder {
-			if stalled > 0 {
+			if stalled := s.node.stalls.Elapsed(r.Partition()) - s.stalled[r.Partition()]; stalled > 0 {
+				s.stalled[r.Partition()] += stalled
 				r.ExtendDeadlines(stalled)
 			}
 			r.Tick()
@@ -187,12 +194,15 @@ func (s *shard) round() (ticked bool) {
 func (s *shard) handle(e *event) {
 	switch {
 	case e.msg != nil:
-		if int(e.msg.Partition) >= len(s.replicas) {
-			return
+		var r *replica.Replica
+		if int(e.msg.Partition) < len(s.replicas) {
+			r = s.replicas[e.msg.Partition]
 		}
-		r := s.replicas[e.msg.Partition]
-		if r == nil || r.ID() != e.msg.Raft.GetTo() {
-			return // the replica was removed or does not exist yet
+		if r == nil || r.ID() != e.msg.Raft.GetTo() { // the replica was removed or does not exist yet
+			if answer := replica.AnswerWithoutLog(e.msg.Raft); answer != nil && s.node.replicas.neverHad(e.msg.Partition, answer.GetFrom()) {
+				s.Send(e.from, e.msg.Partition, replica.Message{Raft: answer})
+			}
+			return
 		}
 		r.Step(e.from, replica.Message{Raft: e.msg.Raft, SentAt: e.msg.SentAt, Echo: e.msg.Echo})
 		s.touch(r)
@@ -232,7 +242,17 @@ func (s *shard) flush() {
 		clear(s.writes)
 		s.writes = s.writes[:0]
 	}
+	if s.proposed > 0 {
+		s.countProposed(-s.proposed)
+	}
 	s.sendDue()
+}
+
+// countProposed adds to the size of the writes that were admitted in this round. Otherwise all partitions would be admitted
+// into the same free space of the log.
+func (s *shard) countProposed(bytes int64) {
+	s.proposed += bytes
+	s.node.volume.proposed.Add(bytes)
 }
 
 // close closes the replicas, which completes their pending calls.

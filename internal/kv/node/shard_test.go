@@ -6,11 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
 func TestShardHandlesEventBeforeReplicaIsAdded(t *testing.T) {
-	s := newShard(&Node{timing: replica.DefaultTiming()})
+	s := newShard(&Node{stalls: new(stall.Tracker), timing: replica.DefaultTiming()})
 	r := replica.NewQuarantined(replica.Options{Partition: 7, ID: 1, Logger: slog.New(slog.DiscardHandler)}, "a test")
 	s.handle(&event{r: r})
 	s.flush()

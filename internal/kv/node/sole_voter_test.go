@@ -19,7 +19,7 @@ func TestForceSoleVoterKeepsAcknowledgedWrites(t *testing.T) {
 	require.Equal(t, "+OK\r\n", survivor.do("SET", "k", "before"))
 	status := func() cluster.ReplicaStatus { return survivor.node.replica(0).Status() }
 	config := status().Config
-	request := cluster.SoleVoter{ClusterID: survivor.node.clusterID(), Partition: 0, ID: status().ID, ExpectedIndex: config.Index}
+	request := cluster.SoleVoter{ClusterID: survivor.node.router.ClusterID(), Partition: 0, ID: status().ID, ExpectedIndex: config.Index}
 
 	require.ErrorIs(t, survivor.node.ForceSoleVoter(context.Background(), request), cluster.ErrConflict, "there is still a leader")
 	other.stop()

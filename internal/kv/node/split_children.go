@@ -19,41 +19,41 @@ type newChildren struct {
 	lastBusy int64 // monotonic time of the last split, or of the memory reclamation that follows it
 }
 
-func (b *newChildren) add(r *replica.Replica, now int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.replicas, b.lastBusy = append(b.replicas, r), now
+func (c *newChildren) add(r *replica.Replica, now int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.replicas, c.lastBusy = append(c.replicas, r), now
 }
 
 // markBusy records that more splits may follow.
-func (b *newChildren) markBusy(now int64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.lastBusy = now
+func (c *newChildren) markBusy(now int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.lastBusy = now
 }
 
 // isQuiet reports whether splitQuietPeriod has passed without splits or memory reclamation.
-func (b *newChildren) isQuiet(now int64) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return time.Duration(now-b.lastBusy) >= splitQuietPeriod
+func (c *newChildren) isQuiet(now int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Duration(now-c.lastBusy) >= splitQuietPeriod
 }
 
 // take removes and returns the replicas if their snapshots are due.
-func (b *newChildren) take(now int64, isUrgent bool) []*replica.Replica {
-	if !isUrgent && !b.isQuiet(now) {
+func (c *newChildren) take(now int64, isUrgent bool) []*replica.Replica {
+	if !isUrgent && !c.isQuiet(now) {
 		return nil
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	due := b.replicas
-	b.replicas = nil
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	due := c.replicas
+	c.replicas = nil
 	return due
 }
 
 // snapshotNewChildren requests the first snapshots of child partitions when they are due.
 func (n *Node) snapshotNewChildren(now int64, isUrgent bool) {
 	for _, r := range n.newChildren.take(now, isUrgent) {
-		n.shardOf(r.Partition()).post(event{r: r, fn: r.Compact})
+		n.replicas.Post(r, r.Compact)
 	}
 }

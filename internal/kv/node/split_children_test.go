@@ -9,15 +9,15 @@ import (
 )
 
 func TestChildSnapshotsWaitForQuietOrLongLog(t *testing.T) {
-	const calm = int64(splitQuietPeriod)
+	const idle = int64(splitQuietPeriod)
 	var b newChildren
 	b.add(new(replica.Replica), 0)
-	b.add(new(replica.Replica), calm/2)
-	require.Empty(t, b.take(calm, false))
-	b.markBusy(2 * calm)
-	require.Empty(t, b.take(3*calm-1, false))
-	require.Len(t, b.take(3*calm, false), 2)
+	b.add(new(replica.Replica), idle/2)
+	require.Empty(t, b.take(idle, false))
+	b.markBusy(2 * idle)
+	require.Empty(t, b.take(3*idle-1, false))
+	require.Len(t, b.take(3*idle, false), 2)
 
-	b.add(new(replica.Replica), 4*calm)
-	require.Len(t, b.take(4*calm, true), 1)
+	b.add(new(replica.Replica), 4*idle)
+	require.Len(t, b.take(4*idle, true), 1)
 }

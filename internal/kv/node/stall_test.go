@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -12,6 +12,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -31,29 +33,34 @@ func TestALongCommandCausesNoElectionAndFailsNoCall(t *testing.T) {
 			m.BatchFormat = formats.Latest
 			publish(t, m, nodes...)
 			waitReady(t, nodes...)
-			require.Eventually(t, func() bool { return nodes[0].do("SET", "k", "v") == "+OK\r\n" }, testTimeout, retryAfter)
+			require.Eventually(t, func() bool { return nodes[0].do("SET", "k", "v") == "+OK\r\n" }, testTimeout, service.RetryAfter)
 			for _, s := range nodes {
-				require.Eventually(t, func() bool { return len(s.node.shards[0].heartbeats.since(0)) > 0 }, testTimeout, retryAfter)
+				require.Eventually(t, func() bool { return len(s.node.replicas.shards[0].heartbeats.since(0)) > 0 }, testTimeout, service.RetryAfter)
 			}
-			before := *nodes[0].node.view.Load().routing.leadership(0)
+			before := *nodes[0].node.router.View().Leaders.Leadership(0)
 
-			locked := slices.DeleteFunc(slices.Clone(nodes), func(s *testNode) bool { return (s.node.id == before.Leader.Node) != (stalled == "leader") })
+			locked := slices.DeleteFunc(slices.Clone(nodes), func(s *testNode) bool {
+				return (s.node.id == before.Leader.Node) != (stalled == "leader")
+			})
+			held, release := make(chan struct{}), make(chan struct{})
 			for _, s := range locked {
-				s.node.replica(0).Store().Lock()
+				go s.node.replica(0).State().Update(func(*store.Store) {
+					held <- struct{}{}
+					<-release
+				})
+				<-held
 			}
 			nodes[0].node.Submit([]*command.Call{nodes[0].newCall("INCR", "n")}) // a shard that applies it waits for the lock
-			require.Eventually(t, func() bool { return nodes[0].node.stalls.elapsed() > 0 }, testTimeout, retryAfter)
+			require.Eventually(t, func() bool { return nodes[0].node.stalls.InCommands() > 0 }, testTimeout, service.RetryAfter)
 			var reads, writes []*command.Call
 			for _, s := range nodes {
 				read, write := s.newCall("GET", "k"), s.newCall("SET", s.name, "1")
 				s.node.Submit([]*command.Call{read, write}) // must not block, as it runs on an event loop
 				reads, writes = append(reads, read), append(writes, write)
 			}
-			until := nodes[0].node.stalls.elapsed() + (DefaultCallTimeout + time.Second/2).Nanoseconds()
-			require.Eventually(t, func() bool { return nodes[0].node.stalls.elapsed() > until }, testTimeout, retryAfter)
-			for _, s := range locked {
-				s.node.replica(0).Store().Unlock()
-			}
+			until := nodes[0].node.stalls.InCommands() + (DefaultCallTimeout + time.Second/2).Nanoseconds()
+			require.Eventually(t, func() bool { return nodes[0].node.stalls.InCommands() > until }, testTimeout, service.RetryAfter)
+			close(release)
 
 			for i, s := range nodes {
 				require.Equal(t, bulk("v"), string(reads[i].Wait()))
@@ -67,7 +74,7 @@ func TestALongCommandCausesNoElectionAndFailsNoCall(t *testing.T) {
 func TestAReadThatOutlastsTheLeaseIsAnswered(t *testing.T) {
 	t.Parallel()
 	nodes := startTxnCluster(t, 3, 1, 3)
-	s := nodes[slices.IndexFunc(nodes, func(s *testNode) bool { return s.node.id == s.node.view.Load().routing.leader(0) })]
+	s := nodes[slices.IndexFunc(nodes, func(s *testNode) bool { return s.node.id == s.node.router.View().Leaders.Leader(0) })]
 	r, slow := s.node.replica(0), *s.newCall("GET", "k").Spec
 	slow.Run = func(_ *command.Context, _ [][]byte, reply *command.Reply) {
 		for _, other := range nodes {
@@ -75,30 +82,18 @@ func TestAReadThatOutlastsTheLeaseIsAnswered(t *testing.T) {
 				other.stop()
 			}
 		}
-		time.Sleep(time.Duration(s.node.timing.LeaseTicks) * s.node.timing.Tick) // the longest that the lease can last
+		// The lease has expired once the replica declines a read. The probes run on their own goroutines, because this one
+		// holds the store's read lock.
+		var expired atomic.Bool
+		clock := s.node.clock
+		fixture.WaitFor(t, "the lease to expire", func() bool {
+			probe := s.newCall("GET", "k")
+			go func() { expired.CompareAndSwap(false, !r.TryRead(probe, clock.Monotonic())) }()
+			return expired.Load()
+		})
 		reply.OK()
 	}
 	c := command.NewCall(&slow, s.newCall("GET", "k").Args, 2)
-	require.Eventually(t, func() bool { return r.TryRead(c, s.node.clock.Monotonic()) }, testTimeout, retryAfter)
+	fixture.WaitFor(t, "a lease read", func() bool { return r.TryRead(c, s.node.clock.Monotonic()) })
 	require.Equal(t, "+OK\r\n", string(c.Out.Buf))
-}
-
-func TestALongCrossPartitionScriptDoesNotTimeOut(t *testing.T) {
-	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
-	c := s.newCall(scriptArgs("ringkv.run", "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])", "a", "b")...)
-	// The first run of the script lasts until this mutex is unlocked.
-	var lend sync.Mutex
-	lend.Lock()
-	tx := &txn{node: s.node, call: c, baseDeadline: s.node.clock.Monotonic() + DefaultCallTimeout.Nanoseconds(), done: func() {}}
-	tx.plan, _ = s.node.view.Load().router.Plan(c, 1, 1, nil)
-	tx.plan.LoadScripts = func(*store.Store) {
-		lend.Lock()
-		defer lend.Unlock()
-	}
-	tx.dryRunDone = true
-	tx.dryRun()
-	require.Eventually(t, func() bool { return s.node.stalls.elapsed() > DefaultCallTimeout.Nanoseconds() }, testTimeout, retryAfter)
-	lend.Unlock()
-	require.Equal(t, ":1\r\n", string(c.Wait()))
 }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -11,7 +12,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/txn"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
 func inDatabase(database int, key string) string {
@@ -21,7 +29,149 @@ func inDatabase(database int, key string) string {
 // While databases are swapped continuously, a reader always sees the complete contents of one of them.
 func TestSwapDBIsAtomic(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	testSwapDBIsAtomic(t, startTxnClusterIn(t, formats.Workspaces-1, 3, 8, 3))
+}
+
+func TestStreamedSwapDBIsAtomic(t *testing.T) {
+	t.Parallel()
+	testSwapDBIsAtomic(t, startStreamingCluster(t, 3, 2))
+}
+
+// startStreamingCluster starts a cluster with one replica per partition that streams in small blocks.
+func startStreamingCluster(t *testing.T, nodeCount, partitions int) []*testNode {
+	nodes := make([]*testNode, nodeCount)
+	for i := range nodes {
+		nodes[i] = newTestNode(t, fmt.Sprintf("/n%d", i+1))
+		nodes[i].fs, nodes[i].blockBytes = crashfs.New(), 4<<10
+		nodes[i].start()
+	}
+	m := testMap(nodes, partitions, 1)
+	m.BatchFormat = formats.Latest
+	publish(t, m, nodes...)
+	waitReady(t, nodes...)
+	return nodes
+}
+
+func TestStreamedSwapDBCarriesEveryKeyAndBlocksOnlyItsDatabases(t *testing.T) {
+	t.Parallel()
+	s := startStreamingCluster(t, 1, 4)[0]
+	keys := []string{"string", "list", "hash", "set", "zset", "stream"}
+	s.script(`for i = 1, 600 do local e = 'element-' .. i
+		redis.call('APPEND', KEYS[1], e) redis.call('RPUSH', KEYS[2], e) redis.call('HSET', KEYS[3], e, i) redis.call('SADD', KEYS[4], e)
+		redis.call('ZADD', KEYS[5], i, e) redis.call('XADD', KEYS[6], i, 'f', e) redis.call('SET', 'small:' .. i, i) end`, "6", keys...)
+	s.do("EXPIREAT", "hash", "4102444800")
+	s.do("SET", inDatabase(5, "k"), "five")
+	contents := func(database int) (replies []string) {
+		for _, read := range []string{
+			"GET string", "LRANGE list 0 -1", "HGET hash element-77", "HLEN hash", "EXPIRETIME hash", "SORT_RO set ALPHA", "SISMEMBER set element-9",
+			"ZRANGE zset 0 -1", "ZSCORE zset element-8", "XRANGE stream - +", "GET small:1", "GET small:600",
+		} {
+			args := strings.Fields(read)
+			args[1] = inDatabase(database, args[1])
+			replies = append(replies, s.do(args...))
+		}
+		return replies
+	}
+	want, pop := contents(0), s.startBlocked("BLPOP", inDatabase(5, "queue"), "0")
+	s.do("RPUSH", "queue", "job")
+
+	held, swap := make(chan *replica.Request, 1), s.newCall("ringkv.swapdb", "0", "5")
+	var blocks atomic.Int32
+	config := s.node.txnConfig()
+	intercepting(func(c *replica.Request) bool {
+		if c.Call.Spec.Step != command.StepLock || len(c.Call.Args[3]) < 1<<10 || blocks.Add(1) != 3 {
+			return false
+		}
+		held <- c
+		return true
+	})(&config)
+	require.True(t, txn.New(config).StartSwap(swap, s.node.clock.Monotonic()+testTimeout.Nanoseconds()))
+	block, write := <-held, s.newCall("APPEND", inDatabase(5, "small:2"), "+")
+	s.node.Submit([]*command.Call{write})
+	require.Equal(t, "+OK\r\n", s.do("MSET", inDatabase(6, "k"), "other", inDatabase(9, "k"), "other"))
+	require.Equal(t, bulk("other"), s.do("GET", inDatabase(6, "k")))
+	require.Positive(t, lockCount([]*testNode{s}))
+	s.node.router.Route(block)
+
+	require.Equal(t, "+OK\r\n", string(swap.Wait()))
+	require.Equal(t, ":2\r\n", string(write.Wait()), "the write follows the swap")
+	require.Contains(t, string(pop.Wait()), "job")
+	require.Equal(t, want, contents(5))
+	require.Equal(t, "*2 :1 $4 five", flattenReply(s.exec(nil, "DBSIZE", "GET k")))
+	require.Equal(t, "+OK\r\n", s.do("ringkv.swapdb", "5", "0"))
+	require.Equal(t, want, contents(0))
+	require.Equal(t, ":606\r\n", s.do("DBSIZE"))
+	require.Equal(t, bulk("other"), s.do("GET", inDatabase(6, "k")))
+	require.False(t, hasStaged(s))
+}
+
+func TestSwapDBStreamsLargeDatabasesIfThereIsRoom(t *testing.T) {
+	t.Parallel()
+	s, size := startTxnCluster(t, 1, 1, 1)[0], fmt.Sprintf(":%d\r\n", 33*mib+1)
+	require.Equal(t, size, s.do("SETRANGE", "long", fmt.Sprint(33*mib), "x"))
+	require.Equal(t, "+OK\r\n", s.do("ringkv.swapdb", "0", "1"))
+	require.Equal(t, size, s.do("STRLEN", inDatabase(1, "long")))
+	s.node.admission.ledger.SetMemoryLimit(45 * mib)
+	require.Contains(t, s.do("ringkv.swapdb", "0", "1"), "-OOM ")
+	require.Equal(t, size, s.do("STRLEN", inDatabase(1, "long")))
+	require.Eventually(t, func() bool { return !hasStaged(s) && lockCount([]*testNode{s}) == 0 }, testTimeout, service.RetryAfter)
+}
+
+// A replica that was rebuilt from a snapshot has its keys in other places of the index.
+func TestSwapDBHasTheSameEffectOnARebuiltReplica(t *testing.T) {
+	t.Parallel()
+	for name, swap := range map[string]func(*testNode) string{
+		"alone":            func(s *testNode) string { return s.do("ringkv.swapdb", "0", "1") },
+		"in a transaction": func(s *testNode) string { return s.exec(nil, "ringkv.swapdb 0 1", "DBSIZE") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes := []*testNode{startTestNode(t, "n1"), startTestNode(t, "n2"), startTestNode(t, "n3")}
+			m := testMap(nodes, 1, 3)
+			m.Settings.CompactionOperations, m.BatchFormat = 10, formats.Latest
+			publish(t, m, nodes...)
+			waitReady(t, nodes...)
+			for batch := range 40 {
+				set, del := []string{"MSET"}, []string{"DEL"}
+				for i := range 50 {
+					set, del = append(set, fmt.Sprint(batch, ":", i), "v"), append(del, fmt.Sprint(batch-1, ":", 2*i))
+				}
+				require.Equal(t, "+OK\r\n", nodes[0].do(set...))
+				nodes[0].do(del...)
+			}
+			fixture.WaitFor(t, "a snapshot", func() bool {
+				nodes[0].do("INCR", "counter")
+				files, _ := nodes[2].fs.List(filepath.Join(nodes[2].dir, snapshotDir))
+				return slices.ContainsFunc(files, func(name string) bool { return strings.HasSuffix(name, ".snap") })
+			})
+			nodes[2].stopAndWaitForPeers(nodes[:2]...)
+			nodes[2].start()
+			waitReady(t, nodes...)
+			require.Contains(t, swap(nodes[0]), "+OK\r\n")
+			fixture.WaitFor(t, "equal replicas", func() bool {
+				return hash(nodes[0], 0) == hash(nodes[1], 0) && hash(nodes[0], 0) == hash(nodes[2], 0)
+			})
+		})
+	}
+}
+
+func TestAFullNodeSwapsSmallDatabases(t *testing.T) {
+	t.Parallel()
+	for _, partitions := range []int{1, 4} {
+		s := startTxnCluster(t, 1, partitions, 1)[0]
+		require.Equal(t, ":6000001\r\n", s.do("SETRANGE", inDatabase(2, "other"), "6000000", "x"))
+		require.Equal(t, ":1000001\r\n", s.do("SETRANGE", "long", "1000000", "x"))
+		require.Equal(t, ":1\r\n", s.do("SADD", inDatabase(1, "set"), "x"))
+		limitMemory(t, s, 6*mib, s)
+		require.Contains(t, s.do("SET", "k", "v"), "-OOM ")
+		require.Equal(t, "+OK\r\n", s.do("ringkv.swapdb", "0", "1"))
+		require.Equal(t, bulk("x"), s.do("GETRANGE", inDatabase(1, "long"), "1000000", "-1"))
+		require.Equal(t, ":1\r\n", s.do("SCARD", "set"))
+		require.Contains(t, s.do("ringkv.swapdb", "0", "2"), "-OOM ", "the second copy would exceed the budget")
+	}
+}
+
+func testSwapDBIsAtomic(t *testing.T, nodes []*testNode) {
 	const keys = 5 // spread over several partitions in database 0
 	var reads []string
 	for database := range 3 {
@@ -71,26 +221,26 @@ func TestSwapDBIsAtomic(t *testing.T) {
 		})
 	}
 	clients.Wait()
-	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, service.RetryAfter)
 }
 
 func TestSwapDBActsLikeWrite(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	nodes := startTxnClusterIn(t, formats.Workspaces-1, 3, 8, 3) // it cannot stream large databases yet
 	one, two := inDatabase(1, "k"), inDatabase(2, "k")
-	require.Equal(t, "+OK\r\n", nodes[0].do("SET", one, "v", "EX", "100"))
+	require.Equal(t, "+OK\r\n", nodes[0].do("SET", one, "v", "EXAT", "4102444800"))
 	watched := nodes[1].watch(one, two)
 	require.Equal(t, "+OK\r\n", nodes[0].do("ringkv.swapdb", "1", "2"))
 	require.Equal(t, "*-1\r\n", nodes[1].exec(watched, "SET "+one+" x"), "the swap aborts a transaction that watches the key")
 	require.Equal(t, "+OK\r\n", nodes[0].do("ringkv.swapdb", "2", "2"))
 	require.Equal(t, "+OK\r\n", nodes[0].do("ringkv.swapdb", "0", "0"))
 	require.Equal(t, "$-1\r\n", nodes[2].do("GET", one))
-	require.Equal(t, ":100\r\n", nodes[2].do("TTL", two))
+	require.Equal(t, ":4102444800\r\n", nodes[2].do("EXPIRETIME", two))
 
 	waits := nodes[0].newCall("BLPOP", inDatabase(1, "queue"), "0")
 	waits.Client = new(command.Client)
 	nodes[0].node.Submit([]*command.Call{waits})
-	require.Eventually(t, waits.Client.IsBlocked, testTimeout, retryAfter)
+	require.Eventually(t, waits.Client.IsBlocked, testTimeout, service.RetryAfter)
 	require.Equal(t, ":1\r\n", nodes[1].do("RPUSH", "queue", "job"))
 	require.Equal(t, "+OK\r\n", nodes[2].do("ringkv.swapdb", "0", "1"))
 	require.Equal(t, "*2 $5 queue $3 job", flattenReply(string(waits.Wait())))
@@ -111,9 +261,9 @@ func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 			require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(database, "a"), fmt.Sprint(database)))
 		}
 		c, id := nodes[2].newCall("ringkv.swapdb", "0", "1"), []byte("12345678")
-		router := &nodes[2].node.view.Load().router
+		router := &nodes[2].node.router.View().Keys
 		require.Equal(t, uint32(command.MultiPartition), router.Route(nil, c)[0].Partition)
-		plan, problem := router.Plan(c, 0, 0, nil)
+		plan, problem := twophase.NewPlan(router, c, 0, 0, nil)
 		require.Empty(t, problem)
 		require.Len(t, plan.Participants, 8)
 		for _, at := range plan.Participants {
@@ -124,7 +274,8 @@ func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 		values := []string{"0", "1"}
 		if decided {
 			spec, args := plan.Commit(id)
-			require.True(t, plan.HandleFinishReply(plan.Primary(), []byte(nodes[2].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)))))
+			require.True(t, plan.HandleFinishReply(plan.Primary(),
+				[]byte(nodes[2].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)))))
 			values = []string{"1", "0"}
 		}
 		nodes[2].stop()
@@ -132,6 +283,6 @@ func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 			require.Equal(t, bulk(value), nodes[0].do("GET", inDatabase(database, "a")), "the read waits until the swap is resolved")
 			require.Equal(t, "+OK\r\n", nodes[1].do("SET", inDatabase(database, "b"), "x"))
 		}
-		require.Eventually(t, func() bool { return lockCount(nodes[:2]) == 0 }, testTimeout, retryAfter)
+		require.Eventually(t, func() bool { return lockCount(nodes[:2]) == 0 }, testTimeout, service.RetryAfter)
 	}
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -70,9 +69,9 @@ type leaderChurn struct {
 
 // shouldContinue reports whether the test should keep running: for a few seconds, and until at least one transfer has
 // started.
-func (h *leaderChurn) shouldContinue() bool {
-	d := time.Since(h.start)
-	return d < 4*time.Second || h.n.Load() == 0 && d < testTimeout
+func (c *leaderChurn) shouldContinue() bool {
+	d := time.Since(c.start)
+	return d < 4*time.Second || c.n.Load() == 0 && d < testTimeout
 }
 
 func startLeaderChurn(nodes []*testNode, partitions uint32) *leaderChurn {
@@ -88,7 +87,7 @@ func startLeaderChurn(nodes []*testNode, partitions uint32) *leaderChurn {
 						return
 					case <-time.After(30 * time.Millisecond):
 					}
-					r, shard := s.node.replica(p), s.node.shardOf(p)
+					r, shard := s.node.replica(p), s.node.replicas.shardOf(p)
 					shard.do(func() {
 						if r.TransferToBestVoter() {
 							h.n.Add(1)
@@ -165,7 +164,8 @@ func TestTransactionsAreAtomicWhileLeadersChange(t *testing.T) {
 	clients.Wait()
 	changes.end()
 	n := int64(parseBulkInt(t, nodes[1].do("GET", "{x}n")))
-	t.Logf("%d committed, %d aborted by WATCH, %d unknown, %d reads, %d leader changes", counted.Load(), stopped.Load(), unknown.Load(), readCount.Load(), changes.n.Load())
+	t.Logf("%d committed, %d aborted by WATCH, %d unknown, %d reads, %d leader changes",
+		counted.Load(), stopped.Load(), unknown.Load(), readCount.Load(), changes.n.Load())
 	require.GreaterOrEqual(t, n, counted.Load(), "no increment is lost")
 	require.LessOrEqual(t, n, counted.Load()+unknown.Load(), "no increment is applied twice")
 	require.Positive(t, counted.Load())
@@ -191,7 +191,7 @@ func TestWatchHoldsAcrossASnapshotAndARestart(t *testing.T) {
 	waitReady(t, nodes...)
 	s := nodes[0]
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "v"))
-	unchanged, cameAndWent := s.watch("k"), s.watch("{k}gone")
+	unchanged, createdAndDeleted := s.watch("k"), s.watch("{k}gone")
 	require.Equal(t, "+OK\r\n", s.do("SET", "{k}gone", "v"))
 	require.Equal(t, ":1\r\n", s.do("DEL", "{k}gone"))
 	for i := range 100 {
@@ -199,8 +199,8 @@ func TestWatchHoldsAcrossASnapshotAndARestart(t *testing.T) {
 	}
 	for _, s := range nodes {
 		require.Eventually(t, func() bool {
-			files, err := os.ReadDir(filepath.Join(s.dir, snapshotDir))
-			return err == nil && len(files) == 1 && strings.HasSuffix(files[0].Name(), ".snap")
+			files, err := s.fs.List(filepath.Join(s.dir, snapshotDir))
+			return err == nil && len(files) == 1 && strings.HasSuffix(files[0], ".snap")
 		}, testTimeout, 20*time.Millisecond, "a snapshot on each node")
 	}
 	for _, s := range nodes {
@@ -210,7 +210,7 @@ func TestWatchHoldsAcrossASnapshotAndARestart(t *testing.T) {
 		s.start()
 	}
 	waitReady(t, nodes...)
-	require.Equal(t, "*-1\r\n", nodes[1].exec(cameAndWent, "SET {k}x y"))
+	require.Equal(t, "*-1\r\n", nodes[1].exec(createdAndDeleted, "SET {k}x y"))
 	require.Equal(t, "*1\r\n+OK\r\n", nodes[2].exec(unchanged, "SET {k}x y"))
 	require.Equal(t, bulk("y"), nodes[0].do("GET", "{k}x"))
 }

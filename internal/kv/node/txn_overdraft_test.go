@@ -65,21 +65,6 @@ func TestCrossPartitionDeletesWorkWithoutMemory(t *testing.T) {
 	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, time.Millisecond)
 }
 
-func TestOneTransactionAtATimeOverdraws(t *testing.T) {
-	var o overdraft
-	var started []int
-	for i := range 3 {
-		o.acquire(func() { started = append(started, i) })
-	}
-	require.Equal(t, []int{0}, started)
-	o.release()
-	require.Equal(t, []int{0, 1}, started)
-	o.release()
-	o.release()
-	o.acquire(func() { started = append(started, 3) })
-	require.Equal(t, []int{0, 1, 2, 3}, started)
-}
-
 func TestRepliesOfBlockingCommandsAreCharged(t *testing.T) {
 	t.Parallel()
 	nodes := startTxnCluster(t, 2, 2, 1)

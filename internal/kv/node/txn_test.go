@@ -12,19 +12,37 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // startTxnCluster starts a cluster that supports cross-partition transactions.
 func startTxnCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
+	return startTxnClusterIn(t, formats.Latest, nodeCount, partitions, rf)
+}
+
+// withAndWithoutWorkspaces runs a test on a cluster of three nodes and eight partitions, in the latest format and in that of a
+// cluster whose upgrade to workspaces is not complete.
+func withAndWithoutWorkspaces(t *testing.T, test func(t *testing.T, nodes []*testNode)) {
+	t.Parallel()
+	for _, format := range []int{formats.Workspaces - 1, formats.Latest} {
+		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
+			t.Parallel()
+			test(t, startTxnClusterIn(t, format, 3, 8, 3))
+		})
+	}
+}
+
+func startTxnClusterIn(t testing.TB, format, nodeCount, partitions, rf int) []*testNode {
 	nodes := make([]*testNode, nodeCount)
 	for i := range nodes {
 		nodes[i] = startTestNode(t, fmt.Sprintf("n%d", i+1))
 	}
 	m := testMap(nodes, partitions, rf)
-	m.BatchFormat = formats.Latest
+	m.BatchFormat = format
 	publish(t, m, nodes...)
 	waitReady(t, nodes...)
 	return nodes
@@ -33,11 +51,8 @@ func startTxnCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
 // lockCount returns the number of locked keys across all replicas.
 func lockCount(nodes []*testNode) (n int) {
 	for _, s := range nodes {
-		for _, r := range s.node.allReplicas() {
-			st := r.Store()
-			st.RLock()
-			n += st.MetadataCount(store.Transactions)
-			st.RUnlock()
+		for _, r := range s.node.replicas.All() {
+			r.State().View(func(st *store.Store) { n += st.MetadataCount(store.Transactions) })
 		}
 	}
 	return n
@@ -82,7 +97,7 @@ func TestCrossPartitionCommands(t *testing.T) {
 	require.Equal(t, "*4 +OK :1 :2 $1 1", flattenReply(nodes[0].exec(nil, "SET a 1", "LPUSH q x", "LPUSH q y", "GET a")))
 	require.Equal(t, "*2 $1 1 :2", flattenReply(nodes[1].exec(nil, "GET a", "LLEN q")))
 	require.Equal(t, "*3 +OK $1 1 *2 $-1 $1 1", flattenReply(nodes[2].exec(nil, "RENAME a b", "GET b", "MGET a b")))
-	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, service.RetryAfter)
 }
 
 func TestCrossPartitionWatchAbortsTxn(t *testing.T) {
@@ -99,7 +114,7 @@ func TestCrossPartitionWatchAbortsTxn(t *testing.T) {
 		}
 		require.Equal(t, want, flattenReply(nodes[2].exec(w, "SET d y")), changed)
 	}
-	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, service.RetryAfter)
 }
 
 // Clients on all nodes transfer amounts between accounts in different partitions, and others check the total, while
@@ -153,7 +168,7 @@ func TestCrossPartitionTransfersPreserveSum(t *testing.T) {
 	changes.end()
 	t.Logf("%d transfers, %d reads, %d leader changes", moved.Load(), readCount.Load(), changes.n.Load())
 	require.Positive(t, readCount.Load())
-	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, service.RetryAfter)
 }
 
 // A client's writes stay in order even if some are multi-step transactions.
@@ -182,7 +197,7 @@ func TestBlockingMoveAcrossPartitions(t *testing.T) {
 	waits := nodes[0].newCall("BRPOPLPUSH", "a", "b", "0")
 	waits.Client = new(command.Client)
 	nodes[0].node.Submit([]*command.Call{waits})
-	require.Eventually(t, waits.Client.IsBlocked, testTimeout, retryAfter)
+	require.Eventually(t, waits.Client.IsBlocked, testTimeout, service.RetryAfter)
 	require.Equal(t, "*2 :1 +OK", flattenReply(nodes[1].exec(nil, "LPUSH a x", "SET c 1")), "a transaction pushes the awaited element")
 	require.Equal(t, bulk("x"), string(waits.Wait()))
 	require.Equal(t, "*1 $1 x", flattenReply(nodes[2].do("LRANGE", "b", "0", "-1")))
@@ -194,7 +209,7 @@ func TestLocksOfFailedCoordinatorAreReleased(t *testing.T) {
 	nodes := startTxnCluster(t, 3, 8, 3)
 	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "1", "b", "1"))
 	c := nodes[2].newCall("MSET", "a", "2", "b", "2")
-	plan, problem := nodes[2].node.view.Load().router.Plan(c, 0, 0, nil)
+	plan, problem := twophase.NewPlan(&nodes[2].node.router.View().Keys, c, 0, 0, nil)
 	require.Empty(t, problem)
 	at := plan.Participants[0]
 	spec, args := plan.Lock(at, &command.Lock{ID: []byte("12345678"), Coordinator: string(nodes[2].node.ID())})
@@ -203,15 +218,16 @@ func TestLocksOfFailedCoordinatorAreReleased(t *testing.T) {
 	nodes[2].stop()
 	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "3", "b", "3"), "the write waits until the locks are released")
 	require.Equal(t, "*2 $1 3 $1 3", flattenReply(nodes[1].do("MGET", "a", "b")))
-	require.Eventually(t, func() bool { return lockCount(nodes[:2]) == 0 }, testTimeout, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes[:2]) == 0 }, testTimeout, service.RetryAfter)
 
 	plan.PlanWrites()
 	spec, args = plan.Commit([]byte("12345678"))
-	require.Equal(t, "-"+command.ErrAborted+"\r\n", nodes[0].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)), "a commit after the abort is rejected")
+	require.Equal(t, "-"+command.ErrAborted+"\r\n", nodes[0].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)),
+		"a commit after the abort is rejected")
 }
 
 // submitTo executes a call on the given partition.
 func (s *testNode) submitTo(partition uint32, c *command.Call) string {
-	s.node.route(&replica.Request{Call: c, Partition: partition, Deadline: s.node.clock.Monotonic() + testTimeout.Nanoseconds()})
+	s.node.router.Route(&replica.Request{Call: c, Partition: partition, Deadline: s.node.clock.Monotonic() + testTimeout.Nanoseconds()})
 	return string(c.Wait())
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 )
 
 // script runs a script in the internal form that the RESP server submits.
@@ -19,8 +20,10 @@ func (s *testNode) script(text, keys string, args ...string) string {
 
 // Keys a to d belong to four partitions.
 func TestScriptsAccessUndeclaredKeys(t *testing.T) {
-	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	withAndWithoutWorkspaces(t, testScriptsAccessUndeclaredKeys)
+}
+
+func testScriptsAccessUndeclaredKeys(t *testing.T, nodes []*testNode) {
 	count := `for _, k in ipairs(ARGV) do redis.call('INCR', k) end return redis.call('MGET', unpack(ARGV))`
 	require.Equal(t, "*4 $1 1 $1 1 $1 1 $1 1", nodes[0].script(count, "0", "a", "b", "c", "d"))
 	require.Equal(t, "*2 $1 2 $1 2", nodes[1].script(count, "1", "c", "a", "b"), "with an unused declared key")
@@ -49,13 +52,15 @@ func TestScriptsAccessUndeclaredKeys(t *testing.T) {
 	for _, key := range []string{"x1", "y1"} {
 		require.Equal(t, "$2 30", flattenReply(nodes[0].do("GET", key)), key)
 	}
-	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, service.RetryAfter)
 }
 
 // Like scripts, functions can access declared and undeclared keys in several partitions.
 func TestFunctionsAccessKeysAcrossPartitions(t *testing.T) {
-	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	withAndWithoutWorkspaces(t, testFunctionsAccessKeysAcrossPartitions)
+}
+
+func testFunctionsAccessKeysAcrossPartitions(t *testing.T, nodes []*testNode) {
 	library := `#!lua name=counting
 		redis.register_function('count', function(keys, args)
 			for _, k in ipairs(keys) do redis.call('INCR', k) end
@@ -78,8 +83,10 @@ func TestFunctionsAccessKeysAcrossPartitions(t *testing.T) {
 }
 
 func TestSortReadsKeysOfAllPartitions(t *testing.T) {
-	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	withAndWithoutWorkspaces(t, testSortReadsKeysOfAllPartitions)
+}
+
+func testSortReadsKeysOfAllPartitions(t *testing.T, nodes []*testNode) {
 	require.Equal(t, ":4", flattenReply(nodes[0].do("RPUSH", "names", "a", "b", "c", "d")))
 	require.Equal(t, "+OK", flattenReply(nodes[0].do("MSET", "w:a", "3", "w:b", "1", "w:c", "2", "t:b", "x")))
 	sorted := "*8 $1 d $-1 $1 b $1 x $1 c $-1 $1 a $-1"
@@ -89,12 +96,14 @@ func TestSortReadsKeysOfAllPartitions(t *testing.T) {
 	require.Equal(t, ":4", flattenReply(nodes[1].do("SORT", "names", "BY", "w:*", "DESC", "STORE", "order")))
 	require.Equal(t, "*4 $1 a $1 c $1 b $1 d", flattenReply(nodes[2].do("LRANGE", "order", "0", "-1")))
 	require.Equal(t, sorted, nodes[2].script(`return redis.call('SORT', KEYS[1], 'BY', 'w:*', 'GET', '#', 'GET', 't:*')`, "1", "names"))
-	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, service.RetryAfter)
 }
 
 func TestPatternAccessInScriptsAndTxns(t *testing.T) {
-	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	withAndWithoutWorkspaces(t, testPatternAccessInScriptsAndTxns)
+}
+
+func testPatternAccessInScriptsAndTxns(t *testing.T, nodes []*testNode) {
 	fill := func() {
 		for _, key := range []string{"a", "b", "c", "d", "dd"} {
 			require.Equal(t, "+OK", flattenReply(nodes[0].do("SET", "p:"+key, key)))
@@ -115,6 +124,7 @@ func TestPatternAccessInScriptsAndTxns(t *testing.T) {
 		tx.Add(catalog.Commands.Lookup(words[0]), words, 2)
 	}
 	spec, args := tx.Command(nil)
-	require.Contains(t, []string{"*4 *2 $3 p:d $4 p:dd :2 *1 $4 p:dd $2 dd", "*4 *2 $4 p:dd $3 p:d :2 *1 $4 p:dd $2 dd"}, flattenReply(nodes[1].submit(command.NewCall(spec, args, 2))))
-	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, retryAfter)
+	require.Contains(t, []string{"*4 *2 $3 p:d $4 p:dd :2 *1 $4 p:dd $2 dd", "*4 *2 $4 p:dd $3 p:d :2 *1 $4 p:dd $2 dd"},
+		flattenReply(nodes[1].submit(command.NewCall(spec, args, 2))))
+	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, service.RetryAfter)
 }

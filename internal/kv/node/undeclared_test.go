@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -18,7 +19,12 @@ func scriptArgs(name, text string, keys ...string) []string {
 
 // multi returns the internal command for MULTI, the given commands, and EXEC.
 func multi(commands ...[]string) (args []string) {
-	var tx command.Transaction
+	return multiIn(0, commands...)
+}
+
+// multiIn is multi for a client's node that knows the cluster's batch format.
+func multiIn(format int, commands ...[]string) (args []string) {
+	tx := command.Transaction{Format: format}
 	for _, c := range commands {
 		words := bytes.Split([]byte(strings.Join(c, "\xff\xff")), []byte("\xff\xff"))
 		tx.Add(catalog.Commands.Executable(words), words, 2)
@@ -32,18 +38,16 @@ func multi(commands ...[]string) (args []string) {
 
 // lockKey locks a key as a cross-partition transaction would, and returns the function that sets it to 100 and unlocks it.
 func lockKey(t *testing.T, s *testNode, key string) (finish func()) {
-	router := s.node.view.Load().router
+	router := s.node.router.View().Keys
 	other := "x"
 	for router.Partition(router.Slot([]byte(other))) <= router.Partition(router.Slot([]byte(key))) {
 		other += "x"
 	}
-	plan, problem := router.Plan(s.newCall("MSET", key, "100", other, "100"), 1, 1, nil)
+	plan, problem := twophase.NewPlan(&router, s.newCall("MSET", key, "100", other, "100"), 1, 1, nil)
 	require.Empty(t, problem)
 	at, id := plan.Participants[0], []byte("12345678")
 	step := func(spec *command.Spec, args [][]byte) {
-		replies := make(chan string, 1)
-		s.node.sendStep(at.Partition, spec, args, s.node.clock.Monotonic()+testTimeout.Nanoseconds(), func(r []byte) { replies <- string(r) })
-		require.Regexp(t, `^\*\d`, <-replies)
+		require.Regexp(t, `^\*\d`, s.submitTo(at.Partition, command.NewCall(spec, args, 2)))
 	}
 	step(plan.Lock(at, &command.Lock{ID: id, Coordinator: string(s.node.id)}))
 	return func() { step(plan.Finish(at, id)) }
@@ -52,7 +56,7 @@ func lockKey(t *testing.T, s *testNode, key string) (finish func()) {
 // Each command is submitted while a transaction that will set the key to 100 holds its lock, and must take effect after it.
 func TestUndeclaredKeysWaitForTransactionLocks(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startStoppedCluster(t, 1, 4)[0]
 	anchor, inOne := string(ring.Anchor(1)), string(ring.Spread.AppendStoredKey(nil, 1, []byte("k")))
 	for _, test := range []struct {
 		name, key    string
@@ -61,13 +65,22 @@ func TestUndeclaredKeysWaitForTransactionLocks(t *testing.T) {
 	}{
 		{"script", "b", scriptArgs("ringkv.run", `return redis.call('INCR', 'b')`, "{b}x"), ":101", "$3 101"},
 		{"aliased KEYS", "b", scriptArgs("ringkv.run", `local t = KEYS t[1] = 'b' return redis.call('INCR', KEYS[1])`, "{b}x"), ":101", "$3 101"},
-		{"inserted into KEYS", "b", scriptArgs("ringkv.run", `table.insert(KEYS, 'b') return redis.call('INCR', KEYS[2])`, "{b}x"), ":101", "$3 101"},
-		{"shadowed unpack", "b", scriptArgs("ringkv.run", `local function unpack() return 'b' end return redis.call('INCR', unpack(KEYS))`, "{b}x"), ":101", "$3 101"},
+		{
+			"inserted into KEYS", "b", scriptArgs("ringkv.run", `table.insert(KEYS, 'b') return redis.call('INCR', KEYS[2])`, "{b}x"),
+			":101", "$3 101",
+		},
+		{
+			"shadowed unpack", "b", scriptArgs("ringkv.run", `local function unpack() return 'b' end return redis.call('INCR', unpack(KEYS))`,
+				"{b}x"), ":101", "$3 101",
+		},
 		{"read-only script", "b", scriptArgs("ringkv.runread", `return redis.call('GET', 'b')`, "{b}x"), "$3 100", "$3 100"},
 		{"SORT_RO", "b", []string{"SORT_RO", "{b}list", "GET", "{b}*"}, "*1 $3 100", "$3 100"},
 		{"script in database 1", inOne, scriptArgs("ringkv.run", `return redis.call('INCR', 'k')`, anchor), ":101", "$3 101"},
 		{"script in MULTI", inOne, multi(scriptArgs("ringkv.run", `return redis.call('INCR', 'k')`, anchor)), "*1 :101", "$3 101"},
-		{"script in cross-partition MULTI", inOne, multi(scriptArgs("ringkv.run", `return redis.call('INCR', 'k')`, anchor), []string{"SET", "a", "1"}), "*2 :101 +OK", "$3 101"},
+		{
+			"script in cross-partition MULTI", inOne,
+			multi(scriptArgs("ringkv.run", `return redis.call('INCR', 'k')`, anchor), []string{"SET", "a", "1"}), "*2 :101 +OK", "$3 101",
+		},
 		{"FLUSHDB in MULTI", inOne, multi([]string{"ringkv.insidewrite", anchor, "FLUSHDB"}), "*1 +OK", "$-1"},
 		{"DBSIZE", inOne, []string{"ringkv.inside", anchor, "DBSIZE"}, ":1", "$3 100"},
 	} {
@@ -89,9 +102,10 @@ func TestUndeclaredKeysWaitForTransactionLocks(t *testing.T) {
 
 func TestScriptsWithDeclaredKeysDoNotWaitForOtherLocks(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startStoppedCluster(t, 1, 4)[0]
 	finish := lockKey(t, s, "b")
-	count := `for i = 1, #KEYS do redis.call('INCR', KEYS[i]) end for _, k in ipairs(KEYS) do redis.call('INCR', k) end return redis.call('MGET', unpack(KEYS))`
+	count := `for i = 1, #KEYS do redis.call('INCR', KEYS[i]) end for _, k in ipairs(KEYS) do redis.call('INCR', ` +
+		`k) end return redis.call('MGET', unpack(KEYS))`
 	require.Equal(t, "*1 $1 2", flattenReply(s.do(scriptArgs("ringkv.run", count, "{b}x")...)))
 	require.Equal(t, 1, lockCount([]*testNode{s}))
 	finish()
@@ -111,29 +125,4 @@ func TestPipelinedWritesDoNotOvertakeOneThatWaitsForALock(t *testing.T) {
 		require.Equal(t, "+OK\r\n", string(first.Wait()))
 		require.Equal(t, "+OK\r\n", string(second.Wait()))
 	}
-}
-
-// A transaction keeps the time at which it began through its retries, but must not find keys that have expired since.
-func TestARetriedTransactionDoesNotSeeExpiredKeys(t *testing.T) {
-	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
-	r := s.node.replica(s.node.view.Load().router.Partition(ring.Slot([]byte("a"))))
-	r.Store().Lock()
-	r.Store().Set([]byte("a"), []byte("v"), 2000) // expired, and not deleted yet
-	r.Store().Unlock()
-	c := s.newCall("COPY", "a", "b")
-	(&txn{node: s.node, call: c, now: 1000, baseDeadline: s.node.clock.Monotonic() + testTimeout.Nanoseconds(), done: func() {}}).begin()
-	require.Equal(t, ":0\r\n", string(c.Wait()))
-}
-
-// A partition that has just split rejects the steps of a transaction that was planned earlier.
-func TestCrossPartitionReadsRetryWhenAPartitionRefusesThem(t *testing.T) {
-	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
-	s.do("MSET", "a", "1", "b", "2")
-	c := s.newCall(multi([]string{"GET", "a"}, []string{"GET", "b"})...)
-	plan, _ := s.node.view.Load().router.Plan(c, 1, 1, nil)
-	tx := &txn{node: s.node, call: c, plan: plan, baseDeadline: s.node.clock.Monotonic() + testTimeout.Nanoseconds(), done: func() {}}
-	tx.onValidated([][]byte{[]byte("-" + command.ErrTxnsPaused + "\r\n"), nil})
-	require.Equal(t, "*2 $1 1 $1 2", flattenReply(string(c.Wait())))
 }

@@ -18,7 +18,7 @@ import (
 func startClusterWithFormat(t *testing.T, nodeCount, format int) ([]*testNode, *cluster.Map) {
 	nodes := make([]*testNode, nodeCount)
 	for i := range nodes {
-		nodes[i] = startTestNode(t, string(rune('a'+i)))
+		nodes[i] = startNodeOnDisk(t, string(rune('a'+i)))
 	}
 	m := testMap(nodes, 2, min(nodeCount, 3))
 	m.BatchFormat = format
@@ -48,24 +48,24 @@ func (s *testNode) canLogIn(name, password string) bool {
 func TestAcknowledgedUserChangeIsAppliedEverywhere(t *testing.T) {
 	t.Parallel()
 	nodes, _ := startClusterWithFormat(t, 4, 2) // the last node has no replica of partition 0
-	heard := make([]uint64, len(nodes))
+	received := make([]uint64, len(nodes))
 	for i, s := range nodes {
 		require.Equal(t, access.Open(), s.node.Users())
-		s.node.OnUsers(func(u *access.Users) { heard[i] = u.Revision() })
+		s.node.OnUsers(func(u *access.Users) { received[i] = u.Revision() })
 	}
 	for round := range 5 {
 		by := nodes[round%len(nodes)]
 		before := by.changeUsers(setUser("ann", "on", ">secret-of-ann", "~*", "+@all"))
 		for i, s := range nodes {
 			require.True(t, s.canLogIn("ann", "secret-of-ann"), s.name)
-			require.Equal(t, before.Revision, heard[i])
+			require.Equal(t, before.Revision, received[i])
 		}
 		require.Equal(t, before, by.changeUsers(setUser("ann", "on")), "a no-op change keeps the revision")
 		after := nodes[(round+1)%len(nodes)].changeUsers(cluster.ChangeUsers{Delete: []string{"ann"}})
 		require.Equal(t, before.Revision+1, after.Revision)
 		for i, s := range nodes {
 			require.False(t, s.canLogIn("ann", "secret-of-ann"), s.name)
-			require.Equal(t, after.Revision, heard[i])
+			require.Equal(t, after.Revision, received[i])
 			status, err := s.node.UsersStatus(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, after, status)
@@ -80,10 +80,12 @@ func TestConcurrentUserChanges(t *testing.T) {
 	t.Parallel()
 	nodes, _ := startClusterWithFormat(t, 3, 2)
 	names := []string{"ann", "bob", "cid", "dan", "eve", "fay"}
-	done := make(chan error)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
+	defer cancel()
+	done := make(chan error, len(names))
 	for i, name := range names {
 		go func() {
-			_, err := nodes[i%3].node.ChangeUsers(context.Background(), setUser(name, "on"))
+			_, err := nodes[i%3].node.ChangeUsers(ctx, setUser(name, "on"))
 			done <- err
 		}()
 	}
@@ -124,12 +126,12 @@ func TestRestartedNodeCatchesUpOnUsers(t *testing.T) {
 	t.Parallel()
 	nodes, _ := startClusterWithFormat(t, 4, 2)
 	nodes[0].changeUsers(setUser("ann", "on", ">secret-of-ann"))
-	away := nodes[3]
-	away.stopAndWaitForPeers(nodes[:3]...)
+	offline := nodes[3]
+	offline.stopAndWaitForPeers(nodes[:3]...)
 	nodes[0].changeUsers(cluster.ChangeUsers{Delete: []string{"ann"}})
-	away.start()
-	require.True(t, away.canLogIn("ann", "secret-of-ann"))
-	require.Eventually(t, func() bool { return !away.canLogIn("ann", "secret-of-ann") }, testTimeout, time.Millisecond)
+	offline.start()
+	require.True(t, offline.canLogIn("ann", "secret-of-ann"))
+	require.Eventually(t, func() bool { return !offline.canLogIn("ann", "secret-of-ann") }, testTimeout, time.Millisecond)
 }
 
 // The map tells the new node that the cluster has users.
@@ -140,7 +142,9 @@ func TestNewNodeRejectsLoginsUntilUsersArrive(t *testing.T) {
 	late := startTestNode(t, "late")
 	m = m.Clone()
 	m.Epoch, m.Revision, m.HasUsers = 2, 2, true
-	m.Members = append(m.Members, cluster.Member{ID: late.node.ID(), Name: late.name, State: cluster.MemberActive, PeerAddress: late.address()})
+	m.Members = append(m.Members, cluster.Member{
+		ID: late.node.ID(), Name: late.name, State: cluster.MemberActive, PeerAddress: late.address(),
+	})
 	publish(t, m, late)
 	require.Nil(t, late.node.Users().Anonymous())
 	ready, why := late.node.Ready()

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"math"
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/capacity"
@@ -30,9 +31,17 @@ type volume struct {
 	ledger  *capacity.Ledger
 	planner capacity.Volume
 	limit   capacity.LogLimit
-	// reserved is the size of the entries that followers have accepted and not yet given to the log.
-	reserved atomic.Int64
-	segment  int64
+	// reserved is the size of the entries that followers have accepted and not yet given to the log, and proposed that of the
+	// writes that leaders have admitted.
+	reserved, proposed atomic.Int64
+	segment            int64
+	// end is the log position up to which the volume has space, even if the limit is lifted. largeEntryWaits is set if an
+	// entry did not fit since the last check.
+	end             atomic.Int64
+	largeEntryWaits atomic.Bool
+	// values returns capacity.Files.Values and ValueReserve. It is nil without tiering. spare is the last capacity.Plan.LogHeadroom.
+	values func() (size, reserve int64)
+	spare  atomic.Int64
 }
 
 // open starts watching the log's volume. Until the first check, the log may grow by one segment.
@@ -42,12 +51,33 @@ func (v *volume) open(now int64, log *wal.Log, ledger *capacity.Ledger, segment 
 }
 
 // logLimitReached reports whether appends must wait for a snapshot. Any goroutine may call it.
-func (v *volume) logLimitReached() bool { return v.limit.Reached(v.log.Appended() + v.reserved.Load()) }
+func (v *volume) logLimitReached() bool { return v.limit.Reached(v.position()) }
+
+// isFarOverLimit reports whether overdue writes have used up one of the spare segments.
+func (v *volume) isFarOverLimit() bool { return v.limit.Reached(v.position() - v.segment) }
+
+// position returns the end of the log, including the entries that it is about to get.
+func (v *volume) position() int64 { return v.log.Appended() + v.reserved.Load() + v.proposed.Load() }
+
+// fits reports whether the volume has space for one write of that size. The spare segments absorb one segment. The rest needs
+// space twice, because it may also enlarge the next snapshot. If the write does not fit, the next check frees what it can.
+func (v *volume) fits(bytes int64) bool {
+	if bytes <= v.segment || 2*(bytes-v.segment) <= v.end.Load()-v.position() {
+		return true
+	}
+	v.largeEntryWaits.Store(true)
+	return false
+}
+
+// isDownToReserve reports whether the log has only the ballast's space left, and a write of that size is too large to use it.
+func (v *volume) isDownToReserve(bytes int64) bool {
+	return bytes > capacity.SmallWrite && v.log.Full()
+}
 
 // reserve reports whether a follower may accept entries of that size in this round, and counts them if so. A round becomes
-// one write, so it is limited to a segment: a larger write extends the file, and the log cannot recover if that fails.
+// one write, so it is limited to a segment or to a single message that fits.
 func (v *volume) reserve(bytes int64) bool {
-	if reserved := v.reserved.Load(); v.logLimitReached() || reserved > 0 && reserved+bytes > v.segment {
+	if reserved := v.reserved.Load(); v.logLimitReached() || reserved > 0 && reserved+bytes > v.segment || !v.fits(bytes) {
 		return false
 	}
 	v.reserved.Add(bytes)
@@ -56,33 +86,44 @@ func (v *volume) reserve(bytes int64) bool {
 
 // check measures the volume. If space is tight it returns the partitions whose next snapshot frees some, best first.
 func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint32) {
+	var values, valueReserve int64
+	if v.values != nil { // first, because it is better to underestimate the capacity while they grow
+		values, valueReserve = v.values()
+	}
 	s, err := v.log.Space()
 	if err != nil || s.Total == 0 {
+		v.spare.Store(math.MaxInt64)
 		// The log reports the error and detects a full volume by itself.
 		v.ledger.SetDisk(capacity.Disk{Tight: v.log.Full()})
 		v.limit.Update(now, capacity.LogState{})
+		v.end.Store(math.MaxInt64)
 		return v.log.Full(), nil
 	}
 	oldest, _, holds := v.log.OldestPin()
-	replicas, largest, next := v.ledger.Replicas(), int64(0), int64(0) // next is the snapshot that frees the oldest segment
+	replicas, next := v.ledger.Replicas(), int64(0) // next is the snapshot that frees the oldest segment
+	var round capacity.SnapshotRound
 	for _, r := range replicas {
-		if largest = max(largest, r.Data); holds && r.Partition == oldest {
+		if round.Add(r.Data, v.snapshotBytes(r.Partition)); holds && r.Partition == oldest {
 			next = r.Data
 		}
 	}
 	files := capacity.Files{
 		Capacity: s.Free + s.Own, Snapshots: s.Snapshots, Log: s.Needed, Retained: s.Retained,
-		Segment: s.Segment, Ballast: s.Ballast, Full: v.log.Full(),
+		Segment: s.Segment, Ballast: s.Ballast, Full: v.log.Full(), Values: values, ValueReserve: valueReserve,
 	}
-	plan, slack := v.planner.Plan(now, files, largest), files.SnapshotSpace()-next
+	plan, slack := v.planner.Plan(now, files, round.Bytes()), files.SnapshotSpace()-next
 	v.ledger.SetDisk(plan.Disk)
-	v.log.Trim(plan.Trim)
+	v.spare.Store(plan.LogHeadroom - s.Retained)
+	v.end.Store(s.Written + plan.LogHeadroom - s.Retained)
+	largeEntryWaits := v.largeEntryWaits.Swap(false)
+	v.log.Trim(plan.Trim || largeEntryWaits)
 	v.log.LendReserve(holds && slack > 0 && slack < s.Ballast+s.Segment)
+	headroom := min(plan.LogHeadroom/2, plan.LogHeadroom-s.Retained) // half, because an entry may also enlarge a snapshot
 	v.limit.Update(now, capacity.LogState{
-		Written: s.Written, Appended: v.log.Appended(), Headroom: plan.LogHeadroom - s.Retained, Segment: s.Segment,
+		Written: s.Written, Appended: v.log.Appended(), Headroom: headroom, Segment: s.Segment,
 		Truncatable: holds, Fits: slack > 0, Snapshotting: snapshotting,
 	})
-	if !plan.Tight && !v.logLimitReached() {
+	if !plan.Tight && !largeEntryWaits && !v.logLimitReached() {
 		return false, nil
 	}
 	shrunk, most := uint32(0), s.Segment/4
@@ -94,8 +135,8 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 		if holds && r.Partition == oldest {
 			compact = append(compact, oldest)
 		}
-		if ref := v.log.Group(r.Partition).Snapshot(); ref != nil && ref.Size-r.Data-r.Data/4 > most {
-			shrunk, most, found = r.Partition, ref.Size-r.Data-r.Data/4, true
+		if freed := v.snapshotBytes(r.Partition) - r.Data - r.Data/4; freed > most {
+			shrunk, most, found = r.Partition, freed, true
 		}
 	}
 	if found {
@@ -104,10 +145,30 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 	return true, compact
 }
 
+// spaceForData returns how much of the volume is left for snapshots and for further value files, given what the log needs.
+func (v *volume) spaceForData() (bytes int64, known bool) {
+	s, err := v.log.Space()
+	if err != nil || s.Total == 0 {
+		return 0, false
+	}
+	return capacity.Files{Capacity: s.Free + s.Own, Segment: s.Segment, Ballast: s.Ballast}.DataSpace(), true
+}
+
+// snapshotBytes returns the size of the partition's current snapshot, or 0 if it has none.
+func (v *volume) snapshotBytes(partition uint32) int64 {
+	if ref := v.log.Group(partition).Snapshot(); ref != nil {
+		return ref.Size
+	}
+	return 0
+}
+
 // diskProblem says what to do if the node's volume causes writes to be refused, or returns "".
 func (n *Node) diskProblem() string {
 	if v := n.admission.ledger.Storage(n.clock.Monotonic()); v.Outcome == capacity.Refuse {
 		return diskAdvice(v)
+	}
+	if problem := n.tiering.Problem(); problem != "" && n.admission.ledger.FullNode(n.clock.Monotonic()).Node == n.opts.Name {
+		return problem
 	}
 	if n.log.Full() {
 		return "enlarge it or remove other files"

@@ -1,6 +1,11 @@
 package notify
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
+)
 
 // Classes selects which events are published, and on which channels.
 type Classes uint16
@@ -14,7 +19,7 @@ const (
 	hash                        // h
 	zset                        // z
 	expired                     // x
-	evicted                     // e: never emitted, since keys are not evicted
+	evicted                     // e
 	stream                      // t
 	module                      // d: there are no modules
 	created                     // n: new keys
@@ -26,6 +31,11 @@ const (
 )
 
 const letters = "g$lshzxetdnKEm"
+
+// classOf returns the event class of a value type.
+func classOf(kind store.Kind) Classes {
+	return 1 << strings.IndexByte(letters, valuetype.Of(kind).EventClass)
+}
 
 // Parse parses a setting such as "KEA". It returns false if it contains an unknown letter.
 func Parse(setting string) (c Classes, ok bool) {

@@ -22,13 +22,14 @@ import (
 )
 
 // recordFrom regenerates the expected events from a real Redis.
-var recordFrom = flag.String("redis", "", "address of a Redis 7.2 whose keys are deleted: its events are written to testdata")
+var recordFrom = flag.String("redis", "", "address of a Redis whose keys are deleted: its events are written to the file of the test")
 
-const eventsFile = "testdata/events.txt"
+func TestEventsMatchRedis(t *testing.T)  { compareEvents(t, "testdata/events.txt") } // from Redis 7.2
+func TestEventsMatchRedis8(t *testing.T) { compareEvents(t, "testdata/events-8.8.txt") }
 
-// TestEventsMatchRedis executes the commands in eventsFile in order. In the file, each command is followed by the
-// events that Redis 7.2 publishes for it.
-func TestEventsMatchRedis(t *testing.T) {
+// compareEvents executes the commands in a file in order. In the file, each command is followed by the events that Redis
+// publishes for it.
+func compareEvents(t *testing.T, eventsFile string) {
 	recorded, err := os.ReadFile(eventsFile)
 	require.NoError(t, err)
 	var commands []string
@@ -152,7 +153,8 @@ func TestRolledBackScriptEmitsNoEvents(t *testing.T) {
 
 func TestSettingFormatMatchesRedis(t *testing.T) {
 	for setting, shown := range map[string]string{
-		"": "", "KEA": "AKE", "gKE": "gKE", "K$lshzxeg": "g$lshzxeK", "KA": "AK", "EA": "AE", "Ex": "xE", "KEgm": "gKEm", "nK": "nK", "KAn": "AK", "KAm": "AKm",
+		"": "", "KEA": "AKE", "gKE": "gKE", "K$lshzxeg": "g$lshzxeK", "KA": "AK", "EA": "AE", "Ex": "xE", "KEgm": "gKEm", "nK": "nK",
+		"KAn": "AK", "KAm": "AKm",
 	} {
 		c, ok := notify.Parse(setting)
 		require.True(t, ok, setting)

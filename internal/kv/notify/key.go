@@ -6,19 +6,27 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// KeyOf returns the key that a message names, if the message is on a channel of keyspace notifications.
-func KeyOf(m command.Message) (key []byte, ok bool) {
-	if bytes.HasPrefix(m.Channel, []byte("__keyevent@")) {
-		return m.Text, true
+// KeyOf returns the key that a message names and its database, if the message is on a channel of keyspace notifications.
+func KeyOf(m command.Message) (database int, key []byte, ok bool) {
+	if rest, isEvent := bytes.CutPrefix(m.Channel, []byte("__keyevent@")); isEvent {
+		database, _, _ = cutDatabase(rest)
+		return database, m.Text, true
 	}
 	return KeyOfChannel(m.Channel)
 }
 
-// KeyOfChannel returns the key in a channel name of the form __keyspace@0__:key.
-func KeyOfChannel(channel []byte) (key []byte, ok bool) {
-	if !bytes.HasPrefix(channel, []byte("__keyspace@")) {
-		return nil, false
+// KeyOfChannel returns the database and the key in a channel name of the form __keyspace@0__:key.
+func KeyOfChannel(channel []byte) (database int, key []byte, ok bool) {
+	rest, ok := bytes.CutPrefix(channel, []byte("__keyspace@"))
+	if !ok {
+		return 0, nil, false
 	}
-	_, key, ok = bytes.Cut(channel, []byte("__:"))
-	return key, ok
+	return cutDatabase(rest)
+}
+
+// cutDatabase splits text of the form 0__:name. An invalid number, which only a client can publish, counts as database 0.
+func cutDatabase(text []byte) (database int, name []byte, ok bool) {
+	number, name, ok := bytes.Cut(text, []byte("__:"))
+	database, _ = command.DatabaseArg(number, "", new(command.Reply))
+	return database, name, ok
 }

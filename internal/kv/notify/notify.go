@@ -22,9 +22,10 @@ const Setting = "notify-keyspace-events"
 
 // Notifier emits the events for the commands of a batch. It serves one replica. The zero value is ready for use.
 type Notifier struct {
-	context *command.Context // nil if notifications are off
-	classes Classes
-	marks   []eventMark
+	context  *command.Context // nil if notifications are off
+	classes  Classes
+	marks    []eventMark
+	captured map[string][]byte // if not nil, receives the events instead of the context; see Capture
 }
 
 // eventMark is the index of a command's first event among the messages, and the store's revision after the command.
@@ -34,22 +35,22 @@ type eventMark struct {
 }
 
 // Begin emits events for the commands that c executes, until End is called. The store's write lock must be held.
-func (t *Notifier) Begin(c *command.Context) {
-	t.classes, _ = Parse(string(c.Store.Metadata(store.Settings, Setting)))
-	if t.classes&(byKey|byEvent) == 0 || t.classes&^(byKey|byEvent) == 0 {
+func (nt *Notifier) Begin(c *command.Context) {
+	nt.classes, _ = Parse(string(c.Store.Metadata(store.Settings, Setting)))
+	if nt.classes&(byKey|byEvent) == 0 || nt.classes&^(byKey|byEvent) == 0 {
 		return
 	}
-	t.context, t.marks = c, t.marks[:0]
-	c.Executed = t.executed
+	nt.context, nt.marks = c, nt.marks[:0]
+	c.Executed = nt.executed
 	c.Store.TrackTouched(true)
 }
 
 // End stops emitting events.
-func (t *Notifier) End() {
-	if t.context != nil {
-		t.context.Executed = nil
-		t.context.Store.TrackTouched(false)
-		t.context = nil
+func (nt *Notifier) End() {
+	if nt.context != nil {
+		nt.context.Executed = nil
+		nt.context.Store.TrackTouched(false)
+		nt.context = nil
 	}
 }
 
@@ -63,20 +64,29 @@ type execution struct {
 	isNew map[string]bool // created keys whose "new" event is still to be emitted
 }
 
-func (t *Notifier) executed(spec *command.Spec, args [][]byte, reply []byte) {
-	if spec.Program != nil || !spec.IsWrite() {
-		return // a program's commands emit their own events
+func (nt *Notifier) executed(spec *command.Spec, args [][]byte, reply []byte) {
+	if spec.Program != nil {
+		nt.rollback()
+		return // its commands emit their own events
 	}
-	from := len(t.context.Messages)
+	if !spec.IsWrite() {
+		return
+	}
+	from := len(nt.context.Messages)
 	defer func() {
-		if len(t.context.Messages) > from {
-			t.marks = append(t.marks, eventMark{from, t.context.Store.Revision()})
+		if len(nt.context.Messages) > from {
+			nt.marks = append(nt.marks, eventMark{from, nt.context.Store.Revision()})
 		}
 	}()
-	x := execution{Notifier: t, spec: spec, args: args, reply: reply, keys: t.context.Store.TakeTouched(), isNew: map[string]bool{}}
+	nt.emitAll(spec, args, reply, nt.context.Store.TakeTouched())
+}
+
+// emitAll emits the events of a command that changed the given keys.
+func (nt *Notifier) emitAll(spec *command.Spec, args [][]byte, reply []byte, changed []store.Touched) {
+	x := execution{Notifier: nt, spec: spec, args: args, reply: reply, keys: changed, isNew: map[string]bool{}}
 	for i := range x.keys {
 		k := &x.keys[i]
-		if k.Existed && k.Expires != 0 && t.context.Now > k.Expires && k.Kind != store.ChangeExpire {
+		if k.Existed && k.Expires != 0 && nt.context.Now > k.Expires && k.Kind != store.ChangeExpire {
 			x.emit(k.Key, expired, "expired") // the command replaced an expired key
 			k.Existed = false
 		}
@@ -89,37 +99,41 @@ func (t *Notifier) executed(spec *command.Spec, args [][]byte, reply []byte) {
 	}
 }
 
-// rollback discards the events of an aborted script whose writes have been undone.
-func (t *Notifier) rollback() {
-	for n := len(t.marks); n > 0 && t.marks[n-1].revision > t.context.Store.Revision(); n-- {
-		t.context.Messages = t.context.Messages[:min(t.marks[n-1].from, len(t.context.Messages))]
-		t.marks = t.marks[:n-1]
+// rollback discards the events of an aborted script or a deferred transaction whose writes have been undone.
+func (nt *Notifier) rollback() {
+	for n := len(nt.marks); n > 0 && nt.marks[n-1].revision > nt.context.Store.Revision(); n-- {
+		nt.context.Messages = nt.context.Messages[:min(nt.marks[n-1].from, len(nt.context.Messages))]
+		nt.marks = nt.marks[:n-1]
 	}
 }
 
 // exists reports whether key exists after the command.
 func (x *execution) exists(key []byte) bool {
-	_, there := x.context.Store.Get(key)
-	return there
+	_, found := x.context.Store.Head(key)
+	return found
 }
 
 // emit publishes an event for a key, if its class is enabled.
-func (t *Notifier) emit(key []byte, class Classes, event string) {
-	if t.classes&class == 0 {
+func (nt *Notifier) emit(key []byte, class Classes, event string) {
+	if nt.captured != nil {
+		nt.capture(key, class, event)
+		return
+	}
+	if nt.classes&class == 0 {
 		return
 	}
 	number, name := ring.ParseStoredKey(key)
 	database := strconv.Itoa(number)
-	if t.classes&byKey != 0 {
-		t.publish(append([]byte("__keyspace@"+database+"__:"), name...), []byte(event))
+	if nt.classes&byKey != 0 {
+		nt.publish(append([]byte("__keyspace@"+database+"__:"), name...), []byte(event))
 	}
-	if t.classes&byEvent != 0 {
-		t.publish([]byte("__keyevent@"+database+"__:"+event), append([]byte(nil), name...))
+	if nt.classes&byEvent != 0 {
+		nt.publish([]byte("__keyevent@"+database+"__:"+event), append([]byte(nil), name...))
 	}
 }
 
-func (t *Notifier) publish(channel, text []byte) {
-	t.context.Messages = append(t.context.Messages, command.Message{Channel: channel, Text: text})
+func (nt *Notifier) publish(channel, text []byte) {
+	nt.context.Messages = append(nt.context.Messages, command.Message{Channel: channel, Text: text})
 }
 
 // emitWrite emits an event, preceded by "new" if the command created the key.

@@ -1,11 +1,13 @@
 package notify
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // rule emits the events for an executed command.
@@ -13,28 +15,36 @@ type rule func(x *execution)
 
 // rules covers the commands whose event is not simply their name; see byType.
 var rules = map[string]rule{
-	"set": setRule, "setnx": setRule, "getset": setRule, "msetex": setRule, "setex": setRule, "psetex": setRule,
-	"mset": msetRule, "msetnx": msetRule,
+	"set": setRule, "setnx": setRule, "getset": setRule, "setex": setRule, "psetex": setRule,
+	"mset": msetRule, "msetnx": msetRule, "msetex": msetexRule,
 	"bitop":    writeRule(str, "set"),
 	"setrange": writeRule(str, "setrange"),
 	"setbit":   setbitRule, "bitfield": writeRule(str, "setbit"),
 	"append": alwaysRule(str, "append"),
-	"incr":   writeRule(str, "incrby"), "decr": writeRule(str, "incrby"), "incrby": writeRule(str, "incrby"), "decrby": writeRule(str, "incrby"),
+	"incr":   writeRule(str, "incrby"), "decr": writeRule(str, "incrby"),
+	"incrby": writeRule(str, "incrby"), "decrby": writeRule(str, "incrby"),
 	"pfmerge": writeRule(str, "pfadd"),
-	"getex":   ttlRule(generic, "expire", "persist"), "getdel": deleteRule, "delifeq": deleteRule,
+	"getex":   ttlRule(generic, "expire", "persist"), "getdel": deleteRule, "delifeq": deleteRule, "delex": deleteRule,
+	"increx": increxRule,
 
 	"del": deleteRule, "unlink": deleteRule,
 	"expire": ttlRule(generic, "expire", ""), "pexpire": ttlRule(generic, "expire", ""),
 	"expireat": ttlRule(generic, "expire", ""), "pexpireat": ttlRule(generic, "expire", ""),
 	"persist": writeRule(generic, "persist"),
-	"rename":  renameRule("rename_from", "rename_to"), "renamenx": renameRule("rename_from", "rename_to"), "ringkv.move": renameRule("move_from", "move_to"),
-	"copy": replaceRule("copy_to"), "restore": replaceRule("restore"),
-	"sort":          writeRule(list, "sortstore"),
-	"ringkv.expire": expiredRule,
-	"ringkv.swapdb": silent, "ringkv.swapdb.fill": silent,
+	"rename":  renameRule("rename_from", "rename_to"), "renamenx": renameRule("rename_from", "rename_to"),
+	"ringkv.move": renameRule("move_from", "move_to"),
+	"copy":        replaceRule("copy_to"), "restore": replaceRule("restore"),
+	"sort":           writeRule(list, "sortstore"),
+	"ringkv.expire":  expiredRule,
+	"ringkv.evict":   evictedRule,
+	"ringkv.store":   capturedRule,
+	"ringkv.unstage": capturedRule,
+	"ringkv.replay":  silent, // its commands emit their own events
+	"ringkv.swapdb":  silent, "ringkv.swapdb.fill": silent, "ringkv.swapdb.unstage": silent, "ringkv.layout": silent,
 	"ringkv.run": func(x *execution) { x.rollback() }, // a script; its commands emit their own events
 
-	"lpush": writeRule(list, "lpush"), "lpushx": writeRule(list, "lpush"), "rpush": writeRule(list, "rpush"), "rpushx": writeRule(list, "rpush"),
+	"lpush": writeRule(list, "lpush"), "lpushx": writeRule(list, "lpush"),
+	"rpush": writeRule(list, "rpush"), "rpushx": writeRule(list, "rpush"),
 	"lpop": removeRule(list, "lpop"), "rpop": removeRule(list, "rpop"), "blpop": removeRule(list, "lpop"), "brpop": removeRule(list, "rpop"),
 	"lrem": removeRule(list, "lrem"), "ltrim": ltrimRule,
 	"lmpop": removeFromEndRule(list, "LEFT", "lpop", "rpop"), "blmpop": removeFromEndRule(list, "LEFT", "lpop", "rpop"),
@@ -63,7 +73,8 @@ var rules = map[string]rule{
 	"zincrby": writeRule(zset, "zincr"), "geoadd": writeRule(zset, "zadd"),
 	"zrem": removeRule(zset, "zrem"), "zremrangebyrank": removeRule(zset, "zremrangebyrank"),
 	"zremrangebyscore": removeRule(zset, "zremrangebyscore"), "zremrangebylex": removeRule(zset, "zremrangebylex"),
-	"zpopmin": removeRule(zset, "zpopmin"), "zpopmax": removeRule(zset, "zpopmax"), "bzpopmin": removeRule(zset, "zpopmin"), "bzpopmax": removeRule(zset, "zpopmax"),
+	"zpopmin": removeRule(zset, "zpopmin"), "zpopmax": removeRule(zset, "zpopmax"),
+	"bzpopmin": removeRule(zset, "zpopmin"), "bzpopmax": removeRule(zset, "zpopmax"),
 	"zmpop": removeFromEndRule(zset, "MIN", "zpopmin", "zpopmax"), "bzmpop": removeFromEndRule(zset, "MIN", "zpopmin", "zpopmax"),
 	"georadius": writeRule(zset, "georadiusstore"), "georadiusbymember": writeRule(zset, "georadiusstore"),
 
@@ -72,16 +83,14 @@ var rules = map[string]rule{
 	"hpexpire": hexpireRule, "hexpireat": hexpireRule, "hpexpireat": hexpireRule, "hexpire": hexpireRule,
 	"hgetex": hgetexRule,
 
-	"xadd": xaddRule, "xack": silent,
+	"xadd": xaddRule, "xack": silent, "xnack": silent, "xcfgset": silent, "xidmprecord": silent,
+	"xdelex": xdelexRule, "xackdel": xdelexRule,
 	"xreadgroup": groupReadRule, "xclaim": groupReadRule, "xautoclaim": groupReadRule,
 
 	// Writes from the HTTP and gRPC APIs.
 	"ringkv.write": setRule, "ringkv.writeonce": setRule, "ringkv.delete": setRule, "ringkv.deleteonce": setRule,
 	"ringkv.elements.change": elementsRule, "ringkv.elements.delete": elementsRule,
 }
-
-// classByType maps each value type to its event class.
-var classByType = [...]Classes{store.String: str, store.Hash: hash, store.List: list, store.Set: set, store.SortedSet: zset, store.Stream: stream}
 
 func silent(*execution) {}
 
@@ -136,8 +145,8 @@ func (x *execution) byType() {
 		return
 	}
 	x.forEachChanged(func(key []byte) {
-		it, _ := x.context.Store.Get(key)
-		x.emitWrite(key, classByType[it.Kind], strings.ReplaceAll(x.spec.FullName, "|", "-"))
+		it, _ := x.context.Store.Head(key)
+		x.emitWrite(key, classOf(it.Kind), strings.ReplaceAll(x.spec.FullName, "|", "-"))
 	})
 }
 
@@ -151,8 +160,28 @@ func setRule(x *execution) {
 	}
 	x.forEachChanged(func(key []byte) {
 		x.emitWrite(key, str, "set")
-		if it, _ := x.context.Store.Get(key); it.ExpireAt != 0 && !keeps {
+		if it, _ := x.context.Store.Head(key); it.ExpireAt != 0 && !keeps {
 			x.emit(key, generic, "expire")
+		}
+	})
+}
+
+// increxRule is the rule for INCREX.
+func increxRule(x *execution) {
+	event, setsTTL, onlyNew := "incrby", false, false
+	for _, option := range x.args[2:] {
+		if command.Is(option, "BYFLOAT") {
+			event = "incrbyfloat"
+		}
+		setsTTL, onlyNew = setsTTL || command.ExpireUnitOf(option) != command.NoUnit, onlyNew || command.Is(option, "ENX")
+	}
+	x.forEachChanged(func(key []byte) {
+		x.emitWrite(key, str, event)
+		hadTTL := x.keys[0].Existed && x.keys[0].Expires != 0
+		if it, _ := x.context.Store.Head(key); setsTTL && !(onlyNew && hadTTL) {
+			x.emit(key, generic, "expire")
+		} else if hadTTL && it.ExpireAt == 0 {
+			x.emit(key, generic, "persist")
 		}
 	})
 }
@@ -164,11 +193,27 @@ func msetRule(x *execution) {
 	}
 }
 
+// msetexRule is the rule for MSETEX. Unlike SET, it emits "expire" before "set", as Redis does.
+func msetexRule(x *execution) {
+	first, last, step := x.spec.KeyRange(x.args)
+	if len(x.keys) == 0 || !x.exists(x.args[first]) { // nothing was written, or the time has passed
+		setRule(x)
+		return
+	}
+	setsTTL := slices.ContainsFunc(x.args[last+step:], func(option []byte) bool { return command.ExpireUnitOf(option) != command.NoUnit })
+	for i := first; i <= last; i += step {
+		if x.emitIfNew(x.args[i]); setsTTL {
+			x.emit(x.args[i], generic, "expire")
+		}
+		x.emit(x.args[i], str, "set")
+	}
+}
+
 // setbitRule is the rule for SETBIT, which emits an event only if the bit changed or the string grew.
 func setbitRule(x *execution) {
 	for _, k := range x.keys {
-		it, _ := x.context.Store.Get(k.Key)
-		if !k.Existed || len(it.Value) != k.Length || string(x.reply) != ":"+string(x.args[3])+"\r\n" {
+		it, _ := x.context.Store.Head(k.Key)
+		if !k.Existed || it.Len() != k.Length || string(x.reply) != ":"+string(x.args[3])+"\r\n" {
 			x.emitWrite(k.Key, str, "setbit")
 		}
 	}
@@ -178,7 +223,7 @@ func setbitRule(x *execution) {
 func ttlRule(class Classes, withTTL, withoutTTL string) rule {
 	return func(x *execution) {
 		x.forEachChanged(func(key []byte) {
-			if it, _ := x.context.Store.Get(key); it.ExpireAt != 0 {
+			if it, _ := x.context.Store.Head(key); it.ExpireAt != 0 {
 				x.emit(key, class, withTTL)
 			} else {
 				x.emit(key, class, withoutTTL)
@@ -194,6 +239,16 @@ func expiredRule(x *execution) {
 			x.emit(k.Key, expired, "expired")
 		} else {
 			x.emitRemoval(k.Key, hash, "hexpired")
+		}
+	}
+}
+
+func evictedRule(x *execution) {
+	for _, k := range x.keys {
+		if k.Kind == store.ChangeExpire {
+			x.emit(k.Key, expired, "expired")
+		} else {
+			x.emit(k.Key, evicted, "evicted")
 		}
 	}
 }
@@ -290,9 +345,21 @@ func (x *execution) streams(f func(key []byte, before, now keyspace.Stream)) {
 func xaddRule(x *execution) {
 	gone := func(s keyspace.Stream) uint64 { return s.State().Added - uint64(s.Len()) }
 	x.streams(func(key []byte, before, now keyspace.Stream) {
+		if now.State().Added == before.State().Added {
+			return // a duplicate
+		}
 		x.emitWrite(key, stream, "xadd")
 		if gone(now) > gone(before) {
 			x.emit(key, stream, "xtrim")
+		}
+	})
+}
+
+// xdelexRule is the rule for commands that may change consumer groups without deleting an entry.
+func xdelexRule(x *execution) {
+	x.streams(func(key []byte, before, now keyspace.Stream) {
+		if now.Len() < before.Len() {
+			x.emit(key, stream, "xdel")
 		}
 	})
 }
@@ -310,11 +377,11 @@ func groupReadRule(x *execution) {
 // the event of the command that adds elements to the key's type.
 func elementsRule(x *execution) {
 	for _, k := range x.keys {
-		it, there := x.context.Store.Get(k.Key)
+		it, there := x.context.Store.Head(k.Key)
 		if !there {
 			x.emit(k.Key, generic, "del")
 			continue
 		}
-		x.emitWrite(k.Key, classByType[it.Kind], map[store.Kind]string{store.String: "set", store.Stream: "xadd", store.Hash: "hset", store.List: "rpush", store.Set: "sadd", store.SortedSet: "zadd"}[it.Kind])
+		x.emitWrite(k.Key, classOf(it.Kind), valuetype.Of(it.Kind).WriteEvent)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // The filter kinds of RINGKV.CHANGES.
@@ -26,6 +27,8 @@ const (
 // The errors of RINGKV.CHANGES.
 const (
 	errCompacted = "COMPACTED the oldest revision that is kept is "
+	// errNoHistory is the reply for a partition that does not exist yet, or that merged before the oldest change.
+	errNoHistory = command.ClusterDown + " this node does not know the partition yet"
 	errAhead     = "AHEAD the newest revision is "
 )
 
@@ -59,6 +62,12 @@ func ChangesArgs(r *ChangesRequest) (*command.Spec, [][]byte) {
 		[]byte(changesSpec.Name), strconv.AppendUint(nil, uint64(r.Partition)<<command.CursorBits, 10), strconv.AppendUint(nil, r.After, 10),
 		strconv.AppendInt(nil, r.Wait.Milliseconds(), 10), []byte(kind), filter, strconv.AppendInt(nil, int64(r.Bytes), 10),
 	}
+}
+
+// startsWatch implements command.LayoutHooks.NeedsLayout. The revisions at which a watch starts must all belong to one layout.
+func startsWatch(args [][]byte) bool {
+	after, _ := strconv.ParseUint(string(args[2]), 10, 64)
+	return after == FromNow && string(args[4]) != filterNames
 }
 
 // changesWait returns how long a request for changes may wait for the first one.
@@ -98,16 +107,23 @@ func skipTo(c *command.Call, revision uint64) {
 	}
 }
 
+// ReplyProgress sets the reply of a watch's poll that has waited: there are no changes up to the revision that it has skipped to.
+func ReplyProgress(c *command.Call) {
+	c.Out.Reset()
+	c.Out.Array(1)
+	c.Out.Bulk(c.Args[2])
+}
+
+// IsWatch reports whether a call is the poll of a watch.
+func IsWatch(c *command.Call) bool { return c.Spec == changesSpec && string(c.Args[4]) != filterNames }
+
 // runChanges implements RINGKV.CHANGES cursor revision wait kind filter bytes. The reply is the last revision it covers,
-// followed by the kind, revision, key, value, expireAt and omitted flag of each change. Splits match every filter and
-// carry the child partition in place of expireAt.
+// followed by the kind, revision, key, value, expireAt and omitted flag of each change. Splits, merges and handovers
+// match every filter and carry the other partition in place of expireAt. A partition also serves the last changes of the
+// children that it has absorbed.
 func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 	pos, ok := c.Cursor(args[1], r)
 	if !ok {
-		return
-	}
-	if pos != 0 { // another partition is standing in for the requested one
-		r.Error(command.ClusterDown + " this node does not know the partition yet")
 		return
 	}
 	after, err := strconv.ParseUint(string(args[2]), 10, 64)
@@ -119,9 +135,25 @@ func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
+	var source changeSource = c.Store
 	newest := c.Store.Revision()
+	if pos != 0 { // this partition is standing in for the requested one
+		child := findAbsorbed(c, args[1])
+		if child == nil {
+			r.Error(errNoHistory)
+			return
+		}
+		source, newest = handedOver{child, c.Partition}, child.Final+1
+	}
+	layout := c.LayoutChange
+	followsLayout := after != FromNow && string(args[4]) != filterNames && ring.Database(args[5]) == 0
+	hasMoved := followsLayout && layout.Count > 0 && layout.Layout.IsForeign(args[5])
 	if after == FromNow {
 		after = newest
+	}
+	if after > newest && followsLayout && command.IsLocked(c.Store, args[5], nil) {
+		r.Error(command.ClusterDown + " the partition has not applied the change of layout yet")
+		return
 	}
 	if after > newest {
 		r.Error(errAhead + strconv.FormatUint(newest, 10))
@@ -135,12 +167,27 @@ func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 	names, database := string(args[4]) == filterNames, ring.Database(args[5])
 	isElsewhere := func(key []byte) bool { return !names && ring.Database(key) != database }
 	changes := command.Reply{Buf: c.Scratch()}
-	kept := c.Store.Changes(after, func(ch store.Change) bool {
+	// A key may have changed in a child since after. The caller can see those changes only by following the split.
+	var detour *store.Absorbed
+	if pos == 0 && string(args[4]) == filterKey {
+		detour = changedInChild(c.Store, args[5], after)
+	}
+	kept := source.Changes(after, func(ch store.Change) bool {
 		switch {
-		case ch.Kind == store.ChangeSplit && names:
+		case ch.LayoutCount() > 0 && followsLayout:
+			if ch.LayoutCount() != layout.Count || !hasMoved && ch.Revision < layout.Revision {
+				lost = layout.Revision // the caller is more than one change behind
+			} else if hasMoved {
+				until = ch.Revision - 1
+			}
+			return lost == 0 && !hasMoved
+		case ch.Kind.MovesKeys() && names:
 			lost = ch.Revision + 1 // the caller tracks all keys and must rediscover the partitions
 			return false
-		case ch.Kind == store.ChangeSplit:
+		case ch.Kind.MovesKeys():
+			if detour != nil && ch.Kind == store.ChangeSplit && ch.Into == detour.Partition {
+				detour = nil
+			}
 			ch.ExpireAt = int64(ch.Into)
 		case ch.Kind == store.ChangeClear: // the key identifies a database; empty means all databases
 			if len(ch.Key) > 0 && isElsewhere(ch.Key) {
@@ -154,7 +201,7 @@ func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 		if names {
 			ch.Value, ch.Omitted = nil, true
 		} else if ch.Kind == store.ChangeSet && ch.Type != store.String {
-			ch.Value, ch.Omitted = elementsAt(c, &ch)
+			ch.Value, ch.Omitted = ElementsAt(c, &ch)
 		}
 		size := int64(len(ch.Key) + len(ch.Value) + 64)
 		if size > left && found > 0 {
@@ -168,27 +215,47 @@ func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 	})
 	c.KeepScratch(changes.Buf)
 	if !kept {
-		lost = c.Store.OldestChange()
+		lost = source.OldestChange()
+	} else if detour != nil {
+		lost = detour.Resume + 1
 	}
 	if lost > 0 {
 		r.Error(errCompacted + strconv.FormatUint(lost, 10))
 		return
 	}
+	if hasMoved && found == 0 { // the caller has all changes in the old layout
+		r.LayoutError(layout)
+		return
+	}
 	r.Array(1 + changeFields*found)
 	var digits [20]byte
 	r.Bulk(strconv.AppendUint(digits[:0], until, 10))
-	r.Buf = append(r.Buf, changes.Buf...)
+	r.Raw(changes.Buf)
 }
 
-// elementsAt returns a collection's elements after a change, encoded for DecodeElements. They are omitted if there are
+// ElementsAt returns a collection's elements after a change, encoded for DecodeElements. They are omitted if there are
 // too many, or if the key has changed again, because the store keeps no old versions of collections.
-func elementsAt(c *command.Context, ch *store.Change) (value []byte, omitted bool) {
+func ElementsAt(c *command.Context, ch *store.Change) (value []byte, omitted bool) {
 	it := c.Item(ch.Key)
 	if it.Version != ch.Revision {
 		return nil, true
 	}
 	result, complete := scanResult(c, ch.Key, it, PageBytes)
 	return result.Value, !complete
+}
+
+// AllElementsAt is like ElementsAt for a collection of any size, unless it has more than limit elements. It is for a store that serves
+// no clients and has no cold values.
+func AllElementsAt(c *command.Context, ch *store.Change, limit int) (value []byte, omitted bool) {
+	it := c.Item(ch.Key)
+	if it.Version != ch.Revision {
+		return nil, true
+	}
+	elements := valuetype.Of(it.Kind).Open(c, ch.Key, it)
+	if elements.Len() > limit {
+		return nil, true
+	}
+	return new(ElementsQuery).fill(newPage(it.Kind, math.MaxInt, math.MaxInt), elements, nil), false
 }
 
 const (
@@ -243,10 +310,11 @@ func DecodeChanges(reply []byte) (*Changes, error) {
 	for e := elements[1:]; len(e) > 0; e = e[changeFields:] {
 		kind := number(e[0])
 		c := store.Change{
-			Kind: store.ChangeKind(kind & (firstChange - 1)), First: kind&firstChange != 0, Type: store.Kind(kind >> typeShift), Revision: number(e[1]), Key: e[2], Value: e[3],
+			Kind: store.ChangeKind(kind & (firstChange - 1)), First: kind&firstChange != 0, Type: store.Kind(kind >> typeShift),
+			Revision: number(e[1]), Key: e[2], Value: e[3],
 			ExpireAt: int64(number(e[4])), Omitted: string(e[5]) == "1",
 		}
-		if c.Kind == store.ChangeSplit {
+		if c.Kind.MovesKeys() {
 			c.Into, c.ExpireAt = uint32(c.ExpireAt), 0
 		}
 		out.Changes = append(out.Changes, c)

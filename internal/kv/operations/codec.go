@@ -201,7 +201,7 @@ func (o *OpResult) append(r *command.Reply) {
 }
 
 func decodeResult(b []byte) (OpResult, error) {
-	if len(b) < opResultHeader || b[0] > byte(OpReady) || b[1]>>1 > byte(store.Stream) {
+	if len(b) < opResultHeader || b[0] > byte(OpReady) || b[1]>>1 >= store.NumKinds {
 		return OpResult{}, errBadResult
 	}
 	return OpResult{

@@ -3,10 +3,10 @@ package operations
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // Limits of one request for elements.
@@ -18,22 +18,11 @@ const (
 	PageBytes    = 1 << 20
 )
 
-// Element is an element of a hash, list, set, sorted set or stream.
-type Element struct {
-	// Name is the field of a hash, the member of a set or sorted set, or the ID of a stream's entry.
-	Name []byte
-	// Value is the value of a hash field or list element.
-	Value []byte
-	// Score is the score of a sorted set member.
-	Score float64
-	// ExpireAt is the expiry time of a hash field in milliseconds since the Unix epoch, or 0 for none.
-	ExpireAt int64
-	// Fields holds the fields of a stream entry.
-	Fields []Element
-}
+// Element is an element of a collection.
+type Element = valuetype.Element
 
-// size estimates the encoded size of e.
-func (e *Element) size() int { return len(e.Name) + len(e.Value) + 16 }
+// elementSize estimates the encoded size of e.
+func elementSize(e *Element) int { return len(e.Name) + len(e.Value) + 16 }
 
 // Elements is the decoded result of an operation on a collection.
 type Elements struct {
@@ -44,60 +33,6 @@ type Elements struct {
 	// Next is the position of the next page, or 0 if this is the last.
 	Next     uint64
 	Elements []Element
-}
-
-// appendElement appends the encoding of e: its length-prefixed name and value, followed by an 8-byte expiry time for a
-// hash or score for a sorted set. The value of a stream entry is its fields, encoded in the same way.
-func appendElement(b []byte, kind store.Kind, e *Element) []byte {
-	b = append(binary.AppendUvarint(b, uint64(len(e.Name))), e.Name...)
-	b = append(binary.AppendUvarint(b, uint64(len(e.Value))), e.Value...)
-	switch kind {
-	case store.Hash:
-		b = binary.LittleEndian.AppendUint64(b, uint64(e.ExpireAt))
-	case store.SortedSet:
-		b = binary.LittleEndian.AppendUint64(b, math.Float64bits(e.Score))
-	}
-	return b
-}
-
-func appendElements(b []byte, kind store.Kind, elements []Element) []byte {
-	for i := range elements {
-		b = appendElement(b, kind, &elements[i])
-	}
-	return b
-}
-
-// decodeElements decodes the output of appendElements. The elements alias b.
-func decodeElements(b []byte, kind store.Kind) (out []Element, ok bool) {
-	next := func() []byte {
-		n, size := binary.Uvarint(b)
-		if ok = ok && size > 0 && n <= uint64(len(b)-size); !ok {
-			return nil
-		}
-		part := b[size : size+int(n) : size+int(n)]
-		b = b[size+int(n):]
-		return part
-	}
-	for ok = true; ok && len(b) > 0; {
-		e := Element{Name: next(), Value: next()}
-		if kind == store.Hash || kind == store.SortedSet {
-			if len(b) < 8 {
-				return nil, false
-			}
-			number := binary.LittleEndian.Uint64(b)
-			if b = b[8:]; kind == store.Hash {
-				e.ExpireAt = int64(number)
-			} else {
-				e.Score = math.Float64frombits(number)
-			}
-		}
-		if kind == store.Stream && ok {
-			e.Fields, ok = decodeElements(e.Value, store.String)
-			e.Value = nil
-		}
-		out = append(out, e)
-	}
-	return out, ok
 }
 
 // encode returns the value of a result: Length, Changed and Next, followed by the encoded elements.
@@ -120,7 +55,7 @@ func DecodeElements(r *OpResult) (*Elements, error) {
 		*n, b = v, b[size:]
 	}
 	var ok bool
-	if out.Elements, ok = decodeElements(b, r.Type); !ok {
+	if out.Elements, ok = valuetype.Of(r.Type).Parts.Decode(b); !ok {
 		return nil, fmt.Errorf("elements: %w", errBadResult)
 	}
 	return out, nil
@@ -169,21 +104,25 @@ func getElements(c *command.Context, args [][]byte, r *command.Reply) {
 	result := OpResult{Found: it.Exists(), Type: it.Kind, Version: it.Version, ItemVersion: it.Version, ExpireAt: it.ExpireAt}
 	switch {
 	case !it.Exists():
-	case it.Kind == store.String:
+	case !valuetype.Of(it.Kind).IsCollection():
 		result = wrongType(it.Kind, it.Version)
 	default:
-		result.Value = q.read(open(c, args[1], it.Kind, it), it.Kind, args[3:])
+		result.Value = q.read(valuetype.Of(it.Kind).Open(c, args[1], it), it.Kind, args[3:])
 	}
 	r.Array(1)
 	result.append(r)
 }
 
 // read executes the query and returns the encoded Elements.
-func (q *ElementsQuery) read(from collection, kind store.Kind, names [][]byte) []byte {
-	p := newPage(kind, int(min(max(q.Count, 0), PageElements)), PageBytes)
+func (q *ElementsQuery) read(from valuetype.Collection, kind store.Kind, names [][]byte) []byte {
+	return q.fill(newPage(kind, int(min(max(q.Count, 0), PageElements)), PageBytes), from, names)
+}
+
+// fill is like read, but has the limits of p.
+func (q *ElementsQuery) fill(p *page, from valuetype.Collection, names [][]byte) []byte {
 	info := Elements{Length: uint64(from.Len())}
-	byName, isNamed := from.(named)
-	byIndex, isOrdered := from.(ordered)
+	byName, isNamed := from.(valuetype.Named)
+	byIndex, isOrdered := from.(valuetype.Ordered)
 	switch {
 	case len(names) > 0 && isNamed:
 		info.Next = uint64(readNamed(byName, names, clampIndex(q.From, len(names)), p))
@@ -192,7 +131,7 @@ func (q *ElementsQuery) read(from collection, kind store.Kind, names [][]byte) [
 		first := clampIndex(q.From, from.Len())
 		next := first
 		if first < from.Len() {
-			byIndex.each(first, func(e Element) bool {
+			byIndex.EachElement(first, func(e Element) bool {
 				if !p.fits(&e) {
 					return false
 				}
@@ -206,7 +145,7 @@ func (q *ElementsQuery) read(from collection, kind store.Kind, names [][]byte) [
 		}
 	default:
 		for info.Next = uint64(q.From); ; {
-			info.Next = byName.scan(info.Next, p.add)
+			info.Next = byName.ScanElements(info.Next, p.add)
 			if info.Next == 0 || p.full() {
 				break
 			}
@@ -217,9 +156,9 @@ func (q *ElementsQuery) read(from collection, kind store.Kind, names [][]byte) [
 
 // readNamed adds the elements for names[next:] to p. It returns the index of the first name that did not fit, or 0 if
 // all did.
-func readNamed(from named, names [][]byte, next int, p *page) int {
+func readNamed(from valuetype.Named, names [][]byte, next int, p *page) int {
 	for p.left = len(names); next < len(names); next++ {
-		e, found := from.get(names[next])
+		e, found := from.Element(names[next])
 		if found && !p.fits(&e) {
 			return next
 		}

@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -107,4 +109,23 @@ func TestFailedElementWriteHasNoEffect(t *testing.T) {
 	_, info = change(t, c, ElementsOp{Kind: OpDelete, At: -5, Count: 9, Previous: true})
 	require.Equal(t, []Element{{Name: []byte("m"), Value: []byte{}, Score: math.Inf(1)}}, info.Elements)
 	require.Zero(t, c.Store.Len())
+}
+
+// The HTTP API restricts the delete of a user with limited permissions to the key's type.
+func TestDeleteRestrictedToStreams(t *testing.T) {
+	c := newContext()
+	s := keyspace.OpenStream(c.Store, []byte("k"), store.Item{})
+	s.Add(keyspace.ID{Ms: 1}, [][]byte{[]byte("f"), []byte("v")})
+	s.Save()
+	spec, args := ElementsArgs([]byte("k"), ElementsOp{Kind: OpDelete, Type: store.Stream}, []Element{{Name: []byte("1-0")}}, "")
+	require.Equal(t, formats.Redis8, spec.NeededFormat(args))
+
+	var r command.Reply
+	c.Format = formats.Redis8 - 1
+	spec.Run(c, args, &r)
+	require.True(t, r.IsError(), "old log entries replay as they ran")
+
+	c.Format = formats.Redis8
+	_, info := runElements(t, c, spec, args)
+	require.EqualValues(t, 1, info.Changed)
 }

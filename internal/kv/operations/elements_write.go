@@ -7,7 +7,9 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // InsertMode specifies where a Put adds elements to a list.
@@ -33,9 +35,9 @@ type ElementsOp struct {
 	IfAbsent   bool
 	IfVersion  uint64
 	TTL        int64 // for a Put, in milliseconds; 0 keeps the key's TTL, if any
-	// Place and At specify where a Put adds elements to a list. A Delete without names removes Count elements starting
+	// Mode and At specify where a Put adds elements to a list. A Delete without names removes Count elements starting
 	// at At. A negative At counts from the end.
-	Place     InsertMode
+	Mode      InsertMode
 	At, Count int64
 	Previous  bool // return the deleted elements in the result
 	// Delta and Score are what an Increment adds to the field of a hash or to a member's score.
@@ -50,7 +52,11 @@ func ElementsArgs(key []byte, o ElementsOp, elements []Element, idempotencyKey s
 	if o.Kind == OpDelete {
 		spec = deleteElementsSpec
 	}
-	args := [][]byte{[]byte(spec.Name), key, encodeFixed(&o), appendElements(nil, o.elementType(), elements)}
+	var encoded []byte
+	for i := range elements {
+		encoded = valuetype.Of(o.elementType()).Parts.Append(encoded, &elements[i])
+	}
+	args := [][]byte{[]byte(spec.Name), key, encodeFixed(&o), encoded}
 	if idempotencyKey != "" {
 		id, fingerprint := sha256.Sum256([]byte(idempotencyKey)), sha256.New()
 		o.Type = o.elementType() // a Delete's Type depends on the current value, so it may differ on a retry
@@ -71,15 +77,36 @@ func (o *ElementsOp) elementType() store.Kind {
 	return o.Type
 }
 
+// hasValidType reports whether the operation can be applied to its type.
+func (o *ElementsOp) hasValidType() bool {
+	t := valuetype.Of(o.Type)
+	return t != nil && (t.Writable || o.Kind == OpDelete && !o.Replace)
+}
+
+// format returns the batch format that the operation needs. Earlier formats reject a Delete that is restricted to streams.
+func (o *ElementsOp) format() int {
+	if o.Type == store.Stream {
+		return formats.Redis8
+	}
+	return formats.Collections
+}
+
+// elementsFormat is the Spec.OptionFormat of the commands that change elements.
+func elementsFormat(args [][]byte) int {
+	var o ElementsOp
+	decodeFixed(args[2], &o) // a malformed operation fails in every format
+	return o.format()
+}
+
 // changeElements implements RINGKV.ELEMENTS.CHANGE key change elements [id fingerprint]. The reply is an array of one
 // OpResult.
 func changeElements(c *command.Context, args [][]byte, r *command.Reply) {
 	var o ElementsOp
-	if !decodeFixed(args[2], &o) || o.Type > store.SortedSet {
+	if !decodeFixed(args[2], &o) || !o.hasValidType() || !c.Allows(o.format()) {
 		r.Error(command.ErrSyntax)
 		return
 	}
-	elements, ok := decodeElements(args[3], o.elementType())
+	elements, ok := valuetype.Of(o.elementType()).Parts.Decode(args[3])
 	if !ok || len(elements) > MaxElements || len(args) != 4 && len(args) != 6 {
 		r.Error(command.ErrSyntax)
 		return
@@ -125,7 +152,7 @@ func (o *ElementsOp) execute(c *command.Context, key []byte, elements []Element,
 		return result
 	}
 	p.kind = result.Type
-	x := open(c, key, result.Type, it)
+	x := valuetype.Of(result.Type).Open(c, key, it)
 	var info Elements
 	switch {
 	case o.Kind != OpDelete && x.Len()+len(elements) > command.MaxElements:
@@ -154,34 +181,34 @@ func (o *ElementsOp) execute(c *command.Context, key []byte, elements []Element,
 }
 
 // put stores elements and returns how many of them are new.
-func (o *ElementsOp) put(c *command.Context, x collection, elements []Element) (added uint64, _ OpStatus) {
-	if l, ok := x.(*list); ok {
+func (o *ElementsOp) put(c *command.Context, x valuetype.Collection, elements []Element) (added uint64, _ OpStatus) {
+	if l, ok := x.(valuetype.Sequence); ok {
 		return o.putInto(l, elements)
 	}
 	for i := range elements {
 		e := &elements[i]
 		if e.ExpireAt != 0 && e.ExpireAt <= c.Now {
-			x.(named).remove(e.Name)
-		} else if x.(named).put(e) {
+			x.(valuetype.Named).RemoveElement(e.Name)
+		} else if x.(valuetype.Named).PutElement(e) {
 			added++
 		}
 	}
 	return added, OpDone
 }
 
-func (o *ElementsOp) putInto(l *list, elements []Element) (added uint64, _ OpStatus) {
+func (o *ElementsOp) putInto(l valuetype.Sequence, elements []Element) (added uint64, _ OpStatus) {
 	at, length := o.At, int64(l.Len())
 	if at < 0 {
 		at += length
 	}
-	if o.Place == InsertAtEnd {
+	if o.Mode == InsertAtEnd {
 		at = length
 	}
-	if at < 0 || at > length || o.Place == Overwrite && at+int64(len(elements)) > length {
+	if at < 0 || at > length || o.Mode == Overwrite && at+int64(len(elements)) > length {
 		return 0, OpIndexOutOfRange
 	}
 	for i := range elements {
-		if o.Place == Overwrite {
+		if o.Mode == Overwrite {
 			l.Replace(int(at)+i, elements[i].Value)
 		} else {
 			l.Insert(int(at)+i, elements[i].Value)
@@ -193,7 +220,7 @@ func (o *ElementsOp) putInto(l *list, elements []Element) (added uint64, _ OpSta
 
 // delete removes elements by name or index and returns their number. If they are to be returned, it removes only as
 // many as fit in p.
-func (o *ElementsOp) delete(x collection, elements []Element, p *page) (deleted uint64) {
+func (o *ElementsOp) delete(x valuetype.Collection, elements []Element, p *page) (deleted uint64) {
 	take := func(e Element) bool {
 		if o.Previous {
 			if !p.fits(&e) {
@@ -204,37 +231,37 @@ func (o *ElementsOp) delete(x collection, elements []Element, p *page) (deleted 
 		deleted++
 		return true
 	}
-	n, isNamed := x.(named)
-	l, isOrdered := x.(ordered)
+	n, isNamed := x.(valuetype.Named)
+	l, isOrdered := x.(valuetype.Ordered)
 	switch {
 	case len(elements) > 0 && isNamed:
 		for i := range elements {
-			e, found := n.get(elements[i].Name)
+			e, found := n.Element(elements[i].Name)
 			if found && !take(e) {
 				break
 			}
-			n.remove(elements[i].Name)
+			n.RemoveElement(elements[i].Name)
 		}
 	case len(elements) == 0 && isOrdered:
 		from := clampIndex(o.At, x.Len())
 		if limit := min(int(o.Count), x.Len()-from); limit > 0 {
-			l.each(from, func(e Element) bool { return take(e) && deleted < uint64(limit) })
+			l.EachElement(from, func(e Element) bool { return take(e) && deleted < uint64(limit) })
 		}
-		l.cut(from, int(deleted))
+		l.RemoveElements(from, int(deleted))
 	}
 	return deleted
 }
 
 // increment adds to a hash field or a member's score, and adds the updated element to p.
-func (o *ElementsOp) increment(x collection, elements []Element, p *page) OpStatus {
-	n, ok := x.(named)
+func (o *ElementsOp) increment(x valuetype.Collection, elements []Element, p *page) OpStatus {
+	n, ok := x.(valuetype.Named)
 	if !ok || len(elements) != 1 {
 		return OpNotInteger
 	}
-	e, found := n.get(elements[0].Name)
-	e = e.clone()
+	e, found := n.Element(elements[0].Name)
+	e = cloneElement(e)
 	e.Name = elements[0].Name
-	if _, ok := x.(*hash); ok {
+	if valuetype.Of(o.Type).Has(valuetype.ValuePart) {
 		sum, status := (keyState{found: found, value: e.Value}).increment(o.Delta)
 		if status != OpDone {
 			return status
@@ -243,7 +270,7 @@ func (o *ElementsOp) increment(x collection, elements []Element, p *page) OpStat
 	} else if e.Score += o.Score; math.IsNaN(e.Score) {
 		return OpOverflow
 	}
-	n.put(&e)
+	n.PutElement(&e)
 	p.add(e)
 	return OpDone
 }

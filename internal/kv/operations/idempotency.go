@@ -22,7 +22,8 @@ const (
 	// errKeyReused is the error for an idempotency key that was already used for a different write.
 	errKeyReused = "KEYREUSED the idempotency key has been used for another write"
 	// ErrIdempotentReplyTooLong is the error for a reply that is too long to store.
-	ErrIdempotentReplyTooLong = "TOOLONG the requested values exceed 64 KiB in total, the limit for a write with an idempotency key: request " +
+	ErrIdempotentReplyTooLong = "TOOLONG the requested values exceed 64 KiB in total, the limit for a write with an idempotency " +
+		"key: request " +
 		"fewer values"
 )
 

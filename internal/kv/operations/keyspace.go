@@ -38,7 +38,8 @@ func countKeys(c *command.Context, _ [][]byte, r *command.Reply) {
 			continue
 		}
 		expiring, mean := keys.Expiring()
-		fields = append(fields, int64(c.Partition)|int64(database)<<databaseShift, int64(keys.Keys), int64(expiring), max(mean-c.Now, 0), int64(ended), int64(since))
+		fields = append(fields, int64(c.Partition)|int64(database)<<databaseShift, int64(keys.Keys), int64(expiring), max(mean-c.Now, 0),
+			int64(ended), int64(since))
 		ended = 0
 	}
 	r.Array(len(fields))
@@ -56,7 +57,8 @@ func ParseKeyspace(reply []byte) ([]PartitionKeys, bool) {
 	out := make([]PartitionKeys, 0, len(n)/partitionKeysFields)
 	for ; len(n) > 0; n = n[partitionKeysFields:] {
 		out = append(out, PartitionKeys{
-			Partition: uint32(n[0]) & (1<<databaseShift - 1), Database: int(n[0] >> databaseShift), Keys: n[1], Expiring: n[2], MeanTTL: n[3], Expired: n[4], Since: n[5],
+			Partition: uint32(n[0]) & (1<<databaseShift - 1), Database: int(n[0] >> databaseShift), Keys: n[1], Expiring: n[2], MeanTTL: n[3],
+			Expired: n[4], Since: n[5],
 		})
 	}
 	return out, true

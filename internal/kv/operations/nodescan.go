@@ -80,10 +80,10 @@ func (c NodeCursor) encode() uint64 {
 
 // ScanPart returns the call that scans one partition for c, a SCAN positioned at the cursor at. When that call
 // completes, so does c, with a cursor that continues in the same partition or, at its end, in the one returned by next.
-// The scan ends if next returns false.
-func ScanPart(c *command.Call, at NodeCursor, next func(after uint32) (uint32, bool)) *command.Call {
+// The scan ends if next returns false. owner is the partition that has the keys of the cursor's partition.
+func ScanPart(c *command.Call, at NodeCursor, owner uint32, next func(after uint32) (uint32, bool)) *command.Call {
 	args := append([][]byte(nil), c.Args...)
-	args[1] = strconv.AppendUint(nil, uint64(at.Partition)<<command.CursorBits|at.Position, 10)
+	args[1] = strconv.AppendUint(nil, uint64(owner)<<command.CursorBits|command.LayoutStamp(c.Layout.Changes)|at.Position, 10)
 	part := c.NewPart(args)
 	part.OnComplete = func(part *command.Call) {
 		c.Out.Reset()
@@ -98,8 +98,8 @@ func ScanPart(c *command.Call, at NodeCursor, next func(after uint32) (uint32, b
 			return
 		}
 		to := at
-		to.Position = cursor & (1<<command.CursorBits - 1)
-		more := cursor>>command.CursorBits == uint64(at.Partition) && to.Position != 0
+		to.Position = cursor & (1<<positionBits - 1)
+		more := cursor>>command.CursorBits == uint64(owner) && to.Position != 0
 		if !more {
 			to.Position = 0
 			to.Partition, more = next(at.Partition)

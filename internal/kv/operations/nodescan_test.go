@@ -36,7 +36,9 @@ func TestNodeCursorEncodesStartTime(t *testing.T) {
 		require.LessOrEqual(t, c.Start, start)
 		require.Greater(t, c.Start, start-2*ScanUnit.Milliseconds())
 	}
-	old, _, ok := ParseNodeCursor(strconv.AppendUint(nil, uint64(start/ScanUnit.Milliseconds())&127<<46|5<<32|77, 10), start+time.Hour.Milliseconds())
+	old, _, ok := ParseNodeCursor(strconv.AppendUint(nil, uint64(start/ScanUnit.Milliseconds())&127<<46|5<<32|77, 10),
+		start+time.Hour.Milliseconds())
 	require.True(t, ok)
-	require.Equal(t, NodeCursor{Start: start / ScanUnit.Milliseconds() * ScanUnit.Milliseconds(), Partition: 5, Position: 77, coarse: true}, old)
+	require.Equal(t, NodeCursor{Start: start / ScanUnit.Milliseconds() * ScanUnit.Milliseconds(), Partition: 5, Position: 77, coarse: true},
+		old)
 }

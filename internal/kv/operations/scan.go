@@ -8,6 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // ScanArgs returns the command that scans the keys with the given prefix. It starts at cursor (0 for a new scan),
@@ -15,6 +16,14 @@ import (
 func ScanArgs(cursor uint64, prefix []byte, count, valueBytes int) (*command.Spec, [][]byte) {
 	return scanSpec, [][]byte{[]byte(scanSpec.Name), strconv.AppendUint(nil, cursor, 10), prefix,
 		strconv.AppendInt(nil, int64(count), 10), strconv.AppendInt(nil, int64(valueBytes), 10)}
+}
+
+// scanForLayout implements command.LayoutHooks.ForLayout.
+func scanForLayout(s *command.Spec, args [][]byte, layout ring.Layout) (*command.Spec, [][]byte) {
+	if !layout.IsForeign(args[2]) {
+		return s, args
+	}
+	return s, [][]byte{args[0], args[1], layout.Convert(args[2]), args[3], args[4]}
 }
 
 // ReadArgs returns the command that reads keys.
@@ -30,6 +39,9 @@ type ScannedKey struct {
 	// HasValue reports whether Item includes the value.
 	HasValue bool
 }
+
+// IsScan reports whether spec is RINGKV.SCAN.
+func IsScan(spec *command.Spec) bool { return spec == scanSpec }
 
 // scan implements RINGKV.SCAN cursor prefix count bytes. The reply is the next cursor, as in SCAN, followed for each
 // key by its name, an OpResult, and 1 or 0 depending on whether the value is included.
@@ -82,8 +94,11 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 // reports whether they did.
 func scanResult(c *command.Context, key []byte, it store.Item, limit int64) (result OpResult, complete bool) {
 	result = OpResult{Found: true, Type: it.Kind, Version: it.Version, ItemVersion: it.Version, ExpireAt: it.ExpireAt}
+	if it.IsCold() && int64(it.Len()) <= limit {
+		it, _ = c.Store.Get(key)
+	}
 	switch {
-	case int64(len(it.Value)) > limit:
+	case int64(it.Len()) > limit:
 		return result, false
 	case it.Kind == store.String:
 		result.Value = it.Value
@@ -93,7 +108,7 @@ func scanResult(c *command.Context, key []byte, it store.Item, limit int64) (res
 		return result, false
 	}
 	all := ElementsQuery{Count: PageElements}
-	result.Value = all.read(open(c, key, it.Kind, it), it.Kind, nil)
+	result.Value = all.read(valuetype.Of(it.Kind).Open(c, key, it), it.Kind, nil)
 	return result, true
 }
 

@@ -45,7 +45,7 @@ func GetSettings() (*command.Spec, [][]byte) {
 // RINGKV.SETTINGS: the names and values of all stored settings, alternating.
 var getSettingsSpec = &command.Spec{
 	Name: "ringkv.settings", Arity: 1, Format: formats.SettingsList,
-	Flags: command.ReadOnly | command.Internal, Scope: command.Key,
+	Flags: command.ReadOnly | command.Internal | command.Stale, Scope: command.Key,
 	Run: func(c *command.Context, _ [][]byte, r *command.Reply) {
 		r.Array(2 * c.Store.MetadataCount(store.Settings))
 		for name, value := range c.Store.AllMetadata(store.Settings) {

@@ -5,6 +5,7 @@ package operations
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // Commands lists the commands of this package. They are not available to Redis clients.
@@ -38,26 +39,34 @@ var (
 	// RINGKV.ELEMENTS.CHANGE key change elements [id fingerprint]
 	changeElementsSpec = &command.Spec{
 		Name: "ringkv.elements.change", Arity: -4, Format: formats.Collections,
-		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
-		Run: changeElements,
+		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key,
+		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
+		Run:      changeElements,
 	}
 	// RINGKV.ELEMENTS.DELETE is RINGKV.ELEMENTS.CHANGE for changes that need no memory.
 	deleteElementsSpec = &command.Spec{
-		Name: "ringkv.elements.delete", Arity: -4, Format: formats.Collections,
-		Flags: command.Write | command.Internal, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
-		Run: changeElements,
+		Name: "ringkv.elements.delete", Arity: -4, Format: formats.Collections, OptionFormat: elementsFormat,
+		Flags: command.Write | command.Internal, Scope: command.Key,
+		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
+		Run:      changeElements,
 	}
 	// RINGKV.SCAN cursor prefix count bytes
 	scanSpec = &command.Spec{
 		Name: "ringkv.scan", Arity: 5,
 		Flags: command.ReadOnly | command.Internal, Scope: command.OnePartition,
-		Run: scan,
+		Run:         scan,
+		LayoutHooks: command.LayoutHooks{ForLayout: scanForLayout, NeedsLayout: func(args [][]byte) bool { return ring.Database(args[2]) == 0 }},
 	}
 	// RINGKV.CHANGES cursor revision wait kind filter bytes
 	changesSpec = &command.Spec{
 		Name: "ringkv.changes", Arity: 7,
 		Flags: command.ReadOnly | command.Internal, Scope: command.OnePartition,
-		Run: runChanges, TargetsPartition: true, Wait: changesWait, LongPoll: &command.LongPoll{Continue: continueChanges, Interest: changesFilter, SkipTo: skipTo},
+		Run: runChanges, TargetsPartition: true,
+		LayoutHooks: command.LayoutHooks{NeedsLayout: startsWatch},
+		BlockingHooks: command.BlockingHooks{
+			Wait:     changesWait,
+			LongPoll: &command.LongPoll{Continue: continueChanges, Interest: changesFilter, SkipTo: skipTo},
+		},
 	}
 	// RINGKV.KEYSPACE reports how many keys a partition has, and how many of them have a TTL.
 	keyspaceSpec = &command.Spec{
@@ -68,8 +77,9 @@ var (
 	// RINGKV.USERS.GET cursor revision
 	getUsersSpec = &command.Spec{
 		Name: "ringkv.users.get", Arity: 3, Format: formats.Users,
-		Flags: command.ReadOnly | command.Internal, Scope: command.OnePartition,
-		Run: getUsers, Wait: noWait,
+		Flags: command.ReadOnly | command.Internal | command.Stale, Scope: command.OnePartition,
+		Run:           getUsers,
+		BlockingHooks: command.BlockingHooks{Wait: noWait},
 	}
 	// RINGKV.USERS.SET cursor before revision document
 	setUsersSpec = &command.Spec{

@@ -39,7 +39,9 @@ func ReadsUsers(s *command.Spec) bool { return s == getUsersSpec }
 // SetUsers returns the command that replaces the user list if its revision is still before. The reply is 1 if the new
 // list is now stored, or already was, and 0 if a different list is. The command is therefore safe to retry.
 func SetUsers(before, revision uint64, document []byte) (*command.Spec, [][]byte) {
-	return setUsersSpec, [][]byte{[]byte(setUsersSpec.Name), usersCursor, strconv.AppendUint(nil, before, 10), strconv.AppendUint(nil, revision, 10), document}
+	return setUsersSpec, [][]byte{
+		[]byte(setUsersSpec.Name), usersCursor, strconv.AppendUint(nil, before, 10), strconv.AppendUint(nil, revision, 10), document,
+	}
 }
 
 // getUsers implements RINGKV.USERS.GET cursor revision.

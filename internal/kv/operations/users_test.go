@@ -10,9 +10,9 @@ import (
 
 func TestSetUsersComparesRevisions(t *testing.T) {
 	c := newContext()
-	set := func(before, revision uint64, document string) string {
+	set := func(before, revision uint64, list string) string {
 		var r command.Reply
-		_, args := SetUsers(before, revision, []byte(document))
+		_, args := SetUsers(before, revision, []byte(list))
 		require.NoError(t, table.Apply(c, args, &r))
 		return string(r.Buf)
 	}
@@ -23,7 +23,7 @@ func TestSetUsersComparesRevisions(t *testing.T) {
 		return string(call.Out.Buf)
 	}
 	require.Equal(t, "$-1\r\n", get(0))
-	require.Equal(t, ":0\r\n", set(1, 2, "the second without a first"))
+	require.Equal(t, ":0\r\n", set(1, 2, "unknown base revision"))
 	require.Equal(t, ":1\r\n", set(0, 1, "first"))
 	require.Equal(t, ":1\r\n", set(0, 1, "first"), "a retry succeeds")
 	require.Equal(t, ":0\r\n", set(0, 1, "another first"))

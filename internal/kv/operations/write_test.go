@@ -111,7 +111,9 @@ func FuzzDecodeResults(f *testing.F) {
 	f.Add(r.Buf)
 	r = command.Reply{}
 	r.Array(3)
-	for _, o := range []OpResult{{Status: OpConditionNotMet, Version: 7}, {Status: OpSkipped}, {Found: true, Value: []byte("v"), ExpireAt: 9}} {
+	for _, o := range []OpResult{
+		{Status: OpConditionNotMet, Version: 7}, {Status: OpSkipped}, {Found: true, Value: []byte("v"), ExpireAt: 9},
+	} {
 		o.append(&r)
 	}
 	f.Add(r.Buf)

@@ -53,7 +53,7 @@ func describe(in io.Reader) ([]string, error) {
 			}
 			elements = append(elements, text)
 		}) {
-			return lines, fmt.Errorf("key %s makes no sense", e.Key)
+			return lines, fmt.Errorf("key %s cannot be decoded", e.Key)
 		}
 		if e.More {
 			continue
@@ -135,7 +135,8 @@ func TestSnapshotFileRoundTrip(t *testing.T) {
 	require.NoError(t, w.Close())
 	lines, err := describe(&file)
 	require.NoError(t, err)
-	require.Equal(t, `0 hash: 00000=xxxxxxxxxxxxxx...1020 00001=xxxxxxxxxxxxxx...1006 00002=xxxxxxxxxxxxxx...1020 00003=xxxxxxxxxxxxxx...1006 00004=xxxxxxxxxxxxxx...1020 00005=xxxxxxxxxxxxxx...1006 ... 3000 02999=xxxxxxxxxxxxxx...1006
+	require.Equal(t,
+		`0 hash: 00000=xxxxxxxxxxxxxx...1020 00001=xxxxxxxxxxxxxx...1006 00002=xxxxxxxxxxxxxx...1020 00003=xxxxxxxxxxxxxx...1006 00004=xxxxxxxxxxxxxx...1020 00005=xxxxxxxxxxxxxx...1006 ... 3000 02999=xxxxxxxxxxxxxx...1006
 0 list: xxxxxxxxxxxxxxxxxxxx...1005 xxxxxxxxxxxxxxxxxxxx...1005 xxxxxxxxxxxxxxxxxxxx...1005 xxxxxxxxxxxxxxxxxxxx...1005 xxxxxxxxxxxxxxxxxxxx...1005 xxxxxxxxxxxxxxxxxxxx...1005 ... 3000 xxxxxxxxxxxxxxxxxxxx...1005
 0 set: 00000 00001 00002 00003 00004 00005 ... 3000 02999
 0 small: a=1 b=2@6000000000000
@@ -145,8 +146,10 @@ func TestSnapshotFileRoundTrip(t *testing.T) {
 
 func FuzzFile(f *testing.F) {
 	for _, entries := range []string{
-		"\xfa\x03ver\x017\xfe\x01\xfc\x00\x00\x00\x00\x01\x00\x00\x00\x00\x01a\x01b\xff", "\x01\x01l\x02\x01a\xc0\x07", "\x05\x01z\x01\x01a\x00\x00\x00\x00\x00\x00\xf0\x3f",
-		"\x07\x01m\x81\x00\x00\x00\x00\x00\x00\x04\x00\x05\x01x\x01\x05\x00", "\x0f\x01s\x00\x00\x00\x00\x01\x01g\x00\x00\x00\x01\x01c\x00\x00\x00\x00\x00\x00\x00\x00\x00",
+		"\xfa\x03ver\x017\xfe\x01\xfc\x00\x00\x00\x00\x01\x00\x00\x00\x00\x01a\x01b\xff", "\x01\x01l\x02\x01a\xc0\x07",
+		"\x05\x01z\x01\x01a\x00\x00\x00\x00\x00\x00\xf0\x3f",
+		"\x07\x01m\x81\x00\x00\x00\x00\x00\x00\x04\x00\x05\x01x\x01\x05\x00",
+		"\x0f\x01s\x00\x00\x00\x00\x01\x01g\x00\x00\x00\x01\x01c\x00\x00\x00\x00\x00\x00\x00\x00\x00",
 	} {
 		f.Add([]byte("REDIS0004" + entries))
 		f.Add([]byte("VALKEY080" + entries))

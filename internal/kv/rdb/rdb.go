@@ -47,6 +47,8 @@ const (
 	version = 10
 	// fieldTTLVersion is the RDB version of Redis 7.4, which introduced hash field expiration.
 	fieldTTLVersion = 12
+	// stream5Version is the RDB version of Redis 8.8, which introduced typeStream5.
+	stream5Version = 14
 	// firstValkeyVersion is the RDB version of Valkey 9, from which on its type numbers diverge from Redis.
 	firstValkeyVersion = 80
 	footerBytes        = 2 + 8
@@ -68,13 +70,11 @@ func VerifyChecksum(payload []byte) bool {
 }
 
 // Begin appends the start of a payload for a kind of value. For a collection, the caller then appends n elements. Each
-// is a string, followed by a value string in a hash or by a score in a sorted set (see AppendScore).
+// is a string, followed by a value string in a hash or by a score in a sorted set (see AppendScore). For a stream, see
+// AppendStream.
 func Begin(dst []byte, kind store.Kind, n int) []byte {
-	switch kind {
-	case store.String:
+	if kind == store.String {
 		return append(dst, typeString)
-	case store.Stream:
-		return append(dst, typeStream2) // see BeginStream
 	}
 	types := [...]byte{store.Hash: typeHash, store.List: typeList, store.Set: typeSet, store.SortedSet: typeSortedSet}
 	return appendLength(append(dst, types[kind]), n)
@@ -103,8 +103,11 @@ func AppendFieldTTL(dst []byte, at, first int64) []byte {
 // End appends the version and checksum to the payload that starts at dst[from].
 func End(dst []byte, from int) []byte {
 	v := uint16(version)
-	if dst[from] == typeHashTTL {
+	switch dst[from] {
+	case typeHashTTL:
 		v = fieldTTLVersion
+	case typeStream5:
+		v = stream5Version
 	}
 	dst = binary.LittleEndian.AppendUint16(dst, v)
 	return binary.LittleEndian.AppendUint64(dst, checksum(dst[from:]))

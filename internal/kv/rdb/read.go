@@ -109,7 +109,7 @@ func readElements(f layout, id byte, b []byte, add func(Element)) (valid, found 
 // empty stream is valid.
 func readEntries(id byte, b []byte, add func(Element)) bool {
 	s := keyspace.OpenStream(store.New(0), nil, store.Item{})
-	if !ReadStream(id, b, &s) {
+	if !ReadLegacyStream(id, b, &s) {
 		return false
 	}
 	s.Each(keyspace.ID{}, func(e *keyspace.StreamEntry) bool {

@@ -9,14 +9,16 @@ import (
 
 // Stream is a stream value decoded for a client. Its entries stay in the value until Each reads them.
 //
-// Unlike ReadStream, which defines what RESTORE accepts and therefore cannot change, it has no size limit and allows pending
-// entries without a consumer.
+// Unlike ReadStream, which defines what RESTORE accepts and therefore cannot change, it has no size limit.
 type Stream struct {
 	State  keyspace.StreamState
 	Length uint64
 	// Bytes is the uncompressed size of all field names and values.
 	Bytes  uint64
 	Groups []StreamGroup
+	// Idempotency and Messages are the state of XADD IDMP.
+	Idempotency keyspace.Idempotency
+	Messages    []keyspace.Message
 
 	value []byte
 }
@@ -30,6 +32,8 @@ type StreamGroup struct {
 	Consumers [][]byte
 	// Pending is sorted by ID.
 	Pending []StreamPending
+	// Released has the indexes into Pending of the entries without a consumer, in the order of their release.
+	Released []int
 }
 
 // StreamPending is an entry that was delivered and not acknowledged.
@@ -51,7 +55,7 @@ func (g *StreamGroup) Owner(p *StreamPending) []byte {
 
 // DecodeStream checks and decodes a stream value of the given type. The result refers to value.
 func DecodeStream(id byte, value []byte) (*Stream, bool) {
-	s := &Stream{value: value}
+	s := &Stream{value: value, Idempotency: keyspace.DefaultIdempotency}
 	top := keyspace.ID{}
 	r := s.readEntries(func(id keyspace.ID, fields [][]byte) bool {
 		s.Length, top = s.Length+1, id
@@ -69,7 +73,10 @@ func DecodeStream(id byte, value []byte) (*Stream, bool) {
 	for groups := r.number(); groups > 0 && !r.bad; groups-- {
 		s.Groups = append(s.Groups, r.streamGroup(id))
 	}
-	return s, !r.bad && length == s.Length && s.State.Last.Compare(top) >= 0
+	if id >= typeStream4 {
+		s.Idempotency, s.Messages = r.idempotency()
+	}
+	return s, !r.bad && s.Idempotency.IsValid() && length == s.Length && s.State.Last.Compare(top) >= 0
 }
 
 // Each calls f for each entry in order, until f returns false. The fields alternate between names and values, and are
@@ -101,7 +108,7 @@ func (r *reader) streamGroup(id byte) StreamGroup {
 			r.take(8)
 		}
 		for owned := r.number(); owned > 0 && !r.bad; owned-- {
-			i, found := slices.BinarySearchFunc(g.Pending, r.rawID(), func(p StreamPending, id keyspace.ID) int { return p.ID.Compare(id) })
+			i, found := g.find(r.rawID())
 			if r.bad = r.bad || !found || g.Pending[i].Consumer >= 0; !r.bad {
 				g.Pending[i].Consumer = len(g.Consumers) - 1
 				unowned--
@@ -109,9 +116,16 @@ func (r *reader) streamGroup(id byte) StreamGroup {
 		}
 	}
 	if id >= typeStream5 {
-		r.skipIDs() // pending entries without a consumer
-	} else if unowned > 0 {
-		r.bad = true
+		for n := r.number(); n > 0 && !r.bad; n-- {
+			i, found := g.find(r.rawID())
+			r.bad = r.bad || !found || g.Pending[i].Consumer >= 0
+			g.Released = append(g.Released, i)
+		}
 	}
+	r.bad = r.bad || unowned != uint64(len(g.Released))
 	return g
+}
+
+func (g *StreamGroup) find(id keyspace.ID) (i int, found bool) {
+	return slices.BinarySearchFunc(g.Pending, id, func(p StreamPending, id keyspace.ID) int { return p.ID.Compare(id) })
 }

@@ -11,6 +11,21 @@ import (
 // malformed, it returns false and may leave s partially filled.
 func ReadStream(id byte, value []byte, s *keyspace.Stream) bool {
 	r := streamReader{id: id, s: s}
+	if r.read(value); id >= typeStream4 && !r.bad {
+		r.readIdempotency()
+	}
+	return !r.bad
+}
+
+// ReadLegacyStream is ReadStream as log entries before batch format 6 execute it: it ignores the messages of producers, and
+// rejects released entries.
+func ReadLegacyStream(id byte, value []byte, s *keyspace.Stream) bool {
+	r := streamReader{id: id, s: s, legacy: true}
+	r.read(value)
+	return !r.bad
+}
+
+func (r *streamReader) read(value []byte) {
 	r.rest, r.budget = value, maxDecompressedBytes
 	for packs := r.length(r.byte()); packs > 0 && !r.bad; packs-- {
 		r.streamPack(r.s.State().Last, r.s.Add)
@@ -19,13 +34,39 @@ func ReadStream(id byte, value []byte, s *keyspace.Stream) bool {
 	for groups := r.length(r.byte()); groups > 0 && !r.bad; groups-- {
 		r.readGroup()
 	}
-	return !r.bad
+}
+
+func (r *streamReader) readIdempotency() {
+	x, messages := r.idempotency()
+	if r.bad = r.bad || !x.IsValid(); r.bad || x == keyspace.DefaultIdempotency && len(messages) == 0 {
+		return
+	}
+	r.s.SetIdempotency(keyspace.Idempotency{Seconds: x.Seconds, MaxMessages: x.MaxMessages})
+	for _, m := range messages {
+		r.s.RecordMessage(m)
+	}
+	x.Added = max(x.Added, uint64(len(messages)))
+	r.s.SetIdempotency(x)
+}
+
+// idempotency reads the end of a stream of typeStream4 or later.
+func (r *reader) idempotency() (x keyspace.Idempotency, messages []keyspace.Message) {
+	x.Seconds, x.MaxMessages = r.number(), r.number()
+	for producers := r.number(); producers > 0 && !r.bad; producers-- {
+		producer := r.string(nil)
+		for n := r.number(); n > 0 && !r.bad; n-- {
+			messages = append(messages, keyspace.Message{Producer: producer, ID: r.string(nil), Entry: r.streamID()})
+		}
+	}
+	x.Added, x.Duplicates = r.number(), r.number()
+	return x, messages
 }
 
 type streamReader struct {
 	reader
-	id byte // RDB type
-	s  *keyspace.Stream
+	id     byte // RDB type
+	s      *keyspace.Stream
+	legacy bool
 }
 
 func (r *reader) number() uint64 { return r.length(r.byte()) }
@@ -126,9 +167,22 @@ func (r *streamReader) readGroup() {
 	for n := r.number(); n > 0 && !r.bad; n-- {
 		r.readConsumer(&g, pending)
 	}
-	r.bad = r.bad || len(pending) > 0 // pending entries without a consumer
-	if r.id >= typeStream5 {
+	if r.id >= typeStream5 && r.legacy {
 		r.skipIDs()
+	} else if r.id >= typeStream5 {
+		r.readReleased(name, &g, pending)
+	}
+	r.bad = r.bad || len(pending) > 0 // neither owned nor released
+}
+
+func (r *streamReader) readReleased(name []byte, g *keyspace.Group, pending map[keyspace.ID]keyspace.Pending) {
+	for n := r.number(); n > 0 && !r.bad; n-- {
+		p, exists := pending[r.rawID()]
+		if r.bad = r.bad || !exists; !r.bad {
+			delete(pending, p.ID)
+			r.s.IndexByTime(name, g)
+			r.s.Release(g, p.ID, p.Count)
+		}
 	}
 }
 

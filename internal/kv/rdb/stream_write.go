@@ -20,8 +20,8 @@ const (
 	entrySameFields = 2
 )
 
-// StreamWriter encodes a stream incrementally. Call Add for each entry, then End.
-type StreamWriter struct {
+// streamWriter encodes a stream incrementally. Call Add for each entry, then End.
+type streamWriter struct {
 	remaining int // entries not yet added
 	first     keyspace.ID
 	// State of the current pack.
@@ -32,13 +32,32 @@ type StreamWriter struct {
 	pack          packWriter
 }
 
-// BeginStream appends the start of a stream value with the given number of entries.
-func BeginStream(dst []byte, entries int) ([]byte, *StreamWriter) {
-	return appendLength(dst, (entries+packEntries-1)/packEntries), &StreamWriter{remaining: entries}
+// AppendStream appends the type and value of a stream. It stops early once it has appended more than limit bytes.
+func AppendStream(dst []byte, s *keyspace.Stream, limit int) []byte {
+	from := len(dst)
+	dst, entries := beginStream(append(dst, streamTypeOf(s)), s.Len())
+	s.Each(keyspace.ID{}, func(e *keyspace.StreamEntry) bool {
+		dst = entries.Add(dst, e)
+		return len(dst)-from <= limit
+	})
+	return entries.End(dst, s)
+}
+
+// streamTypeOf returns the type of Redis 7.0, unless the stream has state that needs the type of Redis 8.8.
+func streamTypeOf(s *keyspace.Stream) byte {
+	if _, isSet := s.Idempotency(); isSet || s.HasReleased() {
+		return typeStream5
+	}
+	return typeStream2
+}
+
+// beginStream appends the start of a stream value with the given number of entries.
+func beginStream(dst []byte, entries int) ([]byte, *streamWriter) {
+	return appendLength(dst, (entries+packEntries-1)/packEntries), &streamWriter{remaining: entries}
 }
 
 // Add encodes the next entry, and appends its pack to dst once the pack is complete.
-func (w *StreamWriter) Add(dst []byte, e *keyspace.StreamEntry) []byte {
+func (w *streamWriter) Add(dst []byte, e *keyspace.StreamEntry) []byte {
 	names := make([][]byte, 0, e.Fields)
 	w.values = w.values[:0]
 	e.Each(func(name, value []byte) {
@@ -59,7 +78,7 @@ func (w *StreamWriter) Add(dst []byte, e *keyspace.StreamEntry) []byte {
 	return append(appendLength(dst, len(pack)), pack...)
 }
 
-func (w *StreamWriter) begin(id keyspace.ID, names [][]byte) {
+func (w *streamWriter) begin(id keyspace.ID, names [][]byte) {
 	if w.first == (keyspace.ID{}) {
 		w.first = id
 	}
@@ -75,7 +94,7 @@ func (w *StreamWriter) begin(id keyspace.ID, names [][]byte) {
 	w.pack.integer(0)
 }
 
-func (w *StreamWriter) addEntry(id keyspace.ID, names [][]byte) {
+func (w *streamWriter) addEntry(id keyspace.ID, names [][]byte) {
 	common := len(names) == len(w.names)
 	for i := 0; common && i < len(names); i++ {
 		common = string(names[i]) == string(w.names[i])
@@ -100,8 +119,8 @@ func (w *StreamWriter) addEntry(id keyspace.ID, names [][]byte) {
 }
 
 // End appends the stream's metadata and consumer groups.
-func (w *StreamWriter) End(dst []byte, s *keyspace.Stream) []byte {
-	state := s.State()
+func (w *streamWriter) End(dst []byte, s *keyspace.Stream) []byte {
+	state, isType5 := s.State(), streamTypeOf(s) == typeStream5
 	dst = appendNumber(dst, uint64(s.Len()))
 	for _, id := range []keyspace.ID{state.Last, w.first, state.Deleted} {
 		dst = appendNumber(appendNumber(dst, id.Ms), id.Seq)
@@ -122,6 +141,9 @@ func (w *StreamWriter) End(dst []byte, s *keyspace.Stream) []byte {
 		s.EachConsumer(g, func(name []byte, c *keyspace.Consumer) bool {
 			dst = append(appendLength(dst, len(name)), name...)
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(c.Seen))
+			if isType5 {
+				dst = binary.LittleEndian.AppendUint64(dst, uint64(c.Active))
+			}
 			dst = appendLength(dst, s.NumOwned(g, c))
 			s.EachOwned(g, c, keyspace.ID{}, func(p *keyspace.Pending) bool {
 				dst = appendRawID(dst, p.ID)
@@ -129,9 +151,39 @@ func (w *StreamWriter) End(dst []byte, s *keyspace.Stream) []byte {
 			})
 			return true
 		})
+		if isType5 {
+			dst = appendReleased(dst, s, g)
+		}
 		return true
 	})
+	if isType5 {
+		dst = appendIdempotency(dst, s)
+	}
 	return dst
+}
+
+func appendReleased(dst []byte, s *keyspace.Stream, g *keyspace.Group) []byte {
+	dst = appendLength(dst, s.NumReleased(g))
+	s.EachByTime(g, func(p *keyspace.Pending) bool {
+		if p.IsReleased() {
+			dst = appendRawID(dst, p.ID)
+		}
+		return p.IsReleased()
+	})
+	return dst
+}
+
+func appendIdempotency(dst []byte, s *keyspace.Stream) []byte {
+	x, _ := s.Idempotency()
+	producers := s.Messages(0)
+	dst = appendLength(appendNumber(appendNumber(dst, x.Seconds), x.MaxMessages), len(producers))
+	for _, messages := range producers {
+		dst = appendLength(AppendString(dst, messages[0].Producer), len(messages))
+		for _, m := range messages {
+			dst = appendNumber(appendNumber(AppendString(dst, m.ID), m.Entry.Ms), m.Entry.Seq)
+		}
+	}
+	return appendNumber(appendNumber(dst, x.Added), x.Duplicates)
 }
 
 func appendRawID(dst []byte, id keyspace.ID) []byte {

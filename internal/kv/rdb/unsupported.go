@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -191,37 +192,29 @@ func (r *reader) skipStreamPacks() (longest uint64) {
 }
 
 // skipStreamState skips the data after a stream's entries: its metadata, its groups with their pending entries and,
-// from typeStream4 on, the idempotency IDs of its producers. It reports whether there were any such IDs.
-func (r *reader) skipStreamState(id byte) (hasProducerIDs bool) {
+// from typeStream4 on, the idempotency IDs of its producers. It reports whether the stream has state that
+// typeStream3 cannot represent.
+func (r *reader) skipStreamState(id byte) (needsRedis8 bool) {
 	r.skipLengths(3) // length, last ID
 	if id >= typeStream2 {
 		r.skipLengths(5) // first ID, max deleted ID, entries added
 	}
 	for groups := r.length(r.byte()); groups > 0 && !r.bad; groups-- {
-		r.skipGroup(id)
+		needsRedis8 = r.skipGroup(id) || needsRedis8
 	}
 	if id < typeStream4 {
 		return false
 	}
-	r.skipLengths(2)
-	for producers := r.length(r.byte()); producers > 0 && !r.bad; producers-- {
-		r.skipString()
-		for n := r.length(r.byte()); n > 0 && !r.bad; n-- {
-			r.skipString()
-			r.skipLengths(2)
-			hasProducerIDs = true
-		}
-	}
-	r.skipLengths(2)
-	return hasProducerIDs
+	x, messages := r.idempotency()
+	return needsRedis8 || x != keyspace.DefaultIdempotency || len(messages) > 0
 }
 
-// HasProducerIDs reports whether the entry is a stream with IDs that XADD IDMP has recorded. The store does not keep them.
-func (e *Entry) HasProducerIDs() bool {
+// HasRedis8State reports whether the entry is a stream that has used XADD IDMP or has entries that XNACK released.
+func (e *Entry) HasRedis8State() bool {
 	if e.Kind != store.Stream || e.Type < typeStream4 || e.Value == nil {
 		return false
 	}
-	r := &reader{rest: e.Value}
+	r := &reader{rest: e.Value, budget: maxDecompressedBytes}
 	r.skipStreamPacks()
 	return r.skipStreamState(e.Type)
 }
@@ -231,7 +224,7 @@ func (e *Entry) IsCompactHash() bool {
 	return e.Unsupported != "" && e.Type >= typeCompactFirst && e.Type <= typeCompactLast
 }
 
-func (r *reader) skipGroup(id byte) {
+func (r *reader) skipGroup(id byte) (hasReleased bool) {
 	r.skipString()
 	r.skipLengths(2) // the last ID
 	if id >= typeStream2 {
@@ -249,15 +242,15 @@ func (r *reader) skipGroup(id byte) {
 		}
 		r.skipIDs()
 	}
-	if id >= typeStream5 {
-		r.skipIDs()
-	}
+	return id >= typeStream5 && r.skipIDs() > 0
 }
 
-func (r *reader) skipIDs() {
-	for n := r.length(r.byte()); n > 0 && !r.bad; n-- {
+func (r *reader) skipIDs() (count uint64) {
+	count = r.number()
+	for n := count; n > 0 && !r.bad; n-- {
 		r.take(streamIDBytes)
 	}
+	return count
 }
 
 // LibraryEntry returns the entry for a function library, taking its name from the first line of code.

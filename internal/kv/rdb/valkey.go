@@ -6,13 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 
+	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // ConvertForValkey converts a file produced by Writer to the format of Valkey 9, which encodes hashes with expiring
 // fields differently.
-func ConvertForValkey(to io.Writer, from io.Reader) error {
+//
+// Valkey has neither XADD IDMP nor XNACK. ConvertForValkey calls reduced for each stream that loses such state; see
+// keyspace.Stream.DropRedis8State.
+func ConvertForValkey(to io.Writer, from io.Reader, reduced func()) error {
 	f, err := NewFile(from)
 	if err != nil {
 		return err
@@ -28,6 +33,9 @@ func ConvertForValkey(to io.Writer, from io.Reader) error {
 			return err
 		case e.Unsupported == Function:
 			err = w.AddLibrary(e.Code)
+		case e.Type == typeStream5:
+			reduced()
+			err = w.addOldStream(e)
 		default:
 			err = w.addForValkey(f, e, first)
 		}
@@ -63,5 +71,18 @@ func (w *Writer) addForValkey(f *File, e *Entry, first bool) error {
 	if !valid {
 		return fmt.Errorf("%w: hash %q", ErrCorrupt, e.Key)
 	}
+	return w.sum.err
+}
+
+// addOldStream writes a stream of typeStream5 in the type of Redis 7.0.
+func (w *Writer) addOldStream(e *Entry) error {
+	s := keyspace.OpenStream(store.New(0), nil, store.Item{})
+	if !ReadStream(e.Type, e.Value, &s) {
+		return fmt.Errorf("%w: stream %q", ErrCorrupt, e.Key)
+	}
+	s.DropRedis8State()
+	value := AppendStream(nil, &s, math.MaxInt)
+	w.write(AppendString(append(w.beginKey(e.DB, e.ExpireAt), value[0]), e.Key))
+	w.out.Write(value[1:])
 	return w.sum.err
 }

@@ -105,15 +105,22 @@ func (w *Writer) Add(r *store.Record) error {
 // addStream writes a stream. b holds the records that precede its type.
 func (w *Writer) addStream(r *store.Record, name, b []byte) error {
 	s := keyspace.LoadStream(r.Head)
-	b, entries := BeginStream(AppendString(append(b, typeStream2), name), s.Len())
-	w.write(b)
+	var entries *streamWriter
+	begin := func() { // the type depends on the groups and producers, which precede the entries
+		if entries == nil {
+			b, entries = beginStream(AppendString(append(b, streamTypeOf(&s)), name), s.Len())
+			w.write(b)
+		}
+	}
 	err := r.Each(func(element []byte) error {
 		if e, isEntry := s.Load(element); isEntry {
+			begin()
 			w.write(entries.Add(w.b, &e))
 		}
 		return w.sum.err
 	})
 	if err == nil {
+		begin()
 		w.write(entries.End(w.b, &s))
 		err = w.sum.err
 	}
@@ -138,9 +145,9 @@ type checksumWriter struct {
 }
 
 // Write implements io.Writer.
-func (s *checksumWriter) Write(b []byte) (int, error) {
-	s.sum = crc64.Update(s.sum, jones, b)
-	n, err := s.w.Write(b)
-	s.err = err
+func (w *checksumWriter) Write(b []byte) (int, error) {
+	w.sum = crc64.Update(w.sum, jones, b)
+	n, err := w.w.Write(b)
+	w.err = err
 	return n, err
 }

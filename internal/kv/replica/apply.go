@@ -10,9 +10,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/state"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// apply executes committed entries in order and reports whether all of them were applied.
+// apply executes committed entries in order and reports whether all of them were applied. It also stops at an entry that
+// needs cold values; see tier.go.
 func (r *Replica) apply(entries []*raftpb.Entry) bool {
 	if r.unsupported != "" {
 		return false
@@ -28,7 +30,9 @@ func (r *Replica) apply(entries []*raftpb.Entry) bool {
 			if len(e.GetData()) == 0 {
 				r.commits.confChangePending = false // raft replaces a rejected change with an empty entry
 			} else {
-				if err := r.applyBatch(e); err != nil {
+				if err := r.applyBatch(e); r.tier.fetching {
+					return false
+				} else if err != nil {
 					err = fmt.Errorf("apply entry %d: %w", e.GetIndex(), err)
 					if isUnsupported(err) {
 						r.stallOnUnsupported(err)
@@ -67,31 +71,42 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		return err
 	}
 	var calls []*Request
+	isPending := false
 	if batch.Proposer == r.id {
-		if r.leading && e.GetTerm() == r.raftTerm {
-			r.proposals.applied = batch.Seq
-		}
 		// Sequence numbers restart with the process, so the term must match too.
 		if p := r.proposals.pending[batch.Seq]; p != nil && p.term == e.GetTerm() {
-			delete(r.proposals.pending, batch.Seq)
-			calls = p.calls
+			calls, isPending = p.calls, true
 		}
 	}
 	// Only the leader of the entry's term publishes, so a message is delivered at most once.
 	publishes := r.leading && e.GetTerm() == r.raftTerm
-	entry := state.Entry{Batch: batch, Notify: publishes}
-	if len(r.waiters.all) > 0 {
-		entry.OnKeyReady = r.waiters.signalKey
-	}
-	r.observeBatchTime(batch.Now)
+	entry := state.Entry{Batch: batch, Notify: publishes, OnKeyReady: r.hooks.Waiters.KeyListener(), MayMiss: true, Loads: r.tier.loads}
+	r.time.observe(batch.Now)
 	r.observer = applyObserver{r: r, calls: calls}
 	effects, err := r.machine.Apply(r.store.Load(), entry, &r.observer)
+	r.observer.calls, r.tier.loads = nil, nil
+	if effects.Missed != nil && err == nil {
+		r.fetchForEntry(effects.Missed)
+		return nil
+	}
+	if publishes && batch.Proposer == r.id {
+		r.proposals.applied = batch.Seq
+	}
+	if isPending {
+		delete(r.proposals.pending, batch.Seq)
+	}
 	if err != nil {
 		r.finishAll(calls, Unknown)
 		return err
 	}
+	if at := r.machine.PrimaryTime(); at != 0 {
+		r.time.observe(at)
+	}
+	if effects.LayoutChanged {
+		r.State().View(func(st *store.Store) { r.time.observe(st.LayoutTime()) })
+	}
 	r.compact.operations += int64(effects.Commands)
-	r.reportUsage()
+	r.reportApplied()
 	if publishes && len(effects.Messages) > 0 {
 		r.host.Publish(effects.Messages)
 	}
@@ -99,15 +114,28 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	if effects.Split != nil {
 		r.split(effects.Split, batch.Proposer, e.GetIndex())
 	}
+	r.requeueDeferred(calls, effects.Deferred)
+	if effects.Merge != nil {
+		if err := r.applyMerge(effects.Merge, e.GetIndex()); err != nil {
+			r.finishAll(calls, Unknown)
+			return err
+		}
+	}
 	r.finishAll(calls, Done)
-	r.serveSignaled()
-	if len(r.waiters.all) > 0 && (len(calls) < effects.Commands || slices.Contains(calls, nil)) {
-		r.serveAll()
-	} else if r.waiters.grouped > 0 {
-		r.serveChanged(effects.RevisionBefore)
+	applied := Applied{Effects: effects, Unattended: len(calls) < effects.Commands || slices.Contains(calls, nil)}
+	for _, h := range r.hooks.All {
+		h.Applied(applied)
+	}
+	if effects.LayoutChanged && r.leading {
+		r.hooks.notify(SlotsChanged)
 	}
 	if effects.TxnProgressed && r.leading {
-		r.unpark(effects.Unlocked)
+		r.reads.requeueParked(&r.queue)
+		r.host.Wake(r)
+	}
+	if effects.CopyFrozen {
+		r.Absorb()
+		r.host.Wake(r)
 	}
 	r.host.Changed(r)
 	return nil

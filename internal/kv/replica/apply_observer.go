@@ -3,7 +3,6 @@ package replica
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/state"
-	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // applyObserver is a replica's state.Observer. It passes the results of commands to the requests that proposed them,
@@ -21,9 +20,6 @@ func (o *applyObserver) request(i int) *Request {
 	}
 	return nil
 }
-
-// BeginEntry implements state.Observer.
-func (o *applyObserver) BeginEntry(st *store.Store) { o.r.served.track(st) }
 
 // Call implements state.Observer.
 func (o *applyObserver) Call(i int) *command.Call {
@@ -44,16 +40,6 @@ func (o *applyObserver) Executed(i int, res state.Result) {
 		}
 	}
 	if res.HasRequestID {
-		reply := res.Reply.Buf
-		if !res.Reply.IsComplete() {
-			reply = nil // treated like a reply too long to cache
-		}
-		o.r.replyCache.add(&cachedReply{res.RequestID, res.Revisions.Before, res.Revisions.After, reply}, o.r.clock)
+		o.r.hooks.Retries.Record(res)
 	}
-}
-
-// EndEntry implements state.Observer.
-func (o *applyObserver) EndEntry(st *store.Store, served []uint64) {
-	o.r.served.add(served, st.Revision())
-	o.calls = nil
 }

@@ -19,29 +19,29 @@ func TestConfChangeValidation(t *testing.T) {
 		config  func(*cluster.Config)
 		refused error
 	}{
-		"made for an older configuration": {change: func(r *cluster.ChangeConfig) { r.ExpectedIndex = 0 }, refused: cluster.ErrConflict},
-		"while another is under way": {
+		"based on an older configuration": {change: func(r *cluster.ChangeConfig) { r.ExpectedIndex = 0 }, refused: cluster.ErrConflict},
+		"another change in progress": {
 			config:  func(c *cluster.Config) { c.Outgoing = c.Voters },
 			refused: cluster.ErrConflict,
 		},
-		"a replica ID that was used before": {
+		"reused replica ID": {
 			change:  func(r *cluster.ChangeConfig) { r.AddLearners[0].ID = 3 },
 			refused: cluster.ErrConflict,
 		},
-		"two replicas on one node":     {change: func(r *cluster.ChangeConfig) { r.AddLearners[0].Node = "a" }, refused: cluster.ErrInvalid},
-		"promoting what is no learner": {change: func(r *cluster.ChangeConfig) { r.Promote = []uint64{2} }, refused: cluster.ErrInvalid},
-		"removing what is no member":   {change: func(r *cluster.ChangeConfig) { r.Remove = []uint64{9} }, refused: cluster.ErrInvalid},
-		"removing every voter":         {change: func(r *cluster.ChangeConfig) { r.Remove = []uint64{1, 2, 3} }, refused: cluster.ErrInvalid},
-		"removing every voter, and who was to be one": {
+		"two replicas on one node": {change: func(r *cluster.ChangeConfig) { r.AddLearners[0].Node = "a" }, refused: cluster.ErrInvalid},
+		"promoting a non-learner":  {change: func(r *cluster.ChangeConfig) { r.Promote = []uint64{2} }, refused: cluster.ErrInvalid},
+		"removing a non-member":    {change: func(r *cluster.ChangeConfig) { r.Remove = []uint64{9} }, refused: cluster.ErrInvalid},
+		"removing every voter":     {change: func(r *cluster.ChangeConfig) { r.Remove = []uint64{1, 2, 3} }, refused: cluster.ErrInvalid},
+		"removing all voters and the promoted learner": {
 			config: func(c *cluster.Config) { c.Learners, c.NextReplicaID = []cluster.Replica{{ID: 4, Node: "d"}}, 5 },
 			change: func(r *cluster.ChangeConfig) {
 				r.AddLearners, r.Promote, r.Remove = nil, []uint64{4}, []uint64{1, 2, 3, 4}
 			},
 			refused: cluster.ErrInvalid,
 		},
-		"nothing at all":                  {change: func(r *cluster.ChangeConfig) { r.AddLearners = nil }, refused: cluster.ErrInvalid},
+		"empty change":                    {change: func(r *cluster.ChangeConfig) { r.AddLearners = nil }, refused: cluster.ErrInvalid},
 		"a learner without a node":        {change: func(r *cluster.ChangeConfig) { r.AddLearners[0].Node = "" }, refused: cluster.ErrConflict},
-		"nothing wrong with it":           {},
+		"valid change":                    {},
 		"adding one and removing another": {change: func(r *cluster.ChangeConfig) { r.Remove = []uint64{1} }},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -93,7 +93,7 @@ func TestConfStateRoundTrip(t *testing.T) {
 			Voters: []cluster.Replica{{ID: 1, Node: "a"}, {ID: 4, Node: "d"}}, Outgoing: []cluster.Replica{{ID: 1, Node: "a"}, {ID: 2, Node: "b"}},
 			NextReplicaID: 5,
 		},
-		"a voter on its way to being a learner": {
+		"voter being demoted to learner": {
 			Index: 9, Voters: []cluster.Replica{{ID: 1, Node: "a"}}, Outgoing: []cluster.Replica{{ID: 1, Node: "a"}, {ID: 2, Node: "b"}},
 			Learners: []cluster.Replica{{ID: 2, Node: "b"}}, NextReplicaID: 5,
 		},
@@ -123,7 +123,9 @@ func TestConfigIsReportedAfterCommitIsDurable(t *testing.T) {
 		s.sync()
 	}
 	before := s.r.Status().Config
-	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{ExpectedIndex: before.Index, AddLearners: []cluster.Replica{{ID: 2, Node: "b"}}}))
+	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{
+		ExpectedIndex: before.Index, AddLearners: []cluster.Replica{{ID: 2, Node: "b"}},
+	}))
 	for range 4 {
 		s.round()
 		s.r.statusStale = true
@@ -139,5 +141,5 @@ func TestConfigIsReportedAfterCommitIsDurable(t *testing.T) {
 	require.Len(t, s.r.Status().Config.Learners, 1)
 	s.crash()
 	s.round()
-	require.Len(t, s.r.config.Learners, 1, "it is applied again without anybody's help")
+	require.Len(t, s.r.config.Learners, 1, "the change is reapplied from the log")
 }

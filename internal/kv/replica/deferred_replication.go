@@ -19,8 +19,8 @@ type followerAck struct{ from, index uint64 }
 // followerAcks has one element per follower for the current term, ordered by descending index and then by arrival.
 type followerAcks []followerAck
 
-func (c *followerAcks) record(from, index uint64) {
-	all := *c
+func (a *followerAcks) record(from, index uint64) {
+	all := *a
 	if i := slices.IndexFunc(all, func(x followerAck) bool { return x.from == from }); i >= 0 {
 		if all[i].index >= index {
 			return
@@ -31,12 +31,12 @@ func (c *followerAcks) record(from, index uint64) {
 	for pos < len(all) && all[pos].index >= index {
 		pos++
 	}
-	*c = slices.Insert(all, pos, followerAck{from, index})
+	*a = slices.Insert(all, pos, followerAck{from, index})
 }
 
 // isDeferrable reports whether m carries entries to a voter that is not needed to commit them.
 func (r *Replica) isDeferrable(m *raftpb.Message) bool {
-	if len(m.GetEntries()) == 0 || !r.leading || !r.hasStableConfig() || !r.isBusy() || r.IsTransferringLeadership() {
+	if len(m.GetEntries()) == 0 || !r.leading || !r.hasStableConfig() || !r.proposals.isBusy() || r.IsTransferringLeadership() {
 		return false
 	}
 	ahead := 0
@@ -51,9 +51,9 @@ func (r *Replica) isDeferrable(m *raftpb.Message) bool {
 	return false // the follower is still being probed
 }
 
-func (r *Replica) isBusy() bool {
+func (ps *proposals) isBusy() bool {
 	writes := 0
-	for _, p := range r.proposals.pending {
+	for _, p := range ps.pending {
 		writes += len(p.calls)
 	}
 	return writes >= busyWrites

@@ -10,29 +10,29 @@ import (
 )
 
 // deferredAfter submits writes and returns the voters for which the last entry was deferrable.
-func (s *harness) deferredAfter(writes int) []uint64 {
+func (hs *harness) deferredAfter(writes int) []uint64 {
 	for i := range writes {
-		s.deferred = nil
-		s.submit("SET", strconv.Itoa(i), "v")
-		s.sync()
+		hs.deferred = nil
+		hs.submit("SET", strconv.Itoa(i), "v")
+		hs.sync()
 	}
-	return s.deferred
+	return hs.deferred
 }
 
 func TestSlowerVoterIsDeferredUnderLoad(t *testing.T) {
 	s := newHarness(t)
 	s.lead()
-	require.Empty(t, s.deferredAfter(busyWrites), "it is not known yet where the log of voter 3 ends")
+	require.Empty(t, s.deferredAfter(busyWrites), "the last index of voter 3 is not known yet")
 	s.ack(2)
 	s.ack(3)
-	require.Empty(t, s.deferredAfter(busyWrites-1), "with little to do the faster one counts each time")
+	require.Empty(t, s.deferredAfter(busyWrites-1), "nothing is deferred under light load")
 	require.Equal(t, []uint64{3}, s.deferredAfter(1))
 
 	s.ack(3)
-	require.Equal(t, []uint64{2}, s.deferredAfter(busyWrites), "voter 2 has not answered")
+	require.Equal(t, []uint64{2}, s.deferredAfter(busyWrites), "voter 2 has not responded")
 	s.ack(3)
 	s.ack(2)
-	require.Equal(t, []uint64{2}, s.deferredAfter(busyWrites), "it has answered later")
+	require.Equal(t, []uint64{2}, s.deferredAfter(busyWrites), "the slower voter is deferred")
 }
 
 func TestMajorityIsNeverDeferred(t *testing.T) {

@@ -14,6 +14,9 @@
 //   - A message is sent only after the state that it depends on is on stable storage:
 //     raft attaches such messages to the storage write, whose completion sends them.
 //
+// Features that run on the leader, such as retry deduplication, the lock queue, blocked clients and expiry, attach as
+// hooks (hook.go). Package state applies the entries.
+//
 // # Concurrency
 //
 // A Replica belongs to one goroutine of its host, the owner, and most methods may be called only from there. Submit,

@@ -16,7 +16,7 @@ import (
 // Tick advances the logical clock. The host must leave at least Timing.Tick between calls and never tick twice to catch
 // up; otherwise followers could vote before the leader's lease has expired.
 func (r *Replica) Tick() {
-	if !r.running() || r.frozen {
+	if !r.running() || r.frozen || r.hasLostValue() {
 		return
 	}
 	r.ticks++
@@ -27,8 +27,9 @@ func (r *Replica) Tick() {
 	r.tickRaft()
 	r.maybeCampaignEarly()
 	r.expirePause()
-	r.replyCache.expire(now)
-	r.endGracePeriod()
+	for _, h := range r.hooks.All {
+		h.Tick(now)
+	}
 	r.expireCalls(now)
 	if r.leading {
 		r.renewLease(now) // a single voter gets no heartbeat responses
@@ -63,14 +64,14 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 	r.recordSender(raftMsg.GetFrom(), from)
 	switch raftMsg.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
-		if r.withholdsVote(raftMsg) || !r.mayVote(raftMsg) {
+		if r.recovery.withholdsVote(raftMsg) || !r.mayVote(raftMsg) {
 			return
 		}
 		r.favorSoleVoter(raftMsg)
 	case raftpb.MsgHeartbeat:
 		// A heartbeat's commit index never exceeds what this replica has acknowledged.
 		if last := r.log.LastIndex(); raftMsg.GetCommit() > last {
-			r.quarantine(fmt.Errorf("the log ends at entry %d, but entry %d was confirmed: the volume has lost what was on stable storage",
+			r.quarantine(fmt.Errorf("the log ends at entry %d, but entry %d was acknowledged: the volume has lost synced data",
 				last, raftMsg.GetCommit()))
 			return
 		}
@@ -80,19 +81,21 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 		if raftMsg.GetTerm() >= r.heartbeatTerm {
 			r.heartbeatTerm, r.heartbeatSentAt, r.leaderLease = raftMsg.GetTerm(), m.SentAt, m.Echo
 		}
-		r.heardLeader(raftMsg.GetTerm())
+		r.onLeaderMessage(raftMsg.GetTerm())
 	case raftpb.MsgApp:
-		if err := r.checkAppendMatchesCommitted(raftMsg); err != nil {
+		committed := committedLog{r.log, r.hard.newest.Commit}
+		if err := committed.checkAppend(raftMsg, r.raftTerm); err != nil {
 			r.quarantine(err)
 			return
 		}
+		r.replay.leaderCommit = raftMsg.GetCommit()
 		if !r.limits.acceptEntries(raftMsg.GetEntries()) {
 			return
 		}
 		if n := len(raftMsg.GetEntries()); n > 0 {
 			r.recordPendingTruncation(raftMsg.GetIndex() + uint64(n))
 		}
-		r.heardLeader(raftMsg.GetTerm())
+		r.onLeaderMessage(raftMsg.GetTerm())
 	case raftpb.MsgHeartbeatResp:
 		if r.leading && raftMsg.GetTerm() == r.raftTerm && m.Echo != 0 {
 			r.acknowledge(raftMsg.GetFrom(), m.Echo)
@@ -116,7 +119,7 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 	}
 	r.step(raftMsg)
 	if raftMsg.GetType() == raftpb.MsgPreVote {
-		r.heardCandidate(raftMsg)
+		r.onVoteRequest(raftMsg)
 	}
 }
 
@@ -175,6 +178,7 @@ const maxApplyBytes = 64 << 10
 // Flush ends a round: it proposes the queued writes and processes raft's Ready. If there is a lot to apply, it applies
 // a part and asks the host for another round.
 func (r *Replica) Flush() {
+	defer r.updateReplay()
 	r.limits.releaseEntries()
 	if !r.running() {
 		r.rejectQueued()
@@ -247,7 +251,7 @@ func (r *Replica) updateLeadership(rd raft.Ready) {
 		r.stopLeading()
 	case r.leading && !wasLeading:
 		r.electedAt, r.leaderSince = r.ticks, r.clock.Monotonic()
-		r.beginGracePeriod()
+		r.hooks.notify(Elected)
 	}
 	if wasLeading != r.leading || newTerm {
 		r.logger.Info("leadership changed", "term", term, "leader", b.Lead, "leading", r.leading)
@@ -314,7 +318,7 @@ func (r *Replica) persist(m *raftpb.Message) {
 	var install *incomingSnapshot
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
 		if install = r.takeIncoming(s); install == nil {
-			r.quarantine(fmt.Errorf("snapshot %d was accepted but is not here", s.GetMetadata().GetIndex()))
+			r.quarantine(fmt.Errorf("snapshot %d was accepted but is missing", s.GetMetadata().GetIndex()))
 			return
 		}
 		w.Snapshot = install.ref
@@ -325,6 +329,7 @@ func (r *Replica) persist(m *raftpb.Message) {
 		return
 	}
 	w.NoSync = len(responses) == 0 && install == nil
+	w.ForceSync = needsSync(w.Entries) || install != nil && r.tier.Tiering != nil // the old value files are then deleted
 	own := len(m.GetEntries()) > 0 && r.leading
 	if own {
 		r.proposals.unsynced++
@@ -341,7 +346,7 @@ func (r *Replica) persist(m *raftpb.Message) {
 			if install != nil {
 				r.install(install)
 			}
-			r.recordDurableTail(w)
+			r.recovery.recordDurable(w)
 			for _, resp := range responses {
 				if resp.GetTo() == r.id {
 					r.step(resp)

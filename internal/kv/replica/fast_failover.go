@@ -16,17 +16,17 @@ const turnTicks = 3
 // less up-to-date log campaigns out of turn, since that candidate cannot get its vote. Once a new term starts or all
 // turns have passed, the regular election timeout applies.
 type fastFailover struct {
-	heardAt    uint64 // tick of the last message from the leader
-	leaseTicks uint64 // no votes for this long after heardAt
-	lostLeader uint64 // leader whose connection has since broken, or 0
-	term       uint64 // term in which it broke
-	ahead      bool   // the local log is ahead of a candidate's
+	lastContact uint64 // tick of the last message from the leader
+	leaseTicks  uint64 // no votes for this long after lastContact
+	lostLeader  uint64 // leader whose connection has since broken, or 0
+	term        uint64 // term in which it broke
+	ahead       bool   // the local log is ahead of a candidate's
 }
 
-// heardLeader records a message from the leader of the current or a later term.
-func (r *Replica) heardLeader(term uint64) {
+// onLeaderMessage records a message from the leader of the current or a later term.
+func (r *Replica) onLeaderMessage(term uint64) {
 	if term >= r.raftTerm {
-		r.failover = fastFailover{heardAt: r.ticks, leaseTicks: r.grantedLeaseTicks(term)}
+		r.failover = fastFailover{lastContact: r.ticks, leaseTicks: r.grantedLeaseTicks(term)}
 	}
 }
 
@@ -37,8 +37,8 @@ func (r *Replica) leaderUnreachable(node cluster.NodeID) {
 	}
 }
 
-// heardCandidate campaigns out of turn if a pre-vote request shows that the candidate's log is behind.
-func (r *Replica) heardCandidate(m *raftpb.Message) {
+// onVoteRequest campaigns out of turn if a pre-vote request shows that the candidate's log is behind.
+func (r *Replica) onVoteRequest(m *raftpb.Message) {
 	if r.failover.lostLeader == 0 {
 		return
 	}
@@ -54,10 +54,11 @@ func (r *Replica) heardCandidate(m *raftpb.Message) {
 func (r *Replica) maybeCampaignEarly() {
 	s := &r.failover
 	leaseTicks := s.leaseTicks + 1
-	if s.lostLeader == 0 || s.term != r.raftTerm || r.ticks-s.heardAt < leaseTicks || r.recovery.active.Load() || !contains(r.config.Voters, r.id) {
+	if s.lostLeader == 0 || s.term != r.raftTerm || r.ticks-s.lastContact < leaseTicks ||
+		r.recovery.active.Load() || !contains(r.config.Voters, r.id) {
 		return
 	}
-	waited := r.ticks - s.heardAt - leaseTicks
+	waited := r.ticks - s.lastContact - leaseTicks
 	turn, turns := r.campaignTurn()
 	if waited >= 2*turns*turnTicks || !s.ahead && waited/turnTicks%turns != turn {
 		return
@@ -70,7 +71,7 @@ func (r *Replica) maybeCampaignEarly() {
 func (r *Replica) tickRaft() {
 	if s := &r.failover; s.lostLeader != 0 && s.term == r.raftTerm && !r.leading {
 		_, turns := r.campaignTurn()
-		if since := r.ticks - s.heardAt; since > s.leaseTicks && since <= s.leaseTicks+turns*turnTicks {
+		if since := r.ticks - s.lastContact; since > s.leaseTicks && since <= s.leaseTicks+turns*turnTicks {
 			return
 		}
 	}

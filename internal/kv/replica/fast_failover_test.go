@@ -18,18 +18,20 @@ func followWithLease(t *testing.T, lease time.Duration) *harness {
 	s := newHarness(t)
 	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
 	s.sync()
-	s.stepStamped(2, Message{Raft: &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Term: new(uint64(5))}, SentAt: 1, Echo: lease.Nanoseconds()})
+	s.stepStamped(2, Message{
+		Raft: &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Term: new(uint64(5))}, SentAt: 1, Echo: lease.Nanoseconds(),
+	})
 	s.take(raftpb.MsgPreVote)
 	s.r.PeerUnreachable("b")
 	return s
 }
 
 // ticks advances n ticks and returns those in which the voter campaigned.
-func (s *harness) ticks(n int) (campaigned []int) {
+func (hs *harness) ticks(n int) (campaigned []int) {
 	for i := range n {
-		s.r.Tick()
-		s.sync()
-		if len(s.take(raftpb.MsgPreVote)) > 0 {
+		hs.r.Tick()
+		hs.sync()
+		if len(hs.take(raftpb.MsgPreVote)) > 0 {
 			campaigned = append(campaigned, i+1)
 		}
 	}
@@ -40,7 +42,9 @@ func (s *harness) ticks(n int) (campaigned []int) {
 func leaseTicks(s *harness) int { return s.r.timing.LeaseTicks }
 
 func shorterLog() *raftpb.Message {
-	return &raftpb.Message{Type: raftpb.MsgPreVote.Enum(), Term: new(uint64(6)), Index: new(uint64(initialIndex)), LogTerm: new(uint64(initialTerm))}
+	return &raftpb.Message{
+		Type: raftpb.MsgPreVote.Enum(), Term: new(uint64(6)), Index: new(uint64(initialIndex)), LogTerm: new(uint64(initialTerm)),
+	}
 }
 
 // Voter 1 campaigns first, and repeatedly, because voter 3 may have heard from the leader slightly later.
@@ -53,7 +57,7 @@ func TestLostLeaderIsReplacedWhenLeaseExpires(t *testing.T) {
 // A candidate with a shorter log cannot get this voter's vote.
 func TestVoterWithLongerLogCampaignsOutOfTurn(t *testing.T) {
 	s := followLostLeader(t)
-	require.Empty(t, s.ticks(leaseTicks(s)), "the promise holds")
+	require.Empty(t, s.ticks(leaseTicks(s)), "the voter honors the lease")
 	s.step(3, shorterLog())
 	require.Empty(t, s.take(raftpb.MsgPreVote), "even then")
 	require.Equal(t, []int{1}, s.ticks(1))
@@ -80,11 +84,11 @@ func TestVotersCampaignInTurns(t *testing.T) {
 
 // wouldVote reports whether the voter would support voter 3, whose log is as up to date as its own, against the leader
 // of a term.
-func (s *harness) wouldVote(leader uint64) bool {
-	last := s.r.log.LastIndex()
-	s.step(3, &raftpb.Message{Type: raftpb.MsgPreVote.Enum(), Term: new(leader + 1), Index: new(last), LogTerm: new(leader)})
-	s.sync()
-	answers := s.take(raftpb.MsgPreVoteResp)
+func (hs *harness) wouldVote(leader uint64) bool {
+	last := hs.r.log.LastIndex()
+	hs.step(3, &raftpb.Message{Type: raftpb.MsgPreVote.Enum(), Term: new(leader + 1), Index: new(last), LogTerm: new(leader)})
+	hs.sync()
+	answers := hs.take(raftpb.MsgPreVoteResp)
 	return len(answers) == 1 && !answers[0].GetReject()
 }
 
@@ -92,7 +96,7 @@ func (s *harness) wouldVote(leader uint64) bool {
 func TestVoterWithholdsVoteOnlyDuringLease(t *testing.T) {
 	s := followWithLease(t, DefaultTiming().leaseDuration())
 	require.Empty(t, s.ticks(leaseTicks(s)-1))
-	require.False(t, s.wouldVote(5), "the leader counts on it")
+	require.False(t, s.wouldVote(5), "the leader's lease depends on this voter")
 	s.ticks(1)
 	require.True(t, s.wouldVote(5))
 }

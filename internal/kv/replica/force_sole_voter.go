@@ -3,9 +3,9 @@ package replica
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
@@ -47,18 +47,18 @@ func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 	r.logger.Warn("this replica is now the only voter: quorum was permanently lost", "was", r.config.Voters)
 	r.frozen = true
 	ref := &wal.SnapshotRef{Term: r.appliedTerm, Index: r.applied, Meta: meta}
-	snap := r.takeSnapshot()
+	snap := r.State().Snapshot()
 	name := fmt.Sprintf("p%05d-r%d-%d-sole.snap", r.partition, r.id, ref.Index)
 	r.host.Background(func() {
 		defer snap.Release()
-		err := r.writeSnapshotFile(ref, name, func(w io.Writer) error { _, err := snap.WriteTo(w); return err })
-		r.host.Post(r, func() { r.finishForceSoleVoter(ref, config, err) })
+		files, err := r.files.writeLocal(ref, name, snap.WriteLocal)
+		r.host.Post(r, func() { r.finishForceSoleVoter(ref, files, config, err) })
 	})
 	return nil
 }
 
 // finishForceSoleVoter records the snapshot with the new configuration in the log and then restarts raft.
-func (r *Replica) finishForceSoleVoter(ref *wal.SnapshotRef, config cluster.Config, err error) {
+func (r *Replica) finishForceSoleVoter(ref *wal.SnapshotRef, files *store.Files, config cluster.Config, err error) {
 	if !r.running() {
 		return
 	}
@@ -67,13 +67,14 @@ func (r *Replica) finishForceSoleVoter(ref *wal.SnapshotRef, config cluster.Conf
 		r.frozen = false
 		return
 	}
-	r.host.Write(&wal.Write{Partition: r.partition, Replica: r.id, Snapshot: ref, Done: func() {
+	r.host.Write(&wal.Write{Partition: r.partition, Replica: r.id, Snapshot: ref, ForceSync: files != nil, Done: func() {
 		r.host.Post(r, func() {
+			r.holdForSnapshot(ref.Index, files)
 			if !r.running() {
 				return
 			}
 			r.config, r.reported = config, config
-			r.endTailRecovery() // no other replica can supply lost entries
+			r.recovery.end() // no other replica can supply lost entries
 			r.frozen = false
 			r.restartRaft()
 		})

@@ -1,12 +1,15 @@
 package replica
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // Gate keeps the replicas of a partition within their memory and disk limits. Only the owner of the replica calls it.
@@ -30,6 +33,8 @@ type Admission struct {
 	Admitted, Refused, Waiting []*Request
 	// Bytes is the most that the admitted writes can add.
 	Bytes int64
+	// Growth limits the scripts among the admitted writes, unless its Bytes is 0.
+	Growth command.GrowthLimit
 }
 
 // collectBytes is how much a replica compacts in a tick while the node has too much garbage.
@@ -39,8 +44,12 @@ const collectBytes = 1 << 20
 type gateState struct {
 	gate     Gate // nil: no limits
 	pressure capacity.Pressure
+	live     int64 // as last reported
+	// hasDeleted is set if live includes deleted collections.
+	hasDeleted bool
 	// reserved has the bytes that were admitted for each batch that is not applied yet, oldest first.
 	reserved []reservation
+	growth   command.GrowthLimit // for the batch that is being built; see growth_limit.go
 	// postponed holds raft's apply messages that are waiting for memory. Raft stops producing them after maxApplyBytes.
 	postponed []*raftpb.Message
 	accepted  int64       // bytes of a leader's entries that were stepped in this round
@@ -55,26 +64,26 @@ type reservation struct {
 // acceptEntries reserves log space for the leader's entries and reports whether it succeeded. If not, the follower
 // drops the message as if the network had lost it: the leader resends the entries, and its heartbeats still advance the
 // commit index.
-func (m *gateState) acceptEntries(entries []*raftpb.Entry) bool {
-	if m.gate == nil || len(entries) == 0 {
+func (g *gateState) acceptEntries(entries []*raftpb.Entry) bool {
+	if g.gate == nil || len(entries) == 0 {
 		return true
 	}
 	bytes := int64(0)
 	for _, e := range entries {
 		bytes += int64(len(e.GetData()))
 	}
-	if !m.gate.ReserveLog(bytes) {
+	if !g.gate.ReserveLog(bytes) {
 		return false
 	}
-	m.accepted += bytes
+	g.accepted += bytes
 	return true
 }
 
 // releaseEntries ends the reservations of acceptEntries. The log counts the entries itself from the end of this round.
-func (m *gateState) releaseEntries() {
-	if m.accepted > 0 {
-		m.gate.ReleaseLog(m.accepted)
-		m.accepted = 0
+func (g *gateState) releaseEntries() {
+	if g.accepted > 0 {
+		g.gate.ReleaseLog(g.accepted)
+		g.accepted = 0
 	}
 }
 
@@ -86,10 +95,14 @@ func (q *queue) hasWrites() bool {
 
 // admitByCapacity returns the writes that the gate admits. The others are refused or requeued.
 func (r *Replica) admitByCapacity(writes []*Request) []*Request {
-	if r.limits.gate == nil || len(writes) == 0 {
+	if r.limits.gate == nil {
+		return writes
+	}
+	if writes = r.holdBehindScripts(writes); len(writes) == 0 {
 		return writes
 	}
 	a := r.limits.gate.Admit(r, writes)
+	r.limits.growth = a.Growth
 	if len(a.Waiting) > 0 {
 		r.queue.putBack(a.Waiting)
 	} else if len(a.Admitted) == 0 && r.queue.hasWrites() {
@@ -104,6 +117,7 @@ func (r *Replica) admitByCapacity(writes []*Request) []*Request {
 
 // releaseUnproposed ends the reservation for a batch that did not become an entry.
 func (r *Replica) releaseUnproposed() {
+	r.limits.growth = command.GrowthLimit{}
 	if n := len(r.limits.reserved); n > 0 && r.limits.reserved[n-1].sequence > r.proposals.sequence {
 		r.limits.reserved = r.limits.reserved[:n-1]
 		r.reportUsage()
@@ -117,12 +131,11 @@ func (r *Replica) reportUsage() {
 	if m.gate == nil || r.rn == nil {
 		return
 	}
-	st := r.store.Load()
-	st.RLock()
-	u := st.Usage()
-	st.RUnlock()
+	var u store.Usage
+	r.State().View(func(st *store.Store) { u, m.hasDeleted = st.Usage(), st.HasGarbageTrees() })
+	m.live = u.Live
 	size := capacity.Replica{
-		Partition: r.partition, Data: u.Data, Live: u.Live, Leader: r.leading && r.appliedTerm == r.raftTerm,
+		Partition: r.partition, Data: u.Data, Cold: u.Cold, Live: u.Live, Leader: r.leading && r.appliedTerm == r.raftTerm,
 		Member: r.state == cluster.ReplicaRunning || r.state == cluster.ReplicaEmpty,
 		Splits: r.shape.Splits, Estimated: u.Estimated,
 	}
@@ -137,19 +150,23 @@ func (r *Replica) reportUsage() {
 	}
 	m.pressure = m.gate.Account(size, capacity.Garbage{Bytes: u.Garbage, Frozen: u.Frozen, Compactable: u.Compactable})
 	if m.pressure.Divisor != u.Divisor {
-		st.Lock()
-		st.LimitGarbage(m.pressure.Divisor)
-		st.Unlock()
+		r.State().Update(func(st *store.Store) { st.LimitGarbage(m.pressure.Divisor) })
+	}
+}
+
+// reportApplied is reportUsage after an entry. It first frees the collections that the entry deleted, unless they are huge. Background
+// reclamation can fall behind on a busy node, and until it is done they reduce the room for writes, scripts and replies.
+func (r *Replica) reportApplied() {
+	if r.reportUsage(); r.limits.hasDeleted {
+		r.State().FreeSomeDeleted()
+		r.reportUsage()
 	}
 }
 
 // collectGarbage compacts the store without writes if the node needs that. It runs with every tick.
 func (r *Replica) collectGarbage() {
 	if r.limits.pressure.Collect {
-		st := r.store.Load()
-		st.Lock()
-		st.Compact(collectBytes)
-		st.Unlock()
+		r.State().Update(func(st *store.Store) { st.Compact(collectBytes) })
 	}
 	r.reportUsage()
 }
@@ -164,13 +181,23 @@ func (r *Replica) applyOrPostpone(m *raftpb.Message) {
 // overwrites would exceed the node's limit. It still appends and acknowledges entries, so the group is not delayed.
 func (r *Replica) applyPostponed() {
 	for m := &r.limits; len(m.postponed) > 0 && r.running(); {
-		if r.isLoading() || m.gate != nil && !r.leading && r.unsupported == "" && !m.gate.MayApply(r) {
+		if r.isLoading() || r.waitsForTier() || m.gate != nil && !r.leading && r.unsupported == "" && !m.gate.MayApply(r) {
 			return
 		}
 		next := m.postponed[0]
 		n := copy(m.postponed, m.postponed[1:])
 		m.postponed[n], m.postponed = nil, m.postponed[:n]
-		if !r.apply(next.GetEntries()) {
+		ok, waits := r.applyInTurn(next)
+		if r.tier.fetching {
+			for waits = true; next.GetEntries()[0].GetIndex() <= r.applied; {
+				next.Entries = next.GetEntries()[1:]
+			}
+		}
+		if waits {
+			m.postponed = slices.Insert(m.postponed, 0, next)
+			return
+		}
+		if !ok {
 			r.unapplied = append(r.unapplied, next.GetResponses()...)
 			continue
 		}

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,6 +40,27 @@ func TestFollowerAcknowledgesWhileApplyIsPostponed(t *testing.T) {
 	require.Equal(t, "$2\r\nab\r\n", s.read(1000, "GET", "k"))
 }
 
+func TestLaggingFollowerCatchesUpBeforeItsSnapshot(t *testing.T) {
+	s, gate := newHarness(t), &tightGate{}
+	s.r.limits.gate = gate
+	compact := func() {
+		s.r.CompactIfCaughtUp()
+		s.r.Tick()
+		s.sync()
+	}
+	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.sync()
+	gate.pinned = true
+	s.step(2, appendMsg(5, initialIndex+2, 5, batch(2, 2, 1000, "APPEND", "k", "b")))
+	s.sync()
+	compact()
+	require.Zero(t, s.compactionsEnded)
+	gate.pinned = false
+	s.round()
+	compact()
+	require.EqualValues(t, initialIndex+3, s.r.log.Snapshot().Index)
+}
+
 func TestFollowerDropsEntriesWhenLogIsFull(t *testing.T) {
 	s, gate := newHarness(t), &tightGate{logFull: true}
 	s.r.limits.gate = gate
@@ -50,6 +73,18 @@ func TestFollowerDropsEntriesWhenLogIsFull(t *testing.T) {
 	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
 	require.Equal(t, "$1\r\na\r\n", s.read(1000, "GET", "k"))
+}
+
+func TestDeletedCollectionIsFreedBeforeTheReply(t *testing.T) {
+	s := newSingleVoterHarness(t)
+	s.r.limits.gate = &tightGate{}
+	s.submit(append([]string{"RPUSH", "list"}, slices.Repeat([]string{strings.Repeat("v", 4<<10)}, 500)...)...)
+	s.sync()
+	require.Greater(t, s.r.limits.live, int64(2e6))
+	c := s.submit("DEL", "list")
+	s.sync()
+	s.requireOutcome(Done, c)
+	require.Less(t, s.r.limits.live, int64(2e5))
 }
 
 // slowHost runs background work only when the test says so.
@@ -70,7 +105,7 @@ func TestLowMemorySnapshotDropsOldStateFirst(t *testing.T) {
 	host := &slowHost{harness: s}
 	s.r.host, s.r.limits.gate = host, &tightGate{}
 	s.receive(leader)
-	require.Zero(t, s.r.Store().Len(), "the old state is gone before the new one is loaded")
+	require.Zero(t, s.r.State().Len(), "the old state is gone before the new one is loaded")
 
 	index := s.r.applied
 	s.step(2, appendMsg(5, index, 5, batch(2, 3, 1000, "APPEND", "k", "er")))
@@ -89,4 +124,38 @@ func TestLowMemorySnapshotDropsOldStateFirst(t *testing.T) {
 	s.sync()
 	require.True(t, s.r.ReadAny(get))
 	require.Equal(t, "$5\r\nnewer\r\n", string(get.Call.Out.Buf))
+}
+
+// A parent retains its log until its child has stored a snapshot, and a frozen child may never write one itself.
+func TestInstalledSnapshotIsReportedAsStored(t *testing.T) {
+	s, leader := newHarness(t), newHarness(t)
+	leader.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "v")))
+	leader.sync()
+	s.receive(leader)
+	require.Equal(t, 1, s.r.State().Len())
+	require.Equal(t, 1, s.snapshotsStored)
+}
+
+func TestCatchUpStaysWithinTheSendWindow(t *testing.T) {
+	const entryBytes, window = 256 << 10, 2 << 20
+	s := newHarness(t)
+	s.sendWindow = window
+	s.crash()
+	term := s.lead()
+	from := s.r.log.LastIndex()
+	for range 3 * window / entryBytes {
+		s.submit("SET", "k", strings.Repeat("v", entryBytes))
+		s.sync()
+		s.ack(2)
+	}
+	s.take(raftpb.MsgApp)
+	s.step(3, &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), Term: &term, Index: &from})
+	sent := 0
+	for _, m := range s.take(raftpb.MsgApp) {
+		for _, e := range m.GetEntries() {
+			sent += len(e.GetData())
+		}
+	}
+	require.GreaterOrEqual(t, sent, window)
+	require.LessOrEqual(t, sent, window+maxMessageBytes)
 }

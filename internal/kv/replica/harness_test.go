@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
@@ -33,8 +34,13 @@ type harness struct {
 	finished map[*Request]Outcome
 
 	compacting, compactionsEnded int // other replicas' running compactions; calls of EndCompaction
+	snapshotsStored              int
 
 	allowQuarantine bool // quarantine does not fail the test
+
+	// For the next start.
+	replayOrder *ReplayOrder
+	sendWindow  uint64
 }
 
 // newHarness starts voter 1 of three on an empty log.
@@ -53,44 +59,45 @@ func newHarnessWithVoters(t *testing.T, voters []cluster.Replica) *harness {
 	return s
 }
 
-func (s *harness) openLog() *wal.Recovery {
+func (hs *harness) openLog() *wal.Recovery {
 	l, found, err := wal.Open(wal.Options{
-		FS: s.fs, Dir: "/log", NodeID: "a", SegmentBytes: 1 << 20, Logger: slog.New(slog.DiscardHandler),
-		Clock: func() time.Time { return time.Unix(0, s.clock.mono) }, Manual: func(work func() time.Duration) { s.work = work },
+		FS: hs.fs, Dir: "/log", NodeID: "a", SegmentBytes: 1 << 20, Logger: slog.New(slog.DiscardHandler),
+		Clock: func() time.Time { return time.Unix(0, hs.clock.mono) }, Manual: func(work func() time.Duration) { hs.work = work },
 	})
-	require.NoError(s.t, err)
-	s.log = l
+	require.NoError(hs.t, err)
+	hs.log = l
 	return found
 }
 
-func (s *harness) start(found *wal.Replica) {
+func (hs *harness) start(found *wal.Replica) {
 	var err error
-	s.r, err = New(Options{
-		Partitions: 1, ID: 1, Node: "a", Host: s, Clock: s.clock, Log: s.log.Group(0), FS: s.fs, SnapshotDir: "/log/snapshots",
-		Logger: slog.New(slog.DiscardHandler), Timing: DefaultTiming(), Settings: cluster.DefaultSettings(),
+	hs.r, err = New(Options{
+		Partitions: 1, ID: 1, Node: "a", Host: hs, Clock: hs.clock, Log: hs.log.Group(0), FS: hs.fs, SnapshotDir: "/log/snapshots",
+		Logger: slog.New(slog.DiscardHandler), Timing: DefaultTiming(), Settings: cluster.DefaultSettings(), Commands: catalog.Commands,
+		ReplayOrder: hs.replayOrder, SendWindow: hs.sendWindow,
 	}, found)
-	require.NoError(s.t, err)
+	require.NoError(hs.t, err)
 }
 
 // crash simulates a power loss and restarts the replica from stable storage.
-func (s *harness) crash() {
-	s.fs = s.fs.Crash(0, 0)
-	s.sent, s.posted = nil, nil
-	s.start(s.openLog().Replicas[0])
+func (hs *harness) crash() {
+	hs.fs = hs.fs.Crash(0, 0)
+	hs.sent, hs.posted = nil, nil
+	hs.start(hs.openLog().Replicas[0])
 }
 
 // round runs the replica until it is idle or waiting for the log.
-func (s *harness) round() {
+func (hs *harness) round() {
 	for {
-		s.r.Flush()
-		if s.r.state == cluster.ReplicaQuarantined && !s.allowQuarantine {
-			require.Fail(s.t, "refused", s.r.reason)
+		hs.r.Flush()
+		if hs.r.state == cluster.ReplicaQuarantined && !hs.allowQuarantine {
+			require.Fail(hs.t, "refused", hs.r.reason)
 		}
-		if len(s.posted) == 0 {
+		if len(hs.posted) == 0 {
 			return
 		}
-		posted := s.posted
-		s.posted = nil
+		posted := hs.posted
+		hs.posted = nil
 		for _, fn := range posted {
 			fn()
 		}
@@ -98,155 +105,159 @@ func (s *harness) round() {
 }
 
 // sync syncs the log and runs the completions.
-func (s *harness) sync() {
-	s.round()
-	s.work()
-	s.round()
+func (hs *harness) sync() {
+	hs.round()
+	hs.work()
+	hs.round()
 }
 
 // step delivers a message from a voter and runs a round.
-func (s *harness) step(from uint64, m *raftpb.Message) {
-	s.stepStamped(from, Message{Raft: m})
+func (hs *harness) step(from uint64, m *raftpb.Message) {
+	hs.stepStamped(from, Message{Raft: m})
 }
 
-func (s *harness) stepStamped(from uint64, m Message) {
+func (hs *harness) stepStamped(from uint64, m Message) {
 	m.Raft.From, m.Raft.To = new(from), new(uint64(1))
-	s.r.Step(cluster.NodeID(rune('a'+from-1)), m)
-	s.round()
+	hs.r.Step(cluster.NodeID(rune('a'+from-1)), m)
+	hs.round()
 }
 
-// take clears the sent messages and returns those of the given type.
-func (s *harness) take(typ raftpb.MessageType) []*raftpb.Message {
+// take clears the sent messages and returns the ones that have the given type.
+func (hs *harness) take(typ raftpb.MessageType) []*raftpb.Message {
 	var out []*raftpb.Message
-	for _, m := range s.sent {
+	for _, m := range hs.sent {
 		if m.GetType() == typ {
 			out = append(out, m)
 		}
 	}
-	s.sent = nil
+	hs.sent = nil
 	return out
 }
 
 // lead makes the replica leader, with its first entry committed.
-func (s *harness) lead() (term uint64) {
-	term = s.elect()
-	s.ack(2)
-	require.True(s.t, s.r.leading && s.r.appliedTerm == term, "leads, and has applied an entry of its term")
+func (hs *harness) lead() (term uint64) {
+	term = hs.elect()
+	hs.ack(2)
+	require.True(hs.t, hs.r.leading && hs.r.appliedTerm == term, "become leader and apply an entry of the new term")
 	return term
 }
 
 // elect makes the replica leader.
-func (s *harness) elect() (term uint64) {
-	require.NoError(s.t, s.r.rn.Campaign())
-	s.sync()
-	term = s.r.rn.BasicStatus().GetTerm()
-	majority := s.r.config.Voters[1 : len(s.r.config.Voters)/2+1]
+func (hs *harness) elect() (term uint64) {
+	require.NoError(hs.t, hs.r.rn.Campaign())
+	hs.sync()
+	term = hs.r.rn.BasicStatus().GetTerm()
+	majority := hs.r.config.Voters[1 : len(hs.r.config.Voters)/2+1]
 	for _, v := range majority {
-		s.step(v.ID, &raftpb.Message{Type: raftpb.MsgPreVoteResp.Enum(), Term: new(term + 1)})
+		hs.step(v.ID, &raftpb.Message{Type: raftpb.MsgPreVoteResp.Enum(), Term: new(term + 1)})
 	}
-	s.sync()
-	term = s.r.rn.BasicStatus().GetTerm()
+	hs.sync()
+	term = hs.r.rn.BasicStatus().GetTerm()
 	for _, v := range majority {
-		s.step(v.ID, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), Term: new(term)})
+		hs.step(v.ID, &raftpb.Message{Type: raftpb.MsgVoteResp.Enum(), Term: new(term)})
 	}
-	s.sync()
+	hs.sync()
 	return term
 }
 
 // ack delivers a voter's acknowledgement of all entries.
-func (s *harness) ack(voter uint64) {
-	s.step(voter, &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), Term: new(s.r.raftTerm), Index: new(s.r.log.LastIndex())})
-	s.sync()
+func (hs *harness) ack(voter uint64) {
+	hs.step(voter, &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), Term: new(hs.r.raftTerm), Index: new(hs.r.log.LastIndex())})
+	hs.sync()
 }
 
 // submit queues a command with a deadline of one second.
-func (s *harness) submit(args ...string) *Request { return s.submitForwarded(nil, args...) }
-
-// submitForwarded is like submit, for a forwarded write.
-func (s *harness) submitForwarded(sent *Forwarding, args ...string) *Request {
+func (hs *harness) submit(args ...string) *Request {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
 		raw[i] = []byte(a)
 	}
 	spec := catalog.Commands.Executable(raw)
-	require.NotNil(s.t, spec)
-	c := &Request{Call: command.NewCall(spec, raw, 2), Deadline: s.clock.mono + time.Second.Nanoseconds(), Forwarding: sent}
-	s.r.Submit(c)
-	s.round()
+	require.NotNil(hs.t, spec)
+	c := &Request{Call: command.NewCall(spec, raw, 2), Deadline: hs.clock.mono + time.Second.Nanoseconds()}
+	hs.r.Submit(c)
+	hs.round()
 	return c
 }
 
 // requireOutcome fails unless the request finished with the given outcome.
-func (s *harness) requireOutcome(want Outcome, c *Request) {
-	s.t.Helper()
-	got, done := s.finished[c]
-	require.True(s.t, done, "%q is not finished", c.Call.Args)
-	require.Equal(s.t, want, got, "%q", c.Call.Args)
+func (hs *harness) requireOutcome(want Outcome, c *Request) {
+	hs.t.Helper()
+	got, done := hs.finished[c]
+	require.True(hs.t, done, "%q is not finished", c.Call.Args)
+	require.Equal(hs.t, want, got, "%q", c.Call.Args)
 }
 
-func (s *harness) requirePending(c *Request) {
-	s.t.Helper()
-	require.NotContains(s.t, s.finished, c, "%q is finished", c.Call.Args)
+func (hs *harness) requirePending(c *Request) {
+	hs.t.Helper()
+	require.NotContains(hs.t, hs.finished, c, "%q is finished", c.Call.Args)
 }
 
 // read runs a read against the replica's store at time now, in Unix milliseconds.
-func (s *harness) read(now int64, args ...string) string {
+func (hs *harness) read(now int64, args ...string) string {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
 		raw[i] = []byte(a)
 	}
 	c := command.NewCall(catalog.Commands.Executable(raw), raw, 2)
-	s.r.contexts.Read(c, s.r.store.Load(), now, 0, 1, ring.Spread)
+	hs.r.State().Read(c, now, 0, 1, ring.Spread)
 	return string(c.Out.Buf)
 }
 
+// hash returns the hash of the replica's store.
+func (hs *harness) hash() (hash uint64) {
+	hs.r.State().View(func(st *store.Store) { hash = st.Hash() })
+	return hash
+}
+
 // Send implements Host.
-func (s *harness) Send(_ cluster.NodeID, _ uint32, m Message) {
-	s.sent = append(s.sent, m.Raft)
+func (hs *harness) Send(_ cluster.NodeID, _ uint32, m Message) {
+	hs.sent = append(hs.sent, m.Raft)
 	if m.Deferrable {
-		s.deferred = append(s.deferred, m.Raft.GetTo())
+		hs.deferred = append(hs.deferred, m.Raft.GetTo())
 	}
 }
 
 // SendSnapshot implements Host.
-func (s *harness) SendSnapshot(_ cluster.NodeID, _ SnapshotHeader, body io.ReadCloser, done func(error)) {
+func (hs *harness) SendSnapshot(_ cluster.NodeID, _ SnapshotHeader, body io.ReadCloser, done func(error)) {
 	body.Close()
 	done(io.ErrClosedPipe)
 }
 
 // Write implements Host.
-func (s *harness) Write(w *wal.Write) { s.log.Append(w) }
+func (hs *harness) Write(w *wal.Write) { hs.log.Append(w) }
 
 // Post implements Host.
-func (s *harness) Post(_ *Replica, fn func()) { s.posted = append(s.posted, fn) }
+func (hs *harness) Post(_ *Replica, fn func()) { hs.posted = append(hs.posted, fn) }
 
 // Wake implements Host.
-func (s *harness) Wake(*Replica) {}
+func (hs *harness) Wake(*Replica) {}
 
 // Background implements Host.
-func (s *harness) Background(fn func()) { fn() }
+func (hs *harness) Background(fn func()) { fn() }
 
 // BeginCompaction implements Host.
-func (s *harness) BeginCompaction() bool { return s.compacting == 0 }
+func (hs *harness) BeginCompaction() bool { return hs.compacting == 0 }
 
 // EndCompaction implements Host.
-func (s *harness) EndCompaction() { s.compactionsEnded++ }
+func (hs *harness) EndCompaction() { hs.compactionsEnded++ }
 
 // Pace implements Host.
-func (s *harness) Pace(int) (rest func()) { return func() {} }
+func (hs *harness) Pace(int) (rest func()) { return func() {} }
 
 // Finish implements Host.
-func (s *harness) Finish(c *Request, o Outcome) { s.finished[c] = o }
+func (hs *harness) Finish(c *Request, o Outcome) { hs.finished[c] = o }
 
 // Publish implements Host.
-func (s *harness) Publish([]command.Message) {}
+func (hs *harness) Publish([]command.Message) {}
 
 // LeadershipChanged implements Host.
-func (s *harness) LeadershipChanged(*Replica) {}
+func (hs *harness) LeadershipChanged(*Replica) {}
 
 // Changed implements Host.
-func (s *harness) Changed(*Replica) {}
+func (hs *harness) Changed(*Replica) {}
 
-func (s *harness) StartChild(*Child)        {}
-func (s *harness) SnapshotStored(*Replica)  {}
-func (s *harness) Lost(cluster.NodeID) bool { return false }
+func (hs *harness) StartChild(*Child)        {}
+func (hs *harness) SnapshotStored(*Replica)  { hs.snapshotsStored++ }
+func (hs *harness) Lost(cluster.NodeID) bool { return false }
+func (hs *harness) Format() int              { return 0 }

@@ -7,7 +7,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
@@ -15,51 +14,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
-
-// Outcome is the result of submitting a request.
-type Outcome uint8
-
-// The outcomes.
-const (
-	// Done means that the command was executed and the reply is set.
-	Done Outcome = iota
-	// NotExecuted means that the command was not executed and never will be.
-	NotExecuted
-	// Unknown means that the command may have been executed, or may be later.
-	Unknown
-	// Waiting means that a blocking command is now blocked at this replica. A final outcome follows.
-	Waiting
-)
-
-// Request is a command call with its routing state.
-type Request struct {
-	Call      *command.Call
-	Partition uint32
-	// Deadline is the monotonic time at which the caller stops waiting.
-	Deadline int64
-	// Waited is set if the request was delayed because its partition had no known leader.
-	Waited bool
-	// Origin, Sequence and LastNode, the node that the request was last sent to, are for the host's use.
-	Origin   any
-	Sequence uint64
-	LastNode cluster.NodeID
-	// Peer is the node that forwarded the call; empty if its client is connected to this one.
-	Peer cluster.NodeID
-	// PollUntil is the monotonic time until which the host may hold a long poll that has no result yet. It is 0 until
-	// the read has run once.
-	PollUntil int64
-	// Wait is set for a blocking command.
-	Wait *Wait
-	// Forwarding is set for a write that was forwarded from or to another node.
-	Forwarding *Forwarding
-	// Published is set if a script in the call published messages. The host receives them before Finish.
-	Published bool
-	// Delay is for the Gate's use. It tracks how long the write has waited for capacity.
-	Delay capacity.Delay
-}
-
-// IsWrite reports whether the command goes through the log.
-func (r *Request) IsWrite() bool { return r.Call.Spec.IsWrite() }
 
 // Message is a Raft message with the timestamps that leases need.
 type Message struct {
@@ -81,6 +35,8 @@ type SnapshotHeader struct {
 	Term      uint64 // of the entry at Index
 	Index     uint64
 	Meta      SnapshotMeta
+	History   []byte // see store.Store.ExportHistory; it is not stored
+	Cold      bool   // most of the data is in the sender's value files
 }
 
 // Host is the environment in which a replica runs. No method blocks. Unless noted otherwise, methods are called only by
@@ -124,6 +80,8 @@ type Host interface {
 	SnapshotStored(r *Replica)
 	// Lost reports whether a node's volume is known to be permanently lost.
 	Lost(node cluster.NodeID) bool
+	// Format returns the latest batch format that all nodes support, or 0 if that is not known.
+	Format() int
 }
 
 // Clock provides monotonic and wall time.
@@ -161,9 +119,17 @@ type Options struct {
 	Node      cluster.NodeID
 	Host      Host
 	Gate      Gate // nil: no limits
-	Clock     Clock
-	Log       *wal.Group
-	FS        vfs.FS
+	// Tiering is nil if the node has no value files.
+	Tiering Tiering
+	// ReplayOrder is shared by the replicas of a node. It may be nil.
+	ReplayOrder *ReplayOrder
+	// Commands holds the commands that the log may contain.
+	Commands *command.Table
+	// Hooks creates the components that run on the leader. It may be nil.
+	Hooks func(*Leader) Hooks
+	Clock Clock
+	Log   *wal.Group
+	FS    vfs.FS
 	// SnapshotDir is where snapshot files go.
 	SnapshotDir string
 	// Seed seeds the store's hash function. It is the same on all replicas of a partition.
@@ -172,6 +138,8 @@ type Options struct {
 	Timing Timing
 	// HistoryBytes is the size of the change history kept for watches.
 	HistoryBytes int
+	// SendWindow limits the bytes of entries that a leader sends to a follower before they are acknowledged. 0 means MaxSendWindow.
+	SendWindow uint64
 	// State is the already loaded content of the log's latest snapshot. If nil, the snapshot is read from disk.
 	State *store.Store
 	// Child is set if the replica was just created by a split.

@@ -17,6 +17,8 @@ type InitialState struct {
 	Newest int64
 	// Hash is the hash of the store.
 	Hash string
+	// Shape is set for a partition of a standby, which continues a partition of its primary.
+	Shape *Shape
 }
 
 // createRecord is the payload of the log record that creates a replica.
@@ -35,7 +37,7 @@ func CreateWithState(partition uint32, id uint64, voters []cluster.Replica, b *I
 	}
 	config := InitialConfig(voters)
 	w.Snapshot.File, w.Snapshot.Size, w.Snapshot.CRC = b.File, b.Size, b.CRC
-	if w.Snapshot.Meta, err = json.Marshal(SnapshotMeta{Config: config, Newest: b.Newest}); err != nil {
+	if w.Snapshot.Meta, err = json.Marshal(SnapshotMeta{Config: config, Newest: b.Newest, Shape: b.Shape}); err != nil {
 		return nil, err
 	}
 	w.Create, err = json.Marshal(createRecord{Config: config, Hash: b.Hash})

@@ -68,14 +68,21 @@ func (l *lease) stillValid(c leaseCheck, monotonic, wall int64) bool {
 	return monotonic < l.until.Load() && !l.clockJumped(monotonic, wall) && l.generation.Load() == c.generation
 }
 
+// isValid reports whether the lease is valid now.
+func (l *lease) isValid(clock Clock) bool {
+	monotonic, wall := readBoth(clock)
+	check, ok := l.begin(monotonic)
+	return ok && l.stillValid(check, monotonic, wall)
+}
+
 // wallMillis converts a monotonic time to wall time, using the offset measured on the last tick.
 func (l *lease) wallMillis(monotonic int64) int64 { return (monotonic + l.wallOffset.Load()) / 1e6 }
 
 // clockJumped reports whether the clock offset has changed since the owner's last check, which means that the monotonic
 // clock may have stopped. Both directions count, because the wall clock may also have been set back.
 func (l *lease) clockJumped(monotonic, wall int64) bool {
-	apart := time.Duration(wall - monotonic - l.wallOffset.Load())
-	return apart.Abs() > clockJumpTolerance
+	drift := time.Duration(wall - monotonic - l.wallOffset.Load())
+	return drift.Abs() > clockJumpTolerance
 }
 
 func (l *lease) revoke() {

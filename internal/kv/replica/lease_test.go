@@ -30,12 +30,12 @@ func newTestLeader(config cluster.Config) (*Replica, *manualClock) {
 func TestLeaseNeedsQuorumAndExpiresBeforeVotes(t *testing.T) {
 	r, c := newTestLeader(threeVoters())
 	r.renewLease(c.mono)
-	require.False(t, c.leaseValid(r), "nobody has answered")
+	require.False(t, c.leaseValid(r), "no voter has responded")
 
 	sent := c.mono
 	c.advance(200 * time.Millisecond) // response latency
 	r.acknowledge(2, sent)
-	require.True(t, c.leaseValid(r), "two of three have answered")
+	require.True(t, c.leaseValid(r), "two of three voters have responded")
 
 	// A voter may vote leaseDuration after it heard this leader, which was at sent or later. Its clock may run a tenth
 	// faster.
@@ -44,7 +44,7 @@ func TestLeaseNeedsQuorumAndExpiresBeforeVotes(t *testing.T) {
 	c.advance(fastest - time.Millisecond)
 	require.True(t, c.leaseValid(r))
 	c.advance(time.Millisecond)
-	require.False(t, c.leaseValid(r), "counted from when the heartbeat was sent, not from its answer")
+	require.False(t, c.leaseValid(r), "the lease starts when the heartbeat is sent, not at its response")
 }
 
 func TestJointLeaseNeedsBothQuorums(t *testing.T) {
@@ -76,7 +76,7 @@ func TestNoLeaseBeforeCurrentTermIsApplied(t *testing.T) {
 	r, c := newTestLeader(threeVoters())
 	r.appliedTerm = 2
 	r.acknowledge(2, c.mono)
-	require.False(t, c.leaseValid(r), "what the last leader acknowledged may not be applied yet")
+	require.False(t, c.leaseValid(r), "the previous leader's writes may not be applied yet")
 }
 
 func TestNoLeaseAfterTransferInSameTerm(t *testing.T) {
@@ -86,7 +86,7 @@ func TestNoLeaseAfterTransferInSameTerm(t *testing.T) {
 	r.lease.revoke()
 	c.advance(time.Millisecond)
 	r.acknowledge(3, c.mono)
-	require.False(t, c.leaseValid(r), "the order to campaign may still be on its way")
+	require.False(t, c.leaseValid(r), "MsgTimeoutNow may still be in flight")
 }
 
 func TestLeaseChangeInvalidatesRead(t *testing.T) {
@@ -118,14 +118,14 @@ func TestLeaseEndsDuringSuspend(t *testing.T) {
 
 	c.slept -= time.Minute.Nanoseconds()
 	monotonic, wall := c.Both()
-	require.False(t, r.lease.stillValid(check, monotonic, wall), "also if the clock was put back meanwhile")
+	require.False(t, r.lease.stillValid(check, monotonic, wall), "even if the clock was set back in the meantime")
 	c.slept += (time.Minute + time.Second).Nanoseconds()
 	monotonic, wall = c.Both()
-	require.False(t, r.lease.stillValid(check, monotonic, wall), "as soon as it is awake")
+	require.False(t, r.lease.stillValid(check, monotonic, wall), "immediately after the resume")
 	r.checkClocks()
 	c.advance(time.Millisecond)
 	r.acknowledge(3, sent)
-	require.False(t, c.leaseValid(r), "an answer to what was sent before")
+	require.False(t, c.leaseValid(r), "a response to a heartbeat from before the suspend")
 	r.acknowledge(3, c.mono)
 	require.True(t, c.leaseValid(r))
 }

@@ -13,8 +13,8 @@ import (
 // These tests check the number of log writes and messages per entry.
 
 // durableCommit returns the commit index that the replica would find if it restarted now.
-func (s *harness) durableCommit() uint64 {
-	other := &harness{t: s.t, fs: s.fs.Crash(1, 0), clock: s.clock}
+func (hs *harness) durableCommit() uint64 {
+	other := &harness{t: hs.t, fs: hs.fs.Crash(1, 0), clock: hs.clock}
 	return other.openLog().Replicas[0].HardState.Commit
 }
 
@@ -30,7 +30,7 @@ func TestCommitIndexIsWrittenWithNextEntryOrTick(t *testing.T) {
 	require.EqualValues(t, 1, batches()-before, "one write for an entry and its commit")
 	s.submit("SET", "k", "w")
 	s.sync()
-	require.Equal(t, first, s.durableCommit(), "the second entry tells of the first")
+	require.Equal(t, first, s.durableCommit(), "the second entry carries the first one's commit")
 	s.ack(2)
 
 	before = batches()
@@ -38,21 +38,21 @@ func TestCommitIndexIsWrittenWithNextEntryOrTick(t *testing.T) {
 		s.r.Tick()
 		s.sync()
 	}
-	require.Equal(t, first+1, s.durableCommit(), "a tick tells of the last")
+	require.Equal(t, first+1, s.durableCommit(), "a tick sends the last commit")
 	require.EqualValues(t, 1, batches()-before, "once")
 }
 
 // commitOf returns the last commit index sent to a voter since the previous take, and requires that the appends carried
 // the given number of entries.
-func (s *harness) commitOf(voter uint64, entries int) (commit uint64) {
+func (hs *harness) commitOf(voter uint64, entries int) (commit uint64) {
 	got := 0
-	for _, m := range s.take(raftpb.MsgApp) {
+	for _, m := range hs.take(raftpb.MsgApp) {
 		if m.GetTo() == voter {
 			got += len(m.GetEntries())
 			commit = m.GetCommit()
 		}
 	}
-	require.Equal(s.t, entries, got)
+	require.Equal(hs.t, entries, got)
 	return commit
 }
 
@@ -70,13 +70,13 @@ func TestCommitIndexIsSentWithNextEntryOrTick(t *testing.T) {
 	require.Less(t, s.commitOf(2, 1), first, "no message for the commit alone")
 	s.submit("SET", "k", "w")
 	s.sync()
-	require.Equal(t, first, s.commitOf(2, 1), "the second entry tells of the first")
+	require.Equal(t, first, s.commitOf(2, 1), "the second entry carries the first one's commit")
 	s.ack(2)
 	s.ack(3)
 	require.Zero(t, s.commitOf(2, 0))
 	s.r.Tick()
 	s.sync()
-	require.Equal(t, first+1, s.commitOf(2, 0), "a tick tells of the last")
+	require.Equal(t, first+1, s.commitOf(2, 0), "a tick sends the last commit")
 	s.r.Tick()
 	s.sync()
 	require.Zero(t, s.commitOf(2, 0), "once")
@@ -128,7 +128,9 @@ func TestHeartbeatResponsesAreCoalesced(t *testing.T) {
 		if i == 0 {
 			answered-- // a stale response must not suppress the current one
 		}
-		s.r.Step("c", Message{Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: new(uint64(3)), To: new(uint64(1)), Term: new(answered)}})
+		s.r.Step("c", Message{
+			Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), From: new(uint64(3)), To: new(uint64(1)), Term: new(answered)},
+		})
 	}
 	s.round()
 	require.Len(t, s.take(raftpb.MsgApp), 1)

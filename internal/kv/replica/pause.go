@@ -6,6 +6,8 @@ import (
 	"io"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -24,7 +26,7 @@ import (
 //
 // The argument extends to reads from followers, which have nothing that is not in the leader's log.
 //
-// An in-flight cross-partition transaction completes before the freeze or is rejected; see drainTxnsDuringPause.
+// An in-flight cross-partition transaction completes before the freeze or is rejected; see drainTxns.
 //
 // Reads continue during a pause. A pause that is not ended times out, which invalidates it.
 
@@ -36,10 +38,11 @@ var (
 
 // writePause is a period during which the leader proposes no new writes.
 type writePause struct {
-	name  string
-	until int64                // monotonic
-	done  func(*Frozen, error) // nil once the state is frozen
-	split *pendingSplit        // set if the pause is for a split rather than a backup
+	name    string
+	until   int64                // monotonic
+	done    func(*Frozen, error) // nil once the state is frozen
+	noData  bool                 // see PauseAtPosition
+	reshape *reshape             // set if the pause is for a split or merge rather than a backup
 }
 
 // Frozen is a point-in-time snapshot of a partition. It pins memory until Release.
@@ -50,23 +53,52 @@ type Frozen struct {
 	Revision    uint64
 	Keys, Bytes uint64 // as in ReplicaStatus
 	Splits      int    // as in ReplicaStatus
-	snapshot    *store.Snapshot
+	Merge       uint64 // as in ReplicaStatus
+	// LayoutChange is the latest change of the database layout in the snapshot.
+	LayoutChange ring.LayoutChange
+	snapshot     *state.Snapshot
 }
 
 // WriteTo writes the state in the store's snapshot format. It may be called until Release.
 func (f *Frozen) WriteTo(w io.Writer) (int64, error) { return f.snapshot.WriteTo(w) }
 
+// Sort calls state.Snapshot.Sort.
+func (f *Frozen) Sort() {
+	if f.snapshot != nil {
+		f.snapshot.Sort()
+	}
+}
+
+// Detach calls state.Snapshot.Detach.
+func (f *Frozen) Detach() {
+	if f.snapshot != nil {
+		f.snapshot.Detach()
+	}
+}
+
+// Pinned calls state.Snapshot.Pinned.
+func (f *Frozen) Pinned() int64 {
+	if f.snapshot == nil {
+		return 0
+	}
+	return f.snapshot.Pinned()
+}
+
 // Open returns a reader for the state. Closing the reader releases f.
-func (f *Frozen) Open() io.ReadCloser { return newSnapshotBody(f.snapshot) }
+func (f *Frozen) Open() io.ReadCloser { return f.snapshot.Open() }
 
 // Release frees the pinned memory. The state must not be read afterwards.
-func (f *Frozen) Release() { f.snapshot.Release() }
+func (f *Frozen) Release() {
+	if f.snapshot != nil {
+		f.snapshot.Release()
+	}
+}
 
 // PauseWrites pauses writes until the monotonic time until at the latest. The owner calls done once, with the frozen
 // state or an error. The error is cluster.ErrNotLeader unless this replica is the leader and ready to serve.
 func (r *Replica) PauseWrites(name string, until int64, done func(*Frozen, error)) {
 	switch {
-	case !r.leading || !r.running() || r.appliedTerm != r.raftTerm || r.IsTransferringLeadership():
+	case !r.leading || !r.running() || r.appliedTerm != r.raftTerm || r.IsTransferringLeadership() || r.shape.Frozen != 0:
 		done(nil, fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader))
 	case r.writesPaused():
 		done(nil, fmt.Errorf("partition %d: %w", r.partition, errAlreadyPaused))
@@ -75,12 +107,19 @@ func (r *Replica) PauseWrites(name string, until int64, done func(*Frozen, error
 	}
 }
 
-// isComplete reports whether the state has been frozen or the split proposed.
-func (h *writePause) isComplete() bool {
-	if h.split != nil {
-		return h.split.isProposed()
+// PauseAtPosition is like PauseWrites, but takes no snapshot: the result has no data to read.
+func (r *Replica) PauseAtPosition(name string, until int64, done func(*Frozen, error)) {
+	if r.PauseWrites(name, until, done); r.pause != nil && r.pause.name == name {
+		r.pause.noData = true
 	}
-	return h.done == nil
+}
+
+// isComplete reports whether the state has been frozen or the split or merge proposed.
+func (p *writePause) isComplete() bool {
+	if p.reshape != nil {
+		return p.reshape.isProposed()
+	}
+	return p.done == nil
 }
 
 // writesPaused reports whether a write pause is in effect.
@@ -91,7 +130,8 @@ func (r *Replica) writesPaused() bool {
 
 // expirePause ends a pause that has timed out.
 func (r *Replica) expirePause() {
-	if r.pause != nil && !r.pause.split.isProposed() && r.clock.Monotonic() >= r.pause.until {
+	if r.pause != nil && !r.pause.reshape.isProposed() && r.clock.Monotonic() >= r.pause.until {
+		r.reshapes.retryAt = r.pause.until + reshapePauseTimeout.Nanoseconds()
 		r.endPause(errPauseEnded)
 	}
 }
@@ -103,33 +143,50 @@ func (r *Replica) endPause(err error) {
 		return
 	}
 	r.pause = nil
+	r.reshapes.isPaused.Store(false)
 	r.host.Wake(r)
 	if h.done != nil {
 		h.done(nil, fmt.Errorf("partition %d: %w", r.partition, err))
 	}
 }
 
-// advancePause runs at the end of a round. During a pause, it proposes the pending split, or freezes the state once all
+// drainTxns lets in-flight transactions finish during a write pause, so that the frozen state has no locks and contains
+// each transaction entirely or not at all. A pause for a split or merge is short, so once no locks are held all requests simply
+// wait.
+func (r *Replica) drainTxns() {
+	frozen := r.pause.isComplete()
+	if r.pause.reshape != nil && (frozen || r.pause.reshape.canPropose(r)) {
+		return
+	}
+	if ends := r.hooks.Locks.Drain(frozen); len(ends) > 0 {
+		r.proposeOrReturn(ends)
+	}
+}
+
+// advancePause runs at the end of a round. During a pause, it proposes the pending split or merge, or freezes the state once all
 // proposals are applied.
 func (r *Replica) advancePause() {
 	h := r.pause
 	if h == nil || h.isComplete() {
 		return
 	}
-	if h.split != nil {
-		if r.canSplit() {
-			r.proposeSplit(h.split)
+	if h.reshape != nil {
+		if h.reshape.canPropose(r) {
+			h.reshape.propose(r)
 		}
 		return
 	}
-	if r.applied != r.log.LastIndex() || r.proposals.unsynced > 0 || r.hasLocks() {
+	if r.applied != r.log.LastIndex() || r.proposals.unsynced > 0 || r.State().HasLocks() {
 		return
 	}
-	f := &Frozen{Partition: r.partition, Index: r.applied, Term: r.appliedTerm, Newest: r.lastBatchTime.Load(), Splits: r.shape.Splits}
-	st := r.store.Load()
-	st.Lock()
-	f.snapshot, f.Keys, f.Bytes, f.Revision = st.Snapshot(), uint64(st.Len()), uint64(st.Bytes()), st.Revision()
-	st.Unlock()
+	f := &Frozen{Partition: r.partition, Index: r.applied, Term: r.appliedTerm, Newest: r.time.latest.Load(), Splits: r.shape.Splits}
+	if f.Merge = r.shape.Merge; !h.noData {
+		f.snapshot = r.State().Snapshot()
+	}
+	r.State().View(func(st *store.Store) {
+		f.Keys, f.Bytes = uint64(st.Len()), uint64(st.Bytes()+st.ColdBytes())
+		f.Revision, f.LayoutChange = st.Revision(), st.LayoutChange()
+	})
 	done := h.done
 	h.done = nil
 	done(f, nil)
@@ -139,7 +196,7 @@ func (r *Replica) advancePause() {
 // a write between the freeze and this call.
 func (r *Replica) ResumeWrites(name string, onConfirm func(error)) {
 	h := r.pause
-	if h == nil || h.name != name || h.done != nil || h.split != nil {
+	if h == nil || h.name != name || h.done != nil || h.reshape != nil {
 		onConfirm(fmt.Errorf("partition %d: %w", r.partition, errPauseEnded))
 		return
 	}
@@ -158,9 +215,7 @@ func (r *Replica) CancelPause(name string) {
 // or on the fast path knows this already. Otherwise it asks a quorum: a voter that responds in this term has not voted
 // in a later one.
 func (r *Replica) confirmLeadership(onConfirm func(error)) {
-	monotonic, wall := readBoth(r.clock)
-	check, ok := r.lease.begin(monotonic)
-	if r.fastPath != nil || ok && r.lease.stillValid(check, monotonic, wall) {
+	if r.lease.isValid(r.clock) || r.fastPath != nil {
 		onConfirm(nil)
 		return
 	}

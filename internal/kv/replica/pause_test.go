@@ -22,22 +22,22 @@ type pauseResult struct {
 	confirmations []error
 }
 
-func (s *harness) pauseWrites(name string) *pauseResult {
+func (hs *harness) pauseWrites(name string) *pauseResult {
 	h := &pauseResult{}
-	s.r.PauseWrites(name, s.clock.mono+pauseTimeout.Nanoseconds(), func(f *Frozen, err error) { h.frozen, h.err = f, err })
-	s.round()
+	hs.r.PauseWrites(name, hs.clock.mono+pauseTimeout.Nanoseconds(), func(f *Frozen, err error) { h.frozen, h.err = f, err })
+	hs.round()
 	return h
 }
 
-func (s *harness) resumeWrites(name string, h *pauseResult) {
-	s.r.ResumeWrites(name, func(err error) { h.confirmations = append(h.confirmations, err) })
-	s.round()
+func (hs *harness) resumeWrites(name string, h *pauseResult) {
+	hs.r.ResumeWrites(name, func(err error) { h.confirmations = append(h.confirmations, err) })
+	hs.round()
 }
 
 // keys returns the number of keys in the frozen state.
-func (h *pauseResult) keys(t *testing.T) int {
+func (p *pauseResult) keys(t *testing.T) int {
 	var b bytes.Buffer
-	_, err := h.frozen.WriteTo(&b)
+	_, err := p.frozen.WriteTo(&b)
 	require.NoError(t, err)
 	st := store.New(0)
 	require.NoError(t, st.Restore(&b))
@@ -52,7 +52,7 @@ func TestFrozenStateIncludesOnlyInFlightWrites(t *testing.T) {
 	h := s.pauseWrites("cut")
 	after := s.submit("SET", "after", "v")
 	s.sync()
-	require.Nil(t, h.frozen, "a write is still under way")
+	require.Nil(t, h.frozen, "a write is still in flight")
 	s.ack(2)
 	s.requireOutcome(Done, before)
 	require.NotNil(t, h.frozen)
@@ -60,7 +60,7 @@ func TestFrozenStateIncludesOnlyInFlightWrites(t *testing.T) {
 	require.Equal(t, s.r.applied, h.frozen.Index)
 
 	s.sync()
-	require.Equal(t, s.r.applied, s.r.log.LastIndex(), "nothing is proposed in a hold")
+	require.Equal(t, s.r.applied, s.r.log.LastIndex(), "nothing is proposed during a pause")
 	s.requirePending(after)
 	s.resumeWrites("cut", h)
 	require.Equal(t, []error{nil}, h.confirmations, "it has a lease")
@@ -89,7 +89,7 @@ func TestResumeWithoutLeaseConfirmsLeadership(t *testing.T) {
 	s.resumeWrites("next", h)
 	s.step(3, &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Term: new(s.r.raftTerm + 1)})
 	require.Len(t, h.confirmations, 1)
-	require.ErrorIs(t, h.confirmations[0], cluster.ErrNotLeader, "another one leads: it may have taken writes before")
+	require.ErrorIs(t, h.confirmations[0], cluster.ErrNotLeader, "the new leader may already have accepted writes")
 }
 
 func TestPauseFailsOnTimeoutOrLeaderChange(t *testing.T) {
@@ -133,7 +133,7 @@ func TestPauseOnFastPath(t *testing.T) {
 	require.Equal(t, []error{nil}, h.confirmations)
 	s.sync()
 	s.requireOutcome(Done, after)
-	require.Equal(t, 2, h.keys(t), "and the first one")
+	require.Equal(t, 2, h.keys(t), "including the first key")
 }
 
 func TestPauseAndSplitAfterAbortedTransfer(t *testing.T) {

@@ -2,11 +2,14 @@ package replica
 
 import (
 	"maps"
+	"math"
 	"slices"
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 const (
@@ -32,7 +35,7 @@ type proposals struct {
 	unsynced   int
 	buffer     []*Request // reused for building a batch
 	requestIDs []byte     // encoded IDs of the batch's forwarded writes
-	// applied is the sequence number of the last own batch applied in this term. invalidatedBy is that of the last
+	// applied is the sequence number of the last own batch applied in this term. invalidatedBy is the number of the last
 	// batch that may remove state which shortened commands refer to; see shortened.
 	applied, invalidatedBy uint64
 }
@@ -41,6 +44,8 @@ type proposals struct {
 type proposal struct {
 	term  uint64
 	calls []*Request // nil where the caller has stopped waiting
+	// scripts holds the sources of the calls that may be deferred.
+	scripts sources
 }
 
 // Submit queues a request, whose outcome is reported through Host.Finish. It returns false and does nothing if the
@@ -61,12 +66,12 @@ func (r *Replica) Submit(c *Request) bool {
 	return true
 }
 
-// take removes a batch of writes from the queue, in order.
-func (q *queue) take(into []*Request) []*Request {
+// take removes a batch of writes from the queue, in order. If isLast is not nil, it may end the batch after any call.
+func (q *queue) take(into []*Request, isLast func(*command.Call) bool) []*Request {
 	q.Lock()
 	defer q.Unlock()
 	size, n := 0, 0
-	for n < len(q.writes) && (n == 0 || size < maxBatchBytes) {
+	for n < len(q.writes) && (n == 0 || size < maxBatchBytes && (isLast == nil || !isLast(q.writes[n-1].Call))) {
 		for _, a := range q.writes[n].Call.Args {
 			size += len(a) + 4
 		}
@@ -93,29 +98,41 @@ func (r *Replica) proposeQueued() {
 		}
 		return
 	}
-	if p.unsynced >= maxUnsynced || r.hasLockInFlight() {
+	if p.unsynced >= maxUnsynced || r.hooks.Locks.LockInFlight() {
 		return
 	}
 	if r.appliedTerm != r.raftTerm {
 		// Proposals of earlier terms may still fail (see failSupersededProposals), and entries of those terms may have
-		// timestamps ahead of the local clock (see nextBatchTime).
+		// timestamps ahead of the local clock (see logTime).
 		return
 	}
 	if r.writesPaused() {
-		r.drainTxnsDuringPause()
+		r.drainTxns()
 		return
 	}
-	if len(r.waiters.all) > 0 {
-		r.expireWaiters(r.clock.Monotonic())
-	}
-	if r.proposeExpiry() && r.fastPath != nil {
-		return // the fast path allows one entry in flight
-	}
-	p.buffer = r.queue.take(p.buffer)
-	if len(p.buffer) == 0 && len(r.waiters.ready) == 0 {
+	if access := r.State().Access(); access != store.Writable {
+		r.proposeWithoutClients(access)
 		return
 	}
-	calls := r.buildBatch(r.parkConflicting(r.admitByCapacity(r.rejectMisrouted(r.deduplicate(p.buffer)))))
+	for _, h := range r.hooks.All {
+		if r.shape.Frozen != 0 {
+			break // no key may change
+		}
+		if h.Prepare(); r.fastPath != nil && p.unsynced > 0 {
+			return // the hook proposed an entry, and the fast path allows only one in flight
+		}
+	}
+	p.buffer = r.takeBatch(p.buffer)
+	batch := p.buffer
+	if len(batch) > 0 {
+		// A retry of a write that was already executed must get its reply even if it would now be rejected.
+		batch = r.admitByCapacity(r.rejectMisrouted(r.hooks.Retries.Deduplicate(batch)))
+	}
+	for _, h := range r.hooks.All {
+		batch = h.Admit(batch)
+	}
+	calls := slices.Clone(batch)
+	clear(batch)
 	clear(p.buffer)
 	if len(calls) > 0 {
 		r.proposeOrReturn(calls)
@@ -126,12 +143,14 @@ func (r *Replica) proposeQueued() {
 // proposeOrReturn proposes calls as the next entry. If that fails, it rejects or requeues them.
 func (r *Replica) proposeOrReturn(calls []*Request) {
 	p := &r.proposals
+	scripts := r.limits.markDependents(calls)
 	if err := r.propose(calls); err != nil {
 		// The proposal was dropped without reaching the log: leadership was lost or is being transferred, or too much
 		// is uncommitted.
-		calls = r.waiters.retryWaiters(calls)
-		r.lockQueue.lockInFlight = false
-		r.requeueParked()
+		for _, h := range r.hooks.All {
+			calls = h.Dropped(calls)
+		}
+		r.reads.requeueParked(&r.queue)
 		if len(p.pending) == 0 {
 			r.finishAll(calls, NotExecuted)
 			r.rejectQueuedWrites() // they must not overtake calls
@@ -141,7 +160,7 @@ func (r *Replica) proposeOrReturn(calls []*Request) {
 		return
 	}
 	p.sequence++
-	p.pending[p.sequence] = &proposal{term: r.raftTerm, calls: calls}
+	p.pending[p.sequence] = &proposal{term: r.raftTerm, calls: calls, scripts: scripts}
 }
 
 // close makes Submit reject further requests.
@@ -161,25 +180,42 @@ func (r *Replica) propose(calls []*Request) error {
 		return err
 	}
 	// Set this before reading the clock, so that a read that does not see it started before the batch's time.
-	r.reads.inFlightSince.CompareAndSwap(0, max(r.lastBatchTime.Load(), 1))
+	r.reads.inFlightSince.CompareAndSwap(0, max(r.time.latest.Load(), 1))
 	buf := payloads.Get().(*[]byte)
-	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, r.nextBatchTime())
+	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, r.time.next())
 	format := 1
 	if len(names) > 0 {
 		payload, format = command.AppendRequestIDs(payload, names)
+	}
+	if r.limits.growth.Bytes > 0 {
+		payload, format = r.limits.growth.AppendTo(payload)
 	}
 	for _, c := range calls {
 		payload = command.AppendCommand(payload, r.shortened(c))
 		format = max(format, c.Call.Spec.NeededFormat(c.Call.Args))
 	}
-	command.SetFormat(payload, format)
+	command.SetFormat(payload, r.batchFormat(format))
+	if format >= formats.CompressedBatches && slices.ContainsFunc(calls, isTxnStep) {
+		payload = command.CompressBatch(payload)
+	}
 	err = r.replicate(payload)
-	if cap(payload) <= maxBatchBytes {
+	if cap(payload) <= 2*maxBatchBytes { // a full batch ends after maxBatchBytes
 		*buf = payload
 		payloads.Put(buf)
 	}
 	return err
 }
+
+// batchFormat returns the format of a new batch whose commands need the given one. A format also corrects the behavior of older commands
+// (see command.Context.Allows), and that must not depend on the other commands of their batch.
+func (r *Replica) batchFormat(needed int) int {
+	if allowed := min(r.host.Format(), formats.Latest); allowed >= formats.UniformBatches {
+		return max(needed, allowed)
+	}
+	return needed
+}
+
+func isTxnStep(c *Request) bool { return c.Call.Spec.Step != command.NoStep }
 
 // shortened returns the arguments to log for c, omitting data that the state already has. Nothing is omitted while an
 // in-flight batch may remove that data.
@@ -188,10 +224,9 @@ func (r *Replica) shortened(c *Request) [][]byte {
 	if c.Call.Spec.Shorten == nil {
 		return args
 	}
-	p, st := &r.proposals, r.store.Load()
-	st.RLock()
-	short, invalidates := c.Call.Spec.Shorten(st, args)
-	st.RUnlock()
+	var short [][]byte
+	p, invalidates := &r.proposals, false
+	r.State().View(func(st *store.Store) { short, invalidates = c.Call.Spec.Shorten(st, args) })
 	if !invalidates && (p.invalidatedBy <= p.applied || &short[0] == &args[0]) {
 		return short
 	}
@@ -254,10 +289,9 @@ func (r *Replica) HasUnresolvedProposals() bool { return !r.leading && len(r.pro
 // (see failSupersededProposals). Queued writes are rejected once those are resolved.
 func (r *Replica) stopLeading() {
 	r.endPause(cluster.ErrNotLeader)
-	r.lockQueue.lockInFlight = false
-	r.requeueParked()
+	r.reads.requeueParked(&r.queue)
 	r.reads.fail(r)
-	r.releaseWaiters()
+	r.hooks.notify(SteppedDown)
 }
 
 // failSupersededProposals rejects proposals that can never commit. Terms never decrease along a log, so once an entry
@@ -293,16 +327,14 @@ func (r *Replica) abandonProposalsInSnapshot(term uint64) {
 // expireCalls finishes the requests whose deadline has passed, with Unknown if they were proposed and with NotExecuted
 // otherwise.
 func (r *Replica) expireCalls(now int64) {
-	r.expireWaiters(now)
-	r.offerAgain()
+	(&Leader{r}).expireRequeued(now)
 	r.queue.Lock()
-	writes := splitExpired(&r.queue.writes, now)
-	reads := splitExpired(&r.queue.reads, now)
+	writes := TakeExpired(&r.queue.writes, now)
+	reads := TakeExpired(&r.queue.reads, now)
 	r.queue.Unlock()
 	r.finishAll(writes, NotExecuted)
 	r.finishAll(reads, NotExecuted)
-	r.finishAll(splitExpired(&r.lockQueue.writes, now), NotExecuted)
-	r.finishAll(splitExpired(&r.lockQueue.reads, now), NotExecuted)
+	(&Leader{r}).ExpireLockWaits(&r.reads.parked, now)
 	r.reads.expire(r, now)
 	if len(r.proposals.pending) == 0 {
 		return
@@ -313,7 +345,7 @@ func (r *Replica) expireCalls(now int64) {
 		for i, c := range p.calls {
 			switch {
 			case c == nil:
-			case c.Deadline <= now:
+			case c.isUnconfirmed(now):
 				p.calls[i] = nil
 				r.finish(c, Unknown)
 			default:
@@ -329,41 +361,33 @@ func (r *Replica) expireCalls(now int64) {
 // ExtendDeadlines adds by nanoseconds to the deadline of every request that is queued, proposed or waiting for a
 // quorum.
 func (r *Replica) ExtendDeadlines(by int64) {
-	extend := func(calls []*Request) {
-		for _, c := range calls {
-			if c != nil && c.Wait == nil { // a blocking command has the timeout that its client chose
-				c.Deadline += by
-			}
-		}
-	}
+	extend := func(calls []*Request) { ExtendDeadlines(calls, by) }
 	r.queue.Lock()
 	extend(r.queue.writes)
 	extend(r.queue.reads)
 	r.queue.Unlock()
-	extend(r.lockQueue.writes)
-	extend(r.lockQueue.reads)
+	r.hooks.Locks.ExtendDeadlines(by)
+	extend(r.reads.parked)
 	for _, b := range slices.Concat(r.reads.unconfirmed, r.reads.waiting) {
 		extend(b.calls)
 	}
 	for _, p := range r.proposals.pending {
 		extend(p.calls)
+		for _, c := range p.calls {
+			if c != nil && c.IsBlockingPop() { // it is no longer waiting for an element
+				c.Deadline = min(c.Deadline, math.MaxInt64-by) + by
+			}
+		}
 	}
 }
 
-// splitExpired removes and returns the calls whose deadline has passed.
-func splitExpired(calls *[]*Request, now int64) []*Request {
-	var expired []*Request
-	kept := (*calls)[:0]
-	for _, c := range *calls {
-		if c.Deadline <= now {
-			expired = append(expired, c)
-		} else {
-			kept = append(kept, c)
-		}
+// finish reports the outcome of a request. A blocking command may keep waiting instead.
+func (r *Replica) finish(c *Request, o Outcome) {
+	if c.Wait != nil || c.Reserves {
+		r.hooks.Waiters.Finish(c, o)
+	} else {
+		r.host.Finish(c, o)
 	}
-	clear((*calls)[len(kept):])
-	*calls = kept
-	return expired
 }
 
 func (r *Replica) finishAll(calls []*Request, o Outcome) {

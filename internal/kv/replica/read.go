@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // Without a lease, a read confirms leadership with a quorum and then waits until the commit index at that time is
@@ -24,10 +25,14 @@ type reads struct {
 	unconfirmed []readBatch // in sequence order
 	requestedAt uint64      // ticks
 	waiting     []readBatch // confirmed, in index order
+	// parked holds the reads that found a key locked by a transaction, reserved, or expiring while a write was in flight.
+	// They are retried when that may have changed.
+	parked []*Request
 	// sent is the highest of raft's own ReadIndex sequence numbers sent in a heartbeat in this term.
 	sent uint64
 	// inFlightSince is read by any goroutine; see command.Call.InFlightSince.
 	inFlightSince atomic.Int64
+	reserved      reservedKeys
 }
 
 // readBatch is a group of reads that share a ReadIndex request.
@@ -59,10 +64,10 @@ func (r *Replica) TryRead(c *command.Call, now int64) bool {
 		if monotonic, wall := readBoth(r.clock); !r.lease.stillValid(check, monotonic, wall) {
 			return false
 		}
-		r.executeRead(c, r.notBeforeLog(r.lease.wallMillis(now)))
-		return !c.Locked && !c.WrongPartition
+		r.executeRead(c, r.time.clamp(r.lease.wallMillis(now)))
+		return !c.Locked && !c.WrongPartition && !c.Missed()
 	}
-	r.executeRead(c, r.notBeforeLog(r.lease.wallMillis(now)))
+	r.executeRead(c, r.time.clamp(r.lease.wallMillis(now)))
 	if monotonic, wall := readBoth(r.clock); c.Locked || c.WrongPartition || !r.lease.stillValid(check, monotonic, wall) {
 		c.Out.Reset()
 		return false
@@ -77,20 +82,24 @@ func (r *Replica) ReadAny(c *Request) bool {
 	usable := r.published.readable
 	r.published.Unlock()
 	st := r.store.Load()
-	if !usable || r.isLoading() {
+	if !usable || r.isLoading() || st.Access() != store.Writable { // only the leaders of a standby agree on a consistent point
 		return false
 	}
 	c.Call.ReadAny = true // a stale read need not wait for in-flight writes
-	r.executeRead(c.Call, r.now())
-	if st != r.store.Load() { // it may have read the placeholder for a snapshot
+	r.executeRead(c.Call, r.time.now())
+	// It may have read the placeholder for a snapshot, or be behind the leader's layout.
+	if st != r.store.Load() || command.IsLayoutError(c.Call.Out.Buf) {
 		c.Call.Out.Reset()
 		return false
 	}
-	return !c.Call.WrongPartition
+	return !c.Call.WrongPartition && !c.Call.Missed()
 }
 
 // executeRead runs a read against the current store at time now, in Unix milliseconds.
 func (r *Replica) executeRead(c *command.Call, now int64) {
+	if r.reads.reserved.count.Load() > 0 && r.reads.reserved.delay(c, now) {
+		return
+	}
 	if c.InFlightSince = 0; !c.ReadAny {
 		c.InFlightSince = r.reads.inFlightSince.Load()
 	}
@@ -98,7 +107,7 @@ func (r *Replica) executeRead(c *command.Call, now int64) {
 		// The read keeps its time, so it waits only for the writes that were in flight then.
 		now = max(c.FirstTried, c.InFlightSince)
 	}
-	r.contexts.Read(c, r.store.Load(), now, r.partition, r.partitionCount.Load(), r.databases)
+	r.State().Read(c, now, r.partition, r.partitionCount.Load(), r.databases)
 	if c.Locked && c.FirstTried == 0 {
 		c.FirstTried = now
 	}
@@ -114,29 +123,11 @@ func (r *Replica) advanceInFlight() {
 		return
 	}
 	r.reads.inFlightSince.Store(since)
-	if len(r.lockQueue.reads) > 0 {
-		r.requeueParkedReads()
+	if len(r.reads.parked) > 0 {
+		r.reads.requeueParked(&r.queue)
 		r.host.Wake(r)
 	}
 }
-
-// now returns the Unix time in milliseconds. It is safe to call from any goroutine.
-func (r *Replica) now() int64 { return r.notBeforeLog(r.clock.WallMillis()) }
-
-// notBeforeLog clamps a wall time to the time of the latest batch, so that expired keys do not reappear under a leader
-// with a slow clock.
-func (r *Replica) notBeforeLog(wallMillis int64) int64 {
-	return max(wallMillis, r.lastBatchTime.Load())
-}
-
-// nextBatchTime returns the timestamp for a new batch. Batch timestamps never decrease.
-func (r *Replica) nextBatchTime() int64 {
-	r.observeBatchTime(r.now())
-	return r.lastBatchTime.Load()
-}
-
-// observeBatchTime advances lastBatchTime to t. Only the owner calls it.
-func (r *Replica) observeBatchTime(t int64) { r.lastBatchTime.Store(max(t, r.lastBatchTime.Load())) }
 
 // startReads serves the queued reads under the lease or on the fast path if it can, and issues one ReadIndex request
 // for the rest.
@@ -151,7 +142,7 @@ func (r *Replica) startReads() {
 	calls := r.queue.reads
 	r.queue.reads = nil
 	r.queue.Unlock()
-	var ask []*Request
+	var unconfirmed []*Request
 	now := r.clock.Monotonic()
 	for _, c := range calls {
 		switch {
@@ -159,17 +150,19 @@ func (r *Replica) startReads() {
 			r.host.Finish(c, Done)
 		case c.Call.WrongPartition:
 			r.returnMisrouted(c)
+		case c.Call.Missed():
+			r.fetchForRead(c)
 		case c.Call.Locked:
-			r.lockQueue.reads = append(r.lockQueue.reads, c)
+			r.reads.parked = append(r.reads.parked, c)
 		default:
-			ask = append(ask, c)
+			unconfirmed = append(unconfirmed, c)
 		}
 	}
-	if len(ask) == 0 {
+	if len(unconfirmed) == 0 {
 		return
 	}
 	r.reads.sequence++
-	r.reads.unconfirmed = append(r.reads.unconfirmed, readBatch{at: r.reads.sequence, calls: ask})
+	r.reads.unconfirmed = append(r.reads.unconfirmed, readBatch{at: r.reads.sequence, calls: unconfirmed})
 	r.requestReadIndex()
 }
 
@@ -197,16 +190,28 @@ func (rs *reads) confirm(s raft.ReadState) {
 func (r *Replica) serveReads() {
 	for len(r.reads.waiting) > 0 && r.reads.waiting[0].at <= r.applied {
 		for _, c := range r.reads.waiting[0].calls {
-			switch r.executeRead(c.Call, r.now()); {
+			switch r.executeRead(c.Call, r.time.now()); {
 			case c.Call.WrongPartition:
 				r.returnMisrouted(c)
+			case c.Call.Missed():
+				r.fetchForRead(c)
 			case c.Call.Locked:
-				r.lockQueue.reads = append(r.lockQueue.reads, c)
+				r.reads.parked = append(r.reads.parked, c)
 			default:
 				r.host.Finish(c, Done)
 			}
 		}
 		r.reads.waiting = r.reads.waiting[1:]
+	}
+}
+
+// requeueParked moves the parked reads to the front of the queue.
+func (rs *reads) requeueParked(q *queue) {
+	if len(rs.parked) > 0 {
+		q.Lock()
+		q.reads = append(rs.parked, q.reads...)
+		q.Unlock()
+		rs.parked = nil
 	}
 }
 
@@ -228,7 +233,7 @@ func (rs *reads) fail(r *Replica) {
 func (rs *reads) expire(r *Replica, now int64) {
 	for _, batches := range [][]readBatch{rs.unconfirmed, rs.waiting} {
 		for i := range batches {
-			r.finishAll(splitExpired(&batches[i].calls, now), NotExecuted)
+			r.finishAll(TakeExpired(&batches[i].calls, now), NotExecuted)
 		}
 	}
 	rs.unconfirmed = slices.DeleteFunc(rs.unconfirmed, func(b readBatch) bool { return len(b.calls) == 0 && b.onConfirm == nil })

@@ -12,7 +12,9 @@ func TestReadWaitsForWriteThatMayExtendTTL(t *testing.T) {
 	for _, test := range []struct{ set, extend, read []string }{
 		{[]string{"SET", "k", "v", "PX", "100"}, []string{"PERSIST", "k"}, []string{"GET", "k"}},
 		{[]string{"SET", "k", "v", "PX", "100"}, []string{"PEXPIRE", "k", "9000"}, []string{"GETRANGE", "k", "0", "0"}},
-		{[]string{"HSETEX", "k", "PX", "100", "FIELDS", "1", "f", "v"}, []string{"HPERSIST", "k", "FIELDS", "1", "f"}, []string{"HGET", "k", "f"}},
+		{
+			[]string{"HSETEX", "k", "PX", "100", "FIELDS", "1", "f", "v"}, []string{"HPERSIST", "k", "FIELDS", "1", "f"}, []string{"HGET", "k", "f"},
+		},
 	} {
 		s := newSingleVoterHarness(t)
 		s.submit(test.set...)

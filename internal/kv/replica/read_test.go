@@ -33,7 +33,7 @@ func TestSingleVoterHasNoStaleReadsAfterRestart(t *testing.T) {
 	}
 	s.crash()
 	s.clock.advance(time.Minute)
-	require.Less(t, s.r.rn.BasicStatus().GetCommit(), s.r.log.LastIndex(), "nothing is shown otherwise")
+	require.Less(t, s.r.rn.BasicStatus().GetCommit(), s.r.log.LastIndex(), "precondition: the last entry is uncommitted")
 	elect()
 	read := s.submit("GET", "k")
 	s.requirePending(read)
@@ -63,7 +63,7 @@ func TestLostReadIndexRequestIsRetried(t *testing.T) {
 		s.r.Tick()
 		s.round()
 	}
-	require.EqualValues(t, 2, asked(), "asked again after a while")
+	require.EqualValues(t, 2, asked(), "the request is resent after a timeout")
 
 	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, Remove: []uint64{2, 3}}))
 	s.sync()

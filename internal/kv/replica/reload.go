@@ -1,6 +1,8 @@
 package replica
 
-import "runtime"
+import (
+	"runtime"
+)
 
 // A follower normally loads a received snapshot beside its old state, and swaps the two. If both do not fit into the
 // node's memory, it installs the snapshot file alone, drops the old state, and loads the file then. Until that is done it
@@ -16,10 +18,10 @@ func (r *Replica) isLoading() bool { return r.limits.loading.Load() }
 
 // loadInstalled fills the store from the snapshot that the log starts with.
 func (r *Replica) loadInstalled(file string) {
-	st := r.newStore()
+	st := r.files.newStore()
 	r.host.Background(func() {
 		runtime.GC() // so that the new state reuses the memory of the old one
-		err := r.load(st, file, runtime.Gosched)
+		err := r.files.load(st, file, runtime.Gosched)
 		r.host.Post(r, func() {
 			if !r.running() {
 				return
@@ -28,8 +30,7 @@ func (r *Replica) loadInstalled(file string) {
 				r.quarantine(err)
 				return
 			}
-			st.SetSlots(r.shape.Slots, r.shape.Splits)
-			r.store.Store(st)
+			r.adopt(st)
 			r.limits.loading.Store(false)
 			r.announce()
 		})

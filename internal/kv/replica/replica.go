@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -13,13 +14,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/state"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
@@ -37,14 +34,12 @@ type Replica struct {
 	host           Host
 	clock          Clock
 	log            *wal.Group
-	fs             vfs.FS
-	dir            string
-	seed           uint64
-	history        int // bytes
+	files          snapshotFiles
 	logger         *slog.Logger
 	timing         Timing
+	sendWindow     uint64
 
-	store    atomic.Pointer[store.Store] // replaced when a snapshot arrives
+	store    atomic.Pointer[state.Store] // replaced when a snapshot arrives
 	lease    lease
 	queue    queue
 	recovery tailRecovery
@@ -53,13 +48,13 @@ type Replica struct {
 		sync.Mutex
 		status     cluster.ReplicaStatus
 		leadership cluster.Leadership
+		shape      Shape
 		leading    bool // and able to serve
 		readable   bool // the store has the partition's data
 	}
-	leader        atomic.Uint64 // replica ID, 0 if unknown
-	contexts      command.ContextPool
-	lastBatchTime atomic.Int64  // latest applied or proposed batch, in Unix milliseconds
-	received      atomic.Uint64 // counts received snapshots, to name their files
+	leader   atomic.Uint64 // replica ID, 0 if unknown
+	time     logTime
+	received atomic.Uint64 // counts received snapshots, to name their files
 
 	// Everything below belongs to the owner.
 
@@ -102,20 +97,19 @@ type Replica struct {
 	shape, initialShape Shape          // current and initial slots
 	pendingChildren     map[uint32]struct{}
 
-	proposals  proposals
-	sweeper    sweeper
-	limits     gateState
-	waiters    waiters
-	lockQueue  lockQueue
-	served     servedWaiters
-	replyCache replyCache
-	machine    *state.Machine
-	observer   applyObserver // a field, so that applying an entry does not allocate it
-	reads      reads
-	compact    compaction
+	proposals proposals
+	limits    gateState
+	tier      tierState
+	replay    replay
+	hooks     Hooks
+	machine   *state.Machine
+	observer  applyObserver // a field, so that applying an entry does not allocate it
+	reads     reads
+	compact   compaction
 	// frozen halts the replica while ForceSoleVoter persists its configuration.
 	frozen   bool
-	pause    *writePause          // nil unless writes are paused; see pause.go
+	pause    *writePause // nil unless writes are paused; see pause.go
+	reshapes reshapes
 	fastPath *fastPath            // nil unless active; see single_voter.go
 	change   *raftpb.ConfChangeV2 // pending membership change; see proposeChange
 	// generation is incremented by restartRaft, to detect completions meant for an earlier RawNode.
@@ -149,7 +143,7 @@ func Create(partition uint32, id uint64, voters []cluster.Replica) (*wal.Write, 
 // New opens a replica from the latest snapshot in its log. Raft then replays the log as committed entries.
 func New(o Options, recovered *wal.Replica) (*Replica, error) {
 	r := newReplica(o)
-	st := r.newStore()
+	st := r.files.newStore()
 	hard := &raftpb.HardState{}
 	fresh := true
 	if recovered != nil {
@@ -161,9 +155,9 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 			}
 			if o.State != nil {
 				st = o.State
-				st.KeepHistory(r.history)
+				st.KeepHistory(o.HistoryBytes)
 			} else if s.File != "" {
-				if err := r.load(st, s.File, func() {}); err != nil {
+				if err := r.files.load(st, s.File, func() {}); err != nil {
 					return nil, fmt.Errorf("partition %d replica %d: %w", r.partition, r.id, err)
 				}
 			}
@@ -172,15 +166,15 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 				r.shape = *meta.Shape
 			}
 			r.applied, r.appliedTerm, r.reported = s.Index, s.Term, r.config
-			r.observeBatchTime(meta.Newest)
+			r.time.observe(meta.Newest)
 		}
 		h := recovered.HardState
 		hard = &raftpb.HardState{Term: new(h.Term), Vote: new(h.Vote), Commit: new(h.Commit)}
 		fresh = h.Term <= initialTerm && h.Commit <= initialIndex
 	}
-	st.SetSlots(r.shape.Slots, r.shape.Splits)
-	r.store.Store(st)
-	r.replyCache.reset(r.partitionCount.Load(), r.clock.Monotonic())
+	r.holdForSnapshot(r.applied, st.HoldFiles())
+	r.adopt(st)
+	r.hooks.notify(StateLoaded)
 	if !fresh {
 		r.noVotesUntil = r.clock.Monotonic() + r.timing.maxLeaseDuration().Nanoseconds()
 	}
@@ -188,7 +182,7 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 		return nil, err
 	}
 	if recovered != nil && recovered.TailUnverified {
-		r.beginTailRecovery()
+		r.recovery.begin(r.log)
 	}
 	if o.Child != nil {
 		r.electInitialLeader(o.Child)
@@ -196,8 +190,16 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 	r.setState()
 	r.publish()
 	r.reportUsage()
+	r.beginReplay(o.ReplayOrder)
 	return r, nil
 }
+
+const (
+	// maxMessageBytes limits the entries in one message to a follower, unless it has only one.
+	maxMessageBytes = 1 << 20
+	// MaxSendWindow is the upper bound of Options.SendWindow. Its lower bound is one message.
+	MaxSendWindow = 32 << 20
+)
 
 // startRaft creates the RawNode from the stored state.
 func (r *Replica) startRaft(hard *raftpb.HardState) error {
@@ -209,11 +211,11 @@ func (r *Replica) startRaft(hard *raftpb.HardState) error {
 		Storage:                   r.storage,
 		Applied:                   r.applied,
 		AsyncStorageWrites:        true,
-		MaxSizePerMsg:             1 << 20,
+		MaxSizePerMsg:             maxMessageBytes,
 		MaxCommittedSizePerReady:  maxApplyBytes,
 		MaxUncommittedEntriesSize: 64 << 20,
 		MaxInflightMsgs:           256,
-		MaxInflightBytes:          32 << 20,
+		MaxInflightBytes:          r.sendWindow,
 		CheckQuorum:               true,
 		PreVote:                   true,
 		ReadOnlyOption:            raft.ReadOnlySafe,
@@ -234,7 +236,7 @@ func (r *Replica) startRaft(hard *raftpb.HardState) error {
 // coordinator replaces it.
 func NewQuarantined(o Options, reason string) *Replica {
 	r := newReplica(o)
-	r.store.Store(r.newStore())
+	r.store.Store(state.NewStore(r.files.newStore()))
 	r.state, r.reason = cluster.ReplicaQuarantined, reason
 	r.publish()
 	return r
@@ -252,33 +254,31 @@ func newReplica(o Options) *Replica {
 		host:            o.Host,
 		clock:           o.Clock,
 		log:             o.Log,
-		fs:              o.FS,
-		dir:             o.SnapshotDir,
-		seed:            o.Seed,
-		history:         o.HistoryBytes,
+		time:            logTime{clock: o.Clock},
 		logger:          o.Logger.With("partition", o.Partition, "replica", o.ID),
 		timing:          o.Timing,
+		sendWindow:      min(max(cmp.Or(o.SendWindow, MaxSendWindow), maxMessageBytes), MaxSendWindow),
 		settings:        o.Settings,
 		acked:           map[uint64]int64{},
 		senderNodes:     map[uint64]cluster.NodeID{},
 		incoming:        map[uint64]*incomingSnapshot{},
 		limits:          gateState{gate: o.Gate},
 		proposals:       proposals{pending: map[uint64]*proposal{}},
-		machine:         state.New(state.Config{Commands: catalog.Commands, Partition: o.Partition, Databases: o.Databases}),
+		machine:         state.New(state.Config{Commands: o.Commands, Partition: o.Partition, Databases: o.Databases}),
 		databases:       o.Databases,
 		shape:           initial,
 		initialShape:    initial,
 		pendingChildren: map[uint32]struct{}{},
 	}
+	r.files = snapshotFiles{fs: o.FS, dir: o.SnapshotDir, seed: o.Seed, historyBytes: o.HistoryBytes, host: o.Host, logger: r.logger}
+	r.tier.Tiering, r.files.tiering = o.Tiering, o.Tiering
+	r.recovery.logger, r.recovery.onEnd = r.logger, func() { r.statusStale = true }
 	r.SetPartitions(o.Partitions)
+	if o.Hooks != nil {
+		r.hooks = o.Hooks(&Leader{r})
+	}
+	r.hooks = r.hooks.withDefaults(r.host)
 	return r
-}
-
-// newStore returns an empty store.
-func (r *Replica) newStore() *store.Store {
-	st := store.New(r.seed)
-	st.KeepHistory(r.history)
-	return st
 }
 
 // Partition returns the replica's partition.
@@ -287,8 +287,8 @@ func (r *Replica) Partition() uint32 { return r.partition }
 // ID returns the replica ID.
 func (r *Replica) ID() uint64 { return r.id }
 
-// Store returns the replica's store, for statistics. Installing a snapshot replaces it.
-func (r *Replica) Store() *store.Store { return r.store.Load() }
+// State returns the replica's applied state. Installing a snapshot replaces it. It is safe to call from any goroutine.
+func (r *Replica) State() *state.Store { return r.store.Load() }
 
 // SetSettings applies changed cluster settings.
 func (r *Replica) SetSettings(s cluster.Settings) {
@@ -334,6 +334,7 @@ func (r *Replica) Close() {
 	r.lease.revoke()
 	r.leading = false
 	r.rn = nil
+	r.updateReplay()
 	r.stopLeading()
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {
 		r.finishAll(r.proposals.pending[seq].calls, Unknown)

@@ -3,6 +3,7 @@ package replica
 import (
 	"fmt"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -12,6 +13,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
 func vote(term uint64) *raftpb.Message {
@@ -20,7 +23,9 @@ func vote(term uint64) *raftpb.Message {
 
 // appendMsg returns a MsgApp from the leader of term whose entries follow the entry at index with term prevTerm.
 func appendMsg(term, index, prevTerm uint64, payloads ...[]byte) *raftpb.Message {
-	m := &raftpb.Message{Type: raftpb.MsgApp.Enum(), Term: new(term), Index: new(index), LogTerm: new(prevTerm), Commit: new(index + uint64(len(payloads)))}
+	m := &raftpb.Message{
+		Type: raftpb.MsgApp.Enum(), Term: new(term), Index: new(index), LogTerm: new(prevTerm), Commit: new(index + uint64(len(payloads))),
+	}
 	for i, p := range payloads {
 		m.Entries = append(m.Entries, &raftpb.Entry{Term: new(term), Index: new(index + uint64(i) + 1), Type: raftpb.EntryNormal.Enum(), Data: p})
 	}
@@ -135,7 +140,7 @@ func TestReplicasExecuteAtBatchTime(t *testing.T) {
 			batch(2, 1, now, "SET", "k", "v", "PX", "1000"), batch(2, 2, now+1001, "APPEND", "k", "w")))
 		s.sync()
 		require.Equal(t, "$1\r\nw\r\n", s.read(now+1002, "GET", "k"), "k had expired when it was appended to")
-		hashes = append(hashes, s.r.store.Load().Hash())
+		hashes = append(hashes, s.hash())
 	}
 	require.Equal(t, hashes[0], hashes[1])
 }
@@ -153,14 +158,15 @@ func TestReplicasPopSameRandomMembers(t *testing.T) {
 		s.sync()
 		require.Equal(t, ":9\r\n", s.read(1000, "SCARD", "s"))
 	}
-	require.Equal(t, old.r.store.Load().Hash(), fresh.r.store.Load().Hash())
+	require.Equal(t, old.hash(), fresh.hash())
 }
 
 // A new leader's clock may be behind the timestamp of an applied batch.
 func TestExpiredKeyStaysExpiredUnderSlowClock(t *testing.T) {
 	s := newHarness(t)
 	later := s.clock.WallMillis() + 60_000
-	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"), batch(2, 2, later+5000, "SET", "other", "v")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"),
+		batch(2, 2, later+5000, "SET", "other", "v")))
 	s.sync()
 	s.clock.advance(time.Minute) // let the lease expire
 	s.lead()
@@ -175,7 +181,8 @@ func TestExpiredKeyStaysExpiredUnderSlowClock(t *testing.T) {
 func TestExpiredKeyStaysExpiredAfterSnapshot(t *testing.T) {
 	from := newHarness(t)
 	later := from.clock.WallMillis() + 60_000
-	from.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"), batch(2, 2, later+5000, "SET", "other", "v")))
+	from.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"),
+		batch(2, 2, later+5000, "SET", "other", "v")))
 	from.sync()
 	received := newHarness(t)
 	received.receive(from)
@@ -185,7 +192,7 @@ func TestExpiredKeyStaysExpiredAfterSnapshot(t *testing.T) {
 	require.NotEmpty(t, from.r.log.Snapshot().File)
 	for name, s := range map[string]*harness{"made": from, "received": received} {
 		for range 2 {
-			require.GreaterOrEqual(t, s.r.now(), later+5000, "%s", name)
+			require.GreaterOrEqual(t, s.r.time.now(), later+5000, "%s", name)
 			s.crash()
 		}
 	}
@@ -213,7 +220,7 @@ func TestBatchTimesAreMonotonic(t *testing.T) {
 
 	entries, err := s.r.log.Entries(initialIndex+1, s.r.log.LastIndex()+1, 1<<20)
 	require.NoError(t, err)
-	require.Len(t, entries, 5, "with the one that the leader began its term with")
+	require.Len(t, entries, 5, "including the leader's empty entry")
 	newest := int64(0)
 	for _, e := range entries {
 		if len(e.Data) > 0 {
@@ -232,11 +239,11 @@ func TestLeaseCountsFromSendTimeInCurrentTerm(t *testing.T) {
 	sent := s.clock.mono
 	s.clock.advance(200 * time.Millisecond)
 	s.stepStamped(2, Message{Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), Term: new(term - 1)}, Echo: sent})
-	require.False(t, s.clock.leaseValid(s.r), "an answer to a leader of an earlier term")
+	require.False(t, s.clock.leaseValid(s.r), "a response to a leader of an earlier term")
 	s.stepStamped(2, Message{Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), Term: new(term)}, Echo: sent})
 	require.True(t, s.clock.leaseValid(s.r))
 	s.clock.mono = sent + s.r.timing.leaseDuration().Nanoseconds()
-	require.False(t, s.clock.leaseValid(s.r), "it counts from when the heartbeat was sent")
+	require.False(t, s.clock.leaseValid(s.r), "the lease starts when the heartbeat is sent")
 }
 
 func TestLeadershipTransferRevokesLease(t *testing.T) {
@@ -288,7 +295,7 @@ func TestNoEntryIsReappliedAfterSnapshot(t *testing.T) {
 		s.sync()
 	}
 	require.NotEmpty(t, s.r.log.Snapshot().File, "there is a snapshot")
-	require.LessOrEqual(t, s.r.log.FirstIndex(), s.r.log.Snapshot().Index, "and entries that it contains")
+	require.LessOrEqual(t, s.r.log.FirstIndex(), s.r.log.Snapshot().Index, "the log has entries that the snapshot covers")
 	for range 2 {
 		s.crash()
 		s.sync()
@@ -315,7 +322,7 @@ func TestProposalCoveredBySnapshotHasUnknownOutcome(t *testing.T) {
 	require.Equal(t, write+1, other.r.applied)
 
 	h := SnapshotHeader{From: 2, To: 1, RaftTerm: term + 1, Term: term + 1, Index: other.r.applied, Meta: other.r.snapshotMeta()}
-	body := newSnapshotBody(other.r.takeSnapshot())
+	body := other.r.State().Snapshot().Open()
 	require.NoError(t, s.r.ReceiveSnapshot("b", h, body))
 	require.NoError(t, body.Close())
 	s.sync()
@@ -325,15 +332,15 @@ func TestProposalCoveredBySnapshotHasUnknownOutcome(t *testing.T) {
 }
 
 // receive installs a snapshot of another replica's state, as if sent by voter 2.
-func (s *harness) receive(from *harness) {
-	s.t.Helper()
+func (hs *harness) receive(from *harness) {
+	hs.t.Helper()
 	h := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: from.r.applied, Meta: from.r.snapshotMeta()}
-	body := newSnapshotBody(from.r.takeSnapshot())
-	require.NoError(s.t, s.r.ReceiveSnapshot("b", h, body))
-	require.NoError(s.t, body.Close())
-	s.sync()
-	s.sync()
-	require.Equal(s.t, from.r.applied, s.r.log.Snapshot().Index)
+	body := from.r.State().Snapshot().Open()
+	require.NoError(hs.t, hs.r.ReceiveSnapshot("b", h, body))
+	require.NoError(hs.t, body.Close())
+	hs.sync()
+	hs.sync()
+	require.Equal(hs.t, from.r.applied, hs.r.log.Snapshot().Index)
 }
 
 // The leader may resend a snapshot that the replica installed before a restart. The duplicate's file must be deleted,
@@ -384,7 +391,7 @@ func TestCompactIsIgnoredWhileRunning(t *testing.T) {
 	s.sync()
 	s.r.Compact()
 	s.r.Tick()
-	require.Equal(t, 1, s.compactionsEnded, "the file is written, and the log is to be told")
+	require.Equal(t, 1, s.compactionsEnded, "the file is written but not yet recorded in the log")
 	s.r.Compact()
 	for range 3 {
 		s.sync()
@@ -392,6 +399,23 @@ func TestCompactIsIgnoredWhileRunning(t *testing.T) {
 	}
 	require.NotEmpty(t, s.r.log.Snapshot().File)
 	require.Equal(t, 1, s.compactionsEnded)
+}
+
+func TestFirstSnapshotIsRetriedAfterItFails(t *testing.T) {
+	s := newHarness(t)
+	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
+	s.sync()
+	s.fs.Fail(crashfs.OpWrite, ".snap", 1, syscall.ENOSPC)
+	s.r.Compact()
+	s.r.Tick()
+	s.sync()
+	require.Equal(t, 1, s.compactionsEnded)
+	require.False(t, s.r.HasSnapshotFile())
+	for range s.r.timing.ElectionTicks + 1 {
+		s.r.Tick()
+		s.sync()
+	}
+	require.True(t, s.r.HasSnapshotFile())
 }
 
 func TestCompactionWaitsForOtherCompactions(t *testing.T) {
@@ -417,21 +441,29 @@ func TestLargeStateDelaysCompaction(t *testing.T) {
 	s := newHarness(t)
 	s.r.SetSettings(cluster.Settings{CompactionOperations: 1, CompactionBytes: 1 << 20})
 	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
-	st := s.r.Store()
-	st.Lock()
-	st.Set([]byte("large"), make([]byte, largeState+logShare<<10), 0)
-	st.Unlock()
+	s.r.State().Update(func(st *store.Store) { st.Set([]byte("large"), make([]byte, largeState+logShare<<10), 0) })
 	s.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
 	s.sync()
 	s.r.Tick()
 	s.sync()
 	require.Empty(t, s.r.log.Snapshot().File)
-	st.Lock()
-	st.Delete([]byte("large"))
-	st.Unlock()
+	s.r.State().Update(func(st *store.Store) { st.Delete([]byte("large")) })
 	s.r.Tick()
 	s.sync()
 	require.NotEmpty(t, s.r.log.Snapshot().File)
+}
+
+func TestLargeWritesDelayCompactionFurther(t *testing.T) {
+	s := newHarness(t)
+	s.r.SetSettings(cluster.Settings{CompactionOperations: 100, CompactionBytes: 1 << 10})
+	const excess = 64 << 10
+	s.r.State().Update(func(st *store.Store) { st.Set([]byte("large"), make([]byte, largeState+excess), 0) })
+	s.r.compact.operations, s.r.compact.bytes = 99, excess
+	require.False(t, s.r.hasLongLog())
+	s.r.compact.operations = 100
+	require.True(t, s.r.hasLongLog())
+	s.r.compact.operations, s.r.compact.bytes = 99, 3*excess
+	require.True(t, s.r.hasLongLog())
 }
 
 // The leader that removed the replica may crash before the commit is durable. The next election then uses the old
@@ -452,7 +484,7 @@ func TestRemovedReplicaParticipatesUntilDeleted(t *testing.T) {
 		s.r.Tick()
 		s.sync()
 	}
-	require.Empty(t, s.take(raftpb.MsgPreVote), "it is no voter by its own configuration")
+	require.Empty(t, s.take(raftpb.MsgPreVote), "the replica is not a voter in its own configuration")
 
 	s.step(2, vote(6))
 	s.sync()

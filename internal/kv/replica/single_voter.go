@@ -37,6 +37,7 @@ type fastPath struct {
 	committed   [1]*raftpb.Entry
 	term, index uint64
 	polledAt    uint64 // tick of the last HasReady call
+	isCommitted bool   // the entry is on stable storage, and waits for cold values
 }
 
 // canUseFastPath reports whether the replica can enter the single-voter fast path.
@@ -44,7 +45,7 @@ func (r *Replica) canUseFastPath() bool {
 	c := &r.config
 	return len(c.Voters) == 1 && c.Voters[0].ID == r.id && !c.Joint() && len(c.Learners) == 0 &&
 		r.leading && r.appliedTerm == r.raftTerm && r.applied == r.log.LastIndex() &&
-		r.proposals.unsynced == 0 && r.change == nil && !r.recovery.active.Load() && !r.rn.HasReady()
+		r.proposals.unsynced == 0 && r.change == nil && !r.tier.fetching && !r.recovery.active.Load() && !r.rn.HasReady()
 }
 
 func newFastPath(r *Replica) *fastPath {
@@ -56,32 +57,43 @@ func newFastPath(r *Replica) *fastPath {
 }
 
 // append writes payload to the log as the next entry.
-func (a *fastPath) append(payload []byte) error {
-	r := a.r
+func (f *fastPath) append(payload []byte) error {
+	r := f.r
 	if r.proposals.unsynced > 0 {
 		return raft.ErrProposalDropped
 	}
 	r.proposals.unsynced++
-	a.index = r.applied + 1
-	a.committed[0].Data = slices.Clone(payload) // the log retains it
-	a.entries[0] = wal.Entry{Term: a.term, Index: a.index, Kind: uint8(raftpb.EntryNormal), Data: a.committed[0].Data}
-	if a.write.HardState = nil; r.hard.dirty {
-		a.write.HardState = r.hard.take()
+	f.index = r.applied + 1
+	f.committed[0].Data = slices.Clone(payload) // the log retains it
+	f.entries[0] = wal.Entry{Term: f.term, Index: f.index, Kind: uint8(raftpb.EntryNormal), Data: f.committed[0].Data}
+	f.write.ForceSync = needsSync(f.entries[:])
+	if f.write.HardState = nil; r.hard.dirty {
+		f.write.HardState = r.hard.take()
 	}
-	r.host.Write(&a.write)
+	r.host.Write(&f.write)
 	return nil
 }
 
 // onDurable applies the entry, which is committed now that it is on stable storage.
-func (a *fastPath) onDurable() {
-	r := a.r
-	if r.fastPath != a || !r.running() {
+func (f *fastPath) onDurable() {
+	r := f.r
+	if r.fastPath != f || !r.running() {
 		return // raft has taken over and will commit the entry
 	}
+	f.apply()
+}
+
+// apply applies the committed entry. If that misses, the entry stays in flight.
+func (f *fastPath) apply() {
+	r := f.r
 	r.proposals.unsynced--
-	r.hard.newest.Commit, r.hard.dirty = a.index, true
-	r.apply(a.committed[:])
-	a.committed[0].Data, a.entries[0].Data = nil, nil
+	r.apply(f.committed[:])
+	if f.isCommitted = r.tier.fetching; f.isCommitted {
+		r.proposals.unsynced++
+		return
+	}
+	r.hard.newest.Commit, r.hard.dirty = f.index, true
+	f.committed[0].Data, f.entries[0].Data = nil, nil
 }
 
 // readFastPath serves a read if the fast path is active, and reports whether it did. No other replica can be leader,
@@ -90,8 +102,8 @@ func (r *Replica) readFastPath(c *command.Call) bool {
 	if r.fastPath == nil {
 		return false
 	}
-	r.executeRead(c, r.now())
-	return !c.Locked && !c.WrongPartition
+	r.executeRead(c, r.time.now())
+	return !c.Locked && !c.WrongPartition && !c.Missed()
 }
 
 // hasReady reports whether raft has anything to persist, send or apply. On the fast path it polls raft only once per

@@ -2,13 +2,11 @@ package replica
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
 // newSingleVoterHarness starts the only voter of a group, elects it and performs one write.
@@ -19,28 +17,28 @@ func newSingleVoterHarness(t *testing.T) *harness {
 }
 
 // enterFastPath waits until the only voter is leader and performs a write on the fast path.
-func (s *harness) enterFastPath() {
-	s.t.Helper()
-	for range 3 * s.r.timing.ElectionTicks {
-		s.r.Tick()
-		s.sync()
+func (hs *harness) enterFastPath() {
+	hs.t.Helper()
+	for range 3 * hs.r.timing.ElectionTicks {
+		hs.r.Tick()
+		hs.sync()
 	}
-	c := s.submit("SET", "first", "v")
-	s.sync()
-	s.requireOutcome(Done, c)
-	require.NotNil(s.t, s.r.fastPath, "it is alone")
+	c := hs.submit("SET", "first", "v")
+	hs.sync()
+	hs.requireOutcome(Done, c)
+	require.NotNil(hs.t, hs.r.fastPath, "the replica is the only member")
 }
 
 // stabilize runs enough rounds for raft to take over from the fast path.
-func (s *harness) stabilize() {
+func (hs *harness) stabilize() {
 	for range 6 {
-		s.sync()
+		hs.sync()
 	}
 }
 
 // addLearnerRequest returns a request that adds a learner.
-func (s *harness) addLearnerRequest(id uint64, node cluster.NodeID) *cluster.ChangeConfig {
-	return &cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, AddLearners: []cluster.Replica{{ID: id, Node: node}}}
+func (hs *harness) addLearnerRequest(id uint64, node cluster.NodeID) *cluster.ChangeConfig {
+	return &cluster.ChangeConfig{ExpectedIndex: hs.r.config.Index, AddLearners: []cluster.Replica{{ID: id, Node: node}}}
 }
 
 func TestFastPathAcknowledgesAfterSync(t *testing.T) {
@@ -90,7 +88,7 @@ func TestAddingLearnerLeavesFastPath(t *testing.T) {
 	c := s.submit("INCR", "n")
 	s.stabilize()
 	s.requireOutcome(Done, c)
-	require.Nil(t, s.r.fastPath, "a learner has to hear of everything")
+	require.Nil(t, s.r.fastPath, "a learner must receive every entry")
 
 	// The empty learner is sent the entries written on the fast path.
 	s.r.Tick()
@@ -134,7 +132,7 @@ func TestHigherTermSeesFastPathEntries(t *testing.T) {
 	s.step(2, request)
 	s.sync()
 	for _, m := range s.take(raftpb.MsgVoteResp) {
-		require.True(t, m.GetReject(), "a vote for who lacks an entry")
+		require.True(t, m.GetReject(), "the candidate lacks an entry")
 	}
 	s.enterFastPath()
 	s.requireOutcome(Done, open)
@@ -177,25 +175,31 @@ func TestFastPathServesReadsWithoutLease(t *testing.T) {
 	require.NotNil(t, s.r.fastPath)
 }
 
-func TestFastPathDeletesExpiredKeys(t *testing.T) {
+// proposingHook proposes INCR n once it is armed.
+type proposingHook struct {
+	BaseHook
+	leader *Leader
+	armed  bool
+}
+
+func (h *proposingHook) Prepare() {
+	if h.armed {
+		_, err := h.leader.Propose(h.leader.NextBatchTime(), 1, [][]byte{[]byte("INCR"), []byte("n")})
+		h.armed = err != nil
+	}
+}
+
+// The fast path allows one entry in flight, so queued writes must wait for the hook's entry instead of being rejected.
+func TestHookProposesOnFastPath(t *testing.T) {
 	s := newSingleVoterHarness(t)
-	c := s.submit("SET", "k", "v", "PX", "1000")
+	s.r.hooks.All = []Hook{&proposingHook{leader: &Leader{s.r}, armed: true}}
+	c := s.submit("INCR", "n")
+	s.sync()
+	s.requirePending(c)
 	s.sync()
 	s.requireOutcome(Done, c)
-	s.clock.advance(time.Minute)
-	keys := s.r.Store().Len()
-	for range maxExpiryTicks {
-		s.r.Tick()
-		s.sync()
-	}
-	require.Equal(t, keys-1, s.r.Store().Len())
+	require.Equal(t, ":2\r\n", string(c.Call.Out.Buf))
 	require.NotNil(t, s.r.fastPath)
-	entries, err := s.r.log.Entries(s.r.log.LastIndex(), s.r.log.LastIndex()+1, 1<<20)
-	require.NoError(t, err)
-	b, err := command.DecodeBatch(entries[0].Data)
-	require.NoError(t, err)
-	args, _ := b.Next(nil)
-	require.Equal(t, expireCommand, string(args[0]))
 }
 
 // TestStatusIsCurrentOnFastPath checks that Status does not rely on raft's stale view.

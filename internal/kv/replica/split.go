@@ -3,7 +3,6 @@ package replica
 import (
 	"encoding/json"
 	"fmt"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
@@ -31,11 +29,17 @@ import (
 // A replica that receives a snapshot instead of the entry creates no child. The coordinator replaces the missing
 // replica.
 
-// Shape describes a partition's slots and split history.
+// Shape describes a partition's slots and its history of splits and merges.
 type Shape struct {
 	Slots  ring.Range `json:"slots"`
-	Splits int        `json:"splits,omitempty"` // number of splits
+	Splits int        `json:"splits,omitempty"` // number of splits that are not merged
 	Last   uint32     `json:"last,omitempty"`   // latest child, so that none is created twice
+	// Merge and Declined are as in cluster.ReplicaStatus. Merged is the child that was absorbed last, and Frozen the merge
+	// for which this partition has stopped serving.
+	Merge    uint64 `json:"merge,omitempty"`
+	Merged   uint32 `json:"merged,omitempty"`
+	Frozen   uint64 `json:"frozen,omitempty"`
+	Declined uint64 `json:"declined,omitempty"`
 }
 
 // Child describes the local replica of a partition created by a split.
@@ -52,17 +56,6 @@ type Child struct {
 	noVotesUntil int64  // inherited, since the parent may have granted a lease before a restart
 }
 
-// pendingSplit is a split that this leader has started.
-type pendingSplit struct {
-	into     uint32
-	proposed bool
-}
-
-func (s *pendingSplit) isProposed() bool { return s != nil && s.proposed }
-
-// splitPauseTimeout bounds how long writes are paused before the split is proposed.
-const splitPauseTimeout = time.Second
-
 // Split starts moving half of the slots to a new partition. It returns cluster.ErrNotLeader, ErrConflict or ErrInvalid.
 func (r *Replica) Split(req *cluster.SplitPartition) error {
 	switch {
@@ -78,12 +71,13 @@ func (r *Replica) Split(req *cluster.SplitPartition) error {
 		return fmt.Errorf("partition %d has only one slot and cannot be split: %w", r.partition, cluster.ErrInvalid)
 	case !r.hasStableConfig():
 		return fmt.Errorf("partition %d: a membership change is in progress: %w", r.partition, cluster.ErrConflict)
-	case r.writesPaused():
+	case r.writesPaused() || !r.isWritable():
 		return fmt.Errorf("partition %d: writes are paused: %w", r.partition, cluster.ErrConflict)
-	case !state.IsPruned(r.store.Load()):
+	case !r.State().IsPruned():
 		return fmt.Errorf("partition %d: still removing the keys that moved in the previous split: %w", r.partition, cluster.ErrConflict)
 	}
-	r.pause = &writePause{name: "split", until: r.clock.Monotonic() + splitPauseTimeout.Nanoseconds(), split: &pendingSplit{into: req.Into}}
+	args := command.Split(command.SplitRequest{Into: req.Into, Splits: req.Splits})
+	r.pauseForReshape(formats.Splits, false, func() [][]byte { return args })
 	return nil
 }
 
@@ -92,40 +86,15 @@ func (r *Replica) hasStableConfig() bool {
 	return !r.config.Joint() && len(r.config.Learners) == 0 && r.change == nil && !r.commits.confChangePending
 }
 
-// canSplit reports whether the split can be the next entry. No locks may be held or in flight; other in-flight writes
-// are harmless.
-func (r *Replica) canSplit() bool {
-	return !r.hasLockInFlight() && !r.hasLocks() && (r.fastPath == nil || r.proposals.unsynced == 0)
-}
-
-// proposeSplit makes the split the next entry.
-func (r *Replica) proposeSplit(s *pendingSplit) {
-	if !r.hasStableConfig() || !r.leading || r.appliedTerm != r.raftTerm {
-		r.endPause(errPauseEnded)
-		return
-	}
-	r.proposals.sequence++
-	payload := command.AppendBatchHeader(nil, r.id, r.proposals.sequence, r.nextBatchTime())
-	payload = command.AppendCommand(payload, command.Split(command.SplitRequest{Into: s.into, Splits: r.shape.Splits}))
-	command.SetFormat(payload, formats.Splits)
-	s.proposed = true
-	if err := r.replicate(payload); err != nil {
-		s.proposed = false
-		r.endPause(err)
-		return
-	}
-	r.host.Wake(r) // another Flush must send the entry
-}
-
 // split applies a split entry. The result is the same on all replicas.
 func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
-	defer r.endSplit()
+	defer r.endReshape()
 	if s.Splits != r.shape.Splits || s.Into <= r.shape.Last || r.config.Joint() || len(r.config.Learners) > 0 || r.shape.Slots.Len() < 2 {
 		r.logger.Warn("skipped a split because the partition has changed", "into", s.Into, "splits", r.shape.Splits)
 		return
 	}
-	half, lower, upper := state.Split(r.store.Load(), r.shape.Slots, s.Into)
-	r.shape = Shape{Slots: lower, Splits: r.shape.Splits + 1, Last: s.Into}
+	half, lower, upper := r.State().Split(r.shape.Slots, s.Into)
+	r.shape.Slots, r.shape.Splits, r.shape.Last = lower, r.shape.Splits+1, s.Into
 	r.SetPartitions(max(r.partitionCount.Load(), s.Into+1))
 	r.logger.Info("partition split", "index", index, "into", s.Into, "slots", fmt.Sprintf("%d-%d", upper.First, upper.End-1))
 	r.statusStale = true
@@ -134,31 +103,21 @@ func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
 		return
 	}
 	config := cluster.Config{Index: initialIndex, Voters: r.config.Voters, NextReplicaID: r.config.NextReplicaID}
-	w, err := createChild(s.Into, r.id, config, upper, r.lastBatchTime.Load(), r.partition, index)
+	w, err := createChild(s.Into, r.id, config, upper, r.time.latest.Load(), Origin{r.partition, index})
 	if err != nil {
 		r.quarantine(err)
 		return
 	}
 	r.pendingChildren[s.Into] = struct{}{}
-	r.host.StartChild(&Child{Partition: s.Into, ID: r.id, State: half, Slots: upper, Parent: r.partition, Create: w, leader: leader, noVotesUntil: r.noVotesUntil})
+	r.host.StartChild(&Child{
+		Partition: s.Into, ID: r.id, State: half, Slots: upper, Parent: r.partition, Create: w, leader: leader, noVotesUntil: r.noVotesUntil,
+	})
 }
 
 // SetPartitions sets the number of partitions in the cluster.
 func (r *Replica) SetPartitions(count uint32) {
 	r.partitionCount.Store(count)
 	r.machine.SetPartitions(count)
-}
-
-// endSplit resumes writes after a split and sends the commit index at once, because the child needs the followers to
-// apply the split.
-func (r *Replica) endSplit() {
-	if h := r.pause; h != nil && h.split != nil {
-		r.endPause(nil)
-	}
-	if r.leading {
-		r.flushCommitNotices()
-		r.releaseWaiters()
-	}
 }
 
 // ReleaseChild records that a child partition no longer needs this replica's log.
@@ -177,18 +136,17 @@ func (r *Replica) HasSnapshotFile() bool {
 
 // rejectMisrouted rejects the writes whose keys have moved to another partition and returns the rest, reusing batch.
 func (r *Replica) rejectMisrouted(batch []*Request) []*Request {
-	st := r.store.Load()
-	st.RLock()
 	kept := batch[:0]
 	var misrouted []*Request
-	for _, c := range batch {
-		if c.Call.IsWrongPartition(st) {
-			misrouted = append(misrouted, c)
-		} else {
-			kept = append(kept, c)
+	r.State().View(func(st *store.Store) {
+		for _, c := range batch {
+			if c.Call.IsWrongPartition(st) {
+				misrouted = append(misrouted, c)
+			} else {
+				kept = append(kept, c)
+			}
 		}
-	}
-	st.RUnlock()
+	})
 	for _, c := range misrouted {
 		r.returnMisrouted(c)
 	}
@@ -198,7 +156,7 @@ func (r *Replica) rejectMisrouted(batch []*Request) []*Request {
 
 // returnMisrouted rejects a request whose keys moved in a split.
 func (r *Replica) returnMisrouted(c *Request) {
-	if c.Call.Spec.Flags&command.Nestable == 0 {
+	if !c.Call.Spec.IsTxnRequest() {
 		r.host.Finish(c, NotExecuted)
 		return
 	}
@@ -207,12 +165,13 @@ func (r *Replica) returnMisrouted(c *Request) {
 	r.host.Finish(c, Done)
 }
 
-func createChild(partition uint32, id uint64, config cluster.Config, slots ring.Range, newest int64, parent uint32, index uint64) (*wal.Write, error) {
+// createChild returns the log write that creates a child partition's replica.
+func createChild(partition uint32, id uint64, config cluster.Config, slots ring.Range, newest int64, from Origin) (*wal.Write, error) {
 	meta, err := json.Marshal(SnapshotMeta{Config: config, Newest: newest, Shape: &Shape{Slots: slots}})
 	if err != nil {
 		return nil, err
 	}
-	create, err := json.Marshal(createRecord{Config: config, SplitFrom: &Origin{parent, index}})
+	create, err := json.Marshal(createRecord{Config: config, SplitFrom: &from})
 	if err != nil {
 		return nil, err
 	}

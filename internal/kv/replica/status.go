@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // Status returns what the replica reported at the end of its last round.
@@ -14,10 +15,11 @@ func (r *Replica) Status() cluster.ReplicaStatus {
 	r.published.Lock()
 	s := r.published.status
 	r.published.Unlock()
-	st := r.store.Load()
-	st.RLock()
-	s.Keys, s.Bytes, s.Revision = uint64(st.Len()), uint64(st.Bytes()), st.Revision()
-	st.RUnlock()
+	r.State().View(func(st *store.Store) {
+		s.Keys, s.Bytes, s.Revision = uint64(st.Len()), uint64(st.Bytes()+st.ColdBytes()), st.Revision()
+		s.Cold = uint64(st.ColdBytes())
+		s.Evictable = min(uint64(st.EvictableBytes()), s.Bytes)
+	})
 	return s
 }
 
@@ -36,15 +38,17 @@ func (r *Replica) Leadership() (cluster.Leadership, bool) {
 func (r *Replica) publish() {
 	r.statusStale = false
 	s := cluster.ReplicaStatus{
-		Partition:    r.partition,
-		ID:           r.id,
-		State:        r.state,
-		Reason:       r.reason,
-		AppliedIndex: r.applied,
-		Config:       r.reported,
-		Doubtful:     r.TailUnverified(),
-		Outdated:     r.unsupported,
-		Splits:       r.shape.Splits,
+		Partition:      r.partition,
+		ID:             r.id,
+		State:          r.state,
+		Reason:         r.reason,
+		AppliedIndex:   r.applied,
+		Config:         r.reported,
+		UnverifiedTail: r.TailUnverified(),
+		Unsupported:    r.unsupported,
+		Splits:         r.shape.Splits,
+		Merge:          r.shape.Merge,
+		Declined:       r.shape.Declined,
 	}
 	if r.running() {
 		b := r.rn.BasicStatus()
@@ -58,7 +62,7 @@ func (r *Replica) publish() {
 	p := &r.published
 	p.Lock()
 	defer p.Unlock()
-	p.status = s
+	p.status, p.shape = s, r.shape
 	p.readable = r.running() && r.config.Index != 0 && r.unsupported == ""
 	p.leading = r.leading && r.appliedTerm == r.raftTerm
 	p.leadership = cluster.Leadership{
@@ -67,6 +71,7 @@ func (r *Replica) publish() {
 		ConfIndex: r.config.Index,
 		Leader:    cluster.Replica{ID: r.raftLeader, Node: nodeOf(&r.config, r.raftLeader)},
 		Voters:    r.config.Voters,
+		Merged:    r.shape.Merged,
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	crand "crypto/rand"
 	"encoding/binary"
 	"encoding/json"
+	"log/slog"
 	"slices"
 	"sync/atomic"
 
@@ -37,7 +38,8 @@ import (
 //
 // A replica that is quarantined, or whose volume is known to be lost, counts as having responded with an empty log; it
 // is then part of that minority. If a replica is merely unreachable and there is no leader, the others must wait for
-// it.
+// it. A voter that has never existed has an empty log too, and its node responds for it: a node that skips a split by
+// installing a snapshot of the parent does not create its replica of the child.
 //
 // Compare Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage" (FAST 2018), which uses a separate
 // record to prove what was synced. Here each batch proves it for the previous one, so only the last batch is uncertain.
@@ -61,6 +63,8 @@ func (p position) atLeast(q position) bool {
 // tailRecovery is the state of recovering an unverified log tail.
 type tailRecovery struct {
 	active atomic.Bool // written by the owner
+	logger *slog.Logger
+	onEnd  func()
 
 	nonce       uint64 // identifies the query round
 	nextQueryAt uint64 // ticks
@@ -85,29 +89,28 @@ type tailResponse struct {
 // safe to call from any goroutine.
 func (r *Replica) TailUnverified() bool { return r.recovery.active.Load() }
 
-// beginTailRecovery starts recovery after the log was truncated.
-func (r *Replica) beginTailRecovery() {
-	r.logger.Warn("the end of the log was truncated: this replica will not vote until it confirms that no entries were lost")
-	last := r.log.LastIndex()
-	term, _ := r.log.Term(last) // 0 for an empty log
-	r.recovery.durable = position{term, last}
-	r.recovery.active.Store(true)
-	r.newQueryRound()
+// begin starts recovery after the log was truncated.
+func (tr *tailRecovery) begin(log *wal.Group) {
+	tr.logger.Warn("the end of the log was truncated: this replica will not vote until it confirms that no entries were lost")
+	last := log.LastIndex()
+	term, _ := log.Term(last) // 0 for an empty log
+	tr.durable = position{term, last}
+	tr.active.Store(true)
+	tr.newRound()
 }
 
-func (r *Replica) newQueryRound() {
+func (tr *tailRecovery) newRound() {
 	var b [8]byte
 	crand.Read(b[:]) // never fails
-	r.recovery.nonce, r.recovery.responses = binary.LittleEndian.Uint64(b[:]), map[uint64]tailResponse{}
+	tr.nonce, tr.responses = binary.LittleEndian.Uint64(b[:]), map[uint64]tailResponse{}
 }
 
 // withholdsVote reports whether a vote request must be ignored because of tail recovery.
-func (r *Replica) withholdsVote(m *raftpb.Message) bool {
-	d := &r.recovery
-	if !d.active.Load() {
+func (tr *tailRecovery) withholdsVote(m *raftpb.Message) bool {
+	if !tr.active.Load() {
 		return false
 	}
-	return !d.hasTarget || !position{m.GetLogTerm(), m.GetIndex()}.atLeast(d.target)
+	return !tr.hasTarget || !position{m.GetLogTerm(), m.GetIndex()}.atLeast(tr.target)
 }
 
 // sendTailQueries queries the peers that have not responded in this round.
@@ -120,11 +123,11 @@ func (r *Replica) sendTailQueries() {
 	if r.maybeFinishQueryRound(); !d.active.Load() {
 		return
 	}
-	ask := otherVoters(r.newestConfig(), r.id)
-	if r.raftLeader != 0 && !contains(ask, r.raftLeader) {
-		ask = append(ask, cluster.Replica{ID: r.raftLeader, Node: r.senderNodes[r.raftLeader]})
+	voters := otherVoters(d.newestConfig(&r.config), r.id)
+	if r.raftLeader != 0 && !contains(voters, r.raftLeader) {
+		voters = append(voters, cluster.Replica{ID: r.raftLeader, Node: r.senderNodes[r.raftLeader]})
 	}
-	for _, o := range ask {
+	for _, o := range voters {
 		if _, known := d.responses[o.ID]; !known && o.Node != "" {
 			r.host.Send(o.Node, r.partition, Message{Raft: &raftpb.Message{
 				Type: msgTailQuery.Enum(), From: new(r.id), To: new(o.ID), Context: binary.BigEndian.AppendUint64(nil, d.nonce),
@@ -140,9 +143,9 @@ func otherVoters(c *cluster.Config, self uint64) []cluster.Replica {
 }
 
 // newestConfig returns the newest configuration known locally or from a response.
-func (r *Replica) newestConfig() *cluster.Config {
-	newest := &r.config
-	for _, a := range r.recovery.responses {
+func (tr *tailRecovery) newestConfig(local *cluster.Config) *cluster.Config {
+	newest := local
+	for _, a := range tr.responses {
 		if a.Config.Index > newest.Index {
 			newest = &a.Config
 		}
@@ -178,6 +181,18 @@ func (r *Replica) handleTailQuery(from cluster.NodeID, m *raftpb.Message) {
 	}
 }
 
+// AnswerWithoutLog returns the response to m from a replica that has never existed, or nil if m needs none.
+func AnswerWithoutLog(m *raftpb.Message) *raftpb.Message {
+	if m.GetType() != msgTailQuery || len(m.GetContext()) != 8 {
+		return nil
+	}
+	payload, err := json.Marshal(tailResponse{Nonce: binary.BigEndian.Uint64(m.GetContext()), Refused: true})
+	if err != nil {
+		return nil
+	}
+	return &raftpb.Message{Type: msgTailResp.Enum(), From: new(m.GetTo()), To: new(m.GetFrom()), Context: payload}
+}
+
 // handleTailResp records the response to a tail query.
 func (r *Replica) handleTailResp(m *raftpb.Message) {
 	d := &r.recovery
@@ -189,7 +204,7 @@ func (r *Replica) handleTailResp(m *raftpb.Message) {
 	if a.Leading {
 		// A stale leader is ignored and will be queried again.
 		if m.GetTerm() >= r.rn.BasicStatus().GetTerm() {
-			r.setRecoveryTarget(a.end)
+			d.setTarget(a.end)
 		}
 		return
 	}
@@ -200,7 +215,7 @@ func (r *Replica) handleTailResp(m *raftpb.Message) {
 // maybeFinishQueryRound completes the round if all voters have responded.
 func (r *Replica) maybeFinishQueryRound() {
 	d := &r.recovery
-	config := r.newestConfig()
+	config := d.newestConfig(&r.config)
 	if config.Index == 0 {
 		return // an empty replica has no peers; it must wait for a leader
 	}
@@ -215,49 +230,47 @@ func (r *Replica) maybeFinishQueryRound() {
 		}
 	}
 	d.rounds++
-	r.newQueryRound()
+	d.newRound()
 	if d.rounds == 1 && len(otherVoters(config, r.id)) > 0 {
 		d.nextQueryAt = 0 // start the second round immediately
 		return
 	}
 	d.nextQueryAt = r.ticks + tailQueryTicks
-	r.setRecoveryTarget(end)
+	d.setTarget(end)
 }
 
-// setRecoveryTarget lowers the target to p. Every target is safe, so the lowest one is kept.
-func (r *Replica) setRecoveryTarget(p position) {
-	d := &r.recovery
-	if !d.hasTarget || d.target.atLeast(p) {
-		d.target, d.hasTarget = p, true
+// setTarget lowers the target to p. Every target is safe, so the lowest one is kept.
+func (tr *tailRecovery) setTarget(p position) {
+	if !tr.hasTarget || tr.target.atLeast(p) {
+		tr.target, tr.hasTarget = p, true
 	}
-	r.maybeEndTailRecovery()
+	tr.maybeEnd()
 }
 
-// recordDurableTail advances the durable log position after w was synced.
-func (r *Replica) recordDurableTail(w *wal.Write) {
-	if !r.recovery.active.Load() {
+// recordDurable advances the durable log position after w was synced.
+func (tr *tailRecovery) recordDurable(w *wal.Write) {
+	if !tr.active.Load() {
 		return
 	}
 	if s := w.Snapshot; s != nil && s.Received {
-		r.recovery.durable = position{s.Term, s.Index}
+		tr.durable = position{s.Term, s.Index}
 	}
 	if n := len(w.Entries); n > 0 {
-		r.recovery.durable = position{w.Entries[n-1].Term, w.Entries[n-1].Index}
+		tr.durable = position{w.Entries[n-1].Term, w.Entries[n-1].Index}
 	}
-	r.maybeEndTailRecovery()
+	tr.maybeEnd()
 }
 
-// maybeEndTailRecovery ends recovery if the durable log has reached the target.
-func (r *Replica) maybeEndTailRecovery() {
-	d := &r.recovery
-	if d.hasTarget && d.durable.atLeast(d.target) {
-		r.logger.Info("this replica has recovered every entry that it may have acknowledged", "term", d.target.term, "index", d.target.index)
-		r.endTailRecovery()
+// maybeEnd ends recovery if the durable log has reached the target.
+func (tr *tailRecovery) maybeEnd() {
+	if tr.hasTarget && tr.durable.atLeast(tr.target) {
+		tr.logger.Info("this replica has recovered every entry that it may have acknowledged", "term", tr.target.term, "index", tr.target.index)
+		tr.end()
 	}
 }
 
-func (r *Replica) endTailRecovery() {
-	r.recovery.active.Store(false)
-	r.recovery.responses = nil
-	r.statusStale = true
+func (tr *tailRecovery) end() {
+	tr.active.Store(false)
+	tr.responses = nil
+	tr.onEnd()
 }

@@ -51,86 +51,88 @@ func newRecoveringReplica(t *testing.T) *recoveringReplica {
 }
 
 // Send implements Host.
-func (d *recoveringReplica) Send(_ cluster.NodeID, _ uint32, m Message) {
-	require.NotContains(d.t, []raftpb.MessageType{raftpb.MsgVote, raftpb.MsgPreVote}, m.Raft.GetType())
+func (rr *recoveringReplica) Send(_ cluster.NodeID, _ uint32, m Message) {
+	require.NotContains(rr.t, []raftpb.MessageType{raftpb.MsgVote, raftpb.MsgPreVote}, m.Raft.GetType())
 	if m.Raft.GetType() == msgTailQuery {
-		d.sent[m.Raft.GetTo()] = m.Raft
+		rr.sent[m.Raft.GetTo()] = m.Raft
 	}
 }
 
-func (d *recoveringReplica) StartChild(*Child)          {}
-func (d *recoveringReplica) SnapshotStored(*Replica)    {}
-func (d *recoveringReplica) Lost(n cluster.NodeID) bool { return d.lost[n] }
+func (rr *recoveringReplica) StartChild(*Child)          {}
+func (rr *recoveringReplica) SnapshotStored(*Replica)    {}
+func (rr *recoveringReplica) Lost(n cluster.NodeID) bool { return rr.lost[n] }
+func (rr *recoveringReplica) Format() int                { return 0 }
 
 // Write implements Host.
-func (d *recoveringReplica) Write(w *wal.Write) { d.log.Append(w) }
+func (rr *recoveringReplica) Write(w *wal.Write) { rr.log.Append(w) }
 
 // SendSnapshot implements Host.
-func (d *recoveringReplica) SendSnapshot(cluster.NodeID, SnapshotHeader, io.ReadCloser, func(error)) {
+func (rr *recoveringReplica) SendSnapshot(cluster.NodeID, SnapshotHeader, io.ReadCloser, func(error)) {
 }
 
 // Post implements Host.
-func (d *recoveringReplica) Post(*Replica, func()) {}
+func (rr *recoveringReplica) Post(*Replica, func()) {}
 
 // Wake implements Host.
-func (d *recoveringReplica) Wake(*Replica) {}
+func (rr *recoveringReplica) Wake(*Replica) {}
 
 // Background implements Host.
-func (d *recoveringReplica) Background(func()) {}
+func (rr *recoveringReplica) Background(func()) {}
 
 // BeginCompaction implements Host.
-func (d *recoveringReplica) BeginCompaction() bool { return false }
+func (rr *recoveringReplica) BeginCompaction() bool { return false }
 
 // EndCompaction implements Host.
-func (d *recoveringReplica) EndCompaction() {}
+func (rr *recoveringReplica) EndCompaction() {}
 
 // Pace implements Host.
-func (d *recoveringReplica) Pace(int) (rest func()) { return func() {} }
+func (rr *recoveringReplica) Pace(int) (rest func()) { return func() {} }
 
 // Finish implements Host.
-func (d *recoveringReplica) Finish(*Request, Outcome) {}
+func (rr *recoveringReplica) Finish(*Request, Outcome) {}
 
 // Publish implements Host.
-func (d *recoveringReplica) Publish([]command.Message) {}
+func (rr *recoveringReplica) Publish([]command.Message) {}
 
 // LeadershipChanged implements Host.
-func (d *recoveringReplica) LeadershipChanged(*Replica) {}
+func (rr *recoveringReplica) LeadershipChanged(*Replica) {}
 
 // Changed implements Host.
-func (d *recoveringReplica) Changed(*Replica) {}
+func (rr *recoveringReplica) Changed(*Replica) {}
 
 // awaitQueries ticks until the replica has sent its tail queries again.
-func (d *recoveringReplica) awaitQueries() {
-	clear(d.sent)
+func (rr *recoveringReplica) awaitQueries() {
+	clear(rr.sent)
 	for range tailQueryTicks + 1 {
-		d.Tick()
+		rr.Tick()
 	}
 }
 
 // respond responds to the latest tail query sent to replica from.
-func (d *recoveringReplica) respond(from, term uint64, end position, change func(*tailResponse)) {
-	q := d.sent[from]
-	require.NotNil(d.t, q, "replica %d was not asked", from)
+func (rr *recoveringReplica) respond(from, term uint64, end position, change func(*tailResponse)) {
+	q := rr.sent[from]
+	require.NotNil(rr.t, q, "replica %d was not polled", from)
 	nonce := uint64(0)
 	for _, b := range q.GetContext() {
 		nonce = nonce<<8 | uint64(b)
 	}
-	a := tailResponse{Nonce: nonce, Config: d.config}
+	a := tailResponse{Nonce: nonce, Config: rr.config}
 	if change != nil {
 		change(&a)
 	}
 	context, err := json.Marshal(a)
-	require.NoError(d.t, err)
-	d.Step(cluster.NodeID(fmt.Sprint(from)), Message{Raft: &raftpb.Message{
-		Type: msgTailResp.Enum(), From: new(from), To: new(uint64(1)), Term: new(term), LogTerm: new(end.term), Index: new(end.index), Context: context,
+	require.NoError(rr.t, err)
+	rr.Step(cluster.NodeID(fmt.Sprint(from)), Message{Raft: &raftpb.Message{
+		Type: msgTailResp.Enum(), From: new(from), To: new(uint64(1)), Term: new(term), LogTerm: new(end.term), Index: new(end.index),
+		Context: context,
 	}})
 }
 
 func asLeader(a *tailResponse) { a.Leading = true }
 
 // votesFor reports whether the replica would consider a candidate whose log ends at end.
-func (d *recoveringReplica) votesFor(end position) bool {
-	return !d.withholdsVote(&raftpb.Message{Type: raftpb.MsgVote.Enum(), LogTerm: new(end.term), Index: new(end.index)})
+func (rr *recoveringReplica) votesFor(end position) bool {
+	return !rr.recovery.withholdsVote(&raftpb.Message{Type: raftpb.MsgVote.Enum(), LogTerm: new(end.term), Index: new(end.index)})
 }
 
 func TestNoVotesWithoutRecoveryTarget(t *testing.T) {
@@ -150,11 +152,11 @@ func TestLeaderLogSetsRecoveryTarget(t *testing.T) {
 	require.True(t, d.TailUnverified(), "it has entry 3 only")
 	require.False(t, d.votesFor(position{5, 8}))
 	require.True(t, d.votesFor(position{5, 9}))
-	d.recordDurableTail(&wal.Write{Entries: []wal.Entry{{Term: 5, Index: 8}}})
+	d.recovery.recordDurable(&wal.Write{Entries: []wal.Entry{{Term: 5, Index: 8}}})
 	require.True(t, d.TailUnverified())
-	d.recordDurableTail(&wal.Write{Entries: []wal.Entry{{Term: 5, Index: 9}}})
+	d.recovery.recordDurable(&wal.Write{Entries: []wal.Entry{{Term: 5, Index: 9}}})
 	require.False(t, d.TailUnverified())
-	require.True(t, d.votesFor(position{1, 1}), "from now on the library decides")
+	require.True(t, d.votesFor(position{1, 1}), "after verification, the Raft library decides on votes")
 }
 
 func TestTailRecoveryIgnoresStaleLeader(t *testing.T) {
@@ -175,10 +177,10 @@ func TestLeaderlessTailRecoveryNeedsTwoRounds(t *testing.T) {
 	d.awaitQueries()
 	d.respond(2, 5, position{4, 3}, nil)
 	d.respond(3, 5, position{4, 2}, nil)
-	require.True(t, d.TailUnverified(), "replica 3 may have confirmed more since, to a leader that led when it answered")
+	require.True(t, d.TailUnverified(), "replica 3 may have acknowledged more entries since its first response")
 	d.awaitQueries()
 	d.respond(3, 5, position{4, 4}, nil)
-	require.False(t, d.votesFor(position{9, 99}), "one of them is not enough")
+	require.False(t, d.votesFor(position{9, 99}), "one response is not enough")
 	d.respond(2, 5, position{4, 3}, nil)
 	require.True(t, d.TailUnverified())
 	require.False(t, d.votesFor(position{4, 3}))
@@ -238,7 +240,7 @@ func TestTailRecoveryUsesNewestConfig(t *testing.T) {
 		d.awaitQueries()
 		d.respond(2, 5, position{4, 3}, newer)
 		d.awaitQueries()
-		require.Nil(t, d.sent[3], "replica 3 is no member any more")
+		require.Nil(t, d.sent[3], "replica 3 is no longer a member")
 		require.True(t, d.TailUnverified())
 		d.respond(4, 5, position{4, 3}, newer)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -27,17 +28,18 @@ func TestUnsupportedEntryStallsReplica(t *testing.T) {
 	for name, later := range unsupportedEntries() {
 		t.Run(name, func(t *testing.T) {
 			s := newHarness(t)
-			s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 8, 1000, "SET", "k", "known"), later, batch(2, 10, 1000, "SET", "k", "behind it")))
+			s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 8, 1000, "SET", "k", "known"), later,
+				batch(2, 10, 1000, "SET", "k", "behind it")))
 			s.sync()
 			requireOutdated := func() {
 				t.Helper()
 				status := s.r.Status()
 				require.Equal(t, cluster.ReplicaRunning, status.State)
-				require.Contains(t, status.Outdated, "apply entry 3: ")
+				require.Contains(t, status.Unsupported, "apply entry 3: ")
 				require.EqualValues(t, initialIndex+1, status.AppliedIndex)
 				require.Equal(t, "$5\r\nknown\r\n", s.read(1000, "GET", "k"))
 				get := command.NewCall(catalog.Commands.Lookup([]byte("GET")), [][]byte{[]byte("GET"), []byte("k")}, 2)
-				require.False(t, s.r.ReadAny(&Request{Call: get}), "what it has is too old to be shown")
+				require.False(t, s.r.ReadAny(&Request{Call: get}), "its state is too stale to serve")
 			}
 			requireOutdated()
 
@@ -87,7 +89,7 @@ func TestLeaderStepsDownOnUnsupportedEntry(t *testing.T) {
 	require.True(t, s.r.leading)
 	waiting := s.submit("SET", "k", "v")
 	s.ack(2)
-	require.NotEmpty(t, s.r.Status().Outdated)
+	require.NotEmpty(t, s.r.Status().Unsupported)
 	require.Equal(t, cluster.RoleFollower, s.r.Status().Role)
 	require.Zero(t, s.r.Leader())
 	require.Equal(t, term+1, s.r.rn.BasicStatus().GetTerm())
@@ -108,18 +110,16 @@ func TestSnapshotSkipsUnsupportedEntry(t *testing.T) {
 	s := newHarness(t)
 	s.step(2, appendMsg(5, initialIndex, initialTerm, unsupportedEntries()["a new command"]))
 	s.sync()
-	require.NotEmpty(t, s.r.Status().Outdated)
+	require.NotEmpty(t, s.r.Status().Unsupported)
 
 	st := store.New(0)
-	st.Lock()
 	st.Set([]byte("k"), []byte("from the snapshot"), 0)
-	body := newSnapshotBody(st.Snapshot())
-	st.Unlock()
+	body := state.NewStore(st).Snapshot().Open()
 	header := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: 40, Meta: SnapshotMeta{Config: threeVoters()}}
 	require.NoError(t, s.r.ReceiveSnapshot("b", header, body))
 	require.NoError(t, body.Close())
 	s.sync()
-	require.Empty(t, s.r.Status().Outdated)
+	require.Empty(t, s.r.Status().Unsupported)
 	s.step(2, appendMsg(5, 40, 5, batch(2, 12, 1000, "APPEND", "k", "!")))
 	s.sync()
 	require.EqualValues(t, 41, s.r.applied)

@@ -114,7 +114,8 @@ func (r *Replica) validateSender(from, to uint64) error {
 // goroutine.
 func (r *Replica) validateSnapshot(h *SnapshotHeader) error {
 	err := r.validateSender(h.From, h.To)
-	if known, _ := r.Leadership(); err == nil && (h.Index == 0 || h.Term == 0 || h.Term > h.RaftTerm || h.RaftTerm > known.Term+maxTermsAhead) {
+	known, _ := r.Leadership()
+	if err == nil && (h.Index == 0 || h.Term == 0 || h.Term > h.RaftTerm || h.RaftTerm > known.Term+maxTermsAhead) {
 		err = fmt.Errorf("entry %d of term %d from a leader of term %d", h.Index, h.Term, h.RaftTerm)
 	}
 	if err == nil {

@@ -28,23 +28,23 @@ func TestInvalidMessagesAreDroppedAndCounted(t *testing.T) {
 		typ    raftpb.MessageType
 		change func(m *Message)
 	}{
-		"a context that is too short":   {raftpb.MsgHeartbeatResp, func(m *Message) { m.Raft.Context = []byte("odd") }},
-		"an answer to no question":      {raftpb.MsgHeartbeatResp, func(m *Message) { m.Raft.Context = binary.LittleEndian.AppendUint64(nil, 7) }},
-		"a promise for ever":            {raftpb.MsgHeartbeat, func(m *Message) { m.Echo = math.MaxInt64 }},
-		"from nobody":                   {raftpb.MsgHeartbeat, func(m *Message) { m.Raft.From = nil }},
-		"from the receiver":             {raftpb.MsgHeartbeat, func(m *Message) { m.Raft.From = new(uint64(1)) }},
-		"from a part of the library":    {raftpb.MsgStorageAppendResp, func(m *Message) { m.Raft.From = new(raft.LocalAppendThread) }},
-		"to somebody else":              {raftpb.MsgHeartbeat, func(m *Message) { m.Raft.To = new(uint64(3)) }},
-		"of no term":                    {raftpb.MsgVote, func(m *Message) { m.Raft.Term = nil }},
-		"of the last of all terms":      {raftpb.MsgVote, func(m *Message) { m.Raft.Term = new(uint64(math.MaxUint64)) }},
-		"a proposal":                    {raftpb.MsgProp, func(*Message) {}},
-		"a type that does not exist":    {55, func(*Message) {}},
-		"a snapshot in a message":       {raftpb.MsgSnap, func(m *Message) { m.Raft.Snapshot = &raftpb.Snapshot{} }},
-		"an answer about what is to be": {raftpb.MsgAppResp, func(m *Message) { m.Raft.Index = new(last + 1) }},
-		"a gap":                         {raftpb.MsgApp, func(m *Message) { m.Raft.Entries[0].Index = new(last + 2) }},
-		"an entry of a later term":      {raftpb.MsgApp, func(m *Message) { m.Raft.Entries[0].Term = new(term + 2) }},
-		"an entry of no type":           {raftpb.MsgApp, func(m *Message) { m.Raft.Entries[0].Type = raftpb.EntryType(9).Enum() }},
-		"members that do not decode": {raftpb.MsgApp, func(m *Message) {
+		"truncated context":           {raftpb.MsgHeartbeatResp, func(m *Message) { m.Raft.Context = []byte("odd") }},
+		"unsolicited response":        {raftpb.MsgHeartbeatResp, func(m *Message) { m.Raft.Context = binary.LittleEndian.AppendUint64(nil, 7) }},
+		"unbounded lease":             {raftpb.MsgHeartbeat, func(m *Message) { m.Echo = math.MaxInt64 }},
+		"no sender":                   {raftpb.MsgHeartbeat, func(m *Message) { m.Raft.From = nil }},
+		"from the receiver":           {raftpb.MsgHeartbeat, func(m *Message) { m.Raft.From = new(uint64(1)) }},
+		"from a local Raft thread":    {raftpb.MsgStorageAppendResp, func(m *Message) { m.Raft.From = new(raft.LocalAppendThread) }},
+		"wrong recipient":             {raftpb.MsgHeartbeat, func(m *Message) { m.Raft.To = new(uint64(3)) }},
+		"term zero":                   {raftpb.MsgVote, func(m *Message) { m.Raft.Term = nil }},
+		"maximum term":                {raftpb.MsgVote, func(m *Message) { m.Raft.Term = new(uint64(math.MaxUint64)) }},
+		"a proposal":                  {raftpb.MsgProp, func(*Message) {}},
+		"unknown type":                {55, func(*Message) {}},
+		"a snapshot in a message":     {raftpb.MsgSnap, func(m *Message) { m.Raft.Snapshot = &raftpb.Snapshot{} }},
+		"response for a future index": {raftpb.MsgAppResp, func(m *Message) { m.Raft.Index = new(last + 1) }},
+		"a gap":                       {raftpb.MsgApp, func(m *Message) { m.Raft.Entries[0].Index = new(last + 2) }},
+		"an entry of a later term":    {raftpb.MsgApp, func(m *Message) { m.Raft.Entries[0].Term = new(term + 2) }},
+		"unknown entry type":          {raftpb.MsgApp, func(m *Message) { m.Raft.Entries[0].Type = raftpb.EntryType(9).Enum() }},
+		"undecodable members": {raftpb.MsgApp, func(m *Message) {
 			m.Raft.Entries[0] = entry(raftpb.EntryConfChangeV2, last+1, term+1, "odd")
 		}},
 	} {
@@ -53,14 +53,14 @@ func TestInvalidMessagesAreDroppedAndCounted(t *testing.T) {
 			if c.typ == raftpb.MsgApp {
 				m.Raft.Term, m.Raft.Index, m.Raft.LogTerm = new(term+1), new(last), new(term)
 				m.Raft.Entries = []*raftpb.Entry{entry(raftpb.EntryNormal, last+1, term+1, "")}
-				require.NoError(t, s.r.validateMessage(&m), "without the change")
+				require.NoError(t, s.r.validateMessage(&m), "the unmodified message is valid")
 			}
 			c.change(&m)
 			before := s.r.Dropped()
 			s.r.Step("b", m)
 			s.sync()
 			require.Equal(t, before+1, s.r.Dropped())
-			require.Equal(t, term, s.r.rn.BasicStatus().GetTerm(), "it leads on")
+			require.Equal(t, term, s.r.rn.BasicStatus().GetTerm(), "the leader keeps its term")
 		})
 	}
 }
@@ -112,11 +112,11 @@ func TestInvalidSnapshotsAreRejected(t *testing.T) {
 	good := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: 9, Meta: SnapshotMeta{Config: threeVoters()}}
 	require.NoError(t, s.r.validateSnapshot(&good))
 	for name, change := range map[string]func(h *SnapshotHeader){
-		"no term":         func(h *SnapshotHeader) { h.Term = 0 },
-		"a later term":    func(h *SnapshotHeader) { h.Term = 6 },
-		"from itself":     func(h *SnapshotHeader) { h.From = 1 },
-		"a voter twice":   func(h *SnapshotHeader) { h.Meta.Voters = append(h.Meta.Voters, h.Meta.Voters[0]) },
-		"nobody outgoing": func(h *SnapshotHeader) { h.Meta.Outgoing, h.Meta.Voters = h.Meta.Voters, nil },
+		"no term":              func(h *SnapshotHeader) { h.Term = 0 },
+		"a later term":         func(h *SnapshotHeader) { h.Term = 6 },
+		"from itself":          func(h *SnapshotHeader) { h.From = 1 },
+		"duplicate voter":      func(h *SnapshotHeader) { h.Meta.Voters = append(h.Meta.Voters, h.Meta.Voters[0]) },
+		"outgoing voters only": func(h *SnapshotHeader) { h.Meta.Outgoing, h.Meta.Voters = h.Meta.Voters, nil },
 		"both voter and learner": func(h *SnapshotHeader) {
 			h.Meta.Learners = []cluster.Replica{{ID: 2, Node: "b"}}
 		},
@@ -174,8 +174,9 @@ func randomMessage(random *rand.Rand, r *Replica) Message {
 	}
 	term, last := r.rn.BasicStatus().GetTerm(), r.log.LastIndex()
 	m := &raftpb.Message{
-		Type: raftpb.MessageType(random.IntN(24)).Enum(), To: new(uint64(1)), From: new(2 + uint64(random.IntN(2))), Term: new(term), LogTerm: number(term),
-		Index: number(last), Commit: number(last), RejectHint: number(last), Reject: new(random.IntN(4) == 0),
+		Type: raftpb.MessageType(random.IntN(24)).Enum(), To: new(uint64(1)), From: new(2 + uint64(random.IntN(2))), Term: new(term),
+		LogTerm: number(term),
+		Index:   number(last), Commit: number(last), RejectHint: number(last), Reject: new(random.IntN(4) == 0),
 	}
 	switch random.IntN(20) { // mostly the current term, since others would end it
 	case 0:
@@ -184,7 +185,9 @@ func randomMessage(random *rand.Rand, r *Replica) Message {
 		m.From = number(1)
 	}
 	if random.IntN(3) > 0 { // favor the common message types
-		m.Type = []raftpb.MessageType{raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgAppResp, raftpb.MsgHeartbeatResp, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp}[random.IntN(6)].Enum()
+		m.Type = []raftpb.MessageType{
+			raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgAppResp, raftpb.MsgHeartbeatResp, raftpb.MsgVoteResp, raftpb.MsgPreVoteResp,
+		}[random.IntN(6)].Enum()
 	}
 	if random.IntN(3) == 0 {
 		m.Context = make([]byte, []int{3, 8, 8, 8, 16}[random.IntN(5)])

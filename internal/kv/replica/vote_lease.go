@@ -20,7 +20,7 @@ func (r *Replica) mayVote(m *raftpb.Message) bool {
 	if string(m.GetContext()) == campaignTransfer {
 		return true
 	}
-	if r.raftRole == raft.StateLeader || r.ticks-r.failover.heardAt < r.failover.leaseTicks || r.clock.Monotonic() < r.noVotesUntil {
+	if r.raftRole == raft.StateLeader || r.ticks-r.failover.lastContact < r.failover.leaseTicks || r.clock.Monotonic() < r.noVotesUntil {
 		return false
 	}
 	m.Context = []byte(campaignTransfer)

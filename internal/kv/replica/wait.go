@@ -1,15 +1,15 @@
 package replica
 
 import (
-	"cmp"
 	"math"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
 // Wait is the state of a blocking command such as BLPOP. The client's node creates it and submits it to successive
-// leaders until there is a reply.
+// leaders until there is a reply; see package waiters.
 type Wait struct {
 	// ID identifies the command in the cluster and is the same for all retries.
 	ID uint64
@@ -23,27 +23,21 @@ type Wait struct {
 	Since uint64
 	// Lost is set if a leader failed after Since without reporting the outcome.
 	Lost bool
+	// Attempts holds the Term and Age of a pop that is Lost. They are 0 if its node runs an earlier version.
+	Attempts Forwarding
+	// Ticket, unless it is 0, identifies a client that is blocked on keys in several partitions. It is the same for the watches of
+	// its keys and for the pops that follow them. It needs formats.Workspaces.
+	Ticket uint64
+	// Transacts marks a watch that is followed by a cross-partition transaction instead of a pop.
+	Transacts bool
+	// OnBlocked, if set, is called on the client's node whenever a leader reports that the command is blocked.
+	OnBlocked func()
 
 	ended atomic.Bool
-
-	// The remaining fields belong to the leader's replica.
-
-	keys     [][]byte     // awaited keys
-	queues   []*waitQueue // one for each key
-	state    waitState
-	triedAt  uint64 // waiters.clock at the last attempt
-	reported bool   // the host was told Waiting
 }
 
-// waitState is the state of a blocking command at the leader.
-type waitState uint8
-
-const (
-	waitUnregistered waitState = iota // not known to this replica
-	waitBlocked                       // until one of its keys is signaled
-	waitReady                         // to be retried in the next batch
-	waitProposed                      // proposed and not yet applied
-)
+// MarkSent records that the command is being sent to the leader of term.
+func (w *Wait) MarkSent(term uint64, clock Clock) { w.Attempts.markSent(term, w.ID, w.Lost, clock) }
 
 // End makes the wait time out now. It is safe to call from any goroutine.
 func (w *Wait) End() { w.ended.Store(true) }
@@ -62,45 +56,27 @@ func (w *Wait) Remaining(now int64) int64 {
 	return (w.Until - now + 999_999) / 1e6
 }
 
+// ConfirmTimeout is how long after its deadline a leader waits for a proposed pop to commit. A merge or a lock can use up almost all
+// of the time before the deadline, and giving up on a pop that then commits loses its element.
+const ConfirmTimeout = 3 * time.Second
+
+// IsBlockingPop reports whether the request is a blocking command that removes what it returns.
+func (r *Request) IsBlockingPop() bool {
+	return r.Wait != nil && r.Call.Spec.Flags&command.Internal == 0
+}
+
+// isUnconfirmed reports whether it is time to give up on a proposed request.
+func (r *Request) isUnconfirmed(now int64) bool {
+	if r.IsBlockingPop() {
+		now -= ConfirmTimeout.Nanoseconds()
+	}
+	return r.Deadline <= now
+}
+
 // logArgs returns the command in the form in which it is logged.
 func (r *Request) logArgs() [][]byte {
-	if r.Wait == nil || r.Call.Spec.Flags&command.Internal != 0 {
+	if !r.IsBlockingPop() {
 		return r.Call.Args
 	}
 	return command.TakeArgs(r.Wait.ID, r.Call)
-}
-
-// compareWaiters orders blocking commands by priority, oldest first.
-func compareWaiters(a, b *Request) int {
-	return cmp.Or(cmp.Compare(a.Wait.Start, b.Wait.Start), cmp.Compare(a.Wait.ID, b.Wait.ID))
-}
-
-// awaitedKeys returns the keys that a command blocks on, which excludes destination keys.
-func awaitedKeys(c *command.Call) (keys [][]byte) {
-	for _, k := range c.Spec.KeyArgs(c.Args) {
-		if k.Flags&(command.KeyDelete|command.KeyRO) != 0 {
-			keys = append(keys, c.Args[k.Index])
-		}
-	}
-	return keys
-}
-
-// maxWakeups is how many waiters are retried after a write that may add any number of elements.
-const maxWakeups = 64
-
-// forEachPushedKey calls f for each key to which a write may add elements, with an upper bound on their number.
-func forEachPushedKey(c *command.Call, f func(key []byte, maxElements int)) {
-	keys := c.Spec.KeyArgs(c.Args)
-	for _, k := range keys {
-		maxElements := 1
-		switch {
-		case k.Flags&(command.KeyRO|command.KeyRM) != 0, k.Flags&command.KeyDelete != 0 && k.Flags&command.KeyInsert == 0:
-			continue
-		case k.Flags&command.KeyOW != 0 || c.Spec.Flags&command.Internal != 0: // a transaction, for example
-			maxElements = maxWakeups
-		case len(keys) == 1:
-			maxElements = len(c.Args) - 2
-		}
-		f(c.Args[k.Index], maxElements)
-	}
 }

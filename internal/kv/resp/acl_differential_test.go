@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // aclGenerator generates random ACL rules, most of them valid.
@@ -19,8 +19,10 @@ type aclGenerator struct{ *generator }
 func (g aclGenerator) rule() string {
 	return pick(g.generator,
 		"~a", "~k*", "~key:*", "~[ab]", "%R~b", "%W~c", "%RW~key:?", "%R~*", "~*", "resetkeys", "~\\[", "&x", "resetchannels",
-		"+get", "-get", "+set", "+mget", "+del", "-del", "+bitfield", "+copy", "+rename", "+config|get", "-config|set", "+config", "-client", "+client|id",
-		"+@read", "+@write", "-@write", "+@string", "-@string", "+@all", "+@all", "-@all", "+@fast", "-@fast", "+@slow", "+@keyspace", "-@dangerous", "+@connection", "-@admin",
+		"+get", "-get", "+set", "+mget", "+del", "-del", "+bitfield", "+copy", "+rename", "+config|get", "-config|set", "+config",
+		"-client", "+client|id",
+		"+@read", "+@write", "-@write", "+@string", "-@string", "+@all", "+@all", "-@all", "+@fast", "-@fast", "+@slow", "+@keyspace",
+		"-@dangerous", "+@connection", "-@admin",
 		"+select|0", "+lpush", "-@hash", "+nosuch", "-select|1", "+get|")
 }
 
@@ -40,12 +42,15 @@ func (g aclGenerator) user() []string {
 // ringkv treats more strictly (FLUSHALL) or lacks.
 func (g aclGenerator) command() []string {
 	if g.IntN(4) == 0 {
-		return strings.Fields(pick(g.generator, "PING", "CONFIG GET timeout", "CONFIG SET timeout 0", "CLIENT ID", "CLIENT GETNAME", "SELECT 0", "SELECT 1",
-			"ACL WHOAMI", "ACL USERS", "DBSIZE", "TIME", "EXISTS a b", "TOUCH key:1", "MSET a 1 b 2", "OBJECT ENCODING a", "SET a 1 GET", "SET b 1 EX 100", "ROLE"))
+		return strings.Fields(pick(g.generator, "PING", "CONFIG GET timeout", "CONFIG SET timeout 0", "CLIENT ID", "CLIENT GETNAME",
+			"SELECT 0", "SELECT 1",
+			"ACL WHOAMI", "ACL USERS", "DBSIZE", "TIME", "EXISTS a b", "TOUCH key:1", "MSET a 1 b 2", "OBJECT ENCODING a", "SET a 1 GET",
+			"SET b 1 EX 100", "ROLE"))
 	}
 	for {
 		switch args := g.generator.command(); strings.ToUpper(args[0]) {
-		case "FLUSHALL", "FLUSHDB", "KEYS", "SCAN", "RANDOMKEY", "QUIT", "RESET", "HELLO", "AUTH", "COMMAND", "MULTI", "EXEC", "DISCARD", "WATCH", "UNWATCH", "WAIT", "SWAPDB", "MOVE", "DEBUG":
+		case "FLUSHALL", "FLUSHDB", "KEYS", "SCAN", "RANDOMKEY", "QUIT", "RESET", "HELLO", "AUTH", "COMMAND", "MULTI", "EXEC", "DISCARD", "WATCH",
+			"UNWATCH", "WAIT", "SWAPDB", "MOVE", "DEBUG":
 		default:
 			for i := range args {
 				if strings.HasPrefix(args[i], "\x00") { // Redis truncates such a name to nothing
@@ -68,7 +73,7 @@ func verdict(reply string) string {
 // TestACLDecisionsMatchRedis applies random rules on both servers and runs random commands. ACL DRYRUN must agree
 // between the servers, and with the outcome of executing the command.
 func TestACLDecisionsMatchRedis(t *testing.T) {
-	g := aclGenerator{&generator{Rand: rand.New(rand.NewPCG(seed(t), 9)), base: time.Now().Unix(), names: stringNames, dumps: []string{"x"}}}
+	g := aclGenerator{&generator{Rand: seeds.Rand(t), base: time.Now().Unix(), names: stringNames, dumps: []string{"x"}}}
 	_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t)})
 	ours, theirs := dial(t, address), dial(t, startRedis(t))
 	both := func(batch [][]string) (o, r []string) {

@@ -51,17 +51,21 @@ func TestAdminCommandsMatchRedis(t *testing.T) {
 		"LATENCY LATEST", "LATENCY HISTORY command", "LATENCY RESET", "LATENCY HISTOGRAM nosuch",
 		"CONFIG REWRITE", "CONFIG SET slowlog-max-len 64 slowlog-log-slower-than 20000", "CONFIG GET slowlog-max*",
 		"CONFIG SET timeout x", "CONFIG SET hash-max-ziplist-entries x", "CONFIG SET hash-max-ziplist-value 10 list-max-listpack-size 4",
-		"CONFIG GET hash-max-ziplist-value", "CONFIG GET list-max-listpack-size", "CONFIG SET nosuch 1", "CONFIG SET timeout", "CONFIG SET timeout 1 timeout 2", "CONFIG SET timeout 0",
+		"CONFIG GET hash-max-ziplist-value", "CONFIG GET list-max-listpack-size", "CONFIG SET nosuch 1", "CONFIG SET timeout",
+		"CONFIG SET timeout 1 timeout 2", "CONFIG SET timeout 0",
 		"CONFIG GET notify-keyspace-events", "CONFIG GET latency-monitor-threshold", "CONFIG NOPE", "CONFIG RESETSTAT",
 		"DEBUG SLEEP 0", "DEBUG", "MODULE LIST", "ROLE", "SELECT 100", "AUTH x", "HELLO 4", "HELLO x", "HELLO 2 FOO", "RESET",
 		"COMMAND GETKEYS GET a", "COMMAND GETKEYS MSET a 1 b 2", "COMMAND GETKEYSANDFLAGS MSET a 1 b 2", "COMMAND GETKEYSANDFLAGS GET a",
 		"COMMAND GETKEYS NOPE x", "COMMAND GETKEYS GET a b c", "COMMAND INFO nosuch", "COMMAND INFO get", "PFSELFTEST", "COMMAND INFO pfselftest",
 		"COMMAND INFO mget", "COMMAND INFO del", "COMMAND INFO watch", "COMMAND INFO multi", "COMMAND INFO exec",
-		"COMMAND INFO lastsave", "COMMAND INFO info", "COMMAND INFO role", "COMMAND INFO readonly", "COMMAND INFO command|docs", "COMMAND INFO config|set", "COMMAND INFO client|list", "COMMAND INFO client|id", "COMMAND INFO client|kill", "COMMAND INFO slowlog|get",
-		"FUNCTION FLUSH", "FUNCTION FLUSH async", "FUNCTION FLUSH FOO", "FUNCTION FLUSH SYNC SYNC", "FUNCTION LIST", "FUNCTION LIST WITHCODE LIBRARYNAME x",
+		"COMMAND INFO lastsave", "COMMAND INFO info", "COMMAND INFO role", "COMMAND INFO readonly", "COMMAND INFO command|docs",
+		"COMMAND INFO config|set", "COMMAND INFO client|list", "COMMAND INFO client|id", "COMMAND INFO client|kill", "COMMAND INFO slowlog|get",
+		"FUNCTION FLUSH", "FUNCTION FLUSH async", "FUNCTION FLUSH FOO", "FUNCTION FLUSH SYNC SYNC", "FUNCTION LIST",
+		"FUNCTION LIST WITHCODE LIBRARYNAME x",
 		"FUNCTION LIST LIBRARYNAME", "FUNCTION LIST WITHCODE WITHCODE", "FUNCTION LIST FOO", "FUNCTION NOPE", "FUNCTION",
 		"SCRIPT FLUSH", "SCRIPT FLUSH SYNC", "SCRIPT FLUSH FOO", "SCRIPT FLUSH SYNC SYNC", "SCRIPT EXISTS a b", "SCRIPT EXISTS", "SCRIPT NOPE",
-		"COMMAND LIST FILTERBY PATTERN mge*", "COMMAND LIST FILTERBY PATTERN MGE*", "COMMAND LIST FILTERBY MODULE nosuch", "COMMAND LIST FILTERBY NOPE x", "COMMAND NOPE",
+		"COMMAND LIST FILTERBY PATTERN mge*", "COMMAND LIST FILTERBY PATTERN MGE*", "COMMAND LIST FILTERBY MODULE nosuch",
+		"COMMAND LIST FILTERBY NOPE x", "COMMAND NOPE",
 		"PING a b", "ECHO", "QUIT",
 	} {
 		assert.Equal(t, theirs.roundTrip(line), ours.roundTrip(line), line)
@@ -74,20 +78,22 @@ func TestUnsupportedAdminCommandsAreRejected(t *testing.T) {
 	c := dial(t, address)
 	for _, line := range []string{"SHUTDOWN NOSAVE", "REPLICAOF no one", "FAILOVER", "SYNC",
 		"PSYNC ? -1", "MODULE LOAD x", "ACL SETUSER joe", "CLIENT TRACKING ON OPTIN", "CLIENT CACHING YES", "CONFIG SET appendonly no",
-		"CONFIG SET maxmemory 1", "DEBUG SLEEP 0"} {
+		"CONFIG SET maxmemory lots", "DEBUG SLEEP 0"} {
 		reply := c.roundTrip(line)
 		require.True(t, strings.HasPrefix(reply, "-ERR ") && len(reply) > 20, "%s: %s", line, reply)
 	}
 	c.do("CONFIG SET appendonly yes", "+OK\r\n") // the current value
 	c.do("CONFIG SET maxmemory-policy noeviction maxmemory 0mb", "+OK\r\n")
-	require.Contains(t, c.roundTrip("CONFIG SET maxmemory-policy allkeys-lru"), "only noeviction is supported")
+	require.Contains(t, c.roundTrip("CONFIG SET maxmemory-policy oldest"), "must be one of the following: volatile-lru, ")
 	c.do("PING", "+PONG\r\n")
 }
 
 func TestSaveCommandsMatchRedis(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	ours, theirs := dial(t, address), dial(t, startRedis(t))
-	for _, line := range []string{"SAVE", "SAVE x", "BGSAVE x", "BGSAVE SCHEDULE x", "BGSAVE SCHEDULE", "BGREWRITEAOF x", "MULTI", "SAVE", "DISCARD"} {
+	for _, line := range []string{
+		"SAVE", "SAVE x", "BGSAVE x", "BGSAVE SCHEDULE x", "BGSAVE SCHEDULE", "BGREWRITEAOF x", "MULTI", "SAVE", "DISCARD",
+	} {
 		require.Equal(t, theirs.roundTrip(line), ours.roundTrip(line), line)
 	}
 	ours.do("BGSAVE", "+Background saving started\r\n") // not compared, as Redis may still be saving
@@ -122,7 +128,8 @@ func TestSlowCommandsAreLogged(t *testing.T) {
 	require.True(t, strings.HasPrefix(c.roundTrip("LATENCY HISTORY command"), "*1\r\n*2\r\n:"))
 	require.Contains(t, c.roundTrip("LATENCY DOCTOR"), "command: 1 seconds with latency spikes")
 	require.Contains(t, c.roundTrip("LATENCY HISTOGRAM set"), "$3\r\nset\r\n*4\r\n$5\r\ncalls\r\n:3\r\n$14\r\nhistogram_usec\r\n")
-	require.Regexp(t, `command - high \d+ ms, low \d+ ms \(all time high \d+ ms\)\n +\d+ s ago +\d+ ms #{40}\n`, c.roundTrip("LATENCY GRAPH command"))
+	require.Regexp(t, `command - high \d+ ms, low \d+ ms \(all time high \d+ ms\)\n +\d+ s ago +\d+ ms #{40}\n`,
+		c.roundTrip("LATENCY GRAPH command"))
 	c.do("LATENCY RESET", ":1\r\n")
 	c.do("LATENCY GRAPH command", "-ERR No samples available for event 'command'\r\n")
 	c.do("SLOWLOG RESET", "+OK\r\n")
@@ -219,7 +226,8 @@ func TestDebugMatchesRedis(t *testing.T) {
 			require.NoError(t, err)
 		}
 	}
-	described := regexp.MustCompile(`^\+Value at:0x[0-9a-f]+ refcount:\d+ (encoding:\w+ serializedlength:\d+) lru:\d+ lru_seconds_idle:\d+\r\n$`)
+	described := regexp.MustCompile(`^\+Value at:0x[0-9a-f]+ refcount:\d+ (encoding:\w+ serializedlength:\d+) lru:\d+ ` +
+		`lru_seconds_idle:\d+\r\n$`)
 	for _, value := range []string{"v", "12345", "-7", "1234567890123", strings.Repeat("abc", 4), strings.Repeat("x", 45)} {
 		var same [2]string
 		for i, c := range []*client{ours, theirs} {
@@ -244,7 +252,8 @@ func TestMemoryStatsHasTheFieldsOfRedis(t *testing.T) {
 		c := dial(t, a)
 		lines := strings.Split(c.roundTrip("MEMORY STATS"), "\r\n")
 		for _, line := range lines {
-			if strings.ContainsAny(line, ".-") && !strings.HasPrefix(line, ":") && strings.Trim(line, "-.0123456789") != "" || line == "fragmentation" {
+			if strings.ContainsAny(line, ".-") && !strings.HasPrefix(line, ":") && strings.Trim(line, "-.0123456789") != "" ||
+				line == "fragmentation" {
 				names[i] = append(names[i], line)
 			}
 		}
@@ -260,7 +269,9 @@ func TestInfoHasTheSectionsOfRedis(t *testing.T) {
 	c := dial(t, address)
 	c.do("SET k v", "+OK\r\n")
 	all := infoOf(t, c, "everything")
-	for _, section := range []string{"Server", "Clients", "Memory", "Stats", "Replication", "CPU", "Modules", "Errorstats", "Commandstats", "Latencystats"} {
+	for _, section := range []string{
+		"Server", "Clients", "Memory", "Stats", "Replication", "CPU", "Modules", "Errorstats", "Commandstats", "Latencystats",
+	} {
 		require.Contains(t, all, "# "+section+"\r\n")
 	}
 	require.Contains(t, infoOf(t, c, "replication cpu"), "role:master\r\n")

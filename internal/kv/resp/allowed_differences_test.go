@@ -15,58 +15,62 @@ var allowedDifferences = []struct {
 	reason   string
 	same     func(ours, theirs string) bool
 }{
-	{`TTL|EXPIRETIME`, "the two looked at the clock at different times", within(5)},
-	{`PTTL|PEXPIRETIME`, "the two looked at the clock at different times", within(5000)},
+	{`TTL|EXPIRETIME`, "the servers read the clock at different times", within(5)},
+	{`PTTL|PEXPIRETIME`, "the servers read the clock at different times", within(5000)},
 	{`DUMP`, "Redis compresses strings of more than 20 bytes", func(ours, theirs string) bool {
 		_, payload, ok := strings.Cut(theirs, "\r\n")
 		return ok && strings.HasPrefix(payload, "\x00\xc3") && ours[0] == '$' && len(ours) > len(theirs)
 	}},
-	{`OBJECT ENCODING`, "Redis remembers that a value was made by changing another", func(ours, theirs string) bool {
+	{`OBJECT ENCODING`, "Redis keeps the raw encoding of a modified value", func(ours, theirs string) bool {
 		return theirs == "$3\r\nraw\r\n" && ours[0] == '$' || theirs == "$6\r\nembstr\r\n" && ours == "$3\r\nint\r\n"
 	}},
-	{`OBJECT REFCOUNT`, "Redis remembers that a value was made by changing another", func(ours, theirs string) bool {
+	{`OBJECT REFCOUNT`, "Redis keeps the raw encoding of a modified value", func(ours, theirs string) bool {
 		return ours == ":2147483647\r\n" && theirs == ":1\r\n"
 	}},
 	{`OBJECT IDLETIME`, "accesses are not recorded", func(ours, theirs string) bool { return ours == ":0\r\n" && theirs[0] == ':' }},
-	{`MEMORY USAGE`, "the memory layout is another", func(ours, theirs string) bool { return ours[0] == ':' && theirs[0] == ':' }},
-	{`LCS`, "ours takes the longer strings of a Redis with the default of 512 MiB", func(_, theirs string) bool {
+	{`MEMORY USAGE`, "the memory layout differs", func(ours, theirs string) bool { return ours[0] == ':' && theirs[0] == ':' }},
+	{`LCS`, "ringkv applies Redis's default limit of 512 MiB", func(_, theirs string) bool {
 		return theirs == "-ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len\r\n"
 	}},
-	{`DUMP`, "Redis 7.2 and later write another version, and so another checksum", func(ours, theirs string) bool {
+	{`DUMP`, "Redis 7.2 and later write a different version, and so a different checksum", func(ours, theirs string) bool {
 		const behind = len("vvchecksum\r\n")
 		return isString(ours) && len(ours) == len(theirs) && ours[:len(ours)-behind] == theirs[:len(theirs)-behind]
 	}},
-	{`DUMP`, "collections are dumped in an order and a form of their own", func(ours, theirs string) bool {
+	{`DUMP`, "collections are dumped in a different order and encoding", func(ours, theirs string) bool {
 		return isString(ours) && isString(theirs) && theirs[strings.Index(theirs, "\r\n")+2] > 0
 	}},
-	{`OBJECT ENCODING`, "Redis remembers that a collection was large, or held other elements", func(ours, theirs string) bool {
+	{`OBJECT ENCODING`, "Redis never converts a collection back to a compact encoding", func(ours, theirs string) bool {
 		return slices.Contains(smallEncodings, ours) && slices.Contains(largeEncodings, theirs) ||
 			ours == largeEncodings[3] && theirs == smallEncodings[0] // Redis estimates the size before packing a list
 	}},
-	{`B?Z[A-Z]+`, "Redis 7.0 writes scores with 17 digits, and Redis knows a score of -0", func(ours, theirs string) bool { return shortScores(ours) == shortScores(theirs) }},
+	{`B?Z[A-Z]+`, "Redis 7.0 formats scores with 17 digits, and Redis keeps a score of -0", func(ours, theirs string) bool {
+		return shortScores(ours) == shortScores(theirs)
+	}},
 	{`ZSCAN`, "Redis 7.0 writes scores with 17 digits", func(ours, theirs string) bool {
 		x, y := strings.Fields(shortScores(ours)), strings.Fields(shortScores(theirs))
 		slices.Sort(x)
 		slices.Sort(y)
 		return slices.Equal(x, y)
 	}},
-	{`BLMOVE|BRPOPLPUSH`, "the server in this process does not wait, and answers as in MULTI", func(ours, theirs string) bool {
+	{`BLMOVE|BRPOPLPUSH`, "the in-process server does not block, and replies as in MULTI", func(ours, theirs string) bool {
 		return ours == "$-1\r\n" && theirs == "*-1\r\n"
 	}},
-	{`SORT|SORT_RO`, "Redis takes any number for none, once one was out of range", func(ours, theirs string) bool {
+	{`SORT|SORT_RO`, "Redis rejects every number after one that was out of range", func(ours, theirs string) bool {
 		return ours[0] == '*' && theirs == "-ERR One or more scores can't be converted into double\r\n"
 	}},
-	{`ZRANK|ZREVRANK`, "WITHSCORE came with Redis 7.2", func(_, theirs string) bool {
+	{`ZRANK|ZREVRANK`, "WITHSCORE was added in Redis 7.2", func(_, theirs string) bool {
 		return strings.HasPrefix(theirs, "-ERR wrong number of arguments")
 	}},
-	{`HTTL`, "the two looked at the clock at different times", eachWithin(5)},
-	{`HPTTL`, "the two looked at the clock at different times", eachWithin(5000)},
+	{`HTTL`, "the servers read the clock at different times", eachWithin(5)},
+	{`HPTTL`, "the servers read the clock at different times", eachWithin(5000)},
 	{`SPOP|SRANDMEMBER|HRANDFIELD|ZRANDMEMBER`, "chance", func(ours, theirs string) bool {
 		return isString(ours) && isString(theirs) || ours[0] != '$' && ours[0] != '-' && firstLine(ours) == firstLine(theirs)
 	}},
-	{`XINFO`, "versions count in other ways", func(ours, theirs string) bool { return withoutCounts(ours) == withoutCounts(theirs) }},
-	{`XPENDING`, "the two looked at the clock at different times", func(ours, theirs string) bool { return withoutIdle(ours) == withoutIdle(theirs) }},
-	{`XREAD|XREADGROUP|XSETID`, "7.0 has other words, or finds another reason first", func(ours, theirs string) bool {
+	{`XINFO`, "the counters differ between versions", func(ours, theirs string) bool { return withoutCounts(ours) == withoutCounts(theirs) }},
+	{`XPENDING`, "the servers read the clock at different times", func(ours, theirs string) bool {
+		return withoutIdle(ours) == withoutIdle(theirs)
+	}},
+	{`XREAD|XREADGROUP|XSETID`, "Redis 7.0 has different error texts, or checks in a different order", func(ours, theirs string) bool {
 		return strings.HasPrefix(ours, "-ERR Unbalanced ") && strings.HasPrefix(theirs, "-ERR Unbalanced ") ||
 			strings.HasPrefix(ours, "-ERR The ID specified in XSETID") && strings.HasPrefix(theirs, "-ERR The ID specified in XSETID")
 	}},
@@ -105,7 +109,9 @@ func firstLine(reply string) string {
 
 var (
 	smallEncodings = []string{"$8\r\nlistpack\r\n", "$6\r\nintset\r\n"}
-	largeEncodings = []string{"$8\r\nlistpack\r\n", "$9\r\nhashtable\r\n", "$8\r\nskiplist\r\n", "$9\r\nquicklist\r\n", "$10\r\nlistpackex\r\n"}
+	largeEncodings = []string{
+		"$8\r\nlistpack\r\n", "$9\r\nhashtable\r\n", "$8\r\nskiplist\r\n", "$9\r\nquicklist\r\n", "$10\r\nlistpackex\r\n",
+	}
 )
 
 var score = regexp.MustCompile(`(?:\$\d+\r\n|,)(-?\d[-+.e\d]*)\r\n`)

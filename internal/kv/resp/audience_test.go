@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
 // testTLS returns a server configuration with a certificate for 127.0.0.1, and a client configuration that trusts it.
@@ -35,11 +35,11 @@ func dialTLS(t *testing.T, address string, config *tls.Config) *client {
 func TestTopologyAddressesDependOnListener(t *testing.T) {
 	cluster := threeNodes()
 	wider := *cluster.topology.Load()
-	wider.Nodes = append([]node.Endpoint(nil), wider.Nodes...)
+	wider.Nodes = append([]topology.Endpoint(nil), wider.Nodes...)
 	for i := range wider.Nodes {
 		e := &wider.Nodes[i]
-		e.At[command.ListenerInternalTLS] = node.Address{Host: e.At[command.ListenerInternal].Host, Port: 6390}
-		e.At[command.ListenerExternal] = node.Address{Host: fmt.Sprintf("kv-%d.example.com", i), Port: 443}
+		e.At[command.ListenerInternalTLS] = topology.Address{Host: e.At[command.ListenerInternal].Host, Port: 6390}
+		e.At[command.ListenerExternal] = topology.Address{Host: fmt.Sprintf("kv-%d.example.com", i), Port: 443}
 	}
 	cluster.topology.Store(&wider)
 	secure, clientTLS := testTLS(t)

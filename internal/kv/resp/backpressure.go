@@ -88,8 +88,8 @@ func writesThatReturnValues() []bool {
 }
 
 // limitTo sets how much memory the next n calls may use beyond their reservation.
-func (p *backpressure) limitTo(n int) {
-	if a := &p.account; n == 1 {
+func (b *backpressure) limitTo(n int) {
+	if a := &b.account; n == 1 {
 		a.Window, a.ForwardLimit = budget.Unlimited, 0
 	} else {
 		a.Window, a.ForwardLimit = a.Reserved()+groupReplyBytes, max(minForwardedBytes, groupReplyBytes/int64(n))
@@ -97,8 +97,8 @@ func (p *backpressure) limitTo(n int) {
 }
 
 // isStale reports whether a completed call must be repeated.
-func (p *backpressure) isStale(call *command.Call) bool {
-	if len(p.stale) > 0 && p.stale[0].call == call {
+func (b *backpressure) isStale(call *command.Call) bool {
+	if len(b.stale) > 0 && b.stale[0].call == call {
 		return true
 	}
 	_, _, deferred := call.Deferred()
@@ -148,13 +148,13 @@ func (c *conn) repeatStale(call *command.Call) need {
 }
 
 // dropSent frees the long replies that have been sent to the client.
-func (p *backpressure) dropSent(sent []*command.Call) {
-	for _, call := range sent[p.summarized:] {
+func (b *backpressure) dropSent(sent []*command.Call) {
+	for _, call := range sent[b.summarized:] {
 		if cap(call.Out.Buf) > replySlack {
 			call.Out.Buf = summarizeReply(call.Spec, call.Out.Buf)
 		}
 	}
-	p.summarized = len(sent)
+	b.summarized = len(sent)
 }
 
 // summarizeReply reduces a reply to the part that statistics need: the error prefix, or which keys were found.
@@ -180,36 +180,36 @@ func summarizeReply(spec *command.Spec, reply []byte) []byte {
 
 // markStaleFrom marks a deferred call, and the later calls that have already run, as stale. If the call cannot succeed,
 // it fails instead.
-func (p *backpressure) markStaleFrom(call *command.Call, remote []*command.Call) {
-	if len(p.stale) > 0 && p.stale[0].call == call {
+func (b *backpressure) markStaleFrom(call *command.Call, remote []*command.Call) {
+	if len(b.stale) > 0 && b.stale[0].call == call {
 		return // already marked
 	}
 	size, _, _ := call.Deferred()
-	ran := remote[slices.Index(remote, call) : len(remote)-len(p.stale)]
-	stale := make([]staleRead, len(ran), len(ran)+len(p.stale))
+	ran := remote[slices.Index(remote, call) : len(remote)-len(b.stale)]
+	stale := make([]staleRead, len(ran), len(ran)+len(b.stale))
 	for i, call := range ran {
 		_, need, _ := call.Deferred()
 		stale[i] = staleRead{call, max(need, int64(len(call.Out.Buf))) + replySlack}
 		call.Out.Buf = nil
 	}
-	p.stale = append(stale, p.stale...)
+	b.stale = append(stale, b.stale...)
 
-	switch need := p.stale[0].need; {
+	switch need := b.stale[0].need; {
 	case size > command.MaxReplyBytes+replySlack:
-		p.failFirstStale(command.ErrReplyTooLong)
-	case p.first != call:
-		p.first, p.since, p.pause, p.reserved = call, time.Now(), 0, 0
-	case time.Since(p.since) > budget.MaxWait:
-		p.failFirstStale("OOM " + p.account.Budget().Refuse(need).Error())
-	case need <= p.reserved:
-		p.pause = min(max(2*p.pause, minRepeatPause), maxRepeatPause)
+		b.failFirstStale(command.ErrReplyTooLong)
+	case b.first != call:
+		b.first, b.since, b.pause, b.reserved = call, time.Now(), 0, 0
+	case time.Since(b.since) > budget.MaxWait:
+		b.failFirstStale("OOM " + b.account.Budget().Refuse(need).Error())
+	case need <= b.reserved:
+		b.pause = min(max(2*b.pause, minRepeatPause), maxRepeatPause)
 	}
 }
 
 // failFirstStale replies to the first stale read with an error.
-func (p *backpressure) failFirstStale(message string) {
-	call := p.stale[0].call
-	p.stale = p.stale[1:]
+func (b *backpressure) failFirstStale(message string) {
+	call := b.stale[0].call
+	b.stale = b.stale[1:]
 	call.ChargeTo(nil)
 	call.ReadAt = command.Position{}
 	call.Out.Reset()

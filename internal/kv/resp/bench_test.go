@@ -97,7 +97,8 @@ func BenchmarkUsers(b *testing.B) {
 			b.Run(name+"/"+who, func(b *testing.B) {
 				o := Options{}
 				if who != "none" {
-					o.Access = newUserStore(b, "default resetpass >secret", "all on >a ~* +@all", "patterns on >a ~cart:* ~key:* +@read +@write +@connection -@dangerous")
+					o.Access = newUserStore(b, "default resetpass >secret", "all on >a ~* +@all",
+						"patterns on >a ~cart:* ~key:* +@read +@write +@connection -@dangerous")
 				}
 				_, address := startServer(b, newFakeBackend(), o)
 				c := dial(b, address)

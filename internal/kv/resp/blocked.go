@@ -81,7 +81,7 @@ func (c *conn) finishBlocking(r *command.Reply) {
 // it.
 func (c *conn) unblockIfForbidden() {
 	w, user := c.blocking.Load(), c.currentUser()
-	if w == nil || user == nil || user.Check(command.ClientCommand(w.spec, w.args)) == nil {
+	if w == nil || user == nil || checkPermissions(user, 0, w.spec, w.args) == nil {
 		return
 	}
 	c.unblockReason.Store(unblockForbidden)

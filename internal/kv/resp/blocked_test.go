@@ -154,7 +154,8 @@ func TestBlockingCommandsInMultiMatchRedis(t *testing.T) {
 			"BLPOP none 0", "BLMPOP 0 1 none LEFT", "BLMOVE none m LEFT RIGHT 0", "BRPOPLPUSH none m 0", "BZPOPMIN none 0", "BZMPOP 0 1 none MAX",
 			"BLPOP none s 0", "BLMOVE s m LEFT RIGHT 0", "BLMOVE m s LEFT RIGHT 0", "BZPOPMAX s 0", "BZMPOP 0 1 m MIN",
 			"BLPOP l x", "BLPOP l -1", "BLPOP none 0x1p-1", "BLPOP none -0.0001", "BRPOPLPUSH l m -2",
-			"BLMOVE l m UP DOWN x", "BLMOVE l m LEFT LEFT x", "BLMPOP x 0 l LEFT", "BLMPOP x 1 l LEFT", "BLMPOP 1 1 l UP", "BLMPOP 1 1 l LEFT COUNT 0", "BZMPOP x 2 z MIN",
+			"BLMOVE l m UP DOWN x", "BLMOVE l m LEFT LEFT x", "BLMPOP x 0 l LEFT", "BLMPOP x 1 l LEFT", "BLMPOP 1 1 l UP",
+			"BLMPOP 1 1 l LEFT COUNT 0", "BZMPOP x 2 z MIN",
 		} {
 			var replies [2]string
 			for i, c := range []*client{ours, theirs} {

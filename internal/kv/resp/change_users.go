@@ -58,8 +58,8 @@ func (c *conn) requirePassword(password string, r *command.Reply, done func(*com
 // changeUsers applies a change and replies once all nodes have applied it. On success, done writes the reply. The
 // client's later commands wait until then.
 func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done func(*command.Reply)) {
-	keeper := c.server.options.Access
-	if keeper == nil {
+	provider := c.server.options.Access
+	if provider == nil {
 		r.Error("ERR " + msgUsersImmutable)
 		return
 	}
@@ -70,14 +70,14 @@ func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done fu
 		defer c.changingUsers.Store(false)
 		ctx, cancel := context.WithTimeout(context.Background(), userChangeTimeout)
 		defer cancel()
-		status, err := keeper.ChangeUsers(ctx, change)
+		status, err := provider.ChangeUsers(ctx, change)
 		if err != nil {
 			r.Error(errorText(err))
 			return
 		}
 		c.server.auditChange(change, status.Revision, c.remote)
 		if anonymous {
-			c.login.Store(implicitLogin(change, keeper.Users()))
+			c.login.Store(implicitLogin(change, provider.Users()))
 		}
 		done(r)
 	})

@@ -49,7 +49,8 @@ func TestClientListShowsClientState(t *testing.T) {
 	c.expect("$-1\r\n")
 	eventually(true, "qbuf", zero)
 	require.Equal(t, []string{"N", "get", "-1", "0"}, []string{
-		clientListFields(t, admin, 1)["flags"], clientListFields(t, admin, 1)["cmd"], clientListFields(t, admin, 1)["multi"], clientListFields(t, admin, 1)["multi-mem"],
+		clientListFields(t, admin, 1)["flags"], clientListFields(t, admin, 1)["cmd"], clientListFields(t, admin, 1)["multi"],
+		clientListFields(t, admin, 1)["multi-mem"],
 	})
 
 	c.do("READONLY", "+OK\r\n")

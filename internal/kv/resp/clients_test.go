@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/test/long"
 	software "github.com/ringkv/ringkv/test/need" // this package has a type named need
 )
 
@@ -165,10 +166,7 @@ func TestRedisBenchmark(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
-	requests := "20000"
-	if testing.Short() {
-		requests = "2000"
-	}
+	requests := long.Pick("2000", "20000")
 	for _, pipeline := range []string{"1", "16"} {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()

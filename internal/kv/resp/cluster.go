@@ -5,16 +5,16 @@ import (
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
 // Cluster provides the topology for cluster clients. In production it is the node.
 type Cluster interface {
 	// Topology returns the same pointer until the topology changes.
-	Topology() *node.Topology
-	SlotHealth() node.SlotHealth
-	Links() []node.Link
+	Topology() *topology.Topology
+	SlotHealth() topology.SlotHealth
+	Links() []topology.Link
 	// Moved returns the MOVED error that redirects a client to the node serving a slot of database 0. It returns "" if
 	// this node serves the slot or the leader is not known for certain.
 	Moved(slot uint16, a command.Listener) string
@@ -59,7 +59,7 @@ func (c *conn) replyIfMoved(spec *command.Spec, args [][]byte, r *command.Reply)
 // topologyCache caches encoded topology replies, which clients request frequently, until the topology changes.
 type topologyCache struct {
 	mu       sync.Mutex
-	topology *node.Topology
+	topology *topology.Topology
 	encoded  map[replyKey][]byte
 }
 
@@ -69,18 +69,21 @@ type replyKey struct {
 	viewer topologyView
 }
 
+// topologyEncoder writes a reply that depends only on the topology and the listener.
+type topologyEncoder func(*topology.Topology, topologyView, *command.Reply)
+
 // appendReply appends the named reply to r, calling encode only on a cache miss.
-func (t *topologyCache) appendReply(topology *node.Topology, name string, v topologyView, r *command.Reply, encode func(*node.Topology, topologyView, *command.Reply)) {
+func (t *topologyCache) appendReply(current *topology.Topology, name string, v topologyView, r *command.Reply, encode topologyEncoder) {
 	key := replyKey{name, r.Proto, v}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.topology != topology {
-		t.topology, t.encoded = topology, map[replyKey][]byte{}
+	if t.topology != current {
+		t.topology, t.encoded = current, map[replyKey][]byte{}
 	}
 	reply, ok := t.encoded[key]
 	if !ok {
 		made := command.Reply{Proto: r.Proto}
-		encode(topology, v, &made)
+		encode(current, v, &made)
 		reply = made.Buf
 		t.encoded[key] = reply
 	}

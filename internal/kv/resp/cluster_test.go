@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
 const (
@@ -25,14 +25,14 @@ const (
 
 // fakeCluster implements Cluster with fixed values.
 type fakeCluster struct {
-	topology atomic.Pointer[node.Topology]
-	health   node.SlotHealth
-	links    []node.Link
+	topology atomic.Pointer[topology.Topology]
+	health   topology.SlotHealth
+	links    []topology.Link
 }
 
-func (f *fakeCluster) Topology() *node.Topology    { return f.topology.Load() }
-func (f *fakeCluster) SlotHealth() node.SlotHealth { return f.health }
-func (f *fakeCluster) Links() []node.Link          { return f.links }
+func (f *fakeCluster) Topology() *topology.Topology    { return f.topology.Load() }
+func (f *fakeCluster) SlotHealth() topology.SlotHealth { return f.health }
+func (f *fakeCluster) Links() []topology.Link          { return f.links }
 
 // Moved redirects slot 100 to the second node.
 func (f *fakeCluster) Moved(slot uint16, a command.Listener) string {
@@ -44,24 +44,24 @@ func (f *fakeCluster) Moved(slot uint16, a command.Listener) string {
 }
 
 // withInsideAddress returns e with its cluster-internal address set.
-func withInsideAddress(e node.Endpoint, host string, port int) node.Endpoint {
+func withInsideAddress(e topology.Endpoint, host string, port int) topology.Endpoint {
 	e.PeerPort = 7000
-	e.At[command.ListenerInternal] = node.Address{Host: host, Port: port}
+	e.At[command.ListenerInternal] = topology.Address{Host: host, Port: port}
 	return e
 }
 
 // threeNodes returns a cluster as seen by its third node, which leads no slots.
 func threeNodes() *fakeCluster {
-	f := &fakeCluster{health: node.SlotHealth{OK: 16384}}
-	f.topology.Store(&node.Topology{
+	f := &fakeCluster{health: topology.SlotHealth{OK: 16384}}
+	f.topology.Store(&topology.Topology{
 		Epoch: 7,
 		Self:  2,
-		Nodes: []node.Endpoint{
-			withInsideAddress(node.Endpoint{ID: firstID}, "kv-0.kv", 6380),
-			withInsideAddress(node.Endpoint{ID: secondID}, "kv-1.kv", 6380),
-			withInsideAddress(node.Endpoint{ID: thirdID}, "kv-2.kv", 6381),
+		Nodes: []topology.Endpoint{
+			withInsideAddress(topology.Endpoint{ID: firstID}, "kv-0.kv", 6380),
+			withInsideAddress(topology.Endpoint{ID: secondID}, "kv-1.kv", 6380),
+			withInsideAddress(topology.Endpoint{ID: thirdID}, "kv-2.kv", 6381),
 		},
-		Ranges: []node.SlotRange{{First: 0, Last: 99, Leader: 0}, {First: 100, Last: 100, Leader: 1}, {First: 101, Last: 16383, Leader: 0}},
+		Ranges: []topology.SlotRange{{First: 0, Last: 99, Leader: 0}, {First: 100, Last: 100, Leader: 1}, {First: 101, Last: 16383, Leader: 0}},
 	})
 	return f
 }
@@ -151,7 +151,7 @@ func TestClusterRepliesFollowTheTopology(t *testing.T) {
 	before, err := readReply(c.in, false)
 	require.NoError(t, err)
 	after := *cluster.topology.Load()
-	after.Epoch, after.Ranges = 8, []node.SlotRange{{First: 0, Last: 16383, Leader: 2}}
+	after.Epoch, after.Ranges = 8, []topology.SlotRange{{First: 0, Last: 16383, Leader: 2}}
 	cluster.topology.Store(&after)
 	c.send("CLUSTER NODES\r\n")
 	reply, err := readReply(c.in, false)
@@ -163,16 +163,16 @@ func TestClusterRepliesFollowTheTopology(t *testing.T) {
 func TestTopologyCacheEncodesOnce(t *testing.T) {
 	var replies topologyCache
 	encoded := 0
-	encode := func(topology *node.Topology, _ topologyView, r *command.Reply) {
+	encode := func(current *topology.Topology, _ topologyView, r *command.Reply) {
 		encoded++
-		r.Map(int(topology.Epoch))
+		r.Map(int(current.Epoch))
 	}
-	ask := func(topology *node.Topology, name string, proto uint8) string {
+	ask := func(current *topology.Topology, name string, proto uint8) string {
 		r := command.Reply{Proto: proto}
-		replies.appendReply(topology, name, topologyView{}, &r, encode)
+		replies.appendReply(current, name, topologyView{}, &r, encode)
 		return string(r.Buf)
 	}
-	first, second := &node.Topology{Epoch: 1}, &node.Topology{Epoch: 2}
+	first, second := &topology.Topology{Epoch: 1}, &topology.Topology{Epoch: 2}
 	for range 3 {
 		require.Equal(t, "*2\r\n", ask(first, "slots", 2))
 		require.Equal(t, "%1\r\n", ask(first, "slots", 3))
@@ -185,7 +185,7 @@ func TestTopologyCacheEncodesOnce(t *testing.T) {
 
 func TestClusterInfoFields(t *testing.T) {
 	cluster := threeNodes()
-	cluster.health = node.SlotHealth{OK: 16000, Suspected: 384}
+	cluster.health = topology.SlotHealth{OK: 16000, Suspected: 384}
 	plain, address := startBoth(t, newFakeBackend(), cluster)
 	c := dial(t, address)
 	c.do("CLUSTER INFO", bulkOf("cluster_state:ok\r\ncluster_slots_assigned:16384\r\ncluster_slots_ok:16000\r\n"+
@@ -201,7 +201,7 @@ func TestClusterInfoFields(t *testing.T) {
 
 func TestClusterStateFailsWithFailedSlots(t *testing.T) {
 	cluster := threeNodes()
-	cluster.health = node.SlotHealth{OK: 16000, Failed: 384}
+	cluster.health = topology.SlotHealth{OK: 16000, Failed: 384}
 	_, address := startBoth(t, newFakeBackend(), cluster)
 	c := dial(t, address)
 	c.send("CLUSTER INFO\r\n")
@@ -212,7 +212,7 @@ func TestClusterStateFailsWithFailedSlots(t *testing.T) {
 
 func TestTopologyCommandsFailWithoutCluster(t *testing.T) {
 	cluster := &fakeCluster{}
-	cluster.topology.Store(&node.Topology{Nodes: []node.Endpoint{withInsideAddress(node.Endpoint{ID: firstID}, "kv-0.kv", 6380)}})
+	cluster.topology.Store(&topology.Topology{Nodes: []topology.Endpoint{withInsideAddress(topology.Endpoint{ID: firstID}, "kv-0.kv", 6380)}})
 	_, address := startBoth(t, newFakeBackend(), cluster)
 	c := dial(t, address)
 	for _, name := range []string{"SLOTS", "SHARDS", "NODES"} {
@@ -224,9 +224,10 @@ func TestTopologyCommandsFailWithoutCluster(t *testing.T) {
 func TestThePlainPortHasNoClusterSupport(t *testing.T) {
 	plain, _ := startBoth(t, newFakeBackend(), threeNodes())
 	c := dial(t, plain)
-	for _, line := range []string{"CLUSTER SLOTS", "CLUSTER KEYSLOT k", "CLUSTER COUNTKEYSINSLOT 1", "CLUSTER MEET h 1", "CLUSTER HELP", "ASKING"} {
+	for _, line := range []string{"CLUSTER SLOTS", "CLUSTER COUNTKEYSINSLOT 1", "CLUSTER MEET h 1", "CLUSTER HELP", "ASKING"} {
 		c.do(line, "-ERR This instance has cluster support disabled\r\n")
 	}
+	c.do("CLUSTER KEYSLOT a", ":15495\r\n")
 	c.do("CLUSTER NOPE", "-ERR unknown subcommand 'NOPE'. Try CLUSTER HELP.\r\n")
 	c.do("READONLY", "+OK\r\n")
 }
@@ -263,6 +264,50 @@ func TestCallsCarryClusterAndReadOnlyFlags(t *testing.T) {
 		c.do("GET k", "$1\r\nv\r\n")
 		require.False(t, readAny.Load())
 	}
+}
+
+func TestPipelinesAreSequentialOnTheStandardPort(t *testing.T) {
+	b := newFakeBackend()
+	var sequential atomic.Int32
+	b.before = func(c *command.Call) {
+		if c.Sequential {
+			sequential.Add(1)
+		}
+	}
+	plain, clustered := startBoth(t, b, threeNodes())
+	pipeline := func(c *client) int32 {
+		c.do("SET k v\r\nSET k w", "+OK\r\n+OK\r\n")
+		return sequential.Swap(0)
+	}
+	require.Zero(t, pipeline(dial(t, clustered)))
+	c := dial(t, plain)
+	require.EqualValues(t, 2, pipeline(c))
+	c.do("CLIENT NO-ORDER ON", "+OK\r\n")
+	require.Zero(t, pipeline(c))
+	c.do("RESET", "+RESET\r\n")
+	require.EqualValues(t, 2, pipeline(c))
+}
+
+func TestMultiKeyCommandsAreAtomicOnTheStandardPort(t *testing.T) {
+	b := newFakeBackend()
+	var last atomic.Bool
+	b.before = func(c *command.Call) { last.Store(c.Atomic) }
+	plain, clustered := startBoth(t, b, threeNodes())
+	isAtomic := func(c *client, line string) bool {
+		c.roundTrip(line)
+		return last.Swap(false)
+	}
+	c := dial(t, plain)
+	for _, line := range []string{"MGET a b", "EXISTS a b", "TOUCH a b", "DEL a b", "UNLINK a b", "MSETEX 2 a 1 b 2 EX 9"} {
+		require.True(t, isAtomic(c, line), line)
+	}
+	require.True(t, isAtomic(c, "DEL"+strings.Repeat(" k", 20_000)))
+	require.True(t, isAtomic(c, "XREAD COUNT 1 STREAMS a b 0 0"))
+	require.False(t, isAtomic(c, "XREAD BLOCK 1 STREAMS a b 0 0"))
+	require.False(t, isAtomic(c, "MSETEX 2 a 1 b 2 NX"), "it must never run in each partition separately")
+	require.False(t, isAtomic(dial(t, clustered), "MGET k k"))
+	c.do("CLIENT NO-ORDER ON", "+OK\r\n")
+	require.False(t, isAtomic(c, "MGET a b"))
 }
 
 func TestQueuedCommandForOtherNodeGetsMoved(t *testing.T) {

@@ -106,8 +106,8 @@ type conn struct {
 	replyOff, skipNext, skip bool
 
 	// replyDeferred is set by a handler whose call another goroutine will complete.
-	replyDeferred    bool
-	pendingPublishes []pendingPublish // in the current EXEC
+	replyDeferred bool
+	lateReplies   []lateReply // in the current EXEC
 	clientSubscriptions
 
 	replConf    replConf
@@ -142,7 +142,7 @@ type conn struct {
 type clientAttrs struct {
 	name, libName, libVersion string
 	proto                     uint8
-	noEvict, noTouch          bool
+	noEvict, noTouch, noOrder bool
 	readAny                   bool
 }
 

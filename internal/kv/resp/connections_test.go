@@ -46,7 +46,7 @@ func TestServeAlone(t *testing.T) {
 // A node serves an active client alongside 10,000 idle ones, which use little memory.
 func TestTenThousandIdleClientsCostLittle(t *testing.T) {
 	const clients = 10_000
-	if limit, limited := mostConnections(); limited && limit < clients {
+	if limit, limited := connectionLimit(); limited && limit < clients {
 		t.Skipf("the open file limit allows %d connections, but the test needs %d: raise it with ulimit -n", limit, clients)
 	}
 	ctx, cancel := context.WithCancel(context.Background())

@@ -68,7 +68,8 @@ func (c *conn) translate(spec *command.Spec, args [][]byte) (*command.Spec, [][]
 		return c.translateSwap(layout, args)
 	case spec.Scope == command.Connection && spec != watchSpec:
 		layout, database = ring.Spread, 0 // handlers use the client's key names
-	case layout.IsWhole(database) && !c.port.cluster && spec.Flags&command.DatabaseWide != 0 && (c.unrestricted || !slices.Contains(keyListingCommands, spec)):
+	case layout.IsWhole(database) && !c.port.cluster && spec.Flags&command.DatabaseWide != 0 &&
+		(c.unrestricted || !slices.Contains(keyListingCommands, spec)):
 		return command.InDatabase(database, spec, args)
 	case spec == flushSpec && c.server.databases() > 1:
 		args[0] = []byte(flushZero.Name)
@@ -84,7 +85,7 @@ func (c *conn) translate(spec *command.Spec, args [][]byte) (*command.Spec, [][]
 		return nil, args
 	}
 	if spec.Group == scriptingGroup {
-		return c.translateScript(spec, args)
+		return c.translateScript(spec, args, layout)
 	}
 	return spec, args
 }
@@ -98,7 +99,8 @@ func restoreOriginalCommand(call *command.Call) {
 
 // isBarrier reports whether a command affects all keys or may affect any key, as a script that computes key names does.
 func (c *conn) isBarrier(spec *command.Spec, args [][]byte) bool {
-	return !spec.HasKeys() || spec.Flags&command.DatabaseWide != 0 || spec.AccessesUndeclared != nil && !c.port.cluster && spec.AccessesUndeclared(spec, args)
+	return !spec.HasKeys() || spec.Scope == command.Partitions || spec.Flags&command.DatabaseWide != 0 ||
+		spec.AccessesUndeclared != nil && !c.port.cluster && spec.AccessesUndeclared(spec, args)
 }
 
 // resetKeyBuf resets keyBuf once the commands that use it have finished.
@@ -162,12 +164,9 @@ func (c *conn) translateSwap(layout ring.Layout, args [][]byte) (*command.Spec, 
 		c.rejection.Error("ERR SWAPDB is not allowed in cluster mode")
 		return nil, args
 	}
-	var databases [2]int
-	for i, which := range []string{"first", "second"} {
-		var ok bool
-		if databases[i], ok = command.DatabaseArg(args[1+i], "ERR invalid "+which+" DB index", &c.rejection); !ok {
-			return nil, args
-		}
+	databases, ok := command.SwapDatabases(args, &c.rejection)
+	if !ok {
+		return nil, args
 	}
 	for _, database := range databases {
 		if errMsg := c.checkDatabase(database); errMsg != "" {

@@ -44,7 +44,8 @@ func (g geoGenerator) command() []string {
 			return append(append(args[:6], "BYRADIUS"), args[6:]...)
 		},
 		func() []string {
-			return append(append([]string{pick(g.generator, "GEORADIUS", "GEORADIUS_RO"), k}, g.point()...), append([]string{g.distance(), g.unit()}, g.outputOptions()...)...)
+			return append(append([]string{pick(g.generator, "GEORADIUS", "GEORADIUS_RO"), k}, g.point()...),
+				append([]string{g.distance(), g.unit()}, g.outputOptions()...)...)
 		},
 	)()
 }

@@ -112,13 +112,15 @@ func (g *streamGenerator) command() []string {
 			return join([]string{"XPENDING", k, group}, g.maybe("IDLE", "0"), g.idRange(), []string{g.count()}, g.maybe(consumer))
 		},
 		func() []string {
-			return join([]string{"XCLAIM", k, group, consumer, idle}, g.ids(), g.maybe("JUSTID"), g.maybe("FORCE"), g.maybe("RETRYCOUNT", g.count()), g.maybe("LASTID", g.id()))
+			return join([]string{"XCLAIM", k, group, consumer, idle}, g.ids(), g.maybe("JUSTID"), g.maybe("FORCE"), g.maybe("RETRYCOUNT", g.count()),
+				g.maybe("LASTID", g.id()))
 		},
 		func() []string {
 			return join([]string{"XAUTOCLAIM", k, group, consumer, idle, g.id()}, g.maybe("COUNT", g.count()), g.maybe("JUSTID"))
 		},
 		func() []string {
-			return join([]string{"XGROUP", "CREATE", k, group, pick(g.generator, "$", "0", g.id())}, g.maybe("MKSTREAM"), g.maybe("ENTRIESREAD", g.count()))
+			return join([]string{"XGROUP", "CREATE", k, group, pick(g.generator, "$", "0", g.id())}, g.maybe("MKSTREAM"),
+				g.maybe("ENTRIESREAD", g.count()))
 		},
 		func() []string {
 			return join([]string{"XGROUP", "SETID", k, group, pick(g.generator, "$", "-", g.id())})
@@ -129,8 +131,11 @@ func (g *streamGenerator) command() []string {
 			if g.IntN(5) > 0 {
 				return []string{"XLEN", k}
 			}
-			return pick(g.generator, []string{"XGROUP", "DESTROY", k, group}, []string{"XGROUP", "DELCONSUMER", k, group, consumer}, []string{"DEL", k},
-				[]string{"RENAME", k, g.key()}, []string{"COPY", k, g.key(), "REPLACE"}, []string{"RESTORE", k, "0", pick(g.generator, g.dumps...), "REPLACE"},
+			return pick(g.generator, []string{"XGROUP", "DESTROY", k, group}, []string{"XGROUP", "DELCONSUMER", k, group, consumer},
+				[]string{"DEL", k},
+				[]string{"RENAME", k, g.key()}, []string{"COPY", k, g.key(), "REPLACE"}, []string{
+					"RESTORE", k, "0", pick(g.generator, g.dumps...), "REPLACE",
+				},
 				join([]string{"XTRIM", k}, g.trim()), []string{"XSETID", k, g.id()})
 		},
 	)()
@@ -182,9 +187,13 @@ func TestRedisRestoresStreams(t *testing.T) {
 	ask(ours, "XGROUP", "CREATE", "s", "g", "0", "MKSTREAM")
 	for i := range 120 {
 		value := strings.Repeat("x", []int{0, 1, 63, 64, 126, 127, 4095, 4096, 17_000}[i%9])
-		ask(ours, "XADD", "s", fmt.Sprintf("%d-%d", 1+i*i*i*i*i, uint64(i)<<57), "field"+strconv.Itoa(i%8/7), value, "number", strconv.Itoa(i*i*i*i-500))
+		ask(ours, "XADD", "s", fmt.Sprintf("%d-%d", 1+i*i*i*i*i, uint64(i)<<57), "field"+strconv.Itoa(i%8/7), value, "number",
+			strconv.Itoa(i*i*i*i-500))
 	}
-	for _, line := range []string{"XREADGROUP GROUP g a COUNT 9 STREAMS s >", "XREADGROUP GROUP g b COUNT 30 STREAMS s >", "XACK s g 1-0 2-144115188075855872", "XDEL s 1-0"} {
+	for _, line := range []string{
+		"XREADGROUP GROUP g a COUNT 9 STREAMS s >", "XREADGROUP GROUP g b COUNT 30 STREAMS s >",
+		"XACK s g 1-0 2-144115188075855872", "XDEL s 1-0",
+	} {
 		ask(ours, strings.Fields(line)...)
 	}
 	_, payload, _ := strings.Cut(ask(ours, "DUMP", "s"), "\r\n")

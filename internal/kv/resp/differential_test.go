@@ -7,7 +7,6 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"os/exec"
 	"sort"
 	"strconv"
 	"strings"
@@ -15,40 +14,22 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/redistest"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 var (
-	differentialCommands = flag.Int("differential-commands", 1_000_000, "commands that the differential test compares")
-	differentialAddress  = flag.String("differential-address", "", "a running server to compare with Redis, whose keys are deleted; empty: a server in this process")
+	differentialCommands = flag.Int("differential-commands", long.Pick(100_000, 1_000_000), "commands that the differential test compares")
+	differentialAddress  = flag.String("differential-address", "",
+		"a running server to compare with Redis, whose keys are deleted; empty: a server in this process")
 )
 
-// startRedis runs a real redis-server until the test ends and returns its address.
+// startRedis runs a real redis-server with ringkv's size limit until the test ends, and returns its address.
 func startRedis(t *testing.T, options ...string) string {
-	path := requireBinary(t, "redis-server", "redis-server")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	address := l.Addr().String()
-	require.NoError(t, l.Close())
-	_, port, err := net.SplitHostPort(address)
-	require.NoError(t, err)
-	cmd := exec.Command(path, append([]string{"--port", port, "--bind", "127.0.0.1", "--save", "", "--proto-max-bulk-len", "64mb",
-		"--dir", t.TempDir(), "--set-proc-title", "no"}, options...)...)
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		require.NoError(t, cmd.Process.Kill())
-		require.Error(t, cmd.Wait(), "Redis should exit with an error when killed")
-	})
-	require.Eventually(t, func() bool {
-		c, err := net.Dial("tcp", address)
-		if err != nil {
-			return false
-		}
-		defer c.Close()
-		fmt.Fprint(c, "PING\r\n")
-		line, err := bufio.NewReader(c).ReadString('\n')
-		return err == nil && line == "+PONG\r\n"
-	}, 10*time.Second, 10*time.Millisecond)
-	return address
+	t.Helper()
+	return redistest.Start(t, append([]string{"--proto-max-bulk-len", "64mb", "--set-proc-title", "no"}, options...)...)
 }
 
 // readReply reads one raw reply. If sorted is set, it sorts the elements of arrays and the pairs of maps.
@@ -111,10 +92,7 @@ func TestRepliesMatchRedis(t *testing.T) {
 
 // compareReplies compares the replies to the given number of commands, using keys from names.
 func compareReplies(t *testing.T, commands int, names []string, generate func(*differential) func() []string) {
-	n := seed(t)
-	if testing.Short() {
-		commands /= 10
-	}
+	n := seeds.Pick(t)
 	for protocol := 2; protocol <= 3; protocol++ {
 		t.Run(fmt.Sprint("RESP", protocol), func(t *testing.T) {
 			if *differentialAddress == "" {
@@ -146,7 +124,7 @@ func newDifferential(t *testing.T, protocol int, seed uint64) *differential {
 	if address == "" {
 		_, address = startServer(t, newFakeBackend(), Options{})
 	} else {
-		g.tag = "{x}"
+		g.partitioned = true
 	}
 	d := &differential{generator: g, theirs: dial(t, startRedis(t)), ours: dial(t, address)}
 	for _, c := range []*client{d.ours, d.theirs} {

@@ -19,9 +19,9 @@ type holdingBackend struct {
 	held chan *command.Call
 }
 
-func (k holdingBackend) Submit(calls []*command.Call) {
+func (b holdingBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
-		k.held <- c
+		b.held <- c
 	}
 }
 
@@ -38,14 +38,14 @@ func TestBackendSeesClientDisconnect(t *testing.T) {
 		secure bool
 		leave  func(conn net.Conn, id int)
 	}{
-		"it closes":          {leave: func(conn net.Conn, _ int) { require.NoError(t, conn.Close()) }},
-		"it closes with TLS": {secure: true, leave: func(conn net.Conn, _ int) { require.NoError(t, conn.Close()) }},
-		"it breaks off": {leave: func(conn net.Conn, _ int) {
+		"it closes":       {leave: func(conn net.Conn, _ int) { require.NoError(t, conn.Close()) }},
+		"closed with TLS": {secure: true, leave: func(conn net.Conn, _ int) { require.NoError(t, conn.Close()) }},
+		"reset": {leave: func(conn net.Conn, _ int) {
 			require.NoError(t, conn.(*net.TCPConn).SetLinger(0))
 			require.NoError(t, conn.Close())
 		}},
-		"it is cut off":          {leave: func(_ net.Conn, id int) { admin.do("CLIENT KILL ID "+strconv.Itoa(id), ":1\r\n") }},
-		"it is cut off with TLS": {secure: true, leave: func(_ net.Conn, id int) { admin.do("CLIENT KILL ID "+strconv.Itoa(id), ":1\r\n") }},
+		"killed":          {leave: func(_ net.Conn, id int) { admin.do("CLIENT KILL ID "+strconv.Itoa(id), ":1\r\n") }},
+		"killed with TLS": {secure: true, leave: func(_ net.Conn, id int) { admin.do("CLIENT KILL ID "+strconv.Itoa(id), ":1\r\n") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := dial(t, address)

@@ -18,25 +18,30 @@ import (
 // docsDiffer lists the commands whose COMMAND DOCS differ from Redis 7.0.
 var docsDiffer = map[string]string{
 	"set":                     "takes IFEQ",
+	"zunion":                  "takes an option of Redis 8",
+	"zinter":                  "takes an option of Redis 8",
+	"zunionstore":             "takes an option of Redis 8",
+	"zinterstore":             "takes an option of Redis 8",
+	"xadd":                    "takes an option of Redis 8",
 	"setnx":                   "is deprecated in 7.2",
 	"setex":                   "is deprecated in 7.2",
 	"psetex":                  "is deprecated in 7.2",
 	"quit":                    "is deprecated in 7.2",
-	"bitop":                   "names its operations since 7.2",
+	"bitop":                   "lists its operations since 7.2",
 	"hscan":                   "takes NOVALUES",
 	"zscan":                   "takes NOSCORES",
 	"client|list":             "has no block around a single argument",
-	"client|kill":             "names the filters as they are, with those of 7.4",
-	"client|pause":            "is of 3.0.0 since 7.2",
+	"client|kill":             "lists the actual filters, including those added in 7.4",
+	"client|pause":            "is dated 3.0.0 since 7.2",
 	"command|getkeys":         "names its arguments since 7.2",
 	"command|getkeysandflags": "names its arguments since 7.2",
 	"config|get":              "has no block around a single argument",
-	"acl|cat":                 "calls a category category since 7.2",
+	"acl|cat":                 "names its argument category since 7.2",
 	"cluster|meet":            "calls the port cluster-bus-port since 7.2",
-	"monitor":                 "begins in O(1)",
-	"sync":                    "is refused, in O(1)",
-	"psync":                   "is refused, in O(1)",
-	"replconf":                "is refused, to peers too",
+	"monitor":                 "starts in O(1)",
+	"sync":                    "is rejected in O(1)",
+	"psync":                   "is rejected in O(1)",
+	"replconf":                "is rejected, also for peers",
 	"geosearch":               inBlocks,
 	"geosearchstore":          inBlocks,
 	"georadius":               inBlocks,
@@ -46,9 +51,9 @@ var docsDiffer = map[string]string{
 	"pfmerge":                 "needs no source since 7.2",
 	"geopos":                  "needs no member since 7.2",
 	"geohash":                 "needs no member since 7.2",
-	"migrate":                 "has a key where Redis has a key or nothing",
-	"pfdebug":                 "is a command as others are",
-	"pfselftest":              "is a command as others are",
+	"migrate":                 "has a key where Redis has a key or an empty string",
+	"pfdebug":                 "is documented like any other command",
+	"pfselftest":              "is documented like any other command",
 	"debug":                   "names its subcommands",
 	"psubscribe":              "has no block around a single argument",
 	"zrank":                   "takes WITHSCORE since 7.2",
@@ -63,15 +68,16 @@ var docsDiffer = map[string]string{
 	"xinfo|consumers":         groupNames,
 }
 
-const groupNames = "calls a group group since 7.2"
+const groupNames = "names its argument group since 7.2"
 
 // inBlocks means that a token such as COUNT belongs to the block that follows it, whereas Redis attaches it to the
 // block's first argument.
-const inBlocks = "has its words before blocks"
+const inBlocks = "has its tokens before the blocks"
 
 func TestCommandDocsMatchRedis(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
-	ours, theirs := redis.NewClient(&redis.Options{Addr: address, Protocol: 2}), redis.NewClient(&redis.Options{Addr: startRedis(t), Protocol: 2})
+	ours, theirs := redis.NewClient(&redis.Options{Addr: address, Protocol: 2}),
+		redis.NewClient(&redis.Options{Addr: startRedis(t), Protocol: 2})
 	defer ours.Close()
 	defer theirs.Close()
 	for id := range catalog.Commands.NumSpecs() {
@@ -115,8 +121,10 @@ func TestRedisCLIHelpUsesCommandDocs(t *testing.T) {
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
 	for name, hint := range map[string]string{
-		"set":         "key value [NX|XX|IFEQ comparison-value] [GET] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
-		"msetex":      "numkeys key value [key value ...] [NX|XX] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
+		"set": "key value [NX|XX|IFEQ ifeq-value|IFNE ifne-value|IFDEQ ifdeq-digest|IFDNE ifdne-digest] [GET] " +
+			"[EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT unix-time-milliseconds|KEEPTTL]",
+		"msetex": "numkeys key value [key value ...] [NX|XX] [EX seconds|PX milliseconds|EXAT unix-time-seconds|PXAT " +
+			"unix-time-milliseconds|KEEPTTL]",
 		"client list": "[TYPE NORMAL|MASTER|REPLICA|PUBSUB] [ID client-id [client-id ...]]",
 		"dbsize":      "",
 	} {

@@ -2,11 +2,9 @@ package resp
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"net"
-	"os"
-	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -20,23 +18,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
-var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0: a new one, or that of RINGKV_SEED")
-
-// seed returns the seed of a random test and prints it.
-func seed(t testing.TB) uint64 {
-	n := *seedFlag
-	if s, err := strconv.ParseUint(os.Getenv("RINGKV_SEED"), 10, 64); n == 0 && err == nil {
-		n = s
-	}
-	if n == 0 {
-		n = uint64(time.Now().UnixNano())
-	}
-	t.Logf("-seed=%d", n)
-	return n
-}
-
 // fakeBackend is a backend with one store and no log.
 type fakeBackend struct {
+	storeMu  sync.RWMutex
 	store    *store.Store
 	now      func() int64
 	contexts chan *command.Context // not a sync.Pool, because tests count allocations
@@ -59,7 +43,7 @@ func newFakeBackend() *fakeBackend {
 func (f *fakeBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		if catalog.Commands.Executable(c.Args) != c.Spec {
-			panic(fmt.Sprintf("another node would not understand %q", c.Args[0]))
+			panic(fmt.Sprintf("another node could not parse %q", c.Args[0]))
 		}
 		if f.before != nil {
 			f.before(c)
@@ -72,13 +56,13 @@ func (f *fakeBackend) run(c *command.Call) {
 	ctx := <-f.contexts
 	ctx.Now, ctx.Databases = f.now(), f.layout
 	if c.Spec.IsWrite() {
-		f.store.Lock()
+		f.storeMu.Lock()
 		c.Run(ctx)
-		f.store.Unlock()
+		f.storeMu.Unlock()
 	} else {
-		f.store.RLock()
+		f.storeMu.RLock()
 		c.Run(ctx)
-		f.store.RUnlock()
+		f.storeMu.RUnlock()
 	}
 	f.contexts <- ctx
 	c.Finish()
@@ -102,14 +86,14 @@ func (f *fakeBackend) Settings() []Setting {
 }
 
 func (f *fakeBackend) IsReadOnlyFunction(function string) bool {
-	f.store.RLock()
-	defer f.store.RUnlock()
+	f.storeMu.RLock()
+	defer f.storeMu.RUnlock()
 	return scripts.IsReadOnlyFunction(f.store, function)
 }
 
 func (f *fakeBackend) Setting(name string) string {
-	f.store.RLock()
-	defer f.store.RUnlock()
+	f.storeMu.RLock()
+	defer f.storeMu.RUnlock()
 	return string(f.store.Metadata(store.Settings, name))
 }
 

@@ -32,7 +32,8 @@ func FuzzServer(f *testing.F) {
 	for _, input := range []string{
 		"MULTI\r\nSET k 1\r\nINCR k\r\nEXEC\r\nGET k\r\n", "WATCH a b\r\nMULTI\r\nHELLO 3\r\nGET a\r\nPING\r\nEXEC\r\nUNWATCH\r\n",
 		"*1\r\n$5\r\nMULTI\r\n*2\r\n$3\r\nGET\r\n$1\r\nk\r\n*1\r\n$4\r\nEXEC\r\n", "MULTI\r\nNOPE\r\nEXEC x\r\nDISCARD\r\nRESET\r\n",
-		"echo \"a\\x41\" 'b'\r\nHELLO 3\r\nCLIENT LIST\r\nCOMMAND DOCS get\r\n", "CLIENT REPLY SKIP\r\nPING\r\nMULTI\r\nCLIENT REPLY OFF\r\nEXEC\r\n",
+		"echo \"a\\x41\" 'b'\r\nHELLO 3\r\nCLIENT LIST\r\nCOMMAND DOCS get\r\n",
+		"CLIENT REPLY SKIP\r\nPING\r\nMULTI\r\nCLIENT REPLY OFF\r\nEXEC\r\n",
 		"SLOWLOG GET\r\nLATENCY HISTOGRAM\r\nACL GETUSER default\r\nINFO all\r\nCONFIG GET *\r\nWAIT 1 0\r\n", "QUIT\r\nPING\r\n", "*1\r\n$x\r\n",
 	} {
 		f.Add([]byte(input))

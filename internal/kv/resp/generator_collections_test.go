@@ -31,7 +31,7 @@ func (g collectionGenerator) command() []string {
 	case n == 0:
 		args = args[:1+g.IntN(len(args))]
 	case n == 1:
-		args = append(args, g.extra())
+		args = append(args, g.value())
 	}
 	if g.IntN(4) == 0 {
 		args[0] = strings.ToLower(args[0])
@@ -148,7 +148,8 @@ func (g collectionGenerator) general() []string {
 				scan, kind = "ZSCAN", "scores"
 			}
 			return append([]string{scan, g.keyOf(kind), pick(g.generator, "0", "0", "0", "0", "x", "-"), "COUNT", "10000"},
-				g.maybe([]string{"MATCH", pick(g.generator, "*", "1*", "?", "[^2]*", "")}, []string{"COUNT", pick(g.generator, "10000", "10000", "0", "x")})...)
+				g.maybe([]string{"MATCH", pick(g.generator, "*", "1*", "?", "[^2]*", "")},
+					[]string{"COUNT", pick(g.generator, "10000", "10000", "0", "x")})...)
 		},
 		g.sort,
 	)()
@@ -176,7 +177,8 @@ func (g collectionGenerator) sort() []string {
 	if by == nil {
 		args = append(args, g.maybe([]string{"LIMIT", g.position(), g.count()})...)
 	}
-	args = append(args, g.maybe([]string{pick(g.generator, "DESC", "asc")}, []string{"GET", "#"}, []string{"GET", pick(g.generator, "{x}hash*->1", "{x}hash0->*", "{x}text*", "{x}none*")})...)
+	args = append(args, g.maybe([]string{pick(g.generator, "DESC", "asc")}, []string{"GET", "#"},
+		[]string{"GET", pick(g.generator, "{x}hash*->1", "{x}hash0->*", "{x}text*", "{x}none*")})...)
 	return append(args, store...)
 }
 

@@ -11,8 +11,8 @@ import (
 type generator struct {
 	*rand.Rand
 	base int64 // Unix seconds; the base of absolute times
-	// tag is a hash tag that is appended to every key if all keys must be in one slot.
-	tag string
+	// partitioned is set if the server may have several partitions.
+	partitioned bool
 	// names lists the key names.
 	names []string
 	// dumps are payloads for RESTORE.
@@ -24,23 +24,7 @@ func pick[T any](g *generator, from ...T) T { return from[g.IntN(len(from))] }
 // stringNames lists the keys for tests that store only strings.
 var stringNames = []string{"a", "b", "c", "k{x}", "", "\x00\xff\r\n", "key:1", "key:2", "[", "nine"}
 
-func (g *generator) key() string { return g.named(pick(g, g.names...)) }
-
-// named returns name with the hash tag, if any.
-func (g *generator) named(name string) string {
-	if g.tag == "" || strings.HasPrefix(name, g.tag) {
-		return name
-	}
-	return strings.NewReplacer("{", "(", "}", ")").Replace(name) + g.tag
-}
-
-// extra returns a surplus argument, which a command may interpret as a key.
-func (g *generator) extra() string {
-	if g.tag != "" {
-		return g.key()
-	}
-	return g.value()
-}
+func (g *generator) key() string { return pick(g, g.names...) }
 
 func (g *generator) value() string {
 	switch g.IntN(9) {
@@ -166,7 +150,7 @@ func (g *generator) command() []string {
 		func() []string { return []string{"SETRANGE", k, pick(g, "536870912", "9223372036854775807"), "v"} },
 		func() []string { return []string{pick(g, "INCRBY", "DECRBY"), k, g.integer()} },
 		func() []string { return []string{"INCRBYFLOAT", k, g.float()} },
-		func() []string { return []string{"INCRBYFLOAT", g.named("nine"), g.float()} },
+		func() []string { return []string{"INCRBYFLOAT", "nine", g.float()} },
 		func() []string { return []string{pick(g, "EXPIRE", "PEXPIRE"), k, g.seconds() + "000000"} },
 		func() []string { return []string{"EXPIRE", k, g.seconds(), pick(g, "NX", "XX")} },
 		func() []string { return append([]string{"EXPIREAT", k, g.atSeconds()}, g.conditions()...) },
@@ -226,15 +210,16 @@ func (g *generator) command() []string {
 	if g.IntN(400) == 0 {
 		args = []string{pick(g, "FLUSHALL", "flushdb"), pick(g, "SYNC", "ASYNC", "BAD")}
 	}
-	if g.IntN(100) == 0 && g.tag == "" { // in a cluster, the first page covers only one partition
-		args = append([]string{"SCAN", "0", "COUNT", "1000"}, pick(g, nil, []string{"MATCH", "k*"}, []string{"TYPE", "string"}, []string{"TYPE", "list"})...)
+	if g.IntN(100) == 0 && !g.partitioned { // in a cluster, the first page covers only one partition
+		args = append([]string{"SCAN", "0", "COUNT", "1000"},
+			pick(g, nil, []string{"MATCH", "k*"}, []string{"TYPE", "string"}, []string{"TYPE", "list"})...)
 	}
 	if args[0] != "SCAN" && args[0] != "COMMAND" && args[0] != "HELLO" {
 		switch g.IntN(60) { // too many or too few arguments
 		case 0:
 			args = args[:1+g.IntN(len(args))]
 		case 1:
-			args = append(args, g.extra())
+			args = append(args, g.value())
 		}
 	}
 	if g.IntN(4) == 0 {

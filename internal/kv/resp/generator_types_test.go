@@ -91,12 +91,14 @@ func (g collectionGenerator) list() []string {
 		},
 		func() []string { return []string{"LTRIM", k, strconv.Itoa(g.IntN(4)), g.position()} },
 		func() []string {
-			return append([]string{"LPOS", k, g.element()}, g.maybe([]string{"RANK", g.smallIndex()}, []string{"COUNT", g.count()}, []string{"MAXLEN", g.count()})...)
+			return append([]string{"LPOS", k, g.element()},
+				g.maybe([]string{"RANK", g.smallIndex()}, []string{"COUNT", g.count()}, []string{"MAXLEN", g.count()})...)
 		},
 		func() []string { return []string{"RPOPLPUSH", k, g.keyOf("list")} },
 		func() []string { return []string{"LMOVE", k, g.keyOf("list"), g.side(), g.side()} },
 		func() []string {
-			return append(append([]string{"LMPOP"}, g.withCount(g.keysOf("list"))...), append([]string{g.side()}, g.maybe([]string{"COUNT", g.count()})...)...)
+			return append(append([]string{"LMPOP"}, g.withCount(g.keysOf("list"))...),
+				append([]string{g.side()}, g.maybe([]string{"COUNT", g.count()})...)...)
 		},
 	)()
 }
@@ -176,7 +178,8 @@ func (g collectionGenerator) sortedSet() []string {
 		g.ranges, g.ranges, g.ranges,
 		g.combined, g.combined,
 		func() []string {
-			return append(append([]string{"ZMPOP"}, g.withCount(g.keysOf("scores"))...), append([]string{pick(g.generator, "MIN", "max", "MAX", "bad")}, g.maybe([]string{"COUNT", g.count()})...)...)
+			return append(append([]string{"ZMPOP"}, g.withCount(g.keysOf("scores"))...),
+				append([]string{pick(g.generator, "MIN", "max", "MAX", "bad")}, g.maybe([]string{"COUNT", g.count()})...)...)
 		},
 	)()
 }
@@ -190,7 +193,8 @@ func (g collectionGenerator) zadd() []string {
 		}
 		return args
 	}
-	args := append([]string{"ZADD", g.sortedSetKey(false)}, g.maybe([]string{pick(g.generator, "NX", "xx")}, []string{pick(g.generator, "GT", "LT")}, []string{"CH"})...)
+	args := append([]string{"ZADD", g.sortedSetKey(false)},
+		g.maybe([]string{pick(g.generator, "NX", "xx")}, []string{pick(g.generator, "GT", "LT")}, []string{"CH"})...)
 	if g.IntN(8) == 0 {
 		args = append(args, "INCR")
 	}
@@ -244,7 +248,8 @@ func (g collectionGenerator) combined() []string {
 	}
 	return pick(g.generator,
 		func() []string {
-			return append(append([]string{pick(g.generator, "ZUNION", "ZINTER"), g.withCount(keys)[0]}, append(keys, options()...)...), g.maybe(withScores)...)
+			return append(append([]string{pick(g.generator, "ZUNION", "ZINTER"), g.withCount(keys)[0]}, append(keys, options()...)...),
+				g.maybe(withScores)...)
 		},
 		func() []string {
 			return append(append([]string{pick(g.generator, "ZUNIONSTORE", "ZINTERSTORE"), g.keyOf("scores")}, g.withCount(keys)...), options()...)

@@ -25,25 +25,25 @@ func newGoroutineDriver(c *conn, socket net.Conn) *goroutineDriver {
 }
 
 // submit implements driver.
-func (a *goroutineDriver) submit(calls []*command.Call) { a.server.options.Backend.Submit(calls) }
+func (d *goroutineDriver) submit(calls []*command.Call) { d.server.options.Backend.Submit(calls) }
 
 // resume implements driver.
-func (a *goroutineDriver) resume(*conn) {
+func (d *goroutineDriver) resume(*conn) {
 	select {
-	case a.resumed <- struct{}{}:
+	case d.resumed <- struct{}{}:
 	default:
 	}
 }
 
 // interrupt implements driver.
-func (a *goroutineDriver) interrupt(c *conn) {
-	a.resume(c)
-	_ = a.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed
+func (d *goroutineDriver) interrupt(c *conn) {
+	d.resume(c)
+	_ = d.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed
 }
 
 // run serves the connection until it ends.
-func (a *goroutineDriver) run(c *conn) {
-	defer a.socket.Close()
+func (d *goroutineDriver) run(c *conn) {
+	defer d.socket.Close()
 	grace := time.NewTimer(flushGrace)
 	defer grace.Stop()
 	for next := needInput; next != needClose; {
@@ -51,23 +51,23 @@ func (a *goroutineDriver) run(c *conn) {
 		case needCalls:
 			grace.Reset(flushGrace)
 			select {
-			case <-a.resumed:
+			case <-d.resumed:
 			case <-grace.C:
-				if hungUp(a.socket) {
+				if hungUp(d.socket) {
 					c.client.Disconnect()
 				} else if c.hasBlockingCommand() && len(c.out) == 0 {
-					a.waitForResume(c)
+					d.waitForResume(c)
 				}
 			}
 			next = c.proceed()
 		default: // needInput; writes block, so needWritable never occurs
 			c.awaitingInput.Store(true)
-			n, err := a.socket.Read(c.parser.readBuffer())
+			n, err := d.socket.Read(c.parser.readBuffer())
 			c.awaitingInput.Store(false)
 			switch {
 			case n > 0 || err == nil:
 				next = c.onRead(n)
-			case errors.Is(err, os.ErrDeadlineExceeded) && a.socket.SetReadDeadline(time.Time{}) == nil:
+			case errors.Is(err, os.ErrDeadlineExceeded) && d.socket.SetReadDeadline(time.Time{}) == nil:
 				next = c.proceed() // woken by interrupt
 			default:
 				return
@@ -78,20 +78,20 @@ func (a *goroutineDriver) run(c *conn) {
 
 // waitForResume waits for a blocking command, possibly for days. A second goroutine waits for the client to disconnect,
 // because thousands of idle goroutines are cheaper than polling thousands of sockets.
-func (a *goroutineDriver) waitForResume(c *conn) {
+func (d *goroutineDriver) waitForResume(c *conn) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		if untilHungUp(a.socket) {
+		if untilHungUp(d.socket) {
 			c.client.Disconnect()
 		}
 	}()
-	<-a.resumed
-	_ = a.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed
+	<-d.resumed
+	_ = d.socket.SetReadDeadline(time.Unix(1, 0)) // fails only if the socket is closed
 	<-ended
-	_ = a.socket.SetReadDeadline(time.Time{})
-	if a.server.draining.Load() {
-		a.interrupt(c)
+	_ = d.socket.SetReadDeadline(time.Time{})
+	if d.server.draining.Load() {
+		d.interrupt(c)
 	}
 }
 
@@ -99,8 +99,8 @@ func (a *goroutineDriver) waitForResume(c *conn) {
 type blockingSocket struct{ net.Conn }
 
 // CloseWrite implements wire.
-func (w blockingSocket) CloseWrite() error {
-	if half, ok := w.Conn.(interface{ CloseWrite() error }); ok {
+func (s blockingSocket) CloseWrite() error {
+	if half, ok := s.Conn.(interface{ CloseWrite() error }); ok {
 		return half.CloseWrite()
 	}
 	return net.ErrClosed

@@ -15,6 +15,11 @@ const (
 	// windowBytes is the target size of a group's replies. The window doubles below it and shrinks above it, down to
 	// one command.
 	windowBytes = 1 << 20
+	// windowColdReads is the target number of reads in a group that wait for the disk. More would only take memory in its queue.
+	windowColdReads = 32
+	// maxColdOutput replaces maxRetainedOutput in a group that waits for the disk. Many such groups can be waiting at once, and
+	// the additional writes cost little beside their reads.
+	maxColdOutput = 4 << 10
 	// flushGrace is how long the first replies of a group wait for the last one, so that all are sent in one write. It
 	// is well above the latency of a write, and too short to notice during an election.
 	flushGrace = 5 * time.Millisecond
@@ -34,6 +39,7 @@ type group struct {
 	delayed          bool             // execution waits for CLIENT PAUSE or a reply delay
 	collected        int              // number of calls whose replies were collected
 	bytes            int              // size of those replies
+	cold             int              // number of those calls that have waited for the disk
 	late             int              // 1-based index of a call that was incomplete when its reply was due
 	waited           bool             // a late call has been collected
 	finishedBlocking *blockingCommand // the group's blocking command, once it has finished
@@ -43,6 +49,14 @@ type group struct {
 	nextArgs [][]byte
 	// err is a protocol error that follows the commands parsed so far.
 	err error
+}
+
+// maxOutput returns how many bytes of replies are sent together.
+func (g *group) maxOutput() int {
+	if g.cold > 0 {
+		return maxColdOutput
+	}
+	return maxRetainedOutput
 }
 
 // fillGroup parses commands until the buffer is exhausted, the window is full, or a command must start a new group. It
@@ -107,8 +121,12 @@ func (c *conn) resolve(args [][]byte) *command.Spec {
 	if !c.unrestricted && c.denies(spec, args) {
 		return nil
 	}
+	if c.server.options.SentinelOnly && spec != nil && c.deniesOnSentinelPort(spec) {
+		return nil
+	}
 	if spec != nil && c.proto < 3 && c.isSubscribed() && !whileSubscribed[spec.FullName] {
-		c.rejection.Error("ERR Can't execute '" + spec.FullName + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
+		c.rejection.Error("ERR Can't execute '" + spec.FullName +
+			"': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context")
 		return nil
 	}
 	switch {
@@ -149,7 +167,9 @@ func (c *conn) admit(spec *command.Spec, args [][]byte) {
 
 // attachClient sets a call's client, routing options and reply mode.
 func (c *conn) attachClient(call *command.Call) {
-	call.ReadAny, call.Cluster, call.Listener, call.Client = c.readAny, c.port.cluster && !isKeylessScriptCommand(call), c.port.audience, &c.client
+	call.ReadAny, call.Cluster, call.Listener, call.Client = c.readAny, c.port.cluster &&
+		!isKeylessScriptCommand(call), c.port.audience, &c.client
+	call.NoTouch = c.attrs.noTouch
 	if c.tracking != nil {
 		c.tracking.track(call)
 	}
@@ -276,12 +296,14 @@ func (c *conn) collect() need {
 		if call.Out.Proto == noReply {
 			reply = nil
 		}
-		if len(c.out) > 0 && len(c.out)+len(reply) > maxRetainedOutput {
+		if len(c.out) > 0 && len(c.out)+len(reply) > g.maxOutput() {
 			if n := c.flushThen(needNothing); n != needNothing {
 				return n
 			}
 		}
-		g.collected++
+		if g.collected++; call.WasCold {
+			g.cold++
+		}
 		if call.Observer != nil {
 			endTracked(call)
 			g.flushPushes = g.flushPushes || call.Spec != nil && call.Spec.IsWrite()
@@ -327,7 +349,7 @@ func (c *conn) endGroup() {
 		close(g.finishedBlocking.done)
 	}
 	for _, call := range c.calls[:g.size] {
-		if cap(call.Out.Buf) > maxRetainedReply {
+		if cap(call.Out.Buf) > maxRetainedReply || call.WasCold {
 			call.Out.Buf = nil
 		}
 	}
@@ -336,5 +358,8 @@ func (c *conn) endGroup() {
 		c.window = max(1, int(int64(c.window)*windowBytes/int64(g.bytes)))
 	} else {
 		c.window = min(maxWindow, 2*c.window)
+	}
+	if g.cold > 0 {
+		c.window = min(c.window, g.size*windowColdReads/g.cold)
 	}
 }

@@ -38,7 +38,12 @@ func aclGetUser(c *conn, args [][]byte, r *command.Reply) {
 		r.Null()
 		return
 	}
-	r.Map(6)
+	// The field "databases" is Valkey's. Other users are described as in Redis, for clients that read the fields by position.
+	fields := 3
+	if u.HasDatabaseRules() {
+		fields++
+	}
+	r.Map(3 + fields)
 	r.BulkString("flags")
 	flags := u.Flags()
 	r.Set(len(flags))
@@ -48,17 +53,17 @@ func aclGetUser(c *conn, args [][]byte, r *command.Reply) {
 	r.BulkString("passwords")
 	appendBulkStrings(u.Passwords(), r)
 	selectors := u.Selectors()
-	appendSelector(selectors[0], r)
+	appendSelector(selectors[0], fields, r)
 	r.BulkString("selectors")
 	r.Array(len(selectors) - 1)
 	for _, s := range selectors[1:] {
-		r.Map(3)
-		appendSelector(s, r)
+		r.Map(fields)
+		appendSelector(s, fields, r)
 	}
 }
 
-func appendSelector(s access.Selector, r *command.Reply) {
-	for _, f := range [][2]string{{"commands", s.Commands}, {"keys", s.Keys}, {"channels", s.Channels}} {
+func appendSelector(s access.Selector, fields int, r *command.Reply) {
+	for _, f := range [][2]string{{"commands", s.Commands}, {"keys", s.Keys}, {"channels", s.Channels}, {"databases", s.Databases}}[:fields] {
 		r.BulkString(f[0])
 		r.BulkString(f[1])
 	}
@@ -79,7 +84,7 @@ func aclDryRun(c *conn, args [][]byte, r *command.Reply) {
 	if spec == nil {
 		return
 	}
-	if denied := u.Explain(spec, args[3:]); denied != nil {
+	if denied := u.Explain(c.currentDatabase(), spec, args[3:]); denied != nil {
 		r.BulkString(denied.Detail())
 		return
 	}

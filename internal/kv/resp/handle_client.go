@@ -71,8 +71,17 @@ func clientSetInfo(c *conn, args [][]byte, r *command.Reply) {
 	r.OK()
 }
 
+// CLIENT CAPA capability [capability ...]
+func clientCapa(_ *conn, _ [][]byte, r *command.Reply) { r.OK() }
+
 // CLIENT NO-EVICT ON | OFF
 func clientNoEvict(c *conn, args [][]byte, r *command.Reply) { c.setFlag(&c.attrs.noEvict, args[2], r) }
+
+// CLIENT NO-ORDER ON | OFF
+func clientNoOrder(c *conn, args [][]byte, r *command.Reply) {
+	c.setFlag(&c.attrs.noOrder, args[2], r)
+	c.group.sealed = true // all calls of a group are ordered in the same way
+}
 
 // CLIENT NO-TOUCH ON | OFF
 func clientNoTouch(c *conn, args [][]byte, r *command.Reply) { c.setFlag(&c.attrs.noTouch, args[2], r) }
@@ -176,7 +185,8 @@ func (c *conn) describe(now time.Time) string {
 	for _, f := range []struct {
 		set  bool
 		name string
-	}{{c.isMonitor.Load(), "O"}, {a.readAny, "r"}, {c.isSubscribed(), "P"}, {queued != notQueueing, "x"}, {c.client.IsBlocked(), "b"}, {a.noEvict, "e"}, {a.noTouch, "T"},
+	}{{c.isMonitor.Load(), "O"}, {a.readAny, "r"}, {c.isSubscribed(), "P"}, {queued != notQueueing, "x"}, {c.client.IsBlocked(), "b"},
+		{a.noEvict, "e"}, {a.noTouch, "T"},
 		{t != nil, "t"}, {t != nil && t.redirectBroken.Load(), "R"}, {t != nil && t.broadcast, "B"}} {
 		if f.set {
 			flags += f.name
@@ -189,7 +199,7 @@ func (c *conn) describe(now time.Time) string {
 	if spec := c.lastCommand.Load(); spec != nil {
 		last = spec.FullName
 	}
-	unparsed, inputRoom, outputRoom, queuedBytes := c.unparsed.Load(), c.inputFree.Load(), c.outputCap.Load(), c.queuedBytes.Load()
+	unparsed, inputFree, outputCap, queuedBytes := c.unparsed.Load(), c.inputFree.Load(), c.outputCap.Load(), c.queuedBytes.Load()
 	writing, events := c.writing.Load(), "r"
 	if writing > 0 {
 		events = "rw"
@@ -204,7 +214,7 @@ func (c *conn) describe(now time.Time) string {
 		c.id, c.remote, c.local, a.name, int(now.Sub(c.createdAt).Seconds()),
 		int(now.Sub(time.Unix(0, c.lastActive.Load())).Seconds()), flags, c.database.Load(),
 		c.counts[kindChannel].Load(), c.counts[kindPattern].Load(), c.counts[kindShard].Load(), queued,
-		unparsed, inputRoom, queuedBytes, outputRoom, outputRoom, writing, c.pushes.pendingBytes.Load(), c.memory(), events, last, c.userName(),
+		unparsed, inputFree, queuedBytes, outputCap, outputCap, writing, c.pushes.pendingBytes.Load(), c.memory(), events, last, c.userName(),
 		redirect, a.proto, a.libName, a.libVersion, password)
 }
 

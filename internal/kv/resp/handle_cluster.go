@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
 // rejectClusterChange rejects commands that change the topology, which the coordinator manages.
@@ -17,7 +17,7 @@ func rejectClusterChange(_ *conn, args [][]byte, r *command.Reply) {
 }
 
 // topologyHandler returns a handler that replies with the encoded topology, cached under name.
-func topologyHandler(name string, encode func(*node.Topology, topologyView, *command.Reply)) handler {
+func topologyHandler(name string, encode topologyEncoder) handler {
 	return func(c *conn, _ [][]byte, r *command.Reply) {
 		t := c.server.options.Cluster.Topology()
 		if len(t.Ranges) == 0 {
@@ -30,7 +30,7 @@ func topologyHandler(name string, encode func(*node.Topology, topologyView, *com
 
 // CLUSTER SLOTS lists only the leader of each slot range. The nodes with the other replicas lead other slots, and
 // clients assume that a node has a single role.
-func clusterSlots(t *node.Topology, v topologyView, r *command.Reply) {
+func clusterSlots(t *topology.Topology, v topologyView, r *command.Reply) {
 	r.Array(len(t.Ranges))
 	for _, s := range t.Ranges {
 		leader := &t.Nodes[s.Leader]
@@ -47,7 +47,7 @@ func clusterSlots(t *node.Topology, v topologyView, r *command.Reply) {
 }
 
 // CLUSTER SHARDS: every node is a shard of its own.
-func clusterShards(t *node.Topology, v topologyView, r *command.Reply) {
+func clusterShards(t *topology.Topology, v topologyView, r *command.Reply) {
 	r.Array(len(t.Nodes))
 	for i := range t.Nodes {
 		n := &t.Nodes[i]
@@ -62,8 +62,12 @@ func clusterShards(t *node.Topology, v topologyView, r *command.Reply) {
 		r.BulkString("nodes")
 		r.Array(1)
 		host, ports := n.For(v.audience).Host, portsOf(n, v)
-		r.Map(6 + len(ports))
-		for _, f := range [][2]string{{"id", string(n.ID)}, {"endpoint", host}, {"ip", host}, {"role", "master"}, {"health", "online"}} {
+		fields := [][2]string{{"id", string(n.ID)}, {"endpoint", host}, {"ip", host}, {"role", "master"}, {"health", "online"}}
+		if n.Zone != "" {
+			fields = append(fields, [2]string{"availability-zone", n.Zone}) // as in Valkey
+		}
+		r.Map(len(fields) + len(ports) + 1)
+		for _, f := range fields {
 			r.BulkString(f[0])
 			r.BulkString(f[1])
 		}
@@ -78,7 +82,7 @@ func clusterShards(t *node.Topology, v topologyView, r *command.Reply) {
 
 // portsOf returns a node's ports as CLUSTER SHARDS names them. Internal clients may see both a plaintext and a TLS
 // port; external clients see one port.
-func portsOf(n *node.Endpoint, v topologyView) []intField {
+func portsOf(n *topology.Endpoint, v topologyView) []intField {
 	if v.audience == command.ListenerExternal {
 		name := "port"
 		if v.tls {
@@ -94,7 +98,7 @@ func portsOf(n *node.Endpoint, v topologyView) []intField {
 }
 
 // CLUSTER NODES lists every node as a master. This node is flagged myself even if it leads no partition.
-func clusterNodes(t *node.Topology, v topologyView, r *command.Reply) {
+func clusterNodes(t *topology.Topology, v topologyView, r *command.Reply) {
 	var b strings.Builder
 	for i := range t.Nodes {
 		n := &t.Nodes[i]
@@ -115,8 +119,8 @@ func clusterNodes(t *node.Topology, v topologyView, r *command.Reply) {
 	r.Verbatim(b.String())
 }
 
-func slotsOf(t *node.Topology, leader int) []node.SlotRange {
-	var out []node.SlotRange
+func slotsOf(t *topology.Topology, leader int) []topology.SlotRange {
+	var out []topology.SlotRange
 	for _, s := range t.Ranges {
 		if s.Leader == leader {
 			out = append(out, s)

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/eviction"
 	"github.com/ringkv/ringkv/internal/kv/notify"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 )
@@ -71,15 +73,17 @@ const maxSlowlogLength = 100_000
 
 // settings returns all settings, sorted by name: those that clients and benchmarks query, and the backend's. The
 // backend's values take precedence.
-func (s *Server) settings() []Setting {
+func (s *Server) settings(database int) []Setting {
 	all := []Setting{
 		{"appendonly", "yes"},
 		{"client-output-buffer-limit", s.outputLimits.Load().String()},
 		{"client-query-buffer-limit", strconv.Itoa(s.options.MaxRequestBytes)},
 		{"daemonize", "no"},
 		{"databases", strconv.Itoa(s.databases())},
-		{"maxmemory-policy", "noeviction"},
+		{eviction.PolicySetting, ""},
+		{eviction.DatabasesSetting, ""},
 		{notify.Setting, ""},
+		{command.PipelineOrderSetting, cmp.Or(s.options.Backend.Setting(command.PipelineOrderSetting), command.OrderByConnection)},
 		{"proto-max-bulk-len", strconv.Itoa(s.options.MaxBulkBytes)},
 		{"replicaof", ""},
 		{"requirepass", ""},
@@ -91,6 +95,7 @@ func (s *Server) settings() []Setting {
 	}
 	all = append(all, s.packingSettings()...)
 	all = append(s.options.Backend.Settings(), all...)
+	s.showEviction(all, database, s.options.Backend.Setting)
 	slices.SortStableFunc(all, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) })
 	return slices.CompactFunc(all, func(a, b Setting) bool { return a.Name == b.Name })
 }
@@ -98,7 +103,8 @@ func (s *Server) settings() []Setting {
 // CONFIG GET pattern [pattern ...]
 func configGet(c *conn, args [][]byte, r *command.Reply) {
 	var found []Setting
-	for _, s := range c.server.settings() {
+	database := c.currentDatabase()
+	for _, s := range c.server.settings(database) {
 		for _, pattern := range args[2:] {
 			if command.GlobMatch(bytes.ToLower(pattern), []byte(s.Name)) {
 				found = append(found, s)
@@ -107,7 +113,7 @@ func configGet(c *conn, args [][]byte, r *command.Reply) {
 		}
 	}
 	fromLeader := func(r *command.Reply) {
-		c.server.readShared(found)
+		c.server.readShared(found, database)
 		addSettings(found, r)
 	}
 	if c.server.canReadShared(found) && c.replyAsync(r, fromLeader) {
@@ -134,7 +140,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	}
 	s := c.server
 	current := map[string]string{}
-	for _, o := range s.settings() {
+	for _, o := range s.settings(c.currentDatabase()) {
 		current[o.Name] = o.Value
 	}
 	seen := map[string]bool{}
@@ -166,7 +172,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 		apply = append(apply, do)
 	}
 	finish := func(r *command.Reply) {
-		for _, o := range shared {
+		for _, o := range inSafeOrder(shared) {
 			if !s.setShared(o.Name, o.Value, r) {
 				return
 			}
@@ -221,15 +227,15 @@ func (s *Server) prepareChange(name, value, current string) (do func(), shared *
 				return nil, nil, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
 			}
 			return func() {}, &Setting{name, value}, ""
+		case name == command.PipelineOrderSetting:
+			if value = strings.ToLower(value); value != command.OrderByConnection && value != command.OrderByPartition {
+				return nil, nil, "argument(s) must be one of the following: " + command.OrderByConnection + ", " + command.OrderByPartition
+			}
+			return func() {}, &Setting{name, value}, ""
+		case isEvictionSetting(name):
+			return s.changeEviction(name, value, current)
 		case value == current:
 			return func() {}, nil, ""
-		case name == "maxmemory-policy":
-			return nil, nil, "only noeviction is supported: set a TTL on keys instead"
-		case name == "maxmemory":
-			if n, ok := parseBytes(value); ok && strconv.FormatInt(n, 10) == current {
-				return func() {}, nil, ""
-			}
-			return nil, nil, "set the memory limit in the KVCluster's resources, or with kvnode --memory-limit"
 		}
 		return nil, nil, "can't set immutable config"
 	}
@@ -241,7 +247,7 @@ func (s *Server) prepareChange(name, value, current string) (do func(), shared *
 	if n < p.minValue || n > p.maxValue {
 		return nil, nil, fmt.Sprintf("argument must be between %d and %d inclusive", p.minValue, p.maxValue)
 	}
-	if limit, limited := mostConnections(); name == "maxclients" && limited && n > limit {
+	if limit, limited := connectionLimit(); name == "maxclients" && limited && n > limit {
 		return nil, nil, fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", limit)
 	}
 	return func() { p.set(s, n) }, nil, ""

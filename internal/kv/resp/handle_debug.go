@@ -36,6 +36,31 @@ func debugSleep(c *conn, args [][]byte, r *command.Reply) {
 	r.OK()
 }
 
+// Spiller is a Backend that can move values to its volume.
+type Spiller interface {
+	// SpillAll moves every value that can be cold, and waits until that is done.
+	SpillAll() error
+}
+
+// DEBUG SPILL
+func debugSpill(c *conn, _ [][]byte, r *command.Reply) {
+	backend, ok := c.server.options.Backend.(Spiller)
+	if !ok {
+		r.Error("ERR this server has no volume")
+		return
+	}
+	spill := func(r *command.Reply) {
+		if err := backend.SpillAll(); err != nil {
+			r.Error("ERR " + err.Error())
+		} else {
+			r.OK()
+		}
+	}
+	if !c.replyAsync(r, spill) {
+		spill(r)
+	}
+}
+
 // DEBUG ERROR message
 func debugError(_ *conn, args [][]byte, r *command.Reply) { r.Error(string(args[2])) }
 
@@ -69,7 +94,8 @@ func debugProtocol(_ *conn, args [][]byte, r *command.Reply) {
 	reply, ok := debugReplies[strings.ToLower(string(args[2]))]
 	switch {
 	case !ok:
-		r.Error("ERR Wrong protocol type name. Please use one of the following: string|integer|double|bignum|null|array|set|map|attrib|push|verbatim|true|false")
+		r.Error("ERR Wrong protocol type name. Please use one of the following: " +
+			"string|integer|double|bignum|null|array|set|map|attrib|push|verbatim|true|false")
 	case r.Proto < 3:
 		r.Buf = append(r.Buf, reply[0]...)
 	default:

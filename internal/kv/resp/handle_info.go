@@ -7,10 +7,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// infoOrder is the order of INFO sections: those of Redis, then ringkv's own.
+// infoOrder is the order of INFO sections: Redis's sections, then ringkv's own.
 var infoOrder = []string{
 	"Server", "Clients", "Memory", "Persistence", "Stats", "Replication", "CPU", "Modules", "Commandstats", "Errorstats",
-	"Latencystats", "Cluster", "Keyspace", "Ringkv",
+	"Latencystats", "Cluster", "Keyspace", "Ringkv", "Tiering",
 }
 
 // notByDefault lists the sections that INFO shows only on request.
@@ -20,12 +20,13 @@ var notByDefault = []string{"commandstats", "latencystats", "modules"}
 var needKeyspace = []string{"Stats", "Keyspace", "Ringkv"}
 
 // needBackend lists the sections with fields from the backend, which may block behind a slow command.
-var needBackend = append([]string{"Memory", "Persistence"}, needKeyspace...)
+var needBackend = append([]string{"Memory", "Persistence", "Tiering"}, needKeyspace...)
 
 // infoRequest is the set of sections that a client requested.
 type infoRequest struct {
 	everything, defaults bool
 	names                []string // in lower case
+	database             int      // the client's
 }
 
 func parseInfo(args [][]byte) infoRequest {
@@ -33,7 +34,7 @@ func parseInfo(args [][]byte) infoRequest {
 	for _, a := range args {
 		switch name := strings.ToLower(string(a)); name {
 		case "all", "everything":
-			w.everything = true // the two differ only in module sections, and there are none
+			w.everything = true // the two differ only in module sections, which ringkv lacks
 		case "default":
 			w.defaults = true
 		default:
@@ -43,14 +44,15 @@ func parseInfo(args [][]byte) infoRequest {
 	return w
 }
 
-func (w infoRequest) has(section string) bool {
+func (r infoRequest) has(section string) bool {
 	name := strings.ToLower(section)
-	return w.everything || w.defaults && !slices.Contains(notByDefault, name) || slices.Contains(w.names, name)
+	return r.everything || r.defaults && !slices.Contains(notByDefault, name) || slices.Contains(r.names, name)
 }
 
 // INFO [section ...]
 func info(c *conn, args [][]byte, r *command.Reply) {
 	request := parseInfo(args[1:])
+	request.database = c.currentDatabase()
 	keys := &c.server.stats.keys[0]
 	if c.port.cluster {
 		keys = &c.server.stats.keys[1]
@@ -63,13 +65,28 @@ func info(c *conn, args [][]byte, r *command.Reply) {
 	}) {
 		return
 	}
-	r.Verbatim(c.infoText(request, keys))
+	sections := c.infoSections(request, keys)
+	if !request.has("Keyspace") {
+		r.Verbatim(formatInfo(request, sections))
+		return
+	}
+	// Inside EXEC, only the key counts are read later. The next command may reset the statistics.
+	c.replyAfterExec(r, func(r *command.Reply) {
+		keys.refresh(c.server.options.Backend, c.port)
+		keys.updateInfo(sections)
+		r.Verbatim(formatInfo(request, sections))
+	})
 }
 
 // infoText returns the INFO reply. Any goroutine may call it.
 func (c *conn) infoText(request infoRequest, keys *keyspace) string {
+	return formatInfo(request, c.infoSections(request, keys))
+}
+
+// formatInfo returns the text of the requested sections.
+func formatInfo(request infoRequest, sections []InfoSection) string {
 	var b strings.Builder
-	for _, s := range c.infoSections(request, keys) {
+	for _, s := range sections {
 		if !request.has(s.Name) {
 			continue
 		}
@@ -90,14 +107,16 @@ func (c *conn) infoSections(request infoRequest, keys *keyspace) []InfoSection {
 	s := c.server
 	var all []InfoSection
 	if slices.ContainsFunc(needBackend, request.has) {
-		all = s.options.Backend.Info()
+		s.collectLookups(true)
+		policy := InfoField{"maxmemory_policy", s.policyOf(request.database, s.options.Backend.Setting)}
+		all = append(s.options.Backend.Info(), InfoSection{"Memory", []InfoField{policy}})
 	}
 	db, expired, age := keys.infoFields()
 	all = slices.Concat([]InfoSection{
 		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), s.replicationInfo(), cpuInfo(), {Name: "Modules"},
 		s.commandInfo(), s.errorInfo(), s.latencyInfo(), c.clusterInfo(), {"Keyspace", db},
-		{"Ringkv", []InfoField{numberField("keyspace_age_seconds", age)}},
-	}, all, []InfoSection{s.memoryInfo(all)}, placeholderSections)
+		{"Ringkv", []InfoField{numberField(keyspaceAgeField, age)}},
+	}, all, []InfoSection{s.memoryInfo(all), {"Stats", []InfoField{numberField("evicted_keys", s.evictedKeys())}}}, placeholderSections)
 
 	var out []InfoSection
 	for _, part := range all {

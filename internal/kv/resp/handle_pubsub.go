@@ -7,19 +7,18 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // PubSub exchanges messages with the clients of other nodes. In production it is the node.
 type PubSub interface {
 	// SetSubscribers makes s receive the messages published on other nodes.
-	SetSubscribers(s node.Subscribers)
+	SetSubscribers(s command.Subscribers)
 	// Publish sends a message to the subscribers on all other nodes and calls done, on any goroutine, with the number
 	// of receivers. If there are no other nodes, it returns false and does not call done.
 	Publish(m command.Message, done func(clients int)) bool
 	// QuerySubscribers sends a PUBSUB query to the other nodes and waits for their replies.
-	QuerySubscribers(question [][]byte) (answers [][]byte)
+	QuerySubscribers(query [][]byte) (answers [][]byte)
 }
 
 // whileSubscribed lists the commands that a subscribed RESP2 client may send. It could not distinguish the replies to
@@ -131,7 +130,7 @@ func publish(sharded bool) handler {
 		case c.isInExec(r):
 			all := make(chan int, 1)
 			if others.Publish(m, func(n int) { all <- clients + n }) {
-				c.pendingPublishes = append(c.pendingPublishes, pendingPublish{len(r.Buf), all})
+				c.replyAfterExec(r, func(r *command.Reply) { r.Int(int64(<-all)) })
 			} else {
 				r.Int(int64(clients))
 			}
@@ -166,47 +165,24 @@ func (c *conn) publishAfterPause(m command.Message, r *command.Reply) {
 	r.Int(int64(clients))
 }
 
-// pendingPublish is a PUBLISH in a transaction whose receiver count is not known yet.
-type pendingPublish struct {
-	offset  int // position in the EXEC reply
-	clients <-chan int
-}
-
-// awaitCounts inserts the receiver counts of pending PUBLISH commands into the EXEC reply as they arrive.
-func (c *conn) awaitCounts(r *command.Reply) {
-	if len(c.pendingPublishes) == 0 {
-		return
-	}
-	missing, reply := c.pendingPublishes, bytes.Clone(r.Buf)
-	c.pendingPublishes = nil
-	r.Reset()
-	c.replaceReply(func(r *command.Reply) {
-		from := 0
-		for _, m := range missing {
-			r.Buf = append(r.Buf, reply[from:m.offset]...)
-			r.Int(int64(<-m.clients))
-			from = m.offset
-		}
-		r.Buf = append(r.Buf, reply[from:]...)
-	})
-}
-
 // pubsub answers a PUBSUB query for all nodes. Cluster clients query each node themselves, so they get only this node's
 // result.
 func pubsub(c *conn, args [][]byte, r *command.Reply) {
 	s, query := c.server, args[1:]
 	own := s.subscriptions.Query(query)
 	if !c.port.cluster && s.options.PubSub != nil {
-		if c.replyAsync(r, func(r *command.Reply) {
+		answer := func(r *command.Reply) {
 			c.mergePubSubReplies(query, append(s.options.PubSub.QuerySubscribers(query), own), r)
-		}) {
-			return
 		}
+		if !c.replyAsync(r, answer) {
+			c.replyAfterExec(r, answer)
+		}
+		return
 	}
 	c.mergePubSubReplies(query, [][]byte{own}, r)
 }
 
-// Query implements node.Subscribers. The result is an array of names or of subscriber counts. It is empty if this
+// Query implements command.Subscribers. The result is an array of names or of subscriber counts. It is empty if this
 // version does not support the query.
 func (s *subscriptions) Query(query [][]byte) []byte {
 	r := command.Reply{Proto: 2}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
@@ -19,8 +20,8 @@ var (
 )
 
 // translateScript converts a scripting command into the backend's command. Its keys must already have their stored
-// names.
-func (c *conn) translateScript(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
+// names in the given layout.
+func (c *conn) translateScript(spec *command.Spec, args [][]byte, layout ring.Layout) (*command.Spec, [][]byte) {
 	switch {
 	case spec == flushScripts:
 		c.server.scripts.Clear()
@@ -36,7 +37,7 @@ func (c *conn) translateScript(spec *command.Spec, args [][]byte) (*command.Spec
 			c.client.ServerQuery = c.executeForScript
 		}
 		by := scripts.Caller{
-			Database: c.currentDatabase(), Databases: c.server.options.Backend.Layout(), InTransaction: c.multi != nil, Cache: c.server.scripts,
+			Database: c.currentDatabase(), Databases: layout, InTransaction: c.multi != nil, Cache: c.server.scripts,
 			IsReadOnlyFunction: c.server.options.Backend.IsReadOnlyFunction, Format: c.server.options.Backend.Format(),
 			// READONLY and CLIENT PAUSE WRITE apply only to commands that are read-only by name, so treat other scripts
 			// as writes.

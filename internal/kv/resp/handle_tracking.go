@@ -77,7 +77,8 @@ func (o *trackingOptions) validate(before *trackingState) string {
 		}
 		for _, other := range o.prefixes[i+1:] {
 			if overlap(prefix, other) {
-				return "ERR Prefix '" + prefix + "' overlaps with another provided prefix '" + other + "'. Prefixes for a single client must not overlap."
+				return "ERR Prefix '" + prefix + "' overlaps with another provided prefix '" + other +
+					"'. Prefixes for a single client must not overlap."
 			}
 		}
 	}
@@ -133,7 +134,7 @@ func (c *conn) startTracking(o *trackingOptions) {
 	if t.broadcast && len(t.prefixes) == 0 {
 		t.prefixes = []string{""}
 	}
-	options := tracking.Options{NoLoop: t.noLoop, Invalidate: t.invalidate}
+	options := tracking.Options{NoLoop: t.noLoop, Invalidate: t.invalidate, MaySee: c.maySeeKey}
 	if before != nil {
 		t.client = before.client // keep tracking the keys read so far
 		t.client.SetOptions(options)
@@ -173,7 +174,8 @@ func (t *trackingState) flags() []string {
 		is   bool
 		name string
 	}{
-		{t.broadcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.cachingSet, "caching-yes"}, {t.optOut, "optout"}, {t.optOut && t.cachingSet, "caching-no"},
+		{t.broadcast, "bcast"}, {t.optIn, "optin"}, {t.optIn && t.cachingSet, "caching-yes"}, {t.optOut, "optout"},
+		{t.optOut && t.cachingSet, "caching-no"},
 		{t.noLoop, "noloop"}, {t.redirectBroken.Load(), "broken_redirect"},
 	} {
 		if f.is {

@@ -8,6 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/sentinel"
 )
 
 // handler executes a command of Connection scope whose arity has been checked.
@@ -71,6 +72,7 @@ var handlers = map[string]handler{
 	"debug|log":      debugLog,
 	"debug|protocol": debugProtocol,
 	"debug|sleep":    debugSleep,
+	"debug|spill":    debugSpill,
 	"debug|help":     help,
 
 	"module|list": moduleList,
@@ -130,6 +132,8 @@ var handlers = map[string]handler{
 	"client|list":     clientList,
 	"client|kill":     clientKill,
 	"client|no-evict": clientNoEvict,
+	"client|capa":     clientCapa,
+	"client|no-order": clientNoOrder,
 	"client|no-touch": clientNoTouch,
 	"client|reply":    clientReply,
 	"client|help":     help,
@@ -145,7 +149,7 @@ var handlers = map[string]handler{
 
 	"config|get":       configGet,
 	"config|set":       configSet,
-	"config|resetstat": func(c *conn, _ [][]byte, r *command.Reply) { c.server.stats.reset(); r.OK() },
+	"config|resetstat": resetStats,
 	"config|rewrite":   rejectWith("The server is running without a config file"),
 	"config|help":      help,
 
@@ -163,6 +167,16 @@ var handlers = map[string]handler{
 
 	"info":    info,
 	"migrate": migrate,
+
+	"sentinel|get-master-addr-by-name": sentinelHandler((*sentinel.Sentinel).MasterAddress),
+	"sentinel|master":                  sentinelHandler((*sentinel.Sentinel).Master),
+	"sentinel|masters":                 sentinelHandler(sentinelMasters),
+	"sentinel|replicas":                sentinelHandler((*sentinel.Sentinel).Replicas),
+	"sentinel|slaves":                  sentinelHandler((*sentinel.Sentinel).Replicas),
+	"sentinel|sentinels":               sentinelHandler((*sentinel.Sentinel).Sentinels),
+	"sentinel|ckquorum":                sentinelHandler((*sentinel.Sentinel).CheckQuorum),
+	"sentinel|myid":                    sentinelHandler(sentinelMyID),
+	"sentinel|help":                    help,
 
 	"asking":                        func(_ *conn, _ [][]byte, r *command.Reply) { r.OK() }, // slots never migrate
 	"cluster|slots":                 topologyHandler("slots", clusterSlots),
@@ -235,7 +249,8 @@ func rejectHTTP(c *conn, _ [][]byte, _ *command.Reply) {
 	c.group.err = protocolError("this port speaks the Redis protocol, not HTTP")
 	s := c.server
 	now := time.Now().UnixNano()
-	if last := s.stats.lastHTTPWarning.Load(); (last == 0 || now-last > int64(httpWarningInterval)) && s.stats.lastHTTPWarning.CompareAndSwap(last, now) {
+	if last := s.stats.lastHTTPWarning.Load(); (last == 0 || now-last > int64(httpWarningInterval)) &&
+		s.stats.lastHTTPWarning.CompareAndSwap(last, now) {
 		s.options.Logger.Warn("closed a connection that sent an HTTP request to a Redis port: possible cross-protocol attack from a web "+
 			"page, or a client configured with the wrong port",
 			"client", c.id, "address", c.remote, "port", c.local)
@@ -253,7 +268,7 @@ func reset(c *conn, _ [][]byte, r *command.Reply) {
 	c.server.monitors.remove(c)
 	c.setProto(2, r)
 	c.mu.Lock()
-	c.attrs.name, c.attrs.noEvict, c.attrs.noTouch = "", false, false
+	c.attrs.name, c.attrs.noEvict, c.attrs.noTouch, c.attrs.noOrder = "", false, false, false
 	c.mu.Unlock()
 	c.login.Store(nil)
 	c.setUser(c.users.Anonymous())
@@ -329,7 +344,7 @@ func hello(c *conn, args [][]byte, r *command.Reply) {
 		r.Error(errMsg)
 		return
 	}
-	if o.user != nil {
+	if o.user != nil && !c.server.options.SentinelOnly {
 		if errMsg = c.logIn(string(o.user), string(o.password)); errMsg != "" {
 			r.Error(errMsg)
 			return
@@ -343,7 +358,11 @@ func hello(c *conn, args [][]byte, r *command.Reply) {
 		c.setName(o.name)
 	}
 	c.setProto(o.version, r)
-	r.Map(7)
+	fields, zone := 7, c.server.zone()
+	if zone != "" {
+		fields++
+	}
+	r.Map(fields)
 	r.BulkString("server")
 	r.BulkString("redis")
 	r.BulkString("version")
@@ -355,9 +374,13 @@ func hello(c *conn, args [][]byte, r *command.Reply) {
 	r.BulkString("mode")
 	r.BulkString(c.mode())
 	r.BulkString("role")
-	r.BulkString("master")
+	r.BulkString(c.role())
 	r.BulkString("modules")
 	r.Array(0)
+	if zone != "" {
+		r.BulkString("availability_zone")
+		r.BulkString(zone)
+	}
 }
 
 // AUTH [username] password
@@ -388,8 +411,12 @@ func timeNow(_ *conn, _ [][]byte, r *command.Reply) {
 	r.BulkString(strconv.FormatInt(now%1e6, 10))
 }
 
-// ROLE. Every node accepts writes, so each reports itself as a master.
-func role(_ *conn, _ [][]byte, r *command.Reply) {
+// ROLE. Every node of a primary accepts writes, so each reports itself as a master.
+func role(c *conn, _ [][]byte, r *command.Reply) {
+	if c.server.isStandby() {
+		appendStandbyRole(r)
+		return
+	}
 	r.Array(3)
 	r.BulkString("master")
 	r.Int(0)

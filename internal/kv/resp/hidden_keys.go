@@ -1,32 +1,20 @@
 package resp
 
-import (
-	"slices"
-
-	"github.com/ringkv/ringkv/internal/kv/notify"
-)
+import "github.com/ringkv/ringkv/internal/kv/notify"
 
 // Broadcast tracking and keyspace notifications name keys that the client never asked for. As with KEYS, a client gets only the
 // names that its user may read. Any goroutine may call these methods.
 
 // maySeeKey reports whether the client may see a key's name.
-func (c *conn) maySeeKey(key []byte) bool {
+func (c *conn) maySeeKey(database int, key []byte) bool {
 	user := c.currentUser()
-	return user != nil && user.MayRead(key)
-}
-
-// visibleKeys returns the keys whose names the client may see. It does not modify keys.
-func (c *conn) visibleKeys(keys []string) []string {
-	if user := c.currentUser(); user != nil && user.Unrestricted() {
-		return keys
-	}
-	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !c.maySeeKey([]byte(key)) })
+	return user != nil && user.MayRead(database, key)
 }
 
 // hidesChannel reports whether a channel's name contains a key that the client may not see.
 func (c *conn) hidesChannel(channel string) bool {
-	key, ok := notify.KeyOfChannel([]byte(channel))
-	return ok && !c.maySeeKey(key)
+	database, key, ok := notify.KeyOfChannel([]byte(channel))
+	return ok && !c.maySeeKey(database, key)
 }
 
 // flushBroadcastCache invalidates the client's whole cache after a change to users, because it may have cached keys

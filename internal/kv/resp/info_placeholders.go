@@ -1,6 +1,6 @@
 package resp
 
-// placeholderSections holds the Redis 7.0 fields for features that ringkv lacks: forking, defragmentation, eviction and
+// placeholderSections holds the Redis 7.0 fields for features that ringkv lacks: forking, defragmentation, client eviction and
 // Redis replication. Dashboards and exporters expect them.
 var placeholderSections = []InfoSection{
 	{"Server", zeros("redis_git_dirty", "io_threads_active", "lru_clock")},
@@ -22,10 +22,11 @@ var placeholderSections = []InfoSection{
 		InfoField{"aof_last_rewrite_time_sec", "-1"}, InfoField{"aof_current_rewrite_time_sec", "-1"})},
 	{"Stats", append(zeros(
 		"total_net_repl_input_bytes", "total_net_repl_output_bytes", "sync_full", "sync_partial_ok", "sync_partial_err",
-		"expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds", "evicted_keys", "evicted_clients", "total_eviction_exceeded_time",
+		"expired_time_cap_reached_count", "expire_cycle_cpu_milliseconds", "evicted_clients", "total_eviction_exceeded_time",
 		"current_eviction_exceeded_time", "latest_fork_usec", "total_forks",
 		"migrate_cached_sockets", "slave_expires_tracked_keys", "active_defrag_hits", "active_defrag_misses", "active_defrag_key_hits",
-		"active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time", "unexpected_error_replies", "dump_payload_sanitizations", "total_reads_processed",
+		"active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time", "unexpected_error_replies",
+		"dump_payload_sanitizations", "total_reads_processed",
 		"total_writes_processed", "io_threaded_reads_processed", "io_threaded_writes_processed", "reply_buffer_shrinks",
 		"reply_buffer_expands"),
 		InfoField{"instantaneous_input_repl_kbps", "0.00"}, InfoField{"instantaneous_output_repl_kbps", "0.00"},

@@ -15,10 +15,33 @@ import (
 
 // mode returns the server mode that INFO and HELLO report for the connection's listener.
 func (c *conn) mode() string {
-	if c.port.cluster {
+	switch {
+	case c.port.cluster:
 		return "cluster"
+	case c.server.options.SentinelOnly:
+		return "sentinel"
 	}
 	return "standalone"
+}
+
+// role returns the role that HELLO reports.
+func (c *conn) role() string {
+	if c.server.options.SentinelOnly {
+		return "sentinel"
+	}
+	if c.server.isStandby() {
+		return "replica"
+	}
+	return "master"
+}
+
+// zone returns this node's failure zone, or "".
+func (s *Server) zone() string {
+	if s.options.Cluster == nil {
+		return ""
+	}
+	t := s.options.Cluster.Topology()
+	return t.Nodes[t.Self].Zone
 }
 
 func numberField[T ~int | ~int64 | ~uint64](name string, n T) InfoField {
@@ -56,6 +79,7 @@ func (s *Server) serverInfo(c *conn) InfoSection {
 		numberField("configured_hz", 10),
 		{"executable", executable},
 		{"config_file", ""},
+		{"availability_zone", s.zone()},
 	}}
 }
 
@@ -127,13 +151,14 @@ func (s *Server) statsInfo(expired int64) InfoSection {
 		numberField("acl_access_denied_cmd", denied[access.ReasonCommand]),
 		numberField("acl_access_denied_key", denied[access.ReasonKey]),
 		numberField("acl_access_denied_channel", denied[access.ReasonChannel]),
+		numberField("acl_access_denied_db", denied[access.ReasonDatabase]),
 	}}
 }
 
 // replicationInfo reports the node as a master without replicas. Partition replicas are not visible to clients.
 func (s *Server) replicationInfo() InfoSection {
 	return InfoSection{"Replication", []InfoField{
-		{"role", "master"},
+		{"role", s.replicationRole()},
 		numberField("connected_slaves", 0),
 		{"master_failover_state", "no-failover"},
 		{"master_replid", s.runID},

@@ -139,11 +139,11 @@ type asyncBackend struct {
 	intercept func(*command.Call) // may block or complete the call
 }
 
-func (l asyncBackend) Submit(calls []*command.Call) {
+func (b asyncBackend) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		go func() {
-			if l.intercept(c); !c.IsComplete() {
-				l.run(c)
+			if b.intercept(c); !c.IsComplete() {
+				b.run(c)
 			}
 		}()
 	}
@@ -179,6 +179,22 @@ func TestInfoCountsKeysThatExpireAndHaveExpired(t *testing.T) {
 	c.do("MULTI", "+OK\r\n")
 	c.do("INFO keyspace", "+QUEUED\r\n")
 	require.Contains(t, c.roundTrip("EXEC"), "db0:keys=1,expires=0,avg_ttl=0")
+}
+
+func TestInfoInATransactionCountsItsWrites(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
+	c := dial(t, address)
+	c.do("MULTI", "+OK\r\n")
+	for _, line := range []string{"SET a 1", "INFO keyspace", "INFO keyspace stats ringkv", "CONFIG RESETSTAT", "GET a"} {
+		c.do(line, "+QUEUED\r\n")
+	}
+	replies, ok := command.Elements([]byte(c.roundTrip("EXEC")))
+	require.True(t, ok)
+	require.Len(t, replies, 5)
+	require.Equal(t, "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n", string(command.BulkText(replies[1])))
+	require.Contains(t, string(replies[2]), "total_connections_received:1\r\n", "the reset comes later")
+	require.Regexp(t, `keyspace_age_seconds:\d`, string(replies[2]))
+	require.Equal(t, "$1\r\n1\r\n", string(replies[4]))
 }
 
 func TestPipelinedInfoKeepsReplyOrder(t *testing.T) {

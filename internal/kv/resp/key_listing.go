@@ -36,6 +36,7 @@ func listReadableKeys(c *conn, args [][]byte, r *command.Reply) {
 		calls, rounds = make([]command.Call, randomKeysAtOnce), randomKeyRounds
 	}
 	c.group.sealed = true
+	database := c.currentDatabase()
 	c.replyAsync(r, func(r *command.Reply) {
 		for range rounds {
 			c.submitAndWait(spec, args, r.Proto, calls)
@@ -45,7 +46,7 @@ func listReadableKeys(c *conn, args [][]byte, r *command.Reply) {
 				return
 			}
 			for i := range calls {
-				if appendFilteredReply(spec, calls[i].Out.Buf, user, r) {
+				if appendFilteredReply(spec, calls[i].Out.Buf, user, database, r) {
 					return
 				}
 			}
@@ -75,7 +76,7 @@ func (c *conn) submitAndWait(spec *command.Spec, args [][]byte, proto uint8, cal
 
 // appendFilteredReply appends the reply to one of the keyListingCommands, without the keys that the user may not read.
 // It returns false and appends nothing if RANDOMKEY found no readable key.
-func appendFilteredReply(spec *command.Spec, reply []byte, user *access.User, r *command.Reply) bool {
+func appendFilteredReply(spec *command.Spec, reply []byte, user *access.User, database int, r *command.Reply) bool {
 	if reply[0] == '-' {
 		r.Buf = append(r.Buf, reply...)
 		return true
@@ -83,7 +84,7 @@ func appendFilteredReply(spec *command.Spec, reply []byte, user *access.User, r 
 	switch spec {
 	case randomKeySpec:
 		name := bulkValue(reply)
-		if name == nil || !user.MayRead(name) {
+		if name == nil || !user.MayRead(database, name) {
 			return false
 		}
 		r.Bulk(name)
@@ -95,19 +96,19 @@ func appendFilteredReply(spec *command.Spec, reply []byte, user *access.User, r 
 		}
 		r.Array(2)
 		r.Buf = append(r.Buf, parts[0]...)
-		appendReadableKeys(parts[1], user, r)
+		appendReadableKeys(parts[1], user, database, r)
 	default:
-		appendReadableKeys(reply, user, r)
+		appendReadableKeys(reply, user, database, r)
 	}
 	return true
 }
 
 // appendReadableKeys appends an array of keys, omitting those that the user may not read.
-func appendReadableKeys(array []byte, user *access.User, r *command.Reply) {
+func appendReadableKeys(array []byte, user *access.User, database int, r *command.Reply) {
 	names, _ := command.Elements(array)
 	kept := names[:0]
 	for _, name := range names {
-		if user.MayRead(bulkValue(name)) {
+		if user.MayRead(database, bulkValue(name)) {
 			kept = append(kept, name)
 		}
 	}

@@ -42,6 +42,8 @@ const (
 	// oldVersionBackoff is how long only DBSIZE is used after an older node, during an upgrade, did not support the
 	// full query.
 	oldVersionBackoff = 10 * time.Second
+
+	keyspaceAgeField = "keyspace_age_seconds"
 )
 
 // refresh queries the leaders and waits for them. It keeps the previous counts unless all of them answer.
@@ -58,6 +60,7 @@ func (k *keyspace) refresh(b Backend, p listenerInfo) {
 	call := func(name string) *command.Call {
 		c := command.NewCall(catalog.Commands.Lookup([]byte(name)), [][]byte{[]byte(name)}, 2)
 		c.Cluster, c.Listener, c.Deadline = p.cluster, p.audience, k.queriedAt.Add(keyspaceTimeout)
+		c.OnStandby = true
 		calls = append(calls, c)
 		return c
 	}
@@ -150,4 +153,19 @@ func (k *keyspace) infoFields() (fields []InfoField, expired, age int64) {
 		}
 	}
 	return fields, max(c.expired-k.expiredBase.Load(), 0), int64(time.Since(c.at).Seconds())
+}
+
+// updateInfo replaces the key counts and their age in the sections of an INFO reply.
+func (k *keyspace) updateInfo(sections []InfoSection) {
+	fields, _, age := k.infoFields()
+	for i, s := range sections {
+		if s.Name == "Keyspace" {
+			sections[i].Fields = fields
+		}
+		for j, f := range s.Fields {
+			if f.Name == keyspaceAgeField {
+				s.Fields[j] = numberField(keyspaceAgeField, age)
+			}
+		}
+	}
 }

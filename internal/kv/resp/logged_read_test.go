@@ -16,9 +16,9 @@ type countingBackend struct {
 	n atomic.Int64
 }
 
-func (r *countingBackend) Submit(calls []*command.Call) {
-	r.n.Add(1)
-	r.fakeBackend.Submit(calls)
+func (b *countingBackend) Submit(calls []*command.Call) {
+	b.n.Add(1)
+	b.fakeBackend.Submit(calls)
 }
 
 // A pipeline of interleaved reads and writes waits for the log once per group, not once per write.
@@ -27,7 +27,8 @@ func TestReadsAreBatchedWithPrecedingWrites(t *testing.T) {
 	_, address := startServer(t, b, Options{})
 	c := dial(t, address)
 	const times = 100
-	c.sendAsync(strings.Repeat("SELECT 1\r\nSET k 1\r\nGET k\r\nINCR k\r\nEXISTS k\r\nZADD z 1 a\r\nZSCORE z a\r\nSELECT 0\r\nGET k\r\n", times))
+	c.sendAsync(strings.Repeat("SELECT 1\r\nSET k 1\r\nGET k\r\nINCR k\r\nEXISTS k\r\nZADD z 1 a\r\nZSCORE z a\r\nSELECT 0\r\nGET k\r\n",
+		times))
 	c.expect(strings.Repeat("+OK\r\n+OK\r\n$1\r\n1\r\n:2\r\n:1\r\n", 1) + ":1\r\n$1\r\n1\r\n+OK\r\n$-1\r\n" +
 		strings.Repeat("+OK\r\n+OK\r\n$1\r\n1\r\n:2\r\n:1\r\n:0\r\n$1\r\n1\r\n+OK\r\n$-1\r\n", times-1))
 	require.Less(t, b.n.Load(), int64(times/2), "the 300 reads should be batched with the preceding writes")
@@ -44,8 +45,8 @@ func TestScriptsWithUndeclaredKeysAreBarriers(t *testing.T) {
 		script string
 		rounds int64
 	}{
-		"one that keeps to its keys": {"return redis.call('RPUSH', KEYS[1], 'x')", 1},
-		"one that makes up another":  {"return redis.call('RPUSH', KEYS[1] .. '2', 'x')", 3},
+		"script with declared keys":     {"return redis.call('RPUSH', KEYS[1], 'x')", 1},
+		"script with an undeclared key": {"return redis.call('RPUSH', KEYS[1] .. '2', 'x')", 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := &countingBackend{fakeBackend: newFakeBackend()}

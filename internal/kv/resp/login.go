@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 const (
@@ -18,7 +19,8 @@ const (
 	// errNoUsersYet avoids WRONGPASS, which clients treat as permanent.
 	errNoUsersYet    = "NOAUTH this node has not received the cluster's user list yet: try again shortly, or use another node"
 	errWrongPassword = "WRONGPASS invalid username-password pair or user is disabled."
-	errNoPassword    = "ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?"
+	errNoPassword    = "ERR AUTH <password> called without any password configured for the default user. " +
+		"Are you sure your configuration is correct?"
 
 	// maxFailedLogins is the number of failed logins after which a connection is closed.
 	maxFailedLogins = 10
@@ -153,6 +155,17 @@ func (c *conn) auditSource() access.Source {
 // denies reports whether the client lacks permission for a command, and if so sets c.rejection. spec is nil if args did
 // not resolve to a command.
 func (c *conn) denies(spec *command.Spec, args [][]byte) bool {
+	return c.deniesIn(c.currentDatabase(), spec, args)
+}
+
+// deniesTranslated is denies for a backend command, after which the client may have selected another database. Such a command
+// runs in database 0 unless its keys say otherwise.
+func (c *conn) deniesTranslated(spec *command.Spec, args [][]byte) bool {
+	return c.deniesIn(0, spec, args)
+}
+
+// deniesIn is denies for a command that was sent in the given database.
+func (c *conn) deniesIn(database int, spec *command.Spec, args [][]byte) bool {
 	if c.user == nil {
 		if known := catalog.Commands.Lookup(args[0]); known != nil && known.Flags&command.NoAuth != 0 {
 			return false
@@ -167,11 +180,11 @@ func (c *conn) denies(spec *command.Spec, args [][]byte) bool {
 	if spec == nil {
 		return false
 	}
-	spec, args = command.ClientCommand(spec, args)
-	err := c.user.Check(spec, args)
+	err := checkPermissions(c.user, database, spec, args)
 	if err == nil {
 		return false
 	}
+	spec, _ = command.ClientCommand(spec, args)
 	c.lastCommand.Store(spec) // ACL LOG shows it
 	if denied := (*access.Denied)(nil); errors.As(err, &denied) {
 		c.server.audit.Denied(denied, c.auditSource())
@@ -179,6 +192,34 @@ func (c *conn) denies(spec *command.Spec, args [][]byte) bool {
 	c.rejection.Reset()
 	c.rejection.Error(err.Error())
 	return true
+}
+
+// checkPermissions authorizes a command that was sent in the given database. If its keys have their stored names, as they do after
+// translation or when an importer sends them to the cluster port, those names determine the databases instead.
+func checkPermissions(user *access.User, database int, spec *command.Spec, args [][]byte) error {
+	sent, sentArgs := command.ClientCommand(spec, args)
+	if !user.HasDatabaseRules() || !slices.ContainsFunc(args, ring.HasDatabasePrefix) {
+		return user.Check(database, sent, sentArgs)
+	}
+	keys := spec.KeyArgs(args)
+	if !slices.ContainsFunc(keys, func(k command.KeyArg) bool { return ring.HasDatabasePrefix(args[k.Index]) }) {
+		return user.Check(database, sent, sentArgs)
+	}
+	var checked command.DatabaseSet
+	for _, k := range keys {
+		database := ring.Database(args[k.Index])
+		if database >= ring.Databases {
+			return &access.Denied{User: user.Name(), Reason: access.ReasonDatabase, Command: sent.FullName}
+		}
+		if checked.Has(database) {
+			continue
+		}
+		if err := user.Check(database, sent, sentArgs); err != nil {
+			return err
+		}
+		checked = checked.With(database)
+	}
+	return nil
 }
 
 // recheckPermissions authorizes a delayed group again, because users may have changed in the meantime.
@@ -193,7 +234,7 @@ func (c *conn) recheckPermissions() {
 				return false
 			}
 			call.Spec, g.step.done = g.step.spec, nil
-		} else if !c.denies(call.Spec, call.Args) {
+		} else if !c.deniesTranslated(call.Spec, call.Args) {
 			return false
 		}
 		call.Out.Buf = append(call.Out.Buf[:0], c.rejection.Buf...)

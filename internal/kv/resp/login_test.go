@@ -26,7 +26,10 @@ func TestCommandsRequireLogin(t *testing.T) {
 		defer func() { hideSockets = false }()
 		_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "default resetpass >secret", "app on >a ~app:* +@all")})
 		c := dial(t, address)
-		for _, line := range []string{"GET k", "SET k v", "PING", "NOSUCH", "CONFIG GET *", "CONFIG", "MULTI", "EXEC", "INFO", "ACL WHOAMI", "COMMAND", "CLUSTER SLOTS", "RINGKV.READ k"} {
+		for _, line := range []string{
+			"GET k", "SET k v", "PING", "NOSUCH", "CONFIG GET *", "CONFIG", "MULTI", "EXEC", "INFO", "ACL WHOAMI", "COMMAND", "CLUSTER SLOTS",
+			"RINGKV.READ k",
+		} {
 			c.do(line, noAuth)
 		}
 		c.do("HELLO 3", "-"+errNoAuthHello+"\r\n")
@@ -64,12 +67,16 @@ func TestPermissionsApplyInsideAndOutsideTransactions(t *testing.T) {
 	c := dial(t, address)
 	c.do("AUTH app a", "+OK\r\n")
 	c.do("GET price:1", "$1\r\n9\r\n")
-	for _, line := range []string{"SET price:1 1", "GET other", "MGET app:1 other", "MSET app:1 1 other 2", "SET price:1 2 GET", "WATCH other", "COPY price:1 other", "MSETEX 2 app:1 v other v"} {
+	for _, line := range []string{
+		"SET price:1 1", "GET other", "MGET app:1 other", "MSET app:1 1 other 2", "SET price:1 2 GET", "WATCH other", "COPY price:1 other",
+		"MSETEX 2 app:1 v other v",
+	} {
 		c.do(line, noKey)
 	}
 	c.do("FLUSHDB", "-NOPERM User app has no permissions to run the 'flushdb' command\r\n")
 	c.do("FLUSHALL", "-NOPERM No permissions to access all keys, which 'flushall' changes\r\n")
-	c.do("MULTI\r\nSET app:1 1\r\nSET other 2\r\nEXEC", "+OK\r\n+QUEUED\r\n"+noKey+"-EXECABORT Transaction discarded because of previous errors.\r\n")
+	c.do("MULTI\r\nSET app:1 1\r\nSET other 2\r\nEXEC",
+		"+OK\r\n+QUEUED\r\n"+noKey+"-EXECABORT Transaction discarded because of previous errors.\r\n")
 	c.do("GET app:1", "$-1\r\n")
 
 	// Rules that change before EXEC apply to all queued commands.
@@ -134,7 +141,8 @@ func TestKeyListingsOmitUnreadableKeys(t *testing.T) {
 func TestUserChangesApplyToOpenConnections(t *testing.T) {
 	k := newUserStore(t, "app on >a ~* +@all", "off on >o +@all", "gone on >g +@all")
 	_, address := startServer(t, newFakeBackend(), Options{Access: k})
-	admin, app, off, gone, anonymous, prompt := dial(t, address), dial(t, address), dial(t, address), dial(t, address), dial(t, address), dial(t, address)
+	admin, app, off, gone, anonymous, prompt := dial(t, address), dial(t, address), dial(t, address), dial(t, address), dial(t,
+		address), dial(t, address)
 	app.do("AUTH app a", "+OK\r\n")
 	off.do("AUTH off o", "+OK\r\n")
 	gone.do("AUTH gone g", "+OK\r\n")
@@ -146,7 +154,8 @@ func TestUserChangesApplyToOpenConnections(t *testing.T) {
 	gone.expectClosed()
 
 	// The client that sets the password stays authenticated; others must log in.
-	admin.do("CONFIG SET requirepass secret timeout 0\r\nPING\r\nCONFIG GET requirepass", "+OK\r\n+PONG\r\n*2\r\n$11\r\nrequirepass\r\n$0\r\n\r\n")
+	admin.do("CONFIG SET requirepass secret timeout 0\r\nPING\r\nCONFIG GET requirepass",
+		"+OK\r\n+PONG\r\n*2\r\n$11\r\nrequirepass\r\n$0\r\n\r\n")
 	prompt.do("AUTH secret\r\nPING", "+OK\r\n+PONG\r\n")
 	anonymous.do("PING", noAuth)
 	anonymous.expectClosed() // so that it reconnects and logs in
@@ -280,7 +289,8 @@ func TestACLListingsMatchRedis(t *testing.T) {
 		"$8\r\ncommands\r\n$10\r\n-@all +get\r\n$4\r\nkeys\r\n$11\r\n~app:* %R~b\r\n$8\r\nchannels\r\n$0\r\n\r\n"+
 		"$9\r\nselectors\r\n*1\r\n*6\r\n$8\r\ncommands\r\n$10\r\n-@all +set\r\n$4\r\nkeys\r\n$4\r\n%W~q\r\n$8\r\nchannels\r\n$0\r\n\r\n")
 	c.do("ACL GETUSER nosuch", "$-1\r\n")
-	c.do("ACL DRYRUN app get b\r\nACL DRYRUN nosuch get b\r\nACL DRYRUN app nosuch b", "+OK\r\n-ERR User 'nosuch' not found\r\n-ERR Command 'nosuch' not found\r\n")
+	c.do("ACL DRYRUN app get b\r\nACL DRYRUN nosuch get b\r\nACL DRYRUN app nosuch b",
+		"+OK\r\n-ERR User 'nosuch' not found\r\n-ERR Command 'nosuch' not found\r\n")
 	c.do("ACL DRYRUN app get c", "$49\r\nUser app has no permissions to access the 'c' key\r\n")
 	c.do("ACL SAVE\r\nACL LOAD", "+OK\r\n+OK\r\n")
 }

@@ -229,8 +229,8 @@ func (l *loop) handleEvent(e *unix.EpollEvent) {
 
 // read reads once into the connection's buffer and serves the input.
 func (l *loop) read(c *conn, p *polledSocket) {
-	room := c.parser.readBuffer()
-	n, err := syscall.Read(p.fd, room)
+	buf := c.parser.readBuffer()
+	n, err := syscall.Read(p.fd, buf)
 	switch {
 	case errors.Is(err, unix.EAGAIN):
 		p.readable = false
@@ -239,7 +239,7 @@ func (l *loop) read(c *conn, p *polledSocket) {
 	case err != nil || n == 0:
 		l.closeConn(c, p)
 	default:
-		p.readable = n == len(room) || p.hungUp // epoll reports later input
+		p.readable = n == len(buf) || p.hungUp // epoll reports later input
 		c.awaitingInput.Store(false)
 		l.setNeed(c, p, c.onRead(n))
 	}

@@ -10,8 +10,11 @@ import (
 )
 
 // A client that holds stalledBytes of the budget, and has neither sent nor read anything for Options.StallTimeout, is
-// disconnected while others wait for memory.
-const stalledBytes = 1 << 20
+// disconnected while memory is short.
+const stalledBytes = 64 << 10
+
+// minShedBytes is the size of all unread messages below which no subscriber is disconnected.
+const minShedBytes = 1 << 20
 
 // initBudget attaches a new connection to the memory budget.
 func (c *conn) initBudget() {
@@ -19,6 +22,7 @@ func (c *conn) initBudget() {
 	c.backpressure.account.Init(b, budget.Replies)
 	c.requests.input.Init(b, budget.Requests)
 	c.requests.queue.Init(b, budget.Requests)
+	c.requests.watched.Init(b, budget.Requests)
 	c.pushes.slots.Init(b, budget.Backlog)
 }
 
@@ -28,6 +32,7 @@ func (c *conn) releaseBudget() {
 	c.server.keptReplies.Add(-c.backpressure.kept)
 	c.requests.input.Close()
 	c.requests.queue.Close()
+	c.requests.watched.Close()
 	c.pushes.close()
 }
 
@@ -41,7 +46,7 @@ func (c *conn) releaseGroup() {
 
 // isStalled reports whether the client holds memory while neither reading nor sending. Any goroutine may call it.
 func (c *conn) isStalled(now time.Time) bool {
-	since, held := c.writingSince.Load(), c.requests.input.Reserved()+c.requests.queue.Reserved()
+	since, held := c.writingSince.Load(), c.requests.input.Reserved()+c.requests.queue.Reserved()+c.requests.watched.Reserved()
 	if since != 0 {
 		held += c.backpressure.account.Reserved() + c.pushes.backlog()
 	} else if c.awaitingInput.Load() {
@@ -50,15 +55,15 @@ func (c *conn) isStalled(now time.Time) bool {
 	return since != 0 && held >= stalledBytes && now.Sub(time.Unix(0, since)) > c.server.options.StallTimeout
 }
 
-// closeStalled disconnects stalled clients while others wait for memory.
+// closeStalled disconnects stalled clients while others wait for memory or the budget is overdrawn.
 func (s *Server) closeStalled(now time.Time) {
 	b := s.options.Budget
-	if b.RetryWaiters(); b.Waiting() == 0 {
+	if b.RetryWaiters(); b.Waiting() == 0 && b.Available() >= 0 {
 		return
 	}
 	for _, c := range s.connections() {
 		if c.isStalled(now) {
-			s.options.Logger.Warn("closing a stalled client: other clients are waiting for its memory", "client", c.id, "address", c.remote)
+			s.options.Logger.Warn("closing a stalled client: other clients need its memory", "client", c.id, "address", c.remote)
 			s.stats.outputLimit.Add(1)
 			b.CountRefusal()
 			go c.socket.Close() // closing a TLS connection may block
@@ -77,7 +82,7 @@ func (s *Server) backlogLimit() int64 {
 func (s *Server) shedBacklog() {
 	b := s.options.Budget
 	used := b.UsedFor(budget.Backlog)
-	if used < stalledBytes || used <= s.backlogLimit() || !s.shedding.TryLock() {
+	if used < minShedBytes || used <= s.backlogLimit() || !s.shedding.TryLock() {
 		return
 	}
 	defer s.shedding.Unlock()

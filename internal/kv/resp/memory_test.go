@@ -51,9 +51,10 @@ func (b *budgetBackend) Submit(calls []*command.Call) {
 	}
 }
 
+// requireReleased waits until only subscriptions hold memory.
 func (b *budgetBackend) requireReleased(t *testing.T) {
 	t.Helper()
-	require.Eventually(t, func() bool { return b.budget.Used() == 0 }, time.Minute, time.Millisecond)
+	require.Eventually(t, func() bool { return b.budget.Used() == b.budget.UsedFor(budget.Watches) }, time.Minute, time.Millisecond)
 }
 
 // skip reads and discards a bulk string of the given length.
@@ -172,6 +173,20 @@ func TestStalledClientIsClosedWhenOthersNeedMemory(t *testing.T) {
 	stalled.expectClosed()
 }
 
+func TestClientThatStallsOnASmallRequestIsClosedToo(t *testing.T) {
+	b, address := startWithBudget(t, Options{StallTimeout: time.Millisecond})
+	stalled := dial(t, address)
+	stalled.send(fmt.Sprintf("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$%d\r\n%s", 100<<10, strings.Repeat("v", 90<<10)))
+	require.Eventually(t, func() bool { return b.budget.UsedFor(budget.Requests) > 100<<10 }, time.Minute, time.Millisecond)
+	var other budget.Account
+	other.Init(b.budget, budget.Replies)
+	granted := make(chan error, 1)
+	other.Wait(b.budget.Capacity(), func(err error) { granted <- err })
+	require.NoError(t, <-granted)
+	other.Close()
+	stalled.expectClosed()
+}
+
 func TestLargeRequestsWaitOrAreRefused(t *testing.T) {
 	b, address := startWithBudget(t, Options{})
 	set := func(bytes int) string { return "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n" + bulkOf(strings.Repeat("v", bytes)) }
@@ -257,4 +272,24 @@ func TestSharedMessageIsChargedOnce(t *testing.T) {
 		}
 	}
 	b.requireReleased(t)
+}
+
+func TestWatchedKeysAndSubscriptionsAreCharged(t *testing.T) {
+	name := strings.Repeat("k", 50_000)
+	for _, test := range []struct{ command, refusal string }{
+		{"WATCH", `^-OOM the request needs`},
+		{"SUBSCRIBE", `^-ERR this node has reached its memory limit for subscriptions`},
+	} {
+		b, address := startWithBudget(t, Options{})
+		c := dial(t, address)
+		reply := "+"
+		for i := 0; reply[0] != '-'; i++ {
+			require.Less(t, i, 200, test.command)
+			reply = c.roundTrip(test.command + " " + strconv.Itoa(i) + name)
+		}
+		require.Regexp(t, test.refusal, reply)
+		c.do("RESET", "+RESET\r\n")
+		b.requireReleased(t)
+		require.Zero(t, b.budget.UsedFor(budget.Watches))
+	}
 }

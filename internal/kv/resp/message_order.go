@@ -46,18 +46,18 @@ func (c *conn) mayPublish(spec *command.Spec, args [][]byte) bool {
 
 // inOnePartition reports whether all keys of two commands are in the same partition.
 func (s *Server) inOnePartition(first *command.Call, spec *command.Spec, args [][]byte) bool {
-	var division *ring.SlotMap
+	var slotMap *ring.SlotMap
 	if source, ok := s.options.Backend.(tracking.Source); ok {
-		division = source.Division()
+		slotMap = source.SlotMap()
 	}
-	if division == nil || division.Partitions() == 1 {
+	if slotMap == nil || slotMap.Partitions() == 1 {
 		return true
 	}
 	keys, slots := 0, ring.Range{} // of the first key's partition
 	differs := func(key []byte) bool {
 		slot := ring.Slot(key)
 		if keys++; keys == 1 {
-			slots = division.Ranges[slices.IndexFunc(division.Ranges, func(r ring.Range) bool { return r.Has(slot) })]
+			slots = slotMap.Ranges[slices.IndexFunc(slotMap.Ranges, func(r ring.Range) bool { return r.Has(slot) })]
 		}
 		return !slots.Has(slot)
 	}

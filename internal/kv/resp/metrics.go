@@ -36,9 +36,9 @@ var (
 	descTracking = prometheus.NewDesc("ringkv_resp_tracking_clients",
 		"Redis clients with CLIENT TRACKING enabled for client-side caching.", nil, nil)
 	descHits = prometheus.NewDesc("ringkv_resp_key_hits_total",
-		"Keys that GET and MGET found.", nil, nil)
+		"Keys that reads found.", nil, nil)
 	descMisses = prometheus.NewDesc("ringkv_resp_key_misses_total",
-		"Keys that GET and MGET did not find.", nil, nil)
+		"Keys that reads did not find.", nil, nil)
 	descSlow = prometheus.NewDesc("ringkv_resp_slow_commands_total",
 		"Commands that exceeded the SLOWLOG threshold.", nil, nil)
 	descScripts = prometheus.NewDesc("ringkv_scripts_cached",
@@ -73,6 +73,7 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 			blocked++
 		}
 	}
+	s.collectLookups(false)
 	t := s.stats.totals()
 	counter := func(d *prometheus.Desc, n uint64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(n), labels...)
@@ -99,7 +100,8 @@ func (c collector) Collect(out chan<- prometheus.Metric) {
 	counter(descDelivered, s.subscriptions.delivered.Load())
 	counter(descOutputLimit, s.stats.outputLimit.Load())
 	for kind, label := range []string{"channel", "pattern", "shardchannel"} {
-		out <- prometheus.MustNewConstMetric(descSubscriptions, prometheus.GaugeValue, float64(s.subscriptions.topicCount(subscriptionKind(kind))), label)
+		out <- prometheus.MustNewConstMetric(descSubscriptions, prometheus.GaugeValue,
+			float64(s.subscriptions.topicCount(subscriptionKind(kind))), label)
 	}
 	s.collectLogins(out)
 	for _, cs := range s.stats.commandStats(false) {

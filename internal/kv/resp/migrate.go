@@ -217,7 +217,9 @@ func (m *migration) move(target *respclient.Conn, key string) error {
 		case err != nil || m.keepSource:
 			return err
 		}
-		reply := m.executeLocal(operations.WriteArgs([]operations.Op{{Kind: operations.OpDelete, Key: m.storedKey(key), IfVersion: version, HasVersion: true}}, false, nil))
+		reply := m.executeLocal(operations.WriteArgs([]operations.Op{
+			{Kind: operations.OpDelete, Key: m.storedKey(key), IfVersion: version, HasVersion: true},
+		}, false, nil))
 		results, err := operations.DecodeResults(reply)
 		if err != nil {
 			return err

@@ -31,7 +31,8 @@ func TestKeysMigrateToRedis(t *testing.T) {
 	ours.do("SET t newest\r\n"+to+"t 0 1000 REPLACE\r\nGET t", "+OK\r\n+OK\r\n$-1\r\n") // executed in pipeline order
 	theirs.do("GET t", "$6\r\nnewest\r\n")
 
-	ours.do(to+"z 0 1000 AUTH secret", "-ERR Target instance replied with error: ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?\r\n")
+	ours.do(to+"z 0 1000 AUTH secret", "-ERR Target instance replied with error: ERR AUTH <password> called without any password "+
+		"configured for the default user. Are you sure your configuration is correct?\r\n")
 	ours.do(to+"z 0 1000 KEYS h", "-ERR When using MIGRATE KEYS option, the key argument must be set to the empty string\r\n")
 	ours.do(to+"z 0 1000 NONSENSE", "-ERR syntax error\r\n")
 	ours.do("MIGRATE 127.0.0.1 1 z 0 1000", "-IOERR error or timeout connecting to the client\r\n")

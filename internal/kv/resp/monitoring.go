@@ -92,7 +92,7 @@ func monitor(c *conn, _ [][]byte, r *command.Reply) {
 
 // mayMonitor reports whether user has the permissions that MONITOR requires.
 func mayMonitor(user *access.User) bool {
-	return user.Check(monitorSpec, [][]byte{[]byte(monitorSpec.Name)}) == nil && user.MayReadAll(monitorSpec)
+	return user.Check(0, monitorSpec, [][]byte{[]byte(monitorSpec.Name)}) == nil && user.MayReadAll(monitorSpec)
 }
 
 // feedMonitors reports a command that is about to execute. For EXEC it first reports the queued commands.

@@ -10,12 +10,12 @@ import (
 func TestClusterDownBecomesLoadingWhenRetryIsSafe(t *testing.T) {
 	l := asyncBackend{newFakeBackend(), func(c *command.Call) {
 		if c.Spec.FullName != "get" {
-			c.Fail(command.ClusterDown + " nobody leads")
+			c.Fail(command.ClusterDown + " no leader")
 		}
 	}}
 	_, address := startServer(t, l, Options{})
 	c := dial(t, address)
-	const down, plain = "-CLUSTERDOWN nobody leads\r\n", "-LOADING CLUSTERDOWN nobody leads\r\n"
+	const down, plain = "-CLUSTERDOWN no leader\r\n", "-LOADING CLUSTERDOWN no leader\r\n"
 	c.do("SET k v", plain)
 	c.do("GET k", "$-1\r\n")
 	c.send("SET k v\r\nGET other\r\n")

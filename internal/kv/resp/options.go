@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/sentinel"
 )
 
 // Options configures a Server. Zero values select the defaults.
@@ -21,7 +22,12 @@ type Options struct {
 	Cluster Cluster
 	// PubSub reaches the subscribers on other nodes. It is nil if there are no other nodes.
 	PubSub PubSub
-	Logger *slog.Logger
+	// Sentinel answers SENTINEL commands. If nil, they are rejected.
+	Sentinel *sentinel.Sentinel
+	// SentinelOnly makes the server look like a Sentinel without a password. It serves no data and accepts any credentials.
+	// Sentinel is required, and Access and PubSub must be nil.
+	SentinelOnly bool
+	Logger       *slog.Logger
 	// Version is the ringkv version that INFO shows.
 	Version string
 	// MaxConnections is the maximum number of clients; default 10,000.
@@ -58,6 +64,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.MaxConnections == 0 {
 		o.MaxConnections = 10_000
+	}
+	if o.SentinelOnly {
+		o.MaxBulkBytes = sentinelPortBulkBytes
 	}
 	if o.MaxBulkBytes == 0 {
 		o.MaxBulkBytes = 64 << 20

@@ -6,11 +6,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// The commands of one connection take effect in order wherever their keys are in the same partition. A pipeline is still
-// executed in groups, because waiting for each command in turn would cost a disk sync or a network round trip apiece:
+// The commands of one connection take effect in order. On the cluster port, and after CLIENT NO-ORDER ON, that holds only within each
+// partition. A pipeline is still executed in groups, because waiting for each command in turn would cost a disk sync or a network
+// round trip apiece:
 //
 //   - A group has either reads or writes, and starts when the previous group is complete.
-//   - The backend executes the writes of a group in order.
+//   - The backend executes the writes of a group in order, and orders calls for different partitions if they are Sequential.
 //   - A single-key read that follows a write joins the group as a write: it is executed at its position in the log.
 //   - Reads run concurrently and almost always in order. Each reports the revision that it saw. If one saw an older state
 //     than an earlier read of the same partition, it and the reads after it are executed again.
@@ -29,6 +30,8 @@ type ordering struct {
 	values                     int // logged calls that may return stored values; see isReplyBudgetFull
 	// newest holds, per partition, the highest revision that a collected read has seen.
 	newest []command.Position
+	// rerouted is set if the last collected call was sent again after a split, so that the next may have overtaken it.
+	rerouted bool
 	// repeated is the first call of the last batch of repeated reads. It started after all earlier calls had completed.
 	repeated *command.Call
 }
@@ -61,8 +64,11 @@ func (c *conn) order(call *command.Call) {
 		g.values++
 	}
 	g.publishesToSelf = g.publishesToSelf || c.isSubscribed() && c.mayPublish(call.Spec, call.Args)
+	acrossPartitions := !c.port.cluster && !c.attrs.noOrder && (g.writes || !c.readAny)
+	call.Atomic = acrossPartitions && call.Spec.IsAtomicOnRequest(call.Args)
 	if len(g.remote) > 1 {
-		call.Ordered = true
+		call.Ordered, call.Sequential = true, acrossPartitions
+		g.remote[0].Sequential = call.Sequential
 		if !g.writes {
 			g.remote[0].Ordered = true // the others are compared with its revision
 		}
@@ -71,6 +77,10 @@ func (c *conn) order(call *command.Call) {
 
 // isOutOfOrder reports whether a completed read saw an older state than an earlier read of the group.
 func (o *ordering) isOutOfOrder(call *command.Call) bool {
+	if o.rerouted && call.Sequential && !o.writes && call != o.repeated {
+		return true
+	}
+	o.rerouted = call.Rerouted
 	at := call.ReadAt
 	if !call.Ordered || !at.Known || call.ReadAny {
 		return false

@@ -18,15 +18,15 @@ type recordingBackend struct {
 	groups []string
 }
 
-func (s *recordingBackend) Submit(calls []*command.Call) {
+func (b *recordingBackend) Submit(calls []*command.Call) {
 	var names []string
 	for _, c := range calls {
 		names = append(names, strings.TrimPrefix(c.Spec.Name, "ringkv."))
 	}
-	s.mu.Lock()
-	s.groups = append(s.groups, strings.Join(names, " "))
-	s.mu.Unlock()
-	s.fakeBackend.Submit(calls)
+	b.mu.Lock()
+	b.groups = append(b.groups, strings.Join(names, " "))
+	b.mu.Unlock()
+	b.fakeBackend.Submit(calls)
 }
 
 func TestReadsAndWritesOfAPipelineNeverRunConcurrently(t *testing.T) {

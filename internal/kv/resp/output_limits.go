@@ -55,7 +55,9 @@ func (s *Server) changeOutputLimits(value string) (do func(), errMsg string) {
 		return nil, "Wrong number of arguments in buffer limit configuration."
 	}
 	limits := *s.outputLimits.Load()
-	classes := map[string]*outputLimit{"normal": &limits.replies, "slave": &limits.replica, "replica": &limits.replica, "pubsub": &limits.pushes}
+	classes := map[string]*outputLimit{
+		"normal": &limits.replies, "slave": &limits.replica, "replica": &limits.replica, "pubsub": &limits.pushes,
+	}
 	for ; len(words) > 0; words = words[4:] {
 		class := classes[strings.ToLower(words[0])]
 		if class == nil {

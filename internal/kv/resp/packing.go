@@ -82,8 +82,8 @@ func (s *Server) packingSettings() (all []Setting) {
 	return all
 }
 
-// changePacking is prepareChange for no-op settings, which are stored on this node, and for operations.Packing, which
-// is stored in all partitions. known is false for any other name.
+// changePacking is prepareChange for no-op settings, which are stored on this node, and for operations.EncodingDefaults,
+// which are stored in all partitions. known is false for any other name.
 func (s *Server) changePacking(name, value string) (do func(), shared *Setting, errMsg string, known bool) {
 	name = canonicalName(name)
 	if i := slices.IndexFunc(noopSettings, func(o Setting) bool { return o.Name == name }); i >= 0 {

@@ -47,7 +47,8 @@ func TestSettingsWithoutEffectAreRemembered(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("CONFIG SET stop-writes-on-bgsave-error NO lua-time-limit 100", "+OK\r\n")
-	c.do("CONFIG GET stop-writes-on-bgsave-error busy-reply-threshold", "*4\r\n$20\r\nbusy-reply-threshold\r\n$3\r\n100\r\n$27\r\nstop-writes-on-bgsave-error\r\n$2\r\nno\r\n")
+	c.do("CONFIG GET stop-writes-on-bgsave-error busy-reply-threshold",
+		"*4\r\n$20\r\nbusy-reply-threshold\r\n$3\r\n100\r\n$27\r\nstop-writes-on-bgsave-error\r\n$2\r\nno\r\n")
 	c.do("CONFIG SET stop-writes-on-bgsave-error maybe",
 		"-ERR CONFIG SET failed (possibly related to argument 'stop-writes-on-bgsave-error') - argument must be 'yes' or 'no'\r\n")
 	c.do("CONFIG SET hz x", "-ERR CONFIG SET failed (possibly related to argument 'hz') - argument couldn't be parsed into an integer\r\n")

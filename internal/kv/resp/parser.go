@@ -55,16 +55,23 @@ func newParser(maxBulk, maxRequest int) parser {
 	return parser{bulk: -1, maxBulk: maxBulk, maxRequest: maxRequest}
 }
 
-// readBuffer returns the space to read more input into. It invalidates all arguments returned by command. The buffer
-// grows with the data received, never with an announced length.
+// readBuffer returns the space to read more input into. It invalidates all arguments returned by command. Beyond
+// maxRetainedInput, the buffer grows with the data received, never with an announced length.
 func (p *parser) readBuffer() []byte {
 	p.shrink()
 	if size := p.nextSize(); size > cap(p.buf) {
-		p.moveTo(make([]byte, 0, size))
+		p.resize(size)
 	} else if p.start > 0 {
 		p.moveTo(p.buf[:0])
 	}
 	return p.buf[len(p.buf):cap(p.buf)]
+}
+
+// resize moves the unparsed input to a buffer of another size.
+func (p *parser) resize(size int) {
+	old := p.buf
+	p.moveTo(getInputBuffer(size))
+	putInputBuffer(old)
 }
 
 // moveTo moves the unparsed input to the start of buf.
@@ -80,7 +87,7 @@ func (p *parser) shrink() {
 		p.spans = nil
 	}
 	if cap(p.buf) > maxRetainedInput && len(p.buf)-p.start < minReadBuffer/2 {
-		p.moveTo(make([]byte, 0, minReadBuffer))
+		p.resize(minReadBuffer)
 	}
 }
 
@@ -90,6 +97,9 @@ func (p *parser) nextSize() int {
 	filled := len(p.buf) == cap(p.buf) // the last read filled the buffer
 	if (!filled || cap(p.buf) >= maxRetainedInput) && cap(p.buf)-rest >= minReadBuffer/4 {
 		return cap(p.buf)
+	}
+	if filled && cap(p.buf) < maxRetainedInput && p.announced() > maxRetainedInput {
+		return maxRetainedInput // each smaller size would take another read
 	}
 	size := max(minReadBuffer, min(2*cap(p.buf), maxRetainedInput), 2*rest)
 	if end := p.announced() + minReadBuffer; p.bulk > maxRetainedInput && p.bulk >= rest/2 && end <= 2*size {

@@ -68,7 +68,8 @@ func TestProtocolErrorsMatchRedis(t *testing.T) {
 		strings.Repeat("x", 70_000):             "Protocol error: too big inline request",
 		"*" + strings.Repeat("1", 70_000):       "Protocol error: too big mbulk count string",
 		"*1\r\n$" + strings.Repeat("1", 70_000): "Protocol error: too big bulk count string",
-		"*1000\r\n" + strings.Repeat("$1024\r\n"+strings.Repeat("x", 1024)+"\r\n", 200): "Protocol error: too big request: a command is limited to 102400 bytes",
+		"*1000\r\n" + strings.Repeat("$1024\r\n"+strings.Repeat("x", 1024)+"\r\n",
+			200): "Protocol error: too big request: a command is limited to 102400 bytes",
 	} {
 		_, err := parseAll([]byte(input), func() int { return 1 << 20 }, 1024)
 		require.EqualError(t, err, want, "%.40q", input)
@@ -126,6 +127,32 @@ func TestParserFreesLargeBuffer(t *testing.T) {
 	args, ok, _ = p.command(nil)
 	require.True(t, ok)
 	require.Equal(t, "PING", string(args[0]))
+}
+
+// Parsers exchange buffers through the pools, which must not affect the arguments that another one has returned.
+func TestParsersShareLargeBuffers(t *testing.T) {
+	parsers := []parser{newParser(64<<20, 256<<20), newParser(64<<20, 256<<20), newParser(64<<20, 256<<20)}
+	got, want := make([][]byte, len(parsers)), make([]string, len(parsers))
+	for round := range 20 {
+		i := round % len(parsers)
+		want[i] = strings.Repeat(string(rune('a'+round)), maxRetainedInput)
+		p, input, reads := &parsers[i], "*1\r\n$65536\r\n"+want[i]+"\r\n", 0
+		for ; len(input) > 0; reads++ {
+			_, ok, err := p.command(nil)
+			require.NoError(t, err)
+			require.False(t, ok)
+			n := copy(p.readBuffer(), input)
+			p.advance(n)
+			input = input[n:]
+		}
+		require.Equal(t, 3, reads)
+		args, ok, _ := p.command(nil)
+		require.True(t, ok)
+		got[i] = args[0]
+		for k := range parsers {
+			require.True(t, want[k] == string(got[k]), "round %d, parser %d", round, k)
+		}
+	}
 }
 
 func FuzzParser(f *testing.F) {

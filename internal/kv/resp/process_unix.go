@@ -11,9 +11,9 @@ import (
 // reservedFDs is the number of file descriptors reserved for the log, snapshots and peers.
 const reservedFDs = 512
 
-// mostConnections returns how many clients the process's limit of open files
+// connectionLimit returns how many clients the process's limit of open files
 // allows; the Go runtime has raised it to the hard limit.
-func mostConnections() (n int64, limited bool) {
+func connectionLimit() (n int64, limited bool) {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 		return 0, false

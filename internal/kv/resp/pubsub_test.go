@@ -15,14 +15,13 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
 )
 
 // pubSubScript lists the commands of two clients, a and b. The commands on one line are pipelined.
 var pubSubScript = []string{
 	"b FLUSHALL",
 	"a SUBSCRIBE x y x",
-	"b PUBLISH x hello; PUBLISH nobody hello",
+	"b PUBLISH x hello; PUBLISH unheard hello",
 	"a PSUBSCRIBE x* y z?",
 	"b PUBLISH x twice; PUBLISH y thrice",
 	"a GET x",
@@ -93,24 +92,24 @@ func newClientPair(t *testing.T, address, proto string) clientPair {
 }
 
 // run sends one line of a script and returns the output that both clients receive.
-func (s clientPair) run(i int, line string) (received string) {
+func (p clientPair) run(i int, line string) (received string) {
 	who, commands, _ := strings.Cut(line, " ")
-	speaker := s.a
+	sender := p.a
 	if who == "b" {
-		speaker = s.b
+		sender = p.b
 	}
-	_, err := io.WriteString(speaker.Conn, strings.ReplaceAll(commands, "; ", "\r\n")+"\r\n")
-	require.NoError(s.t, err)
-	listener := s.b
+	_, err := io.WriteString(sender.Conn, strings.ReplaceAll(commands, "; ", "\r\n")+"\r\n")
+	require.NoError(p.t, err)
+	listener := p.b
 	if who == "b" {
-		listener = s.a
+		listener = p.a
 	}
-	for _, c := range []scriptClient{speaker, listener} {
+	for _, c := range []scriptClient{sender, listener} {
 		mark := "mark-" + strconv.Itoa(i)
 		_, err = io.WriteString(c.Conn, "PING "+mark+"\r\n")
-		require.NoError(s.t, err)
+		require.NoError(p.t, err)
 		for {
-			reply := readValue(s.t, c.Reader)
+			reply := readValue(p.t, c.Reader)
 			if received += reply; strings.Contains(reply, mark) {
 				break
 			}
@@ -145,9 +144,9 @@ func readValue(t *testing.T, r *bufio.Reader) string {
 }
 
 // otherNodes is a fake PubSub that reports one remote receiver per byte of a message.
-type otherNodes struct{ subscribers node.Subscribers }
+type otherNodes struct{ subscribers command.Subscribers }
 
-func (o *otherNodes) SetSubscribers(s node.Subscribers) { o.subscribers = s }
+func (o *otherNodes) SetSubscribers(s command.Subscribers) { o.subscribers = s }
 
 func (o *otherNodes) Publish(m command.Message, done func(clients int)) bool {
 	go done(len(m.Text))
@@ -167,15 +166,16 @@ func TestClientsOfOtherNodesAreCounted(t *testing.T) {
 	require.Contains(t, s.run(3, "b MULTI; SET k v; PUBLISH x 12; ECHO between; PUBLISH y 123; GET k; EXEC"),
 		"*5\r\n+OK\r\n:3\r\n$7\r\nbetween\r\n:3\r\n$1\r\nv\r\n")
 	require.Contains(t, s.run(4, "b MULTI; PUBLISH x 12; EXEC; ECHO after"), "*1\r\n:3\r\n$5\r\nafter\r\n")
+	require.Contains(t, s.run(5, "b MULTI; PUBSUB NUMSUB x y; EXEC"), "*1\r\n*4\r\n$1\r\nx\r\n:11\r\n$1\r\ny\r\n:1\r\n")
 }
 
 func TestASubscriberIsNotIdleAndIsCounted(t *testing.T) {
 	s, address := startServer(t, newFakeBackend(), Options{})
-	talk := newClientPair(t, address, "2")
-	talk.run(0, "a SUBSCRIBE x y")
-	require.Contains(t, talk.run(1, "b CLIENT LIST TYPE pubsub"), " flags=P db=0 sub=2 psub=0 ssub=0 ")
-	require.Contains(t, talk.run(2, "b INFO clients"), "pubsub_clients:1\r\n")
-	require.Contains(t, talk.run(3, "b INFO stats"), "pubsub_channels:2\r\npubsub_patterns:0\r\npubsubshard_channels:0\r\n")
+	pair := newClientPair(t, address, "2")
+	pair.run(0, "a SUBSCRIBE x y")
+	require.Contains(t, pair.run(1, "b CLIENT LIST TYPE pubsub"), " flags=P db=0 sub=2 psub=0 ssub=0 ")
+	require.Contains(t, pair.run(2, "b INFO clients"), "pubsub_clients:1\r\n")
+	require.Contains(t, pair.run(3, "b INFO stats"), "pubsub_channels:2\r\npubsub_patterns:0\r\npubsubshard_channels:0\r\n")
 	s.idleTimeout.Store(1)
 	require.Eventually(t, func() bool { return len(s.connections()) == 1 }, 10*time.Second, time.Millisecond, "one client should time out")
 	require.True(t, s.connections()[0].isSubscribed())
@@ -186,15 +186,15 @@ func TestASubscriberIsNotIdleAndIsCounted(t *testing.T) {
 }
 
 func TestRevokingChannelPermissionDisconnectsSubscriber(t *testing.T) {
-	keeper := newUserStore(t, "default reset on nopass ~* +@all &news:* &log")
-	s, address := startServer(t, newFakeBackend(), Options{Access: keeper})
-	talk := newClientPair(t, address, "2")
-	require.Contains(t, talk.run(0, "a SUBSCRIBE news:today other"), "-NOPERM No permissions to access a channel\r\n")
-	require.Contains(t, talk.run(1, "a PSUBSCRIBE news:t*"), "-NOPERM No permissions to access a channel\r\n")
-	require.Contains(t, talk.run(2, "a SUBSCRIBE news:today"), "subscribe\r\n")
-	require.Contains(t, talk.run(3, "b PSUBSCRIBE news:*"), "psubscribe\r\n")
-	require.Contains(t, talk.run(4, "b PUNSUBSCRIBE; PUBLISH other x"), "-NOPERM No permissions to access a channel\r\n")
-	keeper.set(t, "default resetchannels &log")
+	provider := newUserStore(t, "default reset on nopass ~* +@all &news:* &log")
+	s, address := startServer(t, newFakeBackend(), Options{Access: provider})
+	pair := newClientPair(t, address, "2")
+	require.Contains(t, pair.run(0, "a SUBSCRIBE news:today other"), "-NOPERM No permissions to access a channel\r\n")
+	require.Contains(t, pair.run(1, "a PSUBSCRIBE news:t*"), "-NOPERM No permissions to access a channel\r\n")
+	require.Contains(t, pair.run(2, "a SUBSCRIBE news:today"), "subscribe\r\n")
+	require.Contains(t, pair.run(3, "b PSUBSCRIBE news:*"), "psubscribe\r\n")
+	require.Contains(t, pair.run(4, "b PUNSUBSCRIBE; PUBLISH other x"), "-NOPERM No permissions to access a channel\r\n")
+	provider.set(t, "default resetchannels &log")
 	require.Eventually(t, func() bool { return len(s.connections()) == 1 }, 10*time.Second, time.Millisecond)
 	require.Equal(t, access.ReasonChannel, s.audit.Entries()[0].Reason)
 }

@@ -113,62 +113,62 @@ func (c *conn) continueRDBTransfer() need {
 }
 
 // run produces the file. It starts once the replies to the client's earlier commands have been sent.
-func (f *rdbTransfer) run() {
-	s := f.conn.server
+func (t *rdbTransfer) run() {
+	s := t.conn.server
 	release := sync.OnceFunc(func() { s.sendingRDB.Store(false) })
 	defer release()
-	defer f.stop()
-	if f.wait() != nil {
+	defer t.stop()
+	if t.wait() != nil {
 		return
 	}
-	err := s.options.WriteRDB(f.ctx, f)
+	err := s.options.WriteRDB(t.ctx, t)
 	if err == nil {
-		_, err = f.Write([]byte(f.mark))
+		_, err = t.Write([]byte(t.mark))
 	}
 	if err == nil {
-		err = f.sendChunk()
+		err = t.sendChunk()
 	}
-	if err != nil && f.ctx.Err() == nil {
-		s.options.Logger.Warn("RDB transfer to a client did not complete", "client", f.conn.id, "address", f.conn.remote, "error", err)
-		if cap(f.buf) == 0 { // nothing has been sent yet, so an error reply is still possible
+	if err != nil && t.ctx.Err() == nil {
+		s.options.Logger.Warn("RDB transfer to a client did not complete", "client", t.conn.id, "address", t.conn.remote, "error", err)
+		if cap(t.buf) == 0 { // nothing has been sent yet, so an error reply is still possible
 			r := command.Reply{Proto: 2}
 			r.Error("ERR failed to create the RDB file: " + err.Error())
-			f.buf = r.Buf
-			_ = f.sendChunk() // fails only if the client has disconnected
+			t.buf = r.Buf
+			_ = t.sendChunk() // fails only if the client has disconnected
 		}
 	}
-	if f.ctx.Err() == nil {
-		f.done = true
+	if t.ctx.Err() == nil {
+		t.done = true
 		release() // a client that has the whole file may request another immediately
-		f.conn.finishInFlight()
+		t.conn.finishInFlight()
 	}
 }
 
 // Write implements io.Writer.
-func (f *rdbTransfer) Write(b []byte) (int, error) {
-	if cap(f.buf) == 0 {
-		f.buf = append(make([]byte, 0, 2*rdbChunkBytes), "$EOF:"+f.mark+"\r\n"...)
+func (t *rdbTransfer) Write(b []byte) (int, error) {
+	if cap(t.buf) == 0 {
+		t.buf = append(make([]byte, 0, 2*rdbChunkBytes), "$EOF:"+t.mark+"\r\n"...)
 	}
-	if f.buf = append(f.buf, b...); len(f.buf) < rdbChunkBytes {
+	if t.buf = append(t.buf, b...); len(t.buf) < rdbChunkBytes {
 		return len(b), nil
 	}
-	return len(b), f.sendChunk()
+	return len(b), t.sendChunk()
 }
 
 // sendChunk hands the buffered data to the connection and waits until it is sent.
-func (f *rdbTransfer) sendChunk() error {
-	f.chunk = f.buf
-	f.conn.finishInFlight()
-	err := f.wait()
-	f.buf = f.buf[:0]
+func (t *rdbTransfer) sendChunk() error {
+	t.chunk = t.buf
+	t.conn.finishInFlight()
+	err := t.wait()
+	t.buf = t.buf[:0]
 	return err
 }
 
-func (f *rdbTransfer) wait() error {
+func (t *rdbTransfer) wait() error {
 	select {
-	case <-f.consumed:
+	case <-t.consumed:
 		return nil
-	case <-f.ctx.Done():
-		return f.ctx.Err()
+	case <-t.ctx.Done():
+		return t.ctx.Err()
 	}
 }

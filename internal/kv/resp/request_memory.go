@@ -19,6 +19,8 @@ const (
 type requestMemory struct {
 	input      budget.Account // the parser's buffer
 	queue      budget.Account // the commands since MULTI
+	watched    budget.Account // the keys of WATCH
+	watchBytes int64          // what those keys need, including the part that is not charged
 	waiting    bool           // waiting for input to grow
 	reserveErr error          // result of that wait; set before the connection is resumed
 }
@@ -91,4 +93,26 @@ func (c *conn) reserveQueue(t *transaction, arguments int) error {
 		hold.ReleaseAll()
 	}
 	return t.overBudget
+}
+
+// reserveWatch reserves memory for watching more keys, which become part of the transaction's request.
+func (c *conn) reserveWatch(keys [][]byte) error {
+	m := &c.requests
+	need := m.watchBytes
+	for _, key := range keys {
+		need += argumentBytes + int64(len(key))*requestCopies
+	}
+	if need > requestCopies*maxRetainedInput && !m.watched.TryOverdraw(need-m.watched.Reserved()) {
+		return m.watched.Budget().Refuse(need)
+	}
+	m.watchBytes = need
+	return nil
+}
+
+// unwatchAll forgets the watched keys and releases their memory.
+func (c *conn) unwatchAll() {
+	if c.watched = nil; c.requests.watchBytes > 0 {
+		c.requests.watchBytes = 0
+		c.requests.watched.ReleaseAll()
+	}
 }

@@ -24,7 +24,8 @@ var scriptLines = []string{
 	`EVALSHA 6f5ade10a69975e903c6d07b10ea44c6382381a5 1 n`, `EVALSHA_RO 6f5ade10a69975e903c6d07b10ea44c6382381a5 1 n`, `GET n`,
 	`EVAL "return redis.call('set',KEYS[1],ARGV[1])" 1 k v`, `EVAL_RO "return redis.call('get',KEYS[1])" 1 k`,
 	`EVAL_RO "return redis.call('del',KEYS[1])" 1 k`, `EVAL "return redis.call('nosuch')" 0`, `EVAL "return redis.call('get')" 0`,
-	`EVAL "return redis.call('config','get','x')" 0`, `EVAL "return redis.call('config','nosuch','x')" 0`, `EVAL "return redis.pcall('lpush','k','x')" 0`,
+	`EVAL "return redis.call('config','get','x')" 0`, `EVAL "return redis.call('config','nosuch','x')" 0`,
+	`EVAL "return redis.pcall('lpush','k','x')" 0`,
 	`EVAL "redis.call('set','k','w') return redis.call('lpush','k','x')" 0`, `GET k`,
 	`EVAL "return redis.call('ping')" 0`, `EVAL "return redis.call('echo','x')" 0`, `EVAL "return #redis.call('time')" 0`,
 	`EVAL "return {redis.call('select',3),redis.call('set','k','three')}" 0`, `GET k`, `EVAL "return redis.call('select',99)" 0`,
@@ -32,16 +33,21 @@ var scriptLines = []string{
 	`EVAL "return {redis.call('exists','k'),redis.call('type','k'),redis.call('dbsize')}" 0`,
 	`EVAL "#!lua flags=no-writes\nreturn redis.call('get','k')" 0`, `EVAL "#!lua flags=no-writes\nreturn redis.call('del','k')" 0`,
 	`EVAL_RO "#!lua\nreturn 1" 0`, `EVAL "#!lua flags=nosuch\nreturn 1" 0`, `EVAL "#!python\nreturn 1" 0`,
-	`MULTI`, `EVAL "return redis.call('incr',KEYS[1])" 1 n`, `EVALSHA 6f5ade10a69975e903c6d07b10ea44c6382381a5 1 n`, `EVAL "return KEYS[1]" 1 n`, `EXEC`,
+	`MULTI`, `EVAL "return redis.call('incr',KEYS[1])" 1 n`, `EVALSHA 6f5ade10a69975e903c6d07b10ea44c6382381a5 1 n`,
+	`EVAL "return KEYS[1]" 1 n`, `EXEC`,
 	`COMMAND GETKEYS EVAL "return 1" 2 a b c`, `COMMAND GETKEYS EVAL x 0`, `COMMAND GETKEYS EVALSHA x 1 a b`,
 	`COMMAND INFO evalsha evalsha_ro script|load script|exists script|flush function|list`,
 	`FUNCTION LOAD "#!lua name=lib\nredis.register_function('f', function(keys, args) return redis.call('set', keys[1], args[1]) end)"`,
 	`FUNCTION LOAD "#!lua name=lib\nredis.register_function('f', function(keys, args) return 1 end)"`,
 	`FUNCTION LOAD "#!lua name=other\nredis.register_function('f', function(keys, args) return 1 end)"`,
-	`FUNCTION LOAD "#!lua name=lib2\nredis.register_function{function_name='r', callback=function(keys, args) return redis.call('get', keys[1]) end, flags={'no-writes'}}"`,
-	`FUNCTION LOAD REPLACE "#!lua name=lib2\nredis.register_function{function_name='r', callback=function(keys, args) return redis.call('get', keys[1]) end, flags={'no-writes'}, description='reads'}"`,
-	`FUNCTION LOAD FOO "x"`, `FUNCTION LOAD "x"`, `FUNCTION LOAD`, `FCALL f 1 k fv`, `FCALL F 1 k fv`, `FCALL_RO f 1 k fv`, `FCALL_RO r 1 k`, `FCALL r 1 k`, `FCALL nosuch 0`,
-	`FCALL f x`, `FCALL f 2 k`, `FCALL f -1 k`, `FUNCTION LIST LIBRARYNAME lib2 WITHCODE`, `FUNCTION STATS`, `FUNCTION DELETE lib`, `FUNCTION DELETE lib`, `FCALL f 1 k x`,
+	`FUNCTION LOAD "#!lua name=lib2\nredis.register_function{function_name='r', callback=function(keys, args) return redis.call('get', ` +
+		`keys[1]) end, flags={'no-writes'}}"`,
+	`FUNCTION LOAD REPLACE "#!lua name=lib2\nredis.register_function{function_name='r', callback=function(keys, ` +
+		`args) return redis.call('get', keys[1]) end, flags={'no-writes'}, description='reads'}"`,
+	`FUNCTION LOAD FOO "x"`, `FUNCTION LOAD "x"`, `FUNCTION LOAD`, `FCALL f 1 k fv`, `FCALL F 1 k fv`, `FCALL_RO f 1 k fv`, `FCALL_RO r 1 k`,
+	`FCALL r 1 k`, `FCALL nosuch 0`,
+	`FCALL f x`, `FCALL f 2 k`, `FCALL f -1 k`, `FUNCTION LIST LIBRARYNAME lib2 WITHCODE`, `FUNCTION STATS`, `FUNCTION DELETE lib`,
+	`FUNCTION DELETE lib`, `FCALL f 1 k x`,
 	`FUNCTION RESTORE x`, `FUNCTION RESTORE x y`, `FUNCTION RESTORE x APPEND x`, `FUNCTION KILL`, `FUNCTION FLUSH`, `FUNCTION LIST`,
 }
 
@@ -99,7 +105,8 @@ func TestAScriptThatIsStoppedChangesNothing(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
 	c.do("SET k w", "+OK\r\n")
-	reply := c.roundTrip(`EVAL "redis.call('set','k','x') redis.call('rpush','l','x') while true do redis.call('lrange', 'l', 0, -1) redis.call('keys', '*') end" 0`)
+	reply := c.roundTrip(`EVAL "redis.call('set','k','x') redis.call('rpush','l','x') while true do redis.call('lrange', 'l', 0, ` +
+		`-1) redis.call('keys', '*') end" 0`)
 	require.True(t, strings.HasPrefix(reply, "-ERR Script stopped after "), reply)
 	c.do("GET k", "$1\r\nw\r\n")
 	c.do("EXISTS l", ":0\r\n")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/sentinel"
 	"github.com/ringkv/ringkv/internal/kv/tracking"
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
@@ -83,6 +84,9 @@ func New(o Options) *Server {
 	for _, name := range keyListingCommands {
 		s.handlers[name.ID] = listReadableKeys
 	}
+	if o.SentinelOnly {
+		s.restrictToSentinel()
+	}
 	s.returnsValues = writesThatReturnValues()
 	s.audit = s.options.Audit
 	if s.tracker = newTracker(s.options.Backend); s.tracker != nil {
@@ -94,7 +98,7 @@ func New(o Options) *Server {
 	s.stats.init()
 	s.slowlog.init()
 	wanted := int64(s.options.MaxConnections)
-	if limit, limited := mostConnections(); limited && wanted > limit {
+	if limit, limited := connectionLimit(); limited && wanted > limit {
 		s.options.Logger.Warn("lowered the client limit to fit the open file limit: raise it with ulimit -n",
 			"wanted", wanted, "maxConnections", limit)
 		wanted = limit
@@ -286,13 +290,20 @@ func (s *Server) connections() []*conn {
 // monitorInterval is how often clients are checked for timeouts.
 const monitorInterval = 250 * time.Millisecond
 
-// monitor disconnects clients that are idle or not reading their replies, and samples the command rate. Doing so
-// centrally avoids a timer per connection.
+// monitor disconnects clients that are idle or not reading their replies, samples the command rate and publishes Sentinel
+// events. Doing so centrally avoids a timer per connection.
 func (s *Server) monitor() {
 	defer s.running.Done()
 	tick := time.NewTicker(monitorInterval)
 	defer tick.Stop()
+	var watcher *sentinel.Watcher
+	if s.options.Sentinel != nil {
+		watcher = s.options.Sentinel.Watch()
+	}
 	for {
+		if watcher != nil {
+			s.publishSentinelEvents(watcher)
+		}
 		select {
 		case <-s.stop:
 			return
@@ -309,7 +320,8 @@ func (s *Server) monitor() {
 				c.socket.Close()
 			} else if since := c.unauthenticatedSince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > loginTimeout {
 				c.socket.Close()
-			} else if idle > 0 && c.awaitingInput.Load() && !c.isSubscribed() && !c.isMonitor.Load() && now.Sub(time.Unix(0, c.lastActive.Load())) > idle {
+			} else if idle > 0 && c.awaitingInput.Load() && !c.isSubscribed() && !c.isMonitor.Load() &&
+				now.Sub(time.Unix(0, c.lastActive.Load())) > idle {
 				c.socket.Close()
 			}
 		}

@@ -85,11 +85,11 @@ type reorderingBackend struct {
 	maxBatch atomic.Int32 // most calls in one Submit
 }
 
-func (l *reorderingBackend) Submit(calls []*command.Call) {
-	if n := int32(len(calls)); n > l.maxBatch.Load() {
-		l.maxBatch.Store(n)
+func (b *reorderingBackend) Submit(calls []*command.Call) {
+	if n := int32(len(calls)); n > b.maxBatch.Load() {
+		b.maxBatch.Store(n)
 	}
-	l.inFlight.Add(int32(len(calls)))
+	b.inFlight.Add(int32(len(calls)))
 	byKey := map[string][]*command.Call{}
 	for _, c := range calls {
 		k := ""
@@ -101,8 +101,8 @@ func (l *reorderingBackend) Submit(calls []*command.Call) {
 	for _, group := range byKey {
 		go func() {
 			for _, c := range group {
-				l.inFlight.Add(-1)
-				l.run(c)
+				b.inFlight.Add(-1)
+				b.run(c)
 			}
 		}()
 	}
@@ -191,7 +191,8 @@ func TestConnectionCommands(t *testing.T) {
 	c.do("SELECT 0", "+OK\r\n")
 	c.do("SELECT 16", "-ERR DB index is out of range\r\n")
 	c.do("SELECT x", "-ERR value is not an integer or out of range\r\n")
-	c.do("AUTH x", "-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?\r\n")
+	c.do("AUTH x",
+		"-ERR AUTH <password> called without any password configured for the default user. Are you sure your configuration is correct?\r\n")
 	c.do("AUTH default x", "+OK\r\n")
 	c.do("AUTH joe x", "-WRONGPASS invalid username-password pair or user is disabled.\r\n")
 	c.do("HELLO 4", "-NOPROTO unsupported protocol version\r\n")
@@ -209,7 +210,8 @@ func TestConnectionCommands(t *testing.T) {
 	c.do("CLIENT SETINFO foo x", "-ERR Unrecognized option 'foo'\r\n")
 	c.do("CLIENT NO-EVICT ON", "+OK\r\n")
 	c.do("CLIENT NO-TOUCH maybe", "-ERR syntax error\r\n")
-	c.do("CONFIG GET maxmemory maxmemory-p* timeout", "%3\r\n$9\r\nmaxmemory\r\n$1\r\n0\r\n$16\r\nmaxmemory-policy\r\n$10\r\nnoeviction\r\n$7\r\ntimeout\r\n$1\r\n0\r\n")
+	c.do("CONFIG GET maxmemory maxmemory-p* timeout", "%4\r\n$9\r\nmaxmemory\r\n$1\r\n0\r\n$16\r\nmaxmemory-policy\r\n$10\r\nnoeviction\r\n"+
+		"$26\r\nmaxmemory-policy-databases\r\n$0\r\n\r\n$7\r\ntimeout\r\n$1\r\n0\r\n")
 	c.do("CONFIG SET timeout 100 maxclients 50", "+OK\r\n")
 	c.do("CONFIG GET timeout", "%1\r\n$7\r\ntimeout\r\n$3\r\n100\r\n")
 	c.do("CONFIG SET save x", "-ERR CONFIG SET failed (possibly related to argument 'save') - can't set immutable config\r\n")
@@ -217,9 +219,12 @@ func TestConnectionCommands(t *testing.T) {
 	c.do("COMMAND GETKEYS MSET a 1 b 2", "*2\r\n$1\r\na\r\n$1\r\nb\r\n")
 	c.do("COMMAND GETKEYS PING", "-ERR The command has no key arguments\r\n")
 	c.do("COMMAND GETKEYS FOO", "-ERR Invalid command specified\r\n")
-	c.do("COMMAND INFO get", "*1\r\n*10\r\n$3\r\nget\r\n:2\r\n~2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n~3\r\n+@read\r\n+@string\r\n+@fast\r\n*0\r\n"+
-		"*1\r\n%3\r\n$5\r\nflags\r\n~2\r\n+RO\r\n+access\r\n$12\r\nbegin_search\r\n%2\r\n$4\r\ntype\r\n$5\r\nindex\r\n$4\r\nspec\r\n%1\r\n$5\r\nindex\r\n:1\r\n"+
-		"$9\r\nfind_keys\r\n%2\r\n$4\r\ntype\r\n$5\r\nrange\r\n$4\r\nspec\r\n%3\r\n$7\r\nlastkey\r\n:0\r\n$7\r\nkeystep\r\n:1\r\n$5\r\nlimit\r\n:0\r\n*0\r\n")
+	c.do("COMMAND INFO get",
+		"*1\r\n*10\r\n$3\r\nget\r\n:2\r\n~2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n~3\r\n+@read\r\n+@string\r\n+@fast\r\n*0\r\n"+
+			"*1\r\n%3\r\n$5\r\nflags\r\n~2\r\n+RO\r\n+access\r\n$12\r\nbegin_search\r\n%2\r\n$4\r\ntype\r\n$5\r\nindex\r\n$4\r\nspec\r\n%1\r\n"+
+			"$5\r\nindex\r\n:1\r\n"+
+			"$9\r\nfind_keys\r\n%2\r\n$4\r\ntype\r\n$5\r\nrange\r\n$4\r\nspec\r\n%3\r\n$7\r\nlastkey\r\n:0\r\n$7\r\nkeystep\r\n:1\r\n$5\r\n"+
+			"limit\r\n:0\r\n*0\r\n")
 	c.do("COMMAND LIST FILTERBY PATTERN mge*", "*1\r\n$4\r\nmget\r\n")
 	c.do("ROLE", "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n")
 	c.do("RESET", "+RESET\r\n")
@@ -396,7 +401,8 @@ func TestGoroutineDriver(t *testing.T) {
 	hideSockets = true
 	defer func() { hideSockets = false }()
 	for name, test := range map[string]func(*testing.T){
-		"order": TestRepliesComeInOrder, "visibility": TestPipelinedCommandsTakeEffectInOrder, "early replies": TestEarlyRepliesDoNotWaitForLateOnes,
+		"order": TestRepliesComeInOrder, "visibility": TestPipelinedCommandsTakeEffectInOrder,
+		"early replies":  TestEarlyRepliesDoNotWaitForLateOnes,
 		"silent clients": TestIdleClientsAreClosed, "clients that do not read": TestClientsThatDoNotReadAreDisconnected,
 		"shutdown": TestShutdownFinishesInFlightCommands, "hasty shutdown": TestShutdownHonorsContext, "kill": TestClientListAndKill,
 		"pause": TestClientPauseDelaysCommands, "transactions": TestPipelinedTransactionsKeepOrder,
@@ -412,13 +418,13 @@ type manualDriver struct {
 	sent      string
 }
 
-func (l *manualDriver) submit(calls []*command.Call) { l.submitted = append(l.submitted, calls...) }
-func (l *manualDriver) resume(*conn)                 { l.resumed++ }
-func (l *manualDriver) interrupt(*conn)              {}
-func (l *manualDriver) CloseWrite() error            { return nil }
-func (l *manualDriver) Close() error                 { return nil }
-func (l *manualDriver) Write(b []byte) (int, error) {
-	l.sent += string(b)
+func (d *manualDriver) submit(calls []*command.Call) { d.submitted = append(d.submitted, calls...) }
+func (d *manualDriver) resume(*conn)                 { d.resumed++ }
+func (d *manualDriver) interrupt(*conn)              {}
+func (d *manualDriver) CloseWrite() error            { return nil }
+func (d *manualDriver) Close() error                 { return nil }
+func (d *manualDriver) Write(b []byte) (int, error) {
+	d.sent += string(b)
 	return len(b), nil
 }
 
@@ -446,6 +452,27 @@ func TestNextGroupWaitsForCompletionCallback(t *testing.T) {
 	require.Equal(t, 2, l.resumed)
 	require.Equal(t, needInput, c.proceed())
 	require.Equal(t, "$-1\r\n+OK\r\n", l.sent)
+}
+
+func TestColdPipelineKeepsOnlySmallBuffers(t *testing.T) {
+	client, server := net.Pipe()
+	defer client.Close()
+	defer server.Close()
+	c, l := newConn(New(Options{Backend: newFakeBackend()}), server), &manualDriver{}
+	c.driver, c.socket = l, l
+	require.Equal(t, needCalls, c.onRead(copy(c.parser.readBuffer(), strings.Repeat("GET a\r\n", windowColdReads))))
+	reply := "$1000\r\n" + strings.Repeat("v", 1000) + "\r\n"
+	for _, call := range l.submitted {
+		call.WasCold = true
+		call.Complete([]byte(reply))
+	}
+	require.Equal(t, needInput, c.proceed())
+	require.Equal(t, strings.Repeat(reply, windowColdReads), l.sent)
+	kept := cap(c.out)
+	for _, call := range c.calls {
+		kept += cap(call.Out.Buf)
+	}
+	require.LessOrEqual(t, kept, 2*maxColdOutput)
 }
 
 // A client that keeps sending garbage is disconnected even though it never goes silent.

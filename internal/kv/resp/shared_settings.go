@@ -19,7 +19,7 @@ const settingsReadTimeout = time.Second
 
 func isShared(o Setting) bool {
 	_, packing := operations.EncodingDefaults[canonicalName(o.Name)]
-	return packing || o.Name == notify.Setting
+	return packing || o.Name == notify.Setting || o.Name == command.PipelineOrderSetting || isEvictionSetting(o.Name)
 }
 
 // canReadShared reports whether some of the settings are shared, and the cluster has the command that reads them.
@@ -35,7 +35,7 @@ func (s *Server) canShare() bool {
 }
 
 // readShared replaces the values of the shared settings with a leader's. It blocks.
-func (s *Server) readShared(settings []Setting) {
+func (s *Server) readShared(settings []Setting, database int) {
 	spec, args := operations.GetSettings()
 	call := command.NewCall(spec, args, 2)
 	call.Deadline = time.Now().Add(settingsReadTimeout)
@@ -45,10 +45,13 @@ func (s *Server) readShared(settings []Setting) {
 	if !ok {
 		return
 	}
+	s.showEviction(settings, database, func(name string) string { return stored[name] })
 	for i, o := range settings {
 		name := canonicalName(o.Name)
 		if defaultValue, packing := operations.EncodingDefaults[name]; packing {
 			settings[i].Value = cmp.Or(stored[name], strconv.Itoa(defaultValue))
+		} else if name == command.PipelineOrderSetting {
+			settings[i].Value = cmp.Or(stored[name], command.OrderByConnection)
 		} else if name == notify.Setting {
 			events, _ := notify.Parse(stored[name]) // CONFIG SET has validated it
 			settings[i].Value = events.String()

@@ -25,8 +25,9 @@ type stats struct {
 	rejected        atomic.Uint64
 	protocolErrors  atomic.Uint64
 	outputLimit     atomic.Uint64
-	keys            [2]keyspace  // for the plain port and the cluster port
-	lastHTTPWarning atomic.Int64 // Unix nanoseconds
+	evictedBase     atomic.Uint64 // the backend's evicted keys at the last reset
+	keys            [2]keyspace   // for the plain port and the cluster port
+	lastHTTPWarning atomic.Int64  // Unix nanoseconds
 
 	// Clients that disconnected without logging in, in the current and the previous minute.
 	anonymousLeft, anonymousLeftBefore atomic.Int64
@@ -84,23 +85,25 @@ type statsBatch struct {
 }
 
 // add counts a call that was answered with reply.
-func (r *statsBatch) add(spec *command.Spec, reply []byte) {
-	if spec != r.spec {
-		r.flush()
-		r.spec, r.calls, r.failed, r.hits, r.misses = spec, 0, 0, 0, 0
+func (b *statsBatch) add(spec *command.Spec, reply []byte) {
+	if spec != b.spec {
+		b.flush()
+		b.spec, b.calls, b.failed, b.hits, b.misses = spec, 0, 0, 0, 0
 	}
-	r.calls++
+	b.calls++
 	switch {
 	case spec == nil || len(reply) == 0: // unknown command or empty reply
 	case reply[0] == '-':
-		r.failed++
+		if b.failed++; spec.Flags&command.CountsHits != 0 && command.IsWrongType(reply) {
+			b.hits++
+		}
 	case spec.Flags&command.CountsHits == 0:
 	case reply[0] != '*':
-		r.countLookup(reply)
+		b.countLookup(reply)
 	default:
 		_, values, _ := bytes.Cut(reply, []byte("\r\n"))
 		for len(values) > 0 {
-			r.countLookup(values)
+			b.countLookup(values)
 			size, ok := command.ReplySize(values)
 			if !ok {
 				return
@@ -111,7 +114,7 @@ func (r *statsBatch) add(spec *command.Spec, reply []byte) {
 }
 
 // countRejected counts a rejected command. It ignores unknown commands.
-func (h *statsShard) countRejected(args [][]byte) {
+func (s *statsShard) countRejected(args [][]byte) {
 	spec := catalog.Commands.Lookup(args[0])
 	if spec != nil && len(args) > 1 {
 		if sub := spec.Subcommand(args[1]); sub != nil {
@@ -119,37 +122,37 @@ func (h *statsShard) countRejected(args [][]byte) {
 		}
 	}
 	if spec != nil {
-		h.commands[spec.ID].refused.Add(1)
+		s.commands[spec.ID].refused.Add(1)
 	}
 }
 
 // countLookup counts a miss if reply starts with a null, and a hit otherwise.
-func (r *statsBatch) countLookup(reply []byte) {
+func (b *statsBatch) countLookup(reply []byte) {
 	if reply[0] == '_' || reply[1] == '-' { // _ or $-1
-		r.misses++
+		b.misses++
 	} else {
-		r.hits++
+		b.hits++
 	}
 }
 
-func (r *statsBatch) flush() {
-	if r.spec == nil || r.calls == 0 {
+func (b *statsBatch) flush() {
+	if b.spec == nil || b.calls == 0 {
 		return
 	}
-	c := &r.shard.commands[r.spec.ID]
-	c.calls.Add(r.calls)
-	c.nanoseconds.Add(r.calls * uint64(r.took))
-	if r.failed > 0 {
-		c.failed.Add(r.failed)
+	c := &b.shard.commands[b.spec.ID]
+	c.calls.Add(b.calls)
+	c.nanoseconds.Add(b.calls * uint64(b.took))
+	if b.failed > 0 {
+		c.failed.Add(b.failed)
 	}
-	if r.hits > 0 {
-		r.shard.hits.Add(r.hits)
+	if b.hits > 0 {
+		b.shard.hits.Add(b.hits)
 	}
-	if r.misses > 0 {
-		r.shard.misses.Add(r.misses)
+	if b.misses > 0 {
+		b.shard.misses.Add(b.misses)
 	}
-	bucket := min(bits.Len64(uint64(r.took.Microseconds())), latencyBuckets-1)
-	c.latency[bucket].Add(r.calls)
+	bucket := min(bits.Len64(uint64(b.took.Microseconds())), latencyBuckets-1)
+	c.latency[bucket].Add(b.calls)
 }
 
 // maxErrorKinds bounds the number of distinct error codes that are counted.

@@ -1,12 +1,14 @@
 package resp
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/notify"
 )
@@ -40,6 +42,8 @@ const (
 // subscriptions holds the subscriptions of this node's clients. A publisher holds the read lock until the message is
 // queued for all subscribers, so no client receives a message after its subscription has ended.
 type subscriptions struct {
+	limit int64 // replaces maxSubscriptionBytes if not 0
+
 	mu     sync.RWMutex
 	topics [numSubscriptionKinds]map[string]*topic // guarded by mu
 	bytes  int64                                   // guarded by mu
@@ -74,15 +78,17 @@ func (s *clientSubscriptions) reportedCount(kind subscriptionKind) int64 {
 }
 
 // subscribe subscribes a client to names and calls confirm for each. It does nothing and returns false if that would
-// exceed maxSubscriptionBytes.
+// exceed the limit, or half of the memory budget.
 func (s *subscriptions) subscribe(c *conn, kind subscriptionKind, names [][]byte, confirm func(name []byte)) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	bytes := s.bytes
+	var more int64
 	for _, name := range names {
-		bytes += subscriptionBytes + int64(len(name))
+		more += subscriptionSize(len(name))
 	}
-	if bytes > maxSubscriptionBytes {
+	b := c.server.options.Budget
+	if s.bytes+more > cmp.Or(s.limit, maxSubscriptionBytes) || b.UsedFor(budget.Watches)+more > b.Capacity()/2 {
+		b.CountRefusal()
 		return false
 	}
 	for _, name := range names {
@@ -109,7 +115,7 @@ func (s *subscriptions) add(c *conn, kind subscriptionKind, name string) {
 	c.positions[kind][name] = len(t.clients)
 	t.clients = append(t.clients, c)
 	c.counts[kind].Add(1)
-	s.bytes += subscriptionBytes + int64(len(name))
+	s.charge(c, subscriptionSize(len(name)))
 }
 
 // unsubscribe unsubscribes a client from names and calls confirm for each. If names is nil, it removes all
@@ -160,10 +166,18 @@ func (s *subscriptions) remove(c *conn, kind subscriptionKind, name string) {
 	}
 	delete(c.positions[kind], name)
 	c.counts[kind].Add(-1)
-	s.bytes -= subscriptionBytes + int64(len(name))
+	s.charge(c, -subscriptionSize(len(name)))
 }
 
-// Deliver implements node.Subscribers.
+// subscriptionSize returns the memory of a subscription. Its name is stored twice.
+func subscriptionSize(nameLength int) int64 { return subscriptionBytes + 2*int64(nameLength) }
+
+func (s *subscriptions) charge(c *conn, bytes int64) {
+	s.bytes += bytes
+	c.server.options.Budget.Add(budget.Watches, bytes)
+}
+
+// Deliver implements command.Subscribers.
 func (s *subscriptions) Deliver(m command.Message) (clients int) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -185,12 +199,33 @@ func (s *subscriptions) Deliver(m command.Message) (clients int) {
 	return clients
 }
 
+// deliverIf sends a message to those of its subscribers that match, and only if toPatterns is set, to pattern subscribers.
+func (s *subscriptions) deliverIf(channel, text []byte, toPatterns bool, match func(*conn) bool) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	send := func(t *topic, parts ...[]byte) {
+		for _, c := range t.clients {
+			if match(c) {
+				c.push(encodePush(parts...))
+			}
+		}
+	}
+	if t := s.topics[kindChannel][string(channel)]; t != nil {
+		send(t, []byte(messageWords[kindChannel]), channel, text)
+	}
+	for _, t := range s.topics[kindPattern] {
+		if toPatterns && command.GlobMatchWithin(t.name, channel, maxPatternSteps) {
+			send(t, []byte(messageWords[kindPattern]), t.name, channel, text)
+		}
+	}
+}
+
 func (t *topic) deliver(m command.Message, push []byte) (clients int) {
-	key, namesKey := notify.KeyOf(m)
+	database, key, namesKey := notify.KeyOf(m)
 	shared := t.clients[0].server.newMessage(push) // a topic always has at least one client
 	defer shared.release()
 	for _, c := range t.clients {
-		if !namesKey || c.maySeeKey(key) {
+		if !namesKey || c.maySeeKey(database, key) {
 			c.pushShared(shared)
 			clients++
 		}

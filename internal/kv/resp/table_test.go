@@ -17,6 +17,15 @@ import (
 // because the command behaves differently in ringkv.
 var infoDiffers = map[string]string{
 	"delifeq":           unknownTo70,
+	"delex":             unknownTo70,
+	"digest":            unknownTo70,
+	"increx":            unknownTo70,
+	"xdelex":            unknownTo70,
+	"xackdel":           unknownTo70,
+	"xnack":             unknownTo70,
+	"xcfgset":           unknownTo70,
+	"xidmprecord":       unknownTo70,
+	"client|capa":       unknownTo70,
 	"script|show":       unknownTo70,
 	"msetex":            unknownTo70,
 	"hexpire":           unknownTo70,
@@ -32,6 +41,7 @@ var infoDiffers = map[string]string{
 	"hgetex":            unknownTo70,
 	"hsetex":            unknownTo70,
 	"client|setinfo":    unknownTo70,
+	"client|no-order":   unknownTo70,
 	"client|no-touch":   unknownTo70,
 	"cluster|myshardid": unknownTo70,
 	"waitaof":           unknownTo70,
@@ -40,15 +50,28 @@ var infoDiffers = map[string]string{
 	"debug|object":      unknownTo70,
 	"debug|protocol":    unknownTo70,
 	"debug|sleep":       unknownTo70,
+	"debug|spill":       unknownTo70,
 	"debug|help":        unknownTo70,
 
-	"msetnx":                  "lost its tips: it cannot be split",
-	"scan":                    "got a response policy",
-	"randomkey":               "got a response policy",
-	"wait":                    "got the category of those that block",
-	"latency|reset":           "got another response policy",
-	"command|getkeys":         "needs one argument less",
-	"command|getkeysandflags": "needs one argument less",
+	// Redis has these only in Sentinel mode.
+	"sentinel":                         unknownTo70,
+	"sentinel|get-master-addr-by-name": unknownTo70,
+	"sentinel|master":                  unknownTo70,
+	"sentinel|masters":                 unknownTo70,
+	"sentinel|replicas":                unknownTo70,
+	"sentinel|slaves":                  unknownTo70,
+	"sentinel|sentinels":               unknownTo70,
+	"sentinel|ckquorum":                unknownTo70,
+	"sentinel|myid":                    unknownTo70,
+	"sentinel|help":                    unknownTo70,
+
+	"msetnx":                  "has no tips, because it cannot be split",
+	"scan":                    "has a response policy",
+	"randomkey":               "has a response policy",
+	"wait":                    "has the blocking category",
+	"latency|reset":           "has a different response policy",
+	"command|getkeys":         "needs one argument fewer",
+	"command|getkeysandflags": "needs one argument fewer",
 	"zrank":                   "takes WITHSCORE",
 	"zrevrank":                "takes WITHSCORE",
 	"blpop":                   inScripts,
@@ -64,35 +87,39 @@ var infoDiffers = map[string]string{
 	"pubsub|help":             "is in the category of its command",
 	"acl|setuser":             "is not queued: it waits for a majority",
 	"acl|deluser":             "is not queued: it waits for a majority",
-	"client|reply":            "is not queued: it is about the replies to come",
-	"georadius":               "tells where the key for the result is since 7.2",
-	"georadiusbymember":       "tells where the key for the result is since 7.2",
-	"pfdebug":                 "needs the right to change the key",
-	"migrate":                 "is for administrators, and no write itself",
-	"pfcount":                 "writes nothing: no estimate is kept",
+	"client|reply":            "is not queued: it affects later replies",
+	"georadius":               "declares its destination key since 7.2",
+	"georadiusbymember":       "declares its destination key since 7.2",
+	"pfdebug":                 "needs write permission for the key",
+	"migrate":                 "is an admin command, not a write",
+	"pfcount":                 "writes nothing: the estimate is not cached",
 	"monitor":                 "is refused in transactions",
 	"move":                    "writes nothing: there is one database",
 	"cluster|countkeysinslot": "reads the leader's keys",
 	"cluster|getkeysinslot":   "reads the leader's keys",
 	"cluster|bumpepoch":       "is refused",
 	"cluster|reset":           "is refused",
-	"xreadgroup":              "looks for its keys from the first word on: its options have any order",
+	"xreadgroup":              "searches for its keys from the first argument, because its options can be in any order",
 }
 
 const (
 	// unknownTo70 marks commands that Redis 7.0 lacks.
-	unknownTo70 = "is not there"
+	unknownTo70 = "does not exist in Redis 7.0"
 	inScripts   = "may be used by scripts"
-	notKeys     = "has channels, which only COMMAND INFO takes for keys"
+	notKeys     = "has channels, which only COMMAND INFO treats as keys"
 )
 
 // TestCommandTableMatchesRedis compares the command table with COMMAND INFO from Redis.
 func TestCommandTableMatchesRedis(t *testing.T) {
-	c := redis.NewClient(&redis.Options{Addr: startRedis(t), Protocol: 2})
+	compareCommandTable(t, startRedis(t), func(s *command.Spec) bool { return infoDiffers[s.FullName] == "" })
+}
+
+func compareCommandTable(t *testing.T, address string, selected func(*command.Spec) bool) {
+	c := redis.NewClient(&redis.Options{Addr: address, Protocol: 2})
 	defer c.Close()
 	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
-		if s.Flags&command.Internal != 0 || infoDiffers[s.FullName] != "" {
+		if s.Flags&command.Internal != 0 || !selected(s) {
 			continue
 		}
 		info, err := c.Do(context.Background(), "COMMAND", "INFO", s.FullName).Slice()

@@ -108,6 +108,9 @@ func keysRead(keys [][]byte, spec *command.Spec, args [][]byte) [][]byte {
 // endTracked finishes tracking a call. It is called once the reply's position in the output is fixed.
 func endTracked(call *command.Call) {
 	if w, ok := call.Observer.(*tracking.Call); ok {
+		if call.Layout.Converted {
+			w.KeysMoved()
+		}
 		w.End(call.Out.IsError())
 	}
 }
@@ -124,11 +127,6 @@ const invalidationChannel = "__redis__:invalidate"
 
 // invalidate sends an invalidation for keys, or for all keys if keys is nil. Any goroutine may call it.
 func (t *trackingState) invalidate(keys []string) {
-	if t.broadcast && keys != nil {
-		if keys = t.conn.visibleKeys(keys); len(keys) == 0 {
-			return
-		}
-	}
 	to, s := t.conn, t.conn.server
 	if t.redirect != 0 {
 		s.mu.Lock()

@@ -41,6 +41,8 @@ type queuedCommand struct {
 	spec *command.Spec
 	args [][]byte // nil if the command is in transaction.keyed
 	sent bool     // a PUBLISH whose message a script sends
+	// database is the database that is selected when the command runs.
+	database int
 }
 
 var (
@@ -107,7 +109,7 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 		t.aborted = true
 		return
 	}
-	entry := queuedCommand{}
+	entry := queuedCommand{database: t.database}
 	entry.spec, _ = command.ClientCommand(spec, args)
 	if spec.Scope == command.Connection {
 		entry.args = make([][]byte, len(args))
@@ -138,7 +140,8 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 // canQueue reports whether a command is allowed in a transaction. Commands on all keys are not allowed on the cluster
 // port, and keyListingCommands are allowed only for unrestricted users.
 func (c *conn) canQueue(spec *command.Spec) bool {
-	return spec.Scope == command.Connection || spec.FitsTransaction() || !c.port.cluster && (c.unrestricted || !slices.Contains(keyListingCommands, spec))
+	return spec.Scope == command.Connection || spec.FitsTransaction() ||
+		!c.port.cluster && (c.unrestricted || !slices.Contains(keyListingCommands, spec))
 }
 
 // MULTI
@@ -147,7 +150,8 @@ func multi(c *conn, _ [][]byte, r *command.Reply) {
 		r.Error("ERR MULTI calls can not be nested")
 		return
 	}
-	c.multi = &transaction{proto: c.proto, database: c.currentDatabase(), user: c.user, keyed: command.Transaction{OneSlot: c.port.cluster}}
+	keyed := command.Transaction{OneSlot: c.port.cluster, Format: c.server.options.Backend.Format()}
+	c.multi = &transaction{proto: c.proto, database: c.currentDatabase(), user: c.user, keyed: keyed}
 	c.queued.Store(0)
 	r.OK()
 }
@@ -165,7 +169,8 @@ func discard(c *conn, _ [][]byte, r *command.Reply) {
 // endTransaction clears the transaction and the watched keys, and returns the transaction.
 func (c *conn) endTransaction() *transaction {
 	t := c.multi
-	c.multi, c.watched = nil, nil
+	c.multi = nil
+	c.unwatchAll()
 	c.queued.Store(notQueueing)
 	c.queuedBytes.Store(0)
 	return t
@@ -176,7 +181,7 @@ const notQueueing = -1
 
 // UNWATCH
 func unwatch(c *conn, _ [][]byte, r *command.Reply) {
-	c.watched = nil
+	c.unwatchAll()
 	r.OK()
 }
 
@@ -232,19 +237,23 @@ func (c *conn) submitStep(spec *command.Spec, args [][]byte, s step) {
 // beginWatch fetches the current state of the keys. A cluster client's watched keys must share a slot, so a previously
 // watched key is included for that check.
 func (c *conn) beginWatch(args [][]byte) {
-	ask := append([][]byte{[]byte(watchRead.Name)}, args[1:]...)
+	request := append([][]byte{[]byte(watchRead.Name)}, args[1:]...)
 	if len(c.watched) > 0 {
-		ask = append(ask, c.watched[0].Key)
+		request = append(request, c.watched[0].Key)
 	}
-	c.submitStep(watchRead, ask, step{spec: watchSpec, done: func(r *command.Reply) {
-		tokens, ok := command.Tokens(r.Buf, len(ask)-1)
+	c.submitStep(watchRead, request, step{spec: watchSpec, done: func(r *command.Reply) {
+		tokens, ok := command.Tokens(r.Buf, len(request)-1)
 		if !ok {
 			return // an error
+		}
+		r.Reset()
+		if err := c.reserveWatch(args[1:]); err != nil {
+			r.Error("OOM " + err.Error())
+			return
 		}
 		for i, key := range args[1:] {
 			c.watch(command.Watched{Key: bytes.Clone(key), Token: tokens[i]})
 		}
-		r.Reset()
 		r.OK()
 	}, forbidden: func() bool { return c.denies(watchSpec, args) }})
 }
@@ -309,7 +318,7 @@ func (c *conn) finishTransaction(t *transaction, keyed [][]byte, r *command.Repl
 		run.add(q.spec, r.Buf[from:])
 	}
 	run.flush()
-	c.awaitCounts(r)
+	c.awaitLateReplies(r)
 }
 
 // countQueued adds the keyed commands to the statistics.
@@ -335,9 +344,9 @@ func (c *conn) deniesTransaction(t *transaction) bool {
 		return false
 	}
 	for _, q := range t.queue {
-		if q.args != nil && c.denies(q.spec, q.args) {
+		if q.args != nil && c.deniesIn(q.database, q.spec, q.args) {
 			return true
 		}
 	}
-	return !t.keyed.Each(func(spec *command.Spec, args [][]byte) bool { return !c.denies(spec, args) })
+	return !t.keyed.Each(func(spec *command.Spec, args [][]byte) bool { return !c.deniesTranslated(spec, args) })
 }

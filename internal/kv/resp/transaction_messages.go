@@ -44,7 +44,7 @@ func (c *conn) countReceivers(q queuedCommand, r *command.Reply) {
 		query[0] = []byte("shardreceivers")
 	}
 	total := make(chan int, 1)
-	c.pendingPublishes = append(c.pendingPublishes, pendingPublish{len(r.Buf), total})
+	c.replyAfterExec(r, func(r *command.Reply) { r.Int(int64(<-total)) })
 	go func() {
 		answers, sum := [][]byte{s.subscriptions.Query(query)}, 0
 		if s.options.PubSub != nil {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 func TestTransactionReplies(t *testing.T) {
@@ -80,7 +82,8 @@ func TestTransactionReplies(t *testing.T) {
 func TestConnectionCommandsKeepOrderInTransaction(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)
-	c.send("MULTI\r\nGET absent\r\nCLIENT SETNAME me\r\nHELLO 3\r\nGET absent\r\nCLIENT GETNAME\r\nSELECT 16\r\nINCR n\r\nUNWATCH\r\nHELLO 2\r\nGET absent\r\nEXEC\r\nGET absent\r\n")
+	c.send("MULTI\r\nGET absent\r\nCLIENT SETNAME me\r\nHELLO 3\r\nGET absent\r\nCLIENT GETNAME\r\nSELECT 16\r\nINCR n\r\nUNWATCH\r\n" +
+		"HELLO 2\r\nGET absent\r\nEXEC\r\nGET absent\r\n")
 	c.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 10) + "*10\r\n$-1\r\n+OK\r\n%7\r\n")
 	for range 7 {
 		for range 2 {
@@ -111,9 +114,11 @@ func TestTransactionAllowsKeyspaceCommands(t *testing.T) {
 	digest := string(scripts.Digest([]byte(text)))
 	c := dial(t, address)
 	c.do("SET k v", "+OK\r\n")
-	c.send("MULTI\r\nDBSIZE\r\nKEYS *\r\nRANDOMKEY\r\nSCAN 0\r\nSWAPDB 0 3\r\nDBSIZE\r\nSELECT 3\r\nDBSIZE\r\nSCRIPT LOAD '" + text + "'\r\nEVALSHA " + digest + " 0\r\n")
+	c.send("MULTI\r\nDBSIZE\r\nKEYS *\r\nRANDOMKEY\r\nSCAN 0\r\nSWAPDB 0 3\r\nDBSIZE\r\nSELECT 3\r\nDBSIZE\r\nSCRIPT LOAD '" + text +
+		"'\r\nEVALSHA " + digest + " 0\r\n")
 	c.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 10))
-	c.do("EXEC", "*10\r\n:1\r\n*1\r\n$1\r\nk\r\n$1\r\nk\r\n*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n+OK\r\n:0\r\n+OK\r\n:1\r\n$40\r\n"+digest+"\r\n:7\r\n")
+	c.do("EXEC", "*10\r\n:1\r\n*1\r\n$1\r\nk\r\n$1\r\nk\r\n*2\r\n$1\r\n0\r\n*1\r\n$1\r\nk\r\n+OK\r\n:0\r\n+OK\r\n:1\r\n$40\r\n"+digest+
+		"\r\n:7\r\n")
 	c.send("SELECT 0\r\nSET k v\r\nMULTI\r\nFLUSHDB\r\nSELECT 3\r\nDBSIZE\r\nFLUSHALL\r\nDBSIZE\r\n")
 	c.expect("+OK\r\n+OK\r\n+OK\r\n" + strings.Repeat("+QUEUED\r\n", 5))
 	c.do("EXEC", "*5\r\n+OK\r\n+OK\r\n:1\r\n+OK\r\n:0\r\n")
@@ -186,7 +191,9 @@ func TestPipelinedTransactionsKeepOrder(t *testing.T) {
 	for i := range 300 {
 		fmt.Fprintf(&in, "SET k %d\r\nWATCH k\r\nMULTI\r\nINCR k\r\nGET k\r\nEXEC\r\nGET k\r\nMULTI\r\nDEL k\r\nEXEC\r\nGET k\r\n", 10+i)
 		n := fmt.Sprint(11 + i)
-		fmt.Fprintf(&want, "+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:%s\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n$-1\r\n", n, len(n), n, len(n), n)
+		fmt.Fprintf(&want,
+			"+OK\r\n+OK\r\n+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n:%s\r\n$%d\r\n%s\r\n$%d\r\n%s\r\n+OK\r\n+QUEUED\r\n*1\r\n:1\r\n$-1\r\n",
+			n, len(n), n, len(n), n)
 	}
 	c.sendAsync(in.String())
 	c.expect(want.String())
@@ -205,7 +212,9 @@ func TestTransactionsAreCountedWithTheirCommands(t *testing.T) {
 	require.Contains(t, list, " multi=3 ")
 	c.do("EXEC", "*3\r\n+OK\r\n-ERR value is not an integer or out of range\r\n+PONG\r\n")
 	all := infoOf(t, c, "everything")
-	for _, line := range []string{"cmdstat_set:calls=1,", "cmdstat_incr:calls=1,", "cmdstat_ping:calls=1,", "cmdstat_exec:calls=1,", "cmdstat_multi:calls=1,"} {
+	for _, line := range []string{
+		"cmdstat_set:calls=1,", "cmdstat_incr:calls=1,", "cmdstat_ping:calls=1,", "cmdstat_exec:calls=1,", "cmdstat_multi:calls=1,",
+	} {
 		require.Contains(t, all, line)
 	}
 	require.NotContains(t, all, "ringkv.exec")
@@ -215,11 +224,8 @@ func TestTransactionsAreCountedWithTheirCommands(t *testing.T) {
 func TestRandomTransactionsMatchRedis(t *testing.T) {
 	redisAddress := startRedis(t)
 	_, address := startServer(t, newFakeBackend(), Options{})
-	n := seed(t)
-	rounds := 20_000
-	if testing.Short() {
-		rounds = 2000
-	}
+	n := seeds.Pick(t)
+	rounds := long.Pick(2000, 20_000)
 	for protocol := 2; protocol <= 3; protocol++ {
 		g := &generator{Rand: rand.New(rand.NewPCG(n, uint64(protocol))), base: time.Now().Unix(), names: stringNames}
 		var clients [2][2]*client // by client and server

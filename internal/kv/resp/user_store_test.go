@@ -30,30 +30,30 @@ func newUserStore(t testing.TB, rules ...string) *fakeUserStore {
 	return k
 }
 
-func (k *fakeUserStore) set(t testing.TB, line string) {
+func (s *fakeUserStore) set(t testing.TB, line string) {
 	words := strings.Fields(line)
-	_, err := k.ChangeUsers(context.Background(), cluster.ChangeUsers{Set: []cluster.SetUser{{Name: words[0], Rules: words[1:]}}})
+	_, err := s.ChangeUsers(context.Background(), cluster.ChangeUsers{Set: []cluster.SetUser{{Name: words[0], Rules: words[1:]}}})
 	require.NoError(t, err, line)
 }
 
-func (k *fakeUserStore) Users() *access.Users { return k.users.Load() }
+func (s *fakeUserStore) Users() *access.Users { return s.users.Load() }
 
-func (k *fakeUserStore) OnUsers(f func(*access.Users)) { k.listeners = append(k.listeners, f) }
+func (s *fakeUserStore) OnUsers(f func(*access.Users)) { s.listeners = append(s.listeners, f) }
 
 // ChangeUsers encodes and decodes the new users before publishing them, as a cluster does.
-func (k *fakeUserStore) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	next, err := k.Users().Apply(c)
+func (s *fakeUserStore) ChangeUsers(_ context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next, err := s.Users().Apply(c)
 	if err != nil {
 		return nil, err
 	}
-	if next != k.Users() {
+	if next != s.Users() {
 		if next, err = access.Decode(next.Encode()); err != nil {
 			return nil, err
 		}
-		k.users.Store(next)
-		for _, f := range k.listeners {
+		s.users.Store(next)
+		for _, f := range s.listeners {
 			f(next)
 		}
 	}

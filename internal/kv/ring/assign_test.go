@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 func assign(previous [][]string, list []Member, partitions, rf int) Assignment {
@@ -140,7 +142,7 @@ func TestThreeZonesHoldOneReplicaEach(t *testing.T) {
 }
 
 func TestAssignIsStableUnderPermutation(t *testing.T) {
-	rnd := random(t)
+	rnd := seeds.Rand(t)
 	list := members(9, "a", "b", "c", "c")
 	previous := assign(nil, list[:7], 64, 3)
 	want := assign(previous, list, 64, 3)
@@ -151,7 +153,7 @@ func TestAssignIsStableUnderPermutation(t *testing.T) {
 }
 
 func TestPlacementIsIndependentOfLeaders(t *testing.T) {
-	rnd := random(t)
+	rnd := seeds.Rand(t)
 	list := members(6, "a", "b", "c")
 	for range 50 {
 		previous := assign(nil, list[:3+rnd.IntN(4)], 32, 3)
@@ -210,7 +212,7 @@ func TestMovementIsMinimalWhenTheReplicationFactorChanges(t *testing.T) {
 }
 
 func TestMovementStaysMinimalOverSequencesOfChanges(t *testing.T) {
-	rnd := random(t)
+	rnd := seeds.Rand(t)
 	for range 30 {
 		list, next := members(3+rnd.IntN(5)), 100
 		rf := 1 + rnd.IntN(3)
@@ -263,11 +265,12 @@ func requireMinimal(t testing.TB, before, after Assignment, list []Member, parti
 		shares += max(0, partitions*min(rf, len(list))/len(list)-load[m.ID])
 	}
 	least := max(missing, shares)
-	require.LessOrEqual(t, Moves(before, after), least+least/20, "too many moves; the minimum is %d (missing %d, shares %d)", least, missing, shares)
+	require.LessOrEqual(t, Moves(before, after), least+least/20, "too many moves; the minimum is %d (missing %d, shares %d)",
+		least, missing, shares)
 }
 
 func TestReplanningAddsNoMoves(t *testing.T) {
-	rnd := random(t)
+	rnd := seeds.Rand(t)
 	before := assign(nil, members(3), 64, 3)
 	list := members(5)
 	total := Moves(before, assign(before, list, 64, 3))

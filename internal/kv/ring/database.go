@@ -9,7 +9,7 @@ import (
 const Databases = 16
 
 // Layout determines which databases are single-partition ("whole"), with all their keys in one slot. The keys of any
-// other database are spread over all slots. A cluster's layout never changes.
+// other database are spread over all slots. See also LayoutChange.
 type Layout string
 
 // The layouts.
@@ -97,6 +97,12 @@ func Database(stored []byte) int {
 // such names as keys.
 func HasDatabasePrefix(name []byte) bool {
 	return len(name) > len(databasePrefix) && name[0] == databasePrefix[0] && string(name[:len(databasePrefix)]) == databasePrefix
+}
+
+// MayHaveDatabasePrefix reports whether a name that begins with start can have the prefix of single-partition databases.
+func MayHaveDatabasePrefix(start []byte) bool {
+	n := min(len(start), len(databasePrefix))
+	return string(start[:n]) == databasePrefix[:n]
 }
 
 // IsWhole reports whether a stored key belongs to a single-partition database.

@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // TestMovementMatchesMinCostFlow compares Assign with a minimum-cost flow through partitions, zones and members under
 // the same bounds, for random changes of members, zones and replication factor.
 func TestMovementMatchesMinCostFlow(t *testing.T) {
-	rnd := random(t)
+	rnd := seeds.Rand(t)
 	moves, least := 0, 0
 	for range 300 {
 		const partitions = 16
@@ -153,7 +155,7 @@ func (f *flow) shortest(source int) (distance, via []int) {
 
 // TestDirectHopMatchesSearch checks that the fast path finds the same hop as the full search.
 func TestDirectHopMatchesSearch(t *testing.T) {
-	rnd := random(t)
+	rnd := seeds.Rand(t)
 	found := 0
 	for range 100 {
 		zones := []string{"a", "b", "c", "d"}[:1+rnd.IntN(4)]

@@ -216,18 +216,18 @@ func newFrontier(n, start int) *frontier {
 }
 
 // next returns the nearest unvisited member and marks it visited, or returns -1.
-func (s *frontier) next() int {
+func (f *frontier) next() int {
 	for {
-		if len(s.near) == 0 {
-			if len(s.far) == 0 {
+		if len(f.near) == 0 {
+			if len(f.far) == 0 {
 				return -1
 			}
-			s.near, s.far = s.far, nil
+			f.near, f.far = f.far, nil
 		}
-		m := s.near[0]
-		s.near = s.near[1:]
-		if !s.done[m] {
-			s.done[m] = true
+		m := f.near[0]
+		f.near = f.near[1:]
+		if !f.done[m] {
+			f.done[m] = true
 			return m
 		}
 	}
@@ -235,24 +235,24 @@ func (s *frontier) next() int {
 
 // relax records that next is reachable from m through h. It returns false if an equally good or better path is already
 // known.
-func (s *frontier) relax(m, next int, h hop, cost int, closer func(a, b hop) bool) bool {
-	if s.done[next] {
+func (f *frontier) relax(m, next int, h hop, cost int, closer func(a, b hop) bool) bool {
+	if f.done[next] {
 		return false
 	}
-	distance := s.distance[m] + cost
-	if distance > s.distance[next] {
+	distance := f.distance[m] + cost
+	if distance > f.distance[next] {
 		return false
 	}
-	if distance == s.distance[next] && (s.parent[next] != m || !closer(h, s.via[next])) {
+	if distance == f.distance[next] && (f.parent[next] != m || !closer(h, f.via[next])) {
 		return false
 	}
-	if distance < s.distance[next] {
+	if distance < f.distance[next] {
 		if cost == 0 {
-			s.near = append(s.near, next)
+			f.near = append(f.near, next)
 		} else {
-			s.far = append(s.far, next)
+			f.far = append(f.far, next)
 		}
 	}
-	s.distance[next], s.parent[next], s.via[next] = distance, m, h
+	f.distance[next], f.parent[next], f.via[next] = distance, m, h
 	return true
 }

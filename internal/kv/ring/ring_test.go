@@ -1,34 +1,13 @@
 package ring
 
 import (
-	"flag"
 	"fmt"
-	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/seeds"
 )
-
-var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0 takes RINGKV_SEED or a new one")
-
-// random returns a generator whose seed is printed, so that a failure can be
-// replayed with -seed or RINGKV_SEED.
-func random(t testing.TB) *rand.Rand {
-	seed := *seedFlag
-	if env := os.Getenv("RINGKV_SEED"); seed == 0 && env != "" {
-		var err error
-		seed, err = strconv.ParseUint(env, 10, 64)
-		require.NoError(t, err)
-	}
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
-	t.Logf("seed %d", seed)
-	return rand.New(rand.NewPCG(seed, 0))
-}
 
 // members returns n members, assigned to the zones round-robin. Without zones, all are in the same one.
 func members(n int, zones ...string) []Member {
@@ -85,7 +64,7 @@ func TestKeysMoveOnlyToNewMember(t *testing.T) {
 }
 
 func TestRingDoesNotDependOnTheOrderOfMembers(t *testing.T) {
-	rnd := random(t)
+	rnd := seeds.Rand(t)
 	list := members(8, "a", "b", "c")
 	want := New(list, 128)
 	for range 20 {

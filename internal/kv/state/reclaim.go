@@ -6,25 +6,46 @@ import "github.com/ringkv/ringkv/internal/kv/store"
 // having moved in a split. This takes less than a millisecond.
 const reclaimBatch = 200
 
+// promptReclaim is how many nodes FreeSomeDeleted frees.
+const promptReclaim = 16 << 10
+
 // Reclaim frees some of the memory of large deleted collections and of keys that moved in a split, and reports whether
-// more remains. It does not change the replicated state, so each replica calls it at its own pace.
-func Reclaim(st *store.Store) (more bool) {
-	st.RLock()
-	pending := st.HasGarbageTrees() || !st.IsPruned()
-	st.RUnlock()
-	if !pending {
+// more remains. With tiering, it also packs the node table. It does not change the replicated state, so each replica calls it at its
+// own pace.
+func (s *Store) Reclaim() (more bool) {
+	if s.View(func(st *store.Store) { more = isReclaimable(st) }); !more {
 		return false
 	}
-	st.Lock()
-	defer st.Unlock()
-	st.Reclaim(reclaimBatch)
-	st.Prune(reclaimBatch)
-	return st.HasGarbageTrees() || !st.IsPruned()
+	s.Update(func(st *store.Store) {
+		st.Reclaim(reclaimBatch)
+		st.Prune(reclaimBatch)
+		st.PackNodes()
+		more = isReclaimable(st)
+	})
+	return more
+}
+
+// FreeSomeDeleted frees deleted collections for at most a few milliseconds, which is enough for about a million elements.
+func (s *Store) FreeSomeDeleted() {
+	s.Update(func(st *store.Store) { st.Reclaim(promptReclaim) })
+}
+
+// FreeDeleted frees all the memory of deleted collections, and reports whether there was any. It is for replaying a log, which
+// leaves no idle time for Reclaim.
+func (s *Store) FreeDeleted() (freed bool) {
+	s.View(func(st *store.Store) { freed = st.HasGarbageTrees() })
+	for more := freed; more; {
+		s.Update(func(st *store.Store) { more = st.Reclaim(reclaimBatch) })
+	}
+	return freed
+}
+
+func isReclaimable(st *store.Store) bool {
+	return st.HasGarbageTrees() || !st.IsPruned() || st.ShouldPackNodes()
 }
 
 // IsPruned reports whether the keys that moved in the last split have been removed. Until then, full scans are slower.
-func IsPruned(st *store.Store) bool {
-	st.RLock()
-	defer st.RUnlock()
-	return st.IsPruned()
+func (s *Store) IsPruned() (pruned bool) {
+	s.View(func(st *store.Store) { pruned = st.IsPruned() })
+	return pruned
 }

@@ -5,12 +5,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// Split divides a partition whose store owns the given slots. st keeps the lower half of the slots, and the returned
+// Split divides a partition whose store owns the given slots. s keeps the lower half of the slots, and the returned
 // store, which belongs to the child partition into, takes the upper half.
-func Split(st *store.Store, slots ring.Range, into uint32) (child *store.Store, lower, upper ring.Range) {
+func (s *Store) Split(slots ring.Range, into uint32) (child *store.Store, lower, upper ring.Range) {
 	lower, upper = slots.Halves()
-	st.Lock()
-	child = st.Split(lower, upper, into)
-	st.Unlock()
+	s.Update(func(st *store.Store) { child = st.Split(lower, upper, into) })
 	return child, lower, upper
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
@@ -37,6 +38,10 @@ type arena struct {
 	allocated int64      // capacity of all chunks
 	used      int64      // size of all records, live or dead
 	live      int64      // size of all live records
+
+	// coldKeys is the number of live stubs, stubBytes their size, and coldBytes the size of their values.
+	coldKeys             int
+	stubBytes, coldBytes int64
 }
 
 type chunk struct {
@@ -66,16 +71,21 @@ func (a *arena) isOpen(n uint32) bool { return a.groups.open[a.chunks[n].group] 
 // addToTally. If inspectOnSplit is set, the record goes into a chunk that a split cannot hand over without examining
 // its records.
 func (a *arena) allocate(size int, slot uint16, inspectOnSplit bool, epoch uint32) (location, record) {
-	group, lowest, highest := anySlot, uint16(0), uint16(ring.Slots-1)
-	if !inspectOnSplit {
-		group, lowest, highest = a.groups.of(slot), slot, slot
+	if inspectOnSplit {
+		return a.allocateIn(anySlot, size, 0, ring.Slots-1, epoch)
 	}
+	return a.allocateIn(a.groups.of(slot), size, slot, slot, epoch)
+}
+
+// allocateIn is allocate for a given group, and a range of slots that includes the record's.
+func (a *arena) allocateIn(group, size int, lowest, highest uint16, epoch uint32) (location, record) {
 	n := a.groups.open[group]
 	switch {
 	case size > largeRecord:
 		n = a.addChunk(size, epoch)
+		a.chunks[n].group = uint8(group)
 	case n == 0 || cap(a.chunks[n].data)-len(a.chunks[n].data) < size:
-		n = a.addChunk(max(a.nextChunkSize(), size), epoch)
+		n = a.addChunk(a.chunkSizeFor(size), epoch)
 		a.groups.open[group], a.chunks[n].group = n, uint8(group)
 	}
 	c := &a.chunks[n]
@@ -98,11 +108,21 @@ func (a *arena) addToTally(l location, r record) {
 		c.tally = new(tally)
 	}
 	c.tally.add(r)
+	a.countCold(r, 1)
 }
 
 func (a *arena) removeFromTally(l location, r record) {
 	if r.isTallied() {
 		a.chunks[l.chunk()].tally.remove(r)
+		a.countCold(r, -1)
+	}
+}
+
+// countCold adds a record to the totals of the stubs if it is one, or subtracts it if sign is -1.
+func (a *arena) countCold(r record, sign int) {
+	if r.isCold() {
+		a.coldKeys += sign
+		a.stubBytes, a.coldBytes = a.stubBytes+int64(sign*r.size()), a.coldBytes+int64(sign)*int64(r.ref().Length)
 	}
 }
 
@@ -116,14 +136,47 @@ func (a *arena) nextChunkSize() int {
 	return size
 }
 
+// chunkSizeFor returns the size of a chunk that starts with a record of the given size. If only a few such records fit, it is the
+// multiple of that size that wastes least, because the following records are likely to be similar.
+func (a *arena) chunkSizeFor(record int) int {
+	size := a.nextChunkSize()
+	if record <= max(size/32, minChunk) {
+		return size
+	}
+	best := 1
+	for n := 2; n*record <= min(2*size, maxChunk); n++ {
+		if allocatedSize(n*record)*best <= allocatedSize(best*record)*n {
+			best = n
+		}
+	}
+	return best * record
+}
+
 // Above largeSize Go's allocator rounds up to whole pages.
 const (
 	largeSize = 32 << 10
 	pageSize  = 8 << 10
 )
 
-func (a *arena) addChunk(size int, epoch uint32) uint32 {
-	var n uint32
+// sizeClasses lists the sizes from minChunk to largeSize that the allocator provides. It rounds other sizes up, by as much as a sixth.
+var sizeClasses = func() (classes []int) {
+	for size := minChunk; size <= largeSize; size++ {
+		size = cap(slices.Grow([]byte(nil), size))
+		classes = append(classes, size)
+	}
+	return classes
+}()
+
+// allocatedSize returns the memory that a chunk of at least minChunk bytes takes.
+func allocatedSize(size int) int {
+	if i, _ := slices.BinarySearch(sizeClasses, size); i < len(sizeClasses) {
+		return sizeClasses[i]
+	}
+	return (size + pageSize - 1) &^ (pageSize - 1)
+}
+
+// vacantNumber reserves the number of a new chunk.
+func (a *arena) vacantNumber() (n uint32) {
 	if k := len(a.vacant); k > 0 {
 		n, a.vacant = a.vacant[k-1], a.vacant[:k-1]
 	} else {
@@ -137,9 +190,12 @@ func (a *arena) addChunk(size int, epoch uint32) uint32 {
 		}
 		a.chunks = append(a.chunks, chunk{})
 	}
-	if size > largeSize {
-		size = (size + pageSize - 1) &^ (pageSize - 1)
-	}
+	return n
+}
+
+func (a *arena) addChunk(size int, epoch uint32) uint32 {
+	n := a.vacantNumber()
+	size = allocatedSize(size)
 	a.chunks[n] = chunk{data: make([]byte, 0, size), epoch: epoch, minSlot: ring.Slots}
 	a.allocated += int64(size)
 	return n

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/tree"
+	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
 // Collection is the value of a key of any type but string. A small collection is packed into the key's record, and a
@@ -43,10 +44,10 @@ func (c *Collection) roots() []tree.Root {
 }
 
 // hasTrees reports whether the value has data outside its record.
-func (i Item) hasTrees() bool { return i.Kind != String && i.Value[0]&treesMask != 0 }
+func (i Item) hasTrees() bool { return i.Kind != String && !i.IsCold() && i.Value[0]&treesMask != 0 }
 
 func (r record) hasTrees() bool {
-	return Item{Kind: r.kind(), Value: r[r.keyStart()+r.keyLen():]}.hasTrees()
+	return !r.isCold() && Item{Kind: r.kind(), Value: r[r.keyStart()+r.keyLen():]}.hasTrees()
 }
 
 const (
@@ -70,7 +71,7 @@ func (c *Collection) Read(i Item) {
 
 // NextExpiry returns Collection.NextExpiry without decoding the rest of the collection.
 func (i Item) NextExpiry() int64 {
-	if i.Value[0]&expiryPresentFlag == 0 {
+	if i.IsCold() || i.Value[0]&expiryPresentFlag == 0 {
 		return 0
 	}
 	return int64(binary.LittleEndian.Uint64(i.Value[1:]))
@@ -93,6 +94,12 @@ func (c *Collection) decode(b []byte) {
 
 // discardTrees queues the trees of a record for Reclaim.
 func (s *Store) discardTrees(r record) {
+	if s.partial != nil {
+		return // it is short-lived, and finding the nodes would load them
+	}
+	if r.isCold() {
+		return
+	}
 	c := r.item().Collection()
 	for _, root := range c.roots() {
 		s.garbageTrees = append(s.garbageTrees, garbageTree{root.Node, root.Height})
@@ -116,15 +123,12 @@ func (c *Collection) append(dst []byte) []byte {
 	return append(dst, c.Packed...)
 }
 
-// validTreeCounts lists the numbers of trees that each kind may have.
-var validTreeCounts = map[Kind][]uint8{Hash: {0, 1, 2}, List: {0, 1}, Set: {0, 1}, SortedSet: {0, 2}, Stream: {0, 1}}
-
 // checkCollection validates a collection value read from a snapshot.
 func checkCollection(kind Kind, b []byte) error {
 	switch {
 	case len(b) == 0:
 		return errors.New("collection has no header")
-	case !slices.Contains(validTreeCounts[kind], b[0]&treesMask):
+	case !slices.Contains(layouts[kind].treeCounts, b[0]&treesMask):
 		return errors.New("collection has the wrong number of trees")
 	}
 	head := 1 + int(b[0]&treesMask)*rootBytes
@@ -140,7 +144,7 @@ func checkCollection(kind Kind, b []byte) error {
 // nextExpiry returns the earliest expiry time of the key or any of its elements, or 0 if there is none.
 func (r record) nextExpiry() int64 {
 	at := r.expireAt()
-	if r.kind() != Hash {
+	if r.storedKind() != Hash {
 		return at // only hashes have elements that expire
 	}
 	value := r.item().Value
@@ -197,10 +201,18 @@ const maxScratchBytes = 64 << 10
 // SetExpiry changes the expiry time of an existing key and gives the key a new version. The caller must hold the write
 // lock.
 func (s *Store) SetExpiry(key []byte, expireAt int64) {
-	it, _ := s.Get(key)
+	_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
+	it := r.item()
 	s.revision++
-	s.recordItemChange(key, it, expireAt)
-	s.set(key, it.Value, it.Kind, expireAt, s.revision, true)
+	if !it.IsCold() {
+		s.recordItemChange(key, it, expireAt)
+		s.set(key, it.Value, it.Kind, expireAt, s.revision, true)
+		return
+	}
+	if s.announceChange(ChangeSet, key); s.history != nil {
+		s.history.add(ChangeSet|valueOmitted, it.Kind, s.revision, key, nil, expireAt)
+	}
+	s.set(key, r.storedValue(), r.storedKind(), expireAt, s.revision, true)
 }
 
 // DeleteEmpty is Delete for a collection that has lost its last element, and whose trees are therefore already freed.
@@ -225,7 +237,15 @@ func (s *Store) Copy(from, to []byte) {
 	c := it.Collection()
 	c.stored, c.Packed = false, slices.Clone(c.Packed)
 	for i, root := range c.roots() {
-		source := s.Tree(it.Kind, i, root)
+		if s.partial != nil && s.partial.copiesLazily {
+			c.Trees[i].Node = s.copyLazily(root.Node, root.Height)
+			continue
+		}
+		if s.tier != nil {
+			c.Trees[i].Node = s.copyTiered(root.Node, root.Height)
+			continue
+		}
+		source := s.Tree(from, it.Kind, i, root)
 		c.Trees[i] = source.Copy()
 	}
 	s.Put(to, it.Kind, &c, it.ExpireAt)
@@ -240,7 +260,13 @@ func (s *Store) recordItemChange(key []byte, it Item, expireAt int64) {
 	s.recordChange(ChangeSet, it.Kind, key, value, expireAt)
 }
 
-// Tree returns a handle for tree n of a collection of the given kind.
-func (s *Store) Tree(kind Kind, n int, root tree.Root) tree.Tree {
-	return tree.Tree{Root: root, Nodes: (*treeNodes)(s), Order: s.order(kind, n)}
+// Tree returns a handle for tree n of the collection of the given kind at key.
+func (s *Store) Tree(key []byte, kind Kind, n int, root tree.Root) tree.Tree {
+	t := tree.Tree{Root: root, Nodes: (*treeNodes)(s), Order: s.order(kind, n)}
+	if s.partial != nil {
+		t.Nodes, t.Order.Seed = (*partialNodes)(s), s.partial.seeds[string(key)]
+	} else if s.tier != nil {
+		t.Nodes = (*tieredNodes)(s)
+	}
+	return t
 }

@@ -93,7 +93,7 @@ func (s *Store) moveIfLive(l location, r record) {
 
 // move copies an entry's record to an open chunk and returns the replacement entry.
 func (s *Store) move(e entry, r record) entry {
-	to, buf := s.arena.allocate(r.size(), ring.Slot(r.key()), r.hasTrees() || s.foreign.has(r.key()), s.index.epoch)
+	to, buf := s.allocate(r.size(), ring.Slot(r.key()), r.storedKind(), r.hasTrees() || s.foreign.has(r.key()))
 	copy(buf, r[:r.size()])
 	s.arena.addToTally(to, r)
 	s.release(e.location(), r)

@@ -11,7 +11,7 @@ import (
 // ring.Layout. All remaining keys belong to database 0, if that database is sharded.
 type databases [ring.Databases]DatabaseKeys
 
-// DatabaseKeys counts the keys of a database and those of them that have an expiry time. Both counts include expired
+// DatabaseKeys counts the keys of a database, and how many have an expiry time. Both counts include expired
 // keys until they are deleted.
 type DatabaseKeys struct {
 	Keys int
@@ -70,6 +70,7 @@ func (s *Store) ClearDatabase(number int) {
 	switch {
 	case keys == 0:
 		return
+	case s.HasStaged(): // Clear would discard their tree nodes
 	case keys == s.Len():
 		s.Clear()
 		return
@@ -112,9 +113,13 @@ func (s *Store) clearAndRestoreOthers(number int) bool {
 			if ring.Database(key) == number {
 				return true
 			}
-			if size += len(key) + len(it.Value); size > maxPreservedBytes || it.hasTrees() {
+			if size += len(key) + it.Len(); size > maxPreservedBytes || it.hasTrees() {
 				size = maxPreservedBytes + 1
 				return false
+			}
+			if it.IsCold() {
+				_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
+				it.Kind, it.Value = r.storedKind(), r.storedValue()
 			}
 			it.Value = bytes.Clone(it.Value)
 			others = append(others, storedItem{it, bytes.Clone(key)})

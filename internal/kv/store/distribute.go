@@ -40,29 +40,25 @@ func DistributeAs(src io.Reader, to func(key []byte) (*Store, []byte), shift int
 
 // Extras is the content of a snapshot other than its keys.
 type Extras struct {
+	// Revision is the revision of the store.
+	Revision uint64
 	users    users
 	metadata metadata
 }
 
 // Users returns the encoded user list and its revision, which is 0 if there is none.
-func (b *Extras) Users() (revision uint64, document []byte) {
-	return b.users.revision, b.users.document
+func (e *Extras) Users() (revision uint64, document []byte) {
+	return e.users.revision, e.users.document
 }
 
-// CopySharedTo copies the scripts, libraries and settings, which are the same in all partitions, into a store. It skips
-// each namespace that is not empty in the store. The caller must hold the write lock.
-func (b *Extras) CopySharedTo(s *Store) {
-	for _, ns := range []Namespace{Scripts, Libraries, Settings} {
-		if s.MetadataCount(ns) > 0 {
-			continue
-		}
-		for name, value := range b.metadata.namespaces[ns] {
-			s.metadata.put(ns, name, value)
-		}
-	}
+// CopySharedTo copies the Restored namespaces, which are the same in all partitions, into a store. It skips each namespace
+// that is not empty in the store. The caller must hold the write lock.
+func (e *Extras) CopySharedTo(s *Store) {
+	s.metadata.copyFrom(&e.metadata, func(k MetadataKind) bool { return k.Restored })
 }
 
-func (in *snapshotReader) distribute(to func(key []byte) (*Store, []byte), shift int64) error {
+func (in *snapshotReader) distribute(to func(key []byte) (*Store, []byte), shift int64) (err error) {
+	defer CatchFailure(&err)
 	if _, err := in.next(8 * int(in.tombstoneCount)); err != nil {
 		return err
 	}
@@ -96,6 +92,9 @@ func (in *snapshotReader) skipTrees(it *storedItem) error {
 // StartAtRevision sets the revision of a store filled by Distribute. The revision must be above all versions in the
 // store. Earlier changes are not available to watchers. The caller must hold the write lock.
 func (s *Store) StartAtRevision(revision uint64) {
+	if s.undo != nil {
+		s.undo.saveTombstones(&s.tombstones)
+	}
 	s.revision = revision
 	for i := range s.tombstones {
 		s.tombstones[i] = revision // any absent key may have been set and deleted
@@ -126,7 +125,7 @@ func shiftHash(record []byte, by int64) {
 	shiftFields(Hash, 0, Item{Value: record}.Collection().Packed, by)
 }
 
-// shiftFields shifts the field expiry times in elements of tree n of a hash; see order.go.
+// shiftFields shifts the field expiry times in elements of tree n of a hash; see layout.go.
 func shiftFields(kind Kind, n int, b tree.Elements, by int64) {
 	if kind != Hash || by == 0 {
 		return

@@ -16,6 +16,8 @@
 // splits and merges. Each chunk holds records of adjacent hash slots, so that a partition split can hand over whole
 // chunks.
 //
-// A Store does no locking of its own. Callers must hold its lock as each method documents, and may use the slices it
-// returns only while they hold the lock.
+// With a Volume, cold values are kept in files; see tier.go.
+//
+// A Store has no lock. Package state guards the stores that goroutines share, and each method documents whether it then
+// needs the read or the write lock. The slices that a Store returns are valid only while that lock is held.
 package store

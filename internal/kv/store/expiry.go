@@ -32,6 +32,13 @@ func (x *expirySum) add(at int64) {
 	x.high += carry
 }
 
+func (x *expirySum) addAll(o *expirySum) {
+	var carry uint64
+	x.count += o.count
+	x.low, carry = bits.Add64(x.low, o.low, 0)
+	x.high += o.high + carry
+}
+
 func (x *expirySum) remove(at int64) {
 	if at != 0 {
 		x.subtract(&expirySum{count: 1, low: uint64(at)})

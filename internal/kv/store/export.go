@@ -12,14 +12,17 @@ import (
 // Export encodes the values of the given keys as a small snapshot, for Distribute or Import. Absent keys are skipped,
 // and keys must not contain duplicates. The caller must hold the read lock.
 func (s *Store) Export(keys [][]byte) []byte {
-	p := &Snapshot{nodes: s.nodes.bodies, seed: s.seed, revision: s.revision}
 	var records []record
 	for _, key := range keys {
 		if _, _, r := s.find(key, wyhash.Sum64(key, s.seed)); r != nil {
+			s.resolveAll(r)
 			records = append(records, r)
 		}
 	}
-	p.count = len(records)
+	p := &Snapshot{nodes: s.nodes.bodies, seed: s.seed, revision: s.revision, count: len(records)}
+	if s.tier != nil {
+		p.cold = (*tieredNodes)(s)
+	}
 	var out bytes.Buffer // writes to it cannot fail
 	sum := &checksumWriter{w: &out}
 	b := bufio.NewWriter(sum)
@@ -30,7 +33,7 @@ func (s *Store) Export(keys [][]byte) []byte {
 	}
 	b.Write(make([]byte, 8)) // no idempotency records
 	b.Write(p.users.encode())
-	b.Write(p.metadata.encode())
+	p.metadata.writeTo(b)
 	_ = b.Flush()
 	return binary.LittleEndian.AppendUint32(out.Bytes(), sum.crc)
 }

@@ -78,10 +78,12 @@ func TestSnapshotsOfAllFormatsAreRead(t *testing.T) {
 
 func TestRestoreRejectsNewerFormat(t *testing.T) {
 	b := snapshotBytes(t, New(1))
-	binary.LittleEndian.PutUint32(b[8:], snapshotFormat+1)
+	binary.LittleEndian.PutUint32(b[8:], latestFormat+1)
 	b = binary.LittleEndian.AppendUint32(b[:len(b)-4], crc32.Checksum(b[:len(b)-4], castagnoli))
 	err := New(1).Restore(bytes.NewReader(b))
 	require.ErrorIs(t, err, ErrNewerFormat)
-	require.ErrorContains(t, err, fmt.Sprintf("format %d, but this version supports up to %d: use the kvnode version that wrote it, or a newer one", snapshotFormat+1, snapshotFormat))
+	require.ErrorContains(t, err,
+		fmt.Sprintf("format %d, but this version supports up to %d: use the kvnode version that wrote it, or a newer one",
+			latestFormat+1, latestFormat))
 	require.NotErrorIs(t, err, ErrCorrupt, "a newer format is not corruption")
 }

@@ -6,20 +6,25 @@ import (
 )
 
 // history keeps a store's most recent changes for watchers. It is bounded in bytes and not persisted; after a restart,
-// replaying the log rebuilds the changes since the last snapshot. Changes are stored in chunks, and the oldest chunk is
-// dropped as a whole:
+// replaying the log rebuilds the changes since the last snapshot. A replica that receives a snapshot gets the leader's history with it.
+// Changes are stored in chunks, and the oldest chunk is dropped as a whole:
 //
 //	+------+--------+----------+----------+-----+-------+
 //	| kind | keyLen | valueLen | expireAt | key | value |   per change; lengths and
 //	+------+--------+----------+----------+-----+-------+   expireAt are unsigned varints
 //
-// Revisions are consecutive, so a change's revision follows from that of its chunk's first change.
+// Revisions are consecutive within a chunk, so a change's revision follows from that of the chunk's first change. Only a
+// merge skips revisions.
 type history struct {
 	limit       int // in bytes
+	extra       int // added to limit, except for the size of a value; see SetHistoryLimit
 	bytes       int // capacity of all chunks
 	chunks      []historyChunk
 	spare       []byte
-	startsBatch bool // the next change is the first of a batch
+	startsBatch bool   // the next change is the first of a batch
+	next        uint64 // the revision that continues the last chunk
+	absorbed    []Absorbed
+	before      func(ChangeKind, []byte) // see BeforeChange
 }
 
 type historyChunk struct {
@@ -34,12 +39,17 @@ type ChangeKind uint8
 
 // The kinds of changes.
 const (
-	ChangeSet    ChangeKind = iota + 1 // a key was set
-	ChangeDelete                       // a key was deleted
-	ChangeExpire                       // a key was deleted because it expired
-	ChangeClear                        // all keys were deleted
-	ChangeSplit                        // some keys moved to a new store, which records their further changes
+	ChangeSet      ChangeKind = iota + 1 // a key was set
+	ChangeDelete                         // a key was deleted
+	ChangeExpire                         // a key was deleted because it expired
+	ChangeClear                          // all keys were deleted
+	ChangeSplit                          // some keys moved to a new store, which records their further changes
+	ChangeMerge                          // a child's keys moved into this store; see Absorbed
+	ChangeHandover                       // follows a child's last change: its parent records the further ones
 )
+
+// MovesKeys reports whether the change is a split, merge or handover.
+func (k ChangeKind) MovesKeys() bool { return k >= ChangeSplit }
 
 // Change is one modification of a store.
 type Change struct {
@@ -52,7 +62,7 @@ type Change struct {
 	ExpireAt   int64
 	// Omitted is true if the value was not kept, because it is too long or is a collection.
 	Omitted bool
-	// Into is the child partition of a split. Its first change has the next revision.
+	// Into is the other partition of a split, merge or handover. After a split, its first change has the next revision.
 	Into uint32
 	// First is true for the first change of a batch; see BeginChanges.
 	First bool
@@ -75,6 +85,42 @@ func (s *Store) KeepHistory(bytes int) {
 	}
 }
 
+// HistoryLimit returns the size up to which the history grows. The caller must hold the read lock.
+func (s *Store) HistoryLimit() int {
+	if s.history == nil {
+		return 0
+	}
+	return s.history.limit + s.history.extra
+}
+
+// SetHistoryLimit resizes an enabled history, and keeps the most recent changes. The size of the values that it omits stays the same.
+// The caller must hold the write lock.
+func (s *Store) SetHistoryLimit(bytes int) {
+	h, dropped := s.history, 0
+	if h == nil {
+		return
+	}
+	for h.extra = bytes - h.limit; dropped < len(h.chunks)-1 && h.bytes > bytes; dropped++ {
+		h.bytes -= cap(h.chunks[dropped].buf)
+	}
+	h.chunks = slices.Delete(h.chunks, 0, dropped)
+}
+
+// HistorySince returns about how many bytes of the history the changes after a revision take. The caller must hold the read lock.
+func (s *Store) HistorySince(revision uint64) (bytes int) {
+	if h := s.history; h != nil {
+		for n := len(h.chunks) - 1; n >= 0 && h.chunks[n].first > revision; n-- {
+			bytes += cap(h.chunks[n].buf)
+		}
+	}
+	return bytes
+}
+
+// BeforeChange makes the store call f for each change to the history, while the key still has its previous value. The store's
+// revision already includes the change; Rollback reuses revisions. f must not modify the store. It stays in effect until the next
+// KeepHistory, which must have enabled the history. The caller must hold the write lock.
+func (s *Store) BeforeChange(f func(kind ChangeKind, key []byte)) { s.history.before = f }
+
 // BeginChanges starts a new batch of related changes. The caller must hold the write lock.
 func (s *Store) BeginChanges() {
 	if s.history != nil {
@@ -84,23 +130,29 @@ func (s *Store) BeginChanges() {
 
 // OldestChange returns the revision of the oldest change in the history, or the next revision if the history is empty.
 // The caller must hold the read lock.
-func (s *Store) OldestChange() uint64 {
-	if s.history == nil || len(s.history.chunks) == 0 {
-		return s.revision + 1
+func (s *Store) OldestChange() uint64 { return s.history.oldest(s.revision) }
+
+func (h *history) oldest(newest uint64) uint64 {
+	if h == nil || len(h.chunks) == 0 {
+		return newest + 1
 	}
-	return s.history.chunks[0].first
+	return h.chunks[0].first
 }
 
 // Changes calls fn for each change after a revision, in order, until fn returns false. It returns false if the first of
 // those changes is no longer in the history. fn must not modify the store. The caller must hold the read lock.
 func (s *Store) Changes(after uint64, fn func(Change) bool) bool {
-	if after+1 < s.OldestChange() {
+	return s.history.each(after, s.revision, fn)
+}
+
+func (h *history) each(after, newest uint64, fn func(Change) bool) bool {
+	if after+1 < h.oldest(newest) {
 		return false
 	}
-	if after >= s.revision {
+	if after >= newest {
 		return true
 	}
-	chunks := s.history.chunks
+	chunks := h.chunks
 	n := len(chunks) - 1
 	for chunks[n].first > after+1 {
 		n--
@@ -131,7 +183,7 @@ func nextChange(b []byte) (c Change, rest []byte) {
 	c.ExpireAt = int64(next())
 	c.Key, b = b[:keyLen:keyLen], b[keyLen:]
 	c.Value, b = b[:valueLen:valueLen], b[valueLen:]
-	if c.Kind == ChangeSplit {
+	if c.Kind.MovesKeys() {
 		c.Into, c.ExpireAt = uint32(c.ExpireAt), 0
 	}
 	return c, b
@@ -149,7 +201,7 @@ func (h *history) add(kind ChangeKind, valueType Kind, revision uint64, key, val
 	}
 	size := 1 + 3*binary.MaxVarintLen64 + len(key) + len(value)
 	last := len(h.chunks) - 1
-	if last < 0 || cap(h.chunks[last].buf)-len(h.chunks[last].buf) < size {
+	if last < 0 || revision != h.next || cap(h.chunks[last].buf)-len(h.chunks[last].buf) < size {
 		h.grow(revision, size)
 		last = len(h.chunks) - 1
 	}
@@ -158,24 +210,30 @@ func (h *history) add(kind ChangeKind, valueType Kind, revision uint64, key, val
 	b = binary.AppendUvarint(b, uint64(len(value)))
 	b = binary.AppendUvarint(b, uint64(expireAt))
 	b = append(b, key...)
-	h.chunks[last].buf = append(b, value...)
+	h.chunks[last].buf, h.next = append(b, value...), revision+1
 }
 
 // grow adds a chunk, and drops old ones beyond the limit.
 func (h *history) grow(first uint64, size int) {
 	size = max(size, historyChunkBytes)
-	for len(h.chunks) > 0 && h.bytes+size > h.limit {
+	var buf []byte
+	for len(h.chunks) > 0 && h.bytes+size > h.limit+h.extra {
 		old := h.chunks[0].buf
 		h.bytes -= cap(old)
 		if cap(old) == historyChunkBytes {
 			h.spare = old
+		} else if cap(old) >= size && cap(old)-size <= size/8 {
+			buf, size = old, cap(old)
 		}
 		copy(h.chunks, h.chunks[1:])
 		h.chunks[len(h.chunks)-1] = historyChunk{}
 		h.chunks = h.chunks[:len(h.chunks)-1]
 	}
-	buf := h.spare
-	if h.spare = nil; buf == nil || cap(buf) < size {
+	h.absorbed = slices.DeleteFunc(h.absorbed, func(a Absorbed) bool { return a.Resume < h.oldest(first-1) })
+	if buf == nil {
+		buf = h.spare
+	}
+	if h.spare = nil; cap(buf) < size {
 		buf = make([]byte, 0, size)
 	}
 	h.chunks = append(h.chunks, historyChunk{first: first, buf: buf[:0]})
@@ -194,7 +252,7 @@ func (h *history) truncateAfter(revision uint64) {
 	}
 	c := &h.chunks[n]
 	rest := c.buf
-	for at := c.first; at <= revision && len(rest) > 0; at++ {
+	for h.next = c.first; h.next <= revision && len(rest) > 0; h.next++ {
 		_, rest = nextChange(rest)
 	}
 	c.buf = c.buf[:len(c.buf)-len(rest)]
@@ -205,13 +263,25 @@ func (h *history) memory() int64 {
 	if h == nil {
 		return 0
 	}
-	return int64(h.bytes + cap(h.spare))
+	bytes := int64(h.bytes + cap(h.spare))
+	for i := range h.absorbed {
+		bytes += h.absorbed[i].changes.memory()
+	}
+	return bytes
 }
 
 // recordChange is called before every change, after the revision has been incremented.
 func (s *Store) recordChange(kind ChangeKind, valueType Kind, key, value []byte, expireAt int64) {
+	s.announceChange(kind, key)
 	if s.history != nil {
 		s.history.add(kind, valueType, s.revision, key, value, expireAt)
+	}
+}
+
+// announceChange lets the observers of the store see a key before it changes.
+func (s *Store) announceChange(kind ChangeKind, key []byte) {
+	if s.history != nil && s.history.before != nil {
+		s.history.before(kind, key)
 	}
 	if s.touched != nil {
 		s.touch(kind, key)

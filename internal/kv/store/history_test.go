@@ -95,3 +95,22 @@ func BenchmarkSetWithHistory(b *testing.B) {
 		})
 	}
 }
+
+func TestHistoryReusesLargeChunks(t *testing.T) {
+	s, key, value := New(1), []byte("key"), make([]byte, 4*historyChunkBytes)
+	s.KeepHistory(5 * len(value))
+	write := func() {
+		value[0]++
+		s.Set(key, value, 0)
+	}
+	for range 5 {
+		write()
+	}
+	require.Zero(t, testing.AllocsPerRun(10, write))
+	var got []byte
+	s.Changes(s.OldestChange()-1, func(c Change) bool {
+		got = append(got, c.Value[0])
+		return true
+	})
+	require.Equal(t, []byte{13, 14, 15, 16}, got)
+}

@@ -57,13 +57,13 @@ type idempotencyPos struct{ chunk, offset uint64 }
 // idempotencyRecord is an encoded record, followed by the rest of its chunk.
 type idempotencyRecord []byte
 
-func (a idempotencyRecord) id() RequestID            { return RequestID(a) }
-func (a idempotencyRecord) fingerprint() Fingerprint { return Fingerprint(a[16:]) }
-func (a idempotencyRecord) expireAt() int64          { return int64(binary.LittleEndian.Uint64(a[32:])) }
-func (a idempotencyRecord) size() int {
-	return idempotencyHeader + int(binary.LittleEndian.Uint32(a[40:]))
+func (r idempotencyRecord) id() RequestID            { return RequestID(r) }
+func (r idempotencyRecord) fingerprint() Fingerprint { return Fingerprint(r[16:]) }
+func (r idempotencyRecord) expireAt() int64          { return int64(binary.LittleEndian.Uint64(r[32:])) }
+func (r idempotencyRecord) size() int {
+	return idempotencyHeader + int(binary.LittleEndian.Uint32(r[40:]))
 }
-func (a idempotencyRecord) reply() []byte { return a[idempotencyHeader:a.size():a.size()] }
+func (r idempotencyRecord) reply() []byte { return r[idempotencyHeader:r.size():r.size()] }
 
 // LookupReply returns the recorded fingerprint and reply of a request, unless the record was evicted or has expired at
 // now (Unix milliseconds). The reply aliases the store's memory. The caller must hold the read lock.
@@ -86,67 +86,69 @@ func (s *Store) RecordReply(id RequestID, fingerprint Fingerprint, reply []byte,
 	if len(reply) > MaxReplyBytes {
 		panic("store: idempotency record is too long")
 	}
-	for s.idempotency.count > 0 && (s.idempotency.oldest().expireAt() < now || s.idempotency.size+idempotencyOverhead+len(reply) > IdempotencyBytes) {
+	s.attempt.saveIdempotency(&s.idempotency)
+	for s.idempotency.count > 0 &&
+		(s.idempotency.oldest().expireAt() < now || s.idempotency.size+idempotencyOverhead+len(reply) > IdempotencyBytes) {
 		s.idempotency.evictOldest()
 	}
 	s.idempotency.add(id, fingerprint, reply, expireAt)
 }
 
 // add appends a record.
-func (m *idempotencyLog) add(id RequestID, fingerprint Fingerprint, reply []byte, expireAt int64) {
+func (l *idempotencyLog) add(id RequestID, fingerprint Fingerprint, reply []byte, expireAt int64) {
 	size := idempotencyHeader + len(reply)
-	last := len(m.chunks) - 1
-	if last < 0 || cap(m.chunks[last].buf)-len(m.chunks[last].buf) < size {
-		m.chunks = append(m.chunks, idempotencyChunk{buf: make([]byte, 0, max(size, idempotencyChunkBytes))})
+	last := len(l.chunks) - 1
+	if last < 0 || cap(l.chunks[last].buf)-len(l.chunks[last].buf) < size {
+		l.chunks = append(l.chunks, idempotencyChunk{buf: make([]byte, 0, max(size, idempotencyChunkBytes))})
 		last++
-		m.allocated += cap(m.chunks[last].buf)
+		l.allocated += cap(l.chunks[last].buf)
 	}
-	if m.index == nil {
-		m.index = map[RequestID]idempotencyPos{}
+	if l.index == nil {
+		l.index = map[RequestID]idempotencyPos{}
 	}
-	b := m.chunks[last].buf
-	m.index[id] = idempotencyPos{chunk: m.first + uint64(last), offset: uint64(len(b))}
+	b := l.chunks[last].buf
+	l.index[id] = idempotencyPos{chunk: l.first + uint64(last), offset: uint64(len(b))}
 	b = append(append(b, id[:]...), fingerprint[:]...)
 	b = binary.LittleEndian.AppendUint64(b, uint64(expireAt))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(reply)))
-	m.chunks[last].buf = append(b, reply...)
-	m.count++
-	m.size += idempotencyOverhead + len(reply)
+	l.chunks[last].buf = append(b, reply...)
+	l.count++
+	l.size += idempotencyOverhead + len(reply)
 }
 
 // oldest returns the oldest record. The log must not be empty.
-func (m *idempotencyLog) oldest() idempotencyRecord {
-	return idempotencyRecord(m.chunks[0].buf[m.chunks[0].head:])
+func (l *idempotencyLog) oldest() idempotencyRecord {
+	return idempotencyRecord(l.chunks[0].buf[l.chunks[0].head:])
 }
 
-func (m *idempotencyLog) evictOldest() {
-	a, c := m.oldest(), &m.chunks[0]
+func (l *idempotencyLog) evictOldest() {
+	a, c := l.oldest(), &l.chunks[0]
 	// The same request may have been recorded again after its first record expired.
-	if id := a.id(); m.index[id] == (idempotencyPos{chunk: m.first, offset: uint64(c.head)}) {
-		delete(m.index, id)
+	if id := a.id(); l.index[id] == (idempotencyPos{chunk: l.first, offset: uint64(c.head)}) {
+		delete(l.index, id)
 	}
-	m.count--
-	m.size -= idempotencyOverhead + len(a.reply())
+	l.count--
+	l.size -= idempotencyOverhead + len(a.reply())
 	if c.head += a.size(); c.head < len(c.buf) {
 		return
 	}
-	m.allocated -= cap(c.buf)
-	m.first++
-	copy(m.chunks, m.chunks[1:])
-	m.chunks[len(m.chunks)-1] = idempotencyChunk{}
-	m.chunks = m.chunks[:len(m.chunks)-1]
+	l.allocated -= cap(c.buf)
+	l.first++
+	copy(l.chunks, l.chunks[1:])
+	l.chunks[len(l.chunks)-1] = idempotencyChunk{}
+	l.chunks = l.chunks[:len(l.chunks)-1]
 }
 
 // memory returns the memory used by the log, in bytes.
-func (m *idempotencyLog) memory() int64 {
-	return int64(m.allocated + m.count*(idempotencyOverhead-idempotencyHeader))
+func (l *idempotencyLog) memory() int64 {
+	return int64(l.allocated + l.count*(idempotencyOverhead-idempotencyHeader))
 }
 
 // hash is equal for logs with the same records in the same order. The order matters because it determines which record
 // is evicted next.
-func (m *idempotencyLog) hash() (sum uint64) {
+func (l *idempotencyLog) hash() (sum uint64) {
 	const seed = 0x616e73
-	for _, c := range m.chunks {
+	for _, c := range l.chunks {
 		for rest := idempotencyRecord(c.buf[c.head:]); len(rest) > 0; rest = rest[rest.size():] {
 			sum = wyhash.Mix(sum^wyhash.K0, wyhash.Sum64(rest[:rest.size()], seed)^wyhash.K1)
 		}

@@ -54,7 +54,7 @@ func (x *index) writable(n uint32) *segment {
 	g := &x.segments[n]
 	if x.isShared(g.epoch) {
 		x.accountReplaced(g)
-		g.slots = append([]entry(nil), g.slots...)
+		g.slots, g.uses = append([]entry(nil), g.slots...), g.uses.clone()
 		g.epoch = x.epoch
 	}
 	return g
@@ -68,7 +68,7 @@ func (x *index) accountReplaced(g *segment) {
 }
 
 // insert adds an entry for a key that is not in the index.
-func (x *index) insert(e entry) *segment {
+func (x *index) insert(e entry, u use) *segment {
 	n := x.segmentOf(e.tag())
 	for x.segments[n].full() {
 		if len(x.segments[n].slots) < maxSlots || !x.split(n, e.tag()) {
@@ -77,7 +77,7 @@ func (x *index) insert(e entry) *segment {
 		n = x.segmentOf(e.tag())
 	}
 	g := x.writable(n)
-	g.insert(e)
+	g.insert(e, u)
 	x.count++
 	return g
 }
@@ -99,10 +99,13 @@ func (x *index) remove(n uint32, i int) {
 // refill rebuilds a segment from the given entries, which must be for a subset of its keys.
 func (x *index) refill(n uint32, entries []entry) {
 	g := &x.segments[n]
-	fresh := newSegment(min(slotsFor(len(entries)), len(g.slots)), g.depth, x.epoch)
-	fresh.earliest = g.earliest
+	fresh := g.derive(min(slotsFor(len(entries)), len(g.slots)), g.depth, x.epoch)
 	for _, e := range entries {
-		fresh.insert(e)
+		var u use
+		if g.uses != nil {
+			u = g.uses.get(g.slotOf(e.tag()))
+		}
+		fresh.insert(e, u)
 	}
 	x.count += fresh.count - g.count
 	x.slots += len(fresh.slots) - len(g.slots)
@@ -200,12 +203,12 @@ func (x *index) merge(n, tag uint32) bool {
 	for slots < 2*(g.count+h.count) {
 		slots *= 2
 	}
-	joined := newSegment(slots, depth-1, x.epoch)
+	joined := g.derive(slots, depth-1, x.epoch)
 	joined.earliest = min(g.earliest, h.earliest)
-	for _, slots := range [][]entry{g.slots, h.slots} {
-		for _, e := range slots {
+	for _, from := range []*segment{g, h} {
+		for i, e := range from.slots {
 			if e != 0 {
-				joined.insert(e)
+				joined.insert(e, from.uses.get(i))
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bufio"
 	"encoding/binary"
 	"fmt"
 	"iter"
@@ -13,7 +14,7 @@ import (
 // Namespace is a category of metadata entries. The values are stored in snapshots and must not change.
 type Namespace uint8
 
-// The metadata namespaces.
+// The metadata namespaces. Each has a row in MetadataKinds.
 const (
 	Scripts       Namespace = 1 + iota // loaded scripts, by digest
 	Libraries                          // function libraries, by name
@@ -21,7 +22,8 @@ const (
 	CommitRecords                      // outcomes of cross-partition transactions, by ID
 	Settings                           // cluster settings changed by clients, by name
 	EvalScripts                        // most recently evaluated scripts, by digest
-	lastNamespace = EvalScripts
+	Replication                        // the partition's part in the replication to a standby cluster; see package standby/steps
+	lastNamespace = Replication
 )
 
 const (
@@ -36,6 +38,7 @@ const (
 type metadata struct {
 	namespaces [lastNamespace + 1]map[string][]byte // values are immutable
 	frozen     bool                                 // the maps are shared and must be copied before a write
+	shared     map[metadataKey]*[]byte              // keeps values available to other stores; see shared_values.go
 	bytes      int64
 }
 
@@ -46,12 +49,18 @@ func (s *Store) Metadata(ns Namespace, name string) []byte { return s.metadata.n
 // MetadataCount returns the number of entries in a namespace. The caller must hold the read lock.
 func (s *Store) MetadataCount(ns Namespace) int { return len(s.metadata.namespaces[ns]) }
 
-// ShareMetadataFrom replaces the store's metadata with a copy-on-write copy of another store's. The caller must hold
-// the write locks of both stores.
-func (s *Store) ShareMetadataFrom(from *Store) { s.metadata = from.metadata.freeze() }
+// CopyMetadata copies the entries of the given namespaces from another store.
+func (s *Store) CopyMetadata(from *Store, namespaces ...Namespace) {
+	for _, ns := range namespaces {
+		for name, value := range from.metadata.namespaces[ns] {
+			s.metadata.put(ns, name, value)
+		}
+	}
+}
 
-// MetadataHash returns a hash that is equal for stores with the same metadata. The caller must hold the read lock.
-func (s *Store) MetadataHash() uint64 { return s.metadata.hash() }
+// MetadataHash returns a hash that is equal for stores with the same metadata, staged values and copy of a child, which change
+// without a new revision. The caller must hold the read lock.
+func (s *Store) MetadataHash() uint64 { return s.metadata.hash() + s.hashStaged() + s.incoming.hash() }
 
 // AllMetadata iterates over the entries of a namespace in name order. The caller must hold the read lock.
 func (s *Store) AllMetadata(ns Namespace) iter.Seq2[string, []byte] {
@@ -70,46 +79,50 @@ func (s *Store) PutMetadata(ns Namespace, name string, value []byte) {
 	if len(value) > MaxMetadataBytes {
 		panic("store: metadata entry is too long")
 	}
-	s.metadata.put(ns, name, slices.Clone(value))
+	if a := s.attempt; a != nil {
+		a.metadata = append(a.metadata, priorMetadata{metadataKey{ns, name}, s.Metadata(ns, name)})
+	}
+	s.metadata.putCopy(ns, name, value)
 }
 
-func (a *metadata) put(ns Namespace, name string, value []byte) {
-	if a.frozen {
-		for i, m := range a.namespaces {
-			a.namespaces[i] = maps.Clone(m)
+func (md *metadata) put(ns Namespace, name string, value []byte) {
+	if md.frozen {
+		for i, m := range md.namespaces {
+			md.namespaces[i] = maps.Clone(m)
 		}
-		a.frozen = false
+		md.shared, md.frozen = maps.Clone(md.shared), false
 	}
-	if old, exists := a.namespaces[ns][name]; exists {
-		a.bytes -= int64(len(name) + len(old))
+	if old, exists := md.namespaces[ns][name]; exists {
+		md.bytes -= int64(len(name) + len(old))
+		delete(md.shared, metadataKey{ns, name})
 	}
 	if value == nil {
-		delete(a.namespaces[ns], name)
+		delete(md.namespaces[ns], name)
 		return
 	}
-	if a.namespaces[ns] == nil {
-		a.namespaces[ns] = map[string][]byte{}
+	if md.namespaces[ns] == nil {
+		md.namespaces[ns] = map[string][]byte{}
 	}
-	a.namespaces[ns][name] = value
-	a.bytes += int64(len(name) + len(value))
+	md.namespaces[ns][name] = value
+	md.bytes += int64(len(name) + len(value))
 }
 
 // freeze returns a copy-on-write snapshot of the metadata.
-func (a *metadata) freeze() metadata {
-	a.frozen = true
-	return *a
+func (md *metadata) freeze() metadata {
+	md.frozen = true
+	return *md
 }
 
-func (a *metadata) count() (n int) {
-	for _, m := range a.namespaces {
+func (md *metadata) count() (n int) {
+	for _, m := range md.namespaces {
 		n += len(m)
 	}
 	return n
 }
 
-func (a *metadata) hash() (sum uint64) {
+func (md *metadata) hash() (sum uint64) {
 	const seed = 0x616e6e6578
-	for ns, m := range a.namespaces {
+	for ns, m := range md.namespaces {
 		for name, value := range m {
 			h := wyhash.Mix(wyhash.Sum64([]byte(name), seed)^wyhash.K0, wyhash.Sum64(value, seed)^wyhash.K1)
 			sum += wyhash.Mix(h, uint64(ns)^wyhash.K2)
@@ -118,21 +131,21 @@ func (a *metadata) hash() (sum uint64) {
 	return sum
 }
 
-// encode returns the metadata section of a snapshot (see snapshot.go).
-func (a *metadata) encode() []byte {
-	b := binary.LittleEndian.AppendUint64(nil, uint64(a.count()))
-	for ns, m := range a.namespaces {
+// writeTo writes the metadata section of a snapshot (see snapshot.go). It does not copy the values, which include large commit records.
+func (md *metadata) writeTo(w *bufio.Writer) {
+	w.Write(binary.LittleEndian.AppendUint64(w.AvailableBuffer(), uint64(md.count()))) // w's errors are sticky
+	for ns, m := range md.namespaces {
 		for _, name := range slices.Sorted(maps.Keys(m)) {
-			b = append(b, byte(ns))
+			b := append(w.AvailableBuffer(), byte(ns))
 			b = binary.LittleEndian.AppendUint32(b, uint32(len(name)))
 			b = binary.LittleEndian.AppendUint32(b, uint32(len(m[name])))
-			b = append(append(b, name...), m[name]...)
+			w.Write(append(b, name...))
+			w.Write(m[name])
 		}
 	}
-	return b
 }
 
-func (a *metadata) load(in *checksumReader) error {
+func (md *metadata) load(in *checksumReader) error {
 	head, err := in.next(8)
 	if err != nil {
 		return err
@@ -152,7 +165,11 @@ func (a *metadata) load(in *checksumReader) error {
 		if err != nil {
 			return fmt.Errorf("metadata entry %d of %d: %w", n+1, count, err)
 		}
-		a.put(ns, string(b[:name]), append([]byte{}, b[name:]...))
+		value := b[name:]
+		if len(value) == 0 {
+			value = []byte{} // nil would delete the entry
+		}
+		md.putCopy(ns, string(b[:name]), value)
 	}
 	return nil
 }

@@ -106,7 +106,9 @@ func requireInvariants(t require.TestingT, s *Store) {
 		keys, slots = keys+count, slots+len(g.slots)
 		i += span
 	}
-	require.True(t, slices.EqualFunc(tallies, s.arena.chunks, func(counted tally, c chunk) bool { return counted == *cmp.Or(c.tally, &tally{}) }))
+	require.True(t, slices.EqualFunc(tallies, s.arena.chunks, func(counted tally, c chunk) bool {
+		return counted == *cmp.Or(c.tally, &tally{})
+	}))
 	require.Equal(t, x.count, keys)
 	require.Equal(t, x.slots, slots)
 	require.Equal(t, len(x.segments)-len(x.vacant), len(seen))

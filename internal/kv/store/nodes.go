@@ -16,6 +16,7 @@ type nodeTable struct {
 	ids       [2]idAllocator // by class
 	used      int64          // total length of the nodes
 	allocated int64          // total capacity of the nodes
+	cold      int64          // total length of the leaves that are in files
 }
 
 // idAllocator allocates the IDs of one class of nodes. Inner nodes are few and are visited by every search, so they
@@ -37,113 +38,118 @@ type nodePage struct {
 	class  int // leafClass or innerClass
 	epoch  uint32
 	epochs [pageNodes]uint32
+	used   [pageNodes / 32]uint32 // a bit for each leaf that was read since the clock hand passed; readers set it atomically
 }
 
 // treeNodes adapts a Store to the tree.Nodes interface.
 type treeNodes Store
 
-func (s *treeNodes) Node(id uint32) []byte { return s.nodes.bodies[id/pageNodes][id%pageNodes] }
+func (t *treeNodes) Node(id uint32) []byte { return t.nodes.bodies[id/pageNodes][id%pageNodes] }
 
 // writablePage returns the page of a node, first copying it if it is shared.
-func (s *treeNodes) writablePage(id uint32) [][]byte {
-	bodies := &s.nodes.bodies[id/pageNodes]
-	if p := s.nodes.pages[id/pageNodes]; s.index.isShared(p.epoch) {
-		*bodies, p.epoch = slices.Clone(*bodies), s.index.epoch
+func (t *treeNodes) writablePage(id uint32) [][]byte {
+	bodies := &t.nodes.bodies[id/pageNodes]
+	if p := t.nodes.pages[id/pageNodes]; t.index.isShared(p.epoch) {
+		*bodies, p.epoch = slices.Clone(*bodies), t.index.epoch
 	}
 	return *bodies
 }
 
-func (s *treeNodes) Edit(id uint32) []byte {
-	body := s.Node(id)
-	if s.index.snapshots == 0 && s.index.splitEpoch == 0 && s.undo == nil {
+func (t *treeNodes) Edit(id uint32) []byte {
+	body := t.Node(id)
+	if t.index.snapshots == 0 && t.index.splitEpoch == 0 && t.undo == nil {
 		return body
 	}
-	epoch := &s.nodes.pages[id/pageNodes].epochs[id%pageNodes]
-	isShared := s.index.isShared(*epoch)
-	if s.undo != nil && s.undo.saveNode(id, *epoch, body) || isShared {
+	epoch := &t.nodes.pages[id/pageNodes].epochs[id%pageNodes]
+	isShared := t.index.isShared(*epoch)
+	if t.undo != nil && t.undo.saveNode(id, *epoch, body) || isShared {
 		if isShared {
-			s.accountPinned(*epoch, cap(body))
+			t.accountPinned(*epoch, cap(body))
 		}
 		body = append(make([]byte, 0, cap(body)), body...)
-		s.writablePage(id)[id%pageNodes], *epoch = body, s.index.epoch
+		t.writablePage(id)[id%pageNodes], *epoch = body, t.index.epoch
 	}
 	return body
 }
 
 // accountPinned counts memory that the store has released as pinned if a snapshot may still reference it.
-func (s *treeNodes) accountPinned(epoch uint32, bytes int) {
-	if s.index.isFrozen(epoch) {
-		s.pinned += int64(bytes)
+func (t *treeNodes) accountPinned(epoch uint32, bytes int) {
+	if t.index.isFrozen(epoch) {
+		t.pinned += int64(bytes)
 	}
 }
 
-func (s *treeNodes) Put(id uint32, body []byte) {
-	if old := s.Node(id); len(old) > 0 && len(body) > 0 && &old[0] == &body[0] {
+func (t *treeNodes) Put(id uint32, body []byte) {
+	if old := t.Node(id); len(old) > 0 && len(body) > 0 && &old[0] == &body[0] {
 		// The node was modified in place, and Edit has handled copy-on-write. Skip the epochs to avoid a cache miss.
 		if len(old) != len(body) {
-			s.nodes.bodies[id/pageNodes][id%pageNodes] = body
-			s.nodes.used += int64(len(body) - len(old))
+			t.nodes.bodies[id/pageNodes][id%pageNodes] = body
+			t.nodes.used += int64(len(body) - len(old))
 		}
 		return
 	}
-	old, epoch := &s.writablePage(id)[id%pageNodes], &s.nodes.pages[id/pageNodes].epochs[id%pageNodes]
-	if s.undo != nil {
-		s.undo.saveNode(id, *epoch, *old)
+	old, epoch := &t.writablePage(id)[id%pageNodes], &t.nodes.pages[id/pageNodes].epochs[id%pageNodes]
+	if t.undo != nil {
+		t.undo.saveNode(id, *epoch, *old)
 	}
-	s.accountPinned(*epoch, cap(*old))
-	s.nodes.used += int64(len(body) - len(*old))
-	s.nodes.allocated += int64(cap(body) - cap(*old))
-	*old, *epoch = body, s.index.epoch
+	t.accountPinned(*epoch, cap(*old))
+	t.nodes.used += int64(len(body) - len(*old))
+	t.nodes.allocated += int64(cap(body) - cap(*old))
+	t.nodes.cold += coldLength(body) - coldLength(*old)
+	*old, *epoch = body, t.index.epoch
 }
 
-func (s *treeNodes) New(body []byte, isInner bool) uint32 {
+func (t *treeNodes) New(body []byte, isInner bool) uint32 {
 	class := leafClass
 	if isInner {
 		class = innerClass
 	}
-	id := s.nodes.allocID(class, s.index.epoch)
-	s.Put(id, body)
+	id := t.nodes.allocID(class, t.index.epoch)
+	t.Put(id, body)
 	return id
 }
 
 // allocID returns the ID for a new node.
-func (x *nodeTable) allocID(class int, epoch uint32) uint32 {
-	n := &x.ids[class]
+func (t *nodeTable) allocID(class int, epoch uint32) uint32 {
+	n := &t.ids[class]
 	if k := len(n.vacant); k > 0 {
 		id := n.vacant[k-1]
 		n.vacant = n.vacant[:k-1]
 		return id
 	}
 	if n.next%pageNodes == 0 {
-		n.next = max(1, uint32(len(x.pages))*pageNodes)
-		x.pages = append(x.pages, &nodePage{class: class, epoch: epoch})
-		x.bodies = append(x.bodies, make([][]byte, pageNodes))
+		n.next = max(1, uint32(len(t.pages))*pageNodes)
+		t.pages = append(t.pages, &nodePage{class: class, epoch: epoch})
+		t.bodies = append(t.bodies, make([][]byte, pageNodes))
 	}
 	n.next++
 	return n.next - 1
 }
 
-func (s *treeNodes) Free(id uint32) {
-	s.Put(id, nil)
-	if s.undo != nil {
-		s.undo.freed = append(s.undo.freed, id)
+func (t *treeNodes) Free(id uint32) {
+	t.Put(id, nil)
+	if t.undo != nil {
+		t.undo.freed = append(t.undo.freed, id)
 		return
 	}
-	s.nodes.freeIDs(id)
+	t.nodes.freeIDs(id)
 }
 
 // freeIDs makes node IDs available for reuse.
-func (x *nodeTable) freeIDs(ids ...uint32) {
+func (t *nodeTable) freeIDs(ids ...uint32) {
 	for _, id := range ids {
-		n := &x.ids[x.pages[id/pageNodes].class]
+		n := &t.ids[t.pages[id/pageNodes].class]
 		n.vacant = append(n.vacant, id)
 	}
 }
 
+// places returns the number of nodes that the table has space for.
+func (t *nodeTable) places() int { return len(t.pages) * pageNodes }
+
 // bytes returns the memory used by the nodes and pages.
-func (x *nodeTable) bytes() int64 {
+func (t *nodeTable) bytes() int64 {
 	const pageBytes = 4 << 10
-	return x.allocated + int64(len(x.pages))*pageBytes + int64(cap(x.ids[leafClass].vacant)+cap(x.ids[innerClass].vacant))*4
+	return t.allocated + int64(len(t.pages))*pageBytes + int64(cap(t.ids[leafClass].vacant)+cap(t.ids[innerClass].vacant))*4
 }
 
 // frozenNodes is a snapshot's read-only view of the nodes.
@@ -155,7 +161,7 @@ func (frozenNodes) Put(uint32, []byte)      { panic("store: a snapshot is read-o
 func (frozenNodes) New([]byte, bool) uint32 { panic("store: a snapshot is read-only") }
 func (frozenNodes) Free(uint32)             { panic("store: a snapshot is read-only") }
 
-func (x *nodeTable) freeze() frozenNodes { return slices.Clone(x.bodies) }
+func (t *nodeTable) freeze() frozenNodes { return slices.Clone(t.bodies) }
 
 // garbageTree is an unreferenced subtree. Large ones are freed incrementally, so that no single operation stalls.
 type garbageTree struct {
@@ -172,6 +178,9 @@ func (s *Store) HasGarbageTrees() bool { return len(s.garbageTrees) > 0 }
 // Reclaim frees up to limit nodes of deleted collections and reports whether more remain. The caller must hold the
 // write lock.
 func (s *Store) Reclaim(limit int) (more bool) {
+	if s.attempt != nil {
+		return false // a rollback may need them
+	}
 	table := (*treeNodes)(s)
 	for ; limit > 0 && len(s.garbageTrees) > 0; limit-- {
 		d := s.garbageTrees[len(s.garbageTrees)-1]

@@ -13,7 +13,7 @@ import (
 // freed.
 func TestInnerNodesHaveSeparatePages(t *testing.T) {
 	s := New(1)
-	large := s.Tree(Set, 0, tree.Root{})
+	large := s.Tree(nil, Set, 0, tree.Root{})
 	for i := range uint64(30_000) {
 		member := binary.BigEndian.AppendUint64(nil, i)
 		p, _ := large.Seek(large.Order.AppendKey(nil, member))

@@ -43,7 +43,7 @@ func (s *Store) endPruning() {
 // releaseForeignBytes accounts for freed bytes that may have belonged to another store.
 func (s *Store) releaseForeignBytes(bytes int) {
 	if s.foreign.bytes = max(0, s.foreign.bytes-int64(bytes)); s.IsPruned() && !s.HasGarbageTrees() {
-		s.foreign.bytes = 0
+		s.foreign.bytes, s.foreign.tableBytes = 0, 0
 	}
 }
 
@@ -96,7 +96,12 @@ func (s *Store) pruneRecord(l location, r record) {
 	}
 	if r.kind() != String {
 		s.collections[r.kind()]--
-		s.discardTrees(r)
+		before := len(s.garbageTrees)
+		if s.discardTrees(r); s.tier != nil {
+			for _, g := range s.garbageTrees[before:] {
+				s.foreign.nodes += s.countNodes(g.node, g.height)
+			}
+		}
 	}
 	s.releaseForeignBytes(r.size())
 	s.release(l, r)

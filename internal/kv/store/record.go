@@ -10,7 +10,7 @@ import "encoding/binary"
 //	+--------+--------+----------------+----------------+-----+-------+
 //
 // Numbers are little endian. E, the top bit of keyLen, is set if expireAt is present. The top four bits of version are
-// the kind.
+// the kind; see also stub.go.
 const (
 	kindShift   = 60
 	versionMask = 1<<kindShift - 1
@@ -66,7 +66,7 @@ func (r record) expireAt() int64 {
 	return int64(binary.LittleEndian.Uint64(r[recordHeader:]))
 }
 
-func (r record) kind() Kind { return Kind(r[15] >> 4) }
+func (r record) kind() Kind { return r.storedKind() &^ coldKind }
 
 func (r record) item() Item { return r.itemIn(nil) }
 
@@ -75,18 +75,28 @@ func (r record) itemIn(buf []byte) Item {
 	from := r.keyStart() + r.keyLen()
 	to := from + r.valueLen()
 	it := Item{
-		Kind:     r.kind(),
+		Kind:     r.storedKind(),
 		Value:    r[from:to:to],
 		ExpireAt: r.expireAt(),
 		Version:  r.version(),
 	}
-	if it.Kind == SortedSet {
+	switch {
+	case it.Kind < SortedSet:
+	case it.Kind == SortedSet:
 		it.Value = withLongScores(buf, it.Value)
+	case it.Kind&coldKind != 0:
+		it.Kind, it.Value, it.coldLength = r.kind(), nil, r.ref().Length
 	}
 	return it
 }
 
 func (r record) version() uint64 { return binary.LittleEndian.Uint64(r[8:]) & versionMask }
+
+// setLengthAndVersion updates the header of a string's record.
+func (r record) setLengthAndVersion(valueLen int, version uint64) {
+	binary.LittleEndian.PutUint32(r[4:], uint32(valueLen))
+	binary.LittleEndian.PutUint64(r[8:], version)
+}
 
 // put writes a whole record. The value may alias any record, including r.
 func (r record) put(key, value []byte, kind Kind, expireAt int64, version uint64) {

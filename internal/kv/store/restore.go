@@ -11,6 +11,7 @@ import (
 	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/tree"
+	"github.com/ringkv/ringkv/internal/kv/values"
 )
 
 // ErrCorrupt is wrapped by the error of Restore if the input is not a snapshot or is damaged.
@@ -22,15 +23,12 @@ var ErrNewerFormat = errors.New("use the kvnode version that wrote it, or a newe
 // Restore replaces the content, seed and revision with those of a snapshot, which must be the reader's entire content.
 // All input is validated, and no length is trusted before its bytes have been read. On failure the store is unchanged.
 //
-// The new content is built separately, so both are in memory for a while. The caller must not hold the lock; Restore
-// takes it only to swap the two.
+// The new content is built separately, so both are in memory for a while. The caller must hold the write lock.
 func (s *Store) Restore(r io.Reader) error {
-	fresh, err := load(r)
+	fresh, err := load(r, s.tier)
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
-	s.Lock()
-	defer s.Unlock()
 	if s.index.snapshots > 0 {
 		s.pinned += s.arena.allocated + s.nodes.allocated
 	}
@@ -55,23 +53,32 @@ func (s *Store) Restore(r io.Reader) error {
 		s.KeepHistory(s.history.limit)
 	}
 	s.slots, s.foreign = fresh.slots, foreignKeys{own: s.foreign.own}
-	s.seed, s.revision, s.tombstones, s.idempotency, s.users, s.metadata = fresh.seed, fresh.revision, fresh.tombstones, fresh.idempotency, fresh.users, fresh.metadata
-	s.expiredKeys, s.startRevision = 0, fresh.revision
+	s.seed, s.revision, s.tombstones = fresh.seed, fresh.revision, fresh.tombstones
+	s.idempotency, s.users, s.metadata, s.staged = fresh.idempotency, fresh.users, fresh.metadata, fresh.staged
+	s.incoming = fresh.incoming
+	s.expiredKeys, s.evictedKeys, s.evictor, s.startRevision = 0, fresh.evictedKeys, nil, fresh.revision
 	return nil
 }
 
-func load(src io.Reader) (*Store, error) {
-	in, err := openSnapshot(src)
+// load builds a store from a snapshot. t may be nil.
+func load(src io.Reader, t *tier) (_ *Store, err error) {
+	defer CatchFailure(&err)
+	in, err := openAnySnapshot(src, t != nil)
 	if err != nil {
 		return nil, err
 	}
+	in.tier = t
+	return in.load()
+}
+
+func (in *snapshotReader) load() (*Store, error) {
 	fresh := New(in.seed)
 	fresh.revision = in.revision
+	fresh.setTier(in.tier)
 	if err := fresh.loadTombstones(in); err != nil {
 		return nil, err
 	}
-	err = in.eachItem(func(it *storedItem) error { return fresh.add(in, it, 0) })
-	if err != nil {
+	if err := in.eachItem(func(it *storedItem) error { return fresh.add(in, it, 0) }); err != nil {
 		return nil, err
 	}
 	if in.format > formatWithoutIdempotency {
@@ -89,6 +96,20 @@ func load(src io.Reader) (*Store, error) {
 			return nil, err
 		}
 	}
+	if in.format >= formatWithStaged {
+		err := in.eachStagedBlock(func(key []byte, part StagedPart, block []byte) error {
+			fresh.Relieve(len(block))
+			return fresh.Stage(key, part, block)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if in.format >= formatWithCopy {
+		if err := fresh.incoming.load(in); err != nil {
+			return nil, err
+		}
+	}
 	return fresh, in.end()
 }
 
@@ -97,9 +118,14 @@ type snapshotReader struct {
 	*checksumReader
 	format, tombstoneCount uint32
 	seed, revision, count  uint64
+	tier                   *tier // for the store that load builds; may be nil
+	isNested               bool  // it is the copy of a child in another snapshot
 }
 
-func openSnapshot(src io.Reader) (*snapshotReader, error) {
+// openSnapshot opens a snapshot that contains all its values.
+func openSnapshot(src io.Reader) (*snapshotReader, error) { return openAnySnapshot(src, false) }
+
+func openAnySnapshot(src io.Reader, allowsStubs bool) (*snapshotReader, error) {
 	in := &snapshotReader{checksumReader: &checksumReader{r: bufio.NewReaderSize(src, snapshotBuffered)}}
 	head, err := in.next(snapshotHeader)
 	if err != nil {
@@ -109,12 +135,15 @@ func openSnapshot(src io.Reader) (*snapshotReader, error) {
 		return nil, fmt.Errorf("missing %s signature: %w", snapshotMagic, ErrCorrupt)
 	}
 	in.format, in.tombstoneCount = binary.LittleEndian.Uint32(head[8:]), binary.LittleEndian.Uint32(head[12:])
-	in.seed, in.revision, in.count = binary.LittleEndian.Uint64(head[16:]), binary.LittleEndian.Uint64(head[24:]), binary.LittleEndian.Uint64(head[32:])
+	in.seed, in.revision = binary.LittleEndian.Uint64(head[16:]), binary.LittleEndian.Uint64(head[24:])
+	in.count = binary.LittleEndian.Uint64(head[32:])
 	switch {
 	case in.format < 1:
 		return nil, fmt.Errorf("invalid format %d: %w", in.format, ErrCorrupt)
-	case in.format > snapshotFormat:
-		return nil, fmt.Errorf("format %d, but this version supports up to %d: %w", in.format, snapshotFormat, ErrNewerFormat)
+	case in.format > latestFormat:
+		return nil, fmt.Errorf("format %d, but this version supports up to %d: %w", in.format, latestFormat, ErrNewerFormat)
+	case in.format == formatWithStubs && !allowsStubs:
+		return nil, fmt.Errorf("it refers to value files, which are missing: %w", ErrCorrupt)
 	case in.revision > versionMask:
 		return nil, fmt.Errorf("revision %d: %w", in.revision, ErrCorrupt)
 	}
@@ -123,6 +152,7 @@ func openSnapshot(src io.Reader) (*snapshotReader, error) {
 
 // readRest reads the sections after the keys, to the end of the snapshot.
 func (in *snapshotReader) readRest(b *Extras) (err error) {
+	b.Revision = in.revision
 	if in.format > formatWithoutIdempotency {
 		err = new(idempotencyLog).load(in.checksumReader)
 	}
@@ -131,6 +161,12 @@ func (in *snapshotReader) readRest(b *Extras) (err error) {
 	}
 	if err == nil && in.format > formatWithoutMetadata {
 		err = b.metadata.load(in.checksumReader)
+	}
+	if err == nil && in.format >= formatWithStaged {
+		err = in.eachStagedBlock(func([]byte, StagedPart, []byte) error { return nil }) // their transactions have not committed
+	}
+	if err == nil && in.format >= formatWithCopy {
+		err = in.skipIncoming()
 	}
 	if err == nil {
 		err = in.end()
@@ -207,8 +243,12 @@ func (in *snapshotReader) item(it *storedItem) error {
 	if in.format > formatStringsOnly {
 		kind, version = Kind(version>>kindShift), version&versionMask
 	}
+	isStub := in.format == formatWithStubs && kind&coldKind != 0 && valueLen == values.RefBytes
+	if isStub {
+		kind &^= coldKind
+	}
 	switch {
-	case kind > Stream || kind == Stream && in.format <= formatWithoutMetadata:
+	case kind >= NumKinds || uint32(in.format) < layouts[kind].snapshotFormat:
 		return fmt.Errorf("type %d: %w", kind, ErrCorrupt)
 	case keyLen > maxKeyBytes:
 		return fmt.Errorf("key length %d: %w", keyLen, ErrCorrupt)
@@ -222,7 +262,10 @@ func (in *snapshotReader) item(it *storedItem) error {
 		return err
 	}
 	it.key, it.Item = kv[:keyLen], Item{Kind: kind, Value: kv[keyLen:], ExpireAt: int64(expireAt), Version: version}
-	if kind == String {
+	if isStub {
+		it.Kind |= coldKind
+	}
+	if kind == String || isStub {
 		return nil
 	}
 	if err := checkCollection(kind, it.Value); err != nil {
@@ -233,7 +276,7 @@ func (in *snapshotReader) item(it *storedItem) error {
 
 // add inserts a new key from a snapshot, adding shift to the expiry times of the key and its elements.
 func (s *Store) add(in *snapshotReader, it *storedItem, shift int64) error {
-	if _, exists := s.Get(it.key); exists {
+	if _, exists := s.Head(it.key); exists {
 		return fmt.Errorf("duplicate key: %w", ErrCorrupt)
 	}
 	return s.putItem(in, it, shift)
@@ -242,6 +285,11 @@ func (s *Store) add(in *snapshotReader, it *storedItem, shift int64) error {
 // putItem is like add, but overwrites the key if it exists.
 func (s *Store) putItem(in *snapshotReader, it *storedItem, shift int64) error {
 	expireAt := shifted(it.ExpireAt, shift)
+	s.Relieve(snapshotRecord + len(it.key) + len(it.Value))
+	if it.Kind&coldKind != 0 {
+		s.set(it.key, it.Value, it.Kind, expireAt, it.Version, false)
+		return s.nameStored(it.Value)
+	}
 	if it.Kind == Hash && shift != 0 {
 		shiftHash(it.Value, shift)
 	}
@@ -252,8 +300,14 @@ func (s *Store) putItem(in *snapshotReader, it *storedItem, shift int64) error {
 	key := bytes.Clone(it.key)
 	c := Item{Value: bytes.Clone(it.Value)}.Collection()
 	for i, root := range c.roots() {
-		t := s.Tree(it.Kind, i, tree.Root{})
-		if err := in.fillTree(&t, it.Kind, i, shift); err != nil {
+		t := s.Tree(key, it.Kind, i, tree.Root{})
+		var err error
+		if in.format == formatWithStubs {
+			err = s.loadLeaves(in, &t, it.Kind, i)
+		} else {
+			err = s.fillTree(in, &t, it.Kind, i, shift)
+		}
+		if err != nil {
 			return err
 		}
 		if t.Count != root.Count {
@@ -287,7 +341,7 @@ func (in *snapshotReader) eachBlock(f func(tree.Elements) error) error {
 }
 
 // fillTree reads the elements of tree n of a collection into t.
-func (in *snapshotReader) fillTree(t *tree.Tree, kind Kind, n int, shift int64) error {
+func (s *Store) fillTree(in *snapshotReader, t *tree.Tree, kind Kind, n int, shift int64) error {
 	// Most trees are ordered by hash, so a different seed changes their order.
 	inOrder := shift == 0 && (t.Order.By != tree.ByHash || t.Order.Seed == in.seed)
 	var before, key []byte
@@ -296,6 +350,7 @@ func (in *snapshotReader) fillTree(t *tree.Tree, kind Kind, n int, shift int64) 
 			return fmt.Errorf("malformed elements: %w", ErrCorrupt)
 		}
 		shiftFields(kind, n, b, shift)
+		s.Relieve(len(b))
 		for offset := 0; offset < len(b); {
 			var element []byte
 			element, offset = b.At(offset)
@@ -311,6 +366,7 @@ func (in *snapshotReader) fillTree(t *tree.Tree, kind Kind, n int, shift int64) 
 					return fmt.Errorf("duplicate element: %w", ErrCorrupt)
 				}
 				t.Insert(&p, element)
+				s.Relieve(1 << 10) // it may have read a cold leaf
 			case t.Count > 0 && bytes.Compare(before, key) >= 0:
 				return fmt.Errorf("elements are out of order: %w", ErrCorrupt)
 			default:
@@ -323,7 +379,7 @@ func (in *snapshotReader) fillTree(t *tree.Tree, kind Kind, n int, shift int64) 
 }
 
 // load reads the idempotency section of a snapshot.
-func (m *idempotencyLog) load(in *checksumReader) error {
+func (l *idempotencyLog) load(in *checksumReader) error {
 	head, err := in.next(8)
 	if err != nil {
 		return err
@@ -339,14 +395,14 @@ func (m *idempotencyLog) load(in *checksumReader) error {
 		switch {
 		case expireAt < 0:
 			return fmt.Errorf("idempotency record %d of %d has invalid expiry time %d: %w", n+1, count, expireAt, ErrCorrupt)
-		case size > MaxReplyBytes || m.size+idempotencyOverhead+size > IdempotencyBytes:
+		case size > MaxReplyBytes || l.size+idempotencyOverhead+size > IdempotencyBytes:
 			return fmt.Errorf("idempotency record %d of %d is too long: %w", n+1, count, ErrCorrupt)
 		}
 		reply, err := in.next(size)
 		if err != nil {
 			return fmt.Errorf("idempotency record %d of %d: %w", n+1, count, err)
 		}
-		m.add(id, fingerprint, reply, expireAt)
+		l.add(id, fingerprint, reply, expireAt)
 	}
 	return nil
 }
@@ -361,24 +417,24 @@ type checksumReader struct {
 
 // next returns the next n bytes, valid until the next call. The buffer grows only
 // as bytes arrive, so a damaged length costs no memory.
-func (s *checksumReader) next(n int) ([]byte, error) {
-	s.buf = s.buf[:0]
-	for len(s.buf) < n {
-		from := len(s.buf)
-		want := min(n, max(cap(s.buf), 2*from, snapshotBuffered))
-		if want > cap(s.buf) {
-			s.buf = append(make([]byte, 0, want), s.buf...)
+func (r *checksumReader) next(n int) ([]byte, error) {
+	r.buf = r.buf[:0]
+	for len(r.buf) < n {
+		from := len(r.buf)
+		want := min(n, max(cap(r.buf), 2*from, snapshotBuffered))
+		if want > cap(r.buf) {
+			r.buf = append(make([]byte, 0, want), r.buf...)
 		}
-		s.buf = s.buf[:want]
-		read, err := io.ReadFull(s.r, s.buf[from:])
-		s.n += int64(read)
+		r.buf = r.buf[:want]
+		read, err := io.ReadFull(r.r, r.buf[from:])
+		r.n += int64(read)
 		if err == io.EOF || err == io.ErrUnexpectedEOF {
-			return nil, fmt.Errorf("truncated at byte %d: %w", s.n, ErrCorrupt)
+			return nil, fmt.Errorf("truncated at byte %d: %w", r.n, ErrCorrupt)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	s.crc = crc32.Update(s.crc, castagnoli, s.buf)
-	return s.buf, nil
+	r.crc = crc32.Update(r.crc, castagnoli, r.buf)
+	return r.buf, nil
 }

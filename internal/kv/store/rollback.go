@@ -13,17 +13,20 @@ type undoLog struct {
 	revision, expiredKeys uint64
 	tombstones            *tombstoneSummary // nil until a key is deleted
 	keys                  []priorKey
+	patched               map[string]bool // keys whose latest entry in keys is a patch
 	nodes                 []priorNode
 	seen                  map[uint32]struct{} // IDs of the saved nodes
 	freed                 []uint32            // nodes freed since Begin; their IDs are not reused before Commit
 	garbageTrees          int                 // length of Store.garbageTrees at Begin
 	cleared               *contents           // nil unless Clear was called
+	outer                 *undoLog            // of the enclosing Begin, if any
 }
 
-// priorKey is a saved key: its record, or only its name if it did not exist.
+// priorKey is a saved key: its record, the bytes that a patch replaced, or only its name if it did not exist.
 type priorKey struct {
 	name   []byte
 	record record
+	bytes  *priorBytes
 }
 
 // priorNode is a saved node. A nil body means that it was not in use.
@@ -40,7 +43,7 @@ type contents struct {
 	expiry       expiry
 	nodes        nodeTable
 	garbageTrees []garbageTree
-	collections  [kinds]int
+	collections  [NumKinds]int
 	pinned       int64
 	databases    databases
 	slots        slotCounts
@@ -49,20 +52,49 @@ type contents struct {
 
 // Begin starts recording undo information, until Commit or Rollback. The caller must hold the write lock continuously
 // from Begin until one of them returns. Metadata, users and idempotency records are not rolled back.
+//
+// Calls may be nested. An outer Rollback also undoes the changes of inner calls that were committed.
 func (s *Store) Begin() {
-	s.undo = &undoLog{revision: s.revision, expiredKeys: s.expiredKeys, garbageTrees: len(s.garbageTrees)}
+	s.undo = &undoLog{revision: s.revision, expiredKeys: s.expiredKeys, garbageTrees: len(s.garbageTrees), outer: s.undo}
 }
 
 // Commit keeps the changes made since Begin.
 func (s *Store) Commit() {
-	s.nodes.freeIDs(s.undo.freed...)
-	s.undo = nil
+	b := s.undo
+	if s.undo = b.outer; s.undo != nil {
+		s.undo.absorb(b)
+	} else {
+		s.nodes.freeIDs(b.freed...)
+	}
+}
+
+// absorb takes over the undo information of a committed inner log.
+func (l *undoLog) absorb(inner *undoLog) {
+	if l.tombstones == nil {
+		l.tombstones = inner.tombstones
+	}
+	if l.cleared == nil {
+		l.keys = append(l.keys, inner.keys...) // restored in reverse, so the oldest state of a key prevails
+		for key := range inner.patched {
+			l.markPatched(key)
+		}
+		for _, n := range inner.nodes {
+			l.saveNode(n.id, n.epoch, n.body)
+		}
+		l.cleared = inner.cleared
+	}
+	if inner.cleared != nil {
+		l.freed = nil
+	}
+	l.freed = append(l.freed, inner.freed...)
 }
 
 // Rollback restores the keys and the revision to their state at Begin.
 func (s *Store) Rollback() {
 	b := s.undo
-	s.undo = nil
+	if s.undo = nil; b.outer != nil {
+		s.undo = new(undoLog) // keeps the trees that the outer log may restore from being reclaimed
+	}
 	b.saveTombstones(&s.tombstones)
 	if c := b.cleared; c != nil {
 		s.index, s.arena, s.compact, s.expiry = c.index, c.arena, c.compact, c.expiry
@@ -75,8 +107,10 @@ func (s *Store) Rollback() {
 	}
 	for _, k := range slices.Backward(b.keys) {
 		if k.record != nil {
-			it := k.record.item()
-			s.set(k.record.key(), it.Value, it.Kind, it.ExpireAt, it.Version, true)
+			r := k.record
+			s.set(r.key(), r.storedValue(), r.storedKind(), r.expireAt(), r.version(), true)
+		} else if k.bytes != nil {
+			s.patchLarge(k.name, k.bytes.length, k.bytes.patches, k.bytes.version)
 		} else {
 			hash := wyhash.Sum64(k.name, s.seed)
 			if n, i, r := s.find(k.name, hash); r != nil {
@@ -84,7 +118,7 @@ func (s *Store) Rollback() {
 			}
 		}
 	}
-	s.tombstones = *b.tombstones
+	s.tombstones, s.undo = *b.tombstones, b.outer
 	s.revision, s.expiredKeys = b.revision, b.expiredKeys
 	if s.history != nil {
 		s.history.truncateAfter(b.revision)
@@ -92,54 +126,58 @@ func (s *Store) Rollback() {
 }
 
 // saveKey saves a key that is about to change. old is its record, or nil if it does not exist.
-func (b *undoLog) saveKey(key []byte, old record) {
+func (l *undoLog) saveKey(key []byte, old record) {
 	switch {
-	case b.cleared != nil:
+	case l.cleared != nil:
 	case old == nil:
-		b.keys = append(b.keys, priorKey{name: slices.Clone(key)})
-	case old.version() <= b.revision: // otherwise it has changed since Begin and is already saved
-		b.keys = append(b.keys, priorKey{record: slices.Clone(old[:old.size()])})
+		l.keys = append(l.keys, priorKey{name: slices.Clone(key)})
+	case old.version() <= l.revision || l.patched[string(key)]: // otherwise it has changed since Begin and is already saved
+		delete(l.patched, string(key))
+		l.keys = append(l.keys, priorKey{record: slices.Clone(old[:old.size()])})
 	}
 }
 
-func (b *undoLog) saveTombstones(g *tombstoneSummary) {
-	if b.tombstones == nil {
-		b.tombstones = new(*g)
+func (l *undoLog) saveTombstones(g *tombstoneSummary) {
+	if l.tombstones == nil {
+		l.tombstones = new(*g)
 	}
 }
 
 // saveContents saves the state that Clear is about to replace.
-func (b *undoLog) saveContents(s *Store) {
-	b.saveTombstones(&s.tombstones)
-	if b.cleared == nil {
-		b.cleared = &contents{s.index, s.arena, s.compact, s.expiry, s.nodes, s.garbageTrees, s.collections, s.pinned, s.databases, s.slots, s.foreign}
+func (l *undoLog) saveContents(s *Store) {
+	l.saveTombstones(&s.tombstones)
+	if l.cleared == nil {
+		l.cleared = &contents{
+			s.index, s.arena, s.compact, s.expiry, s.nodes, s.garbageTrees, s.collections, s.pinned, s.databases, s.slots, s.foreign,
+		}
 	}
-	b.freed = nil
+	l.freed = nil
 }
 
 // saveNode saves a node that is about to change, and reports whether this is its first change.
-func (b *undoLog) saveNode(id, epoch uint32, body []byte) (first bool) {
-	if b.cleared != nil {
+func (l *undoLog) saveNode(id, epoch uint32, body []byte) (first bool) {
+	if l.cleared != nil {
 		return false
 	}
-	if _, seen := b.seen[id]; seen {
+	if _, seen := l.seen[id]; seen {
 		return false
 	}
-	if b.seen == nil {
-		b.seen = map[uint32]struct{}{}
+	if l.seen == nil {
+		l.seen = map[uint32]struct{}{}
 	}
-	b.seen[id] = struct{}{}
-	b.nodes = append(b.nodes, priorNode{id, epoch, body})
+	l.seen[id] = struct{}{}
+	l.nodes = append(l.nodes, priorNode{id, epoch, body})
 	return true
 }
 
 // restore reinstates a saved node.
-func (s *treeNodes) restore(n priorNode) {
-	body, epoch := &s.writablePage(n.id)[n.id%pageNodes], &s.nodes.pages[n.id/pageNodes].epochs[n.id%pageNodes]
-	s.nodes.used += int64(len(n.body) - len(*body))
-	s.nodes.allocated += int64(cap(n.body) - cap(*body))
+func (t *treeNodes) restore(n priorNode) {
+	body, epoch := &t.writablePage(n.id)[n.id%pageNodes], &t.nodes.pages[n.id/pageNodes].epochs[n.id%pageNodes]
+	t.nodes.used += int64(len(n.body) - len(*body))
+	t.nodes.allocated += int64(cap(n.body) - cap(*body))
+	t.nodes.cold += coldLength(n.body) - coldLength(*body)
 	*body, *epoch = n.body, n.epoch
 	if n.body == nil {
-		s.nodes.freeIDs(n.id)
+		t.nodes.freeIDs(n.id)
 	}
 }

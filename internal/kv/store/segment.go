@@ -47,6 +47,7 @@ const (
 // backward-shift deletion, so there are no tombstones.
 type segment struct {
 	slots []entry
+	uses  *useTable // nil unless the store has an eviction policy
 	count int
 	depth uint8  // length of the prefix in bits
 	epoch uint32 // if below the index's epoch, the slots may be shared with a snapshot
@@ -58,8 +59,17 @@ func newSegment(slots int, depth uint8, epoch uint32) segment {
 	return segment{slots: make([]entry, slots), depth: depth, epoch: epoch, earliest: noExpiry}
 }
 
+// derive returns an empty segment that will hold some of g's keys.
+func (s *segment) derive(slots int, depth uint8, epoch uint32) segment {
+	n := newSegment(slots, depth, epoch)
+	if n.earliest = s.earliest; s.uses != nil {
+		n.uses = newUseTable(slots)
+	}
+	return n
+}
+
 // full reports whether the segment has reached its maximum load factor.
-func (g *segment) full() bool { return isFull(g.count, len(g.slots)) }
+func (s *segment) full() bool { return isFull(s.count, len(s.slots)) }
 
 func isFull(count, slots int) bool { return count >= slots*13/16 }
 
@@ -82,81 +92,81 @@ func slotsFor(count int) int {
 
 // home returns the first slot of a tag's probe sequence. The multiplication spreads the tag's low bits, which are the
 // only ones that differ in a deep segment.
-func (g *segment) home(tag uint32) int {
-	return int(uint64(tag*0x9E3779B1) * uint64(len(g.slots)) >> 32)
+func (s *segment) home(tag uint32) int {
+	return int(uint64(tag*0x9E3779B1) * uint64(len(s.slots)) >> 32)
 }
 
 // nextSlot returns the slot after i in a probe sequence.
-func (g *segment) nextSlot(i int) int {
-	if i++; i < len(g.slots) {
+func (s *segment) nextSlot(i int) int {
+	if i++; i < len(s.slots) {
 		return i
 	}
 	return 0
 }
 
 // distance returns the number of probe steps from one slot to another.
-func (g *segment) distance(from, to int) int {
+func (s *segment) distance(from, to int) int {
 	if to < from {
-		to += len(g.slots)
+		to += len(s.slots)
 	}
 	return to - from
 }
 
 // insert adds a new entry. The segment must not be full.
-func (g *segment) insert(e entry) {
-	i := g.home(e.tag())
-	for g.slots[i] != 0 {
-		i = g.nextSlot(i)
+func (s *segment) insert(e entry, u use) {
+	i := s.home(e.tag())
+	for s.slots[i] != 0 {
+		i = s.nextSlot(i)
 	}
-	g.slots[i] = e
-	g.count++
+	s.slots[i] = e
+	s.uses.set(i, u)
+	s.count++
 }
 
 // remove empties slot i and moves later entries of the cluster back.
-func (g *segment) remove(i int) {
-	g.count--
+func (s *segment) remove(i int) {
+	s.count--
 	for j := i; ; {
-		j = g.nextSlot(j)
-		e := g.slots[j]
+		j = s.nextSlot(j)
+		e := s.slots[j]
 		if e == 0 {
 			break
 		}
 		// e may move to i if its home is not in the cyclic range (i, j].
-		if g.distance(g.home(e.tag()), j) >= g.distance(i, j) {
-			g.slots[i] = e
+		if s.distance(s.home(e.tag()), j) >= s.distance(i, j) {
+			s.slots[i] = e
+			s.uses.set(i, s.uses.get(j))
 			i = j
 		}
 	}
-	g.slots[i] = 0
+	s.slots[i] = 0
 }
 
 // resized returns a copy of the segment with a different number of slots.
-func (g *segment) resized(slots int, epoch uint32) segment {
-	n := newSegment(slots, g.depth, epoch)
-	n.earliest = g.earliest
-	for _, e := range g.slots {
+func (s *segment) resized(slots int, epoch uint32) segment {
+	n := s.derive(slots, s.depth, epoch)
+	for i, e := range s.slots {
 		if e != 0 {
-			n.insert(e)
+			n.insert(e, s.uses.get(i))
 		}
 	}
 	return n
 }
 
 // split returns the two halves of the segment.
-func (g *segment) split(epoch uint32) (zero, one segment) {
-	depth, ones := g.depth+1, 0
-	for _, e := range g.slots {
+func (s *segment) split(epoch uint32) (zero, one segment) {
+	depth, ones := s.depth+1, 0
+	for _, e := range s.slots {
 		ones += int(e.tag() >> (tagBits - depth) & 1) // an empty slot adds 0
 	}
-	zero, one = newSegment(slotsFor(g.count-ones), depth, epoch), newSegment(slotsFor(ones), depth, epoch)
-	zero.earliest, one.earliest = g.earliest, g.earliest
-	for _, e := range g.slots {
+	zero, one = s.derive(slotsFor(s.count-ones), depth, epoch), s.derive(slotsFor(ones), depth, epoch)
+	for i, e := range s.slots {
 		switch {
 		case e == 0:
 		case e.tag()>>(tagBits-depth)&1 == 0:
-			zero.insert(e)
+			zero.insert(e, s.uses.get(i))
 		default:
-			one.insert(e)
+			one.insert(e, s.uses.get(i))
 		}
 	}
 	return zero, one

@@ -13,6 +13,8 @@ const (
 	maxGroupBits = 6
 	// anySlot is the group of the records that a split must examine anyway: those that reference trees.
 	anySlot = 1 << maxGroupBits
+	// stubGroup is the group of the cold records, which outlive the records around them. A split examines them too.
+	stubGroup = anySlot + 1
 	// bytesPerRecordWeight is how many bytes count as one extra record when sizing the groups.
 	bytesPerRecordWeight = 1024
 )
@@ -22,8 +24,8 @@ var groupRecords = 2048
 
 // slotGroups maps each hash slot to the open chunk that takes its next record.
 type slotGroups struct {
-	open [anySlot + 1]uint32 // open chunk by group, or 0
-	bits int                 // width of a group number
+	open [stubGroup + 1]uint32 // open chunk by group, or 0
+	bits int                   // width of a group number
 	// A store is filled before it is told its slot range, so the range is inferred: all slots seen so far differ from
 	// first only in the lowest width bits.
 	first       uint16
@@ -78,11 +80,11 @@ func (c *chunk) isOutside(slots ring.Range) bool {
 // the whole chunk.
 type tally struct {
 	times       expirySum // excludes keys of single-partition databases, which are counted separately
-	collections [kinds]int32
+	collections [NumKinds]int32
 }
 
 // isTallied reports whether a record contributes to a tally.
-func (r record) isTallied() bool { return r.expires() || r.kind() != String }
+func (r record) isTallied() bool { return r.expires() || r.storedKind() != String }
 
 func (t *tally) add(r record) {
 	if !ring.HasDatabasePrefix(r.key()) {

@@ -19,10 +19,19 @@ type foreignKeys struct {
 	keys  int        // number of foreign keys
 	bytes int64      // their estimated size in the chunks and nodes that the store still has
 	next  uint32     // next segment to prune
+	// ownCold is the estimated size of the store's own cold data.
+	ownCold int64
+	// With tiering, tableBytes is their estimated share of the node table and of the leaves' stubs, and nodes counts the nodes of the trees
+	// that have been pruned since the last PackNodes.
+	tableBytes int64
+	nodes      int
 }
 
+// remain reports whether the store still holds memory for foreign keys, so that its own size is only an estimate.
+func (k *foreignKeys) remain() bool { return k.keys > 0 || k.bytes > 0 || k.tableBytes > 0 }
+
 // has reports whether a key is foreign.
-func (a *foreignKeys) has(key []byte) bool { return a.keys > 0 && !a.own.Has(ring.Slot(key)) }
+func (k *foreignKeys) has(key []byte) bool { return k.keys > 0 && !k.own.Has(ring.Slot(key)) }
 
 // ownRecord returns the record of an entry, or nil if the entry is empty or foreign.
 func (s *Store) ownRecord(e entry) record {
@@ -42,6 +51,9 @@ func (s *Store) SetSlots(own ring.Range, splits int) { s.foreign.own, s.splits =
 // Owns reports whether a key's slot belongs to the store, whether or not the key exists. The caller must hold the read
 // lock.
 func (s *Store) Owns(key []byte) bool { return s.foreign.own.Has(ring.Slot(key)) }
+
+// OwnsAllSlots reports whether every key belongs to the store. The caller must hold the read lock.
+func (s *Store) OwnsAllSlots() bool { return s.foreign.own == ring.AllSlots }
 
 // Splits returns the number of times the store has been split. The caller must hold the read lock.
 func (s *Store) Splits() int { return s.splits }
@@ -82,11 +94,12 @@ func (c *slotCounts) clone() (out slotCounts) {
 
 // Split restricts the store to the slots in own and returns a new store with the keys in others.
 //
-// Both stores continue from the current revision, and both keep the tombstone summary, idempotency records, scripts and
-// settings. Users and transactions stay in this store. So does the history, which gains a change naming the child
-// partition into. The cost is proportional only to the number of segments, chunks and pages. The caller must hold the
-// write lock.
+// Both stores continue from the current revision, and both keep the tombstone summary and the Inherited kinds of
+// metadata. The other kinds stay in this store. So does the history, which gains a change naming the child
+// partition into. The cost is proportional only to the number of segments, chunks and pages, except as described at
+// finishSplit. The caller must hold the write lock.
 func (s *Store) Split(own, others ring.Range, into uint32) *Store {
+	s.finishSplit()
 	s.revision++
 	if s.history != nil {
 		s.history.add(ChangeSplit, String, s.revision, nil, nil, int64(into))
@@ -101,14 +114,19 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	s.compact.victim, s.compact.notBefore = 0, 0
 	t := &Store{
 		index: s.index.clone(), arena: s.arena.clone(), nodes: s.nodes.clone(), expiry: s.expiry, tombstones: s.tombstones,
-		idempotency: s.idempotency.clone(), garbageTrees: slices.Clone(s.garbageTrees), seed: s.seed, revision: s.revision, startRevision: s.revision,
+		idempotency: s.idempotency.clone(), garbageTrees: slices.Clone(s.garbageTrees), seed: s.seed,
+		revision: s.revision, startRevision: s.revision, tier: s.tier.clone(), lookups: new(lookupCounts),
 		collections: s.collections, databases: s.databases, slots: s.slots.clone(),
 		foreign: s.foreign, // foreign keys left from the previous split
 	}
+	if s.evictor != nil {
+		t.SetEvictionPolicies(s.evictor.policies)
+	}
 	t.expiry.position, t.expiry.sweptEarliest = 0, noExpiry
-	t.metadata.copyFrom(&s.metadata, Scripts, Libraries, Settings, EvalScripts)
+	t.metadata.copyFrom(&s.metadata, func(k MetadataKind) bool { return k.Inherited })
 	if s.history != nil {
 		t.KeepHistory(s.history.limit)
+		t.SetHistoryLimit(s.HistoryLimit())
 	}
 	s.restrictTo(own, privateEpoch)
 	t.restrictTo(others, privateEpoch)
@@ -119,7 +137,7 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 // restrictTo marks all keys outside own as foreign. Chunks from privateEpoch on are not shared with any snapshot or
 // earlier split.
 func (s *Store) restrictTo(own ring.Range, privateEpoch uint32) {
-	before, bytes := s.Len(), s.Bytes()
+	before, bytes, cold := s.Len(), s.Bytes(), s.ColdBytes()
 	for slot := range ring.Slots {
 		if page := s.slots[slot/slotsInPage]; page != nil && !own.Has(uint16(slot)) {
 			s.foreign.keys += int(page[slot%slotsInPage])
@@ -136,8 +154,12 @@ func (s *Store) restrictTo(own ring.Range, privateEpoch uint32) {
 	s.foreign.own, s.foreign.next = own, 0
 	exclusiveBytes := s.keepChunks(own, privateEpoch)
 	// Assume that the store's share of the shared bytes equals its share of the keys.
-	share := int64(float64(bytes) * float64(s.Len()) / float64(max(before, 1)))
-	s.foreign.bytes = max(0, s.arena.live+s.nodes.used-max(share, exclusiveBytes))
+	share := func(total int64) int64 { return int64(float64(total) * float64(s.Len()) / float64(max(before, 1))) }
+	s.foreign.bytes = max(0, s.arena.live+s.nodes.used-max(share(bytes), exclusiveBytes))
+	s.foreign.ownCold = share(cold)
+	if table := s.nodes.bytes() - s.nodes.used; s.tier != nil {
+		s.foreign.tableBytes = table - share(max(table-s.foreign.tableBytes, 0))
+	}
 	s.arena.groups = groupsOf(own)
 	s.arena.groups.resize(s.Len(), s.arena.live)
 	s.endPruning()
@@ -187,33 +209,24 @@ func (a *arena) clone() arena {
 	return c
 }
 
-func (x *nodeTable) clone() nodeTable {
-	c := *x
-	c.bodies, c.pages = slices.Clone(x.bodies), make([]*nodePage, len(x.pages))
+func (t *nodeTable) clone() nodeTable {
+	c := *t
+	c.bodies, c.pages = slices.Clone(t.bodies), make([]*nodePage, len(t.pages))
 	for i := range c.ids {
-		c.ids[i].vacant = slices.Clone(x.ids[i].vacant)
+		c.ids[i].vacant = slices.Clone(t.ids[i].vacant)
 	}
-	for i, p := range x.pages {
+	for i, p := range t.pages {
 		copied := *p
 		c.pages[i] = &copied
 	}
 	return c
 }
 
-func (m *idempotencyLog) clone() idempotencyLog {
-	c := *m
-	c.chunks, c.index = slices.Clone(m.chunks), maps.Clone(m.index)
+func (l *idempotencyLog) clone() idempotencyLog {
+	c := *l
+	c.chunks, c.index = slices.Clone(l.chunks), maps.Clone(l.index)
 	for i := range c.chunks {
 		c.chunks[i].buf = slices.Clip(c.chunks[i].buf) // the original appends into the spare capacity
 	}
 	return c
-}
-
-// copyFrom copies the entries of the given namespaces into empty metadata.
-func (a *metadata) copyFrom(from *metadata, namespaces ...Namespace) {
-	for _, ns := range namespaces {
-		for name, value := range from.namespaces[ns] {
-			a.put(ns, name, value)
-		}
-	}
 }

@@ -238,7 +238,7 @@ func TestSplitLargeStoreWithoutCopying(t *testing.T) {
 // addMembers sets a key to a tree-backed list of count+1 elements.
 func addMembers(s *Store, key []byte, from, count int) {
 	c := Collection{}
-	root := s.Tree(List, 0, tree.Root{})
+	root := s.Tree(nil, List, 0, tree.Root{})
 	for i := range count + 1 {
 		root.Append(fmt.Append(nil, "member-", from+i))
 	}

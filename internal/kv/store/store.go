@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
@@ -20,12 +19,14 @@ const (
 	SortedSet
 	Stream
 
-	kinds = iota
+	// NumKinds is the number of value types.
+	NumKinds = iota
 )
 
 // Item is the value and attributes of a key.
 type Item struct {
-	Kind Kind
+	Kind       Kind
+	coldLength uint32 // see IsCold
 	// Value aliases the store's memory. It is read-only and valid only while the lock is held.
 	Value []byte
 	// ExpireAt is the key's expiry time in Unix milliseconds; 0 means never.
@@ -41,12 +42,10 @@ func (i Item) Exists() bool { return i.Version != 0 }
 // millisecond of its expiry time.
 func (i Item) Expired(now int64) bool { return i.ExpireAt != 0 && now > i.ExpireAt }
 
-// Store is the data of one partition. Its methods do not take the embedded lock; callers must, as each method
-// documents. Create a Store with New.
+// Store is the data of one partition. Create one with New. It is not safe for concurrent use: state.Store adds the
+// lock that its methods refer to, and a store that is not shared needs none.
 type Store struct {
-	sync.RWMutex
-
-	// All fields are guarded by the lock. Read methods modify none of them.
+	// Methods that need only the read lock modify none of these fields.
 	index        index
 	arena        arena
 	compact      compaction
@@ -56,6 +55,7 @@ type Store struct {
 	idempotency  idempotencyLog
 	users        users
 	metadata     metadata
+	staged       stagedValues
 	nodes        nodeTable     // tree nodes of large collections
 	garbageTrees []garbageTree // trees of deleted collections, not yet freed
 	seed         uint64
@@ -63,18 +63,31 @@ type Store struct {
 	history      *history // nil if disabled
 	undo         *undoLog // nil outside Begin and Commit or Rollback
 	touched      *touched // nil unless enabled by TrackTouched
+	partial      *partial // nil unless the store was created by NewPartial
+
+	tier         *tier    // nil unless UseVolume was called
+	loads        *Loads   // nil outside an attempt
+	attempt      *attempt // nil outside BeginAttempt and EndAttempt
+	hand         Cursor   // see CollectUnused
+	isFrozenCopy bool     // see Freeze
+
 	// expiredKeys is the number of keys that have expired since startRevision, the revision at which the content was
 	// loaded into this store.
 	expiredKeys, startRevision uint64
-	commands                   uint64 // see CountCommand
+	commands                   uint64                 // see CountCommand
+	evictedKeys                [ring.Databases]uint64 // since startRevision
+	evictor                    *evictor               // nil without an eviction policy
+	lookups                    *lookupCounts          // see CountLookups
 	// pinned is the size of the freed chunks that an open snapshot may still reference.
 	pinned int64
 	// collections is the number of keys of each non-string kind.
-	collections [kinds]int
+	collections [NumKinds]int
 	databases   databases
 	slots       slotCounts
 	foreign     foreignKeys
 	splits      int      // see Split
+	incoming    incoming // see Absorb
+	isChildCopy bool
 	scratch     []byte   // for Put
 	buffers     [][]byte // pool for GetBuffer
 	short       []byte   // for appendShort
@@ -83,14 +96,19 @@ type Store struct {
 // New returns an empty store. The seed keys the hash function, so that clients who do not know it cannot craft
 // colliding keys. All replicas of a partition must use the same seed, because it determines the scan order.
 func New(seed uint64) *Store {
-	return &Store{index: newIndex(), expiry: newExpiry(), seed: seed, foreign: foreignKeys{own: ring.AllSlots}}
+	return &Store{index: newIndex(), expiry: newExpiry(), seed: seed, foreign: foreignKeys{own: ring.AllSlots}, lookups: new(lookupCounts)}
 }
 
-// Get returns a key's item, even if it has expired, and whether the key exists. The caller must hold the read lock.
+// Get returns a key's item, even if it has expired, and whether the key exists. If the value is cold, it misses or reads the disk; see
+// Loads and Head. The caller must hold the read lock.
 func (s *Store) Get(key []byte) (Item, bool) {
 	_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
 	if r == nil {
 		return Item{}, false
+	}
+	if r.isCold() {
+		it := s.coldItem(r)
+		return it, it.Exists()
 	}
 	return r.item(), true
 }
@@ -168,7 +186,15 @@ func (s *Store) amortizeCleanup(written int) {
 }
 
 // Clear removes all keys, but keeps the idempotency records, users and metadata. The caller must hold the write lock.
-func (s *Store) Clear() { s.clear(nil) }
+func (s *Store) Clear() {
+	if !s.HasStaged() {
+		s.clear(nil)
+		return
+	}
+	for number := range ring.Databases { // the staged values belong to the transaction that clears the store
+		s.ClearDatabase(number)
+	}
+}
 
 // clear implements Clear. anchor identifies the cleared database in the history; nil means all keys.
 func (s *Store) clear(anchor []byte) {
@@ -185,9 +211,10 @@ func (s *Store) clear(anchor []byte) {
 	s.index = newIndex()
 	s.index.epoch, s.index.snapshots = epoch, shared
 	s.index.segments[0].epoch = epoch
+	s.index.trackUses(s.TracksUses())
 	s.arena, s.compact, s.expiry = arena{}, compaction{}, newExpiry()
-	s.nodes, s.garbageTrees, s.collections, s.databases = nodeTable{}, nil, [kinds]int{}, databases{}
-	s.slots, s.foreign = slotCounts{}, foreignKeys{own: s.foreign.own}
+	s.nodes, s.garbageTrees, s.collections, s.databases = nodeTable{}, nil, [NumKinds]int{}, databases{}
+	s.slots, s.foreign, s.staged = slotCounts{}, foreignKeys{own: s.foreign.own}, nil
 }
 
 // Len returns the number of keys, including expired ones. The caller must hold the read lock.
@@ -199,14 +226,15 @@ func (s *Store) Bytes() int64 { return max(0, s.arena.live+s.nodes.used-s.foreig
 
 // ItemBytes returns the size of a key's record and index entry.
 func ItemBytes(key []byte, it Item) int {
-	return recordSize(len(key), len(it.Value), it.ExpireAt != 0) + 8
+	return recordSize(len(key), it.Len(), it.ExpireAt != 0) + 8
 }
 
 // MemoryBytes returns the total memory that the store uses: live and dead records, unused capacity, the index,
 // idempotency records, the history, and memory pinned by snapshots. The caller must hold the read lock.
 func (s *Store) MemoryBytes() int64 {
-	return max(0, s.arena.allocated+s.nodes.bytes()-s.foreign.bytes) + s.pinned + s.index.copied + s.index.bytes() + int64(cap(s.arena.chunks))*48 +
-		s.idempotency.memory() + s.history.memory() + int64(len(s.users.document)) + s.metadata.bytes + s.slots.memory()
+	return max(0, s.arena.allocated+s.nodes.bytes()-s.foreign.bytes-s.foreign.tableBytes) + s.pinned + s.index.copied + s.index.bytes() +
+		int64(cap(s.arena.chunks))*48 + s.idempotency.memory() + s.history.memory() + int64(len(s.users.document)) + s.metadata.bytes +
+		s.slots.memory() + s.evictor.memory(s.index.slots) + s.staged.memory() + s.incoming.memory() + s.usesMemory()
 }
 
 // Revision returns a counter that is incremented by every Set, every Delete of an existing key, and every Clear. The
@@ -214,27 +242,36 @@ func (s *Store) MemoryBytes() int64 {
 func (s *Store) Revision() uint64 { return s.revision }
 
 // Hash returns a hash of the replicated state: the revision, keys, values, expiry times, versions, tombstone summary,
-// idempotency records, users and metadata. It is equal for stores with the same state, however they reached it, and
+// idempotency records, users, metadata and the copy of a child. It is equal for stores with the same state, however they reached it, and
 // almost certainly differs otherwise. It reads the whole store. The caller must hold the read lock.
 func (s *Store) Hash() uint64 {
-	const keySeed, valueSeed = 0x72696e676b76, 0x6b76
-	sum := wyhash.Mix(s.revision^wyhash.K0, wyhash.K1) + s.idempotency.hash() + s.users.hash() + s.metadata.hash()
+	sum := wyhash.Mix(s.revision^wyhash.K0, wyhash.K1) + s.idempotency.hash() + s.users.hash() + s.MetadataHash()
 	for i, version := range s.tombstones {
 		sum += wyhash.Mix(version^wyhash.K2, uint64(i)^wyhash.K0)
 	}
+	stubs := stubOrder{}
 	for n := range s.index.segments {
 		for _, e := range s.index.segments[n].slots {
-			r := s.ownRecord(e)
-			if r == nil {
-				continue
+			if r := s.ownRecord(e); r != nil && r.isCold() {
+				stubs.add(e.location())
+			} else if r != nil {
+				sum += s.hashItem(r.key(), r.item())
 			}
-			it := r.item()
-			h := wyhash.Mix(wyhash.Sum64(r.key(), keySeed)^wyhash.K2, s.hashValue(it, valueSeed)^wyhash.K3)
-			h = wyhash.Mix(h^uint64(it.ExpireAt), it.Version^wyhash.K1)
-			sum += wyhash.Mix(h, wyhash.K3)
 		}
 	}
+	stubs.each(func(l location) bool {
+		r := s.arena.record(l)
+		sum += s.hashItem(r.key(), s.coldItem(r))
+		return true
+	})
 	return sum
+}
+
+func (s *Store) hashItem(key []byte, it Item) uint64 {
+	const keySeed, valueSeed = 0x72696e676b76, 0x6b76
+	h := wyhash.Mix(wyhash.Sum64(key, keySeed)^wyhash.K2, s.hashValue(it, valueSeed)^wyhash.K3)
+	h = wyhash.Mix(h^uint64(it.ExpireAt), it.Version^wyhash.K1)
+	return wyhash.Mix(h, wyhash.K3)
 }
 
 // hashValue hashes a value independently of how its elements are divided into nodes.
@@ -243,9 +280,10 @@ func (s *Store) hashValue(it Item, seed uint64) uint64 {
 		return wyhash.Sum64(it.Value, seed)
 	}
 	c := it.Collection()
-	h := wyhash.Mix(uint64(it.Kind)^wyhash.K0, uint64(c.TypeFlags)^wyhash.K1) ^ wyhash.Mix(uint64(c.NextExpiry)^wyhash.K2, uint64(len(c.roots()))^wyhash.K3)
+	h := wyhash.Mix(uint64(it.Kind)^wyhash.K0, uint64(c.TypeFlags)^wyhash.K1) ^
+		wyhash.Mix(uint64(c.NextExpiry)^wyhash.K2, uint64(len(c.roots()))^wyhash.K3)
 	for i, root := range c.roots() {
-		t := s.Tree(it.Kind, i, root)
+		t := s.Tree(nil, it.Kind, i, root)
 		t.Each(0, func(element []byte) bool {
 			h = wyhash.Mix(h^wyhash.K0, wyhash.Sum64(element, seed)^wyhash.K1)
 			return true
@@ -274,7 +312,7 @@ func (s *Store) find(key []byte, hash uint64) (n uint32, i int, r record) {
 }
 
 // set writes a record and returns it. keepTrees means that the value references the key's existing trees, which must
-// not be freed.
+// not be freed. It also accepts the stored kind and value of a stub.
 func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64, keepTrees bool) record {
 	if len(key) > maxKeyBytes || len(value) > maxValueBytes {
 		panic("store: a key or a value is too long")
@@ -298,11 +336,12 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		s.databases.recordSet(key, old, expireAt)
 	}
 	if kind != String || old != nil && old.kind() != String {
-		s.updateCollectionCounts(old, kind, keepTrees)
+		s.updateCollectionCounts(old, kind&^coldKind, keepTrees)
 	}
 
-	trees := Item{Kind: kind, Value: value}.hasTrees()
-	if old != nil && old.expires() == expires && old.size() == size && (!trees || old.hasTrees()) {
+	isStub := kind&coldKind != 0
+	trees := !isStub && Item{Kind: kind, Value: value}.hasTrees()
+	if old != nil && old.expires() == expires && old.size() == size && (!trees || old.hasTrees()) && !isStub && !old.isCold() {
 		if l := s.index.segments[n].slots[i].location(); !s.isPinned(l.chunk()) {
 			s.overwrite(l, old, key, value, kind, expireAt, version)
 			due := old.nextExpiry()
@@ -315,7 +354,7 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 	}
 
 	slot := ring.Slot(key)
-	l, r := s.arena.allocate(size, slot, trees, s.index.epoch)
+	l, r := s.allocate(size, slot, kind, trees)
 	r.put(key, value, kind, expireAt, version)
 	s.arena.addToTally(l, r)
 	due := r.nextExpiry()
@@ -324,7 +363,7 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		if !ring.HasDatabasePrefix(key) {
 			s.slots.add(slot, 1)
 		}
-		g := s.index.insert(e)
+		g := s.index.insert(e, s.useOfNewKey(key, hash, expireAt))
 		s.adjustSweepAfterMove(g)
 		s.lowerExpiryBounds(g, due)
 	} else {
@@ -336,6 +375,14 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 	}
 	s.amortizeCleanup(size)
 	return r
+}
+
+// allocate reserves space for a record whose stored kind is given; see arena.allocate.
+func (s *Store) allocate(size int, slot uint16, kind Kind, inspectOnSplit bool) (location, record) {
+	if kind&coldKind != 0 {
+		return s.arena.allocateIn(stubGroup, size, 0, ring.Slots-1, s.index.epoch)
+	}
+	return s.arena.allocate(size, slot, inspectOnSplit, s.index.epoch)
 }
 
 // overwrite writes a record over one of the same key and size.

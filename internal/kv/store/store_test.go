@@ -115,6 +115,7 @@ func TestSnapshotWithConcurrentWrites(t *testing.T) {
 		write(rng)
 	}
 	stop := make(chan struct{})
+	var mu sync.Mutex
 	var writers sync.WaitGroup
 	writers.Go(func() {
 		for {
@@ -123,23 +124,25 @@ func TestSnapshotWithConcurrentWrites(t *testing.T) {
 				return
 			default:
 			}
-			s.Lock()
+			mu.Lock()
 			for range 50 {
 				write(rng)
 			}
-			s.Unlock()
+			mu.Unlock()
 		}
 	})
 	for range 10 {
-		s.Lock()
+		mu.Lock()
 		want, revision := s.Hash(), s.Revision()
 		p := s.Snapshot()
-		s.Unlock()
+		mu.Unlock()
 		var b bytes.Buffer
 		_, err := p.WriteTo(&b)
 		require.NoError(t, err)
+		mu.Lock()
 		p.Release()
 		p.Release() // does nothing
+		mu.Unlock()
 		restored := mustRestore(t, b.Bytes())
 		require.Equal(t, revision, restored.Revision())
 		require.Equal(t, want, restored.Hash())
@@ -217,14 +220,14 @@ func TestHashCollisionsKeepDirectoryBounded(t *testing.T) {
 	// Entries of keys that share all 27 bits of the tag.
 	x := newIndex()
 	for i := range 5000 {
-		x.insert(makeEntry(1<<26|5, makeLocation(1, 8*i), false))
+		x.insert(makeEntry(1<<26|5, makeLocation(1, 8*i), false), 0)
 	}
 	require.Equal(t, 5000, x.count)
 	require.LessOrEqual(t, len(x.directory), 1024)
 	// Entries of keys that share the first 15 bits.
 	x = newIndex()
 	for i := range 5000 {
-		x.insert(makeEntry(uint32(i), makeLocation(1, 0), false))
+		x.insert(makeEntry(uint32(i), makeLocation(1, 0), false), 0)
 	}
 	require.LessOrEqual(t, len(x.directory), 32*len(x.segments))
 	require.Less(t, x.bytes(), int64(2<<20))
@@ -280,12 +283,12 @@ func TestRestoreRejectsCorruption(t *testing.T) {
 		require.Equal(t, hash, target.Hash(), "%s: a failed restore must leave the store unchanged", what)
 	}
 	for n := range good {
-		check(good[:n], fmt.Sprintf("cut at %d", n))
+		check(good[:n], fmt.Sprintf("truncated at %d", n))
 		flipped := bytes.Clone(good)
 		flipped[n] ^= 0x10
 		check(flipped, fmt.Sprintf("flipped at %d", n))
 	}
-	check(append(bytes.Clone(good), 0), "one byte more")
+	check(append(bytes.Clone(good), 0), "trailing byte")
 
 	// Invalid content with a valid checksum.
 	seal := func(b []byte) []byte {
@@ -301,7 +304,7 @@ func TestRestoreRejectsCorruption(t *testing.T) {
 		"negative expiry":   func(b []byte) { binary.LittleEndian.PutUint64(b[56:], 1<<63) },
 		"too many keys":     func(b []byte) { binary.LittleEndian.PutUint64(b[32:], 1<<62) },
 		"the same key":      func(b []byte) { copy(b[40+50:], b[40:90]) },
-		"an unknown format": func(b []byte) { b[8] = snapshotFormat + 1 },
+		"an unknown format": func(b []byte) { b[8] = latestFormat + 1 },
 		"too many answers":  func(b []byte) { binary.LittleEndian.PutUint64(b[recordOffset-8:], 1<<62) },
 		"an answer expired": func(b []byte) { binary.LittleEndian.PutUint64(b[recordOffset+32:], 1<<63) },
 		"huge answer":       func(b []byte) { binary.LittleEndian.PutUint32(b[recordOffset+40:], 1<<32-1) },

@@ -10,8 +10,8 @@ const tombstoneBuckets = 512
 // because replicas use it to decide whether a transaction commits.
 type tombstoneSummary [tombstoneBuckets]uint64
 
-func (g *tombstoneSummary) add(hash, version uint64) {
-	b := &g[hash%tombstoneBuckets]
+func (ts *tombstoneSummary) add(hash, version uint64) {
+	b := &ts[hash%tombstoneBuckets]
 	*b = max(*b, version)
 }
 

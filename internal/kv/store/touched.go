@@ -52,8 +52,11 @@ func (s *Store) touch(kind ChangeKind, key []byte) {
 		t.keys[i].Kind = kind
 		return
 	}
-	it, existed := s.Get(key)
-	k := Touched{Key: slices.Clone(key), Existed: existed, Expires: it.ExpireAt, Length: len(it.Value), Kind: kind}
+	it, existed := s.Head(key)
+	if it.IsCold() && it.Kind == Stream && s.loads != nil && kind == ChangeSet {
+		it, _ = s.Get(key)
+	}
+	k := Touched{Key: slices.Clone(key), Existed: existed, Expires: it.ExpireAt, Length: it.Len(), Kind: kind}
 	if it.Kind == Stream {
 		k.Stream = slices.Clone(it.Value)
 	}

@@ -4,6 +4,8 @@ package store
 type Usage struct {
 	// Data is about the size of a snapshot, and almost the same on all replicas with the same content.
 	Data int64
+	// Cold is the size of the data in value files, which Data excludes.
+	Cold int64
 	// Live is the memory that the content needs, including the index and the history.
 	Live int64
 	// Garbage is the memory of dead records, and the memory that only snapshots use.
@@ -11,7 +13,8 @@ type Usage struct {
 	// NextShrink is a lower bound, in Unix milliseconds, on when Live next shrinks without a write, because a key
 	// expires or a deleted collection is freed. It is math.MaxInt64 for never. Only calls to Expired raise the bound.
 	NextShrink int64
-	// Estimated is set after a split, while Data and Live are only this store's presumed share of what both halves hold.
+	// Estimated is set after a split, while Data and Live are only this store's presumed share of what both halves hold,
+	// and while PackNodes is about to lower Live.
 	Estimated bool
 	// Frozen is set while a snapshot is open. Until it is released, most garbage cannot be freed.
 	Frozen bool
@@ -24,13 +27,18 @@ type Usage struct {
 // Usage returns the store's memory usage. The caller must hold the read lock.
 func (s *Store) Usage() Usage {
 	u := Usage{
-		Data:        s.Bytes() + 8*int64(s.Len()) + s.metadata.bytes,
+		Data:        s.Bytes() + 8*int64(s.Len()) + s.metadata.bytes + s.incoming.data(),
 		Garbage:     s.arena.used - s.arena.live + s.pinned + s.index.copied,
 		NextShrink:  s.expiry.earliest,
-		Estimated:   s.foreign.keys > 0 || s.foreign.bytes > 0,
+		Estimated:   s.foreign.remain() || s.ShouldPackNodes(),
 		Frozen:      s.index.snapshots > 0,
 		Compactable: s.compact.victim != 0 || s.hasGarbage(),
 		Divisor:     s.divisor,
+	}
+	if s.tier != nil {
+		if u.Cold = s.ColdBytes(); s.incoming.store != nil {
+			u.Cold += s.incoming.store.ColdBytes()
+		}
 	}
 	u.Live = max(0, s.MemoryBytes()-u.Garbage)
 	if s.foreign.keys > 0 { // both halves of a split have the whole index until they are pruned

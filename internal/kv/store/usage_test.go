@@ -2,6 +2,7 @@ package store
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,5 +40,24 @@ func TestWritesKeepGarbageWithinItsLimit(t *testing.T) {
 		s.Set(benchKey(nil, random.IntN(keys)), make([]byte, 900+random.IntN(200)), 0)
 		u := s.Usage()
 		require.Less(t, u.Garbage, u.Live/(divisor/2))
+	}
+}
+
+func TestMediumValuesFillTheirChunks(t *testing.T) {
+	for _, size := range []int{9000, 17_000, 22_000, 33_000, 44_000} {
+		const total = 32 << 20
+		s := filledStore(total/size, size)
+		require.Less(t, s.Usage().Live, int64(total*100/88), "values of %d bytes", size)
+	}
+}
+
+// Memory that the allocator adds but the store does not count would drive a full node into continuous garbage collection.
+func TestChunksAreCountedAsAllocated(t *testing.T) {
+	for _, size := range []int{100, 4200, 7000, 9000, 15_000, 17_000, 29_000, 33_000, 70_000} {
+		s, allocated := filledStore(4<<20/size, size), 0
+		for _, c := range s.arena.chunks {
+			allocated += cap(slices.Grow([]byte(nil), cap(c.data)))
+		}
+		require.EqualValues(t, allocated, s.arena.allocated, "values of %d bytes", size)
 	}
 }

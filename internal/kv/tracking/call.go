@@ -15,6 +15,7 @@ type Call struct {
 	changes    []trackedKey // keys that it may change
 	clears     bool         // it deletes all keys
 	writes     bool
+	moved      bool        // see KeysMoved
 	undeclared *undeclared // nil if it reads only declared keys
 
 	mu   sync.Mutex
@@ -93,13 +94,17 @@ func (call *Call) Change(keys [][]byte) {
 // Clear records that the command deletes all keys. As with Change, the invalidation directly follows the reply.
 func (call *Call) Clear() { call.clears = true }
 
+// KeysMoved records that the command ran under other stored names than the registered ones, because the database layout has changed.
+// The client must not cache what it read.
+func (call *Call) KeysMoved() { call.moved = true }
+
 // matchesPrefix reports whether a stored key matches one of the prefixes of a client in broadcast mode.
 func (c *Client) matchesPrefix(stored []byte) bool {
 	key := userKey(string(stored))
 	return slices.ContainsFunc(c.prefixes, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// Executed implements command.Witness.
+// Executed implements command.Observer.
 func (call *Call) Executed(partition uint32, at command.Revisions) {
 	call.mu.Lock()
 	defer call.mu.Unlock()
@@ -110,6 +115,9 @@ func (call *Call) Executed(partition uint32, at command.Revisions) {
 		call.seen = append(call.seen, s)
 	}
 }
+
+// NeedsOwnRevisions implements command.TxnObserver. A NOLOOP client is not told of the changes within its revisions.
+func (call *Call) NeedsOwnRevisions() bool { return call.writes }
 
 // at returns the revisions that the call observed in a partition, or zeros if they are unknown.
 func (call *Call) at(partition uint32) command.Revisions {
@@ -145,7 +153,7 @@ func (call *Call) End(failed bool) {
 	}
 	for _, read := range call.reads {
 		key := read.key
-		moved := t.partitionOf([]byte(key)) != read.partition
+		moved := call.moved || t.partitionOf([]byte(key)) != read.partition
 		if moved && !failed {
 			c.Invalidate([]string{userKey(key)}) // the key moved to another partition in a split
 		}

@@ -57,6 +57,11 @@ func (t *Tracker) run(p *partition) {
 func (t *Tracker) nextRequest(p *partition) (r operations.ChangesRequest, needed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if d := t.source.SlotMap(); d != nil && d.IsMerged(p.number) {
+		t.invalidateAll(p, unknown) // its keys now change in the parent
+		delete(t.partitions, p.number)
+		return r, false
+	}
 	now := t.now()
 	if len(p.keys) > 0 || len(t.prefixes) > 0 {
 		p.lastUsed = now

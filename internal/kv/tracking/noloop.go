@@ -61,9 +61,9 @@ func (c *Client) endWrite(calls []partitionRevisions) {
 
 // flushPending sends the postponed invalidations for changes that other clients made.
 func (c *Client) flushPending() {
-	open := c.own.pending
+	pending := c.own.pending
 	c.own.pending = nil
-	for _, change := range open {
+	for _, change := range pending {
 		if !c.own.has(change.partition, change.revision) {
 			c.Invalidate([]string{userKey(change.key)})
 		}
@@ -72,7 +72,7 @@ func (c *Client) flushPending() {
 
 // flushOverdue sends the postponed invalidations if a slow write has delayed them for too long.
 func (c *Client) flushOverdue(now time.Duration) {
-	if open := c.own.pending; len(open) > 0 && now-open[0].received > syncTimeout/2 {
+	if pending := c.own.pending; len(pending) > 0 && now-pending[0].received > syncTimeout/2 {
 		c.flushPending()
 	}
 }

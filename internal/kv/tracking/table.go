@@ -140,17 +140,32 @@ func (t *Tracker) notifyPrefixes(p *partition, changes []store.Change) {
 			revisions[string(key)] = changes[i].Revision
 		}
 		for _, c := range clients {
-			told := keys
+			notified := keys
 			if since := c.since[p.number]; c.NoLoop || since >= changes[0].Revision {
-				told = slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+				notified = slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
 					return revisions[key] <= since || c.isOwn(p, key, revisions[key])
 				})
 			}
-			if len(told) > 0 {
-				c.Invalidate(told)
+			if notified = c.visible(notified, changes); len(notified) > 0 {
+				c.Invalidate(notified)
 			}
 		}
 	}
+}
+
+// visible returns the names that the client may see in one of the databases where they changed. It does not modify names.
+func (c *Client) visible(names []string, changes []store.Change) []string {
+	isHidden := func(change store.Change) bool { return !c.MaySee(ring.ParseStoredKey(change.Key)) }
+	if len(names) == 0 || c.MaySee == nil || !slices.ContainsFunc(changes, isHidden) {
+		return names
+	}
+	shown := map[string]bool{}
+	for _, change := range changes {
+		if change.Kind != store.ChangeClear && !isHidden(change) {
+			shown[userKey(string(change.Key))] = true
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !shown[name] })
 }
 
 // applyChanges processes the changes in a poll reply.

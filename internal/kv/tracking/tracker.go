@@ -15,8 +15,8 @@ import (
 type Source interface {
 	// Submit executes calls; see resp.Backend.
 	Submit(calls []*command.Call)
-	// Division returns the assignment of slots to partitions, or nil before the node has joined a cluster.
-	Division() *ring.SlotMap
+	// SlotMap returns the assignment of slots to partitions, or nil before the node has joined a cluster.
+	SlotMap() *ring.SlotMap
 	// Reached returns a lower bound on a partition's revision, or 0 if none is known.
 	Reached(partition uint32) uint64
 }
@@ -37,9 +37,9 @@ type Tracker struct {
 	needsSweep bool
 	sweptAt    time.Duration
 	checking   bool // checkLoop is running
-	division   *ring.SlotMap
-	owners     *[ring.Slots]uint16 // partition of each slot in division
-	followed   int                 // number of partitions at the last check
+	slotMap    *ring.SlotMap
+	owners     *[ring.Slots]uint16 // partition of each slot in slotMap
+	followed   int                 // at the last check: a number that every split or merge increases
 }
 
 // New returns a Tracker, which is idle while it has no clients.
@@ -60,6 +60,8 @@ type Options struct {
 	// Invalidate tells the client to drop keys from its cache, or all keys if keys is nil. It may be called on any
 	// goroutine and must not block.
 	Invalidate func(keys []string)
+	// MaySee, if set, reports whether a client in broadcast mode may learn the name of a key. The rules for Invalidate apply.
+	MaySee func(database int, key []byte) bool
 }
 
 // Client is a connection with tracking enabled.
@@ -107,7 +109,7 @@ func (c *Client) Listen(prefixes []string) {
 		return
 	}
 	// For partitions that did not reply, the client may also be notified of earlier changes.
-	if d := t.source.Division(); d != nil {
+	if d := t.source.SlotMap(); d != nil {
 		for _, p := range d.InOrder() {
 			t.followFrom(p, now.at(p).After)
 		}
@@ -240,20 +242,20 @@ func (t *Tracker) sweep() {
 }
 
 func (t *Tracker) partitionOf(key []byte) uint32 {
-	d := t.source.Division()
+	d := t.source.SlotMap()
 	if d == nil {
 		return 0
 	}
-	if t.division != d {
-		t.division, t.owners = d, ring.Owners(d.Ranges)
+	if t.slotMap != d {
+		t.slotMap, t.owners = d, ring.Owners(d.Ranges)
 	}
 	return uint32(t.owners[ring.Slot(key)])
 }
 
-// checkSplits flushes all caches after a split, because some cached keys now change in another partition.
+// checkSplits flushes all caches after a split or merge, because some cached keys now change in another partition.
 func (t *Tracker) checkSplits(now time.Duration) {
-	d := t.source.Division()
-	if d == nil || d.Partitions() == t.followed {
+	d := t.source.SlotMap()
+	if d == nil || d.Partitions()+2*d.Merges() == t.followed {
 		return
 	}
 	if t.followed != 0 {
@@ -261,7 +263,7 @@ func (t *Tracker) checkSplits(now time.Duration) {
 			c.requestFlush(now)
 		}
 	}
-	t.followed = d.Partitions()
+	t.followed = d.Partitions() + 2*d.Merges()
 	if len(t.prefixes) > 0 {
 		for _, p := range d.InOrder() {
 			t.followFrom(p, 0)

@@ -46,28 +46,28 @@ func newFakeCluster(seed uint64) *fakeCluster {
 }
 
 // sleep sleeps for a random duration below limit.
-func (w *fakeCluster) sleep(limit time.Duration) {
-	w.mu.Lock()
-	d := time.Duration(w.random.Int64N(int64(limit)))
-	w.mu.Unlock()
+func (f *fakeCluster) sleep(limit time.Duration) {
+	f.mu.Lock()
+	d := time.Duration(f.random.Int64N(int64(limit)))
+	f.mu.Unlock()
 	time.Sleep(d)
 }
 
 // chance returns false once in n calls on average.
-func (w *fakeCluster) chance(n int) bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.random.IntN(n) > 0
+func (f *fakeCluster) chance(n int) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.random.IntN(n) > 0
 }
 
-func (w *fakeCluster) Division() *ring.SlotMap {
-	if w.split.Load() {
-		return twoPartitionDivision
+func (f *fakeCluster) SlotMap() *ring.SlotMap {
+	if f.split.Load() {
+		return twoPartitionSlotMap
 	}
-	return onePartitionDivision
+	return onePartitionSlotMap
 }
 
-var onePartitionDivision, twoPartitionDivision = ring.NewSlotMap(1, nil), ring.NewSlotMap(2, nil)
+var onePartitionSlotMap, twoPartitionSlotMap = ring.NewSlotMap(1, nil), ring.NewSlotMap(2, nil)
 
 // unchanged returns the revisions of a read.
 func unchanged(revision uint64) command.Revisions {
@@ -75,46 +75,46 @@ func unchanged(revision uint64) command.Revisions {
 }
 
 // Reached implements tracking.Source like a node whose replica lags or is missing.
-func (w *fakeCluster) Reached(uint32) uint64 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.random.IntN(2) == 0 {
+func (f *fakeCluster) Reached(uint32) uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.random.IntN(2) == 0 {
 		return 0
 	}
-	return w.context.Store.Revision() - uint64(w.random.Int64N(int64(min(w.context.Store.Revision(), 5))+1))
+	return f.context.Store.Revision() - uint64(f.random.Int64N(int64(min(f.context.Store.Revision(), 5))+1))
 }
 
 // Submit implements tracking.Source for the tracker's own requests.
-func (w *fakeCluster) Submit(calls []*command.Call) {
+func (f *fakeCluster) Submit(calls []*command.Call) {
 	for _, c := range calls {
 		go func() {
-			w.sleep(3 * time.Millisecond)
-			w.answer(c)
-			w.sleep(20 * time.Millisecond)
+			f.sleep(3 * time.Millisecond)
+			f.answer(c)
+			f.sleep(20 * time.Millisecond)
 			c.Finish()
 		}()
 	}
 }
 
-func (w *fakeCluster) answer(c *command.Call) {
+func (f *fakeCluster) answer(c *command.Call) {
 	if c.Spec.Wait == nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		c.Run(w.context)
-		c.Observer.Executed(0, unchanged(w.context.Store.Revision()))
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		c.Run(f.context)
+		c.Observer.Executed(0, unchanged(f.context.Store.Revision()))
 		return
 	}
 	for end := time.Now().Add(c.Spec.Wait(c.Args)); ; {
-		w.mu.Lock()
-		changed := w.changed
-		if w.unreachable {
-			w.mu.Unlock()
+		f.mu.Lock()
+		changed := f.changed
+		if f.unreachable {
+			f.mu.Unlock()
 			time.Sleep(time.Until(c.Deadline))
-			c.Out.Error(command.ClusterDown + " nobody leads")
+			c.Out.Error(command.ClusterDown + " no leader")
 			return
 		}
-		c.Run(w.context)
-		w.mu.Unlock()
+		c.Run(f.context)
+		f.mu.Unlock()
 		if !time.Now().Before(end) {
 			return
 		}
@@ -128,15 +128,15 @@ func (w *fakeCluster) answer(c *command.Call) {
 	}
 }
 
-func (w *fakeCluster) write(t *testing.T, key string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.values[key]++
-	w.context.Store.BeginChanges()
-	catalogtest.Run(t, w.context, "SET", key, fmt.Sprint(w.values[key]))
-	w.acked[key] = append(w.acked[key], ack{w.values[key], time.Now()})
-	close(w.changed)
-	w.changed = make(chan struct{})
+func (f *fakeCluster) write(t *testing.T, key string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.values[key]++
+	f.context.Store.BeginChanges()
+	catalogtest.Run(t, f.context, "SET", key, fmt.Sprint(f.values[key]))
+	f.acked[key] = append(f.acked[key], ack{f.values[key], time.Now()})
+	close(f.changed)
+	f.changed = make(chan struct{})
 }
 
 // cache is a client-side cache that obeys invalidations.
@@ -334,7 +334,7 @@ func TestRemovedClientGetsNoInvalidations(t *testing.T) {
 
 // A key that moves in a split must be invalidated, because its old partition no longer reports its changes.
 func TestKeyReadDuringSplitIsInvalidated(t *testing.T) {
-	owners := ring.Owners(twoPartitionDivision.Ranges)
+	owners := ring.Owners(twoPartitionSlotMap.Ranges)
 	withCache(t, tracking.Options{}, func(w *fakeCluster, _ *tracking.Tracker, c *cache) {
 		for i := range 20 {
 			key := fmt.Sprint(i)
@@ -354,9 +354,9 @@ func TestEvictedKeysAreInvalidated(t *testing.T) {
 		for i := range 100 {
 			c.read(fmt.Sprint(i))
 		}
-		told := c.invalidations
+		notified := c.invalidations
 		tracker.SetMaxKeys(10)
-		require.Equal(t, 90, c.invalidations-told)
+		require.Equal(t, 90, c.invalidations-notified)
 		require.Len(t, c.values, 10)
 		require.Equal(t, 10, tracker.Counts().Keys)
 	})

@@ -104,16 +104,16 @@ func (call *Call) endUndeclared(failed bool) {
 
 // rememberLate remembers a key after it was read, or invalidates it if it may have changed since.
 func (call *Call) rememberLate(key string) {
-	c, t, began := call.client, call.client.tracker, call.undeclared.start
+	c, t, startedAt := call.client, call.client.tracker, call.undeclared.start
 	number := t.partitionOf([]byte(key))
 	revision := call.at(number).Seen // 0 if unknown, so that every change counts as later
 	p := t.partitions[number]
 	if p == nil {
 		p = t.followFrom(number, revision)
-		p.syncedAt = began
+		p.syncedAt = startedAt
 	}
 	changed := p.recent.revisions[maphash.String(recentSeed, key)]
-	if p.started && revision < max(p.startRevision, p.recent.after) || p.flushedAt > began {
+	if p.started && revision < max(p.startRevision, p.recent.after) || p.flushedAt > startedAt {
 		changed = unknown
 	}
 	readers, n := p.reader(key, c)

@@ -15,7 +15,7 @@ import (
 // onePartition is a source whose changes the test feeds to the tracker itself.
 type onePartition struct{ Source }
 
-func (onePartition) Division() *ring.SlotMap { return nil }
+func (onePartition) SlotMap() *ring.SlotMap { return nil }
 
 func TestUndeclaredKeysAreInvalidatedWhenTheyChange(t *testing.T) {
 	many := make([]string, maxRecentChanges+1)
@@ -27,10 +27,10 @@ func TestUndeclaredKeysAreInvalidatedWhenTheyChange(t *testing.T) {
 		unknown        bool
 		atReply        []string
 	}{
-		"changed later":              {before: []string{"k"}, during: []string{"other"}},
-		"changed before the reply":   {during: []string{"k", "other"}, atReply: []string{"k"}},
-		"too many changes to recall": {during: append([]string{"k"}, many...), atReply: []string{"k"}},
-		"keys not reported":          {unknown: true, atReply: []string{"everything"}},
+		"changed later":             {before: []string{"k"}, during: []string{"other"}},
+		"changed before the reply":  {during: []string{"k", "other"}, atReply: []string{"k"}},
+		"change history overflowed": {during: append([]string{"k"}, many...), atReply: []string{"k"}},
+		"keys not reported":         {unknown: true, atReply: []string{"everything"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			tracker := New(onePartition{})

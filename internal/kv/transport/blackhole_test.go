@@ -22,11 +22,11 @@ type blackholeDialer struct {
 
 func newBlackholeDialer() *blackholeDialer { return &blackholeDialer{conns: map[*blackholeConn]bool{}} }
 
-func (c *blackholeDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	c.mu.Lock()
-	c.attempts++
-	err := c.dialing
-	c.mu.Unlock()
+func (d *blackholeDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	d.mu.Lock()
+	d.attempts++
+	err := d.dialing
+	d.mu.Unlock()
 	if err != nil {
 		return nil, err
 	}
@@ -34,34 +34,34 @@ func (c *blackholeDialer) dial(ctx context.Context, network, address string) (ne
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	cut := &blackholeConn{Conn: conn, cutter: c}
-	c.conns[cut] = true
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	cut := &blackholeConn{Conn: conn, cutter: d}
+	d.conns[cut] = true
 	return cut, nil
 }
 
 // setDrop enables or disables dropping in each direction, for current and future connections.
-func (c *blackholeDialer) setDrop(sending, receiving bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.dropSend, c.dropReceive = sending, receiving
+func (d *blackholeDialer) setDrop(sending, receiving bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.dropSend, d.dropReceive = sending, receiving
 }
 
 // refuseDials makes dialing fail with err, or work again with nil.
-func (c *blackholeDialer) refuseDials(err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.dialing = err
+func (d *blackholeDialer) refuseDials(err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.dialing = err
 }
 
 // closeAll breaks all connections.
-func (c *blackholeDialer) closeAll() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for conn := range c.conns {
+func (d *blackholeDialer) closeAll() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for conn := range d.conns {
 		conn.Close()
-		delete(c.conns, conn)
+		delete(d.conns, conn)
 	}
 }
 

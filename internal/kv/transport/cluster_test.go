@@ -20,6 +20,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/pki"
+	"github.com/ringkv/ringkv/test/ports"
 )
 
 const testCluster = "0123456789abcdef"
@@ -76,9 +77,17 @@ func newTestNode(t *testing.T, i int, change ...func(*Config)) *testNode {
 	for _, f := range change {
 		f(&n.config)
 	}
-	n.start("127.0.0.1:0")
+	n.start(reserveAddress(t))
 	t.Cleanup(n.close)
 	return n
+}
+
+// reserveAddress returns an address that no other test gets while a node restarts.
+func reserveAddress(t *testing.T) string {
+	reserved, err := ports.Reserve()
+	require.NoError(t, err)
+	t.Cleanup(reserved.Release)
+	return reserved.Address
 }
 
 func (n *testNode) start(address string) {
@@ -148,7 +157,7 @@ func (n *testNode) waitFor(what string, condition func() bool) {
 		select {
 		case <-changed:
 		case <-deadline:
-			n.t.Fatalf("waited too long for %s", what)
+			n.t.Fatalf("timed out waiting for %s", what)
 		}
 	}
 }

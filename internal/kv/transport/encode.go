@@ -59,8 +59,8 @@ func EncodeLeaderships(leaderships []cluster.Leadership) [][]byte {
 }
 
 // append encodes a record into the queue, or drops it if encoding fails.
-func (l *sendQueue) append(size, items int, encode func([]byte) ([]byte, error)) {
-	f := l.frameFor(size)
+func (q *sendQueue) append(size, items int, encode func([]byte) ([]byte, error)) {
+	f := q.frameFor(size)
 	before := len(f.buf)
 	buf, err := encode(f.buf)
 	if err != nil {
@@ -68,17 +68,17 @@ func (l *sendQueue) append(size, items int, encode func([]byte) ([]byte, error))
 		return
 	}
 	f.buf = buf
-	l.add(f, before, items)
+	q.add(f, before, items)
 }
 
 // sealed removes all frames from the queue and returns them ready to send.
-func (l *sendQueue) sealed() [][]byte {
+func (q *sendQueue) sealed() [][]byte {
 	var out [][]byte
-	for _, f := range l.frames {
+	for _, f := range q.frames {
 		sealFrame(f.buf, f.typ, f.records)
 		out = append(out, f.buf)
 	}
-	l.frames = nil
+	q.frames = nil
 	return out
 }
 
@@ -87,7 +87,7 @@ func Deliver(h Handler, from cluster.NodeID, sealed []byte) error {
 	if len(sealed) < frameHeaderBytes {
 		return malformed("frame of %d bytes", len(sealed))
 	}
-	f, payload, err := newFrameReader(bufio.NewReader(bytes.NewReader(sealed))).next()
+	f, payload, err := newFrameReader(bufio.NewReaderSize(bytes.NewReader(sealed), frameHeaderBytes)).next()
 	if err != nil {
 		return err
 	}

@@ -8,14 +8,15 @@ import (
 
 // A forwarded command is one record. Fields in brackets are present only if their flag is set.
 //
-//	+-----+-----------+-------+-------+-----------+--------+----------------+---------+---------+-----------------------+
-//	| id  | partition | flags | proto | timeoutMs | [term] | [again, ageMs] | [limit] | count   | count x argument      |
-//	+-----+-----------+-------+-------+-----------+--------+----------------+---------+---------+-----------------------+
-//	  u64   uvarint     u8      u8      uvarint     uvarint  u64, uvarint     uvarint   uvarint   uvarint length, bytes
+//	+-----+-----------+-------+-------+-----------+--------+----------------+---------+----------+---------+-----------------------+
+//	| id  | partition | flags | proto | timeoutMs | [term] | [again, ageMs] | [limit] | [layout] | count   | count x argument      |
+//	+-----+-----------+-------+-------+-----------+--------+----------------+---------+----------+---------+-----------------------+
+//	  u64   uvarint     u8      u8      uvarint     uvarint  u64, uvarint     uvarint   uvarint    uvarint   uvarint length, bytes
 //
 //	flags  bit 0 write, bit 1 any replica may respond, bit 2 no earlier write to the partition is in flight,
 //	       bit 3 the reply must include revisions, bit 4 term, bit 5 again and ageMs, bit 6 limit, bit 7 pipelined write
-//	proto  low four bits: the RESP version of the reply; high four bits: the partition's splits that the sender knows of
+//	proto  bits 0-1 the RESP version of the reply, bit 2 layout, bit 3 no touch, bits 4-7 the partition's splits that the sender knows of
+//	layout the changes of the database layout that the sender knows of
 //	count  at least 1
 //
 // The reply:
@@ -41,7 +42,9 @@ const (
 	statusRevisions = 1 << 7
 	statusReadSet   = 1 << 6
 
-	protoBits = 4 // a partition is split at most 14 times
+	protoLayout  = 1 << 2 // the number of layout changes follows the limit
+	protoNoTouch = 1 << 3 // in the byte of the protocol version
+	protoBits    = 4      // a partition is split at most 14 times
 
 	minRequestRecord = 13
 	minReplyRecord   = 11
@@ -54,7 +57,7 @@ const (
 
 // requestSize returns an upper bound on the encoded size of r.
 func requestSize(r *ForwardRequest) int {
-	n := 75
+	n := 80
 	for _, a := range r.Args {
 		n += 10 + len(a)
 	}
@@ -89,7 +92,14 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	if r.ReplyLimit != 0 {
 		flags |= flagLimit
 	}
-	dst = append(dst, flags, r.Proto|uint8(r.Splits)<<protoBits)
+	proto := r.Proto | uint8(r.Splits)<<protoBits
+	if r.NoTouch {
+		proto |= protoNoTouch
+	}
+	if r.LayoutChanges != 0 {
+		proto |= protoLayout
+	}
+	dst = append(dst, flags, proto)
 	dst = binary.AppendUvarint(dst, uint64(r.TimeoutMs))
 	if r.Term != 0 {
 		dst = binary.AppendUvarint(dst, r.Term)
@@ -99,6 +109,9 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	}
 	if r.ReplyLimit != 0 {
 		dst = binary.AppendUvarint(dst, uint64(r.ReplyLimit))
+	}
+	if r.LayoutChanges != 0 {
+		dst = binary.AppendUvarint(dst, uint64(r.LayoutChanges))
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(r.Args)))
 	for _, a := range r.Args {
@@ -124,7 +137,7 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 		r.Write, r.ReadAny, r.First, r.Revisions = flags&flagWrite != 0, flags&flagReadAny != 0, flags&flagFirst != 0, flags&flagRevisions != 0
 		r.Ordered = flags&flagOrdered != 0
 		proto := c.u8()
-		r.Proto, r.Splits = proto&(1<<protoBits-1), int(proto>>protoBits)
+		r.Proto, r.NoTouch, r.Splits = proto&(protoLayout-1), proto&protoNoTouch != 0, int(proto>>protoBits)
 		r.TimeoutMs = c.uvarint32()
 		if flags&flagTerm != 0 {
 			r.Term = c.uvarint()
@@ -134,6 +147,9 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 		}
 		if flags&flagLimit != 0 {
 			r.ReplyLimit = c.uvarint32()
+		}
+		if proto&protoLayout != 0 {
+			r.LayoutChanges = c.uvarint32()
 		}
 		n := c.uvarint()
 		if c.bad || r.Ordered && !r.Write || n == 0 || n > uint64(len(c.b)) || n > uint64(left) {

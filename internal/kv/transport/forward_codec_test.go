@@ -15,7 +15,9 @@ func TestRequestRoundTrip(t *testing.T) {
 			ID: rapid.Uint64().Draw(t, "id"), Partition: rapid.Uint32().Draw(t, "partition"),
 			Write: rapid.Bool().Draw(t, "write"), ReadAny: rapid.Bool().Draw(t, "readAny"),
 			Revisions: rapid.Bool().Draw(t, "revisions"),
-			First:     rapid.Bool().Draw(t, "first"), Proto: rapid.ByteRange(0, 15).Draw(t, "proto"), Splits: rapid.IntRange(0, 14).Draw(t, "splits"), TimeoutMs: rapid.Uint32().Draw(t, "timeout"),
+			First:     rapid.Bool().Draw(t, "first"), Proto: rapid.ByteRange(0, 3).Draw(t, "proto"),
+			NoTouch: rapid.Bool().Draw(t, "noTouch"), LayoutChanges: rapid.Uint32().Draw(t, "layoutChanges"),
+			Splits: rapid.IntRange(0, 14).Draw(t, "splits"), TimeoutMs: rapid.Uint32().Draw(t, "timeout"),
 			Args: rapid.SliceOfN(rapid.SliceOfN(rapid.Byte(), 0, 200), 1, 20).Draw(t, "args"),
 			Term: rapid.Uint64().Draw(t, "term"), RetryOf: rapid.Uint64().Draw(t, "again"),
 		}

@@ -1,10 +1,6 @@
 package transport
 
 import (
-	"flag"
-	"math/rand/v2"
-	"os"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -12,24 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/seeds"
 )
-
-var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0 draws one (also RINGKV_SEED)")
-
-// random returns a random source and logs its seed.
-func random(t *testing.T) *rand.Rand {
-	seed := *seedFlag
-	if s := os.Getenv("RINGKV_SEED"); seed == 0 && s != "" {
-		var err error
-		seed, err = strconv.ParseUint(s, 10, 64)
-		require.NoError(t, err)
-	}
-	if seed == 0 {
-		seed = rand.Uint64()
-	}
-	t.Logf("run again with -seed %d", seed)
-	return rand.New(rand.NewPCG(seed, 0))
-}
 
 // requestTracker tracks in-flight forwarded requests, as a node does.
 type requestTracker struct {
@@ -39,32 +20,32 @@ type requestTracker struct {
 	answered, lost, unsent int
 }
 
-func (l *requestTracker) add(id uint64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.open[id] = true
+func (r *requestTracker) add(id uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.open[id] = true
 }
 
-func (l *requestTracker) resolve(id uint64, count *int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.open[id] {
-		delete(l.open, id)
+func (r *requestTracker) resolve(id uint64, count *int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.open[id] {
+		delete(r.open, id)
 		*count++
 	}
 }
 
-func (l *requestTracker) loseAll() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.lost += len(l.open)
-	clear(l.open)
+func (r *requestTracker) loseAll() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lost += len(r.open)
+	clear(r.open)
 }
 
-func (l *requestTracker) pending() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.open)
+func (r *requestTracker) pending() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.open)
 }
 
 // trackingHandler resolves requests as a node does.
@@ -83,7 +64,7 @@ func (h *trackingHandler) Unreachable(cluster.NodeID) { h.loseAll() }
 // Unreachable call.
 func TestEveryForwardIsResolved(t *testing.T) {
 	checkLeaks(t)
-	rng := random(t)
+	rng := seeds.Rand(t)
 	cutA, cutB := newBlackholeDialer(), newBlackholeDialer()
 	h := &trackingHandler{requestTracker: &requestTracker{open: map[uint64]bool{}}}
 	b := newTestNode(t, 2, withShortTimeouts, func(c *Config) { c.Dial = cutB.dial })
@@ -113,10 +94,7 @@ func TestEveryForwardIsResolved(t *testing.T) {
 			}
 		})
 	}
-	rounds := 25
-	if testing.Short() {
-		rounds = 6
-	}
+	rounds := long.Pick(6, 25)
 	settled := func() bool { return h.pending() == 0 }
 	for range rounds {
 		a.waitLinked(b)
@@ -148,7 +126,7 @@ func TestEveryForwardIsResolved(t *testing.T) {
 	close(stop)
 	running.Wait()
 	require.Eventually(t, settled, waitTimeout, time.Millisecond, "some requests were never resolved")
-	t.Logf("%d answered, %d lost with a broken link, %d not sent", h.answered, h.lost, h.unsent)
+	t.Logf("%d replies, %d lost with a broken link, %d not sent", h.answered, h.lost, h.unsent)
 	require.NotZero(t, h.answered)
 	require.NotZero(t, h.lost)
 }

@@ -86,15 +86,15 @@ func TestInvalidFrameHeaders(t *testing.T) {
 		return resealed(b)
 	}
 	for name, b := range map[string][]byte{
-		"huge length":           set(0, 1<<32-1),
-		"length above the most": set(0, maxFrameBytes+1),
-		"more records than may": set(4, maxFrameRecords+1),
-		"more records than fit": set(4, 8),
-		"type 0":                set(8, 0),
-		"unknown type":          set(8, frameTypes),
-		"reserved bits":         set(8, uint32(frameRaft)|1<<20),
-		"beat with a payload":   set(8, uint32(frameHeartbeat)),
-		"news of 2 MiB":         sealed(frameLeaderships, 1, make([]byte, 2<<20)),
+		"huge length":               set(0, 1<<32-1),
+		"length above the maximum":  set(0, maxFrameBytes+1),
+		"more records than allowed": set(4, maxFrameRecords+1),
+		"more records than fit":     set(4, 8),
+		"type 0":                    set(8, 0),
+		"unknown type":              set(8, frameTypes),
+		"reserved bits":             set(8, uint32(frameRaft)|1<<20),
+		"heartbeat with a payload":  set(8, uint32(frameHeartbeat)),
+		"announcement of 2 MiB":     sealed(frameLeaderships, 1, make([]byte, 2<<20)),
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := readAll(bytes.NewReader(b))

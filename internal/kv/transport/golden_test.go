@@ -18,13 +18,25 @@ import (
 var (
 	goldenMessages = []Message{
 		heartbeat(3),
-		{Partition: 9, Echo: 77, Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), To: new(uint64(1)), From: new(uint64(2)), Term: new(uint64(7))}},
+		{
+			Partition: 9, Echo: 77, Raft: &raftpb.Message{
+				Type: raftpb.MsgHeartbeatResp.Enum(), To: new(uint64(1)), From: new(uint64(2)), Term: new(uint64(7)),
+			},
+		},
 		appendMessage(4, 3, 5),
-		{Partition: 16383, Raft: &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), To: new(uint64(1)), From: new(uint64(2)), Term: new(uint64(math.MaxUint64)),
-			Index: new(uint64(8)), LogTerm: new(uint64(5)), Reject: new(true), RejectHint: new(uint64(6)), Context: []byte("context")}},
-		{Partition: 2, Raft: &raftpb.Message{Type: raftpb.MsgVote.Enum(), To: new(uint64(1)), From: new(uint64(2)), Term: new(uint64(8)), Vote: new(uint64(2)),
-			Entries: []*raftpb.Entry{{Term: new(uint64(8)), Index: new(uint64(1)), Type: raftpb.EntryConfChangeV2.Enum(), Data: []byte("change")}}}},
-		{Partition: 3, Raft: &raftpb.Message{Type: raftpb.MsgSnap.Enum(), To: new(uint64(4)), Snapshot: &raftpb.Snapshot{Data: []byte("as protobuf")}}},
+		{Partition: 16383,
+			Raft: &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), To: new(uint64(1)), From: new(uint64(2)), Term: new(uint64(math.MaxUint64)),
+				Index: new(uint64(8)), LogTerm: new(uint64(5)), Reject: new(true), RejectHint: new(uint64(6)), Context: []byte("context")}},
+		{Partition: 2,
+			Raft: &raftpb.Message{Type: raftpb.MsgVote.Enum(), To: new(uint64(1)), From: new(uint64(2)), Term: new(uint64(8)), Vote: new(uint64(2)),
+				Entries: []*raftpb.Entry{
+					{Term: new(uint64(8)), Index: new(uint64(1)), Type: raftpb.EntryConfChangeV2.Enum(), Data: []byte("change")},
+				}}},
+		{
+			Partition: 3, Raft: &raftpb.Message{
+				Type: raftpb.MsgSnap.Enum(), To: new(uint64(4)), Snapshot: &raftpb.Snapshot{Data: []byte("as protobuf")},
+			},
+		},
 	}
 	goldenRequests = []ForwardRequest{
 		{ID: 1, Partition: 2, Write: true, First: true, Proto: 3, TimeoutMs: 5000, Args: [][]byte{[]byte("SET"), []byte("key"), {}}},
@@ -52,7 +64,8 @@ func goldenFrames(t *testing.T) []byte {
 	require.NoError(t, err)
 	return bytes.Join([][]byte{
 		sealed(frameHeartbeat, 0, nil), sealed(frameRaft, len(goldenMessages), encodeAll(t, goldenMessages)),
-		sealed(frameRequests, len(goldenRequests), requests), sealed(frameReplies, len(goldenAnswers), answers), sealed(frameLeaderships, 1, leaderships),
+		sealed(frameRequests, len(goldenRequests), requests), sealed(frameReplies, len(goldenAnswers), answers),
+		sealed(frameLeaderships, 1, leaderships),
 	}, nil)
 }
 

@@ -37,7 +37,7 @@ type Handler interface {
 	// ForwardReply receives the reply to a request, possibly one that was already abandoned. The handler owns reply.
 	ForwardReply(from cluster.NodeID, reply *ForwardReply)
 	// Leaderships receives leader announcements.
-	Leaderships(from cluster.NodeID, news []cluster.Leadership)
+	Leaderships(from cluster.NodeID, updates []cluster.Leadership)
 	// Connected is called whenever a connection to a peer is established.
 	Connected(to cluster.NodeID)
 	// Unreachable is called once when the connection to a peer breaks, or when the connection from it breaks while
@@ -68,12 +68,15 @@ type ForwardRequest struct {
 	Partition uint32
 	Write     bool
 	ReadAny   bool
-	First     bool   // the sender has no earlier write to the partition in flight
-	Revisions bool   // include revisions in the reply; requires batch format 4
-	Ordered   bool   // a write that must not overtake the sender's earlier ones; requires batch format 5
-	Proto     uint8  // RESP version of the reply
-	Splits    int    // number of splits of the partition known to the sender; at most 14
-	TimeoutMs uint32 // how long the sender will wait
+	NoTouch   bool // see command.Call
+	// LayoutChanges is command.LayoutState.Changes.
+	LayoutChanges uint32
+	First         bool   // the sender has no earlier write to the partition in flight
+	Revisions     bool   // include revisions in the reply; requires batch format 4
+	Ordered       bool   // a write that must not overtake the sender's earlier ones; requires batch format 5
+	Proto         uint8  // RESP version of the reply
+	Splits        int    // number of splits of the partition known to the sender; at most 14
+	TimeoutMs     uint32 // how long the sender will wait
 	// ReplyLimit, if not 0, is the largest reply that the sender has memory for, and allows ForwardDeferred. It
 	// requires batch format 5.
 	ReplyLimit uint32
@@ -124,4 +127,8 @@ type SnapshotHeader struct {
 	// size that is verified.
 	Size int64  `json:"size,omitempty"`
 	Meta []byte `json:"meta,omitempty"` // opaque to the transport
+	// History holds the partition's recent changes, and is also opaque. Earlier releases reject a header above 1 MiB.
+	History []byte `json:"history,omitempty"`
+	// Cold is set if the sender keeps most of the data on its volume. A receiver may ignore it.
+	Cold bool `json:"cold,omitempty"`
 }

@@ -149,19 +149,19 @@ func TestInvalidHandshakes(t *testing.T) {
 		change map[string]string
 		status int
 	}{
-		"good":               {nil, http.StatusSwitchingProtocols},
-		"two versions":       {map[string]string{headerProtocol: "2, 1"}, http.StatusSwitchingProtocols},
-		"no upgrade":         {map[string]string{"Upgrade": "websocket"}, http.StatusBadRequest},
-		"newer version":      {map[string]string{headerProtocol: "2"}, http.StatusUpgradeRequired},
-		"no version":         {map[string]string{headerProtocol: ""}, http.StatusUpgradeRequired},
-		"no node ID":         {map[string]string{headerFrom: ""}, http.StatusBadRequest},
-		"node ID of no form": {map[string]string{headerFrom: strings.Repeat("Z", 40)}, http.StatusBadRequest},
-		"long node ID":       {map[string]string{headerFrom: strings.Repeat("a", 400)}, http.StatusBadRequest},
-		"no session":         {map[string]string{headerSession: ""}, http.StatusBadRequest},
-		"no attempt":         {map[string]string{headerAttempt: ""}, http.StatusBadRequest},
-		"no cluster":         {map[string]string{headerCluster: ""}, http.StatusForbidden},
-		"another cluster":    {map[string]string{headerCluster: "x"}, http.StatusForbidden},
-		"another node":       {map[string]string{headerTo: string(nodeID(2))}, http.StatusMisdirectedRequest},
+		"good":              {nil, http.StatusSwitchingProtocols},
+		"two versions":      {map[string]string{headerProtocol: "2, 1"}, http.StatusSwitchingProtocols},
+		"no upgrade":        {map[string]string{"Upgrade": "websocket"}, http.StatusBadRequest},
+		"newer version":     {map[string]string{headerProtocol: "2"}, http.StatusUpgradeRequired},
+		"no version":        {map[string]string{headerProtocol: ""}, http.StatusUpgradeRequired},
+		"no node ID":        {map[string]string{headerFrom: ""}, http.StatusBadRequest},
+		"malformed node ID": {map[string]string{headerFrom: strings.Repeat("Z", 40)}, http.StatusBadRequest},
+		"long node ID":      {map[string]string{headerFrom: strings.Repeat("a", 400)}, http.StatusBadRequest},
+		"no session":        {map[string]string{headerSession: ""}, http.StatusBadRequest},
+		"no attempt":        {map[string]string{headerAttempt: ""}, http.StatusBadRequest},
+		"no cluster":        {map[string]string{headerCluster: ""}, http.StatusForbidden},
+		"another cluster":   {map[string]string{headerCluster: "x"}, http.StatusForbidden},
+		"another node":      {map[string]string{headerTo: string(nodeID(2))}, http.StatusMisdirectedRequest},
 	} {
 		t.Run(name, func(t *testing.T) {
 			require.Equal(t, c.status, rawStatus(t, a, headers(c.change)))
@@ -186,7 +186,7 @@ func TestStreamsAreCapped(t *testing.T) {
 func TestLargestClusterCanConnect(t *testing.T) {
 	const largest = 500 // nodes: see spec.nodes in api/v1alpha1
 	a := New(Config{Self: nodeID(0), ClusterID: func() string { return testCluster }, Logger: slog.New(slog.DiscardHandler),
-		Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("nobody is there") }})
+		Dial: func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("connection refused") }})
 	defer a.Close()
 	enter := func(from, to int) {
 		for i := from; i < to; i++ {
@@ -201,12 +201,12 @@ func TestLargestClusterCanConnect(t *testing.T) {
 	for i := largest; i < 2*largest; i++ {
 		members[nodeID(i)] = "127.0.0.1:1"
 	}
-	stranger := 2 * largest
-	for ; ; stranger++ {
-		if _, refused := a.admitInbound(nodeID(stranger)); refused != nil {
+	outsider := 2 * largest
+	for ; ; outsider++ {
+		if _, refused := a.admitInbound(nodeID(outsider)); refused != nil {
 			break
 		}
-		require.Less(t, stranger, 10*largest, "the number of unlisted peers is bounded")
+		require.Less(t, outsider, 10*largest, "the number of unlisted peers is bounded")
 	}
 	a.SetPeers(members)
 	enter(largest, 2*largest)
@@ -226,7 +226,7 @@ func TestNewInboundConnectionReplacesOld(t *testing.T) {
 	payload := encodeAll(t, []Message{heartbeat(5)})
 	_, err = second.Write(sealed(frameRaft, 1, payload))
 	require.NoError(t, err)
-	a.waitFor("a message on the new one", func() bool { return len(a.raft) == 1 })
+	a.waitFor("a message on the new connection", func() bool { return len(a.raft) == 1 })
 }
 
 // TestGarbageClosesOnlyItsConnection checks that invalid frames close their connection, never reach the handler and
@@ -237,14 +237,14 @@ func TestGarbageClosesOnlyItsConnection(t *testing.T) {
 	noise := make([]byte, 100_000)
 	rand.Read(noise)
 	for name, bytes := range map[string][]byte{
-		"noise":                 noise,
-		"zeros":                 make([]byte, 1000),
-		"another protocol":      []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"),
-		"a good frame of junk":  sealed(frameRaft, 3, noise),
-		"junk requests":         sealed(frameRequests, 3, noise[:500]),
-		"junk replies":          sealed(frameReplies, 3, noise[:500]),
-		"junk news":             sealed(frameLeaderships, 1, appendBytes(nil, []byte("{"))),
-		"request of no command": sealed(frameRequests, 1, appendRequest(nil, &ForwardRequest{})),
+		"noise":                              noise,
+		"zeros":                              make([]byte, 1000),
+		"another protocol":                   []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"),
+		"valid frame with a garbage payload": sealed(frameRaft, 3, noise),
+		"junk requests":                      sealed(frameRequests, 3, noise[:500]),
+		"junk replies":                       sealed(frameReplies, 3, noise[:500]),
+		"junk news":                          sealed(frameLeaderships, 1, appendBytes(nil, []byte("{"))),
+		"request without a command":          sealed(frameRequests, 1, appendRequest(nil, &ForwardRequest{})),
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := headers(map[string]string{headerFrom: fmt.Sprintf("%040x", len(bytes))})
@@ -262,7 +262,7 @@ func TestGarbageClosesOnlyItsConnection(t *testing.T) {
 	})
 	require.EqualValues(t, 1, a.Stats().Peers[b.id].Connects)
 	b.Send(a.id, []Message{heartbeat(1)})
-	a.waitFor("a message of the good peer", func() bool { return len(a.raft) == 1 })
+	a.waitFor("a message from the healthy peer", func() bool { return len(a.raft) == 1 })
 }
 
 func TestPartialFrameTimesOut(t *testing.T) {
@@ -334,7 +334,10 @@ func FuzzHandshake(f *testing.F) {
 	transport := New(Config{Self: nodeID(1), ClusterID: func() string { return testCluster }, Logger: slog.New(slog.DiscardHandler)})
 	f.Cleanup(transport.Close)
 	f.Fuzz(func(t *testing.T, protocol, clusterID, from, to, session, attempt string) {
-		h := http.Header{headerProtocol: {protocol}, headerCluster: {clusterID}, headerFrom: {from}, headerTo: {to}, headerSession: {session}, headerAttempt: {attempt}}
+		h := http.Header{
+			headerProtocol: {protocol}, headerCluster: {clusterID}, headerFrom: {from}, headerTo: {to}, headerSession: {session},
+			headerAttempt: {attempt},
+		}
 		c, refused := transport.checkHandshake(h)
 		if refused != nil {
 			require.True(t, refused.status >= 400 && refused.status < 600)

@@ -56,7 +56,9 @@ func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer conn.Close()
-	s := &inStream{p: p, conn: conn, session: from.session, attempt: from.attempt, since: time.Now(), secure: r.TLS != nil, done: make(chan struct{})}
+	s := &inStream{
+		p: p, conn: conn, session: from.session, attempt: from.attempt, since: time.Now(), secure: r.TLS != nil, done: make(chan struct{}),
+	}
 	s.run(rw.Reader)
 }
 
@@ -116,12 +118,12 @@ func (s *inStream) run(r *bufio.Reader) {
 	err := s.acceptHandshake()
 	if err == nil {
 		ended := make(chan struct{})
-		var beats sync.WaitGroup
-		beats.Go(func() { s.sendHeartbeats(ended) })
+		var heartbeats sync.WaitGroup
+		heartbeats.Go(func() { s.sendHeartbeats(ended) })
 		err = s.receive(r)
 		s.conn.Close()
 		close(ended)
-		beats.Wait()
+		heartbeats.Wait()
 	}
 	s.p.clearIn(s)
 	close(s.done)

@@ -99,8 +99,8 @@ func TestUnreachableIsCalledOncePerBreak(t *testing.T) {
 
 func TestBlackholedLinkIsDetected(t *testing.T) {
 	for name, c := range map[string]struct{ sending, getting bool }{
-		"on the way there":   {sending: true},
-		"on the way back":    {getting: true},
+		"outbound":           {sending: true},
+		"inbound":            {getting: true},
 		"in both directions": {sending: true, getting: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -187,7 +187,7 @@ func TestFullQueueDropsAndRefuses(t *testing.T) {
 			return errors.Is(a.SendForward(b.id, big), ErrQueueFull)
 		}, waitTimeout, time.Microsecond)
 	})
-	t.Run("requests that can never leave", func(t *testing.T) {
+	t.Run("requests that cannot be sent", func(t *testing.T) {
 		huge := request(2)
 		huge.Args = append(huge.Args, make([]byte, MaxRecordBytes))
 		require.ErrorIs(t, a.SendForward(b.id, huge), ErrTooLarge)
@@ -264,7 +264,7 @@ func TestSetPeersUpdatesConnections(t *testing.T) {
 
 	// A peer that is added again is dialed at its new address.
 	b.close()
-	b.start("127.0.0.1:0")
+	b.start(reserveAddress(t))
 	b.SetPeers(map[cluster.NodeID]string{a.id: a.address()})
 	a.SetPeers(map[cluster.NodeID]string{c.id: c.address(), b.id: b.address()})
 	a.waitLinked(b)
@@ -272,7 +272,7 @@ func TestSetPeersUpdatesConnections(t *testing.T) {
 	// A peer whose address changes is redialed.
 	old := b.address()
 	b.close()
-	b.start("127.0.0.1:0")
+	b.start(reserveAddress(t))
 	require.NotEqual(t, old, b.address())
 	a.SetPeers(map[cluster.NodeID]string{c.id: c.address(), b.id: b.address()})
 	b.SetPeers(map[cluster.NodeID]string{a.id: a.address()})

@@ -122,13 +122,13 @@ type peekedConn struct {
 }
 
 // Read implements net.Conn.
-func (b *peekedConn) Read(p []byte) (int, error) {
-	if len(b.first) > 0 && len(p) > 0 {
-		p[0], b.first = b.first[0], nil
+func (c *peekedConn) Read(p []byte) (int, error) {
+	if len(c.first) > 0 && len(p) > 0 {
+		p[0], c.first = c.first[0], nil
 		return 1, nil
 	}
-	return b.Conn.Read(p)
+	return c.Conn.Read(p)
 }
 
 // NetConn returns the underlying connection.
-func (b *peekedConn) NetConn() net.Conn { return b.Conn }
+func (c *peekedConn) NetConn() net.Conn { return c.Conn }

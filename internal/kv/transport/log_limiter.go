@@ -20,25 +20,25 @@ const (
 )
 
 // allow reports whether to log a message now, and if so how many were suppressed before it.
-func (c *logLimiter) allow(message string) (bool, int) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (l *logLimiter) allow(message string) (bool, int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	wait := repeatSame
-	if message != c.last {
+	if message != l.last {
 		wait = repeatOther
 	}
-	if now := time.Now(); c.at.IsZero() || now.Sub(c.at) >= wait {
-		suppressed := c.suppressed
-		c.last, c.at, c.suppressed = message, now, 0
+	if now := time.Now(); l.at.IsZero() || now.Sub(l.at) >= wait {
+		suppressed := l.suppressed
+		l.last, l.at, l.suppressed = message, now, 0
 		return true, suppressed
 	}
-	c.suppressed++
+	l.suppressed++
 	return false, 0
 }
 
 // reset allows the next message immediately.
-func (c *logLimiter) reset() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.last, c.at, c.suppressed = "", time.Time{}, 0
+func (l *logLimiter) reset() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.last, l.at, l.suppressed = "", time.Time{}, 0
 }

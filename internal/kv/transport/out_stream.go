@@ -66,8 +66,8 @@ func (s *outStream) readHeartbeats() error {
 
 // write sends queued frames and heartbeats.
 func (s *outStream) write(ctx context.Context) error {
-	beat := time.NewTicker(s.p.t.config.Timing.HeartbeatInterval)
-	defer beat.Stop()
+	heartbeat := time.NewTicker(s.p.t.config.Timing.HeartbeatInterval)
+	defer heartbeat.Stop()
 	var frames []*frame
 	var buffers net.Buffers
 	for {
@@ -79,7 +79,7 @@ func (s *outStream) write(ctx context.Context) error {
 			case <-s.p.wake:
 				runtime.Gosched() // let other runnable senders join this write
 				continue
-			case <-beat.C:
+			case <-heartbeat.C:
 				frames = append(frames, newFrame(frameHeartbeat))
 			}
 		}

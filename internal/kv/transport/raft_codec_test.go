@@ -6,6 +6,7 @@ import (
 	"math"
 	"runtime"
 	"testing"
+	"weak"
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
@@ -22,19 +23,23 @@ func anyMessage(t *rapid.T) Message {
 		return rapid.OneOf(rapid.Just([]byte(nil)), rapid.SliceOfN(rapid.Byte(), 0, 300)).Draw(t, name)
 	}
 	m := &raftpb.Message{
-		Type: rapid.Ptr(rapid.Map(rapid.Int32Range(0, 23), func(v int32) raftpb.MessageType { return raftpb.MessageType(v) }), true).Draw(t, "type"),
-		To:   number("to"), From: number("from"), Term: number("term"), LogTerm: number("logTerm"), Index: number("index"),
+		Type: rapid.Ptr(rapid.Map(rapid.Int32Range(0, 23), func(v int32) raftpb.MessageType { return raftpb.MessageType(v) }), true).
+			Draw(t, "type"),
+		To: number("to"), From: number("from"), Term: number("term"), LogTerm: number("logTerm"), Index: number("index"),
 		Commit: number("commit"), Vote: number("vote"), RejectHint: number("rejectHint"),
 		Reject: rapid.Ptr(rapid.Bool(), true).Draw(t, "reject"), Context: data("context"),
 	}
 	for range rapid.IntRange(0, 40).Draw(t, "entries") {
 		m.Entries = append(m.Entries, &raftpb.Entry{
 			Term: number("entry term"), Index: number("entry index"), Data: data("entry data"),
-			Type: rapid.Ptr(rapid.Map(rapid.Int32Range(0, 2), func(v int32) raftpb.EntryType { return raftpb.EntryType(v) }), true).Draw(t, "entry type"),
+			Type: rapid.Ptr(rapid.Map(rapid.Int32Range(0, 2), func(v int32) raftpb.EntryType { return raftpb.EntryType(v) }), true).
+				Draw(t, "entry type"),
 		})
 	}
 	if rapid.IntRange(0, 9).Draw(t, "more") == 0 {
-		m.Snapshot = &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{Index: number("snapshot index"), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2}}}}
+		m.Snapshot = &raftpb.Snapshot{
+			Metadata: &raftpb.SnapshotMetadata{Index: number("snapshot index"), ConfState: &raftpb.ConfState{Voters: []uint64{1, 2}}},
+		}
 		m.Responses = []*raftpb.Message{{To: number("response to")}}
 	}
 	return Message{
@@ -109,20 +114,20 @@ func TestInvalidRaftPayloads(t *testing.T) {
 		payload []byte
 		count   int
 	}{
-		"more records than bytes":     {good, len(good)},
-		"a record too few":            {append(bytes.Clone(good), good...), 1},
-		"a record too many":           {append(bytes.Clone(good), 0, 0, 0), 2},
-		"partition beyond 32 bits":    {append(binary.AppendUvarint(nil, 1<<32), 0, 8, 0, 0), 1},
-		"endless number":              {bytes.Repeat([]byte{0xff}, 30), 1},
-		"unknown form":                {[]byte{1, 2, 3, 0, 0}, 1},
-		"unknown field":               {append(bytes.Clone(compact), 0, 0x40, 0, 0), 1},
-		"value of an unset reject":    {append(bytes.Clone(compact), 0, 2), 1},
-		"entries, but none":           {append(bytes.Clone(compact), 0, 8, 0), 1},
-		"more entries than bytes":     {append(bytes.Clone(compact), 0, 8, 9, 0, 0), 1},
-		"entry with an unknown field": {append(bytes.Clone(compact), 0, 8, 1, 0x10), 1},
-		"data longer than the frame":  {append(bytes.Clone(compact), 0, 8, 1, entryData, 200, 1, 0), 1},
-		"context of 2^63 bytes":       {binary.AppendUvarint(append(bytes.Clone(compact), 0, 4), math.MaxInt64+1), 1},
-		"protobuf that is none":       {[]byte{1, formProtobuf, 0, 0, 3, 0xff, 0xff, 0xff}, 1},
+		"more records than bytes":      {good, len(good)},
+		"missing record":               {append(bytes.Clone(good), good...), 1},
+		"extra record":                 {append(bytes.Clone(good), 0, 0, 0), 2},
+		"partition beyond 32 bits":     {append(binary.AppendUvarint(nil, 1<<32), 0, 8, 0, 0), 1},
+		"endless number":               {bytes.Repeat([]byte{0xff}, 30), 1},
+		"unknown form":                 {[]byte{1, 2, 3, 0, 0}, 1},
+		"unknown field":                {append(bytes.Clone(compact), 0, 0x40, 0, 0), 1},
+		"value of an unset reject":     {append(bytes.Clone(compact), 0, 2), 1},
+		"entries flag without entries": {append(bytes.Clone(compact), 0, 8, 0), 1},
+		"more entries than bytes":      {append(bytes.Clone(compact), 0, 8, 9, 0, 0), 1},
+		"entry with an unknown field":  {append(bytes.Clone(compact), 0, 8, 1, 0x10), 1},
+		"data longer than the frame":   {append(bytes.Clone(compact), 0, 8, 1, entryData, 200, 1, 0), 1},
+		"context of 2^63 bytes":        {binary.AppendUvarint(append(bytes.Clone(compact), 0, 4), math.MaxInt64+1), 1},
+		"invalid protobuf":             {[]byte{1, formProtobuf, 0, 0, 3, 0xff, 0xff, 0xff}, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var d raftDecoder
@@ -145,11 +150,11 @@ func TestHostilePayloadsCostBoundedMemory(t *testing.T) {
 	args = append(args, make([]byte, 16<<20)...)
 	var d raftDecoder
 	for name, decode := range map[string]func(){
-		"many messages":         func() { _, _, _ = d.decode(bytes.Repeat(smallest, maxFrameRecords), maxFrameRecords) },
-		"the most entries":      func() { _, _, _ = d.decode(entries, 1) },
-		"more entries than may": func() { _, _, _ = d.decode(manyEntries, 1) },
-		"nested protobuf":       func() { _, _, _ = d.decode(protobuf, 1) },
-		"many arguments":        func() { _, _ = decodeRequests(args, 1) },
+		"many messages":             func() { _, _, _ = d.decode(bytes.Repeat(smallest, maxFrameRecords), maxFrameRecords) },
+		"maximum entry count":       func() { _, _, _ = d.decode(entries, 1) },
+		"more entries than allowed": func() { _, _, _ = d.decode(manyEntries, 1) },
+		"nested protobuf":           func() { _, _, _ = d.decode(protobuf, 1) },
+		"many arguments":            func() { _, _ = decodeRequests(args, 1) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			var before, after runtime.MemStats
@@ -181,10 +186,16 @@ func FuzzRaftDecoder(f *testing.F) {
 
 // Any message that raft's protobuf encoding can represent must round-trip through ours.
 func FuzzRaftMessage(f *testing.F) {
-	members := &raftpb.ConfState{Voters: []uint64{1, 2}, VotersOutgoing: []uint64{1, 3}, Learners: []uint64{4}, LearnersNext: []uint64{3}, AutoLeave: new(true)}
+	members := &raftpb.ConfState{
+		Voters: []uint64{1, 2}, VotersOutgoing: []uint64{1, 3}, Learners: []uint64{4}, LearnersNext: []uint64{3}, AutoLeave: new(true),
+	}
 	for _, m := range []Message{
 		heartbeat(1), appendMessage(4, 2, 5),
-		{Raft: &raftpb.Message{Type: raftpb.MsgAppResp.Enum(), Reject: new(true), RejectHint: new(uint64(3)), LogTerm: new(uint64(2)), Context: []byte("c")}},
+		{
+			Raft: &raftpb.Message{
+				Type: raftpb.MsgAppResp.Enum(), Reject: new(true), RejectHint: new(uint64(3)), LogTerm: new(uint64(2)), Context: []byte("c"),
+			},
+		},
 		{Raft: &raftpb.Message{Type: raftpb.MsgSnap.Enum(), Snapshot: &raftpb.Snapshot{
 			Data: []byte("s"), Metadata: &raftpb.SnapshotMetadata{ConfState: members, Index: new(uint64(8)), Term: new(uint64(2))},
 		}}},
@@ -204,4 +215,15 @@ func FuzzRaftMessage(f *testing.F) {
 		require.NoError(t, err)
 		requireSame(t, []Message{m}, got)
 	})
+}
+
+func TestTheDecoderDoesNotRetainLargeFrames(t *testing.T) {
+	var d raftDecoder
+	payload := encodeAll(t, []Message{appendMessage(1, 1, 2*maxRetainedFrame)})
+	frame := weak.Make(&payload[0])
+	_, _, err := d.decode(payload, 1)
+	require.NoError(t, err)
+	runtime.GC()
+	require.Nil(t, frame.Value())
+	runtime.KeepAlive(&d)
 }

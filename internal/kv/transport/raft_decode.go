@@ -39,10 +39,17 @@ type raftDecoder struct {
 	pointers []*raftpb.Entry
 }
 
+// A slab keeps the frames of all its entries in memory until the decoder has used it up. The slabs are therefore dropped after a frame
+// of more than maxRetainedFrame bytes.
+const maxRetainedFrame = 16 << 10
+
 // decode decodes the messages in a frame. aliased reports whether their entries or contexts alias the payload.
 func (d *raftDecoder) decode(payload []byte, count int) (msgs []Message, aliased bool, err error) {
 	if count > len(payload)/minRaftRecord {
 		return nil, false, malformed("%d Raft messages in %d bytes", count, len(payload))
+	}
+	if len(payload) > maxRetainedFrame {
+		defer func() { *d = raftDecoder{} }()
 	}
 	msgs = make([]Message, count)
 	c := cursor{b: payload}

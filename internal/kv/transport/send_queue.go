@@ -25,7 +25,7 @@ type frame struct {
 	buf       []byte
 	records   int
 	items     int      // entries or arguments, which the receiver also limits
-	onRelease []func() // see ForwardReply.Gone
+	onRelease []func() // see ForwardReply.OnRelease
 }
 
 // A frame is closed at these counts, well below the receiver's limits.
@@ -49,8 +49,8 @@ func newFrame(typ frameType) *frame {
 
 // free runs the frame's release callbacks and returns it to the pool.
 func (f *frame) free() {
-	for _, gone := range f.onRelease {
-		gone()
+	for _, release := range f.onRelease {
+		release()
 	}
 	f.onRelease = nil
 	if cap(f.buf) <= 2*targetFrameBytes {
@@ -64,20 +64,20 @@ func (f *frame) closed() bool {
 
 // full reports whether the queue rejects further records. The record that crosses the byte limit is accepted, because a
 // large one would otherwise never fit in a busy peer's queue.
-func (l *sendQueue) full() bool { return l.count >= l.maxCount || l.bytes >= l.maxBytes }
+func (q *sendQueue) full() bool { return q.count >= q.maxCount || q.bytes >= q.maxBytes }
 
 // frameFor returns the frame to which a record of at most size bytes should be appended.
-func (l *sendQueue) frameFor(size int) *frame {
+func (q *sendQueue) frameFor(size int) *frame {
 	var f *frame
-	if n := len(l.frames); n > 0 {
-		f = l.frames[n-1]
+	if n := len(q.frames); n > 0 {
+		f = q.frames[n-1]
 	}
 	if f == nil || f.closed() || f.records > 0 && len(f.buf)+size > 2*targetFrameBytes {
-		f = newFrame(l.typ)
-		if len(l.frames) == 0 {
-			l.since = time.Now()
+		f = newFrame(q.typ)
+		if len(q.frames) == 0 {
+			q.since = time.Now()
 		}
-		l.frames = append(l.frames, f)
+		q.frames = append(q.frames, f)
 	}
 	if size > targetFrameBytes/4 { // for smaller records, append's growth is enough
 		f.buf = slices.Grow(f.buf, size)
@@ -86,43 +86,43 @@ func (l *sendQueue) frameFor(size int) *frame {
 }
 
 // add accounts for a record appended to f, whose previous length was before.
-func (l *sendQueue) add(f *frame, before, items int) {
+func (q *sendQueue) add(f *frame, before, items int) {
 	f.records++
 	f.items += items
-	l.count++
-	l.bytes += len(f.buf) - before
+	q.count++
+	q.bytes += len(f.buf) - before
 }
 
 // take moves up to about max bytes of frames to dst. They count against the limits until release.
-func (l *sendQueue) take(dst []*frame, max int) []*frame {
+func (q *sendQueue) take(dst []*frame, max int) []*frame {
 	n, size := 0, 0
-	for n < len(l.frames) && (n == 0 || size < max) {
-		size += len(l.frames[n].buf)
+	for n < len(q.frames) && (n == 0 || size < max) {
+		size += len(q.frames[n].buf)
 		n++
 	}
-	dst = append(dst, l.frames[:n]...)
-	l.frames = slices.Delete(l.frames, 0, n)
-	if len(l.frames) > 0 {
-		l.since = time.Now() // restart the age of the remaining frames
+	dst = append(dst, q.frames[:n]...)
+	q.frames = slices.Delete(q.frames, 0, n)
+	if len(q.frames) > 0 {
+		q.since = time.Now() // restart the age of the remaining frames
 	}
 	return dst
 }
 
 // release removes a taken frame from the queue's totals.
-func (l *sendQueue) release(f *frame) {
-	l.count -= f.records
-	l.bytes -= len(f.buf) - frameHeaderBytes
+func (q *sendQueue) release(f *frame) {
+	q.count -= f.records
+	q.bytes -= len(f.buf) - frameHeaderBytes
 }
 
 // clear drops the frames that were not taken and returns the number of records in them.
-func (l *sendQueue) clear() int {
+func (q *sendQueue) clear() int {
 	dropped := 0
-	for _, f := range l.frames {
+	for _, f := range q.frames {
 		dropped += f.records
-		l.release(f)
+		q.release(f)
 		f.free()
 	}
-	clear(l.frames)
-	l.frames = l.frames[:0]
+	clear(q.frames)
+	q.frames = q.frames[:0]
 	return dropped
 }

@@ -28,7 +28,7 @@ import (
 const (
 	snapshotPrefixBytes    = 8
 	snapshotEndBytes       = 12
-	maxSnapshotHeaderBytes = 1 << 20
+	maxSnapshotHeaderBytes = 24 << 20
 	snapshotChunkBytes     = 64 << 10
 )
 

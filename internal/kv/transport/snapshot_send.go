@@ -121,20 +121,20 @@ type revocableReader struct {
 var errRevoked = errors.New("the request has ended")
 
 // Read implements io.Reader.
-func (l *revocableReader) Read(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.r == nil {
+func (r *revocableReader) Read(p []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.r == nil {
 		return 0, errRevoked
 	}
-	return l.r.Read(p)
+	return r.r.Read(p)
 }
 
 // revoke waits for a pending Read and makes later ones fail.
-func (l *revocableReader) revoke() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.r = nil
+func (r *revocableReader) revoke() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.r = nil
 }
 
 // oneLine formats an error as a single line of bounded length for a response.

@@ -159,15 +159,15 @@ func TestSnapshotRateIsSharedAndCanChange(t *testing.T) {
 func TestSnapshotContextCancellation(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
-	received, begun := make(chan error, 1), make(chan struct{})
+	received, started := make(chan error, 1), make(chan struct{})
 	b.onSnapshot(func(ctx context.Context, _ cluster.NodeID, _ SnapshotHeader, r io.Reader) error {
-		close(begun)
+		close(started)
 		_, err := io.Copy(io.Discard, r)
 		received <- err
 		return err
 	})
 	ctx, cancel := context.WithCancel(t.Context())
-	go func() { <-begun; cancel() }()
+	go func() { <-started; cancel() }()
 	require.ErrorIs(t, a.SendSnapshot(ctx, b.id, testHeader, zeros{}), context.Canceled)
 	require.Error(t, <-received)
 }
@@ -177,9 +177,9 @@ func TestCloseEndsSnapshotsOnBothSides(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			checkLeaks(t)
 			a, b := pair(t)
-			received, begun := make(chan error, 1), make(chan struct{})
+			received, started := make(chan error, 1), make(chan struct{})
 			b.onSnapshot(func(ctx context.Context, _ cluster.NodeID, _ SnapshotHeader, r io.Reader) error {
-				close(begun)
+				close(started)
 				_, err := io.Copy(io.Discard, r)
 				<-ctx.Done()
 				received <- err
@@ -188,7 +188,7 @@ func TestCloseEndsSnapshotsOnBothSides(t *testing.T) {
 			sent := make(chan error, 1)
 			a.SetSnapshotRate(1)
 			go func() { sent <- a.SendSnapshot(context.Background(), b.id, testHeader, zeros{}) }()
-			<-begun
+			<-started
 			if name == "sender" {
 				a.Close()
 				require.ErrorIs(t, <-sent, ErrClosed)

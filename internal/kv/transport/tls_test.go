@@ -25,8 +25,8 @@ type certHolder struct{ atomic.Pointer[pki.Identity] }
 func (h *certHolder) Identity() *pki.Identity { return h.Load() }
 
 // renew issues a certificate with the given lifetime. A negative lifetime yields an expired one.
-func (h *certHolder) renew(t *testing.T, a *pki.Authority, life time.Duration) {
-	cert, key, err := a.Issue(pki.RoleNode, shop, life, time.Now())
+func (h *certHolder) renew(t *testing.T, a *pki.Authority, lifetime time.Duration) {
+	cert, key, err := a.Issue(pki.RoleNode, shop, lifetime, time.Now())
 	require.NoError(t, err)
 	ca, _, err := a.PEM()
 	require.NoError(t, err)

@@ -211,40 +211,40 @@ func (n inner) decode(keyed bool) decodedInner {
 	return b
 }
 
-func (b decodedInner) encode() []byte {
-	size := innerHeader + len(b.children)*childBytes
-	for i, c := range b.children {
-		if i > 0 && b.keyed {
+func (d decodedInner) encode() []byte {
+	size := innerHeader + len(d.children)*childBytes
+	for i, c := range d.children {
+		if i > 0 && d.keyed {
 			size += endBytes + len(c.key)
 		}
 	}
 	out := make([]byte, innerHeader, size)
-	binary.LittleEndian.PutUint16(out, uint16(len(b.children)))
-	for i, c := range b.children {
+	binary.LittleEndian.PutUint16(out, uint16(len(d.children)))
+	for i, c := range d.children {
 		prefix := uint64(0)
-		if i > 0 && b.keyed {
+		if i > 0 && d.keyed {
 			prefix = prefixOf(c.key)
 		}
 		out = binary.LittleEndian.AppendUint32(out, c.id)
 		out = binary.LittleEndian.AppendUint32(out, c.count)
 		out = binary.LittleEndian.AppendUint64(out, prefix)
 	}
-	if !b.keyed {
+	if !d.keyed {
 		return out
 	}
 	end := 0
-	for _, c := range b.children[1:] {
+	for _, c := range d.children[1:] {
 		end += len(c.key)
 		out = binary.LittleEndian.AppendUint32(out, uint32(end))
 	}
-	for _, c := range b.children[1:] {
+	for _, c := range d.children[1:] {
 		out = append(out, c.key...)
 	}
 	return out
 }
 
-func (b decodedInner) sum() (n uint32) {
-	for _, c := range b.children {
+func (d decodedInner) sum() (n uint32) {
+	for _, c := range d.children {
 		n += c.count
 	}
 	return n

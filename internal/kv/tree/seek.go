@@ -109,9 +109,9 @@ func (o Order) filterFor(name []byte) nameFilter {
 }
 
 // mayMatch reports whether the element at offset may have the name.
-func (l *nameFilter) mayMatch(body leaf, offset int) bool {
-	at := offset + l.offset
-	return l.matchAll || at < len(body) && body[at] == l.last
+func (f *nameFilter) mayMatch(body leaf, offset int) bool {
+	at := offset + f.offset
+	return f.matchAll || at < len(body) && body[at] == f.last
 }
 
 // searchLeaf positions p at key in its leaf of n elements, using a galloping search that starts at element i.

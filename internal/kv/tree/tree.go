@@ -46,12 +46,12 @@ func (t *Tree) maxLeaf() int {
 }
 
 // End reports whether the cursor is past the last element of its leaf; see Tree.Next.
-func (p *Cursor) End() bool { return p.index >= p.body.len() }
+func (c *Cursor) End() bool { return c.index >= c.body.len() }
 
 // Element returns the element at the cursor. It is read-only and valid until the tree changes.
-func (p *Cursor) Element() []byte {
-	end := p.offset + p.body.length(p.index)
-	return p.body[p.offset:end:end]
+func (c *Cursor) Element() []byte {
+	end := c.offset + c.body.length(c.index)
+	return c.body[c.offset:end:end]
 }
 
 // At returns a cursor at the element with the given zero-based rank. A rank equal to Count returns the position after
@@ -71,19 +71,19 @@ func (t *Tree) At(rank uint32) (p Cursor) {
 	return p
 }
 
-func (p *Cursor) enterLeaf(t *Tree, id uint32) {
-	p.leaf, p.offset, p.index = id, 0, 0
-	p.body = nil
+func (c *Cursor) enterLeaf(t *Tree, id uint32) {
+	c.leaf, c.offset, c.index = id, 0, 0
+	c.body = nil
 	if id != 0 {
-		p.body = t.Nodes.Node(id)
-		p.offset = p.body.offsetOf(0)
+		c.body = t.Nodes.Node(id)
+		c.offset = c.body.offsetOf(0)
 	}
 }
 
 // Skip advances the cursor within its leaf. The cursor must be at an element.
-func (p *Cursor) Skip() {
-	p.offset += p.body.length(p.index)
-	p.index++
+func (c *Cursor) Skip() {
+	c.offset += c.body.length(c.index)
+	c.index++
 }
 
 // Next advances the cursor to the next element. From the end of a leaf, that is the first element of the next leaf. It
@@ -154,8 +154,14 @@ func (t *Tree) Each(rank uint32, f func(element []byte) bool) {
 		return
 	}
 	p := t.At(rank)
-	for more := t.SkipLeafEnd(&p); more && f(p.Element()); {
-		more = t.Next(&p)
+	for more := t.SkipLeafEnd(&p); more; more = t.nextLeaf(&p) {
+		for body, i, n, from := p.body, p.index, p.body.len(), p.offset; i < n; i++ {
+			end := from + body.length(i)
+			if !f(body[from:end:end]) {
+				return
+			}
+			from = end
+		}
 	}
 }
 

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/long"
 )
 
 // testNodes implements Nodes with a map, and fails the test on any access to a missing node.
@@ -20,24 +22,24 @@ type testNodes struct {
 	inner map[uint32]bool // nodes that were allocated as inner nodes
 }
 
-func (s *testNodes) Node(id uint32) []byte {
-	b, ok := s.nodes[id]
+func (n *testNodes) Node(id uint32) []byte {
+	b, ok := n.nodes[id]
 	if !ok {
-		s.t.Fatalf("node %d is not there", id)
+		n.t.Fatalf("node %d does not exist", id)
 	}
 	return b
 }
-func (s *testNodes) Edit(id uint32) []byte      { return s.Node(id) }
-func (s *testNodes) Put(id uint32, body []byte) { s.Node(id); s.nodes[id] = body }
-func (s *testNodes) New(body []byte, isInner bool) uint32 {
-	if s.inner == nil {
-		s.inner = map[uint32]bool{}
+func (n *testNodes) Edit(id uint32) []byte      { return n.Node(id) }
+func (n *testNodes) Put(id uint32, body []byte) { n.Node(id); n.nodes[id] = body }
+func (n *testNodes) New(body []byte, isInner bool) uint32 {
+	if n.inner == nil {
+		n.inner = map[uint32]bool{}
 	}
-	s.last++
-	s.nodes[s.last], s.inner[s.last] = body, isInner
-	return s.last
+	n.last++
+	n.nodes[n.last], n.inner[n.last] = body, isInner
+	return n.last
 }
-func (s *testNodes) Free(id uint32) { s.Node(id); delete(s.nodes, id) }
+func (n *testNodes) Free(id uint32) { n.Node(id); delete(n.nodes, id) }
 
 var byHash = Order{By: ByHash, Seed: 5}
 
@@ -48,15 +50,12 @@ func TestTreeMatchesSliceModel(t *testing.T) {
 		key  Order
 	}{{"none", Order{}}, {"hash", byHash}, {"bytes", Order{By: ByBytes}}} {
 		t.Run(order.name, func(t *testing.T) {
-			for seed := range uint64(6) {
+			for seed := range long.Pick[uint64](1, 6) {
 				random := rand.New(rand.NewPCG(seed, 7))
 				s := &testNodes{t: t, nodes: map[uint32][]byte{}}
 				tr := &Tree{Nodes: s, Order: order.key}
 				var model [][]byte
 				steps := 3000
-				if testing.Short() {
-					steps = 500
-				}
 				for i := range steps {
 					grows := i/1000%2 == 0
 					model = randomEdit(t, random, tr, model, grows)

@@ -12,7 +12,16 @@
 //     unknown, and a successful retry proves nothing.
 package vfs
 
-import "io"
+import (
+	"errors"
+	"io"
+	"syscall"
+)
+
+// IsOutOfSpace reports whether err means that a volume is full or that a quota is exhausted.
+func IsOutOfSpace(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
 
 // FS is a file system. Names are slash-separated paths, as in package os. Errors match os.ErrNotExist, os.ErrExist and
 // syscall.ENOSPC with errors.Is where those apply.

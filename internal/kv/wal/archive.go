@@ -21,12 +21,26 @@ func (g *Group) MarkArchived(index uint64) {
 	g.archived = max(g.archived, index)
 }
 
-// oldestUnarchived returns the oldest segment that holds unarchived entries, and the number of entries that are on disk
-// only.
-func (g *Group) oldestUnarchived() (segment uint32, entries int, ok bool) {
+// KeepForStandby is like KeepForArchive for a standby cluster that reads the log directly. The same limits apply.
+func (l *Log) KeepForStandby(on bool) { l.hasStandby.Store(on) }
+
+// MarkReplicated records that the entries up to index no longer need to be retained for a standby.
+func (g *Group) MarkReplicated(index uint64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.replicated = index
+}
+
+// oldestUnarchived returns the oldest segment that holds entries which the archive or the standby lacks, and the number of entries
+// that are on disk only.
+func (g *Group) oldestUnarchived(forArchive, forStandby bool) (segment uint32, entries int, ok bool) {
 	g.mu.RLock()
 	defer g.mu.RUnlock()
-	index := max(g.archived+1, g.first)
+	done := g.archived
+	if forStandby && (!forArchive || g.replicated < done) {
+		done = g.replicated
+	}
+	index := max(done+1, g.first)
 	var at location
 	switch {
 	case index > g.last():
@@ -40,16 +54,17 @@ func (g *Group) oldestUnarchived() (segment uint32, entries int, ok bool) {
 
 // neededForArchive reports whether an otherwise obsolete segment must be retained for the archive. backlog is the total
 // size of the obsolete segments.
-func (k *fileManager) neededForArchive(segment uint64, backlog int64) bool {
-	if !k.archiving.Load() || k.lowOnSpace() {
+func (m *fileManager) neededForArchive(segment uint64, backlog int64) bool {
+	forArchive, forStandby := m.archiving.Load(), m.hasStandby.Load()
+	if !forArchive && !forStandby || m.lowOnSpace() {
 		return false
 	}
-	if u := k.usage.Load(); u != nil && uint64(backlog) > u.Total/backlogVolumeDivisor {
+	if u := m.usage.Load(); u != nil && uint64(backlog) > u.Total/backlogVolumeDivisor {
 		return false
 	}
 	wanted, totalEntries := false, 0
-	for _, g := range k.allGroups() {
-		s, entries, ok := g.oldestUnarchived()
+	for _, g := range m.allGroups() {
+		s, entries, ok := g.oldestUnarchived(forArchive, forStandby)
 		wanted = wanted || ok && uint64(s) <= segment
 		totalEntries += entries
 	}

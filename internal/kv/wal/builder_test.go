@@ -38,42 +38,42 @@ func builderOptions(fs *crashfs.FS) Options {
 }
 
 // put adds a record to the newest segment.
-func (f *logBuilder) put(r Record, payload []byte) {
-	i := len(f.bodies) - 1
+func (b *logBuilder) put(r Record, payload []byte) {
+	i := len(b.bodies) - 1
 	if r.Type != TypeCheckpoint {
-		f.sequence[r.Partition]++
+		b.sequence[r.Partition]++
 	}
-	r.Serial, r.Sequence = f.serial, f.sequence[r.Partition]
-	f.serial++
-	start := len(f.bodies[i])
-	f.bodies[i] = append(beginRecord(f.bodies[i]), payload...)
-	c := crcChain{sum: f.sums[i]}
+	r.Serial, r.Sequence = b.serial, b.sequence[r.Partition]
+	b.serial++
+	start := len(b.bodies[i])
+	b.bodies[i] = append(beginRecord(b.bodies[i]), payload...)
+	c := crcChain{sum: b.sums[i]}
 	var crc uint32
-	f.bodies[i], crc = endRecord(f.bodies[i], start, seed(7, f.headers[i].segment), &r)
+	b.bodies[i], crc = endRecord(b.bodies[i], start, seed(7, b.headers[i].segment), &r)
 	c.add(crc)
-	f.sums[i] = c.sum
+	b.sums[i] = c.sum
 }
 
 // roll starts a segment. The following steps write its checkpoint.
-func (f *logBuilder) roll(checkpoints int) {
-	h := &segmentHeader{segment: uint64(len(f.headers) + 1), salt: 7, nodeID: "n", firstSerial: f.serial, checkpointEnd: recordsStart,
+func (b *logBuilder) roll(checkpoints int) {
+	h := &segmentHeader{segment: uint64(len(b.headers) + 1), salt: 7, nodeID: "n", firstSerial: b.serial, checkpointEnd: recordsStart,
 		checkpointCount: uint32(checkpoints)}
-	if i := len(f.headers) - 1; i >= 0 {
-		h.previousEnd, h.previousChain = recordsStart+int64(len(f.bodies[i])), f.sums[i]
+	if i := len(b.headers) - 1; i >= 0 {
+		h.previousEnd, h.previousChain = recordsStart+int64(len(b.bodies[i])), b.sums[i]
 	}
-	f.headers = append(f.headers, h)
-	f.bodies = append(f.bodies, nil)
-	f.sums = append(f.sums, seed(7, h.segment))
+	b.headers = append(b.headers, h)
+	b.bodies = append(b.bodies, nil)
+	b.sums = append(b.sums, seed(7, h.segment))
 }
 
-func (f *logBuilder) write(t testing.TB) {
-	require.NoError(t, f.fs.MkdirAll("/log/snapshots"))
-	for i, h := range f.headers {
+func (b *logBuilder) write(t testing.TB) {
+	require.NoError(t, b.fs.MkdirAll("/log/snapshots"))
+	for i, h := range b.headers {
 		file := make([]byte, recordsStart)
 		copy(file, h.encode())
-		file = append(file, f.bodies[i]...)
+		file = append(file, b.bodies[i]...)
 		file = append(file, make([]byte, max(0, minSegmentBytes-len(file)))...)
-		require.NoError(t, f.fs.WriteFile("/log/"+segmentName(h.segment), file))
+		require.NoError(t, b.fs.WriteFile("/log/"+segmentName(h.segment), file))
 	}
 }
 
@@ -163,7 +163,8 @@ func hard(p uint32, term, commit uint64) step {
 
 func snapshot(p uint32, term, index uint64, received bool) step {
 	return step{func(f *logBuilder) {
-		f.put(Record{Type: TypeSnapshot, Last: true, Partition: p, Term: term, Index: index}, appendSnapshotRef(nil, &SnapshotRef{Received: received}))
+		f.put(Record{Type: TypeSnapshot, Last: true, Partition: p, Term: term, Index: index},
+			appendSnapshotRef(nil, &SnapshotRef{Received: received}))
 	}}
 }
 

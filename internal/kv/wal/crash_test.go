@@ -8,6 +8,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // recoverAndCheck opens the log after a crash, checks it against the history, and returns it.
@@ -29,17 +31,15 @@ func TestCrashAtAnyPointKeepsAcknowledgedWrites(t *testing.T) {
 		lazy bool
 	}{
 		{name: "plain"},
-		{name: "with a note at every sync", change: func(o *wal.Options) { o.SyncMarkerDelay = 1 }},
+		{name: "with a sync marker at every sync", change: func(o *wal.Options) { o.SyncMarkerDelay = 1 }},
 		{name: "with retained segments", change: func(o *wal.Options) { o.RetainBytes = 3 * segmentBytes }},
 		{name: "with an interval", change: func(o *wal.Options) { o.Sync, o.SyncMarkerDelay = wal.Interval(time.Hour), 1 }, lazy: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			seed := testSeed(t)
-			steps, stride := 120, 1
-			if testing.Short() {
-				steps, stride = 60, 5
-			}
-			for stop := 1; ; stop += stride {
+			seed := seeds.Pick(t)
+			t.Parallel()
+			steps, stride := long.Pick(60, 120), long.Pick(3, 1)
+			for stop := 1 + int(seed%uint64(stride)); ; stop += stride {
 				fs := crashfs.New()
 				fs.StopAfter(stop)
 				s, err := newScript(fs, seed, c.change)

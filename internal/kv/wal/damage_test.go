@@ -10,6 +10,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // intactLog returns a cleanly closed log of several segments, its history, and the names of its files.
@@ -35,13 +37,10 @@ func intactLog(t *testing.T, seed uint64) (*crashfs.FS, *history, []string) {
 // TestCorruptionIsReportedOrHarmless corrupts the files of a cleanly closed log in various ways. Every replica that is
 // not quarantined must have all its data.
 func TestCorruptionIsReportedOrHarmless(t *testing.T) {
-	seed := testSeed(t)
+	seed := seeds.Pick(t)
 	rng := rand.New(rand.NewPCG(seed, 3))
 	image, h, files := intactLog(t, seed)
-	rounds := 3000
-	if testing.Short() {
-		rounds = 300
-	}
+	rounds := long.Pick(300, 3000)
 	quarantined, harmless := 0, 0
 	for range rounds {
 		fs := image.Crash(0, 0)

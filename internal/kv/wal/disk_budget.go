@@ -92,4 +92,4 @@ func (l *Log) LendReserve(on bool) {
 }
 
 // lowOnSpace reports whether only essential files should be kept.
-func (k *fileManager) lowOnSpace() bool { return k.full.Load() || k.trim.Load() }
+func (m *fileManager) lowOnSpace() bool { return m.full.Load() || m.trim.Load() }

@@ -139,6 +139,21 @@ func TestWriterWaitsForDiskSpace(t *testing.T) {
 	require.NoError(t, s.log.Close())
 }
 
+func TestWriteLargerThanASegmentWaitsForDiskSpace(t *testing.T) {
+	fs := crashfs.New()
+	fs.SetSize(4 * segmentBytes)
+	s := startScript(t, fs, nil)
+	w, acked := put(1, 1, 6*segmentBytes), make(chan struct{})
+	w.Done = func() { close(acked) }
+	s.log.Append(w)
+	require.Eventually(t, s.log.Full, waitTimeout, time.Millisecond)
+	fs.SetSize(16 * segmentBytes)
+	<-acked
+	require.True(t, s.do(put(1, 2, 100)))
+	require.Eventually(t, func() bool { return !s.log.Full() }, waitTimeout, time.Millisecond)
+	require.NoError(t, s.log.Close())
+}
+
 func TestCloseOnFullVolume(t *testing.T) {
 	fs := crashfs.New()
 	fs.SetSize(segmentBytes + 1000)

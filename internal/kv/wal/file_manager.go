@@ -6,7 +6,6 @@ import (
 	"path"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/vfs"
@@ -28,6 +27,9 @@ type fileManager struct {
 	mu       sync.Mutex
 	obsolete []string   // snapshot files to delete
 	sealed   []*segment // segments whose final sync marker is not yet synced
+
+	// extension is the number of bytes that the writer is waiting for; see writer.extend.
+	extension atomic.Int64
 
 	full         atomic.Bool
 	trim         atomic.Bool // see Log.Trim
@@ -77,110 +79,110 @@ func newFileManager(l *Log) *fileManager {
 }
 
 // wakeUp schedules another pass of the file manager.
-func (k *fileManager) wakeUp() {
+func (m *fileManager) wakeUp() {
 	select {
-	case k.kick <- struct{}{}:
+	case m.kick <- struct{}{}:
 	default:
 	}
 }
 
 // scheduleCleanup queues obsolete snapshot files for deletion and triggers a check for obsolete segments.
-func (k *fileManager) scheduleCleanup(files []string) {
-	k.mu.Lock()
-	k.obsolete = append(k.obsolete, files...)
-	k.mu.Unlock()
-	k.wakeUp()
+func (m *fileManager) scheduleCleanup(files []string) {
+	m.mu.Lock()
+	m.obsolete = append(m.obsolete, files...)
+	m.mu.Unlock()
+	m.wakeUp()
 }
 
 // paceFill paces the zeroing of the next file by end, the write offset in the current segment. Zeroing starts when the
 // segment is one eighth full, so that a mostly idle log needs no second file, and finishes at seven eighths. Zeroing
 // faster would slow the writer's I/O. Only the writer calls it.
-func (k *fileManager) paceFill(end int64) {
-	eighth := k.opts.SegmentBytes / 8
+func (m *fileManager) paceFill(end int64) {
+	eighth := m.opts.SegmentBytes / 8
 	if end < eighth {
 		return
 	}
-	k.fillTarget.Store(min((end-eighth)*4/3+1, k.opts.SegmentBytes))
-	if k.fillDue() {
-		k.wakeUp()
+	m.fillTarget.Store(min((end-eighth)*4/3+1, m.opts.SegmentBytes))
+	if m.fillDue() {
+		m.wakeUp()
 	}
 }
 
 // fillDue reports whether another chunk of the next file should be zeroed.
-func (k *fileManager) fillDue() bool {
-	wanted, filled := k.fillTarget.Load(), k.filled.Load()
-	return wanted > 0 && filled < k.opts.SegmentBytes && (wanted >= filled+zeroChunk || wanted == k.opts.SegmentBytes)
+func (m *fileManager) fillDue() bool {
+	wanted, filled := m.fillTarget.Load(), m.filled.Load()
+	return wanted > 0 && filled < m.opts.SegmentBytes && (wanted >= filled+zeroChunk || wanted == m.opts.SegmentBytes)
 }
 
 // seal schedules a sync of the final sync marker of a completed segment.
-func (k *fileManager) seal(s *segment) {
-	k.mu.Lock()
-	k.sealed = append(k.sealed, s)
-	k.mu.Unlock()
-	k.wakeUp()
+func (m *fileManager) seal(s *segment) {
+	m.mu.Lock()
+	m.sealed = append(m.sealed, s)
+	m.mu.Unlock()
+	m.wakeUp()
 }
 
-func (k *fileManager) syncSealed() {
-	k.mu.Lock()
-	sealed := k.sealed
-	k.sealed = nil
-	k.mu.Unlock()
+func (m *fileManager) syncSealed() {
+	m.mu.Lock()
+	sealed := m.sealed
+	m.sealed = nil
+	m.mu.Unlock()
 	for _, s := range sealed {
 		if err := s.file.SyncData(); err != nil { // not fatal: the records are already synced
-			k.opts.Logger.Error("failed to sync the segment's continuation marker", "segment", s.number, "error", err)
+			m.opts.Logger.Error("failed to sync the segment's continuation marker", "segment", s.number, "error", err)
 		}
 	}
 }
 
 // next returns the prepared file, waiting for it if necessary. On a full volume it waits until space is freed or quit
 // is closed.
-func (k *fileManager) next(quit <-chan struct{}) (*preparedFile, error) {
-	k.paceFill(k.opts.SegmentBytes)
-	if k.opts.Manual != nil {
-		return k.nextManual()
+func (m *fileManager) next(quit <-chan struct{}) (*preparedFile, error) {
+	m.paceFill(m.opts.SegmentBytes)
+	if m.opts.Manual != nil {
+		return m.nextManual()
 	}
 	for {
 		select {
-		case p := <-k.prepared:
-			return k.handOver(p)
+		case p := <-m.prepared:
+			return m.handOver(p)
 		case <-quit:
 		}
-		if k.full.Load() {
+		if m.full.Load() {
 			return nil, ErrClosed
 		}
 		select {
-		case p := <-k.prepared:
-			return k.handOver(p)
+		case p := <-m.prepared:
+			return m.handOver(p)
 		case <-time.After(fullRetry):
 		}
 	}
 }
 
 // handOver returns a prepared file and resets the fill progress for the next one.
-func (k *fileManager) handOver(p *preparedFile) (*preparedFile, error) {
-	k.fillTarget.Store(0)
-	k.filled.Store(0)
+func (m *fileManager) handOver(p *preparedFile) (*preparedFile, error) {
+	m.fillTarget.Store(0)
+	m.filled.Store(0)
 	return p, p.err
 }
 
 // run is the file manager's main loop. It returns when stop is called.
-func (k *fileManager) run() {
-	defer close(k.done)
+func (m *fileManager) run() {
+	defer close(m.done)
 	ticker := time.NewTicker(spaceInterval)
 	defer ticker.Stop()
 	for {
 		var retry <-chan time.Time
-		if !k.runOnce() {
+		if !m.runOnce() {
 			retry = time.After(fullRetry)
-		} else if k.fillDue() {
-			k.wakeUp()
+		} else if m.fillDue() {
+			m.wakeUp()
 		}
 		select {
-		case <-k.kick:
+		case <-m.kick:
 		case <-ticker.C:
 		case <-retry:
-		case <-k.quitting:
-			k.syncSealed() // so that every marker of a cleanly closed log is durable
+		case <-m.quitting:
+			m.syncSealed() // so that every marker of a cleanly closed log is durable
 			return
 		}
 	}
@@ -188,22 +190,22 @@ func (k *fileManager) run() {
 
 // runOnce does one pass over all tasks and zeroes one chunk of the next file. It returns false if that file is needed
 // but there is no space for it.
-func (k *fileManager) runOnce() bool {
-	k.syncSealed()
-	k.removeObsoleteSnapshots()
-	k.removeSegments()
-	k.checkSpace()
-	return !k.fillDue() || k.prepare()
+func (m *fileManager) runOnce() bool {
+	m.syncSealed()
+	m.removeObsoleteSnapshots()
+	m.removeSegments()
+	m.checkSpace()
+	return !m.fillDue() || m.prepare()
 }
 
 // stop shuts down the file manager. The writer must have exited. The file prepared for the next segment is left for the
 // next Open.
-func (k *fileManager) stop() {
-	close(k.quitting)
-	<-k.done
-	p := k.filling
+func (m *fileManager) stop() {
+	close(m.quitting)
+	<-m.done
+	p := m.filling
 	select {
-	case p = <-k.prepared:
+	case p = <-m.prepared:
 	default:
 	}
 	if p != nil && p.file != nil {
@@ -212,37 +214,37 @@ func (k *fileManager) stop() {
 }
 
 // discard closes and deletes an unused prepared file.
-func (k *fileManager) discard(p *preparedFile) {
+func (m *fileManager) discard(p *preparedFile) {
 	if p != nil && p.file != nil {
 		_ = p.file.Close() // it holds no data
-		_ = k.opts.FS.Remove(p.name)
+		_ = m.opts.FS.Remove(p.name)
 	}
 }
 
 // prepare zeroes the next chunk of the next segment's file and publishes the file when it is complete. It returns false
 // if the volume is out of space.
-func (k *fileManager) prepare() bool {
-	if k.filling == nil {
-		k.fileSeq++
-		k.filling = &preparedFile{name: path.Join(k.opts.Dir, preparedName(k.fileSeq)), bytes: k.opts.SegmentBytes}
+func (m *fileManager) prepare() bool {
+	if m.filling == nil {
+		m.fileSeq++
+		m.filling = &preparedFile{name: path.Join(m.opts.Dir, preparedName(m.fileSeq)), bytes: m.opts.SegmentBytes}
 	}
-	p := k.filling
-	err := k.fill(p)
-	if err == nil && k.filled.Load() < p.bytes {
+	p := m.filling
+	err := m.fill(p)
+	if err == nil && m.filled.Load() < p.bytes {
 		return true
 	}
-	k.filling = nil
+	m.filling = nil
 	if err != nil {
-		k.discard(p)
-		if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-			k.filled.Store(0)
-			k.outOfSpace()
+		m.discard(p)
+		if vfs.IsOutOfSpace(err) {
+			m.filled.Store(0)
+			m.outOfSpace()
 			return false
 		}
-		k.filled.Store(p.bytes) // prepare no further files
+		m.filled.Store(p.bytes) // prepare no further files
 		p = &preparedFile{err: fmt.Errorf("prepare a segment: %w", err)}
 	}
-	k.prepared <- p
+	m.prepared <- p
 	return true
 }
 
@@ -256,39 +258,39 @@ func (p *preparedFile) zero(from, size int64) error {
 }
 
 // fill zeroes the next chunk of the next segment's file.
-func (k *fileManager) fill(p *preparedFile) (err error) {
+func (m *fileManager) fill(p *preparedFile) (err error) {
 	if p.file == nil {
-		if p.file, err = k.recycleOrCreate(p.name, p.bytes); err != nil {
+		if p.file, err = m.recycleOrCreate(p.name, p.bytes); err != nil {
 			return err
 		}
 	}
-	from := k.filled.Load()
-	due := min(max((k.fillTarget.Load()-from)/zeroChunk, 1)*zeroChunk, maxZeroChunk)
+	from := m.filled.Load()
+	due := min(max((m.fillTarget.Load()-from)/zeroChunk, 1)*zeroChunk, maxZeroChunk)
 	if err := p.zero(from, due); err != nil {
 		return err
 	}
-	k.filled.Store(min(from+due, p.bytes))
+	m.filled.Store(min(from+due, p.bytes))
 	return nil
 }
 
 // recycleOrCreate returns a file of the given size. It recycles the spare file if there is one of that size.
-func (k *fileManager) recycleOrCreate(name string, bytes int64) (vfs.File, error) {
-	spare := k.spare
-	if k.spare = ""; spare != "" && k.opts.FS.Rename(spare, name) == nil {
+func (m *fileManager) recycleOrCreate(name string, bytes int64) (vfs.File, error) {
+	spare := m.spare
+	if m.spare = ""; spare != "" && m.opts.FS.Rename(spare, name) == nil {
 		// This rename must be durable before the file is renamed again. A power loss that undid the first rename but
 		// not the second would leave one file with two names.
-		if err := k.opts.FS.SyncDir(k.opts.Dir); err != nil {
-			k.spare = name // still the spare, under its new name
+		if err := m.opts.FS.SyncDir(m.opts.Dir); err != nil {
+			m.spare = name // still the spare, under its new name
 			return nil, fmt.Errorf("rename the next segment file: %w", err)
 		}
-		if f, err := k.opts.FS.OpenReadWrite(name); err == nil {
+		if f, err := m.opts.FS.OpenReadWrite(name); err == nil {
 			if size, err := f.Size(); err == nil && size == bytes {
 				return f, nil
 			}
 			_ = f.Close() // it holds no data
 		}
 	}
-	f, err := k.opts.FS.Create(name)
+	f, err := m.opts.FS.Create(name)
 	if err != nil {
 		return nil, err
 	}
@@ -297,27 +299,27 @@ func (k *fileManager) recycleOrCreate(name string, bytes int64) (vfs.File, error
 
 // recycleOrDelete turns an obsolete segment into the spare file, or deletes it. On success the segment's name is
 // durably removed.
-func (k *fileManager) recycleOrDelete(s *segment, noReaders bool) error {
-	name := path.Join(k.opts.Dir, segmentName(s.number))
-	if !noReaders || k.spare != "" || k.full.Load() || k.reserveLent.Load() {
-		return errors.Join(k.opts.FS.Remove(name), k.opts.FS.SyncDir(k.opts.Dir))
+func (m *fileManager) recycleOrDelete(s *segment, noReaders bool) error {
+	name := path.Join(m.opts.Dir, segmentName(s.number))
+	if !noReaders || m.spare != "" || m.full.Load() || m.reserveLent.Load() {
+		return errors.Join(m.opts.FS.Remove(name), m.opts.FS.SyncDir(m.opts.Dir))
 	}
-	spare := path.Join(k.opts.Dir, spareName)
-	if err := errors.Join(k.opts.FS.Rename(name, spare), k.opts.FS.SyncDir(k.opts.Dir)); err != nil {
+	spare := path.Join(m.opts.Dir, spareName)
+	if err := errors.Join(m.opts.FS.Rename(name, spare), m.opts.FS.SyncDir(m.opts.Dir)); err != nil {
 		return err
 	}
-	k.spare = spare
+	m.spare = spare
 	return nil
 }
 
 // adoptLeftovers reuses the ballast and one spare file from the files left by a previous run, and returns the rest.
-func (k *fileManager) adoptLeftovers(leftovers []string) (rest []string) {
+func (m *fileManager) adoptLeftovers(leftovers []string) (rest []string) {
 	for _, name := range leftovers {
 		switch {
-		case name == ballastName && k.opts.ReserveBytes > 0:
-			k.createBallast() // deletes the file on failure
-		case k.spare == "" && name != preparedName(0): // Open may have turned that file into a segment
-			k.spare = path.Join(k.opts.Dir, name)
+		case name == ballastName && m.opts.ReserveBytes > 0:
+			m.createBallast() // deletes the file on failure
+		case m.spare == "" && name != preparedName(0): // Open may have turned that file into a segment
+			m.spare = path.Join(m.opts.Dir, name)
 		default:
 			rest = append(rest, name)
 		}
@@ -326,42 +328,42 @@ func (k *fileManager) adoptLeftovers(leftovers []string) (rest []string) {
 }
 
 // dropSpare deletes the spare file and reports whether there was one.
-func (k *fileManager) dropSpare() bool {
-	if k.spare == "" {
+func (m *fileManager) dropSpare() bool {
+	if m.spare == "" {
 		return false
 	}
-	if err := k.opts.FS.Remove(k.spare); err != nil {
-		k.opts.Logger.Error("failed to delete a spare segment file", "error", err)
+	if err := m.opts.FS.Remove(m.spare); err != nil {
+		m.opts.Logger.Error("failed to delete a spare segment file", "error", err)
 	}
-	k.spare = ""
+	m.spare = ""
 	return true
 }
 
 // removeObsoleteSnapshots deletes the queued snapshot files. The deletions need not be durable, because Open deletes
 // unreferenced files.
-func (k *fileManager) removeObsoleteSnapshots() {
-	k.mu.Lock()
-	files := k.obsolete
-	k.obsolete = nil
-	k.mu.Unlock()
+func (m *fileManager) removeObsoleteSnapshots() {
+	m.mu.Lock()
+	files := m.obsolete
+	m.obsolete = nil
+	m.mu.Unlock()
 	for _, f := range files {
-		if err := k.opts.FS.Remove(path.Join(k.opts.SnapshotDir, f)); err != nil {
-			k.opts.Logger.Warn("failed to delete a superseded snapshot", "file", f, "error", err)
+		if err := m.opts.FS.Remove(path.Join(m.opts.SnapshotDir, f)); err != nil {
+			m.opts.Logger.Warn("failed to delete a superseded snapshot", "file", f, "error", err)
 		}
 	}
 }
 
 // removeSegments deletes segments, oldest first, until it reaches one that a replica needs. Each deletion is durable
 // before the next starts, so that a crash cannot leave a gap.
-func (k *fileManager) removeSegments() {
-	list := k.segments.snapshot()
+func (m *fileManager) removeSegments() {
+	list := m.segments.snapshot()
 	oldest := uint64(list[len(list)-1].number)
-	for _, g := range k.allGroups() {
+	for _, g := range m.allGroups() {
 		if s, _, ok := g.oldestNeeded(); ok {
 			oldest = min(oldest, uint64(s))
 		}
 	}
-	sealed := k.segments.bytes() - list[len(list)-1].size()
+	sealed := m.segments.bytes() - list[len(list)-1].size()
 	unneeded := int64(0)
 	for _, s := range list {
 		if s.number < oldest {
@@ -369,21 +371,21 @@ func (k *fileManager) removeSegments() {
 		}
 	}
 	for _, s := range list {
-		if s.number >= oldest || k.deleteFailed {
+		if s.number >= oldest || m.deleteFailed {
 			return
 		}
 		sealed -= s.size()
-		if sealed < k.opts.RetainBytes && !k.lowOnSpace() || k.neededForArchive(s.number, unneeded) {
+		if sealed < m.opts.RetainBytes && !m.lowOnSpace() || m.neededForArchive(s.number, unneeded) {
 			return
 		}
 		unneeded -= s.size()
-		for _, g := range k.allGroups() {
+		for _, g := range m.allGroups() {
 			g.release(uint32(s.number))
 		}
-		noReaders := k.segments.removeOldest()
-		if err := k.recycleOrDelete(s, noReaders); err != nil {
-			k.deleteFailed = true
-			k.opts.Logger.Error("failed to delete a segment; segment deletion is disabled until the node restarts",
+		noReaders := m.segments.removeOldest()
+		if err := m.recycleOrDelete(s, noReaders); err != nil {
+			m.deleteFailed = true
+			m.opts.Logger.Error("failed to delete a segment; segment deletion is disabled until the node restarts",
 				"segment", s.number, "error", err)
 		}
 	}

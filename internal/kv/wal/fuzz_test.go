@@ -35,7 +35,8 @@ func FuzzPayloads(f *testing.F) {
 	ref := SnapshotRef{File: "f", Size: 1, CRC: 2, Meta: []byte("m")}
 	f.Add(uint8(TypeSnapshot), appendSnapshotRef(nil, &ref))
 	f.Add(uint8(TypeHardState), appendHardState(nil, HardState{Vote: 1, Commit: 2}))
-	f.Add(uint8(TypeCheckpoint), appendCheckpoint(nil, &replicaState{replica: 1, create: []byte("c"), snapshot: &ref, quarantine: &Quarantine{Reason: "r"}}))
+	f.Add(uint8(TypeCheckpoint),
+		appendCheckpoint(nil, &replicaState{replica: 1, create: []byte("c"), snapshot: &ref, quarantine: &Quarantine{Reason: "r"}}))
 	f.Fuzz(func(t *testing.T, typ uint8, p []byte) {
 		r := Record{Type: RecordType(typ), Payload: p}
 		switch r.Type {
@@ -63,7 +64,8 @@ func FuzzPayloads(f *testing.F) {
 func FuzzRecoverBytes(f *testing.F) {
 	g := newLogBuilder()
 	g.roll(0)
-	all(create(1, 1), entries(1, 1, 1, 3), hard(1, 1, 2), roll(checkpoint(1, 1, 3, replicaState{replica: 1, create: []byte{}}), entry(1, 1, 4))).do(g)
+	all(create(1, 1), entries(1, 1, 1, 3), hard(1, 1, 2),
+		roll(checkpoint(1, 1, 3, replicaState{replica: 1, create: []byte{}}), entry(1, 1, 4))).do(g)
 	g.write(f)
 	f.Add([]byte{0, 0, 5, 255, 1, 0x30, 7, 0})
 	f.Add([]byte{1, 0x30, 0, 1, 2, 0x30, 0x40, 0})

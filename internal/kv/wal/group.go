@@ -28,6 +28,7 @@ type Group struct {
 	pinnedSegment uint32 // segment that holds dropped entries, or 0
 	pinnedBy      uint64 // the truncation that releases the pin once it is durable
 	archived      uint64 // index of the last archived entry
+	replicated    uint64 // index of the last entry that a standby cluster has
 	first         uint64 // index of the first entry that can be read
 	terms         []termRun
 	onDisk        queue[location] // entries from first to tailFirst-1

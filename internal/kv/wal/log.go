@@ -36,8 +36,8 @@ type Log struct {
 
 	syncMode       atomic.Int64 // a Sync
 	tailUnverified atomic.Bool  // see Replica.TailUnverified
-	// archiving is set by KeepForArchive.
-	archiving atomic.Bool
+	// archiving is set by KeepForArchive, and hasStandby by KeepForStandby.
+	archiving, hasStandby atomic.Bool
 
 	closing  sync.Once
 	closeErr error

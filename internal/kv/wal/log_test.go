@@ -291,7 +291,9 @@ func TestAppendDoesNotAllocatePerWrite(t *testing.T) {
 
 // TestOnRealFileSystem appends, compacts and reopens a log on the operating system's file system.
 func TestOnRealFileSystem(t *testing.T) {
-	o := wal.Options{FS: vfs.OS{}, Dir: t.TempDir() + "/a/b", NodeID: "n", SegmentBytes: 256 << 10, RetainBytes: -1, ReserveBytes: 1 << 20, TailBytes: 1000}
+	o := wal.Options{
+		FS: vfs.OS{}, Dir: t.TempDir() + "/a/b", NodeID: "n", SegmentBytes: 256 << 10, RetainBytes: -1, ReserveBytes: 1 << 20, TailBytes: 1000,
+	}
 	l, rec, err := wal.Open(o)
 	require.NoError(t, err)
 	require.True(t, rec.New)

@@ -24,106 +24,106 @@ type lossTracker struct {
 // unknownLoss is a loss count too large ever to be fully attributed.
 const unknownLoss = 1 << 40
 
-func (a *lossTracker) begin(s *segmentScan, oldest bool) {
-	a.scan, a.isOldest = s, oldest
+func (t *lossTracker) begin(s *segmentScan, oldest bool) {
+	t.scan, t.isOldest = s, oldest
 	switch {
 	case s.header == nil: // the next record may reveal how much is missing
-		a.recordDamage(Damage{Segment: s.number, Bytes: recordsStart, Reason: "both copies of the segment header are unreadable"})
+		t.recordDamage(Damage{Segment: s.number, Bytes: recordsStart, Reason: "both copies of the segment header are unreadable"})
 	case oldest:
-		a.serial, a.serialKnown = s.header.firstSerial, true
+		t.serial, t.serialKnown = s.header.firstSerial, true
 	}
 }
 
 // recordDamage opens a gap at a position that should hold records.
-func (a *lossTracker) recordDamage(d Damage) {
-	a.damage = append(a.damage, d)
-	a.lastGap, a.lastGapOrdinal = Position{d.Segment, d.Offset}, a.ordinal
-	a.gapOpen = true
+func (t *lossTracker) recordDamage(d Damage) {
+	t.damage = append(t.damage, d)
+	t.lastGap, t.lastGapOrdinal = Position{d.Segment, d.Offset}, t.ordinal
+	t.gapOpen = true
 }
 
 // hasGapBefore reports whether records are missing before rec.
-func (a *lossTracker) hasGapBefore(rec *Record) bool {
-	return a.gapOpen || a.serialKnown && rec.Serial != a.serial
+func (t *lossTracker) hasGapBefore(rec *Record) bool {
+	return t.gapOpen || t.serialKnown && rec.Serial != t.serial
 }
 
 // accountGapBefore accounts for the records missing before rec.
-func (a *lossTracker) accountGapBefore(rec *Record) {
-	if !a.serialKnown { // the header of the oldest segment is lost
-		a.gapOpen = false
+func (t *lossTracker) accountGapBefore(rec *Record) {
+	if !t.serialKnown { // the header of the oldest segment is lost
+		t.gapOpen = false
 		if rec.Offset > recordsStart { // and so are its first records
-			a.lostRecords += unknownLoss
+			t.lostRecords += unknownLoss
 		}
 		return
 	}
-	a.advanceSerial(rec.Serial, rec.Position)
+	t.advanceSerial(rec.Serial, rec.Position)
 }
 
 // advanceSerial accounts for the records missing between the last record read and serial.
-func (a *lossTracker) advanceSerial(serial uint32, at Position) {
-	n := serial - a.serial
+func (t *lossTracker) advanceSerial(serial uint32, at Position) {
+	n := serial - t.serial
 	if n == 0 {
-		a.gapOpen = false
+		t.gapOpen = false
 		return
 	}
-	if !a.gapOpen {
-		a.recordDamage(Damage{Segment: at.Segment, Offset: at.Offset, Reason: "records are missing before this offset"})
+	if !t.gapOpen {
+		t.recordDamage(Damage{Segment: at.Segment, Offset: at.Offset, Reason: "records are missing before this offset"})
 	}
-	a.gapOpen = false
-	a.damage[len(a.damage)-1].Records = n
-	a.lostRecords += a.countLost(n)
-	a.serial = serial
+	t.gapOpen = false
+	t.damage[len(t.damage)-1].Records = n
+	t.lostRecords += t.countLost(n)
+	t.serial = serial
 }
 
 // countLost returns how many of the next n records count as lost. Checkpoint records do not count, because they only
 // repeat earlier records. The exception is the checkpoint of the oldest segment, whose content exists nowhere else.
-func (a *lossTracker) countLost(n uint32) int64 {
-	h := a.scan.header
-	if n >= 1<<31 || h == nil && a.isOldest {
+func (t *lossTracker) countLost(n uint32) int64 {
+	h := t.scan.header
+	if n >= 1<<31 || h == nil && t.isOldest {
 		return unknownLoss
 	}
 	if h == nil {
 		return int64(n)
 	}
-	from := int64(int32(h.firstSerial - a.serial))
+	from := int64(int32(h.firstSerial - t.serial))
 	repeated := max(0, min(int64(n), from+int64(h.checkpointCount))-max(0, from))
-	if repeated > 0 && a.isOldest {
+	if repeated > 0 && t.isOldest {
 		return unknownLoss
 	}
 	return int64(n) - repeated
 }
 
 // attribute records that the partition of n missing records is known.
-func (a *lossTracker) attribute(n uint32) { a.attributedRecords += int64(n) }
+func (t *lossTracker) attribute(n uint32) { t.attributedRecords += int64(n) }
 
 // gapPosition returns the position of the records missing before rec.
-func (a *lossTracker) gapPosition(rec *Record) Position {
-	if a.lastGap.Segment != 0 {
-		return a.lastGap
+func (t *lossTracker) gapPosition(rec *Record) Position {
+	if t.lastGap.Segment != 0 {
+		return t.lastGap
 	}
 	return rec.Position
 }
 
 // mayHaveLostRecords reports whether an unattributed loss could belong to a partition, because the partition has no
 // record after the gap that would rule it out.
-func (a *lossTracker) mayHaveLostRecords(v *partitionReplay) bool {
-	return a.lostRecords > a.attributedRecords && v.lastOrdinal <= a.lastGapOrdinal
+func (t *lossTracker) mayHaveLostRecords(v *partitionReplay) bool {
+	return t.lostRecords > t.attributedRecords && v.lastOrdinal <= t.lastGapOrdinal
 }
 
 // accountLogEnd accounts for records missing at the end of the log, where no later record reveals the gap. The header
 // may hold the next serial. If the last bytes are unreadable, any number of records may have followed them, unless the
 // log was closed cleanly.
-func (a *lossTracker) accountLogEnd(end int64) {
-	h := a.scan.header
-	at := Position{a.scan.number, end}
+func (t *lossTracker) accountLogEnd(end int64) {
+	h := t.scan.header
+	at := Position{t.scan.number, end}
 	closed := h != nil && h.status == statusClosed && h.syncedOffset == end
-	if a.gapOpen && !closed {
-		a.lostRecords += unknownLoss
+	if t.gapOpen && !closed {
+		t.lostRecords += unknownLoss
 	}
 	switch {
 	case h != nil && h.syncedOffset == end:
-		a.advanceSerial(h.syncedSerial, at)
+		t.advanceSerial(h.syncedSerial, at)
 	case h != nil && h.checkpointEnd == end:
-		a.advanceSerial(h.firstSerial+h.checkpointCount, at)
+		t.advanceSerial(h.firstSerial+h.checkpointCount, at)
 	}
-	a.gapOpen = false
+	t.gapOpen = false
 }

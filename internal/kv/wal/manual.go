@@ -60,13 +60,13 @@ func (l *Log) drainManual() {
 }
 
 // nextManual is the non-blocking version of next, for a manual log.
-func (k *fileManager) nextManual() (*preparedFile, error) {
-	for hasSpace := k.runOnce(); hasSpace && k.fillDue(); {
-		hasSpace = k.runOnce()
+func (m *fileManager) nextManual() (*preparedFile, error) {
+	for hasSpace := m.runOnce(); hasSpace && m.fillDue(); {
+		hasSpace = m.runOnce()
 	}
 	select {
-	case p := <-k.prepared:
-		return k.handOver(p)
+	case p := <-m.prepared:
+		return m.handOver(p)
 	default:
 		return nil, errNoSpace
 	}

@@ -74,17 +74,17 @@ func TestManualLogResumesWhenSpaceIsFreed(t *testing.T) {
 	m.Append(&Write{Partition: 1, Replica: 1, Create: []byte("{}")})
 	m.work()
 	m.fs.SetSize(minSegmentBytes + minSegmentBytes/2)
-	var dones []*bool
+	var results []*bool
 	for i := range uint64(20) {
-		dones = append(dones, m.put(i+1, string(make([]byte, 2000))))
+		results = append(results, m.put(i+1, string(make([]byte, 2000))))
 	}
 	require.Equal(t, fullRetry, m.work())
 	require.True(t, m.Full())
-	require.True(t, *dones[0])
-	require.False(t, *dones[19])
+	require.True(t, *results[0])
+	require.False(t, *results[19])
 	m.fs.SetSize(1 << 40)
 	m.work()
-	require.True(t, *dones[19])
+	require.True(t, *results[19])
 	require.NoError(t, m.fatal)
 	require.NoError(t, m.Close())
 }

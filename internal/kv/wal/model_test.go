@@ -121,12 +121,12 @@ func (r *modelReplica) difference(g *wal.Group, got *wal.Replica) string {
 	case got.HardState != r.hard:
 		return fmt.Sprintf("hard state %v, not %v", got.HardState, r.hard)
 	case got.Last != max(r.last, r.snapshotIndex()) || g.LastIndex() != got.Last || g.FirstIndex() < got.First:
-		return fmt.Sprintf("entries %d to %d (readable %d to %d), not to %d behind snapshot %d",
+		return fmt.Sprintf("entries %d to %d (readable %d to %d), expected up to %d after snapshot %d",
 			got.First, got.Last, g.FirstIndex(), g.LastIndex(), r.last, r.snapshotIndex())
 	case got.First > r.snapshotIndex()+1:
-		return fmt.Sprintf("first entry %d behind snapshot %d", got.First, r.snapshotIndex())
+		return fmt.Sprintf("first entry %d leaves a gap after snapshot %d", got.First, r.snapshotIndex())
 	case (got.Snapshot == nil) != (r.snapshot == nil):
-		return "one has a snapshot"
+		return "only one of the log and the model has a snapshot"
 	case r.snapshot != nil && (got.Snapshot.Index != r.snapshot.Index || got.Snapshot.Term != r.snapshot.Term ||
 		got.Snapshot.File != r.snapshot.File || !bytes.Equal(got.Snapshot.Meta, r.snapshot.Meta)):
 		return fmt.Sprintf("snapshot %v, not %v", got.Snapshot, r.snapshot)

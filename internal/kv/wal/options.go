@@ -22,6 +22,9 @@ const Always Sync = 0
 // synced immediately.
 func Interval(d time.Duration) Sync { return Sync(max(d, time.Millisecond)) }
 
+// DefaultTailBytes is the default of Options.TailBytes.
+const DefaultTailBytes = 8 << 20
+
 // Options configure Open.
 type Options struct {
 	// FS is the file system; nil means the operating system's.
@@ -41,7 +44,7 @@ type Options struct {
 	// RetainBytes is how many bytes of obsolete segments are retained, so that a slightly lagging follower can catch up
 	// from entries instead of a snapshot; 0 means SegmentBytes, negative means none.
 	RetainBytes int64
-	// TailBytes is the size of the cache of recent entries; 0 means 8 MiB. Older entries are read from disk.
+	// TailBytes is the size of the cache of recent entries; 0 means DefaultTailBytes. Older entries are read from disk.
 	TailBytes int64
 	// ReserveBytes is the size of the ballast file, which is deleted when the volume is full so that the log can still
 	// be compacted. 0 means none.
@@ -101,7 +104,7 @@ func (o *Options) ensureDefaults() error {
 		o.RetainBytes = o.SegmentBytes
 	}
 	if o.TailBytes == 0 {
-		o.TailBytes = 8 << 20
+		o.TailBytes = DefaultTailBytes
 	}
 	if o.SyncMarkerDelay == 0 {
 		o.SyncMarkerDelay = 100 * time.Millisecond

@@ -167,7 +167,7 @@ func (d *decoder) u64() uint64 { return binary.LittleEndian.Uint64(d.fixed(8)) }
 // finish returns an error unless r's payload was consumed exactly.
 func (d *decoder) finish(r *Record) error {
 	if d.short || len(d.b) > 0 {
-		return fmt.Errorf("%w at %s: %s record of partition %d has a payload of %d bytes that makes no sense",
+		return fmt.Errorf("%w at %s: %s record of partition %d has a payload of %d bytes that cannot be decoded",
 			ErrCorrupt, r.Position, r.Type, r.Partition, len(r.Payload))
 	}
 	return nil

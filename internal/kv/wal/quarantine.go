@@ -30,7 +30,7 @@ func (r *replay) quarantineDamaged(end Position) bool {
 		}
 	}
 	if r.state.metaStale == nil && r.metaMissing() {
-		r.state.metaStale = &Quarantine{Segment: r.lastGap.Segment, Offset: r.lastGap.Offset, Reason: "a newer state of the node could be lost"}
+		r.state.metaStale = &Quarantine{Segment: r.lastGap.Segment, Offset: r.lastGap.Offset, Reason: "the node's latest state may be lost"}
 		changed = true
 	}
 	return changed
@@ -62,7 +62,7 @@ func (r *replay) quarantineReason(p uint32, s *replicaState, end Position) *Quar
 	}
 	if r.mayHaveLostRecords(v) {
 		return &Quarantine{Segment: r.lastGap.Segment, Offset: r.lastGap.Offset,
-			Reason: "records are lost there, and some could be this partition's"}
+			Reason: "records are lost at this position, and some may belong to this partition"}
 	}
 	if g.last() < index {
 		g.reset(index+1, term)

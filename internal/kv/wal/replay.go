@@ -199,8 +199,9 @@ func (r *replay) applyCheckpoint(rec *Record, v *partitionReplay) error {
 		if n := rec.Sequence - s.sequence; n != 0 {
 			r.attribute(n)
 			r.markSuspect(rec.Partition, r.gapPosition(rec), fmt.Sprintf("%d records of this partition are lost", n))
-		} else if (v.suspect == nil || v.bounded) && (s.replica != c.replica || s.hard != c.hard || s.last != c.last || s.tombstone != c.tombstone) {
-			r.markSuspect(rec.Partition, rec.Position, "the checkpoint does not agree with the records before it")
+		} else if (v.suspect == nil || v.bounded) &&
+			(s.replica != c.replica || s.hard != c.hard || s.last != c.last || s.tombstone != c.tombstone) {
+			r.markSuspect(rec.Partition, rec.Position, "the checkpoint contradicts the preceding records")
 		}
 		if v.suspect == nil || v.bounded {
 			s.quarantine = c.quarantine
@@ -233,10 +234,10 @@ func (r *replay) applyNode(rec *Record) error {
 		}
 		r.state.setMeta(clone(rec.Payload))
 		if rec.Kind == 1 {
-			r.state.metaStale = &Quarantine{Segment: rec.Term, Offset: int64(rec.Index), Reason: "a newer state of the node is lost"}
+			r.state.metaStale = &Quarantine{Segment: rec.Term, Offset: int64(rec.Index), Reason: "the node's latest state is lost"}
 		}
 	default:
-		return corruptAt(rec.Position, "a %s record of the node", rec.Type)
+		return corruptAt(rec.Position, "unexpected %s record for the node", rec.Type)
 	}
 	r.state.metaSeq = rec.Sequence
 	return nil
@@ -257,12 +258,12 @@ func (r *replay) compareChain(want uint32) {
 	if r.chain.sum == want || r.lastGap.Segment == number {
 		return
 	}
-	place := Position{number, recordsStart}
-	reason := "the segment's records are not those that were written last"
+	position := Position{number, recordsStart}
+	reason := "the segment has stale records"
 	r.damage = append(r.damage, Damage{Segment: number, Offset: recordsStart, Reason: reason})
 	for p, v := range r.partitions {
 		if v.lastSegment == number {
-			r.markSuspect(p, place, reason)
+			r.markSuspect(p, position, reason)
 		}
 	}
 }

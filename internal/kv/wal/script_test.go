@@ -2,34 +2,15 @@ package wal_test
 
 import (
 	"bytes"
-	"flag"
 	"fmt"
 	"io"
 	"log/slog"
 	"math/rand/v2"
-	"os"
-	"strconv"
-	"testing"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
-
-var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0 for a new one (RINGKV_SEED does the same)")
-
-// testSeed returns the seed to use and prints it.
-func testSeed(t testing.TB) uint64 {
-	seed := *seedFlag
-	if s, err := strconv.ParseUint(os.Getenv("RINGKV_SEED"), 10, 64); seed == 0 && err == nil {
-		seed = s
-	}
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
-	t.Logf("seed %d", seed)
-	return seed
-}
 
 const (
 	segmentBytes = 32 << 10

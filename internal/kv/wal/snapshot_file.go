@@ -189,17 +189,17 @@ func (r *SnapshotReader) next() error {
 	}
 	b := r.block[:n]
 	if n < snapshotHeader {
-		return r.corrupt("ends too early")
+		return r.corrupt("is truncated")
 	}
 	length := binary.LittleEndian.Uint32(b[4:])
 	r.last = length&lastBlock != 0
 	size := snapshotHeader + int(length&^lastBlock)
 	if size > n || !r.last && size != snapshotBlock || binary.LittleEndian.Uint32(b) != blockCRC(r.number, b[:size]) {
-		return r.corrupt("has a block with a wrong checksum")
+		return r.corrupt("has a block with a checksum mismatch")
 	}
 	if r.last {
 		if total, err := r.file.Size(); err != nil || total != r.off+int64(size) {
-			return r.corrupt("goes on behind its last block")
+			return r.corrupt("has data after its last block")
 		}
 	}
 	r.crc.add(binary.LittleEndian.Uint32(b))

@@ -100,7 +100,7 @@ func TestSnapshotFileCorruptionIsDetected(t *testing.T) {
 		damaged(fmt.Sprint("flipped bit at ", off), func(c *crashfs.FS) error { return c.Flip(name, off, uint(off)) })
 		damaged(fmt.Sprint("flipped bit in the second block at ", off), func(c *crashfs.FS) error { return c.Flip(name, 65536+off, uint(off)) })
 	}
-	damaged("bytes behind the end", func(c *crashfs.FS) error {
+	damaged("trailing bytes", func(c *crashfs.FS) error {
 		p, err := c.ReadFile(name)
 		if err != nil {
 			return err

@@ -57,73 +57,75 @@ func (l *Log) OldestPin() (partition uint32, retained int64, ok bool) {
 
 // checkSpace measures the volume. The log becomes full when the free space, not counting the ballast, cannot hold
 // another segment. It recovers when there is space for two segments and the ballast.
-func (k *fileManager) checkSpace() {
-	lent := k.reserveLent.Load()
+func (m *fileManager) checkSpace() {
+	lent := m.reserveLent.Load()
 	if lent {
-		k.releaseReserve()
+		m.releaseReserve()
 	}
-	u, err := k.opts.FS.Usage(k.opts.Dir)
+	u, err := m.opts.FS.Usage(m.opts.Dir)
 	if err != nil {
-		k.opts.Logger.Warn("failed to get the volume's free space", "error", err)
+		m.opts.Logger.Warn("failed to get the volume's free space", "error", err)
 		return
 	}
-	k.usage.Store(&u)
-	segment, reserve := uint64(k.opts.SegmentBytes), uint64(k.opts.ReserveBytes)
-	switch full := k.full.Load(); {
-	case !full && u.Free < segment && k.dropSpare():
-		k.wakeUp() // measure again
+	m.usage.Store(&u)
+	segment, reserve := uint64(m.opts.SegmentBytes), uint64(m.opts.ReserveBytes)
+	switch full := m.full.Load(); {
+	case m.extension.Load() > 0:
+		m.outOfSpace()
+	case !full && u.Free < segment && m.dropSpare():
+		m.wakeUp() // measure again
 	case !full && u.Free < segment:
-		k.outOfSpace()
+		m.outOfSpace()
 	case lent: // do not recreate the ballast
 	case full && u.Free >= 2*segment+reserve:
-		if k.hasBallast || k.createBallast() {
-			k.full.Store(false)
-			k.opts.Logger.Info("the volume has free space again", "free", u.Free)
+		if m.hasBallast || m.createBallast() {
+			m.full.Store(false)
+			m.opts.Logger.Info("the volume has free space again", "free", u.Free)
 		}
-	case !full && !k.hasBallast && u.Free >= 2*segment+reserve:
-		k.createBallast()
+	case !full && !m.hasBallast && u.Free >= 2*segment+reserve:
+		m.createBallast()
 	}
 }
 
 // releaseReserve deletes the spare file and the ballast.
-func (k *fileManager) releaseReserve() {
-	k.dropSpare()
-	if k.hasBallast && k.opts.ReserveBytes > 0 {
-		if err := k.opts.FS.Remove(path.Join(k.opts.Dir, ballastName)); err != nil {
-			k.opts.Logger.Error("failed to release reserved disk space", "error", err)
+func (m *fileManager) releaseReserve() {
+	m.dropSpare()
+	if m.hasBallast && m.opts.ReserveBytes > 0 {
+		if err := m.opts.FS.Remove(path.Join(m.opts.Dir, ballastName)); err != nil {
+			m.opts.Logger.Error("failed to release reserved disk space", "error", err)
 		}
 	}
-	k.hasBallast = false
+	m.hasBallast = false
 }
 
 // outOfSpace releases the reserve and marks the log as full.
-func (k *fileManager) outOfSpace() {
-	k.releaseReserve()
-	if !k.full.Swap(true) {
-		k.opts.Logger.Error("the volume is full: rejecting writes until space is freed", "directory", k.opts.Dir)
+func (m *fileManager) outOfSpace() {
+	m.releaseReserve()
+	if !m.full.Swap(true) {
+		m.opts.Logger.Error("the volume is full: rejecting writes until space is freed", "directory", m.opts.Dir)
 	}
 }
 
 // createBallast preallocates the ballast file and reports whether it succeeded.
-func (k *fileManager) createBallast() bool {
-	if k.opts.ReserveBytes <= 0 {
-		k.hasBallast = true
+func (m *fileManager) createBallast() bool {
+	if m.opts.ReserveBytes <= 0 {
+		m.hasBallast = true
 		return true
 	}
-	name := path.Join(k.opts.Dir, ballastName)
-	f, err := k.opts.FS.OpenReadWrite(name) // left by the previous run
+	name := path.Join(m.opts.Dir, ballastName)
+	f, err := m.opts.FS.OpenReadWrite(name) // left by the previous run
 	if errors.Is(err, os.ErrNotExist) {
-		f, err = k.opts.FS.Create(name)
+		f, err = m.opts.FS.Create(name)
 	}
 	if err == nil {
-		err = f.Preallocate(k.opts.ReserveBytes)
+		err = f.Preallocate(m.opts.ReserveBytes)
 		_ = f.Close() // it holds no data
 	}
 	if err != nil {
-		k.opts.Logger.Warn("failed to reserve disk space", "error", err)
-		_ = k.opts.FS.Remove(name)
+		m.opts.Logger.Warn("failed to reserve disk space", "error", err)
+		_ = m.opts.FS.Remove(name)
 		return false
 	}
-	k.hasBallast = true
+	m.hasBallast = true
 	return true
 }

@@ -12,6 +12,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // crashImage is the state of a log after a crash, with the position of its last batch.
@@ -216,15 +218,12 @@ func (img *crashImage) damagedPartitions(t *testing.T, fs *crashfs.FS, from, to 
 // TestLastBatchCorruptedAtEveryOffset applies each kind of damage to every byte of the last batch, in every crash
 // scenario.
 func TestLastBatchCorruptedAtEveryOffset(t *testing.T) {
-	seed := testSeed(t)
+	seed := seeds.Pick(t)
 	rng := rand.New(rand.NewPCG(seed, 2))
 	for _, e := range crashScenarios {
 		t.Run(e.name, func(t *testing.T) {
 			img := newCrashImage(t, seed, e)
-			stride := int64(1)
-			if testing.Short() {
-				stride = 13
-			}
+			stride := long.Pick[int64](13, 1)
 			hidden := 0
 			for off := img.from; off < img.to; off += stride {
 				for _, d := range damages {
@@ -329,7 +328,9 @@ func (img *crashImage) checkQuarantinePersists(t *testing.T, l *wal.Log, fs *cra
 	require.Nil(t, after.MetaStale)
 	require.Equal(t, "new", string(after.Meta))
 	for p := range rec.Quarantined {
-		require.Equal(t, &wal.Replica{Replica: 1000, Create: []byte("new"), HardState: wal.HardState{Term: 1}, First: 1, TailUnverified: rec.TornTail != nil}, after.Replicas[p])
+		require.Equal(t, &wal.Replica{
+			Replica: 1000, Create: []byte("new"), HardState: wal.HardState{Term: 1}, First: 1, TailUnverified: rec.TornTail != nil,
+		}, after.Replicas[p])
 	}
 	for p, r := range rec.Replicas {
 		require.Equal(t, r.HardState, after.Replicas[p].HardState)

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"path"
 	"runtime"
+	"slices"
 	"time"
+	"weak"
 
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
@@ -38,6 +40,9 @@ type writer struct {
 	termUnmarked bool
 	afterSync    postSyncWork
 
+	// largeBuf is the last buffer that exceeded keptBufferBytes. It is reused until the garbage collector frees it.
+	largeBuf weak.Pointer[[]byte]
+
 	lastSync      time.Time
 	lastMarker    time.Time
 	lastWork      time.Time // used only by a manual log
@@ -59,6 +64,9 @@ type durableUpdate struct {
 // maxBatchBytes is the size at which a batch is flushed even if more writes are queued. Beyond it, the latency of the
 // first write matters more than saving a sync.
 const maxBatchBytes = 8 << 20
+
+// keptBufferBytes is the size up to which the writer keeps its buffer between batches. No memory budget counts that buffer.
+const keptBufferBytes = 1 << 20
 
 // run writes until the log is closed or fails.
 func (w *writer) run() {
@@ -126,7 +134,7 @@ func (w *writer) idleDelay() time.Duration {
 	return 0
 }
 
-// idle syncs any unsynced data or, if there is none, brings the sync marker up to date.
+// idle syncs any unsynced data, or else brings the sync marker up to date.
 func (w *writer) idle() error {
 	if w.synced < w.end {
 		return w.sync()
@@ -184,10 +192,56 @@ func (w *writer) write(q []queuedWrite) error {
 		if w.end+int64(len(w.buf))+size > maxOffset {
 			return fmt.Errorf("wal: a write of %d bytes does not fit into a segment", size)
 		}
+		if err := w.extend(w.end + int64(len(w.buf)) + size + int64(len(endMark))); err != nil {
+			if errors.Is(err, errNoSpace) {
+				w.requeue(q[i:])
+			}
+			return err
+		}
+		w.growBuffer(int(size) + len(endMark))
 		w.encode(&q[i])
 		w.written.Add(size)
 	}
 	return w.flush()
+}
+
+// growBuffer makes room for n more bytes in the batch.
+func (w *writer) growBuffer(n int) {
+	if need := len(w.buf) + n; need > cap(w.buf) {
+		if large := w.largeBuf.Value(); large != nil && need <= cap(*large) {
+			w.buf = append(*large, w.buf...)
+		}
+		w.buf, w.largeBuf = slices.Grow(w.buf, n), weak.Pointer[[]byte]{}
+	}
+}
+
+// extend allocates the active segment up to end, for a write that is larger than a segment. A failed write would be fatal,
+// so on a full volume it waits until space is freed, as roll does.
+func (w *writer) extend(end int64) error {
+	if end <= w.opts.SegmentBytes {
+		return nil
+	}
+	for {
+		err := w.seg.file.Preallocate(end)
+		if !vfs.IsOutOfSpace(err) {
+			w.fileManager.extension.Store(0)
+			if err != nil {
+				return fmt.Errorf("extend segment %d to %d bytes: %w", w.header.segment, end, err)
+			}
+			return nil
+		}
+		w.fileManager.extension.Store(end - w.opts.SegmentBytes)
+		if w.opts.Manual != nil {
+			w.fileManager.runOnce()
+			return errNoSpace
+		}
+		w.fileManager.wakeUp()
+		select {
+		case <-w.quit:
+			return ErrClosed
+		case <-time.After(fullRetry):
+		}
+	}
 }
 
 // flush writes the batch, syncs it if required, and runs its Done callbacks.
@@ -230,8 +284,8 @@ func (w *writer) flush() error {
 	}
 	clear(w.batch)
 	w.batch, w.locations, w.syncRequested, w.syncForced = w.batch[:0], w.locations[:0], false, false
-	if w.buf = w.buf[:0]; cap(w.buf) > 2*maxBatchBytes {
-		w.buf = nil
+	if w.buf = w.buf[:0]; cap(w.buf) > keptBufferBytes {
+		w.buf, w.largeBuf = nil, weak.Make(new(w.buf))
 	}
 	return nil
 }

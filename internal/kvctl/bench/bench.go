@@ -37,6 +37,7 @@ func writeAllKeys(ctx context.Context, o Options, done string) error {
 	o.ReadFraction, o.Rate, o.Distribution = 0, 0, Sequential
 	o.Count, o.Duration, o.Warmup = uint64(o.Keys), 0, 0
 	o.Connections, o.Pipeline, o.retryTimeout = min(o.Connections, o.Keys, 16), max(o.Pipeline, 16), fillRetryTimeout
+	o.unordered = true
 	missing := o.Keys
 	for missing > 0 {
 		before := o.Keys - missing
@@ -89,7 +90,8 @@ func Run(ctx context.Context, o Options, progress func(Second)) (*Result, error)
 	var routes *respcluster.Routes
 	if o.ClusterMode {
 		var err error
-		if routes, err = respcluster.NewRoutes(ctx, respcluster.Options{Addresses: o.Addresses, Reach: o.Reach, Login: o.Login, Timeout: o.Timeout}); err != nil {
+		if routes, err = respcluster.NewRoutes(ctx,
+			respcluster.Options{Addresses: o.Addresses, Reach: o.Reach, Login: o.Login, Timeout: o.Timeout}); err != nil {
 			return nil, err
 		}
 	}
@@ -98,7 +100,8 @@ func Run(ctx context.Context, o Options, progress func(Second)) (*Result, error)
 	var all sync.WaitGroup
 	for i := range o.Connections {
 		w := &worker{
-			options: &run.options, addressIndex: i, address: o.Addresses[i%len(o.Addresses)], routes: routes, keys: newKeyChooser(&o, z, next, i), schedule: newSchedule(&o, i),
+			options: &run.options, addressIndex: i, address: o.Addresses[i%len(o.Addresses)], routes: routes, keys: newKeyChooser(&o, z, next, i),
+			schedule: newSchedule(&o, i),
 			recorder: run.recorders[i%len(run.recorders)], start: run.start, remaining: left, values: values,
 		}
 		run.workers = append(run.workers, w)

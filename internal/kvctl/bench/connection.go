@@ -78,9 +78,9 @@ func (w *worker) exchangeCustom(ctx context.Context, done *int) error {
 	})
 }
 
-func (f *customClient) drop() {
-	if f.conn != nil {
-		_ = f.conn.Close() // already unusable
-		f.conn = nil
+func (c *customClient) drop() {
+	if c.conn != nil {
+		_ = c.conn.Close() // already unusable
+		c.conn = nil
 	}
 }

@@ -24,11 +24,11 @@ func newFakeStore() *fakeStore {
 	return &fakeStore{values: map[string]string{}, dialed: map[string]int{}, broken: map[string]bool{}}
 }
 
-func (t *fakeStore) dial(_ context.Context, address string) (Connection, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.dialed[address]++
-	return &fakeStoreConn{fakeStore: t, address: address}, nil
+func (s *fakeStore) dial(_ context.Context, address string) (Connection, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dialed[address]++
+	return &fakeStoreConn{fakeStore: s, address: address}, nil
 }
 
 type fakeStoreConn struct {
@@ -58,7 +58,8 @@ func (c *fakeStoreConn) Close() error { return nil }
 
 func fakeStoreOptions(t *fakeStore) Options {
 	return Options{
-		Addresses: []string{"a:1", "b:1"}, Dial: t.dial, Connections: 4, Pipeline: 3, Count: 300, Keys: 100, Prefix: "k", Distribution: Sequential,
+		Addresses: []string{"a:1", "b:1"}, Dial: t.dial, Connections: 4, Pipeline: 3, Count: 300, Keys: 100, Prefix: "k",
+		Distribution:  Sequential,
 		MinValueBytes: 5, MaxValueBytes: 5, Timeout: time.Minute,
 	}
 }

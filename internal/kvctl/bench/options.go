@@ -69,6 +69,8 @@ type Options struct {
 	// retryTimeout is how long a command is retried after transient errors, such as during an election; 0 disables
 	// retries. A command that still fails ends the run, which must have a Count. The commands must be idempotent.
 	retryTimeout time.Duration
+	// unordered lets the server reorder the commands of a pipeline. Measurements keep the order that applications get by default.
+	unordered bool
 }
 
 // maxValueBytes is the largest allowed value size.

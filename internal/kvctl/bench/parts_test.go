@@ -57,7 +57,8 @@ func TestScheduleKeepsOverdueCommands(t *testing.T) {
 	for i, d := range due {
 		require.Equal(t, time.Duration(i+1)*time.Millisecond, d, "latency is measured from the scheduled time")
 	}
-	require.Equal(t, []time.Duration{7, 7, 7}, newSchedule(&Options{Connections: 1, Pipeline: 3}, 0).take(7, nil), "a closed loop is always due")
+	require.Equal(t, []time.Duration{7, 7, 7}, newSchedule(&Options{Connections: 1, Pipeline: 3}, 0).take(7, nil),
+		"a closed loop is always due")
 }
 
 func TestPoissonArrivalRate(t *testing.T) {

@@ -23,7 +23,7 @@ const (
 // canvas is a drawing surface. Colors are #rrggbb.
 type canvas interface {
 	// rect fills a rectangle. The tooltip is shown if the output format supports it.
-	rect(x, y, width, height float64, color string, opacity float64, standsFor string)
+	rect(x, y, width, height float64, color string, opacity float64, tooltip string)
 	// line draws a vertical or horizontal line, one unit wide.
 	line(x1, y1, x2, y2 float64, color string)
 	// curve draws a polyline, two units wide.
@@ -177,7 +177,8 @@ func (r *Result) drawTimeline(c canvas) {
 	c.curve(p99, "#1f4e8c")
 	every := max(len(r.Timeline)/10, 1)
 	for i := 0; i < len(r.Timeline); i += every {
-		c.text(panelLeft+step*(float64(i)+0.5), bottomPanel+panelHeight+18, 12, middle, "#5b6875", fmt.Sprintf("%.0fs", r.Timeline[i].At-r.Options.Warmup.Seconds()))
+		c.text(panelLeft+step*(float64(i)+0.5), bottomPanel+panelHeight+18, 12, middle, "#5b6875",
+			fmt.Sprintf("%.0fs", r.Timeline[i].At-r.Options.Warmup.Seconds()))
 	}
 	c.text(panelLeft+panelWidth, bottomPanel+panelHeight+38, 12, end, "#5b6875", fmt.Sprintf("peak: %s/s", units.Count(int64(most))))
 }

@@ -58,20 +58,20 @@ func paint(hex string, opacity float64) *image.Uniform {
 
 func pixel(v float64) int { return int(math.Round(v * pixelsPerUnit)) }
 
-func (c *raster) rect(x, y, width, height float64, color string, opacity float64, _ string) {
+func (r *raster) rect(x, y, width, height float64, color string, opacity float64, _ string) {
 	area := image.Rect(pixel(x), pixel(y), pixel(x+width), pixel(y+height))
-	draw.Draw(c.image, area, paint(color, opacity), image.Point{}, draw.Over)
+	draw.Draw(r.image, area, paint(color, opacity), image.Point{}, draw.Over)
 }
 
-func (c *raster) line(x1, y1, x2, y2 float64, color string) {
-	c.rect(min(x1, x2)-0.5, min(y1, y2)-0.5, math.Abs(x2-x1)+1, math.Abs(y2-y1)+1, color, 1, "")
+func (r *raster) line(x1, y1, x2, y2 float64, color string) {
+	r.rect(min(x1, x2)-0.5, min(y1, y2)-0.5, math.Abs(x2-x1)+1, math.Abs(y2-y1)+1, color, 1, "")
 }
 
 // curve fills a rectangle for each segment and an octagon at each point. All have the same winding order, so that
 // overlaps are filled too.
-func (c *raster) curve(spots []point2D, color string) {
+func (r *raster) curve(spots []point2D, color string) {
 	const half = pixelsPerUnit // half the line width
-	shape := vector.NewRasterizer(c.image.Rect.Dx(), c.image.Rect.Dy())
+	shape := vector.NewRasterizer(r.image.Rect.Dx(), r.image.Rect.Dy())
 	fill := func(corners ...point2D) {
 		for i, p := range corners {
 			if i == 0 {
@@ -101,11 +101,11 @@ func (c *raster) curve(spots []point2D, color string) {
 		dx, dy := half*(at.x-from.x)/length, half*(at.y-from.y)/length
 		fill(point2D{from.x + dy, from.y - dx}, point2D{at.x + dy, at.y - dx}, point2D{at.x - dy, at.y + dx}, point2D{from.x - dy, from.y + dx})
 	}
-	shape.Draw(c.image, c.image.Rect, paint(color, 1), image.Point{})
+	shape.Draw(r.image, r.image.Rect, paint(color, 1), image.Point{})
 }
 
-func (c *raster) text(x, y float64, size int, anchor anchor, color, text string) {
-	d := font.Drawer{Dst: c.image, Src: paint(color, 1), Face: c.face(size)}
+func (r *raster) text(x, y float64, size int, anchor anchor, color, text string) {
+	d := font.Drawer{Dst: r.image, Src: paint(color, 1), Face: r.face(size)}
 	d.Dot = fixed.P(pixel(x), pixel(y))
 	switch length := d.MeasureString(text); anchor {
 	case middle:
@@ -116,13 +116,13 @@ func (c *raster) text(x, y float64, size int, anchor anchor, color, text string)
 	d.DrawString(text)
 }
 
-func (c *raster) face(size int) font.Face {
-	if c.faces[size] == nil {
-		face, err := opentype.NewFace(c.font, &opentype.FaceOptions{Size: float64(size), DPI: 72 * pixelsPerUnit, Hinting: font.HintingNone})
+func (r *raster) face(size int) font.Face {
+	if r.faces[size] == nil {
+		face, err := opentype.NewFace(r.font, &opentype.FaceOptions{Size: float64(size), DPI: 72 * pixelsPerUnit, Hinting: font.HintingNone})
 		if err != nil {
 			panic(err) // cannot fail for any size
 		}
-		c.faces[size] = face
+		r.faces[size] = face
 	}
-	return c.faces[size]
+	return r.faces[size]
 }

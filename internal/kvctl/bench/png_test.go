@@ -18,7 +18,8 @@ func painted(c *raster) (left, top, right, bottom float64) {
 			}
 		}
 	}
-	return float64(area.Min.X) / pixelsPerUnit, float64(area.Min.Y) / pixelsPerUnit, float64(area.Max.X) / pixelsPerUnit, float64(area.Max.Y) / pixelsPerUnit
+	return float64(area.Min.X) / pixelsPerUnit, float64(area.Min.Y) / pixelsPerUnit, float64(area.Max.X) / pixelsPerUnit,
+		float64(area.Max.Y) / pixelsPerUnit
 }
 
 func newTestRaster(t *testing.T) *raster {
@@ -27,7 +28,7 @@ func newTestRaster(t *testing.T) *raster {
 	return c
 }
 
-func (c *raster) at(x, y float64) color.RGBA { return c.image.RGBAAt(pixel(x), pixel(y)) }
+func (r *raster) at(x, y float64) color.RGBA { return r.image.RGBAAt(pixel(x), pixel(y)) }
 
 func TestRasterShapePositions(t *testing.T) {
 	red := color.RGBA{R: 255, A: 255}

@@ -51,7 +51,8 @@ func (c *fakeCluster) route(self int, words []string) string {
 		for run := range c.owner {
 			host, port := c.name(c.owner[run].Load())
 			first := run * ring.Slots / len(c.owner)
-			fmt.Fprintf(&b, "*3\r\n:%d\r\n:%d\r\n*3\r\n$%d\r\n%s\r\n:%s\r\n$2\r\nid\r\n", first, first+ring.Slots/len(c.owner)-1, len(host), host, port)
+			fmt.Fprintf(&b, "*3\r\n:%d\r\n:%d\r\n*3\r\n$%d\r\n%s\r\n:%s\r\n$2\r\nid\r\n",
+				first, first+ring.Slots/len(c.owner)-1, len(host), host, port)
 		}
 		return b.String()
 	}

@@ -47,7 +47,7 @@ func serve(t *testing.T) *server {
 			if err != nil {
 				return
 			}
-			all.Go(func() { s.talk(conn) })
+			all.Go(func() { s.handle(conn) })
 		}
 	})
 	t.Cleanup(func() {
@@ -59,7 +59,7 @@ func serve(t *testing.T) *server {
 
 func (s *server) address() string { return s.listener.Addr().String() }
 
-func (s *server) talk(conn net.Conn) {
+func (s *server) handle(conn net.Conn) {
 	defer conn.Close()
 	in := bufio.NewReader(conn)
 	for {
@@ -109,6 +109,8 @@ func (s *server) do(words []string) string {
 		s.values[words[1]] = words[2]
 		s.options = append(s.options[:0], words[3:]...)
 		return "+OK\r\n"
+	case "CLIENT":
+		return "-ERR unknown subcommand\r\n"
 	case "DEL":
 		delete(s.values, words[1])
 		return ":1\r\n"
@@ -166,6 +168,8 @@ func TestFillWritesEveryKey(t *testing.T) {
 	require.NoError(t, Fill(t.Context(), o))
 	require.Equal(t, []string{"PX", "60000"}, s.options)
 	require.Len(t, s.values, 1234)
+	unordered := s.commands["CLIENT"]
+	require.Positive(t, unordered, "Fill sends CLIENT NO-ORDER, which this server rejects")
 	for key, value := range s.values {
 		require.Regexp(t, `^b:\d{12}$`, key)
 		require.True(t, len(value) >= 10 && len(value) <= 20)
@@ -173,6 +177,7 @@ func TestFillWritesEveryKey(t *testing.T) {
 	r, err := Run(t.Context(), o, nil)
 	require.NoError(t, err)
 	require.Zero(t, r.Missing, "reads find the prefilled keys")
+	require.Equal(t, unordered, s.commands["CLIENT"], "a measurement keeps the order")
 	require.NoError(t, Clean(t.Context(), o))
 	require.Empty(t, s.values)
 }
@@ -300,7 +305,7 @@ func TestUnreachableServerIsAnError(t *testing.T) {
 	s.listener.Close()
 	_, err := Run(t.Context(), o, nil)
 	require.ErrorContains(t, err, "connection refused")
-	for want, spoil := range map[string]func(*Options){
+	for want, corrupt := range map[string]func(*Options){
 		"at least one address":  func(o *Options) { o.Addresses = nil },
 		"must be host:port":     func(o *Options) { o.Addresses = []string{"localhost"} },
 		"0 connections":         func(o *Options) { o.Connections = 0 },
@@ -311,7 +316,7 @@ func TestUnreachableServerIsAnError(t *testing.T) {
 		"values of 9":           func(o *Options) { o.MinValueBytes, o.MaxValueBytes = 9, 3 },
 	} {
 		o := options(s)
-		spoil(&o)
+		corrupt(&o)
 		require.ErrorContains(t, o.Check(), want)
 	}
 }

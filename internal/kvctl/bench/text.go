@@ -15,7 +15,8 @@ import (
 
 // WriteText writes a human-readable summary and latency histograms.
 func (r *Result) WriteText(w io.Writer) error {
-	fmt.Fprintf(w, "%s operations in %s: %s per second\n", units.Count(r.Operations), seconds(r.Seconds), units.Count(int64(math.Round(r.PerSecond))))
+	fmt.Fprintf(w, "%s operations in %s: %s per second\n",
+		units.Count(r.Operations), seconds(r.Seconds), units.Count(int64(math.Round(r.PerSecond))))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(t, "\tcount\tmean\tp50\tp90\tp99\tp99.9\tmax\t")
 	for _, k := range r.kinds() {

@@ -238,6 +238,7 @@ func (w *worker) dispatch() bool {
 		l := w.links[o.server]
 		if l == nil {
 			l = &link{Link: respcluster.NewLink(o.server, w.options.Login)}
+			l.Unordered = w.options.unordered
 			if w.routes != nil {
 				l.Link = w.routes.Link(o.server)
 			}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/httpapi"
@@ -45,16 +46,11 @@ func (r *Record) Entry() (*rdb.Entry, error) {
 	if err := r.fill(&s); err != nil {
 		return nil, r.WrapError(err)
 	}
-	payload, entries := rdb.BeginStream(rdb.Begin(nil, store.Stream, 0), s.Len())
-	s.Each(keyspace.ID{}, func(e *keyspace.StreamEntry) bool {
-		payload = entries.Add(payload, e)
-		return true
-	})
 	e := &rdb.Entry{DB: r.Name.DB, Key: []byte(r.Name.Key)}
 	if !r.Expires.IsZero() {
 		e.ExpireAt = r.Expires.UnixMilli()
 	}
-	e.SetPayload(rdb.End(entries.End(payload, &s), 0))
+	e.SetPayload(rdb.End(rdb.AppendStream(nil, &s, math.MaxInt), 0))
 	return e, nil
 }
 
@@ -90,6 +86,31 @@ func (r *Record) fill(s *keyspace.Stream) error {
 			return fmt.Errorf("group %d: %w", i+1, err)
 		}
 	}
+	return addIdempotency(s, given.Idempotency)
+}
+
+func addIdempotency(s *keyspace.Stream, given *httpapi.IdempotencyJSON) error {
+	if given == nil {
+		return nil
+	}
+	x := keyspace.Idempotency{Seconds: given.Seconds, MaxMessages: given.MaxMessages}
+	if !x.IsValid() {
+		return fmt.Errorf(`idempotency: "seconds" must be 1 to %d, and "maxMessages" 1 to %d`,
+			keyspace.MaxIdempotencySeconds, keyspace.MaxIdempotencyMessages)
+	}
+	s.SetIdempotency(x)
+	for i, m := range given.Messages {
+		entry, err := parseID("entry", m.Entry)
+		if err == nil && (len(m.Producer) == 0 || len(m.ID) == 0) {
+			err = errors.New(`"producerBase64" and "idBase64" must not be empty`)
+		}
+		if err != nil {
+			return fmt.Errorf("message %d: %w", i+1, err)
+		}
+		s.RecordMessage(keyspace.Message{Producer: m.Producer, ID: m.ID, Entry: entry})
+	}
+	x.Added, x.Duplicates = max(given.Added, uint64(len(given.Messages))), given.Duplicates
+	s.SetIdempotency(x)
 	return nil
 }
 
@@ -124,6 +145,11 @@ func addGroup(s *keyspace.Stream, given *httpapi.GroupJSON) error {
 		id, err := parseID("id", p.ID)
 		if _, exists := s.Pending(&g, id); exists && err == nil {
 			err = errors.New("it is listed twice")
+		}
+		if err == nil && p.Released {
+			s.IndexByTime(name, &g)
+			s.Release(&g, id, p.Deliveries)
+			continue
 		}
 		if err := cmp.Or(err, exactlyOne("consumer", p.Consumer, p.ConsumerBase64)); err != nil {
 			return fmt.Errorf("pending entry %q: %w", p.ID, err)

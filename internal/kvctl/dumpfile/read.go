@@ -108,8 +108,9 @@ func (l *lineIndex) at(offset int64) int {
 	return l.line
 }
 
-// partElements is the maximum number of elements in a collection record.
-const partElements = 5000
+// partElements is the maximum number of elements in a collection record. A node with tiering may need a cold piece of the collection in
+// memory for each element of a write.
+const partElements = 1000
 
 // joiner combines lines with those that continue them.
 type joiner struct {

@@ -7,13 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 )
 
@@ -114,7 +115,10 @@ func parse(number int, text []byte) (*Record, error) {
 		return nil, notARecord(number, errors.New("it has no value: list keys with values=true"))
 	}
 	r.Name, r.Value = Name{DB: l.DB, Key: string(bytesOf(l.Key, l.KeyBase64))}, bytesOf(l.Value, l.ValueBase64)
-	if err := cmp.Or(l.check(r), r.readElements(l.Elements)); err != nil {
+	if err := l.check(r); err != nil {
+		return nil, r.WrapError(err)
+	}
+	if err := r.readElements(l.Elements); err != nil {
 		return nil, r.WrapError(err)
 	}
 	return r, nil
@@ -122,10 +126,11 @@ func parse(number int, text []byte) (*Record, error) {
 
 // check validates everything but the elements, and reads the expiry time.
 func (l *line) check(r *Record) (err error) {
-	_, isCollection := elementFields[r.Type]
+	t := valuetype.ByJSONName(r.Type)
+	isCollection := t != nil && t.IsCollection()
 	switch {
 	case r.Type != "" && !isCollection:
-		return fmt.Errorf("type is %q: use hash, list, set, sorted_set or stream", l.Type)
+		return fmt.Errorf("type is %q: use %s", l.Type, valuetype.JSONNames(valuetype.Collections()))
 	case l.DB < 0 || l.DB >= ring.Databases:
 		return fmt.Errorf(`"db" is %d: use 0 to %d`, l.DB, ring.Databases-1)
 	case len(r.Name.Key) > httpapi.MaxKeyBytes || ring.HasDatabasePrefix([]byte(r.Name.Key)):
@@ -155,11 +160,6 @@ func parseExpiry(text string) (time.Time, error) {
 	return at, nil
 }
 
-// elementFields are the fields that the elements of each type must have.
-var elementFields = map[string][]string{
-	"hash": {"name", "value"}, "list": {"value"}, "set": {"name"}, "sorted_set": {"name", "score"}, Stream: {"name", "fields"},
-}
-
 func (r *Record) readElements(text json.RawMessage) error {
 	if text == nil {
 		return nil
@@ -173,36 +173,39 @@ func (r *Record) readElements(text json.RawMessage) error {
 		return errors.New(`it has "elements" but no "type"`)
 	}
 	for i := range r.Elements {
-		if err := checkElement(r.Type, &r.Elements[i]); err != nil {
+		if err := checkElement(valuetype.ByJSONName(r.Type), &r.Elements[i]); err != nil {
 			return fmt.Errorf("element %d: %w", i+1, err)
 		}
 	}
 	return nil
 }
 
-func checkElement(kind string, e *httpapi.ElementJSON) error {
+func checkElement(t *valuetype.Type, e *httpapi.ElementJSON) error {
 	for _, field := range []struct {
 		name    string
+		part    valuetype.Parts
 		present bool
 	}{
-		{"name", e.Name != nil || e.NameBase64 != nil}, {"value", e.Value != nil || e.ValueBase64 != nil},
-		{"score", e.Score != nil}, {"fields", len(e.Fields) > 0},
+		{"name", valuetype.NamePart, e.Name != nil || e.NameBase64 != nil},
+		{"value", valuetype.ValuePart, e.Value != nil || e.ValueBase64 != nil},
+		{"score", valuetype.ScorePart, e.Score != nil},
+		{"fields", valuetype.FieldsPart, len(e.Fields) > 0},
 	} {
-		switch required := slices.Contains(elementFields[kind], field.name); {
+		switch required := t.Has(field.part); {
 		case required && !field.present:
 			return fmt.Errorf("%q is missing or null", field.name)
 		case !required && field.present:
-			return fmt.Errorf("the elements of a %s have no %q", kind, field.name)
+			return fmt.Errorf("the elements of a %s have no %q", t.JSONName, field.name)
 		}
 	}
 	switch {
 	case e.Name != nil && e.NameBase64 != nil, e.Value != nil && e.ValueBase64 != nil:
 		return errors.New("specify text or base64, not both")
-	case e.Expires != "" && kind != "hash":
+	case e.Expires != "" && !t.Has(valuetype.ExpiryPart):
 		return errors.New(`only hash fields can have "expires"`)
 	}
 	for i := range e.Fields {
-		if err := checkElement("hash", &e.Fields[i]); err != nil {
+		if err := checkElement(valuetype.Of(store.Hash), &e.Fields[i]); err != nil {
 			return fmt.Errorf("field %d: %w", i+1, err)
 		}
 	}
@@ -246,8 +249,8 @@ type Digest struct {
 }
 
 // Add adds a record. The times at which consumers were seen and entries delivered are left out.
-func (all Digests) Add(r *Record) {
-	d := all[r.Name]
+func (ds Digests) Add(r *Record) {
+	d := ds[r.Name]
 	if !r.Continued {
 		d = Digest{sum: hashOf(r.Type, r.Expires.UnixMilli(), r.Value)}
 	}
@@ -261,6 +264,9 @@ func (all Digests) Add(r *Record) {
 	}
 	if s := r.State; s != nil {
 		d.sum += hashOf(s.LastID, s.MaxDeletedID, s.EntriesAdded)
+		if x := s.Idempotency; x != nil { // its messages expire, so they are left out
+			d.sum += hashOf(x.Seconds, x.MaxMessages)
+		}
 		for _, g := range s.Groups {
 			name := bytesOf(g.Name, g.NameBase64)
 			d.sum += hashOf(name, g.LastDeliveredID, g.EntriesRead)
@@ -268,11 +274,11 @@ func (all Digests) Add(r *Record) {
 				d.sum += hashOf(name, bytesOf(c.Name, c.NameBase64))
 			}
 			for _, p := range g.Pending {
-				d.sum += hashOf(name, p.ID, bytesOf(p.Consumer, p.ConsumerBase64), p.Deliveries)
+				d.sum += hashOf(name, p.ID, bytesOf(p.Consumer, p.ConsumerBase64), p.Deliveries, p.Released)
 			}
 		}
 	}
-	all[r.Name] = d
+	ds[r.Name] = d
 }
 
 func hashOf(parts ...any) uint64 {

@@ -75,7 +75,7 @@ func (tr *Trace) await(ctx context.Context, done func(*cluster.KeyStatus) bool) 
 		all := true
 		// Check the leader first, because done compares the others with it.
 		for _, leader := range []bool{true, false} {
-			for _, c := range tr.Copies {
+			for _, c := range tr.Replicas {
 				if c.Status != nil && (c.Status.Role == cluster.RoleLeader) == leader && !done(c.Status) {
 					all = false
 				}
@@ -101,10 +101,10 @@ func (tr *Trace) send(ctx context.Context, write bool, words ...string) (*respcl
 		var answered respclient.ServerError
 		switch {
 		case err == nil:
-			tr.Asked = node
+			tr.EntryNode = node
 			return reply, nil
 		case errors.As(err, &answered):
-			tr.Asked = node
+			tr.EntryNode = node
 			if answered.Prefix() == "UNKNOWNRESULT" {
 				return nil, fmt.Errorf("%w (%s: %w)", ErrUnknown, node, err)
 			}
@@ -112,7 +112,7 @@ func (tr *Trace) send(ctx context.Context, write bool, words ...string) (*respcl
 		case ctx.Err() != nil && !sent:
 			return nil, ctx.Err()
 		case sent && write:
-			tr.Asked = node
+			tr.EntryNode = node
 			return nil, fmt.Errorf("%w (%s: %w)", ErrUnknown, node, err)
 		}
 		last = err

@@ -11,7 +11,7 @@ import (
 // PrintReplicas prints the nodes that store the key: "Replicas for key apple: n1 n2 n3 (...)".
 func (tr *Trace) PrintReplicas(w io.Writer) {
 	var names []string
-	for _, c := range tr.Copies {
+	for _, c := range tr.Replicas {
 		names = append(names, c.Node)
 	}
 	leader := "no leader right now"
@@ -24,7 +24,7 @@ func (tr *Trace) PrintReplicas(w io.Writer) {
 // PrintFallback prints the nodes that were skipped because they are down.
 func (tr *Trace) PrintFallback(w io.Writer) {
 	for i, d := range tr.Down {
-		next := tr.Asked
+		next := tr.EntryNode
 		if i+1 < len(tr.Down) {
 			next = tr.Down[i+1].Node
 		}
@@ -39,7 +39,7 @@ func (tr *Trace) PrintFallback(w io.Writer) {
 // PrintPut prints the state of each replica after a write: "[n1] PUT apple = 123 -> ...".
 func (tr *Trace) PrintPut(w io.Writer, value string) {
 	written := tr.version()
-	for _, c := range tr.Copies {
+	for _, c := range tr.Replicas {
 		fmt.Fprintf(w, "[%s] PUT %s = %s -> %s\n", c.Node, tr.Key, value, c.describe(func(s *cluster.KeyStatus) string {
 			switch {
 			case s.Found && s.Version >= written:
@@ -55,7 +55,7 @@ func (tr *Trace) PrintPut(w io.Writer, value string) {
 
 // PrintDel prints the state of each replica after a deletion.
 func (tr *Trace) PrintDel(w io.Writer) {
-	for _, c := range tr.Copies {
+	for _, c := range tr.Replicas {
 		fmt.Fprintf(w, "[%s] DEL %s -> %s\n", c.Node, tr.Key, c.describe(func(s *cluster.KeyStatus) string {
 			if s.Found {
 				return fmt.Sprintf("lagging, still at version %d", s.Version)
@@ -67,7 +67,7 @@ func (tr *Trace) PrintDel(w io.Writer) {
 
 // version returns the key's version at the leader, or else the highest version of any replica.
 func (tr *Trace) version() (v uint64) {
-	for _, c := range tr.Copies {
+	for _, c := range tr.Replicas {
 		switch {
 		case c.Status == nil:
 		case c.Status.Role == cluster.RoleLeader:
@@ -80,20 +80,20 @@ func (tr *Trace) version() (v uint64) {
 }
 
 // describe returns the replica's state, formatted by say if it is running, followed by its role.
-func (c *Replica) describe(say func(*cluster.KeyStatus) string) string {
+func (r *Replica) describe(say func(*cluster.KeyStatus) string) string {
 	switch {
-	case c.Status == nil:
-		return "down, will catch up when it returns: " + c.Problem
-	case c.Status.Replica == 0:
+	case r.Status == nil:
+		return "down, will catch up when it returns: " + r.Problem
+	case r.Status.Replica == 0:
 		return "this replica has moved to another node"
-	case c.Status.State != cluster.ReplicaRunning:
-		return fmt.Sprintf("this replica is %s", strings.ToLower(string(c.Status.State)))
+	case r.Status.State != cluster.ReplicaRunning:
+		return fmt.Sprintf("this replica is %s", strings.ToLower(string(r.Status.State)))
 	}
-	text := say(c.Status)
+	text := say(r.Status)
 	switch {
-	case c.Status.Role == cluster.RoleLeader:
+	case r.Status.Role == cluster.RoleLeader:
 		return text + " (leader)"
-	case c.learner || c.Status.Role == cluster.RoleLearner:
+	case r.learner || r.Status.Role == cluster.RoleLearner:
 		return text + " (new replica, catching up)"
 	}
 	return text

@@ -23,12 +23,12 @@ type Trace struct {
 	Slot      uint16 `json:"slot"`
 	Partition uint32 `json:"partition"`
 	Leader    string `json:"leader,omitempty"` // the partition leader's node; empty if unknown
-	// Copies are in the ring's order of preference.
-	Copies []Replica `json:"copies"`
+	// Replicas are in the ring's order of preference.
+	Replicas []Replica `json:"copies"`
 	// Down lists the nodes that were tried first and did not respond.
 	Down []Down `json:"down,omitempty"`
-	// Asked is the node that accepted the command.
-	Asked string `json:"asked,omitempty"`
+	// EntryNode is the node that accepted the command.
+	EntryNode string `json:"asked,omitempty"`
 
 	// Dial connects to the Redis port of a node, and selects the database.
 	Dial Dial `json:"-"`
@@ -69,7 +69,7 @@ func Locate(ctx context.Context, t target.Target, database int, key string) (*Tr
 	}
 	layout := ring.Spread
 	if o.Record != nil && o.Record.Map != nil {
-		layout = o.Record.Map.Databases
+		layout = o.Record.Map.Layout()
 	}
 	stored := layout.AppendStoredKey(nil, database, []byte(key))
 	slot := ring.Slot(stored)
@@ -80,7 +80,7 @@ func Locate(ctx context.Context, t target.Target, database int, key string) (*Tr
 		tr.Leader = p.Leader.Name
 	}
 	for _, c := range p.Replicas {
-		tr.Copies = append(tr.Copies, Replica{Node: c.Node, learner: c.Learner})
+		tr.Replicas = append(tr.Replicas, Replica{Node: c.Node, learner: c.Learner})
 	}
 	tr.sort(o, uint16(p.Slots.First))
 	for _, n := range o.Nodes {
@@ -104,13 +104,13 @@ func (tr *Trace) sort(o *target.Observation, first uint16) {
 	for i, id := range ring.New(members, o.Record.Map.VirtualNodes).PreferenceAt(first) {
 		rank[o.NameOf(cluster.NodeID(id))] = i
 	}
-	slices.SortStableFunc(tr.Copies, func(a, b Replica) int { return rank[a.Node] - rank[b.Node] })
+	slices.SortStableFunc(tr.Replicas, func(a, b Replica) int { return rank[a.Node] - rank[b.Node] })
 }
 
 func (tr *Trace) replica(node string) *Replica {
-	for i := range tr.Copies {
-		if tr.Copies[i].Node == node {
-			return &tr.Copies[i]
+	for i := range tr.Replicas {
+		if tr.Replicas[i].Node == node {
+			return &tr.Replicas[i]
 		}
 	}
 	return nil
@@ -122,7 +122,7 @@ func (tr *Trace) candidates(leaderFirst bool) []string {
 	if leaderFirst && tr.Leader != "" {
 		names = append(names, tr.Leader)
 	}
-	for _, c := range tr.Copies {
+	for _, c := range tr.Replicas {
 		if !slices.Contains(names, c.Node) {
 			names = append(names, c.Node)
 		}
@@ -138,8 +138,8 @@ func (tr *Trace) inspect(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
 	var all sync.WaitGroup
-	for i := range tr.Copies {
-		c := &tr.Copies[i]
+	for i := range tr.Replicas {
+		c := &tr.Replicas[i]
 		all.Go(func() {
 			c.Status, c.Problem = nil, ""
 			admin, free, err := target.AdminOf(ctx, tr.t, c.Node)
@@ -156,7 +156,7 @@ func (tr *Trace) inspect(ctx context.Context) {
 		})
 	}
 	all.Wait()
-	for _, c := range tr.Copies {
+	for _, c := range tr.Replicas {
 		if c.Status != nil && c.Status.Role == cluster.RoleLeader {
 			tr.Leader = c.Node
 		}

@@ -15,14 +15,14 @@ type failureLog struct {
 // maxLoggedFailures keeps the text short when an operation is retried for minutes.
 const maxLoggedFailures = 6
 
-func (s *failureLog) add(after time.Duration, err error) {
-	if err.Error() == s.last || s.count == maxLoggedFailures {
+func (l *failureLog) add(after time.Duration, err error) {
+	if err.Error() == l.last || l.count == maxLoggedFailures {
 		return
 	}
-	if s.count > 0 {
-		s.text += "; "
+	if l.count > 0 {
+		l.text += "; "
 	}
-	s.last = err.Error()
-	s.text += fmt.Sprintf("after %s: %s", after.Round(time.Millisecond), s.last)
-	s.count++
+	l.last = err.Error()
+	l.text += fmt.Sprintf("after %s: %s", after.Round(time.Millisecond), l.last)
+	l.count++
 }

@@ -11,12 +11,12 @@ type history map[int][]event // by register
 
 // event is one attempt or one observed value.
 type event struct {
-	kind         Kind
-	seq          uint64 // the sequence number written or read
-	outcome      outcome
-	began, ended time.Time // of the attempt
-	address      string
-	err          error // nil after a success
+	kind             Kind
+	seq              uint64 // the sequence number written or read
+	outcome          outcome
+	startedAt, ended time.Time // of the attempt
+	address          string
+	err              error // nil after a success
 }
 
 // maxEvents is the number of events kept per key.
@@ -24,8 +24,8 @@ const maxEvents = 16
 
 // add records e if it is a failure or the register already has a history.
 func (h history) add(register int, e event) {
-	events, troubled := h[register]
-	if !troubled && e.outcome == succeeded {
+	events, failed := h[register]
+	if !failed && e.outcome == succeeded {
 		return
 	}
 	if len(events) == maxEvents {
@@ -39,7 +39,7 @@ func (h history) format(register int) []string {
 	var lines []string
 	for _, e := range h[register] {
 		const clock = "15:04:05.000000"
-		line := fmt.Sprintf("%s to %s: %s %d: ", e.began.Format(clock), e.ended.Format(clock), e.kind, e.seq)
+		line := fmt.Sprintf("%s to %s: %s %d: ", e.startedAt.Format(clock), e.ended.Format(clock), e.kind, e.seq)
 		switch e.outcome {
 		case succeeded:
 			line += "succeeded"

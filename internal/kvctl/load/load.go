@@ -98,7 +98,7 @@ func (l *Load) Stats() Stats {
 	now := time.Now()
 	var open []pendingOp
 	for _, w := range l.workers {
-		if u := w.currentOp(); !u.began.IsZero() {
+		if u := w.currentOp(); !u.startedAt.IsZero() {
 			open = append(open, u)
 		}
 	}

@@ -2,28 +2,15 @@ package load
 
 import (
 	"context"
-	"os"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-)
 
-// seed returns and logs RINGKV_SEED, or a random seed if it is unset.
-func seed(t *testing.T) uint64 {
-	t.Helper()
-	n := uint64(time.Now().UnixNano())
-	if s := os.Getenv("RINGKV_SEED"); s != "" {
-		var err error
-		n, err = strconv.ParseUint(s, 10, 64)
-		require.NoError(t, err)
-	}
-	t.Logf("RINGKV_SEED=%d", n)
-	return n
-}
+	"github.com/ringkv/ringkv/test/seeds"
+)
 
 func newLoad(t *testing.T, o Options) *Load {
 	t.Helper()
@@ -33,15 +20,15 @@ func newLoad(t *testing.T, o Options) *Load {
 	if o.Workers == 0 {
 		o.Workers = 4
 	}
-	o.Seed = seed(t)
+	o.Seed = seeds.Pick(t)
 	l, err := New(o)
 	require.NoError(t, err)
 	return l
 }
 
-// testContext returns a context with a generous timeout.
 const budget = time.Minute
 
+// testContext returns a context with a generous timeout.
 func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), budget)
 	t.Cleanup(cancel)
@@ -166,8 +153,8 @@ func TestDetectsExecutionOfRejectedWrite(t *testing.T) {
 
 func TestUnknownOutcomesMayGoEitherWay(t *testing.T) {
 	for _, fault := range []struct{ name, answer string }{
-		{"the server says so", "-UNKNOWNRESULT no answer from the leader\r\n"},
-		{"an error that promises nothing", "-ERR internal error\r\n"},
+		{"UNKNOWNRESULT reply", "-UNKNOWNRESULT no answer from the leader\r\n"},
+		{"unrecognized error", "-ERR internal error\r\n"},
 		{"the connection breaks", ""},
 	} {
 		t.Run(fault.name, func(t *testing.T) {
@@ -302,7 +289,7 @@ func TestPauseIncludesRetries(t *testing.T) {
 	require.Eventually(t, func() bool { // no operation from the outage is still pending
 		return !slices.ContainsFunc(l.workers, func(w *worker) bool {
 			u := w.currentOp()
-			return !u.began.IsZero() && u.began.Before(restarted)
+			return !u.startedAt.IsZero() && u.startedAt.Before(restarted)
 		})
 	}, budget, time.Millisecond)
 	l.Phase("after")
@@ -317,7 +304,7 @@ func TestPauseIncludesRetries(t *testing.T) {
 	require.Less(t, outagePause.Millis.Duration(), length+10*time.Second)
 	require.WithinDuration(t, stopped, outagePause.At, 10*time.Second)
 	require.Contains(t, outagePause.Key, l.options.Prefix)
-	require.Regexp(t, `^after .*connection refused`, outagePause.Setbacks)
+	require.Regexp(t, `^after .*connection refused`, outagePause.Failures)
 	require.GreaterOrEqual(t, stats.Phase("outage").Writes.Gap.Millis.Duration(), outage/2)
 	require.Less(t, stats.Phase("after").LongestPause().Millis.Duration(), outage)
 	require.Equal(t, stats.Total.LongestPause(), outagePause)

@@ -10,7 +10,7 @@ func (w *worker) observe(op *operation, address string) *Violation {
 	r := &w.registers[op.register]
 	expected := append([]uint64{r.current}, r.indeterminate...)
 	seq, fault := w.checkRead(r, &op.attempt)
-	w.history.add(op.register, event{kind: Read, seq: seq, began: op.sent, ended: time.Now(), address: address})
+	w.history.add(op.register, event{kind: Read, seq: seq, startedAt: op.sent, ended: time.Now(), address: address})
 	if fault == "" {
 		return nil
 	}

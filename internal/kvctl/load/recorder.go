@@ -78,16 +78,16 @@ func (r *recorder) stop(now time.Time) {
 
 // round is the result of one pipeline exchange. All its operations started at the same time.
 type round struct {
-	kind      Kind
-	began     time.Time
-	ended     time.Time
-	succeeded int
-	key       string // key of a successful operation, if any
-	setbacks  string // failures of earlier rounds
-	refused   int
-	unknown   int
-	lastError error
-	connected bool // the attempts were sent
+	kind            Kind
+	startedAt       time.Time
+	ended           time.Time
+	succeeded       int
+	key             string // key of a successful operation, if any
+	earlierFailures string // failures of earlier rounds
+	refused         int
+	unknown         int
+	lastError       error
+	connected       bool // the attempts were sent
 }
 
 func (r *recorder) record(n round) {
@@ -102,13 +102,13 @@ func (r *recorder) record(n round) {
 		t.stats.Unknown += uint64(n.unknown)
 		t.stats.Succeeded += uint64(n.succeeded)
 		// Clamp to the histogram's range. Pause keeps the exact value.
-		micros := min(max(n.ended.Sub(n.began).Microseconds(), 1), t.histogram.HighestTrackableValue())
+		micros := min(max(n.ended.Sub(n.startedAt).Microseconds(), 1), t.histogram.HighestTrackableValue())
 		_ = t.histogram.RecordValues(micros, int64(n.succeeded)) // fails only outside of the range
 	}
 	if n.succeeded == 0 {
 		return
 	}
-	r.notePause(pendingOp{kind: n.kind, began: n.began, key: n.key, setbacks: n.setbacks}, n.ended)
+	r.notePause(pendingOp{kind: n.kind, startedAt: n.startedAt, key: n.key, earlierFailures: n.earlierFailures}, n.ended)
 	if last, running := r.lastSuccess[n.kind]; running {
 		r.noteGap(n.kind, last, n.ended)
 		if n.ended.After(last) {
@@ -140,14 +140,14 @@ func (r *recorder) addViolation(v Violation) {
 
 // overlapping calls fn for the total and for every phase that covers at least a tenth of the interval. The caller must
 // hold mu.
-func (r *recorder) overlapping(began, ended time.Time, fn func(*phase)) {
+func (r *recorder) overlapping(startedAt, ended time.Time, fn func(*phase)) {
 	fn(r.total)
-	length := ended.Sub(began)
+	length := ended.Sub(startedAt)
 	for i := len(r.phases) - 1; i >= 0; i-- {
 		p := r.phases[i]
 		from, to := p.begin, p.end
-		if from.Before(began) {
-			from = began
+		if from.Before(startedAt) {
+			from = startedAt
 		}
 		if to.IsZero() || to.After(ended) {
 			to = ended
@@ -155,20 +155,20 @@ func (r *recorder) overlapping(began, ended time.Time, fn func(*phase)) {
 		if to.Sub(from) >= length/10 {
 			fn(p)
 		}
-		if !p.begin.After(began) {
+		if !p.begin.After(startedAt) {
 			return
 		}
 	}
 }
 
 func (r *recorder) notePause(o pendingOp, ended time.Time) {
-	pause := Pause{Millis: MillisOf(ended.Sub(o.began)), At: o.began, Key: o.key, Setbacks: o.setbacks}
-	r.overlapping(o.began, ended, func(p *phase) { raise(&p.kinds[o.kind].stats.Pause, pause) })
+	pause := Pause{Millis: MillisOf(ended.Sub(o.startedAt)), At: o.startedAt, Key: o.key, Failures: o.earlierFailures}
+	r.overlapping(o.startedAt, ended, func(p *phase) { raise(&p.kinds[o.kind].stats.Pause, pause) })
 }
 
-func (r *recorder) noteGap(kind Kind, began, ended time.Time) {
-	gap := Pause{Millis: MillisOf(ended.Sub(began)), At: began}
-	r.overlapping(began, ended, func(p *phase) { raise(&p.kinds[kind].stats.Gap, gap) })
+func (r *recorder) noteGap(kind Kind, startedAt, ended time.Time) {
+	gap := Pause{Millis: MillisOf(ended.Sub(startedAt)), At: startedAt}
+	r.overlapping(startedAt, ended, func(p *phase) { raise(&p.kinds[kind].stats.Gap, gap) })
 }
 
 func raise(longest *Pause, p Pause) {
@@ -179,10 +179,10 @@ func raise(longest *Pause, p Pause) {
 
 // pendingOp is an operation that has not succeeded yet.
 type pendingOp struct {
-	kind     Kind
-	began    time.Time
-	key      string
-	setbacks string
+	kind            Kind
+	startedAt       time.Time
+	key             string
+	earlierFailures string
 }
 
 // snapshot returns the recorder's part of Stats. Operations in flight count as pauses with their elapsed time.

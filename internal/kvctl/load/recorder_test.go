@@ -12,14 +12,14 @@ func TestPauseCountsForOverlappingPhases(t *testing.T) {
 	at := func(millis int) time.Time { return start.Add(time.Duration(millis) * time.Millisecond) }
 	r := newRecorder(start)
 	r.mark("kill", at(1000))
-	record := func(began, ended int) {
-		r.record(round{kind: Write, began: at(began), ended: at(ended), succeeded: 1, key: "k"})
+	record := func(startedAt, ended int) {
+		r.record(round{kind: Write, startedAt: at(startedAt), ended: at(ended), succeeded: 1, key: "k"})
 	}
 	record(990, 2000) // almost all of it in "kill"
 	r.mark("after", at(3000))
 	record(2600, 3500) // spans the phase boundary
 	record(3400, 3450)
-	s := r.snapshot(at(4000), []pendingOp{{kind: Read, began: at(3700), key: "k"}})
+	s := r.snapshot(at(4000), []pendingOp{{kind: Read, startedAt: at(3700), key: "k"}})
 	pause := func(name string) time.Duration { return s.Phase(name).Writes.Pause.Millis.Duration() }
 	require.Zero(t, pause("start"))
 	require.Equal(t, 1010*time.Millisecond, pause("kill"))
@@ -36,12 +36,12 @@ func TestGapIsTheTimeWithoutASuccessOfAnyWorker(t *testing.T) {
 	at := func(millis int) time.Time { return start.Add(time.Duration(millis) * time.Millisecond) }
 	r := newRecorder(start)
 	r.begin(at(0), Write)
-	r.record(round{kind: Write, began: at(0), ended: at(100), succeeded: 1, key: "a"})
-	r.record(round{kind: Write, began: at(0), ended: at(150), refused: 1}) // no success
-	r.record(round{kind: Write, began: at(0), ended: at(400), succeeded: 1, key: "b"})
+	r.record(round{kind: Write, startedAt: at(0), ended: at(100), succeeded: 1, key: "a"})
+	r.record(round{kind: Write, startedAt: at(0), ended: at(150), refused: 1}) // no success
+	r.record(round{kind: Write, startedAt: at(0), ended: at(400), succeeded: 1, key: "b"})
 	r.stop(at(600))
 	r.begin(at(9000), Write) // the time between two runs is not a gap
-	r.record(round{kind: Write, began: at(9000), ended: at(9001), succeeded: 1, key: "a"})
+	r.record(round{kind: Write, startedAt: at(9000), ended: at(9001), succeeded: 1, key: "a"})
 	s := r.snapshot(at(9002), nil)
 	require.Equal(t, Pause{Millis: 300, At: at(100)}, s.Total.Writes.Gap)
 	require.Zero(t, s.Total.Reads.Gap)

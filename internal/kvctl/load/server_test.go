@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/ports"
 )
 
 // server is a minimal RESP server for GET and SET. Tests inject faults through optional hooks, which it calls with the
@@ -33,7 +35,10 @@ type server struct {
 func startServer(t *testing.T) *server {
 	t.Helper()
 	s := &server{t: t, data: make(map[string]string), conns: make(map[net.Conn]bool)}
-	s.listen("127.0.0.1:0")
+	reserved, err := ports.Reserve()
+	require.NoError(t, err)
+	t.Cleanup(reserved.Release)
+	s.listen(reserved.Address)
 	t.Cleanup(s.stop)
 	return s
 }
@@ -152,7 +157,7 @@ func readLength(in *bufio.Reader, kind byte) (int, error) {
 		return 0, err
 	}
 	if line[0] != kind {
-		return 0, fmt.Errorf("%q is no %q", line, kind)
+		return 0, fmt.Errorf("%q is not a %q", line, kind)
 	}
 	return strconv.Atoi(strings.TrimSpace(line[1:]))
 }

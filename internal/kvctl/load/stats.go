@@ -84,8 +84,8 @@ type Pause struct {
 	At     time.Time `json:"at,omitzero"`
 	// Key is one of the operation's keys. It is empty for a gap.
 	Key string `json:"key,omitempty"`
-	// Setbacks describes the operation's first failed attempts. It is empty if the operation only waited for a reply.
-	Setbacks string `json:"setbacks,omitempty"`
+	// Failures describes the operation's first failed attempts. It is empty if the operation only waited for a reply.
+	Failures string `json:"setbacks,omitempty"`
 }
 
 // Latency is the distribution of the times of operations that succeeded,

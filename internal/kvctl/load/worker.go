@@ -103,8 +103,8 @@ func (w *worker) run(ctx context.Context) {
 func (w *worker) do(ctx context.Context, kind Kind, registers []int) {
 	w.opMu.Lock()
 	defer w.opMu.Unlock()
-	began := time.Now()
-	open := pendingOp{kind: kind, began: began, key: w.key(registers[0])}
+	startedAt := time.Now()
+	open := pendingOp{kind: kind, startedAt: startedAt, key: w.key(registers[0])}
 	w.setCurrentOp(open)
 	defer w.setCurrentOp(pendingOp{})
 
@@ -122,12 +122,13 @@ func (w *worker) do(ctx context.Context, kind Kind, registers []int) {
 		w.prepare(kind, pending)
 		connected := c.exchange(attemptsOf(pending))
 		before := len(pending)
-		pending = w.recordRound(round{kind: kind, began: began, ended: time.Now(), connected: connected, setbacks: failed.text}, c.address, pending)
+		pending = w.recordRound(round{kind: kind, startedAt: startedAt, ended: time.Now(), connected: connected, earlierFailures: failed.text},
+			c.address, pending)
 		if len(pending) == 0 {
 			return
 		}
-		failed.add(time.Since(began), pending[0].err)
-		open.key, open.setbacks = pending[0].key, failed.text
+		failed.add(time.Since(startedAt), pending[0].err)
+		open.key, open.earlierFailures = pending[0].key, failed.text
 		w.setCurrentOp(open)
 		if len(pending) < before {
 			wait = backoff{}

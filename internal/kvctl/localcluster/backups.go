@@ -18,14 +18,17 @@ type Backups struct {
 
 // backupEnvironment returns the environment variables that give a node its backup credentials and tell it to expect a
 // restore. Versions without backup support ignore them.
-func (w *desiredState) backupEnvironment() (variables []string) {
-	if b := w.Backups; b != nil && b.Credentials != "" {
+func (d *desiredState) backupEnvironment() (variables []string) {
+	if b := d.Backups; b != nil && b.Credentials != "" {
 		variables = append(variables, "RINGKV_BACKUP_CREDENTIALS="+b.Credentials)
 	}
-	if r := w.Restore; r != nil && r.Credentials != "" {
+	if r := d.Restore; r != nil && r.Credentials != "" {
 		variables = append(variables, "RINGKV_RESTORE_CREDENTIALS="+r.Credentials)
 	}
-	if w.Restore != nil {
+	if f := d.Follow; f != nil {
+		variables = append(variables, "RINGKV_FOLLOW_CREDENTIALS="+f.Credentials, "RINGKV_FOLLOW_LOGIN="+f.Login)
+	}
+	if d.Restore != nil {
 		variables = append(variables, "RINGKV_AWAIT_RESTORE=true")
 	}
 	return variables
@@ -34,7 +37,7 @@ func (w *desiredState) backupEnvironment() (variables []string) {
 // createDir creates the backup directory for nodes on this machine. Nodes do not create it themselves, because
 // elsewhere a missing directory means an unmounted volume, whose mount point must not be written to.
 func (b *Backups) createDir() error {
-	if u, err := url.Parse(b.Place.URL); err == nil && u.Scheme == "file" {
+	if u, err := url.Parse(b.Location.URL); err == nil && u.Scheme == "file" {
 		return os.MkdirAll(u.Path, 0o700)
 	}
 	return nil
@@ -43,9 +46,9 @@ func (b *Backups) createDir() error {
 // EarlierBackups returns cluster.BackupsStatus.EarlierBackups, or "" if there are no backups or no node answers.
 func (c *Cluster) EarlierBackups(ctx context.Context) string {
 	c.mu.Lock()
-	backups, address := c.desired.Backups, c.desired.Seats[0].peerAddress(c.options.Port)
+	backups, address := c.desired.Backups, c.desired.Members[0].peerAddress(c.options.Port)
 	c.mu.Unlock()
-	if backups == nil || backups.Place.URL == "" {
+	if backups == nil || backups.Location.URL == "" {
 		return ""
 	}
 	s, err := c.client(address).BackupsStatus(ctx)

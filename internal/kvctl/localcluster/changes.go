@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // NewNode is a node to be added.
@@ -64,6 +66,22 @@ func (c *Cluster) RemoveNode(name string) error {
 // the change is complete.
 func (c *Cluster) SetReplicationFactor(n int) error {
 	return c.change(func(w *desiredState) error { return w.setReplicationFactor(n) })
+}
+
+// SetDatabases changes the database layout. It returns immediately; Status reports when the change is complete.
+func (c *Cluster) SetDatabases(layout ring.Layout) error {
+	return c.change(func(w *desiredState) error {
+		w.Databases, w.ChangeDatabases = layout, true
+		return w.check()
+	})
+}
+
+// SetHoldFormat keeps the log format from being raised after an upgrade, or allows it again.
+func (c *Cluster) SetHoldFormat(hold bool) error {
+	return c.change(func(w *desiredState) error {
+		w.HoldFormat = hold
+		return nil
+	})
 }
 
 // SetPartitions splits partitions until there are at least n, which must be a power of two. It returns immediately.

@@ -13,6 +13,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // noKeepAliveClient opens a new connection for every call. If the cluster has exited, a reused connection fails with
@@ -28,7 +30,7 @@ type Client struct {
 // ErrNotRunning means that no Cluster is running in the directory.
 var ErrNotRunning = errors.New("no cluster is running")
 
-// Connect returns a client for the Cluster running in dir, or ErrNotRunning if there is none.
+// Connect returns a client for the Cluster running in dir, or else ErrNotRunning.
 func Connect(dir string) (*Client, error) {
 	b, err := os.ReadFile(filepath.Join(dir, controlFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -64,6 +66,21 @@ func (c *Client) RemoveNode(ctx context.Context, name string) error {
 // SetReplicationFactor calls Cluster.SetReplicationFactor.
 func (c *Client) SetReplicationFactor(ctx context.Context, n int) error {
 	return c.do(ctx, http.MethodPost, "/replication-factor", replicationFactor{n}, nil)
+}
+
+// SetDatabases calls Cluster.SetDatabases.
+func (c *Client) SetDatabases(ctx context.Context, layout ring.Layout) error {
+	return c.do(ctx, http.MethodPost, "/databases", databaseLayout{layout}, nil)
+}
+
+// SetHoldFormat calls Cluster.SetHoldFormat.
+func (c *Client) SetHoldFormat(ctx context.Context, hold bool) error {
+	return c.do(ctx, http.MethodPost, "/hold-format", holdFormat{hold}, nil)
+}
+
+// SetFollowAddress calls Cluster.SetFollowAddress.
+func (c *Client) SetFollowAddress(ctx context.Context, address string) error {
+	return c.do(ctx, http.MethodPost, "/follow", followAddress{address}, nil)
 }
 
 // Rebalance calls Cluster.Rebalance.

@@ -126,6 +126,20 @@ func (c *Cluster) open() error {
 	if err := c.checkRestore(w); err != nil {
 		return err
 	}
+	changed, err := c.applyStandby(w)
+	if err == nil && changed && c.persisted {
+		err = w.save(c.options.Dir)
+	}
+	if err != nil {
+		return err
+	}
+	if c.options.HoldFormat && !w.HoldFormat {
+		if w.HoldFormat = true; c.persisted {
+			if err := w.save(c.options.Dir); err != nil {
+				return err
+			}
+		}
+	}
 	if c.desired = w; c.options.Backups != nil {
 		w.Backups = c.options.Backups
 		if !w.External {
@@ -169,24 +183,29 @@ func (c *Cluster) spec(w *desiredState) coordinator.Spec {
 		ReplicationFactor:  w.ReplicationFactor,
 		Partitions:         w.Partitions,
 		Databases:          w.Databases,
+		ChangeDatabases:    w.ChangeDatabases,
 		VirtualNodes:       w.VirtualNodes,
 		Settings:           cluster.DefaultSettings(),
 		MaxConcurrentMoves: c.options.MaxConcurrentMoves,
 		Restore:            c.restore,
+		HoldFormat:         w.HoldFormat,
 	}
 	s.Settings.RequirePeerTLS = c.options.Peers != nil && !c.options.Peers.Optional
 	if n := c.options.CompactionOperations; n != 0 {
 		s.Settings.CompactionOperations = n
 	}
+	if s.Settings.MaxLossSeconds = w.MaxLossSeconds; w.Follow != nil {
+		s.Settings.Follow = w.Follow.Follow
+	}
 	if w.Backups != nil {
 		s.Settings.Backups = w.Backups.Backups
 	}
-	for _, seat := range w.Seats {
+	for _, slot := range w.Members {
 		s.MemberSlots = append(s.MemberSlots, coordinator.MemberSlot{
-			Name:        seat.Name,
-			PeerAddress: seat.peerAddress(c.options.Port),
-			Zone:        seat.Zone,
-			Wanted:      !seat.Leaving,
+			Name:        slot.Name,
+			PeerAddress: slot.peerAddress(c.options.Port),
+			Zone:        slot.Zone,
+			Wanted:      !slot.Leaving,
 		})
 	}
 	return s
@@ -226,7 +245,7 @@ func (c *Cluster) startAll() error {
 	if err := c.desired.checkPorts(c.options.Port); err != nil {
 		return err
 	}
-	for _, s := range c.desired.Seats {
+	for _, s := range c.desired.Members {
 		if err := c.startNode(s); err != nil {
 			return err
 		}

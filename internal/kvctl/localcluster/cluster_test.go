@@ -25,23 +25,23 @@ type fakePlanner struct {
 	during  func()                                             // called once, during a pass with a leaving member; guarded by mu
 }
 
-func (s *fakePlanner) SetSpec(spec coordinator.Spec) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.spec = spec
+func (p *fakePlanner) SetSpec(spec coordinator.Spec) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.spec = spec
 }
 
-func (s *fakePlanner) Run(ctx context.Context)  { <-ctx.Done() }
-func (s *fakePlanner) Changed() <-chan struct{} { return s.changed }
+func (p *fakePlanner) Run(ctx context.Context)  { <-ctx.Done() }
+func (p *fakePlanner) Changed() <-chan struct{} { return p.changed }
 
-func (s *fakePlanner) Tick(context.Context) (coordinator.Result, error) {
-	s.mu.Lock()
-	spec, decide := s.spec, s.decide
+func (p *fakePlanner) Tick(context.Context) (coordinator.Result, error) {
+	p.mu.Lock()
+	spec, decide := p.spec, p.decide
 	var during func()
-	if slices.ContainsFunc(spec.MemberSlots, func(seat coordinator.MemberSlot) bool { return !seat.Wanted }) {
-		during, s.during = s.during, nil
+	if slices.ContainsFunc(spec.MemberSlots, func(slot coordinator.MemberSlot) bool { return !slot.Wanted }) {
+		during, p.during = p.during, nil
 	}
-	s.mu.Unlock()
+	p.mu.Unlock()
 	r := coordinator.Result{
 		At: time.Now(), Converged: true, Health: coordinator.Health{Partitions: 1, Available: 1}, RequeueAfter: 5 * time.Millisecond,
 	}
@@ -54,20 +54,20 @@ func (s *fakePlanner) Tick(context.Context) (coordinator.Result, error) {
 	return r, nil
 }
 
-func (s *fakePlanner) set(decide func(coordinator.Spec, *coordinator.Result)) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.decide = decide
+func (p *fakePlanner) set(decide func(coordinator.Spec, *coordinator.Result)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.decide = decide
 }
 
-func (s *fakePlanner) seats() (wanted, leaving []string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, seat := range s.spec.MemberSlots {
-		if seat.Wanted {
-			wanted = append(wanted, seat.Name)
+func (p *fakePlanner) slots() (wanted, leaving []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, slot := range p.spec.MemberSlots {
+		if slot.Wanted {
+			wanted = append(wanted, slot.Name)
 		} else {
-			leaving = append(leaving, seat.Name)
+			leaving = append(leaving, slot.Name)
 		}
 	}
 	return wanted, leaving
@@ -75,9 +75,9 @@ func (s *fakePlanner) seats() (wanted, leaving []string) {
 
 // removeLeaving marks every leaving member as removable.
 func removeLeaving(spec coordinator.Spec, r *coordinator.Result) {
-	for _, seat := range spec.MemberSlots {
-		if !seat.Wanted {
-			r.Removable = append(r.Removable, coordinator.Removal{MemberSlot: seat.Name, Proof: []coordinator.Check{{Name: "Test", OK: true}}})
+	for _, slot := range spec.MemberSlots {
+		if !slot.Wanted {
+			r.Removable = append(r.Removable, coordinator.Removal{MemberSlot: slot.Name, Proof: []coordinator.Check{{Name: "Test", OK: true}}})
 		}
 	}
 }
@@ -102,12 +102,12 @@ func run(t *testing.T, o Options) *testCluster {
 	}
 	c, err := Open(o)
 	require.NoError(t, err)
-	brain := &fakePlanner{changed: make(chan struct{})}
-	c.planner = brain
+	planner := &fakePlanner{changed: make(chan struct{})}
+	c.planner = planner
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- c.Run(ctx) }()
-	r := &testCluster{Cluster: c, planner: brain}
+	r := &testCluster{Cluster: c, planner: planner}
 	r.stop = sync.OnceFunc(func() {
 		cancel()
 		require.NoError(t, <-ended)
@@ -118,11 +118,11 @@ func run(t *testing.T, o Options) *testCluster {
 	return r
 }
 
-func (r *testCluster) waitFor(t *testing.T, condition func(*Status) bool) Status {
+func (c *testCluster) waitFor(t *testing.T, condition func(*Status) bool) Status {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), budget)
 	defer cancel()
-	s, err := r.WaitFor(ctx, condition)
+	s, err := c.WaitFor(ctx, condition)
 	require.NoError(t, err, "%+v", s)
 	return s
 }
@@ -194,12 +194,12 @@ func TestClientChangesAreAppliedAndPersisted(t *testing.T) {
 
 	require.NoError(t, client.SetReplicationFactor(ctx, 2))
 	require.NoError(t, client.RemoveNode(ctx, "n1"))
-	wished := time.Now()
+	requestedAt := time.Now()
 	require.NoError(t, client.Rebalance(ctx))
 	r.waitFor(t, func(s *Status) bool {
-		return s.ReplicationFactor == 2 && s.Node("n1").Leaving && s.ObservedAt.After(wished)
+		return s.ReplicationFactor == 2 && s.Node("n1").Leaving && s.ObservedAt.After(requestedAt)
 	})
-	wanted, leaving := r.planner.seats()
+	wanted, leaving := r.planner.slots()
 	require.Equal(t, []string{"n2", "n3", "n4"}, wanted)
 	require.Equal(t, []string{"n1"}, leaving)
 
@@ -217,7 +217,7 @@ func TestClientChangesAreAppliedAndPersisted(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotRunning)
 	again := run(t, Options{Dir: dir, Port: r.options.Port, Nodes: 5, ReplicationFactor: 1})
 	again.waitFor(t, func(s *Status) bool { return len(s.Nodes) == 4 && s.ReplicationFactor == 2 })
-	_, leaving = again.planner.seats()
+	_, leaving = again.planner.slots()
 	require.Equal(t, []string{"n1"}, leaving)
 }
 
@@ -226,9 +226,9 @@ func TestNodeIsRemovedOnlyWhenRemovable(t *testing.T) {
 	r := run(t, Options{Dir: dir, Nodes: 4, ReplicationFactor: 3})
 	pid := r.Status(t.Context()).Node("n2").PID
 	require.NoError(t, r.RemoveNode("n2"))
-	wished := time.Now()
+	requestedAt := time.Now()
 	r.Rebalance()
-	s := r.waitFor(t, func(s *Status) bool { return s.ObservedAt.After(wished) }) // a pass without a proof
+	s := r.waitFor(t, func(s *Status) bool { return s.ObservedAt.After(requestedAt) }) // a pass without a proof
 	require.False(t, s.Ready(), "a leaving node is still a member")
 	require.True(t, alive(pid))
 	require.DirExists(t, filepath.Join(dir, "n2"))
@@ -324,7 +324,9 @@ func TestFailedStartPersistsNoState(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, nodes, c.Shape().Nodes)
 		if nodes == 3 { // this time the cluster bootstraps
-			require.NoError(t, (&recordStore{coordinator.NewFileStore(filepath.Join(o.Dir, "coordinator.json")), c.persistState, new(atomic.Bool)}).Save(t.Context(), &coordinator.Record{Version: "0"}))
+			require.NoError(t,
+				(&recordStore{coordinator.NewFileStore(filepath.Join(o.Dir, "coordinator.json")), c.persistState, new(atomic.Bool)}).Save(t.Context(),
+					&coordinator.Record{Version: "0"}))
 		}
 		require.NoError(t, c.Close())
 	}

@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // controlFile advertises the control port, through which other processes of the same user inspect and change a running
@@ -20,6 +22,9 @@ import (
 //	POST /nodes               {"name": "n4", "zone": "", "port": 0, "address": ""}
 //	POST /nodes/NAME/leave
 //	POST /replication-factor  {"value": 2}
+//	POST /databases           {"value": "Whole"}
+//	POST /hold-format         {"value": true}
+//	POST /follow              {"address": "http://127.0.0.1:7103"}
 //	POST /rebalance
 //
 // The port listens on loopback, and every request must carry a token that only the directory's owner can read. A Unix
@@ -37,6 +42,18 @@ type controlInfo struct {
 
 type replicationFactor struct {
 	Value int `json:"value"`
+}
+
+type databaseLayout struct {
+	Value ring.Layout `json:"value"`
+}
+
+type holdFormat struct {
+	Value bool `json:"value"`
+}
+
+type followAddress struct {
+	Address string `json:"address"`
 }
 
 type controlError struct {
@@ -101,6 +118,9 @@ func (c *Cluster) controlHandler() http.Handler {
 	mux.HandleFunc("POST /replication-factor", changeHandler(func(_ *http.Request, f replicationFactor) error {
 		return c.SetReplicationFactor(f.Value)
 	}))
+	mux.HandleFunc("POST /databases", changeHandler(func(_ *http.Request, l databaseLayout) error { return c.SetDatabases(l.Value) }))
+	mux.HandleFunc("POST /hold-format", changeHandler(func(_ *http.Request, h holdFormat) error { return c.SetHoldFormat(h.Value) }))
+	mux.HandleFunc("POST /follow", changeHandler(func(_ *http.Request, f followAddress) error { return c.SetFollowAddress(f.Address) }))
 	mux.HandleFunc("POST /rebalance", changeHandler(func(*http.Request, struct{}) error {
 		c.Rebalance()
 		return nil
@@ -109,14 +129,14 @@ func (c *Cluster) controlHandler() http.Handler {
 }
 
 // changeHandler returns a handler that decodes a request body and applies or rejects the change.
-func changeHandler[T any](grant func(*http.Request, T) error) http.HandlerFunc {
+func changeHandler[T any](apply func(*http.Request, T) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		var body T
 		if err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxControlBody)).Decode(&body); err != nil {
 			writeJSON(w, http.StatusBadRequest, controlError{"invalid request body: " + err.Error()})
 			return
 		}
-		if err := grant(r, body); err != nil {
+		if err := apply(r, body); err != nil {
 			writeJSON(w, http.StatusConflict, controlError{err.Error()})
 			return
 		}

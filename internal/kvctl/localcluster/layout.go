@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"syscall"
+
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
 // host is the address on which all nodes listen. A local cluster has no access control by default, so it stays on
@@ -60,7 +62,7 @@ func firstPort(base, slot int) int { return base + portsPerNode*slot }
 // process starts.
 func checkPorts(first int, name string) error {
 	for p := first; p < first+portsUsed; p++ {
-		listener, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(p)))
+		listener, err := tcp.Listen(net.JoinHostPort(host, strconv.Itoa(p)))
 		if errors.Is(err, syscall.EADDRINUSE) {
 			return fmt.Errorf("port %d of node %s is in use by %s", p, name, likelyPortOwner(p, runtime.GOOS))
 		}
@@ -128,7 +130,7 @@ var claimed struct {
 // do not use. It probes no other port of a reserved block, because another process may be about to listen there.
 func claim(base, nodes int) (claims []net.Listener, ok bool) {
 	for block := base; block < firstPort(base, nodes); block += blockPorts {
-		l, err := net.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(block+portsPerNode-1)))
+		l, err := tcp.Listen(net.JoinHostPort(host, strconv.Itoa(block+portsPerNode-1)))
 		if err != nil {
 			release(claims)
 			return nil, false

@@ -91,7 +91,7 @@ func (fakeBackups) FindBackup(_ context.Context, r cluster.RestoreRequest) (*clu
 	if r.Backup != "nightly" {
 		return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no backup " + r.Backup}
 	}
-	return &cluster.FoundBackup{Restore: cluster.Restore{Place: r.Place, Backup: "c0/nightly"}}, nil
+	return &cluster.FoundBackup{Restore: cluster.Restore{Location: r.Location, Backup: "c0/nightly"}}, nil
 }
 
 type fakeHealth struct{}

@@ -36,6 +36,11 @@ type Options struct {
 	Restore *Restore
 	// Backups, if not nil, replaces the stored backup settings.
 	Backups *Backups
+	// Follow and MaxLoss, if not nil, replace the stored settings.
+	Follow  *Follow
+	MaxLoss *time.Duration
+	// HoldFormat keeps the log format from being raised. It is stored, and applies until SetHoldFormat clears it.
+	HoldFormat bool
 
 	// Dir is the cluster directory, which is created if missing. Required.
 	Dir string
@@ -147,9 +152,9 @@ func FindBinary(named string) (string, error) {
 	}
 	own, err := os.Executable()
 	if err == nil {
-		beside := filepath.Join(filepath.Dir(own), "kvnode")
-		if _, err := exec.LookPath(beside); err == nil {
-			return beside, nil
+		sibling := filepath.Join(filepath.Dir(own), "kvnode")
+		if _, err := exec.LookPath(sibling); err == nil {
+			return sibling, nil
 		}
 	}
 	if path, err := exec.LookPath("kvnode"); err == nil {

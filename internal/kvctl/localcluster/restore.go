@@ -42,7 +42,7 @@ const findRetryInterval = 200 * time.Millisecond
 // It retries transient errors and returns only permanent ones.
 func (c *Cluster) findBackup(ctx context.Context) error {
 	c.mu.Lock()
-	wanted, address := c.desired.Restore, c.desired.Seats[0].peerAddress(c.options.Port)
+	wanted, address := c.desired.Restore, c.desired.Members[0].peerAddress(c.options.Port)
 	c.mu.Unlock()
 	if wanted == nil {
 		return nil
@@ -51,13 +51,16 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 	if err != nil || record.Map != nil {
 		return err // after bootstrap the map records the backup
 	}
+	if wanted.Standby {
+		return c.findPrimary(ctx, address, wanted.RestoreRequest)
+	}
 	for start, warned := time.Now(), false; ; {
 		found, err := c.client(address).FindBackup(ctx, wanted.RestoreRequest)
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err == nil && found.None:
-			c.log.Warn("no backup to restore, starting an empty cluster", "location", wanted.Place.URL)
+			c.log.Warn("no backup to restore, starting an empty cluster", "location", wanted.Location.URL)
 			return nil
 		case err == nil && !selects(wanted.Cluster, &found.Backup):
 			return fmt.Errorf("restore failed: the node selected backup %s, which does not belong to cluster %s; upgrade the nodes",
@@ -67,7 +70,8 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		case isAmbiguous(err):
 			return fmt.Errorf("restore failed, and no cluster was created: %w: add --restore-cluster", err)
 		case err == nil:
-			c.log.Info("restoring", "backup", found.Restore.Backup, "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys", found.Backup.Keys,
+			c.log.Info("restoring", "backup", found.Restore.Backup, "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys",
+				found.Backup.Keys,
 				"restorePoint", time.UnixMilli(int64(max(found.Backup.Taken, found.Restore.Until))).UTC())
 			if found.Restore.Until != 0 && wanted.At == 0 {
 				c.log.Warn("restoring the newest backup and the archived log after it, including any deletions; "+

@@ -11,7 +11,9 @@ import (
 )
 
 func restoreOf(backup string) *Restore {
-	return &Restore{RestoreRequest: cluster.RestoreRequest{Place: cluster.BackupDestination{URL: "file:///b"}, Backup: backup}, Credentials: "/keys"}
+	return &Restore{
+		RestoreRequest: cluster.RestoreRequest{Location: cluster.BackupDestination{URL: "file:///b"}, Backup: backup}, Credentials: "/keys",
+	}
 }
 
 func TestNewClusterRestoresBackup(t *testing.T) {
@@ -54,18 +56,18 @@ func TestMissingBackupPreventsBootstrap(t *testing.T) {
 	o := Options{Dir: t.TempDir(), Port: port, Nodes: 1, Binary: binary, Restore: restoreOf("missing")}
 	c, err := Open(o)
 	require.NoError(t, err)
-	brain := &fakePlanner{changed: make(chan struct{})}
-	c.planner = brain
+	planner := &fakePlanner{changed: make(chan struct{})}
+	c.planner = planner
 	err = c.Run(t.Context())
 	require.ErrorContains(t, err, "no cluster was created: there is no backup missing")
-	require.Zero(t, brain.spec.Partitions, "the coordinator received no spec")
+	require.Zero(t, planner.spec.Partitions, "the coordinator received no spec")
 	require.NoError(t, c.Close())
 	require.NoFileExists(t, filepath.Join(o.Dir, stateFile))
 }
 
 func TestBackupSettingsArePersisted(t *testing.T) {
 	dir := t.TempDir()
-	wanted := &Backups{Backups: cluster.Backups{Place: cluster.BackupDestination{URL: "file:///b"}, KeepDays: 7}, Credentials: "/keys"}
+	wanted := &Backups{Backups: cluster.Backups{Location: cluster.BackupDestination{URL: "file:///b"}, KeepDays: 7}, Credentials: "/keys"}
 	r := run(t, Options{Dir: dir, Backups: wanted})
 	require.NoError(t, r.Cluster.persistState())
 	r.stop()

@@ -24,6 +24,8 @@ import (
 const (
 	secureDir    = "secure"
 	passwordFile = "password"
+	// A standby has the users of its primary. Until it is promoted, its nodes accept its own password from extraPasswordFile.
+	extraPasswordFile = "extra-password"
 )
 
 // Peers holds the credentials with which the Cluster authenticates to nodes as their coordinator.
@@ -62,6 +64,11 @@ func (c *Cluster) secure() error {
 			return err
 		}
 	}
+	if !closed && c.desired.Follow != nil && c.desired.Follow.IsSet() {
+		if err := replaceFile(filepath.Join(dir, extraPasswordFile), password, 0o600); err != nil {
+			return err
+		}
+	}
 	c.password = strings.TrimSpace(string(password))
 	c.options.Peers = &Peers{Files: pki.FilesIn(dir, pki.RoleOperator), Name: name, Strict: true}
 	return nil
@@ -73,10 +80,19 @@ func (c *Cluster) nodeSecurity() []string {
 		return nil
 	}
 	files := pki.FilesIn(filepath.Dir(c.options.Peers.Files.Cert), pki.RoleNode)
-	return []string{
+	flags := []string{
 		"--peer-cert-file", files.Cert, "--peer-key-file", files.Key, "--peer-ca-file", files.CA,
 		"--peer-name", c.options.Peers.Name.String(), "--require-peer-tls", "--require-login",
 	}
+	if exists(c.extraPassword()) {
+		flags = append(flags, "--extra-password-file", c.extraPassword())
+	}
+	return flags
+}
+
+// extraPassword returns the path of a secured cluster's extraPasswordFile.
+func (c *Cluster) extraPassword() string {
+	return filepath.Join(filepath.Dir(c.options.Peers.Files.Cert), extraPasswordFile)
 }
 
 // setPassword sets the default user's password as soon as the cluster is available. It preserves later changes by
@@ -89,8 +105,14 @@ func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 		return false
 	}
 	c.mu.Lock()
-	node := c.client(c.desired.Seats[0].peerAddress(c.options.Port))
+	node := c.client(c.desired.Members[0].peerAddress(c.options.Port))
 	c.mu.Unlock()
+	if exists(c.extraPassword()) {
+		if err := c.addPasswordOnceWritable(ctx, node, r.ClusterID); err != nil {
+			c.log.Warn("cannot add the cluster's password to its users yet; will retry", "error", err)
+		}
+		return true // the nodes accept it meanwhile
+	}
 	users, err := node.UsersStatus(ctx)
 	if err == nil && (users.Revision == 0 || lockedOut(users)) {
 		_, err = node.ChangeUsers(ctx, cluster.ChangeUsers{
@@ -105,11 +127,29 @@ func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 	return c.passwordSet
 }
 
+// addPasswordOnceWritable moves the extra password into the user list of a cluster that is the primary. The other passwords stay valid,
+// because the applications use them.
+func (c *Cluster) addPasswordOnceWritable(ctx context.Context, node *admin.Client, clusterID string) error {
+	status, err := node.Status(ctx)
+	if err != nil || status.Standby != nil && !status.Standby.Writable {
+		return err
+	}
+	_, err = node.ChangeUsers(ctx, cluster.ChangeUsers{
+		ClusterID: clusterID, By: "kvctl local", Mode: cluster.AccessRequired,
+		Set: []cluster.SetUser{{Name: "default", Rules: []string{"on", ">" + c.password}}},
+	})
+	if err != nil {
+		return err
+	}
+	return os.Remove(c.extraPassword())
+}
+
 // lockedOut reports whether the default user needs a password but has none. This happens after a restore, which brings
 // in the users of another cluster.
 func lockedOut(u *cluster.UsersStatus) bool {
 	i := slices.IndexFunc(u.Users, func(one cluster.UserStatus) bool { return one.Name == "default" })
-	return u.Mode == cluster.AccessRequired && i >= 0 && u.Users[i].Passwords == 0 && !slices.Contains(strings.Fields(u.Users[i].Rules), "nopass")
+	return u.Mode == cluster.AccessRequired && i >= 0 && u.Users[i].Passwords == 0 &&
+		!slices.Contains(strings.Fields(u.Users[i].Rules), "nopass")
 }
 
 // openPeers reads the coordinator's certificate, if it has one.

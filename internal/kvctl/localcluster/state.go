@@ -16,18 +16,25 @@ import (
 // desiredState is the cluster configuration that the user requested. It is stored in cluster.json, whose format the
 // field tags define.
 type desiredState struct {
-	Format            int         `json:"format"`
-	Partitions        int         `json:"partitions"`          // the initial number
-	Databases         ring.Layout `json:"databases,omitempty"` // fixed at creation
-	VirtualNodes      int         `json:"virtualNodes"`
-	ReplicationFactor int         `json:"replicationFactor"`
-	Seats             []member    `json:"seats"` // in the order in which they were added
+	Format     int         `json:"format"`
+	Partitions int         `json:"partitions"` // the initial number
+	Databases  ring.Layout `json:"databases,omitempty"`
+	// ChangeDatabases is set once the user has asked for a layout. Until then, an adopted cluster keeps its own.
+	ChangeDatabases   bool     `json:"changeDatabases,omitempty"`
+	VirtualNodes      int      `json:"virtualNodes"`
+	ReplicationFactor int      `json:"replicationFactor"`
+	Members           []member `json:"seats"` // in the order in which they were added
 	// External means that the Cluster does not start the nodes. Every member then has a peer address.
 	External bool `json:"external,omitempty"`
+	// HoldFormat keeps the log format from being raised after an upgrade.
+	HoldFormat bool `json:"holdFormat,omitempty"`
 	// Backups is nil if backups were never configured.
 	Backups *Backups `json:"backups,omitempty"`
 	// Restore is the backup that the cluster was bootstrapped from, or nil.
 	Restore *Restore `json:"restore,omitempty"`
+	// Follow and MaxLossSeconds are as in cluster.Settings.
+	Follow         *Follow `json:"follow,omitempty"`
+	MaxLossSeconds int     `json:"maxLossSeconds,omitempty"`
 }
 
 // member is the configuration of one node, which determines its directory and ports.
@@ -47,25 +54,25 @@ const stateFormat = 1
 
 const stateFile = "cluster.json"
 
-func (w *desiredState) clone() *desiredState {
-	c := *w
-	c.Seats = slices.Clone(w.Seats)
+func (d *desiredState) clone() *desiredState {
+	c := *d
+	c.Members = slices.Clone(d.Members)
 	return &c
 }
 
-func (w *desiredState) member(name string) *member {
-	for i := range w.Seats {
-		if w.Seats[i].Name == name {
-			return &w.Seats[i]
+func (d *desiredState) member(name string) *member {
+	for i := range d.Members {
+		if d.Members[i].Name == name {
+			return &d.Members[i]
 		}
 	}
 	return nil
 }
 
 // activeMembers returns the number of members that are not leaving.
-func (w *desiredState) activeMembers() int {
+func (d *desiredState) activeMembers() int {
 	n := 0
-	for _, s := range w.Seats {
+	for _, s := range d.Members {
 		if !s.Leaving {
 			n++
 		}
@@ -74,48 +81,48 @@ func (w *desiredState) activeMembers() int {
 }
 
 // firstPort returns the member's first port, given the cluster's base port.
-func (s *member) firstPort(base int) int {
-	if s.Port != 0 {
-		return s.Port
+func (m *member) firstPort(base int) int {
+	if m.Port != 0 {
+		return m.Port
 	}
-	return firstPort(base, s.Slot)
+	return firstPort(base, m.Slot)
 }
 
 // checkPorts returns an error if a port of a node that the cluster starts is in use.
-func (w *desiredState) checkPorts(base int) error {
-	for _, s := range w.Seats {
-		if w.External {
+func (d *desiredState) checkPorts(base int) error {
+	for _, s := range d.Members {
+		if d.External {
 			break
 		}
 		if err := checkPorts(s.firstPort(base), s.Name); err != nil {
-			return fmt.Errorf("%w: choose other ports, for example with --port %s", err, freePorts(len(w.Seats)))
+			return fmt.Errorf("%w: choose other ports, for example with --port %s", err, freePorts(len(d.Members)))
 		}
 	}
 	return nil
 }
 
 // peerAddress returns the address of the member's peer port.
-func (s *member) peerAddress(base int) string {
-	if s.Peer != "" {
-		return s.Peer
+func (m *member) peerAddress(base int) string {
+	if m.Peer != "" {
+		return m.Peer
 	}
-	return addressesFrom(s.firstPort(base)).Peer
+	return addressesFrom(m.firstPort(base)).Peer
 }
 
 // add adds a member. A name like n4 gets the fourth slot if it is free; otherwise the member gets the first free slot.
-func (w *desiredState) add(n NewNode) error {
+func (d *desiredState) add(n NewNode) error {
 	name := n.Name
 	if err := checkName(name); err != nil {
 		return err
 	}
-	if w.member(name) != nil {
+	if d.member(name) != nil {
 		return fmt.Errorf("node %s already exists", name)
 	}
-	if err := w.checkAddress(n); err != nil {
+	if err := d.checkAddress(n); err != nil {
 		return err
 	}
 	taken := make(map[int]bool)
-	for _, s := range w.Seats {
+	for _, s := range d.Members {
 		taken[s.Slot] = true
 	}
 	slot, named := slotOf(name)
@@ -126,16 +133,16 @@ func (w *desiredState) add(n NewNode) error {
 	if slot >= MaxNodes {
 		return fmt.Errorf("a local cluster can have at most %d nodes", MaxNodes)
 	}
-	w.Seats = append(w.Seats, member{Name: name, Slot: slot, Port: n.Port, Peer: n.Address, Zone: n.Zone})
+	d.Members = append(d.Members, member{Name: name, Slot: slot, Port: n.Port, Peer: n.Address, Zone: n.Zone})
 	return nil
 }
 
 // checkAddress validates a new node's address or port for this kind of cluster.
-func (w *desiredState) checkAddress(n NewNode) error {
+func (d *desiredState) checkAddress(n NewNode) error {
 	switch {
-	case w.External && n.Address == "":
+	case d.External && n.Address == "":
 		return fmt.Errorf("this coordinator does not start nodes: start node %s yourself and specify its peer address (host:port)", n.Name)
-	case !w.External && n.Address != "":
+	case !d.External && n.Address != "":
 		return fmt.Errorf("node %s is started by this cluster, so its address cannot be specified (%s)", n.Name, n.Address)
 	case n.Address != "":
 		if _, port, err := net.SplitHostPort(n.Address); err != nil || port == "" {
@@ -148,57 +155,58 @@ func (w *desiredState) checkAddress(n NewNode) error {
 }
 
 // leave marks a node as leaving.
-func (w *desiredState) leave(name string) error {
-	s := w.member(name)
+func (d *desiredState) leave(name string) error {
+	s := d.member(name)
 	switch {
 	case s == nil:
 		return fmt.Errorf("node %s not found", name)
 	case s.Leaving:
 		return nil
-	case w.activeMembers()-1 < w.ReplicationFactor:
-		return fmt.Errorf("removing node %s would leave %d nodes, fewer than the replication factor %d: add a node or lower the replication factor first",
-			name, w.activeMembers()-1, w.ReplicationFactor)
+	case d.activeMembers()-1 < d.ReplicationFactor:
+		return fmt.Errorf("removing node %s would leave %d nodes, fewer than the replication factor %d: add a node or lower the replication "+
+			"factor first",
+			name, d.activeMembers()-1, d.ReplicationFactor)
 	}
 	s.Leaving = true
 	return nil
 }
 
-func (w *desiredState) setReplicationFactor(n int) error {
+func (d *desiredState) setReplicationFactor(n int) error {
 	if n < 1 {
 		return fmt.Errorf("replication factor %d: must be at least 1", n)
 	}
-	if n > w.activeMembers() {
-		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d): add nodes first", n, w.activeMembers())
+	if n > d.activeMembers() {
+		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d): add nodes first", n, d.activeMembers())
 	}
-	w.ReplicationFactor = n
+	d.ReplicationFactor = n
 	return nil
 }
 
 // remove deletes a member.
-func (w *desiredState) remove(name string) {
-	w.Seats = slices.DeleteFunc(w.Seats, func(s member) bool { return s.Name == name })
+func (d *desiredState) remove(name string) {
+	d.Members = slices.DeleteFunc(d.Members, func(s member) bool { return s.Name == name })
 }
 
 // check validates a state built from flags or read from a file.
-func (w *desiredState) check() error {
+func (d *desiredState) check() error {
 	switch {
-	case w.Format != stateFormat:
-		return fmt.Errorf("unsupported format %d: this kvctl supports format %d", w.Format, stateFormat)
-	case w.Partitions < 1 || w.Partitions > 1<<14 || w.Partitions&(w.Partitions-1) != 0:
-		return fmt.Errorf("%d partitions: must be a power of two, up to 16384", w.Partitions)
-	case !w.Databases.IsKnown():
-		return fmt.Errorf("databases %q: not supported by this kvctl", w.Databases)
-	case w.VirtualNodes < 1 || w.VirtualNodes > 1<<16:
-		return fmt.Errorf("%d virtual nodes: must be 1 to 65536", w.VirtualNodes)
-	case len(w.Seats) == 0:
+	case d.Format != stateFormat:
+		return fmt.Errorf("unsupported format %d: this kvctl supports format %d", d.Format, stateFormat)
+	case d.Partitions < 1 || d.Partitions > 1<<14 || d.Partitions&(d.Partitions-1) != 0:
+		return fmt.Errorf("%d partitions: must be a power of two, up to 16384", d.Partitions)
+	case !d.Databases.IsKnown():
+		return fmt.Errorf("databases %q: not supported by this kvctl", d.Databases)
+	case d.VirtualNodes < 1 || d.VirtualNodes > 1<<16:
+		return fmt.Errorf("%d virtual nodes: must be 1 to 65536", d.VirtualNodes)
+	case len(d.Members) == 0:
 		return errors.New("at least one node is required")
-	case w.ReplicationFactor < 1:
-		return fmt.Errorf("replication factor %d: must be at least 1", w.ReplicationFactor)
-	case w.ReplicationFactor > w.activeMembers():
-		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d)", w.ReplicationFactor, w.activeMembers())
+	case d.ReplicationFactor < 1:
+		return fmt.Errorf("replication factor %d: must be at least 1", d.ReplicationFactor)
+	case d.ReplicationFactor > d.activeMembers():
+		return fmt.Errorf("replication factor %d exceeds the number of nodes (%d)", d.ReplicationFactor, d.activeMembers())
 	}
 	names, slots := make(map[string]bool), make(map[int]bool)
-	for _, s := range w.Seats {
+	for _, s := range d.Members {
 		if err := checkName(s.Name); err != nil {
 			return err
 		}
@@ -230,8 +238,8 @@ func loadState(dir string) (*desiredState, error) {
 	return &w, nil
 }
 
-func (w *desiredState) save(dir string) error {
-	b, err := json.MarshalIndent(w, "", "  ")
+func (d *desiredState) save(dir string) error {
+	b, err := json.MarshalIndent(d, "", "  ")
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ func TestNamesChooseTheirPorts(t *testing.T) {
 	require.NoError(t, w.add(NewNode{Name: "n4"}))
 	require.NoError(t, w.add(NewNode{Name: "n5"}))
 	slots := map[string]int{}
-	for _, s := range w.Seats {
+	for _, s := range w.Members {
 		slots[s.Name] = s.Slot
 	}
 	// spare took the first free slot, which n4 then could not have.
@@ -41,16 +41,16 @@ func TestInvalidChangesAreRejected(t *testing.T) {
 	require.NoError(t, w.leave("n4"))
 	before := w.clone()
 	for name, err := range map[string]error{
-		"name taken":           w.add(NewNode{Name: "n1"}),
-		"name still leaving":   w.add(NewNode{Name: "n4"}),
-		"name that is a path":  w.add(NewNode{Name: "../n5"}),
-		"empty name":           w.add(NewNode{Name: ""}),
-		"unknown node":         w.leave("n9"),
-		"fewer nodes than RF":  w.leave("n1"),
-		"RF above the nodes":   w.setReplicationFactor(4),
-		"RF below one":         w.setReplicationFactor(0),
-		"RF negative":          w.setReplicationFactor(-1),
-		"name with upper case": w.add(NewNode{Name: "N5"}),
+		"name taken":              w.add(NewNode{Name: "n1"}),
+		"name still leaving":      w.add(NewNode{Name: "n4"}),
+		"name that is a path":     w.add(NewNode{Name: "../n5"}),
+		"empty name":              w.add(NewNode{Name: ""}),
+		"unknown node":            w.leave("n9"),
+		"fewer nodes than RF":     w.leave("n1"),
+		"RF above the node count": w.setReplicationFactor(4),
+		"RF below one":            w.setReplicationFactor(0),
+		"RF negative":             w.setReplicationFactor(-1),
+		"name with upper case":    w.add(NewNode{Name: "N5"}),
 	} {
 		require.Error(t, err, name)
 	}
@@ -74,13 +74,13 @@ func TestStateRoundTrip(t *testing.T) {
 
 func TestCorruptStateErrorNamesFile(t *testing.T) {
 	for name, content := range map[string]string{
-		"no JSON":        `{"format":1,`,
-		"a later format": `{"format":2,"partitions":64,"virtualNodes":1,"replicationFactor":1,"seats":[{"name":"n1","slot":0}]}`,
-		"no power of 2":  `{"format":1,"partitions":63,"virtualNodes":1,"replicationFactor":1,"seats":[{"name":"n1","slot":0}]}`,
-		"no node":        `{"format":1,"partitions":64,"virtualNodes":1,"replicationFactor":1,"seats":[]}`,
-		"shared slot":    `{"format":1,"partitions":64,"virtualNodes":1,"replicationFactor":1,"seats":[{"name":"n1","slot":0},{"name":"n2","slot":0}]}`,
-		"path as a name": `{"format":1,"partitions":64,"virtualNodes":1,"replicationFactor":1,"seats":[{"name":"../n1","slot":0}]}`,
-		"RF too large":   `{"format":1,"partitions":64,"virtualNodes":1,"replicationFactor":2,"seats":[{"name":"n1","slot":0}]}`,
+		"no JSON":          `{"format":1,`,
+		"newer format":     `{"format":2,"partitions":64,"virtualNodes":1,"replicationFactor":1,"seats":[{"name":"n1","slot":0}]}`,
+		"not a power of 2": `{"format":1,"partitions":63,"virtualNodes":1,"replicationFactor":1,"seats":[{"name":"n1","slot":0}]}`,
+		"no node":          `{"format":1,"partitions":64,"virtualNodes":1,"replicationFactor":1,"seats":[]}`,
+		"shared slot":      `{"format":1,"partitions":64,"virtualNodes":1,"replicationFactor":1,"seats":[{"name":"n1","slot":0},{"name":"n2","slot":0}]}`,
+		"path as a name":   `{"format":1,"partitions":64,"virtualNodes":1,"replicationFactor":1,"seats":[{"name":"../n1","slot":0}]}`,
+		"RF too large":     `{"format":1,"partitions":64,"virtualNodes":1,"replicationFactor":2,"seats":[{"name":"n1","slot":0}]}`,
 	} {
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, stateFile), []byte(content), 0o644))

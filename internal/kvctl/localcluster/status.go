@@ -19,8 +19,9 @@ import (
 type Status struct {
 	ClusterID         string `json:"clusterID"` // empty before the first map
 	ReplicationFactor int    `json:"replicationFactor"`
-	Partitions        int    `json:"partitions"` // the initial number
+	Partitions        int    `json:"partitions"` // the requested minimum; splits can add more
 	VirtualNodes      int    `json:"virtualNodes"`
+	HoldFormat        bool   `json:"holdFormat,omitempty"`
 	// Available means that every partition has a leader, and that every running
 	// node knows it.
 	Available bool `json:"available"`
@@ -35,6 +36,7 @@ type Status struct {
 	BytesTotal uint64   `json:"bytesTotal"`
 	ETASeconds int      `json:"etaSeconds,omitempty"`
 	Notes      []string `json:"notes,omitempty"`   // the coordinator's current actions and waits
+	Merges     string   `json:"merges,omitempty"`  // why there are more partitions than the nodes need
 	Blocked    []string `json:"blocked,omitempty"` // reasons why it cannot make progress
 	Keys       uint64   `json:"keys"`              // each counted once
 	// Restore is the progress of the initial restore, or nil if none is running.
@@ -59,9 +61,11 @@ func (s Status) Node(name string) *Node {
 type Node struct {
 	Name string `json:"name"`
 	Addresses
-	// ClusterTLS and Outside are empty unless the node has those ports.
+	// RESPTLS, ClusterTLS, Outside and Sentinel are empty unless the node has those ports.
+	RESPTLS    string `json:"respTLS,omitempty"`
 	ClusterTLS string `json:"clusterTLS,omitempty"`
 	Outside    string `json:"outside,omitempty"`
+	Sentinel   string `json:"sentinel,omitempty"`
 	ProcessState
 	ID      cluster.NodeID `json:"id,omitempty"` // empty if the node does not respond
 	Zone    string         `json:"zone,omitempty"`
@@ -76,8 +80,8 @@ type Node struct {
 	Keys     uint64 `json:"keys"`     // across all its replicas
 	Bytes    uint64 `json:"bytes"`    // size of their keys and values
 	LogBytes uint64 `json:"logBytes"` // size of its log on disk
-	// Copies is the number of keys in each of the node's replicas, by partition.
-	Copies map[uint32]uint64 `json:"-"`
+	// ReplicaKeys is the number of keys in each of the node's replicas, by partition.
+	ReplicaKeys map[uint32]uint64 `json:"-"`
 }
 
 // statusTimeout limits the requests of one Status call. A healthy local node responds in milliseconds.
@@ -87,20 +91,20 @@ const statusTimeout = 2 * time.Second
 func (c *Cluster) Status(ctx context.Context) Status {
 	c.mu.Lock()
 	w, last, changes := c.desired, c.pass, c.changes
-	nodes := make([]Node, len(w.Seats))
-	for i, seat := range w.Seats {
+	nodes := make([]Node, len(w.Members))
+	for i, slot := range w.Members {
 		nodes[i] = Node{
-			Name:      seat.Name,
-			Addresses: addressesFrom(seat.firstPort(c.options.Port)),
-			Zone:      seat.Zone,
-			Leaving:   seat.Leaving,
+			Name:      slot.Name,
+			Addresses: addressesFrom(slot.firstPort(c.options.Port)),
+			Zone:      slot.Zone,
+			Leaving:   slot.Leaving,
 		}
 		// The node itself reports whether it serves these ports.
 		nodes[i].HTTP, nodes[i].Cluster = "", ""
-		if seat.Peer != "" {
-			nodes[i].Addresses = Addresses{Peer: seat.Peer}
+		if slot.Peer != "" {
+			nodes[i].Addresses = Addresses{Peer: slot.Peer}
 		}
-		if p := c.processes[seat.Name]; p != nil {
+		if p := c.processes[slot.Name]; p != nil {
 			nodes[i].ProcessState = p.State()
 		}
 	}
@@ -116,9 +120,10 @@ func (c *Cluster) Status(ctx context.Context) Status {
 	all.Wait()
 
 	s := Status{ReplicationFactor: w.ReplicationFactor, Partitions: w.Partitions, VirtualNodes: w.VirtualNodes, Nodes: nodes}
+	s.HoldFormat = w.HoldFormat
 	s.describe(last.result)
 	// The cluster is settled only if the last pass used the current desired state and no member is still leaving.
-	s.Settled = last.result != nil && last.result.Converged && last.changes == changes && w.activeMembers() == len(w.Seats)
+	s.Settled = last.result != nil && last.result.Converged && last.changes == changes && w.activeMembers() == len(w.Members)
 	s.Available = s.Available && !slices.ContainsFunc(answers, func(a nodeReport) bool { return !a.ready })
 	if last.err != nil {
 		s.Blocked = append(s.Blocked, last.err.Error())
@@ -137,7 +142,7 @@ func (s *Status) describe(r *coordinator.Result) {
 	s.MovesDone, s.MovesTotal = r.Progress.MovesDone, r.Progress.MovesTotal
 	s.BytesDone, s.BytesTotal = r.Progress.BytesDone, r.Progress.BytesTotal
 	s.ETASeconds = int(r.Progress.ETA.Seconds())
-	s.Notes = r.Notes
+	s.Notes, s.Merges = r.Notes, r.Merges
 	for _, b := range r.Blocked {
 		s.Blocked = append(s.Blocked, fmt.Sprintf("%s: %s", b.Reason, b.Message))
 	}
@@ -160,15 +165,16 @@ func (c *Cluster) queryNode(ctx context.Context, n *Node) nodeReport {
 	n.RESP = cmp.Or(n.RESP, status.RESPAddress)
 	n.HTTP, n.Cluster = status.HTTPAddress, status.ClusterAddress
 	n.ClusterTLS, n.Outside = status.ClusterTLSAddress, status.OutsideAddress
+	n.RESPTLS, n.Sentinel = status.RESPTLSAddress, status.SentinelAddress
 	if status.Zone != "" {
 		n.Zone = status.Zone
 	}
-	n.Copies = make(map[uint32]uint64)
+	n.ReplicaKeys = make(map[uint32]uint64)
 	for _, r := range status.Replicas {
 		n.Replicas++
 		n.Keys += r.Keys
 		n.Bytes += r.Bytes
-		n.Copies[r.Partition] = r.Keys
+		n.ReplicaKeys[r.Partition] = r.Keys
 		if r.Role == cluster.RoleLeader {
 			n.Leaders++
 		}

@@ -26,7 +26,8 @@ func metrics(gets, sets, syncs, clients int) string {
 	g := prometheus.NewGauge(prometheus.GaugeOpts{Name: "ringkv_resp_connections"})
 	g.Set(float64(clients))
 	r.MustRegister(g)
-	h := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ringkv_resp_command_seconds", Buckets: []float64{0.001, 0.004, 0.016}}, []string{"command"})
+	h := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "ringkv_resp_command_seconds", Buckets: []float64{0.001, 0.004, 0.016}},
+		[]string{"command"})
 	for range gets {
 		h.WithLabelValues("get").Observe(0.0005)
 	}

@@ -17,30 +17,30 @@ type aofSource struct {
 	progress
 	parts      []string // file paths, in order
 	writer     string
-	remarks    []string
+	warnings   []string
 	result     *replay // nil until the commands are replayed
 	touched    map[keyRef]bool
 	allTouched bool // commands may have changed any key
 }
 
 // Producer implements Source.
-func (h *aofSource) Producer() string { return h.writer }
+func (s *aofSource) Producer() string { return s.writer }
 
 // Warnings implements Source.
-func (h *aofSource) Warnings() []string { return h.remarks }
+func (s *aofSource) Warnings() []string { return s.warnings }
 
 // Close implements Source.
-func (h *aofSource) Close() error { return nil }
+func (s *aofSource) Close() error { return nil }
 
 // Each implements Source.
-func (h *aofSource) Each(f func(*rdb.Entry) error) error {
-	if h.result == nil {
-		if err := h.replay(); err != nil {
+func (s *aofSource) Each(f func(*rdb.Entry) error) error {
+	if s.result == nil {
+		if err := s.replay(); err != nil {
 			return err
 		}
 	}
-	err := h.walk(func(e *rdb.Entry) error {
-		if h.isTouched(e) {
+	err := s.walk(func(e *rdb.Entry) error {
+		if s.isTouched(e) {
 			return nil
 		}
 		return f(e)
@@ -48,57 +48,57 @@ func (h *aofSource) Each(f func(*rdb.Entry) error) error {
 	if err != nil {
 		return err
 	}
-	return h.result.each(f)
+	return s.result.each(f)
 }
 
-func (h *aofSource) isTouched(e *rdb.Entry) bool {
-	return e.Unsupported == rdb.Function || h.allTouched || h.touched[keyRef{e.DB, string(e.Key)}]
+func (s *aofSource) isTouched(e *rdb.Entry) bool {
+	return e.Unsupported == rdb.Function || s.allTouched || s.touched[keyRef{e.DB, string(e.Key)}]
 }
 
-func (h *aofSource) blockers(r *Rules) []string { return h.result.blockers(r) }
+func (s *aofSource) blockers(r *Rules) []string { return s.result.blockers(r) }
 
 // replay loads the keys that the commands touch, and executes the commands on them.
-func (h *aofSource) replay() error {
-	h.touched = map[keyRef]bool{}
+func (s *aofSource) replay() error {
+	s.touched = map[keyRef]bool{}
 	db := 0
-	err := h.walk(nil, func(args [][]byte) {
+	err := s.walk(nil, func(args [][]byte) {
 		e := effectOf(args, &db)
-		h.allTouched = h.allTouched || e.allDatabases || len(e.databases) > 0 || e.undeclared
+		s.allTouched = s.allTouched || e.allDatabases || len(e.databases) > 0 || e.undeclared
 		if e.unknown && len(args) > 1 {
 			e.written = []keyRef{{db, string(args[1])}}
 		}
 		for _, key := range slices.Concat(e.written, e.read) {
-			h.touched[key] = true
+			s.touched[key] = true
 		}
 	})
 	if err != nil {
 		return err
 	}
 	done := newReplay(false)
-	err = h.walk(func(e *rdb.Entry) error {
-		if h.isTouched(e) {
+	err = s.walk(func(e *rdb.Entry) error {
+		if s.isTouched(e) {
 			done.add(e)
 		}
 		return nil
 	}, func(args [][]byte) { _ = done.run(args) }) // failures are reported by blockers
-	if h.result = done; done.multi && len(h.remarks) == 0 {
-		h.remark("The log ends inside a transaction, which is skipped, as in Redis.")
+	if s.result = done; done.multi && len(s.warnings) == 0 {
+		s.warning("The log ends inside a transaction, which is skipped, as in Redis.")
 	}
 	return err
 }
 
-func (h *aofSource) remark(text string) {
-	if !slices.Contains(h.remarks, text) {
-		h.remarks = append(h.remarks, text)
+func (s *aofSource) warning(text string) {
+	if !slices.Contains(s.warnings, text) {
+		s.warnings = append(s.warnings, text)
 	}
 }
 
 // walk reads all files. If entry is nil, snapshots are skipped.
-func (h *aofSource) walk(entry func(*rdb.Entry) error, command func(args [][]byte)) error {
-	for i, path := range h.parts {
-		if err := h.walkPart(path, entry, command); err != nil {
-			if errors.Is(err, errTruncated) && i == len(h.parts)-1 {
-				h.remark(path + " ends with an incomplete command, which is skipped, as in Redis.")
+func (s *aofSource) walk(entry func(*rdb.Entry) error, command func(args [][]byte)) error {
+	for i, path := range s.parts {
+		if err := s.walkPart(path, entry, command); err != nil {
+			if errors.Is(err, errTruncated) && i == len(s.parts)-1 {
+				s.warning(path + " ends with an incomplete command, which is skipped, as in Redis.")
 				return nil
 			}
 			return fmt.Errorf("%s: %w", path, err)
@@ -107,8 +107,8 @@ func (h *aofSource) walk(entry func(*rdb.Entry) error, command func(args [][]byt
 	return nil
 }
 
-func (h *aofSource) walkPart(path string, entry func(*rdb.Entry) error, command func(args [][]byte)) error {
-	file, err := openCounted(path, &h.progress)
+func (s *aofSource) walkPart(path string, entry func(*rdb.Entry) error, command func(args [][]byte)) error {
+	file, err := openCounted(path, &s.progress)
 	if err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (h *aofSource) walkPart(path string, entry func(*rdb.Entry) error, command 
 		if err := eachEntry(snapshot, entry); err != nil {
 			return err
 		}
-		h.writer = writerOf(snapshot)
+		s.writer = writerOf(snapshot)
 		in = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(bytes.Clone(snapshot.Rest())), in), 256<<10)
 	}
 	if command == nil {

@@ -37,7 +37,8 @@ func TestAOFReplay(t *testing.T) {
 	commands := append([]byte("#TS:1700000000\r\n"), encodeAOF(
 		"SELECT 0", "SET gone x PXAT 1000", "SET b 5 PXAT 5000000000000", "INCR b",
 		"MULTI", "DECRBY base 10", "INCRBY other 10", "EXEC", "RENAME list list2", "LMOVE list2 elsewhere LEFT RIGHT",
-		"SELECT 1", "SET x one", "MOVE x 0", "SET y two", "COPY y z DB 0", "SELECT 0", "JSON.SET doc . 1", "XADD events 1-1 f v", "DEL events", "SET events 1",
+		"SELECT 1", "SET x one", "MOVE x 0", "SET y two", "COPY y z DB 0", "SELECT 0", "JSON.SET doc . 1", "XADD events 1-1 f v", "DEL events",
+		"SET events 1",
 		"MULTI", "SET base lost")...)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "incr.aof"), append(commands, "*3\r\n$3\r\nSET\r\n$1"...), 0o600))
 	manifest := "file base.rdb seq 1 type b\nfile old.aof seq 1 type h\nfile incr.aof seq 1 type i\n"
@@ -73,7 +74,8 @@ func TestAOFReplay(t *testing.T) {
 		l := &Loader{Rules: Rules{Prefixes: rules.Prefixes, SkipTypes: map[string]bool{"module": true}}}
 		load(t, path, l, s)
 		for line, want := range map[string]string{
-			"GET base": "$2 -9", "GET other": "$2 10", "GET still": "$4 here", "GET b": "$1 6", "PEXPIRETIME b": ":5000000000000", "LRANGE list2 0 -1": "*1 $1 b",
+			"GET base": "$2 -9", "GET other": "$2 10", "GET still": "$4 here", "GET b": "$1 6", "PEXPIRETIME b": ":5000000000000",
+			"LRANGE list2 0 -1":     "*1 $1 b",
 			"LRANGE elsewhere 0 -1": "*1 $1 a", "GET x": "$3 one", "GET 1:y": "$3 two", "GET z": "$3 two", "GET events": "$1 1", "DBSIZE": ":10",
 		} {
 			require.Equal(t, want, do(s.c, line), "%s: %s", path, line)
@@ -107,18 +109,18 @@ func importContent(t *testing.T, content []byte, rules Rules) (*server, string) 
 
 func TestAOFReplayFailureReportsAffectedKeys(t *testing.T) {
 	for log, want := range map[string]string{
-		"SET a 1; SET a 2 NOSUCHOPTION x":                         `SET (syntax error) cannot be replayed, and affects 1 key: "a"`,
-		"XADD s 1-1 a b; XNACK s g FAIL IDS 1 1-1":                `XNACK (unknown command) cannot be replayed, and affects 1 key: "s"`,
-		"BITOP NOSUCH a b; APPEND a x; RENAME a c; COPY c d DB 2": `affects 2 keys: "c", "d" of database 2`,
-		"BITOP NOSUCH a b; BITOP NOT c a; DEL a; SWAPDB 0 3":      `affects 1 key: "c" of database 3`,
-		"BITOP NOSUCH a b; SET a 1 KEEPTTL":                       `affects 1 key: "a"`,
-		"NOSUCH 2 a b; DEL 2":                                     "NOSUCH (unknown command) cannot be replayed, and may affect any key",
-		"ARSET a 0 x; RENAME a b; MOVE b 1":                       `unsupported type array in 1 key: "b" of database 1`,
-		"VADD v VALUES 1 1 e; PEXPIREAT v 5000000000000":          `unsupported type module in 1 key: "v"`,
-		"SET a 1; MODULE.CHANGE a":                                `affects 1 key: "a"`,
-		"FUNCTION LOAD nonsense":                                  "--skip-types function",
-		"BITOP NOSUCH a b; SET a 1; JSON.SET j . 1; UNLINK j":     "",
-		"SELECT 9; BITOP NOSUCH a b; SELECT 1; XDELEX s; FLUSHDB": "",
+		"SET a 1; SET a 2 NOSUCHOPTION x":                            `SET (syntax error) cannot be replayed, and affects 1 key: "a"`,
+		"XADD s 1-1 a b; XTRIM s NOSUCHOPTION 1":                     `XTRIM (syntax error) cannot be replayed, and affects 1 key: "s"`,
+		"BITOP NOSUCH a b; APPEND a x; RENAME a c; COPY c d DB 2":    `affects 2 keys: "c", "d" of database 2`,
+		"BITOP NOSUCH a b; BITOP NOT c a; DEL a; SWAPDB 0 3":         `affects 1 key: "c" of database 3`,
+		"BITOP NOSUCH a b; SET a 1 KEEPTTL":                          `affects 1 key: "a"`,
+		"NOSUCH 2 a b; DEL 2":                                        "NOSUCH (unknown command) cannot be replayed, and may affect any key",
+		"ARSET a 0 x; RENAME a b; MOVE b 1":                          `unsupported type array in 1 key: "b" of database 1`,
+		"VADD v VALUES 1 1 e; PEXPIREAT v 5000000000000":             `unsupported type module in 1 key: "v"`,
+		"SET a 1; MODULE.CHANGE a":                                   `affects 1 key: "a"`,
+		"FUNCTION LOAD nonsense":                                     "--skip-types function",
+		"BITOP NOSUCH a b; SET a 1; JSON.SET j . 1; UNLINK j":        "",
+		"SELECT 9; BITOP NOSUCH a b; SELECT 1; XTRIM s a b; FLUSHDB": "",
 	} {
 		_, blockers := importContent(t, encodeAOF(strings.Split(log, ";")...), Rules{SkipDatabases: map[int]bool{9: true}})
 		require.Contains(t, blockers, want, log)

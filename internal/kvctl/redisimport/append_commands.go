@@ -11,13 +11,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 const (
 	// tempKeyTTL is how long a partly written collection is kept.
 	tempKeyTTL = 24 * time.Hour
-	// elementsPerCommand is how many elements one command adds.
-	elementsPerCommand = 10_000
+	// elementsPerGroup is how many elements are added in one round trip. A node with tiering may need a cold piece of the collection in
+	// memory for each element of a command, so one command adds fewer.
+	elementsPerGroup, elementsPerCommand = 10_000, 1000
 )
 
 // tempKeyFor returns a temporary name in the same slot as key.
@@ -35,10 +37,9 @@ func tempKeyFor(key []byte) []byte {
 func appendCommands(key []byte, e *rdb.Entry, total *int64) iter.Seq[[][][]byte] {
 	return func(yield func([][][]byte) bool) {
 		g := appendBuilder{key: key, kind: e.Kind, total: *total}
-		g.begin()
 		more := true
 		rdb.ReadValue(e.Type, e.Value, func(element rdb.Element) {
-			if more = more && (g.count < elementsPerCommand || yield(g.end())); !more {
+			if more = more && (g.count < elementsPerGroup || yield(g.end())); !more {
 				return
 			}
 			g.add(element)
@@ -57,45 +58,41 @@ type appendBuilder struct {
 	total int64 // elements before this group
 	count int   // elements in this group
 
-	command        [][]byte
-	expiryCommands [][][]byte
+	commands, expiryCommands [][][]byte
 }
 
-var appendCommandNames = map[store.Kind]string{store.Hash: "HSET", store.List: "RPUSH", store.Set: "SADD", store.SortedSet: "ZADD"}
-
-func (g *appendBuilder) begin() {
-	g.command, g.expiryCommands, g.count = makeArgs(appendCommandNames[g.kind], g.key), nil, 0
-}
-
-func (g *appendBuilder) add(e rdb.Element) {
-	g.count++
-	name := bytes.Clone(e.Name)
-	switch g.kind {
+func (b *appendBuilder) add(e rdb.Element) {
+	if b.count%elementsPerCommand == 0 {
+		b.commands = append(b.commands, makeArgs(strings.ToUpper(valuetype.Of(b.kind).Commands.Put[0]), b.key))
+	}
+	b.count++
+	name, command := bytes.Clone(e.Name), &b.commands[len(b.commands)-1]
+	switch b.kind {
 	case store.Hash:
-		g.command = append(g.command, name, bytes.Clone(e.Value))
+		*command = append(*command, name, bytes.Clone(e.Value))
 		if e.ExpireAt != 0 {
-			g.expiryCommands = append(g.expiryCommands, makeArgs("HPEXPIREAT", g.key, formatInt(e.ExpireAt), "FIELDS", "1", name))
+			b.expiryCommands = append(b.expiryCommands, makeArgs("HPEXPIREAT", b.key, formatInt(e.ExpireAt), "FIELDS", "1", name))
 		}
 	case store.SortedSet:
-		g.command = append(g.command, []byte(formatScore(e.Score)), name)
+		*command = append(*command, []byte(formatScore(e.Score)), name)
 	default:
-		g.command = append(g.command, name)
+		*command = append(*command, name)
 	}
 }
 
 // end returns the current group and starts the next one. For a list, the group first removes any elements that an
 // earlier attempt appended.
-func (g *appendBuilder) end() [][][]byte {
+func (b *appendBuilder) end() [][][]byte {
 	var group [][][]byte
-	if g.kind == store.List && g.total > 0 {
-		group = append(group, makeArgs("LTRIM", g.key, "0", formatInt(g.total-1)))
-	} else if g.kind == store.List {
-		group = append(group, makeArgs("DEL", g.key))
+	if b.kind == store.List && b.total > 0 {
+		group = append(group, makeArgs("LTRIM", b.key, "0", formatInt(b.total-1)))
+	} else if b.kind == store.List {
+		group = append(group, makeArgs("DEL", b.key))
 	}
-	group = append(append(group, g.command), g.expiryCommands...)
-	group = append(group, makeArgs("PEXPIRE", g.key, formatInt(tempKeyTTL.Milliseconds())))
-	g.total += int64(g.count)
-	g.begin()
+	group = append(append(group, b.commands...), b.expiryCommands...)
+	group = append(group, makeArgs("PEXPIRE", b.key, formatInt(tempKeyTTL.Milliseconds())))
+	b.total += int64(b.count)
+	b.commands, b.expiryCommands, b.count = nil, nil, 0
 	return group
 }
 

@@ -35,8 +35,6 @@ type Findings struct {
 	Unsupported map[string]*Sample
 	OutOfRange  map[int]*Sample
 	TooLong     Sample
-	// Idempotent lists streams with producer IDs.
-	Idempotent Sample
 
 	other   []string // blockers of other kinds
 	damaged bool     // an earlier part of the current key is corrupt
@@ -158,8 +156,6 @@ func (f *Findings) count(e *rdb.Entry, v verdict, more bool) {
 		f.Empty.add(name)
 	case tooLong:
 		f.TooLong.add(name)
-	case hasProducerIDs:
-		f.Idempotent.add(name)
 	case unsupportedType:
 		sampleIn(f.Unsupported, strings.TrimSpace(e.Unsupported+" "+e.ModuleName)).add(name)
 	case dbOutOfRange:
@@ -177,18 +173,12 @@ func (f *Findings) Blockers() []string {
 		all = append(all, fmt.Sprintf("unsupported type %s in %s. Skip with --skip-types %s", what, f.Unsupported[what], word))
 	}
 	for _, db := range slices.Sorted(maps.Keys(f.OutOfRange)) {
-		all = append(all, fmt.Sprintf("database %d (ringkv supports 0 to %d) with %s. Import with a key prefix using --db %d=PREFIX, or skip with --skip-db %d",
-			db, ring.Databases-1, f.OutOfRange[db], db, db))
+		all = append(all,
+			fmt.Sprintf("database %d (ringkv supports 0 to %d) with %s. Import with a key prefix using --db %d=PREFIX, or skip with --skip-db %d",
+				db, ring.Databases-1, f.OutOfRange[db], db, db))
 	}
 	if f.TooLong.Count > 0 {
 		all = append(all, fmt.Sprintf("strings larger than %s in %s. Skip with --skip-long", units.Bytes(MaxBytes), &f.TooLong))
 	}
-	return slices.Concat(all, idmpBlockers(&f.Idempotent), f.other)
-}
-
-func idmpBlockers(streams *Sample) []string {
-	if streams.Count == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("the producer IDs of XADD IDMP in %s. You can %s", streams, idmpAdvice)}
+	return slices.Concat(all, f.other)
 }

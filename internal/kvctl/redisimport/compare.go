@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -22,10 +23,6 @@ const (
 	// maxComparedSize is the size above which only a collection's length is compared, since the cluster limits DUMP.
 	maxComparedSize = 32 << 20
 )
-
-var lengthCommands = map[store.Kind]string{
-	store.Hash: "HLEN", store.List: "LLEN", store.Set: "SCARD", store.SortedSet: "ZCARD", store.Stream: "XLEN",
-}
 
 // comparison checks keys of paused servers against the cluster.
 type comparison struct {
@@ -94,7 +91,7 @@ func (c *comparison) check(e *rdb.Entry, exact bool) error {
 	want := expectation{expireAt: e.ExpireAt, exact: exact}
 	commands := []string{"PEXPIRETIME"}
 	if length, size := measure(e); size > maxComparedSize && e.Kind != store.String && !e.HasFieldTTLs() {
-		reply, err := c.writer.Do(name, makeArgs(lengthCommands[e.Kind], name))
+		reply, err := c.writer.Do(name, makeArgs(valuetype.Of(e.Kind).Commands.Length[0], name))
 		if err != nil {
 			return fmt.Errorf("compare key %s: %w", Describe(e), err)
 		}

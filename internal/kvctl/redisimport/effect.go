@@ -123,8 +123,6 @@ func parseInt(digits []byte) int64 {
 var (
 	vectorSetCommands = wordSet("VADD VREM VSETATTR")
 	arrayCommands     = wordSet("ARSET ARMSET ARINSERT ARRING ARDEL ARDELRANGE ARSEEK")
-	// singleKeyCommands are commands of newer servers that ringkv lacks, and whose only key is the first argument.
-	singleKeyCommands = wordSet("XACKDEL XDELEX XNACK XCFGSET XIDMPRECORD DELEX INCREX")
 )
 
 // foreignType returns the type that a command writes, if it is one that ringkv does not have.

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -15,30 +13,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/test/need"
+	"github.com/ringkv/ringkv/test/redistest"
 )
 
 // startRedis starts a real Redis server.
 func startRedis(t *testing.T) *Origin {
 	t.Helper()
-	path := need.Program(t, "redis-server", "redis-server")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	o, err := ParseOrigin("redis://"+redistest.Start(t), "")
 	require.NoError(t, err)
-	require.NoError(t, l.Close())
-	_, port, err := net.SplitHostPort(l.Addr().String())
-	require.NoError(t, err)
-	cmd := exec.Command(path, "--port", port, "--bind", "127.0.0.1", "--save", "", "--dir", t.TempDir(), "--repl-diskless-sync-delay", "0")
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		require.NoError(t, cmd.Process.Kill())
-		require.Error(t, cmd.Wait(), "it was killed")
-	})
-	o, err := ParseOrigin("redis://127.0.0.1:"+port, "")
-	require.NoError(t, err)
-	require.Eventually(t, func() bool {
-		conn, _, err := o.connect(t.Context())
-		return err == nil && conn.Close() == nil
-	}, 10*time.Second, 10*time.Millisecond)
 	return o
 }
 

@@ -77,7 +77,7 @@ func (f *keyFinder) rangeOf(ctx context.Context, name string) (r keyRange, err e
 		if first := int(parseInt(about[3].Text)); first > 0 && !movable {
 			r = keyRange{first, int(parseInt(about[4].Text)), int(parseInt(about[5].Text))}
 		}
-	case singleKeyCommands[name] || foreignType(name) != "": // the user lacks permission for COMMAND
+	case foreignType(name) != "": // the user lacks permission for COMMAND
 		r = keyRange{1, 1, 1}
 	}
 	if f.ranges == nil {

@@ -151,6 +151,9 @@ func (l *Loader) Import(e *rdb.Entry) error {
 			return nil
 		}
 		if !fitsRestore(e, s) {
+			if l.Rules.SkipTypes[IDMP] {
+				s.Messages = nil
+			}
 			return l.importLargeStream(s, e.ExpireAt)
 		}
 	case l.large != nil || e.More || len(e.Value) > maxRestoreSize:
@@ -161,7 +164,7 @@ func (l *Loader) Import(e *rdb.Entry) error {
 
 // importString writes a string as SET, which costs the leaders less than RESTORE.
 func (l *Loader) importString(e *rdb.Entry) (err error) {
-	sound := rdb.ReadValue(e.Type, e.Value, func(value rdb.Element) {
+	valid := rdb.ReadValue(e.Type, e.Value, func(value rdb.Element) {
 		set := [][]byte{[]byte("SET"), l.name, value.Name}
 		if !l.Replace {
 			set = append(set, []byte("NX"))
@@ -174,7 +177,7 @@ func (l *Loader) importString(e *rdb.Entry) (err error) {
 			err = l.writer.Flush() // bounds the number of large values in memory
 		}
 	})
-	if !sound {
+	if !valid {
 		l.recordFailure(Describe(e), corruptReason)
 	}
 	return err

@@ -88,6 +88,25 @@ func TestLoadIsCompleteDespiteFaults(t *testing.T) {
 	}
 }
 
+// A node with tiering reserves memory for each argument of a longer command, and refuses it if there is too little.
+func TestLargeCollectionIsAddedInShortCommands(t *testing.T) {
+	const count, maxArgs = 2*elementsPerGroup + 1, 2048
+	e := &rdb.Entry{Kind: store.Hash}
+	payload := rdb.Begin(nil, store.Hash, count)
+	for i := range count {
+		payload = rdb.AppendString(rdb.AppendString(payload, fmt.Append(nil, "f", i)), []byte("v"))
+	}
+	e.SetPayload(rdb.End(payload, 0))
+	c, total := newContext(), int64(0)
+	for group := range appendCommands([]byte("hash"), e, &total) {
+		for _, args := range group {
+			require.LessOrEqual(t, len(args), maxArgs)
+			execute(c, args)
+		}
+	}
+	require.Equal(t, fmt.Sprintf(":%d\r\n", count), string(execute(c, makeArgs("HLEN", "hash"))))
+}
+
 func TestExistingKeysAreKeptUnlessReplace(t *testing.T) {
 	old := newContext()
 	long := strings.Repeat("x", 900_000)
@@ -234,8 +253,8 @@ type entries struct {
 	all []*rdb.Entry
 }
 
-func (s entries) Each(f func(*rdb.Entry) error) error {
-	for _, e := range s.all {
+func (es entries) Each(f func(*rdb.Entry) error) error {
+	for _, e := range es.all {
 		if err := f(e); err != nil {
 			return err
 		}
@@ -355,7 +374,8 @@ func TestDatabasesKeepTheirNumbers(t *testing.T) {
 	f := &Findings{OutOfRange: map[int]*Sample{}}
 	e := &rdb.Entry{DB: 16, Key: []byte("k")}
 	f.count(e, new(Rules).classify(e, time.Now()), false)
-	require.Equal(t, []string{`database 16 (ringkv supports 0 to 15) with 1 key: "k" of database 16. Import with a key prefix using --db 16=PREFIX, or skip with --skip-db 16`}, f.Blockers())
+	require.Equal(t, []string{`database 16 (ringkv supports 0 to 15) with 1 key: "k" of database 16. Import with a key prefix using --db ` +
+		`16=PREFIX, or skip with --skip-db 16`}, f.Blockers())
 }
 
 func TestOpenReadsCompressedFilesAndStdin(t *testing.T) {

@@ -68,7 +68,8 @@ func Open(path string, in io.Reader) (Source, error) {
 	return nil, fmt.Errorf("%s is %w", path, errNoFormat)
 }
 
-var errNoFormat = errors.New("not a Redis or Valkey file: expected a dump.rdb, an append-only file or its directory, or one command per line")
+var errNoFormat = errors.New("not a Redis or Valkey file: expected a dump.rdb, an append-only file or its directory, " +
+	"or one command per line")
 
 const logWriter = "Redis or Valkey, as an append-only file"
 
@@ -111,7 +112,8 @@ func openDir(path string) (Source, error) {
 		return nil, err
 	}
 	if len(found) != 1 {
-		return nil, fmt.Errorf("%s contains %d .manifest files: specify the directory of one append-only file, such as appendonlydir, or a file", path, len(found))
+		return nil, fmt.Errorf("%s contains %d .manifest files: specify the directory of one append-only file, such as appendonlydir, or a file",
+			path, len(found))
 	}
 	return asSource(openManifest(found[0]))
 }
@@ -161,9 +163,9 @@ type tempFileSource struct {
 }
 
 // Close implements Source.
-func (i *tempFileSource) Close() error { return errors.Join(i.Source.Close(), os.Remove(i.path)) }
+func (s *tempFileSource) Close() error { return errors.Join(s.Source.Close(), os.Remove(s.path)) }
 
-func (i *tempFileSource) blockers(r *Rules) []string { return blockersOf(i.Source, r) }
+func (s *tempFileSource) blockers(r *Rules) []string { return blockersOf(s.Source, r) }
 
 func openInput(in io.Reader) (Source, error) {
 	file, err := os.CreateTemp("", "ringkv-import-")

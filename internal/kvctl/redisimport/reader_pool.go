@@ -71,7 +71,9 @@ const maxRedirects = 100
 
 // fetch calls put with the current value of each key, following redirects. It calls flush before passing any key to put
 // a second time.
-func (rs *readerPool) fetch(ctx context.Context, server *Origin, db int, keys [][]byte, put func(*rdb.Entry) error, flush func() error) error {
+func (rs *readerPool) fetch(
+	ctx context.Context, server *Origin, db int, keys [][]byte, put func(*rdb.Entry) error, flush func() error,
+) error {
 	type request struct {
 		server    *Origin
 		keys      [][]byte

@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // replay executes logged commands on scratch databases, and only the result is imported. This keeps transactions
@@ -35,8 +36,6 @@ type replay struct {
 	failed map[string]int
 	// failedFunctions counts the same for FUNCTION.
 	failedFunctions map[string]int
-	// idempotent lists the streams whose producer IDs the scratch databases dropped.
-	idempotent []keyRef
 }
 
 // unknownValue says why a key's value is not known. One of the fields is set.
@@ -54,19 +53,19 @@ func newReplay(live bool) *replay {
 	}
 }
 
-func (p *replay) database(db int) *scratchDB {
-	if p.stores[db] == nil {
-		p.stores[db] = newScratchDB()
+func (rp *replay) database(db int) *scratchDB {
+	if rp.stores[db] == nil {
+		rp.stores[db] = newScratchDB()
 	}
-	return p.stores[db]
+	return rp.stores[db]
 }
 
-func (p *replay) execute(db int, args [][]byte) ([]byte, error) {
-	s := p.database(db)
-	if !p.live {
-		return s.doLogged(args, p.now)
+func (rp *replay) execute(db int, args [][]byte) ([]byte, error) {
+	s := rp.database(db)
+	if !rp.live {
+		return s.doLogged(args, rp.now)
 	}
-	s.Now = p.now.UnixMilli()
+	s.Now = rp.now.UnixMilli()
 	return s.do(args)
 }
 
@@ -87,95 +86,92 @@ func printable(r rune) rune {
 }
 
 // add stores a snapshot's key, or a part of one.
-func (p *replay) add(e *rdb.Entry) {
+func (rp *replay) add(e *rdb.Entry) {
 	at := keyRef{e.DB, string(e.Key)}
 	switch {
 	case e.Unsupported == rdb.Function:
-		_ = p.function(makeArgs("FUNCTION", "LOAD", "REPLACE", e.Code)) // recorded in failedFunctions
+		_ = rp.function(makeArgs("FUNCTION", "LOAD", "REPLACE", e.Code)) // recorded in failedFunctions
 	case e.Unsupported != "":
-		p.unknown[at] = unknownValue{foreign: e.Unsupported}
+		rp.unknown[at] = unknownValue{foreign: e.Unsupported}
 	case !e.IsEmpty():
-		if e.HasProducerIDs() {
-			p.idempotent = append(p.idempotent, at)
-		}
-		if err := p.restore(e); err != nil {
-			p.unknown[at] = unknownValue{failure: describeFailure(makeArgs("RESTORE"), err)}
+		if err := rp.restore(e); err != nil {
+			rp.unknown[at] = unknownValue{failure: describeFailure(makeArgs("RESTORE"), err)}
 		}
 	}
 	if !e.More {
-		p.elements = 0
+		rp.elements = 0
 	}
 }
 
-func (p *replay) restore(e *rdb.Entry) error {
+func (rp *replay) restore(e *rdb.Entry) error {
 	if !isDecodable(e) {
 		return errors.New(corruptReason)
 	}
-	parts := appendCommands(e.Key, e, &p.elements)
-	whole := p.elements == 0 && !e.More
+	parts := appendCommands(e.Key, e, &rp.elements)
+	whole := rp.elements == 0 && !e.More
 	if e.Kind == store.Stream {
 		s, _ := rdb.DecodeStream(e.Type, e.Value)
 		parts, whole = streamParts(e.Key, s), fitsRestore(e, s)
 	}
 	if whole {
-		_, err := p.execute(e.DB, makeArgs("RESTORE", e.Key, formatInt(e.ExpireAt), e.AppendPayload(nil), "ABSTTL"))
+		_, err := rp.execute(e.DB, makeArgs("RESTORE", e.Key, formatInt(e.ExpireAt), e.AppendPayload(nil), "ABSTTL"))
 		return err
 	}
 	for part := range parts {
 		for _, args := range part {
-			if _, err := p.execute(e.DB, args); err != nil {
+			if _, err := rp.execute(e.DB, args); err != nil {
 				return err
 			}
 		}
 	}
-	_, err := p.execute(e.DB, expiryCommand(e.Key, e.ExpireAt))
+	_, err := rp.execute(e.DB, expiryCommand(e.Key, e.ExpireAt))
 	return err
 }
 
 // run executes a command. On failure, it also records the affected data; see blockers.
-func (p *replay) run(args [][]byte) (err error) {
-	t, isTransfer := parseTransfer(args, p.db)
+func (rp *replay) run(args [][]byte) (err error) {
+	t, isTransfer := parseTransfer(args, rp.db)
 	switch name := commandName(args); {
 	case name == "MULTI":
-		p.multi = true
+		rp.multi = true
 	case name == "DISCARD":
-		p.multi, p.queued = false, nil
+		rp.multi, rp.queued = false, nil
 	case name == "EXEC":
-		queued := p.queued
-		p.multi, p.queued = false, nil
+		queued := rp.queued
+		rp.multi, rp.queued = false, nil
 		for _, args := range queued {
-			err = errors.Join(err, p.run(args))
+			err = errors.Join(err, rp.run(args))
 		}
-	case p.multi:
-		p.queued = append(p.queued, cloned(args))
+	case rp.multi:
+		rp.queued = append(rp.queued, cloned(args))
 	case noOpCommands[name]:
 	case name == "SELECT", name == "SWAPDB", name == "FLUSHDB", name == "FLUSHALL":
-		return p.applyDatabaseCommand(name, args)
+		return rp.applyDatabaseCommand(name, args)
 	case name == "FUNCTION":
-		return p.function(args)
+		return rp.function(args)
 	case isTransfer:
-		return p.transfer(t, args)
+		return rp.transfer(t, args)
 	default:
-		return p.applyKeyCommand(args)
+		return rp.applyKeyCommand(args)
 	}
 	return err
 }
 
-func (p *replay) fail(args [][]byte, err error) error {
+func (rp *replay) fail(args [][]byte, err error) error {
 	failure := describeFailure(args, err)
-	p.failed[failure]++
+	rp.failed[failure]++
 	return errors.New(failure)
 }
 
-func (p *replay) function(args [][]byte) error {
-	if _, err := p.functions.function(args); err != nil {
-		p.failedFunctions[describeFailure(args, err)]++
+func (rp *replay) function(args [][]byte) error {
+	if _, err := rp.functions.function(args); err != nil {
+		rp.failedFunctions[describeFailure(args, err)]++
 		return errors.New(describeFailure(args, err))
 	}
 	return nil
 }
 
-func (p *replay) applyDatabaseCommand(name string, args [][]byte) error {
+func (rp *replay) applyDatabaseCommand(name string, args [][]byte) error {
 	var numbers []int
 	for _, arg := range args[1:] {
 		if n, ok := parseDatabase(arg); ok {
@@ -184,100 +180,100 @@ func (p *replay) applyDatabaseCommand(name string, args [][]byte) error {
 	}
 	switch {
 	case name == "FLUSHALL":
-		clear(p.stores)
-		clear(p.unknown)
+		clear(rp.stores)
+		clear(rp.unknown)
 	case name == "FLUSHDB":
-		delete(p.stores, p.db)
-		maps.DeleteFunc(p.unknown, func(at keyRef, _ unknownValue) bool { return at.db == p.db })
+		delete(rp.stores, rp.db)
+		maps.DeleteFunc(rp.unknown, func(at keyRef, _ unknownValue) bool { return at.db == rp.db })
 	case name == "SELECT" && len(args) == 2 && len(numbers) == 1:
-		p.db = numbers[0]
+		rp.db = numbers[0]
 	case name == "SWAPDB" && len(args) == 3 && len(numbers) == 2:
 		a, b := numbers[0], numbers[1]
-		p.stores[a], p.stores[b] = p.database(b), p.database(a)
+		rp.stores[a], rp.stores[b] = rp.database(b), rp.database(a)
 		swapped := map[keyRef]unknownValue{}
-		for at, value := range p.unknown {
+		for at, value := range rp.unknown {
 			if at.db == a || at.db == b {
 				at.db = a + b - at.db
 			}
 			swapped[at] = value
 		}
-		p.unknown = swapped
+		rp.unknown = swapped
 	default:
-		return p.fail(args, errors.New("invalid database number"))
+		return rp.fail(args, errors.New("invalid database number"))
 	}
 	return nil
 }
 
 // transfer executes MOVE or COPY.
-func (p *replay) transfer(t transfer, args [][]byte) error {
-	_, toUnknown := p.unknown[t.to]
-	if _, exists := p.database(t.to.db).Store.Get([]byte(t.to.key)); (exists || toUnknown) && !t.replace {
+func (rp *replay) transfer(t transfer, args [][]byte) error {
+	_, toUnknown := rp.unknown[t.to]
+	if _, exists := rp.database(t.to.db).Store.Get([]byte(t.to.key)); (exists || toUnknown) && !t.replace {
 		return nil
 	}
-	if value, isUnknown := p.unknown[t.from]; isUnknown {
-		p.unknown[t.to] = value
+	if value, isUnknown := rp.unknown[t.from]; isUnknown {
+		rp.unknown[t.to] = value
 	} else {
-		payload, err := p.execute(t.from.db, makeArgs("DUMP", t.from.key))
+		payload, err := rp.execute(t.from.db, makeArgs("DUMP", t.from.key))
 		if err == nil && bulk(payload) == nil {
 			return nil
 		}
 		if err == nil {
-			item, _ := p.database(t.from.db).Store.Get([]byte(t.from.key))
-			_, err = p.execute(t.to.db, makeArgs("RESTORE", t.to.key, formatInt(item.ExpireAt), bulk(payload), "ABSTTL", "REPLACE"))
+			item, _ := rp.database(t.from.db).Store.Get([]byte(t.from.key))
+			_, err = rp.execute(t.to.db, makeArgs("RESTORE", t.to.key, formatInt(item.ExpireAt), bulk(payload), "ABSTTL", "REPLACE"))
 		}
 		if err != nil {
-			return p.fail(args, err)
+			return rp.fail(args, err)
 		}
-		delete(p.unknown, t.to)
+		delete(rp.unknown, t.to)
 	}
 	if t.move {
-		p.forget(t.from)
+		rp.forget(t.from)
 	}
 	return nil
 }
 
-func (p *replay) forget(at keyRef) {
-	delete(p.unknown, at)
-	p.database(at.db).Store.Delete([]byte(at.key))
+func (rp *replay) forget(at keyRef) {
+	delete(rp.unknown, at)
+	rp.database(at.db).Store.Delete([]byte(at.key))
 }
 
 // applyKeyCommand executes a command on keys of the selected database.
-func (p *replay) applyKeyCommand(args [][]byte) error {
+func (rp *replay) applyKeyCommand(args [][]byte) error {
 	var errReply command.Reply
 	spec := catalog.Commands.Resolve(args, &errReply)
 	if spec == nil {
-		return p.applyUnsupported(args, replyError(&errReply))
+		return rp.applyUnsupported(args, replyError(&errReply))
 	}
 	var written []keyRef
 	var cause *unknownValue
 	for _, k := range spec.KeyArgs(args) {
-		at := keyRef{p.db, string(args[k.Index])}
+		at := keyRef{rp.db, string(args[k.Index])}
 		if k.Flags&command.KeyRO == 0 {
 			written = append(written, at)
 		}
-		if value, isUnknown := p.unknown[at]; isUnknown && !overwrites(spec, args, k) {
+		if value, isUnknown := rp.unknown[at]; isUnknown && !overwrites(spec, args, k) {
 			cause = &value
 		}
 	}
 	if cause != nil {
-		p.propagateUnknown(spec, args, written, *cause)
+		rp.propagateUnknown(spec, args, written, *cause)
 		return nil
 	}
 	for _, at := range written {
-		if _, isUnknown := p.unknown[at]; isUnknown {
-			p.forget(at)
+		if _, isUnknown := rp.unknown[at]; isUnknown {
+			rp.forget(at)
 		}
 	}
-	_, err := p.execute(p.db, args)
+	_, err := rp.execute(rp.db, args)
 	switch {
 	case err == nil:
 		return nil
 	case len(written) == 0 || spec.Group == "scripting":
-		return p.fail(args, err)
+		return rp.fail(args, err)
 	}
 	failure := describeFailure(args, err)
 	for _, at := range written {
-		p.unknown[at] = unknownValue{failure: failure}
+		rp.unknown[at] = unknownValue{failure: failure}
 	}
 	return errors.New(failure)
 }
@@ -294,64 +290,58 @@ func overwrites(spec *command.Spec, args [][]byte, k command.KeyArg) bool {
 }
 
 // propagateUnknown marks the keys written by a command that depends on an unknown value.
-func (p *replay) propagateUnknown(spec *command.Spec, args [][]byte, written []keyRef, cause unknownValue) {
+func (rp *replay) propagateUnknown(spec *command.Spec, args [][]byte, written []keyRef, cause unknownValue) {
 	if cause.foreign != "" && spec.Group != "generic" { // only generic commands preserve a key's type
 		cause = unknownValue{failure: describeFailure(args, fmt.Errorf("it uses a key of type %s", cause.foreign))}
 	}
 	for _, at := range written {
-		p.unknown[at] = cause
+		rp.unknown[at] = cause
 	}
 	if spec.Name == "rename" && written[0] != written[1] {
-		p.forget(written[0])
+		rp.forget(written[0])
 	}
 }
 
 // applyUnsupported handles a command that ringkv does not have.
-func (p *replay) applyUnsupported(args [][]byte, err error) error {
+func (rp *replay) applyUnsupported(args [][]byte, err error) error {
 	name := commandName(args)
 	kind := foreignType(name)
-	if len(args) < 2 || kind == "" && !singleKeyCommands[name] {
-		return p.fail(args, err)
+	if len(args) < 2 || kind == "" {
+		return rp.fail(args, err)
 	}
-	at := keyRef{p.db, string(args[1])}
-	_, isUnknown := p.unknown[at]
-	if _, isNative := p.database(p.db).Store.Get(args[1]); kind != "" && (isUnknown || !isNative) {
+	at := keyRef{rp.db, string(args[1])}
+	_, isUnknown := rp.unknown[at]
+	if _, isNative := rp.database(rp.db).Store.Get(args[1]); isUnknown || !isNative {
 		if !isUnknown {
-			p.unknown[at] = unknownValue{foreign: kind}
+			rp.unknown[at] = unknownValue{foreign: kind}
 		}
 		return nil
 	}
-	p.unknown[at] = unknownValue{failure: describeFailure(args, err)}
-	return errors.New(p.unknown[at].failure)
+	rp.unknown[at] = unknownValue{failure: describeFailure(args, err)}
+	return errors.New(rp.unknown[at].failure)
 }
 
 // blockers describes the data affected by failed commands, unless the rules skip it.
-func (p *replay) blockers(r *Rules) []string {
+func (rp *replay) blockers(r *Rules) []string {
 	const advice = "Import a snapshot instead: the dump.rdb that SAVE writes, or the running server"
 	keys := map[string]*Sample{}
-	for _, at := range slices.SortedFunc(maps.Keys(p.unknown), compareKeyRefs) {
-		failure := p.unknown[at].failure
-		item, exists := p.database(at.db).Store.Get([]byte(at.key))
-		if failure == "" || r.SkipDatabases[at.db] || exists && r.SkipTypes[kindNames[item.Kind]] {
+	for _, at := range slices.SortedFunc(maps.Keys(rp.unknown), compareKeyRefs) {
+		failure := rp.unknown[at].failure
+		item, exists := rp.database(at.db).Store.Get([]byte(at.key))
+		if failure == "" || r.SkipDatabases[at.db] || exists && r.SkipTypes[valuetype.Of(item.Kind).Name] {
 			continue
 		}
 		sampleIn(keys, failure).add(func() string { return describe(at.db, []byte(at.key)) })
 	}
-	var streams Sample
-	for _, at := range p.idempotent {
-		if !r.SkipTypes[IDMP] && !r.SkipTypes[kindNames[store.Stream]] && !r.SkipDatabases[at.db] {
-			streams.add(func() string { return describe(at.db, []byte(at.key)) })
-		}
-	}
-	all := idmpBlockers(&streams)
+	var all []string
 	for _, failure := range slices.Sorted(maps.Keys(keys)) {
 		all = append(all, fmt.Sprintf("%s cannot be replayed, and affects %s. %s", failure, keys[failure], advice))
 	}
-	for _, failure := range slices.Sorted(maps.Keys(p.failed)) {
+	for _, failure := range slices.Sorted(maps.Keys(rp.failed)) {
 		all = append(all, fmt.Sprintf("%s cannot be replayed, and may affect any key. %s", failure, advice))
 	}
 	if !r.SkipTypes[rdb.Function] {
-		for _, failure := range slices.Sorted(maps.Keys(p.failedFunctions)) {
+		for _, failure := range slices.Sorted(maps.Keys(rp.failedFunctions)) {
 			all = append(all, failure+" cannot be replayed. Skip functions with --skip-types function")
 		}
 	}
@@ -366,18 +356,18 @@ func compareKeyRefs(a, b keyRef) int {
 }
 
 // each calls f for the resulting libraries and keys.
-func (p *replay) each(f func(*rdb.Entry) error) error {
-	all, err := p.functions.libraries()
+func (rp *replay) each(f func(*rdb.Entry) error) error {
+	all, err := rp.functions.libraries()
 	if err == nil {
 		err = all.each(f)
 	}
 	if err != nil {
 		return err
 	}
-	for _, db := range slices.Sorted(maps.Keys(p.stores)) {
-		err := eachOf(p.stores[db].Store, func(e *rdb.Entry) error {
+	for _, db := range slices.Sorted(maps.Keys(rp.stores)) {
+		err := eachOf(rp.stores[db].Store, func(e *rdb.Entry) error {
 			e.DB = db
-			if _, isUnknown := p.unknown[keyRef{db, string(e.Key)}]; isUnknown {
+			if _, isUnknown := rp.unknown[keyRef{db, string(e.Key)}]; isUnknown {
 				return nil
 			}
 			return f(e)
@@ -386,8 +376,8 @@ func (p *replay) each(f func(*rdb.Entry) error) error {
 			return err
 		}
 	}
-	for _, at := range slices.SortedFunc(maps.Keys(p.unknown), compareKeyRefs) {
-		if kind := p.unknown[at].foreign; kind != "" {
+	for _, at := range slices.SortedFunc(maps.Keys(rp.unknown), compareKeyRefs) {
+		if kind := rp.unknown[at].foreign; kind != "" {
 			if err := f(&rdb.Entry{DB: at.db, Key: []byte(at.key), Unsupported: kind}); err != nil {
 				return err
 			}

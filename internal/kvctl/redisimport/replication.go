@@ -39,7 +39,8 @@ type errFlushed string
 
 // Error implements error.
 func (e errFlushed) Error() string {
-	return string(e) + " was run on the source, and kvctl cannot tell which keys in the cluster it affects: delete the imported keys and start over"
+	return string(e) +
+		" was run on the source, and kvctl cannot tell which keys in the cluster it affects: delete the imported keys and start over"
 }
 
 // errKeyless is a command that ringkv does not have and that names no keys, so that its effect cannot be copied.

@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -26,15 +26,12 @@ type Rules struct {
 // MaxBytes is the maximum length of a string in a cluster.
 const MaxBytes = command.MaxValueBytes
 
-// kindNames holds the type names that TYPE returns.
-var kindNames = [...]string{store.String: "string", store.Hash: "hash", store.List: "list", store.Set: "set", store.SortedSet: "zset", store.Stream: "stream"}
-
 // TypeOf returns the name of an entry's type, as used in SkipTypes.
 func TypeOf(e *rdb.Entry) string {
 	if e.Unsupported != "" {
 		return e.Unsupported
 	}
-	return kindNames[e.Kind]
+	return valuetype.Of(e.Kind).Name
 }
 
 // verdict classifies a key for import.
@@ -48,13 +45,10 @@ const (
 	unsupportedType // ringkv does not support the type
 	dbOutOfRange    // the database is out of range and has no prefix
 	tooLong
-	hasProducerIDs // a stream with XADD IDMP state
 )
 
 // IDMP in Rules.SkipTypes imports streams without the producer IDs that XADD IDMP records.
 const IDMP = "idmp"
-
-const idmpAdvice = "import without them using --skip-types " + IDMP + "; a producer's retry can then add a duplicate entry"
 
 func (r *Rules) classify(e *rdb.Entry, now time.Time) verdict {
 	_, known := r.Prefixes[e.DB]
@@ -74,15 +68,13 @@ func (r *Rules) classify(e *rdb.Entry, now time.Time) verdict {
 		return tooLong
 	case e.IsEmpty():
 		return empty
-	case !r.SkipTypes[IDMP] && e.HasProducerIDs():
-		return hasProducerIDs
 	}
 	return importable
 }
 
 // isBlocker reports whether a key cannot be imported and the rules do not skip it.
 func (v verdict) isBlocker() bool {
-	return v == unsupportedType || v == dbOutOfRange || v == tooLong || v == hasProducerIDs
+	return v == unsupportedType || v == dbOutOfRange || v == tooLong
 }
 
 // advice explains why an entry blocks the import, and which flag resolves that.
@@ -90,8 +82,6 @@ func (v verdict) advice(e *rdb.Entry) string {
 	switch v {
 	case unsupportedType:
 		return fmt.Sprintf("ringkv does not support the type %[1]s; skip it with --skip-types %[1]s", e.Unsupported)
-	case hasProducerIDs:
-		return "ringkv does not support the producer IDs of XADD IDMP; " + idmpAdvice
 	case dbOutOfRange:
 		return fmt.Sprintf("ringkv supports databases 0 to %d; use --db %[2]d=PREFIX or --skip-db %[2]d", ring.Databases-1, e.DB)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+	"github.com/ringkv/ringkv/internal/kv/types/streams"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -76,6 +77,9 @@ func (s *scratchDB) doLogged(args [][]byte, now time.Time) ([]byte, error) {
 			}(item.ExpireAt)
 		}
 	}
+	if reply := new(command.Reply); spec.Name == "xadd" && streams.ReplayLoggedAdd(&s.Context, args, reply) {
+		return reply.Buf, replyError(reply)
+	}
 	return s.run(spec, args)
 }
 
@@ -89,7 +93,7 @@ func readsClock(spec *command.Spec, args [][]byte) bool {
 		return string(args[2]) != "0" && !hasWord(args[4:], "ABSTTL")
 	case "set":
 		options = args[3:]
-	case "getex":
+	case "getex", "increx":
 		options = args[2:]
 	case "msetex":
 		options = args[min(int64(len(args)), 2+2*min(max(parseInt(args[1]), 0), int64(len(args)))):]

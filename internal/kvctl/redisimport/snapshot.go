@@ -64,11 +64,11 @@ func checkEnd(rest io.Reader) error {
 // writerOf describes the server that wrote a file, based on the AUX fields read so far.
 func writerOf(f *rdb.File) string {
 	notes := f.AuxFields()
-	who := "Redis " + cmp.Or(notes["redis-ver"], "of unknown version")
+	source := "Redis " + cmp.Or(notes["redis-ver"], "of unknown version")
 	if version := notes["valkey-ver"]; version != "" {
-		who = "Valkey " + version
+		source = "Valkey " + version
 	}
-	return who + ", format " + f.Version()
+	return source + ", format " + f.Version()
 }
 
 // countedFile is a file that reports read progress.

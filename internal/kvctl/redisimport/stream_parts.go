@@ -19,22 +19,23 @@ const (
 	maxIDsPerCommand = 1000
 )
 
-// fitsRestore reports whether a stream can be written with one short RESTORE.
+// fitsRestore reports whether a stream can be written with one short RESTORE. Producer IDs and released entries are written
+// with their own commands, so that a cluster of an earlier version fails instead of dropping them.
 func fitsRestore(e *rdb.Entry, s *rdb.Stream) bool {
 	pending := 0
 	for _, g := range s.Groups {
-		if slices.ContainsFunc(g.Pending, func(p rdb.StreamPending) bool { return p.Consumer < 0 }) {
+		if len(g.Released) > 0 {
 			return false
 		}
 		pending += len(g.Pending) + len(g.Consumers)
 	}
-	return pending <= maxPendingPerRestore && max(s.Bytes, uint64(len(e.Value))) <= maxRestoreSize
+	return len(s.Messages) == 0 && pending <= maxPendingPerRestore && max(s.Bytes, uint64(len(e.Value))) <= maxRestoreSize
 }
 
 // streamParts returns the commands that build a stream under a key that does not exist. Executing a part twice in a row changes
-// nothing. A pending entry without a consumer is given to the consumer with the empty name.
+// nothing.
 //
-// XCLAIM makes only existing entries pending, so a placeholder stands in for each pending entry that has been deleted or trimmed.
+// XCLAIM, XNACK and XIDMPRECORD need an existing entry, so a placeholder stands in for each one that has been deleted or trimmed.
 func streamParts(key []byte, s *rdb.Stream) iter.Seq[[][][]byte] {
 	return func(yield func([][][]byte) bool) {
 		b := &streamBuilder{key: key, stream: s, yield: yield}
@@ -43,6 +44,7 @@ func streamParts(key []byte, s *rdb.Stream) iter.Seq[[][][]byte] {
 		for i := range s.Groups {
 			b.addPending(&s.Groups[i])
 		}
+		b.addMessages()
 		if trimmed > 0 { // XDEL would raise the stream's highest deleted ID
 			b.add(makeArgs("XTRIM", key, "MAXLEN", formatInt(int64(s.Length)+int64(len(deleted)))))
 		}
@@ -86,6 +88,10 @@ func (b *streamBuilder) flush() {
 }
 
 func (b *streamBuilder) addGroups() {
+	if len(b.stream.Groups) == 0 && b.stream.Length == 0 { // nothing else would create the key
+		b.add(makeArgs("XGROUP", "CREATE", b.key, "g", "0", "MKSTREAM"))
+		b.add(makeArgs("XGROUP", "DESTROY", b.key, "g"))
+	}
 	for _, g := range b.stream.Groups {
 		b.add(makeArgs("XGROUP", "CREATE", b.key, g.Name, g.Last.Append(nil), "MKSTREAM", "ENTRIESREAD", formatInt(g.Read)))
 		for _, consumer := range g.Consumers {
@@ -101,6 +107,9 @@ func (b *streamBuilder) addEntries() (trimmed int, deleted [][]byte) {
 		for _, p := range g.Pending {
 			pending = append(pending, p.ID)
 		}
+	}
+	for _, m := range b.stream.Messages {
+		pending = append(pending, m.Entry)
 	}
 	slices.SortFunc(pending, keyspace.ID.Compare)
 	pending = slices.Compact(pending)
@@ -129,10 +138,14 @@ func (b *streamBuilder) addEntries() (trimmed int, deleted [][]byte) {
 	return trimmed, deleted
 }
 
-// addPending claims neighbouring entries with the same delivery in one command.
+// addPending claims adjacent entries with the same delivery in one command.
 func (b *streamBuilder) addPending(g *rdb.StreamGroup) {
 	for rest := g.Pending; len(rest) > 0 && !b.stopped; {
 		first := rest[0]
+		if first.Consumer < 0 {
+			rest = rest[1:]
+			continue
+		}
 		args := makeArgs("XCLAIM", b.key, g.Name, g.Owner(&first), "0")
 		for n := 0; n < maxIDsPerCommand && len(rest) > 0; n, rest = n+1, rest[1:] {
 			if p := rest[0]; p.Consumer != first.Consumer || p.Delivered != first.Delivered || p.Count != first.Count {
@@ -142,5 +155,21 @@ func (b *streamBuilder) addPending(g *rdb.StreamGroup) {
 		}
 		b.add(append(args, makeArgs("TIME", formatInt(first.Delivered), "RETRYCOUNT", formatInt(int64(first.Count)), "FORCE", "JUSTID")...))
 	}
+	for _, i := range g.Released {
+		p := &g.Pending[i]
+		b.add(makeArgs("XNACK", b.key, g.Name, "FAIL", "IDS", "1", p.ID.Append(nil), "RETRYCOUNT", formatInt(int64(p.Count)), "FORCE"))
+	}
 	b.flush() // repeating an XCLAIM after its placeholder is gone would acknowledge the entry
+}
+
+// addMessages adds the state of XADD IDMP.
+func (b *streamBuilder) addMessages() {
+	x, defaults := b.stream.Idempotency, keyspace.DefaultIdempotency
+	if x.Seconds != defaults.Seconds || x.MaxMessages != defaults.MaxMessages {
+		b.add(makeArgs("XCFGSET", b.key, "IDMP-DURATION", formatInt(int64(x.Seconds)), "IDMP-MAXSIZE", formatInt(int64(x.MaxMessages))))
+	}
+	for _, m := range b.stream.Messages {
+		b.add(makeArgs("XIDMPRECORD", b.key, m.Producer, m.ID, m.Entry.Append(nil)))
+	}
+	b.flush() // the placeholders must outlive any repetition
 }

@@ -160,15 +160,15 @@ func (o *Origin) checkUnchanged(ctx context.Context, before *topology) error {
 
 // Inspect checks that all servers of the origin can be reached and, for a cutover, that they are primaries. It returns what
 // the user should know before the import starts.
-func (o *Origin) Inspect(ctx context.Context, cutover bool) (remarks []string, err error) {
+func (o *Origin) Inspect(ctx context.Context, cutover bool) (warnings []string, err error) {
 	t, err := o.topology(ctx)
 	switch {
 	case err != nil:
 		return nil, err
 	case t.slots != nil:
-		remarks = append(remarks, "Importing the whole Redis Cluster, from its primaries "+strings.Join(t.addresses(), ", ")+".")
+		warnings = append(warnings, "Importing the whole Redis Cluster, from its primaries "+strings.Join(t.addresses(), ", ")+".")
 	case t.seed.isCluster():
-		remarks = append(remarks, fmt.Sprintf("Importing only the slots of %s. The other primaries of its Redis Cluster are skipped.", o))
+		warnings = append(warnings, fmt.Sprintf("Importing only the slots of %s. The other primaries of its Redis Cluster are skipped.", o))
 	}
 	for _, server := range t.servers {
 		info, err := server.info(ctx)
@@ -182,13 +182,13 @@ func (o *Origin) Inspect(ctx context.Context, cutover bool) (remarks []string, e
 			return nil, err
 		}
 		if info.isReplica() && info["master_link_status"] == "down" {
-			remarks = append(remarks, fmt.Sprintf("%s is a replica that has lost its primary, so its data may be stale.", server))
+			warnings = append(warnings, fmt.Sprintf("%s is a replica that has lost its primary, so its data may be stale.", server))
 		}
 		if info["min_slaves_good_slaves"] != "" {
-			remarks = append(remarks, fmt.Sprintf("%s counts kvctl as a replica: raise min-replicas-to-write by one during the import.", server))
+			warnings = append(warnings, fmt.Sprintf("%s counts kvctl as a replica: raise min-replicas-to-write by one during the import.", server))
 		}
 	}
-	return remarks, nil
+	return warnings, nil
 }
 
 // checkPrimary returns an error if pausing the server would not stop writes, or if it does not report its replication

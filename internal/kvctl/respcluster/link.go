@@ -14,6 +14,8 @@ type Link struct {
 	Server string
 	// Reply is the reply being processed.
 	Reply respclient.Reply
+	// Unordered says that commands for different keys may take effect in any order. The cluster port assumes that anyway.
+	Unordered bool
 
 	address string // the address to dial
 	login   respclient.Login
@@ -47,6 +49,13 @@ func (l *Link) try(ctx context.Context, timeout time.Duration, commands []byte, 
 			return err
 		}
 		l.conn = conn
+		if l.Unordered {
+			limited, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			if err := conn.DisableOrdering(limited); err != nil {
+				return err
+			}
+		}
 	}
 	// Stop waiting for replies when ctx is done. The callback may run after the link has dropped the connection, so it
 	// captures conn.

@@ -34,8 +34,8 @@ func TestSplit(t *testing.T) {
 
 func TestPipeRunsEveryLineAndCountsFailures(t *testing.T) {
 	var ran []string
-	var said strings.Builder
-	s := &Shell{Err: &said, Run: func(_ context.Context, words []string) error {
+	var output strings.Builder
+	s := &Shell{Err: &output, Run: func(_ context.Context, words []string) error {
 		ran = append(ran, strings.Join(words, "|"))
 		switch words[0] {
 		case "bad":
@@ -51,5 +51,5 @@ func TestPipeRunsEveryLineAndCountsFailures(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, failed)
 	require.Equal(t, []string{"good|1", "bad", "no", "good|2", "exit"}, ran)
-	require.Equal(t, "line 4: it is bad\nline 5: unterminated quote\n", said.String())
+	require.Equal(t, "line 4: it is bad\nline 5: unterminated quote\n", output.String())
 }

@@ -20,7 +20,8 @@ type Drawing struct{ text strings.Builder }
 // New returns a white drawing of the given size.
 func New(width, height int) *Drawing {
 	d := new(Drawing)
-	d.printf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" font-family="Helvetica,Arial,sans-serif">`+"\n", width, height, width, height)
+	d.printf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" font-family="Helvetica,Arial,sans-serif">`+
+		"\n", width, height, width, height)
 	d.Rect(0, 0, float64(width), float64(height), "#ffffff", 1, "")
 	return d
 }
@@ -42,7 +43,8 @@ func (d *Drawing) Line(x1, y1, x2, y2 float64, color string) {
 
 // Rect draws a filled rectangle with a tooltip.
 func (d *Drawing) Rect(x, y, width, height float64, color string, opacity float64, tooltip string) {
-	d.printf(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s" opacity="%.2f"><title>%s</title></rect>`+"\n", x, y, width, height, color, opacity, escape(tooltip))
+	d.printf(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" fill="%s" opacity="%.2f"><title>%s</title></rect>`+"\n",
+		x, y, width, height, color, opacity, escape(tooltip))
 }
 
 // Point is a position in a drawing.

@@ -58,14 +58,14 @@ type passScheduler struct {
 
 // due reports whether to run a pass. One is due when part of the heap is new, and once more afterwards, because Go
 // releases memory after a load ends. The arguments are the heap size and the cumulative bytes allocated.
-func (c *passScheduler) due(heap, allocated uint64) bool {
+func (s *passScheduler) due(heap, allocated uint64) bool {
 	if heap < minHeap {
 		return false
 	}
-	isNew := allocated-c.allocatedAtLastPass >= max(minHeap, heap)/16
-	due := isNew || c.again
-	if c.again = isNew; due {
-		c.allocatedAtLastPass = allocated
+	isNew := allocated-s.allocatedAtLastPass >= max(minHeap, heap)/16
+	due := isNew || s.again
+	if s.again = isNew; due {
+		s.allocatedAtLastPass = allocated
 	}
 	return due
 }

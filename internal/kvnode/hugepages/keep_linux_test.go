@@ -44,7 +44,8 @@ func TestOnlyResidentRangesAreCollapsed(t *testing.T) {
 	}
 	hugeBefore, before := inHugePages(t)
 	collapseHeap(func() bool { return true })
-	if enabled, _ := os.ReadFile(sysfsDir + "enabled"); !bytes.Contains(enabled, []byte("[always]")) { // otherwise the kernel creates some itself
+	if enabled, _ := os.ReadFile(sysfsDir + "enabled"); !bytes.Contains(enabled, []byte("[always]")) {
+		// otherwise the kernel creates some itself
 		huge, _ := inHugePages(t)
 		require.Equal(t, hugeBefore, huge, "a canceled pass creates no huge pages")
 	}

@@ -14,29 +14,32 @@ const (
 )
 
 // checkBackups reports anything that would prevent restoring the cluster from a backup.
-func (e *checker) checkBackups() {
-	s := e.o.Backups
+func (ch *checker) checkBackups() {
+	if role := ch.o.Standby(); role != nil && role.Role != cluster.Primary {
+		return // only the primary takes backups
+	}
+	s := ch.o.Backups
 	switch {
 	case s == nil:
 		return
-	case s.Settings.Place.URL == "":
-		if e.isRemotelyReachable() { // not just a local trial cluster
-			e.note("https://github.com/ringkv/ringkv/blob/main/docs/operate/backup.md#enable-backups",
+	case s.Settings.Location.URL == "":
+		if ch.isRemotelyReachable() { // not just a local trial cluster
+			ch.note("https://github.com/ringkv/ringkv/blob/main/docs/operate/backup.md#enable-backups",
 				"backups are not configured: replication does not protect against a mistaken command or a deleted namespace")
 		}
 		return
 	}
-	until := target.DescribeRestorable(s, e.o.At)
+	until := target.DescribeRestorable(s, ch.o.At)
 	if p := s.Problem; p != nil {
-		e.problem(e.adviceFor(string(p.Reason)), "%s: %s; %s", p.Reason, p.Message, until)
+		ch.problem(ch.adviceFor(string(p.Reason)), "%s: %s; %s", p.Reason, p.Message, until)
 	}
-	if warning := s.EarlierBackups(); warning != "" && !e.o.IgnoresEarlierBackups {
-		e.problem(e.adviceFor("EarlierBackupsFound"), "%s", warning)
+	if warning := s.EarlierBackups(); warning != "" && !ch.o.IgnoresEarlierBackups {
+		ch.problem(ch.adviceFor("EarlierBackupsFound"), "%s", warning)
 	}
-	e.checkBackupAge()
+	ch.checkBackupAge()
 	for _, b := range s.Backups {
 		if b.Damage != "" {
-			e.problem(e.adviceFor("BackupDamaged"), "backup %s is damaged: %s; %s", b.Name, b.Damage, until)
+			ch.problem(ch.adviceFor("BackupDamaged"), "backup %s is damaged: %s; %s", b.Name, b.Damage, until)
 			break // report only the newest
 		}
 	}
@@ -44,21 +47,21 @@ func (e *checker) checkBackups() {
 
 // checkBackupAge reports when the last backup or verification is old. These are notes rather than problems, because the
 // acceptable age depends on the deployment. The backup manager itself reports a missed schedule.
-func (e *checker) checkBackupAge() {
-	s := e.o.Backups
+func (ch *checker) checkBackupAge() {
+	s := ch.o.Backups
 	newest := target.NewestBackup(s)
 	if newest == nil {
 		return
 	}
-	since := func(m cluster.Millis) time.Duration { return e.o.At.Sub(time.UnixMilli(int64(m))) }
+	since := func(m cluster.Millis) time.Duration { return ch.o.At.Sub(time.UnixMilli(int64(m))) }
 	if until := max(newest.Taken, newest.RestorableTo); since(until) > maxBackupAge {
-		e.note("PROGRAM backup now", "writes since %s are not in any backup", target.FormatTime(until, e.o.At))
+		ch.note("PROGRAM backup now", "writes since %s are not in any backup", target.FormatTime(until, ch.o.At))
 	}
 	var verified cluster.Millis
 	for _, b := range s.Backups {
 		verified = max(verified, b.Verified)
 	}
 	if verified > 0 && since(verified) > maxUnverifiedAge {
-		e.note("PROGRAM backup verify latest", "no backup has been verified since %s", target.FormatTime(verified, e.o.At))
+		ch.note("PROGRAM backup verify latest", "no backup has been verified since %s", target.FormatTime(verified, ch.o.At))
 	}
 }

@@ -35,10 +35,18 @@ func Examine(o *target.Observation, program string) []Finding {
 		e.note("PROGRAM start", "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
 		return e.findings
 	}
+	if e.isCutOff() {
+		e.problem("try again; if it persists, check that this works: KUBECTL port-forward "+o.Nodes[0].Name+" 7000",
+			"cannot reach any node from here, although the operator reports the cluster as available: %v", o.Nodes[0].Err)
+		return e.findings
+	}
 	for _, check := range []func(*checker){
-		(*checker).checkCoordinator, (*checker).checkNodes, (*checker).checkBlockedDrains, (*checker).checkLeaders, (*checker).checkReplication, (*checker).checkCorruption,
-		(*checker).checkCapacity, (*checker).checkClusterMaps, (*checker).checkRestarts, (*checker).checkLag, (*checker).checkZones, (*checker).checkReplicationFactor, (*checker).checkVersions,
-		(*checker).checkAccess, (*checker).checkCertificates, (*checker).checkBackups,
+		(*checker).checkCoordinator, (*checker).checkNodes, (*checker).checkBlockedDrains, (*checker).checkLeaders,
+		(*checker).checkReplication, (*checker).checkCorruption, (*checker).checkCapacity, (*checker).checkClusterMaps,
+		(*checker).checkRestarts, (*checker).checkLag, (*checker).checkZones, (*checker).checkReplicationFactor,
+		(*checker).checkVersions, (*checker).checkAccess, (*checker).checkCertificates, (*checker).checkBackups,
+		(*checker).checkStandby,
+		(*checker).checkMachines, (*checker).checkFormat, (*checker).checkTraffic, (*checker).checkMerges,
 	} {
 		check(e)
 	}
@@ -60,17 +68,17 @@ func Healthy(findings []Finding) bool {
 	return !slices.ContainsFunc(findings, func(f Finding) bool { return f.Problem })
 }
 
-func (e *checker) problem(advice, format string, args ...any) {
-	e.findings = append(e.findings, Finding{Problem: true, What: fmt.Sprintf(format, args...), Advice: e.expandCommands(advice)})
+func (ch *checker) problem(advice, format string, args ...any) {
+	ch.findings = append(ch.findings, Finding{Problem: true, What: fmt.Sprintf(format, args...), Advice: ch.expandCommands(advice)})
 }
 
-func (e *checker) note(advice, format string, args ...any) {
-	e.findings = append(e.findings, Finding{What: fmt.Sprintf(format, args...), Advice: e.expandCommands(advice)})
+func (ch *checker) note(advice, format string, args ...any) {
+	ch.findings = append(ch.findings, Finding{What: fmt.Sprintf(format, args...), Advice: ch.expandCommands(advice)})
 }
 
 // isRebalancing reports whether replica moves are in progress, which can explain missing replicas.
-func (e *checker) isRebalancing() bool {
-	return e.o.Progress.MovesDone < e.o.Progress.MovesTotal
+func (ch *checker) isRebalancing() bool {
+	return ch.o.Progress.MovesDone < ch.o.Progress.MovesTotal
 }
 
 // joinNames joins names with commas and abbreviates long lists: "a, b and 3 more".

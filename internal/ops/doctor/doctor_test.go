@@ -15,18 +15,26 @@ func TestHealthyClusterHasNoFindings(t *testing.T) {
 	require.Empty(t, Examine(targettest.Observe(3, 16, 3), "kvctl"))
 }
 
+func TestALargeSharedDiskWithEnoughSpaceIsHealthy(t *testing.T) {
+	o := targettest.Observe(3, 16, 3)
+	s := o.Nodes[0].Status
+	s.DiskFree, s.DiskTotal, s.DiskData, s.DiskDataLimit = 25<<30, 500<<30, 5<<20, 11<<30
+	require.Empty(t, Examine(o, "kvctl"))
+}
+
 func TestExamineFindings(t *testing.T) {
 	for name, test := range map[string]struct {
-		harm    func(o *target.Observation)
+		inject  func(o *target.Observation)
 		healthy bool
 		want    []string // in order
 	}{
 		"a node is down": {
-			harm: func(o *target.Observation) { targettest.SetDown(o, "n2"); targettest.ElectLeaders(o) },
-			want: []string{"node n2 is down: dial tcp n2:7000: connect: connection refused", "fewer than 3 healthy replicas for 16 partitions: 0, 1, 2, 3, 4 and 11 more"},
+			inject: func(o *target.Observation) { targettest.SetDown(o, "n2"); targettest.ElectLeaders(o) },
+			want: []string{"node n2 is down: dial tcp n2:7000: connect: connection refused",
+				"fewer than 3 healthy replicas for 16 partitions: 0, 1, 2, 3, 4 and 11 more"},
 		},
-		"an election runs": {
-			harm: func(o *target.Observation) {
+		"election in progress": {
+			inject: func(o *target.Observation) {
 				for _, n := range o.Nodes {
 					if r := targettest.Replica(o, n.Name, 7); r.Role == cluster.RoleLeader {
 						r.Role, r.Progress = cluster.RoleCandidate, nil
@@ -35,68 +43,84 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"1 partition without a leader, although a majority of replicas is up: 7"},
 		},
-		"the majority is gone": {
-			harm: func(o *target.Observation) { targettest.SetDown(o, "n2"); targettest.SetDown(o, "n3") },
-			want: []string{"node n2 is down", "node n3 is down", "unavailable for reads and writes, because a majority of replicas is down", "only one healthy replica is left"},
+		"quorum lost": {
+			inject: func(o *target.Observation) { targettest.SetDown(o, "n2"); targettest.SetDown(o, "n3") },
+			want: []string{"node n2 is down", "node n3 is down", "unavailable for reads and writes, because a majority of replicas is down",
+				"only one healthy replica is left"},
 		},
-		"a copy is damaged": {
-			harm: func(o *target.Observation) {
+		"a replica is damaged": {
+			inject: func(o *target.Observation) {
 				r := targettest.Replica(o, "n1", 5)
 				r.State, r.Reason, r.Role, r.Progress = cluster.ReplicaQuarantined, "segment 4 offset 96: checksum", "", nil
 				targettest.ElectLeaders(o)
 			},
-			want: []string{"fewer than 3 healthy replicas for 1 partition: 5", "the replica of partition 5 on n1 is damaged: segment 4 offset 96: checksum"},
+			want: []string{"fewer than 3 healthy replicas for 1 partition: 5",
+				"the replica of partition 5 on n1 is damaged: segment 4 offset 96: checksum"},
 		},
 		"a disk is almost full": {
-			harm: func(o *target.Observation) { o.Nodes[1].Status.DiskFree = 5 << 30 },
-			want: []string{"the disk of n2 is almost full: 5.0 GiB of 100.0 GiB free"},
+			inject: func(o *target.Observation) { s := o.Nodes[1].Status; s.DiskFree, s.DiskData = 5<<30, 2<<30 },
+			want:   []string{"the disk of n2 is almost full: 5.0 GiB of 100.0 GiB free"},
+		},
+		"a small volume is almost full of other files": {
+			inject: func(o *target.Observation) { s := o.Nodes[1].Status; s.DiskFree, s.DiskTotal = 700<<20, 8<<30 },
+			want:   []string{"the disk of n2 is almost full"},
 		},
 		"the next snapshot barely fits": {
-			harm: func(o *target.Observation) { s := o.Nodes[1].Status; s.DiskData, s.DiskDataLimit = 40<<30, 45<<30 },
-			want: []string{"the disk of n2 holds 40.0 GiB of data, and has snapshot space for 45.0 GiB"},
+			inject: func(o *target.Observation) { s := o.Nodes[1].Status; s.DiskData, s.DiskDataLimit = 40<<30, 45<<30 },
+			want:   []string{"the disk of n2 holds 40.0 GiB of data, and has snapshot space for 45.0 GiB"},
 		},
-		"a disk fills up": {
+		"a disk is filling up": {
 			healthy: true,
-			harm:    func(o *target.Observation) { o.Nodes[1].Status.DiskFree = 12 << 30 },
+			inject:  func(o *target.Observation) { s := o.Nodes[1].Status; s.DiskFree, s.DiskData = 12<<30, 20<<30 },
 			want:    []string{"the disk of n2 is filling up: 12.0 GiB of 100.0 GiB free"},
 		},
 		"the last backup is old": {
 			healthy: true,
-			harm: func(o *target.Observation) {
+			inject: func(o *target.Observation) {
 				o.Backups = &targettest.NewBackups().Status
 				o.At = o.At.Add(10 * 24 * time.Hour)
 			},
 			want: []string{"are not in any backup", "no backup has been verified since"},
 		},
 		"memory is almost full": {
-			harm: func(o *target.Observation) { o.Nodes[0].Status.MemoryUsed = 900 << 20 },
-			want: []string{"n1 uses 900.0 MiB of its 1.0 GiB memory limit"},
+			inject: func(o *target.Observation) { o.Nodes[0].Status.MemoryUsed = 900 << 20 },
+			want:   []string{"n1 uses 900.0 MiB of its 1.0 GiB memory limit"},
 		},
-		"a node says so itself": {
-			harm: func(o *target.Observation) { o.Nodes[2].Status.Problems = []string{"it has a cold"} },
-			want: []string{"node n3: it has a cold"},
+		"a node reports a problem": {
+			inject: func(o *target.Observation) { o.Nodes[2].Status.Problems = []string{"it has a cold"} },
+			want:   []string{"node n3: it has a cold"},
 		},
 		"a disk is full": {
-			harm: func(o *target.Observation) {
+			inject: func(o *target.Observation) {
 				o.Nodes[2].Status.Problems = []string{cluster.DiskFullPrefix + ": writes are refused"}
 				o.Nodes[2].Status.DiskFree = 5 << 30
 			},
 			want: []string{"n3 rejects writes because its disk is almost full: 5.0 GiB of 100.0 GiB free"},
 		},
-		"the coordinator is blocked": {
-			harm: func(o *target.Observation) { o.Blocked = []string{"TooFewNodes: ask for more"} },
-			want: []string{"TooFewNodes: ask for more"},
+		"the value files are full, and therefore the memory": {
+			inject: func(o *target.Observation) {
+				for _, n := range o.Nodes[:2] {
+					n.Status.MemoryUsed = n.Status.MemoryLimit
+					n.Status.Tier = &cluster.TierStatus{Enabled: true, Full: true, ColdBytes: 9 << 30, FileBytes: 9 << 30, FileLimit: 9 << 30}
+				}
+				o.Nodes[0].Status.Problems = []string{cluster.DiskFullPrefix + ": writes are refused"}
+			},
+			want: []string{"n1 rejects writes because it has no space for more cold values", "the disk of n2 holds 9.0 GiB of cold values"},
 		},
-		"the record is old": {
-			harm: func(o *target.Observation) { o.Nodes[0].Status.Revision = 9 },
-			want: []string{"node n1 has map revision 9, but the cluster record has only revision 1"},
+		"the coordinator is blocked": {
+			inject: func(o *target.Observation) { o.Blocked = []string{"TooFewNodes: ask for more"} },
+			want:   []string{"TooFewNodes: ask for more"},
+		},
+		"the record is outdated": {
+			inject: func(o *target.Observation) { o.Nodes[0].Status.Revision = 9 },
+			want:   []string{"node n1 has map revision 9, but the cluster record has only revision 1"},
 		},
 		"a node of another cluster": {
-			harm: func(o *target.Observation) { o.Nodes[0].Status.ClusterID = "c2" },
-			want: []string{"node n1 belongs to another cluster: c2"},
+			inject: func(o *target.Observation) { o.Nodes[0].Status.ClusterID = "c2" },
+			want:   []string{"node n1 belongs to another cluster: c2"},
 		},
-		"a copy is far behind": {
-			harm: func(o *target.Observation) {
+		"a replica lags far behind": {
+			inject: func(o *target.Observation) {
 				for _, n := range o.Nodes {
 					if r := targettest.Replica(o, n.Name, 0); r.Role == cluster.RoleLeader {
 						r.LastIndex = 50_500
@@ -106,9 +130,9 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"lag by up to 50,000 log entries"},
 		},
-		"weaknesses are no problems": {
+		"warnings are not problems": {
 			healthy: true,
-			harm: func(o *target.Observation) {
+			inject: func(o *target.Observation) {
 				*o = *targettest.Observe(3, 16, 1)
 				o.Nodes[0].Restarts, o.Nodes[0].LastExit = 4, "exit status 2"
 				o.Nodes[1].Status.Version = "v2"
@@ -119,29 +143,31 @@ func TestExamineFindings(t *testing.T) {
 				"the replication factor is 1", "nodes run different versions: v1, v2",
 			},
 		},
-		"the operator is away": {
-			harm: func(o *target.Observation) { o.Stale = "the operator has not answered for 2 minutes" },
-			want: []string{"the operator has not answered for 2 minutes: changes are not applied"},
+		"the operator is down": {
+			inject: func(o *target.Observation) { o.Stale = "the operator has not answered for 2 minutes" },
+			want:   []string{"the operator has not answered for 2 minutes: changes are not applied"},
 		},
 		"several faults in one condition": {
-			harm: func(o *target.Observation) {
-				o.Blocked = []string{"DataLost: all is gone; restore it. Besides: StorageRefused: data-demo-0 cannot grow; it has 1Gi; NotOurs: Service demo"}
+			inject: func(o *target.Observation) {
+				o.Blocked = []string{"DataLost: all is gone; restore it. Besides: StorageRefused: data-demo-0 cannot grow; it has 1Gi; NotOurs: " +
+					"Service demo"}
 			},
 			want: []string{"DataLost: all is gone; restore it", "StorageRefused: data-demo-0 cannot grow; it has 1Gi", "NotOurs: Service demo"},
 		},
-		"a drain that cannot end": {
-			harm: func(o *target.Observation) {
+		"a drain that cannot finish": {
+			inject: func(o *target.Observation) {
 				for i, claim := range []string{"data-n1", "data-n2"} {
 					o.Nodes[i].Volume = &target.Volume{Claim: claim, Machine: "worker2", Cordoned: true}
 				}
 				targettest.SetDown(o, "n2")
 				targettest.ElectLeaders(o)
 			},
-			want: []string{"node n2 is down", "machine worker2 cannot be drained: the volumes of n1 (data-n1), n2 (data-n2) are local to it", "fewer than 3 healthy replicas"},
+			want: []string{"node n2 is down", "machine worker2 cannot be drained: the volumes of n1 (data-n1), n2 (data-n2) are local to it",
+				"fewer than 3 healthy replicas"},
 		},
-		"a stopped cluster is well": {
+		"a stopped cluster is healthy": {
 			healthy: true,
-			harm: func(o *target.Observation) {
+			inject: func(o *target.Observation) {
 				for _, n := range []string{"n1", "n2", "n3"} {
 					targettest.SetDown(o, n)
 				}
@@ -150,7 +176,7 @@ func TestExamineFindings(t *testing.T) {
 			want: []string{"the cluster is stopped"},
 		},
 		"a new cluster waits for a volume": {
-			harm: func(o *target.Observation) {
+			inject: func(o *target.Observation) {
 				for i := range o.Nodes {
 					targettest.SetDown(o, o.Nodes[i].Name)
 				}
@@ -159,9 +185,9 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"node n1 is down", "node n2 is down", "node n3 is down", "Starting: the cluster is made when all of its nodes answer"},
 		},
-		"everybody gets in": {
+		"authentication is off": {
 			healthy: true,
-			harm: func(o *target.Observation) {
+			inject: func(o *target.Observation) {
 				for i := range o.Nodes {
 					o.Nodes[i].Status.UsersRevision = 0
 				}
@@ -169,52 +195,93 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"authentication is disabled"},
 		},
-		"everybody gets in again": {
+		"authentication was turned off": {
 			healthy: true,
-			harm:    func(o *target.Observation) { o.Users.Mode = cluster.AccessOpen },
+			inject:  func(o *target.Observation) { o.Users.Mode = cluster.AccessOpen },
 			want:    []string{"authentication is disabled"},
 		},
-		"nobody else reaches it": {
+		"reachable on loopback only": {
 			healthy: true,
-			harm: func(o *target.Observation) {
+			inject: func(o *target.Observation) {
 				for i := range o.Nodes {
 					o.Nodes[i].Addresses[target.RESP] = "127.0.0.1:7000"
 				}
 				o.Users.Mode = cluster.AccessOpen
 			},
 		},
-		"passwords can be read on the way": {
+		"passwords are sent in plaintext": {
 			healthy: true,
-			harm: func(o *target.Observation) {
+			inject: func(o *target.Observation) {
 				for i := range o.Nodes {
 					o.Nodes[i].Status.ClusterTLSAddress = ""
 				}
 			},
 			want: []string{"passwords and data cross the network in plaintext"},
 		},
-		"a node has not heard of who was deleted": {
-			harm: func(o *target.Observation) { o.Nodes[1].Status.UsersRevision = 7 },
-			want: []string{"node n1 has an outdated user list (revision 1 instead of 7)", "node n3 has an outdated user list"},
+		"a node has an outdated user list": {
+			inject: func(o *target.Observation) { o.Nodes[1].Status.UsersRevision = 7 },
+			want:   []string{"node n1 has an outdated user list (revision 1 instead of 7)", "node n3 has an outdated user list"},
 		},
-		"a certificate ends": {
-			harm: func(o *target.Observation) {
+		"a certificate expires": {
+			inject: func(o *target.Observation) {
 				o.Nodes[0].Status.PeerTLS.Expires = cluster.MillisOf(o.At.Add(29 * 24 * time.Hour))
 				o.Nodes[1].Status.PeerTLS.Expires = cluster.MillisOf(o.At.Add(31 * 24 * time.Hour))
 			},
 			want: []string{"the peer certificate of node n1 expires at 2026-01-31T03:04:05Z"},
 		},
-		"all copies in one zone": {
+		"all replicas in one zone": {
 			healthy: true,
-			harm: func(o *target.Observation) {
+			inject: func(o *target.Observation) {
 				*o = *targettest.Observe(4, 16, 3)
-				o.Nodes[3].Zone = "b"
+				o.Nodes[0].Zone, o.Nodes[1].Zone, o.Nodes[2].Zone, o.Nodes[3].Zone = "a", "a", "a", "b"
 			},
-			want: []string{"all replicas are in one zone for "},
+			want: []string{"the zones have different numbers of nodes (3 in a, 1 in b)", "all replicas are in one zone for ",
+				"would be unavailable if zone a failed"},
+		},
+		"two replicas on one machine": {
+			healthy: true,
+			inject: func(o *target.Observation) {
+				o.Nodes[0].Machine, o.Nodes[1].Machine, o.Nodes[2].Machine = "m1", "m1", "m2"
+			},
+			want: []string{"16 partitions would be unavailable if machine m1 failed"},
+		},
+		"two replicas on one machine, although there are others": {
+			inject: func(o *target.Observation) {
+				o.Nodes[0].Machine, o.Nodes[1].Machine, o.Blocked = "m1", "m1", []string{"ReplicasColocated: machine m1"}
+			},
+			want: []string{"ReplicasColocated: machine m1"},
+		},
+		"a short-lived certificate": {
+			healthy: true,
+			inject: func(o *target.Observation) {
+				s := &o.Nodes[0].Status.PeerTLS
+				s.Expires, s.RenewBy = cluster.MillisOf(o.At.Add(12*time.Hour)), cluster.MillisOf(o.At.Add(9*time.Hour))
+			},
+		},
+		"an upgrade is not finalized": {
+			healthy: true,
+			inject: func(o *target.Observation) {
+				o.Desired.HoldFormat, o.Record.Map.BatchFormat = true, 4
+				for _, n := range o.Nodes {
+					n.Status.BatchFormat = 6
+				}
+			},
+			want: []string{"the upgrade is not finalized: the cluster still writes log format 4"},
+		},
+		"only kvctl cannot reach the nodes": {
+			inject: func(o *target.Observation) {
+				targettest.NewMaintainer(o, 3, true)
+				for _, n := range o.Nodes {
+					targettest.SetDown(o, n.Name)
+				}
+				o.Available = true
+			},
+			want: []string{"cannot reach any node from here"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := targettest.Observe(3, 16, 3)
-			test.harm(o)
+			test.inject(o)
 			findings := Examine(o, "kvctl")
 			require.Equal(t, test.healthy, Healthy(findings))
 			require.Len(t, findings, len(test.want), "%+v", findings)
@@ -230,8 +297,10 @@ func TestExamineFindings(t *testing.T) {
 
 func TestAdviceExpandsCommands(t *testing.T) {
 	for _, test := range []struct{ program, object, blocked, want string }{
-		{"kubectl kv -n shop ", "kvcluster/demo", "StorageRefused: x", "set spec.storage to a value that the message allows: kubectl -n shop edit kvcluster/demo"},
-		{"kubectl kv -n shop ", "kvcluster/demo", "Paused: x", "resume rebalancing: kubectl -n shop patch kvcluster/demo --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'"},
+		{"kubectl kv -n shop ", "kvcluster/demo", "StorageRefused: x",
+			"set spec.storage to a value that the message allows: kubectl -n shop edit kvcluster/demo"},
+		{"kubectl kv -n shop ", "kvcluster/demo", "Paused: x",
+			"resume rebalancing: kubectl -n shop patch kvcluster/demo --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'"},
 		{"kvctl --dir x ", "", "NotEnoughRoom: x", "run more nodes: kvctl --dir x addnode; or give the nodes larger volumes or more memory"},
 		{"", "", "NotEnoughRoom: x", "run more nodes: addnode; or give the nodes larger volumes or more memory"},
 		{"kvctl ", "", "Unavailable: x", electionAdvice},
@@ -243,7 +312,44 @@ func TestAdviceExpandsCommands(t *testing.T) {
 	}
 }
 
+func TestAdviceNamesDeadMachine(t *testing.T) {
+	for local, want := range map[bool]string{true: "kubectl kv emptymachine m2",
+		false: "kubectl taint node m2 node.kubernetes.io/out-of-service"} {
+		o := targettest.NewMaintainer(targettest.Observe(3, 16, 3), 3, local).Observation
+		targettest.SetDown(o, "n2")
+		o.Node("n2").MachineDown = true
+		require.Regexp(t, "^its machine m2 is not ready.*"+want, Examine(o, "kubectl kv ")[0].Advice)
+	}
+}
+
 func TestReplicationAdviceSuggestsAddingNodes(t *testing.T) {
-	require.Equal(t, "add 2 nodes first, each with kvctl addnode; then kvctl setreplica 3", Examine(targettest.Observe(1, 1, 1), "kvctl ")[0].Advice)
+	require.Equal(t, "add 2 nodes first, each with kvctl addnode; then kvctl setreplica 3",
+		Examine(targettest.Observe(1, 1, 1), "kvctl ")[0].Advice)
 	require.Equal(t, "kvctl setreplica 3", Examine(targettest.Observe(3, 1, 1), "kvctl ")[0].Advice)
+}
+
+func TestCommandsThatTheNextNodeWouldSlowDownAreNoted(t *testing.T) {
+	examine := func(partitions int) []Finding {
+		o := targettest.Observe(3, partitions, 3)
+		o.Nodes[1].Status.MultiSlot = &cluster.MultiSlotTraffic{
+			Commands: 1000, Spanning: []uint64{200, 100}, Undeclared: 50,
+			Prefixes: []cluster.PrefixCount{{Prefix: []byte("queues:"), Commands: 300}},
+		}
+		return Examine(o, "kvctl ")
+	}
+	require.Empty(t, examine(16))
+	findings := examine(1)
+	require.Len(t, findings, 1)
+	require.False(t, findings[0].Problem)
+	require.Regexp(t, `with 16 partitions, 30% of recent commands would span partitions, and 5% .*"queues:"`, findings[0].What)
+	require.Regexp(t, `hash tag.* plan --nodes 4$`, findings[0].Advice)
+}
+
+func TestPartitionsThatHaveNotMergedAreNoted(t *testing.T) {
+	o := targettest.Observe(3, 16, 3)
+	o.Merges = "16 partitions where 1 would do for 3 nodes: at least 16 are requested (spec.partitions)"
+	findings := Examine(o, "kvctl ")
+	require.Len(t, findings, 1)
+	require.False(t, findings[0].Problem)
+	require.Contains(t, findings[0].What, o.Merges)
 }

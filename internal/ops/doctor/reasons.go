@@ -9,7 +9,8 @@ import (
 )
 
 // electionAdvice is the advice for leaderless partitions whose nodes are all up.
-const electionAdvice = "a leader election takes about a second and a half, so check again; if the problem persists, check the network between the nodes"
+const electionAdvice = "a leader election takes about a second and a half, so check again; if the problem persists, check the network " +
+	"between the nodes"
 
 // advice maps the reasons of KVCluster conditions and of a blocked coordinator to a suggested fix. In the text, PROGRAM
 // stands for the kvctl invocation (empty in its shell), KUBECTL for kubectl with the namespace, and OBJECT for the
@@ -24,23 +25,33 @@ var advice = map[string]string{
 	"NodesDown":             "find out why Kubernetes is not running the pods: KUBECTL get events --sort-by=.lastTimestamp",
 	"PodsRefused":           "adjust the pods to fit the quotas and limits in the message: KUBECTL edit OBJECT",
 	"CopiesMissing":         "bring back the nodes that are down; replicas that are being rebuilt need no action: PROGRAM rebalance",
-	"VolumeLost":            "find out why the volume was lost; its replicas are rebuilt automatically, and PROGRAM rebalance shows the progress",
-	"NodeProblems":          "",
-	"QuorumLost":            "recover the volumes of the missing nodes: each has every acknowledged write",
-	"DataLost":              "recover a volume or restore a backup; if you do not need the data, delete the KVCluster and its volumes and recreate it",
-	"ReplicaRefused":        "bring back the nodes that are down: the damaged replica is rebuilt from theirs",
+	"VolumeLost": "find out why the volume was lost; its replicas are rebuilt automatically, and PROGRAM rebalance shows the " +
+		"progress",
+	"NodeProblems":   "",
+	"WritesRejected": "give the nodes more memory, delete keys, or add nodes in every zone: KUBECTL edit OBJECT",
+	"KeysFillMemory": "give the nodes more memory, delete keys, or add nodes in every zone: KUBECTL edit OBJECT",
+	"NothingToEvict": "give keys a TTL, use an allkeys policy, delete keys, or give the nodes more memory: KUBECTL edit OBJECT",
+	"ReplicasColocated": "add or uncordon a machine, then move a node there: PROGRAM replacevolume NODE if its volume is local, or else " +
+		"delete its pod",
+	"QuorumLost": "recover the volumes of the missing nodes: each has every acknowledged write",
+	"DataLost": "recover a volume or restore a backup; if you do not need the data, delete the KVCluster and its volumes " +
+		"and recreate it",
+	"ReplicaRefused": "bring back the nodes that are down: the damaged replica is rebuilt from theirs",
 
 	// The desired state cannot be reached.
 	"TooFewNodes":         "add nodes: PROGRAM addnode; or lower the replication factor: PROGRAM setreplica 1",
 	"NotEnoughRoom":       "run more nodes: PROGRAM addnode; or give the nodes larger volumes or more memory",
 	"InvalidSpec":         "fix the field named in the message: KUBECTL edit OBJECT",
 	"PartitionsFixed":     "run the newest image on all nodes, or revert spec.partitions: KUBECTL edit OBJECT",
+	"DatabasesUnchanged":  "resolve the cause in the message, or keep the current layout with PROGRAM setdatabases",
 	"StorageRefused":      "set spec.storage to a value that the message allows: KUBECTL edit OBJECT",
 	"CertificateUnusable": "fix the Secret named in the message; it is reloaded every few seconds",
 	"CertificateExpires":  "renew the certificate or CA named in the message",
 	"CredentialsUnusable": "fix the Secret named in the message; it is reloaded within a minute",
 	"BuildTooOld":         "set spec.image to a newer image: KUBECTL edit OBJECT",
 	"ImageTooOld":         "set spec.image to a newer image: KUBECTL edit OBJECT",
+	"ImageUnusable":       "correct spec.image or spec.imagePullSecrets: KUBECTL edit OBJECT",
+	"SidecarFailing":      "fix the container named in the message: KUBECTL edit OBJECT",
 	"UsersNotInForce":     "bring back the nodes that are down: KUBECTL get pods",
 	"ApplyFailed":         "fix the fields that the API server rejects, usually resources or placement: KUBECTL edit OBJECT",
 	"NotOurs":             "rename or delete the object named in the message",
@@ -66,22 +77,27 @@ var advice = map[string]string{
 	"NoVolumeClaim":        "create the PersistentVolumeClaim named in the message",
 	"ScheduleInvalid":      "correct spec.backup.schedule: KUBECTL edit OBJECT",
 	"NoPlace":              "set a backup location: KUBECTL edit OBJECT",
+	"NoSuchCluster":        "create the KVCluster named in the message",
 	"SeveralClusters":      "set spec.restore.cluster to one of the listed clusters: KUBECTL edit OBJECT",
 	"CertificateUntrusted": "add the object store's CA certificate to the credentials, as ca.crt",
-	"EarlierBackupsFound":  "restore that data, or dismiss this warning: https://github.com/ringkv/ringkv/blob/main/docs/operate/restore.md#earlier-backups",
-	"FirstBackup":          "",
-	"CopiesDiffer":         "delete the new cluster and restore again: the backup is unchanged",
-	"DataFound":            "use a different name for the KVCluster, or delete the volumes named in the message",
+	"EarlierBackupsFound": "restore that data, or dismiss this warning: " +
+		"https://github.com/ringkv/ringkv/blob/main/docs/operate/restore.md#earlier-backups",
+	"FirstBackup":  "",
+	"CopiesDiffer": "delete the new cluster and restore again: the backup is unchanged",
+	"DataFound":    "use a different name for the KVCluster, or delete the volumes named in the message",
 
 	// Transitional or requested states.
-	"WaitingForNodes": "",
-	"Waiting":         "",
-	"Paused":          "resume rebalancing: KUBECTL patch OBJECT --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'",
-	"Starting":        "",
-	"Restoring":       "",
-	"NotObserved":     "",
-	"Deleting":        "",
-	"Stopped":         "PROGRAM start",
+	"WaitingForNodes":      "",
+	"Waiting":              "",
+	"Paused":               "resume rebalancing: KUBECTL patch OBJECT --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'",
+	"ReconciliationPaused": "set spec.paused to false: KUBECTL edit OBJECT",
+	"Starting":             "",
+	"Restoring":            "",
+	"NotObserved":          "",
+	"Deleting":             "",
+	"FormatHeld":           "PROGRAM upgrade finalize",
+	"UnevenNodeCounts":     "use a multiple of the number of zones for spec.nodes: KUBECTL edit OBJECT",
+	"Stopped":              "PROGRAM start",
 }
 
 // nextFault matches the start of each further fault in a condition message, which lists the most severe fault first:
@@ -100,18 +116,18 @@ func splitFaults(message string) (out []string) {
 }
 
 // adviceFor returns the advice for a message that starts with a reason, such as "StorageRefused: ...".
-func (e *checker) adviceFor(what string) string {
+func (ch *checker) adviceFor(what string) string {
 	reason, _, _ := strings.Cut(what, ": ")
-	if strings.HasSuffix(reason, "Unavailable") && !slices.ContainsFunc(e.o.Nodes, func(n target.Node) bool { return !n.Up() }) {
+	if strings.HasSuffix(reason, "Unavailable") && !slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return !n.Up() }) {
 		return electionAdvice // all nodes are up
 	}
-	return e.expandCommands(advice[reason])
+	return ch.expandCommands(advice[reason])
 }
 
 // expandCommands replaces the placeholders in text with the commands for this cluster.
-func (e *checker) expandCommands(text string) string {
-	if e.o.Object == "" {
+func (ch *checker) expandCommands(text string) string {
+	if ch.o.Object == "" {
 		text, _, _ = strings.Cut(text, ": KUBECTL") // not running in Kubernetes
 	}
-	return strings.NewReplacer("PROGRAM ", e.program, "KUBECTL", "kubectl -n "+e.o.Namespace, "OBJECT", e.o.Object).Replace(text)
+	return strings.NewReplacer("PROGRAM ", ch.program, "KUBECTL", "kubectl -n "+ch.o.Namespace, "OBJECT", ch.o.Object).Replace(text)
 }

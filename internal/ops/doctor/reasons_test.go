@@ -16,11 +16,15 @@ import (
 var benignReasons = []string{
 	"AllPartitionsAvailable", "AsExpected", "Balanced", "Complete", "Moving", "PodsStarting", "ReplacingVolume",
 	"ResizingVolumes", "Restarting", "Restorable", "Running", "ScalingIn", "ScalingOut", "Splitting", "Stopping",
+	"Applying", "CheckingImage", "ExposingNodes", "Merging", "ChangingDatabases",
 }
 
 func TestEveryReasonHasAdvice(t *testing.T) {
 	known := 0
-	for _, file := range []string{"../../controller/conditions.go", "../../kv/coordinator/decision.go", "../../kv/cluster/backup.go"} {
+	for _, file := range []string{
+		"../../controller/kvcluster/conditions.go", "../../controller/condition/condition.go", "../../controller/kvbackup/reconciler.go",
+		"../../kv/coordinator/decision.go", "../../kv/cluster/backup.go",
+	} {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
 		require.NoError(t, err)
 		ast.Inspect(parsed, func(n ast.Node) bool {

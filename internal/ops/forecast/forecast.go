@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -19,17 +20,22 @@ type Change struct {
 	Nodes             int      // desired node count; 0 means unchanged
 	Add, Remove       []string // node names; exclusive with Nodes
 	ReplicationFactor int      // 0 means unchanged
+	// Zones are assigned to the new nodes in turn. If it is empty, a new pod is expected in the zone with the fewest nodes,
+	// where its default topology spread constraint puts it, and a new local node has no zone.
+	Zones []string
+	// HideKeys leaves key prefixes out of the forecast.
+	HideKeys bool
 }
 
 // Forecast is the predicted effect of a Change.
 type Forecast struct {
-	NodesBefore  int            `json:"nodesBefore"`
-	NodesAfter   int            `json:"nodesAfter"`
-	CopiesBefore int            `json:"copiesBefore"` // replication factor
-	CopiesAfter  int            `json:"copiesAfter"`
-	Moves        int            `json:"moves"` // replicas to create
-	Bytes        uint64         `json:"bytes"` // key and value bytes in those replicas
-	ByCause      map[string]int `json:"byCause,omitempty"`
+	NodesBefore    int            `json:"nodesBefore"`
+	NodesAfter     int            `json:"nodesAfter"`
+	ReplicasBefore int            `json:"copiesBefore"` // replication factor
+	ReplicasAfter  int            `json:"copiesAfter"`
+	Moves          int            `json:"moves"` // replicas to create
+	Bytes          uint64         `json:"bytes"` // key and value bytes in those replicas
+	ByCause        map[string]int `json:"byCause,omitempty"`
 	// The number of partitions, and the reasons for any splits.
 	PartitionsBefore int      `json:"partitionsBefore"`
 	PartitionsAfter  int      `json:"partitionsAfter"`
@@ -39,6 +45,10 @@ type Forecast struct {
 	// Refused lists the reasons why the change would be rejected. If it is not empty, there is no plan to report.
 	Refused []string `json:"refused,omitempty"`
 	Nodes   []Node   `json:"nodes"`
+	// Warnings lists reasons why the change would not have the expected effect.
+	Warnings []string `json:"warnings,omitempty"`
+	// Traffic is set if noticeably more commands would span partitions. Warnings describes it too.
+	Traffic *coordinator.TrafficForecast `json:"traffic,omitempty"`
 	// Moved lists the replicas that would be created, assuming that no leader changes in the meantime.
 	Moved []Move `json:"moved,omitempty"`
 	// Placements has an entry for every partition, for visualization.
@@ -50,18 +60,19 @@ type Forecast struct {
 
 // Node describes a node before and after the change.
 type Node struct {
-	Name         string `json:"name"`
-	New          bool   `json:"new,omitempty"`
-	Leaves       bool   `json:"leaves,omitempty"`
-	CopiesBefore int    `json:"copiesBefore"` // number of replicas
-	CopiesAfter  int    `json:"copiesAfter"`
-	KeysBefore   uint64 `json:"keysBefore"`
-	KeysAfter    uint64 `json:"keysAfter"`
-	BytesBefore  uint64 `json:"bytesBefore"` // key and value bytes
-	BytesAfter   uint64 `json:"bytesAfter"`
-	Incoming     uint64 `json:"incoming"` // bytes it would receive
-	DiskFree     uint64 `json:"diskFree"` // current value; 0 if unknown
-	DiskTotal    uint64 `json:"diskTotal"`
+	Name           string `json:"name"`
+	Zone           string `json:"zone,omitempty"`
+	New            bool   `json:"new,omitempty"`
+	Leaves         bool   `json:"leaves,omitempty"`
+	ReplicasBefore int    `json:"copiesBefore"` // number of replicas
+	ReplicasAfter  int    `json:"copiesAfter"`
+	KeysBefore     uint64 `json:"keysBefore"`
+	KeysAfter      uint64 `json:"keysAfter"`
+	BytesBefore    uint64 `json:"bytesBefore"` // key and value bytes
+	BytesAfter     uint64 `json:"bytesAfter"`
+	Incoming       uint64 `json:"incoming"` // bytes it would receive
+	DiskFree       uint64 `json:"diskFree"` // current value; 0 if unknown
+	DiskTotal      uint64 `json:"diskTotal"`
 }
 
 // Move is a replica to be created.
@@ -101,7 +112,23 @@ func Compute(t target.Target, o *target.Observation, w Change) (*Forecast, error
 	if err != nil {
 		return nil, err
 	}
-	return assemble(o, planned, in.Spec, &preview), nil
+	f := assemble(o, planned, in.Spec, &preview)
+	f.addTraffic(o, w.HideKeys)
+	return f, nil
+}
+
+func (f *Forecast) addTraffic(o *target.Observation, hideKeys bool) {
+	statuses := make([]*cluster.NodeStatus, len(o.Nodes))
+	for i := range o.Nodes {
+		statuses[i] = o.Nodes[i].Status
+	}
+	if f.Traffic = coordinator.ForecastTraffic(statuses, f.PartitionsBefore, f.PartitionsAfter); f.Traffic == nil {
+		return
+	}
+	if hideKeys {
+		f.Traffic.Prefixes = nil
+	}
+	f.Warnings = append(f.Warnings, f.Traffic.String()+": "+coordinator.TrafficRemedy)
 }
 
 var errNoRecord = errors.New("it does not exist")
@@ -162,21 +189,43 @@ func plannedNodes(t target.Target, o *target.Observation, w Change) ([]plannedNo
 	for i := range o.Nodes {
 		n := &o.Nodes[i]
 		planned = append(planned, plannedNode{
-			slot:     coordinator.MemberSlot{Name: n.Name, PeerAddress: n.Addresses[target.Peer], Zone: n.Zone, Wanted: !leaving[n.Name]},
+			slot:     coordinator.MemberSlot{Name: n.Name, PeerAddress: n.Addresses[target.Peer], Zone: n.EffectiveZone(), Wanted: !leaving[n.Name]},
 			response: coordinator.Probe{Status: n.Status, Err: n.Err, At: n.PolledAt},
 		})
 	}
-	for _, name := range add {
+	for i, name := range add {
 		if o.Node(name) != nil {
 			return nil, fmt.Errorf("node %s already exists", name)
 		}
+		zone := ""
+		if len(w.Zones) > 0 {
+			zone = w.Zones[i%len(w.Zones)]
+		} else if o.Object != "" {
+			zone = smallestZone(planned)
+		}
 		planned = append(planned, plannedNode{
-			slot:     coordinator.MemberSlot{Name: name, Wanted: true},
+			slot:     coordinator.MemberSlot{Name: name, Zone: zone, Wanted: true},
 			response: coordinator.Probe{At: o.At, Status: &cluster.NodeStatus{Node: cluster.NewNodeID(), Name: name, BatchFormat: format}},
 			isNew:    true,
 		})
 	}
 	return planned, nil
+}
+
+// smallestZone returns the zone with the fewest remaining nodes, or "" if no node has a zone.
+func smallestZone(planned []plannedNode) (smallest string) {
+	size := map[string]int{}
+	for _, n := range planned {
+		if n.slot.Zone != "" && n.slot.Wanted {
+			size[n.slot.Zone]++
+		}
+	}
+	for _, zone := range slices.Sorted(maps.Keys(size)) {
+		if smallest == "" || size[zone] < size[smallest] {
+			smallest = zone
+		}
+	}
+	return smallest
 }
 
 // countRemaining returns the number of nodes that are not leaving.
@@ -192,7 +241,7 @@ func countRemaining(o *target.Observation) (n int) {
 // assemble aggregates the coordinator's plan by node.
 func assemble(o *target.Observation, planned []plannedNode, s coordinator.Spec, p *coordinator.Forecast) *Forecast {
 	f := &Forecast{
-		NodesBefore: countRemaining(o), CopiesBefore: o.ReplicationFactor(), CopiesAfter: s.ReplicationFactor,
+		NodesBefore: countRemaining(o), ReplicasBefore: o.ReplicationFactor(), ReplicasAfter: s.ReplicationFactor,
 		Moves: p.Decision.Remaining.Moves, Bytes: p.Decision.Remaining.Bytes, ByCause: map[string]int{},
 		PartitionsAfter: len(p.Partitions), SplitFor: p.SplitFor,
 	}
@@ -202,18 +251,23 @@ func assemble(o *target.Observation, planned []plannedNode, s coordinator.Spec, 
 	for _, b := range p.Decision.Blocked {
 		f.Refused = append(f.Refused, fmt.Sprintf("%s: %s", b.Reason, b.Message))
 	}
+	var zones []string
 	index := map[string]int{} // node ID to index in f.Nodes
 	for _, s := range planned {
-		n := Node{Name: s.slot.Name, New: s.isNew, Leaves: !s.slot.Wanted}
+		n := Node{Name: s.slot.Name, Zone: s.slot.Zone, New: s.isNew, Leaves: !s.slot.Wanted}
 		f.Example = f.Example || s.isNew
 		if s.slot.Wanted {
 			f.NodesAfter++
+			zones = append(zones, s.slot.Zone)
 		}
 		if status := s.response.Status; status != nil {
 			index[string(status.Node)] = len(f.Nodes)
 			n.DiskFree, n.DiskTotal = status.DiskFree, status.DiskTotal
 		}
 		f.Nodes = append(f.Nodes, n)
+	}
+	if uneven := coordinator.UnevenZones(zones, s.ReplicationFactor); uneven != "" {
+		f.Warnings = append(f.Warnings, uneven)
 	}
 	for i := range p.Partitions {
 		f.add(&p.Partitions[i], index)
@@ -235,7 +289,7 @@ func (f *Forecast) add(p *coordinator.PartitionPlacement, index map[string]int) 
 			n := &f.Nodes[i]
 			n.KeysBefore, n.BytesBefore = n.KeysBefore+p.Keys, n.BytesBefore+p.Bytes
 			if !p.New {
-				n.CopiesBefore++
+				n.ReplicasBefore++
 			}
 		}
 	}
@@ -245,7 +299,7 @@ func (f *Forecast) add(p *coordinator.PartitionPlacement, index map[string]int) 
 			continue
 		}
 		n := &f.Nodes[i]
-		n.CopiesAfter, n.KeysAfter, n.BytesAfter = n.CopiesAfter+1, n.KeysAfter+p.Keys, n.BytesAfter+p.Bytes
+		n.ReplicasAfter, n.KeysAfter, n.BytesAfter = n.ReplicasAfter+1, n.KeysAfter+p.Keys, n.BytesAfter+p.Bytes
 		if !slices.Contains(p.Before, id) {
 			n.Incoming += p.Bytes
 			f.Moved = append(f.Moved, Move{Partition: int(p.Partition), To: n.Name, Keys: p.Keys, Bytes: p.Bytes})
@@ -256,10 +310,10 @@ func (f *Forecast) add(p *coordinator.PartitionPlacement, index map[string]int) 
 // newPlacement converts p, putting each new replica in the position of one that is removed.
 func newPlacement(p *coordinator.PartitionPlacement, index map[string]int) Placement {
 	out, before, after := Placement{Partition: int(p.Partition), Slots: p.Slots}, p.Before, p.After
-	var coming []string
+	var joining []string
 	for _, id := range after {
 		if !slices.Contains(before, id) {
-			coming = append(coming, id)
+			joining = append(joining, id)
 		}
 	}
 	for _, id := range before {
@@ -271,12 +325,12 @@ func newPlacement(p *coordinator.PartitionPlacement, index map[string]int) Place
 		switch {
 		case slices.Contains(after, id):
 			out.After = append(out.After, i)
-		case len(coming) > 0:
-			out.After = append(out.After, index[coming[0]])
-			coming = coming[1:]
+		case len(joining) > 0:
+			out.After = append(out.After, index[joining[0]])
+			joining = joining[1:]
 		}
 	}
-	for _, id := range coming {
+	for _, id := range joining {
 		out.After = append(out.After, index[id])
 	}
 	return out

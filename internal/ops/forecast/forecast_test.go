@@ -1,10 +1,12 @@
 package forecast
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
@@ -29,29 +31,29 @@ func requireConsistent(t *testing.T, f *Forecast) {
 	var after, incoming int
 	var keys uint64
 	for _, n := range f.Nodes {
-		after += n.CopiesAfter
+		after += n.ReplicasAfter
 		incoming += int(n.Incoming)
 		keys += n.KeysAfter
-		require.EqualValues(t, n.CopiesAfter*partitionBytes, n.BytesAfter)
+		require.EqualValues(t, n.ReplicasAfter*partitionBytes, n.BytesAfter)
 		if n.Leaves {
-			require.Zero(t, n.CopiesAfter, n.Name)
+			require.Zero(t, n.ReplicasAfter, n.Name)
 		}
 	}
-	require.Equal(t, 64*f.CopiesAfter, after)
+	require.Equal(t, 64*f.ReplicasAfter, after)
 	moved := 0
 	for _, p := range f.Placements {
-		require.Len(t, p.Before, f.CopiesBefore)
-		require.Len(t, p.After, f.CopiesAfter)
+		require.Len(t, p.Before, f.ReplicasBefore)
+		require.Len(t, p.After, f.ReplicasAfter)
 		for i, node := range p.After {
 			if i >= len(p.Before) || p.Before[i] != node {
 				moved++
 			}
 		}
 	}
-	if f.CopiesAfter >= f.CopiesBefore {
+	if f.ReplicasAfter >= f.ReplicasBefore {
 		require.Equal(t, f.Moves, moved, "all other replicas stay on their nodes")
 	}
-	require.EqualValues(t, 64*f.CopiesAfter*101, keys)
+	require.EqualValues(t, 64*f.ReplicasAfter*101, keys)
 	require.EqualValues(t, f.Bytes, incoming)
 }
 
@@ -63,9 +65,9 @@ func TestScaleOutMovesOnlyNewNodesShare(t *testing.T) {
 	require.Equal(t, "n5", f.Nodes[4].Name)
 	require.Equal(t, "n6", f.Nodes[5].Name)
 	for _, n := range f.Nodes {
-		require.InDelta(t, 64*3/6, n.CopiesAfter, 5, n.Name)
+		require.InDelta(t, 64*3/6, n.ReplicasAfter, 5, n.Name)
 	}
-	require.Equal(t, f.Nodes[4].CopiesAfter+f.Nodes[5].CopiesAfter, f.Moves, "replicas move only to the new nodes")
+	require.Equal(t, f.Nodes[4].ReplicasAfter+f.Nodes[5].ReplicasAfter, f.Moves, "replicas move only to the new nodes")
 	require.Equal(t, map[string]int{"Balance": f.Moves}, f.ByCause)
 }
 
@@ -76,7 +78,7 @@ func TestScaleInMovesOnlyLeavingNodesReplicas(t *testing.T) {
 		require.Equal(t, 3, f.NodesAfter)
 		for _, n := range f.Nodes {
 			if n.Leaves {
-				require.Equal(t, n.CopiesBefore, f.Moves)
+				require.Equal(t, n.ReplicasBefore, f.Moves)
 			}
 		}
 		require.False(t, f.Example)
@@ -117,4 +119,51 @@ func TestForecastReportsRejections(t *testing.T) {
 		_, err = Compute(&targettest.Target{Observation: o}, o, w)
 		require.Error(t, err)
 	}
+}
+
+func TestNewPodsAreExpectedInTheSmallestZone(t *testing.T) {
+	o := targettest.Observe(3, 64, 3)
+	o.Object, o.Record.Map.BatchFormat = "kvcluster/demo", 2
+	for i, zone := range []string{"a", "b", "c"} {
+		o.Nodes[i].Zone = zone
+	}
+	replicas := func(w Change) (counts []int, warnings []string) {
+		f, err := Compute(&targettest.Target{Observation: o}, o, w)
+		require.NoError(t, err)
+		requireConsistent(t, f)
+		for _, n := range f.Nodes {
+			counts = append(counts, n.ReplicasAfter)
+		}
+		return counts, f.Warnings
+	}
+	counts, warnings := replicas(Change{Nodes: 5})
+	require.Equal(t, []int{32, 32, 64, 32, 32}, counts, "the only node in its zone keeps every partition")
+	require.Len(t, warnings, 1)
+	require.Contains(t, warnings[0], "such as 6")
+	counts, warnings = replicas(Change{Nodes: 6})
+	require.Equal(t, []int{32, 32, 32, 32, 32, 32}, counts)
+	require.Empty(t, warnings)
+	counts, _ = replicas(Change{Nodes: 4, Zones: []string{"c"}})
+	require.Equal(t, []int{64, 64, 32, 32}, counts)
+}
+
+func TestScaleOutWarnsOfCommandsThatWouldSpanPartitions(t *testing.T) {
+	o := targettest.Observe(3, 1, 3)
+	o.Record.Map.BatchFormat = 4 // the first with splits
+	for _, n := range o.Nodes {
+		n.Status.BatchFormat = 4
+	}
+	o.Nodes[0].Status.MultiSlot = &cluster.MultiSlotTraffic{
+		Commands: 1000, Spanning: []uint64{250}, Prefixes: []cluster.PrefixCount{{Prefix: []byte("queues:"), Commands: 250}},
+	}
+	warnings := func(w Change) string {
+		f, err := Compute(&targettest.Target{Observation: o}, o, w)
+		require.NoError(t, err)
+		return strings.Join(f.Warnings, "\n")
+	}
+	require.Empty(t, warnings(Change{}))
+	require.Regexp(t, `^with 16 partitions, 25% of .*"queues:".*hash tag`, warnings(Change{Nodes: 4}))
+	hidden := warnings(Change{Nodes: 4, HideKeys: true})
+	require.Contains(t, hidden, "25%")
+	require.NotContains(t, hidden, "queues:")
 }

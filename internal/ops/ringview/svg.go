@@ -27,12 +27,13 @@ const (
 func (v *View) SVG() string {
 	height := max(minHeight, 190+rowHeight*len(v.Nodes))
 	d := &drawing{}
-	d.printf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" font-family="Helvetica,Arial,sans-serif">`+"\n", width, height, width, height)
+	d.printf(`<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" font-family="Helvetica,Arial,sans-serif">`+
+		"\n", width, height, width, height)
 	d.printf(`<rect width="%d" height="%d" fill="#ffffff"/>`+"\n", width, height)
 	v.drawPoints(d)
 	v.drawPartitions(d)
 	d.text(center, center-26, 26, "middle", "#1b2733", units.Count(v.Keys)+" keys")
-	d.text(center, center+4, 15, "middle", "#5b6875", fmt.Sprintf("%s, %s", units.Bytes(v.Bytes), formatReplicas(v.Copies)))
+	d.text(center, center+4, 15, "middle", "#5b6875", fmt.Sprintf("%s, %s", units.Bytes(v.Bytes), formatReplicas(v.ReplicationFactor)))
 	d.text(center, center+28, 15, "middle", "#5b6875", units.Plural(len(v.Partitions), "partition"))
 	v.drawTable(d)
 	d.printf("</svg>\n")
@@ -83,9 +84,9 @@ func (v *View) drawPoints(d *drawing) {
 
 // drawPartitions draws an arc for each replica of each partition.
 func (v *View) drawPartitions(d *drawing) {
-	bands := max(v.Copies, 1)
+	bands := max(v.ReplicationFactor, 1)
 	for _, p := range v.Partitions {
-		bands = max(bands, len(p.Copies))
+		bands = max(bands, len(p.Replicas))
 	}
 	depth := float64(bandsDepth) / float64(bands)
 	color := map[string]int{}
@@ -94,7 +95,7 @@ func (v *View) drawPartitions(d *drawing) {
 	}
 	for _, p := range v.Partitions {
 		from, to := float64(p.FirstSlot)/ring.Slots, float64(p.LastSlot+1)/ring.Slots
-		for band, node := range p.Copies {
+		for band, node := range p.Replicas {
 			outer := bandOuter - depth*float64(band)
 			fill := "#d4d9de" // for nodes that no longer exist
 			if i, known := color[node]; known {
@@ -159,10 +160,11 @@ func (v *View) drawTable(d *drawing) {
 		}
 		d.printf(`<rect x="%d" y="%d" width="14" height="14" rx="3" fill="%s"/>`+"\n", tableLeft, y-12, fill)
 		d.text(tableLeft+22, y, 15, "start", "#1b2733", name)
-		d.text(width-30, y, 13, "end", "#5b6875", fmt.Sprintf("leads %d, holds %d, owns %.1f%% of the ring", n.Leads, n.Copies, 100*n.Owns))
+		d.text(width-30, y, 13, "end", "#5b6875", fmt.Sprintf("leads %d, holds %d, owns %.1f%% of the ring", n.Leads, n.Replicas, 100*n.Owns))
 		const barWidth = 270
 		d.printf(`<rect x="%d" y="%d" width="%d" height="9" rx="4" fill="#eef1f4"/>`+"\n", tableLeft+22, y+8, barWidth)
-		d.printf(`<rect x="%d" y="%d" width="%.1f" height="9" rx="4" fill="%s"/>`+"\n", tableLeft+22, y+8, barWidth*float64(n.Keys)/float64(most), fill)
+		d.printf(`<rect x="%d" y="%d" width="%.1f" height="9" rx="4" fill="%s"/>`+"\n",
+			tableLeft+22, y+8, barWidth*float64(n.Keys)/float64(most), fill)
 		d.text(width-30, y+17, 12, "end", "#5b6875", units.Count(n.Keys))
 	}
 }

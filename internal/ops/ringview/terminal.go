@@ -17,7 +17,8 @@ func (v *View) Terminal(w io.Writer, color bool) error {
 	for _, line := range v.circle(color) {
 		fmt.Fprintln(w, line)
 	}
-	fmt.Fprintf(w, "\n%s: %s, %s each; the ring shows their leaders\n\n", v.Title, units.Plural(len(v.Partitions), "partition"), formatReplicas(v.Copies))
+	fmt.Fprintf(w, "\n%s: %s, %s each; the ring shows their leaders\n\n",
+		v.Title, units.Plural(len(v.Partitions), "partition"), formatReplicas(v.ReplicationFactor))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "\tNODE\tSTATE\tVNODES\tOWNS\tLEADERS\tREPLICAS\tKEYS\tSPREAD")
 	most := uint64(1)
@@ -26,7 +27,8 @@ func (v *View) Terminal(w io.Writer, color bool) error {
 	}
 	for i, n := range v.Nodes {
 		bar := strings.Repeat("█", int(math.Round(16*float64(n.Keys)/float64(most))))
-		fmt.Fprintf(t, "%c\t%s\t%s\t%d\t%.1f%%\t%d\t%d\t%s\t%s\n", letter(i), n.Name, n.State, n.VirtualNodes, 100*n.Owns, n.Leads, n.Copies, units.Count(n.Keys), bar)
+		fmt.Fprintf(t, "%c\t%s\t%s\t%d\t%.1f%%\t%d\t%d\t%s\t%s\n",
+			letter(i), n.Name, n.State, n.VirtualNodes, 100*n.Owns, n.Leads, n.Replicas, units.Count(n.Keys), bar)
 	}
 	return t.Flush()
 }
@@ -36,7 +38,7 @@ func letter(i int) rune { return rune('A' + i%26) }
 
 // circle returns the lines of the ring, assuming that a character is about twice as tall as it is wide.
 func (v *View) circle(color bool) []string {
-	const radius, thick = 10.0, 3.2
+	const radius, thickness = 10.0, 3.2
 	rows, columns := int(2*radius)+1, int(4*radius)+3
 	index := map[string]int{}
 	for i, n := range v.Nodes {
@@ -54,7 +56,7 @@ func (v *View) circle(color bool) []string {
 		for column := range columns {
 			x, y := float64(column)/2-radius-0.5, float64(row)-radius
 			r := math.Hypot(x, y)
-			if r > radius+0.3 || r < radius-thick || len(v.Partitions) == 0 {
+			if r > radius+0.3 || r < radius-thickness || len(v.Partitions) == 0 {
 				b.WriteByte(' ')
 				continue
 			}

@@ -13,12 +13,12 @@ import (
 
 // View is the data to draw.
 type View struct {
-	Title      string      `json:"cluster"`
-	Copies     int         `json:"replicationFactor"`
-	Keys       uint64      `json:"keys"`  // not counting replication
-	Bytes      uint64      `json:"bytes"` // key and value bytes, not counting replication
-	Nodes      []Node      `json:"nodes"`
-	Partitions []Partition `json:"partitions"`
+	Title             string      `json:"cluster"`
+	ReplicationFactor int         `json:"replicationFactor"`
+	Keys              uint64      `json:"keys"`  // not counting replication
+	Bytes             uint64      `json:"bytes"` // key and value bytes, not counting replication
+	Nodes             []Node      `json:"nodes"`
+	Partitions        []Partition `json:"partitions"`
 }
 
 // Node is one node on the ring.
@@ -33,7 +33,7 @@ type Node struct {
 	VirtualNodes int     `json:"virtualNodes"`
 	Owns         float64 `json:"owns"`
 	Leads        int     `json:"leads"`  // number of partitions led
-	Copies       int     `json:"copies"` // number of replicas
+	Replicas     int     `json:"copies"` // number of replicas
 	LedKeys      uint64  `json:"ledKeys"`
 	Keys         uint64  `json:"keys"` // across all its replicas
 	Bytes        uint64  `json:"bytes"`
@@ -45,19 +45,19 @@ type Partition struct {
 	FirstSlot int    `json:"firstSlot"`
 	LastSlot  int    `json:"lastSlot"`
 	Leader    string `json:"leader,omitempty"`
-	// Copies lists the nodes that have a replica, leader first.
-	Copies []string `json:"copies"`
-	Keys   uint64   `json:"keys"`
-	Bytes  uint64   `json:"bytes"`
+	// Replicas lists the nodes that have a replica, leader first.
+	Replicas []string `json:"copies"`
+	Keys     uint64   `json:"keys"`
+	Bytes    uint64   `json:"bytes"`
 }
 
 // New builds the view of an observation.
 func New(o *target.Observation) *View {
 	s := o.Summarize()
-	v := &View{Title: o.Name, Copies: s.ReplicationFactor, Keys: s.Keys, Bytes: s.Bytes}
+	v := &View{Title: o.Name, ReplicationFactor: s.ReplicationFactor, Keys: s.Keys, Bytes: s.Bytes}
 	for _, n := range s.Nodes {
 		v.Nodes = append(v.Nodes, Node{
-			Name: n.Name, State: n.State, Zone: n.Zone, Leads: n.Leaders, Copies: n.Replicas, Keys: n.Keys, Bytes: n.Bytes,
+			Name: n.Name, State: n.State, Zone: n.Zone, Leads: n.Leaders, Replicas: n.Replicas, Keys: n.Keys, Bytes: n.Bytes,
 		})
 	}
 	for _, p := range o.Partitions() {
@@ -71,12 +71,12 @@ func (v *View) addPartition(p *target.Partition) {
 	out := Partition{ID: int(p.ID), FirstSlot: p.Slots.First, LastSlot: p.Slots.End - 1, Keys: p.Keys, Bytes: p.Bytes}
 	for _, c := range p.Replicas {
 		if !c.Learner {
-			out.Copies = append(out.Copies, c.Node)
+			out.Replicas = append(out.Replicas, c.Node)
 		}
 	}
 	if p.Leader != nil {
 		out.Leader = p.Leader.Name
-		slices.SortStableFunc(out.Copies, func(a, b string) int { return -cmp.Compare(boolToInt(a == out.Leader), boolToInt(b == out.Leader)) })
+		slices.SortStableFunc(out.Replicas, func(a, b string) int { return -cmp.Compare(boolToInt(a == out.Leader), boolToInt(b == out.Leader)) })
 		if n := v.node(out.Leader); n != nil {
 			n.LedKeys += p.Keys
 		}

@@ -15,22 +15,22 @@ import (
 func TestViewCoversWholeRing(t *testing.T) {
 	v := New(targettest.Observe(5, 64, 3))
 	var owns float64
-	var leads, copies, points int
+	var leads, replicas, points int
 	var led uint64
 	for _, n := range v.Nodes {
-		owns, leads, copies, led, points = owns+n.Owns, leads+n.Leads, copies+n.Copies, led+n.LedKeys, points+len(n.Points)
+		owns, leads, replicas, led, points = owns+n.Owns, leads+n.Leads, replicas+n.Replicas, led+n.LedKeys, points+len(n.Points)
 		for _, at := range n.Points {
 			require.True(t, at >= 0 && at < 1)
 		}
 	}
 	require.InDelta(t, 1, owns, 1e-9)
 	require.Equal(t, 64, leads)
-	require.Equal(t, 3*64, copies)
+	require.Equal(t, 3*64, replicas)
 	require.Equal(t, 5*128, points)
 	require.Equal(t, v.Keys, led)
 	require.Equal(t, 16383, v.Partitions[63].LastSlot)
 	for _, p := range v.Partitions {
-		require.Equal(t, p.Leader, p.Copies[0], "the leader is listed first")
+		require.Equal(t, p.Leader, p.Replicas[0], "the leader is listed first")
 	}
 }
 

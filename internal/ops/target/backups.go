@@ -1,6 +1,7 @@
 package target
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,8 +22,9 @@ const backupTimeout = 30 * time.Second
 // concurrent use.
 type nodeBackups struct {
 	target      Target
-	nodes       []string // responding nodes; nil means observe first
-	unsupported bool     // the nodes' version has no backup support
+	nodes       []string      // responding nodes; nil means observe first
+	timeout     time.Duration // replaces backupTimeout
+	unsupported bool          // the nodes' version has no backup support
 }
 
 // NodeBackups returns a BackupAdmin that sends its requests to the nodes of t.
@@ -120,8 +122,8 @@ type messageError struct {
 	cause error
 }
 
-func (w *messageError) Error() string { return w.text }
-func (w *messageError) Unwrap() error { return w.cause }
+func (e *messageError) Error() string { return e.text }
+func (e *messageError) Unwrap() error { return e.cause }
 
 // selectNodes records which of the observed nodes to send requests to.
 func (b *nodeBackups) selectNodes(o *Observation) {
@@ -135,8 +137,10 @@ func (b *nodeBackups) selectNodes(o *Observation) {
 }
 
 // callNode calls one node. maybeSent is false if the request certainly did not reach it.
-func (b *nodeBackups) callNode(ctx context.Context, node string, call func(context.Context, *admin.Client) error) (maybeSent bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
+func (b *nodeBackups) callNode(
+	ctx context.Context, node string, call func(context.Context, *admin.Client) error,
+) (maybeSent bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(b.timeout, backupTimeout))
 	defer cancel()
 	address, err := b.target.Address(ctx, node, Peer)
 	if err != nil {

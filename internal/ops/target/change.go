@@ -12,12 +12,13 @@ type ChangeKind string
 
 // The kinds of changes.
 const (
-	NodeChanged    ChangeKind = "node"    // a node was added or removed, or changed state
-	ReplicaAdded   ChangeKind = "copied"  // a node became a voter of a partition
-	ReplicaRemoved ChangeKind = "removed" // a node is no longer a voter of a partition
-	PartitionSplit ChangeKind = "split"   // a partition gave half of its slots to a new one
-	LeaderChanged  ChangeKind = "leader"
-	ClusterState   ChangeKind = "cluster" // the cluster became blocked, unblocked, ready or unready
+	NodeChanged     ChangeKind = "node"    // a node was added or removed, or changed state
+	ReplicaAdded    ChangeKind = "copied"  // a node became a voter of a partition
+	ReplicaRemoved  ChangeKind = "removed" // a node is no longer a voter of a partition
+	PartitionSplit  ChangeKind = "split"   // a partition gave half of its slots to a new one
+	PartitionMerged ChangeKind = "merged"  // a partition gave its slots back
+	LeaderChanged   ChangeKind = "leader"
+	ClusterState    ChangeKind = "cluster" // the cluster became blocked, unblocked, ready or unready
 )
 
 // Change is a human-readable difference between two observations.
@@ -63,6 +64,11 @@ func Changes(before, after *Observation) []Change {
 			add(PartitionSplit, "Created partition %d by a split, with slots %d to %d", now.ID, now.Slots.First, now.Slots.End-1)
 		case was[now.ID] != nil && len(was[now.ID].Replicas) > 0 && len(now.Replicas) > 0:
 			out = append(out, replicaChanges(was[now.ID], now)...)
+		}
+	}
+	for _, old := range before.Partitions() {
+		if after.Record != nil && after.Record.Map != nil && after.Record.Map.SlotMap().IsMerged(old.ID) {
+			add(PartitionMerged, "Merged partition %d into partition %d", old.ID, after.Record.Map.SlotMap().CurrentOwner(old.ID))
 		}
 	}
 	for _, now := range partitions {

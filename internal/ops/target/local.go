@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
@@ -74,10 +75,11 @@ func (l *Local) observeOnce(ctx context.Context) (*Observation, error) {
 	o := &Observation{
 		Name: l.String(), At: time.Now(),
 		Desired: DesiredState{
-			ReplicationFactor: s.ReplicationFactor, Partitions: s.Partitions, VirtualNodes: s.VirtualNodes,
+			ReplicationFactor: s.ReplicationFactor, Partitions: s.Partitions, VirtualNodes: s.VirtualNodes, HoldFormat: s.HoldFormat,
 		},
-		Available: s.Available, Settled: s.Settled, Notes: s.Notes, Blocked: s.Blocked,
-		Progress: Progress{MovesDone: s.MovesDone, MovesTotal: s.MovesTotal, BytesDone: s.BytesDone, BytesTotal: s.BytesTotal, ETA: time.Duration(s.ETASeconds) * time.Second},
+		Available: s.Available, Settled: s.Settled, Notes: s.Notes, Blocked: s.Blocked, Merges: s.Merges,
+		Progress: Progress{MovesDone: s.MovesDone, MovesTotal: s.MovesTotal, BytesDone: s.BytesDone, BytesTotal: s.BytesTotal,
+			ETA: time.Duration(s.ETASeconds) * time.Second},
 	}
 	for _, n := range s.Nodes {
 		if !n.Leaving {
@@ -148,9 +150,9 @@ func (l *Local) cachedAddress(node string, port Port) (string, error) {
 // Address implements Target.
 func (l *Local) Address(ctx context.Context, node string, port Port) (string, error) {
 	l.mu.Lock()
-	asked := l.addresses != nil
+	observed := l.addresses != nil
 	l.mu.Unlock()
-	if !asked {
+	if !observed {
 		if _, err := l.Observe(ctx); err != nil {
 			return "", err
 		}
@@ -178,6 +180,21 @@ func (l *Local) SetReplicationFactor(ctx context.Context, n int) error {
 	return l.withClient(func(c *localcluster.Client) error { return c.SetReplicationFactor(ctx, n) })
 }
 
+// SetDatabases implements Target.
+func (l *Local) SetDatabases(ctx context.Context, layout ring.Layout) error {
+	return l.withClient(func(c *localcluster.Client) error { return c.SetDatabases(ctx, layout) })
+}
+
+// SetFollowAddress implements Follower.
+func (l *Local) SetFollowAddress(ctx context.Context, address string) error {
+	return l.withClient(func(c *localcluster.Client) error { return c.SetFollowAddress(ctx, address) })
+}
+
+// SetHoldFormat implements Target.
+func (l *Local) SetHoldFormat(ctx context.Context, hold bool) error {
+	return l.withClient(func(c *localcluster.Client) error { return c.SetHoldFormat(ctx, hold) })
+}
+
 // Rebalance implements Target.
 func (l *Local) Rebalance(ctx context.Context) error {
 	return l.withClient(func(c *localcluster.Client) error { return c.Rebalance(ctx) })
@@ -193,15 +210,15 @@ func (l *Local) withClient(request func(*localcluster.Client) error) error {
 
 // NextName implements Target. For example, n4 follows n1, n2 and n3.
 func (l *Local) NextName(o *Observation) string {
-	most := 0
+	highest := 0
 	for _, n := range o.Nodes {
 		if digits, ok := strings.CutPrefix(n.Name, "n"); ok {
 			if i, err := strconv.Atoi(digits); err == nil {
-				most = max(most, i)
+				highest = max(highest, i)
 			}
 		}
 	}
-	return "n" + strconv.Itoa(most+1)
+	return "n" + strconv.Itoa(highest+1)
 }
 
 // NextToRemove implements Target. It returns the most recently added node, although any node can be removed.

@@ -38,7 +38,9 @@ func (l *Local) PasswordCommand(context.Context) string {
 type Rotator interface {
 	// Rotate gives user a new password and keeps the current one valid. If password is empty, it revokes the previous
 	// password instead. It returns where the change was stored, or "" if the user's password is not managed externally.
-	Rotate(ctx context.Context, user, password string) (where string, err error)
+	//
+	// Applications get the new password only after accepted has returned nil. It must block until the nodes accept the password.
+	Rotate(ctx context.Context, user, password string, accepted func() error) (where string, err error)
 }
 
 // SavePassword replaces the stored password that Login returns. It does nothing if none is stored.

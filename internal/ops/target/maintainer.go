@@ -29,3 +29,9 @@ type Maintainer interface {
 	// AllClusters returns all KVClusters in the Kubernetes cluster, including this one.
 	AllClusters(ctx context.Context) ([]Maintainer, error)
 }
+
+// OutOfServiceCommand returns the command that tells Kubernetes that a machine is shut down, so that it deletes the pods and
+// detaches the volumes there.
+func OutOfServiceCommand(machine string) string {
+	return "kubectl taint node " + machine + " node.kubernetes.io/out-of-service=nodeshutdown:NoExecute"
+}

@@ -40,20 +40,24 @@ type Observation struct {
 	Progress  Progress
 	Notes     []string // current activities and waits
 	Blocked   []string // obstacles to progress
+	Merges    string   // why there are more partitions than the nodes need, if there are
 	// Stale, if not empty, explains why the coordinator's status may be outdated and new changes are not applied.
 	// Remedy then suggests what to check.
 	Stale  string
 	Remedy string
 	// Stopped is true if all nodes were asked to stop. The data stays on the volumes.
 	Stopped bool
+	// Paused is true if the operator was asked to apply no changes to the cluster.
+	Paused bool
 }
 
-// DesiredState is the requested size of a cluster.
+// DesiredState is the requested configuration of a cluster.
 type DesiredState struct {
 	Nodes             int
 	ReplicationFactor int
 	Partitions        int
 	VirtualNodes      int
+	HoldFormat        bool // the log format is not raised after an upgrade
 }
 
 // Progress counts the replica moves since the cluster last had none pending.
@@ -79,6 +83,9 @@ type Node struct {
 	PodUID string
 	// Machine is the Kubernetes node that runs the pod, if any.
 	Machine string
+	// MachineDown is true if Kubernetes reports that machine as not ready, and has not been told that it is out of service.
+	// A pod there cannot terminate. It is false until volumes have been loaded.
+	MachineDown bool
 	// Volume is nil for a local node, and until volumes have been loaded.
 	Volume *Volume
 
@@ -97,6 +104,14 @@ type Volume struct {
 	// Machine is empty if the volume can be attached elsewhere or its location is unknown.
 	Machine  string
 	Cordoned bool
+}
+
+// EffectiveZone returns the zone that the coordinator uses for the node: the configured one, or else the one it reports.
+func (n *Node) EffectiveZone() string {
+	if n.Zone == "" && n.Status != nil {
+		return n.Status.Zone
+	}
+	return n.Zone
 }
 
 // Up reports whether the node responded.

@@ -15,13 +15,13 @@ func TestSummaryCounts(t *testing.T) {
 	s := targettest.Observe(4, 16, 3).Summarize()
 	require.EqualValues(t, 16*101, s.Keys)
 	require.EqualValues(t, 16*101*64, s.Bytes)
-	var copies, leaders int
+	var replicas, leaders int
 	var keys uint64
 	for _, n := range s.Nodes {
 		require.Equal(t, "UP", n.State)
-		copies, leaders, keys = copies+n.Replicas, leaders+n.Leaders, keys+n.Keys
+		replicas, leaders, keys = replicas+n.Replicas, leaders+n.Leaders, keys+n.Keys
 	}
-	require.Equal(t, 3*16, copies)
+	require.Equal(t, 3*16, replicas)
 	require.Equal(t, 16, leaders)
 	require.Equal(t, 3*s.Keys, keys)
 	require.Zero(t, s.Leaderless+s.Incomplete)
@@ -88,15 +88,21 @@ func TestChangesReportMovedReplicas(t *testing.T) {
 
 func TestDegradedReason(t *testing.T) {
 	for name, test := range map[string]struct {
-		harm   func(o *target.Observation)
+		inject func(o *target.Observation)
 		except string
 		want   string
 	}{
-		"nothing":              {func(*target.Observation) {}, "", ""},
-		"a node":               {func(o *target.Observation) { targettest.SetDown(o, "n3"); targettest.ElectLeaders(o) }, "", "8 partitions are degraded: the replica on n3 is missing because that node is down: dial tcp n3:7000: connect: connection refused"},
-		"the node that may go": {func(o *target.Observation) { targettest.SetDown(o, "n3"); targettest.ElectLeaders(o) }, "n3", ""},
-		"a copy is damaged":    {func(o *target.Observation) { targettest.Replica(o, "n2", 5).State = cluster.ReplicaQuarantined }, "n3", "1 partition is degraded: the replica on n2 is damaged"},
-		"an election runs":     {removeLeader, "", "1 partition is degraded: no leader"},
+		"nothing": {func(*target.Observation) {}, "", ""},
+		"a node": {
+			func(o *target.Observation) { targettest.SetDown(o, "n3"); targettest.ElectLeaders(o) }, "",
+			"8 partitions are degraded: the replica on n3 is missing because that node is down: dial tcp n3:7000: connect: connection refused",
+		},
+		"the node to remove": {func(o *target.Observation) { targettest.SetDown(o, "n3"); targettest.ElectLeaders(o) }, "n3", ""},
+		"a replica is damaged": {
+			func(o *target.Observation) { targettest.Replica(o, "n2", 5).State = cluster.ReplicaQuarantined }, "n3",
+			"1 partition is degraded: the replica on n2 is damaged",
+		},
+		"election in progress": {removeLeader, "", "1 partition is degraded: no leader"},
 		"a node fell behind": {func(o *target.Observation) {
 			for _, n := range o.Nodes {
 				if r := targettest.Replica(o, n.Name, 5); r.Role == cluster.RoleLeader {
@@ -107,7 +113,7 @@ func TestDegradedReason(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := targettest.Observe(3, 8, 3)
-			test.harm(o)
+			test.inject(o)
 			if test.want == "" {
 				require.Empty(t, o.DegradedReason(test.except))
 				return
@@ -122,30 +128,30 @@ func TestDegradedReason(t *testing.T) {
 // TestObserveStableRetriesTransientStates checks that a brief unsettled state, such as one caused by a late status
 // response, is not reported.
 func TestObserveStableRetriesTransientStates(t *testing.T) {
-	looks := 0
-	look := func(context.Context) (*target.Observation, error) {
-		looks++
+	observations := 0
+	observe := func(context.Context) (*target.Observation, error) {
+		observations++
 		o := targettest.Observe(3, 8, 3)
-		o.Settled = looks != 1
-		if looks == 2 {
+		o.Settled = observations != 1
+		if observations == 2 {
 			removeLeader(o)
 		}
 		return o, nil
 	}
-	o, err := target.ObserveStable(t.Context(), look, target.IsTransientlyUnready)
+	o, err := target.ObserveStable(t.Context(), observe, target.IsTransientlyUnready)
 	require.NoError(t, err)
-	require.Equal(t, 3, looks)
+	require.Equal(t, 3, observations)
 	require.True(t, o.Settled)
 
-	looks = 0
+	observations = 0
 	o, err = target.ObserveStable(t.Context(), func(ctx context.Context) (*target.Observation, error) {
-		o, err := look(ctx)
+		o, err := observe(ctx)
 		o.Progress.MovesTotal = 5
 		return o, err
 	}, target.IsTransientlyUnready)
 	require.NoError(t, err)
 	require.False(t, o.Settled, "a state with a known cause is returned immediately")
-	require.Equal(t, 1, looks)
+	require.Equal(t, 1, observations)
 }
 
 // removeLeader puts partition 5 in the middle of an election.

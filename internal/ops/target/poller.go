@@ -26,18 +26,18 @@ type StatusPoller struct {
 
 // SetIdentity sets the client certificate for future requests; nil means none. Nodes that do not support TLS are still
 // contacted.
-func (a *StatusPoller) SetIdentity(i *pki.Identity, n pki.Name) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.identity != i || a.cluster != n {
-		a.identity, a.cluster = i, n
-		a.closeClientsLocked()
+func (p *StatusPoller) SetIdentity(i *pki.Identity, n pki.Name) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.identity != i || p.cluster != n {
+		p.identity, p.cluster = i, n
+		p.closeClientsLocked()
 	}
 }
 
 // Poll fetches the status of all nodes concurrently and stores the results in nodes. address resolves a node's peer
 // address.
-func (a *StatusPoller) Poll(ctx context.Context, nodes []Node, address func(ctx context.Context, node string) (string, error)) {
+func (p *StatusPoller) Poll(ctx context.Context, nodes []Node, address func(ctx context.Context, node string) (string, error)) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var all sync.WaitGroup
@@ -50,7 +50,7 @@ func (a *StatusPoller) Poll(ctx context.Context, nodes []Node, address func(ctx 
 				n.Err = err
 				return
 			}
-			n.Status, n.Err = a.client(where).Status(ctx)
+			n.Status, n.Err = p.client(where).Status(ctx)
 			n.Err = UnwrapURLError(n.Err)
 		})
 	}
@@ -65,30 +65,30 @@ func UnwrapURLError(err error) error {
 	return err
 }
 
-func (a *StatusPoller) client(address string) *admin.Client {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.clients == nil {
-		a.clients = make(map[string]*admin.Client)
+func (p *StatusPoller) client(address string) *admin.Client {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.clients == nil {
+		p.clients = make(map[string]*admin.Client)
 	}
-	c := a.clients[address]
+	c := p.clients[address]
 	if c == nil {
-		c = a.newClientLocked(address)
-		a.clients[address] = c
+		c = p.newClientLocked(address)
+		p.clients[address] = c
 	}
 	return c
 }
 
 // NewClient returns an uncached client for a node's peer port. The caller must close it.
-func (a *StatusPoller) NewClient(address string) *admin.Client {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.newClientLocked(address)
+func (p *StatusPoller) NewClient(address string) *admin.Client {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.newClientLocked(address)
 }
 
 // newClientLocked implements NewClient. The caller must hold mu.
-func (a *StatusPoller) newClientLocked(address string) *admin.Client {
-	identity, cluster := a.identity, a.cluster
+func (p *StatusPoller) newClientLocked(address string) *admin.Client {
+	identity, cluster := p.identity, p.cluster
 	if identity == nil {
 		return admin.NewClient(address)
 	}
@@ -96,16 +96,16 @@ func (a *StatusPoller) newClientLocked(address string) *admin.Client {
 }
 
 // Close closes the cached connections.
-func (a *StatusPoller) Close() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.closeClientsLocked()
+func (p *StatusPoller) Close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closeClientsLocked()
 }
 
 // closeClientsLocked closes and discards the cached clients. The caller must hold mu.
-func (a *StatusPoller) closeClientsLocked() {
-	for _, c := range a.clients {
+func (p *StatusPoller) closeClientsLocked() {
+	for _, c := range p.clients {
 		c.Close()
 	}
-	a.clients = nil
+	p.clients = nil
 }

@@ -13,7 +13,9 @@ const (
 )
 
 // ObserveStable calls observe, and retries for a few seconds while isTransient reports true for the result.
-func ObserveStable(ctx context.Context, observe func(context.Context) (*Observation, error), isTransient func(*Observation) bool) (*Observation, error) {
+func ObserveStable(
+	ctx context.Context, observe func(context.Context) (*Observation, error), isTransient func(*Observation) bool,
+) (*Observation, error) {
 	deadline := time.Now().Add(stabilizeTimeout)
 	for {
 		o, err := observe(ctx)
@@ -31,20 +33,20 @@ func ObserveStable(ctx context.Context, observe func(context.Context) (*Observat
 // IsElecting reports whether missing leaders are the cluster's only problem: all nodes respond, all replicas are in
 // sync and no moves are pending.
 func IsElecting(o *Observation) bool {
-	sound, leaderless := o.isIntact()
-	return sound && leaderless
+	intact, leaderless := o.isIntact()
+	return intact && leaderless
 }
 
 // IsTransientlyUnready is like IsElecting, but is also true if the coordinator reports the cluster as not ready for no
 // visible reason.
 func IsTransientlyUnready(o *Observation) bool {
-	sound, leaderless := o.isIntact()
-	return sound && (leaderless || !o.Ready())
+	intact, leaderless := o.isIntact()
+	return intact && (leaderless || !o.Ready())
 }
 
 // isIntact reports whether the cluster has all its nodes and replicas, ignoring leaders, and if so whether any
 // partition is leaderless.
-func (o *Observation) isIntact() (sound, leaderless bool) {
+func (o *Observation) isIntact() (intact, leaderless bool) {
 	if o.Progress.MovesDone < o.Progress.MovesTotal || len(o.Blocked) > 0 || o.Stale != "" ||
 		o.Record == nil || o.Record.Map == nil || len(o.Nodes) != o.Desired.Nodes || len(o.Record.Map.Members) != len(o.Nodes) ||
 		o.ReplicationFactor() != o.Desired.ReplicationFactor {

@@ -12,30 +12,32 @@ import (
 // Summary holds the statistics of an Observation that commands print as JSON and YAML. Fields may be added, but must
 // never be renamed or change meaning.
 type Summary struct {
-	Cluster           string      `json:"cluster"`
-	ClusterID         string      `json:"clusterID"` // empty before the first map
-	NodesWanted       int         `json:"nodesWanted"`
-	ReplicationFactor int         `json:"replicationFactor"` // currently applied
-	CopiesWanted      int         `json:"copiesWanted"`      // desired replication factor
-	Partitions        int         `json:"partitions"`
-	Databases         ring.Layout `json:"databases,omitempty"` // Whole: one partition each; else database 0 is sharded
-	VirtualNodes      int         `json:"virtualNodes"`
-	Epoch             uint64      `json:"epoch"`
-	Available         bool        `json:"available"`
-	Settled           bool        `json:"settled"`
-	ObservedAt        time.Time   `json:"observedAt"`
-	MovesDone         int         `json:"movesDone"`
-	MovesTotal        int         `json:"movesTotal"`
-	BytesDone         uint64      `json:"bytesDone"`
-	BytesTotal        uint64      `json:"bytesTotal"`
-	ETASeconds        int         `json:"etaSeconds,omitempty"`
-	Notes             []string    `json:"notes,omitempty"`
-	Blocked           []string    `json:"blocked,omitempty"`
-	Stale             string      `json:"stale,omitempty"`   // why the coordinator's status may be outdated
-	Remedy            string      `json:"remedy,omitempty"`  // suggested fix for Stale
-	Stopped           bool        `json:"stopped,omitempty"` // all nodes were asked to stop
+	Cluster                  string      `json:"cluster"`
+	ClusterID                string      `json:"clusterID"` // empty before the first map
+	NodesWanted              int         `json:"nodesWanted"`
+	ReplicationFactor        int         `json:"replicationFactor"` // currently applied
+	DesiredReplicationFactor int         `json:"copiesWanted"`      // desired replication factor
+	Partitions               int         `json:"partitions"`
+	Databases                ring.Layout `json:"databases,omitempty"` // Whole: one partition each; else database 0 is sharded
+	VirtualNodes             int         `json:"virtualNodes"`
+	Epoch                    uint64      `json:"epoch"`
+	Available                bool        `json:"available"`
+	Settled                  bool        `json:"settled"`
+	ObservedAt               time.Time   `json:"observedAt"`
+	MovesDone                int         `json:"movesDone"`
+	MovesTotal               int         `json:"movesTotal"`
+	BytesDone                uint64      `json:"bytesDone"`
+	BytesTotal               uint64      `json:"bytesTotal"`
+	ETASeconds               int         `json:"etaSeconds,omitempty"`
+	Notes                    []string    `json:"notes,omitempty"`
+	Blocked                  []string    `json:"blocked,omitempty"`
+	Merges                   string      `json:"merges,omitempty"`  // why there are more partitions than the nodes need
+	Stale                    string      `json:"stale,omitempty"`   // why the coordinator's status may be outdated
+	Remedy                   string      `json:"remedy,omitempty"`  // suggested fix for Stale
+	Stopped                  bool        `json:"stopped,omitempty"` // all nodes were asked to stop
 
 	Backups *cluster.BackupsStatus `json:"backups,omitempty"` // nil if not fetched
+	Standby *cluster.StandbyStatus `json:"standby,omitempty"` // nil if the cluster has never had or been a standby
 	// Restore is the progress of a new cluster's restore, or nil if none is running.
 	Restore *cluster.RestoreProgress `json:"restore,omitempty"`
 
@@ -85,16 +87,16 @@ type NodeSummary struct {
 func (o *Observation) Summarize() *Summary {
 	s := &Summary{
 		Cluster: o.Name, ClusterID: o.ClusterID(), NodesWanted: o.Desired.Nodes,
-		ReplicationFactor: o.ReplicationFactor(), CopiesWanted: o.Desired.ReplicationFactor,
+		ReplicationFactor: o.ReplicationFactor(), DesiredReplicationFactor: o.Desired.ReplicationFactor,
 		VirtualNodes: o.Desired.VirtualNodes,
 		Available:    o.Available, Settled: o.Settled, ObservedAt: o.At,
 		MovesDone: o.Progress.MovesDone, MovesTotal: o.Progress.MovesTotal,
 		BytesDone: o.Progress.BytesDone, BytesTotal: o.Progress.BytesTotal, ETASeconds: int(o.Progress.ETA.Seconds()),
-		Notes: o.Notes, Blocked: o.Blocked, Stale: o.Stale, Remedy: o.Remedy, Stopped: o.Stopped,
-		Backups: o.Backups, Restore: o.RestoreProgress(),
+		Notes: o.Notes, Blocked: o.Blocked, Merges: o.Merges, Stale: o.Stale, Remedy: o.Remedy, Stopped: o.Stopped,
+		Backups: o.Backups, Standby: o.Standby(), Restore: o.RestoreProgress(),
 	}
 	if o.Record != nil && o.Record.Map != nil {
-		s.Epoch, s.Databases = o.Record.Map.Epoch, o.Record.Map.Databases
+		s.Epoch, s.Databases = o.Record.Map.Epoch, o.Record.Map.Layout()
 	}
 	for i := range o.Nodes {
 		s.Nodes = append(s.Nodes, summarizeNode(&o.Nodes[i]))

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -49,6 +50,10 @@ type Target interface {
 	// RemoveNode requests that the node be drained and then removed.
 	RemoveNode(ctx context.Context, name string) error
 	SetReplicationFactor(ctx context.Context, n int) error
+	// SetDatabases changes the database layout.
+	SetDatabases(ctx context.Context, layout ring.Layout) error
+	// SetHoldFormat keeps the log format from being raised after an upgrade, or allows it again.
+	SetHoldFormat(ctx context.Context, hold bool) error
 	// Rebalance asks the coordinator to reconcile now.
 	Rebalance(ctx context.Context) error
 	// NextName returns the name that the next node would get.

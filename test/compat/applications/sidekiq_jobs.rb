@@ -2,9 +2,15 @@
 
 require "sidekiq"
 
-ADDRESS = ENV.fetch("REDIS_URL")
-Sidekiq.configure_client { |config| config.redis = { url: ADDRESS } }
-Sidekiq.configure_server { |config| config.redis = { url: ADDRESS } }
+REDIS = { url: ENV.fetch("REDIS_URL") }
+if (sentinel = ENV["SENTINEL_CONFIG"]) # a sentinelConfig; see sentinel_test.go
+  config = JSON.parse(sentinel, symbolize_names: true)
+  REDIS[:sentinels] = config[:sentinels].map { |address| address.merge(password: config[:sentinelPassword]) }
+  REDIS.merge!(role: :master, password: config[:password])
+  REDIS[:ssl_params] = { ca_file: config[:ca] } if config[:ca]
+end
+Sidekiq.configure_client { |config| config.redis = REDIS }
+Sidekiq.configure_server { |config| config.redis = REDIS }
 
 class Mail
   include Sidekiq::Worker

@@ -26,7 +26,8 @@ func (e *Environment) Collect(ctx context.Context, name string, kv *Cluster) (st
 	}
 	c := &collector{dir: dir}
 	for _, namespace := range []string{Namespace, OperatorNamespace} {
-		c.command(ctx, e, namespace+"-objects.txt", "--namespace", namespace, "get", "all,kvclusters,kvusers,kvbackups,pvc,pdb,configmaps,leases", "--output", "wide")
+		c.command(ctx, e, namespace+"-objects.txt", "--namespace", namespace, "get",
+			"all,kvclusters,kvusers,kvbackups,pvc,pdb,configmaps,leases", "--output", "wide")
 		c.command(ctx, e, namespace+"-events.txt", "--namespace", namespace, "get", "events", "--sort-by=.lastTimestamp")
 		c.command(ctx, e, namespace+"-pods.txt", "--namespace", namespace, "describe", "pods")
 		c.logs(ctx, e, namespace)

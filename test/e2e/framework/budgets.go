@@ -12,7 +12,7 @@ import (
 type Budget struct {
 	Description string
 	Limit       time.Duration
-	// Poll is the polling interval; 0 means 500ms.
+	// Poll is the polling interval; 0 means 250ms.
 	Poll time.Duration
 }
 
@@ -31,35 +31,41 @@ var (
 // Timeouts for everything else, sized for a two-core machine that runs all four Kubernetes nodes.
 var (
 	OperatorInstalled   = Budget{Description: "helm has installed the operator", Limit: 2 * time.Minute}
-	OperatorLeads       = Budget{Description: "a manager leads", Limit: 60 * time.Second}
+	OperatorLeads       = Budget{Description: "a manager holds the leader lease", Limit: 60 * time.Second}
 	OperatorGone        = Budget{Description: "all managers are gone", Limit: 60 * time.Second}
 	LoadReady           = Budget{Description: "the load has written every key", Limit: 90 * time.Second}
-	Rebalanced          = Budget{Description: "the KVCluster is Rebalanced as its spec says", Limit: 4 * time.Minute}
-	RemovalsChecked     = Budget{Description: "the witness has judged every removal", Limit: 30 * time.Second, Poll: 100 * time.Millisecond}
-	AllNodesRespond     = Budget{Description: "every node answers", Limit: 5 * time.Second, Poll: 200 * time.Millisecond}
-	MovesBegin          = Budget{Description: "the first move has begun", Limit: 60 * time.Second, Poll: 100 * time.Millisecond}
-	ConfigApplied       = Budget{Description: "the nodes know who may come, and with what password", Limit: 90 * time.Second}
+	Rebalanced          = Budget{Description: "the KVCluster matches its spec and is Rebalanced", Limit: 4 * time.Minute}
+	Merged              = Budget{Description: "the partitions have merged", Limit: 3 * time.Minute}
+	RemovalsChecked     = Budget{Description: "all removed pods are checked", Limit: 30 * time.Second, Poll: 100 * time.Millisecond}
+	AllNodesRespond     = Budget{Description: "every node responds", Limit: 5 * time.Second, Poll: 200 * time.Millisecond}
+	MovesBegin          = Budget{Description: "the first move has started", Limit: 60 * time.Second, Poll: 100 * time.Millisecond}
+	ConfigApplied       = Budget{Description: "the nodes have applied the configuration", Limit: 90 * time.Second}
 	PodReady            = Budget{Description: "every pod is ready again", Limit: 2 * time.Minute}
 	AllPodsReady        = Budget{Description: "the cluster serves again after all pods stopped", Limit: 3 * time.Minute}
-	VolumeReplaced      = Budget{Description: "the node is back as a new member and filled", Limit: 4 * time.Minute}
-	Drained             = Budget{Description: "kubectl drain has emptied the worker", Limit: 2 * time.Minute}
-	StatefulSetRepaired = Budget{Description: "the StatefulSet is as the operator wants it", Limit: 60 * time.Second}
-	SpecRejected        = Budget{Description: "the wish is refused or Blocked with its reason", Limit: 30 * time.Second}
-	NothingMoves        = Budget{Description: "nothing moves when the operator is back", Limit: 30 * time.Second}
-	Recovered           = Budget{Description: "the cluster is whole after all kinds of faults came at once", Limit: 4 * time.Minute}
-	ReplicasEqual       = Budget{Description: "all copies of each partition are equal", Limit: time.Minute}
-	Deleted             = Budget{Description: "a deleted KVCluster is gone with its objects", Limit: 2 * time.Minute}
-	BackupComplete      = Budget{Description: "a backup that was asked for is whole", Limit: time.Minute}
-	ContainerRestarted  = Budget{Description: "the container was started again", Limit: 60 * time.Second, Poll: 200 * time.Millisecond}
-	Settled             = Budget{Description: "the cluster is at rest: status unchanged for a while", Limit: 2 * time.Minute}
+	VolumeReplaced      = Budget{Description: "the node has rejoined as a new member and its replicas are rebuilt", Limit: 4 * time.Minute}
+	VolumesMoved        = Budget{Description: "every volume has been replaced", Limit: 8 * time.Minute}
+	Drained             = Budget{Description: "kubectl drain has finished", Limit: 2 * time.Minute}
+	StatefulSetRepaired = Budget{Description: "the operator has reverted the StatefulSet", Limit: 60 * time.Second}
+	SpecRejected        = Budget{Description: "the change is refused with a reason", Limit: 30 * time.Second}
+	NothingMoves        = Budget{Description: "no replica moves and no pod restarts after the operator returns", Limit: 30 * time.Second}
+	Recovered           = Budget{Description: "the cluster has recovered from a round of faults", Limit: 4 * time.Minute}
+	ReplicasEqual       = Budget{Description: "all replicas of each partition are identical", Limit: time.Minute}
+	Deleted             = Budget{Description: "a deleted KVCluster and its objects are gone", Limit: 2 * time.Minute}
+	WriteAccepted       = Budget{Description: "a retried write is acknowledged", Limit: time.Minute}
+	BackupComplete      = Budget{Description: "the requested backup is complete", Limit: time.Minute}
+	TieredDataMoved     = Budget{Description: "ten times the memory limit has been moved, backed up or restored", Limit: 10 * time.Minute}
+	ContainerRestarted  = Budget{Description: "the container has restarted", Limit: 60 * time.Second, Poll: 200 * time.Millisecond}
+	CertificateLoaded   = Budget{Description: "the kubelet has updated the mounted certificate", Limit: 3 * time.Minute}
+	Autoscaled          = Budget{Description: "the autoscaler has scaled the KVCluster", Limit: time.Minute}
+	Settled             = Budget{Description: "the API server receives no more writes", Limit: 2 * time.Minute}
 )
 
 // NoLimit is the pause budget of scenarios that stop the whole cluster. They only check that no data is lost.
-var NoLimit = Budget{Description: "nothing is lost, however long it takes"}
+var NoLimit = Budget{Description: "no data is lost; pauses are not limited"}
 
 func (b Budget) poll() time.Duration {
 	if b.Poll == 0 {
-		return 500 * time.Millisecond
+		return 250 * time.Millisecond
 	}
 	return b.Poll
 }

@@ -25,15 +25,15 @@ type ChangeLog struct {
 }
 
 // RecordChanges records every change to the KVCluster until Stop is called.
-func (d *Cluster) RecordChanges(ctx context.Context) *ChangeLog {
+func (kc *Cluster) RecordChanges(ctx context.Context) *ChangeLog {
 	ctx, stop := context.WithCancel(ctx)
-	diary := &ChangeLog{stop: stop}
-	before, err := d.Get(ctx)
+	changes := &ChangeLog{stop: stop}
+	before, err := kc.Get(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	events, err := d.env.Client.Watch(ctx, &v1alpha1.KVClusterList{}, client.InNamespace(Namespace),
-		client.MatchingFieldsSelector{Selector: fields.OneTermEqualSelector("metadata.name", d.Name)})
+	events, err := kc.env.Client.Watch(ctx, &v1alpha1.KVClusterList{}, client.InNamespace(Namespace),
+		client.MatchingFieldsSelector{Selector: fields.OneTermEqualSelector("metadata.name", kc.Name)})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred(), "watch the KVCluster")
-	diary.done.Go(func() {
+	changes.done.Go(func() {
 		defer events.Stop()
 		for {
 			select {
@@ -47,19 +47,20 @@ func (d *Cluster) RecordChanges(ctx context.Context) *ChangeLog {
 				if !ok || event.Type == watch.Added && after.ResourceVersion == before.ResourceVersion {
 					continue
 				}
-				diary.entries = append(diary.entries, fmt.Sprintf("%s %s:\n%s", time.Now().Format("15:04:05.000"), event.Type, diffYAML(before, after)))
+				changes.entries = append(changes.entries,
+					fmt.Sprintf("%s %s:\n%s", time.Now().Format("15:04:05.000"), event.Type, diffYAML(before, after)))
 				before = after
 			}
 		}
 	})
-	return diary
+	return changes
 }
 
 // Stop stops recording and returns the entries.
-func (d *ChangeLog) Stop() []string {
-	d.stop()
-	d.done.Wait()
-	return d.entries
+func (l *ChangeLog) Stop() []string {
+	l.stop()
+	l.done.Wait()
+	return l.entries
 }
 
 // diffYAML lists the YAML lines that were removed and added.

@@ -30,13 +30,15 @@ type Cluster struct {
 func NewCluster(env *Environment, name string) *Cluster { return &Cluster{env: env, Name: name} }
 
 // Key returns the cluster's namespace and name.
-func (d *Cluster) Key() client.ObjectKey { return client.ObjectKey{Namespace: Namespace, Name: d.Name} }
+func (kc *Cluster) Key() client.ObjectKey {
+	return client.ObjectKey{Namespace: Namespace, Name: kc.Name}
+}
 
 // Apply creates the KVCluster with 3 nodes, replication factor 3 and otherwise default settings, modified by edits. If
 // partitions is 0, the default is used.
-func (d *Cluster) Apply(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) {
+func (kc *Cluster) Apply(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) {
 	c := &v1alpha1.KVCluster{
-		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: kc.Name},
 		Spec: v1alpha1.KVClusterSpec{
 			Nodes: 3, ReplicationFactor: 3, Partitions: partitions,
 			Storage: v1alpha1.StorageSpec{Size: resource.MustParse("1Gi")},
@@ -49,49 +51,49 @@ func (d *Cluster) Apply(ctx context.Context, partitions int32, edits ...func(*v1
 	for _, edit := range edits {
 		edit(&c.Spec)
 	}
-	gomega.Expect(d.env.Client.Create(ctx, c)).To(gomega.Succeed(), "create KVCluster %s", d.Name)
+	gomega.Expect(kc.env.Client.Create(ctx, c)).To(gomega.Succeed(), "create KVCluster %s", kc.Name)
 }
 
 // Get reads the KVCluster.
-func (d *Cluster) Get(ctx context.Context) (*v1alpha1.KVCluster, error) {
+func (kc *Cluster) Get(ctx context.Context) (*v1alpha1.KVCluster, error) {
 	c := &v1alpha1.KVCluster{}
-	return c, d.env.Client.Get(ctx, d.Key(), c)
+	return c, kc.env.Client.Get(ctx, kc.Key(), c)
 }
 
 // MustGet is like Get, but fails the spec on error.
-func (d *Cluster) MustGet(ctx context.Context) *v1alpha1.KVCluster {
-	c, err := d.Get(ctx)
+func (kc *Cluster) MustGet(ctx context.Context) *v1alpha1.KVCluster {
+	c, err := kc.Get(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	return c
 }
 
 // UpdateSpec patches the spec and returns the API server's error, if any.
-func (d *Cluster) UpdateSpec(ctx context.Context, edit func(*v1alpha1.KVClusterSpec)) error {
-	c, err := d.Get(ctx)
+func (kc *Cluster) UpdateSpec(ctx context.Context, edit func(*v1alpha1.KVClusterSpec)) error {
+	c, err := kc.Get(ctx)
 	if err != nil {
 		return err
 	}
 	patch := client.MergeFrom(c.DeepCopy())
 	edit(&c.Spec)
-	return d.env.Client.Patch(ctx, c, patch)
+	return kc.env.Client.Patch(ctx, c, patch)
 }
 
 // Scale runs `kubectl scale` and returns its output.
-func (d *Cluster) Scale(ctx context.Context, nodes int) (string, error) {
-	return d.env.Kubectl(ctx, "--namespace", Namespace, "scale", "kvcluster/"+d.Name, "--replicas="+strconv.Itoa(nodes))
+func (kc *Cluster) Scale(ctx context.Context, nodes int) (string, error) {
+	return kc.env.Kubectl(ctx, "--namespace", Namespace, "scale", "kvcluster/"+kc.Name, "--replicas="+strconv.Itoa(nodes))
 }
 
 // MustScale is like Scale, but fails the spec on error.
-func (d *Cluster) MustScale(ctx context.Context, nodes int) {
-	Step("kubectl scale kvcluster/%s --replicas=%d", d.Name, nodes)
-	_, err := d.Scale(ctx, nodes)
+func (kc *Cluster) MustScale(ctx context.Context, nodes int) {
+	Step("kubectl scale kvcluster/%s --replicas=%d", kc.Name, nodes)
+	_, err := kc.Scale(ctx, nodes)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 }
 
 // WaitAvailable waits for the Available condition.
-func (d *Cluster) WaitAvailable(ctx context.Context, b Budget) {
+func (kc *Cluster) WaitAvailable(ctx context.Context, b Budget) {
 	Within(ctx, b, func(g gomega.Gomega) {
-		c, err := d.Get(ctx)
+		c, err := kc.Get(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		expectCondition(g, c, v1alpha1.ConditionAvailable, metav1.ConditionTrue)
 	})
@@ -99,9 +101,9 @@ func (d *Cluster) WaitAvailable(ctx context.Context, b Budget) {
 
 // WaitRebalanced waits until the conditions of the current generation, the members, the StatefulSet and its pods all
 // match the spec.
-func (d *Cluster) WaitRebalanced(ctx context.Context, b Budget) {
+func (kc *Cluster) WaitRebalanced(ctx context.Context, b Budget) {
 	Within(ctx, b, func(g gomega.Gomega) {
-		c, err := d.Get(ctx)
+		c, err := kc.Get(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(c.Status.ObservedGeneration).To(gomega.Equal(c.Generation), "observed generation")
 		expectCondition(g, c, v1alpha1.ConditionAvailable, metav1.ConditionTrue)
@@ -109,19 +111,19 @@ func (d *Cluster) WaitRebalanced(ctx context.Context, b Budget) {
 		expectCondition(g, c, v1alpha1.ConditionProgressing, metav1.ConditionFalse)
 		expectCondition(g, c, v1alpha1.ConditionDegraded, metav1.ConditionFalse)
 		g.Expect(c.Status.ReplicationFactor).To(gomega.Equal(c.Spec.ReplicationFactor), "replication factor in effect")
-		g.Expect(c.Status.ReadyNodes).To(gomega.Equal(c.Spec.Nodes), "ready nodes")
-		g.Expect(c.Status.Nodes).To(gomega.Equal(c.Spec.Nodes), "nodes")
-		g.Expect(c.Status.Members).To(gomega.HaveLen(int(c.Spec.Nodes)), "members")
+		g.Expect(c.Status.ReadyNodes).To(gomega.Equal(c.Spec.DesiredNodes()), "ready nodes")
+		g.Expect(c.Status.Nodes).To(gomega.Equal(c.Spec.DesiredNodes()), "nodes")
+		g.Expect(c.Status.Members).To(gomega.HaveLen(int(c.Spec.DesiredNodes())), "members")
 		for _, m := range c.Status.Members {
 			g.Expect(m.State).To(gomega.Equal(v1alpha1.MemberActive), "state of %s", m.Name)
 		}
 
-		sts, err := d.StatefulSet(ctx)
+		sts, err := kc.StatefulSet(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(*sts.Spec.Replicas).To(gomega.Equal(c.Spec.Nodes), "replicas of the StatefulSet")
-		pods, err := d.Pods(ctx)
+		g.Expect(*sts.Spec.Replicas).To(gomega.Equal(c.Spec.DesiredNodes()), "replicas of the StatefulSet")
+		pods, err := kc.Pods(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(pods).To(gomega.HaveLen(int(c.Spec.Nodes)), "pods")
+		g.Expect(pods).To(gomega.HaveLen(int(c.Spec.DesiredNodes())), "pods")
 		for _, p := range pods {
 			g.Expect(p.DeletionTimestamp).To(gomega.BeNil(), "%s is terminating", p.Name)
 		}
@@ -129,9 +131,9 @@ func (d *Cluster) WaitRebalanced(ctx context.Context, b Budget) {
 }
 
 // WaitReason waits until a condition is True with the given reason, and returns its message.
-func (d *Cluster) WaitReason(ctx context.Context, b Budget, kind, reason string) (message string) {
+func (kc *Cluster) WaitReason(ctx context.Context, b Budget, kind, reason string) (message string) {
 	Within(ctx, b, func(g gomega.Gomega) {
-		c := d.MustGet(ctx)
+		c := kc.MustGet(ctx)
 		expectCondition(g, c, kind, metav1.ConditionTrue)
 		condition := meta.FindStatusCondition(c.Status.Conditions, kind)
 		g.Expect(condition.Reason).To(gomega.Equal(reason), condition.Message)
@@ -147,36 +149,38 @@ func expectCondition(g gomega.Gomega, c *v1alpha1.KVCluster, kind string, status
 }
 
 // StatefulSet reads the StatefulSet of the KVCluster.
-func (d *Cluster) StatefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
+func (kc *Cluster) StatefulSet(ctx context.Context) (*appsv1.StatefulSet, error) {
 	s := &appsv1.StatefulSet{}
-	return s, d.env.Client.Get(ctx, d.Key(), s)
+	return s, kc.env.Client.Get(ctx, kc.Key(), s)
 }
 
 // labels returns the selector for all objects of the KVCluster.
-func (d *Cluster) labels() client.MatchingLabels {
-	return client.MatchingLabels{"app.kubernetes.io/name": "ringkv", "app.kubernetes.io/instance": d.Name}
+func (kc *Cluster) labels() client.MatchingLabels {
+	return client.MatchingLabels{
+		"app.kubernetes.io/name": "ringkv", "app.kubernetes.io/instance": kc.Name, "app.kubernetes.io/component": "node",
+	}
 }
 
 // Pods returns the node pods, including terminating ones.
-func (d *Cluster) Pods(ctx context.Context) ([]corev1.Pod, error) {
+func (kc *Cluster) Pods(ctx context.Context) ([]corev1.Pod, error) {
 	var list corev1.PodList
-	err := d.env.Client.List(ctx, &list, client.InNamespace(Namespace), d.labels())
+	err := kc.env.Client.List(ctx, &list, client.InNamespace(Namespace), kc.labels())
 	return list.Items, err
 }
 
 // Pod reads one pod.
-func (d *Cluster) Pod(ctx context.Context, name string) (*corev1.Pod, error) {
+func (kc *Cluster) Pod(ctx context.Context, name string) (*corev1.Pod, error) {
 	p := &corev1.Pod{}
-	return p, d.env.Client.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: name}, p)
+	return p, kc.env.Client.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: name}, p)
 }
 
 // PodName returns the name of the pod with the given ordinal.
-func (d *Cluster) PodName(ordinal int) string { return fmt.Sprintf("%s-%d", d.Name, ordinal) }
+func (kc *Cluster) PodName(ordinal int) string { return fmt.Sprintf("%s-%d", kc.Name, ordinal) }
 
 // Claims returns the nodes' volume claims, keyed by pod name.
-func (d *Cluster) Claims(ctx context.Context) (map[string]*corev1.PersistentVolumeClaim, error) {
+func (kc *Cluster) Claims(ctx context.Context) (map[string]*corev1.PersistentVolumeClaim, error) {
 	var list corev1.PersistentVolumeClaimList
-	if err := d.env.Client.List(ctx, &list, client.InNamespace(Namespace), d.labels()); err != nil {
+	if err := kc.env.Client.List(ctx, &list, client.InNamespace(Namespace), kc.labels()); err != nil {
 		return nil, err
 	}
 	claims := map[string]*corev1.PersistentVolumeClaim{}
@@ -187,13 +191,13 @@ func (d *Cluster) Claims(ctx context.Context) (map[string]*corev1.PersistentVolu
 }
 
 // Delete deletes the KVCluster, if it exists, and waits until it and its pods are gone.
-func (d *Cluster) Delete(ctx context.Context, options ...client.DeleteOption) {
-	c := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name}}
-	gomega.Expect(client.IgnoreNotFound(d.env.Client.Delete(ctx, c, options...))).To(gomega.Succeed())
+func (kc *Cluster) Delete(ctx context.Context, options ...client.DeleteOption) {
+	c := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: kc.Name}}
+	gomega.Expect(client.IgnoreNotFound(kc.env.Client.Delete(ctx, c, options...))).To(gomega.Succeed())
 	Within(ctx, Deleted, func(g gomega.Gomega) {
-		_, err := d.Get(ctx)
-		g.Expect(apierrors.IsNotFound(err)).To(gomega.BeTrue(), "KVCluster %s: %v", d.Name, err)
-		pods, err := d.Pods(ctx)
+		_, err := kc.Get(ctx)
+		g.Expect(apierrors.IsNotFound(err)).To(gomega.BeTrue(), "KVCluster %s: %v", kc.Name, err)
+		pods, err := kc.Pods(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(pods).To(gomega.BeEmpty(), "pods")
 	})

@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/onsi/ginkgo/v2"
 )
@@ -44,6 +46,23 @@ func (e *Environment) run(ctx context.Context, program string, args ...string) (
 		return text, fmt.Errorf("%s: %w: %s", strings.Join(cmd.Args, " "), err, text)
 	}
 	return text, nil
+}
+
+// Concurrently runs independent parts of a scenario at the same time. A failure in any of them fails the spec.
+func Concurrently(parts ...func()) {
+	var all sync.WaitGroup
+	var passed atomic.Int64
+	for _, part := range parts {
+		all.Go(func() {
+			defer ginkgo.GinkgoRecover()
+			part()
+			passed.Add(1)
+		})
+	}
+	all.Wait()
+	if int(passed.Load()) < len(parts) {
+		ginkgo.Fail("a concurrent part of the scenario failed")
+	}
 }
 
 // Step logs a scenario step, with a timestamp, in the Ginkgo report.

@@ -58,7 +58,7 @@ func NewEnvironment() (*Environment, error) {
 		docker:        envOr("DOCKER", "docker"),
 	}
 	if e.kubeconfig == "" || e.Image == "" {
-		return nil, fmt.Errorf("KUBECONFIG is %q and RINGKV_IMAGE is %q: both are needed; `make e2e` sets them", e.kubeconfig, e.Image)
+		return nil, fmt.Errorf("KUBECONFIG (%q) and RINGKV_IMAGE (%q) are required: `make e2e` sets them", e.kubeconfig, e.Image)
 	}
 	here, err := os.Getwd() // go test runs in the package directory
 	if err != nil {

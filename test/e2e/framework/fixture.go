@@ -16,6 +16,23 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
+// ArbitraryUID is a user ID that the image does not know, like those that OpenShift assigns.
+const ArbitraryUID = 1000680000
+
+// FirstNodePort is the external port of pod 0 of the shared KVCluster. Kubernetes allocates ports this low only if all others are taken.
+const FirstNodePort = 30010
+
+// PlatformSettings configures the shared KVCluster, so that all scenarios run with these features: the security context that
+// OpenShift gives a pod, a node port per pod, and a generated certificate. The other clusters run with the defaults.
+func PlatformSettings(s *v1alpha1.KVClusterSpec) {
+	s.Pod.SecurityContext = &corev1.PodSecurityContext{
+		RunAsNonRoot: new(true), RunAsUser: new(int64(ArbitraryUID)), RunAsGroup: new(int64(0)), FSGroup: new(int64(ArbitraryUID)),
+		SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+	}
+	s.ExternalAccess = &v1alpha1.ExternalAccessSpec{Type: corev1.ServiceTypeNodePort, FirstNodePort: FirstNodePort}
+	s.TLS = &v1alpha1.TLSSpec{SecretName: "demo-tls", Generate: &v1alpha1.GeneratedCertificate{}}
+}
+
 // Fixture manages the KVCluster shared by the scenarios. Each scenario inherits the cluster from the previous one, or
 // gets a fresh cluster if that one failed.
 type Fixture struct {
@@ -28,61 +45,80 @@ type Fixture struct {
 func NewFixture(env *Environment) *Fixture { return &Fixture{env: env} }
 
 // Cluster returns the current KVCluster, or nil.
-func (s *Fixture) Cluster() *Cluster { return s.cluster }
+func (f *Fixture) Cluster() *Cluster { return f.cluster }
 
 // SetCluster sets the KVCluster for subsequent scenarios. Its load must be running.
-func (s *Fixture) SetCluster(kv *Cluster) { s.cluster = kv }
+func (f *Fixture) SetCluster(kv *Cluster) { f.cluster = kv }
 
 // MarkDirty makes the next scenario start with a new KVCluster.
-func (s *Fixture) MarkDirty() { s.dirty = true }
+func (f *Fixture) MarkDirty() { f.dirty = true }
 
 // Ready returns a converged KVCluster under load, with 3 nodes, replication factor 3 and a running operator. It reuses
 // the current cluster unless it is dirty.
-func (s *Fixture) Ready(ctx context.Context) *Cluster {
-	if s.cluster != nil && !s.dirty {
-		s.env.Uncordon(ctx)
-		s.env.ensureOperator(ctx)
-		return s.cluster
+func (f *Fixture) Ready(ctx context.Context) *Cluster {
+	f.env.Uncordon(ctx)
+	f.env.ensureOperator(ctx)
+	if f.cluster != nil && !f.dirty {
+		return f.cluster
 	}
-	kv := s.Recreate(ctx, 0)
+	f.Clear(ctx) // the volumes and Secrets of an earlier cluster with this name may remain
+	kv := f.Replace(ctx, "demo", 0, PlatformSettings)
 	kv.StartLoad(ctx)
-	s.dirty = false
+	f.dirty = false
 	return kv
 }
 
-// Recreate returns a new, converged KVCluster without load, created by Cluster.Apply. It is not reused by later
-// scenarios.
-func (s *Fixture) Recreate(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) *Cluster {
-	s.Reset(ctx)
-	kv := NewCluster(s.env, "demo")
+// Replace deletes all KVClusters and returns a new, converged one without load, created by Cluster.Apply. It is not reused by later
+// scenarios. Its name must be new to the namespace, which keeps the volumes and Secrets of deleted clusters.
+func (f *Fixture) Replace(ctx context.Context, name string, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) *Cluster {
+	f.Prepare(ctx)
+	f.env.deleteWorkloads(ctx)
+	kv := NewCluster(f.env, name)
 	kv.Apply(ctx, partitions, edits...)
-	s.SetCluster(kv)
-	s.MarkDirty()
+	f.SetCluster(kv)
+	f.MarkDirty()
 	kv.WaitRebalanced(ctx, Rebalanced)
 	return kv
 }
 
-// Reset ensures that the operator is running and the namespace is empty.
-func (s *Fixture) Reset(ctx context.Context) {
-	s.env.Uncordon(ctx)
-	s.env.ensureOperator(ctx)
-	s.Clear(ctx)
-	s.env.EnsureNamespace(ctx)
+// Prepare ensures that the workers are schedulable, the operator is running and the namespace exists.
+func (f *Fixture) Prepare(ctx context.Context) {
+	f.env.Uncordon(ctx)
+	f.env.ensureOperator(ctx)
+	f.env.EnsureNamespace(ctx)
 }
 
 // Clear deletes the suite's namespace, including all KVClusters and their objects.
-func (s *Fixture) Clear(ctx context.Context) {
-	s.cluster, s.dirty = nil, false
+func (f *Fixture) Clear(ctx context.Context) {
+	f.cluster, f.dirty = nil, false
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: Namespace}}
-	if apierrors.IsNotFound(s.env.Client.Get(ctx, client.ObjectKeyFromObject(namespace), namespace)) {
+	if apierrors.IsNotFound(f.env.Client.Get(ctx, client.ObjectKeyFromObject(namespace), namespace)) {
 		return
 	}
-	s.env.deleteClusters(ctx)
-	s.env.releaseBackups(ctx)
-	gomega.Expect(client.IgnoreNotFound(s.env.Client.Delete(ctx, namespace))).To(gomega.Succeed())
+	f.env.deleteWorkloads(ctx) // the namespace controller would wait for the pods' grace period before it looks again
+	gomega.Expect(client.IgnoreNotFound(f.env.Client.Delete(ctx, namespace))).To(gomega.Succeed())
 	Within(ctx, Deleted, func(g gomega.Gomega) {
-		err := s.env.Client.Get(ctx, client.ObjectKeyFromObject(namespace), namespace)
+		err := f.env.Client.Get(ctx, client.ObjectKeyFromObject(namespace), namespace)
 		g.Expect(apierrors.IsNotFound(err)).To(gomega.BeTrue(), "namespace %s: %v", Namespace, err)
+	})
+}
+
+// deleteWorkloads deletes all KVClusters and pods in the suite's namespace. The load stops before its Service disappears.
+func (e *Environment) deleteWorkloads(ctx context.Context) {
+	e.deletePods(ctx, loadLabels)
+	e.deleteClusters(ctx)
+	e.releaseBackups(ctx)
+	e.deletePods(ctx, nil)
+}
+
+// deletePods deletes the pods with the given labels and waits until they are gone.
+func (e *Environment) deletePods(ctx context.Context, labels client.MatchingLabels) {
+	namespace := client.InNamespace(Namespace)
+	Within(ctx, Deleted, func(g gomega.Gomega) {
+		g.Expect(e.Client.DeleteAllOf(ctx, &corev1.Pod{}, namespace, labels, client.GracePeriodSeconds(1))).To(gomega.Succeed())
+		var pods corev1.PodList
+		g.Expect(e.Client.List(ctx, &pods, namespace, labels)).To(gomega.Succeed())
+		g.Expect(len(pods.Items)).To(gomega.BeZero(), "remaining pods")
 	})
 }
 
@@ -134,7 +170,7 @@ func (e *Environment) EnsureNamespace(ctx context.Context) {
 
 // ensureOperator installs the operator if necessary and waits until both managers are running.
 func (e *Environment) ensureOperator(ctx context.Context) {
-	if !e.OperatorInstalled(ctx) {
+	if _, err := e.manager(ctx); err != nil {
 		_, err := e.InstallOperator(ctx, e.Image)
 		gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	}
@@ -146,13 +182,24 @@ func (e *Environment) ensureOperator(ctx context.Context) {
 	e.WaitForOperator(ctx)
 }
 
+// Drain runs kubectl drain for the pods of ringkv that also match the given label selectors, and returns its output. Without a
+// selector, kubectl refuses to drain a worker while kind's volume provisioner runs a helper pod there, which has no controller.
+func (e *Environment) Drain(ctx context.Context, worker string, timeout time.Duration, selectors ...string) (string, error) {
+	selector := strings.Join(append([]string{"app.kubernetes.io/name=ringkv"}, selectors...), ",")
+	return e.Kubectl(ctx, "drain", worker, "--ignore-daemonsets", "--delete-emptydir-data", "--pod-selector="+selector,
+		"--timeout="+timeout.String())
+}
+
 // Uncordon makes every worker schedulable.
 func (e *Environment) Uncordon(ctx context.Context) {
-	workers, err := e.Workers(ctx)
-	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	for _, w := range workers {
-		_, err := e.Kubectl(ctx, "uncordon", w)
-		gomega.Expect(err).NotTo(gomega.HaveOccurred())
+	var nodes corev1.NodeList
+	gomega.Expect(e.Client.List(ctx, &nodes)).To(gomega.Succeed())
+	for i := range nodes.Items {
+		if node := &nodes.Items[i]; node.Spec.Unschedulable {
+			patch := client.MergeFrom(node.DeepCopy())
+			node.Spec.Unschedulable = false
+			gomega.Expect(e.Client.Patch(ctx, node, patch)).To(gomega.Succeed(), "uncordon %s", node.Name)
+		}
 	}
 }
 
@@ -178,7 +225,8 @@ func (e *Environment) TagImage(ctx context.Context, image string) error {
 		return err
 	}
 	for _, n := range nodes.Items {
-		if _, err := e.OnNode(ctx, n.Name, "ctr", "--namespace", "k8s.io", "images", "tag", "--force", fullName(e.Image), fullName(image)); err != nil {
+		if _, err := e.OnNode(ctx, n.Name, "ctr", "--namespace", "k8s.io", "images", "tag", "--force",
+			fullName(e.Image), fullName(image)); err != nil {
 			return fmt.Errorf("tag on %s: %w", n.Name, err)
 		}
 	}

@@ -40,5 +40,5 @@ func (e *Environment) PortForward(ctx context.Context, what string, port int) (s
 		}
 	}
 	stop()
-	return "", nil, fmt.Errorf("port-forward to %s ended before it began", what)
+	return "", nil, fmt.Errorf("port-forward to %s exited before it was ready", what)
 }

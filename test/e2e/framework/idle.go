@@ -94,7 +94,7 @@ func (e *Environment) Writes(ctx context.Context) (map[string]int, error) {
 		return nil, err
 	}
 	if len(writes) == 0 {
-		return nil, fmt.Errorf("the API server's metrics count no writes at all: apiserver_request_total is not what it was")
+		return nil, fmt.Errorf("apiserver_request_total counts no writes: the metric may have changed")
 	}
 	return writes, nil
 }
@@ -109,7 +109,7 @@ func Changes[T comparable](before, after map[string]T) []string {
 	}
 	for k := range before {
 		if _, ok := after[k]; !ok {
-			changes = append(changes, k+": gone")
+			changes = append(changes, k+": removed")
 		}
 	}
 	slices.Sort(changes)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"time"
 
 	"github.com/onsi/gomega"
@@ -26,6 +27,8 @@ const (
 	controlPort = 8080
 )
 
+var loadLabels = map[string]string{"app.kubernetes.io/name": "ringkv-load"}
+
 // Load is a pod that runs `kvctl load` against the Service of a Cluster.
 type Load struct {
 	env *Environment
@@ -34,10 +37,10 @@ type Load struct {
 
 // StartLoad starts the load against the KVCluster's Service and waits until every key is written. The pod runs on the
 // control plane, which no scenario disrupts.
-func (d *Cluster) StartLoad(ctx context.Context) {
-	l := &Load{env: d.env, pod: d.Name + "-load"}
+func (kc *Cluster) StartLoad(ctx context.Context) {
+	l := &Load{env: kc.env, pod: kc.Name + "-load"}
 	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: l.pod, Labels: map[string]string{"app.kubernetes.io/name": "ringkv-load"}},
+		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: l.pod, Labels: maps.Clone(loadLabels)},
 		Spec: corev1.PodSpec{
 			RestartPolicy:                 corev1.RestartPolicyNever, // a restart would lose its record of writes
 			AutomountServiceAccountToken:  ptr.To(false),
@@ -50,13 +53,13 @@ func (d *Cluster) StartLoad(ctx context.Context) {
 			},
 			Containers: []corev1.Container{{
 				Name:            "load",
-				Image:           d.env.Image,
+				Image:           kc.env.Image,
 				ImagePullPolicy: corev1.PullNever,
 				Command:         []string{"/kvctl"},
 				Args: []string{
 					"load",
 					// The trailing dot avoids the DNS search list: one query instead of four.
-					fmt.Sprintf("--addresses=%s.%s.svc.cluster.local.:6379", d.Name, Namespace),
+					fmt.Sprintf("--addresses=%s.%s.svc.cluster.local.:6379", kc.Name, Namespace),
 					fmt.Sprintf("--keys=%d", loadKeys),
 					fmt.Sprintf("--workers=%d", loadWorkers),
 					fmt.Sprintf("--rate=%d", loadRate),
@@ -68,7 +71,7 @@ func (d *Cluster) StartLoad(ctx context.Context) {
 				},
 				// A cluster without authentication accepts any password.
 				Env: []corev1.EnvVar{{Name: "RINGKV_PASSWORD", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
-					LocalObjectReference: corev1.LocalObjectReference{Name: d.Name + "-access"}, Key: "password", Optional: ptr.To(true),
+					LocalObjectReference: corev1.LocalObjectReference{Name: kc.Name + "-access"}, Key: "password", Optional: ptr.To(true),
 				}}}},
 				// Without a CPU request the pod has 1% of the API server's weight, and would measure its own scheduling
 				// delays as pauses.
@@ -81,23 +84,23 @@ func (d *Cluster) StartLoad(ctx context.Context) {
 			}},
 		},
 	}
-	gomega.Expect(d.env.Client.Create(ctx, pod)).To(gomega.Succeed(), "start the load")
-	d.Load = l
+	gomega.Expect(kc.env.Client.Create(ctx, pod)).To(gomega.Succeed(), "start the load")
+	kc.Load = l
 	Within(ctx, LoadReady, func(g gomega.Gomega) {
-		_, err := d.env.proxy(ctx, "GET", l.pod, controlPort, "ready", nil)
+		_, err := kc.env.proxy(ctx, "GET", l.pod, controlPort, "ready", nil)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 	})
 }
 
 // StopLoad stops the load and discards its record of writes.
-func (d *Cluster) StopLoad(ctx context.Context) {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.Name + "-load"}}
-	gomega.Expect(client.IgnoreNotFound(d.env.Client.Delete(ctx, pod))).To(gomega.Succeed())
+func (kc *Cluster) StopLoad(ctx context.Context) {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: kc.Name + "-load"}}
+	gomega.Expect(client.IgnoreNotFound(kc.env.Client.Delete(ctx, pod))).To(gomega.Succeed())
 	Within(ctx, Deleted, func(g gomega.Gomega) {
-		err := d.env.Client.Get(ctx, client.ObjectKeyFromObject(pod), pod)
+		err := kc.env.Client.Get(ctx, client.ObjectKeyFromObject(pod), pod)
 		g.Expect(apierrors.IsNotFound(err)).To(gomega.BeTrue(), "the load pod: %v", err)
 	})
-	d.Load = nil
+	kc.Load = nil
 }
 
 // Phase starts a new phase with the given name.
@@ -126,7 +129,7 @@ func (l *Load) call(ctx context.Context, method, path string, into any) error {
 	defer cancel()
 	body, err := l.env.proxy(ctx, method, l.pod, controlPort, path, nil)
 	if err != nil {
-		return fmt.Errorf("ask the load for %s: %w", path, err)
+		return fmt.Errorf("request the load's %s: %w", path, err)
 	}
 	if err := json.Unmarshal(body, into); err != nil {
 		return fmt.Errorf("read the load's %s: %w", path, err)

@@ -39,13 +39,13 @@ type InvariantMonitor struct {
 }
 
 // StartMonitor checks invariants until Stop is called. Every partition must keep at least the given number of voters.
-func (d *Cluster) StartMonitor(ctx context.Context, voters int) *InvariantMonitor {
+func (kc *Cluster) StartMonitor(ctx context.Context, voters int) *InvariantMonitor {
 	ctx, stop := context.WithCancel(ctx)
-	w := &InvariantMonitor{cluster: d, minVoters: voters, ctx: ctx, stop: stop, maxViolations: 20}
-	sets, err := d.env.Client.Watch(ctx, &appsv1.StatefulSetList{}, client.InNamespace(Namespace),
-		client.MatchingFieldsSelector{Selector: fields.OneTermEqualSelector("metadata.name", d.Name)})
+	w := &InvariantMonitor{cluster: kc, minVoters: voters, ctx: ctx, stop: stop, maxViolations: 20}
+	sets, err := kc.env.Client.Watch(ctx, &appsv1.StatefulSetList{}, client.InNamespace(Namespace),
+		client.MatchingFieldsSelector{Selector: fields.OneTermEqualSelector("metadata.name", kc.Name)})
 	gomega.Expect(err).NotTo(gomega.HaveOccurred(), "watch the StatefulSet")
-	before, err := d.StatefulSet(ctx)
+	before, err := kc.StatefulSet(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
 	w.replicas = *before.Spec.Replicas
 	w.done.Go(func() {
@@ -57,7 +57,7 @@ func (d *Cluster) StartMonitor(ctx context.Context, voters int) *InvariantMonito
 			case event, ok := <-sets.ResultChan():
 				if !ok {
 					if ctx.Err() == nil {
-						w.addViolation(errors.New("the watch on the StatefulSet ended: the witness is blind"))
+						w.addViolation(errors.New("the watch on the StatefulSet ended unexpectedly"))
 					}
 					return
 				}
@@ -66,7 +66,7 @@ func (d *Cluster) StartMonitor(ctx context.Context, voters int) *InvariantMonito
 					continue
 				}
 				for n := w.checkedReplicas() - 1; n >= *set.Spec.Replicas; n-- {
-					w.checkRemoval(ctx, d.PodName(int(n)))
+					w.checkRemoval(ctx, kc.PodName(int(n)))
 				}
 				w.mu.Lock()
 				w.replicas = *set.Spec.Replicas
@@ -78,50 +78,50 @@ func (d *Cluster) StartMonitor(ctx context.Context, voters int) *InvariantMonito
 	return w
 }
 
-func (w *InvariantMonitor) checkedReplicas() int32 {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.replicas
+func (m *InvariantMonitor) checkedReplicas() int32 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.replicas
 }
 
 // Stop waits until the current StatefulSet size has been checked, stops the monitor, and fails the spec if an invariant
 // was violated. It returns the removed pods.
-func (w *InvariantMonitor) Stop() []string {
+func (m *InvariantMonitor) Stop() []string {
 	ginkgo.GinkgoHelper()
-	Within(w.ctx, RemovalsChecked, func(g gomega.Gomega) {
-		set, err := w.cluster.StatefulSet(w.ctx)
+	Within(m.ctx, RemovalsChecked, func(g gomega.Gomega) {
+		set, err := m.cluster.StatefulSet(m.ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(w.checkedReplicas()).To(gomega.Equal(*set.Spec.Replicas), "StatefulSet replicas that the monitor has checked")
+		g.Expect(m.checkedReplicas()).To(gomega.Equal(*set.Spec.Replicas), "StatefulSet replicas that the monitor has checked")
 	})
-	w.poll(w.ctx) // the change may have finished before the first tick
-	w.stop()
-	w.done.Wait()
-	gomega.Expect(w.polls).NotTo(gomega.BeZero(), "the monitor never polled")
-	gomega.Expect(errors.Join(w.violations...)).NotTo(gomega.HaveOccurred(), "invariant violations")
-	return w.removedPods
+	m.poll(m.ctx) // the change may have finished before the first tick
+	m.stop()
+	m.done.Wait()
+	gomega.Expect(m.polls).NotTo(gomega.BeZero(), "the monitor never polled")
+	gomega.Expect(errors.Join(m.violations...)).NotTo(gomega.HaveOccurred(), "invariant violations")
+	return m.removedPods
 }
 
-func (w *InvariantMonitor) addViolation(err error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(w.violations) < w.maxViolations {
-		w.violations = append(w.violations, fmt.Errorf("%s: %w", time.Now().Format("15:04:05.000"), err))
+func (m *InvariantMonitor) addViolation(err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.violations) < m.maxViolations {
+		m.violations = append(m.violations, fmt.Errorf("%s: %w", time.Now().Format("15:04:05.000"), err))
 	}
 }
 
 // checkRemoval runs as soon as the StatefulSet is scaled down past pod. No replica can be assigned to the node after
 // that, so any replica found on it means that the removal was premature.
-func (w *InvariantMonitor) checkRemoval(ctx context.Context, pod string) {
-	s, err := w.cluster.NodeStatus(ctx, pod)
+func (m *InvariantMonitor) checkRemoval(ctx context.Context, pod string) {
+	s, err := m.cluster.NodeStatus(ctx, pod)
 	switch {
 	case err == nil && len(s.Replicas) > 0:
-		w.addViolation(fmt.Errorf("%s has to go and still holds %d replicas", pod, len(s.Replicas)))
+		m.addViolation(fmt.Errorf("%s is being removed but still holds %d replicas", pod, len(s.Replicas)))
 	case err == nil:
-		w.recordRemoval(fmt.Sprintf("%s (held nothing)", pod))
+		m.recordRemoval(fmt.Sprintf("%s (empty)", pod))
 	default:
-		w.recordRemoval(fmt.Sprintf("%s (gone before it was asked)", pod))
+		m.recordRemoval(fmt.Sprintf("%s (stopped before it was checked)", pod))
 	}
-	view, err := w.cluster.View(ctx)
+	view, err := m.cluster.View(ctx)
 	if err != nil {
 		return // inconclusive: the API server was busy
 	}
@@ -129,29 +129,29 @@ func (w *InvariantMonitor) checkRemoval(ctx context.Context, pod string) {
 		full := 0
 		for _, v := range g.Config.Voters {
 			if s != nil && v.Node == s.Node {
-				w.addViolation(fmt.Errorf("%s has to go and is a voter of partition %d", pod, p))
+				m.addViolation(fmt.Errorf("%s is being removed but is a voter of partition %d", pod, p))
 			}
 			if view.PodOf(v.Node) != pod {
 				full++
 			}
 		}
-		if full < w.minVoters {
-			w.addViolation(fmt.Errorf("%s has to go and partition %d has %d voters without it, promised are %d", pod, p, full, w.minVoters))
+		if full < m.minVoters {
+			m.addViolation(fmt.Errorf("without %s, partition %d has %d voters instead of %d", pod, p, full, m.minVoters))
 		}
 	}
 }
 
-func (w *InvariantMonitor) recordRemoval(what string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.removedPods = append(w.removedPods, what)
+func (m *InvariantMonitor) recordRemoval(what string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.removedPods = append(m.removedPods, what)
 }
 
-func (w *InvariantMonitor) watchVoters(ctx context.Context) {
+func (m *InvariantMonitor) watchVoters(ctx context.Context) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {
-		w.poll(ctx)
+		m.poll(ctx)
 		select {
 		case <-ctx.Done():
 			return
@@ -161,34 +161,34 @@ func (w *InvariantMonitor) watchVoters(ctx context.Context) {
 }
 
 // poll checks the current voters of all partitions.
-func (w *InvariantMonitor) poll(ctx context.Context) {
-	zones, err := w.cluster.zones(ctx)
+func (m *InvariantMonitor) poll(ctx context.Context) {
+	zones, err := m.cluster.zones(ctx)
 	if err != nil {
 		return
 	}
-	view, err := w.cluster.View(ctx)
+	view, err := m.cluster.View(ctx)
 	if err != nil {
 		return
 	}
 	for p, g := range view.Groups() {
-		w.checkVoters(view, p, g, zones)
+		m.checkVoters(view, p, g, zones)
 	}
-	w.mu.Lock()
-	w.polls++
-	w.mu.Unlock()
+	m.mu.Lock()
+	m.polls++
+	m.mu.Unlock()
 }
 
-func (w *InvariantMonitor) checkVoters(view *View, p uint32, g *cluster.ReplicaStatus, zones map[string]string) {
-	if n := len(g.Config.Voters); n < w.minVoters {
-		w.addViolation(fmt.Errorf("partition %d has %d voters, promised are %d", p, n, w.minVoters))
+func (m *InvariantMonitor) checkVoters(view *View, p uint32, g *cluster.ReplicaStatus, zones map[string]string) {
+	if n := len(g.Config.Voters); n < m.minVoters {
+		m.addViolation(fmt.Errorf("partition %d has %d voters instead of %d", p, n, m.minVoters))
 	}
 	for _, v := range g.Config.Voters {
 		if view.PodOf(v.Node) == "" {
 			return // a node did not respond, so its zone is unknown
 		}
 	}
-	want := min(w.minVoters, len(distinct(zones)))
+	want := min(m.minVoters, len(distinct(zones)))
 	if got := view.zonesOf(g.Config.Voters, zones); len(got) < want {
-		w.addViolation(fmt.Errorf("the voters of partition %d are in zones %v, promised are %d zones", p, got, want))
+		m.addViolation(fmt.Errorf("the voters of partition %d are in zones %v instead of %d zones", p, got, want))
 	}
 }

@@ -16,15 +16,15 @@ import (
 )
 
 // NodeStatus fetches the status of the node in a pod directly from its peer port, bypassing the operator.
-func (d *Cluster) NodeStatus(ctx context.Context, pod string) (s *cluster.NodeStatus, err error) {
+func (kc *Cluster) NodeStatus(ctx context.Context, pod string) (s *cluster.NodeStatus, err error) {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	err = d.callNode(ctx, pod, func(n *admin.Client) error {
+	err = kc.callNode(ctx, pod, func(n *admin.Client) error {
 		s, err = n.Status(ctx)
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("ask %s for its status: %w", pod, err)
+		return nil, fmt.Errorf("get the status of %s: %w", pod, err)
 	}
 	return s, nil
 }
@@ -51,15 +51,15 @@ type View struct {
 }
 
 // View queries every node once.
-func (d *Cluster) View(ctx context.Context) (*View, error) {
-	pods, err := d.Pods(ctx)
+func (kc *Cluster) View(ctx context.Context) (*View, error) {
+	pods, err := kc.Pods(ctx)
 	if err != nil {
 		return nil, err
 	}
 	slices.SortFunc(pods, func(a, b corev1.Pod) int { return cmp.Compare(a.Name, b.Name) })
 	v := &View{Pods: pods, Statuses: map[string]*cluster.NodeStatus{}, Errors: map[string]error{}}
 	for _, p := range pods {
-		s, err := d.NodeStatus(ctx, p.Name)
+		s, err := kc.NodeStatus(ctx, p.Name)
 		if err != nil {
 			v.Errors[p.Name] = err
 			continue
@@ -71,12 +71,12 @@ func (d *Cluster) View(ctx context.Context) (*View, error) {
 
 // MustView is like View, but requires every node to respond. It retries, because requests go through the API server,
 // which can fail even if the node is healthy.
-func (d *Cluster) MustView(ctx context.Context) *View {
+func (kc *Cluster) MustView(ctx context.Context) *View {
 	ginkgo.GinkgoHelper()
 	var v *View
 	Within(ctx, AllNodesRespond, func(g gomega.Gomega) {
 		var err error
-		v, err = d.View(ctx)
+		v, err = kc.View(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(v.Errors).To(gomega.BeEmpty(), "unreachable nodes")
 	})
@@ -85,11 +85,11 @@ func (d *Cluster) MustView(ctx context.Context) *View {
 
 // Placement returns the placement from a view in which every partition has a leader. It retries because nodes are
 // queried sequentially, so a partition may appear leaderless during a leadership transfer.
-func (d *Cluster) Placement(ctx context.Context) []string {
+func (kc *Cluster) Placement(ctx context.Context) []string {
 	ginkgo.GinkgoHelper()
 	var v *View
 	Within(ctx, AllNodesRespond, func(g gomega.Gomega) {
-		v = d.MustView(ctx)
+		v = kc.MustView(ctx)
 		g.Expect(v.Groups()).To(gomega.HaveLen(v.Partitions()), "partitions with a leader")
 	})
 	return v.Placement()
@@ -97,19 +97,19 @@ func (d *Cluster) Placement(ctx context.Context) []string {
 
 // ExpectEqualReplicas waits until all replicas of each partition are at the same revision, and asserts that their
 // states match. There must be no concurrent writes.
-func (d *Cluster) ExpectEqualReplicas(ctx context.Context) {
+func (kc *Cluster) ExpectEqualReplicas(ctx context.Context) {
 	ginkgo.GinkgoHelper()
-	for partition := range d.MustView(ctx).Partitions() {
+	for _, partition := range kc.MustView(ctx).partitionNumbers() {
 		var hashes map[string]string // by pod
 		Within(ctx, ReplicasEqual, func(g gomega.Gomega) {
-			pods, err := d.Pods(ctx)
+			pods, err := kc.Pods(ctx)
 			g.Expect(err).NotTo(gomega.HaveOccurred())
 			hashes = map[string]string{}
 			revisions := map[uint64]bool{}
 			for _, p := range pods {
 				var s *cluster.StateStatus
-				g.Expect(d.callNode(ctx, p.Name, func(n *admin.Client) (err error) {
-					s, err = n.PartitionState(ctx, uint32(partition))
+				g.Expect(kc.callNode(ctx, p.Name, func(n *admin.Client) (err error) {
+					s, err = n.PartitionState(ctx, partition)
 					return err
 				})).To(gomega.Succeed())
 				if s.Replica != 0 {
@@ -122,15 +122,18 @@ func (d *Cluster) ExpectEqualReplicas(ctx context.Context) {
 	}
 }
 
-// Partitions returns the number of partitions, including those created by splits.
-func (v *View) Partitions() int {
-	highest := -1
+// Partitions returns the number of partitions.
+func (v *View) Partitions() int { return len(v.partitionNumbers()) }
+
+// partitionNumbers returns the partitions that have a replica. Merges leave gaps in the numbers.
+func (v *View) partitionNumbers() (numbers []uint32) {
 	for _, s := range v.Statuses {
 		for i := range s.Replicas {
-			highest = max(highest, int(s.Replicas[i].Partition))
+			numbers = append(numbers, s.Replicas[i].Partition)
 		}
 	}
-	return highest + 1
+	slices.Sort(numbers)
+	return slices.Compact(numbers)
 }
 
 // Groups returns the leader's status for each partition. Leaderless partitions are omitted. If two replicas claim

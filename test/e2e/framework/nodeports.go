@@ -24,9 +24,9 @@ type NodePorts struct {
 
 // ExposeNodePorts creates a NodePort Service for each of the given number of pods, which need not exist yet. The
 // KVCluster's own Service must be of type NodePort.
-func (d *Cluster) ExposeNodePorts(ctx context.Context, pods int) *NodePorts {
+func (kc *Cluster) ExposeNodePorts(ctx context.Context, pods int) *NodePorts {
 	var controls corev1.NodeList
-	gomega.Expect(d.env.Client.List(ctx, &controls, client.HasLabels{"node-role.kubernetes.io/control-plane"})).To(gomega.Succeed())
+	gomega.Expect(kc.env.Client.List(ctx, &controls, client.HasLabels{"node-role.kubernetes.io/control-plane"})).To(gomega.Succeed())
 	gomega.Expect(controls.Items).NotTo(gomega.BeEmpty(), "control plane nodes")
 	addresses := controls.Items[0].Status.Addresses
 	i := slices.IndexFunc(addresses, func(a corev1.NodeAddress) bool { return a.Type == corev1.NodeInternalIP })
@@ -41,38 +41,38 @@ func (d *Cluster) ExposeNodePorts(ctx context.Context, pods int) *NodePorts {
 	}
 
 	service := &corev1.Service{}
-	gomega.Expect(d.env.Client.Get(ctx, d.Key(), service)).To(gomega.Succeed())
+	gomega.Expect(kc.env.Client.Get(ctx, kc.Key(), service)).To(gomega.Succeed())
 	e := &NodePorts{service: at(service)}
 	for n := range pods {
 		// As inside Kubernetes, a redirected client reaches the pod even if it is not ready.
 		s := &corev1.Service{
-			ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: d.PodName(n) + "-outside"},
+			ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: kc.PodName(n) + "-outside"},
 			Spec: corev1.ServiceSpec{
 				Type: corev1.ServiceTypeNodePort, PublishNotReadyAddresses: true,
-				Selector: map[string]string{"statefulset.kubernetes.io/pod-name": d.PodName(n)},
+				Selector: map[string]string{"statefulset.kubernetes.io/pod-name": kc.PodName(n)},
 			},
 		}
 		for _, p := range service.Spec.Ports {
 			s.Spec.Ports = append(s.Spec.Ports, corev1.ServicePort{Name: p.Name, Port: p.Port, TargetPort: p.TargetPort})
 		}
-		gomega.Expect(d.env.Client.Create(ctx, s)).To(gomega.Succeed())
+		gomega.Expect(kc.env.Client.Create(ctx, s)).To(gomega.Succeed())
 		e.pods = append(e.pods, at(s))
 	}
 	return e
 }
 
 // Addresses returns the addresses of the Service, followed by those of the given number of pods.
-func (e *NodePorts) Addresses(pods int) []localcluster.Addresses {
-	return append([]localcluster.Addresses{e.service}, e.pods[:pods]...)
+func (p *NodePorts) Addresses(pods int) []localcluster.Addresses {
+	return append([]localcluster.Addresses{p.service}, p.pods[:pods]...)
 }
 
 // Resolve maps the address that a node announces to Redis Cluster clients to its external address, or "" if it has
 // none.
-func (e *NodePorts) Resolve(announced string) string {
+func (p *NodePorts) Resolve(announced string) string {
 	pod, _, _ := strings.Cut(announced, ".")
 	n, err := strconv.Atoi(pod[strings.LastIndex(pod, "-")+1:])
-	if err != nil || n >= len(e.pods) {
+	if err != nil || n >= len(p.pods) {
 		return ""
 	}
-	return e.pods[n].Cluster
+	return p.pods[n].Cluster
 }

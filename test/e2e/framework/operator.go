@@ -66,37 +66,24 @@ func (e *Environment) WaitForOperator(ctx context.Context) {
 	Within(ctx, OperatorLeads, func(g gomega.Gomega) {
 		d, err := e.manager(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(d.Status.ReadyReplicas).To(gomega.Equal(ptr.Deref(d.Spec.Replicas, 1)), "the leading manager")
+		g.Expect(d.Status.ReadyReplicas).To(gomega.Equal(ptr.Deref(d.Spec.Replicas, 1)), "ready managers")
 		leader, err := e.Leader(ctx)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
-		g.Expect(leader).NotTo(gomega.BeNil(), "a manager that leads")
+		g.Expect(leader).NotTo(gomega.BeNil(), "the leader")
 	})
 }
 
 // manager returns the Deployment of the Helm release.
 func (e *Environment) manager(ctx context.Context) (*appsv1.Deployment, error) {
 	var list appsv1.DeploymentList
-	if err := e.Client.List(ctx, &list, client.InNamespace(OperatorNamespace), client.MatchingLabels{"app.kubernetes.io/instance": release}); err != nil {
+	if err := e.Client.List(ctx, &list, client.InNamespace(OperatorNamespace),
+		client.MatchingLabels{"app.kubernetes.io/instance": release}); err != nil {
 		return nil, err
 	}
 	if len(list.Items) != 1 {
 		return nil, fmt.Errorf("%d deployments of the helm release %s in %s: want 1", len(list.Items), release, OperatorNamespace)
 	}
 	return &list.Items[0], nil
-}
-
-// WaitForOtherManagers waits until the old pods are gone and their replacements are ready.
-func (e *Environment) WaitForOtherManagers(ctx context.Context, old []corev1.Pod) {
-	Within(ctx, OperatorLeads, func(g gomega.Gomega) {
-		pods, err := e.ManagerPods(ctx)
-		g.Expect(err).NotTo(gomega.HaveOccurred())
-		for _, p := range pods {
-			for _, o := range old {
-				g.Expect(p.UID).NotTo(gomega.Equal(o.UID), "the manager %s has not been replaced", p.Name)
-			}
-		}
-	})
-	e.WaitForOperator(ctx)
 }
 
 // ManagerPods returns the manager pods, including terminating ones.

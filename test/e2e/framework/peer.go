@@ -29,49 +29,49 @@ type peerPort struct {
 }
 
 // callNode invokes call with a client for the node in pod.
-func (d *Cluster) callNode(ctx context.Context, pod string, call func(*admin.Client) error) error {
-	p, err := d.peerPort(ctx, pod)
+func (kc *Cluster) callNode(ctx context.Context, pod string, call func(*admin.Client) error) error {
+	p, err := kc.peerPort(ctx, pod)
 	if err != nil {
 		return err
 	}
 	if err = call(p.Client); err != nil {
-		d.ports.drop(pod, p) // the pod may have been replaced
+		kc.ports.drop(pod, p) // the pod may have been replaced
 	}
 	return err
 }
 
-func (d *Cluster) peerPort(ctx context.Context, pod string) (*peerPort, error) {
-	d.ports.mu.Lock()
-	p := d.ports.open[pod]
-	d.ports.mu.Unlock()
+func (kc *Cluster) peerPort(ctx context.Context, pod string) (*peerPort, error) {
+	kc.ports.mu.Lock()
+	p := kc.ports.open[pod]
+	kc.ports.mu.Unlock()
 	if p != nil {
 		select {
 		case <-p.ended:
-			d.ports.drop(pod, p)
+			kc.ports.drop(pod, p)
 		default:
 			return p, nil
 		}
 	}
-	viewer, err := d.viewer(ctx)
+	viewer, err := kc.viewer(ctx)
 	if err != nil {
 		return nil, err
 	}
-	address, ended, stop, err := kube.PodForwarder(d.env.config)(ctx, Namespace, pod, 7000)
+	address, ended, stop, err := kube.PodForwarder(kc.env.config)(ctx, Namespace, pod, 7000)
 	if err != nil {
 		return nil, err
 	}
 	p = &peerPort{Client: admin.NewClient(address), ended: ended, stop: stop}
 	if viewer != nil {
-		config := func() *tls.Config { return pki.ClientConfig(viewer, pki.Name{Cluster: d.Name, Namespace: Namespace}) }
+		config := func() *tls.Config { return pki.ClientConfig(viewer, pki.Name{Cluster: kc.Name, Namespace: Namespace}) }
 		p.Client = admin.NewTLSClient(address, config, func() bool { return true })
 	}
-	d.ports.mu.Lock()
-	before := d.ports.open[pod]
-	if d.ports.open == nil {
-		d.ports.open = map[string]*peerPort{}
+	kc.ports.mu.Lock()
+	before := kc.ports.open[pod]
+	if kc.ports.open == nil {
+		kc.ports.open = map[string]*peerPort{}
 	}
-	d.ports.open[pod] = p
-	d.ports.mu.Unlock()
+	kc.ports.open[pod] = p
+	kc.ports.mu.Unlock()
 	if before != nil { // a concurrent caller also opened one
 		before.stop()
 	}
@@ -89,9 +89,9 @@ func (p *peerPorts) drop(pod string, old *peerPort) {
 }
 
 // viewer returns the viewer certificate issued by the operator, or nil if there is none.
-func (d *Cluster) viewer(ctx context.Context) (*pki.Identity, error) {
+func (kc *Cluster) viewer(ctx context.Context) (*pki.Identity, error) {
 	secret := &corev1.Secret{}
-	err := d.env.Client.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: d.Name + "-viewer"}, secret)
+	err := kc.env.Client.Get(ctx, client.ObjectKey{Namespace: Namespace, Name: kc.Name + "-viewer"}, secret)
 	if apierrors.IsNotFound(err) {
 		return nil, nil
 	}

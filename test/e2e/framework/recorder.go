@@ -39,7 +39,7 @@ type Recorder struct {
 
 // UnderLoad runs a scenario and records its result. It asserts that no acknowledged write was lost, no reply was
 // incorrect, and no operation exceeded the limit.
-func (b *Recorder) UnderLoad(ctx context.Context, d *Cluster, name string, limit Budget, scenario func()) {
+func (r *Recorder) UnderLoad(ctx context.Context, d *Cluster, name string, limit Budget, scenario func()) {
 	ginkgo.GinkgoHelper()
 	a := ScenarioResult{Scenario: name, PauseBudget: limit, Moved: -1}
 	start := time.Now()
@@ -48,7 +48,7 @@ func (b *Recorder) UnderLoad(ctx context.Context, d *Cluster, name string, limit
 	defer func() { // record failed scenarios too
 		a.Duration = time.Since(start)
 		a.Stall = stalls.Stop()
-		b.add(a)
+		r.add(a)
 	}()
 
 	before, err := d.Load.Stats(ctx)
@@ -77,39 +77,40 @@ func (b *Recorder) UnderLoad(ctx context.Context, d *Cluster, name string, limit
 	a.expect(after)
 }
 
-func (a *ScenarioResult) expect(s load.Stats) {
+func (r *ScenarioResult) expect(s load.Stats) {
 	ginkgo.GinkgoHelper()
-	gomega.Expect(a.Phase.Writes.Succeeded).NotTo(gomega.BeZero(), "acknowledged writes: without any, the test proves nothing")
-	gomega.Expect(a.Verified.Read).To(gomega.Equal(a.Verified.Keys), "keys that could be read back: %s", a.Verified.LastError)
-	gomega.Expect(a.Verified.Lost).To(gomega.BeZero(), "lost acknowledged writes: %v", a.Verified.Samples)
-	gomega.Expect(a.Verified.Wrong).To(gomega.BeZero(), "keys with a value that was rejected or never written: %v", a.Verified.Samples)
-	gomega.Expect(a.Wrong).To(gomega.BeZero(), "incorrect replies during the run: %v", s.Violations.Samples)
-	if a.PauseBudget.Limit == 0 {
+	gomega.Expect(r.Phase.Writes.Succeeded).NotTo(gomega.BeZero(), "acknowledged writes: without any, the test proves nothing")
+	gomega.Expect(r.Verified.Read).To(gomega.Equal(r.Verified.Keys), "keys that could be read back: %s", r.Verified.LastError)
+	gomega.Expect(r.Verified.Lost).To(gomega.BeZero(), "lost acknowledged writes: %v", r.Verified.Samples)
+	gomega.Expect(r.Verified.Wrong).To(gomega.BeZero(), "keys with a value that was rejected or never written: %v", r.Verified.Samples)
+	gomega.Expect(r.Wrong).To(gomega.BeZero(), "incorrect replies during the run: %v", s.Violations.Samples)
+	if r.PauseBudget.Limit == 0 {
 		return
 	}
-	for kind, o := range map[string]load.OperationStats{"write": a.Phase.Writes, "read": a.Phase.Reads} {
-		gomega.Expect(o.Pause.Millis.Duration()).To(gomega.BeNumerically("<=", a.PauseBudget.Limit),
+	for kind, o := range map[string]load.OperationStats{"write": r.Phase.Writes, "read": r.Phase.Reads} {
+		gomega.Expect(o.Pause.Millis.Duration()).To(gomega.BeNumerically("<=", r.PauseBudget.Limit),
 			"the longest %s, which began at %s; the host itself stalled for up to %s; failed attempts: %q",
-			kind, o.Pause.At.Format("15:04:05.000"), a.Stall.Round(time.Millisecond), o.Pause.Setbacks)
+			kind, o.Pause.At.Format("15:04:05.000"), r.Stall.Round(time.Millisecond), o.Pause.Failures)
 	}
 }
 
-func (b *Recorder) add(a ScenarioResult) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.results = append(b.results, a)
+func (r *Recorder) add(a ScenarioResult) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.results = append(r.results, a)
 }
 
 // Print writes the results as a table.
-func (b *Recorder) Print(w io.Writer) error {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+func (r *Recorder) Print(w io.Writer) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprint(t, "scenario\ttook\twrites\treads\tkeys\tlost\twrong\tlate\tunknown\tlongest write\tlongest read\tlimit\tmachine stall\tmoved\t\n")
+	fmt.Fprint(t, "scenario\ttook\twrites\treads\tkeys\tlost\twrong\tlate\tunknown\t"+
+		"longest write\tlongest read\tlimit\tmachine stall\tmoved\t\n")
 	var writes, reads uint64
 	var unfinished []ScenarioResult
 	lost := 0
-	for _, a := range b.results {
+	for _, a := range r.results {
 		if !a.Complete {
 			unfinished = append(unfinished, a)
 			continue
@@ -134,7 +135,7 @@ func (b *Recorder) Print(w io.Writer) error {
 		return err
 	}
 	for _, a := range unfinished {
-		fmt.Fprintf(w, "%s: failed after %s, before its account was taken\n", a.Scenario, a.Duration.Round(time.Second))
+		fmt.Fprintf(w, "%s: failed after %s, before its results were collected\n", a.Scenario, a.Duration.Round(time.Second))
 	}
 	_, err := fmt.Fprintf(w, "%d writes acknowledged, %d reads, %d keys lost\n", writes, reads, lost)
 	return err

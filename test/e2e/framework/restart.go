@@ -9,9 +9,9 @@ import (
 )
 
 // WaitReplaced waits until old has been replaced by a ready pod of the same name.
-func (d *Cluster) WaitReplaced(ctx context.Context, b Budget, old *corev1.Pod) {
+func (kc *Cluster) WaitReplaced(ctx context.Context, b Budget, old *corev1.Pod) {
 	Within(ctx, b, func(g gomega.Gomega) {
-		p, err := d.Pod(ctx, old.Name)
+		p, err := kc.Pod(ctx, old.Name)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(p.UID).NotTo(gomega.Equal(old.UID), "the pod %s has not been replaced", p.Name)
 		g.Expect(isPodReady(p)).To(gomega.BeTrue(), "the pod %s is not ready", p.Name)
@@ -19,12 +19,13 @@ func (d *Cluster) WaitReplaced(ctx context.Context, b Budget, old *corev1.Pod) {
 }
 
 // WaitRestarted waits until the pod's container has restarted and is ready.
-func (d *Cluster) WaitRestarted(ctx context.Context, b Budget, old *corev1.Pod) {
+func (kc *Cluster) WaitRestarted(ctx context.Context, b Budget, old *corev1.Pod) {
 	Within(ctx, b, func(g gomega.Gomega) {
-		p, err := d.Pod(ctx, old.Name)
+		p, err := kc.Pod(ctx, old.Name)
 		g.Expect(err).NotTo(gomega.HaveOccurred())
 		g.Expect(p.UID).To(gomega.Equal(old.UID), "the pod %s was replaced", p.Name)
-		g.Expect(p.Status.ContainerStatuses[0].RestartCount).To(gomega.BeNumerically(">", old.Status.ContainerStatuses[0].RestartCount), "restarts of %s", p.Name)
+		g.Expect(p.Status.ContainerStatuses[0].RestartCount).To(gomega.BeNumerically(">", old.Status.ContainerStatuses[0].RestartCount),
+			"restarts of %s", p.Name)
 		g.Expect(isPodReady(p)).To(gomega.BeTrue(), "the pod %s is not ready", p.Name)
 	})
 }

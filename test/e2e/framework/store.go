@@ -28,7 +28,8 @@ const PublicRoot = "Amazon Root CA 1"
 // key. Clients always reject it, but mention that root in the error only if they have it, which tests the trust store
 // without a public server.
 func (e *Environment) StartUntrustedStore(ctx context.Context) v1alpha1.BackupPlace {
-	return e.startStore(ctx, "s3-untrusted", pkix.Name{Country: []string{"US"}, Organization: []string{"Amazon"}, CommonName: PublicRoot}, false)
+	return e.startStore(ctx, "s3-untrusted",
+		pkix.Name{Country: []string{"US"}, Organization: []string{"Amazon"}, CommonName: PublicRoot}, false)
 }
 
 func (e *Environment) startStore(ctx context.Context, name string, issuer pkix.Name, trusted bool) v1alpha1.BackupPlace {
@@ -36,11 +37,13 @@ func (e *Environment) startStore(ctx context.Context, name string, issuer pkix.N
 	host := name + "." + Namespace + ".svc"
 	authority, certificate, key := serverCertificate(issuer, host)
 	objectMeta := metav1.ObjectMeta{Namespace: Namespace, Name: name, Labels: map[string]string{"app.kubernetes.io/name": "ringkv-" + name}}
-	secret := &corev1.Secret{ObjectMeta: objectMeta, StringData: map[string]string{"AWS_ACCESS_KEY_ID": "AKIASHOP", "AWS_SECRET_ACCESS_KEY": "only the nodes know it"}}
+	secret := &corev1.Secret{ObjectMeta: objectMeta,
+		StringData: map[string]string{"AWS_ACCESS_KEY_ID": "AKIASHOP", "AWS_SECRET_ACCESS_KEY": "e2e-secret-access-key"}}
 	if trusted {
 		secret.StringData["ca.crt"] = authority
 	}
-	service := &corev1.Service{ObjectMeta: objectMeta, Spec: corev1.ServiceSpec{Selector: objectMeta.Labels, Ports: []corev1.ServicePort{{Port: port}}}}
+	service := &corev1.Service{ObjectMeta: objectMeta,
+		Spec: corev1.ServiceSpec{Selector: objectMeta.Labels, Ports: []corev1.ServicePort{{Port: port}}}}
 	pod := &corev1.Pod{ObjectMeta: objectMeta, Spec: corev1.PodSpec{
 		RestartPolicy:                 corev1.RestartPolicyNever, // its data is in memory
 		AutomountServiceAccountToken:  ptr.To(false),
@@ -53,9 +56,11 @@ func (e *Environment) startStore(ctx context.Context, name string, issuer pkix.N
 		},
 		Containers: []corev1.Container{{
 			Name: name, Image: e.S3Image, ImagePullPolicy: corev1.PullNever,
-			Env:            []corev1.EnvVar{{Name: "TLS_CERT", Value: certificate}, {Name: "TLS_KEY", Value: key}},
-			ReadinessProbe: &corev1.Probe{PeriodSeconds: 1, ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(port)}}},
-			EnvFrom:        []corev1.EnvFromSource{{SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: name}}}},
+			Env: []corev1.EnvVar{{Name: "TLS_CERT", Value: certificate}, {Name: "TLS_KEY", Value: key}},
+			ReadinessProbe: &corev1.Probe{PeriodSeconds: 1,
+				ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(port)}}},
+			EnvFrom: []corev1.EnvFromSource{{
+				SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: name}}}},
 			SecurityContext: &corev1.SecurityContext{
 				AllowPrivilegeEscalation: ptr.To(false),
 				ReadOnlyRootFilesystem:   ptr.To(true),

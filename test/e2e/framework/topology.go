@@ -15,13 +15,13 @@ import (
 // may have stray replicas or exceed its bounded share.
 //
 // Zone spread takes precedence over balance, so if zones differ in size the bound applies within each zone.
-func (d *Cluster) ExpectTopology(ctx context.Context) {
-	c := d.MustGet(ctx)
-	zones, err := d.zones(ctx)
+func (kc *Cluster) ExpectTopology(ctx context.Context) {
+	c := kc.MustGet(ctx)
+	zones, err := kc.zones(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	v := d.MustView(ctx)
+	v := kc.MustView(ctx)
 	factor := int(c.Spec.ReplicationFactor)
-	gomega.Expect(v.Statuses).To(gomega.HaveLen(int(c.Spec.Nodes)), "nodes")
+	gomega.Expect(v.Statuses).To(gomega.HaveLen(int(c.Spec.DesiredNodes())), "nodes")
 
 	groups, partitions := v.Groups(), v.Partitions()
 	gomega.Expect(partitions).To(gomega.BeNumerically(">=", int(c.Spec.Partitions)), "partitions")
@@ -46,7 +46,7 @@ func (d *Cluster) ExpectTopology(ctx context.Context) {
 const loadBound = 0.15
 
 // expectBalance checks loadBound across all nodes if the zones are of equal size, and per zone otherwise.
-func (v *View) expectBalance(copies int, zones map[string]string) {
+func (v *View) expectBalance(replicas int, zones map[string]string) {
 	perZone := map[string][]string{}
 	for _, p := range v.Pods {
 		perZone[zones[p.Name]] = append(perZone[zones[p.Name]], p.Name)
@@ -62,7 +62,7 @@ func (v *View) expectBalance(copies int, zones map[string]string) {
 		}
 	}
 	for zone, pods := range perZone {
-		total := copies
+		total := replicas
 		if !even {
 			total = 0
 			for _, p := range pods {
@@ -78,16 +78,16 @@ func (v *View) expectBalance(copies int, zones map[string]string) {
 }
 
 // zones returns the zone of each scheduled pod, keyed by pod name.
-func (d *Cluster) zones(ctx context.Context) (map[string]string, error) {
+func (kc *Cluster) zones(ctx context.Context) (map[string]string, error) {
 	var nodes corev1.NodeList
-	if err := d.env.Client.List(ctx, &nodes); err != nil {
+	if err := kc.env.Client.List(ctx, &nodes); err != nil {
 		return nil, err
 	}
 	byNode := map[string]string{}
 	for _, n := range nodes.Items {
 		byNode[n.Name] = n.Labels[corev1.LabelTopologyZone]
 	}
-	pods, err := d.Pods(ctx)
+	pods, err := kc.Pods(ctx)
 	if err != nil {
 		return nil, err
 	}

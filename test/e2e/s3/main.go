@@ -23,11 +23,11 @@ func main() {
 
 func serve(id, secret string) error {
 	if id == "" || secret == "" {
-		return fmt.Errorf("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must say who is let in")
+		return fmt.Errorf("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must be set")
 	}
 	store := backend{s3mem.New()}
 	if err := store.CreateBucket(context.Background(), "backups"); err != nil {
-		return fmt.Errorf("make the bucket: %w", err)
+		return fmt.Errorf("create the bucket: %w", err)
 	}
 	certificate, err := tls.X509KeyPair([]byte(os.Getenv("TLS_CERT")), []byte(os.Getenv("TLS_KEY")))
 	if err != nil {
@@ -44,7 +44,9 @@ func serve(id, secret string) error {
 // backend treats an empty delimiter as absent, as S3 does.
 type backend struct{ *s3mem.Backend }
 
-func (b backend) ListBucket(ctx context.Context, name string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage) (*gofakes3.ObjectList, error) {
+func (b backend) ListBucket(
+	ctx context.Context, name string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage,
+) (*gofakes3.ObjectList, error) {
 	prefix.HasDelimiter = prefix.Delimiter != ""
 	return b.Backend.ListBucket(ctx, name, prefix, page)
 }

@@ -92,7 +92,8 @@ type KVClient interface {
 	// Batch executes several operations, atomically if requested.
 	Batch(context.Context, *v1.BatchRequest) (*v1.BatchResponse, error)
 	// Scan streams keys without their values, in no particular order. A key that exists throughout the scan is
-	// returned exactly once. Scan, Dump and Watch omit keys that the user is not allowed to read.
+	// returned once, but may be repeated if partitions split or merge. Scan, Dump and Watch omit keys that the
+	// user is not allowed to read.
 	Scan(context.Context, *v1.ScanRequest) (*connect.ServerStreamForClient[v1.ScanResponse], error)
 	// Size returns the number of keys in a database.
 	Size(context.Context, *v1.SizeRequest) (*v1.SizeResponse, error)
@@ -369,7 +370,8 @@ type KVHandler interface {
 	// Batch executes several operations, atomically if requested.
 	Batch(context.Context, *v1.BatchRequest) (*v1.BatchResponse, error)
 	// Scan streams keys without their values, in no particular order. A key that exists throughout the scan is
-	// returned exactly once. Scan, Dump and Watch omit keys that the user is not allowed to read.
+	// returned once, but may be repeated if partitions split or merge. Scan, Dump and Watch omit keys that the
+	// user is not allowed to read.
 	Scan(context.Context, *v1.ScanRequest, *connect.ServerStream[v1.ScanResponse]) error
 	// Size returns the number of keys in a database.
 	Size(context.Context, *v1.SizeRequest) (*v1.SizeResponse, error)

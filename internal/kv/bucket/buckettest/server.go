@@ -87,7 +87,9 @@ func (b *backend) PutObject(ctx context.Context, bucket, name string, meta map[s
 }
 
 // ListBucket treats an empty delimiter as none.
-func (b *backend) ListBucket(ctx context.Context, name string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage) (*gofakes3.ObjectList, error) {
+func (b *backend) ListBucket(
+	ctx context.Context, name string, prefix *gofakes3.Prefix, page gofakes3.ListBucketPage,
+) (*gofakes3.ObjectList, error) {
 	prefix.HasDelimiter = prefix.Delimiter != ""
 	return b.Backend.ListBucket(ctx, name, prefix, page)
 }
@@ -114,11 +116,11 @@ type truncatingWriter struct {
 	remaining int
 }
 
-func (c *truncatingWriter) Write(p []byte) (int, error) {
-	if c.remaining -= len(p); c.remaining < 0 {
+func (w *truncatingWriter) Write(p []byte) (int, error) {
+	if w.remaining -= len(p); w.remaining < 0 {
 		panic(http.ErrAbortHandler)
 	}
-	return c.ResponseWriter.Write(p)
+	return w.ResponseWriter.Write(p)
 }
 
 // Open returns the server's bucket.

@@ -20,9 +20,9 @@ func ThreadNanos(b *testing.B) int64 {
 // Measure calls f in a benchmark loop and reports the CPU time per call.
 func Measure(b *testing.B, f func(i int)) {
 	b.ReportAllocs()
-	began := ThreadNanos(b)
+	startedAt := ThreadNanos(b)
 	for i := 0; b.Loop(); i++ {
 		f(i)
 	}
-	b.ReportMetric(float64(ThreadNanos(b)-began)/float64(b.N), "cpu-ns/op")
+	b.ReportMetric(float64(ThreadNanos(b)-startedAt)/float64(b.N), "cpu-ns/op")
 }

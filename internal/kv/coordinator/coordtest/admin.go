@@ -173,7 +173,7 @@ func applyConfigChange(c *cluster.Config, q cluster.ChangeConfig) (cluster.Confi
 	for _, id := range q.Promote {
 		i := slices.IndexFunc(next.Learners, func(r cluster.Replica) bool { return r.ID == id })
 		if i < 0 {
-			return next, fmt.Errorf("%d is no learner: %w", id, cluster.ErrInvalid)
+			return next, fmt.Errorf("%d is not a learner: %w", id, cluster.ErrInvalid)
 		}
 		next.Voters = append(next.Voters, next.Learners[i])
 		next.Learners = slices.Delete(next.Learners, i, i+1)
@@ -181,7 +181,7 @@ func applyConfigChange(c *cluster.Config, q cluster.ChangeConfig) (cluster.Confi
 	for _, id := range q.Remove {
 		is := func(r cluster.Replica) bool { return r.ID == id }
 		if !slices.ContainsFunc(next.Voters, is) && !slices.ContainsFunc(next.Learners, is) {
-			return next, fmt.Errorf("%d is no member: %w", id, cluster.ErrInvalid)
+			return next, fmt.Errorf("%d is not a member: %w", id, cluster.ErrInvalid)
 		}
 		next.Voters, next.Learners = slices.DeleteFunc(next.Voters, is), slices.DeleteFunc(next.Learners, is)
 	}
@@ -226,7 +226,8 @@ func (a *admin) TransferLeader(ctx context.Context, q cluster.TransferLeader) er
 		if i < 0 {
 			return cluster.ErrInvalid
 		}
-		if to := g.find(g.config().Voters[i]); to != nil && to.alive() && !to.node.draining && to.match+n.c.EntriesPerStep >= g.last { // or fail silently
+		if to := g.find(g.config().Voters[i]); to != nil && to.alive() && !to.node.draining && to.match+n.c.EntriesPerStep >= g.last {
+			// or fail silently
 			g.term++
 			to.match, to.term = g.last, g.term
 			g.leader = to
@@ -242,7 +243,9 @@ func (a *admin) RemoveReplica(ctx context.Context, q cluster.RemoveReplica) erro
 			return err
 		}
 		if r := n.replicas[q.Partition]; r != nil && r.id == q.ID {
-			n.c.checkReplicaRemoval(r)
+			if !r.g.retired {
+				n.c.checkReplicaRemoval(r)
+			}
 			r.gone = true
 			delete(n.replicas, q.Partition)
 		}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // Cluster is a set of simulated nodes, identified by member slot name. It is safe for concurrent use.
@@ -35,6 +36,8 @@ type Cluster struct {
 	EntriesPerStep uint64
 	// Format is the highest log format that new nodes can read; set it before use. SetBuild overrides it for one node.
 	Format int
+	// DeclinesMerges makes children decline to merge.
+	DeclinesMerges bool
 	// Faults, if not nil, injects faults into calls. Set it before use.
 	Faults Faults
 
@@ -45,6 +48,8 @@ type Cluster struct {
 	created      int    // number of replicas created by CreateReplica
 	violations   []string
 	late         []func() // calls that arrive in a later Step
+
+	layoutRefusal string // see RefuseLayout
 }
 
 // groupKey identifies a group. It includes the cluster ID because an abandoned bootstrap may leave groups behind.
@@ -70,6 +75,10 @@ type node struct {
 	users      uint64 // revision of the applied user list
 	restore    restore
 	keyLoad    []uint32
+	multiSlot  *cluster.MultiSlotTraffic
+
+	layout        ring.LayoutChange
+	layoutAttempt cluster.LayoutAttempt
 }
 
 // New returns a cluster without nodes.
@@ -259,6 +268,13 @@ func (c *Cluster) SetLoad(slot string, load []uint32) {
 	c.nodes[slot].keyLoad = load
 }
 
+// SetMultiSlotTraffic sets the commands with keys in several slots that a node reports.
+func (c *Cluster) SetMultiSlotTraffic(slot string, t *cluster.MultiSlotTraffic) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nodes[slot].multiSlot = t
+}
+
 // Created returns the number of replicas created by CreateReplica so far.
 func (c *Cluster) Created() int {
 	c.mu.Lock()
@@ -295,6 +311,7 @@ func (c *Cluster) step() {
 	}
 	for _, g := range c.sortedGroups() {
 		g.step()
+		g.stepMerge()
 	}
 }
 

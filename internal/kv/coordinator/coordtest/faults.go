@@ -14,4 +14,4 @@ const (
 
 // Faults chooses the fault for a call, given the name of the cluster.Admin method. It runs with the cluster locked and
 // must not call the cluster's methods.
-type Faults func(seat, call string) Fault
+type Faults func(slot, call string) Fault

@@ -21,6 +21,10 @@ type group struct {
 	bytes     uint64
 	splits    []committedSplit // committed splits, in order
 	splitting *split           // proposed but not yet committed
+	// merges counts the absorbed children. merge and declined are as in cluster.ReplicaStatus.
+	merges          int
+	merge, declined uint64
+	retired         bool // merged into its parent
 }
 
 // replica is a simulated replica. It stays in its group's list after its volume is gone.

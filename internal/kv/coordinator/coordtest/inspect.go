@@ -41,7 +41,7 @@ func (c *Cluster) ConvergenceProblems(clusterID string, slots []string, copies i
 	bad := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	groups := 0
 	for _, g := range c.sortedGroups() {
-		if g.key.clusterID != clusterID {
+		if g.key.clusterID != clusterID || g.retired {
 			continue
 		}
 		groups++
@@ -55,7 +55,7 @@ func (c *Cluster) ConvergenceProblems(clusterID string, slots []string, copies i
 		for _, v := range config.Voters {
 			r := g.find(v)
 			if r == nil || !r.alive() || r.match < g.committed || !slices.Contains(slots, r.node.name) {
-				bad("partition %d: replica %d is not in order", p, v.ID)
+				bad("partition %d: replica %d is unhealthy", p, v.ID)
 			}
 		}
 	}
@@ -64,12 +64,12 @@ func (c *Cluster) ConvergenceProblems(clusterID string, slots []string, copies i
 	}
 	for _, n := range c.nodes {
 		for p, r := range n.replicas {
-			if !isVoter(r.g.config(), r) {
-				bad("%s holds replica %d of partition %d for nothing", n.name, r.id, p)
+			if r.g.retired || !isVoter(r.g.config(), r) {
+				bad("%s holds orphaned replica %d of partition %d", n.name, r.id, p)
 			}
 		}
 		if !slices.Contains(slots, n.name) {
-			bad("%s is still there", n.name)
+			bad("%s was not removed", n.name)
 		}
 	}
 	return problems
@@ -80,7 +80,7 @@ func (c *Cluster) Lost() (partitions []uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, g := range c.sortedGroups() {
-		if !slices.ContainsFunc(g.config().Voters, func(v cluster.Replica) bool { return g.inSync(v) }) {
+		if !g.retired && !slices.ContainsFunc(g.config().Voters, func(v cluster.Replica) bool { return g.inSync(v) }) {
 			partitions = append(partitions, g.key.partition)
 		}
 	}

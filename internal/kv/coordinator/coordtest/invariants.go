@@ -53,7 +53,7 @@ func (c *Cluster) checkConfigChange(g *group, before, after *cluster.Config) {
 	before = g.without(before, c.replacedSlot)
 	had, has := g.inSyncVoters(before), g.inSyncVoters(after)
 	if has < min(had, rf) {
-		c.violate("partition %d: %d sound copies after a change, %d before, replication factor %d", g.key.partition, has, had, rf)
+		c.violate("partition %d: %d healthy replicas after a change, %d before, replication factor %d", g.key.partition, has, had, rf)
 	}
 	zoneOf := func(list []cluster.Replica) map[string]bool {
 		out := map[string]bool{}
@@ -65,14 +65,17 @@ func (c *Cluster) checkConfigChange(g *group, before, after *cluster.Config) {
 		return out
 	}
 	if has, had := len(zoneOf(after.Voters)), len(zoneOf(before.Voters)); has < min(had, rf, len(zones)) {
-		c.violate("partition %d: copies in %d zones after a change, %d before", g.key.partition, has, had)
+		c.violate("partition %d: replicas in %d zones after a change, %d before", g.key.partition, has, had)
 	}
 }
 
 // without returns a copy of c without the voter in the given member slot.
 func (g *group) without(c *cluster.Config, slot string) *cluster.Config {
 	out := clone(*c)
-	out.Voters = slices.DeleteFunc(out.Voters, func(r cluster.Replica) bool { found := g.find(r); return found != nil && found.node.name == slot })
+	out.Voters = slices.DeleteFunc(out.Voters, func(r cluster.Replica) bool {
+		found := g.find(r)
+		return found != nil && found.node.name == slot
+	})
 	return &out
 }
 
@@ -101,7 +104,7 @@ func (c *Cluster) checkReplicaRemoval(r *replica) {
 		return
 	}
 	if !quorum(g.config(), g.inSync) {
-		c.violate("partition %d: replica %d was deleted and its group has no majority of sound copies", g.key.partition, r.id)
+		c.violate("partition %d: replica %d was deleted while its group has no healthy majority", g.key.partition, r.id)
 	}
 }
 
@@ -109,10 +112,10 @@ func (c *Cluster) checkReplicaRemoval(r *replica) {
 func (c *Cluster) checkSoleVoter(r *replica) {
 	g := r.g
 	if r.match < g.committed {
-		c.violate("partition %d: replica %d goes on alone without acknowledged writes", g.key.partition, r.id)
+		c.violate("partition %d: replica %d became the sole voter but lacks acknowledged writes", g.key.partition, r.id)
 	}
 	if g.quorumAlive() {
-		c.violate("partition %d: replica %d goes on alone although its group has a quorum", g.key.partition, r.id)
+		c.violate("partition %d: replica %d became the sole voter although its group has a quorum", g.key.partition, r.id)
 	}
 }
 
@@ -127,12 +130,12 @@ func (c *Cluster) checkNodeRemoval(n *node) {
 	for _, g := range c.sortedGroups() {
 		for _, list := range [][]cluster.Replica{g.config().Voters, g.config().Outgoing, g.config().Learners} {
 			if g.key.clusterID == n.m.ClusterID && onNode(list, n.id) != nil {
-				c.violate("%s was removed and partition %d counts on it", n.name, g.key.partition)
+				c.violate("%s was removed while it is a member of partition %d", n.name, g.key.partition)
 			}
 		}
 		m := c.newestMap(g)
 		if has := g.inSyncVoters(g.config()); m != nil && has < m.ReplicationFactor {
-			c.violate("%s was removed while partition %d has %d sound copies of %d", n.name, g.key.partition, has, m.ReplicationFactor)
+			c.violate("%s was removed while partition %d has %d healthy replicas of %d", n.name, g.key.partition, has, m.ReplicationFactor)
 		}
 	}
 }

@@ -54,7 +54,9 @@ func (n *node) restoreProgress() *cluster.RestoreProgress {
 	total := uint64(n.c.RestoreSteps+1) << 20
 	switch {
 	case n.restore.m != nil:
-		return &cluster.RestoreProgress{ClusterID: n.restore.m.ClusterID, Done: total - uint64(n.restore.stepsLeft+1)<<20, Total: total, Problem: n.restore.problem}
+		return &cluster.RestoreProgress{
+			ClusterID: n.restore.m.ClusterID, Done: total - uint64(n.restore.stepsLeft+1)<<20, Total: total, Problem: n.restore.problem,
+		}
 	case n.m == nil || n.m.Restore == nil || n.m.Restore.Finished:
 		return nil
 	}
@@ -65,7 +67,7 @@ func (n *node) restoreProgress() *cluster.RestoreProgress {
 	}
 	for partition, initial := range n.m.Initial {
 		if onNode(initial, n.id) != nil {
-			p.Copies = append(p.Copies, cluster.RestoredReplica{Partition: uint32(partition), Hash: hash})
+			p.Replicas = append(p.Replicas, cluster.RestoredReplica{Partition: uint32(partition), Hash: hash})
 		}
 	}
 	return p

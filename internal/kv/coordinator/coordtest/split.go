@@ -22,9 +22,9 @@ func (a *admin) SplitPartition(ctx context.Context, q cluster.SplitPartition) er
 		}
 		c := g.config()
 		switch {
-		case q.Splits < len(g.splits) || g.splitting != nil && g.splitting.into == q.Into:
+		case q.Splits < g.depth() || g.splitting != nil && g.splitting.into == q.Into:
 			return nil // already done or in progress
-		case q.Splits > len(g.splits) || int(q.Into) >= n.m.Count():
+		case q.Splits > g.depth() || int(q.Into) >= n.m.Count():
 			return cluster.ErrInvalid
 		case g.splitting != nil || g.pending() || c.Joint() || len(c.Learners) > 0:
 			return cluster.ErrConflict
@@ -41,7 +41,7 @@ func (a *admin) SplitPartition(ctx context.Context, q cluster.SplitPartition) er
 func (c *Cluster) checkSplit(g *group, into uint32) {
 	for _, r := range g.replicas {
 		if r.alive() && isVoter(g.config(), r) && int(into) >= r.node.m.Count() {
-			c.violate("partition %d is split into one that %s does not know", g.key.partition, r.node.name)
+			c.violate("partition %d is split into a child that %s does not know", g.key.partition, r.node.name)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (g *group) split() {
 		history: []cluster.Config{c}, bytes: g.bytes / 2,
 	}
 	if g.c.groups[child.key] != nil {
-		g.c.violate("partition %d was made twice", child.key.partition)
+		g.c.violate("partition %d was created twice", child.key.partition)
 	}
 	g.c.groups[child.key] = child
 	g.bytes -= child.bytes

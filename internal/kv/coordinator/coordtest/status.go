@@ -13,6 +13,8 @@ func (n *node) status() *cluster.NodeStatus {
 		PeerAddress: n.name + ":7000", RESPAddress: n.name + ":6379", ClusterAddress: n.name + ":6380", HTTPAddress: n.name + ":8080",
 		DiskTotal: n.diskTotal, DiskFree: n.diskFree, MemoryLimit: n.memory, Draining: n.draining, BatchFormat: n.format, UsersRevision: n.users,
 		Load: n.keyLoad, Replicas: []cluster.ReplicaStatus{}, BackupFormat: n.restore.format, Restore: n.restoreProgress(),
+		LayoutChange: n.layout, LayoutAttempt: n.layoutAttempt,
+		MultiSlot: n.multiSlot,
 	}
 	if n.m != nil {
 		s.ClusterID, s.Epoch, s.Revision = n.m.ClusterID, n.m.Epoch, n.m.Revision
@@ -30,7 +32,8 @@ func (r *replica) status() cluster.ReplicaStatus {
 	g := r.g
 	s := cluster.ReplicaStatus{
 		Partition: g.key.partition, ID: r.id, State: r.state, Term: r.term,
-		Outdated: r.outdated, LastIndex: r.match, CommitIndex: min(r.match, g.committed), AppliedIndex: min(r.match, g.committed), FirstIndex: 1,
+		Unsupported: r.outdated, LastIndex: r.match, CommitIndex: min(r.match, g.committed), AppliedIndex: min(r.match, g.committed),
+		FirstIndex: 1,
 	}
 	switch r.state {
 	case cluster.ReplicaQuarantined:
@@ -39,7 +42,7 @@ func (r *replica) status() cluster.ReplicaStatus {
 	case cluster.ReplicaEmpty:
 		return s
 	}
-	s.Splits = r.splits
+	s.Splits, s.Merge, s.Declined = r.splits-g.merges, g.merge, g.declined
 	s.Config = clone(g.history[r.conf])
 	if g.last > 0 {
 		s.Bytes = g.bytes * min(r.match, g.last) / g.last

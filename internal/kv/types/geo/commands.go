@@ -151,7 +151,8 @@ func geoSearch(c *command.Context, args [][]byte, r *command.Reply) {
 // GEOSEARCHSTORE destination source FROM... BY... [options]
 func geoSearchStore(c *command.Context, args [][]byte, r *command.Reply) {
 	s := search{store: args[1]}
-	if set, ok := c.SortedSet(args[2], r); ok && s.parse(args[3:], searchSyntax{name: "GEOSEARCHSTORE", hasShapeOptions: true, hasDestination: true}, r) {
+	if set, ok := c.SortedSet(args[2], r); ok &&
+		s.parse(args[3:], searchSyntax{name: "GEOSEARCHSTORE", hasShapeOptions: true, hasDestination: true}, r) {
 		s.run(c, &set, r)
 	}
 }
@@ -267,7 +268,7 @@ func (s *search) storeResult(c *command.Context, found []match, r *command.Reply
 		}
 		result.Put(p.member, score)
 	}
-	if len(found) == 0 && c.Item(s.store).Exists() {
+	if len(found) == 0 && c.Head(s.store).Exists() {
 		c.Store.Delete(s.store)
 	}
 	result.Save()

@@ -66,7 +66,8 @@ func (a *area) fitsNeighborCells(bits int) bool {
 	latDelta = degrees(latDelta / earthRadius)
 	lonDelta = degrees(lonDelta / earthRadius / math.Cos(radians(math.Abs(a.center.latitude)+latDelta)))
 	x, y := a.cell(bits)
-	return neighborsCover(x, bits, maxLongitude, a.center.longitude, lonDelta) && neighborsCover(y, bits, maxLatitude, a.center.latitude, latDelta)
+	return neighborsCover(x, bits, maxLongitude, a.center.longitude, lonDelta) &&
+		neighborsCover(y, bits, maxLatitude, a.center.latitude, latDelta)
 }
 
 // neighborsCover reports whether a cell and its two neighbors along one axis cover from-delta to from+delta. The axis

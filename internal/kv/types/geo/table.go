@@ -13,7 +13,8 @@ const (
 	// format is the first batch format that supports these commands.
 	format = formats.Collections
 
-	shapeSyntax      = "<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | BYBOX width height <M | KM | FT | MI>> "
+	shapeSyntax = "<FROMMEMBER member | FROMLONLAT longitude latitude> <BYRADIUS radius <M | KM | FT | MI> | " +
+		"BYBOX width height <M | KM | FT | MI>> "
 	optionsSyntax    = "[WITHCOORD] [WITHDIST] [WITHHASH] [COUNT count [ANY]] [ASC | DESC]"
 	searchComplexity = "O(N+log(M)) for N members near the search area and M in total"
 )
@@ -21,85 +22,119 @@ const (
 // Commands lists the geospatial commands.
 var Commands = []*command.Spec{
 	{
-		Name: "geoadd", Syntax: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]", Arity: -5, Format: format,
+		Name: "geoadd", Arity: -5, Format: format, Group: "geo",
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      add,
-		Group:    "geo", Since: "3.2.0", Complexity: "O(log(N)) for each member",
-		Summary: "Adds members with their coordinates to a geospatial index. Returns the number of new members.",
+		Docs: command.Docs{
+			Syntax: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
+			Since:  "3.2.0", Complexity: "O(log(N)) for each member",
+			Summary: "Adds members with their coordinates to a geospatial index. Returns the number of new members.",
+		},
 	},
 	{
-		Name: "geopos", Syntax: "key [member [member ...]]", Arity: -2, Format: format,
+		Name: "geopos", Arity: -2, Format: format, Group: "geo",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      positions,
-		Group:    "geo", Since: "3.2.0", Complexity: "O(log(N)) for each member",
-		Summary: "Returns the longitude and latitude of members, with null for each missing member.",
+		Docs: command.Docs{
+			Syntax: "key [member [member ...]]",
+			Since:  "3.2.0", Complexity: "O(log(N)) for each member",
+			Summary: "Returns the longitude and latitude of members, with null for each missing member.",
+		},
 	},
 	{
-		Name: "geohash", Syntax: "key [member [member ...]]", Arity: -2, Format: format,
+		Name: "geohash", Arity: -2, Format: format, Group: "geo",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      hashes,
-		Group:    "geo", Since: "3.2.0", Complexity: "O(log(N)) for each member",
-		Summary: "Returns the positions of members as standard geohash strings.",
+		Docs: command.Docs{
+			Syntax: "key [member [member ...]]",
+			Since:  "3.2.0", Complexity: "O(log(N)) for each member",
+			Summary: "Returns the positions of members as standard geohash strings.",
+		},
 	},
 	{
-		Name: "geodist", Syntax: "key member1 member2 [M | KM | FT | MI]", Arity: -4, Format: format,
+		Name: "geodist", Arity: -4, Format: format, Group: "geo",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      distanceBetween,
-		Group:    "geo", Since: "3.2.0", Complexity: "O(log(N))",
-		Summary: "Returns the great-circle distance between two members.",
+		Docs: command.Docs{
+			Syntax: "key member1 member2 [M | KM | FT | MI]",
+			Since:  "3.2.0", Complexity: "O(log(N))",
+			Summary: "Returns the great-circle distance between two members.",
+		},
 	},
 	{
-		Name: "geosearch", Syntax: "key " + shapeSyntax + "[ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]", Arity: -7, Format: format,
+		Name: "geosearch", Arity: -7, Format: format, Group: "geo",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      geoSearch,
-		Group:    "geo", Since: "6.2.0", Complexity: searchComplexity,
-		Summary: "Finds the members within a circle or rectangle centered on a coordinate or a member.",
+		Docs: command.Docs{
+			Syntax: "key " + shapeSyntax + "[ASC | DESC] [COUNT count [ANY]] [WITHCOORD] [WITHDIST] [WITHHASH]",
+			Since:  "6.2.0", Complexity: searchComplexity,
+			Summary: "Finds the members within a circle or rectangle centered on a coordinate or a member.",
+		},
 	},
 	{
-		Name: "geosearchstore", Syntax: "destination source " + shapeSyntax + "[ASC | DESC] [COUNT count [ANY]] [STOREDIST]", Arity: -8, Format: format,
+		Name: "geosearchstore", Arity: -8, Format: format, Group: "geo",
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: command.SourceAndDestination(command.KeyOW|command.KeyUpdate, command.KeyRO|command.KeyAccess),
 		Run:      geoSearchStore, Length: storeLength,
-		Group: "geo", Since: "6.2.0", Complexity: searchComplexity,
-		Summary:    "Stores the result of GEOSEARCH in a destination key and returns its size.",
-		Difference: command.AcrossSlots,
+		Docs: command.Docs{
+			Syntax: "destination source " + shapeSyntax + "[ASC | DESC] [COUNT count [ANY]] [STOREDIST]",
+			Since:  "6.2.0", Complexity: searchComplexity,
+			Summary:    "Stores the result of GEOSEARCH in a destination key and returns its size.",
+			Difference: command.AcrossSlots,
+		},
 	},
 	{
-		Name: "georadius", Syntax: "key longitude latitude radius <M | KM | FT | MI> " + optionsSyntax + " [STORE key | STOREDIST key]", Arity: -6, Format: format,
+		Name: "georadius", Arity: -6, Format: format, Group: "geo",
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: keyAndStore(6),
 		Run:      geoRadius(true), Length: radiusLength,
-		Group: "geo", Since: "3.2.0", Complexity: searchComplexity, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS"},
-		Summary: "Finds the members within a radius of a coordinate.",
+		Docs: command.Docs{
+			Syntax: "key longitude latitude radius <M | KM | FT | MI> " + optionsSyntax + " [STORE key | STOREDIST key]",
+			Since:  "3.2.0", Complexity: searchComplexity,
+			Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS"},
+			Summary:    "Finds the members within a radius of a coordinate.",
+		},
 	},
 	{
-		Name: "georadius_ro", Syntax: "key longitude latitude radius <M | KM | FT | MI> " + optionsSyntax, Arity: -6, Format: format,
+		Name: "georadius_ro", Arity: -6, Format: format, Group: "geo",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      geoRadius(false),
-		Group:    "geo", Since: "3.2.10", Complexity: searchComplexity, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS"},
-		Summary: "GEORADIUS without STORE and STOREDIST.",
+		Docs: command.Docs{
+			Syntax: "key longitude latitude radius <M | KM | FT | MI> " + optionsSyntax,
+			Since:  "3.2.10", Complexity: searchComplexity,
+			Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS"},
+			Summary:    "GEORADIUS without STORE and STOREDIST.",
+		},
 	},
 	{
-		Name: "georadiusbymember", Syntax: "key member radius <M | KM | FT | MI> " + optionsSyntax + " [STORE key | STOREDIST key]", Arity: -5, Format: format,
+		Name: "georadiusbymember", Arity: -5, Format: format, Group: "geo",
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: keyAndStore(5),
 		Run:      geoRadiusByMember(true), Length: radiusLength,
-		Group: "geo", Since: "3.2.0", Complexity: searchComplexity, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS and FROMMEMBER"},
-		Summary: "Finds the members within a radius of another member.",
+		Docs: command.Docs{
+			Syntax: "key member radius <M | KM | FT | MI> " + optionsSyntax + " [STORE key | STOREDIST key]",
+			Since:  "3.2.0", Complexity: searchComplexity,
+			Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH and GEOSEARCHSTORE with BYRADIUS and FROMMEMBER"},
+			Summary:    "Finds the members within a radius of another member.",
+		},
 	},
 	{
-		Name: "georadiusbymember_ro", Syntax: "key member radius <M | KM | FT | MI> " + optionsSyntax, Arity: -5, Format: format,
+		Name: "georadiusbymember_ro", Arity: -5, Format: format, Group: "geo",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      geoRadiusByMember(false),
-		Group:    "geo", Since: "3.2.10", Complexity: searchComplexity, Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS and FROMMEMBER"},
-		Summary: "GEORADIUSBYMEMBER without STORE and STOREDIST.",
+		Docs: command.Docs{
+			Syntax: "key member radius <M | KM | FT | MI> " + optionsSyntax,
+			Since:  "3.2.10", Complexity: searchComplexity,
+			Deprecated: command.Deprecation{Since: "6.2.0", Instead: "GEOSEARCH with BYRADIUS and FROMMEMBER"},
+			Summary:    "GEORADIUSBYMEMBER without STORE and STOREDIST.",
+		},
 	},
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-var largeHash = flag.Int("large-hash", 200_000, "fields of the largest hash that is measured")
+var largeHash = flag.Int("large-hash", 200_000, "number of fields in the largest hash")
 
 // BenchmarkHash measures commands on hashes of various sizes. With 10,000,000 fields, a command should take at most
 // twice as long as with 10,000.

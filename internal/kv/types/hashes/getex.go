@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
@@ -63,8 +64,8 @@ func getEx(c *command.Context, args [][]byte, r *command.Reply) {
 	h.Save()
 }
 
-// HSETEX key [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]
-// FIELDS numfields field value [field value ...]
+// HSETEX key [NX | XX] [FNX | FXX] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds |
+// KEEPTTL] FIELDS numfields field value [field value ...]
 func setEx(c *command.Context, args [][]byte, r *command.Reply) {
 	o := exOptions{name: "hsetex", ttlKeyword: "KEEPTTL", argsPerField: 2}
 	if !o.parse(c, args, r) {
@@ -104,7 +105,9 @@ type exOptions struct {
 	hasTTLKeyword bool
 	// ifNone (FNX) requires that none of the fields exists, and ifAll (FXX) that all do.
 	ifNone, ifAll bool
-	fields        [][]byte
+	// nx requires that the key does not exist, and xx that it does.
+	nx, xx bool
+	fields [][]byte
 }
 
 // parse parses the options. On failure it writes an error reply.
@@ -128,6 +131,12 @@ func (o *exOptions) parse(c *command.Context, args [][]byte, r *command.Reply) b
 			}
 			o.ifNone = command.Is(rest[0], "FNX")
 			o.ifAll = !o.ifNone
+		case isSet && isKeyCondition(rest[0]) && c.Allows(formats.Redis8):
+			used, o.nx, o.xx = 1, o.nx || command.Is(rest[0], "NX"), o.xx || command.Is(rest[0], "XX")
+			if o.nx && o.xx {
+				r.Error(command.ErrSyntax)
+				return false
+			}
 		default:
 			r.Error("ERR unknown argument: " + string(command.CString(rest[0])))
 		}
@@ -187,12 +196,31 @@ func (o *exOptions) conflictError(r *command.Reply) int {
 	return 0
 }
 
-// allow reports whether the FNX or FXX condition, if any, holds.
+// allow reports whether the conditions on the key and its fields hold.
 func (o *exOptions) allow(h *keyspace.Hash) bool {
+	if o.nx && h.Exists() || o.xx && !h.Exists() {
+		return false
+	}
 	for i := 0; i < len(o.fields) && (o.ifNone || o.ifAll); i += 2 {
 		if _, found := h.Get(o.fields[i]); found != o.ifAll {
 			return false
 		}
 	}
 	return true
+}
+
+func isKeyCondition(option []byte) bool { return command.Is(option, "NX") || command.Is(option, "XX") }
+
+// setExFormat returns the batch format that the options of HSETEX require.
+func setExFormat(args [][]byte) int {
+	for i := 2; i < len(args); i++ {
+		if isKeyCondition(args[i]) {
+			return formats.Redis8
+		}
+		if command.Is(args[i], "FIELDS") && i+1 < len(args) {
+			n, _ := command.ParseInt(args[i+1])
+			i += 1 + 2*int(min(max(n, 0), int64(len(args))))
+		}
+	}
+	return 0
 }

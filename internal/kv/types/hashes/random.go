@@ -2,7 +2,6 @@ package hashes
 
 import (
 	"math"
-	"math/rand/v2"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
@@ -20,7 +19,7 @@ func randomField(c *command.Context, args [][]byte, r *command.Reply) {
 	case h.Len() == 0:
 		r.Null()
 	default:
-		_, f := newSampler(&h).draw()
+		_, f := newSampler(c, &h).draw()
 		r.Bulk(f.Name)
 	}
 }
@@ -40,7 +39,7 @@ func randomFields(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	if h, ok := c.Hash(args[1], r); ok && !c.ShouldOffload(int(max(count, -count))) {
-		sampleWriter{sampler: newSampler(&h), withValues: withValues, r: r, from: len(r.Buf)}.write(count)
+		sampleWriter{sampler: newSampler(c, &h), withValues: withValues, r: r, from: len(r.Buf)}.write(count)
 	}
 }
 
@@ -53,34 +52,34 @@ type sampleWriter struct {
 }
 
 // write appends up to count distinct fields or, if count is negative, -count fields that may repeat.
-func (d sampleWriter) write(count int64) {
-	n := int64(d.h.Len())
+func (w sampleWriter) write(count int64) {
+	n := int64(w.h.Len())
 	switch {
 	case n == 0 || count == 0:
-		d.r.Array(0)
-	case count < 0 && !d.r.MayFit(-count, d.minFieldBytes(-count), replyTooLargeHint):
+		w.r.Array(0)
+	case count < 0 && !w.r.MayFit(-count, w.minFieldBytes(-count), replyTooLargeHint):
 	case count < 0:
-		d.begin(-count)
+		w.begin(-count)
 		for more := true; more && count < 0; count++ {
-			_, f := d.draw()
-			more = d.add(f)
+			_, f := w.draw()
+			more = w.add(f)
 		}
 	case count <= n/4:
-		d.begin(count)
-		d.sampleByRejection(int(count))
+		w.begin(count)
+		w.sampleByRejection(int(count))
 	default:
-		d.begin(min(count, n))
-		d.sampleByScan(int(min(count, n)), int(n))
+		w.begin(min(count, n))
+		w.sampleByScan(int(min(count, n)), int(n))
 	}
 }
 
 // minFieldBytes returns a lower bound on the reply size of each of count randomly drawn fields.
-func (d sampleWriter) minFieldBytes(count int64) int {
-	return command.Shortest(count, d.h.StoredLen(), func(index int) int {
-		switch f, live := d.h.At(index); {
+func (w sampleWriter) minFieldBytes(count int64) int {
+	return command.Shortest(count, w.h.StoredLen(), func(index int) int {
+		switch f, live := w.h.At(index); {
 		case !live:
 			return command.MaxReplyBytes
-		case d.withValues:
+		case w.withValues:
 			return len(f.Name) + len(f.Value) + len("$0\r\n\r\n")
 		default:
 			return len(f.Name)
@@ -89,59 +88,60 @@ func (d sampleWriter) minFieldBytes(count int64) int {
 }
 
 // sampleByRejection draws fields until it has count distinct ones.
-func (d sampleWriter) sampleByRejection(count int) {
+func (w sampleWriter) sampleByRejection(count int) {
 	seen := make(map[int]struct{}, count)
 	for len(seen) < count {
-		index, f := d.draw()
+		index, f := w.draw()
 		if _, again := seen[index]; again {
 			continue
 		}
-		if seen[index] = struct{}{}; !d.add(f) {
+		if seen[index] = struct{}{}; !w.add(f) {
 			return
 		}
 	}
 }
 
 // sampleByScan selects count of the n fields in a single pass (Knuth's Algorithm S).
-func (d sampleWriter) sampleByScan(count, n int) {
-	d.h.Each(func(f keyspace.Field) bool {
-		chosen := command.UniformInt(rand.Uint64(), n) < count
+func (w sampleWriter) sampleByScan(count, n int) {
+	w.h.Each(func(f keyspace.Field) bool {
+		chosen := w.c.ChooseIndex(n) < count
 		n--
 		if chosen {
 			count--
 		}
-		return (!chosen || d.add(f)) && count > 0
+		return (!chosen || w.add(f)) && count > 0
 	})
 }
 
-func (d sampleWriter) begin(count int64) {
-	if d.withValues && d.r.Proto < 3 {
+func (w sampleWriter) begin(count int64) {
+	if w.withValues && w.r.Proto < 3 {
 		count *= 2
 	}
-	d.r.Array(int(count))
+	w.r.Array(int(count))
 }
 
 // add appends a field and reports whether the reply is within the size limit.
-func (d sampleWriter) add(f keyspace.Field) bool {
-	if d.withValues && d.r.Proto >= 3 {
-		d.r.Array(2)
+func (w sampleWriter) add(f keyspace.Field) bool {
+	if w.withValues && w.r.Proto >= 3 {
+		w.r.Array(2)
 	}
-	d.r.Bulk(f.Name)
-	if d.withValues {
-		d.r.Bulk(f.Value)
+	w.r.Bulk(f.Name)
+	if w.withValues {
+		w.r.Bulk(f.Value)
 	}
-	return d.r.Fits(d.from, replyTooLargeHint)
+	return w.r.Fits(w.from, replyTooLargeHint)
 }
 
 // sampler draws fields uniformly at random from a non-empty hash.
 type sampler struct {
+	c *command.Context
 	h *keyspace.Hash
 	// liveIndexes lists the unexpired fields. It is set only if most fields have expired.
 	liveIndexes []int
 }
 
-func newSampler(h *keyspace.Hash) sampler {
-	u := sampler{h: h}
+func newSampler(c *command.Context, h *keyspace.Hash) sampler {
+	u := sampler{c: c, h: h}
 	if h.Len() < h.StoredLen()/2 {
 		u.liveIndexes = h.LiveIndexes()
 	}
@@ -149,15 +149,15 @@ func newSampler(h *keyspace.Hash) sampler {
 }
 
 // draw returns a random unexpired field and its index.
-func (u sampler) draw() (index int, f keyspace.Field) {
-	if u.liveIndexes != nil {
-		index = u.liveIndexes[rand.IntN(len(u.liveIndexes))]
-		f, _ = u.h.At(index)
+func (s sampler) draw() (index int, f keyspace.Field) {
+	if s.liveIndexes != nil {
+		index = s.liveIndexes[s.c.ChooseIndex(len(s.liveIndexes))]
+		f, _ = s.h.At(index)
 		return index, f
 	}
 	for live := false; !live; {
-		index = rand.IntN(u.h.StoredLen())
-		f, live = u.h.At(index)
+		index = s.c.ChooseIndex(s.h.StoredLen())
+		f, live = s.h.At(index)
 	}
 	return index, f
 }

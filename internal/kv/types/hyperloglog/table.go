@@ -14,25 +14,31 @@ const format = formats.Collections
 // Commands lists the HyperLogLog commands.
 var Commands = []*command.Spec{
 	{
-		Name: "pfadd", Syntax: "key [element [element ...]]", Arity: -2, Format: format,
+		Name: "pfadd", Arity: -2, Format: format, Group: "hyperloglog",
 		Flags: command.Write | command.DenyOOM | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyInsert),
 		Run:      add,
 		Length:   func(_ *store.Store, args [][]byte) (key []byte, length int64) { return args[1], denseBytes },
-		Group:    "hyperloglog", Since: "2.8.9", Complexity: "O(1) for each element",
-		Summary: "Adds elements to a HyperLogLog. Returns 1 if the estimate may have changed.",
+		Docs: command.Docs{
+			Syntax: "key [element [element ...]]",
+			Since:  "2.8.9", Complexity: "O(1) for each element",
+			Summary: "Adds elements to a HyperLogLog. Returns 1 if the estimate may have changed.",
+		},
 	},
 	{
-		Name: "pfcount", Syntax: "key [key ...]", Arity: -2, Format: format,
+		Name: "pfcount", Arity: -2, Format: format, Group: "hyperloglog",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.AllKeys(1, command.KeyRO|command.KeyAccess),
 		Run:      count,
-		Group:    "hyperloglog", Since: "2.8.9", Complexity: "O(N) for N keys",
-		Summary:    "Estimates the number of distinct elements in one or more HyperLogLogs, with a standard error of 0.81%.",
-		Difference: command.AcrossSlots,
+		Docs: command.Docs{
+			Syntax: "key [key ...]",
+			Since:  "2.8.9", Complexity: "O(N) for N keys",
+			Summary:    "Estimates the number of distinct elements in one or more HyperLogLogs, with a standard error of 0.81%.",
+			Difference: command.AcrossSlots,
+		},
 	},
 	{
-		Name: "pfmerge", Syntax: "destkey [sourcekey [sourcekey ...]]", Arity: -2, Format: format,
+		Name: "pfmerge", Arity: -2, Format: format, Group: "hyperloglog",
 		Flags: command.Write | command.DenyOOM, Scope: command.Key,
 		KeySpecs: []command.KeySpec{
 			{Flags: command.KeyRW | command.KeyAccess | command.KeyInsert, Begin: 1, Step: 1},
@@ -40,23 +46,31 @@ var Commands = []*command.Spec{
 		},
 		Run:    merge,
 		Length: func(_ *store.Store, args [][]byte) (key []byte, length int64) { return args[1], denseBytes },
-		Group:  "hyperloglog", Since: "2.8.9", Complexity: "O(N) for N keys",
-		Summary:    "Merges HyperLogLogs into a destination key.",
-		Difference: command.AcrossSlots,
+		Docs: command.Docs{
+			Syntax: "destkey [sourcekey [sourcekey ...]]",
+			Since:  "2.8.9", Complexity: "O(N) for N keys",
+			Summary:    "Merges HyperLogLogs into a destination key.",
+			Difference: command.AcrossSlots,
+		},
 	},
 	{
-		Name: "pfdebug", Syntax: "subcommand key", Arity: 3, Format: format,
+		Name: "pfdebug", Arity: 3, Format: format, Group: "hyperloglog",
 		Flags: command.Write | command.DenyOOM | command.Admin, Scope: command.Key,
 		KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyAccess|command.KeyUpdate),
 		Run:      debug,
 		Length:   func(_ *store.Store, args [][]byte) (key []byte, length int64) { return args[2], denseBytes },
-		Group:    "hyperloglog", Since: "2.8.9", Complexity: "O(1)",
-		Summary: "Inspects a HyperLogLog's representation (ENCODING, DECODE, GETREG) or converts it to the dense encoding (TODENSE).",
+		Docs: command.Docs{
+			Syntax: "subcommand key",
+			Since:  "2.8.9", Complexity: "O(1)",
+			Summary: "Inspects a HyperLogLog's representation (ENCODING, DECODE, GETREG) or converts it to the dense encoding (TODENSE).",
+		},
 	},
 	{
-		Name: "pfselftest", Arity: 1,
+		Name: "pfselftest", Arity: 1, Group: "hyperloglog",
 		Flags: command.Admin,
-		Group: "hyperloglog", Since: "2.8.9", Complexity: "A few milliseconds",
-		Summary: "Checks the accuracy of the HyperLogLog implementation on generated data.",
+		Docs: command.Docs{
+			Since: "2.8.9", Complexity: "A few milliseconds",
+			Summary: "Checks the accuracy of the HyperLogLog implementation on generated data.",
+		},
 	},
 }

@@ -10,7 +10,7 @@ import (
 
 // RENAME key newkey
 func rename(c *command.Context, args [][]byte, r *command.Reply) {
-	if !c.Item(args[1]).Exists() {
+	if !c.Head(args[1]).Exists() {
 		r.Error(command.ErrNoSuchKey)
 		return
 	}
@@ -22,11 +22,11 @@ func rename(c *command.Context, args [][]byte, r *command.Reply) {
 
 // RENAMENX key newkey
 func renameNX(c *command.Context, args [][]byte, r *command.Reply) {
-	if !c.Item(args[1]).Exists() {
+	if !c.Head(args[1]).Exists() {
 		r.Error(command.ErrNoSuchKey)
 		return
 	}
-	if c.Item(args[2]).Exists() {
+	if c.Head(args[2]).Exists() {
 		r.Int(0)
 		return
 	}
@@ -55,7 +55,7 @@ func copyKey(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error("ERR source and destination objects are the same")
 		return
 	}
-	if !c.Item(args[1]).Exists() || !replace && c.Item(args[2]).Exists() {
+	if !c.Head(args[1]).Exists() || !replace && c.Head(args[2]).Exists() {
 		r.Int(0)
 		return
 	}
@@ -83,6 +83,9 @@ func copyFormat(args [][]byte) int {
 }
 
 func copyLength(st *store.Store, args [][]byte) (key []byte, length int64) {
-	it, _ := st.Get(args[1])
-	return args[2], st.SizeOf(args[1], it)
+	it, _ := st.Head(args[1])
+	if it.IsCold() {
+		return args[2], st.SizeOf(args[1], it)
+	}
+	return args[2], st.ResidentSizeOf(args[1], it) // the copy shares the cold leaves
 }

@@ -59,12 +59,12 @@ func parseExpireConditions(options [][]byte, r *command.Reply) (o expireConditio
 }
 
 // allow reports whether the expiration time next may replace current, which is 0 if the key has no TTL.
-func (o expireConditions) allow(current, next int64) bool {
+func (c expireConditions) allow(current, next int64) bool {
 	switch {
-	case o.nx && current != 0,
-		o.xx && current == 0,
-		o.gt && (current == 0 || next <= current),
-		o.lt && current != 0 && next >= current:
+	case c.nx && current != 0,
+		c.xx && current == 0,
+		c.gt && (current == 0 || next <= current),
+		c.lt && current != 0 && next >= current:
 		return false
 	}
 	return true
@@ -93,7 +93,7 @@ func setExpiry(c *command.Context, args [][]byte, unit command.ExpireUnit, fullN
 		}
 		at += c.Now
 	}
-	it := c.Item(args[1])
+	it := c.Head(args[1])
 	if !it.Exists() || !o.allow(it.ExpireAt, at) {
 		r.Int(0)
 		return
@@ -108,7 +108,7 @@ func setExpiry(c *command.Context, args [][]byte, unit command.ExpireUnit, fullN
 
 // PERSIST key
 func persist(c *command.Context, args [][]byte, r *command.Reply) {
-	it := c.Item(args[1])
+	it := c.Head(args[1])
 	if !it.Exists() || it.ExpireAt == 0 {
 		r.Int(0)
 		return
@@ -136,7 +136,7 @@ func pExpireTimeOf(c *command.Context, args [][]byte, r *command.Reply) {
 // timeToLive replies with the time between since and the key's expiration, rounded to the nearest multiple of unit
 // milliseconds. The reply is -1 if the key has no TTL and -2 if it does not exist.
 func timeToLive(c *command.Context, key []byte, since, unit int64, r *command.Reply) {
-	it := c.Item(key)
+	it := c.Head(key)
 	switch {
 	case !it.Exists():
 		r.Int(-2)
@@ -158,11 +158,11 @@ const expiredFieldBatch = 1000
 func deleteExpired(c *command.Context, args [][]byte, r *command.Reply) {
 	n := int64(0)
 	for _, key := range args[1:] {
-		switch it, found := c.Store.Get(key); {
+		switch it, found := c.Store.Head(key); {
 		case found && (it.Expired(c.Now) || keyspace.IsExpiredHash(c.Store, it, c.Now)):
 			c.Store.Expire(key)
 			n++
-		case it.Kind == store.Hash:
+		case it.Kind == store.Hash && !it.IsCold(): // a cold hash has no expiring fields
 			h := keyspace.OpenHash(c.Store, key, it, c.Now)
 			h.DropExpired(expiredFieldBatch)
 			h.Save()

@@ -2,14 +2,14 @@ package keys
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // DEL key [key ...], UNLINK key [key ...]
 func del(c *command.Context, args [][]byte, r *command.Reply) {
 	n := int64(0)
 	for _, key := range args[1:] {
-		seen := c.Item(key).Exists() // an expired key is deleted but not counted
+		seen := c.Head(key).Exists() // an expired key is deleted but not counted
 		c.Store.Delete(key)
 		if seen {
 			n++
@@ -22,7 +22,7 @@ func del(c *command.Context, args [][]byte, r *command.Reply) {
 func exists(c *command.Context, args [][]byte, r *command.Reply) {
 	n := int64(0)
 	for _, key := range args[1:] {
-		if c.Item(key).Exists() {
+		if c.Head(key).Exists() {
 			n++
 		}
 	}
@@ -31,15 +31,12 @@ func exists(c *command.Context, args [][]byte, r *command.Reply) {
 
 // TYPE key
 func typeOf(c *command.Context, args [][]byte, r *command.Reply) {
-	if it := c.Item(args[1]); it.Exists() {
-		r.Simple(typeNames[it.Kind])
+	if it := c.Head(args[1]); it.Exists() {
+		r.Simple(valuetype.Of(it.Kind).Name)
 		return
 	}
 	r.Simple("none")
 }
-
-// typeNames holds the Redis name of each type.
-var typeNames = [...]string{store.String: "string", store.Hash: "hash", store.List: "list", store.Set: "set", store.SortedSet: "zset", store.Stream: "stream"}
 
 // DBSIZE. Keys that have expired count until they are deleted.
 func dbSize(c *command.Context, _ [][]byte, r *command.Reply) {

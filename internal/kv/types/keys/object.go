@@ -4,9 +4,9 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // DebugObject implements DEBUG OBJECT key. It reports the value's version in place of the memory address, which
@@ -19,13 +19,12 @@ func DebugObject(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	payload := appendDump(c, args[2], it, c.Scratch())
 	c.KeepScratch(payload)
-	r.Simple("Value at:0x" + strconv.FormatUint(it.Version, 16) + " refcount:1 encoding:" + encodingOf(c, args[2], it) +
+	encoding := valuetype.Of(it.Kind).Encoding(c, args[2], it)
+	r.Simple("Value at:0x" + strconv.FormatUint(it.Version, 16) + " refcount:1 encoding:" + encoding +
 		" serializedlength:" + strconv.Itoa(len(payload)-rdb.FrameBytes) + " lru:0 lru_seconds_idle:0")
 }
 
 const (
-	// embeddedBytes is the maximum length of a string that Redis encodes as embstr.
-	embeddedBytes = 44
 	// Redis shares one object for each integer below sharedIntegers, and reports sharedIntegerRefCount references to
 	// it.
 	sharedIntegers        = 10_000
@@ -42,39 +41,7 @@ func objectEncoding(c *command.Context, args [][]byte, r *command.Reply) {
 	if it.Kind != store.String && c.Store.MetadataCount(store.Settings) > 0 && c.ShouldOffload(int(it.Collection().Trees[0].Count)) {
 		return
 	}
-	r.BulkString(encodingOf(c, args[2], it))
-}
-
-// encodingOf returns the name of the encoding that Redis would use for an item.
-func encodingOf(c *command.Context, key []byte, it store.Item) string {
-	switch it.Kind {
-	case store.Hash:
-		h := keyspace.OpenHash(c.Store, key, it, c.Now)
-		return h.EncodingBySettings()
-	case store.List:
-		l := keyspace.OpenList(c.Store, key, it)
-		return l.EncodingBySettings()
-	case store.Set:
-		s := keyspace.OpenSet(c.Store, key, it)
-		return s.EncodingBySettings()
-	case store.SortedSet:
-		s := keyspace.OpenSortedSet(c.Store, key, it)
-		return s.EncodingBySettings()
-	case store.Stream:
-		return "stream"
-	}
-	return encoding(it.Value)
-}
-
-func encoding(value []byte) string {
-	_, integer := command.ParseInt(value)
-	switch {
-	case integer:
-		return "int"
-	case len(value) <= embeddedBytes:
-		return "embstr"
-	}
-	return "raw"
+	r.BulkString(valuetype.Of(it.Kind).Encoding(c, args[2], it))
 }
 
 // OBJECT REFCOUNT key
@@ -93,7 +60,7 @@ func objectRefCount(c *command.Context, args [][]byte, r *command.Reply) {
 
 // OBJECT IDLETIME key. Accesses are not tracked, so the idle time is always 0.
 func objectIdleTime(c *command.Context, args [][]byte, r *command.Reply) {
-	if !c.Item(args[2]).Exists() {
+	if !c.Head(args[2]).Exists() {
 		r.Null()
 		return
 	}
@@ -102,11 +69,16 @@ func objectIdleTime(c *command.Context, args [][]byte, r *command.Reply) {
 
 // OBJECT FREQ key
 func objectFreq(c *command.Context, args [][]byte, r *command.Reply) {
-	if !c.Item(args[2]).Exists() {
+	if !c.Head(args[2]).Exists() {
 		r.Null()
 		return
 	}
-	r.Error("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.")
+	if count, ok := c.UseCount(args[2]); ok {
+		r.Int(int64(count))
+		return
+	}
+	r.Error("ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between " +
+		"policies at runtime LRU and LFU data will take some time to adjust.")
 }
 
 // MEMORY USAGE key [SAMPLES count]
@@ -125,7 +97,7 @@ func memoryUsage(c *command.Context, args [][]byte, r *command.Reply) {
 			return
 		}
 	}
-	it := c.Item(args[2])
+	it := c.Head(args[2])
 	if !it.Exists() {
 		r.Null()
 		return

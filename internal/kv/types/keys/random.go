@@ -33,9 +33,12 @@ func anyKey(c *command.Context) (key []byte, found bool) {
 	if c.Store.Database(c.Database).Keys == 0 {
 		return nil, false
 	}
-	places := c.Store.Positions()
-	for range randomTries {
-		if key, it, ok := c.Store.At(rand.Uint64N(places)); ok && !it.Expired(c.Now) && ring.Database(key) == c.Database {
+	positions, tries, scan := c.Store.Positions(), randomTries, c.Store.Scan
+	if c.IsLoggedScript() { // positions differ between replicas
+		tries, scan = 0, c.Store.ScanInOrder
+	}
+	for range tries {
+		if key, it, ok := c.Store.At(rand.Uint64N(positions)); ok && !it.Expired(c.Now) && ring.Database(key) == c.Database {
 			return key, true
 		}
 	}
@@ -45,9 +48,9 @@ func anyKey(c *command.Context) (key []byte, found bool) {
 		}
 		return !found
 	}
-	for _, from := range []uint64{rand.Uint64N(store.CursorEnd), 0} { // scan to the end, then wrap around
+	for _, from := range []uint64{c.Choice() % store.CursorEnd, 0} { // scan to the end, then wrap around
 		for cursor := from; !found; {
-			if cursor = c.Store.Scan(cursor, 1024, take); cursor == 0 {
+			if cursor = scan(cursor, 1024, take); cursor == 0 {
 				break
 			}
 		}

@@ -75,7 +75,7 @@ func TestRandomKeyIsFairAmongManyKeys(t *testing.T) {
 	requireDistribution(t, expected, func() string { return c.Do(catalogtest.Call(t, "RANDOMKEY")) })
 }
 
-func TestRandomKeyFindsTheOneThatHasNotExpired(t *testing.T) {
+func TestRandomKeyFindsTheOnlyUnexpiredKey(t *testing.T) {
 	c := catalogtest.NewCluster(1)
 	for i := range 20_000 {
 		c.Do(catalogtest.Call(t, fmt.Sprintf("SET %d v PX 1", i)))

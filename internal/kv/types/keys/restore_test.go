@@ -72,7 +72,8 @@ func TestRestoreRejectsMalformedPayloads(t *testing.T) {
 	} {
 		require.Equal(t, "-ERR Bad data format\r\n", do(c, "RESTORE", "k", "0", payload, "REPLACE"), what)
 	}
-	require.Equal(t, "-ERR DUMP payload version or checksum are wrong\r\n", do(c, "RESTORE", "k", "0", payloadOf(store.Set, 1, "m")+"x", "REPLACE"))
+	require.Equal(t, "-ERR DUMP payload version or checksum are wrong\r\n",
+		do(c, "RESTORE", "k", "0", payloadOf(store.Set, 1, "m")+"x", "REPLACE"))
 	require.Equal(t, before, c.Store.Hash())
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 )
 
 // scanOptions are the options of SCAN.
@@ -51,7 +52,7 @@ func parseScanOptions(options [][]byte, r *command.Reply) (o scanOptions, ok boo
 
 // isKind reports whether an item matches the TYPE option.
 func (o *scanOptions) isKind(it store.Item) bool {
-	return o.kind == nil || bytes.EqualFold(command.CString(o.kind), []byte(typeNames[it.Kind]))
+	return o.kind == nil || bytes.EqualFold(command.CString(o.kind), []byte(valuetype.Of(it.Kind).Name))
 }
 
 // maxScanVisits is roughly how many keys one SCAN call visits while skipping keys of other databases. Skipping avoids a
@@ -61,7 +62,8 @@ const maxScanVisits = 10_000
 // SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. Each call scans one partition. At the end of a partition, the
 // cursor moves to the next.
 func scan(c *command.Context, args [][]byte, r *command.Reply) {
-	cursor, ok := c.Cursor(args[1], r)
+	from, stamp, stale := unstampCursor(c, args[1])
+	cursor, ok := c.Cursor(from, r)
 	if !ok {
 		return
 	}
@@ -69,11 +71,17 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok || c.ShouldOffload(int(min(o.count, int64(c.Store.Len())))) {
 		return
 	}
+	if stale { // start over
+		r.Array(2)
+		r.BulkString(strconv.FormatUint(stamp, 10))
+		r.Array(0)
+		return
+	}
 	found, visited, others := 0, 0, 0
 	keys := r.Nested(c.Scratch())
 	count, next := int(min(o.count, math.MaxInt32)), cursor
 	for again := true; again; again = next != 0 && others > 0 && visited-others < count && visited < maxScanVisits {
-		next = c.Store.Scan(next, count, func(stored []byte, it store.Item) bool {
+		next = c.ScanKeys(next, count, func(stored []byte, it store.Item) bool {
 			visited++
 			database, key := ring.ParseStoredKey(stored)
 			if database != c.Database {
@@ -91,9 +99,24 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	c.KeepScratch(keys.Buf)
 	r.Array(2)
 	var digits [20]byte
-	r.Bulk(strconv.AppendUint(digits[:0], c.CursorAfter(next), 10))
+	if next = c.CursorAfter(next); next != 0 {
+		next |= stamp
+	}
+	r.Bulk(strconv.AppendUint(digits[:0], next, 10))
 	r.Array(found)
 	r.Join(&keys)
+}
+
+// unstampCursor removes the command.LayoutStamp from a cursor. It also returns the current stamp, and whether the cursor had another.
+func unstampCursor(c *command.Context, arg []byte) (cursor []byte, stamp uint64, stale bool) {
+	n, ok := command.ParseCursor(arg)
+	if !ok || c.Database != 0 || c.LayoutChange.Count == 0 {
+		return arg, 0, false
+	}
+	if stamp = command.LayoutStamp(c.LayoutChange.Count); n != 0 && n&command.LayoutStampMask != stamp {
+		return nil, stamp, true
+	}
+	return strconv.AppendUint(nil, n&^command.LayoutStampMask, 10), stamp, false
 }
 
 // KEYS pattern
@@ -112,8 +135,8 @@ func keys(c *command.Context, args [][]byte, r *command.Reply) {
 		}
 		return true
 	}
-	for next, there := uint64(0), c.Store.Database(c.Database).Keys > 0; there; there = next != 0 {
-		next = c.Store.Scan(next, 1000, collect)
+	for next, exists := uint64(0), c.Store.Database(c.Database).Keys > 0; exists; exists = next != 0 {
+		next = c.ScanKeys(next, 1000, collect)
 	}
 	c.KeepScratch(keys.Buf)
 	r.Array(found)

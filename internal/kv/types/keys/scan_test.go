@@ -58,7 +58,8 @@ func TestSlowReadsAreDeferred(t *testing.T) {
 		"ZUNION 2 sorted few": true, "ZINTERCARD 2 sorted sorted": true, "LPOS list 1": true, "LPOS list 1 MAXLEN 10": false,
 		"SORT_RO list": true, "DUMP hash": true, "DUMP few": false,
 		"GEOSEARCH places FROMMEMBER 9 BYRADIUS 9999 KM": true, "GEOSEARCH places FROMMEMBER 9 BYRADIUS 20 KM": false,
-		"PFCOUNT a b c d e": true, "PFCOUNT a b": false, "BITCOUNT bits": true, "BITCOUNT bits 0 1000": false, "BITPOS bits 1": true, "BITPOS bits 1 1999999": false,
+		"PFCOUNT a b c d e": true, "PFCOUNT a b": false, "BITCOUNT bits": true, "BITCOUNT bits 0 1000": false, "BITPOS bits 1": true,
+		"BITPOS bits 1 1999999":  false,
 		"SSCAN set 0 COUNT 4000": true, "ZSCAN sorted 0 COUNT 4000": true, "HSCAN hash 0 COUNT 4000": true, "HSCAN hash 0": false,
 	} {
 		call := catalogtest.Call(t, line)

@@ -2,7 +2,8 @@ package keys
 
 import (
 	"bytes"
-	"strconv"
+	"cmp"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
@@ -18,11 +19,13 @@ import (
 //	RINGKV.SWAPDB.LOOK partition-key first second               exports both databases; see store.Store.Export
 //	RINGKV.SWAPDB.FILL partition-key first second payload ...   replaces both databases with the payloads
 //
-// If both databases are in one partition, it performs all steps in a single command.
+// If both databases are in one partition, it performs all steps in a single command. The size limit and the order of the keys
+// then depend on a replica's memory layout, which can make replicas diverge. These commands therefore serve only old logs and clusters
+// before formats.Workspaces. Later, the databases are streamed; see twophase.SwapPage.
 
 var (
-	swapCommand         = newSwapSpec("ringkv.swapdb", ring.Spread)
-	swapSinglePartition = newSwapSpec("ringkv.swapdb.whole", ring.Whole)
+	swapCommand         = newSwapSpec(ring.Spread)
+	swapSinglePartition = newSwapSpec(ring.Whole)
 	swapExport          = &command.Spec{
 		Name: "ringkv.swapdb.look", Arity: 4, Format: formats.Databases,
 		Flags: command.ReadOnly | command.Internal | command.Nestable, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRO),
@@ -30,33 +33,45 @@ var (
 	}
 	swapImport = &command.Spec{
 		Name: "ringkv.swapdb.fill", Arity: -4, Format: formats.Databases,
-		Flags: command.Write | command.DenyOOM | command.Internal | command.Nestable, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
-		Run: importDatabases,
+		Flags: command.Write | command.DenyOOM | command.Internal | command.Nestable, Scope: command.Key,
+		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
+		Run:      importDatabases,
 	}
 )
 
 // SwapCommands lists the internal commands that implement SWAPDB.
 var SwapCommands = []*command.Spec{swapCommand, swapSinglePartition, swapExport, swapImport}
 
-func newSwapSpec(name string, layout ring.Layout) *command.Spec {
+func newSwapSpec(layout ring.Layout) *command.Spec {
 	plan := func(args [][]byte) *command.Phases { return swapPhases(layout, args) }
 	return &command.Spec{
-		Name: name, Arity: -3, Format: formats.Databases,
+		Name: swapNames[layout], Arity: -3, Format: formats.Databases,
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
-		KeySpecs:   []command.KeySpec{{Flags: command.KeyRW | command.KeyUpdate, Begin: 3, Last: -1, Step: 1}},
-		Run:        func(c *command.Context, args [][]byte, r *command.Reply) { swap(c, plan, args, r) },
-		Phases:     plan,
-		ClientArgs: func(args [][]byte) [][]byte { return append([][]byte{[]byte("swapdb")}, args[1:3]...) },
+		KeySpecs:            []command.KeySpec{{Flags: command.KeyRW | command.KeyUpdate, Begin: 3, Last: -1, Step: 1}},
+		Run:                 func(c *command.Context, args [][]byte, r *command.Reply) { swap(c, plan, args, r) },
+		ClientArgs:          func(args [][]byte) [][]byte { return append([][]byte{[]byte("swapdb")}, args[1:3]...) },
+		CrossPartitionHooks: command.CrossPartitionHooks{Phases: plan},
+		LayoutHooks:         command.LayoutHooks{ForLayout: swapForLayout, NeedsLayout: func([][]byte) bool { return true }},
 	}
 }
 
-var errSwapTooLong = "ERR the two databases hold more than " + strconv.Itoa(command.MaxGatheredBytes>>20) +
-	" MiB, too much to be exchanged at one moment: have clients SELECT the other one, or MOVE the keys. Nothing has changed"
+// swapNames holds the name of the command for each layout.
+var swapNames = map[ring.Layout]string{ring.Spread: "ringkv.swapdb", ring.Whole: "ringkv.swapdb.whole"}
+
+// swapForLayout implements command.LayoutHooks.ForLayout.
+func swapForLayout(s *command.Spec, args [][]byte, layout ring.Layout) (*command.Spec, [][]byte) {
+	if s.Name == swapNames[layout] {
+		return s, args
+	}
+	args = [][]byte{[]byte(swapNames[layout]), args[1], args[2]}
+	return s.Table().Lookup(args[0]), args
+}
+
+var errSwapTooLong = command.ErrSwapTooLarge +
+	", too much to be exchanged at one moment: have clients SELECT the other one, or MOVE the keys. Nothing has changed"
 
 // cannotSwap handles SWAPDB in transactions and scripts, where it is not translated to an internal command.
-func cannotSwap(_ *command.Context, _ [][]byte, r *command.Reply) {
-	r.Error("ERR SWAPDB cannot be part of a transaction or a script")
-}
+func cannotSwap(_ *command.Context, _ [][]byte, r *command.Reply) { r.Error(command.ErrNestedSwap) }
 
 // parseDatabasePair parses two database numbers.
 func parseDatabasePair(args [][]byte, r *command.Reply) (first, second int, ok bool) {
@@ -69,9 +84,9 @@ func parseDatabasePair(args [][]byte, r *command.Reply) (first, second int, ok b
 func swap(c *command.Context, plan func([][]byte) *command.Phases, args [][]byte, r *command.Reply) {
 	steps := plan(append(args[:3:3], ring.WholePartitionKey(0, 0)))
 	replies := make([][]byte, len(steps.Reads))
-	for i, look := range steps.Reads {
+	for i, read := range steps.Reads {
 		var found command.Reply
-		exportDatabases(c, look, &found)
+		exportDatabases(c, read, &found)
 		replies[i] = found.Buf
 	}
 	for _, fill := range steps.Writes(replies, r) {
@@ -89,7 +104,9 @@ func swapPhases(layout ring.Layout, args [][]byte) *command.Phases {
 		answer.OK()
 		return command.Rejected(answer.Buf)
 	}
-	partitionKeys, steps := args[3:], &command.Phases{}
+	// After splits, partition numbers are not in slot order.
+	partitionKeys := slices.SortedFunc(slices.Values(args[3:]), func(a, b []byte) int { return cmp.Compare(ring.Slot(a), ring.Slot(b)) })
+	steps := &command.Phases{}
 	for _, all := range partitionKeys {
 		steps.Reads = append(steps.Reads, append([][]byte{[]byte(swapExport.Name), all}, args[1:3]...))
 	}
@@ -117,7 +134,7 @@ type swapState struct {
 }
 
 // load decodes the export replies. On failure it writes an error reply.
-func (x *swapState) load(replies [][]byte, r *command.Reply) bool {
+func (s *swapState) load(replies [][]byte, r *command.Reply) bool {
 	size := 0
 	for _, reply := range replies {
 		payload, ok := command.Text(reply)
@@ -129,7 +146,7 @@ func (x *swapState) load(replies [][]byte, r *command.Reply) bool {
 			r.Error(errSwapTooLong)
 			return false
 		}
-		if _, err := store.Distribute(bytes.NewReader(payload), x.storeFor, 0); err != nil {
+		if _, err := store.Distribute(bytes.NewReader(payload), s.storeFor, 0); err != nil {
 			r.Error("ERR " + err.Error())
 			return false
 		}
@@ -137,28 +154,28 @@ func (x *swapState) load(replies [][]byte, r *command.Reply) bool {
 	return true
 }
 
-func (x *swapState) storeFor(key []byte) *store.Store {
-	if ring.Database(key) == x.first {
-		return x.contents[0]
+func (s *swapState) storeFor(key []byte) *store.Store {
+	if ring.Database(key) == s.first {
+		return s.contents[0]
 	}
-	return x.contents[1]
+	return s.contents[1]
 }
 
 // export renames every key into the other database and returns the payloads for each partition. partitionKeys
 // identifies the partitions in ascending slot order.
-func (x *swapState) export(partitionKeys [][]byte) [][2][]byte {
+func (s *swapState) export(partitionKeys [][]byte) [][2][]byte {
 	out := make([][2][]byte, len(partitionKeys))
-	for i, database := range []int{x.second, x.first} {
+	for i, database := range []int{s.second, s.first} {
 		var names [][]byte
-		eachKey(x.contents[i], func(key []byte, _ store.Item) bool {
+		eachKey(s.contents[i], func(key []byte, _ store.Item) bool {
 			names = append(names, bytes.Clone(key))
 			return true
 		})
 		shares := make([][][]byte, len(partitionKeys))
 		for _, before := range names {
 			_, name := ring.ParseStoredKey(before)
-			after := x.layout.AppendStoredKey(nil, database, name)
-			x.contents[i].Rename(before, after)
+			after := s.layout.AppendStoredKey(nil, database, name)
+			s.contents[i].Rename(before, after)
 			at := len(partitionKeys) - 1
 			for at > 0 && ring.Slot(partitionKeys[at]) > ring.Slot(after) {
 				at--
@@ -166,7 +183,7 @@ func (x *swapState) export(partitionKeys [][]byte) [][2][]byte {
 			shares[at] = append(shares[at], after)
 		}
 		for at := range shares {
-			out[at][i] = x.contents[i].Export(shares[at])
+			out[at][i] = s.contents[i].Export(shares[at])
 		}
 	}
 	return out

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-var largeList = flag.Int("large-list", 10_000_000, "elements of the largest list that is measured")
+var largeList = flag.Int("large-list", 10_000_000, "number of elements in the largest list")
 
 // BenchmarkList runs the same commands on a short and a long list. They should take equally long.
 func BenchmarkList(b *testing.B) {
@@ -43,4 +43,18 @@ func BenchmarkList(b *testing.B) {
 			})
 		}
 	}
+}
+
+func BenchmarkRangeOf100(b *testing.B) {
+	c := catalogtest.NewContext()
+	l, _ := c.List([]byte("l"), new(command.Reply))
+	for i := range 600 {
+		l.Insert(i, fmt.Appendf(nil, "%016d", i))
+	}
+	l.Save()
+	call := catalogtest.Call(b, "LRANGE l 0 99")
+	catalogtest.Measure(b, func(int) {
+		call.Out.Reset()
+		call.Run(c)
+	})
 }

@@ -98,7 +98,8 @@ func TestFindAndRemoveByValue(t *testing.T) {
 		"LPOS l c COUNT 0 MAXLEN 3", "*1 :2",
 		"LPOS l c MAXLEN 1 RANK -1", ":7",
 		"LPOS l c COUNT 0 MAXLEN 2", "*0",
-		"LPOS l c RANK 0", "-ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list",
+		"LPOS l c RANK 0", "-ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... "+
+			"or use negative to start from the end of the list",
 		"LPOS l c COUNT -1", "-ERR COUNT can't be negative",
 		"LPOS l c MAXLEN", "-ERR syntax error",
 		"LREM l -2 c", ":2",

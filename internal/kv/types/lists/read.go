@@ -129,8 +129,9 @@ func lRange(c *command.Context, args [][]byte, r *command.Reply) {
 	l.Each(first, func(element []byte) bool {
 		r.Bulk(element)
 		n--
-		return r.Fits(begin, "read the list in several ranges") && n > 0
+		return n > 0 && r.Len()-begin <= command.MaxReplyBytes
 	})
+	r.Fits(begin, "read the list in several ranges")
 }
 
 // posOptions are the options of LPOS.
@@ -153,7 +154,8 @@ func parsePosOptions(args [][]byte, r *command.Reply) (m posOptions, ok bool) {
 				return m, false
 			}
 			if rank == 0 {
-				r.Error("ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list")
+				r.Error("ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the " +
+					"end of the list")
 				return m, false
 			}
 			m.reverse, m.skip = rank < 0, max(rank, -rank)-1

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/lua"
 	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // execution is the state of one script invocation.
@@ -25,6 +25,7 @@ type execution struct {
 	nameBuf     []byte       // scratch buffer for stored key names
 
 	limits      Limits
+	replaced    replacedValues
 	published   int64 // bytes of queued pub/sub messages
 	outOfMemory bool  // allowedGrowth was exceeded; the script is rolled back
 
@@ -66,6 +67,10 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 		if spec, args = x.move(spec, args, r); spec == nil {
 			return 0
 		}
+	case spec.Name == "swapdb" && x.c.Allows(formats.Workspaces):
+		if spec, args = x.swap(args, r); spec == nil {
+			return 0
+		}
 	case spec.Scope == command.Connection || spec.Group == "pubsub":
 		x.runConnectionCommand(spec, args, r)
 		return 0
@@ -79,7 +84,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 		r.Error(errMsg)
 		return 0
 	}
-	steps = x.cost(spec, args)
+	cost := x.estimate(spec, args)
 	if spec.IsWrite() && !x.wrote {
 		x.wrote = true
 		x.c.Store.Begin()
@@ -91,6 +96,20 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 		for _, k := range spec.KeyArgs(args) {
 			x.c.OnKeyReady(args[k.Index])
 		}
+	}
+	return x.settle(cost, spec, args)
+}
+
+// tryCall is call during an attempt that may miss; see store.Loads. It stops the script instead of unwinding the interpreter.
+func (x *execution) tryCall(args [][]byte, r *command.Reply) (steps int64) {
+	from, mark, complete := len(r.Buf), r.Mark(), false
+	x.c.Store.Loads().Try(func() { steps, complete = x.call(args, r), true })
+	if !complete {
+		earlier := r.Buf[:min(from, len(r.Buf))]
+		r.Rewind(mark)
+		r.Buf = earlier
+		r.Error("ERR a value is not in memory") // never sent
+		return maxSteps
 	}
 	return steps
 }
@@ -111,9 +130,10 @@ func (x *execution) lookupCommand(args [][]byte) (spec *command.Spec, errMsg str
 		return nil, errUnknown
 	case !spec.ArityOK(len(args)):
 		return nil, errArity
-	case spec.NeededFormat(args) > formatOf(x.dialect): // an option that replicas of the entry's format may not know
+	case x.dialect == lua.Legacy && spec.NeededFormat(args) == formats.StandardLua:
+		// Replicas of the entry's format may not know the option. Commands reject later options themselves; see command.Context.Allows.
 		return nil, command.ErrSyntax
-	case spec.Flags&command.NoScript != 0 && spec.Name != "wait", spec.Flags&command.ClusterOnly != 0:
+	case spec.Flags&command.NoScript != 0 && spec.Name != "wait", spec.Flags&command.ClusterOnly != 0, spec.FullName == "cluster|keyslot":
 		return nil, errNoScript
 	case strings.HasPrefix(spec.Name, "xread") && mayBlock(args):
 		return nil, "ERR " + spec.Name + " command is not allowed with BLOCK option from scripts"
@@ -126,7 +146,7 @@ func (x *execution) lookupCommand(args [][]byte) (spec *command.Spec, errMsg str
 // isKnown reports whether a command is visible to the script. Commands newer than the format of the script's log entry
 // are hidden, because a replica running an older version would not execute them.
 func (x *execution) isKnown(spec *command.Spec) bool {
-	return spec != nil && spec.Flags&command.Internal == 0 && spec.Format <= formatOf(x.dialect)
+	return spec != nil && spec.Flags&command.Internal == 0 && x.c.Allows(spec.Format)
 }
 
 // checkPermissions returns an error reply if the user may not execute the command, and "" otherwise.
@@ -139,8 +159,8 @@ func (x *execution) checkPermissions(spec *command.Spec, args [][]byte) string {
 		options := slices.DeleteFunc(slices.Clone(args[3:]), func(option []byte) bool { return command.Is(option, "IFEQ") })
 		args = slices.Concat(args[:3], options)
 	}
-	errMsg := x.permissions.check(spec, args)
-	if errMsg == "" && x.isMove(spec) && !x.permissions.mayChange(spec, args[1]) {
+	errMsg := x.permissions.check(x.database, spec, args)
+	if errMsg == "" && x.isMove(spec) && !x.permissions.mayChange(x.database, spec, args) {
 		return "ERR ACL failure in script: No permissions to access a key"
 	}
 	return errMsg
@@ -163,22 +183,32 @@ func mayBlock(args [][]byte) bool {
 // "" otherwise.
 func (x *execution) checkRunnable(spec *command.Spec, args [][]byte) string {
 	c := x.c
+	if c.Workspace != nil {
+		c.Workspace.Prepare(spec, args)
+	}
 	if spec.Flags&command.DenyOOM != 0 || spec.Flags&command.LegacyDenyOOM != 0 && x.dialect == lua.Legacy {
 		if len(x.oomError) > 0 && !x.wrote {
 			return string(x.oomError)
 		}
-		if x.grown += spec.Growth(c.Store, args) + int64(command.CommandSize(args)); x.grown > maxGrowth {
+		if x.grown += x.growthOf(spec, args); x.grown > maxGrowth {
 			return errGrowth
 		}
-		if x.outOfMemory = x.grown > x.allowedGrowth(); x.outOfMemory {
+		if x.outOfMemory = x.grown-x.replaced.bytes > x.allowedGrowth(); x.outOfMemory {
 			return x.oomReply()
 		}
 	}
 	if !spec.HasKeys() {
-		if pattern, ok := spec.KeyPattern(args); ok && !c.SinglePartition {
-			if c.HasKeysMatching(pattern) {
+		if pattern, ok := spec.KeyPattern(args); ok && (!c.SinglePartition || c.Workspace != nil) {
+			if c.HasKeysMatching(spec, pattern) {
 				return ""
 			}
+			x.needsRetry = true
+			return command.ErrNonLocalKey
+		}
+		switch flushesAll := spec.Name == "flushall" && c.Allows(formats.Workspaces); {
+		case flushesAll && c.Workspace != nil && c.Workspace.CanFlushAll():
+			return ""
+		case flushesAll && c.Workspace == nil && c.Partitions > 1:
 			x.needsRetry = true
 			return command.ErrNonLocalKey
 		}
@@ -189,7 +219,14 @@ func (x *execution) checkRunnable(spec *command.Spec, args [][]byte) string {
 		if x.dialect == lua.Legacy {
 			return errAllKeysLegacy
 		}
+		if c.Allows(formats.Workspaces) && spec.Flags&command.DatabaseWide != 0 && c.Workspace == nil { // the database is in another partition
+			x.needsRetry = true
+			return command.ErrNonLocalKey
+		}
 		return errAllKeys
+	}
+	if c.Workspace != nil {
+		return ""
 	}
 	for k := range spec.KeySpecs {
 		first, last, step := spec.KeySpecs[k].Find(args)
@@ -201,40 +238,6 @@ func (x *execution) checkRunnable(spec *command.Spec, args [][]byte) string {
 		}
 	}
 	return ""
-}
-
-// cost estimates the cost of a command in script steps. Commands not flagged as fast are assumed to visit every element
-// of their keys.
-func (x *execution) cost(spec *command.Spec, args [][]byte) int64 {
-	const perStep = 8
-	steps := int64(20)
-	if spec.IsWrite() {
-		steps = 40
-	}
-	if spec.Flags&command.Fast != 0 {
-		return steps
-	}
-	for k := range spec.KeySpecs {
-		first, last, step := spec.KeySpecs[k].Find(args)
-		for i := first; i <= last; i += step {
-			it, _ := x.c.Store.Get(args[i])
-			steps += elementCount(it) / perStep
-		}
-	}
-	if !spec.HasKeys() {
-		steps += int64(x.c.Store.Len()) / perStep
-	}
-	return steps
-}
-
-// elementCount returns the number of elements in a large collection, and the length in bytes of any other value.
-func elementCount(it store.Item) int64 {
-	if it.Exists() && it.Kind != store.String {
-		if c := it.Collection(); c.IsLarge() {
-			return int64(c.Trees[0].Count)
-		}
-	}
-	return int64(len(it.Value))
 }
 
 // runConnectionCommand executes the connection and pub/sub commands that are meaningful in a script.

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/lua"
@@ -59,9 +60,9 @@ type Caller struct {
 // their stored form.
 func Command(spec *command.Spec, args [][]byte, caller *Caller) (*command.Spec, [][]byte) {
 	name, text, cached := args[1], []byte(nil), false
-	switch asked := spec.Name; {
-	case isFunction(asked):
-	case isDigest(asked):
+	switch commandName := spec.Name; {
+	case isFunction(commandName):
+	case isDigest(commandName):
 		name = bytes.ToLower(name)
 		text = caller.Cache.find(name)
 		cached = text != nil
@@ -86,13 +87,36 @@ func Command(spec *command.Spec, args [][]byte, caller *Caller) (*command.Spec, 
 		name = nil // see cacheEvalScript
 	}
 	out := make([][]byte, fixedArgs, len(args)+fixedArgs)
-	out[0], out[commandAt], out[permissionsAt] = []byte(run), withDialectSuffix(spec.Name, dialect), caller.Permissions
+	out[0], out[commandAt], out[permissionsAt] = []byte(run), withFormatSuffix(spec.Name, caller.Format), caller.Permissions
 	out[oomErrorAt], out[nameAt], out[textAt], out[countAt] = caller.Limits.encode(dialect), name, text, args[2]
 	if n, ok := command.ParseInt(args[2]); ok && n >= 0 && n <= int64(len(args)-3) && caller.Databases.IsWhole(caller.Database) {
 		out[countAt] = strconv.AppendInt(nil, n+1, 10)
 		out = append(out, ring.Anchor(caller.Database))
 	}
 	return spec.Table().Lookup(out[0]), append(out, args[3:]...)
+}
+
+// forLayout implements command.LayoutHooks.ForLayout. In database 0, it adds or removes the anchor and converts the keys.
+func forLayout(run *command.Spec, args [][]byte, layout ring.Layout) (*command.Spec, [][]byte) {
+	n, ok := command.ParseInt(args[countAt])
+	if !ok || n < 0 || n > int64(len(args)-fixedArgs) {
+		return run, args
+	}
+	keys, rest := args[fixedArgs:fixedArgs+n], args[fixedArgs+n:]
+	if n == 0 && !layout.IsWhole(0) || n > 0 && !layout.IsForeign(keys[0]) {
+		return run, args
+	}
+	out := slices.Clone(args[:fixedArgs])
+	if layout.IsWhole(0) {
+		out = append(out, ring.Anchor(0))
+	} else {
+		keys = keys[1:]
+	}
+	for _, key := range keys {
+		out = append(out, layout.Convert(key))
+	}
+	out[countAt] = strconv.AppendInt(nil, int64(len(out)-fixedArgs), 10)
+	return run, append(out, rest...)
 }
 
 // IsScriptCall reports whether a command runs a script or function. See Command.
@@ -124,9 +148,31 @@ func isProvablyReadOnly(table *command.Table, d lua.Dialect, text []byte) bool {
 func mayCrossPartitions(run *command.Spec, args [][]byte) bool {
 	if rest := args[fixedArgs:]; len(rest) > 0 && ring.HasDatabasePrefix(rest[0]) {
 		p, err := programs.script(dialectOf(args), args[textAt])
-		return err == nil && leavesDatabase(run.Table(), p) // the database is entirely in this partition
+		return err == nil && (leavesDatabase(run.Table(), p) || reachesOtherDatabases(p)) // the database is entirely in this partition
 	}
 	return usesUndeclaredKeys(run, args)
+}
+
+// hidesCommands reports whether a script may call commands that the call's text does not name, as a function does.
+func hidesCommands(args [][]byte) bool {
+	if len(args[textAt]) == 0 {
+		return true
+	}
+	p, err := programs.script(dialectOf(args), args[textAt])
+	if err != nil {
+		return false
+	}
+	_, known := p.Commands()
+	return !known
+}
+
+// reachesOtherDatabases reports whether a script's text names SELECT, FLUSHALL, SWAPDB, or COPY,
+// whose destination may be in another database.
+func reachesOtherDatabases(p *lua.Program) bool {
+	names, _ := p.Commands()
+	return slices.ContainsFunc(names, func(name string) bool {
+		return slices.Contains([]string{"select", "flushall", "swapdb", "copy"}, strings.ToLower(name))
+	})
 }
 
 // usesUndeclaredKeys reports whether a script may use keys outside KEYS. It returns false only if the script's text proves
@@ -170,11 +216,11 @@ func clientArgs(args [][]byte) [][]byte {
 	return out
 }
 
-func isFunction(asked string) bool { return asked[0] == 'f' }
-func isDigest(asked string) bool   { return len(asked) >= 7 && asked[:7] == "evalsha" }
+func isFunction(commandName string) bool { return commandName[0] == 'f' }
+func isDigest(commandName string) bool   { return len(commandName) >= 7 && commandName[:7] == "evalsha" }
 
 // Digest returns the hex SHA-1 digest that identifies a script.
 func Digest(text []byte) []byte {
-	sum := sha1.Sum(text) //nolint:gosec // see above
+	sum := sha1.Sum(text) //nolint:gosec // the Redis protocol requires SHA-1
 	return hex.AppendEncode(nil, sum[:])
 }

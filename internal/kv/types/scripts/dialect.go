@@ -14,6 +14,9 @@ import (
 // that calls it.
 const standardSuffix = "/5"
 
+// redis8Suffix takes the place of standardSuffix in a call whose script may also use the commands of formats.Redis8.
+const redis8Suffix = "/6"
+
 // dialectFor returns the dialect of new commands in a cluster that allows this batch format.
 func dialectFor(format int) lua.Dialect {
 	if format >= formats.StandardLua {
@@ -22,38 +25,37 @@ func dialectFor(format int) lua.Dialect {
 	return lua.Legacy
 }
 
-func withDialectSuffix(name string, d lua.Dialect) []byte {
-	if d == lua.Legacy {
-		return []byte(name)
+// withFormatSuffix marks the name of a client's command for a cluster that allows this batch format.
+func withFormatSuffix(name string, format int) []byte {
+	suffix := ""
+	switch {
+	case format >= formats.Redis8:
+		suffix = redis8Suffix
+	case format >= formats.StandardLua:
+		suffix = standardSuffix
 	}
-	return append(append(make([]byte, 0, len(name)+len(standardSuffix)), name...), standardSuffix...)
+	return append(append(make([]byte, 0, len(name)+len(suffix)), name...), suffix...)
 }
 
-// clientCommand returns the name of the client's command and the dialect, given the arguments of RINGKV.RUN or
-// RINGKV.LIBRARY.
-func clientCommand(args [][]byte) (name []byte, d lua.Dialect) {
-	name, marked := bytes.CutSuffix(args[commandAt], []byte(standardSuffix))
-	if marked {
-		return name, lua.Standard
+// clientCommand returns the name of the client's command and the batch format of its suffix, given the arguments of RINGKV.RUN
+// or RINGKV.LIBRARY.
+func clientCommand(args [][]byte) (name []byte, callFormat int) {
+	if name, marked := bytes.CutSuffix(args[commandAt], []byte(redis8Suffix)); marked {
+		return name, formats.Redis8
 	}
-	return name, lua.Legacy
-}
-
-func dialectOf(args [][]byte) lua.Dialect {
-	_, d := clientCommand(args)
-	return d
-}
-
-// formatOf returns the batch format that introduced a dialect.
-func formatOf(d lua.Dialect) int {
-	if d == lua.Legacy {
-		return format
+	if name, marked := bytes.CutSuffix(args[commandAt], []byte(standardSuffix)); marked {
+		return name, formats.StandardLua
 	}
-	return formats.StandardLua
+	return args[commandAt], format
 }
 
-// formatOfDialect returns the batch format required by a command that may carry the dialect suffix.
-func formatOfDialect(args [][]byte) int { return formatOf(dialectOf(args)) }
+func dialectOf(args [][]byte) lua.Dialect { return dialectFor(formatOfCall(args)) }
+
+// formatOfCall returns the batch format required by a command that may carry a suffix.
+func formatOfCall(args [][]byte) int {
+	_, callFormat := clientCommand(args)
+	return callFormat
+}
 
 // Load returns the command that executes SCRIPT LOAD in a cluster that allows this batch format.
 func Load(spec *command.Spec, args [][]byte, format int) (*command.Spec, [][]byte) {
@@ -65,5 +67,5 @@ func Load(spec *command.Spec, args [][]byte, format int) (*command.Spec, [][]byt
 
 // LibraryChange returns the arguments of RINGKV.LIBRARY for a FUNCTION command, in a cluster that allows this batch format.
 func LibraryChange(args [][]byte, format int) [][]byte {
-	return append([][]byte{withDialectSuffix("function", dialectFor(format))}, args[1:]...)
+	return append([][]byte{withFormatSuffix("function", min(format, formats.StandardLua))}, args[1:]...)
 }

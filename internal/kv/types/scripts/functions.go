@@ -96,6 +96,9 @@ func allLibraries(st *store.Store) libraries {
 	return all
 }
 
+// Libraries returns the code of a partition's function libraries by name. The caller must hold the store's read lock.
+func Libraries(st *store.Store) map[string][]byte { return allLibraries(st) }
+
 // add adds a library and returns its name.
 func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, err error) {
 	opened, err := openLibrary(d, code)

@@ -18,11 +18,11 @@ var Internal = []*command.Spec{
 		Run: runQuery, ClientArgs: func(args [][]byte) [][]byte { return args[1:] },
 	},
 	{
-		Name: "ringkv.library", Arity: -3, Format: format, OptionFormat: formatOfDialect,
+		Name: "ringkv.library", Arity: -3, Format: format, OptionFormat: formatOfCall,
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key, Run: changeLibraries, Group: "scripting",
 	},
 	{
-		Name: "ringkv.lesslibrary", Arity: -3, Format: format, OptionFormat: formatOfDialect, // for changes that free memory
+		Name: "ringkv.lesslibrary", Arity: -3, Format: format, OptionFormat: formatOfCall, // for changes that free memory
 		Flags: command.Write | command.Internal, Scope: command.Key, Run: changeLibraries, Group: "scripting",
 	},
 	{
@@ -33,7 +33,8 @@ var Internal = []*command.Spec{
 
 // queryHandlers holds the read-only SCRIPT and FUNCTION subcommands, which any partition can answer.
 var queryHandlers = map[string]func(c *command.Context, args [][]byte, r *command.Reply){
-	"script|exists": exists, "script|show": show, "function|list": listFunctions, "function|dump": dumpFunctions, "function|stats": functionStats,
+	"script|exists": exists, "script|show": show,
+	"function|list": listFunctions, "function|dump": dumpFunctions, "function|stats": functionStats,
 }
 
 // IsQuery reports whether a command reads stored scripts or libraries. See Query.
@@ -41,8 +42,8 @@ func IsQuery(spec *command.Spec) bool { return queryHandlers[spec.FullName] != n
 
 // Query wraps such a command in the internal command RINGKV.SCRIPTS command subcommand [arg ...].
 func Query(spec *command.Spec, args [][]byte) (*command.Spec, [][]byte) {
-	ask := append([][]byte{[]byte(queryName)}, args...)
-	return spec.Table().Lookup(ask[0]), ask
+	query := append([][]byte{[]byte(queryName)}, args...)
+	return spec.Table().Lookup(query[0]), query
 }
 
 func runQuery(c *command.Context, args [][]byte, r *command.Reply) {
@@ -62,22 +63,34 @@ const (
 
 var (
 	runCommand = &command.Spec{
-		Name: runName, Arity: -1 - countAt, Format: format, OptionFormat: formatOfDialect,
+		Name: runName, Arity: -1 - countAt, Format: format, OptionFormat: formatOfCall, Group: "scripting",
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRW),
-		Run: execute, ClientArgs: clientArgs, Shorten: shorten, WhenFull: whenFull, Group: "scripting", MayAccessUndeclared: true, AccessesUndeclared: mayCrossPartitions,
-		Undeclared: usesUndeclaredKeys,
+		Run: execute, ClientArgs: clientArgs, Shorten: shorten, WhenFull: whenFull,
+		LayoutHooks: command.LayoutHooks{ForLayout: forLayout},
+		CrossPartitionHooks: command.CrossPartitionHooks{
+			MayAccessUndeclared: true,
+			AccessesUndeclared:  mayCrossPartitions,
+			Inconclusive:        hidesCommands,
+			Undeclared:          usesUndeclaredKeys,
+		},
 	}
 	readCommand = &command.Spec{
-		Name: readName, Arity: -1 - countAt, Format: format, OptionFormat: formatOfDialect,
+		Name: readName, Arity: -1 - countAt, Format: format, OptionFormat: formatOfCall, Group: "scripting",
 		Flags: command.ReadOnly | command.Heavy | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRO),
-		Run: execute, ClientArgs: clientArgs, Group: "scripting", MayAccessUndeclared: true, AccessesUndeclared: mayCrossPartitions,
-		Undeclared: usesUndeclaredKeys,
+		Run: execute, ClientArgs: clientArgs,
+		LayoutHooks: command.LayoutHooks{ForLayout: forLayout},
+		CrossPartitionHooks: command.CrossPartitionHooks{
+			MayAccessUndeclared: true,
+			AccessesUndeclared:  mayCrossPartitions,
+			Inconclusive:        hidesCommands,
+			Undeclared:          usesUndeclaredKeys,
+		},
 	}
 	// RINGKV.SCRIPT LOAD script is SCRIPT LOAD in the Standard dialect.
 	loadCommand = &command.Spec{
 		Name: "ringkv.script", Arity: 3, Format: formats.StandardLua,
 		Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeSame,
-		Run: loadIn(lua.Standard), Group: "scripting",
+		Run: loadIn(lua.Standard), Group: "scripting", StoresArguments: func([][]byte) bool { return true },
 		ClientArgs: func(args [][]byte) [][]byte { return [][]byte{[]byte("script"), args[1], args[2]} },
 	}
 )
@@ -88,7 +101,7 @@ func keysOfRun(flags command.KeyFlags) []command.KeySpec {
 
 // shorten omits the source of a script that the partition already stores. Otherwise it reports that the call may evict
 // other scripts.
-func shorten(st *store.Store, args [][]byte) (short [][]byte, takesAway bool) {
+func shorten(st *store.Store, args [][]byte) (short [][]byte, invalidates bool) {
 	switch {
 	case len(args[textAt]) == 0:
 		return args, false

@@ -14,9 +14,9 @@ import (
 )
 
 // evalInFormat runs a script with the given batch format and user permissions.
-func evalInFormat(c *command.Context, format int, rights, text string) string {
+func evalInFormat(c *command.Context, format int, rules, text string) string {
 	args := [][]byte{[]byte("eval"), []byte(text), []byte("0")}
-	spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Caller{Format: format, Permissions: []byte(rights)})
+	spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Caller{Format: format, Permissions: []byte(rules)})
 	r := command.Reply{Proto: 2}
 	c.Table = catalog.Commands
 	c.Execute(spec, args, &r)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/lua"
 )
 
@@ -31,7 +32,7 @@ const (
 // the node's memory budget. A script gets half of each, because others may be running and because its log entry and the
 // values it overwrites also take memory.
 func LimitsFor(room, budget int64) Limits {
-	growth, memory := min(freeGrowth+max(room, 0)/2, maxGrowth), min(max(budget/2, minScriptMemory), lua.DefaultBytes)
+	growth, memory := MaxGrowth(room), min(max(budget/2, minScriptMemory), lua.DefaultBytes)
 	if growth == maxGrowth && memory == lua.DefaultBytes {
 		return Limits{}
 	}
@@ -73,28 +74,52 @@ func (l Limits) memoryBytes() int64 {
 	return min(int64(l.memory)<<20, lua.DefaultBytes)
 }
 
-// allowedGrowth returns the number of bytes the script may add before it is stopped. Scripts in one log entry share the
-// allowance, because their limits were computed from the same free memory.
+// MaxGrowth returns how many bytes one script may add if the data may grow by room bytes. It gets half of that, because the
+// values that it overwrites also take memory.
+func MaxGrowth(room int64) int64 { return min(freeGrowth+max(room, 0)/2, maxGrowth) }
+
+// growthOf estimates what a command adds.
+func (x *execution) growthOf(spec *command.Spec, args [][]byte) int64 {
+	if _, limited := x.c.GrowthLeft(); limited {
+		return spec.LogicalGrowth(x.c.Store, args) + int64(command.CommandSize(args))
+	}
+	return spec.Growth(x.c.Store, args) + int64(command.CommandSize(args))
+}
+
+// allowedGrowth returns the number of bytes the script may add before it is stopped. The leader's command.GrowthLimit takes
+// precedence. Without one, the scripts of a log entry share the limit that the client's node chose.
 func (x *execution) allowedGrowth() int64 {
+	if left, limited := x.c.GrowthLeft(); limited {
+		return left
+	}
 	if x.limits.growth == 0 {
 		return maxGrowth
 	}
 	allowed := int64(x.limits.growth) << 20
-	if x.c.IsGathered() {
-		allowed = min(allowed, x.limits.memoryBytes()) // the data is copied several times on its way to the partitions
+	if x.c.Workspace != nil && !x.c.Allows(formats.Workspaces) {
+		allowed = min(allowed, x.limits.memoryBytes()) // gathered data is copied several times on its way to the partitions
 	}
 	return max(allowed-x.c.Grown(), freeGrowth)
 }
 
 // oomReply returns the error reply for a script that exceeds allowedGrowth.
 func (x *execution) oomReply() string {
-	return fmt.Sprintf("%s The script added more than the %d MiB available, and its writes were rolled back.",
-		command.ErrOOM, x.allowedGrowth()>>20)
+	if _, limited := x.c.GrowthLeft(); limited {
+		return x.c.ExceedGrowth()
+	}
+	return GrowthRefusal(command.ErrOOM, x.allowedGrowth())
+}
+
+// GrowthRefusal returns the error reply for a script that adds more than limit bytes. cause is its first sentence.
+func GrowthRefusal(cause string, limit int64) string {
+	return fmt.Sprintf("%s The script added more than the %d MiB available, and its writes were rolled back.", cause, limit>>20)
 }
 
 // execute executes a command. In the Standard dialect a read fails if its reply cannot fit into the script's memory.
 func (x *execution) execute(spec *command.Spec, args [][]byte, r *command.Reply) {
-	if x.dialect == lua.Legacy || spec.IsWrite() {
+	if _, limited := x.c.GrowthLeft(); limited && spec.IsWrite() {
+		x.replaced.execute(x.c, spec, args, r)
+	} else if x.dialect == lua.Legacy || spec.IsWrite() {
 		x.c.Execute(spec, args, r)
 	} else if limit := x.limits.memoryBytes(); !x.c.ExecuteCapped(spec, args, r, int(limit)) {
 		r.Error(fmt.Sprintf("ERR the reply would exceed the script memory limit of %d MiB: read less data per command", limit>>20))

@@ -99,3 +99,20 @@ func TestFieldsCanBeGivenAnExpiryOnAFullNode(t *testing.T) {
 		}
 	}
 }
+
+func TestValuesThatAScriptReplacesAgainAreNotAddedData(t *testing.T) {
+	for body, fits := range map[string]bool{
+		"redis.call('SET', 'k', v)":                                           true,
+		"redis.call('SETEX', 'k' .. i, 9, v) redis.call('DEL', 'k' .. i)":     true,
+		"redis.call('SET', 'k' .. i, v)":                                      false,
+		"redis.call('SET', 'k', v) redis.call('RENAME', 'k', 'k' .. i)":       false,
+		"redis.call('SET', 'k' .. i, v) redis.call('SET', 'k' .. i, 1, 'NX')": false,
+	} {
+		ctx := &command.Context{Store: store.New(1), Partitions: 1}
+		ctx.LimitGrowth(command.GrowthLimit{Bytes: 100_000})
+		c := limited(6, "EVAL", "local v = string.rep('x', 1e4) for i = 1, 50 do "+body+" end return 1", "0")
+		require.NoError(t, catalog.Commands.Apply(ctx, c.Args, &c.Out))
+		require.Equal(t, fits, !ctx.IsDeferred(), body)
+		require.Equal(t, fits, string(c.Out.Buf) == ":1\r\n", body)
+	}
+}

@@ -2,6 +2,7 @@ package scripts
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -18,6 +19,7 @@ type permissions struct {
 type selector struct {
 	keys     []pattern
 	channels []string
+	denied   command.DatabaseSet
 	all      bool            // if set, commands is a deny list
 	commands map[string]bool // by full name
 }
@@ -32,7 +34,7 @@ func cachedPermissions(text []byte) *permissions {
 	if len(text) == 0 {
 		return nil
 	}
-	r, _ := getOrBuild(&programs.rights, text, func(text []byte) (*permissions, error) { return parsePermissions(string(text)), nil })
+	r, _ := getOrBuild(&programs.rules, text, func(text []byte) (*permissions, error) { return parsePermissions(string(text)), nil })
 	return r
 }
 
@@ -56,6 +58,13 @@ func (s *selector) add(rule string) {
 		s.keys = append(s.keys, pattern{[]byte(name), true, true})
 	case '%':
 		s.keys = append(s.keys, pattern{[]byte(rule[3:]), rule[1] == 'R', rule[1] == 'W'})
+	case 'd', 'r': // db=1,2 or resetdbs
+		s.denied = command.AllDatabases
+		for text := range strings.SplitSeq(strings.TrimPrefix(rule, "db="), ",") {
+			if n, err := strconv.ParseUint(text, 10, 31); err == nil {
+				s.denied &^= command.DatabaseSet(0).With(int(n))
+			}
+		}
 	case '&':
 		s.channels = append(s.channels, name)
 	case '+', '-':
@@ -64,11 +73,16 @@ func (s *selector) add(rule string) {
 	}
 }
 
-// check returns an error reply if the user may not execute the command, and "" otherwise.
-func (r *permissions) check(spec *command.Spec, args [][]byte) string {
-	errMsg := "User " + r.user + " has no permissions to run the '" + spec.FullName + "' command"
-	for i := range r.selectors {
-		s := &r.selectors[i]
+// check returns an error reply if the user may not execute the command in a database, and "" otherwise.
+func (p *permissions) check(database int, spec *command.Spec, args [][]byte) string {
+	errMsg := "User " + p.user + " has no permissions to run the '" + spec.FullName + "' command"
+	deniedDatabase := len(p.selectors) > 0
+	for i := range p.selectors {
+		s := &p.selectors[i]
+		if denied, _ := spec.UsesDatabases(s.denied, database, args); denied {
+			continue
+		}
+		deniedDatabase = false
 		if s.commands[spec.FullName] == s.all {
 			continue
 		}
@@ -77,12 +91,18 @@ func (r *permissions) check(spec *command.Spec, args [][]byte) string {
 		}
 		errMsg = "No permissions to access a key"
 	}
+	if deniedDatabase {
+		errMsg = "No permissions to access database"
+	}
 	return "ERR ACL failure in script: " + errMsg
 }
 
-// mayChange reports whether the user may execute a command that reads and writes one key.
-func (r *permissions) mayChange(spec *command.Spec, key []byte) bool {
-	return slices.ContainsFunc(r.selectors, func(s selector) bool { return s.commands[spec.FullName] != s.all && s.allowsKey(key, true, true) })
+// mayChange reports whether the user may execute a command that reads and writes the key in its first argument.
+func (p *permissions) mayChange(database int, spec *command.Spec, args [][]byte) bool {
+	return slices.ContainsFunc(p.selectors, func(s selector) bool {
+		denied, _ := spec.UsesDatabases(s.denied, database, args)
+		return !denied && s.commands[spec.FullName] != s.all && s.allowsKey(args[1], true, true)
+	})
 }
 
 func (s *selector) allowsArgs(spec *command.Spec, args [][]byte) bool {

@@ -11,7 +11,7 @@ import (
 type programCache struct {
 	scripts   [dialects]generationalCache[*lua.Program]
 	libraries [dialects]generationalCache[*library]
-	rights    generationalCache[*permissions]
+	rules     generationalCache[*permissions]
 	machines  sync.Pool
 }
 
@@ -23,7 +23,7 @@ const programCacheBytes = 16 << 20
 var programs = &programCache{
 	scripts:   [dialects]generationalCache[*lua.Program]{{limit: programCacheBytes}, {limit: programCacheBytes}},
 	libraries: [dialects]generationalCache[*library]{{limit: programCacheBytes}, {limit: programCacheBytes}},
-	rights:    generationalCache[*permissions]{limit: 1 << 20},
+	rules:     generationalCache[*permissions]{limit: 1 << 20},
 	machines:  sync.Pool{New: func() any { return lua.New() }},
 }
 

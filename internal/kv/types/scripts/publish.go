@@ -31,6 +31,7 @@ func PublishInPartitionOf(spec *command.Spec, args, publish [][]byte) (*command.
 		text = "return redis.call('spublish', ARGV[1], ARGV[2])"
 	}
 	out := slices.Concat(args[:fixedArgs+int(keys)], publish[1:])
-	out[commandAt], out[permissionsAt], out[nameAt], out[textAt] = withDialectSuffix("eval", dialectOf(args)), nil, nil, []byte(text)
+	out[commandAt] = withFormatSuffix("eval", formatOfCall(args))
+	out[permissionsAt], out[nameAt], out[textAt] = nil, nil, []byte(text)
 	return spec, out, true
 }

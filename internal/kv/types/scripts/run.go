@@ -49,17 +49,27 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	x.readOnly = x.readOnly || string(args[0]) == readName
-	env := lua.Env{Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: maxSteps, Call: x.call, Allowed: x.allows}
+	env := lua.Env{
+		Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: maxSteps, Call: x.call, Allowed: x.allows,
+	}
+	if c.Store.Loads() != nil {
+		env.Call = x.tryCall
+	}
 	env.Bytes, env.Budget = x.limits.memoryBytes(), r
+	if workspace, ok := c.Workspace.(lua.Budget); ok {
+		env.Budget = workspace
+	}
 	for i, key := range keys {
 		_, env.Keys[i] = ring.ParseStoredKey(key)
 	}
 	if p.function == "" {
 		env.Name = string(nameOf(args))
 	}
-	c.InLegacyScript = x.dialect == lua.Legacy
+	c.SeedChoices(env.Seed)
+	batchFormat := c.Format
+	c.InLegacyScript, c.Format = x.dialect == lua.Legacy, formatOfCall(args)
 	x.run(p, &env, r)
-	c.InLegacyScript = false
+	c.InLegacyScript, c.Format = false, batchFormat
 }
 
 // runUnprepared runs a script call that was not translated by a server. It runs with all permissions and in the legacy
@@ -73,7 +83,10 @@ func runUnprepared(c *command.Context, args [][]byte, r *command.Reply) {
 func (x *execution) run(p program, env *lua.Env, r *command.Reply) {
 	c := x.c
 	database, whole, messages, reply := c.Database, c.SinglePartition, len(c.Messages), len(r.Buf)
-	c.InScript = true
+	partitions, lookups := c.Partitions, c.Lookups
+	if c.InScript = true; c.HasAllSlots {
+		c.Partitions = 1
+	}
 	x.selectDatabase(x.database)
 	machine := programs.machines.Get().(*lua.Machine)
 	var stopped *lua.Stopped
@@ -84,16 +97,20 @@ func (x *execution) run(p program, env *lua.Env, r *command.Reply) {
 	}
 	programs.machines.Put(machine)
 	r.ReleaseWork()
-	c.Database, c.SinglePartition, c.InScript = database, whole, false
+	c.Database, c.SinglePartition, c.InScript, c.Partitions = database, whole, false, partitions
 	switch {
 	case stopped != nil || x.needsRetry || x.outOfMemory:
 		c.Messages = c.Messages[:messages]
 		if x.wrote {
 			c.Store.Rollback()
 		}
+		if c.Workspace != nil {
+			c.Workspace.Rollback()
+		}
 		if x.needsRetry {
-			r.Buf = r.Buf[:reply]
+			r.Buf, c.Lookups = r.Buf[:reply], lookups
 			r.Error(x.retryError())
+			c.MarkNonLocal()
 		}
 		if x.outOfMemory && !x.needsRetry {
 			r.Buf = r.Buf[:reply]
@@ -101,6 +118,7 @@ func (x *execution) run(p program, env *lua.Env, r *command.Reply) {
 		}
 	case x.wrote:
 		c.Store.Commit()
+		c.UseGrowth(max(0, x.grown-x.replaced.bytes))
 		if x.grown > freeGrowth/4 {
 			c.AddGrown(x.grown)
 		}

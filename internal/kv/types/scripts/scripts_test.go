@@ -48,13 +48,13 @@ func TestScriptSourceIsLoggedOnce(t *testing.T) {
 	c := catalogtest.NewContext()
 	text := "return redis.call('incr', KEYS[1])"
 	spec, args := runOf("eval", text, "1", "k")
-	short, takesAway := spec.Shorten(c.Store, args)
-	require.True(t, takesAway, "caching the script may evict another")
+	short, invalidates := spec.Shorten(c.Store, args)
+	require.True(t, invalidates, "caching the script may evict another")
 	require.Contains(t, string(bytes.Join(short, nil)), text)
 	var r command.Reply
 	require.NoError(t, catalog.Commands.Apply(c, short, &r))
-	short, takesAway = spec.Shorten(c.Store, args)
-	require.False(t, takesAway)
+	short, invalidates = spec.Shorten(c.Store, args)
+	require.False(t, invalidates)
 	require.NotContains(t, string(bytes.Join(short, nil)), text)
 	require.NoError(t, catalog.Commands.Apply(c, short, &r))
 	require.Equal(t, ":1\r\n:2\r\n", string(r.Buf))
@@ -93,7 +93,8 @@ func TestScriptsEnforcePermissions(t *testing.T) {
 	c := catalogtest.NewContext()
 	ask := func(script string) string {
 		args := [][]byte{[]byte("eval"), []byte(script), []byte("0")}
-		spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args, &scripts.Caller{Permissions: []byte("joe\n~app:* %R~other:* &news +@all -flushall")})
+		spec, args := scripts.Command(catalog.Commands.Lookup(args[0]), args,
+			&scripts.Caller{Permissions: []byte("joe\n~app:* %R~other:* &news +@all -flushall")})
 		var r command.Reply
 		spec.Run(&command.Context{Store: c.Store, Now: c.Now, Partitions: 1, Table: spec.Table()}, args, &r)
 		return string(r.Buf)
@@ -101,7 +102,10 @@ func TestScriptsEnforcePermissions(t *testing.T) {
 	require.Equal(t, "+OK\r\n", ask("return redis.call('set', 'app:x', 1)"))
 	require.Equal(t, "$-1\r\n", ask("return redis.call('get', 'other:x')"))
 	require.Equal(t, ":0\r\n", ask("return redis.call('publish', 'news', 1)"))
-	for _, script := range []string{"return redis.call('set', 'other:x', 1)", "return redis.call('get', 'x')", "return redis.call('flushall')", "return redis.call('keys', '*')", "return redis.call('publish', 'olds', 1)"} {
+	for _, script := range []string{
+		"return redis.call('set', 'other:x', 1)", "return redis.call('get', 'x')", "return redis.call('flushall')",
+		"return redis.call('keys', '*')", "return redis.call('publish', 'olds', 1)",
+	} {
 		require.Contains(t, ask(script), "-ERR ACL failure in script: ", script)
 	}
 }

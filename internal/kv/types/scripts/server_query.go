@@ -54,6 +54,24 @@ func (x *execution) move(spec *command.Spec, args [][]byte, r *command.Reply) (*
 	return command.Move(x.c.Databases, args[1], x.database, to)
 }
 
+// swap returns the internal command for SWAPDB, which only a workspace can run. On failure it writes an error reply and returns nil.
+func (x *execution) swap(args [][]byte, r *command.Reply) (*command.Spec, [][]byte) {
+	if _, ok := command.SwapDatabases(args, r); !ok {
+		return nil, nil
+	}
+	switch w := x.c.Workspace; {
+	case w == nil:
+		x.needsRetry = true
+		r.Error(command.ErrNonLocalKey)
+	case !w.CanFlushAll():
+		r.Error(command.ErrNestedSwap)
+	default:
+		args = [][]byte{[]byte("ringkv.swapdb"), args[1], args[2]}
+		return x.c.Table.Lookup(args[0]).Convert(args, x.c.Databases, false)
+	}
+	return nil, nil
+}
+
 // leavesDatabase reports whether a script's text names a command that needs more than the keys of its database.
 func leavesDatabase(table *command.Table, p *lua.Program) bool {
 	names, _ := p.Commands()

@@ -83,15 +83,15 @@ func evictOlderHalf(st *store.Store) (size uint64) {
 
 // readCounters returns a namespace's last sequence number and total size, which are stored in the entry with the empty
 // name.
-func readCounters(st *store.Store, shelf store.Namespace) (number, size uint64) {
-	if b := st.Metadata(shelf, ""); b != nil {
+func readCounters(st *store.Store, ns store.Namespace) (number, size uint64) {
+	if b := st.Metadata(ns, ""); b != nil {
 		return binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[seqBytes:])
 	}
 	return 0, 0
 }
 
-func writeCounters(st *store.Store, shelf store.Namespace, number, size uint64) {
-	st.PutMetadata(shelf, "", binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, number), size))
+func writeCounters(st *store.Store, ns store.Namespace, number, size uint64) {
+	st.PutMetadata(ns, "", binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, number), size))
 }
 
 // loadIn returns a SCRIPT LOAD handler that compiles scripts in dialect d.
@@ -111,7 +111,8 @@ func load(c *command.Context, d lua.Dialect, text []byte, r *command.Reply) {
 	if c.Store.Metadata(store.Scripts, string(digest)) == nil {
 		number, size := readCounters(c.Store, store.Scripts)
 		if size += uint64(len(text)); size > maxLoadedBytes {
-			r.Error(fmt.Sprintf("ERR more than %d MiB of scripts would be loaded: SCRIPT FLUSH unloads them, and EVAL needs no loading", maxLoadedBytes>>20))
+			r.Error(fmt.Sprintf("ERR more than %d MiB of scripts would be loaded: SCRIPT FLUSH unloads them, and EVAL needs no loading",
+				maxLoadedBytes>>20))
 			return
 		}
 		c.Store.PutMetadata(store.Scripts, string(digest), text)
@@ -126,8 +127,8 @@ func flush(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error("ERR SCRIPT FLUSH only support SYNC|ASYNC option")
 		return
 	}
-	for _, shelf := range []store.Namespace{store.Scripts, store.EvalScripts} {
-		clearNamespace(c.Store, shelf)
+	for _, ns := range []store.Namespace{store.Scripts, store.EvalScripts} {
+		clearNamespace(c.Store, ns)
 	}
 	r.OK()
 }
@@ -136,9 +137,9 @@ func isValidFlush(args [][]byte) bool {
 	return len(args) == 2 || len(args) == 3 && (command.Is(args[2], "SYNC") || command.Is(args[2], "ASYNC"))
 }
 
-func clearNamespace(st *store.Store, shelf store.Namespace) {
-	for name := range st.AllMetadata(shelf) {
-		st.PutMetadata(shelf, name, nil)
+func clearNamespace(st *store.Store, ns store.Namespace) {
+	for name := range st.AllMetadata(ns) {
+		st.PutMetadata(ns, name, nil)
 	}
 }
 

@@ -22,11 +22,11 @@ const (
 // runSpec returns the spec of a command that runs a script. The server translates such commands; see Command.
 func runSpec(name, syntax, since, summary string, flags command.Flags, keys command.KeyFlags, difference string) *command.Spec {
 	return &command.Spec{
-		Name: name, Syntax: syntax, Arity: -3, Format: format,
+		Name: name, Arity: -3, Format: format, Group: "scripting",
 		Flags: flags | command.NoScript | command.Stale | command.SkipMonitor | command.NoMandatoryKeys | command.Heavy, Scope: command.Key,
 		KeySpecs: []command.KeySpec{{Flags: keys, Begin: 2, Step: 1, ByCount: true}},
 		Run:      runUnprepared,
-		Group:    "scripting", Since: since, Complexity: "Depends on the script", Summary: summary, Difference: difference,
+		Docs:     command.Docs{Syntax: syntax, Since: since, Complexity: "Depends on the script", Summary: summary, Difference: difference},
 	}
 }
 
@@ -46,61 +46,82 @@ var Commands = []*command.Spec{
 	runSpec("fcall_ro", "function"+arguments, "7.0.0", "FCALL for a read-only function.",
 		command.ReadOnly, command.KeyRO|command.KeyAccess, ""),
 	{
-		Name: "script", Arity: -2,
-		Group: "scripting", Since: "2.6.0",
-		Summary: "Manages the cluster's script cache.",
+		Name: "script", Arity: -2, Group: "scripting",
+		Docs: command.Docs{Since: "2.6.0", Summary: "Manages the cluster's script cache."},
 		Subcommands: []*command.Spec{
 			{
-				Name: "load", Syntax: "script", Arity: 3, Format: format,
+				Name: "load", Arity: 3, Format: format,
 				Flags: command.MayWrite | command.NoScript | command.Stale, Scope: command.Partitions, Merge: command.MergeSame,
-				Run:   loadIn(lua.Legacy),
-				Since: "2.6.0", Complexity: "O(N) for a script of N bytes",
-				Summary:    "Caches a script and returns its digest for EVALSHA.",
-				Difference: "The script is available on every node until SCRIPT FLUSH. Loaded scripts are limited to 64 MiB in total.",
-				Tips:       []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
+				Run: loadIn(lua.Legacy),
+				Docs: command.Docs{
+					Syntax: "script",
+					Since:  "2.6.0", Complexity: "O(N) for a script of N bytes",
+					Summary:    "Caches a script and returns its digest for EVALSHA.",
+					Tips:       []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
+					Difference: "The script is available on every node until SCRIPT FLUSH. Loaded scripts are limited to 64 MiB in total.",
+				},
 			},
 			{
-				Name: "exists", Syntax: "sha1 [sha1 ...]", Arity: -3,
+				Name: "exists", Arity: -3,
 				Flags: command.NoScript,
-				Since: "2.6.0", Complexity: "O(N) for N scripts",
-				Summary: "Returns 1 for each digest that is in the script cache, and 0 otherwise.",
-				Tips:    []string{"request_policy:all_shards", "response_policy:agg_logical_and"},
+				Docs: command.Docs{
+					Syntax: "sha1 [sha1 ...]",
+					Since:  "2.6.0", Complexity: "O(N) for N scripts",
+					Summary: "Returns 1 for each digest that is in the script cache, and 0 otherwise.",
+					Tips:    []string{"request_policy:all_shards", "response_policy:agg_logical_and"},
+				},
 			},
 			{
-				Name: "show", Syntax: "sha1", Arity: 3,
+				Name: "show", Arity: 3,
 				Flags: command.NoScript,
-				Since: "8.0.0", Summary: "Returns the source of a script loaded with SCRIPT LOAD.",
-				Difference: "As in Valkey 8.",
+				Docs: command.Docs{
+					Syntax:     "sha1",
+					Since:      "8.0.0",
+					Summary:    "Returns the source of a script loaded with SCRIPT LOAD.",
+					Difference: "As in Valkey 8.",
+				},
 			},
 			{
-				Name: "flush", Syntax: "[ASYNC | SYNC]", Arity: -2, Format: format,
+				Name: "flush", Arity: -2, Format: format,
 				Flags: command.MayWrite | command.NoScript, Scope: command.Partitions, Merge: command.MergeOK,
 				Run: flush, Shorten: func(_ *store.Store, args [][]byte) ([][]byte, bool) { return args, true },
-				Since: "2.6.0", Complexity: "O(N) for N scripts",
-				Summary:    "Empties the script cache.",
-				Difference: "Other nodes may keep scripts that they received through EVAL.",
-				Tips:       []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
+				Docs: command.Docs{
+					Syntax: "[ASYNC | SYNC]",
+					Since:  "2.6.0", Complexity: "O(N) for N scripts",
+					Summary:    "Empties the script cache.",
+					Tips:       []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
+					Difference: "Other nodes may keep scripts that they received through EVAL.",
+				},
 			},
 			{
 				Name: "kill", Arity: 2,
 				Flags: command.NoScript | command.AllowBusy,
-				Since: "2.6.0", Summary: "In Redis, stops a long-running script.",
-				Difference: "Always returns NOTBUSY: scripts stop automatically at the step limit.",
-				Tips:       []string{"request_policy:all_shards", "response_policy:one_succeeded"},
+				Docs: command.Docs{
+					Since:      "2.6.0",
+					Summary:    "In Redis, stops a long-running script.",
+					Tips:       []string{"request_policy:all_shards", "response_policy:one_succeeded"},
+					Difference: "Always returns NOTBUSY: scripts stop automatically at the step limit.",
+				},
 			},
 			{
-				Name: "debug", Syntax: "<YES | SYNC | NO>", Arity: 3,
+				Name: "debug", Arity: 3,
 				Flags: command.NoScript,
-				Since: "3.2.0", Summary: "In Redis, turns script debugging on or off.",
-				Difference: "Accepts only NO: there is no debugger.",
+				Docs: command.Docs{
+					Syntax:     "<YES | SYNC | NO>",
+					Since:      "3.2.0",
+					Summary:    "In Redis, turns script debugging on or off.",
+					Difference: "Accepts only NO: there is no debugger.",
+				},
 			},
-			{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Since: "5.0.0", Summary: "Describes each subcommand."},
+			{
+				Name: "help", Arity: 2, Flags: command.Loading | command.Stale,
+				Docs: command.Docs{Since: "5.0.0", Summary: "Describes each subcommand."},
+			},
 		},
 	},
 	{
-		Name: "function", Arity: -2,
-		Group: "scripting", Since: "7.0.0",
-		Summary:     "Manages the cluster's function libraries.",
+		Name: "function", Arity: -2, Group: "scripting",
+		Docs:        command.Docs{Since: "7.0.0", Summary: "Manages the cluster's function libraries."},
 		Subcommands: functionCommands,
 	},
 }
@@ -115,40 +136,55 @@ var functionCommands = []*command.Spec{
 	{
 		Name: "dump", Arity: 2,
 		Flags: command.NoScript,
-		Since: "7.0.0", Complexity: "O(N) for N libraries",
-		Summary: "Serializes all libraries for FUNCTION RESTORE.",
+		Docs:  command.Docs{Since: "7.0.0", Complexity: "O(N) for N libraries", Summary: "Serializes all libraries for FUNCTION RESTORE."},
 	},
 	{
-		Name: "list", Syntax: "[LIBRARYNAME library-name-pattern] [WITHCODE]", Arity: -2,
+		Name: "list", Arity: -2,
 		Flags: command.NoScript,
-		Since: "7.0.0", Complexity: "O(N) for N functions",
-		Summary: "Lists the libraries and their functions.",
-		Tips:    []string{"nondeterministic_output_order"},
+		Docs: command.Docs{
+			Syntax: "[LIBRARYNAME library-name-pattern] [WITHCODE]",
+			Since:  "7.0.0", Complexity: "O(N) for N functions",
+			Summary: "Lists the libraries and their functions.",
+			Tips:    []string{"nondeterministic_output_order"},
+		},
 	},
 	{
 		Name: "stats", Arity: 2,
-		Flags:      command.NoScript | command.AllowBusy,
-		Since:      "7.0.0",
-		Summary:    "Returns the number of libraries and functions.",
-		Difference: "Never reports a running function.",
-		Tips:       []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
+		Flags: command.NoScript | command.AllowBusy,
+		Docs: command.Docs{
+			Since:      "7.0.0",
+			Summary:    "Returns the number of libraries and functions.",
+			Tips:       []string{"nondeterministic_output", "request_policy:all_shards", "response_policy:special"},
+			Difference: "Never reports a running function.",
+		},
 	},
 	{
 		Name: "kill", Arity: 2,
 		Flags: command.NoScript | command.AllowBusy,
-		Since: "7.0.0", Summary: "In Redis, stops a long-running function.",
-		Difference: "Always returns NOTBUSY: functions stop automatically at the step limit.",
-		Tips:       []string{"request_policy:all_shards", "response_policy:one_succeeded"},
+		Docs: command.Docs{
+			Since:      "7.0.0",
+			Summary:    "In Redis, stops a long-running function.",
+			Tips:       []string{"request_policy:all_shards", "response_policy:one_succeeded"},
+			Difference: "Always returns NOTBUSY: functions stop automatically at the step limit.",
+		},
 	},
-	{Name: "help", Arity: 2, Flags: command.Loading | command.Stale, Since: "7.0.0", Summary: "Describes each subcommand."},
+	{
+		Name: "help", Arity: 2, Flags: command.Loading | command.Stale,
+		Docs: command.Docs{Since: "7.0.0", Summary: "Describes each subcommand."},
+	},
 }
 
 // changeSpec returns the spec of a command that changes libraries. The server propagates the change to all partitions.
 func changeSpec(name, syntax string, arity int, flags command.Flags, summary, difference string) *command.Spec {
 	return &command.Spec{
-		Name: name, Syntax: syntax, Arity: arity,
+		Name: name, Arity: arity,
 		Flags: flags | command.Write | command.NoScript,
-		Since: "7.0.0", Complexity: "O(N) for N functions", Summary: summary, Difference: difference,
-		Tips: []string{"request_policy:all_shards", "response_policy:all_succeeded"},
+		Docs: command.Docs{
+			Syntax: syntax,
+			Since:  "7.0.0", Complexity: "O(N) for N functions",
+			Summary:    summary,
+			Tips:       []string{"request_policy:all_shards", "response_policy:all_succeeded"},
+			Difference: difference,
+		},
 	}
 }

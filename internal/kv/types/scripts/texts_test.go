@@ -18,3 +18,15 @@ func TestScriptCacheStaysBoundedWhenOldScriptsAreReused(t *testing.T) {
 		require.LessOrEqual(t, bytes, 2*sourceCacheBytes)
 	}
 }
+
+func TestScriptCachesShrinkWithTheMemoryLimit(t *testing.T) {
+	ScaleCaches(128 << 20)
+	defer ScaleCaches(0)
+	texts, text := NewSourceCache(), make([]byte, 100<<10)
+	for n := range 100 {
+		texts.put([]byte(strconv.Itoa(n)), text)
+	}
+	_, bytes := texts.Count()
+	require.LessOrEqual(t, bytes, 2<<20)
+	require.Greater(t, bytes, 512<<10)
+}

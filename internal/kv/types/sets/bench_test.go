@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-var largeSet = flag.Int("large-set", 200_000, "members of the largest set that is measured")
+var largeSet = flag.Int("large-set", 200_000, "number of members in the largest set")
 
 // BenchmarkSet measures commands on sets of various sizes. With 10,000,000 members, a command should take at most about
 // twice as long as with 10,000.

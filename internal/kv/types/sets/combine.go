@@ -135,7 +135,7 @@ func storeCombined(c *command.Context, args [][]byte, combine combination, r *co
 		result.Add(member)
 		return true
 	})
-	if result.Len() == 0 && c.Item(args[1]).Exists() {
+	if result.Len() == 0 && c.Head(args[1]).Exists() {
 		c.Store.Delete(args[1])
 	}
 	result.Save()

@@ -2,7 +2,6 @@ package sets
 
 import (
 	"math"
-	"math/rand/v2"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
@@ -18,7 +17,7 @@ func randomMember(c *command.Context, args [][]byte, r *command.Reply) {
 		case !set.Exists():
 			r.Null()
 		default:
-			r.Bulk(set.At(rand.IntN(set.Len())))
+			r.Bulk(set.At(c.ChooseIndex(set.Len())))
 		}
 	case 3:
 		count, ok := command.IntBetween(args[2], -math.MaxInt64, math.MaxInt64, "", r)
@@ -45,14 +44,14 @@ func randomMembers(c *command.Context, key []byte, count int64, r *command.Reply
 	case count < 0:
 		r.Array(int(-count))
 		for ; count < 0 && r.Fits(from, replyTooLargeHint); count++ {
-			r.Bulk(set.At(rand.IntN(n)))
+			r.Bulk(set.At(c.ChooseIndex(n)))
 		}
 	case count >= int64(n):
 		r.Array(n)
 		addAll(&set, from, r)
 	default:
 		r.Array(int(count))
-		addChosen(&set, command.SampleIndexes(int(count), n, rand.Uint64), from, r)
+		addChosen(&set, command.SampleIndexes(int(count), n, c.Choice), from, r)
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-var largeSortedSet = flag.Int("large-sorted-set", 200_000, "members of the largest sorted set that is measured")
+var largeSortedSet = flag.Int("large-sorted-set", 200_000, "number of members in the largest sorted set")
 
 // BenchmarkSortedSet measures commands on sorted sets of various sizes. With 10,000,000 members, a command should take
 // at most about twice as long as with 10,000.

@@ -4,16 +4,17 @@ import (
 	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// ZUNION numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]
+// ZUNION numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]
 func zUnion(c *command.Context, args [][]byte, r *command.Reply) {
 	replyCombined(c, args, combination{command: "zunion", compute: union}, r)
 }
 
-// ZINTER numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] [WITHSCORES]
+// ZINTER numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>] [WITHSCORES]
 func zInter(c *command.Context, args [][]byte, r *command.Reply) {
 	replyCombined(c, args, combination{command: "zinter", compute: intersection}, r)
 }
@@ -37,12 +38,12 @@ func replyCombined(c *command.Context, args [][]byte, b combination, r *command.
 	}
 }
 
-// ZUNIONSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]
+// ZUNIONSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]
 func unionStore(c *command.Context, args [][]byte, r *command.Reply) {
 	storeCombined(c, args, combination{command: "zunionstore", compute: union}, r)
 }
 
-// ZINTERSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>]
+// ZINTERSTORE destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX | COUNT>]
 func interStore(c *command.Context, args [][]byte, r *command.Reply) {
 	storeCombined(c, args, combination{command: "zinterstore", compute: intersection}, r)
 }
@@ -95,26 +96,26 @@ type combination struct {
 
 // parse parses numkeys key [key ...] and the options. On failure it writes an error reply. Type errors take precedence
 // over invalid options.
-func (b *combination) parse(c *command.Context, args [][]byte, r *command.Reply) bool {
+func (cb *combination) parse(c *command.Context, args [][]byte, r *command.Reply) bool {
 	n, ok := command.IntArg(args[0], r)
 	switch {
 	case !ok:
 		return false
 	case n < 1:
-		r.Error("ERR at least 1 input key is needed for '" + b.command + "' command")
+		r.Error("ERR at least 1 input key is needed for '" + cb.command + "' command")
 		return false
 	case n > int64(len(args)-1):
 		r.Error(command.ErrSyntax)
 		return false
 	}
-	b.sources, b.aggregate = make([]source, n), sum
-	for i := range b.sources {
-		if b.sources[i], ok = openSource(c, args[1+i], r); !ok {
+	cb.sources, cb.aggregate = make([]source, n), sum
+	for i := range cb.sources {
+		if cb.sources[i], ok = openSource(c, args[1+i], r); !ok {
 			return false
 		}
 	}
 	for options := args[1+n:]; len(options) > 0; {
-		size := b.option(options, r)
+		size := cb.option(c, options, r)
 		if size == 0 {
 			return false
 		}
@@ -125,35 +126,40 @@ func (b *combination) parse(c *command.Context, args [][]byte, r *command.Reply)
 
 // option parses one option and returns the number of arguments consumed. On failure it writes an error reply and
 // returns 0.
-func (b *combination) option(args [][]byte, r *command.Reply) int {
+func (cb *combination) option(c *command.Context, args [][]byte, r *command.Reply) int {
 	switch {
-	case !b.unweighted && len(args) > len(b.sources) && command.Is(args[0], "WEIGHTS"):
-		for i := range b.sources {
+	case !cb.unweighted && len(args) > len(cb.sources) && command.Is(args[0], "WEIGHTS"):
+		for i := range cb.sources {
 			var ok bool
-			if b.sources[i].weight, ok = scoreArg(args[1+i], "ERR weight value is not a float", r); !ok {
+			if cb.sources[i].weight, ok = scoreArg(args[1+i], "ERR weight value is not a float", r); !ok {
 				return 0
 			}
 		}
-		return 1 + len(b.sources)
-	case !b.unweighted && len(args) > 1 && command.Is(args[0], "AGGREGATE"):
+		return 1 + len(cb.sources)
+	case !cb.unweighted && len(args) > 1 && command.Is(args[0], "AGGREGATE"):
 		switch {
 		case command.Is(args[1], "SUM"):
-			b.aggregate = sum
+			cb.aggregate = sum
 		case command.Is(args[1], "MIN"):
-			b.aggregate = minScore
+			cb.aggregate = minScore
 		case command.Is(args[1], "MAX"):
-			b.aggregate = maxScore
+			cb.aggregate = maxScore
+		case command.Is(args[1], "COUNT") && c.Allows(formats.Redis8):
+			cb.aggregate = sum
 		default:
 			r.Error(command.ErrSyntax)
 			return 0
 		}
+		for i := range cb.sources {
+			cb.sources[i].ignoresScores = command.Is(args[1], "COUNT")
+		}
 		return 2
-	case !b.stores && !b.counts && command.Is(args[0], "WITHSCORES"):
-		b.withScores = true
+	case !cb.stores && !cb.counts && command.Is(args[0], "WITHSCORES"):
+		cb.withScores = true
 		return 1
-	case b.counts && len(args) > 1 && command.Is(args[0], "LIMIT"):
+	case cb.counts && len(args) > 1 && command.Is(args[0], "LIMIT"):
 		var ok bool
-		if b.limit, ok = command.IntBetween(args[1], 0, math.MaxInt64, "ERR LIMIT can't be negative", r); !ok {
+		if cb.limit, ok = command.IntBetween(args[1], 0, math.MaxInt64, "ERR LIMIT can't be negative", r); !ok {
 			return 0
 		}
 		return 2
@@ -163,9 +169,19 @@ func (b *combination) option(args [][]byte, r *command.Reply) int {
 }
 
 // totalMembers returns the sum of the sizes of all sources.
-func (b *combination) totalMembers() (n int) {
-	for i := range b.sources {
-		n += b.sources[i].len()
+func (cb *combination) totalMembers() (n int) {
+	for i := range cb.sources {
+		n += cb.sources[i].len()
 	}
 	return n
+}
+
+// aggregateFormat returns the batch format that the AGGREGATE option requires.
+func aggregateFormat(args [][]byte) int {
+	for i := 4; i < len(args); i++ {
+		if command.Is(args[i], "COUNT") && command.Is(args[i-1], "AGGREGATE") {
+			return formats.Redis8
+		}
+	}
+	return 0
 }

@@ -16,49 +16,32 @@ const (
 	Highest End = true
 )
 
-// Pop removes one member from the given end of the first non-empty sorted set and replies with the key, member and
-// score. If it reaches a key of another type first, it writes an error reply. If all keys are empty, it writes nothing
-// and returns false.
-func Pop(c *command.Context, keys [][]byte, from End, r *command.Reply) (replied bool) {
-	return popFirst(c, keys, r, func(key []byte, set *keyspace.SortedSet) {
-		r.Array(3)
-		r.Key(key)
-		member, score := set.At(from.first(set, 1))
-		r.Bulk(member)
-		r.Double(score)
-		removeRange(c, key, set, from.first(set, 1), 1)
-	})
-}
-
-// PopMany is like Pop but removes up to count members. It replies with the key and an array of member-score pairs.
-func PopMany(c *command.Context, keys [][]byte, from End, count int, r *command.Reply) (replied bool) {
-	return popFirst(c, keys, r, func(key []byte, set *keyspace.SortedSet) {
+// popMany removes up to count members from the given end of the first non-empty sorted set, and replies with the key and an
+// array of member-score pairs. If it reaches a key of another type first, it writes an error reply. If all keys are empty, it
+// writes nothing and returns false.
+func popMany(c *command.Context, keys [][]byte, from End, count int, r *command.Reply) (replied bool) {
+	for _, key := range keys {
+		set, ok := c.SortedSet(key, r)
+		if !ok {
+			return true
+		}
+		if !set.Exists() {
+			continue
+		}
 		begin, n := len(r.Buf), min(count, set.Len())
 		r.Array(2)
 		r.Key(key)
 		r.Array(n)
-		fits := from.each(set, n, func(member []byte, score float64) bool {
+		fits := from.each(&set, n, func(member []byte, score float64) bool {
 			r.Array(2)
 			r.Bulk(member)
 			r.Double(score)
 			return r.Fits(begin, replyTooLargeHint)
 		})
 		if fits {
-			removeRange(c, key, set, from.first(set, n), n)
+			removeRange(c, key, &set, from.first(&set, n), n)
 		}
-	})
-}
-
-func popFirst(c *command.Context, keys [][]byte, r *command.Reply, pop func(key []byte, set *keyspace.SortedSet)) (replied bool) {
-	for _, key := range keys {
-		set, ok := c.SortedSet(key, r)
-		if !ok {
-			return true
-		}
-		if set.Exists() {
-			pop(key, &set)
-			return true
-		}
+		return true
 	}
 	return false
 }
@@ -150,7 +133,7 @@ func pop(c *command.Context, args [][]byte, from End, r *command.Reply) {
 // ZMPOP numkeys key [key ...] <MIN | MAX> [COUNT count]
 func mPop(c *command.Context, args [][]byte, r *command.Reply) {
 	keys, from, count, ok := PopManyArgs(args[1:], r)
-	if ok && !PopMany(c, keys, from, count, r) {
+	if ok && !popMany(c, keys, from, count, r) {
 		r.NullArray()
 	}
 }

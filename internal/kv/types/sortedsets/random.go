@@ -2,7 +2,6 @@ package sortedsets
 
 import (
 	"math"
-	"math/rand/v2"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
@@ -22,7 +21,7 @@ func randomMember(c *command.Context, args [][]byte, r *command.Reply) {
 	case !set.Exists():
 		r.Null()
 	default:
-		member, _ := set.At(rand.IntN(set.Len()))
+		member, _ := set.At(c.ChooseIndex(set.Len()))
 		r.Bulk(member)
 	}
 }
@@ -69,14 +68,14 @@ func randomMembers(c *command.Context, key []byte, count int64, withScores bool,
 	case count < 0 && !r.MayFit(-count, shortestMember(&set, -count, withScores), replyTooLargeHint):
 	case count < 0:
 		l.begin(int(-count))
-		for ; count < 0 && l.add(set.At(rand.IntN(n))); count++ {
+		for ; count < 0 && l.add(set.At(c.ChooseIndex(n))); count++ {
 		}
 	case count >= int64(n):
 		l.begin(n)
 		walk(&set, 0, n, false, l.add)
 	default:
 		l.begin(int(count))
-		for _, i := range command.SampleIndexes(int(count), n, rand.Uint64) {
+		for _, i := range command.SampleIndexes(int(count), n, c.Choice) {
 			if !l.add(set.At(i)) {
 				return
 			}

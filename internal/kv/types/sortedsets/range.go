@@ -18,49 +18,49 @@ type rangeQuery struct {
 
 // parse parses the bounds and options. Score and lexicographic bounds are swapped in a reverse query. On failure it
 // writes an error reply.
-func (s *rangeQuery) parse(args [][]byte, stores bool, r *command.Reply) bool {
-	s.limit = -1
-	if !s.parseOptions(args[2:], stores, r) {
+func (q *rangeQuery) parse(args [][]byte, stores bool, r *command.Reply) bool {
+	q.limit = -1
+	if !q.parseOptions(args[2:], stores, r) {
 		return false
 	}
 	switch {
-	case s.limit != -1 && s.by == byRank:
+	case q.limit != -1 && q.by == byRank:
 		r.Error("ERR syntax error, LIMIT is only supported in combination with either BYSCORE or BYLEX")
 		return false
-	case s.withScores && s.by == byLex:
+	case q.withScores && q.by == byLex:
 		r.Error("ERR syntax error, WITHSCORES not supported in combination with BYLEX")
 		return false
 	}
 	low, high := args[0], args[1]
-	if s.reverse && s.by != byRank {
+	if q.reverse && q.by != byRank {
 		low, high = high, low
 	}
 	var ok bool
-	s.interval, ok = parseInterval(s.by, low, high, r)
+	q.interval, ok = parseInterval(q.by, low, high, r)
 	return ok
 }
 
-func (s *rangeQuery) parseOptions(options [][]byte, stores bool, r *command.Reply) bool {
+func (q *rangeQuery) parseOptions(options [][]byte, stores bool, r *command.Reply) bool {
 	for i := 0; i < len(options); i++ {
 		option := options[i]
 		switch {
 		case !stores && command.Is(option, "WITHSCORES"):
-			s.withScores = true
+			q.withScores = true
 		case command.Is(option, "LIMIT") && i+2 < len(options):
 			var ok bool
-			if s.offset, ok = command.IntArg(options[i+1], r); !ok {
+			if q.offset, ok = command.IntArg(options[i+1], r); !ok {
 				return false
 			}
-			if s.limit, ok = command.IntArg(options[i+2], r); !ok {
+			if q.limit, ok = command.IntArg(options[i+2], r); !ok {
 				return false
 			}
 			i += 2
-		case !s.fixedMode && !s.reverse && command.Is(option, "REV"):
-			s.reverse = true
-		case !s.fixedMode && s.by == byRank && command.Is(option, "BYLEX"):
-			s.by = byLex
-		case !s.fixedMode && s.by == byRank && command.Is(option, "BYSCORE"):
-			s.by = byScore
+		case !q.fixedMode && !q.reverse && command.Is(option, "REV"):
+			q.reverse = true
+		case !q.fixedMode && q.by == byRank && command.Is(option, "BYLEX"):
+			q.by = byLex
+		case !q.fixedMode && q.by == byRank && command.Is(option, "BYSCORE"):
+			q.by = byScore
 		default:
 			r.Error(command.ErrSyntax)
 			return false
@@ -70,24 +70,24 @@ func (s *rangeQuery) parseOptions(options [][]byte, stores bool, r *command.Repl
 }
 
 // find returns the selected members as a half-open range of indexes.
-func (s *rangeQuery) find(set *keyspace.SortedSet) (from, to int) {
-	from, to = s.interval.find(set, s.reverse)
-	if s.by == byRank {
+func (q *rangeQuery) find(set *keyspace.SortedSet) (from, to int) {
+	from, to = q.interval.find(set, q.reverse)
+	if q.by == byRank {
 		return from, to
 	}
 	n := int64(to - from)
-	if s.offset < 0 || s.offset >= n {
+	if q.offset < 0 || q.offset >= n {
 		return from, from
 	}
-	n -= s.offset
-	if s.limit >= 0 {
-		n = min(n, s.limit)
+	n -= q.offset
+	if q.limit >= 0 {
+		n = min(n, q.limit)
 	}
-	if s.reverse {
-		to -= int(s.offset)
+	if q.reverse {
+		to -= int(q.offset)
 		return to - int(n), to
 	}
-	from += int(s.offset)
+	from += int(q.offset)
 	return from, from + int(n)
 }
 
@@ -160,7 +160,7 @@ func rangeStore(c *command.Context, args [][]byte, r *command.Reply) {
 
 // storeResult replaces the key's value with result and replies with its size.
 func storeResult(c *command.Context, key []byte, result *keyspace.SortedSet, r *command.Reply) {
-	if result.Len() == 0 && c.Item(key).Exists() {
+	if result.Len() == 0 && c.Head(key).Exists() {
 		c.Store.Delete(key)
 	}
 	result.Save()

@@ -30,21 +30,21 @@ func newMemberWriter(r *command.Reply, withScores bool) memberWriter {
 }
 
 // begin writes the array header for n members.
-func (l memberWriter) begin(n int) {
-	if l.withScores && l.Proto < 3 {
+func (w memberWriter) begin(n int) {
+	if w.withScores && w.Proto < 3 {
 		n *= 2
 	}
-	l.Array(n)
+	w.Array(n)
 }
 
 // add appends a member and reports whether the reply is within the size limit.
-func (l memberWriter) add(member []byte, score float64) (fits bool) {
-	if l.withScores && l.Proto >= 3 {
-		l.Array(2)
+func (w memberWriter) add(member []byte, score float64) (fits bool) {
+	if w.withScores && w.Proto >= 3 {
+		w.Array(2)
 	}
-	l.Bulk(member)
-	if l.withScores {
-		l.Double(score)
+	w.Bulk(member)
+	if w.withScores {
+		w.Double(score)
 	}
-	return l.Fits(l.from, replyTooLargeHint)
+	return w.Fits(w.from, replyTooLargeHint)
 }

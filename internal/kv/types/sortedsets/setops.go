@@ -13,8 +13,8 @@ type scoredMember struct {
 }
 
 // result returns the combination's members, ordered by score and then by member.
-func (b *combination) result() []scoredMember {
-	out := b.compute(b)
+func (cb *combination) result() []scoredMember {
+	out := cb.compute(cb)
 	slices.SortFunc(out, func(a, b scoredMember) int {
 		return cmp.Or(cmp.Compare(a.score, b.score), bytes.Compare(a.member, b.member))
 	})
@@ -23,8 +23,8 @@ func (b *combination) result() []scoredMember {
 
 // sortSourcesBySize puts the smallest sources first. This determines the order of score aggregation and reduces
 // lookups.
-func (b *combination) sortSourcesBySize() {
-	slices.SortStableFunc(b.sources, func(a, b source) int { return cmp.Compare(a.len(), b.len()) })
+func (cb *combination) sortSourcesBySize() {
+	slices.SortStableFunc(cb.sources, func(a, b source) int { return cmp.Compare(a.len(), b.len()) })
 }
 
 // union returns the distinct members of all sources.
@@ -54,16 +54,16 @@ func intersection(b *combination) (out []scoredMember) {
 }
 
 // eachInIntersection calls f for each member common to all sources, until f returns false.
-func (b *combination) eachInIntersection(f func(member []byte, score float64) bool) {
-	b.sortSourcesBySize()
-	others := b.sources[1:]
-	b.sources[0].each(func(member []byte, score float64) bool {
+func (cb *combination) eachInIntersection(f func(member []byte, score float64) bool) {
+	cb.sortSourcesBySize()
+	others := cb.sources[1:]
+	cb.sources[0].each(func(member []byte, score float64) bool {
 		for i := range others {
 			another, exists := others[i].score(member)
 			if !exists {
 				return true
 			}
-			score = b.aggregate(score, another)
+			score = cb.aggregate(score, another)
 		}
 		return f(member, score)
 	})

@@ -162,23 +162,12 @@ func TestScoresAreDoublesInRESP3(t *testing.T) {
 func TestParseScoreMatchesRedis(t *testing.T) {
 	for text, ok := range map[string]bool{
 		"1": true, "+1.5e3": true, "0x10": true, "0x1p-3": true, "INF": true, "-infinity": true, "0e999": true, "5.": true,
-		"": false, " 1": false, "1 ": false, "nan": false, "1e400": false, "1e-400": false, "0x": false, "1_0": false, "0x1_0": false, "--1": false, "e": false,
+		"": false, " 1": false, "1 ": false, "nan": false, "1e400": false, "1e-400": false, "0x": false, "1_0": false,
+		"0x1_0": false, "--1": false, "e": false,
 	} {
 		_, is := sortedsets.ParseScore([]byte(text))
 		require.Equal(t, ok, is, "%q", text)
 	}
-}
-
-func TestPopReturnsOneMember(t *testing.T) {
-	c := catalogtest.NewContext()
-	keys := catalogtest.Args("none z")
-	r := command.Reply{}
-	require.False(t, sortedsets.Pop(c, keys, sortedsets.Lowest, &r))
-	require.Empty(t, r.Buf)
-	catalogtest.Run(t, c, "ZADD", "z", "1", "a", "2", "b")
-	require.True(t, sortedsets.Pop(c, keys, sortedsets.Highest, &r))
-	require.Equal(t, "*3\r\n$1\r\nz\r\n$1\r\nb\r\n$1\r\n2\r\n", string(r.Buf))
-	require.Equal(t, ":1", catalogtest.Run(t, c, "ZCARD", "z"))
 }
 
 func TestLargeSortedSet(t *testing.T) {

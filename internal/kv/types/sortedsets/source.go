@@ -14,12 +14,14 @@ type source struct {
 	set    keyspace.Set
 	isSet  bool
 	weight float64
+	// ignoresScores makes every score 1, for AGGREGATE COUNT.
+	ignoresScores bool
 }
 
 // openSource opens a key for reading. On failure it writes an error reply.
 func openSource(c *command.Context, key []byte, r *command.Reply) (s source, ok bool) {
 	s.weight = 1
-	if s.isSet = c.Item(key).Kind == store.Set; s.isSet {
+	if s.isSet = c.Head(key).Kind == store.Set; s.isSet {
 		s.set, ok = c.Set(key, r)
 	} else {
 		s.sorted, ok = c.SortedSet(key, r)
@@ -54,7 +56,12 @@ func (s *source) each(f func(member []byte, score float64) bool) {
 
 // weigh applies the source's weight. The explicit conversion prevents a fused multiply-add, whose rounding would make
 // replicas on different CPUs diverge.
-func (s *source) weigh(score float64) float64 { return float64(score * s.weight) } //nolint:unconvert // see above
+func (s *source) weigh(score float64) float64 {
+	if s.ignoresScores {
+		return s.weight
+	}
+	return float64(score * s.weight) //nolint:unconvert // see above
+}
 
 // zeroIfNaN maps NaN, such as infinity times 0, to 0.
 func zeroIfNaN(score float64) float64 {

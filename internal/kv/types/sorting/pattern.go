@@ -55,6 +55,7 @@ func (p *pattern) lookup(c *command.Context, element []byte) (value []byte, foun
 	c.KeepScratch(key)
 	c.CanAccess(key) // records the key as needed in a cross-partition run
 	it := c.Item(key)
+	c.CountLookup(it.Exists())
 	switch {
 	case !it.Exists():
 		return nil, false

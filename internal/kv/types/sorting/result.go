@@ -24,7 +24,7 @@ func sortAndStore(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 func (o *options) run(c *command.Context, key []byte, r *command.Reply) {
-	if c.Partitions > 1 && !o.checkSameSlot(key, r) {
+	if c.Partitions > 1 && !c.HasAllSlots && !o.checkSameSlot(key, r) {
 		return
 	}
 	s, ok := open(c, key, r)

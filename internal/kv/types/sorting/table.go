@@ -15,7 +15,8 @@ const (
 )
 
 var difference = fmt.Sprintf("On the cluster port, a BY or GET pattern that contains * must start with the key's hash tag, "+
-	"such as {tag}, except in a single-partition database. Sorts at most 1,048,576 elements, and the result is limited to %d MiB.", command.MaxReplyBytes>>20)
+	"such as {tag}, except in a single-partition database. Sorts at most 1,048,576 elements, and the result is limited to %d MiB.",
+	command.MaxReplyBytes>>20)
 
 // sortFormat returns the batch format that a call requires. Resolving patterns in databases other than 0 needs format
 // 4.
@@ -29,30 +30,34 @@ func sortFormat(args [][]byte) int {
 // Commands lists SORT and SORT_RO.
 var Commands = []*command.Spec{
 	{
-		Name:   "sort",
-		Syntax: "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] [STORE destination]",
-		Arity:  -2, Format: formats.Collections,
+		Name: "sort", Arity: -2, Format: formats.Collections, Group: "generic",
 		Flags: command.Write | command.DenyOOM | command.Heavy, Scope: command.Key, Category: category,
 		KeySpecs: append(readKeySpecs, command.KeySpec{
 			Flags: command.KeyOW | command.KeyUpdate, Begin: 2, Step: 1, After: "STORE", Skip: map[string]int{"BY": 1, "GET": 1, "LIMIT": 2},
 			Notes: "For the optional STORE keyword. It is marked 'unknown' because the keyword can appear anywhere in the argument array",
 		}),
-		Run: sortAndStore, Length: storedLength, OptionFormat: sortFormat, MayAccessUndeclared: true, AccessesUndeclared: leavesSlot,
-		Group: "generic", Since: "1.0.0", Complexity: complexity,
-		Summary: "Sorts a list, set or sorted set by its elements or by external keys, and returns or stores the elements or the " +
-			"values looked up with GET.",
-		Difference: difference + " Use SORT_RO unless you need STORE, because SORT is written to the log.",
+		Run: sortAndStore, Length: storedLength, OptionFormat: sortFormat,
+		CrossPartitionHooks: command.CrossPartitionHooks{MayAccessUndeclared: true, AccessesUndeclared: leavesSlot},
+		Docs: command.Docs{
+			Syntax: "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA] [STORE destination]",
+			Since:  "1.0.0", Complexity: complexity,
+			Summary: "Sorts a list, set or sorted set by its elements or by external keys, and returns or stores the elements or the values " +
+				"looked up with GET.",
+			Difference: difference + " Use SORT_RO unless you need STORE, because SORT is written to the log.",
+		},
 	},
 	{
-		Name:   "sort_ro",
-		Syntax: "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]",
-		Arity:  -2, Format: formats.Collections,
+		Name: "sort_ro", Arity: -2, Format: formats.Collections, Group: "generic",
 		Flags: command.ReadOnly | command.Heavy, Scope: command.Key, Category: category,
-		KeySpecs: readKeySpecs,
-		Run:      sortAndReply, MayAccessUndeclared: true, AccessesUndeclared: leavesSlot,
-		Group: "generic", Since: "7.0.0", Complexity: complexity,
-		Summary:    "SORT without STORE, so that replicas can serve it.",
-		Difference: difference,
+		KeySpecs:            readKeySpecs,
+		Run:                 sortAndReply,
+		CrossPartitionHooks: command.CrossPartitionHooks{MayAccessUndeclared: true, AccessesUndeclared: leavesSlot},
+		Docs: command.Docs{
+			Syntax: "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]",
+			Since:  "7.0.0", Complexity: complexity,
+			Summary:    "SORT without STORE, so that replicas can serve it.",
+			Difference: difference,
+		},
 	},
 }
 

@@ -12,13 +12,17 @@ const errOldID = "ERR The ID specified in XADD is equal or smaller than the targ
 // maxEntryBytes limits the total size of an entry's field names and values, so that the entry fits in a reply.
 const maxEntryBytes = command.MaxValueBytes
 
-// XADD key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]
+// XADD key [NOMKSTREAM] [KEEPREF | DELREF | ACKED] [IDMPAUTO pid | IDMP pid iid]
+// [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]
 func xAdd(c *command.Context, args [][]byte, r *command.Reply) {
 	var a addOptions
-	t, fields, ok := parseOptions(args[2:], &a, r)
-	if !ok {
-		return
+	t, fields, ok := parseOptions(c, args[2:], &a, r)
+	if ok {
+		a.add(c, args[1], &t, fields, r)
 	}
+}
+
+func (a *addOptions) add(c *command.Context, key []byte, t *trimOptions, fields [][]byte, r *command.Reply) {
 	if len(fields) < 2 || len(fields)%2 != 0 {
 		r.Error(command.ArityError("xadd"))
 		return
@@ -27,13 +31,20 @@ func xAdd(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error("ERR The ID specified in XADD must be greater than 0-0")
 		return
 	}
-	s, ok := c.Stream(args[1], r)
+	s, ok := c.Stream(key, r)
 	if !ok {
 		return
 	}
 	if a.noMkStream && !s.Exists() {
 		r.Null()
 		return
+	}
+	if a.producer != nil && !a.isLogged {
+		if id, isDuplicate := a.findDuplicate(c, &s, fields); isDuplicate {
+			s.Save()
+			addID(r, id)
+			return
+		}
 	}
 	id, ok := a.next(c, s.State().Last, r)
 	if !ok || !r.HasRoom(s.StoredLen(), 1) {
@@ -48,6 +59,9 @@ func xAdd(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	s.Add(id, fields)
+	if a.producer != nil {
+		recordMessage(c, &s, keyspace.Message{Producer: a.producer, ID: a.message, Entry: id})
+	}
 	t.apply(&s)
 	s.Save()
 	addID(r, id)

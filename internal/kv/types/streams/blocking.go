@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -16,11 +17,16 @@ import (
 
 const probeName = "ringkv.look.stream"
 
-// probeSpec is RINGKV.LOOK.STREAM key group, which blocks like XREADGROUP but consumes nothing.
+// probeSpec is RINGKV.LOOK.STREAM key group [min-idle-time], which blocks like XREADGROUP but consumes nothing.
 var probeSpec = &command.Spec{
-	Name: probeName, Arity: 3, Format: format, Flags: command.Write | command.Internal, Scope: command.Key,
+	Name: probeName, Arity: -3, Format: format, Flags: command.Write | command.Internal, Scope: command.Key,
 	KeySpecs: command.OneKey(command.KeyRO),
-	Awaits:   store.Stream, Wait: func([][]byte) time.Duration { return math.MaxInt64 },
+	OptionFormat: func(args [][]byte) int {
+		if len(args) > 3 {
+			return formats.Redis8
+		}
+		return 0
+	},
 	Run: func(c *command.Context, args [][]byte, r *command.Reply) {
 		if Available(c, args) > 0 {
 			r.Int(1)
@@ -28,12 +34,18 @@ var probeSpec = &command.Spec{
 			r.Null()
 		}
 	},
+	BlockingHooks: command.BlockingHooks{Wait: func([][]byte) time.Duration { return math.MaxInt64 }, Awaits: store.Stream},
 }
 
 // ProbeArgs returns a call that blocks until XREADGROUP with these arguments could complete on key. A client blocked on
 // keys in several partitions uses it to find the partition to read from.
 func ProbeArgs(args [][]byte, key []byte) (*command.Spec, [][]byte) {
-	return probeSpec, [][]byte{[]byte(probeName), key, GroupOf(args)}
+	x := blockedArgs(args)
+	probe := [][]byte{[]byte(probeName), key, x.group}
+	if x.claims {
+		probe = append(probe, strconv.AppendInt(nil, x.minIdle, 10))
+	}
+	return probeSpec, probe
 }
 
 // BlockingRead is the state of a blocking XREAD. Unlike XREADGROUP, XREAD consumes nothing, so it is not a write and
@@ -53,53 +65,58 @@ func NewBlockingRead(args [][]byte) *BlockingRead {
 	for i, a := range args {
 		copied[i] = bytes.Clone(a)
 	}
-	x, _ := parseReadArgs(copied, new(command.Reply))
+	x, _ := parseReadArgs(nil, copied, new(command.Reply))
 	return &BlockingRead{x, slices.Clone(x.ids)}
 }
 
 // Keys returns the keys of the call.
-func (x *BlockingRead) Keys() [][]byte { return x.keys }
+func (r *BlockingRead) Keys() [][]byte { return r.keys }
 
 // LastIDsCommand returns the command that fetches the streams' last IDs, or nil if all IDs are explicit.
-func (x *BlockingRead) LastIDsCommand() (spec *command.Spec, args [][]byte) {
-	if !slices.ContainsFunc(x.ids, isLast) {
+func (r *BlockingRead) LastIDsCommand() (spec *command.Spec, args [][]byte) {
+	if !slices.ContainsFunc(r.ids, isLast) {
 		return nil, nil
 	}
-	return lastSpec, append([][]byte{[]byte(lastSpec.Name)}, x.keys...)
+	return lastSpec, append([][]byte{[]byte(lastSpec.Name)}, r.keys...)
 }
 
 func isLast(id []byte) bool { return string(id) == "$" || string(id) == "+" }
 
 // SetLastIDs records the reply to LastIDsCommand and reports whether it was valid.
-func (x *BlockingRead) SetLastIDs(reply []byte) bool {
+func (r *BlockingRead) SetLastIDs(reply []byte) bool {
 	ids, ok := command.Elements(reply)
-	if !ok || len(ids) != len(x.ids) {
+	if !ok || len(ids) != len(r.ids) {
 		return false
 	}
-	for i, id := range x.ids {
+	for i, id := range r.ids {
 		if isLast(id) {
 			_, text, _ := command.ReplyHeader(ids[i], '$')
-			x.after[i] = bytes.TrimSpace(bytes.Clone(text))
+			r.after[i] = bytes.TrimSpace(bytes.Clone(text))
 		}
 		if string(id) == "$" { // keep + so that the nonblocking read returns the last entry
-			x.ids[i] = x.after[i]
+			r.ids[i] = r.after[i]
 		}
 	}
 	return true
 }
 
 // NonblockingArgs returns the arguments of the equivalent XREAD without BLOCK.
-func (x *BlockingRead) NonblockingArgs() [][]byte {
-	args := [][]byte{[]byte("XREAD"), []byte("COUNT"), strconv.AppendInt(nil, int64(x.count), 10), []byte("STREAMS")}
-	return append(append(args, x.keys...), x.ids...)
+func (r *BlockingRead) NonblockingArgs() [][]byte { return r.argsAfter(r.ids) }
+
+// NewEntriesArgs returns the arguments of an XREAD without BLOCK for the entries that were added while the call was blocked.
+func (r *BlockingRead) NewEntriesArgs() [][]byte { return r.argsAfter(r.after) }
+
+func (r *BlockingRead) argsAfter(ids [][]byte) [][]byte {
+	args := [][]byte{[]byte("XREAD"), []byte("COUNT"), strconv.AppendInt(nil, int64(r.count), 10), []byte("STREAMS")}
+	return append(append(args, r.keys...), ids...)
 }
 
 // TailCommand returns the long poll for new entries in the keys with the given indexes. The leader replies after wait
 // even if there are none.
-func (x *BlockingRead) TailCommand(wait time.Duration, keys []int) (spec *command.Spec, args [][]byte) {
-	args = [][]byte{[]byte(tailSpec.Name), strconv.AppendInt(nil, wait.Milliseconds()+1, 10), strconv.AppendInt(nil, int64(x.count), 10)}
+func (r *BlockingRead) TailCommand(wait time.Duration, keys []int) (spec *command.Spec, args [][]byte) {
+	args = [][]byte{[]byte(tailSpec.Name), strconv.AppendInt(nil, wait.Milliseconds()+1, 10), strconv.AppendInt(nil, int64(r.count), 10)}
 	for _, i := range keys {
-		args = append(args, x.keys[i], x.after[i])
+		args = append(args, r.keys[i], r.after[i])
 	}
 	return tailSpec, args
 }
@@ -136,25 +153,27 @@ var tailSpec = &command.Spec{
 	Flags: command.ReadOnly | command.Internal, Scope: command.Key,
 	KeySpecs: []command.KeySpec{{Flags: command.KeyRO | command.KeyAccess, Begin: 3, Last: -1, Step: 2}},
 	Run:      tail,
-	Wait: func(args [][]byte) time.Duration {
-		ms, _ := command.ParseInt(args[1])
-		return min(time.Duration(min(max(ms, 0), maxLongPoll.Milliseconds()))*time.Millisecond, maxLongPoll)
-	},
-	LongPoll: &command.LongPoll{
-		Continue: func(c *command.Call) (revision uint64, ok bool) {
-			n, _, ok := command.ReplyHeader(c.Out.Buf, ':')
-			if ok {
-				c.Out.Reset()
-			}
-			return uint64(n), ok
+	BlockingHooks: command.BlockingHooks{
+		Wait: func(args [][]byte) time.Duration {
+			ms, _ := command.ParseInt(args[1])
+			return min(time.Duration(min(max(ms, 0), maxLongPoll.Milliseconds()))*time.Millisecond, maxLongPoll)
 		},
-		Interest: func(c *command.Call) (keys [][]byte, areKeys bool) {
-			for i := 3; i < len(c.Args); i += 2 {
-				keys = append(keys, c.Args[i])
-			}
-			return keys, true
+		LongPoll: &command.LongPoll{
+			Continue: func(c *command.Call) (revision uint64, ok bool) {
+				n, _, ok := command.ReplyHeader(c.Out.Buf, ':')
+				if ok {
+					c.Out.Reset()
+				}
+				return uint64(n), ok
+			},
+			Interest: func(c *command.Call) (keys [][]byte, areKeys bool) {
+				for i := 3; i < len(c.Args); i += 2 {
+					keys = append(keys, c.Args[i])
+				}
+				return keys, true
+			},
+			SkipTo: func(*command.Call, uint64) {}, // the IDs determine where to resume
 		},
-		SkipTo: func(*command.Call, uint64) {}, // the IDs determine where to resume
 	},
 }
 

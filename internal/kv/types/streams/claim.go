@@ -18,8 +18,8 @@ type claimOptions struct {
 }
 
 // parse parses XCLAIM options. On failure it writes an error reply.
-func (x *claimOptions) parse(c *command.Context, options [][]byte, r *command.Reply) (ok bool) {
-	x.deliveryTime, x.deliveryCount = -1, -1
+func (o *claimOptions) parse(c *command.Context, options [][]byte, r *command.Reply) (ok bool) {
+	o.deliveryTime, o.deliveryCount = -1, -1
 	number := func(arg []byte, name string) (int64, bool) {
 		return command.IntBetween(arg, math.MinInt64, math.MaxInt64, "ERR Invalid "+name+" option argument for XCLAIM", r)
 	}
@@ -27,20 +27,20 @@ func (x *claimOptions) parse(c *command.Context, options [][]byte, r *command.Re
 		more := len(options) > 1
 		switch {
 		case command.Is(options[0], "FORCE"):
-			x.force = true
+			o.force = true
 			continue
 		case command.Is(options[0], "JUSTID"):
-			x.justID = true
+			o.justID = true
 			continue
 		case more && command.Is(options[0], "IDLE"):
-			x.deliveryTime, ok = number(options[1], "IDLE")
-			x.deliveryTime = c.Now - x.deliveryTime
+			o.deliveryTime, ok = number(options[1], "IDLE")
+			o.deliveryTime = c.Now - o.deliveryTime
 		case more && command.Is(options[0], "TIME"):
-			x.deliveryTime, ok = number(options[1], "TIME")
+			o.deliveryTime, ok = number(options[1], "TIME")
 		case more && command.Is(options[0], "RETRYCOUNT"):
-			x.deliveryCount, ok = number(options[1], "RETRYCOUNT")
+			o.deliveryCount, ok = number(options[1], "RETRYCOUNT")
 		case more && command.Is(options[0], "LASTID"):
-			x.last, ok = idArg(options[1], r)
+			o.last, ok = idArg(options[1], r)
 		default:
 			r.Error("ERR Unrecognized XCLAIM option '" + string(command.CString(options[0])) + "'")
 			return false
@@ -50,13 +50,14 @@ func (x *claimOptions) parse(c *command.Context, options [][]byte, r *command.Re
 		}
 		options = options[1:]
 	}
-	if x.deliveryTime < 0 || x.deliveryTime > c.Now {
-		x.deliveryTime = c.Now
+	if o.deliveryTime < 0 || o.deliveryTime > c.Now {
+		o.deliveryTime = c.Now
 	}
 	return true
 }
 
-// XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]
+// XCLAIM key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds]
+// [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]
 func xClaim(c *command.Context, args [][]byte, r *command.Reply) {
 	s, g, ok := openGroup(c, args[1], args[2], "", r)
 	if !ok {
@@ -91,7 +92,7 @@ func xClaim(c *command.Context, args [][]byte, r *command.Reply) {
 		case !exists:
 			s.Acknowledge(&g, id) // the entry was deleted, so it is no longer pending
 			continue
-		case !isPending && !x.force, isPending && x.minIdle > 0 && c.Now-p.Delivered < x.minIdle, len(claimed.Buf) > maxReadBytes:
+		case !isPending && !x.force, isPending && !x.isIdle(c, &p), len(claimed.Buf) > maxReadBytes:
 			continue
 		case !isPending:
 			p = keyspace.Pending{ID: id, Count: 1}
@@ -102,11 +103,16 @@ func xClaim(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	s.Save()
 	r.Array(n)
-	r.Buf = append(r.Buf, claimed.Buf...)
+	r.Raw(claimed.Buf)
 }
 
-func (x *claimOptions) reply(r *command.Reply, e *keyspace.StreamEntry) {
-	if x.justID {
+// isIdle reports whether a pending entry may be claimed.
+func (o *claimOptions) isIdle(c *command.Context, p *keyspace.Pending) bool {
+	return o.minIdle <= 0 || p.IsReleased() || c.Now-p.Delivered >= o.minIdle
+}
+
+func (o *claimOptions) reply(r *command.Reply, e *keyspace.StreamEntry) {
+	if o.justID {
 		addID(r, e.ID)
 	} else {
 		addEntry(r, e)
@@ -114,12 +120,14 @@ func (x *claimOptions) reply(r *command.Reply, e *keyspace.StreamEntry) {
 }
 
 // assign transfers a pending entry to the consumer.
-func (x *claimOptions) assign(c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, name []byte, p keyspace.Pending) {
-	switch p.Delivered = x.deliveryTime; {
-	case x.deliveryCount >= 0:
-		p.Count = uint64(x.deliveryCount)
-	case !x.justID:
-		p.Count++
+func (o *claimOptions) assign(
+	c *command.Context, s *keyspace.Stream, g *keyspace.Group, consumer *keyspace.Consumer, name []byte, p keyspace.Pending,
+) {
+	switch p.Delivered = o.deliveryTime; {
+	case o.deliveryCount >= 0:
+		p.Count = uint64(o.deliveryCount)
+	case !o.justID:
+		p.Count = g.NextCount(p.Count)
 	}
 	s.Deliver(g, consumer, p)
 	if consumer.Active != c.Now {
@@ -173,7 +181,7 @@ func xAutoClaim(c *command.Context, args [][]byte, r *command.Reply) {
 		scanned++
 		if e, exists := s.Get(p.ID); !exists {
 			deleted = append(deleted, p.ID)
-		} else if x.minIdle <= 0 || c.Now-p.Delivered >= x.minIdle {
+		} else if x.isIdle(c, p) {
 			taken = append(taken, *p)
 			x.reply(&claimed, &e)
 		}
@@ -189,7 +197,7 @@ func xAutoClaim(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Array(3)
 	addID(r, next)
 	r.Array(len(taken))
-	r.Buf = append(r.Buf, claimed.Buf...)
+	r.Raw(claimed.Buf)
 	r.Array(len(deleted))
 	for _, id := range deleted {
 		addID(r, id)

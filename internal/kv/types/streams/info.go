@@ -62,8 +62,16 @@ func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
 	if isFull && c.ShouldOffload(int(min(count, int64(s.StoredLen())))) {
 		return
 	}
+	// The fields of Redis 8 appear only once a stream uses the feature, because older clients reject fields that they do not know.
+	fields := map[bool]int{false: 10, true: 9}[isFull]
+	idempotency, hasIdempotency := s.Idempotency()
+	if hasIdempotency {
+		if fields += idempotencyFields; c.ShouldOffload(s.NumMessages()) {
+			return
+		}
+	}
 	begin := len(r.Buf)
-	r.Map(map[bool]int{false: 10, true: 9}[isFull])
+	r.Map(fields)
 	state, first := s.State(), s.First()
 	removed := int64(state.Added) - int64(s.Len())
 	nodes := int64(0)
@@ -78,6 +86,9 @@ func infoStream(c *command.Context, args [][]byte, r *command.Reply) {
 	addNamedID(r, "max-deleted-entry-id", state.Deleted)
 	addNumber(r, "entries-added", int64(state.Added))
 	addNamedID(r, "recorded-first-entry-id", first)
+	if hasIdempotency {
+		addIdempotencyInfo(c, &s, idempotency, r)
+	}
 	if isFull {
 		addFullInfo(&s, count, r)
 		r.Fits(begin, "use COUNT")
@@ -121,13 +132,17 @@ func addFullInfo(s *keyspace.Stream, count int64, r *command.Reply) {
 	r.BulkString("groups")
 	collectArray(r, math.MaxInt64, func(more func() bool, r *command.Reply) {
 		s.EachGroup(func(name []byte, g *keyspace.Group) bool {
-			r.Map(7)
+			released := s.NumReleased(g)
+			r.Map(7 + min(released, 1))
 			r.BulkString("name")
 			r.Bulk(name)
 			addNamedID(r, "last-delivered-id", g.Last)
 			addEntriesRead(r, g)
 			addLag(r, s, g)
 			addNumber(r, "pel-count", int64(s.NumPending(g)))
+			if released > 0 {
+				addNumber(r, "nacked-count", int64(released))
+			}
 			addPending(s, g, count, r)
 			addConsumers(s, g, count, r)
 			return more()

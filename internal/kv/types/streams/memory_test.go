@@ -32,3 +32,17 @@ func TestRetriedReadKeepsMemoryReservation(t *testing.T) {
 		require.Greater(t, len(c.Out.Buf), entries*entryBytes)
 	}
 }
+
+// Followers execute a group read with RESP2. The first entry exceeds the limit by one byte in that version, and is shorter in RESP3.
+func TestAGroupReadEndsAtTheSameEntryInBothProtocolVersions(t *testing.T) {
+	ctx := catalogtest.NewContext()
+	catalogtest.Run(t, ctx, "XADD", "s", "1", "f", strings.Repeat("v", command.MaxStreamReadBytes-47))
+	catalogtest.Run(t, ctx, "XADD", "s", "2", "f", "v")
+	for proto, group := range map[uint8]string{2: "two", 3: "three"} {
+		catalogtest.Run(t, ctx, "XGROUP", "CREATE", "s", group, "0")
+		read := catalogtest.Call(t, "XREADGROUP GROUP "+group+" c STREAMS s >")
+		read.Out.Proto = proto
+		read.Run(ctx)
+		require.NotContains(t, catalogtest.Run(t, ctx, "XPENDING", "s", group), "2-0", group)
+	}
+}

@@ -64,11 +64,14 @@ func xPending(c *command.Context, args [][]byte, r *command.Reply) {
 			if p.ID.Compare(last) > 0 {
 				return false
 			}
-			if since := c.Now - p.Delivered; idle == 0 || since >= idle {
+			if since := c.Now - p.Delivered; idle == 0 || since >= idle || p.IsReleased() {
+				if since = max(since, 0); p.IsReleased() {
+					since = -1
+				}
 				found.Array(4)
 				addID(&found, p.ID)
 				found.Bulk(s.Owner(&g, p))
-				found.Int(max(since, 0))
+				found.Int(since)
 				found.Int(int64(p.Count))
 				n++
 			}

@@ -8,6 +8,11 @@ import (
 // addEntry appends an entry as its ID followed by an array of alternating field names and values.
 func addEntry(r *command.Reply, e *keyspace.StreamEntry) {
 	r.Array(2)
+	addEntryParts(r, e)
+}
+
+// addEntryParts appends the ID and the fields of an entry.
+func addEntryParts(r *command.Reply, e *keyspace.StreamEntry) {
 	addID(r, e.ID)
 	r.Array(2 * e.Fields)
 	e.Each(func(name, value []byte) {

@@ -9,7 +9,7 @@ import (
 //
 // The handler replies null instead of blocking. Package node implements the blocking.
 func xRead(c *command.Context, args [][]byte, r *command.Reply) {
-	x, ok := parseReadArgs(args, r)
+	x, ok := parseReadArgs(c, args, r)
 	if !ok {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
@@ -13,6 +14,9 @@ type readArgs struct {
 	group, consumer []byte // XREADGROUP only
 	noAck           bool
 	count           int // 0 means no limit
+	// claims is set by the CLAIM option, and minIdle is its argument in milliseconds.
+	claims  bool
+	minIdle int64
 	// blocks is set by the BLOCK option. A block duration of 0 means no timeout.
 	blocks bool
 	block  int64 // milliseconds
@@ -21,7 +25,7 @@ type readArgs struct {
 }
 
 // parseReadArgs parses XREAD or XREADGROUP arguments. On failure it writes an error reply.
-func parseReadArgs(args [][]byte, r *command.Reply) (x readArgs, ok bool) {
+func parseReadArgs(c *command.Context, args [][]byte, r *command.Reply) (x readArgs, ok bool) {
 	name, inGroup := "xread", command.Is(args[0], "XREADGROUP")
 	if inGroup {
 		name = "xreadgroup"
@@ -58,6 +62,17 @@ func parseReadArgs(args [][]byte, r *command.Reply) (x readArgs, ok bool) {
 			}
 			x.group, x.consumer = args[i+1], args[i+2]
 			i += 2
+		case more > 0 && command.Is(args[i], "CLAIM") && c.Allows(formats.Redis8):
+			if !inGroup {
+				return fail("ERR The CLAIM option is only supported by XREADGROUP. You called XREAD instead.")
+			}
+			i++
+			if x.minIdle, x.claims = command.ParseInt(args[i]); !x.claims {
+				return fail("ERR min-idle-time is not an integer or out of range")
+			}
+			if x.minIdle < 0 {
+				return fail("ERR min-idle-time must be a positive integer")
+			}
 		case command.Is(args[i], "NOACK"):
 			if !inGroup {
 				return fail("ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead.")
@@ -76,6 +91,19 @@ func parseReadArgs(args [][]byte, r *command.Reply) (x readArgs, ok bool) {
 	return x, true
 }
 
+// readGroupFormat returns the batch format that the options of XREADGROUP require.
+func readGroupFormat(args [][]byte) int {
+	for i := 1; i < len(args) && !command.Is(args[i], "STREAMS"); i++ {
+		if command.Is(args[i], "CLAIM") {
+			return formats.Redis8
+		}
+		if command.Is(args[i], "GROUP") {
+			i += 2
+		}
+	}
+	return 0
+}
+
 func blockArg(arg []byte, r *command.Reply) (ms int64, ok bool) {
 	ms, ok = command.ParseInt(arg)
 	switch {
@@ -91,7 +119,7 @@ func blockArg(arg []byte, r *command.Reply) (ms int64, ok bool) {
 
 // BlockTimeout returns how long an XREAD or XREADGROUP call may block, or 0 if it does not block.
 func BlockTimeout(args [][]byte) time.Duration {
-	x, ok := parseReadArgs(args, new(command.Reply))
+	x, ok := parseReadArgs(nil, args, new(command.Reply))
 	if !ok || !x.blocks {
 		return 0
 	}
@@ -112,52 +140,65 @@ func isUndeliveredID(arg []byte) bool {
 	return string(arg) == ">" || ok && id == keyspace.MaxID
 }
 
-// maxReadBytes is the approximate size limit of a stream read's reply. The remaining entries are left for the next
-// read.
-const maxReadBytes = 32 << 20
+const maxReadBytes = command.MaxStreamReadBytes
 
 // readReply builds the reply to a read, with one element per stream that has entries.
 type readReply struct {
 	command.Reply
 	found int
+	// measuresAsRESP2 makes the size limit independent of the protocol version, which the followers of a write may not know. saved is
+	// the number of bytes that RESP2 would have needed in addition.
+	measuresAsRESP2 bool
+	saved           int
 }
 
-func (a *readReply) isFull() bool { return a.Len() > maxReadBytes }
+func (rr *readReply) isFull() bool { return !rr.hasRoomAfter(0) }
+
+// hasRoomAfter reports whether the reply may continue after that many more bytes.
+func (rr *readReply) hasRoomAfter(bytes int) bool { return rr.Len()+rr.saved+bytes <= maxReadBytes }
+
+// countSaved records that RESP3 is shorter than RESP2 by that many bytes.
+func (rr *readReply) countSaved(bytes int) {
+	if rr.Proto >= 3 && rr.measuresAsRESP2 {
+		rr.saved += bytes
+	}
+}
 
 // begin appends a stream's key. The caller must follow it with an array of entries.
-func (a *readReply) begin(key []byte) {
-	a.found++
-	if a.Proto < 3 {
-		a.Array(2)
+func (rr *readReply) begin(key []byte) {
+	rr.found++
+	if rr.Proto < 3 {
+		rr.Array(2)
 	}
-	a.Key(key)
+	rr.countSaved(len("*2\r\n"))
+	rr.Key(key)
 }
 
-func (a *readReply) end(r *command.Reply) {
+func (rr *readReply) end(r *command.Reply) {
 	switch {
-	case a.found == 0:
+	case rr.found == 0:
 		r.NullArray()
 	case r.Proto >= 3:
-		r.Map(a.found)
+		r.Map(rr.found)
 	default:
-		r.Array(a.found)
+		r.Array(rr.found)
 	}
-	r.Join(&a.Reply)
+	r.Join(&rr.Reply)
 }
 
 // addAfter appends the n entries after id, which must exist, stopping early at maxReadBytes. If each is not nil, it is
 // called for every entry appended.
-func (a *readReply) addAfter(s *keyspace.Stream, id keyspace.ID, n int, each func(*keyspace.StreamEntry)) {
+func (rr *readReply) addAfter(s *keyspace.Stream, id keyspace.ID, n int, each func(*keyspace.StreamEntry)) {
 	from, _ := id.Next()
-	entries, added := a.Nested(nil), 0
+	entries, added := rr.Nested(nil), 0
 	s.Each(from, func(e *keyspace.StreamEntry) bool {
 		addEntry(&entries, e)
 		if each != nil {
 			each(e)
 		}
 		added++
-		return added < n && a.Len()+entries.Len() <= maxReadBytes
+		return added < n && rr.hasRoomAfter(entries.Len())
 	})
-	a.Array(added)
-	a.Join(&entries)
+	rr.Array(added)
+	rr.Join(&entries)
 }

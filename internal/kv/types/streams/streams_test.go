@@ -77,7 +77,8 @@ func TestApproximateTrimRemovesWholeNodes(t *testing.T) {
 
 func TestConsumerGroups(t *testing.T) {
 	catalogtest.Script(t,
-		"XGROUP CREATE s g $", "-ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.",
+		"XGROUP CREATE s g $", "-ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM "+
+			"option to create an empty stream automatically.",
 		"XGROUP CREATE s g $ MKSTREAM", "+OK",
 		"XGROUP CREATE s g 0", "-BUSYGROUP Consumer Group name already exists",
 		"XADD s 1 a 1", "$3 1-0",
@@ -87,7 +88,8 @@ func TestConsumerGroups(t *testing.T) {
 		"XREADGROUP GROUP g y STREAMS s >", "*1 *2 $1 s *2 *2 $3 2-0 *2 $1 a $1 2 *2 $3 3-0 *2 $1 a $1 3",
 		"XREADGROUP GROUP g x STREAMS s >", "*-1",
 		"XREADGROUP GROUP none x STREAMS s >", "-NOGROUP No such key 's' or consumer group 'none' in XREADGROUP with GROUP option",
-		"XREADGROUP GROUP g x STREAMS s +", "-ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer "+
+		"XREADGROUP GROUP g x STREAMS s +",
+		"-ERR The + ID is meaningless in the context of XREADGROUP: you want to read the history of this consumer "+
 			"by specifying a proper ID, or use the > ID to get new messages. The + ID would just return an empty result set.",
 		"XPENDING s g", "*4 :3 $3 1-0 $3 3-0 *2 *2 $1 x $1 1 *2 $1 y $1 2",
 		"XPENDING s g - + 9 y", "*2 *4 $3 2-0 $1 y :0 :1 *4 $3 3-0 $1 y :0 :1",
@@ -99,7 +101,8 @@ func TestConsumerGroups(t *testing.T) {
 		"XAUTOCLAIM s g x 0 0 COUNT 1", "*3 $3 3-0 *1 *2 $3 1-0 *2 $1 a $1 1 *0",
 		"XAUTOCLAIM s g x 0 3-0 JUSTID", "*3 $3 0-0 *0 *1 $3 3-0",
 		"XINFO GROUPS s", "*1 *12 $4 name $1 g $9 consumers :2 $7 pending :1 $17 last-delivered-id $3 3-0 $12 entries-read :3 $3 lag :0",
-		"XINFO CONSUMERS s g", "*2 *8 $4 name $1 x $7 pending :1 $4 idle :0 $8 inactive :0 *8 $4 name $1 y $7 pending :0 $4 idle :0 $8 inactive :0",
+		"XINFO CONSUMERS s g",
+		"*2 *8 $4 name $1 x $7 pending :1 $4 idle :0 $8 inactive :0 *8 $4 name $1 y $7 pending :0 $4 idle :0 $8 inactive :0",
 		"XGROUP DELCONSUMER s g x", ":1",
 		"XPENDING s g", "*4 :0 $-1 $-1 *-1",
 		"XGROUP DESTROY s g", ":1",

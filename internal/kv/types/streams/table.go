@@ -22,237 +22,358 @@ var (
 		"An entry is limited to %d MiB.", maxEntryBytes>>20)
 )
 
+const (
+	policySyntax = "[KEEPREF | DELREF | ACKED]"
+	policyNote   = "Removed entries stay pending in consumer groups unless DELREF is given. ACKED removes only entries that every group " +
+		"has read and acknowledged."
+)
+
 // keysAfterStreams returns the key spec for the keys after the STREAMS keyword, which are followed by an equal number
 // of IDs.
 func keysAfterStreams() []command.KeySpec {
 	return []command.KeySpec{{
 		Flags: command.KeyRO | command.KeyAccess, Begin: 1, Last: -1, Step: 1, After: "STREAMS", Paired: true, Advertised: true,
-		Skip: map[string]int{"COUNT": 1, "BLOCK": 1, "GROUP": 2},
+		Skip: map[string]int{"COUNT": 1, "BLOCK": 1, "CLAIM": 1, "GROUP": 2},
 	}}
 }
 
 // Commands lists the stream commands.
 var Commands = []*command.Spec{
 	{
-		Name: "xadd", Syntax: "key [NOMKSTREAM] [<MAXLEN | MINID> [= | ~] threshold [LIMIT count]] <* | id> field value [field value ...]",
-		Arity: -5, Format: format,
+		Name: "xadd", Arity: -5, Format: format, Group: "stream",
 		Flags: command.Write | command.DenyOOM | command.Fast, Scope: command.Key,
 		KeySpecs: []command.KeySpec{{
 			Flags: command.KeyRW | command.KeyUpdate, Begin: 1, Step: 1,
 			Notes: "UPDATE instead of INSERT because of the optional trimming feature",
 		}},
-		Run:   xAdd,
-		Group: "stream", Since: "5.0.0", Complexity: "O(1), plus O(N) for N entries trimmed",
-		Summary: "Appends an entry to a stream, creating the stream if needed, and returns the entry's ID. Optionally trims the " +
-			"oldest entries.",
-		Tips:       nondeterministic,
-		Difference: trimNote,
+		Run: xAdd, OptionFormat: trimFormat,
+		Docs: command.Docs{
+			Syntax: "key [NOMKSTREAM] " + policySyntax + " [IDMPAUTO pid | IDMP pid iid] [<MAXLEN | MINID> [= | ~] threshold " +
+				"[LIMIT count]] <* | id> field value [field value ...]",
+			Since: "5.0.0", Complexity: "O(1), plus O(N) for N entries trimmed",
+			Summary: "Appends an entry to a stream, creating the stream if needed, and returns the entry's ID. Optionally trims the oldest " +
+				"entries. With IDMP or IDMPAUTO, a producer's retry returns the first ID and adds nothing.",
+			Tips:       nondeterministic,
+			Difference: trimNote,
+		},
 	},
 	{
-		Name: "xtrim", Syntax: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]", Arity: -4, Format: format,
+		Name: "xtrim", Arity: -4, Format: format, Group: "stream",
 		Flags: command.Write, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
-		Run:      xTrim,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(N) for N entries trimmed",
-		Summary:    "Trims a stream's oldest entries to a maximum length or a minimum ID. Returns the number removed.",
-		Tips:       nondeterministic,
-		Difference: trimNote,
+		Run:      xTrim, OptionFormat: trimFormat,
+		Docs: command.Docs{
+			Syntax: "key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] " + policySyntax,
+			Since:  "5.0.0", Complexity: "O(N) for N entries trimmed",
+			Summary: "Trims a stream's oldest entries to a maximum length or a minimum ID. Returns the number removed. " +
+				policyNote,
+			Tips:       nondeterministic,
+			Difference: trimNote,
+		},
 	},
 	{
-		Name: "xdel", Syntax: "key id [id ...]", Arity: -3, Format: format,
+		Name: "xdel", Arity: -3, Format: format, Group: "stream",
 		Flags: command.Write | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
 		Run:      xDel,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)) for each ID",
-		Summary: "Deletes entries by ID and returns the number deleted. An empty stream is not deleted.",
+		Docs: command.Docs{
+			Syntax: "key id [id ...]",
+			Since:  "5.0.0", Complexity: "O(log(N)) for each ID",
+			Summary: "Deletes entries by ID and returns the number deleted. An empty stream is not deleted.",
+		},
 	},
 	{
-		Name: "xlen", Syntax: "key", Arity: 2, Format: format,
+		Name: "xdelex", Arity: -5, Format: formats.Redis8, Group: "stream",
+		Flags: command.Write | command.Fast, Scope: command.Key,
+		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
+		Run:      xDelEx,
+		Docs: command.Docs{
+			Syntax: "key " + policySyntax + " IDS numids id [id ...]",
+			Since:  "8.2.0", Complexity: "O(log(N)) for each ID and group",
+			Summary: "Deletes entries by ID. For each, returns 1 if it was deleted, 2 if ACKED kept it, and -1 if it does not exist. " +
+				policyNote,
+		},
+	},
+	{
+		Name: "xackdel", Arity: -6, Format: formats.Redis8, Group: "stream",
+		Flags: command.Write | command.Fast, Scope: command.Key,
+		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate | command.KeyDelete),
+		Run:      xAckDel,
+		Docs: command.Docs{
+			Syntax: "key group " + policySyntax + " IDS numids id [id ...]",
+			Since:  "8.2.0", Complexity: "O(log(N)) for each ID and group",
+			Summary: "Acknowledges pending entries for a consumer group and deletes them like XDELEX. Returns -1 for those not pending.",
+		},
+	},
+	{
+		Name: "xnack", Arity: -7, Format: formats.Redis8, Group: "stream",
+		Flags: command.Write | command.Fast, Scope: command.Key,
+		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
+		Run:      xNack,
+		Docs: command.Docs{
+			Syntax: "key group <SILENT | FAIL | FATAL> IDS numids id [id ...] [RETRYCOUNT count] [FORCE]",
+			Since:  "8.8.0", Complexity: "O(log(N)) for each ID",
+			Summary: "Releases pending entries, so that any consumer can claim them at once. SILENT lowers their delivery count by one, FAIL " +
+				"keeps it, and FATAL sets it to the maximum. Returns the number released.",
+		},
+	},
+	{
+		Name: "xcfgset", Arity: -2, Format: formats.Redis8, Group: "stream",
+		Flags: command.Write | command.Fast, Scope: command.Key,
+		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
+		Run:      xCfgSet,
+		Docs: command.Docs{
+			Syntax: "key [IDMP-DURATION idmp-duration] [IDMP-MAXSIZE idmp-maxsize]",
+			Since:  "8.6.0", Complexity: "O(N) for N remembered messages",
+			Summary: "Sets for how many seconds a stream remembers the messages of XADD IDMP, and how many for each producer. Both are 100 by " +
+				"default. A change forgets all messages.",
+			Difference: "There are no server-wide defaults to configure. Later calls of XADD IDMP free the memory of expired messages.",
+		},
+	},
+	{
+		Name: "xidmprecord", Arity: 5, Format: formats.Redis8, Group: "stream",
+		Flags: command.Write | command.DenyOOM | command.Fast, Scope: command.Key,
+		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
+		Run:      xIdmpRecord,
+		Docs: command.Docs{
+			Syntax: "key pid iid stream-id",
+			Since:  "8.6.2", Complexity: "O(log(N))",
+			Summary: "Remembers an existing entry as if XADD IDMP had added it. Intended for tools that copy streams.",
+		},
+	},
+	{
+		Name: "xlen", Arity: 2, Format: format, Group: "stream",
 		Flags: command.ReadOnly | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO),
 		Run:      xLen,
-		Group:    "stream", Since: "5.0.0",
-		Summary: "Returns a stream's entry count.",
+		Docs:     command.Docs{Syntax: "key", Since: "5.0.0", Summary: "Returns a stream's entry count."},
 	},
 	{
-		Name: "xrange", Syntax: "key start end [COUNT count]", Arity: -4, Format: format,
+		Name: "xrange", Arity: -4, Format: format, Group: "stream",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      xRange,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
-		Summary:    "Returns the entries between two IDs. Use - for the lowest ID, + for the highest, and a ( prefix to exclude an ID.",
-		Difference: replyLimitNote,
+		Docs: command.Docs{
+			Syntax: "key start end [COUNT count]",
+			Since:  "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
+			Summary:    "Returns the entries between two IDs. Use - for the lowest ID, + for the highest, and a ( prefix to exclude an ID.",
+			Difference: replyLimitNote,
+		},
 	},
 	{
-		Name: "xrevrange", Syntax: "key end start [COUNT count]", Arity: -4, Format: format,
+		Name: "xrevrange", Arity: -4, Format: format, Group: "stream",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      xRevRange,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
-		Summary:    "XRANGE in reverse order, newest entry first.",
-		Difference: replyLimitNote,
+		Docs: command.Docs{
+			Syntax: "key end start [COUNT count]",
+			Since:  "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
+			Summary:    "XRANGE in reverse order, newest entry first.",
+			Difference: replyLimitNote,
+		},
 	},
 	{
-		Name: "xread", Syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]", Arity: -4, Format: format,
-		Flags: command.ReadOnly | command.Blocking, Category: command.CategoryStream | command.CategoryBlocking, Scope: command.Keys, Merge: command.MergeFound,
+		Name: "xread", Arity: -4, Format: format, Group: "stream",
+		Flags: command.ReadOnly | command.Blocking, Category: command.CategoryStream | command.CategoryBlocking, Scope: command.Keys,
+		Merge:         command.MergeFound,
+		KeySpecs:      keysAfterStreams(),
+		Run:           xRead,
+		BlockingHooks: command.BlockingHooks{BlockTimeout: BlockTimeout},
+		Docs: command.Docs{
+			Syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
+			Since:  "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
+			Summary: "Returns the entries after a given ID from each stream. $ means the current last ID, and + returns the last entry. BLOCK " +
+				"waits for new entries, indefinitely if 0.",
+			Difference: "Keys can be in any slots, except on the cluster port. " + truncatedReadNote,
+		},
+	},
+	{
+		Name: "xreadgroup", Arity: -7, Format: format, Group: "stream",
+		Flags: command.Write | command.Blocking, Category: command.CategoryStream | command.CategoryBlocking, Scope: command.Keys,
+		Merge:    command.MergeFound,
 		KeySpecs: keysAfterStreams(),
-		Run:      xRead, BlockTimeout: BlockTimeout,
-		Group: "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
-		Summary: "Returns the entries after a given ID from each stream. $ means the current last ID, and + returns the last entry. " +
-			"BLOCK waits for new entries, indefinitely if 0.",
-		Difference: "Keys can be in any slots, except on the cluster port. " + truncatedReadNote,
+		Run:      xReadGroup, OptionFormat: readGroupFormat, StoresArguments: hasLongConsumerName,
+		BlockingHooks:       command.BlockingHooks{Wait: BlockTimeout, BlockTimeout: BlockTimeout, Awaits: store.Stream},
+		CrossPartitionHooks: command.CrossPartitionHooks{ChecksAllKeys: true},
+		Docs: command.Docs{
+			Syntax: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
+			Since:  "5.0.0", Complexity: "O(M*log(N)) for M entries returned from a stream of N",
+			Summary: "With the ID >, delivers entries that the consumer group has not yet received. With any other ID, returns the consumer's " +
+				"pending entries after that ID. " +
+				"CLAIM first takes over entries that are released or have been pending for min-idle-time.",
+			Difference: "Keys can be in any slots, except on the cluster port. " + truncatedReadNote,
+		},
 	},
 	{
-		Name: "xreadgroup", Syntax: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] id [id ...]",
-		Arity: -7, Format: format,
-		Flags: command.Write | command.Blocking, Category: command.CategoryStream | command.CategoryBlocking, Scope: command.Keys, Merge: command.MergeFound,
-		KeySpecs: keysAfterStreams(),
-		Run:      xReadGroup, BlockTimeout: BlockTimeout, Wait: BlockTimeout, Awaits: store.Stream,
-		Group: "stream", Since: "5.0.0", Complexity: "O(M*log(N)) for M entries returned from a stream of N",
-		Summary: "With the ID >, delivers entries that the consumer group has not yet received. With any other ID, returns the " +
-			"consumer's pending entries after that ID.",
-		Difference: "Keys can be in any slots, except on the cluster port. A client blocked on keys in several partitions receives " +
-			"entries from only one partition. " +
-			truncatedReadNote,
-	},
-	{
-		Name: "xack", Syntax: "key group id [id ...]", Arity: -4, Format: format,
+		Name: "xack", Arity: -4, Format: format, Group: "stream",
 		Flags: command.Write | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      xAck,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)) for each ID",
-		Summary: "Acknowledges entries for a consumer group. Returns the number that were pending.",
+		Docs: command.Docs{
+			Syntax: "key group id [id ...]",
+			Since:  "5.0.0", Complexity: "O(log(N)) for each ID",
+			Summary: "Acknowledges entries for a consumer group. Returns the number that were pending.",
+		},
 	},
 	{
-		Name: "xpending", Syntax: "key group [[IDLE min-idle-time] start end count [consumer]]", Arity: -3, Format: format,
+		Name: "xpending", Arity: -3, Format: format, Group: "stream",
 		Flags: command.ReadOnly, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRO | command.KeyAccess),
 		Run:      xPending,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)+M) for M entries scanned",
-		Summary: "Returns a consumer group's pending (delivered but unacknowledged) entries, as a summary or individually with " +
-			"their consumers.",
-		Tips: nondeterministic,
+		Docs: command.Docs{
+			Syntax: "key group [[IDLE min-idle-time] start end count [consumer]]",
+			Since:  "5.0.0", Complexity: "O(log(N)+M) for M entries scanned",
+			Summary: "Returns a consumer group's pending (delivered but unacknowledged) entries, as a summary or individually with their " +
+				"consumers.",
+			Tips: nondeterministic,
+		},
 	},
 	{
-		Name: "xclaim", Syntax: "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
-		Arity: -6, Format: format,
+		Name: "xclaim", Arity: -6, Format: format, Group: "stream",
 		Flags: command.Write | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
-		Run:      xClaim,
-		Group:    "stream", Since: "5.0.0", Complexity: "O(log(N)) for each ID",
-		Summary:    "Transfers pending entries that have been idle for at least min-idle-time to a consumer.",
-		Tips:       nondeterministic,
-		Difference: truncatedReadNote,
+		Run:      xClaim, StoresArguments: hasLongConsumerName,
+		Docs: command.Docs{
+			Syntax: "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] [RETRYCOUNT count] [FORCE] [JUSTID] " +
+				"[LASTID lastid]",
+			Since: "5.0.0", Complexity: "O(log(N)) for each ID",
+			Summary:    "Transfers pending entries that have been idle for at least min-idle-time to a consumer.",
+			Tips:       nondeterministic,
+			Difference: truncatedReadNote,
+		},
 	},
 	{
-		Name: "xautoclaim", Syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]", Arity: -6, Format: format,
+		Name: "xautoclaim", Arity: -6, Format: format, Group: "stream",
 		Flags: command.Write | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyDelete),
-		Run:      xAutoClaim,
-		Group:    "stream", Since: "6.2.0", Complexity: "O(M*log(N)) for M entries scanned",
-		Summary:    "Scans pending entries from a start ID and claims the idle ones, like XCLAIM. Returns the cursor for the next call.",
-		Tips:       nondeterministic,
-		Difference: truncatedReadNote,
+		Run:      xAutoClaim, StoresArguments: hasLongConsumerName,
+		Docs: command.Docs{
+			Syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]",
+			Since:  "6.2.0", Complexity: "O(M*log(N)) for M entries scanned",
+			Summary:    "Scans pending entries from a start ID and claims the idle ones, like XCLAIM. Returns the cursor for the next call.",
+			Tips:       nondeterministic,
+			Difference: truncatedReadNote,
+		},
 	},
 	{
-		Name: "xsetid", Syntax: "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]", Arity: -3, Format: format,
+		Name: "xsetid", Arity: -3, Format: format, Group: "stream",
 		Flags: command.Write | command.DenyOOM | command.Fast, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate),
 		Run:      xSetID,
-		Group:    "stream", Since: "5.0.0",
-		Summary: "Sets a stream's last ID, which new entries must exceed. Intended for tools that copy streams.",
+		Docs: command.Docs{
+			Syntax:  "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
+			Since:   "5.0.0",
+			Summary: "Sets a stream's last ID, which new entries must exceed. Intended for tools that copy streams.",
+		},
 	},
 	{
-		Name: "xgroup", Arity: -2,
-		Group: "stream", Since: "5.0.0",
-		Summary: "Manages consumer groups.",
+		Name: "xgroup", Arity: -2, Group: "stream",
+		Docs: command.Docs{Since: "5.0.0", Summary: "Manages consumer groups."},
 		Subcommands: []*command.Spec{
 			{
-				Name: "create", Syntax: "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]", Arity: -5, Format: format,
+				Name: "create", Arity: -5, Format: format,
 				Flags: command.Write | command.DenyOOM, Scope: command.Key, Category: command.CategoryStream,
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyInsert),
 				Run:      createGroup,
-				Since:    "5.0.0",
-				Summary:  "Creates a consumer group that receives the entries after an ID. $ means the current last ID.",
+				Docs: command.Docs{
+					Syntax:  "key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]",
+					Since:   "5.0.0",
+					Summary: "Creates a consumer group that receives the entries after an ID. $ means the current last ID.",
+				},
 			},
 			{
-				Name: "setid", Syntax: "key group <id | $> [ENTRIESREAD entries-read]", Arity: -5, Format: format,
+				Name: "setid", Arity: -5, Format: format,
 				Flags: command.Write, Scope: command.Key, Category: command.CategoryStream,
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyUpdate),
 				Run:      setGroupID,
-				Since:    "5.0.0",
-				Summary:  "Changes the ID after which a consumer group continues reading.",
+				Docs: command.Docs{
+					Syntax:  "key group <id | $> [ENTRIESREAD entries-read]",
+					Since:   "5.0.0",
+					Summary: "Changes the ID after which a consumer group continues reading.",
+				},
 			},
 			{
-				Name: "destroy", Syntax: "key group", Arity: 4, Format: format,
+				Name: "destroy", Arity: 4, Format: format,
 				Flags: command.Write, Scope: command.Key, Category: command.CategoryStream,
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyDelete),
 				Run:      destroyGroup,
-				Since:    "5.0.0", Complexity: "O(N) for N pending entries",
-				Summary: "Deletes a consumer group, even if it has pending entries.",
+				Docs: command.Docs{
+					Syntax: "key group",
+					Since:  "5.0.0", Complexity: "O(N) for N pending entries",
+					Summary: "Deletes a consumer group, even if it has pending entries.",
+				},
 			},
 			{
-				Name: "createconsumer", Syntax: "key group consumer", Arity: 5, Format: format,
+				Name: "createconsumer", Arity: 5, Format: format,
 				Flags: command.Write | command.DenyOOM, Scope: command.Key, Category: command.CategoryStream,
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyInsert),
 				Run:      createConsumer,
-				Since:    "6.2.0",
-				Summary:  "Adds a consumer to a group. XREADGROUP also creates consumers automatically.",
+				Docs: command.Docs{
+					Syntax:  "key group consumer",
+					Since:   "6.2.0",
+					Summary: "Adds a consumer to a group. XREADGROUP also creates consumers automatically.",
+				},
 			},
 			{
-				Name: "delconsumer", Syntax: "key group consumer", Arity: 5, Format: format,
+				Name: "delconsumer", Arity: 5, Format: format,
 				Flags: command.Write, Scope: command.Key, Category: command.CategoryStream,
 				KeySpecs: command.KeyAt(2, command.KeyRW|command.KeyDelete),
 				Run:      deleteConsumer,
-				Since:    "5.0.0",
-				Summary:  "Deletes a consumer and discards its pending entries. Returns the number discarded.",
+				Docs: command.Docs{
+					Syntax:  "key group consumer",
+					Since:   "5.0.0",
+					Summary: "Deletes a consumer and discards its pending entries. Returns the number discarded.",
+				},
 			},
 			{
 				Name: "help", Arity: 2,
 				Flags: command.Loading | command.Stale, Category: command.CategoryStream,
-				Since:   "5.0.0",
-				Summary: "Describes each subcommand.",
+				Docs: command.Docs{Since: "5.0.0", Summary: "Describes each subcommand."},
 			},
 		},
 	},
 	{
-		Name: "xinfo", Arity: -2,
-		Group: "stream", Since: "5.0.0",
-		Summary: "Inspects streams, consumer groups and consumers.",
+		Name: "xinfo", Arity: -2, Group: "stream",
+		Docs: command.Docs{Since: "5.0.0", Summary: "Inspects streams, consumer groups and consumers."},
 		Subcommands: []*command.Spec{
 			{
-				Name: "stream", Syntax: "key [FULL [COUNT count]]", Arity: -3, Format: format,
+				Name: "stream", Arity: -3, Format: format,
 				Flags: command.ReadOnly, Scope: command.Key, Category: command.CategoryStream,
-				KeySpecs:   command.KeyAt(2, command.KeyRO|command.KeyAccess),
-				Run:        infoStream,
-				Since:      "5.0.0",
-				Summary:    "Returns a stream's length and IDs. FULL adds its entries and the state of its consumer groups.",
-				Difference: "The radix tree key and node counts approximate those of Redis.",
+				KeySpecs: command.KeyAt(2, command.KeyRO|command.KeyAccess),
+				Run:      infoStream,
+				Docs: command.Docs{
+					Syntax:  "key [FULL [COUNT count]]",
+					Since:   "5.0.0",
+					Summary: "Returns a stream's length and IDs. FULL adds its entries and the state of its consumer groups.",
+					Difference: "The radix tree key and node counts approximate those of Redis. The fields for IDMP appear once the stream uses it, " +
+						"and nacked-count if it is not 0.",
+				},
 			},
 			{
-				Name: "groups", Syntax: "key", Arity: 3, Format: format,
+				Name: "groups", Arity: 3, Format: format,
 				Flags: command.ReadOnly, Scope: command.Key, Category: command.CategoryStream,
 				KeySpecs: command.KeyAt(2, command.KeyRO|command.KeyAccess),
 				Run:      infoGroups,
-				Since:    "5.0.0",
-				Summary:  "Lists a stream's consumer groups with their lag.",
+				Docs:     command.Docs{Syntax: "key", Since: "5.0.0", Summary: "Lists a stream's consumer groups with their lag."},
 			},
 			{
-				Name: "consumers", Syntax: "key group", Arity: 4, Format: format,
+				Name: "consumers", Arity: 4, Format: format,
 				Flags: command.ReadOnly, Scope: command.Key, Category: command.CategoryStream,
 				KeySpecs: command.KeyAt(2, command.KeyRO|command.KeyAccess),
 				Run:      infoConsumers,
-				Since:    "5.0.0",
-				Summary:  "Lists a group's consumers with their pending count and idle time.",
-				Tips:     nondeterministic,
+				Docs: command.Docs{
+					Syntax:  "key group",
+					Since:   "5.0.0",
+					Summary: "Lists a group's consumers with their pending count and idle time.",
+					Tips:    nondeterministic,
+				},
 			},
 			{
 				Name: "help", Arity: 2,
 				Flags: command.Loading | command.Stale, Category: command.CategoryStream,
-				Since:   "5.0.0",
-				Summary: "Describes each subcommand.",
+				Docs: command.Docs{Since: "5.0.0", Summary: "Describes each subcommand."},
 			},
 		},
 	},
-	probeSpec, lastSpec, tailSpec,
+	probeSpec, lastSpec, tailSpec, messagesSpec,
 }

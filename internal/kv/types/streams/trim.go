@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
@@ -15,6 +16,7 @@ type trimOptions struct {
 	approximate bool  // the ~ option
 	limit       int64 // maximum entries to remove; 0 means no limit
 	hasLimit    bool
+	policy      referencePolicy
 }
 
 // addOptions holds the ID and the non-trimming options of XADD.
@@ -23,11 +25,15 @@ type addOptions struct {
 	id         keyspace.ID
 	hasMs      bool // the ID's timestamp is explicit
 	hasSeq     bool // the ID's sequence number is explicit
+	// producer is nil without IDMP and IDMPAUTO, and message without IDMP.
+	producer, message []byte
+	// isLogged allows a producer together with an explicit ID, as in an append-only file.
+	isLogged bool
 }
 
 // parseOptions parses the options of XTRIM or, if a is not nil, the options and ID of XADD. It returns the remaining
 // arguments. On failure it writes an error reply.
-func parseOptions(args [][]byte, a *addOptions, r *command.Reply) (t trimOptions, rest [][]byte, ok bool) {
+func parseOptions(c *command.Context, args [][]byte, a *addOptions, r *command.Reply) (t trimOptions, rest [][]byte, ok bool) {
 	fail := func(message string) (trimOptions, [][]byte, bool) {
 		r.Error(message)
 		return t, nil, false
@@ -65,9 +71,19 @@ options:
 			t.hasLimit = true
 		case a != nil && command.Is(opt, "NOMKSTREAM"):
 			a.noMkStream = true
+		case t.policy == 0 && policyOf(opt) != 0 && c.Allows(formats.Redis8):
+			t.policy = policyOf(opt)
+		case a != nil && producerArgs(opt) > 0 && more >= producerArgs(opt) && c.Allows(formats.Redis8):
+			if !a.parseProducer(args[i+1:][:producerArgs(opt)], r) {
+				return t, nil, false
+			}
+			i += producerArgs(opt)
 		case a != nil:
 			if !a.parseID(opt, r) {
 				return t, nil, false
+			}
+			if a.producer != nil && !a.isLogged {
+				return fail("ERR syntax error, IDMP/IDMPAUTO can be used only with auto-generated IDs")
 			}
 			break options
 		default:
@@ -123,8 +139,45 @@ func (t *trimOptions) apply(s *keyspace.Stream) int {
 	if t.approximate {
 		n = t.wholeNodes(s, n)
 	}
-	s.DropFirst(n)
-	return n
+	if n == 0 || t.policy != deleteReferences && t.policy != onlyAcknowledged {
+		s.DropFirst(n)
+		return n
+	}
+	// An exact MAXLEN makes up for protected entries with later ones.
+	candidates := n
+	if t.strategy == 'l' && !t.approximate {
+		candidates = s.Len()
+	}
+	refs := referencesOf(s, t.policy)
+	var ids []keyspace.ID
+	s.EachFrom(0, func(e *keyspace.StreamEntry) bool {
+		if candidates--; !refs.protects(e.ID) {
+			ids = append(ids, e.ID)
+		}
+		return candidates > 0 && len(ids) < n && !refs.awaitsDelivery(e.ID)
+	})
+	for _, id := range ids {
+		refs.drop(id)
+		s.Trim(id)
+	}
+	return len(ids)
+}
+
+// trimFormat returns the batch format that the options of XTRIM or XADD require. Field names are not mistaken for options.
+func trimFormat(args [][]byte) int {
+	for i := 2; i < len(args); i++ {
+		switch opt := args[i]; {
+		case policyOf(opt) != 0 || producerArgs(opt) > 0:
+			return formats.Redis8
+		case command.Is(opt, "MAXLEN") || command.Is(opt, "MINID") || command.Is(opt, "LIMIT"):
+			if i++; i < len(args) && (command.Is(args[i], "~") || command.Is(args[i], "=")) {
+				i++
+			}
+		case !command.Is(opt, "NOMKSTREAM"):
+			return 0
+		}
+	}
+	return 0
 }
 
 // wholeNodes returns how many of the first n entries Redis would remove with ~, assuming no earlier XDEL.
@@ -147,9 +200,9 @@ func (t *trimOptions) wholeNodes(s *keyspace.Stream, n int) (whole int) {
 	}
 }
 
-// XTRIM key <MAXLEN | MINID> [= | ~] threshold [LIMIT count]
+// XTRIM key <MAXLEN | MINID> [= | ~] threshold [LIMIT count] [KEEPREF | DELREF | ACKED]
 func xTrim(c *command.Context, args [][]byte, r *command.Reply) {
-	t, _, ok := parseOptions(args[2:], nil, r)
+	t, _, ok := parseOptions(c, args[2:], nil, r)
 	if !ok {
 		return
 	}

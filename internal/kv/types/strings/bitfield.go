@@ -1,6 +1,7 @@
 package strings
 
 import (
+	"encoding/binary"
 	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -46,14 +47,15 @@ func bitfield(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	if end == 0 {
+		c.CountLookup(it.Exists())
 		readBitfields(it.Value, ops, r)
 		return
 	}
-	value := zeroExtend(c, it.Value, (end-1)>>3+1)
-	changed := len(value) > len(it.Value)
+	length, value := int((end-1)>>3+1), bitView{stored: it.Value, words: map[int64]uint64{}}
+	changed := length > len(it.Value)
 	r.Array(len(ops))
 	for _, op := range ops {
-		before := loadBits(value, op)
+		before := value.load(op)
 		if op.kind == bitfieldGet {
 			r.Int(before)
 			continue
@@ -64,11 +66,12 @@ func bitfield(c *command.Context, args [][]byte, r *command.Reply) {
 			continue
 		}
 		r.Int(result)
-		storeBits(value, op, after)
+		value.store(op, after)
 		changed = changed || after != before
 	}
 	if changed {
-		c.Store.Set(args[1], value, it.ExpireAt)
+		length = max(length, len(it.Value))
+		patch(c, args[1], it, length, value.patches(length)...)
 	}
 }
 
@@ -90,9 +93,10 @@ func bitfieldRO(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 func readBitfields(value []byte, ops []bitfieldOp, r *command.Reply) {
+	view := bitView{stored: value}
 	r.Array(len(ops))
 	for _, op := range ops {
-		r.Int(loadBits(value, op))
+		r.Int(view.load(op))
 	}
 }
 
@@ -165,29 +169,51 @@ func (o *bitfieldOp) parseEncoding(arg []byte, r *command.Reply) bool {
 	return false
 }
 
-// loadBits reads the field that o addresses. Bits past the end of value are zero.
-func loadBits(value []byte, o bitfieldOp) int64 {
-	n := uint64(0)
-	for i := o.offset; i < o.offset+o.width; i++ {
-		n = n<<1 | uint64(byteAt(value, int(i>>3))>>(7-i&7)&1)
-	}
-	if o.signed {
-		n <<= 64 - o.width
-		return int64(n) >> (64 - o.width)
-	}
-	return int64(n)
+// bitView is a string with the changes of a BITFIELD call, which are kept apart so that the string need not be copied.
+type bitView struct {
+	stored []byte
+	words  map[int64]uint64 // the changed 64-bit words, big endian, by index
 }
 
-// storeBits writes the low bits of n to the field that o addresses. value must be long enough.
-func storeBits(value []byte, o bitfieldOp, n int64) {
-	for i := o.offset + o.width - 1; i >= o.offset; i-- {
-		mask := byte(0x80 >> (i & 7))
-		value[i>>3] &^= mask
-		if n&1 != 0 {
-			value[i>>3] |= mask
-		}
-		n >>= 1
+// word returns the word with the given index. Bits past the end of the string are zero.
+func (v *bitView) word(index int64) uint64 {
+	if word, changed := v.words[index]; changed {
+		return word
 	}
+	var b [8]byte
+	copy(b[:], v.stored[min(index*8, int64(len(v.stored))):])
+	return binary.BigEndian.Uint64(b[:])
+}
+
+// load reads the field that o addresses, which lies within two adjacent words.
+func (v *bitView) load(o bitfieldOp) int64 {
+	index, skipped := o.offset>>6, o.offset&63
+	n := v.word(index)<<skipped | v.word(index+1)>>(64-skipped)
+	if o.signed {
+		return int64(n) >> (64 - o.width)
+	}
+	return int64(n >> (64 - o.width))
+}
+
+// store writes the low bits of n to the field that o addresses.
+func (v *bitView) store(o bitfieldOp, n int64) {
+	index, skipped := o.offset>>6, o.offset&63
+	mask, field := uint64(math.MaxUint64)<<(64-o.width), uint64(n)<<(64-o.width)
+	v.words[index] = v.word(index)&^(mask>>skipped) | field>>skipped
+	if skipped+o.width > 64 {
+		v.words[index+1] = v.word(index+1)&^(mask<<(64-skipped)) | field<<(64-skipped)
+	}
+}
+
+// patches returns the changes for a string of the given length. They do not overlap, so their order does not matter.
+func (v *bitView) patches(length int) []store.Patch {
+	patches, b := make([]store.Patch, 0, len(v.words)), make([]byte, 0, 8*len(v.words))
+	for index, word := range v.words {
+		b = binary.BigEndian.AppendUint64(b, word)
+		offset := int(index * 8)
+		patches = append(patches, store.Patch{Offset: offset, Bytes: b[len(b)-8:][:min(8, length-offset)]})
+	}
+	return patches
 }
 
 // apply returns the number to store and the reply. fits is false if the number overflows under OVERFLOW FAIL, in which

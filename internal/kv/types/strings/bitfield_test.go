@@ -15,10 +15,16 @@ func TestBitfieldNumbersAreTakenModuloTheirWidth(t *testing.T) {
 		o.operand = rapid.Int64Range(math.MinInt64, math.MaxInt64).Draw(t, "operand")
 		value := rapid.SliceOfN(rapid.Byte(), 20, 20).Draw(t, "value")
 		before := countBits(value, bitRange{0, o.offset - 1}) + countBits(value, bitRange{o.offset + o.width, 159})
-		after, _, ok := o.apply(loadBits(value, o))
+		view := bitView{stored: value, words: map[int64]uint64{}}
+		after, _, ok := o.apply(view.load(o))
 		require.True(t, ok)
-		storeBits(value, o, after)
-		require.Equal(t, o.wrap(o.operand), loadBits(value, o))
-		require.Equal(t, before, countBits(value, bitRange{0, o.offset - 1})+countBits(value, bitRange{o.offset + o.width, 159}), "the surrounding bits must not change")
+		view.store(o, after)
+		require.Equal(t, o.wrap(o.operand), view.load(o))
+		for _, p := range view.patches(len(value)) {
+			copy(value[p.Offset:], p.Bytes)
+		}
+		require.Equal(t, o.wrap(o.operand), (&bitView{stored: value}).load(o))
+		require.Equal(t, before, countBits(value, bitRange{0, o.offset - 1})+countBits(value, bitRange{o.offset + o.width, 159}),
+			"the surrounding bits must not change")
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"math/bits"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -40,20 +41,13 @@ func setBit(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	value := zeroExtend(c, it.Value, offset>>3+1)
-	at, mask := &value[offset>>3], byte(0x80>>(offset&7))
-	before := int64(0)
-	if *at&mask != 0 {
-		before = 1
-	}
-	*at &^= mask
-	if bit == 1 {
-		*at |= mask
-	}
-	if before == bit && len(value) == len(it.Value) {
+	at, shift := int(offset>>3), 7-offset&7
+	old := byteAt(it.Value, at)
+	before := int64(old >> shift & 1)
+	if before == bit && at < len(it.Value) {
 		c.MarkUnchanged()
 	}
-	c.Store.Set(args[1], value, it.ExpireAt)
+	patch(c, args[1], it, at+1, store.Patch{Offset: at, Bytes: []byte{old&^(1<<shift) | byte(bit)<<shift}})
 	r.Int(before)
 }
 
@@ -252,23 +246,51 @@ func findBit(value []byte, set bool, span bitRange) int64 {
 	return -1
 }
 
-// BITOP AND | OR | XOR | NOT destkey key [key ...]
-func bitOp(c *command.Context, args [][]byte, r *command.Reply) {
-	var combine func(a, b uint64) uint64
-	switch {
-	case command.Is(args[1], "AND"):
-		combine = func(a, b uint64) uint64 { return a & b }
-	case command.Is(args[1], "OR"):
-		combine = func(a, b uint64) uint64 { return a | b }
-	case command.Is(args[1], "XOR"):
-		combine = func(a, b uint64) uint64 { return a ^ b }
-	case command.Is(args[1], "NOT"):
-		if len(args) != 4 {
-			r.Error("ERR BITOP NOT must be called with a single source key.")
-			return
+// bitOperation computes a result from the first source and from the others, which are combined with fold.
+type bitOperation struct {
+	name   string
+	format int
+	fold   func(a, b uint64) uint64
+	// finish, if set, combines the first source with the fold of the others. Otherwise fold covers all sources.
+	finish func(first, others uint64) uint64
+}
+
+func or(a, b uint64) uint64     { return a | b }
+func and(a, b uint64) uint64    { return a & b }
+func andNot(a, b uint64) uint64 { return a &^ b }
+
+var bitOperations = []bitOperation{
+	{name: "AND", fold: and}, {name: "OR", fold: or}, {name: "XOR", fold: func(a, b uint64) uint64 { return a ^ b }}, {name: "NOT"},
+	{name: "DIFF", format: formats.Redis8, fold: or, finish: andNot},
+	{name: "DIFF1", format: formats.Redis8, fold: or, finish: func(first, others uint64) uint64 { return others &^ first }},
+	{name: "ANDOR", format: formats.Redis8, fold: or, finish: and},
+	{name: "ONE", format: formats.Redis8},
+}
+
+// bitOperationOf returns the named operation, or the zero value.
+func bitOperationOf(name []byte) bitOperation {
+	for _, o := range bitOperations {
+		if command.Is(name, o.name) {
+			return o
 		}
-	default:
+	}
+	return bitOperation{}
+}
+
+func bitOpFormat(args [][]byte) int { return bitOperationOf(args[1]).format }
+
+// BITOP AND | OR | XOR | NOT | DIFF | DIFF1 | ANDOR | ONE destkey key [key ...]
+func bitOp(c *command.Context, args [][]byte, r *command.Reply) {
+	o := bitOperationOf(args[1])
+	switch {
+	case o.name == "" || !c.Allows(o.format):
 		r.Error(command.ErrSyntax)
+		return
+	case o.name == "NOT" && len(args) != 4:
+		r.Error("ERR BITOP NOT must be called with a single source key.")
+		return
+	case o.finish != nil && len(args) < 5:
+		r.Error("ERR BITOP " + o.name + " must be called with at least two source keys.")
 		return
 	}
 	longest := 0
@@ -284,17 +306,40 @@ func bitOp(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Int(0)
 		return
 	}
-	value := zeroExtend(c, c.Item(args[3]).Value, int64(longest))
-	if combine == nil {
+	c.Store.Set(args[2], o.apply(c, args[3:], longest), 0)
+	r.Int(int64(longest))
+}
+
+// apply returns the result for the strings at keys, none of which is longer than length.
+func (o *bitOperation) apply(c *command.Context, keys [][]byte, length int) []byte {
+	first := c.Item(keys[0]).Value
+	if o.finish != nil {
+		keys = keys[1:]
+	}
+	value := zeroExtend(c, c.Item(keys[0]).Value, int64(length))
+	switch o.name {
+	case "NOT":
 		for i := range value {
 			value[i] = ^value[i]
 		}
+	case "ONE":
+		repeated := make([]byte, length)
+		for _, key := range keys[1:] {
+			for i, b := range c.Item(key).Value {
+				repeated[i] |= value[i] & b
+				value[i] |= b
+			}
+		}
+		combineBits(value, repeated, andNot)
+	default:
+		for _, key := range keys[1:] {
+			combineBits(value, c.Item(key).Value, o.fold)
+		}
 	}
-	for _, key := range args[4:] {
-		combineBits(value, c.Item(key).Value, combine)
+	if o.finish != nil {
+		combineBits(value, first, func(others, first uint64) uint64 { return o.finish(first, others) })
 	}
-	c.Store.Set(args[2], value, 0)
-	r.Int(int64(longest))
+	return value
 }
 
 // combineBits combines other into value in place. other is treated as zero-padded.

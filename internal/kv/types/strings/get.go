@@ -42,7 +42,7 @@ func getSet(c *command.Context, args [][]byte, r *command.Reply) {
 
 // GETEX key [EX s | PX ms | EXAT s | PXAT ms | PERSIST]
 func getEx(c *command.Context, args [][]byte, r *command.Reply) {
-	o, ok := parseSetOptions(args[2:], forGetEx, r)
+	o, ok := parseSetOptions(c, args[2:], forGetEx, r)
 	if !ok {
 		return
 	}

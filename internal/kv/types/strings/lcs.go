@@ -141,19 +141,19 @@ func (t *lcsTable) sequence() []byte {
 // lcsRange is a run of the subsequence that is contiguous in both strings.
 type lcsRange struct{ a, b, length int }
 
-func (m lcsRange) reply(withMatchLen bool, r *command.Reply) {
+func (l lcsRange) reply(withMatchLen bool, r *command.Reply) {
 	elements := 2
 	if withMatchLen {
 		elements++
 	}
 	r.Array(elements)
-	for _, start := range []int{m.a, m.b} {
+	for _, start := range []int{l.a, l.b} {
 		r.Array(2)
 		r.Int(int64(start))
-		r.Int(int64(start + m.length - 1))
+		r.Int(int64(start + l.length - 1))
 	}
 	if withMatchLen {
-		r.Int(int64(m.length))
+		r.Int(int64(l.length))
 	}
 }
 

@@ -35,7 +35,7 @@ func mSetNX(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	for i := 1; i < len(args); i += 2 {
-		if c.Item(args[i]).Exists() {
+		if c.Head(args[i]).Exists() {
 			r.Int(0)
 			return
 		}
@@ -53,7 +53,7 @@ func mSetEx(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	o, ok := parseSetOptions(options, forMSetEx, r)
+	o, ok := parseSetOptions(c, options, forMSetEx, r)
 	if !ok {
 		return
 	}
@@ -64,16 +64,17 @@ func mSetEx(c *command.Context, args [][]byte, r *command.Reply) {
 		}
 	}
 	for i := 0; i < len(pairs); i += 2 {
-		if found := c.Item(pairs[i]).Exists(); o.nx && found || o.xx && !found {
+		if found := c.Head(pairs[i]).Exists(); o.nx && found || o.xx && !found {
 			r.Int(0)
 			return
 		}
 	}
 	for i := 0; i < len(pairs); i += 2 {
 		if o.keepTTL {
-			expireAt = c.Item(pairs[i]).ExpireAt
+			setKeepingTTL(c, pairs[i], pairs[i+1], c.Head(pairs[i]).ExpireAt)
+		} else {
+			c.SetString(pairs[i], pairs[i+1], expireAt)
 		}
-		c.SetString(pairs[i], pairs[i+1], expireAt)
 	}
 	r.Int(1)
 }

@@ -1,9 +1,13 @@
 package strings_test
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // Commands and options that Redis 7.0 does not have, so that the differential test
@@ -27,10 +31,25 @@ func TestSetIfEqMatchesValkey(t *testing.T) {
 		"SET k \"\" IFEQ y", "+OK",
 		"SET k z IFEQ \"\"", "+OK",
 		"SET k z IFEQ", "-ERR syntax error",
-		"SET k z IFEQ z NX", "-ERR syntax error",
 		"SET k z XX IFEQ z", "-ERR syntax error",
-		"SET k z IFEQ z IFEQ z", "-ERR syntax error",
 		"GETEX k IFEQ z", "-ERR syntax error",
+	)
+}
+
+// Valkey rejects these combinations, and so do formats before 6.
+func TestOptionsAfterAConditionMatchRedis(t *testing.T) {
+	catalogtest.Script(t,
+		"SET k x IFEQ x NX", "$-1",
+		"SET k x IFNE x XX", "$-1",
+		"SET k x IFNE x NX", "+OK",
+		"SET k y IFEQ x NX GET", "$1 x",
+		"SET k y IFDEQ short NX", "$-1",
+		"SET k y IFEQ x XX", "+OK",
+		"SET k z IFEQ y IFEQ x", "$-1",
+		"SET k z IFEQ x IFEQ y", "+OK",
+		"SET k z IFEQ z IFNE y", "-ERR syntax error",
+		"SET k z IFEQ z NX XX", "-ERR syntax error",
+		"SET k z IFEQ z NX IFEQ z", "-ERR syntax error",
 	)
 }
 
@@ -94,4 +113,21 @@ func TestValueSizeLimit(t *testing.T) {
 		"SETRANGE k 67108864 x", "-ERR string exceeds maximum allowed size (proto-max-bulk-len)",
 		"LCS k k LEN", "-ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len",
 	)
+}
+
+func TestKeepTTLKeepsAKeyInItsLastMillisecond(t *testing.T) {
+	for _, test := range []struct {
+		format     int
+		line, want string
+	}{
+		{formats.ExactKeepTTL, "SET k new KEEPTTL", "$3 new"},
+		{formats.ExactKeepTTL, "MSETEX 1 k new KEEPTTL", "$3 new"},
+		{formats.ExactKeepTTL - 1, "SET k new KEEPTTL", "$-1"}, // old entries replay as they ran
+	} {
+		c := catalogtest.NewContext()
+		catalogtest.Run(t, c, "SET", "k", "old", "PX", "45")
+		c.Now, c.Format = c.Now+45, test.format
+		catalogtest.Run(t, c, strings.Fields(test.line)...)
+		require.Equal(t, test.want, catalogtest.Run(t, c, "GET", "k"), test.line)
+	}
 }

@@ -7,8 +7,10 @@ import (
 
 // STRLEN key
 func strLen(c *command.Context, args [][]byte, r *command.Reply) {
-	if it, ok := c.String(args[1], r); ok {
-		r.Int(int64(len(it.Value)))
+	if it := c.Head(args[1]); it.Kind == store.String {
+		r.Int(int64(it.Len()))
+	} else {
+		r.Error(command.ErrWrongType)
 	}
 }
 
@@ -18,10 +20,22 @@ func appendValue(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok || it.Exists() && !checkLength(int64(len(it.Value)), len(args[2]), r) {
 		return
 	}
-	value := c.Buffer(len(it.Value) + len(args[2]))
-	copy(value[copy(value, it.Value):], args[2])
-	c.Store.Set(args[1], value, it.ExpireAt)
-	r.Int(int64(len(value)))
+	length := len(it.Value) + len(args[2])
+	patch(c, args[1], it, length, store.Patch{Offset: len(it.Value), Bytes: args[2]})
+	r.Int(int64(length))
+}
+
+// patch pads a string, which may be missing, with zeros to at least length bytes and applies the patches.
+func patch(c *command.Context, key []byte, it store.Item, length int, patches ...store.Patch) {
+	if it.Exists() {
+		c.Store.PatchString(key, length, patches...)
+		return
+	}
+	value := zeroExtend(c, nil, int64(length))
+	for _, p := range patches {
+		copy(value[p.Offset:], p.Bytes)
+	}
+	c.Store.Set(key, value, 0)
 }
 
 // GETRANGE key start end
@@ -78,11 +92,9 @@ func setRange(c *command.Context, args [][]byte, r *command.Reply) {
 	if !checkLength(offset, len(args[3]), r) {
 		return
 	}
-	from, to := int(offset), int(offset)+len(args[3])
-	value := zeroExtend(c, it.Value, int64(to))
-	copy(value[from:to], args[3])
-	c.Store.Set(args[1], value, it.ExpireAt)
-	r.Int(int64(len(value)))
+	length := max(len(it.Value), int(offset)+len(args[3]))
+	patch(c, args[1], it, length, store.Patch{Offset: int(offset), Bytes: args[3]})
+	r.Int(int64(length))
 }
 
 // checkLength reports whether a value of before+more bytes is within the size limit. If not, it writes an error reply.

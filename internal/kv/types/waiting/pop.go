@@ -27,7 +27,7 @@ func popFirst(pop string) handler {
 			return
 		}
 		for _, key := range args[1:last] {
-			if !c.Item(key).Exists() {
+			if !c.Head(key).Exists() {
 				continue
 			}
 			popped := command.Reply{Proto: r.Proto}

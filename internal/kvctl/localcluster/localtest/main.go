@@ -7,12 +7,12 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/test/binaries"
 )
 
 // startTimeout is how long a cluster may take to become ready.
@@ -48,11 +48,11 @@ func withCluster(options func(dir string) (localcluster.Options, error), fn func
 	if err != nil {
 		return 0, err
 	}
-	o.Dir, o.Binary = filepath.Join(dir, "cluster"), filepath.Join(dir, "kvnode")
-	build := exec.Command("go", "build", "-o", o.Binary, "github.com/ringkv/ringkv/cmd/kvnode")
-	if out, err := build.CombinedOutput(); err != nil {
-		return 0, fmt.Errorf("%s: %w\n%s", build, err, out)
+	bin, err := binaries.Dir()
+	if err != nil {
+		return 0, err
 	}
+	o.Dir, o.Binary = filepath.Join(dir, "cluster"), filepath.Join(bin, "kvnode")
 	if o.Port, err = localcluster.FreePort(o.Nodes); err != nil {
 		return 0, err
 	}

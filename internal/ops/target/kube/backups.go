@@ -30,8 +30,8 @@ type backupAdmin struct {
 }
 
 // Backups implements target.Target.
-func (k *Cluster) Backups() cluster.BackupAdmin {
-	return &backupAdmin{BackupAdmin: target.NodeBackups(k), cluster: k, pollInterval: 500 * time.Millisecond}
+func (cl *Cluster) Backups() cluster.BackupAdmin {
+	return &backupAdmin{BackupAdmin: target.NodeBackups(cl), cluster: cl, pollInterval: 500 * time.Millisecond}
 }
 
 // backupTimeout is how long to wait for the operator to act on a KVBackup.
@@ -40,11 +40,14 @@ const backupTimeout = time.Minute
 // StartBackup implements cluster.BackupAdmin.
 func (b *backupAdmin) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
 	name := cmp.Or(r.Name, time.Now().UTC().Format("2006-01-02-150405"))
-	kvBackup := objects.Backup(&v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: b.cluster.key.Namespace, Name: b.cluster.key.Name}}, name)
+	kvBackup := objects.Backup(&v1alpha1.KVCluster{
+		ObjectMeta: metav1.ObjectMeta{Namespace: b.cluster.key.Namespace, Name: b.cluster.key.Name},
+	}, name)
 	err := b.cluster.client.Create(ctx, kvBackup)
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return nil, fmt.Errorf("%w: backup %s already exists or is in progress (KVBackup %s): choose another name", target.ErrRefused, name, kvBackup.Name)
+		return nil, fmt.Errorf("%w: backup %s already exists or is in progress (KVBackup %s): choose another name",
+			target.ErrRefused, name, kvBackup.Name)
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), meta.IsNoMatchError(err):
 		return nil, fmt.Errorf("%w: %w", target.ErrRefused, err)
 	case err != nil:
@@ -66,7 +69,8 @@ func (b *backupAdmin) StartBackup(ctx context.Context, r cluster.StartBackup) (*
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("the operator has not started the backup yet: KVBackup %s is kept and will run when the operator is available", kvBackup.Name)
+			return nil, fmt.Errorf("the operator has not started the backup yet: KVBackup %s is kept and will run when the operator is available",
+				kvBackup.Name)
 		case <-time.After(b.pollInterval):
 		}
 	}
@@ -130,7 +134,9 @@ func (b *backupAdmin) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (
 		return nil, err
 	}
 	start := time.Now()
-	err = b.cluster.mergePatch(ctx, kvBackup, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationVerify: "true"}}})
+	err = b.cluster.mergePatch(ctx, kvBackup, map[string]any{
+		"metadata": map[string]any{"annotations": map[string]string{annotationVerify: "true"}},
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -168,5 +174,8 @@ func (b *backupAdmin) findKVBackup(ctx context.Context, name string) (*v1alpha1.
 			return one, nil
 		}
 	}
-	return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: fmt.Sprintf("backup %s has no KVBackup: the operator creates one when it discovers the backup", name)}
+	return nil, &cluster.BackupProblem{
+		Reason:  cluster.BackupNotFound,
+		Message: fmt.Sprintf("backup %s has no KVBackup: the operator creates one when it discovers the backup", name),
+	}
 }

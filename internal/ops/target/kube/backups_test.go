@@ -27,7 +27,9 @@ func fakeOperator(p *fakePods, refuse string) interceptor.Funcs {
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 			b := o.(*v1alpha1.KVBackup)
 			if refuse != "" {
-				meta.SetStatusCondition(&b.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: refuse, Message: "no bucket"})
+				meta.SetStatusCondition(&b.Status.Conditions, metav1.Condition{
+					Type: v1alpha1.ConditionReady, Status: metav1.ConditionFalse, Reason: refuse, Message: "no bucket",
+				})
 				return c.Create(ctx, b, opts...)
 			}
 			if err := c.Create(ctx, b, opts...); err != nil {
@@ -111,11 +113,13 @@ func TestCreateClusterFromBackup(t *testing.T) {
 	k, err := New(t.Context(), c, nil, "shop", "shop-b")
 	require.NoError(t, err)
 	at := time.Date(2026, 12, 21, 13, 3, 0, 0, time.UTC)
-	wish := target.RestoreOptions{
-		RestoreRequest: cluster.RestoreRequest{Place: cluster.BackupDestination{URL: "s3://acme/shop"}, At: cluster.MillisOf(at), ShiftExpiry: true},
-		Secret:         "shop-bucket", Nodes: 2, Storage: "20Gi", Like: "demo",
+	options := target.RestoreOptions{
+		RestoreRequest: cluster.RestoreRequest{
+			Location: cluster.BackupDestination{URL: "s3://acme/shop"}, At: cluster.MillisOf(at), ShiftExpiry: true,
+		},
+		Secret: "shop-bucket", Nodes: 2, Storage: "20Gi", Like: "demo",
 	}
-	manifest, err := k.Manifest(t.Context(), wish)
+	manifest, err := k.Manifest(t.Context(), options)
 	require.NoError(t, err)
 	require.NoError(t, k.Create(t.Context(), manifest))
 	var made v1alpha1.KVCluster
@@ -126,16 +130,16 @@ func TestCreateClusterFromBackup(t *testing.T) {
 	require.True(t, made.Spec.Restore.Time.Time.Equal(at))
 	require.Equal(t, v1alpha1.ExpiryShift, made.Spec.Restore.Expiry)
 	require.Nil(t, made.Spec.Backup, "a trial restore takes no backups")
-	require.Empty(t, made.Annotations, "it has the settings of demo, not those of the backup")
+	require.Empty(t, made.Annotations, "the settings come from demo, not from the backup")
 
-	told, err := k.Manifest(t.Context(), target.RestoreOptions{RestoreRequest: wish.RestoreRequest, Nodes: 5, MakeBackups: new(true)})
+	rendered, err := k.Manifest(t.Context(), target.RestoreOptions{RestoreRequest: options.RestoreRequest, Nodes: 5, MakeBackups: new(true)})
 	require.NoError(t, err)
-	spec, settings := told.(*v1alpha1.KVCluster).Spec, told.(*v1alpha1.KVCluster).Annotations[objects.AnnotationRestoreSettings]
+	spec, settings := rendered.(*v1alpha1.KVCluster).Spec, rendered.(*v1alpha1.KVCluster).Annotations[objects.AnnotationRestoreSettings]
 	require.Equal(t, spec.Restore.BackupPlace, spec.Backup.BackupPlace, "backups go to the restore location")
 	require.Subset(t, strings.Split(settings, ","), []string{"backup", "resources", "storage.size"})
 	require.NotContains(t, strings.Split(settings, ","), "nodes")
 
-	again, err := k.Manifest(t.Context(), wish)
+	again, err := k.Manifest(t.Context(), options)
 	require.NoError(t, err)
 	require.ErrorIs(t, k.Create(t.Context(), again), target.ErrRefused)
 	for _, wrong := range []target.RestoreOptions{{Like: "nobody"}, {Storage: "much"}} {

@@ -127,46 +127,48 @@ type unreachableError struct{ cause error }
 func (u *unreachableError) Error() string   { return u.cause.Error() }
 func (u *unreachableError) Unwrap() []error { return []error{target.ErrUnreachable, u.cause} }
 
-func (k *Cluster) String() string { return fmt.Sprintf("KVCluster %s/%s", k.key.Namespace, k.key.Name) }
+func (cl *Cluster) String() string {
+	return fmt.Sprintf("KVCluster %s/%s", cl.key.Namespace, cl.key.Name)
+}
 
 // get reads the KVCluster.
-func (k *Cluster) get(ctx context.Context) (*v1alpha1.KVCluster, error) {
+func (cl *Cluster) get(ctx context.Context) (*v1alpha1.KVCluster, error) {
 	kvc := &v1alpha1.KVCluster{}
-	err := k.client.Get(ctx, k.key, kvc)
+	err := cl.client.Get(ctx, cl.key, kvc)
 	if apierrors.IsNotFound(err) {
-		return nil, unreachable("KVCluster %s not found in namespace %s", k.key.Name, k.key.Namespace)
+		return nil, unreachable("KVCluster %s not found in namespace %s", cl.key.Name, cl.key.Namespace)
 	}
 	if err != nil {
-		return nil, unreachable("read %s: %w", k, err)
+		return nil, unreachable("read %s: %w", cl, err)
 	}
 	return kvc, nil
 }
 
 // Close implements target.Target.
-func (k *Cluster) Close() error {
-	k.poller.Close()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for _, f := range k.forwards {
+func (cl *Cluster) Close() error {
+	cl.poller.Close()
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	for _, f := range cl.forwards {
 		f.stop()
 	}
-	clear(k.forwards)
+	clear(cl.forwards)
 	return nil
 }
 
 // NextName implements target.Target. It returns the name that follows the last desired pod.
-func (k *Cluster) NextName(o *target.Observation) string {
+func (cl *Cluster) NextName(o *target.Observation) string {
 	n := 0
 	for i := range o.Nodes {
 		if !o.Nodes[i].Leaving {
 			n++
 		}
 	}
-	return objects.PodName(k.key.Name, n)
+	return objects.PodName(cl.key.Name, n)
 }
 
 // NextToRemove implements target.Target. It returns the last desired pod.
-func (k *Cluster) NextToRemove(o *target.Observation) string {
+func (cl *Cluster) NextToRemove(o *target.Observation) string {
 	for i := len(o.Nodes) - 1; i >= 0; i-- {
 		if !o.Nodes[i].Leaving {
 			return o.Nodes[i].Name

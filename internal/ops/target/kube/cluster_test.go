@@ -169,9 +169,13 @@ func TestObserveReportsOperatorProgress(t *testing.T) {
 	observed := targettest.Observe(3, 16, 3)
 	kvc, record := demo(observed)
 	eta := metav1.NewTime(time.Now().Add(time.Minute))
-	kvc.Status.Rebalance = v1alpha1.RebalanceStatus{Reason: "2 nodes joined", MovesDone: 1, MovesTotal: 5, Blocked: "waiting for demo-3", ETA: &eta}
+	kvc.Status.Rebalance = v1alpha1.RebalanceStatus{
+		Reason: "2 nodes joined", MovesDone: 1, MovesTotal: 5, Blocked: "waiting for demo-3", ETA: &eta,
+	}
 	kvc.Status.Conditions[1].Status = metav1.ConditionFalse
-	kvc.Status.Conditions = append(kvc.Status.Conditions, metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: "NodeDown", Message: "demo-2 is down"})
+	kvc.Status.Conditions = append(kvc.Status.Conditions, metav1.Condition{
+		Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: "NodeDown", Message: "demo-2 is down",
+	})
 	kvc.Generation, kvc.CreationTimestamp = 5, metav1.NewTime(time.Now().Add(-time.Hour))
 	k, _, _ := open(t, observed, "demo", kvc, record)
 	o, err := k.Observe(t.Context())
@@ -188,7 +192,7 @@ func TestScalingUpdatesSpec(t *testing.T) {
 	observed := targettest.Observe(4, 16, 3)
 	kvc, record := demo(observed)
 	k, c, _ := open(t, observed, "demo", kvc, record)
-	spec := func() (nodes, copies int32) {
+	spec := func() (nodes, replicas int32) {
 		var now v1alpha1.KVCluster
 		require.NoError(t, c.Get(t.Context(), client.ObjectKeyFromObject(kvc), &now))
 		return now.Spec.Nodes, now.Spec.ReplicationFactor
@@ -204,8 +208,8 @@ func TestScalingUpdatesSpec(t *testing.T) {
 	require.NoError(t, k.RemoveNode(t.Context(), "demo-3"))
 	require.NoError(t, k.SetReplicationFactor(t.Context(), 2))
 	require.NoError(t, k.Rebalance(t.Context()))
-	nodes, copies := spec()
-	require.EqualValues(t, []int32{3, 2}, []int32{nodes, copies})
+	nodes, replicas := spec()
+	require.EqualValues(t, []int32{3, 2}, []int32{nodes, replicas})
 
 	for _, refused := range []error{
 		k.AddNode(t.Context(), target.NewNode{Name: "demo-9"}), k.AddNode(t.Context(), target.NewNode{Name: "demo-3", Port: 5003}),
@@ -213,8 +217,8 @@ func TestScalingUpdatesSpec(t *testing.T) {
 	} {
 		require.ErrorIs(t, refused, target.ErrRefused)
 	}
-	nodes, copies = spec()
-	require.EqualValues(t, []int32{3, 2}, []int32{nodes, copies}, "a rejected request changes nothing")
+	nodes, replicas = spec()
+	require.EqualValues(t, []int32{3, 2}, []int32{nodes, replicas}, "a rejected request changes nothing")
 }
 
 func TestConcurrentSpecUpdates(t *testing.T) {
@@ -239,7 +243,8 @@ func TestClusterNotFound(t *testing.T) {
 	_, err = New(t.Context(), c, nil, "shop", "")
 	require.ErrorContains(t, err, "no KVCluster found in namespace shop")
 	for i := range 2 {
-		require.NoError(t, c.Create(t.Context(), &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprintf("c%d", i)}}))
+		require.NoError(t, c.Create(t.Context(),
+			&v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: fmt.Sprintf("c%d", i)}}))
 	}
 	_, err = New(t.Context(), c, nil, "shop", "")
 	require.ErrorContains(t, err, "choose one with --cluster: c0 c1")

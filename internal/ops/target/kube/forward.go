@@ -31,7 +31,8 @@ func PodForwarder(config *rest.Config) Forwarder {
 		}
 		stop, ready, ended := make(chan struct{}), make(chan struct{}), make(chan struct{})
 		// Local port 0 picks a free port.
-		forwarder, err := portforward.NewOnAddressesForStreaming(dialer, []string{"127.0.0.1"}, []string{fmt.Sprintf("0:%d", port)}, stop, ready, io.Discard, io.Discard)
+		forwarder, err := portforward.NewOnAddressesForStreaming(dialer, []string{"127.0.0.1"}, []string{fmt.Sprintf("0:%d", port)}, stop, ready,
+			io.Discard, io.Discard)
 		if err != nil {
 			return "", nil, nil, err
 		}
@@ -111,40 +112,40 @@ func portNumber(port target.Port) (int, error) {
 
 // Address implements target.Target. The port forward stays open until Close. If the pod goes away, the next call opens
 // a new one.
-func (k *Cluster) Address(ctx context.Context, node string, port target.Port) (string, error) {
+func (cl *Cluster) Address(ctx context.Context, node string, port target.Port) (string, error) {
 	number, err := portNumber(port)
 	if err != nil {
 		return "", err
 	}
 	key := podPort{node, number}
-	if f := k.activeForward(key); f != nil {
+	if f := cl.activeForward(key); f != nil {
 		return f.address, nil
 	}
-	address, ended, stop, err := k.forward(ctx, k.key.Namespace, node, number)
+	address, ended, stop, err := cl.forward(ctx, cl.key.Namespace, node, number)
 	if err != nil {
 		return "", err
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if have := k.forwards[key]; have != nil { // lost a race with another caller
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	if have := cl.forwards[key]; have != nil { // lost a race with another caller
 		stop()
 		return have.address, nil
 	}
-	k.forwards[key] = &forward{address, ended, stop}
+	cl.forwards[key] = &forward{address, ended, stop}
 	return address, nil
 }
 
 // activeForward returns the open forward for key, or nil. It discards a forward that has ended.
-func (k *Cluster) activeForward(key podPort) *forward {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	f := k.forwards[key]
+func (cl *Cluster) activeForward(key podPort) *forward {
+	cl.mu.Lock()
+	defer cl.mu.Unlock()
+	f := cl.forwards[key]
 	if f == nil {
 		return nil
 	}
 	select {
 	case <-f.ended:
-		delete(k.forwards, key)
+		delete(cl.forwards, key)
 		return nil
 	default:
 		return f

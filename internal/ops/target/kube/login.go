@@ -32,49 +32,49 @@ const (
 )
 
 // Login implements target.Target. It reads the default user's password from its Secret.
-func (k *Cluster) Login(ctx context.Context) (respclient.Login, error) {
-	name, err := k.secretName(ctx, access.DefaultName)
+func (cl *Cluster) Login(ctx context.Context) (respclient.Login, error) {
+	name, err := cl.secretName(ctx, access.DefaultName)
 	if err != nil || name == "" {
 		return respclient.Login{}, err
 	}
-	secret, err := k.secret(ctx, name)
+	secret, err := cl.secret(ctx, name)
 	if apierrors.IsNotFound(err) {
 		return respclient.Login{}, nil
 	}
 	if err != nil {
-		return respclient.Login{}, fmt.Errorf("read the password of %s (or pass --user and --password-file): %w", k, err)
+		return respclient.Login{}, fmt.Errorf("read the password of %s (or pass --user and --password-file): %w", cl, err)
 	}
 	return respclient.Login{User: string(secret.Data[userKey]), Password: strings.TrimRight(string(secret.Data[passwordKey]), "\r\n")}, nil
 }
 
 // PasswordCommand implements target.PasswordLocator.
-func (k *Cluster) PasswordCommand(ctx context.Context) string {
-	name, err := k.secretName(ctx, access.DefaultName)
+func (cl *Cluster) PasswordCommand(ctx context.Context) string {
+	name, err := cl.secretName(ctx, access.DefaultName)
 	if err != nil || name == "" {
 		return ""
 	}
-	return fmt.Sprintf("kubectl -n %s get secret %s --output=jsonpath='{.data.%s}' | base64 --decode", k.key.Namespace, name, passwordKey)
+	return fmt.Sprintf("kubectl -n %s get secret %s --output=jsonpath='{.data.%s}' | base64 --decode", cl.key.Namespace, name, passwordKey)
 }
 
-func (k *Cluster) secret(ctx context.Context, name string) (*corev1.Secret, error) {
+func (cl *Cluster) secret(ctx context.Context, name string) (*corev1.Secret, error) {
 	var secret corev1.Secret
-	err := k.client.Get(ctx, types.NamespacedName{Namespace: k.key.Namespace, Name: name}, &secret)
+	err := cl.client.Get(ctx, types.NamespacedName{Namespace: cl.key.Namespace, Name: name}, &secret)
 	return &secret, err
 }
 
 // secretName returns the name of the Secret with a user's password, or "" if Kubernetes does not manage the user.
-func (k *Cluster) secretName(ctx context.Context, user string) (string, error) {
+func (cl *Cluster) secretName(ctx context.Context, user string) (string, error) {
 	if user == access.DefaultName {
-		kvc, err := k.get(ctx)
+		kvc, err := cl.get(ctx)
 		if err != nil || kvc.Spec.Access == nil {
 			return "", err
 		}
-		return cmp.Or(kvc.Spec.Access.SecretName, objects.AccessSecretName(k.key.Name)), nil
+		return cmp.Or(kvc.Spec.Access.SecretName, objects.AccessSecretName(cl.key.Name)), nil
 	}
 	var u v1alpha1.KVUser
-	err := k.client.Get(ctx, types.NamespacedName{Namespace: k.key.Namespace, Name: user}, &u)
+	err := cl.client.Get(ctx, types.NamespacedName{Namespace: cl.key.Namespace, Name: user}, &u)
 	switch {
-	case apierrors.IsNotFound(err), meta.IsNoMatchError(err), err == nil && u.Spec.Cluster != k.key.Name:
+	case apierrors.IsNotFound(err), meta.IsNoMatchError(err), err == nil && u.Spec.Cluster != cl.key.Name:
 		return "", nil
 	case err != nil:
 		return "", fmt.Errorf("check whether %s is a KVUser: %w", user, err)
@@ -83,51 +83,63 @@ func (k *Cluster) secretName(ctx context.Context, user string) (string, error) {
 }
 
 // Rotate implements target.Rotator.
-func (k *Cluster) Rotate(ctx context.Context, user, password string) (string, error) {
-	name, err := k.secretName(ctx, user)
+func (cl *Cluster) Rotate(ctx context.Context, user, password string, accepted func() error) (string, error) {
+	name, err := cl.secretName(ctx, user)
 	if err != nil || name == "" {
 		return "", err
 	}
-	secret, err := k.secret(ctx, name)
+	secret, err := cl.secret(ctx, name)
 	if err != nil {
 		return "", fmt.Errorf("%w: read Secret %s: %w", target.ErrRefused, name, err)
 	}
-	data := map[string]any{previousKey: nil}
-	if password != "" {
-		if len(secret.Data[previousKey]) > 0 {
-			return "", fmt.Errorf("%w: Secret %s still contains a previous password: complete that rotation first, with --finish", target.ErrRefused, name)
-		}
-		// JSON encodes byte slices in base64, as Secret data requires.
-		data = map[string]any{passwordKey: []byte(password), previousKey: secret.Data[passwordKey]}
-		if uri, err := url.Parse(string(secret.Data[uriKey])); err == nil && uri.User != nil {
-			uri.User = url.UserPassword(user, password)
-			data[uriKey] = []byte(uri.String())
-		}
+	set := func(ctx context.Context, data map[string]any) error { // JSON encodes byte slices in base64, as Secret data requires
+		return cl.mergePatch(ctx, secret, map[string]any{"data": data})
 	}
-	return "Secret " + name, k.mergePatch(ctx, secret, map[string]any{"data": data})
+	if password == "" {
+		return "Secret " + name, set(ctx, map[string]any{previousKey: nil})
+	}
+	if len(secret.Data[previousKey]) > 0 {
+		return "", fmt.Errorf("%w: Secret %s still contains a previous password: complete that rotation first, with --finish", target.ErrRefused,
+			name)
+	}
+	// The nodes accept both keys, and applications read only one. So the new password starts in the other.
+	if err := set(ctx, map[string]any{previousKey: []byte(password)}); err != nil {
+		return "", err
+	}
+	if err := accepted(); err != nil {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
+		defer cancel()
+		return "", errors.Join(err, set(ctx, map[string]any{previousKey: nil}))
+	}
+	data := map[string]any{passwordKey: []byte(password), previousKey: secret.Data[passwordKey]}
+	if uri, err := url.Parse(string(secret.Data[uriKey])); err == nil && uri.User != nil {
+		uri.User = url.UserPassword(user, password)
+		data[uriKey] = []byte(uri.String())
+	}
+	return "Secret " + name, set(ctx, data)
 }
 
 // NewClient implements target.Target.
-func (k *Cluster) NewClient(address string) *admin.Client { return k.poller.NewClient(address) }
+func (cl *Cluster) NewClient(address string) *admin.Client { return cl.poller.NewClient(address) }
 
 // viewerCertMaxAge is how long the viewer certificate is cached. It is reloaded to pick up renewals.
 const viewerCertMaxAge = time.Minute
 
 // refreshIdentity loads the viewer certificate into the poller if the cluster uses peer TLS.
-func (k *Cluster) refreshIdentity(ctx context.Context, kvc *v1alpha1.KVCluster) error {
+func (cl *Cluster) refreshIdentity(ctx context.Context, kvc *v1alpha1.KVCluster) error {
 	mode := kvc.Status.PeerTLS.Mode
 	if mode == "" || mode == v1alpha1.PeerTLSDisabled {
-		k.poller.SetIdentity(nil, pki.Name{})
+		cl.poller.SetIdentity(nil, pki.Name{})
 		return nil
 	}
-	k.mu.Lock()
-	fresh := time.Since(k.identityLoadedAt) < viewerCertMaxAge
-	k.mu.Unlock()
+	cl.mu.Lock()
+	fresh := time.Since(cl.identityLoadedAt) < viewerCertMaxAge
+	cl.mu.Unlock()
 	if fresh {
 		return nil
 	}
-	name := objects.ViewerSecretName(k.key.Name)
-	secret, err := k.secret(ctx, name)
+	name := objects.ViewerSecretName(cl.key.Name)
+	secret, err := cl.secret(ctx, name)
 	if err != nil {
 		return fmt.Errorf("reading its status requires the viewer certificate in Secret %s: %w", name, err)
 	}
@@ -135,9 +147,9 @@ func (k *Cluster) refreshIdentity(ctx context.Context, kvc *v1alpha1.KVCluster) 
 	if err != nil {
 		return errors.New("the certificate in Secret " + name + " cannot be used: delete the Secret, and the operator will recreate it")
 	}
-	k.poller.SetIdentity(i, pki.Name{Cluster: k.key.Name, Namespace: k.key.Namespace})
-	k.mu.Lock()
-	k.identityLoadedAt = time.Now()
-	k.mu.Unlock()
+	cl.poller.SetIdentity(i, pki.Name{Cluster: cl.key.Name, Namespace: cl.key.Namespace})
+	cl.mu.Lock()
+	cl.identityLoadedAt = time.Now()
+	cl.mu.Unlock()
 	return nil
 }

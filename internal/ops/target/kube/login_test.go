@@ -2,6 +2,7 @@ package kube
 
 import (
 	"crypto/tls"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -29,11 +30,13 @@ func secretWith(name string, data map[string]string) *corev1.Secret {
 }
 
 func TestLoginAndRotateUseConfiguredSecret(t *testing.T) {
-	checkout := &v1alpha1.KVUser{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "checkout"}, Spec: v1alpha1.KVUserSpec{Cluster: "demo"}}
+	checkout := &v1alpha1.KVUser{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "checkout"},
+		Spec: v1alpha1.KVUserSpec{Cluster: "demo"}}
 	observed := targettest.Observe(3, 16, 3)
 	kvc, record := demo(observed)
 	k, c, _ := open(t, observed, "demo", kvc, record, checkout,
-		secretWith("demo-access", map[string]string{"username": "default", "password": "first\n", "uri": "redis://default:first@demo.shop.svc:6379"}),
+		secretWith("demo-access", map[string]string{"username": "default", "password": "first\n",
+			"uri": "redis://default:first@demo.shop.svc:6379"}),
 		secretWith("own", map[string]string{"password": "own"}), secretWith("checkout-kv", map[string]string{"password": "c"}))
 	ctx := t.Context()
 	access := func(spec *v1alpha1.AccessSpec) {
@@ -57,26 +60,35 @@ func TestLoginAndRotateUseConfiguredSecret(t *testing.T) {
 		require.True(t, test.want == l, "%+v", test.spec)
 	}
 
-	where, err := k.Rotate(ctx, "default", "second")
+	var s corev1.Secret
+	errNotAccepted := errors.New("the nodes do not accept the password")
+	_, err := k.Rotate(ctx, "default", "abandoned", func() error { return errNotAccepted })
+	require.ErrorIs(t, err, errNotAccepted)
+	where, err := k.Rotate(ctx, "default", "second", func() error {
+		require.NoError(t, c.Get(ctx, client.ObjectKey{Namespace: "shop", Name: "demo-access"}, &s))
+		require.Equal(t, "first\n", string(s.Data["password"]), "applications keep the old password until the nodes accept the new one")
+		require.Equal(t, "second", string(s.Data["previousPassword"]))
+		return nil
+	})
 	require.NoError(t, err)
 	require.Equal(t, "Secret demo-access", where)
-	var s corev1.Secret
+	accepted := func() error { return nil }
 	require.NoError(t, c.Get(ctx, client.ObjectKey{Namespace: "shop", Name: "demo-access"}, &s))
 	require.Equal(t, "second", string(s.Data["password"]))
 	require.Equal(t, "first\n", string(s.Data["previousPassword"]))
 	require.Equal(t, "redis://default:second@demo.shop.svc:6379", string(s.Data["uri"]))
-	_, err = k.Rotate(ctx, "default", "third")
+	_, err = k.Rotate(ctx, "default", "third", accepted)
 	require.ErrorContains(t, err, "--finish", "the first password may still be in use")
-	_, err = k.Rotate(ctx, "default", "")
+	_, err = k.Rotate(ctx, "default", "", nil)
 	require.NoError(t, err)
 	require.NoError(t, c.Get(ctx, client.ObjectKey{Namespace: "shop", Name: "demo-access"}, &s))
 	require.NotContains(t, s.Data, "previousPassword")
 	require.Equal(t, "second", string(s.Data["password"]))
 
-	where, err = k.Rotate(ctx, "checkout", "x")
+	where, err = k.Rotate(ctx, "checkout", "x", accepted)
 	require.NoError(t, err)
 	require.Equal(t, "Secret checkout-kv", where)
-	where, err = k.Rotate(ctx, "by-hand", "x")
+	where, err = k.Rotate(ctx, "by-hand", "x", nil)
 	require.NoError(t, err)
 	require.Empty(t, where)
 }
@@ -96,7 +108,8 @@ func TestObserveUsesViewerCertificate(t *testing.T) {
 	}
 	observed := targettest.Observe(1, 16, 1)
 	cert, key := issue(pki.RoleViewer)
-	viewer := secretWith(objects.ViewerSecretName("demo"), map[string]string{"tls.crt": string(cert), "tls.key": string(key), "ca.crt": string(ca)})
+	viewer := secretWith(objects.ViewerSecretName("demo"),
+		map[string]string{"tls.crt": string(cert), "tls.key": string(key), "ca.crt": string(ca)})
 	kvc, record := demo(observed)
 	k, c, pods := open(t, observed, "demo", kvc, record, viewer)
 	cert, key = issue(pki.RoleNode)

@@ -25,9 +25,10 @@ var _ target.Maintainer = (*Cluster)(nil)
 const annotationReplaceVolume = "ringkv.dev/replace-volume"
 
 // ReplaceVolume implements target.Maintainer.
-func (k *Cluster) ReplaceVolume(ctx context.Context, node string) error {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: node}}
-	err := k.mergePatch(ctx, pod, map[string]any{"metadata": map[string]any{"annotations": map[string]string{annotationReplaceVolume: "true"}}})
+func (cl *Cluster) ReplaceVolume(ctx context.Context, node string) error {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: cl.key.Namespace, Name: node}}
+	annotations := map[string]string{annotationReplaceVolume: "true"}
+	err := cl.mergePatch(ctx, pod, map[string]any{"metadata": map[string]any{"annotations": annotations}})
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("%w: pod %s does not exist right now: try again after Kubernetes has created it", target.ErrRefused, node)
 	}
@@ -35,9 +36,9 @@ func (k *Cluster) ReplaceVolume(ctx context.Context, node string) error {
 }
 
 // SetStopped implements target.Maintainer by setting spec.stopped.
-func (k *Cluster) SetStopped(ctx context.Context, stopped bool) error {
-	kvc := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: k.key.Name}}
-	err := k.mergePatch(ctx, kvc, map[string]any{"spec": map[string]any{"stopped": stopped}})
+func (cl *Cluster) SetStopped(ctx context.Context, stopped bool) error {
+	kvc := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: cl.key.Namespace, Name: cl.key.Name}}
+	err := cl.mergePatch(ctx, kvc, map[string]any{"spec": map[string]any{"stopped": stopped}})
 	if err == nil && kvc.Spec.Stopped != stopped {
 		// The API server silently drops fields that the CRD does not define.
 		err = fmt.Errorf("%w: the installed KVCluster CRD does not support spec.stopped: upgrade the CRD and the operator", target.ErrRefused)
@@ -45,13 +46,23 @@ func (k *Cluster) SetStopped(ctx context.Context, stopped bool) error {
 	return err
 }
 
+// SetHoldFormat implements target.Target by setting spec.holdFormat.
+func (cl *Cluster) SetHoldFormat(ctx context.Context, hold bool) error {
+	kvc := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: cl.key.Namespace, Name: cl.key.Name}}
+	err := cl.mergePatch(ctx, kvc, map[string]any{"spec": map[string]any{"holdFormat": hold}})
+	if err == nil && kvc.Spec.HoldFormat != hold {
+		err = fmt.Errorf("%w: the installed KVCluster CRD does not support spec.holdFormat: upgrade the CRD and the operator", target.ErrRefused)
+	}
+	return err
+}
+
 // mergePatch applies a JSON merge patch. It returns ErrRefused if the patch is invalid or forbidden.
-func (k *Cluster) mergePatch(ctx context.Context, o client.Object, change map[string]any) error {
+func (cl *Cluster) mergePatch(ctx context.Context, o client.Object, change map[string]any) error {
 	patch, err := json.Marshal(change)
 	if err != nil {
 		return err
 	}
-	err = k.client.Patch(ctx, o, client.RawPatch(types.MergePatchType, patch))
+	err = cl.client.Patch(ctx, o, client.RawPatch(types.MergePatchType, patch))
 	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) {
 		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}
@@ -59,9 +70,9 @@ func (k *Cluster) mergePatch(ctx context.Context, o client.Object, change map[st
 }
 
 // Cordon implements target.Maintainer. It is equivalent to kubectl cordon.
-func (k *Cluster) Cordon(ctx context.Context, machine string) error {
+func (cl *Cluster) Cordon(ctx context.Context, machine string) error {
 	var all corev1.NodeList
-	if err := k.client.List(ctx, &all); err != nil {
+	if err := cl.client.List(ctx, &all); err != nil {
 		return fmt.Errorf("%w: list Kubernetes nodes: %w", target.ErrRefused, err)
 	}
 	var names, others []string
@@ -78,7 +89,8 @@ func (k *Cluster) Cordon(ctx context.Context, machine string) error {
 	case len(others) == 0:
 		return fmt.Errorf("%w: no other Kubernetes node is schedulable: uncordon or add one first", target.ErrRefused)
 	}
-	return k.mergePatch(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: machine}}, map[string]any{"spec": map[string]any{"unschedulable": true}})
+	return cl.mergePatch(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: machine}},
+		map[string]any{"spec": map[string]any{"unschedulable": true}})
 }
 
 // isSchedulable reports whether pods can be scheduled on m. Only the control-plane taint is considered, because the
@@ -92,9 +104,9 @@ func isSchedulable(m *corev1.Node) bool {
 }
 
 // Evict implements target.Maintainer.
-func (k *Cluster) Evict(ctx context.Context, node string) error {
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: node}}
-	err := k.client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{ObjectMeta: pod.ObjectMeta})
+func (cl *Cluster) Evict(ctx context.Context, node string) error {
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: cl.key.Namespace, Name: node}}
+	err := cl.client.SubResource("eviction").Create(ctx, pod, &policyv1.Eviction{ObjectMeta: pod.ObjectMeta})
 	switch {
 	case apierrors.IsNotFound(err):
 		return nil // already gone
@@ -107,19 +119,19 @@ func (k *Cluster) Evict(ctx context.Context, node string) error {
 }
 
 // AllClusters implements target.Maintainer.
-func (k *Cluster) AllClusters(ctx context.Context) ([]target.Maintainer, error) {
+func (cl *Cluster) AllClusters(ctx context.Context) ([]target.Maintainer, error) {
 	var all v1alpha1.KVClusterList
-	if err := k.client.List(ctx, &all); err != nil {
+	if err := cl.client.List(ctx, &all); err != nil {
 		return nil, fmt.Errorf("%w: list the KVClusters of all namespaces: %w", target.ErrRefused, err)
 	}
 	var out []target.Maintainer
 	for i := range all.Items {
 		key := client.ObjectKeyFromObject(&all.Items[i])
-		if key == k.key {
-			out = append(out, k)
+		if key == cl.key {
+			out = append(out, cl)
 			continue
 		}
-		out = append(out, newCluster(k.client, k.forward, key))
+		out = append(out, newCluster(cl.client, cl.forward, key))
 	}
 	return out, nil
 }

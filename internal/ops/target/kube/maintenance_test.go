@@ -32,8 +32,12 @@ func lease(renewed time.Time) *coordinationv1.Lease {
 
 func manager(replicas int32, args ...string) *appsv1.Deployment {
 	return &appsv1.Deployment{
-		ObjectMeta: metav1.ObjectMeta{Namespace: "ringkv-system", Name: "ringkv", Labels: map[string]string{objects.LabelName: "ringkv", objects.LabelComponent: "manager"}},
-		Spec:       appsv1.DeploymentSpec{Replicas: ptr.To(replicas), Template: corev1.PodTemplateSpec{Spec: corev1.PodSpec{Containers: []corev1.Container{{Args: args}}}}},
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: "ringkv-system", Name: "ringkv", Labels: map[string]string{objects.LabelName: "ringkv", objects.LabelComponent: "manager"},
+		},
+		Spec: appsv1.DeploymentSpec{
+			Replicas: ptr.To(replicas), Template: corev1.PodTemplateSpec{Spec: corev1.PodSpec{Containers: []corev1.Container{{Args: args}}}},
+		},
 	}
 }
 
@@ -52,18 +56,34 @@ func TestOperatorHealth(t *testing.T) {
 		stale   string
 		remedy  string
 	}{
-		"it works":             {objects: []client.Object{lease(now), manager(2)}},
-		"it may not be seen":   {objects: []client.Object{lease(now.Add(-time.Hour)), manager(2)}, denied: true},
-		"it is away":           {objects: []client.Object{lease(now.Add(-150 * time.Second)), manager(2)}, stale: "the operator has not responded for 2 minutes", remedy: "check deployment ringkv in namespace ringkv-system"},
-		"it is scaled to 0":    {objects: []client.Object{lease(now.Add(-time.Hour)), manager(0)}, stale: "has not responded for 60 minutes", remedy: "kubectl -n ringkv-system scale deployment/ringkv --replicas=2"},
-		"its place is unknown": {objects: []client.Object{lease(now.Add(-time.Hour))}, stale: "has not responded for", remedy: "its deployment in namespace ringkv-system"},
-		"it looks elsewhere":   {objects: []client.Object{lease(now), manager(2, "--leader-elect", "--namespaces=a,b")}, stale: "the operator does not watch namespace shop", remedy: "Helm value namespaces"},
-		"another one looks here": {objects: []client.Object{
-			lease(now), manager(2, "--namespaces=a,b"), inSecondNamespace(lease(now.Add(-time.Second))), inSecondNamespace(manager(2, "--namespaces=shop")),
+		"it works":                {objects: []client.Object{lease(now), manager(2)}},
+		"no permission to see it": {objects: []client.Object{lease(now.Add(-time.Hour)), manager(2)}, denied: true},
+		"down": {
+			objects: []client.Object{lease(now.Add(-150 * time.Second)), manager(2)}, stale: "the operator has not responded for 2 minutes",
+			remedy: "check deployment ringkv in namespace ringkv-system",
+		},
+		"scaled to 0": {
+			objects: []client.Object{lease(now.Add(-time.Hour)), manager(0)}, stale: "has not responded for 60 minutes",
+			remedy: "kubectl -n ringkv-system scale deployment/ringkv --replicas=2",
+		},
+		"location unknown": {
+			objects: []client.Object{lease(now.Add(-time.Hour))}, stale: "has not responded for",
+			remedy: "its deployment in namespace ringkv-system",
+		},
+		"watches other namespaces": {
+			objects: []client.Object{lease(now), manager(2, "--leader-elect", "--namespaces=a,b")},
+			stale:   "the operator does not watch namespace shop", remedy: "Helm value namespaces",
+		},
+		"another operator watches this namespace": {objects: []client.Object{
+			lease(now), manager(2, "--namespaces=a,b"), inSecondNamespace(lease(now.Add(-time.Second))),
+			inSecondNamespace(manager(2, "--namespaces=shop")),
 		}},
-		"it looks here":    {objects: []client.Object{lease(now), manager(2, "--namespaces=a,shop")}},
-		"it does not look": {objects: []client.Object{lease(now), manager(2)}, changed: true, stale: "the operator has not reconciled the spec since it was changed 60 minutes ago", remedy: "check the log of deployment ringkv"},
-		"nothing is known": {changed: true, denied: true, stale: "has not reconciled the spec", remedy: "kubectl get pods -A"},
+		"watches this namespace": {objects: []client.Object{lease(now), manager(2, "--namespaces=a,shop")}},
+		"does not reconcile": {
+			objects: []client.Object{lease(now), manager(2)}, changed: true,
+			stale: "the operator has not reconciled the spec since it was changed 60 minutes ago", remedy: "check the log of deployment ringkv",
+		},
+		"no information": {changed: true, denied: true, stale: "has not reconciled the spec", remedy: "kubectl get pods -A"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kvc, _ := demo(targettest.Observe(3, 16, 3))
@@ -82,7 +102,9 @@ func TestOperatorHealth(t *testing.T) {
 				})
 			}
 			clock := now
-			op := &operatorMonitor{client: c.Build(), namespace: "shop", clock: func() time.Time { clock = clock.Add(time.Second); return clock }, sleep: func() {}}
+			op := &operatorMonitor{
+				client: c.Build(), namespace: "shop", clock: func() time.Time { clock = clock.Add(time.Second); return clock }, sleep: func() {},
+			}
 			o := new(target.Observation)
 			op.checkHealth(t.Context(), kvc, o)
 			if test.stale == "" {
@@ -110,6 +132,18 @@ func TestOperatorHealthToleratesClockSkew(t *testing.T) {
 	o := new(target.Observation)
 	op.checkHealth(t.Context(), kvc, o)
 	require.Empty(t, o.Stale)
+}
+
+func TestChangeWithoutTimestampIsNotOlderThanTheLastObservation(t *testing.T) {
+	clock := time.Now()
+	op := &operatorMonitor{clock: func() time.Time { return clock }}
+	kvc, _ := demo(targettest.Observe(3, 16, 3))
+	kvc.CreationTimestamp, kvc.Status.ObservedGeneration = metav1.NewTime(clock.Add(-time.Hour)), kvc.Generation
+	require.Zero(t, op.unreconciledFor(kvc))
+	kvc.Generation++
+	require.Zero(t, op.unreconciledFor(kvc))
+	clock = clock.Add(time.Minute)
+	require.Equal(t, time.Minute, op.unreconciledFor(kvc))
 }
 
 // machine returns a ready Kubernetes node.
@@ -144,12 +178,17 @@ func TestObserveExplainsPendingVolumes(t *testing.T) {
 	observed := targettest.Observe(3, 16, 3)
 	kvc, record := demo(observed)
 	kvc.Spec.Nodes = 6
-	objs := []client.Object{kvc, record, machine("w1", false), machine("w2", true), &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "slow"}}}
+	objs := []client.Object{
+		kvc, record, machine("w1", false), machine("w2", true), &storagev1.StorageClass{ObjectMeta: metav1.ObjectMeta{Name: "slow"}},
+	}
 	objs = append(objs, volume(3, "gold", "")...)
 	objs = append(objs, volume(4, "slow", "")...)
 	objs = append(objs, volume(5, "slow", "w2")...)
 	k, c, _ := open(t, observed, "demo", objs...)
-	for i, why := range []string{"pod has unbound immediate PersistentVolumeClaims. not found", "pod has unbound immediate PersistentVolumeClaims.", "1 node(s) didn't match PersistentVolume's node affinity"} {
+	for i, why := range []string{
+		"pod has unbound immediate PersistentVolumeClaims. not found", "pod has unbound immediate PersistentVolumeClaims.",
+		"1 node(s) didn't match PersistentVolume's node affinity",
+	} {
 		pending := pod(i + 3)
 		pending.Status = corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{
 			{Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: "Unschedulable", Message: why},

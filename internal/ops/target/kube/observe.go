@@ -21,33 +21,34 @@ import (
 )
 
 // Observe implements target.Target.
-func (k *Cluster) Observe(ctx context.Context) (*target.Observation, error) {
-	return target.ObserveStable(ctx, k.observeOnce, target.IsElecting)
+func (cl *Cluster) Observe(ctx context.Context) (*target.Observation, error) {
+	return target.ObserveStable(ctx, cl.observeOnce, target.IsElecting)
 }
 
-func (k *Cluster) observeOnce(ctx context.Context) (*target.Observation, error) {
-	kvc, err := k.get(ctx)
+func (cl *Cluster) observeOnce(ctx context.Context) (*target.Observation, error) {
+	kvc, err := cl.get(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var pods corev1.PodList
-	if err := k.client.List(ctx, &pods, client.InNamespace(k.key.Namespace), client.MatchingLabelsSelector{Selector: objects.Selector(k.key.Name)}); err != nil {
-		return nil, unreachable("list the pods of %s: %w", k, err)
+	if err := cl.client.List(ctx, &pods, client.InNamespace(cl.key.Namespace),
+		client.MatchingLabelsSelector{Selector: objects.Selector(cl.key.Name)}); err != nil {
+		return nil, unreachable("list the pods of %s: %w", cl, err)
 	}
 	o := observationFromStatus(kvc)
-	o.Name, o.At = k.String(), time.Now()
-	o.Namespace, o.Object = k.key.Namespace, "kvcluster/"+k.key.Name
+	o.Name, o.At = cl.String(), time.Now()
+	o.Namespace, o.Object = cl.key.Namespace, "kvcluster/"+cl.key.Name
 	o.Nodes = nodesOf(kvc, pods.Items)
-	k.operator.checkHealth(ctx, kvc, o)
+	cl.operator.checkHealth(ctx, kvc, o)
 	if slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Err != nil }) && !o.Stopped {
-		k.explainVolumes(ctx, o)
+		cl.explainVolumes(ctx, o)
 	}
-	if err := k.refreshIdentity(ctx, kvc); err != nil {
+	if err := cl.refreshIdentity(ctx, kvc); err != nil {
 		for i := range o.Nodes {
 			o.Nodes[i].Err = cmp.Or(o.Nodes[i].Err, err)
 		}
 	}
-	k.pollNodes(ctx, o)
+	cl.pollNodes(ctx, o)
 	for i := range o.Nodes {
 		if n := &o.Nodes[i]; n.Err != nil && n.NotReady == podStopping {
 			n.Err = errors.New(podStopping) // more informative than the request error
@@ -55,7 +56,8 @@ func (k *Cluster) observeOnce(ctx context.Context) (*target.Observation, error) 
 	}
 
 	var cm corev1.ConfigMap
-	if o.RecordErr = k.client.Get(ctx, types.NamespacedName{Namespace: k.key.Namespace, Name: objects.RecordName(k.key.Name)}, &cm); o.RecordErr == nil {
+	if o.RecordErr = cl.client.Get(ctx, types.NamespacedName{Namespace: cl.key.Namespace, Name: objects.RecordName(cl.key.Name)},
+		&cm); o.RecordErr == nil {
 		o.Record, o.RecordErr = objects.ReadRecord(&cm)
 	} else if kvc.Status.ClusterID == "" {
 		o.RecordErr = nil // a new cluster has no record yet
@@ -64,16 +66,16 @@ func (k *Cluster) observeOnce(ctx context.Context) (*target.Observation, error) 
 }
 
 // pollNodes fetches the status of the nodes whose pods are running.
-func (k *Cluster) pollNodes(ctx context.Context, o *target.Observation) {
+func (cl *Cluster) pollNodes(ctx context.Context, o *target.Observation) {
 	podErrors := map[string]error{}
 	for i := range o.Nodes {
 		podErrors[o.Nodes[i].Name] = o.Nodes[i].Err
 	}
-	k.poller.Poll(ctx, o.Nodes, func(ctx context.Context, node string) (string, error) {
+	cl.poller.Poll(ctx, o.Nodes, func(ctx context.Context, node string) (string, error) {
 		if err := podErrors[node]; err != nil {
 			return "", err
 		}
-		return k.Address(ctx, node, target.Peer)
+		return cl.Address(ctx, node, target.Peer)
 	})
 }
 
@@ -84,13 +86,14 @@ const reasonStopped = "Stopped"
 func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 	s := &kvc.Status
 	is := func(condition string) bool { return meta.IsStatusConditionTrue(s.Conditions, condition) }
-	nodes, copies := int(cmp.Or(kvc.Spec.Nodes, 3)), int(cmp.Or(kvc.Spec.ReplicationFactor, coordinator.DefaultReplicationFactor))
+	nodes, replicas := int(cmp.Or(kvc.Spec.DesiredNodes(), 3)), int(cmp.Or(kvc.Spec.ReplicationFactor, coordinator.DefaultReplicationFactor))
 	o := &target.Observation{
-		Stopped: kvc.Spec.Stopped,
+		Stopped: kvc.Spec.Stopped, Paused: kvc.Spec.Paused, Merges: s.Rebalance.Merges,
 		Desired: target.DesiredState{
-			Nodes: nodes, ReplicationFactor: copies,
-			Partitions:   cmp.Or(int(kvc.Spec.Partitions), coordinator.EvenPartitions(nodes, copies)),
+			Nodes: nodes, ReplicationFactor: replicas,
+			Partitions:   cmp.Or(int(kvc.Spec.Partitions), coordinator.EvenPartitions(nodes, replicas)),
 			VirtualNodes: int(cmp.Or(kvc.Spec.VirtualNodes, coordinator.DefaultVirtualNodes)),
+			HoldFormat:   kvc.Spec.HoldFormat,
 		},
 		Available: is(v1alpha1.ConditionAvailable),
 		Progress: target.Progress{
@@ -100,7 +103,7 @@ func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 	}
 	o.IgnoresEarlierBackups = kvc.Annotations[objects.AnnotationIgnoreEarlierBackups] == "true"
 	current := s.ObservedGeneration == kvc.Generation
-	o.Settled = current && is(v1alpha1.ConditionRebalanced) && !is(v1alpha1.ConditionProgressing) && s.Nodes == kvc.Spec.Nodes
+	o.Settled = current && is(v1alpha1.ConditionRebalanced) && !is(v1alpha1.ConditionProgressing) && s.Nodes == kvc.Spec.DesiredNodes()
 	if s.Rebalance.ETA != nil {
 		o.Progress.ETA = max(time.Until(s.Rebalance.ETA.Time), 0)
 	}
@@ -125,7 +128,7 @@ func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 
 // nodesOf returns a node for every pod that is desired, exists, or is still a cluster member.
 func nodesOf(kvc *v1alpha1.KVCluster, pods []corev1.Pod) []target.Node {
-	wanted := int(cmp.Or(kvc.Spec.Nodes, 3))
+	wanted := int(cmp.Or(kvc.Spec.DesiredNodes(), 3))
 	n := wanted
 	byOrdinal := map[int]*corev1.Pod{}
 	for i := range pods {

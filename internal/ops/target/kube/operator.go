@@ -49,6 +49,7 @@ type operatorMonitor struct {
 	lease       *coordinationv1.Lease // nil if none is visible
 	renewed     time.Time             // last observed renewal, by the local clock
 	deployment  *appsv1.Deployment    // nil if not visible
+	reconciled  time.Time             // when the KVCluster was last seen with its spec observed
 }
 
 func newOperatorMonitor(c client.Client, namespace string) *operatorMonitor {
@@ -65,7 +66,8 @@ func (op *operatorMonitor) refresh(ctx context.Context) {
 	}
 	if op.lease == nil {
 		op.find(ctx)
-		for until := op.clock().Add(renewalWait); op.lease != nil && op.unresponsiveFor() > 0 && !op.scaledDown() && op.clock().Before(until) && ctx.Err() == nil; {
+		for until := op.clock().Add(renewalWait); op.lease != nil && op.unresponsiveFor() > 0 && !op.scaledDown() && op.clock().Before(until) &&
+			ctx.Err() == nil; {
 			op.sleep()
 			op.reload(ctx)
 		}
@@ -104,7 +106,9 @@ func (op *operatorMonitor) leases(ctx context.Context) []coordinationv1.Lease {
 // deploymentIn returns the operator's Deployment in the given namespace, or nil.
 func (op *operatorMonitor) deploymentIn(ctx context.Context, namespace string) *appsv1.Deployment {
 	var found appsv1.DeploymentList
-	err := op.client.List(ctx, &found, client.InNamespace(namespace), client.MatchingLabels{objects.LabelName: objects.AppName, objects.LabelComponent: "manager"})
+	err := op.client.List(ctx, &found, client.InNamespace(namespace), client.MatchingLabels{
+		objects.LabelName: objects.AppName, objects.LabelComponent: "manager",
+	})
 	if err != nil || len(found.Items) != 1 {
 		return nil
 	}
@@ -152,7 +156,8 @@ func (op *operatorMonitor) checkHealth(ctx context.Context, kvc *v1alpha1.KVClus
 		o.Stale = fmt.Sprintf("the operator has not responded for %s", formatDuration(op.unresponsiveFor()))
 		o.Remedy = "check " + op.describe()
 		if op.scaledDown() {
-			o.Remedy = fmt.Sprintf("%s is scaled to 0: kubectl -n %s scale deployment/%[3]s --replicas=2", op.describe(), op.deployment.Namespace, op.deployment.Name)
+			o.Remedy = fmt.Sprintf("%s is scaled to 0: kubectl -n %s scale deployment/%[3]s --replicas=2",
+				op.describe(), op.deployment.Namespace, op.deployment.Name)
 		}
 	case op.lease != nil && op.isExcludedBy(op.deployment):
 		o.Stale = fmt.Sprintf("the operator does not watch namespace %s", kvc.Namespace)
@@ -196,9 +201,14 @@ const reconcileTimeout = 30 * time.Second
 // is within reconcileTimeout.
 func (op *operatorMonitor) unreconciledFor(kvc *v1alpha1.KVCluster) time.Duration {
 	if kvc.Status.ObservedGeneration == kvc.Generation {
+		op.reconciled = op.clock()
 		return 0
 	}
+	// Removing a field does not update the times in managedFields, so they can be older than the change.
 	changed := kvc.CreationTimestamp.Time
+	if op.reconciled.After(changed) {
+		changed = op.reconciled
+	}
 	for _, f := range kvc.ManagedFields {
 		if f.Time != nil && f.Subresource != "status" && f.Time.After(changed) {
 			changed = f.Time.Time

@@ -23,20 +23,19 @@ import (
 var _ target.Restorer = (*Cluster)(nil)
 
 // Manifest implements target.Restorer.
-func (k *Cluster) Manifest(ctx context.Context, r target.RestoreOptions) (any, error) {
+func (cl *Cluster) Manifest(ctx context.Context, r target.RestoreOptions) (any, error) {
 	kvc := &v1alpha1.KVCluster{
 		TypeMeta:   metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "KVCluster"},
-		ObjectMeta: metav1.ObjectMeta{Namespace: k.key.Namespace, Name: k.key.Name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: cl.key.Namespace, Name: cl.key.Name},
 		Spec:       v1alpha1.KVClusterSpec{Access: &v1alpha1.AccessSpec{}},
 	}
 	if r.Like != "" {
 		var other v1alpha1.KVCluster
-		err := k.client.Get(ctx, types.NamespacedName{Namespace: k.key.Namespace, Name: r.Like}, &other)
+		err := cl.client.Get(ctx, types.NamespacedName{Namespace: cl.key.Namespace, Name: r.Like}, &other)
 		if err != nil {
-			return nil, fmt.Errorf("%w: read KVCluster %s/%s, given by --like: %w", target.ErrRefused, k.key.Namespace, r.Like, err)
+			return nil, fmt.Errorf("%w: read KVCluster %s/%s, given by --like: %w", target.ErrRefused, cl.key.Namespace, r.Like, err)
 		}
-		kvc.Spec = other.Spec
-		kvc.Spec.Stopped = false
+		kvc.Spec = specLike(other.Spec, kvc.Name)
 	} else {
 		given := map[string]bool{
 			objects.SettingNodes: r.Nodes != 0, objects.SettingStorage: r.Storage != "", objects.SettingBackup: !ptr.Deref(r.MakeBackups, true),
@@ -44,12 +43,14 @@ func (k *Cluster) Manifest(ctx context.Context, r target.RestoreOptions) (any, e
 		names := slices.DeleteFunc(objects.RestorableSettings(), func(name string) bool { return given[name] })
 		kvc.Annotations = map[string]string{objects.AnnotationRestoreSettings: strings.Join(names, ",")}
 	}
-	place := v1alpha1.BackupPlace{URL: r.Place.URL, Endpoint: r.Place.Endpoint, Region: r.Place.Region, SecretName: r.Secret, VolumeClaimName: r.Claim}
-	kvc.Spec.Restore = &v1alpha1.RestoreSpec{BackupPlace: place, Cluster: r.Cluster, Backup: r.Backup}
+	location := v1alpha1.BackupPlace{
+		URL: r.Location.URL, Endpoint: r.Location.Endpoint, Region: r.Location.Region, SecretName: r.Secret, VolumeClaimName: r.Claim,
+	}
+	kvc.Spec.Restore = &v1alpha1.RestoreSpec{BackupPlace: location, Cluster: r.Cluster, Backup: r.Backup}
 	if !ptr.Deref(r.MakeBackups, false) {
 		kvc.Spec.Backup = nil // a test restore must not write to the original's location
 	} else if kvc.Spec.Backup == nil {
-		kvc.Spec.Backup = &v1alpha1.BackupSpec{BackupPlace: place, Encryption: v1alpha1.BackupEncryptionSpec{KMSKey: r.Place.KMSKey}}
+		kvc.Spec.Backup = &v1alpha1.BackupSpec{BackupPlace: location, Encryption: v1alpha1.BackupEncryptionSpec{KMSKey: r.Location.KMSKey}}
 	}
 	if r.At != 0 {
 		at := metav1.NewTime(time.UnixMilli(int64(r.At)).UTC())
@@ -60,7 +61,7 @@ func (k *Cluster) Manifest(ctx context.Context, r target.RestoreOptions) (any, e
 	}
 	if r.Nodes != 0 {
 		kvc.Spec.Nodes = int32(r.Nodes)
-		if copies := kvc.Spec.ReplicationFactor; copies > kvc.Spec.Nodes || copies == 0 && r.Nodes < 3 {
+		if replicas := kvc.Spec.ReplicationFactor; replicas > kvc.Spec.Nodes || replicas == 0 && r.Nodes < 3 {
 			kvc.Spec.ReplicationFactor = kvc.Spec.Nodes
 		}
 	}
@@ -74,14 +75,27 @@ func (k *Cluster) Manifest(ctx context.Context, r target.RestoreOptions) (any, e
 	return kvc, nil
 }
 
+// specLike adapts the spec of another KVCluster for a new one with the given name, which must start and run next to it.
+func specLike(spec v1alpha1.KVClusterSpec, name string) v1alpha1.KVClusterSpec {
+	spec = *spec.DeepCopy()
+	spec.Stopped, spec.Paused, spec.Service.NodePorts = false, false, nil
+	if spec.ExternalAccess != nil {
+		spec.ExternalAccess.FirstNodePort = 0
+	}
+	if spec.TLS != nil && spec.TLS.Generate != nil {
+		spec.TLS.SecretName = name + "-tls"
+	}
+	return spec
+}
+
 // Create implements target.Restorer.
-func (k *Cluster) Create(ctx context.Context, manifest any) error {
-	err := k.client.Create(ctx, manifest.(client.Object))
+func (cl *Cluster) Create(ctx context.Context, manifest any) error {
+	err := cl.client.Create(ctx, manifest.(client.Object))
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return fmt.Errorf("%w: %s already exists, and a restore creates a new cluster: choose another name", target.ErrRefused, k)
+		return fmt.Errorf("%w: %s already exists, and a restore creates a new cluster: choose another name", target.ErrRefused, cl)
 	case apierrors.IsNotFound(err):
-		return fmt.Errorf("%w: create namespace %s and the credentials Secret in it first: %w", target.ErrRefused, k.key.Namespace, err)
+		return fmt.Errorf("%w: create namespace %s and the credentials Secret in it first: %w", target.ErrRefused, cl.key.Namespace, err)
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
 		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}
@@ -89,8 +103,8 @@ func (k *Cluster) Create(ctx context.Context, manifest any) error {
 }
 
 // RestoreResult implements target.Restorer.
-func (k *Cluster) RestoreResult(ctx context.Context) (*target.RestoreResult, error) {
-	kvc, err := k.get(ctx)
+func (cl *Cluster) RestoreResult(ctx context.Context) (*target.RestoreResult, error) {
+	kvc, err := cl.get(ctx)
 	if err != nil {
 		return nil, err
 	}

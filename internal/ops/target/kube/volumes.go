@@ -20,20 +20,25 @@ import (
 
 // LoadVolumes implements target.Maintainer. Kubernetes nodes and persistent volumes are cluster-scoped; without
 // permission to read them, only claims and storage classes are filled in.
-func (k *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error {
+func (cl *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error {
 	var claims corev1.PersistentVolumeClaimList
-	err := k.client.List(ctx, &claims, client.InNamespace(k.key.Namespace), client.MatchingLabelsSelector{Selector: objects.Selector(k.key.Name)})
+	err := cl.client.List(ctx, &claims, client.InNamespace(cl.key.Namespace),
+		client.MatchingLabelsSelector{Selector: objects.Selector(cl.key.Name)})
 	if err != nil {
-		return fmt.Errorf("list the volume claims of %s: %w", k, err)
+		return fmt.Errorf("list the volume claims of %s: %w", cl, err)
 	}
 	var machines corev1.NodeList
-	if err := k.client.List(ctx, &machines); err != nil && !apierrors.IsForbidden(err) {
+	if err := cl.client.List(ctx, &machines); err != nil && !apierrors.IsForbidden(err) {
 		return fmt.Errorf("list Kubernetes nodes: %w", err)
+	}
+	for i := range o.Nodes {
+		n := &o.Nodes[i]
+		n.MachineDown = slices.ContainsFunc(machines.Items, func(m corev1.Node) bool { return m.Name == n.Machine && isDown(&m) })
 	}
 	for i := range claims.Items {
 		claim := &claims.Items[i]
-		ordinal, ok := objects.ClaimOrdinal(k.key.Name, claim.Name)
-		n := o.Node(objects.PodName(k.key.Name, ordinal))
+		ordinal, ok := objects.ClaimOrdinal(cl.key.Name, claim.Name)
+		n := o.Node(objects.PodName(cl.key.Name, ordinal))
 		if !ok || n == nil {
 			continue
 		}
@@ -42,7 +47,7 @@ func (k *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error 
 			continue
 		}
 		pv := &corev1.PersistentVolume{}
-		if err := k.client.Get(ctx, client.ObjectKey{Name: claim.Spec.VolumeName}, pv); err != nil {
+		if err := cl.client.Get(ctx, client.ObjectKey{Name: claim.Spec.VolumeName}, pv); err != nil {
 			if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) {
 				continue
 			}
@@ -55,6 +60,15 @@ func (k *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error 
 	return nil
 }
 
+// isDown reports whether a machine is not ready, and lacks the taint that lets Kubernetes delete its pods without the kubelet.
+func isDown(m *corev1.Node) bool {
+	notReady := func(c corev1.NodeCondition) bool {
+		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue
+	}
+	outOfService := func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService }
+	return slices.ContainsFunc(m.Status.Conditions, notReady) && !slices.ContainsFunc(m.Spec.Taints, outOfService)
+}
+
 // pinnedMachine returns the only machine that satisfies the volume's node affinity, or nil.
 func pinnedMachine(pv *corev1.PersistentVolume, machines []corev1.Node) *corev1.Node {
 	if pv.Spec.NodeAffinity == nil || pv.Spec.NodeAffinity.Required == nil {
@@ -63,7 +77,8 @@ func pinnedMachine(pv *corev1.PersistentVolume, machines []corev1.Node) *corev1.
 	var only *corev1.Node
 	for i := range machines {
 		m := &machines[i]
-		if !slices.ContainsFunc(pv.Spec.NodeAffinity.Required.NodeSelectorTerms, func(t corev1.NodeSelectorTerm) bool { return matchesTerm(t, m) }) {
+		if !slices.ContainsFunc(pv.Spec.NodeAffinity.Required.NodeSelectorTerms,
+			func(t corev1.NodeSelectorTerm) bool { return matchesTerm(t, m) }) {
 			continue
 		}
 		if only != nil {
@@ -97,8 +112,8 @@ var operators = map[corev1.NodeSelectorOperator]selection.Operator{
 
 // explainVolumes adds the claim and storage class to the errors of nodes that cannot start because of their volume. It
 // is best effort and omits whatever it cannot read.
-func (k *Cluster) explainVolumes(ctx context.Context, o *target.Observation) {
-	if k.LoadVolumes(ctx, o) != nil {
+func (cl *Cluster) explainVolumes(ctx context.Context, o *target.Observation) {
+	if cl.LoadVolumes(ctx, o) != nil {
 		return
 	}
 	for i := range o.Nodes {
@@ -114,7 +129,7 @@ func (k *Cluster) explainVolumes(ctx context.Context, o *target.Observation) {
 			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, where the pod cannot run: %w", n.Volume.Claim, n.Volume.Machine, n.Err)
 		case class == "":
 			n.Err = fmt.Errorf("its volume claim %s is pending: it has no storage class, and there is no default storage class", n.Volume.Claim)
-		case apierrors.IsNotFound(k.client.Get(ctx, client.ObjectKey{Name: class}, &storagev1.StorageClass{})):
+		case apierrors.IsNotFound(cl.client.Get(ctx, client.ObjectKey{Name: class}, &storagev1.StorageClass{})):
 			n.Err = fmt.Errorf("its volume claim %s is pending: storage class %s does not exist", n.Volume.Claim, class)
 		default:
 			n.Err = fmt.Errorf("its volume claim %s is waiting for a volume of storage class %s: %w", n.Volume.Claim, class, n.Err)

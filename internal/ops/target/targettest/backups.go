@@ -22,12 +22,18 @@ func NewBackups() *Backups {
 	at := cluster.MillisOf(At)
 	const minute, day = 60_000, 24 * 60 * 60_000
 	return &Backups{Status: cluster.BackupsStatus{
-		Settings: cluster.Backups{Place: cluster.BackupDestination{URL: "file:///backups"}, Schedule: "0 3 * * *"},
-		Looked:   at, Next: at + day - 4*minute,
+		Settings: cluster.Backups{Location: cluster.BackupDestination{URL: "file:///backups"}, Schedule: "0 3 * * *"},
+		ListedAt: at, Next: at + day - 4*minute,
 		Backups: []cluster.Backup{
 			{Name: "half", ClusterID: "c1", Taken: at - minute, Incomplete: true},
-			{Name: "nightly", ClusterID: "c1", Taken: at - 4*minute, Keys: 1616, Bytes: 103_424, Stored: 40_000, Partitions: 16, Version: "v1", RestorableTo: at - 4000},
-			{Name: "before-release", ClusterID: "c1", Taken: at - 2*day, Keys: 1600, Bytes: 102_400, Stored: 39_000, Partitions: 16, Version: "v1", Verified: at - day, RestorableTo: at - 2*day},
+			{
+				Name: "nightly", ClusterID: "c1", Taken: at - 4*minute, Keys: 1616, Bytes: 103_424, Stored: 40_000, Partitions: 16, Version: "v1",
+				RestorableTo: at - 4000,
+			},
+			{
+				Name: "before-release", ClusterID: "c1", Taken: at - 2*day, Keys: 1600, Bytes: 102_400, Stored: 39_000, Partitions: 16, Version: "v1",
+				Verified: at - day, RestorableTo: at - 2*day,
+			},
 		},
 	}}
 }

@@ -39,9 +39,9 @@ func NewMaintainer(o *target.Observation, machines int, localVolumes bool) *Main
 }
 
 // reschedule gives n a new pod on a machine that is not cordoned.
-func (k *Maintainer) reschedule(n *target.Node) {
+func (m *Maintainer) reschedule(n *target.Node) {
 	n.PodUID += "1"
-	for _, other := range k.Observation.Nodes {
+	for _, other := range m.Observation.Nodes {
 		if v := other.Volume; v != nil && !v.Cordoned && other.Machine != n.Machine {
 			n.Machine = other.Machine
 			return
@@ -50,17 +50,17 @@ func (k *Maintainer) reschedule(n *target.Node) {
 }
 
 // ReplaceVolume implements target.Maintainer.
-func (k *Maintainer) ReplaceVolume(_ context.Context, node string) error {
-	if err := k.record("replace %s", node); err != nil {
+func (m *Maintainer) ReplaceVolume(_ context.Context, node string) error {
+	if err := m.record("replace %s", node); err != nil {
 		return err
 	}
-	n := k.Observation.Node(node)
-	k.reschedule(n)
+	n := m.Observation.Node(node)
+	m.reschedule(n)
 	if n.Volume.Machine != "" {
 		n.Volume.Machine, n.Volume.Cordoned = n.Machine, false
 	}
-	n.Status, n.Err = k.statuses[node], nil // the node comes up even if it was down
-	replaceNodeID(k.Observation, k.Observation.IDOf(node), cluster.NodeID(strings.Repeat(fmt.Sprintf("%02x", 0xa0+len(k.Requests)), 20)))
+	n.Status, n.Err = m.statuses[node], nil // the node comes up even if it was down
+	replaceNodeID(m.Observation, m.Observation.IDOf(node), cluster.NodeID(strings.Repeat(fmt.Sprintf("%02x", 0xa0+len(m.Requests)), 20)))
 	return nil
 }
 
@@ -92,13 +92,13 @@ func replaceNodeID(o *target.Observation, was, is cluster.NodeID) {
 }
 
 // SetStopped implements target.Maintainer.
-func (k *Maintainer) SetStopped(_ context.Context, stopped bool) error {
-	if err := k.record("stopped %t", stopped); err != nil {
+func (m *Maintainer) SetStopped(_ context.Context, stopped bool) error {
+	if err := m.record("stopped %t", stopped); err != nil {
 		return err
 	}
-	k.Observation.Stopped = stopped
-	for i := range k.Observation.Nodes {
-		if n := &k.Observation.Nodes[i]; stopped {
+	m.Observation.Stopped = stopped
+	for i := range m.Observation.Nodes {
+		if n := &m.Observation.Nodes[i]; stopped {
 			n.PodUID = ""
 		} else {
 			n.PodUID = n.Name + "-2"
@@ -108,15 +108,15 @@ func (k *Maintainer) SetStopped(_ context.Context, stopped bool) error {
 }
 
 // LoadVolumes implements target.Maintainer. The observation already has the volumes.
-func (k *Maintainer) LoadVolumes(context.Context, *target.Observation) error { return nil }
+func (m *Maintainer) LoadVolumes(context.Context, *target.Observation) error { return nil }
 
 // Cordon implements target.Maintainer.
-func (k *Maintainer) Cordon(_ context.Context, machine string) error {
-	if err := k.record("close %s", machine); err != nil {
+func (m *Maintainer) Cordon(_ context.Context, machine string) error {
+	if err := m.record("close %s", machine); err != nil {
 		return err
 	}
-	for i := range k.Observation.Nodes {
-		if n := &k.Observation.Nodes[i]; n.Machine == machine {
+	for i := range m.Observation.Nodes {
+		if n := &m.Observation.Nodes[i]; n.Machine == machine {
 			n.Volume.Cordoned = true
 		}
 	}
@@ -124,15 +124,15 @@ func (k *Maintainer) Cordon(_ context.Context, machine string) error {
 }
 
 // Evict implements target.Maintainer.
-func (k *Maintainer) Evict(_ context.Context, node string) error {
-	if err := k.record("evict %s", node); err != nil {
+func (m *Maintainer) Evict(_ context.Context, node string) error {
+	if err := m.record("evict %s", node); err != nil {
 		return err
 	}
-	k.reschedule(k.Observation.Node(node))
+	m.reschedule(m.Observation.Node(node))
 	return nil
 }
 
 // AllClusters implements target.Maintainer.
-func (k *Maintainer) AllClusters(context.Context) ([]target.Maintainer, error) {
-	return append([]target.Maintainer{k}, k.Others...), nil
+func (m *Maintainer) AllClusters(context.Context) ([]target.Maintainer, error) {
+	return append([]target.Maintainer{m}, m.Others...), nil
 }

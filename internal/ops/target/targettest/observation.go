@@ -28,14 +28,14 @@ func NodeID(i int) cluster.NodeID {
 
 // Observe returns a healthy cluster with nodes n1, n2 and so on. Replicas and leaders are placed by the ring, and each
 // partition has 101 keys of 64 bytes.
-func Observe(nodes, partitions, copies int) *target.Observation {
+func Observe(nodes, partitions, replicas int) *target.Observation {
 	o := &target.Observation{
 		Name: "the test cluster", At: At, Available: true, Settled: true,
 		Users:   &cluster.UsersStatus{Revision: 1, Mode: cluster.AccessRequired},
-		Desired: target.DesiredState{Nodes: nodes, ReplicationFactor: copies, Partitions: partitions, VirtualNodes: 128},
+		Desired: target.DesiredState{Nodes: nodes, ReplicationFactor: replicas, Partitions: partitions, VirtualNodes: 128},
 	}
 	m := &cluster.Map{
-		ClusterID: "c1", Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 128, ReplicationFactor: copies,
+		ClusterID: "c1", Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 128, ReplicationFactor: replicas,
 		Settings: cluster.DefaultSettings(),
 	}
 	var members []ring.Member
@@ -56,7 +56,8 @@ func Observe(nodes, partitions, copies int) *target.Observation {
 		members = append(members, ring.Member{ID: string(id)})
 		byID[string(id)] = i
 	}
-	for p, list := range ring.Assign(ring.AssignInput{Members: members, VirtualNodes: 128, Partitions: partitions, ReplicationFactor: copies}) {
+	for p, list := range ring.Assign(ring.AssignInput{Members: members, VirtualNodes: 128, Partitions: partitions,
+		ReplicationFactor: replicas}) {
 		var voters []cluster.Replica
 		for r, id := range list {
 			voters = append(voters, cluster.Replica{ID: uint64(r + 1), Node: cluster.NodeID(id)})
@@ -184,6 +185,16 @@ func (t *Target) RemoveNode(_ context.Context, name string) error { return t.rec
 // SetReplicationFactor implements target.Target.
 func (t *Target) SetReplicationFactor(_ context.Context, n int) error {
 	return t.record("copies %d", n)
+}
+
+// SetDatabases implements target.Target.
+func (t *Target) SetDatabases(_ context.Context, layout ring.Layout) error {
+	return t.record("databases %s", layout)
+}
+
+// SetHoldFormat implements target.Target.
+func (t *Target) SetHoldFormat(_ context.Context, hold bool) error {
+	return t.record("hold format %t", hold)
 }
 
 // Rebalance implements target.Target.

@@ -1,0 +1,412 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+func newStandbyCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "standby",
+		Short: "Inspect a standby cluster, or make it the primary",
+		Long: paragraphs(`
+			A standby is a second cluster that follows the primary, and can take over from it. Run these commands on the standby,
+			except for "lost" and "follow".
+
+			If the primary is lost, use "failover". If it is running, use "switchover", which loses nothing.`),
+	}
+	cmd.AddCommand(newStandbyStatusCommand(s), newStandbyWaitCommand(s), newStandbyVerifyCommand(s), newSwitchoverCommand(s),
+		newFailoverCommand(s), newLostCommand(s), newStandbyFollowCommand(s))
+	return cmd
+}
+
+// standbyReport is the output of the standby commands.
+type standbyReport struct {
+	Role           cluster.ClusterRole   `json:"role"`
+	Timeline       uint64                `json:"timeline"`
+	Point          string                `json:"point,omitempty"`
+	LagSeconds     *float64              `json:"lagSeconds,omitempty"`
+	Transport      string                `json:"transport,omitempty"`
+	Peer           string                `json:"peer,omitempty"`
+	PeerRole       cluster.ClusterRole   `json:"peerRole,omitempty"`
+	LastHeard      string                `json:"lastHeard,omitempty"`
+	MaxLossSeconds int                   `json:"maxLossSeconds,omitempty"`
+	Reason         cluster.StandbyReason `json:"reason,omitempty"`
+	Message        string                `json:"message,omitempty"`
+	// FailoverPoint is the consistent point at which a primary took over by a failover.
+	FailoverPoint string `json:"failoverPoint,omitempty"`
+	// PrimaryFenced is set by failover: whether the former primary is known to refuse writes.
+	PrimaryFenced *bool    `json:"primaryFenced,omitempty"`
+	Compared      int      `json:"compared,omitempty"`
+	Different     []uint32 `json:"different,omitempty"`
+}
+
+func formatPoint(t cluster.Millis) string {
+	if t == 0 {
+		return ""
+	}
+	return time.UnixMilli(int64(t)).UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+func reportOf(r *cluster.StandbyResult) *standbyReport {
+	s := &r.Status
+	report := &standbyReport{
+		Role: s.Role, Timeline: s.Timeline, Point: formatPoint(cmp.Or(r.Point, s.Point)), Transport: s.Transport, Peer: s.Peer,
+		PeerRole: s.PeerRole, LastHeard: formatPoint(s.LastHeard), MaxLossSeconds: s.MaxLossSeconds, Reason: s.Reason, Message: s.Message,
+		Compared: r.Compared, Different: r.Different,
+	}
+	if s.HasLag() {
+		report.LagSeconds = &s.LagSeconds
+	}
+	return report
+}
+
+// print writes the report in the requested format. As text, it is the given summary or else a table.
+func (r *standbyReport) print(w io.Writer, out *output, summary string) error {
+	if written, err := out.writeStructured(w, r); written || err != nil {
+		return err
+	}
+	if summary != "" {
+		_, err := fmt.Fprintln(wrapOutput(w), summary)
+		return err
+	}
+	lag, maxLoss, peer := "", "", cmp.Or(r.Peer, "none")
+	if r.LagSeconds != nil {
+		lag = fmt.Sprintf("%.1f s", *r.LagSeconds)
+	}
+	if r.MaxLossSeconds > 0 {
+		maxLoss = fmt.Sprintf("%d s", r.MaxLossSeconds)
+	}
+	if r.PeerRole != "" {
+		peer += " (" + string(r.PeerRole) + ")"
+	}
+	for _, row := range [][2]string{
+		{"Role", string(r.Role)}, {"Timeline", fmt.Sprint(r.Timeline)}, {"Other cluster", peer}, {"Consistent point", r.Point},
+		{"Replication lag", lag}, {"Transport", r.Transport}, {"Last heard", r.LastHeard}, {"Max loss", maxLoss},
+		{"Failover point", r.FailoverPoint}, {"Reason", string(r.Reason)}, {"Message", r.Message},
+	} {
+		if row[1] != "" {
+			fmt.Fprintf(w, "%-18s%s\n", row[0]+":", row[1])
+		}
+	}
+	return nil
+}
+
+// standbyRun is one run of a standby command.
+type standbyRun struct {
+	cmd       *cobra.Command
+	target    target.Target
+	out       *output
+	timeout   time.Duration
+	clusterID string
+	before    cluster.StandbyStatus
+	failover  *cluster.StandbyResult // set if the cluster is the primary because of a failover
+}
+
+// withStandby completes a command with its flags, and with a RunE that first observes the cluster. timeout is the default of --timeout,
+// or 0 for no such flag.
+func (s *session) withStandby(cmd *cobra.Command, timeout time.Duration, run func(*standbyRun) error) *cobra.Command {
+	r := &standbyRun{out: outputFlag(cmd, "json", "yaml")}
+	if cmd.Args = cobra.NoArgs; timeout > 0 {
+		durationVar(cmd.Flags(), &r.timeout, "timeout", timeout, "how long to wait")
+	}
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
+		if err := r.out.check(); err != nil {
+			return err
+		}
+		o, err := t.Observe(cmd.Context())
+		if err != nil {
+			return err
+		}
+		r.cmd, r.target, r.clusterID, r.failover = cmd, t, "", nil
+		for _, n := range o.Nodes {
+			if n.Status != nil {
+				r.clusterID = cmp.Or(r.clusterID, n.Status.ClusterID)
+			}
+		}
+		if r.clusterID == "" {
+			return fmt.Errorf("%s has no running node that has joined the cluster: see kvctl status", t)
+		}
+		r.before = *cmp.Or(o.Standby(), &cluster.StandbyStatus{Role: cluster.Primary, Writable: true, Timeline: 1})
+		if fresh := r.askStatus(); fresh != nil {
+			if r.before = fresh.Status; fresh.Failover && r.before.Role == cluster.Primary {
+				r.failover = fresh
+			}
+		}
+		return run(r)
+	})
+	return cmd
+}
+
+// askStatus returns the manager's status, or nil. The nodes lag behind it by a moment, but asking it needs more permissions and a leader.
+func (r *standbyRun) askStatus() *cluster.StandbyResult {
+	ctx, cancel := context.WithTimeout(r.cmd.Context(), 3*time.Second)
+	defer cancel()
+	result, err := target.StandbyAction(ctx, r.target, cluster.StandbyRequest{ClusterID: r.clusterID, Action: cluster.ActionStatus})
+	if err != nil {
+		return nil
+	}
+	return result
+}
+
+// do runs an action. waiting says what for, and late what a timeout means.
+func (r *standbyRun) do(action cluster.StandbyAction, waiting, late string) (*cluster.StandbyResult, error) {
+	ctx, cancel := context.WithTimeout(r.cmd.Context(), r.timeout)
+	defer cancel()
+	defer r.showWaiting(waiting)()
+	request := cluster.StandbyRequest{ClusterID: r.clusterID, Action: action, Timeline: r.before.Timeline + 1}
+	if r.before.Reason == cluster.StandbyPromoting && r.before.PeerRole == "" { // it has already begun the timeline
+		request.Timeline--
+	}
+	result, err := target.StandbyAction(ctx, r.target, request)
+	if err != nil && r.cmd.Context().Err() != nil && !action.IsReadOnly() {
+		return nil, errors.New("stopped waiting, but the promotion may still complete: see kvctl standby status")
+	}
+	if err == nil || !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return result, err
+	}
+	why := r.before.Message
+	if fresh := r.askStatus(); fresh != nil {
+		now := &fresh.Status
+		why = now.Message
+		if action == cluster.ActionSwitchover && now.Role == cluster.Standby && now.Timeline < request.Timeline && !now.SwitchoverSent {
+			return nil, fmt.Errorf("the switchover did not begin within %s, and nothing was changed: %s", r.timeout,
+				cmp.Or(why, "the primary has not answered, or this standby has not caught up"))
+		}
+	}
+	return nil, fmt.Errorf("%s after %s: %s", late, r.timeout, cmp.Or(why, "see kvctl standby status"))
+}
+
+// showWaiting shows progress, with the reason if replication has a problem, until done is called.
+func (r *standbyRun) showWaiting(waiting string) (done func()) {
+	progress := newProgressReporter(r.cmd.ErrOrStderr(), waiting)
+	ctx, cancel := context.WithCancel(r.cmd.Context())
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		for {
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(2 * time.Second):
+			}
+			line := waiting
+			if o, err := r.target.Observe(ctx); err == nil && o.Standby() != nil && o.Standby().Message != "" {
+				line += ": " + o.Standby().Message
+			}
+			progress.setStatus(line)
+		}
+	})
+	return func() {
+		cancel()
+		polling.Wait()
+		progress.clear()
+	}
+}
+
+// awaitDemotion gives a cluster that has just handed over some seconds to learn of the new timeline.
+func (r *standbyRun) awaitDemotion() {
+	for start := time.Now(); r.before.Reason == cluster.StandbySwitchingOver && time.Since(start) < 5*time.Second; time.Sleep(retryInterval) {
+		fresh := r.askStatus()
+		if fresh == nil {
+			return
+		}
+		r.before = fresh.Status
+	}
+}
+
+// checkPromotable returns an error unless the cluster is the primary's standby.
+func (r *standbyRun) checkPromotable() error {
+	switch {
+	case r.before.Role != cluster.Standby:
+		return fmt.Errorf("this cluster's role is %s: run %s on the standby", r.before.Role, r.cmd.Name())
+	case r.before.Reason == cluster.StandbyNotAccepted:
+		return errors.New(r.before.Message)
+	}
+	return nil
+}
+
+func (r *standbyRun) print(result *cluster.StandbyResult, format string, args ...any) error {
+	return reportOf(result).print(r.cmd.OutOrStdout(), r.out, fmt.Sprintf(format, args...))
+}
+
+func newStandbyStatusCommand(s *session) *cobra.Command {
+	return s.withStandby(&cobra.Command{
+		Use: "status", Short: "Show the cluster's role and the replication lag",
+		Long: "Show the cluster's role, its timeline and the standby's consistent point. It works on both clusters.",
+	}, 0, func(r *standbyRun) error {
+		report := reportOf(&cluster.StandbyResult{Status: r.before})
+		if r.failover != nil {
+			report.FailoverPoint = formatPoint(r.failover.Point)
+		}
+		return report.print(r.cmd.OutOrStdout(), r.out, "")
+	})
+}
+
+func newStandbyWaitCommand(s *session) *cobra.Command {
+	return s.withStandby(&cobra.Command{
+		Use: "wait", Short: "Wait until the standby has all writes so far",
+		Long: "Wait until the standby has every write that the primary acknowledged before this command started.",
+	}, 30*time.Second, func(r *standbyRun) error {
+		result, err := r.do(cluster.ActionWait, "waiting for the primary", "the standby has not caught up")
+		if err != nil {
+			return err
+		}
+		return r.print(result, "The standby has all writes up to %s.", formatPoint(result.Point))
+	})
+}
+
+func newStandbyVerifyCommand(s *session) *cobra.Command {
+	return s.withStandby(&cobra.Command{
+		Use: "verify", Short: "Compare the standby's data with the primary's",
+		Long: "Compare all keys, versions, expiry times, users and settings at one consistent point. Both clusters keep serving clients.",
+	}, 30*time.Minute, func(r *standbyRun) error {
+		result, err := r.do(cluster.ActionVerify, "comparing the clusters", "the comparison has not finished")
+		switch {
+		case err != nil:
+			return err
+		case len(result.Different) == 0:
+			return r.print(result, "The clusters are identical at %s (%s).", formatPoint(result.Point), units.Plural(result.Compared, "partition"))
+		}
+		return errors.Join(r.print(result, "Partitions that differ at %s: %s.", formatPoint(result.Point), units.List(result.Different, ", ")),
+			errors.New("the standby differs from the primary: delete it and create it again"))
+	})
+}
+
+func newStandbyFollowCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "follow ADDRESS", Short: "Set the address of the cluster that this one follows as a standby",
+		Long: paragraphs(`
+			Set the HTTP port from which this cluster streams the log while it is a standby. That never changes its role. Run it on the
+			primary before a switchover, unless both clusters archive their logs in the same backup location.`),
+		Example: "  kvctl --dir east standby follow http://127.0.0.1:7103", Args: cobra.ExactArgs(1),
+	}
+	out := outputFlag(cmd, "json", "yaml")
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
+		f := cluster.Follow{Address: cmp.Or(args[0], "(empty)")}
+		if err := errors.Join(f.CheckAddress(), out.check()); err != nil {
+			return usageError{err}
+		}
+		follower, ok := t.(target.Follower)
+		if !ok {
+			return fmt.Errorf("%s cannot follow another cluster", t)
+		}
+		if err := follower.SetFollowAddress(cmd.Context(), f.Address); err != nil {
+			return err
+		}
+		if written, err := out.writeStructured(cmd.OutOrStdout(), f); written || err != nil {
+			return err
+		}
+		_, err := fmt.Fprintf(cmd.OutOrStdout(), "While this cluster is a standby, it follows %s.\n", f.Address)
+		return err
+	})
+	return cmd
+}
+
+func newSwitchoverCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "switchover", Short: "Exchange the roles of the standby and its running primary",
+		Long: paragraphs(`
+			Make this standby the primary, and the primary its standby. No write is lost. Both clusters refuse writes for a moment, and
+			clients must then connect to this one.
+
+			If the primary does not respond, nothing is changed.`),
+	}
+	cmd.Flags().BoolP("yes", "y", false, "accepted for symmetry with failover; a switchover needs no confirmation")
+	return s.withStandby(cmd, 2*time.Minute, func(r *standbyRun) error {
+		if err := r.checkPromotable(); err != nil {
+			return err
+		}
+		r.awaitDemotion()
+		result, err := r.do(cluster.ActionSwitchover, "switching over", "the switchover has not finished, and may still complete")
+		if err != nil {
+			return err
+		}
+		if result.Failover {
+			return errors.New("a failover has promoted this cluster first, and may have lost writes: see kvctl standby status")
+		}
+		next := `Run "kvctl standby wait" on the former primary, to check that it follows this cluster.`
+		if result.Status.Reason == cluster.StandbyNotFollowing {
+			next = "This cluster has no standby, because " + result.Status.Message + "."
+		}
+		return r.print(result, "This cluster is now the primary, on timeline %d. No write was lost. Send clients here.\n%s",
+			result.Status.Timeline, next)
+	})
+}
+
+func newFailoverCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "failover", Short: "Make the standby the primary, because the primary is lost",
+		Long: paragraphs(`
+			Make this standby the primary without asking the current one. It first reads what it can still get of the primary's log.
+			Later writes are lost; "kvctl standby lost" lists them if the former primary returns.
+
+			The former primary refuses writes once it learns of the failover. It cannot become a standby without being created again.`),
+	}
+	dryRun := cmd.Flags().Bool("dry-run", false, "show what would be lost, and change nothing")
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
+	return s.withStandby(cmd, 10*time.Minute, func(r *standbyRun) error {
+		before := &cluster.StandbyResult{Status: r.before}
+		if r.failover != nil && r.before.PeerRole != cluster.Standby { // the command is being repeated
+			return r.printFailover(r.failover)
+		}
+		if err := r.checkPromotable(); err != nil {
+			return err
+		}
+		plan := fmt.Sprintf("The standby has all writes up to %s, which was %.1f s ago. A failover loses later writes that it cannot read "+
+			"from the primary or its backup location.", formatPoint(r.before.Point), r.before.LagSeconds)
+		if r.before.Reason == "" && r.before.LagSeconds < 5 {
+			plan += " The primary was running a moment ago: if it still is, use switchover, which loses nothing."
+		}
+		if r.before.Reason == cluster.StandbyNotEnoughRoom || r.before.Reason == cluster.StandbyPrimaryTooNew {
+			warning := fmt.Sprintf("Warning: a failover now also loses the writes that this standby could still get. To keep them, first resolve "+
+				"%s (%s), and wait until the consistent point stops advancing.", r.before.Reason, r.before.Message)
+			fmt.Fprintln(wrapOutput(r.cmd.ErrOrStderr()), warning)
+		}
+		if *dryRun {
+			return r.print(before, "%s Nothing was changed.", plan)
+		}
+		if !*yes {
+			fmt.Fprintln(wrapOutput(r.cmd.ErrOrStderr()), plan)
+			if in, ok := r.cmd.InOrStdin().(*os.File); !ok || !isTerminal(in) || !isTerminal(r.cmd.ErrOrStderr()) {
+				return usageError{errors.New("nothing was changed: a failover cannot be undone, so pass --yes to confirm")}
+			}
+			if err := s.confirm(r.cmd); err != nil {
+				return err
+			}
+		}
+		waiting := "failing over"
+		if r.before.MaxLossSeconds > 0 {
+			waiting += ", once maxLoss has stopped the former primary"
+		}
+		result, err := r.do(cluster.ActionFailover, waiting, "the failover has not finished, and continues")
+		if err != nil {
+			return err
+		}
+		return r.printFailover(result)
+	})
+}
+
+func (r *standbyRun) printFailover(result *cluster.StandbyResult) error {
+	fenced := !result.Failover || r.before.MaxLossSeconds > 0 || result.Status.PeerRole == cluster.Superseded
+	report := reportOf(result)
+	report.PrimaryFenced, report.LastHeard = &fenced, formatPoint(r.before.LastHeard)
+	summary := fmt.Sprintf("This cluster is now the primary, on timeline %d. Send clients here.\nIt has all writes up to %s. If the former "+
+		"primary returns, run \"kvctl standby lost\" there to get the later ones.", report.Timeline, report.Point)
+	if !fenced {
+		summary += "\nThe former primary has not confirmed that it has stopped. If it is running, it accepts writes until it reaches the " +
+			"backup location or this cluster reaches it."
+	}
+	return report.print(r.cmd.OutOrStdout(), r.out, summary)
+}

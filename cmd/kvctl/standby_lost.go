@@ -1,0 +1,152 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+func newLostCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "lost", Short: "On a former primary, print the keys that a failover has lost",
+		Long: paragraphs(`
+			Print the keys that this cluster wrote after the point at which its standby took over, with their values here, in the format of
+			"dump". Review them, and load those that you want into the new primary with "restore". The output includes the function
+			libraries that were loaded after that point. Changed users and settings and deleted libraries are named on standard error.
+
+			A deleted key leaves no trace here. With --primary, the command also lists on standard error the keys that were deleted here
+			and that the new primary still has unchanged.`),
+		Example: "  kvctl --dir east standby lost --primary 127.0.0.1:7103 >lost.json\n  kvctl --dir west restore lost.json",
+	}
+	var flags primaryFlags
+	flags.register(cmd.Flags())
+	return s.withStandby(cmd, 0, func(r *standbyRun) error {
+		primary, err := flags.endpoint()
+		if err != nil {
+			return err
+		}
+		if r.before.Fork == nil {
+			return fmt.Errorf("this cluster's role is %s: run lost on the former primary after a failover, once its role is Superseded",
+				r.before.Role)
+		}
+		l := &lostKeys{session: s, cmd: cmd, target: r.target, fork: r.before.Fork}
+		if primary != nil {
+			if err := (&apiClient{session: s, target: r.target, endpoint: primary}).checkCluster(cmd.Context(), r.before.Peer); err != nil {
+				return fmt.Errorf("--primary %s: %w", flags.address, err)
+			}
+			l.existing = map[keyName]bool{}
+		}
+		if err := l.printWritten(); err != nil {
+			return err
+		}
+		if err := l.printRedefined(); err != nil {
+			return err
+		}
+		summary := fmt.Sprintf("%s written after %s", units.Plural(l.written, "key"), formatPoint(r.before.Point))
+		if primary == nil {
+			summary += "; use --primary to also list deleted keys"
+		} else {
+			if err := l.printDeleted(primary); err != nil {
+				return fmt.Errorf("list the keys of the new primary: %w", err)
+			}
+			summary += fmt.Sprintf(", and %d deleted", l.deleted)
+		}
+		fmt.Fprintln(cmd.ErrOrStderr(), summary)
+		return nil
+	})
+}
+
+type keyName struct {
+	database int
+	key      string
+}
+
+// lostKeys finds the keys that a superseded cluster has changed since the fork.
+type lostKeys struct {
+	session  *session
+	cmd      *cobra.Command
+	target   target.Target
+	fork     *cluster.Fork
+	existing map[keyName]bool // in the superseded cluster; nil unless needed
+
+	written, deleted int
+}
+
+// scan dumps those keys for which visit returns true, of the target or else of the cluster at an endpoint. isLater is set for a key
+// that was written after the fork.
+func (l *lostKeys) scan(at *apiEndpoint, to io.Writer, visit func(name keyName, isLater bool) bool) error {
+	d, keep, read := l.session.newDumper(l.cmd, l.target, "", time.Time{}), false, atomic.Int64{}
+	d.api.endpoint, d.stale = at, true
+	d.keep = func(line []byte) (bool, error) {
+		var item struct {
+			Key       string
+			KeyBase64 []byte
+			Version   uint64
+			Continued bool
+		}
+		if err := json.Unmarshal(line, &item); err != nil || item.Continued { // more elements of the same key
+			return keep, err
+		}
+		read.Add(1)
+		name := keyName{d.api.database, cmp.Or(string(item.KeyBase64), item.Key)}
+		keep = visit(name, l.fork.IsLater(name.database, []byte(name.key), item.Version))
+		return keep, nil
+	}
+	if to != io.Discard && !isTerminal(to) {
+		defer showProgress(l.cmd.ErrOrStderr(), func() string { return units.Plural(read.Load(), "key") + " examined" })()
+	}
+	if err := d.run(l.cmd.Context(), to); err != nil {
+		return err
+	}
+	return d.incomplete()
+}
+
+func (l *lostKeys) printWritten() error {
+	return l.scan(nil, l.cmd.OutOrStdout(), func(name keyName, isLater bool) bool {
+		if l.existing != nil {
+			l.existing[name] = true
+		}
+		if isLater {
+			l.written++
+		}
+		return isLater
+	})
+}
+
+// printRedefined names the changes to everything but keys, and dumps the function libraries among them.
+func (l *lostKeys) printRedefined() error {
+	for _, name := range l.fork.Redefined {
+		fmt.Fprintf(l.cmd.ErrOrStderr(), "added, changed or deleted: %s\n", printable(name))
+	}
+	if len(l.fork.Redefined) == 0 {
+		return nil
+	}
+	libraries, err := (&apiClient{session: l.session, target: l.target}).libraries(l.cmd.Context(), true)
+	if err != nil {
+		return fmt.Errorf("list the function libraries: %w", err)
+	}
+	return writeLibraries(l.cmd.OutOrStdout(), slices.DeleteFunc(libraries, func(library httpapi.LibraryJSON) bool {
+		return !slices.Contains(l.fork.Redefined, cluster.LibraryPrefix+library.Library)
+	}))
+}
+
+func (l *lostKeys) printDeleted(primary *apiEndpoint) error {
+	return l.scan(primary, io.Discard, func(name keyName, isLater bool) bool {
+		if !isLater && !l.existing[name] {
+			l.deleted++
+			fmt.Fprintf(l.cmd.ErrOrStderr(), "deleted from database %d: %q\n", name.database, name.key)
+		}
+		return false
+	})
+}

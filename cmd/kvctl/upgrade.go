@@ -1,0 +1,77 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/ops/target"
+)
+
+const holdFormatUsage = `keep the current log format until "kvctl upgrade finalize", so that an upgrade can be rolled back`
+
+func newUpgradeCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "upgrade",
+		Short: "Control whether an upgrade can be rolled back",
+		Long: "A cluster switches to a new log format as soon as all nodes support it, and older versions cannot run it after that. " +
+			"To be able to roll back, hold the format before you upgrade the nodes, and finalize the upgrade when you are satisfied.",
+		Example: "  kvctl upgrade hold\n  kvctl upgrade finalize",
+	}
+	cmd.AddCommand(&cobra.Command{
+		Use:   "hold",
+		Short: "Keep the current log format, so that an upgrade can be rolled back",
+		Long: "Keep the current log format until you finalize the upgrade. Until then, commands that need a newer format are rejected. " +
+			"In Kubernetes, this sets spec.holdFormat.",
+		Args: cobra.NoArgs,
+		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
+			if err := t.SetHoldFormat(cmd.Context(), true); err != nil {
+				return err
+			}
+			fmt.Fprintf(wrapOutput(cmd.OutOrStdout()), "%s keeps its log format until you run: %supgrade finalize\n", t, s.program(cmd))
+			return nil
+		}),
+	}, &cobra.Command{
+		Use:   "finalize",
+		Short: "Switch to the newest log format; this cannot be undone",
+		Long: "Stop holding the log format, and wait until the cluster uses the newest one that all nodes support. " +
+			"After that, the nodes cannot be rolled back. In Kubernetes, this clears spec.holdFormat.",
+		Args: cobra.NoArgs,
+		RunE: s.withTarget(finalizeUpgrade),
+	})
+	return cmd
+}
+
+func finalizeUpgrade(cmd *cobra.Command, t target.Target, _ []string) error {
+	if err := t.SetHoldFormat(cmd.Context(), false); err != nil {
+		return err
+	}
+	w := waiter{target: t, out: wrapOutput(cmd.OutOrStdout()), cancelNote: "the log format is raised once all nodes support a newer one"}
+	o, err := w.until(cmd.Context(), pendingFormat)
+	if err == nil {
+		fmt.Fprintf(w.out, "%s uses log format %d, the newest that all its nodes support\n", t, o.Record.Map.Format())
+	}
+	return err
+}
+
+// pendingFormat describes what remains until all nodes use the newest log format that they have in common, or returns "".
+func pendingFormat(o *target.Observation) string {
+	if o.Record == nil || o.Record.Map == nil {
+		return "waiting for the cluster record"
+	}
+	m, newest := o.Record.Map, false
+	for i := range o.Nodes {
+		switch n := &o.Nodes[i]; {
+		case !n.Up():
+			return fmt.Sprintf("waiting for %s: %v", n.Name, n.Err)
+		case n.Status.Revision < m.Revision:
+			return "waiting for " + n.Name + " to receive the cluster map"
+		case n.Status.BatchFormat <= m.Format():
+			newest = true
+		}
+	}
+	if !newest {
+		return "waiting for the coordinator to raise the log format"
+	}
+	return ""
+}

@@ -1,0 +1,199 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/kv/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// usageReport is what usage prints as JSON and YAML.
+type usageReport struct {
+	Databases []databaseUsage `json:"databases"`
+	// Denied lists the databases that the user may not measure.
+	Denied []int `json:"denied,omitempty"`
+}
+
+type databaseUsage struct {
+	Database int `json:"db"`
+	httpapi.UsageJSON
+}
+
+func newUsageCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "usage",
+		Short: "Show memory usage by database and key prefix",
+		Long: paragraphs(`
+Show memory usage by database and key prefix. Sizes come from MEMORY USAGE, for one replica. The command covers all databases
+unless --db is given, and counts only the keys on which the user may run SCAN and MEMORY USAGE.
+
+A database that cannot be measured within --time is estimated from the keys measured so far, which are a uniform sample. An estimate
+can miss or overstate a few very large keys.`),
+		Example: "  kvctl usage\n  kvctl usage --db 0 --prefix cart: --depth 2\n  kvctl usage --time 10m -o json",
+		Args:    cobra.NoArgs,
+	}
+	flags := cmd.Flags()
+	prefix := flags.String("prefix", "", "measure only keys with this prefix, and group them by what follows it")
+	separator := flags.String("separator", ":", "text that ends a prefix")
+	depth := flags.Int("depth", 1, "number of separators in a prefix")
+	top := flags.Int("top", 20, "number of prefixes to show for each database")
+	limit := durationFlag(flags, "time", 10*time.Second, "how long to measure each database before estimating the rest")
+	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
+	out := outputFlag(cmd, "json", "yaml")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		switch {
+		case *separator == "":
+			return usageError{errors.New("--separator must not be empty")}
+		case *depth < 1 || *depth > httpapi.MaxUsageDepth:
+			return usageError{fmt.Errorf("--depth %d: must be 1 to %d", *depth, httpapi.MaxUsageDepth)}
+		case *top < 1 || *top > httpapi.MaxUsagePrefixes:
+			return usageError{fmt.Errorf("--top %d: must be 1 to %d", *top, httpapi.MaxUsagePrefixes)}
+		case *limit <= 0:
+			return usageError{fmt.Errorf("--time %s: must be a positive duration", *limit)}
+		}
+		return out.check()
+	}
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
+		m := usageMeter{api: &apiClient{session: s, target: t}, progress: newProgressReporter(cmd.ErrOrStderr(), "measuring"), query: url.Values{
+			"prefix": {*prefix}, "separator": {*separator}, "depth": {strconv.Itoa(*depth)}, "limit": {strconv.Itoa(*top)},
+			"within": {limit.String()},
+		}}
+		first, last := 0, ring.Databases-1
+		if s.hasDatabase(cmd) {
+			first, last = s.databaseOf(cmd), s.databaseOf(cmd)
+		}
+		report, err := m.measure(cmd.Context(), first, last)
+		m.progress.clear()
+		if err != nil {
+			return err
+		}
+		if done, err := out.writeStructured(cmd.OutOrStdout(), report); done {
+			return err
+		}
+		return report.print(cmd.OutOrStdout(), *prefix)
+	})
+	return cmd
+}
+
+// usageMeter measures databases through the HTTP API.
+type usageMeter struct {
+	api      *apiClient
+	query    url.Values
+	progress *progressReporter
+}
+
+// measure measures a range of databases and omits the empty ones. It fails if the user may not measure any of them.
+func (m *usageMeter) measure(ctx context.Context, first, last int) (*usageReport, error) {
+	report := &usageReport{Databases: []databaseUsage{}}
+	var denial error
+	for m.api.database = first; m.api.database <= last; m.api.database++ {
+		result, err := m.measureDatabase(ctx)
+		refusal, refused := errors.AsType[*apiError](err)
+		switch {
+		case refused && refusal.Reason == "NOPERM":
+			if report.Denied = append(report.Denied, m.api.database); denial == nil || !isDatabaseDenied(err) {
+				denial = err
+			}
+		case isUnknownRoute(err):
+			return nil, errors.New("the node's version cannot measure memory usage: upgrade all nodes")
+		case hasOneDatabase(err) && first == 0:
+			return report, nil
+		case ctx.Err() != nil:
+			return nil, errors.New("interrupted")
+		case err != nil:
+			return nil, fmt.Errorf("database %d: %w", m.api.database, err)
+		case result.Keys > 0 || result.Scanned < 1:
+			report.Databases = append(report.Databases, databaseUsage{m.api.database, result})
+		}
+	}
+	if len(report.Denied) == last-first+1 {
+		return nil, denial
+	}
+	return report, nil
+}
+
+// measureDatabase measures the client's database. If a node fails, it starts again on another one.
+func (m *usageMeter) measureDatabase(ctx context.Context) (result httpapi.UsageJSON, _ error) {
+	const attempts = 3
+	for attempt := 1; ; attempt++ {
+		response, err := m.api.do(ctx, http.MethodGet, "/v1/usage?"+m.query.Encode(), nil)
+		if err != nil {
+			return result, err
+		}
+		for lines := json.NewDecoder(response.Body); err == nil && !result.Done; {
+			if err = lines.Decode(&result); err == nil && !result.Done {
+				m.progress.setStatus(fmt.Sprintf("database %d: %.0f%% measured", m.api.database, 100*result.Scanned))
+			}
+		}
+		_ = response.Body.Close() // fully read or already failed
+		if err == nil {
+			return result, nil
+		}
+		if attempt == attempts {
+			return result, fmt.Errorf("%w: %w", errTruncatedResponse, err)
+		}
+		m.api.resetNode()
+	}
+}
+
+// print prints a table for each database. prefix is the prefix that all measured keys have.
+func (r *usageReport) print(w io.Writer, prefix string) error {
+	if len(r.Databases) == 0 {
+		fmt.Fprintln(w, "no keys found")
+	}
+	for i := range r.Databases {
+		if i > 0 {
+			fmt.Fprintln(w)
+		}
+		if err := r.Databases[i].print(w, prefix); err != nil {
+			return err
+		}
+	}
+	if len(r.Denied) > 0 {
+		fmt.Fprintf(w, "\nDatabases that the user may not measure: %s\n", units.List(r.Denied, ", "))
+	}
+	return nil
+}
+
+func (d *databaseUsage) print(w io.Writer, prefix string) error {
+	fmt.Fprintf(w, "Database %d: %s, %s", d.Database, units.Plural(d.Keys, "key"), units.Bytes(d.Bytes))
+	if d.Scanned < 1 {
+		fmt.Fprintf(w, " (estimated from a sample of %.2g%%; raise --time for exact numbers)", min(100*d.Scanned, 99))
+	}
+	fmt.Fprintln(w)
+	t := table{alignRight: true}
+	t.add("PREFIX", "KEYS", "MEMORY", "SHARE")
+	otherKeys, otherBytes := d.Keys, d.Bytes
+	for _, p := range d.Prefixes {
+		name := string(p.PrefixBase64)
+		if p.Prefix != nil {
+			name = *p.Prefix
+		}
+		label := printable(name)
+		if name == prefix {
+			label = "(no separator)"
+		}
+		t.add(label, units.Count(p.Keys), units.Bytes(p.Bytes), percent(p.Bytes, d.Bytes))
+		otherKeys, otherBytes = otherKeys-min(p.Keys, otherKeys), otherBytes-min(p.Bytes, otherBytes)
+	}
+	if d.Omitted {
+		t.add("(other)", units.Count(otherKeys), units.Bytes(otherBytes), percent(otherBytes, d.Bytes))
+	}
+	err := t.print(w, 0)
+	if d.Truncated {
+		fmt.Fprintln(w, "There are too many prefixes to count them all, so the numbers of a prefix may be too low.")
+	}
+	return err
+}

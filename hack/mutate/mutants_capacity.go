@@ -1,0 +1,70 @@
+package main
+
+var (
+	concurrentGrowthTest = killer{nodeTests, "TestConcurrentLargeWritesShareTheFreeMemory"}
+	evictTest            = killer{"./internal/kv/types/keys", "TestEvictSkipsWhatChangedSinceTheChoice"}
+)
+
+// capacityMutants break the memory and disk limits.
+var capacityMutants = []mutant{
+	{
+		name: "ignore the growth limit of an entry", breaks: "concurrent scripts share the free memory",
+		file: "internal/kv/state/machine.go", in: "func (m *Machine) execute(",
+		old: "if limited {", new: "if false && limited {",
+		killers: []killer{concurrentGrowthTest},
+	},
+	{
+		name: "keep the writes of a deferred transaction", breaks: "a transaction runs once",
+		file: "internal/kv/command/growth_limit.go", in: "func (c *Context) executeDeferrable(",
+		old: "c.Store.Rollback()", new: "c.Store.Commit()",
+		killers: []killer{concurrentGrowthTest},
+	},
+	{
+		name: "overtake a deferred script", breaks: "the commands of a connection take effect in order",
+		file: "internal/kv/replica/growth_limit.go", in: "func (s sources) precedes(",
+		old: "return found", new: "return false && found",
+		killers: []killer{{nodeTests, "TestDeferredScriptKeepsItsPlaceInAPipeline"}},
+	},
+	{
+		name: "admit a large write before its claim is acknowledged", breaks: "leaders do not use the same free memory",
+		file: "internal/kv/capacity/claim.go", in: "func (l *Ledger) evaluateClaimed(",
+		old: "l.isAcknowledged(c.id)", new: "true",
+		killers: []killer{{"./internal/kv/capacity", "TestLeadersDoNotAdmitLargeWritesIntoTheSameCapacity"}},
+	},
+	{
+		name: "evict a key that was written since it was chosen", breaks: "eviction deletes only the value that the leader chose",
+		file: "internal/kv/types/keys/evict.go", in: "func evict(",
+		old: "it.Version != version,", new: "false && it.Version != version,",
+		killers: []killer{evictTest},
+	},
+	{
+		name: "evict a locked key", breaks: "only its transaction changes a locked key",
+		file: "internal/kv/types/keys/evict.go", in: "func evict(",
+		old: ", command.IsLocked(c.Store, key, nil):", new: ":",
+		killers: []killer{evictTest},
+	},
+	{
+		name: "evict under an outdated policy", breaks: "nothing is evicted after CONFIG SET has turned eviction off",
+		file: "internal/kv/types/keys/evict.go", in: "func evict(",
+		old: "if c.Store.EvictionSettings()", new: "if false && c.Store.EvictionSettings()",
+		killers: []killer{evictTest},
+	},
+	{
+		name: "evict from any database", breaks: "nothing in a noeviction database is evicted",
+		file: "internal/kv/store/evict.go", in: "func (c *choice) candidate(",
+		old: "!policy.Allows(r.expireAt())", new: "false",
+		killers: []killer{{storeTests, "TestOnlyUnlockedKeysOfEvictingDatabasesAreChosen"}},
+	},
+	{
+		name: "let a write see use counts", breaks: "applying the log is deterministic",
+		file: "internal/kv/command/uses.go", in: "func (c *Context) UseCount(",
+		old: "!c.isRead", new: "false",
+		killers: []killer{{"./internal/kv/server", "TestOnlyUsesRaiseTheFrequency"}},
+	},
+	{
+		name: "accept an entry of any size", breaks: "a large entry does not fill a follower's volume",
+		file: "internal/kv/node/volume.go", in: "func (v *volume) reserve(",
+		old: " || !v.fits(bytes)", new: "",
+		killers: []killer{{nodeTests, "TestFollowerRejectsAnEntryThatItsVolumeCannotHold"}},
+	},
+}

@@ -1,0 +1,100 @@
+package main
+
+const standbyTests = "./internal/kv/standby"
+
+// standbySimulation selects the simulations of two clusters that have fixed seeds.
+var standbySimulation = killer{simTests, "TestStandby"}
+
+// standbyMutants break the replication to a standby cluster.
+var standbyMutants = []mutant{
+	{
+		name: "apply past the consistent point", breaks: "a standby shows one consistent point",
+		file: "internal/kv/standby/steps/apply.go", in: "func (p *partition) applyBlock(",
+		old: "index > s.Index", new: "false",
+		killers: []killer{{standbyTests, "TestEntriesOfAllFormatsAreApplied"}},
+	},
+	{
+		name: "apply an entry of the primary twice", breaks: "a repeated step changes nothing",
+		file: "internal/kv/standby/steps/apply.go", in: "func (p *partition) applyBlock(",
+		old: "index <= p.state.Index", new: "false",
+		killers: []killer{{standbyTests, "TestRepeatedApplyExecutesEachEntryOnce"}},
+	},
+	{
+		name: "obey a deposed standby manager", breaks: "a delayed step cannot reopen a partition",
+		file: "internal/kv/standby/steps/steps.go", in: "func (p *partition) take(",
+		old: "s.Version < p.state.Version", new: "false",
+		killers: []killer{{standbyTests, "TestEntriesOfAllFormatsAreApplied"}},
+	},
+	{
+		name: "read while the standby advances", breaks: "a reader of a standby sees no part of a transaction",
+		file: "internal/kv/standby/steps/apply.go", in: "func (p *partition) stage(",
+		old: "if s.Hold {", new: "if false {",
+		killers: []killer{standbySimulation},
+	},
+	{
+		name: "leave a fenced partition writable", breaks: "a switchover loses no write",
+		file: "internal/kv/standby/steps/steps.go", in: "func (p *partition) take(",
+		old: "st.SetAccess(store.Fenced)", new: "st.SetAccess(store.Writable)",
+		killers: []killer{{standbyTests, "TestEntriesOfAllFormatsAreApplied"}},
+	},
+	{
+		name: "advance without the log of every partition", breaks: "a standby shows one consistent point",
+		file: "internal/kv/standby/backlog.go", in: "func (b *backlog) reaches(",
+		old: "end < at.Index ||", new: "end < at.Index && false ||",
+		killers: []killer{standbySimulation},
+	},
+	{
+		name: "read a lagging replica of a standby", breaks: "a standby never shows an earlier point",
+		file: "internal/kv/node/router/submit.go", in: "func (r *Router) send(",
+		old: " && !r.isStandby()", new: "",
+		killers: []killer{{"./internal/kv/node/router", "TestStaleReadOfStandbyWaitsForLeader"}},
+	},
+	{
+		name: "take a point in the middle of a transaction", breaks: "a consistent point has all or none of a transaction",
+		file: "internal/kv/replica/pause.go", in: "func (r *Replica) advancePause(",
+		old: "r.State().HasLocks()", new: "r.State().HasLocks() && !h.noData",
+		killers: []killer{standbySimulation},
+	},
+	{
+		name: "expire keys on the standby", breaks: "a standby changes only through the log of its primary",
+		file: "internal/kv/replica/standby.go", in: "func (r *Replica) proposeWithoutClients(",
+		old: "var admitted, later []*Request", new: "var admitted, later []*Request\nfor _, h := range r.hooks.All {\nh.Prepare()\n}",
+		killers: []killer{standbySimulation},
+	},
+	{
+		name: "promote before all partitions are at the last point", breaks: "a switchover loses no write",
+		file: "internal/kv/standby/follower.go", in: "func (s *session) settle(",
+		old: "point := s.view().record.Point", new: "point := s.view().record.Point\nif point.Successor != \"\" {\nreturn nil\n}",
+		killers: []killer{standbySimulation},
+	},
+	{
+		name: "fail over without waiting for the lease", breaks: "with maxLoss, two clusters never accept writes at once",
+		file: "internal/kv/standby/actions.go", in: "func (s *session) requestFailover(",
+		old: "lease > 0 &&", new: "false &&",
+		killers: []killer{standbySimulation},
+	},
+	{
+		name: "keep the revisions in a failover", breaks: "the version of a lost write is not used again",
+		file: "internal/kv/standby/promotion.go", in: "func (s *session) promote(",
+		old: "revision += revisionJump", new: "revision = 0",
+		killers: []killer{{standbyTests, "TestFailoverThroughBucket"}},
+	},
+	{
+		name: "delete a merged partition that is not archived", breaks: "a standby can follow every merge",
+		file: "internal/kv/node/backups/archive_former.go", in: "func (a *Archiver) AwaitRelease(",
+		old: "a.replicas.Get(partition) != nil", new: "false",
+		killers: []killer{{simTests, "TestStandbyFollowsMerges"}},
+	},
+	{
+		name: "become the standby without archiving", breaks: "the change feed skips no change",
+		file: "internal/kv/standby/promotion.go", in: "func (s *session) demote(",
+		old: "s.archiveRest(ctx, start)", new: "",
+		killers: []killer{{standbyTests, "TestFeedContinuesThroughSwitchovers"}},
+	},
+	{
+		name: "write beyond maxLoss", breaks: "with maxLoss, two clusters never accept writes at once",
+		file: "internal/kv/node/role/permit.go", in: "func (p *permit) refusal(",
+		old: "return errMaxLoss", new: "return \"\"",
+		killers: []killer{{standbyTests, "TestMaxLossStopsPrimaryBeforeFailover"}},
+	},
+}

@@ -1,0 +1,55 @@
+package main
+
+const valuesTests, tieringTests = "./internal/kv/values", "./internal/kv/node/tiering"
+
+// tieringMutants break the handling of cold values.
+var tieringMutants = []mutant{
+	{
+		name: "do not sync a value file", breaks: "a cold value survives a power loss",
+		file: "internal/kv/values/writer.go", in: "func (w *Writer) append(",
+		old: "w.current.SyncData()", new: "nil",
+		killers: []killer{{valuesTests, "TestAppendedValuesSurviveAPowerLoss"}},
+	},
+	{
+		name: "skip the checksum of a cold value", breaks: "a corrupt value is never served",
+		file: "internal/kv/values/read.go", in: "func (d *Dir) readSpan(",
+		old: "Checksum(buf[from:to]) != r.CRC", new: "false",
+		killers: []killer{{valuesTests, "TestDamageNamesTheFile"}},
+	},
+	{
+		name: "drop a value file that was added during a snapshot", breaks: "a file with live values is never deleted",
+		file: "internal/kv/store/snapshot_local.go", in: "func (f *frozenTier) release(",
+		old: "u.addedAt <= f.clock && ", new: "",
+		killers: []killer{{storeTests, "TestFilesAreDroppedOnlyAfterASnapshotWithoutThem"}},
+	},
+	{
+		name: "truncate the log of a cold partition during its merge", breaks: "a merge completes under load",
+		file: "internal/kv/node/merges/sender.go", in: "func (x *sender) advance(",
+		old: "KeepLogForMerge(number != 0)", new: "KeepLogForMerge(false)",
+		killers: []killer{{simTests, "TestTieringMergesPartitionsUnderLoad"}},
+	},
+	{
+		name: "spill a value that has changed", breaks: "spilling loses no write",
+		file: "internal/kv/store/transfer.go", in: "func (s *Store) replaceResident(",
+		old: " && bytes.Equal(r.storedValue(), stored)", new: "",
+		killers: []killer{{storeTests, "TestTransfersSkipValuesThatChange"}},
+	},
+	{
+		name: "keep the cold values of a move in memory", breaks: "a cold replica arrives cold",
+		file: "internal/kv/replica/tier.go", in: "func (r *Replica) receiveSpilling(",
+		old: "in.header.Cold", new: "false",
+		killers: []killer{{"./internal/kv/node/tiering", "TestMovedValuesStayColdOnBothSides"}},
+	},
+	{
+		name: "keep the metadata of an entry that missed", breaks: "an entry takes effect once",
+		file: "internal/kv/store/attempt.go", in: "func (s *Store) EndAttempt(",
+		old: "slices.Backward(a.metadata)", new: "slices.Backward(a.metadata[:0])",
+		killers: []killer{{storeTests, "TestAttemptThatMissesIsUndoneEntirely"}},
+	},
+	{
+		name: "leave no space for the cleaner in --tiering-limit", breaks: "the value files stay within their limit",
+		file: "internal/kv/node/tiering/service.go", in: "func (s *Service) updateLimit(",
+		old: "-reserve-reservedFiles*batchBytes", new: "",
+		killers: []killer{{tieringTests, "TestCleanerStaysWithinTheTieringLimit"}},
+	},
+}

@@ -1,0 +1,80 @@
+package controller
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+
+	. "github.com/onsi/gomega"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+)
+
+func (e *testEnv) setDatabases(ctx context.Context, layout v1alpha1.DatabaseLayout) {
+	e.t.Helper()
+	e.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Databases = layout })
+}
+
+func TestChangingDatabases(t *testing.T) {
+	t.Parallel()
+	const whole, spread = v1alpha1.DatabasesWhole, v1alpha1.DatabasesSpread
+	t.Run("waits for the log format and for room, and says so", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		var unanswered atomic.Bool
+		b.kube.data.Faults = func(_, call string) coordtest.Fault {
+			if unanswered.Load() && call == "ChangeLayout" {
+				return coordtest.FaultLost
+			}
+			return coordtest.FaultNone
+		}
+		b.create(ctx, "")
+		b.Expect(b.waitConverged(ctx).Status.Databases).To(Equal(spread))
+		b.kube.data.RefuseLayout("it needs 2 GiB")
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Databases, s.HoldFormat = whole, true })
+		b.waitDegraded(ctx, "the log format is no longer held")
+		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.LayoutChanges })
+		b.waitCondition(ctx, v1alpha1.ConditionUpgradePending, "True FormatHeld")
+		b.waitDegraded(ctx, "the log format is no longer held")
+		unanswered.Store(true)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.HoldFormat = false })
+		b.waitCondition(ctx, v1alpha1.ConditionProgressing, "True ChangingDatabases")
+		b.waitCondition(ctx, v1alpha1.ConditionRebalanced, "False ChangingDatabases")
+		unanswered.Store(false)
+		b.waitDegraded(ctx, "it needs 2 GiB")
+		b.waitCondition(ctx, v1alpha1.ConditionReady, "False DatabasesUnchanged")
+		b.Expect(b.get(ctx).Status.Databases).To(Equal(spread))
+
+		before := b.pods(ctx)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:two" })
+		b.waitPodsReplaced(ctx, before) // as for more memory
+		b.kube.data.RefuseLayout("")
+		b.Expect(b.waitConverged(ctx).Status.Databases).To(Equal(whole))
+		b.Expect(b.events.allReasons()).To(ContainElement("DatabasesChanged"))
+	})
+
+	t.Run("takes an edit to an explicit value", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.LayoutChanges })
+		b.create(ctx, `{nodes: 1, replicationFactor: 1, databases: Whole}`)
+		b.waitConverged(ctx)
+		b.setDatabases(ctx, "")
+		c := b.waitConverged(ctx)
+		b.Expect(c.Spec.Databases).To(BeEmpty())
+		b.Expect(c.Status.Databases).To(Equal(whole))
+
+		t.Log("a KVCluster that adopts the volumes, with the value that an older schema filled in")
+		b.Expect(api.Delete(ctx, c)).To(Succeed())
+		b.waitDeleted(ctx)
+		b.collectGarbage(ctx)
+		b.create(ctx, `{nodes: 1, replicationFactor: 1, databases: Spread}`)
+		b.waitConverged(ctx)
+		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionDatabasesIgnored, "True LayoutDiffers")).To(ContainSubstring("data is Whole"))
+		b.setDatabases(ctx, whole)
+		b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionDatabasesIgnored)).To(Equal("missing"))
+		b.Expect(b.events.allReasons()).NotTo(ContainElement("DatabasesChanged"))
+		b.setDatabases(ctx, spread)
+		b.Expect(b.waitConverged(ctx).Status.Databases).To(Equal(spread))
+	})
+}

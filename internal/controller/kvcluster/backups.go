@@ -1,0 +1,277 @@
+package kvcluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/controller/kubeutil"
+	"github.com/ringkv/ringkv/internal/controller/nodeclient"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// The nodes take backups, follow the schedule and scan the backup location. The operator passes spec.backup to them
+// through the cluster map, mounts the credentials and volumes they need, and publishes the status they report.
+
+// backupObservation is the observed backup state of a cluster with spec.backup.
+type backupObservation struct {
+	location   cluster.BackupDestination // desired location, as the nodes see it
+	refused    *condition.Finding        // why spec.backup cannot be honored
+	status     *cluster.BackupsStatus    // nil if the nodes did not respond
+	fetchError string                    // why status is nil
+}
+
+// observeBackups fetches the backup status from the nodes and decides what the pods must mount to reach the backup
+// location.
+func (r *Reconciler) observeBackups(ctx context.Context, s *scope) error {
+	desired := s.kvc.Spec.Backup
+	if desired == nil {
+		return nil
+	}
+	observed := &backupObservation{location: objects.BackupLocation(&desired.BackupPlace, desired.Encryption, objects.BackupURL)}
+	s.backups = observed
+	var err error
+	s.backupMounts, err = r.desiredBackupMounts(ctx, s)
+	if observed.refused = condition.AsFinding(err); err != nil && observed.refused == nil {
+		return err
+	}
+	if _, err := backupSettings(desired); err != nil {
+		observed.refused = condition.AsFinding(err)
+	}
+	if old := s.imageWithoutBackups(); old != "" {
+		observed.refused = &condition.Finding{Reason: reasonImageTooOld,
+			Message: fmt.Sprintf("image %s does not support backups: set spec.image to a newer image", old)}
+	}
+	if s.maintenance.stopped || s.result == nil || !s.result.Initialized {
+		return nil
+	}
+	nodes, maxAge := r.runners.getOrStart(s.kvc).nodes, nodeclient.BackupPollInterval
+	if nodes.BackupRunning() {
+		maxAge = nodeclient.BackupFastPollInterval
+	}
+	observed.status, err = nodes.BackupStatus(ctx, maxAge)
+	if err != nil {
+		observed.fetchError = "cannot get the list of backups from the nodes: " + err.Error()
+		return nil
+	}
+	before, last := s.oldStatus.Backup, newestComplete(observed.status)
+	if before != nil && last != nil && (before.Last == nil || before.Last.Before(objects.APITime(last.Taken))) {
+		r.event(s, corev1.EventTypeNormal, "BackupMade", "Backup", "backup %s completed with %s (%s), as of %s", last.Name,
+			units.Plural(last.Keys, "key"), units.Bytes(last.Bytes), formatTime(last.Taken))
+	}
+	return nil
+}
+
+// podsHaveBackupMounts reports whether all pods mount the Secret and volume named in spec.backup. A new location is
+// published only then, because a backup started during the rollout would find no credentials.
+func (s *scope) podsHaveBackupMounts() bool {
+	if s.kvc.Spec.Backup == nil {
+		return true
+	}
+	for _, pod := range s.pods {
+		if objects.BackupMountsOfPod(pod) != objects.MountsFor(&s.kvc.Spec.Backup.BackupPlace) {
+			return false
+		}
+	}
+	return true
+}
+
+// imageWithoutBackups returns the image of a node that does not support backups, or "" if all nodes do.
+func (s *scope) imageWithoutBackups() string {
+	for _, name := range s.podNames() {
+		if n, ok := s.nodeStatuses[name]; ok && n.BackupFormat == 0 {
+			return s.podNamed(name).Spec.Containers[0].Image
+		}
+	}
+	return ""
+}
+
+// desiredBackupMounts returns the mounts that pods need to reach the backup location. While a Secret or volume is
+// missing, it returns the current mounts, so that running pods are not broken.
+func (r *Reconciler) desiredBackupMounts(ctx context.Context, s *scope) (objects.BackupMounts, error) {
+	desired := objects.MountsFor(&s.kvc.Spec.Backup.BackupPlace)
+	var live objects.BackupMounts
+	if s.statefulSet != nil {
+		live = objects.BackupMountsOf(s.statefulSet)
+	}
+	if desired.ClaimName != live.ClaimName && desired.ClaimName != "" {
+		claim, err := kubeutil.Find(ctx, r.Reader, &corev1.PersistentVolumeClaim{}, s.kvc.Namespace, desired.ClaimName)
+		switch {
+		case err != nil:
+			return live, err
+		case claim == nil:
+			return live, condition.Findingf(reasonNoVolumeClaim, "PersistentVolumeClaim %s not found: create it with access mode ReadWriteMany",
+				desired.ClaimName)
+		case s.wanted() > 1 && !slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteMany):
+			return live, condition.Findingf(reasonNoVolumeClaim,
+				"the pods cannot share the volume of PersistentVolumeClaim %s: it needs the access mode ReadWriteMany", desired.ClaimName)
+		}
+	}
+	if desired.SecretName != "" {
+		secret, err := r.Secrets.Get(ctx, types.NamespacedName{Namespace: s.kvc.Namespace, Name: desired.SecretName})
+		switch {
+		case err != nil:
+			return live, err
+		case secret == nil && s.statefulSet != nil:
+			return live, noBucketSecret(desired.SecretName)
+		case secret == nil: // new pods pick it up once it exists
+			return desired, noBucketSecret(desired.SecretName)
+		}
+	}
+	return desired, nil
+}
+
+func noBucketSecret(name string) condition.Finding {
+	return condition.Findingf(condition.ReasonCredentialsUnusable,
+		"Secret %s not found: create it with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", name)
+}
+
+// backupSettings converts spec.backup. It returns a finding for an invalid schedule, which the schema cannot fully
+// validate.
+func backupSettings(desired *v1alpha1.BackupSpec) (cluster.Backups, error) {
+	if desired == nil {
+		return cluster.Backups{}, nil
+	}
+	b := cluster.Backups{
+		Location: objects.BackupLocation(&desired.BackupPlace, desired.Encryption, objects.BackupURL), Schedule: ptr.Deref(desired.Schedule, ""),
+		KeepDays: int(ptr.Deref(desired.Keep.Days, 0)), KeepAtLeast: int(desired.Keep.AtLeast),
+	}
+	if desired.Verify != v1alpha1.VerifyNever {
+		b.Verify = cluster.VerifyInterval(desired.Verify)
+	}
+	if desired.Log != nil {
+		b.LogSeconds = max(2, int(desired.Log.Every.Seconds()))
+	}
+	if b.Schedule == "" {
+		return b, nil
+	}
+	if _, err := cluster.ParseSchedule(b.Schedule); err != nil {
+		return b, condition.Finding{Reason: reasonScheduleInvalid, Message: "the previous backup settings remain in effect: " + err.Error()}
+	}
+	return b, nil
+}
+
+// backedUp computes the BackedUp condition: whether the cluster can be restored from its backup location.
+func (in conditionInput) backedUp() condition.Value {
+	b := in.backups
+	switch {
+	case in.deleting:
+		return condition.False(condition.ReasonDeleting, "the cluster is being deleted; its backups are kept")
+	case in.maintenance.stopped:
+		return condition.Unknown(reasonStopped, "the nodes are stopped, so backups are not checked; existing backups are kept")
+	case b.refused != nil:
+		return condition.False(b.refused.Reason, "%s", b.refused.Message)
+	case in.isStandby:
+		return condition.Unknown("Standby", "only the primary takes backups")
+	case in.result == nil:
+		return in.notObserved()
+	case !in.result.Initialized:
+		return condition.False(reasonStarting, "%s", in.startingMessage())
+	case b.status == nil:
+		return condition.Unknown(condition.ReasonNodesUnreachable, "%s", b.fetchError)
+	case b.status.Settings.Location != b.location:
+		return condition.Unknown(condition.ReasonNotObserved, "the nodes have not read %s yet", b.location.URL)
+	}
+	last := newestComplete(b.status)
+	switch p := b.status.Problem; {
+	case p != nil && last != nil:
+		return condition.False(string(p.Reason), "%s. The newest complete backup was taken at %s", p.Message, formatTime(last.Taken))
+	case p != nil:
+		return condition.False(string(p.Reason), "%s. There is no complete backup", p.Message)
+	case b.status.ListedAt == 0:
+		return condition.Unknown(condition.ReasonNotObserved, "the nodes have not read %s yet", b.location.URL)
+	case last == nil && b.status.Running != nil:
+		return condition.False(reasonFirstBackup, "the first backup is in progress")
+	case last == nil && b.status.Next == 0:
+		return condition.False(string(cluster.BackupNotFound), "there are no backups and no schedule: create a KVBackup to take one")
+	case last == nil:
+		return condition.False(reasonFirstBackup, "there is no backup yet: the first is scheduled for %s. Create a KVBackup to take one now",
+			formatTime(b.status.Next))
+	case last.Damage != "":
+		return condition.False(string(cluster.BackupDamaged), "backup %s, taken at %s, cannot be restored: %s", last.Name, formatTime(last.Taken),
+			last.Damage)
+	}
+	return condition.True(condition.ReasonRestorable, "the newest backup was taken at %s%s", formatTime(last.Taken),
+		restorabilityDetails(b.status))
+}
+
+// reportEarlierBackups sets or removes the EarlierBackups condition. It leaves the condition unchanged while the backup
+// status is unknown.
+func (s *scope) reportEarlierBackups(conditions *[]metav1.Condition, now metav1.Time) {
+	var warning string
+	if s.kvc.Spec.Backup != nil && s.kvc.Annotations[objects.AnnotationIgnoreEarlierBackups] != "true" {
+		if s.backups == nil || s.backups.status == nil || s.backups.status.ListedAt == 0 {
+			return
+		}
+		warning = s.backups.status.EarlierBackups()
+	}
+	if warning == "" {
+		meta.RemoveStatusCondition(conditions, v1alpha1.ConditionEarlierBackups)
+		return
+	}
+	c := condition.True(reasonEarlierBackupsFound, "%s. To restore that data: kubectl kv restore --from %s --from-cluster ID --to NAME. "+
+		"If it is not needed, annotate this KVCluster with %s=true", condition.Truncate(warning, 700), s.kvc.Spec.Backup.URL,
+		objects.AnnotationIgnoreEarlierBackups).WithType(v1alpha1.ConditionEarlierBackups)
+	c.ObservedGeneration, c.LastTransitionTime = s.kvc.Generation, now
+	meta.SetStatusCondition(conditions, c)
+}
+
+// restorabilityDetails returns a suffix for the BackedUp message. It omits values that change as the archived log
+// advances.
+func restorabilityDetails(s *cluster.BackupsStatus) (more string) {
+	if s.Settings.LogSeconds > 0 {
+		more = ", and any point in time since then can be restored"
+	}
+	if at := lastVerified(s); at > 0 {
+		more += "; a backup was last verified at " + formatTime(at)
+	}
+	return more
+}
+
+func lastVerified(s *cluster.BackupsStatus) (at cluster.Millis) {
+	for _, b := range s.Backups {
+		at = max(at, b.Verified)
+	}
+	return at
+}
+
+// newestComplete returns the newest complete backup, or nil.
+func newestComplete(s *cluster.BackupsStatus) (newest *cluster.Backup) {
+	for i, b := range s.Backups {
+		if !b.Incomplete && (newest == nil || b.Taken > newest.Taken) {
+			newest = &s.Backups[i]
+		}
+	}
+	return newest
+}
+
+// formatTime formats a time for messages, to the second.
+func formatTime(at cluster.Millis) string {
+	return time.UnixMilli(int64(at)).UTC().Format("2006-01-02 15:04:05 UTC")
+}
+
+// backupStatus builds status.backup of a KVCluster.
+func backupStatus(s *cluster.BackupsStatus) *v1alpha1.BackupStatus {
+	out := &v1alpha1.BackupStatus{Next: objects.APITime(s.Next), Verified: objects.APITime(lastVerified(s))}
+	if last := newestComplete(s); last != nil {
+		out.Last = objects.APITime(last.Taken)
+	}
+	for _, b := range s.Backups {
+		out.StoredBytes += int64(b.Stored)
+		if !b.Incomplete {
+			out.Count++
+		}
+	}
+	return out
+}

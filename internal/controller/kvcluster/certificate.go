@@ -1,0 +1,141 @@
+package kvcluster
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/certificate"
+	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+)
+
+// generateCertificate issues or renews the certificate of spec.tls.generate.
+func (r *Reconciler) generateCertificate(ctx context.Context, s *scope) error {
+	if tls := s.kvc.Spec.TLS; tls == nil || tls.Generate == nil {
+		return nil
+	}
+	caExpires, err := r.Secrets.EnsureServerCertificate(ctx, s.kvc, append(objects.CertificateHosts(s.kvc), s.externalHosts()...))
+	if err != nil {
+		if s.reportCredentialError(suggestOwnSecret(err, reasonCertificateUnusable, "spec.tls.secretName, without spec.tls.generate")) {
+			return nil
+		}
+		return err
+	}
+	if caExpires.Sub(r.Clock()) < expiryWarning {
+		s.warnings = append(s.warnings, condition.Findingf(reasonCertificateExpires,
+			"the CA for clients expires at %s: delete Secret %s to replace it, and give the new ca.crt to your applications",
+			caExpires.UTC().Format(time.RFC3339), objects.ClientAuthorityName(s.kvc.Name)))
+	}
+	return nil
+}
+
+// checkCertificate decides the TLS settings of the pods. It adopts spec.tls as soon as its Secret is usable. Until
+// then, existing pods keep their settings, because a replaced pod could not start. Pods of a new cluster wait for the
+// Secret like any pod with a missing volume.
+//
+// The operator may not list Secrets, so it reads this one by name, uncached, and gets no event when it is created.
+// Recording a finding causes a requeue instead.
+func (r *Reconciler) checkCertificate(ctx context.Context, s *scope) error {
+	s.tls = s.kvc.Spec.TLS
+	if s.tls == nil {
+		return nil
+	}
+	secret := &corev1.Secret{}
+	err := r.Reader.Get(ctx, client.ObjectKey{Namespace: s.kvc.Namespace, Name: s.tls.SecretName}, secret)
+	switch {
+	case apierrors.IsNotFound(err):
+		s.noCertificate = fmt.Sprintf("Secret %s not found: create it with kubectl create secret tls %s --cert=tls.crt --key=tls.key",
+			s.tls.SecretName, s.tls.SecretName)
+	case apierrors.IsForbidden(err):
+		s.noCertificate = fmt.Sprintf("the operator is not allowed to read Secret %s: update its RBAC role: %v", s.tls.SecretName, err)
+	case err != nil:
+		return fmt.Errorf("read Secret %s: %w", s.tls.SecretName, err)
+	default:
+		s.noCertificate = validateTLSSecret(secret, s.tls.ClientAuth)
+	}
+	if s.noCertificate == "" {
+		return nil
+	}
+	s.refuse(reasonCertificateUnusable, s.noCertificate)
+	if s.statefulSet != nil {
+		s.tls = objects.TLSOf(s.statefulSet)
+	}
+	return nil
+}
+
+// validateTLSSecret returns why nodes cannot serve TLS with the Secret, or "" if they can.
+func validateTLSSecret(secret *corev1.Secret, auth v1alpha1.ClientAuth) string {
+	needed := []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey}
+	pem := certificate.PEM{Cert: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]}
+	if auth == v1alpha1.ClientAuthRequire {
+		needed = append(needed, objects.ClientCAKey)
+		pem.ClientCA = secret.Data[objects.ClientCAKey]
+	}
+	for _, key := range needed {
+		if len(secret.Data[key]) == 0 {
+			return fmt.Sprintf("Secret %s has no %s: spec.tls requires %s", secret.Name, key, strings.Join(needed, ", "))
+		}
+	}
+	if _, err := pem.Config(); err != nil {
+		return fmt.Sprintf("Secret %s cannot be used: %v", secret.Name, err)
+	}
+	return ""
+}
+
+// allPodsServeTLS reports whether every pod has the TLS ports for clients.
+func (s *scope) allPodsServeTLS() bool {
+	for _, pod := range s.pods {
+		if objects.TLSOfPod(&pod.Spec) == nil {
+			return false
+		}
+	}
+	return true
+}
+
+// clientTLS is what the TLS keys in the Secrets of applications depend on. It is zero until all pods serve TLS.
+type clientTLS struct {
+	served, generated bool
+	auth              v1alpha1.ClientAuth
+	ca                string
+}
+
+// announceClientTLS wakes the KVUser reconciler when clientTLS changes, which no watch would show. It must run after the node client is
+// published. It never blocks, because that reconciler does not run without its CRD.
+func (r *Reconciler) announceClientTLS(ctx context.Context, s *scope) error {
+	var current clientTLS
+	if tls := s.kvc.Spec.TLS; tls != nil && len(s.pods) > 0 && s.allPodsServeTLS() {
+		current = clientTLS{served: true, generated: tls.Generate != nil, auth: tls.ClientAuth}
+		// checkCertificate reports a Secret that cannot be read.
+		if secret, _ := r.Secrets.Get(ctx, client.ObjectKey{Namespace: s.kvc.Namespace, Name: tls.SecretName}); secret != nil {
+			current.ca = string(secret.Data[objects.ClientCAKey])
+		}
+	}
+	if runner := r.runners.getOrStart(s.kvc); runner.clientTLS != current {
+		select {
+		case r.TLSChanged <- event.GenericEvent{Object: s.kvc.DeepCopy()}:
+			runner.clientTLS = current
+		default: // the next pass tries again
+		}
+	}
+	return nil
+}
+
+// withPortsServed returns the KVCluster with plaintext allowed for as long as any pod serves it.
+func (s *scope) withPortsServed() *v1alpha1.KVCluster {
+	for _, pod := range s.pods {
+		if tls := objects.TLSOfPod(&pod.Spec); s.kvc.Spec.TLS != nil && (tls == nil || tls.Plain != v1alpha1.PlainRefused) {
+			served := s.kvc.DeepCopy()
+			served.Spec.TLS.Plain = v1alpha1.PlainAllowed
+			return served
+		}
+	}
+	return s.kvc
+}

@@ -1,0 +1,163 @@
+package kvcluster
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/controller/kubeutil"
+	"github.com/ringkv/ringkv/internal/controller/nodeclient"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+)
+
+// delete finalizes a KVCluster that is being deleted:
+//
+//	storage.whenDeleted    volumes                   record
+//	Retain                 kept                      kept
+//	Delete                 deleted once their pods   deleted
+//	                       are gone
+//	Delete, but the final  kept                      kept
+//	backup failed
+//
+// Volumes and record are kept or deleted together: a KVCluster with the same name reuses both, and a record without
+// volumes would prevent it from starting. The StatefulSet is deleted first so that it creates no new volumes. Services
+// and other dependents are garbage collected.
+func (r *Reconciler) delete(ctx context.Context, s *scope) error {
+	if !controllerutil.ContainsFinalizer(s.kvc, kubeutil.Finalizer) {
+		r.runners.stop(s.key())
+		s.skipStatus = true
+		return nil
+	}
+	if err := r.observe(ctx, s); err != nil {
+		return err
+	}
+	record, err := r.record(ctx, s)
+	if err != nil {
+		return err
+	}
+	if done, err := r.ensureFinalBackup(ctx, s, record); err != nil || !done {
+		s.requeueAfter = nodeclient.BackupFastPollInterval
+		return err
+	}
+	r.runners.stop(s.key())
+	for _, o := range []client.Object{orNil(s.account), orNil(s.headless), orNil(s.service), orNil(s.budget), orNil(s.policy),
+		orNil(s.statefulSet)} {
+		if o != nil {
+			r.applier.forget(o.GetUID())
+		}
+	}
+	for _, service := range s.external.services {
+		r.applier.forget(service.UID)
+	}
+	if s.statefulSet != nil {
+		if s.statefulSet.DeletionTimestamp == nil {
+			err := r.Delete(ctx, s.statefulSet, client.PropagationPolicy(metav1.DeletePropagationBackground),
+				client.Preconditions{UID: &s.statefulSet.UID})
+			if client.IgnoreNotFound(err) != nil {
+				return fmt.Errorf("delete StatefulSet %s: %w", s.statefulSet.Name, err)
+			}
+		}
+		s.requeueAfter = time.Second
+		return nil // its deletion triggers another pass
+	}
+	for _, pod := range s.pods {
+		if metav1.GetControllerOf(pod) != nil {
+			continue
+		}
+		// A change of the storage class has orphaned the pod, so it is not garbage collected.
+		if err := r.Delete(ctx, pod, client.Preconditions{UID: &pod.UID}); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("delete pod %s: %w", pod.Name, err)
+		}
+	}
+	if err := r.releaseDependents(ctx, s, record); err != nil {
+		return err
+	}
+	if s.kvc.Spec.Storage.WhenDeleted == v1alpha1.Delete && s.kvc.Annotations[annotationLastBackup] != noLastBackup || neverServed(record) {
+		err = r.deleteData(ctx, s, record)
+	} else {
+		err = r.keepRecord(ctx, s, record)
+	}
+	if err == nil {
+		err = r.Backups.ReleaseAll(ctx, s.kvc)
+	}
+	if err != nil {
+		return err
+	}
+	before := s.kvc.DeepCopy()
+	controllerutil.RemoveFinalizer(s.kvc, kubeutil.Finalizer)
+	if err := r.Patch(ctx, s.kvc, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
+		return client.IgnoreNotFound(fmt.Errorf("remove the finalizer: %w", err))
+	}
+	s.skipStatus = true
+	return nil
+}
+
+// deleteData deletes the volume claims and the record. Kubernetes keeps a claim until its pod is gone.
+func (r *Reconciler) deleteData(ctx context.Context, s *scope, record *corev1.ConfigMap) error {
+	for _, claim := range s.claims {
+		if claim.DeletionTimestamp != nil {
+			continue
+		}
+		if err := r.Delete(ctx, claim, client.Preconditions{UID: &claim.UID}); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("delete volume claim %s: %w", claim.Name, err)
+		}
+	}
+	if record == nil {
+		return nil
+	}
+	if err := r.Delete(ctx, record, client.Preconditions{UID: &record.UID}); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("delete ConfigMap %s: %w", record.Name, err)
+	}
+	r.event(s, corev1.EventTypeNormal, "DataDeleted", "Delete", "deleted %d volumes and the cluster record", len(s.claims))
+	return nil
+}
+
+// keepRecord ensures that the record and the password outlive the KVCluster. Usually prepareForDeletion has already
+// done so.
+func (r *Reconciler) keepRecord(ctx context.Context, s *scope, record *corev1.ConfigMap) error {
+	if record == nil {
+		return nil
+	}
+	if len(record.OwnerReferences) > 0 {
+		before := record.DeepCopy()
+		record.OwnerReferences = nil
+		if err := r.Patch(ctx, record, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
+			return fmt.Errorf("keep ConfigMap %s: %w", record.Name, err)
+		}
+	}
+	if err := kubeutil.PreventPruning(ctx, r, record); err != nil {
+		return err
+	}
+	if err := r.retainPassword(ctx, s, record); err != nil && condition.AsFinding(err) == nil { // refused in a namespace that is being deleted
+		return err
+	}
+	r.event(s, corev1.EventTypeNormal, "DataRetained", "Delete",
+		"retained %d volumes and the cluster record: a new KVCluster with this name will reuse them", len(s.claims))
+	return nil
+}
+
+// record returns the cluster's record ConfigMap, or nil if it is missing or has another owner.
+func (r *Reconciler) record(ctx context.Context, s *scope) (*corev1.ConfigMap, error) {
+	var cm corev1.ConfigMap
+	err := r.Reader.Get(ctx, types.NamespacedName{Namespace: s.kvc.Namespace, Name: objects.RecordName(s.kvc.Name)}, &cm)
+	if apierrors.IsNotFound(err) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read ConfigMap %s: %w", objects.RecordName(s.kvc.Name), err)
+	}
+	if ref := metav1.GetControllerOf(&cm); ref != nil && ref.UID != s.kvc.UID ||
+		ref == nil && !kubeutil.HasLabels(&cm, objects.Labels(s.kvc)) {
+		return nil, nil
+	}
+	return &cm, nil
+}

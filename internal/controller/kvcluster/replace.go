@@ -1,0 +1,187 @@
+package kvcluster
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/coordinator"
+)
+
+// annotationReplace, set to "true" on a pod, requests that its volume be replaced with an empty one.
+const annotationReplace = "ringkv.dev/replace-volume"
+
+// annotationReplacedNodes on a KVCluster lists the IDs of the members whose volumes the operator has deleted on purpose, separated by
+// spaces. It keeps a restarted operator from reporting them as lost.
+const annotationReplacedNodes = "ringkv.dev/replaced-nodes"
+
+// terminationMargin is how long a pod may outlast its grace period before its kubelet is considered gone.
+const terminationMargin = 10 * time.Second
+
+// toReplace returns the next pod whose volume should be replaced, or nil. A replacement in progress takes priority.
+func (s *scope) toReplace() *corev1.Pod {
+	var next *corev1.Pod
+	for _, n := range slices.Sorted(maps.Keys(s.pods)) {
+		pod, claim := s.pods[n], s.claims[n]
+		moves := s.isMarkedForMove(claim) && s.createsWantedClass()
+		switch {
+		case pod.Annotations[annotationReplace] != "true" && !moves || n >= s.wanted():
+		case moves && claim.Spec.VolumeName == "": // an earlier move could not provision it, and the others wait for this node
+			return pod
+		case pod.DeletionTimestamp != nil, claim != nil && claim.DeletionTimestamp != nil:
+			return pod
+		case next == nil:
+			next = pod
+		}
+	}
+	return next
+}
+
+// replaceVolume deletes the claim that toReplace selects and then the pod, once there is fresh proof that all its replicas
+// exist elsewhere. The claim is deleted first: it remains until the pod is gone, and the StatefulSet then creates a new
+// one. If the operator crashes in between, its successor finds the terminating claim and continues under the same
+// proof.
+func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
+	r.recordReplaced(ctx, s)
+	pod := s.toReplace()
+	if pod == nil {
+		return nil
+	}
+	// A pod on a dead machine stays terminating, because no kubelet confirms that it has stopped.
+	up := isNodeUp(s.result, pod.Name)
+	stuck := pod.DeletionTimestamp != nil && !up && r.Clock().After(pod.DeletionTimestamp.Add(terminationMargin))
+	if pod.DeletionTimestamp != nil && !stuck {
+		s.maintenance.replacing = pod.Name + " is stopping and will restart with an empty volume"
+		return nil
+	}
+	proof := coordinator.Removal{Proof: []coordinator.Check{{Message: "the status of the nodes is unavailable"}}}
+	if s.result != nil {
+		for _, p := range s.result.Replacements {
+			if p.MemberSlot == pod.Name {
+				proof = p
+			}
+		}
+	}
+	waitReason := coordinator.DescribeFailures(proof.Proof)
+	if waitReason == "" && !s.drainsBlocked {
+		waitReason = "the PodDisruptionBudget still allows other pods to be evicted"
+	}
+	if waitReason == "" {
+		// The cache may be stale, and another pod may have been deleted in the meantime.
+		if err := r.observePods(ctx, r.Reader, s); err != nil {
+			return err
+		}
+		if current := s.toReplace(); current == nil || current.UID != pod.UID {
+			s.maintenance.replacing = "the volume of " + pod.Name + " has been replaced"
+			return nil
+		}
+		waitReason = s.othersMissing(pod.Name)
+	}
+	if waitReason != "" {
+		s.maintenance.replacing = fmt.Sprintf("the volume of %s will be replaced once all other replicas are in sync: %s", pod.Name, waitReason)
+		return nil
+	}
+	r.runners.getOrStart(s.kvc).replaced[proof.Node] = true
+	r.recordReplaced(ctx, s)
+	ordinal, _ := objects.Ordinal(s.kvc.Name, pod.Name)
+	if claim := s.claims[ordinal]; claim != nil && claim.DeletionTimestamp == nil {
+		if err := r.Delete(ctx, claim, client.Preconditions{UID: &claim.UID}); client.IgnoreNotFound(err) != nil {
+			return fmt.Errorf("delete volume claim %s: %w", claim.Name, err)
+		}
+	}
+	s.maintenance.replacing = pod.Name + " is stopping and will restart with an empty volume"
+	options := []client.DeleteOption{client.Preconditions{UID: &pod.UID}}
+	if stuck {
+		// If the process still runs, it does no harm: the new pod has another volume and therefore another node ID.
+		options = append(options, client.GracePeriodSeconds(0))
+	} else if !up {
+		options = append(options, client.GracePeriodSeconds(1)) // it leads no partition
+	}
+	if err := r.Delete(ctx, pod, options...); err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
+		return fmt.Errorf("delete pod %s: %w", pod.Name, err)
+	}
+	if stuck {
+		r.event(s, corev1.EventTypeWarning, "PodForceDeleted", "Replace",
+			"deleted %s without confirmation from machine %s, which does not respond", pod.Name, pod.Spec.NodeName)
+		return nil
+	}
+	r.event(s, corev1.EventTypeNormal, "VolumeReplaced", "Replace",
+		"replacing the volume of %s and rebuilding its replicas from the other nodes: %s", pod.Name, coordinator.Describe(proof.Proof))
+	return nil
+}
+
+// recordReplaced updates annotationReplacedNodes, and removes it once those members have left the cluster map. The annotation affects
+// only the conditions, so a failure does not delay a replacement. The next pass tries again.
+func (r *Reconciler) recordReplaced(ctx context.Context, s *scope) {
+	if s.result == nil || !s.result.Initialized {
+		return
+	}
+	replaced := r.runners.getOrStart(s.kvc).replaced
+	var ids []string
+	for _, m := range s.result.Members {
+		if m.Node != "" && replaced[m.Node] {
+			ids = append(ids, string(m.Node))
+		}
+	}
+	slices.Sort(ids)
+	value := strings.Join(ids, " ")
+	if value == s.kvc.Annotations[annotationReplacedNodes] {
+		return
+	}
+	encoded := "null"
+	if value != "" {
+		encoded = strconv.Quote(value)
+	}
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%s}}}`, annotationReplacedNodes, encoded)
+	if err := r.Patch(ctx, s.kvc.DeepCopy(), client.RawPatch(types.MergePatchType, patch)); client.IgnoreNotFound(err) != nil {
+		ctrl.LoggerFrom(ctx).Error(err, "cannot record the replaced volumes on the KVCluster")
+	}
+}
+
+// othersMissing describes another pod or volume that is missing or being deleted, or returns "". Volumes queued for
+// replacement do not count.
+func (s *scope) othersMissing(pod string) string {
+	for n := range s.liveReplicas() {
+		name, other, claim := objects.PodName(s.kvc.Name, n), s.pods[n], s.claims[n]
+		switch {
+		case name == pod:
+		case other == nil:
+			return "there is no pod " + name
+		case other.DeletionTimestamp != nil:
+			return name + " is stopping"
+		case claim != nil && claim.DeletionTimestamp != nil && other.Annotations[annotationReplace] != "true":
+			return "the volume claim of " + name + " is being deleted"
+		}
+	}
+	return ""
+}
+
+// removePod removes a pod so that the StatefulSet recreates it. A broken pod is deleted. Any other is evicted, so that
+// the disruption budget protects against a concurrent drain. If the pod cannot be removed yet, waitReason says why.
+func (r *Reconciler) removePod(ctx context.Context, pod *corev1.Pod, broken bool) (waitReason string, err error) {
+	if broken {
+		err = r.Delete(ctx, pod, client.Preconditions{UID: &pod.UID})
+	} else {
+		err = r.evict(ctx, pod)
+	}
+	switch {
+	case apierrors.IsNotFound(err), apierrors.IsConflict(err):
+		return "", nil // the pod was already replaced
+	case apierrors.IsTooManyRequests(err):
+		return "the PodDisruptionBudget does not allow an eviction right now", nil
+	case err != nil:
+		return "", fmt.Errorf("remove pod %s: %w", pod.Name, err)
+	}
+	return "", nil
+}

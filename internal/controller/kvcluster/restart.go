@@ -1,0 +1,130 @@
+package kvcluster
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/coordinator"
+)
+
+// restartPlan is the next step in updating the pods to the StatefulSet's template.
+type restartPlan struct {
+	pod *corev1.Pod // the pod to replace now, or nil
+	// broken is true if pod serves nothing and can be deleted. Otherwise it is evicted, so that the disruption budget
+	// protects against a concurrent drain. Either way, the node transfers its leaderships before it stops.
+	broken bool
+	// pending are the pods that still run an older template.
+	pending []string
+	// waiting is the reason why the next restart is delayed.
+	waiting string
+}
+
+// planRestart chooses at most one pod to replace:
+//
+//	template  pod            rest of the cluster    action
+//	current   -              -                      none
+//	older     being deleted  -                      wait until it is back
+//	older     broken         -                      delete it; it serves nothing
+//	older     not ready      no cluster map yet     delete it; it has no data
+//	older     serving, but   as in the next row     delete it; the budget
+//	          sidecar fails                         already counts it as down
+//	older     serving        all pods ready, all    evict the pod with the
+//	                         replicas in sync       highest ordinal
+//	older     serving        otherwise              wait
+//
+// A pod is broken if the kubelet reports it not ready and it does not respond to the operator either. A single observer
+// could be the one that is partitioned.
+func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, result *coordinator.Result) restartPlan {
+	var out restartPlan
+	if sts == nil || sts.Status.ObservedGeneration < sts.Generation || sts.Status.UpdateRevision == "" {
+		return out // the StatefulSet controller has not observed the template yet
+	}
+	ordinals := slices.Sorted(maps.Keys(pods))
+	slices.Reverse(ordinals)
+	var old []*corev1.Pod
+	var blocker string
+	for _, n := range ordinals {
+		pod := pods[n]
+		outdated := !objects.IsPodCurrent(sts, pod)
+		if outdated {
+			out.pending = append(out.pending, pod.Name)
+		}
+		switch {
+		case pod.DeletionTimestamp != nil:
+			blocker = pod.Name + " is stopping"
+		case outdated && onlySidecarsFail(pod) && isNodeUp(result, pod.Name):
+			old = slices.Insert(old, 0, pod)
+		case !podReady(pod):
+			blocker = pod.Name + " is not ready"
+			if outdated && out.pod == nil && (!isNodeUp(result, pod.Name) || result.ClusterID == "" && !result.Initialized) {
+				out.pod, out.broken = pod, true
+			}
+		case outdated:
+			old = append(old, pod)
+		}
+	}
+	slices.Reverse(out.pending)
+	switch {
+	case out.pod != nil || len(old) == 0:
+	case blocker != "":
+		out.waiting = blocker
+	case sts.Spec.Replicas != nil && len(pods) < int(*sts.Spec.Replicas):
+		out.waiting = fmt.Sprintf("%d of %d pods exist", len(pods), *sts.Spec.Replicas)
+	case result == nil || !result.Health.AllFull():
+		out.waiting = "not every partition has its full set of caught-up replicas"
+	default:
+		out.pod, out.broken = old[0], !podReady(old[0])
+	}
+	return out
+}
+
+// isNodeUp reports whether the pod's node responds to the coordinator.
+func isNodeUp(result *coordinator.Result, pod string) bool {
+	return result != nil && slices.ContainsFunc(result.Members, func(m coordinator.MemberStatus) bool { return m.Name == pod && m.Up })
+}
+
+// podReady reports whether the pod's Ready condition is True.
+func podReady(pod *corev1.Pod) bool {
+	return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+// onlySidecarsFail reports whether a pod is not ready because of a container other than kvnode.
+func onlySidecarsFail(pod *corev1.Pod) bool {
+	nodeReady, othersReady := false, true
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if c.Name == objects.ContainerName {
+			nodeReady = c.Ready
+		} else {
+			othersReady = othersReady && c.Ready
+		}
+	}
+	return !podReady(pod) && nodeReady && !othersReady
+}
+
+// byOrdinal indexes pods or claims by ordinal, skipping those whose names have none.
+func byOrdinal[T any](items []T, name func(*T) string, ordinal func(string) (int, bool)) map[int]*T {
+	out := map[int]*T{}
+	for i := range items {
+		if n, ok := ordinal(name(&items[i])); ok {
+			out[n] = &items[i]
+		}
+	}
+	return out
+}
+
+func podsByOrdinal(cluster string, pods []corev1.Pod) map[int]*corev1.Pod {
+	return byOrdinal(pods, func(p *corev1.Pod) string { return p.Name },
+		func(name string) (int, bool) { return objects.Ordinal(cluster, name) })
+}
+
+func claimsByOrdinal(cluster string, claims []corev1.PersistentVolumeClaim) map[int]*corev1.PersistentVolumeClaim {
+	return byOrdinal(claims, func(c *corev1.PersistentVolumeClaim) string { return c.Name },
+		func(name string) (int, bool) { return objects.ClaimOrdinal(cluster, name) })
+}

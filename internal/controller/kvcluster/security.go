@@ -1,0 +1,152 @@
+package kvcluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+)
+
+// decideSecurity chooses the security settings of the pods. See peertls.go.
+func (r *Reconciler) decideSecurity(_ context.Context, s *scope) error {
+	live := s.liveSecurity()
+	if s.statefulSet != nil && s.oldStatus.PeerTLS.Default == "" {
+		s.security = live // record the current state in the status before changing it
+		s.securityPending = true
+		return nil
+	}
+	s.security = r.nextSecurity(s, live)
+	s.securityPending = s.securityPending || s.peerTLSMode() == v1alpha1.PeerTLSSwitching
+	if s.security != nil && live == nil && s.statefulSet != nil {
+		why := "spec.peerTLS is set"
+		if s.kvc.Spec.PeerTLS == nil {
+			why = "spec.access is set, so traffic between nodes must be encrypted to protect passwords"
+		}
+		r.event(s, corev1.EventTypeNormal, "PeerTLSBegins", "Guard", "enabling TLS between nodes, one pod at a time: %s", why)
+	}
+	if s.security != nil && s.security.AllowPlain && !live.AllowPlain || s.security == nil && live != nil && !live.AllowPlain {
+		r.event(s, corev1.EventTypeNormal, "PeerTLSEnds", "Guard",
+			"disabling TLS between nodes, one pod at a time: spec.peerTLS no longer requires it")
+	}
+	r.reportOldImage(s, live)
+	return nil
+}
+
+func (r *Reconciler) nextSecurity(s *scope, live *objects.Security) *objects.Security {
+	switch {
+	case s.noPeerCertificate != "" && s.statefulSet != nil:
+		return live
+	case !s.peerTLS && live == nil:
+		return nil
+	case !s.peerTLS:
+		closed := live.RequirePeerTLS || s.mapRequiresTLS || len(s.nodeStatuses) < len(s.pods)
+		for _, n := range s.nodeStatuses {
+			closed = closed || n.PeerTLS.Required
+		}
+		if closed {
+			return &objects.Security{PeerSecret: live.PeerSecret, AllowPlain: true}
+		}
+		return nil
+	}
+	next := &objects.Security{PeerSecret: s.peerSecret}
+	image := r.image(s)
+	switch {
+	case s.oldStatus.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
+		next.RequirePeerTLS = true
+	case s.statefulSet == nil:
+		// Another image may not support TLS. If it does, the map requires TLS as soon as all nodes have responded.
+		next.RequirePeerTLS = image == r.DefaultImage
+	case live != nil:
+		next.RequirePeerTLS = live.RequirePeerTLS && image == templateImage(s.statefulSet)
+	}
+	if access := s.kvc.Spec.Access; access != nil {
+		// Running nodes keep serving without a login until they have received the users.
+		started := s.statefulSet == nil || live != nil && live.RequireLogin || s.access.Mode == v1alpha1.AccessRequired
+		next.RequireLogin = access.Mode == v1alpha1.AccessRequired && started
+		next.MetricsLogin = access.Metrics == v1alpha1.AccessRequired
+	}
+	return next
+}
+
+// peerTLSMode returns the TLS mode currently in effect on the peer port.
+func (s *scope) peerTLSMode() v1alpha1.PeerTLSMode {
+	switch {
+	case !s.peerTLS && s.liveSecurity() == nil:
+		return v1alpha1.PeerTLSDisabled
+	case !s.peerTLS:
+		return v1alpha1.PeerTLSSwitching
+	case s.oldStatus.PeerTLS.Mode == v1alpha1.PeerTLSRequired, s.mapRequiresTLS && s.allRequireTLS():
+		return v1alpha1.PeerTLSRequired
+	}
+	return v1alpha1.PeerTLSSwitching
+}
+
+// allRequireTLS reports whether the node of every pod rejects peers without a certificate.
+func (s *scope) allRequireTLS() bool {
+	for _, pod := range s.pods {
+		if n, ok := s.nodeStatuses[pod.Name]; !ok || !n.PeerTLS.Required {
+			return false
+		}
+	}
+	return len(s.pods) > 0
+}
+
+// peerTLSStatus builds status.peerTLS.
+func (r *Reconciler) peerTLSStatus(s *scope) v1alpha1.PeerTLSStatus {
+	if s.nodeStatuses == nil { // the pass ended before observing the nodes
+		return s.oldStatus.PeerTLS
+	}
+	out := v1alpha1.PeerTLSStatus{Default: r.defaultPeerTLS(s), Mode: s.peerTLSMode()}
+	if out.Mode != v1alpha1.PeerTLSDisabled {
+		out.Expires = s.oldStatus.PeerTLS.Expires
+		if s.peerExpires != nil {
+			out.Expires = s.peerExpires
+		}
+	}
+	return out
+}
+
+func (s *scope) podNames() (out []string) {
+	for _, pod := range s.pods {
+		out = append(out, pod.Name)
+	}
+	slices.Sort(out)
+	return out
+}
+
+// reportOldImage records a finding if the image does not support spec.access or spec.peerTLS. It reports nothing if
+// neither is set.
+func (r *Reconciler) reportOldImage(s *scope, live *objects.Security) {
+	problem := ""
+	if live != nil && s.noPeerCertificate == "" && (s.kvc.Spec.Access != nil || s.kvc.Spec.PeerTLS != nil) {
+		problem = s.oldImageProblem()
+	}
+	// A node's cached status may briefly outlive the replacement of its pod.
+	if r.runners.getOrStart(s.kvc).timers.since("old image", problem != "", r.Clock()) >= podGrace {
+		s.refuse(reasonImageTooOld, problem)
+	}
+}
+
+// oldImageProblem describes the security features that the image lacks, or returns "" if it lacks none.
+func (s *scope) oldImageProblem() string {
+	image := templateImage(s.statefulSet)
+	for _, name := range s.podNames() {
+		pod := s.podNamed(name)
+		if !objects.IsPodCurrent(s.statefulSet, pod) {
+			continue
+		}
+		if n, ok := s.nodeStatuses[name]; ok && len(n.PeerTLS.Authorities) == 0 {
+			return fmt.Sprintf("image %s supports neither TLS between nodes nor authentication, so all clients are still served: set "+
+				"spec.image to a newer image", image)
+		}
+		if objects.RejectedLoginFlag(pod) {
+			return fmt.Sprintf("image %s does not support authentication, so its nodes are not started: "+
+				"set spec.image to a newer image, or set spec.access.mode to Open", image)
+		}
+	}
+	return ""
+}

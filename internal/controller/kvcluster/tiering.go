@@ -1,0 +1,45 @@
+package kvcluster
+
+import (
+	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+)
+
+// tieringProblems lists the nodes on which tiering cannot make room, by what is short.
+type tieringProblems struct {
+	keysFill, volumeFull, tooOld []string
+	// memory is the highest data memory among keysFill, in bytes.
+	memory uint64
+}
+
+// add classifies a node. isWanted is spec.storage.tiering.
+func (p *tieringProblems) add(name string, n *cluster.NodeStatus, isWanted bool) {
+	switch {
+	case isWanted && n.Node != "" && n.BatchFormat < formats.Merges: // tiering came with that format
+		p.tooOld = append(p.tooOld, name)
+	case !n.HasTiering() || !n.MemoryFull():
+	case n.Tier.Full:
+		p.volumeFull = append(p.volumeFull, name)
+	default:
+		p.keysFill, p.memory = append(p.keysFill, name), max(p.memory, n.MemoryUsed)
+	}
+}
+
+func (p *tieringProblems) findings() (found []condition.Finding) {
+	if len(p.volumeFull) > 0 {
+		found = append(found, condition.Findingf(reasonWritesRejected, "writes fail with DISKFULL, because the volume of %s has no "+
+			"space for more values: raise storage.size, delete keys, or add nodes in every zone", joinLimited(p.volumeFull)))
+	}
+	if len(p.keysFill) > 0 {
+		// Data has three quarters of the pod's memory, and a third of that should be left for hot values and growth.
+		found = append(found, condition.Findingf(reasonKeysFillMemory, "writes fail with OOM, because keys and short values fill the "+
+			"memory of %s, and tiering cannot move those: raise resources.limits.memory to %dMi or more, delete keys, or add nodes in "+
+			"every zone", joinLimited(p.keysFill), (2*p.memory>>26+1)<<6))
+	}
+	if len(p.tooOld) > 0 {
+		found = append(found, condition.Findingf(reasonImageTooOld, "the image of %s does not support storage.tiering, so all data "+
+			"stays in memory there: set spec.image to a newer one", joinLimited(p.tooOld)))
+	}
+	return found
+}

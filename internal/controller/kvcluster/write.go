@@ -1,0 +1,133 @@
+package kvcluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/internal/controller/kubeutil"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+)
+
+// decideSize sets the desired number of pods. It never scales down if the nodes could not be observed.
+func (r *Reconciler) decideSize(ctx context.Context, s *scope) error {
+	var members []int
+	for _, slot := range s.slots {
+		// If the nodes could not be observed, any slot may hold a member.
+		if n, ok := objects.Ordinal(s.kvc.Name, slot.Name); ok && s.result == nil {
+			members = append(members, n)
+		}
+	}
+	if s.result != nil {
+		members = memberOrdinals(s.kvc.Name, s.result.Members)
+	}
+	if len(departures(s, r.Clock())) > 0 {
+		// A claim that the cache does not show yet would not be marked, and would be left behind.
+		if err := r.observePods(ctx, r.Reader, s); err != nil {
+			s.skipStatus = true
+			return err
+		}
+		s.departures = departures(s, r.Clock())
+	}
+	s.replicas = replicas(s.wanted(), s.liveReplicas(), members, s.departures)
+	return nil
+}
+
+// applyObjects applies the cluster's objects, the StatefulSet last. A rejection that the user can fix is recorded as a
+// finding and does not block the other objects.
+func (r *Reconciler) applyObjects(ctx context.Context, s *scope) error {
+	c := s.kvc
+	var failures []error
+	apply := func(live client.Object, config any) {
+		if _, err := r.applier.apply(ctx, c.UID, live, config); err != nil && !r.reportWriteError(s, err) {
+			failures = append(failures, err)
+		}
+	}
+	apply(orNil(s.account), objects.ServiceAccount(c))
+	apply(orNil(s.headless), objects.HeadlessService(c))
+	apply(orNil(s.service), objects.ClientService(s.withPortsServed(), s.service))
+	remove := func(live client.Object, kind string) {
+		uid := live.GetUID()
+		if err := r.Delete(ctx, live, client.Preconditions{UID: &uid}); client.IgnoreNotFound(err) != nil {
+			failures = append(failures, fmt.Errorf("delete %s %s: %w", kind, live.GetName(), err))
+		}
+	}
+	failures = append(failures, r.applyBudget(ctx, s))
+	if policy := objects.NetworkPolicy(c, r.Namespace); policy != nil {
+		apply(orNil(s.policy), policy)
+	} else if s.policy != nil {
+		remove(s.policy, "NetworkPolicy")
+	}
+	return errors.Join(append(failures, r.applyStatefulSet(ctx, s))...)
+}
+
+// applyStatefulSet applies the StatefulSet. Unlike for the other objects, every failure is returned as an error,
+// because pod restarts depend on its template.
+func (r *Reconciler) applyStatefulSet(ctx context.Context, s *scope) error {
+	if later, err := r.recreateClaims(ctx, s); err != nil || later {
+		return err
+	}
+	if later, err := r.changeStorageClass(ctx, s); err != nil || later {
+		return err
+	}
+	assignedIDs, err := r.platformAssignsIDs(ctx, s)
+	if err != nil {
+		return err
+	}
+	in := objects.StatefulSetInput{
+		Replicas: int32(s.replicas), Image: r.image(s), TLS: s.tls, Security: s.security, Live: s.statefulSet,
+		Backup: s.backupMounts, Restore: s.restoreMounts(), AssignedIDs: assignedIDs, RestartedAt: s.restartedAt(),
+		VolumeSize: s.kvc.Spec.Storage.Size, VolumeClass: s.kvc.Spec.Storage.StorageClassName,
+	}
+	if s.statefulSet != nil { // its claim template is immutable
+		in.VolumeSize, in.VolumeClass = claimTemplate(s.statefulSet)
+	}
+	changed, err := r.applier.apply(ctx, s.kvc.UID, orNil(s.statefulSet), objects.StatefulSet(s.kvc, in))
+	if err != nil {
+		r.reportWriteError(s, err)
+		return err
+	}
+	set := s.statefulSet
+	s.applied = true
+	s.templateUnseen = changed || set == nil || set.Status.ObservedGeneration < max(set.Generation, r.applier.generation(set.UID))
+	if s.statefulSet != nil && s.replicas < s.liveReplicas() {
+		for _, d := range s.departures {
+			if d.ordinal >= s.replicas {
+				r.event(s, corev1.EventTypeNormal, "NodeRemoved", "ScaleIn", "%s", d.why)
+			}
+		}
+	} else if live := s.liveReplicas(); s.statefulSet != nil && s.replicas > live {
+		r.event(s, corev1.EventTypeNormal, "PodsAdded", "ScaleOut", "scaling the StatefulSet from %d to %d pods", live, s.replicas)
+	}
+	return nil
+}
+
+// reportWriteError records a failed write as a finding if the user can fix it, and reports whether it did. Transient
+// errors are only retried.
+func (r *Reconciler) reportWriteError(s *scope, err error) bool {
+	var foreign *kubeutil.NotOwnedError
+	switch {
+	case errors.As(err, &foreign):
+		s.refuse(reasonNotOurs, foreign.Error())
+	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), apierrors.IsBadRequest(err):
+		s.refuse(reasonApplyFailed, err.Error())
+	default:
+		return false
+	}
+	return true
+}
+
+// orNil converts p to a client.Object, returning a nil interface for a nil pointer.
+func orNil[P interface {
+	*T
+	client.Object
+}, T any](p P) client.Object {
+	if p == nil {
+		return nil
+	}
+	return p
+}

@@ -1,0 +1,206 @@
+// Package record stores the coordinator's record of a KVCluster in a ConfigMap.
+package record
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/kubeutil"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/coordinator"
+)
+
+// Store stores the coordinator's record in a ConfigMap, which is durable in etcd and is updated only by
+// compare-and-swap on its resourceVersion.
+//
+// A KVCluster that once had a record (status.clusterID is set) and has lost it is not treated as new: Load fails, and
+// no cluster is initialized on its volumes.
+//
+// Like the volumes it describes, the ConfigMap has no owner. See kvcluster/retain.go.
+type Store struct {
+	client client.Client
+	reader client.Reader // uncached, to avoid stale records
+	clock  func() time.Time
+	key    types.NamespacedName
+
+	mu          sync.Mutex
+	owner       types.UID // of the KVCluster
+	annotations map[string]string
+	labels      map[string]string
+	clusterID   string // status.clusterID; set once a record has existed
+	// cached is the record as last loaded or saved, or nil. Heartbeats load the record every second and this process is
+	// its only writer, so it is reread only after CacheTTL. If the copy is stale, Save fails with a conflict and
+	// drops it.
+	cached   *coordinator.Record
+	cachedAt time.Time
+	orphan   bool      // left by a deleted KVCluster and not written since
+	uid      types.UID // of the ConfigMap; empty if there is none, or it is not this cluster's
+	owned    bool      // an earlier release made the KVCluster its owner
+}
+
+// CacheTTL is how long a cached record is used.
+const CacheTTL = 30 * time.Second
+
+var _ coordinator.Store = (*Store)(nil)
+
+// NewStore returns the Store of a KVCluster. reader must bypass the cache.
+func NewStore(c client.Client, reader client.Reader, kvc *v1alpha1.KVCluster, clock func() time.Time) *Store {
+	s := &Store{
+		client: c, reader: reader, clock: clock,
+		key:         types.NamespacedName{Namespace: kvc.Namespace, Name: objects.RecordName(kvc.Name)},
+		owner:       kvc.UID,
+		annotations: objects.RecordAnnotations(kvc),
+		labels:      objects.Labels(kvc),
+	}
+	s.SetClusterID(kvc.Status.ClusterID)
+	return s
+}
+
+// SetClusterID records the ID under which the cluster was initialized. An empty ID is ignored.
+func (s *Store) SetClusterID(clusterID string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if clusterID != "" {
+		s.clusterID = clusterID
+	}
+}
+
+// Load implements coordinator.Store.
+func (s *Store) Load(ctx context.Context) (*coordinator.Record, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.cached != nil && s.clock().Sub(s.cachedAt) < CacheTTL {
+		return s.cached.Clone(), nil
+	}
+	s.cached = nil
+	r, err := s.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.cached, s.cachedAt = r.Clone(), s.clock()
+	return r, nil
+}
+
+// read gets the record from the API server. The caller holds mu.
+func (s *Store) read(ctx context.Context) (*coordinator.Record, error) {
+	var cm corev1.ConfigMap
+	err := s.reader.Get(ctx, s.key, &cm)
+	if apierrors.IsNotFound(err) {
+		s.uid, s.owned = "", false
+		if s.clusterID != "" {
+			return nil, fmt.Errorf("ConfigMap %s, the record of cluster %s, is missing: restore it "+
+				"(see https://github.com/ringkv/ringkv/blob/main/docs/operate/recover.md#the-cluster-record-is-missing); "+
+				"a new cluster is never initialized on volumes that may hold data", s.key.Name, s.clusterID)
+		}
+		return &coordinator.Record{}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read ConfigMap %s: %w", s.key.Name, err)
+	}
+	if err := s.checkOwner(&cm); err != nil {
+		return nil, err
+	}
+	s.uid, s.owned = cm.UID, metav1.GetControllerOf(&cm) != nil
+	s.orphan = !s.owned && cm.Annotations[objects.AnnotationClusterUID] != string(s.owner)
+	r, err := objects.ReadRecord(&cm)
+	if err != nil {
+		return nil, err
+	}
+	if s.clusterID != "" && r.ClusterID != s.clusterID {
+		return nil, fmt.Errorf("ConfigMap %s is the record of cluster %q, but this is cluster %s: restore the correct ConfigMap", s.key.Name,
+			r.ClusterID, s.clusterID)
+	}
+	return r, nil
+}
+
+// Save implements coordinator.Store.
+func (s *Store) Save(ctx context.Context, r *coordinator.Record) error {
+	data, err := objects.RecordData(r)
+	if err != nil {
+		return err
+	}
+	cm := &corev1.ConfigMap{
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: s.key.Namespace, Name: s.key.Name, ResourceVersion: r.Version,
+			Labels: s.labels, Annotations: maps.Clone(s.annotations),
+		},
+		Data: data,
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cached = nil // until the write is known to have succeeded
+	if r.Version == "" {
+		err = s.client.Create(ctx, cm, client.FieldOwner(kubeutil.FieldOwner))
+	} else {
+		err = s.client.Update(ctx, cm, client.FieldOwner(kubeutil.FieldOwner))
+	}
+	switch {
+	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err):
+		return fmt.Errorf("save ConfigMap %s: %w", s.key.Name, cluster.ErrConflict)
+	case err != nil:
+		return fmt.Errorf("save ConfigMap %s: %w", s.key.Name, err)
+	}
+	r.Version = cm.ResourceVersion
+	s.cached, s.cachedAt, s.orphan = r.Clone(), s.clock(), false
+	s.uid, s.owned = cm.UID, false
+	return nil
+}
+
+// Object returns the name and UID of the ConfigMap as last read or written, or nil if it does not exist.
+func (s *Store) Object() *corev1.ConfigMap {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.uid == "" {
+		return nil
+	}
+	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: s.key.Namespace, Name: s.key.Name, UID: s.uid}}
+}
+
+// Disown removes the owner reference that an earlier release put on the ConfigMap.
+func (s *Store) Disown(ctx context.Context) error {
+	s.mu.Lock()
+	owned := s.owned
+	s.mu.Unlock()
+	if !owned {
+		return nil
+	}
+	r, err := s.Load(ctx)
+	if err != nil || r.Version == "" {
+		return err
+	}
+	return s.Save(ctx, r)
+}
+
+// Inherited reports whether the record was left by a deleted KVCluster.
+func (s *Store) Inherited() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.orphan
+}
+
+// checkOwner rejects a ConfigMap that has another owner or is being deleted with an earlier KVCluster of the same name.
+// An ownerless one with the cluster's labels is either this cluster's or was retained with an earlier one's volumes,
+// and is adopted.
+func (s *Store) checkOwner(cm *corev1.ConfigMap) error {
+	ref := metav1.GetControllerOf(cm)
+	switch {
+	case cm.DeletionTimestamp != nil:
+		return fmt.Errorf("ConfigMap %s is being deleted", s.key.Name)
+	case ref != nil && ref.UID != s.owner:
+		return &kubeutil.NotOwnedError{Kind: "ConfigMap", Name: s.key.Name, Owner: ref.Kind + " " + ref.Name + " with UID " + string(ref.UID)}
+	case ref == nil && !kubeutil.HasLabels(cm, s.labels):
+		return &kubeutil.NotOwnedError{Kind: "ConfigMap", Name: s.key.Name, Owner: "another owner"}
+	}
+	return nil
+}

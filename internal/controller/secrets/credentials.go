@@ -1,0 +1,96 @@
+package secrets
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"strings"
+	"unicode/utf8"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/controller/objects"
+)
+
+// minPasswordLength is the minimum length of a password in characters. Nodes store unsalted SHA-256 hashes, which
+// protect only passwords that are hard to guess.
+const minPasswordLength = 16
+
+// PasswordRules converts the passwords of a Secret to ACL rules, newest last as nodes expect (see access.User.IsOutdated). A
+// trailing newline, which echo adds unnoticed, is stripped and reported in trailingNewline.
+func PasswordRules(secret *corev1.Secret) (rules []string, trailingNewline bool, err error) {
+	for _, key := range []string{objects.PreviousPasswordKey, objects.PasswordKey} {
+		content := string(secret.Data[key])
+		password := strings.TrimRight(content, "\r\n")
+		trailingNewline = trailingNewline || password != content
+		switch n := utf8.RuneCountInString(password); {
+		case n == 0 && key == objects.PasswordKey:
+			return nil, false, condition.Findingf(condition.ReasonCredentialsUnusable,
+				"Secret %s has a missing or empty %s: it must have at least %d characters", secret.Name, key, minPasswordLength)
+		case n == 0:
+			continue
+		case n < minPasswordLength:
+			return nil, false, condition.Findingf(condition.ReasonCredentialsUnusable, "%s in Secret %s has %d characters: it must have at least %d",
+				key, secret.Name, n, minPasswordLength)
+		}
+		sum := sha256.Sum256([]byte(password))
+		rules = append(rules, "#"+hex.EncodeToString(sum[:]))
+	}
+	return rules, trailingNewline, nil
+}
+
+// Credentials returns the Secret data that an application needs to log in as user.
+func (s *Store) Credentials(ctx context.Context, kvc *v1alpha1.KVCluster, user, password string) (map[string][]byte, error) {
+	var authority []byte
+	if kvc.Spec.TLS != nil {
+		secret, err := s.Get(ctx, types.NamespacedName{Namespace: kvc.Namespace, Name: kvc.Spec.TLS.SecretName})
+		if err != nil {
+			return nil, err
+		}
+		if secret != nil {
+			authority = secret.Data[objects.ClientCAKey]
+		}
+	}
+	return objects.Credentials(kvc, user, password, authority), nil
+}
+
+// SyncDerived updates the other keys of an operator-created Secret, such as the URI, after a user has
+// changed the password in it.
+func (s *Store) SyncDerived(ctx context.Context, owner client.Object, kvc *v1alpha1.KVCluster, user string, secret *corev1.Secret) error {
+	if !s.mayWrite || secret.Labels[objects.LabelManagedBy] != objects.Manager || !metav1.IsControlledBy(secret, owner) {
+		return nil
+	}
+	given := secret.Data[objects.PasswordKey]
+	wanted, err := s.Credentials(ctx, kvc, user, strings.TrimRight(string(given), "\r\n"))
+	if err != nil {
+		return err
+	}
+	wanted[objects.PasswordKey] = given
+	next := maps.Clone(secret.Data)
+	maps.Copy(next, wanted)
+	if err := s.renewClientCertificate(ctx, kvc, user, next); err != nil {
+		return err
+	}
+	if maps.EqualFunc(next, secret.Data, bytes.Equal) {
+		return nil
+	}
+	_, err = s.Update(ctx, owner, secret, next)
+	return err
+}
+
+// AsServed returns kvc as applications must see it in their Secrets: without spec.tls until all pods serve TLS.
+func AsServed(kvc *v1alpha1.KVCluster, allPodsServeTLS bool) *v1alpha1.KVCluster {
+	if kvc.Spec.TLS == nil || allPodsServeTLS {
+		return kvc
+	}
+	served := kvc.DeepCopy()
+	served.Spec.TLS = nil
+	return served
+}

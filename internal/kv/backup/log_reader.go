@@ -1,0 +1,192 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+)
+
+const (
+	// The limits of one LogReader.Read.
+	readObjects, readBytes = 4 * maxConcurrentDownloads, 16 << 20
+	// readAheadMillis is how far a LogReader reads ahead of the entries that it returns. That is enough to get the entries of
+	// all nodes for the same time, and to see a higher term replace the tail that a power failure has cut off.
+	readAheadMillis cluster.Millis = 15_000
+)
+
+// LogReader reads the archived log that follows a backup, including what is archived while it reads. Unlike PointInTime, it
+// streams the log and keeps only a few seconds of it, in memory. It is not safe for concurrent use.
+type LogReader struct {
+	manifest *Manifest
+	listing  logListing
+	queues   map[uint32]*logQueue // nil for a merged partition
+	horizon  cluster.Millis       // later entries are held back
+}
+
+// NewLogReader returns a reader for the log after the backup m.
+func NewLogReader(b bucket.Bucket, m *Manifest) *LogReader {
+	r := &LogReader{
+		manifest: m, queues: map[uint32]*logQueue{},
+		listing: logListing{bucket: b, clusterID: m.ClusterID, newest: m.Taken, read: map[string]bool{}},
+	}
+	slotMap := m.SlotMap()
+	for i, p := range m.Partitions {
+		if partition := uint32(i); slotMap.Exists(partition) {
+			r.queues[partition] = &logQueue{base: p.Index, end: LogPart{Last: p.Index, Term: p.Term, Through: m.Taken}}
+		} else if slotMap.IsMerged(partition) {
+			r.Forget(partition)
+		}
+	}
+	return r
+}
+
+// Read downloads the next few objects, and reports whether it has reached the current end of the archive. An error other than a
+// *cluster.BackupProblem may be temporary, and Read can be called again.
+func (r *LogReader) Read(ctx context.Context) (atEnd bool, err error) {
+	objects, err := r.listing.next(ctx, readObjects, readBytes)
+	if err != nil {
+		return false, err
+	}
+	parts, err := r.download(ctx, objects)
+	if errors.Is(err, bucket.ErrNotFound) {
+		r.listing.invalidate()
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if err := r.addParts(parts); err != nil {
+		return false, err
+	}
+	if r.listing.markRead(objects) {
+		r.horizon = math.MaxInt64
+		return true, nil
+	}
+	if len(objects) > 0 {
+		r.horizon = r.listing.timeOf(objects[0].Name) - readAheadMillis
+	}
+	return false, nil
+}
+
+func (r *LogReader) addParts(parts []receivedPart) error {
+	for _, p := range parts {
+		if q := r.queue(p.Partition); q != nil && !q.add(p) {
+			return &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: fmt.Sprintf(
+				"partition %d has lost writes from before %s that were already read from its archived log, after a power failure with "+
+					"sync: Interval or the loss of its quorum: start again from an earlier time or a later backup",
+				p.Partition, formatTime(q.end.Through))}
+		}
+	}
+	return nil
+}
+
+func (r *LogReader) queue(partition uint32) *logQueue {
+	q, known := r.queues[partition]
+	if !known {
+		q = &logQueue{base: initialIndex, end: LogPart{Last: initialIndex, Through: r.manifest.Taken}}
+		r.queues[partition] = q
+	}
+	return q
+}
+
+func (r *LogReader) download(ctx context.Context, objects []bucket.Object) ([]receivedPart, error) {
+	parts := make([][]receivedPart, len(objects))
+	work, ctx := errgroup.WithContext(ctx)
+	work.SetLimit(maxConcurrentDownloads)
+	for i, o := range objects {
+		work.Go(func() (err error) {
+			parts[i], err = r.readParts(ctx, o.Name)
+			return err
+		})
+	}
+	err := work.Wait()
+	return slices.Concat(parts...), err
+}
+
+// readParts returns the intact parts of an object. The others show up as a gap, unless another object has their entries.
+func (r *LogReader) readParts(ctx context.Context, name string) (parts []receivedPart, err error) {
+	index, object, err := openLog(ctx, r.listing.bucket, name)
+	if errors.Is(err, errBadLog) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer object.Close()
+	return r.decodeParts(index, object, name)
+}
+
+func (r *LogReader) decodeParts(index *logIndex, object io.Reader, name string) (parts []receivedPart, err error) {
+	for _, p := range index.Parts {
+		compressed, err := io.ReadAll(io.LimitReader(object, p.Size))
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", name, err)
+		}
+		if part, err := decodePart(p, compressed); err == nil && int64(len(compressed)) == p.Size {
+			part.archivedAt = max(r.listing.timeOf(name), p.Through)
+			parts = append(parts, part)
+		}
+	}
+	return parts, nil
+}
+
+// Peek returns the next entry of a partition, or false if Read has to be called first.
+func (r *LogReader) Peek(partition uint32) (batch command.Batch, ok bool, err error) {
+	q := r.queue(partition)
+	if len(q.entries) == 0 {
+		return batch, false, nil
+	}
+	if batch, err = command.DecodeBatch(q.entries[0].batch); err != nil {
+		return batch, false, r.EntryError(partition, err)
+	}
+	return batch, cluster.Millis(batch.Now) <= r.horizon, nil
+}
+
+// EntryError converts an error from decoding or applying the entry that Peek returned to a *cluster.BackupProblem, if it means
+// that the entry is corrupt or has a newer format.
+func (r *LogReader) EntryError(partition uint32, err error) error {
+	return classifyReadError(r.manifest, int(partition),
+		fmt.Errorf("entry %d of the archived log: %w", r.queue(partition).entries[0].index, err))
+}
+
+// Consume advances past the entry that Peek returned.
+func (r *LogReader) Consume(partition uint32) { r.queue(partition).consume() }
+
+// Forget discards the log of a partition that has been merged into its parent.
+func (r *LogReader) Forget(partition uint32) { r.queues[partition] = nil }
+
+// IsEmpty reports whether Read has found no object yet.
+func (r *LogReader) IsEmpty() bool { return len(r.listing.read) == 0 }
+
+// IsMissing reports whether a partition has no further entry, although all entries up to the time t should have been read by now.
+func (r *LogReader) IsMissing(partition uint32, t cluster.Millis) bool {
+	return len(r.queue(partition).entries) == 0 && t < r.listing.progress()-maxSkewMillis
+}
+
+// CheckGaps returns an error if the log of a partition continues after entries that are missing. A former leader can archive its
+// entries late, so unless strict is set, only overdue entries count.
+func (r *LogReader) CheckGaps(strict bool) error {
+	for _, partition := range slices.Sorted(maps.Keys(r.queues)) {
+		if q := r.queues[partition]; q != nil && len(q.waiting) > 0 && (strict || r.IsMissing(partition, q.waiting[0].archivedAt)) {
+			return r.GapError(partition)
+		}
+	}
+	return nil
+}
+
+// GapError returns the error for a partition whose next entries are missing.
+func (r *LogReader) GapError(partition uint32) error {
+	return &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: fmt.Sprintf(
+		"the archived log of partition %d has a gap after %s: start again from a later backup",
+		partition, formatTime(r.queue(partition).end.Through))}
+}

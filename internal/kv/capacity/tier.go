@@ -1,0 +1,170 @@
+package capacity
+
+import "sync/atomic"
+
+// A node with tiering spills values to its volume to stay at spillAbove percent of its memory limit. Each node does that by itself,
+// so its memory does not follow the size of a partition's leader, and it counts as full only when spilling frees nothing more.
+const (
+	spillAbove = 85
+	// Above urgentSpillAbove percent, the node also spills values that are in use, and recalls none.
+	urgentSpillAbove = 92
+	// Above behindAbove percent, its leaders admit no writes and its replicas apply none, until spilling has caught up.
+	behindAbove = 95
+	// Writes may count on 1/spillableShare of the limit being spilled after they are applied.
+	spillableShare = 8
+)
+
+// Tier describes a node's tiering to its peers.
+type Tier struct {
+	Enabled bool
+	// Full is set if the volume has no space for more values.
+	Full bool
+	// Spillable is the memory that spilling is expected to free.
+	Spillable int64
+	// ColdLimit is the size of the cold data above which keys are evicted, if a policy allows that. 0 means no limit.
+	ColdLimit int64
+}
+
+// tiering is this node's state for spilling.
+type tiering struct {
+	enabled bool
+	floor   int64 // see SetSpillFloor
+	// These are read without the lock.
+	needsSpill, isBehind atomic.Bool
+	margin               atomic.Int64 // the part of the memory limit that the heap has no space for
+}
+
+// Spill is the memory of a node with tiering, in bytes.
+type Spill struct {
+	// Used includes the holds. Values are spilled above Target, and more aggressively above Urgent.
+	Used, Target, Urgent int64
+	Limit                int64 // 0: none
+}
+
+func (h *heap) spill() Spill {
+	limit := h.Limit
+	if h.runtimeLimit > 0 { // spilled values are garbage until the next collection, as in a cache
+		limit = max(min(limit, h.cacheSpace()), limit/2)
+	}
+	return Spill{Used: h.Live + h.held, Target: limit / 100 * spillAbove, Urgent: limit / 100 * urgentSpillAbove, Limit: limit}
+}
+
+func (h *heap) publishSpill() {
+	if t := &h.tiering; t.enabled {
+		s := h.spill()
+		t.margin.Store(h.Limit - s.Limit)
+		t.needsSpill.Store(s.Limit > 0 && s.Used > max(s.Target, t.floor+s.Limit/100))
+		t.isBehind.Store(s.Limit > 0 && s.Used > max(s.Limit/100*behindAbove, t.floor+s.Limit/50))
+	}
+}
+
+func (h *heap) spillable() int64 {
+	if !h.tiering.enabled {
+		return 0
+	}
+	return coarse(min(max(h.Live+h.held-h.tiering.floor, 0), h.Limit/spillableShare))
+}
+
+// EnableTiering declares that this node spills values.
+func (l *Ledger) EnableTiering() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.heap.tiering.enabled, l.self.Tier.Enabled, l.stale = true, true, true
+}
+
+// SetSpillFloor records the memory use below which spilling has made no progress, or 0 if it has reached its target. volumeIsFull is set
+// if it cannot spill at all.
+func (l *Ledger) SetSpillFloor(floor int64, volumeIsFull bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if volumeIsFull {
+		floor = maxReportedSize
+	}
+	if t := &l.heap.tiering; floor != t.floor {
+		t.floor, l.self.Tier.Full, l.stale, l.credit = floor, volumeIsFull, true, 0
+		l.heap.publishSpill()
+	}
+}
+
+// evictColdAbove is the percentage of the value files' limit that a cache may fill. The rest is for dead values.
+const evictColdAbove = 80
+
+// SetValueLimit records the size up to which the value files may grow.
+func (l *Ledger) SetValueLimit(bytes int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if limit := coarse(min(bytes, maxReportedSize) / 100 * evictColdAbove); limit != l.self.Tier.ColdLimit {
+		l.self.Tier.ColdLimit, l.stale = limit, true
+	}
+}
+
+// ColdExcess returns how many bytes a partition that this node leads must evict to make room in the value files of any node. Evicting
+// for memory instead would free only a stub for each value, and so delete far too much.
+func (l *Ledger) ColdExcess(now int64, partition uint32) (excess int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	own := l.replicas[partition]
+	if own == nil || own.Cold == 0 || own.Estimated {
+		return 0
+	}
+	l.project(now)
+	for _, n := range l.nodes {
+		if limit := n.Tier.ColdLimit; limit > 0 && !n.absent && n.cold > limit && n.replicates(partition) {
+			excess = max(excess, int64(float64(n.cold-limit)*float64(own.Cold)/float64(n.cold)))
+		}
+	}
+	return excess
+}
+
+// Spill returns the node's memory use and the thresholds for spilling.
+func (l *Ledger) Spill() Spill {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.heap.spill()
+}
+
+// Unlendable returns the part of the memory limit that requests and replies cannot borrow. In a small container, a node with tiering
+// stays below its limit because the process needs the rest. It takes no lock.
+func (l *Ledger) Unlendable() uint64 { return l.Footprint() + uint64(l.heap.tiering.margin.Load()) }
+
+// NeedsSpill reports whether spilling should run now. It takes no lock.
+func (l *Ledger) NeedsSpill() bool { return l.heap.tiering.needsSpill.Load() }
+
+// IsSpillBehind reports whether writes must wait for spilling. It takes no lock.
+func (l *Ledger) IsSpillBehind() bool { return l.heap.tiering.isBehind.Load() }
+
+// Resize records the sizes of a local replica whose values have moved. It uses only Partition, Data, Cold and Live of r.
+func (l *Ledger) Resize(r Replica, garbage int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if own := l.replicas[r.Partition]; own != nil {
+		l.heap.add(own, -1)
+		own.Data, own.Cold, own.Live, own.garbage.Bytes, l.stale = r.Data, r.Cold, r.Live, garbage, true
+		l.heap.add(own, 1)
+		l.heap.publish()
+	}
+}
+
+// follow projects r, a replica on node n, at the size of its leader.
+func (n *node) follow(r, lead *Replica) {
+	if n.Tier.Enabled {
+		r.Cold = max(lead.Data+lead.Cold-r.Data, 0)
+	} else {
+		data := max(lead.Data+lead.Cold-r.Cold, 0)
+		r.Live, r.Data = liveAt(r, data), data
+	}
+}
+
+// retained returns the part of a node's memory that spilling will not free. The keys of an absent node with tiering have an unknown size.
+func (n *node) retained(memory int64) int64 {
+	if n.absent && n.Tier.Enabled {
+		return 0
+	}
+	return max(memory-n.Tier.Spillable, 0)
+}
+
+// isSpilling reports whether g is the memory of a node that is well above its target, and that spilling is expected to reduce.
+func (n *node) isSpilling(g gauge) bool {
+	margin := g.limit / 50
+	return g.resource == Memory && !n.absent && n.Tier.Spillable > margin && g.used+n.Tier.Spillable > g.limit/100*spillAbove+margin
+}

@@ -1,0 +1,18 @@
+package command
+
+// Workspace supplies keys to the temporary store in which a coordinator runs a cross-partition call, and observes the commands that
+// run there. Packages workspace and twophase implement it.
+type Workspace interface {
+	// Prepare is called before a script inspects the keys of a command that it is about to run.
+	Prepare(spec *Spec, args [][]byte)
+	// Load is called before a command uses a key that it does not name, and reports whether it may proceed.
+	Load(key []byte) bool
+	// LoadMatching is like Load for the keys that match a command's pattern, which has the same database prefix as they do.
+	LoadMatching(spec *Spec, pattern []byte) bool
+	// CanFlushAll reports whether a script may run FLUSHALL and SWAPDB.
+	CanFlushAll() bool
+	// Run is called in place of spec.Run.
+	Run(c *Context, spec *Spec, args [][]byte, r *Reply)
+	// Rollback is called after the writes of the current script have been undone.
+	Rollback()
+}

@@ -1,0 +1,26 @@
+package coordinator
+
+import (
+	"maps"
+	"time"
+)
+
+// repeatInterval is the longest time between two equal steps for which the second counts as a repetition.
+const repeatInterval = 5 * time.Second
+
+// recentSteps has the time at which each recent step was last done. A node may accept a step that it cannot carry out yet, and every
+// pass then repeats it.
+type recentSteps struct {
+	doneAt map[string]time.Time
+}
+
+// add records a step, and reports whether it is a repetition.
+func (r *recentSteps) add(s Step, now time.Time) (isRepeated bool) {
+	if r.doneAt == nil {
+		r.doneAt = map[string]time.Time{}
+	}
+	maps.DeleteFunc(r.doneAt, func(_ string, at time.Time) bool { return now.Sub(at) > repeatInterval })
+	_, isRepeated = r.doneAt[s.String()]
+	r.doneAt[s.String()] = now
+	return isRepeated
+}

@@ -1,0 +1,153 @@
+package waiters
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+)
+
+// This file adds blocked commands to the batch of the write that unblocks them.
+
+// Admit implements replica.Hook. It returns the ready waiters followed by the queued calls.
+func (s *Set) Admit(queued []*replica.Request) []*replica.Request {
+	ready := s.ready
+	s.ready = nil
+	if len(s.all) == 0 && !slices.ContainsFunc(queued, func(c *replica.Request) bool { return c.Wait != nil }) {
+		s.behind = nil
+		return queued
+	}
+	s.batch = s.batch[:0]
+	for _, w := range ready {
+		switch {
+		case w.state != waitReady || !s.mayProceed(w, true):
+		case s.isLocked(w, nil):
+			s.block(w)
+		default:
+			s.appendWithWaiters(w.Request, w)
+		}
+	}
+	s.admitBehind(true)
+	for _, c := range queued {
+		if c.Wait == nil {
+			s.appendWithWaiters(c, nil)
+		} else if w := s.register(c, len(s.batch) == 0); w != nil {
+			s.appendWithWaiters(c, w)
+		}
+	}
+	s.admitBehind(false)
+	clear(s.batchLocks)
+	s.batchLocks = s.batchLocks[:0]
+	s.endBatch()
+	return s.batch
+}
+
+// admitBehind appends the waiters whose turn has come. early is as for isBehind.
+func (s *Set) admitBehind(early bool) {
+	behind := s.behind
+	s.behind = nil
+	for _, w := range behind {
+		switch {
+		case w.state != waitBehind:
+		case s.isBehind(w, early):
+			s.putBehind(w)
+		case !s.needsAttempt(w, len(s.batch) == 0):
+		case s.isLocked(w, nil):
+			s.block(w)
+		default:
+			s.appendWithWaiters(w.Request, w)
+		}
+	}
+}
+
+// Dropped implements replica.Hook. It schedules the batch's waiters for a retry.
+func (s *Set) Dropped(batch []*replica.Request) []*replica.Request {
+	return slices.DeleteFunc(batch, func(c *replica.Request) bool {
+		w := s.find(c)
+		if w != nil {
+			s.markReady(w)
+		}
+		return w != nil
+	})
+}
+
+// appendWithWaiters appends c, whose waiter is w or nil, to the batch, followed by the waiters that it may unblock.
+// Waiters that those unblock in turn come last, as in Redis, so that they cannot overtake waiters on other keys.
+func (s *Set) appendWithWaiters(c *replica.Request, w *waiter) {
+	s.batch = append(s.batch, c)
+	if c.Call.Spec.Step == command.StepLock {
+		s.batchLocks = append(s.batchLocks, c)
+	}
+	signals := s.markProposed(nil, c, w)
+	for i := 0; i < len(signals); i++ {
+		maxElements := signals[i].maxElements
+		for _, next := range signals[i].queue.waiters {
+			if maxElements == 0 || next.isWatch() || next.state == waitBehind {
+				break // the remaining waiters get their turn once the write is applied
+			}
+			if next.state == waitBlocked && len(next.queues) > 1 && s.isBehind(next, false) {
+				s.putBehind(next)
+				break
+			}
+			if next.state == waitBlocked && !s.isLocked(next, c) {
+				maxElements--
+				s.batch = append(s.batch, next.Request)
+				signals = s.markProposed(signals, next.Request, next)
+			}
+		}
+	}
+}
+
+// isLocked reports whether a lock prevents w from running now, or after a write unless that is nil. If so, w is retried after the
+// next transaction step.
+func (s *Set) isLocked(w *waiter, after *replica.Request) bool {
+	locked := s.locks.Blocks(w.Request, after) || s.isLockedInBatch(w)
+	s.lockSkipped = s.lockSkipped || locked
+	return locked
+}
+
+// isLockedInBatch reports whether the batch so far locks one of w's keys.
+func (s *Set) isLockedInBatch(w *waiter) bool {
+	return slices.ContainsFunc(s.batchLocks, func(lock *replica.Request) bool {
+		spec, args := lock.Call.Spec, lock.Call.Args
+		return command.LocksPartition(spec, args) || w.Call.Spec.AnyKey(w.Call.Args, func(key []byte) bool {
+			return spec.AnyKey(args, func(locked []byte) bool { return bytes.Equal(key, locked) })
+		})
+	})
+}
+
+// keySignal is a key's wait queue with the most elements that a write may add to the key.
+type keySignal struct {
+	queue       *waitQueue
+	maxElements int
+}
+
+// markProposed records that c, whose waiter is w or nil, is being proposed, and appends a signal for each awaited key to
+// which it may add elements.
+func (x *index) markProposed(signals []keySignal, c *replica.Request, w *waiter) []keySignal {
+	if w != nil {
+		x.clock++
+		w.state, w.triedAt = waitProposed, x.clock
+	}
+	if len(x.all) == 0 {
+		return signals
+	}
+	forEachPushedKey(c.Call, func(key []byte, maxElements int) {
+		q := x.keys[string(key)]
+		if q == nil {
+			return
+		}
+		if w == nil { // for waiters, wakeSuccessors checks afterwards
+			x.clock++
+			q.signaledAt = x.clock
+		}
+		signals = append(signals, keySignal{q, maxElements})
+		if c.Call.Spec.Flags&(command.DenyOOM|command.Internal) == command.DenyOOM { // it may be XADD
+			for _, g := range q.groups {
+				signals = append(signals, keySignal{g, 1})
+			}
+		}
+	})
+	return signals
+}

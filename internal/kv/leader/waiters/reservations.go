@@ -1,0 +1,315 @@
+package waiters
+
+import (
+	"slices"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+)
+
+// Turns take place after the write that causes them has been applied (see turns.go). To make the two look like one step, the write
+// reserves its keys until the clients that were already waiting have been served. Meanwhile:
+//
+//   - Other reads and writes of the keys wait, and so does the rest of the write's pipeline. The steps of transactions do not.
+//   - The write's reply is withheld. A client that moves its element ends its turn only after its own reply, so the first write is
+//     acknowledged when a whole chain of moves has completed. A reservation thus waits only for later ones, never in a cycle.
+//
+// Reservations only delay commands. They are not replicated, and end when the leader changes.
+
+const (
+	// maxSerial is the number of pipelined writes, or of transactions, that take turns one at a time. More would be too slow, so they
+	// share a reservation.
+	maxSerial = 8
+	// maxDelay is the time after which a delayed write no longer waits for further reservations.
+	maxDelay = 250 * time.Millisecond
+	// replyMargin is how long before its deadline a withheld reply is sent.
+	replyMargin = 300 * time.Millisecond
+)
+
+// reservations holds the reservations of a partition.
+type reservations struct {
+	open     []*reservation
+	reserved map[string]*reservation           // by key
+	bySource map[replica.Source]*reservation   // the latest one of each source
+	byWrite  map[*replica.Request]*reservation // of the writes whose replies wait for it
+	// isCrowded is set if more than maxSerial writes of the current batch have had to wait.
+	isCrowded bool
+}
+
+// reservation holds keys for the clients that one write, or several concurrent ones, may wake.
+type reservation struct {
+	keys      []string
+	sources   []replica.Source
+	writes    []*replica.Request // whose replies it withholds
+	replies   []*replica.Request // those that have been applied
+	isOpening bool               // its batch is being built
+	entry     replica.Proposal   // of the latest write
+	openedAt  uint64             // index.clock; it does not wait for the waiters that joined later
+	until     int64              // monotonic
+	byPush    bool               // each write has only one key
+	isShared  bool               // by several writes
+	calls     int
+	// steps is the number of transaction steps that have changed the keys, less those that the called clients account for.
+	steps int
+}
+
+// isSerial reports whether the transactions of called clients must run one at a time. r may be nil.
+func (r *reservation) isSerial() bool { return r != nil && !r.isShared && r.calls <= maxSerial }
+
+func (r *reservation) countCall(w *waiter) {
+	if r.calls++; w.Wait.Transacts {
+		r.steps--
+	}
+}
+
+// BeginBatch implements lockqueue.Waiters.
+func (s *Set) BeginBatch(batch []*replica.Request) bool {
+	if s.watches == 0 && len(s.open) == 0 {
+		return false
+	}
+	delayed := 0
+	for _, c := range batch {
+		if c.ParkedAt != 0 {
+			delayed++
+		}
+	}
+	s.isCrowded = delayed > maxSerial
+	return true
+}
+
+// IsAwaited implements lockqueue.Waiters.
+func (s *Set) IsAwaited(key []byte) bool { return s.keys[string(key)] != nil }
+
+// Delays implements lockqueue.Waiters. If the write may proceed, it reserves the keys on which the write may wake a watch.
+func (s *Set) Delays(c *replica.Request) bool {
+	if s.watches == 0 && len(s.open) == 0 {
+		return false
+	}
+	isStep := c.Call.Spec.Step != command.NoStep
+	if !isStep && c.Wait == nil && len(s.open) > 0 && s.conflicts(c) {
+		return true
+	}
+	if !isStep || c.Call.Spec.Step == command.StepDecide || len(c.Call.Args) > 4 && command.HasCommands(c.Call.Args[3]) {
+		s.reserve(c, isStep)
+	}
+	return false
+}
+
+// conflicts reports whether a write must wait for a reservation. Concurrent pushes share one, so that more clients get more done.
+func (s *Set) conflicts(c *replica.Request) bool {
+	if c.ParkedAt != 0 && s.leader.Now()-c.ParkedAt > maxDelay.Milliseconds() {
+		return false
+	}
+	if r := s.bySource[c.Source()]; r != nil && c.Call.Ordered && (!r.isOpening || !s.isCrowded) {
+		return true
+	}
+	shares := isPush(c.Call) || s.isCrowded && (c.Call.Spec.Flags&command.DenyOOM != 0 || c.Call.Spec.MayAccessUndeclared)
+	return c.Call.Spec.AnyKey(c.Call.Args, func(key []byte) bool {
+		r := s.reserved[string(key)]
+		return r != nil && (!r.isOpening || !shares)
+	})
+}
+
+// isPush reports whether a write only adds to a single key.
+func isPush(c *command.Call) bool {
+	spec := c.Spec
+	return spec.Flags&(command.DenyOOM|command.Internal) == command.DenyOOM && !spec.MayAccessUndeclared &&
+		len(spec.KeySpecs) == 1 && spec.FirstKey == 1 && spec.LastKey == 1
+}
+
+// reserve reserves the keys through which a write may reach a watch.
+func (s *Set) reserve(c *replica.Request, isStep bool) {
+	var r *reservation
+	var keys []string
+	forEachPushedKey(c.Call, func(key []byte, _ int) {
+		switch earlier := s.reserved[string(key)]; {
+		case earlier == nil:
+			keys = s.appendWatched(keys, s.keys[string(key)])
+		case isStep: // it must not wait for an earlier reservation, which may be waiting for its transaction
+			earlier.entry, earlier.byPush = s.leader.NextProposal(), false
+			earlier.steps++
+		case c.Wait == nil:
+			r, earlier.isShared = earlier, true
+		}
+	})
+	if r == nil && len(keys) == 0 {
+		return
+	}
+	if r == nil {
+		r = s.openReservation()
+		r.isOpening, r.byPush = true, true
+	}
+	r.entry, r.byPush = s.leader.NextProposal(), r.byPush && isPush(c.Call) && len(keys) <= 1
+	s.addKeys(r, keys)
+	// A client that was called earlier may be waiting for this write's transaction.
+	if !isStep || !slices.ContainsFunc(keys, func(key string) bool { return s.keys[key].hasWatch(waitCalled) }) {
+		c.Reserves, s.byWrite[c], r.writes = true, r, append(r.writes, c)
+	}
+	if source := c.Source(); !isStep && c.Wait == nil && s.bySource[source] != r {
+		s.bySource[source], r.sources = r, append(r.sources, source)
+	}
+}
+
+// appendWatched appends the key of q, which may be nil, if new elements may wake a watch on it or on the destination of a blocked move.
+// It appends those destinations too.
+func (s *Set) appendWatched(keys []string, q *waitQueue) []string {
+	if q == nil || q.moves == 0 && !q.hasWatch(waitBlocked) {
+		return keys
+	}
+	reached := []*waitQueue{q}
+	for i := 0; i < len(reached); i++ {
+		for j := 0; j < len(reached[i].waiters) && reached[i].moves > 0; j++ {
+			forEachPushedKey(reached[i].waiters[j].Call, func(key []byte, _ int) {
+				if next := s.keys[string(key)]; next != nil && !slices.Contains(reached, next) {
+					reached = append(reached, next)
+				}
+			})
+		}
+	}
+	if slices.ContainsFunc(reached, func(q *waitQueue) bool { return q.hasWatch(waitBlocked) }) {
+		for _, q := range reached {
+			keys = append(keys, q.key)
+		}
+	}
+	return keys
+}
+
+// hasWatch reports whether the key has a watch in the given state.
+func (q *waitQueue) hasWatch(state waitState) bool {
+	return q.watches > 0 && slices.ContainsFunc(q.waiters, func(w *waiter) bool { return w.state == state && w.isWatch() }) ||
+		slices.ContainsFunc(q.groups, func(g *waitQueue) bool { return g.hasWatch(state) })
+}
+
+// reserveSignaled reserves a key that an applied write has changed without declaring it.
+func (s *Set) reserveSignaled(key []byte) {
+	if s.watches == 0 || s.reserved[string(key)] != nil {
+		return
+	}
+	if keys := s.appendWatched(nil, s.keys[string(key)]); len(keys) > 0 {
+		s.addKeys(s.openReservation(), keys)
+	}
+}
+
+func (s *Set) openReservation() *reservation {
+	if s.reserved == nil {
+		s.reserved, s.bySource = map[string]*reservation{}, map[replica.Source]*reservation{}
+		s.byWrite = map[*replica.Request]*reservation{}
+	}
+	r := &reservation{openedAt: s.clock, until: s.leader.Clock().Monotonic() + maxTurn.Nanoseconds()}
+	s.open = append(s.open, r)
+	return r
+}
+
+func (s *Set) addKeys(r *reservation, keys []string) {
+	for _, key := range keys {
+		if s.reserved[key] == nil {
+			s.reserved[key], r.keys = r, append(r.keys, key)
+			s.leader.DelayReads(key)
+		}
+	}
+}
+
+// reply passes an outcome to the host, or withholds it for the reservation that the write has made.
+func (s *Set) reply(c *replica.Request, o replica.Outcome) {
+	if c.Reserves && o == replica.Done {
+		if r := s.byWrite[c]; r != nil {
+			r.replies = append(r.replies, c)
+			return
+		}
+	}
+	s.leader.Finish(c, o)
+}
+
+// endBatch is called when a batch is complete.
+func (s *Set) endBatch() {
+	s.offerTouched()
+	for _, r := range s.open {
+		r.isOpening = false
+	}
+}
+
+func (s *Set) offerTouched() {
+	for i, q := range s.touched {
+		q.isTouched, s.touched[i] = false, nil
+		s.offer(q)
+	}
+	s.touched = s.touched[:0]
+}
+
+// advanceAndWake is like advance, and asks for a batch if a waiter's turn may have come.
+func (s *Set) advanceAndWake() {
+	if s.advance(); len(s.behind) > 0 {
+		s.leader.Wake()
+	}
+}
+
+// advance begins the turns that are due, and ends the reservations that have served their clients or have lapsed.
+func (s *Set) advance() {
+	if s.offerTouched(); len(s.open) == 0 {
+		return
+	}
+	now := s.leader.Clock().Monotonic()
+	s.open = slices.DeleteFunc(s.open, func(r *reservation) bool {
+		if !s.offerReserved(r) || now >= r.until || r.steps > maxSerial {
+			s.endReservation(r)
+			return true
+		}
+		r.replies = slices.DeleteFunc(r.replies, func(c *replica.Request) bool {
+			isStep := c.Call.Spec.Step != command.NoStep
+			if isStep {
+				c.Call.MarkReservedKey(indexOfKey(c.Call, r.keys))
+			} else if now < c.Deadline-replyMargin.Nanoseconds() {
+				return false
+			}
+			s.leader.Finish(c, replica.Done)
+			return true
+		})
+		return false
+	})
+}
+
+// indexOfKey returns the index of an argument of a step that is one of the keys.
+func indexOfKey(step *command.Call, keys []string) int {
+	return 4 + slices.IndexFunc(step.Args[4:], func(key []byte) bool { return slices.Contains(keys, string(key)) })
+}
+
+// offerReserved offers the elements of all reserved keys, and reports whether the reservation is still needed.
+func (s *Set) offerReserved(r *reservation) bool {
+	pending := s.leader.InFlight(r.entry) && !s.leader.IsIdle() // the batch may not have been proposed
+	for _, key := range r.keys {
+		if q := s.keys[key]; q != nil {
+			pending = s.offer(q) || pending
+			for _, g := range q.groups {
+				pending = s.offer(g) || pending
+			}
+		}
+	}
+	return pending
+}
+
+// endReservation lets everything proceed that waited for r. The caller must remove it from s.open.
+func (s *Set) endReservation(r *reservation) {
+	for _, key := range r.keys {
+		delete(s.reserved, key)
+		s.leader.ResumeReads(key)
+		if q := s.keys[key]; q != nil {
+			s.serveGroups(q) // for the clients that joined later
+		}
+	}
+	for _, source := range r.sources {
+		if s.bySource[source] == r {
+			delete(s.bySource, source)
+		}
+	}
+	for _, c := range r.writes {
+		if s.byWrite[c] == r {
+			delete(s.byWrite, c)
+		}
+	}
+	s.locks.RetryDelayed()
+	for _, c := range r.replies {
+		s.leader.Finish(c, replica.Done)
+	}
+	s.leader.Wake()
+}

@@ -1,0 +1,268 @@
+package node
+
+import (
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/eviction"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/state"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+)
+
+// minScriptGrowth is what the scripts of one entry may add without a reservation, beyond the size of their arguments. It keeps
+// small scripts at full speed on an almost full node.
+const minScriptGrowth = 128 << 10
+
+// batchAdmission decides about the writes of one batch.
+type batchAdmission struct {
+	*admission
+	replica   *replica.Replica
+	partition uint32
+	now       int64
+	// limitsGrowth is set if the cluster's format has growth limits.
+	limitsGrowth bool
+
+	result  replica.Admission
+	logged  int64 // size of the admitted writes
+	scripts int64 // size of those that a growth limit applies to
+	// pending is what the writes in flight and the admitted ones may add to keys that a later write copies.
+	pending int64
+}
+
+// Admit implements replica.Gate.
+func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) replica.Admission {
+	b := batchAdmission{admission: a, replica: r, partition: r.Partition(), limitsGrowth: a.format() >= formats.GrowthLimits}
+	if a.spill != nil {
+		writes, b.result.Refused = a.refuseLongPops(r.State(), writes)
+	}
+	mayAppend := !a.volume.logLimitReached() && !a.ledger.IsSpillBehind()
+	if !mayAppend || !b.admitAll(writes) {
+		b.admitEach(writes, mayAppend)
+	}
+	if limit := &b.result.Growth; b.scripts > 0 && limit.Bytes == 0 {
+		share := a.ledger.ReserveShare(a.clock.Monotonic(), b.partition)
+		limit.Bytes, b.result.Bytes = minScriptGrowth+b.scripts+share, b.result.Bytes+share
+	}
+	a.countProposed(r, b.logged)
+	a.countWaits(&b.result)
+	return b.result
+}
+
+// countWaits adds the time since the previous decision about each write that had to wait then.
+func (a *admission) countWaits(result *replica.Admission) {
+	now, waited := a.clock.Monotonic(), time.Duration(0)
+	lap := func(writes []*replica.Request, waits bool) {
+		for _, c := range writes {
+			waited += c.Delay.Lap(now, waits)
+		}
+	}
+	lap(result.Admitted, false)
+	lap(result.Refused, false)
+	if lap(result.Waiting, true); waited > 0 {
+		a.waited.Add(int64(waited))
+	}
+}
+
+// needsCapacity reports whether a write can be rejected for lack of memory or disk space. Deletes cannot, and neither
+// can a write that an earlier leader may have executed.
+func needsCapacity(c *replica.Request) bool {
+	return c.Call.NeedsCapacity() && (!c.MayHaveExecuted() || c.Delay.Deferrals > 0)
+}
+
+func storesArguments(c *replica.Request) bool {
+	return c.Call.Spec.StoresArguments != nil && !c.MayHaveExecuted() && c.Call.Spec.StoresArguments(c.Call.Args)
+}
+
+// With tiering, each argument of a write to a large collection may bring a leaf of about leafBytes into memory. Up to manyArgs of them
+// need no reservation, because the leader closes the batch after about that many.
+const manyArgs, leafBytes = 2 << 10, 2 << 10
+
+func mayLoadManyLeaves(c *command.Call) bool {
+	return len(c.Args) > manyArgs && c.Spec.FirstKey == 1 && c.Spec.LastKey == 1 && c.Spec.Group != "list"
+}
+
+func demandOf(partition uint32, s *state.Store, c *command.Call) capacity.Demand {
+	d := capacity.Demand{Partition: partition, Payload: int64(command.CommandSize(c.Args))}
+	if c.Spec.MayGrow() {
+		cold := s.Peek(func(st *store.Store) { d.Growth = c.Growth(st) })
+		d.Growth += cold
+	}
+	if mayLoadManyLeaves(c) {
+		s.View(func(st *store.Store) {
+			it, _ := st.Head(c.Args[1])
+			d.Growth += min(st.SizeOf(c.Args[1], it)-st.ResidentSizeOf(c.Args[1], it), int64(len(c.Args))*leafBytes)
+		})
+	}
+	if d.Payload > capacity.SmallWrite && c.Spec.Step == command.NoStep {
+		s.View(func(st *store.Store) {
+			if st.EvictionPolicies() != (eviction.Policies{}) {
+				for _, p := range c.Payloads() {
+					d.Net += p.Net(st)
+				}
+			}
+		})
+	}
+	return d
+}
+
+func (b *batchAdmission) isLimited(c *command.Call) bool {
+	return b.limitsGrowth && c.Spec.IsDeferrable(c.Args)
+}
+
+// admitAll admits the whole batch if it is ordinary and all nodes have ample room, and reports whether it did.
+func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
+	var logged, scripts, bytes, copies int64
+	for _, c := range writes {
+		size := int64(command.CommandSize(c.Call.Args))
+		if logged += size; size >= capacity.LargeEntry || b.volume.isDownToReserve(size) || c.Delay.Deferrals > 0 || storesArguments(c) {
+			return false
+		}
+		if b.isLimited(c.Call) {
+			scripts += size
+		}
+		switch {
+		case !needsCapacity(c):
+		case !c.Call.Spec.MayGrow() && !mayLoadManyLeaves(c.Call):
+			bytes += size
+		default:
+			if bytes += demandOf(b.partition, b.replica.State(), c.Call).Total(); c.Call.CopiesData() {
+				copies++
+			}
+		}
+	}
+	if copies > 0 {
+		bytes += copies * (b.ledger.InFlight(b.partition) + bytes)
+	}
+	if copies > 0 && scripts > 0 || !b.volume.fits(logged) || bytes > 0 && !b.ledger.TryReserve(b.partition, bytes) {
+		return false
+	}
+	b.result.Admitted, b.result.Bytes, b.logged, b.scripts = writes, bytes, logged, scripts
+	return true
+}
+
+// admitEach decides about the writes one by one. Once a write has to wait, the later ones wait behind it.
+func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
+	result, wall := &b.result, b.clock.WallMillis()
+	result.Admitted, b.now, b.pending = writes[:0], b.clock.Monotonic(), b.ledger.InFlight(b.partition)
+	for _, c := range writes {
+		c.Delay.Begin(b.now, wall, c.Deadline)
+		// A transaction's coordinator has already waited for capacity, and holds locks.
+		decides := c.Call.Spec.Step == command.StepDecide || c.Call.Spec.Step == command.StepCommit
+		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
+		needsSnapshot := !mayAppend && !decides && !c.Delay.Urgency(b.now).Overdue
+		if (len(result.Waiting) > 0 || needsSnapshot) && c.Call.Spec.Flags&command.Priority == 0 {
+			result.Waiting = append(result.Waiting, c)
+			continue
+		}
+		size := int64(command.CommandSize(c.Call.Args))
+		v, limit := b.checkEntry(c, size), command.GrowthLimit{}
+		if v.Outcome == capacity.Admit && needsCapacity(c) {
+			v, limit = b.reserve(c)
+		} else if v.Outcome == capacity.Admit && storesArguments(c) {
+			v = b.reserveExcess(c, size)
+		}
+		switch {
+		case v.Outcome == capacity.Wait && !decides:
+			result.Waiting = append(result.Waiting, c)
+		case v.Outcome == capacity.Refuse && b.refuse(c.Call, v):
+			result.Refused = append(result.Refused, c)
+		default:
+			result.Admitted, b.logged = append(result.Admitted, c), b.logged+size
+			if b.isLimited(c.Call) {
+				b.scripts += size
+			}
+			if limit.Bytes > 0 {
+				result.Growth = limit
+			}
+		}
+	}
+	if len(result.Waiting) > 0 {
+		b.announce(b.now)
+		b.wakeLater(b.replica)
+	}
+}
+
+// checkEntry decides whether the volumes can hold the entry with this write in it.
+func (b *batchAdmission) checkEntry(c *replica.Request, size int64) capacity.Verdict {
+	if !needsCapacity(c) && (c.Call.Spec.Step != command.NoStep || c.MayHaveExecuted()) {
+		return capacity.Verdict{} // it cannot be refused; a transaction's coordinator has checked its size
+	}
+	u := c.Delay.Urgency(b.now)
+	if size >= capacity.LargeEntry {
+		if v := b.ledger.CheckEntry(b.now, b.partition, size, u); v.Outcome != capacity.Admit {
+			return v
+		}
+	}
+	switch {
+	case !needsCapacity(c) && b.volume.isDownToReserve(size): // refused at once, because small deletes would wait behind it
+	case !needsCapacity(c) && u.Overdue && size > capacity.SmallWrite && b.volume.isFarOverLimit():
+	case b.volume.fits(b.logged + size):
+		return capacity.Verdict{}
+	case b.logged > 0 || !u.Overdue:
+		return capacity.Verdict{Outcome: capacity.Wait}
+	}
+	return capacity.Verdict{Outcome: capacity.Refuse, Resource: capacity.Entry, Node: b.name, Growth: size}
+}
+
+// reserveExcess asks the ledger for the memory of a write that stores its arguments even on a full node.
+func (b *batchAdmission) reserveExcess(c *replica.Request, size int64) capacity.Verdict {
+	const copies = 4 // in the entry, the log's write buffer, a message and the store
+	v := b.ledger.AdmitExcess(b.now, b.partition, copies*size, c.Delay.Urgency(b.now))
+	if v.Outcome == capacity.Admit {
+		b.result.Bytes += copies * size
+	}
+	return v
+}
+
+// reserve asks the ledger for the capacity that a write needs. For a deferred script that is the first of its entry, that
+// includes a higher growth limit, which it returns.
+func (b *batchAdmission) reserve(c *replica.Request) (v capacity.Verdict, limit command.GrowthLimit) {
+	if c.Call.Spec.MayGrow() && c.Call.CopiesData() && (b.pending > 0 || b.scripts > 0) {
+		// The estimate misses what earlier writes add to the source. It is exact once they have been applied.
+		if b.scripts > 0 || !b.ledger.TryReserve(b.partition, b.pending) {
+			return capacity.Verdict{Outcome: capacity.Wait}, limit
+		}
+		b.result.Bytes += b.pending
+	}
+	d := demandOf(b.partition, b.replica.State(), c.Call)
+	if c.Delay.Deferrals > 0 && b.scripts == 0 && b.isLimited(c.Call) {
+		// The room is about to grow, so the limit cannot be final. The script has one attempt, and then waits for the room.
+		u := c.Delay.Urgency(b.now)
+		shrinking := !u.Overdue && b.ledger.IsShrinking(b.now, u.Since)
+		if shrinking && c.Delay.Deferrals > 1 {
+			return capacity.Verdict{Outcome: capacity.Wait}, limit
+		}
+		if limit = b.limitDeferred(c, &d); shrinking {
+			limit.Refusal = ""
+		}
+	}
+	if v = b.ledger.Admit(b.now, d, c.Delay.Urgency(b.now)); v.Outcome == capacity.Admit {
+		b.result.Bytes, b.pending = b.result.Bytes+d.Total(), b.pending+d.Total()
+	}
+	return v, limit
+}
+
+// limitDeferred returns the growth limit for another attempt at a script, and adds it to the demand. That is all that a script
+// may use. But if the room would come from eviction, the limit rises in steps, so that not much more is evicted than necessary.
+func (b *batchAdmission) limitDeferred(c *replica.Request, d *capacity.Demand) command.GrowthLimit {
+	free := b.ledger.GrowthCapacity(b.now, b.partition)
+	most := scripts.MaxGrowth(free.WithEviction)
+	d.Allowance = most
+	if free.WithEviction > free.Free {
+		step := min(max(int64(minScriptGrowth)<<(2*min(c.Delay.Deferrals, 8)), free.Free/2), most)
+		d.Allowance = min(step, scripts.MaxGrowth(0))
+		d.Growth += step - d.Allowance // growth must fit, so it waits for the eviction
+		if step < most {
+			return command.GrowthLimit{Bytes: step}
+		}
+	}
+	cause := command.ErrOOM
+	if free.Scarcest == capacity.Storage {
+		cause = "DISKFULL a volume is almost full."
+	}
+	return command.GrowthLimit{Bytes: most, Refusal: scripts.GrowthRefusal(cause, most)}
+}

@@ -1,0 +1,58 @@
+package backups
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+var _ backup.Host = (*Snapshots)(nil)
+
+// managerPartition is the partition whose leader manages backups.
+const managerPartition = 0
+
+// evictionPollInterval is how often ReserveMemory checks whether the memory is free.
+const evictionPollInterval = 10 * time.Millisecond
+
+// ID implements backup.Host.
+func (sn *Snapshots) ID() cluster.NodeID { return sn.rt.ID }
+
+// Cluster implements backup.Host.
+func (sn *Snapshots) Cluster() (m *cluster.Map, manager cluster.NodeID) {
+	if m = sn.router.Map(); m == nil {
+		return nil, ""
+	}
+	return m, sn.router.Leader(managerPartition)
+}
+
+// IsTiered implements backup.TieredHost.
+func (sn *Snapshots) IsTiered() bool { return sn.tiered }
+
+// HasMemoryFor implements backup.Host.
+func (sn *Snapshots) HasMemoryFor(bytes uint64) bool { return sn.memory.CanHold(int64(bytes)) }
+
+// ReserveMemory implements backup.Host.
+func (sn *Snapshots) ReserveMemory(ctx context.Context, bytes uint64) (release func(), err error) {
+	release = sn.memory.Hold(int64(bytes))
+	for timeout := time.After(evictionTimeout); err == nil && !sn.memory.HoldsAreFree(); {
+		select {
+		case <-time.After(evictionPollInterval):
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-timeout:
+			err = &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
+				"node %s could not free %d bytes of memory within %s: try again, or give the nodes more memory", sn.rt.Name, bytes, evictionTimeout)}
+		}
+	}
+	if err != nil {
+		release()
+		return nil, err
+	}
+	return release, nil
+}
+
+// Pace implements backup.Host.
+func (sn *Snapshots) Pace() (rest func()) { return sn.newPacer(1) }

@@ -1,0 +1,20 @@
+package blocking
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+)
+
+// ReportProgress ends the wait of the watches that are parked on a partition. Their empty replies have the current revision.
+func (svc *Service) ReportProgress(partition uint32) {
+	now := svc.rt.Clock.Monotonic()
+	svc.wakePolls(partition, func(h *pollSet) []*replica.Request {
+		return h.take(func(c *replica.Request) bool {
+			isWatch := operations.IsWatch(c.Call)
+			if isWatch {
+				c.PollUntil = now
+			}
+			return isWatch
+		})
+	})
+}

@@ -1,0 +1,112 @@
+package blocking
+
+import (
+	"cmp"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// pollSet holds the parked long polls of one partition. A change costs one lookup for the calls that watch keys, and
+// one comparison per watched prefix.
+type pollSet struct {
+	// checked is the revision up to which changes have been checked: each was either included in a call's result or
+	// irrelevant to it.
+	checked          uint64
+	calls            map[*replica.Request]uint64 // values are arrival sequence numbers
+	next             uint64
+	earliestDeadline int64 // monotonic; no call expires earlier
+	// keys and prefixes index the calls by what they watch.
+	keys, prefixes map[string]requests
+}
+
+type requests map[*replica.Request]struct{}
+
+func newPollSet() *pollSet {
+	return &pollSet{
+		checked: math.MaxUint64, earliestDeadline: math.MaxInt64,
+		calls: map[*replica.Request]uint64{}, keys: map[string]requests{}, prefixes: map[string]requests{},
+	}
+}
+
+// interests returns the index that a call belongs in, and its keys in that index.
+func (s *pollSet) interests(c *replica.Request) (in map[string]requests, filters [][]byte) {
+	filters, areKeys := c.Call.Spec.LongPoll.Interest(c.Call)
+	if areKeys {
+		return s.keys, filters
+	}
+	return s.prefixes, filters
+}
+
+// add parks a call whose result covered the changes up to revision.
+func (s *pollSet) add(c *replica.Request, revision uint64) {
+	s.checked, s.earliestDeadline = min(s.checked, revision), min(s.earliestDeadline, c.PollUntil)
+	s.next++
+	s.calls[c] = s.next
+	in, filters := s.interests(c)
+	for _, f := range filters {
+		if in[string(f)] == nil {
+			in[string(f)] = requests{}
+		}
+		in[string(f)][c] = struct{}{}
+	}
+}
+
+// take removes and returns the calls for which fn returns true.
+func (s *pollSet) take(fn func(*replica.Request) bool) (taken []*replica.Request) {
+	s.earliestDeadline = math.MaxInt64
+	chosen := requests{}
+	for c := range s.calls {
+		if fn(c) {
+			chosen[c] = struct{}{}
+		} else {
+			s.earliestDeadline = min(s.earliestDeadline, c.PollUntil)
+		}
+	}
+	return s.remove(chosen)
+}
+
+// remove removes the calls and returns them in arrival order. Each is advanced past the checked revision, so it does
+// not depend on the store still retaining that history.
+func (s *pollSet) remove(chosen requests) []*replica.Request {
+	calls := slices.SortedFunc(maps.Keys(chosen), func(a, b *replica.Request) int { return cmp.Compare(s.calls[a], s.calls[b]) })
+	for _, c := range calls {
+		delete(s.calls, c)
+		in, filters := s.interests(c)
+		for _, f := range filters {
+			if delete(in[string(f)], c); len(in[string(f)]) == 0 {
+				delete(in, string(f))
+			}
+		}
+		c.Call.Spec.LongPoll.SkipTo(c.Call, s.checked)
+	}
+	return calls
+}
+
+// takeAffected removes and returns the calls affected by changes since the last check. The store's read lock must be
+// held.
+func (s *pollSet) takeAffected(st *store.Store) (taken []*replica.Request) {
+	affected, all := requests{}, false
+	kept := st.Changes(s.checked, func(ch store.Change) bool {
+		if all = ch.Kind == store.ChangeClear || ch.Kind.MovesKeys(); all {
+			return false
+		}
+		maps.Copy(affected, s.keys[string(ch.Key)])
+		for prefix, calls := range s.prefixes {
+			if len(prefix) <= len(ch.Key) && string(ch.Key[:len(prefix)]) == prefix {
+				maps.Copy(affected, calls)
+			}
+		}
+		return true
+	})
+	if !kept || all {
+		taken = s.take(func(*replica.Request) bool { return true })
+	} else if len(affected) > 0 {
+		taken = s.remove(affected)
+	}
+	s.checked = max(s.checked, st.Revision())
+	return taken
+}

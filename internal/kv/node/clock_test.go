@@ -1,0 +1,70 @@
+package node
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+)
+
+// stoppableClock follows the system's clock until it is stopped.
+type stoppableClock struct {
+	base      time.Time
+	stoppedAt atomic.Int64
+}
+
+func (c *stoppableClock) Monotonic() int64 {
+	now := int64(time.Since(c.base))
+	if at := c.stoppedAt.Load(); at != 0 {
+		return at
+	}
+	return now
+}
+
+func (c *stoppableClock) WallMillis() int64 {
+	return c.base.Add(time.Duration(c.Monotonic())).UnixMilli()
+}
+
+// startStoppedCluster starts a cluster with one replica per partition, and stops its clocks. However slow the machine is, no call
+// times out and recovery takes no lock away.
+func startStoppedCluster(t testing.TB, nodeCount, partitions int) []*testNode {
+	nodes := startStoppableCluster(t, nodeCount, partitions)
+	stopClocks(nodes)
+	return nodes
+}
+
+// startStoppableCluster is like startStoppedCluster, but leaves the clocks running.
+func startStoppableCluster(t testing.TB, nodeCount, partitions int) []*testNode {
+	return startStoppableClusterIn(t, formats.Latest, nodeCount, partitions)
+}
+
+func startStoppableClusterIn(t testing.TB, format, nodeCount, partitions int) []*testNode {
+	nodes := make([]*testNode, nodeCount)
+	for i := range nodes {
+		s := newTestNode(t, fmt.Sprintf("/n%d", i+1))
+		s.fs, s.clock, nodes[i] = crashfs.New(), &stoppableClock{base: time.Now()}, s
+		s.start()
+	}
+	m := testMap(nodes, partitions, 1)
+	m.BatchFormat = format
+	publish(t, m, nodes...)
+	waitReady(t, nodes...)
+	for _, s := range nodes {
+		for p := range partitions { // each leader is serving, and known to the node
+			s.do("EXISTS", keyOf(uint32(p), partitions))
+		}
+	}
+	return nodes
+}
+
+func stopClocks(nodes []*testNode) {
+	for _, s := range nodes {
+		s.clock.(*stoppableClock).stoppedAt.Store(s.clock.Monotonic())
+	}
+}
+
+// advance moves the stopped clock of a node forward.
+func (s *testNode) advance(d time.Duration) { s.clock.(*stoppableClock).stoppedAt.Add(int64(d)) }

@@ -1,0 +1,50 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// Layout returns which databases are single-partition. Before the node has joined a cluster, it returns Spread.
+func (n *Node) Layout() ring.Layout {
+	if v := n.router.View(); v != nil {
+		return v.Keys.Databases
+	}
+	return ring.Spread
+}
+
+// ChangeLayout implements cluster.Admin.
+func (n *Node) ChangeLayout(_ context.Context, req cluster.ChangeLayout) error {
+	if err := n.router.CheckClusterID(req.ClusterID); err != nil {
+		return err
+	}
+	switch v := n.router.View(); {
+	case !req.Databases.IsKnown():
+		return fmt.Errorf("this version does not support the database layout %q: %w", req.Databases, cluster.ErrInvalid)
+	case v.Map.Format() < formats.LayoutChanges || v.Restoring:
+		return fmt.Errorf("the layout cannot change until all nodes support that and any restore has finished: %w", cluster.ErrConflict)
+	case v.Layout.Count > req.After:
+		return nil
+	case v.Layout.Count < req.After || v.Keys.Databases == req.Databases:
+		return fmt.Errorf("the layout is %s after %d changes: %w", v.Keys.Databases, v.Layout.Count, cluster.ErrConflict)
+	}
+	n.layoutChanger.Start(req.Databases, req.After)
+	return nil
+}
+
+// learnLayout tells the router of a change of layout that a local replica has applied, and repairs partitions that have missed one.
+func (n *Node) learnLayout(int64) {
+	var change ring.LayoutChange
+	for _, r := range n.replicas.All() {
+		r.State().TryView(func(st *store.Store) { change = change.Latest(st.LayoutChange()) })
+	}
+	n.router.LearnLayout(change)
+	if v := n.router.View(); v != nil && !n.IsStandby() {
+		n.layoutRepair.Check(v.Layout)
+	}
+}

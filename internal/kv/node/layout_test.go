@@ -1,0 +1,266 @@
+package node
+
+import (
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/node/txn"
+	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+	"github.com/ringkv/ringkv/test/long"
+)
+
+// changeLayout changes the layout of database 0, and waits until all partitions of the node have applied that.
+func (s *testNode) changeLayout(to ring.Layout) {
+	v := s.node.router.View()
+	require.Eventually(s.t, func() bool {
+		err := s.node.ChangeLayout(s.t.Context(), cluster.ChangeLayout{ClusterID: v.Map.ClusterID, Databases: to, After: v.Layout.Count})
+		s.node.learnLayout(0) // instead of waiting for the next tick
+		return err == nil && s.node.Layout() == to && lockCount([]*testNode{s}) == 0
+	}, testTimeout, time.Millisecond)
+}
+
+// cutRouter delivers a given number of requests, and no others.
+type cutRouter struct {
+	txn.Router
+	left      atomic.Int32
+	committed atomic.Bool
+}
+
+func (r *cutRouter) Route(c *replica.Request) {
+	if r.left.Add(-1) < 0 {
+		c.Call.Fail("ERR the node is down")
+		return
+	}
+	if c.Call.Spec.Step == command.StepCommit {
+		r.committed.Store(true)
+	}
+	r.Router.Route(c)
+}
+
+// The node that runs a change fails after each of its requests in turn. It restarts, and rebuilds its state from the log.
+func TestLayoutChangeSurvivesAFailureAtEachStep(t *testing.T) {
+	t.Parallel()
+	var cases sync.WaitGroup
+	for _, to := range []ring.Layout{ring.Whole, ring.Spread} {
+		// Most of the time goes by waiting for recovery, so all cases run at once.
+		cases.Go(func() {
+			total := 0
+			t.Run(fmt.Sprint(to, " complete"), func(t *testing.T) { total = failLayoutChange(t, to, math.MaxInt32) })
+			for steps := range total {
+				if long.Enabled() || steps == total/2 || steps >= total-2 { // the last two requests are the commit and its finish
+					cases.Go(func() { t.Run(fmt.Sprint(to, " after ", steps), func(t *testing.T) { failLayoutChange(t, to, steps) }) })
+				}
+			}
+		})
+	}
+	cases.Wait()
+}
+
+// failLayoutChange stops a change after the given number of requests, and returns how many it has sent.
+func failLayoutChange(t *testing.T, to ring.Layout, steps int) (sent int) {
+	s, clock := startShiftedNode(t, 2)
+	defer func() { s.stop() }()
+	keys := []string{keyOf(0, 2), keyOf(1, 2), "large"}
+	values := []string{"a", "b", strings.Repeat("v", 5<<10)}
+	for i, key := range keys {
+		s.do("SET", key, values[i])
+	}
+	once := []operations.Op{{Kind: operations.OpIncrement, Key: []byte("{" + keys[1] + "}once"), Delta: 1}}
+	increment := func() string {
+		return s.call(operations.WriteArgs(once, false, operations.NewIdempotency("id", once, false)))
+	}
+	if to == ring.Spread {
+		s.changeLayout(ring.Whole)
+	}
+	first := increment()
+
+	config := s.node.txnConfig()
+	router := &cutRouter{Router: config.Router}
+	router.left.Store(int32(steps))
+	config.Router = router
+	changer := txn.NewLayoutChanger(txn.New(config))
+	changer.Start(to, s.node.router.View().Layout.Count)
+	require.Eventually(t, func() bool { return !changer.Attempt().Running }, testTimeout, time.Millisecond)
+	sent = steps - int(router.left.Load())
+	s.stop()
+	s.start()
+	waitReady(t, s)
+	clock.awaitRecovery(t, func() bool { return lockCount([]*testNode{s}) == 0 })
+
+	at, want := fmt.Sprintf("after %d requests", steps), to.Other()
+	if router.committed.Load() {
+		want = to
+	}
+	for i, key := range keys {
+		require.Equal(t, bulk(values[i]), s.do("GET", string(to.Other().Convert([]byte(key)))), at)
+	}
+	require.Equal(t, first, increment(), at)
+	require.Equal(t, ":4\r\n", s.do("DBSIZE"), at)
+	require.Eventually(t, func() bool { return lockCount([]*testNode{s}) == 0 && s.node.Layout() == want }, testTimeout, time.Millisecond, at)
+	return sent
+}
+
+// shiftedClock is a real clock that can be moved.
+type shiftedClock struct {
+	base  time.Time
+	shift atomic.Int64 // of the wall time, in milliseconds
+	skip  atomic.Int64 // of the monotonic time
+}
+
+func (c *shiftedClock) Monotonic() int64  { return int64(time.Since(c.base)) + c.skip.Load() }
+func (c *shiftedClock) WallMillis() int64 { return time.Now().UnixMilli() + c.shift.Load() }
+
+// awaitRecovery waits for a condition, and skips most of the time for which recovery leaves a transaction to its coordinator.
+func (c *shiftedClock) awaitRecovery(t *testing.T, condition func() bool) {
+	t.Helper()
+	polls := 0
+	require.Eventually(t, func() bool {
+		if polls++; polls <= 50 {
+			c.skip.Add(int64(100 * time.Millisecond))
+		}
+		return condition()
+	}, testTimeout, 10*time.Millisecond)
+}
+
+// startShiftedNode starts a cluster of one node.
+func startShiftedNode(t *testing.T, partitions int) (*testNode, *shiftedClock) {
+	s, clock := newTestNode(t, "/n1"), &shiftedClock{base: time.Now()}
+	s.fs, s.blockBytes, s.clock = crashfs.New(), 4<<10, clock
+	s.start()
+	m := testMap([]*testNode{s}, partitions, 1)
+	m.BatchFormat = formats.Latest
+	publish(t, m, s)
+	waitReady(t, s)
+	return s, clock
+}
+
+// changeLayoutWithout runs a change of layout in which the requests for which drop returns true fail.
+func (s *testNode) changeLayoutWithout(to ring.Layout, drop func(*replica.Request) bool) {
+	config := s.node.txnConfig()
+	intercepting(func(c *replica.Request) bool {
+		dropped := drop(c)
+		if dropped {
+			c.Call.Fail("ERR the partition is down")
+		}
+		return dropped
+	})(&config)
+	changer := txn.NewLayoutChanger(txn.New(config))
+	changer.Start(to, s.node.router.View().Layout.Count)
+	require.Eventually(s.t, func() bool { return !changer.Attempt().Running }, testTimeout, time.Millisecond)
+}
+
+func TestExpiredKeysStayExpiredInTheNewLayout(t *testing.T) {
+	t.Parallel()
+	for to, source := range map[ring.Layout]int{ring.Whole: 1, ring.Spread: 0} {
+		s, clock := startShiftedNode(t, 4)
+		if to == ring.Spread {
+			s.changeLayout(ring.Whole)
+		}
+		key, unrelated := keyOf(1, 4), inDatabase(1, "k")
+		stored := to.Other().Convert([]byte(key))
+		for db := 2; s.node.router.View().Keys.Partition(ring.Slot([]byte(unrelated))) < 2; db++ {
+			unrelated = inDatabase(db, "k")
+		}
+		expireAt := time.Now().Add(time.Hour).UnixMilli()
+		s.do("SET", unrelated, "v", "PXAT", strconv.FormatInt(expireAt, 10))
+		clock.shift.Store(2 * time.Hour.Milliseconds())
+		s.do("SET", key, "v") // its partition is now two hours ahead of the others
+		clock.shift.Store(0)
+		s.node.replica(uint32(source)).State().Update(func(st *store.Store) { st.Set(stored, []byte("v"), expireAt) }) // not deleted yet
+		require.Equal(t, "$-1\r\n", s.do("GET", key))
+
+		s.changeLayout(to)
+		require.Equal(t, "$-1\r\n", s.do("GET", key), to)
+		require.Equal(t, "+OK\r\n", s.do("SET", key, "new", "NX", "PX", "600000"), to)
+		require.Equal(t, ":0\r\n", s.do("PEXPIREAT", key, strconv.FormatInt(expireAt, 10), "GT"), "writes use the old partition's time too")
+		if to == ring.Whole {
+			require.Equal(t, bulk("v"), s.do("GET", unrelated), "a partition that gets no keys keeps its time")
+		}
+	}
+}
+
+// The participants are unavailable for longer than a commit record is normally kept, as after a loss of quorum.
+func TestLayoutChangeReachesPartitionsThatWereDownForDays(t *testing.T) {
+	t.Parallel()
+	s, clock := startShiftedNode(t, 4)
+	s.changeLayout(ring.Whole)
+	for p := range uint32(4) {
+		s.do("SET", keyOf(p, 4), "v")
+	}
+	s.changeLayoutWithout(ring.Spread, func(c *replica.Request) bool { return c.Call.Spec.Step == command.StepFinish })
+	clock.shift.Store(48 * time.Hour.Milliseconds())
+	clock.awaitRecovery(t, func() bool { return lockCount([]*testNode{s}) == 0 })
+	for p := range uint32(4) {
+		require.Equal(t, bulk("v"), s.do("GET", keyOf(p, 4)), p)
+	}
+}
+
+// The coordinator never learns that the participants have finished, and one of them then splits and rejects the step for good.
+func TestOldCommitRecordsExpireAfterASplit(t *testing.T) {
+	t.Parallel()
+	s, clock := startShiftedNode(t, 4)
+	s.changeLayoutWithout(ring.Whole, func(c *replica.Request) bool {
+		if c.Call.Spec.Step == command.StepFinish {
+			s.node.txnConfig().Router.Route(&replica.Request{
+				Call: command.NewCall(c.Call.Spec, c.Call.Args, 2), Partition: c.Partition, Deadline: c.Deadline,
+			})
+		}
+		return c.Call.Spec.Step == command.StepFinish
+	})
+	split(t, 1, s)
+	clock.shift.Store(48 * time.Hour.Milliseconds())
+	clock.awaitRecovery(t, func() (gone bool) {
+		s.node.replica(0).State().View(func(st *store.Store) {
+			gone = true
+			for _, document := range st.AllMetadata(store.CommitRecords) {
+				record, _ := twophase.ParseCommitRecord(document)
+				gone = gone && record.Status != twophase.TxnCommitted
+			}
+		})
+		return gone
+	})
+}
+
+func TestPartitionsThatMissedALayoutChangeAreRepaired(t *testing.T) {
+	t.Parallel()
+	s, _ := startShiftedNode(t, 4)
+	large := strings.Repeat("v", 5<<10)
+	for p := range uint32(4) {
+		s.do("SET", keyOf(p, 4), "old")
+		s.do("SET", "{"+keyOf(p, 4)+"}large", large)
+	}
+	// Partitions 2 and 3 release their locks instead of applying the change.
+	s.changeLayoutWithout(ring.Whole, func(c *replica.Request) bool {
+		if args := c.Call.Args; c.Call.Spec.Step == command.StepFinish && s.node.router.View().Keys.Partition(ring.Slot(args[4])) >= 2 {
+			c.Call.Spec, c.Call.Args = twophase.Release(args[1], args[4:])
+		}
+		return false
+	})
+	require.Eventually(t, func() bool { return s.node.Layout() == ring.Whole }, testTimeout, time.Millisecond)
+	s.do("SET", keyOf(2, 4), "new")
+	s.do("DEL", keyOf(3, 4))
+	s.changeLayout(ring.Spread) // which all partitions must agree to
+	require.Equal(t, "*4 $3 old $3 old $3 new $-1", flattenReply(s.do("MGET", keyOf(0, 4), keyOf(1, 4), keyOf(2, 4), keyOf(3, 4))))
+	require.Equal(t, ":7\r\n", s.do("DBSIZE"))
+
+	// All partitions have lost a change that the node knows of, so the repair moves all keys.
+	s.node.router.LearnLayout(ring.LayoutChange{Count: 3, Layout: ring.Whole, Revision: 1 << 40})
+	require.Equal(t, bulk(large), s.do("GET", "{"+keyOf(3, 4)+"}large"))
+	require.Equal(t, ":7\r\n", s.do("DBSIZE"))
+}

@@ -1,0 +1,30 @@
+package node
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/ringkv/ringkv/internal/kv/node/txn"
+)
+
+var (
+	descMultiSlot  = desc("multi_slot_commands_total", "Commands with keys in several hash slots, estimated from a sample under load.")
+	descTxns       = desc("cross_partition_transactions_total", "Commands, transactions and scripts that this node ran across partitions.")
+	descTxnRetries = desc("cross_partition_retries_total", "Repeated attempts of cross-partition transactions, by reason.", "reason")
+	descLockWaits  = desc("lock_waits_total", "Writes that waited for a transaction's lock in the partitions that this node leads.")
+	descLockTime   = desc("lock_wait_seconds_total", "Time from the start of those waits until the writes completed.")
+)
+
+func (c collector) collectTransactions(ch chan<- prometheus.Metric) {
+	counter := func(d *prometheus.Desc, v float64, labels ...string) {
+		ch <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, v, labels...)
+	}
+	stats := c.n.txns.Stats()
+	counter(descMultiSlot, float64(c.n.keyStats.MultiSlotCommands()))
+	counter(descTxns, float64(stats.Calls.Load()))
+	for why := range txn.RetryReasons {
+		counter(descTxnRetries, float64(stats.Retries[why].Load()), why.String())
+	}
+	waits, waited := c.n.router.LockWaits()
+	counter(descLockWaits, float64(waits))
+	counter(descLockTime, waited.Seconds())
+}

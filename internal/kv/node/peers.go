@@ -1,0 +1,75 @@
+package node
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/peer"
+)
+
+// departedPeerGrace is how long connections to a node are kept after it is removed from the map. Its clients reconnect
+// elsewhere only when it exits, and until then it forwards their commands.
+const departedPeerGrace = time.Minute
+
+// peerSet decides which nodes this one keeps connections to: the members of the cluster, and those that left recently.
+type peerSet struct {
+	service.Base
+	rt        *service.Runtime
+	transport Transport
+	mux       *peer.Mux
+
+	mu       sync.Mutex
+	m        *cluster.Map                    // nil before the node has joined; guarded by mu
+	departed map[cluster.NodeID]departedPeer // guarded by mu
+}
+
+// departedPeer is a node that was recently removed from the map.
+type departedPeer struct {
+	address string
+	until   int64 // monotonic
+}
+
+// setMap connects to the members of m.
+func (p *peerSet) setMap(m *cluster.Map) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.m != nil {
+		for _, member := range p.m.Members {
+			if member.ID != p.rt.ID && member.State != cluster.MemberLost && m.Member(member.ID) == nil {
+				p.departed[member.ID] = departedPeer{address: member.PeerAddress, until: p.rt.Clock.Monotonic() + departedPeerGrace.Nanoseconds()}
+			}
+		}
+	}
+	p.m = m
+	p.connect()
+}
+
+// Tick implements service.Service. It disconnects from departed nodes whose grace period has ended.
+func (p *peerSet) Tick(now int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before := len(p.departed)
+	maps.DeleteFunc(p.departed, func(_ cluster.NodeID, d departedPeer) bool { return now > d.until })
+	if len(p.departed) != before {
+		p.connect()
+	}
+}
+
+// connect passes the current set to the transport. p.mu must be held.
+func (p *peerSet) connect() {
+	addresses := map[cluster.NodeID]string{}
+	for id, d := range p.departed {
+		addresses[id] = d.address
+	}
+	for _, member := range p.m.Members {
+		if member.ID != p.rt.ID {
+			addresses[member.ID] = member.PeerAddress
+		}
+	}
+	p.mux.SetPeers(slices.Sorted(maps.Keys(addresses)))
+	p.transport.SetPeers(addresses)
+}

@@ -1,0 +1,106 @@
+package node
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/wal"
+)
+
+// replicaSet holds the replicas on this node and the shards that run them. It implements service.Replicas.
+type replicaSet struct {
+	shards []*shard
+
+	mu              sync.RWMutex
+	byPartition     map[uint32]*replica.Replica // guarded by mu
+	tombstones      map[uint32]uint64           // smallest allowed replica ID; guarded by mu
+	pendingChildren map[uint32]*wal.Replica     // see awaitsParent; guarded by mu
+}
+
+var _ service.Replicas = (*replicaSet)(nil)
+
+func newReplicaSet() *replicaSet {
+	return &replicaSet{
+		byPartition: map[uint32]*replica.Replica{}, tombstones: map[uint32]uint64{}, pendingChildren: map[uint32]*wal.Replica{},
+	}
+}
+
+func (rs *replicaSet) shardOf(p uint32) *shard { return rs.shards[int(p)%len(rs.shards)] }
+
+// add registers a replica and assigns it to its shard.
+func (rs *replicaSet) add(r *replica.Replica) {
+	rs.mu.Lock()
+	rs.byPartition[r.Partition()] = r
+	rs.mu.Unlock()
+	s := rs.shardOf(r.Partition())
+	s.post(event{r: r, fn: func() { s.add(r) }})
+}
+
+// hasEverHosted reports whether this node has, or has ever had, a replica of p.
+func (rs *replicaSet) hasEverHosted(p uint32) bool {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return rs.byPartition[p] != nil || rs.tombstones[p] > 0
+}
+
+// neverHad reports whether the replica of p with that ID has never existed on this node.
+func (rs *replicaSet) neverHad(p uint32, id uint64) bool {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	r := rs.byPartition[p]
+	return (r == nil || r.ID() > id) && rs.tombstones[p] <= id && rs.pendingChildren[p] == nil
+}
+
+// Get implements service.Replicas.
+func (rs *replicaSet) Get(p uint32) *replica.Replica {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	return rs.byPartition[p]
+}
+
+// All implements service.Replicas.
+func (rs *replicaSet) All() []*replica.Replica {
+	rs.mu.RLock()
+	out := make([]*replica.Replica, 0, len(rs.byPartition))
+	for _, r := range rs.byPartition {
+		out = append(out, r)
+	}
+	rs.mu.RUnlock()
+	slices.SortFunc(out, func(a, b *replica.Replica) int { return int(a.Partition()) - int(b.Partition()) })
+	return out
+}
+
+// Post implements service.Replicas.
+func (rs *replicaSet) Post(r *replica.Replica, fn func()) {
+	rs.shardOf(r.Partition()).post(event{r: r, fn: fn})
+}
+
+// PostEach is like Post for several replicas. Those that share a shard are handled in the same round.
+func (rs *replicaSet) PostEach(replicas []*replica.Replica, fn func(index int)) {
+	byShard := map[*shard][]event{}
+	for i, r := range replicas {
+		s := rs.shardOf(r.Partition())
+		byShard[s] = append(byShard[s], event{r: r, fn: func() { fn(i) }})
+	}
+	for _, s := range rs.shards {
+		if es := byShard[s]; len(es) > 0 {
+			s.post(es...)
+		}
+	}
+}
+
+// PostAll runs fn for every replica, on the goroutine that owns it. It does not wait, and does not flush the replicas.
+func (rs *replicaSet) PostAll(fn func(*replica.Replica)) {
+	for _, s := range rs.shards {
+		s.post(event{fn: func() { s.forEach(fn) }})
+	}
+}
+
+// Visit is like PostAll, but runs on one shard at a time and waits until all are done or the node has stopped.
+func (rs *replicaSet) Visit(fn func(*replica.Replica)) {
+	for _, s := range rs.shards {
+		s.do(func() { s.forEach(fn) })
+	}
+}

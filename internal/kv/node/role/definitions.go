@@ -1,0 +1,44 @@
+package role
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+)
+
+// Definitions implements standby.Host.
+func (s *Service) Definitions() (digests map[string]string, err error) {
+	r := s.c.Replicas.Get(0)
+	if r == nil {
+		return nil, fmt.Errorf("this node has no replica of partition 0: %w", cluster.ErrNotLeader)
+	}
+	digests, users := map[string]string{}, access.Open()
+	add := func(name string, content []byte) {
+		sum := sha256.Sum256(content)
+		digests[name] = hex.EncodeToString(sum[:8])
+	}
+	r.State().View(func(st *store.Store) {
+		for name, code := range scripts.Libraries(st) {
+			add(cluster.LibraryPrefix+name, code)
+		}
+		for name, value := range st.AllMetadata(store.Settings) {
+			add("setting "+name, value)
+		}
+		if revision, document := st.Users(); revision > 0 {
+			users, err = access.Decode(document)
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range users.All() {
+		add("user "+u.Name(), []byte(strings.Join(u.Rules(), " ")))
+	}
+	return digests, nil
+}

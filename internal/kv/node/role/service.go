@@ -1,0 +1,291 @@
+// Package role is a node's part in the replication to a standby cluster. It knows the cluster's role, decides whether the node may
+// accept writes as a primary, and serves and retains the log for the standby. Package standby has the Manager that drives it.
+package role
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
+	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/standby"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/wal"
+)
+
+// Router sends calls to partitions, and knows the cluster.
+type Router interface {
+	Route(*replica.Request)
+	// Map returns the current cluster map, or nil before the node has joined a cluster.
+	Map() *cluster.Map
+	Leader(partition uint32) cluster.NodeID
+}
+
+// Replicas is the set of replicas on the node.
+type Replicas interface {
+	service.Replicas
+	// Visit calls fn for every replica on the goroutine that owns it, one at a time, and waits.
+	Visit(fn func(*replica.Replica))
+}
+
+// Config holds what a Service depends on.
+type Config struct {
+	Runtime  *service.Runtime
+	Router   Router
+	Replicas Replicas
+	Log      *wal.Log
+	Ledger   *capacity.Ledger
+	Stalls   *stall.Tracker
+	// SlotMap returns the partitions that the router knows of.
+	SlotMap func() *ring.SlotMap
+	// HurryArchive and FlushArchive are as in standby.Host.
+	HurryArchive func()
+	FlushArchive func() (ended func() bool)
+	// Restarted is set if the node was a member before this process started.
+	Restarted bool
+}
+
+// Service implements standby.Host. It is safe for concurrent use.
+type Service struct {
+	service.Base
+	c Config
+	*shipper
+	permit permit
+
+	isStandby atomic.Bool
+	involved  atomic.Bool
+	busyUntil atomic.Int64 // monotonic
+	stalled   int64        // Stalls.Elapsed at the last Tick, which owns it
+
+	mu        sync.Mutex
+	status    *cluster.StandbyStatus // the last one from the manager; this and the following fields are guarded by mu
+	askedAt   int64                  // monotonic
+	onDemoted func()
+}
+
+var _ standby.Host = (*Service)(nil)
+
+// New returns the service of a node.
+func New(c Config) *Service {
+	s := &Service{c: c, shipper: &shipper{rt: c.Runtime, replicas: c.Replicas, log: c.Log}}
+	s.permit.start(c.Runtime.Clock, c.Restarted)
+	return s
+}
+
+// busyFor is how long after the last report of a long command the cluster counts as busy.
+const busyFor = 300 * time.Millisecond
+
+// Tick implements service.Service.
+func (s *Service) Tick(now int64) {
+	m := s.Map()
+	if m == nil {
+		return
+	}
+	if elapsed := s.c.Stalls.Elapsed(stall.AnyPartition); elapsed != s.stalled {
+		s.stalled = elapsed
+		s.busyUntil.Store(now + busyFor.Nanoseconds())
+	}
+	s.expire(now)
+	s.SetMap(m)
+}
+
+// SetMap applies the settings. It also derives the role from the local replicas, which know it even if partition 0 has no leader.
+func (s *Service) SetMap(m *cluster.Map) {
+	s.permit.tick(time.Duration(m.Settings.MaxLossSeconds) * time.Second)
+	writable, closed := false, false
+	for _, r := range s.c.Replicas.All() {
+		r.State().TryView(func(st *store.Store) {
+			if st.MetadataCount(store.Replication) > 0 && st.Splits() != store.Frozen {
+				writable, closed = writable || st.Access() == store.Writable, closed || st.Access() != store.Writable
+			}
+		})
+	}
+	if writable || closed || m.BeganAsStandby() || m.Settings.MaxLossSeconds > 0 {
+		s.involved.Store(true)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.status != nil && (s.status.Role == cluster.Superseded || s.c.Runtime.Clock.Monotonic()-s.askedAt < statusLifetime.Nanoseconds()):
+		s.isStandby.Store(s.status.Role != cluster.Primary)
+	case writable || closed:
+		s.isStandby.Store(!writable)
+	case s.status == nil:
+		s.isStandby.Store(m.BeganAsStandby())
+	}
+}
+
+// statusLifetime is how long the manager's status counts as current.
+const statusLifetime = 3 * time.Second
+
+// IsStandby reports whether the cluster is not the primary, as far as this node knows.
+func (s *Service) IsStandby() bool { return s.isStandby.Load() }
+
+// OnDemoted registers a function that is called when the cluster has stopped being the primary. It must not block.
+func (s *Service) OnDemoted(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.onDemoted = f
+}
+
+// Learn implements standby.Host.
+func (s *Service) Learn(ask func() (*standby.Notice, error)) {
+	asked := s.permit.now()
+	notice, err := ask()
+	if err != nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if asked.monotonic < s.askedAt {
+		return
+	}
+	before, now := s.status, notice.Status
+	s.status, s.askedAt = now, asked.monotonic
+	s.isStandby.Store(now != nil && now.Role != cluster.Primary)
+	s.permit.grant(asked, notice)
+	if s.IsStandby() && now.Reason != cluster.StandbySwitchingOver { // no cluster reads this one's log any more
+		s.release()
+	}
+	if before != nil && before.Role == cluster.Primary && s.IsStandby() && s.onDemoted != nil {
+		s.onDemoted()
+	}
+}
+
+// Status returns the state of replication, or nil if the cluster has never had or been a standby.
+func (s *Service) Status() *cluster.StandbyStatus {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	age := time.Duration(s.c.Runtime.Clock.Monotonic() - s.askedAt)
+	if s.status == nil && !s.IsStandby() {
+		return nil
+	}
+	if s.status == nil {
+		return &cluster.StandbyStatus{Role: cluster.Standby, Reason: cluster.StandbyStarting, Message: "waiting for the leader of partition 0"}
+	}
+	status := *s.status
+	if age > statusLifetime && status.Role != cluster.Superseded {
+		status.Reason, status.Message, status.Reshapes = cluster.StandbyUnavailable, "this node cannot reach the leader of partition 0", nil
+		if status.Point != 0 {
+			status.LagSeconds += age.Seconds()
+		}
+	}
+	return &status
+}
+
+// IsWritable reports whether this node accepts writes for the primary and, if not, why.
+func (s *Service) IsWritable() (bool, string) {
+	if s.IsStandby() {
+		return false, "this cluster is not the primary"
+	}
+	if refusal := s.permit.refusal(); refusal != "" && s.IsInvolved() {
+		return false, refusal
+	}
+	return true, ""
+}
+
+// IsChecking reports whether the node has just started, and refuses writes until it knows that no standby has taken over.
+func (s *Service) IsChecking() bool { return !s.permit.checked.Load() && s.IsInvolved() }
+
+// Refuses reports whether a call must not reach the local leader of a partition, and if so sets its error reply.
+func (s *Service) Refuses(partition uint32, c *command.Call) bool {
+	if s.permit.isUnlimited() || !beginsChange(c) {
+		return false
+	}
+	if r := s.c.Replicas.Get(partition); r != nil && !s.permit.checked.Load() {
+		known := false
+		if r.State().View(func(st *store.Store) { known = st.MetadataCount(store.Replication) > 0 }); !known {
+			if _, leading := r.Leadership(); !leading {
+				return false // it has yet to apply its log
+			}
+			s.permit.checked.Store(true) // the cluster has never had a standby
+		}
+	}
+	refusal := s.permit.refusal()
+	if refusal != "" {
+		c.Out.Reset()
+		c.Out.Error(refusal)
+	}
+	return refusal != ""
+}
+
+// beginsChange reports whether a command decides a change of data. A transaction does so when it commits, so one that only reads can
+// take its locks. Other priority commands complete what was decided earlier.
+func beginsChange(c *command.Call) bool {
+	if c.Spec.Step == command.StepCommit {
+		return twophase.CommitsWrites(c.Args)
+	}
+	return c.Spec.IsWrite() && c.Spec.Step != command.StepLock && c.Spec.Flags&command.Priority == 0
+}
+
+// HasChangedPrimary reports whether there has been a switchover or failover.
+func (s *Service) HasChangedPrimary() bool {
+	status := s.Status()
+	return status != nil && status.Timeline > 1
+}
+
+// IsSuperseded reports whether a standby has taken over by a failover.
+func (s *Service) IsSuperseded() bool {
+	status := s.Status()
+	return status != nil && status.Role == cluster.Superseded
+}
+
+// ID implements standby.Host.
+func (s *Service) ID() cluster.NodeID { return s.c.Runtime.ID }
+
+// Map implements standby.Host.
+func (s *Service) Map() *cluster.Map { return s.c.Router.Map() }
+
+// SlotMap implements standby.Host.
+func (s *Service) SlotMap() *ring.SlotMap { return s.c.SlotMap() }
+
+// Leader implements standby.Host.
+func (s *Service) Leader(partition uint32) cluster.NodeID { return s.c.Router.Leader(partition) }
+
+// IsInvolved implements standby.Host.
+func (s *Service) IsInvolved() bool { return s.involved.Load() }
+
+// IsBusy implements standby.Host.
+func (s *Service) IsBusy() bool { return s.c.Runtime.Clock.Monotonic() < s.busyUntil.Load() }
+
+// HurryArchive implements standby.Host.
+func (s *Service) HurryArchive() { s.c.HurryArchive() }
+
+// FlushArchive implements standby.Host.
+func (s *Service) FlushArchive() (ended func() bool) { return s.c.FlushArchive() }
+
+// overdraftShare is the part of its memory limit by which a standby may exceed it. It cannot evict keys to make room, so it needs
+// that to follow a full cache of the same size.
+const overdraftShare = 16
+
+// Fits implements standby.Host.
+func (s *Service) Fits(bytes int64) bool {
+	if s.c.Ledger.AllSpill() {
+		bytes = 0 // spilling makes room as the data arrives, so only memory that is already full stops the standby
+	}
+	return s.c.Ledger.MinHeadroom() >= bytes-s.c.Ledger.Usage().Limit/overdraftShare
+}
+
+// stepTimeout allows for an election.
+const stepTimeout = 3 * time.Second
+
+// Execute implements standby.Host.
+func (s *Service) Execute(ctx context.Context, partition uint32, c *command.Call) ([]byte, error) {
+	timeout := stepTimeout + peer.TransferTime(command.CommandSize(c.Args))
+	s.c.Router.Route(&replica.Request{Call: c, Partition: partition, Deadline: s.c.Runtime.Clock.Monotonic() + timeout.Nanoseconds()})
+	select {
+	case <-c.Done():
+		return c.Out.Buf, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}

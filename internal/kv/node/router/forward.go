@@ -1,0 +1,215 @@
+package router
+
+import (
+	"errors"
+	"math"
+	"strconv"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/transport"
+)
+
+// remoteOrigin marks a request that another node forwarded.
+type remoteOrigin struct {
+	from  cluster.NodeID
+	id    uint64
+	first bool // the sender had no earlier write to the partition in flight
+	// account is charged for the reply; it may be nil.
+	account *command.Account
+}
+
+// remoteCall holds the leader's state for a forwarded call in one allocation.
+type remoteCall struct {
+	request replica.Request
+	call    command.Call // has no waiter: it ends in replyToRemote
+	origin  remoteOrigin
+	sent    replica.Forwarding
+	record  command.RevisionRecorder
+	account command.Account
+	reply   [24]byte
+}
+
+// forward sends a call to the node that leads its partition.
+func (r *Router) forward(leads *cluster.Leadership, c *replica.Request) {
+	left := time.Duration(c.Deadline - r.rt.Clock.Monotonic())
+	if left < time.Millisecond {
+		r.handleOutcome(c, replica.NotExecuted)
+		return
+	}
+	own, _ := c.Origin.(localWrite)
+	args := c.Call.Args
+	if c.Wait != nil {
+		args = r.services.Blocking.ForwardArgs(c)
+	}
+	id, to, format := r.mux.NextID(), leads.Leader.Node, r.view.Load().Map.Format()
+	request := transport.ForwardRequest{
+		ID: id, Partition: c.Partition, Write: c.IsWrite(), ReadAny: c.Call.ReadAny || c.Call.OnStandby, First: own.first,
+		Proto: c.Call.Out.Proto, Splits: c.Call.Splits, NoTouch: c.Call.NoTouch && format >= formats.Eviction,
+		Revisions: (c.Call.Observer != nil || c.Call.Ordered && !c.IsWrite()) && format >= formats.Revisions,
+		Ordered:   c.Call.Ordered && c.IsWrite() && format >= formats.OrderedPipelines,
+		TimeoutMs: uint32(min(left.Milliseconds(), math.MaxUint32)), Args: args, LayoutChanges: uint32(c.Call.Layout.Changes),
+	}
+	if c.IsWrite() && c.Wait == nil && !isPriority(c) && format >= formats.RequestIDs {
+		r.setTargetTerm(leads.Term, c, &request)
+	}
+	if c.Wait != nil && c.Wait.Lost && format >= formats.RequestIDs {
+		markAsRetry(&request, &c.Wait.Attempts)
+	}
+	if format >= formats.ReplyLimits {
+		request.ReplyLimit = uint32(c.Call.ForwardLimit())
+	}
+	err := r.mux.Call(peer.Call{To: to, Caller: r, State: c, Deadline: &c.Deadline, Partition: c.Partition}, &request)
+	if err == nil {
+		return
+	}
+	if errors.Is(err, transport.ErrTooLarge) {
+		c.Call.Out.Error("ERR the command is too large to forward to the leader of its partition")
+		r.handleOutcome(c, replica.Done)
+		return
+	}
+	r.handleOutcome(c, replica.NotExecuted) // it was never sent
+}
+
+// handleForwarded executes a request from a node that believes this one to be the leader.
+func (r *Router) handleForwarded(from cluster.NodeID, req *transport.ForwardRequest) {
+	origin := remoteOrigin{from: from, id: req.ID, first: req.First}
+	v := r.view.Load()
+	var spec *command.Spec
+	if len(req.Args) > 0 {
+		spec = catalog.Commands.Executable(req.Args)
+	}
+	if v == nil || int(req.Partition) >= v.Map.Count() || spec == nil {
+		r.replyToRemote(origin, nil, replica.NotExecuted)
+		return
+	}
+	a := &remoteCall{origin: origin, call: command.Call{Spec: spec, Args: req.Args, Splits: req.Splits, Ordered: req.Ordered}}
+	a.call.Out.Buf, a.call.Out.Proto, a.call.NoTouch = a.reply[:0], req.Proto, req.NoTouch
+	a.call.Layout.Changes, a.call.OnStandby = int(req.LayoutChanges), req.ReadAny
+	chargeForwarded(r.budget, a, req.ReplyLimit)
+	c := &a.request
+	*c = replica.Request{
+		Call: &a.call, Partition: req.Partition, Origin: &a.origin, Peer: from,
+		Deadline: r.rt.Clock.Monotonic() + (time.Duration(req.TimeoutMs) * time.Millisecond).Nanoseconds(),
+	}
+	if req.Revisions {
+		c.Call.Observer = &a.record
+		if v.Map.Format() >= formats.ReadSets && spec.RunsUndeclaredScript(req.Args) {
+			a.record.Reads = new(command.ReadSet)
+		}
+	}
+	if c.IsWrite() && (v.Leaders.Leader(c.Partition) != r.rt.ID || !r.acceptTargetTerm(from, req, a)) {
+		// A replica that has just lost leadership would queue the write. It must wait on the sender instead, which
+		// notices if the client disconnects.
+		r.handleOutcome(c, replica.NotExecuted)
+		return
+	}
+	r.Execute(c)
+}
+
+// ExecuteFor executes a call that a service has received from another node, and sends the outcome as the reply to the
+// request with the given ID. The call is rejected unless this node leads its partition.
+func (r *Router) ExecuteFor(from cluster.NodeID, id uint64, c *replica.Request) {
+	c.Origin = &remoteOrigin{from: from, id: id}
+	if r.Leader(c.Partition) != r.rt.ID {
+		r.Reject(c)
+		return
+	}
+	r.Execute(c)
+}
+
+// ForwardedBy returns the node that forwarded a call, or "" if it comes from a local client.
+func ForwardedBy(c *replica.Request) cluster.NodeID {
+	if o, ok := c.Origin.(*remoteOrigin); ok {
+		return o.from
+	}
+	return ""
+}
+
+// replyToRemote sends the outcome of a forwarded call back to its sender.
+func (r *Router) replyToRemote(o remoteOrigin, c *replica.Request, outcome replica.Outcome) {
+	reply := &transport.ForwardReply{ID: o.id}
+	switch outcome {
+	case replica.Done:
+		reply.Status, reply.Reply = transport.ForwardOK, c.Call.Out.Buf
+		if seen, ok := c.Call.Observer.(*command.RevisionRecorder); ok {
+			reply.Before, reply.Seen, reply.After = seen.Before, seen.Seen, seen.After
+			reply.ReadSet = seen.Reads.Encode()
+		}
+		deferForwarded(r.budget, c.Call, reply)
+	case replica.Unknown:
+		reply.Status = transport.ForwardUnknown
+	case replica.NotExecuted:
+		reply.Status = transport.ForwardNotExecuted
+		r.rejectedForwards.Add(1)
+	}
+	r.mux.AnnounceSize(o.from, o.id, len(reply.Reply))
+	r.sendCharged(o, reply)
+}
+
+// OnReply implements peer.Caller. It handles the leader's reply to a forwarded call.
+func (r *Router) OnReply(call peer.Call, reply *transport.ForwardReply) {
+	c := call.State.(*replica.Request)
+	switch reply.Status {
+	case transport.ForwardOK:
+		c.Call.Receive(c.Partition, reply.Reply)
+		if !c.IsWrite() {
+			c.Call.ReadAt = command.Position{Known: true, Partition: c.Partition, Revision: reply.After}
+		}
+		if reads := c.Call.ReadSet(); reads != nil {
+			reads.Decode(reply.ReadSet)
+		}
+		if w := c.Call.Observer; w != nil && reply.After > 0 {
+			w.Executed(c.Partition, command.Revisions{Before: reply.Before, Seen: reply.Seen, After: reply.After})
+		}
+		r.handleOutcome(c, replica.Done)
+	case transport.ForwardDeferred:
+		size, _ := strconv.ParseInt(string(reply.Reply), 10, 64) // 0 if malformed; the call is retried anyway
+		c.Call.Defer(c.Partition, size)
+		r.handleOutcome(c, replica.Done)
+	case transport.ForwardUnknown:
+		r.forwardLost(c)
+	default:
+		r.handleOutcome(c, replica.NotExecuted)
+	}
+}
+
+// OnLost implements peer.Caller.
+func (r *Router) OnLost(call peer.Call) { r.forwardLost(call.State.(*replica.Request)) }
+
+// forwardLost handles a forwarded call whose reply will never arrive. Reads can be retried, and so can writes with a
+// request ID. Other writes have an unknown outcome.
+func (r *Router) forwardLost(c *replica.Request) {
+	switch {
+	case !c.IsWrite():
+		r.handleOutcome(c, replica.NotExecuted)
+	case c.Forwarding != nil:
+		c.Forwarding.MarkLost(r.rt.Clock.Monotonic())
+		r.handleOutcome(c, replica.NotExecuted)
+	default:
+		r.handleOutcome(c, replica.Unknown)
+	}
+}
+
+// sendBlockedNotice tells the client's node that its call is blocked here.
+func (r *Router) sendBlockedNotice(o remoteOrigin, c *replica.Request) {
+	r.mux.ReplyBlocked(o.from, o.id, strconv.AppendUint(nil, c.Wait.Since, 10))
+}
+
+// OnBlocked implements peer.BlockingCaller. It handles a leader's report that a call is blocked.
+func (r *Router) OnBlocked(call peer.Call, body []byte) {
+	c := call.State.(*replica.Request)
+	since, err := strconv.ParseUint(string(body), 10, 64)
+	if c.Wait == nil || err != nil {
+		r.forwardLost(c)
+		return
+	}
+	c.Wait.Since, c.Wait.Waited, c.Wait.Lost = since, true, false
+	r.mux.KeepBlocked(call)
+	r.services.Blocking.OnBlocked(c)
+}

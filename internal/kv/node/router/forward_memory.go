@@ -1,0 +1,66 @@
+package router
+
+import (
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/transport"
+)
+
+// A forwarded read carries the maximum reply size that its sender has memory for. If the reply is larger, or the leader
+// has no memory for it, the leader returns only the size, and the sender retries after reserving that much.
+
+const (
+	// queuedReplyBytes is how much memory the replies to other nodes may hold before long ones are deferred. It keeps the
+	// transport's queue from filling up, which would drop the replies to writes.
+	queuedReplyBytes = 32 << 20
+	// shortReplyBytes is the size up to which a reply is not counted while it is in that queue.
+	shortReplyBytes = 16 << 10
+)
+
+// chargeForwarded charges the reply to a forwarded call to the budget. Internal reads have no limit and are not
+// charged, because they bound their own replies.
+func chargeForwarded(b *budget.Budget, a *remoteCall, replyLimit uint32) {
+	if replyLimit == 0 && !a.call.Spec.IsWrite() {
+		return
+	}
+	a.account.Init(b, budget.Forwarded)
+	if replyLimit > 0 && b.UsedFor(budget.Forwarded) < queuedReplyBytes {
+		a.account.Window = 2 * int64(replyLimit)
+	}
+	a.origin.account = &a.account
+	a.call.Charge(&a.account, replyLimit > 0)
+	a.call.Allowance().WillCopy()
+}
+
+// deferForwarded turns reply into a ForwardDeferred reply if the call was deferred.
+func deferForwarded(b *budget.Budget, c *command.Call, reply *transport.ForwardReply) {
+	size, need, deferred := c.Deferred()
+	switch {
+	case !deferred:
+	case size > command.MaxReplyBytes, need <= b.Capacity():
+		reply.Status, reply.Reply = transport.ForwardDeferred, strconv.AppendInt(nil, size, 10)
+	default:
+		b.CountRefusal() // it can never fit; the call's reply is already an error
+	}
+}
+
+// sendCharged sends a reply, and keeps a long one charged to the budget until it has left the transport's queue.
+func (r *Router) sendCharged(o remoteOrigin, reply *transport.ForwardReply) {
+	if size := int64(len(reply.Reply)); size > shortReplyBytes {
+		var paid int64
+		if o.account != nil {
+			paid = o.account.Detach(size)
+		}
+		r.budget.Add(budget.Forwarded, size-paid)
+		reply.OnRelease = func() { r.budget.Add(budget.Forwarded, -size) }
+	}
+	r.mux.SendReply(o.from, reply)
+	if reply.OnRelease != nil {
+		reply.OnRelease()
+	}
+	if o.account != nil {
+		o.account.Close()
+	}
+}

@@ -1,0 +1,189 @@
+package router
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+)
+
+// After a split (see replica/split.go), a node learns of the child partition from its own replica or from the child's
+// leader, and routes the moved slots there. Calls already sent to the parent are rejected and routed again by key.
+// Later calls cannot overtake them; see writeOrder.fenceSplit.
+
+// slotMapOf returns the assignment of slots to partitions as known to this node. A child partition exists once the map
+// marks its split as done or the routing table has heard of it.
+func slotMapOf(m *cluster.Map, t *Leaders) *ring.SlotMap {
+	splits := make([]ring.Split, len(m.Splits))
+	for i, s := range m.Splits {
+		child := t.at(uint32(m.Partitions + i))
+		s.Done, s.Merged = s.Done || child.leadership.Load() != nil, s.Merged || child.merged.Load()
+		splits[i] = s
+	}
+	return ring.NewSlotMap(m.Partitions, splits)
+}
+
+// refreshSlotMap updates the view with newly discovered splits and merges.
+func (r *Router) refreshSlotMap() {
+	r.viewMu.Lock()
+	defer r.viewMu.Unlock()
+	last := r.view.Load()
+	if last == nil || len(last.Map.Splits) == 0 {
+		return
+	}
+	r.replaceView(last, r.newView(last.Map, last))
+}
+
+// replaceView installs next, and keeps writes in order across the splits and merges since last. viewMu must be held.
+func (r *Router) replaceView(last, next *View) {
+	r.nextView.Store(next)
+	var fenced []uint32
+	if last != nil {
+		fenced = r.fence(last, next)
+	}
+	r.view.Store(next)
+	r.retryLater(fenced)
+}
+
+// fence makes new writes wait for those in flight to the partitions that split or merged between two views, and returns these.
+func (r *Router) fence(last, next *View) []uint32 {
+	return append(r.fenceNewMerges(last, next), r.fenceNewSplits(last, next)...)
+}
+
+func (r *Router) retryLater(partitions []uint32) {
+	for _, p := range partitions {
+		r.rt.Background(func() { r.retryQueued(p) })
+	}
+}
+
+// admit is writeOrder.admit for writes that were routed with v. If v has been replaced meanwhile, replaceView may have found nothing
+// in flight to wait for, so admit sets its fences again.
+func (r *Router) admit(v *View, writes []*replica.Request, to cluster.NodeID, again bool) []*replica.Request {
+	entered := r.writeOrder.admit(writes, to, again)
+	if next := r.nextView.Load(); next.SlotMap != v.SlotMap {
+		r.retryLater(r.fence(v, next))
+	}
+	return entered
+}
+
+// fenceNewSplits makes new writes to each child created since the last view wait for the writes in flight to its
+// parent. It returns those parents.
+func (r *Router) fenceNewSplits(last, next *View) (parents []uint32) {
+	for i, s := range next.Map.Splits {
+		child := uint32(next.Map.Partitions + i)
+		if !next.SlotMap.Exists(child) || int(child) < last.Map.Count() && last.SlotMap.Exists(child) {
+			continue
+		}
+		r.writeOrder.fenceSplit(s.Parent, child)
+		parents = append(parents, s.Parent)
+	}
+	return parents
+}
+
+// UpdateLeader applies a leadership update, which may also reveal a split or merge. local is true if it comes from a
+// local replica.
+func (r *Router) UpdateLeader(v *View, updates cluster.Leadership, local bool) {
+	if child := int(updates.Merged); child >= v.Map.Partitions && child < v.Map.Count() && !v.Leaders.at(updates.Merged).merged.Swap(true) {
+		r.refreshSlotMap()
+	}
+	if !v.Leaders.update(updates, local) {
+		return
+	}
+	r.leadersChanged.Store(true)
+	if int(updates.Partition) >= v.Map.Partitions && int(updates.Partition) < v.Map.Count() && !v.SlotMap.Exists(updates.Partition) {
+		r.refreshSlotMap()
+	}
+}
+
+// isStaleRoute reports whether the call must be routed again because its partition has split or merged. It is the
+// router's counterpart of command.Call.IsWrongPartition.
+func (v *View) isStaleRoute(c *replica.Request) bool {
+	if v.Keys.SlotMap == nil {
+		return false
+	}
+	spec := c.Call.Spec
+	switch {
+	case spec.IsTxnRequest():
+		return false
+	case v.SlotMap.IsMerged(c.Partition):
+		return true
+	case c.Call.Splits == v.SlotMap.SplitCounts[c.Partition]:
+		return false
+	case c.Call.ChecksSplits(), c.Call.Sequential: // it must not overtake an earlier call that is routed again
+		return true
+	}
+	return spec.AnyKey(c.Call.Args, func(key []byte) bool { return v.Keys.Partition(v.Keys.Slot(key)) != c.Partition })
+}
+
+// routeWait updates the partition of a blocking call, and reports whether all its keys are still in one partition.
+func (v *View) routeWait(c *replica.Request) bool {
+	if v.Keys.SlotMap == nil {
+		return true
+	}
+	keys := c.Call.Spec.KeyArgs(c.Call.Args)
+	location := func(i int) uint32 { return v.Keys.Partition(v.Keys.Slot(c.Call.Args[keys[i].Index])) }
+	c.Partition = location(0)
+	c.Call.Splits = v.SlotMap.SplitCounts[c.Partition]
+	for i := range keys {
+		if location(i) != c.Partition {
+			return false
+		}
+	}
+	return true
+}
+
+// rerouteAfterSplit handles a call whose partition has been split since it was routed. If the call still maps to one
+// partition, it updates c.Partition and returns false. It returns true if it has queued, restarted or failed the call.
+func (r *Router) rerouteAfterSplit(v *View, c *replica.Request, again bool) bool {
+	if !v.isStaleRoute(c) {
+		return false
+	}
+	if c.IsWrite() && r.writeOrder.enqueueIfBlocked(c, again) { // earlier writes must come back from the old partition first
+		return true
+	}
+	if spec := c.Call.Spec; spec.Scope == command.Partitions {
+		// A command that is atomic across partitions needs a transaction, now that its only partition has split.
+		wasAlone := v.Map.Partitions == 1 && c.Partition == 0 && c.Call.Splits == 0
+		if spec.Phases != nil || spec.Flags&command.Atomic != 0 && wasAlone {
+			if c.MayHaveExecuted() {
+				r.failUnknown(c)
+			} else {
+				r.startAlone(v, c.Call, c.Deadline)
+			}
+			return true
+		}
+		parts := v.Keys.RouteTo(nil, c.Call, v.SlotMap.Successors(c.Partition, c.Call.Splits))
+		command.Gather(c.Call, parts)
+		for _, p := range parts {
+			p.Call.Client = c.Call.Client
+			r.Route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: c.Deadline})
+		}
+		return true
+	}
+	if call := c.Call; r.isSequential(call) && !call.Rerouted && !c.MayHaveExecuted() {
+		if call.Rerouted = true; c.IsWrite() {
+			deadline := r.stalls.Deadline(stall.AnyPartition, c.Deadline)
+			r.rerouted.add(call, func() { r.Start(call, deadline.At()) })
+			return true
+		}
+	}
+	var room [4]command.Part
+	parts := v.Keys.Route(room[:0], c.Call)
+	stays := len(parts) == 1 && parts[0].Call == c.Call && parts[0].Partition == c.Partition
+	switch {
+	case stays:
+		return false
+	case c.MayHaveExecuted():
+		r.failUnknown(c) // the child cannot deduplicate against the parent
+		return true
+	case len(parts) == 1 && parts[0].Call == c.Call && parts[0].Partition != command.MultiPartition:
+		c.Partition, c.Forwarding = parts[0].Partition, nil
+		r.trackDeadline(c)
+		return false
+	}
+	if len(parts) > 0 {
+		r.startAlone(v, c.Call, c.Deadline)
+	}
+	return true
+}

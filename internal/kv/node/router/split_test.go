@@ -1,0 +1,90 @@
+package router
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+)
+
+// When the only partition splits, these keys stay in the parent and move to the child.
+const parentKey, childKey = "b", "a"
+
+// steppedDriver is a driver whose timers and background work run when the test says so.
+type steppedDriver struct {
+	recordingDriver
+	pending []func()
+}
+
+// AfterFunc implements service.Scheduler.
+func (d *steppedDriver) AfterFunc(_ time.Duration, f func()) { d.Background(f) }
+
+// Background implements service.Scheduler.
+func (d *steppedDriver) Background(f func()) { d.pending = append(d.pending, f) }
+
+// step runs the functions that have been scheduled so far.
+func (d *steppedDriver) step() {
+	due := d.pending
+	d.pending = nil
+	for _, f := range due {
+		f()
+	}
+}
+
+func newPipelinedSet(key string) *replica.Request {
+	args := [][]byte{[]byte("SET"), []byte(key), []byte("v")}
+	c := command.NewCall(catalog.Commands.Executable(args), args, 2)
+	c.Sequential = true
+	return &replica.Request{Call: c, Deadline: time.Minute.Nanoseconds()}
+}
+
+// rejectAfterSplit returns a router whose only partition has split while the writes were in flight, and has rejected them.
+func rejectAfterSplit(t *testing.T, writes ...*replica.Request) (*Router, *steppedDriver) {
+	driver := &steppedDriver{}
+	r := newDrivenRouter(driver)
+	r.rt.ID, r.isStandby, r.rejections.from = "self", func() bool { return false }, map[rejectionKey]bool{}
+	r.SetMap(&cluster.Map{Partitions: 1})
+	for _, c := range writes {
+		require.True(t, admits(&r.writeOrder, c, "leader", false))
+	}
+	r.SetMap(&cluster.Map{Partitions: 1, Splits: []ring.Split{{Parent: 0, Done: true}}})
+	driver.step()
+	for _, c := range writes {
+		r.Reject(c)
+	}
+	return r, driver
+}
+
+// A write for the child waits in the parent's queue. If the retry went to the child's, neither partition would be written again.
+func TestWritesResumeAfterSplitMovesRejectedWrite(t *testing.T) {
+	routed := map[uint32]bool{}
+	moved, later := newPipelinedSet(childKey), newPipelinedSet(parentKey)
+	moved.Call.OnRoute = func(partition uint32, _ string) { routed[partition] = true }
+	later.Call.OnRoute = moved.Call.OnRoute
+	r, driver := rejectAfterSplit(t, moved)
+	r.Start(later.Call, later.Deadline)
+	for range 3 {
+		driver.step()
+	}
+	require.Equal(t, map[uint32]bool{0: true, 1: true}, routed)
+}
+
+func TestReroutedWriteFailsAfterEarlierOneTimesOut(t *testing.T) {
+	first, second, third := newPipelinedSet(childKey), newPipelinedSet(parentKey), newPipelinedSet(childKey)
+	r, driver := rejectAfterSplit(t, first, second, third)
+	driver.step()
+	queued := r.writeOrder.drain()
+	require.Len(t, queued, 1, "the others wait for the first write")
+	r.failUnknown(queued[0])
+
+	require.Empty(t, r.writeOrder.drain(), "a later write was started")
+	require.Contains(t, string(first.Call.Wait()), command.UnknownResult)
+	require.Contains(t, string(second.Call.Wait()), errEarlierFailed)
+	require.Contains(t, string(third.Call.Wait()), errEarlierFailed)
+}

@@ -1,0 +1,387 @@
+package router
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/transport"
+)
+
+// maxCommandBytes bounds a write, so that its log entry fits into one transport record.
+const maxCommandBytes = transport.MaxRecordBytes - 1<<20
+
+// isPriority reports whether a write bypasses the queued writes.
+func isPriority(c *replica.Request) bool { return c.Call.Spec.Flags&command.Priority != 0 }
+
+// Submit starts the calls and does not wait for them. The calls of a client must be adjacent; pipeline.go describes their order.
+func (r *Router) Submit(calls []*command.Call) {
+	v := r.view.Load()
+	if closed := r.unavailableError(v); closed != "" {
+		for _, c := range calls {
+			c.Fail(closed)
+		}
+		return
+	}
+	for _, c := range calls {
+		c.OnStandby = c.OnStandby || (c.ReadAny || v.Map.Settings.Reads == cluster.ReadsAny) && !c.Spec.IsWrite()
+	}
+	if r.isStandby() {
+		calls = refuseOnStandby(calls)
+	}
+	b := batch{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: len(calls)}
+	for len(calls) > 0 {
+		n := 0
+		for ; n < len(calls) && calls[n].Client == calls[0].Client; n++ {
+			r.adapt(v, calls[n])
+			r.keyStats.Record(calls[n], b.now)
+		}
+		if r.stageLength(v, calls[:n]) == n {
+			r.startAll(v, &b, calls[:n])
+		} else {
+			b.remaining -= n
+			(&pipeline{router: r, calls: slices.Clone(calls[:n])}).advance()
+		}
+		calls = calls[n:]
+	}
+	b.send()
+}
+
+// refuseOnStandby fails the calls that only a primary cluster serves, and returns the others.
+func refuseOnStandby(calls []*command.Call) (rest []*command.Call) {
+	for _, c := range calls {
+		if refusal := c.StandbyRefusal(); refusal != "" {
+			c.Fail(refusal)
+		} else {
+			rest = append(rest, c)
+		}
+	}
+	return rest
+}
+
+func (r *Router) startAll(v *View, b *batch, calls []*command.Call) {
+	for part := range slices.Chunk(calls, store.MaxPrefetch) {
+		r.prefetch(v, part)
+		for _, c := range part {
+			r.start(v, b, c, r.deadlineOf(c, b.now))
+			b.remaining--
+		}
+	}
+}
+
+// prefetch speeds up a pipeline of local reads. With several partitions, each store would get too few of the keys.
+func (r *Router) prefetch(v *View, calls []*command.Call) {
+	if len(calls) < store.MinPrefetch || v.SlotMap.Ranges[0] != ring.AllSlots || v.Leaders.Leader(0) != r.rt.ID {
+		return
+	}
+	keys := make([][]byte, 0, store.MaxPrefetch)
+	for _, c := range calls {
+		if c.Spec.FirstKey == 1 && len(c.Args) > 1 && !c.Spec.IsWrite() {
+			keys = append(keys, c.Args[1])
+		}
+	}
+	if local := r.replicas.Get(0); local != nil && len(keys) >= store.MinPrefetch {
+		local.State().Prefetch(keys)
+	}
+}
+
+func (r *Router) deadlineOf(c *command.Call, now int64) int64 {
+	if !c.Deadline.IsZero() {
+		return now + int64(time.Until(c.Deadline))
+	}
+	return now + (r.rt.CallTimeout + peer.TransferTime(command.CommandSize(c.Args))).Nanoseconds()
+}
+
+// Start starts a single call on behalf of a service. deadline is monotonic. The node must have joined a cluster.
+func (r *Router) Start(c *command.Call, deadline int64) { r.startAlone(r.view.Load(), c, deadline) }
+
+func (r *Router) startAlone(v *View, c *command.Call, deadline int64) {
+	b := batch{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: 1}
+	r.start(v, &b, c, deadline)
+	b.send()
+}
+
+// start sends a call, or each of its parts, to its partition, or adds it to the batch.
+func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
+	if format := c.Spec.NeededFormat(c.Args); format > v.Map.Format() {
+		c.Fail(fmt.Sprintf("ERR %s is unavailable until every node runs a version that supports it (it needs log format %d, and the "+
+			"cluster uses %d)",
+			c.Spec.Unavailable(c.Args, v.Map.Format()), format, v.Map.Format()))
+		return
+	}
+	if c.Spec.MayBlock(c.Args) {
+		b.send() // earlier writes go first
+		r.services.Blocking.Start(c)
+		return
+	}
+	if v.Keys.SlotMap != nil && spansPartitions(c.Spec) {
+		c = r.wrapRestartable(v, c, deadline)
+	}
+	if c.Cluster && (c.Spec.Scope == command.Partitions || c.Spec.Scope == command.OnePartition) {
+		r.startOnLedPartitions(v, c, deadline)
+		return
+	}
+	if c.Spec.NodeCoordinated {
+		b.send() // earlier writes go first
+		if v.Keys.SlotMap != nil && !c.Cluster {
+			c = r.wrapScansInTransaction(v, c)
+		}
+		if v.Map.Format() < formats.Workspaces || !r.services.Transactions.StartSwap(c, deadline) {
+			r.services.Transactions.Start(c, deadline)
+		}
+		return
+	}
+	switch {
+	case c.Cluster:
+	case c.Spec.MayAccessUndeclared && v.Keys.CrossPartition:
+		c = r.services.Transactions.WrapUndeclared(c, deadline)
+	case c.Spec == scanSpec && v.Keys.Partitions > 1:
+		c = r.wrapScan(c, deadline)
+	case c.Spec.IsSwap() && v.Map.Format() >= formats.Workspaces:
+		b.send() // earlier writes go first
+		if r.services.Transactions.StartSwap(c, deadline) {
+			return
+		}
+	}
+	if c.OnStandby && !c.Spec.IsWrite() && r.isStandby() { // a standby shows one consistent point, whatever the client has asked for
+		c.Atomic = c.Spec.IsAtomicOnRequest(c.Args)
+	} else {
+		c.Atomic = c.Atomic && r.honorsAtomic(v, c)
+	}
+	var room [4]command.Part
+	parts := v.Keys.Route(room[:0], c)
+	r.retryPartsAlone(c, parts)
+	command.Gather(c, parts)
+	client, trail := c.Client, c.OnRoute
+	for _, p := range parts { // c must not be used once the last part completes
+		p.Call.Client, p.Call.OnRoute = client, trail
+		if trail != nil && p.Partition != command.MultiPartition && v.Leaders.Leader(p.Partition) == r.rt.ID {
+			trail(p.Partition, string(r.rt.ID)) // remote leaders are reported by send
+		}
+		write := p.Call.Spec.IsWrite()
+		switch {
+		case p.Partition == command.MultiPartition:
+			b.send() // earlier writes go first
+			r.services.Transactions.Start(c, deadline)
+		case !write && r.tryLeaseRead(v, b.now, p):
+		case write && v.Leaders.Leader(p.Partition) == r.rt.ID:
+			b.add(p, deadline)
+		default:
+			b.send() // the batch may hold writes from before a leader change
+			r.Route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: deadline})
+		}
+	}
+}
+
+// honorsAtomic reports whether the cluster's settings and format allow command.Call.Atomic. Reads from followers are never atomic.
+func (r *Router) honorsAtomic(v *View, c *command.Call) bool {
+	return !r.orderByPartition.Load() && v.Map.Format() >= formats.Workspaces &&
+		(c.Spec.IsWrite() || v.Map.Settings.Reads != cluster.ReadsAny)
+}
+
+// tryLeaseRead is the fast path for reads: it serves a part under the local leader's lease without allocating a
+// request. If it returns false, the part is unchanged.
+func (r *Router) tryLeaseRead(v *View, now int64, p command.Part) bool {
+	if p.Call.Spec.Program != nil || p.Call.Spec.Wait != nil || v.Leaders.Leader(p.Partition) != r.rt.ID {
+		return false
+	}
+	local := r.replicas.Get(p.Partition)
+	if local == nil || !tryShortRead(local, p.Call, now) {
+		return false
+	}
+	p.Call.Finish()
+	return true
+}
+
+// tryShortRead serves a read under a lease, unless the read turns out to be long. In that case it changes only
+// c.NeedsOffload and returns false.
+func tryShortRead(r *replica.Replica, c *command.Call, now int64) bool {
+	if c.NeedsOffload {
+		return false
+	}
+	c.Inline = true
+	answered := r.TryRead(c, now) && !c.NeedsOffload
+	c.Inline = false
+	return answered
+}
+
+// Route sends a new call to the leader of the partition that it names.
+func (r *Router) Route(c *replica.Request) {
+	c.Sequence = r.sequence.Add(1)
+	r.trackDeadline(c)
+	r.send(c, false)
+}
+
+// trackDeadline makes the deadline of a call follow the stalls of its partition, which is new or has changed.
+func (r *Router) trackDeadline(c *replica.Request) {
+	c.BaseDeadline = c.Deadline - r.stalls.Elapsed(c.Partition)
+}
+
+// extendDeadline adds the stalls that a local client's call has waited for outside a replica. The caller must own the call.
+func (r *Router) extendDeadline(c *replica.Request) {
+	if extended := c.ExtendedDeadline(r.stalls.Elapsed(c.Partition)); extended > c.Deadline {
+		c.Deadline = extended
+	}
+}
+
+// send sends a call to the leader of its partition. again is true for calls from writeOrder.takeAll.
+func (r *Router) send(c *replica.Request, again bool) {
+	r.extendDeadline(c)
+	if c.Wait != nil || isPriority(c) {
+		r.sendUnordered(c)
+		return
+	}
+	v := r.view.Load()
+	if r.endIfMerged(v, c) || r.rerouteAfterSplit(v, c, again) {
+		return
+	}
+	// On a standby, a replica that lags may not know yet that its cluster has stopped being the primary.
+	if !c.IsWrite() && (c.Call.ReadAny || v.Map.Settings.Reads == cluster.ReadsAny) && !r.isStandby() &&
+		c.Call.Spec.Wait == nil && c.Call.Observer == nil && c.Call.Spec.Flags&command.Nestable == 0 {
+		if local := r.replicas.Get(c.Partition); local != nil && r.readAny(local, c) {
+			return
+		}
+	}
+	if c.IsWrite() && r.writeOrder.enqueueIfBlocked(c, again) {
+		return
+	}
+	leads := v.Leaders.Leadership(c.Partition)
+	leader := leads.Leader.Node
+	if trail := c.Call.OnRoute; trail != nil && leader != r.rt.ID {
+		trail(c.Partition, string(leader))
+	}
+	switch {
+	case leader == "":
+		r.retryOrFail(v, c)
+	case c.Forwarding != nil && c.Forwarding.LostTerm >= leads.Term:
+		r.waitForSuccessor(v, c)
+	case leader != r.rt.ID && c.Call.Cluster && !c.Waited:
+		r.redirect(v, leads, c)
+	case c.IsWrite() && len(r.admit(v, []*replica.Request{c}, leader, again)) == 0:
+		// Queued behind earlier writes.
+	case leader == r.rt.ID:
+		c.LastNode = leader
+		if c.Forwarding != nil {
+			r.retargetLocally(leads.Term, c)
+		}
+		r.Execute(c)
+	default:
+		c.LastNode = leader
+		r.forward(leads, c)
+	}
+}
+
+// Execute passes a call to the local replica, which rejects it unless it is the leader.
+func (r *Router) Execute(c *replica.Request) {
+	if c.Wait != nil && c.Wait.Waited {
+		c.Call.Admitted = true // by an earlier leader
+	}
+	local := r.replicas.Get(c.Partition)
+	switch {
+	case local == nil:
+		r.handleOutcome(c, replica.NotExecuted)
+	case !c.MayHaveExecuted() && r.rejectInvalid(c.Partition, c.Call):
+		r.handleOutcome(c, replica.Done)
+	case c.Wait != nil, isPriority(c):
+		if !local.Submit(c) {
+			r.handleOutcome(c, replica.NotExecuted)
+		}
+	case c.IsWrite():
+		r.propose([]*replica.Request{c})
+	case tryShortRead(local, c.Call, r.rt.Clock.Monotonic()):
+		r.OnReplicaOutcome(c, replica.Done)
+	case c.Call.NeedsOffload:
+		r.offload(c, func() { r.runLongRead(local, c) })
+	case !local.Submit(c):
+		r.handleOutcome(c, replica.NotExecuted)
+	}
+}
+
+// runLongRead serves a read that is long or needs cold values. It runs on its own goroutine so that it blocks no other work.
+func (r *Router) runLongRead(local *replica.Replica, c *replica.Request) {
+	answered := retryCold(c, func() bool {
+		watchdog := r.stalls.Watch(nil)
+		defer watchdog.Stop()
+		return local.TryRead(c.Call, r.rt.Clock.Monotonic())
+	})
+	if answered {
+		r.OnReplicaOutcome(c, replica.Done)
+	} else if c.Call.Loads.HandOver(); !local.Submit(c) {
+		r.handleOutcome(c, replica.NotExecuted)
+	}
+}
+
+// rejectInvalid reports whether a call must not reach the local replica, and if so sets its error reply. Capacity is
+// checked later, when the call is proposed.
+func (r *Router) rejectInvalid(partition uint32, c *command.Call) bool {
+	switch {
+	case c.Spec.Program != nil && (catalog.Commands.Executable(c.Args) == nil || !twophase.CanFinish(c.Spec, c.Args)):
+		// Keep it out of the log, because no replica could apply it, or the other participants would stay locked.
+		c.Out.Error(command.ErrMalformedTxn)
+	case c.Spec.Program != nil && r.Map().Format() < formats.NestedMove && c.Spec.NestsMove(c.Args):
+		c.Out.Error(command.ErrNestedMove)
+	case operations.ReadsUsers(c.Spec) && r.services.Users.RejectIfLagging(c):
+	case c.Spec.IsWrite() && command.CommandSize(c.Args) > maxCommandBytes:
+		c.Out.Error(fmt.Sprintf("ERR the command is longer than %d bytes", maxCommandBytes))
+	case r.refuseEarly(partition, c):
+	default:
+		return false
+	}
+	return true
+}
+
+// propose submits admitted writes to their replicas, in order. A write that its replica rejects, or that follows a
+// rejected write, has the outcome NotExecuted.
+func (r *Router) propose(writes []*replica.Request) {
+	for _, c := range r.rejections.admit(r.rt.ID, writes, r.submitToReplica) {
+		r.handleOutcome(c, replica.NotExecuted)
+	}
+}
+
+// submitToReplica submits a write to its local replica and reports whether it was accepted.
+func (r *Router) submitToReplica(c *replica.Request) bool {
+	local := r.replicas.Get(c.Partition)
+	return local != nil && local.Submit(c)
+}
+
+// sendUnordered sends a blocking or priority command to the leader of its partition, bypassing writeOrder.
+func (r *Router) sendUnordered(c *replica.Request) {
+	v := r.view.Load()
+	if c.Wait == nil && r.endIfMerged(v, c) {
+		return
+	}
+	if before := c.Partition; c.Wait != nil && !v.routeWait(c) {
+		r.services.Blocking.Restart(c)
+		return
+	} else if c.Partition != before && c.MayHaveExecuted() {
+		r.failUnknown(c) // the child cannot deduplicate against the parent
+		return
+	}
+	r.trackDeadline(c) // the partition may have changed
+	leads := v.Leaders.Leadership(c.Partition)
+	if c.Wait != nil {
+		c.Wait.MarkSent(leads.Term, r.rt.Clock)
+	}
+	switch leader := leads.Leader.Node; {
+	case leader == "":
+		r.retryOrFail(v, c)
+	case leader == r.rt.ID:
+		c.LastNode = leader
+		r.Execute(c)
+	case c.Call.Cluster && !c.Waited && !c.Wait.Waited && !c.Wait.Lost:
+		r.redirect(v, leads, c)
+	default:
+		c.LastNode = leader
+		r.forward(leads, c)
+	}
+}

@@ -1,0 +1,97 @@
+package router
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+)
+
+func admits(w *writeOrder, c *replica.Request, to cluster.NodeID, again bool) bool {
+	return len(w.admit([]*replica.Request{c}, to, again)) == 1
+}
+
+func TestInFlightWritesGoToOneNode(t *testing.T) {
+	var w writeOrder
+	a, b, c, d := &replica.Request{}, &replica.Request{}, &replica.Request{}, &replica.Request{}
+	require.True(t, admits(&w, a, "x", false))
+	require.Equal(t, localWrite{first: true}, a.Origin)
+	require.True(t, admits(&w, b, "x", false))
+	require.Equal(t, localWrite{}, b.Origin)
+	require.False(t, admits(&w, c, "y", false), "two writes are in flight to x")
+	require.False(t, admits(&w, d, "x", false), "an earlier write is queued")
+
+	later, due := w.complete(b, false)
+	require.False(t, later)
+	require.False(t, due)
+	require.Empty(t, w.takeAll(0), "one write is still in flight")
+	_, due = w.complete(a, false)
+	require.True(t, due)
+	require.Equal(t, []*replica.Request{c, d}, w.takeAll(0))
+	require.Nil(t, w.endRetry(0))
+	require.Equal(t, writeQueue{to: w.queues[0].to}, w.queues[0])
+}
+
+func TestRejectedWritesRetryWhenNoneInFlight(t *testing.T) {
+	var w writeOrder
+	a, b, c := &replica.Request{Sequence: 1}, &replica.Request{Sequence: 2}, &replica.Request{Sequence: 3}
+	require.True(t, admits(&w, a, "x", false))
+	require.True(t, admits(&w, b, "x", false))
+	later, due := w.complete(b, true) // a is still in flight
+	require.True(t, later)
+	require.False(t, due)
+	require.Empty(t, w.takeAll(0), "a is still in flight")
+	later, due = w.complete(a, true)
+	require.False(t, later)
+	require.True(t, due)
+	require.Equal(t, []*replica.Request{a, b}, w.takeAll(0))
+
+	require.True(t, admits(&w, a, "y", true))
+	require.True(t, w.enqueueIfBlocked(c, false), "c must wait behind b")
+	require.Empty(t, w.takeAll(0), "b is still being retried")
+	require.False(t, admits(&w, b, "y", true), "b joins c in the queue, which is sorted when it is drained")
+	require.Nil(t, w.endRetry(0), "a is in flight, so its completion schedules the retry")
+	_, due = w.complete(a, false)
+	require.True(t, due)
+	require.Equal(t, []*replica.Request{b, c}, w.takeAll(0))
+	require.True(t, admits(&w, b, "y", true))
+	require.True(t, admits(&w, c, "y", true))
+	require.Nil(t, w.endRetry(0))
+}
+
+func TestQueueSchedulesOneRetryAtATime(t *testing.T) {
+	var w writeOrder
+	a, b := &replica.Request{Sequence: 1}, &replica.Request{Sequence: 2}
+	require.True(t, w.enqueue(a))
+	require.False(t, w.enqueue(b))
+	for range 3 {
+		require.Equal(t, []*replica.Request{a, b}, w.takeAll(0))
+		require.True(t, w.enqueue(a), "there is no leader yet")
+		require.False(t, w.enqueue(b))
+		require.Nil(t, w.endRetry(0), "a retry is already scheduled")
+	}
+	require.Len(t, w.takeAll(0), 2)
+	require.True(t, w.enqueueIfBlocked(a, false))
+	require.Equal(t, a, w.endRetry(0), "no retry is scheduled yet")
+	require.Equal(t, []*replica.Request{a}, w.takeAll(0))
+	require.Nil(t, w.endRetry(0))
+	require.Equal(t, writeQueue{to: w.queues[0].to}, w.queues[0])
+}
+
+func TestWritesAfterRejectedWriteAreRejected(t *testing.T) {
+	r := rejections{from: map[rejectionKey]bool{}}
+	submitted := 0
+	admit := func(from cluster.NodeID, first bool) bool {
+		c := &replica.Request{Partition: 1, Origin: &remoteOrigin{from: from, first: first}}
+		return len(r.admit("self", []*replica.Request{c}, func(*replica.Request) bool { submitted++; return true })) == 0
+	}
+	require.True(t, admit("a", false))
+	r.record("a", 1)
+	require.False(t, admit("a", false))
+	require.True(t, admit("b", false), "writes from another node are unaffected")
+	require.True(t, admit("a", true), "the sender has seen the rejection")
+	require.True(t, admit("a", false))
+	require.Equal(t, 4, submitted)
+}

@@ -1,0 +1,512 @@
+package txn
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
+)
+
+// gatedGroups is the number of groups that lock a lane's gate first after a conflict.
+const gatedGroups = 64
+
+// group runs calls of one lane in a workspace, and commits them as one transaction:
+//
+//	  +----------------- a key has changed: keep the locks -----------------+
+//	  v                                                                     |
+//	execute --> lock the keys that were used, and check that they are unchanged --> commit --> reply
+//	  ^                         |
+//	  +-- wait at the gate <----+ an older transaction holds a key: release all locks
+//
+// Each round that finds a change leaves more keys locked, and locked keys do not change, so a script that derives its keys from
+// others finishes. A group that yields keeps its age, so it eventually is the oldest and yields to none; see command.Lock.WaitDie.
+type group struct {
+	svc  *Service
+	lane *lane
+	task *task
+
+	members  []*member // not answered yet, in order of execution
+	finished []*member
+	limit    int // of len(members)
+
+	router *command.Router // fixed while locks are held
+	locks  *twophase.LockSet
+	gate   [][]byte // keys of one partition, to be locked before anything else
+	cache  workspace.Cache
+	now    int64 // the time of the next execution; no earlier than any lock's time
+
+	optimisticReads, retries int
+	yielded                  bool   // it waits at the gate because another transaction had one of its keys
+	lastError                []byte // why the last attempt timed out, if a partition gave a reason
+
+	memory    budget.Account
+	overdraws bool          // it holds the node's overdraft
+	waited    time.Duration // in awaitMemory
+
+	watchdog       *stall.Watchdog
+	computingSince int64 // monotonic
+	reportedAt     int64 // monotonic; see reportProgress
+
+	reserved *reservedKeys // by the latest commit
+
+	permit       permit
+	neededPermit int64 // what the last execution needed when it stopped for lack of a permit, or 0
+}
+
+func newGroup(s *Service, l *lane, t *task) *group {
+	g := &group{svc: s, lane: l, task: t, members: s.lanes.take(l, maxGroup), limit: maxGroup}
+	g.memory.Init(s.budget, budget.Replies)
+	for _, m := range g.members {
+		if m.txn.isContendedRead() {
+			g.optimisticReads = maxOptimisticReads
+		}
+	}
+	return g
+}
+
+// run answers the group's calls, or puts some back into the lane. It returns those that have left the lane.
+func (g *group) run() []*member { return g.runWith(g.attempt) }
+
+func (g *group) runWith(attempt func()) []*member {
+	g.restart()
+	if g.lane.gated > 0 {
+		g.lane.gated--
+		_, declared := workspace.ByPartition(g.router, g.declaredKeys())
+		g.gate = declared[g.lane.gate]
+	}
+	for g.dropExpired(); len(g.members) > 0; g.dropExpired() {
+		attempt()
+	}
+	g.release()
+	g.memory.Close()
+	g.svc.commits.release(&g.permit)
+	if g.overdraws {
+		g.svc.overdraft.release()
+	}
+	return g.finished
+}
+
+func (g *group) attempt() {
+	withoutLocks := g.svc.isStandby() && g.requester().onStandby
+	if withoutLocks {
+		g.gate, g.optimisticReads = nil, 0
+	} else if g.isExclusive() {
+		g.attemptExclusively()
+		return
+	}
+	if g.locks.IsEmpty() && len(g.gate) > 0 && !g.passGate() {
+		return
+	}
+	if i := slices.IndexFunc(g.members, (*member).commitsAlone); i >= 0 {
+		g.shrink(max(i, 1))
+	}
+	r := g.execute()
+	switch {
+	case errors.Is(r.Err, workspace.ErrStale) && withoutLocks:
+		g.cache.Drop(r.Keys...)
+		return
+	case errors.Is(r.Err, workspace.ErrStale):
+		g.svc.countRetry(RetryChanged)
+		g.lock(r.Keys)
+		return
+	case r.Err != nil:
+		g.handleStop(len(r.Outcomes), r.Err)
+		return
+	}
+	g.shrink(len(r.Outcomes))
+	if !g.fitsReplicas(r) {
+		return
+	}
+	g.announceReads(r)
+	if len(r.Writes) == 0 && g.locks.IsEmpty() && g.optimisticReads < maxOptimisticReads {
+		if g.optimisticReads++; g.validate(r.Keys) {
+			g.succeed(r)
+		}
+	} else if _, unchanged := g.lock(r.Keys); unchanged {
+		g.commitIfFits(r)
+	}
+}
+
+// passGate locks the gate, and reports whether that succeeded. The calls that have arrived in the meantime join the group.
+func (g *group) passGate() bool {
+	if granted, _ := g.lock(g.gate); !granted {
+		return false
+	}
+	declared := g.declaredKeys()
+	g.cache.Drop(declared...) // the previous holders of the gate have probably changed them
+	if declared = slices.DeleteFunc(declared, func(key []byte) bool { return !g.locks.Has(key) }); len(declared) == 0 {
+		declared = g.gate
+	}
+	g.locks.SetGate(slices.MinFunc(declared, bytes.Compare))
+	g.members = append(g.members, g.svc.lanes.take(g.lane, g.limit-len(g.members))...)
+	return true
+}
+
+// moveGate records a conflict on some of the keys. It reports whether the lane's next groups can avoid it, which they do by locking
+// their declared keys in the lowest of those partitions first. Undeclared keys usually differ from call to call.
+func (g *group) moveGate(keys [][]byte) bool {
+	inConflict := map[string]bool{}
+	for _, key := range keys {
+		inConflict[string(key)] = true
+	}
+	declared := slices.DeleteFunc(g.declaredKeys(), func(key []byte) bool { return !inConflict[string(key)] })
+	partitions, _ := workspace.ByPartition(g.router, declared)
+	if len(partitions) > 0 {
+		g.lane.gate, g.lane.gated = partitions[0], gatedGroups
+	}
+	return len(partitions) > 0
+}
+
+func (g *group) execute() *workspace.Result {
+	g.now = max(g.now, g.svc.rt.Clock.WallMillis())
+	t := workspace.Transaction{Router: g.router, Cluster: g, Cache: &g.cache, Now: g.now, BlockBytes: g.svc.blockBytes}
+	t.Exclusive = g.isExclusive()
+	for _, m := range g.members {
+		t.Calls = append(t.Calls, &m.Call)
+	}
+	g.beginComputation()
+	defer g.endComputation()
+	return t.Execute()
+}
+
+// handleStop handles an execution that stopped in member i.
+func (g *group) handleStop(i int, err error) {
+	m := g.members[i]
+	var failure *workspace.Failure
+	switch {
+	case errors.Is(err, workspace.ErrServerQuery):
+		g.restart() // the answer may have to read locked keys
+		g.task.await(func(done func()) {
+			g.svc.rt.AfterFunc(0, func() {
+				m.Queries.Answer(m.txn.call.Client)
+				done()
+			})
+		})
+	case errors.Is(err, workspace.ErrNotExclusive):
+		m.exclusive = true
+	case errors.Is(err, workspace.ErrNoMemory):
+		g.makeRoom(i)
+	case errors.As(err, &failure) && isTransient(failure.Reply):
+		g.backOff(failure.Reply)
+	case failure != nil:
+		g.remove(i).txn.answer(failure.Reply)
+	default:
+		g.runAsPlan(i)
+	}
+}
+
+// runAsPlan takes member i out of the group, and runs it without a workspace.
+func (g *group) runAsPlan(i int) {
+	g.restart() // it needs the same keys
+	t := g.remove(i).txn
+	t.deadline.Join(nil)
+	t.planOnly, t.lockInOrder = true, true
+	t.begin()
+}
+
+// announceReads tells client-side caching which keys the scripts have read. The keys are validated afterwards, so no change can fall
+// between the read and the start of tracking.
+func (g *group) announceReads(r *workspace.Result) {
+	for i, m := range g.members {
+		reads, seen := m.txn.call.ReadSet(), r.Outcomes[i].Reads
+		if reads == nil || reads.Expect == nil {
+			continue
+		}
+		keys := make([][]byte, 0, len(seen.Keys))
+		for key := range seen.Keys {
+			keys = append(keys, []byte(key))
+		}
+		reads.Reset()
+		reads.Known = seen.Known
+		reads.Expect(keys)
+	}
+}
+
+// validate reports whether keys are unchanged since they were fetched, without locking them. All fetches precede all checks, so the
+// keys then had their values at the same instant.
+func (g *group) validate(keys [][]byte) (unchanged bool) {
+	partitions, groups := workspace.ByPartition(g.router, keys)
+	checks, requests := make([]*twophase.Check, len(partitions)), make([]twophase.Request, len(partitions))
+	for i, p := range partitions {
+		checks[i] = g.cache.Check(groups[p], g.now)
+		requests[i] = checks[i].Request(p)
+	}
+	unchanged = true
+	for i, reply := range g.round(g.send, g.deadline(), requests...) {
+		same, ok := g.handleCheck(checks[i], reply)
+		if !ok {
+			g.fail(reply)
+			return false
+		}
+		unchanged = unchanged && same
+	}
+	g.countChange(unchanged)
+	return unchanged
+}
+
+func (g *group) countChange(unchanged bool) {
+	if !unchanged {
+		g.svc.countRetry(RetryChanged)
+	}
+}
+
+// lock locks those keys that are not locked yet, and reports whether their cached records are current. If a lock is not granted, the
+// group starts over.
+func (g *group) lock(keys [][]byte) (granted, unchanged bool) {
+	partitions, groups := workspace.ByPartition(g.router, slices.DeleteFunc(slices.Clone(keys), g.locks.Has))
+	alone, yielded := g.locks.IsEmpty() && len(partitions) == 1, g.yielded
+	g.yielded = false
+	checks, requests := make([]*twophase.Check, len(partitions)), make([]twophase.Request, len(partitions))
+	for i, p := range partitions {
+		checks[i] = g.cache.Check(groups[p], g.now)
+		requests[i] = g.locks.Lock(p, groups[p], checks[i], alone)
+	}
+	unchanged = true
+	replies := g.round(g.send, g.deadline(), requests...)
+	for i, reply := range replies {
+		same, ok := g.handleCheck(checks[i], twophase.CheckReply(reply))
+		switch {
+		case isErrorKind(reply, command.ErrLocked):
+			g.yield(partitions, groups, replies)
+			return false, false
+		case !ok && yielded && isTransient(reply) && !g.svc.canRetry(g.deadline()):
+			g.fail([]byte("-" + command.ErrLockTimeout + "\r\n")) // a busy leader may report that too late
+			return false, false
+		case !ok:
+			g.fail(reply)
+			return false, false
+		}
+		unchanged = unchanged && same
+	}
+	g.countChange(unchanged)
+	return true, unchanged
+}
+
+// yield releases all locks after other transactions had some of the requested keys. The next attempt waits for those of one partition.
+func (g *group) yield(partitions []uint32, keys map[uint32][][]byte, replies [][]byte) {
+	g.svc.countRetry(RetryLocked)
+	var refused [][]byte
+	for i, p := range partitions {
+		if isErrorKind(replies[i], command.ErrLocked) {
+			refused = append(refused, keys[p]...)
+		}
+	}
+	gate := g.router.Partition(g.router.Slot(refused[0]))
+	if g.moveGate(refused) {
+		gate = g.lane.gate
+	}
+	g.gate, g.yielded = keys[gate], true
+	g.restart()
+}
+
+func (g *group) handleCheck(check *twophase.Check, reply []byte) (unchanged, ok bool) {
+	changed, now, ok := check.Changed(reply)
+	if g.cache.Drop(changed...); len(changed) > 0 && g.lane.gated == 0 {
+		g.moveGate(changed)
+	}
+	g.now = max(g.now, now)
+	return len(changed) == 0, ok
+}
+
+// commit commits the writes of an execution whose keys are all locked and unchanged. Even without writes it asks the primary, which
+// knows whether recovery has taken a lock away.
+func (g *group) commit(r *workspace.Result) {
+	commit, finishes := g.locks.Commit(r.Writes)
+	g.reserved = new(reservedKeys)
+	r.Writes, r.Transfers = nil, nil // the steps have copies; see workspace.Memory
+	if g.memory.Reserved() > growthWhenFull {
+		g.cache = workspace.Cache{}
+		defer func() { g.svc.recordsFreedAt.Store(g.svc.rt.Clock.Monotonic() + recordLifetime.Nanoseconds()) }()
+	}
+	reply := g.round(g.send, g.latestDeadline(), commit)[0]
+	if isErrorKind(reply, command.UnknownResult) {
+		if reply = g.resolve(reply); reply == nil {
+			g.locks = g.newLockSet() // the locks must stay until recovery has found the outcome
+			return
+		}
+	}
+	if !twophase.IsExecuted(reply) {
+		g.fail(reply)
+		return
+	}
+	committed := g.locks
+	g.locks = g.newLockSet()
+	// The replies are already known. Waiting for the secondaries lets the client see its writes with commands that ignore locks,
+	// such as SCAN.
+	replies := g.round(g.sendIdempotent, g.finishDeadline(), finishes...)
+	if !slices.ContainsFunc(replies, func(reply []byte) bool { return !twophase.IsExecuted(reply) && !twophase.HasChanged(reply) }) {
+		g.svc.recovery.queueCleanup(committed.Primary(), twophase.DropRecord, committed.ID())
+	}
+	g.succeed(r)
+}
+
+// resolve asks the primary whether a commit with an unknown outcome took effect, and returns a reply that stands for the commit's.
+// If the outcome stays unknown, it answers the members and returns nil.
+func (g *group) resolve(unknown []byte) []byte {
+	deadline := g.latestDeadline()
+	if !g.svc.canRetry(deadline) {
+		g.answerAll(unknown)
+		deadline = g.svc.cleanupDeadline()
+	}
+	spec, args := twophase.Resolve(g.locks.ID())
+	reply := g.task.sendAll(g.sendIdempotent, deadline, twophase.Request{Partition: g.locks.Primary(), Spec: spec, Args: args})[0]
+	switch {
+	case string(reply) == ":0\r\n":
+		return []byte("-" + command.ErrAborted + "\r\n")
+	case string(reply) == ":1\r\n", twophase.IsExecuted(reply):
+		return []byte("*0\r\n")
+	}
+	g.answerAll(unknown)
+	return nil
+}
+
+func (g *group) succeed(r *workspace.Result) {
+	members, outcomes := g.members, r.Outcomes
+	g.svc.afterServed(g.reserved, g.latestDeadline(), func() { // the lane continues, because the blocked clients may need it
+		for i, m := range members {
+			g.svc.countLookups(outcomes[i].Lookups)
+			m.txn.complete(outcomes[i].Reply, outcomes[i].Messages)
+		}
+	})
+	g.finished, g.members = append(g.finished, g.members...), nil
+}
+
+// isTransient reports whether a step that changed nothing may succeed in a new transaction.
+func isTransient(reply []byte) bool {
+	return len(reply) == 0 || reply[0] != '-' || slices.ContainsFunc(
+		[]string{command.ErrTxnsPaused, command.ErrAborted, command.UnknownResult, command.ClusterDown},
+		func(kind string) bool { return isErrorKind(reply, kind) })
+}
+
+// fail handles the reply of a failed step, after which the transaction cannot commit.
+func (g *group) fail(reply []byte) {
+	if isTransient(reply) {
+		g.backOff(reply)
+		return
+	}
+	g.restart()
+	if len(g.members) > 1 {
+		g.shrink(1) // find the call that is at fault
+	} else {
+		g.answerAll(reply)
+	}
+}
+
+func (g *group) backOff(why []byte) {
+	g.restart()
+	switch {
+	case bytes.Contains(g.lastError, []byte(command.ErrLockTimeout)): // later attempts had too little time to tell more
+	case isErrorKind(why, command.ClusterDown):
+		g.lastError = why
+	case isErrorKind(why, command.UnknownResult):
+		g.lastError = []byte("-" + command.ClusterDown + " a partition did not respond in time: the command was not executed\r\n")
+	}
+	g.gate = nil // the partition may have split
+	if g.dropExpired(); len(g.members) > 0 {
+		g.task.sleep(min(service.RetryAfter, time.Millisecond<<min(g.retries, 10)))
+		g.retries++
+		g.svc.countRetry(RetryInterrupted)
+		g.router = g.svc.router.Keys()
+	}
+}
+
+// restart releases all locks and begins a new transaction.
+func (g *group) restart() {
+	g.release()
+	g.router, g.locks = g.svc.router.Keys(), g.newLockSet()
+}
+
+func (g *group) newLockSet() *twophase.LockSet {
+	age := uint64(0)
+	if len(g.members) > 0 && !g.isExclusive() { // like a plan, an exclusive group locks the partitions in order
+		age = g.members[0].age
+	}
+	return twophase.NewLockSet(binary.LittleEndian.AppendUint64(nil, g.svc.peers.NextID()), age, digestOf(g.svc.rt.ID))
+}
+
+// release unlocks all keys asynchronously. The transaction must not have committed.
+func (g *group) release() {
+	if g.locks != nil {
+		for _, r := range g.locks.Release() {
+			g.svc.sendIdempotent(requester{}, r.Partition, r.Spec, r.Args, g.svc.cleanupDeadline(), func([]byte) {})
+		}
+	}
+}
+
+// shrink returns all but the first n members to the lane.
+func (g *group) shrink(n int) {
+	if n < len(g.members) {
+		g.svc.lanes.putBack(g.lane, g.members[n:])
+		g.members, g.limit = g.members[:n:n], n
+	}
+}
+
+func (g *group) remove(i int) *member {
+	m := g.members[i]
+	g.members, g.finished = slices.Delete(g.members, i, i+1), append(g.finished, m)
+	return m
+}
+
+func (g *group) answerAll(reply []byte) {
+	for len(g.members) > 0 {
+		g.remove(0).txn.answer(bytes.Clone(reply))
+	}
+}
+
+// dropExpired answers the members that have no time for another attempt.
+func (g *group) dropExpired() {
+	for i := 0; i < len(g.members); {
+		switch m := g.members[i]; {
+		case g.svc.canRetry(m.txn.deadline.At()) && (g.retries == 0 || !m.txn.call.Client.IsDisconnected()):
+			i++
+		case g.lastError != nil:
+			g.remove(i).txn.answer(bytes.Clone(g.lastError))
+		default:
+			g.remove(i).txn.refuse(command.ErrLockTimeout)
+		}
+	}
+}
+
+func (g *group) declaredKeys() (keys [][]byte) {
+	seen := map[string]bool{}
+	for _, m := range g.members {
+		m.Spec.AnyKey(m.Args, func(key []byte) bool {
+			if !seen[string(key)] {
+				seen[string(key)], keys = true, append(keys, bytes.Clone(key))
+			}
+			return false
+		})
+	}
+	return keys
+}
+
+// requester has no allowance, because the group reserves its own memory.
+func (g *group) requester() (b requester) {
+	b.onStandby = true
+	b.reserved = g.reserved
+	for _, m := range g.members {
+		b.onStandby = b.onStandby && m.txn.call.OnStandby
+		b.layoutChanges = m.txn.call.Layout.Changes // only a group of one locks whole partitions
+		if o := m.txn.observer(); o != nil {
+			b.observers = append(b.observers, o)
+		}
+	}
+	return b
+}
+
+// send and sendIdempotent are stepSenders.
+func (g *group) send(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
+	g.svc.send(g.requester(), partition, spec, args, deadline, then)
+}
+
+func (g *group) sendIdempotent(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
+	g.svc.sendIdempotent(g.requester(), partition, spec, args, deadline, then)
+}

@@ -1,0 +1,64 @@
+package txn
+
+import (
+	"errors"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+)
+
+// reportEvery is how often an exclusive execution reports the time that it has kept other calls waiting.
+const reportEvery = 100 * time.Millisecond
+
+// isExclusive reports whether the group's first call needs all partitions to itself; see workspace.Transaction.Exclusive.
+func (g *group) isExclusive() bool { return len(g.members) > 0 && g.members[0].exclusive }
+
+// attemptExclusively locks all partitions before it executes the first call, so no key has to be checked. As in one partition, all
+// other calls wait for it.
+func (g *group) attemptExclusively() {
+	g.shrink(1)
+	g.restart()
+	g.cache = workspace.Cache{}
+	g.locks.RestrictTo(command.AllDatabases)
+	if !g.lockPartitions(g.router.AllPartitions()) {
+		return
+	}
+	g.reportedAt = g.svc.rt.Clock.Monotonic()
+	switch r := g.execute(); {
+	case errors.Is(r.Err, workspace.ErrStale): // a leader has changed
+		g.backOff(nil)
+	case r.Err != nil:
+		g.handleStop(0, r.Err)
+	case g.fitsReplicas(r):
+		g.announceReads(r)
+		g.commitIfFits(r)
+	}
+}
+
+// lockPartitions locks whole partitions, in order. If that fails, the group starts over or is answered, and it returns false.
+func (g *group) lockPartitions(partitions []uint32) bool {
+	for _, p := range partitions {
+		check := twophase.NewCheck(0)
+		lock := g.locks.Lock(p, [][]byte{g.router.PartitionLockKey(p)}, check, true)
+		reply := g.round(g.send, g.deadline(), lock)[0]
+		switch _, ok := g.handleCheck(check, twophase.CheckReply(reply)); {
+		case isErrorKind(reply, command.ErrLocked):
+			g.backOff(nil)
+			return false
+		case !ok:
+			g.fail(reply)
+			return false
+		}
+	}
+	return true
+}
+
+// reportProgress makes an exclusive execution count as a long command. A watchdog would also count the wait for a partition that is down.
+func (g *group) reportProgress() {
+	if now := g.svc.rt.Clock.Monotonic(); g.isExclusive() && now-g.reportedAt >= reportEvery.Nanoseconds() {
+		g.svc.stalls.Report(time.Duration(now - g.reportedAt))
+		g.reportedAt = now
+	}
+}

@@ -1,0 +1,74 @@
+package txn
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+var _ workspace.Cluster = (*group)(nil)
+
+// Read implements workspace.Cluster.
+func (g *group) Read(requests []twophase.Request) (replies [][]byte) {
+	for i, r := range requests {
+		requests[i] = g.locks.AfterPredecessors(r)
+	}
+	g.duringExecution(func() { replies = g.round(g.send, g.deadline(), requests...) })
+	return replies
+}
+
+// Keys implements workspace.Cluster.
+func (g *group) Keys(pattern []byte) []byte {
+	if ring.IsWhole(pattern) && !g.locks.IsEmpty() { // KEYS would wait for the group's own locks
+		return g.Read([]twophase.Request{twophase.List(g.router, pattern)})[0]
+	}
+	return g.submit(catalog.Commands.ListKeys(pattern))
+}
+
+// Scan implements workspace.Cluster.
+func (g *group) Scan(args [][]byte) []byte {
+	return g.submit(command.NewCall(catalog.Commands.Lookup(args[0]), args, 2))
+}
+
+// submit runs a listing as a client would, and returns its reply.
+func (g *group) submit(list *command.Call) []byte {
+	list.OnStandby = g.requester().onStandby
+	g.duringExecution(func() {
+		startedAt := g.svc.rt.Clock.Monotonic()
+		g.task.await(func(done func()) {
+			list.OnComplete = func(*command.Call) { done() }
+			g.svc.router.Submit([]*command.Call{list})
+		})
+		g.creditRound(startedAt, list.Out.Buf)
+	})
+	return list.Out.Buf
+}
+
+// duringExecution waits for other nodes in the middle of an execution. That must not be reported as a stall of this node.
+func (g *group) duringExecution(wait func()) {
+	g.endComputation()
+	wait()
+	g.reportProgress()
+	g.beginComputation()
+}
+
+func (g *group) beginComputation() {
+	g.watchdog, g.computingSince = g.svc.stalls.Watch(nil), g.svc.rt.Clock.Monotonic()
+}
+
+// endComputation extends the deadlines by the time that the calls have computed. As in one partition, a slow command does not time out.
+func (g *group) endComputation() {
+	g.watchdog.Stop()
+	g.lane.credit.Add(g.svc.since(g.computingSince))
+}
+
+// CopyScripts implements workspace.Cluster.
+func (g *group) CopyScripts(to *store.Store) { g.svc.shareScripts(to) }
+
+// CopySettings implements workspace.Cluster.
+func (g *group) CopySettings(to *store.Store) {
+	g.svc.viewStore(func(from *store.Store) { to.CopyMetadata(from, store.Settings) })
+}

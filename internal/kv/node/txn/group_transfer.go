@@ -1,0 +1,100 @@
+package txn
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
+)
+
+// renewEvery is how often a transfer asks the participants that get no blocks whether a backup or a split waits for its locks.
+const renewEvery = 50 * time.Millisecond
+
+// stager sends the large values and writes of a group to their partitions. It implements workspace.Stager.
+//
+// To the rest of the cluster, that is a long command (see package stall): calls that wait for its keys do not time out, and recovery
+// leaves its locks alone. Both end within stall.Max of the last block that got through.
+type stager struct {
+	group              *group
+	reserved           []capacity.Demand // shrinks as the partitions receive the data
+	renewedAt          int64
+	watchdog, previous *stall.Watchdog // they overlap, because a new one is silent at first
+	replaceWatchdogAt  int64
+}
+
+// transfer stages the values of an execution whose keys are locked, and reports whether that succeeded. With byBlock, each block needs
+// admission.
+func (g *group) transfer(r *workspace.Result, reserved []capacity.Demand, byBlock bool) bool {
+	return len(r.Transfers) == 0 || g.stage(reserved, func(s *stager) (err error) {
+		var to workspace.Stager = s
+		if byBlock {
+			to = &admittingStager{stager: s, addsData: true}
+		}
+		for i := 0; i < len(r.Transfers) && err == nil; i++ {
+			err = r.Transfers[i].Send(to)
+		}
+		return err
+	})
+}
+
+// stage calls send with a stager. If that fails, the group starts over or is answered, and stage returns false.
+func (g *group) stage(reserved []capacity.Demand, send func(*stager) error) bool {
+	s := &stager{group: g, reserved: reserved, renewedAt: g.svc.rt.Clock.Monotonic()}
+	s.reportProgress()
+	err := send(s)
+	if s.watchdog.Stop(); s.previous != nil {
+		s.previous.Stop()
+	}
+	switch failure := (*workspace.Failure)(nil); {
+	case !errors.As(err, &failure):
+		return true
+	case isErrorKind(failure.Reply, command.ErrLocked): // recovery has taken a lock away
+		g.backOff(nil)
+	default:
+		g.fail(failure.Reply)
+	}
+	return false
+}
+
+func (s *stager) Read(r twophase.Request) []byte {
+	return s.group.task.sendAll(s.group.send, s.group.deadline(), r)[0]
+}
+
+func (s *stager) Stage(blocks ...workspace.Block) error {
+	g := s.group
+	requests := make([]twophase.Request, len(blocks))
+	for i, b := range blocks {
+		requests[i] = g.locks.Stage(b.Partition, b.Key, b.Part, b.Data)
+	}
+	if now := g.svc.rt.Clock.Monotonic(); now-s.renewedAt >= renewEvery.Nanoseconds() {
+		s.renewedAt, requests = now, append(requests, g.locks.Renew(requests)...)
+	}
+	for i, reply := range g.task.sendAll(g.send, g.deadline(), requests...) {
+		if !twophase.IsExecuted(reply) || i < len(blocks) && !twophase.IsStaged(reply) {
+			return &workspace.Failure{Reply: reply}
+		}
+	}
+	for _, b := range blocks {
+		if i := slices.IndexFunc(s.reserved, func(d capacity.Demand) bool { return d.Partition == b.Partition }); i >= 0 {
+			arrived := min(s.reserved[i].Growth, int64(len(b.Data)))
+			s.reserved[i].Growth -= arrived
+			g.svc.ledger.ReleaseTxn([]capacity.Demand{{Partition: b.Partition, Growth: arrived}})
+		}
+	}
+	s.reportProgress()
+	return nil
+}
+
+func (s *stager) reportProgress() {
+	if now := s.group.svc.rt.Clock.Monotonic(); now >= s.replaceWatchdogAt || s.watchdog == nil {
+		if s.previous != nil {
+			s.previous.Stop()
+		}
+		s.previous, s.watchdog, s.replaceWatchdogAt = s.watchdog, s.group.svc.stalls.Watch(nil), now+(stall.Max/2).Nanoseconds()
+	}
+}

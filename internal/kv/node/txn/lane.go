@@ -1,0 +1,206 @@
+package txn
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
+)
+
+// Calls that share a key cannot commit concurrently, so they queue in the same lane. The lane takes all waiting calls as a group,
+// executes them one after another in a workspace, and commits them as one transaction. Lanes only save work: locks keep
+// transactions correct however calls are assigned.
+
+const (
+	// maxGroup is the number of calls that commit together.
+	maxGroup = 256
+	// maxLaneKeys is the number of a call's keys that are used to find its lane.
+	maxLaneKeys = 32
+	// laneLinger is how long an idle lane keeps its keys after contention, because the same clients are about to call again.
+	laneLinger = 100 * time.Millisecond
+)
+
+// lanes assigns calls to lanes. The zero value is ready for use.
+type lanes struct {
+	mu      sync.Mutex
+	byKey   map[string]*laneKey
+	lastAge uint64
+}
+
+type laneKey struct {
+	name  string
+	lane  *lane
+	users int // queued, running and recent members
+}
+
+type lane struct {
+	// These fields are guarded by lanes.mu.
+	queue   []*member
+	recent  []*member // the members of the last group, which keep their keys until the next group ends
+	running bool
+	groups  int
+
+	// credit is the time for round trips, execution and large commits. It extends the deadlines of all members.
+	credit stall.Credit
+	// gate is the partition of the last conflict with another lane. The next gated groups lock their keys in it before they
+	// execute. Both fields are owned by the running group.
+	gate  uint32
+	gated int
+}
+
+// member is a call in a lane.
+type member struct {
+	workspace.Call
+	txn      *txn
+	age      uint64 // see command.Lock.Age
+	laneKeys []*laneKey
+	whenFull bool // the script runs as it would on a full node
+	// exclusive is set once the call has turned out to need locks on all partitions.
+	exclusive bool
+}
+
+func (m *member) commitsAlone() bool {
+	o := m.txn.observer()
+	return m.exclusive || o != nil && o.NeedsOwnRevisions()
+}
+
+// join queues a call in the lane that has one of its keys. If there is none, it creates one if create is set, and otherwise returns
+// false.
+func (s *Service) join(t *txn, create bool) bool {
+	if create { // the group may wait for these
+		t.endOverdraft()
+		s.commits.release(&t.permit)
+	} else if t.overdraws || t.permit != (permit{}) {
+		return false
+	}
+	var keys [][]byte
+	t.call.Spec.AnyKey(t.call.Args, func(key []byte) bool {
+		keys = append(keys, key)
+		return len(keys) == maxLaneKeys
+	})
+	if len(keys) == 0 {
+		keys = [][]byte{nil} // scripts that declare no keys share a lane
+	}
+	all := &s.lanes
+	all.mu.Lock()
+	l, claims := all.find(keys), t.call.Spec.IsWrite() // reads without locks do not conflict with each other
+	if l == nil && t.isContendedRead() {
+		keys, claims = [][]byte{contendedReads}, true
+		l = all.find(keys)
+	}
+	if l == nil && !create {
+		all.mu.Unlock()
+		return false
+	}
+	if l == nil {
+		l = new(lane)
+	}
+	all.lastAge = max(all.lastAge+1, uint64(s.rt.Clock.WallMillis())*1000)
+	m := &member{Call: workspace.Call{Call: t.call, Seed: s.peers.NextID()}, txn: t, age: all.lastAge}
+	t.deadline.Join(&l.credit)
+	if claims {
+		m.laneKeys = all.claim(l, keys)
+	}
+	wasRunning := l.running
+	l.queue, l.running = append(l.queue, m), true
+	all.mu.Unlock()
+	if !wasRunning {
+		spawn(s.rt, func(t *task) { s.runLane(l, t) })
+	}
+	return true
+}
+
+// ownLane returns a lane that has only one call.
+func ownLane(t *txn) *lane {
+	l := &lane{queue: []*member{{Call: workspace.Call{Call: t.call}, txn: t}}}
+	t.deadline.Join(&l.credit)
+	return l
+}
+
+func (ls *lanes) find(keys [][]byte) *lane {
+	for _, key := range keys {
+		if k := ls.byKey[string(key)]; k != nil {
+			return k.lane
+		}
+	}
+	return nil
+}
+
+// claim assigns to a lane those keys that no other lane has.
+func (ls *lanes) claim(l *lane, keys [][]byte) (claimed []*laneKey) {
+	if ls.byKey == nil {
+		ls.byKey = map[string]*laneKey{}
+	}
+	for _, key := range keys {
+		k := ls.byKey[string(key)]
+		if k == nil {
+			k = &laneKey{name: string(key), lane: l}
+			ls.byKey[k.name] = k
+		}
+		if k.lane == l {
+			k.users++
+			claimed = append(claimed, k)
+		}
+	}
+	return claimed
+}
+
+// setRecent replaces a lane's recent members, and frees the keys that only they used.
+func (ls *lanes) setRecent(l *lane, members []*member) {
+	for _, m := range l.recent {
+		for _, k := range m.laneKeys {
+			if k.users--; k.users == 0 {
+				delete(ls.byKey, k.name)
+			}
+		}
+	}
+	l.recent = members
+}
+
+// take removes up to n calls from the front of a lane's queue.
+func (ls *lanes) take(l *lane, n int) []*member {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	taken := slices.Clone(l.queue[:min(n, len(l.queue))])
+	l.queue = slices.Delete(l.queue, 0, len(taken))
+	return taken
+}
+
+// putBack undoes take.
+func (ls *lanes) putBack(l *lane, members []*member) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	l.queue = slices.Insert(l.queue, 0, members...)
+}
+
+// runLane runs groups until the lane's queue is empty.
+func (s *Service) runLane(l *lane, t *task) {
+	all := &s.lanes
+	for running := true; running; {
+		finished := newGroup(s, l, t).run()
+		contended := len(finished) > 1 || l.gated > 0
+
+		all.mu.Lock()
+		contended = contended || len(l.recent) > 1
+		all.setRecent(l, finished)
+		l.groups++
+		groups := l.groups
+		running = len(l.queue) > 0
+		if l.running = running; !running && !contended {
+			all.setRecent(l, nil)
+		}
+		all.mu.Unlock()
+
+		if !running && contended {
+			s.rt.AfterFunc(laneLinger, func() {
+				all.mu.Lock()
+				defer all.mu.Unlock()
+				if l.groups == groups {
+					all.setRecent(l, nil)
+				}
+			})
+		}
+	}
+}

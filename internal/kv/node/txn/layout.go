@@ -1,0 +1,210 @@
+package txn
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+const (
+	// minLayoutBackoff is the least time between a failed change of layout and the next attempt. layoutBackoffFactor keeps attempts
+	// that fail late from pausing database 0 for more than a small share of the time.
+	minLayoutBackoff    = time.Second
+	layoutBackoffFactor = 20
+	// layoutRevisionGap exceeds the number of writes that the other databases of a partition can get during a change.
+	layoutRevisionGap = 1 << 32
+	// keyOverhead estimates the memory of a key beyond store.Store.SizeOf: its index entry, and the prefix of a database.
+	keyOverhead = 24
+
+	noRoomPrefix = "OOM "
+)
+
+// LayoutChanger changes the layout of database 0, one attempt at a time. It keeps no durable state: the change is one transaction,
+// which recovery completes or aborts if this node fails. It is safe for concurrent use.
+type LayoutChanger struct {
+	svc *Service
+
+	mu      sync.Mutex
+	attempt cluster.LayoutAttempt
+	retryAt int64 // monotonic
+}
+
+// NewLayoutChanger returns a LayoutChanger that runs its transactions in s.
+func NewLayoutChanger(s *Service) *LayoutChanger { return &LayoutChanger{svc: s} }
+
+// Attempt describes the latest attempt.
+func (l *LayoutChanger) Attempt() cluster.LayoutAttempt {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.attempt
+}
+
+// Start begins the change that follows the given number of changes. It does nothing while an attempt runs, or shortly after one.
+func (l *LayoutChanger) Start(to ring.Layout, after int) {
+	s := l.svc
+	began := s.rt.Clock.Monotonic()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.attempt.After != after {
+		l.attempt.Refusal, l.retryAt = "", 0
+	}
+	if l.attempt.Running || began < l.retryAt {
+		return
+	}
+	l.attempt.After, l.attempt.Running = after, true
+	change, fits := ring.LayoutChange{Count: after + 1, Layout: to}, false
+	s.runLayoutTxn(change, func(x *layoutTxn) {
+		if !fits {
+			fits = x.fits()
+			return
+		}
+		x.move(x.router.AllPartitions(), after)
+	}, func(reply []byte) { l.end(to, began, reply) })
+}
+
+func (l *LayoutChanger) end(to ring.Layout, began int64, reply []byte) {
+	now := l.svc.rt.Clock.Monotonic()
+	took, problem := time.Duration(now-began), strings.TrimSpace(string(reply[1:]))
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.attempt.Running, l.attempt.Refusal = false, ""
+	l.retryAt = now + max(minLayoutBackoff, layoutBackoffFactor*(took-l.svc.rt.CallTimeout)).Nanoseconds()
+	switch {
+	case reply[0] != '-':
+		l.svc.rt.Logger.Info("changed the layout of database 0", "databases", to, "took", took.Round(time.Millisecond))
+	case bytes.HasPrefix(reply, []byte("-"+noRoomPrefix)), bytes.HasPrefix(reply, []byte("-DISKFULL ")):
+		_, l.attempt.Refusal, _ = strings.Cut(problem, " ")
+		l.retryAt = now + max(minLayoutBackoff, layoutBackoffFactor*took).Nanoseconds()
+	default:
+		l.svc.rt.Logger.Warn("an attempt to change the layout of database 0 was interrupted", "databases", to, "error", problem)
+	}
+}
+
+// layoutTxn is a transaction that moves the keys of database 0 like a streamed SWAPDB, and records the new layout in the same commit.
+type layoutTxn struct {
+	*group
+	txn    *txn
+	change ring.LayoutChange // its Revision is 0 until a partition has applied it
+}
+
+// runLayoutTxn calls attempt, in a task of its own, until the transaction is answered. It then calls done with the reply.
+func (s *Service) runLayoutTxn(change ring.LayoutChange, attempt func(*layoutTxn), done func(reply []byte)) {
+	spec, args := twophase.ChangeLayout(nil, change, 0, 0)
+	t := s.newTxn(command.NewCall(spec, args, 2), s.rt.Clock.Monotonic()+s.rt.CallTimeout.Nanoseconds())
+	t.call.OnComplete = func(c *command.Call) { done(c.Out.Buf) }
+	spawn(s.rt, func(task *task) {
+		x := &layoutTxn{newGroup(s, ownLane(t), task), t, change}
+		x.memory.Force(swapMemory)
+		x.runWith(func() {
+			t.call.Layout.Changes = 0 // any partition can be measured
+			attempt(x)
+		})
+	})
+}
+
+// move makes the change in the given partitions. Those that have not had exactly the given number of changes refuse their locks.
+func (x *layoutTxn) move(partitions []uint32, after int) {
+	x.txn.call.Layout.Changes = after
+	change, target := x.change, *x.router
+	target.Databases = change.Layout
+	swap := workspace.Swap{
+		Router: &target, Partitions: partitions, BlockBytes: cmp.Or(x.svc.blockBytes, workspace.DefaultBlockBytes), KeepsVersions: true,
+	}
+	if !x.lockDatabases(&swap) {
+		return
+	}
+	// The idempotency records and the time of the old partitions follow the keys, so that a retry finds its result, and a key that has
+	// expired does not reappear in a partition whose clock is behind.
+	home, toWhole := target.Partition(ring.Whole.DefaultDatabaseSlot(0)), change.Layout.IsWhole(0)
+	replies, sourceTime := store.New(0), int64(0)
+	for _, p := range partitions {
+		size, ok := x.measure(p, store.CursorEnd)
+		if !ok {
+			return
+		}
+		if x.change.Revision == 0 {
+			change.Revision = max(change.Revision, size.Revision+layoutRevisionGap)
+		}
+		if toWhole || p == home {
+			replies.ImportReplies(size.Replies)
+			sourceTime = max(sourceTime, size.Now)
+		}
+	}
+	if records := replies.ExportReplies(); len(records) > 0 {
+		step := twophase.RepliesStep(records)
+		swap.Extra = map[uint32][]byte{}
+		for _, p := range partitions {
+			if toWhole == (p == home) {
+				swap.Extra[p] = step
+			}
+		}
+	}
+	swap.Commit = func(p, steps uint32) [][]byte {
+		notBefore := sourceTime
+		if toWhole && p != home {
+			notBefore = 0 // it gets no keys, and the keys in its other databases must not expire early
+		}
+		_, args := twophase.ChangeLayout(target.PartitionLockKey(p), change, notBefore, steps)
+		return args
+	}
+	x.stageSwap(&swap)
+}
+
+// measure returns the size of a page of database 0. If that fails, the group starts over or is answered.
+func (x *layoutTxn) measure(partition uint32, cursor uint64) (twophase.LayoutSize, bool) {
+	reply := x.task.sendAll(x.send, x.deadline(), twophase.FetchLayoutSize(partition, x.router.PartitionLockKey(partition), cursor))[0]
+	size, ok := twophase.ParseLayoutSize(reply)
+	if !ok {
+		x.fail(reply)
+	}
+	return size, ok
+}
+
+// fits reports whether a second copy of database 0 fits where the layout puts it. It takes no locks, so a change that cannot
+// succeed pauses no client and evicts no key.
+func (x *layoutTxn) fits() bool {
+	s, to, partitions, total := x.svc, x.change.Layout, x.router.AllPartitions(), int64(0)
+	for _, p := range partitions {
+		for cursor, more := uint64(0), true; more; more = cursor != 0 {
+			size, ok := x.measure(p, cursor)
+			if !ok {
+				return false
+			}
+			cursor, total = size.Next, total+size.Bytes+size.Bytes/16+size.Keys*keyOverhead
+			x.txn.renewDeadline()
+		}
+	}
+	if to.IsWhole(0) {
+		partitions = []uint32{x.router.Partition(to.DefaultDatabaseSlot(0))}
+	}
+	demands := make([]capacity.Demand, len(partitions))
+	for i, p := range partitions {
+		demands[i] = capacity.Demand{Partition: p, Growth: total / int64(len(partitions))}
+		if free := max(0, s.ledger.Headroom(s.rt.Clock.Monotonic(), p)); demands[i].Growth > free {
+			x.answerAll(fmt.Appendf(nil, "-%sthe nodes of partition %d need %s of free memory for database 0, and one has only %s\r\n",
+				noRoomPrefix, p, units.Bytes(uint64(demands[i].Growth)), units.Bytes(uint64(free))))
+			return false
+		}
+	}
+	switch v := x.reserveCapacity(demands); v.Outcome {
+	case capacity.Admit:
+		s.ledger.ReleaseTxn(demands) // each block reserves its own
+	case capacity.Refuse:
+		x.answerAll([]byte("-" + s.refusal(v) + "\r\n"))
+		return false
+	}
+	x.txn.renewDeadline()
+	return true
+}

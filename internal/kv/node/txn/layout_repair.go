@@ -1,0 +1,81 @@
+package txn
+
+import (
+	"bytes"
+	"sync/atomic"
+
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// LayoutRepairer completes a change of layout in the partitions that have missed it. Such a partition would reject all calls for
+// database 0 forever.
+//
+// A partition holds its lock from before the commit until it has applied the change, so it can only miss one by losing
+// acknowledged entries, as when its volumes are restored from older snapshots than the others. A partition that merely lags does not
+// grant the repair its lock. Keys that belong in a partition that has applied the change are there already, and are dropped.
+type LayoutRepairer struct {
+	svc     *Service
+	running atomic.Bool
+	retryAt atomic.Int64 // monotonic
+}
+
+// NewLayoutRepairer returns a LayoutRepairer that runs its transactions in s.
+func NewLayoutRepairer(s *Service) *LayoutRepairer { return &LayoutRepairer{svc: s} }
+
+// Check starts a repair if this node leads a partition that seems to have missed the given change, which must be committed.
+func (r *LayoutRepairer) Check(latest ring.LayoutChange) {
+	s := r.svc
+	if latest.Count == 0 || s.rt.Clock.Monotonic() < r.retryAt.Load() || !r.leadsOutdated(latest) || r.running.Swap(true) {
+		return
+	}
+	var outdated []uint32
+	s.runLayoutTxn(latest, func(x *layoutTxn) {
+		var after int
+		if outdated, after = x.findOutdated(); len(outdated) > 0 {
+			x.move(outdated, after)
+		}
+	}, func(reply []byte) {
+		switch {
+		case len(outdated) == 0:
+		case reply[0] == '-':
+			s.rt.Logger.Info("could not complete a change of layout yet", "partitions", outdated, "error", string(bytes.TrimSpace(reply[1:])))
+		default:
+			s.rt.Logger.Warn("completed a change of layout that partitions had missed: keys that had been moved to them may be lost",
+				"partitions", outdated, "databases", latest.Layout)
+		}
+		r.retryAt.Store(s.rt.Clock.Monotonic() + minLayoutBackoff.Nanoseconds())
+		r.running.Store(false)
+	})
+}
+
+func (r *LayoutRepairer) leadsOutdated(latest ring.LayoutChange) (found bool) {
+	for _, replica := range r.svc.replicas.All() {
+		if _, leading := replica.Leadership(); leading && !replica.IsFrozen() {
+			replica.State().TryView(func(st *store.Store) {
+				found = found || st.LayoutChange().Count < latest.Count && st.MetadataCount(store.Transactions) == 0
+			})
+		}
+	}
+	return found
+}
+
+// findOutdated returns the partitions that have had the fewest changes, and that number, if they lack the transaction's change.
+// Otherwise the transaction is answered or starts over.
+func (x *layoutTxn) findOutdated() (partitions []uint32, changes int) {
+	changes = x.change.Count - 1
+	for _, p := range x.router.AllPartitions() {
+		switch size, ok := x.measure(p, store.CursorEnd); {
+		case !ok:
+			return nil, 0
+		case size.Changes < changes:
+			partitions, changes = []uint32{p}, size.Changes
+		case size.Changes == changes:
+			partitions = append(partitions, p)
+		}
+	}
+	if len(partitions) == 0 {
+		x.answerAll([]byte("+OK\r\n"))
+	}
+	return partitions, changes
+}

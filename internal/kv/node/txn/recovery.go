@@ -1,0 +1,232 @@
+package txn
+
+import (
+	"hash/fnv"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+const (
+	// abandonedTxnTimeout is how long a cross-partition transaction is left to its coordinator before it is considered
+	// abandoned. Most take a few milliseconds, and calls time out after node.DefaultCallTimeout.
+	abandonedTxnTimeout = 3 * time.Second
+	// disconnectedTxnTimeout replaces abandonedTxnTimeout if the coordinator is not connected.
+	disconnectedTxnTimeout = 300 * time.Millisecond
+	// commitRecordTTL is how long a transaction's outcome is kept if it is never deleted explicitly.
+	commitRecordTTL = 24 * time.Hour
+)
+
+// recovery is the state for deleting commit records and resolving abandoned cross-partition transactions. Each
+// leader resolves the transactions that left locks or commit records in its partition.
+type recovery struct {
+	seen map[pendingTxnKey]int64 // monotonic time first seen; owned by housekeeping
+
+	mu       sync.Mutex
+	cleanups map[cleanupKey][][]byte // transaction IDs; guarded by mu
+}
+
+// pendingTxnKey identifies a transaction's locks or commit record in one partition.
+type pendingTxnKey struct {
+	partition uint32
+	namespace store.Namespace
+	id        string
+}
+
+type cleanupKey struct {
+	partition uint32
+	mode      string
+}
+
+// queueCleanup queues commit records for cleanup on the next housekeeping tick.
+func (r *recovery) queueCleanup(partition uint32, how []byte, ids ...[]byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.cleanups == nil {
+		r.cleanups = map[cleanupKey][][]byte{}
+	}
+	k := cleanupKey{partition, string(how)}
+	r.cleanups[k] = append(r.cleanups[k], ids...)
+}
+
+// Tick implements service.Service. It sends the queued cleanups and resolves abandoned transactions.
+func (s *Service) Tick(now int64) {
+	s.flushRecordCleanups(now, func() {})
+	seen := map[pendingTxnKey]int64{}
+	active := now - s.stalls.InCommands() // a transaction that waits for a long command is not abandoned
+	for _, r := range s.replicas.All() {
+		if _, leading := r.Leadership(); !leading {
+			continue
+		}
+		for _, x := range pendingTxns(r, s.rt.Clock.WallMillis()-commitRecordTTL.Milliseconds()) {
+			since, known := s.recovery.seen[x.pendingTxnKey]
+			if !known {
+				since = active
+			}
+			if active-since >= s.abandonTimeout(x.node).Nanoseconds() {
+				since = active // retry after another timeout if this fails
+				x.resolve(s, now+cleanupTimeout.Nanoseconds())
+			}
+			seen[x.pendingTxnKey] = since
+		}
+	}
+	s.recovery.seen = seen
+}
+
+// flushRecordCleanups sends the queued cleanups, and calls then when they have ended. If one fails, a later pass finds the record.
+func (s *Service) flushRecordCleanups(now int64, then func()) {
+	s.recovery.mu.Lock()
+	forgets := s.recovery.cleanups
+	s.recovery.cleanups = nil
+	s.recovery.mu.Unlock()
+	if len(forgets) == 0 {
+		then()
+		return
+	}
+	var ended atomic.Int64
+	for _, k := range slices.SortedFunc(maps.Keys(forgets), func(a, b cleanupKey) int {
+		if a.partition != b.partition {
+			return int(a.partition) - int(b.partition)
+		}
+		return len(a.mode) - len(b.mode)
+	}) {
+		spec, args := twophase.DeleteRecords([]byte(k.mode), forgets[k])
+		s.sendIdempotent(requester{}, k.partition, spec, args, now+cleanupTimeout.Nanoseconds(), func([]byte) {
+			if ended.Add(1) == int64(len(forgets)) {
+				then()
+			}
+		})
+	}
+}
+
+// abandonTimeout returns how long a transaction is left to its coordinator; see command.Lock.Coordinator. It is "" if unknown.
+func (s *Service) abandonTimeout(node string) time.Duration {
+	id := cluster.NodeID(node)
+	for _, m := range s.router.Map().Members {
+		if digestOf(m.ID) == node {
+			id = m.ID
+		}
+	}
+	if id != "" && id != s.rt.ID && !s.peers.Linked(id) {
+		return disconnectedTxnTimeout
+	}
+	return abandonedTxnTimeout
+}
+
+// digestOf returns what stands for a node's ID in the locks of a workspace. The ID would be a third of each log entry.
+func digestOf(id cluster.NodeID) string {
+	digest := fnv.New64a()
+	_, _ = digest.Write([]byte(id))
+	return string(digest.Sum(nil))
+}
+
+// pendingTxn is a transaction's locks or commit record in one partition, possibly abandoned.
+type pendingTxn struct {
+	pendingTxnKey
+	node       string   // the coordinator; "" if unknown
+	lockedKeys [][]byte // nil for a commit record
+	primary    uint32
+	decision   twophase.CommitRecord
+	isExpired  bool // the commit record has outlived commitRecordTTL
+}
+
+// pendingTxns returns the locks and commit records in a replica. Records written before old, in Unix milliseconds, are
+// marked as expired.
+func pendingTxns(r *replica.Replica, old int64) (all []*pendingTxn) {
+	r.State().View(func(st *store.Store) { all = pendingTxnsIn(st, r.Partition(), old) })
+	return all
+}
+
+func pendingTxnsIn(st *store.Store, partition uint32, old int64) (all []*pendingTxn) {
+	if st.MetadataCount(store.Transactions) == 0 && st.MetadataCount(store.CommitRecords) == 0 {
+		return nil
+	}
+	locks := map[string]*pendingTxn{}
+	for key, document := range st.AllMetadata(store.Transactions) {
+		l, ok := command.ParseLock(document)
+		if !ok {
+			continue
+		}
+		x := locks[string(l.ID)]
+		if x == nil {
+			x = &pendingTxn{pendingTxnKey: pendingTxnKey{partition, store.Transactions, string(l.ID)}, node: l.Coordinator, primary: l.Primary}
+			locks[x.id] = x
+			all = append(all, x)
+		}
+		x.lockedKeys = append(x.lockedKeys, []byte(key))
+	}
+	for id, document := range st.AllMetadata(store.CommitRecords) {
+		if d, ok := twophase.ParseCommitRecord(document); ok && (d.Status == twophase.TxnCommitted || d.Time < old) {
+			key := pendingTxnKey{partition, store.CommitRecords, id}
+			all = append(all, &pendingTxn{pendingTxnKey: key, decision: d, isExpired: d.Time < old})
+		}
+	}
+	return all
+}
+
+// resolve completes or aborts an abandoned transaction.
+func (x *pendingTxn) resolve(s *Service, deadline int64) {
+	id := []byte(x.id)
+	// A participant that has been unavailable since the commit would abort its part without the record.
+	mayBeNeeded := x.decision.Status == twophase.TxnCommitted && len(x.decision.SecondaryCommands()) > 0
+	switch {
+	case x.isExpired && !mayBeNeeded:
+		s.recovery.queueCleanup(x.partition, twophase.DropRecord, id)
+	case x.lockedKeys == nil:
+		x.rollForward(s, deadline)
+	default:
+		for i, key := range x.lockedKeys {
+			if ring.IsWholePartitionKey(key) { // the name of the lock lacks the number of splits, which a request must have
+				x.lockedKeys[i] = s.router.Keys().PartitionLockKey(x.partition)
+			}
+		}
+		spec, args := twophase.Resolve(id)
+		s.sendIdempotent(requester{}, x.primary, spec, args, deadline, func(reply []byte) {
+			if string(reply) == ":0\r\n" { // aborted; if committed, the primary's leader rolls it forward
+				spec, args := twophase.Release(id, x.lockedKeys)
+				s.sendIdempotent(requester{}, x.partition, spec, args, deadline, func([]byte) {})
+			}
+		})
+	}
+}
+
+// rollForward applies a committed transaction to the remaining participants.
+func (x *pendingTxn) rollForward(s *Service, deadline int64) {
+	orders := x.decision.SecondaryCommands()
+	var mu sync.Mutex
+	open := len(orders)
+	for _, args := range orders {
+		spec := catalog.Commands.Executable(args)
+		router := s.router.Keys()
+		slot, hasKey := uint16(0), false
+		if spec != nil {
+			slot, hasKey = router.KeySlot(&command.Call{Spec: spec, Args: args})
+		}
+		if !hasKey {
+			s.rt.Logger.Error("this version cannot complete a cross-partition transaction", "partition", x.partition)
+			return
+		}
+		s.sendIdempotent(requester{}, router.Partition(slot), spec, args, deadline, func(reply []byte) {
+			mu.Lock()
+			defer mu.Unlock()
+			// A participant splits or merges only after it has finished. Until the record is old, this node's routing may be outdated instead.
+			hasMoved := x.isExpired && isErrorKind(reply, command.ErrTxnsPaused)
+			if !hasMoved && (len(reply) == 0 || reply[0] == '-') {
+				return // retried by a later pass
+			}
+			if open--; open == 0 {
+				s.recovery.queueCleanup(x.partition, twophase.KeepStatus, []byte(x.id))
+			}
+		})
+	}
+}

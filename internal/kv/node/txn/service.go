@@ -1,0 +1,195 @@
+package txn
+
+import (
+	"bytes"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// Router delivers commands to the leaders of partitions.
+type Router interface {
+	// Submit starts calls as if a client had sent them.
+	Submit(calls []*command.Call)
+	// Start starts a single call. deadline is monotonic.
+	Start(c *command.Call, deadline int64)
+	// Route sends a request to the leader of its partition.
+	Route(*replica.Request)
+	// Keys returns the current mapping of keys to partitions.
+	Keys() *command.Router
+	// Map returns the current cluster map.
+	Map() *cluster.Map
+}
+
+// Peers is the node's view of its connections to other nodes.
+type Peers interface {
+	// NextID returns a number that is unique in the cluster with high probability.
+	NextID() uint64
+	Linked(cluster.NodeID) bool
+}
+
+// Publisher delivers the messages that scripts publish.
+type Publisher interface {
+	PublishAll([]command.Message)
+	// AfterDelivery calls then once the messages published so far have been delivered, or at the deadline.
+	AfterDelivery(deadline int64, then func())
+}
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	Runtime   *service.Runtime
+	Router    Router
+	Peers     Peers
+	Publisher Publisher
+	Replicas  service.Replicas
+	Stalls    *stall.Tracker
+	Budget    *budget.Budget
+	// Ledger tracks the free memory and disk space of all nodes, and Refusal returns the error reply for one of its verdicts.
+	Ledger  *capacity.Ledger
+	Refusal func(capacity.Verdict) string
+	// Announce sends the ledger's report to the peers, if one is due.
+	Announce func(now int64)
+	// ViewStore calls a function with a local store, to read the metadata that all partitions share.
+	ViewStore func(func(*store.Store))
+	// IsStandby reports whether the cluster is not the primary. It then grants no locks, so reads repeat without them.
+	IsStandby func() bool
+	// BlockBytes is workspace.Transaction.BlockBytes.
+	BlockBytes int
+}
+
+// Service coordinates the cross-partition transactions of a node's clients, and recovers abandoned transactions in the partitions
+// that the node leads. It is safe for concurrent use.
+type Service struct {
+	service.Base
+	rt         *service.Runtime
+	router     Router
+	peers      Peers
+	publisher  Publisher
+	replicas   service.Replicas
+	stalls     *stall.Tracker
+	budget     *budget.Budget
+	ledger     *capacity.Ledger
+	refusal    func(capacity.Verdict) string
+	announce   func(now int64)
+	viewStore  func(func(*store.Store))
+	blockBytes int
+	isStandby  func() bool
+
+	lanes     lanes
+	recovery  recovery
+	overdraft overdraft
+	commits   commitQueue
+	stats     Stats
+	// recordsFreedAt is the monotonic time by which the commit record of the last large workspace is expected to be deleted.
+	recordsFreedAt atomic.Int64
+	hits, misses   atomic.Uint64 // see TakeLookups
+}
+
+// New returns a Service.
+func New(c Config) *Service {
+	s := &Service{
+		rt: c.Runtime, router: c.Router, peers: c.Peers, publisher: c.Publisher, replicas: c.Replicas, stalls: c.Stalls,
+		budget: c.Budget, ledger: c.Ledger, refusal: c.Refusal, announce: c.Announce, viewStore: c.ViewStore, blockBytes: c.BlockBytes,
+		isStandby: c.IsStandby,
+	}
+	s.commits.svc = s
+	return s
+}
+
+// TakeLookups returns and resets the keyspace hits and misses of the commands that ran on this node, on copies of their keys.
+func (s *Service) TakeLookups() (hits, misses uint64) { return s.hits.Swap(0), s.misses.Swap(0) }
+
+func (s *Service) countLookups(l command.Lookups) {
+	s.hits.Add(uint64(l.Hits))
+	s.misses.Add(uint64(l.Misses))
+}
+
+// stepSender executes a command on a partition and calls then with the reply.
+type stepSender func(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte))
+
+// requester identifies the clients that a step is sent for. The zero value is for steps that no client waits for.
+type requester struct {
+	allowance *command.Allowance    // is charged for the reply
+	observers []command.TxnObserver // learn the revisions of a step that commits
+	isRead    bool                  // the step is the client's read, so they learn its revision too
+	noTouch   bool                  // see command.Call.NoTouch
+	onStandby bool                  // see command.Call.OnStandby
+	// layoutChanges is the call's command.LayoutState.Changes. A lock on a whole partition is granted only in that layout.
+	layoutChanges int
+	reserved      *reservedKeys // collects the keys that the step has reserved for blocked clients
+}
+
+// send executes a command on a partition and calls then with the reply.
+func (s *Service) send(from requester, partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
+	c := command.NewCall(spec, args, 2)
+	c.ChargeTo(from.allowance)
+	c.NoTouch, c.OnStandby = from.noTouch, from.onStandby
+	c.Layout.Changes = from.layoutChanges
+	var seen *command.RevisionRecorder
+	commits := spec.Step == command.StepDecide || spec.Step == command.StepCommit || spec.Step == command.StepFinish
+	if len(from.observers) > 0 && (commits || from.isRead) {
+		seen = new(command.RevisionRecorder)
+		c.Observer = seen
+	}
+	c.OnComplete = func(c *command.Call) {
+		if commits {
+			from.reserved.add(partition, c.TakeReservedKey())
+		}
+		if seen != nil && twophase.IsExecuted(c.Out.Buf) {
+			for _, o := range from.observers { // the keys have not changed since the transaction read them
+				o.Executed(partition, command.Revisions{Before: seen.Before, Seen: seen.Before, After: seen.After})
+			}
+		}
+		then(c.Out.Buf)
+	}
+	s.router.Route(&replica.Request{Call: c, Partition: partition, Deadline: deadline})
+}
+
+// sendIdempotent is like send for an idempotent command: it retries until the outcome is known or the deadline passes.
+func (s *Service) sendIdempotent(from requester, partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
+	extended := s.stalls.Deadline(partition, deadline)
+	s.send(from, partition, spec, args, deadline, func(reply []byte) {
+		if !isErrorKind(reply, command.UnknownResult) || !s.canRetry(extended.At()) {
+			then(reply)
+			return
+		}
+		s.rt.AfterFunc(service.RetryAfter, func() { s.sendIdempotent(from, partition, spec, args, extended.At(), then) })
+	})
+}
+
+// canRetry reports whether there is time for another attempt before the deadline.
+func (s *Service) canRetry(deadline int64) bool {
+	return !s.rt.IsStopping() && s.rt.Clock.Monotonic()+service.RetryAfter.Nanoseconds() < deadline
+}
+
+// since returns the time that has passed since a monotonic time.
+func (s *Service) since(start int64) time.Duration {
+	return time.Duration(s.rt.Clock.Monotonic() - start)
+}
+
+func (s *Service) cleanupDeadline() int64 {
+	return s.rt.Clock.Monotonic() + cleanupTimeout.Nanoseconds()
+}
+
+// shareScripts makes this node's scripts, function libraries and settings available in a temporary store.
+func (s *Service) shareScripts(to *store.Store) {
+	s.viewStore(func(from *store.Store) {
+		to.CopyMetadata(from, store.Scripts, store.EvalScripts, store.Libraries, store.Settings)
+	})
+}
+
+// isErrorKind reports whether reply is an error whose code is the first word of message.
+func isErrorKind(reply []byte, message string) bool {
+	kind, _, _ := bytes.Cut([]byte(message), []byte(" "))
+	rest, found := bytes.CutPrefix(reply, append([]byte("-"), kind...))
+	return found && len(rest) > 0 && (rest[0] == ' ' || rest[0] == '\r')
+}

@@ -1,0 +1,143 @@
+package txn
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+)
+
+const (
+	// swapMemory is what a streamed SWAPDB needs for the copies of a page.
+	swapMemory = 16 * workspace.DefaultBlockBytes
+	// A full node swaps databases of up to 1/swapShareWhenFull of its memory limit, which is half of its budget.
+	swapShareWhenFull = 12
+)
+
+// StartSwap streams the databases of a SWAPDB, or of a transaction that consists of one. It returns false for any other call.
+//
+// A partition must not execute the SWAPDB itself. Whether that succeeds, and the versions that the keys get, depend on how a replica has
+// arranged them in memory.
+func (s *Service) StartSwap(c *command.Call, deadline int64) bool {
+	request, ok := parseSwap(c)
+	if ok {
+		t := s.newTxn(c, deadline)
+		spawn(s.rt, func(task *task) { s.streamSwap(t, task, request) })
+	}
+	return ok
+}
+
+// swapRequest is a SWAPDB of two different databases, with the keys that its transaction watches.
+type swapRequest struct {
+	*command.Call
+	first, second int
+	watched       []command.Watched
+}
+
+func parseSwap(c *command.Call) (r swapRequest, ok bool) {
+	watched, commands, _ := c.Commands()
+	if len(commands) != 1 || !commands[0].Spec.IsSwap() {
+		return r, false
+	}
+	first, valid := command.DatabaseArg(commands[0].Args[1], "", new(command.Reply))
+	second, alsoValid := command.DatabaseArg(commands[0].Args[2], "", new(command.Reply))
+	return swapRequest{commands[0], first, second, watched}, valid && alsoValid && first != second
+}
+
+// streamSwap runs a SWAPDB as a group of its own. Like a plan, it has no age, and locks the partitions in order.
+func (s *Service) streamSwap(t *txn, task *task, request swapRequest) {
+	s.stats.Calls.Add(1)
+	g := newGroup(s, ownLane(t), task)
+	g.memory.Force(swapMemory)
+	g.runWith(func() {
+		first, second := request.first, request.second
+		swap := workspace.Swap{
+			Router: g.router, First: first, Second: second, Partitions: g.router.AffectedPartitions(request.Spec, request.Args),
+			BlockBytes: cmp.Or(s.blockBytes, workspace.DefaultBlockBytes),
+			Commit: func(partition, steps uint32) [][]byte {
+				return twophase.SwapUnstage(g.router.PartitionLockKey(partition), first, second, steps)
+			},
+		}
+		if g.lockDatabases(&swap, request.watched...) && g.checkWatched(request.watched) {
+			g.stageSwap(&swap)
+		}
+	})
+}
+
+// lockDatabases is like lockPartitions for the databases of a swap and of its watched keys.
+func (g *group) lockDatabases(swap *workspace.Swap, watched ...command.Watched) bool {
+	databases, partitions := command.DatabaseSet(0).With(swap.First).With(swap.Second), slices.Clone(swap.Partitions)
+	for _, w := range watched {
+		databases, partitions = databases.With(ring.Database(w.Key)), append(partitions, g.router.Partition(g.router.Slot(w.Key)))
+	}
+	slices.Sort(partitions)
+	g.locks.RestrictTo(databases)
+	return g.lockPartitions(slices.Compact(partitions))
+}
+
+// checkWatched reports whether locked keys are unchanged since WATCH. If not, the group starts over or is answered.
+func (g *group) checkWatched(watched []command.Watched) bool {
+	for _, reply := range g.round(g.send, g.deadline(), twophase.CheckWatched(g.router, watched)...) {
+		switch {
+		case twophase.HasChanged(reply):
+			null := command.Reply{Proto: g.members[0].Out.Proto}
+			null.NullArray()
+			g.answerAll(null.Buf)
+			return false
+		case !twophase.IsExecuted(reply):
+			g.fail(reply)
+			return false
+		}
+	}
+	return true
+}
+
+// stageSwap stages and commits a swap whose databases are locked.
+func (g *group) stageSwap(swap *workspace.Swap) {
+	reply := g.members[0].JoinReplies([][]byte{[]byte("+OK\r\n")})
+	r := &workspace.Result{Outcomes: []workspace.Outcome{{Reply: reply.Buf}}}
+	if g.stage(nil, func(to *stager) (err error) {
+		swap.Stager = &admittingStager{stager: to}
+		r.Writes, err = swap.Stage()
+		return err
+	}) {
+		g.commit(r)
+	}
+}
+
+// admittingStager reserves capacity block by block, for data whose size is not known in advance or need not fit in memory.
+type admittingStager struct {
+	*stager
+	staged   int64
+	addsData bool // otherwise it is a swap
+}
+
+// fitsBudget reports whether a node is full, but has the memory for a second copy of the databases in its budget. A swap adds no data.
+func (s *admittingStager) fitsBudget(d capacity.Demand) bool {
+	svc := s.group.svc
+	v := svc.ledger.Check(svc.rt.Clock.Monotonic(), d, capacity.Urgency{Overdue: true})
+	return v.Outcome == capacity.Refuse && v.Resource == capacity.Memory && s.staged <= max(v.Limit/swapShareWhenFull, growthWhenFull)
+}
+
+func (s *admittingStager) Stage(blocks ...workspace.Block) error {
+	demands := make([]capacity.Demand, len(blocks))
+	for i, b := range blocks {
+		demands[i] = capacity.Demand{Partition: b.Partition, Growth: int64(len(b.Data))}
+		s.staged += demands[i].Growth
+	}
+	if !s.addsData && slices.ContainsFunc(demands, s.fitsBudget) {
+		return s.stager.Stage(blocks...)
+	}
+	switch v := s.group.reserveCapacity(demands); v.Outcome {
+	case capacity.Admit:
+		defer s.group.svc.ledger.ReleaseTxn(demands)
+		return s.stager.Stage(blocks...)
+	case capacity.Refuse:
+		return &workspace.Failure{Reply: []byte("-" + s.group.svc.refusal(v) + "\r\n")}
+	}
+	return &workspace.Failure{}
+}

@@ -1,0 +1,136 @@
+package node
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/txn"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// coordinate starts a call on a second transaction service of the node, whose dependencies adjust may replace.
+func (s *testNode) coordinate(adjust func(*txn.Config), args ...string) *command.Call {
+	return s.coordinateWithin(testTimeout, adjust, args...)
+}
+
+func (s *testNode) coordinateWithin(timeout time.Duration, adjust func(*txn.Config), args ...string) *command.Call {
+	config, c := s.node.txnConfig(), s.newCall(args...)
+	adjust(&config)
+	txn.New(config).Start(c, s.node.clock.Monotonic()+timeout.Nanoseconds())
+	return c
+}
+
+// interceptor is a txn.Router that passes on only the requests for which intercept returns false.
+type interceptor struct {
+	txn.Router
+	intercept func(*replica.Request) bool
+}
+
+func (r interceptor) Route(c *replica.Request) {
+	if !r.intercept(c) {
+		r.Router.Route(c)
+	}
+}
+
+func intercepting(f func(*replica.Request) bool) func(*txn.Config) {
+	return func(c *txn.Config) { c.Router = interceptor{c.Router, f} }
+}
+
+// stoppedWallClock is a clock whose wall time is one second after the epoch.
+type stoppedWallClock struct{ replica.Clock }
+
+func (stoppedWallClock) WallMillis() int64 { return 1000 }
+
+func TestSlowRoundTripsOfAScriptDoNotAddUpToATimeout(t *testing.T) {
+	t.Parallel()
+	s := startStoppedCluster(t, 1, 4)[0]
+	slow := intercepting(func(*replica.Request) bool {
+		s.advance(150 * time.Millisecond)
+		return false
+	})
+	const chain = "for _, key in ipairs{'a', 'b', 'c', 'a'} do redis.call('INCR', key) end return redis.call('GET', 'a')"
+	c := s.coordinateWithin(700*time.Millisecond, slow, scriptArgs("ringkv.run", chain, "a", "b")...)
+	require.Equal(t, "$1 2", repliesOf([]*command.Call{c}))
+}
+
+func TestALongCrossPartitionScriptDoesNotTimeOut(t *testing.T) {
+	t.Parallel()
+	s := startStoppedCluster(t, 1, 4)[0]
+	const timeout = 400 * time.Millisecond
+	running, resume := make(chan struct{}), make(chan struct{})
+	pause := sync.OnceFunc(func() { // the first run of the script lasts longer than its timeout
+		close(running)
+		<-resume
+	})
+	c := s.coordinateWithin(timeout, func(c *txn.Config) { c.ViewStore = func(func(*store.Store)) { pause() } },
+		scriptArgs("ringkv.run", "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])", "a", "b")...)
+	<-running
+	until := s.node.stalls.InCommands() + timeout.Nanoseconds()
+	s.advance(timeout + 1)
+	require.Eventually(t, func() bool { return s.node.stalls.InCommands() > until }, testTimeout, service.RetryAfter)
+	close(resume)
+	require.Equal(t, ":1\r\n", string(c.Wait()))
+}
+
+// Unlike the previous test, this one gives the watchdog no time to report a stall.
+func TestExecutionTimeExtendsTheDeadlinesOfALane(t *testing.T) {
+	t.Parallel()
+	s := startStoppedCluster(t, 1, 4)[0]
+	const timeout = 400 * time.Millisecond
+	running, resume := make(chan struct{}), make(chan struct{})
+	pause := sync.OnceFunc(func() {
+		close(running)
+		<-resume
+	})
+	config := s.node.txnConfig()
+	config.ViewStore = func(func(*store.Store)) { pause() }
+	txns, deadline := txn.New(config), s.node.clock.Monotonic()+timeout.Nanoseconds()
+	var calls []*command.Call
+	for range 2 { // the second waits behind the first
+		c := s.newCall(scriptArgs("ringkv.run", "redis.call('INCR', KEYS[1]) return redis.call('INCR', KEYS[2])", "a", "b")...)
+		txns.Start(c, deadline)
+		calls = append(calls, c)
+		<-running
+	}
+	s.advance(2 * timeout)
+	close(resume)
+	require.Equal(t, ":1, :2", repliesOf(calls))
+}
+
+// A transaction keeps the time at which it began through its retries, but must not find keys that have expired since.
+func TestARetriedTransactionDoesNotSeeExpiredKeys(t *testing.T) {
+	t.Parallel()
+	s := startTxnCluster(t, 1, 4, 1)[0]
+	r := s.node.replica(s.node.router.View().Keys.Partition(ring.Slot([]byte("a"))))
+	r.State().Update(func(st *store.Store) { st.Set([]byte("a"), []byte("v"), 2000) }) // expired, and not deleted yet
+	c := s.coordinate(func(c *txn.Config) {
+		c.Runtime = service.NewRuntime(nil)
+		c.Runtime.ID, c.Runtime.Clock = s.node.id, stoppedWallClock{s.node.clock}
+	}, "COPY", "a", "b")
+	require.Equal(t, ":0\r\n", string(c.Wait()))
+}
+
+// A partition that has just split rejects the steps of a transaction that was planned earlier.
+func TestCrossPartitionReadsRetryWhenAPartitionRefusesThem(t *testing.T) {
+	t.Parallel()
+	s := startTxnCluster(t, 1, 4, 1)[0]
+	s.do("MSET", "a", "1", "b", "2")
+	var refused atomic.Bool
+	c := s.coordinate(intercepting(func(c *replica.Request) bool {
+		if c.Call.Spec.Name != "ringkv.view" || refused.Swap(true) {
+			return false
+		}
+		c.Call.Fail(command.ErrTxnsPaused)
+		return true
+	}), multi([]string{"GET", "a"}, []string{"GET", "b"})...)
+	require.Equal(t, "*2 $1 1 $1 2", flattenReply(string(c.Wait())))
+	require.True(t, refused.Load())
+}

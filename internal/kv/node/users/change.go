@@ -1,0 +1,232 @@
+package users
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/operations"
+)
+
+const (
+	// changeTimeout is the timeout for a change without a deadline. It allows for several elections.
+	changeTimeout = 10 * time.Second
+	// pollInterval is the interval for polling whether a change has been applied.
+	pollInterval = 10 * time.Millisecond
+)
+
+// Change changes the user list, and returns once all connected nodes have applied the result.
+func (s *Service) Change(ctx context.Context, c cluster.ChangeUsers) (*cluster.UsersStatus, error) {
+	type outcome struct {
+		status *cluster.UsersStatus
+		err    error
+	}
+	done := make(chan outcome, 1)
+	limit := changeTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = time.Until(deadline) * 9 / 10 // expire first, to return a more useful error than ctx.Err
+	}
+	s.StartChange(c, limit, func(status *cluster.UsersStatus, err error) { done <- outcome{status, err} })
+	select {
+	case o := <-done:
+		return o.status, o.err
+	case <-ctx.Done():
+		return nil, fmt.Errorf("%w: %w", errUnknownOutcome, ctx.Err())
+	}
+}
+
+// errUnknownOutcome is returned when the outcome of a change is hidden by a concurrent change, or the wait for it ended
+// early.
+var errUnknownOutcome = errors.New("the users may or may not have been changed: check them before you retry")
+
+// StartChange is the asynchronous form of Change. done is called once, on any goroutine.
+func (s *Service) StartChange(c cluster.ChangeUsers, limit time.Duration, done func(*cluster.UsersStatus, error)) {
+	u := &change{users: s, request: c, deadline: s.rt.Clock.Monotonic() + limit.Nanoseconds(), done: done}
+	m := s.router.Map()
+	if m == nil {
+		done(nil, s.router.CheckClusterID(c.ClusterID))
+		return
+	}
+	if c.ClusterID != "" {
+		if err := s.router.CheckClusterID(c.ClusterID); err != nil {
+			done(nil, err)
+			return
+		}
+	}
+	if spec, _ := operations.GetUsers(0); m.Format() < spec.Format {
+		// The cluster does not support users yet, so the list is still the initial one and cannot be changed.
+		first := s.initial
+		next, err := first.Apply(c)
+		if err == nil && next != first {
+			err = s.unsupportedError(m, spec.Format)
+		}
+		if err != nil {
+			done(nil, err)
+			return
+		}
+		done(first.Status(), nil)
+		return
+	}
+	u.read()
+}
+
+// unsupportedError returns an error that names the components which do not support users yet.
+func (s *Service) unsupportedError(m *cluster.Map, format int) error {
+	var old []string
+	for _, member := range m.Members {
+		if member.State != cluster.MemberLost && member.BatchFormat < format {
+			old = append(old, member.Name)
+		}
+	}
+	if self := m.Member(s.rt.ID); len(old) == 0 || self != nil && self.BatchFormat < format {
+		return preconditionError("the coordinator has not yet detected that the nodes support users: try again in a few seconds, and " +
+			"upgrade the coordinator if the error persists")
+	}
+	return preconditionError("every node must run a version that supports users, because older nodes would not enforce " +
+		"them: upgrade " + strings.Join(old, ", ") + " first")
+}
+
+// errNoDatabaseRules is an ErrInvalid, like the error with which older nodes reject these rules.
+var errNoDatabaseRules error = &access.RuleError{
+	Rule: "db=",
+	Problem: "users cannot be limited to databases yet, because older nodes would not enforce the limit: upgrade every node, and " +
+		"finalize the upgrade if the log format is held",
+}
+
+// preconditionError reports an operation that the cluster cannot perform in its current state.
+type preconditionError string
+
+// Error implements error.
+func (e preconditionError) Error() string { return string(e) }
+
+// Unwrap returns cluster.ErrConflict.
+func (preconditionError) Unwrap() error { return cluster.ErrConflict }
+
+// change is a change in progress. It reads the current list, applies the change, writes the result with
+// compare-and-swap, and reads again. That read succeeds once all connected nodes have applied the list.
+type change struct {
+	users    *Service
+	request  cluster.ChangeUsers
+	deadline int64 // monotonic
+	done     func(*cluster.UsersStatus, error)
+
+	proposed  *access.Users // the list that was written; nil if the write certainly failed
+	committed bool          // the write is known to have succeeded
+}
+
+// submit executes a command and calls then on a new goroutine, because the one that delivers the reply may hold locks.
+func (ch *change) submit(spec *command.Spec, args [][]byte, then func(reply string)) {
+	call := command.NewCall(spec, args, 2)
+	call.OnComplete = func(c *command.Call) {
+		reply := string(c.Out.Buf)
+		ch.users.rt.AfterFunc(0, func() { then(reply) })
+	}
+	ch.users.router.Submit([]*command.Call{call})
+}
+
+func (ch *change) read() {
+	spec, args := operations.GetUsers(0)
+	ch.submit(spec, args, ch.onRead)
+}
+
+// onRead continues the change with the current user list.
+func (ch *change) onRead(reply string) {
+	if problem, failed := strings.CutPrefix(reply, "-"); failed {
+		ch.retry(strings.TrimSpace(problem))
+		return
+	}
+	now := ch.users.initial
+	if document, found := operations.DecodeUsers([]byte(reply)); found {
+		var err error
+		if now, err = access.Decode(document); err != nil {
+			ch.done(nil, err)
+			return
+		}
+	}
+	if ch.proposed != nil && ch.finishIfDecided(now) {
+		return
+	}
+	apply := now.Apply
+	if ch.users.hasChangedPrimary() {
+		apply = now.ApplyAfterPromotion
+	}
+	next, err := apply(ch.request)
+	switch {
+	case err != nil:
+		ch.done(nil, err)
+	case next == now:
+		ch.done(now.Status(), nil)
+	case ch.users.router.Map().Format() < formats.DatabaseRules && next.HasDatabaseRules() && !now.HasDatabaseRules():
+		ch.done(nil, errNoDatabaseRules)
+	default:
+		ch.set(now, next)
+	}
+}
+
+// finishIfDecided completes the change if the current list reveals its outcome, and reports whether it did.
+func (ch *change) finishIfDecided(now *access.Users) bool {
+	switch {
+	case ch.committed && now.Revision() >= ch.proposed.Revision(), string(now.Encode()) == string(ch.proposed.Encode()):
+		var names []string
+		for _, s := range ch.request.Set {
+			names = append(names, s.Name)
+		}
+		ch.users.rt.Logger.Info("users changed", "by", ch.request.By, "set", names, "deleted", ch.request.Delete, "revision",
+			ch.proposed.Revision())
+		ch.done(now.Status(), nil)
+	case now.Revision() > ch.proposed.Revision():
+		ch.done(nil, errUnknownOutcome)
+	default:
+		return false // not written, so apply the change again
+	}
+	return true
+}
+
+func (ch *change) set(now, next *access.Users) {
+	ch.proposed, ch.committed = next, false
+	spec, args := operations.SetUsers(now.Revision(), next.Revision(), next.Encode())
+	ch.submit(spec, args, func(reply string) {
+		switch {
+		case reply == ":1\r\n":
+			ch.committed = true
+		case reply == ":0\r\n":
+			ch.proposed = nil // lost to a concurrent change
+		case !strings.HasPrefix(reply, "-"+command.UnknownResult):
+			ch.proposed = nil
+			ch.retry(strings.TrimSpace(reply[1:]))
+			return
+		}
+		ch.read()
+	})
+}
+
+// retry reads the list again after a delay, or fails the change if its deadline has passed.
+func (ch *change) retry(why string) {
+	s := ch.users
+	if s.rt.IsStopping() || s.rt.Clock.Monotonic() >= ch.deadline || strings.HasPrefix(why, command.NotPrimary) {
+		ch.giveUp(why)
+		return
+	}
+	s.rt.AfterFunc(pollInterval, ch.read)
+}
+
+func (ch *change) giveUp(why string) {
+	names, lags := strings.CutPrefix(why, operations.NotApplied)
+	switch {
+	case lags && ch.committed:
+		ch.done(nil, fmt.Errorf("the users were changed, but the change is not yet applied on%s: check that node, and repeat the change "+
+			"to confirm it", names))
+	case ch.proposed != nil:
+		ch.done(nil, fmt.Errorf("%w: %s", errUnknownOutcome, why))
+	case lags:
+		ch.done(nil, fmt.Errorf("the users were not changed: the previous change is not yet applied on%s", names))
+	default:
+		ch.done(nil, fmt.Errorf("the users were not changed: %s", why))
+	}
+}

@@ -1,0 +1,108 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/state"
+)
+
+// A script that exceeds the command.GrowthLimit of its entry is deferred and proposed again. The later writes of its pipeline
+// must not overtake it. In the same entry, they are marked as dependents and deferred with it. Otherwise they are not proposed
+// until the script's entry has been applied. Writes that are not pipelined never wait.
+
+// Source is where a write came from: a client of this node, or any client of a peer.
+type Source struct {
+	client *command.Client
+	peer   cluster.NodeID
+}
+
+// Source returns the request's source. The ordered writes of one source must stay in order.
+func (r *Request) Source() Source { return Source{r.Call.Client, r.Peer} }
+
+// sources is the set of sources that have a script in a batch.
+type sources map[Source]struct{}
+
+// precedes reports whether c must stay behind a script from the same source.
+func (s sources) precedes(c *Request) bool {
+	if !c.Call.Ordered {
+		return false
+	}
+	_, found := s[c.Source()]
+	return found
+}
+
+// with adds the source of c if c may be deferred.
+func (s sources) with(c *Request) sources {
+	if !c.Call.Spec.IsDeferrable(c.Call.Args) {
+		return s
+	}
+	if s == nil {
+		s = sources{}
+	}
+	s[c.Source()] = struct{}{}
+	return s
+}
+
+// holdBehindScripts requeues the writes from the first one that must wait for a script's entry, and returns the others.
+func (r *Replica) holdBehindScripts(writes []*Request) []*Request {
+	end := len(writes)
+	for _, p := range r.proposals.pending {
+		if len(p.scripts) > 0 {
+			if i := slices.IndexFunc(writes[:end], p.scripts.precedes); i >= 0 {
+				end = i
+			}
+		}
+	}
+	// A blocking command cannot be a dependent, because the waiters own it once it is proposed.
+	if slices.ContainsFunc(writes[:end], func(c *Request) bool { return c.Wait != nil && c.Call.Ordered }) {
+		var earlier sources
+		for i, c := range writes[:end] {
+			if c.Wait != nil && earlier.precedes(c) {
+				end = i
+				break
+			}
+			earlier = earlier.with(c)
+		}
+	}
+	if end < len(writes) {
+		r.queue.putBack(slices.Clone(writes[end:]))
+	}
+	return writes[:end]
+}
+
+// markDependents completes the growth limit of a batch, if it has one, and returns the sources of its scripts.
+func (g *gateState) markDependents(calls []*Request) (scripts sources) {
+	if g.growth.Bytes == 0 {
+		return nil
+	}
+	for i, c := range calls {
+		if c.Wait == nil && scripts.precedes(c) {
+			g.growth.AddDependent(i)
+		} else {
+			scripts = scripts.with(c)
+		}
+	}
+	return scripts
+}
+
+// requeueDeferred moves the deferred requests of an applied entry from calls to the front of the queue.
+func (r *Replica) requeueDeferred(calls []*Request, deferred []state.Deferred) {
+	var again []*Request
+	for _, d := range deferred {
+		if d.Index < len(calls) && calls[d.Index] != nil {
+			c := calls[d.Index]
+			if d.Exceeded {
+				c.Delay.Deferrals++
+			}
+			c.Call.Out.Reset()
+			again, calls[d.Index] = append(again, c), nil
+		}
+	}
+	if len(again) > 0 {
+		r.hooks.notify(WritesDeferred)
+		r.queue.putBack(again)
+		r.host.Wake(r)
+	}
+}

@@ -1,0 +1,82 @@
+package replica
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// reshape is an entry that changes the partition's slots: a split, or a step of a merge. The leader pauses writes,
+// proposes the entry once no transaction holds locks, and proposes nothing else until it is applied.
+type reshape struct {
+	format int
+	args   func() [][]byte // called when the entry is proposed; nil cancels it
+	// isMerge is set if the log must be applied first. A split needs a stable configuration instead.
+	isMerge  bool
+	proposed bool
+}
+
+func (s *reshape) isProposed() bool { return s != nil && s.proposed }
+
+// reshapes is what a replica keeps between the pauses for splits and merges.
+type reshapes struct {
+	isPaused atomic.Bool
+	// retryAt is the monotonic time before which a partition with locks is not paused, because the last pause timed out. Otherwise
+	// one lock that is held for long would keep all other transactions out.
+	retryAt int64
+}
+
+// IsPausedForReshape reports whether writes are paused for a split or a step of a merge. It is safe to call from any goroutine.
+func (r *Replica) IsPausedForReshape() bool { return r.reshapes.isPaused.Load() }
+
+// reshapePauseTimeout bounds how long writes are paused before the entry is proposed.
+const reshapePauseTimeout = time.Second
+
+func (r *Replica) pauseForReshape(format int, isMerge bool, args func() [][]byte) {
+	now := r.clock.Monotonic()
+	if now < r.reshapes.retryAt && r.State().HasLocks() {
+		return
+	}
+	until := now + reshapePauseTimeout.Nanoseconds()
+	r.reshapes.isPaused.Store(true)
+	r.pause = &writePause{until: until, reshape: &reshape{format: format, args: args, isMerge: isMerge}}
+}
+
+// canPropose reports whether s can be the next entry. No locks may be held or in flight; other in-flight writes are
+// harmless to a split.
+func (s *reshape) canPropose(r *Replica) bool {
+	if s.isMerge && !(&Leader{r}).IsLogApplied() {
+		return false
+	}
+	return !r.hooks.Locks.LockInFlight() && !r.State().HasLocks() && (r.fastPath == nil || r.proposals.unsynced == 0)
+}
+
+// propose makes s the next entry.
+func (s *reshape) propose(r *Replica) {
+	if !s.isMerge && !r.hasStableConfig() || !r.leading || r.appliedTerm != r.raftTerm {
+		r.endPause(errPauseEnded)
+		return
+	}
+	args := s.args()
+	if args == nil {
+		r.endPause(errPauseEnded)
+		return
+	}
+	if _, err := (&Leader{r}).Propose(r.time.next(), s.format, args); err != nil {
+		r.endPause(err)
+		return
+	}
+	s.proposed = true
+	r.host.Wake(r) // another Flush must send the entry
+}
+
+// endReshape resumes writes after a split or a step of a merge. It sends the commit index at once, because a new child
+// needs the followers to apply the split.
+func (r *Replica) endReshape() {
+	if h := r.pause; h != nil && h.reshape != nil {
+		r.endPause(nil)
+	}
+	if r.leading {
+		r.flushCommitNotices()
+		r.hooks.notify(SlotsChanged)
+	}
+}

@@ -1,0 +1,43 @@
+package replica
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// proposeWithoutClients replaces the rest of proposeQueued in a partition that is not writable. No hook may propose anything, because
+// the partition must stay equal to its counterpart in the other cluster. Only the steps of replication pass, and in a fenced
+// partition those that end a transaction.
+//
+// An entry holds one step of replication, because a step can split or merge the partition.
+func (r *Replica) proposeWithoutClients(access store.Access) {
+	r.hooks.Waiters.Return(func(*Request) bool { return true }) // they come back through the queue
+	var admitted, later []*Request
+	for _, c := range r.hooks.Retries.Deduplicate(r.takeBatch(nil)) {
+		spec := c.Call.Spec
+		switch refusal := c.Call.StandbyRefusal(); {
+		case refusal == "" && len(admitted) > 0:
+			later = append(later, c)
+		case refusal == "", access == store.Fenced && (spec.Step == command.StepFinish || spec.IsForCommitRecords()):
+			admitted = append(admitted, c)
+		case c.Wait != nil && c.Wait.Lost:
+			r.host.Finish(c, Unknown)
+		default:
+			(&Leader{r}).Fail(c, refusal)
+		}
+	}
+	if len(later) > 0 {
+		r.queue.putBack(later)
+	}
+	if len(admitted) > 0 {
+		admitted = r.admitByCapacity(admitted)
+	} else if r.queue.hasWrites() {
+		r.host.Wake(r) // no log write will complete and wake the replica
+	}
+	if len(admitted) > 0 {
+		r.proposeOrReturn(admitted)
+	}
+	r.releaseUnproposed()
+}
+
+func (r *Replica) isWritable() bool { return r.State().Access() == store.Writable }

@@ -1,0 +1,71 @@
+package sentinel
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/topology"
+)
+
+// Event is a pub/sub message from a Sentinel.
+type Event struct{ Channel, Text string }
+
+// Watcher turns changes of the cluster into events. It is not safe for concurrent use.
+type Watcher struct {
+	sentinel *Sentinel
+	last     *topology.Group // the last group that had a primary
+}
+
+// Watch returns a Watcher. Its first Poll reports the latest change of the primary, if there has been one.
+func (s *Sentinel) Watch() *Watcher { return &Watcher{sentinel: s} }
+
+// Poll returns the events since the last call, in order. They contain addresses, so there is one list for plaintext
+// connections and one for TLS.
+func (w *Watcher) Poll() (plain, tls []Event) {
+	before, now := w.last, w.sentinel.group()
+	if now == before || now.Primary == nil {
+		return nil, nil
+	}
+	if w.last = now; before == nil {
+		before = now.Previous // a client may have been given that primary before the first Poll
+	}
+	if before == nil {
+		return nil, nil
+	}
+	for _, name := range w.sentinel.Names() {
+		plain = append(plain, events(before, now, Client{}, name)...)
+		tls = append(tls, events(before, now, Client{TLS: true}, name)...)
+	}
+	return plain, tls
+}
+
+// events returns what a Sentinel publishes when a master changes from one state to another. Most clients listen only for
+// +switch-master. Those that read from replicas also refresh their list on +sdown and +slave.
+func events(before, now *topology.Group, c Client, name string) (out []Event) {
+	address := func(s *topology.Server) string {
+		a := c.dataAddress(s)
+		return a.Host + " " + strconv.Itoa(a.Port)
+	}
+	replica := func(s *topology.Server) string {
+		return fmt.Sprintf("slave %s %s @ %s %s", hostPort(c.dataAddress(s)), address(s), name, address(now.Primary))
+	}
+	if address(before.Primary) != address(now.Primary) {
+		if !slices.Contains(now.Servers, *before.Primary) {
+			out = append(out, Event{"+sdown", "master " + name + " " + address(before.Primary)})
+		}
+		out = append(out, Event{"+switch-master", name + " " + address(before.Primary) + " " + address(now.Primary)})
+	}
+	had := replicasOf(before)
+	for _, s := range had {
+		if !slices.Contains(now.Servers, s) {
+			out = append(out, Event{"+sdown", replica(&s)})
+		}
+	}
+	for _, s := range replicasOf(now) {
+		if !slices.Contains(had, s) {
+			out = append(out, Event{"+slave", replica(&s)})
+		}
+	}
+	return out
+}

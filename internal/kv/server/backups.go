@@ -1,0 +1,50 @@
+package server
+
+import (
+	"context"
+	"net/http"
+	"sync"
+
+	"github.com/ringkv/ringkv/internal/kv/admin"
+	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/standby"
+)
+
+// newBackupManager returns the node's backup manager, which is active only while this node is responsible for backups.
+func newBackupManager(n *node.Node, o *Options) *backup.Manager {
+	return backup.NewManager(backup.Options{
+		Host: n.Backups(), OpenBackups: o.Node.OpenBackups, OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
+		IsStandby: n.IsStandby,
+		FindPrimary: func(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
+			return standby.Find(ctx, o.Node.StandbyAccess(), r)
+		},
+		Dial: func(clusterID string, m *cluster.Member) backup.Remote {
+			return admin.NewPeer(clusterID, m, o.Node.DialTLS, func() bool { return !n.RequiresPeerTLS() })
+		},
+	})
+}
+
+// RunBackups runs the backup and standby managers until ctx ends or stop is called.
+func (s *Server) RunBackups(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	var managers sync.WaitGroup
+	managers.Go(func() { s.Backups.Run(ctx) })
+	managers.Go(func() { s.Standby.Run(ctx) })
+	return func() {
+		cancel()
+		managers.Wait()
+	}
+}
+
+// serveBackups registers the backup endpoints for the coordinator, tools and other nodes.
+func serveBackups(mux *http.ServeMux, n *node.Node, k *backup.Manager) {
+	handler := admin.NewBackupHandler(k)
+	mux.Handle("/admin/backups", handler)
+	mux.Handle("/admin/backups/", handler)
+	peers := admin.NewSnapshotHandler(n.Backups(), backup.LocalAdmin{Manager: k})
+	mux.Handle("/peer/backups", peers)
+	mux.Handle("/peer/backups/", peers)
+	mux.Handle("/peer/cuts/", peers)
+}

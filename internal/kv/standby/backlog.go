@@ -1,0 +1,164 @@
+package standby
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/standby/steps"
+)
+
+// maxSkippedPoints limits the points that a standby passes in one step while it catches up. Reads wait during a step.
+const maxSkippedPoints = 20
+
+// backlog holds what a standby has read of the primary's log beyond its own point. It is not safe for concurrent use.
+type backlog struct {
+	log        *backup.LogReader
+	format     int // the highest that the standby's nodes can execute
+	points     []*Point
+	partitions map[uint32]*partitionBacklog
+	bytes      int // of the entries that are not staged
+}
+
+type partitionBacklog struct {
+	entries  []entry // not staged yet
+	staged   uint64  // the index of the last staged entry
+	reshapes []reshapeEntry
+	frozen   bool // its log has ended
+}
+
+type entry struct {
+	index uint64
+	batch []byte
+}
+
+type reshapeEntry struct {
+	index uint64
+	steps.Reshape
+}
+
+func (b *backlog) of(partition uint32) *partitionBacklog {
+	if b.partitions[partition] == nil {
+		b.partitions[partition] = &partitionBacklog{}
+	}
+	return b.partitions[partition]
+}
+
+// add takes the next entry of a partition.
+func (b *backlog) add(partition uint32, index uint64, payload []byte) error {
+	batch, err := command.DecodeBatch(payload)
+	if errors.Is(err, command.ErrUnsupportedFormat) || err == nil && batch.Format > b.format {
+		return problemf(cluster.StandbyPrimaryTooNew, "the primary writes log format %d, and this cluster uses %d: upgrade the standby",
+			payload[0], b.format)
+	}
+	if err != nil {
+		return fmt.Errorf("entry %d of the primary's partition %d: %w", index, partition, err)
+	}
+	points, hasOthers := steps.Scan(batch)
+	for _, content := range points {
+		if p := new(Point); json.Unmarshal(content, p) == nil && p.isValid() {
+			b.points = append(b.points, p)
+		}
+	}
+	if q := b.of(partition); hasOthers && !q.frozen {
+		q.entries, b.bytes = append(q.entries, entry{index, payload}), b.bytes+len(payload)
+		if r := steps.ReshapeOf(batch); r != (steps.Reshape{}) {
+			q.reshapes, q.frozen = append(q.reshapes, reshapeEntry{index, r}), r.Merge != 0 && r.Child == partition
+		}
+	}
+	return nil
+}
+
+// next returns the point to advance to, or nil if the log does not reach one in all partitions. It does not pass a point that needs
+// attention, or that has other partitions.
+func (b *backlog) next(current *Point) (target *Point) {
+	b.points = slices.DeleteFunc(b.points, func(p *Point) bool { return !p.isAfter(current) })
+	for _, p := range b.points[:min(len(b.points), maxSkippedPoints)] {
+		if !p.isAfter(cmp.Or(target, current)) || !b.reaches(current, p) {
+			break
+		}
+		if target = p; len(p.Answers) > 0 || p.Successor != "" || !slices.Equal(p.Splits, current.Splits) {
+			break
+		}
+	}
+	return target
+}
+
+// span returns the time between the first and the last point that the standby has yet to reach.
+func (b *backlog) span() time.Duration {
+	if len(b.points) == 0 {
+		return 0
+	}
+	return timeOf(b.points[len(b.points)-1].Time).Sub(timeOf(b.points[0].Time))
+}
+
+func (b *backlog) reaches(current, p *Point) bool {
+	for i, at := range p.Partitions {
+		partition := uint32(i)
+		if end, _ := b.log.End(partition); end < at.Index || p.isMerged(partition) && !current.isMerged(partition) && !b.of(partition).frozen {
+			return false
+		}
+	}
+	return true
+}
+
+// through returns the last entry of a partition that belongs to the way to a point. A partition that is merged by then has to end.
+func through(p *Point, partition uint32) uint64 {
+	switch {
+	case p.isMerged(partition):
+		return math.MaxInt64
+	case p.has(partition):
+		return p.Partitions[partition].Index
+	}
+	return 0
+}
+
+// block is the data of one steps.Stage.
+type block struct {
+	owner uint32
+	last  uint64
+	data  []byte
+}
+
+// take removes the entries of a partition up to an index, which count as staged from then on.
+func (b *backlog) take(partition uint32, last uint64) (blocks []block) {
+	q := b.of(partition)
+	for ; len(q.entries) > 0 && q.entries[0].index <= last; q.entries = q.entries[1:] {
+		if len(blocks) == 0 || len(blocks[len(blocks)-1].data) >= steps.BlockBytes {
+			blocks = append(blocks, block{owner: partition})
+		}
+		e, open := q.entries[0], &blocks[len(blocks)-1]
+		open.last, open.data = e.index, steps.AppendEntry(open.data, e.index, e.batch)
+		q.entries[0], q.staged, b.bytes = entry{}, e.index, b.bytes-len(e.batch)
+	}
+	return blocks
+}
+
+// firstReshapes returns the entry at which each partition first has to stop on the way to a point.
+func (b *backlog) firstReshapes(current, target *Point) map[uint32]steps.Reshape {
+	first := map[uint32]steps.Reshape{}
+	for partition, q := range b.partitions {
+		if current.has(partition) && len(q.reshapes) > 0 && q.reshapes[0].index <= through(target, partition) {
+			first[partition] = q.reshapes[0].Reshape
+		}
+	}
+	return first
+}
+
+// forget drops what the standby no longer needs at a point.
+func (b *backlog) forget(p *Point) {
+	for partition, q := range b.partitions {
+		q.reshapes = slices.DeleteFunc(q.reshapes, func(r reshapeEntry) bool { return r.index <= through(p, partition) })
+		if p.isMerged(partition) {
+			delete(b.partitions, partition)
+			b.log.Forget(partition)
+		}
+	}
+}

@@ -1,0 +1,273 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/standby/steps"
+)
+
+// maxBacklogBytes is how much of the log a standby keeps on one node. Beyond that, it stages entries before their point is known.
+const maxBacklogBytes = 16 << 20
+
+// follower moves a standby from one consistent point of the primary to the next, in three rounds:
+//
+//  1. Each partition stores its entries up to the point, and makes reads wait.
+//  2. The record gets the point. From then on, the standby can reach it without the primary.
+//  3. Each partition executes its entries, and lets reads continue.
+//
+// No partition shows the new point while another still shows the old one. After an error, a follower must not be used again.
+type follower struct {
+	*session
+	source  *source
+	backlog backlog
+}
+
+// follow works in phaseStandby.
+func (s *session) follow(ctx context.Context, failover bool) error {
+	if err := s.settle(ctx); err != nil {
+		return err
+	}
+	switch r := s.view().record; {
+	case r.Point.Successor == s.clusterID && r.Diverged == "":
+		if refusal := s.checkSuccession(ctx); refusal != nil && failover {
+			return s.refuseFailover(refusal)
+		} else if refusal != nil {
+			return refusal
+		}
+		return s.beginPromotion(ctx, r.Timeline.Primary, false)
+	case failover:
+		return s.failOver(ctx)
+	case r.Diverged != "":
+		return problemf(cluster.StandbyDiverged, "%s: %s", r.Diverged, recreate)
+	}
+	f, err := newFollower(s)
+	if err != nil {
+		return err
+	}
+	defer f.source.route.close()
+	for atEnd := false; ctx.Err() == nil; {
+		atEnd, err = f.source.read(ctx, atEnd)
+		if p, known := errors.AsType[*problem](err); known && p.mayPass() && ctx.Err() == nil {
+			s.setProblem(p)
+			_ = sleep(ctx, retryDelay)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if ended, err := f.catchUp(ctx); ended || err != nil {
+			return err
+		}
+		s.setProblem(f.checkGaps(atEnd))
+	}
+	return ctx.Err()
+}
+
+// settle brings all partitions to the record's point, and drops what an earlier follower has staged beyond it.
+func (s *session) settle(ctx context.Context) error {
+	point := s.view().record.Point
+	if err := s.reach(ctx, point, map[uint32]bool{}); err != nil {
+		return err
+	}
+	return s.stepEach(ctx, steps.Discard, point.slotMap().InOrder())
+}
+
+// failOver takes over with as much of the log as is still available.
+func (s *session) failOver(ctx context.Context) error {
+	// A primary that is still running accepts writes until its lease ends, so the standby keeps reading until then.
+	for last := false; !last && s.view().record.Diverged == "" && s.view().record.Point.Successor == ""; {
+		left := time.Until(s.view().leaseEnded)
+		last = left <= 0
+		if err := s.drain(ctx); err != nil && ctx.Err() == nil {
+			if last = time.Until(s.view().leaseEnded) < 3*drainTimeout; last { // another attempt could delay the failover
+				s.opts.Logger.Warn("failing over without the rest of the primary's log", "error", err)
+			}
+			if err := s.reload(ctx); err != nil {
+				return err
+			}
+		}
+		if err := s.settle(ctx); err != nil {
+			return err
+		}
+		if r := s.view().record; r.rival(s.clusterID) != "" {
+			break // there is no lease to wait for
+		}
+		if !last {
+			_ = sleep(ctx, min(left, time.Second)) // the next round fails if ctx has ended
+		}
+	}
+	v := s.view()
+	if v.record.Point.Successor == s.clusterID && v.record.Diverged == "" {
+		return nil // the primary has handed over after all
+	}
+	if refusal := s.checkSuccession(ctx); refusal != nil {
+		return s.refuseFailover(refusal)
+	}
+	if err := sleep(ctx, time.Until(v.leaseEnded)); err != nil {
+		return err
+	}
+	return s.beginPromotion(ctx, v.record.Timeline.Primary, true)
+}
+
+// drain follows the log to its end in each way that responds.
+func (s *session) drain(ctx context.Context) error {
+	f, err := newFollower(s)
+	if err != nil {
+		return err
+	}
+	src := f.source
+	defer src.route.close()
+	var reads []func() (bool, error)
+	if src.link != nil && (s.view().linkUp || src.archive == nil) {
+		reads = append(reads, func() (bool, error) { return src.readDirect(ctx, false, drainTimeout) })
+	}
+	if src.archive != nil {
+		look, cancel := context.WithTimeout(ctx, drainTimeout)
+		defer cancel()
+		if _, err = getMessage[Report](look, src.archive, s.view().record.Timeline.Primary+reportObject); err == nil {
+			reads = append(reads, func() (bool, error) { return src.readArchive(ctx) })
+		}
+	}
+	for _, read := range reads {
+		for atEnd := false; !atEnd; {
+			if atEnd, err = read(); err != nil {
+				break
+			}
+			if ended, err := f.catchUp(ctx); ended || err != nil {
+				return err
+			}
+		}
+	}
+	return err
+}
+
+func newFollower(s *session) (*follower, error) {
+	src, err := newSource(s)
+	if err != nil {
+		return nil, err
+	}
+	return &follower{s, src, backlog{log: src.log, format: s.host.Map().Format(), partitions: map[uint32]*partitionBacklog{}}}, nil
+}
+
+// catchUp advances as far as the log has been read. ended is set if there is nothing more to follow.
+func (f *follower) catchUp(ctx context.Context) (ended bool, err error) {
+	if err := f.source.log.Drain(f.backlog.add); err != nil {
+		return false, err
+	}
+	for {
+		current := f.view().record.Point
+		target := f.backlog.next(current)
+		if target == nil {
+			return false, f.stageEarly(ctx, current)
+		}
+		if err := f.advance(ctx, current, target); err != nil {
+			return false, err
+		}
+		f.backlog.forget(target)
+		f.source.reached(target)
+		f.update(func() { f.advanced = time.Now() })
+		if f.view().record.Diverged != "" || target.Successor == f.clusterID {
+			return true, nil
+		}
+		f.deliverAnswers(ctx, target)
+	}
+}
+
+// gapTimeout is how long a standby waits for missing entries before its status says so. A former leader can archive them late.
+const gapTimeout = time.Minute
+
+// checkGaps returns a problem if the standby has read all of the log, and has long been unable to use the later part. A gap at the end
+// of a merged partition shows only in the points that pile up.
+func (f *follower) checkGaps(atEnd bool) error {
+	if !atEnd || time.Since(f.source.progressedAt) < gapTimeout || f.source.log.CheckGaps(true) == nil && f.backlog.span() < gapTimeout/2 {
+		return nil
+	}
+	return problemf(cluster.StandbyTooFarBehind, "the primary's archived log lacks entries that this standby needs: check that all nodes of "+
+		"the primary are running and can archive their log, or else %s", recreate)
+}
+
+// stageEarly moves a large backlog to the partitions.
+func (f *follower) stageEarly(ctx context.Context, current *Point) error {
+	if f.backlog.bytes < maxBacklogBytes {
+		return nil
+	}
+	if err := f.checkRoom(int64(f.backlog.bytes)); err != nil {
+		return err
+	}
+	blocks := map[uint32][]block{}
+	for _, p := range current.slotMap().InOrder() {
+		blocks[p] = f.backlog.take(p, math.MaxInt64)
+	}
+	return f.stage(ctx, blocks, false)
+}
+
+func (f *follower) checkRoom(bytes int64) error {
+	if f.host.Fits(bytes) {
+		return nil
+	}
+	return problemf(cluster.StandbyNotEnoughRoom, "this standby has no memory for more of the primary's data: give its nodes more memory, "+
+		"or add nodes")
+}
+
+func (f *follower) advance(ctx context.Context, current, target *Point) error {
+	if target.Bytes > current.Bytes {
+		if err := f.checkRoom(int64(target.Bytes-current.Bytes) / int64(len(f.host.Map().Members))); err != nil {
+			return err
+		}
+	}
+	// Reads would wait for the coordinator if this were left until the entries are executed.
+	if err := f.arrange(ctx, f.plan(target, f.backlog.firstReshapes(current, target), nil), true); err != nil {
+		return err
+	}
+	blocks, unchanged := map[uint32][]block{}, map[uint32]bool{}
+	for p := range uint32(len(target.Partitions)) {
+		if current.isMerged(p) {
+			continue
+		}
+		carrier := p
+		for !current.has(carrier) {
+			carrier = target.Splits[int(carrier)-target.initial()].Parent
+		}
+		taken := f.backlog.take(p, through(target, p))
+		if current.has(p) && f.backlog.of(p).staged <= current.Partitions[p].Index {
+			unchanged[p] = true
+		} else if len(taken) > 0 || carrier == p {
+			blocks[carrier] = append(blocks[carrier], taken...)
+		}
+	}
+	if err := f.stage(ctx, blocks, true); err != nil {
+		return err
+	}
+	err := f.change(ctx, func(r *record) {
+		if r.Point = target; target.Standby == f.clusterID && current.Standby != f.clusterID {
+			r.Rival = ""
+		}
+	})
+	if err != nil {
+		return err
+	}
+	return f.reach(ctx, target, unchanged)
+}
+
+// stage stores blocks in partitions. With hold, the reads of all those partitions wait afterwards.
+func (f *follower) stage(ctx context.Context, blocks map[uint32][]block, hold bool) error {
+	return each(slices.Collect(maps.Keys(blocks)), func(p uint32) error {
+		list := blocks[p]
+		if len(list) == 0 && hold {
+			list = []block{{}}
+		}
+		for i, b := range list {
+			step := steps.Step{Op: steps.Stage, Partition: p, Owner: b.owner, Index: b.last, Hold: hold && i == len(list)-1}
+			if _, err := f.step(ctx, step, b.data); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

@@ -1,0 +1,172 @@
+package standby
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/standby/steps"
+	"github.com/ringkv/ringkv/internal/kv/state"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
+)
+
+// messages has one field for each type that the clusters store or exchange.
+type messages struct {
+	Record     record
+	Report     Report
+	LogRequest LogRequest
+	LogReply   LogReply
+	Seed       seedRequest
+	Notice     Notice
+	Vacancy    vacancy
+	Claim      claim
+	Step       steps.Step
+	Progress   steps.Progress
+}
+
+func sampleMessages(t *testing.T) []byte {
+	at, reshape := Position{Index: 1, Term: 2, Revision: 3}, steps.Reshape{Child: 1, Merge: 2}
+	point := &Point{
+		ID: "p", Timeline: 1, Time: 2, Partitions: []Position{at, at}, Splits: []ring.Split{{Done: true}}, Databases: ring.Whole, Bytes: 3,
+		MaxLossSeconds: 4, LogSeconds: 5, Successor: "west", Standby: "west", HasFollow: true,
+		Answers: []Answer{{Request: "r", Refusal: "no", Verifying: true, Digests: map[uint32]uint64{1: 2}}},
+	}
+	content, err := json.MarshalIndent(messages{
+		Record: record{
+			Version: 1, Session: "s", Phase: phaseHandedOver, Point: point, Diverged: "why", LogsPoints: true, Standby: "west", Request: "r",
+			Announced: true, Rival: "north", Timeline: Timeline{
+				Number: 2, Primary: "east", Previous: "west", Failover: true, Fork: point, Start: point, Definitions: map[string]string{"user u": "d"},
+			},
+		},
+		Report: Report{
+			From: "west", To: "east", Sent: 1, Role: cluster.Standby, Timeline: 2, Point: "p", PointTime: 3, Seed: "s",
+			Request: Request{ID: "r", Kind: requestSwitchover, After: "p", Probe: true}, Problem: "why",
+		},
+		LogRequest: LogRequest{
+			From: "west", To: "east", Timeline: 1, After: map[uint32]Position{1: at}, Confirmed: map[uint32]uint64{1: 2}, Seen: "p",
+		},
+		Vacancy:  vacancy{Cluster: "east", Standby: "west"},
+		Claim:    claim{Primary: "west"},
+		LogReply: LogReply{Sizes: []int{1}, More: true, Missing: []uint32{1}, Diverged: []uint32{2}, Latest: "p", Rival: "north"},
+		Seed:     seedRequest{Name: "s", Partition: 1},
+		Notice:   Notice{Checked: true, Lease: 1},
+		Step: steps.Step{
+			Op: steps.Apply, Partition: 1, Version: 2, Timeline: 3, Index: 4, Revision: 5, Owner: 6, Hold: true, Allow: reshape, Pause: 7,
+		},
+		Progress: steps.Progress{Revision: 1, More: true, Next: reshape, Frozen: true},
+	}, "", "  ")
+	require.NoError(t, err)
+	return append(content, '\n')
+}
+
+func TestNoFieldIsRenamedOrRemoved(t *testing.T) {
+	golden.Read(t, "json", sampleMessages, func(t *testing.T, content []byte) {
+		d := json.NewDecoder(bytes.NewReader(content))
+		d.DisallowUnknownFields()
+		var got messages
+		require.NoError(t, d.Decode(&got))
+		require.True(t, got.Record.Point.isValid())
+		require.Equal(t, phaseHandedOver, got.Record.Phase)
+		require.Equal(t, requestSwitchover, got.Report.Request.Kind)
+	})
+}
+
+func batchOf(commands ...[][]byte) []byte {
+	batch := command.AppendBatchHeader(nil, 1, 1, 1_800_000_000_000)
+	for _, args := range commands {
+		batch = command.AppendCommand(batch, args)
+	}
+	return batch
+}
+
+func words(line string) [][]byte { return bytes.Fields([]byte(line)) }
+
+// stagingEntry returns a log entry that makes a partition follow, stages three entries of the primary, and pauses after the first.
+func stagingEntry(*testing.T) []byte {
+	var block []byte
+	for i, line := range []string{"SET a 1", "INCR a", "INCR a"} {
+		block = steps.AppendEntry(block, uint64(11+i), batchOf(words(line)))
+	}
+	return batchOf(
+		steps.Step{Op: steps.Record, Version: 1}.Call([]byte("record")).Args,
+		steps.Step{Op: steps.Fence, Version: 1}.Call(nil).Args,
+		steps.Step{Op: steps.Follow, Version: 1, Timeline: 2, Index: 10}.Call(nil).Args,
+		steps.Step{Op: steps.Stage, Version: 1, Index: 13, Hold: true}.Call(block).Args,
+		steps.Step{Op: steps.Apply, Version: 1, Index: 12, Pause: 11}.Call(nil).Args,
+	)
+}
+
+// replies collects the replies to a batch.
+type replies []string
+
+func (*replies) Call(int) *command.Call           { return nil }
+func (r *replies) Executed(_ int, e state.Result) { *r = append(*r, string(e.Reply.Buf)) }
+
+func applyEntry(t *testing.T, st *store.Store, entry []byte) string {
+	batch, err := command.DecodeBatch(entry)
+	require.NoError(t, err)
+	var all replies
+	_, err = state.New(state.Config{Commands: catalog.Commands, Partitions: 1}).Apply(state.NewStore(st), state.Entry{Batch: batch}, &all)
+	require.NoError(t, err)
+	return strings.Join(all, "")
+}
+
+// requireStaged checks the state after stagingEntry, by continuing from it.
+func requireStaged(t *testing.T, st *store.Store) {
+	require.Equal(t, "record", string(steps.RecordOf(st)))
+	require.GreaterOrEqual(t, st.Access(), store.Following)
+	first, _ := st.Get([]byte("a"))
+	require.Equal(t, "1", string(first.Value))
+	require.Contains(t, applyEntry(t, st, batchOf(steps.Step{Op: steps.Open}.Call(nil).Args)), steps.ErrOutdated)
+	apply := steps.Step{Op: steps.Apply, Version: 1, Index: 12}.Call(nil).Args
+	applyEntry(t, st, batchOf(apply, apply, steps.Step{Op: steps.Open, Version: 1}.Call(nil).Args))
+	require.Equal(t, ":3\r\n", applyEntry(t, st, batchOf(words("INCR a"))), "each entry up to the point is applied once")
+}
+
+func TestEntriesOfAllFormatsAreApplied(t *testing.T) {
+	golden.Read(t, "entry", stagingEntry, func(t *testing.T, content []byte) {
+		st := store.New(1)
+		applyEntry(t, st, content)
+		requireStaged(t, st)
+	})
+}
+
+func TestRepeatedApplyExecutesEachEntryOnce(t *testing.T) {
+	var block []byte
+	for index := range uint64(3) {
+		block = steps.AppendEntry(block, 1+index, batchOf(words("INCR a")))
+	}
+	st, apply := store.New(1), steps.Step{Op: steps.Apply, Index: 2}.Call(nil).Args
+	applyEntry(t, st, batchOf(
+		steps.Step{Op: steps.Fence}.Call(nil).Args, steps.Step{Op: steps.Follow, Timeline: 2}.Call(nil).Args,
+		steps.Step{Op: steps.Stage, Index: 3}.Call(block).Args, apply, apply,
+	))
+	a, _ := st.Get([]byte("a"))
+	require.Equal(t, "2", string(a.Value))
+}
+
+func TestSnapshotsOfAllFormatsAreRead(t *testing.T) {
+	write := func(t *testing.T) []byte {
+		st := store.New(1)
+		applyEntry(t, st, stagingEntry(t))
+		snapshot := st.Snapshot()
+		defer snapshot.Release()
+		var b bytes.Buffer
+		_, err := snapshot.WriteTo(&b)
+		require.NoError(t, err)
+		return b.Bytes()
+	}
+	golden.Read(t, "snapshot", write, func(t *testing.T, content []byte) {
+		st := store.New(1)
+		require.NoError(t, st.Restore(bytes.NewReader(content)))
+		requireStaged(t, st)
+	})
+}

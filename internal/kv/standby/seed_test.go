@@ -1,0 +1,46 @@
+package standby_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+	"github.com/ringkv/ringkv/internal/kv/standby"
+)
+
+func TestCreationSurvivesAnElectionOnThePrimary(t *testing.T) {
+	t.Parallel()
+	east, west := newSite(t, 2, cluster.BackupDestination{}).createPrimary(1), newSite(t, 1, cluster.BackupDestination{})
+	require.Equal(t, "+OK\r\n", east.do("SET", "before", "1"))
+	first := west.find(east.direct()).spec.Restore.Backup
+
+	// With one partition, the coordinator has no reason to move the leadership back.
+	role := east.nodes[0].Node.Role()
+	var next cluster.Replica
+	for _, r := range role.Map().Initial[0] {
+		if r.Node != role.Leader(0) {
+			next = r
+		}
+	}
+	fixture.WaitFor(t, "the other node to lead", func() bool {
+		for _, n := range east.nodes {
+			_ = n.Node.TransferLeader(t.Context(), cluster.TransferLeader{ClusterID: east.id(), To: next.ID}) // only the leader accepts it
+		}
+		return role.Leader(0) == next.Node
+	})
+	fixture.WaitFor(t, "a write", func() bool { return east.do("SET", "after", "2") == "+OK\r\n" })
+
+	found, err := standby.Find(t.Context(), standby.Access{}, cluster.RestoreRequest{Address: east.direct().Address})
+	require.NoError(t, err)
+	require.Equal(t, first, found.Restore.Backup, "the primary holds one snapshot")
+	west.create().act(cluster.ActionWait, 0)
+	require.Equal(t, "*2\r\n$1\r\n1\r\n$1\r\n2\r\n", west.read("MGET", "before", "after"))
+
+	fixture.WaitFor(t, "the release of the snapshot", func() bool {
+		seed, err := standby.OpenSeed(t.Context(), standby.Access{}, west.nodes[0].Node.Role().Map())
+		require.NoError(t, seed.Close())
+		return err != nil
+	})
+}

@@ -1,0 +1,176 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+const (
+	// A standby at the end of the archive lists it every listInterval, or every urgentListInterval while it waits for an answer.
+	listInterval, urgentListInterval = time.Second, 100 * time.Millisecond
+	// usualSkew is how far before its point a standby looks for log objects. After lateTimeout without progress, it also allows for
+	// nodes with wrong clocks.
+	usualSkew, lateTimeout = 30 * time.Second, 20 * time.Second
+	// readTimeout bounds one read of the log, and drainTimeout the wait for a sign of life during a failover.
+	readTimeout, drainTimeout = time.Minute, 2 * time.Second
+	// avoidDirectFor is how long a standby uses the bucket after the HTTP port has failed to provide the log.
+	avoidDirectFor = 5 * time.Second
+)
+
+// source reads the primary's log, from its HTTP port or its archive. Both have the same positions, so it can change between them at any
+// entry. It is not safe for concurrent use.
+type source struct {
+	*session
+	route   route
+	follow  cluster.Follow // the setting at the start
+	archive bucket.Bucket  // may be nil
+	link    *link          // may be nil
+	log     *backup.LogReader
+
+	seen         string // see LogRequest.Seen
+	avoidUntil   time.Time
+	progressedAt time.Time
+}
+
+func newSource(s *session) (*source, error) {
+	src := &source{session: s, progressedAt: time.Now()}
+	if src.follow, _ = s.follows(); !src.follow.IsSet() {
+		return nil, problemf(cluster.StandbyNotConfigured, notConfigured)
+	}
+	var err error
+	if src.archive, src.link, err = src.route.open(s); err != nil && src.link == nil {
+		return nil, unreachable(err)
+	}
+	r := s.view().record
+	src.log = backup.NewLogReader(src.archive, r.Point.Manifest(r.Timeline.Primary))
+	src.reached(r.Point)
+	return src, nil
+}
+
+func unreachable(err error) error {
+	if p, known := errors.AsType[*problem](err); known {
+		return p
+	}
+	switch p := backup.ProblemOf(err); p.Reason {
+	case cluster.BackupTooNew:
+		return problemf(cluster.StandbyPrimaryTooNew, "%s", p.Message)
+	case cluster.BackupNotCovered:
+		return problemf(cluster.StandbyDiverged, "%v: %s", err, recreate)
+	case cluster.BackupBucketUnreachable:
+		return problemf(cluster.StandbyPrimaryUnreachable, "cannot read the primary's log: %v", err)
+	default:
+		return problemf(cluster.StandbyPrimaryUnreachable, "cannot read the primary's log: %s", p.Message)
+	}
+}
+
+const recreate = "delete this standby and create it again"
+
+// reached tells the source of the standby's new point.
+func (s *source) reached(p *Point) {
+	s.progressedAt = time.Now()
+	s.log.SkipBefore(p.Time - cluster.Millis(usualSkew.Milliseconds()))
+}
+
+// read reads more of the log, and reports whether it has reached the end. With wait, it first gives the primary time to write more.
+func (s *source) read(ctx context.Context, wait bool) (atEnd bool, err error) {
+	if now, _ := s.follows(); now != s.follow {
+		return false, errInterrupted
+	}
+	v := s.view()
+	direct := s.link != nil && (s.archive == nil || v.linkUp && time.Now().After(s.avoidUntil))
+	if direct {
+		if atEnd, err = s.readDirect(ctx, wait, readTimeout); err != nil && s.archive != nil {
+			s.avoidUntil, direct, wait = time.Now().Add(avoidDirectFor), false, false
+		}
+	}
+	if !direct {
+		if interval := listInterval; wait {
+			if v.question != nil {
+				interval = urgentListInterval
+			}
+			s.pause(ctx, interval, func() bool { return s.question != v.question || s.linkUp && !v.linkUp })
+		}
+		atEnd, err = s.readArchive(ctx)
+	}
+	if err != nil {
+		return false, unreachable(err)
+	}
+	if direct != v.direct {
+		s.update(func() { s.direct = direct })
+	}
+	return atEnd, nil
+}
+
+func (s *source) readArchive(ctx context.Context) (atEnd bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	if time.Since(s.progressedAt) > lateTimeout {
+		s.log.SkipBefore(0)
+	}
+	if atEnd, err = s.log.Read(ctx); err == nil && s.log.CheckGaps(false) != nil {
+		err = problemf(cluster.StandbyTooFarBehind, "the primary's archived log lacks entries that this standby needs: %s", recreate)
+	}
+	return atEnd, err
+}
+
+func (s *source) readDirect(ctx context.Context, wait bool, timeout time.Duration) (atEnd bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	v := s.view()
+	if v.linkUp { // the reports notice a dead link sooner than a long transfer may take
+		s.tasks.Go(func() {
+			if s.await(ctx, func() bool { return !s.linkUp }) == nil {
+				cancel()
+			}
+		})
+	}
+	point := v.record.Point
+	request := LogRequest{
+		From: s.clusterID, To: v.record.Timeline.Primary, Timeline: point.Timeline, After: map[uint32]Position{}, Confirmed: confirmed(point),
+	}
+	for _, p := range s.log.Partitions() {
+		index, term := s.log.End(p)
+		request.After[p] = Position{Index: index, Term: term}
+	}
+	if wait {
+		request.Seen = s.seen
+	}
+	reply, err := callForLog(ctx, s.link, callLog, &request)
+	if err == nil && reply.Rival != v.record.Rival {
+		err = s.change(ctx, func(r *record) { r.Rival = reply.Rival })
+	}
+	switch {
+	case err != nil:
+		return false, err
+	case reply.Rival != "":
+		return false, problemOfRival(reply.Rival)
+	case len(reply.Diverged) > 0:
+		return false, problemf(cluster.StandbyDiverged, "the primary has lost writes in partition %d that this standby has read, after a "+
+			"power failure with sync: Interval or the loss of its quorum: %s", reply.Diverged[0], recreate)
+	case len(reply.Missing) > 0:
+		return false, problemf(cluster.StandbyTooFarBehind, "the primary's nodes no longer have entries of partition %d that this standby "+
+			"needs: also follow its backup location, or %s", reply.Missing[0], recreate)
+	}
+	for _, object := range reply.Objects {
+		if err := s.log.Add(object); err != nil {
+			return false, err
+		}
+	}
+	s.seen = cmp.Or(reply.Latest, "none")
+	return !reply.More, nil
+}
+
+// confirmed returns LogRequest.Confirmed for a standby at a point.
+func confirmed(p *Point) map[uint32]uint64 {
+	indexes := map[uint32]uint64{}
+	for partition := range uint32(len(p.Partitions)) {
+		indexes[partition] = through(p, partition)
+	}
+	return indexes
+}

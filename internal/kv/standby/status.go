@@ -1,0 +1,176 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+const (
+	// silenceTimeout is how long the other cluster may be silent before the status says so, in addition to the archive's interval.
+	silenceTimeout = 10 * time.Second
+	// checkTimeout is how long a primary that has just started waits to hear of a successor, if it cannot ask.
+	checkTimeout = 5 * time.Second
+)
+
+const becomingPrimary = "this cluster is becoming the primary"
+
+// notice serves callNotice.
+func (s *session) notice(ctx context.Context, _ *struct{}) (*Notice, error) {
+	v, maxLoss := s.view(), s.maxLoss()
+	looked := v.checked || !v.record.exists() || v.record.role() != cluster.Primary || time.Since(s.started) > checkTimeout
+	n := &Notice{Checked: looked && !v.isFencing()}
+	if v.record.exists() {
+		n.Status = s.status(&v)
+	}
+	switch {
+	case maxLoss == 0 || v.isOvertaken() || v.record.role() != cluster.Primary:
+	case v.record.Standby != "":
+		n.Lease = time.Until(v.leaseUntil)
+	default: // no standby relies on the lease, unless this session is outdated
+		r, err := s.readRecord(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if r.Standby == "" {
+			n.Lease = maxLoss
+		}
+	}
+	return n, nil
+}
+
+func (s *session) maxLoss() time.Duration {
+	return time.Duration(s.host.Map().Settings.MaxLossSeconds) * time.Second
+}
+
+// enforcedMaxLoss returns the value for Point.MaxLossSeconds.
+func (s *session) enforcedMaxLoss(r *record) int {
+	if r.Standby == "" {
+		return 0
+	}
+	return s.host.Map().Settings.MaxLossSeconds
+}
+
+func (s *session) status(v *shared) *cluster.StandbyStatus {
+	r := &v.record
+	status := &cluster.StandbyStatus{
+		Role: r.role(), Writable: r.Phase == phasePrimary, Timeline: r.Timeline.Number, Peer: r.peer(s.clusterID), Reshapes: v.reshapes,
+	}
+	var p *problem
+	switch status.Role {
+	case cluster.Primary:
+		p = s.describePrimary(v, status)
+	case cluster.Standby:
+		p = s.describeStandby(v, status)
+		if p != nil && v.isSwitchoverPending() && (p.reason == cluster.StandbyPrimaryUnreachable || p.reason == cluster.StandbyPrimarySilent) {
+			p = problemf(p.reason, "%s. A switchover has begun, and may complete when the primary returns; if the primary is lost, "+
+				"run 'kvctl standby failover' here", p.message)
+		}
+	case cluster.Superseded:
+		fork := r.Timeline.Fork
+		status.PeerRole, status.Point, status.Fork = cluster.Primary, fork.Time, fork.fork()
+		status.Fork.Redefined = v.redefined
+		p = problemf(cluster.StandbySuperseded, "cluster %s took over by a failover, with the writes up to %s: save the later ones with "+
+			"'kvctl standby lost', then delete this cluster and create it again as a standby", r.Timeline.Primary, formatTime(fork.Time))
+	}
+	if p != nil {
+		status.Reason, status.Message = p.reason, p.message
+	}
+	return status
+}
+
+// isSwitchoverPending reports whether the primary may have handed over after the standby's point.
+func (v *shared) isSwitchoverPending() bool { return v.record.Point.Time < v.switchoverUntil }
+
+func (v *shared) transport() string {
+	if v.direct {
+		return "Direct"
+	}
+	return "Bucket"
+}
+
+func secondsBetween(from cluster.Millis, to time.Time) float64 {
+	return float64(max(cluster.MillisOf(to)-from, 0)) / 1000
+}
+
+func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *problem {
+	r, silent := &v.record, time.Since(cmp.Or(v.heard, s.started)) > replaceAfter
+	status.MaxLossSeconds = s.enforcedMaxLoss(r)
+	if r.Announced && r.Standby == "" && r.Timeline.Failover {
+		status.PeerRole = cluster.Superseded
+	}
+	if r.Standby != "" && v.report.From == r.Standby {
+		status.PeerRole, status.LastHeard, status.Transport = v.report.Role, cluster.MillisOf(v.heard), v.transport()
+		status.Point, status.LagSeconds = v.report.PointTime, secondsBetween(v.report.PointTime, timeOf(v.report.Sent))
+		next := bucketReportInterval
+		if v.direct {
+			next = directReportInterval
+		}
+		status.LagSeconds += secondsBetween(status.LastHeard, time.Now().Add(-2*next)) // once a report is overdue
+	}
+	switch {
+	case r.Phase == phaseClosing:
+		return problemf(cluster.StandbySwitchingOver, "writes are refused while the standby takes over")
+	case r.Standby != "" && !r.Announced && r.Timeline.Fork != nil && s.isStranded(r.Timeline.Fork):
+		return problemf(cluster.StandbyNotFollowing, "the former primary %s does not know where this cluster is: %s", r.Standby, tellAddress)
+	case r.Standby != "" && silent:
+		status.LagSeconds = secondsBetween(cmp.Or(status.Point, cluster.MillisOf(s.started)), time.Now())
+		return problemf(cluster.StandbySilent, "the standby %s has stopped reporting: check that it is running and can reach this cluster or "+
+			"its backup location", r.Standby)
+	case status.MaxLossSeconds > 0 && !v.leaseUntil.IsZero() && time.Now().After(v.leaseUntil):
+		return problemf(cluster.StandbySilent, "writes are refused, because the standby %s has not confirmed the last %d s: check the "+
+			"standby, and remove maxLoss only if it has not been promoted", r.Standby, status.MaxLossSeconds)
+	case v.problem == nil && v.report.From == r.Standby && v.report.Problem != "":
+		return problemf(cluster.StandbyNotFollowing, "the standby %s reports %.600s", r.Standby, v.report.Problem)
+	}
+	return v.problem
+}
+
+func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *problem {
+	r := &v.record
+	status.Point, status.LagSeconds = r.Point.Time, secondsBetween(r.Point.Time, time.Now())
+	status.MaxLossSeconds, status.Transport, status.PeerRole = r.Point.MaxLossSeconds, v.transport(), cluster.Primary
+	status.SwitchoverSent = v.isSwitchoverPending() || time.Since(s.started) < requestLifetime // an earlier session may have sent it
+	if f, _ := s.follows(); f.Address != "" && f.Location.URL == "" {
+		status.Transport = "Direct"
+	}
+	if status.LastHeard = r.Point.Time; !v.advanced.IsZero() {
+		status.LastHeard = cluster.MillisOf(v.advanced)
+	}
+	if r.Phase == phasePromoting {
+		status.PeerRole = "" // the timeline is already this cluster's
+		return problemf(cluster.StandbyPromoting, "%s", cmp.Or(v.problem, &problem{message: becomingPrimary}).message)
+	}
+	timeout := silenceTimeout
+	if !v.direct {
+		timeout += time.Duration(r.Point.LogSeconds) * time.Second
+	}
+	switch {
+	case r.Phase == phaseHandedOver:
+		status.PeerRole, status.Transport = "", ""
+		return problemf(cluster.StandbySwitchingOver, "this cluster has handed over to %s, and waits to hear that it is the primary; if that "+
+			"cluster is lost, run 'kvctl standby failover' here", r.Standby)
+	case r.rival(s.clusterID) != "":
+		return problemOfRival(r.rival(s.clusterID))
+	case v.refusal != nil && time.Since(v.refused) < silenceTimeout:
+		return v.refusal
+	case v.failover && time.Now().Before(v.leaseEnded):
+		return problemf(cluster.StandbyPromoting, "waiting %s until maxLoss has stopped the former primary",
+			time.Until(v.leaseEnded).Round(time.Second))
+	case v.problem != nil:
+		return v.problem
+	case v.failover:
+		return problemf(cluster.StandbyPromoting, becomingPrimary)
+	case len(v.reshapes) > 0:
+		return problemf(cluster.StandbyReshaping, "following a split or merge of the primary's partitions, which needs the coordinator and "+
+			"all nodes of this cluster")
+	case time.Since(timeOf(status.LastHeard)) <= timeout:
+		return nil
+	case time.Since(s.started) <= timeout:
+		return problemf(cluster.StandbyStarting, "waiting for the next consistent point of the primary")
+	}
+	return problemf(cluster.StandbyPrimarySilent, "no consistent point has arrived since %s: the primary is down, has a partition without "+
+		"a leader, or does not archive its log to the location that this cluster follows", formatTime(status.LastHeard))
+}

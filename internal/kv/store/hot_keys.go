@@ -1,0 +1,44 @@
+package store
+
+// Followers see no reads, so they would spill the values that are hottest on the leader. The leader therefore reports the keys that are
+// read by their tags, which are the same on all replicas. A tag that matches the wrong key only keeps another value in memory.
+
+// hotScanSlots bounds the slots that TakeHot visits, which takes about a millisecond.
+const hotScanSlots = 1 << 18
+
+// TakeHot appends the tags of keys that have been read since they were last taken, and whose values are in memory. It continues at the
+// index segment from, stops after about limit tags, and returns where to continue. The read lock is sufficient.
+func (s *Store) TakeHot(tags []uint32, from, limit int) (_ []uint32, next int) {
+	segments := s.index.segments
+	for n, slots := 0, 0; n < len(segments) && slots < hotScanSlots && len(tags) < limit; n, from = n+1, from+1 {
+		from %= len(segments)
+		g := &segments[from]
+		slots += len(g.slots)
+		for i := range g.slots {
+			if u := g.uses.get(i); u&unreported != 0 {
+				g.uses.set(i, u&^unreported)
+				if r := s.ownRecord(g.slots[i]); r != nil && s.isSpillable(r) {
+					tags = append(tags, g.slots[i].tag())
+				}
+			}
+		}
+	}
+	return tags, from
+}
+
+// CollectHot marks the keys with the given tags as used, and starts a transfer that recalls the cold ones. It returns the tags that did
+// not fit. The caller must hold the write lock.
+func (s *Store) CollectHot(t *Transfer, tags []uint32) (rest []uint32) {
+	for t.reset(s); len(tags) > 0 && !t.isFull(); tags = tags[1:] {
+		t.work += transferWork / transferItems
+		tag := tags[0] & (1<<tagBits - 1) // it comes from another node
+		g := &s.index.segments[s.index.segmentOf(tag)]
+		if i := g.slotOf(tag); i >= 0 {
+			g.uses.set(i, g.uses.get(i)|recentlyUsed)
+			if r := s.ownRecord(g.slots[i]); r != nil && r.isCold() && int64(r.ref().Length) <= s.tier.loadLimit {
+				t.add(place{ref: r.ref(), key: r.key()}, nil)
+			}
+		}
+	}
+	return tags
+}

@@ -1,0 +1,53 @@
+package scripts_test
+
+import (
+	"encoding/binary"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
+)
+
+// writeTransactions returns a batch with a tentative transaction, and the decision of a plan that has a common time.
+func writeTransactions(t *testing.T) []byte {
+	batch := command.AppendBatchHeader(nil, 1, 1, 1000)
+	command.SetFormat(batch, formats.TentativeTransactions)
+
+	script := toArgs("eval", "return redis.call(ARGV[1] .. 'by', 'n', 7)", "0", "incr")
+	spec, args := scripts.Command(catalog.Commands.Lookup(script[0]), script,
+		&scripts.Caller{Format: formats.TentativeTransactions, Database: 1, Databases: ring.Spread, InTransaction: true})
+	tentative := command.Transaction{Format: formats.TentativeTransactions}
+	tentative.Add(spec, args, 2)
+	spec, args = tentative.Command(nil)
+	require.Contains(t, spec.Name, ".try")
+	batch = command.AppendCommand(batch, args)
+
+	commands := twophase.AppendCommand(nil, [][]byte{[]byte("ringkv.clock"), binary.AppendUvarint(nil, 5000)})
+	commands = twophase.AppendCommand(commands, toArgs("set", "k", "v", "px", "100"))
+	commands = twophase.AppendCommand(commands, toArgs("pexpiretime", "k"))
+	decide := [][]byte{[]byte("ringkv.decide"), []byte("12345678"), nil, command.EncodeProgram(nil, commands), []byte("k")}
+	return command.AppendCommand(batch, decide)
+}
+
+func TestApplyTransactionsOfAllGenerations(t *testing.T) {
+	golden.Read(t, "transactions", writeTransactions, func(t *testing.T, content []byte) {
+		batch, err := command.DecodeBatch(content)
+		require.NoError(t, err)
+		r := replica{t, catalogtest.NewContext()}
+		r.c.Table = catalog.Commands
+		r.c.Begin(&batch)
+		var replies []string
+		for args, ok := batch.Next(nil); ok; args, ok = batch.Next(nil) {
+			replies = append(replies, r.apply(args))
+		}
+		require.Equal(t, []string{"*1 :7", "*3 +OK +OK :5100"}, replies)
+	})
+}

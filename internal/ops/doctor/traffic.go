@@ -1,0 +1,23 @@
+package doctor
+
+import (
+	"fmt"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/coordinator"
+)
+
+// checkTraffic reports commands that would start to span partitions with the next node.
+func (ch *checker) checkTraffic() {
+	var statuses []*cluster.NodeStatus
+	for i := range ch.o.Nodes {
+		if n := &ch.o.Nodes[i]; !n.Leaving {
+			statuses = append(statuses, n.Status)
+		}
+	}
+	nodes := len(statuses) + 1
+	if f := coordinator.ForecastTraffic(statuses, len(ch.partitions), coordinator.EvenPartitions(nodes, ch.o.ReplicationFactor())); f != nil {
+		ch.note(fmt.Sprintf("before you scale out, %s; preview the change with PROGRAM plan --nodes %d", coordinator.TrafficRemedy, nodes),
+			"another node would split the cluster's partitions: %s", f)
+	}
+}

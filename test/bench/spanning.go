@@ -1,0 +1,202 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	_ "embed"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// spanning is the group of commands whose keys are in several partitions.
+const spanning = "spanning"
+
+// The workloads and baselines of the spanning group.
+const (
+	queueWork     = "Queue script, 20 connections"
+	longQueueWork = "Queue script with a million elements in the list"
+	queueLogWork  = "Bytes logged per queue script"
+	msetWork      = "MSET of 10 keys, 20 connections"
+	orderedWork   = "Ordered pipelines of 16 SETs, 20 connections"
+	bullMQWork    = "BullMQ jobs, 4 producers"
+
+	oneTag      = "one hash tag"
+	shortQueue  = "a thousand elements"
+	noOrder     = "CLIENT NO-ORDER"
+	databaseOne = "database 1"
+)
+
+const queueScript = `local id = redis.call('INCR', KEYS[1]) redis.call('LPUSH', KEYS[2], 'x') redis.call('HSET', ARGV[1] .. ` +
+	`id, 'a', 'b') return id`
+
+//go:embed bullmq.js
+var bullMQProgram string
+
+// spanningRun is a run of the spanning group on three nodes with 16 partitions.
+type spanningRun struct {
+	*run
+	samples *sampleSet
+	cluster *ringkvServer
+	conn    *respclient.Conn
+}
+
+// measureSpanning compares workloads whose keys span partitions with the same workloads in one partition. Any error reply fails it.
+func measureSpanning(ctx context.Context, r *run) error {
+	cluster, err := r.startRingkv(ctx, 3, 3, 16)
+	if err != nil {
+		return err
+	}
+	defer cluster.stop()
+	conn, err := respclient.Dial(ctx, cluster.addresses()[0])
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	s := &spanningRun{run: r, samples: newSampleSet(spanning), cluster: cluster, conn: conn}
+	for round := range r.rounds {
+		if err := runRotated(round, s.parts(ctx, round)...); err != nil {
+			return err
+		}
+	}
+	s.samples.values[shortQueue] = s.samples.values[ringkv]
+	s.samples.addRow(r.results, comparison{Work: queueWork, Unit: "/s", Peer: oneTag}, queueWork)
+	s.samples.addRow(r.results, comparison{Work: longQueueWork, Unit: "/s", Peer: shortQueue}, queueWork)
+	s.samples.addRow(r.results, comparison{Work: queueLogWork, Unit: "B", Peer: oneTag}, queueLogWork)
+	s.samples.addRow(r.results, comparison{Work: bullMQWork, Unit: "/s", Peer: databaseOne}, bullMQWork)
+	s.samples.addRow(r.results, comparison{Work: msetWork, Unit: "/s", Peer: oneTag}, msetWork)
+	s.samples.addRow(r.results, comparison{Work: orderedWork, Unit: "/s", Peer: noOrder}, orderedWork)
+	return nil
+}
+
+// parts returns the measurements of one round.
+func (s *spanningRun) parts(ctx context.Context, round int) []func() error {
+	mset := func(prefix string) []string {
+		return append([]string{"MSET"}, slices.Repeat([]string{prefix + anyKeySuffix, newWord}, 10)...)
+	}
+	parts := []func() error{
+		func() error { return s.queue(ctx, oneTag, queueWork, "{q}:", 1000) },
+		func() error { return s.queue(ctx, ringkv, queueWork, "q:", 1000) },
+		func() error { return s.queue(ctx, ringkv, longQueueWork, "long:", 1_000_000) },
+		func() error { return s.rate(ctx, oneTag, msetWork, 1, mset("{m}:")...) },
+		func() error { return s.rate(ctx, ringkv, msetWork, 1, mset("m:")...) },
+		func() error {
+			return s.rate(ctx, noOrder, orderedWork, 16, unorderedCommand, "SET", elementWord, newWord)
+		},
+		func() error { return s.rate(ctx, ringkv, orderedWork, 16, "SET", elementWord, newWord) },
+	}
+	if _, err := os.Stat(filepath.Join(s.npm, "node_modules", "bullmq")); err != nil {
+		fmt.Printf("BullMQ is not measured: it is not installed in %s; run make compat-packages\n", s.npm)
+		return parts
+	}
+	return append(parts,
+		func() error { return s.bullMQ(ctx, databaseOne, 1, round) },
+		func() error { return s.bullMQ(ctx, ringkv, 0, round) })
+}
+
+func (s *spanningRun) load(ctx context.Context, pipeline int, command ...string) (*bench.Result, error) {
+	o := loadOptions(s.cluster.addresses(), 20)
+	o.Pipeline, o.Duration, o.Warmup, o.Timeout = pipeline, s.time, s.time/8, startTimeout
+	result, err := s.runLoad(ctx, s.cluster, o, false, command...)
+	return result, checkLoad(result, err)
+}
+
+// rate records the throughput of a command.
+func (s *spanningRun) rate(ctx context.Context, system, work string, pipeline int, command ...string) error {
+	result, err := s.load(ctx, pipeline, command...)
+	if err != nil {
+		return fmt.Errorf("%s, %s: %w", system, work, err)
+	}
+	s.samples.record(system, work, "/s", result.PerSecond)
+	return nil
+}
+
+// queue measures the queue script on keys with a prefix, starting with a list of the given length.
+func (s *spanningRun) queue(ctx context.Context, system, work, prefix string, length int) error {
+	const resize = `redis.call('LTRIM', KEYS[1], 0, ARGV[1] - 1)
+		local missing, step = ARGV[1] - redis.call('LLEN', KEYS[1]), 50000
+		for _ = 1, math.min(missing, step) do redis.call('RPUSH', KEYS[1], 'x') end
+		return missing > step`
+	for more := true; more; {
+		reply, err := s.conn.Do(ctx, "EVAL", resize, "1", prefix+"wait", strconv.Itoa(length))
+		if err != nil {
+			return err
+		}
+		more = !reply.Null
+	}
+	digest, err := s.conn.Do(ctx, "SCRIPT", "LOAD", queueScript)
+	if err != nil {
+		return err
+	}
+	script := []string{"EVALSHA", string(digest.Text), "2", prefix + "id", prefix + "wait", prefix + "job:"}
+	callsBefore, bytesBefore, err := s.queueProgress(ctx, prefix)
+	if err != nil {
+		return err
+	}
+	if err := s.rate(ctx, system, work, 1, script...); err != nil || work != queueWork {
+		return err
+	}
+	calls, logged, err := s.queueProgress(ctx, prefix)
+	if err == nil {
+		s.samples.record(system, queueLogWork, "B", (logged-bytesBefore)/(calls-callsBefore))
+	}
+	return err
+}
+
+// queueProgress returns how often the queue script has run, and the bytes that the first node has logged. It replicates all partitions.
+func (s *spanningRun) queueProgress(ctx context.Context, prefix string) (calls, logged float64, err error) {
+	id, err := s.conn.Do(ctx, "INCRBY", prefix+"id", "0")
+	if err != nil {
+		return 0, 0, err
+	}
+	if calls, err = strconv.ParseFloat(string(id.Text), 64); err != nil {
+		return 0, 0, err
+	}
+	logged, err = readMetric(ctx, s.cluster.nodes()[0].Metrics, "ringkv_log_written_bytes_total")
+	return calls, logged, err
+}
+
+// readMetric returns the value of a metric without labels.
+func readMetric(ctx context.Context, address, name string) (float64, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+	if err != nil {
+		return 0, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return 0, err
+	}
+	defer response.Body.Close()
+	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
+		if value, found := strings.CutPrefix(lines.Text(), name+" "); found {
+			return strconv.ParseFloat(value, 64)
+		}
+	}
+	return 0, fmt.Errorf("%s does not report %s", address, name)
+}
+
+func (s *spanningRun) bullMQ(ctx context.Context, system string, database, round int) error {
+	url := fmt.Sprintf("redis://%s/%d", s.cluster.addresses()[round%len(s.cluster.addresses())], database)
+	cmd := exec.CommandContext(ctx, "node", "--input-type=module", "--eval", bullMQProgram,
+		url, fmt.Sprint("jobs", round), strconv.FormatInt(s.time.Milliseconds(), 10))
+	var stderr bytes.Buffer
+	cmd.Dir, cmd.Stderr = s.npm, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return fmt.Errorf("%s, %s: %w: %s", system, bullMQWork, err, &stderr)
+	}
+	rate, err := strconv.ParseFloat(strings.TrimSpace(string(out)), 64)
+	if err == nil {
+		s.samples.record(system, bullMQWork, "/s", rate)
+	}
+	return err
+}

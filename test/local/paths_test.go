@@ -1,0 +1,301 @@
+package local
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/console"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// typeSamples has the commands that create and read a value of each type, by the name that TYPE returns. KEY stands for the key.
+// The add command runs once per element, with # replaced by the element's number.
+var typeSamples = map[string]struct {
+	add          string
+	finish, read []string
+}{
+	"string": {add: "APPEND KEY text-#", read: []string{"GET KEY"}},
+	"hash": {
+		add: "HSET KEY field-# value-#", finish: []string{"HPEXPIREAT KEY 4000000000000 FIELDS 1 field-1"},
+		read: []string{"HGETALL KEY", "HPEXPIRETIME KEY FIELDS 2 field-1 field-2"},
+	},
+	"list": {add: "LPUSH KEY element-#", read: []string{"LRANGE KEY 0 -1"}},
+	"set":  {add: "SADD KEY member-#", read: []string{"SORT_RO KEY ALPHA"}},
+	"zset": {add: "ZADD KEY #.5 member-#", read: []string{"ZRANGE KEY 0 -1 WITHSCORES"}},
+	"stream": {
+		add: "XADD KEY 900000000000#-1 field value-#", // in the future, so that producer IDs do not expire
+		finish: []string{
+			"XGROUP CREATE KEY group 0", "XREADGROUP GROUP group consumer COUNT 2 STREAMS KEY >", "XNACK KEY group FATAL IDS 1 9000000000002-1",
+			"XCFGSET KEY IDMP-MAXSIZE 7", "XIDMPRECORD KEY producer message 9000000000003-1", "XDEL KEY 9000000000003-1",
+		},
+		read: []string{
+			"XRANGE KEY - +", "XINFO STREAM KEY", "XINFO GROUPS KEY", "XPENDING KEY group", "XPENDING KEY group 9000000000002 + 1",
+		},
+	},
+}
+
+const (
+	sampleLibrary = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"
+	sampleDigest  = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db" // of the script "return 1"
+)
+
+// metadataSamples has the commands that create, read and remove an entry of each kind in store.MetadataKinds.
+var metadataSamples = map[string]struct {
+	create       []string
+	read, remove string
+}{
+	"users":              {[]string{"ACL", "SETUSER", "ann", "on", ">secret", "~a*", "+get"}, "ACL GETUSER ann", "ACL DELUSER ann"},
+	"function libraries": {[]string{"FUNCTION", "LOAD", sampleLibrary}, "FUNCTION LIST WITHCODE", "FUNCTION FLUSH"},
+	"loaded scripts":     {[]string{"SCRIPT", "LOAD", "return 1"}, "SCRIPT EXISTS " + sampleDigest, "SCRIPT FLUSH"},
+	"settings": {
+		[]string{"CONFIG", "SET", "set-max-intset-entries", "7"}, "CONFIG GET set-max-intset-entries", "CONFIG SET set-max-intset-entries 512",
+	},
+}
+
+// transientMetadata lists the kinds that only snapshots contain, which package store tests. Backups must contain all others.
+var transientMetadata = map[string]bool{
+	"evaluated scripts": true, "idempotency records": true, "transaction locks": true, "commit records": true, "standby replication": true,
+}
+
+// TestEveryPathCarriesEverything sends every value type and every kind of metadata through each way into and out of a cluster.
+func TestEveryPathCarriesEverything(t *testing.T) {
+	t.Parallel()
+	backups, dir := t.TempDir(), t.TempDir()
+	c := start(t, "--nodes", "1", "--partitions", "4", "--backup", backups)
+	s := newSamples(t, c.redis(c.nodes[0].RESP))
+	none := s.metadata(t)
+	aof := s.create(t)
+	values, metadata := s.values(t), s.metadata(t)
+
+	backUp := func() bool { _, err := c.kvctl("backup", "now", "--name", "all"); return err == nil }
+	require.Eventually(t, backUp, waitTimeout, 50*time.Millisecond)
+	file := func(name, content string) string {
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+		return filepath.Join(dir, name)
+	}
+	dump, _, _ := strings.Cut(c.mustKvctl("dump"), "Not included: ")
+	c.mustKvctl("export", filepath.Join(dir, "dump.rdb")) // uses SYNC
+
+	t.Run("backup and restore", func(t *testing.T) {
+		restored := start(t, "--nodes", "1", "--partitions", "2", "--restore", backups)
+		s := &samples{restored.redis(restored.nodes[0].RESP), s.keys}
+		require.Equal(t, values, s.values(t))
+		require.Equal(t, metadata, s.metadata(t))
+	})
+	t.Run("DUMP and RESTORE", func(t *testing.T) {
+		for key := range s.keys {
+			payload, expireAt := s.do(t, "DUMP", key).(string), fmt.Sprint(s.do(t, "PEXPIRETIME", key))
+			s.do(t, "DEL", key)
+			s.do(t, "RESTORE", key, expireAt, payload, "ABSTTL")
+		}
+		require.Equal(t, values, s.values(t))
+	})
+	t.Run("cross-partition copy", func(t *testing.T) {
+		for key := range s.keys {
+			s.do(t, "COPY", key, "{a}copy") // {a} and {b} are in different partitions
+			s.do(t, "DEL", key)
+			s.do(t, "RENAME", "{a}copy", "{b}copy")
+			s.do(t, "RENAME", "{b}copy", key)
+		}
+		require.Equal(t, values, s.values(t))
+	})
+	t.Run("HTTP API", func(t *testing.T) { s.checkHTTP(t, c) })
+	t.Run("console", func(t *testing.T) {
+		filter, detail := httpGet(t, c, console.Path+"data.js"), httpGet(t, c, console.Path+"keydetail.js")
+		for _, vt := range valuetype.All() {
+			require.Regexp(t, `const types = \[.*"`+vt.JSONName+`"`, filter, "the filter for types")
+			if vt.IsCollection() {
+				require.Regexp(t, `const columns = \{[^;]*\b`+vt.JSONName+`: \{`, detail, "the table of elements")
+			}
+		}
+	})
+	t.Run("snapshot transfer", func(t *testing.T) {
+		c.mustKvctl("addnode", "n2")
+		require.Equal(t, values, s.values(t))
+		require.Equal(t, metadata, s.metadata(t))
+	})
+
+	for _, k := range store.MetadataKinds {
+		if !k.Exported && !transientMetadata[k.Name] {
+			metadata[k.Name] = none[k.Name]
+		}
+	}
+	for name, args := range map[string][]string{
+		"restore-keys":          {"restore-keys", "--prefix", "", "--at", "all"},
+		"dump and restore":      {"restore", file("dump.json", dump)},
+		"RDB export and import": {"import", filepath.Join(dir, "dump.rdb")},
+		"AOF import":            {"import", file("appendonly.aof", string(aof))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s.do(t, "FLUSHALL")
+			for _, m := range metadataSamples {
+				s.do(t, strings.Fields(m.remove)...)
+			}
+			require.Equal(t, none, s.metadata(t))
+			out, err := c.kvctl(args...)
+			require.NoError(t, err, out)
+			require.Equal(t, values, s.values(t))
+			require.Equal(t, metadata, s.metadata(t))
+		})
+	}
+}
+
+// samples are the keys and metadata of the test in one cluster.
+type samples struct {
+	client *redis.Client
+	keys   map[string]sampleKey
+}
+
+type sampleKey struct {
+	*valuetype.Type
+	elements int
+}
+
+// newSamples names a packed value and one that is stored in trees for each type, in the first and last partition.
+func newSamples(t *testing.T, client *redis.Client) *samples {
+	s := &samples{client, map[string]sampleKey{}}
+	for _, vt := range valuetype.All() {
+		require.NotNil(t, vt, "a store.Kind has no descriptor")
+		require.Contains(t, typeSamples, vt.Name, "add a sample of the type")
+		s.keys["{a}"+vt.Name], s.keys["{b}"+vt.Name] = sampleKey{vt, 4}, sampleKey{vt, 200}
+	}
+	for _, k := range store.MetadataKinds {
+		if !transientMetadata[k.Name] {
+			require.Contains(t, metadataSamples, k.Name, "add a sample of the metadata")
+		}
+	}
+	return s
+}
+
+func commandArgs(words []string) (args []any) {
+	for _, w := range words {
+		args = append(args, w)
+	}
+	return args
+}
+
+func withKey(command, key string) []string {
+	return strings.Fields(strings.ReplaceAll(command, "KEY", key))
+}
+
+func (s *samples) do(t *testing.T, words ...string) any {
+	t.Helper()
+	reply, err := s.client.Do(t.Context(), commandArgs(words)...).Result()
+	require.NoError(t, err, "%.100q", words)
+	return reply
+}
+
+// create writes the samples, and returns the append-only file that has the keys and the exported metadata.
+func (s *samples) create(t *testing.T) (aof []byte) {
+	pipeline := s.client.Pipeline()
+	write := func(words []string) {
+		pipeline.Do(t.Context(), commandArgs(words)...)
+		aof = respclient.AppendCommand(aof, words...)
+	}
+	for key, k := range s.keys {
+		sample := typeSamples[k.Name]
+		for i := range k.elements {
+			write(withKey(strings.ReplaceAll(sample.add, "#", strconv.Itoa(i+1)), key))
+		}
+		for _, command := range append(sample.finish, "PEXPIREAT KEY 5000000000000") {
+			write(withKey(command, key))
+		}
+	}
+	for _, k := range store.MetadataKinds {
+		if m, ok := metadataSamples[k.Name]; k.Exported {
+			write(m.create)
+		} else if ok {
+			s.do(t, m.create...)
+		}
+	}
+	_, err := pipeline.Exec(t.Context())
+	require.NoError(t, err)
+	return aof
+}
+
+// read returns the reply to a command, or its error, as text.
+func (s *samples) read(t *testing.T, words []string) string {
+	return fmt.Sprint(s.client.Do(t.Context(), commandArgs(words)...).Result())
+}
+
+// values returns the replies that describe the keys, by command.
+func (s *samples) values(t *testing.T) map[string]string {
+	replies := map[string]string{}
+	for key, k := range s.keys {
+		require.Equal(t, k.Name, s.do(t, "TYPE", key), "the type of %s", key)
+		for _, command := range append(typeSamples[k.Name].read, "PEXPIRETIME KEY") {
+			words := withKey(command, key)
+			replies[strings.Join(words, " ")] = fmt.Sprint(s.do(t, words...))
+		}
+	}
+	return replies
+}
+
+// metadata returns the reply that describes each kind of metadata.
+func (s *samples) metadata(t *testing.T) map[string]string {
+	replies := map[string]string{}
+	for name, m := range metadataSamples {
+		replies[name] = s.read(t, strings.Fields(m.read))
+	}
+	return replies
+}
+
+// checkHTTP lists and reads each key over HTTP, and writes the collections back.
+func (s *samples) checkHTTP(t *testing.T, c *cluster) {
+	before := s.values(t)
+	for key, k := range s.keys {
+		require.Equal(t, "TYPE_"+strings.ToUpper(k.JSONName), kvv1.Type(k.Kind).String(), "the protobuf enum")
+		require.Contains(t, httpGet(t, c, "/v1/keys?type="+k.JSONName), `"key":"`+key+`"`)
+		if !k.IsCollection() {
+			require.Equal(t, s.do(t, "GET", key), httpGet(t, c, "/v1/keys/"+key))
+			continue
+		}
+		body := httpGet(t, c, "/v1/elements/"+key+"?limit=1000")
+		var page struct {
+			Type     string
+			Elements []any
+		}
+		require.NoError(t, json.Unmarshal([]byte(body), &page))
+		require.Equal(t, k.JSONName, page.Type)
+		require.EqualValues(t, s.do(t, k.Commands.Length[0], key), len(page.Elements), key)
+		if k.Writable {
+			s.do(t, "DEL", key)
+			httpDo(t, c, http.MethodPut, "/v1/elements/"+key, body)
+			s.do(t, "PEXPIREAT", key, "5000000000000")
+		}
+	}
+	require.Equal(t, before, s.values(t))
+}
+
+func httpGet(t *testing.T, c *cluster, path string) string {
+	return httpDo(t, c, http.MethodGet, path, "")
+}
+
+func httpDo(t *testing.T, c *cluster, method, path, body string) string {
+	url := "http://" + localcluster.AddressesOf(c.port, 0).HTTP + path
+	request, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
+	require.NoError(t, err)
+	request.Header.Set("Content-Type", "application/json")
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(t, err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	require.NoError(t, err)
+	require.Less(t, response.StatusCode, 300, "%s %s: %s", method, path, text)
+	return string(text)
+}

@@ -1,0 +1,107 @@
+package local
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/bucket/buckettest"
+	"github.com/ringkv/ringkv/test/long"
+)
+
+func (c *cluster) requireFailure(text string, args ...string) {
+	c.t.Helper()
+	out, err := c.kvctl(args...)
+	require.Error(c.t, err, out)
+	require.Contains(c.t, strings.Join(strings.Fields(out), " "), text)
+}
+
+func (c *cluster) awaitOutput(text string, args ...string) {
+	c.t.Helper()
+	require.Eventually(c.t, func() bool {
+		out, _ := c.kvctl(args...)
+		return strings.Contains(out, text)
+	}, waitTimeout, 100*time.Millisecond, "kvctl %s does not print %q", args, text)
+}
+
+func (c *cluster) httpAddress() string { return "http://" + c.status().Nodes[0].HTTP }
+
+func TestLostReportsWhatFailoverLeftBehind(t *testing.T) {
+	t.Parallel()
+	library := func(name string) []string {
+		return []string{"redis", "FUNCTION", "LOAD", fmt.Sprintf("#!lua name=%s\nredis.register_function('%[1]s', function() end)", name)}
+	}
+	east, login := start(t, "--nodes", "1", "--secure"), t.TempDir()
+	password, err := os.ReadFile(filepath.Join(east.dir, "secure", "password"))
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(login, "password"), password, 0o600))
+	east.awaitOutput("OK", "redis", "MSET", "kept", "1", "deleted", "1")
+	east.mustKvctl(library("early")...)
+	east.requireFailure("write https://127.0.0.1:7003 or", "local", "--follow", "127.0.0.1:7003")
+	west := start(t, "--nodes", "1", "--secure", "--follow", east.httpAddress(), "--follow-login", login)
+	west.mustKvctl("standby", "wait")
+
+	// These log in with the standby's own password.
+	require.Contains(t, west.mustKvctl("redis", "ROLE"), "slave")
+	require.Contains(t, west.mustKvctl("redis", "HELLO"), "replica")
+	west.requireFailure("pass --stale", "dump")
+	west.requireFailure("layout of its primary", "setdatabases", "Whole")
+	west.requireFailure("serves no watches", "watch", "kept", "--for", "1m")
+	require.Regexp(t, `(?s)"kept".*"library":"early"`, west.mustKvctl("dump", "--stale"))
+
+	west.mustKvctl("standby", "follow", west.httpAddress()) // it loses its primary
+	west.awaitOutput("PrimaryUnreachable", "standby", "status")
+	east.mustKvctl("redis", "SET", "added", "1")
+	east.mustKvctl("redis", "DEL", "deleted")
+	east.mustKvctl(library("late")...)
+	east.mustKvctl("user", "add", "newcomer")
+	west.mustKvctl("standby", "failover", "--yes")
+	west.mustKvctl("standby", "follow", east.httpAddress())
+	west.awaitOutput("(Superseded)", "standby", "status")
+
+	east.requireFailure("but the new primary is", "standby", "lost", "--primary", east.httpAddress())
+	east.requireFailure("check that it is the HTTP port", "standby", "lost", "--primary", "https://"+west.status().Nodes[0].HTTP)
+	lost := east.mustKvctl("standby", "lost", "--primary", west.httpAddress())
+	for _, text := range []string{`"key":"added"`, `"library":"late"`, "user newcomer", `deleted from database 0: "deleted"`} {
+		require.Contains(t, lost, text)
+	}
+	require.NotRegexp(t, "kept|early|default", lost)
+
+	require.Eventually(t, func() bool {
+		_, err := os.Stat(filepath.Join(west.dir, "secure", "extra-password"))
+		return os.IsNotExist(err)
+	}, waitTimeout, 50*time.Millisecond)
+	require.Contains(t, west.mustKvctl("get", "kept"), "1", "the password is now in the user list")
+}
+
+func TestStandbyAndChangesWorkThroughS3(t *testing.T) {
+	t.Parallel()
+	if !long.Enabled() {
+		t.Skip("slow: a primary looks for its first standby in S3 every 10 s")
+	}
+	store := buckettest.New(t).Options
+	location := store.URL + "/shop?endpoint=" + store.Endpoint
+	east := start(t, "--nodes", "1", "--backup", location, "--backup-log", "1s", "--backup-credentials", store.Credentials)
+	west := start(t, "--nodes", "1", "--follow", location, "--follow-credentials", store.Credentials)
+	east.mustKvctl("put", "first", "east")
+	west.mustKvctl("standby", "verify")
+	feed := []string{"changes", "--from", location, "--credentials", store.Credentials}
+	changes, token, _ := strings.Cut(west.mustKvctl(feed...), "--resume ")
+	require.Contains(t, changes, "PUT first = east")
+
+	west.mustKvctl("standby", "switchover")
+	west.mustKvctl("put", "second", "west")
+	east.mustKvctl("standby", "wait")
+	west.awaitOutput("PUT second = west", append(feed, "--resume", strings.Fields(token)[0])...)
+	east.mustKvctl("standby", "wait")
+	west.stop()
+	east.mustKvctl("standby", "failover", "--yes")
+	require.Contains(t, east.mustKvctl("get", "second"), "west")
+	west.start()
+	west.awaitOutput("Superseded", "standby", "status")
+}

@@ -1,0 +1,214 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/node/backups"
+	"github.com/ringkv/ringkv/internal/kv/node/role"
+	"github.com/ringkv/ringkv/internal/kv/standby"
+)
+
+// managers are the backup manager and the standby manager of a process, which run on the bridge's goroutines.
+type managers struct {
+	ctx     context.Context // ends with the process
+	cancel  context.CancelFunc
+	host    backupHost
+	backups *backup.Manager
+	standby *standby.Manager
+}
+
+// startManagers connects the managers to p's node as package server does, and runs them.
+func (p *process) startManagers(o *node.Options) {
+	m := &managers{host: backupHost{p.node.Backups(), p}}
+	m.ctx, m.cancel = context.WithCancel(context.Background())
+	m.backups = backup.NewManager(backup.Options{
+		Host: m.host, OpenBackups: o.OpenBackups, Logger: o.Logger, IsStandby: p.node.IsStandby,
+		FindPrimary: func(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
+			return standby.Find(ctx, o.StandbyAccess(), r)
+		},
+		Dial: func(_ string, to *cluster.Member) backup.Remote { return backupClient{c: peerClient{p, to}} },
+	})
+	m.standby = standby.NewManager(standby.Options{
+		Host: standbyHost{p.node.Role(), p}, Access: o.StandbyAccess(), Backups: m.backups, Logger: o.Logger,
+		Dial: func(_ *cluster.Map, to *cluster.Member) standby.Peer { return peerClient{p, to} },
+	})
+	p.managers = m
+	// Timers that expire at the same instant do so in random order, so no two managers start at the same time.
+	for _, run := range []func(context.Context){m.backups.Run, m.standby.Run} {
+		p.w.after(between(p.w.random("managers"), 0, 10*time.Millisecond), p, func() { p.w.bridge.yield(func() { go run(m.ctx) }) })
+	}
+}
+
+// stopManagers ends the goroutines of a process that has exited.
+func (p *process) stopManagers() {
+	if p.managers != nil {
+		p.w.after(0, nil, func() { p.w.bridge.yield(p.managers.cancel) })
+	}
+}
+
+// standbyHost turns the calls of the standby manager into events of its process, except those that only load atomic values.
+type standbyHost struct {
+	*role.Service
+	p *process
+}
+
+// Execute implements standby.Host.
+func (h standbyHost) Execute(ctx context.Context, partition uint32, c *command.Call) ([]byte, error) {
+	return block(ctx, h.p, fmt.Sprintf("execute %d %s", partition, c.Args[:min(2, len(c.Args))]), func(reply func([]byte, error)) {
+		completed := h.p.w.site.beginStep(h.p, c)
+		c.OnComplete = func(c *command.Call) {
+			completed(c.Out.Buf)
+			reply(c.Out.Buf, nil)
+		}
+		noWait, cancel := context.WithCancel(context.Background())
+		cancel()
+		_, _ = h.Service.Execute(noWait, partition, c)
+	})
+}
+
+// Fits implements standby.Host.
+func (h standbyHost) Fits(bytes int64) bool {
+	fits, _ := locally(context.Background(), h.p, "fits", func() (bool, error) { return h.Service.Fits(bytes), nil })
+	return fits
+}
+
+// Definitions implements standby.Host.
+func (h standbyHost) Definitions() (map[string]string, error) {
+	return locally(context.Background(), h.p, "definitions", h.Service.Definitions)
+}
+
+// Learn implements standby.Host.
+func (h standbyHost) Learn(ask func() (*standby.Notice, error)) {
+	h.Service.Learn(func() (*standby.Notice, error) {
+		notice, err := ask()
+		// A process that is paused may hold the lock that Learn needs next.
+		return locally(context.Background(), h.p, "learn", func() (*standby.Notice, error) { return notice, err })
+	})
+}
+
+// ReadLog implements standby.Host.
+func (h standbyHost) ReadLog(r *standby.LogRequest) (*standby.LogReply, error) {
+	return locally(context.Background(), h.p, fmt.Sprint("read log ", *r), func() (*standby.LogReply, error) { return h.Service.ReadLog(r) })
+}
+
+// backupHost is like standbyHost, for the backup manager.
+type backupHost struct {
+	*backups.Snapshots
+	p *process
+}
+
+// LedPartitions implements backup.Member.
+func (h backupHost) LedPartitions(ctx context.Context) ([]uint32, error) {
+	return locally(ctx, h.p, "led", func() ([]uint32, error) { return h.Snapshots.LedPartitions(ctx) })
+}
+
+// PauseAndSnapshot implements backup.Member.
+func (h backupHost) PauseAndSnapshot(ctx context.Context, set string) ([]backup.PartitionSnapshot, error) {
+	return block(ctx, h.p, "pause "+set, func(reply func([]backup.PartitionSnapshot, error)) { h.PauseWritesAsync(set, reply) })
+}
+
+// ResumeWrites implements backup.Member.
+func (h backupHost) ResumeWrites(ctx context.Context, set string) (time.Duration, error) {
+	return block(ctx, h.p, "resume "+set, func(reply func(time.Duration, error)) { h.ResumeWritesAsync(set, reply) })
+}
+
+// UploadSnapshots implements backup.Member.
+func (h backupHost) UploadSnapshots(ctx context.Context, u backup.UploadRequest) error {
+	return errorOf(locally(ctx, h.p, "upload "+u.SetName, func() (any, error) { return nil, h.Snapshots.UploadSnapshots(ctx, u) }))
+}
+
+// UploadStatus implements backup.Member.
+func (h backupHost) UploadStatus(ctx context.Context, set string) (*backup.UploadProgress, error) {
+	return locally(ctx, h.p, "progress "+set, func() (*backup.UploadProgress, error) { return h.Snapshots.UploadStatus(ctx, set) })
+}
+
+// OpenSnapshot implements backup.Member.
+func (h backupHost) OpenSnapshot(ctx context.Context, set string, partition uint32) (io.ReadCloser, error) {
+	return locally(ctx, h.p, fmt.Sprint("open ", set, partition), func() (io.ReadCloser, error) {
+		return buffer(h.Snapshots.OpenSnapshot(ctx, set, partition))
+	})
+}
+
+// ReleaseSnapshots implements backup.Member.
+func (h backupHost) ReleaseSnapshots(ctx context.Context, set string) error {
+	return errorOf(locally(ctx, h.p, "release "+set, func() (any, error) { return nil, h.Snapshots.ReleaseSnapshots(ctx, set) }))
+}
+
+func errorOf(_ any, err error) error { return err }
+
+// backupClient implements backup.Remote.
+type backupClient struct {
+	cluster.BackupAdmin // nil; the managers call only the methods below
+	c                   peerClient
+}
+
+// BackupsStatus implements cluster.BackupAdmin.
+func (b backupClient) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
+	return callPeer(ctx, b.c, "backups", func(ctx context.Context, m *managers) (*cluster.BackupsStatus, error) {
+		return backup.LocalAdmin{Manager: m.backups}.BackupsStatus(ctx)
+	})
+}
+
+// StartBackup implements cluster.BackupAdmin.
+func (b backupClient) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
+	return callPeer(ctx, b.c, "start "+r.Name, func(ctx context.Context, m *managers) (*cluster.BackupProgress, error) {
+		return backup.LocalAdmin{Manager: m.backups}.StartBackup(ctx, r)
+	})
+}
+
+// LedPartitions implements backup.Member.
+func (b backupClient) LedPartitions(ctx context.Context) ([]uint32, error) {
+	return callPeer(ctx, b.c, "led", func(ctx context.Context, m *managers) ([]uint32, error) { return m.host.LedPartitions(ctx) })
+}
+
+// PauseAndSnapshot implements backup.Member.
+func (b backupClient) PauseAndSnapshot(ctx context.Context, set string) ([]backup.PartitionSnapshot, error) {
+	return callPeer(ctx, b.c, "pause "+set, func(ctx context.Context, m *managers) ([]backup.PartitionSnapshot, error) {
+		return m.host.PauseAndSnapshot(ctx, set)
+	})
+}
+
+// ResumeWrites implements backup.Member.
+func (b backupClient) ResumeWrites(ctx context.Context, set string) (time.Duration, error) {
+	return callPeer(ctx, b.c, "resume "+set, func(ctx context.Context, m *managers) (time.Duration, error) {
+		return m.host.ResumeWrites(ctx, set)
+	})
+}
+
+// UploadSnapshots implements backup.Member.
+func (b backupClient) UploadSnapshots(ctx context.Context, u backup.UploadRequest) error {
+	return errorOf(callPeer(ctx, b.c, "upload "+u.SetName, func(ctx context.Context, m *managers) (any, error) {
+		return nil, m.host.UploadSnapshots(ctx, u)
+	}))
+}
+
+// UploadStatus implements backup.Member.
+func (b backupClient) UploadStatus(ctx context.Context, set string) (*backup.UploadProgress, error) {
+	return callPeer(ctx, b.c, "progress "+set, func(ctx context.Context, m *managers) (*backup.UploadProgress, error) {
+		return m.host.UploadStatus(ctx, set)
+	})
+}
+
+// OpenSnapshot implements backup.Member.
+func (b backupClient) OpenSnapshot(ctx context.Context, set string, partition uint32) (io.ReadCloser, error) {
+	return callPeer(ctx, b.c, fmt.Sprint("open ", set, partition), func(ctx context.Context, m *managers) (io.ReadCloser, error) {
+		return m.host.OpenSnapshot(ctx, set, partition)
+	})
+}
+
+// ReleaseSnapshots implements backup.Member.
+func (b backupClient) ReleaseSnapshots(ctx context.Context, set string) error {
+	return errorOf(callPeer(ctx, b.c, "release "+set, func(ctx context.Context, m *managers) (any, error) {
+		return nil, m.host.ReleaseSnapshots(ctx, set)
+	}))
+}
+
+// Close implements backup.Remote.
+func (backupClient) Close() {}

@@ -1,0 +1,201 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// mergePeriod is the longest that a run with merges wants many partitions, or few.
+const mergePeriod = 6 * time.Second
+
+// mergeDriver is the state of a run with merges.
+type mergeDriver struct {
+	shrinking bool
+	turnAt    int64
+	// faults counts the faults that hit a merge, by stage. The next may do so at nextFault.
+	faults    [mergeAbsorbed]int
+	nextFault int64
+}
+
+// wantsMerges reports whether the cluster should now return to its initial partitions. The answer changes when the goal is reached,
+// and also at random, so that splits and merges overlap. It stays true once the faults have ended.
+func (w *world) wantsMerges() bool {
+	if !w.config.Merges {
+		return false
+	}
+	d, goal := &w.merges, 4*w.config.Partitions
+	if d.shrinking {
+		goal = w.config.Partitions
+	}
+	if w.slotMap().Partitions() == goal || w.now >= d.turnAt {
+		d.shrinking, d.turnAt = !d.shrinking, w.now+int64(between(w.random("merge turns"), time.Second, mergePeriod))
+	}
+	return d.shrinking || w.now >= int64(w.config.Duration)
+}
+
+// limits returns the coordinators' limits.
+func (w *world) limits() coordinator.Limits {
+	l := coordinator.Limits{DisableSplits: !w.config.Splits} // some checks take their order from a single log
+	if l.MergeDelay = time.Hour; w.config.Merges {
+		l.MergeDelay, l.IgnoreNodeCount = 200*time.Millisecond, true
+	}
+	return l
+}
+
+// unmergedReason returns why the cluster has not returned to its initial partitions, or "" if it has or need not.
+func (w *world) unmergedReason() string {
+	if d := w.slotMap(); w.config.Merges && !w.config.Beyond && len(d.Ranges)-d.Merges() != w.config.Partitions {
+		return fmt.Sprintf("there are still %d partitions", len(d.Ranges)-d.Merges())
+	}
+	return ""
+}
+
+// splitOrigin is the position of the entry that created a partition, encoded like operation.index.
+type splitOrigin struct {
+	parent uint32
+	index  uint64
+}
+
+// recordReshape records a split. For a merge, it first checks the child's last entries, because models execute entries in the
+// order in which they are recorded.
+func (o *oracle) recordReshape(partition uint32, index uint64, batch command.Batch) {
+	if child, ok := batch.SplitChild(); ok {
+		o.origins[child] = splitOrigin{partition, index << 20}
+	}
+	m := batch.MergeStep()
+	if m == nil || m.Step != command.MergeAbsorb {
+		return
+	}
+	for _, machine := range o.w.machines {
+		if machine.running() == nil {
+			continue
+		}
+		if r := machine.process.replicaOf(m.Child); r != nil && o.seen[r] != nil {
+			o.checkEntries(machine.process, r, o.seen[r], r.Status().AppliedIndex)
+		}
+	}
+}
+
+// loggedAfter reports whether a is known to follow b, which has the same key. A child's log belongs right after its split
+// entry: the parent's log has no entry for the key between the split and the merge.
+func (w *world) loggedAfter(a, b *operation) bool {
+	if a.layoutChanges != b.layoutChanges {
+		return a.layoutChanges > b.layoutChanges
+	}
+	if !w.config.Merges { // a child has a higher number
+		return a.partition > b.partition || a.partition == b.partition && a.index > b.index
+	}
+	x, y := splitOrigin{a.partition, a.index}, splitOrigin{b.partition, b.index}
+	for x.parent != y.parent {
+		var known bool
+		if x.parent > y.parent {
+			x, known = w.oracle.origins[x.parent]
+		} else {
+			y, known = w.oracle.origins[y.parent]
+		}
+		if !known {
+			return false
+		}
+	}
+	return x.index > y.index
+}
+
+// mergeStage is the progress of a merge. The steps are milliseconds apart, so faults at random times would rarely hit them.
+type mergeStage int
+
+const (
+	mergeStarted  mergeStage = 1 + iota // the child's leader has the map
+	mergeCopying                        // a replica of the parent has a part of the child's snapshot
+	mergeCopied                         // it has all of it, and the child is about to freeze
+	mergeFrozen                         // a replica of the child has frozen
+	mergeReady                          // a replica of the parent has a frozen copy
+	mergeAbsorbed                       // a replica of the parent has absorbed the child, but the map does not say so
+)
+
+// injectAtMerge injects a fault when a merge reaches the fault's stage, on the machine that has just taken that step or on
+// the leader of either partition. It drops the fault if no merge gets there soon.
+func (w *world) injectAtMerge(f Fault) {
+	if f.Merge == 0 {
+		w.inject(f)
+		return
+	}
+	if w.now >= int64(min(f.At+2*mergePeriod, w.config.Duration)) {
+		return
+	}
+	machine, pending := w.findMergeAt(f.Merge, f.N%3)
+	if machine >= 0 && w.now >= w.merges.nextFault {
+		f.Machine, w.merges.nextFault = machine, w.now+int64(between(w.random("merge faults"), 0, time.Second))
+		before := w.faults
+		w.inject(f)
+		w.merges.faults[f.Merge-mergeStarted] += w.faults - before
+		return
+	}
+	delay := 10 * time.Millisecond
+	if pending && w.now >= w.merges.nextFault {
+		delay = 500 * time.Microsecond
+	}
+	w.after(delay, nil, func() { w.injectAtMerge(f) })
+}
+
+// findMergeAt returns a machine on which a merge is at the given stage, or -1, and whether any merge is pending. If target is 1 or
+// 2, it prefers the leader of the parent or the child.
+func (w *world) findMergeAt(stage mergeStage, target int) (machine int, pending bool) {
+	m := w.store.record.Map
+	if m == nil {
+		return -1, false
+	}
+	for i, s := range m.Splits {
+		if s.Merge == 0 || s.Merged {
+			continue
+		}
+		pending = true
+		reached, leader := -1, -1
+		for n, x := range w.machines {
+			if x.running() == nil {
+				continue
+			}
+			child, parent := x.process.replicaOf(uint32(m.Partitions+i)), x.process.replicaOf(s.Parent)
+			var copied store.CopyStatus
+			if parent != nil && (stage == mergeCopying || stage == mergeCopied || stage == mergeReady) {
+				copied = parent.State().CopyStatus()
+			}
+			switch {
+			case copied.Merge == s.Merge && (stage == mergeCopying && copied.Fragments > 0 && copied.Index == 0 ||
+				stage == mergeCopied && copied.Index > 0 && !copied.Frozen || stage == mergeReady && copied.Frozen),
+				stage == mergeStarted && isLeader(child) && !child.IsFrozen() && x.process.hasMap(s.Merge),
+				stage == mergeFrozen && child != nil && child.IsFrozen(),
+				stage == mergeAbsorbed && parent != nil && parent.Status().Merge == s.Merge:
+				reached = n
+			}
+			if target == 1 && isLeader(parent) || target == 2 && isLeader(child) {
+				leader = n
+			}
+		}
+		if reached >= 0 && leader >= 0 {
+			return leader, true
+		}
+		if reached >= 0 {
+			return reached, true
+		}
+	}
+	return -1, pending
+}
+
+// hasMap reports whether p's node has the cluster map of the given revision, or a later one.
+func (p *process) hasMap(revision uint64) bool {
+	placement, joined := p.node.Placement()
+	return joined && placement.Map.Revision >= revision
+}
+
+func isLeader(r *replica.Replica) bool {
+	if r == nil {
+		return false
+	}
+	_, leading := r.Leadership()
+	return leading
+}
