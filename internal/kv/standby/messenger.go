@@ -18,6 +18,8 @@ const (
 	// A standby reports every directReportInterval, or through the bucket every bucketReportInterval. With maxLoss, the primary's
 	// lease depends on the reports, so it uses the bucket every leaseReportInterval.
 	directReportInterval, bucketReportInterval, leaseReportInterval = 500 * time.Millisecond, 5 * time.Second, time.Second
+	// unacceptedReportInterval applies while the primary has another standby. It is longer, so that the two cannot write in step.
+	unacceptedReportInterval = bucketReportInterval * 3 / 2
 	// announceInterval is how often a new primary calls its predecessor. It must be below checkTimeout.
 	announceInterval = 2 * time.Second
 	// bucketTimeout bounds the transfer of a message.
@@ -274,9 +276,13 @@ func (s *sender) sendReport(v *shared) {
 	if up != v.linkUp {
 		s.update(func() { s.linkUp = up })
 	}
-	interval := bucketReportInterval
-	if p := v.record.Point; p != nil && p.MaxLossSeconds > 0 {
-		interval = leaseReportInterval
+	interval, rival := bucketReportInterval, ""
+	if p := v.record.Point; p != nil && v.record.Phase == phaseStandby {
+		if rival = v.record.rival(s.clusterID); rival != "" {
+			interval = unacceptedReportInterval
+		} else if p.MaxLossSeconds > 0 {
+			interval = leaseReportInterval
+		}
 	}
 	changed := report.Request != s.stored.Request || report.Timeline != s.stored.Timeline ||
 		(report.Problem == "") != (s.stored.Problem == "")
@@ -285,11 +291,23 @@ func (s *sender) sendReport(v *shared) {
 	} else if b != nil && (changed || time.Since(s.storedAt) >= interval) {
 		ctx, cancel := context.WithTimeout(s.ctx, bucketTimeout)
 		defer cancel()
-		if err := putMessage(ctx, b, report.To+reportObject, report); err == nil {
+		if err := putReport(ctx, b, report, rival); err == nil {
 			s.stored, s.storedAt = *report, time.Now()
 		} else if s.storedAt.IsZero() && s.ctx.Err() == nil {
 			s.storedAt = time.Now()
 			s.opts.Logger.Warn("failed to write a report for the primary to its backup location; will retry", "error", err)
 		}
 	}
+}
+
+// putReport writes a report to the primary's mailbox, unless that would replace a recent one from rival, the accepted standby. The
+// mailbox holds only one report, so the primary would miss that standby's requests and the renewals of its lease.
+func putReport(ctx context.Context, b bucket.Bucket, r *Report, rival string) error {
+	if rival != "" {
+		last, _ := getMessage[Report](ctx, b, r.To+reportObject) // an unreadable one is replaced
+		if last != nil && last.From == rival && time.Since(timeOf(last.Sent)) < replaceAfter {
+			return nil
+		}
+	}
+	return putMessage(ctx, b, r.To+reportObject, r)
 }

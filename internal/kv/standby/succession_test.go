@@ -31,10 +31,10 @@ func (s *site) requireRefusal(action cluster.StandbyAction, timeline uint64, tex
 }
 
 // twins returns a primary, and two standbys that have found their snapshots before either exists.
-func twins(t *testing.T) (east, west, north *site) {
+func twins(t *testing.T, configureNorth ...func(*nodetest.Node)) (east, west, north *site) {
 	location := newBucket(t)
 	east, follow := newSite(t, 1, location).createPrimary(1), cluster.Follow{Location: location}
-	return east, newSite(t, 1, location).find(follow), newSite(t, 1, location).find(follow)
+	return east, newSite(t, 1, location).find(follow), newSite(t, 1, location, configureNorth...).find(follow)
 }
 
 func TestSecondStandbyIsNotPromoted(t *testing.T) {
@@ -56,6 +56,45 @@ func TestSecondStandbyIsNotPromoted(t *testing.T) {
 	west.act(cluster.ActionSwitchover, 2)
 	east.stop()
 	north.requireRefusal(cluster.ActionFailover, 2, "has accepted cluster "+west.id())
+}
+
+// mailboxReads counts the reads of a mailbox since the last write to it.
+type mailboxReads struct {
+	bucket.Bucket
+	count *atomic.Int32
+}
+
+func (b mailboxReads) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if strings.HasSuffix(name, "/report.json") {
+		b.count.Add(1)
+	}
+	return b.Bucket.Get(ctx, name)
+}
+
+func (b mailboxReads) Put(ctx context.Context, name string, body io.Reader) error {
+	if strings.HasSuffix(name, "/report.json") {
+		b.count.Store(0)
+	}
+	return b.Bucket.Put(ctx, name, body)
+}
+
+func TestSecondStandbyLeavesMailboxToAcceptedOne(t *testing.T) {
+	t.Parallel()
+	var reads atomic.Int32
+	_, west, north := twins(t, func(n *nodetest.Node) {
+		n.Options.OpenFollow = func(d cluster.BackupDestination) (bucket.Bucket, error) {
+			b, err := openBucket(d)
+			return mailboxReads{b, &reads}, err
+		}
+	})
+	west.create().act(cluster.ActionWait, 0)
+	north.create().awaitReason(cluster.StandbyNotAccepted)
+	fixture.WaitFor(t, "the second standby to skip a report", func() bool { return reads.Load() >= 2 })
+	if long.Enabled() { // the primary waits 15 s for its standby
+		west.stop()
+		north.awaitReason("")
+		north.act(cluster.ActionSwitchover, 2)
+	}
 }
 
 func TestOnlyOneOfTwoUnacceptedStandbysIsPromoted(t *testing.T) {
