@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  timeout: 10m
+  timeout: 25m # only ends a hang
 
 linters:
   default: none
@@ -411,6 +411,7 @@ linters:
             - github.com/ringkv/ringkv/internal/units
             - github.com/ringkv/ringkv/internal/kv/formats
             - github.com/ringkv/ringkv/internal/kv/standby
+            - github.com/ringkv/ringkv/test/measure
           deny: *ours
         node-services:
           list-mode: lax
@@ -467,6 +468,7 @@ linters:
             - github.com/ringkv/ringkv/test/redistest
             - github.com/ringkv/ringkv/test/long
             - github.com/ringkv/ringkv/test/seeds
+            - github.com/ringkv/ringkv/test/measure
           deny: *ours
         server:
           list-mode: lax
@@ -586,6 +588,7 @@ linters:
             - github.com/ringkv/ringkv/internal/respclient
             - github.com/ringkv/ringkv/test/ports
             - github.com/ringkv/ringkv/test/seeds
+            - github.com/ringkv/ringkv/test/measure
           deny: *ours
         respclient:
           list-mode: lax
@@ -737,6 +740,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kvctl/respcluster
             - github.com/ringkv/ringkv/internal/kvctl/svg
             - github.com/ringkv/ringkv/internal/units
+            - github.com/ringkv/ringkv/test/measure
           deny: *ours
         svg:
           list-mode: lax

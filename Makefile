@@ -10,6 +10,7 @@ SIM_ARGS     ?=
 TIME         ?= 10m
 ROUNDS       ?= 3
 RUN          ?=
+PHASES       ?=
 VERSION      ?=
 REDIS        ?= $$(hack/redis-servers | grep /redis-server$$)
 VALKEY       ?= $$(hack/redis-servers | grep /valkey-server$$)
@@ -28,12 +29,16 @@ go_build    := go build -ldflags '-s -w'
 # go test starts packages in the order given, so the slowest come first. Many tests mostly wait, so at least four packages, and
 # four tests in each, run at a time. The linter runs go vet.
 slow_packages := ./internal/controller ./test/sim ./test/local ./test/docs ./internal/kv/node
-packages      := go list $(slow_packages) ./... | grep -v -e /test/e2e -e /test/compat
+packages      := go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' $(slow_packages) ./... | awk '$$1 !~ /test\/(e2e|compat)/'
 TEST_JOBS     ?= $(shell cpus=$$(getconf _NPROCESSORS_ONLN) && echo $$((cpus > 4 ? cpus : 4)))
 TEST_TIMEOUT  ?= 20m
+TEST_ARGS     ?=
+go_test        = go test -vet=off -p $(TEST_JOBS) -parallel $(TEST_JOBS) -timeout '$(TEST_TIMEOUT)' $(TEST_ARGS)
+# Tests with these imports build kvnode in a child process. Go's test cache does not see that, and would report stale results.
+runs_binaries := test\/binaries|localtest
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-long nightly compat compat-long compat-packages console-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -47,17 +52,29 @@ build: ## Build kvnode, manager and kvctl into bin/
 demo: build ## Run a local cluster through growth, a crash and shrinking, under load (about 1 minute)
 	bin/kvctl demo
 
-test: ## Run the unit, crash, property and envtest suites (the first run also builds an API server: +8 minutes)
-	@assets=$$(hack/envtest) && export KUBEBUILDER_ASSETS="$$assets" RINGKV_SKIPPED="$$(mktemp)" && \
-	  trap 'sort "$$RINGKV_SKIPPED"; rm "$$RINGKV_SKIPPED"' EXIT && \
-	  go test -vet=off -p $(TEST_JOBS) -parallel $(TEST_JOBS) -timeout '$(TEST_TIMEOUT)' $$($(packages))
+test: export RINGKV_SEED    ?= 1
+test: export RAPID_SEED     ?= $(RINGKV_SEED)
+test: export RINGKV_MEASURE ?= 0
+test: ## Run the unit, crash, property and envtest suites with constant seeds (the first run also builds an API server: +8 minutes)
+	@assets=$$(hack/envtest) && skip=$$(hack/quarantine pattern) && list=$$($(packages)) && \
+	  export KUBEBUILDER_ASSETS="$$assets" RINGKV_SKIPPED="$$(mktemp)" && \
+	  trap 'hack/quarantine list; sort "$$RINGKV_SKIPPED"; rm "$$RINGKV_SKIPPED"' EXIT && { \
+	  $(go_test) -skip "$$skip" $$(echo "$$list" | awk '!/$(runs_binaries)/ {print $$1}'); status=$$?; \
+	  $(go_test) -skip "$$skip" -count=1 $$(echo "$$list" | awk '/$(runs_binaries)/ {print $$1}') && exit $$status; }
 	go -C test/alerts test -count=1 .
 
-test-long: ## Like test, but with the randomized and exhaustive tests at their full length (about 20 minutes)
-	RINGKV_LONG=1 $(MAKE) test TEST_TIMEOUT=60m
+test-measured: ## Like test, but with a new seed and the assertions on latency, rate and resident memory
+	@seed=$${RINGKV_SEED:-$$(date +%s)} && echo "RINGKV_SEED=$$seed" && \
+	  RINGKV_SEED=$$seed RINGKV_MEASURE=1 $(MAKE) test TEST_ARGS='-count=1 $(TEST_ARGS)'
+
+test-quarantined: ## Run the tests in test/quarantine.txt, which the other test targets skip
+	@assets=$$(hack/envtest) && KUBEBUILDER_ASSETS="$$assets" hack/quarantine run
+
+test-long: ## Like test-measured, but with the randomized and exhaustive tests at their full length (about 20 minutes)
+	RINGKV_LONG=1 $(MAKE) test-measured TEST_TIMEOUT=60m
 
 nightly: ## Run the long random tests for TIME each, then the fuzzers, the race detector, the mutants and e2e-long (about 3 hours; Linux, as root)
-	$(MAKE) --keep-going test-long compat-long sim sim-standby sim-tiering mixed chaos soak limits fuzz-lua fuzz test-race mutate e2e-long CHAOS_ARGS=-complete FUZZ_TIME=30s
+	$(MAKE) --keep-going test-long test-quarantined compat-long sim sim-standby sim-tiering mixed chaos soak limits fuzz-lua fuzz test-race mutate e2e-long CHAOS_ARGS=-complete FUZZ_TIME=30s
 
 sim: ## Run the cluster simulation with new seeds, or from seed FIRST, for TIME; a failure prints its seed and a short schedule
 	go test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -v -budget '$(TIME)' $(if $(FIRST),-first $(FIRST)) $(SIM_ARGS)
@@ -100,12 +117,12 @@ compat-long: compat-packages ## Compare one partition with 16: random commands, 
 compat-packages:
 	@mkdir -p build/compat && cmp -s test/compat/js/package-lock.json build/compat/package-lock.json || { \
 	  cp test/compat/js/package*.json build/compat/ && \
-	  npm ci --prefix build/compat --no-audit --no-fund --ignore-scripts || { rm -f build/compat/package-lock.json; exit 1; }; }
+	  npm ci --prefix build/compat --prefer-offline --no-audit --no-fund --ignore-scripts || { rm -f build/compat/package-lock.json; exit 1; }; }
 
 console-packages: # the type checker for the console's JavaScript
 	@mkdir -p build/console && cmp -s internal/console/package-lock.json build/console/package-lock.json || { \
 	  cp internal/console/package*.json build/console/ && \
-	  npm ci --prefix build/console --no-audit --no-fund --ignore-scripts || { rm -f build/console/package-lock.json; exit 1; }; }
+	  npm ci --prefix build/console --prefer-offline --no-audit --no-fund --ignore-scripts || { rm -f build/console/package-lock.json; exit 1; }; }
 
 gitops: ## Check config/gitops with the argocd and flux programs (needs micromamba)
 	@argocd=$$(hack/conda argocd-cli=3.4.3) && flux=$$(hack/conda flux=2.8.8) && assets=$$(hack/envtest) && \
@@ -162,6 +179,9 @@ clean: ## Delete build output; the tool cache is kept
 
 ##@ When a version is published (docs/inside/release.md)
 
+qualify: ## Run the random, timed and kind tests that a release must pass; PHASES='sim chaos' selects some (Debian, as root)
+	.ci/run --qualify $(PHASES)
+
 version: ## Set the version throughout the source, such as VERSION=v0.2.0
 	go -C hack/release run . set -version '$(VERSION)'
 
@@ -210,7 +230,7 @@ kind-load: kind-up image ## Build the image and load it into the kind cluster
 e2e: kind-load ## Run the end-to-end suite on the kind cluster; E2E_ARGS go to ginkgo
 	@helm=$$(hack/tool helm) && kubectl=$$(hack/tool kubectl) && kind=$$(hack/tool kind) && previous=$$(hack/kind/previous '$(IMAGE)') && store=$$(hack/kind/s3) && \
 	KUBECONFIG='$(kind_config)' HELM="$$helm" KUBECTL="$$kubectl" KIND="$$kind" RINGKV_IMAGE='$(IMAGE)' RINGKV_PREVIOUS_IMAGE="$$previous" RINGKV_S3_IMAGE="$$store" \
-	go test ./test/e2e -count=1 -timeout '$(E2E_TIMEOUT)' -v -ginkgo.v $(E2E_ARGS)
+	go test ./test/e2e -count=1 -timeout '$(E2E_TIMEOUT)' -v -ginkgo.v $(if $(RINGKV_SEED),-ginkgo.seed=$(RINGKV_SEED)) $(E2E_ARGS)
 
 e2e-long: docker-engine ## Inject faults on the kind cluster for TIME, kill the operator during 20 scale events, and test tiering at full size
 	$(MAKE) e2e E2E_TIMEOUT=0 E2E_ARGS="-ginkgo.label-filter='chaos || kill || tiering' -ginkgo.timeout=24h -chaos.time=$(TIME) -manager.kills=20 -tiering.long"

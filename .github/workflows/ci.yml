@@ -1,4 +1,4 @@
-# Runs the phases of .ci/run, which call the same make targets as a contributor does.
+# Runs the merge gate and the phases of `make qualify`, which call the same make targets as a contributor does.
 name: CI
 
 on:
@@ -15,22 +15,26 @@ concurrency:
 
 jobs:
   check:
-    name: ${{ matrix.phases }}
+    name: ${{ matrix.command }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     container:
       image: buildpack-deps:bookworm
       options: --privileged --init # the fault tests create network namespaces and mount tmpfs
     strategy:
       fail-fast: false
       matrix:
-        phases: [generated lint release, test, sim chaos limits, compat demo]
+        command:
+          - .ci/run
+          - make qualify PHASES='release measured quarantined'
+          - make qualify PHASES='sim chaos limits'
+          - make qualify PHASES='compat demo'
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # upgrade tests build earlier releases
       - uses: ./.github/actions/setup
-      - run: .ci/run ${{ matrix.phases }}
+      - run: ${{ matrix.command }}
 
   e2e:
     runs-on: ubuntu-24.04
@@ -43,4 +47,4 @@ jobs:
         with:
           go-version-file: go.mod
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq debootstrap debian-archive-keyring
-      - run: sudo --preserve-env env "PATH=$PATH" .ci/run cluster e2e
+      - run: sudo --preserve-env env "PATH=$PATH" make qualify PHASES='cluster e2e'

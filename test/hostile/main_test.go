@@ -19,6 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster/localtest"
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/test/measure"
 )
 
 // waitTimeout limits any single wait.
@@ -135,12 +136,14 @@ func residentMemory(t *testing.T) uint64 {
 	return 0
 }
 
-// requireMemoryBelow fails unless the node's resident memory is below before+more.
+// requireMemoryBelow fails unless the node's resident memory is below before+more, if measurements are enabled.
 func requireMemoryBelow(t *testing.T, before, more uint64) {
 	t.Helper()
 	now := residentMemory(t)
 	t.Logf("%d MiB of memory, %d MiB before", now>>20, before>>20)
-	require.Less(t, now, before+more)
+	if measure.Enabled() {
+		require.Less(t, now, before+more)
+	}
 }
 
 // dial opens a connection that is closed when the test ends.

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/test/measure"
 )
 
 const (
@@ -197,7 +198,9 @@ func TestFailedLoginsAreThrottledWithoutLockout(t *testing.T) {
 	right := dial(t, address)
 	right.do("AUTH secret\r\nPING", "+OK\r\n+PONG\r\n")
 	other.do("PING", "+PONG\r\n")
-	require.Less(t, time.Since(startTime), firstLoginDelays)
+	if measure.Enabled() {
+		require.Less(t, time.Since(startTime), firstLoginDelays)
+	}
 }
 
 // firstLoginDelays is the combined delay of the sixth and seventh failed logins in a minute.

@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // logBuffer collects a node's log.
@@ -234,8 +234,10 @@ func TestNewInboundConnectionReplacesOld(t *testing.T) {
 func TestGarbageClosesOnlyItsConnection(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t)
-	noise := make([]byte, 100_000)
-	rand.Read(noise)
+	noise, random := make([]byte, 100_000), seeds.Rand(t)
+	for i := range noise {
+		noise[i] = byte(random.Uint32())
+	}
 	for name, bytes := range map[string][]byte{
 		"noise":                              noise,
 		"zeros":                              make([]byte, 1000),

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/measure"
 )
 
 // server is a minimal Redis server that counts commands and supports fault injection.
@@ -260,8 +262,10 @@ func TestOpenLoopCountsQueueingDelay(t *testing.T) {
 	require.EqualValues(t, 1000, r.Operations)
 	// Of the 500 commands due during the stall, all but those of the last 100 ms waited longer than 100 ms.
 	require.GreaterOrEqual(t, late(r), uint64(380))
-	// A closed loop sees one slow command per connection, plus noise on a busy machine.
-	require.Less(t, late(closedResult), late(r)/2, "a closed loop sends no requests during the stall")
+	if measure.Enabled() {
+		// A closed loop sees one slow command per connection, plus noise on a busy machine.
+		require.Less(t, late(closedResult), late(r)/2, "a closed loop sends no requests during the stall")
+	}
 	require.GreaterOrEqual(t, max(r.Reads.Latency.Max, r.Writes.Latency.Max), 490.0)
 }
 

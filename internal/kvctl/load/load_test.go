@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/test/measure"
 	"github.com/ringkv/ringkv/test/seeds"
 )
 
@@ -306,7 +307,9 @@ func TestPauseIncludesRetries(t *testing.T) {
 	require.Contains(t, outagePause.Key, l.options.Prefix)
 	require.Regexp(t, `^after .*connection refused`, outagePause.Failures)
 	require.GreaterOrEqual(t, stats.Phase("outage").Writes.Gap.Millis.Duration(), outage/2)
-	require.Less(t, stats.Phase("after").LongestPause().Millis.Duration(), outage)
+	if measure.Enabled() {
+		require.Less(t, stats.Phase("after").LongestPause().Millis.Duration(), outage)
+	}
 	require.Equal(t, stats.Total.LongestPause(), outagePause)
 	require.GreaterOrEqual(t, stats.Total.Writes.Latency.Max+stats.Total.Reads.Latency.Max, MillisOf(outage))
 }

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"github.com/ringkv/ringkv/test/measure"
 )
 
 // inHugePages returns the process's memory in huge pages and its total resident memory, in KiB.
@@ -51,8 +53,10 @@ func TestOnlyResidentRangesAreCollapsed(t *testing.T) {
 	}
 	collapseHeap(func() bool { return false })
 	huge, after := inHugePages(t)
-	require.Greater(t, huge, size>>10/2, "at least half is collapsed; Linux may fail to allocate the rest")
-	require.Less(t, after-before, size>>10/16, "untouched memory must not become resident")
+	if measure.Enabled() {
+		require.Greater(t, huge, size>>10/2, "at least half is collapsed; Linux may fail to allocate the rest")
+		require.Less(t, after-before, size>>10/16, "untouched memory must not become resident")
+	}
 }
 
 func TestPassRunsAfterAllocationAndOnceMore(t *testing.T) {
