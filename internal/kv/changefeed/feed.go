@@ -12,12 +12,10 @@ import (
 	"io"
 	"math"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/operations"
-	"github.com/ringkv/ringkv/internal/kv/standby"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -65,16 +63,9 @@ type Feed struct {
 
 // Open loads the backup that a feed starts from. If no backup is suitable, the error is a *cluster.BackupProblem.
 func Open(ctx context.Context, b bucket.Bucket, o Options) (*Feed, error) {
-	m, err := chooseBackup(ctx, b, &o)
+	f := &Feed{filter: o.Filter, since: o.Since, maxElements: cmp.Or(o.MaxElements, math.MaxInt)}
+	m, err := f.loadBackup(ctx, b, &o)
 	if err != nil {
-		return nil, err
-	}
-	f := &Feed{filter: o.Filter, since: o.Since, now: m.Taken, maxElements: cmp.Or(o.MaxElements, math.MaxInt)}
-	if f.replay, err = loadReplay(ctx, b, m, backup.NewLogReader(b, m), o.OnLoad); err != nil {
-		return nil, err
-	}
-	f.timeline = timeline{bucket: b, clusterID: m.ClusterID}
-	if f.timeline.number, err = standby.TimelineOf(f.replay.find(0).store); err != nil {
 		return nil, err
 	}
 	o.ClusterID = cmp.Or(m.Lineage, m.ClusterID) // tokens stay valid across a switchover

@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/standby"
 )
 
 // lineageOf returns the ID that a primary and its standbys share; see cluster.Map.Lineage.
@@ -70,8 +71,8 @@ func listBackups(ctx context.Context, b bucket.Bucket, o *Options) ([]cluster.Ba
 	return slices.DeleteFunc(backups, func(b cluster.Backup) bool { return b.Incomplete || b.Damage != "" }), nil
 }
 
-// chooseBackup returns the newest intact backup that precedes all changes that o selects.
-func chooseBackup(ctx context.Context, b bucket.Bucket, o *Options) (*backup.Manifest, error) {
+// loadBackup starts the feed at the newest intact backup of a primary that precedes all changes that o selects.
+func (f *Feed) loadBackup(ctx context.Context, b bucket.Bucket, o *Options) (*backup.Manifest, error) {
 	if o.Resume != nil && len(o.Resume.Revisions) == 0 {
 		return nil, ErrOtherKeys
 	}
@@ -84,14 +85,35 @@ func chooseBackup(ctx context.Context, b bucket.Bucket, o *Options) (*backup.Man
 			Reason: cluster.BackupNotFound, Message: fmt.Sprintf("%s has no complete backup of cluster %s", b, o.ClusterID),
 		}
 	}
+	var replaced *backup.Manifest
 	for _, candidate := range backups {
 		if o.Since != 0 && candidate.Taken > o.Since {
 			continue
 		}
 		m, err := backup.Load(ctx, b, candidate.ClusterID, candidate.Name)
-		if err != nil || o.Resume == nil || precedes(m, o.Resume.Revisions) {
-			return m, err
+		if err != nil {
+			return nil, err
 		}
+		if o.Resume != nil && !precedes(m, o.Resume.Revisions) {
+			continue
+		}
+		r, err := loadReplay(ctx, b, m, backup.NewLogReader(b, m), o.OnLoad)
+		if err != nil {
+			return nil, err
+		}
+		number, own, err := standby.TimelineOf(r.find(0).store)
+		if err != nil {
+			return nil, err
+		}
+		if own {
+			f.replay, f.now, f.timeline = r, m.Taken, timeline{bucket: b, clusterID: m.ClusterID, number: number}
+			return m, nil
+		}
+		replaced = m
+	}
+	if replaced != nil {
+		return nil, notCovered("cluster %s was no longer the primary when it took backup %s, and no earlier backup is left: start again "+
+			"with --of and the ID of the current primary, without --resume or --since", replaced.ClusterID, replaced.Name)
 	}
 	return nil, notCovered("the changes are older than the oldest backup: the earliest start is %s", formatTime(backups[len(backups)-1].Taken))
 }

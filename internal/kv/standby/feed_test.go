@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/changefeed"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
@@ -103,4 +104,42 @@ func TestFeedContinuesThroughSwitchovers(t *testing.T) {
 		return err != nil && !errors.Is(err, io.EOF)
 	})
 	require.ErrorContains(t, err, "cluster "+west.id()+" took over by a failover")
+}
+
+// saveBackup writes a backup whatever the cluster's role, like one that starts before a switchover and takes its snapshots after it.
+func (s *site) saveBackup(b bucket.Bucket, name string) {
+	ctx := s.t.Context()
+	set, err := s.nodes[0].Server.Backups.Snapshot(ctx)
+	require.NoError(s.t, err)
+	defer set.Close()
+	m := set.Manifest(s.nodes[0].Node.Role().Map())
+	m.Name = name
+	for i := range m.Partitions {
+		r, err := set.Open(ctx, i)
+		require.NoError(s.t, err)
+		p := &m.Partitions[i]
+		p.Size, p.CRC, err = backup.PutSnapshot(ctx, b, backup.SnapshotObjectName(m.ClusterID, name, m.Attempt, i), func(w io.Writer) error {
+			_, err := io.Copy(w, r)
+			return err
+		})
+		require.NoError(s.t, errors.Join(err, r.Close()))
+	}
+	require.NoError(s.t, m.Save(ctx, b))
+}
+
+func TestFeedSkipsBackupTakenAfterSwitchover(t *testing.T) {
+	t.Parallel()
+	location := newBucket(t)
+	b, err := openBucket(location)
+	require.NoError(t, err)
+	east, west := archivingPair(t, location)
+	west.act(cluster.ActionSwitchover, 2)
+	east.act(cluster.ActionWait, 0)
+	east.saveBackup(b, "late")
+	require.Equal(t, ":1\r\n", west.do("INCR", "count"))
+	require.NoError(t, west.nodes[0].Node.ArchiveNow(t.Context()))
+
+	f, err := changefeed.Open(t.Context(), b, changefeed.Options{ClusterID: east.id()})
+	require.NoError(t, err)
+	readCounter(t, f, 0, 1)
 }

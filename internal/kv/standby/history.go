@@ -65,10 +65,11 @@ func (s *session) archiveRest(ctx context.Context, start *Point) {
 	}
 }
 
-// TimelineOf returns the number of the timeline in which a backup was taken, given its store of partition 0.
-func TimelineOf(st *store.Store) (uint64, error) {
+// TimelineOf returns the number of the timeline in which a backup was taken, given its store of partition 0. own reports whether
+// the cluster's archived log belongs to that timeline. It does not if the cluster was replaced after it had started the backup.
+func TimelineOf(st *store.Store) (number uint64, own bool, err error) {
 	r, err := parseRecord(steps.RecordOf(st), "")
-	return r.Timeline.Number, err
+	return r.Timeline.Number, r.role() == cluster.Primary || r.Phase == phaseHandedOver, err
 }
 
 // Successor returns the timeline that has replaced a cluster's, according to its backup location, or nil. If that is no longer
