@@ -137,10 +137,12 @@ func (s *site) setMaxLoss(seconds int) {
 	fixture.WaitFor(s.t, "the setting", func() bool { return s.nodes[0].Node.Role().Map().Settings.MaxLossSeconds == seconds })
 }
 
-func (s *site) stopFollowing() {
-	s.change(func(spec *coordinator.Spec) { spec.Settings.Follow = cluster.Follow{} })
-	fixture.WaitFor(s.t, "the setting", func() bool { return !s.nodes[0].Node.Role().Map().Settings.Follow.IsSet() })
+func (s *site) setFollow(f cluster.Follow) {
+	s.change(func(spec *coordinator.Spec) { spec.Settings.Follow = f })
+	fixture.WaitFor(s.t, "the setting", func() bool { return s.nodes[0].Node.Role().Map().Settings.Follow == f })
 }
+
+func (s *site) stopFollowing() { s.setFollow(cluster.Follow{}) }
 
 func (s *site) awaitReason(reason cluster.StandbyReason) {
 	s.t.Helper()

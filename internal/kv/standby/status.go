@@ -84,6 +84,13 @@ func (s *session) status(v *shared) *cluster.StandbyStatus {
 // isSwitchoverPending reports whether the primary may have handed over after the standby's point.
 func (v *shared) isSwitchoverPending() bool { return v.record.Point.Time < v.switchoverUntil }
 
+// awaitsPredecessor reports whether the former primary has neither followed this timeline nor reported a problem. It can confirm the
+// timeline before it has tried to follow.
+func (v *shared) awaitsPredecessor() bool {
+	start := v.record.Timeline.Start
+	return !v.record.Announced || start != nil && v.report.Point == start.ID && v.report.Problem == ""
+}
+
 func (v *shared) transport() string {
 	if v.direct {
 		return "Direct"
@@ -113,7 +120,7 @@ func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *pro
 	switch {
 	case r.Phase == phaseClosing:
 		return problemf(cluster.StandbySwitchingOver, "writes are refused while the standby takes over")
-	case r.Standby != "" && !r.Announced && r.Timeline.Fork != nil && s.isStranded(r.Timeline.Fork):
+	case r.Standby != "" && v.awaitsPredecessor() && r.Timeline.Fork != nil && s.isStranded(r.Timeline.Fork):
 		return problemf(cluster.StandbyNotFollowing, "the former primary %s does not know where this cluster is: %s", r.Standby, tellAddress)
 	case r.Standby != "" && silent:
 		status.LagSeconds = secondsBetween(cmp.Or(status.Point, cluster.MillisOf(s.started)), time.Now())

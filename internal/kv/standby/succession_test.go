@@ -13,7 +13,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/nodetest"
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/standby"
@@ -207,13 +206,29 @@ func TestSwitchoverReportsPrimaryThatCannotFollow(t *testing.T) {
 	west := newSite(t, 1, cluster.BackupDestination{}).createStandby(east.direct())
 	west.setMaxLoss(3600)
 	west.requireRefusal(cluster.ActionSwitchover, 2, "kvctl standby follow")
-	east.change(func(spec *coordinator.Spec) { spec.Settings.Follow = east.direct() })
+	east.setFollow(east.direct())
 	west.requireRefusal(cluster.ActionSwitchover, 2, "the primary cannot reach it")
 	east.stopFollowing()
 	west.setMaxLoss(0)
 	require.Equal(t, cluster.StandbyNotFollowing, west.act(cluster.ActionSwitchover, 2).Status.Reason)
-	east.change(func(spec *coordinator.Spec) { spec.Settings.Follow = west.direct() })
+	east.setFollow(west.direct())
 	west.awaitReason("")
+}
+
+func TestPrimaryThatCannotFollowIsReportedBeforeItNotices(t *testing.T) {
+	t.Parallel()
+	east := newSite(t, 1, cluster.BackupDestination{}).createPrimary(1)
+	west := newSite(t, 1, cluster.BackupDestination{}).createStandby(east.direct())
+	east.crashAt.Store(new(func(step string) error {
+		if step == "follow 0" {
+			<-t.Context().Done()
+		}
+		return nil
+	}))
+	west.act(cluster.ActionSwitchover, 2)
+	west.awaitStatus("the confirmation", func(s *cluster.StandbyStatus) bool { return s.PeerRole == cluster.Standby })
+	require.Equal(t, "+OK\r\n", west.do("SET", "k", "v"))
+	require.Equal(t, cluster.StandbyNotFollowing, west.act(cluster.ActionStatus, 0).Status.Reason)
 }
 
 func TestCounterpartsOwnUsersOnlyAfterPromotion(t *testing.T) {
